@@ -28,12 +28,10 @@ OBJS = $(patsubst %.c,%.o,$(sort $(wildcard src/*.c src/*/*.c)))
 NEW_PARTS = pgvector-1.0.sql 0.2.0-classes.sql 0.2.0.sql int8vec.sql comments.sql
 PARTS = $(addprefix sql/,preamble.sql vector.sql halfvec.sql sparsevec.sql bit.sql hnsw.sql $(NEW_PARTS))
 UPGRADE_PARTS = $(addprefix sql/,0.1.0--0.2.0.sql $(NEW_PARTS) outdated.sql)
-VECTOR_UPGRADE_PARTS = $(addprefix sql/,from-vector-0.8.200.sql 0.1.0--0.2.0.sql pgvector-1.0.sql 0.2.0.sql int8vec.sql comments.sql outdated.sql)
 VECTOR_VERSION := 1.0.$(shell echo $(EXTVERSION) | awk -F. '{ print 10000 * $$1 + 100 * $$2 + $$3 }')
 CREATE_SCRIPT = sql/built/hnswc--$(EXTVERSION).sql
 UPGRADE_SCRIPT = sql/built/hnswc--0.1.0--$(EXTVERSION).sql
-VECTOR_UPGRADE_SCRIPT = sql/built/vector--0.8.200--$(VECTOR_VERSION).sql
-VECTOR_FILES = sql/built/vector.control sql/built/vector--$(VECTOR_VERSION).sql $(VECTOR_UPGRADE_SCRIPT)
+VECTOR_FILES = sql/built/vector.control sql/built/vector--$(VECTOR_VERSION).sql
 DATA_built = $(CREATE_SCRIPT) $(UPGRADE_SCRIPT)
 DATA = $(wildcard sql/hnswc--*.sql)
 
@@ -75,8 +73,6 @@ $(UPGRADE_SCRIPT): $(UPGRADE_PARTS) hnswc.control
 	$(call join_script,ALTER EXTENSION hnswc UPDATE,$(UPGRADE_PARTS))
 sql/built/vector--$(VECTOR_VERSION).sql: $(PARTS) hnswc.control
 	$(call join_script,CREATE EXTENSION vector,$(PARTS))
-$(VECTOR_UPGRADE_SCRIPT): $(VECTOR_UPGRADE_PARTS) hnswc.control
-	$(call join_script,ALTER EXTENSION vector UPDATE,$(VECTOR_UPGRADE_PARTS))
 sql/built/vector.control: hnswc.control
 	@mkdir -p sql/built
 	sed "s/^comment = .*/comment = 'hnswc under the name of pgvector: vector types and an HNSW index'/; \

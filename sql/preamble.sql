@@ -1,37 +1,40 @@
 -- Raises an error with a hint if the database has pgvector, or this extension under its other name.
+--
+-- Scripts run as superuser, with the extension's schema in search_path. Other users may have put
+-- operators and functions there. So each block that evaluates expressions first takes the schema
+-- out of the path, and restores the path at its end.
 DO $$
 DECLARE
-	other pg_catalog.pg_extension%ROWTYPE;
-	library text;
+	path pg_catalog.text := pg_catalog.current_setting('search_path');
+	target pg_catalog.name := pg_catalog.current_schema();
+	other pg_catalog.record;
 BEGIN
-	-- the extension that has one of the access methods, or a type "vector" in the schema of the new extension
-	SELECT e.* INTO other FROM pg_catalog.pg_depend d JOIN pg_catalog.pg_extension e ON e.oid = d.refobjid
-		WHERE d.refclassid = 'pg_catalog.pg_extension'::pg_catalog.regclass AND d.deptype = 'e' AND (
-			d.classid = 'pg_catalog.pg_am'::pg_catalog.regclass
-				AND d.objid IN (SELECT oid FROM pg_catalog.pg_am WHERE amname IN ('hnsw', 'ivfflat'))
-			OR d.classid = 'pg_catalog.pg_type'::pg_catalog.regclass
-				AND d.objid = (SELECT t.oid FROM pg_catalog.pg_type t
-					JOIN pg_catalog.pg_namespace n ON n.oid = t.typnamespace
-					WHERE t.typname = 'vector' AND n.nspname = pg_catalog.current_schema()))
+	SET LOCAL search_path = pg_catalog, pg_temp;
+	-- the extension that has one of the access methods, or a type "vector" in the target schema
+	SELECT e.* INTO other FROM pg_depend d JOIN pg_extension e ON e.oid = d.refobjid
+		WHERE d.refclassid = 'pg_extension'::regclass AND d.deptype = 'e' AND (
+			d.classid = 'pg_am'::regclass
+				AND d.objid IN (SELECT oid FROM pg_am WHERE amname IN ('hnsw', 'ivfflat'))
+			OR d.classid = 'pg_type'::regclass
+				AND d.objid = (SELECT t.oid FROM pg_type t JOIN pg_namespace n ON n.oid = t.typnamespace
+					WHERE t.typname = 'vector' AND n.nspname = target))
 		LIMIT 1;
 	IF NOT FOUND THEN
-		RETURN;
-	END IF;
-	SELECT p.probin INTO library FROM pg_catalog.pg_depend d JOIN pg_catalog.pg_proc p ON p.oid = d.objid
-		WHERE d.classid = 'pg_catalog.pg_proc'::pg_catalog.regclass AND d.deptype = 'e'
-			AND d.refclassid = 'pg_catalog.pg_extension'::pg_catalog.regclass AND d.refobjid = other.oid
-			AND p.probin IS NOT NULL
-		LIMIT 1;
-	IF library OPERATOR(pg_catalog.=) 'MODULE_PATHNAME' THEN
+		PERFORM set_config('search_path', path, true);
+	ELSIF EXISTS (SELECT FROM pg_depend d JOIN pg_proc p ON p.oid = d.objid
+		WHERE d.classid = 'pg_proc'::regclass AND d.deptype = 'e'
+			AND d.refclassid = 'pg_extension'::regclass AND d.refobjid = other.oid
+			AND p.probin = 'MODULE_PATHNAME')
+	THEN
 		RAISE EXCEPTION 'type "vector" already exists'
 			USING ERRCODE = 'duplicate_object',
-			DETAIL = pg_catalog.format('This database has hnswc already, as the extension "%s".', other.extname),
+			DETAIL = format('This database has hnswc already, as the extension "%s".', other.extname),
 			HINT = 'Nothing more is needed: "hnswc" and "vector" are two names of one extension. '
 				'To change the name, see docs/MIGRATION.md.';
 	ELSE
 		RAISE EXCEPTION 'type "vector" already exists'
 			USING ERRCODE = 'duplicate_object',
-			DETAIL = pg_catalog.format('This database has pgvector, as the extension "%s", version %s.',
+			DETAIL = format('This database has pgvector, as the extension "%s", version %s.',
 				other.extname, other.extversion),
 			HINT = 'To turn it into one with hnswc, with all its tables in place, run '
 				'migrate/pgvector_to_hnswc.sql: see docs/MIGRATION.md.';

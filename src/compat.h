@@ -83,13 +83,6 @@ find_setting(const char *name)
 #define RELATION_OWNERCHECK(relid, role) pg_class_ownercheck(relid, role)
 #endif
 
-/* Called by code that evaluates an index's expressions with the rights of the table's owner. */
-#if PG_VERSION_NUM >= 170000
-#define RESTRICT_SEARCH_PATH() RestrictSearchPath()
-#else
-#define RESTRICT_SEARCH_PATH() ((void) 0)
-#endif
-
 /* Maps the columns of one row type to those of another by name; an error if one is missing. */
 #if PG_VERSION_NUM >= 160000
 #define BUILD_ATTRMAP(to, from) build_attrmap_by_name(to, from, false)

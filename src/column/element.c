@@ -24,7 +24,9 @@
 #include "type/int8vec.h"
 #include "type/sparsevec.h"
 #include "type/vector.h"
+#include "utils/builtins.h"
 #include "utils/lsyscache.h"
+#include "utils/syscache.h"
 #include "utils/varbit.h"
 
 /*
@@ -300,13 +302,17 @@ element_expression(Relation index)
 	const int16 *numbers = index->rd_index->indkey.values;
 	const FormData_pg_attribute *attribute = TupleDescAttr(RelationGetDescr(index), column);
 	int before = 0; /* expressions before this one */
+	bool isnull;
+	Datum stored;
 
 	if (numbers[column] != 0)
 		return (Expr *) makeVar(1, numbers[column], attribute->atttypid, attribute->atttypmod,
 								attribute->attcollation, 0);
 	for (int i = 0; i < column; i++)
 		before += numbers[i] == 0;
-	return list_nth(RelationGetIndexExpressions(index), before);
+	/* RelationGetIndexExpressions() would fold constants, and so run the owner's functions */
+	stored = SysCacheGetAttr(INDEXRELID, index->rd_indextuple, Anum_pg_index_indexprs, &isnull);
+	return list_nth(stringToNode(TextDatumGetCString(stored)), before);
 }
 
 /*

@@ -67,9 +67,9 @@ extern void target_close(IndexTarget *target);
 /* A key column of an index, for queries. */
 typedef struct TargetKey
 {
-	const char *column; /* the column or expression, as SQL */
-	const char *op;     /* its equality operator, as SQL */
-	Oid type;           /* of the column */
+	const char *column;   /* the column or expression, as SQL */
+	const char *equality; /* column = $n, where n is the number of the column */
+	Oid type;             /* of the column */
 } TargetKey;
 
 /* The parts of a search by an index, as SQL with all names qualified. */
@@ -81,7 +81,7 @@ typedef struct TargetSql
 	Oid distance;        /* the distance operator's function */
 	const char *element; /* the indexed column or expression */
 	const char *columns; /* the key columns and the element, separated by commas */
-	const char *op;      /* the distance operator */
+	const char *order;   /* the distance between the element and the parameter after the keys */
 	const char *from;    /* FROM and WHERE for all rows that are in the index */
 } TargetSql;
 
@@ -96,9 +96,11 @@ typedef struct SavedUser
 } SavedUser;
 
 /*
- * If the user may read the whole table, queries run as its owner until target_resume_user(), as in
- * ANALYZE, because expressions of the index are the owner's code. Otherwise they run as the user,
- * so that column privileges and row-level security apply.
+ * If target->is_owner is set, queries run as the table's owner until target_resume_user(), with a
+ * fixed search_path, because expressions of the index are the owner's code.
+ *
+ * Other users stay who they are. They must not become the owner, even with a fixed search_path:
+ * their temporary objects, and functions that their session has compiled, would run as the owner.
  */
 extern void target_assume_owner(const IndexTarget *target, SavedUser *saved);
 extern void target_resume_user(const SavedUser *saved);

@@ -192,6 +192,7 @@ find_exact(Measuring *measuring)
 	int column = measuring->sql.nkeys;
 	Question row;
 
+	check_columns(measuring->index, portal->tupDesc);
 	while (SPI_cursor_fetch(portal, true, FETCH_ROWS), SPI_processed > 0)
 	{
 		MemoryContext old = MemoryContextSwitchTo(row_cxt);
@@ -201,9 +202,10 @@ find_exact(Measuring *measuring)
 			CHECK_FOR_INTERRUPTS();
 			row.key = read_values(measuring, SPI_tuptable->vals[i], SPI_tuptable->tupdesc,
 								  row.values, row.isnull);
+			/* the query excludes nulls, but a function may return another value at each call */
 			for (Question *question = measuring->questions;
 				 question < measuring->questions + test->n; question++)
-				if (question->key == row.key)
+				if (!row.isnull[column] && question->key == row.key)
 					nearest_add(&question->exact, measuring->limit,
 								measure(measuring, row.values[column], question->values[column]));
 			MemoryContextReset(row_cxt);
@@ -234,15 +236,14 @@ plan_search(Measuring *measuring, const Question *question)
 		SPI_freeplan(measuring->plan);
 	measuring->plan_nulls = nulls;
 	initStringInfo(&query);
-	appendStringInfo(&query, "SELECT %s %s $%d %s", sql->element, sql->op, sql->nkeys + 1,
-					 sql->from);
+	appendStringInfo(&query, "SELECT %s %s", sql->order, sql->from);
 	for (int i = 0; i < sql->nkeys; i++)
 	{
 		types[i] = sql->keys[i].type;
 		if (question->isnull[i])
 			appendStringInfo(&query, " AND %s IS NULL", sql->keys[i].column);
 		else
-			appendStringInfo(&query, " AND %s %s $%d", sql->keys[i].column, sql->keys[i].op, i + 1);
+			appendStringInfo(&query, " AND %s", sql->keys[i].equality);
 	}
 	types[sql->nkeys] = sql->type;
 	appendStringInfo(&query, " ORDER BY 1 LIMIT %d", measuring->limit);
@@ -281,7 +282,8 @@ search(Measuring *measuring, const Question *question)
 		bool isnull;
 		Datum distance = SPI_getbinval(SPI_tuptable->vals[i], SPI_tuptable->tupdesc, 1, &isnull);
 
-		nearest_add(&measuring->found, measuring->limit, DatumGetFloat8(distance));
+		if (!isnull)
+			nearest_add(&measuring->found, measuring->limit, DatumGetFloat8(distance));
 	}
 	SPI_freetuptable(SPI_tuptable);
 	leave_out_self(measuring, question, &measuring->found);

@@ -8,7 +8,6 @@
 #include "access/table.h"
 #include "am/am.h"
 #include "catalog/pg_authid.h"
-#include "catalog/pg_operator.h"
 #include "column/element.h"
 #include "column/own.h"
 #include "compat.h"
@@ -19,7 +18,6 @@
 #include "utils/builtins.h"
 #include "utils/fmgroids.h"
 #include "utils/lsyscache.h"
-#include "utils/rls.h"
 #include "utils/ruleutils.h"
 #include "utils/syscache.h"
 
@@ -82,37 +80,34 @@ column_text(Relation index, int column)
 												   Int32GetDatum(column + 1), BoolGetDatum(false)));
 }
 
-/* Returns an operator as SQL, and the OID of its function. */
+/*
+ * Returns `column operator $n` as SQL, with an operator of the column's class. The operands are cast
+ * to the operator's types, so that no other operator of the same name is a better match.
+ */
 static char *
-operator_text(Oid op, Oid *function)
+operation_text(Relation index, int column, const char *text, int strategy, Oid parameter_type)
 {
-	HeapTuple tuple = SearchSysCache1(OPEROID, ObjectIdGetDatum(op));
-	Form_pg_operator form;
-	char *text;
+	Oid type = index->rd_opcintype[column];
+	StringInfoData buffer;
 
-	if (!HeapTupleIsValid(tuple))
-		elog(ERROR, "cache lookup failed for operator %u", op);
-	form = (Form_pg_operator) GETSTRUCT(tuple);
-	*function = form->oprcode;
-	text = psprintf("OPERATOR(%s.%s)", quote_identifier(get_namespace_name(form->oprnamespace)),
-					NameStr(form->oprname));
-	ReleaseSysCache(tuple);
-	return text;
+	initStringInfo(&buffer);
+	generate_operator_clause(&buffer, psprintf("(%s)", text),
+							 TupleDescAttr(RelationGetDescr(index), column)->atttypid,
+							 get_opfamily_member(index->rd_opfamily[column], type, type, strategy),
+							 psprintf("$%d", column + 1), parameter_type);
+	return buffer.data;
 }
 
 static void
 describe_key(Relation index, int column, TargetKey *key)
 {
-	Oid type = index->rd_opcintype[column];
 	Oid collation = index->rd_indcollation[column];
-	Oid equal;
 
 	key->column = column_text(index, column);
 	key->type = TupleDescAttr(RelationGetDescr(index), column)->atttypid;
 	if (OidIsValid(collation))
 		key->column = psprintf("(%s) COLLATE %s", key->column, generate_collation_name(collation));
-	key->op = operator_text(
-		get_opfamily_member(index->rd_opfamily[column], type, type, HNSWC_EQUAL_STRATEGY), &equal);
+	key->equality = operation_text(index, column, key->column, HNSWC_EQUAL_STRATEGY, key->type);
 }
 
 void
@@ -127,8 +122,9 @@ target_describe(const IndexTarget *target, TargetSql *sql)
 	StringInfoData buffer;
 
 	sql->type = type;
-	sql->op = operator_text(distance, &sql->distance);
+	sql->distance = get_opcode(distance);
 	sql->element = column_text(index, column);
+	sql->order = operation_text(index, column, sql->element, HNSWC_DISTANCE_STRATEGY, type);
 	sql->nkeys = column;
 	sql->keys = palloc(Max(column, 1) * sizeof(TargetKey));
 	initStringInfo(&buffer);
@@ -150,27 +146,17 @@ target_describe(const IndexTarget *target, TargetSql *sql)
 	sql->from = buffer.data;
 }
 
-/* Returns true if the user may read all rows of the table, in all columns. */
-static bool
-may_read_all(const IndexTarget *target)
-{
-	Oid table = RelationGetRelid(target->table);
-
-	return target->is_owner || (pg_class_aclcheck(table, GetUserId(), ACL_SELECT) == ACLCHECK_OK &&
-								check_enable_rls(table, InvalidOid, true) != RLS_ENABLED);
-}
-
 void
 target_assume_owner(const IndexTarget *target, SavedUser *saved)
 {
+	Oid user = target->is_owner ? target->table->rd_rel->relowner : GetUserId();
+
 	GetUserIdAndSecContext(&saved->user, &saved->context);
 	saved->nest_level = NewGUCNestLevel();
-	if (may_read_all(target))
-	{
-		SetUserIdAndSecContext(target->table->rd_rel->relowner,
-							   saved->context | SECURITY_RESTRICTED_OPERATION);
-		RESTRICT_SEARCH_PATH();
-	}
+	if (user != saved->user)
+		(void) set_config_option("search_path", "pg_catalog, pg_temp", PGC_USERSET, PGC_S_SESSION,
+								 GUC_ACTION_SAVE, true, 0, false);
+	SetUserIdAndSecContext(user, saved->context | SECURITY_RESTRICTED_OPERATION);
 }
 
 void

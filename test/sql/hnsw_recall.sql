@@ -122,22 +122,6 @@ REVOKE ALL ON "A b"."T x" FROM hnsw_recall_user;
 DROP TABLE "A b"."T x";
 DROP SCHEMA "A b";
 
--- functions in an index are the owner's code, and run as the owner if the user may read the whole table
-CREATE FUNCTION first_two(v vector) RETURNS vector LANGUAGE plpgsql IMMUTABLE AS $$
-BEGIN
-	IF current_user = 'hnsw_recall_user' THEN
-		RAISE EXCEPTION 'the function runs as %', current_user;
-	END IF;
-	RETURN public.subvector(v, 1, 2);
-END $$;
-CREATE INDEX t_function ON t USING hnsw ((first_two(v)::vector(2)) vector_l2_ops);
-GRANT SELECT ON t TO hnsw_recall_user;
-SET ROLE hnsw_recall_user;
-SELECT recall FROM hnsw_recall('t_function', sample => 5, ef => '{400}');
-RESET ROLE;
-REVOKE ALL ON t FROM hnsw_recall_user;
-DROP INDEX t_function;
-DROP FUNCTION first_two;
 DROP ROLE hnsw_recall_user;
 
 -- errors

@@ -7,6 +7,7 @@ use warnings;
 use FindBin;
 use lib $FindBin::RealBin;
 use HnswTest;
+use Lookalikes;
 use File::Copy;
 use File::Path qw(make_path);
 use PostgreSQL::Test::Cluster;
@@ -322,6 +323,16 @@ SKIP:
 	$node->safe_psql('p', 'ALTER EXTENSION vector UPDATE; DROP EXTENSION vector CASCADE');
 	is($node->safe_psql('p', q{SELECT count(*) FROM pg_proc WHERE probin ~ 'hnswc'}), '0', 'DROP EXTENSION vector removes all objects');
 }
+
+# The scripts run as superuser, in a database where other users may have created objects.
+standin_database('planted', 'public', '0.8.0');
+$node->safe_psql('planted', $data);
+plant_lookalikes($node, 'planted', glob "$root/{migrate,sql}/*.sql");
+($status, $stdout, $stderr) = migrate('planted');
+is($status, 0, 'the migration calls no planted function or operator') or diag $stderr;
+like(rename_extension('planted', 'vector'), $ours ? qr/is now called/ : qr/not installed/,
+	'nor does the script that renames the extension');
+is(lookalikes_in_use($node, 'planted'), '', 'no object refers to one');
 $node->stop;
 
 # make install-vector never overwrites pgvector's files, and make uninstall removes all files.

@@ -6,6 +6,7 @@ use warnings;
 use FindBin;
 use lib $FindBin::RealBin;
 use HnswTest;
+use Lookalikes;
 use IO::Uncompress::Gunzip qw(gunzip $GunzipError);
 use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
@@ -102,26 +103,13 @@ foreach my $create ([ 'owned', q{VERSION '0.1.0'} ], [ 'owned_fresh', '' ])
 $node->safe_psql('owned', 'SET ROLE ordinary; ALTER EXTENSION hnswc UPDATE');
 compare('owned', 'owned_fresh', 'upgraded in another schema, by the owner');
 
-# The same for the extension "vector", if it is installed and ours, also after an update from its first version, 0.8.200.
+# The same for the extension "vector", if it is installed and ours.
 SKIP:
 {
-	skip 'the extension "vector" is not installed or not ours', 8
+	skip 'the extension "vector" is not installed or not ours', 3
 		if $node->safe_psql('postgres', q{SELECT count(*) FROM pg_available_extensions WHERE name = 'vector' AND comment LIKE 'hnswc %'}) eq '0';
 	new_database('by_name', "CREATE EXTENSION vector; $helpers");
 	compare('by_name', 'fresh', 'the extension "vector"', by_name => 'vector');
-
-	my $script;
-	gunzip("$FindBin::RealBin/../upgrade/vector--0.8.200.sql.gz" => \$script) or die $GunzipError;
-	$script =~ s/^\\echo.*\n//mg;
-	# The update replaces the functions hnsw_*, and some are no longer in the library: any other function replaces them.
-	$script =~ s/(CREATE FUNCTION hnsw_(?!\w*_support\()[^;]*?AS 'MODULE_PATHNAME')(, '\w+')?/$1, 'hnsw_prewarm'/g;
-	$script =~ s/MODULE_PATHNAME/\$libdir\/hnswc/g;
-	new_database('by_name_old', $helpers);
-	extension_from_script($node, 'by_name_old', 'public', '0.8.200', $script);
-	$node->safe_psql('by_name_old', "$data ALTER EXTENSION vector UPDATE");
-	like($node->safe_psql('by_name_old', q{SELECT extversion FROM pg_extension WHERE extname = 'vector'}), qr/^1\.0\.\d+$/,
-		'clients accept the version as pgvector 0.8 and 1.0');
-	compare('by_name_old', 'fresh', 'the extension "vector" after its update', by_name_old => 'vector');
 }
 
 # A file of format 1: it is not used, queries on the table work as without an index, and REINDEX rebuilds it.
@@ -152,7 +140,13 @@ sub messages
 
 my $search = q{SELECT id FROM t ORDER BY v <-> '[20,10,1]' LIMIT 3};
 my $stats = q{SELECT format_version, dims IS NULL, reindex FROM hnsw_stats('t_idx')};
-like(messages('ALTER EXTENSION hnswc UPDATE'), qr/NOTICE:  indexes to be rebuilt: t_idx\n.*HINT:  REINDEX/s, 'the update names the index');
+my @scripts = glob "$FindBin::RealBin/../../sql/*.sql";
+plant_lookalikes($node, 'formats', @scripts);
+like(messages('ALTER EXTENSION hnswc UPDATE'), qr/NOTICE:  indexes to be rebuilt: public.t_idx\n.*HINT:  REINDEX/s, 'the update names the index');
+is(lookalikes_in_use($node, 'formats'), '', 'the update uses no planted function or operator');
+$node->safe_psql('formats', q{SET search_path = pg_catalog; SET client_min_messages = warning;
+	SELECT format('DROP FUNCTION %s CASCADE', oid::regprocedure) FROM pg_proc
+	WHERE prosrc ~ 'a look-alike runs' \gexec});
 is($node->safe_psql('formats', $stats), '1|t|t', 'hnsw_stats() recommends REINDEX');
 unlike($node->safe_psql('formats', "SET enable_seqscan = off; EXPLAIN $search"), qr/t_idx/, 'searches do not use the old index');
 is($node->safe_psql('formats', $search), "20\n18\n22", 'searches return the nearest rows');
@@ -168,6 +162,17 @@ $node->safe_psql('formats', 'REINDEX INDEX CONCURRENTLY t_idx');
 is($node->safe_psql('formats', "SET enable_seqscan = off; $search"), "51\n18\n22", 'REINDEX rebuilds the index');
 like($node->safe_psql('formats', "SET enable_seqscan = off; EXPLAIN $search"), qr/t_idx/, 'searches use the new index');
 $node->safe_psql('formats', "SELECT hnsw_check('t_idx', true)");
+
+# The install scripts run as superuser, in a schema where other users may have created objects.
+new_database('planted', '');
+plant_lookalikes($node, 'planted', @scripts);
+foreach my $version ('0.1.0', $version)
+{
+	is($node->psql('planted', "CREATE EXTENSION hnswc VERSION '$version'"), 0,
+		"the script of $version calls no planted function or operator");
+	is(lookalikes_in_use($node, 'planted'), '', 'its objects do not refer to one');
+	$node->safe_psql('planted', 'DROP EXTENSION IF EXISTS hnswc');
+}
 $node->stop;
 
 done_testing();
