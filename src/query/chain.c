@@ -25,6 +25,7 @@ typedef struct StepFunction
 	Oid function;
 	StepKind kind;
 	StepKind swapped; /* STEP_CAST if the first argument cannot be the operand */
+	bool truncates;
 } StepFunction;
 
 static const StepFunction step_functions[] = {
@@ -65,13 +66,13 @@ static const StepFunction step_functions[] = {
 	{F_FLOAT4_NUMERIC, STEP_CAST},
 	{F_NUMERIC_NUMERIC_INT4, STEP_ROUND, STEP_CAST},
 	{F_ROUND_NUMERIC_INT4, STEP_ROUND, STEP_CAST},
-	{F_TRUNC_NUMERIC_INT4, STEP_ROUND, STEP_CAST},
+	{F_TRUNC_NUMERIC_INT4, STEP_ROUND, .truncates = true},
 	{F_ROUND_NUMERIC, STEP_ROUND},
-	{F_TRUNC_NUMERIC, STEP_ROUND},
+	{F_TRUNC_NUMERIC, STEP_ROUND, .truncates = true},
 	{F_ROUND_FLOAT8, STEP_ROUND},
 	{F_DROUND, STEP_ROUND},
-	{F_TRUNC_FLOAT8, STEP_ROUND},
-	{F_DTRUNC, STEP_ROUND},
+	{F_TRUNC_FLOAT8, STEP_ROUND, .truncates = true},
+	{F_DTRUNC, STEP_ROUND, .truncates = true},
 	{F_SQRT_FLOAT8, STEP_SQRT},
 	{F_DSQRT, STEP_SQRT},
 	{F_POWER_FLOAT8_FLOAT8, STEP_POWER, STEP_CAST},
@@ -166,6 +167,7 @@ find_function_step(Oid function, List *args, Step *step)
 		return NULL;
 	Assert(list_length(args) == 1 || list_length(args) == 2);
 	step->kind = found->kind;
+	step->truncates = found->truncates;
 	step->operand = NULL;
 	if (list_length(args) == 1)
 		return linitial(args);

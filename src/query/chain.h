@@ -58,9 +58,10 @@ typedef enum StepKind
 typedef struct Step
 {
 	StepKind kind;
-	Node *source;  /* the expression that computes x */
-	Node *operand; /* c; NULL for steps that have none */
-	Oid type;      /* of the result: float8, float4 or numeric */
+	Node *source;   /* the expression that computes x */
+	Node *operand;  /* c; NULL for steps that have none */
+	Oid type;       /* of the result: float8, float4 or numeric */
+	bool truncates; /* STEP_ROUND: towards zero, not to the nearest number */
 } Step;
 
 #define CHAIN_MAX_STEPS 12

@@ -157,14 +157,25 @@ chain_shape(const Chain *chain, const double *operands, Shape *shape)
 
 /* Returns the maximum rounding error of a step's result. */
 static double
-step_error(const Step *step, double c, double result)
+step_error(const Step *step, double result)
 {
 	if (isinf(result))
 		return 0;
-	if (step->kind == STEP_ROUND)
-		return step->operand == NULL ? 1 : pow(10, -c);
 	return step->type == FLOAT4OID ? FLOAT4_ROUNDING * fabs(result) + FLT_MIN
 								   : STEP_ROUNDING * fabs(result);
+}
+
+/* Returns an upper limit for the result of round(x, c) or trunc(x, c), whichever way ties go. */
+static double
+greatest_rounded(const Step *step, double c, double x)
+{
+	double unit = step->operand == NULL ? 1 : pow(10, -c);
+	double units = x / unit;
+
+	if (!isfinite(units) || !isnormal(unit))
+		return isinf(unit) ? INFINITY : x + unit;
+	units += STEP_ROUNDING * fabs(units);
+	return unit * (step->truncates ? trunc(units) : floor(units + 0.5));
 }
 
 /*
@@ -185,8 +196,13 @@ may_pass(const Chain *chain, const double *operands, bool is_less, double bound,
 
 		least = Min(first, last);
 		greatest = Max(first, last);
-		least -= step_error(step, operands[i], least);
-		greatest += step_error(step, operands[i], greatest);
+		if (step->kind == STEP_ROUND)
+		{
+			least = -greatest_rounded(step, operands[i], -least);
+			greatest = greatest_rounded(step, operands[i], greatest);
+		}
+		least -= step_error(step, least);
+		greatest += step_error(step, greatest);
 	}
 	return is_less ? least <= bound : greatest >= bound;
 }
