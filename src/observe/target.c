@@ -8,6 +8,8 @@
 #include "access/table.h"
 #include "am/am.h"
 #include "catalog/pg_authid.h"
+#include "catalog/pg_inherits.h"
+#include "catalog/pg_namespace.h"
 #include "column/element.h"
 #include "column/own.h"
 #include "compat.h"
@@ -40,6 +42,57 @@ check_reader(const IndexTarget *target)
 			 errhint("It takes SELECT on the table, or the role pg_read_all_stats.")));
 }
 
+/* Returns true if Citus manages a table. Its catalog has the table's OID in the first column. */
+static bool
+is_distributed(Oid table)
+{
+	Oid catalog = get_relname_relid("pg_dist_partition", PG_CATALOG_NAMESPACE);
+	Relation relation;
+	ScanKeyData key;
+	SysScanDesc scan;
+	bool found;
+
+	if (!OidIsValid(catalog))
+		return false;
+	relation = table_open(catalog, AccessShareLock);
+	ScanKeyInit(&key, 1, BTEqualStrategyNumber, F_OIDEQ, ObjectIdGetDatum(table));
+	scan = systable_beginscan(relation, InvalidOid, false, NULL, 1, &key);
+	found = HeapTupleIsValid(systable_getnext(scan));
+	systable_endscan(scan);
+	table_close(relation, AccessShareLock);
+	return found;
+}
+
+/*
+ * Reports that a table has rows in shards or child tables, which have indexes of their own. The
+ * chunks of a hypertable are child tables. `elevel` is used if the table has no rows itself.
+ */
+static void
+report_other_rows(const IndexTarget *target, int elevel)
+{
+	Oid table = RelationGetRelid(target->table);
+	const char *index_name = RelationGetRelationName(target->index);
+	const char *name = RelationGetRelationName(target->table);
+
+	if (is_distributed(table))
+		ereport(
+			elevel,
+			(errcode(ERRCODE_WRONG_OBJECT_TYPE),
+			 errmsg("index \"%s\" does not cover the shards of table \"%s\"", index_name, name),
+			 errhint(
+				 "Call the function for the index of each shard, with run_command_on_shards().")));
+	else if (find_inheritance_children(table, NoLock) != NIL)
+		ereport(RelationGetNumberOfBlocks(target->table) == 0 ? elevel : WARNING,
+				(errcode(ERRCODE_WRONG_OBJECT_TYPE),
+				 errmsg("index \"%s\" does not cover the child tables or chunks of table \"%s\"",
+						index_name, name),
+				 errhint("Call the function for the vector index of each. SELECT "
+						 "indexrelid::regclass FROM pg_index JOIN pg_inherits ON inhrelid = "
+						 "indrelid WHERE inhparent = %s::regclass returns their indexes.",
+						 quote_literal_cstr(quote_qualified_identifier(
+							 get_namespace_name(RelationGetNamespace(target->table)), name)))));
+}
+
 void
 target_open(IndexTarget *target, Oid index, bool for_pages)
 {
@@ -47,6 +100,8 @@ target_open(IndexTarget *target, Oid index, bool for_pages)
 	target->is_owner = RELATION_OWNERCHECK(RelationGetRelid(target->table), GetUserId());
 	if (for_pages)
 		check_reader(target);
+	/* the size of an empty index is true, but a check of it would prove nothing */
+	report_other_rows(target, for_pages ? WARNING : ERROR);
 	target->type = element_type(target->index, 0);
 }
 
