@@ -187,24 +187,16 @@ typedef uint32 BufferState;
 #define BUFFER_STATE(buffer) pg_atomic_read_u32(&(buffer)->state)
 #endif
 
-/*
- * True if this backend holds the content lock of a shared buffer that it has pinned; holds it
- * exclusively; holds that of any shared buffer, for assertions: 19 cannot tell that, and the answer
- * is false.
- */
+/* True if the tests were run with this version's buffer descriptors: see store/optimistic.h. */
+#define BUFFER_INTERNALS_ARE_TESTED (PG_VERSION_NUM < 190000)
+
+/* True if this backend holds the exclusive content lock of a shared buffer. For assertions. */
 #if PG_VERSION_NUM >= 190000
-#define BUFFER_IS_LOCKED_BY_ME(buffer) BufferIsLockedByMe(buffer)
 #define BUFFER_IS_EXCLUSIVELY_MINE(buffer) BufferIsLockedByMeInMode(buffer, BUFFER_LOCK_EXCLUSIVE)
-#define ANY_BUFFER_IS_LOCKED_BY_ME() false
 #else
-#define BUFFER_IS_LOCKED_BY_ME(buffer) \
-	LWLockHeldByMe(BufferDescriptorGetContentLock(GetBufferDescriptor((buffer) -1)))
 #define BUFFER_IS_EXCLUSIVELY_MINE(buffer)                                                 \
 	LWLockHeldByMeInMode(BufferDescriptorGetContentLock(GetBufferDescriptor((buffer) -1)), \
 						 LW_EXCLUSIVE)
-#define ANY_BUFFER_IS_LOCKED_BY_ME()                                                    \
-	LWLockAnyHeldByMe(BufferDescriptorGetContentLock(GetBufferDescriptor(0)), NBuffers, \
-					  BUFFERDESC_PAD_TO_SIZE)
 #endif
 
 /*

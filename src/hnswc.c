@@ -19,6 +19,7 @@
 #include "node/node.h"
 #include "observe/observe.h"
 #include "planner/planner.h"
+#include "seed.h"
 #include "store/store.h"
 #include "utils/builtins.h"
 #include "utils/guc.h"
@@ -28,6 +29,7 @@ PG_MODULE_MAGIC;
 
 extern PGDLLEXPORT void _PG_init(void);
 
+int hnsw_seed = 0;
 static int simd_level = DISTANCE_AUTO;
 
 /* In the order of DistanceLevel. */
@@ -115,6 +117,9 @@ _PG_init(void)
 		simd_level_assign, simd_level_show);
 	MarkGUCPrefixReserved("hnswc");
 	/* these define settings, so they come before settings_init() reserves the prefix "hnsw" */
+	DefineCustomIntVariable("hnsw.seed",
+							"Sets the seed of the random choices of builds and inserts.", NULL,
+							&hnsw_seed, 0, 0, INT_MAX, PGC_USERSET, 0, NULL, NULL, NULL);
 	buffers_init();
 	planner_init();
 	counters_init();

@@ -16,6 +16,7 @@
 #include "node/key_columns.h"
 #include "memory.h"
 #include "miscadmin.h"
+#include "seed.h"
 #include "storage/sinval.h"
 #include "storage/standby.h"
 #include "utils/inval.h"
@@ -76,7 +77,8 @@ insert_row(Relation index, IndexState *state, const float *vector, NewElement *s
 	if (state->shape.nkeys > 0)
 		pages->key = key_make(&pages->reader, key, true);
 	graph_insert(insert, &probe->query, &element,
-				 graph_random_layer(state->shape.m, state->shape.layers));
+				 graph_random_layer(state->shape.m, state->shape.layers,
+									seed_row_fraction(&stored->heap_tid)));
 	index_insert_unlock(index, lock);
 }
 
@@ -122,7 +124,7 @@ leave_out(Relation index, IndexState *state, Relation heap, uint16 flag)
 {
 	if (state->broadcast & flag)
 		return;
-	index_leave_out(index, state, flag, true);
+	index_set_flag(index, state, flag, false, true);
 	Assert(!(state->flags & flag));
 	invalidate_plans(heap);
 	state->broadcast |= flag;
@@ -158,8 +160,15 @@ hnswinsert(Relation index, Datum *values, bool *isnull, ItemPointer heap_tid, Re
 		if (state->shape.nkeys > 0)
 			key_columns_probe(key_columns_open(index, state), index, values, isnull, &key);
 		if (state->shape.nincluded > 0)
-			stored.included =
-				included_columns_write(included_columns_open(index, column), values, isnull);
+		{
+			IncludedColumns *included = included_columns_open(index, column);
+
+			/* ALTER TABLE keeps the index's file, and may later restore the column's type */
+			if (included->types != state->shape.included_types &&
+				!(state->flags & META_MIXED_HASHES))
+				index_set_flag(index, state, META_MIXED_HASHES, true, true);
+			stored.included = included_columns_write(included, values, isnull);
+		}
 		if (state->shape.nlists > 0)
 			insert_in_list(index, vector, heap_tid);
 		else

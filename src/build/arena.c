@@ -267,7 +267,7 @@ arena_add_page(Arena *arena, PageKind kind, bool force)
 	added = (force || !shared->full) &&
 			(shared->npages < shared->nchunks * ARENA_CHUNK_PAGES || add_chunk(arena, force)) &&
 			add_page(arena, kind, meta_buffer);
-	UnlockReleaseBuffer(meta_buffer);
+	page_unlock(meta_buffer);
 	if (!added && force)
 		ereport(ERROR, (errcode(ERRCODE_OUT_OF_MEMORY),
 						errmsg("out of memory while building an hnsw index")));
@@ -302,7 +302,7 @@ flush_page(Arena *arena, BlockNumber block, Page page, BlockNumber *heads, Block
 	memcpy(BufferGetPage(buffer), page, BLCKSZ);
 	MarkBufferDirty(buffer);
 	END_CRIT_SECTION();
-	UnlockReleaseBuffer(buffer);
+	page_unlock(buffer);
 }
 
 void
@@ -335,7 +335,7 @@ arena_flush(Arena *arena)
 	}
 	MarkBufferDirty(buffer);
 	END_CRIT_SECTION();
-	UnlockReleaseBuffer(buffer);
+	page_unlock(buffer);
 
 	if (arena->area)
 		for (uint32 i = 0; i < shared->nchunks; i++)

@@ -175,7 +175,7 @@ add_to_key(Arena *arena, NodeId element, Slot *slot)
 							 slot_older(arena->layout, slot));
 	edit_commit(&edit);
 	edit_free(&edit);
-	UnlockReleaseBuffer(buffer);
+	page_unlock(buffer);
 }
 
 static NodeId

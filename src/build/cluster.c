@@ -15,10 +15,10 @@
 
 #include "build/build.h"
 #include "code/metric.h"
-#include "common/pg_prng.h"
 #include "distance/distance.h"
 #include "memory.h"
 #include "miscadmin.h"
+#include "seed.h"
 
 /* A sample is scaled if its greatest absolute value is outside this range. */
 #define SMALL_SAMPLE 0x1p-40f
@@ -38,6 +38,7 @@ typedef struct Training
 	 * nearest centroid so far.
 	 */
 	float *nearest;
+	pg_prng_state random;
 } Training;
 
 static inline const float *
@@ -108,7 +109,7 @@ static uint32
 seed_centroids(Training *training, const uint32 *rows, uint32 n, float *centroids, uint32 k)
 {
 	size_t dims = training->dims;
-	uint32 chosen = (uint32) pg_prng_uint64_range(&pg_global_prng_state, 0, n - 1);
+	uint32 chosen = (uint32) pg_prng_uint64_range(&training->random, 0, n - 1);
 
 	for (uint32 i = 0; i < n; i++)
 		training->nearest[i] = INFINITY;
@@ -129,7 +130,7 @@ seed_centroids(Training *training, const uint32 *rows, uint32 n, float *centroid
 		}
 		if (left <= 0)
 			return c + 1;
-		left *= pg_prng_double(&pg_global_prng_state);
+		left *= pg_prng_double(&training->random);
 		for (chosen = 0; chosen < n - 1 && left >= training->nearest[chosen]; chosen++)
 			left -= training->nearest[chosen];
 	}
@@ -262,7 +263,7 @@ clusters_train(const Coder *coder, const CodeSpec *spec, float *sample, uint32 n
 	uint32 k = Min(nclusters, n / MIN_SAMPLE_PER_CLUSTER);
 	uint32 ngroups = (uint32) ceil(sqrt(k));
 	uint32 most = k + ngroups; /* each group gets at least one cluster */
-	Training training = {.sample = sample, .dims = spec->dims};
+	Training training = {.sample = sample, .dims = spec->dims, .random = seed_generator(0)};
 	double scale;
 	float *centroids;
 	uint32 *rows;

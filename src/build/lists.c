@@ -30,11 +30,11 @@
 #include "build/build.h"
 #include "code/metric.h"
 #include "commands/vacuum.h"
-#include "common/pg_prng.h"
 #include "memory.h"
 #include "miscadmin.h"
 #include "node/vacuum.h"
 #include "postmaster/autovacuum.h"
+#include "seed.h"
 #include "utils/memutils.h"
 
 /* An index with fewer rows keeps its lists, because reading all of them takes little time. */
@@ -63,6 +63,7 @@ typedef struct NewLists
 	float *sample;
 	uint32 sample_size;
 	uint64 nseen; /* elements from which the sample was taken */
+	pg_prng_state random;
 } NewLists;
 
 /*
@@ -87,7 +88,7 @@ read_pages(NewLists *lists, void (*take)(NewLists *lists, BlockNumber block))
 			BlockNumber block = BufferGetBlockNumber(buffer);
 
 			memcpy(lists->page, BufferGetPage(buffer), BLCKSZ);
-			UnlockReleaseBuffer(buffer);
+			page_unlock(buffer);
 			take(lists, block);
 			VACUUM_DELAY_POINT();
 		}
@@ -109,7 +110,7 @@ sample_page(NewLists *lists, BlockNumber block)
 
 		if (!slot_is_live(slot))
 			continue;
-		place = pg_prng_uint64_range(&pg_global_prng_state, 0, lists->nseen);
+		place = pg_prng_uint64_range(&lists->random, 0, lists->nseen);
 		if (lists->nseen < lists->sample_size)
 			memmove(lists->sample + lists->nseen * dims, lists->sample + place * dims,
 					dims * sizeof(float));
@@ -206,7 +207,7 @@ static void
 replace_lists(Relation index, IndexState *state, uint32 wanted, uint32 sample_size)
 {
 	const Coder *coder = state->coder;
-	NewLists lists = {.sample_size = sample_size};
+	NewLists lists = {.sample_size = sample_size, .random = seed_generator(0)};
 	MemoryContext cxt =
 		AllocSetContextCreate(CurrentMemoryContext, "ivfflat training", ALLOCSET_DEFAULT_SIZES);
 	MemoryContext old;

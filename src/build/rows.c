@@ -14,6 +14,7 @@
 #include "build/build.h"
 #include "memory.h"
 #include "miscadmin.h"
+#include "seed.h"
 
 /* Number of rows between two progress reports. */
 #define REPORT_ROWS 256
@@ -225,7 +226,8 @@ insert_in_pages(BuildRows *rows, ItemPointer tid, int layer)
 static void
 insert_in_graph(BuildRows *rows, ItemPointer tid)
 {
-	int layer = graph_random_layer(rows->state->shape.m, rows->state->shape.layers);
+	int layer =
+		graph_random_layer(rows->state->shape.m, rows->state->shape.layers, seed_row_fraction(tid));
 
 	if (insert_in_memory(rows, tid, layer))
 		return;
@@ -250,7 +252,7 @@ static void
 leave_out(Relation index, IndexState *state, uint16 flag)
 {
 	if (state->flags & flag)
-		index_leave_out(index, state, flag, false);
+		index_set_flag(index, state, flag, false, false);
 }
 
 static void
@@ -292,7 +294,8 @@ build_row(Relation index, ItemPointer tid, Datum *values, bool *isnull, bool ali
 double
 build_rows_scan(BuildRows *rows, TableScanDesc scan)
 {
-	return table_index_build_scan(rows->heap, rows->index, rows->info, true, rows->report,
+	/* a serial scan starts at the first block, so that the same table gives the same index */
+	return table_index_build_scan(rows->heap, rows->index, rows->info, scan != NULL, rows->report,
 								  build_row, rows, scan);
 }
 

@@ -20,9 +20,9 @@
 #include "access/tableam.h"
 #include "build/build.h"
 #include "code/metric.h"
-#include "common/pg_prng.h"
 #include "memory.h"
 #include "miscadmin.h"
+#include "seed.h"
 #include "utils/sampling.h"
 
 #define SAMPLE_ROWS 2000
@@ -121,12 +121,13 @@ static void
 choose_blocks(BuildSample *sample, uint32 most)
 {
 	BlockSamplerData sampler;
+	pg_prng_state random = seed_generator(0);
 
-	BlockSampler_Init(&sampler, sample->heap_blocks, most, pg_prng_uint32(&pg_global_prng_state));
+	BlockSampler_Init(&sampler, sample->heap_blocks, most, pg_prng_uint32(&random));
 	sample->blocks = palloc(most * sizeof(BlockNumber));
 	while (BlockSampler_HasMore(&sampler))
 	{
-		uint32 place = (uint32) pg_prng_uint64_range(&pg_global_prng_state, 0, sample->nblocks);
+		uint32 place = (uint32) pg_prng_uint64_range(&random, 0, sample->nblocks);
 
 		sample->blocks[sample->nblocks] = sample->blocks[place];
 		sample->blocks[place] = BlockSampler_Next(&sampler);
@@ -292,8 +293,9 @@ build_sample(Relation heap, Relation index, IndexInfo *info, const IndexShape *s
 void
 build_train(const BuildSample *sample, const IndexShape *shape, void *params)
 {
-	code_train(&shape->spec, pg_prng_uint64(&pg_global_prng_state), sample->vectors,
-			   sample->nordinary, params);
+	pg_prng_state random = seed_generator(0);
+
+	code_train(&shape->spec, pg_prng_uint64(&random), sample->vectors, sample->nordinary, params);
 }
 
 /*

@@ -47,7 +47,7 @@ read_stored(HnswCheck *check, const PageTail *tail, uint32 slot)
 		Buffer buffer = reader_lock_page(&check->reader, block, PAGE_VECTOR, BUFFER_LOCK_SHARE);
 
 		memcpy(to, (char *) BufferGetPage(buffer) + PAGE_STREAM_START + offset, size);
-		UnlockReleaseBuffer(buffer);
+		page_unlock(buffer);
 		to += size;
 		left -= size;
 	}

@@ -213,7 +213,7 @@ check_table(HnswCheck *check)
 	heap.row_cxt =
 		AllocSetContextCreate(CurrentMemoryContext, "hnsw check row", ALLOCSET_DEFAULT_SIZES);
 	heap.included = included_columns_open(check->index, index_vector_column(check->index));
-	heap.has_included = heap.included->types == check->state->shape.included_types;
+	heap.has_included = included_columns_are_current(heap.included, check->state);
 	/*
 	 * ii_Concurrent: use the scan's snapshot, as the first scan of CREATE INDEX CONCURRENTLY does
 	 */

@@ -38,7 +38,7 @@ copy_page(HnswCheck *check, BlockNumber block, PageKind *kind)
 	CHECK_FOR_INTERRUPTS();
 	buffer = reader_lock_any(&check->reader, block, BUFFER_LOCK_SHARE);
 	memcpy(check->page, BufferGetPage(buffer), BLCKSZ);
-	UnlockReleaseBuffer(buffer);
+	page_unlock(buffer);
 	if (PageIsNew(check->page))
 		return false;
 	*kind = page_kind(check->index, block, check->page);

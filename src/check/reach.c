@@ -19,8 +19,8 @@
 
 #include "am/am.h"
 #include "check/check.h"
-#include "common/pg_prng.h"
 #include "miscadmin.h"
+#include "seed.h"
 
 static void
 mark_reached(HnswCheck *check, NodeId node)
@@ -138,13 +138,14 @@ choose_elements(HnswCheck *check)
 {
 	int64 left = check->counts.elements;
 	int64 wanted = Min(check->searches, left);
+	pg_prng_state random = seed_generator(0);
 
 	for (NodeId node = 0; wanted > 0; node++)
 	{
 		Assert(node < check->nnodes && wanted <= left);
 		if ((check->nodes[node] & NODE_STATE) == NODE_LIVE &&
 			check_was_on(check, node, PAGE_ELEMENT) &&
-			pg_prng_uint64_range(&pg_global_prng_state, 0, left-- - 1) < wanted)
+			pg_prng_uint64_range(&random, 0, left-- - 1) < wanted)
 		{
 			check->marks[node] |= MARK_CHOSEN;
 			wanted--;

@@ -83,7 +83,7 @@ slot_copy_read(HnswCheck *check, SlotCopy *copy, NodeId node, PageKind kind)
 		copy->problem = NULL;
 		memcpy(copy->slot, page_slot(layout, page, node_slot(layout, node)), layout->slot_size);
 	}
-	UnlockReleaseBuffer(buffer);
+	page_unlock(buffer);
 	return copy->problem == NULL;
 }
 

@@ -41,7 +41,7 @@ check_read_meta(HnswCheck *check, MetaPage *meta)
 		reader_lock_page(&check->reader, HNSWC_META_BLOCK, PAGE_META, BUFFER_LOCK_SHARE);
 
 	memcpy(meta, page_meta(BufferGetPage(buffer)), sizeof(*meta));
-	UnlockReleaseBuffer(buffer);
+	page_unlock(buffer);
 	/* VACUUM gives an ivfflat index another uid when it replaces the lists */
 	if (meta->uid != check->state->uid && check->state->shape.nlists == 0)
 		page_corrupted(check->index, HNSWC_META_BLOCK, "the meta page is that of another build");
@@ -57,7 +57,7 @@ read_tail(HnswCheck *check, BlockNumber block, PageKind kind, PageTail *tail)
 		return false;
 	buffer = reader_lock_any(&check->reader, block, BUFFER_LOCK_SHARE);
 	*tail = *page_tail(BufferGetPage(buffer));
-	UnlockReleaseBuffer(buffer);
+	page_unlock(buffer);
 	return tail->page_id == HNSWC_PAGE_ID && tail->kind == kind;
 }
 
@@ -113,7 +113,7 @@ check_free_space(HnswCheck *check, PageKind kind)
 		return;
 	buffer = reader_lock_page(&check->reader, HNSWC_META_BLOCK, PAGE_META, BUFFER_LOCK_SHARE);
 	problem = free_list_problem(check, kind, page_meta(BufferGetPage(buffer)));
-	UnlockReleaseBuffer(buffer);
+	page_unlock(buffer);
 	if (problem != NULL)
 		page_corrupted(check->index, HNSWC_META_BLOCK, problem);
 }
@@ -129,7 +129,8 @@ check_meta(HnswCheck *check)
 	check_read_meta(check, &meta);
 	for (int i = 0; i < MAP_LEVELS; i++)
 		has_map |= meta.map_roots[i] != 0;
-	if ((meta.flags & ~(META_NO_NULL | META_NO_ZERO)) != 0 || (has_map && meta.map_stride == 0) ||
+	if ((meta.flags & ~(META_NO_NULL | META_NO_ZERO | META_MIXED_HASHES)) != 0 ||
+		(has_map && meta.map_stride == 0) ||
 		(meta.entry != NODE_NONE && (meta.nkeys > 0 || meta.nlists > 0)))
 		page_corrupted(check->index, HNSWC_META_BLOCK, "a field that is not in use is not zero");
 	if (!(meta.tuples >= 0 && meta.tuples < INFINITY) ||
@@ -160,7 +161,7 @@ follow_list(HnswCheck *check, uint32 list)
 	{
 		BlockNumber block = BufferGetBlockNumber(buffer);
 
-		UnlockReleaseBuffer(buffer);
+		page_unlock(buffer);
 		has_last |= block == head.last;
 		if (block < check->nblocks)
 			check->flags[block] |= ON_LIST;

@@ -404,8 +404,8 @@ typedef struct GraphInsert
 /* Allocates working memory for inserts, in the current memory context. */
 extern GraphInsert *graph_insert_create(GraphStore *store, int ef_construction);
 /*
- * Returns a random highest layer for a new element: floor(-ln(u) / ln(1.5 m)) for a uniform u. The
- * paper's Algorithm 1 divides by ln(m). With ln(1.5 m) there are a third fewer upper nodes and
+ * Returns a random highest layer for a new element: floor(-ln(u) / ln(1.5 m)) where u = 1 - random,
+ * and `random` is uniform in [0, 1). The paper's Algorithm 1 divides by ln(m). With ln(1.5 m) there are a third fewer upper nodes and
  * recall is the same. With ln(2m), recall is lower for a small ef in data with clusters of
  * near-duplicates.
  *
@@ -413,7 +413,7 @@ extern GraphInsert *graph_insert_create(GraphStore *store, int ef_construction);
  * points for layer 0. A smaller sample finds as much until rows are deleted. Then clusters are left
  * without an entry point: with one in (1.5 m)^2 elements, a fifth of the searches missed theirs.
  */
-extern int graph_random_layer(int m, int layers);
+extern int graph_random_layer(int m, int layers, double random);
 /* Returns the average number of nodes above layer 0 per element; 0 if m is 0, without a graph. */
 static inline double
 graph_upper_share(int m, int layers)

@@ -19,16 +19,21 @@
 
 #include <math.h>
 
-#include "common/pg_prng.h"
 #include "graph/graph.h"
 #include "miscadmin.h"
 
 /*
- * A search started far from what it found if its nearest entry is farther away than this multiple
- * of the 2m-th nearest node. Both distances are counted from the nearest node found. In uniform
+ * A search started far from what it found if its nearest entry is farther away than COVER_SPREAD
+ * times the 2m-th nearest node. Both distances are counted from the nearest node found. In uniform
  * data the quotient is less than 2; for a cluster without any entry it is more than 10.
+ *
+ * A cluster needs its entry before it has 2m nodes. Otherwise an insert may miss it and start a
+ * second part, which never gets a link to the first. So the node of rank EARLY_RANK is looked at,
+ * too. The factor is greater, because the distances of few nodes are often similar by chance.
  */
 #define COVER_SPREAD 3
+#define EARLY_RANK 6
+#define EARLY_SPREAD 30
 
 GraphInsert *
 graph_insert_create(GraphStore *store, int ef_construction)
@@ -44,11 +49,9 @@ graph_insert_create(GraphStore *store, int ef_construction)
 }
 
 int
-graph_random_layer(int m, int layers)
+graph_random_layer(int m, int layers, double random)
 {
-	/* pg_prng_double is in [0, 1): 1 minus it is never 0 */
-	double u = 1.0 - pg_prng_double(&pg_global_prng_state);
-	int layer = (int) floor(-log(u) / log(1.5 * m));
+	int layer = (int) floor(-log(1.0 - random) / log(1.5 * m));
 
 	return Min(layer, layers > 0 ? layers : GRAPH_MAX_LAYER);
 }
@@ -82,12 +85,12 @@ insert_select(GraphInsert *insert, int layer)
 }
 
 /*
- * Returns true if the last search started near the nodes that it found. If not, searches for the
- * same vector that come from the layer above may miss them. Always true if the search found fewer
- * than ef nodes.
+ * Returns true if the nearest entry of the last search was at most `factor` times as far as the
+ * rank-th nearest node. If not, searches for the same vector that come from the layer above may
+ * miss these nodes. Always true if the search found fewer than ef nodes.
  */
 static bool
-insert_is_covered(const GraphSearch *search)
+insert_is_covered(const GraphSearch *search, int rank, float factor)
 {
 	float nearest;
 	float spread;
@@ -96,13 +99,12 @@ insert_is_covered(const GraphSearch *search)
 	if (search->npool < search->ef)
 		return true;
 	nearest = search->pool[0].dist;
-	spread =
-		search->pool[Min(GRAPH_CAPACITY(search->store->m, 0), search->npool) - 1].dist - nearest;
+	spread = search->pool[Min(rank, search->npool) - 1].dist - nearest;
 	/*
 	 * If all entries were removed, nearest_entry is infinite. The spread is 0 if all nodes found
 	 * are equally far.
 	 */
-	return spread <= 0 || search->nearest_entry - nearest <= COVER_SPREAD * spread;
+	return spread <= 0 || search->nearest_entry - nearest <= factor * spread;
 }
 
 /*
@@ -177,13 +179,29 @@ insert_search_layer(GraphInsert *insert, const GraphQuery *query, const GraphEle
 		CHECK_FOR_INTERRUPTS();
 		if (!graph_search(search, query, layer, insert->ef_construction, NULL))
 			return;
-		insert->lost = !insert_is_covered(search);
+		insert->lost = !insert_is_covered(search, 2 * insert->store->m, COVER_SPREAD) ||
+					   !insert_is_covered(search, EARLY_RANK, EARLY_SPREAD);
 		insert_keep_live(search, NODE_NONE);
 		if (layer == 0 && absorbed != NULL && (*absorbed = insert_absorbed(insert, query, element)))
 			return;
 		insert_add_far(insert, layer);
 		/* if all selected nodes were removed in the meantime, search again */
 	} while (search->npool > 0 && insert_select(insert, layer) == 0);
+}
+
+/*
+ * Returns true if the element whose highest layer has just been searched needs a node on the next
+ * one. A graph gets its first upper node early: otherwise the first rows may be left without an
+ * entry when a row of another cluster becomes the entry point.
+ */
+static bool
+insert_needs_layer(const GraphInsert *insert, int layer)
+{
+	const GraphSearch *search = insert->search;
+
+	if (search->top == 0)
+		return layer == 0 && search->npool >= insert->store->m;
+	return layer < search->top && insert->lost;
 }
 
 /*
@@ -210,7 +228,7 @@ insert_find_links(GraphInsert *insert, const GraphQuery *query, const GraphEleme
 			insert_search_layer(insert, query, element, on, absorbed);
 			if (absorbed != NULL && *absorbed)
 				return true;
-			raise = absorbed != NULL && on == *layer && on < insert->search->top && insert->lost;
+			raise = absorbed != NULL && on == *layer && insert_needs_layer(insert, on);
 		}
 		*layer += raise;
 		Assert(*layer <= GRAPH_MAX_LAYER);

@@ -92,7 +92,7 @@ take_sample(ReachMeasure *measure)
 /*
  * Inner products of equally long vectors become distances, 0 for vectors of the same direction, if
  * the product of both lengths is added. Does so for all samples and returns the vectors' length.
- * Returns 0 if they differ in length.
+ * Returns 0 if they differ in length, or are so long that their estimates are compressed.
  */
 static float
 shift_samples(ReachMeasure *measure)
@@ -107,7 +107,8 @@ shift_samples(ReachMeasure *measure)
 		greatest = Max(greatest, measure->samples[s].norm);
 	}
 	norm = (least + greatest) / 2;
-	if (!(greatest - least <= NORM_SPREAD * norm))
+	if (!(greatest - least <= NORM_SPREAD * norm &&
+		  code_compressed((double) norm * norm) == norm * norm && isfinite(norm)))
 		return 0;
 	for (int s = 0; s < measure->nsamples; s++)
 		for (int i = 0; i < measure->samples[s].n; i++)

@@ -94,7 +94,7 @@ alloc_take_slot(PageReader *reader, PageEdit *edit, PageKind kind, BlockNumber b
 	(void) page_used(reader, block, page);
 	if (!find_slot(reader->state, page, &place->slot))
 	{
-		UnlockReleaseBuffer(place->buffer);
+		page_unlock(place->buffer);
 		return false;
 	}
 	Assert(place->slot < layout->slots_per_page && place->slot <= tail->used);
@@ -172,7 +172,7 @@ extend_stream(PageReader *reader, Buffer meta_buffer, uint64 size, bool wal)
 		edit_set(&edit, m, &meta->vector_end, block + 1);
 		edit_commit(&edit);
 		edit_free(&edit);
-		UnlockReleaseBuffer(buffer);
+		page_unlock(buffer);
 	}
 	Assert(stream_left(meta) >= size);
 }
@@ -217,7 +217,7 @@ pop_free_page(PageReader *reader, PageKind kind, Buffer meta_buffer, bool wal)
 		edit_commit(&edit);
 		edit_free(&edit);
 	}
-	UnlockReleaseBuffer(buffer);
+	page_unlock(buffer);
 	return old_enough;
 }
 
@@ -232,7 +232,7 @@ alloc_block(PageReader *reader)
 
 		if (PageIsNew(BufferGetPage(buffer)))
 			return buffer;
-		UnlockReleaseBuffer(buffer);
+		page_unlock(buffer);
 	}
 	if (nblocks > page_max_block(&reader->state->layout))
 		ereport(ERROR, (errcode(ERRCODE_PROGRAM_LIMIT_EXCEEDED),
@@ -283,7 +283,7 @@ alloc_add_page(PageReader *reader, PageKind kind, Buffer meta_buffer, bool wal)
 	edit_set(&edit, m, &meta->fill_page[kind], block);
 	edit_commit(&edit);
 	edit_free(&edit);
-	UnlockReleaseBuffer(buffer);
+	page_unlock(buffer);
 }
 
 void
@@ -307,7 +307,7 @@ next_fill_page(PageReader *reader, PageKind kind, BlockNumber full, bool wal)
 	if (meta->fill_page[kind] == full)
 		alloc_next_page(reader, kind, meta_buffer, wal);
 	fill = meta->fill_page[kind];
-	UnlockReleaseBuffer(meta_buffer);
+	page_unlock(meta_buffer);
 	return fill;
 }
 
@@ -405,9 +405,9 @@ alloc_list_page(PageReader *reader, BlockNumber block, PageKind kind)
 		edit_free(&edit);
 	}
 	if (BufferIsValid(last))
-		UnlockReleaseBuffer(last);
-	UnlockReleaseBuffer(buffer);
-	UnlockReleaseBuffer(meta_buffer);
+		page_unlock(last);
+	page_unlock(buffer);
+	page_unlock(meta_buffer);
 }
 
 /* Returns true if a slot contains a dead node or an empty list of duplicates. */
@@ -455,7 +455,7 @@ alloc_free_slots(PageReader *reader, BlockNumber block, PageKind kind, FullTrans
 	edit_free(&edit);
 	listed = (tail->flags & PAGE_ON_FREE_LIST) ||
 			 (nfree == 0 && (kind != PAGE_ELEMENT || page_is_current(reader->state, tail)));
-	UnlockReleaseBuffer(buffer);
+	page_unlock(buffer);
 	if (!listed)
 		alloc_list_page(reader, block, kind);
 	return used - nfree;

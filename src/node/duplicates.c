@@ -65,7 +65,7 @@ first_list_add(PageReader *reader, NodeId owner, NodeId list, const NewElement *
 		edit_free(&edit);
 		added = true;
 	}
-	UnlockReleaseBuffer(buffer);
+	page_unlock(buffer);
 	return added;
 }
 
@@ -88,7 +88,7 @@ new_list(PageReader *reader, NodeId owner, NodeId next, const NewElement *row, b
 	write_row(reader, &edit, place.page, (DuplicateSlot *) place.target, 0, row);
 	edit_commit(&edit);
 	edit_free(&edit);
-	UnlockReleaseBuffer(place.buffer);
+	page_unlock(place.buffer);
 	return place.node;
 }
 
@@ -106,7 +106,7 @@ change_new_list(PageReader *reader, NodeId list, NodeId next, uint16 count, bool
 	edit_field(reader->index, buffer, &slot->next, next, wal);
 	if (count != slot->count)
 		edit_field(reader->index, buffer, &slot->count, count, wal);
-	UnlockReleaseBuffer(buffer);
+	page_unlock(buffer);
 }
 
 /*
@@ -136,7 +136,7 @@ try_add(PageReader *reader, NodeId element, int generation, const NewElement *ro
 		result = 1;
 	}
 	*first = slot->next;
-	UnlockReleaseBuffer(buffer);
+	page_unlock(buffer);
 	return result;
 }
 
@@ -195,6 +195,6 @@ duplicates_next(PageReader *reader, DuplicateCursor *cursor, ItemPointerData *ti
 				page_corrupted(reader->index, block,
 							   "a list of duplicates has a row that cannot be");
 	}
-	UnlockReleaseBuffer(buffer);
+	page_unlock(buffer);
 	return n;
 }

@@ -156,10 +156,12 @@ typedef enum RerankSource
 	RERANK_TABLE, /* the row of the table */
 } RerankSource;
 
-/* Flags of the meta page. Each is set until a row is left out of the index for that reason. */
+/* Flags of the meta page. Each changes at most once between two builds. */
 #define META_NO_NULL 0x0001 /* no row was left out because its vector is null */
 /* no row was left out because its vector is zero, which has no cosine distance */
 #define META_NO_ZERO 0x0002
+/* a row was inserted while an included column had a type with another hash function */
+#define META_MIXED_HASHES 0x0004
 
 /*
  * Number of levels of the row map. Four levels are enough for 2,040^3 leaves and the largest table.
@@ -184,7 +186,7 @@ typedef struct MetaPage
 	uint16 slot_size;
 	uint16 slot_start; /* byte offset of slot 0 on its page */
 	uint16 slots_per_page;
-	uint16 flags;       /* META_NO_NULL, META_NO_ZERO; may change */
+	uint16 flags;       /* META_*; may change */
 	uint32 params_size; /* bytes of data on the parameter pages, which start at params_block */
 	BlockNumber params_block;
 	/* The fields from here on may change, unless their comments say otherwise. */

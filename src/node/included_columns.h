@@ -65,6 +65,13 @@ extern IncludedColumns *included_columns_open(Relation index, int vector);
 extern const char *included_columns_write(IncludedColumns *columns, const Datum *values,
 										  const bool *isnull);
 
+/* Returns true if all stored values were hashed as the columns' present types are. */
+static inline bool
+included_columns_are_current(const IncludedColumns *columns, const IndexState *state)
+{
+	return columns->types == state->shape.included_types && !(state->flags & META_MIXED_HASHES);
+}
+
 /* Returns true if column number `column`, counted from the first included one, is null. */
 static inline bool
 included_is_null(const char *included, int column)

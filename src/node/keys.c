@@ -84,7 +84,7 @@ path_start(PageReader *reader, uint64 hash, KeyPath *path)
 	*path = (KeyPath){.at = NODE_NONE, .word = (int) key_root_word(hash)};
 	buffer = lock_word(reader, path, BUFFER_LOCK_SHARE, &word);
 	path->next = *word;
-	UnlockReleaseBuffer(buffer);
+	page_unlock(buffer);
 }
 
 void
@@ -97,7 +97,7 @@ key_read(PageReader *reader, NodeId key, KeySlot *copy)
 		page_corrupted(reader->index, node_block(&reader->state->layout, key),
 					   "a key is longer than its slot");
 	memcpy(copy, slot, sizeof(KeySlot) + slot->size);
-	UnlockReleaseBuffer(buffer);
+	page_unlock(buffer);
 }
 
 /*
@@ -152,7 +152,7 @@ create_key(PageReader *reader, const KeyProbe *probe, bool wal)
 	edit_write(&edit, place.page, (char *) place.target + sizeof(head), probe->value, probe->size);
 	edit_commit(&edit);
 	edit_free(&edit);
-	UnlockReleaseBuffer(place.buffer);
+	page_unlock(place.buffer);
 	return place.node;
 }
 
@@ -169,7 +169,7 @@ path_extend(PageReader *reader, KeyPath *path, NodeId key, bool wal)
 	path->next = *word;
 	if (path->next == NODE_NONE)
 		edit_field(reader->index, buffer, word, key, wal);
-	UnlockReleaseBuffer(buffer);
+	page_unlock(buffer);
 	return path->next == NODE_NONE;
 }
 
@@ -202,7 +202,7 @@ key_word(PageReader *reader, NodeId key, Size field)
 	Buffer buffer = lock_key(reader, key, BUFFER_LOCK_SHARE, &slot);
 	uint32 word = *(uint32 *) ((char *) slot + field);
 
-	UnlockReleaseBuffer(buffer);
+	page_unlock(buffer);
 	return word;
 }
 
@@ -216,7 +216,7 @@ key_replace(PageReader *reader, NodeId key, Size field, uint32 expected, uint32 
 
 	if (same && value != expected)
 		edit_field(reader->index, buffer, word, value, wal);
-	UnlockReleaseBuffer(buffer);
+	page_unlock(buffer);
 	return same;
 }
 

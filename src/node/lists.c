@@ -63,7 +63,7 @@ read_head(PageReader *reader, uint32 list)
 		reader_lock_page(reader, head_block(reader, list), PAGE_LISTS, BUFFER_LOCK_SHARE);
 	ListHead head = *page_head(buffer, list);
 
-	UnlockReleaseBuffer(buffer);
+	page_unlock(buffer);
 	return head;
 }
 
@@ -99,7 +99,7 @@ link_page(PageReader *reader, uint32 list, Buffer meta_buffer, Buffer head_buffe
 	edit_set(&edit, h, &head->last, block);
 	edit_commit(&edit);
 	edit_free(&edit);
-	UnlockReleaseBuffer(buffer);
+	page_unlock(buffer);
 }
 
 /*
@@ -126,11 +126,11 @@ add_page(PageReader *reader, uint32 list, BlockNumber full, bool wal)
 			last_buffer = reader_lock_page(reader, full, PAGE_ELEMENT, BUFFER_LOCK_EXCLUSIVE);
 		link_page(reader, list, meta_buffer, head_buffer, last_buffer, wal);
 		if (BufferIsValid(last_buffer))
-			UnlockReleaseBuffer(last_buffer);
+			page_unlock(last_buffer);
 	}
 	last = page_head(head_buffer, list)->last;
-	UnlockReleaseBuffer(head_buffer);
-	UnlockReleaseBuffer(meta_buffer);
+	page_unlock(head_buffer);
+	page_unlock(meta_buffer);
 	return last;
 }
 
@@ -158,7 +158,7 @@ set_free(PageReader *reader, uint32 list, BlockNumber expected, BlockNumber bloc
 		edit_commit(&edit);
 		edit_free(&edit);
 	}
-	UnlockReleaseBuffer(buffer);
+	page_unlock(buffer);
 }
 
 /*
@@ -182,7 +182,7 @@ find_freed(PageReader *reader, uint32 list, BlockNumber block, bool *any)
 		(void) page_used(reader, block, page);
 		*any |= page_tail(page)->nfree > 0;
 		found = alloc_find_freed(reader->state, page, &slot);
-		UnlockReleaseBuffer(buffer);
+		page_unlock(buffer);
 		if (found)
 			return block;
 		CHECK_FOR_INTERRUPTS();
@@ -240,7 +240,7 @@ list_note_free(PageReader *reader, BlockNumber block)
 	uint32 list = page_tail(BufferGetPage(buffer))->list - reader->state->first_list;
 	ListHead head;
 
-	UnlockReleaseBuffer(buffer);
+	page_unlock(buffer);
 	if (list >= reader->state->shape.nlists)
 		return false;
 	head = read_head(reader, list);

@@ -33,6 +33,7 @@
 #include "graph/graph.h"
 #include "node/cluster.h"
 #include "node/format.h"
+#include "seed.h"
 #include "storage/bufmgr.h"
 #include "store/store.h"
 #include "utils/rel.h"
@@ -114,6 +115,8 @@ typedef struct IndexState
  * report damage.
  */
 extern uint32 index_format_version(Relation index);
+/* Raises an error if the index has another format version than this library. */
+extern void index_check_version(Relation index);
 /*
  * Called before a change of the table is applied to the index. Returns true if the index has
  * another format version, so that the change must not be applied. In this case it marks the index
@@ -205,11 +208,8 @@ typedef struct IndexStatistics
 extern void index_set_statistics(Relation index, const IndexStatistics *statistics);
 /* Records the present size of the file as the size after the build (MetaPage.built_blocks). */
 extern void index_set_built(Relation index);
-/*
- * Records that a row of the table is not in the index, because its vector is null or zero: clears
- * `flag`, which is META_NO_NULL or META_NO_ZERO. Takes the exclusive lock of the meta page.
- */
-extern void index_leave_out(Relation index, IndexState *state, uint16 flag, bool wal);
+/* Sets or clears one of the flags META_*. Takes the exclusive lock of the meta page. */
+extern void index_set_flag(Relation index, IndexState *state, uint16 flag, bool value, bool wal);
 /* Computes the layout of an index's pages. Raises an error if a slot does not fit on a page. */
 extern void index_shape_layout(const IndexShape *shape, PageLayout *layout);
 /*
@@ -296,7 +296,7 @@ extern Buffer alloc_block(PageReader *reader);
 
 /*
  * Locks the page of a node and sets *slot to the node's slot. The caller releases the buffer with
- * UnlockReleaseBuffer(). Raises the errors of reader_lock_page().
+ * page_unlock(). Raises the errors of reader_lock_page().
  */
 static inline Buffer
 lock_slot(PageReader *reader, NodeId node, PageKind kind, int mode, Slot **slot)
@@ -429,6 +429,7 @@ typedef struct PageStore
 	uint32 list;  /* ivfflat: the list to which new elements are added */
 	char *copies; /* buffer for the results of codes() */
 	Size copies_size;
+	pg_prng_state random; /* for GraphStore.random */
 	/*
 	 * Returns true if the search may return an element, judging by its rows. Other elements are
 	 * marked CANDIDATE_UNWANTED. NULL: all elements are wanted. The rows were read without a lock,

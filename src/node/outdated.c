@@ -7,6 +7,9 @@
  * abandoned. Otherwise an older library, which can read its format, would miss new rows and return
  * deleted ones.
  *
+ * An index of a newer format is in use by sessions that have a newer library. It is never
+ * abandoned: changes of its table raise an error instead.
+ *
  * All format versions start with the same fields: magic, version and uid (MetaPage). In an
  * abandoned index, version is 0, and uid is 0, too, so that sessions that have the index open
  * notice the change.
@@ -38,10 +41,28 @@ index_format_version(Relation index)
 		version = ABANDONED_VERSION;
 	else if (!PageIsNew(page) && page_meta(page)->magic == HNSWC_MAGIC)
 		version = page_meta(page)->version;
-	UnlockReleaseBuffer(buffer);
+	page_unlock(buffer);
 	if (version == HNSWC_VERSION)
 		index->rd_amcache = MemoryContextAlloc(index->rd_indexcxt, 1);
 	return version;
+}
+
+void
+index_check_version(Relation index)
+{
+	uint32 version = index_format_version(index);
+
+	if (version == HNSWC_VERSION)
+		return;
+	ereport(ERROR,
+			(errcode(ERRCODE_INDEX_CORRUPTED),
+			 version == 0 ? errmsg("index \"%s\" was built by another release or implementation",
+								   RelationGetRelationName(index))
+						  : errmsg("index \"%s\" has format version %u, but this is version %u",
+								   RelationGetRelationName(index), version, HNSWC_VERSION),
+			 version > HNSWC_VERSION ? errhint("Connect again: this session has loaded an earlier "
+											   "release. After a downgrade, REINDEX the index.")
+									 : errhint("REINDEX the index.")));
 }
 
 bool
@@ -52,8 +73,11 @@ index_is_abandoned(Relation index)
 	MetaPage *meta;
 	int page;
 
-	if (index_format_version(index) == HNSWC_VERSION)
+	if (index_format_version(index) >= HNSWC_VERSION)
+	{
+		index_check_version(index);
 		return false;
+	}
 	buffer = page_lock(index, HNSWC_META_BLOCK, PAGE_ANY, BUFFER_LOCK_EXCLUSIVE);
 	meta = page_meta(BufferGetPage(buffer));
 	if (meta->magic != HNSWC_MAGIC || meta->version != ABANDONED_VERSION)
@@ -66,6 +90,6 @@ index_is_abandoned(Relation index)
 		edit_commit(&edit);
 		edit_free(&edit);
 	}
-	UnlockReleaseBuffer(buffer);
+	page_unlock(buffer);
 	return true;
 }

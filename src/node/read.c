@@ -20,7 +20,6 @@
 
 #include <math.h>
 
-#include "common/pg_prng.h"
 #include "node/node.h"
 #include "store/optimistic.h"
 #include "utils/memutils.h"
@@ -336,15 +335,15 @@ page_store_random(GraphStore *store)
 
 	for (int i = 0; i < RANDOM_TRIES && found == NODE_NONE; i++)
 	{
-		BlockNumber block = (BlockNumber) pg_prng_uint64_range(&pg_global_prng_state,
-															   HNSWC_META_BLOCK, nblocks - 1);
+		BlockNumber block =
+			(BlockNumber) pg_prng_uint64_range(&pages->random, HNSWC_META_BLOCK, nblocks - 1);
 		Buffer buffer = reader_lock_any(reader, block, BUFFER_LOCK_SHARE);
 		Page page = BufferGetPage(buffer);
 
 		if (!PageIsNew(page) && page_tail(page)->page_id == HNSWC_PAGE_ID &&
 			page_tail(page)->kind == PAGE_ELEMENT && page_used(reader, block, page) > 0)
 		{
-			uint32 at = (uint32) pg_prng_uint64_range(&pg_global_prng_state, 0,
+			uint32 at = (uint32) pg_prng_uint64_range(&pages->random, 0,
 													  page_used(reader, block, page) - 1);
 			Slot *slot = page_slot(layout, page, at);
 
@@ -353,7 +352,7 @@ page_store_random(GraphStore *store)
 			if (slot_is_live(slot) && layout->key_offset > 0)
 				pages->key = *slot_key(layout, slot);
 		}
-		UnlockReleaseBuffer(buffer);
+		page_unlock(buffer);
 	}
 	return found;
 }
@@ -365,6 +364,7 @@ page_store_open(Relation index, IndexState *state, bool wal)
 
 	reader_init(&pages->reader, index, state);
 	pages->wal = wal;
+	pages->random = seed_generator(0);
 	pages->store.coder = state->coder;
 	pages->store.vector_coder = state->layout.vector_size > 0 ? state->vector_coder : NULL;
 	pages->store.m = state->shape.m;

@@ -107,8 +107,8 @@ add_page(PageReader *reader, Buffer meta_buffer, BlockNumber parent, uint32 word
 	edit_commit(&edit);
 	edit_free(&edit);
 	if (BufferIsValid(parent_buffer))
-		UnlockReleaseBuffer(parent_buffer);
-	UnlockReleaseBuffer(buffer);
+		page_unlock(parent_buffer);
+	page_unlock(buffer);
 	return block;
 }
 
@@ -158,13 +158,13 @@ rowmap_set(PageReader *reader, const ItemPointerData *tid, NodeId node, bool wal
 
 		block = find_leaf(reader, meta->map_roots, leaf, meta_buffer, wal);
 		memcpy(state->map_roots, meta->map_roots, sizeof(state->map_roots));
-		UnlockReleaseBuffer(meta_buffer);
+		page_unlock(meta_buffer);
 	}
 	buffer = reader_lock_page(reader, block, PAGE_MAP_LEAF, BUFFER_LOCK_EXCLUSIVE);
 	edit_field(reader->index, buffer,
 			   &map_words(BufferGetPage(buffer))[map_first_word(state, heap_block) + offset - 1],
 			   node, wal);
-	UnlockReleaseBuffer(buffer);
+	page_unlock(buffer);
 }
 
 NodeId

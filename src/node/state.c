@@ -77,25 +77,6 @@ make_coder(const CodeSpec *spec, const void *params)
 	return coder_init(palloc_on_line(coder_size(spec)), spec, params);
 }
 
-/* Raises an error if the index has another format version. */
-static void
-check_version(Relation index)
-{
-	uint32 version = index_format_version(index);
-
-	if (version == HNSWC_VERSION)
-		return;
-	ereport(ERROR,
-			(errcode(ERRCODE_INDEX_CORRUPTED),
-			 version == 0 ? errmsg("index \"%s\" was built by another release or implementation",
-								   RelationGetRelationName(index))
-						  : errmsg("index \"%s\" has format version %u, but this is version %u",
-								   RelationGetRelationName(index), version, HNSWC_VERSION),
-			 version > HNSWC_VERSION
-				 ? errhint("Connect again: this session has loaded an earlier release.")
-				 : errhint("REINDEX the index.")));
-}
-
 void
 index_read_meta(Relation index, MetaPage *meta)
 {
@@ -105,12 +86,12 @@ index_read_meta(Relation index, MetaPage *meta)
 	if (RelationGetNumberOfBlocks(index) == 0)
 		page_corrupted(index, HNSWC_META_BLOCK, "the file is empty");
 	/* check the version first, because other versions may have other kinds of page */
-	check_version(index);
+	index_check_version(index);
 	buffer = page_lock(index, HNSWC_META_BLOCK, PAGE_ANY, BUFFER_LOCK_SHARE);
 	page = BufferGetPage(buffer);
 	memcpy(meta, page_meta(page), sizeof(*meta));
 	page_check(index, HNSWC_META_BLOCK, page, PAGE_META);
-	UnlockReleaseBuffer(buffer);
+	page_unlock(buffer);
 	if (meta->magic != HNSWC_MAGIC)
 		page_corrupted(index, HNSWC_META_BLOCK, "the meta page has a wrong magic number");
 }
@@ -130,7 +111,7 @@ read_params(Relation index, IndexState *state, BlockNumber block, uint32 size)
 		Buffer buffer = page_lock(index, block, PAGE_PARAMS, BUFFER_LOCK_SHARE);
 
 		memcpy(to, (char *) BufferGetPage(buffer) + PAGE_STREAM_START, part);
-		UnlockReleaseBuffer(buffer);
+		page_unlock(buffer);
 		to += part;
 		size -= part;
 		block++;
@@ -384,7 +365,7 @@ finish_page(Buffer buffer, bool wal)
 	if (wal)
 		log_newpage_buffer(buffer, true);
 	END_CRIT_SECTION();
-	UnlockReleaseBuffer(buffer);
+	page_unlock(buffer);
 }
 
 /* Returns a random number that identifies the contents of the meta page. */
@@ -520,7 +501,7 @@ index_set_statistics(Relation index, const IndexStatistics *statistics)
 		edit_commit(&edit);
 		edit_free(&edit);
 	}
-	UnlockReleaseBuffer(buffer);
+	page_unlock(buffer);
 }
 
 void
@@ -530,22 +511,20 @@ index_set_built(Relation index)
 	Buffer buffer = page_lock(index, HNSWC_META_BLOCK, PAGE_META, BUFFER_LOCK_EXCLUSIVE);
 
 	edit_field(index, buffer, &page_meta(BufferGetPage(buffer))->built_blocks, nblocks, true);
-	UnlockReleaseBuffer(buffer);
+	page_unlock(buffer);
 }
 
 void
-index_leave_out(Relation index, IndexState *state, uint16 flag, bool wal)
+index_set_flag(Relation index, IndexState *state, uint16 flag, bool value, bool wal)
 {
-	Buffer buffer;
-	MetaPage *meta;
+	Buffer buffer = page_lock(index, HNSWC_META_BLOCK, PAGE_META, BUFFER_LOCK_EXCLUSIVE);
+	MetaPage *meta = page_meta(BufferGetPage(buffer));
+	uint16 flags = value ? meta->flags | flag : meta->flags & ~flag;
 
-	Assert(flag == META_NO_NULL || flag == META_NO_ZERO);
-	buffer = page_lock(index, HNSWC_META_BLOCK, PAGE_META, BUFFER_LOCK_EXCLUSIVE);
-	meta = page_meta(BufferGetPage(buffer));
-	if (meta->flags & flag)
-		edit_field(index, buffer, &meta->flags, (uint16) (meta->flags & ~flag), wal);
-	UnlockReleaseBuffer(buffer);
-	state->flags &= ~flag;
+	if (meta->flags != flags)
+		edit_field(index, buffer, &meta->flags, flags, wal);
+	page_unlock(buffer);
+	state->flags = flags;
 }
 
 void
@@ -582,7 +561,7 @@ has_kind(Relation index, BlockNumber block, PageKind kind)
 		return false;
 	buffer = page_lock(index, block, PAGE_ANY, BUFFER_LOCK_SHARE);
 	same = page_tail(BufferGetPage(buffer))->kind == kind;
-	UnlockReleaseBuffer(buffer);
+	page_unlock(buffer);
 	return same;
 }
 
@@ -647,7 +626,7 @@ index_add_lists(Relation index, const IndexState *state, const Clusters *cluster
 	edit_set(&edit, page, &target->former_params, meta->params_block);
 	edit_commit(&edit);
 	edit_free(&edit);
-	UnlockReleaseBuffer(buffer);
+	page_unlock(buffer);
 	pfree(params);
 	return create_state(index, meta);
 }
@@ -674,5 +653,5 @@ index_use_lists(Relation index, const MetaPage *meta)
 			 U64FromFullTransactionId(ReadNextFullTransactionId()));
 	edit_commit(&edit);
 	edit_free(&edit);
-	UnlockReleaseBuffer(buffer);
+	page_unlock(buffer);
 }

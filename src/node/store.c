@@ -27,7 +27,7 @@ page_store_set_entry(GraphStore *store, NodeId expected, NodeId node, int layer)
 	set = meta->entry == expected;
 	if (set)
 		edit_field(pages->reader.index, buffer, &meta->entry, node, pages->wal);
-	UnlockReleaseBuffer(buffer);
+	page_unlock(buffer);
 	return set;
 }
 
@@ -113,8 +113,8 @@ page_store_create(GraphStore *store, const GraphElement *element, int layer, Nod
 	edit_commit(&edit);
 	edit_free(&edit);
 	if (BufferIsValid(key_buffer))
-		UnlockReleaseBuffer(key_buffer);
-	UnlockReleaseBuffer(place.buffer);
+		page_unlock(key_buffer);
+	page_unlock(place.buffer);
 	if (layer == 0)
 		rowmap_set(reader, &element->stored->heap_tid, place.node, pages->wal);
 	return place.node;
@@ -173,7 +173,7 @@ page_store_relink(GraphStore *store, NodeId node, int layer, const NodeId *expec
 
 	Assert(nwanted <= capacity && nexpected <= capacity && !pages->reader.lock &&
 		   !page_lock_is_held());
-	LockBuffer(buffer, BUFFER_LOCK_EXCLUSIVE);
+	page_lock_pinned(pages->reader.index, buffer, BUFFER_LOCK_EXCLUSIVE);
 	if (slot_is_on(slot, layer))
 	{
 		NodeId *links = slot_links(layout, slot);
@@ -192,7 +192,7 @@ page_store_relink(GraphStore *store, NodeId node, int layer, const NodeId *expec
 			edit_free(&edit);
 		}
 	}
-	UnlockReleaseBuffer(buffer);
+	page_unlock(buffer);
 	return done;
 }
 

@@ -198,7 +198,7 @@ mark_block(HnswVacuum *vacuum, BlockNumber block)
 		 * The server stopped after extending the file and before writing the page. An insert may
 		 * use it before links are repaired, so it stays a PAGE_ELEMENT, as all blocks are at first.
 		 */
-		UnlockReleaseBuffer(buffer);
+		page_unlock(buffer);
 		return;
 	}
 	kind = page_kind(vacuum->info->index, block, page);
@@ -210,7 +210,7 @@ mark_block(HnswVacuum *vacuum, BlockNumber block)
 			tail->flags & PAGE_ON_FREE_LIST ? BLOCK_OTHER : PAGE_ELEMENT | BLOCK_HAS_FREE;
 	else if (kind == PAGE_ELEMENT || kind == PAGE_DUPLICATE)
 		mark_page(vacuum, block, buffer);
-	UnlockReleaseBuffer(buffer);
+	page_unlock(buffer);
 }
 
 /*
@@ -283,7 +283,7 @@ settle_element(HnswVacuum *vacuum, NodeId element)
 			edit_field(vacuum->info->index, buffer, &slot->state, SLOT_DEAD, true);
 			add_dead(vacuum, node_block(layout, element), element, slot);
 		}
-		UnlockReleaseBuffer(buffer);
+		page_unlock(buffer);
 		VACUUM_DELAY_POINT();
 	} while (next != NODE_NONE);
 }
@@ -316,7 +316,7 @@ vacuum_mark(HnswVacuum *vacuum)
 				reader_lock_page(vacuum->reader, block, PAGE_UPPER, BUFFER_LOCK_EXCLUSIVE);
 
 			mark_page(vacuum, block, buffer);
-			UnlockReleaseBuffer(buffer);
+			page_unlock(buffer);
 			VACUUM_DELAY_POINT();
 		}
 }

@@ -108,9 +108,9 @@ repair_older(HnswVacuum *vacuum, NodeId element)
 	/* only vacuum changes this word, so it may be read without a lock */
 	NodeId older = skip_dead(vacuum, *slot_key(layout, slot), *slot_older(layout, slot));
 
-	LockBuffer(buffer, BUFFER_LOCK_EXCLUSIVE);
+	page_lock_pinned(vacuum->info->index, buffer, BUFFER_LOCK_EXCLUSIVE);
 	edit_field(vacuum->info->index, buffer, slot_older(layout, slot), older, true);
-	UnlockReleaseBuffer(buffer);
+	page_unlock(buffer);
 }
 
 /* Replaces a node's links to dead nodes, if it has any, and counts it for its graph. */
@@ -159,7 +159,7 @@ repair_page(Repairer *repairer, BlockNumber block)
 	uint32 used;
 
 	memcpy(copy.data, BufferGetPage(buffer), BLCKSZ);
-	UnlockReleaseBuffer(buffer);
+	page_unlock(buffer);
 	if (PageIsNew(copy.data) || !has_nodes(page_tail(copy.data)->kind))
 		return;
 	page_check(vacuum->info->index, block, copy.data, PAGE_ANY_NODE);
@@ -288,7 +288,7 @@ follow_links(Repairer *repairer, NodeId node)
 		reach(repairer, slot->next);
 	for (int i = 0; i < n && slot_is_live(slot); i++)
 		reach(repairer, links[i]);
-	UnlockReleaseBuffer(buffer);
+	page_unlock(buffer);
 }
 
 /* Follows the links of all reached nodes, in passes over the index. */

@@ -38,7 +38,7 @@ vector_write(PageReader *reader, uint64 position, const void *data, bool wal)
 			edit_set(&edit, 0, &((PageHeader) page)->pd_lower, offset + size);
 		edit_commit(&edit);
 		edit_free(&edit);
-		UnlockReleaseBuffer(buffer);
+		page_unlock(buffer);
 		from += size;
 		position += size;
 	}

@@ -23,10 +23,10 @@
 #include "code/code.h"
 #include "code/metric.h"
 #include "column/element.h"
-#include "common/pg_prng.h"
 #include "memory.h"
 #include "miscadmin.h"
 #include "observe/observe.h"
+#include "seed.h"
 #include "storage/bufmgr.h"
 #include "utils/builtins.h"
 #include "utils/memutils.h"
@@ -84,6 +84,7 @@ typedef struct Stats
 	Drift drift;
 	double drift_share; /* share of the pages read whose elements are added to `drift` */
 	char *page;         /* copy of the page that is being counted */
+	pg_prng_state random;
 } Stats;
 
 static void
@@ -138,7 +139,7 @@ count_nodes(Stats *stats, BlockNumber block, Page page)
 	PageCounts *counts = &stats->counts;
 	uint32 used = page_used(&stats->reader, block, page);
 	bool add_drift =
-		stats->drift.centroid != NULL && pg_prng_double(&pg_global_prng_state) < stats->drift_share;
+		stats->drift.centroid != NULL && pg_prng_double(&stats->random) < stats->drift_share;
 
 	Assert(used <= layout->slots_per_page);
 	for (uint32 i = 0; i < used; i++)
@@ -189,7 +190,7 @@ count_page(Stats *stats, BlockNumber block)
 	CHECK_FOR_INTERRUPTS();
 	buffer = reader_lock_any(&stats->reader, block, BUFFER_LOCK_SHARE);
 	memcpy(page, BufferGetPage(buffer), BLCKSZ);
-	UnlockReleaseBuffer(buffer);
+	page_unlock(buffer);
 	if (PageIsNew(page))
 		stats->counts.empty_pages++;
 	else
@@ -233,7 +234,7 @@ count_pages(Stats *stats, bool exact)
 	}
 	else
 	{
-		BlockSampler_Init(&sampler, others, SAMPLE_BLOCKS, pg_prng_uint32(&pg_global_prng_state));
+		BlockSampler_Init(&sampler, others, SAMPLE_BLOCKS, pg_prng_uint32(&stats->random));
 		while (BlockSampler_HasMore(&sampler))
 			count_page(stats, first + BlockSampler_Next(&sampler));
 		scale(&stats->counts, (double) others / SAMPLE_BLOCKS);
@@ -397,7 +398,7 @@ Datum
 hnsw_stats(PG_FUNCTION_ARGS)
 {
 	IndexTarget target;
-	Stats stats = {0};
+	Stats stats = {.random = seed_generator(0)};
 	ResultRow row;
 	Datum result;
 

@@ -266,7 +266,7 @@ find_tests(PlanState *node, Included *included)
 }
 
 IncludedTests *
-included_tests_find(PlanState *node, Relation index, uint32 types)
+included_tests_find(PlanState *node, Relation index, const IndexState *state)
 {
 	IncludedTests *tests = NULL;
 	Included included;
@@ -281,7 +281,7 @@ included_tests_find(PlanState *node, Relation index, uint32 types)
 	 * A column may have been changed to a type with another hash function since the index was
 	 * built.
 	 */
-	if (included.columns->types == types)
+	if (included_columns_are_current(included.columns, state))
 		tests = find_tests(node, &included);
 	MemoryContextSwitchTo(old);
 	return tests;

@@ -73,10 +73,9 @@ typedef struct IncludedTests
 /*
  * Returns the tests for the filter of an index scan's node. Returns NULL if there are none, if
  * `node` is NULL or another kind of node, and if the included columns' types have changed since the
- * index was built. `types` identifies the types at that time (IndexShape.included_types). The
- * result is allocated for as long as the query runs.
+ * index was built. The result is allocated for as long as the query runs.
  */
-extern IncludedTests *included_tests_find(PlanState *node, Relation index, uint32 types);
+extern IncludedTests *included_tests_find(PlanState *node, Relation index, const IndexState *state);
 
 /*
  * Evaluates the expressions that columns are compared with. Call it when a scan starts or restarts,

@@ -101,7 +101,7 @@ read_lists(ListSource *lists, HnswScan *so, uint32 n)
 			if (!BufferIsValid(buffer))
 				continue;
 			measure_page(so, buffer);
-			UnlockReleaseBuffer(buffer);
+			page_unlock(buffer);
 			/* its turn comes after the other lists, so it can be read from disk meanwhile */
 			reader_fetch(reader, cursors[i].next, 0, 0);
 			cursors[left++] = cursors[i];

@@ -107,7 +107,7 @@ scan_open(IndexScanDesc desc, RowFilter *filter)
 	if (node != NULL && node->plan->qual != NIL)
 	{
 		so->cutoff = cutoff_find(node);
-		so->tests = included_tests_find(node, index, state->shape.included_types);
+		so->tests = included_tests_find(node, index, state);
 	}
 	heap_open(so);
 }

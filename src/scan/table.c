@@ -96,7 +96,7 @@ heap_hand_over(HnswScan *so, const ItemPointerData *tid)
 	Buffer buffer;
 
 	heap_check(so, tid);
-	if (so->heap.index == NULL || fetch == NULL ||
+	if (so->heap.index == NULL || !so->heap.use_hints || fetch == NULL ||
 		(BufferIsValid(fetch->xs_cbuf) && BufferGetBlockNumber(fetch->xs_cbuf) == block))
 		return;
 	buffer = reader_pin(&so->heap, block, PAGE_ANY);

@@ -24,6 +24,7 @@
 #include "postgres.h"
 
 #include "access/xlog.h"
+#include "miscadmin.h"
 #include "storage/bufmgr.h"
 #include "store/optimistic.h"
 #include "store/store.h"
@@ -31,7 +32,14 @@
 #include "utils/resowner.h"
 
 /* The setting hnsw.optimistic_reads. */
-static bool optimistic_reads = true;
+static bool optimistic_reads = BUFFER_INTERNALS_ARE_TESTED;
+
+/* Maximum number of page locks that a backend holds: those of an edit, and pages that lead to them. */
+#define MAX_LOCKED (4 * EDIT_MAX_PAGES)
+
+/* The shared buffers that this backend has locked; see count_locked(). */
+static Buffer locked[MAX_LOCKED];
+static int nlocked = 0;
 
 void
 buffers_init(void)
@@ -39,7 +47,7 @@ buffers_init(void)
 	DefineCustomBoolVariable(
 		"hnsw.optimistic_reads", "Sets whether searches may read pages without pinning them.",
 		"Switch it off if the server has another buffer manager than PostgreSQL.",
-		&optimistic_reads, true, PGC_SUSET, 0, NULL, NULL, NULL);
+		&optimistic_reads, BUFFER_INTERNALS_ARE_TESTED, PGC_SUSET, 0, NULL, NULL, NULL);
 }
 
 void
@@ -49,7 +57,8 @@ page_reader_init(PageReader *reader, Relation index, PageCache *cache)
 	reader->cache = cache;
 	reader->state = NULL;
 	reader->lock = RecoveryInProgress();
-	reader->optimistic = optimistic_reads && !reader->lock && !RelationUsesLocalBuffers(index);
+	reader->use_hints = optimistic_reads && !RelationUsesLocalBuffers(index);
+	reader->optimistic = reader->use_hints && !reader->lock;
 	reader->strategy = NULL;
 	Assert(cache->nhints > 0 && (cache->nhints & (cache->nhints - 1)) == 0);
 }
@@ -146,7 +155,7 @@ reader_remember(PageReader *reader, Buffer buffer)
 {
 	BlockNumber block = BufferGetBlockNumber(buffer);
 
-	if (!BufferIsLocal(buffer))
+	if (reader->use_hints)
 		page_cache_remember(reader->cache,
 							(BlockHint){.block = block,
 										.buffer = buffer,
@@ -177,7 +186,8 @@ reader_pin(PageReader *reader, BlockNumber block, PageKind kind)
 	BlockHint *hint = reader_hint(reader, block);
 	Buffer buffer = hint->buffer;
 
-	if (hint->block == block && kind_matches(hint->kind, kind) && !buffer_is_cooling(buffer) &&
+	if (reader->use_hints && hint->block == block && kind_matches(hint->kind, kind) &&
+		!buffer_is_cooling(buffer) &&
 		ReadRecentBuffer(reader->cache->locator, MAIN_FORKNUM, block, buffer))
 	{
 		PGSTAT_COUNT_BUFFER_HITS(reader->index, 1);
@@ -212,25 +222,47 @@ reader_unpin(PageReader *reader, Buffer buffer)
 		ReleaseBuffer(buffer);
 }
 
+/*
+ * Returns the number of entries in locked[]. After an error, PostgreSQL releases the locks without
+ * page_unlock(). That is noticed here, because interrupts are held off as long as a page is locked.
+ */
+static int
+count_locked(void)
+{
+	if (InterruptHoldoffCount == 0)
+		nlocked = 0;
+	return nlocked;
+}
+
 #ifdef USE_ASSERT_CHECKING
 bool
 page_lock_is_held(void)
 {
-	return ANY_BUFFER_IS_LOCKED_BY_ME();
+	return count_locked() > 0;
 }
 #endif
 
-/*
- * Locks a pinned buffer. Raises an error if this backend has locked it already: then a damaged
- * address leads back to a page that is being changed, and the backend would wait for itself.
- */
-static void
-lock_buffer(Relation index, Buffer buffer, int mode)
+void
+page_lock_pinned(Relation index, Buffer buffer, int mode)
 {
-	if (!BufferIsLocal(buffer) && BUFFER_IS_LOCKED_BY_ME(buffer))
-		page_corrupted(index, BufferGetBlockNumber(buffer),
-					   "an address leads to the page that it is on");
+	if (count_locked() == MAX_LOCKED)
+		elog(ERROR, "too many pages of index \"%s\" are locked", RelationGetRelationName(index));
+	for (int i = 0; i < nlocked; i++)
+		if (locked[i] == buffer)
+			page_corrupted(index, BufferGetBlockNumber(buffer),
+						   "an address leads to the page that it is on");
 	LockBuffer(buffer, mode);
+	if (!BufferIsLocal(buffer))
+		locked[nlocked++] = buffer;
+}
+
+void
+page_unlock(Buffer buffer)
+{
+	for (int i = 0; i < nlocked; i++)
+		if (locked[i] == buffer)
+			locked[i] = locked[--nlocked];
+	UnlockReleaseBuffer(buffer);
 }
 
 /*
@@ -245,7 +277,7 @@ lock_kind(Relation index, Buffer buffer, PageKind kind, int mode)
 
 	if (!recovery)
 		page_check(index, BufferGetBlockNumber(buffer), BufferGetPage(buffer), kind);
-	lock_buffer(index, buffer, mode);
+	page_lock_pinned(index, buffer, mode);
 	if (recovery)
 		page_check(index, BufferGetBlockNumber(buffer), BufferGetPage(buffer), kind);
 }
@@ -272,7 +304,7 @@ reader_lock_page(PageReader *reader, BlockNumber block, PageKind kind, int mode)
 	{
 		Buffer buffer = reader_pin(reader, block, kind);
 
-		lock_buffer(reader->index, buffer, mode);
+		page_lock_pinned(reader->index, buffer, mode);
 		return buffer;
 	}
 	return read_and_lock(reader, block, kind, mode);
@@ -348,7 +380,7 @@ page_append(Relation index, ForkNumber fork)
 {
 	Buffer buffer = append_block(index, fork);
 
-	LockBuffer(buffer, BUFFER_LOCK_EXCLUSIVE);
+	page_lock_pinned(index, buffer, BUFFER_LOCK_EXCLUSIVE);
 	Assert(PageIsNew(BufferGetPage(buffer)));
 	return buffer;
 }

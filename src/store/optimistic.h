@@ -103,7 +103,7 @@ reader_fetch(PageReader *reader, BlockNumber block, Size offset, Size size)
 {
 	const BlockHint *hint = reader_hint(reader, block);
 
-	if (likely(hint->block == block))
+	if (likely(hint->block == block && reader->use_hints))
 	{
 		prefetch_bytes((const char *) BufferGetPage(hint->buffer) + offset, size);
 		if (likely(GetBufferDescriptor(hint->buffer - 1)->tag.blockNum == block))

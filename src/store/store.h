@@ -61,9 +61,10 @@ typedef struct PageReader
 {
 	Relation index;
 	PageCache *cache;
-	struct IndexState *state;      /* the opened index, see node/node.h; NULL if not needed */
-	bool lock;                     /* take the share lock with each pin: during recovery */
-	bool optimistic;               /* pages may be read without a pin, see optimistic.h */
+	struct IndexState *state; /* the opened index, see node/node.h; NULL if not needed */
+	bool lock;                /* take the share lock with each pin: during recovery */
+	bool use_hints;           /* buffers are looked up in `cache`, and their descriptors are read */
+	bool optimistic;          /* pages may be read without a pin, see optimistic.h */
 	BufferAccessStrategy strategy; /* used by reader_lock_page() and reader_lock_any() */
 } PageReader;
 
@@ -86,7 +87,7 @@ extern Buffer reader_pin_any(PageReader *reader, BlockNumber block, BufferAccess
 extern void reader_unpin(PageReader *reader, Buffer buffer);
 /*
  * Pins a block with the reader's strategy and locks it; `mode` is BUFFER_LOCK_SHARE or
- * BUFFER_LOCK_EXCLUSIVE. The caller releases it with UnlockReleaseBuffer().
+ * BUFFER_LOCK_EXCLUSIVE. The caller releases it with page_unlock().
  *
  * Raises ERRCODE_INDEX_CORRUPTED if the block is beyond the end of the file, of another kind, or
  * already locked by this backend. These are checked before waiting for the lock, because the number
@@ -104,6 +105,13 @@ extern Buffer reader_lock_any(PageReader *reader, BlockNumber block, int mode);
  */
 extern Buffer page_lock(Relation index, BlockNumber block, PageKind kind, int mode);
 /*
+ * Locks a pinned buffer. Raises ERRCODE_INDEX_CORRUPTED if this backend has locked it already: then
+ * a damaged address leads back to a page that is being changed, and the backend would wait for itself.
+ */
+extern void page_lock_pinned(Relation index, Buffer buffer, int mode);
+/* Releases the lock and the pin of a page that a function of this file has locked. */
+extern void page_unlock(Buffer buffer);
+/*
  * Appends a block to a fork. Returns its buffer, locked exclusively; the page is empty and the
  * caller initialises it.
  *
@@ -113,8 +121,8 @@ extern Buffer page_lock(Relation index, BlockNumber block, PageKind kind, int mo
 extern Buffer page_append(Relation index, ForkNumber fork);
 #ifdef USE_ASSERT_CHECKING
 /*
- * Returns true if this backend holds the content lock of any shared buffer. For assertions: no
- * lock may be held during a search. Always false on PostgreSQL 19, which has no way to ask.
+ * Returns true if this backend holds the lock of an index page in shared buffers. For assertions: no
+ * lock may be held during a search.
  */
 extern bool page_lock_is_held(void);
 #endif

@@ -25,7 +25,7 @@ $B/%_fuzz: %_fuzz.c $(PARSER) $(DISTANCE) $(wildcard *.h ../../src/type/parse_fl
 
 run-%: $B/%_fuzz
 	@mkdir -p $B/found-$*
-	@if $< -max_total_time=$(FUZZ_SECONDS) -max_len=256 -artifact_prefix=$B/ $B/found-$* corpus/$* >$B/$*.log 2>&1; then \
+	@if $< -seed=$(or $(HNSWC_SEED),1) -max_total_time=$(FUZZ_SECONDS) -max_len=256 -artifact_prefix=$B/ $B/found-$* corpus/$* >$B/$*.log 2>&1; then \
 		echo "ok fuzz $*: $$(sed -n 's/^Done \([0-9]*\) runs.*/\1 runs/p' $B/$*.log)"; else \
 		tail -n 40 $B/$*.log; echo "not ok fuzz $*"; exit 1; fi
 

@@ -124,6 +124,17 @@ SELECT count(*) FROM hnsw_check('hashed_idx', true);
 SELECT dropped($$SELECT id FROM hashed WHERE b = 'c' ORDER BY v <-> '[0,0]' LIMIT 3$$);
 REINDEX INDEX hashed_idx;
 SELECT dropped($$SELECT id FROM hashed WHERE b = 'c' ORDER BY v <-> '[0,0]' LIMIT 3$$);
+-- rows that were inserted with another type are found after the type is changed back
+DROP INDEX hashed_idx;
+ALTER TABLE hashed ALTER b TYPE text;
+CREATE INDEX hashed_idx ON hashed USING hnsw (v vector_l2_ops) INCLUDE (b);
+CREATE EXTENSION citext;
+ALTER TABLE hashed ALTER b TYPE citext;
+INSERT INTO hashed VALUES (4, 'Capital', '[4,1]');
+ALTER TABLE hashed ALTER b TYPE text;
+SELECT id FROM hashed WHERE b = 'Capital' ORDER BY v <-> '[0,0]' LIMIT 3;
+SELECT count(*) FROM hnsw_check('hashed_idx', true);
+DROP EXTENSION citext;
 DROP TABLE hashed;
 
 -- row-level security

@@ -89,6 +89,7 @@ $node->safe_psql('postgres', 'DROP TABLE t');
 $node->safe_psql('postgres', q{
 	CREATE FUNCTION cluster_vector(place int) RETURNS vector VOLATILE RETURN ARRAY[place + random(), random(), random(), random()]::vector;
 	CREATE TABLE t (id serial, v vector(4));
+	SELECT setseed(0.1);
 	INSERT INTO t (v) SELECT cluster_vector(i % 2 * 100) FROM generate_series(1, 4000) i;
 	CREATE INDEX t_idx ON t USING hnsw (v vector_l2_ops) WITH (m = 4, ef_construction = 32)});
 $node->safe_psql('postgres', 'CHECKPOINT');
@@ -105,6 +106,7 @@ for (my $end = time + 60; time < $end && !$stopped;)
 }
 ok($stopped, 'VACUUM is stopped while it marks rows');
 $node->safe_psql('postgres', q{
+	SELECT setseed(0.2);
 	INSERT INTO t (v) SELECT cluster_vector(0) FROM generate_series(1, 400);
 	INSERT INTO t (v) SELECT cluster_vector(100) FROM generate_series(1, 10)});
 kill 'CONT', $stopped if $stopped;

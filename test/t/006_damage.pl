@@ -4,7 +4,7 @@
 # A database with many indexes is copied as files, so that shared buffers have no pages of the copy. Then the file of each
 # index in the copy gets one change, and the index is searched, extended, vacuumed and checked.
 #
-# HNSWC_DAMAGE_SEED chooses the changes. Random layers differ between runs, so the file of a failure is kept.
+# HNSWC_SEED chooses the changes. The file of a failure is kept.
 # HNSWC_DAMAGE_COPIES is the number of copies.
 use strict;
 use warnings;
@@ -15,7 +15,7 @@ use PostgreSQL::Test::Utils;
 use Test::More;
 use Time::HiRes qw(time);
 
-my $seed = $ENV{HNSWC_DAMAGE_SEED} // 42;
+my $seed = test_seed(42);
 my $copies = $ENV{HNSWC_DAMAGE_COPIES} // (is_long() ? 250 : 20);
 # Time limits in seconds: for a statement, and for a copy whose statements cannot be cancelled.
 my ($patience, $limit) = (20, 300);
@@ -387,7 +387,6 @@ try_waiting() if %waiting;
 ### Random changes
 
 srand($seed);
-note("HNSWC_DAMAGE_SEED=$seed HNSWC_DAMAGE_COPIES=$copies");
 
 sub pick { return $_[ int(rand(@_)) ]; }
 

@@ -9,7 +9,7 @@ use PostgreSQL::Test::Utils;
 use Test::More;
 
 my $cases = is_long() ? 20000 : 1000;
-my $seed = $ENV{HNSWC_INPUT_SEED} // time;
+my $seed = test_seed(1);
 my $node = hnsw_node('input');
 my $dir = $node->basedir;
 my %samples = (
@@ -17,8 +17,6 @@ my %samples = (
 	halfvec => ['[1,-2.5,65504]', '[6e-8,0.333]'],
 	int8vec => ['[1,-2.5,127]', '[ -128 , 0.4 , 7 ]'],
 	sparsevec => ['{1:0.5,3:2,1000:-7}/100000', '{}/5', ' { 2 : 1e-40 , 1 : 3 } / 2 ']);
-srand($seed);
-note("HNSWC_INPUT_SEED=$seed");
 
 # Replaces, removes or inserts up to three characters of a string.
 sub change

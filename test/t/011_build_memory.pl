@@ -91,6 +91,7 @@ foreach my $table (is_long() ? ([ many => 200000, 128 ], [ wide => 30000, 1536 ]
 	my ($name, $rows, $dims) = @$table;
 	$node->safe_psql('postgres', qq{
 		CREATE TABLE $name (id int, v vector($dims));
+		SELECT setseed(0.1);
 		INSERT INTO $name SELECT i, (SELECT array_agg(random()) FROM generate_series(1, $dims) WHERE i > 0) FROM generate_series(1, $rows) i});
 	foreach my $case (map { my $megabytes = $_; map { [ $megabytes, $_ ] } 0, 2 } 16, 64, 1024)
 	{

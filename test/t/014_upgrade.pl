@@ -163,6 +163,18 @@ is($node->safe_psql('formats', "SET enable_seqscan = off; $search"), "51\n18\n22
 like($node->safe_psql('formats', "SET enable_seqscan = off; EXPLAIN $search"), qr/t_idx/, 'searches use the new index');
 $node->safe_psql('formats', "SELECT hnsw_check('t_idx', true)");
 
+# A session that still has an old library must not disable an index that newer ones use.
+my $newer = $node->data_dir . '/' . $node->safe_psql('formats', "SELECT pg_relation_filepath('t_idx')");
+$node->stop;
+open($handle, '+<:raw', $newer) or die "$newer: $!";
+seek($handle, 28, 0); # the version, after the page header and the magic number
+print $handle pack('L', 999);
+close $handle;
+$node->start;
+like(messages($_), qr/ERROR:  .* has format version 999.*HINT:  Connect again/s, "newer format: $_")
+	foreach q{INSERT INTO t VALUES (52, '[1,1,1]')}, 'VACUUM t';
+is($node->safe_psql('formats', $stats), '999|t|t', 'an index of a newer format is not changed');
+
 # The install scripts run as superuser, in a schema where other users may have created objects.
 new_database('planted', '');
 plant_lookalikes($node, 'planted', @scripts);

@@ -15,7 +15,7 @@ use RandomQueries;
 use Test::More;
 
 my $long = $ENV{HNSWC_TEST_LONG};
-my $seed = $ENV{HNSWC_SEED} // ($long ? time : 1);
+my $seed = test_seed(1);
 my $queries = $ENV{HNSWC_QUERIES} // ($long ? 40000 : 2500);
 diag("seed $seed, $queries queries");
 my $random = RandomQueries->new($seed);

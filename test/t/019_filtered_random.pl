@@ -10,10 +10,8 @@ use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
 use Test::More;
 
-my $seed = $ENV{HNSWC_FILTER_SEED} // 20;
+my $seed = test_seed(20);
 my $queries = is_long() ? 1500 : 150;
-srand($seed);
-note("HNSWC_FILTER_SEED=$seed");
 
 my $primary = hnsw_node('filtered_primary');
 $primary->backup('base');

@@ -1,7 +1,7 @@
 # Several sessions change tables in every way at once, and the server is stopped at a random moment. After recovery, every
 # index has exactly the rows that the clients know to be committed.
 #
-#   HNSWC_TORTURE_SEED    repeats a run's random choices (not its timing); the seed is printed
+#   HNSWC_SEED    repeats a run's random choices (not its timing); the seed is printed
 #   HNSWC_TORTURE_ROUNDS  crashes: 20, 1,000 in make test-long
 #
 # In each round, each writer runs a prepared script of transactions, whose effects are known (@ops), and records outside the
@@ -22,14 +22,13 @@ use PostgreSQL::Test::Utils;
 use Test::More;
 use Time::HiRes qw(usleep time);
 
-my $seed = $ENV{HNSWC_TORTURE_SEED} // (time() * 1000) % 1_000_000_007;
+my $seed = test_seed(1);
 my $rounds = $ENV{HNSWC_TORTURE_ROUNDS} // (is_long() ? 1000 : 20);
 my $writers = 3;
 my $transactions = 150; # in a script: more than a round has time for
 my $most_rows = 150;    # of a writer in a table: with more it rather deletes
 my $dir = PostgreSQL::Test::Utils::tempdir();
 diag("seed $seed");
-srand($seed);
 
 # Options of every kind. Each index has the operator that its scans use.
 my @index_kinds = (

@@ -12,7 +12,8 @@ my $node = hnsw_node('entry');
 # with m = 2, a third of the nodes of each layer is also on the next one
 $node->safe_psql('postgres', q{
 	CREATE TABLE t (id serial, v vector(4));
-	CREATE FUNCTION some_vector() RETURNS vector VOLATILE RETURN ARRAY[random(), random(), random(), random()]::vector;
+	CREATE SEQUENCE vectors;
+	CREATE FUNCTION some_vector() RETURNS vector VOLATILE RETURN test_vector(nextval('vectors')::int, 4);
 	CREATE INDEX t_v ON t USING hnsw (v vector_l2_ops) WITH (m = 2, ef_construction = 8)});
 
 # Inserts single rows while VACUUM runs, and none afterwards: the next node on a high layer would become the entry point and

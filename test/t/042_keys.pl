@@ -31,6 +31,7 @@ $node->safe_psql('postgres', q{
 			strange := strange + more;
 		END LOOP;
 	END $$;
+	SELECT setseed(0.1);
 	INSERT INTO t (tenant, v) SELECT (random() ^ 3 * 200)::int, test_vector(i % 5000, 16) FROM generate_series(1, 3000) i;
 });
 

@@ -1,5 +1,5 @@
 # Damaged indexes with key columns. hnsw_check() reports the damage. No statement crashes the server or returns rows of
-# another key. HNSWC_DAMAGE_SEED repeats a run, and HNSWC_DAMAGE_COPIES changes its length.
+# another key. HNSWC_SEED repeats a run, and HNSWC_DAMAGE_COPIES changes its length.
 use strict;
 use warnings;
 use FindBin;
@@ -11,7 +11,7 @@ use Test::More;
 
 my ($ELEMENT, $UPPER, $KEY, $KEY_ROOT) = (HnswPages::ELEMENT, HnswPages::UPPER, HnswPages::KEY, HnswPages::KEY_ROOT);
 my $LIVE = HnswPages::LIVE;
-my $seed = $ENV{HNSWC_DAMAGE_SEED} // int(rand(2**31));
+my $seed = test_seed(1);
 my $copies = $ENV{HNSWC_DAMAGE_COPIES} // (is_long() ? 300 : 12);
 my $node = hnsw_node('keys_damage', 'restart_after_crash = off', 'ignore_checksum_failure = on', 'statement_timeout = 60s');
 
@@ -112,7 +112,6 @@ $node->safe_psql($name, q{INSERT INTO sparse (tenant, v) SELECT i, '[1,2,3,5]' F
 is($node->safe_psql($name, q{SELECT elements FROM hnsw_check('sparse_idx', true)}), '4', 'a crash before a key got its entry point: the key is not used for another value');
 
 srand($seed);
-note("HNSWC_DAMAGE_SEED=$seed HNSWC_DAMAGE_COPIES=$copies");
 
 sub pick { return $_[ int(rand(@_)) ]; }
 sub pick_word

@@ -9,10 +9,8 @@ use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
 use Test::More;
 
-my $seed = $ENV{HNSWC_FILTER_SEED} // 23;
+my $seed = test_seed(23);
 my $queries = is_long() ? 2000 : 200;
-srand($seed);
-note("HNSWC_FILTER_SEED=$seed");
 
 my $primary = hnsw_node('included_primary', 'max_parallel_maintenance_workers = 2', 'min_parallel_table_scan_size = 0');
 $primary->backup('base');

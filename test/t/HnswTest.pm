@@ -8,13 +8,27 @@ use IPC::Run;
 use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
 use Exporter 'import';
-our @EXPORT = qw(hnsw_node extension_from_script recall rows_match slow_vacuum leave_lists_unfinished is_long);
+our @EXPORT = qw(hnsw_node extension_from_script recall rows_match slow_vacuum leave_lists_unfinished is_long test_seed);
 
 # Returns 1 for make test-long.
 sub is_long
 {
 	return $ENV{HNSWC_TEST_LONG} ? 1 : 0;
 }
+
+# The seed that HNSWC_SEED names, or a new one in a long run. Otherwise all tests have fixed seeds.
+my $chosen_seed = $ENV{HNSWC_SEED} // (is_long() ? time % 1_000_000_000 : undef);
+Test::More::diag("HNSWC_SEED=$chosen_seed") if defined $chosen_seed;
+
+# Seeds rand() and pgbench, and returns the seed: `fixed`, unless another one was chosen.
+sub test_seed
+{
+	my ($fixed) = @_;
+	my $seed = $ENV{PGBENCH_RANDOM_SEED} = $chosen_seed // $fixed;
+	srand($seed);
+	return $seed;
+}
+test_seed(1);
 
 my $functions = slurp_file(dirname(__FILE__) . '/../test_vector.sql') . q{
 -- The share of the k nearest rows by exact search that a search through the index finds.
@@ -74,6 +88,7 @@ sub hnsw_node
 	# PostgreSQL 16 and 17 sort for the array_agg of test_vector(). With enable_sort = off its cost is high enough for JIT,
 	# at each call
 	$node->append_conf('postgresql.conf', join("\n", 'autovacuum = off', 'fsync = off', 'jit = off', @settings, ''));
+	$node->append_conf('postgresql.conf', "hnsw.seed = $chosen_seed") if defined $chosen_seed;
 	$node->start;
 	$node->safe_psql('postgres', "CREATE EXTENSION hnswc; $functions");
 	return $node;
