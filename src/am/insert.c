@@ -115,9 +115,8 @@ invalidate_plans(Relation heap)
  * not matter whether the transaction commits.
  *
  * A statement that got its plan before the message may take its snapshot after the row's
- * transaction has ended, and miss the row. Sessions look for messages when they lock a table, as
- * for other changes that take no lock against readers. So the same is true of a statement in a
- * transaction that has locked the table before.
+ * transaction has ended. Its scan then sees the cleared flag, and reads the table instead: see
+ * query/left_out.h.
  */
 static void
 leave_out(Relation index, IndexState *state, Relation heap, uint16 flag)

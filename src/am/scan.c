@@ -121,8 +121,6 @@ counters_end(const HnswScan *so)
 void
 scan_set_filter(IndexScanDesc scan, RowFilter *filter)
 {
-	/* a repeated scan may do without the set of rows that the one before has collected */
-	filter->exact = false;
 	scan_open(scan, filter);
 }
 

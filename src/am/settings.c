@@ -53,7 +53,7 @@ static ScanSettings session = {
 /* The values of the settings ivfflat.*. */
 static ScanSettings list_session = {
 	.ef_search = HNSWC_DEFAULT_EF_SEARCH,
-	.iterative_scan = ITERATIVE_SCAN_RELAXED,
+	.iterative_scan = ITERATIVE_SCAN_STRICT,
 	.max_scan_tuples = INT_MAX,
 	.scan_mem_multiplier = 1.0,
 	.max_probes = IVFFLAT_MAX_LISTS,
@@ -72,12 +72,6 @@ static const struct config_enum_entry iterative_scan_options[] = {
 	{"off", ITERATIVE_SCAN_OFF, false},
 	{"relaxed_order", ITERATIVE_SCAN_RELAXED, false},
 	{"strict_order", ITERATIVE_SCAN_STRICT, false},
-	{NULL, 0, false},
-};
-
-static const struct config_enum_entry list_iterative_scan_options[] = {
-	{"off", ITERATIVE_SCAN_OFF, false},
-	{"relaxed_order", ITERATIVE_SCAN_RELAXED, false},
 	{NULL, 0, false},
 };
 
@@ -103,10 +97,10 @@ list_settings_init(void)
 		&list_session.probes, 0, 0, IVFFLAT_MAX_LISTS, PGC_USERSET, GUC_EXPLAIN, NULL, NULL, NULL);
 	DefineCustomEnumVariable(
 		"ivfflat.iterative_scan", "Sets whether a scan continues until its LIMIT is reached.",
-		"With \"relaxed_order\", it reads more lists, whose rows may be nearer than some that were "
-		"returned before. With \"off\", a scan ends after ivfflat.probes lists.",
-		&list_session.iterative_scan, ITERATIVE_SCAN_RELAXED, list_iterative_scan_options,
-		PGC_USERSET, GUC_EXPLAIN, NULL, NULL, NULL);
+		"With \"strict_order\", rows are sorted by distance. With \"relaxed_order\", rows of "
+		"further lists may be out of order. With \"off\", a scan ends after ivfflat.probes lists.",
+		&list_session.iterative_scan, ITERATIVE_SCAN_STRICT, iterative_scan_options, PGC_USERSET,
+		GUC_EXPLAIN, NULL, NULL, NULL);
 	DefineCustomIntVariable(
 		"ivfflat.max_probes", "Sets the maximum number of lists that a scan reads.",
 		"The first ivfflat.probes lists are always read.", &list_session.max_probes,

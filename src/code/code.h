@@ -192,5 +192,16 @@ extern float code_rounding(const CodeQuery *query, float estimate);
  * keep their order. NaN becomes infinity.
  */
 extern float code_compressed(double distance);
+/*
+ * Returns false if distances of this magnitude are too large or too small to be estimated: the
+ * factors of codes and their estimates are float32.
+ */
+static inline bool
+code_can_estimate(double distance)
+{
+	double magnitude = distance < 0 ? -distance : distance;
+
+	return magnitude == 0 || (magnitude > 0x1p-120 && magnitude < 0x1p100);
+}
 
 #endif /* HNSWC_CODE_H */

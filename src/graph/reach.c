@@ -107,8 +107,7 @@ shift_samples(ReachMeasure *measure)
 		greatest = Max(greatest, measure->samples[s].norm);
 	}
 	norm = (least + greatest) / 2;
-	if (!(greatest - least <= NORM_SPREAD * norm &&
-		  code_compressed((double) norm * norm) == norm * norm && isfinite(norm)))
+	if (!(greatest - least <= NORM_SPREAD * norm && code_can_estimate((double) norm * norm)))
 		return 0;
 	for (int s = 0; s < measure->nsamples; s++)
 		for (int i = 0; i < measure->samples[s].n; i++)

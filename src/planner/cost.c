@@ -30,8 +30,11 @@
 #include "am/am.h"
 #include "column/element.h"
 #include "compat.h"
+#include "nodes/nodeFuncs.h"
 #include "optimizer/cost.h"
 #include "optimizer/optimizer.h"
+#include "optimizer/pathnode.h"
+#include "optimizer/paths.h"
 #include "parser/parsetree.h"
 #include "query/included_tests.h"
 #include "query/chain.h"
@@ -40,6 +43,7 @@
 #include "planner/missing.h"
 #include "planner/path.h"
 #include "planner/range.h"
+#include "query/left_out.h"
 #include "scan/strategy.h"
 #include "utils/lsyscache.h"
 #include "utils/selfuncs.h"
@@ -154,7 +158,8 @@ read_model(PlannerInfo *root, const IndexPath *path, ScanModel *model)
 }
 
 /*
- * Returns true if an index of another access method has a column that the query's conditions use.
+ * Returns true if an index of another access method has a column that the query's conditions use,
+ * other than a key column.
  */
 static bool
 is_filter_indexed(const IndexOptInfo *info)
@@ -167,6 +172,9 @@ is_filter_indexed(const IndexOptInfo *info)
 		return false;
 	foreach (cell, rel->baserestrictinfo)
 		pull_varattnos((Node *) lfirst_node(RestrictInfo, cell)->clause, rel->relid, &filtered);
+	for (int i = 0; i < own_vector_column(info); i++)
+		filtered =
+			bms_del_member(filtered, info->indexkeys[i] - FirstLowInvalidHeapAttributeNumber);
 	foreach (cell, rel->indexlist)
 	{
 		const IndexOptInfo *other = lfirst_node(IndexOptInfo, cell);
@@ -283,6 +291,37 @@ is_by_distance(const IndexPath *path)
 			   own_class(info->opfamily[column], info->opcintype[column], &fault);
 }
 
+/* Returns true if an index has the exact vectors. Otherwise its scans read them from the table. */
+static bool
+has_exact_vectors(const IndexOptInfo *info)
+{
+	Relation index = index_open(info->indexoid, NoLock);
+	const IndexShape *shape = &index_state_get(index)->shape;
+
+	index_close(index, NoLock);
+	return shape->spec.bits == CODE_BITS_EXACT || shape->rerank == RERANK_INDEX ||
+		   (shape->rerank == RERANK_HALF && shape->spec.type == ELEMENT_HALFVEC);
+}
+
+/* Tells whether a path may be used. Gives it a copy of its distance, for query/left_out.h. */
+static PathUse
+decide_use(PlannerInfo *root, IndexPath *path)
+{
+	OpExpr *distance = makeNode(OpExpr);
+	PathUse use;
+
+	if (!is_by_distance(path) ||
+		(!path_may_read_rows(path->indexinfo) && !has_exact_vectors(path->indexinfo)))
+		return PATH_NEVER;
+	*distance = *linitial_node(OpExpr, path->indexorderbys);
+	path->indexorderbys = list_make1(distance);
+	use = missing_use(root, path);
+	/* the marks do not reach parallel workers */
+	if (left_out_marks(distance) & (LEFT_OUT_NO_NULL | LEFT_OUT_NO_ZERO))
+		path->path.parallel_safe = false;
+	return use;
+}
+
 /* Sets the costs of a path that must not be used, and marks it as disabled. */
 static void
 refuse(IndexPath *path, Cost *startup, Cost *total)
@@ -309,7 +348,7 @@ hnswcostestimate(PlannerInfo *root, IndexPath *path, double loop_count, Cost *in
 
 	memset(&generic, 0, sizeof(generic));
 	*indexCorrelation = 0.0;
-	use = graphs > 0 && is_by_distance(path) ? missing_use(root, path) : PATH_NEVER;
+	use = graphs > 0 ? decide_use(root, path) : PATH_NEVER;
 	if (use == PATH_NEVER)
 	{
 		/* the index can only return rows in the order of the distance */
@@ -332,7 +371,8 @@ hnswcostestimate(PlannerInfo *root, IndexPath *path, double loop_count, Cost *in
 						model.ef_search * model.rerank +
 						(use == PATH_LAST_RESORT ? LAST_RESORT_COST : 0);
 	model.rows *= graphs;
-	reads = range_ends(root, path) ? range_rows(root, path) : model.rows;
+	reads =
+		range_ends(root, path) ? range_rows(root, path) : model.rows / guess_correction(root, path);
 	*indexTotalCost = *indexStartupCost +
 					  reads * (row_visits * (model.visit + model.page) +
 							   share * (model.rerank + heap_page_cost(root, path->indexinfo)));
@@ -400,5 +440,70 @@ filtered_cost(PlannerInfo *root, const IndexPath *plain, Path *bitmap, PathUse u
 	{
 		path->startup_cost = plain->path.startup_cost * SEARCH_SHARE;
 		path->total_cost = plain->path.total_cost * SEARCH_SHARE;
+	}
+}
+
+/* Returns true if a path compares a key column with a value that is not known yet. */
+static bool
+has_unknown_key(const IndexPath *path)
+{
+	ListCell *cell;
+
+	foreach (cell, get_quals_from_indexclauses(path->indexclauses))
+	{
+		Expr *clause = lfirst_node(RestrictInfo, cell)->clause;
+
+		if ((IsA(clause, OpExpr) && !IsA(get_rightop(clause), Const)) ||
+			(IsA(clause, ScalarArrayOpExpr) &&
+			 !IsA(lsecond(((ScalarArrayOpExpr *) clause)->args), Const)))
+			return true;
+	}
+	return false;
+}
+
+/*
+ * A plan for an unknown key is made for a key of average size, and then used for the largest one,
+ * too. The time of all other plans grows in proportion to the key's rows. The key's own graph is
+ * hardly slower than they are even for few rows, so it gets a lower cost than all of them, unless
+ * another condition has an index.
+ */
+void
+cost_prefer_keys(PlannerInfo *root, RelOptInfo *rel)
+{
+	ListCell *cell;
+
+	if (root->query_pathkeys == NIL || root->tuple_fraction <= 0 ||
+		!bms_is_empty(rel->lateral_relids))
+		return;
+	foreach (cell, rel->indexlist)
+	{
+		IndexOptInfo *info = lfirst_node(IndexOptInfo, cell);
+		IndexPath *keyed;
+		double factor = 1;
+		ListCell *other;
+
+		if (!own_index(info) || own_vector_column(info) == 0 ||
+			(info->indpred != NIL && !info->predOK) || is_filter_indexed(info))
+			continue;
+		keyed = path_by_distance(root, rel, info);
+		if (keyed == NULL || !has_unknown_key(keyed) ||
+			keyed->path.startup_cost >= LAST_RESORT_COST)
+			continue;
+		foreach (other, rel->pathlist)
+		{
+			const Path *path = lfirst(other);
+			bool is_ordered = pathkeys_contained_in(keyed->path.pathkeys, path->pathkeys);
+
+			if (path->param_info == NULL && !(is_ordered && IsA(path, IndexPath) &&
+											  ((const IndexPath *) path)->indexclauses != NIL))
+				factor = Min(factor, SEARCH_SHARE *
+										 (is_ordered ? cost_at_limit(root, path, rel->rows)
+													 : path->total_cost) /
+										 cost_at_limit(root, &keyed->path, rel->rows));
+		}
+		keyed->path.startup_cost *= factor;
+		keyed->path.total_cost *= factor;
+		if (factor < 1)
+			add_path(rel, &keyed->path);
 	}
 }

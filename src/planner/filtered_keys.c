@@ -181,9 +181,7 @@ filtered_count_keys(PlannerInfo *root, RelOptInfo *rel)
 	bool corrected = false;
 	ListCell *cell;
 
-	/* the paths of a partitioned table are made from those of its partitions */
-	if (planner_rt_fetch(rel->relid, root)->inh || root->init_plans == NIL ||
-		rel->baserestrictinfo == NIL || !is_by_distance(root, rel))
+	if (root->init_plans == NIL || rel->baserestrictinfo == NIL || !is_by_distance(root, rel))
 		return;
 	foreach (cell, rel->baserestrictinfo)
 		corrected |= correct_selectivity(root, rel, lfirst_node(RestrictInfo, cell));

@@ -10,8 +10,8 @@
  * the table that has no other paths. Join conditions are not used, because the order of a distance
  * is useless on the inner side of a join.
  *
- * PostgreSQL also makes the plan of a bitmap heap scan. The filtered scan takes three parts of it:
- * the plan of the bitmap, the conditions to recheck, and the remaining filter. The latter has all
+ * PostgreSQL also makes the plan of a bitmap heap scan. The filtered scan takes two parts of it:
+ * the plan of the bitmap and the remaining filter. The latter has all
  * conditions that the bitmap does not imply, in the order that security barriers require.
  */
 #include "postgres.h"
@@ -25,15 +25,26 @@
 #include "planner/filtered.h"
 #include "planner/missing.h"
 #include "planner/path.h"
+#include "query/expression.h"
 
 int hnsw_filtered_scan = FILTERED_SCAN_ON;
+
+/*
+ * Returns true if an index's predicate may be evaluated for any row of the table. A filtered scan
+ * does that before it evaluates row-level security policies.
+ */
+static bool
+is_predicate_safe(const PlannerInfo *root, const IndexOptInfo *index)
+{
+	return root->qual_security_level == 0 || !calls_user_code((Node *) index->indpred);
+}
 
 /*
  * Returns copies of the table's indexes that support bitmap scans. The copies do not support plain
  * index scans.
  */
 static List *
-bitmap_indexes(const RelOptInfo *rel)
+bitmap_indexes(const PlannerInfo *root, const RelOptInfo *rel)
 {
 	List *indexes = NIL;
 	ListCell *cell;
@@ -42,7 +53,7 @@ bitmap_indexes(const RelOptInfo *rel)
 	{
 		IndexOptInfo *info = lfirst_node(IndexOptInfo, cell);
 
-		if (info->amhasgetbitmap && !own_index(info))
+		if (info->amhasgetbitmap && !own_index(info) && is_predicate_safe(root, info))
 		{
 			IndexOptInfo *copy = makeNode(IndexOptInfo);
 
@@ -88,6 +99,34 @@ bitmap_plan(Plan *plan)
 	return castNode(BitmapHeapScan, plan);
 }
 
+/*
+ * Returns the conditions that the rows of a bitmap pass. Unlike those of a bitmap heap scan, they
+ * have each index's predicate before its conditions, which may raise errors for other rows.
+ */
+static List *
+bitmap_conditions(const Path *path)
+{
+	List *conditions = NIL;
+	ListCell *cell;
+
+	if (IsA(path, BitmapAndPath))
+	{
+		foreach (cell, ((const BitmapAndPath *) path)->bitmapquals)
+			conditions = list_concat_unique(conditions, bitmap_conditions(lfirst(cell)));
+		return conditions;
+	}
+	if (IsA(path, BitmapOrPath))
+	{
+		foreach (cell, ((const BitmapOrPath *) path)->bitmapquals)
+			conditions = lappend(conditions, make_ands_explicit(bitmap_conditions(lfirst(cell))));
+		return list_length(conditions) > 1 ? list_make1(make_orclause(conditions)) : conditions;
+	}
+	conditions = list_copy(((const IndexPath *) path)->indexinfo->indpred);
+	foreach (cell, ((const IndexPath *) path)->indexclauses)
+		conditions = list_append_unique(conditions, lfirst_node(IndexClause, cell)->rinfo->clause);
+	return conditions;
+}
+
 /* Makes the plan of a filtered scan. `plans` has the plan of the bitmap heap scan. */
 static Plan *
 filtered_plan(PlannerInfo *root, RelOptInfo *rel, struct CustomPath *path, List *tlist,
@@ -102,8 +141,9 @@ filtered_plan(PlannerInfo *root, RelOptInfo *rel, struct CustomPath *path, List 
 	scan->scan.scanrelid = rel->relid;
 	scan->flags = path->flags;
 	scan->custom_plans = list_make1(bitmap->scan.plan.lefttree);
-	scan->custom_exprs =
-		list_make2(linitial_node(OpExpr, path->custom_private), bitmap->bitmapqualorig);
+	scan->custom_exprs = list_make2(
+		linitial_node(OpExpr, path->custom_private),
+		bitmap_conditions(linitial_node(BitmapHeapPath, path->custom_paths)->bitmapqual));
 	scan->custom_private = lsecond(path->custom_private);
 	scan->methods = &filtered_scan_methods;
 	return &scan->scan.plan;
@@ -163,13 +203,14 @@ filtered_paths_add(PlannerInfo *root, RelOptInfo *rel)
 
 		/* An index with key columns already has a separate graph for the rows of each key. */
 		if (!own_index(info) || own_vector_column(info) > 0 ||
-			(info->indpred != NIL && !info->predOK))
+			(info->indpred != NIL && !info->predOK) || !is_predicate_safe(root, info) ||
+			!path_may_read_rows(info))
 			continue;
 		plain = path_by_distance(root, rel, info);
 		if (plain == NULL)
 			continue;
 		if (indexes == NIL)
-			indexes = bitmap_indexes(rel);
+			indexes = bitmap_indexes(root, rel);
 		if (indexes != NIL && bitmap == NULL)
 			bitmap = find_bitmap(root, rel, indexes);
 		if (bitmap == NULL)

@@ -5,7 +5,7 @@
  * The node scans one of this extension's indexes and gives the scan a RowFilter (scan/filter.h).
  * When the scan asks for it, the child node builds its bitmap, as for a bitmap heap scan, and the
  * bitmap is copied to a set of rows. From then on the scan returns only rows of that set. Before
- * that, or if the bitmap is lossy, this node checks the bitmap's conditions on each row. As with an
+ * that, or if the bitmap is lossy, the scan checks the bitmap's conditions on each row. As with an
  * index scan, only rows that are visible to the snapshot are returned, and the executor applies the
  * rest of the filter.
  *
@@ -49,9 +49,8 @@ typedef struct FilteredScanState
 	Relation index;
 	ExprState *query; /* computes the vector that the scan searches for */
 	ScanKeyData order;
-	ExprState *conditions; /* the conditions that the rows of the bitmap pass */
-	IndexScanDesc scan;    /* NULL until the first row is asked for */
-	bool started;          /* the scan has been started since the last rescan */
+	IndexScanDesc scan; /* NULL until the first row is asked for */
+	bool started;       /* the scan has been started since the last rescan */
 	MemoryContext set_cxt;
 	RowFilter filter; /* filter.rows is NULL until the bitmap has been built */
 	/* Totals of all bitmaps, for EXPLAIN. */
@@ -167,7 +166,7 @@ filtered_begin(CustomScanState *css, EState *estate, int eflags)
 	Assert(!(eflags & (EXEC_FLAG_BACKWARD | EXEC_FLAG_MARK)));
 	init_slot(node, estate);
 	css->custom_ps = list_make1(ExecInitNode(linitial(plan->custom_plans), estate, eflags));
-	node->conditions = ExecInitQual(conditions_of(plan), &css->ss.ps);
+	node->filter.conditions = ExecInitQual(conditions_of(plan), &css->ss.ps);
 	if (eflags & EXEC_FLAG_EXPLAIN_ONLY)
 		return;
 	node->index =
@@ -271,18 +270,6 @@ start_scan(FilteredScanState *node)
 	node->started = true;
 }
 
-/* Returns true if a row passes the conditions of the bitmap. */
-static bool
-meets_conditions(FilteredScanState *node, TupleTableSlot *slot)
-{
-	ExprContext *econtext = node->css.ss.ps.ps_ExprContext;
-	bool met;
-
-	econtext->ecxt_scantuple = slot;
-	met = ExecQualAndReset(node->conditions, econtext);
-	return met;
-}
-
 /* Returns the next row, before the filter is applied, or an empty slot at the end. */
 static TupleTableSlot *
 filtered_next(ScanState *ss)
@@ -292,21 +279,15 @@ filtered_next(ScanState *ss)
 
 	if (!node->started)
 		start_scan(node);
-	while (index_getnext_slot(node->scan, ForwardScanDirection, slot))
-	{
-		CHECK_FOR_INTERRUPTS();
-		if (node->filter.exact || meets_conditions(node, slot))
-			return slot;
-		InstrCountFiltered2(ss, 1);
-	}
-	return ExecClearTuple(slot);
+	return index_getnext_slot(node->scan, ForwardScanDirection, slot) ? slot : ExecClearTuple(slot);
 }
 
 /* Returns true if the new version of an updated row passes the conditions of the bitmap. */
 static bool
 filtered_recheck(ScanState *ss, TupleTableSlot *slot)
 {
-	return meets_conditions((FilteredScanState *) ss, slot);
+	ss->ps.ps_ExprContext->ecxt_scantuple = slot;
+	return ExecQualAndReset(((FilteredScanState *) ss)->filter.conditions, ss->ps.ps_ExprContext);
 }
 
 static TupleTableSlot *

@@ -59,16 +59,19 @@ plan_query(PLANNER_PARAMETERS)
 static void
 set_rel_pathlist(PlannerInfo *root, RelOptInfo *rel, Index rti, RangeTblEntry *rte)
 {
-	if (hnsw_rewrite && enable_indexscan && rte->rtekind == RTE_RELATION &&
-		rte->tablesample == NULL && !IS_DUMMY_REL(rel))
-	{
-		filtered_count_keys(root, rel);
-		paths_add(root, rel);
-		range_paths_add(root, rel);
-	}
-	if (enable_indexscan && rte->rtekind == RTE_RELATION && rte->tablesample == NULL &&
+	/* the paths of a parent table are made from those of its children */
+	if (enable_indexscan && rte->rtekind == RTE_RELATION && !rte->inh && rte->tablesample == NULL &&
 		!IS_DUMMY_REL(rel))
+	{
+		if (hnsw_rewrite)
+		{
+			filtered_count_keys(root, rel);
+			paths_add(root, rel);
+			range_paths_add(root, rel);
+		}
 		filtered_paths_add(root, rel);
+		cost_prefer_keys(root, rel);
+	}
 	if (previous_set_rel_pathlist)
 		previous_set_rel_pathlist(root, rel, rti, rte);
 }

@@ -30,7 +30,6 @@
 
 #include "access/genam.h"
 #include "access/table.h"
-#include "access/transam.h"
 #include "am/am.h"
 #include "code/metric.h"
 #include "compat.h"
@@ -42,10 +41,11 @@
 #include "optimizer/pathnode.h"
 #include "optimizer/tlist.h"
 #include "parser/parsetree.h"
+#include "planner/path.h"
 #include "query/expression.h"
 #include "planner/missing.h"
 #include "planner/range.h"
-#include "utils/fmgroids.h"
+#include "query/left_out.h"
 #include "utils/rel.h"
 
 /* Returns true if a table's conditions exclude all rows for which an expression is null. */
@@ -77,21 +77,29 @@ is_not_null(PlannerInfo *root, const RelOptInfo *rel, const Node *expr)
 	return yes;
 }
 
-MissingRows
-missing_rows(PlannerInfo *root, const IndexOptInfo *index, Node *element)
+bool
+missing_none(PlannerInfo *root, const IndexOptInfo *index, OpExpr *distance, bool nulls, bool zeros)
 {
-	/* the planner holds a lock */
-	Relation relation = index_open(index->indexoid, NoLock);
-	const IndexState *state = index_state_get(relation);
-	MissingRows missing = {.nulls = !(state->flags & META_NO_NULL),
-						   .zeros = !(state->flags & META_NO_ZERO) &&
-									code_metrics[state->shape.spec.metric].is_angular};
+	const Node *element = linitial(distance->args);
+	Relation relation;
+	const IndexState *state;
 
 	Assert(own_index(index));
+	if (!nulls && !zeros)
+		return true;
+	/* the user may have disabled index scans because the index is damaged */
+	if (!enable_indexscan)
+		return false;
+	relation = index_open(index->indexoid, NoLock);
+	state = index_state_get(relation);
 	index_close(relation, NoLock);
-	missing.nulls = missing.nulls && !are_nulls_excluded(index->rel, element) &&
-					!is_not_null(root, index->rel, element);
-	return missing;
+	nulls = nulls && !are_nulls_excluded(index->rel, element) &&
+			!is_not_null(root, index->rel, element);
+	zeros = zeros && code_metrics[state->shape.spec.metric].is_angular;
+	if ((nulls && !(state->flags & META_NO_NULL)) || (zeros && !(state->flags & META_NO_ZERO)))
+		return false;
+	left_out_mark(distance, (nulls ? LEFT_OUT_NO_NULL : 0) | (zeros ? LEFT_OUT_NO_ZERO : 0));
+	return true;
 }
 
 static bool
@@ -143,36 +151,6 @@ keeps_order(const PlannerInfo *root)
 }
 
 /*
- * Returns true if the result of a window function does not depend on rows after the current one and
- * its peers, or only on the next one.
- */
-static bool
-function_looks_back(const WindowFunc *function)
-{
-	switch (function->winfnoid)
-	{
-		case F_NTILE:
-		case F_PERCENT_RANK_:
-		case F_CUME_DIST_:
-		case F_LEAD_ANYELEMENT_INT4:
-		case F_LEAD_ANYCOMPATIBLE_INT4_ANYCOMPATIBLE:
-			return false;
-		default: /* functions of extensions are not known */
-			return function->winagg || function->winfnoid < FirstNormalObjectId;
-	}
-}
-
-static bool
-find_forward_function(Node *expr, void *arg)
-{
-	if (expr == NULL)
-		return false;
-	if (IsA(expr, WindowFunc) && !function_looks_back((WindowFunc *) expr))
-		return true;
-	return expression_tree_walker(expr, find_forward_function, arg);
-}
-
-/*
  * Returns true if no window function of a query level depends on later rows. Rows that are equal in
  * a window's order are processed together. So if there are several windows with an order, they all
  * need the same one, which is then the distance.
@@ -203,7 +181,7 @@ windows_look_back(const Query *query)
 			return false;
 		order = first;
 	}
-	return !find_forward_function((Node *) query->targetList, NULL);
+	return !has_forward_window_function((Node *) query->targetList);
 }
 
 /*
@@ -258,11 +236,14 @@ is_alone(const PlannerInfo *root, const IndexOptInfo *index)
  * true if tables are joined, since the number of rows is not known then.
  */
 static bool
-is_limit_met(const PlannerInfo *root, const IndexOptInfo *index)
+is_limit_met(PlannerInfo *root, const IndexPath *path)
 {
+	const IndexOptInfo *index = path->indexinfo;
 	const RelOptInfo *rel = index->rel;
 	double passing =
-		rel->tuples > 0 ? index->tuples * Min(rel->rows / rel->tuples, 1.0) : index->tuples;
+		rel->tuples > 0
+			? index->tuples * Min(rel->rows * guess_correction(root, path) / rel->tuples, 1.0)
+			: index->tuples;
 
 	return !is_alone(root, index) || root->limit_tuples <= passing;
 }
@@ -284,29 +265,21 @@ PathUse
 missing_use(PlannerInfo *root, const IndexPath *path)
 {
 	const IndexOptInfo *index = path->indexinfo;
-	Node *element = linitial(linitial_node(OpExpr, path->indexorderbys)->args);
+	OpExpr *distance = linitial_node(OpExpr, path->indexorderbys);
 	bool at_all = looks_at_all(root);
 	/* Missing rows can also change the result of these steps, even if a LIMIT stops the query. */
 	bool at_last = at_all || is_grouped(root) || has_last_ties(root, index);
-	bool for_nulls = filter_wants_nulls(index, element);
-	bool to_end = !is_stopped(root) || !is_limit_met(root, index);
-	MissingRows missing = {.nulls = true, .zeros = true};
+	bool for_nulls = filter_wants_nulls(index, linitial(distance->args));
+	bool to_end = !is_stopped(root) || !is_limit_met(root, path);
 
 	Assert(own_index(index));
 	if ((!at_last && !for_nulls && !to_end) || range_ends(root, path))
 		return PATH_FREE;
-	/*
-	 * If the user has disabled index scans, perhaps because the index is damaged, do not read its
-	 * pages.
-	 */
-	if (enable_indexscan)
-		missing = missing_rows(root, index, element);
-	if (at_last && (missing.nulls || missing.zeros || is_scan_cut(index)))
+	if ((at_last && is_scan_cut(index)) ||
+		!missing_none(root, index, distance, at_last || for_nulls, at_last))
 		return PATH_NEVER;
-	if (for_nulls && missing.nulls)
-		return PATH_NEVER;
-	/* An ivfflat index returns rows in order only within each round of lists. */
-	return at_all || (to_end && (missing.nulls || missing.zeros || own_lists(index)))
+	return at_all || (to_end &&
+					  (own_lists(index) || !missing_none(root, index, distance, true, true)))
 			   ? PATH_LAST_RESORT
 			   : PATH_FREE;
 }

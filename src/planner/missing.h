@@ -13,15 +13,6 @@
 
 #include "nodes/pathnodes.h"
 
-/* Kinds of rows that an index may not have. */
-typedef struct MissingRows
-{
-	/* rows whose vector is null */
-	bool nulls;
-	/* zero vectors, under cosine */
-	bool zeros;
-} MissingRows;
-
 typedef enum PathUse
 {
 	PATH_FREE,        /* the path may be used at its normal cost */
@@ -30,11 +21,12 @@ typedef enum PathUse
 } PathUse;
 
 /*
- * Returns the kinds of rows that pass the table's filter but may be missing from an index.
- * `element` is the indexed expression. Reads the index's meta page; the planner has to hold a lock
- * on the index. The result is valid until the table's next relcache invalidation: see am/insert.c.
+ * Returns true if an index lacks no row that passes the table's filter and has a null (`nulls`) or a
+ * zero vector (`zeros`). `distance` is what a path orders by. If the result depends on the index's
+ * meta page, it is marked: see query/left_out.h. The planner has to hold a lock on the index.
  */
-extern MissingRows missing_rows(PlannerInfo *root, const IndexOptInfo *index, Node *element);
+extern bool missing_none(PlannerInfo *root, const IndexOptInfo *index, OpExpr *distance, bool nulls,
+						 bool zeros);
 
 /* Tells whether an ordered path returns all rows that the query level needs. */
 extern PathUse missing_use(PlannerInfo *root, const IndexPath *path);

@@ -42,6 +42,7 @@
 #include "planner/key_paths.h"
 #include "planner/missing.h"
 #include "planner/path.h"
+#include "query/left_out.h"
 #include "utils/lsyscache.h"
 
 List *
@@ -91,19 +92,25 @@ path_distance(const DistanceCall *call, IndexOptInfo *info)
 	return distance;
 }
 
+bool
+path_may_read_rows(const IndexOptInfo *index)
+{
+	return !calls_user_code(list_nth(index->indextlist, own_vector_column(index))) ||
+		   !contain_volatile_functions((Node *) index->rel->baserestrictinfo);
+}
+
 /* Returns true if all rows that may be missing from an index come last in the order. */
 static bool
-is_complete(PlannerInfo *root, const IndexOptInfo *info, const OpExpr *distance, const Shape *shape,
+is_complete(PlannerInfo *root, const IndexOptInfo *info, OpExpr *distance, const Shape *shape,
 			bool nulls_first)
 {
 	bool needs_nulls =
 		shape->nulls == NULLS_ANYWHERE || (shape->nulls == NULLS_STAY && nulls_first);
-	MissingRows missing;
 
-	if (!needs_nulls && !shape->decreasing)
-		return true;
-	missing = missing_rows(root, info, linitial(distance->args));
-	return !(needs_nulls && missing.nulls) && !(shape->decreasing && missing.zeros);
+	left_out_mark(distance, (nulls_first ? LEFT_OUT_NULLS_FIRST : 0) |
+								(shape->decreasing ? LEFT_OUT_ZEROS_FIRST : 0) |
+								(shape->nulls != NULLS_STAY ? LEFT_OUT_ANYWHERE : 0));
+	return missing_none(root, info, distance, needs_nulls, shape->decreasing);
 }
 
 /*

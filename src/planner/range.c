@@ -217,17 +217,14 @@ bool
 range_ends(PlannerInfo *root, const IndexPath *path)
 {
 	RangeBound range;
-	MissingRows missing;
 
 	Assert(list_length(path->indexorderbys) == 1);
 	/* an ivfflat index reads only some of its lists */
 	if (!hnsw_range_scan || !enable_indexscan || own_vector_column(path->indexinfo) > 0 ||
 		own_lists(path->indexinfo) || !find_bound(path, &range))
 		return false;
-	if (!range.lets_nulls_pass && !range.lets_zeros_pass)
-		return true;
-	missing = missing_rows(root, path->indexinfo, linitial(range.distance->args));
-	return !(range.lets_nulls_pass && missing.nulls) && !(range.lets_zeros_pass && missing.zeros);
+	return missing_none(root, path->indexinfo, linitial(path->indexorderbys), range.lets_nulls_pass,
+						range.lets_zeros_pass);
 }
 
 /* Returns the value of an expression if the planner knows it and it is not null, else NULL. */

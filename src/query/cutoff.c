@@ -91,35 +91,13 @@ match_clause(Node *expr, const OpExpr *ordering, PlanState *parent)
 	return clause;
 }
 
-/*
- * Returns the distance that a scan orders by, or NULL if there is none. A filtered scan has it as
- * the first of its custom_exprs (planner/filtered.h).
- */
-static OpExpr *
-find_ordering(const PlanState *node)
-{
-	List *orders;
-
-	if (IsA(node->plan, CustomScan))
-		return linitial_node(OpExpr, ((const CustomScan *) node->plan)->custom_exprs);
-	orders = castNode(IndexScan, node->plan)->indexorderbyorig;
-	return orders != NIL && IsA(linitial(orders), OpExpr) ? linitial(orders) : NULL;
-}
-
 Cutoff *
-cutoff_find(PlanState *node)
+cutoff_find(PlanState *node, const OpExpr *ordering)
 {
-	OpExpr *ordering;
 	Cutoff *cutoff = NULL;
 	MemoryContext old;
 	ListCell *cell;
 
-	if (node == NULL || node->plan->qual == NIL)
-		return NULL;
-	Assert(IsA(node, IndexScanState) || IsA(node, CustomScanState));
-	ordering = find_ordering(node);
-	if (ordering == NULL)
-		return NULL;
 	old = MemoryContextSwitchTo(node->state->es_query_cxt);
 	foreach (cell, node->plan->qual)
 	{

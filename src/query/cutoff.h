@@ -16,9 +16,9 @@ typedef struct Cutoff Cutoff;
 
 /*
  * Finds the conditions that limit the distance in the filter of an index scan (IndexScanState) or a
- * filtered scan (CustomScanState). Returns NULL if there are none, or if `node` is NULL.
+ * filtered scan (CustomScanState) that orders by `ordering`. Returns NULL if there are none.
  */
-extern Cutoff *cutoff_find(PlanState *node);
+extern Cutoff *cutoff_find(PlanState *node, const OpExpr *ordering);
 
 /*
  * Returns the greatest distance from `query`, the vector that the scan searches for, at which a row

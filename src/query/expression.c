@@ -3,12 +3,18 @@
  */
 #include "postgres.h"
 
+#include "access/htup_details.h"
+#include "access/transam.h"
+#include "catalog/pg_language.h"
+#include "catalog/pg_proc.h"
 #include "catalog/pg_type.h"
 #include "nodes/makefuncs.h"
 #include "nodes/nodeFuncs.h"
 #include "optimizer/clauses.h"
 #include "optimizer/optimizer.h"
 #include "query/expression.h"
+#include "utils/fmgroids.h"
+#include "utils/syscache.h"
 #include "utils/typcache.h"
 
 bool
@@ -30,6 +36,72 @@ bool
 is_constant(Node *expr)
 {
 	return is_fixed(expr) && !is_any_var(expr, NULL);
+}
+
+static bool
+is_user_function(Oid function, void *arg)
+{
+	HeapTuple tuple;
+	Oid language;
+
+	if (function < FirstNormalObjectId)
+		return false;
+	tuple = SearchSysCache1(PROCOID, ObjectIdGetDatum(function));
+	if (!HeapTupleIsValid(tuple))
+		elog(ERROR, "cache lookup failed for function %u", function);
+	language = ((Form_pg_proc) GETSTRUCT(tuple))->prolang;
+	ReleaseSysCache(tuple);
+	return language != ClanguageId && language != INTERNALlanguageId;
+}
+
+static bool
+find_user_code(Node *expr, void *arg)
+{
+	return expr != NULL &&
+		   (IsA(expr, CoerceToDomain) || check_functions_in_node(expr, is_user_function, arg) ||
+			expression_tree_walker(expr, find_user_code, arg));
+}
+
+bool
+calls_user_code(Node *expr)
+{
+	return find_user_code(expr, NULL);
+}
+
+/*
+ * Returns true if the result of a window function does not depend on rows after the current one and
+ * its peers, or only on the next one.
+ */
+static bool
+function_looks_back(const WindowFunc *function)
+{
+	switch (function->winfnoid)
+	{
+		case F_NTILE:
+		case F_PERCENT_RANK_:
+		case F_CUME_DIST_:
+		case F_LEAD_ANYELEMENT_INT4:
+		case F_LEAD_ANYCOMPATIBLE_INT4_ANYCOMPATIBLE:
+			return false;
+		default: /* functions of extensions are not known */
+			return function->winagg || function->winfnoid < FirstNormalObjectId;
+	}
+}
+
+static bool
+find_forward_function(Node *expr, void *arg)
+{
+	if (expr == NULL)
+		return false;
+	if (IsA(expr, WindowFunc) && !function_looks_back((WindowFunc *) expr))
+		return true;
+	return expression_tree_walker(expr, find_forward_function, arg);
+}
+
+bool
+has_forward_window_function(Node *expr)
+{
+	return find_forward_function(expr, NULL);
 }
 
 Oid

@@ -16,6 +16,13 @@ extern bool is_fixed(Node *expr);
 /* Returns true if is_fixed(), and if the expression has no columns of outer queries either. */
 extern bool is_constant(Node *expr);
 /*
+ * Returns true if an expression calls a function that is not written in C, or checks a domain.
+ * Such code can pass its arguments to the session's user, for example by way of search_path.
+ */
+extern bool calls_user_code(Node *expr);
+/* Returns true if an expression has a window function that depends on later rows, such as ntile(). */
+extern bool has_forward_window_function(Node *expr);
+/*
  * Returns the btree operator family that ORDER BY uses by default for an expression's type, or
  * InvalidOid if the type has none.
  */

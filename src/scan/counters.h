@@ -20,8 +20,8 @@ typedef struct ScanCounters
 	int rounds;       /* searches, including continued ones */
 	int64 nodes;      /* measured by searches, of all layers */
 	int64 reranked;   /* candidates measured exactly */
-	int64 returned;   /* rows given to the executor */
-	int64 kept_back;  /* results found after a farther row had been returned, in strict order */
+	int64 returned;   /* rows taken from the index, before the filter */
+	int64 kept_back;  /* rows found too late for their place in the order */
 	int64 swept;      /* elements read in physical order because searches found too few rows */
 	int64 table_rows; /* rows that the scan itself read from the table */
 	int64 blocks_hit; /* blocks of the index, and of the table if the scan itself reads it */

@@ -2,8 +2,9 @@
  * cutoff_margin.c: the distance at which a filter such as "distance < 0.5" ends a scan.
  *
  * The filter compares the value that the operator returns (query/cutoff.h).  The scan's distances
- * may differ from it: they are summed in another order, measured from half-precision vectors, or
- * squared. So a margin is added to the filter's limit.
+ * may differ from it: they are summed in another order, or
+ * squared. So a margin is added to the filter's limit. Distances from copies in half precision
+ * get a margin, too.
  */
 #include "postgres.h"
 
@@ -16,52 +17,31 @@
 
 /* Relative error between two ways to sum a distance; for cosine distances, also absolute. */
 #define ROUNDING 1e-4
+/* Relative error of an element in half precision. */
+#define HALF_ROUNDING 0x1p-11
+
 /*
- * Relative error of an element in half precision, doubled, because norms that graph/reach.c treats
- * as equal may differ slightly.
+ * Rounding a vector changes it by at most HALF_ROUNDING times its norm. For L1 and L2, this norm is
+ * at most the query's norm plus the distance. For inner products it is known only if all rows have
+ * the same; otherwise a row may be found late.
  */
-#define HALF_ROUNDING (1.0 / 1024)
-
-/* Returns how much greater than the operator's `dist` the scan's distance may be. */
-static double
-margin_of(const HnswScan *so, double dist)
+double
+scan_least_dist(const HnswScan *so, double dist)
 {
-	const float *query = so->query.vector;
-	Metric metric = so->type->metric;
-	double margin = ROUNDING * fabs(dist) + (code_metrics[metric].is_angular ? ROUNDING : 0);
 	int dims = so->state->shape.spec.dims;
-	double lossy = 0;
+	double norm = distance_length(so->query.vector, dims);
 
-	if (so->state->shape.rerank != RERANK_HALF)
-		return margin;
-	/*
-	 * Rounding a row's vector to half precision changes it by at most HALF_ROUNDING times its norm.
-	 * For L1 and L2, this norm is at most the query's norm plus the distance.
-	 */
-	switch (metric)
+	switch (so->type->metric)
 	{
-		case METRIC_L2:
-			lossy = distance_length(query, dims) + fabs(dist);
-			break;
+		case METRIC_L2: /* a square */
+			return dist - 2 * HALF_ROUNDING * (norm * sqrt(dist) + dist);
 		case METRIC_L1:
-			for (int i = 0; i < dims; i++)
-				lossy += fabs(query[i]);
-			lossy += fabs(dist);
-			break;
-		case METRIC_COSINE:
-			lossy = 1;
-			break;
+			return dist - HALF_ROUNDING * (norm * sqrt(dims) + dist);
 		case METRIC_IP:
-			/* the norms of rows are only known if all are equal */
-			if (!(so->state->reach.norm > 0))
-				return INFINITY;
-			lossy = so->state->reach.norm * distance_length(query, dims);
-			break;
-		case METRIC_HAMMING:
-		case METRIC_JACCARD:
-			break; /* bit strings are stored exactly */
+			return dist - HALF_ROUNDING * Max(so->state->reach.norm * norm, fabs(dist));
+		default:
+			return dist - HALF_ROUNDING;
 	}
-	return margin + HALF_ROUNDING * lossy;
 }
 
 double
@@ -71,7 +51,7 @@ scan_cutoff_dist(HnswScan *so)
 
 	if (isinf(dist))
 		return dist;
-	dist += margin_of(so, dist);
+	dist += ROUNDING * fabs(dist) + (code_metrics[so->type->metric].is_angular ? ROUNDING : 0);
 	if (so->type->is_squared)
 		dist = dist < 0 ? -INFINITY : dist * dist;
 	return dist;

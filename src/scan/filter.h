@@ -3,7 +3,7 @@
  * distance.
  *
  * Collecting the set takes time in proportion to the table or to the set.  So a scan starts without
- * it, unless the set is small, and the executor drops the rows that do not pass.  When the search
+ * it, unless the set is small, and drops the rows that do not pass.  When the search
  * has cost as much as the set would, the set is collected and all its rows are measured.
  */
 #ifndef HNSWC_FILTER_H
@@ -19,17 +19,14 @@ typedef struct RowFilter
 {
 	/* Returns the rows that pass, in memory that lives as long as the filter needs `rows`. */
 	RowSet *(*collect)(struct RowFilter *filter, IndexScanDesc scan);
-	RowSet *rows;        /* NULL until they have been collected; kept when the scan is repeated */
-	bool exact;          /* the scan returns only rows that pass: the caller need not test them */
-	double expected;     /* number of rows, by the planner */
-	double collect_cost; /* in nodes that a search visits */
-	PlanState *node;     /* the node of a filtered scan; NULL for an index scan */
+	RowSet *rows;          /* NULL until they have been collected; kept when the scan is repeated */
+	ExprState *conditions; /* of a filtered scan: true for the rows of the set */
+	double expected;       /* number of rows, by the planner */
+	double collect_cost;   /* in nodes that a search visits */
+	PlanState *node;       /* the node of a filtered scan; NULL for an index scan */
 } RowFilter;
 
-/*
- * Sets the filter of a scan, before its first row.  After each row, the caller has to test whether
- * it passes, unless filter->exact is set then.
- */
+/* Sets the filter of a scan, before its first row. The scan returns only rows that pass it. */
 extern void scan_set_filter(IndexScanDesc scan, RowFilter *filter);
 
 #endif /* HNSWC_FILTER_H */

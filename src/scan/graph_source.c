@@ -1,7 +1,7 @@
 /*
  * graph_source.c: searches the graph of an hnsw index, in steps.
  *
- * The first step looks for 10 rows, the next ones for 20, 50, 100, 200 and so on. Each step
+ * The first step looks for 10 rows, the second for the LIMIT, the next ones for 20, 50, 100 and so on. Each
  * continues the search of the previous one. If a filter drops rows, a step looks for more rows and
  * uses a wider search (search_width()).
  *
@@ -69,8 +69,7 @@ next_aim(const HnswScan *so, const CandidateSource *source)
 
 	if (so->settings.iterative_scan == ITERATIVE_SCAN_OFF)
 		return aim;
-	if (source->started)
-		aim.wanted = scan_next_step(taken * share);
+	aim.wanted = scan_next_step(so, taken * share);
 	aim.rank = aim.wanted / (source->started ? share : Max(share, MIN_PLANNED_SHARE));
 	if (source->started)
 		/* a search for no more than the one before would find nothing new */

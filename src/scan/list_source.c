@@ -32,8 +32,8 @@
  */
 #define PROBES_EXPONENT 0.3
 /*
- * Number of results after which the strategy is asked again if there is a filter: the rows of the
- * nearest lists may all fail it.
+ * Number of results after which the strategy is asked again: the rows of the nearest lists may all
+ * fail a filter or a join.
  */
 #define RESULTS_PER_CHECK 100
 
@@ -168,10 +168,10 @@ list_advance(CandidateSource *source, HnswScan *so)
 		memset(lists->read, 0, nlists * sizeof(bool));
 		lists->nread = lists->nnear = 0;
 	}
-	else if (so->results.ntaken == source->target)
+	else if (so->results.ntaken >= source->target && source->target > 0)
 	{
 		/* the strategy has been asked again, and there are more results */
-		source->target += RESULTS_PER_CHECK;
+		source->target = so->results.ntaken + RESULTS_PER_CHECK;
 		return true;
 	}
 	while (so->counters.nodes == before)
@@ -197,7 +197,9 @@ list_advance(CandidateSource *source, HnswScan *so)
 				lists->nnear * sizeof(Candidate));
 	}
 	source->taken_before = so->results.ntaken;
-	source->target = so->filter != NULL ? so->results.ntaken + RESULTS_PER_CHECK : PG_UINT64_MAX;
+	source->target = so->settings.iterative_scan == ITERATIVE_SCAN_OFF
+						 ? PG_UINT64_MAX
+						 : so->results.ntaken + RESULTS_PER_CHECK;
 	return true;
 }
 

@@ -4,8 +4,8 @@
  * Most queries end after a few rows. So candidates are sorted by their estimated distances in
  * batches, nearest first, and measured a few at a time. First their elements are looked up, then
  * their vectors: in the index's vector pages or, with rerank = table, in the rows of the table
- * (table.c). If the codes in the nodes are the vectors, they are measured there. Except for copies
- * in half precision, the exact distance is what the operator returns for the row, bit for bit (for
+ * (table.c). If the codes in the nodes are the vectors, they are measured there. Copies in half
+ * precision give a lower bound, and the nearest of their rows are measured in the table. The exact distance is what the operator returns for the row, bit for bit (for
  * L2 its square): rows come in the order that the operator gives them.
  *
  * A measured row may be returned if no candidate can be nearer. The exact distance of a candidate
@@ -66,9 +66,10 @@ queue_reserve(HnswScan *so, int n)
 	if (queue->n + n > queue->size)
 	{
 		queue->size = Max(queue->n + n, 2 * queue->size);
-		queue->candidates = queue->candidates == NULL
-								? MemoryContextAllocHuge(so->cxt, queue->size * sizeof(Candidate))
-								: repalloc_huge(queue->candidates, queue->size * sizeof(Candidate));
+		queue->candidates =
+			queue->candidates == NULL
+				? MemoryContextAllocHuge(so->scan_cxt, queue->size * sizeof(Candidate))
+				: repalloc_huge(queue->candidates, queue->size * sizeof(Candidate));
 	}
 	return queue->candidates + queue->n;
 }
@@ -255,6 +256,8 @@ queue_measure(HnswScan *so)
 {
 	CandidateQueue *queue = &so->queue;
 	bool has_vectors = so->query.given && so->state->vector_coder != NULL;
+	bool is_rounded =
+		has_vectors && so->state->shape.rerank == RERANK_HALF && so->type->id != ELEMENT_HALFVEC;
 	ElementRef refs[FIRST_BATCH];
 	const Candidate *candidates;
 	int n;
@@ -286,7 +289,12 @@ queue_measure(HnswScan *so)
 		vectors_measure(&so->pages->reader, so->query.by_vector, refs, n, so->query.vector_copy);
 	for (int i = 0; i < n; i++)
 		if (refs[i].valid)
-			results_add(so, candidates[i].node, refs[i].dist, &refs[i].row.heap_tid,
-						refs[i].row.duplicates);
+		{
+			double dist = is_rounded ? scan_least_dist(so, refs[i].dist) : refs[i].dist;
+			ScanResult *result = results_add(so, candidates[i].node, dist, &refs[i].row.heap_tid,
+											 refs[i].row.duplicates);
+
+			result->is_bound = is_rounded;
+		}
 	return true;
 }

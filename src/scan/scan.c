@@ -1,12 +1,8 @@
 /*
  * scan.c: the loop that finds a scan's rows, its results, and the memory of a scan.
  *
- * The rows and their order depend on the index, the query and the settings, but not on the number
- * of rows that are asked for: a longer answer begins with the shorter one.
- *
- * In strict order, a row must not be returned after a farther one.  If a row is found too late for
- * this, it is returned after all other rows.  Farther rows that the query's filter dropped do not
- * count, because the user does not see them.
+ * next_row() finds rows, nearly in order of distance. collect_rows() tests and sorts as many of them
+ * as the query needs, and scan_next_row() returns these. "Order" in the README has the rules.
  *
  * Locks: none between two calls.
  */
@@ -18,12 +14,16 @@
 #include "access/relscan.h"
 #include "memory.h"
 #include "miscadmin.h"
+#include "query/left_out.h"
 #include "scan/scan.h"
-#include "store/optimistic.h"
+#include "scan/strategy.h"
+#include "utils/inval.h"
 #include "utils/memutils.h"
 
 /* Bytes that a scan may keep for the next one. */
 #define MAX_SPARE_MEMORY (2 * 1024 * 1024)
+/* A partition sorts this multiple of its expected part of the LIMIT, as it may have more near rows. */
+#define PARTITION_RESERVE 4
 
 static int
 result_compare(const pairingheap_node *a, const pairingheap_node *b, void *arg)
@@ -48,7 +48,7 @@ scan_create(Relation index, IndexState *state)
 	int nduplicates = Max(state->layout.duplicates_per_slot, 1);
 
 	so->cxt = cxt;
-	so->scan_cxt = AllocSetContextCreate(cxt, "hnsw scan rows", ALLOCSET_SMALL_SIZES);
+	so->scan_cxt = AllocSetContextCreate(cxt, "hnsw scan rows", ALLOCSET_DEFAULT_SIZES);
 	so->state = state;
 	so->type = element_type(index, state->shape.spec.dims);
 	so->pages = page_store_open(index, state, true);
@@ -69,7 +69,6 @@ scan_create(Relation index, IndexState *state)
 	so->results.tids = palloc(nduplicates * sizeof(ItemPointerData));
 	so->results.included = palloc(nduplicates * state->layout.included_size + 1);
 	so->results.measured = pairingheap_allocate(result_compare, NULL);
-	so->results.late = pairingheap_allocate(result_compare, NULL);
 	initStringInfo(&so->results.returned);
 	MemoryContextSwitchTo(old);
 	return so;
@@ -100,13 +99,9 @@ scan_open(IndexScanDesc desc, RowFilter *filter)
 	reader_init(&so->pages->reader, index, state);
 	so->nodes = running_nodes(desc, filter != NULL ? filter->node : NULL);
 	node = so->nodes.node;
-	if (node != NULL && node->instrument == NULL)
-		/* The executor then counts dropped rows there. It is never started, so it costs no time. */
-		node->instrument =
-			MemoryContextAllocZero(node->state->es_query_cxt, sizeof(*node->instrument));
 	if (node != NULL && node->plan->qual != NIL)
 	{
-		so->cutoff = cutoff_find(node);
+		so->cutoff = cutoff_find(node, so->nodes.order);
 		so->tests = included_tests_find(node, index, state);
 	}
 	heap_open(so);
@@ -129,6 +124,25 @@ count_rows(const HnswScan *so)
 		   (layout->slot_size + layout->vector_size);
 }
 
+/* Returns the state of a scan's order before its first row. */
+static ScanOrder
+start_order(const HnswScan *so)
+{
+	const LimitState *limit = so->nodes.limit;
+	double fraction = Min(PARTITION_RESERVE * so->nodes.fraction, 1);
+	ScanOrder order = {.page = so->nodes.rows, .floor = -INFINITY, .last_dist = -INFINITY};
+
+	if (limit != NULL)
+		order.page = limit->noCount ? ALL_ROWS : (double) limit->count;
+	if (order.page > EXPECTED_LIMIT && order.page < ALL_ROWS)
+		order.page = Max(ceil(order.page * fraction), EXPECTED_LIMIT);
+	order.first = order.page = Max(order.page, 1);
+	/* the rows of earlier pages are known only if the scan sees all that drops rows */
+	if (limit != NULL && !so->nodes.may_drop && table_tests_filter(so))
+		order.first += ceil((double) limit->offset * fraction);
+	return order;
+}
+
 void
 scan_start(HnswScan *so, const ScanSettings *settings)
 {
@@ -144,6 +158,7 @@ scan_start(HnswScan *so, const ScanSettings *settings)
 		.by_lists = by_lists,
 		.ef_search = by_lists ? settings->probes : settings->ef_search,
 	};
+	so->results.last_dist = -INFINITY;
 	so->cutoff_dist = NAN;
 	so->cut_off = false;
 	so->keys.graphs = &so->keys.whole;
@@ -171,11 +186,10 @@ scan_start(HnswScan *so, const ScanSettings *settings)
 		if (so->state->vector_coder != NULL)
 			query->by_vector = coder_query(so->state->vector_coder, query->vector_memory,
 										   query->vector, query->scratch);
-		if (scan_measures_in_table(so))
-			query->value = PG_DETOAST_DATUM_COPY(order->sk_argument);
 	}
 	so->counters.has_query = query->given;
-	so->results.floor = -INFINITY;
+	query->value = NULL;
+	so->order = start_order(so);
 	if (is_index_scan ? so->cutoff != NULL && so->nodes.limit == NULL : so->filter != NULL)
 	{
 		/*
@@ -198,17 +212,20 @@ scan_reset(HnswScan *so)
 
 	queue_reset(&so->queue);
 	pairingheap_reset(results->measured);
-	pairingheap_reset(results->late);
+	output_reset(&so->output);
 	so->source = NULL;
 	so->counters.index = InvalidOid;
 	so->search->started = so->rows->started = so->sweep->started = false;
 	so->search->ended = so->rows->ended = so->sweep->ended = false;
-	results->ntaken = results->npassed = results->ndropped = 0;
+	results->ntaken = results->nfailed = results->ndropped = 0;
 	results->ntids = results->next_tid = 0;
 	results->duplicates.list = NODE_NONE;
 	resetStringInfo(&results->returned);
 	results->set = results->done = NULL;
 	MemoryContextReset(so->scan_cxt);
+	so->queue.candidates = NULL;
+	so->queue.size = 0;
+	so->output.rows = NULL;
 }
 
 void
@@ -217,8 +234,7 @@ scan_close(HnswScan *so)
 	IndexState *state = so->state;
 
 	scan_reset(so);
-	if (so->table != NULL)
-		table_end(so);
+	table_end(so);
 	so->cutoff = NULL;
 	so->tests = NULL;
 	so->pages->wanted = NULL;
@@ -232,7 +248,7 @@ scan_close(HnswScan *so)
 		MemoryContextDelete(so->cxt);
 }
 
-void
+ScanResult *
 results_add(HnswScan *so, NodeId element, double dist, const ItemPointerData *heap_tid,
 			NodeId duplicates)
 {
@@ -242,41 +258,11 @@ results_add(HnswScan *so, NodeId element, double dist, const ItemPointerData *he
 	result->heap_tid = *heap_tid;
 	result->element = element;
 	result->duplicates = duplicates;
+	result->is_bound = false;
 	pairingheap_add(so->results.measured, &result->heap_node);
-	if (so->heap.index != NULL && ItemPointerIsValid(heap_tid))
-		/* the row may be returned: the executor then reads its line pointer */
-		reader_fetch(
-			&so->heap, ItemPointerGetBlockNumber(heap_tid), 0,
-			Min(SizeOfPageHeaderData + ItemPointerGetOffsetNumber(heap_tid) * sizeof(ItemIdData),
-				BLCKSZ));
-}
-
-void
-results_count_dropped(HnswScan *so)
-{
-	const PlanState *node = so->nodes.node;
-	const LimitState *limit = so->nodes.limit;
-	double returned = (double) so->counters.returned;
-	double dropped = 0;
-
-	if (node != NULL)
-		dropped = node->instrument->nfiltered1 + node->instrument->nfiltered2;
-	if (returned == 0)
-		so->results.dropped_before = dropped;
-	dropped -= so->results.dropped_before;
-	/* the LIMIT also knows what joins have dropped */
-	if (limit != NULL)
-		dropped = returned - (double) limit->position;
-	so->results.ndropped = (int64) Max(Min(dropped, returned), 0);
-}
-
-void
-results_note_dropped(HnswScan *so, double n)
-{
-	double more = Max(n - (double) so->results.ndropped, 0);
-
-	InstrCountFiltered1(so->nodes.node, more);
-	so->results.dropped_before += more;
+	if (ItemPointerIsValid(heap_tid))
+		heap_prefetch(so, heap_tid);
+	return result;
 }
 
 int
@@ -309,25 +295,9 @@ results_leave_out_returned(HnswScan *so)
 	ScanResults *results = &so->results;
 
 	forget_found(so);
-	pairingheap_reset(results->late);
+	results->last_dist = -INFINITY;
 	results->done = rowset_from_tids(so->scan_cxt, (ItemPointerData *) results->returned.data,
 									 results->returned.len / sizeof(ItemPointerData));
-}
-
-bool
-results_use_late(HnswScan *so)
-{
-	ScanResults *results = &so->results;
-	pairingheap *late = results->late;
-
-	forget_found(so);
-	if (pairingheap_is_empty(late))
-		return false;
-	results->late = results->measured;
-	results->measured = late;
-	results->floor = results->last_dist = -INFINITY;
-	so->source->target = PG_UINT64_MAX;
-	return true;
 }
 
 /*
@@ -347,7 +317,15 @@ find_result(HnswScan *so)
 				pairingheap_container(ScanResult, heap_node, pairingheap_first(measured));
 
 			if (!queue_may_be_nearer(so, nearest->dist))
-				return nearest;
+			{
+				if (!nearest->is_bound)
+					return nearest;
+				(void) pairingheap_remove_first(measured);
+				table_measure_element(so, nearest->element, &nearest->heap_tid,
+									  nearest->duplicates);
+				pfree(nearest);
+				continue;
+			}
 		}
 		if (!queue_measure(so))
 			return NULL;
@@ -355,29 +333,15 @@ find_result(HnswScan *so)
 	return NULL;
 }
 
-/*
- * Removes the nearest result.  next_row_of_result() returns its rows next, unless strict order
- * forbids that: then the result becomes a late one.
- */
+/* Removes the nearest result.  next_row_of_result() returns its rows next. */
 static void
 take_result(HnswScan *so, ScanResult *result)
 {
 	ScanResults *results = &so->results;
 
-	results_count_dropped(so);
-	if (so->counters.returned - results->ndropped > results->npassed)
-	{
-		results->npassed = so->counters.returned - results->ndropped;
-		results->floor = results->last_dist;
-	}
+	Assert(!result->is_bound && &result->heap_node == pairingheap_first(results->measured));
 	results->ntaken++;
 	(void) pairingheap_remove_first(results->measured);
-	if (result->dist < results->floor && so->settings.iterative_scan != ITERATIVE_SCAN_RELAXED)
-	{
-		pairingheap_add(results->late, &result->heap_node);
-		so->counters.kept_back++;
-		return;
-	}
 	results->last_dist = result->dist;
 	results->next_tid = 0;
 	results->ntids = ItemPointerIsValid(&result->heap_tid);
@@ -386,11 +350,8 @@ take_result(HnswScan *so, ScanResult *result)
 	pfree(result);
 }
 
-/*
- * Sets desc->xs_heaptid to the next row of the result that was taken last.  Returns false if it has
- * no more.
- */
-static bool
+/* Returns the next row of the result that was taken last, or NULL if it has no more. */
+static const ItemPointerData *
 next_row_of_result(HnswScan *so)
 {
 	ScanResults *results = &so->results;
@@ -402,7 +363,7 @@ next_row_of_result(HnswScan *so)
 		if (results->next_tid == results->ntids)
 		{
 			if (results->duplicates.list == NODE_NONE)
-				return false;
+				return NULL;
 			results->ntids = results_read_duplicates(so, &results->duplicates, results->tids);
 			results->next_tid = 0;
 			continue;
@@ -411,13 +372,11 @@ next_row_of_result(HnswScan *so)
 		if ((results->set != NULL && !rowset_has(results->set, tid)) ||
 			(results->done != NULL && rowset_has(results->done, tid)))
 			continue;
-		so->desc->xs_heaptid = *tid;
-		heap_hand_over(so, tid);
 		if (results->set == NULL && so->source != so->sweep)
 			/* another source may find it again */
 			appendBinaryStringInfo(&results->returned, (const char *) tid, sizeof(ItemPointerData));
 		so->counters.returned++;
-		return true;
+		return tid;
 	}
 }
 
@@ -431,10 +390,32 @@ is_cut_off(HnswScan *so, const ScanResult *nearest)
 	return nearest->dist > so->cutoff_dist;
 }
 
-bool
-scan_next_row(HnswScan *so)
+/*
+ * Ends the search and adds all further rows to the output from the table, if codes cannot estimate
+ * distances of the nearest result's magnitude, or if that is cheaper. Returns false if not.
+ */
+static bool
+finish_by_table(HnswScan *so, const ScanResult *nearest)
 {
-	while (!next_row_of_result(so))
+	/* sources that return rows in exact order keep no list of them */
+	double after =
+		so->results.set != NULL || so->source == so->sweep ? so->results.last_dist : -INFINITY;
+
+	if ((code_can_estimate(nearest->dist) && !scan_table_is_cheaper(so)) ||
+		nearest->dist <= after || !table_may_be_read(so))
+		return false;
+	results_leave_out_returned(so);
+	table_sort_rows(so, after, 0);
+	return true;
+}
+
+/* Returns the next row, whose distance is results.last_dist, or NULL if the search has ended. */
+static const ItemPointerData *
+next_row(HnswScan *so)
+{
+	const ItemPointerData *tid;
+
+	while ((tid = next_row_of_result(so)) == NULL)
 	{
 		ScanResult *nearest = so->source != NULL ? find_result(so) : NULL;
 
@@ -442,8 +423,10 @@ scan_next_row(HnswScan *so)
 		if (nearest == NULL)
 		{
 			if (!scan_search(so))
-				return false;
+				return NULL;
 		}
+		else if (finish_by_table(so, nearest))
+			return NULL;
 		else if (so->cutoff == NULL || !so->query.given || !is_cut_off(so, nearest))
 			take_result(so, nearest);
 		else
@@ -455,5 +438,112 @@ scan_next_row(HnswScan *so)
 				so->state->shape.nlists == 0 || so->results.ntaken == so->source->taken_before;
 		}
 	}
+	return tid;
+}
+
+/* Adds rows that pass the filter to the output until `wanted` of them are not late. The first `page` rows never are. */
+static void
+collect_rows(HnswScan *so, double wanted, double page)
+{
+	ScanOrder *order = &so->order;
+	double farthest = -INFINITY;
+
+	for (double n = 0; n < wanted;)
+	{
+		const ItemPointerData *tid = next_row(so);
+		double dist = so->results.last_dist;
+		/* a query for an earlier page would have returned the farther row already */
+		bool late = n >= page && dist < farthest;
+
+		order->ended = tid == NULL;
+		if (order->ended)
+			return;
+		if (!table_test_row(so, tid))
+		{
+			results_note_failed(&so->results);
+			continue;
+		}
+		output_add(so, tid, dist, late);
+		farthest = Max(farthest, dist);
+		n += !late;
+	}
+}
+
+/* Returns the kinds of rows that the index has left out, although the plan assumes there are none. */
+static int
+unexpected_rows(const HnswScan *so)
+{
+	int kinds = (so->state->flags & META_NO_NULL ? 0 : LEFT_OUT_NO_NULL) |
+				(so->state->flags & META_NO_ZERO ? 0 : LEFT_OUT_NO_ZERO);
+
+	return so->nodes.order != NULL ? left_out_marks(so->nodes.order) & kinds : 0;
+}
+
+/* Fills the output with the rows that the query is known to need, or else with a single one. */
+static void
+fill_output(HnswScan *so)
+{
+	bool is_first = so->source == NULL;
+
+	output_reset(&so->output);
+	if (is_first && unexpected_rows(so) != 0)
+	{
+		/* the next statement gets a new plan, even if its transaction has locked the table */
+		AcceptInvalidationMessages();
+		table_sort_rows(so, -INFINITY, unexpected_rows(so));
+		so->order.ended = true;
+	}
+	else if (so->settings.iterative_scan == ITERATIVE_SCAN_RELAXED || !so->query.given)
+		collect_rows(so, 1, 1);
+	else if (is_first)
+		collect_rows(so, so->order.first, so->order.page);
+	else if (so->nodes.is_fetched)
+		/* a cursor that has read many rows is likely to read as many again */
+		collect_rows(so, Max(running_fetched_rows(), (double) so->order.nreturned), ALL_ROWS);
+	else
+		collect_rows(so, 1, 1);
+	output_sort(&so->output);
+}
+
+/*
+ * Raises the floor to the last row returned, unless a join is known to have dropped that row. Rows
+ * that the query does not use cannot make later ones late.
+ */
+static void
+note_last_row(HnswScan *so)
+{
+	ScanOrder *order = &so->order;
+	int64 nused = so->nodes.is_direct ? so->nodes.limit->position : order->nreturned;
+
+	if (nused > order->nused && so->settings.iterative_scan != ITERATIVE_SCAN_RELAXED)
+		order->floor = order->last_dist;
+	order->nused = nused;
+	so->results.ndropped = so->results.nfailed + Max(order->nreturned - nused, 0);
+}
+
+bool
+scan_next_row(HnswScan *so)
+{
+	ScanOrder *order = &so->order;
+	OutputRow row;
+
+	note_last_row(so);
+	for (;;)
+	{
+		while (!output_next(&so->output, &row))
+		{
+			if (order->ended)
+				return false;
+			fill_output(so);
+		}
+		/* if the scan has no other rows, late ones are needed to meet the LIMIT */
+		if (row.dist >= order->floor && (!row.late || order->ended))
+			break;
+		so->counters.kept_back++;
+	}
+	order->last_dist = row.dist;
+	order->nreturned++;
+	so->desc->xs_heaptid = row.tid;
+	heap_hand_over(so, &row.tid);
 	return true;
 }

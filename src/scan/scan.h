@@ -2,11 +2,12 @@
  * scan.h: a scan of an index in order of distance.
  *
  * A source gives candidates with estimated distances (CandidateSource). They wait in a queue
- * (CandidateQueue) until they are measured exactly. The nearest measured row is returned as soon as
- * no candidate can be nearer (ScanResults).
+ * (CandidateQueue) until they are measured exactly. The nearest measured row is taken as soon as
+ * no candidate can be nearer (ScanResults). Rows that pass the filter are sorted (ScanOutput).
  *
  * scan.c            the loop, the results, and the memory of a scan
  * queue.c           candidates, until their exact distances are known
+ * output.c          rows that have passed the filter, until they are returned
  * strategy.c        which source is asked next; what searches cost
  * graph_source.c    the graph of hnsw        list_source.c   the lists of ivfflat
  * row_source.c      a set of rows            sweep_source.c  all elements that were not met yet
@@ -60,7 +61,7 @@ typedef struct ScanQuery
 {
 	bool given; /* false if it is NULL or has no direction for cosine: all distances are equal */
 	float *vector;
-	struct varlena *value; /* the Datum, if rows are measured in the table */
+	struct varlena *value; /* the detoasted Datum; NULL until a row is measured in the table */
 	void *code_memory;     /* of by_code */
 	void *vector_memory;   /* of by_vector */
 	void *scratch;
@@ -94,28 +95,57 @@ typedef struct ScanResult
 	ItemPointerData heap_tid; /* invalid if the element's own row has been deleted */
 	NodeId element;           /* NODE_NONE if the row was measured without its element */
 	NodeId duplicates;        /* first list of further rows with an equal vector, or NODE_NONE */
+	bool is_bound;            /* `dist` is a lower bound, from a rounded copy of the vector */
 } ScanResult;
 
 typedef struct ScanResults
 {
 	pairingheap *measured; /* ScanResult, nearest first */
-	pairingheap *late;     /* found after a farther row had been returned, in strict order */
 	uint64 ntaken;         /* results taken from `measured` since the scan started */
-	double last_dist;      /* of the last row returned */
-	double floor;          /* strict order: distance of the last row that passed the filter */
-	int64 npassed;         /* rows that had passed when `floor` was set */
+	double last_dist;      /* of the last result taken */
 	/* rows of the last result, which are returned one by one */
 	ItemPointerData *tids;
 	int ntids;
 	int next_tid;
 	DuplicateCursor duplicates; /* of that result's element */
 	char *included;             /* included columns of one list of duplicates */
-	int64 ndropped;             /* returned rows that did not pass the query's filter */
-	double dropped_before;      /* rows that the plan node had dropped before the scan started */
+	int64 nfailed;              /* rows that were not visible or did not pass the filter */
+	int64 ndropped;             /* these, and the rows that nodes above the scan have dropped */
 	StringInfoData returned;    /* TIDs of returned rows, needed if another source takes over */
 	const RowSet *set;          /* only rows of this set are returned; NULL: all */
 	const RowSet *done;         /* rows that are not returned again; NULL: none */
 } ScanResults;
+
+/* Keeps the returned rows in order: see "Order" in the README. */
+typedef struct ScanOrder
+{
+	double page;      /* number of rows that may be found in any order: the LIMIT */
+	double first;     /* number of rows that are collected before one is returned: LIMIT + OFFSET */
+	double floor;     /* distance of the last row that the query has used; nearer rows are late */
+	double last_dist; /* of the last row returned */
+	int64 nreturned;
+	int64 nused; /* rows that had reached the LIMIT when the last row was returned */
+	bool ended;  /* there are no more rows than those in the output */
+} ScanOrder;
+
+typedef struct OutputRow
+{
+	double dist;
+	int64 number; /* orders rows of equal distance */
+	ItemPointerData tid;
+	bool late; /* found after a farther row of an earlier page */
+} OutputRow;
+
+typedef struct ScanOutput
+{
+	OutputRow *rows;
+	int n;
+	int size;
+	int next; /* to be returned */
+	int64 nadded;
+	Tuplesortstate *spill; /* has the rows if they do not fit in memory; else NULL */
+	TupleTableSlot *slot;  /* for `spill` */
+} ScanOutput;
 
 /* The graphs that a scan searches: one, or one for each key that its conditions select. */
 typedef struct ScanGraphs
@@ -152,7 +182,9 @@ struct HnswScan
 	CandidateSource *source; /* the present one; NULL before the first row */
 	CandidateQueue queue;
 	ScanResults results;
-	TableReader *table; /* NULL until rows of the table are read */
+	ScanOrder order;
+	ScanOutput output;
+	TableReader *table;
 	PageReader heap; /* reads the table's pages; heap.index is the table, NULL if it is no heap */
 	ScanCounters counters;
 	ScanCounters totals; /* of earlier scans by the same descriptor */
@@ -193,31 +225,45 @@ scan_memory(const HnswScan *so)
 }
 
 /* Adds a row, or all rows of an element; see ScanResult for the arguments. */
-extern void results_add(HnswScan *so, NodeId element, double dist, const ItemPointerData *heap_tid,
-						NodeId duplicates);
-/* Updates results.ndropped, the number of returned rows that the executor has dropped. */
-extern void results_count_dropped(HnswScan *so);
-/* Adds n rows of the table that did not pass the filter to the numbers of EXPLAIN ANALYZE. */
-extern void results_note_dropped(HnswScan *so, double n);
+extern ScanResult *results_add(HnswScan *so, NodeId element, double dist,
+							   const ItemPointerData *heap_tid, NodeId duplicates);
+/* Counts a row that is not visible or does not pass the filter. */
+static inline void
+results_note_failed(ScanResults *results)
+{
+	results->nfailed++;
+	results->ndropped++;
+}
 /* Discards all results.  From now on, rows that have been returned are not returned again. */
 extern void results_leave_out_returned(HnswScan *so);
-/* Replaces the measured results by the late ones.  Returns false if there are none. */
-extern bool results_use_late(HnswScan *so);
 /*
  * Copies the TIDs of a list of duplicates and moves the cursor to the next list, without the rows
  * that fail the tests on included columns.  Returns the number of rows.
  */
 extern int results_read_duplicates(HnswScan *so, DuplicateCursor *cursor, ItemPointerData *tids);
 
+/* output.c */
+
+/* Removes all rows. */
+extern void output_reset(ScanOutput *output);
+/* Adds a row. Not allowed between output_sort() and output_reset(). */
+extern void output_add(HnswScan *so, const ItemPointerData *tid, double dist, bool late);
+/* Sorts the rows by distance. Equally far ones stay in the order in which they were added. */
+extern void output_sort(ScanOutput *output);
+/* Returns the next of the sorted rows in *row. Returns false at the end. */
+extern bool output_next(ScanOutput *output, OutputRow *row);
+
 /* strategy.c */
 
+/* Returns true if joins have dropped so many rows that sorting the table's rows is cheaper. */
+extern bool scan_table_is_cheaper(const HnswScan *so);
 /* Asks the cheapest source for more candidates.  Returns false if the scan has no more rows. */
 extern bool scan_search(HnswScan *so);
 /*
  * Returns the total number of rows that the next step of a search looks for, if `passed` have been
- * returned: 10, or the next of 20, 50, 100, 200 and so on, and a reserve.
+ * found: 10, then the LIMIT, then the next of 20, 50, 100, 200 and so on, and a reserve.
  */
-extern double scan_next_step(double passed);
+extern double scan_next_step(const HnswScan *so, double passed);
 /*
  * Returns the width of a search of the graph for `wanted` rows if this share of the rows near the
  * query passes the filter; see search_width().
@@ -265,12 +311,28 @@ extern bool queue_measure(HnswScan *so);
 
 /* table.c */
 
-/* Prepares so->heap for the scan's table. */
+/* Prepares so->heap and so->table for the scan's table. */
 extern void heap_open(HnswScan *so);
-/* Raises an error if a row of the index is beyond the end of the table. */
-extern void heap_check(HnswScan *so, const ItemPointerData *tid);
+/* Starts to fetch a row's page from disk, or its line pointer into the CPU's cache. */
+extern void heap_prefetch(HnswScan *so, const ItemPointerData *tid);
 /* Gives the executor the pinned page of the row that is returned. */
 extern void heap_hand_over(HnswScan *so, const ItemPointerData *tid);
+/* Returns true if the scan evaluates the whole filter of its plan node, which is not volatile. */
+extern bool table_tests_filter(const HnswScan *so);
+/* Returns true if a row of the index is visible, and passes what the scan evaluates of the filter. */
+extern bool table_test_row(HnswScan *so, const ItemPointerData *tid);
+/* Returns true if the scan can read all rows of the table, and the user's limits allow it. */
+extern bool table_may_be_read(const HnswScan *so);
+/*
+ * Reads the table, and adds all rows to the output that pass, are farther than `after`, and are not
+ * in results.done. `left_out` has LEFT_OUT_NO_NULL and LEFT_OUT_NO_ZERO for the kinds of rows that
+ * are added although the index does not have them. Raises a serialization failure if their place in
+ * the order is not known.
+ */
+extern void table_sort_rows(HnswScan *so, double after, int left_out);
+/* Measures the rows of one element in the table and adds them to the results. */
+extern void table_measure_element(HnswScan *so, NodeId element, const ItemPointerData *heap_tid,
+								  NodeId duplicates);
 /* Frees the scan's TableReader. */
 extern void table_end(HnswScan *so);
 /* Measures n elements by their rows and adds these to the results. */
@@ -292,5 +354,7 @@ extern RowFilter *table_filter_create(HnswScan *so);
  * filter on the distance.  INFINITY means that there is no limit.
  */
 extern double scan_cutoff_dist(HnswScan *so);
+/* Returns the least distance that a row can have if its copy in half precision has this one. */
+extern double scan_least_dist(const HnswScan *so, double dist);
 
 #endif /* HNSWC_SCAN_H */

@@ -12,6 +12,7 @@
 #include <limits.h>
 #include <math.h>
 
+#include "access/heaptoast.h"
 #include "access/relscan.h"
 #include "scan/scan.h"
 #include "scan/strategy.h"
@@ -23,6 +24,8 @@
 #define ESTIMATE_WEIGHT 10
 /* Results that a step looks for, relative to a round number such as 20: some are found too late. */
 #define STEP_RESERVE 1.1
+/* Maximum number of rows that the second step looks for. Wider searches proceed in parts anyway. */
+#define MAX_SECOND_STEP 1000
 /* Number of candidates that a search looks for, per wanted row. */
 #define WIDTH_PER_ROW 1.15
 
@@ -45,10 +48,14 @@ search_width(int ef_search, double wanted, double share, double planned)
 }
 
 double
-scan_next_step(double passed)
+scan_next_step(const HnswScan *so, double passed)
 {
 	static const int digits[] = {1, 2, 5};
+	double page = Min(so->order.page, MAX_SECOND_STEP);
 
+	/* a filter on the distance may end the scan long before the LIMIT */
+	if (page > EXPECTED_LIMIT && passed < page && so->counters.rounds > 0 && so->cutoff == NULL)
+		return page * STEP_RESERVE;
 	if (passed < 10)
 		return 10;
 	for (double unit = 10;; unit *= 10)
@@ -66,8 +73,8 @@ scan_planned_share(const HnswScan *so)
 	/* with a filter on the distance, the nearest rows are those that pass */
 	if (node == NULL || so->cutoff != NULL)
 		return 1;
-	passing = so->nodes.limit != NULL ? outerPlanState(so->nodes.limit)->plan->plan_rows
-									  : node->plan->plan_rows;
+	passing = so->nodes.is_direct ? outerPlanState(so->nodes.limit)->plan->plan_rows
+								  : node->plan->plan_rows;
 	return Min(passing / so->keys.rows, 1);
 }
 
@@ -96,15 +103,14 @@ scan_width(const HnswScan *so, double wanted, double share)
 }
 
 /*
- * Returns the expected cost of searching until the query has all its rows. For an index scan, it is
- * the cost of the next step: the LIMIT must not decide which rows are found.
+ * Returns the expected cost of searching until the LIMIT is met, and after that of the next step.
+ * The OFFSET does not count, because it must not decide which rows are found.
  */
 static double
 cost_to_search(const HnswScan *so)
 {
-	const LimitState *limit = so->nodes.limit;
 	double passed = (double) (so->counters.returned - so->results.ndropped);
-	double wanted = scan_next_step(passed);
+	double wanted = scan_next_step(so, passed);
 	double share = scan_passing_share(so);
 	double dropped;
 	double width;
@@ -112,8 +118,8 @@ cost_to_search(const HnswScan *so)
 	/* a filter on the distance ends the scan before it drops many rows */
 	if (so->source != NULL && so->cutoff != NULL)
 		return 0;
-	if (so->filter->node != NULL && limit != NULL && !limit->noCount)
-		wanted = (double) limit->count + (double) limit->offset;
+	if (so->nodes.is_direct && passed < so->order.page)
+		wanted = so->order.page;
 	wanted = Max(wanted - passed, 1);
 	dropped = wanted / share * (1 - share) * COST_OF_FETCHED_ROW;
 	if (so->source != NULL)
@@ -170,7 +176,6 @@ collect_set(HnswScan *so)
 	if (filter->rows == NULL)
 		filter->rows = filter->collect(filter, so->desc);
 	so->results.set = filter->rows;
-	filter->exact = !filter->rows->recheck;
 	so->counters.by_set = filter->node != NULL;
 	so->counters.by_table = !so->counters.by_set;
 	rows = filter->rows->nrows;
@@ -180,6 +185,33 @@ collect_set(HnswScan *so)
 		rows * COST_OF_SET_ROW > so->keys.rows * COST_OF_LISTED_ROW + pages * COST_OF_TABLE_PAGE)
 		return so->sweep;
 	return so->rows;
+}
+
+/*
+ * Returns true if the rows that were fetched beyond the LIMIT, for a join, an OFFSET or a cursor,
+ * have cost as much as reading all lists. Most rows of further lists would be found too late.
+ */
+static bool
+all_lists_are_cheaper(const HnswScan *so)
+{
+	double sorted = so->nodes.may_drop || !table_tests_filter(so) ? 0 : so->order.page;
+	double beyond = (double) (so->counters.returned - so->results.nfailed) - sorted;
+
+	return !so->search->ended && so->settings.iterative_scan == ITERATIVE_SCAN_STRICT &&
+		   so->settings.max_probes >= (int64) so->state->shape.nlists &&
+		   beyond * COST_OF_FETCHED_ROW >= so->keys.rows * COST_OF_LISTED_ROW;
+}
+
+bool
+scan_table_is_cheaper(const HnswScan *so)
+{
+	const FormData_pg_class *table = so->desc->heapRelation->rd_rel;
+	double dropped = (double) (so->results.ndropped - so->results.nfailed);
+	bool is_toasted = so->state->shape.spec.dims * so->type->width > TOAST_TUPLE_THRESHOLD;
+	double row_cost = is_toasted ? COST_OF_FETCHED_ROW : COST_OF_SET_ROW;
+
+	return dropped * COST_OF_FETCHED_ROW >
+		   table->relpages * COST_OF_TABLE_PAGE + Max(table->reltuples, so->keys.rows) * row_cost;
 }
 
 /*
@@ -203,9 +235,8 @@ next_source(HnswScan *so)
 	if (so->settings.iterative_scan == ITERATIVE_SCAN_OFF ||
 		so->counters.nodes >= so->settings.max_scan_tuples)
 		return NULL;
-	/* after all lists of ivfflat, a sweep would find nothing new */
 	if (so->state->shape.nlists > 0)
-		return so->search;
+		return all_lists_are_cheaper(so) ? so->sweep : so->search;
 	/* joins may drop rows as well, and then there is no set to collect */
 	if (so->search->ended || so->counters.nodes >= cost_to_measure(so, so->keys.rows))
 		return so->sweep;
@@ -215,13 +246,12 @@ next_source(HnswScan *so)
 bool
 scan_search(HnswScan *so)
 {
-	results_count_dropped(so);
 	for (;;)
 	{
 		CandidateSource *source = next_source(so);
 
 		if (source == NULL || source->ended)
-			break;
+			return false;
 		if (so->source != NULL && so->source != source)
 			/* the new source also finds the rows that have been found but not returned */
 			results_leave_out_returned(so);
@@ -231,5 +261,4 @@ scan_search(HnswScan *so)
 		if (!source->ended)
 			return true;
 	}
-	return results_use_late(so);
 }

@@ -18,11 +18,15 @@ setup
 	SET plan_cache_mode = force_generic_plan;
 	PREPARE nearest AS SELECT id FROM t ORDER BY -(v <-> '[3.3,1]') DESC LIMIT 3;
 	PREPARE likest AS SELECT id FROM t ORDER BY 1 - (v <=> '[3.3,1]') DESC NULLS LAST LIMIT 3;
+	PREPARE clamped AS SELECT id FROM t ORDER BY coalesce(v <-> '[3.3,1]', 1) LIMIT 3;
 }
 step plan { EXPLAIN (COSTS OFF) EXECUTE nearest; }
 step read { EXECUTE nearest; }
 step plan_cosine { EXPLAIN (COSTS OFF) EXECUTE likest; }
 step read_cosine { EXECUTE likest; }
+step reader_begin { BEGIN; }
+step reader_commit { COMMIT; }
+step read_clamped { EXECUTE clamped; }
 teardown { DEALLOCATE ALL; }
 
 session writer
@@ -57,3 +61,7 @@ permutation plan read begin null read null_other read rollback read
 permutation plan_cosine read_cosine begin zero read_cosine zero_other read_cosine rollback read_cosine
 # an error rolls the row back
 permutation plan refusing read null read null_other read
+# the reader has locked the table, so it does not learn of the invalidation before it uses its plan
+permutation reader_begin read null read plan reader_commit
+permutation reader_begin read_cosine zero read_cosine plan_cosine reader_commit
+permutation reader_begin read_clamped null read_clamped reader_commit read_clamped

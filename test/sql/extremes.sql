@@ -55,6 +55,31 @@ FROM (VALUES ('l2', 'v <-> $1'), ('ip', 'v <#> $1'), ('ip', 'inner_product(v, $1
 	(VALUES ('bits = 32'), ('bits = 4'), ('bits = 8, rerank = table')) o (options)
 WHERE class <> 'ip' OR options = 'bits = 32'
 ORDER BY 1, 2;
+
+-- All rows are very large or very small: indexes are sound, and find the nearest rows.
+CREATE FUNCTION lowest_recall(scale float8) RETURNS float8 LANGUAGE plpgsql AS $$
+DECLARE
+	definition text;
+	lowest float8 := 1;
+BEGIN
+	TRUNCATE e;
+	INSERT INTO e (v) SELECT ARRAY(SELECT scale * (1 + hashint4(i * 31 + j) % 1000 * 2) / 2000
+		FROM generate_series(1, 8) j) FROM generate_series(1, 500) i;
+	FOR definition IN SELECT format(kind, class) FROM unnest('{l2,ip,cosine}'::text[]) class,
+		unnest(ARRAY['hnsw (v vector_%s_ops)', 'hnsw (v vector_%s_ops) WITH (bits = 1, rerank = half)',
+			'ivfflat (v vector_%s_ops) WITH (lists = 5)', 'hnsw (v vector_l1_ops)']) kind
+	LOOP
+		EXECUTE 'CREATE INDEX e_idx ON e USING ' || definition;
+		PERFORM hnsw_check('e_idx'::text::regclass, true, 10), hnsw_stats('e_idx'::text::regclass);
+		lowest := least(lowest, recall) FROM hnsw_recall('e_idx'::text::regclass, 10, 20,
+			'SELECT v FROM e WHERE id % 25 = 0', '{400}');
+		DROP INDEX e_idx;
+	END LOOP;
+	RETURN lowest;
+END $$;
+SELECT scale, lowest_recall(scale) >= 0.98 AS found
+FROM unnest('{3e38,2e38,1e30,1e19,1,1e-19,1e-30,1e-40}'::float8[]) scale;
+DROP FUNCTION lowest_recall;
 RESET hnsw.ef_search;
 DROP TABLE e;
 DROP FUNCTION differences, extreme;

@@ -224,7 +224,10 @@ BEGIN
 	GET DIAGNOSTICS n = ROW_COUNT;
 	RETURN 10 + n;
 END $$;
+-- in strict order, a cursor drops the rows that it finds too late
+SET hnsw.iterative_scan = relaxed_order;
 SELECT count_while_added();
+RESET hnsw.iterative_scan;
 DELETE FROM many WHERE id % 3 > 0;
 VACUUM many;
 SELECT count(*), count(DISTINCT id) FROM (SELECT id FROM many WHERE tenant = 1 ORDER BY v <-> '[1,2,3,4]') s;

@@ -96,6 +96,7 @@ $primary->safe_psql('postgres', 'VACUUM (INDEX_CLEANUP off) listed');
 $primary->wait_for_catchup($standby, 'replay', $primary->lsn('write'));
 my $cursor = $standby->background_psql('postgres');
 $cursor->query_safe(q{BEGIN; SET enable_seqscan = off; SET enable_sort = off;
+	SET ivfflat.iterative_scan = relaxed_order;
 	DECLARE c CURSOR FOR SELECT id FROM listed ORDER BY v <-> test_vector(1, 32);});
 my @fetched = split /\n/, $cursor->query_safe('FETCH 1 FROM c');
 $primary->safe_psql('postgres', $_) foreach 'VACUUM listed', 'SELECT pg_current_xact_id()', 'VACUUM listed';

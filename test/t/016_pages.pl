@@ -1,5 +1,4 @@
-# Pagination: the rows of a scan and their order do not depend on LIMIT and OFFSET. So pages neither repeat nor skip rows, a
-# larger LIMIT only adds rows, and a cursor returns the same rows.
+# Pagination: pages of the same size are parts of one sorted answer, so they neither repeat nor skip rows.
 use strict;
 use warnings;
 use FindBin;
@@ -51,7 +50,18 @@ $node->safe_psql('postgres', q{
 		CLOSE rows;
 		RETURN ids;
 	END $$;
-	-- how many queries have pages that are not parts of the whole, or rows twice
+	-- the number of rows that are nearer than the one before them
+	CREATE FUNCTION unsorted(statement text, ids int[], q vector) RETURNS int LANGUAGE plpgsql AS $$
+	DECLARE
+		n int;
+	BEGIN
+		EXECUTE format('SELECT count(*) FROM (SELECT v <-> $2 < lag(v <-> $2) OVER (ORDER BY place) AS early
+			FROM unnest($1) WITH ORDINALITY u (id, place) JOIN %s USING (id)) s WHERE early',
+			substring(statement FROM 'FROM (t|wide) ')) INTO n USING ids, q;
+		RETURN CASE current_setting('hnsw.iterative_scan') WHEN 'strict_order' THEN n ELSE 0 END;
+	END $$;
+	-- Counts wrong pages, short or unsorted answers, and repeated rows. A page is wrong if one that starts in the middle of
+	-- it has other rows, which shows rows that are skipped between two pages.
 	CREATE FUNCTION differences(statement text, total int) RETURNS text LANGUAGE plpgsql AS $$
 	DECLARE
 		whole int[];
@@ -63,16 +73,20 @@ $node->safe_psql('postgres', q{
 		n int;
 	BEGIN
 		FOR vector_query IN SELECT q FROM query ORDER BY number LOOP
-			whole := part(statement, vector_query, 0, total);
-			twice := twice + cardinality(whole) - (SELECT count(DISTINCT i) FROM unnest(whole) i)::int;
 			paged := '{}';
 			FOR page IN 0..total / 20 - 1 LOOP
 				paged := paged || part(statement, vector_query, page * 20, 20);
+				CONTINUE WHEN page = 0;
+				wrong_pages := wrong_pages +
+					(part(statement, vector_query, page * 20 - 10, 20) <> paged[page * 20 - 9:page * 20 + 10])::int;
 			END LOOP;
-			wrong_pages := wrong_pages + (paged IS DISTINCT FROM whole)::int;
-			FOREACH n IN ARRAY ARRAY[1, 7, 10, 30, 41, 100, 250] LOOP
-				EXIT WHEN n > total;
-				wrong_limits := wrong_limits + (part(statement, vector_query, 0, n) IS DISTINCT FROM whole[1:n])::int;
+			wrong_pages := wrong_pages + unsorted(statement, paged, vector_query);
+			twice := twice + total - (SELECT count(DISTINCT i) FROM unnest(paged) i)::int;
+			FOREACH n IN ARRAY ARRAY[1, 7, 10, 30, 41, 100, 250, total] LOOP
+				CONTINUE WHEN n > total;
+				whole := part(statement, vector_query, 0, n);
+				wrong_limits := wrong_limits + unsorted(statement, whole, vector_query);
+				twice := twice + n - (SELECT count(DISTINCT i) FROM unnest(whole) i)::int;
 			END LOOP;
 		END LOOP;
 		RETURN format('%s pages, %s limits, %s twice', wrong_pages, wrong_limits, twice);
@@ -113,22 +127,24 @@ check('8 bits', "SET hnsw.ef_search = 100; SET hnsw.adaptive_search = off;");
 # with little memory, the search ends early and the rest of the index is read in physical order
 check('8 bits', "SET work_mem = '64kB';");
 
-# A cursor has no LIMIT, but returns the same rows.
+# A cursor has no LIMIT, but its rows are sorted, too.
 foreach my $statement (map { $_->[1] } @statements[0, 4])
 {
 	is($node->safe_psql('postgres', qq{
 		$settings
-		SELECT count(*) FROM query WHERE fetched('$statement', q, 300) IS DISTINCT FROM part('$statement', q, 0, 300)
+		SELECT count(*) FROM query, fetched('$statement', q, 300) ids
+		WHERE unsorted('$statement', ids, q) > 0 OR (SELECT count(DISTINCT i) FROM unnest(ids) i) < 300
 	}), 0, "cursor: $statement");
 }
 
-# A scan reads the table if few rows pass a filter. It finds rows there that the search has missed, so the LIMIT must not decide
+# A scan reads the table if few rows pass a filter. It finds rows there that the search has missed, so the OFFSET must not decide
 # when that happens.
 $node->safe_psql('postgres', q{
 	CREATE TABLE wide AS SELECT i AS id, repeat('x', 1800) AS filler,
 		(SELECT array_agg((hashint4(i * 100 + j) / 2147483648.0)::real ORDER BY j)::vector(24) AS v FROM generate_series(1, 24) j)
 		FROM generate_series(1, 6000) i;
 	CREATE INDEX ON wide USING hnsw (v vector_l2_ops) WITH (m = 5, ef_construction = 20);
+	CREATE INDEX ON wide (id);
 	ANALYZE wide;
 });
 is($node->safe_psql('postgres', qq{

@@ -71,7 +71,7 @@ foreach (@queries)
 	like($plan, qr/Index Scan using docs_idx/, 'uses the index');
 	my ($looks) = $plan =~ /Index Scan using docs_idx.*?shared hit=(\d+)/s;
 	# a search of the whole graph would need five looks for each row, and nearly seven if a join drops the rows
-	cmp_ok($looks // 'nan', '<', $pages + ($query =~ /JOIN/ ? 5 : 1) * $rows, "work: $looks");
+	cmp_ok($looks // 'nan', '<', $pages + ($query =~ /JOIN/ ? 2.5 : 1) * $rows, "work: $looks");
 	foreach my $order ('strict_order', 'relaxed_order')
 	{
 		is(ids($node, "$by_index SET hnsw.iterative_scan = $order;", $query), $expected, $order);

@@ -1,0 +1,69 @@
+-- Scans show a row to a filter or an index expression only if PostgreSQL's own plans would.
+SET client_min_messages = warning;
+CREATE ROLE regress_searcher;
+CREATE TABLE docs (id int, published bool, owner int, body text, v vector(2));
+INSERT INTO docs SELECT i, i % 10 > 0, i / 10 % 50, CASE WHEN i % 10 > 0 THEN i::text ELSE 'SECRET' END,
+	ARRAY[i % 61, i / 61] FROM generate_series(1, 3000) i;
+CREATE INDEX docs_owner ON docs (owner);
+CREATE TABLE sink (id int);
+GRANT ALL ON docs, sink TO regress_searcher;
+ALTER TABLE docs ENABLE ROW LEVEL SECURITY;
+CREATE POLICY p ON docs USING (published);
+
+-- Returns its second argument. Raises an error if the searcher passes a hidden row.
+CREATE FUNCTION guard(body text, value anyelement) RETURNS anyelement
+LANGUAGE plpgsql IMMUTABLE COST 0.001 AS $$
+BEGIN
+	IF body = 'SECRET' AND current_user = 'regress_searcher' THEN RAISE 'saw a hidden row'; END IF;
+	RETURN value;
+END $$;
+
+-- Returns the numbers of rows of several searches with an index; negative if it was not used.
+CREATE FUNCTION searches(definition text, element text) RETURNS int[] LANGUAGE plpgsql AS $$
+DECLARE
+	filter text;
+	query text;
+	plan json;
+	n int;
+	result int[];
+BEGIN
+	EXECUTE 'CREATE INDEX docs_idx ON docs USING ' || format(definition, element);
+	ANALYZE docs;
+	SET LOCAL ROLE regress_searcher;
+	FOREACH filter IN ARRAY ARRAY['true', 'body::int < 4', 'owner = 7',
+		'owner < 40 AND body::int < 4', 'random() < 2']
+	LOOP
+		query := format('SELECT id FROM docs WHERE guard(body, true) AND %s
+			ORDER BY %s <-> ''[30,30]'' LIMIT 10', filter, element);
+		EXECUTE 'EXPLAIN (FORMAT json) ' || query INTO plan;
+		EXECUTE format('SELECT count(*) FROM (%s) s', query) INTO n;
+		EXECUTE format('WITH unread AS (INSERT INTO sink %s) SELECT', query);
+		result := result || CASE WHEN plan::text ~ 'docs_idx' THEN n ELSE -n END;
+	END LOOP;
+	RESET ROLE;
+	DROP INDEX docs_idx;
+	RETURN result;
+END $$;
+SET enable_seqscan = off;
+SET enable_sort = off;
+SELECT kind, predicate, searches(kind || predicate, 'v') AS on_column,
+	searches(kind || predicate, '(guard(body, v)::vector(2))') AS on_expression
+FROM unnest(ARRAY['hnsw (%s vector_l2_ops)', 'hnsw (%s vector_l2_ops) WITH (bits = 4, rerank = half)',
+	'ivfflat (%s) WITH (bits = 4, lists = 10)']) kind,
+	unnest(ARRAY['', ' WHERE published', ' WHERE guard(body, true)']) predicate;
+
+-- a filtered scan evaluates an index's expression only for rows that pass its predicate
+SET hnsw.filtered_scan = force;
+CREATE INDEX docs_idx ON docs USING hnsw ((ARRAY[body::int]::vector(1)) vector_l2_ops) WHERE published;
+SELECT id FROM docs WHERE published AND owner = 7
+ORDER BY ARRAY[body::int]::vector(1) <-> '[0]' LIMIT 2;
+-- and the same for the indexes of its bitmap
+CREATE INDEX ON docs USING hnsw (v vector_l2_ops);
+CREATE INDEX ON docs ((body::int)) WHERE published;
+ANALYZE docs;
+PREPARE numbers AS SELECT id FROM docs WHERE published AND body::int > 0 ORDER BY v <-> '[10.1,-9]' LIMIT 2;
+EXPLAIN (COSTS OFF) EXECUTE numbers;
+EXECUTE numbers;
+DROP TABLE docs, sink;
+DROP FUNCTION guard, searches;
+DROP ROLE regress_searcher;
