@@ -8,6 +8,8 @@
 #   make test                runs all tests in a temporary cluster; installs missing Debian packages
 #   make test-long           runs longer crash and concurrency tests, and valgrind, too
 #   make coverage            measures the line coverage of src/
+#   make test-cassert        runs the SQL and isolation tests in a server built with --enable-cassert
+#   make test-extensions     runs searches beside TimescaleDB, pg_hint_plan, pgbouncer and others, in a chroot
 #   make test-versions       runs the tests with PostgreSQL 17, 18 and 19, in chroots
 #   make test-packages       tests the packages, pgxn, the Dockerfile, pg_upgrade and the demo, in chroots
 #   make installcheck        runs SQL, isolation and TAP tests in a running server that has hnswc installed
@@ -117,7 +119,7 @@ dist:
 	git archive --format=zip --prefix=hnswc-$(EXTVERSION)/ -o dist/hnswc-$(EXTVERSION).zip HEAD
 	@echo "dist/hnswc-$(EXTVERSION).zip"
 
-.PHONY: help test test-long coverage test-versions test-packages demo bench
+.PHONY: help test test-long coverage test-cassert test-extensions test-versions test-packages demo bench
 help:
 	@sed -n '3,/^$$/s/^# \{0,1\}//p' $(firstword $(MAKEFILE_LIST))
 test:
@@ -126,6 +128,10 @@ test-long:
 	@PG_CONFIG='$(PG_CONFIG)' HNSWC_TEST_LONG=1 test/run
 coverage:
 	@PG_CONFIG='$(PG_CONFIG)' test/coverage
+test-cassert:
+	@PG_CONFIG='$(PG_CONFIG)' test/cassert
+test-extensions:
+	@test/extensions
 test-versions:
 	@test/versions
 test-packages:

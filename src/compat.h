@@ -383,20 +383,27 @@ typedef struct BitmapPages
 /* --- The planner --- */
 
 /*
- * The parameters of planner_hook, and what the hook passes on with a query; standard_planner() for
- * a query by itself.
+ * The parameters of planner_hook, and what the hook passes on with a query; planner(), with all
+ * hooks, for a query by itself.
  */
 #if PG_VERSION_NUM >= 190000
 #define PLANNER_PARAMETERS                                                            \
 	Query *parse, const char *query_string, int cursor_options, ParamListInfo params, \
 		ExplainState *explain
 #define PLANNER_ARGUMENTS(query) query, query_string, cursor_options, params, explain
-#define PLAN_QUERY(query, params) standard_planner(query, NULL, 0, params, NULL)
+#define PLAN_QUERY(query, text, params) planner(query, text, 0, params, NULL)
 #else
 #define PLANNER_PARAMETERS \
 	Query *parse, const char *query_string, int cursor_options, ParamListInfo params
 #define PLANNER_ARGUMENTS(query) query, query_string, cursor_options, params
-#define PLAN_QUERY(query, params) standard_planner(query, NULL, 0, params)
+#define PLAN_QUERY(query, text, params) planner(query, text, 0, params)
+#endif
+
+/* The query of an SQL function in FROM, or NULL if it cannot be inlined. */
+#if PG_VERSION_NUM >= 190000
+#define INLINE_FUNCTION_IN_FROM(root, rte) inline_function_in_from(root, rte)
+#else
+#define INLINE_FUNCTION_IN_FROM(root, rte) inline_set_returning_function(root, rte)
 #endif
 
 /*

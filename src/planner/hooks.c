@@ -43,15 +43,23 @@ plan_query(PLANNER_PARAMETERS)
 	planner_hook_type plan = previous_planner ? previous_planner : standard_planner;
 	PlannerGlobal *inlined;
 	PlannedStmt *stmt;
+	bool is_search;
 
 	if (!hnsw_rewrite)
 		return plan(PLANNER_ARGUMENTS(parse));
-	inlined = rewrite_queries(parse, params);
+	is_search = query_has_distance(parse);
+	inlined = inline_searches(parse, is_search);
+	if (!is_search && inlined == NULL)
+		return plan(PLANNER_ARGUMENTS(parse));
+	rewrite_queries(parse, query_string, params);
 	stmt = shard_plan(PLANNER_ARGUMENTS(parse), plan);
 	if (stmt == NULL)
 		stmt = plan(PLANNER_ARGUMENTS(parse));
-	stmt->invalItems = list_concat(stmt->invalItems, inlined->invalItems);
-	stmt->dependsOnRole |= inlined->dependsOnRole;
+	if (inlined != NULL)
+	{
+		stmt->invalItems = list_concat(stmt->invalItems, inlined->invalItems);
+		stmt->dependsOnRole |= inlined->dependsOnRole;
+	}
 	hidden_drop(stmt);
 	return stmt;
 }
@@ -138,6 +146,7 @@ describe_indexes(REL_INFO_PARAMETERS)
 	foreach (cell, rel->indexlist)
 		if (is_outdone(rel, lfirst(cell)))
 			rel->indexlist = foreach_delete_current(rel->indexlist, cell);
+	shard_describe_table(root, rel);
 	if (previous_rel_info)
 		previous_rel_info(REL_INFO_ARGUMENTS);
 }

@@ -1,16 +1,10 @@
 /*
  * rewrite.c: rewrites queries to equivalent ones for which the planner can use an index.
  *
- * Each kind of rewriting has its own file. This one has the common functions and two small kinds:
- *
- *   - ORDER BY round((1 - (v <=> $1))::numeric, 4) DESC LIMIT 20 may return rows with equal rounded
- *     values in any order. So 1 - (v <=> $1) is a valid order, too, if there is no second sort key.
- *     An index path cannot have the order of a numeric, and is inefficient for rounded values.
- *   - The tables of a UNION ALL with conditions: see filter_tables_of_union().
- *
- * Many clients put a search into an SQL function and call SELECT * FROM nearest($1, 10). The
- * planner replaces the call by the function's query, but only after planner_hook. So
- * rewrite_queries() lets it do that earlier.
+ * Each kind of rewriting has its own file. This one has the common functions and one small kind:
+ * ORDER BY round((1 - (v <=> $1))::numeric, 4) DESC LIMIT 20 may return rows with equal rounded
+ * values in any order. So 1 - (v <=> $1) is a valid order, too, if there is no second sort key.
+ * An index path cannot have the order of a numeric, and is inefficient for rounded values.
  *
  * Queries are not changed if another step comes between ORDER BY and LIMIT (DISTINCT, grouping, set
  * operations, set-returning functions), or if ORDER BY has no distance of this extension.
@@ -24,7 +18,6 @@
 #include "nodes/nodeFuncs.h"
 #include "optimizer/clauses.h"
 #include "optimizer/optimizer.h"
-#include "optimizer/prep.h"
 #include "optimizer/tlist.h"
 #include "parser/parse_clause.h"
 #include "parser/parse_oper.h"
@@ -108,62 +101,11 @@ order_by_unrounded(Query *query)
 	if (query->limitOption != LIMIT_OPTION_COUNT || list_length(query->sortClause) != 1 ||
 		contain_volatile_functions(rounded))
 		return;
-	rounded = eval_const_expressions(NULL, copyObject(rounded));
 	if (!chain_find(rounded, &chain))
 		return;
 	expr = unrounded(&chain);
 	if (expr != NULL)
 		sort_by(query, expr);
-}
-
-/*
- * Returns true if a query only selects from one table and has a condition that can be moved to the
- * table.
- */
-static bool
-is_filtered_table(const Query *query)
-{
-	Index table = only_table(query);
-
-	return table != 0 && query->jointree->quals != NULL &&
-		   rt_fetch(table, query->rtable)->rtekind == RTE_RELATION &&
-		   !contain_subplans(query->jointree->quals) &&
-		   !contain_volatile_functions(query->jointree->quals);
-}
-
-/*
- * Moves the conditions of the subqueries of a UNION ALL to their tables, for queries like
- *
- *   FROM (SELECT ... FROM a WHERE ... UNION ALL SELECT ... FROM b WHERE ...) ORDER BY distance
- *
- * PostgreSQL merges the tables of a UNION ALL in the order of their indexes only if the subqueries
- * have no WHERE. So the condition is attached to the table, in the same way as the condition of a
- * row-level security policy.
- */
-static void
-filter_tables_of_union(Query *query)
-{
-	ListCell *cell;
-
-	foreach (cell, query->rtable)
-	{
-		const RangeTblEntry *rte = lfirst_node(RangeTblEntry, cell);
-		ListCell *arm;
-
-		if (rte->rtekind != RTE_SUBQUERY || rte->subquery->setOperations == NULL)
-			continue;
-		foreach (arm, rte->subquery->rtable)
-		{
-			Query *part = lfirst_node(RangeTblEntry, arm)->subquery;
-			RangeTblEntry *table;
-
-			if (part == NULL || !is_filtered_table(part))
-				continue;
-			table = rt_fetch(only_table(part), part->rtable);
-			table->securityQuals = lappend(table->securityQuals, part->jointree->quals);
-			part->jointree->quals = NULL;
-		}
-	}
 }
 
 /*
@@ -175,7 +117,7 @@ rewrite_query(Node *node, void *arg)
 {
 	Query *query = (Query *) node;
 	QueryLevel *outer = arg;
-	QueryLevel level = {query, outer->query != NULL ? outer : NULL, outer->params};
+	QueryLevel level = {query, outer->query != NULL ? outer : NULL, outer->text, outer->params};
 
 	if (node == NULL)
 		return false;
@@ -186,43 +128,17 @@ rewrite_query(Node *node, void *arg)
 	if (sorted_by(query) != NULL && has_distance(sorted_by(query)))
 	{
 		order_by_unrounded(query);
-		filter_tables_of_union(query);
+		limit_union(query);
 		order_by_value(&level);
-		filter_by_keys(query, level.params);
+		filter_by_keys(&level);
 	}
 	return query_tree_walker(query, rewrite_query, &level, 0);
 }
 
-/*
- * Replaces calls of SQL functions in FROM by the functions' queries, if the planner would do so.
- * `arg` is a PlannerInfo.
- */
-static bool
-inline_calls(Node *node, void *arg)
+void
+rewrite_queries(Query *parse, const char *text, ParamListInfo params)
 {
-	PlannerInfo *root = arg;
+	QueryLevel outside = {.text = text, .params = params};
 
-	if (node == NULL)
-		return false;
-	if (!IsA(node, Query))
-		return expression_tree_walker(node, inline_calls, arg);
-	root->parse = (Query *) node;
-	preprocess_function_rtes(root);
-	/* This also visits the queries that were just inlined. */
-	return query_tree_walker((Query *) node, inline_calls, arg, 0);
-}
-
-PlannerGlobal *
-rewrite_queries(Query *parse, ParamListInfo params)
-{
-	QueryLevel outside = {.params = params};
-	PlannerInfo *root = makeNode(PlannerInfo);
-
-	root->glob = makeNode(PlannerGlobal);
-	root->glob->boundParams = params;
-	root->query_level = 1;
-	root->planner_cxt = CurrentMemoryContext;
-	(void) inline_calls((Node *) parse, root);
 	(void) rewrite_query((Node *) parse, &outside);
-	return root->glob;
 }

@@ -2,6 +2,8 @@
  * rewrite.h: rewrites queries to equivalent ones for which the planner can use an index.
  *
  *	rewrite.c          calls the other files; orders by rounded distances
+ *	rewrite_function.c searches in SQL functions
+ *	rewrite_union.c    searches of a UNION ALL
  *	rewrite_rank.c     window functions that number rows by distance
  *	rewrite_one_row.c  distances from a value in a table of one row
  *	rewrite_keys.c     conditions on other tables that select a few keys
@@ -22,6 +24,7 @@ typedef struct QueryLevel
 {
 	Query *query;
 	struct QueryLevel *outer; /* NULL for the outermost */
+	const char *text;         /* of the statement */
 	ParamListInfo params;     /* the values of the statement's parameters; NULL if not known */
 } QueryLevel;
 
@@ -29,14 +32,21 @@ typedef struct QueryLevel
 
 /*
  * Rewrites a query that is about to be planned, and all queries inside it. `params` has the values
- * of the statement's parameters, or is NULL. Returns the functions that the plan then depends on,
- * in invalItems and dependsOnRole: a cached plan has to be replaced when one of them changes.
+ * of the statement's parameters, or is NULL.
  */
-extern PlannerGlobal *rewrite_queries(Query *parse, ParamListInfo params);
+extern void rewrite_queries(Query *parse, const char *text, ParamListInfo params);
 /* Returns a query's WITH query by name, or NULL. */
 extern CommonTableExpr *cte_named(const Query *query, const char *name);
 /* Returns the WITH query that an entry of a query's FROM refers to, or NULL for other entries. */
 extern CommonTableExpr *cte_of(const QueryLevel *level, const RangeTblEntry *rte);
+
+/* rewrite_function.c */
+
+/*
+ * Replaces calls of SQL functions in FROM by their queries, if these have a distance or if the statement has one (`is_search`). Returns what
+ * the plan then depends on, in invalItems and dependsOnRole; NULL if nothing was replaced.
+ */
+extern PlannerGlobal *inline_searches(Query *parse, bool is_search);
 
 /* rewrite_rank.c */
 
@@ -49,6 +59,11 @@ extern void order_by_distance(Query *query);
 extern void limit_ranks(const QueryLevel *level);
 
 /* The following functions expect that sorted_by() finds a distance. */
+
+/* rewrite_union.c */
+
+/* If a query searches a UNION ALL, gives its ORDER BY and LIMIT to the queries of the UNION ALL. */
+extern void limit_union(Query *query);
 
 /* rewrite_one_row.c */
 
@@ -64,7 +79,7 @@ extern void order_by_value(const QueryLevel *level);
  * Adds conditions of the form column = ANY (ARRAY(subquery)) to a query that searches by distance,
  * if it selects rows by few keys from other tables.
  */
-extern void filter_by_keys(Query *query, ParamListInfo params);
+extern void filter_by_keys(const QueryLevel *level);
 
 /* rewrite_join.c */
 
@@ -73,21 +88,21 @@ typedef struct Joins
 {
 	/* Tables whose rows pass all conditions of WHERE before an outer join can make them null. */
 	Bitmapset *inner;
-	List *outer; /* the outer joins of these, as JoinExpr */
+	List *outer;  /* the outer joins of these, as JoinExpr */
+	List *places; /* addresses of WHERE and of the ON clauses of inner joins, as Node ** */
 } Joins;
 
-/*
- * Fills *joins. Moves the conditions of inner joins to the query's WHERE, where they have the same
- * meaning.
- */
-extern void joins_find(Query *query, Joins *joins);
+/* Fills *joins. Does not change the query. */
+extern void joins_find(const Query *query, Joins *joins);
+/* Returns the conditions of WHERE and of the inner joins. All rows of the query pass them. */
+extern List *joins_conditions(const Joins *joins);
 /* Returns the tables whose columns an expression uses. */
 extern Bitmapset *tables_in(const Query *query, Node *expr);
 /*
- * Returns the conditions of the query's WHERE that depend only on one table and on the tables
+ * Returns the conditions among joins_conditions() that depend only on one table and on the tables
  * `given`, and are not volatile.
  */
-extern List *conditions_on(const Query *query, Index table, const Bitmapset *given);
+extern List *conditions_on(const Joins *joins, Index table, const Bitmapset *given);
 /*
  * Returns the query SELECT expr FROM table WHERE conditions, for use as a subquery of `outer`. The
  * table is one of outer's FROM; it must not be a subquery or have row-level security.

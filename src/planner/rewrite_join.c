@@ -34,44 +34,53 @@ tables_in(const Query *query, Node *expr)
 }
 
 static void
-pull_up_conditions(Node *node, Query *query, Joins *joins)
+add_join(Node *node, Joins *joins)
 {
 	JoinExpr *join = (JoinExpr *) node;
 
 	if (IsA(node, RangeTblRef))
 		joins->inner = bms_add_member(joins->inner, ((RangeTblRef *) node)->rtindex);
-	if (!IsA(node, JoinExpr))
+	/* an alias hides the names of the tables, so no new condition could refer to them */
+	if (!IsA(node, JoinExpr) || join->alias != NULL)
 		return;
 	if (join->jointype == JOIN_INNER || join->jointype == JOIN_LEFT)
-		pull_up_conditions(join->larg, query, joins);
+		add_join(join->larg, joins);
 	if (join->jointype == JOIN_INNER || join->jointype == JOIN_RIGHT)
-		pull_up_conditions(join->rarg, query, joins);
+		add_join(join->rarg, joins);
 	if (join->jointype == JOIN_INNER)
-	{
-		query->jointree->quals = make_and_qual(query->jointree->quals, join->quals);
-		join->quals = NULL;
-	}
+		joins->places = lappend(joins->places, &join->quals);
 	else
 		joins->outer = lappend(joins->outer, join);
 }
 
 void
-joins_find(Query *query, Joins *joins)
+joins_find(const Query *query, Joins *joins)
 {
 	ListCell *cell;
 
-	*joins = (Joins){0};
+	*joins = (Joins){.places = list_make1(&query->jointree->quals)};
 	foreach (cell, query->jointree->fromlist)
-		pull_up_conditions(lfirst(cell), query, joins);
+		add_join(lfirst(cell), joins);
 }
 
 List *
-conditions_on(const Query *query, Index table, const Bitmapset *given)
+joins_conditions(const Joins *joins)
+{
+	List *conditions = NIL;
+	ListCell *cell;
+
+	foreach (cell, joins->places)
+		conditions = list_concat(conditions, conjuncts(*(Node **) lfirst(cell)));
+	return conditions;
+}
+
+List *
+conditions_on(const Joins *joins, Index table, const Bitmapset *given)
 {
 	List *own = NIL;
 	ListCell *cell;
 
-	foreach (cell, conjuncts(query->jointree->quals))
+	foreach (cell, joins_conditions(joins))
 	{
 		Bitmapset *tables = bms_difference(pull_varnos(NULL, lfirst(cell)), given);
 
@@ -89,7 +98,8 @@ own_column(CONST_SINCE_19 Var *var, replace_rte_variables_context *context)
 	Var *column = copyObject((Var *) var);
 
 	Assert(var->varlevelsup > 0);
-	column->varno = 1;
+	column->varno = column->varnosyn = 1;
+	column->varattnosyn = column->varattno;
 	column->varlevelsup--;
 	CLEAR_NULLING(column);
 	return (Node *) column;

@@ -47,7 +47,9 @@
 #include "planner/rewrite.h"
 #include "query/chain.h"
 #include "query/comparison.h"
+#include "query/expression.h"
 #include "query/order.h"
+#include "query/plans.h"
 #include "rewrite/rewriteManip.h"
 #include "utils/lsyscache.h"
 #include "utils/rel.h"
@@ -63,8 +65,8 @@ typedef struct SearchedTable
 {
 	Query *query;
 	int number;
-	Index levelsup;       /* query levels between it and the condition that is looked at */
-	ParamListInfo params; /* the values of the statement's parameters; NULL if not known */
+	Index levelsup; /* query levels between it and the condition that is looked at */
+	const QueryLevel *level;
 } SearchedTable;
 
 /* Returns true if an expression or a query refers to nothing outside of its own query. */
@@ -77,17 +79,45 @@ is_self_contained(const void *node)
 	return equal(inside, node);
 }
 
+/* Returns true if a query or an expression has a call that the planner evaluates, and that may fail. */
+static bool
+has_folded_call(Node *node, void *arg)
+{
+	if (node == NULL || literal_number(node) != NULL)
+		return false;
+	if (IsA(node, Query))
+		return query_tree_walker((Query *) node, has_folded_call, arg, 0);
+	return ((IsA(node, FuncExpr) || IsA(node, OpExpr) || IsA(node, CoerceViaIO)) &&
+			is_constant(node) && !contain_mutable_functions(node)) ||
+		   expression_tree_walker(node, has_folded_call, arg);
+}
+
+static void
+note_custom_scan(Plan **plan, void *found)
+{
+	*(bool *) found |=
+		IsA(*plan, CustomScan) && ((CustomScan *) *plan)->methods != &filtered_scan_methods;
+}
+
 /*
  * Returns true if a subquery can run on its own and is expected to return at most MOST_KEYS rows.
- * Plans the subquery for that.
+ * Plans the subquery for that, unless this may raise an error in a part of the statement that
+ * PostgreSQL might discard. Returns false if another extension executes the subquery: Citus, for
+ * example, needs the original condition to join the tables on each worker.
  */
 static bool
-gives_few_keys(const Query *keys, ParamListInfo params)
+gives_few_keys(const Query *keys, const QueryLevel *level)
 {
+	PlannedStmt *stmt;
+	bool is_custom = false;
+
 	if (keys->commandType != CMD_SELECT || keys->hasModifyingCTE || keys->rowMarks != NIL ||
-		!is_self_contained(keys) || contain_volatile_functions((Node *) keys))
+		!is_self_contained(keys) || contain_volatile_functions((Node *) keys) ||
+		(level->outer != NULL && has_folded_call((Node *) keys, NULL)))
 		return false;
-	return PLAN_QUERY(copyObject((Query *) keys), params)->planTree->plan_rows <= MOST_KEYS;
+	stmt = PLAN_QUERY(copyObject((Query *) keys), level->text, level->params);
+	plans_visit(stmt, note_custom_scan, &is_custom);
+	return !is_custom && stmt->planTree->plan_rows <= MOST_KEYS;
 }
 
 /*
@@ -102,8 +132,9 @@ narrows_by(Relation index, AttrNumber column)
 
 	for (int i = 0; i < (ours ? form->indnatts : 1); i++)
 		if (form->indkey.values[i] == column)
-			return form->indisvalid && (ours || (index->rd_indam->amgetbitmap != NULL &&
-												 RelationGetIndexPredicate(index) == NIL));
+			return form->indisvalid &&
+				   (ours || (index->rd_indam->amgetbitmap != NULL &&
+							 heap_attisnull(index->rd_indextuple, Anum_pg_index_indpred, NULL)));
 	return false;
 }
 
@@ -168,7 +199,7 @@ any_of(const SearchedTable *table, const Comparison *equality, Query *keys)
 	op_input_types(equality->opno, &left, &right);
 	if (left != column->vartype || right != type || !OidIsValid(get_array_type(type)) ||
 		OidIsValid(get_element_type(type)) || !op_strict(equality->opno) ||
-		!has_indexes(table, column->varattno) || !gives_few_keys(keys, table->params))
+		!has_indexes(table, column->varattno) || !gives_few_keys(keys, table->level))
 		return NULL;
 	column->varlevelsup = 0;
 	any = makeNode(ScalarArrayOpExpr);
@@ -239,8 +270,7 @@ from_join(SearchedTable *table)
 
 	joins_find(table->query, &joins);
 	table->levelsup = 0;
-	foreach (cell,
-			 bms_is_member(table->number, joins.inner) ? conjuncts(query->jointree->quals) : NIL)
+	foreach (cell, bms_is_member(table->number, joins.inner) ? joins_conditions(&joins) : NIL)
 	{
 		Comparison equality;
 		const Var *key;
@@ -254,7 +284,7 @@ from_join(SearchedTable *table)
 			!bms_is_member(key->varno, joins.inner))
 			continue;
 		partner = rt_fetch(key->varno, query->rtable);
-		own = conditions_on(query, key->varno, NULL);
+		own = conditions_on(&joins, key->varno, NULL);
 		if (partner->rtekind == RTE_RELATION && partner->securityQuals == NIL &&
 			partner->tablesample == NULL && own != NIL)
 			return any_of(table, &equality, table_query(query, key->varno, equality.value, own));
@@ -263,9 +293,10 @@ from_join(SearchedTable *table)
 }
 
 void
-filter_by_keys(Query *query, ParamListInfo params)
+filter_by_keys(const QueryLevel *level)
 {
-	SearchedTable table = {.query = query, .params = params};
+	Query *query = level->query;
+	SearchedTable table = {.query = query, .level = level};
 	Bitmapset *tables = pull_varnos(NULL, sorted_by(query));
 	List *conditions;
 	Node *added;

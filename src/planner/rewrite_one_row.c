@@ -13,7 +13,8 @@
  *	... WHERE b.id <> (SELECT id FROM t WHERE id = 7)
  *	  ORDER BY (SELECT v FROM t WHERE id = 7) <=> b.v LIMIT 20
  *
- * The join remains, for the columns that the query returns. Tables with at most one row are:
+ * The join remains, for the columns that the query returns. So do its equalities, by which Citus
+ * knows that the rows are on one server. Tables with at most one row are:
  * - Subqueries and WITH queries that aggregate without GROUP BY, have LIMIT 1 or no FROM, or read a
  *   single table of which they select one row by a unique index.
  * - Tables of which the query selects one row by a unique index. Each indexed column has to equal a
@@ -163,16 +164,14 @@ is_one_row(const Query *query, Index table, const List *conditions)
 	return found;
 }
 
-/* Returns true if the query has LIMIT 1, as a constant expression. */
+/* Returns true if the query has LIMIT 1. */
 static bool
 is_limited_to_one(const Query *query)
 {
-	const Const *limit;
+	const Const *limit = literal_number(query->limitCount);
 
-	if (query->limitCount == NULL || query->limitOption != LIMIT_OPTION_COUNT)
-		return false;
-	limit = (const Const *) eval_const_expressions(NULL, copyObject(query->limitCount));
-	return IsA(limit, Const) && !limit->constisnull && DatumGetInt64(limit->constvalue) == 1;
+	return limit != NULL && query->limitOption == LIMIT_OPTION_COUNT &&
+		   limit->constvalue == Int32GetDatum(1);
 }
 
 /*
@@ -183,6 +182,7 @@ static bool
 returns_one_row(const Query *query, bool is_materialized)
 {
 	Index table = only_table(query);
+	Joins joins;
 
 	if (query->commandType != CMD_SELECT || query->setOperations != NULL || query->hasTargetSRFs ||
 		query->groupClause != NIL || query->groupingSets != NIL || query->rowMarks != NIL)
@@ -191,8 +191,9 @@ returns_one_row(const Query *query, bool is_materialized)
 		return true;
 	if (query->jointree->fromlist == NIL)
 		return is_materialized || contain_volatile_functions((Node *) query);
+	joins_find(query, &joins);
 	return table != 0 && rt_fetch(table, query->rtable)->rtekind == RTE_RELATION &&
-		   is_one_row(query, table, conditions_on(query, table, NULL));
+		   is_one_row(query, table, conditions_on(&joins, table, NULL));
 }
 
 /* Returns true if a function in FROM has constant arguments and returns one row. */
@@ -245,7 +246,7 @@ find_one_row(const QueryLevel *level, const Joins *joins, Index table, const Bit
 
 	row->level = level;
 	row->table = table;
-	row->conditions = conditions_on(level->query, table, given);
+	row->conditions = conditions_on(joins, table, given);
 	foreach (cell, joins->outer)
 	{
 		const JoinExpr *join = lfirst_node(JoinExpr, cell);
@@ -269,22 +270,32 @@ find_one_row(const QueryLevel *level, const Joins *joins, Index table, const Bit
 	return NULL;
 }
 
+/* Returns true if a query, or one around it, has a WITH query of this name. */
+static bool
+is_cte_name(const QueryLevel *level, const char *name)
+{
+	return level != NULL &&
+		   (cte_named(level->query, name) != NULL || is_cte_name(level->outer, name));
+}
+
 /* Converts a subquery in FROM to a WITH query of the same query. */
 static void
-name_subquery(Query *query, RangeTblEntry *rte)
+name_subquery(const QueryLevel *level, RangeTblEntry *rte)
 {
+	Query *query = level->query;
 	CommonTableExpr *cte = makeNode(CommonTableExpr);
 	ListCell *cell;
 
 	/* a WITH query cannot refer to the tables beside it */
 	Assert(rte->rtekind == RTE_SUBQUERY && !rte->lateral);
 	cte->ctename = psprintf("one row %d", list_length(query->cteList) + 1);
-	while (cte_named(query, cte->ctename) != NULL)
+	while (is_cte_name(level, cte->ctename))
 		cte->ctename = psprintf("%s'", cte->ctename);
 	cte->ctematerialized = CTEMaterializeDefault;
 	cte->ctequery = (Node *) rte->subquery;
 	cte->location = -1;
 	cte->cterefcount = 1;
+	cte->aliascolnames = copyObject(rte->eref->colnames);
 	cte->ctecolnames = copyObject(rte->eref->colnames);
 	foreach (cell, rte->subquery->targetList)
 	{
@@ -300,6 +311,7 @@ name_subquery(Query *query, RangeTblEntry *rte)
 	query->cteList = lappend(query->cteList, cte);
 	rte->rtekind = RTE_CTE;
 	rte->subquery = NULL;
+	rte->alias = copyObject(rte->eref);
 	rte->ctename = cte->ctename;
 	rte->ctelevelsup = 0;
 	rte->self_reference = false;
@@ -319,7 +331,7 @@ row_query(const OneRow *row, const Node *expr)
 	RangeTblEntry *rte = rt_fetch(row->table, query->rtable);
 
 	if (rte->rtekind == RTE_SUBQUERY)
-		name_subquery(query, rte);
+		name_subquery(row->level, rte);
 	if (rte->rtekind == RTE_CTE)
 	{
 		/* with two references, the planner materializes the WITH query */
@@ -366,33 +378,60 @@ may_be_none(const OneRow *row)
 			  (query->jointree->fromlist != NIL || query->jointree->quals != NULL))));
 }
 
+/* Returns true if a condition compares two values by an operator "=", as USING does. */
+static bool
+is_equality(const Node *condition)
+{
+	return IsA(condition, OpExpr) &&
+		   strcmp(get_opname(((const OpExpr *) condition)->opno), "=") == 0;
+}
+
 /*
- * Replaces the columns of a table by their values, in the query's first sort key and in all
- * conditions that are not on this table alone.
+ * Replaces the columns of a table by their values, in the query's first sort key and in the
+ * conditions that are not on this table alone. Equalities stay, and get a copy with the values.
  */
 static void
-use_values(OneRow *row)
+use_values(OneRow *row, const Joins *joins)
 {
 	Query *query = row->level->query;
-	List *conditions = NIL;
+	List *added = NIL;
 	ListCell *cell;
 
 	Assert(rt_fetch(row->table, query->rtable)->securityQuals == NIL);
 	if (row->outer == NULL)
 		/* the columns of other tables have been replaced in these */
-		row->conditions = conditions_on(query, row->table, NULL);
+		row->conditions = conditions_on(joins, row->table, NULL);
 	sort_by(query, with_values(row, sorted_by(query)));
-	foreach (cell, conjuncts(query->jointree->quals))
-		conditions = lappend(conditions, list_member_ptr(row->conditions, lfirst(cell))
-											 ? lfirst(cell)
-											 : with_values(row, lfirst(cell)));
+	foreach (cell, joins->places)
+	{
+		Node **place = lfirst(cell);
+		List *conditions = conjuncts(*place);
+		ListCell *part;
+
+		foreach (part, conditions)
+		{
+			Node *condition = lfirst(part);
+
+			if (list_member_ptr(row->conditions, condition) ||
+				!bms_is_member((int) row->table, pull_varnos(NULL, condition)))
+				continue;
+			if (!is_equality(condition))
+				lfirst(part) = with_values(row, condition);
+			else if (!contain_volatile_functions(condition))
+				added = lappend(added, with_values(row, condition));
+		}
+		if (conditions != NIL)
+			*place = (Node *) make_ands_explicit(conditions);
+	}
 	if (row->outer == NULL && may_be_none(row))
 	{
-		conditions = lappend(
-			conditions, make_sublink(EXISTS_SUBLINK, row_query(row, makeBoolConst(true, false))));
+		added = lappend(added,
+						make_sublink(EXISTS_SUBLINK, row_query(row, makeBoolConst(true, false))));
 		query->hasSubLinks = true;
 	}
-	query->jointree->quals = (Node *) make_ands_explicit(conditions);
+	if (added != NIL)
+		query->jointree->quals =
+			(Node *) make_ands_explicit(list_concat(conjuncts(query->jointree->quals), added));
 }
 
 void
@@ -435,5 +474,5 @@ order_by_value(const QueryLevel *level)
 		rt_fetch(bms_singleton_member(tables), query->rtable)->rtekind != RTE_RELATION)
 		return;
 	foreach (cell, rows)
-		use_values(lfirst(cell));
+		use_values(lfirst(cell), &joins);
 }

@@ -256,19 +256,28 @@ chain_find(Node *expr, Chain *chain)
 }
 
 static bool
-find_distance(Node *expr, void *arg)
+find_distance(Node *expr, void *in_queries)
 {
 	DistanceCall call;
 
 	if (expr == NULL)
 		return false;
-	return distance_call(expr, &call) || expression_tree_walker(expr, find_distance, arg);
+	if (IsA(expr, Query))
+		return in_queries != NULL &&
+			   query_tree_walker((Query *) expr, find_distance, in_queries, 0);
+	return distance_call(expr, &call) || expression_tree_walker(expr, find_distance, in_queries);
 }
 
 bool
 has_distance(Node *expr)
 {
 	return find_distance(expr, NULL);
+}
+
+bool
+query_has_distance(Query *query)
+{
+	return find_distance((Node *) query, query);
 }
 
 double
@@ -296,10 +305,10 @@ chain_constants(const Chain *chain, double *operands)
 	Assert(chain->nsteps >= 0 && chain->nsteps <= CHAIN_MAX_STEPS);
 	for (int i = 0; i < chain->nsteps; i++)
 	{
-		const Const *constant = (const Const *) chain->steps[i].operand;
+		const Const *constant = literal_number(chain->steps[i].operand);
 
 		operands[i] = NAN;
-		if (constant != NULL && IsA(constant, Const) && !constant->constisnull)
+		if (constant != NULL)
 			operands[i] = chain_operand(constant->consttype, constant->constvalue);
 	}
 }

@@ -23,6 +23,7 @@
 
 #include "column/own.h"
 #include "nodes/nodes.h"
+#include "nodes/parsenodes.h"
 #include "nodes/pg_list.h"
 
 /* A call of one of the extension's distance or similarity functions, directly or by an operator. */
@@ -121,6 +122,8 @@ extern bool chain_find(Node *expr, Chain *chain);
 
 /* Returns true if an expression contains a call of a distance or similarity at any depth. */
 extern bool has_distance(Node *expr);
+/* The same for a query, including its subqueries. */
+extern bool query_has_distance(Query *query);
 
 /*
  * Returns an operand's value as a float8, with INFINITY for NaN. Returns NaN, which stands for an

@@ -5,6 +5,7 @@
 
 #include "access/htup_details.h"
 #include "access/transam.h"
+#include "catalog/namespace.h"
 #include "catalog/pg_language.h"
 #include "catalog/pg_proc.h"
 #include "catalog/pg_type.h"
@@ -104,6 +105,20 @@ has_forward_window_function(Node *expr)
 	return find_forward_function(expr, NULL);
 }
 
+const Const *
+literal_number(const Node *expr)
+{
+	const FuncExpr *cast = (const FuncExpr *) expr;
+
+	if (expr != NULL && IsA(expr, FuncExpr) &&
+		(cast->funcid == F_INT8_INT4 || cast->funcid == F_FLOAT8_INT4 ||
+		 cast->funcid == F_NUMERIC_INT4 || cast->funcid == F_FLOAT8_NUMERIC))
+		expr = linitial(cast->args);
+	return expr != NULL && IsA(expr, Const) && !((const Const *) expr)->constisnull
+			   ? (const Const *) expr
+			   : NULL;
+}
+
 Oid
 default_order(Node *expr)
 {
@@ -128,4 +143,19 @@ minmax(MinMaxOp op, Node *value, int64 limit)
 	expr->args = list_make2(copyObject(value), int8_const(limit));
 	expr->location = -1;
 	return (Node *) expr;
+}
+
+Node *
+make_plus(Node *a, Node *b)
+{
+	Oid type = exprType(b);
+	Oid opno = OpernameGetOprid(list_make2(makeString("pg_catalog"), makeString("+")),
+								a == NULL ? InvalidOid : type, type);
+	OpExpr *sum =
+		(OpExpr *) make_opclause(opno, type, false, (Expr *) b, NULL, InvalidOid, InvalidOid);
+
+	if (a != NULL)
+		sum->args = list_make2(a, b);
+	set_opfuncid(sum);
+	return (Node *) sum;
 }

@@ -23,6 +23,11 @@ extern bool calls_user_code(Node *expr);
 /* Returns true if an expression has a window function that depends on later rows, such as ntile(). */
 extern bool has_forward_window_function(Node *expr);
 /*
+ * Returns the constant of a literal, also if the parser has cast it to a wider type. Returns NULL
+ * for null and for other expressions. Evaluates nothing.
+ */
+extern const Const *literal_number(const Node *expr);
+/*
  * Returns the btree operator family that ORDER BY uses by default for an expression's type, or
  * InvalidOid if the type has none.
  */
@@ -31,5 +36,8 @@ extern Oid default_order(Node *expr);
 extern Node *int8_const(int64 value);
 /* Returns greatest(value, limit) or least(value, limit), of type int8. A null value is ignored. */
 extern Node *minmax(MinMaxOp op, Node *value, int64 limit);
+
+/* Returns the expression `a + b`, or `+ b` if a is NULL. */
+extern Node *make_plus(Node *a, Node *b);
 
 #endif /* HNSWC_EXPRESSION_H */

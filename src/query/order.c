@@ -15,6 +15,9 @@
 #include "query/order.h"
 #include "utils/lsyscache.h"
 
+/* Limit for LIMIT and OFFSET, so that their sum does not overflow an int8. */
+#define MOST_ROWS (INT64CONST(1) << 61)
+
 bool
 is_plain(const Query *query)
 {
@@ -49,12 +52,8 @@ conjuncts(Node *condition)
 	return flat;
 }
 
-/*
- * Returns the entry of the query's target list that computes an expression. Adds a hidden one if
- * there is none.
- */
-static TargetEntry *
-entry_of(Query *query, Node *expr)
+TargetEntry *
+target_entry_of(Query *query, Node *expr)
 {
 	TargetEntry *entry = tlist_member((Expr *) expr, query->targetList);
 
@@ -106,7 +105,26 @@ sort_by(Query *query, Node *expr)
 	if (entry->resjunk)
 		entry->expr = (Expr *) expr;
 	else
-		first->tleSortGroupRef = assignSortGroupRef(entry_of(query, expr), query->targetList);
+		first->tleSortGroupRef =
+			assignSortGroupRef(target_entry_of(query, expr), query->targetList);
 	get_sort_group_operators(exprType(expr), ascending, true, !ascending, ascending ? sortop : NULL,
 							 &first->eqop, ascending ? NULL : sortop, &first->hashable);
+}
+
+Node *
+limit_with_offset(const Query *query)
+{
+	Assert(query->limitCount != NULL);
+	if (query->limitOffset == NULL)
+		return query->limitCount;
+	return make_plus(minmax(IS_LEAST, query->limitCount, MOST_ROWS),
+					 minmax(IS_LEAST, minmax(IS_GREATEST, query->limitOffset, 0), MOST_ROWS));
+}
+
+bool
+is_selection_query(const Query *query)
+{
+	return is_plain(query) && !query->hasWindowFuncs && query->sortClause == NIL &&
+		   query->limitCount == NULL && query->limitOffset == NULL && query->cteList == NIL &&
+		   only_table(query) != 0 && !contain_volatile_functions((Node *) query->targetList);
 }

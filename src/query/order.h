@@ -35,4 +35,17 @@ extern Node *sorted_by(const Query *query);
  */
 extern void sort_by(Query *query, Node *expr);
 
+/*
+ * Returns the entry of the query's target list that computes an expression. Adds a hidden one if
+ * there is none.
+ */
+extern TargetEntry *target_entry_of(Query *query, Node *expr);
+/*
+ * Returns LIMIT + OFFSET of a query that has a LIMIT. A null LIMIT means all rows, and a null OFFSET
+ * 0. For a negative number, the query itself raises the error.
+ */
+extern Node *limit_with_offset(const Query *query);
+/* Returns true if a query only selects columns and rows from one table. */
+extern bool is_selection_query(const Query *query);
+
 #endif /* HNSWC_ORDER_H */

@@ -169,6 +169,14 @@ create_upper_paths(PlannerInfo *root, UpperRelationKind stage, RelOptInfo *input
 	output->partial_pathlist = NIL;
 }
 
+void
+shard_describe_table(PlannerInfo *root, const RelOptInfo *rel)
+{
+	if (refused != NULL && root->parse->queryId == SHARD_QUERY_ID && root->query_level > 1 &&
+		rel->fdwroutine != NULL && is_postgres(rel->serverid))
+		shard_retype_columns(root);
+}
+
 PlannedStmt *
 shard_plan(PLANNER_PARAMETERS, planner_hook_type plan)
 {

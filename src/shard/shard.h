@@ -25,4 +25,7 @@ extern void shard_init(void);
  */
 extern PlannedStmt *shard_plan(PLANNER_PARAMETERS, planner_hook_type plan);
 
+/* Prepares the subquery of a shard for its server. Called when the planner has opened a table. */
+extern void shard_describe_table(PlannerInfo *root, const RelOptInfo *rel);
+
 #endif /* HNSWC_SHARD_H */

@@ -15,7 +15,6 @@
  */
 #include "postgres.h"
 
-#include "catalog/namespace.h"
 #include "catalog/pg_class.h"
 #include "catalog/pg_operator.h"
 #include "catalog/pg_type.h"
@@ -33,9 +32,6 @@
 #include "rewrite/rewriteManip.h"
 #include "utils/builtins.h"
 
-/* Limit for LIMIT and OFFSET, so that their sum does not overflow an int8. */
-#define MOST_ROWS (INT64CONST(1) << 61)
-
 typedef struct Split
 {
 	ParamListInfo params;
@@ -49,12 +45,8 @@ typedef struct Split
 static bool
 is_selection(const RangeTblEntry *rte)
 {
-	const Query *query = rte->subquery;
-
-	return rte->rtekind == RTE_SUBQUERY && !rte->security_barrier && is_plain(query) &&
-		   !query->hasWindowFuncs && query->sortClause == NIL && query->limitCount == NULL &&
-		   query->limitOffset == NULL && query->cteList == NIL && only_table(query) != 0 &&
-		   !contain_volatile_functions((Node *) query->targetList);
+	return rte->rtekind == RTE_SUBQUERY && !rte->security_barrier &&
+		   is_selection_query(rte->subquery);
 }
 
 /*
@@ -120,36 +112,9 @@ pull_up_selection(Query *query)
 	 * The entry remains in the range table for its permission checks, as after the planner's own
 	 * pull-up. The subquery's tables are now in the query's range table.
 	 */
-	rte->subquery = NULL;
-}
-
-/* Returns the expression `a + b`, or `+ b` if a is NULL. */
-static Node *
-plus(Node *a, Node *b)
-{
-	Oid type = exprType(b);
-	Oid opno = OpernameGetOprid(list_make2(makeString("pg_catalog"), makeString("+")),
-								a == NULL ? InvalidOid : type, type);
-	OpExpr *sum =
-		(OpExpr *) make_opclause(opno, type, false, (Expr *) b, NULL, InvalidOid, InvalidOid);
-
-	if (a != NULL)
-		sum->args = list_make2(a, b);
-	return (Node *) sum;
-}
-
-/*
- * Returns the LIMIT of the subqueries: LIMIT + OFFSET of the query. A null LIMIT means all rows,
- * and a null OFFSET 0. For a negative number, the query itself raises the error.
- */
-static Node *
-shard_limit(const Query *query)
-{
-	Assert(query->limitCount != NULL);
-	if (query->limitOffset == NULL)
-		return query->limitCount;
-	return plus(minmax(IS_LEAST, query->limitCount, MOST_ROWS),
-				minmax(IS_LEAST, minmax(IS_GREATEST, query->limitOffset, 0), MOST_ROWS));
+	rte->subquery = shard_empty_query();
+	rte->eref->colnames = NIL;
+	rte->alias = rte->eref;
 }
 
 /*
@@ -186,15 +151,12 @@ find_order(Shards *shards)
 static Query *
 union_of(List *queries)
 {
-	Query *all = makeNode(Query);
+	Query *all = shard_empty_query();
 	Node *tree = NULL;
 	ListCell *cell;
 
 	if (list_length(queries) == 1)
 		return linitial(queries);
-	all->commandType = CMD_SELECT;
-	all->canSetTag = true;
-	all->jointree = makeFromExpr(NIL, NULL);
 	foreach (cell, linitial_node(Query, queries)->targetList)
 	{
 		TargetEntry *entry = lfirst_node(TargetEntry, cell);
@@ -244,7 +206,8 @@ add_table(Query *query, RangeTblEntry *rte, bool lateral)
 	rte->lateral = lateral;
 	query->rtable = lappend(query->rtable, rte);
 	ref->rtindex = list_length(query->rtable);
-	query->jointree->fromlist = lappend(query->jointree->fromlist, ref);
+	/* a lateral subquery has to stand after the tables that it refers to */
+	query->jointree->fromlist = lcons(ref, query->jointree->fromlist);
 }
 
 /*
@@ -260,7 +223,7 @@ shard_queries(Shards *shards, List *parts)
 	List *queries = NIL;
 	ListCell *cell;
 
-	shards->limit = shard_hoist(shard_limit(query), shards);
+	shards->limit = shard_hoist(limit_with_offset(query), shards);
 	shards->returned = (List *) shard_hoist((Node *) shards->shipped, shards);
 	if (shards->failed)
 		return NIL;
@@ -285,7 +248,7 @@ split_query(Query *query, Split *split)
 	shards.table = only_table(query);
 	shards.rows_rti = list_length(query->rtable) + 1;
 	shards.values_rti = shards.rows_rti + 1;
-	shards.root = shard_root(rt_fetch(shards.table, query->rtable), split->params);
+	shards.has_params = split->params != NULL;
 	if (!find_order(&shards))
 		return;
 	shards.condition = shard_hoist(query->jointree->quals, &shards);
@@ -301,7 +264,7 @@ split_query(Query *query, Split *split)
 		add_table(query, shard_values(&shards), false);
 	if (list_length(parts) > 1)
 		/* the planner does not recognise this as the order of the subqueries */
-		sort_by(query, plus(NULL, sorted_by(query)));
+		sort_by(query, make_plus(NULL, sorted_by(query)));
 	split->done = true;
 }
 

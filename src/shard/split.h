@@ -57,14 +57,14 @@ typedef struct ShardTable
 typedef struct Shards
 {
 	Query *query;
-	Index table;       /* number of the partitioned table in the query's range table */
-	PlannerInfo *root; /* for folding constants; has known values of parameters */
-	Node *distance;    /* the call of a distance function in the first sort key */
-	List *order;       /* the expressions of ORDER BY */
-	List *clauses;     /* a SortGroupClause for each expression of `order` */
-	List *shipped;     /* the expressions that each subquery returns */
-	List *values;      /* constant expressions that are computed once, before the subqueries run */
-	List *returned;    /* `shipped`, with references to `values` */
+	Index table;     /* number of the partitioned table in the query's range table */
+	bool has_params; /* the planner knows the values of parameters */
+	Node *distance;  /* the call of a distance function in the first sort key */
+	List *order;     /* the expressions of ORDER BY */
+	List *clauses;   /* a SortGroupClause for each expression of `order` */
+	List *shipped;   /* the expressions that each subquery returns */
+	List *values;    /* constant expressions that are computed once, before the subqueries run */
+	List *returned;  /* `shipped`, with references to `values` */
 	/* The subqueries' WHERE and LIMIT, with references to `values`. */
 	Node *condition;
 	Node *limit;
@@ -83,11 +83,6 @@ extern Query *shards_split(Query *parse, ParamListInfo params);
 
 /* tables.c */
 
-/*
- * Returns a minimal planner state for one table, sufficient for folding constants and for pruning
- * partitions.
- */
-extern PlannerInfo *shard_root(RangeTblEntry *rte, ParamListInfo params);
 /*
  * Returns the partitions whose rows may pass shards->condition, as a list of ShardTable. Returns
  * NIL if there are none, if none of them is a foreign table, or if PostgreSQL could exclude more
@@ -115,6 +110,8 @@ extern RangeTblEntry *shard_values(Shards *shards);
  * original query.
  */
 extern Query *shard_query(const Shards *shards, const ShardTable *table, int depth);
+/* Returns a SELECT without columns and tables. */
+extern Query *shard_empty_query(void);
 /* Returns an entry for FROM with a subquery. */
 extern RangeTblEntry *shard_subquery(Query *query, const char *name);
 
@@ -132,15 +129,10 @@ extern Node *shard_packed(Node *column);
  */
 extern Node *shard_unpacked(Node *packed, const Var *column);
 /*
- * Returns the column in an expression made by shard_based() or shard_packed(), or NULL for other
- * expressions. A user's own cast of a column may have the same form.
+ * Gives the columns in a subquery for a foreign table types that postgres_fdw sends to the server.
+ * The result is no valid SQL here, so this is done while the subquery is being planned.
  */
-extern const Var *shard_packed_column(const Node *expr);
-/*
- * Returns an expression in which columns have types that postgres_fdw sends to the server; see
- * types.c.
- */
-extern Node *shard_understood(Node *node, PlannerInfo *root);
+extern void shard_retype_columns(PlannerInfo *root);
 
 /* partial.c */
 

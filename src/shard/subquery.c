@@ -140,6 +140,16 @@ is_operation(const Node *node)
 	}
 }
 
+/* Returns true if an expression has a part whose value the planner does not know. */
+static bool
+is_unknown(Node *node, void *shards)
+{
+	return node != NULL &&
+		   (IsA(node, Var) || IsA(node, SubLink) || IsA(node, Aggref) ||
+			IsA(node, CoerceToDomain) || (IsA(node, Param) && !((Shards *) shards)->has_params) ||
+			expression_tree_walker(node, is_unknown, shards));
+}
+
 /* Replaces constant parts of an expression: see shard_hoist(). */
 static Node *
 hoist(Node *node, void *arg)
@@ -156,16 +166,16 @@ hoist(Node *node, void *arg)
 	if (is_operation(node) && !contain_vars_of_level(node, 0))
 	{
 		/* The planner will reduce it to a constant anyway. */
-		if (IsA(eval_const_expressions(shards->root, copyObject(node)), Const))
+		if (!contain_mutable_functions(node) && !is_unknown(node, shards))
 			return node;
 		shards->values = lappend(shards->values, copyObject(node));
 		return (Node *) makeVar(shards->values_rti, list_length(shards->values), exprType(node),
 								exprTypmod(node), exprCollation(node), 0);
 	}
-	/* a correlated subquery, or CASE x WHEN ..., whose parts refer to x */
-	if (IsA(node, SubLink) || (IsA(node, CaseExpr) && ((CaseExpr *) node)->arg != NULL))
+	/* a correlated subquery, or an expression whose parts must not be evaluated in advance */
+	if (IsA(node, SubLink) || IsA(node, CaseExpr) || IsA(node, CoalesceExpr))
 	{
-		shards->failed = true;
+		shards->failed |= checkExprHasSubLink(node) || contain_aggs_of_level(node, 1);
 		return node;
 	}
 	return expression_tree_mutator(node, hoist, arg);
@@ -175,6 +185,17 @@ Node *
 shard_hoist(Node *node, Shards *shards)
 {
 	return hoist(node, shards);
+}
+
+Query *
+shard_empty_query(void)
+{
+	Query *query = makeNode(Query);
+
+	query->commandType = CMD_SELECT;
+	query->canSetTag = true;
+	query->jointree = makeFromExpr(NIL, NULL);
+	return query;
 }
 
 RangeTblEntry *
@@ -190,18 +211,16 @@ shard_subquery(Query *query, const char *name)
 	foreach (cell, query->targetList)
 		rte->eref->colnames = lappend(rte->eref->colnames,
 									  makeString(pstrdup(lfirst_node(TargetEntry, cell)->resname)));
+	rte->alias = copyObject(rte->eref);
 	return rte;
 }
 
 RangeTblEntry *
 shard_values(Shards *shards)
 {
-	Query *query = makeNode(Query);
+	Query *query = shard_empty_query();
 	ListCell *cell;
 
-	query->commandType = CMD_SELECT;
-	query->canSetTag = true;
-	query->jointree = makeFromExpr(NIL, NULL);
 	/*
 	 * OFFSET 0 prevents the planner from pulling the subquery up, which would make each shard
 	 * compute the values again.
@@ -273,28 +292,6 @@ table_entry(Query *query, const Shards *shards, const ShardTable *table)
 	return rte;
 }
 
-/*
- * Returns the expression that computes one column of a partition's subquery. `original` is the
- * expression before shard_hoist().
- */
-static Node *
-returned_expr(const Shards *shards, Node *expr, const Node *original, const Place *place)
-{
-	Node *placed = place_expr(expr, (void *) place);
-	const Var *column = shard_packed_column(placed);
-
-	if (place->table->relkind != RELKIND_FOREIGN_TABLE)
-		return placed;
-	/*
-	 * The server returns an enum as text anyway, so the column itself is fetched. That does not
-	 * work for a sort key: an enum and its text sort differently.
-	 */
-	if (IsA(placed, CoerceViaIO) && column != NULL && !list_member(shards->order, original))
-		return (Node *) makeVar(column->varno, column->varattno, exprType(placed), -1,
-								exprCollation(placed), 0);
-	return shard_understood(placed, shards->root);
-}
-
 /* Makes a subquery sort by the result columns for the query's sort keys. */
 static void
 add_order(Query *query, const Shards *shards)
@@ -319,26 +316,21 @@ add_order(Query *query, const Shards *shards)
 Query *
 shard_query(const Shards *shards, const ShardTable *table, int depth)
 {
-	Query *query = makeNode(Query);
+	Query *query = shard_empty_query();
 	Place place = {shards, table, depth};
 	Node *condition;
 	RangeTblRef *ref = makeNode(RangeTblRef);
 	ListCell *cell;
-	ListCell *original;
 
 	Assert(!shards->failed && list_length(shards->returned) == list_length(shards->shipped));
-	query->commandType = CMD_SELECT;
 	query->queryId = SHARD_QUERY_ID;
-	query->canSetTag = true;
 	query->rtable = list_make1(table_entry(query, shards, table));
 	ref->rtindex = 1;
 	condition = place_expr(shards->condition, &place);
-	if (table->relkind == RELKIND_FOREIGN_TABLE)
-		condition = shard_understood(condition, shards->root);
 	query->jointree = makeFromExpr(list_make1(ref), condition);
-	forboth(cell, shards->returned, original, shards->shipped)
+	foreach (cell, shards->returned)
 	{
-		Node *expr = returned_expr(shards, lfirst(cell), lfirst(original), &place);
+		Node *expr = place_expr(lfirst(cell), &place);
 		int column = foreach_current_index(cell) + 1;
 
 		query->targetList =

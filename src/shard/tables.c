@@ -40,7 +40,11 @@ typedef struct Search
 	bool waits; /* partitions may be pruned when the query runs */
 } Search;
 
-PlannerInfo *
+/*
+ * Returns a minimal planner state for one table, sufficient for folding constants and for pruning
+ * partitions.
+ */
+static PlannerInfo *
 shard_root(RangeTblEntry *rte, ParamListInfo params)
 {
 	PlannerInfo *root = makeNode(PlannerInfo);
@@ -137,6 +141,7 @@ add_partitions(Search *search, Relation rel, List *conditions)
 	rte->relkind = rel->rd_rel->relkind;
 	rte->rellockmode = AccessShareLock;
 	rte->inh = true;
+	rte->eref = makeAlias(RelationGetRelationName(rel), NIL);
 	SET_CHECKED_USER(root->parse, rte, InvalidOid);
 	setup_simple_rel_arrays(root);
 	info = build_simple_rel(root, 1, NULL);

@@ -91,8 +91,9 @@ shard_unpacked(Node *packed, const Var *column)
 	return (Node *) cast;
 }
 
-const Var *
-shard_packed_column(const Node *expr)
+/* Returns the column in an expression made by shard_packed(), or NULL for other expressions. */
+static const Var *
+packed_column(const Node *expr)
 {
 	if (IsA(expr, CoerceViaIO))
 		expr = (const Node *) ((const CoerceViaIO *) expr)->arg;
@@ -163,7 +164,7 @@ compare_labels(const Var *column, const ScalarArrayOpExpr *in, Datum labels)
  * expressions.
  */
 static Node *
-by_label(Node *node, PlannerInfo *root)
+by_label(Node *node)
 {
 	bool is_list = IsA(node, ScalarArrayOpExpr);
 	List *args = is_list ? ((ScalarArrayOpExpr *) node)->args : ((OpExpr *) node)->args;
@@ -174,11 +175,11 @@ by_label(Node *node, PlannerInfo *root)
 	if (function != F_ENUM_EQ && function != F_ENUM_NE)
 		return NULL;
 	column = enum_column(linitial(args));
-	value = (const Const *) eval_const_expressions(root, copyObject(lsecond(args)));
+	value = (const Const *) lsecond(args);
 	if (column == NULL && !is_list)
 	{
 		column = enum_column(lsecond(args));
-		value = (const Const *) eval_const_expressions(root, copyObject(linitial(args)));
+		value = (const Const *) linitial(args);
 	}
 	if (column == NULL || !IsA(value, Const) || (is_list && value->constisnull))
 		return NULL;
@@ -202,8 +203,8 @@ enum_null_test(NullTest *test)
 	return (Node *) test;
 }
 
-Node *
-shard_understood(Node *node, PlannerInfo *root)
+static Node *
+retype(Node *node, void *arg)
 {
 	Node *other = NULL;
 
@@ -217,8 +218,35 @@ shard_understood(Node *node, PlannerInfo *root)
 		return (Node *) column;
 	}
 	if (IsA(node, OpExpr) || IsA(node, ScalarArrayOpExpr))
-		other = by_label(node, root);
+		other = by_label(node);
 	else if (IsA(node, NullTest))
 		other = enum_null_test((NullTest *) node);
-	return other != NULL ? other : expression_tree_mutator(node, shard_understood, root);
+	return other != NULL ? other : expression_tree_mutator(node, retype, arg);
+}
+
+void
+shard_retype_columns(PlannerInfo *root)
+{
+	FromExpr *from = root->parse->jointree;
+	Expr *condition = make_ands_explicit((List *) retype(from->quals, NULL));
+	ListCell *cell;
+
+	/* the planner expects that AND and OR are flat */
+	from->quals =
+		(Node *) make_ands_implicit((Expr *) eval_const_expressions(root, (Node *) condition));
+	foreach (cell, root->processed_tlist)
+	{
+		TargetEntry *entry = lfirst_node(TargetEntry, cell);
+		Node *expr = (Node *) entry->expr;
+		const Var *column = packed_column(expr);
+
+		/*
+		 * The server returns an enum as text anyway, so the column itself is fetched. That does not
+		 * work for a sort key: an enum and its text sort differently.
+		 */
+		if (IsA(expr, CoerceViaIO) && column != NULL && entry->ressortgroupref == 0)
+			entry->expr = text_column(column);
+		else
+			entry->expr = (Expr *) eval_const_expressions(root, retype(expr, NULL));
+	}
 }

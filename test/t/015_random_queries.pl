@@ -16,7 +16,7 @@ use Test::More;
 
 my $long = $ENV{HNSWC_TEST_LONG};
 my $seed = test_seed(1);
-my $queries = $ENV{HNSWC_QUERIES} // ($long ? 40000 : 2500);
+my $queries = $ENV{HNSWC_QUERIES} // ($long ? 40000 : 3000);
 diag("seed $seed, $queries queries");
 my $random = RandomQueries->new($seed);
 my $node = hnsw_node('main', 'max_parallel_workers_per_gather = 0', 'shared_buffers = 64MB');
@@ -66,6 +66,26 @@ foreach my $metric (sort keys %operators)
 		$node->safe_psql('postgres', "CREATE FUNCTION hidden_$metric(a $type, b $type) RETURNS float8 LANGUAGE plpgsql IMMUTABLE STRICT AS \$\$ BEGIN RETURN a $operators{$metric} b; END \$\$");
 	}
 }
+# Rows with an even id are hidden from the reader, by a policy or by a view.
+$node->safe_psql('postgres', qq{
+	CREATE FUNCTION guard(id int, value anyelement) RETURNS anyelement
+	LANGUAGE plpgsql IMMUTABLE COST 0.001 AS 'BEGIN
+		ASSERT id % 2 = 1 OR current_user <> ''reader''; RETURN value; END';
+	CREATE TABLE guarded AS SELECT id, kind, n, v FROM item;
+	CREATE INDEX ON guarded USING hnsw (v vector_l2_ops) WHERE id % 2 = 1;
+	CREATE INDEX ON guarded USING hnsw (kind, v vector_l1_ops, n) WHERE id % 2 = 1;
+	CREATE INDEX ON guarded USING ivfflat (v vector_ip_ops) WITH (lists = 1) WHERE guard(id, true);
+	CREATE INDEX ON guarded USING hnsw ((guard(id, v)::vector($dims)) vector_l2_ops)
+		WITH (bits = 8, rerank = table);
+	CREATE INDEX ON guarded USING hnsw ((guard(id, v)::vector($dims)) vector_l1_ops) WHERE id % 2 = 1;
+	CREATE INDEX ON guarded (kind);
+	CREATE INDEX ON guarded (n) WHERE id % 2 = 1;
+	ALTER TABLE guarded ENABLE ROW LEVEL SECURITY;
+	CREATE POLICY odd ON guarded USING (id % 2 = 1);
+	CREATE VIEW barrier WITH (security_barrier) AS SELECT * FROM guarded WHERE id % 2 = 1;
+	CREATE VIEW sorted_barrier WITH (security_barrier) AS SELECT * FROM guarded WHERE id % 2 <> 0
+		ORDER BY guard(id, v)::vector($dims) <-> number(7), id LIMIT 30;
+});
 # Runs a query and rolls back its changes. Returns the rows or the error; with `plan`, also whether an hnsw index is
 # scanned.
 $node->safe_psql('postgres', q{
@@ -79,7 +99,7 @@ $node->safe_psql('postgres', q{
 			answer := answer || line::text;
 		END LOOP;
 		RAISE SQLSTATE 'ZZ000' USING MESSAGE = array_to_string(answer, chr(10));
-	EXCEPTION WHEN OTHERS THEN
+	EXCEPTION WHEN OTHERS OR assert_failure THEN
 		lines := CASE WHEN SQLSTATE = 'ZZ000' THEN SQLERRM ELSE 'ERROR ' || SQLERRM END;
 	END $$;
 	CREATE FUNCTION is_by_index(query text) RETURNS boolean LANGUAGE plpgsql AS $$
@@ -130,20 +150,26 @@ sub statements
 }
 
 my @asked;
-my $script = "SET hnsw.ef_search = 1000;\n";
+# The queries take turns between hnswc alone, and another planner hook before and after it.
+my @sessions = ('', other_planner_orders());
+my @scripts = ("SET hnsw.ef_search = 1000;\n") x @sessions;
 foreach my $n (1 .. $queries)
 {
 	my $query = $random->next_query;
 	my $prepared = $random->chance(25) && $query->{text} =~ s/target_(\w)\(\d+\)/target_$1(\$1)/g;
-	my $role = $query->{kind} eq 'secret' ? 'reader' : 'postgres';
+	my $role = $query->{kind} =~ /secret|guarded/ ? 'reader' : 'postgres';
 	push @asked, $query;
 	next if $query->{agree} eq 'skip';
 	my ($shown, $hidden) = map { RandomQueries::expand($query->{text}, $_) } 0, 1;
-	$script .= settings() . "\n" . statements($n, $shown, 'index', $prepared, $role, 1) . "RESET ALL;\nSET hnsw.ef_search = 1000;\nSET enable_indexscan = off;\n"
+	$scripts[ $n % @sessions ] .= settings() . "\n" . statements($n, $shown, 'index', $prepared, $role, 1) . "RESET ALL;\nSET hnsw.ef_search = 1000;\nSET enable_indexscan = off;\n"
 		. statements($n, $shown, 'table', $prepared, $role, 0) . "RESET enable_indexscan;\n" . statements($n, $hidden, 'hidden', $prepared, $role, 0);
 }
 my $began = time;
-$node->safe_psql('postgres', $script);
+foreach my $options (@sessions)
+{
+	local $ENV{PGOPTIONS} = $options;
+	$node->safe_psql('postgres', shift @scripts);
+}
 note('ran in ' . (time - $began) . ' s');
 
 my %answers;

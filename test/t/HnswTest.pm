@@ -3,12 +3,14 @@ package HnswTest;
 
 use strict;
 use warnings;
+use Cwd;
 use File::Basename;
 use IPC::Run;
 use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
 use Exporter 'import';
-our @EXPORT = qw(hnsw_node extension_from_script recall rows_match slow_vacuum leave_lists_unfinished is_long test_seed);
+our @EXPORT = qw(hnsw_node extension_from_script recall rows_match slow_vacuum leave_lists_unfinished is_long test_seed
+	other_planner_orders);
 
 # Returns 1 for make test-long.
 sub is_long
@@ -120,6 +122,18 @@ sub extension_from_script
 		ALTER EXTENSION vector ADD TYPE sparsevec;
 	});
 	return;
+}
+
+# Builds modules/other_planner.c. Returns values of PGOPTIONS that load it before and after hnswc.
+sub other_planner_orders
+{
+	my $library = PostgreSQL::Test::Utils::tempdir() . '/other_planner.so';
+	my $here = dirname(__FILE__);
+	my ($headers) = run_command([ $ENV{PG_CONFIG} // 'pg_config', '--includedir-server' ]);
+	system_or_bail(qw(cc -shared -fPIC), "-I$headers", "-I$here/../../src",
+		"$here/modules/other_planner.c", '-o', $library);
+	$library = Cwd::abs_path($library);
+	return map { "-c session_preload_libraries=$_" } "$library,hnswc", "hnswc,$library";
 }
 
 sub recall

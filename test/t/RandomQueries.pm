@@ -298,13 +298,39 @@ sub changing
 		[ "SELECT id FROM item WHERE $where ORDER BY $distance, id LIMIT 5 FOR UPDATE", 'same' ]);
 }
 
+# Returns a query for a table that hides rows from the reader. guard() raises an error for these.
+sub guarded
+{
+	my ($self) = @_;
+	my $k = $self->below(5);
+	my $metric = $self->one_of(qw(l2 ip l1));
+	my $element = $self->one_of('v', "guard(id, v)::vector($dims)");
+	my $distance = "<<$metric|operator|$element|" . $self->value('v') . '>>';
+	my $where = 'guard(id, true) AND ' . $self->one_of($self->condition($distance), "kind = $k",
+		"guard(id, id) < $k * 9", "kind IN (SELECT id FROM target WHERE other > 17)",
+		"n = $k AND 1 / (id % 2) = 1");
+	my $table = $self->one_of(qw(guarded guarded guarded barrier sorted_barrier));
+	return ("SELECT id FROM $table WHERE $where ORDER BY $distance, id " . $self->limit, 'same');
+}
+
+sub united
+{
+	my ($self) = @_;
+	my ($distance) = $self->distance('v', $self->value('v'));
+	my $parts = join $self->one_of(' UNION ALL ', ' UNION ALL ', ' UNION ', ' EXCEPT '),
+		map { "SELECT * FROM $_ WHERE " . $self->condition($distance) } qw(item part);
+	my $where = $self->condition($distance);
+	return ("SELECT id FROM ($parts) u WHERE $where ORDER BY $distance, id " . $self->limit, 'same');
+}
+
 sub keys_sorted { return sort keys %columns; }
 
 # Returns the next query: { text, agree, kind }.
 sub next_query
 {
 	my ($self) = @_;
-	my $kind = $self->one_of(qw(nearest nearest nearest part secret rounded_order numbered numbered distinct distinct one_row one_row joined joined merged within within changing));
+	my $kind = $self->one_of(qw(nearest nearest nearest part secret rounded_order numbered numbered distinct distinct one_row one_row joined joined merged within within changing
+		guarded guarded guarded united));
 	my ($text, $agree) = $kind =~ /^(part|secret)$/ ? $self->nearest($kind) : $kind eq 'nearest' ? $self->nearest('item') : $self->$kind;
 	($text, $agree) = @$text if ref $text;
 	return { text => $text, agree => $agree, kind => $kind };

@@ -1,0 +1,101 @@
+# Queries keep their results under another extension's planner hook, which prints them as SQL and
+# parses them again (modules/other_planner.c). Queries without a distance reach it unchanged.
+use strict;
+use warnings;
+use FindBin;
+use lib $FindBin::RealBin;
+use HnswTest;
+use PostgreSQL::Test::Utils;
+use Test::More;
+
+my $node = hnsw_node('other', 'shared_buffers = 64MB', 'max_connections = 20');
+my @orders = other_planner_orders();
+my ($host, $port) = ($node->host, $node->port);
+$node->safe_psql('postgres', q{
+	CREATE TYPE mood AS ENUM ('sad', 'happy');
+	CREATE TABLE t (tenant int, id int PRIMARY KEY, m mood DEFAULT 'happy', v vector(2));
+	INSERT INTO t (tenant, id, v) SELECT i % 10, i, ARRAY[i, 0] FROM generate_series(1, 100) i;
+	CREATE INDEX ON t USING hnsw (v vector_l2_ops);
+	CREATE FUNCTION upto(n int) RETURNS SETOF int LANGUAGE sql IMMUTABLE
+		AS 'SELECT generate_series(1, n)';
+	CREATE FUNCTION equal_to(q vector) RETURNS SETOF t LANGUAGE sql STABLE
+		AS 'SELECT * FROM t WHERE v = q';
+	CREATE FUNCTION near(k int, q vector = '[0,0]') RETURNS SETOF t LANGUAGE sql STABLE
+		AS 'SELECT * FROM t ORDER BY v <-> q LIMIT k';
+	CREATE FUNCTION countdown(n int, q vector) RETURNS SETOF int LANGUAGE sql STABLE
+		AS 'SELECT CASE WHEN n = 0 THEN 0 ELSE (SELECT * FROM countdown(n - 1, q)) END';
+} . qq{
+	CREATE EXTENSION postgres_fdw;
+	CREATE SERVER self FOREIGN DATA WRAPPER postgres_fdw
+		OPTIONS (host '$host', port '$port', dbname 'postgres', extensions 'hnswc');
+	CREATE USER MAPPING FOR CURRENT_USER SERVER self;
+	CREATE TABLE spread (LIKE t) PARTITION BY RANGE (id);
+	CREATE FOREIGN TABLE far PARTITION OF spread FOR VALUES FROM (1) TO (101)
+		SERVER self OPTIONS (table_name 't');
+	CREATE TABLE here PARTITION OF spread FOR VALUES FROM (101) TO (200);
+	CREATE VIEW happy AS SELECT * FROM spread WHERE m = 'happy';
+});
+
+# Returns a query as the other extension gets it: as "sql" or as a "tree".
+sub received
+{
+	my ($form, $rewrite, $query) = @_;
+	local $ENV{PGOPTIONS} = "$orders[0] -c other_planner.show=$form -c hnsw.rewrite=$rewrite";
+	my (undef, undef, $notices) = $node->psql('postgres', $query, on_error_die => 1);
+	return $notices || die 'no query was reported';
+}
+
+is(received('tree', 'on', $_), received('tree', 'off', $_), "unchanged: $_") foreach (
+	'SELECT id FROM t, upto(1 + 1) u WHERE id = u ORDER BY id LIMIT 1',
+	q{SELECT id FROM equal_to('[1,0]')},
+	'SELECT id FROM happy ORDER BY id LIMIT 1',
+	# no rewrite applies to this search
+	q{SELECT a.id FROM t a JOIN t b ON a.tenant = b.tenant ORDER BY a.v <-> b.v LIMIT 1});
+like(received('sql', 'on', 'SELECT b.id FROM t a, t b
+		WHERE a.tenant = 7 AND a.id = 7 AND b.tenant = a.tenant ORDER BY a.v <-> b.v LIMIT 3'),
+	qr/\(b\.tenant = a\.tenant\).*ORDER BY \(\( SELECT/s, 'a rewrite keeps equalities');
+
+# Queries, in which $1 is 0, and their results.
+my $near = q{ORDER BY v <-> '[0,0]' LIMIT 3};
+my $like_a = 'ORDER BY a.v <-> b.v LIMIT 3';
+my $skipped = 'SELECT CASE WHEN $1 = 0 THEN 0 ELSE (SELECT count(*) FROM %s) END';
+my %results = (
+	"SELECT id FROM t WHERE id IN (SELECT id FROM t) $near" => '1,2,3',
+	"SELECT id FROM (SELECT * FROM t WHERE tenant = 7 UNION ALL SELECT * FROM t WHERE tenant = 8) u
+		WHERE id > (SELECT 7) $near OFFSET 1" => '17,18,27',
+	"SELECT b.id FROM t a JOIN t b USING (tenant) WHERE a.id = 7 $like_a" => '7,17,27',
+	"SELECT b.id FROM (SELECT min(id), min(tenant), avg(v) FROM t WHERE id = 1) a (x, y, v), t b
+		$like_a" => '1,2,3',
+	'SELECT i FROM (t a JOIN t b (n, i, o, w) ON id = 1) j ORDER BY v <-> w LIMIT 3' => '1,2,3',
+	'SELECT n FROM near(k => 2) f (a, n)' => '1,2',
+	'SELECT pg_typeof(f) FROM near(1) f' => 't',
+	q{SELECT * FROM countdown(2, '[0,0]')} => '0',
+	"SELECT m::text || id FROM happy WHERE id > (SELECT 1) $near" => 'happy2,happy3,happy4',
+	"SELECT id FROM spread WHERE CASE WHEN \$1 = 0 THEN true ELSE id < 9 / \$1 END $near" => '1,2,3',
+	map { sprintf($skipped, $_) => '0' } 'generate_series(1, 100 / $1)', 'near(100 / $1)',
+		"(SELECT FROM t WHERE id IN (SELECT id FROM t WHERE tenant = 1 / \$1) $near) s",
+		q{(SELECT FROM t ORDER BY round(v <-> '[0,0]') + 1 / 0 LIMIT 1) s});
+foreach my $order ('-c session_preload_libraries=hnswc', @orders)
+{
+	local $ENV{PGOPTIONS} = $order;
+	foreach my $query (sort keys %results)
+	{
+		my (undef, $out, $error) =
+			$node->psql('postgres', "PREPARE q(int) AS SELECT ARRAY($query); EXECUTE q(0)");
+		is($out . $error, "{$results{$query}}", $query =~ s/\s+/ /gr);
+	}
+}
+
+# The SQL tests of the planner.
+my $output = PostgreSQL::Test::Utils::tempdir();
+symlink("$FindBin::RealBin/../../expected", "$output/expected") or die "symlink: $!";
+foreach my $order (@orders)
+{
+	local $ENV{PGOPTIONS} = $order;
+	ok(run_log([ $ENV{PG_REGRESS}, '--bindir=', "--host=$host", "--port=$port",
+			'--inputdir=test', "--outputdir=$output", '--load-extension=hnswc', 'hidden_rows',
+			map { "hnsw_$_" } qw(filtered hybrid keys missing one_row order own planner range rank) ]),
+		"the planner's tests pass with $order") or diag slurp_file("$output/regression.diffs");
+}
+$node->stop;
+done_testing();
