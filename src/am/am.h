@@ -3,10 +3,10 @@
  *
  * handler.c   hnswhandler(), ivfflathandler(): the tables of callbacks; which indexes are ours
  * options.c   options of an index      settings.c  settings of a session
- * build.c     CREATE INDEX             insert.c    INSERT, UPDATE
- * scan.c      ORDER BY                 validate.c  operator classes
- * named.c     an index that a user names
- * within.c    an estimate of the rows within a distance
+ * am_build.c     CREATE INDEX             am_insert.c    INSERT, UPDATE
+ * am_scan.c      ORDER BY                 am_validate.c  operator classes
+ * observe/open_index.c     an index that a user names
+ * planner/range_selectivity.c    an estimate of the rows within a distance
  */
 #ifndef HNSWC_AM_H
 #define HNSWC_AM_H
@@ -15,7 +15,7 @@
 
 #include "access/amapi.h"
 #include "access/genam.h"
-#include "code/code.h"
+#include "quantize/quantizer.h"
 #include "node/node.h"
 #include "nodes/execnodes.h"
 #include "nodes/pathnodes.h"
@@ -87,7 +87,7 @@ own_vector_column(const IndexOptInfo *index)
 	return index->nkeycolumns - 1;
 }
 
-/* named.c */
+/* observe/open_index.c */
 
 /*
  * Opens an index that a user has named, and its table. Raises an error if the relation is not an
@@ -149,18 +149,18 @@ extern void options_choose(const HnswOptions *options, const struct ElementType 
  */
 extern bool options_shape_is_possible(Relation index, const IndexShape *shape);
 
-/* build.c: the callbacks ambuild and ambuildempty */
+/* am_build.c: the callbacks ambuild and ambuildempty */
 extern IndexBuildResult *hnswbuild(Relation heap, Relation index, IndexInfo *indexInfo);
 extern void hnswbuildempty(Relation index);
 extern IndexBulkDeleteResult *ivfflatvacuumcleanup(IndexVacuumInfo *info,
 												   IndexBulkDeleteResult *stats);
 
-/* insert.c: the callback aminsert */
+/* am_insert.c: the callback aminsert */
 extern bool hnswinsert(Relation index, Datum *values, bool *isnull, ItemPointer heap_tid,
 					   Relation heap, IndexUniqueCheck checkUnique, bool indexUnchanged,
 					   IndexInfo *indexInfo);
 
-/* scan.c: the callbacks amrescan, amgettuple and amendscan */
+/* am_scan.c: the callbacks amrescan, amgettuple and amendscan */
 extern void hnswrescan(IndexScanDesc scan, ScanKey keys, int nkeys, ScanKey orderbys,
 					   int norderbys);
 extern bool hnswgettuple(IndexScanDesc scan, ScanDirection dir);
@@ -178,7 +178,7 @@ extern void counters_init(void);
 /* Returns a constant string that names the scan's strategy, such as "graph". */
 extern const char *counters_strategy(const ScanCounters *counters);
 
-/* within.c */
+/* planner/range_selectivity.c */
 /*
  * Estimates the number of an index's rows within a distance of a vector, measured by the index's
  * operator. The caller holds a lock on the index. Raises the errors of a scan.
@@ -191,7 +191,7 @@ extern void hnswcostestimate(PlannerInfo *root, IndexPath *path, double loop_cou
 							 Selectivity *indexSelectivity, double *indexCorrelation,
 							 double *indexPages);
 
-/* validate.c: the callback amvalidate */
+/* am_validate.c: the callback amvalidate */
 extern bool hnswvalidate(Oid opclassoid);
 
 #endif /* HNSWC_AM_H */

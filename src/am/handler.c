@@ -13,7 +13,7 @@
 #include "commands/vacuum.h"
 #include "compat.h"
 #include "fmgr.h"
-#include "node/vacuum.h"
+#include "vacuum/graph_vacuum.h"
 
 /*
  * The properties and callbacks that both access methods share. All other members are false or NULL.

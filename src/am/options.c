@@ -12,10 +12,10 @@
 #include "access/reloptions.h"
 #include "am/am.h"
 #include "catalog/pg_type.h"
-#include "code/metric.h"
+#include "quantize/metric.h"
 #include "column/element.h"
 #include "commands/defrem.h"
-#include "node/included_columns.h"
+#include "column/included_columns.h"
 #include "utils/lsyscache.h"
 #include "utils/memutils.h"
 

@@ -10,9 +10,9 @@
  * Serial and parallel builds use the same code. Memory is allocated in chunks, by palloc or from a
  * DSA area that all workers attach.
  *
- * Elements of one cluster (node/cluster.h) go to the same pages, because a search visits nodes that
- * are near each other. A process owns a page while it inserts a row there. Between rows the page is
- * on its cluster's list of open pages (arena_fill.c).
+ * Elements of one cluster (index/centroids.h) go to the same pages, because a search visits nodes
+ * that are near each other. A process owns a page while it inserts a row there. Between rows the
+ * page is on its cluster's list of open pages (arena_fill.c).
  *
  * Locks:
  *
@@ -30,7 +30,7 @@
 
 #include "postgres.h"
 
-#include "node/cluster.h"
+#include "index/centroids.h"
 #include "graph/graph.h"
 #include "node/node.h"
 #include "port/atomics.h"

@@ -9,7 +9,7 @@
 #include "postgres.h"
 
 #include "build/arena.h"
-#include "memory.h"
+#include "cacheline.h"
 #include "miscadmin.h"
 #include "utils/memutils.h"
 

@@ -10,8 +10,8 @@
 #include "access/tableam.h"
 #include "build/arena.h"
 #include "column/element.h"
-#include "node/included_columns.h"
-#include "node/key_columns.h"
+#include "column/included_columns.h"
+#include "column/key_columns.h"
 #include "node/node.h"
 #include "nodes/execnodes.h"
 #include "storage/dsm.h"
@@ -64,7 +64,7 @@ typedef struct BuildRows
 	const char *included; /* NULL: there are none */
 } BuildRows;
 
-/* train.c */
+/* sample.c */
 
 typedef struct BuildSample BuildSample;
 
@@ -109,7 +109,7 @@ extern int build_map_stride(const BuildSample *sample, Relation heap, Relation i
 /* Frees the sample and everything that was allocated with it. */
 extern void build_sample_free(BuildSample *sample);
 
-/* cluster.c */
+/* quantize/kmeans.c */
 
 /* Rounds of k-means for the lists of ivfflat. Ten rounds give the same recall. */
 #define LIST_ROUNDS 5
@@ -125,7 +125,7 @@ extern void build_sample_free(BuildSample *sample);
 extern Clusters *clusters_train(const Coder *coder, const CodeSpec *spec, float *sample, uint32 n,
 								uint32 nclusters, int rounds);
 
-/* lists.c */
+/* ivf/ivf_vacuum.c */
 
 /*
  * Replaces the lists of an ivfflat index with `rows` rows by about `wanted` new ones, if the
@@ -147,7 +147,7 @@ extern void progress_rows(uint64 rows);
 /* Reports the final number of rows. */
 extern void progress_end(uint64 rows);
 
-/* rows.c */
+/* insert_rows.c */
 
 /*
  * Returns the specification of the codes that the build compares: the stored codes, or finer ones

@@ -21,7 +21,7 @@
 #include "compat.h"
 #include "fmgr.h"
 #include "miscadmin.h"
-#include "node/key_columns.h"
+#include "column/key_columns.h"
 #include "observe/observe.h"
 #include "utils/acl.h"
 #include "utils/memutils.h"

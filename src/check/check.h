@@ -101,7 +101,7 @@ typedef struct HnswCheck
 
 	/* Results of check_pages() and marks of later steps. */
 	uint8 *kinds;      /* by block: PageKind, BLOCK_EMPTY or BLOCK_FORMER */
-	uint8 *flags;      /* by block: flags of the page's tail; space.c adds ON_LIST */
+	uint8 *flags;      /* by block: flags of the page's tail; check_space.c adds ON_LIST */
 	uint8 *nodes;      /* by node address: see NODE_LAYER */
 	uint8 *marks;      /* by node address: see MARK_HAS_UPPER */
 	NodeId *node_keys; /* by node address: the node's key; NULL without key columns */
@@ -155,7 +155,7 @@ check_was_on(const HnswCheck *check, NodeId node, PageKind kind)
 	return check_node(check, node) != 0 && check->kinds[node_block(check->layout, node)] == kind;
 }
 
-/* pages.c */
+/* check_pages.c */
 
 /* Checks each page by itself, and records the kind of each page and the state of each node. */
 extern void check_pages(HnswCheck *check);
@@ -170,7 +170,7 @@ typedef void (*CheckVisitor)(HnswCheck *check, NodeId node, const Slot *slot, Pa
 extern void check_each_slot(HnswCheck *check, uint32 kinds, uint8 mask, uint8 value,
 							CheckVisitor visit);
 
-/* slots.c */
+/* check_slots.c */
 
 /* Allocates a copy for a slot of any kind. */
 extern SlotCopy *slot_copy_create(HnswCheck *check);
@@ -187,7 +187,7 @@ extern bool check_complete(HnswCheck *check, const Slot *slot);
 /* Checks all references between slots, and codes against stored vectors. */
 extern void check_references(HnswCheck *check);
 
-/* codes.c */
+/* check_codes.c */
 
 /* Allocates check->codes. */
 extern void check_codes_begin(HnswCheck *check);
@@ -196,14 +196,14 @@ extern void check_code(HnswCheck *check, NodeId node, const Slot *slot, const Pa
 /* Returns true if an element has the vector in check->codes.vector, except for rounding. */
 extern bool check_has_vector(HnswCheck *check, const SlotCopy *element);
 
-/* space.c */
+/* check_space.c */
 
 /* Copies the present contents of the meta page. */
 extern void check_read_meta(HnswCheck *check, MetaPage *meta);
 /* Checks the meta page, free lists, and the inverted lists of ivfflat. */
 extern void check_space(HnswCheck *check);
 
-/* reach.c */
+/* check_reach.c */
 
 /*
  * Checks the entry point of a key's graph, or of the index's only graph if `key` is NODE_NONE.
@@ -218,14 +218,14 @@ extern void check_entry_layer(HnswCheck *check, NodeId node, const Slot *slot);
  */
 extern void check_reach(HnswCheck *check);
 
-/* keys.c: all functions do nothing, or return true, if the index has no key columns */
+/* check_keys.c: all functions do nothing, or return true, if the index has no key columns */
 
 /* Checks all keys and their lists of elements.  Call it after check_pages(). */
 extern void check_keys(HnswCheck *check);
 /* Returns true if an element's key has the values of a row's key columns. */
 extern bool check_row_key(HnswCheck *check, const SlotCopy *element, Datum *values, bool *isnull);
 
-/* heap.c */
+/* check_heap.c */
 
 /* Records that a node stores this row. */
 extern void check_note_row(HnswCheck *check, const ItemPointerData *tid, NodeId node);

@@ -13,9 +13,9 @@
 
 #include "access/amapi.h"
 #include "access/genam.h"
-#include "code/metric.h"
+#include "quantize/metric.h"
 #include "column/element.h"
-#include "column/own.h"
+#include "column/catalog.h"
 #include "commands/defrem.h"
 #include "distance/distance.h"
 #include "fmgr.h"

@@ -11,7 +11,7 @@
 #include "postgres.h"
 
 #include "access/genam.h"
-#include "code/code.h"
+#include "quantize/quantizer.h"
 #include "fmgr.h"
 #include "nodes/primnodes.h"
 #include "utils/rel.h"

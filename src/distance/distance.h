@@ -151,7 +151,7 @@ typedef struct DistanceKernels
 	 * consecutive bytes of a code belong to consecutive elements of the query, for registers of any
 	 * width.
 	 *
-	 * `bits` is -2 or -4 for codes with 1/2 or 1/4 bit per dimension; see code/groups.h.
+	 * `bits` is -2 or -4 for codes with 1/2 or 1/4 bit per dimension; see quantize/pq.h.
 	 */
 	int32_t (*dot)(const uint8_t *code, const int8_t *q, int bits, size_t n);
 	/*
@@ -168,8 +168,8 @@ typedef struct DistanceKernels
 	void (*range)(const float *x, size_t n, float *min, float *max);
 
 	/*
-	 * The remaining kernels encode vectors and prepare queries; see src/code. Their input has to be
-	 * finite.
+	 * The remaining kernels encode vectors and prepare queries; see src/quantize. Their input has
+	 * to be finite.
 	 */
 
 	/*

@@ -21,7 +21,7 @@
 
 #include "postgres.h"
 
-#include "code/metric.h"
+#include "quantize/metric.h"
 #include "graph/visited.h"
 
 /*
@@ -315,14 +315,14 @@ extern void graph_search_add(GraphSearch *search, NodeId *nodes, int n);
  */
 extern void graph_reach_measure(GraphStore *store, int dims, double elements, GraphReach *reach);
 
-/* nearest.c */
+/* candidates.c */
 
 /* Sorts by distance, nearest first. */
 extern void candidates_sort(Candidate *candidates, size_t n);
 /* Moves the `wanted` nearest of n candidates to the front of the array, in no particular order. */
 extern void select_nearest(Candidate *candidates, uint32 n, uint32 wanted);
 
-/* select.c */
+/* select_neighbors.c */
 
 /* Working memory for selecting neighbours, reused from call to call. */
 typedef struct GraphSelect
@@ -405,9 +405,9 @@ typedef struct GraphInsert
 extern GraphInsert *graph_insert_create(GraphStore *store, int ef_construction);
 /*
  * Returns a random highest layer for a new element: floor(-ln(u) / ln(1.5 m)) where u = 1 - random,
- * and `random` is uniform in [0, 1). The paper's Algorithm 1 divides by ln(m). With ln(1.5 m) there are a third fewer upper nodes and
- * recall is the same. With ln(2m), recall is lower for a small ef in data with clusters of
- * near-duplicates.
+ * and `random` is uniform in [0, 1). The paper's Algorithm 1 divides by ln(m). With ln(1.5 m) there
+ * are a third fewer upper nodes and recall is the same. With ln(2m), recall is lower for a small ef
+ * in data with clusters of near-duplicates.
  *
  * If `layers` is 1, the graph is flat: no node is above layer 1, which is a random sample of entry
  * points for layer 0. A smaller sample finds as much until rows are deleted. Then clusters are left

@@ -4,7 +4,7 @@
 #include "postgres.h"
 
 #include "graph/graph.h"
-#include "memory.h"
+#include "cacheline.h"
 
 GraphProbe *
 graph_probe_create(GraphStore *store, int dims)

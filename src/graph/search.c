@@ -18,7 +18,7 @@
 #include <math.h>
 
 #include "graph/graph.h"
-#include "graph/order.h"
+#include "graph/candidates_order.h"
 #include "miscadmin.h"
 #include "utils/memutils.h"
 

@@ -7,8 +7,8 @@
  *
  * Keys are found in a digital search tree (Coffman and Eve, "File structures using hashing
  * functions", 1970). Each word of the root page leads to a key, and each key leads to up to
- * KEY_CHILDREN others. The hash of the value selects the word and the children (format.h). A path
- * has about log8(keys / 2,040) steps.
+ * KEY_CHILDREN others. The hash of the value selects the word and the children (index/format.h). A
+ * path has about log8(keys / 2,040) steps.
  *
  * A key also contains the address of its newest element, and each element the address of the one
  * added before it (slot_older()). So all elements of a key can be read, even those that a search of

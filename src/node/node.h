@@ -2,20 +2,20 @@
  * node.h: stores graphs, inverted lists and vectors on the pages of an index.
  *
  *   format.[ch]         layout of pages and slots
- *   outdated.c          indexes whose file has another format version
- *   state.c             constants of an index, cached per backend
+ *   index/version.c          indexes whose file has another format version
+ *   index/state.c             constants of an index, cached per backend
  *   alloc.c             allocates and frees slots and vector space
  *   vectors.c           vector stream
  *   read.c              GraphStore on pages: reads and measures nodes
- *   store.c             GraphStore on pages: changes the graph
+ *   write.c             GraphStore on pages: changes the graph
  *   duplicates.c        lists of rows with equal vectors
  *   rowmap.c            row map: from a row of the table to its node
  *   keys.c              keys: from values of the key columns to their graph
- *   lists.c             inverted lists of ivfflat; cluster.c finds the nearest ones
- *   key_columns.c       columns before the vector
- *   included_columns.c  columns after the vector
- *   statistics.c        number of rows, and how far searches have to look
- *   vacuum.c            removes deleted rows; vacuum_repair.c repairs the links
+ *   list_pages.c             inverted lists of ivfflat; index/centroids.c finds the nearest ones
+ *   column/key_columns.c       columns before the vector
+ *   column/included_columns.c  columns after the vector
+ *   vacuum/statistics.c        number of rows, and how far searches have to look
+ *   vacuum/graph_vacuum.c            removes deleted rows; vacuum/repair_links.c repairs the links
  *
  * Locks: a reader takes a pin, and during recovery the share lock as well. A writer locks one page
  * exclusively, or several in this order: meta page, node pages, duplicate page, vector pages, row
@@ -31,8 +31,8 @@
 #include "access/transam.h"
 #include "compat.h"
 #include "graph/graph.h"
-#include "node/cluster.h"
-#include "node/format.h"
+#include "index/centroids.h"
+#include "index/format.h"
 #include "seed.h"
 #include "storage/bufmgr.h"
 #include "store/store.h"
@@ -95,7 +95,7 @@ typedef struct IndexState
 	uint16 flags;                   /* META_NO_NULL, META_NO_ZERO */
 	/*
 	 * flags that were cleared and whose clearing this backend has announced to others, see
-	 * am/insert.c
+	 * am/am_insert.c
 	 */
 	uint16 broadcast;
 	/* which transactions may still use freed slots, see alloc_may_reuse() */
@@ -107,7 +107,7 @@ typedef struct IndexState
 	void *spare_scan;
 } IndexState;
 
-/* outdated.c */
+/* index/version.c */
 
 /*
  * Returns the format version of an index's file, or 0 if the index was abandoned or built by
@@ -125,7 +125,7 @@ extern void index_check_version(Relation index);
  */
 extern bool index_is_abandoned(Relation index);
 
-/* state.c */
+/* index/state.c */
 
 /*
  * Opens an index. The state stays valid until the
@@ -468,7 +468,7 @@ extern void page_store_elements(PageReader *reader, const CodeQuery *query,
 extern void vectors_measure(PageReader *reader, const CodeQuery *query, ElementRef *elements, int n,
 							void *scratch);
 
-/* store.c */
+/* write.c */
 
 /* Sets the members of a GraphStore that change the graph. For page_store_open(). */
 extern void page_store_set_writers(GraphStore *store);
@@ -553,7 +553,7 @@ map_inner_word(uint32 leaf, int level)
 /* A key to be searched for. */
 typedef struct KeyProbe
 {
-	uint64 hash; /* hash of the value, see key_columns.c */
+	uint64 hash; /* hash of the value, see column/key_columns.c */
 	/*
 	 * Returns true if `key`, the value of a stored key, is the wanted one. Called without page
 	 * locks.
@@ -631,7 +631,7 @@ typedef struct KeyCursor
  */
 extern Buffer key_next_element(PageReader *reader, KeyCursor *cursor, NodeId *element, Slot **slot);
 
-/* lists.c */
+/* list_pages.c */
 
 /* Allocates a slot for a new element of an inverted list, with the contract of alloc_slot(). */
 extern void list_alloc_slot(PageReader *reader, PageEdit *edit, uint32 list, SlotPlace *place);
@@ -691,7 +691,7 @@ extern ListHead list_open(PageReader *reader, uint32 list, ListCursor *cursor);
  */
 extern Buffer list_next_page(PageReader *reader, ListCursor *cursor);
 
-/* statistics.c */
+/* vacuum/statistics.c */
 
 /*
  * Fills in the statistics for an index with `tuples` rows. How far searches have to look is

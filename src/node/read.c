@@ -3,7 +3,7 @@
  * here.
  *
  * A function page_store_NAME() implements the member NAME of GraphStore, whose contract is in
- * graph/graph.h. The members that change the graph are in store.c.
+ * graph/graph.h. The members that change the graph are in write.c.
  *
  * Nodes are read in two steps: the caller first has all of them fetched, from disk or into the
  * CPU's cache, does something else in the meantime, and then reads them. Pinning and releasing a

@@ -7,9 +7,9 @@
  * last_scan.c     hnsw_last_scan()
  * explain.c       EXPLAIN (ANALYZE), from PostgreSQL 18 on
  * recall.c        hnsw_recall(), hnsw_calibrate()
- * recall_test.c   searches of an index, compared with exact answers
+ * recall_sample.c   searches of an index, compared with exact answers
  * target.c        the index that a function looks at
- * row.c           a row of results
+ * result_row.c           a row of results
  */
 #ifndef HNSWC_OBSERVE_H
 #define HNSWC_OBSERVE_H
@@ -24,7 +24,7 @@
 #include "utils/array.h"
 #include "utils/rel.h"
 
-/* row.c */
+/* result_row.c */
 
 #define RESULT_MAX_COLUMNS 48
 
@@ -110,7 +110,7 @@ extern void target_resume_user(const SavedUser *saved);
 /* Installs the hook. Called once, when the library is loaded. Does nothing before PostgreSQL 18. */
 extern void explain_init(void);
 
-/* recall_test.c */
+/* recall_sample.c */
 
 /* The result of all searches with one width. */
 typedef struct RecallRow

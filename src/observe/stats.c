@@ -20,10 +20,10 @@
 #include <math.h>
 
 #include "catalog/pg_type.h"
-#include "code/code.h"
-#include "code/metric.h"
+#include "quantize/quantizer.h"
+#include "quantize/metric.h"
 #include "column/element.h"
-#include "memory.h"
+#include "cacheline.h"
 #include "miscadmin.h"
 #include "observe/observe.h"
 #include "seed.h"

@@ -11,7 +11,7 @@
 #include "catalog/pg_inherits.h"
 #include "catalog/pg_namespace.h"
 #include "column/element.h"
-#include "column/own.h"
+#include "column/catalog.h"
 #include "compat.h"
 #include "lib/stringinfo.h"
 #include "miscadmin.h"
@@ -136,8 +136,8 @@ column_text(Relation index, int column)
 }
 
 /*
- * Returns `column operator $n` as SQL, with an operator of the column's class. The operands are cast
- * to the operator's types, so that no other operator of the same name is a better match.
+ * Returns `column operator $n` as SQL, with an operator of the column's class. The operands are
+ * cast to the operator's types, so that no other operator of the same name is a better match.
  */
 static char *
 operation_text(Relation index, int column, const char *text, int strategy, Oid parameter_type)

@@ -14,7 +14,7 @@
 #include "nodes/execnodes.h"
 #include "nodes/extensible.h"
 #include "nodes/pathnodes.h"
-#include "planner/missing.h"
+#include "planner/unindexed_rows.h"
 
 /* The setting hnsw.filtered_scan. */
 typedef enum FilteredScanUse

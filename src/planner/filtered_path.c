@@ -17,13 +17,13 @@
 #include "postgres.h"
 
 #include "am/am.h"
-#include "column/own.h"
+#include "column/catalog.h"
 #include "nodes/makefuncs.h"
 #include "optimizer/cost.h"
 #include "optimizer/pathnode.h"
 #include "optimizer/paths.h"
 #include "planner/filtered.h"
-#include "planner/missing.h"
+#include "planner/unindexed_rows.h"
 #include "planner/path.h"
 #include "query/expression.h"
 

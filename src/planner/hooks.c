@@ -16,7 +16,7 @@
 #include "optimizer/plancat.h"
 #include "optimizer/planner.h"
 #include "am/am.h"
-#include "column/own.h"
+#include "column/catalog.h"
 #include "nodes/nodeFuncs.h"
 #include "planner/filtered.h"
 #include "planner/key_paths.h"
@@ -24,7 +24,7 @@
 #include "planner/range.h"
 #include "planner/planner.h"
 #include "planner/rewrite.h"
-#include "query/running.h"
+#include "query/running_plan.h"
 #include "shard/shard.h"
 #include "utils/guc.h"
 

@@ -8,7 +8,7 @@
  * first column. hnswcostestimate() rejects paths without a condition on one of the others.
  *
  * Conditions on columns after the vector are part of the filter, not index conditions. A scan tests
- * those that it can by itself (query/included_tests.h). So the planner is told that these columns
+ * those that it can by itself (query/included_quals.h). So the planner is told that these columns
  * are INCLUDE columns, which they equal in every other respect.
  *
  * Some flags of the access method are right only for indexes with key columns. key_index_describe()

@@ -29,7 +29,7 @@
 
 #include "am/am.h"
 #include "catalog/pg_type.h"
-#include "column/own.h"
+#include "column/catalog.h"
 #include "compat.h"
 #include "nodes/makefuncs.h"
 #include "nodes/nodeFuncs.h"
@@ -40,7 +40,7 @@
 #include "query/chain.h"
 #include "query/expression.h"
 #include "planner/key_paths.h"
-#include "planner/missing.h"
+#include "planner/unindexed_rows.h"
 #include "planner/path.h"
 #include "query/left_out.h"
 #include "utils/lsyscache.h"

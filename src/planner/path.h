@@ -41,20 +41,20 @@ extern OpExpr *path_order(PlannerInfo *root, IndexOptInfo *index, const PathKey 
 
 /*
  * Returns true if a scan of an index may compute distances from rows of the table. User code in the
- * indexed expression may see only rows that pass the filter, so the scan has to evaluate the filter,
- * too. That is not possible if it is volatile.
+ * indexed expression may see only rows that pass the filter, so the scan has to evaluate the
+ * filter, too. That is not possible if it is volatile.
  */
 extern bool path_may_read_rows(const IndexOptInfo *index);
 
 /*
  * Returns how many times as many rows as the planner estimates are assumed to pass a path's filter,
- * because statistics are missing (guess.c). At least 1.
+ * because statistics are missing (default_selectivity.c). At least 1.
  */
 extern double guess_correction(PlannerInfo *root, const IndexPath *path);
 
 /*
- * Makes sure that an index with key columns is used if the key is a parameter (cost.c). Call it after
- * all other paths of the table have been added.
+ * Makes sure that an index with key columns is used if the key is a parameter (cost.c). Call it
+ * after all other paths of the table have been added.
  */
 extern void cost_prefer_keys(PlannerInfo *root, RelOptInfo *rel);
 

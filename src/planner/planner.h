@@ -21,7 +21,7 @@ extern void planner_init(void);
  */
 extern void planner_use_only(Oid index);
 
-/* hidden.c */
+/* unused_distance.c */
 
 /* Removes the computation of unused distances from a finished plan. */
 extern void hidden_drop(PlannedStmt *stmt);

@@ -11,9 +11,9 @@
  *
  * If hnsw.range_scan is on, each condition that limits a distance gets an index path in the order
  * of that distance. Its cost depends on the number of rows within the limit. They are counted by a
- * search (am/within.c) if the vector and the limit are known, so that the planner prefers a
- * sequential scan if many rows are within the limit. For a join condition the path is for the inner
- * side of a nested loop.
+ * search (planner/range_selectivity.c) if the vector and the limit are known, so that the planner
+ * prefers a sequential scan if many rows are within the limit. For a join condition the path is for
+ * the inner side of a nested loop.
  */
 #include "postgres.h"
 
@@ -21,7 +21,7 @@
 #include "am/am.h"
 #include "catalog/pg_operator.h"
 #include "catalog/pg_type.h"
-#include "column/own.h"
+#include "column/catalog.h"
 #include "compat.h"
 #include "nodes/makefuncs.h"
 #include "nodes/nodeFuncs.h"
@@ -33,7 +33,7 @@
 #include "optimizer/restrictinfo.h"
 #include "query/chain.h"
 #include "query/expression.h"
-#include "planner/missing.h"
+#include "planner/unindexed_rows.h"
 #include "planner/path.h"
 #include "planner/range.h"
 #include "utils/float.h"

@@ -43,8 +43,9 @@ extern CommonTableExpr *cte_of(const QueryLevel *level, const RangeTblEntry *rte
 /* rewrite_function.c */
 
 /*
- * Replaces calls of SQL functions in FROM by their queries, if these have a distance or if the statement has one (`is_search`). Returns what
- * the plan then depends on, in invalItems and dependsOnRole; NULL if nothing was replaced.
+ * Replaces calls of SQL functions in FROM by their queries, if these have a distance or if the
+ * statement has one (`is_search`). Returns what the plan then depends on, in invalItems and
+ * dependsOnRole; NULL if nothing was replaced.
  */
 extern PlannerGlobal *inline_searches(Query *parse, bool is_search);
 

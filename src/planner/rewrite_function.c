@@ -31,8 +31,8 @@ typedef struct Inlining
 static bool inline_calls(Node *node, void *arg);
 
 /*
- * Returns true if a function is likely to contain a distance, judging by its arguments and its text.
- * This spares other functions from being parsed twice.
+ * Returns true if a function is likely to contain a distance, judging by its arguments and its
+ * text. This spares other functions from being parsed twice.
  */
 static bool
 may_search(HeapTuple tuple)
@@ -55,8 +55,8 @@ may_search(HeapTuple tuple)
 }
 
 /*
- * Returns a copy of an entry of FROM, with named and default arguments in their positions, if it calls
- * a function that may search. Returns NULL otherwise.
+ * Returns a copy of an entry of FROM, with named and default arguments in their positions, if it
+ * calls a function that may search. Returns NULL otherwise.
  */
 static RangeTblEntry *
 expanded_call(const Inlining *inlining, RangeTblEntry *rte, Oid function)

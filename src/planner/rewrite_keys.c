@@ -49,7 +49,7 @@
 #include "query/comparison.h"
 #include "query/expression.h"
 #include "query/order.h"
-#include "query/plans.h"
+#include "query/plan_walker.h"
 #include "rewrite/rewriteManip.h"
 #include "utils/lsyscache.h"
 #include "utils/rel.h"
@@ -79,7 +79,10 @@ is_self_contained(const void *node)
 	return equal(inside, node);
 }
 
-/* Returns true if a query or an expression has a call that the planner evaluates, and that may fail. */
+/*
+ * Returns true if a query or an expression has a call that the planner evaluates, and that may
+ * fail.
+ */
 static bool
 has_folded_call(Node *node, void *arg)
 {

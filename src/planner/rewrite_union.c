@@ -4,9 +4,10 @@
  *   SELECT id FROM (SELECT * FROM a WHERE ... UNION ALL SELECT * FROM b WHERE ...) u
  *     WHERE kind = 7 ORDER BY v <-> $1 LIMIT 10 OFFSET 5
  *
- * PostgreSQL merges the tables of a UNION ALL in the order of their indexes only if the queries have
- * no WHERE. So each query with a WHERE gets the outer conditions, ORDER BY v <-> $1 and LIMIT 15.
- * The result is the same, because each of the first 15 rows is among the first 15 of its own query.
+ * PostgreSQL merges the tables of a UNION ALL in the order of their indexes only if the queries
+ * have no WHERE. So each query with a WHERE gets the outer conditions, ORDER BY v <-> $1 and LIMIT
+ * 15. The result is the same, because each of the first 15 rows is among the first 15 of its own
+ * query.
  */
 #include "postgres.h"
 

@@ -20,7 +20,9 @@ extern bool is_constant(Node *expr);
  * Such code can pass its arguments to the session's user, for example by way of search_path.
  */
 extern bool calls_user_code(Node *expr);
-/* Returns true if an expression has a window function that depends on later rows, such as ntile(). */
+/*
+ * Returns true if an expression has a window function that depends on later rows, such as ntile().
+ */
 extern bool has_forward_window_function(Node *expr);
 /*
  * Returns the constant of a literal, also if the parser has cast it to a wider type. Returns NULL

@@ -41,7 +41,8 @@ extern void sort_by(Query *query, Node *expr);
  */
 extern TargetEntry *target_entry_of(Query *query, Node *expr);
 /*
- * Returns LIMIT + OFFSET of a query that has a LIMIT. A null LIMIT means all rows, and a null OFFSET
+ * Returns LIMIT + OFFSET of a query that has a LIMIT. A null LIMIT means all rows, and a null
+ * OFFSET
  * 0. For a negative number, the query itself raises the error.
  */
 extern Node *limit_with_offset(const Query *query);

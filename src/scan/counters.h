@@ -1,5 +1,5 @@
 /*
- * counters.h: the counters of a scan. am/scan.c shows them.
+ * counters.h: the counters of a scan. am/am_scan.c shows them.
  */
 #ifndef HNSWC_COUNTERS_H
 #define HNSWC_COUNTERS_H

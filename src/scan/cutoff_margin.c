@@ -11,7 +11,7 @@
 #include <math.h>
 
 #include "access/relscan.h"
-#include "code/metric.h"
+#include "quantize/metric.h"
 #include "distance/distance.h"
 #include "scan/scan.h"
 

@@ -1,9 +1,9 @@
 /*
  * graph_source.c: searches the graph of an hnsw index, in steps.
  *
- * The first step looks for 10 rows, the second for the LIMIT, the next ones for 20, 50, 100 and so on. Each
- * continues the search of the previous one. If a filter drops rows, a step looks for more rows and
- * uses a wider search (search_width()).
+ * The first step looks for 10 rows, the second for the LIMIT, the next ones for 20, 50, 100 and so
+ * on. Each continues the search of the previous one. If a filter drops rows, a step looks for more
+ * rows and uses a wider search (search_width()).
  *
  * Conditions on included columns are tested during the search: nodes that fail them are passed
  * through, but do not count as found.
@@ -19,8 +19,8 @@
 #include <math.h>
 
 #include "access/relscan.h"
-#include "code/metric.h"
-#include "code/width.h"
+#include "quantize/metric.h"
+#include "quantize/width.h"
 #include "distance/distance.h"
 #include "scan/scan.h"
 #include "scan/strategy.h"

@@ -4,9 +4,10 @@
  * Most queries end after a few rows. So candidates are sorted by their estimated distances in
  * batches, nearest first, and measured a few at a time. First their elements are looked up, then
  * their vectors: in the index's vector pages or, with rerank = table, in the rows of the table
- * (table.c). If the codes in the nodes are the vectors, they are measured there. Copies in half
- * precision give a lower bound, and the nearest of their rows are measured in the table. The exact distance is what the operator returns for the row, bit for bit (for
- * L2 its square): rows come in the order that the operator gives them.
+ * (table_rows.c). If the codes in the nodes are the vectors, they are measured there. Copies in
+ * half precision give a lower bound, and the nearest of their rows are measured in the table. The
+ * exact distance is what the operator returns for the row, bit for bit (for L2 its square): rows
+ * come in the order that the operator gives them.
  *
  * A measured row may be returned if no candidate can be nearer. The exact distance of a candidate
  * is hardly ever less than its estimate minus its error bound. Reading a bound costs as much as

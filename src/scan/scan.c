@@ -1,8 +1,8 @@
 /*
  * scan.c: the loop that finds a scan's rows, its results, and the memory of a scan.
  *
- * next_row() finds rows, nearly in order of distance. collect_rows() tests and sorts as many of them
- * as the query needs, and scan_next_row() returns these. "Order" in the README has the rules.
+ * next_row() finds rows, nearly in order of distance. collect_rows() tests and sorts as many of
+ * them as the query needs, and scan_next_row() returns these. "Order" in the README has the rules.
  *
  * Locks: none between two calls.
  */
@@ -12,7 +12,7 @@
 #include <math.h>
 
 #include "access/relscan.h"
-#include "memory.h"
+#include "cacheline.h"
 #include "miscadmin.h"
 #include "query/left_out.h"
 #include "scan/scan.h"
@@ -22,7 +22,9 @@
 
 /* Bytes that a scan may keep for the next one. */
 #define MAX_SPARE_MEMORY (2 * 1024 * 1024)
-/* A partition sorts this multiple of its expected part of the LIMIT, as it may have more near rows. */
+/*
+ * A partition sorts this multiple of its expected part of the LIMIT, as it may have more near rows.
+ */
 #define PARTITION_RESERVE 4
 
 static int
@@ -441,7 +443,10 @@ next_row(HnswScan *so)
 	return tid;
 }
 
-/* Adds rows that pass the filter to the output until `wanted` of them are not late. The first `page` rows never are. */
+/*
+ * Adds rows that pass the filter to the output until `wanted` of them are not late. The first
+ * `page` rows never are.
+ */
 static void
 collect_rows(HnswScan *so, double wanted, double page)
 {
@@ -469,7 +474,9 @@ collect_rows(HnswScan *so, double wanted, double page)
 	}
 }
 
-/* Returns the kinds of rows that the index has left out, although the plan assumes there are none. */
+/*
+ * Returns the kinds of rows that the index has left out, although the plan assumes there are none.
+ */
 static int
 unexpected_rows(const HnswScan *so)
 {

@@ -9,9 +9,9 @@
  * queue.c           candidates, until their exact distances are known
  * output.c          rows that have passed the filter, until they are returned
  * strategy.c        which source is asked next; what searches cost
- * graph_source.c    the graph of hnsw        list_source.c   the lists of ivfflat
+ * graph_source.c    the graph of hnsw        ivf/ivf_scan.c   the lists of ivfflat
  * row_source.c      a set of rows            sweep_source.c  all elements that were not met yet
- * table.c           rows that the scan itself reads from the table; pages of returned rows
+ * table_rows.c           rows that the scan itself reads from the table; pages of returned rows
  * cutoff_margin.c   where a filter on the distance ends the scan
  *
  * README explains how they work together.
@@ -26,11 +26,11 @@
 #include "lib/pairingheap.h"
 #include "lib/stringinfo.h"
 #include "miscadmin.h"
-#include "node/key_columns.h"
+#include "column/key_columns.h"
 #include "node/node.h"
-#include "query/included_tests.h"
+#include "query/included_quals.h"
 #include "query/cutoff.h"
-#include "query/running.h"
+#include "query/running_plan.h"
 #include "scan/counters.h"
 #include "scan/filter.h"
 #include "scan/settings.h"
@@ -176,7 +176,7 @@ struct HnswScan
 	IncludedTests *tests; /* conditions on included columns, or NULL */
 	RowFilter *filter;    /* the set of rows that pass, or NULL if it cannot be collected */
 	ScanGraphs keys;
-	CandidateSource *search; /* graph_source.c or list_source.c */
+	CandidateSource *search; /* graph_source.c or ivf/ivf_scan.c */
 	CandidateSource *rows;   /* row_source.c */
 	CandidateSource *sweep;  /* sweep_source.c */
 	CandidateSource *source; /* the present one; NULL before the first row */
@@ -275,7 +275,7 @@ extern double scan_planned_share(const HnswScan *so);
 extern double scan_passing_share(const HnswScan *so);
 
 /*
- * graph_source.c, list_source.c, row_source.c, sweep_source.c.  Each source is allocated in the
+ * graph_source.c, ivf/ivf_scan.c, row_source.c, sweep_source.c.  Each source is allocated in the
  * current memory context, once for each HnswScan.
  */
 extern CandidateSource *graph_source_create(HnswScan *so);
@@ -309,7 +309,7 @@ extern bool queue_may_be_nearer(HnswScan *so, double measured);
  */
 extern bool queue_measure(HnswScan *so);
 
-/* table.c */
+/* table_rows.c */
 
 /* Prepares so->heap and so->table for the scan's table. */
 extern void heap_open(HnswScan *so);
@@ -319,7 +319,9 @@ extern void heap_prefetch(HnswScan *so, const ItemPointerData *tid);
 extern void heap_hand_over(HnswScan *so, const ItemPointerData *tid);
 /* Returns true if the scan evaluates the whole filter of its plan node, which is not volatile. */
 extern bool table_tests_filter(const HnswScan *so);
-/* Returns true if a row of the index is visible, and passes what the scan evaluates of the filter. */
+/*
+ * Returns true if a row of the index is visible, and passes what the scan evaluates of the filter.
+ */
 extern bool table_test_row(HnswScan *so, const ItemPointerData *tid);
 /* Returns true if the scan can read all rows of the table, and the user's limits allow it. */
 extern bool table_may_be_read(const HnswScan *so);

@@ -15,7 +15,7 @@
 #include <math.h>
 
 #include "access/relscan.h"
-#include "memory.h"
+#include "cacheline.h"
 #include "miscadmin.h"
 #include "scan/scan.h"
 

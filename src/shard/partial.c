@@ -20,7 +20,7 @@
 #include "nodes/makefuncs.h"
 #include "nodes/nodeFuncs.h"
 #include "parser/parsetree.h"
-#include "query/plans.h"
+#include "query/plan_walker.h"
 #include "shard/split.h"
 #include "utils/guc.h"
 #include "utils/memutils.h"

@@ -81,7 +81,7 @@ typedef struct Shards
  */
 extern Query *shards_split(Query *parse, ParamListInfo params);
 
-/* tables.c */
+/* partitions.c */
 
 /*
  * Returns the partitions whose rows may pass shards->condition, as a list of ShardTable. Returns

@@ -34,7 +34,9 @@
 /* The setting hnsw.optimistic_reads. */
 static bool optimistic_reads = BUFFER_INTERNALS_ARE_TESTED;
 
-/* Maximum number of page locks that a backend holds: those of an edit, and pages that lead to them. */
+/*
+ * Maximum number of page locks that a backend holds: those of an edit, and pages that lead to them.
+ */
 #define MAX_LOCKED (4 * EDIT_MAX_PAGES)
 
 /* The shared buffers that this backend has locked; see count_locked(). */

@@ -16,7 +16,7 @@
 #include "postgres.h"
 
 #include "executor/instrument.h"
-#include "memory.h"
+#include "cacheline.h"
 #include "storage/buf_internals.h"
 #include "store/store.h"
 

@@ -25,7 +25,7 @@ typedef enum PageKind
 	PAGE_MAP_LEAF,  /* row map: addresses of the rows' nodes, see node/rowmap.c */
 	PAGE_MAP_INNER, /* row map: block numbers of leaves or of inner pages */
 	PAGE_KEY_ROOT,  /* root of the tree of keys */
-	PAGE_LISTS,     /* ivfflat: heads of the inverted lists, see node/lists.c */
+	PAGE_LISTS,     /* ivfflat: heads of the inverted lists, see node/list_pages.c */
 	PAGE_ANY_NODE,  /* never on disk; as an argument: PAGE_ELEMENT or PAGE_UPPER */
 	PAGE_ANY,       /* never on disk; as an argument: any kind, or an empty page */
 } PageKind;

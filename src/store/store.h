@@ -5,7 +5,7 @@
  * cache.c       what a backend remembers of a file: its size, and the buffers of its blocks
  * buffers.c     pins and locks pages, after checking that the block exists and its kind
  * optimistic.h  reads pages without a pin, and validates the reads afterwards
- * edit.c        changes pages in place and writes generic WAL records
+ * edit_wal.c        changes pages in place and writes generic WAL records
  * locks.c       lets vacuum wait for running inserts
  *
  * A reader takes a pin, and during recovery the share lock as well. A writer locks one page
@@ -106,7 +106,8 @@ extern Buffer reader_lock_any(PageReader *reader, BlockNumber block, int mode);
 extern Buffer page_lock(Relation index, BlockNumber block, PageKind kind, int mode);
 /*
  * Locks a pinned buffer. Raises ERRCODE_INDEX_CORRUPTED if this backend has locked it already: then
- * a damaged address leads back to a page that is being changed, and the backend would wait for itself.
+ * a damaged address leads back to a page that is being changed, and the backend would wait for
+ * itself.
  */
 extern void page_lock_pinned(Relation index, Buffer buffer, int mode);
 /* Releases the lock and the pin of a page that a function of this file has locked. */
@@ -121,8 +122,8 @@ extern void page_unlock(Buffer buffer);
 extern Buffer page_append(Relation index, ForkNumber fork);
 #ifdef USE_ASSERT_CHECKING
 /*
- * Returns true if this backend holds the lock of an index page in shared buffers. For assertions: no
- * lock may be held during a search.
+ * Returns true if this backend holds the lock of an index page in shared buffers. For assertions:
+ * no lock may be held during a search.
  */
 extern bool page_lock_is_held(void);
 #endif
@@ -150,7 +151,7 @@ extern void page_check(Relation index, BlockNumber block, Page page, PageKind ki
 /* Returns the kind of a page, which may be any kind that exists on disk. Raises the same error. */
 extern PageKind page_kind(Relation index, BlockNumber block, Page page);
 
-/* edit.c */
+/* edit_wal.c */
 
 /* Maximum number of pages that one edit can change. */
 #define EDIT_MAX_PAGES 4

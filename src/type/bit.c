@@ -6,8 +6,8 @@
 #include "fmgr.h"
 #include "utils/varbit.h"
 
-#include "../compat.h"
-#include "../distance/distance.h"
+#include "compat.h"
+#include "distance/distance.h"
 #include "operand.h"
 #include "value.h"
 

@@ -17,7 +17,7 @@
 #include "lib/stringinfo.h"
 #include "utils/array.h"
 
-#include "../compat.h"
+#include "compat.h"
 
 typedef struct DenseType
 {

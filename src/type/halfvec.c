@@ -15,8 +15,8 @@
 #include "utils/float.h"
 #include "utils/varbit.h"
 
-#include "../distance/distance.h"
-#include "../distance/half.h"
+#include "distance/distance.h"
+#include "distance/half.h"
 #include "dense.h"
 #include "operand.h"
 #include "vector.h"

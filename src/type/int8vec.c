@@ -16,7 +16,7 @@
 #include "utils/array.h"
 #include "utils/float.h"
 
-#include "../distance/distance.h"
+#include "distance/distance.h"
 #include "dense.h"
 #include "halfvec.h"
 #include "operand.h"

@@ -11,7 +11,7 @@
 
 #include "fmgr.h"
 
-#include "../compat.h"
+#include "compat.h"
 #include "value.h"
 
 #define INT8VEC_MAX_DIM 16000

@@ -39,8 +39,8 @@
 #include "utils/float.h"
 #include "utils/lsyscache.h"
 
-#include "../code/rotation.h"
-#include "../distance/distance.h"
+#include "quantize/rotation.h"
+#include "distance/distance.h"
 #include "dense.h"
 #include "operand.h"
 #include "vector.h"

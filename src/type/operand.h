@@ -15,7 +15,7 @@
 
 #include "fmgr.h"
 
-#include "../compat.h"
+#include "compat.h"
 
 /* Like operand(), for a compressed or out-of-line value. */
 extern const struct varlena *operand_detoasted(FunctionCallInfo fcinfo, int n);

@@ -13,8 +13,8 @@
 
 #include "fmgr.h"
 
-#include "../compat.h"
-#include "../distance/sparse.h"
+#include "compat.h"
+#include "distance/sparse.h"
 #include "value.h"
 
 #define SPARSEVEC_MAX_DIM 1000000000

@@ -11,7 +11,7 @@
 #include "libpq/pqformat.h"
 #include "utils/array.h"
 
-#include "../distance/half.h"
+#include "distance/half.h"
 #include "dense.h"
 #include "halfvec.h"
 #include "vector.h"

@@ -12,7 +12,7 @@
 #include "access/detoast.h"
 #include "fmgr.h"
 
-#include "../compat.h"
+#include "compat.h"
 #include "stored_form.h"
 
 /*

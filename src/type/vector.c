@@ -25,7 +25,7 @@
 #include "utils/float.h"
 #include "utils/varbit.h"
 
-#include "../distance/distance.h"
+#include "distance/distance.h"
 #include "dense.h"
 #include "operand.h"
 

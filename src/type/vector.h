@@ -13,7 +13,7 @@
 
 #include "fmgr.h"
 
-#include "../compat.h"
+#include "compat.h"
 #include "value.h"
 
 #define VECTOR_MAX_DIM 16000

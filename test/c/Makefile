@@ -10,8 +10,8 @@ ALL_CFLAGS = -std=gnu11 -I../../src $(CFLAGS)
 NEON_CC = aarch64-linux-gnu-gcc
 NEON_RUN = qemu-aarch64
 DISTANCE = $(wildcard ../../src/distance/*.c)
-CODE = $(wildcard ../../src/code/*.c)
-HEADERS = $(wildcard *.h ../../src/distance/*.h ../../src/code/*.h)
+CODE = $(filter-out %/kmeans.c,$(wildcard ../../src/quantize/*.c))
+HEADERS = $(wildcard *.h ../../src/distance/*.h ../../src/quantize/*.h)
 B = build
 TESTS = kernels_test distance_test codes_test verify_test
 

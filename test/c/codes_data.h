@@ -13,8 +13,8 @@
 #include <string.h>
 
 #include "check.h"
-#include "code/code.h"
-#include "code/metric.h"
+#include "quantize/quantizer.h"
+#include "quantize/metric.h"
 #include "distance/distance.h"
 
 /* ---- data ---- */

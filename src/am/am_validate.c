@@ -1,0 +1,97 @@
+/*
+ * am_validate.c: amvalidate(), which checks an operator class and its family. Says in INFO messages
+ * what is wrong.
+ *
+ * An operator class for vectors has an ordering operator (strategy 1), one of this extension's
+ * distances, and the support function of that distance (number 1). One for key columns has equality
+ * (strategy 2) and a hash function that goes with it (number 2). A family may have equality between
+ * two types, each with its hash function.
+ *
+ * The argument of a hash function is not checked: it is given a value of the column's type as it
+ * is.
+ */
+#include "postgres.h"
+
+#include "access/amvalidate.h"
+#include "access/htup_details.h"
+#include "am/am.h"
+#include "catalog/pg_amop.h"
+#include "catalog/pg_opclass.h"
+#include "catalog/pg_type.h"
+#include "column/catalog.h"
+#include "utils/catcache.h"
+#include "utils/lsyscache.h"
+#include "utils/regproc.h"
+#include "utils/syscache.h"
+
+static bool
+has_hash(Oid family, Oid type)
+{
+	Oid function = get_opfamily_proc(family, type, type, HNSWC_HASH_PROC);
+
+	return OidIsValid(function) && get_func_rettype(function) == INT4OID &&
+		   get_func_nargs(function) == 1;
+}
+
+/* Returns what is wrong with an operator of a family, or NULL. */
+static const char *
+operator_fault(Form_pg_amop op)
+{
+	const char *fault = NULL;
+
+	if (op->amopstrategy == HNSWC_EQUAL_STRATEGY)
+	{
+		if (op->amoppurpose != AMOP_SEARCH ||
+			!check_amop_signature(op->amopopr, BOOLOID, op->amoplefttype, op->amoprighttype))
+			return "Strategy 2 has to be an operator for searches that returns boolean.";
+		if (!has_hash(op->amopfamily, op->amoplefttype) ||
+			!has_hash(op->amopfamily, op->amoprighttype))
+			return "Each of its types needs a hash function, number 2, that returns integer.";
+		return NULL;
+	}
+	if (op->amopstrategy != HNSWC_DISTANCE_STRATEGY)
+		return "Strategies are 1, a distance, and 2, equality.";
+	if (op->amoplefttype != op->amoprighttype)
+		return "A distance has to be between two values of one type.";
+	if (op->amoppurpose != AMOP_ORDER || !opfamily_can_sort_type(op->amopsortfamily, FLOAT8OID))
+		return "A distance has to be FOR ORDER BY float_ops.";
+	(void) own_class(op->amopfamily, op->amoplefttype, &fault);
+	return fault;
+}
+
+bool
+hnswvalidate(Oid opclassoid)
+{
+	HeapTuple tuple = SearchSysCache1(CLAOID, ObjectIdGetDatum(opclassoid));
+	Form_pg_opclass class;
+	CatCList *operators;
+	bool has_operator = false;
+	bool valid = true;
+
+	if (!HeapTupleIsValid(tuple))
+		elog(ERROR, "cache lookup failed for operator class %u", opclassoid);
+	class = (Form_pg_opclass) GETSTRUCT(tuple);
+	operators = SearchSysCacheList1(AMOPSTRATEGY, ObjectIdGetDatum(class->opcfamily));
+	for (int i = 0; i < operators->n_members; i++)
+	{
+		Form_pg_amop op = (Form_pg_amop) GETSTRUCT(&operators->members[i]->tuple);
+		const char *fault = operator_fault(op);
+
+		has_operator |=
+			op->amoplefttype == class->opcintype && op->amoprighttype == class->opcintype;
+		if (fault == NULL)
+			continue;
+		valid = false;
+		ereport(INFO, (errcode(ERRCODE_INVALID_OBJECT_DEFINITION),
+					   errmsg_internal("operator %s is not valid for an index",
+									   format_operator(op->amopopr)),
+					   errdetail_internal("%s", fault)));
+	}
+	if (!has_operator)
+		ereport(INFO, (errcode(ERRCODE_INVALID_OBJECT_DEFINITION),
+					   errmsg_internal("operator class %s has no operator for its type",
+									   NameStr(class->opcname))));
+	ReleaseCatCacheList(operators);
+	ReleaseSysCache(tuple);
+	return valid && has_operator;
+}

@@ -1,0 +1,235 @@
+/*
+ * select_neighbors.c: selects a node's neighbours from candidates (Algorithm 4 of the paper).
+ *
+ * Distances between candidates are estimated from code to code. In a tight cluster the codes may
+ * not distinguish the nearest candidates from the base, the node whose neighbours are selected.
+ * Such estimates would link nodes at random. Then the vectors are measured instead.
+ *
+ * How strictly the selection prunes depends on the metric (quantize/metric.c). Inner products do
+ * not obey the triangle inequality: a long vector is nearer to every candidate than the base is,
+ * and rejects nearly all of them. Distances of bit strings have few different values, and ties
+ * reject. For both, the list is filled up with rejected candidates. For other metrics that would
+ * slow down searches more than it improves recall.
+ */
+#include "postgres.h"
+
+#include "graph/graph.h"
+#include "cacheline.h"
+
+/*
+ * Number of chosen neighbours that a candidate is compared with at a time. Most candidates pass all
+ * comparisons.
+ */
+#define BATCH 8
+/*
+ * Codes are used if they distinguish the base from the candidate of this rank. The nearest
+ * candidate may be a near-duplicate in any data.
+ */
+#define TOLD_RANK 2
+
+GraphSelect *
+graph_select_create(GraphStore *store, int max_candidates)
+{
+	GraphSelect *select = palloc0(sizeof(GraphSelect));
+	Size query_size = code_query_size(store->coder);
+	Size scratch_size = coder_scratch_size(store->coder);
+
+	if (store->vector_coder != NULL)
+	{
+		query_size = Max(query_size, code_query_size(store->vector_coder));
+		scratch_size = Max(scratch_size, coder_scratch_size(store->vector_coder));
+	}
+	select->store = store;
+	select->query_memory = palloc_on_line(query_size);
+	select->scratch = palloc_on_line(scratch_size);
+	select->size = max_candidates;
+	select->candidates = palloc(max_candidates * sizeof(Candidate));
+	select->nodes = palloc(max_candidates * sizeof(NodeId));
+	select->codes = palloc(max_candidates * sizeof(void *));
+	select->found_codes = palloc(max_candidates * sizeof(void *));
+	select->chosen_codes = palloc(max_candidates * sizeof(void *));
+	select->fresh_codes = palloc(max_candidates * sizeof(void *));
+	select->distances = palloc(max_candidates * sizeof(float));
+	select->rejected = palloc(max_candidates * sizeof(NodeId));
+	return select;
+}
+
+static const Coder *
+select_coder(const GraphSelect *select)
+{
+	return select->by_vectors ? select->store->vector_coder : select->store->coder;
+}
+
+/* Returns true if a candidate is nearer to the base than to each of n others, by factor alpha. */
+static bool
+passes(GraphSelect *select, float dist, const void *code, const void **others, int n)
+{
+	const GraphStore *store = select->store;
+	CodeQuery *query;
+	bool pass = true;
+
+	if (n == 0)
+		return true;
+	query = coder_query_code(select_coder(select), select->query_memory, code, select->scratch);
+	for (int from = 0; from < n && pass; from += BATCH)
+	{
+		float between[BATCH];
+		int nbatch = Min(BATCH, n - from);
+
+		code_distances(query, others + from, nbatch, between, NULL);
+		for (int i = 0; i < nbatch; i++)
+			pass &= store->metric->alpha * between[i] > dist;
+	}
+	return pass;
+}
+
+/*
+ * Selects neighbours from n sorted candidates, whose codes are select->codes. Candidates to be kept
+ * are chosen first. Two candidates that were selected together before do not reject each other, so
+ * they are compared with the others only.
+ */
+static int
+select_from(GraphSelect *select, const Candidate *candidates, int n, int limit, NodeId *chosen)
+{
+	int nchosen = 0;
+	int nfresh = 0;
+	int nrejected = 0;
+
+	for (int i = 0; i < n; i++)
+		if (candidates[i].flags & CANDIDATE_KEPT)
+		{
+			select->fresh_codes[nchosen] = select->chosen_codes[nchosen] = select->codes[i];
+			chosen[nchosen++] = candidates[i].node;
+		}
+	nfresh = nchosen;
+	for (int i = 0; i < n && nchosen < limit; i++)
+	{
+		bool before = (candidates[i].flags & CANDIDATE_SELECTED) != 0;
+
+		if (candidates[i].flags & CANDIDATE_KEPT)
+			continue;
+		if (!passes(select, candidates[i].dist, select->codes[i],
+					before ? select->fresh_codes : select->chosen_codes, before ? nfresh : nchosen))
+		{
+			select->rejected[nrejected++] = candidates[i].node;
+			continue;
+		}
+		if (!before)
+			select->fresh_codes[nfresh++] = select->codes[i];
+		select->chosen_codes[nchosen] = select->codes[i];
+		chosen[nchosen++] = candidates[i].node;
+	}
+	select->nselected = nchosen;
+	for (int i = 0; select->store->metric->fill && i < nrejected && nchosen < limit; i++)
+		chosen[nchosen++] = select->rejected[i];
+	return nchosen;
+}
+
+/*
+ * Looks up the codes of candidates, or their vectors, and leaves out candidates that are not on the
+ * layer any more. Returns how many are left.
+ */
+static int
+select_look_up(GraphSelect *select, int layer, Candidate *candidates, int n)
+{
+	int nfound = 0;
+
+	Assert(n <= select->size);
+	for (int i = 0; i < n; i++)
+		select->nodes[i] = candidates[i].node;
+	select->store->codes(select->store, layer, select->nodes, n, select->by_vectors, select->codes);
+	for (int i = 0; i < n; i++)
+	{
+		candidates[nfound] = candidates[i];
+		select->codes[nfound] = select->codes[i];
+		nfound += select->codes[i] != NULL;
+	}
+	return nfound;
+}
+
+/* Measures candidates from the base, and sorts them together with their codes. */
+static void
+select_measure(GraphSelect *select, const CodeQuery *base, Candidate *candidates, int n)
+{
+	Assert(n <= UINT16_MAX);
+	code_distances(base, select->codes, n, select->distances, NULL);
+	for (int i = 0; i < n; i++)
+	{
+		candidates[i].dist = select->distances[i];
+		/* index of its code in select->codes; the slot's generation is no longer needed */
+		candidates[i].generation = (uint16) i;
+	}
+	candidates_sort(candidates, n);
+	memcpy(select->found_codes, select->codes, n * sizeof(void *));
+	for (int i = 0; i < n; i++)
+		select->codes[i] = select->found_codes[candidates[i].generation];
+}
+
+/* Returns true if vectors have to be measured: codes do not tell the nearest from the base. */
+static bool
+select_needs_vectors(const GraphSelect *select, const CodeQuery *base, int n)
+{
+	return n > 0 && !select->by_vectors && select->store->vector_coder != NULL &&
+		   code_within_error(base, select->codes[Min(n, TOLD_RANK) - 1]);
+}
+
+int
+graph_select(GraphSelect *select, int layer, Candidate *candidates, int n, const GraphQuery *query,
+			 bool by_vectors, NodeId *chosen)
+{
+	int limit = graph_new_links(select->store, layer);
+
+	select->by_vectors = by_vectors;
+	n = select_look_up(select, layer, candidates, n);
+	if (select_needs_vectors(select, query->by_code, n))
+	{
+		select->by_vectors = true;
+		n = select_look_up(select, layer, candidates, n);
+		select_measure(select, query->by_vector, candidates, n);
+	}
+	return select_from(select, candidates, n, limit, chosen);
+}
+
+/* Makes the base a query; NULL if it is not on the layer any more. */
+static CodeQuery *
+select_base(GraphSelect *select, const SelectAround *around)
+{
+	GraphStore *store = select->store;
+	const void *code;
+
+	store->codes(store, around->layer, &around->base, 1, select->by_vectors, &code);
+	if (code == NULL)
+		return NULL;
+	return coder_query_code(select_coder(select), select->query_memory, code, select->scratch);
+}
+
+int
+graph_select_around(GraphSelect *select, const SelectAround *around, NodeId *chosen)
+{
+	Candidate *candidates = select->candidates;
+	const CodeQuery *base;
+	int n = 0;
+
+	Assert(around->n <= select->size);
+	for (int i = 0; i < around->n; i++)
+		if (around->nodes[i] != around->base)
+			candidates[n++] = (Candidate){
+				.node = around->nodes[i],
+				.flags = i < around->nkept       ? CANDIDATE_KEPT
+						 : i < around->nselected ? CANDIDATE_SELECTED
+												 : 0,
+			};
+	select->by_vectors = false;
+	for (;;)
+	{
+		base = select_base(select, around);
+		if (base == NULL)
+			return -1;
+		n = select_look_up(select, around->layer, candidates, n);
+		select_measure(select, base, candidates, n);
+		if (!select_needs_vectors(select, base, n))
+			break;
+		select->by_vectors = true;
+	}
+	return select_from(select, candidates, n, around->limit, chosen);
+}

@@ -1,0 +1,92 @@
+/*
+ * centroids.c: finds the clusters that are nearest to a vector. See centroids.h. Takes no locks.
+ */
+#include "postgres.h"
+
+#include "index/centroids.h"
+
+bool
+clusters_are_sound(const Clusters *clusters, uint64 size, uint32 nclusters, uint32 code_size)
+{
+	const uint32 *first = clusters_first(clusters);
+
+	if (size < sizeof(Clusters) || clusters->size != size || nclusters == 0 ||
+		clusters->nclusters != nclusters || clusters->ngroups > nclusters ||
+		clusters_size(nclusters, clusters->ngroups, code_size) != size)
+		return false;
+	if (clusters->ngroups == 0)
+		return nclusters == 1;
+	if (clusters->code_size != code_size || first[0] != 0 || first[clusters->ngroups] != nclusters)
+		return false;
+	for (uint32 g = 0; g < clusters->ngroups; g++)
+		if (first[g] >= first[g + 1])
+			return false;
+	return true;
+}
+
+ClusterFinder *
+cluster_finder_create(const Clusters *clusters)
+{
+	ClusterFinder *finder = palloc0(sizeof(ClusterFinder));
+	uint32 ncodes = clusters->ngroups + clusters->nclusters;
+
+	finder->clusters = clusters;
+	finder->near = palloc0(clusters->nclusters * sizeof(Candidate));
+	if (clusters->ngroups == 0)
+		return finder;
+	finder->first = clusters_first(clusters);
+	finder->bias = clusters_bias(clusters);
+	finder->codes = palloc(ncodes * sizeof(void *));
+	finder->distances = palloc(ncodes * sizeof(float));
+	finder->groups = palloc(clusters->ngroups * sizeof(Candidate));
+	for (uint32 i = 0; i < ncodes; i++)
+		finder->codes[i] = clusters_codes(clusters) + (Size) i * clusters->code_size;
+	return finder;
+}
+
+/*
+ * Computes the distances of centroids [from, end) and writes them to `out`, numbered from `number`
+ * on. Adds the bias if `cells` is set.
+ */
+static void
+measure(ClusterFinder *finder, const CodeQuery *query, uint32 from, uint32 end, bool cells,
+		uint32 number, Candidate *out)
+{
+	code_distances(query, finder->codes + from, end - from, finder->distances, NULL);
+	for (uint32 i = 0; i < end - from; i++)
+		out[i] = (Candidate){.dist = finder->distances[i] + (cells ? finder->bias[from + i] : 0),
+							 .node = number + i};
+}
+
+uint32
+clusters_around(ClusterFinder *finder, const CodeQuery *query, uint32 least, bool cells)
+{
+	uint32 ngroups = finder->clusters->ngroups;
+	uint32 n = 0;
+
+	if (ngroups == 0)
+		return 1;
+	measure(finder, query, 0, ngroups, cells, 0, finder->groups);
+	candidates_sort(finder->groups, ngroups);
+	for (uint32 g = 0; g < ngroups && n < least; g++)
+	{
+		uint32 first = finder->first[finder->groups[g].node];
+		uint32 end = finder->first[finder->groups[g].node + 1];
+
+		measure(finder, query, ngroups + first, ngroups + end, cells, first, finder->near + n);
+		n += end - first;
+	}
+	return n;
+}
+
+uint32
+cluster_find(ClusterFinder *finder, const CodeQuery *query, uint32 least)
+{
+	uint32 n = clusters_around(finder, query, least, true);
+	const Candidate *nearest = finder->near;
+
+	for (uint32 i = 1; i < n; i++)
+		if (finder->near[i].dist < nearest->dist)
+			nearest = &finder->near[i];
+	return nearest->node;
+}

@@ -1,0 +1,523 @@
+/*
+ * format.h: the on-disk format of an index. docs/FORMAT.md describes it in prose.
+ *
+ * Block 0 is the meta page. All other pages have a kind: node pages of four kinds (elements on
+ * layer 0, nodes of the layers above, lists of duplicates, keys), vector pages, parameter pages,
+ * pages of the row map, the root of the keys, and heads of inverted lists. Node pages contain slots
+ * of one fixed size and no line pointers. A node's address is block * slots_per_page + slot, so its
+ * page can be computed from its address. pd_lower is the end of the last slot ever used, and
+ * pd_special is the start of the PageTail; full-page images leave out the bytes between them.
+ *
+ *   node page    | header 24 | gap | slot 0 | slot 1 | ... | PageTail 32 |
+ *   slot         | Slot 16 | included | code, code_size | links, 4 * 2m | key, 4 | older, 4 |
+ *   duplicates   | DuplicateSlot 16 | heap TIDs, 6 each | their included values |
+ *   key          | KeySlot 52 | the values of the key columns |
+ *   vector page  | header 24 | 8,160 bytes of the vector stream | end of a PageTail, 8 |
+ *   map page     | header 24 | 2,040 words of 4 bytes | end of a PageTail, 8 |
+ *   key root     | header 24 | 2,040 words of 4 bytes | end of a PageTail, 8 |
+ *   lists        | header 24 | 340 ListHeads of 24 bytes | end of a PageTail, 8 |
+ *
+ * Slots have included values if the index has columns after the vector, and a key if it has columns
+ * before the vector.
+ *
+ * Invariants:
+ *
+ * - Searches read live slots without a lock. So these parts of a slot never change between its
+ *   allocation and its reuse: heap TID, included values (except those of a shell), code, layer, and
+ *   `next` of a node above layer 0. All other parts are single aligned words (a link, `next` of an
+ *   element) or bytes (state).
+ * - A page keeps its kind for ever. All slots of element pages are on layer 0, and those of upper
+ *   pages are on higher layers.
+ * - The vectors of a page's slots are stored one after the other in the vector stream, starting at
+ *   (vector_block, vector_offset) and continuing on the next blocks. Each slot keeps its place in
+ *   the stream for ever, so a reused slot reuses that place.
+ */
+#ifndef HNSWC_FORMAT_H
+#define HNSWC_FORMAT_H
+
+#include "postgres.h"
+
+#include "quantize/quantizer.h"
+#include "graph/graph.h"
+#include "storage/block.h"
+#include "storage/bufpage.h"
+#include "storage/itemptr.h"
+#include "store/page.h"
+
+#define HNSWC_MAGIC 0x43574E48 /* "HNWC" */
+#define HNSWC_VERSION 3
+#define HNSWC_META_BLOCK 0
+
+/* The states of a slot on a node page. */
+typedef enum SlotState
+{
+	SLOT_UNUSED, /* never used */
+	SLOT_LIVE,
+	SLOT_SHELL, /* a live element whose own row was deleted, but which still has duplicates */
+	/* an element without rows, which vacuum is removing; other nodes may still link to it */
+	SLOT_DEAD,
+	SLOT_FREE, /* no node links to it; may be reused when old enough, see slot_freed() */
+} SlotState;
+
+/*
+ * The header of a slot on element and upper pages. The values of the columns after the vector
+ * follow, then the code, then the links.
+ */
+typedef struct Slot
+{
+	union
+	{
+		ItemPointerData heap_tid; /* element: its own row */
+		/* Upper node: the address of its element on layer 0, low half first. base[2] is unused. */
+		uint16 base[3];
+	} u;
+	uint16 generation; /* incremented at each reuse of the slot */
+	uint8 state;       /* SlotState */
+	uint8 layer;
+	/* element with included values: 1 if those of its duplicates are the same; otherwise 0 */
+	uint16 uniform;
+	/* element: its first list of duplicates; upper: the same element's node one layer below */
+	NodeId next;
+} Slot;
+
+StaticAssertDecl(sizeof(Slot) == 16, "Slot is part of the on-disk format");
+
+/* A slot on a duplicate page: a list of rows whose vectors equal that of an element, the owner. */
+typedef struct DuplicateSlot
+{
+	uint32 owner; /* the element; used to detect damage */
+	uint16 count; /* number of rows in the list */
+	uint16 generation;
+	uint8 state;     /* SLOT_UNUSED, SLOT_LIVE or SLOT_FREE */
+	uint8 layer;     /* zero */
+	uint16 reserved; /* zero */
+	NodeId next;     /* the owner's next list, or NODE_NONE */
+	ItemPointerData tids[FLEXIBLE_ARRAY_MEMBER];
+} DuplicateSlot;
+
+StaticAssertDecl(offsetof(DuplicateSlot, tids) == sizeof(Slot),
+				 "both kinds of slot have a head of one size");
+StaticAssertDecl(offsetof(DuplicateSlot, generation) == offsetof(Slot, generation) &&
+					 offsetof(DuplicateSlot, state) == offsetof(Slot, state) &&
+					 offsetof(DuplicateSlot, next) == offsetof(Slot, next),
+				 "state, generation and next are shared");
+
+/* Number of children that a key can have in the tree of keys. */
+#define KEY_CHILDREN 8
+
+/*
+ * A slot on a key page. A key is one value of the key columns, and has a graph of its own. The
+ * value follows the struct, in the format of column/key_columns.c. A key is never removed.
+ */
+typedef struct KeySlot
+{
+	/* entry point of the key's graph; NODE_NONE: the graph is empty */
+	NodeId entry;
+	uint16 size;       /* bytes of the value */
+	uint16 generation; /* always 1 */
+	uint8 state;       /* SLOT_LIVE */
+	uint8 layer;       /* zero */
+	uint16 reserved;   /* zero */
+	/* the element that was added last; slot_older() leads to the others */
+	NodeId newest;
+	uint32 count;                  /* estimated number of elements */
+	NodeId children[KEY_CHILDREN]; /* keys below this one in the tree, see key_child() */
+} KeySlot;
+
+StaticAssertDecl(sizeof(KeySlot) == 52, "KeySlot is part of the on-disk format");
+StaticAssertDecl(offsetof(KeySlot, generation) == offsetof(Slot, generation) &&
+					 offsetof(KeySlot, state) == offsetof(Slot, state) &&
+					 offsetof(KeySlot, layer) == offsetof(Slot, layer) &&
+					 offsetof(KeySlot, reserved) == offsetof(Slot, uniform),
+				 "state and generation are shared");
+
+/* Minimum room for the value of a key in a slot, in bytes. */
+#define KEY_LEAST_ROOM 76
+
+/*
+ * Maximum size of the included values in a slot, in bytes: 4 for the null flags and 32 for the
+ * values of the columns after the vector. See column/included_columns.h.
+ */
+#define INCLUDED_MOST_SIZE 36
+/*
+ * Included values are padded to a multiple of this size, in bytes. So codes have the same alignment
+ * as in an index without included columns.
+ */
+#define INCLUDED_ALIGN 16
+
+/*
+ * Source of the vectors for re-ranking, which computes exact distances. Set by the reloption
+ * `rerank`.
+ */
+typedef enum RerankSource
+{
+	RERANK_INDEX, /* the index: float32 vectors on vector pages */
+	RERANK_HALF,  /* the index: half-precision vectors on vector pages */
+	RERANK_TABLE, /* the row of the table */
+} RerankSource;
+
+/* Flags of the meta page. Each changes at most once between two builds. */
+#define META_NO_NULL 0x0001 /* no row was left out because its vector is null */
+/* no row was left out because its vector is zero, which has no cosine distance */
+#define META_NO_ZERO 0x0002
+/* a row was inserted while an included column had a type with another hash function */
+#define META_MIXED_HASHES 0x0004
+
+/*
+ * Number of levels of the row map. Four levels are enough for 2,040^3 leaves and the largest table.
+ */
+#define MAP_LEVELS 4
+
+/* The contents of block 0. */
+typedef struct MetaPage
+{
+	uint32 magic;   /* HNSWC_MAGIC */
+	uint32 version; /* HNSWC_VERSION */
+	uint64 uid;     /* random; changes when the index is rebuilt in the same file */
+	uint32 dims;
+	uint16 m;
+	uint16 ef_construction;
+	uint8 type;         /* ElementTypeId: type of the indexed column */
+	uint8 metric;       /* Metric */
+	int8 bits;          /* CodeSpec.bits of the codes in the nodes */
+	uint8 rerank;       /* RerankSource */
+	uint32 code_size;   /* bytes of a code; equals code_size() */
+	uint32 vector_size; /* bytes of a vector in the vector stream; 0: no vectors */
+	uint16 slot_size;
+	uint16 slot_start; /* byte offset of slot 0 on its page */
+	uint16 slots_per_page;
+	uint16 flags;       /* META_*; may change */
+	uint32 params_size; /* bytes of data on the parameter pages, which start at params_block */
+	BlockNumber params_block;
+	/* The fields from here on may change, unless their comments say otherwise. */
+	NodeId entry; /* entry point of the graph; read without a lock */
+	/* By PageKind: the page from which new slots are allocated, or InvalidBlockNumber. */
+	BlockNumber fill_page[PAGE_NODE_KINDS];
+	/*
+	 * By PageKind: the free list, which contains pages with free slots, in the order in which
+	 * vacuum has added them.
+	 */
+	BlockNumber free_head[PAGE_NODE_KINDS];
+	BlockNumber free_tail[PAGE_NODE_KINDS];
+	BlockNumber vector_block; /* where the next page's vectors will start */
+	BlockNumber vector_end;   /* end of the allocated vector pages: the first block after them */
+	uint32 vector_offset;
+	uint32 layers;    /* 1: a flat graph, see graph_random_layer(). Never changes */
+	double tuples;    /* number of indexed rows after the last build or vacuum */
+	GraphReach reach; /* how far searches have to look, see vacuum/statistics.c */
+	/* Size of the file after the build. Elements on later blocks were inserted. */
+	BlockNumber built_blocks;
+	/*
+	 * Roots of the row map, by the number of inner pages between the root and a leaf. 0: the root
+	 * does not exist yet. See node/rowmap.c.
+	 */
+	BlockNumber map_roots[MAP_LEVELS];
+	/* Row map entries per block of the table; 0: no row map. Never changes. */
+	uint16 map_stride;
+	uint16 nkeys; /* number of columns before the vector; never changes */
+	/* Root page of the tree of keys; 0: no key columns. Never changes. */
+	BlockNumber key_root;
+	/* ivfflat: number of inverted lists; 0: the index has a graph */
+	uint32 nlists;
+	BlockNumber lists_block; /* ivfflat: first page of the lists' heads */
+	uint16 nincluded;        /* number of columns after the vector; never changes */
+	uint16 included_size;    /* bytes of the included values in a slot; never changes */
+	/*
+	 * Identifies the types whose hash functions were used, see IncludedColumns.types. Never
+	 * changes.
+	 */
+	uint32 included_types;
+	/*
+	 * ivfflat: PageTail.list of the pages of list 0. Pages of list i have first_list + i. VACUUM
+	 * may replace all lists by new ones, which have higher numbers.
+	 */
+	uint32 first_list;
+	uint32 next_list; /* ivfflat: the first number that no page has */
+	/*
+	 * ivfflat: first parameter page of the former lists, or of unfinished ones. New lists overwrite
+	 * these pages if there are enough, and no scan reads the former lists any more. 0: there are
+	 * none.
+	 */
+	BlockNumber former_params;
+	/* ivfflat: rows inserted since the lists were made, until the last vacuum */
+	double lists_inserted;
+	uint64 lists_xid; /* ivfflat: FullTransactionId when the lists came into use */
+} MetaPage;
+
+StaticAssertDecl(offsetof(MetaPage, built_blocks) ==
+						 offsetof(MetaPage, reach) + sizeof(GraphReach) &&
+					 sizeof(MetaPage) == offsetof(MetaPage, built_blocks) + 72,
+				 "MetaPage is part of the on-disk format");
+
+StaticAssertDecl(sizeof(MetaPage) <= BLCKSZ - SizeOfPageHeaderData - sizeof(PageTail),
+				 "the meta page fits its page");
+
+/* The layout of an index's pages and slots, computed from the index's constants. */
+typedef struct PageLayout
+{
+	uint32 slot_size;
+	uint32 slot_start;
+	uint32 slots_per_page;
+	uint64 reciprocal;    /* 2^64 / slots_per_page, rounded up; 0 if slots_per_page is 1 */
+	uint32 included_size; /* 0: the index has no columns after the vector */
+	uint32 code_offset;   /* within a slot */
+	uint32 links_offset;  /* within a slot */
+	uint32 key_offset;    /* within a slot; 0: the index has no key columns */
+	uint32 code_size;
+	uint32 vector_size; /* 0: no vectors in the index */
+	uint32 duplicates_per_slot;
+	int m;
+} PageLayout;
+
+/*
+ * Computes the layout for codes of code_size bytes and up to 2m links per node. Returns false if a
+ * slot does not fit on a page. Pads slots to whole cache lines if this does not reduce the number
+ * of slots per page. `keyed`: the index has key columns.
+ */
+extern bool page_layout_init(PageLayout *layout, uint32 code_size, uint32 vector_size, int m,
+							 bool keyed, uint32 included_size);
+
+/*
+ * Returns the block of a node, which is its address divided by slots_per_page. Multiplies by the
+ * reciprocal instead of dividing; the result is exact (Lemire, Kaser and Kurz, "Faster remainder by
+ * direct computation", 2019).
+ */
+static inline BlockNumber
+node_block(const PageLayout *layout, NodeId node)
+{
+	if (layout->reciprocal == 0)
+		return node;
+	return (BlockNumber) (((unsigned __int128) layout->reciprocal * node) >> 64);
+}
+
+/* Returns the number of a node's slot on its page. */
+static inline uint32
+node_slot(const PageLayout *layout, NodeId node)
+{
+	return node - node_block(layout, node) * layout->slots_per_page;
+}
+
+/* Returns the address of the node in a slot. */
+static inline NodeId
+node_address(const PageLayout *layout, BlockNumber block, uint32 slot)
+{
+	Assert(slot < layout->slots_per_page);
+	return block * layout->slots_per_page + slot;
+}
+
+/* Returns the highest block number for which the addresses of all slots fit into a NodeId. */
+static inline BlockNumber
+page_max_block(const PageLayout *layout)
+{
+	return PG_UINT32_MAX / layout->slots_per_page - 1;
+}
+
+/* Returns a slot of a node page. */
+static inline Slot *
+page_slot(const PageLayout *layout, Page page, uint32 slot)
+{
+	Assert(slot < layout->slots_per_page);
+	return (Slot *) ((char *) page + layout->slot_start + (Size) slot * layout->slot_size);
+}
+
+/* Returns the code in a slot, layout->code_size bytes. */
+static inline void *
+slot_code(const PageLayout *layout, Slot *slot)
+{
+	return (char *) slot + layout->code_offset;
+}
+
+/* Returns the list of neighbours in a slot. See links_read() for reading it without a lock. */
+static inline NodeId *
+slot_links(const PageLayout *layout, Slot *slot)
+{
+	return (NodeId *) ((char *) slot + layout->links_offset);
+}
+
+/*
+ * Returns the included values of an element's own row. The index must have columns after the
+ * vector.
+ */
+static inline char *
+slot_included(const PageLayout *layout, Slot *slot)
+{
+	Assert(layout->included_size > 0);
+	return (char *) slot + sizeof(Slot);
+}
+
+/* Returns true if an element's included values are these. Always true if the index has none. */
+static inline bool
+slot_has_included(const PageLayout *layout, Slot *slot, const char *included)
+{
+	return layout->included_size == 0 ||
+		   memcmp(slot_included(layout, slot), included, layout->included_size) == 0;
+}
+
+/* Returns the included values of row i of a list of duplicates, counted from 0. */
+static inline char *
+duplicate_included(const PageLayout *layout, DuplicateSlot *list, int i)
+{
+	Assert(layout->included_size > 0 && i >= 0 && i < (int) layout->duplicates_per_slot);
+	return (char *) &list->tids[layout->duplicates_per_slot] + (Size) i * layout->included_size;
+}
+
+/* Returns the word that contains the address of the node's key. The index must have key columns. */
+static inline NodeId *
+slot_key(const PageLayout *layout, Slot *slot)
+{
+	Assert(layout->key_offset > 0);
+	return (NodeId *) ((char *) slot + layout->key_offset);
+}
+
+/*
+ * Returns the word that contains the address of the element that was added to the same key before
+ * this one, or NODE_NONE. These words link all elements of a key, from KeySlot.newest on. Zero on
+ * upper pages. The index must have key columns.
+ */
+static inline NodeId *
+slot_older(const PageLayout *layout, Slot *slot)
+{
+	return slot_key(layout, slot) + 1;
+}
+
+/* Returns the maximum size of a key's value, in bytes. */
+static inline uint32
+key_room(const PageLayout *layout)
+{
+	return layout->slot_size - sizeof(KeySlot);
+}
+
+/* Returns the address of the element that an upper node belongs to. */
+static inline NodeId
+slot_base(const Slot *slot)
+{
+	return (NodeId) slot->u.base[0] | ((NodeId) slot->u.base[1] << 16);
+}
+
+/* Sets the element that an upper node belongs to. */
+static inline void
+slot_set_base(Slot *slot, NodeId base)
+{
+	Assert(base != NODE_NONE);
+	slot->u.base[0] = (uint16) (base & 0xFFFF);
+	slot->u.base[1] = (uint16) (base >> 16);
+	slot->u.base[2] = 0;
+}
+
+/*
+ * Returns the three words in which a free slot stores when it was freed: the low 48 bits of a
+ * FullTransactionId. They overwrite the heap TID, the base, or the first duplicate. So a reader
+ * without a lock must read one of these first, then a read barrier, and then check the state.
+ */
+static inline uint16 *
+slot_freed_words(PageKind kind, Slot *slot)
+{
+	return kind == PAGE_DUPLICATE ? (uint16 *) ((DuplicateSlot *) slot)->tids : slot->u.base;
+}
+
+/* Returns when a slot was freed, as the low 48 bits of a FullTransactionId. */
+static inline uint64
+slot_freed(PageKind kind, Slot *slot)
+{
+	const uint16 *words = slot_freed_words(kind, slot);
+
+	Assert(kind < PAGE_NODE_KINDS && slot->state == SLOT_FREE);
+	return (uint64) words[0] | (uint64) words[1] << 16 | (uint64) words[2] << 32;
+}
+
+/* Returns the contents of the meta page. */
+static inline MetaPage *
+page_meta(Page page)
+{
+	return (MetaPage *) ((char *) page + PAGE_STREAM_START);
+}
+
+/* Returns true if the slot contains a node that new links may lead to and that has rows. */
+static inline bool
+slot_is_live(const Slot *slot)
+{
+	return slot->state == SLOT_LIVE || slot->state == SLOT_SHELL;
+}
+
+/*
+ * Copies a list of neighbours that other backends may be changing. The list ends at the first
+ * NODE_NONE or after `capacity` words. Returns the number of neighbours.
+ */
+static inline int
+links_read(const NodeId *links, int capacity, NodeId *out)
+{
+	const volatile NodeId *words = links;
+	int n;
+
+	Assert(capacity >= 0 && capacity <= GRAPH_MAX_LINKS);
+	for (n = 0; n < capacity; n++)
+	{
+		NodeId node = words[n];
+
+		if (node == NODE_NONE)
+			break;
+		out[n] = node;
+	}
+	return n;
+}
+
+/*
+ * Number of words on a page of the row map or on the root page of the keys. Words are addresses of
+ * nodes on leaves of the map, block numbers on its inner pages, and addresses of keys on the root
+ * page of the keys.
+ */
+#define MAP_PAGE_WORDS ((uint32) (PAGE_STREAM_SIZE / sizeof(uint32)))
+
+/* Returns the words of a page of the row map or of the root page of the keys. */
+static inline uint32 *
+map_words(Page page)
+{
+	return (uint32 *) ((char *) page + PAGE_STREAM_START);
+}
+
+/*
+ * The keys form a tree. The path to a key starts at word key_root_word(hash) of the root page. From
+ * the key number `depth` on the path, counted from 0, it continues with the child key_child(hash,
+ * depth).
+ */
+static inline uint32
+key_root_word(uint64 hash)
+{
+	return (uint32) (hash >> 32) % MAP_PAGE_WORDS;
+}
+
+/* See key_root_word(). */
+static inline int
+key_child(uint64 hash, int depth)
+{
+	/* each level uses three bits; below the last one, all keys are first children */
+	return 3 * depth < 64 ? (int) ((hash >> (3 * depth)) % KEY_CHILDREN) : 0;
+}
+
+/*
+ * The head of an inverted list of ivfflat, on a page of kind PAGE_LISTS. The pages of a list are
+ * linked by PageTail.next_page. Block 0 means that there is no page.
+ */
+typedef struct ListHead
+{
+	/*
+	 * FullTransactionId: free slots are not searched for until all transactions before it have
+	 * ended
+	 */
+	uint64 wait_xid;
+	BlockNumber first;
+	BlockNumber last; /* the last page, to which new elements are added */
+	BlockNumber free; /* the first page that may have free slots; 0: no free slots */
+	uint32 reserved;  /* zero */
+} ListHead;
+
+#define LISTS_PER_PAGE ((uint32) (PAGE_STREAM_SIZE / sizeof(ListHead)))
+
+/*
+ * Returns the number of vector pages to allocate at once for an index of `nblocks` blocks: an
+ * extent. It has room for the vectors of one or more element pages, each of which is called a run,
+ * and is the smallest one that wastes little space after the last complete run.
+ */
+extern uint32 page_extent(const PageLayout *layout, BlockNumber nblocks);
+
+#endif /* HNSWC_FORMAT_H */

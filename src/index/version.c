@@ -1,0 +1,95 @@
+/*
+ * version.c: handles indexes whose file has another format version than this library supports.
+ *
+ * After an upgrade of the extension, an index may have an older format until it is rebuilt. It can
+ * be neither searched nor changed. The planner ignores it, so queries read the table, and changes
+ * of the table are not applied to the index. Before the first such change, the index is marked as
+ * abandoned. Otherwise an older library, which can read its format, would miss new rows and return
+ * deleted ones.
+ *
+ * An index of a newer format is in use by sessions that have a newer library. It is never
+ * abandoned: changes of its table raise an error instead.
+ *
+ * All format versions start with the same fields: magic, version and uid (MetaPage). In an
+ * abandoned index, version is 0, and uid is 0, too, so that sessions that have the index open
+ * notice the change.
+ *
+ * Locks: the lock of the meta page, shared to read and exclusive to mark.
+ */
+#include "postgres.h"
+
+#include "node/node.h"
+#include "utils/memutils.h"
+
+/* The first word of a meta page that pgvector wrote. */
+#define PGVECTOR_MAGIC 0xA953A953
+#define ABANDONED_VERSION 0
+
+uint32
+index_format_version(Relation index)
+{
+	uint32 version = HNSWC_VERSION;
+	Buffer buffer;
+	Page page;
+
+	/* rd_amcache is set if the version was found to be right before, and it cannot change */
+	if (index->rd_amcache != NULL || RelationGetNumberOfBlocks(index) == 0)
+		return HNSWC_VERSION;
+	buffer = page_lock(index, HNSWC_META_BLOCK, PAGE_ANY, BUFFER_LOCK_SHARE);
+	page = BufferGetPage(buffer);
+	if (!PageIsNew(page) && page_meta(page)->magic == PGVECTOR_MAGIC)
+		version = ABANDONED_VERSION;
+	else if (!PageIsNew(page) && page_meta(page)->magic == HNSWC_MAGIC)
+		version = page_meta(page)->version;
+	page_unlock(buffer);
+	if (version == HNSWC_VERSION)
+		index->rd_amcache = MemoryContextAlloc(index->rd_indexcxt, 1);
+	return version;
+}
+
+void
+index_check_version(Relation index)
+{
+	uint32 version = index_format_version(index);
+
+	if (version == HNSWC_VERSION)
+		return;
+	ereport(ERROR,
+			(errcode(ERRCODE_INDEX_CORRUPTED),
+			 version == 0 ? errmsg("index \"%s\" was built by another release or implementation",
+								   RelationGetRelationName(index))
+						  : errmsg("index \"%s\" has format version %u, but this is version %u",
+								   RelationGetRelationName(index), version, HNSWC_VERSION),
+			 version > HNSWC_VERSION ? errhint("Connect again: this session has loaded an earlier "
+											   "release. After a downgrade, REINDEX the index.")
+									 : errhint("REINDEX the index.")));
+}
+
+bool
+index_is_abandoned(Relation index)
+{
+	Buffer buffer;
+	PageEdit edit;
+	MetaPage *meta;
+	int page;
+
+	if (index_format_version(index) >= HNSWC_VERSION)
+	{
+		index_check_version(index);
+		return false;
+	}
+	buffer = page_lock(index, HNSWC_META_BLOCK, PAGE_ANY, BUFFER_LOCK_EXCLUSIVE);
+	meta = page_meta(BufferGetPage(buffer));
+	if (meta->magic != HNSWC_MAGIC || meta->version != ABANDONED_VERSION)
+	{
+		edit_init(&edit, index, true);
+		page = edit_page(&edit, buffer);
+		edit_set(&edit, page, &meta->magic, HNSWC_MAGIC);
+		edit_set(&edit, page, &meta->version, ABANDONED_VERSION);
+		edit_set(&edit, page, &meta->uid, 0);
+		edit_commit(&edit);
+		edit_free(&edit);
+	}
+	page_unlock(buffer);
+	return true;
+}

@@ -1,0 +1,399 @@
+/*
+ * recall_sample.c: searches an index for sample queries, and counts how many of the true nearest
+ * rows are found.
+ *
+ * The queries are rows of the table, or come from an SQL query or an array. The true nearest rows
+ * are found by reading the table once: each vector is fetched once, and compared with all queries
+ * by the operator's own function. Then the index is searched as users do it, with a condition on
+ * each key column. All of these are ordinary SQL queries under one snapshot, so privileges and
+ * row-level security apply.
+ *
+ * Rows are compared by their distances: a row counts as found if it is at least as near as the k-th
+ * true one. Rows whose distance is NaN (zero vectors with the cosine distance) are not in the
+ * index, and are ignored.
+ *
+ * If a query is a row of the table, that row is removed from its results. It is recognised by its
+ * distance from itself. With inner products it may not be among its own nearest rows; then all
+ * results count.
+ *
+ * The measured time is that of the executor, without planning.
+ */
+#include "postgres.h"
+
+#include <math.h>
+
+#include "am/am.h"
+#include "executor/spi.h"
+#include "miscadmin.h"
+#include "column/key_columns.h"
+#include "observe/observe.h"
+#include "parser/parse_coerce.h"
+#include "planner/planner.h"
+#include "portability/instr_time.h"
+#include "utils/builtins.h"
+#include "utils/float.h"
+#include "utils/guc.h"
+#include "utils/lsyscache.h"
+#include "utils/memutils.h"
+
+/* Rows fetched at a time. */
+#define FETCH_ROWS 1000
+
+/* The distances of the nearest rows, ascending. */
+typedef struct NearestRows
+{
+	int n;
+	double *distances; /* room for Measuring.limit */
+} NearestRows;
+
+/* A vector to search for, among the rows with its key. */
+typedef struct Question
+{
+	Datum values[INDEX_MAX_KEYS]; /* of the key columns, then the vector, not toasted */
+	bool isnull[INDEX_MAX_KEYS];
+	uint64 key; /* hash of the key columns */
+	NearestRows exact;
+} Question;
+
+typedef struct Measuring
+{
+	RecallTest *test;
+	Relation index;
+	TargetSql sql;
+	KeyColumns *key_columns; /* NULL: there are none */
+	FmgrInfo distance;
+	int limit; /* rows to search for: a query that is a row also finds itself */
+	Question *questions;
+	SPIPlanPtr plan;
+	uint32 plan_nulls; /* bit i: the plan searches for rows with a null in key column i */
+	NearestRows found; /* by the last search */
+} Measuring;
+
+/*
+ * Raises an error unless a query returns the index's key columns and then a value to search for.
+ * Domains and other types with the same representation are allowed.
+ */
+static void
+check_columns(Relation index, TupleDesc desc)
+{
+	int nkeys = index_vector_column(index);
+	bool same = desc->natts == nkeys + 1;
+	StringInfoData types;
+
+	initStringInfo(&types);
+	for (int i = 0; i <= nkeys; i++)
+	{
+		Oid type = i < nkeys ? TupleDescAttr(RelationGetDescr(index), i)->atttypid
+							 : index->rd_opcintype[i];
+
+		appendStringInfo(&types, "%s%s", i > 0 ? ", " : "", format_type_be(type));
+		same = same && IsBinaryCoercible(TupleDescAttr(desc, i)->atttypid, getBaseType(type));
+	}
+	if (!same)
+		ereport(ERROR, (errcode(ERRCODE_DATATYPE_MISMATCH),
+						errmsg("queries for index \"%s\" must have these types: %s",
+							   RelationGetRelationName(index), types.data),
+						errhint("Values for the key columns come first. Add casts if necessary.")));
+}
+
+/* Reads the values of a row.  Returns the hash of those of the key columns. */
+static uint64
+read_values(Measuring *measuring, HeapTuple row, TupleDesc desc, Datum *values, bool *isnull)
+{
+	int vector = desc->natts - 1;
+	KeyProbe probe = {0};
+
+	heap_deform_tuple(row, desc, values, isnull);
+	if (!isnull[vector])
+		values[vector] = PointerGetDatum(PG_DETOAST_DATUM(values[vector]));
+	if (measuring->key_columns != NULL)
+		key_columns_probe(measuring->key_columns, measuring->index, values, isnull, &probe);
+	return probe.hash;
+}
+
+/* Takes random rows of an SQL query, of which $1 is `array`, as queries. */
+static void
+read_questions(Measuring *measuring, const char *query, ArrayType *array)
+{
+	RecallTest *test = measuring->test;
+	Oid type = array != NULL ? get_array_type(ARR_ELEMTYPE(array)) : InvalidOid;
+	Datum argument = PointerGetDatum(array);
+	int length = strlen(query);
+	Portal portal;
+
+	while (length > 0 && strchr(" \t\r\n;", query[length - 1]) != NULL)
+		length--;
+	query = psprintf("SELECT * FROM (%.*s\n) query ORDER BY pg_catalog.random() LIMIT %d", length,
+					 query, test->sample);
+	portal = SPI_cursor_open_with_args(NULL, query, array != NULL, &type, &argument, NULL, true,
+									   CURSOR_OPT_NO_SCROLL);
+	check_columns(measuring->index, portal->tupDesc);
+	SPI_cursor_fetch(portal, true, test->sample);
+	measuring->questions = palloc(Max(SPI_processed, 1) * sizeof(Question));
+	for (uint64 i = 0; i < SPI_processed; i++)
+	{
+		Question *question = &measuring->questions[test->n];
+
+		question->key = read_values(measuring, SPI_tuptable->vals[i], SPI_tuptable->tupdesc,
+									question->values, question->isnull);
+		question->exact = (NearestRows){0, palloc(measuring->limit * sizeof(double))};
+		test->n += !question->isnull[measuring->sql.nkeys];
+	}
+	SPI_cursor_close(portal);
+}
+
+static double
+measure(Measuring *measuring, Datum a, Datum b)
+{
+	return DatumGetFloat8(FunctionCall2(&measuring->distance, a, b));
+}
+
+/* Adds a distance, if it is among the smallest. */
+static void
+nearest_add(NearestRows *nearest, int limit, double distance)
+{
+	int place;
+
+	if (isnan(distance) || (nearest->n == limit && distance >= nearest->distances[limit - 1]))
+		return;
+	if (nearest->n < limit)
+		nearest->n++;
+	for (place = nearest->n - 1; place > 0 && nearest->distances[place - 1] > distance; place--)
+		nearest->distances[place] = nearest->distances[place - 1];
+	nearest->distances[place] = distance;
+}
+
+/* Removes a query that is a row from its own nearest rows, and all rows beyond the k-th. */
+static void
+leave_out_self(Measuring *measuring, const Question *question, NearestRows *rows)
+{
+	Datum vector = question->values[measuring->sql.nkeys];
+	double self = measuring->test->are_rows ? measure(measuring, vector, vector) : NAN;
+	int place = 0;
+
+	while (place < rows->n && rows->distances[place] != self)
+		place++;
+	if (place < rows->n)
+		memmove(&rows->distances[place], &rows->distances[place + 1],
+				(--rows->n - place) * sizeof(double));
+	rows->n = Min(rows->n, measuring->test->k);
+}
+
+/* Finds the true nearest rows of all queries. */
+static void
+find_exact(Measuring *measuring)
+{
+	RecallTest *test = measuring->test;
+	MemoryContext row_cxt =
+		AllocSetContextCreate(CurrentMemoryContext, "hnsw exact row", ALLOCSET_DEFAULT_SIZES);
+	const char *query = psprintf("SELECT %s %s", measuring->sql.columns, measuring->sql.from);
+	Portal portal =
+		SPI_cursor_open_with_args(NULL, query, 0, NULL, NULL, NULL, true, CURSOR_OPT_NO_SCROLL);
+	int column = measuring->sql.nkeys;
+	Question row;
+
+	check_columns(measuring->index, portal->tupDesc);
+	while (SPI_cursor_fetch(portal, true, FETCH_ROWS), SPI_processed > 0)
+	{
+		MemoryContext old = MemoryContextSwitchTo(row_cxt);
+
+		for (uint64 i = 0; i < SPI_processed; i++)
+		{
+			CHECK_FOR_INTERRUPTS();
+			row.key = read_values(measuring, SPI_tuptable->vals[i], SPI_tuptable->tupdesc,
+								  row.values, row.isnull);
+			/* the query excludes nulls, but a function may return another value at each call */
+			for (Question *question = measuring->questions;
+				 question < measuring->questions + test->n; question++)
+				if (!row.isnull[column] && question->key == row.key)
+					nearest_add(&question->exact, measuring->limit,
+								measure(measuring, row.values[column], question->values[column]));
+			MemoryContextReset(row_cxt);
+		}
+		MemoryContextSwitchTo(old);
+		SPI_freetuptable(SPI_tuptable);
+	}
+	SPI_cursor_close(portal);
+	for (int i = 0; i < test->n; i++)
+		leave_out_self(measuring, &measuring->questions[i], &measuring->questions[i].exact);
+}
+
+/* Plans the search for a query. Its parameters are its values: the key columns, then the vector. */
+static void
+plan_search(Measuring *measuring, const Question *question)
+{
+	const TargetSql *sql = &measuring->sql;
+	Oid types[INDEX_MAX_KEYS];
+	uint32 nulls = 0;
+	StringInfoData query;
+
+	for (int i = 0; i < sql->nkeys; i++)
+		nulls |= (uint32) question->isnull[i] << i;
+	/* IS NULL has no parameter, so a query with nulls in other columns needs another plan */
+	if (measuring->plan != NULL && nulls == measuring->plan_nulls)
+		return;
+	if (measuring->plan != NULL)
+		SPI_freeplan(measuring->plan);
+	measuring->plan_nulls = nulls;
+	initStringInfo(&query);
+	appendStringInfo(&query, "SELECT %s %s", sql->order, sql->from);
+	for (int i = 0; i < sql->nkeys; i++)
+	{
+		types[i] = sql->keys[i].type;
+		if (question->isnull[i])
+			appendStringInfo(&query, " AND %s IS NULL", sql->keys[i].column);
+		else
+			appendStringInfo(&query, " AND %s", sql->keys[i].equality);
+	}
+	types[sql->nkeys] = sql->type;
+	appendStringInfo(&query, " ORDER BY 1 LIMIT %d", measuring->limit);
+	measuring->plan =
+		SPI_prepare_cursor(query.data, sql->nkeys + 1, types, CURSOR_OPT_GENERIC_PLAN);
+	if (measuring->plan == NULL)
+		elog(ERROR, "SPI_prepare_cursor failed: %s", SPI_result_code_string(SPI_result));
+	pfree(query.data);
+}
+
+/* Searches for a query's nearest rows.  Returns the time that it took, in microseconds. */
+static double
+search(Measuring *measuring, const Question *question)
+{
+	char nulls[INDEX_MAX_KEYS];
+	instr_time start;
+	instr_time end;
+
+	CHECK_FOR_INTERRUPTS();
+	plan_search(measuring, question);
+	for (int i = 0; i <= measuring->sql.nkeys; i++)
+		nulls[i] = question->isnull[i] ? 'n' : ' ';
+	last_scan.index = InvalidOid;
+	INSTR_TIME_SET_CURRENT(start);
+	if (SPI_execute_plan(measuring->plan, (Datum *) question->values, nulls, true, 0) !=
+		SPI_OK_SELECT)
+		elog(ERROR, "SPI_execute_plan failed: %s", SPI_result_code_string(SPI_result));
+	INSTR_TIME_SET_CURRENT(end);
+	if (last_scan.index != RelationGetRelid(measuring->index))
+		ereport(ERROR, (errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+						errmsg("the planner does not use index \"%s\"",
+							   RelationGetRelationName(measuring->index))));
+	measuring->found.n = 0;
+	for (uint64 i = 0; i < SPI_processed; i++)
+	{
+		bool isnull;
+		Datum distance = SPI_getbinval(SPI_tuptable->vals[i], SPI_tuptable->tupdesc, 1, &isnull);
+
+		if (!isnull)
+			nearest_add(&measuring->found, measuring->limit, DatumGetFloat8(distance));
+	}
+	SPI_freetuptable(SPI_tuptable);
+	leave_out_self(measuring, question, &measuring->found);
+	INSTR_TIME_SUBTRACT(end, start);
+	return INSTR_TIME_GET_DOUBLE(end) * 1e6;
+}
+
+static void
+set_option(const char *name, const char *value)
+{
+	(void) set_config_option(name, value, PGC_USERSET, PGC_S_SESSION, GUC_ACTION_SAVE, true, 0,
+							 false);
+}
+
+static int
+compare_doubles(const void *a, const void *b)
+{
+	return float8_cmp_internal(*(const float8 *) a, *(const float8 *) b);
+}
+
+/* Rounds to one decimal place. */
+static double
+to_tenths(double value)
+{
+	return rint(value * 10) / 10;
+}
+
+/* Searches for all queries with one width. */
+static void
+measure_width(Measuring *measuring, RecallRow *row)
+{
+	int n = measuring->test->n;
+	double *times = palloc(n * sizeof(double));
+	double time = 0;
+	double nodes = 0;
+	int64 right = 0;
+	int64 wanted = 0;
+
+	set_option(options_of(measuring->index)->lists > 0 ? "ivfflat.probes" : "hnsw.ef_search",
+			   psprintf("%d", row->width));
+	for (int q = 0; q < n; q++)
+	{
+		const NearestRows *exact = &measuring->questions[q].exact;
+		const NearestRows *found = &measuring->found;
+
+		time += times[q] = search(measuring, &measuring->questions[q]);
+		nodes += last_scan.nodes;
+		wanted += exact->n;
+		for (int i = 0; i < Min(found->n, exact->n); i++)
+			right += found->distances[i] <= exact->distances[exact->n - 1];
+	}
+	qsort(times, n, sizeof(double), compare_doubles);
+	Assert(right <= wanted);
+	row->recall = wanted > 0 ? (double) right / wanted : NAN;
+	row->mean_us = to_tenths(time / n);
+	row->p99_us = to_tenths(times[(int) ceil(0.99 * n) - 1]);
+	row->nodes = to_tenths(nodes / n);
+	pfree(times);
+}
+
+/* Searches with all widths.  The planner is made to use this index only. */
+static void
+measure_widths(Measuring *measuring)
+{
+	RecallTest *test = measuring->test;
+	ScanCounters saved_scan = last_scan;
+
+	set_option("hnsw.recall", "0");
+	set_option("enable_seqscan", "off");
+	set_option("enable_sort", "off");
+	set_option("enable_indexscan", "on");
+	PG_TRY();
+	{
+		planner_use_only(RelationGetRelid(measuring->index));
+		/* the largest is measured twice, so that the pages are in memory when times count */
+		measure_width(measuring, &test->rows[test->nrows - 1]);
+		for (int i = test->nrows - 1; i >= 0; i--)
+			measure_width(measuring, &test->rows[i]);
+	}
+	PG_FINALLY();
+	{
+		planner_use_only(InvalidOid);
+		last_scan = saved_scan;
+	}
+	PG_END_TRY();
+}
+
+void
+recall_measure(RecallTest *test)
+{
+	Measuring measuring = {
+		.test = test, .index = test->target.index, .limit = test->k + test->are_rows};
+	SavedUser saved_user;
+
+	SPI_connect();
+	measuring.key_columns = key_columns_open(measuring.index, index_state_get(measuring.index));
+	measuring.found.distances = palloc(measuring.limit * sizeof(double));
+	measuring.sql.nkeys = index_vector_column(measuring.index);
+	if (!test->are_rows)
+		read_questions(&measuring, test->queries, test->array);
+	target_assume_owner(&test->target, &saved_user);
+	target_describe(&test->target, &measuring.sql);
+	fmgr_info(measuring.sql.distance, &measuring.distance);
+	if (test->are_rows)
+		read_questions(&measuring,
+					   psprintf("SELECT %s %s", measuring.sql.columns, measuring.sql.from), NULL);
+	set_option("enable_indexscan", "off");
+	find_exact(&measuring);
+	if (test->n > 0 && test->nrows > 0)
+		measure_widths(&measuring);
+	target_resume_user(&saved_user);
+	SPI_finish();
+}

@@ -1,0 +1,39 @@
+/*
+ * metric.c: the table of metrics.
+ *
+ * alpha is the factor by which the selection of neighbours prunes, see graph/select_neighbors.c. It
+ * is 1.2 for squared distances, which include cosine distances because these are proportional to
+ * squared distances of unit vectors. For L1 and Jaccard it is the square root of that. For inner
+ * products, which may be negative, a factor has no meaning. Hamming distances have few different
+ * values, so ties prune enough without a factor.
+ */
+#include <math.h>
+
+#include "quantize/metric.h"
+
+const CodeMetricFacts code_metrics[METRICS] = {
+	[METRIC_L2] = {.has_centroid = true, .greatest = INFINITY, .default_bits = 4, .alpha = 1.2},
+	[METRIC_IP] = {.has_centroid = true,
+				   .is_product = true,
+				   .least = -INFINITY,
+				   .greatest = INFINITY,
+				   .default_bits = 4,
+				   .alpha = 1.0,
+				   .fill = true},
+	[METRIC_COSINE] =
+		{.has_centroid = true, .is_angular = true, .greatest = 2, .default_bits = 4, .alpha = 1.2},
+	/* L1 codes are not rotated, so their errors are larger and they need more bits */
+	[METRIC_L1] = {.greatest = INFINITY, .default_bits = 8, .alpha = 1.095},
+	[METRIC_HAMMING] = {.is_binary = true,
+						.greatest = INFINITY,
+						.default_bits = CODE_BITS_EXACT,
+						.alpha = 1.0,
+						.fill = true,
+						.wide = true},
+	[METRIC_JACCARD] = {.is_binary = true,
+						.greatest = 1,
+						.default_bits = CODE_BITS_EXACT,
+						.alpha = 1.095,
+						.fill = true,
+						.wide = true},
+};

@@ -1,0 +1,207 @@
+/*
+ * quantizer.h: codes, which are compact copies of vectors, and distances from a query to codes.
+ *
+ * A coder turns a float32 vector into a code of fixed size. A query is prepared once and then
+ * compared with many codes. The same functions serve all widths: 1, 2, 4 and 8 bits a dimension
+ * (after a random rotation for L2, inner product and cosine; with a scalar quantizer per vector for
+ * L1), a scaled half-precision copy (16 bits) and the exact vector (32 bits). So the walk of a
+ * graph and the re-ranking of its results make the same calls with different coders.
+ *
+ * Distances are those by which a search orders: the square of the L2 distance, the negative inner
+ * product, 1 minus the cosine of the angle, the L1 distance, the Hamming distance and the Jaccard
+ * distance. Callers need not normalise vectors for the cosine: the coder does it.
+ *
+ * Estimates are float32 numbers. code_compressed() says how very large distances fit in.
+ *
+ * Nothing here allocates memory. Functions whose names end in _size return the number of bytes that
+ * an object needs; the caller aligns it to 64 bytes. A coder keeps a pointer to its `params`, and a
+ * query one to its coder. No other pointer to the caller's data is kept after a call.
+ *
+ * This directory does not depend on PostgreSQL.
+ *
+ * Sources: Gao and Long, "RaBitQ" (SIGMOD 2024); Gao et al., the extended form for B bits (SIGMOD
+ * 2025).
+ */
+#ifndef HNSWC_CODE_H
+#define HNSWC_CODE_H
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include "distance/distance.h"
+
+/* Less than one bit per dimension: the number of dimensions per bit, negative; see pq.h. */
+#define CODE_BITS_1_2 (-2)
+#define CODE_BITS_1_4 (-4)
+#define CODE_BITS_HALF 16
+#define CODE_BITS_EXACT 32
+
+/*
+ * Codes with fewer bits are too coarse to select neighbours by, to make queries from, or to order
+ * near vectors.
+ */
+#define CODE_FINE_BITS 4
+
+#define CODE_MAX_DIMS 16000
+#define CODE_MAX_BINARY_DIMS 64000
+/*
+ * Below this number of dimensions, a random rotation spreads the error of a code less evenly. Error
+ * bounds are widened then, and codes have more bits by default.
+ */
+#define CODE_FEW_DIMS 64
+
+/* The types of vectors. Stored in the meta page of an index: only append to this list. */
+typedef enum ElementTypeId
+{
+	ELEMENT_VECTOR,
+	ELEMENT_HALFVEC,
+	ELEMENT_BIT,
+	ELEMENT_SPARSEVEC,
+	ELEMENT_INT8VEC, /* exact codes have one byte per dimension */
+} ElementTypeId;
+
+/* The properties that determine the format of a code. */
+typedef struct CodeSpec
+{
+	int32_t dims; /* 1 to 16,000; to 64,000 for Hamming and Jaccard */
+	Metric metric;
+	int32_t bits; /* 1, 2, 4, 8, or one of CODE_BITS */
+	ElementTypeId type;
+} CodeSpec;
+
+typedef struct Coder Coder;
+typedef struct CodeQuery CodeQuery;
+
+/*
+ * Returns the size of a code with its factors in bytes, a multiple of 4. Returns 0 if the
+ * combination of dimensions, metric and bits is not supported.
+ */
+extern size_t code_size(const CodeSpec *spec);
+
+/*
+ * Scales a vector of any length to length 1. Returns false and leaves the vector unchanged if it is
+ * zero.
+ */
+extern bool code_normalise(float *vector, size_t n);
+
+/*
+ * Moves outliers, which are vectors far away from nearly all others, to the end of `sample`.
+ * Returns the number of the other vectors, which stay at the start in their order. The n vectors
+ * have to be in random order; up to a tenth of them may be outliers at any distance. If n is not 0,
+ * sets `center` (dims floats) to the median of every dimension.
+ */
+extern size_t code_ordinary(float *sample, size_t n, size_t dims, float *center);
+
+/*
+ * Trained parameters are a seed and a centroid. They do not depend on the number of bits, so coders
+ * of several widths share them. code_train() writes code_params_size() bytes, at least 8, in the
+ * format that is stored on disk: little-endian and without pointers. `sample` has n vectors of dims
+ * floats, which for the cosine have length 1. The centroid is their mean, or zero if n is 0.
+ */
+extern size_t code_params_size(const CodeSpec *spec);
+extern void code_train(const CodeSpec *spec, uint64_t seed, const float *sample, size_t n,
+					   void *params);
+
+/* Reads the centroid from `params` into dims floats. Call it only if the metric has a centroid. */
+extern void code_params_centroid(const CodeSpec *spec, const void *params, float *centroid);
+
+/*
+ * Creates a coder in coder_size() bytes of `memory`. `params` must stay valid as long as the coder.
+ */
+extern size_t coder_size(const CodeSpec *spec);
+extern Coder *coder_init(void *memory, const CodeSpec *spec, const void *params);
+
+/*
+ * Encodes a vector into code_size() bytes. On CPUs with other instruction sets the code of the same
+ * vector may differ by float32 rounding. `scratch` has coder_scratch_size() bytes; threads must not
+ * share it.
+ */
+extern size_t coder_scratch_size(const Coder *coder);
+extern void coder_encode(const Coder *coder, const float *vector, void *code, void *scratch);
+
+/* The vector that code_is_of() compares a code with. */
+typedef struct CodeComparison
+{
+	const float *vector;
+	const void *expected; /* the code that coder_encode() makes of the vector */
+	float *decoded;       /* room for dims floats */
+	/* true if `vector` was rounded to half precision, but the code was made from the original */
+	bool rough;
+} CodeComparison;
+
+/*
+ * Returns true if `code` can be a code of the vector, made on a CPU with any instruction set. Such
+ * codes may differ in one level or in the last digits of their factors.
+ */
+extern bool code_is_of(const Coder *coder, const CodeComparison *comparison, const void *code,
+					   void *scratch);
+
+/* Decodes a code into dims floats. The result is approximate unless the code has 32 bits. */
+extern void coder_decode(const Coder *coder, const void *code, float *vector, void *scratch);
+
+/*
+ * Prepares a query in code_query_size() bytes of `memory`, from a vector or from a code. Queries
+ * from codes give distances between two elements of an index, for the selection of neighbours.
+ * These are symmetric up to the error of the codes, which need at least 1 bit per dimension.
+ */
+extern size_t code_query_size(const Coder *coder);
+extern CodeQuery *coder_query(const Coder *coder, void *memory, const float *vector, void *scratch);
+extern CodeQuery *coder_query_code(const Coder *coder, void *memory, const void *code,
+								   void *scratch);
+
+/*
+ * Returns true if the estimated distance is within its own error, so that the code's vector may
+ * equal the query's. Estimates do not put such codes in a meaningful order. Always returns false
+ * for codes that hold the vector itself.
+ */
+extern bool code_within_error(const CodeQuery *query, const void *code);
+
+/*
+ * Estimates the distances from the query to n codes. If `bound` is not NULL, the true distance is
+ * at least dist[i] - bound[i] with a probability of about 0.999. For codes that hold the vector
+ * itself, the bound covers only rounding, and is 0 if the estimate is exact. Codes have to be
+ * aligned to 4 bytes. A code's estimate does not depend on the other codes of the call.
+ */
+extern void code_distances(const CodeQuery *query, const void *const *codes, int n, float *dist,
+						   float *bound);
+/*
+ * Returns the estimated distance to one code. Sets *bound as code_distances() does unless it is
+ * NULL.
+ */
+extern float code_distance(const CodeQuery *query, const void *code, float *bound);
+
+/*
+ * Returns the distance that SQL's operator computes (for L2, its square), bit for bit, if the code
+ * holds the vector: with CODE_BITS_EXACT, and with CODE_BITS_HALF if the elements are
+ * half-precision numbers. For other elements, CODE_BITS_HALF gives the distance to the rounded
+ * copy. The query has to be made from a vector, with a coder of one of these widths. Returns NaN
+ * for the cosine distance of a zero vector.
+ */
+extern double code_measure(const CodeQuery *query, const void *code);
+
+/*
+ * Returns the bound that code_distances() gives for an estimate, if the codes have CODE_BITS_EXACT.
+ * That bound covers only rounding and follows from the estimate, so no code is needed.
+ */
+extern float code_rounding(const CodeQuery *query, float estimate);
+
+/*
+ * Converts a distance to an estimate. Above 2^110, it keeps only the tenth root of the factor by
+ * which the distance is larger. So all distances between float32 vectors fit into a float32 and
+ * keep their order. NaN becomes infinity.
+ */
+extern float code_compressed(double distance);
+/*
+ * Returns false if distances of this magnitude are too large or too small to be estimated: the
+ * factors of codes and their estimates are float32.
+ */
+static inline bool
+code_can_estimate(double distance)
+{
+	double magnitude = distance < 0 ? -distance : distance;
+
+	return magnitude == 0 || (magnitude > 0x1p-120 && magnitude < 0x1p100);
+}
+
+#endif /* HNSWC_CODE_H */

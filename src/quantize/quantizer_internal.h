@@ -1,0 +1,144 @@
+/*
+ * quantizer_internal.h: declarations shared by the files of this directory: coders, prepared
+ * queries and families of codes.
+ *
+ * The metric and the number of bits determine the family of a code: rotated (1, 2, 4 and 8 bits for
+ * L2, inner product and cosine), scalar (1, 2, 4 and 8 bits for L1) or copy (half precision, exact
+ * or bit strings). quantizer.c chooses the family and calls its functions.
+ */
+#ifndef HNSWC_CODE_INTERNAL_H
+#define HNSWC_CODE_INTERNAL_H
+
+#include <float.h>
+#include <math.h>
+
+#include "quantize/quantizer.h"
+#include "distance/distance.h"
+
+#define CODE_ROUND_UP(n, to) (((size_t) (n) + (to) -1) / (to) * (to))
+
+/* Size in bytes of the seed at the start of the trained parameters. */
+#define CODE_SEED_SIZE sizeof(uint64_t)
+
+/* Packed codes have a multiple of this number of dimensions. */
+#define CODE_BLOCK 16
+
+/* Size in bytes of the factors at the start of rotated and scalar codes: four floats. */
+#define CODE_FACTORS_SIZE 16
+
+/* The functions of a family. Each implements the function of quantizer.h with a similar name. */
+typedef struct CodeFamily
+{
+	void (*encode)(const Coder *coder, const float *vector, void *code, void *scratch);
+	void (*decode)(const Coder *coder, const void *code, float *vector, void *scratch);
+	/* Fill in a query, whose fields are 0 except `coder` and `data`, from a vector or a code. */
+	void (*query)(CodeQuery *query, const float *vector, void *scratch);
+	void (*query_code)(CodeQuery *query, const void *code, void *scratch);
+	void (*distances)(const CodeQuery *query, const void *const *codes, int n, float *dist,
+					  float *bound);
+	/* code_measure(); NULL if codes do not hold the vector */
+	double (*measure)(const CodeQuery *query, const void *code);
+	/* code_rounding(); NULL if codes do not hold the vector */
+	float (*rounding)(const CodeQuery *query, float estimate);
+	/* code_within_error(); NULL if it is always false */
+	bool (*within_error)(const CodeQuery *query, const void *code);
+} CodeFamily;
+
+extern const CodeFamily code_rotated; /* rabitq.c */
+extern const CodeFamily code_scalar;  /* scalar.c */
+extern const CodeFamily code_copy;    /* exact.c */
+
+/*
+ * A coder. The signs of the rotation (a uint32 for each padded dimension) and the centroid (a float
+ * for each) follow in the same memory.
+ */
+struct Coder
+{
+	CodeSpec spec;
+	const CodeFamily *family;
+	size_t padded;          /* dims rounded up to CODE_BLOCK */
+	size_t size;            /* code_size(spec) */
+	double centroid_square; /* squared length of the centroid */
+	uint32_t *signs;
+	float *centroid; /* `padded` floats, of which those after `dims` are zero */
+};
+
+/* A prepared query. `data` follows in the same memory, in a format of the family's own. */
+struct CodeQuery
+{
+	const Coder *coder;
+	void *data;
+
+	/* for rabitq.c, which explains them; scalar.c uses `error` as well */
+	float scale; /* product of residuals = the code's rescale * (scale * integer dot + offset) */
+	float offset;
+	double add;
+	float radius;
+	float error;   /* error factor of the code that the query was made from; 0 for a vector */
+	bool is_signs; /* the query was made from a code of 1 bit */
+
+	float norm; /* for scalar.c: error factor, as `error` */
+	/* for exact.c */
+	Elements elements; /* of the query, in `data` */
+	float inverse;     /* for the cosine: 1 / length of the query */
+};
+
+/* Sizes of the structs, rounded up so that the data that follows them is aligned to 64 bytes. */
+#define CODE_QUERY_HEADER CODE_ROUND_UP(sizeof(CodeQuery), 64)
+#define CODER_HEADER CODE_ROUND_UP(sizeof(Coder), 64)
+
+/* Converts to float. Values out of range, and NaN, become the greatest or least finite float. */
+static inline float
+code_clamp(double value)
+{
+	if (!(value < FLT_MAX))
+		return FLT_MAX;
+	return value > -FLT_MAX ? (float) value : -FLT_MAX;
+}
+
+/* Estimates from this magnitude on are compressed; see code_compressed(). */
+#define CODE_LARGE 0x1p110f
+
+/* Maximum rounding error of a compressed estimate, relative to the estimate. */
+#define CODE_LARGE_ROUNDING 1e-6f
+
+/*
+ * Returns the bound of the estimate code_compressed(distance), if `bound` is the bound of the
+ * distance before it is compressed.
+ */
+static inline float
+code_compressed_bound(double distance, double bound)
+{
+	float estimate;
+
+	if (fabs(distance) < CODE_LARGE)
+		return code_clamp(bound);
+	estimate = code_compressed(distance);
+	return estimate - code_compressed(distance - bound) + CODE_LARGE_ROUNDING * fabsf(estimate);
+}
+
+/* Returns the highest level of a code with this number of bits a dimension. */
+static inline int
+code_top(int bits)
+{
+	return (1 << bits) - 1;
+}
+
+/* Returns the number of dimensions, rounded up to a multiple of CODE_BLOCK. */
+static inline size_t
+spec_padded(const CodeSpec *spec)
+{
+	return CODE_ROUND_UP(spec->dims, CODE_BLOCK);
+}
+
+/* Returns the size in bytes of what precedes the levels or elements of a code. */
+static inline size_t
+code_head_size(const CodeSpec *spec)
+{
+	if (spec->bits < CODE_BITS_HALF)
+		return CODE_FACTORS_SIZE;
+	return (spec->bits == CODE_BITS_HALF ? sizeof(float) : 0) +
+		   (spec->metric == METRIC_COSINE ? sizeof(float) : 0);
+}
+
+#endif /* HNSWC_CODE_INTERNAL_H */

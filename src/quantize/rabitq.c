@@ -1,0 +1,422 @@
+/*
+ * rabitq.c: codes of 1/4 to 8 bits per dimension for L2, inner product and cosine: RaBitQ and
+ * its extended form.
+ *
+ * c is the centroid, r the length of v - c for a vector v, and o = P(v - c) / r the rotated
+ * direction. o is rounded to the point x = u - center of a uniform grid that makes the smallest
+ * angle with it. n is the padded number of dimensions. A code is:
+ *
+ *	offset	size	field
+ *	0		4		add			L2: r^2; inner product and cosine: -<v - c, c>
+ *	4		4		rescale		g = r / <x, o>, so that g <x, y> estimates r <o, y> for any y
+ *	8		4		radius		r
+ *	12		4		error		r sqrt(1 / f^2 - 1) / sqrt(n - 1) with f = cos(x, o): the standard
+ *							deviation of that estimate for a y of length 1 at a right angle
+ *							to o. 1-bit codes store the number of ones instead, and compute
+ *							the error from the other factors, as |x|^2 is always n / 4
+ *	16		n*bits/8	levels, packed as distance.h describes, zero-padded to a multiple of 4.
+ *							With 1 bit, dimension i is bit i % 8 of byte i / 8. With less than 1
+ *							bit see pq.h; then x is the vector of levels
+ *
+ * A query is a code as well: one of 8 bits if it is made from a vector. So the estimate of
+ * p = <v - c, q - c> is an integer dot product of levels, multiplied by both rescales, and
+ *
+ *		|v - q|^2 = r^2 + |q - c|^2 - 2 p
+ *		-<v, q>	  = -<v - c, c> - <q - c, c> - |c|^2 - p
+ *
+ * p is unbiased over rotations (theorem 3.2 of "RaBitQ") as long as the two rounding errors are
+ * independent. They are for all but nearly equal vectors. There, p is limited to +-r |q - c|, since
+ * no true product can lie beyond. Two codes of 1 bit are not independent, but their expectation is
+ * known: two Gaussians with correlation rho agree in sign with probability 1/2 + asin(rho) / pi, so
+ * rho = sin(pi / 2 * <x1, x2> 4 / n).
+ *
+ * Sections 3.1 to 3.3 of "RaBitQ"; section 3 of the extended paper.
+ */
+#include <math.h>
+#include <string.h>
+
+#include "quantize/quantizer_internal.h"
+#include "quantize/pq.h"
+#include "quantize/rotation.h"
+#include "quantize/width.h"
+
+typedef struct Factors
+{
+	float add;
+	float rescale;
+	float radius;
+	float error;
+} Factors;
+
+_Static_assert(sizeof(Factors) == CODE_FACTORS_SIZE, "factors are 16 bytes on disk");
+
+/* Greatest r. Longer residuals are shortened to it, so that products stay within float32. */
+#define LONGEST 0x1p100
+
+/* Standard deviations that make a bound hold with a probability of 0.999. */
+#define BOUND_DEVIATIONS 3.1
+/*
+ * Maximum rounding error of float32 arithmetic, relative to the sum of the terms' absolute values.
+ */
+#define BOUND_ROUNDING 1e-6
+
+/* Returns the index of a dimension's level among the unpacked levels of a code. */
+static inline size_t
+level_index(const Coder *coder, size_t i)
+{
+	return coder->spec.bits == 1 ? i % 8 * (coder->padded / 8) + i / 8 : i;
+}
+
+/*
+ * Rounds the direction x, of length 1, to the grid that makes the smallest angle with it, of
+ * `ntrials` scales around an expected best one. The extended paper finds the best scale by
+ * visiting every scale at which a level changes. But after the rotation the coordinates are close
+ * to Gaussian, and the trials come within a fraction of a per cent of it. For the expected best
+ * scale, the grid ends `clip` standard deviations from 0, or at the greatest absolute value.
+ *
+ * Writes the levels to u. Sets sums[0] to the square of the rounded vector, and sums[1] to its
+ * product with x.
+ */
+static void
+round_direction(const float *x, int bits, int ntrials, size_t n, uint8_t *u, float sums[2])
+{
+	const CodeWidth *width = &code_widths[bits];
+	Grid grid = {
+		.center = width->center, .low = bits == 8 ? 1 : 0, .high = (float) code_top(bits) + 0.5f};
+	float clip = width->clip > 0 ? width->clip / sqrtf((float) n) : INFINITY;
+	float best_scale = 0;
+	float best = -1;
+	float min;
+	float max;
+	float end;
+
+	distance->range(x, n, &min, &max);
+	end = fminf(clip, fmaxf(max, -min));
+	for (int i = 0; i < ntrials && width->trials[i] > 0; i++)
+	{
+		grid.scale = width->trials[i] * (grid.high - grid.center) / end;
+		distance->grid_levels(x, &grid, n, u, sums);
+		if (sums[1] * sums[1] > best * sums[0])
+		{
+			best = sums[1] * sums[1] / sums[0];
+			best_scale = grid.scale;
+		}
+	}
+	if (grid.scale != best_scale)
+	{
+		grid.scale = best_scale;
+		distance->grid_levels(x, &grid, n, u, sums);
+	}
+}
+
+/*
+ * Computes the factors of a vector's code and its levels, one in each byte of u. `bits` may differ
+ * from the coder's. x is scratch memory for the padded dimensions.
+ */
+static Factors
+quantize(const Coder *coder, const float *vector, int bits, float *x, uint8_t *u)
+{
+	size_t dims = (size_t) coder->spec.dims;
+	size_t n = coder->padded;
+	Factors factors = {0};
+	double times = 1;
+	double sums[2];
+	float products[2];
+	double length;
+	double radius;
+
+	if (coder->spec.metric == METRIC_COSINE)
+	{
+		length = distance_length(vector, dims);
+		times = length > 0 ? 1 / length : 0;
+	}
+	distance->residual(x, vector, times, coder->centroid, 1, dims, sums);
+	length = sqrt(sums[0]);
+	radius = fmin(length, LONGEST);
+	factors.radius = (float) radius;
+	factors.add = code_clamp(coder->spec.metric == METRIC_L2 ? radius * radius : -sums[1]);
+	if (length <= 0)
+	{
+		/* 0 also for codes with less than 1 bit: they have no center */
+		memset(u, (int) code_widths[bits < 1 ? 0 : bits].center, n);
+		return factors;
+	}
+
+	distance->residual(x, vector, times, coder->centroid, 1 / length, dims, sums);
+	memset(x + dims, 0, (n - dims) * sizeof(float));
+	rotation_apply(coder->signs, x, n);
+	if (bits < 1)
+		groups_pack(x, bits, n, u, products);
+	else
+		round_direction(x, bits, bits == coder->spec.bits ? WIDTH_TRIALS : 1, n, u, products);
+	factors.rescale = (float) (radius / products[1]);
+	/* 1 / f^2 - 1 */
+	sums[0] = products[0] / ((double) products[1] * products[1]) - 1;
+	factors.error = sums[0] > 0 ? (float) (radius * sqrt(sums[0] / (double) (n - 1))) : 0;
+	if (coder->spec.bits == 1)
+	{
+		memcpy(x, u, n);
+		for (size_t i = 0; i < n; i++)
+			u[level_index(coder, i)] = ((uint8_t *) x)[i];
+	}
+	return factors;
+}
+
+static void
+rotated_encode(const Coder *coder, const float *vector, void *code, void *scratch)
+{
+	size_t n = coder->padded;
+	float *x = scratch;
+	uint8_t *u = (uint8_t *) (x + n);
+	Factors factors = quantize(coder, vector, coder->spec.bits, x, u);
+
+	if (coder->spec.bits == 1)
+	{
+		factors.error = 0;
+		for (size_t i = 0; i < n; i++)
+			factors.error += u[i];
+	}
+	memset(code, 0, coder->size);
+	memcpy(code, &factors, sizeof(factors));
+	if (coder->spec.bits < 1)
+		memcpy((uint8_t *) code + sizeof(factors), u, groups_size(coder->spec.bits, n));
+	else
+		distance->pack(u, (uint8_t *) code + sizeof(factors), coder->spec.bits, n);
+}
+
+static void
+rotated_decode(const Coder *coder, const void *code, float *vector, void *scratch)
+{
+	size_t n = coder->padded;
+	float *x = scratch;
+	uint8_t *u = (uint8_t *) (x + n);
+	Factors factors;
+	double square = 0;
+	double scale;
+
+	memcpy(&factors, code, sizeof(factors));
+	if (coder->spec.bits < 1)
+		groups_unpack((const uint8_t *) code + sizeof(factors), coder->spec.bits, n, (int8_t *) u);
+	else
+		distance->unpack((const uint8_t *) code + sizeof(factors), u, coder->spec.bits, n);
+	for (size_t i = 0; i < n; i++)
+	{
+		x[i] = coder->spec.bits < 1
+				   ? (float) ((int8_t *) u)[i]
+				   : (float) u[level_index(coder, i)] - code_widths[coder->spec.bits].center;
+		square += x[i] * x[i];
+	}
+	rotation_undo(coder->signs, x, n);
+
+	/* scale the levels so that x becomes the projection of the residual on x */
+	scale = factors.rescale > 0
+				? (double) factors.radius / factors.rescale * factors.radius / square
+				: 0;
+	for (size_t i = 0; i < (size_t) coder->spec.dims; i++)
+		vector[i] = code_clamp(coder->centroid[i] + scale * x[i]);
+}
+
+/*
+ * Returns the error factor of a code. 1-bit codes do not store it, so it is computed from the other
+ * factors.
+ */
+static double
+error_of(const Coder *coder, const Factors *factors)
+{
+	double rest;
+
+	if (coder->spec.bits != 1)
+		return factors->error;
+	rest = 0.25 * (double) coder->padded * factors->rescale * factors->rescale -
+		   (double) factors->radius * factors->radius;
+	return rest > 0 ? sqrt(rest / (double) (coder->padded - 1)) : 0;
+}
+
+/*
+ * Fills in a query from the factors and levels of a code. Its number of bits may differ from the
+ * coder's.
+ */
+static void
+query_levels(CodeQuery *query, const Factors *factors, double error, const uint8_t *levels,
+			 int bits)
+{
+	const Coder *coder = query->coder;
+	int32_t sum = distance->center(levels, query->data, bits, coder->padded);
+
+	query->radius = factors->radius;
+	query->error = (float) error;
+	query->add = factors->add - coder->centroid_square;
+	if (coder->spec.metric == METRIC_COSINE)
+		query->add += 1;
+	/* center() doubles levels of less than 8 bits */
+	query->is_signs = bits == 1;
+	query->scale = bits == 1   ? 2.0f / (float) coder->padded
+				   : bits == 8 ? factors->rescale
+							   : 0.5f * factors->rescale;
+	query->offset = coder->spec.bits < 1
+						? 0
+						: -code_widths[coder->spec.bits].center * (float) sum * query->scale;
+}
+
+static void
+rotated_query(CodeQuery *query, const float *vector, void *scratch)
+{
+	float *x = scratch;
+	uint8_t *u = (uint8_t *) (x + query->coder->padded);
+	Factors factors = quantize(query->coder, vector, 8, x, u);
+
+	query_levels(query, &factors, factors.error, u, 8);
+}
+
+static void
+rotated_query_code(CodeQuery *query, const void *code, void *scratch)
+{
+	const Coder *coder = query->coder;
+	Factors factors;
+
+	(void) scratch;
+	memcpy(&factors, code, sizeof(factors));
+	query_levels(query, &factors, error_of(coder, &factors),
+				 (const uint8_t *) code + sizeof(factors), coder->spec.bits);
+}
+
+/* Returns sin(pi / 2 * x) for x within [-1, 1]. The error is at most 2e-6, and 0 at both ends. */
+static inline float
+quarter_sine(float x)
+{
+	float s = x * x;
+	float y =
+		x * (1.5707963f +
+			 s * (-0.64596371f + s * (0.079689679f + s * (-0.0046737656f + s * 0.00015148419f))));
+
+	y = y > 1 ? 1 : y;
+	return y < -1 ? -1 : y;
+}
+
+/* Returns the product of the levels of a code and a query. */
+static inline float
+levels_product(const CodeQuery *query, const void *code)
+{
+	const Coder *coder = query->coder;
+	const uint8_t *levels = (const uint8_t *) code + sizeof(Factors);
+
+	return (float) distance->dot(levels, query->data, coder->spec.bits, coder->padded);
+}
+
+/* Returns the estimated product of two residuals, from that of their levels. */
+static inline double
+residual_product(const CodeQuery *query, const Factors *factors, float levels)
+{
+	float product = query->scale * levels + query->offset;
+	double limit = (double) factors->radius * query->radius;
+	double p;
+
+	p = query->is_signs ? limit * quarter_sine(product) : (double) factors->rescale * product;
+	p = p < limit ? p : limit;
+	return p > -limit ? p : -limit;
+}
+
+/*
+ * Returns the maximum error of an estimated product of residuals p: a multiple of its standard
+ * deviation. Both codes' rounding errors are spread by the rotation. Equations 14 and 16 of
+ * "RaBitQ".
+ */
+static double
+product_error(const CodeQuery *query, const Factors *factors, double p)
+{
+	const Coder *coder = query->coder;
+	double radius = factors->radius;
+	double other = query->radius;
+	double error = error_of(coder, factors);
+	double spread = error * error * (double) (coder->padded - 1); /* r^2 (1 / f^2 - 1) */
+	double product = fabs(p) - error * other;
+	double cosine = 0;
+	double angle;
+	double bound;
+
+	/*
+	 * angle = 1 - cosine^2 of the angle between the residuals, from a lower limit of the cosine:
+	 * only the part of one residual at a right angle to the other contributes to the error
+	 */
+	if (product > 0 && radius > 0 && other > 0)
+		cosine = product / radius / other;
+	angle = cosine < 1 ? 1 - cosine * cosine : 0;
+	bound = BOUND_DEVIATIONS *
+			sqrt(error * error * other * other * angle +
+				 (double) query->error * query->error * (radius * radius * angle + spread));
+	/* a rotation of few dimensions spreads rounding errors less evenly than the variance assumes */
+	if (coder->spec.dims < CODE_FEW_DIMS)
+		bound *= sqrt(CODE_FEW_DIMS / (double) coder->spec.dims);
+	return bound;
+}
+
+/*
+ * Returns the bound of the estimated distance d, which was computed from the product of residuals
+ * p.
+ */
+static float
+distance_bound(const CodeQuery *query, const Factors *factors, double p, double d)
+{
+	bool is_l2 = query->coder->spec.metric == METRIC_L2;
+	double radius = factors->radius;
+	double other = query->radius;
+	double terms =
+		is_l2 ? radius * radius + other * other : fabs((double) factors->add) + fabs(query->add);
+	double error = fmin(product_error(query, factors, p), radius * other - p) * (is_l2 ? 2 : 1);
+
+	return code_compressed_bound(d, error + BOUND_ROUNDING * (terms + fabs(p)));
+}
+
+static void
+rotated_distances(const CodeQuery *query, const void *const *codes, int n, float *dist,
+				  float *bound)
+{
+	bool is_l2 = query->coder->spec.metric == METRIC_L2;
+	double radius = query->radius;
+
+	/* a loop of its own, so that the CPU can overlap the calls */
+	for (int i = 0; i < n; i++)
+		dist[i] = levels_product(query, codes[i]);
+	for (int i = 0; i < n; i++)
+	{
+		Factors factors;
+		double p;
+		double d;
+
+		memcpy(&factors, codes[i], sizeof(factors));
+		p = residual_product(query, &factors, dist[i]);
+		d = is_l2 ? (double) factors.radius * factors.radius + radius * radius - 2 * p
+				  : (double) factors.add + query->add - p;
+		if (is_l2 && d < 0)
+			d = 0;
+		dist[i] = fabs(d) < CODE_LARGE ? (float) d : code_compressed(d);
+		if (bound != NULL)
+			bound[i] = distance_bound(query, &factors, p, d);
+	}
+}
+
+/*
+ * Returns true if the estimated squared L2 distance between the residuals is at most its own error,
+ * for all metrics.
+ */
+static bool
+rotated_within_error(const CodeQuery *query, const void *code)
+{
+	Factors factors;
+	double p;
+
+	memcpy(&factors, code, sizeof(factors));
+	p = residual_product(query, &factors, levels_product(query, code));
+	return (double) factors.radius * factors.radius + (double) query->radius * query->radius -
+			   2 * p <=
+		   2 * product_error(query, &factors, p);
+}
+
+const CodeFamily code_rotated = {
+	.encode = rotated_encode,
+	.decode = rotated_decode,
+	.query = rotated_query,
+	.query_code = rotated_query_code,
+	.distances = rotated_distances,
+	.within_error = rotated_within_error,
+};

@@ -1,0 +1,42 @@
+/*
+ * width.h: the properties of codes that depend on the number of bits a dimension.
+ *
+ * To add a width, add a row to the table in width.c, a value of the index option `bits`, and a
+ * kernel that multiplies codes of that width.
+ */
+#ifndef HNSWC_CODE_WIDTH_H
+#define HNSWC_CODE_WIDTH_H
+
+/* Number of scales among which the grid of a rotated code is chosen. */
+#define WIDTH_TRIALS 7
+/* Greatest number of bits of a quantized dimension. */
+#define CODE_MAX_PACKED 8
+
+typedef struct CodeWidth
+{
+	/*
+	 * Rotated codes (rabitq.c): a level u represents u - center. With 8 bits, level 0 is not used.
+	 * That makes the grid symmetric with 0 on it, so that centered levels fit into int8.
+	 */
+	float center;
+	/* The end of the grid in standard deviations. If it is 0, at the greatest absolute value. */
+	float clip;
+	float trials[WIDTH_TRIALS]; /* scales to try, relative to that grid, up to the first 0 */
+	/*
+	 * Scalar codes (scalar.c): the distance of the line's ends from the mean, in standard
+	 * deviations. If it is 0, the line goes from the least to the greatest element.
+	 */
+	float line_reach;
+	int line_rounds; /* number of rounds of Lloyd's iteration */
+	/*
+	 * Number of candidates that a search of a graph queues in addition to the rows that it may
+	 * return; with less than 4 bits, in addition to its pool. The coarser the codes, the farther
+	 * down their order a true neighbour may be.
+	 */
+	int runners_up;
+} CodeWidth;
+
+/* By the number of bits. If there are no codes with that number, all fields are 0. */
+extern const CodeWidth code_widths[CODE_MAX_PACKED + 1];
+
+#endif /* HNSWC_CODE_WIDTH_H */

@@ -1,0 +1,256 @@
+/*
+ * chain_shape.c: the relation between a chain's value and its distance; see chain.h.
+ *
+ * A step that is monotonic on an interval maps its ends to the ends of the interval of its results.
+ * chain_shape() follows the steps in this way, from all distances that the metric has to all values
+ * of the chain. The limits decide whether a step is monotonic: c / x is for x > 0, but not if x may
+ * be 0. Rounding is monotonic, so a step with rounding is as well.
+ *
+ * chain_farthest() computes the value for single distances, to find by bisection where a condition
+ * on the value ceases to be true.
+ */
+#include "postgres.h"
+
+#include <float.h>
+#include <math.h>
+
+#include "catalog/pg_type.h"
+#include "quantize/metric.h"
+#include "query/chain.h"
+
+/* Maximum relative rounding error of a step. A float8 that is cast to numeric keeps 15 digits. */
+#define STEP_ROUNDING 1e-14
+/* The maximum for a step of type float4, of which a cast to numeric keeps 6 digits. */
+#define FLOAT4_ROUNDING 1e-5
+
+/* Returns true if a step with the operand c is monotonic for inputs of at least `least`. */
+static bool
+is_monotonic(const Step *step, double c, double least)
+{
+	switch (step->kind)
+	{
+		case STEP_ADD:
+		case STEP_SUBTRACT:
+		case STEP_SUBTRACT_FROM:
+			return !isinf(c);
+		case STEP_MULTIPLY:
+		case STEP_DIVIDE:
+			/* the sign of c decides the direction, so c has to be known */
+			return isfinite(c) && c != 0;
+		case STEP_DIVIDE_INTO:
+			return isfinite(c) && c != 0 && least > 0;
+		case STEP_POWER:
+			return isfinite(c) && c != 0 && (c > 0 ? least >= 0 : least > 0);
+		case STEP_LN:
+			return least > 0;
+		default:
+			return true;
+	}
+}
+
+/*
+ * Returns the result of a monotonic step for the input x, without rounding. Negative inputs of
+ * steps that need positive ones are rounding errors, and count as 0.
+ */
+static double
+step_result(const Step *step, double c, double x)
+{
+	switch (step->kind)
+	{
+		case STEP_ADD:
+			return x + c;
+		case STEP_SUBTRACT:
+			return x - c;
+		case STEP_SUBTRACT_FROM:
+			return c - x;
+		case STEP_NEGATE:
+			return -x;
+		case STEP_MULTIPLY:
+			return x * c;
+		case STEP_DIVIDE:
+			return x / c;
+		case STEP_DIVIDE_INTO:
+			return c / Max(x, 0.0);
+		case STEP_SQRT:
+			return sqrt(Max(x, 0.0));
+		case STEP_POWER:
+			return pow(Max(x, 0.0), c);
+		case STEP_EXP:
+			return exp(x);
+		case STEP_LN:
+			return log(Max(x, 0.0));
+		case STEP_GREATEST: /* fmax() and fmin() ignore a NaN, as greatest() ignores a null */
+			return fmax(x, c);
+		case STEP_LEAST:
+			return fmin(x, c);
+		case STEP_CAST:
+		case STEP_COALESCE: /* an index has no rows whose distance is null */
+		case STEP_ROUND:
+			return x;
+	}
+	pg_unreachable();
+}
+
+/* Sets the limits of *shape to those of a step's results. */
+static void
+follow_limits(const Step *step, double c, Shape *shape)
+{
+	/* the direction of a sum, greatest() or least() does not depend on c */
+	double any = isnan(c) ? 0 : c;
+	double first = step_result(step, any, shape->least);
+	double last = step_result(step, any, shape->greatest);
+
+	if (first > last)
+		shape->decreasing = !shape->decreasing;
+	shape->least = Min(first, last);
+	shape->greatest = Max(first, last);
+	if (step->kind == STEP_COALESCE)
+	{
+		shape->least = fmin(shape->least, c);
+		shape->greatest = fmax(shape->greatest, c);
+	}
+	else if (step->kind == STEP_ROUND || (step->operand != NULL && isnan(c)))
+	{
+		shape->least = step->kind == STEP_ROUND && shape->least >= 0 ? 0 : -INFINITY;
+		shape->greatest = INFINITY;
+	}
+	else if (step->type == FLOAT4OID)
+	{
+		shape->least = (float) shape->least;
+		shape->greatest = (float) shape->greatest;
+	}
+}
+
+bool
+chain_shape(const Chain *chain, const double *operands, Shape *shape)
+{
+	const CodeMetricFacts *metric = &code_metrics[chain->call.function.element->metric];
+
+	*shape = (Shape){.least = metric->least, .greatest = metric->greatest, .nulls = NULLS_STAY};
+	for (int i = chain->nsteps - 1; i >= 0; i--)
+	{
+		const Step *step = &chain->steps[i];
+		double c = operands[i];
+		double nearest = shape->decreasing ? shape->greatest : shape->least;
+
+		if (!is_monotonic(step, c, shape->least))
+			return false;
+		follow_limits(step, c, shape);
+		Assert(shape->least <= shape->greatest);
+		/*
+		 * greatest() and least() give many rows the same value; check whether these are the nearest
+		 * rows
+		 */
+		if (step->kind == STEP_ROUND ||
+			(step->kind == STEP_GREATEST && !shape->decreasing && !(c <= nearest)) ||
+			(step->kind == STEP_LEAST && shape->decreasing && !(c >= nearest)))
+			shape->coarse = true;
+		/* these replace null by c, which may be unknown */
+		if (shape->nulls == NULLS_STAY && (step->kind == STEP_GREATEST ||
+										   step->kind == STEP_LEAST || step->kind == STEP_COALESCE))
+			shape->nulls = (shape->decreasing ? c <= shape->least : c >= shape->greatest)
+							   ? NULLS_LAST
+							   : NULLS_ANYWHERE;
+	}
+	return true;
+}
+
+/* Returns the maximum rounding error of a step's result. */
+static double
+step_error(const Step *step, double result)
+{
+	if (isinf(result))
+		return 0;
+	return step->type == FLOAT4OID ? FLOAT4_ROUNDING * fabs(result) + FLT_MIN
+								   : STEP_ROUNDING * fabs(result);
+}
+
+/* Returns an upper limit for the result of round(x, c) or trunc(x, c), whichever way ties go. */
+static double
+greatest_rounded(const Step *step, double c, double x)
+{
+	double unit = step->operand == NULL ? 1 : pow(10, -c);
+	double units = x / unit;
+
+	if (!isfinite(units) || !isnormal(unit))
+		return isinf(unit) ? INFINITY : x + unit;
+	units += STEP_ROUNDING * fabs(units);
+	return unit * (step->truncates ? trunc(units) : floor(units + 0.5));
+}
+
+/*
+ * Returns true if a row at this distance may have a value of at most `bound` (is_less), or at least
+ * `bound`.
+ */
+static bool
+may_pass(const Chain *chain, const double *operands, bool is_less, double bound, double distance)
+{
+	double least = distance;
+	double greatest = distance;
+
+	for (int i = chain->nsteps - 1; i >= 0; i--)
+	{
+		const Step *step = &chain->steps[i];
+		double first = step_result(step, operands[i], least);
+		double last = step_result(step, operands[i], greatest);
+
+		least = Min(first, last);
+		greatest = Max(first, last);
+		if (step->kind == STEP_ROUND)
+		{
+			least = -greatest_rounded(step, operands[i], -least);
+			greatest = greatest_rounded(step, operands[i], greatest);
+		}
+		least -= step_error(step, least);
+		greatest += step_error(step, greatest);
+	}
+	return is_less ? least <= bound : greatest >= bound;
+}
+
+/* Returns the position of a number in the order of all float8 values; 0 for 0. */
+static int64
+position_of(double value)
+{
+	int64 bits;
+
+	memcpy(&bits, &value, sizeof(bits));
+	return bits >= 0 ? bits : PG_INT64_MIN - bits;
+}
+
+static double
+value_at(int64 position)
+{
+	int64 bits = position >= 0 ? position : PG_INT64_MIN - position;
+	double value;
+
+	memcpy(&value, &bits, sizeof(value));
+	return value;
+}
+
+double
+chain_farthest(const Chain *chain, const double *operands, bool is_less, double bound)
+{
+	const CodeMetricFacts *metric = &code_metrics[chain->call.function.element->metric];
+	Shape shape;
+	int64 near;
+	int64 far;
+
+	if (isnan(bound) || !chain_shape(chain, operands, &shape) ||
+		may_pass(chain, operands, is_less, bound, metric->greatest))
+		return INFINITY;
+	if (!may_pass(chain, operands, is_less, bound, metric->least))
+		return -INFINITY;
+	near = position_of(metric->least);
+	far = position_of(metric->greatest);
+	while (near + 1 < far)
+	{
+		/* the mean, without an overflow */
+		int64 middle = (near & far) + ((near ^ far) >> 1);
+
+		if (may_pass(chain, operands, is_less, bound, value_at(middle)))
+			near = middle;
+		else
+			far = middle;
+	}
+	return value_at(near);
+}

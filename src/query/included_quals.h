@@ -1,0 +1,178 @@
+/*
+ * included_quals.h: tests conditions on an index's included columns within the index.
+ *
+ * An index on (embedding, created_at) stores created_at in its nodes (column/included_columns.h),
+ * so a search can drop a row without reading it from the table. The index tests those parts of a
+ * scan's filter that compare an included column with a value by =, <>, <, <=, >, >=, IN or = ANY,
+ * as well as IS [NOT] NULL and boolean columns. The executor applies the whole filter again. So a
+ * test may pass a row that the filter drops, but it never drops a row that the filter passes.
+ *
+ * Every test has the same form: the column's value, as an integer, is in a range or in a list.
+ */
+#ifndef HNSWC_INCLUDED_TESTS_H
+#define HNSWC_INCLUDED_TESTS_H
+
+#include "postgres.h"
+
+#include <math.h>
+
+#include "column/included_columns.h"
+#include "nodes/execnodes.h"
+
+/*
+ * The stored form of an included value. included_number() converts it to an integer that sorts like
+ * the value.
+ */
+typedef enum IncludedKind
+{
+	INCLUDED_NONE, /* the type cannot be tested */
+	INCLUDED_BYTE, /* unsigned */
+	INCLUDED_INT2,
+	INCLUDED_INT4,
+	INCLUDED_INT8,
+	INCLUDED_UINT4, /* OIDs, enums and hashes */
+	INCLUDED_FLOAT4,
+	INCLUDED_FLOAT8,
+} IncludedKind;
+
+typedef struct IncludedTest
+{
+	int column;    /* index among the included columns, from 0 */
+	uint16 offset; /* of the column's value, in bytes from the start of the row's included values */
+	IncludedKind kind;
+	bool null_passes; /* the test is IS NULL: only null passes */
+	/* Range of the integers that pass, inclusive. If `negated`, all others pass. */
+	int64 first;
+	int64 last;
+	int64 *numbers; /* sorted; if not NULL, only these numbers of the range pass */
+	int n;
+	bool negated;
+
+	/*
+	 * The expression that included_tests_start() computes the range or list from. NULL for IS [NOT]
+	 * NULL, whose range never changes.
+	 */
+	Expr *value;
+	ExprState *state;
+	int strategy; /* btree strategy number of `column operator value` */
+	bool is_array;
+	Oid column_type;
+	Oid value_type; /* of the array's elements if is_array */
+	IncludedKind value_kind;
+	FmgrInfo *hash; /* the column's hash function; NULL if the index stores the value itself */
+	Oid collation;  /* of the hash */
+} IncludedTest;
+
+typedef struct IncludedTests
+{
+	PlanState *node;
+	int n;
+	IncludedTest *tests;
+} IncludedTests;
+
+/*
+ * Returns the tests for the filter of an index scan's node. Returns NULL if there are none, if
+ * `node` is NULL or another kind of node, and if the included columns' types have changed since the
+ * index was built. The result is allocated for as long as the query runs.
+ */
+extern IncludedTests *included_tests_find(PlanState *node, Relation index, const IndexState *state);
+
+/*
+ * Evaluates the expressions that columns are compared with. Call it when a scan starts or restarts,
+ * in a memory context that lives until the next call.
+ */
+extern void included_tests_start(IncludedTests *tests);
+
+/*
+ * Returns true if scans of the index would test a condition within the index. relid is the table's
+ * number in the condition's query. The caller holds a lock on the table.
+ */
+extern bool included_tests_condition(Relation index, Index relid, Node *condition);
+
+/*
+ * Converts a float to an integer that sorts like it. -0 becomes 0, and NaN is greater than all
+ * other values.
+ */
+static inline int64
+sortable_float(double value)
+{
+	int64 bits;
+
+	if (unlikely(isnan(value)))
+		return PG_INT64_MAX;
+	memcpy(&bits, &value, sizeof(bits));
+	return bits < 0 ? PG_INT64_MIN - bits : bits;
+}
+
+/* Converts a stored value to an integer that sorts like it. `from` need not be aligned. */
+static inline int64
+included_number(IncludedKind kind, const char *from)
+{
+	union
+	{
+		int16 int2;
+		int32 int4;
+		int64 int8;
+		uint32 uint4;
+		float float4;
+		double float8;
+	} value;
+
+	switch (kind)
+	{
+		case INCLUDED_BYTE:
+			return *(const uint8 *) from;
+		case INCLUDED_INT2:
+			memcpy(&value.int2, from, sizeof(value.int2));
+			return value.int2;
+		case INCLUDED_INT4:
+			memcpy(&value.int4, from, sizeof(value.int4));
+			return value.int4;
+		case INCLUDED_INT8:
+			memcpy(&value.int8, from, sizeof(value.int8));
+			return value.int8;
+		case INCLUDED_UINT4:
+			memcpy(&value.uint4, from, sizeof(value.uint4));
+			return value.uint4;
+		case INCLUDED_FLOAT4:
+			memcpy(&value.float4, from, sizeof(value.float4));
+			return sortable_float(value.float4);
+		case INCLUDED_FLOAT8:
+			memcpy(&value.float8, from, sizeof(value.float8));
+			return sortable_float(value.float8);
+		case INCLUDED_NONE:
+			break;
+	}
+	pg_unreachable();
+}
+
+/* Returns true if a number is in test->numbers, which must not be NULL. */
+extern bool included_list_has(const IncludedTest *test, int64 number);
+
+/*
+ * Returns true if a row passes all tests. `values` are its included values, in the form in which
+ * index nodes store them.
+ */
+static inline bool
+included_tests_pass(const IncludedTests *tests, const char *values)
+{
+	for (int i = 0; i < tests->n; i++)
+	{
+		const IncludedTest *test = &tests->tests[i];
+		int64 number;
+
+		if (test->null_passes || included_is_null(values, test->column))
+		{
+			if (test->null_passes && included_is_null(values, test->column))
+				continue;
+			return false;
+		}
+		number = included_number(test->kind, values + test->offset);
+		if (((number >= test->first) & (number <= test->last) &&
+			 (test->numbers == NULL || included_list_has(test, number))) == test->negated)
+			return false;
+	}
+	return true;
+}
+
+#endif /* HNSWC_INCLUDED_TESTS_H */

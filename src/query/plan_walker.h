@@ -1,0 +1,20 @@
+/*
+ * plan_walker.h: visits all nodes of a finished plan.
+ */
+#ifndef HNSWC_PLANS_H
+#define HNSWC_PLANS_H
+
+#include "postgres.h"
+
+#include "nodes/plannodes.h"
+
+/* Called with a plan node. May replace it by setting *plan to another node, but not to NULL. */
+typedef void (*PlanVisitor)(Plan **plan, void *arg);
+
+/*
+ * Calls visit for each node of a statement's plan and its subplans. A node is visited before its
+ * inputs; if visit replaces it, the inputs of the new node are visited.
+ */
+extern void plans_visit(PlannedStmt *stmt, PlanVisitor visit, void *arg);
+
+#endif /* HNSWC_PLANS_H */

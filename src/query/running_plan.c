@@ -1,0 +1,226 @@
+/*
+ * running_plan.c: finds the plan nodes around a running index scan.
+ *
+ * PostgreSQL tells an access method the order that a scan has to return, and nothing else. A search
+ * performs better if it also knows the LIMIT, and how many rows pass filters and joins. So a hook
+ * remembers the query that is running, and running_nodes() searches its plan for the scan and for
+ * the LIMIT above it. The scan sorts that many rows before it returns the first. It still returns
+ * more rows if the executor asks for them.
+ */
+#include "postgres.h"
+
+#include "compat.h"
+#include "executor/executor.h"
+#include "nodes/nodeFuncs.h"
+#include "query/expression.h"
+#include "query/running_plan.h"
+#include "tcop/pquery.h"
+
+/* A query that the executor runs. */
+typedef struct RunningQuery
+{
+	QueryDesc *query;
+	double rows; /* that a cursor fetches; ALL_ROWS for other queries */
+} RunningQuery;
+
+/* The innermost one: a query can call functions that run other queries. */
+static RunningQuery running;
+static ExecutorRun_hook_type previous_executor_run = NULL;
+static ExecutorFinish_hook_type previous_executor_finish = NULL;
+
+typedef struct NodeLookup
+{
+	IndexScanDesc scan;
+	ScanNodes found;
+	PlanState *child; /* the highest node so far that returns the scan's rows; NULL when done */
+} NodeLookup;
+
+/* Returns the subquery in an expression of `node` whose plan is `child`, or NULL. */
+static const SubPlan *
+find_subplan(const PlanState *node, const PlanState *child)
+{
+	ListCell *cell;
+
+	foreach (cell, list_concat_copy(node->initPlan, node->subPlan))
+		if (lfirst_node(SubPlanState, cell)->planstate == child)
+			return lfirst_node(SubPlanState, cell)->subplan;
+	return NULL;
+}
+
+/* Returns true if the results of window functions depend on all rows. */
+static bool
+window_reads_all(const WindowAggState *window)
+{
+	const WindowAgg *plan = (const WindowAgg *) window->ss.ps.plan;
+
+	return (plan->frameOptions & FRAMEOPTION_END_UNBOUNDED_FOLLOWING) ||
+		   (window->numaggs > 0 && plan->ordNumCols == 0 &&
+			!(plan->frameOptions & FRAMEOPTION_ROWS)) ||
+		   has_forward_window_function((Node *) plan->plan.targetlist);
+}
+
+/*
+ * Returns the number of a child's rows that a node reads at least, whatever is above the node: 1 or
+ * ALL_ROWS. Returns 0 if that depends on the nodes above.
+ */
+static double
+rows_read_by(const PlanState *node, const PlanState *child)
+{
+	const SubPlan *subplan = find_subplan(node, child);
+	const WindowAggState *window = (const WindowAggState *) node;
+
+	if (subplan != NULL)
+		return subplan->subLinkType == EXISTS_SUBLINK ? 1 : ALL_ROWS;
+	switch (nodeTag(node))
+	{
+		case T_SortState:
+		case T_HashState:
+		case T_ModifyTableState:
+			return ALL_ROWS;
+		case T_AggState:
+			return ((const AggState *) node)->aggstrategy == AGG_SORTED ? 0 : ALL_ROWS;
+		case T_NestLoopState:
+			if (child == outerPlanState(node))
+				return 0;
+			return ((const JoinState *) node)->single_match ||
+						   ((const JoinState *) node)->jointype == JOIN_ANTI
+					   ? 1
+					   : ALL_ROWS;
+		case T_WindowAggState:
+			if (window_reads_all(window))
+				return ALL_ROWS;
+			return window->runcondition != NULL ? 1 : 0;
+		default:
+			return 0;
+	}
+}
+
+/* Notes what a node above the scan does with the rows of lookup->child. */
+static void
+pass_node(NodeLookup *lookup, PlanState *node)
+{
+	ScanNodes *found = &lookup->found;
+	const PlanState *child = lookup->child;
+	bool is_join = IsA(node, NestLoopState);
+
+	found->rows = rows_read_by(node, child);
+	if (found->rows == 0 && IsA(node, LimitState) && ((LimitState *) node)->limitCount != NULL)
+		found->limit = (LimitState *) node;
+	lookup->child = found->rows > 0 || found->limit != NULL ? NULL : node;
+	if (lookup->child == NULL)
+		return;
+	found->is_direct &= is_join || IsA(node, SubqueryScanState) || IsA(node, LockRowsState) ||
+						IsA(node, ResultState);
+	found->may_drop |= is_join || node->qual != NULL;
+	if (IsA(node, MergeAppendState))
+		found->fraction *= Min(child->plan->plan_rows / Max(node->plan->plan_rows, 1), 1);
+}
+
+/* Returns the copy of its plan by which a node checks a concurrently updated row, or NULL. */
+static PlanState *
+recheck_plan(const PlanState *node)
+{
+	if (IsA(node, ModifyTableState))
+		return ((const ModifyTableState *) node)->mt_epqstate.recheckplanstate;
+	return IsA(node, LockRowsState) ? ((const LockRowsState *) node)->lr_epqstate.recheckplanstate
+									: NULL;
+}
+
+/* Searches a plan for the scan, and on the way back for the node that decides when it ends. */
+static bool
+find_nodes(PlanState *node, void *arg)
+{
+	NodeLookup *lookup = arg;
+
+	if (node == NULL)
+		return false;
+	if (node == lookup->found.node ||
+		(IsA(node, IndexScanState) && ((IndexScanState *) node)->iss_ScanDesc == lookup->scan))
+		lookup->found.node = lookup->child = node;
+	else if (!planstate_tree_walker(node, find_nodes, arg) && !find_nodes(recheck_plan(node), arg))
+		return false;
+	else if (lookup->child != NULL)
+		pass_node(lookup, node);
+	return true;
+}
+
+ScanNodes
+running_nodes(IndexScanDesc scan, PlanState *filtered)
+{
+	NodeLookup lookup = {scan, {.node = filtered, .is_direct = true, .fraction = 1, .rows = 1}};
+	ScanNodes *found = &lookup.found;
+
+	Assert(scan != NULL);
+	if (running.query != NULL && find_nodes(running.query->planstate, &lookup) &&
+		lookup.child != NULL)
+	{
+		found->rows = running.rows;
+		found->is_fetched = true;
+	}
+	found->is_direct &= found->limit != NULL;
+	if (found->node != NULL)
+		/* a filtered scan has the distance as its first expression: see planner/filtered.h */
+		found->order = linitial_node(
+			OpExpr, filtered != NULL ? castNode(CustomScan, filtered->plan)->custom_exprs
+									 : castNode(IndexScan, found->node->plan)->indexorderbyorig);
+	return *found;
+}
+
+double
+running_fetched_rows(void)
+{
+	return running.rows;
+}
+
+static void
+run_query(EXECUTOR_RUN_PARAMETERS)
+{
+	RunningQuery outer = running;
+	/* other portals may be fetched in parts, too, but they are planned to return all rows */
+	bool is_cursor = ActivePortal != NULL && ActivePortal->queryDesc == query &&
+					 (ActivePortal->cursorOptions & CURSOR_OPT_FAST_PLAN);
+
+	running = (RunningQuery){query, is_cursor && count > 0 ? (double) count : ALL_ROWS};
+	PG_TRY();
+	{
+		if (previous_executor_run)
+			previous_executor_run(EXECUTOR_RUN_ARGUMENTS);
+		else
+			standard_ExecutorRun(EXECUTOR_RUN_ARGUMENTS);
+	}
+	PG_FINALLY();
+	{
+		running = outer;
+	}
+	PG_END_TRY();
+}
+
+/* WITH queries that change rows, and whose results were not read, run when the query finishes. */
+static void
+finish_query(QueryDesc *query)
+{
+	RunningQuery outer = running;
+
+	running = (RunningQuery){query, ALL_ROWS};
+	PG_TRY();
+	{
+		if (previous_executor_finish)
+			previous_executor_finish(query);
+		else
+			standard_ExecutorFinish(query);
+	}
+	PG_FINALLY();
+	{
+		running = outer;
+	}
+	PG_END_TRY();
+}
+
+void
+running_init(void)
+{
+	previous_executor_run = ExecutorRun_hook;
+	ExecutorRun_hook = run_query;
+	previous_executor_finish = ExecutorFinish_hook;
+	ExecutorFinish_hook = finish_query;
+}
