@@ -6,7 +6,7 @@
     vectors.py fvecs FILE [N]      the first N vectors of an .fvecs file; their names are their numbers
     vectors.py kth FILE K [N]      no vectors, but the K-th nearest row of each query from an .ivecs file, as text; numbers start at 1
 
-The vector of a word depends on its spelling. Each group of 2, 3 or 4 neighbouring letters is hashed to one of 256 dimensions and
+The vector of a word depends on its spelling. Each group of 2, 3 or 4 neighboring letters is hashed to one of 256 dimensions and
 a sign, and added there. So words with similar spelling have a small cosine distance.
 """
 import array
@@ -36,7 +36,7 @@ def vector_of(word):
 
 
 def misspell(word, rng):
-    """Swaps two neighbouring letters, or omits or doubles one."""
+    """Swaps two neighboring letters, or omits or doubles one."""
     at = rng.randrange(1, len(word) - 1)
     return rng.choice((word[:at] + word[at + 1] + word[at] + word[at + 2:],
                        word[:at] + word[at + 1:],

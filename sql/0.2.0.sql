@@ -1,7 +1,7 @@
 -- Objects that 0.2.0 adds to 0.1.0, with their comments. Part of the scripts that create and that upgrade the extension.
 -- To change an object that 0.1.0 has, change its own part and sql/0.1.0--0.2.0.sql.
 
--- checks an index for damage
+-- checks an index for corruption
 
 CREATE FUNCTION hnsw_check(index regclass, heapallindexed boolean DEFAULT false, searches integer DEFAULT 1000,
 	OUT element_pages bigint, OUT upper_pages bigint, OUT duplicate_pages bigint, OUT vector_pages bigint,
@@ -10,7 +10,7 @@ CREATE FUNCTION hnsw_check(index regclass, heapallindexed boolean DEFAULT false,
 	OUT links bigint, OUT unreachable bigint, OUT searched bigint, OUT found double precision, OUT heap_rows bigint)
 	AS 'MODULE_PATHNAME' LANGUAGE C VOLATILE PARALLEL UNSAFE;
 
-COMMENT ON FUNCTION hnsw_check(regclass, boolean, integer) IS 'checks an hnsw index for damage';
+COMMENT ON FUNCTION hnsw_check(regclass, boolean, integer) IS 'checks an hnsw index for corruption';
 
 -- functions that look at indexes and scans: src/observe
 

@@ -1,25 +1,25 @@
 /*
  * cacheline.h: memory that is aligned to the CPU's cache lines, and prefetching of cache lines.
  */
-#ifndef HNSWC_MEMORY_H
-#define HNSWC_MEMORY_H
+#ifndef HNSWC_CACHELINE_H
+#define HNSWC_CACHELINE_H
 
 #include "postgres.h"
 
 #include "utils/memutils.h"
 
 /* Bytes in a cache line. */
-#define LINE_SIZE 64
+#define CACHELINE_SIZE 64
 
 /*
  * Allocates memory that begins with a cache line, as the code layer needs it. It must not be passed
  * to pfree() or repalloc(); it is freed with the current memory context.
  */
 static inline void *
-palloc_on_line(Size size)
+cacheline_alloc(Size size)
 {
-	return (void *) TYPEALIGN(LINE_SIZE,
-							  MemoryContextAllocHuge(CurrentMemoryContext, size + LINE_SIZE));
+	return (void *) TYPEALIGN(CACHELINE_SIZE,
+							  MemoryContextAllocHuge(CurrentMemoryContext, size + CACHELINE_SIZE));
 }
 
 /*
@@ -42,12 +42,12 @@ prefetch_bytes(const void *from, Size size)
 {
 	const char *end = (const char *) from + size;
 
-	for (const char *line = (const char *) TYPEALIGN_DOWN(LINE_SIZE, from); line < end;
-		 line += LINE_SIZE)
+	for (const char *line = (const char *) TYPEALIGN_DOWN(CACHELINE_SIZE, from); line < end;
+		 line += CACHELINE_SIZE)
 	{
 		prefetch_line(line);
 		__asm__ volatile("");
 	}
 }
 
-#endif /* HNSWC_MEMORY_H */
+#endif /* HNSWC_CACHELINE_H */

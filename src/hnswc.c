@@ -6,8 +6,6 @@
  */
 #include "postgres.h"
 
-#include <limits.h>
-
 #include "access/parallel.h"
 #include "access/xact.h"
 #include "am/am.h"
@@ -29,7 +27,6 @@ PG_MODULE_MAGIC;
 
 extern PGDLLEXPORT void _PG_init(void);
 
-int hnsw_seed = 0;
 static int simd_level = DISTANCE_AUTO;
 
 /* In the order of DistanceLevel. */
@@ -117,15 +114,13 @@ _PG_init(void)
 		simd_level_assign, simd_level_show);
 	MarkGUCPrefixReserved("hnswc");
 	/* these define settings, so they come before settings_init() reserves the prefix "hnsw" */
-	DefineCustomIntVariable("hnsw.seed",
-							"Sets the seed of the random choices of builds and inserts.", NULL,
-							&hnsw_seed, 0, 0, INT_MAX, PGC_USERSET, 0, NULL, NULL, NULL);
+	seed_init();
 	buffers_init();
-	planner_init();
+	hooks_init();
 	counters_init();
-	explain_init();
+	observe_explain_init();
 	if (settings)
 		settings_init();
 	options_init();
-	index_state_init(options_shape_is_possible);
+	state_init(options_shape_is_possible);
 }

@@ -12,8 +12,11 @@
 #include "common/pg_prng.h"
 #include "storage/itemptr.h"
 
-/* The setting hnsw.seed; defined in hnswc.c. */
+/* The setting hnsw.seed. */
 extern int hnsw_seed;
+
+/* Defines the setting. Called once, when the library is loaded. */
+extern void seed_init(void);
 
 /* Returns a generator whose sequence depends only on the seed and on `salt`. */
 static inline pg_prng_state

@@ -1,12 +1,12 @@
 /*
  * am.h: the access methods hnsw and ivfflat: callbacks, options and settings. See the README.
  *
- * handler.c   hnswhandler(), ivfflathandler(): the tables of callbacks; which indexes are ours
- * options.c   options of an index      settings.c  settings of a session
- * am_build.c     CREATE INDEX             am_insert.c    INSERT, UPDATE
- * am_scan.c      ORDER BY                 am_validate.c  operator classes
- * observe/open_index.c     an index that a user names
- * planner/range_selectivity.c    an estimate of the rows within a distance
+ * handler.c      hnswhandler(), ivfflathandler(): the tables of callbacks; which indexes are ours
+ * am_*.c         the callbacks for builds, inserts, scans, VACUUM and operator classes
+ * options.c      options of an index
+ * settings.c     settings of a session
+ * calibration.c  the measured recall of an index
+ * counters.c     what a scan did
  */
 #ifndef HNSWC_AM_H
 #define HNSWC_AM_H
@@ -15,12 +15,12 @@
 
 #include "access/amapi.h"
 #include "access/genam.h"
+#include "am/counters.h"
 #include "quantize/quantizer.h"
 #include "node/node.h"
 #include "nodes/execnodes.h"
 #include "nodes/pathnodes.h"
-#include "scan/counters.h"
-#include "scan/settings.h"
+#include "scan/scan_settings.h"
 
 #define HNSWC_DEFAULT_M 16
 #define HNSWC_MIN_M GRAPH_MIN_M
@@ -66,35 +66,26 @@ typedef struct HnswOptions
 /* handler.c */
 
 /* Returns true if the index is one of this library's access methods. */
-extern bool own_index(const IndexOptInfo *index);
-extern bool own_relation(Relation index);
+extern bool handler_owns_index(const IndexOptInfo *index);
+extern bool handler_owns_relation(Relation index);
 /* Returns true if the index with this OID is ours. Locks the index for the time of the call. */
-extern bool own_index_oid(Oid index);
+extern bool handler_owns_oid(Oid index);
 /*
  * Returns true if an index of ours, which the planner holds a lock on, has the format of another
  * release: then it cannot be used.
  */
-extern bool own_is_outdated(const IndexOptInfo *index);
+extern bool handler_is_outdated(const IndexOptInfo *index);
 /* Returns true if an index of ours, which the planner holds a lock on, is one of ivfflat. */
-extern bool own_lists(const IndexOptInfo *index);
+extern bool handler_has_lists(const IndexOptInfo *index);
 /*
  * Returns the number of an index's vector column, counted from 0. The columns before it are key
  * columns. For the planner, those after it are like INCLUDE columns: see key_index_describe().
  */
 static inline int
-own_vector_column(const IndexOptInfo *index)
+handler_vector_column(const IndexOptInfo *index)
 {
 	return index->nkeycolumns - 1;
 }
-
-/* observe/open_index.c */
-
-/*
- * Opens an index that a user has named, and its table. Raises an error if the relation is not an
- * index of this access method, or cannot be read at the moment. The locks, AccessShareLock on both,
- * stay until the end of the transaction.
- */
-extern Relation named_index_open(Oid index, Relation *table);
 
 /* settings.c */
 
@@ -110,12 +101,16 @@ extern void settings_check_ours(void);
  * if it is set, otherwise the index's option, otherwise the default.
  */
 extern ScanSettings settings_of(Relation index);
+/* calibration.c */
+
+/* Raises an error unless this is a valid value of the option "calibration", or NULL. */
+extern void calibration_check(const char *calibration);
+
 /*
- * Checks the value of the index option "calibration": pairs of an ef_search and the recall that was
- * measured with it, as "40:0.95,80:0.98", ascending. Raises an error if it is anything else. NULL
- * is allowed.
+ * Returns the smallest ef_search with which hnsw_calibrate() has measured the recall, or the
+ * largest that it has measured if none is enough.
  */
-extern void settings_check_calibration(const char *calibration);
+extern int calibration_width(const char *calibration, double recall);
 
 /* options.c */
 
@@ -152,15 +147,24 @@ extern bool options_shape_is_possible(Relation index, const IndexShape *shape);
 /* am_build.c: the callbacks ambuild and ambuildempty */
 extern IndexBuildResult *hnswbuild(Relation heap, Relation index, IndexInfo *indexInfo);
 extern void hnswbuildempty(Relation index);
-extern IndexBulkDeleteResult *ivfflatvacuumcleanup(IndexVacuumInfo *info,
-												   IndexBulkDeleteResult *stats);
 
 /* am_insert.c: the callback aminsert */
 extern bool hnswinsert(Relation index, Datum *values, bool *isnull, ItemPointer heap_tid,
 					   Relation heap, IndexUniqueCheck checkUnique, bool indexUnchanged,
 					   IndexInfo *indexInfo);
 
-/* am_scan.c: the callbacks amrescan, amgettuple and amendscan */
+/* am_vacuum.c: the callbacks ambulkdelete and amvacuumcleanup */
+extern IndexBulkDeleteResult *hnswbulkdelete(IndexVacuumInfo *info, IndexBulkDeleteResult *stats,
+											 IndexBulkDeleteCallback callback,
+											 void *callback_state);
+extern IndexBulkDeleteResult *hnswvacuumcleanup(IndexVacuumInfo *info,
+												IndexBulkDeleteResult *stats);
+extern IndexBulkDeleteResult *ivfflatvacuumcleanup(IndexVacuumInfo *info,
+												   IndexBulkDeleteResult *stats);
+
+/* am_scan.c: the callbacks of scans */
+extern IndexScanDesc hnswbeginscan(Relation index, int nkeys, int norderbys);
+extern IndexScanDesc ivfflatbeginscan(Relation index, int nkeys, int norderbys);
 extern void hnswrescan(IndexScanDesc scan, ScanKey keys, int nkeys, ScanKey orderbys,
 					   int norderbys);
 extern bool hnswgettuple(IndexScanDesc scan, ScanDirection dir);
@@ -170,21 +174,6 @@ extern void hnswendscan(IndexScanDesc scan);
  * ours, or if it has not been scanned.
  */
 extern bool scan_counters(IndexScanDesc scan, ScanCounters *counters);
-/* The counters of the scan that ended last in this session. */
-extern ScanCounters last_scan;
-
-/* Defines the setting hnsw.log_min_duration. */
-extern void counters_init(void);
-/* Returns a constant string that names the scan's strategy, such as "graph". */
-extern const char *counters_strategy(const ScanCounters *counters);
-
-/* planner/range_selectivity.c */
-/*
- * Estimates the number of an index's rows within a distance of a vector, measured by the index's
- * operator. The caller holds a lock on the index. Raises the errors of a scan.
- */
-extern double index_rows_within(Relation index, Datum query, double distance);
-
 /* planner/cost.c: the callback amcostestimate */
 extern void hnswcostestimate(PlannerInfo *root, IndexPath *path, double loop_count,
 							 Cost *indexStartupCost, Cost *indexTotalCost,

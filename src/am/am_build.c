@@ -12,7 +12,7 @@
 #include "build/build.h"
 #include "cacheline.h"
 #include "miscadmin.h"
-#include "vacuum/graph_vacuum.h"
+#include "vacuum/statistics.h"
 
 /*
  * Writes the pages of an index without rows. The codes are trained with a sample of the table's
@@ -26,13 +26,13 @@ create_pages(Relation heap, Relation index, IndexInfo *info, ForkNumber fork, bo
 	void *params;
 
 	options_shape(index, &shape);
-	params = palloc_on_line(code_params_size(&shape.spec));
+	params = cacheline_alloc(code_params_size(&shape.spec));
 	sample = build_sample(info != NULL ? heap : NULL, index, info, &shape);
 	build_train(sample, &shape, params);
 	if (shape.nlists > 0)
 		params = build_lists(sample, &shape, params);
 	shape.map_stride = options_of(index)->row_map ? build_map_stride(sample, heap, index) : 0;
-	index_create_pages(index, fork, &shape, params, wal);
+	metapage_create(index, fork, &shape, params, wal);
 	return sample;
 }
 
@@ -47,7 +47,7 @@ max_rows(Relation heap)
 static void
 make_plan(Relation heap, Relation index, const BuildSample *sample, ArenaPlan *plan)
 {
-	IndexState *state = index_state_get(index);
+	IndexState *state = state_get(index);
 
 	plan->memory_limit = (Size) maintenance_work_mem * 1024;
 	plan->max_rows = max_rows(heap);
@@ -61,8 +61,8 @@ static void
 build_serial(Relation heap, Relation index, IndexInfo *info, const ArenaPlan *plan,
 			 IndexBuildResult *result)
 {
-	IndexState *state = index_state_get(index);
-	ArenaShared *shared = palloc_on_line(arena_shared_size(&state->layout, plan));
+	IndexState *state = state_get(index);
+	ArenaShared *shared = cacheline_alloc(arena_shared_size(&state->layout, plan));
 	BuildRows *rows;
 
 	arena_shared_init(shared, &state->layout, plan);
@@ -110,10 +110,10 @@ hnswbuild(Relation heap, Relation index, IndexInfo *info)
 	{
 		build_serial(heap, index, info, &plan, result);
 		progress_phase(PHASE_MEASURE);
-		statistics_measure(index, result->index_tuples, &statistics);
+		statistics_compute(index, result->index_tuples, &statistics);
 	}
-	index_set_statistics(index, &statistics);
-	index_set_built(index);
+	metapage_set_statistics(index, &statistics);
+	metapage_set_built(index);
 	progress_end((uint64) result->index_tuples);
 	error_context_stack = context.previous;
 	MemoryContextSwitchTo(old);
@@ -129,14 +129,4 @@ hnswbuildempty(Relation index)
 
 	build_sample_free(create_pages(heap, index, NULL, INIT_FORKNUM, true));
 	table_close(heap, NoLock);
-}
-
-/* Cleans up as for a graph, and then makes new lists if the present ones no longer fit the rows. */
-IndexBulkDeleteResult *
-ivfflatvacuumcleanup(IndexVacuumInfo *info, IndexBulkDeleteResult *stats)
-{
-	stats = hnswvacuumcleanup(info, stats);
-	if (!info->analyze_only && index_format_version(info->index) == HNSWC_VERSION)
-		lists_renew(info->index, stats->num_index_tuples, options_of(info->index)->lists);
-	return stats;
 }

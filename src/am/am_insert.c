@@ -1,7 +1,7 @@
 /*
  * am_insert.c: adds one row to an index.
  *
- * This file encodes the vector. graph_insert() searches for its neighbours and links it. In an
+ * This file encodes the vector. graph_insert() searches for its neighbors and links it. In an
  * ivfflat index the row is added to the nearest list.
  *
  * Locks: the insert lock, shared, from before the search until the last link is written. VACUUM
@@ -22,11 +22,11 @@
 #include "utils/inval.h"
 
 static void *
-encode(const Coder *coder, Size size, const float *vector)
+encode(const Quantizer *quantizer, Size size, const float *vector)
 {
-	void *code = palloc_on_line(size);
+	void *code = cacheline_alloc(size);
 
-	coder_encode(coder, vector, code, palloc_on_line(coder_scratch_size(coder)));
+	quantizer_encode(quantizer, vector, code, cacheline_alloc(quantizer_scratch_size(quantizer)));
 	return code;
 }
 
@@ -38,23 +38,23 @@ insert_in_list(Relation index, const float *vector, ItemPointer heap_tid)
 	IndexState *state;
 	PageStore *pages;
 
-	index_lock_lists(index, ShareLock);
+	locks_acquire_lists(index, ShareLock);
 	/* VACUUM may have replaced the lists before the lock was granted */
-	state = index_state_get(index);
+	state = state_get(index);
 	Assert(state->shape.nlists > 0);
 	pages = page_store_open(index, state, true);
-	element.code = encode(state->coder, state->layout.code_size, vector);
+	element.code = encode(state->quantizer, state->layout.code_size, vector);
 	if (state->layout.vector_size > 0)
-		element.vector = encode(state->vector_coder, state->layout.vector_size, vector);
+		element.vector = encode(state->vector_quantizer, state->layout.vector_size, vector);
 	if (state->list_finder == NULL)
 	{
 		MemoryContext old = MemoryContextSwitchTo(state->cxt);
 
-		state->list_finder = list_finder_create(state);
+		state->list_finder = ivf_finder_create(state);
 		MemoryContextSwitchTo(old);
 	}
-	list_insert(pages, list_of(state->list_finder, vector), &element);
-	index_unlock_lists(index, ShareLock);
+	ivf_insert(pages, ivf_list_of(state->list_finder, vector), &element);
+	locks_release_lists(index, ShareLock);
 }
 
 static void
@@ -68,18 +68,18 @@ insert_row(Relation index, IndexState *state, const float *vector, NewElement *s
 	BlockNumber lock;
 
 	Assert(state->shape.nlists == 0 && ItemPointerIsValid(&stored->heap_tid));
-	element.code = stored->code = encode(state->coder, state->layout.code_size, vector);
+	element.code = stored->code = encode(state->quantizer, state->layout.code_size, vector);
 	if (state->layout.vector_size > 0)
 		element.vector = stored->vector =
-			encode(state->vector_coder, state->layout.vector_size, vector);
+			encode(state->vector_quantizer, state->layout.vector_size, vector);
 	graph_probe_vector(probe, vector);
-	lock = index_insert_lock(index);
+	lock = locks_begin_insert(index);
 	if (state->shape.nkeys > 0)
 		pages->key = key_make(&pages->reader, key, true);
 	graph_insert(insert, &probe->query, &element,
 				 graph_random_layer(state->shape.m, state->shape.layers,
 									seed_row_fraction(&stored->heap_tid)));
-	index_insert_unlock(index, lock);
+	locks_end_insert(index, lock);
 }
 
 /*
@@ -123,7 +123,7 @@ leave_out(Relation index, IndexState *state, Relation heap, uint16 flag)
 {
 	if (state->broadcast & flag)
 		return;
-	index_set_flag(index, state, flag, false, true);
+	metapage_set_flag(index, state, flag, false, true);
 	Assert(!(state->flags & flag));
 	invalidate_plans(heap);
 	state->broadcast |= flag;
@@ -136,12 +136,12 @@ hnswinsert(Relation index, Datum *values, bool *isnull, ItemPointer heap_tid, Re
 	MemoryContext cxt;
 	MemoryContext old;
 	IndexState *state;
-	int column = index_vector_column(index);
+	int column = element_column(index);
 	float *vector;
 
-	if (index_is_abandoned(index))
+	if (version_abandon_if_old(index))
 		return false;
-	state = index_state_get(index);
+	state = state_get(index);
 	if (isnull[column])
 	{
 		leave_out(index, state, heap, META_NO_NULL);
@@ -149,7 +149,7 @@ hnswinsert(Relation index, Datum *values, bool *isnull, ItemPointer heap_tid, Re
 	}
 	cxt = AllocSetContextCreate(CurrentMemoryContext, "hnsw insert", ALLOCSET_DEFAULT_SIZES);
 	old = MemoryContextSwitchTo(cxt);
-	vector = palloc_on_line(state->shape.spec.dims * sizeof(float));
+	vector = cacheline_alloc(state->shape.spec.dims * sizeof(float));
 	if (element_read(element_type(index, state->shape.spec.dims), state->shape.spec.dims,
 					 values[column], vector))
 	{
@@ -165,7 +165,7 @@ hnswinsert(Relation index, Datum *values, bool *isnull, ItemPointer heap_tid, Re
 			/* ALTER TABLE keeps the index's file, and may later restore the column's type */
 			if (included->types != state->shape.included_types &&
 				!(state->flags & META_MIXED_HASHES))
-				index_set_flag(index, state, META_MIXED_HASHES, true, true);
+				metapage_set_flag(index, state, META_MIXED_HASHES, true, true);
 			stored.included = included_columns_write(included, values, isnull);
 		}
 		if (state->shape.nlists > 0)

@@ -55,7 +55,7 @@ operator_fault(Form_pg_amop op)
 		return "A distance has to be between two values of one type.";
 	if (op->amoppurpose != AMOP_ORDER || !opfamily_can_sort_type(op->amopsortfamily, FLOAT8OID))
 		return "A distance has to be FOR ORDER BY float_ops.";
-	(void) own_class(op->amopfamily, op->amoplefttype, &fault);
+	(void) catalog_opclass(op->amopfamily, op->amoplefttype, &fault);
 	return fault;
 }
 

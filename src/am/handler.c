@@ -13,7 +13,6 @@
 #include "commands/vacuum.h"
 #include "compat.h"
 #include "fmgr.h"
-#include "vacuum/graph_vacuum.h"
 
 /*
  * The properties and callbacks that both access methods share. All other members are false or NULL.
@@ -22,29 +21,27 @@
  * only. For an index with key columns, key_index_describe() changes amoptionalkey and
  * amsearchnulls.
  */
-#define COMMON_MEMBERS                                                                       \
-	.type = T_IndexAmRoutine, .amsupport = HNSWC_NPROCS, .amcanorderbyop = true,             \
-	.amoptionalkey = true, .amsearcharray = true,                                            \
-	.amparallelvacuumoptions =                                                               \
-		VACUUM_OPTION_PARALLEL_BULKDEL | VACUUM_OPTION_PARALLEL_COND_CLEANUP,                \
-	AM_BUILDS_IN_PARALLEL, .ambuild = hnswbuild, .ambuildempty = hnswbuildempty,             \
-	.ambuildphasename = hnswbuildphasename, .aminsert = hnswinsert,                          \
-	.ambulkdelete = hnswbulkdelete, .amcostestimate = hnswcostestimate,                      \
-	.amvalidate = hnswvalidate, .ambeginscan = RelationGetIndexScan, .amrescan = hnswrescan, \
-	.amgettuple = hnswgettuple, .amendscan = hnswendscan
+#define COMMON_MEMBERS                                                              \
+	.type = T_IndexAmRoutine, .amsupport = HNSWC_NPROCS, .amcanorderbyop = true,    \
+	.amoptionalkey = true, .amsearcharray = true,                                   \
+	.amparallelvacuumoptions =                                                      \
+		VACUUM_OPTION_PARALLEL_BULKDEL | VACUUM_OPTION_PARALLEL_COND_CLEANUP,       \
+	AM_BUILDS_IN_PARALLEL, .ambuild = hnswbuild, .ambuildempty = hnswbuildempty,    \
+	.ambuildphasename = hnswbuildphasename, .aminsert = hnswinsert,                 \
+	.ambulkdelete = hnswbulkdelete, .amcostestimate = hnswcostestimate,             \
+	.amvalidate = hnswvalidate, .amrescan = hnswrescan, .amgettuple = hnswgettuple, \
+	.amendscan = hnswendscan
 
 /* Key columns stand before the vector, included columns after it. */
 static const IndexAmRoutine hnsw_routine = {
-	COMMON_MEMBERS,
-	.amcanmulticol = true,
-	.amcaninclude = true,
-	.amoptions = hnswoptions,
-	.amvacuumcleanup = hnswvacuumcleanup,
+	COMMON_MEMBERS,           .amcanmulticol = true,        .amcaninclude = true,
+	.amoptions = hnswoptions, .ambeginscan = hnswbeginscan, .amvacuumcleanup = hnswvacuumcleanup,
 };
 
 static const IndexAmRoutine ivfflat_routine = {
 	COMMON_MEMBERS,
 	.amoptions = ivfflatoptions,
+	.ambeginscan = ivfflatbeginscan,
 	.amvacuumcleanup = ivfflatvacuumcleanup,
 };
 
@@ -65,46 +62,46 @@ ivfflathandler(PG_FUNCTION_ARGS)
 }
 
 bool
-own_index(const IndexOptInfo *index)
+handler_owns_index(const IndexOptInfo *index)
 {
 	return (void (*)(void)) index->amcostestimate == (void (*)(void)) hnswcostestimate;
 }
 
 bool
-own_relation(Relation index)
+handler_owns_relation(Relation index)
 {
 	return index->rd_indam != NULL && index->rd_indam->amcostestimate == hnswcostestimate;
 }
 
 bool
-own_index_oid(Oid index)
+handler_owns_oid(Oid index)
 {
 	/* before a query is planned, the index is not locked */
 	Relation relation = index_open(index, AccessShareLock);
-	bool ours = own_relation(relation);
+	bool ours = handler_owns_relation(relation);
 
 	index_close(relation, AccessShareLock);
 	return ours;
 }
 
 bool
-own_is_outdated(const IndexOptInfo *index)
+handler_is_outdated(const IndexOptInfo *index)
 {
 	Relation relation = index_open(index->indexoid, NoLock);
-	bool outdated = index_format_version(relation) != HNSWC_VERSION;
+	bool outdated = version_of(relation) != HNSWC_VERSION;
 
-	Assert(own_index(index));
+	Assert(handler_owns_index(index));
 	index_close(relation, NoLock);
 	return outdated;
 }
 
 bool
-own_lists(const IndexOptInfo *index)
+handler_has_lists(const IndexOptInfo *index)
 {
 	Relation relation = index_open(index->indexoid, NoLock);
 	bool found = options_of(relation)->lists > 0;
 
-	Assert(own_index(index));
+	Assert(handler_owns_index(index));
 	index_close(relation, NoLock);
 	return found;
 }

@@ -13,7 +13,7 @@
 #include "am/am.h"
 #include "catalog/pg_type.h"
 #include "quantize/metric.h"
-#include "column/element.h"
+#include "column/catalog.h"
 #include "commands/defrem.h"
 #include "column/included_columns.h"
 #include "utils/lsyscache.h"
@@ -67,7 +67,7 @@ static relopt_enum_elt_def iterative_scan_options[] = {
 static int
 default_bits(const CodeSpec *spec, bool has_lists)
 {
-	int bits = code_metrics[spec->metric].default_bits;
+	int bits = code_metric(spec->metric)->default_bits;
 
 	if (spec->type == ELEMENT_INT8VEC && !has_lists)
 		return CODE_BITS_EXACT;
@@ -121,7 +121,7 @@ add_search_options(void)
 	add_string_reloption(
 		hnsw_relopt_kind, "calibration",
 		"The recall that hnsw_calibrate() has measured for some values of ef_search", NULL,
-		settings_check_calibration, lock);
+		calibration_check, lock);
 }
 
 void
@@ -130,10 +130,10 @@ options_init(void)
 	MemoryContext old = MemoryContextSwitchTo(TopMemoryContext);
 
 	hnsw_relopt_kind = add_reloption_kind();
-	add_int_reloption(hnsw_relopt_kind, "m", "Number of neighbours of a new node", HNSWC_DEFAULT_M,
+	add_int_reloption(hnsw_relopt_kind, "m", "Number of neighbors of a new node", HNSWC_DEFAULT_M,
 					  HNSWC_MIN_M, HNSWC_MAX_M, AccessExclusiveLock);
 	add_int_reloption(hnsw_relopt_kind, "ef_construction",
-					  "Number of candidates for the neighbours of a new node",
+					  "Number of candidates for the neighbors of a new node",
 					  HNSWC_DEFAULT_EF_CONSTRUCTION, HNSWC_MIN_EF_CONSTRUCTION,
 					  HNSWC_MAX_EF_CONSTRUCTION, AccessExclusiveLock);
 	add_int_reloption(hnsw_relopt_kind, "layers",
@@ -214,7 +214,7 @@ column_dims(Relation index, const ElementType *type)
 	int dims = element_typmod(index);
 
 	/* the type modifier of bit varying is a maximum length, not the length */
-	if (getBaseType(TupleDescAttr(RelationGetDescr(index), index_vector_column(index))->atttypid) ==
+	if (getBaseType(TupleDescAttr(RelationGetDescr(index), element_column(index))->atttypid) ==
 		VARBITOID)
 		ereport(ERROR, (errcode(ERRCODE_WRONG_OBJECT_TYPE),
 						errmsg("column of type bit varying cannot be indexed by %s",
@@ -276,7 +276,7 @@ widest_bits(const IndexShape *shape, int most, int m)
 static int
 widest_m(const IndexShape *shape, int m)
 {
-	Assert(code_metrics[shape->spec.metric].is_binary);
+	Assert(code_metric(shape->spec.metric)->is_binary);
 	while (m > HNSWC_MIN_M && !code_fits(shape, CODE_BITS_EXACT, m))
 		m--;
 	return m;
@@ -295,7 +295,7 @@ choose_bits(const HnswOptions *options, IndexShape *shape)
 	int fitting = widest_bits(shape, wanted, m);
 	bool given = options->bits != OPTION_NOT_GIVEN;
 
-	if (given && code_metrics[spec->metric].is_binary && wanted != CODE_BITS_EXACT)
+	if (given && code_metric(spec->metric)->is_binary && wanted != CODE_BITS_EXACT)
 		ereport(ERROR, (errcode(ERRCODE_INVALID_PARAMETER_VALUE),
 						errmsg("bit strings are indexed as they are"),
 						errhint("Leave out the option \"bits\".")));
@@ -324,7 +324,7 @@ column_shape(Relation index, const ElementType *type, int dims, IndexShape *shap
 	memset(shape, 0, sizeof(*shape));
 	shape->spec.type = type->id;
 	shape->nlists = options_of(index)->lists;
-	shape->nkeys = index_vector_column(index);
+	shape->nkeys = element_column(index);
 	included = included_columns_open(index, shape->nkeys);
 	shape->nincluded = included->n;
 	shape->included_size = included->size;
@@ -359,7 +359,7 @@ choose_graph(const HnswOptions *options, IndexShape *shape)
 	if (shape->ef_construction < 2 * shape->m)
 		ereport(ERROR, (errcode(ERRCODE_INVALID_PARAMETER_VALUE),
 						errmsg("ef_construction must be greater than or equal to 2 * m")));
-	if (code_metrics[shape->spec.metric].is_binary)
+	if (code_metric(shape->spec.metric)->is_binary)
 		shape->m = widest_m(shape, shape->m);
 }
 
@@ -379,7 +379,7 @@ options_choose(const HnswOptions *options, const ElementType *type, IndexShape *
 		ereport(
 			WARNING,
 			(errmsg("option \"rerank\" has no effect if nodes contain the exact values"),
-			 code_metrics[shape->spec.metric].is_binary
+			 code_metric(shape->spec.metric)->is_binary
 				 ? errhint("Leave out the option \"rerank\": bit strings are indexed as they are.")
 				 : errhint("Leave out the option \"rerank\", or use bits = 8 or fewer.")));
 	if (type->in_table && shape->spec.bits == CODE_BITS_EXACT)
@@ -408,7 +408,7 @@ options_shape(Relation index, IndexShape *shape)
 
 	element_check_columns(index);
 	type = element_type(index, 0);
-	element_check_class(index);
+	catalog_check_opclass(index);
 	column_shape(index, type, column_dims(index, type), shape);
 	options_choose(options_of(index), type, shape);
 }

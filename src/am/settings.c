@@ -180,40 +180,6 @@ is_set(Setting setting)
 	return setting_records[setting] != NULL && setting_records[setting]->source > PGC_S_DEFAULT;
 }
 
-/*
- * Reads the next "ef_search:recall" of a calibration and advances the pointer. At the end it
- * returns false and leaves *ef as it is.
- */
-static bool
-next_pair(const char **calibration, int *ef, double *recall)
-{
-	int length = 0;
-
-	if (sscanf(*calibration, "%d:%lf%n", ef, recall, &length) != 2)
-		return false;
-	*calibration += length;
-	if (**calibration == ',')
-		(*calibration)++;
-	return true;
-}
-
-void
-settings_check_calibration(const char *calibration)
-{
-	int before = 0;
-	int ef = 0;
-	double recall;
-
-	if (calibration == NULL)
-		return;
-	while (next_pair(&calibration, &ef, &recall) && ef > before && ef <= HNSWC_MAX_EF_SEARCH)
-		before = ef;
-	if (*calibration != '\0' || before == 0 || ef != before)
-		ereport(ERROR, (errcode(ERRCODE_INVALID_PARAMETER_VALUE),
-						errmsg("invalid value for option \"calibration\""),
-						errhint("It is written by hnsw_calibrate().")));
-}
-
 /* Warns that hnsw.recall has no effect on an index; once for each index and session. */
 static void
 warn_uncalibrated(Relation index)
@@ -232,28 +198,16 @@ warn_uncalibrated(Relation index)
 							  quote_identifier(RelationGetRelationName(index)))));
 }
 
-/*
- * Returns the smallest ef_search with which hnsw_calibrate() has measured the recall, or the
- * largest that it has measured if none is enough; 0 if the index is not calibrated.
- */
+/* Returns the ef_search that gives this recall; 0 if the index is not calibrated. */
 static int
 ef_search_for(Relation index, double recall)
 {
 	const HnswOptions *options = options_of(index);
-	const char *calibration;
-	double measured;
-	int ef = 0;
 
-	if (options->calibration == 0)
-	{
-		warn_uncalibrated(index);
-		return 0;
-	}
-	calibration = (const char *) options + options->calibration;
-	while (next_pair(&calibration, &ef, &measured) && measured < recall)
-		;
-	Assert(ef >= 1 && ef <= HNSWC_MAX_EF_SEARCH);
-	return ef;
+	if (options->calibration != 0)
+		return calibration_width((const char *) options + options->calibration, recall);
+	warn_uncalibrated(index);
+	return 0;
 }
 
 /*

@@ -127,8 +127,7 @@ arena_bound_area(ArenaShared *shared, dsa_area *area)
 }
 
 Arena *
-arena_attach(ArenaShared *shared, dsa_area *area, Relation index, IndexState *state,
-			 const Coder *coder)
+arena_attach(ArenaShared *shared, dsa_area *area, Relation index, IndexState *state)
 {
 	Arena *arena = palloc0(sizeof(Arena));
 
@@ -144,7 +143,6 @@ arena_attach(ArenaShared *shared, dsa_area *area, Relation index, IndexState *st
 						(BLCKSZ + (Size) state->layout.slots_per_page * (shared->side_size + 1));
 	arena->cxt = CurrentMemoryContext;
 	reader_init(&arena->reader, index, state);
-	arena_store_init(arena, state, coder);
 	return arena;
 }
 

@@ -19,10 +19,10 @@
  * - flush_lock: held shared while working in the arena, exclusively to flush it
  * - the meta page's exclusive lock: held while a page is added
  * - open_lock: held while an open page is taken or put back
- * - locks[]: spinlocks, chosen by node address, held while a neighbour list or a chain of
+ * - locks[]: spinlocks, chosen by node address, held while a neighbor list or a chain of
  *   duplicates is changed
  *
- * A process holds at most one of them in addition to flush_lock. Neighbour lists are read without a
+ * A process holds at most one of them in addition to flush_lock. Neighbor lists are read without a
  * lock. A process fills slots only on pages that it owns.
  */
 #ifndef HNSWC_ARENA_H
@@ -125,16 +125,12 @@ typedef struct Arena
 
 /* Returns the size of ArenaShared and the arrays after it, in bytes. */
 extern Size arena_shared_size(const PageLayout *layout, const ArenaPlan *plan);
-/* Initialises ArenaShared and the arrays after it. Copies the plan's clusters. */
+/* Initializes ArenaShared and the arrays after it. Copies the plan's clusters. */
 extern void arena_shared_init(ArenaShared *shared, const PageLayout *layout, const ArenaPlan *plan);
 /* Limits the size of a new DSA area for the arena's chunks to the memory that is left. */
 extern void arena_bound_area(ArenaShared *shared, dsa_area *area);
-/*
- * Creates this process's access to the arena, in the current memory context. `coder` makes the
- * codes that the build compares.
- */
-extern Arena *arena_attach(ArenaShared *shared, dsa_area *area, Relation index, IndexState *state,
-						   const Coder *coder);
+/* Creates this process's access to the arena, in the current memory context. */
+extern Arena *arena_attach(ArenaShared *shared, dsa_area *area, Relation index, IndexState *state);
 
 /*
  * Returns true if there is enough dynamic shared memory for a build that needs `bytes`. /dev/shm is
@@ -144,8 +140,9 @@ extern bool arena_shm_fits(Size bytes);
 
 /*
  * Reserves a slot for a new element, if possible on a page of its cluster. Returns false if memory
- * is used up. `query` is the element's vector, made by the coder that was passed to arena_attach().
- * The caller holds flush_lock shared until it has inserted the element and called arena_release().
+ * is used up. `query` is the element's vector, made by the quantizer that was passed to
+ * arena_store_init(). The caller holds flush_lock shared until it has inserted the element and
+ * called arena_release().
  */
 extern bool arena_reserve(Arena *arena, const CodeQuery *query);
 /*
@@ -175,8 +172,8 @@ extern char *arena_attach_chunk(Arena *arena, uint32 chunk);
  * necessary. Returns the slot and sets *node to its address.
  */
 extern Slot *arena_take_slot(Arena *arena, PageKind kind, NodeId *node);
-/* arena_store.c: sets the functions of the arena's GraphStore. */
-extern void arena_store_init(Arena *arena, IndexState *state, const Coder *coder);
+/* Sets the arena's GraphStore. `quantizer` makes the codes that the build compares. */
+extern void arena_store_init(Arena *arena, IndexState *state, const Quantizer *quantizer);
 
 static inline char *
 arena_chunk(Arena *arena, uint32 chunk)
@@ -236,7 +233,7 @@ arena_code(Arena *arena, NodeId node)
 }
 
 /*
- * Returns a pointer to the number of neighbours that were selected together; see
+ * Returns a pointer to the number of neighbors that were selected together; see
  * GraphStore.selected.
  */
 static inline uint8 *

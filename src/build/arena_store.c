@@ -2,7 +2,7 @@
  * arena_store.c: the GraphStore of a build, whose nodes are in the arena.
  *
  * A batch of nodes is prefetched and measured in one call. Nothing is removed during a build, so
- * generations are not compared. Readers of neighbour lists take no lock. To change a list, a
+ * generations are not compared. Readers of neighbor lists take no lock. To change a list, a
  * process takes the node's spinlock, compares the list with the expected one, and stores the new
  * one word by word.
  */
@@ -28,18 +28,23 @@ node_lock(Arena *arena, NodeId node)
 }
 
 static void
-arena_fetch(GraphStore *store, int layer, const NodeId *nodes, int n, bool links)
+arena_fetch(GraphStore *store, const NodeId *nodes, int n)
 {
 	Arena *arena = arena_of(store);
 	Size code_size =
 		arena->shared->side_size > 0 ? arena->shared->side_size : arena->layout->code_size;
 
 	for (int i = 0; i < n; i++)
-		if (links)
-			prefetch_bytes(slot_links(arena->layout, arena_slot(arena, nodes[i])),
-						   GRAPH_CAPACITY(store->m, layer) * sizeof(NodeId));
-		else
-			prefetch_bytes(arena_code(arena, nodes[i]), code_size);
+		prefetch_bytes(arena_code(arena, nodes[i]), code_size);
+}
+
+static void
+arena_fetch_links(GraphStore *store, NodeId node, int layer)
+{
+	Arena *arena = arena_of(store);
+
+	prefetch_bytes(slot_links(arena->layout, arena_slot(arena, node)),
+				   GRAPH_CAPACITY(store->m, layer) * sizeof(NodeId));
 }
 
 static int
@@ -63,7 +68,7 @@ arena_visit(GraphStore *store, const CodeQuery *query, int layer, const NodeId *
 }
 
 static int
-arena_neighbours(GraphStore *store, NodeId node, int layer, int generation, NodeId *out)
+arena_neighbors(GraphStore *store, NodeId node, int layer, int generation, NodeId *out)
 {
 	Arena *arena = arena_of(store);
 
@@ -112,7 +117,7 @@ arena_codes(GraphStore *store, int layer, const NodeId *nodes, int n, bool vecto
 		arena_vectors(arena, layer, nodes, n, codes);
 		return;
 	}
-	arena_fetch(store, layer, nodes, n, false);
+	arena_fetch(store, nodes, n);
 	for (int i = 0; i < n; i++)
 		codes[i] = arena_code(arena, nodes[i]);
 }
@@ -331,17 +336,18 @@ arena_absorb(GraphStore *store, const GraphElement *element, NodeId node, int ge
 }
 
 void
-arena_store_init(Arena *arena, IndexState *state, const Coder *coder)
+arena_store_init(Arena *arena, IndexState *state, const Quantizer *quantizer)
 {
 	GraphStore *store = &arena->store;
 
-	store->coder = coder;
-	store->vector_coder = state->layout.vector_size > 0 ? state->vector_coder : NULL;
+	store->quantizer = quantizer;
+	store->vector_quantizer = state->layout.vector_size > 0 ? state->vector_quantizer : NULL;
 	store->m = state->shape.m;
-	store->metric = &code_metrics[state->shape.spec.metric];
+	store->metric = code_metric(state->shape.spec.metric);
 	store->visit = arena_visit;
 	store->fetch = arena_fetch;
-	store->neighbours = arena_neighbours;
+	store->fetch_links = arena_fetch_links;
+	store->neighbors = arena_neighbors;
 	store->codes = arena_codes;
 	store->down = arena_down;
 	store->entry = arena_entry;

@@ -42,7 +42,7 @@ typedef struct BuildRows
 	MemoryContext row_cxt;
 
 	Arena *arena;
-	const Coder *build_coder; /* makes the codes that the build compares */
+	const Quantizer *build_quantizer; /* makes the codes that the build compares */
 	/*
 	 * For rows inserted after the arena was flushed, and for all rows of ivfflat; NULL until it is
 	 * needed.
@@ -109,30 +109,6 @@ extern int build_map_stride(const BuildSample *sample, Relation heap, Relation i
 /* Frees the sample and everything that was allocated with it. */
 extern void build_sample_free(BuildSample *sample);
 
-/* quantize/kmeans.c */
-
-/* Rounds of k-means for the lists of ivfflat. Ten rounds give the same recall. */
-#define LIST_ROUNDS 5
-/* Minimum number of sample rows per cluster. */
-#define MIN_SAMPLE_PER_CLUSTER 4
-
-/*
- * Computes at most about `nclusters` clusters by k-means from a sample of n vectors in random
- * order; fewer if the sample is small or has few different vectors. May multiply the sample by a
- * power of two, in place. `coder` encodes the centroids, and `spec` describes its codes. `rounds`
- * is the number of iterations of k-means.
- */
-extern Clusters *clusters_train(const Coder *coder, const CodeSpec *spec, float *sample, uint32 n,
-								uint32 nclusters, int rounds);
-
-/* ivf/ivf_vacuum.c */
-
-/*
- * Replaces the lists of an ivfflat index with `rows` rows by about `wanted` new ones, if the
- * present ones no longer fit the rows. Called by VACUUM.
- */
-extern void lists_renew(Relation index, double rows, uint32 wanted);
-
 /* progress.c: called only by the process that runs CREATE INDEX */
 
 /* Returns the name of a phase for pg_stat_progress_create_index; NULL if it is unknown. */
@@ -155,10 +131,10 @@ extern void progress_end(uint64 rows);
  */
 extern CodeSpec build_spec(const CodeSpec *stored);
 /*
- * Returns a coder for the codes of build_spec(): the index's own, or one allocated in the current
- * memory context.
+ * Returns a quantizer for the codes of build_spec(): the index's own, or one allocated in the
+ * current memory context.
  */
-extern const Coder *build_coder(const IndexState *state);
+extern const Quantizer *build_quantizer(const IndexState *state);
 /* Returns the bytes per node of the finer codes; 0 if the build compares the stored codes. */
 extern Size build_side_size(const CodeSpec *stored);
 /*

@@ -36,23 +36,24 @@ build_side_size(const CodeSpec *stored)
 	return spec.bits != stored->bits ? code_size(&spec) : 0;
 }
 
-const Coder *
-build_coder(const IndexState *state)
+const Quantizer *
+build_quantizer(const IndexState *state)
 {
 	CodeSpec spec = build_spec(&state->shape.spec);
 
 	if (spec.bits == state->shape.spec.bits)
-		return state->coder;
-	return coder_init(palloc_on_line(coder_size(&spec)), &spec, state->params);
+		return state->quantizer;
+	return quantizer_init(cacheline_alloc(quantizer_size(&spec)), &spec, state->params);
 }
 
 static Size
 scratch_size(const BuildRows *rows)
 {
-	Size size = Max(coder_scratch_size(rows->state->coder), coder_scratch_size(rows->build_coder));
+	Size size = Max(quantizer_scratch_size(rows->state->quantizer),
+					quantizer_scratch_size(rows->build_quantizer));
 
-	if (rows->state->vector_coder)
-		size = Max(size, coder_scratch_size(rows->state->vector_coder));
+	if (rows->state->vector_quantizer)
+		size = Max(size, quantizer_scratch_size(rows->state->vector_quantizer));
 	return size;
 }
 
@@ -65,26 +66,27 @@ build_rows_create(Relation heap, Relation index, IndexInfo *info, ArenaShared *s
 	rows->heap = heap;
 	rows->index = index;
 	rows->info = info;
-	rows->state = index_state_get(index);
+	rows->state = state_get(index);
 	rows->type = element_type(index, rows->state->shape.spec.dims);
 	rows->shared = shared;
 	rows->row_cxt =
 		AllocSetContextCreate(CurrentMemoryContext, "hnsw build row", ALLOCSET_DEFAULT_SIZES);
-	rows->build_coder = build_coder(rows->state);
+	rows->build_quantizer = build_quantizer(rows->state);
 	if (rows->state->shape.nlists > 0)
-		rows->lists = list_finder_create(rows->state);
-	rows->arena = arena_attach(shared, area, index, rows->state, rows->build_coder);
+		rows->lists = ivf_finder_create(rows->state);
+	rows->arena = arena_attach(shared, area, index, rows->state);
+	arena_store_init(rows->arena, rows->state, rows->build_quantizer);
 	rows->insert = graph_insert_create(&rows->arena->store, rows->state->shape.ef_construction);
 	rows->probe = graph_probe_create(&rows->arena->store, rows->state->shape.spec.dims);
-	rows->vector = palloc_on_line(rows->state->shape.spec.dims * sizeof(float));
-	rows->code = palloc_on_line(rows->state->layout.code_size);
+	rows->vector = cacheline_alloc(rows->state->shape.spec.dims * sizeof(float));
+	rows->code = cacheline_alloc(rows->state->layout.code_size);
 	if (shared->side_size > 0)
-		rows->side_code = palloc_on_line(shared->side_size);
+		rows->side_code = cacheline_alloc(shared->side_size);
 	if (rows->state->layout.vector_size > 0)
-		rows->stored = palloc_on_line(rows->state->layout.vector_size);
-	rows->scratch = palloc_on_line(scratch_size(rows));
+		rows->stored = cacheline_alloc(rows->state->layout.vector_size);
+	rows->scratch = cacheline_alloc(scratch_size(rows));
 	rows->key_columns = key_columns_open(index, rows->state);
-	rows->included_columns = included_columns_open(index, index_vector_column(index));
+	rows->included_columns = included_columns_open(index, element_column(index));
 	return rows;
 }
 
@@ -92,11 +94,11 @@ build_rows_create(Relation heap, Relation index, IndexInfo *info, ArenaShared *s
 static void
 encode_row(BuildRows *rows)
 {
-	coder_encode(rows->state->coder, rows->vector, rows->code, rows->scratch);
+	quantizer_encode(rows->state->quantizer, rows->vector, rows->code, rows->scratch);
 	if (rows->side_code)
-		coder_encode(rows->build_coder, rows->vector, rows->side_code, rows->scratch);
+		quantizer_encode(rows->build_quantizer, rows->vector, rows->side_code, rows->scratch);
 	if (rows->stored)
-		coder_encode(rows->state->vector_coder, rows->vector, rows->stored, rows->scratch);
+		quantizer_encode(rows->state->vector_quantizer, rows->vector, rows->stored, rows->scratch);
 }
 
 /* Inserts the current row into the graph. `code` is the code that the graph's store compares. */
@@ -200,7 +202,7 @@ insert_in_list(BuildRows *rows, ItemPointer tid)
 
 	if (rows->pages == NULL)
 		rows->pages = page_store_open(rows->index, rows->state, false);
-	list_insert(rows->pages, list_of(rows->lists, rows->vector), &stored);
+	ivf_insert(rows->pages, ivf_list_of(rows->lists, rows->vector), &stored);
 }
 
 static void
@@ -252,14 +254,14 @@ static void
 leave_out(Relation index, IndexState *state, uint16 flag)
 {
 	if (state->flags & flag)
-		index_set_flag(index, state, flag, false, false);
+		metapage_set_flag(index, state, flag, false, false);
 }
 
 static void
 build_row(Relation index, ItemPointer tid, Datum *values, bool *isnull, bool alive, void *arg)
 {
 	BuildRows *rows = arg;
-	int column = index_vector_column(index);
+	int column = element_column(index);
 	MemoryContext old;
 	bool indexed;
 

@@ -32,6 +32,7 @@
 #include "utils/resowner.h"
 #include "utils/snapmgr.h"
 #include "utils/wait_event.h"
+#include "vacuum/statistics.h"
 
 #define KEY_SHARED UINT64CONST(0xA500000000000001)
 #define KEY_SCAN UINT64CONST(0xA500000000000002)
@@ -244,7 +245,7 @@ static bool
 leader_begin(BuildLeader *leader, Relation heap, Relation index, IndexInfo *info, int nworkers,
 			 const ArenaPlan *plan)
 {
-	IndexState *state = index_state_get(index);
+	IndexState *state = state_get(index);
 	Size shared_size = arena_shared_size(&state->layout, plan);
 	ParallelContext *pcxt;
 
@@ -298,7 +299,7 @@ build_parallel(Relation heap, Relation index, IndexInfo *info, int nworkers, con
 	shared->log_end = RelationNeedsWAL(index) ? RelationGetNumberOfBlocks(index) : 0;
 	(void) BarrierArriveAndWait(&shared->barrier, WAIT_EVENT_PARALLEL_CREATE_INDEX_SCAN);
 	progress_phase(PHASE_MEASURE);
-	statistics_measure(index, result->index_tuples, statistics);
+	statistics_compute(index, result->index_tuples, statistics);
 	progress_phase(PHASE_LOG);
 	log_share(index, shared);
 	WaitForParallelWorkersToFinish(leader.pcxt);

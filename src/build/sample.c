@@ -30,7 +30,7 @@
 /* The sample may take 1 / SAMPLE_MEMORY_SHARE of maintenance_work_mem. */
 #define SAMPLE_MEMORY_SHARE 4
 /*
- * Minimum number of rows that may be taken from one block. It is small because neighbouring rows
+ * Minimum number of rows that may be taken from one block. It is small because neighboring rows
  * may be similar.
  */
 #define BLOCK_ROWS 16
@@ -99,17 +99,17 @@ sample_row(Relation index, ItemPointer tid, Datum *values, bool *isnull, bool al
 	float *vector = sample->vectors + (Size) sample->n * sample->dims;
 	MemoryContext old;
 
-	if (isnull[index_vector_column(index)])
+	if (isnull[element_column(index)])
 		return;
 	sample->seen++;
 	sample->max_offset = Max(sample->max_offset, ItemPointerGetOffsetNumberNoCheck(tid));
 	if (sample->n == sample->block_end)
 		return;
 	old = MemoryContextSwitchTo(sample->row_cxt);
-	if (element_read(sample->type, sample->dims, values[index_vector_column(index)], vector))
+	if (element_read(sample->type, sample->dims, values[element_column(index)], vector))
 	{
-		if (code_metrics[sample->type->metric].is_angular)
-			(void) code_normalise(vector, sample->dims);
+		if (code_metric(sample->type->metric)->is_angular)
+			(void) code_normalize(vector, sample->dims);
 		sample->n++;
 	}
 	MemoryContextSwitchTo(old);
@@ -167,7 +167,7 @@ vector_width(const BuildSample *sample)
 {
 	Size size = (Size) sample->dims * sample->type->width;
 
-	if (code_metrics[sample->type->metric].is_binary)
+	if (code_metric(sample->type->metric)->is_binary)
 		size = sample->dims / BITS_PER_BYTE;
 	if (sample->type->sketch_dims > 0 || size > TOAST_TUPLE_TARGET)
 		return TOAST_POINTER_SIZE;
@@ -182,7 +182,7 @@ static int
 expected_offsets(const BuildSample *sample, Relation heap, Relation index)
 {
 	TupleDesc columns = RelationGetDescr(heap);
-	Oid type = TupleDescAttr(RelationGetDescr(index), index_vector_column(index))->atttypid;
+	Oid type = TupleDescAttr(RelationGetDescr(index), element_column(index))->atttypid;
 	Size width = MAXALIGN(SizeofHeapTupleHeader);
 
 	for (int i = 0; i < columns->natts; i++)
@@ -224,7 +224,7 @@ count_clusters(const BuildSample *sample, const PageLayout *layout)
 	double run = (double) layout->slots_per_page * layout->vector_size / PAGE_STREAM_SIZE + 1;
 	double most = Min(NBuffers / BUFFERS_SHARE / run, MAX_CLUSTERS);
 
-	/* a page with one slot has no place for a neighbour */
+	/* a page with one slot has no place for a neighbor */
 	if (layout->slots_per_page < 2)
 		return 1;
 	return (uint32) Min(Min(pages, in_memory) / CLUSTER_PAGES, most);
@@ -272,7 +272,7 @@ build_sample(Relation heap, Relation index, IndexInfo *info, const IndexShape *s
 	{
 		PageLayout layout;
 
-		index_shape_layout(shape, &layout);
+		shape_layout(shape, &layout);
 		sample->heap_blocks = RelationGetNumberOfBlocks(heap);
 		choose_blocks(sample, sample->most);
 		sample->block_rows = Max(BLOCK_ROWS, 4 * sample->size / Max(sample->heap_blocks, 1));
@@ -282,9 +282,9 @@ build_sample(Relation heap, Relation index, IndexInfo *info, const IndexShape *s
 										: count_clusters(sample, &layout) * CLUSTER_SAMPLE_ROWS);
 	}
 	sample->nordinary = sample->n;
-	if (!code_metrics[shape->spec.metric].is_binary)
-		sample->nordinary = code_ordinary(sample->vectors, sample->n, sample->dims,
-										  palloc(sample->dims * sizeof(float)));
+	if (!code_metric(shape->spec.metric)->is_binary)
+		sample->nordinary = code_remove_outliers(sample->vectors, sample->n, sample->dims,
+												 palloc(sample->dims * sizeof(float)));
 	Assert(sample->nordinary <= sample->n && (sample->nordinary > 0) == (sample->n > 0));
 	MemoryContextSwitchTo(old);
 	return sample;
@@ -324,8 +324,9 @@ build_lists(const BuildSample *sample, IndexShape *shape, const void *params)
 	CodeSpec spec = cluster_spec(&shape->spec);
 	Size params_size = code_params_size(&shape->spec);
 	MemoryContext old = MemoryContextSwitchTo(sample->cxt);
-	const Coder *coder = coder_init(palloc_on_line(coder_size(&spec)), &spec, params);
-	Clusters *clusters = clusters_train(coder, &spec, sample->vectors, sample->nordinary,
+	const Quantizer *quantizer =
+		quantizer_init(cacheline_alloc(quantizer_size(&spec)), &spec, params);
+	Clusters *clusters = clusters_train(quantizer, &spec, sample->vectors, sample->nordinary,
 										shape->nlists, LIST_ROUNDS);
 	char *all;
 
@@ -334,7 +335,7 @@ build_lists(const BuildSample *sample, IndexShape *shape, const void *params)
 		report_few_lists(sample, shape, clusters->nclusters);
 	shape->nlists = clusters->nclusters;
 	shape->clusters_size = clusters->size;
-	all = palloc_on_line(shape_params_size(shape));
+	all = cacheline_alloc(shape_params_size(shape));
 	memset(all, 0, MAXALIGN(params_size));
 	memcpy(all, params, params_size);
 	memcpy(shape_clusters(shape, all), clusters, clusters->size);
@@ -347,7 +348,7 @@ build_place(const BuildSample *sample, const IndexState *state, ArenaPlan *plan)
 	CodeSpec spec = build_spec(&state->shape.spec);
 	MemoryContext old = MemoryContextSwitchTo(sample->cxt);
 	uint32 nclusters = state->shape.nlists > 0 ? 1 : count_clusters(sample, &state->layout);
-	Clusters *clusters = clusters_train(build_coder(state), &spec, sample->vectors,
+	Clusters *clusters = clusters_train(build_quantizer(state), &spec, sample->vectors,
 										sample->nordinary, nclusters, PLACE_ROUNDS);
 
 	MemoryContextSwitchTo(old);

@@ -1,7 +1,7 @@
 /*
  * check.c: the SQL function hnsw_check(index, heapallindexed, searches).
  *
- * Raises ERRCODE_INDEX_CORRUPTED (XX002) for the first damage it finds, with the names of the
+ * Raises ERRCODE_INDEX_CORRUPTED (XX002) for the first corruption it finds, with the names of the
  * index, the block and the slot.  If there is none, returns a row with the numbers of CheckCounts.
  *
  * The index's owner, superusers, and roles with an explicit grant of EXECUTE may call it.  The
@@ -40,7 +40,7 @@ check_failed(HnswCheck *check, NodeId node, const char *format, ...)
 	vsnprintf(what, sizeof(what), format, args);
 	va_end(args);
 	ereport(ERROR, (errcode(ERRCODE_INDEX_CORRUPTED),
-					errmsg("index \"%s\" is damaged at block %u, slot %u: %s",
+					errmsg("index \"%s\" is corrupted at block %u, slot %u: %s",
 						   RelationGetRelationName(check->index), node_block(check->layout, node),
 						   node_slot(check->layout, node), what),
 					errhint("REINDEX the index.")));
@@ -92,7 +92,7 @@ begin_check(HnswCheck *check)
 		ereport(ERROR, (errcode(ERRCODE_T_R_SERIALIZATION_FAILURE),
 						errmsg("index \"%s\" is younger than the transaction's snapshot",
 							   RelationGetRelationName(check->index))));
-	check->state = index_state_get(check->index);
+	check->state = state_get(check->index);
 	check->layout = &check->state->layout;
 	check->nblocks = RelationGetNumberOfBlocks(check->index);
 	reader_init(&check->reader, check->index, check->state);
@@ -106,9 +106,9 @@ begin_check(HnswCheck *check)
 	check->rows_size = 1024;
 	check->rows = palloc(check->rows_size * sizeof(IndexedRow));
 	check->page = palloc(BLCKSZ);
-	check->from = slot_copy_create(check);
-	check->to = slot_copy_create(check);
-	check->again = slot_copy_create(check);
+	check->from = check_slot_create(check);
+	check->to = check_slot_create(check);
+	check->again = check_slot_create(check);
 	check->heap_row = table_slot_create(check->heap, NULL);
 	check_codes_begin(check);
 	check->key_columns = key_columns_open(check->index, check->state);
@@ -167,7 +167,7 @@ make_row(HnswCheck *check, ResultRow *row)
 		Int64GetDatum(counts->duplicates),
 		Int64GetDatum(check->nrows),
 		Int64GetDatum(counts->upper_nodes),
-		Float8GetDatum(counts->elements * graph_upper_share(shape->m, shape->layers)),
+		Float8GetDatum(counts->elements * graph_upper_fraction(shape->m, shape->layers)),
 		Int64GetDatum(counts->mapped),
 		Int64GetDatum(counts->dead),
 		Int64GetDatum(counts->free),

@@ -1,11 +1,11 @@
 /*
- * check.h: hnsw_check(), which proves that an index is not damaged.
+ * check.h: hnsw_check(), which proves that an index is not corrupted.
  *
  * The README of this directory lists what is proved by which file, and explains why the results are
  * certain while other sessions read and write the index.
  *
  * Locks: the share lock of one page at a time, unless a function says otherwise.  Errors are raised
- * without a lock, with SQLSTATE XX002 if the index is damaged.
+ * without a lock, with SQLSTATE XX002 if the index is corrupted.
  */
 #ifndef HNSWC_CHECK_H
 #define HNSWC_CHECK_H
@@ -57,7 +57,7 @@ typedef struct CheckCounts
 	int64 heap_rows;
 } CheckCounts;
 
-/* A copy of a slot, made under its page's lock by slot_copy_read(). */
+/* A copy of a slot, made under its page's lock by check_slot_read(). */
 typedef struct SlotCopy
 {
 	NodeId node;
@@ -173,12 +173,12 @@ extern void check_each_slot(HnswCheck *check, uint32 kinds, uint8 mask, uint8 va
 /* check_slots.c */
 
 /* Allocates a copy for a slot of any kind. */
-extern SlotCopy *slot_copy_create(HnswCheck *check);
+extern SlotCopy *check_slot_create(HnswCheck *check);
 /*
  * Copies the slot of a node that is expected on a page of this kind.  Any address is allowed: if
  * there is no such slot, sets copy->problem, clears the slot and returns false.
  */
-extern bool slot_copy_read(HnswCheck *check, SlotCopy *copy, NodeId node, PageKind kind);
+extern bool check_slot_read(HnswCheck *check, SlotCopy *copy, NodeId node, PageKind kind);
 /*
  * Returns true if the insert of an element or upper node has ended: the check's snapshot sees the
  * element's own row.

@@ -2,7 +2,7 @@
  * check_codes.c: compares an element's code with its vector, which the index or the table stores.
  *
  * The vector is encoded again and compared with the stored code.  CPUs with different instruction
- * sets may round differently; code_is_of() allows for that.
+ * sets may round differently; code_matches_vector() allows for that.
  *
  * Locks: the share lock of one page at a time.
  */
@@ -16,15 +16,15 @@ check_codes_begin(HnswCheck *check)
 {
 	const IndexState *state = check->state;
 	const PageLayout *layout = check->layout;
-	Size scratch = coder_scratch_size(state->coder);
+	Size scratch = quantizer_scratch_size(state->quantizer);
 
-	if (state->vector_coder)
-		scratch = Max(scratch, coder_scratch_size(state->vector_coder));
-	check->codes.scratch = palloc_on_line(scratch);
-	check->codes.vector = palloc_on_line(state->shape.spec.dims * sizeof(float));
-	check->codes.decoded = palloc_on_line(state->shape.spec.dims * sizeof(float));
-	check->codes.code = palloc_on_line(Max(layout->code_size, layout->vector_size));
-	check->codes.stored = palloc_on_line(Max(layout->vector_size, 1));
+	if (state->vector_quantizer)
+		scratch = Max(scratch, quantizer_scratch_size(state->vector_quantizer));
+	check->codes.scratch = cacheline_alloc(scratch);
+	check->codes.vector = cacheline_alloc(state->shape.spec.dims * sizeof(float));
+	check->codes.decoded = cacheline_alloc(state->shape.spec.dims * sizeof(float));
+	check->codes.code = cacheline_alloc(Max(layout->code_size, layout->vector_size));
+	check->codes.stored = cacheline_alloc(Max(layout->vector_size, 1));
 }
 
 /*
@@ -55,16 +55,17 @@ read_stored(HnswCheck *check, const PageTail *tail, uint32 slot)
 
 /* Returns true if `code` is the code of check->codes.vector, except for rounding. */
 static bool
-is_code(HnswCheck *check, const Coder *coder, const void *code)
+is_code(HnswCheck *check, const Quantizer *quantizer, const void *code)
 {
 	CodeBuffers *codes = &check->codes;
 	/* a stored half-precision vector differs from the encoded one by up to 2^-11 of each value */
 	bool rough = check->state->shape.rerank == RERANK_HALF;
 
 	Assert(code != codes->code);
-	coder_encode(coder, codes->vector, codes->code, codes->scratch);
-	return code_is_of(coder, &(CodeComparison){codes->vector, codes->code, codes->decoded, rough},
-					  code, codes->scratch);
+	quantizer_encode(quantizer, codes->vector, codes->code, codes->scratch);
+	return code_matches_vector(quantizer,
+							   &(CodeComparison){codes->vector, codes->code, codes->decoded, rough},
+							   code, codes->scratch);
 }
 
 void
@@ -75,10 +76,10 @@ check_code(HnswCheck *check, NodeId node, const Slot *slot, const PageTail *tail
 	if (check->layout->vector_size == 0)
 		return;
 	read_stored(check, tail, node_slot(check->layout, node));
-	coder_decode(check->state->vector_coder, codes->stored, codes->vector, codes->scratch);
+	quantizer_decode(check->state->vector_quantizer, codes->stored, codes->vector, codes->scratch);
 	/* on a standby, the slot may have been reused between the two reads */
-	if (!is_code(check, check->state->coder, slot_code(check->layout, (Slot *) slot)) &&
-		slot_copy_read(check, check->again, node, PAGE_ELEMENT) &&
+	if (!is_code(check, check->state->quantizer, slot_code(check->layout, (Slot *) slot)) &&
+		check_slot_read(check, check->again, node, PAGE_ELEMENT) &&
 		check->again->slot->generation == slot->generation)
 		check_failed(check, node, "its code is not that of its vector");
 }
@@ -88,7 +89,7 @@ check_has_vector(HnswCheck *check, const SlotCopy *element)
 {
 	Assert(element->problem == NULL);
 	if (check->layout->vector_size == 0)
-		return is_code(check, check->state->coder, slot_code(check->layout, element->slot));
+		return is_code(check, check->state->quantizer, slot_code(check->layout, element->slot));
 	read_stored(check, &element->tail, node_slot(check->layout, element->node));
-	return is_code(check, check->state->vector_coder, check->codes.stored);
+	return is_code(check, check->state->vector_quantizer, check->codes.stored);
 }

@@ -62,7 +62,7 @@ node_has_row(HnswCheck *check, IndexedRow *row, const char *included)
 	int n = 0;
 
 	Assert(kind == PAGE_ELEMENT || kind == PAGE_DUPLICATE);
-	if (!slot_copy_read(check, check->to, row->node, kind) || slot->state != SLOT_LIVE)
+	if (!check_slot_read(check, check->to, row->node, kind) || slot->state != SLOT_LIVE)
 		return 0;
 	if (kind == PAGE_ELEMENT)
 		return ItemPointerEquals(&slot->u.heap_tid, &row->tid) &&
@@ -158,7 +158,7 @@ verify_row(Relation index, ItemPointer tid, Datum *values, bool *isnull, bool al
 	SlotCopy *element = check->from;
 	IndexedRow wanted = {*tid};
 	IndexedRow *row = bsearch(&wanted, check->rows, check->nrows, sizeof(IndexedRow), row_compare);
-	int column = index_vector_column(index);
+	int column = element_column(index);
 	MemoryContext old = MemoryContextSwitchTo(heap->row_cxt);
 	bool indexed = !isnull[column] && element_read(heap->type, check->state->shape.spec.dims,
 												   values[column], check->codes.vector);
@@ -181,9 +181,9 @@ verify_row(Relation index, ItemPointer tid, Datum *values, bool *isnull, bool al
 		bool has_row = node_has_row(check, row, heap->has_included ? included : NULL) > 0;
 		bool in_list = check->to->tail.kind == PAGE_DUPLICATE;
 
-		(void) slot_copy_read(check, element,
-							  in_list ? ((DuplicateSlot *) check->to->slot)->owner : row->node,
-							  PAGE_ELEMENT);
+		(void) check_slot_read(check, element,
+							   in_list ? ((DuplicateSlot *) check->to->slot)->owner : row->node,
+							   PAGE_ELEMENT);
 		if (element->problem != NULL || !check_has_vector(check, element))
 			wrong = "vector is";
 		else if (!check_row_key(check, element, values, isnull))
@@ -212,7 +212,7 @@ check_table(HnswCheck *check)
 
 	heap.row_cxt =
 		AllocSetContextCreate(CurrentMemoryContext, "hnsw check row", ALLOCSET_DEFAULT_SIZES);
-	heap.included = included_columns_open(check->index, index_vector_column(check->index));
+	heap.included = included_columns_open(check->index, element_column(check->index));
 	heap.has_included = included_columns_are_current(heap.included, check->state);
 	/*
 	 * ii_Concurrent: use the scan's snapshot, as the first scan of CREATE INDEX CONCURRENTLY does

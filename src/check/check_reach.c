@@ -6,9 +6,9 @@
  *
  * Two numbers describe the quality of the graph.  An element is unreachable if no path of links
  * leads from the entry point to it; then no search finds it.  The second number is the fraction of
- * elements that a search for their own vector finds.  Neither is damage, because a scan that needs
- * more rows reads the elements that its search did not find.  But many such elements reduce recall,
- * and REINDEX helps.
+ * elements that a search for their own vector finds.  Neither is corruption, because a scan that
+ * needs more rows reads the elements that its search did not find.  But many such elements reduce
+ * recall, and REINDEX helps.
  *
  * Reachable nodes are marked in passes over the index in physical order, until a pass finds no new
  * node.  If links change meanwhile, a few elements too many may be counted as unreachable.
@@ -55,7 +55,7 @@ check_entry(HnswCheck *check, NodeId key)
 
 		if (entry == NODE_NONE)
 			return -1;
-		if (slot_copy_read(check, copy, entry, PAGE_ANY_NODE))
+		if (check_slot_read(check, copy, entry, PAGE_ANY_NODE))
 			copy->problem = !slot_is_live(copy->slot) && copy->slot->state != SLOT_DEAD
 								? "a slot that is free"
 							: key != NODE_NONE && *slot_key(layout, copy->slot) != key

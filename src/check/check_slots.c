@@ -17,7 +17,7 @@
  * Most links are checked with the states that check_pages.c recorded.  Everything else, and a link
  * that contradicts these, is decided by check_reference().  It reads the source of a reference, its
  * target, and the source again.  VACUUM removes all references to a slot before it frees the slot.
- * So if the source has not changed, and the target was wrong in between, the index is damaged.
+ * So if the source has not changed, and the target was wrong in between, the index is corrupted.
  *
  * Locks: the share lock of one page at a time.
  */
@@ -44,7 +44,7 @@ static const char *const ref_names[] = {[REF_LINK] = "a link",
 										[REF_KEY] = "its key"};
 
 SlotCopy *
-slot_copy_create(HnswCheck *check)
+check_slot_create(HnswCheck *check)
 {
 	SlotCopy *copy = palloc0(sizeof(SlotCopy));
 
@@ -53,7 +53,7 @@ slot_copy_create(HnswCheck *check)
 }
 
 bool
-slot_copy_read(HnswCheck *check, SlotCopy *copy, NodeId node, PageKind kind)
+check_slot_read(HnswCheck *check, SlotCopy *copy, NodeId node, PageKind kind)
 {
 	const PageLayout *layout = check->layout;
 	BlockNumber block = node_block(layout, node);
@@ -97,7 +97,7 @@ check_row_visible(HnswCheck *check, const ItemPointerData *tid)
 	bool all_dead;
 	bool found;
 
-	/* a damaged TID may be beyond the end of the table */
+	/* a corrupted TID may be beyond the end of the table */
 	if (ItemPointerGetBlockNumber(&at) >= RelationGetNumberOfBlocks(check->heap))
 		return false;
 	fetch = TABLE_INDEX_FETCH_BEGIN(check->heap);
@@ -114,7 +114,7 @@ check_complete(HnswCheck *check, const Slot *slot)
 	if (slot->layer > 0)
 	{
 		if (!slot_is_live(slot) ||
-			!slot_copy_read(check, check->from, slot_base(slot), PAGE_ELEMENT))
+			!check_slot_read(check, check->from, slot_base(slot), PAGE_ELEMENT))
 			return false;
 		slot = check->from->slot;
 	}
@@ -200,16 +200,16 @@ check_reference(HnswCheck *check, NodeId node, PageKind kind, RefKind ref, int i
 	{
 		NodeId target;
 
-		if (!slot_copy_read(check, from, node, kind) || !slot_is_live(from->slot))
+		if (!check_slot_read(check, from, node, kind) || !slot_is_live(from->slot))
 			return NODE_NONE;
 		target = ref_target(layout, from->slot, ref, i);
 		if (target == NODE_NONE)
 			return NODE_NONE;
-		if (slot_copy_read(check, to, target, ref_page(ref, from->slot)))
+		if (check_slot_read(check, to, target, ref_page(ref, from->slot)))
 			to->problem = ref_problem(layout, ref, from, to);
 		if (to->problem == NULL)
 			return target;
-		if (slot_copy_read(check, check->again, node, kind) &&
+		if (check_slot_read(check, check->again, node, kind) &&
 			memcmp(check->again->slot, from->slot, layout->slot_size) == 0)
 			check_failed(check, node, "%s leads to block %u, slot %u: %s", ref_names[ref],
 						 node_block(layout, target), node_slot(layout, target), to->problem);
@@ -235,7 +235,7 @@ check_links(HnswCheck *check, NodeId node, Slot *slot, PageKind kind)
 				(check->node_keys != NULL && check->node_keys[links[i]] != *slot_key(layout, slot)))
 				(void) check_reference(check, node, kind, REF_LINK, i);
 		}
-		else if (!was_there && !slot_copy_read(check, check->to, links[i], kind))
+		else if (!was_there && !check_slot_read(check, check->to, links[i], kind))
 			check_failed(
 				check, node, "a link of a node that is removed leads to block %u, slot %u: %s",
 				node_block(layout, links[i]), node_slot(layout, links[i]), check->to->problem);
@@ -306,7 +306,7 @@ check_lost_list(HnswCheck *check, NodeId node, const Slot *slot, PageKind kind)
 		visible = check_row_visible(check, &list->tids[i]);
 	if (!visible)
 		return;
-	if (slot_copy_read(check, check->from, list->owner, PAGE_ELEMENT))
+	if (check_slot_read(check, check->from, list->owner, PAGE_ELEMENT))
 		cursor.list = check->from->slot->next;
 	while (cursor.list != NODE_NONE && cursor.list != node)
 		(void) duplicates_next(&check->reader, &cursor, tids, NULL);

@@ -10,7 +10,7 @@
  * - New vectors are written after those of all elements.
  * - The statistics on the meta page are finite and not negative.
  * - An inverted list of ivfflat is a chain of pages, each of which names the list
- *   (list_next_page() raises these errors).  It ends at the page that the list's head names.
+ *   (ivf_next_page() raises these errors).  It ends at the page that the list's head names.
  *   Each page with elements is on the chain of a list.
  *
  * Pages are only appended to inverted lists, and never removed, so concurrent inserts do no harm.
@@ -154,10 +154,10 @@ follow_list(HnswCheck *check, uint32 list)
 {
 	ListCursor cursor;
 	Buffer buffer;
-	ListHead head = list_open(&check->reader, list, &cursor);
+	ListHead head = ivf_list_open(&check->reader, list, &cursor);
 	bool has_last = head.last == 0;
 
-	while ((buffer = list_next_page(&check->reader, &cursor)) != InvalidBuffer)
+	while ((buffer = ivf_next_page(&check->reader, &cursor)) != InvalidBuffer)
 	{
 		BlockNumber block = BufferGetBlockNumber(buffer);
 

@@ -1,7 +1,7 @@
 /*
- * catalog.c: recognises the extension's own objects in the catalog; see catalog.h.
+ * catalog.c: recognizes the extension's own objects in the catalog; see catalog.h.
  *
- * To recognise a function, catalog.c reads its row of pg_proc and looks it up in the library that
+ * To recognize a function, catalog.c reads its row of pg_proc and looks it up in the library that
  * the row names. Queries check each function that they use, so the results are cached by OID. The
  * cache has at most KEPT_ANSWERS entries and is cleared when anything in pg_proc changes.
  *
@@ -31,7 +31,7 @@ typedef struct Answer
 {
 	Oid function; /* hash key */
 	bool is_own;
-	OwnFunction own;
+	VectorFunction own;
 } Answer;
 
 static HTAB *answers = NULL;
@@ -72,14 +72,14 @@ forget_answers(void)
  * *role and *address, or returns NULL.
  */
 static const ElementType *
-find_symbol(const char *symbol, OwnRole *role, PGFunction *address)
+find_symbol(const char *symbol, FunctionRole *role, PGFunction *address)
 {
 	for (const ElementType *const *type = element_types; *type != NULL; type++)
 	{
 		const ElementFunction *functions[] = {
-			[OWN_SUPPORT] = &(*type)->support,
-			[OWN_DISTANCE] = &(*type)->distance_function,
-			[OWN_SIMILARITY] = &(*type)->similarity_function,
+			[FUNCTION_SUPPORT] = &(*type)->support,
+			[FUNCTION_DISTANCE] = &(*type)->distance_function,
+			[FUNCTION_SIMILARITY] = &(*type)->similarity_function,
 		};
 
 		for (int i = 0; i < lengthof(functions); i++)
@@ -108,7 +108,7 @@ proc_string(HeapTuple tuple, AttrNumber column)
  * the arguments and result that the C function expects.
  */
 static bool
-look_up(Oid function, OwnFunction *own)
+look_up(Oid function, VectorFunction *own)
 {
 	HeapTuple tuple = SearchSysCache1(PROCOID, ObjectIdGetDatum(function));
 	Form_pg_proc proc;
@@ -124,7 +124,7 @@ look_up(Oid function, OwnFunction *own)
 	symbol = proc->prolang == ClanguageId ? proc_string(tuple, Anum_pg_proc_prosrc) : NULL;
 	library = symbol != NULL ? proc_string(tuple, Anum_pg_proc_probin) : NULL;
 	own->element = library != NULL ? find_symbol(symbol, &own->role, &address) : NULL;
-	if (own->element != NULL && own->role != OWN_SUPPORT)
+	if (own->element != NULL && own->role != FUNCTION_SUPPORT)
 	{
 		own->type = proc->proargtypes.values[0];
 		if (proc->pronargs != 2 || proc->proargtypes.values[1] != own->type ||
@@ -141,7 +141,7 @@ look_up(Oid function, OwnFunction *own)
 }
 
 bool
-own_function(Oid function, OwnFunction *own)
+catalog_function(Oid function, VectorFunction *own)
 {
 	uint64 before = changes;
 	Answer *kept;
@@ -169,21 +169,31 @@ own_function(Oid function, OwnFunction *own)
 }
 
 const ElementType *
-own_class(Oid family, Oid type, const char **fault)
+catalog_opclass(Oid family, Oid type, const char **fault)
 {
-	OwnFunction support;
-	OwnFunction distance;
+	VectorFunction support;
+	VectorFunction distance;
 	Oid opno = get_opfamily_member(family, type, type, HNSWC_DISTANCE_STRATEGY);
 
-	if (!own_function(get_opfamily_proc(family, type, type, HNSWC_TYPE_PROC), &support) ||
-		support.role != OWN_SUPPORT)
+	if (!catalog_function(get_opfamily_proc(family, type, type, HNSWC_TYPE_PROC), &support) ||
+		support.role != FUNCTION_SUPPORT)
 		*fault = "Its support function is not one of hnswc's.";
-	else if (!OidIsValid(opno) || !own_function(get_opcode(opno), &distance) ||
-			 distance.role != OWN_DISTANCE || distance.type != type)
+	else if (!OidIsValid(opno) || !catalog_function(get_opcode(opno), &distance) ||
+			 distance.role != FUNCTION_DISTANCE || distance.type != type)
 		*fault = "Its operator is not a distance of hnswc's between two values of its type.";
 	else if (support.element != distance.element)
 		*fault = "Its support function is for another type or another distance than its operator.";
 	else
 		return support.element;
 	return NULL;
+}
+
+void
+catalog_check_opclass(Relation index)
+{
+	const char *fault;
+	int column = element_column(index);
+
+	if (catalog_opclass(index->rd_opfamily[column], index->rd_opcintype[column], &fault) == NULL)
+		element_raise_class(index, fault);
 }

@@ -1,7 +1,7 @@
 /*
- * catalog.h: recognises the extension's own objects in the catalog.
+ * catalog.h: recognizes the extension's own objects in the catalog.
  *
- * An object is recognised by what it does, never by its name. Users who may create functions, or
+ * An object is recognized by what it does, never by its name. Users who may create functions, or
  * who own a trusted extension, could create objects with any name and schema, even as members of an
  * extension.
  *
@@ -15,41 +15,47 @@
  *
  * So the extension can have any name, and its objects can be in any schema.
  */
-#ifndef HNSWC_OWN_H
-#define HNSWC_OWN_H
+#ifndef HNSWC_CATALOG_H
+#define HNSWC_CATALOG_H
 
 #include "postgres.h"
 
 #include "column/element.h"
 #include "nodes/pathnodes.h"
 
-typedef enum OwnRole
+typedef enum FunctionRole
 {
-	OWN_SUPPORT,    /* an operator class's support function */
-	OWN_DISTANCE,   /* a distance, which is smallest for the nearest rows */
-	OWN_SIMILARITY, /* the negative of a distance */
-} OwnRole;
+	FUNCTION_SUPPORT,    /* an operator class's support function */
+	FUNCTION_DISTANCE,   /* a distance, which is smallest for the nearest rows */
+	FUNCTION_SIMILARITY, /* the negative of a distance */
+} FunctionRole;
 
 /* Describes a function of this extension. */
-typedef struct OwnFunction
+typedef struct VectorFunction
 {
-	OwnRole role;
+	FunctionRole role;
 	const ElementType *element; /* the operator class that the function belongs to */
 	/* Type of both arguments of a distance or similarity; InvalidOid for support functions. */
 	Oid type;
-} OwnFunction;
+} VectorFunction;
 
 /*
  * Returns true and fills *own if a function belongs to this extension. Returns false for
  * InvalidOid. Results are cached until pg_proc changes. Raises an error only if the function has
  * the name of one of this library's functions, but its library cannot be loaded.
  */
-extern bool own_function(Oid function, OwnFunction *own);
+extern bool catalog_function(Oid function, VectorFunction *own);
 
 /*
  * Returns the descriptor of an operator class, given by its family and type. Returns NULL if an
  * index cannot have this class, and sets *fault to a sentence that says why.
  */
-extern const ElementType *own_class(Oid family, Oid type, const char **fault);
+extern const ElementType *catalog_opclass(Oid family, Oid type, const char **fault);
 
-#endif /* HNSWC_OWN_H */
+/*
+ * Raises an error unless the operator of the index's operator class computes the distance that its
+ * support function describes.
+ */
+extern void catalog_check_opclass(Relation index);
+
+#endif /* HNSWC_CATALOG_H */

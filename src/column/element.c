@@ -3,7 +3,7 @@
  *
  * There is one ElementType for each operator class, and a support function that returns it.
  *
- * Values in a table may be damaged. So each value's size is checked against its header before its
+ * Values in a table may be corrupted. So each value's size is checked against its header before its
  * elements are read, and elements that are not finite raise an error here.
  */
 #include "postgres.h"
@@ -15,7 +15,6 @@
 #include "access/genam.h"
 #include "quantize/metric.h"
 #include "column/element.h"
-#include "column/catalog.h"
 #include "commands/defrem.h"
 #include "distance/distance.h"
 #include "fmgr.h"
@@ -56,7 +55,7 @@ dense_dims(const ElementType *type, const struct varlena *value)
 	int dims = stored_dense_dim(VARDATA(value), size, type->width, type->max_dims);
 
 	if (dims == 0)
-		value_damaged(type->type_name, size);
+		value_corrupted(type->type_name, size);
 	return dims;
 }
 
@@ -112,7 +111,7 @@ bit_dims(const ElementType *type, const struct varlena *value)
 	Size size = VARSIZE(value) - VARHDRSZ;
 
 	if (!stored_bit_is_good(VARDATA(value), size))
-		value_damaged("bit", size);
+		value_corrupted("bit", size);
 	return VARBITLEN(value);
 }
 
@@ -166,7 +165,7 @@ extern Datum multi_encode(PG_FUNCTION_ARGS);
 /* clang-format off */
 /*
  * Defines an operator class's support function, (internal) -> internal, and its descriptor. The
- * index recognises the function by its address and does not call it. `distance_name` is the
+ * index recognizes the function by its address and does not call it. `distance_name` is the
  * operator's function, which is defined in type/.
  */
 #define ELEMENT_SUPPORT(support_function, distance_name, ...) \
@@ -275,8 +274,8 @@ const ElementType *const element_types[] = {
 	NULL,
 };
 
-pg_noreturn static void
-raise_class(Relation index, const char *fault)
+void
+element_raise_class(Relation index, const char *fault)
 {
 	ereport(ERROR,
 			(errcode(ERRCODE_INVALID_OBJECT_DEFINITION),
@@ -298,7 +297,7 @@ element_type_of(const ElementType *type, int dims)
 Expr *
 element_expression(Relation index)
 {
-	int column = index_vector_column(index);
+	int column = element_column(index);
 	const int16 *numbers = index->rd_index->indkey.values;
 	const FormData_pg_attribute *attribute = TupleDescAttr(RelationGetDescr(index), column);
 	int before = 0; /* expressions before this one */
@@ -337,7 +336,7 @@ int32
 element_typmod(Relation index)
 {
 	const FormData_pg_attribute *attribute =
-		TupleDescAttr(RelationGetDescr(index), index_vector_column(index));
+		TupleDescAttr(RelationGetDescr(index), element_column(index));
 	int32 typmod = attribute->atttypmod;
 
 	if (typmod < 0)
@@ -348,7 +347,7 @@ element_typmod(Relation index)
 const ElementType *
 element_type(Relation index, int dims)
 {
-	FmgrInfo *support = index_getprocinfo(index, index_vector_column(index) + 1, HNSWC_TYPE_PROC);
+	FmgrInfo *support = index_getprocinfo(index, element_column(index) + 1, HNSWC_TYPE_PROC);
 	int32 declared = element_typmod(index);
 
 	for (const ElementType *const *type = element_types; *type != NULL; type++)
@@ -359,17 +358,7 @@ element_type(Relation index, int dims)
 				declared = dims;
 			return element_type_of(*type, declared);
 		}
-	raise_class(index, "Its support function is not one of hnswc's.");
-}
-
-void
-element_check_class(Relation index)
-{
-	const char *fault;
-	int column = index_vector_column(index);
-
-	if (own_class(index->rd_opfamily[column], index->rd_opcintype[column], &fault) == NULL)
-		raise_class(index, fault);
+	element_raise_class(index, "Its support function is not one of hnswc's.");
 }
 
 /* Returns true if a column, counted from 0, has an operator class for vectors. */
@@ -387,7 +376,7 @@ element_check_columns(Relation index)
 	for (int i = 0; i < IndexRelationGetNumberOfKeyAttributes(index); i++)
 		nvectors += is_vector_class(index, i);
 	if (nvectors == 0 && !index->rd_indam->amcanmulticol)
-		raise_class(index, "It has no support function.");
+		element_raise_class(index, "It has no support function.");
 	if (nvectors == 0)
 		ereport(ERROR, (errcode(ERRCODE_INVALID_OBJECT_DEFINITION),
 						errmsg("an hnsw index needs a vector column"),
@@ -435,7 +424,7 @@ element_read(const ElementType *type, int dims, Datum value, float *vector)
 	distance->range(vector, dims, &least, &greatest);
 	if (unlikely(!(least >= -FLT_MAX && greatest <= FLT_MAX)))
 		value_not_finite(type->type_name);
-	indexed = !code_metrics[type->metric].is_angular || !is_zero(type, detoasted, vector, dims);
+	indexed = !code_metric(type->metric)->is_angular || !is_zero(type, detoasted, vector, dims);
 	if ((Pointer) detoasted != DatumGetPointer(value))
 		pfree(detoasted);
 	return indexed;

@@ -12,6 +12,7 @@
 
 #include "access/genam.h"
 #include "quantize/quantizer.h"
+#include "compat.h"
 #include "fmgr.h"
 #include "nodes/primnodes.h"
 #include "utils/rel.h"
@@ -56,7 +57,7 @@ typedef struct ElementType
 	const struct ElementType *plain;
 	/*
 	 * Returns the number of dimensions of a detoasted value. Raises an error if the value is
-	 * damaged.
+	 * corrupted.
 	 */
 	int (*dims)(const struct ElementType *type, const struct varlena *value);
 	/*
@@ -89,7 +90,7 @@ extern const ElementType *const element_types[];
  * because ALTER TABLE can remove it and keep the index.
  *
  * Raises an error if the support function of its operator class does not belong to this extension.
- * The rest of the class is not checked again: element_check_class() did that when the index was
+ * The rest of the class is not checked again: catalog_check_opclass() did that when the index was
  * built.
  */
 extern const ElementType *element_type(Relation index, int dims);
@@ -119,7 +120,7 @@ extern Expr *element_expression(Relation index);
  * is not an INCLUDE column; element_check_columns() then raises an error.
  */
 static inline int
-index_vector_column(Relation index)
+element_column(Relation index)
 {
 	int column = 0;
 	int last = IndexRelationGetNumberOfKeyAttributes(index) - 1;
@@ -129,18 +130,15 @@ index_vector_column(Relation index)
 	return column;
 }
 
+/* Raises the error for an index whose operator class is not valid. `fault` says why. */
+pg_noreturn extern void element_raise_class(Relation index, const char *fault);
+
 /* Raises an error unless an index has exactly one vector column. */
 extern void element_check_columns(Relation index);
 
 /*
- * Raises an error unless the operator of the index's operator class computes the distance that its
- * support function describes.
- */
-extern void element_check_class(Relation index);
-
-/*
  * Copies a value's elements to `vector`, which has room for `dims` floats. Raises the error of the
- * distance function if the value has another number of dimensions, and errors if it is damaged or
+ * distance function if the value has another number of dimensions, and errors if it is corrupted or
  * has elements that are not finite. Returns false if an index does not store the value: a zero
  * vector under cosine.
  */

@@ -49,7 +49,7 @@ raise_unhashable(const FormData_pg_attribute *attribute)
 }
 
 /*
- * Initialises the next member of columns->columns for column i of the index. Raises an error if its
+ * Initializes the next member of columns->columns for column i of the index. Raises an error if its
  * type is not supported.
  */
 static void

@@ -22,7 +22,7 @@
 #define EQUAL_STRATEGY 2
 #define HASH_PROC 2
 
-/* Initialises column i. Raises an error if its operator class is not for key columns. */
+/* Initializes column i. Raises an error if its operator class is not for key columns. */
 static void
 open_column(Relation index, int i, KeyColumn *column)
 {

@@ -553,8 +553,8 @@ and_count(const uint8_t *a, const uint8_t *b, size_t nbytes)
 }
 
 /*
- * The compiler vectorises the loops from here on by itself. They have no calls and no branches. It
- * may reorder their sums, which it could not vectorise otherwise. That is safe: all values are
+ * The compiler vectorizes the loops from here on by itself. They have no calls and no branches. It
+ * may reorder their sums, which it could not vectorize otherwise. That is safe: all values are
  * finite, and on one instruction set the same input always gives the same output.
  */
 #if defined(__clang__)
@@ -571,7 +571,7 @@ range(const float *x, size_t n, float *min, float *max)
 	int32_t greatest = INT32_MIN;
 
 	/*
-	 * Floats become integers that sort in the same order: compilers vectorise the minimum and
+	 * Floats become integers that sort in the same order: compilers vectorize the minimum and
 	 * maximum of integers, but not of floats. The conversion is its own inverse.
 	 */
 #define ORDER(bits) ((bits) ^ (int32_t) ((uint32_t) ((bits) >> 31) >> 1))

@@ -78,7 +78,7 @@ move_nearer(Candidate *candidates, uint32 n, float pivot, bool equal)
 }
 
 void
-select_nearest(Candidate *candidates, uint32 n, uint32 wanted)
+candidates_select(Candidate *candidates, uint32 n, uint32 wanted)
 {
 	/* the nearest ones that are still wanted are among the n candidates */
 	while (wanted > 0 && wanted < n)

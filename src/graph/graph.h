@@ -3,18 +3,18 @@
  *
  * Every layer is a plain graph of nodes. An element has a separate node on each of its layers. A
  * node above layer 0 holds a copy of the element's code and the address of the element's node one
- * layer down. The functions here search a layer, select neighbours, insert an element, and repair
+ * layer down. The functions here search a layer, select neighbors, insert an element, and repair
  * the graph around removed nodes. They access nodes only through GraphStore, which works in
  * batches. It has two implementations: the memory arena of a build, and the pages of an index.
  *
- * Invariants: no lock and no pin is held between two calls of the store. A neighbour list is
+ * Invariants: no lock and no pin is held between two calls of the store. A neighbor list is
  * changed only by GraphStore.relink, a compare-and-write: if the list has changed since it was
  * read, it is read again. A node is written complete with its links before another node points to
  * it.
  *
  * Source: Malkov and Yashunin, "Efficient and robust approximate nearest neighbor search using
  * Hierarchical Navigable Small World graphs" (2016). The terms m, ef, layer, entry point and
- * neighbour are the paper's.
+ * neighbor are the paper's.
  */
 #ifndef HNSWC_GRAPH_H
 #define HNSWC_GRAPH_H
@@ -41,7 +41,7 @@ typedef uint32 NodeId;
  */
 #define GRAPH_MAX_LAYER 31
 
-/* Maximum number of neighbours of a node: 2m on layer 0, m above. */
+/* Maximum number of neighbors of a node: 2m on layer 0, m above. */
 #define GRAPH_CAPACITY(m, layer) ((layer) == 0 ? 2 * (m) : (m))
 
 /* A node and its estimated distance to the query of a search. */
@@ -55,7 +55,7 @@ typedef struct Candidate
 	uint16 flags;
 } Candidate;
 
-#define CANDIDATE_EXPANDED 0x0001 /* its neighbours have been visited */
+#define CANDIDATE_EXPANDED 0x0001 /* its neighbors have been visited */
 #define CANDIDATE_DEAD \
 	0x0002 /* removed: searches pass through it, but it is no result and gets no new links */
 
@@ -78,10 +78,10 @@ typedef struct Candidate
 /* The generation is unknown: the node that is in the slot now is accepted. */
 #define CANDIDATE_ANY_GENERATION 0x0020
 
-/* Stays a neighbour even if the selection would reject it. */
+/* Stays a neighbor even if the selection would reject it. */
 #define CANDIDATE_KEPT 0x0040
 
-/* Generation argument of GraphStore.neighbours that matches every generation. */
+/* Generation argument of GraphStore.neighbors that matches every generation. */
 #define GENERATION_ANY (-1)
 
 typedef struct GraphStore GraphStore;
@@ -97,28 +97,28 @@ typedef struct GraphQuery
 /* An element that is being inserted, or that gets a node on another layer. */
 typedef struct GraphElement
 {
-	const void *code;   /* made by the store's coder; searches measure it */
-	const void *vector; /* made by its vector_coder, if it has one */
+	const void *code;   /* made by the store's quantizer; searches measure it */
+	const void *vector; /* made by its vector_quantizer, if it has one */
 	const struct NewElement
 		*stored; /* the values that the store keeps; the graph does not use them */
 	NodeId base; /* its node on layer 0; NODE_NONE if not created yet */
 } GraphElement;
 
 /*
- * Access to the nodes of a graph. All functions may raise errors (a damaged page, an interrupt).
+ * Access to the nodes of a graph. All functions may raise errors (a corrupted page, an interrupt).
  * `layer` is the layer that the caller is searching: nodes that are no longer on it, because their
  * slot was reused, are skipped.
  */
 struct GraphStore
 {
-	const Coder *coder; /* makes the codes that searches measure */
+	const Quantizer *quantizer; /* makes the codes that searches measure */
 	/*
-	 * Makes the elements' vectors, if the codes of `coder` are not exact; NULL: vectors cannot be
-	 * read.
+	 * Makes the elements' vectors, if the codes of `quantizer` are not exact; NULL: vectors cannot
+	 * be read.
 	 */
-	const Coder *vector_coder;
+	const Quantizer *vector_quantizer;
 	int m;
-	const CodeMetricFacts *metric; /* its last fields control the selection of neighbours */
+	const MetricProperties *metric; /* its last fields control the selection of neighbors */
 
 	/*
 	 * Measures nodes. Writes one candidate for each node that is still on the layer, and returns
@@ -126,16 +126,16 @@ struct GraphStore
 	 */
 	int (*visit)(GraphStore *store, const CodeQuery *query, int layer, const NodeId *nodes, int n,
 				 Candidate *out);
+	/* Starts to fetch nodes, from memory or disk, that will be passed to visit() or codes(). */
+	void (*fetch)(GraphStore *store, const NodeId *nodes, int n);
+
+	/* Starts to fetch the links of a node that will probably be passed to neighbors(). */
+	void (*fetch_links)(GraphStore *store, NodeId node, int layer);
 	/*
-	 * Starts to fetch nodes, from memory or disk, that will be passed to visit() or codes() soon;
-	 * with `links`, nodes that will probably be passed to neighbours().
-	 */
-	void (*fetch)(GraphStore *store, int layer, const NodeId *nodes, int n, bool links);
-	/*
-	 * Copies a node's neighbour list to `out`, which has room for the node's capacity. Returns its
+	 * Copies a node's neighbor list to `out`, which has room for the node's capacity. Returns its
 	 * length; 0 if the slot's generation has changed.
 	 */
-	int (*neighbours)(GraphStore *store, NodeId node, int layer, int generation, NodeId *out);
+	int (*neighbors)(GraphStore *store, NodeId node, int layer, int generation, NodeId *out);
 	/*
 	 * Sets codes[i] to the code of nodes[i], or to its vector if `vectors` is set; NULL if the node
 	 * is no longer on the layer. The pointers are valid until the next call.
@@ -170,15 +170,15 @@ struct GraphStore
 	 */
 	int (*confirm)(GraphStore *store, int layer, NodeId *nodes, int n);
 	/*
-	 * Replaces the node's neighbour list by `wanted` if it is still `expected`. Returns false if
+	 * Replaces the node's neighbor list by `wanted` if it is still `expected`. Returns false if
 	 * the list has changed; true, without a change, if the node no longer exists.
 	 */
 	bool (*relink)(GraphStore *store, NodeId node, int layer, const NodeId *expected, int nexpected,
 				   const NodeId *wanted, int nwanted);
 	/*
-	 * Returns a pointer to the number of neighbours, from the start of the list, that were selected
+	 * Returns a pointer to the number of neighbors, from the start of the list, that were selected
 	 * together and so need not be compared with each other again. It is written without a lock. A
-	 * wrong value is harmless: a neighbour may stay that would have been rejected. NULL if the
+	 * wrong value is harmless: a neighbor may stay that would have been rejected. NULL if the
 	 * store does not keep this number.
 	 */
 	uint8 *(*selected)(GraphStore *store, NodeId node, int layer);
@@ -320,11 +320,11 @@ extern void graph_reach_measure(GraphStore *store, int dims, double elements, Gr
 /* Sorts by distance, nearest first. */
 extern void candidates_sort(Candidate *candidates, size_t n);
 /* Moves the `wanted` nearest of n candidates to the front of the array, in no particular order. */
-extern void select_nearest(Candidate *candidates, uint32 n, uint32 wanted);
+extern void candidates_select(Candidate *candidates, uint32 n, uint32 wanted);
 
 /* select_neighbors.c */
 
-/* Working memory for selecting neighbours, reused from call to call. */
+/* Working memory for selecting neighbors, reused from call to call. */
 typedef struct GraphSelect
 {
 	GraphStore *store;
@@ -349,10 +349,10 @@ typedef struct GraphSelect
 extern GraphSelect *graph_select_create(GraphStore *store, int max_candidates);
 
 /*
- * Selects the neighbours of a new node from candidates sorted by their distance to it (Algorithm 4
+ * Selects the neighbors of a new node from candidates sorted by their distance to it (Algorithm 4
  * of the paper), at most graph_new_links(). Writes them to `chosen` and returns their number.
  *
- * A candidate is rejected if it is closer to a neighbour already chosen than to the new node, the
+ * A candidate is rejected if it is closer to a neighbor already chosen than to the new node, the
  * base: alpha * d(candidate, chosen) <= d(candidate, base). Ties reject, because otherwise equal
  * elements would link only to each other. With metric->fill, rejected candidates then fill up the
  * list, nearest first.
@@ -364,7 +364,7 @@ extern GraphSelect *graph_select_create(GraphStore *store, int max_candidates);
 extern int graph_select(GraphSelect *select, int layer, Candidate *candidates, int n,
 						const GraphQuery *query, bool by_vectors, NodeId *chosen);
 
-/* An existing node whose neighbours are selected again, and the candidates. */
+/* An existing node whose neighbors are selected again, and the candidates. */
 typedef struct SelectAround
 {
 	NodeId base;
@@ -382,7 +382,7 @@ typedef struct SelectAround
 } SelectAround;
 
 /*
- * Writes the selected neighbours to `chosen`, at most around->limit. Returns their number; -1 if
+ * Writes the selected neighbors to `chosen`, at most around->limit. Returns their number; -1 if
  * the base is no longer on the layer.
  */
 extern int graph_select_around(GraphSelect *select, const SelectAround *around, NodeId *chosen);
@@ -416,14 +416,14 @@ extern GraphInsert *graph_insert_create(GraphStore *store, int ef_construction);
 extern int graph_random_layer(int m, int layers, double random);
 /* Returns the average number of nodes above layer 0 per element; 0 if m is 0, without a graph. */
 static inline double
-graph_upper_share(int m, int layers)
+graph_upper_fraction(int m, int layers)
 {
 	return m == 0 ? 0 : 1 / (1.5 * m - (layers == 0));
 }
 /*
  * Inserts an element with nodes on layer 0 to `layer`, or one layer higher or more if searches
  * would miss it otherwise. Sets element->base, unless the element was added to an equal one as a
- * duplicate. `query` is the element's vector, made by the store's coder.
+ * duplicate. `query` is the element's vector, made by the store's quantizer.
  */
 extern void graph_insert(GraphInsert *insert, const GraphQuery *query, GraphElement *element,
 						 int layer);
@@ -451,7 +451,7 @@ extern bool graph_probe_node(GraphProbe *probe, NodeId node, int layer);
 /* insert.c */
 
 /*
- * Adds links between an existing node and the neighbours that it would get if it were inserted now.
+ * Adds links between an existing node and the neighbors that it would get if it were inserted now.
  * `probe` holds the vector of the node.
  */
 extern void graph_reconnect(GraphInsert *insert, const GraphProbe *probe, NodeId node, int layer);
@@ -471,9 +471,9 @@ typedef struct GraphRepair
 	VisitedSet met;
 	NodeId *nodes; /* candidates */
 	int nnodes;
-	int nkept;    /* the first of `nodes`, which are neighbours already */
-	bool poor;    /* set by graph_repair_node() */
-	NodeId *dead; /* removed nodes, whose links lead to further candidates */
+	int nkept;         /* the first of `nodes`, which are neighbors already */
+	bool needs_search; /* set by graph_repair_node() */
+	NodeId *dead;      /* removed nodes, whose links lead to further candidates */
 	int ndead;
 	int size; /* room in `nodes` and in `dead` */
 } GraphRepair;
@@ -481,9 +481,10 @@ typedef struct GraphRepair
 /* Allocates working memory for repairs, in the current memory context. */
 extern GraphRepair *graph_repair_create(GraphStore *store, GraphDeadTest is_dead, void *arg);
 /*
- * Replaces a node's links to removed nodes. The new list is selected from its other neighbours and
- * from the neighbours of the removed nodes. Returns true if the list was changed. Then repair->poor
- * is set if searches may miss the node: the caller should call graph_reconnect().
+ * Replaces a node's links to removed nodes. The new list is selected from its other neighbors and
+ * from the neighbors of the removed nodes. Returns true if the list was changed. Then
+ * repair->needs_search is set if searches may miss the node: the caller should call
+ * graph_reconnect().
  */
 extern bool graph_repair_node(GraphRepair *repair, NodeId node, int layer);
 

@@ -2,14 +2,14 @@
  * insert.c: inserts an element into the graph (Algorithm 1 of the paper), for builds and for single
  * inserts.
  *
- * Order: search all layers; select the new element's neighbours on each; write its nodes from layer
- * 0 upwards, each complete with its links; add links from its neighbours to it; last, make it the
+ * Order: search all layers; select the new element's neighbors on each; write its nodes from layer
+ * 0 upwards, each complete with its links; add links from its neighbors to it; last, make it the
  * entry point if it is on a new top layer. So every reachable node is complete, and an error or a
  * crash at any point leaves a valid graph.
  *
- * If the list of a neighbour is full, it is selected again from its old links and the new one,
- * which may be rejected. A node that all its neighbours reject would be unreachable. Then the
- * nearest neighbour is made to link to it. The node that had to be dropped for this gets a link
+ * If the list of a neighbor is full, it is selected again from its old links and the new one,
+ * which may be rejected. A node that all its neighbors reject would be unreachable. Then the
+ * nearest neighbor is made to link to it. The node that had to be dropped for this gets a link
  * from the new node, so that it stays reachable.
  *
  * No lock is held between calls of the store. A new list is decided from a copy and written only if
@@ -69,7 +69,7 @@ insert_keep_live(GraphSearch *search, NodeId but)
 	search->npool = n;
 }
 
-/* Selects neighbours from the search's pool into insert->links[layer]. Returns their number. */
+/* Selects neighbors from the search's pool into insert->links[layer]. Returns their number. */
 static int
 insert_select(GraphInsert *insert, int layer)
 {
@@ -142,7 +142,7 @@ insert_has_found(const GraphSearch *search, NodeId node)
 }
 
 /*
- * Adds the neighbours selected one layer higher to the candidates on this one. In a large cluster
+ * Adds the neighbors selected one layer higher to the candidates on this one. In a large cluster
  * the search finds only nodes of the same cluster; these lead into others.
  */
 static void
@@ -165,7 +165,7 @@ insert_add_far(GraphInsert *insert, int layer)
 }
 
 /*
- * Searches a layer and selects the new node's neighbours there. Sets insert->lost. On layer 0,
+ * Searches a layer and selects the new node's neighbors there. Sets insert->lost. On layer 0,
  * *absorbed is set as in insert_find_links().
  */
 static void
@@ -205,7 +205,7 @@ insert_needs_layer(const GraphInsert *insert, int layer)
 }
 
 /*
- * Searches all layers from *layer down and selects the element's neighbours on each. If searches
+ * Searches all layers from *layer down and selects the element's neighbors on each. If searches
  * from the layer above would probably miss the element, raises *layer by one and searches again.
  *
  * Returns false if there is nothing to link to: the graph is empty, or all nodes reachable from the
@@ -236,7 +236,7 @@ insert_find_links(GraphInsert *insert, const GraphQuery *query, const GraphEleme
 	return insert->nlinks[0] > 0;
 }
 
-/* A neighbour list to which the node `created` is being added. */
+/* A neighbor list to which the node `created` is being added. */
 typedef struct BackLink
 {
 	NodeId node;
@@ -253,7 +253,7 @@ typedef struct BackLink
 } BackLink;
 
 /*
- * Selects the neighbours of link->node from its full list and the new node. Returns false if
+ * Selects the neighbors of link->node from its full list and the new node. Returns false if
  * link->node no longer exists.
  */
 static bool
@@ -303,7 +303,7 @@ back_link_adopt(GraphStore *store, const BackLink *link)
 	do
 	{
 		CHECK_FOR_INTERRUPTS();
-		n = store->neighbours(store, link->created, link->layer, GENERATION_ANY, links);
+		n = store->neighbors(store, link->created, link->layer, GENERATION_ANY, links);
 		Assert(n <= capacity);
 		for (int i = 0; i < n; i++)
 			if (links[i] == evicted)
@@ -316,7 +316,7 @@ back_link_adopt(GraphStore *store, const BackLink *link)
 
 /*
  * Adds a link from `node` to `created`. If the list of `node` is full, it is selected again from
- * its old neighbours and `created`, which may be rejected; with `force` it is always included.
+ * its old neighbors and `created`, which may be rejected; with `force` it is always included.
  * Returns true if `node` links to `created` afterwards.
  */
 static bool
@@ -332,7 +332,7 @@ link_back(GraphInsert *insert, int layer, NodeId node, NodeId created, bool forc
 	{
 		link.evicted = NODE_NONE;
 		link.nselected = selected ? *(volatile uint8 *) selected : 0;
-		link.nold = store->neighbours(store, node, layer, GENERATION_ANY, link.old);
+		link.nold = store->neighbors(store, node, layer, GENERATION_ANY, link.old);
 		Assert(link.nold <= capacity);
 		for (int i = 0; i < link.nold; i++)
 			if (link.old[i] == created)

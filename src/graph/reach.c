@@ -32,7 +32,7 @@
 #define TRIES 2
 #define REACH_RANK 10
 #define WIDEST_EF (REACH_RANK << GRAPH_REACH_OCTAVES)
-/* Number of distances stored per sample: the element's nearest neighbours, without itself. */
+/* Number of distances stored per sample: the element's nearest neighbors, without itself. */
 #define SAMPLE_SIZE (GRAPH_REACH_MOST * WIDEST_EF)
 /*
  * Maximum increase of log2(reach) per octave. Distances that grow faster are caused by duplicates.
@@ -64,7 +64,7 @@ typedef struct ReachMeasure
 } ReachMeasure;
 
 /*
- * Adds a sample: the distances from a random element to its nearest neighbours. Adds none if no
+ * Adds a sample: the distances from a random element to its nearest neighbors. Adds none if no
  * element is found, or if the search finds too few nodes.
  */
 static void
@@ -84,7 +84,7 @@ take_sample(ReachMeasure *measure)
 	for (int i = 0; i < search->npool && sample->n < SAMPLE_SIZE; i++)
 		if (search->pool[i].node != node && !(search->pool[i].flags & CANDIDATE_DEAD))
 			sample->dist[sample->n++] = search->pool[i].dist;
-	/* with fewer neighbours the search has found the whole graph */
+	/* with fewer neighbors the search has found the whole graph */
 	if (sample->n >= WIDEST_EF)
 		measure->nsamples++;
 }

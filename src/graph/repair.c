@@ -1,18 +1,18 @@
 /*
  * repair.c: replaces links to removed nodes.
  *
- * A node that links to removed nodes keeps its other neighbours. Replacements are selected from the
- * neighbours of the removed nodes. If these are nearly all removed, too, the walk continues through
+ * A node that links to removed nodes keeps its other neighbors. Replacements are selected from the
+ * neighbors of the removed nodes. If these are nearly all removed, too, the walk continues through
  * removed nodes until it has found enough live ones. This needs no search, so removing a fifth of
  * an index costs a fraction of building it. A node for which too few candidates are found is marked
- * `poor`, and the caller has to search for its neighbours.
+ * `needs_search`, and the caller has to search for its neighbors.
  *
- * A node of bit strings that has lost half of its links is marked `poor`, too. Distances of bit
- * strings often tie, and searches end at nodes that have no nearer neighbour. Links from nearby
+ * A node of bit strings that has lost half of its links is marked `needs_search`, too. Distances of
+ * bit strings often tie, and searches end at nodes that have no nearer neighbor. Links from nearby
  * nodes do not change that; links from the nodes where searches for it end do. To search for every
  * node that has lost a link would cost more than a build.
  *
- * The neighbours that a node keeps are not selected again. Many of them were inserted later and
+ * The neighbors that a node keeps are not selected again. Many of them were inserted later and
  * linked from here so that they can be reached. A selection would reject them.
  *
  * Removed nodes keep their links until their slots are reused, so searches can pass through them
@@ -38,7 +38,7 @@
 #define USEFUL_LISTS 2
 /*
  * Number of links by which a repair may lengthen a list. Replacements are farther away than the
- * removed neighbours. Without extra links, recall is up to .007 below the recall of a newly built
+ * removed neighbors. Without extra links, recall is up to .007 below the recall of a newly built
  * graph; with three it is the same. Lists that are nearly full after many vacuums do no harm:
  * searches then need a smaller ef, and take as long for the same recall.
  */
@@ -82,7 +82,7 @@ repair_meet(GraphRepair *repair, const NodeId *nodes, int n)
 }
 
 /*
- * Collects candidates for a node whose neighbour list is `list`. Returns false if none of its links
+ * Collects candidates for a node whose neighbor list is `list`. Returns false if none of its links
  * leads to a removed node.
  */
 static bool
@@ -104,11 +104,11 @@ repair_collect(GraphRepair *repair, NodeId node, int layer, const NodeId *list, 
 	{
 		NodeId links[GRAPH_MAX_LINKS];
 
-		/* beyond the neighbours' neighbours, one full list of candidates is enough */
+		/* beyond the neighbors' neighbors, one full list of candidates is enough */
 		if (repair->nnodes >= (i < nlinked ? USEFUL_LISTS : 1) * capacity)
 			break;
 		repair_meet(repair, links,
-					store->neighbours(store, repair->dead[i], layer, GENERATION_ANY, links));
+					store->neighbors(store, repair->dead[i], layer, GENERATION_ANY, links));
 	}
 	return nlinked > 0;
 }
@@ -123,7 +123,7 @@ graph_repair_node(GraphRepair *repair, NodeId node, int layer)
 
 	for (;;)
 	{
-		int nold = store->neighbours(store, node, layer, GENERATION_ANY, old);
+		int nold = store->neighbors(store, node, layer, GENERATION_ANY, old);
 		SelectAround around;
 		int nwanted;
 
@@ -140,9 +140,9 @@ graph_repair_node(GraphRepair *repair, NodeId node, int layer)
 		if (nwanted < 0)
 			return false;
 		Assert(nwanted <= around.limit);
-		repair->poor = repair->nnodes < capacity / 2;
-		/* bit strings: neighbours found nearby do not make the node easier to find; see above */
-		repair->poor |= store->metric->wide && 2 * repair->nkept <= nold;
+		repair->needs_search = repair->nnodes < capacity / 2;
+		/* bit strings: neighbors found nearby do not make the node easier to find; see above */
+		repair->needs_search |= store->metric->wide && 2 * repair->nkept <= nold;
 		if (store->relink(store, node, layer, old, nold, wanted, nwanted))
 			return true;
 		CHECK_FOR_INTERRUPTS();

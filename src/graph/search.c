@@ -3,7 +3,7 @@
  *
  * Instead of the paper's two heaps there is one array sorted by distance, the pool, with a cursor:
  * no unexpanded candidate is before the cursor, and the farthest result is last. A node is expanded
- * by measuring all its unvisited neighbours in one batch, which is merged into the pool. For pools
+ * by measuring all its unvisited neighbors in one batch, which is merged into the pool. For pools
  * of ordinary size that is faster than heaps. While one batch is measured, the next is prefetched
  * from memory.
  *
@@ -24,7 +24,7 @@
 
 /* Initial size of the arrays of candidates. */
 #define FIRST_SIZE 256
-/* Number of candidates whose neighbour lists are prefetched. */
+/* Number of candidates whose neighbor lists are prefetched. */
 #define EXPECTED 2
 /*
  * Number of nodes that a descent keeps on a layer: ef / EF_PER_BREADTH, at least LEAST_BREADTH. In
@@ -225,7 +225,7 @@ search_measure(GraphSearch *search, const NodeId *nodes, int n)
 }
 
 /*
- * Expands the nearest candidate that has unvisited neighbours: copies these to `batch` and starts
+ * Expands the nearest candidate that has unvisited neighbors: copies these to `batch` and starts
  * to prefetch them. Returns their number; 0 if the whole pool is expanded or the limit is reached.
  */
 static int
@@ -243,13 +243,13 @@ search_next_batch(GraphSearch *search, NodeId *batch)
 			continue;
 		candidate->flags |= CANDIDATE_EXPANDED;
 		nbatch =
-			store->neighbours(store, candidate->node, search->layer, candidate->generation, batch);
+			store->neighbors(store, candidate->node, search->layer, candidate->generation, batch);
 		nbatch = visited_add_new(&search->visited, batch, nbatch);
 	}
-	store->fetch(store, search->layer, batch, nbatch, false);
+	store->fetch(store, batch, nbatch);
 	/* these are expanded next unless the current batches contain nearer nodes */
 	for (int i = 0; i < EXPECTED && search->cursor + i < search->npool; i++)
-		store->fetch(store, search->layer, &search->pool[search->cursor + i].node, 1, true);
+		store->fetch_links(store, search->pool[search->cursor + i].node, search->layer);
 	return nbatch;
 }
 
@@ -320,7 +320,7 @@ search_layer(GraphSearch *search, int layer, int ef)
 		visited_reset(&search->visited, (ef + EXPANDED_ON_THE_WAY) * store->m);
 		memcpy(batch, search->entries, search->nentries * sizeof(NodeId));
 		n = visited_add_new(&search->visited, batch, search->nentries);
-		store->fetch(store, layer, batch, n, false);
+		store->fetch(store, batch, n);
 		search_measure(search, batch, n);
 		search->nearest_entry = search->nlive > 0 ? search_rank_dist(search, 1) : INFINITY;
 		search_run(search);
@@ -390,7 +390,7 @@ int
 graph_search_runners_up(GraphSearch *search, int n)
 {
 	n = Min(n, search->ndiscarded);
-	select_nearest(search->discarded, search->ndiscarded, n);
+	candidates_select(search->discarded, search->ndiscarded, n);
 	candidates_sort(search->discarded, n);
 	return n;
 }
@@ -452,7 +452,7 @@ graph_search_unite(GraphSearch *search)
 void
 graph_search_add(GraphSearch *search, NodeId *nodes, int n)
 {
-	search->store->fetch(search->store, search->layer, nodes, n, false);
+	search->store->fetch(search->store, nodes, n);
 	n = search_visit(search, nodes, n);
 	search_reserve(search, n);
 	for (int i = 0; i < n; i++)

@@ -1,8 +1,8 @@
 /*
- * select_neighbors.c: selects a node's neighbours from candidates (Algorithm 4 of the paper).
+ * select_neighbors.c: selects a node's neighbors from candidates (Algorithm 4 of the paper).
  *
  * Distances between candidates are estimated from code to code. In a tight cluster the codes may
- * not distinguish the nearest candidates from the base, the node whose neighbours are selected.
+ * not distinguish the nearest candidates from the base, the node whose neighbors are selected.
  * Such estimates would link nodes at random. Then the vectors are measured instead.
  *
  * How strictly the selection prunes depends on the metric (quantize/metric.c). Inner products do
@@ -17,7 +17,7 @@
 #include "cacheline.h"
 
 /*
- * Number of chosen neighbours that a candidate is compared with at a time. Most candidates pass all
+ * Number of chosen neighbors that a candidate is compared with at a time. Most candidates pass all
  * comparisons.
  */
 #define BATCH 8
@@ -31,17 +31,17 @@ GraphSelect *
 graph_select_create(GraphStore *store, int max_candidates)
 {
 	GraphSelect *select = palloc0(sizeof(GraphSelect));
-	Size query_size = code_query_size(store->coder);
-	Size scratch_size = coder_scratch_size(store->coder);
+	Size query_size = code_query_size(store->quantizer);
+	Size scratch_size = quantizer_scratch_size(store->quantizer);
 
-	if (store->vector_coder != NULL)
+	if (store->vector_quantizer != NULL)
 	{
-		query_size = Max(query_size, code_query_size(store->vector_coder));
-		scratch_size = Max(scratch_size, coder_scratch_size(store->vector_coder));
+		query_size = Max(query_size, code_query_size(store->vector_quantizer));
+		scratch_size = Max(scratch_size, quantizer_scratch_size(store->vector_quantizer));
 	}
 	select->store = store;
-	select->query_memory = palloc_on_line(query_size);
-	select->scratch = palloc_on_line(scratch_size);
+	select->query_memory = cacheline_alloc(query_size);
+	select->scratch = cacheline_alloc(scratch_size);
 	select->size = max_candidates;
 	select->candidates = palloc(max_candidates * sizeof(Candidate));
 	select->nodes = palloc(max_candidates * sizeof(NodeId));
@@ -54,10 +54,10 @@ graph_select_create(GraphStore *store, int max_candidates)
 	return select;
 }
 
-static const Coder *
-select_coder(const GraphSelect *select)
+static const Quantizer *
+select_quantizer(const GraphSelect *select)
 {
-	return select->by_vectors ? select->store->vector_coder : select->store->coder;
+	return select->by_vectors ? select->store->vector_quantizer : select->store->quantizer;
 }
 
 /* Returns true if a candidate is nearer to the base than to each of n others, by factor alpha. */
@@ -70,7 +70,8 @@ passes(GraphSelect *select, float dist, const void *code, const void **others, i
 
 	if (n == 0)
 		return true;
-	query = coder_query_code(select_coder(select), select->query_memory, code, select->scratch);
+	query =
+		quantizer_query_code(select_quantizer(select), select->query_memory, code, select->scratch);
 	for (int from = 0; from < n && pass; from += BATCH)
 	{
 		float between[BATCH];
@@ -84,7 +85,7 @@ passes(GraphSelect *select, float dist, const void *code, const void **others, i
 }
 
 /*
- * Selects neighbours from n sorted candidates, whose codes are select->codes. Candidates to be kept
+ * Selects neighbors from n sorted candidates, whose codes are select->codes. Candidates to be kept
  * are chosen first. Two candidates that were selected together before do not reject each other, so
  * they are compared with the others only.
  */
@@ -169,7 +170,7 @@ select_measure(GraphSelect *select, const CodeQuery *base, Candidate *candidates
 static bool
 select_needs_vectors(const GraphSelect *select, const CodeQuery *base, int n)
 {
-	return n > 0 && !select->by_vectors && select->store->vector_coder != NULL &&
+	return n > 0 && !select->by_vectors && select->store->vector_quantizer != NULL &&
 		   code_within_error(base, select->codes[Min(n, TOLD_RANK) - 1]);
 }
 
@@ -200,7 +201,8 @@ select_base(GraphSelect *select, const SelectAround *around)
 	store->codes(store, around->layer, &around->base, 1, select->by_vectors, &code);
 	if (code == NULL)
 		return NULL;
-	return coder_query_code(select_coder(select), select->query_memory, code, select->scratch);
+	return quantizer_query_code(select_quantizer(select), select->query_memory, code,
+								select->scratch);
 }
 
 int

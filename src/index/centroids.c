@@ -3,6 +3,9 @@
  */
 #include "postgres.h"
 
+#include <math.h>
+
+#include "cacheline.h"
 #include "index/centroids.h"
 
 bool
@@ -89,4 +92,66 @@ cluster_find(ClusterFinder *finder, const CodeQuery *query, uint32 least)
 		if (finder->near[i].dist < nearest->dist)
 			nearest = &finder->near[i];
 	return nearest->node;
+}
+
+/*
+ * Returns a value to be added to inner product distances from a centroid. With it they have the
+ * same order as squared L2 distances. Returns 0 for other metrics.
+ */
+static float
+centroid_bias(const CodeSpec *spec, const float *centroid)
+{
+	if (!code_metric(spec->metric)->is_product)
+		return 0.0f;
+	return (float) (0.5 * pow(distance_length(centroid, spec->dims), 2));
+}
+
+/*
+ * Returns the finished clusters, with encoded centroids. `centroids` has first the centroids of the
+ * groups, then those of the clusters; first[g] is the first cluster of group g.
+ */
+static Clusters *
+pack_clusters(const Quantizer *quantizer, const CodeSpec *spec, const float *centroids,
+			  const uint32 *first, uint32 ngroups)
+{
+	uint32 ncodes = ngroups + first[ngroups];
+	Clusters header = {
+		.nclusters = first[ngroups], .ngroups = ngroups, .code_size = code_size(spec)};
+	Clusters *clusters;
+	void *scratch = cacheline_alloc(quantizer_scratch_size(quantizer));
+
+	header.size = clusters_size(header.nclusters, ngroups, header.code_size);
+	clusters = palloc0(header.size);
+	*clusters = header;
+	memcpy(clusters_first(clusters), first, (ngroups + 1) * sizeof(uint32));
+	for (uint32 i = 0; i < ncodes; i++)
+	{
+		const float *centroid = centroids + (Size) i * spec->dims;
+
+		clusters_bias(clusters)[i] = centroid_bias(spec, centroid);
+		quantizer_encode(quantizer, centroid,
+						 clusters_codes(clusters) + (Size) i * header.code_size, scratch);
+	}
+	return clusters;
+}
+
+static Clusters *
+one_cluster(void)
+{
+	Clusters *clusters = palloc0(sizeof(Clusters));
+
+	clusters->size = sizeof(Clusters);
+	clusters->nclusters = 1;
+	return clusters;
+}
+
+Clusters *
+clusters_train(const Quantizer *quantizer, const CodeSpec *spec, float *sample, uint32 n,
+			   uint32 nclusters, int rounds)
+{
+	KMeans kmeans = kmeans_train(spec, sample, n, nclusters, rounds);
+
+	if (kmeans.ngroups == 0)
+		return one_cluster();
+	return pack_clusters(quantizer, spec, kmeans.centroids, kmeans.first, kmeans.ngroups);
 }

@@ -17,6 +17,7 @@
 
 #include "quantize/quantizer.h"
 #include "graph/graph.h"
+#include "quantize/kmeans.h"
 
 /* The header of the clusters, which arrays follow. */
 typedef struct Clusters
@@ -77,6 +78,13 @@ clusters_size(uint32 nclusters, uint32 ngroups, uint32 code_size)
 extern bool clusters_are_sound(const Clusters *clusters, uint64 size, uint32 nclusters,
 							   uint32 code_size);
 
+/* Rounds of k-means for the lists of ivfflat. Ten rounds give the same recall. */
+#define LIST_ROUNDS 5
+
+/* Returns the clusters of kmeans_train(), with centroids that `quantizer` has encoded. */
+extern Clusters *clusters_train(const Quantizer *quantizer, const CodeSpec *spec, float *sample,
+								uint32 n, uint32 nclusters, int rounds);
+
 /* Memory for finding clusters. Each process needs its own. */
 typedef struct ClusterFinder
 {
@@ -94,7 +102,7 @@ extern ClusterFinder *cluster_finder_create(const Clusters *clusters);
 /*
  * Measures the clusters in the groups nearest to a query, and writes them to finder->near,
  * unsorted. Returns their number, which is at least `least`, or the number of all clusters if there
- * are fewer. `query` must have been made by the coder of the centroids.
+ * are fewer. `query` must have been made by the quantizer of the centroids.
  *
  * If `cells` is set, the distances include the bias, so that the nearest cluster is the one that
  * the query belongs to. Otherwise they are the query's own distances, which differ from these for

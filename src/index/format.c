@@ -3,79 +3,78 @@
  */
 #include "postgres.h"
 
-#include "access/xlog.h"
-#include "node/node.h"
+#include "index/format.h"
 
-STANDS_AT(MetaPage, magic, 0);
-STANDS_AT(MetaPage, version, 4);
-STANDS_AT(MetaPage, uid, 8);
-STANDS_AT(MetaPage, dims, 16);
-STANDS_AT(MetaPage, m, 20);
-STANDS_AT(MetaPage, ef_construction, 22);
-STANDS_AT(MetaPage, type, 24);
-STANDS_AT(MetaPage, metric, 25);
-STANDS_AT(MetaPage, bits, 26);
-STANDS_AT(MetaPage, rerank, 27);
-STANDS_AT(MetaPage, code_size, 28);
-STANDS_AT(MetaPage, vector_size, 32);
-STANDS_AT(MetaPage, slot_size, 36);
-STANDS_AT(MetaPage, slot_start, 38);
-STANDS_AT(MetaPage, slots_per_page, 40);
-STANDS_AT(MetaPage, flags, 42);
-STANDS_AT(MetaPage, params_size, 44);
-STANDS_AT(MetaPage, params_block, 48);
-STANDS_AT(MetaPage, entry, 52);
-STANDS_AT(MetaPage, fill_page, 56);
-STANDS_AT(MetaPage, free_head, 72);
-STANDS_AT(MetaPage, free_tail, 88);
-STANDS_AT(MetaPage, vector_block, 104);
-STANDS_AT(MetaPage, vector_end, 108);
-STANDS_AT(MetaPage, vector_offset, 112);
-STANDS_AT(MetaPage, layers, 116);
-STANDS_AT(MetaPage, tuples, 120);
-STANDS_AT(MetaPage, reach, 128);
-STANDS_AT(MetaPage, built_blocks, 144);
-STANDS_AT(MetaPage, map_roots, 148);
-STANDS_AT(MetaPage, map_stride, 164);
-STANDS_AT(MetaPage, nkeys, 166);
-STANDS_AT(MetaPage, key_root, 168);
-STANDS_AT(MetaPage, nlists, 172);
-STANDS_AT(MetaPage, lists_block, 176);
-STANDS_AT(MetaPage, nincluded, 180);
-STANDS_AT(MetaPage, included_size, 182);
-STANDS_AT(MetaPage, included_types, 184);
-STANDS_AT(MetaPage, first_list, 188);
-STANDS_AT(MetaPage, next_list, 192);
-STANDS_AT(MetaPage, former_params, 196);
-STANDS_AT(MetaPage, lists_inserted, 200);
-STANDS_AT(MetaPage, lists_xid, 208);
+ASSERT_OFFSET(MetaPage, magic, 0);
+ASSERT_OFFSET(MetaPage, version, 4);
+ASSERT_OFFSET(MetaPage, uid, 8);
+ASSERT_OFFSET(MetaPage, dims, 16);
+ASSERT_OFFSET(MetaPage, m, 20);
+ASSERT_OFFSET(MetaPage, ef_construction, 22);
+ASSERT_OFFSET(MetaPage, type, 24);
+ASSERT_OFFSET(MetaPage, metric, 25);
+ASSERT_OFFSET(MetaPage, bits, 26);
+ASSERT_OFFSET(MetaPage, rerank, 27);
+ASSERT_OFFSET(MetaPage, code_size, 28);
+ASSERT_OFFSET(MetaPage, vector_size, 32);
+ASSERT_OFFSET(MetaPage, slot_size, 36);
+ASSERT_OFFSET(MetaPage, slot_start, 38);
+ASSERT_OFFSET(MetaPage, slots_per_page, 40);
+ASSERT_OFFSET(MetaPage, flags, 42);
+ASSERT_OFFSET(MetaPage, params_size, 44);
+ASSERT_OFFSET(MetaPage, params_block, 48);
+ASSERT_OFFSET(MetaPage, entry, 52);
+ASSERT_OFFSET(MetaPage, fill_page, 56);
+ASSERT_OFFSET(MetaPage, free_head, 72);
+ASSERT_OFFSET(MetaPage, free_tail, 88);
+ASSERT_OFFSET(MetaPage, vector_block, 104);
+ASSERT_OFFSET(MetaPage, vector_end, 108);
+ASSERT_OFFSET(MetaPage, vector_offset, 112);
+ASSERT_OFFSET(MetaPage, layers, 116);
+ASSERT_OFFSET(MetaPage, tuples, 120);
+ASSERT_OFFSET(MetaPage, reach, 128);
+ASSERT_OFFSET(MetaPage, built_blocks, 144);
+ASSERT_OFFSET(MetaPage, map_roots, 148);
+ASSERT_OFFSET(MetaPage, map_stride, 164);
+ASSERT_OFFSET(MetaPage, nkeys, 166);
+ASSERT_OFFSET(MetaPage, key_root, 168);
+ASSERT_OFFSET(MetaPage, nlists, 172);
+ASSERT_OFFSET(MetaPage, lists_block, 176);
+ASSERT_OFFSET(MetaPage, nincluded, 180);
+ASSERT_OFFSET(MetaPage, included_size, 182);
+ASSERT_OFFSET(MetaPage, included_types, 184);
+ASSERT_OFFSET(MetaPage, first_list, 188);
+ASSERT_OFFSET(MetaPage, next_list, 192);
+ASSERT_OFFSET(MetaPage, former_params, 196);
+ASSERT_OFFSET(MetaPage, lists_inserted, 200);
+ASSERT_OFFSET(MetaPage, lists_xid, 208);
 
-STANDS_AT(Slot, u, 0);
-STANDS_AT(Slot, generation, 6);
-STANDS_AT(Slot, state, 8);
-STANDS_AT(Slot, layer, 9);
-STANDS_AT(Slot, next, 12);
+ASSERT_OFFSET(Slot, u, 0);
+ASSERT_OFFSET(Slot, generation, 6);
+ASSERT_OFFSET(Slot, state, 8);
+ASSERT_OFFSET(Slot, layer, 9);
+ASSERT_OFFSET(Slot, next, 12);
 
-STANDS_AT(DuplicateSlot, owner, 0);
-STANDS_AT(DuplicateSlot, count, 4);
-STANDS_AT(DuplicateSlot, generation, 6);
-STANDS_AT(DuplicateSlot, state, 8);
-STANDS_AT(DuplicateSlot, next, 12);
-STANDS_AT(DuplicateSlot, tids, 16);
+ASSERT_OFFSET(DuplicateSlot, owner, 0);
+ASSERT_OFFSET(DuplicateSlot, count, 4);
+ASSERT_OFFSET(DuplicateSlot, generation, 6);
+ASSERT_OFFSET(DuplicateSlot, state, 8);
+ASSERT_OFFSET(DuplicateSlot, next, 12);
+ASSERT_OFFSET(DuplicateSlot, tids, 16);
 
-STANDS_AT(KeySlot, entry, 0);
-STANDS_AT(KeySlot, size, 4);
-STANDS_AT(KeySlot, generation, 6);
-STANDS_AT(KeySlot, state, 8);
-STANDS_AT(KeySlot, layer, 9);
-STANDS_AT(KeySlot, newest, 12);
-STANDS_AT(KeySlot, count, 16);
-STANDS_AT(KeySlot, children, 20);
+ASSERT_OFFSET(KeySlot, entry, 0);
+ASSERT_OFFSET(KeySlot, size, 4);
+ASSERT_OFFSET(KeySlot, generation, 6);
+ASSERT_OFFSET(KeySlot, state, 8);
+ASSERT_OFFSET(KeySlot, layer, 9);
+ASSERT_OFFSET(KeySlot, newest, 12);
+ASSERT_OFFSET(KeySlot, count, 16);
+ASSERT_OFFSET(KeySlot, children, 20);
 
-STANDS_AT(ListHead, wait_xid, 0);
-STANDS_AT(ListHead, first, 8);
-STANDS_AT(ListHead, last, 12);
-STANDS_AT(ListHead, free, 16);
+ASSERT_OFFSET(ListHead, wait_xid, 0);
+ASSERT_OFFSET(ListHead, first, 8);
+ASSERT_OFFSET(ListHead, last, 12);
+ASSERT_OFFSET(ListHead, free, 16);
 StaticAssertDecl(sizeof(ListHead) == 24, "see docs/FORMAT.md: heads of lists");
 
 StaticAssertDecl(PAGE_ELEMENT == 0 && PAGE_UPPER == 1 && PAGE_DUPLICATE == 2 && PAGE_KEY == 3 &&
@@ -174,44 +173,4 @@ page_layout_init(PageLayout *layout, uint32 code_size, uint32 vector_size, int m
 	Assert(node_block(layout, node_address(layout, page_max_block(layout), 0)) ==
 		   page_max_block(layout));
 	return true;
-}
-
-uint32
-page_used(PageReader *reader, BlockNumber block, Page page)
-{
-	const PageLayout *layout = &reader->state->layout;
-	PageTail *tail = page_tail(page);
-
-	Assert(tail->kind < PAGE_NODE_KINDS);
-	if (tail->used > layout->slots_per_page || tail->nfree > tail->used)
-		page_corrupted(reader->index, block, "more slots in use than fit");
-	/* full-page images leave out the bytes after pd_lower */
-	if (tail->used > 0 &&
-		((PageHeader) page)->pd_lower != layout->slot_start + tail->used * layout->slot_size)
-		page_corrupted(reader->index, block, "the page's header contradicts its number of slots");
-	return tail->used;
-}
-
-void
-chain_broken(PageReader *reader, BlockNumber block, const char *what)
-{
-	if (!RecoveryInProgress())
-		page_corrupted(reader->index, block, what);
-	ereport(ERROR, (errcode(ERRCODE_T_R_SERIALIZATION_FAILURE),
-					errmsg("canceling statement due to conflict with recovery"),
-					errdetail("Rows of index \"%s\" that the query was reading have been replaced.",
-							  RelationGetRelationName(reader->index))));
-}
-
-void
-chain_guard(ChainGuard *guard, PageReader *reader, NodeId next)
-{
-	if (next != NODE_NONE && next == guard->remembered)
-		chain_broken(reader, node_block(&reader->state->layout, next), "a list has no end");
-	if (guard->steps++ == guard->limit)
-	{
-		guard->remembered = next;
-		guard->steps = 0;
-		guard->limit = 2 * guard->limit + 1;
-	}
 }

@@ -85,7 +85,7 @@ StaticAssertDecl(sizeof(Slot) == 16, "Slot is part of the on-disk format");
 /* A slot on a duplicate page: a list of rows whose vectors equal that of an element, the owner. */
 typedef struct DuplicateSlot
 {
-	uint32 owner; /* the element; used to detect damage */
+	uint32 owner; /* the element; used to detect corruption */
 	uint16 count; /* number of rows in the list */
 	uint16 generation;
 	uint8 state;     /* SLOT_UNUSED, SLOT_LIVE or SLOT_FREE */
@@ -327,7 +327,7 @@ slot_code(const PageLayout *layout, Slot *slot)
 	return (char *) slot + layout->code_offset;
 }
 
-/* Returns the list of neighbours in a slot. See links_read() for reading it without a lock. */
+/* Returns the list of neighbors in a slot. See links_read() for reading it without a lock. */
 static inline NodeId *
 slot_links(const PageLayout *layout, Slot *slot)
 {
@@ -440,8 +440,8 @@ slot_is_live(const Slot *slot)
 }
 
 /*
- * Copies a list of neighbours that other backends may be changing. The list ends at the first
- * NODE_NONE or after `capacity` words. Returns the number of neighbours.
+ * Copies a list of neighbors that other backends may be changing. The list ends at the first
+ * NODE_NONE or after `capacity` words. Returns the number of neighbors.
  */
 static inline int
 links_read(const NodeId *links, int capacity, NodeId *out)
@@ -512,6 +512,13 @@ typedef struct ListHead
 } ListHead;
 
 #define LISTS_PER_PAGE ((uint32) (PAGE_STREAM_SIZE / sizeof(ListHead)))
+
+/* Returns the number of pages for n items, of which a page has room for `per_page`. */
+static inline uint32
+pages_for(uint32 n, uint32 per_page)
+{
+	return (n + per_page - 1) / per_page;
+}
 
 /*
  * Returns the number of vector pages to allocate at once for an index of `nblocks` blocks: an

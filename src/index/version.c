@@ -18,7 +18,9 @@
  */
 #include "postgres.h"
 
-#include "node/node.h"
+#include "index/format.h"
+#include "index/version.h"
+#include "store/store.h"
 #include "utils/memutils.h"
 
 /* The first word of a meta page that pgvector wrote. */
@@ -26,7 +28,7 @@
 #define ABANDONED_VERSION 0
 
 uint32
-index_format_version(Relation index)
+version_of(Relation index)
 {
 	uint32 version = HNSWC_VERSION;
 	Buffer buffer;
@@ -48,9 +50,9 @@ index_format_version(Relation index)
 }
 
 void
-index_check_version(Relation index)
+version_check(Relation index)
 {
-	uint32 version = index_format_version(index);
+	uint32 version = version_of(index);
 
 	if (version == HNSWC_VERSION)
 		return;
@@ -66,16 +68,16 @@ index_check_version(Relation index)
 }
 
 bool
-index_is_abandoned(Relation index)
+version_abandon_if_old(Relation index)
 {
 	Buffer buffer;
 	PageEdit edit;
 	MetaPage *meta;
 	int page;
 
-	if (index_format_version(index) >= HNSWC_VERSION)
+	if (version_of(index) >= HNSWC_VERSION)
 	{
-		index_check_version(index);
+		version_check(index);
 		return false;
 	}
 	buffer = page_lock(index, HNSWC_META_BLOCK, PAGE_ANY, BUFFER_LOCK_EXCLUSIVE);

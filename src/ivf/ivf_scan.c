@@ -14,8 +14,8 @@
 
 #include <math.h>
 
+#include "ivf/ivf.h"
 #include "miscadmin.h"
-#include "scan/scan.h"
 #include "store/optimistic.h"
 #include "scan/strategy.h"
 
@@ -86,7 +86,7 @@ read_lists(ListSource *lists, HnswScan *so, uint32 n)
 	for (uint32 i = 0; i < n; i++)
 	{
 		lists->read[lists->finder->near[i].node] = true;
-		(void) list_open(reader, lists->finder->near[i].node, &cursors[i]);
+		(void) ivf_list_open(reader, lists->finder->near[i].node, &cursors[i]);
 	}
 	while (n > 0)
 	{
@@ -97,7 +97,7 @@ read_lists(ListSource *lists, HnswScan *so, uint32 n)
 			Buffer buffer;
 
 			reader_fetch(reader, cursors[i + 1 < n ? i + 1 : 0].next, 0, BLCKSZ);
-			buffer = list_next_page(reader, &cursors[i]);
+			buffer = ivf_next_page(reader, &cursors[i]);
 			if (!BufferIsValid(buffer))
 				continue;
 			measure_page(so, buffer);
@@ -117,7 +117,7 @@ static void
 find_lists(ListSource *lists, HnswScan *so, uint32 least)
 {
 	Candidate *near = lists->finder->near;
-	uint32 n = lists_near(lists->finder, so->query.vector, least);
+	uint32 n = ivf_lists_near(lists->finder, so->query.vector, least);
 
 	lists->nnear = 0;
 	for (uint32 i = 0; i < n; i++)
@@ -133,8 +133,8 @@ find_lists(ListSource *lists, HnswScan *so, uint32 least)
 static double
 filter_factor(const HnswScan *so)
 {
-	double share = scan_passing_share(so);
-	double planned = Max(scan_planned_share(so), share);
+	double share = scan_observed_selectivity(so);
+	double planned = Max(scan_planned_selectivity(so), share);
 
 	return planned / share * pow(planned, -PROBES_EXPONENT);
 }
@@ -187,7 +187,7 @@ list_advance(CandidateSource *source, HnswScan *so)
 						   : (uint32) Min(Max(MIN_MEASURED, (double) MEASURED_PER_PROBE * probes),
 										  nlists));
 		Assert(lists->nnear >= probes);
-		select_nearest(lists->finder->near, lists->nnear, probes);
+		candidates_select(lists->finder->near, lists->nnear, probes);
 		read_lists(lists, so, probes);
 		so->counters.rounds++;
 		so->counters.ef = (int) probes;
@@ -203,19 +203,23 @@ list_advance(CandidateSource *source, HnswScan *so)
 	return true;
 }
 
-double
-lists_first_rows(const HnswScan *so)
+static double
+list_first_cost(const HnswScan *so, double wanted, double share)
 {
-	return so->keys.rows * Min((double) so->settings.probes / so->state->shape.nlists, 1);
+	double fraction = Min((double) so->settings.probes / so->state->shape.nlists, 1);
+
+	return so->keys.rows * fraction * COST_OF_LISTED_ROW;
 }
 
 CandidateSource *
-list_source_create(HnswScan *so)
+ivf_source_create(HnswScan *so)
 {
 	ListSource *lists = palloc0(sizeof(ListSource));
 
 	lists->source.advance = list_advance;
-	lists->finder = list_finder_create(so->state);
+	lists->source.first_cost = list_first_cost;
+	lists->source.node_cost = COST_OF_LISTED_ROW;
+	lists->finder = ivf_finder_create(so->state);
 	lists->read = palloc(so->state->shape.nlists * sizeof(bool));
 	return &lists->source;
 }

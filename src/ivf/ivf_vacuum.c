@@ -31,6 +31,7 @@
 #include "quantize/metric.h"
 #include "commands/vacuum.h"
 #include "cacheline.h"
+#include "ivf/ivf.h"
 #include "miscadmin.h"
 #include "vacuum/graph_vacuum.h"
 #include "postmaster/autovacuum.h"
@@ -80,10 +81,10 @@ read_pages(NewLists *lists, void (*take)(NewLists *lists, BlockNumber block))
 		ListCursor cursor;
 		Buffer buffer;
 
-		(void) list_open(reader, list, &cursor);
+		(void) ivf_list_open(reader, list, &cursor);
 		if (lists->starts[list] != 0)
 			cursor.next = lists->starts[list];
-		while ((buffer = list_next_page(reader, &cursor)) != InvalidBuffer)
+		while ((buffer = ivf_next_page(reader, &cursor)) != InvalidBuffer)
 		{
 			BlockNumber block = BufferGetBlockNumber(buffer);
 
@@ -117,11 +118,11 @@ sample_page(NewLists *lists, BlockNumber block)
 		lists->nseen++;
 		if (place >= lists->sample_size)
 			continue;
-		coder_decode(state->coder, slot_code(&state->layout, slot), lists->sample + place * dims,
-					 lists->scratch);
+		quantizer_decode(state->quantizer, slot_code(&state->layout, slot),
+						 lists->sample + place * dims, lists->scratch);
 		/* exact codes hold vectors of any length */
-		if (code_metrics[state->shape.spec.metric].is_angular)
-			(void) code_normalise(lists->sample + place * dims, dims);
+		if (code_metric(state->shape.spec.metric)->is_angular)
+			(void) code_normalize(lists->sample + place * dims, dims);
 	}
 }
 
@@ -144,8 +145,8 @@ copy_page(NewLists *lists, BlockNumber block)
 			continue;
 		if (layout->vector_size > 0)
 			vector_read(reader, element_vector(layout, lists->page, node), lists->stored);
-		coder_decode(reader->state->coder, element.code, lists->vector, lists->scratch);
-		list_insert(lists->to, list_of(lists->finder, lists->vector), &element);
+		quantizer_decode(reader->state->quantizer, element.code, lists->vector, lists->scratch);
+		ivf_insert(lists->to, ivf_list_of(lists->finder, lists->vector), &element);
 		node_set_add(&lists->copied, node);
 		lists->ncopied++;
 	}
@@ -162,16 +163,16 @@ find_ends(NewLists *lists)
 	uint32 nlists = reader->state->shape.nlists;
 	BlockNumber *ends = palloc(nlists * sizeof(BlockNumber));
 
-	index_lock_lists(reader->index, ExclusiveLock);
+	locks_acquire_lists(reader->index, ExclusiveLock);
 	for (uint32 list = 0; list < nlists; list++)
-		ends[list] = list_end(reader, list);
-	index_unlock_lists(reader->index, ExclusiveLock);
+		ends[list] = ivf_list_end(reader, list);
+	locks_release_lists(reader->index, ExclusiveLock);
 	return ends;
 }
 
 /* Copies the elements from lists->starts on that have not been copied yet. Returns their number. */
 static uint64
-copy_elements(NewLists *lists)
+exact_elements(NewLists *lists)
 {
 	const PageLayout *layout = &lists->from->reader.state->layout;
 	BlockNumber nblocks = RelationGetNumberOfBlocks(lists->from->reader.index);
@@ -194,9 +195,120 @@ train(NewLists *lists, uint32 wanted)
 	lists->sample = palloc_extended(lists->sample_size * dims * sizeof(float), MCXT_ALLOC_HUGE);
 	read_pages(lists, sample_page);
 	n = Min(lists->nseen, lists->sample_size);
-	if (!code_metrics[spec.metric].is_binary)
-		n = code_ordinary(lists->sample, n, dims, palloc(dims * sizeof(float)));
-	return clusters_train(state->cluster_coder, &spec, lists->sample, n, wanted, LIST_ROUNDS);
+	if (!code_metric(spec.metric)->is_binary)
+		n = code_remove_outliers(lists->sample, n, dims, palloc(dims * sizeof(float)));
+	return clusters_train(state->cluster_quantizer, &spec, lists->sample, n, wanted, LIST_ROUNDS);
+}
+
+/* Returns true if a block exists and its page is of that kind. */
+static bool
+has_kind(Relation index, BlockNumber block, PageKind kind)
+{
+	Buffer buffer;
+	bool same;
+
+	if (block >= RelationGetNumberOfBlocks(index))
+		return false;
+	buffer = page_lock(index, block, PAGE_ANY, BUFFER_LOCK_SHARE);
+	same = page_tail(BufferGetPage(buffer))->kind == kind;
+	page_unlock(buffer);
+	return same;
+}
+
+/*
+ * Returns the first page for the heads of new lists if these can use the pages of others, whose
+ * parameters start at `block`. Returns InvalidBlockNumber if the others had fewer pages.
+ */
+static BlockNumber
+find_heads(Relation index, const MetaPage *meta, BlockNumber block)
+{
+	BlockNumber heads = block + pages_for(meta->params_size, PAGE_STREAM_SIZE);
+
+	if (!has_kind(index, heads - 1, PAGE_PARAMS))
+		return InvalidBlockNumber;
+	while (has_kind(index, heads, PAGE_PARAMS))
+		heads++;
+	return has_kind(index, heads + pages_for(meta->nlists, LISTS_PER_PAGE) - 1, PAGE_LISTS)
+			   ? heads
+			   : InvalidBlockNumber;
+}
+
+/*
+ * Adds empty lists with the given clusters, which the index does not use yet. Returns a state for
+ * filling them, and fills in *meta for use_lists(). Locks the meta page.
+ */
+static IndexState *
+add_lists(Relation index, const IndexState *state, const Clusters *clusters, MetaPage *meta)
+{
+	IndexShape shape = state->shape;
+	bool wal = RelationNeedsWAL(index);
+	char *params;
+	Buffer buffer;
+	MetaPage *target;
+	BlockNumber block = InvalidBlockNumber;
+	BlockNumber heads = InvalidBlockNumber;
+	PageEdit edit;
+	int page;
+
+	shape.nlists = clusters->nclusters;
+	shape.clusters_size = clusters->size;
+	params = palloc0(shape_params_size(&shape));
+	memcpy(params, state->params, code_params_size(&shape.spec));
+	memcpy(shape_clusters(&shape, params), clusters, clusters->size);
+
+	buffer = page_lock(index, HNSWC_META_BLOCK, PAGE_META, BUFFER_LOCK_EXCLUSIVE);
+	target = page_meta(BufferGetPage(buffer));
+	*meta = *target;
+	meta->uid = metapage_new_uid();
+	meta->params_size = shape_params_size(&shape);
+	meta->nlists = shape.nlists;
+	if (target->former_params != 0 && alloc_may_reuse(state, target->lists_xid))
+		heads = find_heads(index, meta, target->former_params);
+	if (heads != InvalidBlockNumber)
+	{
+		block = target->former_params;
+		alloc_log_reuse(index, block, target->lists_xid);
+	}
+	meta->params_block = metapage_write_params(index, MAIN_FORKNUM, &shape, params, &block, wal);
+	meta->lists_block = metapage_write_heads(index, MAIN_FORKNUM, &shape, &heads, wal);
+	meta->first_list = target->next_list;
+	meta->next_list = meta->first_list + shape.nlists;
+	edit_init(&edit, index, true);
+	page = edit_page(&edit, buffer);
+	edit_set(&edit, page, &target->next_list, meta->next_list);
+	/* if VACUUM is interrupted, the next one overwrites these pages */
+	edit_set(&edit, page, &target->former_params, meta->params_block);
+	edit_commit(&edit);
+	edit_free(&edit);
+	page_unlock(buffer);
+	pfree(params);
+	return state_create(index, meta);
+}
+
+/* Writes the fields of *meta that concern lists to the meta page. Sessions notice new lists. */
+static void
+use_lists(Relation index, const MetaPage *meta)
+{
+	Buffer buffer = page_lock(index, HNSWC_META_BLOCK, PAGE_META, BUFFER_LOCK_EXCLUSIVE);
+	MetaPage *target = page_meta(BufferGetPage(buffer));
+	PageEdit edit;
+	int page;
+
+	edit_init(&edit, index, true);
+	page = edit_page(&edit, buffer);
+	edit_set(&edit, page, &target->former_params, target->params_block);
+	edit_set(&edit, page, &target->uid, meta->uid);
+	edit_set(&edit, page, &target->params_size, meta->params_size);
+	edit_set(&edit, page, &target->params_block, meta->params_block);
+	edit_set(&edit, page, &target->nlists, meta->nlists);
+	edit_set(&edit, page, &target->lists_block, meta->lists_block);
+	edit_set(&edit, page, &target->first_list, meta->first_list);
+	edit_set(&edit, page, &target->lists_inserted, 0);
+	edit_set(&edit, page, &target->lists_xid,
+			 U64FromFullTransactionId(ReadNextFullTransactionId()));
+	edit_commit(&edit);
+	edit_free(&edit);
+	page_unlock(buffer);
 }
 
 /*
@@ -206,7 +318,7 @@ train(NewLists *lists, uint32 wanted)
 static void
 replace_lists(Relation index, IndexState *state, uint32 wanted, uint32 sample_size)
 {
-	const Coder *coder = state->coder;
+	const Quantizer *quantizer = state->quantizer;
 	NewLists lists = {.sample_size = sample_size, .random = seed_generator(0)};
 	MemoryContext cxt =
 		AllocSetContextCreate(CurrentMemoryContext, "ivfflat training", ALLOCSET_DEFAULT_SIZES);
@@ -218,30 +330,30 @@ replace_lists(Relation index, IndexState *state, uint32 wanted, uint32 sample_si
 
 	lists.from = page_store_open(index, state, true);
 	lists.starts = palloc0(state->shape.nlists * sizeof(BlockNumber));
-	lists.page = palloc_on_line(BLCKSZ);
-	lists.vector = palloc_on_line(state->shape.spec.dims * sizeof(float));
-	lists.scratch = palloc_on_line(coder_scratch_size(coder));
-	lists.stored = palloc_on_line(state->layout.vector_size + 1);
+	lists.page = cacheline_alloc(BLCKSZ);
+	lists.vector = cacheline_alloc(state->shape.spec.dims * sizeof(float));
+	lists.scratch = cacheline_alloc(quantizer_scratch_size(quantizer));
+	lists.stored = cacheline_alloc(state->layout.vector_size + 1);
 	old = MemoryContextSwitchTo(cxt);
 	clusters = train(&lists, wanted);
 	MemoryContextSwitchTo(old);
-	state = index_add_lists(index, state, clusters, &meta);
+	state = add_lists(index, state, clusters, &meta);
 	MemoryContextDelete(cxt);
 	lists.to = page_store_open(index, state, true);
-	lists.finder = list_finder_create(state);
+	lists.finder = ivf_finder_create(state);
 	do
 	{
 		BlockNumber *ends = find_ends(&lists);
 
-		ncopied = copy_elements(&lists);
+		ncopied = exact_elements(&lists);
 		lists.starts = ends;
 	} while (ncopied > LAST_ROWS);
 	/* do not sleep while inserts wait */
 	VacuumCostActive = false;
-	index_lock_lists(index, ExclusiveLock);
-	(void) copy_elements(&lists);
-	index_use_lists(index, &meta);
-	index_unlock_lists(index, ExclusiveLock);
+	locks_acquire_lists(index, ExclusiveLock);
+	(void) exact_elements(&lists);
+	use_lists(index, &meta);
+	locks_release_lists(index, ExclusiveLock);
 	VacuumCostActive = has_delay;
 }
 
@@ -255,7 +367,7 @@ vacuum_memory(void)
 }
 
 void
-lists_renew(Relation index, double rows, uint32 wanted)
+ivf_renew_lists(Relation index, double rows, uint32 wanted)
 {
 	IndexState *state;
 	uint32 sample_size;
@@ -263,11 +375,11 @@ lists_renew(Relation index, double rows, uint32 wanted)
 	MemoryContext old;
 	MetaPage meta;
 
-	index_read_meta(index, &meta);
+	metapage_read(index, &meta);
 	if (rows < MIN_ROWS || meta.lists_inserted < MAX_NEW_ROWS * rows ||
 		(wanted == 1 && meta.nlists == 1))
 		return;
-	state = index_state_get(index);
+	state = state_get(index);
 	sample_size = lists_sample_size(&state->shape.spec, wanted, vacuum_memory());
 	if (sample_size < rows && sample_size / MIN_SAMPLE_PER_CLUSTER < Min(wanted, meta.nlists))
 	{

@@ -11,7 +11,7 @@
  * for the vectors of all its slots. Vector pages are allocated in extents of consecutive blocks.
  *
  * The file grows under the exclusive lock of the meta page, one block at a time. The edit that
- * initialises a block also records it on the meta page. So if an extension fails, for example
+ * initializes a block also records it on the meta page. So if an extension fails, for example
  * because the disk is full, the blocks appended before it are not lost, and the next insert uses
  * them.
  *
@@ -211,7 +211,7 @@ pop_free_page(PageReader *reader, PageKind kind, Buffer meta_buffer, bool wal)
 		if (tail->next_page == InvalidBlockNumber)
 			edit_set(&edit, m, &meta->free_tail[kind], InvalidBlockNumber);
 		edit_set(&edit, m, &meta->fill_page[kind], block);
-		/* a damaged list that contains a cycle ends here, too */
+		/* a corrupted list that contains a cycle ends here, too */
 		edit_set(&edit, n, &tail->next_page, InvalidBlockNumber);
 		edit_set(&edit, n, &tail->flags, tail->flags & ~PAGE_ON_FREE_LIST);
 		edit_commit(&edit);
@@ -261,7 +261,7 @@ alloc_add_page(PageReader *reader, PageKind kind, Buffer meta_buffer, bool wal)
 
 	/*
 	 * The node page's block comes before those of its vectors, so that vacuum, which reads blocks
-	 * in order, knows these when it gets there. The page is initialised last, when its vector space
+	 * in order, knows these when it gets there. The page is initialized last, when its vector space
 	 * exists.
 	 */
 	if (run > 0)
@@ -348,12 +348,7 @@ clear_page(PageEdit *edit, Buffer buffer)
 	return n;
 }
 
-/*
- * Appends a page with free slots to the free list of its kind, unless it is in the list already. On
- * element pages of ivfflat it updates the head of the inverted list instead; pages of former lists
- * go to the free list when no scan can be reading them. The caller holds no page lock.
- */
-static void
+void
 alloc_list_page(PageReader *reader, BlockNumber block, PageKind kind)
 {
 	Buffer meta_buffer;
@@ -364,8 +359,6 @@ alloc_list_page(PageReader *reader, BlockNumber block, PageKind kind)
 	bool former; /* a page of an inverted list that has been replaced */
 	bool is_free;
 
-	if (kind == PAGE_ELEMENT && reader->state->shape.nlists > 0 && list_note_free(reader, block))
-		return;
 	meta_buffer = alloc_lock_meta(reader);
 	meta = page_meta(BufferGetPage(meta_buffer));
 	buffer = reader_lock_page(reader, block, kind, BUFFER_LOCK_EXCLUSIVE);
@@ -420,7 +413,8 @@ may_free(PageKind kind, const Slot *slot)
 }
 
 int
-alloc_free_slots(PageReader *reader, BlockNumber block, PageKind kind, FullTransactionId free_xid)
+alloc_free_slots(PageReader *reader, BlockNumber block, PageKind kind, FullTransactionId free_xid,
+				 bool *listed)
 {
 	const PageLayout *layout = &reader->state->layout;
 	Buffer buffer = reader_lock_page(reader, block, kind, BUFFER_LOCK_EXCLUSIVE);
@@ -431,7 +425,6 @@ alloc_free_slots(PageReader *reader, BlockNumber block, PageKind kind, FullTrans
 	uint64 first = tail->nfree > 0 ? Min(tail->free_xid, xid) : xid;
 	uint16 words[3] = {(uint16) xid, (uint16) (xid >> 16), (uint16) (xid >> 32)};
 	int nfree = tail->nfree;
-	bool listed;
 	PageEdit edit;
 
 	edit_init(&edit, reader->index, true);
@@ -453,10 +446,8 @@ alloc_free_slots(PageReader *reader, BlockNumber block, PageKind kind, FullTrans
 		edit_commit(&edit);
 	}
 	edit_free(&edit);
-	listed = (tail->flags & PAGE_ON_FREE_LIST) ||
-			 (nfree == 0 && (kind != PAGE_ELEMENT || page_is_current(reader->state, tail)));
+	*listed = (tail->flags & PAGE_ON_FREE_LIST) ||
+			  (nfree == 0 && (kind != PAGE_ELEMENT || page_is_current(reader->state, tail)));
 	page_unlock(buffer);
-	if (!listed)
-		alloc_list_page(reader, block, kind);
 	return used - nfree;
 }

@@ -51,7 +51,7 @@ first_list_add(PageReader *reader, NodeId owner, NodeId list, const NewElement *
 
 	if (list == NODE_NONE)
 		return false;
-	buffer = lock_slot(reader, list, PAGE_DUPLICATE, BUFFER_LOCK_EXCLUSIVE, (Slot **) &slot);
+	buffer = node_lock_slot(reader, list, PAGE_DUPLICATE, BUFFER_LOCK_EXCLUSIVE, (Slot **) &slot);
 	if (slot->state == SLOT_LIVE && slot->owner == owner &&
 		slot->count < reader->state->layout.duplicates_per_slot)
 	{
@@ -100,7 +100,8 @@ static void
 change_new_list(PageReader *reader, NodeId list, NodeId next, uint16 count, bool wal)
 {
 	DuplicateSlot *slot;
-	Buffer buffer = lock_slot(reader, list, PAGE_DUPLICATE, BUFFER_LOCK_EXCLUSIVE, (Slot **) &slot);
+	Buffer buffer =
+		node_lock_slot(reader, list, PAGE_DUPLICATE, BUFFER_LOCK_EXCLUSIVE, (Slot **) &slot);
 
 	Assert(slot->state == SLOT_LIVE && slot->count == 1);
 	edit_field(reader->index, buffer, &slot->next, next, wal);
@@ -120,7 +121,7 @@ try_add(PageReader *reader, NodeId element, int generation, const NewElement *ro
 		NodeId *first, bool wal)
 {
 	Slot *slot;
-	Buffer buffer = lock_slot(reader, element, PAGE_ELEMENT, BUFFER_LOCK_EXCLUSIVE, &slot);
+	Buffer buffer = node_lock_slot(reader, element, PAGE_ELEMENT, BUFFER_LOCK_EXCLUSIVE, &slot);
 	bool is_live = slot->generation == generation && slot_is_live(slot);
 	int result = 0;
 
@@ -177,7 +178,8 @@ duplicates_next(PageReader *reader, DuplicateCursor *cursor, ItemPointerData *ti
 	Assert(cursor->list != NODE_NONE && cursor->owner != NODE_NONE);
 	/* an element may have millions of duplicates */
 	CHECK_FOR_INTERRUPTS();
-	buffer = lock_slot(reader, cursor->list, PAGE_DUPLICATE, BUFFER_LOCK_SHARE, (Slot **) &slot);
+	buffer =
+		node_lock_slot(reader, cursor->list, PAGE_DUPLICATE, BUFFER_LOCK_SHARE, (Slot **) &slot);
 	chain_guard(&cursor->guard, reader, cursor->list);
 	if (slot->count > layout->duplicates_per_slot)
 		page_corrupted(reader->index, block, "a list of duplicates is too long");

@@ -48,7 +48,7 @@ typedef struct KeyPath
 static Buffer
 lock_key(PageReader *reader, NodeId key, int mode, KeySlot **slot)
 {
-	Buffer buffer = lock_slot(reader, key, PAGE_KEY, mode, (Slot **) slot);
+	Buffer buffer = node_lock_slot(reader, key, PAGE_KEY, mode, (Slot **) slot);
 
 	if ((*slot)->state != SLOT_LIVE)
 		page_corrupted(reader->index, BufferGetBlockNumber(buffer), "a key was never used");
@@ -73,7 +73,7 @@ lock_word(PageReader *reader, const KeyPath *path, int mode, NodeId **word)
 	return buffer;
 }
 
-/* Initialises a path at the root page. */
+/* Initializes a path at the root page. */
 static void
 path_start(PageReader *reader, uint64 hash, KeyPath *path)
 {
@@ -243,7 +243,7 @@ key_next_element(PageReader *reader, KeyCursor *cursor, NodeId *element, Slot **
 		return InvalidBuffer;
 	chain_guard(&cursor->guard, reader, cursor->next);
 	*element = cursor->next;
-	buffer = pin_slot(reader, *element, PAGE_ELEMENT, slot);
+	buffer = node_pin(reader, *element, PAGE_ELEMENT, slot);
 	if (*slot_key(layout, *slot) != cursor->key)
 		chain_broken(reader, node_block(layout, *element), "an element belongs to another key");
 	cursor->next = *(volatile NodeId *) slot_older(layout, *slot);

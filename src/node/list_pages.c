@@ -172,7 +172,7 @@ find_freed(PageReader *reader, uint32 list, BlockNumber block, bool *any)
 	Buffer buffer;
 
 	*any = false;
-	while ((buffer = list_next_page(reader, &cursor)) != InvalidBuffer)
+	while ((buffer = ivf_next_page(reader, &cursor)) != InvalidBuffer)
 	{
 		Page page = BufferGetPage(buffer);
 		uint32 slot;
@@ -218,7 +218,7 @@ take_freed(PageReader *reader, PageEdit *edit, uint32 list, const ListHead *head
 }
 
 void
-list_alloc_slot(PageReader *reader, PageEdit *edit, uint32 list, SlotPlace *place)
+ivf_alloc_slot(PageReader *reader, PageEdit *edit, uint32 list, SlotPlace *place)
 {
 	ListHead head = read_head(reader, list);
 	BlockNumber last = head.last;
@@ -234,7 +234,7 @@ list_alloc_slot(PageReader *reader, PageEdit *edit, uint32 list, SlotPlace *plac
 }
 
 bool
-list_note_free(PageReader *reader, BlockNumber block)
+ivf_note_free(PageReader *reader, BlockNumber block)
 {
 	Buffer buffer = reader_lock_page(reader, block, PAGE_ELEMENT, BUFFER_LOCK_SHARE);
 	uint32 list = page_tail(BufferGetPage(buffer))->list - reader->state->first_list;
@@ -250,7 +250,7 @@ list_note_free(PageReader *reader, BlockNumber block)
 }
 
 BlockNumber
-list_end(PageReader *reader, uint32 list)
+ivf_list_end(PageReader *reader, uint32 list)
 {
 	ListHead head = read_head(reader, list);
 
@@ -260,10 +260,10 @@ list_end(PageReader *reader, uint32 list)
 }
 
 bool
-list_has_element(PageReader *reader, NodeId element)
+ivf_has_element(PageReader *reader, NodeId element)
 {
 	Slot *slot;
-	Buffer buffer = pin_slot(reader, element, PAGE_ELEMENT, &slot);
+	Buffer buffer = node_pin(reader, element, PAGE_ELEMENT, &slot);
 	bool current = page_is_current(reader->state, page_tail(BufferGetPage(buffer)));
 
 	reader_unpin(reader, buffer);
@@ -271,7 +271,7 @@ list_has_element(PageReader *reader, NodeId element)
 }
 
 ListHead
-list_open(PageReader *reader, uint32 list, ListCursor *cursor)
+ivf_list_open(PageReader *reader, uint32 list, ListCursor *cursor)
 {
 	ListHead head = read_head(reader, list);
 
@@ -280,7 +280,7 @@ list_open(PageReader *reader, uint32 list, ListCursor *cursor)
 }
 
 Buffer
-list_next_page(PageReader *reader, ListCursor *cursor)
+ivf_next_page(PageReader *reader, ListCursor *cursor)
 {
 	Buffer buffer;
 	const PageTail *tail;
@@ -298,15 +298,15 @@ list_next_page(PageReader *reader, ListCursor *cursor)
 }
 
 ListFinder *
-list_finder_create(const IndexState *state)
+ivf_finder_create(const IndexState *state)
 {
 	ListFinder *finder = palloc(sizeof(ListFinder));
 
 	Assert(state->shape.nlists > 0);
 	finder->state = state;
 	finder->clusters = cluster_finder_create(state->clusters);
-	finder->query = palloc_on_line(code_query_size(state->cluster_coder));
-	finder->scratch = palloc_on_line(coder_scratch_size(state->cluster_coder));
+	finder->query = cacheline_alloc(code_query_size(state->cluster_quantizer));
+	finder->scratch = cacheline_alloc(quantizer_scratch_size(state->cluster_quantizer));
 	finder->near = finder->clusters->near;
 	return finder;
 }
@@ -316,25 +316,25 @@ static void
 set_query(ListFinder *finder, const float *vector)
 {
 	if (finder->state->shape.nlists > 1)
-		coder_query(finder->state->cluster_coder, finder->query, vector, finder->scratch);
+		quantizer_query(finder->state->cluster_quantizer, finder->query, vector, finder->scratch);
 }
 
 uint32
-list_of(ListFinder *finder, const float *vector)
+ivf_list_of(ListFinder *finder, const float *vector)
 {
 	set_query(finder, vector);
 	return cluster_find(finder->clusters, finder->query, MEASURED_FOR_ROW);
 }
 
 uint32
-lists_near(ListFinder *finder, const float *vector, uint32 least)
+ivf_lists_near(ListFinder *finder, const float *vector, uint32 least)
 {
 	set_query(finder, vector);
 	return clusters_around(finder->clusters, finder->query, least, false);
 }
 
 void
-list_insert(PageStore *pages, uint32 list, const NewElement *element)
+ivf_insert(PageStore *pages, uint32 list, const NewElement *element)
 {
 	const GraphElement node = {.code = element->code, .stored = element};
 

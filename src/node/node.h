@@ -1,9 +1,7 @@
 /*
  * node.h: stores graphs, inverted lists and vectors on the pages of an index.
  *
- *   format.[ch]         layout of pages and slots
- *   index/version.c          indexes whose file has another format version
- *   index/state.c             constants of an index, cached per backend
+ *   slot.[ch]           pins and locks slots
  *   alloc.c             allocates and frees slots and vector space
  *   vectors.c           vector stream
  *   read.c              GraphStore on pages: reads and measures nodes
@@ -11,11 +9,7 @@
  *   duplicates.c        lists of rows with equal vectors
  *   rowmap.c            row map: from a row of the table to its node
  *   keys.c              keys: from values of the key columns to their graph
- *   list_pages.c             inverted lists of ivfflat; index/centroids.c finds the nearest ones
- *   column/key_columns.c       columns before the vector
- *   column/included_columns.c  columns after the vector
- *   vacuum/statistics.c        number of rows, and how far searches have to look
- *   vacuum/graph_vacuum.c            removes deleted rows; vacuum/repair_links.c repairs the links
+ *   list_pages.c        the pages of the inverted lists of ivfflat
  *
  * Locks: a reader takes a pin, and during recovery the share lock as well. A writer locks one page
  * exclusively, or several in this order: meta page, node pages, duplicate page, vector pages, row
@@ -31,230 +25,13 @@
 #include "access/transam.h"
 #include "compat.h"
 #include "graph/graph.h"
-#include "index/centroids.h"
-#include "index/format.h"
+#include "index/metapage.h"
+#include "index/version.h"
+#include "node/slot.h"
 #include "seed.h"
 #include "storage/bufmgr.h"
 #include "store/store.h"
 #include "utils/rel.h"
-
-/* The properties of an index that are chosen when it is built and never change. */
-typedef struct IndexShape
-{
-	CodeSpec spec;
-	RerankSource rerank;
-	int m;
-	int ef_construction;
-	int layers;     /* 1: a flat graph, see graph_random_layer(); 0: one with layers */
-	int map_stride; /* row map entries per block of the table; 0: no row map */
-	int nkeys;      /* number of columns before the vector */
-	/* ivfflat: number of inverted lists, and m is 0. Other indexes: 0. */
-	uint32 nlists;
-	uint64 clusters_size; /* ivfflat: size of the Clusters in bytes; else 0 */
-	int nincluded;        /* number of columns after the vector */
-	int included_size;    /* bytes that their values take in a node */
-	/* Identifies the types whose hash functions were used, see IncludedColumns.types. */
-	uint32 included_types;
-} IndexShape;
-
-/*
- * An opened index: everything that stays the same until the index is rebuilt, which changes the uid
- * on its meta page. Cached per backend; valid at least until the end of the transaction.
- */
-typedef struct IndexState
-{
-	PageCache cache;      /* its locator is the key in the cache of states */
-	PageCache heap_cache; /* of the table; empty until the index is scanned */
-	uint64 uid;
-	IndexShape shape;
-	PageLayout layout;
-	void *params;
-	Coder *coder; /* for the codes in the nodes */
-	/*
-	 * For the vectors that are re-ranked, which are exact or half precision and come from the index
-	 * or the table. NULL if the nodes contain exact vectors.
-	 */
-	Coder *vector_coder;
-	MemoryContext cxt;
-	uint64 last_used;
-	struct IndexState *next_retired;
-	BlockNumber built_blocks;
-	/*
-	 * from the meta page, as of the last call of index_state_get(); so are reach, map_roots, flags
-	 */
-	double tuples;
-	GraphReach reach;
-	BlockNumber map_roots[MAP_LEVELS];
-	BlockNumber key_root; /* 0: the index has no key columns */
-	/* ivfflat: centroids of the lists; NULL if the index has a graph */
-	const Clusters *clusters;
-	Coder *cluster_coder; /* for the centroids */
-	BlockNumber lists_block;
-	uint32 first_list;              /* see MetaPage */
-	struct ListFinder *list_finder; /* created by the first insert */
-	uint16 flags;                   /* META_NO_NULL, META_NO_ZERO */
-	/*
-	 * flags that were cleared and whose clearing this backend has announced to others, see
-	 * am/am_insert.c
-	 */
-	uint16 broadcast;
-	/* which transactions may still use freed slots, see alloc_may_reuse() */
-	struct GlobalVisState *horizon;
-	/*
-	 * Memory of a finished scan, which the next scan reuses. Belongs to scan/scan.c, in a child of
-	 * cxt.
-	 */
-	void *spare_scan;
-} IndexState;
-
-/* index/version.c */
-
-/*
- * Returns the format version of an index's file, or 0 if the index was abandoned or built by
- * pgvector. If it is not HNSWC_VERSION, the index must be rebuilt before it can be used. Does not
- * report damage.
- */
-extern uint32 index_format_version(Relation index);
-/* Raises an error if the index has another format version than this library. */
-extern void index_check_version(Relation index);
-/*
- * Called before a change of the table is applied to the index. Returns true if the index has
- * another format version, so that the change must not be applied. In this case it marks the index
- * as abandoned first, so that no other version of this library uses the incomplete index. Locks the
- * meta page.
- */
-extern bool index_is_abandoned(Relation index);
-
-/* index/state.c */
-
-/*
- * Opens an index. The state stays valid until the
- * end of the transaction. Raises ERRCODE_INDEX_CORRUPTED if the file is not an index of this format
- * version. The caller holds no page lock.
- */
-extern IndexState *index_state_get(Relation index);
-
-/*
- * Returns the size of the data on the parameter pages, in bytes: the trained parameters of the
- * codes and, for ivfflat, the clusters after them.
- */
-static inline uint64
-shape_params_size(const IndexShape *shape)
-{
-	uint64 size = code_params_size(&shape->spec);
-
-	return shape->nlists > 0 ? MAXALIGN(size) + shape->clusters_size : size;
-}
-
-/* Returns the address of the clusters within `params`, the data of the parameter pages. */
-static inline Clusters *
-shape_clusters(const IndexShape *shape, void *params)
-{
-	return (Clusters *) ((char *) params + MAXALIGN(code_params_size(&shape->spec)));
-}
-
-/*
- * Returns the spec for the codes of the lists' centroids. They have at least 8 bits per dimension,
- * because a scan does not find a row that was put into the wrong list.
- */
-static inline CodeSpec
-cluster_spec(const CodeSpec *nodes)
-{
-	CodeSpec spec = *nodes;
-
-	spec.type = ELEMENT_VECTOR; /* the mean of vectors of whole numbers has fractions */
-	if (spec.bits < CODE_BITS_EXACT)
-		spec.bits = 8;
-	return spec;
-}
-
-/*
- * Creates the meta page, the parameter pages, and the root of the keys or the heads of the lists in
- * an empty fork. `params` has shape_params_size() bytes. WAL-logged if `wal` is set.
- */
-extern void index_create_pages(Relation index, ForkNumber fork, const IndexShape *shape,
-							   const void *params, bool wal);
-/* Copies the meta page, after checking it. Takes its share lock. */
-extern void index_read_meta(Relation index, MetaPage *meta);
-/*
- * Adds empty lists with the given clusters to an ivfflat index, which does not use them yet.
- * Returns a state for filling them, allocated in the current context, and fills in *meta for
- * index_use_lists(). Locks the meta page.
- */
-extern IndexState *index_add_lists(Relation index, const IndexState *state,
-								   const Clusters *clusters, MetaPage *meta);
-/* Writes the fields of *meta that concern lists to the meta page. Sessions notice new lists. */
-extern void index_use_lists(Relation index, const MetaPage *meta);
-
-/*
- * Returns true if the rows on an element page are in the index. In ivfflat, this is not the case
- * for pages of lists that have been replaced, or that are not in use yet.
- */
-static inline bool
-page_is_current(const IndexState *state, const PageTail *tail)
-{
-	return state->shape.nlists == 0 || tail->list - state->first_list < state->shape.nlists;
-}
-
-/* Statistics of an index, which are kept on its meta page. */
-typedef struct IndexStatistics
-{
-	double tuples;
-	double inserted; /* rows inserted since the statistics were last written */
-	GraphReach reach;
-} IndexStatistics;
-
-/* Writes the statistics to the meta page if they have changed. Takes the page's exclusive lock. */
-extern void index_set_statistics(Relation index, const IndexStatistics *statistics);
-/* Records the present size of the file as the size after the build (MetaPage.built_blocks). */
-extern void index_set_built(Relation index);
-/* Sets or clears one of the flags META_*. Takes the exclusive lock of the meta page. */
-extern void index_set_flag(Relation index, IndexState *state, uint16 flag, bool value, bool wal);
-/* Computes the layout of an index's pages. Raises an error if a slot does not fit on a page. */
-extern void index_shape_layout(const IndexShape *shape, PageLayout *layout);
-/*
- * Initialises the cache of states, once per backend. `shape_is_possible` returns true if the type,
- * metric and number of dimensions match the indexed column; otherwise the index is reported as
- * damaged.
- */
-extern void index_state_init(bool (*shape_is_possible)(Relation index, const IndexShape *shape));
-
-/* Initialises a reader for the pages of an opened index. */
-static inline void
-reader_init(PageReader *reader, Relation index, IndexState *state)
-{
-	page_reader_init(reader, index, &state->cache);
-	reader->state = state;
-}
-/*
- * Returns the number of slots of a node page that have been allocated at least once. Raises
- * ERRCODE_INDEX_CORRUPTED if the page's tail or header is inconsistent.
- */
-extern uint32 page_used(PageReader *reader, BlockNumber block, Page page);
-
-/*
- * Detects cycles in a linked list of slots. Remembers one slot of the list, and replaces it after
- * 1, 2, 4, ... steps (Brent, "An improved Monte Carlo factorization algorithm", 1980). Initialised
- * with zeros.
- */
-typedef struct ChainGuard
-{
-	NodeId remembered;
-	uint64 steps; /* since `remembered` was replaced */
-	uint64 limit; /* replace `remembered` after this number of steps */
-} ChainGuard;
-
-/*
- * Called for each step through a list. Raises the error of chain_broken() if `next` has been
- * visited before.
- */
-extern void chain_guard(ChainGuard *guard, PageReader *reader, NodeId next);
-/*
- * Raises the error for a list that contains a slot that does not belong to it. This is
- * ERRCODE_INDEX_CORRUPTED on a primary. On a standby it is a conflict with recovery, because replay
- * may reuse slots that a query is still reading.
- */
-pg_noreturn extern void chain_broken(PageReader *reader, BlockNumber block, const char *what);
 
 /* alloc.c */
 
@@ -278,12 +55,20 @@ typedef struct SlotPlace
 extern void alloc_slot(PageReader *reader, PageEdit *edit, PageKind kind, SlotPlace *place);
 
 /*
- * Frees the dead nodes or empty lists of duplicates on a page, and adds the page to the free list.
- * Returns the number of slots that are still in use. The slots may be reused when all transactions
- * before `free_xid` have ended; no page may refer to them any more. The caller holds no page lock.
+ * Frees the dead nodes or empty lists of duplicates on a page. Returns the number of slots that are
+ * still in use. The slots may be reused when all transactions before `free_xid` have ended; no page
+ * may refer to them any more. Clears *listed if alloc_list_page() has to be called. The caller
+ * holds no page lock.
  */
 extern int alloc_free_slots(PageReader *reader, BlockNumber block, PageKind kind,
-							FullTransactionId free_xid);
+							FullTransactionId free_xid, bool *listed);
+
+/*
+ * Appends a page with free slots to the free list of its kind, unless it is in the list already.
+ * Pages of former inverted lists go there when no scan can be reading them. The caller holds no
+ * page lock.
+ */
+extern void alloc_list_page(PageReader *reader, BlockNumber block, PageKind kind);
 
 /*
  * Returns an empty block at the end of the file, locked exclusively. Uses the last block if it is
@@ -293,20 +78,6 @@ extern int alloc_free_slots(PageReader *reader, BlockNumber block, PageKind kind
 extern Buffer alloc_block(PageReader *reader);
 
 /* The following functions are for other files of this directory. */
-
-/*
- * Locks the page of a node and sets *slot to the node's slot. The caller releases the buffer with
- * page_unlock(). Raises the errors of reader_lock_page().
- */
-static inline Buffer
-lock_slot(PageReader *reader, NodeId node, PageKind kind, int mode, Slot **slot)
-{
-	const PageLayout *layout = &reader->state->layout;
-	Buffer buffer = reader_lock_page(reader, node_block(layout, node), kind, mode);
-
-	*slot = page_slot(layout, BufferGetPage(buffer), node_slot(layout, node));
-	return buffer;
-}
 
 /*
  * Allocates a slot on the given page as alloc_slot() does. Prefers freed slots that may be reused.
@@ -379,36 +150,13 @@ typedef struct NodeRow
 	char included[INCLUDED_MOST_SIZE]; /* its included columns, if the index has any */
 } NodeRow;
 
-/* Returns the kind of page on which the nodes of a layer are stored. */
-static inline PageKind
-layer_kind(int layer)
-{
-	return layer == 0 ? PAGE_ELEMENT : PAGE_UPPER;
-}
-
-/*
- * Returns true if the slot contains a live or dead node of this layer. If it does not, the link
- * that led here is out of date, because the slot was freed or reused.
- */
-static inline bool
-slot_is_on(const Slot *slot, int layer)
-{
-	return slot->layer == layer && (slot_is_live(slot) || slot->state == SLOT_DEAD);
-}
-
-/*
- * Pins the page of a node and sets *slot to the node's slot. The caller releases the page with
- * reader_unpin().
- */
-extern Buffer pin_slot(PageReader *reader, NodeId node, PageKind kind, Slot **slot);
-
 /*
  * Measures n nodes, at most GRAPH_MAX_LINKS. Sets out[i] for nodes[i], with out[i].node = NODE_NONE
  * if that node is not on the layer any more. Sets the candidates' bounds only if `bounds` is set,
  * and rows[i] only if `rows` is not NULL. The caller holds no page lock.
  */
-extern void nodes_measure(PageReader *reader, const CodeQuery *query, int layer,
-						  const NodeId *nodes, int n, bool bounds, Candidate *out, NodeRow *rows);
+extern void nodes_estimate(PageReader *reader, const CodeQuery *query, int layer,
+						   const NodeId *nodes, int n, bool bounds, Candidate *out, NodeRow *rows);
 
 /* The data of an element to be inserted (GraphElement.stored). */
 typedef struct NewElement
@@ -439,10 +187,11 @@ typedef struct PageStore
 	void *wanted_arg;
 } PageStore;
 
-/* Returns a new store for the graph of an opened index, allocated in the current context. */
-extern PageStore *page_store_open(Relation index, IndexState *state, bool wal);
+/* Sets the members of a GraphStore that only read. For page_store_open(). */
+extern void page_store_set_readers(GraphStore *store);
+
 /* GraphStore.fetch */
-extern void page_store_fetch(GraphStore *store, int layer, const NodeId *nodes, int n, bool links);
+extern void page_store_fetch(GraphStore *store, const NodeId *nodes, int n);
 
 /* The data of an element that a scan needs to return or re-rank it. */
 typedef struct ElementRef
@@ -462,17 +211,16 @@ extern void page_store_elements(PageReader *reader, const CodeQuery *query,
 								const Candidate *candidates, int n, ElementRef *refs);
 /*
  * Replaces the distances of elements by those of their vectors in the index (vectors.c). `query`
- * was made by the vector coder. `scratch` has layout.vector_size bytes. The caller holds no page
- * lock.
+ * was made by the vector quantizer. `scratch` has layout.vector_size bytes. The caller holds no
+ * page lock.
  */
-extern void vectors_measure(PageReader *reader, const CodeQuery *query, ElementRef *elements, int n,
-							void *scratch);
+extern void vectors_rerank(PageReader *reader, const CodeQuery *query, ElementRef *elements, int n,
+						   void *scratch);
 
 /* write.c */
 
-/* Sets the members of a GraphStore that change the graph. For page_store_open(). */
-extern void page_store_set_writers(GraphStore *store);
-
+/* Returns a new store for the graph of an opened index, allocated in the current context. */
+extern PageStore *page_store_open(Relation index, IndexState *state, bool wal);
 /* duplicates.c */
 
 /*
@@ -610,7 +358,7 @@ extern Buffer key_edit_newest(PageReader *reader, PageEdit *edit, NodeId key, No
 							  NodeId *older);
 
 /*
- * A position in the list of a key's elements. Initialised with {.key = ref.key, .next =
+ * A position in the list of a key's elements. Initialized with {.key = ref.key, .next =
  * ref.newest}.
  */
 typedef struct KeyCursor
@@ -624,35 +372,35 @@ typedef struct KeyCursor
  * Returns the next element of a key, the newest first: pins its page, and sets *element and *slot.
  * The caller releases the page with reader_unpin(). Returns InvalidBuffer at the end of the list.
  *
- * If the cursor was initialised with a KeyRef that was read under a snapshot, it returns every
+ * If the cursor was initialized with a KeyRef that was read under a snapshot, it returns every
  * element that has a row visible to the snapshot. It may also return dead elements, so the caller
  * checks the slot's state. On a standby an element may be returned twice, and the statement may be
- * cancelled because of a conflict with recovery.
+ * canceled because of a conflict with recovery.
  */
 extern Buffer key_next_element(PageReader *reader, KeyCursor *cursor, NodeId *element, Slot **slot);
 
 /* list_pages.c */
 
 /* Allocates a slot for a new element of an inverted list, with the contract of alloc_slot(). */
-extern void list_alloc_slot(PageReader *reader, PageEdit *edit, uint32 list, SlotPlace *place);
+extern void ivf_alloc_slot(PageReader *reader, PageEdit *edit, uint32 list, SlotPlace *place);
 /* Adds an element to an inverted list, in one edit. The caller holds no page lock. */
-extern void list_insert(PageStore *pages, uint32 list, const NewElement *element);
+extern void ivf_insert(PageStore *pages, uint32 list, const NewElement *element);
 /*
  * Records in the head of a page's list that the page has freed slots. Returns false if the page
  * belongs to a former list. The caller holds no page lock.
  */
-extern bool list_note_free(PageReader *reader, BlockNumber block);
+extern bool ivf_note_free(PageReader *reader, BlockNumber block);
 /*
  * Returns the last page of a list, or 0 if the list is empty. Later inserts add elements only to
  * this page and to those after it: freed slots on other pages are not used before the next VACUUM.
  * The caller holds the lock of the lists exclusively.
  */
-extern BlockNumber list_end(PageReader *reader, uint32 list);
+extern BlockNumber ivf_list_end(PageReader *reader, uint32 list);
 /*
  * Returns true if an element is in one of the lists in use. The row map may lead to an element in
  * lists that VACUUM is making, or has left unfinished. Its page may be cleared at any time.
  */
-extern bool list_has_element(PageReader *reader, NodeId element);
+extern bool ivf_has_element(PageReader *reader, NodeId element);
 
 /* Memory for finding the lists whose centroids are near a vector. */
 typedef struct ListFinder
@@ -661,18 +409,18 @@ typedef struct ListFinder
 	ClusterFinder *clusters;
 	CodeQuery *query;
 	void *scratch;
-	Candidate *near; /* results of lists_near(); node is the number of the list */
+	Candidate *near; /* results of ivf_lists_near(); node is the number of the list */
 } ListFinder;
 
 /* Allocates a finder in the current context. */
-extern ListFinder *list_finder_create(const IndexState *state);
+extern ListFinder *ivf_finder_create(const IndexState *state);
 /* Returns the list to which a row with this vector belongs. */
-extern uint32 list_of(ListFinder *finder, const float *vector);
+extern uint32 ivf_list_of(ListFinder *finder, const float *vector);
 /*
  * Finds the lists nearest to a vector and writes them to finder->near, unsorted. Returns their
  * number, which is at least `least`, or the number of all lists if the index has fewer.
  */
-extern uint32 lists_near(ListFinder *finder, const float *vector, uint32 least);
+extern uint32 ivf_lists_near(ListFinder *finder, const float *vector, uint32 least);
 
 /* A position in an inverted list, which is read page by page. */
 typedef struct ListCursor
@@ -682,22 +430,13 @@ typedef struct ListCursor
 	ChainGuard guard;
 } ListCursor;
 
-/* Initialises a cursor for a list, and returns the list's head. */
-extern ListHead list_open(PageReader *reader, uint32 list, ListCursor *cursor);
+/* Initializes a cursor for a list, and returns the list's head. */
+extern ListHead ivf_list_open(PageReader *reader, uint32 list, ListCursor *cursor);
 /*
  * Returns the buffer of the list's next page, pinned and share-locked, or InvalidBuffer at the end.
  * Live elements on the page are complete. The caller releases the buffer, and holds no page lock
  * during the call.
  */
-extern Buffer list_next_page(PageReader *reader, ListCursor *cursor);
-
-/* vacuum/statistics.c */
-
-/*
- * Fills in the statistics for an index with `tuples` rows. How far searches have to look is
- * measured, which runs some searches, only if the number of rows has changed a lot since the last
- * measurement. The caller holds no page lock.
- */
-extern void statistics_measure(Relation index, double tuples, IndexStatistics *statistics);
+extern Buffer ivf_next_page(PageReader *reader, ListCursor *cursor);
 
 #endif /* HNSWC_NODE_H */

@@ -24,27 +24,32 @@
 #include "store/optimistic.h"
 #include "utils/memutils.h"
 
-Buffer
-pin_slot(PageReader *reader, NodeId node, PageKind kind, Slot **slot)
+/* Starts to fetch `size` bytes of a node's slot, from `offset` on. */
+static inline void
+fetch_slot(PageReader *reader, NodeId node, Size offset, Size size)
 {
 	const PageLayout *layout = &reader->state->layout;
-	Buffer buffer = reader_pin(reader, node_block(layout, node), kind);
 
-	*slot = page_slot(layout, BufferGetPage(buffer), node_slot(layout, node));
-	return buffer;
+	reader_fetch(reader, node_block(layout, node),
+				 layout->slot_start + node_slot(layout, node) * layout->slot_size + offset, size);
 }
 
 void
-page_store_fetch(GraphStore *store, int layer, const NodeId *nodes, int n, bool links)
+page_store_fetch(GraphStore *store, const NodeId *nodes, int n)
 {
 	PageReader *reader = &((PageStore *) store)->reader;
-	const PageLayout *layout = &reader->state->layout;
-	Size offset = layout->slot_start + (links ? layout->links_offset : 0);
-	Size size = links ? GRAPH_CAPACITY(store->m, layer) * sizeof(NodeId) : layout->links_offset;
 
 	for (int i = 0; i < n; i++)
-		reader_fetch(reader, node_block(layout, nodes[i]),
-					 offset + node_slot(layout, nodes[i]) * layout->slot_size, size);
+		fetch_slot(reader, nodes[i], 0, reader->state->layout.links_offset);
+}
+
+static void
+page_store_fetch_links(GraphStore *store, NodeId node, int layer)
+{
+	PageReader *reader = &((PageStore *) store)->reader;
+
+	fetch_slot(reader, node, reader->state->layout.links_offset,
+			   GRAPH_CAPACITY(store->m, layer) * sizeof(NodeId));
 }
 
 /*
@@ -83,7 +88,7 @@ measure_pinned(PageReader *reader, const CodeQuery *query, int layer, NodeId nod
 			   Candidate *out, NodeRow *row)
 {
 	Slot *slot;
-	Buffer buffer = pin_slot(reader, node, layer_kind(layer), &slot);
+	Buffer buffer = node_pin(reader, node, layer_kind(layer), &slot);
 
 	out->bound = 0;
 	if (candidate_read(&reader->state->layout, slot, layer, out, row))
@@ -96,8 +101,8 @@ measure_pinned(PageReader *reader, const CodeQuery *query, int layer, NodeId nod
 }
 
 void
-nodes_measure(PageReader *reader, const CodeQuery *query, int layer, const NodeId *nodes, int n,
-			  bool bounds, Candidate *out, NodeRow *rows)
+nodes_estimate(PageReader *reader, const CodeQuery *query, int layer, const NodeId *nodes, int n,
+			   bool bounds, Candidate *out, NodeRow *rows)
 {
 	const PageLayout *layout = &reader->state->layout;
 	BlockNumber blocks[GRAPH_MAX_LINKS];
@@ -162,7 +167,7 @@ page_store_visit(GraphStore *store, const CodeQuery *query, int layer, const Nod
 	NodeRow rows[GRAPH_MAX_LINKS];
 	int nfound = 0;
 
-	nodes_measure(&pages->reader, query, layer, nodes, n, false, out, filtered ? rows : NULL);
+	nodes_estimate(&pages->reader, query, layer, nodes, n, false, out, filtered ? rows : NULL);
 	for (int i = 0; i < n; i++)
 		if (out[i].node != NODE_NONE)
 		{
@@ -176,7 +181,7 @@ page_store_visit(GraphStore *store, const CodeQuery *query, int layer, const Nod
 }
 
 static int
-page_store_neighbours(GraphStore *store, NodeId node, int layer, int generation, NodeId *out)
+page_store_neighbors(GraphStore *store, NodeId node, int layer, int generation, NodeId *out)
 {
 	PageReader *reader = &((PageStore *) store)->reader;
 	const PageLayout *layout = &reader->state->layout;
@@ -198,7 +203,7 @@ page_store_neighbours(GraphStore *store, NodeId node, int layer, int generation,
 		if (page != NULL)
 			slot = page_slot(layout, page, node_slot(layout, node));
 		else
-			buffer = pin_slot(reader, node, layer_kind(layer), &slot);
+			buffer = node_pin(reader, node, layer_kind(layer), &slot);
 		/*
 		 * freed slots are accepted, so that a search that has reached one can continue: they keep
 		 * their links until they are reused
@@ -213,8 +218,8 @@ page_store_neighbours(GraphStore *store, NodeId node, int layer, int generation,
 		}
 		/*
 		 * The list is compared with the page a second time: a wrong list would contain addresses of
-		 * pages that do not exist or are of another kind, and following them would report a damaged
-		 * index.
+		 * pages that do not exist or are of another kind, and following them would report a
+		 * corrupted index.
 		 */
 		if (read_validate(reader, block) &&
 			memcmp(slot_links(layout, slot), out, n * sizeof(NodeId)) == 0 &&
@@ -231,7 +236,7 @@ page_store_down(GraphStore *store, NodeId node, int layer)
 {
 	PageReader *reader = &((PageStore *) store)->reader;
 	Slot *slot;
-	Buffer buffer = pin_slot(reader, node, layer_kind(layer), &slot);
+	Buffer buffer = node_pin(reader, node, layer_kind(layer), &slot);
 	NodeId below = slot->layer == layer ? *(volatile NodeId *) &slot->next : NODE_NONE;
 
 	reader_unpin(reader, buffer);
@@ -258,7 +263,7 @@ page_store_entry(GraphStore *store, int *layer)
 		entry = key_word(reader, pages->key, offsetof(KeySlot, entry));
 	if (entry == NODE_NONE)
 		return NODE_NONE;
-	buffer = pin_slot(reader, entry, PAGE_ANY_NODE, &slot);
+	buffer = node_pin(reader, entry, PAGE_ANY_NODE, &slot);
 	*layer = slot->layer;
 	reader_unpin(reader, buffer);
 	if (*layer > GRAPH_MAX_LAYER)
@@ -276,7 +281,7 @@ copy_code(PageReader *reader, int layer, NodeId node, bool vector, char *to)
 {
 	const PageLayout *layout = &reader->state->layout;
 	Slot *slot;
-	Buffer buffer = pin_slot(reader, node, layer_kind(layer), &slot);
+	Buffer buffer = node_pin(reader, node, layer_kind(layer), &slot);
 	NodeId base = slot_base(slot);
 	uint64 position = layer == 0 ? element_vector(layout, BufferGetPage(buffer), node) : 0;
 	bool found;
@@ -311,7 +316,7 @@ page_store_codes(GraphStore *store, int layer, const NodeId *nodes, int n, bool 
 		pages->copies_size = n * size;
 		pages->copies = MemoryContextAllocHuge(GetMemoryChunkContext(pages), pages->copies_size);
 	}
-	page_store_fetch(store, layer, nodes, n, false);
+	page_store_fetch(store, nodes, n);
 	for (int i = 0; i < n; i++)
 	{
 		char *copy = pages->copies + i * size;
@@ -357,29 +362,6 @@ page_store_random(GraphStore *store)
 	return found;
 }
 
-PageStore *
-page_store_open(Relation index, IndexState *state, bool wal)
-{
-	PageStore *pages = palloc0(sizeof(PageStore));
-
-	reader_init(&pages->reader, index, state);
-	pages->wal = wal;
-	pages->random = seed_generator(0);
-	pages->store.coder = state->coder;
-	pages->store.vector_coder = state->layout.vector_size > 0 ? state->vector_coder : NULL;
-	pages->store.m = state->shape.m;
-	pages->store.metric = &code_metrics[state->shape.spec.metric];
-	pages->store.visit = page_store_visit;
-	pages->store.fetch = page_store_fetch;
-	pages->store.neighbours = page_store_neighbours;
-	pages->store.codes = page_store_codes;
-	pages->store.down = page_store_down;
-	pages->store.entry = page_store_entry;
-	pages->store.random = page_store_random;
-	page_store_set_writers(&pages->store);
-	return pages;
-}
-
 void
 page_store_elements(PageReader *reader, const CodeQuery *query, const Candidate *candidates, int n,
 					ElementRef *refs)
@@ -395,16 +377,29 @@ page_store_elements(PageReader *reader, const CodeQuery *query, const Candidate 
 		ElementRef *ref = &refs[i];
 		Candidate now;
 		Slot *slot;
-		Buffer buffer = pin_slot(reader, candidates[i].node, PAGE_ELEMENT, &slot);
+		Buffer buffer = node_pin(reader, candidates[i].node, PAGE_ELEMENT, &slot);
 
 		ref->valid = candidate_read(layout, slot, 0, &now, &ref->row) &&
 					 !(now.flags & CANDIDATE_DEAD) &&
 					 (now.generation == candidates[i].generation ||
 					  (candidates[i].flags & CANDIDATE_ANY_GENERATION));
 		ref->key = layout->key_offset > 0 ? *slot_key(layout, slot) : NODE_NONE;
-		ref->dist =
-			query == NULL ? candidates[i].dist : code_measure(query, slot_code(layout, slot));
+		ref->dist = query == NULL ? candidates[i].dist
+								  : code_exact_distance(query, slot_code(layout, slot));
 		ref->vector = element_vector(layout, BufferGetPage(buffer), candidates[i].node);
 		reader_unpin(reader, buffer);
 	}
+}
+
+void
+page_store_set_readers(GraphStore *store)
+{
+	store->visit = page_store_visit;
+	store->fetch = page_store_fetch;
+	store->fetch_links = page_store_fetch_links;
+	store->neighbors = page_store_neighbors;
+	store->codes = page_store_codes;
+	store->down = page_store_down;
+	store->entry = page_store_entry;
+	store->random = page_store_random;
 }

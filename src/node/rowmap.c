@@ -53,7 +53,7 @@ map_kind(int level)
 
 /*
  * Returns a word of a page, without a pin if possible. A wrong word would lead to a page that does
- * not exist, so it is checked as page_store_neighbours() checks a list.
+ * not exist, so it is checked as page_store_neighbors() checks a list.
  */
 static uint32
 read_word(PageReader *reader, BlockNumber block, PageKind kind, uint32 word)

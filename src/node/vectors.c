@@ -65,8 +65,8 @@ vector_read(PageReader *reader, uint64 position, void *data)
 }
 
 void
-vectors_measure(PageReader *reader, const CodeQuery *query, ElementRef *elements, int n,
-				void *scratch)
+vectors_rerank(PageReader *reader, const CodeQuery *query, ElementRef *elements, int n,
+			   void *scratch)
 {
 	uint32 size = reader->state->layout.vector_size;
 
@@ -89,6 +89,6 @@ vectors_measure(PageReader *reader, const CodeQuery *query, ElementRef *elements
 	for (int i = 0; i < n; i++)
 	{
 		vector_read(reader, elements[i].vector, scratch);
-		elements[i].dist = code_measure(query, scratch);
+		elements[i].dist = code_exact_distance(query, scratch);
 	}
 }

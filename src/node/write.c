@@ -5,7 +5,7 @@
  * graph/graph.h. The members that only read are in read.c.
  *
  * Each function makes a complete change in one edit, for example a new node with its links, a new
- * list of neighbours, or a new entry point. Locks are taken and released within each call.
+ * list of neighbors, or a new entry point. Locks are taken and released within each call.
  */
 #include "postgres.h"
 
@@ -103,7 +103,7 @@ page_store_create(GraphStore *store, const GraphElement *element, int layer, Nod
 	Assert((reader->state->shape.nkeys > 0) == (pages->key != NODE_NONE));
 	edit_init(&edit, reader->index, pages->wal);
 	if (reader->state->shape.nlists > 0)
-		list_alloc_slot(reader, &edit, pages->list, &place);
+		ivf_alloc_slot(reader, &edit, pages->list, &place);
 	else
 		alloc_slot(reader, &edit, layer_kind(layer), &place);
 	if (layer == 0 && reader->state->layout.vector_size > 0)
@@ -130,7 +130,7 @@ page_store_confirm(GraphStore *store, int layer, NodeId *nodes, int n)
 	for (int i = 0; i < n; i++)
 	{
 		Slot *slot;
-		Buffer buffer = pin_slot(reader, nodes[i], layer_kind(layer), &slot);
+		Buffer buffer = node_pin(reader, nodes[i], layer_kind(layer), &slot);
 
 		if (slot->layer == layer && slot_is_live(slot))
 			nodes[nalive++] = nodes[i];
@@ -140,7 +140,7 @@ page_store_confirm(GraphStore *store, int layer, NodeId *nodes, int n)
 }
 
 /*
- * Adds the differences between a node's present list of neighbours, `nold` words, and the wanted
+ * Adds the differences between a node's present list of neighbors, `nold` words, and the wanted
  * one to an edit. Both are followed by zeros.
  */
 static void
@@ -168,7 +168,7 @@ page_store_relink(GraphStore *store, NodeId node, int layer, const NodeId *expec
 	const PageLayout *layout = &pages->reader.state->layout;
 	int capacity = GRAPH_CAPACITY(store->m, layer);
 	Slot *slot;
-	Buffer buffer = pin_slot(&pages->reader, node, layer_kind(layer), &slot);
+	Buffer buffer = node_pin(&pages->reader, node, layer_kind(layer), &slot);
 	bool done = true;
 
 	Assert(nwanted <= capacity && nexpected <= capacity && !pages->reader.lock &&
@@ -202,7 +202,7 @@ element_equals(PageStore *pages, const GraphElement *element, NodeId node, int g
 {
 	const PageLayout *layout = &pages->reader.state->layout;
 	Slot *slot;
-	Buffer buffer = pin_slot(&pages->reader, node, PAGE_ELEMENT, &slot);
+	Buffer buffer = node_pin(&pages->reader, node, PAGE_ELEMENT, &slot);
 	bool equal = slot->generation == generation && slot_is_live(slot) &&
 				 memcmp(slot_code(layout, slot), element->code, layout->code_size) == 0;
 	const void *vector;
@@ -227,12 +227,23 @@ page_store_absorb(GraphStore *store, const GraphElement *element, NodeId node, i
 	return true;
 }
 
-void
-page_store_set_writers(GraphStore *store)
+PageStore *
+page_store_open(Relation index, IndexState *state, bool wal)
 {
-	store->set_entry = page_store_set_entry;
-	store->create = page_store_create;
-	store->absorb = page_store_absorb;
-	store->confirm = page_store_confirm;
-	store->relink = page_store_relink;
+	PageStore *pages = palloc0(sizeof(PageStore));
+
+	reader_init(&pages->reader, index, state);
+	pages->wal = wal;
+	pages->random = seed_generator(0);
+	pages->store.quantizer = state->quantizer;
+	pages->store.vector_quantizer = state->layout.vector_size > 0 ? state->vector_quantizer : NULL;
+	pages->store.m = state->shape.m;
+	pages->store.metric = code_metric(state->shape.spec.metric);
+	page_store_set_readers(&pages->store);
+	pages->store.set_entry = page_store_set_entry;
+	pages->store.create = page_store_create;
+	pages->store.absorb = page_store_absorb;
+	pages->store.confirm = page_store_confirm;
+	pages->store.relink = page_store_relink;
+	return pages;
 }

@@ -77,7 +77,7 @@ find_class(const char *am, text *name, Oid function)
 
 		class = get_opclass_oid(method, lcons(makeString(schema), names), false);
 	}
-	type = own_class(get_opclass_family(class), get_opclass_input_type(class), &fault);
+	type = catalog_opclass(get_opclass_family(class), get_opclass_input_type(class), &fault);
 	if (type == NULL)
 		ereport(ERROR,
 				(errcode(ERRCODE_INVALID_OBJECT_DEFINITION),
@@ -137,12 +137,12 @@ make_estimate(IndexShape *shape, double rows, Estimate *estimate)
 	double pages;
 	Size side;
 
-	index_shape_layout(shape, &layout);
+	shape_layout(shape, &layout);
 	Assert(layout.slots_per_page > 0);
 	run_pages = (double) layout.slots_per_page * layout.vector_size / PAGE_STREAM_SIZE;
 	estimate->node_pages = ceil(ceil(rows / layout.slots_per_page) * (1.0 + OPEN_PAGES_SHARE));
 	estimate->upper_pages =
-		ceil(rows * graph_upper_share(shape->m, shape->layers) / layout.slots_per_page);
+		ceil(rows * graph_upper_fraction(shape->m, shape->layers) / layout.slots_per_page);
 	estimate->vector_pages = ceil(estimate->node_pages * run_pages);
 	estimate->other_pages = 1 + ceil((double) code_params_size(&shape->spec) / PAGE_STREAM_SIZE);
 	side = build_side_size(&shape->spec);

@@ -58,7 +58,7 @@ explain_node(PlanState *node, List *ancestors, const char *relationship, const c
 }
 
 void
-explain_init(void)
+observe_explain_init(void)
 {
 	previous_explain_node = explain_per_node_hook;
 	explain_per_node_hook = explain_node;
@@ -67,7 +67,7 @@ explain_init(void)
 #else
 
 void
-explain_init(void)
+observe_explain_init(void)
 {
 }
 

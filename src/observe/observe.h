@@ -108,7 +108,7 @@ extern void target_resume_user(const SavedUser *saved);
 /* explain.c */
 
 /* Installs the hook. Called once, when the library is loaded. Does nothing before PostgreSQL 18. */
-extern void explain_init(void);
+extern void observe_explain_init(void);
 
 /* recall_sample.c */
 
@@ -123,7 +123,7 @@ typedef struct RecallRow
 } RecallRow;
 
 /* The input and the results of a measurement of recall. */
-typedef struct RecallTest
+typedef struct RecallSample
 {
 	IndexTarget target;
 	int k;               /* the number of rows to search for */
@@ -135,12 +135,21 @@ typedef struct RecallTest
 	int n; /* number of queries */
 	int nrows;
 	RecallRow *rows; /* the caller sets their widths, ascending */
-} RecallTest;
+} RecallSample;
 
 /*
  * Searches for all queries with each width, and fills in test->n and test->rows. Raises an error
  * if the queries have other types than the index.
  */
-extern void recall_measure(RecallTest *test);
+extern void recall_measure(RecallSample *test);
+
+/* open_index.c */
+
+/*
+ * Opens an index that a user has named, and its table. Raises an error if the relation is not an
+ * index of this access method, or cannot be read at the moment. The locks, AccessShareLock on both,
+ * stay until the end of the transaction.
+ */
+extern Relation open_named_index(Oid index, Relation *table);
 
 #endif /* HNSWC_OBSERVE_H */

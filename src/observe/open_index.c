@@ -16,6 +16,7 @@
 #include "am/am.h"
 #include "catalog/index.h"
 #include "compat.h"
+#include "observe/observe.h"
 #include "utils/builtins.h"
 #include "utils/lsyscache.h"
 
@@ -49,7 +50,7 @@ check_index(Relation index)
 }
 
 Relation
-named_index_open(Oid index, Relation *table)
+open_named_index(Oid index, Relation *table)
 {
 	Oid heap = IndexGetRelation(index, true);
 	const char *name = get_rel_name(index);

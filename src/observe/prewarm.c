@@ -91,7 +91,7 @@ hnsw_prewarm(PG_FUNCTION_ARGS)
 	PageReader reader;
 
 	target_open(&target, PG_GETARG_OID(0), true);
-	reader_init(&reader, target.index, index_state_get(target.index));
+	reader_init(&reader, target.index, state_get(target.index));
 	nwanted = read_blocks(&reader, RelationGetNumberOfBlocks(target.index), what);
 	target_close(&target);
 	PG_RETURN_INT64(nwanted);

@@ -45,7 +45,7 @@ read_argument(FunctionCallInfo fcinfo, int argument, const char *name, int most)
 
 /* Adds a width, keeping the widths sorted and different. */
 static void
-add_width(RecallTest *test, int width)
+add_width(RecallSample *test, int width)
 {
 	int place = test->nrows;
 
@@ -60,7 +60,7 @@ add_width(RecallTest *test, int width)
 
 /* Sets the widths to those of an array, or to the default ones if it is NULL. */
 static void
-set_widths(RecallTest *test, ArrayType *array)
+set_widths(RecallSample *test, ArrayType *array)
 {
 	bool has_lists = options_of(test->target.index)->lists > 0;
 	int most = has_lists ? IVFFLAT_MAX_LISTS : HNSWC_MAX_EF_SEARCH;
@@ -90,18 +90,18 @@ set_widths(RecallTest *test, ArrayType *array)
 
 /* Opens the index, which is the first argument. `k` is the number of the argument k. */
 static void
-begin(RecallTest *test, FunctionCallInfo fcinfo, int k)
+begin(RecallSample *test, FunctionCallInfo fcinfo, int k)
 {
 	settings_check_ours();
 	test->k = read_argument(fcinfo, k, "k", MAX_K);
 	target_open(&test->target, PG_GETARG_OID(0), false);
 	/* raises an error if the index cannot be read */
-	(void) index_state_get(test->target.index);
+	(void) state_get(test->target.index);
 }
 
 /* Measures all widths, and adds a row for each to the function's result. */
 static void
-run(RecallTest *test, FunctionCallInfo fcinfo)
+run(RecallSample *test, FunctionCallInfo fcinfo)
 {
 	ReturnSetInfo *result = (ReturnSetInfo *) fcinfo->resultinfo;
 
@@ -121,7 +121,7 @@ run(RecallTest *test, FunctionCallInfo fcinfo)
 
 /* Sets the index's option "calibration" to what was measured. */
 static void
-store_calibration(const RecallTest *test, Oid index)
+store_calibration(const RecallSample *test, Oid index)
 {
 	StringInfoData command;
 
@@ -150,7 +150,7 @@ PG_FUNCTION_INFO_V1(hnsw_calibrate);
 Datum
 hnsw_recall(PG_FUNCTION_ARGS)
 {
-	RecallTest test = {.are_rows = PG_ARGISNULL(3)};
+	RecallSample test = {.are_rows = PG_ARGISNULL(3)};
 
 	InitMaterializedSRF(fcinfo, 0);
 	if (PG_ARGISNULL(0))
@@ -167,7 +167,7 @@ hnsw_recall(PG_FUNCTION_ARGS)
 Datum
 hnsw_recall_array(PG_FUNCTION_ARGS)
 {
-	RecallTest test = {.queries = "SELECT pg_catalog.unnest($1)"};
+	RecallSample test = {.queries = "SELECT pg_catalog.unnest($1)"};
 
 	InitMaterializedSRF(fcinfo, 0);
 	if (PG_ARGISNULL(0) || PG_ARGISNULL(1))
@@ -187,7 +187,7 @@ hnsw_recall_array(PG_FUNCTION_ARGS)
 Datum
 hnsw_calibrate(PG_FUNCTION_ARGS)
 {
-	RecallTest test = {.are_rows = PG_ARGISNULL(1)};
+	RecallSample test = {.are_rows = PG_ARGISNULL(1)};
 	const char *name;
 
 	PreventCommandIfReadOnly("hnsw_calibrate()");

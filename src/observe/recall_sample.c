@@ -12,7 +12,7 @@
  * true one. Rows whose distance is NaN (zero vectors with the cosine distance) are not in the
  * index, and are ignored.
  *
- * If a query is a row of the table, that row is removed from its results. It is recognised by its
+ * If a query is a row of the table, that row is removed from its results. It is recognized by its
  * distance from itself. With inner products it may not be among its own nearest rows; then all
  * results count.
  *
@@ -57,7 +57,7 @@ typedef struct Question
 
 typedef struct Measuring
 {
-	RecallTest *test;
+	RecallSample *test;
 	Relation index;
 	TargetSql sql;
 	KeyColumns *key_columns; /* NULL: there are none */
@@ -76,7 +76,7 @@ typedef struct Measuring
 static void
 check_columns(Relation index, TupleDesc desc)
 {
-	int nkeys = index_vector_column(index);
+	int nkeys = element_column(index);
 	bool same = desc->natts == nkeys + 1;
 	StringInfoData types;
 
@@ -115,7 +115,7 @@ read_values(Measuring *measuring, HeapTuple row, TupleDesc desc, Datum *values, 
 static void
 read_questions(Measuring *measuring, const char *query, ArrayType *array)
 {
-	RecallTest *test = measuring->test;
+	RecallSample *test = measuring->test;
 	Oid type = array != NULL ? get_array_type(ARR_ELEMTYPE(array)) : InvalidOid;
 	Datum argument = PointerGetDatum(array);
 	int length = strlen(query);
@@ -183,7 +183,7 @@ leave_out_self(Measuring *measuring, const Question *question, NearestRows *rows
 static void
 find_exact(Measuring *measuring)
 {
-	RecallTest *test = measuring->test;
+	RecallSample *test = measuring->test;
 	MemoryContext row_cxt =
 		AllocSetContextCreate(CurrentMemoryContext, "hnsw exact row", ALLOCSET_DEFAULT_SIZES);
 	const char *query = psprintf("SELECT %s %s", measuring->sql.columns, measuring->sql.from);
@@ -348,7 +348,7 @@ measure_width(Measuring *measuring, RecallRow *row)
 static void
 measure_widths(Measuring *measuring)
 {
-	RecallTest *test = measuring->test;
+	RecallSample *test = measuring->test;
 	ScanCounters saved_scan = last_scan;
 
 	set_option("hnsw.recall", "0");
@@ -357,7 +357,7 @@ measure_widths(Measuring *measuring)
 	set_option("enable_indexscan", "on");
 	PG_TRY();
 	{
-		planner_use_only(RelationGetRelid(measuring->index));
+		hooks_use_only(RelationGetRelid(measuring->index));
 		/* the largest is measured twice, so that the pages are in memory when times count */
 		measure_width(measuring, &test->rows[test->nrows - 1]);
 		for (int i = test->nrows - 1; i >= 0; i--)
@@ -365,23 +365,23 @@ measure_widths(Measuring *measuring)
 	}
 	PG_FINALLY();
 	{
-		planner_use_only(InvalidOid);
+		hooks_use_only(InvalidOid);
 		last_scan = saved_scan;
 	}
 	PG_END_TRY();
 }
 
 void
-recall_measure(RecallTest *test)
+recall_measure(RecallSample *test)
 {
 	Measuring measuring = {
 		.test = test, .index = test->target.index, .limit = test->k + test->are_rows};
 	SavedUser saved_user;
 
 	SPI_connect();
-	measuring.key_columns = key_columns_open(measuring.index, index_state_get(measuring.index));
+	measuring.key_columns = key_columns_open(measuring.index, state_get(measuring.index));
 	measuring.found.distances = palloc(measuring.limit * sizeof(double));
-	measuring.sql.nkeys = index_vector_column(measuring.index);
+	measuring.sql.nkeys = element_column(measuring.index);
 	if (!test->are_rows)
 		read_questions(&measuring, test->queries, test->array);
 	target_assume_owner(&test->target, &saved_user);

@@ -92,13 +92,13 @@ drift_init(Drift *drift, const IndexState *state)
 {
 	const CodeSpec *spec = &state->shape.spec;
 
-	if (!code_metrics[spec->metric].has_centroid)
+	if (!code_metric(spec->metric)->has_centroid)
 		return;
 	drift->centroid = palloc(spec->dims * sizeof(float));
 	code_params_centroid(spec, state->params, drift->centroid);
 	drift->difference = palloc0(spec->dims * sizeof(double));
-	drift->vector = palloc_on_line(spec->dims * sizeof(float));
-	drift->scratch = palloc_on_line(coder_scratch_size(state->coder));
+	drift->vector = cacheline_alloc(spec->dims * sizeof(float));
+	drift->scratch = cacheline_alloc(quantizer_scratch_size(state->quantizer));
 }
 
 static void
@@ -107,7 +107,7 @@ drift_add(Stats *stats, const void *code)
 	Drift *drift = &stats->drift;
 	double square = 0;
 
-	coder_decode(stats->state->coder, code, drift->vector, drift->scratch);
+	quantizer_decode(stats->state->quantizer, code, drift->vector, drift->scratch);
 	for (int d = 0; d < stats->state->shape.spec.dims; d++)
 	{
 		double difference = drift->vector[d] - drift->centroid[d];
@@ -383,7 +383,7 @@ outdated_row(ResultRow *row, Relation index)
 		const char *name = NameStr(TupleDescAttr(row->desc, row->n)->attname);
 
 		if (strcmp(name, "format_version") == 0)
-			row_add(row, Int32GetDatum((int32) index_format_version(index)));
+			row_add(row, Int32GetDatum((int32) version_of(index)));
 		else if (strcmp(name, "bytes") == 0)
 			add_bytes(row, RelationGetNumberOfBlocks(index));
 		else if (strcmp(name, "reindex") == 0)
@@ -404,14 +404,14 @@ hnsw_stats(PG_FUNCTION_ARGS)
 
 	row_begin(&row, fcinfo);
 	target_open(&target, PG_GETARG_OID(0), true);
-	if (index_format_version(target.index) != HNSWC_VERSION)
+	if (version_of(target.index) != HNSWC_VERSION)
 	{
 		result = outdated_row(&row, target.index);
 		target_close(&target);
 		return result;
 	}
 	stats.index = target.index;
-	stats.state = index_state_get(target.index);
+	stats.state = state_get(target.index);
 	stats.nblocks = RelationGetNumberOfBlocks(target.index);
 	reader_init(&stats.reader, target.index, stats.state);
 	stats.reader.strategy = GetAccessStrategy(BAS_BULKREAD);

@@ -96,7 +96,7 @@ report_other_rows(const IndexTarget *target, int elevel)
 void
 target_open(IndexTarget *target, Oid index, bool for_pages)
 {
-	target->index = named_index_open(index, &target->table);
+	target->index = open_named_index(index, &target->table);
 	target->is_owner = RELATION_OWNERCHECK(RelationGetRelid(target->table), GetUserId());
 	if (for_pages)
 		check_reader(target);
@@ -169,7 +169,7 @@ void
 target_describe(const IndexTarget *target, TargetSql *sql)
 {
 	Relation index = target->index;
-	int column = index_vector_column(index);
+	int column = element_column(index);
 	Oid type = index->rd_opcintype[column];
 	Oid distance =
 		get_opfamily_member(index->rd_opfamily[column], type, type, HNSWC_DISTANCE_STRATEGY);

@@ -107,12 +107,12 @@ typedef struct ScanModel
 /*
  * Returns the number of lists of an ivfflat index, which is lower than its option `lists` if it was
  * created on an empty table. With enable_indexscan off, returns the option and does not read the
- * index, which may be damaged.
+ * index, which may be corrupted.
  */
 static double
 count_lists(Relation index)
 {
-	return enable_indexscan ? index_state_get(index)->shape.nlists : options_of(index)->lists;
+	return enable_indexscan ? state_get(index)->shape.nlists : options_of(index)->lists;
 }
 
 /*
@@ -172,7 +172,7 @@ is_filter_indexed(const IndexOptInfo *info)
 		return false;
 	foreach (cell, rel->baserestrictinfo)
 		pull_varattnos((Node *) lfirst_node(RestrictInfo, cell)->clause, rel->relid, &filtered);
-	for (int i = 0; i < own_vector_column(info); i++)
+	for (int i = 0; i < handler_vector_column(info); i++)
 		filtered =
 			bms_del_member(filtered, info->indexkeys[i] - FirstLowInvalidHeapAttributeNumber);
 	foreach (cell, rel->indexlist)
@@ -181,7 +181,7 @@ is_filter_indexed(const IndexOptInfo *info)
 		Bitmapset *indexed = NULL;
 
 		pull_varattnos((Node *) other->indextlist, rel->relid, &indexed);
-		if (!own_index(other) && bms_overlap(filtered, indexed))
+		if (!handler_owns_index(other) && bms_overlap(filtered, indexed))
 			return true;
 	}
 	return false;
@@ -199,7 +199,8 @@ are_vectors_inline(const PlannerInfo *root, const IndexOptInfo *info)
 	int column = -1;
 	int32 width = 0;
 
-	pull_varattnos(list_nth(info->indextlist, own_vector_column(info)), info->rel->relid, &columns);
+	pull_varattnos(list_nth(info->indextlist, handler_vector_column(info)), info->rel->relid,
+				   &columns);
 	while ((column = bms_next_member(columns, column)) >= 0)
 		width += get_attavgwidth(table, column + FirstLowInvalidHeapAttributeNumber);
 	return width > OUT_OF_LINE_WIDTH;
@@ -245,7 +246,7 @@ tested_share(PlannerInfo *root, const IndexOptInfo *info)
 	{
 		RestrictInfo *rinfo = lfirst_node(RestrictInfo, cell);
 
-		if (included_tests_condition(index, info->rel->relid, (Node *) rinfo->clause))
+		if (included_quals_condition(index, info->rel->relid, (Node *) rinfo->clause))
 			tested = lappend(tested, rinfo);
 	}
 	index_close(index, NoLock);
@@ -279,16 +280,17 @@ static bool
 is_by_distance(const IndexPath *path)
 {
 	const IndexOptInfo *info = path->indexinfo;
-	int column = own_vector_column(info);
+	int column = handler_vector_column(info);
 	const char *fault;
 	DistanceCall call;
 
 	/* if a query orders by several distances, the planner passes all of them to the index */
 	return list_length(path->indexorderbys) == 1 &&
 		   distance_call(linitial(path->indexorderbys), &call) &&
-		   call.function.role == OWN_DISTANCE && call.function.type == info->opcintype[column] &&
+		   call.function.role == FUNCTION_DISTANCE &&
+		   call.function.type == info->opcintype[column] &&
 		   call.function.element ==
-			   own_class(info->opfamily[column], info->opcintype[column], &fault);
+			   catalog_opclass(info->opfamily[column], info->opcintype[column], &fault);
 }
 
 /* Returns true if an index has the exact vectors. Otherwise its scans read them from the table. */
@@ -296,7 +298,7 @@ static bool
 has_exact_vectors(const IndexOptInfo *info)
 {
 	Relation index = index_open(info->indexoid, NoLock);
-	const IndexShape *shape = &index_state_get(index)->shape;
+	const IndexShape *shape = &state_get(index)->shape;
 
 	index_close(index, NoLock);
 	return shape->spec.bits == CODE_BITS_EXACT || shape->rerank == RERANK_INDEX ||
@@ -315,7 +317,7 @@ decide_use(PlannerInfo *root, IndexPath *path)
 		return PATH_NEVER;
 	*distance = *linitial_node(OpExpr, path->indexorderbys);
 	path->indexorderbys = list_make1(distance);
-	use = missing_use(root, path);
+	use = path_use(root, path);
 	/* the marks do not reach parallel workers */
 	if (left_out_marks(distance) & (LEFT_OUT_NO_NULL | LEFT_OUT_NO_ZERO))
 		path->path.parallel_safe = false;
@@ -359,7 +361,7 @@ hnswcostestimate(PlannerInfo *root, IndexPath *path, double loop_count, Cost *in
 	}
 	genericcostestimate(root, path, loop_count, &generic);
 	read_model(root, path, &model);
-	if (own_vector_column(path->indexinfo) > 0)
+	if (handler_vector_column(path->indexinfo) > 0)
 		/* all keys are assumed to have the same number of rows */
 		model.rows = Max(generic.indexSelectivity * path->indexinfo->rel->tuples / graphs, 1.0);
 	share = tested_share(root, path->indexinfo);
@@ -371,8 +373,8 @@ hnswcostestimate(PlannerInfo *root, IndexPath *path, double loop_count, Cost *in
 						model.ef_search * model.rerank +
 						(use == PATH_LAST_RESORT ? LAST_RESORT_COST : 0);
 	model.rows *= graphs;
-	reads =
-		range_ends(root, path) ? range_rows(root, path) : model.rows / guess_correction(root, path);
+	reads = range_ends(root, path) ? range_rows(root, path)
+								   : model.rows / default_selectivity_correction(root, path);
 	*indexTotalCost = *indexStartupCost +
 					  reads * (row_visits * (model.visit + model.page) +
 							   share * (model.rerank + heap_page_cost(root, path->indexinfo)));
@@ -468,7 +470,7 @@ has_unknown_key(const IndexPath *path)
  * another condition has an index.
  */
 void
-cost_prefer_keys(PlannerInfo *root, RelOptInfo *rel)
+paths_prefer_keys(PlannerInfo *root, RelOptInfo *rel)
 {
 	ListCell *cell;
 
@@ -482,7 +484,7 @@ cost_prefer_keys(PlannerInfo *root, RelOptInfo *rel)
 		double factor = 1;
 		ListCell *other;
 
-		if (!own_index(info) || own_vector_column(info) == 0 ||
+		if (!handler_owns_index(info) || handler_vector_column(info) == 0 ||
 			(info->indpred != NIL && !info->predOK) || is_filter_indexed(info))
 			continue;
 		keyed = path_by_distance(root, rel, info);

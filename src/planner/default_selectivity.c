@@ -72,7 +72,7 @@ is_guessed(Node *condition, void *root)
 }
 
 double
-guess_correction(PlannerInfo *root, const IndexPath *path)
+default_selectivity_correction(PlannerInfo *root, const IndexPath *path)
 {
 	List *guessed = NIL;
 	ListCell *cell;

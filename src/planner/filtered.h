@@ -42,7 +42,7 @@ extern void filtered_count_keys(PlannerInfo *root, RelOptInfo *rel);
 
 /*
  * Sets the costs of a filtered scan (cost.c). `plain` is a path for the same index without the
- * bitmap, and `use` the result of missing_use() for it.
+ * bitmap, and `use` the result of path_use() for it.
  */
 extern void filtered_cost(PlannerInfo *root, const IndexPath *plain, Path *bitmap, PathUse use,
 						  Path *path);

@@ -150,7 +150,7 @@ is_by_distance(PlannerInfo *root, RelOptInfo *rel)
 	{
 		IndexOptInfo *info = lfirst_node(IndexOptInfo, cell);
 
-		if (own_index(info) && (info->indpred == NIL || info->predOK) &&
+		if (handler_owns_index(info) && (info->indpred == NIL || info->predOK) &&
 			path_by_distance(root, rel, info) != NULL)
 			return true;
 	}

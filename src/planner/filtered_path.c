@@ -36,7 +36,7 @@ int hnsw_filtered_scan = FILTERED_SCAN_ON;
 static bool
 is_predicate_safe(const PlannerInfo *root, const IndexOptInfo *index)
 {
-	return root->qual_security_level == 0 || !calls_user_code((Node *) index->indpred);
+	return root->qual_security_level == 0 || !expr_calls_user_code((Node *) index->indpred);
 }
 
 /*
@@ -53,7 +53,7 @@ bitmap_indexes(const PlannerInfo *root, const RelOptInfo *rel)
 	{
 		IndexOptInfo *info = lfirst_node(IndexOptInfo, cell);
 
-		if (info->amhasgetbitmap && !own_index(info) && is_predicate_safe(root, info))
+		if (info->amhasgetbitmap && !handler_owns_index(info) && is_predicate_safe(root, info))
 		{
 			IndexOptInfo *copy = makeNode(IndexOptInfo);
 
@@ -162,7 +162,7 @@ static void
 add_filtered_path(PlannerInfo *root, RelOptInfo *rel, IndexPath *plain, Path *bitmap)
 {
 	CustomPath *path = makeNode(CustomPath);
-	PathUse use = missing_use(root, plain);
+	PathUse use = path_use(root, plain);
 	Path *heap;
 
 	Assert(bitmap->param_info == NULL && list_length(plain->indexorderbys) == 1);
@@ -202,7 +202,7 @@ filtered_paths_add(PlannerInfo *root, RelOptInfo *rel)
 		IndexPath *plain;
 
 		/* An index with key columns already has a separate graph for the rows of each key. */
-		if (!own_index(info) || own_vector_column(info) > 0 ||
+		if (!handler_owns_index(info) || handler_vector_column(info) > 0 ||
 			(info->indpred != NIL && !info->predOK) || !is_predicate_safe(root, info) ||
 			!path_may_read_rows(info))
 			continue;

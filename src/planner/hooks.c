@@ -47,8 +47,8 @@ plan_query(PLANNER_PARAMETERS)
 
 	if (!hnsw_rewrite)
 		return plan(PLANNER_ARGUMENTS(parse));
-	is_search = query_has_distance(parse);
-	inlined = inline_searches(parse, is_search);
+	is_search = chain_in_query(parse);
+	inlined = rewrite_inline_functions(parse, is_search);
 	if (!is_search && inlined == NULL)
 		return plan(PLANNER_ARGUMENTS(parse));
 	rewrite_queries(parse, query_string, params);
@@ -60,7 +60,7 @@ plan_query(PLANNER_PARAMETERS)
 		stmt->invalItems = list_concat(stmt->invalItems, inlined->invalItems);
 		stmt->dependsOnRole |= inlined->dependsOnRole;
 	}
-	hidden_drop(stmt);
+	unused_distance_remove(stmt);
 	return stmt;
 }
 
@@ -78,14 +78,14 @@ set_rel_pathlist(PlannerInfo *root, RelOptInfo *rel, Index rti, RangeTblEntry *r
 			range_paths_add(root, rel);
 		}
 		filtered_paths_add(root, rel);
-		cost_prefer_keys(root, rel);
+		paths_prefer_keys(root, rel);
 	}
 	if (previous_set_rel_pathlist)
 		previous_set_rel_pathlist(root, rel, rti, rte);
 }
 
 void
-planner_use_only(Oid index)
+hooks_use_only(Oid index)
 {
 	only_index = index;
 }
@@ -100,16 +100,16 @@ is_outdone(const RelOptInfo *rel, const IndexOptInfo *index)
 	const char *fault;
 	ListCell *cell;
 
-	if (!own_index(index) || own_vector_column(index) > 0 || !own_lists(index))
+	if (!handler_owns_index(index) || handler_vector_column(index) > 0 || !handler_has_lists(index))
 		return false;
 	foreach (cell, rel->indexlist)
 	{
 		const IndexOptInfo *other = lfirst_node(IndexOptInfo, cell);
 
-		if (own_index(other) && own_vector_column(other) == 0 && !own_lists(other) &&
-			other->indpred == NIL &&
-			own_class(other->opfamily[0], other->opcintype[0], &fault) ==
-				own_class(index->opfamily[0], index->opcintype[0], &fault) &&
+		if (handler_owns_index(other) && handler_vector_column(other) == 0 &&
+			!handler_has_lists(other) && other->indpred == NIL &&
+			catalog_opclass(other->opfamily[0], other->opcintype[0], &fault) ==
+				catalog_opclass(index->opfamily[0], index->opcintype[0], &fault) &&
 			equal(linitial(other->indextlist), linitial(index->indextlist)))
 			return true;
 	}
@@ -136,9 +136,9 @@ describe_indexes(REL_INFO_PARAMETERS)
 	{
 		IndexOptInfo *index = lfirst_node(IndexOptInfo, cell);
 
-		if (!own_index(index))
+		if (!handler_owns_index(index))
 			continue;
-		if (enable_indexscan && own_is_outdated(index))
+		if (enable_indexscan && handler_is_outdated(index))
 			rel->indexlist = foreach_delete_current(rel->indexlist, cell);
 		else
 			key_index_describe(index);
@@ -179,7 +179,7 @@ define_settings(void)
 }
 
 void
-planner_init(void)
+hooks_init(void)
 {
 	define_settings();
 	running_init();

@@ -75,7 +75,7 @@ note_clauses(PlannerInfo *root, IndexPath *path, double loop_count, Cost *startu
 	ClauseFinder *finder = (ClauseFinder *) path->indexinfo;
 
 	/* only the copy has a ClauseFinder around it */
-	Assert(!own_index(path->indexinfo));
+	Assert(!handler_owns_index(path->indexinfo));
 	if (path->path.param_info == NULL &&
 		list_length(path->indexclauses) > list_length(finder->clauses))
 		finder->clauses = path->indexclauses;
@@ -87,12 +87,12 @@ key_clauses(PlannerInfo *root, IndexOptInfo *index, List **clauses)
 {
 	ClauseFinder *finder = palloc0(sizeof(ClauseFinder));
 
-	Assert(own_index(index));
+	Assert(handler_owns_index(index));
 	*clauses = NIL;
-	if (own_vector_column(index) == 0)
+	if (handler_vector_column(index) == 0)
 		return true;
 	finder->index = *index;
-	finder->index.nkeycolumns = own_vector_column(index);
+	finder->index.nkeycolumns = handler_vector_column(index);
 	finder->index.amcanorderbyop = false;
 	finder->index.amcostestimate = note_clauses;
 	(void) paths_of_indexes(root, index->rel, list_make1(finder));
@@ -144,7 +144,7 @@ is_about_vector(const IndexClause *clause)
 double
 key_graphs(PlannerInfo *root, const IndexOptInfo *index, const List *clauses)
 {
-	int vector = own_vector_column(index);
+	int vector = handler_vector_column(index);
 	double values[INDEX_MAX_KEYS] = {0};
 	double graphs = 1;
 	ListCell *cell;

@@ -69,12 +69,12 @@ path_distance(const DistanceCall *call, IndexOptInfo *info)
 	Node *row = call->left;
 	Node *query = call->right;
 	Oid opno;
-	int column = own_vector_column(info);
+	int column = handler_vector_column(info);
 	Oid type = info->opcintype[column];
 	OpExpr *distance;
 
 	if (call->function.type != type ||
-		call->function.element != own_class(info->opfamily[column], type, &fault))
+		call->function.element != catalog_opclass(info->opfamily[column], type, &fault))
 		return NULL;
 	if (!match_index_to_operand(row, column, info))
 	{
@@ -95,7 +95,7 @@ path_distance(const DistanceCall *call, IndexOptInfo *info)
 bool
 path_may_read_rows(const IndexOptInfo *index)
 {
-	return !calls_user_code(list_nth(index->indextlist, own_vector_column(index))) ||
+	return !expr_calls_user_code(list_nth(index->indextlist, handler_vector_column(index))) ||
 		   !contain_volatile_functions((Node *) index->rel->baserestrictinfo);
 }
 
@@ -110,7 +110,7 @@ is_complete(PlannerInfo *root, const IndexOptInfo *info, OpExpr *distance, const
 	left_out_mark(distance, (nulls_first ? LEFT_OUT_NULLS_FIRST : 0) |
 								(shape->decreasing ? LEFT_OUT_ZEROS_FIRST : 0) |
 								(shape->nulls != NULLS_STAY ? LEFT_OUT_ANYWHERE : 0));
-	return missing_none(root, info, distance, needs_nulls, shape->decreasing);
+	return unindexed_none(root, info, distance, needs_nulls, shape->decreasing);
 }
 
 /*
@@ -139,8 +139,8 @@ path_order(PlannerInfo *root, IndexOptInfo *info, const PathKey *key, Node *expr
 		return NULL;
 	distance = path_distance(&chain.call, info);
 	/* The sort key has to use the default order of floats. rewrite.c converts orders of numeric. */
-	if (distance == NULL || !is_fixed(lsecond(distance->args)) ||
-		key->pk_opfamily != default_order((Node *) distance))
+	if (distance == NULL || !expr_is_fixed(lsecond(distance->args)) ||
+		key->pk_opfamily != expr_default_order((Node *) distance))
 		return NULL;
 	chain_constants(&chain, operands);
 	if (!chain_shape(&chain, operands, &shape) || shape.decreasing == PATHKEY_IS_ASCENDING(key))
@@ -162,7 +162,7 @@ first_order(PlannerInfo *root, RelOptInfo *rel, IndexOptInfo *info)
 	MEMBER_ITERATOR members;
 	EquivalenceMember *member;
 
-	Assert(own_index(info) && info->rel == rel);
+	Assert(handler_owns_index(info) && info->rel == rel);
 	MEMBERS_BEGIN(&members, key->pk_eclass, rel);
 	while ((member = MEMBERS_NEXT(&members, key->pk_eclass)) != NULL)
 	{
@@ -185,7 +185,7 @@ path_by_distance(PlannerInfo *root, RelOptInfo *rel, IndexOptInfo *info)
 	if (distance == NULL || !key_clauses(root, info, &clauses))
 		return NULL;
 	return create_index_path(
-		root, info, clauses, list_make1(distance), list_make1_int(own_vector_column(info)),
+		root, info, clauses, list_make1(distance), list_make1_int(handler_vector_column(info)),
 		list_make1(linitial(root->query_pathkeys)), ForwardScanDirection, false, NULL, 1.0, false);
 }
 
@@ -219,7 +219,7 @@ paths_add(PlannerInfo *root, RelOptInfo *rel)
 	foreach (cell, rel->indexlist)
 	{
 		IndexOptInfo *info = lfirst_node(IndexOptInfo, cell);
-		IndexPath *path = own_index(info) && (info->indpred == NIL || info->predOK) &&
+		IndexPath *path = handler_owns_index(info) && (info->indpred == NIL || info->predOK) &&
 								  !has_ordered_path(root, rel, info)
 							  ? path_by_distance(root, rel, info)
 							  : NULL;

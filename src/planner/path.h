@@ -50,12 +50,12 @@ extern bool path_may_read_rows(const IndexOptInfo *index);
  * Returns how many times as many rows as the planner estimates are assumed to pass a path's filter,
  * because statistics are missing (default_selectivity.c). At least 1.
  */
-extern double guess_correction(PlannerInfo *root, const IndexPath *path);
+extern double default_selectivity_correction(PlannerInfo *root, const IndexPath *path);
 
 /*
  * Makes sure that an index with key columns is used if the key is a parameter (cost.c). Call it
  * after all other paths of the table have been added.
  */
-extern void cost_prefer_keys(PlannerInfo *root, RelOptInfo *rel);
+extern void paths_prefer_keys(PlannerInfo *root, RelOptInfo *rel);
 
 #endif /* HNSWC_PATH_H */

@@ -13,17 +13,17 @@
 /* hooks.c */
 
 /* Installs all hooks. Call it once, when the library is loaded. */
-extern void planner_init(void);
+extern void hooks_init(void);
 
 /*
  * Makes the planner ignore all other indexes of the table that has this index, until it is called
  * with InvalidOid. That is also needed after an error.
  */
-extern void planner_use_only(Oid index);
+extern void hooks_use_only(Oid index);
 
 /* unused_distance.c */
 
 /* Removes the computation of unused distances from a finished plan. */
-extern void hidden_drop(PlannedStmt *stmt);
+extern void unused_distance_remove(PlannedStmt *stmt);
 
 #endif /* HNSWC_PLANNER_H */

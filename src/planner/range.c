@@ -147,7 +147,7 @@ add_range_path(PlannerInfo *root, RelOptInfo *rel, IndexOptInfo *index, Restrict
 	RangeBound range;
 	IndexPath *path;
 
-	Assert(own_vector_column(index) == 0);
+	Assert(handler_vector_column(index) == 0);
 	if (rinfo->pseudoconstant || !find_range((Node *) rinfo->clause, index, &range))
 		return;
 	outer = bms_add_members(outer, rel->lateral_relids);
@@ -178,7 +178,7 @@ range_paths_add(PlannerInfo *root, RelOptInfo *rel)
 		IndexOptInfo *index = lfirst_node(IndexOptInfo, cell);
 		ListCell *condition;
 
-		if (!own_index(index) || own_vector_column(index) > 0 ||
+		if (!handler_owns_index(index) || handler_vector_column(index) > 0 ||
 			(index->indpred != NIL && !index->predOK))
 			continue;
 		foreach (condition, rel->baserestrictinfo)
@@ -220,11 +220,11 @@ range_ends(PlannerInfo *root, const IndexPath *path)
 
 	Assert(list_length(path->indexorderbys) == 1);
 	/* an ivfflat index reads only some of its lists */
-	if (!hnsw_range_scan || !enable_indexscan || own_vector_column(path->indexinfo) > 0 ||
-		own_lists(path->indexinfo) || !find_bound(path, &range))
+	if (!hnsw_range_scan || !enable_indexscan || handler_vector_column(path->indexinfo) > 0 ||
+		handler_has_lists(path->indexinfo) || !find_bound(path, &range))
 		return false;
-	return missing_none(root, path->indexinfo, linitial(path->indexorderbys), range.lets_nulls_pass,
-						range.lets_zeros_pass);
+	return unindexed_none(root, path->indexinfo, linitial(path->indexorderbys),
+						  range.lets_nulls_pass, range.lets_zeros_pass);
 }
 
 /* Returns the value of an expression if the planner knows it and it is not null, else NULL. */
@@ -272,7 +272,7 @@ range_rows(PlannerInfo *root, const IndexPath *path)
 	double rows;
 	Relation relation;
 
-	Assert(own_vector_column(index) == 0);
+	Assert(handler_vector_column(index) == 0);
 	if (!find_bound(path, &range))
 		return index->tuples;
 	/* EXPLAIN would show the distances of rows that row-level security hides. */
@@ -283,7 +283,7 @@ range_rows(PlannerInfo *root, const IndexPath *path)
 		return unknown;
 	/* the planner holds a lock */
 	relation = index_open(index->indexoid, NoLock);
-	rows = index_rows_within(relation, query->constvalue, distance);
+	rows = range_estimate_rows(relation, query->constvalue, distance);
 	index_close(relation, NoLock);
 	Assert(rows >= 0);
 	return Min(rows, index->tuples);

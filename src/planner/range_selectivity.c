@@ -13,6 +13,7 @@
 #include "am/am.h"
 #include "column/element.h"
 #include "cacheline.h"
+#include "planner/range.h"
 #include "utils/memutils.h"
 
 /* Rows to search for. That takes about as long as a query; more rows give a better estimate. */
@@ -56,14 +57,14 @@ count_within(PageStore *pages, const ElementType *type, const IndexState *state,
 }
 
 double
-index_rows_within(Relation index, Datum query, double distance)
+range_estimate_rows(Relation index, Datum query, double distance)
 {
 	MemoryContext cxt =
 		AllocSetContextCreate(CurrentMemoryContext, "hnsw rows within", ALLOCSET_DEFAULT_SIZES);
 	MemoryContext old = MemoryContextSwitchTo(cxt);
-	IndexState *state = index_state_get(index);
+	IndexState *state = state_get(index);
 	const ElementType *type = element_type(index, state->shape.spec.dims);
-	float *vector = palloc_on_line(state->shape.spec.dims * sizeof(float));
+	float *vector = cacheline_alloc(state->shape.spec.dims * sizeof(float));
 	double rows = 0;
 
 	if (element_read(type, state->shape.spec.dims, query, vector))

@@ -93,11 +93,11 @@ unrounded(Chain *chain)
 static void
 order_by_unrounded(Query *query)
 {
-	Node *rounded = sorted_by(query);
+	Node *rounded = order_first_key(query);
 	Node *expr;
 	Chain chain;
 
-	Assert(has_distance(rounded));
+	Assert(expr_has_distance(rounded));
 	if (query->limitOption != LIMIT_OPTION_COUNT || list_length(query->sortClause) != 1 ||
 		contain_volatile_functions(rounded))
 		return;
@@ -105,7 +105,7 @@ order_by_unrounded(Query *query)
 		return;
 	expr = unrounded(&chain);
 	if (expr != NULL)
-		sort_by(query, expr);
+		order_replace_key(query, expr);
 }
 
 /*
@@ -123,14 +123,14 @@ rewrite_query(Node *node, void *arg)
 		return false;
 	if (!IsA(node, Query))
 		return expression_tree_walker(node, rewrite_query, outer);
-	limit_ranks(&level);
-	order_by_distance(query);
-	if (sorted_by(query) != NULL && has_distance(sorted_by(query)))
+	rewrite_limit_ranks(&level);
+	rewrite_order_by_rank(query);
+	if (order_first_key(query) != NULL && expr_has_distance(order_first_key(query)))
 	{
 		order_by_unrounded(query);
-		limit_union(query);
-		order_by_value(&level);
-		filter_by_keys(&level);
+		rewrite_limit_union(query);
+		rewrite_one_row_table(&level);
+		rewrite_filter_by_keys(&level);
 	}
 	return query_tree_walker(query, rewrite_query, &level, 0);
 }

@@ -47,7 +47,7 @@ extern CommonTableExpr *cte_of(const QueryLevel *level, const RangeTblEntry *rte
  * statement has one (`is_search`). Returns what the plan then depends on, in invalItems and
  * dependsOnRole; NULL if nothing was replaced.
  */
-extern PlannerGlobal *inline_searches(Query *parse, bool is_search);
+extern PlannerGlobal *rewrite_inline_functions(Query *parse, bool is_search);
 
 /* rewrite_rank.c */
 
@@ -55,16 +55,16 @@ extern PlannerGlobal *inline_searches(Query *parse, bool is_search);
  * Replaces ORDER BY rank by an order by the distance and then the rank, if `rank` numbers the rows
  * by their distance.
  */
-extern void order_by_distance(Query *query);
+extern void rewrite_order_by_rank(Query *query);
 /* For WHERE rank <= k, adds a LIMIT to the subquery that numbers its rows by their distance. */
-extern void limit_ranks(const QueryLevel *level);
+extern void rewrite_limit_ranks(const QueryLevel *level);
 
-/* The following functions expect that sorted_by() finds a distance. */
+/* The following functions expect that order_first_key() finds a distance. */
 
 /* rewrite_union.c */
 
 /* If a query searches a UNION ALL, gives its ORDER BY and LIMIT to the queries of the UNION ALL. */
-extern void limit_union(Query *query);
+extern void rewrite_limit_union(Query *query);
 
 /* rewrite_one_row.c */
 
@@ -72,7 +72,7 @@ extern void limit_union(Query *query);
  * If a query orders by the distance from a column of a table with one row, replaces the column by
  * its value.
  */
-extern void order_by_value(const QueryLevel *level);
+extern void rewrite_one_row_table(const QueryLevel *level);
 
 /* rewrite_keys.c */
 
@@ -80,7 +80,7 @@ extern void order_by_value(const QueryLevel *level);
  * Adds conditions of the form column = ANY (ARRAY(subquery)) to a query that searches by distance,
  * if it selects rows by few keys from other tables.
  */
-extern void filter_by_keys(const QueryLevel *level);
+extern void rewrite_filter_by_keys(const QueryLevel *level);
 
 /* rewrite_join.c */
 
@@ -98,18 +98,18 @@ extern void joins_find(const Query *query, Joins *joins);
 /* Returns the conditions of WHERE and of the inner joins. All rows of the query pass them. */
 extern List *joins_conditions(const Joins *joins);
 /* Returns the tables whose columns an expression uses. */
-extern Bitmapset *tables_in(const Query *query, Node *expr);
+extern Bitmapset *joins_tables_in(const Query *query, Node *expr);
 /*
  * Returns the conditions among joins_conditions() that depend only on one table and on the tables
  * `given`, and are not volatile.
  */
-extern List *conditions_on(const Joins *joins, Index table, const Bitmapset *given);
+extern List *joins_conditions_on(const Joins *joins, Index table, const Bitmapset *given);
 /*
  * Returns the query SELECT expr FROM table WHERE conditions, for use as a subquery of `outer`. The
  * table is one of outer's FROM; it must not be a subquery or have row-level security.
  */
-extern Query *table_query(const Query *outer, Index table, const Node *expr,
-						  const List *conditions);
-extern Node *make_sublink(SubLinkType type, Query *query);
+extern Query *joins_table_query(const Query *outer, Index table, const Node *expr,
+								const List *conditions);
+extern Node *joins_sublink(SubLinkType type, Query *query);
 
 #endif /* HNSWC_REWRITE_H */

@@ -120,7 +120,7 @@ inline_call(Inlining *inlining, Query *query, RangeTblEntry *rte)
 	inlining->active = lappend_oid(inlining->active, call->funcid);
 	(void) inline_calls((Node *) body, inlining);
 	inlining->active = list_delete_last(inlining->active);
-	if (!inlining->is_search && !query_has_distance(body))
+	if (!inlining->is_search && !chain_in_query(body))
 		return;
 	inlining->has_inlined = true;
 	rte->rtekind = RTE_SUBQUERY;
@@ -150,7 +150,7 @@ inline_calls(Node *node, void *arg)
 }
 
 PlannerGlobal *
-inline_searches(Query *parse, bool is_search)
+rewrite_inline_functions(Query *parse, bool is_search)
 {
 	Inlining inlining = {.is_search = is_search};
 

@@ -21,7 +21,7 @@
 #include "rewrite/rewriteManip.h"
 
 Bitmapset *
-tables_in(const Query *query, Node *expr)
+joins_tables_in(const Query *query, Node *expr)
 {
 	Bitmapset *tables = pull_varnos(NULL, expr);
 	int table = -1;
@@ -70,12 +70,12 @@ joins_conditions(const Joins *joins)
 	ListCell *cell;
 
 	foreach (cell, joins->places)
-		conditions = list_concat(conditions, conjuncts(*(Node **) lfirst(cell)));
+		conditions = list_concat(conditions, order_conjuncts(*(Node **) lfirst(cell)));
 	return conditions;
 }
 
 List *
-conditions_on(const Joins *joins, Index table, const Bitmapset *given)
+joins_conditions_on(const Joins *joins, Index table, const Bitmapset *given)
 {
 	List *own = NIL;
 	ListCell *cell;
@@ -106,7 +106,7 @@ own_column(CONST_SINCE_19 Var *var, replace_rte_variables_context *context)
 }
 
 Query *
-table_query(const Query *outer, Index table, const Node *expr, const List *conditions)
+joins_table_query(const Query *outer, Index table, const Node *expr, const List *conditions)
 {
 	RangeTblEntry *rte = copyObject(rt_fetch(table, outer->rtable));
 	RangeTblRef *reference = makeNode(RangeTblRef);
@@ -132,7 +132,7 @@ table_query(const Query *outer, Index table, const Node *expr, const List *condi
 }
 
 Node *
-make_sublink(SubLinkType type, Query *query)
+joins_sublink(SubLinkType type, Query *query)
 {
 	SubLink *link = makeNode(SubLink);
 

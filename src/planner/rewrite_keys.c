@@ -86,12 +86,12 @@ is_self_contained(const void *node)
 static bool
 has_folded_call(Node *node, void *arg)
 {
-	if (node == NULL || literal_number(node) != NULL)
+	if (node == NULL || expr_literal_number(node) != NULL)
 		return false;
 	if (IsA(node, Query))
 		return query_tree_walker((Query *) node, has_folded_call, arg, 0);
 	return ((IsA(node, FuncExpr) || IsA(node, OpExpr) || IsA(node, CoerceViaIO)) &&
-			is_constant(node) && !contain_mutable_functions(node)) ||
+			expr_is_constant(node) && !contain_mutable_functions(node)) ||
 		   expression_tree_walker(node, has_folded_call, arg);
 }
 
@@ -119,7 +119,7 @@ gives_few_keys(const Query *keys, const QueryLevel *level)
 		(level->outer != NULL && has_folded_call((Node *) keys, NULL)))
 		return false;
 	stmt = PLAN_QUERY(copyObject((Query *) keys), level->text, level->params);
-	plans_visit(stmt, note_custom_scan, &is_custom);
+	plan_walk(stmt, note_custom_scan, &is_custom);
 	return !is_custom && stmt->planTree->plan_rows <= MOST_KEYS;
 }
 
@@ -131,7 +131,7 @@ static bool
 narrows_by(Relation index, AttrNumber column)
 {
 	const Form_pg_index form = index->rd_index;
-	bool ours = own_relation(index);
+	bool ours = handler_owns_relation(index);
 
 	for (int i = 0; i < (ours ? form->indnatts : 1); i++)
 		if (form->indkey.values[i] == column)
@@ -157,7 +157,7 @@ has_indexes(const SearchedTable *table, AttrNumber column)
 	{
 		Relation index = index_open(lfirst_oid(cell), AccessShareLock);
 
-		ours |= own_relation(index);
+		ours |= handler_owns_relation(index);
 		narrows |= narrows_by(index, column);
 		index_close(index, AccessShareLock);
 	}
@@ -210,7 +210,7 @@ any_of(const SearchedTable *table, const Comparison *equality, Query *keys)
 	any->opfuncid = get_opcode(equality->opno);
 	any->useOr = true;
 	any->inputcollid = equality->collation;
-	any->args = list_make2(column, make_sublink(ARRAY_SUBLINK, keys));
+	any->args = list_make2(column, joins_sublink(ARRAY_SUBLINK, keys));
 	any->location = -1;
 	return (Node *) any;
 }
@@ -241,10 +241,10 @@ from_exists(SearchedTable *table, const SubLink *link)
 	Comparison equality;
 	ListCell *cell;
 
-	if (!is_plain(keys) || keys->hasWindowFuncs || keys->cteList != NIL ||
+	if (!order_is_plain(keys) || keys->hasWindowFuncs || keys->cteList != NIL ||
 		keys->limitCount != NULL || keys->limitOffset != NULL)
 		return NULL;
-	conditions = conjuncts(keys->jointree->quals);
+	conditions = order_conjuncts(keys->jointree->quals);
 	table->levelsup = 1;
 	foreach (cell, conditions)
 	{
@@ -287,32 +287,33 @@ from_join(SearchedTable *table)
 			!bms_is_member(key->varno, joins.inner))
 			continue;
 		partner = rt_fetch(key->varno, query->rtable);
-		own = conditions_on(&joins, key->varno, NULL);
+		own = joins_conditions_on(&joins, key->varno, NULL);
 		if (partner->rtekind == RTE_RELATION && partner->securityQuals == NIL &&
 			partner->tablesample == NULL && own != NIL)
-			return any_of(table, &equality, table_query(query, key->varno, equality.value, own));
+			return any_of(table, &equality,
+						  joins_table_query(query, key->varno, equality.value, own));
 	}
 	return NULL;
 }
 
 void
-filter_by_keys(const QueryLevel *level)
+rewrite_filter_by_keys(const QueryLevel *level)
 {
 	Query *query = level->query;
 	SearchedTable table = {.query = query, .level = level};
-	Bitmapset *tables = pull_varnos(NULL, sorted_by(query));
+	Bitmapset *tables = pull_varnos(NULL, order_first_key(query));
 	List *conditions;
 	Node *added;
 	bool changed = false;
 	ListCell *cell;
 
-	Assert(has_distance(sorted_by(query)));
+	Assert(expr_has_distance(order_first_key(query)));
 	if (hnsw_filtered_scan == FILTERED_SCAN_OFF ||
 		!bms_get_singleton_member(tables, &table.number) ||
 		rt_fetch(table.number, query->rtable)->rtekind != RTE_RELATION)
 		return;
 	added = list_length(query->rtable) > 1 ? from_join(&table) : NULL;
-	conditions = list_copy(conjuncts(query->jointree->quals));
+	conditions = list_copy(order_conjuncts(query->jointree->quals));
 	foreach (cell, conditions)
 	{
 		SubLink *link = lfirst(cell);

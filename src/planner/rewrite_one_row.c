@@ -168,7 +168,7 @@ is_one_row(const Query *query, Index table, const List *conditions)
 static bool
 is_limited_to_one(const Query *query)
 {
-	const Const *limit = literal_number(query->limitCount);
+	const Const *limit = expr_literal_number(query->limitCount);
 
 	return limit != NULL && query->limitOption == LIMIT_OPTION_COUNT &&
 		   limit->constvalue == Int32GetDatum(1);
@@ -181,7 +181,7 @@ is_limited_to_one(const Query *query)
 static bool
 returns_one_row(const Query *query, bool is_materialized)
 {
-	Index table = only_table(query);
+	Index table = order_only_table(query);
 	Joins joins;
 
 	if (query->commandType != CMD_SELECT || query->setOperations != NULL || query->hasTargetSRFs ||
@@ -193,7 +193,7 @@ returns_one_row(const Query *query, bool is_materialized)
 		return is_materialized || contain_volatile_functions((Node *) query);
 	joins_find(query, &joins);
 	return table != 0 && rt_fetch(table, query->rtable)->rtekind == RTE_RELATION &&
-		   is_one_row(query, table, conditions_on(&joins, table, NULL));
+		   is_one_row(query, table, joins_conditions_on(&joins, table, NULL));
 }
 
 /* Returns true if a function in FROM has constant arguments and returns one row. */
@@ -203,7 +203,7 @@ is_one_row_function(const RangeTblEntry *rte)
 	const FuncExpr *call;
 
 	if (list_length(rte->functions) != 1 || rte->funcordinality ||
-		!is_constant((Node *) rte->functions))
+		!expr_is_constant((Node *) rte->functions))
 		return false;
 	call = (const FuncExpr *) linitial_node(RangeTblFunction, rte->functions)->funcexpr;
 	return IsA(call, FuncExpr) && (!call->funcretset || (call->funcid == F_UNNEST_ANYARRAY &&
@@ -246,7 +246,7 @@ find_one_row(const QueryLevel *level, const Joins *joins, Index table, const Bit
 
 	row->level = level;
 	row->table = table;
-	row->conditions = conditions_on(joins, table, given);
+	row->conditions = joins_conditions_on(joins, table, given);
 	foreach (cell, joins->outer)
 	{
 		const JoinExpr *join = lfirst_node(JoinExpr, cell);
@@ -258,7 +258,7 @@ find_one_row(const QueryLevel *level, const Joins *joins, Index table, const Bit
 			bms_is_subset(pull_varnos(NULL, join->quals), bms_make_singleton((int) table)))
 		{
 			row->outer = join;
-			row->conditions = conjuncts(join->quals);
+			row->conditions = order_conjuncts(join->quals);
 		}
 	}
 	if (rte->securityQuals != NIL || (row->outer == NULL && !bms_is_member(table, joins->inner)))
@@ -338,7 +338,7 @@ row_query(const OneRow *row, const Node *expr)
 		cte_of(row->level, rte)->ctematerialized = CTEMaterializeDefault;
 		cte_of(row->level, rte)->cterefcount++;
 	}
-	return table_query(query, row->table, expr, row->conditions);
+	return joins_table_query(query, row->table, expr, row->conditions);
 }
 
 /* Returns a subquery for the value of a column. */
@@ -352,8 +352,8 @@ column_value(CONST_SINCE_19 Var *var, replace_rte_variables_context *context)
 	column->varlevelsup = 0;
 	query = row_query(context->callback_arg, (Node *) column);
 	/* a snapshot that is older than the unique index may see several rows */
-	query->limitCount = int8_const(1);
-	value = make_sublink(EXPR_SUBLINK, query);
+	query->limitCount = expr_int8(1);
+	value = joins_sublink(EXPR_SUBLINK, query);
 	IncrementVarSublevelsUp(value, (int) var->varlevelsup, 0);
 	return value;
 }
@@ -400,12 +400,12 @@ use_values(OneRow *row, const Joins *joins)
 	Assert(rt_fetch(row->table, query->rtable)->securityQuals == NIL);
 	if (row->outer == NULL)
 		/* the columns of other tables have been replaced in these */
-		row->conditions = conditions_on(joins, row->table, NULL);
-	sort_by(query, with_values(row, sorted_by(query)));
+		row->conditions = joins_conditions_on(joins, row->table, NULL);
+	order_replace_key(query, with_values(row, order_first_key(query)));
 	foreach (cell, joins->places)
 	{
 		Node **place = lfirst(cell);
-		List *conditions = conjuncts(*place);
+		List *conditions = order_conjuncts(*place);
 		ListCell *part;
 
 		foreach (part, conditions)
@@ -426,27 +426,27 @@ use_values(OneRow *row, const Joins *joins)
 	if (row->outer == NULL && may_be_none(row))
 	{
 		added = lappend(added,
-						make_sublink(EXISTS_SUBLINK, row_query(row, makeBoolConst(true, false))));
+						joins_sublink(EXISTS_SUBLINK, row_query(row, makeBoolConst(true, false))));
 		query->hasSubLinks = true;
 	}
 	if (added != NIL)
-		query->jointree->quals =
-			(Node *) make_ands_explicit(list_concat(conjuncts(query->jointree->quals), added));
+		query->jointree->quals = (Node *) make_ands_explicit(
+			list_concat(order_conjuncts(query->jointree->quals), added));
 }
 
 void
-order_by_value(const QueryLevel *level)
+rewrite_one_row_table(const QueryLevel *level)
 {
 	Query *query = level->query;
-	Node *expr = sorted_by(query);
-	Bitmapset *tables = tables_in(query, expr);
+	Node *expr = order_first_key(query);
+	Bitmapset *tables = joins_tables_in(query, expr);
 	Bitmapset *given = NULL;
 	List *rows = NIL;
 	int before = -1;
 	Joins joins;
 	ListCell *cell;
 
-	Assert(has_distance(expr));
+	Assert(expr_has_distance(expr));
 	if (bms_membership(tables) != BMS_MULTIPLE || contain_volatile_functions(expr) ||
 		contain_subplans(expr))
 		return;

@@ -49,7 +49,7 @@
 static bool
 is_numbering(const Query *query)
 {
-	return is_plain(query) && query->hasWindowFuncs && list_length(query->windowClause) == 1;
+	return order_is_plain(query) && query->hasWindowFuncs && list_length(query->windowClause) == 1;
 }
 
 /* Returns true if a column numbers the rows in the order of a distance. */
@@ -63,7 +63,8 @@ is_rank(const TargetEntry *entry, const Query *query)
 		   (function->winfnoid == F_ROW_NUMBER || function->winfnoid == F_RANK_ ||
 			function->winfnoid == F_DENSE_RANK_) &&
 		   window->partitionClause == NIL && window->orderClause != NIL &&
-		   has_distance(get_sortgroupclause_expr(linitial(window->orderClause), query->targetList));
+		   expr_has_distance(
+			   get_sortgroupclause_expr(linitial(window->orderClause), query->targetList));
 }
 
 /* Returns the window's order, followed by those clauses of `order` that are not in it. */
@@ -86,7 +87,7 @@ order_with_distance(const Query *query, List *order)
 }
 
 void
-order_by_distance(Query *query)
+rewrite_order_by_rank(Query *query)
 {
 	SortGroupClause *first;
 
@@ -118,7 +119,7 @@ is_limit(Node *condition, Comparison *limit)
 		return false;
 	strategy = get_op_opfamily_strategy(limit->opno, INTEGER_BTREE_FAM_OID);
 	return strategy != InvalidStrategy && strategy <= BTEqualStrategyNumber &&
-		   is_constant(limit->value) && !contain_mutable_functions(limit->value);
+		   expr_is_constant(limit->value) && !contain_mutable_functions(limit->value);
 }
 
 /*
@@ -163,10 +164,10 @@ limit_rank(const QueryLevel *outer, Node *condition)
 		return;
 	/* a LIMIT must not be negative */
 	query->limitCount =
-		minmax(IS_GREATEST,
-			   coerce_to_target_type(NULL, copyObject(limit.value), exprType(limit.value), INT8OID,
-									 -1, COERCION_IMPLICIT, COERCE_IMPLICIT_CAST, -1),
-			   0);
+		expr_minmax(IS_GREATEST,
+					coerce_to_target_type(NULL, copyObject(limit.value), exprType(limit.value),
+										  INT8OID, -1, COERCION_IMPLICIT, COERCE_IMPLICIT_CAST, -1),
+					0);
 	if (function == F_ROW_NUMBER)
 	{
 		SortGroupClause *by_rank = makeNode(SortGroupClause);
@@ -185,12 +186,12 @@ limit_rank(const QueryLevel *outer, Node *condition)
 }
 
 void
-limit_ranks(const QueryLevel *level)
+rewrite_limit_ranks(const QueryLevel *level)
 {
 	const Query *query = level->query;
 	ListCell *cell;
 
 	if (query->commandType == CMD_SELECT)
-		foreach (cell, conjuncts(query->jointree == NULL ? NULL : query->jointree->quals))
+		foreach (cell, order_conjuncts(query->jointree == NULL ? NULL : query->jointree->quals))
 			limit_rank(level, lfirst(cell));
 }

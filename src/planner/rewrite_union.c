@@ -25,7 +25,7 @@
 static Node *
 in_part(const Query *outer, Query *part, Node *expr)
 {
-	Index table = only_table(outer);
+	Index table = order_only_table(outer);
 
 	expr = copyObject(expr);
 	IncrementVarSublevelsUp(expr, 2, 1);
@@ -47,10 +47,11 @@ limit_part(Query *outer, Query *part)
 		SortGroupClause *clause = copyObject(lfirst_node(SortGroupClause, cell));
 		Node *expr = in_part(outer, part, get_sortgroupclause_expr(clause, outer->targetList));
 
-		clause->tleSortGroupRef = assignSortGroupRef(target_entry_of(part, expr), part->targetList);
+		clause->tleSortGroupRef =
+			assignSortGroupRef(order_target_entry(part, expr), part->targetList);
 		part->sortClause = lappend(part->sortClause, clause);
 	}
-	part->limitCount = in_part(outer, part, limit_with_offset(outer));
+	part->limitCount = in_part(outer, part, order_limit_with_offset(outer));
 	part->limitOption = LIMIT_OPTION_COUNT;
 }
 
@@ -65,7 +66,7 @@ limit_parts(Query *outer, const Query *all, const Node *tree)
 	{
 		Query *part = rt_fetch(((const RangeTblRef *) tree)->rtindex, all->rtable)->subquery;
 
-		if (is_selection_query(part) && part->jointree->quals != NULL &&
+		if (order_is_selection(part) && part->jointree->quals != NULL &&
 			tlist_same_datatypes(part->targetList, top->colTypes, false) &&
 			tlist_same_collations(part->targetList, top->colCollations, false))
 			limit_part(outer, part);
@@ -79,9 +80,9 @@ limit_parts(Query *outer, const Query *all, const Node *tree)
 }
 
 void
-limit_union(Query *query)
+rewrite_limit_union(Query *query)
 {
-	Index table = only_table(query);
+	Index table = order_only_table(query);
 	const RangeTblEntry *rte = table != 0 ? rt_fetch(table, query->rtable) : NULL;
 	const Query *all = rte != NULL && rte->rtekind == RTE_SUBQUERY ? rte->subquery : NULL;
 

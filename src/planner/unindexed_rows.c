@@ -2,7 +2,7 @@
  * unindexed_rows.c: rows that an index does not have, and which paths may do without them.
  *
  * The planner assumes that an ordered path returns all rows of the table. If an index may not have
- * all of them, missing_use() decides:
+ * all of them, path_use() decides:
  *
  *   - A query level with a LIMIT, or a cursor, takes the nearest rows and stops, so it may use the
  *     index. If fewer rows have a vector than the LIMIT asks for, the result is short. The
@@ -78,24 +78,25 @@ is_not_null(PlannerInfo *root, const RelOptInfo *rel, const Node *expr)
 }
 
 bool
-missing_none(PlannerInfo *root, const IndexOptInfo *index, OpExpr *distance, bool nulls, bool zeros)
+unindexed_none(PlannerInfo *root, const IndexOptInfo *index, OpExpr *distance, bool nulls,
+			   bool zeros)
 {
 	const Node *element = linitial(distance->args);
 	Relation relation;
 	const IndexState *state;
 
-	Assert(own_index(index));
+	Assert(handler_owns_index(index));
 	if (!nulls && !zeros)
 		return true;
-	/* the user may have disabled index scans because the index is damaged */
+	/* the user may have disabled index scans because the index is corrupted */
 	if (!enable_indexscan)
 		return false;
 	relation = index_open(index->indexoid, NoLock);
-	state = index_state_get(relation);
+	state = state_get(relation);
 	index_close(relation, NoLock);
 	nulls = nulls && !are_nulls_excluded(index->rel, element) &&
 			!is_not_null(root, index->rel, element);
-	zeros = zeros && code_metrics[state->shape.spec.metric].is_angular;
+	zeros = zeros && code_metric(state->shape.spec.metric)->is_angular;
 	if ((nulls && !(state->flags & META_NO_NULL)) || (zeros && !(state->flags & META_NO_ZERO)))
 		return false;
 	left_out_mark(distance, (nulls ? LEFT_OUT_NO_NULL : 0) | (zeros ? LEFT_OUT_NO_ZERO : 0));
@@ -181,7 +182,7 @@ windows_look_back(const Query *query)
 			return false;
 		order = first;
 	}
-	return !has_forward_window_function((Node *) query->targetList);
+	return !expr_has_forward_window_function((Node *) query->targetList);
 }
 
 /*
@@ -197,7 +198,7 @@ is_scan_cut(const IndexOptInfo *index)
 
 	index_close(relation, NoLock);
 	return settings.iterative_scan == ITERATIVE_SCAN_OFF || settings.max_scan_tuples < INT_MAX ||
-		   own_lists(index);
+		   handler_has_lists(index);
 }
 
 /* Returns true if a query level groups its rows. */
@@ -242,7 +243,8 @@ is_limit_met(PlannerInfo *root, const IndexPath *path)
 	const RelOptInfo *rel = index->rel;
 	double passing =
 		rel->tuples > 0
-			? index->tuples * Min(rel->rows * guess_correction(root, path) / rel->tuples, 1.0)
+			? index->tuples *
+				  Min(rel->rows * default_selectivity_correction(root, path) / rel->tuples, 1.0)
 			: index->tuples;
 
 	return !is_alone(root, index) || root->limit_tuples <= passing;
@@ -262,7 +264,7 @@ has_last_ties(const PlannerInfo *root, const IndexOptInfo *index)
 }
 
 PathUse
-missing_use(PlannerInfo *root, const IndexPath *path)
+path_use(PlannerInfo *root, const IndexPath *path)
 {
 	const IndexOptInfo *index = path->indexinfo;
 	OpExpr *distance = linitial_node(OpExpr, path->indexorderbys);
@@ -272,14 +274,14 @@ missing_use(PlannerInfo *root, const IndexPath *path)
 	bool for_nulls = filter_wants_nulls(index, linitial(distance->args));
 	bool to_end = !is_stopped(root) || !is_limit_met(root, path);
 
-	Assert(own_index(index));
+	Assert(handler_owns_index(index));
 	if ((!at_last && !for_nulls && !to_end) || range_ends(root, path))
 		return PATH_FREE;
 	if ((at_last && is_scan_cut(index)) ||
-		!missing_none(root, index, distance, at_last || for_nulls, at_last))
+		!unindexed_none(root, index, distance, at_last || for_nulls, at_last))
 		return PATH_NEVER;
-	return at_all || (to_end &&
-					  (own_lists(index) || !missing_none(root, index, distance, true, true)))
+	return at_all || (to_end && (handler_has_lists(index) ||
+								 !unindexed_none(root, index, distance, true, true)))
 			   ? PATH_LAST_RESORT
 			   : PATH_FREE;
 }

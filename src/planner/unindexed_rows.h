@@ -26,10 +26,10 @@ typedef enum PathUse
  * index's meta page, it is marked: see query/left_out.h. The planner has to hold a lock on the
  * index.
  */
-extern bool missing_none(PlannerInfo *root, const IndexOptInfo *index, OpExpr *distance, bool nulls,
-						 bool zeros);
+extern bool unindexed_none(PlannerInfo *root, const IndexOptInfo *index, OpExpr *distance,
+						   bool nulls, bool zeros);
 
 /* Tells whether an ordered path returns all rows that the query level needs. */
-extern PathUse missing_use(PlannerInfo *root, const IndexPath *path);
+extern PathUse path_use(PlannerInfo *root, const IndexPath *path);
 
 #endif /* HNSWC_MISSING_H */

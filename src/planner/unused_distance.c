@@ -6,10 +6,10 @@
  * executor still computes the column for every returned row. For that it has to fetch the row's
  * vector, usually from the TOAST table, which takes a large part of a fast query's time.
  *
- * hidden_drop() replaces the column by NULL if the node that computes it is directly below a LIMIT.
- * This is safe because only sorting, grouping and locking use hidden columns, and none of these
- * steps comes after the computation. LIMIT ... WITH TIES compares rows by their sort columns, so
- * these queries are not changed.
+ * unused_distance_remove() replaces the column by NULL if the node that computes it is directly
+ * below a LIMIT. This is safe because only sorting, grouping and locking use hidden columns, and
+ * none of these steps comes after the computation. LIMIT ... WITH TIES compares rows by their sort
+ * columns, so these queries are not changed.
  */
 #include "postgres.h"
 
@@ -49,13 +49,13 @@ drop_below_limit(Plan **plan, void *arg)
 		TargetEntry *entry = computed_entry(input, lfirst(cell));
 		Node *expr = (Node *) entry->expr;
 
-		if (entry->resjunk && has_distance(expr))
+		if (entry->resjunk && expr_has_distance(expr))
 			entry->expr = (Expr *) makeNullConst(exprType(expr), -1, InvalidOid);
 	}
 }
 
 void
-hidden_drop(PlannedStmt *stmt)
+unused_distance_remove(PlannedStmt *stmt)
 {
-	plans_visit(stmt, drop_below_limit, NULL);
+	plan_walk(stmt, drop_below_limit, NULL);
 }

@@ -14,9 +14,9 @@
  * overflow, and an element that is at least 2^-28 of the greatest has a relative error of at most
  * 2^-11. The elements of a halfvec are stored without loss.
  *
- * code_measure() computes distances as SQL's operators do, so rows are returned in the operator's
- * order. Estimates are the same, rounded to float32, but estimates of the cosine use stored lengths
- * and are faster.
+ * code_exact_distance() computes distances as SQL's operators do, so rows are returned in the
+ * operator's order. Estimates are the same, rounded to float32, but estimates of the cosine use
+ * stored lengths and are faster.
  */
 #include <math.h>
 #include <string.h>
@@ -45,11 +45,11 @@
  * Returns the elements that begin at x: of a code, after its head, or of a query for exact codes.
  */
 static inline Elements
-copy_elements(const CodeSpec *spec, const void *x)
+exact_elements(const CodeSpec *spec, const void *x)
 {
 	float scale;
 
-	if (code_metrics[spec->metric].is_binary)
+	if (code_metric(spec->metric)->is_binary)
 		return elements_bits(x);
 	if (spec->bits == CODE_BITS_EXACT)
 		return spec->type == ELEMENT_INT8VEC ? elements_bytes(x) : elements_floats(x);
@@ -97,7 +97,7 @@ static Elements
 write_exact(const CodeSpec *spec, const float *vector, void *to)
 {
 	size_t dims = (size_t) spec->dims;
-	Elements v = copy_elements(spec, to);
+	Elements v = exact_elements(spec, to);
 
 	if (v.kind == ELEMENTS_FLOATS)
 		memcpy(to, vector, dims * sizeof(float));
@@ -111,13 +111,13 @@ write_exact(const CodeSpec *spec, const float *vector, void *to)
 }
 
 static void
-copy_encode(const Coder *coder, const float *vector, void *code, void *scratch)
+exact_encode(const Quantizer *quantizer, const float *vector, void *code, void *scratch)
 {
-	const CodeSpec *spec = &coder->spec;
+	const CodeSpec *spec = &quantizer->spec;
 	size_t dims = (size_t) spec->dims;
 	char *elements = (char *) code + code_head_size(spec);
 
-	memset(code, 0, coder->size);
+	memset(code, 0, quantizer->size);
 	if (spec->bits == CODE_BITS_EXACT)
 		write_exact(spec, vector, elements);
 	else
@@ -138,11 +138,11 @@ copy_encode(const Coder *coder, const float *vector, void *code, void *scratch)
 }
 
 static void
-copy_decode(const Coder *coder, const void *code, float *vector, void *scratch)
+exact_decode(const Quantizer *quantizer, const void *code, float *vector, void *scratch)
 {
-	const CodeSpec *spec = &coder->spec;
+	const CodeSpec *spec = &quantizer->spec;
 	size_t dims = (size_t) spec->dims;
-	Elements v = copy_elements(spec, (const char *) code + code_head_size(spec));
+	Elements v = exact_elements(spec, (const char *) code + code_head_size(spec));
 
 	(void) scratch;
 	if (v.kind == ELEMENTS_FLOATS)
@@ -158,35 +158,35 @@ copy_decode(const Coder *coder, const void *code, float *vector, void *scratch)
 }
 
 static double
-copy_measure(const CodeQuery *query, const void *code)
+exact_measure(const CodeQuery *query, const void *code)
 {
-	const CodeSpec *spec = &query->coder->spec;
+	const CodeSpec *spec = &query->quantizer->spec;
 
 	return distance_between(spec->metric, query->elements,
-							copy_elements(spec, (const char *) code + code_head_size(spec)),
+							exact_elements(spec, (const char *) code + code_head_size(spec)),
 							(size_t) spec->dims);
 }
 
 /*
- * Returns the maximum amount by which code_measure() may be less than an estimate. Hamming
+ * Returns the maximum amount by which code_exact_distance() may be less than an estimate. Hamming
  * distances are integers that float32 represents exactly. So are sums, unless they were too large
  * or too small for float32. The sums of bytes are integers that are rounded if they are large.
  */
 static float
-copy_rounding(const CodeQuery *query, float estimate)
+exact_rounding(const CodeQuery *query, float estimate)
 {
-	double vanished = (double) query->coder->spec.dims * FLT_MIN;
+	double vanished = (double) query->quantizer->spec.dims * FLT_MIN;
 
-	switch (query->coder->spec.metric)
+	switch (query->quantizer->spec.metric)
 	{
 		case METRIC_HAMMING:
 			return 0;
 		case METRIC_JACCARD:
 			return FLT_EPSILON * estimate;
 		case METRIC_COSINE:
-			return COSINE_ROUNDING(query->coder->spec.dims);
+			return COSINE_ROUNDING(query->quantizer->spec.dims);
 		default:
-			if (query->coder->spec.type == ELEMENT_INT8VEC)
+			if (query->quantizer->spec.type == ELEMENT_INT8VEC)
 				return FLT_EPSILON * fabsf(estimate);
 			if (fabsf(estimate) >= CODE_LARGE)
 				return CODE_LARGE_ROUNDING * fabsf(estimate);
@@ -195,10 +195,10 @@ copy_rounding(const CodeQuery *query, float estimate)
 }
 
 static float
-copy_distance(const CodeQuery *query, const void *code, float *bound)
+exact_distance(const CodeQuery *query, const void *code, float *bound)
 {
-	const CodeSpec *spec = &query->coder->spec;
-	Elements v = copy_elements(spec, (const char *) code + code_head_size(spec));
+	const CodeSpec *spec = &query->quantizer->spec;
+	Elements v = exact_elements(spec, (const char *) code + code_head_size(spec));
 	float inverse = 0;
 	float estimate;
 
@@ -210,33 +210,33 @@ copy_distance(const CodeQuery *query, const void *code, float *bound)
 									inverse);
 	else
 	{
-		double measured = copy_measure(query, code);
+		double measured = exact_measure(query, code);
 
 		/* the cosine distance of a zero vector is NaN; it is ordered as if at a right angle */
 		estimate = code_compressed(isnan(measured) ? 1 : measured);
 	}
 	if (bound != NULL)
-		*bound = copy_rounding(query, estimate);
+		*bound = exact_rounding(query, estimate);
 	return estimate;
 }
 
 static void
-copy_distances(const CodeQuery *query, const void *const *codes, int n, float *dist, float *bound)
+exact_distances(const CodeQuery *query, const void *const *codes, int n, float *dist, float *bound)
 {
 	for (int i = 0; i < n; i++)
-		dist[i] = copy_distance(query, codes[i], bound != NULL ? &bound[i] : NULL);
+		dist[i] = exact_distance(query, codes[i], bound != NULL ? &bound[i] : NULL);
 }
 
 static void
-copy_query(CodeQuery *query, const float *vector, void *scratch)
+exact_query(CodeQuery *query, const float *vector, void *scratch)
 {
-	const CodeSpec *spec = &query->coder->spec;
+	const CodeSpec *spec = &query->quantizer->spec;
 	size_t dims = (size_t) spec->dims;
 
 	(void) scratch;
 	if (spec->bits == CODE_BITS_EXACT)
 	{
-		memset(query->data, 0, query->coder->size);
+		memset(query->data, 0, query->quantizer->size);
 		query->elements = write_exact(spec, vector, query->data);
 	}
 	else
@@ -249,29 +249,29 @@ copy_query(CodeQuery *query, const float *vector, void *scratch)
 }
 
 static void
-copy_query_code(CodeQuery *query, const void *code, void *scratch)
+exact_query_code(CodeQuery *query, const void *code, void *scratch)
 {
-	const CodeSpec *spec = &query->coder->spec;
+	const CodeSpec *spec = &query->quantizer->spec;
 	const char *elements = (const char *) code + code_head_size(spec);
 
 	if (spec->bits == CODE_BITS_EXACT)
 	{
-		memcpy(query->data, elements, query->coder->size - code_head_size(spec));
-		query->elements = copy_elements(spec, query->data);
+		memcpy(query->data, elements, query->quantizer->size - code_head_size(spec));
+		query->elements = exact_elements(spec, query->data);
 		if (spec->metric == METRIC_COSINE)
 			memcpy(&query->inverse, elements - sizeof(float), sizeof(float));
 		return;
 	}
-	copy_decode(query->coder, code, scratch, NULL);
-	copy_query(query, scratch, NULL);
+	exact_decode(query->quantizer, code, scratch, NULL);
+	exact_query(query, scratch, NULL);
 }
 
-const CodeFamily code_copy = {
-	.encode = copy_encode,
-	.decode = copy_decode,
-	.query = copy_query,
-	.query_code = copy_query_code,
-	.distances = copy_distances,
-	.measure = copy_measure,
-	.rounding = copy_rounding,
+const CodeFamily exact_family = {
+	.encode = exact_encode,
+	.decode = exact_decode,
+	.query = exact_query,
+	.query_code = exact_query_code,
+	.distances = exact_distances,
+	.measure = exact_measure,
+	.rounding = exact_rounding,
 };

@@ -1,5 +1,5 @@
 /*
- * kmeans.c: computes clusters by k-means in two levels, from a sample. See index/centroids.h.
+ * kmeans.c: computes clusters by k-means in two levels, from a sample.
  *
  * Initial centroids are chosen by k-means++ (Arthur and Vassilvitskii, 2007), followed by Lloyd's
  * iterations. They use squared L2 distances of the sample's float32 vectors. That is exact for L2
@@ -13,7 +13,7 @@
 
 #include <math.h>
 
-#include "build/build.h"
+#include "quantize/kmeans.h"
 #include "quantize/metric.h"
 #include "distance/distance.h"
 #include "cacheline.h"
@@ -183,57 +183,6 @@ sort_by_group(const Training *training, uint32 n, uint32 k, float *centroids, ui
 }
 
 /*
- * Returns a value to be added to inner product distances from a centroid. With it they have the
- * same order as squared L2 distances. Returns 0 for other metrics.
- */
-static float
-centroid_bias(const CodeSpec *spec, const float *centroid)
-{
-	if (!code_metrics[spec->metric].is_product)
-		return 0.0f;
-	return (float) (0.5 * pow(distance_length(centroid, spec->dims), 2));
-}
-
-/*
- * Returns the finished clusters, with encoded centroids. `centroids` has first the centroids of the
- * groups, then those of the clusters; first[g] is the first cluster of group g.
- */
-static Clusters *
-pack_clusters(const Coder *coder, const CodeSpec *spec, const float *centroids, const uint32 *first,
-			  uint32 ngroups)
-{
-	uint32 ncodes = ngroups + first[ngroups];
-	Clusters header = {
-		.nclusters = first[ngroups], .ngroups = ngroups, .code_size = code_size(spec)};
-	Clusters *clusters;
-	void *scratch = palloc_on_line(coder_scratch_size(coder));
-
-	header.size = clusters_size(header.nclusters, ngroups, header.code_size);
-	clusters = palloc0(header.size);
-	*clusters = header;
-	memcpy(clusters_first(clusters), first, (ngroups + 1) * sizeof(uint32));
-	for (uint32 i = 0; i < ncodes; i++)
-	{
-		const float *centroid = centroids + (Size) i * spec->dims;
-
-		clusters_bias(clusters)[i] = centroid_bias(spec, centroid);
-		coder_encode(coder, centroid, clusters_codes(clusters) + (Size) i * header.code_size,
-					 scratch);
-	}
-	return clusters;
-}
-
-static Clusters *
-one_cluster(void)
-{
-	Clusters *clusters = palloc0(sizeof(Clusters));
-
-	clusters->size = sizeof(Clusters);
-	clusters->nclusters = 1;
-	return clusters;
-}
-
-/*
  * Returns the power of two by which the sample has to be multiplied; 1 if its numbers are in range.
  */
 static double
@@ -256,9 +205,8 @@ scale_floats(float *x, double scale, Size n)
 		x[i] = (float) (x[i] * scale);
 }
 
-Clusters *
-clusters_train(const Coder *coder, const CodeSpec *spec, float *sample, uint32 n, uint32 nclusters,
-			   int rounds)
+KMeans
+kmeans_train(const CodeSpec *spec, float *sample, uint32 n, uint32 nclusters, int rounds)
 {
 	uint32 k = Min(nclusters, n / MIN_SAMPLE_PER_CLUSTER);
 	uint32 ngroups = (uint32) ceil(sqrt(k));
@@ -271,17 +219,17 @@ clusters_train(const Coder *coder, const CodeSpec *spec, float *sample, uint32 n
 	uint32 *first;
 
 	if (k < 2)
-		return one_cluster();
+		return (KMeans){0};
 	scale = sample_scale(sample, (Size) n * training.dims);
 	if (scale != 1.0)
 		scale_floats(sample, scale, (Size) n * training.dims);
 	training.rounds = rounds;
-	training.binary = code_metrics[spec->metric].is_binary;
+	training.binary = code_metric(spec->metric)->is_binary;
 	training.owners = palloc(n * sizeof(uint32));
 	training.nearest = palloc(n * sizeof(float));
 	training.counts = palloc(most * sizeof(uint32));
-	training.sums = palloc_on_line(most * training.dims * sizeof(float));
-	centroids = palloc_on_line((ngroups + most) * training.dims * sizeof(float));
+	training.sums = cacheline_alloc(most * training.dims * sizeof(float));
+	centroids = cacheline_alloc((ngroups + most) * training.dims * sizeof(float));
 	rows = palloc(n * sizeof(uint32));
 	start = palloc((ngroups + 1) * sizeof(uint32));
 	first = palloc((ngroups + 1) * sizeof(uint32));
@@ -301,8 +249,8 @@ clusters_train(const Coder *coder, const CodeSpec *spec, float *sample, uint32 n
 									  Max(share, 1));
 	}
 	if (first[ngroups] == 1)
-		return one_cluster();
+		return (KMeans){0};
 	if (scale != 1.0)
 		scale_floats(centroids, 1.0 / scale, (Size) (ngroups + first[ngroups]) * training.dims);
-	return pack_clusters(coder, spec, centroids, first, ngroups);
+	return (KMeans){ngroups, first, centroids};
 }

@@ -1,17 +1,18 @@
 /*
  * metric.c: the table of metrics.
  *
- * alpha is the factor by which the selection of neighbours prunes, see graph/select_neighbors.c. It
+ * alpha is the factor by which the selection of neighbors prunes, see graph/select_neighbors.c. It
  * is 1.2 for squared distances, which include cosine distances because these are proportional to
  * squared distances of unit vectors. For L1 and Jaccard it is the square root of that. For inner
  * products, which may be negative, a factor has no meaning. Hamming distances have few different
  * values, so ties prune enough without a factor.
  */
+#include <assert.h>
 #include <math.h>
 
 #include "quantize/metric.h"
 
-const CodeMetricFacts code_metrics[METRICS] = {
+static const MetricProperties metrics[] = {
 	[METRIC_L2] = {.has_centroid = true, .greatest = INFINITY, .default_bits = 4, .alpha = 1.2},
 	[METRIC_IP] = {.has_centroid = true,
 				   .is_product = true,
@@ -37,3 +38,13 @@ const CodeMetricFacts code_metrics[METRICS] = {
 						.fill = true,
 						.wide = true},
 };
+
+static_assert(sizeof(metrics) / sizeof(metrics[0]) == METRICS, "every metric has a row");
+
+const MetricProperties *
+code_metric(Metric metric)
+{
+	/* alpha is 0 only in a row that was left out */
+	assert(metric < METRICS && metrics[metric].alpha > 0);
+	return &metrics[metric];
+}

@@ -12,7 +12,7 @@
 
 #include "quantize/quantizer.h"
 
-typedef struct CodeMetricFacts
+typedef struct MetricProperties
 {
 	bool is_binary; /* the elements of vectors are 0 and 1 */
 	/* codes are made from the vector minus a centroid, after a rotation */
@@ -28,12 +28,13 @@ typedef struct CodeMetricFacts
 	double greatest;
 	int default_bits; /* bits a dimension, for vectors of CODE_FEW_DIMS or more dimensions */
 
-	/* The remaining fields control the selection of neighbours; see graph/select_neighbors.c. */
+	/* The remaining fields control the selection of neighbors; see graph/select_neighbors.c. */
 	double alpha; /* factor by which selection prunes */
-	bool fill;    /* pruned candidates fill the free places of a list of neighbours */
+	bool fill;    /* pruned candidates fill the free places of a list of neighbors */
 	bool wide;    /* a new node gets as many links as layer 0 has room for */
-} CodeMetricFacts;
+} MetricProperties;
 
-extern const CodeMetricFacts code_metrics[METRICS];
+/* Returns the properties of a metric. */
+extern const MetricProperties *code_metric(Metric metric);
 
 #endif /* HNSWC_CODE_METRIC_H */

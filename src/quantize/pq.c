@@ -14,17 +14,17 @@ group_dims(int bits)
 }
 
 size_t
-groups_size(int bits, size_t n)
+pq_size(int bits, size_t n)
 {
 	return (n / group_dims(bits) + 1) / 2;
 }
 
 void
-groups_pack(const float *x, int bits, size_t n, uint8_t *packed, float sums[2])
+pq_pack(const float *x, int bits, size_t n, uint8_t *packed, float sums[2])
 {
 	size_t dims = group_dims(bits);
 	size_t ngroups = n / dims;
-	size_t width = groups_size(bits, n);
+	size_t width = pq_size(bits, n);
 
 	memset(packed, 0, width);
 	sums[0] = (float) ngroups;
@@ -52,11 +52,11 @@ groups_pack(const float *x, int bits, size_t n, uint8_t *packed, float sums[2])
 }
 
 void
-groups_unpack(const uint8_t *packed, int bits, size_t n, int8_t *levels)
+pq_unpack(const uint8_t *packed, int bits, size_t n, int8_t *levels)
 {
 	size_t dims = group_dims(bits);
 	size_t ngroups = n / dims;
-	size_t width = groups_size(bits, n);
+	size_t width = pq_size(bits, n);
 
 	memset(levels, 0, n);
 	for (size_t g = 0; g < ngroups; g++)

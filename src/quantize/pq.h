@@ -16,20 +16,20 @@
  *
  * `bits` is CODE_BITS_1_2 or CODE_BITS_1_4, and n is a multiple of 16.
  */
-#ifndef HNSWC_CODE_GROUPS_H
-#define HNSWC_CODE_GROUPS_H
+#ifndef HNSWC_PQ_H
+#define HNSWC_PQ_H
 
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
 /* Returns the number of bytes of the levels of n dimensions. */
-extern size_t groups_size(int bits, size_t n);
+extern size_t pq_size(int bits, size_t n);
 /*
  * Chooses the levels for x and packs them. Sets sums[0] to the square of the levels, and sums[1] to
  * their product with x.
  */
-extern void groups_pack(const float *x, int bits, size_t n, uint8_t *packed, float sums[2]);
-extern void groups_unpack(const uint8_t *packed, int bits, size_t n, int8_t *levels);
+extern void pq_pack(const float *x, int bits, size_t n, uint8_t *packed, float sums[2]);
+extern void pq_unpack(const uint8_t *packed, int bits, size_t n, int8_t *levels);
 
-#endif /* HNSWC_CODE_GROUPS_H */
+#endif /* HNSWC_PQ_H */

@@ -17,14 +17,14 @@ static const CodeFamily *
 spec_family(const CodeSpec *spec)
 {
 	if (spec->bits >= CODE_BITS_HALF)
-		return &code_copy;
-	return code_metrics[spec->metric].has_centroid ? &code_rotated : &code_scalar;
+		return &exact_family;
+	return code_metric(spec->metric)->has_centroid ? &rabitq_family : &scalar_family;
 }
 
 size_t
 code_size(const CodeSpec *spec)
 {
-	bool is_binary = code_metrics[spec->metric].is_binary;
+	bool is_binary = code_metric(spec->metric)->is_binary;
 	size_t dims = (size_t) spec->dims;
 
 	if (spec->dims < 1 || spec->dims > (is_binary ? CODE_MAX_BINARY_DIMS : CODE_MAX_DIMS))
@@ -37,7 +37,7 @@ code_size(const CodeSpec *spec)
 		return spec->metric == METRIC_L1
 				   ? 0
 				   : code_head_size(spec) +
-						 CODE_ROUND_UP(groups_size(spec->bits, spec_padded(spec)), 4);
+						 CODE_ROUND_UP(pq_size(spec->bits, spec_padded(spec)), 4);
 	if (spec->bits != CODE_BITS_HALF && spec->bits != CODE_BITS_EXACT)
 	{
 		if (spec->bits < 1 || spec->bits > CODE_MAX_PACKED || code_widths[spec->bits].center == 0)
@@ -53,7 +53,7 @@ size_t
 code_params_size(const CodeSpec *spec)
 {
 	return CODE_SEED_SIZE +
-		   (code_metrics[spec->metric].has_centroid ? (size_t) spec->dims * sizeof(float) : 0);
+		   (code_metric(spec->metric)->has_centroid ? (size_t) spec->dims * sizeof(float) : 0);
 }
 
 static uint64_t
@@ -81,76 +81,84 @@ code_params_centroid(const CodeSpec *spec, const void *params, float *centroid)
 }
 
 size_t
-coder_size(const CodeSpec *spec)
+quantizer_size(const CodeSpec *spec)
 {
-	return CODER_HEADER + spec_padded(spec) * (sizeof(uint32_t) + sizeof(float));
+	return QUANTIZER_HEADER + spec_padded(spec) * (sizeof(uint32_t) + sizeof(float));
 }
 
-Coder *
-coder_init(void *memory, const CodeSpec *spec, const void *params)
+Quantizer *
+quantizer_init(void *memory, const CodeSpec *spec, const void *params)
 {
-	Coder *coder = memory;
+	Quantizer *quantizer = memory;
 	size_t i;
 
-	coder->spec = *spec;
-	coder->family = spec_family(spec);
-	coder->padded = spec_padded(spec);
-	coder->size = code_size(spec);
-	coder->centroid_square = 0;
-	coder->signs = (uint32_t *) ((char *) memory + CODER_HEADER);
-	coder->centroid = (float *) (coder->signs + coder->padded);
-	memset(coder->centroid, 0, coder->padded * sizeof(float));
-	rotation_signs(load_le(params, CODE_SEED_SIZE), coder->signs, coder->padded);
-	if (!code_metrics[spec->metric].has_centroid)
-		return coder;
-	code_params_centroid(spec, params, coder->centroid);
+	quantizer->spec = *spec;
+	quantizer->family = spec_family(spec);
+	quantizer->padded = spec_padded(spec);
+	quantizer->size = code_size(spec);
+	quantizer->centroid_square = 0;
+	quantizer->signs = (uint32_t *) ((char *) memory + QUANTIZER_HEADER);
+	quantizer->centroid = (float *) (quantizer->signs + quantizer->padded);
+	memset(quantizer->centroid, 0, quantizer->padded * sizeof(float));
+	rotation_signs(load_le(params, CODE_SEED_SIZE), quantizer->signs, quantizer->padded);
+	if (!code_metric(spec->metric)->has_centroid)
+		return quantizer;
+	code_params_centroid(spec, params, quantizer->centroid);
 	for (i = 0; i < (size_t) spec->dims; i++)
-		coder->centroid_square += (double) coder->centroid[i] * coder->centroid[i];
-	return coder;
+		quantizer->centroid_square += (double) quantizer->centroid[i] * quantizer->centroid[i];
+	return quantizer;
 }
 
 size_t
-coder_scratch_size(const Coder *coder)
+quantizer_scratch_size(const Quantizer *quantizer)
 {
 	/* a vector and its levels */
-	return coder->padded * (sizeof(float) + 1);
+	return quantizer->padded * (sizeof(float) + 1);
 }
 
 void
-coder_encode(const Coder *coder, const float *vector, void *code, void *scratch)
+quantizer_encode(const Quantizer *quantizer, const float *vector, void *code, void *scratch)
 {
-	coder->family->encode(coder, vector, code, scratch);
+	quantizer->family->encode(quantizer, vector, code, scratch);
 }
 
 void
-coder_decode(const Coder *coder, const void *code, float *vector, void *scratch)
+quantizer_decode(const Quantizer *quantizer, const void *code, float *vector, void *scratch)
 {
-	coder->family->decode(coder, code, vector, scratch);
+	quantizer->family->decode(quantizer, code, vector, scratch);
 }
 
 size_t
-code_query_size(const Coder *coder)
+code_query_size(const Quantizer *quantizer)
 {
-	return CODE_QUERY_HEADER + coder->padded * (sizeof(float) + 1) + DISTANCE_PADDING;
+	return CODE_QUERY_HEADER + quantizer->padded * (sizeof(float) + 1) + DISTANCE_PADDING;
 }
 
-CodeQuery *
-coder_query(const Coder *coder, void *memory, const float *vector, void *scratch)
+/* Initializes the fields that the queries of all families have. */
+static CodeQuery *
+query_start(const Quantizer *quantizer, void *memory)
 {
 	CodeQuery *query = memory;
 
-	*query = (CodeQuery){.coder = coder, .data = (char *) memory + CODE_QUERY_HEADER};
-	coder->family->query(query, vector, scratch);
+	*query = (CodeQuery){.quantizer = quantizer, .data = (char *) memory + CODE_QUERY_HEADER};
 	return query;
 }
 
 CodeQuery *
-coder_query_code(const Coder *coder, void *memory, const void *code, void *scratch)
+quantizer_query(const Quantizer *quantizer, void *memory, const float *vector, void *scratch)
 {
-	CodeQuery *query = memory;
+	CodeQuery *query = query_start(quantizer, memory);
 
-	*query = (CodeQuery){.coder = coder, .data = (char *) memory + CODE_QUERY_HEADER};
-	coder->family->query_code(query, code, scratch);
+	quantizer->family->query(query, vector, scratch);
+	return query;
+}
+
+CodeQuery *
+quantizer_query_code(const Quantizer *quantizer, void *memory, const void *code, void *scratch)
+{
+	CodeQuery *query = query_start(quantizer, memory);
+
+	quantizer->family->query_code(query, code, scratch);
 	return query;
 }
 
@@ -159,20 +167,20 @@ code_distance(const CodeQuery *query, const void *code, float *bound)
 {
 	float dist;
 
-	query->coder->family->distances(query, &code, 1, &dist, bound);
+	query->quantizer->family->distances(query, &code, 1, &dist, bound);
 	return dist;
 }
 
 void
 code_distances(const CodeQuery *query, const void *const *codes, int n, float *dist, float *bound)
 {
-	query->coder->family->distances(query, codes, n, dist, bound);
+	query->quantizer->family->distances(query, codes, n, dist, bound);
 }
 
 bool
 code_within_error(const CodeQuery *query, const void *code)
 {
-	const CodeFamily *family = query->coder->family;
+	const CodeFamily *family = query->quantizer->family;
 
 	return family->within_error != NULL && family->within_error(query, code);
 }
@@ -180,24 +188,11 @@ code_within_error(const CodeQuery *query, const void *code)
 float
 code_rounding(const CodeQuery *query, float estimate)
 {
-	return query->coder->family->rounding(query, estimate);
+	return query->quantizer->family->rounding(query, estimate);
 }
 
 double
-code_measure(const CodeQuery *query, const void *code)
+code_exact_distance(const CodeQuery *query, const void *code)
 {
-	return query->coder->family->measure(query, code);
-}
-
-float
-code_compressed(double distance)
-{
-	double magnitude = fabs(distance);
-
-	if (isnan(distance))
-		return INFINITY;
-	if (magnitude < CODE_LARGE)
-		return (float) distance;
-	magnitude = CODE_LARGE * pow(magnitude / CODE_LARGE, 0.1);
-	return (float) (distance < 0 ? -magnitude : magnitude);
+	return query->quantizer->family->measure(query, code);
 }

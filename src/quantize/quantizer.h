@@ -1,30 +1,31 @@
 /*
  * quantizer.h: codes, which are compact copies of vectors, and distances from a query to codes.
  *
- * A coder turns a float32 vector into a code of fixed size. A query is prepared once and then
+ * A quantizer turns a float32 vector into a code of fixed size. A query is prepared once and then
  * compared with many codes. The same functions serve all widths: 1, 2, 4 and 8 bits a dimension
  * (after a random rotation for L2, inner product and cosine; with a scalar quantizer per vector for
  * L1), a scaled half-precision copy (16 bits) and the exact vector (32 bits). So the walk of a
- * graph and the re-ranking of its results make the same calls with different coders.
+ * graph and the re-ranking of its results make the same calls with different quantizers.
  *
  * Distances are those by which a search orders: the square of the L2 distance, the negative inner
  * product, 1 minus the cosine of the angle, the L1 distance, the Hamming distance and the Jaccard
- * distance. Callers need not normalise vectors for the cosine: the coder does it.
+ * distance. Callers need not normalize vectors for the cosine: the quantizer does it.
  *
  * Estimates are float32 numbers. code_compressed() says how very large distances fit in.
  *
  * Nothing here allocates memory. Functions whose names end in _size return the number of bytes that
- * an object needs; the caller aligns it to 64 bytes. A coder keeps a pointer to its `params`, and a
- * query one to its coder. No other pointer to the caller's data is kept after a call.
+ * an object needs; the caller aligns it to 64 bytes. A quantizer keeps a pointer to its `params`,
+ * and a query one to its quantizer. No other pointer to the caller's data is kept after a call.
  *
  * This directory does not depend on PostgreSQL.
  *
  * Sources: Gao and Long, "RaBitQ" (SIGMOD 2024); Gao et al., the extended form for B bits (SIGMOD
  * 2025).
  */
-#ifndef HNSWC_CODE_H
-#define HNSWC_CODE_H
+#ifndef HNSWC_QUANTIZER_H
+#define HNSWC_QUANTIZER_H
 
+#include <math.h>
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
@@ -38,7 +39,7 @@
 #define CODE_BITS_EXACT 32
 
 /*
- * Codes with fewer bits are too coarse to select neighbours by, to make queries from, or to order
+ * Codes with fewer bits are too coarse to select neighbors by, to make queries from, or to order
  * near vectors.
  */
 #define CODE_FINE_BITS 4
@@ -70,7 +71,7 @@ typedef struct CodeSpec
 	ElementTypeId type;
 } CodeSpec;
 
-typedef struct Coder Coder;
+typedef struct Quantizer Quantizer;
 typedef struct CodeQuery CodeQuery;
 
 /*
@@ -83,7 +84,7 @@ extern size_t code_size(const CodeSpec *spec);
  * Scales a vector of any length to length 1. Returns false and leaves the vector unchanged if it is
  * zero.
  */
-extern bool code_normalise(float *vector, size_t n);
+extern bool code_normalize(float *vector, size_t n);
 
 /*
  * Moves outliers, which are vectors far away from nearly all others, to the end of `sample`.
@@ -91,13 +92,14 @@ extern bool code_normalise(float *vector, size_t n);
  * have to be in random order; up to a tenth of them may be outliers at any distance. If n is not 0,
  * sets `center` (dims floats) to the median of every dimension.
  */
-extern size_t code_ordinary(float *sample, size_t n, size_t dims, float *center);
+extern size_t code_remove_outliers(float *sample, size_t n, size_t dims, float *center);
 
 /*
- * Trained parameters are a seed and a centroid. They do not depend on the number of bits, so coders
- * of several widths share them. code_train() writes code_params_size() bytes, at least 8, in the
- * format that is stored on disk: little-endian and without pointers. `sample` has n vectors of dims
- * floats, which for the cosine have length 1. The centroid is their mean, or zero if n is 0.
+ * Trained parameters are a seed and a centroid. They do not depend on the number of bits, so
+ * quantizers of several widths share them. code_train() writes code_params_size() bytes, at least
+ * 8, in the format that is stored on disk: little-endian and without pointers. `sample` has n
+ * vectors of dims floats, which for the cosine have length 1. The centroid is their mean, or zero
+ * if n is 0.
  */
 extern size_t code_params_size(const CodeSpec *spec);
 extern void code_train(const CodeSpec *spec, uint64_t seed, const float *sample, size_t n,
@@ -107,24 +109,26 @@ extern void code_train(const CodeSpec *spec, uint64_t seed, const float *sample,
 extern void code_params_centroid(const CodeSpec *spec, const void *params, float *centroid);
 
 /*
- * Creates a coder in coder_size() bytes of `memory`. `params` must stay valid as long as the coder.
+ * Creates a quantizer in quantizer_size() bytes of `memory`. `params` must stay valid as long as
+ * the quantizer.
  */
-extern size_t coder_size(const CodeSpec *spec);
-extern Coder *coder_init(void *memory, const CodeSpec *spec, const void *params);
+extern size_t quantizer_size(const CodeSpec *spec);
+extern Quantizer *quantizer_init(void *memory, const CodeSpec *spec, const void *params);
 
 /*
  * Encodes a vector into code_size() bytes. On CPUs with other instruction sets the code of the same
- * vector may differ by float32 rounding. `scratch` has coder_scratch_size() bytes; threads must not
- * share it.
+ * vector may differ by float32 rounding. `scratch` has quantizer_scratch_size() bytes; threads must
+ * not share it.
  */
-extern size_t coder_scratch_size(const Coder *coder);
-extern void coder_encode(const Coder *coder, const float *vector, void *code, void *scratch);
+extern size_t quantizer_scratch_size(const Quantizer *quantizer);
+extern void quantizer_encode(const Quantizer *quantizer, const float *vector, void *code,
+							 void *scratch);
 
-/* The vector that code_is_of() compares a code with. */
+/* The vector that code_matches_vector() compares a code with. */
 typedef struct CodeComparison
 {
 	const float *vector;
-	const void *expected; /* the code that coder_encode() makes of the vector */
+	const void *expected; /* the code that quantizer_encode() makes of the vector */
 	float *decoded;       /* room for dims floats */
 	/* true if `vector` was rounded to half precision, but the code was made from the original */
 	bool rough;
@@ -134,21 +138,23 @@ typedef struct CodeComparison
  * Returns true if `code` can be a code of the vector, made on a CPU with any instruction set. Such
  * codes may differ in one level or in the last digits of their factors.
  */
-extern bool code_is_of(const Coder *coder, const CodeComparison *comparison, const void *code,
-					   void *scratch);
+extern bool code_matches_vector(const Quantizer *quantizer, const CodeComparison *comparison,
+								const void *code, void *scratch);
 
 /* Decodes a code into dims floats. The result is approximate unless the code has 32 bits. */
-extern void coder_decode(const Coder *coder, const void *code, float *vector, void *scratch);
+extern void quantizer_decode(const Quantizer *quantizer, const void *code, float *vector,
+							 void *scratch);
 
 /*
  * Prepares a query in code_query_size() bytes of `memory`, from a vector or from a code. Queries
- * from codes give distances between two elements of an index, for the selection of neighbours.
+ * from codes give distances between two elements of an index, for the selection of neighbors.
  * These are symmetric up to the error of the codes, which need at least 1 bit per dimension.
  */
-extern size_t code_query_size(const Coder *coder);
-extern CodeQuery *coder_query(const Coder *coder, void *memory, const float *vector, void *scratch);
-extern CodeQuery *coder_query_code(const Coder *coder, void *memory, const void *code,
-								   void *scratch);
+extern size_t code_query_size(const Quantizer *quantizer);
+extern CodeQuery *quantizer_query(const Quantizer *quantizer, void *memory, const float *vector,
+								  void *scratch);
+extern CodeQuery *quantizer_query_code(const Quantizer *quantizer, void *memory, const void *code,
+									   void *scratch);
 
 /*
  * Returns true if the estimated distance is within its own error, so that the code's vector may
@@ -175,10 +181,10 @@ extern float code_distance(const CodeQuery *query, const void *code, float *boun
  * Returns the distance that SQL's operator computes (for L2, its square), bit for bit, if the code
  * holds the vector: with CODE_BITS_EXACT, and with CODE_BITS_HALF if the elements are
  * half-precision numbers. For other elements, CODE_BITS_HALF gives the distance to the rounded
- * copy. The query has to be made from a vector, with a coder of one of these widths. Returns NaN
- * for the cosine distance of a zero vector.
+ * copy. The query has to be made from a vector, with a quantizer of one of these widths. Returns
+ * NaN for the cosine distance of a zero vector.
  */
-extern double code_measure(const CodeQuery *query, const void *code);
+extern double code_exact_distance(const CodeQuery *query, const void *code);
 
 /*
  * Returns the bound that code_distances() gives for an estimate, if the codes have CODE_BITS_EXACT.
@@ -186,12 +192,26 @@ extern double code_measure(const CodeQuery *query, const void *code);
  */
 extern float code_rounding(const CodeQuery *query, float estimate);
 
+/* Estimates from this magnitude on are compressed; see code_compressed(). */
+#define CODE_LARGE 0x1p110f
+
 /*
  * Converts a distance to an estimate. Above 2^110, it keeps only the tenth root of the factor by
  * which the distance is larger. So all distances between float32 vectors fit into a float32 and
  * keep their order. NaN becomes infinity.
  */
-extern float code_compressed(double distance);
+static inline float
+code_compressed(double distance)
+{
+	double magnitude = fabs(distance);
+
+	if (isnan(distance))
+		return INFINITY;
+	if (magnitude < CODE_LARGE)
+		return (float) distance;
+	magnitude = CODE_LARGE * pow(magnitude / CODE_LARGE, 0.1);
+	return (float) (distance < 0 ? -magnitude : magnitude);
+}
 /*
  * Returns false if distances of this magnitude are too large or too small to be estimated: the
  * factors of codes and their estimates are float32.
@@ -204,4 +224,4 @@ code_can_estimate(double distance)
 	return magnitude == 0 || (magnitude > 0x1p-120 && magnitude < 0x1p100);
 }
 
-#endif /* HNSWC_CODE_H */
+#endif /* HNSWC_QUANTIZER_H */

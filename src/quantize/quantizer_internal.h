@@ -1,13 +1,13 @@
 /*
- * quantizer_internal.h: declarations shared by the files of this directory: coders, prepared
+ * quantizer_internal.h: declarations shared by the files of this directory: quantizers, prepared
  * queries and families of codes.
  *
  * The metric and the number of bits determine the family of a code: rotated (1, 2, 4 and 8 bits for
  * L2, inner product and cosine), scalar (1, 2, 4 and 8 bits for L1) or copy (half precision, exact
  * or bit strings). quantizer.c chooses the family and calls its functions.
  */
-#ifndef HNSWC_CODE_INTERNAL_H
-#define HNSWC_CODE_INTERNAL_H
+#ifndef HNSWC_QUANTIZER_INTERNAL_H
+#define HNSWC_QUANTIZER_INTERNAL_H
 
 #include <float.h>
 #include <math.h>
@@ -29,14 +29,16 @@
 /* The functions of a family. Each implements the function of quantizer.h with a similar name. */
 typedef struct CodeFamily
 {
-	void (*encode)(const Coder *coder, const float *vector, void *code, void *scratch);
-	void (*decode)(const Coder *coder, const void *code, float *vector, void *scratch);
-	/* Fill in a query, whose fields are 0 except `coder` and `data`, from a vector or a code. */
+	void (*encode)(const Quantizer *quantizer, const float *vector, void *code, void *scratch);
+	void (*decode)(const Quantizer *quantizer, const void *code, float *vector, void *scratch);
+	/*
+	 * Fill in a query, whose fields are 0 except `quantizer` and `data`, from a vector or a code.
+	 */
 	void (*query)(CodeQuery *query, const float *vector, void *scratch);
 	void (*query_code)(CodeQuery *query, const void *code, void *scratch);
 	void (*distances)(const CodeQuery *query, const void *const *codes, int n, float *dist,
 					  float *bound);
-	/* code_measure(); NULL if codes do not hold the vector */
+	/* code_exact_distance(); NULL if codes do not hold the vector */
 	double (*measure)(const CodeQuery *query, const void *code);
 	/* code_rounding(); NULL if codes do not hold the vector */
 	float (*rounding)(const CodeQuery *query, float estimate);
@@ -44,15 +46,15 @@ typedef struct CodeFamily
 	bool (*within_error)(const CodeQuery *query, const void *code);
 } CodeFamily;
 
-extern const CodeFamily code_rotated; /* rabitq.c */
-extern const CodeFamily code_scalar;  /* scalar.c */
-extern const CodeFamily code_copy;    /* exact.c */
+extern const CodeFamily rabitq_family; /* rabitq.c */
+extern const CodeFamily scalar_family; /* scalar.c */
+extern const CodeFamily exact_family;  /* exact.c */
 
 /*
- * A coder. The signs of the rotation (a uint32 for each padded dimension) and the centroid (a float
- * for each) follow in the same memory.
+ * A quantizer. The signs of the rotation (a uint32 for each padded dimension) and the centroid (a
+ * float for each) follow in the same memory.
  */
-struct Coder
+struct Quantizer
 {
 	CodeSpec spec;
 	const CodeFamily *family;
@@ -66,7 +68,7 @@ struct Coder
 /* A prepared query. `data` follows in the same memory, in a format of the family's own. */
 struct CodeQuery
 {
-	const Coder *coder;
+	const Quantizer *quantizer;
 	void *data;
 
 	/* for rabitq.c, which explains them; scalar.c uses `error` as well */
@@ -85,7 +87,7 @@ struct CodeQuery
 
 /* Sizes of the structs, rounded up so that the data that follows them is aligned to 64 bytes. */
 #define CODE_QUERY_HEADER CODE_ROUND_UP(sizeof(CodeQuery), 64)
-#define CODER_HEADER CODE_ROUND_UP(sizeof(Coder), 64)
+#define QUANTIZER_HEADER CODE_ROUND_UP(sizeof(Quantizer), 64)
 
 /* Converts to float. Values out of range, and NaN, become the greatest or least finite float. */
 static inline float
@@ -95,9 +97,6 @@ code_clamp(double value)
 		return FLT_MAX;
 	return value > -FLT_MAX ? (float) value : -FLT_MAX;
 }
-
-/* Estimates from this magnitude on are compressed; see code_compressed(). */
-#define CODE_LARGE 0x1p110f
 
 /* Maximum rounding error of a compressed estimate, relative to the estimate. */
 #define CODE_LARGE_ROUNDING 1e-6f
@@ -141,4 +140,4 @@ code_head_size(const CodeSpec *spec)
 		   (spec->metric == METRIC_COSINE ? sizeof(float) : 0);
 }
 
-#endif /* HNSWC_CODE_INTERNAL_H */
+#endif /* HNSWC_QUANTIZER_INTERNAL_H */

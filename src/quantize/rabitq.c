@@ -62,9 +62,9 @@ _Static_assert(sizeof(Factors) == CODE_FACTORS_SIZE, "factors are 16 bytes on di
 
 /* Returns the index of a dimension's level among the unpacked levels of a code. */
 static inline size_t
-level_index(const Coder *coder, size_t i)
+level_index(const Quantizer *quantizer, size_t i)
 {
-	return coder->spec.bits == 1 ? i % 8 * (coder->padded / 8) + i / 8 : i;
+	return quantizer->spec.bits == 1 ? i % 8 * (quantizer->padded / 8) + i / 8 : i;
 }
 
 /*
@@ -111,13 +111,13 @@ round_direction(const float *x, int bits, int ntrials, size_t n, uint8_t *u, flo
 
 /*
  * Computes the factors of a vector's code and its levels, one in each byte of u. `bits` may differ
- * from the coder's. x is scratch memory for the padded dimensions.
+ * from the quantizer's. x is scratch memory for the padded dimensions.
  */
 static Factors
-quantize(const Coder *coder, const float *vector, int bits, float *x, uint8_t *u)
+quantize(const Quantizer *quantizer, const float *vector, int bits, float *x, uint8_t *u)
 {
-	size_t dims = (size_t) coder->spec.dims;
-	size_t n = coder->padded;
+	size_t dims = (size_t) quantizer->spec.dims;
+	size_t n = quantizer->padded;
 	Factors factors = {0};
 	double times = 1;
 	double sums[2];
@@ -125,16 +125,16 @@ quantize(const Coder *coder, const float *vector, int bits, float *x, uint8_t *u
 	double length;
 	double radius;
 
-	if (coder->spec.metric == METRIC_COSINE)
+	if (quantizer->spec.metric == METRIC_COSINE)
 	{
 		length = distance_length(vector, dims);
 		times = length > 0 ? 1 / length : 0;
 	}
-	distance->residual(x, vector, times, coder->centroid, 1, dims, sums);
+	distance->residual(x, vector, times, quantizer->centroid, 1, dims, sums);
 	length = sqrt(sums[0]);
 	radius = fmin(length, LONGEST);
 	factors.radius = (float) radius;
-	factors.add = code_clamp(coder->spec.metric == METRIC_L2 ? radius * radius : -sums[1]);
+	factors.add = code_clamp(quantizer->spec.metric == METRIC_L2 ? radius * radius : -sums[1]);
 	if (length <= 0)
 	{
 		/* 0 also for codes with less than 1 bit: they have no center */
@@ -142,52 +142,52 @@ quantize(const Coder *coder, const float *vector, int bits, float *x, uint8_t *u
 		return factors;
 	}
 
-	distance->residual(x, vector, times, coder->centroid, 1 / length, dims, sums);
+	distance->residual(x, vector, times, quantizer->centroid, 1 / length, dims, sums);
 	memset(x + dims, 0, (n - dims) * sizeof(float));
-	rotation_apply(coder->signs, x, n);
+	rotation_apply(quantizer->signs, x, n);
 	if (bits < 1)
-		groups_pack(x, bits, n, u, products);
+		pq_pack(x, bits, n, u, products);
 	else
-		round_direction(x, bits, bits == coder->spec.bits ? WIDTH_TRIALS : 1, n, u, products);
+		round_direction(x, bits, bits == quantizer->spec.bits ? WIDTH_TRIALS : 1, n, u, products);
 	factors.rescale = (float) (radius / products[1]);
 	/* 1 / f^2 - 1 */
 	sums[0] = products[0] / ((double) products[1] * products[1]) - 1;
 	factors.error = sums[0] > 0 ? (float) (radius * sqrt(sums[0] / (double) (n - 1))) : 0;
-	if (coder->spec.bits == 1)
+	if (quantizer->spec.bits == 1)
 	{
 		memcpy(x, u, n);
 		for (size_t i = 0; i < n; i++)
-			u[level_index(coder, i)] = ((uint8_t *) x)[i];
+			u[level_index(quantizer, i)] = ((uint8_t *) x)[i];
 	}
 	return factors;
 }
 
 static void
-rotated_encode(const Coder *coder, const float *vector, void *code, void *scratch)
+rabitq_encode(const Quantizer *quantizer, const float *vector, void *code, void *scratch)
 {
-	size_t n = coder->padded;
+	size_t n = quantizer->padded;
 	float *x = scratch;
 	uint8_t *u = (uint8_t *) (x + n);
-	Factors factors = quantize(coder, vector, coder->spec.bits, x, u);
+	Factors factors = quantize(quantizer, vector, quantizer->spec.bits, x, u);
 
-	if (coder->spec.bits == 1)
+	if (quantizer->spec.bits == 1)
 	{
 		factors.error = 0;
 		for (size_t i = 0; i < n; i++)
 			factors.error += u[i];
 	}
-	memset(code, 0, coder->size);
+	memset(code, 0, quantizer->size);
 	memcpy(code, &factors, sizeof(factors));
-	if (coder->spec.bits < 1)
-		memcpy((uint8_t *) code + sizeof(factors), u, groups_size(coder->spec.bits, n));
+	if (quantizer->spec.bits < 1)
+		memcpy((uint8_t *) code + sizeof(factors), u, pq_size(quantizer->spec.bits, n));
 	else
-		distance->pack(u, (uint8_t *) code + sizeof(factors), coder->spec.bits, n);
+		distance->pack(u, (uint8_t *) code + sizeof(factors), quantizer->spec.bits, n);
 }
 
 static void
-rotated_decode(const Coder *coder, const void *code, float *vector, void *scratch)
+rabitq_decode(const Quantizer *quantizer, const void *code, float *vector, void *scratch)
 {
-	size_t n = coder->padded;
+	size_t n = quantizer->padded;
 	float *x = scratch;
 	uint8_t *u = (uint8_t *) (x + n);
 	Factors factors;
@@ -195,25 +195,25 @@ rotated_decode(const Coder *coder, const void *code, float *vector, void *scratc
 	double scale;
 
 	memcpy(&factors, code, sizeof(factors));
-	if (coder->spec.bits < 1)
-		groups_unpack((const uint8_t *) code + sizeof(factors), coder->spec.bits, n, (int8_t *) u);
+	if (quantizer->spec.bits < 1)
+		pq_unpack((const uint8_t *) code + sizeof(factors), quantizer->spec.bits, n, (int8_t *) u);
 	else
-		distance->unpack((const uint8_t *) code + sizeof(factors), u, coder->spec.bits, n);
+		distance->unpack((const uint8_t *) code + sizeof(factors), u, quantizer->spec.bits, n);
 	for (size_t i = 0; i < n; i++)
 	{
-		x[i] = coder->spec.bits < 1
-				   ? (float) ((int8_t *) u)[i]
-				   : (float) u[level_index(coder, i)] - code_widths[coder->spec.bits].center;
+		x[i] = quantizer->spec.bits < 1 ? (float) ((int8_t *) u)[i]
+										: (float) u[level_index(quantizer, i)] -
+											  code_widths[quantizer->spec.bits].center;
 		square += x[i] * x[i];
 	}
-	rotation_undo(coder->signs, x, n);
+	rotation_undo(quantizer->signs, x, n);
 
 	/* scale the levels so that x becomes the projection of the residual on x */
 	scale = factors.rescale > 0
 				? (double) factors.radius / factors.rescale * factors.radius / square
 				: 0;
-	for (size_t i = 0; i < (size_t) coder->spec.dims; i++)
-		vector[i] = code_clamp(coder->centroid[i] + scale * x[i]);
+	for (size_t i = 0; i < (size_t) quantizer->spec.dims; i++)
+		vector[i] = code_clamp(quantizer->centroid[i] + scale * x[i]);
 }
 
 /*
@@ -221,63 +221,63 @@ rotated_decode(const Coder *coder, const void *code, float *vector, void *scratc
  * factors.
  */
 static double
-error_of(const Coder *coder, const Factors *factors)
+error_of(const Quantizer *quantizer, const Factors *factors)
 {
 	double rest;
 
-	if (coder->spec.bits != 1)
+	if (quantizer->spec.bits != 1)
 		return factors->error;
-	rest = 0.25 * (double) coder->padded * factors->rescale * factors->rescale -
+	rest = 0.25 * (double) quantizer->padded * factors->rescale * factors->rescale -
 		   (double) factors->radius * factors->radius;
-	return rest > 0 ? sqrt(rest / (double) (coder->padded - 1)) : 0;
+	return rest > 0 ? sqrt(rest / (double) (quantizer->padded - 1)) : 0;
 }
 
 /*
  * Fills in a query from the factors and levels of a code. Its number of bits may differ from the
- * coder's.
+ * quantizer's.
  */
 static void
 query_levels(CodeQuery *query, const Factors *factors, double error, const uint8_t *levels,
 			 int bits)
 {
-	const Coder *coder = query->coder;
-	int32_t sum = distance->center(levels, query->data, bits, coder->padded);
+	const Quantizer *quantizer = query->quantizer;
+	int32_t sum = distance->center(levels, query->data, bits, quantizer->padded);
 
 	query->radius = factors->radius;
 	query->error = (float) error;
-	query->add = factors->add - coder->centroid_square;
-	if (coder->spec.metric == METRIC_COSINE)
+	query->add = factors->add - quantizer->centroid_square;
+	if (quantizer->spec.metric == METRIC_COSINE)
 		query->add += 1;
 	/* center() doubles levels of less than 8 bits */
 	query->is_signs = bits == 1;
-	query->scale = bits == 1   ? 2.0f / (float) coder->padded
+	query->scale = bits == 1   ? 2.0f / (float) quantizer->padded
 				   : bits == 8 ? factors->rescale
 							   : 0.5f * factors->rescale;
-	query->offset = coder->spec.bits < 1
+	query->offset = quantizer->spec.bits < 1
 						? 0
-						: -code_widths[coder->spec.bits].center * (float) sum * query->scale;
+						: -code_widths[quantizer->spec.bits].center * (float) sum * query->scale;
 }
 
 static void
-rotated_query(CodeQuery *query, const float *vector, void *scratch)
+rabitq_query(CodeQuery *query, const float *vector, void *scratch)
 {
 	float *x = scratch;
-	uint8_t *u = (uint8_t *) (x + query->coder->padded);
-	Factors factors = quantize(query->coder, vector, 8, x, u);
+	uint8_t *u = (uint8_t *) (x + query->quantizer->padded);
+	Factors factors = quantize(query->quantizer, vector, 8, x, u);
 
 	query_levels(query, &factors, factors.error, u, 8);
 }
 
 static void
-rotated_query_code(CodeQuery *query, const void *code, void *scratch)
+rabitq_query_code(CodeQuery *query, const void *code, void *scratch)
 {
-	const Coder *coder = query->coder;
+	const Quantizer *quantizer = query->quantizer;
 	Factors factors;
 
 	(void) scratch;
 	memcpy(&factors, code, sizeof(factors));
-	query_levels(query, &factors, error_of(coder, &factors),
-				 (const uint8_t *) code + sizeof(factors), coder->spec.bits);
+	query_levels(query, &factors, error_of(quantizer, &factors),
+				 (const uint8_t *) code + sizeof(factors), quantizer->spec.bits);
 }
 
 /* Returns sin(pi / 2 * x) for x within [-1, 1]. The error is at most 2e-6, and 0 at both ends. */
@@ -297,10 +297,10 @@ quarter_sine(float x)
 static inline float
 levels_product(const CodeQuery *query, const void *code)
 {
-	const Coder *coder = query->coder;
+	const Quantizer *quantizer = query->quantizer;
 	const uint8_t *levels = (const uint8_t *) code + sizeof(Factors);
 
-	return (float) distance->dot(levels, query->data, coder->spec.bits, coder->padded);
+	return (float) distance->dot(levels, query->data, quantizer->spec.bits, quantizer->padded);
 }
 
 /* Returns the estimated product of two residuals, from that of their levels. */
@@ -324,11 +324,11 @@ residual_product(const CodeQuery *query, const Factors *factors, float levels)
 static double
 product_error(const CodeQuery *query, const Factors *factors, double p)
 {
-	const Coder *coder = query->coder;
+	const Quantizer *quantizer = query->quantizer;
 	double radius = factors->radius;
 	double other = query->radius;
-	double error = error_of(coder, factors);
-	double spread = error * error * (double) (coder->padded - 1); /* r^2 (1 / f^2 - 1) */
+	double error = error_of(quantizer, factors);
+	double spread = error * error * (double) (quantizer->padded - 1); /* r^2 (1 / f^2 - 1) */
 	double product = fabs(p) - error * other;
 	double cosine = 0;
 	double angle;
@@ -345,8 +345,8 @@ product_error(const CodeQuery *query, const Factors *factors, double p)
 			sqrt(error * error * other * other * angle +
 				 (double) query->error * query->error * (radius * radius * angle + spread));
 	/* a rotation of few dimensions spreads rounding errors less evenly than the variance assumes */
-	if (coder->spec.dims < CODE_FEW_DIMS)
-		bound *= sqrt(CODE_FEW_DIMS / (double) coder->spec.dims);
+	if (quantizer->spec.dims < CODE_FEW_DIMS)
+		bound *= sqrt(CODE_FEW_DIMS / (double) quantizer->spec.dims);
 	return bound;
 }
 
@@ -357,7 +357,7 @@ product_error(const CodeQuery *query, const Factors *factors, double p)
 static float
 distance_bound(const CodeQuery *query, const Factors *factors, double p, double d)
 {
-	bool is_l2 = query->coder->spec.metric == METRIC_L2;
+	bool is_l2 = query->quantizer->spec.metric == METRIC_L2;
 	double radius = factors->radius;
 	double other = query->radius;
 	double terms =
@@ -368,10 +368,9 @@ distance_bound(const CodeQuery *query, const Factors *factors, double p, double 
 }
 
 static void
-rotated_distances(const CodeQuery *query, const void *const *codes, int n, float *dist,
-				  float *bound)
+rabitq_distances(const CodeQuery *query, const void *const *codes, int n, float *dist, float *bound)
 {
-	bool is_l2 = query->coder->spec.metric == METRIC_L2;
+	bool is_l2 = query->quantizer->spec.metric == METRIC_L2;
 	double radius = query->radius;
 
 	/* a loop of its own, so that the CPU can overlap the calls */
@@ -400,7 +399,7 @@ rotated_distances(const CodeQuery *query, const void *const *codes, int n, float
  * for all metrics.
  */
 static bool
-rotated_within_error(const CodeQuery *query, const void *code)
+rabitq_within_error(const CodeQuery *query, const void *code)
 {
 	Factors factors;
 	double p;
@@ -412,11 +411,11 @@ rotated_within_error(const CodeQuery *query, const void *code)
 		   2 * product_error(query, &factors, p);
 }
 
-const CodeFamily code_rotated = {
-	.encode = rotated_encode,
-	.decode = rotated_decode,
-	.query = rotated_query,
-	.query_code = rotated_query_code,
-	.distances = rotated_distances,
-	.within_error = rotated_within_error,
+const CodeFamily rabitq_family = {
+	.encode = rabitq_encode,
+	.decode = rabitq_decode,
+	.query = rabitq_query,
+	.query_code = rabitq_query_code,
+	.distances = rabitq_distances,
+	.within_error = rabitq_within_error,
 };

@@ -124,41 +124,41 @@ line_fit(const float *v, size_t n, int bits, uint8_t *u)
 }
 
 static void
-scalar_encode(const Coder *coder, const float *vector, void *code, void *scratch)
+scalar_encode(const Quantizer *quantizer, const float *vector, void *code, void *scratch)
 {
-	size_t dims = (size_t) coder->spec.dims;
-	int bits = coder->spec.bits;
+	size_t dims = (size_t) quantizer->spec.dims;
+	int bits = quantizer->spec.bits;
 	uint8_t *u = scratch;
 	uint8_t *packed = (uint8_t *) code + sizeof(ScalarFactors);
 	ScalarFactors line;
 
 	line = line_fit(vector, dims, bits, u);
-	memset(u + dims, 0, coder->padded - dims);
-	memset(code, 0, coder->size);
+	memset(u + dims, 0, quantizer->padded - dims);
+	memset(code, 0, quantizer->size);
 	memcpy(code, &line, sizeof(line));
-	distance->pack(u, packed, bits, bits == 8 ? dims : coder->padded);
+	distance->pack(u, packed, bits, bits == 8 ? dims : quantizer->padded);
 }
 
 /* Returns the levels of a code, one in each byte. Unpacks them to `u` unless they have 8 bits. */
 static const uint8_t *
-scalar_levels(const Coder *coder, const void *code, uint8_t *u)
+scalar_levels(const Quantizer *quantizer, const void *code, uint8_t *u)
 {
 	const uint8_t *packed = (const uint8_t *) code + sizeof(ScalarFactors);
 
-	if (coder->spec.bits == 8)
+	if (quantizer->spec.bits == 8)
 		return packed;
-	distance->unpack(packed, u, coder->spec.bits, coder->padded);
+	distance->unpack(packed, u, quantizer->spec.bits, quantizer->padded);
 	return u;
 }
 
 static void
-scalar_decode(const Coder *coder, const void *code, float *vector, void *scratch)
+scalar_decode(const Quantizer *quantizer, const void *code, float *vector, void *scratch)
 {
-	const uint8_t *u = scalar_levels(coder, code, scratch);
+	const uint8_t *u = scalar_levels(quantizer, code, scratch);
 	ScalarFactors line;
 
 	memcpy(&line, code, sizeof(line));
-	distance->line_values(u, line.lo, line.step, (size_t) coder->spec.dims, vector);
+	distance->line_values(u, line.lo, line.step, (size_t) quantizer->spec.dims, vector);
 }
 
 /*
@@ -188,10 +188,11 @@ scalar_bound(const CodeQuery *query, const ScalarFactors *line, double estimate)
 static float
 scalar_distance(const CodeQuery *query, const void *code, float *bound)
 {
-	const Coder *coder = query->coder;
-	size_t dims = (size_t) coder->spec.dims;
+	const Quantizer *quantizer = query->quantizer;
+	size_t dims = (size_t) quantizer->spec.dims;
 	const float *q = query->data;
-	const uint8_t *u = scalar_levels(coder, code, (uint8_t *) query->data + dims * sizeof(float));
+	const uint8_t *u =
+		scalar_levels(quantizer, code, (uint8_t *) query->data + dims * sizeof(float));
 	ScalarFactors line;
 	double d;
 
@@ -220,7 +221,7 @@ static void
 scalar_query(CodeQuery *query, const float *vector, void *scratch)
 {
 	(void) scratch;
-	memcpy(query->data, vector, (size_t) query->coder->spec.dims * sizeof(float));
+	memcpy(query->data, vector, (size_t) query->quantizer->spec.dims * sizeof(float));
 }
 
 static void
@@ -229,7 +230,7 @@ scalar_query_code(CodeQuery *query, const void *code, void *scratch)
 	ScalarFactors line;
 
 	memcpy(&line, code, sizeof(line));
-	scalar_decode(query->coder, code, query->data, scratch);
+	scalar_decode(query->quantizer, code, query->data, scratch);
 	query->error = line.absolute;
 	query->norm = line.norm;
 }
@@ -243,7 +244,7 @@ scalar_within_error(const CodeQuery *query, const void *code)
 	return dist <= bound;
 }
 
-const CodeFamily code_scalar = {
+const CodeFamily scalar_family = {
 	.encode = scalar_encode,
 	.decode = scalar_decode,
 	.query = scalar_query,

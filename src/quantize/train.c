@@ -4,7 +4,7 @@
  * Codes are made from the difference between a vector and the centroid, so the centroid has to be
  * close to the vectors. A single outlier at 10^7 would move the mean of a thousand vectors so far
  * away that their differences, and so their codes, would be nearly equal. So outliers are removed
- * from the sample first. They are recognised by their distance from the median of every dimension,
+ * from the sample first. They are recognized by their distance from the median of every dimension,
  * which a minority cannot move. The unit of that distance is the radius that contains four fifths
  * of the sample.
  *
@@ -36,7 +36,7 @@
 #define TRAIN_CHUNK 64
 
 bool
-code_normalise(float *vector, size_t n)
+code_normalize(float *vector, size_t n)
 {
 	double length = distance_length(vector, n);
 
@@ -120,7 +120,7 @@ swap_vectors(float *a, float *b, size_t dims)
 }
 
 size_t
-code_ordinary(float *sample, size_t n, size_t dims, float *center)
+code_remove_outliers(float *sample, size_t n, size_t dims, float *center)
 {
 	size_t nordinary = 0;
 	double most;
@@ -158,7 +158,7 @@ code_train(const CodeSpec *spec, uint64_t seed, const float *sample, size_t n, v
 	double sums[TRAIN_CHUNK];
 
 	store_le(params, seed, CODE_SEED_SIZE);
-	if (!code_metrics[spec->metric].has_centroid)
+	if (!code_metric(spec->metric)->has_centroid)
 		return;
 	for (size_t done = 0; done < dims; done += TRAIN_CHUNK)
 	{

@@ -82,9 +82,10 @@ square_between(const float *a, double times, const float *b, size_t n)
 }
 
 bool
-code_is_of(const Coder *coder, const CodeComparison *comparison, const void *code, void *scratch)
+code_matches_vector(const Quantizer *quantizer, const CodeComparison *comparison, const void *code,
+					void *scratch)
 {
-	const CodeSpec *spec = &coder->spec;
+	const CodeSpec *spec = &quantizer->spec;
 	size_t dims = (size_t) spec->dims;
 	const float *vector = comparison->vector;
 	const void *expected = comparison->expected;
@@ -97,19 +98,19 @@ code_is_of(const Coder *coder, const CodeComparison *comparison, const void *cod
 	double error;
 	float factors[FACTORS];
 
-	if (memcmp(code, expected, coder->size) == 0)
+	if (memcmp(code, expected, quantizer->size) == 0)
 		return true;
-	if (code_metrics[spec->metric].is_binary)
+	if (code_metric(spec->metric)->is_binary)
 		return false;
-	if (coder->family == &code_rotated && spec->metric == METRIC_COSINE && length > 0)
+	if (quantizer->family == &rabitq_family && spec->metric == METRIC_COSINE && length > 0)
 	{
 		/* codes are made from the vector scaled to length 1 */
 		times = 1 / length;
 		length = 1;
 	}
-	length += sqrt(coder->centroid_square);
+	length += sqrt(quantizer->centroid_square);
 	rounding = (comparison->rough ? ROUGH_ROUNDING : ROUNDING) * length;
-	if (coder->family == &code_copy)
+	if (quantizer->family == &exact_family)
 	{
 		/* decoding does not use the inverse length, which precedes the elements */
 		size_t at = code_head_size(spec) - sizeof(float);
@@ -119,7 +120,7 @@ code_is_of(const Coder *coder, const CodeComparison *comparison, const void *cod
 						   &(Tolerance){ROUNDING, 0}, 1))
 			return false;
 	}
-	else if (coder->family == &code_scalar)
+	else if (quantizer->family == &scalar_family)
 	{
 		memcpy(factors, expected, sizeof(factors));
 		step = factors[1];
@@ -134,19 +135,20 @@ code_is_of(const Coder *coder, const CodeComparison *comparison, const void *cod
 	else
 	{
 		memcpy(factors, expected, sizeof(factors));
-		step = STEP * factors[2] / sqrt((double) coder->padded) /
+		step = STEP * factors[2] / sqrt((double) quantizer->padded) /
 			   (spec->bits < 1 ? 1 : 1 << spec->bits);
-		if (!factors_agree(code, expected,
-						   (Tolerance[]){{0, 2 * rounding * length},
-										 {GRID_SHARE, 0},
-										 {0, rounding},
-										 {share, (step + rounding) / sqrt((double) coder->padded)}},
-						   FACTORS))
+		if (!factors_agree(
+				code, expected,
+				(Tolerance[]){{0, 2 * rounding * length},
+							  {GRID_SHARE, 0},
+							  {0, rounding},
+							  {share, (step + rounding) / sqrt((double) quantizer->padded)}},
+				FACTORS))
 			return false;
 	}
-	coder_decode(coder, expected, comparison->decoded, scratch);
+	quantizer_decode(quantizer, expected, comparison->decoded, scratch);
 	error = square_between(vector, times, comparison->decoded, dims);
-	coder_decode(coder, code, comparison->decoded, scratch);
+	quantizer_decode(quantizer, code, comparison->decoded, scratch);
 	/* an error in one dimension adds to the square of the distance */
 	return sqrt(square_between(vector, times, comparison->decoded, dims)) <=
 		   sqrt(error * (1 + error_share) + step * step) + rounding;

@@ -31,7 +31,7 @@ typedef struct CodeWidth
 	/*
 	 * Number of candidates that a search of a graph queues in addition to the rows that it may
 	 * return; with less than 4 bits, in addition to its pool. The coarser the codes, the farther
-	 * down their order a true neighbour may be.
+	 * down their order a true neighbor may be.
 	 */
 	int runners_up;
 } CodeWidth;

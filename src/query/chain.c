@@ -117,7 +117,7 @@ distance_call(Node *expr, DistanceCall *call)
 		return false;
 	function = function_of(expr, &args);
 	if (!OidIsValid(function) || list_length(args) != 2 ||
-		!own_function(function, &call->function) || call->function.role == OWN_SUPPORT)
+		!catalog_function(function, &call->function) || call->function.role == FUNCTION_SUPPORT)
 		return false;
 	call->left = linitial(args);
 	call->right = lsecond(args);
@@ -171,7 +171,7 @@ find_function_step(Oid function, List *args, Step *step)
 	step->operand = NULL;
 	if (list_length(args) == 1)
 		return linitial(args);
-	if (is_fixed(lsecond(args)))
+	if (expr_is_fixed(lsecond(args)))
 	{
 		step->operand =
 			function == F_NUMERIC_NUMERIC_INT4 ? digits_of_typmod(lsecond(args)) : lsecond(args);
@@ -179,7 +179,7 @@ find_function_step(Oid function, List *args, Step *step)
 	}
 	step->kind = found->swapped;
 	step->operand = linitial(args);
-	return found->swapped != STEP_CAST && is_fixed(step->operand) ? lsecond(args) : NULL;
+	return found->swapped != STEP_CAST && expr_is_fixed(step->operand) ? lsecond(args) : NULL;
 }
 
 /*
@@ -192,11 +192,11 @@ find_minmax_step(MinMaxExpr *expr, Step *step)
 	Node *first = linitial(expr->args);
 	Node *second = llast(expr->args);
 
-	if (list_length(expr->args) != 2 || is_fixed(first) == is_fixed(second))
+	if (list_length(expr->args) != 2 || expr_is_fixed(first) == expr_is_fixed(second))
 		return NULL;
 	step->kind = expr->op == IS_GREATEST ? STEP_GREATEST : STEP_LEAST;
-	step->operand = is_fixed(first) ? first : second;
-	return is_fixed(first) ? second : first;
+	step->operand = expr_is_fixed(first) ? first : second;
+	return expr_is_fixed(first) ? second : first;
 }
 
 /* Fills *step from coalesce(x, c). Returns x, or NULL if the arguments are others. */
@@ -206,7 +206,7 @@ find_coalesce_step(CoalesceExpr *expr, Step *step)
 	/* coalesce(x, NULL), which the planner has simplified */
 	if (list_length(expr->args) == 1)
 		step->kind = STEP_CAST;
-	else if (list_length(expr->args) == 2 && is_fixed(lsecond(expr->args)))
+	else if (list_length(expr->args) == 2 && expr_is_fixed(lsecond(expr->args)))
 		step->kind = STEP_COALESCE;
 	else
 		return NULL;
@@ -248,7 +248,7 @@ chain_find(Node *expr, Chain *chain)
 		expr = find_step(expr, &chain->steps[chain->nsteps]);
 		chain->steps[chain->nsteps++].source = expr;
 	}
-	if (expr != NULL && chain->call.function.role == OWN_SIMILARITY)
+	if (expr != NULL && chain->call.function.role == FUNCTION_SIMILARITY)
 		chain->steps[chain->nsteps++] =
 			(Step){.kind = STEP_NEGATE, .source = expr, .type = FLOAT8OID};
 	Assert(chain->nsteps <= CHAIN_MAX_STEPS);
@@ -269,13 +269,13 @@ find_distance(Node *expr, void *in_queries)
 }
 
 bool
-has_distance(Node *expr)
+expr_has_distance(Node *expr)
 {
 	return find_distance(expr, NULL);
 }
 
 bool
-query_has_distance(Query *query)
+chain_in_query(Query *query)
 {
 	return find_distance((Node *) query, query);
 }
@@ -305,7 +305,7 @@ chain_constants(const Chain *chain, double *operands)
 	Assert(chain->nsteps >= 0 && chain->nsteps <= CHAIN_MAX_STEPS);
 	for (int i = 0; i < chain->nsteps; i++)
 	{
-		const Const *constant = literal_number(chain->steps[i].operand);
+		const Const *constant = expr_literal_number(chain->steps[i].operand);
 
 		operands[i] = NAN;
 		if (constant != NULL)
@@ -334,7 +334,7 @@ bound_find(Node *condition, Bound *bound)
 	if (!is_number(exprType(side)) || !is_number(exprType(bound->value)))
 		return false;
 	/* The operator family of float4 and float8 is the same, so mixed comparisons are found, too. */
-	strategy = get_op_opfamily_strategy(op->opno, default_order(side));
+	strategy = get_op_opfamily_strategy(op->opno, expr_default_order(side));
 	if (strategy == InvalidStrategy || strategy == BTEqualStrategyNumber)
 		return false;
 	bound->is_less = strategy < BTEqualStrategyNumber;

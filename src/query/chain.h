@@ -29,7 +29,7 @@
 /* A call of one of the extension's distance or similarity functions, directly or by an operator. */
 typedef struct DistanceCall
 {
-	OwnFunction function;
+	VectorFunction function;
 	Node *left;
 	Node *right;
 	Oid collation;
@@ -121,9 +121,9 @@ extern bool same_distance(const DistanceCall *a, const DistanceCall *b);
 extern bool chain_find(Node *expr, Chain *chain);
 
 /* Returns true if an expression contains a call of a distance or similarity at any depth. */
-extern bool has_distance(Node *expr);
+extern bool expr_has_distance(Node *expr);
 /* The same for a query, including its subqueries. */
-extern bool query_has_distance(Query *query);
+extern bool chain_in_query(Query *query);
 
 /*
  * Returns an operand's value as a float8, with INFINITY for NaN. Returns NaN, which stands for an

@@ -124,7 +124,7 @@ follow_limits(const Step *step, double c, Shape *shape)
 bool
 chain_shape(const Chain *chain, const double *operands, Shape *shape)
 {
-	const CodeMetricFacts *metric = &code_metrics[chain->call.function.element->metric];
+	const MetricProperties *metric = code_metric(chain->call.function.element->metric);
 
 	*shape = (Shape){.least = metric->least, .greatest = metric->greatest, .nulls = NULLS_STAY};
 	for (int i = chain->nsteps - 1; i >= 0; i--)
@@ -230,7 +230,7 @@ value_at(int64 position)
 double
 chain_farthest(const Chain *chain, const double *operands, bool is_less, double bound)
 {
-	const CodeMetricFacts *metric = &code_metrics[chain->call.function.element->metric];
+	const MetricProperties *metric = code_metric(chain->call.function.element->metric);
 	Shape shape;
 	int64 near;
 	int64 far;

@@ -68,7 +68,7 @@ match_call(CutoffClause *clause, const OpExpr *ordering, PlanState *parent)
 		return false;
 	if (equal(other, order.right))
 		return true;
-	if (!is_fixed(other))
+	if (!expr_is_fixed(other))
 		return false;
 	clause->query = ExecInitExpr((Expr *) other, parent);
 	return true;
@@ -81,7 +81,7 @@ match_clause(Node *expr, const OpExpr *ordering, PlanState *parent)
 	CutoffClause *clause = palloc0(sizeof(CutoffClause));
 	const Chain *chain = &clause->bound.chain;
 
-	if (!bound_find(expr, &clause->bound) || !is_fixed(clause->bound.value) ||
+	if (!bound_find(expr, &clause->bound) || !expr_is_fixed(clause->bound.value) ||
 		!match_call(clause, ordering, parent))
 		return NULL;
 	clause->value = ExecInitExpr((Expr *) clause->bound.value, parent);

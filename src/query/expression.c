@@ -19,7 +19,7 @@
 #include "utils/typcache.h"
 
 bool
-is_fixed(Node *expr)
+expr_is_fixed(Node *expr)
 {
 	return !contain_var_clause(expr) && !contain_volatile_functions(expr) &&
 		   !contain_subplans(expr);
@@ -34,9 +34,9 @@ is_any_var(Node *expr, void *arg)
 }
 
 bool
-is_constant(Node *expr)
+expr_is_constant(Node *expr)
 {
-	return is_fixed(expr) && !is_any_var(expr, NULL);
+	return expr_is_fixed(expr) && !is_any_var(expr, NULL);
 }
 
 static bool
@@ -64,7 +64,7 @@ find_user_code(Node *expr, void *arg)
 }
 
 bool
-calls_user_code(Node *expr)
+expr_calls_user_code(Node *expr)
 {
 	return find_user_code(expr, NULL);
 }
@@ -100,13 +100,13 @@ find_forward_function(Node *expr, void *arg)
 }
 
 bool
-has_forward_window_function(Node *expr)
+expr_has_forward_window_function(Node *expr)
 {
 	return find_forward_function(expr, NULL);
 }
 
 const Const *
-literal_number(const Node *expr)
+expr_literal_number(const Node *expr)
 {
 	const FuncExpr *cast = (const FuncExpr *) expr;
 
@@ -120,33 +120,33 @@ literal_number(const Node *expr)
 }
 
 Oid
-default_order(Node *expr)
+expr_default_order(Node *expr)
 {
 	return lookup_type_cache(exprType(expr), TYPECACHE_BTREE_OPFAMILY)->btree_opf;
 }
 
 Node *
-int8_const(int64 value)
+expr_int8(int64 value)
 {
 	return (Node *) makeConst(INT8OID, -1, InvalidOid, sizeof(int64), Int64GetDatum(value), false,
 							  FLOAT8PASSBYVAL);
 }
 
 Node *
-minmax(MinMaxOp op, Node *value, int64 limit)
+expr_minmax(MinMaxOp op, Node *value, int64 limit)
 {
 	MinMaxExpr *expr = makeNode(MinMaxExpr);
 
 	Assert(exprType(value) == INT8OID);
 	expr->minmaxtype = INT8OID;
 	expr->op = op;
-	expr->args = list_make2(copyObject(value), int8_const(limit));
+	expr->args = list_make2(copyObject(value), expr_int8(limit));
 	expr->location = -1;
 	return (Node *) expr;
 }
 
 Node *
-make_plus(Node *a, Node *b)
+expr_plus(Node *a, Node *b)
 {
 	Oid type = exprType(b);
 	Oid opno = OpernameGetOprid(list_make2(makeString("pg_catalog"), makeString("+")),

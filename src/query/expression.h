@@ -12,34 +12,34 @@
  * Returns true if an expression has the same value for all rows of a scan and can be evaluated at
  * any time: it has no columns of its own query level, volatile functions or subqueries.
  */
-extern bool is_fixed(Node *expr);
-/* Returns true if is_fixed(), and if the expression has no columns of outer queries either. */
-extern bool is_constant(Node *expr);
+extern bool expr_is_fixed(Node *expr);
+/* Returns true if expr_is_fixed(), and if the expression has no columns of outer queries either. */
+extern bool expr_is_constant(Node *expr);
 /*
  * Returns true if an expression calls a function that is not written in C, or checks a domain.
  * Such code can pass its arguments to the session's user, for example by way of search_path.
  */
-extern bool calls_user_code(Node *expr);
+extern bool expr_calls_user_code(Node *expr);
 /*
  * Returns true if an expression has a window function that depends on later rows, such as ntile().
  */
-extern bool has_forward_window_function(Node *expr);
+extern bool expr_has_forward_window_function(Node *expr);
 /*
  * Returns the constant of a literal, also if the parser has cast it to a wider type. Returns NULL
  * for null and for other expressions. Evaluates nothing.
  */
-extern const Const *literal_number(const Node *expr);
+extern const Const *expr_literal_number(const Node *expr);
 /*
  * Returns the btree operator family that ORDER BY uses by default for an expression's type, or
  * InvalidOid if the type has none.
  */
-extern Oid default_order(Node *expr);
+extern Oid expr_default_order(Node *expr);
 /* Returns a constant of type int8. */
-extern Node *int8_const(int64 value);
+extern Node *expr_int8(int64 value);
 /* Returns greatest(value, limit) or least(value, limit), of type int8. A null value is ignored. */
-extern Node *minmax(MinMaxOp op, Node *value, int64 limit);
+extern Node *expr_minmax(MinMaxOp op, Node *value, int64 limit);
 
 /* Returns the expression `a + b`, or `+ b` if a is NULL. */
-extern Node *make_plus(Node *a, Node *b);
+extern Node *expr_plus(Node *a, Node *b);
 
 #endif /* HNSWC_EXPRESSION_H */

@@ -49,7 +49,7 @@ strip_relabels(Node *node)
 static Included
 included_open(Relation index, Index relid)
 {
-	Included included = {included_columns_open(index, index_vector_column(index)), relid};
+	Included included = {included_columns_open(index, element_column(index)), relid};
 	List *expressions = RelationGetIndexExpressions(index);
 	int nexpressions = 0;
 
@@ -143,7 +143,7 @@ are_comparable(Oid column, Oid value)
  * is so unless the hash was computed with the same collation.
  */
 static bool
-test_hash(const IncludedColumn *column, const Comparison *comparison, IncludedTest *test)
+test_hash(const IncludedColumn *column, const Comparison *comparison, IncludedQual *test)
 {
 	Oid family = lookup_type_cache(column->type, TYPECACHE_HASH_OPFAMILY)->hash_opf;
 
@@ -166,7 +166,7 @@ test_hash(const IncludedColumn *column, const Comparison *comparison, IncludedTe
  * cannot be tested.
  */
 static bool
-test_value(const IncludedColumn *column, const Comparison *comparison, IncludedTest *test)
+test_value(const IncludedColumn *column, const Comparison *comparison, IncludedQual *test)
 {
 	Oid family = lookup_type_cache(column->type, TYPECACHE_BTREE_OPFAMILY)->btree_opf;
 	bool only_equality = column->type == UUIDOID || type_is_enum(column->type);
@@ -189,12 +189,12 @@ test_value(const IncludedColumn *column, const Comparison *comparison, IncludedT
 }
 
 static bool
-test_comparison(const Included *included, const Comparison *comparison, IncludedTest *test)
+test_comparison(const Included *included, const Comparison *comparison, IncludedQual *test)
 {
 	const IncludedColumn *column = &included->columns->columns[test->column];
 	Oid left;
 
-	if (!is_fixed(comparison->value))
+	if (!expr_is_fixed(comparison->value))
 		return false;
 	op_input_types(comparison->opno, &left, &test->value_type);
 	test->value = (Expr *) comparison->value;
@@ -208,7 +208,7 @@ test_comparison(const Included *included, const Comparison *comparison, Included
 
 /* Fills *test for a condition. Returns false if the index cannot test it. */
 static bool
-find_test(Included *included, Node *condition, IncludedTest *test)
+find_test(Included *included, Node *condition, IncludedQual *test)
 {
 	Comparison comparison;
 	bool is_null_test = IsA(condition, NullTest) && !((NullTest *) condition)->argisrow;
@@ -234,27 +234,27 @@ find_test(Included *included, Node *condition, IncludedTest *test)
 }
 
 bool
-included_tests_condition(Relation index, Index relid, Node *condition)
+included_quals_condition(Relation index, Index relid, Node *condition)
 {
 	Included included = included_open(index, relid);
-	IncludedTest test;
+	IncludedQual test;
 
 	return find_test(&included, condition, &test);
 }
 
 /* Returns the tests for a node's filter, or NULL if none of its conditions can be tested. */
-static IncludedTests *
+static IncludedQuals *
 find_tests(PlanState *node, Included *included)
 {
-	IncludedTests *tests = palloc0(sizeof(IncludedTests));
+	IncludedQuals *tests = palloc0(sizeof(IncludedQuals));
 	ListCell *cell;
 
 	Assert(node->plan->qual != NIL);
 	tests->node = node;
-	tests->tests = palloc(list_length(node->plan->qual) * sizeof(IncludedTest));
+	tests->tests = palloc(list_length(node->plan->qual) * sizeof(IncludedQual));
 	foreach (cell, node->plan->qual)
 	{
-		IncludedTest *test = &tests->tests[tests->n];
+		IncludedQual *test = &tests->tests[tests->n];
 
 		if (!find_test(included, lfirst(cell), test))
 			continue;
@@ -265,15 +265,15 @@ find_tests(PlanState *node, Included *included)
 	return tests->n > 0 ? tests : NULL;
 }
 
-IncludedTests *
-included_tests_find(PlanState *node, Relation index, const IndexState *state)
+IncludedQuals *
+included_quals_find(PlanState *node, Relation index, const IndexState *state)
 {
-	IncludedTests *tests = NULL;
+	IncludedQuals *tests = NULL;
 	Included included;
 	MemoryContext old;
 
 	if (node == NULL || !IsA(node, IndexScanState) || node->plan->qual == NIL ||
-		index_vector_column(index) + 1 == RelationGetNumberOfAttributes(index))
+		element_column(index) + 1 == RelationGetNumberOfAttributes(index))
 		return NULL;
 	old = MemoryContextSwitchTo(node->state->es_query_cxt);
 	included = included_open(index, ((Scan *) node->plan)->scanrelid);
@@ -298,7 +298,7 @@ compare_numbers(const void *a, const void *b)
 
 /* Converts a value that a column is compared with to an integer. */
 static int64
-value_number(const IncludedTest *test, Datum value)
+value_number(const IncludedQual *test, Datum value)
 {
 	char bytes[sizeof(Datum)];
 
@@ -321,7 +321,7 @@ value_number(const IncludedTest *test, Datum value)
 
 /* Makes a test pass the elements of an array: column = ANY (array). */
 static void
-set_numbers(IncludedTest *test, Datum value)
+set_numbers(IncludedQual *test, Datum value)
 {
 	/* Copy the array: the executor frees the value with the next row. */
 	ArrayType *array = DatumGetArrayTypePCopy(value);
@@ -350,7 +350,7 @@ set_numbers(IncludedTest *test, Datum value)
 
 /* Sets a test's range to the integers that pass `column operator number`. */
 static void
-set_range(IncludedTest *test, int64 number)
+set_range(IncludedQual *test, int64 number)
 {
 	Assert(test->strategy >= BTLessStrategyNumber && test->strategy <= BTGreaterStrategyNumber);
 	Assert(!test->negated || test->strategy == BTEqualStrategyNumber);
@@ -367,11 +367,11 @@ set_range(IncludedTest *test, int64 number)
 }
 
 void
-included_tests_start(IncludedTests *tests)
+included_quals_start(IncludedQuals *tests)
 {
 	for (int i = 0; i < tests->n; i++)
 	{
-		IncludedTest *test = &tests->tests[i];
+		IncludedQual *test = &tests->tests[i];
 		bool isnull;
 		Datum value;
 
@@ -390,7 +390,7 @@ included_tests_start(IncludedTests *tests)
 }
 
 bool
-included_list_has(const IncludedTest *test, int64 number)
+included_list_has(const IncludedQual *test, int64 number)
 {
 	Assert(test->numbers != NULL);
 	return bsearch(&number, test->numbers, test->n, sizeof(int64), compare_numbers) != NULL;

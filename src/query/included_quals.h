@@ -9,8 +9,8 @@
  *
  * Every test has the same form: the column's value, as an integer, is in a range or in a list.
  */
-#ifndef HNSWC_INCLUDED_TESTS_H
-#define HNSWC_INCLUDED_TESTS_H
+#ifndef HNSWC_INCLUDED_QUALS_H
+#define HNSWC_INCLUDED_QUALS_H
 
 #include "postgres.h"
 
@@ -35,7 +35,7 @@ typedef enum IncludedKind
 	INCLUDED_FLOAT8,
 } IncludedKind;
 
-typedef struct IncludedTest
+typedef struct IncludedQual
 {
 	int column;    /* index among the included columns, from 0 */
 	uint16 offset; /* of the column's value, in bytes from the start of the row's included values */
@@ -49,7 +49,7 @@ typedef struct IncludedTest
 	bool negated;
 
 	/*
-	 * The expression that included_tests_start() computes the range or list from. NULL for IS [NOT]
+	 * The expression that included_quals_start() computes the range or list from. NULL for IS [NOT]
 	 * NULL, whose range never changes.
 	 */
 	Expr *value;
@@ -61,33 +61,33 @@ typedef struct IncludedTest
 	IncludedKind value_kind;
 	FmgrInfo *hash; /* the column's hash function; NULL if the index stores the value itself */
 	Oid collation;  /* of the hash */
-} IncludedTest;
+} IncludedQual;
 
-typedef struct IncludedTests
+typedef struct IncludedQuals
 {
 	PlanState *node;
 	int n;
-	IncludedTest *tests;
-} IncludedTests;
+	IncludedQual *tests;
+} IncludedQuals;
 
 /*
  * Returns the tests for the filter of an index scan's node. Returns NULL if there are none, if
  * `node` is NULL or another kind of node, and if the included columns' types have changed since the
  * index was built. The result is allocated for as long as the query runs.
  */
-extern IncludedTests *included_tests_find(PlanState *node, Relation index, const IndexState *state);
+extern IncludedQuals *included_quals_find(PlanState *node, Relation index, const IndexState *state);
 
 /*
  * Evaluates the expressions that columns are compared with. Call it when a scan starts or restarts,
  * in a memory context that lives until the next call.
  */
-extern void included_tests_start(IncludedTests *tests);
+extern void included_quals_start(IncludedQuals *tests);
 
 /*
  * Returns true if scans of the index would test a condition within the index. relid is the table's
  * number in the condition's query. The caller holds a lock on the table.
  */
-extern bool included_tests_condition(Relation index, Index relid, Node *condition);
+extern bool included_quals_condition(Relation index, Index relid, Node *condition);
 
 /*
  * Converts a float to an integer that sorts like it. -0 becomes 0, and NaN is greater than all
@@ -147,18 +147,18 @@ included_number(IncludedKind kind, const char *from)
 }
 
 /* Returns true if a number is in test->numbers, which must not be NULL. */
-extern bool included_list_has(const IncludedTest *test, int64 number);
+extern bool included_list_has(const IncludedQual *test, int64 number);
 
 /*
  * Returns true if a row passes all tests. `values` are its included values, in the form in which
  * index nodes store them.
  */
 static inline bool
-included_tests_pass(const IncludedTests *tests, const char *values)
+included_quals_pass(const IncludedQuals *tests, const char *values)
 {
 	for (int i = 0; i < tests->n; i++)
 	{
-		const IncludedTest *test = &tests->tests[i];
+		const IncludedQual *test = &tests->tests[i];
 		int64 number;
 
 		if (test->null_passes || included_is_null(values, test->column))
@@ -175,4 +175,4 @@ included_tests_pass(const IncludedTests *tests, const char *values)
 	return true;
 }
 
-#endif /* HNSWC_INCLUDED_TESTS_H */
+#endif /* HNSWC_INCLUDED_QUALS_H */

@@ -19,7 +19,7 @@
 #define MOST_ROWS (INT64CONST(1) << 61)
 
 bool
-is_plain(const Query *query)
+order_is_plain(const Query *query)
 {
 	return query->commandType == CMD_SELECT && query->distinctClause == NIL &&
 		   query->groupClause == NIL && query->groupingSets == NIL && query->havingQual == NULL &&
@@ -28,7 +28,7 @@ is_plain(const Query *query)
 }
 
 Index
-only_table(const Query *query)
+order_only_table(const Query *query)
 {
 	const Node *from = query->jointree == NULL || list_length(query->jointree->fromlist) != 1
 						   ? NULL
@@ -38,7 +38,7 @@ only_table(const Query *query)
 }
 
 List *
-conjuncts(Node *condition)
+order_conjuncts(Node *condition)
 {
 	List *flat = NIL;
 	ListCell *cell;
@@ -48,12 +48,12 @@ conjuncts(Node *condition)
 	if (!is_andclause(condition))
 		return list_make1(condition);
 	foreach (cell, ((BoolExpr *) condition)->args)
-		flat = list_concat(flat, conjuncts(lfirst(cell)));
+		flat = list_concat(flat, order_conjuncts(lfirst(cell)));
 	return flat;
 }
 
 TargetEntry *
-target_entry_of(Query *query, Node *expr)
+order_target_entry(Query *query, Node *expr)
 {
 	TargetEntry *entry = tlist_member((Expr *) expr, query->targetList);
 
@@ -75,15 +75,15 @@ strategy_of(const Query *query, const SortGroupClause *clause)
 {
 	Node *expr = get_sortgroupclause_expr((SortGroupClause *) clause, query->targetList);
 
-	return get_op_opfamily_strategy(clause->sortop, default_order(expr));
+	return get_op_opfamily_strategy(clause->sortop, expr_default_order(expr));
 }
 
 Node *
-sorted_by(const Query *query)
+order_first_key(const Query *query)
 {
 	SortGroupClause *first;
 
-	if (!is_plain(query) || query->hasWindowFuncs || query->limitCount == NULL ||
+	if (!order_is_plain(query) || query->hasWindowFuncs || query->limitCount == NULL ||
 		query->sortClause == NIL)
 		return NULL;
 	first = linitial_node(SortGroupClause, query->sortClause);
@@ -93,7 +93,7 @@ sorted_by(const Query *query)
 }
 
 void
-sort_by(Query *query, Node *expr)
+order_replace_key(Query *query, Node *expr)
 {
 	SortGroupClause *first = linitial_node(SortGroupClause, query->sortClause);
 	bool ascending = strategy_of(query, first) == BTLessStrategyNumber;
@@ -106,25 +106,26 @@ sort_by(Query *query, Node *expr)
 		entry->expr = (Expr *) expr;
 	else
 		first->tleSortGroupRef =
-			assignSortGroupRef(target_entry_of(query, expr), query->targetList);
+			assignSortGroupRef(order_target_entry(query, expr), query->targetList);
 	get_sort_group_operators(exprType(expr), ascending, true, !ascending, ascending ? sortop : NULL,
 							 &first->eqop, ascending ? NULL : sortop, &first->hashable);
 }
 
 Node *
-limit_with_offset(const Query *query)
+order_limit_with_offset(const Query *query)
 {
 	Assert(query->limitCount != NULL);
 	if (query->limitOffset == NULL)
 		return query->limitCount;
-	return make_plus(minmax(IS_LEAST, query->limitCount, MOST_ROWS),
-					 minmax(IS_LEAST, minmax(IS_GREATEST, query->limitOffset, 0), MOST_ROWS));
+	return expr_plus(
+		expr_minmax(IS_LEAST, query->limitCount, MOST_ROWS),
+		expr_minmax(IS_LEAST, expr_minmax(IS_GREATEST, query->limitOffset, 0), MOST_ROWS));
 }
 
 bool
-is_selection_query(const Query *query)
+order_is_selection(const Query *query)
 {
-	return is_plain(query) && !query->hasWindowFuncs && query->sortClause == NIL &&
+	return order_is_plain(query) && !query->hasWindowFuncs && query->sortClause == NIL &&
 		   query->limitCount == NULL && query->limitOffset == NULL && query->cteList == NIL &&
-		   only_table(query) != 0 && !contain_volatile_functions((Node *) query->targetList);
+		   order_only_table(query) != 0 && !contain_volatile_functions((Node *) query->targetList);
 }

@@ -42,7 +42,7 @@ visit_plan(Plan **plan, PlanVisitor visit, void *arg)
 }
 
 void
-plans_visit(PlannedStmt *stmt, PlanVisitor visit, void *arg)
+plan_walk(PlannedStmt *stmt, PlanVisitor visit, void *arg)
 {
 	visit_plan(&stmt->planTree, visit, arg);
 	visit_list(stmt->subplans, visit, arg);

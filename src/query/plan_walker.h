@@ -15,6 +15,6 @@ typedef void (*PlanVisitor)(Plan **plan, void *arg);
  * Calls visit for each node of a statement's plan and its subplans. A node is visited before its
  * inputs; if visit replaces it, the inputs of the new node are visited.
  */
-extern void plans_visit(PlannedStmt *stmt, PlanVisitor visit, void *arg);
+extern void plan_walk(PlannedStmt *stmt, PlanVisitor visit, void *arg);
 
 #endif /* HNSWC_PLANS_H */

@@ -56,7 +56,7 @@ window_reads_all(const WindowAggState *window)
 	return (plan->frameOptions & FRAMEOPTION_END_UNBOUNDED_FOLLOWING) ||
 		   (window->numaggs > 0 && plan->ordNumCols == 0 &&
 			!(plan->frameOptions & FRAMEOPTION_ROWS)) ||
-		   has_forward_window_function((Node *) plan->plan.targetlist);
+		   expr_has_forward_window_function((Node *) plan->plan.targetlist);
 }
 
 /*

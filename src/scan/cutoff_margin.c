@@ -51,7 +51,7 @@ scan_cutoff_dist(HnswScan *so)
 
 	if (isinf(dist))
 		return dist;
-	dist += ROUNDING * fabs(dist) + (code_metrics[so->type->metric].is_angular ? ROUNDING : 0);
+	dist += ROUNDING * fabs(dist) + (code_metric(so->type->metric)->is_angular ? ROUNDING : 0);
 	if (so->type->is_squared)
 		dist = dist < 0 ? -INFINITY : dist * dist;
 	return dist;

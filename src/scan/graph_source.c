@@ -64,7 +64,7 @@ static SearchAim
 next_aim(const HnswScan *so, const CandidateSource *source)
 {
 	double taken = (double) so->results.ntaken;
-	double share = scan_passing_share(so);
+	double share = scan_observed_selectivity(so);
 	SearchAim aim = {10, 10, 1};
 
 	if (so->settings.iterative_scan == ITERATIVE_SCAN_OFF)
@@ -90,7 +90,7 @@ tested_share(const HnswScan *so, const GraphSearch *search, double wanted)
 	int nlive = 0;
 
 	if (search->npool == 0)
-		return Max(scan_planned_share(so), MIN_PLANNED_SHARE);
+		return Max(scan_planned_selectivity(so), MIN_PLANNED_SHARE);
 	for (int i = 0; i < search->npool; i++)
 	{
 		nlive += !(search->pool[i].flags & CANDIDATE_BRIDGE);
@@ -107,10 +107,10 @@ tested_share(const HnswScan *so, const GraphSearch *search, double wanted)
 static double
 next_width(const HnswScan *so, const GraphSearch *search, const SearchAim *aim)
 {
-	double tested = so->tests != NULL ? tested_share(so, search, aim->wanted) : 1;
+	double tested = so->quals != NULL ? tested_share(so, search, aim->wanted) : 1;
 	double width = scan_width(so, aim->wanted, aim->share * tested);
 
-	if (so->tests != NULL)
+	if (so->quals != NULL)
 		width = search->npool == 0 ? width * tested : search->nlive + Max(width - search->npool, 0);
 	return width;
 }
@@ -125,7 +125,7 @@ static GraphBound
 bound_for(const HnswScan *so, int width, int rank)
 {
 	const GraphReach *reach = &so->state->reach;
-	const CodeMetricFacts *metric = &code_metrics[so->state->shape.spec.metric];
+	const MetricProperties *metric = code_metric(so->state->shape.spec.metric);
 	float octave = log2f((float) width / rank);
 	int at = Min((int) Max(octave, 0.0f), GRAPH_REACH_OCTAVES - 1);
 	float below = at > 0 ? reach->octaves[at - 1] : 0;
@@ -137,7 +137,7 @@ bound_for(const HnswScan *so, int width, int rank)
 		bound.base =
 			-reach->norm * (float) distance_length(so->query.vector, so->state->shape.spec.dims);
 	bound.reach = (1 + SLACK) * exp2f(below + (octave - at) * (reach->octaves[at] - below));
-	/* the values come from a page of the index, which may be damaged */
+	/* the values come from a page of the index, which may be corrupted */
 	if (octave > 0 && reach->octaves[0] > 0 && bound.reach >= 1)
 		bound.rank = rank;
 	/* binary distances are integers, so most rows may have the next greater distance */
@@ -158,7 +158,7 @@ row_passes_tests(const NodeRow *row, void *arg)
 	if (row->duplicates != NODE_NONE && !row->uniform)
 		return true;
 	return (row->duplicates != NODE_NONE || ItemPointerIsValid(&row->heap_tid)) &&
-		   included_tests_pass(so->tests, row->included);
+		   included_quals_pass(so->quals, row->included);
 }
 
 /* Makes the first search of a scan.  Several keys are searched as if they had one graph. */
@@ -168,15 +168,15 @@ begin_search(HnswScan *so, GraphSearch *search, const SearchAim *aim)
 	double limit = Min(so->settings.max_scan_tuples, scan_memory(so) / GRAPH_BYTES_PER_VISITED);
 	bool limited = false;
 	GraphQuery query = {so->query.by_code,
-						so->pages->store.vector_coder != NULL ? so->query.by_vector : NULL};
+						so->pages->store.vector_quantizer != NULL ? so->query.by_vector : NULL};
 	int width;
 	GraphBound bound;
 
-	if (so->tests != NULL && so->settings.max_scan_tuples == INT_MAX)
+	if (so->quals != NULL && so->settings.max_scan_tuples == INT_MAX)
 		/* beyond this, reading all elements of the index is cheaper */
 		limit = Min(limit, Max(so->keys.rows, so->state->tuples) * COST_OF_LISTED_ROW);
 	search->visit_limit = (int64) Max(limit, so->settings.ef_search);
-	so->pages->wanted = so->tests != NULL ? row_passes_tests : NULL;
+	so->pages->wanted = so->quals != NULL ? row_passes_tests : NULL;
 	so->pages->wanted_arg = so;
 	search->npool = search->nlive = 0;
 	so->counters.ef = width = (int) Min(next_width(so, search, aim), MAX_POOL);
@@ -234,7 +234,7 @@ count_beyond(const HnswScan *so, const GraphSearch *search, uint64 target)
 
 	if (so->type->sketch_dims > 0)
 		return 64 + search->ef;
-	if (so->state->vector_coder == NULL)
+	if (so->state->vector_quantizer == NULL)
 		return 0;
 	/* with coarse codes, near rows may be beyond the pool even if few are returned */
 	if (bits < CODE_FINE_BITS)
@@ -277,6 +277,7 @@ graph_advance(CandidateSource *source, HnswScan *so)
 	int64 visited = search->nvisited;
 	double missing;
 
+	Assert(so->query.given && so->keys.n > 0 && aim.rank >= 1);
 	if (!source->started)
 	{
 		graph->nbefore = 0;
@@ -287,13 +288,13 @@ graph_advance(CandidateSource *source, HnswScan *so)
 	else
 		return false;
 	/* widen if fewer nodes near the query passed the tests than expected */
-	if (so->tests != NULL && can_continue(search) && next_width(so, search, &aim) > search->nlive)
+	if (so->quals != NULL && can_continue(search) && next_width(so, search, &aim) > search->nlive)
 		continue_search(so, graph, &aim);
 	/*
 	 * With a filter, a search may have to be wider than the pool. But when it has cost as much as
 	 * reading all elements of the index, that is the better way.
 	 */
-	while (aim.share < 1 && so->tests == NULL && can_continue(search) &&
+	while (aim.share < 1 && so->quals == NULL && can_continue(search) &&
 		   so->counters.nodes + search->nvisited - visited < so->keys.rows * COST_OF_LISTED_ROW &&
 		   (missing = next_width(so, search, &aim) - (double) graph->nbefore - MAX_POOL) > 0)
 	{
@@ -303,7 +304,7 @@ graph_advance(CandidateSource *source, HnswScan *so)
 	so->counters.rounds++;
 	so->counters.nodes += search->nvisited - visited;
 	/* if it reached its limit because hardly any row passes the tests, all elements are read */
-	if (search->limited && so->tests != NULL && so->counters.nodes < so->settings.max_scan_tuples)
+	if (search->limited && so->quals != NULL && so->counters.nodes < so->settings.max_scan_tuples)
 		return false;
 	source->target = (uint64) aim.rank;
 	if (so->settings.iterative_scan == ITERATIVE_SCAN_OFF)
@@ -315,12 +316,21 @@ graph_advance(CandidateSource *source, HnswScan *so)
 	return true;
 }
 
+static double
+graph_first_cost(const HnswScan *so, double wanted, double share)
+{
+	return search_cost(so->state->shape.m, scan_width(so, wanted, share), so->keys.rows);
+}
+
 CandidateSource *
 graph_source_create(HnswScan *so)
 {
 	GraphSource *graph = palloc0(sizeof(GraphSource));
 
 	graph->source.advance = graph_advance;
+	graph->source.first_cost = graph_first_cost;
+	graph->source.node_cost = 1;
+	graph->source.is_ordered = true;
 	graph->search = graph_search_create(&so->pages->store, true);
 	return &graph->source;
 }

@@ -126,6 +126,8 @@ output_next(ScanOutput *output, OutputRow *row)
 
 	if (output->next < output->n)
 	{
+		Assert(output->next == 0 ||
+			   output->rows[output->next - 1].dist <= output->rows[output->next].dist);
 		*row = output->rows[output->next++];
 		return true;
 	}

@@ -2,12 +2,7 @@
  * queue.c: the candidates of a scan, until their exact distances are known.
  *
  * Most queries end after a few rows. So candidates are sorted by their estimated distances in
- * batches, nearest first, and measured a few at a time. First their elements are looked up, then
- * their vectors: in the index's vector pages or, with rerank = table, in the rows of the table
- * (table_rows.c). If the codes in the nodes are the vectors, they are measured there. Copies in
- * half precision give a lower bound, and the nearest of their rows are measured in the table. The
- * exact distance is what the operator returns for the row, bit for bit (for L2 its square): rows
- * come in the order that the operator gives them.
+ * batches, nearest first, and re-ranked a few at a time (rerank.c).
  *
  * A measured row may be returned if no candidate can be nearer. The exact distance of a candidate
  * is hardly ever less than its estimate minus its error bound. Reading a bound costs as much as
@@ -34,12 +29,8 @@
  * lengths of the residuals and the angle between them, which differ little for one query.
  */
 #define BOUND_MARGIN 1.5f
-/*
- * Candidates measured at a time: at first about enough for LIMIT 10.  Bounds are looked up for
- * FIRST_BATCH candidates at a time.
- */
-#define FIRST_BATCH 16
-#define NEXT_BATCH 8
+/* Number of candidates whose error bounds are read together, so that their reads overlap. */
+#define BOUND_BATCH 16
 
 void
 queue_reset(CandidateQueue *queue)
@@ -117,6 +108,7 @@ queue_limit_memory(HnswScan *so, bool last)
 	CandidateQueue *queue = &so->queue;
 	double most = Min(scan_memory(so) / sizeof(Candidate), INT_MAX / 4);
 
+	Assert(queue->next == 0 && queue->nsorted == 0);
 	if (queue->n <= most && (queue->spill == NULL || !last))
 		return;
 	if (queue->spill == NULL)
@@ -156,33 +148,34 @@ sort_more(HnswScan *so)
 		queue->n += batch;
 	}
 	else if (batch < left)
-		select_nearest(queue->candidates + queue->nsorted, left, batch);
+		candidates_select(queue->candidates + queue->nsorted, left, batch);
 	candidates_sort(queue->candidates + queue->nsorted, batch);
 	queue->nsorted += batch;
 	return batch > 0;
 }
 
-/* Reads the error bounds of the next FIRST_BATCH candidates.  A search does not compute them. */
+/* Reads the error bounds of the next BOUND_BATCH candidates.  A search does not compute them. */
 static void
 bound_more(HnswScan *so)
 {
 	CandidateQueue *queue = &so->queue;
 	Candidate *candidates = queue->candidates;
 	int from = Max(queue->nbounded, queue->next);
-	int n = Min(queue->nsorted - from, FIRST_BATCH);
+	int n = Min(queue->nsorted - from, BOUND_BATCH);
 	bool has_bounds =
-		so->query.given && so->state->vector_coder != NULL && so->type->sketch_dims == 0;
-	NodeId nodes[FIRST_BATCH] = {0};
-	Candidate found[FIRST_BATCH];
+		so->query.given && so->state->vector_quantizer != NULL && so->type->sketch_dims == 0;
+	NodeId nodes[BOUND_BATCH] = {0};
+	Candidate found[BOUND_BATCH];
 	float greatest = 0;
 	float least = INFINITY;
 
+	Assert(n > 0 && from + n <= queue->nsorted);
 	for (int i = 0; i < n; i++)
 		nodes[i] = candidates[from + i].node;
 	if (has_bounds)
 	{
-		page_store_fetch(&so->pages->store, 0, nodes, n, false);
-		nodes_measure(&so->pages->reader, so->query.by_code, 0, nodes, n, true, found, NULL);
+		page_store_fetch(&so->pages->store, nodes, n);
+		nodes_estimate(&so->pages->reader, so->query.by_code, 0, nodes, n, true, found, NULL);
 	}
 	for (int i = n - 1; i >= 0; i--)
 	{
@@ -194,7 +187,7 @@ bound_more(HnswScan *so)
 		else if (so->type->sketch_dims > 0)
 			/* the estimate of a sketch may be wrong by any amount */
 			candidate->bound = INFINITY;
-		else if (so->query.given && so->state->vector_coder == NULL)
+		else if (so->query.given && so->state->vector_quantizer == NULL)
 			/* the estimate is the exact distance, except for rounding */
 			candidate->bound = code_rounding(so->query.by_code, candidate->dist);
 		greatest = Max(greatest, candidate->bound);
@@ -231,71 +224,17 @@ queue_may_be_nearer(HnswScan *so, double measured)
 	}
 }
 
-/* Returns true if the scan searches the graph of a key. */
-static bool
-is_key_wanted(const HnswScan *so, NodeId key)
-{
-	int from = 0;
-	int end = so->keys.n;
-
-	while (from < end)
-	{
-		int middle = from + (end - from) / 2;
-
-		if (so->keys.graphs[middle].key == key)
-			return true;
-		if (so->keys.graphs[middle].key < key)
-			from = middle + 1;
-		else
-			end = middle;
-	}
-	return false;
-}
-
-bool
-queue_measure(HnswScan *so)
+int
+queue_take(HnswScan *so, int most, const Candidate **candidates)
 {
 	CandidateQueue *queue = &so->queue;
-	bool has_vectors = so->query.given && so->state->vector_coder != NULL;
-	bool is_rounded =
-		has_vectors && so->state->shape.rerank == RERANK_HALF && so->type->id != ELEMENT_HALFVEC;
-	ElementRef refs[FIRST_BATCH];
-	const Candidate *candidates;
 	int n;
 
 	if (queue->next == queue->nsorted && !sort_more(so))
-		return false;
-	candidates = &queue->candidates[queue->next];
-	n = Min(queue->nsorted - queue->next, queue->next == 0 ? FIRST_BATCH : NEXT_BATCH);
+		return 0;
+	Assert(queue->next < queue->nsorted && queue->nsorted <= queue->n);
+	n = Min(queue->nsorted - queue->next, most);
+	*candidates = &queue->candidates[queue->next];
 	queue->next += n;
-	so->counters.reranked += n;
-	page_store_elements(&so->pages->reader,
-						so->query.given && !has_vectors ? so->query.by_code : NULL, candidates, n,
-						refs);
-	for (int i = 0; i < n; i++)
-	{
-		/* a row of another key is never returned, wherever a link has led */
-		if (so->state->shape.nkeys > 0 && !is_key_wanted(so, refs[i].key))
-			refs[i].valid = false;
-		/* the element may have duplicates that pass */
-		if (so->tests != NULL && !included_tests_pass(so->tests, refs[i].row.included))
-			ItemPointerSetInvalid(&refs[i].row.heap_tid);
-	}
-	if (has_vectors && scan_measures_in_table(so))
-	{
-		table_measure_elements(so, candidates, refs, n);
-		return true;
-	}
-	if (has_vectors)
-		vectors_measure(&so->pages->reader, so->query.by_vector, refs, n, so->query.vector_copy);
-	for (int i = 0; i < n; i++)
-		if (refs[i].valid)
-		{
-			double dist = is_rounded ? scan_least_dist(so, refs[i].dist) : refs[i].dist;
-			ScanResult *result = results_add(so, candidates[i].node, dist, &refs[i].row.heap_tid,
-											 refs[i].row.duplicates);
-
-			result->is_bound = is_rounded;
-		}
-	return true;
+	return n;
 }

@@ -56,13 +56,13 @@ measure_batch(SetMeasure *set, RowBatch *batch)
 	NodeRow rows[BATCH];
 	Candidate found[BATCH];
 
-	nodes_measure(&so->pages->reader, so->query.by_code, 0, batch->nodes, batch->n, false, found,
-				  rows);
+	nodes_estimate(&so->pages->reader, so->query.by_code, 0, batch->nodes, batch->n, false, found,
+				   rows);
 	for (int i = 0; i < batch->n; i++)
 	{
 		bool is_live =
 			found[i].node != NODE_NONE && !(found[i].flags & CANDIDATE_DEAD) &&
-			(so->state->shape.nlists == 0 || list_has_element(&so->pages->reader, found[i].node));
+			(so->state->shape.nlists == 0 || ivf_has_element(&so->pages->reader, found[i].node));
 		bool is_own = is_live && ItemPointerCompare(&rows[i].heap_tid, &batch->tids[i]) == 0;
 
 		if (is_live && rows[i].duplicates != NODE_NONE)
@@ -87,7 +87,7 @@ next_batch(SetMeasure *set)
 {
 	RowBatch *filled = &set->batches[set->filling];
 
-	page_store_fetch(&set->so->pages->store, 0, filled->nodes, filled->n, false);
+	page_store_fetch(&set->so->pages->store, filled->nodes, filled->n);
 	set->filling = 1 - set->filling;
 	if (set->batches[set->filling].n > 0)
 		measure_batch(set, &set->batches[set->filling]);
@@ -167,6 +167,7 @@ row_advance(CandidateSource *source, HnswScan *so)
 	SetMeasure *set;
 	RowSet *missing;
 
+	Assert(so->results.set != NULL && so->query.given);
 	if (source->started)
 		return false;
 	old = MemoryContextSwitchTo(so->scan_cxt);
@@ -178,7 +179,7 @@ row_advance(CandidateSource *source, HnswScan *so)
 	missing = rowset_from_tids(so->scan_cxt, (ItemPointerData *) set->missing.data,
 							   set->missing.len / sizeof(ItemPointerData));
 	add_shared(set, missing);
-	table_measure_rows(so, missing);
+	rows_rerank_set(so, missing);
 	source->target = PG_UINT64_MAX;
 	MemoryContextSwitchTo(old);
 	return true;

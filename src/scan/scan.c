@@ -27,86 +27,82 @@
  */
 #define PARTITION_RESERVE 4
 
-static int
-result_compare(const pairingheap_node *a, const pairingheap_node *b, void *arg)
-{
-	const ScanResult *x = pairingheap_const_container(ScanResult, heap_node, a);
-	const ScanResult *y = pairingheap_const_container(ScanResult, heap_node, b);
-
-	if (x->dist != y->dist)
-		return x->dist < y->dist ? 1 : -1;
-	return (x->element < y->element) - (x->element > y->element);
-}
-
 /* Allocates a scan of an index, which can be used for several scan descriptors in turn. */
 static HnswScan *
-scan_create(Relation index, IndexState *state)
+scan_create(Relation index, IndexState *state, SourceCreator create_search)
 {
 	MemoryContext cxt =
 		AllocSetContextCreate(CurrentMemoryContext, "hnsw scan", ALLOCSET_DEFAULT_SIZES);
 	MemoryContext old = MemoryContextSwitchTo(cxt);
 	HnswScan *so = palloc0(sizeof(HnswScan));
-	size_t scratch = coder_scratch_size(state->coder);
-	int nduplicates = Max(state->layout.duplicates_per_slot, 1);
+	size_t scratch = quantizer_scratch_size(state->quantizer);
 
 	so->cxt = cxt;
 	so->scan_cxt = AllocSetContextCreate(cxt, "hnsw scan rows", ALLOCSET_DEFAULT_SIZES);
 	so->state = state;
 	so->type = element_type(index, state->shape.spec.dims);
 	so->pages = page_store_open(index, state, true);
-	so->query.vector = palloc_on_line(state->shape.spec.dims * sizeof(float));
-	so->query.code_memory = palloc_on_line(code_query_size(state->coder));
-	if (state->vector_coder)
+	so->query.vector = cacheline_alloc(state->shape.spec.dims * sizeof(float));
+	so->query.code_memory = cacheline_alloc(code_query_size(state->quantizer));
+	if (state->vector_quantizer)
 	{
-		scratch = Max(scratch, coder_scratch_size(state->vector_coder));
-		so->query.vector_memory = palloc_on_line(code_query_size(state->vector_coder));
-		so->query.vector_copy = palloc_on_line(state->layout.vector_size);
+		scratch = Max(scratch, quantizer_scratch_size(state->vector_quantizer));
+		so->query.vector_memory = cacheline_alloc(code_query_size(state->vector_quantizer));
+		so->query.vector_copy = cacheline_alloc(state->layout.vector_size);
 	}
-	so->query.scratch = palloc_on_line(scratch);
+	so->query.scratch = cacheline_alloc(scratch);
 	so->keys.columns = key_columns_open(index, state);
-	so->search = state->shape.nlists > 0 ? list_source_create(so) : graph_source_create(so);
+	so->search = create_search(so);
 	so->rows = row_source_create(so);
 	so->sweep = sweep_source_create(so);
 	queue_reset(&so->queue);
-	so->results.tids = palloc(nduplicates * sizeof(ItemPointerData));
-	so->results.included = palloc(nduplicates * state->layout.included_size + 1);
-	so->results.measured = pairingheap_allocate(result_compare, NULL);
-	initStringInfo(&so->results.returned);
+	results_init(so);
 	MemoryContextSwitchTo(old);
 	return so;
 }
 
-void
-scan_open(IndexScanDesc desc, RowFilter *filter)
+IndexScanDesc
+scan_begin(Relation index, int nkeys, int norderbys, SourceCreator create_search)
 {
-	Relation index = desc->indexRelation;
-	IndexState *state = index_state_get(index);
+	IndexScanDesc desc = RelationGetIndexScan(index, nkeys, norderbys);
+	IndexState *state = state_get(index);
 	HnswScan *so = state->spare_scan;
-	PlanState *node;
-	MemoryContext old;
 
-	if (desc->opaque != NULL)
-		return;
-	/* as long-lived as the scan; the caller's context may be emptied after each row */
-	old = MemoryContextSwitchTo(GetMemoryChunkContext(desc));
 	state->spare_scan = NULL;
 	if (so != NULL)
 		MemoryContextSetParent(so->cxt, CurrentMemoryContext);
 	else
-		so = scan_create(index, state);
-	MemoryContextSwitchTo(old);
+		so = scan_create(index, state, create_search);
 	desc->opaque = so;
 	so->desc = desc;
-	so->filter = filter;
+	so->filter = NULL;
 	reader_init(&so->pages->reader, index, state);
-	so->nodes = running_nodes(desc, filter != NULL ? filter->node : NULL);
+	return desc;
+}
+
+void
+scan_set_filter(IndexScanDesc scan, RowFilter *filter)
+{
+	((HnswScan *) scan->opaque)->filter = filter;
+}
+
+/* Finds the scan in the running plan, and opens the table. The executor has both only now. */
+static void
+attach_to_plan(HnswScan *so)
+{
+	/* as long-lived as the scan; the caller's context may be emptied after each row */
+	MemoryContext old = MemoryContextSwitchTo(GetMemoryChunkContext(so->desc));
+	PlanState *node;
+
+	so->nodes = running_nodes(so->desc, so->filter != NULL ? so->filter->node : NULL);
 	node = so->nodes.node;
 	if (node != NULL && node->plan->qual != NIL)
 	{
 		so->cutoff = cutoff_find(node, so->nodes.order);
-		so->tests = included_tests_find(node, index, state);
+		so->quals = included_quals_find(node, so->desc->indexRelation, so->state);
 	}
-	heap_open(so);
+	rows_open(so);
+	MemoryContextSwitchTo(old);
 }
 
 /*
@@ -140,7 +136,7 @@ start_order(const HnswScan *so)
 		order.page = Max(ceil(order.page * fraction), EXPECTED_LIMIT);
 	order.first = order.page = Max(order.page, 1);
 	/* the rows of earlier pages are known only if the scan sees all that drops rows */
-	if (limit != NULL && !so->nodes.may_drop && table_tests_filter(so))
+	if (limit != NULL && !so->nodes.may_drop && rows_test_whole_filter(so))
 		order.first += ceil((double) limit->offset * fraction);
 	return order;
 }
@@ -152,8 +148,12 @@ scan_start(HnswScan *so, const ScanSettings *settings)
 	const ScanKeyData *order = &so->desc->orderByData[0];
 	bool by_lists = so->state->shape.nlists > 0;
 	ScanQuery *query = &so->query;
-	bool is_index_scan = so->nodes.node != NULL && IsA(so->nodes.node, IndexScanState);
+	bool is_index_scan;
 
+	Assert(!scan_is_started(so) && so->source == NULL && so->results.ntaken == 0);
+	if (so->table == NULL)
+		attach_to_plan(so);
+	is_index_scan = so->nodes.node != NULL && IsA(so->nodes.node, IndexScanState);
 	so->settings = *settings;
 	so->counters = (ScanCounters){
 		.index = RelationGetRelid(so->desc->indexRelation),
@@ -176,18 +176,18 @@ scan_start(HnswScan *so, const ScanSettings *settings)
 			so->keys.rows += so->keys.graphs[i].count;
 	}
 	so->keys.rows = Max(so->keys.rows, 1);
-	if (so->tests != NULL)
-		included_tests_start(so->tests);
+	if (so->quals != NULL)
+		included_quals_start(so->quals);
 	query->given =
 		!(order->sk_flags & SK_ISNULL) &&
 		element_read(so->type, so->state->shape.spec.dims, order->sk_argument, query->vector);
 	if (query->given)
 	{
-		query->by_code = query->by_vector =
-			coder_query(so->state->coder, query->code_memory, query->vector, query->scratch);
-		if (so->state->vector_coder != NULL)
-			query->by_vector = coder_query(so->state->vector_coder, query->vector_memory,
-										   query->vector, query->scratch);
+		query->by_code = query->by_vector = quantizer_query(
+			so->state->quantizer, query->code_memory, query->vector, query->scratch);
+		if (so->state->vector_quantizer != NULL)
+			query->by_vector = quantizer_query(so->state->vector_quantizer, query->vector_memory,
+											   query->vector, query->scratch);
 	}
 	so->counters.has_query = query->given;
 	query->value = NULL;
@@ -203,7 +203,7 @@ scan_start(HnswScan *so, const ScanSettings *settings)
 		so->settings.max_scan_tuples = INT_MAX;
 	}
 	if (is_index_scan)
-		so->filter = so->nodes.node->qual != NULL ? table_filter_create(so) : NULL;
+		so->filter = so->nodes.node->qual != NULL ? rows_create_filter(so) : NULL;
 	MemoryContextSwitchTo(old);
 }
 
@@ -236,9 +236,11 @@ scan_close(HnswScan *so)
 	IndexState *state = so->state;
 
 	scan_reset(so);
-	table_end(so);
+	if (so->table != NULL)
+		rows_close(so);
+	so->table = NULL;
 	so->cutoff = NULL;
-	so->tests = NULL;
+	so->quals = NULL;
 	so->pages->wanted = NULL;
 	memset(&so->totals, 0, sizeof(so->totals));
 	if (state->spare_scan == NULL && MemoryContextMemAllocated(so->cxt, true) <= MAX_SPARE_MEMORY)
@@ -248,58 +250,6 @@ scan_close(HnswScan *so)
 	}
 	else
 		MemoryContextDelete(so->cxt);
-}
-
-ScanResult *
-results_add(HnswScan *so, NodeId element, double dist, const ItemPointerData *heap_tid,
-			NodeId duplicates)
-{
-	ScanResult *result = MemoryContextAlloc(so->scan_cxt, sizeof(ScanResult));
-
-	result->dist = isnan(dist) ? INFINITY : dist;
-	result->heap_tid = *heap_tid;
-	result->element = element;
-	result->duplicates = duplicates;
-	result->is_bound = false;
-	pairingheap_add(so->results.measured, &result->heap_node);
-	if (ItemPointerIsValid(heap_tid))
-		heap_prefetch(so, heap_tid);
-	return result;
-}
-
-int
-results_read_duplicates(HnswScan *so, DuplicateCursor *cursor, ItemPointerData *tids)
-{
-	int size = so->state->layout.included_size;
-	int n = duplicates_next(&so->pages->reader, cursor, tids,
-							so->tests != NULL ? so->results.included : NULL);
-	int npassing = 0;
-
-	if (so->tests == NULL)
-		return n;
-	for (int i = 0; i < n; i++)
-		if (included_tests_pass(so->tests, so->results.included + i * size))
-			tids[npassing++] = tids[i];
-	return npassing;
-}
-
-/* Discards the candidates and results that have not been returned. */
-static void
-forget_found(HnswScan *so)
-{
-	queue_reset(&so->queue);
-	pairingheap_reset(so->results.measured);
-}
-
-void
-results_leave_out_returned(HnswScan *so)
-{
-	ScanResults *results = &so->results;
-
-	forget_found(so);
-	results->last_dist = -INFINITY;
-	results->done = rowset_from_tids(so->scan_cxt, (ItemPointerData *) results->returned.data,
-									 results->returned.len / sizeof(ItemPointerData));
 }
 
 /*
@@ -323,63 +273,15 @@ find_result(HnswScan *so)
 				if (!nearest->is_bound)
 					return nearest;
 				(void) pairingheap_remove_first(measured);
-				table_measure_element(so, nearest->element, &nearest->heap_tid,
-									  nearest->duplicates);
+				rows_rerank_element(so, nearest->element, &nearest->heap_tid, nearest->duplicates);
 				pfree(nearest);
 				continue;
 			}
 		}
-		if (!queue_measure(so))
+		if (!rerank_next(so))
 			return NULL;
 	}
 	return NULL;
-}
-
-/* Removes the nearest result.  next_row_of_result() returns its rows next. */
-static void
-take_result(HnswScan *so, ScanResult *result)
-{
-	ScanResults *results = &so->results;
-
-	Assert(!result->is_bound && &result->heap_node == pairingheap_first(results->measured));
-	results->ntaken++;
-	(void) pairingheap_remove_first(results->measured);
-	results->last_dist = result->dist;
-	results->next_tid = 0;
-	results->ntids = ItemPointerIsValid(&result->heap_tid);
-	results->tids[0] = result->heap_tid;
-	results->duplicates = (DuplicateCursor){result->element, result->duplicates};
-	pfree(result);
-}
-
-/* Returns the next row of the result that was taken last, or NULL if it has no more. */
-static const ItemPointerData *
-next_row_of_result(HnswScan *so)
-{
-	ScanResults *results = &so->results;
-
-	for (;;)
-	{
-		const ItemPointerData *tid = &results->tids[results->next_tid];
-
-		if (results->next_tid == results->ntids)
-		{
-			if (results->duplicates.list == NODE_NONE)
-				return NULL;
-			results->ntids = results_read_duplicates(so, &results->duplicates, results->tids);
-			results->next_tid = 0;
-			continue;
-		}
-		results->next_tid++;
-		if ((results->set != NULL && !rowset_has(results->set, tid)) ||
-			(results->done != NULL && rowset_has(results->done, tid)))
-			continue;
-		if (results->set == NULL && so->source != so->sweep)
-			/* another source may find it again */
-			appendBinaryStringInfo(&results->returned, (const char *) tid, sizeof(ItemPointerData));
-		so->counters.returned++;
-		return tid;
-	}
 }
 
 /* Returns true if a result, and so all after it, are too far to pass the filter. */
@@ -404,10 +306,11 @@ finish_by_table(HnswScan *so, const ScanResult *nearest)
 		so->results.set != NULL || so->source == so->sweep ? so->results.last_dist : -INFINITY;
 
 	if ((code_can_estimate(nearest->dist) && !scan_table_is_cheaper(so)) ||
-		nearest->dist <= after || !table_may_be_read(so))
+		nearest->dist <= after || !rows_may_read_table(so))
 		return false;
+	Assert(so->query.given);
 	results_leave_out_returned(so);
-	table_sort_rows(so, after, 0);
+	rows_sort_table(so, after, 0);
 	return true;
 }
 
@@ -417,7 +320,7 @@ next_row(HnswScan *so)
 {
 	const ItemPointerData *tid;
 
-	while ((tid = next_row_of_result(so)) == NULL)
+	while ((tid = results_next_row(so)) == NULL)
 	{
 		ScanResult *nearest = so->source != NULL ? find_result(so) : NULL;
 
@@ -430,14 +333,13 @@ next_row(HnswScan *so)
 		else if (finish_by_table(so, nearest))
 			return NULL;
 		else if (so->cutoff == NULL || !so->query.given || !is_cut_off(so, nearest))
-			take_result(so, nearest);
+			results_take(so, nearest);
 		else
 		{
-			forget_found(so);
+			results_forget(so);
 			so->source->target = 0;
-			/* the lists of ivfflat are not in order: the next ones may have nearer rows */
-			so->cut_off =
-				so->state->shape.nlists == 0 || so->results.ntaken == so->source->taken_before;
+			/* a source that is not ordered may have nearer rows later */
+			so->cut_off = so->search->is_ordered || so->results.ntaken == so->source->taken_before;
 		}
 	}
 	return tid;
@@ -453,6 +355,7 @@ collect_rows(HnswScan *so, double wanted, double page)
 	ScanOrder *order = &so->order;
 	double farthest = -INFINITY;
 
+	Assert(wanted >= 1 && page >= 1 && !order->ended);
 	for (double n = 0; n < wanted;)
 	{
 		const ItemPointerData *tid = next_row(so);
@@ -463,7 +366,7 @@ collect_rows(HnswScan *so, double wanted, double page)
 		order->ended = tid == NULL;
 		if (order->ended)
 			return;
-		if (!table_test_row(so, tid))
+		if (!rows_test(so, tid))
 		{
 			results_note_failed(&so->results);
 			continue;
@@ -497,7 +400,7 @@ fill_output(HnswScan *so)
 	{
 		/* the next statement gets a new plan, even if its transaction has locked the table */
 		AcceptInvalidationMessages();
-		table_sort_rows(so, -INFINITY, unexpected_rows(so));
+		rows_sort_table(so, -INFINITY, unexpected_rows(so));
 		so->order.ended = true;
 	}
 	else if (so->settings.iterative_scan == ITERATIVE_SCAN_RELAXED || !so->query.given)
@@ -522,8 +425,12 @@ note_last_row(HnswScan *so)
 	ScanOrder *order = &so->order;
 	int64 nused = so->nodes.is_direct ? so->nodes.limit->position : order->nreturned;
 
+	Assert(nused >= order->nused || so->nodes.is_direct);
 	if (nused > order->nused && so->settings.iterative_scan != ITERATIVE_SCAN_RELAXED)
+	{
+		Assert(order->last_dist >= order->floor);
 		order->floor = order->last_dist;
+	}
 	order->nused = nused;
 	so->results.ndropped = so->results.nfailed + Max(order->nreturned - nused, 0);
 }
@@ -548,9 +455,12 @@ scan_next_row(HnswScan *so)
 			break;
 		so->counters.kept_back++;
 	}
+	/* invariant 1; the floor stays at -INFINITY in relaxed order */
+	Assert(row.dist >= order->floor && ItemPointerIsValid(&row.tid));
 	order->last_dist = row.dist;
 	order->nreturned++;
 	so->desc->xs_heaptid = row.tid;
-	heap_hand_over(so, &row.tid);
+	internals_pin_row(so, &row.tid);
+	Assert(!page_lock_is_held()); /* invariant 4 */
 	return true;
 }

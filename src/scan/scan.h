@@ -5,16 +5,7 @@
  * (CandidateQueue) until they are measured exactly. The nearest measured row is taken as soon as
  * no candidate can be nearer (ScanResults). Rows that pass the filter are sorted (ScanOutput).
  *
- * scan.c            the loop, the results, and the memory of a scan
- * queue.c           candidates, until their exact distances are known
- * output.c          rows that have passed the filter, until they are returned
- * strategy.c        which source is asked next; what searches cost
- * graph_source.c    the graph of hnsw        ivf/ivf_scan.c   the lists of ivfflat
- * row_source.c      a set of rows            sweep_source.c  all elements that were not met yet
- * table_rows.c           rows that the scan itself reads from the table; pages of returned rows
- * cutoff_margin.c   where a filter on the distance ends the scan
- *
- * README explains how they work together.
+ * The README lists the files, and explains how they work together.
  */
 #ifndef HNSWC_SCAN_H
 #define HNSWC_SCAN_H
@@ -31,9 +22,9 @@
 #include "query/included_quals.h"
 #include "query/cutoff.h"
 #include "query/running_plan.h"
-#include "scan/counters.h"
+#include "scan/scan_counters.h"
 #include "scan/filter.h"
-#include "scan/settings.h"
+#include "scan/scan_settings.h"
 #include "utils/tuplesort.h"
 
 typedef struct HnswScan HnswScan;
@@ -46,6 +37,16 @@ typedef struct CandidateSource
 {
 	/* Searches for more and adds them to the queue.  Returns false if there are no more. */
 	bool (*advance)(struct CandidateSource *source, HnswScan *so);
+
+	/*
+	 * Returns the expected cost of the first call of advance(), if it has to find `wanted` rows and
+	 * this fraction of the rows passes the filter. Only for the source that is asked first.
+	 */
+	double (*first_cost)(const HnswScan *so, double wanted, double share);
+	double node_cost; /* cost of each node that it counts in ScanCounters.nodes */
+	/* later calls of advance() find hardly any row that is nearer than those taken before */
+	bool is_ordered;
+
 	/*
 	 * Number of results, nearest first, for which the search was wide enough.  After these, the
 	 * strategy is asked for a source again.
@@ -55,6 +56,9 @@ typedef struct CandidateSource
 	bool started;        /* advance() has returned for the present query */
 	bool ended;          /* advance() has returned false */
 } CandidateSource;
+
+/* Allocates a source in the current memory context. Called once for each HnswScan. */
+typedef CandidateSource *(*SourceCreator)(HnswScan *so);
 
 /* The query's vector.  Rows are returned in order of their distance from it. */
 typedef struct ScanQuery
@@ -173,7 +177,7 @@ struct HnswScan
 	Cutoff *cutoff;       /* filter on the distance, or NULL */
 	double cutoff_dist;   /* no row beyond this passes `cutoff`; NAN until it is evaluated */
 	bool cut_off;         /* all rows that have not been found are beyond cutoff_dist */
-	IncludedTests *tests; /* conditions on included columns, or NULL */
+	IncludedQuals *quals; /* conditions on included columns, or NULL */
 	RowFilter *filter;    /* the set of rows that pass, or NULL if it cannot be collected */
 	ScanGraphs keys;
 	CandidateSource *search; /* graph_source.c or ivf/ivf_scan.c */
@@ -193,10 +197,11 @@ struct HnswScan
 /* scan.c */
 
 /*
- * Opens the index of a scan descriptor, unless it is open. `filter` is NULL unless the plan is a
- * filtered scan.
+ * Opens an index for scanning, and returns the descriptor, whose `opaque` is the HnswScan.
+ * `create_search` creates the source that the scan asks first.
  */
-extern void scan_open(IndexScanDesc desc, RowFilter *filter);
+extern IndexScanDesc scan_begin(Relation index, int nkeys, int norderbys,
+								SourceCreator create_search);
 /* Starts a scan for a query. */
 extern void scan_start(HnswScan *so, const ScanSettings *settings);
 /* Returns true between scan_start() and scan_reset(). */
@@ -215,7 +220,7 @@ extern void scan_close(HnswScan *so);
 static inline bool
 scan_measures_in_table(const HnswScan *so)
 {
-	return so->state->vector_coder != NULL && so->state->layout.vector_size == 0;
+	return so->state->vector_quantizer != NULL && so->state->layout.vector_size == 0;
 }
 /* Returns the maximum size of a scan's candidates, in bytes. */
 static inline double
@@ -223,6 +228,20 @@ scan_memory(const HnswScan *so)
 {
 	return work_mem * 1024.0 * so->settings.scan_mem_multiplier;
 }
+
+/* results.c */
+
+/* Allocates so->results in the current memory context. */
+extern void results_init(HnswScan *so);
+
+/* Removes the nearest result. results_next_row() returns its rows next. */
+extern void results_take(HnswScan *so, ScanResult *result);
+
+/* Returns the next row of the result that was taken last, or NULL if it has no more. */
+extern const ItemPointerData *results_next_row(HnswScan *so);
+
+/* Discards the candidates and results that have not been taken. */
+extern void results_forget(HnswScan *so);
 
 /* Adds a row, or all rows of an element; see ScanResult for the arguments. */
 extern ScanResult *results_add(HnswScan *so, NodeId element, double dist,
@@ -259,6 +278,8 @@ extern bool output_next(ScanOutput *output, OutputRow *row);
 extern bool scan_table_is_cheaper(const HnswScan *so);
 /* Asks the cheapest source for more candidates.  Returns false if the scan has no more rows. */
 extern bool scan_search(HnswScan *so);
+/* search_width.c */
+
 /*
  * Returns the total number of rows that the next step of a search looks for, if `passed` have been
  * found: 10, then the LIMIT, then the next of 20, 50, 100, 200 and so on, and a reserve.
@@ -270,21 +291,17 @@ extern double scan_next_step(const HnswScan *so, double passed);
  */
 extern double scan_width(const HnswScan *so, double wanted, double share);
 /* Returns the share of the index's rows that the planner expects to reach the LIMIT. */
-extern double scan_planned_share(const HnswScan *so);
+extern double scan_planned_selectivity(const HnswScan *so);
 /* Returns the share of the returned rows that pass the filter.  Starts with the planner's share. */
-extern double scan_passing_share(const HnswScan *so);
+extern double scan_observed_selectivity(const HnswScan *so);
 
 /*
- * graph_source.c, ivf/ivf_scan.c, row_source.c, sweep_source.c.  Each source is allocated in the
+ * graph_source.c, row_source.c, sweep_source.c.  Each source is allocated in the
  * current memory context, once for each HnswScan.
  */
 extern CandidateSource *graph_source_create(HnswScan *so);
-extern CandidateSource *list_source_create(HnswScan *so);
 extern CandidateSource *row_source_create(HnswScan *so);
 extern CandidateSource *sweep_source_create(HnswScan *so);
-/* Returns the estimated number of rows in the lists that a scan of ivfflat reads first. */
-extern double lists_first_rows(const HnswScan *so);
-
 /* queue.c */
 
 /* Empties the queue. */
@@ -304,50 +321,72 @@ extern void queue_limit_memory(HnswScan *so, bool last);
 /* Returns true if a candidate that has not been measured may be nearer than this distance. */
 extern bool queue_may_be_nearer(HnswScan *so, double measured);
 /*
- * Measures the next few candidates exactly, and adds them to the results.  Returns false if there
- * are none.
+ * Removes up to `most` of the nearest candidates, and returns their number. *candidates is valid
+ * until the queue is used again.
  */
-extern bool queue_measure(HnswScan *so);
+extern int queue_take(HnswScan *so, int most, const Candidate **candidates);
+
+/* rerank.c */
+
+/*
+ * Computes the exact distances of the next few candidates, and adds them to the results. Returns
+ * false if the queue is empty.
+ */
+extern bool rerank_next(HnswScan *so);
 
 /* table_rows.c */
 
-/* Prepares so->heap and so->table for the scan's table. */
-extern void heap_open(HnswScan *so);
-/* Starts to fetch a row's page from disk, or its line pointer into the CPU's cache. */
-extern void heap_prefetch(HnswScan *so, const ItemPointerData *tid);
-/* Gives the executor the pinned page of the row that is returned. */
-extern void heap_hand_over(HnswScan *so, const ItemPointerData *tid);
+/* Prepares so->heap and so->table, in the current memory context. */
+extern void rows_open(HnswScan *so);
 /* Returns true if the scan evaluates the whole filter of its plan node, which is not volatile. */
-extern bool table_tests_filter(const HnswScan *so);
+extern bool rows_test_whole_filter(const HnswScan *so);
 /*
  * Returns true if a row of the index is visible, and passes what the scan evaluates of the filter.
  */
-extern bool table_test_row(HnswScan *so, const ItemPointerData *tid);
+extern bool rows_test(HnswScan *so, const ItemPointerData *tid);
 /* Returns true if the scan can read all rows of the table, and the user's limits allow it. */
-extern bool table_may_be_read(const HnswScan *so);
+extern bool rows_may_read_table(const HnswScan *so);
 /*
  * Reads the table, and adds all rows to the output that pass, are farther than `after`, and are not
  * in results.done. `left_out` has LEFT_OUT_NO_NULL and LEFT_OUT_NO_ZERO for the kinds of rows that
  * are added although the index does not have them. Raises a serialization failure if their place in
  * the order is not known.
  */
-extern void table_sort_rows(HnswScan *so, double after, int left_out);
+extern void rows_sort_table(HnswScan *so, double after, int left_out);
 /* Measures the rows of one element in the table and adds them to the results. */
-extern void table_measure_element(HnswScan *so, NodeId element, const ItemPointerData *heap_tid,
-								  NodeId duplicates);
+extern void rows_rerank_element(HnswScan *so, NodeId element, const ItemPointerData *heap_tid,
+								NodeId duplicates);
 /* Frees the scan's TableReader. */
-extern void table_end(HnswScan *so);
+extern void rows_close(HnswScan *so);
 /* Measures n elements by their rows and adds these to the results. */
-extern void table_measure_elements(HnswScan *so, const Candidate *candidates,
-								   const ElementRef *refs, int n);
+extern void rows_rerank_elements(HnswScan *so, const Candidate *candidates, const ElementRef *refs,
+								 int n);
 /* Measures rows, and adds those that are visible to the snapshot to the results. */
-extern void table_measure_rows(HnswScan *so, const RowSet *rows);
+extern void rows_rerank_set(HnswScan *so, const RowSet *rows);
 /*
  * Returns a filter for an index scan with a WHERE clause, which reads the table to find the rows
  * that pass.  Returns NULL if that is not possible, for example if the clause has volatile
  * functions.
  */
-extern RowFilter *table_filter_create(HnswScan *so);
+extern RowFilter *rows_create_filter(HnswScan *so);
+
+/* executor_internals.c */
+
+/* Prepares so->heap. */
+extern void internals_open_table(HnswScan *so);
+
+/* Starts to fetch a row's page from disk, or its line pointer into the CPU's cache. */
+extern void internals_prefetch_row(HnswScan *so, const ItemPointerData *tid);
+/* Gives the executor the pinned page of the row that is returned. */
+extern void internals_pin_row(HnswScan *so, const ItemPointerData *tid);
+/* Adds rows that the scan has tested and not returned to the plan node's instrumentation. */
+extern void internals_count_removed(HnswScan *so, double by_filter, double by_recheck);
+
+/*
+ * Sets roots[i] to the offset by which indexes know the row at offset i + 1, for all rows on the
+ * page of a slot's row. Takes the page's share lock.
+ */
+extern void internals_read_roots(TupleTableSlot *slot, OffsetNumber *roots);
 
 /* cutoff_margin.c */
 

@@ -18,91 +18,6 @@
 #include "scan/strategy.h"
 
 /*
- * Weight of the planner's estimate of the share of passing rows: it counts like this number of
- * returned rows.
- */
-#define ESTIMATE_WEIGHT 10
-/* Results that a step looks for, relative to a round number such as 20: some are found too late. */
-#define STEP_RESERVE 1.1
-/* Maximum number of rows that the second step looks for. Wider searches proceed in parts anyway. */
-#define MAX_SECOND_STEP 1000
-/* Number of candidates that a search looks for, per wanted row. */
-#define WIDTH_PER_ROW 1.15
-
-double
-search_cost(int m, double width, double rows)
-{
-	double visits = (COST_OF_SEARCH + COST_PER_CANDIDATE * width) * m / 16;
-
-	/* in a small graph, most neighbours have been visited before */
-	return visits * rows / (visits + rows);
-}
-
-double
-search_width(int ef_search, double wanted, double share, double planned)
-{
-	double width = WIDTH_PER_ROW * wanted;
-
-	Assert(share > 0 && share <= 1 && planned >= 0 && planned <= 1);
-	return (width + Max(ef_search - width, 0) * sqrt(Max(planned, share))) / share;
-}
-
-double
-scan_next_step(const HnswScan *so, double passed)
-{
-	static const int digits[] = {1, 2, 5};
-	double page = Min(so->order.page, MAX_SECOND_STEP);
-
-	/* a filter on the distance may end the scan long before the LIMIT */
-	if (page > EXPECTED_LIMIT && passed < page && so->counters.rounds > 0 && so->cutoff == NULL)
-		return page * STEP_RESERVE;
-	if (passed < 10)
-		return 10;
-	for (double unit = 10;; unit *= 10)
-		for (int i = 0; i < lengthof(digits); i++)
-			if (unit * digits[i] > passed)
-				return unit * digits[i] * STEP_RESERVE;
-}
-
-double
-scan_planned_share(const HnswScan *so)
-{
-	const PlanState *node = so->nodes.node;
-	double passing;
-
-	/* with a filter on the distance, the nearest rows are those that pass */
-	if (node == NULL || so->cutoff != NULL)
-		return 1;
-	passing = so->nodes.is_direct ? outerPlanState(so->nodes.limit)->plan->plan_rows
-								  : node->plan->plan_rows;
-	return Min(passing / so->keys.rows, 1);
-}
-
-double
-scan_passing_share(const HnswScan *so)
-{
-	double returned = (double) so->counters.returned;
-	double passed = returned - (double) so->results.ndropped;
-	double planned = so->tests != NULL ? 1 : scan_planned_share(so);
-
-	return (passed + planned * ESTIMATE_WEIGHT) / (returned + ESTIMATE_WEIGHT);
-}
-
-double
-scan_width(const HnswScan *so, double wanted, double share)
-{
-	double planned = scan_planned_share(so);
-
-	/*
-	 * A wide search misses fewer nodes of the graph, but the errors of coarse codes remain. So the
-	 * width has to grow faster with the number of rows that do not pass.
-	 */
-	if (so->state->shape.spec.bits < CODE_FINE_BITS)
-		planned = sqrt(Max(planned, share));
-	return search_width(so->settings.ef_search, wanted, share, planned);
-}
-
-/*
  * Returns the expected cost of searching until the LIMIT is met, and after that of the next step.
  * The OFFSET does not count, because it must not decide which rows are found.
  */
@@ -111,9 +26,8 @@ cost_to_search(const HnswScan *so)
 {
 	double passed = (double) (so->counters.returned - so->results.ndropped);
 	double wanted = scan_next_step(so, passed);
-	double share = scan_passing_share(so);
+	double share = scan_observed_selectivity(so);
 	double dropped;
-	double width;
 
 	/* a filter on the distance ends the scan before it drops many rows */
 	if (so->source != NULL && so->cutoff != NULL)
@@ -124,10 +38,7 @@ cost_to_search(const HnswScan *so)
 	dropped = wanted / share * (1 - share) * COST_OF_FETCHED_ROW;
 	if (so->source != NULL)
 		return dropped;
-	if (so->state->shape.nlists > 0)
-		return dropped + lists_first_rows(so) * COST_OF_LISTED_ROW;
-	width = scan_width(so, wanted, share);
-	return dropped + search_cost(so->state->shape.m, width, so->keys.rows);
+	return dropped + so->search->first_cost(so, wanted, share);
 }
 
 /*
@@ -148,9 +59,8 @@ static bool
 set_is_cheaper(const HnswScan *so)
 {
 	const RowFilter *filter = so->filter;
-	double visit = so->state->shape.nlists > 0 ? COST_OF_LISTED_ROW : 1;
-	double so_far =
-		(double) so->counters.nodes * visit + (double) so->results.ndropped * COST_OF_FETCHED_ROW;
+	double so_far = (double) so->counters.nodes * so->search->node_cost +
+					(double) so->results.ndropped * COST_OF_FETCHED_ROW;
 	double cost = cost_to_measure(so, filter->expected);
 
 	/* the table is read only if a search has met rows that do not pass */
@@ -173,6 +83,7 @@ collect_set(HnswScan *so)
 	double rows;
 	double pages;
 
+	Assert(so->results.set == NULL);
 	if (filter->rows == NULL)
 		filter->rows = filter->collect(filter, so->desc);
 	so->results.set = filter->rows;
@@ -194,7 +105,7 @@ collect_set(HnswScan *so)
 static bool
 all_lists_are_cheaper(const HnswScan *so)
 {
-	double sorted = so->nodes.may_drop || !table_tests_filter(so) ? 0 : so->order.page;
+	double sorted = so->nodes.may_drop || !rows_test_whole_filter(so) ? 0 : so->order.page;
 	double beyond = (double) (so->counters.returned - so->results.nfailed) - sorted;
 
 	return !so->search->ended && so->settings.iterative_scan == ITERATIVE_SCAN_STRICT &&
@@ -235,7 +146,7 @@ next_source(HnswScan *so)
 	if (so->settings.iterative_scan == ITERATIVE_SCAN_OFF ||
 		so->counters.nodes >= so->settings.max_scan_tuples)
 		return NULL;
-	if (so->state->shape.nlists > 0)
+	if (!so->search->is_ordered)
 		return all_lists_are_cheaper(so) ? so->sweep : so->search;
 	/* joins may drop rows as well, and then there is no set to collect */
 	if (so->search->ended || so->counters.nodes >= cost_to_measure(so, so->keys.rows))
@@ -255,6 +166,9 @@ scan_search(HnswScan *so)
 		if (so->source != NULL && so->source != source)
 			/* the new source also finds the rows that have been found but not returned */
 			results_leave_out_returned(so);
+		/* invariant 2: only a source that has all remaining rows may replace another one */
+		Assert(so->source == NULL || so->source == source || source != so->search);
+		Assert(!page_lock_is_held());
 		so->source = source;
 		source->ended = !source->advance(source, so);
 		source->started = true;

@@ -45,8 +45,8 @@ read_slot(const HnswScan *so, NodeId node, Slot *slot, Candidate *out)
 	/* vacuum changes the included columns of a shell before it sets the flag */
 	pg_read_barrier();
 	/* an element with duplicates may have other rows */
-	if ((uniform && so->tests != NULL &&
-		 !included_tests_pass(so->tests, slot_included(layout, slot))) ||
+	if ((uniform && so->quals != NULL &&
+		 !included_quals_pass(so->quals, slot_included(layout, slot))) ||
 		(single && so->results.set != NULL && !rowset_has(so->results.set, &slot->u.heap_tid)))
 		return false;
 	if (so->query.given)
@@ -65,7 +65,7 @@ read_page(const HnswScan *so, BlockNumber block, Page page, Candidate *out)
 	int n = 0;
 
 	/* the included columns are in the first cache lines of a slot */
-	for (uint32 i = 0; i < used && so->tests != NULL; i++)
+	for (uint32 i = 0; i < used && so->quals != NULL; i++)
 		prefetch_line(page_slot(layout, page, i));
 	for (uint32 i = 0; i < used; i++)
 		if (read_slot(so, node_address(layout, block, i), page_slot(layout, page, i), out + n))

@@ -1,6 +1,6 @@
 /*
- * table_rows.c: reads the table for a scan: to measure rows, to collect those that pass the query's
- * filter, or to hand over the pages of returned rows to the executor.
+ * table_rows.c: reads the table for a scan: to test rows, to re-rank them, or to collect those that
+ * pass the query's filter.
  *
  * Rows are read under the scan's snapshot. examine_row() alone decides what is evaluated on a row,
  * and in which order. The executor applies the filter again to each row that is returned.
@@ -13,7 +13,6 @@
 #include <float.h>
 #include <math.h>
 
-#include "access/heapam.h"
 #include "access/relscan.h"
 #include "access/tableam.h"
 #include "quantize/metric.h"
@@ -26,13 +25,12 @@
 #include "query/left_out.h"
 #include "scan/scan.h"
 #include "scan/strategy.h"
-#include "storage/bufmgr.h"
-#include "store/optimistic.h"
 
 struct TableReader
 {
-	TupleTableSlot *slot; /* the present row */
-	bool tests_filter;    /* the filter may be evaluated twice for a row */
+	TupleTableSlot *slot;      /* the present row */
+	bool tests_filter;         /* the filter may be evaluated twice for a row */
+	ExprContext *node_context; /* for conditions of the plan node; NULL until it is needed */
 	/* The other fields are set by prepare_expressions(), which most scans do not need. */
 	EState *estate;
 	/*
@@ -100,78 +98,14 @@ is_repeatable(const PlanState *node)
 }
 
 void
-heap_open(HnswScan *so)
+rows_open(HnswScan *so)
 {
 	Relation heap = so->desc->heapRelation;
-	PageCache *cache = &so->state->heap_cache;
-	MemoryContext old = MemoryContextSwitchTo(GetMemoryChunkContext(so->desc));
 
 	so->table = palloc0(sizeof(TableReader));
 	so->table->slot = table_slot_create(heap, NULL);
 	so->table->tests_filter = so->nodes.node != NULL && is_repeatable(so->nodes.node);
-	MemoryContextSwitchTo(old);
-	so->heap.index = NULL;
-	if (heap->rd_tableam != GetHeapamTableAmRoutine())
-		return;
-	if (cache->nhints == 0)
-		page_cache_init(cache, heap, so->state->cxt);
-	/* ALTER TABLE may have moved the table */
-	cache->locator = RELATION_LOCATOR(heap);
-	page_reader_init(&so->heap, heap, cache);
-	so->heap.lock = false;
-}
-
-/* Raises an error if a row of the index is beyond the end of the table. */
-static void
-heap_check(HnswScan *so, const ItemPointerData *tid)
-{
-	const PageReader *heap = &so->heap;
-	BlockNumber block = ItemPointerGetBlockNumberNoCheck(tid);
-	BlockNumber nblocks;
-
-	if (heap->index == NULL || likely(block < heap->cache->nblocks))
-		return;
-	nblocks = RelationGetNumberOfBlocks(heap->index);
-	if (block >= nblocks)
-		ereport(ERROR, (errcode(ERRCODE_INDEX_CORRUPTED),
-						errmsg("index \"%s\" is damaged: it refers to block %u of table \"%s\", "
-							   "which has only %u",
-							   RelationGetRelationName(so->desc->indexRelation), block,
-							   RelationGetRelationName(heap->index), nblocks),
-						errhint("REINDEX the index.")));
-	heap->cache->nblocks = nblocks;
-}
-
-void
-heap_prefetch(HnswScan *so, const ItemPointerData *tid)
-{
-	Size end = SizeOfPageHeaderData + ItemPointerGetOffsetNumber(tid) * sizeof(ItemIdData);
-
-	if (so->heap.index != NULL)
-		reader_fetch(&so->heap, ItemPointerGetBlockNumber(tid), 0, Min(end, BLCKSZ));
-}
-
-/*
- * For each row, the executor looks up its page in the buffer mapping table, and then waits for
- * memory several times. For ten rows this takes a tenth of a fast query's time. reader_pin() is
- * faster, and results_add() has prefetched the page into the CPU's cache. The executor does not
- * look up a page that it has already.
- */
-void
-heap_hand_over(HnswScan *so, const ItemPointerData *tid)
-{
-	IndexFetchHeapData *fetch = (IndexFetchHeapData *) so->desc->xs_heapfetch;
-	BlockNumber block = ItemPointerGetBlockNumber(tid);
-	Buffer buffer;
-
-	heap_check(so, tid);
-	if (so->heap.index == NULL || !so->heap.use_hints || fetch == NULL ||
-		(BufferIsValid(fetch->xs_cbuf) && BufferGetBlockNumber(fetch->xs_cbuf) == block))
-		return;
-	buffer = reader_pin(&so->heap, block, PAGE_ANY);
-	if (BufferIsValid(fetch->xs_cbuf))
-		ReleaseBuffer(fetch->xs_cbuf);
-	HEAP_FETCH_SET_BUFFER(fetch, buffer, block);
+	internals_open_table(so);
 }
 
 /* Prepares the index's expression and predicate, unless that has been done. */
@@ -189,10 +123,10 @@ prepare_expressions(HnswScan *so)
 	MemoryContextSwitchTo(table->estate->es_query_cxt);
 	GetPerTupleExprContext(table->estate)->ecxt_scantuple = table->slot;
 	table->element = ExecPrepareExpr(element_expression(index), table->estate);
-	table->element_has_user_code = calls_user_code((Node *) table->element->expr);
+	table->element_has_user_code = expr_calls_user_code((Node *) table->element->expr);
 	table->predicate = ExecPrepareQual(RelationGetIndexPredicate(index), table->estate);
-	table->vector = palloc_on_line(so->state->shape.spec.dims * sizeof(float));
-	table->code = palloc_on_line(so->state->layout.code_size);
+	table->vector = cacheline_alloc(so->state->shape.spec.dims * sizeof(float));
+	table->code = cacheline_alloc(so->state->layout.code_size);
 	MemoryContextSwitchTo(old);
 	if (table->element_has_user_code && so->nodes.node == NULL)
 		ereport(ERROR, (errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
@@ -202,9 +136,11 @@ prepare_expressions(HnswScan *so)
 }
 
 void
-table_end(HnswScan *so)
+rows_close(HnswScan *so)
 {
 	ExecDropSingleTupleTableSlot(so->table->slot);
+	if (so->table->node_context != NULL)
+		FreeExprContext(so->table->node_context, true);
 	if (so->table->estate != NULL)
 		FreeExecutorState(so->table->estate);
 	pfree(so->table);
@@ -234,8 +170,8 @@ measure_slot(HnswScan *so, double *dist)
 	else if (so->query.given)
 	{
 		/* the code of a bit string is exact */
-		coder_encode(so->state->coder, table->vector, table->code, so->query.scratch);
-		*dist = code_measure(so->query.by_code, table->code);
+		quantizer_encode(so->state->quantizer, table->vector, table->code, so->query.scratch);
+		*dist = code_exact_distance(so->query.by_code, table->code);
 	}
 	MemoryContextSwitchTo(old);
 	ResetPerTupleExprContext(table->estate);
@@ -246,18 +182,16 @@ measure_slot(HnswScan *so, double *dist)
 static bool
 node_accepts(HnswScan *so, ExprState *conditions)
 {
-	ExprContext *context;
-	TupleTableSlot *kept;
-	bool passes;
+	TableReader *table = so->table;
 
 	if (conditions == NULL)
 		return true;
-	context = so->nodes.node->ps_ExprContext;
-	kept = context->ecxt_scantuple;
-	context->ecxt_scantuple = so->table->slot;
-	passes = ExecQualAndReset(conditions, context);
-	context->ecxt_scantuple = kept;
-	return passes;
+	if (table->node_context == NULL)
+	{
+		table->node_context = CreateExprContext(so->nodes.node->state);
+		table->node_context->ecxt_scantuple = table->slot;
+	}
+	return ExecQualAndReset(conditions, table->node_context);
 }
 
 /* Returns the plan's index conditions, or NULL if a row of this origin is known to pass them. */
@@ -299,6 +233,9 @@ examine_row(HnswScan *so, RowOrigin origin, double *dist)
 	TableReader *table = so->table;
 	bool needs_protection;
 
+	/* invariant 3: nothing is evaluated on a row that is not visible, or under a page lock */
+	Assert(!TTS_EMPTY(table->slot) && !page_lock_is_held());
+	Assert(origin != FROM_SET || so->results.set != NULL);
 	if (origin != FROM_INDEX || dist != NULL)
 		prepare_expressions(so);
 	needs_protection = dist != NULL && table->element_has_user_code;
@@ -324,19 +261,19 @@ fetch_row(HnswScan *so, const ItemPointerData *heap_tid)
 	bool call_again = false;
 
 	CHECK_FOR_INTERRUPTS();
-	heap_hand_over(so, &tid);
+	internals_pin_row(so, &tid);
 	return table_index_fetch_tuple(so->desc->xs_heapfetch, &tid, so->desc->xs_snapshot,
 								   so->table->slot, &call_again, NULL);
 }
 
 bool
-table_tests_filter(const HnswScan *so)
+rows_test_whole_filter(const HnswScan *so)
 {
 	return so->table->tests_filter;
 }
 
 bool
-table_test_row(HnswScan *so, const ItemPointerData *tid)
+rows_test(HnswScan *so, const ItemPointerData *tid)
 {
 	RowVerdict verdict;
 
@@ -344,10 +281,8 @@ table_test_row(HnswScan *so, const ItemPointerData *tid)
 		return false;
 	verdict = examine_row(so, FROM_INDEX, NULL);
 	ExecClearTuple(so->table->slot);
-	if (verdict == ROW_FAILS_FILTER)
-		InstrCountFiltered1(so->nodes.node, 1);
-	else if (verdict == ROW_FAILS_CONDITIONS)
-		InstrCountFiltered2(so->nodes.node, 1);
+	if (verdict != ROW_PASSES)
+		internals_count_removed(so, verdict == ROW_FAILS_FILTER, verdict == ROW_FAILS_CONDITIONS);
 	return verdict == ROW_PASSES;
 }
 
@@ -378,8 +313,8 @@ measure_row(HnswScan *so, RowOrigin origin, NodeId element, const ItemPointerDat
 }
 
 void
-table_measure_element(HnswScan *so, NodeId element, const ItemPointerData *heap_tid,
-					  NodeId duplicates)
+rows_rerank_element(HnswScan *so, NodeId element, const ItemPointerData *heap_tid,
+					NodeId duplicates)
 {
 	DuplicateCursor cursor = {element, duplicates};
 
@@ -395,19 +330,19 @@ table_measure_element(HnswScan *so, NodeId element, const ItemPointerData *heap_
 }
 
 void
-table_measure_elements(HnswScan *so, const Candidate *candidates, const ElementRef *refs, int n)
+rows_rerank_elements(HnswScan *so, const Candidate *candidates, const ElementRef *refs, int n)
 {
 	for (int i = 0; i < n; i++)
 		if (refs[i].valid && ItemPointerIsValid(&refs[i].row.heap_tid))
-			heap_prefetch(so, &refs[i].row.heap_tid);
+			internals_prefetch_row(so, &refs[i].row.heap_tid);
 	for (int i = 0; i < n; i++)
 		if (refs[i].valid)
-			table_measure_element(so, candidates[i].node, &refs[i].row.heap_tid,
-								  refs[i].row.duplicates);
+			rows_rerank_element(so, candidates[i].node, &refs[i].row.heap_tid,
+								refs[i].row.duplicates);
 }
 
 void
-table_measure_rows(HnswScan *so, const RowSet *rows)
+rows_rerank_set(HnswScan *so, const RowSet *rows)
 {
 	RowCursor cursor = {0};
 	ItemPointerData tid;
@@ -437,6 +372,7 @@ next_passing_row(HnswScan *so, TableCursor *cursor, ItemPointerData *tid, RowVer
 
 	if (cursor->scan == NULL)
 	{
+		Assert(so->heap.index != NULL && so->nodes.node != NULL);
 		cursor->scan = table_beginscan_strat(so->desc->heapRelation, so->desc->xs_snapshot, 0, NULL,
 											 true, false);
 		cursor->block = InvalidBlockNumber;
@@ -453,12 +389,8 @@ next_passing_row(HnswScan *so, TableCursor *cursor, ItemPointerData *tid, RowVer
 		}
 		if (ItemPointerGetBlockNumber(&slot->tts_tid) != cursor->block)
 		{
-			Buffer buffer = ((BufferHeapTupleTableSlot *) slot)->buffer;
-
 			cursor->block = ItemPointerGetBlockNumber(&slot->tts_tid);
-			LockBuffer(buffer, BUFFER_LOCK_SHARE);
-			heap_get_root_tuples(BufferGetPage(buffer), cursor->roots);
-			LockBuffer(buffer, BUFFER_LOCK_UNLOCK);
+			internals_read_roots(slot, cursor->roots);
 		}
 		ItemPointerSet(tid, cursor->block,
 					   cursor->roots[ItemPointerGetOffsetNumber(&slot->tts_tid) - 1]);
@@ -467,7 +399,7 @@ next_passing_row(HnswScan *so, TableCursor *cursor, ItemPointerData *tid, RowVer
 	ExecClearTuple(slot);
 	table_endscan(cursor->scan);
 	/* EXPLAIN ANALYZE counts each row once */
-	InstrCountFiltered1(so->nodes.node, Max(cursor->nfailed - (double) so->results.nfailed, 0));
+	internals_count_removed(so, Max(cursor->nfailed - (double) so->results.nfailed, 0), 0);
 	return false;
 }
 
@@ -481,12 +413,12 @@ table_can_be_read(const HnswScan *so)
 	Relation index = so->desc->indexRelation;
 
 	return so->heap.index != NULL && so->nodes.node != NULL &&
-		   !calls_user_code((Node *) RelationGetIndexPredicate(index)) &&
-		   (so->table->tests_filter || !calls_user_code((Node *) element_expression(index)));
+		   !expr_calls_user_code((Node *) RelationGetIndexPredicate(index)) &&
+		   (so->table->tests_filter || !expr_calls_user_code((Node *) element_expression(index)));
 }
 
 bool
-table_may_be_read(const HnswScan *so)
+rows_may_read_table(const HnswScan *so)
 {
 	return so->query.given && so->settings.iterative_scan != ITERATIVE_SCAN_OFF &&
 		   so->settings.max_scan_tuples >=
@@ -506,7 +438,7 @@ raise_outdated_plan(const HnswScan *so)
 }
 
 void
-table_sort_rows(HnswScan *so, double after, int left_out)
+rows_sort_table(HnswScan *so, double after, int left_out)
 {
 	int marks = left_out_marks(so->nodes.order);
 	TableCursor cursor = {0};
@@ -555,12 +487,12 @@ collect_passing_rows(RowFilter *filter, IndexScanDesc desc)
 }
 
 RowFilter *
-table_filter_create(HnswScan *so)
+rows_create_filter(HnswScan *so)
 {
 	Relation heap = so->desc->heapRelation;
 	RowFilter *filter;
 
-	if (!so->table->tests_filter || !table_may_be_read(so))
+	if (!so->table->tests_filter || !rows_may_read_table(so))
 		return NULL;
 	filter = MemoryContextAllocZero(so->scan_cxt, sizeof(RowFilter));
 	filter->collect = collect_passing_rows;

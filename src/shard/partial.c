@@ -57,7 +57,7 @@ find_shard_scan(Plan **plan, void *arg)
 
 /*
  * Returns true if a query stores its result. Incomplete results must not be stored. CREATE TABLE AS
- * EXECUTE is not recognised: when it starts it looks like a SELECT.
+ * EXECUTE is not recognized: when it starts it looks like a SELECT.
  */
 static bool
 is_writing(const QueryDesc *query)
@@ -174,7 +174,7 @@ leave_out_unreached(QueryDesc *query)
 	MemoryContext context;
 	ListCell *cell;
 
-	plans_visit(stmt, find_shard_scan, &shards);
+	plan_walk(stmt, find_shard_scan, &shards);
 	foreach (cell, shards.scans)
 	{
 		const ForeignScan *scan = lfirst_node(ForeignScan, cell);
@@ -187,7 +187,7 @@ leave_out_unreached(QueryDesc *query)
 	/* The original plan may be cached, so change a copy, which lives as long as the query. */
 	context = MemoryContextSwitchTo(GetMemoryChunkContext(query));
 	query->plannedstmt = copyObject(stmt);
-	plans_visit(query->plannedstmt, leave_out, &shards);
+	plan_walk(query->plannedstmt, leave_out, &shards);
 	MemoryContextSwitchTo(context);
 }
 
@@ -203,19 +203,6 @@ start_query(QueryDesc *query, int eflags)
 		standard_ExecutorStart(query, eflags);
 }
 
-/* Installs the hook when the setting is first turned on, so that few sessions have it. */
-static void
-partial_results_assign(bool on, void *extra)
-{
-	static bool installed = false;
-
-	if (!on || installed)
-		return;
-	previous_executor_start = ExecutorStart_hook;
-	ExecutorStart_hook = start_query;
-	installed = true;
-}
-
 void
 partial_init(void)
 {
@@ -223,6 +210,7 @@ partial_init(void)
 							 "Sets whether a search of several servers may leave out those that "
 							 "cannot be reached.",
 							 "A warning names each of them. If it is off, the search fails.",
-							 &partial_results, false, PGC_USERSET, GUC_EXPLAIN, NULL,
-							 partial_results_assign, NULL);
+							 &partial_results, false, PGC_USERSET, GUC_EXPLAIN, NULL, NULL, NULL);
+	previous_executor_start = ExecutorStart_hook;
+	ExecutorStart_hook = start_query;
 }

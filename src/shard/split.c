@@ -2,7 +2,7 @@
  * split.c: splits a query into one subquery for each shard; see split.h.
  *
  * A query is split if it takes the nearest rows of one partitioned table, or of a view or subquery
- * that only selects from one, and if only sorting happens before its LIMIT (is_plain()).
+ * that only selects from one, and if only sorting happens before its LIMIT (order_is_plain()).
  *
  * A query is not split if it
  *   - locks rows, or has LIMIT ... WITH TIES;
@@ -46,7 +46,7 @@ static bool
 is_selection(const RangeTblEntry *rte)
 {
 	return rte->rtekind == RTE_SUBQUERY && !rte->security_barrier &&
-		   is_selection_query(rte->subquery);
+		   order_is_selection(rte->subquery);
 }
 
 /*
@@ -57,7 +57,7 @@ static bool
 is_partitioned(const RangeTblEntry *rte)
 {
 	while (is_selection(rte))
-		rte = rt_fetch(only_table(rte->subquery), rte->subquery->rtable);
+		rte = rt_fetch(order_only_table(rte->subquery), rte->subquery->rtable);
 	return rte->rtekind == RTE_RELATION && rte->relkind == RELKIND_PARTITIONED_TABLE && rte->inh &&
 		   rte->tablesample == NULL && rte->securityQuals == NIL;
 }
@@ -69,10 +69,10 @@ is_partitioned(const RangeTblEntry *rte)
 static bool
 is_candidate(const Query *query)
 {
-	Index table = only_table(query);
+	Index table = order_only_table(query);
 
-	return table != 0 && query->limitOption == LIMIT_OPTION_COUNT && sorted_by(query) != NULL &&
-		   is_partitioned(rt_fetch(table, query->rtable));
+	return table != 0 && query->limitOption == LIMIT_OPTION_COUNT &&
+		   order_first_key(query) != NULL && is_partitioned(rt_fetch(table, query->rtable));
 }
 
 static bool
@@ -92,7 +92,7 @@ has_candidate(Node *node, void *arg)
 static void
 pull_up_selection(Query *query)
 {
-	Index number = only_table(query);
+	Index number = order_only_table(query);
 	RangeTblEntry *rte = rt_fetch(number, query->rtable);
 	Query *selection = rte->subquery;
 
@@ -223,7 +223,7 @@ shard_queries(Shards *shards, List *parts)
 	List *queries = NIL;
 	ListCell *cell;
 
-	shards->limit = shard_hoist(limit_with_offset(query), shards);
+	shards->limit = shard_hoist(order_limit_with_offset(query), shards);
 	shards->returned = (List *) shard_hoist((Node *) shards->shipped, shards);
 	if (shards->failed)
 		return NIL;
@@ -243,9 +243,9 @@ split_query(Query *query, Split *split)
 
 	if (!is_candidate(query))
 		return;
-	while (is_selection(rt_fetch(only_table(query), query->rtable)))
+	while (is_selection(rt_fetch(order_only_table(query), query->rtable)))
 		pull_up_selection(query);
-	shards.table = only_table(query);
+	shards.table = order_only_table(query);
 	shards.rows_rti = list_length(query->rtable) + 1;
 	shards.values_rti = shards.rows_rti + 1;
 	shards.has_params = split->params != NULL;
@@ -263,8 +263,8 @@ split_query(Query *query, Split *split)
 	if (shards.values != NIL)
 		add_table(query, shard_values(&shards), false);
 	if (list_length(parts) > 1)
-		/* the planner does not recognise this as the order of the subqueries */
-		sort_by(query, make_plus(NULL, sorted_by(query)));
+		/* the planner does not recognize this as the order of the subqueries */
+		order_replace_key(query, expr_plus(NULL, order_first_key(query)));
 	split->done = true;
 }
 

@@ -225,7 +225,7 @@ shard_values(Shards *shards)
 	 * OFFSET 0 prevents the planner from pulling the subquery up, which would make each shard
 	 * compute the values again.
 	 */
-	query->limitOffset = int8_const(0);
+	query->limitOffset = expr_int8(0);
 	foreach (cell, shards->values)
 	{
 		int column = foreach_current_index(cell) + 1;

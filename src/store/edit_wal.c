@@ -64,7 +64,7 @@ edit_fresh_page(PageEdit *edit, Buffer buffer, PageKind kind)
 {
 	int n = edit_page(edit, buffer);
 
-	/* nothing leads to the page yet, so it can be initialised before the commit */
+	/* nothing leads to the page yet, so it can be initialized before the commit */
 	page_init(BufferGetPage(buffer), kind);
 	edit->pages[n].fresh = true;
 	return n;
@@ -146,7 +146,7 @@ edit_commit(PageEdit *edit)
 {
 	Assert(edit->npages > 0);
 	START_CRIT_SECTION();
-	/* a reader that finds the address of a new page must see the page initialised */
+	/* a reader that finds the address of a new page must see the page initialized */
 	pg_write_barrier();
 	for (int i = 0; i < edit->npages; i++)
 	{

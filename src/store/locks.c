@@ -1,7 +1,7 @@
 /*
  * locks.c: vacuum waits for running inserts, but inserts never wait for vacuum.
  *
- * An insert searches for its neighbours first and links to them later, without a page lock in
+ * An insert searches for its neighbors first and links to them later, without a page lock in
  * between. Before vacuum frees nodes, it must be sure that no insert is about to link to them. So
  * each insert holds a lock of the lock manager in share mode. Vacuum marks nodes as removed and
  * then acquires the lock exclusively for a moment: after that, every insert that may have seen
@@ -42,7 +42,7 @@
 #define SECOND_LOCK ((BlockNumber) 1)
 
 BlockNumber
-index_insert_lock(Relation index)
+locks_begin_insert(Relation index)
 {
 	for (;;)
 	{
@@ -55,14 +55,14 @@ index_insert_lock(Relation index)
 }
 
 void
-index_insert_unlock(Relation index, BlockNumber lock)
+locks_end_insert(Relation index, BlockNumber lock)
 {
 	Assert(lock == FIRST_LOCK || lock == SECOND_LOCK);
 	UnlockPage(index, lock, ShareLock);
 }
 
 void
-index_insert_barrier(Relation index)
+locks_wait_for_inserts(Relation index)
 {
 	/* the order matters, see the top of this file */
 	Assert(IsTransactionState());
@@ -73,13 +73,13 @@ index_insert_barrier(Relation index)
 }
 
 void
-index_lock_lists(Relation index, LOCKMODE mode)
+locks_acquire_lists(Relation index, LOCKMODE mode)
 {
 	LockPage(index, FIRST_LOCK, mode);
 }
 
 void
-index_unlock_lists(Relation index, LOCKMODE mode)
+locks_release_lists(Relation index, LOCKMODE mode)
 {
 	UnlockPage(index, FIRST_LOCK, mode);
 }

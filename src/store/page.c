@@ -1,20 +1,20 @@
 /*
- * page.c: initialises pages, and checks the layout of PageTail.
+ * page.c: initializes pages, and checks the layout of PageTail.
  */
 #include "postgres.h"
 
 #include "store/page.h"
 
-STANDS_AT(PageTail, free_xid, 0);
-STANDS_AT(PageTail, next_page, 8);
-STANDS_AT(PageTail, vector_block, 12);
-STANDS_AT(PageTail, vector_offset, 16);
-STANDS_AT(PageTail, used, 18);
-STANDS_AT(PageTail, nfree, 20);
-STANDS_AT(PageTail, list, 24);
-STANDS_AT(PageTail, kind, 28);
-STANDS_AT(PageTail, flags, 29);
-STANDS_AT(PageTail, page_id, 30);
+ASSERT_OFFSET(PageTail, free_xid, 0);
+ASSERT_OFFSET(PageTail, next_page, 8);
+ASSERT_OFFSET(PageTail, vector_block, 12);
+ASSERT_OFFSET(PageTail, vector_offset, 16);
+ASSERT_OFFSET(PageTail, used, 18);
+ASSERT_OFFSET(PageTail, nfree, 20);
+ASSERT_OFFSET(PageTail, list, 24);
+ASSERT_OFFSET(PageTail, kind, 28);
+ASSERT_OFFSET(PageTail, flags, 29);
+ASSERT_OFFSET(PageTail, page_id, 30);
 
 void
 page_init(Page page, PageKind kind)

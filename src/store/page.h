@@ -100,14 +100,14 @@ page_tail_size(PageKind kind)
 	return page_is_stream(kind) ? STREAM_TAIL_SIZE : sizeof(PageTail);
 }
 
-/* Initialises an empty page of this kind. Its contents are lost. */
+/* Initializes an empty page of this kind. Its contents are lost. */
 extern void page_init(Page page, PageKind kind);
 
 /*
  * Asserts at compile time that a field of an on-disk structure has the offset that docs/FORMAT.md
  * gives. If this fails after a change, update HNSWC_VERSION and docs/FORMAT.md as well.
  */
-#define STANDS_AT(type, field, at) \
+#define ASSERT_OFFSET(type, field, at) \
 	StaticAssertDecl(offsetof(type, field) == (at), "see docs/FORMAT.md: " #type "." #field)
 
 #endif /* HNSWC_PAGE_H */

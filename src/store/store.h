@@ -1,7 +1,7 @@
 /*
  * store.h: reads, locks and changes the pages of an index file, whatever the pages contain.
  *
- * page.[ch]     the kinds of page, and how an empty page is initialised
+ * page.[ch]     the kinds of page, and how an empty page is initialized
  * cache.c       what a backend remembers of a file: its size, and the buffers of its blocks
  * buffers.c     pins and locks pages, after checking that the block exists and its kind
  * optimistic.h  reads pages without a pin, and validates the reads afterwards
@@ -44,7 +44,7 @@ typedef struct PageCache
 
 /* cache.c */
 
-/* Initialises a cache without hints for an index; hints will be allocated in `cxt`. */
+/* Initializes a cache without hints for an index; hints will be allocated in `cxt`. */
 extern void page_cache_init(PageCache *cache, Relation index, MemoryContext cxt);
 /* Adds the hint of a block, and makes the array larger if it is too small for the blocks in use. */
 extern void page_cache_remember(PageCache *cache, BlockHint hint);
@@ -68,12 +68,12 @@ typedef struct PageReader
 	BufferAccessStrategy strategy; /* used by reader_lock_page() and reader_lock_any() */
 } PageReader;
 
-/* Initialises a reader without a strategy and without an opened index, or for a table. */
+/* Initializes a reader without a strategy and without an opened index, or for a table. */
 extern void page_reader_init(PageReader *reader, Relation index, PageCache *cache);
 /*
  * Pins a block, and during recovery also takes its share lock; release it with reader_unpin().
  * Raises ERRCODE_INDEX_CORRUPTED if the block is beyond the end of the file or not of that kind, so
- * the number may come from a damaged page. During recovery the caller holds no page lock.
+ * the number may come from a corrupted page. During recovery the caller holds no page lock.
  *
  * With PAGE_ANY, the reader may be one for a table.
  */
@@ -91,7 +91,7 @@ extern void reader_unpin(PageReader *reader, Buffer buffer);
  *
  * Raises ERRCODE_INDEX_CORRUPTED if the block is beyond the end of the file, of another kind, or
  * already locked by this backend. These are checked before waiting for the lock, because the number
- * may come from a damaged page and a wait for a page lock cannot be cancelled.
+ * may come from a corrupted page and a wait for a page lock cannot be canceled.
  */
 extern Buffer reader_lock_page(PageReader *reader, BlockNumber block, PageKind kind, int mode);
 /*
@@ -106,7 +106,7 @@ extern Buffer reader_lock_any(PageReader *reader, BlockNumber block, int mode);
 extern Buffer page_lock(Relation index, BlockNumber block, PageKind kind, int mode);
 /*
  * Locks a pinned buffer. Raises ERRCODE_INDEX_CORRUPTED if this backend has locked it already: then
- * a damaged address leads back to a page that is being changed, and the backend would wait for
+ * a corrupted address leads back to a page that is being changed, and the backend would wait for
  * itself.
  */
 extern void page_lock_pinned(Relation index, Buffer buffer, int mode);
@@ -114,7 +114,7 @@ extern void page_lock_pinned(Relation index, Buffer buffer, int mode);
 extern void page_unlock(Buffer buffer);
 /*
  * Appends a block to a fork. Returns its buffer, locked exclusively; the page is empty and the
- * caller initialises it.
+ * caller initializes it.
  *
  * The relation's extension lock is not taken, so the caller has to prevent concurrent extensions:
  * it holds the exclusive lock of the meta page, or the fork is not visible to other backends yet.
@@ -187,7 +187,7 @@ extern void edit_init(PageEdit *edit, Relation index, bool wal);
  * ERRCODE_INDEX_CORRUPTED if the page is already part of the edit.
  */
 extern int edit_page(PageEdit *edit, Buffer buffer);
-/* Adds an empty page like edit_page(), and initialises it at once as a page of that kind. */
+/* Adds an empty page like edit_page(), and initializes it at once as a page of that kind. */
 extern int edit_fresh_page(PageEdit *edit, Buffer buffer, PageKind kind);
 /*
  * Copies `size` bytes of `data` into the edit. edit_commit() writes them to `target`, an address
@@ -224,21 +224,21 @@ extern void edit_alone(Relation index, Buffer buffer, void *target, const void *
 /*
  * Takes the lock that lets vacuum wait for this insert. The insert holds it from before its search
  * until it has written its last link. Does not wait for vacuum. Returns the lock for
- * index_insert_unlock(). The caller holds no page lock.
+ * locks_end_insert(). The caller holds no page lock.
  */
-extern BlockNumber index_insert_lock(Relation index);
+extern BlockNumber locks_begin_insert(Relation index);
 /* Releases the lock. After an error, the end of the transaction releases it instead. */
-extern void index_insert_unlock(Relation index, BlockNumber lock);
+extern void locks_end_insert(Relation index, BlockNumber lock);
 /*
  * Waits until all inserts that are running now have ended. Called by vacuum only, which holds no
  * page lock.
  */
-extern void index_insert_barrier(Relation index);
+extern void locks_wait_for_inserts(Relation index);
 /*
  * The lock of an ivfflat index's lists: inserts hold it in ShareLock mode, and VACUUM in
  * ExclusiveLock mode while it replaces the lists. The caller holds no page lock.
  */
-extern void index_lock_lists(Relation index, LOCKMODE mode);
-extern void index_unlock_lists(Relation index, LOCKMODE mode);
+extern void locks_acquire_lists(Relation index, LOCKMODE mode);
+extern void locks_release_lists(Relation index, LOCKMODE mode);
 
 #endif /* HNSWC_STORE_H */

@@ -37,10 +37,10 @@ excerpt(const char *text, Size length)
 }
 
 void
-value_damaged(const char *type, Size size)
+value_corrupted(const char *type, Size size)
 {
 	ereport(ERROR, errcode(ERRCODE_DATA_CORRUPTED),
-			errmsg("stored value of type %s is damaged", type),
+			errmsg("stored value of type %s is corrupted", type),
 			errdetail("Its size of %zu bytes does not match its number of elements.", size),
 			errhint("Find the row with a query on few rows at a time, and delete or replace it."));
 }
@@ -49,7 +49,7 @@ void
 value_not_finite(const char *type)
 {
 	ereport(ERROR, errcode(ERRCODE_DATA_CORRUPTED),
-			errmsg("stored value of type %s is damaged", type),
+			errmsg("stored value of type %s is corrupted", type),
 			errdetail("An element is not a finite number."),
 			errhint("Find the row with a query on few rows at a time, and delete or replace it."));
 }

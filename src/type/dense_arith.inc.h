@@ -28,7 +28,7 @@ DENSE_FN(dims)(PG_FUNCTION_ARGS)
 		dim = stored_dense_dim(VARDATA_ANY(head), size, sizeof(DENSE_ELEMENT),
 							   DENSE_DESCRIPTOR.max_dim);
 	if (unlikely(dim == 0))
-		value_damaged(DENSE_DESCRIPTOR.name, size);
+		value_corrupted(DENSE_DESCRIPTOR.name, size);
 	PG_RETURN_INT32(dim);
 }
 

@@ -16,7 +16,7 @@ typedef struct DenseOperand
 	const DENSE_ELEMENT *x;
 } DenseOperand;
 
-/* Returns argument n, 0 or 1, of a distance function. Raises an error if it is damaged. */
+/* Returns argument n, 0 or 1, of a distance function. Raises an error if it is corrupted. */
 static inline DenseOperand
 DENSE_FN(operand)(FunctionCallInfo fcinfo, int n)
 {
@@ -27,7 +27,7 @@ DENSE_FN(operand)(FunctionCallInfo fcinfo, int n)
 
 	result.dim = stored_dense_dim(data, size, sizeof(DENSE_ELEMENT), DENSE_DESCRIPTOR.max_dim);
 	if (unlikely(result.dim == 0))
-		value_damaged(DENSE_DESCRIPTOR.name, size);
+		value_corrupted(DENSE_DESCRIPTOR.name, size);
 	result.x = (const DENSE_ELEMENT *) (data + offsetof(DENSE_TYPE, x) - VARHDRSZ);
 	return result;
 }

@@ -30,7 +30,7 @@ StaticAssertDecl(offsetof(HalfVector, x) == 8, "the layout of a halfvec is fixed
 /* Size of a halfvec with `dim` elements in bytes, including its header. */
 #define HALFVEC_SIZE(dim) (offsetof(HalfVector, x) + sizeof(uint16) * (Size) (dim))
 
-/* Detoasts a value. Raises an error if it is damaged: see value_dense(). */
+/* Detoasts a value. Raises an error if it is corrupted: see value_dense(). */
 static inline HalfVector *
 DatumGetHalfVector(Datum datum)
 {

@@ -29,7 +29,7 @@ StaticAssertDecl(offsetof(Int8Vector, x) == 8, "the layout of an int8vec is fixe
 /* Size of an int8vec with `dim` elements in bytes, including its header. */
 #define INT8VEC_SIZE(dim) (offsetof(Int8Vector, x) + sizeof(int8) * (Size) (dim))
 
-/* Detoasts a value. Raises an error if it is damaged: see value_dense(). */
+/* Detoasts a value. Raises an error if it is corrupted: see value_dense(). */
 static inline Int8Vector *
 DatumGetInt8Vector(Datum datum)
 {

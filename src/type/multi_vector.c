@@ -51,7 +51,7 @@
  */
 #define MIN_PARTS 8
 
-/* A type that the elements of an array can have. It is recognised by its input function. */
+/* A type that the elements of an array can have. It is recognized by its input function. */
 typedef struct Form
 {
 	const DenseType *type;
@@ -107,7 +107,7 @@ array_form(const ArrayType *array)
 
 /*
  * Returns the dimensions of the array element at `at`, which is `left` bytes before the array's
- * end. Raises an error if it is damaged.
+ * end. Raises an error if it is corrupted.
  */
 static int
 element_dim(const Form *form, const char *at, Size left)
@@ -118,7 +118,7 @@ element_dim(const Form *form, const char *at, Size left)
 											   : 0;
 
 	if (dim == 0)
-		value_damaged(form->type->name, size);
+		value_corrupted(form->type->name, size);
 	return dim;
 }
 
@@ -142,7 +142,7 @@ copy_floats(const Form *form, const void *elements, int dim, float *x)
  * Returns the vectors of argument n, 0 or 1. `name` is the argument's name for error messages.
  *
  * Raises an error if the array is empty, has several dimensions, or has null elements; if a vector
- * is damaged; and if a vector does not have `dim` dimensions. If `dim` is 0, the first vector
+ * is corrupted; and if a vector does not have `dim` dimensions. If `dim` is 0, the first vector
  * determines them.
  */
 static VectorSet

@@ -1,7 +1,7 @@
 /*
  * operand.c: detoasts the arguments of distance functions, and caches them between calls.
  *
- * A value is recognised by its stored bytes. A compressed value with the same bytes is always the
+ * A value is recognized by its stored bytes. A compressed value with the same bytes is always the
  * same. A TOAST pointer with the same bytes refers to the same value as long as that is visible.
  * Pointers into memory (indirect and expanded values) can change their meaning, so these values are
  * not cached.

@@ -88,7 +88,7 @@ sparsevec_dims(PG_FUNCTION_ARGS)
 	if (unlikely(VARSIZE_ANY_EXHDR(head) < STORED_SPARSE_HEAD ||
 				 !stored_sparse_head_is_good(VARDATA_ANY(head), size, SPARSEVEC_MAX_DIM,
 											 SPARSEVEC_MAX_NNZ)))
-		value_damaged("sparsevec", size);
+		value_corrupted("sparsevec", size);
 	PG_RETURN_INT32(stored_number(VARDATA_ANY(head), 0));
 }
 

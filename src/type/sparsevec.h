@@ -48,7 +48,7 @@ DatumGetSparseVector(Datum datum)
 
 	if (unlikely(!stored_sparse_head_is_good(VARDATA(value), size, SPARSEVEC_MAX_DIM,
 											 SPARSEVEC_MAX_NNZ)))
-		value_damaged("sparsevec", size);
+		value_corrupted("sparsevec", size);
 	return (SparseVector *) value;
 }
 
@@ -62,7 +62,7 @@ DatumGetOrderedSparseVector(Datum datum)
 	SparseVector *v = DatumGetSparseVector(datum);
 
 	if (unlikely(!stored_sparse_indices_are_good(&v->dim)))
-		value_damaged("sparsevec", VARSIZE(v) - VARHDRSZ);
+		value_corrupted("sparsevec", VARSIZE(v) - VARHDRSZ);
 	return v;
 }
 

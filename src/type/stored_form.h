@@ -1,9 +1,9 @@
 /*
  * stored_form.h: checks whether stored bytes are a valid value of a type.
  *
- * A damaged page, or a table that was written by another program, may contain any bytes. Functions
- * that read elements rely on the number in the value's header, so the header is first compared with
- * the value's size.
+ * A corrupted page, or a table that was written by another program, may contain any bytes.
+ * Functions that read elements rely on the number in the value's header, so the header is first
+ * compared with the value's size.
  *
  *   dense types       int16 dimensions, int16 zero, then the elements
  *   sparsevec         int32 dimensions, int32 number of elements, int32 zero, then int32 indices

@@ -1,8 +1,8 @@
 /*
- * value.h: detoasts the arguments of functions and checks that they are not damaged.
+ * value.h: detoasts the arguments of functions and checks that they are not corrupted.
  *
  * A value returned from here has all the elements that its header promises, even if the table is
- * damaged. Otherwise an error with ERRCODE_DATA_CORRUPTED is raised.
+ * corrupted. Otherwise an error with ERRCODE_DATA_CORRUPTED is raised.
  */
 #ifndef HNSWC_VALUE_H
 #define HNSWC_VALUE_H
@@ -19,15 +19,15 @@
  * Raises the error that a value's size does not match its header. `size` is its size in bytes
  * without the varlena header.
  */
-pg_noreturn extern void value_damaged(const char *type, Size size);
+pg_noreturn extern void value_corrupted(const char *type, Size size);
 /*
  * Raises the error that a stored element is NaN or infinite. No input function accepts these, so
- * the value is damaged.
+ * the value is corrupted.
  */
 pg_noreturn extern void value_not_finite(const char *type);
 
 /*
- * Detoasts a dense vector with elements of `width` bytes. Raises an error if it is damaged. The
+ * Detoasts a dense vector with elements of `width` bytes. Raises an error if it is corrupted. The
  * result is a copy only if the value was compressed, out of line, or had a one-byte header.
  */
 static inline void *
@@ -37,7 +37,7 @@ value_dense(Datum datum, const char *type, Size width, int max_dim)
 	Size size = VARSIZE(value) - VARHDRSZ;
 
 	if (unlikely(stored_dense_dim(VARDATA(value), size, width, max_dim) == 0))
-		value_damaged(type, size);
+		value_corrupted(type, size);
 	return value;
 }
 

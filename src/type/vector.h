@@ -3,7 +3,7 @@
  *
  * Its layout in memory and on disk never changes, and is the same as pgvector's, so existing tables
  * can be used without a copy. A valid value has 1 to VECTOR_MAX_DIM elements, which are all finite,
- * and `unused` is zero. All input functions check this. A value in a table may still be damaged;
+ * and `unused` is zero. All input functions check this. A value in a table may still be corrupted;
  * then DatumGetVector() raises an error.
  */
 #ifndef HNSWC_VECTOR_H
@@ -32,7 +32,7 @@ StaticAssertDecl(offsetof(Vector, x) == 8, "the layout of a vector is fixed");
 /* Size of a vector with `dim` elements in bytes, including its header. */
 #define VECTOR_SIZE(dim) (offsetof(Vector, x) + sizeof(float) * (Size) (dim))
 
-/* Detoasts a value. Raises an error if it is damaged: see value_dense(). */
+/* Detoasts a value. Raises an error if it is corrupted: see value_dense(). */
 static inline Vector *
 DatumGetVector(Datum datum)
 {

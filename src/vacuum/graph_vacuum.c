@@ -7,7 +7,7 @@
  * - Mark: looks up every row. An element without rows becomes dead, and so do its nodes on higher
  *   layers. An element that has lost its own row but has duplicates becomes a shell (SLOT_SHELL).
  * - Repair: waits for running inserts; inserts that start later do not link to dead nodes. Then
- *   every live node that links to a dead one gets a new list of neighbours, and a dead entry point
+ *   every live node that links to a dead one gets a new list of neighbors, and a dead entry point
  *   is replaced. After that, no scan that starts can reach a dead node. Finally, live nodes that
  *   have become hard to reach are linked again.
  * - Free: frees the dead slots. They may be reused when all transactions that are running now have
@@ -18,7 +18,7 @@
  *
  * Memory: one byte per block and six bits per slot.
  *
- * Locks: one page at a time. No page lock is held while neighbours are selected.
+ * Locks: one page at a time. No page lock is held while neighbors are selected.
  */
 #include "postgres.h"
 
@@ -30,6 +30,7 @@
 #include "vacuum/graph_vacuum.h"
 #include "utils/hsearch.h"
 #include "utils/memutils.h"
+#include "vacuum/statistics.h"
 
 /* Returns true if a row was deleted. `block` contains its address. */
 static bool
@@ -46,14 +47,14 @@ add_dead(HnswVacuum *vacuum, BlockNumber block, NodeId node, Slot *slot)
 {
 	const PageLayout *layout = vacuum->layout;
 	NodeId key = layout->key_offset > 0 ? *slot_key(layout, slot) : NODE_NONE;
-	DamagedGraph *graph;
+	GraphToRepair *graph;
 	bool found;
 
 	node_set_add(&vacuum->dead, node);
 	vacuum->blocks[block] |= BLOCK_HAS_FREE;
-	graph = hash_search(vacuum->damaged, &key, HASH_ENTER, &found);
+	graph = hash_search(vacuum->to_repair, &key, HASH_ENTER, &found);
 	if (!found)
-		*graph = (DamagedGraph){.key = key, .top = NODE_NONE, .top_layer = -1};
+		*graph = (GraphToRepair){.key = key, .top = NODE_NONE, .top_layer = -1};
 }
 
 /*
@@ -255,14 +256,15 @@ settle_element(HnswVacuum *vacuum, NodeId element)
 	do
 	{
 		Slot *slot;
-		Buffer buffer = lock_slot(vacuum->reader, at, at == element ? PAGE_ELEMENT : PAGE_DUPLICATE,
-								  BUFFER_LOCK_EXCLUSIVE, &slot);
+		Buffer buffer =
+			node_lock_slot(vacuum->reader, at, at == element ? PAGE_ELEMENT : PAGE_DUPLICATE,
+						   BUFFER_LOCK_EXCLUSIVE, &slot);
 
 		next = slot_is_live(slot) ? slot->next : NODE_NONE;
 		if (next != NODE_NONE)
 		{
 			Slot *list;
-			Buffer list_buffer = pin_slot(vacuum->reader, next, PAGE_DUPLICATE, &list);
+			Buffer list_buffer = node_pin(vacuum->reader, next, PAGE_DUPLICATE, &list);
 
 			chain_guard(&guard, vacuum->reader, next);
 			if (list->state != SLOT_LIVE || ((DuplicateSlot *) list)->owner != element)
@@ -330,10 +332,15 @@ vacuum_free(HnswVacuum *vacuum)
 	for (BlockNumber block = HNSWC_META_BLOCK + 1; block < vacuum->nblocks; block++)
 		if (vacuum->blocks[block] & BLOCK_HAS_FREE)
 		{
+			PageKind kind = vacuum->blocks[block] & BLOCK_KIND;
+			bool in_list = kind == PAGE_ELEMENT && vacuum->reader->state->shape.nlists > 0;
+			bool listed;
+
 			VACUUM_DELAY_POINT();
-			if (alloc_free_slots(vacuum->reader, block, vacuum->blocks[block] & BLOCK_KIND,
-								 free_xid) == 0)
+			if (alloc_free_slots(vacuum->reader, block, kind, free_xid, &listed) == 0)
 				vacuum->stats->pages_deleted++;
+			if (!listed && !(in_list && ivf_note_free(vacuum->reader, block)))
+				alloc_list_page(vacuum->reader, block, kind);
 		}
 }
 
@@ -342,9 +349,10 @@ static void
 vacuum_init(HnswVacuum *vacuum)
 {
 	Relation index = vacuum->info->index;
-	IndexState *state = index_state_get(index);
-	HASHCTL ctl = {
-		.keysize = sizeof(NodeId), .entrysize = sizeof(DamagedGraph), .hcxt = CurrentMemoryContext};
+	IndexState *state = state_get(index);
+	HASHCTL ctl = {.keysize = sizeof(NodeId),
+				   .entrysize = sizeof(GraphToRepair),
+				   .hcxt = CurrentMemoryContext};
 	uint64 size;
 
 	vacuum->pages = page_store_open(index, state, true);
@@ -356,14 +364,13 @@ vacuum_init(HnswVacuum *vacuum)
 	size = (uint64) vacuum->nblocks * vacuum->layout->slots_per_page;
 	node_set_init(&vacuum->dead, size);
 	node_set_init(&vacuum->pruned, size);
-	vacuum->damaged =
-		hash_create("hnsw damaged graphs", 64, &ctl, HASH_ELEM | HASH_BLOBS | HASH_CONTEXT);
+	vacuum->to_repair =
+		hash_create("hnsw corrupted graphs", 64, &ctl, HASH_ELEM | HASH_BLOBS | HASH_CONTEXT);
 }
 
-/* Runs all steps over an index and fills in *stats. */
-static void
-vacuum_run(IndexVacuumInfo *info, IndexBulkDeleteResult *stats, IndexBulkDeleteCallback callback,
-		   void *callback_state)
+void
+graph_vacuum(IndexVacuumInfo *info, IndexBulkDeleteResult *stats, IndexBulkDeleteCallback callback,
+			 void *callback_state)
 {
 	MemoryContext cxt =
 		AllocSetContextCreate(CurrentMemoryContext, "hnsw vacuum", ALLOCSET_DEFAULT_SIZES);
@@ -378,67 +385,16 @@ vacuum_run(IndexVacuumInfo *info, IndexBulkDeleteResult *stats, IndexBulkDeleteC
 	vacuum_init(&vacuum);
 	vacuum_mark(&vacuum);
 	/* elements of inverted lists have no links to repair */
-	if (hash_get_num_entries(vacuum.damaged) > 0 && vacuum.reader->state->shape.nlists == 0)
-		vacuum_repair(&vacuum);
+	if (hash_get_num_entries(vacuum.to_repair) > 0 && vacuum.reader->state->shape.nlists == 0)
+		graph_vacuum_repair(&vacuum);
 	vacuum_free(&vacuum);
-	statistics_measure(info->index, stats->num_index_tuples, &statistics);
+	statistics_compute(info->index, stats->num_index_tuples, &statistics);
 	rows += stats->num_index_tuples + stats->tuples_removed;
 	statistics.inserted = Max(rows - vacuum.reader->state->tuples, 0);
-	index_set_statistics(info->index, &statistics);
+	metapage_set_statistics(info->index, &statistics);
 	stats->num_pages = RelationGetNumberOfBlocks(info->index);
 	stats->pages_free = stats->pages_deleted;
 	stats->estimated_count = false;
 	MemoryContextSwitchTo(old);
 	MemoryContextDelete(cxt);
-}
-
-/*
- * Returns true and raises a warning if the index has another format version, so that it cannot be
- * vacuumed.
- */
-static bool
-is_abandoned(Relation index, IndexBulkDeleteResult *stats)
-{
-	if (!index_is_abandoned(index))
-		return false;
-	stats->estimated_count = true;
-	ereport(WARNING,
-			(errmsg("index \"%s\" is not in use, since it has the format of another release",
-					RelationGetRelationName(index)),
-			 errhint("REINDEX the index.")));
-	return true;
-}
-
-IndexBulkDeleteResult *
-hnswbulkdelete(IndexVacuumInfo *info, IndexBulkDeleteResult *stats,
-			   IndexBulkDeleteCallback callback, void *callback_state)
-{
-	if (stats == NULL)
-		stats = palloc0(sizeof(IndexBulkDeleteResult));
-	if (is_abandoned(info->index, stats))
-		return stats;
-	vacuum_run(info, stats, callback, callback_state);
-	return stats;
-}
-
-/*
- * If there was no bulk deletion before, runs once without removing rows, to count them and to
- * complete an interrupted run.
- */
-IndexBulkDeleteResult *
-hnswvacuumcleanup(IndexVacuumInfo *info, IndexBulkDeleteResult *stats)
-{
-	if (info->analyze_only)
-		return stats;
-	if (stats == NULL)
-	{
-		stats = palloc0(sizeof(IndexBulkDeleteResult));
-		if (!is_abandoned(info->index, stats))
-			vacuum_run(info, stats, NULL, NULL);
-	}
-	stats->num_pages = RelationGetNumberOfBlocks(info->index);
-	/* rows inserted during vacuum may have been counted in the index but not in the table */
-	if (!info->estimated_count)
-		stats->num_index_tuples = Min(stats->num_index_tuples, info->num_heap_tuples);
-	return stats;
 }

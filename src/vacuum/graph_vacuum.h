@@ -37,21 +37,21 @@ typedef struct HnswVacuum
 	const PageLayout *layout;
 	BlockNumber nblocks; /* size of the file when the run started */
 	uint8 *blocks;
-	NodeSet dead;         /* dead nodes, including those left by an interrupted run */
-	NodeSet pruned;       /* elements whose duplicates have changed, see settle_element() */
-	struct HTAB *damaged; /* hash table of DamagedGraph */
+	NodeSet dead;           /* dead nodes, including those left by an interrupted run */
+	NodeSet pruned;         /* elements whose duplicates have changed, see settle_element() */
+	struct HTAB *to_repair; /* hash table of GraphToRepair */
 } HnswVacuum;
 
 /* A graph that has dead nodes. An index with key columns has a graph for each key. */
-typedef struct DamagedGraph
+typedef struct GraphToRepair
 {
 	NodeId key;   /* hash key; NODE_NONE if the index has no key columns */
 	uint32 nlive; /* number of live elements that the current pass has found */
 	NodeId top;   /* a live node on the highest layer that has one */
 	int top_layer;
-} DamagedGraph;
+} GraphToRepair;
 
-/* Initialises an empty set for nodes with addresses below `size`, in the current context. */
+/* Initializes an empty set for nodes with addresses below `size`, in the current context. */
 static inline void
 node_set_init(NodeSet *set, uint64 size)
 {
@@ -122,12 +122,12 @@ node_set_next(const NodeSet *set, uint64 *next, NodeId *node)
 
 /* graph_vacuum.c */
 
-/* The access method's callbacks ambulkdelete and amvacuumcleanup. */
-extern IndexBulkDeleteResult *hnswbulkdelete(IndexVacuumInfo *info, IndexBulkDeleteResult *stats,
-											 IndexBulkDeleteCallback callback,
-											 void *callback_state);
-extern IndexBulkDeleteResult *hnswvacuumcleanup(IndexVacuumInfo *info,
-												IndexBulkDeleteResult *stats);
+/*
+ * Removes the rows for which `callback` returns true, or none if it is NULL, and completes an
+ * interrupted run. Counts the rows and fills in *stats.
+ */
+extern void graph_vacuum(IndexVacuumInfo *info, IndexBulkDeleteResult *stats,
+						 IndexBulkDeleteCallback callback, void *callback_state);
 
 /* repair_links.c */
 
@@ -136,6 +136,6 @@ extern IndexBulkDeleteResult *hnswvacuumcleanup(IndexVacuumInfo *info,
  * live nodes that have become hard to reach. Afterwards no scan or insert that starts can reach a
  * dead node. Waits for running inserts. The caller holds no page lock.
  */
-extern void vacuum_repair(HnswVacuum *vacuum);
+extern void graph_vacuum_repair(HnswVacuum *vacuum);
 
 #endif /* HNSWC_VACUUM_H */

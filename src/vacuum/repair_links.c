@@ -3,16 +3,17 @@
  *
  * First waits until all inserts that may have seen the dead nodes alive have ended. Then reads all
  * node pages, including those added since the run started, and gives each live node that links to a
- * dead one a new list of neighbours. Then makes sure that each entry point is a live node on the
+ * dead one a new list of neighbors. Then makes sure that each entry point is a live node on the
  * highest layer of its graph. Afterwards no live node links to a dead one, and no node is on a
  * higher layer than the entry point; see src/node/README.
  *
  * But some live nodes may be hard to reach:
  *
- * - Nodes with few links left (`poor`). If nearly all neighbours of a node have died, there are too
- *   few candidates for new links. So the node is connected as if it were inserted now. The same is
- *   done for bit strings that have lost half of their links, and for all nodes above layer 0 that
- *   have lost neighbours. There are few of these, and they connect distant parts of the graph.
+ * - Nodes with few links left (`needs_search`). If nearly all neighbors of a node have died, there
+ *   are too few candidates for new links. So the node is connected as if it were inserted now. The
+ *   same is done for bit strings that have lost half of their links, and for all nodes above layer
+ *   0 that have lost neighbors. There are few of these, and they connect distant parts of the
+ *   graph.
  * - Unreachable nodes. No reachable node links to them any more, for example because they were
  *   inserted while this run marked the nodes around them as dead. They are found by following all
  *   links from the entry points, with one bit per node, and are connected in the same way.
@@ -22,8 +23,8 @@
  * The elements of each key are in a list (slot_older()). Dead ones are removed from it: first from
  * its start, so that no new element refers to a dead one, and then after live elements.
  *
- * Locks: waits for inserts (index_insert_barrier()), and once more if an entry point was dead. The
- * share lock of a page while its links are read. Changes take the locks of the page store.
+ * Locks: waits for inserts (locks_wait_for_inserts()), and once more if an entry point was dead.
+ * The share lock of a page while its links are read. Changes take the locks of the page store.
  */
 #include "postgres.h"
 
@@ -33,17 +34,17 @@
 #include "vacuum/graph_vacuum.h"
 #include "utils/hsearch.h"
 
-/* The state of vacuum_repair(). */
+/* The state of graph_vacuum_repair(). */
 typedef struct Repairer
 {
 	HnswVacuum *vacuum;
 	GraphRepair *repair;
 	GraphInsert *insert;
 	GraphProbe *probe;
-	NodeSet live;    /* live nodes of the graphs that have dead ones */
-	NodeSet poor;    /* those with too few links */
-	NodeSet reached; /* nodes that can be reached from the entry points */
-	NodeSet pending; /* reached nodes whose links have not been followed */
+	NodeSet live;         /* live nodes of the graphs that have dead ones */
+	NodeSet needs_search; /* those with too few links */
+	NodeSet reached;      /* nodes that can be reached from the entry points */
+	NodeSet pending;      /* reached nodes whose links have not been followed */
 } Repairer;
 
 /*
@@ -61,13 +62,13 @@ is_dead(NodeId node, void *arg)
 }
 
 /* Returns the graph of a node if it has dead nodes, else NULL. */
-static DamagedGraph *
-find_damaged(HnswVacuum *vacuum, Slot *slot)
+static GraphToRepair *
+find_graph(HnswVacuum *vacuum, Slot *slot)
 {
 	const PageLayout *layout = vacuum->layout;
 	NodeId key = layout->key_offset > 0 ? *slot_key(layout, slot) : NODE_NONE;
 
-	return hash_search(vacuum->damaged, &key, HASH_FIND, NULL);
+	return hash_search(vacuum->to_repair, &key, HASH_FIND, NULL);
 }
 
 /* Returns the first element of a key's list, from `element` on, that is not dead. */
@@ -104,7 +105,7 @@ repair_older(HnswVacuum *vacuum, NodeId element)
 {
 	const PageLayout *layout = vacuum->layout;
 	Slot *slot;
-	Buffer buffer = pin_slot(vacuum->reader, element, PAGE_ELEMENT, &slot);
+	Buffer buffer = node_pin(vacuum->reader, element, PAGE_ELEMENT, &slot);
 	/* only vacuum changes this word, so it may be read without a lock */
 	NodeId older = skip_dead(vacuum, *slot_key(layout, slot), *slot_older(layout, slot));
 
@@ -119,7 +120,7 @@ repair_node(Repairer *repairer, NodeId node, Slot *slot)
 {
 	HnswVacuum *vacuum = repairer->vacuum;
 	const PageLayout *layout = vacuum->layout;
-	DamagedGraph *graph = slot_is_live(slot) ? find_damaged(vacuum, slot) : NULL;
+	GraphToRepair *graph = slot_is_live(slot) ? find_graph(vacuum, slot) : NULL;
 	NodeId links[GRAPH_MAX_LINKS];
 	int n = links_read(slot_links(layout, slot), GRAPH_CAPACITY(layout->m, slot->layer), links);
 
@@ -138,8 +139,8 @@ repair_node(Repairer *repairer, NodeId node, Slot *slot)
 	while (n > 0 && !node_set_has(&vacuum->dead, links[n - 1]))
 		n--;
 	if (n > 0 && graph_repair_node(repairer->repair, node, slot->layer) &&
-		(slot->layer > 0 || repairer->repair->poor))
-		node_set_add(&repairer->poor, node);
+		(slot->layer > 0 || repairer->repair->needs_search))
+		node_set_add(&repairer->needs_search, node);
 }
 
 /* Returns true if pages of this kind contain nodes with links. */
@@ -177,7 +178,7 @@ repair_page(Repairer *repairer, BlockNumber block)
  * Returns true if it was dead. Also updates the number of elements of the graph's key.
  */
 static bool
-repair_entry(HnswVacuum *vacuum, DamagedGraph *graph)
+repair_entry(HnswVacuum *vacuum, GraphToRepair *graph)
 {
 	GraphStore *store = &vacuum->pages->store;
 	Size count = offsetof(KeySlot, count);
@@ -214,24 +215,24 @@ repair_links(Repairer *repairer)
 {
 	HnswVacuum *vacuum = repairer->vacuum;
 	HASH_SEQ_STATUS seq;
-	DamagedGraph *graph;
+	GraphToRepair *graph;
 	BlockNumber nblocks;
 	uint64 size;
 	bool any = false;
 
-	index_insert_barrier(vacuum->info->index);
+	locks_wait_for_inserts(vacuum->info->index);
 	/* with new pages: inserts may have linked nodes there only to nodes that are dead */
 	nblocks = RelationGetNumberOfBlocks(vacuum->info->index);
 	size = (uint64) nblocks * vacuum->layout->slots_per_page;
 	node_set_grow(&repairer->live, size);
-	node_set_grow(&repairer->poor, size);
+	node_set_grow(&repairer->needs_search, size);
 	for (BlockNumber block = HNSWC_META_BLOCK + 1; block < nblocks; block++)
 		if (block >= vacuum->nblocks || has_nodes(vacuum->blocks[block] & BLOCK_KIND))
 		{
 			VACUUM_DELAY_POINT();
 			repair_page(repairer, block);
 		}
-	hash_seq_init(&seq, vacuum->damaged);
+	hash_seq_init(&seq, vacuum->to_repair);
 	while ((graph = hash_seq_search(&seq)) != NULL)
 	{
 		VACUUM_DELAY_POINT();
@@ -240,15 +241,15 @@ repair_links(Repairer *repairer)
 	return any;
 }
 
-/* Connects a node as if it were inserted now, unless it is not live or its graph is undamaged. */
+/* Connects a node as if it were inserted now, unless it is not live or its graph is uncorrupted. */
 static bool
 connect_node(Repairer *repairer, NodeId node)
 {
 	HnswVacuum *vacuum = repairer->vacuum;
 	Slot *slot;
-	Buffer buffer = pin_slot(vacuum->reader, node, PAGE_ANY_NODE, &slot);
+	Buffer buffer = node_pin(vacuum->reader, node, PAGE_ANY_NODE, &slot);
 	int layer = slot->layer;
-	DamagedGraph *graph = slot_is_live(slot) ? find_damaged(vacuum, slot) : NULL;
+	GraphToRepair *graph = slot_is_live(slot) ? find_graph(vacuum, slot) : NULL;
 
 	reader_unpin(vacuum->reader, buffer);
 	if (graph == NULL)
@@ -280,7 +281,7 @@ follow_links(Repairer *repairer, NodeId node)
 	HnswVacuum *vacuum = repairer->vacuum;
 	const PageLayout *layout = vacuum->layout;
 	Slot *slot;
-	Buffer buffer = lock_slot(vacuum->reader, node, PAGE_ANY_NODE, BUFFER_LOCK_SHARE, &slot);
+	Buffer buffer = node_lock_slot(vacuum->reader, node, PAGE_ANY_NODE, BUFFER_LOCK_SHARE, &slot);
 	NodeId links[GRAPH_MAX_LINKS];
 	int n = links_read(slot_links(layout, slot), GRAPH_CAPACITY(layout->m, slot->layer), links);
 
@@ -320,14 +321,14 @@ connect_unreached(Repairer *repairer)
 	HnswVacuum *vacuum = repairer->vacuum;
 	GraphStore *store = &vacuum->pages->store;
 	HASH_SEQ_STATUS seq;
-	DamagedGraph *graph;
+	GraphToRepair *graph;
 	uint64 next = 0;
 	NodeId node;
 	bool any = false;
 
 	node_set_init(&repairer->reached, repairer->live.size);
 	node_set_init(&repairer->pending, repairer->live.size);
-	hash_seq_init(&seq, vacuum->damaged);
+	hash_seq_init(&seq, vacuum->to_repair);
 	while ((graph = hash_seq_search(&seq)) != NULL)
 	{
 		int layer;
@@ -350,7 +351,7 @@ connect_unreached(Repairer *repairer)
 }
 
 void
-vacuum_repair(HnswVacuum *vacuum)
+graph_vacuum_repair(HnswVacuum *vacuum)
 {
 	GraphStore *store = &vacuum->pages->store;
 	const IndexShape *shape = &vacuum->reader->state->shape;
@@ -361,17 +362,17 @@ vacuum_repair(HnswVacuum *vacuum)
 		.probe = graph_probe_create(store, shape->spec.dims),
 	};
 	HASH_SEQ_STATUS seq;
-	DamagedGraph *graph;
+	GraphToRepair *graph;
 	uint64 next = 0;
 	NodeId node;
 
-	hash_seq_init(&seq, vacuum->damaged);
+	hash_seq_init(&seq, vacuum->to_repair);
 	while ((graph = hash_seq_search(&seq)) != NULL)
 		if (graph->key != NODE_NONE)
 			repair_newest(vacuum, graph->key);
 	while (repair_links(&repairer))
 		CHECK_FOR_INTERRUPTS();
-	while (node_set_next(&repairer.poor, &next, &node))
+	while (node_set_next(&repairer.needs_search, &next, &node))
 	{
 		VACUUM_DELAY_POINT();
 		(void) connect_node(&repairer, node);

@@ -10,6 +10,7 @@
 
 #include "node/node.h"
 #include "utils/memutils.h"
+#include "vacuum/statistics.h"
 
 /*
  * The reach of searches is measured again when the number of rows has changed by this fraction. It
@@ -52,9 +53,9 @@ has_changed(const IndexState *state, double tuples)
 }
 
 void
-statistics_measure(Relation index, double tuples, IndexStatistics *statistics)
+statistics_compute(Relation index, double tuples, IndexStatistics *statistics)
 {
-	IndexState *state = index_state_get(index);
+	IndexState *state = state_get(index);
 	GraphReach *reach = &statistics->reach;
 	MemoryContext cxt =
 		AllocSetContextCreate(CurrentMemoryContext, "hnsw statistics", ALLOCSET_DEFAULT_SIZES);

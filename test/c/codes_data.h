@@ -1,5 +1,5 @@
 /*
- * codes_data.h: synthetic vectors for codes_test.c, and a coder with its
+ * codes_data.h: synthetic vectors for codes_test.c, and a quantizer with its
  * memory. The data are the same in each run and on every machine.
  */
 #ifndef CODES_DATA_H
@@ -85,7 +85,7 @@ fill(Kind kind, float *v, int dims)
 }
 
 static void
-normalise(float *v, int dims)
+normalize(float *v, int dims)
 {
 	double square = 0;
 	int i;
@@ -105,7 +105,7 @@ fill_for(Metric metric, Kind kind, float *v, int n, int dims)
 	{
 		fill(kind, v + (size_t) k * dims, dims);
 		if (metric == METRIC_COSINE)
-			normalise(v + (size_t) k * dims, dims);
+			normalize(v + (size_t) k * dims, dims);
 	}
 }
 
@@ -124,14 +124,14 @@ true_distance(Metric metric, const float *a, const float *b, int dims)
 	return metric == METRIC_IP ? -sum : metric == METRIC_COSINE ? 1 - sum : sum;
 }
 
-/* ---- a coder with its memory ---- */
+/* ---- a quantizer with its memory ---- */
 
 typedef struct Setup
 {
 	CodeSpec spec;
 	size_t size;
 	void *params;
-	Coder *coder;
+	Quantizer *quantizer;
 	void *scratch;
 	void *query;
 	float *centroid;
@@ -159,12 +159,12 @@ setup_open(int dims, Metric metric, int bits, uint64_t seed, const float *sample
 	b.size = code_size(&b.spec);
 	b.params = take(code_params_size(&b.spec));
 	code_train(&b.spec, seed, sample, n, b.params);
-	b.coder = coder_init(take(coder_size(&b.spec)), &b.spec, b.params);
-	b.scratch = take(coder_scratch_size(b.coder));
-	b.query = take(code_query_size(b.coder));
+	b.quantizer = quantizer_init(take(quantizer_size(&b.spec)), &b.spec, b.params);
+	b.scratch = take(quantizer_scratch_size(b.quantizer));
+	b.query = take(code_query_size(b.quantizer));
 	b.centroid = take((size_t) dims * sizeof(float));
 	memset(b.centroid, 0, (size_t) dims * sizeof(float));
-	if (code_metrics[metric].has_centroid)
+	if (code_metric(metric)->has_centroid)
 		memcpy(b.centroid, (char *) b.params + 8, (size_t) dims * sizeof(float));
 	return b;
 }
@@ -173,7 +173,7 @@ static void
 setup_close(Setup *b)
 {
 	free(b->params);
-	free(b->coder);
+	free(b->quantizer);
 	free(b->scratch);
 	free(b->query);
 	free(b->centroid);

@@ -136,9 +136,9 @@ check_symmetric(const Setup *b, const float *v, const char *codes)
 	double size;
 	int i;
 
-	coder_query_code(b->coder, b->query, other, b->scratch);
+	quantizer_query_code(b->quantizer, b->query, other, b->scratch);
 	back = code_distance(b->query, codes, NULL);
-	coder_query_code(b->coder, b->query, codes, b->scratch);
+	quantizer_query_code(b->quantizer, b->query, codes, b->scratch);
 	there = code_distance(b->query, other, NULL);
 	size = 1 + true_distance(METRIC_L1, v, v + dims, dims);
 	for (i = 0; i < dims; i++)
@@ -167,8 +167,8 @@ measure(const CodeSpec *spec, const Pool *pool, Measured *m)
 		double length = sqrt(true_distance(METRIC_L2, v, b.centroid, dims));
 
 		for (k = 0; k < DRAWN; k++)
-			coder_encode(b.coder, v + (size_t) k * dims, codes + k * b.size, b.scratch);
-		coder_decode(b.coder, codes, decoded, b.scratch);
+			quantizer_encode(b.quantizer, v + (size_t) k * dims, codes + k * b.size, b.scratch);
+		quantizer_decode(b.quantizer, codes, decoded, b.scratch);
 		if (length > 0)
 		{
 			double loss = sqrt(true_distance(METRIC_L2, v, decoded, dims)) / length;
@@ -177,7 +177,7 @@ measure(const CodeSpec *spec, const Pool *pool, Measured *m)
 			m->most = fmax(m->most, loss);
 			losses++;
 		}
-		coder_query(b.coder, b.query, v, b.scratch);
+		quantizer_query(b.quantizer, b.query, v, b.scratch);
 		errors_add(&m->direct, &b, v, codes);
 		if (spec->bits >= 1)
 		{
@@ -326,14 +326,14 @@ recall_count(Metric metric, int bits, const float *rows)
 	for (i = 0; i < ROWS; i++)
 	{
 		list[i] = codes + (size_t) i * b.size;
-		coder_encode(b.coder, rows + (size_t) i * RECALL_DIMS, codes + (size_t) i * b.size,
-					 b.scratch);
+		quantizer_encode(b.quantizer, rows + (size_t) i * RECALL_DIMS, codes + (size_t) i * b.size,
+						 b.scratch);
 	}
 	for (q = 0; q < QUERIES; q++)
 	{
 		const float *query = rows + (size_t) (ROWS + q) * RECALL_DIMS;
 
-		coder_query(b.coder, b.query, query, b.scratch);
+		quantizer_query(b.quantizer, b.query, query, b.scratch);
 		code_distances(b.query, list, ROWS, dist, NULL);
 		for (i = 0; i < ROWS; i++)
 			exact[i] = true_distance(metric, rows + (size_t) i * RECALL_DIMS, query, RECALL_DIMS);
@@ -419,34 +419,35 @@ test_copies(void)
 			fill(SKEWED, v[0], dims[d]);
 			fill(GAUSSIAN, v[1], dims[d]);
 			for (i = 0; i < 2; i++)
-				normalise(v[i], dims[d]);
-			coder_encode(exact.coder, v[0], code, exact.scratch);
-			coder_query(exact.coder, exact.query, v[1], exact.scratch);
+				normalize(v[i], dims[d]);
+			quantizer_encode(exact.quantizer, v[0], code, exact.scratch);
+			quantizer_query(exact.quantizer, exact.query, v[1], exact.scratch);
 			expected = distance_between((Metric) metric, a, b, n);
-			CHECK(code_measure(exact.query, code) == expected, "metric %d dims %zu", metric, n);
+			CHECK(code_exact_distance(exact.query, code) == expected, "metric %d dims %zu", metric,
+				  n);
 			near = code_distance(exact.query, code, &bound);
 			CHECK(metric == METRIC_COSINE ? fabs(near - expected) <= bound
 										  : near == expected && bound <= n * FLT_MIN,
 				  "metric %d dims %zu: %g %g", metric, n, near, expected);
 
-			coder_encode(halves.coder, v[0], code, halves.scratch);
-			coder_decode(halves.coder, code, decoded, halves.scratch);
+			quantizer_encode(halves.quantizer, v[0], code, halves.scratch);
+			quantizer_decode(halves.quantizer, code, decoded, halves.scratch);
 			for (i = 0; i < dims[d]; i++)
 				CHECK(fabs((double) decoded[i] - v[0][i]) <= fabs((double) v[0][i]) / 2048,
 					  "dims %zu: %g %g", n, decoded[i], v[0][i]);
-			coder_query(halves.coder, halves.query, v[1], halves.scratch);
+			quantizer_query(halves.quantizer, halves.query, v[1], halves.scratch);
 			near = true_distance((Metric) metric, decoded, v[1], dims[d]);
 			if (metric == METRIC_COSINE)
 				near = 1 - (1 - near) / sqrt(-true_distance(METRIC_IP, decoded, decoded, dims[d]));
 			CHECK(fabs(code_distance(halves.query, code, &bound) - near) <= 1e-5 * (1 + fabs(near)),
 				  "dims %zu", n);
-			CHECK(fabs(code_measure(halves.query, code) - near) <= 1e-5 * (1 + fabs(near)),
+			CHECK(fabs(code_exact_distance(halves.query, code) - near) <= 1e-5 * (1 + fabs(near)),
 				  "dims %zu", n);
 			if (metric == METRIC_COSINE)
-				CHECK(fabs(code_measure(halves.query, code) -
+				CHECK(fabs(code_exact_distance(halves.query, code) -
 						   code_distance(halves.query, code, NULL)) <= bound,
 					  "dims %zu", n);
-			coder_query_code(halves.coder, halves.query, code, halves.scratch);
+			quantizer_query_code(halves.quantizer, halves.query, code, halves.scratch);
 			CHECK(metric != METRIC_L2 || code_distance(halves.query, code, NULL) == 0, "dims %zu",
 				  n);
 			free(code);
@@ -562,11 +563,11 @@ test_batches(void)
 
 					memset(code + s.size, 0x5A, 4);
 					memset(code - 4, 0x5A, 4);
-					coder_encode(s.coder, v + i * dims[d], code, s.scratch);
+					quantizer_encode(s.quantizer, v + i * dims[d], code, s.scratch);
 					CHECK(memcmp(code + s.size, "ZZZZ", 4) == 0 && memcmp(code - 4, "ZZZZ", 4) == 0,
 						  "bits %d dims %d", all_bits[b], dims[d]);
 					memset(again, 0xFF, s.size);
-					coder_encode(s.coder, v + i * dims[d], again, s.scratch);
+					quantizer_encode(s.quantizer, v + i * dims[d], again, s.scratch);
 					CHECK(memcmp(again, code, s.size) == 0, "bits %d dims %d", all_bits[b],
 						  dims[d]);
 					list[i] = code;
@@ -576,9 +577,9 @@ test_batches(void)
 					int k;
 
 					if (i == 0)
-						coder_query(s.coder, s.query, v, s.scratch);
+						quantizer_query(s.quantizer, s.query, v, s.scratch);
 					else
-						coder_query_code(s.coder, s.query, list[1], s.scratch);
+						quantizer_query_code(s.quantizer, s.query, list[1], s.scratch);
 					for (k = 4; k <= 64; k += 4)
 					{
 						memcpy(moved + k, list[7], s.size);
@@ -639,8 +640,8 @@ test_levels(void)
 					float dist;
 
 					distance_init(levels[l]);
-					coder_encode(s.coder, v, code, s.scratch);
-					coder_query(s.coder, s.query, v + dims[d], s.scratch);
+					quantizer_encode(s.quantizer, v, code, s.scratch);
+					quantizer_query(s.quantizer, s.query, v + dims[d], s.scratch);
 					dist = code_distance(s.query, code, NULL);
 					if (l == 0)
 						portable = dist;
@@ -699,18 +700,19 @@ test_extremes(void)
 				codes = take(N * s.size);
 				for (i = 0; i < N; i++)
 				{
-					coder_encode(s.coder, v + i * n, codes + (size_t) i * s.size, s.scratch);
-					coder_decode(s.coder, codes + (size_t) i * s.size, decoded, s.scratch);
+					quantizer_encode(s.quantizer, v + i * n, codes + (size_t) i * s.size,
+									 s.scratch);
+					quantizer_decode(s.quantizer, codes + (size_t) i * s.size, decoded, s.scratch);
 					for (k = 0; k < n; k++)
 						CHECK(isfinite(decoded[k]), "bits %d dims %d vector %d", s.spec.bits, n, i);
 				}
 				for (i = 0; i < 2 * N; i++)
 				{
 					if (i < N)
-						coder_query(s.coder, s.query, v + i * n, s.scratch);
+						quantizer_query(s.quantizer, s.query, v + i * n, s.scratch);
 					else
-						coder_query_code(s.coder, s.query, codes + (size_t) (i - N) * s.size,
-										 s.scratch);
+						quantizer_query_code(s.quantizer, s.query,
+											 codes + (size_t) (i - N) * s.size, s.scratch);
 					for (k = 0; k < N; k++)
 					{
 						float bound;
@@ -723,7 +725,7 @@ test_extremes(void)
 							  "bits %d dims %d", s.spec.bits, n);
 					}
 				}
-				coder_query(s.coder, s.query, v, s.scratch);
+				quantizer_query(s.quantizer, s.query, v, s.scratch);
 				if (b % 2 == 0)
 				{
 					float self = code_distance(s.query, codes, NULL);
@@ -771,16 +773,16 @@ test_scaled(void)
 				for (i = 0; i < N * DIMS; i++)
 					scaled[i] = ldexpf(v[i], exponents[e]);
 				other = setup_open(DIMS, (Metric) metric, all_bits[b], 19, scaled, N);
-				coder_query(one.coder, one.query, v, one.scratch);
-				coder_query(other.coder, other.query, scaled, other.scratch);
+				quantizer_query(one.quantizer, one.query, v, one.scratch);
+				quantizer_query(other.quantizer, other.query, scaled, other.scratch);
 				for (i = 1; i < N; i++)
 				{
 					float bounds[2];
 					double dist[2];
 
-					coder_encode(one.coder, v + i * DIMS, code, one.scratch);
+					quantizer_encode(one.quantizer, v + i * DIMS, code, one.scratch);
 					dist[0] = unit * code_distance(one.query, code, &bounds[0]);
-					coder_encode(other.coder, scaled + i * DIMS, code, other.scratch);
+					quantizer_encode(other.quantizer, scaled + i * DIMS, code, other.scratch);
 					dist[1] = code_distance(other.query, code, &bounds[1]);
 					CHECK(fabs(dist[0] - dist[1]) <= 1e-5 * unit * DIMS,
 						  "metric %d bits %d 2^%d: %g %g", metric, all_bits[b], exponents[e],
@@ -815,10 +817,10 @@ test_equal(void)
 			fill_for((Metric) metric, GAUSSIAN, v, 1, 16000);
 			s = setup_open(16000, (Metric) metric, all_bits[b], 17, NULL, 0);
 			code = take(s.size);
-			coder_encode(s.coder, v, code, s.scratch);
+			quantizer_encode(s.quantizer, v, code, s.scratch);
 			self = true_distance((Metric) metric, v, v, 16000);
 			size = true_distance(METRIC_L2, v, s.centroid, 16000);
-			coder_query_code(s.coder, s.query, code, s.scratch);
+			quantizer_query_code(s.quantizer, s.query, code, s.scratch);
 			dist = code_distance(s.query, code, NULL);
 			CHECK(fabs(dist - self) <= (all_bits[b] == CODE_BITS_HALF ? 1e-3 : 1e-5) * size,
 				  "metric %d bits %d: %g for %g", metric, all_bits[b], dist, self);
@@ -860,15 +862,15 @@ test_binary(void)
 						   : both == 0              ? 1
 													: 1 - (double) both / either;
 				CHECK(s.size == (size_t) (n + 31) / 32 * 4, "dims %d", n);
-				coder_encode(s.coder, v, code, s.scratch);
-				coder_decode(s.coder, code, v + 2 * n, s.scratch);
+				quantizer_encode(s.quantizer, v, code, s.scratch);
+				quantizer_decode(s.quantizer, code, v + 2 * n, s.scratch);
 				CHECK(memcmp(v, v + 2 * n, (size_t) n * sizeof(float)) == 0, "dims %d", n);
-				coder_query(s.coder, s.query, v + n, s.scratch);
+				quantizer_query(s.quantizer, s.query, v + n, s.scratch);
 				CHECK(fabs(code_distance(s.query, code, &bound) - expected) < 1e-6,
 					  "metric %d dims %d", metric, n);
 				CHECK(bound <= FLT_EPSILON, "metric %d dims %d", metric, n);
-				coder_query_code(s.coder, s.query, code, s.scratch);
-				coder_encode(s.coder, v + n, code, s.scratch);
+				quantizer_query_code(s.quantizer, s.query, code, s.scratch);
+				quantizer_encode(s.quantizer, v + n, code, s.scratch);
 				CHECK(fabs(code_distance(s.query, code, NULL) - expected) < 1e-6,
 					  "metric %d dims %d", metric, n);
 				free(code);

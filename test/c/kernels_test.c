@@ -99,7 +99,7 @@ half_exact(half h)
 	return h & 0x8000 ? -value : value;
 }
 
-/* Returns the nearest half-precision number, ties to even. It compares both neighbours. */
+/* Returns the nearest half-precision number, ties to even. It compares both neighbors. */
 static half
 half_nearest(double x)
 {

@@ -1,6 +1,6 @@
 /*
- * verify_test.c: code_is_of() accepts the codes of a vector that other instruction sets compute,
- * and rejects others.
+ * verify_test.c: code_matches_vector() accepts the codes of a vector that other instruction sets
+ * compute, and rejects others.
  *
  * It must detect a changed byte if that changes a level by half of the range, or a factor by much.
  * Smaller differences can be rounding errors of another CPU. With few dimensions, or with one bit,
@@ -26,7 +26,7 @@ is_of(Case *c, bool rough)
 {
 	CodeComparison comparison = {c->vector, c->expected, c->decoded, rough};
 
-	return code_is_of(c->setup->coder, &comparison, c->code, c->setup->scratch);
+	return code_matches_vector(c->setup->quantizer, &comparison, c->code, c->setup->scratch);
 }
 
 /* The default instruction set accepts the codes of all others. */
@@ -38,13 +38,13 @@ test_levels(Case *c, const char *name)
 	size_t i;
 
 	distance_init(DISTANCE_AUTO);
-	coder_encode(c->setup->coder, c->vector, c->expected, c->setup->scratch);
+	quantizer_encode(c->setup->quantizer, c->vector, c->expected, c->setup->scratch);
 	for (i = 0; i < sizeof(levels) / sizeof(levels[0]); i++)
 	{
 		if (distance_kernels(levels[i]) == NULL)
 			continue;
 		distance_init(levels[i]);
-		coder_encode(c->setup->coder, c->vector, c->code, c->setup->scratch);
+		quantizer_encode(c->setup->quantizer, c->vector, c->code, c->setup->scratch);
 		distance_init(DISTANCE_AUTO);
 		CHECK(is_of(c, false), "%s: the code of level %d", name, (int) levels[i]);
 	}
@@ -56,10 +56,10 @@ test_rough(Case *c, const char *name)
 {
 	int i;
 
-	coder_encode(c->setup->coder, c->vector, c->code, c->setup->scratch);
+	quantizer_encode(c->setup->quantizer, c->vector, c->code, c->setup->scratch);
 	for (i = 0; i < c->setup->spec.dims; i++)
 		c->vector[i] *= 1 + (float) ((random_unit() - 0.5) / 2048);
-	coder_encode(c->setup->coder, c->vector, c->expected, c->setup->scratch);
+	quantizer_encode(c->setup->quantizer, c->vector, c->expected, c->setup->scratch);
 	CHECK(is_of(c, true), "%s: the code of a vector, against its halves", name);
 }
 
@@ -83,7 +83,7 @@ test_damage(Case *c, const char *name)
 	float factor;
 	int i;
 
-	coder_encode(c->setup->coder, c->vector, c->expected, c->setup->scratch);
+	quantizer_encode(c->setup->quantizer, c->vector, c->expected, c->setup->scratch);
 	if (c->bits >= 4)
 	{
 		memcpy(c->code, c->expected, c->setup->size);
@@ -109,7 +109,7 @@ test_damage(Case *c, const char *name)
 	}
 	/* another vector's code */
 	fill_for(c->metric, GAUSSIAN, c->decoded, 1, c->setup->spec.dims);
-	coder_encode(c->setup->coder, c->decoded, c->code, c->setup->scratch);
+	quantizer_encode(c->setup->quantizer, c->decoded, c->code, c->setup->scratch);
 	CHECK(!is_of(c, false), "%s: the code of another vector", name);
 }
 

@@ -15,7 +15,7 @@ copy_there_and_back() { # FORMAT
 	query 'DROP TABLE copied'
 }
 
-damaged_copy() { # binary data with fewer elements than its header says is rejected
+corrupted_copy() { # binary data with fewer elements than its header says is rejected
 	sql -c "\\copy (SELECT v FROM items WHERE id = 1) TO '$work/one' WITH (FORMAT binary)"
 	query 'CREATE TABLE one (v vector)'
 	printf '\x7f' | dd of="$work/one" bs=1 seek=26 conv=notrunc status=none # after the header, the field count and the length
@@ -67,7 +67,7 @@ settings() { # unknown settings are rejected after the library has been loaded; 
 check "psql: COPY binary" copy_there_and_back binary
 check "psql: COPY text" copy_there_and_back text
 check "psql: COPY csv" copy_there_and_back csv
-check "psql: COPY of damaged binary data" damaged_copy
+check "psql: COPY of corrupted binary data" corrupted_copy
 check "psql: \\d" describe
 check "psql: an ordinary role" ordinary_role
 check "psql: a schema of its own" schema_of_its_own

@@ -1,5 +1,5 @@
 /*
- * stored_fuzz.c: reads any bytes as a value from a table, as a damaged page may contain them.
+ * stored_fuzz.c: reads any bytes as a value from a table, as a corrupted page may contain them.
  *
  * stored_form.h must accept exactly the values that a simple check of the format accepts. For
  * these, the operators and an index must not read beyond the end, whatever the elements are. If the

@@ -1,4 +1,4 @@
--- Damaged values, as a damaged page may contain them, raise an error wherever elements are read.
+-- Corrupted values, as a corrupted page may contain them, raise an error wherever elements are read.
 
 CREATE CAST (bytea AS vector) WITHOUT FUNCTION;
 CREATE CAST (bytea AS halfvec) WITHOUT FUNCTION;

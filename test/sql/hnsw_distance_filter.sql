@@ -39,7 +39,7 @@ BEGIN
 END $$;
 SET hnsw.ef_search = 200;
 
--- filters with an upper limit of the distance, in all forms that are recognised
+-- filters with an upper limit of the distance, in all forms that are recognized
 CREATE INDEX t_idx ON t USING hnsw (v vector_l2_ops);
 SELECT filter, test_filter('v', '<->', filter) FROM unnest(ARRAY[
 	'# < $', '# <= $', '$ > #', '$ >= #', '# < $::real', '$::real >= #', '# BETWEEN 0 AND $', '# < $ AND id > 0 AND # < 1e6',

@@ -1,4 +1,4 @@
--- Only the extension's own functions and operators are recognised, not others with the same names.
+-- Only the extension's own functions and operators are recognized, not others with the same names.
 SET client_min_messages = warning;
 SET max_parallel_workers_per_gather = 0;
 SET enable_seqscan = off;

@@ -94,7 +94,7 @@ SELECT max_sim('{1,2}'::int[], '{3}');
 SELECT multi_encode('{"[1]"}'::vector[], 7);
 \set VERBOSITY default
 
--- damaged elements: the second one is longer than the array, or an element is NaN
+-- corrupted elements: the second one is longer than the array, or an element is NaN
 CREATE CAST (bytea AS vector) WITHOUT FUNCTION;
 SELECT max_sim(ARRAY['[1]'::vector, '\x0500000000000000'::bytea::vector], '{"[1]"}');
 SELECT max_sim(ARRAY['[1]'::vector, '\x010000000000c07f'::bytea::vector], '{"[1]"}');

@@ -1,4 +1,4 @@
-# Damaged files. Whatever bytes an index consists of, each statement that uses it ends soon, with a result or with an error
+# Corrupted files. Whatever bytes an index consists of, each statement that uses it ends soon, with a result or with an error
 # that names the index and the block. The server does not crash, and the table is unchanged.
 #
 # A database with many indexes is copied as files, so that shared buffers have no pages of the copy. Then the file of each
@@ -17,7 +17,7 @@ use Time::HiRes qw(time);
 
 my $seed = test_seed(42);
 my $copies = $ENV{HNSWC_DAMAGE_COPIES} // (is_long() ? 250 : 20);
-# Time limits in seconds: for a statement, and for a copy whose statements cannot be cancelled.
+# Time limits in seconds: for a statement, and for a copy whose statements cannot be canceled.
 my ($patience, $limit) = (20, 300);
 my $page = 8192;
 
@@ -46,8 +46,8 @@ my @kinds = sort keys %kinds;
 my @cases = map { "case$_" } 1 .. 16;
 ($kinds{$_}, $operators{$_}) = ($kinds{l1}, $operators{l1}) foreach @cases;
 
-# Data checksums, the default since PostgreSQL 18, would report the damage first, so they are off.
-my $node = hnsw_node('damage', 'restart_after_crash = off', 'ignore_checksum_failure = on', 'max_connections = 20');
+# Data checksums, the default since PostgreSQL 18, would report the corruption first, so they are off.
+my $node = hnsw_node('corruption', 'restart_after_crash = off', 'ignore_checksum_failure = on', 'max_connections = 20');
 
 # Free lists need deleted rows: whole pages of them, and duplicates. There are also several layers, lists of duplicates in
 # several slots, and pages that INSERT has added.
@@ -132,7 +132,7 @@ my $copied = 0;
 my %errors;
 
 # Copies a database. `files` replaces the files of some of its indexes.
-sub damaged_copy
+sub corrupted_copy
 {
 	my (%files) = @_;
 	my $name = 'copy' . ++$copied;
@@ -187,9 +187,9 @@ sub statements
 sub is_good_error
 {
 	my ($kind, $line) = @_;
-	return 1 if $line =~ /ERROR:  XX002: index "${kind}_idx" is damaged at block \d+(, slot \d+)?: /;
+	return 1 if $line =~ /ERROR:  XX002: index "${kind}_idx" is corrupted at block \d+(, slot \d+)?: /;
 	return 1 if $line =~ /ERROR:  XX002: index "${kind}_idx" (has format version|was built by)/;
-	return 1 if $line =~ /ERROR:  XX002: index "${kind}_idx" is damaged: it refers to block \d+ of table "$kind", /;
+	return 1 if $line =~ /ERROR:  XX002: index "${kind}_idx" is corrupted: it refers to block \d+ of table "$kind", /;
 	return 1 if $line =~ /ERROR:  XX002: index "${kind}_idx" does not have row \(\d+,\d+\) of table "$kind"/;
 	return 1 if $line =~ /ERROR:  XX001: invalid page in block \d+ of relation/;
 	return 0;
@@ -223,17 +223,17 @@ sub try_copy
 	return (\%bad, \%seen);
 }
 
-# Tests a copy with some damaged indexes. Each has a file, a description of the change, and an optional first statement.
+# Tests a copy with some corrupted indexes. Each has a file, a description of the change, and an optional first statement.
 sub try_files
 {
-	my ($what, %damage) = @_;
-	my $name = damaged_copy(map { $_ => $damage{$_}[0] } keys %damage);
-	my ($bad, $seen) = try_copy($name, map { $_ => $damage{$_}[2] // '' } keys %damage);
+	my ($what, %corruption) = @_;
+	my $name = corrupted_copy(map { $_ => $corruption{$_}[0] } keys %corruption);
+	my ($bad, $seen) = try_copy($name, map { $_ => $corruption{$_}[2] // '' } keys %corruption);
 	foreach my $kind (sort keys %$bad)
 	{
 		my $kept = "${PostgreSQL::Test::Utils::log_path}/damage_${name}_$kind";
-		write_file($kept, $damage{$kind}[0]);
-		fail("$what, $kind: $damage{$kind}[1]");
+		write_file($kept, $corruption{$kind}[0]);
+		fail("$what, $kind: $corruption{$kind}[1]");
 		diag(join("\n", @{ $bad->{$kind} }, "the file: $kept"));
 	}
 	ok(!%$bad, $what) unless %$bad;
@@ -257,29 +257,29 @@ sub try_waiting
 	%waiting = ();
 }
 
-# Adds a case: $damage changes the file, and the statements have to raise this error (undef: none is required).
+# Adds a case: $corruption changes the file, and the statements have to raise this error (undef: none is required).
 sub expect
 {
-	my ($what, $error, $damage, $first) = @_;
+	my ($what, $error, $corruption, $first) = @_;
 	my $case = $cases[ scalar keys %waiting ];
 	$error =~ s/INDEX/${case}_idx/ if defined $error;
 	$wanted{$case} = defined $error ? qr/$error/ : undef;
-	$waiting{$case} = [ $damage->($good{$case}), $what, $first ];
+	$waiting{$case} = [ $corruption->($good{$case}), $what, $first ];
 	try_waiting() if keys %waiting == @cases;
 }
 
 ### The file as a whole
 
-my $damaged = 'XX002: index "INDEX" is damaged at block';
+my $corrupted = 'XX002: index "INDEX" is corrupted at block';
 expect('the file as it was', undef, sub { return $_[0]; });
 expect('another version', 'XX002.*"INDEX" has format version 999', sub { return word($_[0], meta_at('version'), 999); });
 expect('another implementation', 'XX002.*"INDEX".*another release or implementation', sub { return word($_[0], meta_at('magic'), 0xA953A953); });
-expect('a wrong magic number', "$damaged 0", sub { return word($_[0], meta_at('magic'), 0x64636261); });
-expect('an empty file', "$damaged 0", sub { return ''; });
-expect('a truncated file', "$damaged \\d", sub { return substr($_[0], 0, 3 * $page); });
-expect('a file of zeroes', "$damaged 0", sub { return "\0" x length($_[0]); });
-expect('the file of another index', "$damaged 0: .*of another type, operator class or dimensions", sub { return $good{wide}; });
-expect('zeroed pages', "$damaged \\d", sub { return substr($_[0], 0, 2 * $page) . "\0" x (length($_[0]) - 2 * $page); });
+expect('a wrong magic number', "$corrupted 0", sub { return word($_[0], meta_at('magic'), 0x64636261); });
+expect('an empty file', "$corrupted 0", sub { return ''; });
+expect('a truncated file', "$corrupted \\d", sub { return substr($_[0], 0, 3 * $page); });
+expect('a file of zeroes', "$corrupted 0", sub { return "\0" x length($_[0]); });
+expect('the file of another index', "$corrupted 0: .*of another type, operator class or dimensions", sub { return $good{wide}; });
+expect('zeroed pages', "$corrupted \\d", sub { return substr($_[0], 0, 2 * $page) . "\0" x (length($_[0]) - 2 * $page); });
 
 ### Addresses that lead to the present page or nowhere. Some of these once caused endless waits.
 
@@ -319,63 +319,63 @@ foreach my $where (sort keys %nowhere)
 	my $block = $nowhere{$where};
 	foreach my $i (0 .. 2)
 	{
-		expect("the free list $i begins at $where", $damaged,
+		expect("the free list $i begins at $where", $corrupted,
 			sub { return word(unfilled($_[0], $i), meta_at('free_head', $i), $block->($_[0])); });
-		expect("the page to fill $i is $where", $damaged,
+		expect("the page to fill $i is $where", $corrupted,
 			sub { return word($_[0], meta_at('fill_page', $i), $block->($_[0])); });
 	}
-	expect("the free list ends at $where", $damaged, sub { return word($_[0], meta_at('free_tail'), $block->($_[0])); },
+	expect("the free list ends at $where", $corrupted, sub { return word($_[0], meta_at('free_tail'), $block->($_[0])); },
 		'VACUUM TABLE;');
-	expect("the entry point is on $where", $damaged, sub { return word($_[0], meta_at('entry'), node_on($_[0], $block->($_[0]))); });
-	expect("the parameters are on $where", $damaged, sub { return word($_[0], meta_at('params_block'), $block->($_[0])); });
-	expect("vectors are on $where", $damaged, sub { return word($_[0], tail_at(block_of($_[0], 0), 'vector_block'), $block->($_[0])); })
+	expect("the entry point is on $where", $corrupted, sub { return word($_[0], meta_at('entry'), node_on($_[0], $block->($_[0]))); });
+	expect("the parameters are on $where", $corrupted, sub { return word($_[0], meta_at('params_block'), $block->($_[0])); });
+	expect("vectors are on $where", $corrupted, sub { return word($_[0], tail_at(block_of($_[0], 0), 'vector_block'), $block->($_[0])); })
 		unless $where eq 'a page of another kind';
-	expect("duplicates are on $where", $damaged, sub { return word($_[0], (owners($_[0]))[0] + 12, node_on($_[0], $block->($_[0]))); });
+	expect("duplicates are on $where", $corrupted, sub { return word($_[0], (owners($_[0]))[0] + 12, node_on($_[0], $block->($_[0]))); });
 }
-expect('the last of the free list has lost its mark', $damaged, sub { return byte($_[0], tail_at(free_tail($_[0]), 'flags'), 0); },
+expect('the last of the free list has lost its mark', $corrupted, sub { return byte($_[0], tail_at(free_tail($_[0]), 'flags'), 0); },
 	'VACUUM TABLE;');
-expect('the free list leads into itself', $damaged,
+expect('the free list leads into itself', $corrupted,
 	sub { return word(unfilled($_[0], 0), tail_at(free_head($_[0]), 'next_page'), free_head($_[0])); },
 	'INSERT INTO TABLE SELECT i, test_vector(i, 24) FROM generate_series(5000, 5400) i;');
-expect('the vector stream ends before it begins', $damaged, sub { return word(unfilled($_[0], 0), meta_at('vector_end'), 1); });
-expect('vectors are on no block', $damaged, sub { return word($_[0], tail_at(block_of($_[0], 0), 'vector_block'), 0xFFFFFFFF); });
-expect('vectors are on their own elements', $damaged,
+expect('the vector stream ends before it begins', $corrupted, sub { return word(unfilled($_[0], 0), meta_at('vector_end'), 1); });
+expect('vectors are on no block', $corrupted, sub { return word($_[0], tail_at(block_of($_[0], 0), 'vector_block'), 0xFFFFFFFF); });
+expect('vectors are on their own elements', $corrupted,
 	sub { my $block = block_of($_[0], 0); return word($_[0], tail_at($block, 'vector_block'), $block); });
-expect('duplicates are on the page of their element', $damaged,
+expect('duplicates are on the page of their element', $corrupted,
 	sub { my $owner = (owners($_[0]))[0]; return word($_[0], $owner + 12, node_on($_[0], int($owner / $page))); });
-expect('a row is beyond the table', 'XX002: index "INDEX" is damaged: it refers to block', sub { return word($_[0], (owners($_[0]))[0], 1); });
-expect('a list of duplicates leads into itself', $damaged,
+expect('a row is beyond the table', 'XX002: index "INDEX" is corrupted: it refers to block', sub { return word($_[0], (owners($_[0]))[0], 1); });
+expect('a list of duplicates leads into itself', $corrupted,
 	sub { my $list = first_list($_[0]); return word($_[0], node_at($_[0], $list) + 12, $list); });
-expect('a list of duplicates leads into itself and is empty', $damaged,
+expect('a list of duplicates leads into itself and is empty', $corrupted,
 	sub {
 		my $list = first_list($_[0]);
 		return word(word($_[0], node_at($_[0], $list) + 12, $list), node_at($_[0], $list) + 4, 1 << 16);
 	},
 	'VACUUM TABLE;');
-expect('a list of duplicates is too long', "$damaged \\d+: a list of duplicates is too long",
+expect('a list of duplicates is too long', "$corrupted \\d+: a list of duplicates is too long",
 	sub { return word($_[0], node_at($_[0], first_list($_[0])) + 4, 1 << 16 | 999); }, 'VACUUM TABLE;');
-expect('a row of a list of duplicates has no address', "$damaged \\d+: a list of duplicates has a row that cannot be",
+expect('a row of a list of duplicates has no address', "$corrupted \\d+: a list of duplicates has a row that cannot be",
 	sub { my $at = node_at($_[0], first_list($_[0])); return byte(byte($_[0], $at + 20, 0), $at + 21, 0); }, 'VACUUM TABLE;');
-expect('the row of an element has no address', "$damaged \\d+: a row has no address",
+expect('the row of an element has no address', "$corrupted \\d+: a row has no address",
 	sub { my $at = (owners($_[0]))[0]; return byte(byte($_[0], $at + 4, 0), $at + 5, 0); }, 'VACUUM TABLE;');
-expect('an element is on a layer', "$damaged \\d", sub { return byte($_[0], (owners($_[0]))[0] + 9, 1); }, 'VACUUM TABLE;');
-expect('an empty list of duplicates has no owner', "$damaged \\d+: a list of duplicates has no owner",
+expect('an element is on a layer', "$corrupted \\d", sub { return byte($_[0], (owners($_[0]))[0] + 9, 1); }, 'VACUUM TABLE;');
+expect('an empty list of duplicates has no owner', "$corrupted \\d+: a list of duplicates has no owner",
 	sub {
 		my $at = node_at($_[0], first_list($_[0]));
 		return word(word($_[0], $at, 0x7FFFFFFF), $at + 4, 1 << 16);
 	},
 	'VACUUM TABLE;');
-expect('the list behind an empty one is of another element', "$damaged \\d+: a list of duplicates belongs to another element",
+expect('the list behind an empty one is of another element', "$corrupted \\d+: a list of duplicates belongs to another element",
 	sub {
 		my $at = node_at($_[0], first_list($_[0]));
 		return word(word($_[0], $at + 4, 1 << 16), node_at($_[0], u32($_[0], $at + 12)), 0x7FFFFFFF);
 	},
 	'VACUUM TABLE;');
-expect('a page of no kind', "$damaged \\d+: it is not a page of this access method", sub { return byte($_[0], tail_at(block_of($_[0], 0), 'kind'), 12); },
+expect('a page of no kind', "$corrupted \\d+: it is not a page of this access method", sub { return byte($_[0], tail_at(block_of($_[0], 0), 'kind'), 12); },
 	'VACUUM TABLE;');
-expect('the entry point is on no layer', "$damaged \\d+: the entry point has no such layer",
+expect('the entry point is on no layer', "$corrupted \\d+: the entry point has no such layer",
 	sub { return byte($_[0], node_at($_[0], u32($_[0], meta_at('entry'))) + 9, 77); });
-expect('the free list ends at the page that is put on it', "$damaged \\d+: the page ends the free list and says that it is not on it",
+expect('the free list ends at the page that is put on it', "$corrupted \\d+: the page ends the free list and says that it is not on it",
 	sub {
 		my ($bytes) = @_;
 		my ($unlisted) = grep { page_kind($bytes, $_) == 0 && !ord(substr($bytes, tail_at($_, 'flags'), 1)) } 1 .. blocks($bytes) - 1;
@@ -468,9 +468,9 @@ foreach my $n (1 .. $copies)
 diag(sprintf('%d changes, seed %d, %.0f s; errors: %s', $copies * @kinds, $seed, time() - $began,
 	join(', ', map { "$_ $errors{$_}" } sort keys %errors)));
 
-### REINDEX repairs the damage
+### REINDEX repairs the corruption
 
-my $copy = damaged_copy(map { $_ => word($good{$_}, meta_at('magic'), 0) } @kinds);
+my $copy = corrupted_copy(map { $_ => word($good{$_}, meta_at('magic'), 0) } @kinds);
 foreach my $kind (@kinds)
 {
 	my $order = "v $operators{$kind} (SELECT v FROM (SELECT $kinds{$kind}[1] AS v FROM generate_series(9, 9) i) s)";

@@ -11,7 +11,7 @@ use Watch;
 my $all = 230000;
 my $node = hnsw_node('build_memory', 'min_parallel_table_scan_size = 0', 'shared_buffers = 512MB', 'max_wal_size = 4GB');
 my $megabyte = 1024 * 1024;
-# Megabytes that a process has before the build, and that one row with the search for its neighbours needs.
+# Megabytes that a process has before the build, and that one row with the search for its neighbors needs.
 my $own = 8;
 
 $node->safe_psql('postgres', qq{

@@ -1,4 +1,4 @@
-# Random queries return the same rows with an index, without any, and with distances that the planner does not recognise.
+# Random queries return the same rows with an index, without any, and with distances that the planner does not recognize.
 #
 # The tables are small and hnsw.ef_search is large, so that an index finds all rows. One difference is allowed: rows with a
 # null vector, or a zero vector for cosine, are not indexed, so they may be missing at the end of a result with LIMIT.

@@ -128,6 +128,6 @@ $primary->safe_psql('postgres', 'VACUUM t');
 try_filters($primary, 'after a vacuum');
 $primary->wait_for_catchup($standby, 'replay', $primary->lsn('write'));
 try_filters($standby, 'on the standby after all that');
-is($primary->safe_psql('postgres', q{SELECT count(*) FROM (SELECT hnsw_check('t_v', true), hnsw_check('t_c', true)) s}), '1', 'hnsw_check() finds no damage');
+is($primary->safe_psql('postgres', q{SELECT count(*) FROM (SELECT hnsw_check('t_v', true), hnsw_check('t_c', true)) s}), '1', 'hnsw_check() finds no corruption');
 
 done_testing();

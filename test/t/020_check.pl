@@ -1,4 +1,4 @@
-# hnsw_check() finds every kind of damage, with an error that names the index, the block and the slot. Undamaged indexes of
+# hnsw_check() finds every kind of corruption, with an error that names the index, the block and the slot. Undamaged indexes of
 # every kind give no error, also during changes and on a standby (see also 021 to 023).
 use strict;
 use warnings;
@@ -152,7 +152,7 @@ $node->safe_psql('postgres', q{
 	INSERT INTO t SELECT i, test_vector(i, 16) FROM generate_series(1, 400) i;
 	INSERT INTO t SELECT 1000 + i, test_vector(i % 4, 16) FROM generate_series(1, 400) i;
 	INSERT INTO t VALUES (2001, NULL), (2003, array_fill(0, ARRAY[16])::vector)});
-$node->safe_psql('postgres', join(';', map { "CREATE INDEX damaged_$_ ON t USING hnsw (v vector_l2_ops) WITH (m = 4, ef_construction = 16)" } 0 .. @cases));
+$node->safe_psql('postgres', join(';', map { "CREATE INDEX corrupted_$_ ON t USING hnsw (v vector_l2_ops) WITH (m = 4, ef_construction = 16)" } 0 .. @cases));
 $node->safe_psql('postgres', q{
 	CREATE INDEX cosine_idx ON t USING hnsw (v vector_cosine_ops) WITH (m = 4, ef_construction = 16);
 	CREATE INDEX zero_idx ON t USING hnsw (v vector_cosine_ops) WITH (m = 4, ef_construction = 16);
@@ -160,12 +160,12 @@ $node->safe_psql('postgres', q{
 $node->safe_psql('postgres', 'VACUUM t');
 my ($block, $offset) = $node->safe_psql('postgres', 'SELECT ctid FROM t WHERE id = 2001') =~ /\((\d+),(\d+)\)/;
 my $null_row = pack('SSS', 0, $block, $offset);
-my @files = map { $node->data_dir . '/' . $node->safe_psql('postgres', "SELECT pg_relation_filepath('damaged_$_')") } 0 .. $#cases;
+my @files = map { $node->data_dir . '/' . $node->safe_psql('postgres', "SELECT pg_relation_filepath('corrupted_$_')") } 0 .. $#cases;
 my $zero_file = $node->data_dir . '/' . $node->safe_psql('postgres', q{SELECT pg_relation_filepath('zero_idx')});
 my $cosine_file = $node->data_dir . '/' . $node->safe_psql('postgres', q{SELECT pg_relation_filepath('cosine_idx')});
-my $other_file = $node->data_dir . '/' . $node->safe_psql('postgres', "SELECT pg_relation_filepath('damaged_" . @cases . "')");
+my $other_file = $node->data_dir . '/' . $node->safe_psql('postgres', "SELECT pg_relation_filepath('corrupted_" . @cases . "')");
 
-my $good = $node->safe_psql('postgres', q{SELECT elements, duplicates, unreachable, searched = elements, found, heap_rows FROM hnsw_check('damaged_0', true, NULL)});
+my $good = $node->safe_psql('postgres', q{SELECT elements, duplicates, unreachable, searched = elements, found, heap_rows FROM hnsw_check('corrupted_0', true, NULL)});
 is($good, '362|287|0|t|1|650', 'before the change: all rows are found');
 $node->stop;
 foreach my $i (0 .. $#cases)
@@ -198,14 +198,14 @@ foreach my $i (0 .. $#cases)
 	my ($name, undef, $error) = @{ $cases[$i] };
 	$error =~ s/SLOT/block \\d+, slot \\d+/g;
 	$error =~ s/BLOCK/block \\d+/g;
-	my $prefix = $error =~ /^at / ? 'is damaged ' : '';
-	like(check_error("damaged_$i", 'true'), qr/ERROR:  XX002: index "damaged_$i" $prefix$error\nHINT:  REINDEX the index\./, $name);
+	my $prefix = $error =~ /^at / ? 'is corrupted ' : '';
+	like(check_error("corrupted_$i", 'true'), qr/ERROR:  XX002: index "corrupted_$i" $prefix$error\nHINT:  REINDEX the index\./, $name);
 }
-like(check_error('damaged_' . @cases, 'false'), qr/XX002.*the meta page is that of an index of another type, operator class or dimensions/, 'the file of another index');
+like(check_error('corrupted_' . @cases, 'false'), qr/XX002.*the meta page is that of an index of another type, operator class or dimensions/, 'the file of another index');
 like(check_error('zero_idx', 'true'), qr/XX002.*at block 0: the table has vectors without a direction, but the index does not know of any/, 'zero vectors');
 
 # and the way out
-$node->safe_psql('postgres', 'REINDEX INDEX damaged_0');
-is($node->safe_psql('postgres', q{SELECT heap_rows FROM hnsw_check('damaged_0', true)}), '650', 'after REINDEX');
+$node->safe_psql('postgres', 'REINDEX INDEX corrupted_0');
+is($node->safe_psql('postgres', q{SELECT heap_rows FROM hnsw_check('corrupted_0', true)}), '650', 'after REINDEX');
 
 done_testing();

@@ -239,7 +239,7 @@ sub settle_writer
 	return $unknown[0];
 }
 
-# Checks that every index is undamaged and returns each row exactly once.
+# Checks that every index is uncorrupted and returns each row exactly once.
 sub check_indexes
 {
 	my ($name) = @_;

@@ -1,5 +1,5 @@
 # Replay. Standbys under load return complete results or an error, with and without hot_standby_feedback. A promoted
-# standby, an old primary after pg_rewind, and a backup restored to a point in time have undamaged indexes with all rows.
+# standby, an old primary after pg_rewind, and a backup restored to a point in time have uncorrupted indexes with all rows.
 use strict;
 use warnings;
 use FindBin;
@@ -36,7 +36,7 @@ sub new_standby
 	return $standby;
 }
 
-# Checks that every index is undamaged and has every row of the table.
+# Checks that every index is uncorrupted and has every row of the table.
 sub sound
 {
 	my ($node, $when) = @_;
@@ -45,7 +45,7 @@ sub sound
 	foreach my $index (@indexes)
 	{
 		my ($name, $operator) = @$index;
-		is($node->safe_psql('postgres', "SELECT heap_rows FROM hnsw_check('$name', true)"), $rows, "$when: $name has no damage");
+		is($node->safe_psql('postgres', "SELECT heap_rows FROM hnsw_check('$name', true)"), $rows, "$when: $name has no corruption");
 		is($node->safe_psql('postgres', "SET enable_seqscan = off; SET enable_sort = off;
 			SELECT count(DISTINCT id), count(*) FROM (SELECT id FROM t ORDER BY v $operator test_vector(1, 16)) s"), "$rows|$rows", "$when: $name has all rows once");
 	}
@@ -134,7 +134,7 @@ sub caught_up
 my $standby = new_standby('standby', 'hot_standby_feedback = on', 'wal_receiver_status_interval = 1s', 'max_standby_streaming_delay = -1');
 $primary->poll_query_until('postgres', 'SELECT backend_xmin IS NOT NULL FROM pg_stat_replication') or die 'no feedback';
 my ($errors, $runs) = under_load(sub { return read_until($standby, @_) });
-is($errors, '', "with feedback: $runs transactions are complete, and no check finds damage");
+is($errors, '', "with feedback: $runs transactions are complete, and no check finds corruption");
 caught_up($standby, 'with feedback');
 my ($status, $out, $err) = $standby->psql('postgres', q{SELECT hnsw_check('u_idx')});
 like($err, qr/index "u_idx" is unlogged, and so does not exist during recovery/, 'the standby has no unlogged indexes');
@@ -145,7 +145,7 @@ $primary->poll_query_until('postgres', 'SELECT backend_xmin IS NULL FROM pg_stat
 ($errors, $runs) = under_load(sub { return read_until($standby, @_) });
 my @lines = grep { /(ERROR|FATAL|PANIC): / } split(/^/, $errors);
 my @unexpected = grep { !/(?:40(?:001|P01)|FATAL): +(?:canceling statement|terminating connection) due to conflict with recovery/ } @lines;
-is(join('', @unexpected), '', "without feedback: $runs transactions are complete or, " . @lines . ' of them, cancelled as conflicts are');
+is(join('', @unexpected), '', "without feedback: $runs transactions are complete or, " . @lines . ' of them, canceled as conflicts are');
 caught_up($standby, 'without feedback');
 
 # The target of the point-in-time recovery: after some commits, and during an insert

@@ -1,4 +1,4 @@
-# A full disk. Statements that need space end soon with PostgreSQL's error, in all processes. The index is not damaged, and
+# A full disk. Statements that need space end soon with PostgreSQL's error, in all processes. The index is not corrupted, and
 # can be used again when there is space.
 #
 # A limit on the size of files simulates the full disk: writes fail at the same place, and no privilege is needed. If

@@ -32,7 +32,7 @@ my $insert = q{
 		RAISE NOTICE 'inserted %', n;
 	END $$};
 
-my ($inserted, $damage) = (0, '');
+my ($inserted, $corruption) = (0, '');
 foreach (1 .. $rounds)
 {
 	# nearly all rows are deleted, including the entry point; vacuum_cost_delay makes VACUUM pause after each page
@@ -45,9 +45,9 @@ foreach (1 .. $rounds)
 	$inserted += $1 if $err =~ /inserted (\d+)/;
 	$vacuum->finish or diag($output);
 	($status, $out, $err) = $node->psql('postgres', q{SELECT hnsw_check('t_v', true, 0)});
-	$damage .= $err;
+	$corruption .= $err;
 }
-is($damage, '', "the index has no damage after $rounds vacuums");
+is($corruption, '', "the index has no corruption after $rounds vacuums");
 cmp_ok($inserted, '>=', 3 * $rounds, "rows were inserted during the vacuums: $inserted");
 is(rows_match($node, 't', '<->'), '0 missed, 0 too many, 0 twice', 'all rows once');
 

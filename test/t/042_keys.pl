@@ -39,7 +39,7 @@ sub is_sound
 {
 	my ($when, $at) = @_;
 	is(($at // $node)->safe_psql('postgres', 'SELECT * FROM keys_wrong()'), '0|0', "$when: each key has its rows and no others");
-	is(($at // $node)->safe_psql('postgres', q{SELECT elements <= index_rows FROM hnsw_check('t_idx', true)}), 't', "$when: the index has no damage");
+	is(($at // $node)->safe_psql('postgres', q{SELECT elements <= index_rows FROM hnsw_check('t_idx', true)}), 't', "$when: the index has no corruption");
 	return;
 }
 
@@ -99,7 +99,7 @@ foreach my $round (1 .. $rounds)
 	$node->stop('immediate');
 	$inserts->finish;
 	$vacuums->finish;
-	unlike($errors, qr/division by zero|XX00|damaged|cache lookup/, "round $round: no search returned rows of another key");
+	unlike($errors, qr/division by zero|XX00|corrupted|cache lookup/, "round $round: no search returned rows of another key");
 	$node->start;
 	is_sound("round $round, after a crash");
 	$node->safe_psql('postgres', 'VACUUM t');

@@ -1,4 +1,4 @@
-# Damaged indexes with key columns. hnsw_check() reports the damage. No statement crashes the server or returns rows of
+# Corrupted indexes with key columns. hnsw_check() reports the corruption. No statement crashes the server or returns rows of
 # another key. HNSWC_SEED repeats a run, and HNSWC_DAMAGE_COPIES changes its length.
 use strict;
 use warnings;
@@ -36,16 +36,16 @@ $node->safe_psql('postgres', 'CHECKPOINT');
 my $path = $node->safe_psql('good', q{SELECT pg_relation_filepath('t_idx')});
 my $good = slurp_file($node->data_dir . "/$path");
 
-# Creates a copy of the database with an index file that `damage` has changed.
+# Creates a copy of the database with an index file that `corruption` has changed.
 my $ncopies = 0;
-sub damaged
+sub corrupted
 {
-	my ($damage, $index) = (@_, 't_idx');
+	my ($corruption, $index) = (@_, 't_idx');
 	my $name = 'copy' . $ncopies++;
 	my $strategy = $node->pg_version >= 15 ? 'STRATEGY file_copy' : '';
 	$node->safe_psql('postgres', "CREATE DATABASE $name TEMPLATE good $strategy");
 	my $file = HnswPages->new($node->data_dir . '/' . $node->safe_psql($name, "SELECT pg_relation_filepath('$index')"));
-	$damage->($file);
+	$corruption->($file);
 	$file->write;
 	return $name;
 }
@@ -85,27 +85,27 @@ my @cases = (
 );
 foreach my $case (@cases)
 {
-	my ($what, $damage, $error) = @$case;
-	my $name = damaged($damage);
+	my ($what, $corruption, $error) = @$case;
+	my $name = corrupted($corruption);
 	my ($status, $out, $errors) = $node->psql($name, "\\set VERBOSITY verbose\nSELECT hnsw_check('t_idx')");
 	like($errors, qr/XX002.*$error/, $what);
 	$node->safe_psql('postgres', "DROP DATABASE $name");
 }
-is($node->safe_psql('good', q{SELECT elements > 100 FROM hnsw_check('t_idx', true)}), 't', 'the original index has no damage');
+is($node->safe_psql('good', q{SELECT elements > 100 FROM hnsw_check('t_idx', true)}), 't', 'the original index has no corruption');
 
-# Changes that are not damage: estimated numbers, and the traces of a crash
-my $name = damaged(sub {
+# Changes that are not corruption: estimated numbers, and the traces of a crash
+my $name = corrupted(sub {
 	my $f = shift;
 	word($f, $_, 16, 1) foreach keys_of($f);
 	$f->at($f->link_offset($_, 0), 'L', 0) foreach $f->nodes($ELEMENT, $LIVE);
 });
 is($node->safe_psql($name, q{SET enable_seqscan = off; SET enable_sort = off; SELECT count(*) FROM (SELECT FROM t WHERE tenant = 1 ORDER BY v <-> test_vector(3, 24)) s}),
 	$node->safe_psql('good', 'SELECT count(*) FROM t WHERE tenant + 0 = 1'), 'all rows are found, whatever the count of a key says and links lead to');
-$name = damaged(sub { my $f = shift; $f->slot($_, 'generation', 65535) foreach $f->nodes($ELEMENT, HnswPages::FREE); });
+$name = corrupted(sub { my $f = shift; $f->slot($_, 'generation', 65535) foreach $f->nodes($ELEMENT, HnswPages::FREE); });
 $node->safe_psql($name, 'SELECT txid_current()');
 $node->safe_psql($name, 'INSERT INTO t SELECT i, i % 9, test_vector(i, 24) FROM generate_series(1001, 1200) i');
 is($node->safe_psql($name, q{SELECT count(*) FROM hnsw_check('t_idx', true)}), '1', 'slots that were reused 65,535 times keep no old links');
-$name = damaged(sub { my $f = shift; word($f, $_, 0, 0) foreach keys_of($f); }, 'sparse_idx');
+$name = corrupted(sub { my $f = shift; word($f, $_, 0, 0) foreach keys_of($f); }, 'sparse_idx');
 $node->safe_psql($name, 'VACUUM sparse');
 $node->safe_psql($name, 'SELECT txid_current()');
 $node->safe_psql($name, q{INSERT INTO sparse (tenant, v) SELECT i, '[1,2,3,5]' FROM generate_series(2, 4) i});
@@ -145,7 +145,7 @@ my $statements = join("\n", q{SET enable_seqscan = off; SET enable_sort = off;},
 my %errors;
 foreach my $n (1 .. $copies)
 {
-	my $name = damaged(\&change);
+	my $name = corrupted(\&change);
 	my ($status, $out, $errors) = $node->psql($name, "\\set VERBOSITY sqlstate\n$statements");
 	my @bad = grep { !/XX002|57014|XX001|53100|54000/ } $errors =~ /ERROR:\s+(\w{5})/g;
 	$errors{$_}++ foreach $errors =~ /ERROR:\s+(\w{5})/g;

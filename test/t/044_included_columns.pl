@@ -136,6 +136,6 @@ try_filters($primary, 'after a vacuum and a crash');
 $primary->safe_psql('postgres', 'REINDEX INDEX CONCURRENTLY t_v');
 $primary->wait_for_catchup($standby, 'replay', $primary->lsn('write'));
 try_filters($standby, 'on the standby after all that');
-is($primary->safe_psql('postgres', q{SELECT count(*) FROM (SELECT hnsw_check('t_v', true), hnsw_check('t_c', true)) s}), '1', 'hnsw_check() finds no damage');
+is($primary->safe_psql('postgres', q{SELECT count(*) FROM (SELECT hnsw_check('t_v', true), hnsw_check('t_c', true)) s}), '1', 'hnsw_check() finds no corruption');
 
 done_testing();

@@ -175,7 +175,7 @@ is(parameters_of_grown(), $parameters, 'the next VACUUM uses the parameter pages
 $node->safe_psql('postgres', 'ALTER INDEX grown_idx RESET (lists)');
 is(join(' ', sort { $a <=> $b } @fetched), join(' ', 1 .. 100), 'a scan that is open when unfinished lists are removed');
 
-# Other rows take the place of the copies that a canceled VACUUM has made. The row map still leads there, which is no damage.
+# Other rows take the place of the copies that a canceled VACUUM has made. The row map still leads there, which is no corruption.
 $node->safe_psql('postgres', q{TRUNCATE grown; INSERT INTO grown SELECT * FROM t});
 leave_lists_unfinished($node, 'postgres', 'grown');
 $node->safe_psql('postgres', $_)
@@ -217,7 +217,7 @@ foreach my $i (1 .. 10)
 ok(IPC::Run::finish($clients), 'the clients got no errors');
 is(rows_match($node, 'grown', '<->'), $all_once, 'after inserts and deletes during VACUUM: all rows once');
 
-# Damage of the lists: each case raises an error that names the block.
+# Corruption of the lists: each case raises an error that names the block.
 $node->safe_psql('postgres', q{
 	CREATE TABLE small AS SELECT * FROM t LIMIT 3000;
 	CREATE INDEX small_idx ON small USING ivfflat (v vector_l2_ops) WITH (lists = 4)});
@@ -228,22 +228,22 @@ my ($heads) = $good->pages_of(HnswPages::LISTS);
 my ($first) = $good->pages_of(HnswPages::ELEMENT);
 my $list_head = HnswPages::HEADER + HnswPages::BLOCK * $heads + 8;
 my $clusters = HnswPages::HEADER + HnswPages::BLOCK + 8 + 4 * 48;
-my %damage = (
+my %corruption = (
 	'a list begins beyond the file' => sub { $_[0]->at($list_head, 'L', 100000); },
 	'a list begins on a page of another kind' => sub { $_[0]->at($list_head, 'L', $heads); },
 	'a list leads into itself' => sub { $_[0]->page($first, 'next_page', $first); },
 	'a page belongs to another list' => sub { $_[0]->page($first, 'list', 1 + $_[0]->page($first, 'list')); },
 	'the clusters contradict themselves' => sub { $_[0]->at($clusters + 8, 'L', 7); });
-foreach my $what (sort keys %damage)
+foreach my $what (sort keys %corruption)
 {
 	my $bad = HnswPages->new($file);
 	my $err;
-	$damage{$what}->($bad);
+	$corruption{$what}->($bad);
 	$bad->write;
 	$node->start;
 	$node->psql('postgres', q{SET statement_timeout = '20s'; SET enable_seqscan = off; SET ivfflat.probes = 10;
 		SELECT count(*) FROM (SELECT id FROM small ORDER BY v <-> test_vector(1, 48) LIMIT 10) s;}, stderr => \$err);
-	like($err, qr/index "small_idx" is damaged at block \d+: /, $what);
+	like($err, qr/index "small_idx" is corrupted at block \d+: /, $what);
 	$node->stop;
 	$good->write;
 }

@@ -147,7 +147,7 @@ sub recall
 }
 
 # Returns '0 missed, 0 too many, 0 twice' if a scan of the index returns exactly the table's rows. Dies if hnsw_check()
-# finds damage in an index of the table.
+# finds corruption in an index of the table.
 sub rows_match
 {
 	my ($node, $table, $operator) = @_;

@@ -1,8 +1,8 @@
 /*
- * counters.h: the counters of a scan. am/am_scan.c shows them.
+ * scan_counters.h: the counters of a scan. am/counters.c shows them.
  */
-#ifndef HNSWC_COUNTERS_H
-#define HNSWC_COUNTERS_H
+#ifndef HNSWC_SCAN_COUNTERS_H
+#define HNSWC_SCAN_COUNTERS_H
 
 #include "postgres.h"
 
@@ -30,4 +30,4 @@ typedef struct ScanCounters
 	double milliseconds; /* spent in the access method */
 } ScanCounters;
 
-#endif /* HNSWC_COUNTERS_H */
+#endif /* HNSWC_SCAN_COUNTERS_H */

@@ -1,9 +1,9 @@
 /*
- * settings.h: the settings of a scan. am/settings.c computes them from the session's settings and
- * the index's options.
+ * scan_settings.h: the settings of a scan. am/settings.c computes them from the session's settings
+ * and the index's options.
  */
-#ifndef HNSWC_SETTINGS_H
-#define HNSWC_SETTINGS_H
+#ifndef HNSWC_SCAN_SETTINGS_H
+#define HNSWC_SCAN_SETTINGS_H
 
 #include "postgres.h"
 
@@ -29,4 +29,4 @@ typedef struct ScanSettings
 	int max_probes;
 } ScanSettings;
 
-#endif /* HNSWC_SETTINGS_H */
+#endif /* HNSWC_SCAN_SETTINGS_H */

@@ -1,0 +1,55 @@
+/*
+ * calibration.c: the index option "calibration", which hnsw_calibrate() writes.
+ *
+ * It has pairs of an ef_search and the recall that was measured with it, in ascending order, such
+ * as "40:0.95,80:0.98".
+ */
+#include "postgres.h"
+
+#include "am/am.h"
+
+/*
+ * Reads the next "ef_search:recall" of a calibration and advances the pointer. At the end it
+ * returns false and leaves *ef as it is.
+ */
+static bool
+next_pair(const char **calibration, int *ef, double *recall)
+{
+	int length = 0;
+
+	if (sscanf(*calibration, "%d:%lf%n", ef, recall, &length) != 2)
+		return false;
+	*calibration += length;
+	if (**calibration == ',')
+		(*calibration)++;
+	return true;
+}
+
+void
+calibration_check(const char *calibration)
+{
+	int before = 0;
+	int ef = 0;
+	double recall;
+
+	if (calibration == NULL)
+		return;
+	while (next_pair(&calibration, &ef, &recall) && ef > before && ef <= HNSWC_MAX_EF_SEARCH)
+		before = ef;
+	if (*calibration != '\0' || before == 0 || ef != before)
+		ereport(ERROR, (errcode(ERRCODE_INVALID_PARAMETER_VALUE),
+						errmsg("invalid value for option \"calibration\""),
+						errhint("It is written by hnsw_calibrate().")));
+}
+
+int
+calibration_width(const char *calibration, double recall)
+{
+	double measured;
+	int ef = 0;
+
+	while (next_pair(&calibration, &ef, &measured) && measured < recall)
+		;
+	Assert(ef >= 1 && ef <= HNSWC_MAX_EF_SEARCH);
+	return ef;
+}

@@ -1,0 +1,106 @@
+/*
+ * counters.c: counts what a scan did, for hnsw_last_scan(), EXPLAIN and the log of slow scans.
+ *
+ * The numbers of blocks are the differences of PostgreSQL's own counters before and after each
+ * call. Time is measured only if hnsw.log_min_duration is set.
+ */
+#include "postgres.h"
+
+#include <limits.h>
+
+#include "am/counters.h"
+#include "utils/guc.h"
+
+ScanCounters last_scan;
+
+/* The setting hnsw.log_min_duration, in milliseconds; negative: off. */
+static double log_min_duration = -1;
+
+void
+counters_init(void)
+{
+	DefineCustomRealVariable(
+		"hnsw.log_min_duration", "Sets the minimum duration of index scans that are logged.",
+		"Only the time within the index counts. 0 logs all scans, -1 none.", &log_min_duration, -1,
+		-1, INT_MAX, PGC_SUSET, GUC_UNIT_MS, NULL, NULL, NULL);
+}
+
+const char *
+counters_strategy(const ScanCounters *counters)
+{
+	if (!counters->has_query)
+		return "sweep";
+	if (counters->by_set && counters->rounds == 0)
+		return "bitmap";
+	if (counters->by_lists)
+		return counters->by_set ? "lists, bitmap" : counters->by_table ? "lists, table" : "lists";
+	if (counters->by_set)
+		return "graph, bitmap";
+	if (counters->by_table)
+		return "graph, table";
+	return counters->swept > 0 ? "graph, sweep" : "graph";
+}
+
+static void
+log_scan(Relation index, const ScanCounters *counters)
+{
+	ereport(LOG, (errmsg("scan of index \"%s\" took %.3f ms", RelationGetRelationName(index),
+						 counters->milliseconds),
+				  errdetail("strategy: %s; ef_search: %d, ef: %d, rounds: %d; nodes: " INT64_FORMAT
+							", re-ranked: " INT64_FORMAT ", returned: " INT64_FORMAT
+							", kept back: " INT64_FORMAT ", swept: " INT64_FORMAT
+							", table rows: " INT64_FORMAT "; blocks hit: " INT64_FORMAT
+							", read: " INT64_FORMAT,
+							counters_strategy(counters), counters->ef_search, counters->ef,
+							counters->rounds, counters->nodes, counters->reranked,
+							counters->returned, counters->kept_back, counters->swept,
+							counters->table_rows, counters->blocks_hit, counters->blocks_read)));
+}
+
+void
+counters_add(ScanCounters *totals, const ScanCounters *counters)
+{
+	ScanCounters sums = *counters;
+
+	sums.rounds += totals->rounds;
+	sums.nodes += totals->nodes;
+	sums.reranked += totals->reranked;
+	sums.returned += totals->returned;
+	sums.kept_back += totals->kept_back;
+	sums.swept += totals->swept;
+	sums.table_rows += totals->table_rows;
+	*totals = sums;
+}
+
+void
+counters_enter(ScanCall *call)
+{
+	call->blocks_hit = pgBufferUsage.shared_blks_hit + pgBufferUsage.local_blks_hit;
+	call->blocks_read = pgBufferUsage.shared_blks_read + pgBufferUsage.local_blks_read;
+	INSTR_TIME_SET_ZERO(call->start);
+	if (log_min_duration >= 0)
+		INSTR_TIME_SET_CURRENT(call->start);
+}
+
+void
+counters_leave(ScanCounters *counters, const ScanCall *call)
+{
+	ScanCall now;
+
+	counters_enter(&now);
+	counters->blocks_hit += now.blocks_hit - call->blocks_hit;
+	counters->blocks_read += now.blocks_read - call->blocks_read;
+	if (INSTR_TIME_IS_ZERO(call->start) || INSTR_TIME_IS_ZERO(now.start))
+		return;
+	INSTR_TIME_SUBTRACT(now.start, call->start);
+	counters->timed = true;
+	counters->milliseconds += INSTR_TIME_GET_MILLISEC(now.start);
+}
+
+void
+counters_end(Relation index, const ScanCounters *counters)
+{
+	last_scan = *counters;
+	if (counters->timed && log_min_duration >= 0 && counters->milliseconds >= log_min_duration)
+		log_scan(index, counters);
+}

@@ -1,0 +1,32 @@
+/*
+ * shape.c: computes what follows from the shape of an index; see shape.h.
+ */
+#include "postgres.h"
+
+#include "index/shape.h"
+
+CodeSpec
+shape_rerank_spec(const IndexShape *shape)
+{
+	CodeSpec spec = shape->spec;
+
+	spec.bits = shape->rerank == RERANK_HALF ? CODE_BITS_HALF : CODE_BITS_EXACT;
+	return spec;
+}
+
+void
+shape_layout(const IndexShape *shape, PageLayout *layout)
+{
+	CodeSpec vector_spec = shape_rerank_spec(shape);
+	uint32 vector_size = 0;
+
+	if (shape->spec.bits != CODE_BITS_EXACT && shape->rerank != RERANK_TABLE)
+		vector_size = code_size(&vector_spec);
+	if (!page_layout_init(layout, code_size(&shape->spec), vector_size, shape->m, shape->nkeys > 0,
+						  shape->included_size))
+		ereport(ERROR,
+				(errcode(ERRCODE_PROGRAM_LIMIT_EXCEEDED),
+				 errmsg("a node with %d dimensions of %d bits and m = %d does not fit a page",
+						shape->spec.dims, shape->spec.bits, shape->m),
+				 errhint("Use fewer bits or a smaller m.")));
+}

@@ -1,0 +1,99 @@
+/*
+ * state.h: an opened index, as each backend caches it.
+ */
+#ifndef HNSWC_STATE_H
+#define HNSWC_STATE_H
+
+#include "postgres.h"
+
+#include "access/genam.h"
+#include "compat.h"
+#include "index/shape.h"
+#include "store/store.h"
+#include "utils/rel.h"
+
+/*
+ * An opened index: everything that stays the same until the index is rebuilt, which changes the uid
+ * on its meta page. Cached per backend; valid at least until the end of the transaction.
+ */
+typedef struct IndexState
+{
+	PageCache cache;      /* its locator is the key in the cache of states */
+	PageCache heap_cache; /* of the table; empty until the index is scanned */
+	uint64 uid;
+	IndexShape shape;
+	PageLayout layout;
+	void *params;
+	Quantizer *quantizer; /* for the codes in the nodes */
+	/*
+	 * For the vectors that are re-ranked, which are exact or half precision and come from the index
+	 * or the table. NULL if the nodes contain exact vectors.
+	 */
+	Quantizer *vector_quantizer;
+	MemoryContext cxt;
+	uint64 last_used;
+	struct IndexState *next_retired;
+	BlockNumber built_blocks;
+	/*
+	 * from the meta page, as of the last call of state_get(); so are reach, map_roots, flags
+	 */
+	double tuples;
+	GraphReach reach;
+	BlockNumber map_roots[MAP_LEVELS];
+	BlockNumber key_root; /* 0: the index has no key columns */
+	/* ivfflat: centroids of the lists; NULL if the index has a graph */
+	const Clusters *clusters;
+	Quantizer *cluster_quantizer; /* for the centroids */
+	BlockNumber lists_block;
+	uint32 first_list;              /* see MetaPage */
+	struct ListFinder *list_finder; /* created by the first insert */
+	uint16 flags;                   /* META_NO_NULL, META_NO_ZERO */
+	/*
+	 * flags that were cleared and whose clearing this backend has announced to others, see
+	 * am/am_insert.c
+	 */
+	uint16 broadcast;
+	/* which transactions may still use freed slots, see alloc_may_reuse() */
+	struct GlobalVisState *horizon;
+	/*
+	 * Memory of a finished scan, which the next scan reuses. Belongs to scan/scan.c, in a child of
+	 * cxt.
+	 */
+	void *spare_scan;
+} IndexState;
+
+/*
+ * Opens an index. The state stays valid until the
+ * end of the transaction. Raises ERRCODE_INDEX_CORRUPTED if the file is not an index of this format
+ * version. The caller holds no page lock.
+ */
+extern IndexState *state_get(Relation index);
+
+/* Returns a new state for an index with this meta page, allocated in the current context. */
+extern IndexState *state_create(Relation index, const MetaPage *meta);
+
+/*
+ * Initializes the cache of states, once per backend. `shape_is_possible` returns true if the type,
+ * metric and number of dimensions match the indexed column; otherwise the index is reported as
+ * corrupted.
+ */
+extern void state_init(bool (*shape_is_possible)(Relation index, const IndexShape *shape));
+
+/* Initializes a reader for the pages of an opened index. */
+static inline void
+reader_init(PageReader *reader, Relation index, IndexState *state)
+{
+	page_reader_init(reader, index, &state->cache);
+	reader->state = state;
+}
+/*
+ * Returns true if the rows on an element page are in the index. In ivfflat, this is not the case
+ * for pages of lists that have been replaced, or that are not in use yet.
+ */
+static inline bool
+page_is_current(const IndexState *state, const PageTail *tail)
+{
+	return state->shape.nlists == 0 || tail->list - state->first_list < state->shape.nlists;
+}
+
+#endif /* HNSWC_STATE_H */

@@ -1,0 +1,78 @@
+/*
+ * slot.h: pins and locks the slots of node pages, and follows chains of slots safely.
+ */
+#ifndef HNSWC_SLOT_H
+#define HNSWC_SLOT_H
+
+#include "postgres.h"
+
+#include "index/state.h"
+
+/*
+ * Returns the number of slots of a node page that have been allocated at least once. Raises
+ * ERRCODE_INDEX_CORRUPTED if the page's tail or header is inconsistent.
+ */
+extern uint32 page_used(PageReader *reader, BlockNumber block, Page page);
+
+/*
+ * Detects cycles in a linked list of slots. Remembers one slot of the list, and replaces it after
+ * 1, 2, 4, ... steps (Brent, "An improved Monte Carlo factorization algorithm", 1980). Initialized
+ * with zeros.
+ */
+typedef struct ChainGuard
+{
+	NodeId remembered;
+	uint64 steps; /* since `remembered` was replaced */
+	uint64 limit; /* replace `remembered` after this number of steps */
+} ChainGuard;
+
+/*
+ * Called for each step through a list. Raises the error of chain_broken() if `next` has been
+ * visited before.
+ */
+extern void chain_guard(ChainGuard *guard, PageReader *reader, NodeId next);
+/*
+ * Raises the error for a list that contains a slot that does not belong to it. This is
+ * ERRCODE_INDEX_CORRUPTED on a primary. On a standby it is a conflict with recovery, because replay
+ * may reuse slots that a query is still reading.
+ */
+pg_noreturn extern void chain_broken(PageReader *reader, BlockNumber block, const char *what);
+
+/*
+ * Locks the page of a node and sets *slot to the node's slot. The caller releases the buffer with
+ * page_unlock(). Raises the errors of reader_lock_page().
+ */
+static inline Buffer
+node_lock_slot(PageReader *reader, NodeId node, PageKind kind, int mode, Slot **slot)
+{
+	const PageLayout *layout = &reader->state->layout;
+	Buffer buffer = reader_lock_page(reader, node_block(layout, node), kind, mode);
+
+	*slot = page_slot(layout, BufferGetPage(buffer), node_slot(layout, node));
+	return buffer;
+}
+
+/* Returns the kind of page on which the nodes of a layer are stored. */
+static inline PageKind
+layer_kind(int layer)
+{
+	return layer == 0 ? PAGE_ELEMENT : PAGE_UPPER;
+}
+
+/*
+ * Returns true if the slot contains a live or dead node of this layer. If it does not, the link
+ * that led here is out of date, because the slot was freed or reused.
+ */
+static inline bool
+slot_is_on(const Slot *slot, int layer)
+{
+	return slot->layer == layer && (slot_is_live(slot) || slot->state == SLOT_DEAD);
+}
+
+/*
+ * Pins the page of a node and sets *slot to the node's slot. The caller releases the page with
+ * reader_unpin().
+ */
+extern Buffer node_pin(PageReader *reader, NodeId node, PageKind kind, Slot **slot);
+
+#endif /* HNSWC_SLOT_H */

@@ -1,0 +1,94 @@
+/*
+ * search_width.c: how wide a search has to be for the LIMIT and the filter of its query.
+ */
+#include "postgres.h"
+
+#include <math.h>
+
+#include "scan/scan.h"
+#include "scan/strategy.h"
+
+/*
+ * Weight of the planner's estimate of the share of passing rows: it counts like this number of
+ * returned rows.
+ */
+#define ESTIMATE_WEIGHT 10
+/* Results that a step looks for, relative to a round number such as 20: some are found too late. */
+#define STEP_RESERVE 1.1
+/* Maximum number of rows that the second step looks for. Wider searches proceed in parts anyway. */
+#define MAX_SECOND_STEP 1000
+/* Number of candidates that a search looks for, per wanted row. */
+#define WIDTH_PER_ROW 1.15
+
+double
+search_cost(int m, double width, double rows)
+{
+	double visits = (COST_OF_SEARCH + COST_PER_CANDIDATE * width) * m / 16;
+
+	/* in a small graph, most neighbors have been visited before */
+	return visits * rows / (visits + rows);
+}
+
+double
+search_width(int ef_search, double wanted, double share, double planned)
+{
+	double width = WIDTH_PER_ROW * wanted;
+
+	Assert(share > 0 && share <= 1 && planned >= 0 && planned <= 1);
+	return (width + Max(ef_search - width, 0) * sqrt(Max(planned, share))) / share;
+}
+
+double
+scan_next_step(const HnswScan *so, double passed)
+{
+	static const int digits[] = {1, 2, 5};
+	double page = Min(so->order.page, MAX_SECOND_STEP);
+
+	/* a filter on the distance may end the scan long before the LIMIT */
+	if (page > EXPECTED_LIMIT && passed < page && so->counters.rounds > 0 && so->cutoff == NULL)
+		return page * STEP_RESERVE;
+	if (passed < 10)
+		return 10;
+	for (double unit = 10;; unit *= 10)
+		for (int i = 0; i < lengthof(digits); i++)
+			if (unit * digits[i] > passed)
+				return unit * digits[i] * STEP_RESERVE;
+}
+
+double
+scan_planned_selectivity(const HnswScan *so)
+{
+	const PlanState *node = so->nodes.node;
+	double passing;
+
+	/* with a filter on the distance, the nearest rows are those that pass */
+	if (node == NULL || so->cutoff != NULL)
+		return 1;
+	passing = so->nodes.is_direct ? outerPlanState(so->nodes.limit)->plan->plan_rows
+								  : node->plan->plan_rows;
+	return Min(passing / so->keys.rows, 1);
+}
+
+double
+scan_observed_selectivity(const HnswScan *so)
+{
+	double returned = (double) so->counters.returned;
+	double passed = returned - (double) so->results.ndropped;
+	double planned = so->quals != NULL ? 1 : scan_planned_selectivity(so);
+
+	return (passed + planned * ESTIMATE_WEIGHT) / (returned + ESTIMATE_WEIGHT);
+}
+
+double
+scan_width(const HnswScan *so, double wanted, double share)
+{
+	double planned = scan_planned_selectivity(so);
+
+	/*
+	 * A wide search misses fewer nodes of the graph, but the errors of coarse codes remain. So the
+	 * width has to grow faster with the number of rows that do not pass.
+	 */
+	if (so->state->shape.spec.bits < CODE_FINE_BITS)
+		planned = sqrt(Max(planned, share));
+	return search_width(so->settings.ef_search, wanted, share, planned);
+}
