@@ -28,24 +28,6 @@
 #include "utils/snapmgr.h"
 #include "utils/syscache.h"
 
-void
-check_failed(HnswCheck *check, NodeId node, const char *format, ...)
-{
-	char what[512];
-	va_list args;
-
-	/* a lock on a page holds interrupts off */
-	Assert(InterruptHoldoffCount == 0);
-	va_start(args, format);
-	vsnprintf(what, sizeof(what), format, args);
-	va_end(args);
-	ereport(ERROR, (errcode(ERRCODE_INDEX_CORRUPTED),
-					errmsg("index \"%s\" is corrupted at block %u, slot %u: %s",
-						   RelationGetRelationName(check->index), node_block(check->layout, node),
-						   node_slot(check->layout, node), what),
-					errhint("REINDEX the index.")));
-}
-
 /*
  * Returns true if the user owns the function, or has EXECUTE on it by a grant to a role.  Grants to
  * PUBLIC do not count.

@@ -132,7 +132,7 @@ typedef struct HnswCheck
 	MemoryContext key_cxt; /* reset after each key */
 } HnswCheck;
 
-/* check.c */
+/* check_read.c */
 
 /*
  * Raises ERRCODE_INDEX_CORRUPTED with the names of the index, the node's block and its slot,
@@ -155,10 +155,10 @@ check_was_on(const HnswCheck *check, NodeId node, PageKind kind)
 	return check_node(check, node) != 0 && check->kinds[node_block(check->layout, node)] == kind;
 }
 
-/* check_pages.c */
-
-/* Checks each page by itself, and records the kind of each page and the state of each node. */
-extern void check_pages(HnswCheck *check);
+/* Copies a block to check->page.  Returns false if the page is empty; otherwise sets *kind. */
+extern bool check_copy_page(HnswCheck *check, BlockNumber block, PageKind *kind);
+/* Copies the current contents of the meta page. */
+extern void check_read_meta(HnswCheck *check, MetaPage *meta);
 
 typedef void (*CheckVisitor)(HnswCheck *check, NodeId node, const Slot *slot, PageKind kind);
 
@@ -170,8 +170,6 @@ typedef void (*CheckVisitor)(HnswCheck *check, NodeId node, const Slot *slot, Pa
 extern void check_each_slot(HnswCheck *check, uint32 kinds, uint8 mask, uint8 value,
 							CheckVisitor visit);
 
-/* check_slots.c */
-
 /* Allocates a copy for a slot of any kind. */
 extern SlotCopy *check_slot_create(HnswCheck *check);
 /*
@@ -179,11 +177,23 @@ extern SlotCopy *check_slot_create(HnswCheck *check);
  * there is no such slot, sets copy->problem, clears the slot and returns false.
  */
 extern bool check_slot_read(HnswCheck *check, SlotCopy *copy, NodeId node, PageKind kind);
+/* Returns true if the check's snapshot sees the row. */
+extern bool check_row_visible(HnswCheck *check, const ItemPointerData *tid);
 /*
  * Returns true if the insert of an element or upper node has ended: the check's snapshot sees the
  * element's own row.
  */
 extern bool check_complete(HnswCheck *check, const Slot *slot);
+
+/* check_pages.c */
+
+/* Checks each page by itself, and records the kind of each page and the state of each node. */
+extern void check_pages(HnswCheck *check);
+
+
+/* check_slots.c */
+
+
 /* Checks all references between slots, and codes against stored vectors. */
 extern void check_references(HnswCheck *check);
 
@@ -198,8 +208,7 @@ extern bool check_has_vector(HnswCheck *check, const SlotCopy *element);
 
 /* check_space.c */
 
-/* Copies the present contents of the meta page. */
-extern void check_read_meta(HnswCheck *check, MetaPage *meta);
+
 /* Checks the meta page, free lists, and the inverted lists of ivfflat. */
 extern void check_space(HnswCheck *check);
 
@@ -227,8 +236,7 @@ extern bool check_row_key(HnswCheck *check, const SlotCopy *element, Datum *valu
 
 /* check_heap.c */
 
-/* Records that a node stores this row. */
-extern void check_note_row(HnswCheck *check, const ItemPointerData *tid, NodeId node);
+
 /*
  * Checks that each recorded row is in the index once.  If check->heapallindexed, also checks that
  * each row of the table is in the index, with the right values.

@@ -28,19 +28,6 @@
 #include "nodes/execnodes.h"
 #include "utils/memutils.h"
 
-void
-check_note_row(HnswCheck *check, const ItemPointerData *tid, NodeId node)
-{
-	if (!ItemPointerIsValid(tid))
-		check_failed(check, node, "the address of a row is none");
-	if (check->nrows == check->rows_size)
-	{
-		check->rows_size *= 2;
-		check->rows = repalloc_huge(check->rows, check->rows_size * sizeof(IndexedRow));
-	}
-	check->rows[check->nrows++] = (IndexedRow){*tid, node};
-}
-
 static int
 row_compare(const void *a, const void *b)
 {

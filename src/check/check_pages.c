@@ -13,7 +13,6 @@
 #include "postgres.h"
 
 #include "check/check.h"
-#include "miscadmin.h"
 
 /*
  * Transaction ids by which the stamp of a free slot may be ahead of the next id.  After a crash,
@@ -30,47 +29,18 @@ static const uint8 allowed_states[PAGE_NODE_KINDS] = {
 	[PAGE_KEY] = 1 << SLOT_LIVE,
 };
 
-/* Copies a block to check->page.  Returns false if the page is empty; otherwise sets *kind. */
-static bool
-copy_page(HnswCheck *check, BlockNumber block, PageKind *kind)
+/* Records that a node stores this row. */
+static void
+note_row(HnswCheck *check, const ItemPointerData *tid, NodeId node)
 {
-	Buffer buffer;
-
-	CHECK_FOR_INTERRUPTS();
-	buffer = reader_lock_any(&check->reader, block, BUFFER_LOCK_SHARE);
-	memcpy(check->page, BufferGetPage(buffer), BLCKSZ);
-	page_unlock(buffer);
-	if (PageIsNew(check->page))
-		return false;
-	*kind = page_kind(check->index, block, check->page);
-	return true;
-}
-
-void
-check_each_slot(HnswCheck *check, uint32 kinds, uint8 mask, uint8 value, CheckVisitor visit)
-{
-	const PageLayout *layout = check->layout;
-
-	Assert(kinds < 1 << PAGE_NODE_KINDS && (value & ~mask) == 0);
-	for (BlockNumber block = HNSWC_META_BLOCK + 1; block < check->nblocks; block++)
+	if (!ItemPointerIsValid(tid))
+		check_failed(check, node, "the address of a row is none");
+	if (check->nrows == check->rows_size)
 	{
-		PageKind kind = check->kinds[block];
-		PageKind now;
-		bool copied = false;
-
-		for (uint32 i = 0; i < layout->slots_per_page && kind < PAGE_NODE_KINDS; i++)
-		{
-			NodeId node = node_address(layout, block, i);
-
-			if (!(kinds & (1 << kind)) || check_node(check, node) == 0 ||
-				(check->marks[node] & mask) != value)
-				continue;
-			if (!copied && (!copy_page(check, block, &now) || now != kind))
-				page_corrupted(check->index, block, "the page has changed its kind");
-			copied = true;
-			visit(check, node, page_slot(layout, check->page, i), kind);
-		}
+		check->rows_size *= 2;
+		check->rows = repalloc_huge(check->rows, check->rows_size * sizeof(IndexedRow));
 	}
+	check->rows[check->nrows++] = (IndexedRow){*tid, node};
 }
 
 static bool
@@ -133,7 +103,7 @@ verify_element(HnswCheck *check, NodeId node, Slot *slot)
 	if (!slot_is_live(slot) && slot->next != NODE_NONE)
 		check_failed(check, node, "an element that is removed has duplicates");
 	if (slot->state == SLOT_LIVE)
-		check_note_row(check, &slot->u.heap_tid, node);
+		note_row(check, &slot->u.heap_tid, node);
 	check->counts.elements += slot_is_live(slot);
 	verify_links(check, node, slot);
 }
@@ -158,7 +128,7 @@ verify_list(HnswCheck *check, NodeId node, const DuplicateSlot *list)
 		check_failed(check, node, "a list of duplicates has %u rows, but room for %u", list->count,
 					 check->layout->duplicates_per_slot);
 	for (int i = 0; i < list->count; i++)
-		check_note_row(check, &list->tids[i], node);
+		note_row(check, &list->tids[i], node);
 	check->counts.duplicates += list->count;
 }
 
@@ -266,7 +236,7 @@ check_pages(HnswCheck *check)
 	{
 		PageKind kind;
 
-		if (!copy_page(check, block, &kind))
+		if (!check_copy_page(check, block, &kind))
 		{
 			check->kinds[block] = BLOCK_EMPTY;
 			check->counts.empty_pages++;

@@ -23,9 +23,8 @@
  */
 #include "postgres.h"
 
-#include "access/tableam.h"
+#include "access/xlog.h"
 #include "check/check.h"
-#include "miscadmin.h"
 
 /* The words of a slot that contain the address of another. */
 typedef enum RefKind
@@ -42,84 +41,6 @@ static const char *const ref_names[] = {[REF_LINK] = "a link",
 										[REF_ELEMENT] = "its element",
 										[REF_LIST] = "the way to a list of duplicates",
 										[REF_KEY] = "its key"};
-
-SlotCopy *
-check_slot_create(HnswCheck *check)
-{
-	SlotCopy *copy = palloc0(sizeof(SlotCopy));
-
-	copy->slot = palloc0(check->layout->slot_size);
-	return copy;
-}
-
-bool
-check_slot_read(HnswCheck *check, SlotCopy *copy, NodeId node, PageKind kind)
-{
-	const PageLayout *layout = check->layout;
-	BlockNumber block = node_block(layout, node);
-	Buffer buffer;
-	Page page;
-
-	Assert(kind < PAGE_NODE_KINDS || kind == PAGE_ANY_NODE);
-	CHECK_FOR_INTERRUPTS();
-	copy->node = node;
-	copy->problem = "the file has no such node";
-	memset(copy->slot, 0, layout->slot_size);
-	if (block == HNSWC_META_BLOCK ||
-		(block >= check->nblocks && block >= RelationGetNumberOfBlocks(check->index)))
-		return false;
-	buffer = reader_lock_any(&check->reader, block, BUFFER_LOCK_SHARE);
-	page = BufferGetPage(buffer);
-	copy->tail = *page_tail(page);
-	if (PageIsNew(page))
-		copy->problem = "the page is empty";
-	else if (copy->tail.page_id != HNSWC_PAGE_ID ||
-			 (kind == PAGE_ANY_NODE ? copy->tail.kind > PAGE_UPPER : copy->tail.kind != kind))
-		copy->problem = "the page is of another kind";
-	else if (node_slot(layout, node) >= Min(copy->tail.used, layout->slots_per_page))
-		copy->problem = "the slot was never used";
-	else
-	{
-		copy->problem = NULL;
-		memcpy(copy->slot, page_slot(layout, page, node_slot(layout, node)), layout->slot_size);
-	}
-	page_unlock(buffer);
-	return copy->problem == NULL;
-}
-
-/* Returns true if the check's snapshot sees the row. */
-static bool
-check_row_visible(HnswCheck *check, const ItemPointerData *tid)
-{
-	IndexFetchTableData *fetch;
-	ItemPointerData at = *tid;
-	bool call_again = false;
-	bool all_dead;
-	bool found;
-
-	/* a corrupted TID may be beyond the end of the table */
-	if (ItemPointerGetBlockNumber(&at) >= RelationGetNumberOfBlocks(check->heap))
-		return false;
-	fetch = TABLE_INDEX_FETCH_BEGIN(check->heap);
-	found = table_index_fetch_tuple(fetch, &at, check->snapshot, check->heap_row, &call_again,
-									&all_dead);
-	ExecClearTuple(check->heap_row);
-	table_index_fetch_end(fetch);
-	return found;
-}
-
-bool
-check_complete(HnswCheck *check, const Slot *slot)
-{
-	if (slot->layer > 0)
-	{
-		if (!slot_is_live(slot) ||
-			!check_slot_read(check, check->from, slot_base(slot), PAGE_ELEMENT))
-			return false;
-		slot = check->from->slot;
-	}
-	return slot->state == SLOT_LIVE && check_row_visible(check, &slot->u.heap_tid);
-}
 
 /* Returns an address that a slot contains.  `i` is the number of a link. */
 static NodeId

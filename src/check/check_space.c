@@ -34,19 +34,6 @@
  */
 #define ON_LIST 0x80
 
-void
-check_read_meta(HnswCheck *check, MetaPage *meta)
-{
-	Buffer buffer =
-		reader_lock_page(&check->reader, HNSWC_META_BLOCK, PAGE_META, BUFFER_LOCK_SHARE);
-
-	memcpy(meta, page_meta(BufferGetPage(buffer)), sizeof(*meta));
-	page_unlock(buffer);
-	/* VACUUM gives an ivfflat index another uid when it replaces the lists */
-	if (meta->uid != check->state->uid && check->state->shape.nlists == 0)
-		page_corrupted(check->index, HNSWC_META_BLOCK, "the meta page is that of another build");
-}
-
 /* Copies the present tail of a page.  Returns false if the index has no such page of this kind. */
 static bool
 read_tail(HnswCheck *check, BlockNumber block, PageKind kind, PageTail *tail)
