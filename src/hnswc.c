@@ -122,5 +122,5 @@ _PG_init(void)
 	if (settings)
 		settings_init();
 	options_init();
-	state_init(options_shape_is_possible);
+	state_init(options_check_shape);
 }

@@ -139,10 +139,10 @@ struct ElementType;
 extern void options_choose(const HnswOptions *options, const struct ElementType *type,
 						   IndexShape *shape);
 /*
- * Returns true if a shape, read from the index's meta page, has the type, metric, dimensions and
- * columns of the index. What options decide may differ.
+ * Raises ERRCODE_INDEX_CORRUPTED unless a shape, read from the index's meta page, has the type,
+ * metric, dimensions and columns of the index. What options decide may differ.
  */
-extern bool options_shape_is_possible(Relation index, const IndexShape *shape);
+extern void options_check_shape(Relation index, const IndexShape *shape);
 
 /* am_build.c: the callbacks ambuild and ambuildempty */
 extern IndexBuildResult *hnswbuild(Relation heap, Relation index, IndexInfo *indexInfo);

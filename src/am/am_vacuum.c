@@ -18,7 +18,7 @@ is_abandoned(Relation index, IndexBulkDeleteResult *stats)
 		return false;
 	stats->estimated_count = true;
 	ereport(WARNING,
-			(errmsg("index \"%s\" is not in use, since it has the format of another release",
+			(errmsg("index \"%s\" is not in use because it has the format of another release",
 					RelationGetRelationName(index)),
 			 errhint("REINDEX the index.")));
 	return true;

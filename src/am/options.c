@@ -283,7 +283,7 @@ widest_m(const IndexShape *shape, int m)
 }
 
 /*
- * Chooses the bits of the codes. If nodes do not fit a page, a default is lowered, while a value
+ * Chooses the bits of the codes. If nodes do not fit on a page, a default is lowered, while a value
  * that the user has given is an error.
  */
 static void
@@ -297,15 +297,16 @@ choose_bits(const HnswOptions *options, IndexShape *shape)
 
 	if (given && code_metric(spec->metric)->is_binary && wanted != CODE_BITS_EXACT)
 		ereport(ERROR, (errcode(ERRCODE_INVALID_PARAMETER_VALUE),
-						errmsg("bit strings are indexed as they are"),
+						errmsg("option \"bits\" is not supported for type bit"),
+						errdetail("Bit strings are indexed without quantization."),
 						errhint("Leave out the option \"bits\".")));
 	if (fitting == 0 || (given && fitting != wanted))
 		ereport(ERROR,
 				(errcode(ERRCODE_PROGRAM_LIMIT_EXCEEDED),
 				 shape->nlists > 0
-					 ? errmsg("codes of %s bits for %d dimensions do not fit a page",
+					 ? errmsg("codes of %s bits for %d dimensions do not fit on a page",
 							  bits_name(wanted), spec->dims)
-					 : errmsg("codes of %s bits for %d dimensions do not fit a page with m = %d",
+					 : errmsg("codes of %s bits for %d dimensions do not fit on a page with m = %d",
 							  bits_name(wanted), spec->dims, m),
 				 fitting != 0 ? errhint("Use bits = %s or fewer.", bits_name(fitting))
 							  : errhint("Use a smaller m.")));
@@ -334,8 +335,18 @@ column_shape(Relation index, const ElementType *type, int dims, IndexShape *shap
 	shape->spec.dims = type->sketch_dims > 0 ? type->sketch_dims : dims;
 }
 
-bool
-options_shape_is_possible(Relation index, const IndexShape *shape)
+/* Raises an error if a field of the meta page differs from what the index's columns require. */
+static void
+check_defined(Relation index, const char *name, int found, int defined)
+{
+	if (found != defined)
+		page_corrupted(index, HNSWC_META_BLOCK,
+					   "Field \"%s\" is %d, but the definition of the index requires %d.", name,
+					   found, defined);
+}
+
+void
+options_check_shape(Relation index, const IndexShape *shape)
 {
 	int dims = element_typmod(index);
 	IndexShape column;
@@ -344,9 +355,12 @@ options_shape_is_possible(Relation index, const IndexShape *shape)
 	if (dims < 0)
 		dims = shape->spec.dims;
 	column_shape(index, element_type(index, shape->spec.dims), dims, &column);
-	return shape->spec.type == column.spec.type && shape->nkeys == column.nkeys &&
-		   shape->nincluded == column.nincluded && shape->included_size == column.included_size &&
-		   shape->spec.metric == column.spec.metric && shape->spec.dims == column.spec.dims;
+	check_defined(index, "type", shape->spec.type, column.spec.type);
+	check_defined(index, "metric", shape->spec.metric, column.spec.metric);
+	check_defined(index, "dims", shape->spec.dims, column.spec.dims);
+	check_defined(index, "nkeys", shape->nkeys, column.nkeys);
+	check_defined(index, "nincluded", shape->nincluded, column.nincluded);
+	check_defined(index, "included_size", shape->included_size, column.included_size);
 }
 
 /* Chooses m and ef_construction of a graph. */
@@ -373,15 +387,15 @@ options_choose(const HnswOptions *options, const ElementType *type, IndexShape *
 	choose_bits(options, shape);
 	if (type->in_table && has_copies)
 		ereport(ERROR, (errcode(ERRCODE_INVALID_PARAMETER_VALUE),
-						errmsg("an index on type %s does not store the vectors", type->type_name),
+						errmsg("option \"rerank\" is not supported for type %s", type->type_name),
+						errdetail("The index does not store vectors of this type."),
 						errhint("Leave out the option \"rerank\".")));
 	if (!type->in_table && shape->spec.bits == CODE_BITS_EXACT && has_copies)
-		ereport(
-			WARNING,
-			(errmsg("option \"rerank\" has no effect if nodes contain the exact values"),
-			 code_metric(shape->spec.metric)->is_binary
-				 ? errhint("Leave out the option \"rerank\": bit strings are indexed as they are.")
-				 : errhint("Leave out the option \"rerank\", or use bits = 8 or fewer.")));
+		ereport(WARNING,
+				(errmsg("option \"rerank\" has no effect if nodes contain the exact values"),
+				 code_metric(shape->spec.metric)->is_binary
+					 ? errhint("Leave out the option \"rerank\": bit strings are not quantized.")
+					 : errhint("Leave out the option \"rerank\", or use bits = 8 or fewer.")));
 	if (type->in_table && shape->spec.bits == CODE_BITS_EXACT)
 		/* exact codes are of no use for a sketch, nor where the operator computes in double */
 		shape->spec.bits = 8;

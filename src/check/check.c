@@ -72,8 +72,9 @@ begin_check(HnswCheck *check)
 		!TransactionIdPrecedes(HeapTupleHeaderGetXmin(check->index->rd_indextuple->t_data),
 							   check->snapshot->xmin))
 		ereport(ERROR, (errcode(ERRCODE_T_R_SERIALIZATION_FAILURE),
-						errmsg("index \"%s\" is younger than the transaction's snapshot",
-							   RelationGetRelationName(check->index))));
+						errmsg("index \"%s\" cannot be checked using the transaction's snapshot",
+							   RelationGetRelationName(check->index)),
+						errdetail("The index was created after the snapshot was taken.")));
 	check->state = state_get(check->index);
 	check->layout = &check->state->layout;
 	check->nblocks = RelationGetNumberOfBlocks(check->index);
@@ -179,12 +180,11 @@ hnsw_check(PG_FUNCTION_ARGS)
 
 	if (PG_ARGISNULL(0) || PG_ARGISNULL(1))
 		ereport(ERROR, (errcode(ERRCODE_NULL_VALUE_NOT_ALLOWED),
-						errmsg("the index and heapallindexed may not be null")));
+						errmsg("index and heapallindexed must not be null")));
 	if (!PG_ARGISNULL(2) && PG_GETARG_INT32(2) < 0)
-		ereport(ERROR,
-				(errcode(ERRCODE_INVALID_PARAMETER_VALUE),
-				 errmsg("the number of searches may not be negative: %d", PG_GETARG_INT32(2)),
-				 errhint("Use NULL to search for every element.")));
+		ereport(ERROR, (errcode(ERRCODE_INVALID_PARAMETER_VALUE),
+						errmsg("number of searches must not be negative: %d", PG_GETARG_INT32(2)),
+						errhint("Use NULL to search for every element.")));
 	row_begin(&row, fcinfo);
 	check.heapallindexed = PG_GETARG_BOOL(1);
 	check.searches = PG_ARGISNULL(2) ? PG_INT64_MAX : PG_GETARG_INT32(2);

@@ -12,6 +12,7 @@
 
 #include "postgres.h"
 
+#include "miscadmin.h"
 #include "node/node.h"
 #include "utils/snapshot.h"
 
@@ -61,9 +62,10 @@ typedef struct CheckCounts
 typedef struct SlotCopy
 {
 	NodeId node;
-	PageTail tail;       /* of its page */
-	Slot *slot;          /* layout.slot_size bytes */
-	const char *problem; /* the reason why the slot cannot be read; NULL if it was read */
+	PageTail tail; /* of its page */
+	Slot *slot;    /* layout.slot_size bytes */
+	/* Why the slot cannot be read, as a clause that follows its address; NULL if it was read. */
+	const char *problem;
 } SlotCopy;
 
 /* A row that a node of the index stores. */
@@ -132,14 +134,15 @@ typedef struct HnswCheck
 	MemoryContext key_cxt; /* reset after each key */
 } HnswCheck;
 
-/* check_read.c */
+/* Raises the error of node_corrupted().  No page may be locked; a lock holds interrupts off. */
+#define check_failed(check, node, ...) \
+	(AssertMacro(InterruptHoldoffCount == 0), node_corrupted(&(check)->reader, node, __VA_ARGS__))
 
-/*
- * Raises ERRCODE_INDEX_CORRUPTED with the names of the index, the node's block and its slot,
- * followed by the message.
- */
-extern void check_failed(HnswCheck *check, NodeId node, const char *format, ...)
-	pg_attribute_printf(3, 4) __attribute__((noreturn));
+/* The arguments for "(%u,%u)" in a message. */
+#define TID_FORMAT_ARGS(tid) ItemPointerGetBlockNumber(tid), ItemPointerGetOffsetNumber(tid)
+/* The arguments for "block %u, offset %u" in a message, from a position in the vector stream. */
+#define STREAM_FORMAT_ARGS(position) \
+	(BlockNumber)((position) / PAGE_STREAM_SIZE), (uint32) ((position) % PAGE_STREAM_SIZE)
 
 /* Returns a node's byte of check->nodes; 0 if the address was not in use when the check began. */
 static inline uint8
@@ -154,6 +157,8 @@ check_was_on(const HnswCheck *check, NodeId node, PageKind kind)
 {
 	return check_node(check, node) != 0 && check->kinds[node_block(check->layout, node)] == kind;
 }
+
+/* check_read.c */
 
 /* Copies a block to check->page.  Returns false if the page is empty; otherwise sets *kind. */
 extern bool check_copy_page(HnswCheck *check, BlockNumber block, PageKind *kind);
@@ -177,6 +182,10 @@ extern SlotCopy *check_slot_create(HnswCheck *check);
  * there is no such slot, sets copy->problem, clears the slot and returns false.
  */
 extern bool check_slot_read(HnswCheck *check, SlotCopy *copy, NodeId node, PageKind kind);
+/* Returns a clause like SlotCopy.problem if nothing may refer to a slot in its state, or NULL. */
+extern const char *check_state_problem(const Slot *slot);
+/* Returns a clause like SlotCopy.problem for a node that belongs to the wrong key. */
+extern const char *check_key_problem(const PageLayout *layout, Slot *slot);
 /* Returns true if the check's snapshot sees the row. */
 extern bool check_row_visible(HnswCheck *check, const ItemPointerData *tid);
 /*

@@ -81,7 +81,7 @@ check_code(HnswCheck *check, NodeId node, const Slot *slot, const PageTail *tail
 	if (!is_code(check, check->state->quantizer, slot_code(check->layout, (Slot *) slot)) &&
 		check_slot_read(check, check->again, node, PAGE_ELEMENT) &&
 		check->again->slot->generation == slot->generation)
-		check_failed(check, node, "its code is not that of its vector");
+		check_failed(check, node, "The element's code does not match its stored vector.");
 }
 
 bool

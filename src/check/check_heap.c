@@ -28,6 +28,7 @@
 #include "nodes/execnodes.h"
 #include "utils/memutils.h"
 
+
 static int
 row_compare(const void *a, const void *b)
 {
@@ -73,7 +74,6 @@ check_each_once(HnswCheck *check)
 		IndexedRow *row = &check->rows[i];
 		IndexedRow *next = row + 1;
 		BlockNumber block = ItemPointerGetBlockNumber(&row->tid);
-		OffsetNumber offset = ItemPointerGetOffsetNumber(&row->tid);
 
 		CHECK_FOR_INTERRUPTS();
 		if (i + 1 < check->nrows && row_compare(row, next) == 0 &&
@@ -81,16 +81,35 @@ check_each_once(HnswCheck *check)
 				 ? node_has_row(check, row, NULL) > 1
 				 : node_has_row(check, row, NULL) > 0 && node_has_row(check, next, NULL) > 0 &&
 					   node_has_row(check, row, NULL) > 0))
-			check_failed(check, next->node, "row (%u,%u) is there, and at block %u, slot %u, too",
-						 block, offset, node_block(check->layout, row->node),
-						 node_slot(check->layout, row->node));
+			check_failed(check, next->node, "Row (%u,%u) is also stored at block %u, slot %u.",
+						 TID_FORMAT_ARGS(&row->tid), NODE_FORMAT_ARGS(check->layout, row->node));
 		/* the table may have grown */
 		if (block >= nblocks && node_has_row(check, row, NULL) > 0 &&
 			block >= (nblocks = RelationGetNumberOfBlocks(check->heap)))
 			check_failed(check, row->node,
-						 "row (%u,%u) is beyond the end of the table, which has %u blocks", block,
-						 offset, nblocks);
+						 "Row (%u,%u) is beyond the end of the table, which has %u blocks.",
+						 TID_FORMAT_ARGS(&row->tid), nblocks);
 	}
+}
+
+/* Raises the error that the row map's entry for an element's row is `entry`, not the element. */
+static void
+report_map_entry(HnswCheck *check, IndexedRow *row, const MapCursor *cursor, NodeId entry)
+{
+	SlotCopy *copy = check->to;
+
+	if (cursor->block == 0)
+		check_failed(check, row->node,
+					 "The row map has no leaf page for the element's row (%u,%u).",
+					 TID_FORMAT_ARGS(&row->tid));
+	if (entry == NODE_NONE)
+		check_failed(check, row->node, "The row map has no entry for the element's row (%u,%u).",
+					 TID_FORMAT_ARGS(&row->tid));
+	if (check_slot_read(check, copy, entry, PAGE_ELEMENT))
+		copy->problem = "which is another element";
+	check_failed(check, row->node,
+				 "The row map entry for the element's row (%u,%u) leads to block %u, slot %u, %s.",
+				 TID_FORMAT_ARGS(&row->tid), NODE_FORMAT_ARGS(check->layout, entry), copy->problem);
 }
 
 /*
@@ -117,7 +136,7 @@ check_map(HnswCheck *check)
 			check->counts.mapped++;
 		else if (check->state->shape.nlists == 0 && node_has_row(check, row, NULL) > 0 &&
 				 check_complete(check, copy->slot))
-			check_failed(check, row->node, "the row map does not lead from its row to the element");
+			report_map_entry(check, row, &cursor, node);
 	}
 }
 
@@ -150,19 +169,17 @@ verify_row(Relation index, ItemPointer tid, Datum *values, bool *isnull, bool al
 	bool indexed = !isnull[column] && element_read(heap->type, check->state->shape.spec.dims,
 												   values[column], check->codes.vector);
 	const char *included = included_columns_write(heap->included, values, isnull);
-	const char *wrong = NULL;
 
 	CHECK_FOR_INTERRUPTS();
 	heap->any_null |= isnull[column];
 	heap->any_zero |= !isnull[column] && !indexed;
 	check->counts.heap_rows++;
 	if (indexed && row == NULL)
-		ereport(ERROR,
-				(errcode(ERRCODE_INDEX_CORRUPTED),
-				 errmsg("index \"%s\" does not have row (%u,%u) of table \"%s\"",
-						RelationGetRelationName(index), ItemPointerGetBlockNumber(tid),
-						ItemPointerGetOffsetNumber(tid), RelationGetRelationName(check->heap)),
-				 errhint("REINDEX the index.")));
+		ereport(ERROR, (errcode(ERRCODE_INDEX_CORRUPTED),
+						errmsg("index \"%s\" does not have row (%u,%u) of table \"%s\"",
+							   RelationGetRelationName(index), TID_FORMAT_ARGS(tid),
+							   RelationGetRelationName(check->heap)),
+						errhint("REINDEX the index.")));
 	if (indexed)
 	{
 		bool has_row = node_has_row(check, row, heap->has_included ? included : NULL) > 0;
@@ -171,19 +188,23 @@ verify_row(Relation index, ItemPointer tid, Datum *values, bool *isnull, bool al
 		(void) check_slot_read(check, element,
 							   in_list ? ((DuplicateSlot *) check->to->slot)->owner : row->node,
 							   PAGE_ELEMENT);
-		if (element->problem != NULL || !check_has_vector(check, element))
-			wrong = "vector is";
-		else if (!check_row_key(check, element, values, isnull))
-			wrong = "key is";
-		else if (!has_row)
-			wrong = "included columns are";
+		if (element->problem != NULL)
+			check_failed(check, row->node, "Row (%u,%u) belongs to block %u, slot %u, %s.",
+						 TID_FORMAT_ARGS(tid), NODE_FORMAT_ARGS(check->layout, element->node),
+						 element->problem);
+		if (!check_has_vector(check, element))
+			check_failed(check, row->node, "The vector differs from that of row (%u,%u).",
+						 TID_FORMAT_ARGS(tid));
+		if (!check_row_key(check, element, values, isnull))
+			check_failed(check, row->node, "The key differs from that of row (%u,%u).",
+						 TID_FORMAT_ARGS(tid));
+		if (!has_row)
+			check_failed(check, row->node, "The included values differ from those of row (%u,%u).",
+						 TID_FORMAT_ARGS(tid));
 	}
 	else if (row != NULL)
-		check_failed(check, row->node, "row (%u,%u) is there, but has no vector to be indexed",
-					 ItemPointerGetBlockNumber(tid), ItemPointerGetOffsetNumber(tid));
-	if (wrong != NULL)
-		check_failed(check, row->node, "the %s not that of row (%u,%u)", wrong,
-					 ItemPointerGetBlockNumber(tid), ItemPointerGetOffsetNumber(tid));
+		check_failed(check, row->node, "Row (%u,%u) is in the index, but its vector is %s.",
+					 TID_FORMAT_ARGS(tid), isnull[column] ? "null" : "zero");
 	MemoryContextSwitchTo(old);
 	MemoryContextReset(heap->row_cxt);
 }
@@ -211,11 +232,10 @@ check_table(HnswCheck *check)
 	check_read_meta(check, &meta);
 	if (heap.any_null && (meta.flags & META_NO_NULL))
 		page_corrupted(check->index, HNSWC_META_BLOCK,
-					   "the table has nulls, but the index does not know of any");
+					   "The table has null vectors, but the meta page says that it has none.");
 	if (heap.any_zero && (meta.flags & META_NO_ZERO))
-		page_corrupted(
-			check->index, HNSWC_META_BLOCK,
-			"the table has vectors without a direction, but the index does not know of any");
+		page_corrupted(check->index, HNSWC_META_BLOCK,
+					   "The table has zero vectors, but the meta page says that it has none.");
 }
 
 void

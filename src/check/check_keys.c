@@ -29,11 +29,19 @@ verify_value(HnswCheck *check, NodeId key, const KeySlot *slot)
 
 	if (!key_columns_read(check->key_columns, (const char *) (slot + 1), slot->size, values,
 						  isnull))
-		check_failed(check, key, "a key's value is not one of the index's columns");
+		check_failed(check, key,
+					 "The key's value of %u bytes does not match the types of the key columns.",
+					 slot->size);
 	key_columns_probe(check->key_columns, check->index, values, isnull, &probe);
-	if (slot->newest != NODE_NONE &&
-		(!key_find(&check->reader, &probe, &found) || found.key != key))
-		check_failed(check, key, "scans for the key's value do not find the key");
+	if (slot->newest != NODE_NONE)
+	{
+		if (!key_find(&check->reader, &probe, &found))
+			check_failed(check, key, "A search for the key's value finds no key.");
+		if (found.key != key)
+			check_failed(check, key,
+						 "A search for the key's value finds another key, at block %u, slot %u.",
+						 NODE_FORMAT_ARGS(check->layout, found.key));
+	}
 	MemoryContextSwitchTo(old);
 	MemoryContextReset(check->key_cxt);
 }
@@ -64,8 +72,11 @@ verify_key(HnswCheck *check, NodeId key, const Slot *key_slot, PageKind kind)
 static void
 verify_lost_element(HnswCheck *check, NodeId node, const Slot *slot, PageKind kind)
 {
+	NodeId key = *slot_key(check->layout, (Slot *) slot);
+
 	if (check_complete(check, slot))
-		check_failed(check, node, "the element is not in the list of its key");
+		check_failed(check, node, "The element is not in the list of its key at block %u, slot %u.",
+					 NODE_FORMAT_ARGS(check->layout, key));
 }
 
 void

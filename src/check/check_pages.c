@@ -21,20 +21,28 @@
  */
 #define MAX_XIDS_AHEAD (1024 * 1024)
 
-/* By kind of page: a bit for each SlotState that its slots may have. */
-static const uint8 allowed_states[PAGE_NODE_KINDS] = {
-	[PAGE_ELEMENT] = 1 << SLOT_LIVE | 1 << SLOT_SHELL | 1 << SLOT_DEAD | 1 << SLOT_FREE,
-	[PAGE_UPPER] = 1 << SLOT_LIVE | 1 << SLOT_DEAD | 1 << SLOT_FREE,
-	[PAGE_DUPLICATE] = 1 << SLOT_LIVE | 1 << SLOT_FREE,
-	[PAGE_KEY] = 1 << SLOT_LIVE,
+/* The name of the slots on a kind of page, for messages, and the states that they may have. */
+typedef struct SlotRule
+{
+	const char *name;
+	uint8 states; /* a bit for each SlotState */
+	const char *state_names;
+} SlotRule;
+
+static const SlotRule slot_rules[PAGE_NODE_KINDS] = {
+	[PAGE_ELEMENT] = {"element", 1 << SLOT_LIVE | 1 << SLOT_SHELL | 1 << SLOT_DEAD | 1 << SLOT_FREE,
+					  "live, shell, dead or free"},
+	[PAGE_UPPER] = {"upper node", 1 << SLOT_LIVE | 1 << SLOT_DEAD | 1 << SLOT_FREE,
+					"live, dead or free"},
+	[PAGE_DUPLICATE] = {"duplicate list", 1 << SLOT_LIVE | 1 << SLOT_FREE, "live or free"},
+	[PAGE_KEY] = {"key", 1 << SLOT_LIVE, "live"},
 };
 
 /* Records that a node stores this row. */
 static void
 note_row(HnswCheck *check, const ItemPointerData *tid, NodeId node)
 {
-	if (!ItemPointerIsValid(tid))
-		check_failed(check, node, "the address of a row is none");
+	Assert(ItemPointerIsValid(tid));
 	if (check->nrows == check->rows_size)
 	{
 		check->rows_size *= 2;
@@ -43,13 +51,26 @@ note_row(HnswCheck *check, const ItemPointerData *tid, NodeId node)
 	check->rows[check->nrows++] = (IndexedRow){*tid, node};
 }
 
-static bool
-all_zero(const char *from, const char *end)
+/* Returns the first byte before `end` that is not zero, or NULL. */
+static const uint8 *
+first_nonzero(const void *from, const void *end)
 {
-	while (from < end)
-		if (*from++ != 0)
-			return false;
-	return true;
+	for (const uint8 *at = from; at < (const uint8 *) end; at++)
+		if (*at != 0)
+			return at;
+	return NULL;
+}
+
+/* Checks that the bytes [from, end) of check->page, which are not in use, are zero. */
+static void
+verify_unused(HnswCheck *check, BlockNumber block, int from, int end)
+{
+	const uint8 *at = first_nonzero(check->page + from, check->page + end);
+
+	if (at != NULL)
+		page_corrupted(check->index, block,
+					   "Byte %d is 0x%02X, but the unused bytes %d to %d must be zero.",
+					   (int) ((const char *) at - check->page), *at, from, end - 1);
 }
 
 /*
@@ -62,21 +83,26 @@ verify_links(HnswCheck *check, NodeId node, Slot *slot)
 	const PageLayout *layout = check->layout;
 	const NodeId *links = slot_links(layout, slot);
 	int capacity = GRAPH_CAPACITY(layout->m, slot->layer);
+	uint32 end = layout->key_offset > 0 ? layout->key_offset : layout->slot_size;
+	const uint8 *extra;
 	int n = 0;
 
 	for (; n < capacity && links[n] != NODE_NONE; n++)
 	{
 		if (links[n] == node)
-			check_failed(check, node, "the node links to itself");
+			check_failed(check, node, "Link %d leads to the node itself.", n);
 		for (int i = 0; i < n; i++)
 			if (links[i] == links[n])
-				check_failed(check, node, "two links lead to block %u, slot %u",
-							 node_block(layout, links[n]), node_slot(layout, links[n]));
+				check_failed(check, node, "Links %d and %d both lead to block %u, slot %u.", i, n,
+							 NODE_FORMAT_ARGS(layout, links[n]));
 	}
-	if (!all_zero((const char *) &links[n],
-				  (const char *) slot +
-					  (layout->key_offset > 0 ? layout->key_offset : layout->slot_size)))
-		check_failed(check, node, "the list of links does not end after %d links", n);
+	extra = first_nonzero(&links[n], (char *) slot + end);
+	if (extra != NULL)
+		check_failed(
+			check, node,
+			"Byte %d of the slot is 0x%02X, but must be zero because it follows the last of "
+			"%d links.",
+			(int) (extra - (const uint8 *) slot), *extra, n);
 	if (slot_is_live(slot))
 		check->counts.links += n;
 }
@@ -88,22 +114,32 @@ verify_free_xid(HnswCheck *check, NodeId node, Slot *slot, const PageTail *tail)
 	uint64 freed = slot_freed(tail->kind, slot);
 	uint64 next = U64FromFullTransactionId(ReadNextFullTransactionId());
 
-	/* a list that was freed before any element led to it has the stamp 0 */
-	if (freed > next + MAX_XIDS_AHEAD || (freed != 0 && freed < tail->free_xid))
+	if (freed > next + MAX_XIDS_AHEAD)
 		check_failed(check, node,
-					 "the slot was freed by transaction " UINT64_FORMAT
-					 ", but the first of its page by " UINT64_FORMAT
-					 ", and the next transaction is " UINT64_FORMAT,
-					 freed, tail->free_xid, next);
+					 "The slot was freed at transaction %llu, but the next transaction is %llu.",
+					 (unsigned long long) freed, (unsigned long long) next);
+	/* a list that was freed before any element led to it has the stamp 0 */
+	if (freed != 0 && freed < tail->free_xid)
+		check_failed(check, node,
+					 "The slot was freed at transaction %llu, before its page's free_xid %llu.",
+					 (unsigned long long) freed, (unsigned long long) tail->free_xid);
 }
 
 static void
 verify_element(HnswCheck *check, NodeId node, Slot *slot)
 {
 	if (!slot_is_live(slot) && slot->next != NODE_NONE)
-		check_failed(check, node, "an element that is removed has duplicates");
+		check_failed(check, node,
+					 "The element is %s, but has a duplicate list at block %u, slot %u.",
+					 slot->state == SLOT_DEAD ? "dead" : "free",
+					 NODE_FORMAT_ARGS(check->layout, slot->next));
 	if (slot->state == SLOT_LIVE)
+	{
+		if (!ItemPointerIsValid(&slot->u.heap_tid))
+			check_failed(check, node, "The element has the invalid TID (%u,0).",
+						 ItemPointerGetBlockNumberNoCheck(&slot->u.heap_tid));
 		note_row(check, &slot->u.heap_tid, node);
+	}
 	check->counts.elements += slot_is_live(slot);
 	verify_links(check, node, slot);
 }
@@ -112,9 +148,15 @@ static void
 verify_upper(HnswCheck *check, NodeId node, Slot *slot)
 {
 	if (slot->state != SLOT_FREE && slot->u.base[2] != 0)
-		check_failed(check, node, "the address of the node's element is none");
+		check_failed(check, node,
+					 "The word after the address of the node's element is %u, but must be 0.",
+					 slot->u.base[2]);
 	if (slot->state != SLOT_FREE && slot->layer == 1 && slot->next != slot_base(slot))
-		check_failed(check, node, "the node below one on layer 1 is not its element");
+		check_failed(check, node,
+					 "The node on layer 1 leads down to block %u, slot %u, but its element is at "
+					 "block %u, slot %u.",
+					 NODE_FORMAT_ARGS(check->layout, slot->next),
+					 NODE_FORMAT_ARGS(check->layout, slot_base(slot)));
 	check->counts.upper_nodes += slot->state == SLOT_LIVE;
 	verify_links(check, node, slot);
 }
@@ -125,10 +167,15 @@ verify_list(HnswCheck *check, NodeId node, const DuplicateSlot *list)
 	if (list->state != SLOT_LIVE)
 		return;
 	if (list->count > check->layout->duplicates_per_slot)
-		check_failed(check, node, "a list of duplicates has %u rows, but room for %u", list->count,
-					 check->layout->duplicates_per_slot);
+		check_failed(check, node, "The duplicate list has %u rows, but room for only %u.",
+					 list->count, check->layout->duplicates_per_slot);
 	for (int i = 0; i < list->count; i++)
+	{
+		if (!ItemPointerIsValid(&list->tids[i]))
+			check_failed(check, node, "Row %d of the duplicate list has the invalid TID (%u,0).", i,
+						 ItemPointerGetBlockNumberNoCheck(&list->tids[i]));
 		note_row(check, &list->tids[i], node);
+	}
 	check->counts.duplicates += list->count;
 }
 
@@ -137,9 +184,9 @@ verify_key(HnswCheck *check, NodeId node, const KeySlot *key)
 {
 	for (int i = 0; i < KEY_CHILDREN; i++)
 		if (key->children[i] == node)
-			check_failed(check, node, "a key leads to itself");
+			check_failed(check, node, "Child %d of the key is the key itself.", i);
 	if (key->size > key_room(check->layout))
-		check_failed(check, node, "a key has %u bytes, but room for %u", key->size,
+		check_failed(check, node, "The key has %u bytes, but room for only %u.", key->size,
 					 key_room(check->layout));
 }
 
@@ -147,13 +194,22 @@ verify_key(HnswCheck *check, NodeId node, const KeySlot *key)
 static void
 verify_slot(HnswCheck *check, NodeId node, Slot *slot, const PageTail *tail)
 {
+	const SlotRule *rule = &slot_rules[tail->kind];
+	bool may_be_uniform = tail->kind == PAGE_ELEMENT && check->layout->included_size > 0;
+
 	Assert(node < check->nnodes);
-	if (slot->state > SLOT_FREE || !(allowed_states[tail->kind] & (1 << slot->state)))
-		check_failed(check, node, "the state of a slot is %d", slot->state);
-	if (slot->uniform > (tail->kind == PAGE_ELEMENT && check->layout->included_size > 0))
-		check_failed(check, node, "the reserved bytes of a slot are not zero");
-	if ((slot->layer > 0) != (tail->kind == PAGE_UPPER) || slot->layer > GRAPH_MAX_LAYER)
-		check_failed(check, node, "a slot on this page is on layer %d", slot->layer);
+	if (slot->state > SLOT_FREE || !(rule->states & (1 << slot->state)))
+		check_failed(check, node, "The %s has state %d, but must be %s.", rule->name, slot->state,
+					 rule->state_names);
+	if (slot->uniform > (may_be_uniform ? 1 : 0))
+		check_failed(check, node, "Field \"uniform\" is %u, but must be %s.", slot->uniform,
+					 may_be_uniform ? "0 or 1" : "0");
+	if (tail->kind != PAGE_UPPER && slot->layer != 0)
+		check_failed(check, node, "The %s is on layer %d, but must be on layer 0.", rule->name,
+					 slot->layer);
+	if (tail->kind == PAGE_UPPER && (slot->layer == 0 || slot->layer > GRAPH_MAX_LAYER))
+		check_failed(check, node, "The upper node is on layer %d, but must be on layer 1 to %d.",
+					 slot->layer, GRAPH_MAX_LAYER);
 	if (tail->kind == PAGE_ELEMENT)
 		verify_element(check, node, slot);
 	else if (tail->kind == PAGE_UPPER)
@@ -186,10 +242,18 @@ verify_run(HnswCheck *check, BlockNumber block, const PageTail *tail)
 		(!has_vectors || tail->used == 0))
 		return;
 	if (!has_vectors)
-		page_corrupted(check->index, block, "a page without vectors has a place for them");
-	if (tail->vector_block == InvalidBlockNumber || tail->vector_offset >= PAGE_STREAM_SIZE ||
-		start < check->run_end)
-		page_corrupted(check->index, block, "its vectors are not where vectors can be");
+		page_corrupted(check->index, block,
+					   "The page has no vectors, but says that they start at block %u, offset %u.",
+					   tail->vector_block, tail->vector_offset);
+	page_check_field(check->index, block, "vector_block", tail->vector_block, 0, MaxBlockNumber);
+	page_check_field(check->index, block, "vector_offset", tail->vector_offset, 0,
+					 PAGE_STREAM_SIZE - 1);
+	if (start < check->run_end)
+		page_corrupted(
+			check->index, block,
+			"The page's vectors start at block %u, offset %u, but those of earlier pages "
+			"end at block %u, offset %u.",
+			STREAM_FORMAT_ARGS(start), STREAM_FORMAT_ARGS(check->run_end));
 	check->run_end = start + (uint64) check->layout->slots_per_page * check->layout->vector_size;
 }
 
@@ -198,19 +262,28 @@ verify_node_page(HnswCheck *check, BlockNumber block)
 {
 	const PageLayout *layout = check->layout;
 	PageTail *tail = page_tail(check->page);
+	PageHeader header = (PageHeader) check->page;
 	uint32 used = page_used(&check->reader, block, check->page);
 	uint32 nfree = 0;
 	bool in_list = tail->kind == PAGE_ELEMENT && check->state->shape.nlists > 0;
 
-	if (!all_zero(check->page + SizeOfPageHeaderData, check->page + layout->slot_start) ||
-		(used == 0 && ((PageHeader) check->page)->pd_lower != SizeOfPageHeaderData) ||
-		(tail->flags & ~PAGE_ON_FREE_LIST) != 0 || tail->reserved != 0 ||
-		(!in_list && tail->list != 0))
-		page_corrupted(check->index, block, "the reserved bytes of the page are not zero");
+	if (used == 0 && header->pd_lower != SizeOfPageHeaderData)
+		page_corrupted(check->index, block,
+					   "Field \"pd_lower\" is %u, but must be %zu because no slot is used.",
+					   header->pd_lower, SizeOfPageHeaderData);
+	verify_unused(check, block, SizeOfPageHeaderData, layout->slot_start);
+	page_check_field(check->index, block, "flags", tail->flags, 0, PAGE_ON_FREE_LIST);
+	page_check_field(check->index, block, "reserved", tail->reserved, 0, 0);
+	if (!in_list)
+		page_check_field(check->index, block, "list", tail->list, 0, 0);
 	if (!in_list && !(tail->flags & PAGE_ON_FREE_LIST) && tail->next_page != InvalidBlockNumber)
-		page_corrupted(check->index, block, "the page is on no free list, but another follows it");
+		page_corrupted(check->index, block,
+					   "Field \"next_page\" is %u, but the page is not on a free list.",
+					   tail->next_page);
 	if (used > 0 && block > page_max_block(layout))
-		page_corrupted(check->index, block, "nodes on this page have no address");
+		page_corrupted(check->index, block,
+					   "The page has nodes, but node addresses end at block %u.",
+					   page_max_block(layout));
 	verify_run(check, block, tail);
 	if (!page_is_current(check->state, tail))
 		return;
@@ -223,8 +296,8 @@ verify_node_page(HnswCheck *check, BlockNumber block)
 	}
 	check->counts.free += nfree;
 	if (nfree != tail->nfree)
-		page_corrupted(check->index, block,
-					   psprintf("%u slots are free, but the page counts %u", nfree, tail->nfree));
+		page_corrupted(check->index, block, "Field \"nfree\" is %u, but %u slots are free.",
+					   tail->nfree, nfree);
 }
 
 void
@@ -242,16 +315,15 @@ check_pages(HnswCheck *check)
 			check->counts.empty_pages++;
 			continue;
 		}
-		if (header->pd_lower < SizeOfPageHeaderData || header->pd_lower > header->pd_special ||
-			(page_is_words(kind) && header->pd_lower < PAGE_STREAM_START + PAGE_STREAM_SIZE))
-			page_corrupted(check->index, block,
-						   psprintf("the page ends at byte %u", header->pd_lower));
-		if (!all_zero(check->page + header->pd_lower, check->page + header->pd_special))
-			page_corrupted(check->index, block, "what is not in use is not zero");
+		page_check_field(check->index, block, "pd_lower", header->pd_lower,
+						 page_is_words(kind) ? PAGE_STREAM_START + PAGE_STREAM_SIZE
+											 : SizeOfPageHeaderData,
+						 header->pd_special);
 		if (kind < PAGE_NODE_KINDS)
 			verify_node_page(check, block);
-		else if (page_tail(check->page)->flags != 0)
-			page_corrupted(check->index, block, "the reserved bytes of the page are not zero");
+		else
+			page_check_field(check->index, block, "flags", page_tail(check->page)->flags, 0, 0);
+		verify_unused(check, block, header->pd_lower, header->pd_special);
 		check->kinds[block] = (uint8) kind;
 		if (kind == PAGE_ELEMENT && !page_is_current(check->state, page_tail(check->page)))
 			check->kinds[block] = BLOCK_FORMER;

@@ -56,20 +56,23 @@ check_entry(HnswCheck *check, NodeId key)
 		if (entry == NODE_NONE)
 			return -1;
 		if (check_slot_read(check, copy, entry, PAGE_ANY_NODE))
-			copy->problem = !slot_is_live(copy->slot) && copy->slot->state != SLOT_DEAD
-								? "a slot that is free"
-							: key != NODE_NONE && *slot_key(layout, copy->slot) != key
-								? "a node of another graph"
-								: NULL;
+			copy->problem = check_state_problem(copy->slot);
+		if (copy->problem == NULL && key != NODE_NONE && *slot_key(layout, copy->slot) != key)
+			copy->problem = check_key_problem(layout, copy->slot);
 		if (copy->problem == NULL)
 		{
 			mark_reached(check, entry);
 			return copy->slot->layer;
 		}
 		/* VACUUM replaces the entry point before it frees the node */
-		if (read_entry(check, key) == entry)
-			check_failed(check, key, "its entry point leads to block %u, slot %u: %s",
-						 node_block(layout, entry), node_slot(layout, entry), copy->problem);
+		if (read_entry(check, key) != entry)
+			continue;
+		if (key == NODE_NONE)
+			page_corrupted(check->index, HNSWC_META_BLOCK,
+						   "The entry point is block %u, slot %u, %s.",
+						   NODE_FORMAT_ARGS(layout, entry), copy->problem);
+		check_failed(check, key, "The key's entry point is block %u, slot %u, %s.",
+					 NODE_FORMAT_ARGS(layout, entry), copy->problem);
 	}
 }
 
@@ -101,9 +104,12 @@ check_entry_layer(HnswCheck *check, NodeId node, const Slot *slot)
 	check_each_slot(check, 1 << PAGE_ELEMENT | 1 << PAGE_UPPER, 0, 0, note_dead);
 	pfree(check->page);
 	check->page = page;
-	if (!check->any && check_entry(check, key) == check->entry_layer)
-		check_failed(check, node, "the node is on layer %d, but searches start on layer %d",
-					 slot->layer, check->entry_layer);
+	if (check->any || check_entry(check, key) != check->entry_layer)
+		return;
+	if (check->entry_layer < 0)
+		check_failed(check, node, "The node is live, but its graph has no entry point.");
+	check_failed(check, node, "The node is on layer %d, but the entry point is only on layer %d.",
+				 slot->layer, check->entry_layer);
 }
 
 /* Marks the nodes to which a node leads: a CheckVisitor. */

@@ -10,24 +10,6 @@
 #include "check/check.h"
 #include "miscadmin.h"
 
-void
-check_failed(HnswCheck *check, NodeId node, const char *format, ...)
-{
-	char what[512];
-	va_list args;
-
-	/* a lock on a page holds interrupts off */
-	Assert(InterruptHoldoffCount == 0);
-	va_start(args, format);
-	vsnprintf(what, sizeof(what), format, args);
-	va_end(args);
-	ereport(ERROR, (errcode(ERRCODE_INDEX_CORRUPTED),
-					errmsg("index \"%s\" is corrupted at block %u, slot %u: %s",
-						   RelationGetRelationName(check->index), node_block(check->layout, node),
-						   node_slot(check->layout, node), what),
-					errhint("REINDEX the index.")));
-}
-
 bool
 check_copy_page(HnswCheck *check, BlockNumber block, PageKind *kind)
 {
@@ -52,7 +34,7 @@ check_each_slot(HnswCheck *check, uint32 kinds, uint8 mask, uint8 value, CheckVi
 	for (BlockNumber block = HNSWC_META_BLOCK + 1; block < check->nblocks; block++)
 	{
 		PageKind kind = check->kinds[block];
-		PageKind now;
+		PageKind now = kind;
 		bool copied = false;
 
 		for (uint32 i = 0; i < layout->slots_per_page && kind < PAGE_NODE_KINDS; i++)
@@ -62,8 +44,14 @@ check_each_slot(HnswCheck *check, uint32 kinds, uint8 mask, uint8 value, CheckVi
 			if (!(kinds & (1 << kind)) || check_node(check, node) == 0 ||
 				(check->marks[node] & mask) != value)
 				continue;
-			if (!copied && (!check_copy_page(check, block, &now) || now != kind))
-				page_corrupted(check->index, block, "the page has changed its kind");
+			if (!copied && !check_copy_page(check, block, &now))
+				page_corrupted(check->index, block,
+							   "The page was of kind \"%s\", but is empty now.",
+							   page_kind_name(kind));
+			if (now != kind)
+				page_corrupted(check->index, block,
+							   "The page was of kind \"%s\", but is of kind \"%s\" now.",
+							   page_kind_name(kind), page_kind_name(now));
 			copied = true;
 			visit(check, node, page_slot(layout, check->page, i), kind);
 		}
@@ -80,7 +68,9 @@ check_read_meta(HnswCheck *check, MetaPage *meta)
 	page_unlock(buffer);
 	/* VACUUM gives an ivfflat index another uid when it replaces the lists */
 	if (meta->uid != check->state->uid && check->state->shape.nlists == 0)
-		page_corrupted(check->index, HNSWC_META_BLOCK, "the meta page is that of another build");
+		page_corrupted(check->index, HNSWC_META_BLOCK,
+					   "Field \"uid\" is %llu, but was %llu when the check began.",
+					   (unsigned long long) meta->uid, (unsigned long long) check->state->uid);
 }
 
 SlotCopy *
@@ -103,28 +93,49 @@ check_slot_read(HnswCheck *check, SlotCopy *copy, NodeId node, PageKind kind)
 	Assert(kind < PAGE_NODE_KINDS || kind == PAGE_ANY_NODE);
 	CHECK_FOR_INTERRUPTS();
 	copy->node = node;
-	copy->problem = "the file has no such node";
+	copy->problem = NULL;
 	memset(copy->slot, 0, layout->slot_size);
-	if (block == HNSWC_META_BLOCK ||
-		(block >= check->nblocks && block >= RelationGetNumberOfBlocks(check->index)))
+	if (block == HNSWC_META_BLOCK)
+		copy->problem = "which is on the meta page";
+	else if (block >= check->nblocks && block >= RelationGetNumberOfBlocks(check->index))
+		copy->problem =
+			psprintf("but the index has only %u blocks", RelationGetNumberOfBlocks(check->index));
+	if (copy->problem != NULL)
 		return false;
 	buffer = reader_lock_any(&check->reader, block, BUFFER_LOCK_SHARE);
 	page = BufferGetPage(buffer);
 	copy->tail = *page_tail(page);
 	if (PageIsNew(page))
-		copy->problem = "the page is empty";
-	else if (copy->tail.page_id != HNSWC_PAGE_ID ||
-			 (kind == PAGE_ANY_NODE ? copy->tail.kind > PAGE_UPPER : copy->tail.kind != kind))
-		copy->problem = "the page is of another kind";
+		copy->problem = "which is on an empty page";
+	else if (copy->tail.page_id != HNSWC_PAGE_ID)
+		copy->problem = psprintf("which is on a page with page_id %u instead of %u",
+								 copy->tail.page_id, HNSWC_PAGE_ID);
+	else if (kind == PAGE_ANY_NODE ? copy->tail.kind > PAGE_UPPER : copy->tail.kind != kind)
+		copy->problem = psprintf("which is on a page of kind \"%s\" instead of \"%s\"",
+								 page_kind_name(copy->tail.kind), page_kind_name(kind));
 	else if (node_slot(layout, node) >= Min(copy->tail.used, layout->slots_per_page))
-		copy->problem = "the slot was never used";
+		copy->problem = psprintf("but that page has only %u used slots", copy->tail.used);
 	else
-	{
-		copy->problem = NULL;
 		memcpy(copy->slot, page_slot(layout, page, node_slot(layout, node)), layout->slot_size);
-	}
 	page_unlock(buffer);
 	return copy->problem == NULL;
+}
+
+const char *
+check_state_problem(const Slot *slot)
+{
+	if (slot_is_live(slot) || slot->state == SLOT_DEAD)
+		return NULL;
+	if (slot->state == SLOT_FREE)
+		return "which is free";
+	return psprintf("which has the invalid state %d", slot->state);
+}
+
+const char *
+check_key_problem(const PageLayout *layout, Slot *slot)
+{
+	return psprintf("which belongs to another key, at block %u, slot %u",
+					NODE_FORMAT_ARGS(layout, *slot_key(layout, slot)));
 }
 
 bool

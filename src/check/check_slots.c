@@ -36,11 +36,14 @@ typedef enum RefKind
 	REF_KEY,
 } RefKind;
 
-static const char *const ref_names[] = {[REF_LINK] = "a link",
-										[REF_DOWN] = "the way down",
-										[REF_ELEMENT] = "its element",
-										[REF_LIST] = "the way to a list of duplicates",
-										[REF_KEY] = "its key"};
+/* The subjects of error messages. */
+static const char *const ref_names[] = {
+	[REF_LINK] = "A link",
+	[REF_DOWN] = "The downlink",
+	[REF_ELEMENT] = "The reference to the node's element",
+	[REF_LIST] = "The reference to the next duplicate list",
+	[REF_KEY] = "The reference to the node's key",
+};
 
 /* Returns an address that a slot contains.  `i` is the number of a link. */
 static NodeId
@@ -76,32 +79,42 @@ ref_page(RefKind ref, const Slot *from)
 	}
 }
 
-/* Returns the reason why `from` must not refer to `to`, or NULL if it may. */
+static const char *
+other_element(const PageLayout *layout, NodeId element)
+{
+	return psprintf("which belongs to another element, at block %u, slot %u",
+					NODE_FORMAT_ARGS(layout, element));
+}
+
+/* Returns why `from` must not refer to `to`, as a clause like SlotCopy.problem; NULL if it may. */
 static const char *
 ref_problem(const PageLayout *layout, RefKind ref, const SlotCopy *from, const SlotCopy *to)
 {
 	Slot *a = from->slot;
 	Slot *b = to->slot;
+	const char *problem = check_state_problem(b);
+	int layer = a->layer - (ref == REF_DOWN);
 
-	if (!slot_is_live(b) && b->state != SLOT_DEAD)
-		return "a slot that is free";
-	if (ref == REF_KEY)
-		return NULL;
+	if (problem != NULL || ref == REF_KEY)
+		return problem;
 	if (ref == REF_LIST)
-		return ((DuplicateSlot *) b)->owner ==
-					   (from->tail.kind == PAGE_ELEMENT ? from->node : ((DuplicateSlot *) a)->owner)
-				   ? NULL
-				   : "a list of another element";
+	{
+		NodeId owner = ((DuplicateSlot *) b)->owner;
+
+		if (owner == (from->tail.kind == PAGE_ELEMENT ? from->node : ((DuplicateSlot *) a)->owner))
+			return NULL;
+		return other_element(layout, owner);
+	}
 	if (layout->key_offset > 0 && *slot_key(layout, a) != *slot_key(layout, b))
-		return "a node of another key's graph";
+		return check_key_problem(layout, b);
 	if (ref == REF_ELEMENT)
 		return memcmp(slot_code(layout, a), slot_code(layout, b), layout->code_size) == 0
 				   ? NULL
-				   : "an element with another code";
-	if (b->layer != a->layer - (ref == REF_DOWN))
-		return "a node of another layer";
+				   : "which has a different code";
+	if (b->layer != layer)
+		return psprintf("which is on layer %d instead of %d", b->layer, layer);
 	if (ref == REF_DOWN && b->layer > 0 && slot_base(a) != slot_base(b))
-		return "a node of another element";
+		return other_element(layout, slot_base(b));
 	return NULL;
 }
 
@@ -132,8 +145,8 @@ check_reference(HnswCheck *check, NodeId node, PageKind kind, RefKind ref, int i
 			return target;
 		if (check_slot_read(check, check->again, node, kind) &&
 			memcmp(check->again->slot, from->slot, layout->slot_size) == 0)
-			check_failed(check, node, "%s leads to block %u, slot %u: %s", ref_names[ref],
-						 node_block(layout, target), node_slot(layout, target), to->problem);
+			check_failed(check, node, "%s leads to block %u, slot %u, %s.", ref_names[ref],
+						 NODE_FORMAT_ARGS(layout, target), to->problem);
 	}
 }
 
@@ -157,9 +170,8 @@ check_links(HnswCheck *check, NodeId node, Slot *slot, PageKind kind)
 				(void) check_reference(check, node, kind, REF_LINK, i);
 		}
 		else if (!was_there && !check_slot_read(check, check->to, links[i], kind))
-			check_failed(
-				check, node, "a link of a node that is removed leads to block %u, slot %u: %s",
-				node_block(layout, links[i]), node_slot(layout, links[i]), check->to->problem);
+			check_failed(check, node, "A link of the removed node leads to block %u, slot %u, %s.",
+						 NODE_FORMAT_ARGS(layout, links[i]), check->to->problem);
 	}
 }
 
@@ -177,8 +189,8 @@ check_down(HnswCheck *check, NodeId node)
 	/* on a standby, the slot of the other node may have been reused */
 	if ((check->marks[below] & MARK_HAS_UPPER) && !RecoveryInProgress())
 		check_failed(check, node,
-					 "the node leads down to block %u, slot %u, and so does another node",
-					 node_block(check->layout, below), node_slot(check->layout, below));
+					 "The downlink leads to block %u, slot %u, and so does that of another node.",
+					 NODE_FORMAT_ARGS(check->layout, below));
 	check->marks[below] |= MARK_HAS_UPPER;
 }
 
@@ -189,7 +201,10 @@ check_uniform(HnswCheck *check, NodeId element, Slot *slot, DuplicateSlot *list)
 	for (int i = 0; i < list->count && slot->uniform; i++)
 		if (!slot_has_included(check->layout, slot, duplicate_included(check->layout, list, i)) &&
 			check_row_visible(check, &list->tids[i]))
-			check_failed(check, element, "a duplicate has other included values than the element");
+			check_failed(check, element,
+						 "The element is marked as uniform, but its duplicate (%u,%u) has "
+						 "different included values.",
+						 TID_FORMAT_ARGS(&list->tids[i]));
 }
 
 /* Checks an element's lists of duplicates, and marks them with MARK_LISTED. */
@@ -202,7 +217,7 @@ check_lists_of(HnswCheck *check, NodeId element, Slot *slot)
 	while (list != NODE_NONE)
 	{
 		check_uniform(check, element, slot, (DuplicateSlot *) check->to->slot);
-		chain_guard(&guard, &check->reader, list);
+		chain_guard(&guard, &check->reader, list, "duplicate lists");
 		if (list < check->nnodes)
 			check->marks[list] |= MARK_LISTED;
 		list = check_reference(check, list, PAGE_DUPLICATE, REF_LIST, 0);
@@ -232,10 +247,9 @@ check_lost_list(HnswCheck *check, NodeId node, const Slot *slot, PageKind kind)
 	while (cursor.list != NODE_NONE && cursor.list != node)
 		(void) duplicates_next(&check->reader, &cursor, tids, NULL);
 	if (cursor.list == NODE_NONE)
-		check_failed(
-			check, node,
-			"the list of duplicates is not on the chain of its element at block %u, slot %u",
-			node_block(layout, list->owner), node_slot(layout, list->owner));
+		check_failed(check, node,
+					 "The duplicate list is not on the chain of its element at block %u, slot %u.",
+					 NODE_FORMAT_ARGS(layout, list->owner));
 }
 
 /* Checks a node and the slots that it refers to: a CheckVisitor. */

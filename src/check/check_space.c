@@ -34,23 +34,33 @@
  */
 #define ON_LIST 0x80
 
-/* Copies the present tail of a page.  Returns false if the index has no such page of this kind. */
-static bool
+/*
+ * Copies the current tail of a page.  Returns NULL if the index has such a page of this kind, and
+ * otherwise the reason, as a clause that follows the block number in a message.
+ */
+static const char *
 read_tail(HnswCheck *check, BlockNumber block, PageKind kind, PageTail *tail)
 {
+	BlockNumber nblocks = RelationGetNumberOfBlocks(check->index);
 	Buffer buffer;
 
-	if (block == HNSWC_META_BLOCK || block >= RelationGetNumberOfBlocks(check->index))
-		return false;
+	if (block == HNSWC_META_BLOCK)
+		return "which is the meta page";
+	if (block >= nblocks)
+		return psprintf("but the index has only %u blocks", nblocks);
 	buffer = reader_lock_any(&check->reader, block, BUFFER_LOCK_SHARE);
 	*tail = *page_tail(BufferGetPage(buffer));
 	page_unlock(buffer);
-	return tail->page_id == HNSWC_PAGE_ID && tail->kind == kind;
+	if (tail->page_id != HNSWC_PAGE_ID)
+		return "which is not initialized";
+	if (tail->kind != kind)
+		return psprintf("which is of kind \"%s\"", page_kind_name(tail->kind));
+	return NULL;
 }
 
 /*
  * Follows the free list of a kind, starting from a copy of the meta page.  Returns the first
- * problem, or NULL.
+ * problem, as the predicate of a sentence about the list, or NULL.
  */
 static const char *
 free_list_problem(HnswCheck *check, PageKind kind, const MetaPage *meta)
@@ -63,20 +73,25 @@ free_list_problem(HnswCheck *check, PageKind kind, const MetaPage *meta)
 	for (BlockNumber block = meta->free_head[kind]; block != InvalidBlockNumber;
 		 block = tail.next_page)
 	{
-		if (!read_tail(check, block, kind, &tail) || !(tail.flags & PAGE_ON_FREE_LIST))
-			return psprintf("block %u is on a free list, but cannot be", block);
+		const char *problem = read_tail(check, block, kind, &tail);
+
+		if (problem != NULL)
+			return psprintf("leads to block %u, %s", block, problem);
+		if (!(tail.flags & PAGE_ON_FREE_LIST))
+			return psprintf("leads to block %u, whose free list flag is not set", block);
 		CHECK_FOR_INTERRUPTS();
 		if (block < nblocks && on[block]++)
-			return psprintf("block %u is on a free list twice", block);
+			return psprintf("returns to block %u instead of ending", block);
 		last = block;
 	}
 	if (last != meta->free_tail[kind])
-		return psprintf("the last block of a free list is %u, but the meta page has %u", last,
+		return psprintf("ends at block %u, but field \"free_tail\" is %u", last,
 						meta->free_tail[kind]);
 	for (BlockNumber block = 0; block < check->nblocks; block++)
 		if (check->kinds[block] == kind && (check->flags[block] & PAGE_ON_FREE_LIST) &&
-			!on[block] && read_tail(check, block, kind, &tail) && (tail.flags & PAGE_ON_FREE_LIST))
-			return psprintf("block %u should be on a free list, but is not", block);
+			!on[block] && read_tail(check, block, kind, &tail) == NULL &&
+			(tail.flags & PAGE_ON_FREE_LIST))
+			return psprintf("does not contain block %u, whose free list flag is set", block);
 	pfree(on);
 	return NULL;
 }
@@ -92,45 +107,65 @@ check_free_space(HnswCheck *check, PageKind kind)
 
 	check_read_meta(check, &meta);
 	if (meta.fill_page[kind] != InvalidBlockNumber &&
-		!read_tail(check, meta.fill_page[kind], kind, &tail))
+		(problem = read_tail(check, meta.fill_page[kind], kind, &tail)) != NULL)
 		page_corrupted(check->index, HNSWC_META_BLOCK,
-					   psprintf("block %u is to be filled with slots of kind %d, but has none",
-								meta.fill_page[kind], kind));
+					   "The fill page of kind \"%s\" is block %u, %s.", page_kind_name(kind),
+					   meta.fill_page[kind], problem);
 	if (free_list_problem(check, kind, &meta) == NULL)
 		return;
 	buffer = reader_lock_page(&check->reader, HNSWC_META_BLOCK, PAGE_META, BUFFER_LOCK_SHARE);
 	problem = free_list_problem(check, kind, page_meta(BufferGetPage(buffer)));
 	page_unlock(buffer);
 	if (problem != NULL)
-		page_corrupted(check->index, HNSWC_META_BLOCK, problem);
+		page_corrupted(check->index, HNSWC_META_BLOCK, "The free list of kind \"%s\" %s.",
+					   page_kind_name(kind), problem);
+}
+
+/* Checks that a statistic on the meta page is finite and at least `min`. */
+static void
+verify_statistic(HnswCheck *check, const char *name, double value, double min)
+{
+	if (!(value >= min && value < INFINITY))
+		page_corrupted(check->index, HNSWC_META_BLOCK,
+					   "Field \"%s\" is %g, but must be finite and at least %g.", name, value, min);
 }
 
 /* Checks the fields of the meta page that other functions do not read. */
 static void
 check_meta(HnswCheck *check)
 {
+	Relation index = check->index;
 	MetaPage meta;
-	double least = 0;
-	bool has_map = false;
+	uint64 next_vector;
 
 	check_read_meta(check, &meta);
+	page_check_field(index, HNSWC_META_BLOCK, "flags", meta.flags, 0,
+					 META_NO_NULL | META_NO_ZERO | META_MIXED_HASHES);
 	for (int i = 0; i < MAP_LEVELS; i++)
-		has_map |= meta.map_roots[i] != 0;
-	if ((meta.flags & ~(META_NO_NULL | META_NO_ZERO | META_MIXED_HASHES)) != 0 ||
-		(has_map && meta.map_stride == 0) ||
-		(meta.entry != NODE_NONE && (meta.nkeys > 0 || meta.nlists > 0)))
-		page_corrupted(check->index, HNSWC_META_BLOCK, "a field that is not in use is not zero");
-	if (!(meta.tuples >= 0 && meta.tuples < INFINITY) ||
-		!(meta.reach.norm >= 0 && meta.reach.norm < INFINITY))
-		page_corrupted(check->index, HNSWC_META_BLOCK, "the statistics are no numbers");
-	for (int i = 0; i < GRAPH_REACH_OCTAVES; least = meta.reach.octaves[i++])
-		if (!(meta.reach.octaves[i] >= least && meta.reach.octaves[i] < INFINITY))
-			page_corrupted(check->index, HNSWC_META_BLOCK, "the statistics are no numbers");
-	if (meta.vector_offset >= PAGE_STREAM_SIZE || meta.vector_block > meta.vector_end ||
-		meta.vector_end > RelationGetNumberOfBlocks(check->index) ||
-		(uint64) meta.vector_block * PAGE_STREAM_SIZE + meta.vector_offset < check->run_end)
-		page_corrupted(check->index, HNSWC_META_BLOCK,
-					   "new vectors are to be written where none can be");
+		if (meta.map_roots[i] != 0 && meta.map_stride == 0)
+			page_corrupted(index, HNSWC_META_BLOCK,
+						   "Root %d of the row map is block %u, but the index has no row map.", i,
+						   meta.map_roots[i]);
+	if (meta.entry != NODE_NONE && (meta.nkeys > 0 || meta.nlists > 0))
+		page_corrupted(index, HNSWC_META_BLOCK,
+					   "Field \"entry\" is %u, but must be 0 in an index with %s.", meta.entry,
+					   meta.nkeys > 0 ? "key columns" : "inverted lists");
+	verify_statistic(check, "tuples", meta.tuples, 0);
+	verify_statistic(check, "norm", meta.reach.norm, 0);
+	for (int i = 0; i < GRAPH_REACH_OCTAVES; i++)
+		verify_statistic(check, "reach", meta.reach.octaves[i],
+						 i > 0 ? meta.reach.octaves[i - 1] : 0);
+	page_check_field(index, HNSWC_META_BLOCK, "vector_offset", meta.vector_offset, 0,
+					 PAGE_STREAM_SIZE - 1);
+	page_check_field(index, HNSWC_META_BLOCK, "vector_end", meta.vector_end, meta.vector_block,
+					 RelationGetNumberOfBlocks(index));
+	next_vector = (uint64) meta.vector_block * PAGE_STREAM_SIZE + meta.vector_offset;
+	if (next_vector < check->run_end)
+		page_corrupted(
+			index, HNSWC_META_BLOCK,
+			"New vectors start at block %u, offset %u, but existing ones end at block %u, "
+			"offset %u.",
+			STREAM_FORMAT_ARGS(next_vector), STREAM_FORMAT_ARGS(check->run_end));
 }
 
 /*
@@ -157,7 +192,7 @@ follow_list(HnswCheck *check, uint32 list)
 	/* other pages may follow, which have been appended since the head was read */
 	if (!has_last || (head.first == 0) != (head.last == 0))
 		page_corrupted(check->index, check->state->lists_block + list / LISTS_PER_PAGE,
-					   psprintf("list %u does not lead to its last page, %u", list, head.last));
+					   "List %u does not lead to its last page, block %u.", list, head.last);
 }
 
 void
@@ -173,5 +208,6 @@ check_space(HnswCheck *check)
 	for (BlockNumber block = HNSWC_META_BLOCK + 1; block < check->nblocks && nlists > 0; block++)
 		if (check->kinds[block] == PAGE_ELEMENT && !(check->flags[block] & ON_LIST) &&
 			check_node(check, node_address(check->layout, block, 0)) != 0)
-			page_corrupted(check->index, block, "the page has elements, but is on no list");
+			page_corrupted(check->index, block,
+						   "The page has elements, but is not on an inverted list.");
 }

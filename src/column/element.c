@@ -55,7 +55,7 @@ dense_dims(const ElementType *type, const struct varlena *value)
 	int dims = stored_dense_dim(VARDATA(value), size, type->width, type->max_dims);
 
 	if (dims == 0)
-		value_corrupted(type->type_name, size);
+		value_dense_corrupted(type->type_name, VARDATA(value), size, type->width, type->max_dims);
 	return dims;
 }
 
@@ -111,7 +111,7 @@ bit_dims(const ElementType *type, const struct varlena *value)
 	Size size = VARSIZE(value) - VARHDRSZ;
 
 	if (!stored_bit_is_good(VARDATA(value), size))
-		value_corrupted("bit", size);
+		value_bit_corrupted(VARDATA(value), size);
 	return VARBITLEN(value);
 }
 

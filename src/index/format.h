@@ -297,6 +297,9 @@ node_slot(const PageLayout *layout, NodeId node)
 	return node - node_block(layout, node) * layout->slots_per_page;
 }
 
+/* The arguments for "block %u, slot %u" in a message. */
+#define NODE_FORMAT_ARGS(layout, node) node_block(layout, node), node_slot(layout, node)
+
 /* Returns the address of the node in a slot. */
 static inline NodeId
 node_address(const PageLayout *layout, BlockNumber block, uint32 slot)

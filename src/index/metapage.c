@@ -17,7 +17,7 @@ metapage_read(Relation index, MetaPage *meta)
 	Page page;
 
 	if (RelationGetNumberOfBlocks(index) == 0)
-		page_corrupted(index, HNSWC_META_BLOCK, "the file is empty");
+		page_corrupted(index, HNSWC_META_BLOCK, "The file is empty, but must have a meta page.");
 	/* check the version first, because other versions may have other kinds of page */
 	version_check(index);
 	buffer = page_lock(index, HNSWC_META_BLOCK, PAGE_ANY, BUFFER_LOCK_SHARE);
@@ -26,7 +26,8 @@ metapage_read(Relation index, MetaPage *meta)
 	page_check(index, HNSWC_META_BLOCK, page, PAGE_META);
 	page_unlock(buffer);
 	if (meta->magic != HNSWC_MAGIC)
-		page_corrupted(index, HNSWC_META_BLOCK, "the meta page has a wrong magic number");
+		page_corrupted(index, HNSWC_META_BLOCK, "The magic number is 0x%08X, but must be 0x%08X.",
+					   meta->magic, HNSWC_MAGIC);
 }
 
 /*

@@ -26,7 +26,7 @@ shape_layout(const IndexShape *shape, PageLayout *layout)
 						  shape->included_size))
 		ereport(ERROR,
 				(errcode(ERRCODE_PROGRAM_LIMIT_EXCEEDED),
-				 errmsg("a node with %d dimensions of %d bits and m = %d does not fit a page",
+				 errmsg("a node with %d dimensions of %d bits and m = %d does not fit on a page",
 						shape->spec.dims, shape->spec.bits, shape->m),
 				 errhint("Use fewer bits or a smaller m.")));
 }

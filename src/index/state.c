@@ -40,7 +40,7 @@ static HTAB *states = NULL;
 static IndexState *retired = NULL;
 static uint64 use_counter = 0;
 /* See state_init(). */
-static bool (*shape_is_of)(Relation index, const IndexShape *shape);
+static ShapeCheck check_shape;
 
 /* Returns a new quantizer, allocated in the current context. */
 static Quantizer *
@@ -56,7 +56,9 @@ read_params(Relation index, IndexState *state, BlockNumber block, uint32 size)
 	char *to;
 
 	if (size / PAGE_STREAM_SIZE >= RelationGetNumberOfBlocks(index))
-		page_corrupted(index, HNSWC_META_BLOCK, "the parameters are larger than the file");
+		page_corrupted(index, HNSWC_META_BLOCK,
+					   "The parameters have %u bytes, but the index has only %u blocks.", size,
+					   RelationGetNumberOfBlocks(index));
 	state->params = to = cacheline_alloc(size);
 	while (size > 0)
 	{
@@ -71,6 +73,23 @@ read_params(Relation index, IndexState *state, BlockNumber block, uint32 size)
 	}
 }
 
+/* Raises an error unless a field of the meta page is between min and max. */
+#define CHECK_META_RANGE(field, min, max) \
+	page_check_field(index, HNSWC_META_BLOCK, #field, meta->field, min, max)
+#define CHECK_META_EQUAL(field, value) CHECK_META_RANGE(field, value, value)
+
+/* Raises an error unless two fields of the meta page are both zero or both not zero. */
+#define CHECK_META_PAIR(a, b) check_pair(index, #a, meta->a, #b, meta->b)
+
+static void
+check_pair(Relation index, const char *a_name, uint32 a, const char *b_name, uint32 b)
+{
+	if ((a == 0) != (b == 0))
+		page_corrupted(index, HNSWC_META_BLOCK,
+					   "Field \"%s\" is %u and field \"%s\" is %u, but both or neither must be 0.",
+					   a_name, a, b_name, b);
+}
+
 /*
  * Raises an error if the layout stored on the meta page differs from the one computed from its
  * constants.
@@ -79,12 +98,15 @@ static void
 check_layout(Relation index, const MetaPage *meta, const IndexShape *shape,
 			 const PageLayout *layout)
 {
-	if (meta->map_stride > MaxHeapTuplesPerPage || (meta->nkeys > 0) != (meta->key_root > 0) ||
-		(meta->nlists > 0) != (meta->lists_block > 0) ||
-		meta->params_size != shape_params_size(shape) || meta->code_size != layout->code_size ||
-		meta->vector_size != layout->vector_size || meta->slot_size != layout->slot_size ||
-		meta->slot_start != layout->slot_start || meta->slots_per_page != layout->slots_per_page)
-		page_corrupted(index, HNSWC_META_BLOCK, "the meta page contradicts itself");
+	CHECK_META_RANGE(map_stride, 0, MaxHeapTuplesPerPage);
+	CHECK_META_PAIR(nkeys, key_root);
+	CHECK_META_PAIR(nlists, lists_block);
+	CHECK_META_EQUAL(params_size, shape_params_size(shape));
+	CHECK_META_EQUAL(code_size, layout->code_size);
+	CHECK_META_EQUAL(vector_size, layout->vector_size);
+	CHECK_META_EQUAL(slot_size, layout->slot_size);
+	CHECK_META_EQUAL(slot_start, layout->slot_start);
+	CHECK_META_EQUAL(slots_per_page, layout->slots_per_page);
 }
 
 /* Fills in *shape from the meta page. Raises an error if its values are impossible. */
@@ -106,11 +128,19 @@ meta_shape(Relation index, const MetaPage *meta, IndexShape *shape)
 	shape->nincluded = meta->nincluded;
 	shape->included_size = meta->included_size;
 	shape->included_types = meta->included_types;
-	if (meta->metric >= METRICS || (meta->nincluded > 0) != (meta->included_size > 0) ||
-		meta->included_size > INCLUDED_MOST_SIZE || code_size(&shape->spec) == 0 ||
-		meta->rerank > RERANK_TABLE || meta->layers > 1 ||
-		(meta->nlists > 0 ? meta->m != 0 : meta->m < GRAPH_MIN_M || meta->m > GRAPH_MAX_M))
-		page_corrupted(index, HNSWC_META_BLOCK, "the meta page contradicts itself");
+	CHECK_META_RANGE(metric, 0, METRICS - 1);
+	CHECK_META_PAIR(nincluded, included_size);
+	CHECK_META_RANGE(included_size, 0, INCLUDED_MOST_SIZE);
+	if (code_size(&shape->spec) == 0)
+		page_corrupted(index, HNSWC_META_BLOCK,
+					   "No quantizer supports type %d with metric %d, %u dimensions and %d bits.",
+					   meta->type, meta->metric, meta->dims, meta->bits);
+	CHECK_META_RANGE(rerank, 0, RERANK_TABLE);
+	CHECK_META_RANGE(layers, 0, 1);
+	if (meta->nlists > 0)
+		CHECK_META_EQUAL(m, 0);
+	else
+		CHECK_META_RANGE(m, GRAPH_MIN_M, GRAPH_MAX_M);
 	/* the clusters follow the parameters of the codes */
 	if (meta->nlists > 0 && meta->params_size > shape_params_size(shape))
 		shape->clusters_size = meta->params_size - shape_params_size(shape);
@@ -162,10 +192,7 @@ state_create(Relation index, const MetaPage *meta)
 	state->uid = meta->uid;
 	state->shape = shape;
 	state->key_root = meta->key_root;
-	if (!shape_is_of(index, &shape))
-		page_corrupted(
-			index, HNSWC_META_BLOCK,
-			"the meta page is that of an index of another type, operator class or dimensions");
+	check_shape(index, &shape);
 	shape_layout(&shape, &state->layout);
 	check_layout(index, meta, &shape, &state->layout);
 	read_params(index, state, meta->params_block, meta->params_size);
@@ -282,11 +309,11 @@ drop_states(XactEvent event, void *arg)
 }
 
 void
-state_init(bool (*shape_is_possible)(Relation index, const IndexShape *shape))
+state_init(ShapeCheck shape_check)
 {
 	HASHCTL ctl = {0};
 
-	shape_is_of = shape_is_possible;
+	check_shape = shape_check;
 	ctl.keysize = sizeof(RelLocator);
 	ctl.entrysize = sizeof(StateEntry);
 	states = hash_create("hnsw index states", KEPT_STATES, &ctl, HASH_ELEM | HASH_BLOBS);

@@ -73,11 +73,12 @@ extern IndexState *state_get(Relation index);
 extern IndexState *state_create(Relation index, const MetaPage *meta);
 
 /*
- * Initializes the cache of states, once per backend. `shape_is_possible` returns true if the type,
- * metric and number of dimensions match the indexed column; otherwise the index is reported as
- * corrupted.
+ * Raises ERRCODE_INDEX_CORRUPTED if a shape from the meta page does not match the index's columns.
  */
-extern void state_init(bool (*shape_is_possible)(Relation index, const IndexShape *shape));
+typedef void (*ShapeCheck)(Relation index, const IndexShape *shape);
+
+/* Initializes the cache of states, once per backend. `shape_check` is called for each new state. */
+extern void state_init(ShapeCheck shape_check);
 
 /* Initializes a reader for the pages of an opened index. */
 static inline void

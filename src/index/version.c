@@ -56,15 +56,17 @@ version_check(Relation index)
 
 	if (version == HNSWC_VERSION)
 		return;
-	ereport(ERROR,
-			(errcode(ERRCODE_INDEX_CORRUPTED),
-			 version == 0 ? errmsg("index \"%s\" was built by another release or implementation",
-								   RelationGetRelationName(index))
-						  : errmsg("index \"%s\" has format version %u, but this is version %u",
-								   RelationGetRelationName(index), version, HNSWC_VERSION),
-			 version > HNSWC_VERSION ? errhint("Connect again: this session has loaded an earlier "
-											   "release. After a downgrade, REINDEX the index.")
-									 : errhint("REINDEX the index.")));
+	ereport(
+		ERROR,
+		(errcode(ERRCODE_INDEX_CORRUPTED),
+		 version == 0
+			 ? errmsg("index \"%s\" was built by another release or implementation",
+					  RelationGetRelationName(index))
+			 : errmsg("index \"%s\" has format version %u, but this library supports version %u",
+					  RelationGetRelationName(index), version, HNSWC_VERSION),
+		 version > HNSWC_VERSION ? errhint("Connect again: this session has loaded an earlier "
+										   "release. After a downgrade, REINDEX the index.")
+								 : errhint("REINDEX the index.")));
 }
 
 bool

@@ -129,8 +129,10 @@ alloc_lock_meta(PageReader *reader)
 	Assert(!page_lock_is_held());
 	buffer = reader_lock_page(reader, HNSWC_META_BLOCK, PAGE_META, BUFFER_LOCK_EXCLUSIVE);
 	meta = page_meta(BufferGetPage(buffer));
-	if (meta->vector_block > meta->vector_end || meta->vector_offset >= PAGE_STREAM_SIZE)
-		page_corrupted(reader->index, HNSWC_META_BLOCK, "the vector stream ends before it begins");
+	page_check_field(reader->index, HNSWC_META_BLOCK, "vector_block", meta->vector_block, 0,
+					 meta->vector_end);
+	page_check_field(reader->index, HNSWC_META_BLOCK, "vector_offset", meta->vector_offset, 0,
+					 PAGE_STREAM_SIZE - 1);
 	return buffer;
 }
 
@@ -196,7 +198,7 @@ pop_free_page(PageReader *reader, PageKind kind, Buffer meta_buffer, bool wal)
 	tail = page_tail(BufferGetPage(buffer));
 	if (!(tail->flags & PAGE_ON_FREE_LIST))
 		page_corrupted(reader->index, block,
-					   "the page is on the free list and says that it is not");
+					   "The page is the head of a free list, but its free list flag is not set.");
 	old_enough = alloc_may_reuse(reader->state, tail->free_xid);
 	if (old_enough)
 	{
@@ -236,7 +238,7 @@ alloc_block(PageReader *reader)
 	}
 	if (nblocks > page_max_block(&reader->state->layout))
 		ereport(ERROR, (errcode(ERRCODE_PROGRAM_LIMIT_EXCEEDED),
-						errmsg("index \"%s\" has reached its largest size",
+						errmsg("index \"%s\" has reached its maximum size",
 							   RelationGetRelationName(reader->index)),
 						errhint("Partition the table.")));
 	return page_append(reader->index, MAIN_FORKNUM);
@@ -374,8 +376,9 @@ alloc_list_page(PageReader *reader, BlockNumber block, PageKind kind)
 		int n;
 
 		if (meta->free_tail[kind] == block)
-			page_corrupted(reader->index, block,
-						   "the page ends the free list and says that it is not on it");
+			page_corrupted(
+				reader->index, block,
+				"The page is the tail of a free list, but its free list flag is not set.");
 		if (former)
 			alloc_log_reuse(reader->index, block, meta->lists_xid);
 		edit_init(&edit, reader->index, true);

@@ -180,12 +180,21 @@ duplicates_next(PageReader *reader, DuplicateCursor *cursor, ItemPointerData *ti
 	CHECK_FOR_INTERRUPTS();
 	buffer =
 		node_lock_slot(reader, cursor->list, PAGE_DUPLICATE, BUFFER_LOCK_SHARE, (Slot **) &slot);
-	chain_guard(&cursor->guard, reader, cursor->list);
+	chain_guard(&cursor->guard, reader, cursor->list, "duplicate lists");
 	if (slot->count > layout->duplicates_per_slot)
-		page_corrupted(reader->index, block, "a list of duplicates is too long");
-	if (slot->owner != cursor->owner || (slot->state != SLOT_LIVE && slot->state != SLOT_FREE))
-		chain_broken(reader, block, "a list of duplicates belongs to another element");
-	cursor->list = slot->next;
+		node_corrupted(reader, cursor->list,
+					   "The duplicate list has %u rows, but room for only %u.", slot->count,
+					   layout->duplicates_per_slot);
+	if (slot->owner != cursor->owner)
+		chain_broken(reader, block,
+					 "The duplicate list in slot %u belongs to block %u, slot %u, but is "
+					 "on the chain of block %u, slot %u.",
+					 node_slot(layout, cursor->list), NODE_FORMAT_ARGS(layout, slot->owner),
+					 NODE_FORMAT_ARGS(layout, cursor->owner));
+	if (slot->state != SLOT_LIVE && slot->state != SLOT_FREE)
+		chain_broken(reader, block,
+					 "The duplicate list in slot %u has state %d, but must be live or free.",
+					 node_slot(layout, cursor->list), slot->state);
 	if (slot->state == SLOT_LIVE)
 	{
 		n = slot->count;
@@ -194,9 +203,11 @@ duplicates_next(PageReader *reader, DuplicateCursor *cursor, ItemPointerData *ti
 			memcpy(included, duplicate_included(layout, slot, 0), n * layout->included_size);
 		for (int i = 0; i < n; i++)
 			if (!ItemPointerIsValid(&tids[i]))
-				page_corrupted(reader->index, block,
-							   "a list of duplicates has a row that cannot be");
+				node_corrupted(reader, cursor->list,
+							   "Row %d of the duplicate list has the invalid TID (%u,0).", i,
+							   ItemPointerGetBlockNumberNoCheck(&tids[i]));
 	}
+	cursor->list = slot->next;
 	page_unlock(buffer);
 	return n;
 }

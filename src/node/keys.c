@@ -51,7 +51,7 @@ lock_key(PageReader *reader, NodeId key, int mode, KeySlot **slot)
 	Buffer buffer = node_lock_slot(reader, key, PAGE_KEY, mode, (Slot **) slot);
 
 	if ((*slot)->state != SLOT_LIVE)
-		page_corrupted(reader->index, BufferGetBlockNumber(buffer), "a key was never used");
+		node_corrupted(reader, key, "The key has state %d, but must be live.", (*slot)->state);
 	return buffer;
 }
 
@@ -94,8 +94,8 @@ key_read(PageReader *reader, NodeId key, KeySlot *copy)
 	Buffer buffer = lock_key(reader, key, BUFFER_LOCK_SHARE, &slot);
 
 	if (slot->size > key_room(&reader->state->layout))
-		page_corrupted(reader->index, node_block(&reader->state->layout, key),
-					   "a key is longer than its slot");
+		node_corrupted(reader, key, "The key has %u bytes, but room for only %u.", slot->size,
+					   key_room(&reader->state->layout));
 	memcpy(copy, slot, sizeof(KeySlot) + slot->size);
 	page_unlock(buffer);
 }
@@ -110,7 +110,7 @@ path_follow(PageReader *reader, const KeyProbe *probe, KeyPath *path, KeySlot *c
 	while (path->next != NODE_NONE)
 	{
 		CHECK_FOR_INTERRUPTS();
-		chain_guard(&path->guard, reader, path->next);
+		chain_guard(&path->guard, reader, path->next, "keys");
 		path->at = path->next;
 		key_read(reader, path->at, copy);
 		path->word = key_child(probe->hash, path->depth++);
@@ -241,11 +241,16 @@ key_next_element(PageReader *reader, KeyCursor *cursor, NodeId *element, Slot **
 
 	if (cursor->next == NODE_NONE)
 		return InvalidBuffer;
-	chain_guard(&cursor->guard, reader, cursor->next);
+	chain_guard(&cursor->guard, reader, cursor->next, "elements");
 	*element = cursor->next;
 	buffer = node_pin(reader, *element, PAGE_ELEMENT, slot);
 	if (*slot_key(layout, *slot) != cursor->key)
-		chain_broken(reader, node_block(layout, *element), "an element belongs to another key");
+		chain_broken(reader, node_block(layout, *element),
+					 "The element in slot %u belongs to the key at block %u, slot %u, but is in "
+					 "the list of the key at block %u, slot %u.",
+					 node_slot(layout, *element),
+					 NODE_FORMAT_ARGS(layout, *slot_key(layout, *slot)),
+					 NODE_FORMAT_ARGS(layout, cursor->key));
 	cursor->next = *(volatile NodeId *) slot_older(layout, *slot);
 	return buffer;
 }

@@ -293,7 +293,8 @@ ivf_next_page(PageReader *reader, ListCursor *cursor)
 		chain_broken(reader, cursor->next, "the page belongs to another list");
 	cursor->next = tail->next_page;
 	if (cursor->next != InvalidBlockNumber)
-		chain_guard(&cursor->guard, reader, node_address(&reader->state->layout, cursor->next, 0));
+		chain_guard(&cursor->guard, reader, node_address(&reader->state->layout, cursor->next, 0),
+					"pages");
 	return buffer;
 }
 

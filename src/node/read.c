@@ -267,8 +267,9 @@ page_store_entry(GraphStore *store, int *layer)
 	*layer = slot->layer;
 	reader_unpin(reader, buffer);
 	if (*layer > GRAPH_MAX_LAYER)
-		page_corrupted(reader->index, node_block(&reader->state->layout, entry),
-					   "the entry point has no such layer");
+		node_corrupted(reader, entry,
+					   "The entry point is on layer %d, but the highest possible layer is %d.",
+					   *layer, GRAPH_MAX_LAYER);
 	return entry;
 }
 

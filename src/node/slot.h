@@ -8,6 +8,10 @@
 
 #include "index/state.h"
 
+/* Like page_corrupted(), but the message also names the slot. */
+pg_noreturn extern void node_corrupted(const PageReader *reader, NodeId node, const char *format,
+									   ...) pg_attribute_printf(3, 4);
+
 /*
  * Returns the number of slots of a node page that have been allocated at least once. Raises
  * ERRCODE_INDEX_CORRUPTED if the page's tail or header is inconsistent.
@@ -28,15 +32,16 @@ typedef struct ChainGuard
 
 /*
  * Called for each step through a list. Raises the error of chain_broken() if `next` has been
- * visited before.
+ * visited before. `members` says what the list consists of, for the message.
  */
-extern void chain_guard(ChainGuard *guard, PageReader *reader, NodeId next);
+extern void chain_guard(ChainGuard *guard, PageReader *reader, NodeId next, const char *members);
 /*
- * Raises the error for a list that contains a slot that does not belong to it. This is
- * ERRCODE_INDEX_CORRUPTED on a primary. On a standby it is a conflict with recovery, because replay
- * may reuse slots that a query is still reading.
+ * Raises the error for a list that contains a slot that does not belong to it. This is that of
+ * page_corrupted() on a primary. On a standby it is a conflict with recovery, because replay may
+ * reuse slots that a query is still reading.
  */
-pg_noreturn extern void chain_broken(PageReader *reader, BlockNumber block, const char *what);
+pg_noreturn extern void chain_broken(PageReader *reader, BlockNumber block, const char *format, ...)
+	pg_attribute_printf(3, 4);
 
 /*
  * Locks the page of a node and sets *slot to the node's slot. The caller releases the buffer with

@@ -66,12 +66,29 @@ page_reader_init(PageReader *reader, Relation index, PageCache *cache)
 }
 
 void
-page_corrupted(Relation index, BlockNumber block, const char *what)
+page_corrupted(Relation index, BlockNumber block, const char *format, ...)
 {
-	ereport(ERROR, (errcode(ERRCODE_INDEX_CORRUPTED),
-					errmsg("index \"%s\" is corrupted at block %u: %s",
-						   RelationGetRelationName(index), block, what),
-					errhint("REINDEX the index.")));
+	char detail[CORRUPTION_DETAIL_SIZE];
+	va_list args;
+
+	va_start(args, format);
+	vsnprintf(detail, sizeof(detail), format, args);
+	va_end(args);
+	ereport(ERROR,
+			(errcode(ERRCODE_INDEX_CORRUPTED),
+			 errmsg("index \"%s\" is corrupted at block %u", RelationGetRelationName(index), block),
+			 errdetail_internal("%s", detail), errhint("REINDEX the index.")));
+}
+
+void
+page_field_corrupted(Relation index, BlockNumber block, const char *name, int64 found, int64 min,
+					 int64 max)
+{
+	if (min == max)
+		page_corrupted(index, block, "Field \"%s\" is %lld, but must be %lld.", name,
+					   (long long) found, (long long) min);
+	page_corrupted(index, block, "Field \"%s\" is %lld, but must be between %lld and %lld.", name,
+				   (long long) found, (long long) min, (long long) max);
 }
 
 /* Returns true if a page of kind `found` is of the expected kind, which may be a PAGE_ANY. */
@@ -99,23 +116,33 @@ static const char *const kind_names[] = {
 	[PAGE_ANY] = "any",
 };
 
+const char *
+page_kind_name(int kind)
+{
+	return kind >= 0 && kind < lengthof(kind_names) ? kind_names[kind] : "unknown";
+}
+
 void
 page_check(Relation index, BlockNumber block, Page page, PageKind kind)
 {
+	PageHeader header = (PageHeader) page;
 	PageTail *tail = page_tail(page);
+	int special;
 
 	if (kind == PAGE_ANY)
 		return;
 	if (PageIsNew(page))
-		page_corrupted(index, block, "the page is empty");
-	if (PageGetPageSize(page) != BLCKSZ || tail->page_id != HNSWC_PAGE_ID ||
-		tail->kind >= PAGE_KINDS || PageGetSpecialSize(page) != page_tail_size(tail->kind) ||
-		((PageHeader) page)->pd_upper != ((PageHeader) page)->pd_special)
-		page_corrupted(index, block, "it is not a page of this access method");
+		page_corrupted(index, block, "The page is empty, but must be of kind \"%s\".",
+					   kind_names[kind]);
+	page_check_field(index, block, "page size", PageGetPageSize(page), BLCKSZ, BLCKSZ);
+	page_check_field(index, block, "page_id", tail->page_id, HNSWC_PAGE_ID, HNSWC_PAGE_ID);
+	page_check_field(index, block, "kind", tail->kind, 0, PAGE_KINDS - 1);
+	special = BLCKSZ - page_tail_size(tail->kind);
+	page_check_field(index, block, "pd_special", header->pd_special, special, special);
+	page_check_field(index, block, "pd_upper", header->pd_upper, special, special);
 	if (!kind_matches(tail->kind, kind))
-		page_corrupted(index, block,
-					   psprintf("expected a page of kind \"%s\", not \"%s\"", kind_names[kind],
-								kind_names[tail->kind]));
+		page_corrupted(index, block, "The page is of kind \"%s\", but must be of kind \"%s\".",
+					   kind_names[tail->kind], kind_names[kind]);
 }
 
 PageKind
@@ -133,8 +160,8 @@ static void
 check_block(Relation index, BlockNumber block, BlockNumber nblocks)
 {
 	if (block >= nblocks)
-		page_corrupted(index, block,
-					   psprintf("the block is referred to, but the file has only %u", nblocks));
+		page_corrupted(index, block, "The index refers to this block, but has only %u blocks.",
+					   nblocks);
 }
 
 /*
@@ -252,7 +279,7 @@ page_lock_pinned(Relation index, Buffer buffer, int mode)
 	for (int i = 0; i < nlocked; i++)
 		if (locked[i] == buffer)
 			page_corrupted(index, BufferGetBlockNumber(buffer),
-						   "an address leads to the page that it is on");
+						   "An address leads back to this page, which is already locked.");
 	LockBuffer(buffer, mode);
 	if (!BufferIsLocal(buffer))
 		locked[nlocked++] = buffer;

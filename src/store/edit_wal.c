@@ -51,7 +51,7 @@ edit_page(PageEdit *edit, Buffer buffer)
 	for (int i = 0; i < edit->npages; i++)
 		if (edit->pages[i].buffer == buffer)
 			page_corrupted(edit->index, BufferGetBlockNumber(buffer),
-						   "an address leads to the page that it is on");
+						   "An address leads back to this page, which is already being changed.");
 	Assert(page_is_mine(buffer));
 	edit->pages[edit->npages].buffer = buffer;
 	edit->pages[edit->npages].fresh = false;

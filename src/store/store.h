@@ -141,8 +141,33 @@ reader_hint(PageReader *reader, BlockNumber block)
 	return &reader->cache->hints[block & (reader->cache->nhints - 1)];
 }
 
-/* Raises ERRCODE_INDEX_CORRUPTED; the message names the index, the block and the problem `what`. */
-pg_noreturn extern void page_corrupted(Relation index, BlockNumber block, const char *what);
+/* Size of the buffer for the detail of an error about corruption, in bytes. */
+#define CORRUPTION_DETAIL_SIZE 256
+
+/*
+ * Raises ERRCODE_INDEX_CORRUPTED with the names of the index and the block. `format` and its
+ * arguments are the detail: a sentence with the value that was found and the one that was expected.
+ */
+pg_noreturn extern void page_corrupted(Relation index, BlockNumber block, const char *format, ...)
+	pg_attribute_printf(3, 4);
+/* Raises the error of page_check_field(). */
+pg_noreturn extern void page_field_corrupted(Relation index, BlockNumber block, const char *name,
+											 int64 found, int64 min, int64 max);
+
+/*
+ * Raises ERRCODE_INDEX_CORRUPTED unless a field of a page is between min and max, inclusive. `name`
+ * is the field's name in docs/FORMAT.md.
+ */
+static inline void
+page_check_field(Relation index, BlockNumber block, const char *name, int64 found, int64 min,
+				 int64 max)
+{
+	if (unlikely(found < min || found > max))
+		page_field_corrupted(index, block, name, found, min, max);
+}
+
+/* Returns the name of a PageKind for error messages; "unknown" if there is no such kind. */
+extern const char *page_kind_name(int kind);
 /*
  * Raises ERRCODE_INDEX_CORRUPTED if a page is empty, does not belong to this access method, or is
  * not of that kind. PAGE_ANY accepts every page.

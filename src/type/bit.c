@@ -27,7 +27,7 @@ bit_operand(FunctionCallInfo fcinfo, int n)
 	BitOperand result;
 
 	if (unlikely(!stored_bit_is_good(data, size)))
-		value_corrupted("bit", size);
+		value_bit_corrupted(data, size);
 	memcpy(&result.length, data + offsetof(VarBit, bit_len) - VARHDRSZ, sizeof(result.length));
 	result.bytes = (const uint8 *) data + offsetof(VarBit, bit_dat) - VARHDRSZ;
 	return result;

@@ -37,24 +37,6 @@ excerpt(const char *text, Size length)
 }
 
 void
-value_corrupted(const char *type, Size size)
-{
-	ereport(ERROR, errcode(ERRCODE_DATA_CORRUPTED),
-			errmsg("stored value of type %s is corrupted", type),
-			errdetail("Its size of %zu bytes does not match its number of elements.", size),
-			errhint("Find the row with a query on few rows at a time, and delete or replace it."));
-}
-
-void
-value_not_finite(const char *type)
-{
-	ereport(ERROR, errcode(ERRCODE_DATA_CORRUPTED),
-			errmsg("stored value of type %s is corrupted", type),
-			errdetail("An element is not a finite number."),
-			errhint("Find the row with a query on few rows at a time, and delete or replace it."));
-}
-
-void
 dense_check_dim(const DenseType *type, int dim)
 {
 	if (dim < 1)
@@ -292,7 +274,9 @@ dense_state(const DenseType *type, ArrayType *array, const char *name)
 		ereport(ERROR, errcode(ERRCODE_INVALID_PARAMETER_VALUE),
 				errmsg("%s_%s: the state must be an array of a count and a sum per dimension",
 					   type->name, name),
-				state != NULL ? errdetail("The count is a whole number, and 0 without sums.") : 0);
+				state != NULL
+					? errdetail("The count must be an integer, and 0 if there are no sums.")
+					: 0);
 	return state;
 }
 

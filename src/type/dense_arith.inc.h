@@ -22,13 +22,15 @@ DENSE_FN(dims)(PG_FUNCTION_ARGS)
 	/* Read only the header, because an out-of-line value can have 64 kB. */
 	Size size = toast_raw_datum_size(PG_GETARG_DATUM(0)) - VARHDRSZ;
 	struct varlena *head = PG_DETOAST_DATUM_SLICE(PG_GETARG_DATUM(0), 0, STORED_DENSE_HEAD);
-	int dim = 0;
+	int dim;
 
-	if (VARSIZE_ANY_EXHDR(head) >= STORED_DENSE_HEAD)
-		dim = stored_dense_dim(VARDATA_ANY(head), size, sizeof(DENSE_ELEMENT),
-							   DENSE_DESCRIPTOR.max_dim);
+	if (unlikely(VARSIZE_ANY_EXHDR(head) < STORED_DENSE_HEAD))
+		size = VARSIZE_ANY_EXHDR(head);
+	dim =
+		stored_dense_dim(VARDATA_ANY(head), size, sizeof(DENSE_ELEMENT), DENSE_DESCRIPTOR.max_dim);
 	if (unlikely(dim == 0))
-		value_corrupted(DENSE_DESCRIPTOR.name, size);
+		value_dense_corrupted(DENSE_DESCRIPTOR.name, VARDATA_ANY(head), size, sizeof(DENSE_ELEMENT),
+							  DENSE_DESCRIPTOR.max_dim);
 	PG_RETURN_INT32(dim);
 }
 

@@ -27,7 +27,8 @@ DENSE_FN(operand)(FunctionCallInfo fcinfo, int n)
 
 	result.dim = stored_dense_dim(data, size, sizeof(DENSE_ELEMENT), DENSE_DESCRIPTOR.max_dim);
 	if (unlikely(result.dim == 0))
-		value_corrupted(DENSE_DESCRIPTOR.name, size);
+		value_dense_corrupted(DENSE_DESCRIPTOR.name, data, size, sizeof(DENSE_ELEMENT),
+							  DENSE_DESCRIPTOR.max_dim);
 	result.x = (const DENSE_ELEMENT *) (data + offsetof(DENSE_TYPE, x) - VARHDRSZ);
 	return result;
 }

@@ -113,12 +113,18 @@ static int
 element_dim(const Form *form, const char *at, Size left)
 {
 	Size size = left >= VARHDRSZ && VARATT_IS_4B_U(at) ? VARSIZE(at) : 0;
-	int dim = size >= VARHDRSZ && size <= left ? stored_dense_dim(at + VARHDRSZ, size - VARHDRSZ,
-																  form->width, form->type->max_dim)
-											   : 0;
+	int dim;
 
+	if (size < VARHDRSZ)
+		value_corrupted(form->type->name, "An array element has no valid length header.");
+	if (size > left)
+		value_corrupted(form->type->name,
+						"An array element has %zu bytes, but the array has only %zu more.", size,
+						left);
+	dim = stored_dense_dim(at + VARHDRSZ, size - VARHDRSZ, form->width, form->type->max_dim);
 	if (dim == 0)
-		value_corrupted(form->type->name, size);
+		value_dense_corrupted(form->type->name, at + VARHDRSZ, size - VARHDRSZ, form->width,
+							  form->type->max_dim);
 	return dim;
 }
 

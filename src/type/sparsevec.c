@@ -85,10 +85,11 @@ sparsevec_dims(PG_FUNCTION_ARGS)
 	Size size = toast_raw_datum_size(PG_GETARG_DATUM(0)) - VARHDRSZ;
 	struct varlena *head = PG_DETOAST_DATUM_SLICE(PG_GETARG_DATUM(0), 0, STORED_SPARSE_HEAD);
 
-	if (unlikely(VARSIZE_ANY_EXHDR(head) < STORED_SPARSE_HEAD ||
-				 !stored_sparse_head_is_good(VARDATA_ANY(head), size, SPARSEVEC_MAX_DIM,
+	if (unlikely(VARSIZE_ANY_EXHDR(head) < STORED_SPARSE_HEAD))
+		size = VARSIZE_ANY_EXHDR(head);
+	if (unlikely(!stored_sparse_head_is_good(VARDATA_ANY(head), size, SPARSEVEC_MAX_DIM,
 											 SPARSEVEC_MAX_NNZ)))
-		value_corrupted("sparsevec", size);
+		value_sparse_corrupted(VARDATA_ANY(head), size, SPARSEVEC_MAX_DIM, SPARSEVEC_MAX_NNZ);
 	PG_RETURN_INT32(stored_number(VARDATA_ANY(head), 0));
 }
 

@@ -48,7 +48,7 @@ DatumGetSparseVector(Datum datum)
 
 	if (unlikely(!stored_sparse_head_is_good(VARDATA(value), size, SPARSEVEC_MAX_DIM,
 											 SPARSEVEC_MAX_NNZ)))
-		value_corrupted("sparsevec", size);
+		value_sparse_corrupted(VARDATA(value), size, SPARSEVEC_MAX_DIM, SPARSEVEC_MAX_NNZ);
 	return (SparseVector *) value;
 }
 
@@ -62,7 +62,7 @@ DatumGetOrderedSparseVector(Datum datum)
 	SparseVector *v = DatumGetSparseVector(datum);
 
 	if (unlikely(!stored_sparse_indices_are_good(&v->dim)))
-		value_corrupted("sparsevec", VARSIZE(v) - VARHDRSZ);
+		value_indices_corrupted(v->indices, v->nnz, v->dim);
 	return v;
 }
 

@@ -16,10 +16,24 @@
 #include "stored_form.h"
 
 /*
- * Raises the error that a value's size does not match its header. `size` is its size in bytes
- * without the varlena header.
+ * Raises ERRCODE_DATA_CORRUPTED. `format` and its arguments are the detail: a sentence with what
+ * was found and what was expected.
  */
-pg_noreturn extern void value_corrupted(const char *type, Size size);
+pg_noreturn extern void value_corrupted(const char *type, const char *format, ...)
+	pg_attribute_printf(2, 3);
+
+/*
+ * Raise that error for a value that a test of stored_form.h has rejected, and say why. `bytes` and
+ * `size` do not include the varlena header. Only the value's own header is read from `bytes`.
+ */
+pg_noreturn extern void value_dense_corrupted(const char *type, const void *bytes, Size size,
+											  Size width, int max_dim);
+pg_noreturn extern void value_sparse_corrupted(const void *bytes, Size size, int max_dim,
+											   int max_nnz);
+pg_noreturn extern void value_bit_corrupted(const void *bytes, Size size);
+
+/* Raises that error for the first index of a sparsevec that is out of order or out of range. */
+pg_noreturn extern void value_indices_corrupted(const int32 *indices, int nnz, int dim);
 /*
  * Raises the error that a stored element is NaN or infinite. No input function accepts these, so
  * the value is corrupted.
@@ -37,7 +51,7 @@ value_dense(Datum datum, const char *type, Size width, int max_dim)
 	Size size = VARSIZE(value) - VARHDRSZ;
 
 	if (unlikely(stored_dense_dim(VARDATA(value), size, width, max_dim) == 0))
-		value_corrupted(type, size);
+		value_dense_corrupted(type, VARDATA(value), size, width, max_dim);
 	return value;
 }
 

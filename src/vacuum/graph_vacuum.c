@@ -37,7 +37,8 @@ static bool
 row_is_gone(HnswVacuum *vacuum, BlockNumber block, ItemPointerData tid)
 {
 	if (!ItemPointerIsValid(&tid))
-		page_corrupted(vacuum->info->index, block, "a row has no address");
+		page_corrupted(vacuum->info->index, block, "A row has the invalid TID (%u,0).",
+					   ItemPointerGetBlockNumberNoCheck(&tid));
 	return vacuum->callback != NULL && vacuum->callback(&tid, vacuum->callback_state);
 }
 
@@ -102,11 +103,17 @@ prune_list(HnswVacuum *vacuum, PageEdit *edit, BlockNumber block, DuplicateSlot 
 	if (list->state != SLOT_LIVE)
 		return;
 	if (list->count > layout->duplicates_per_slot)
-		page_corrupted(vacuum->info->index, block, "a list of duplicates is too long");
+		page_corrupted(vacuum->info->index, block,
+					   "A duplicate list has %u rows, but room for only %u.", list->count,
+					   layout->duplicates_per_slot);
 	/* the owner may be on a page that was added since the run started */
 	if (list->owner >= vacuum->pruned.size &&
 		node_block(layout, list->owner) >= RelationGetNumberOfBlocks(vacuum->info->index))
-		page_corrupted(vacuum->info->index, block, "a list of duplicates has no owner");
+		page_corrupted(vacuum->info->index, block,
+					   "A duplicate list belongs to block %u, slot %u, but the index has only %u "
+					   "blocks.",
+					   NODE_FORMAT_ARGS(layout, list->owner),
+					   RelationGetNumberOfBlocks(vacuum->info->index));
 	for (int i = 0; i < list->count; i++)
 	{
 		if (row_is_gone(vacuum, block, list->tids[i]))
@@ -174,9 +181,14 @@ skip_vectors(HnswVacuum *vacuum, BlockNumber block, const PageTail *tail)
 										  layout->slots_per_page) +
 						  PAGE_STREAM_SIZE - 1) /
 						 PAGE_STREAM_SIZE);
-	if (tail->vector_block <= HNSWC_META_BLOCK || end <= tail->vector_block ||
-		(block >= tail->vector_block && block < end))
-		page_corrupted(vacuum->info->index, block, "its vectors are not where vectors can be");
+	if (tail->vector_block <= HNSWC_META_BLOCK || end <= tail->vector_block)
+		page_corrupted(vacuum->info->index, block,
+					   "Field \"vector_block\" is %u, which cannot be a vector page.",
+					   tail->vector_block);
+	if (block >= tail->vector_block && block < end)
+		page_corrupted(vacuum->info->index, block,
+					   "The page's vectors are in blocks %u to %u, which include the page itself.",
+					   tail->vector_block, end - 1);
 	for (BlockNumber vectors = tail->vector_block; vectors < Min(end, vacuum->nblocks); vectors++)
 		vacuum->blocks[vectors] = BLOCK_OTHER;
 }
@@ -266,10 +278,16 @@ settle_element(HnswVacuum *vacuum, NodeId element)
 			Slot *list;
 			Buffer list_buffer = node_pin(vacuum->reader, next, PAGE_DUPLICATE, &list);
 
-			chain_guard(&guard, vacuum->reader, next);
-			if (list->state != SLOT_LIVE || ((DuplicateSlot *) list)->owner != element)
-				page_corrupted(vacuum->info->index, node_block(layout, next),
-							   "a list of duplicates belongs to another element");
+			chain_guard(&guard, vacuum->reader, next, "duplicate lists");
+			if (list->state != SLOT_LIVE)
+				node_corrupted(vacuum->reader, next,
+							   "The duplicate list has state %d, but must be live.", list->state);
+			if (((DuplicateSlot *) list)->owner != element)
+				node_corrupted(vacuum->reader, next,
+							   "The duplicate list belongs to block %u, slot %u, but is on the "
+							   "chain of block %u, slot %u.",
+							   NODE_FORMAT_ARGS(layout, ((DuplicateSlot *) list)->owner),
+							   NODE_FORMAT_ARGS(layout, element));
 			if (((DuplicateSlot *) list)->count == 0)
 				edit_field(vacuum->info->index, buffer, &slot->next, list->next, true);
 			else

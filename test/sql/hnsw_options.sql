@@ -29,7 +29,7 @@ REINDEX INDEX t_idx;
 SELECT array_length(nodes, 1) AS built FROM hnsw_stats('t_idx');
 DROP TABLE t;
 
--- indexes whose nodes do not fit a page
+-- indexes whose nodes do not fit on a page
 CREATE TABLE t (v vector(16000));
 CREATE INDEX ON t USING hnsw (v vector_l2_ops) WITH (bits = 8);
 CREATE INDEX ON t USING hnsw (v vector_l2_ops) WITH (bits = 1, m = 100, ef_construction = 200);

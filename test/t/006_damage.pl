@@ -204,6 +204,8 @@ sub try_copy
 		. join("\n", map { statements($_, $first{$_}) } sort keys %first);
 	$node->psql($name, $script, stdout => \$stdout, stderr => \$stderr, on_error_stop => 0, timeout => $limit,
 		timed_out => \$timed_out);
+	# an error and its detail become one line
+	$stderr =~ s/\nDETAIL:  /: /g;
 	my (%bad, %seen);
 	my $kind = '';
 	foreach my $line (split /\n/, $stderr)
@@ -278,7 +280,7 @@ expect('a wrong magic number', "$corrupted 0", sub { return word($_[0], meta_at(
 expect('an empty file', "$corrupted 0", sub { return ''; });
 expect('a truncated file', "$corrupted \\d", sub { return substr($_[0], 0, 3 * $page); });
 expect('a file of zeroes', "$corrupted 0", sub { return "\0" x length($_[0]); });
-expect('the file of another index', "$corrupted 0: .*of another type, operator class or dimensions", sub { return $good{wide}; });
+expect('the file of another index', "$corrupted 0: Field .metric. is 0, but the definition of the index requires 3", sub { return $good{wide}; });
 expect('zeroed pages', "$corrupted \\d", sub { return substr($_[0], 0, 2 * $page) . "\0" x (length($_[0]) - 2 * $page); });
 
 ### Addresses that lead to the present page or nowhere. Some of these once caused endless waits.
@@ -352,30 +354,43 @@ expect('a list of duplicates leads into itself and is empty', $corrupted,
 		return word(word($_[0], node_at($_[0], $list) + 12, $list), node_at($_[0], $list) + 4, 1 << 16);
 	},
 	'VACUUM TABLE;');
-expect('a list of duplicates is too long', "$corrupted \\d+: a list of duplicates is too long",
+expect('a list of duplicates is too long', "$corrupted \\d+: A duplicate list has 999 rows, but room for only",
 	sub { return word($_[0], node_at($_[0], first_list($_[0])) + 4, 1 << 16 | 999); }, 'VACUUM TABLE;');
-expect('a row of a list of duplicates has no address', "$corrupted \\d+: a list of duplicates has a row that cannot be",
+expect('a row of a list of duplicates has no address', "$corrupted \\d+, slot \\d+: Row 0 of the duplicate list has the invalid TID",
 	sub { my $at = node_at($_[0], first_list($_[0])); return byte(byte($_[0], $at + 20, 0), $at + 21, 0); }, 'VACUUM TABLE;');
-expect('the row of an element has no address', "$corrupted \\d+: a row has no address",
+expect('the row of an element has no address', "$corrupted \\d+: A row has the invalid TID",
 	sub { my $at = (owners($_[0]))[0]; return byte(byte($_[0], $at + 4, 0), $at + 5, 0); }, 'VACUUM TABLE;');
 expect('an element is on a layer', "$corrupted \\d", sub { return byte($_[0], (owners($_[0]))[0] + 9, 1); }, 'VACUUM TABLE;');
-expect('an empty list of duplicates has no owner', "$corrupted \\d+: a list of duplicates has no owner",
+expect('an empty list of duplicates has no owner', "$corrupted \\d+: A duplicate list belongs to .*, but the index has only",
 	sub {
 		my $at = node_at($_[0], first_list($_[0]));
 		return word(word($_[0], $at, 0x7FFFFFFF), $at + 4, 1 << 16);
 	},
 	'VACUUM TABLE;');
-expect('the list behind an empty one is of another element', "$corrupted \\d+: a list of duplicates belongs to another element",
+expect('the list behind an empty one is of another element', "$corrupted \\d+: The duplicate list in slot \\d+ belongs to .*, but is on the chain of",
 	sub {
 		my $at = node_at($_[0], first_list($_[0]));
 		return word(word($_[0], $at + 4, 1 << 16), node_at($_[0], u32($_[0], $at + 12)), 0x7FFFFFFF);
 	},
 	'VACUUM TABLE;');
-expect('a page of no kind', "$corrupted \\d+: it is not a page of this access method", sub { return byte($_[0], tail_at(block_of($_[0], 0), 'kind'), 12); },
+expect('VACUUM finds a list of another element', "$corrupted \\d+, slot \\d+: The duplicate list belongs to .*, but is on the chain of",
+	sub {
+		my $at = node_at($_[0], first_list($_[0]));
+		my $other = node_on($_[0], block_of($_[0], 0));
+		return word(word($_[0], $at + 4, 1 << 16), node_at($_[0], u32($_[0], $at + 12)), $other);
+	},
 	'VACUUM TABLE;');
-expect('the entry point is on no layer', "$corrupted \\d+: the entry point has no such layer",
+expect('VACUUM finds a list that is not in use', "$corrupted \\d+, slot \\d+: The duplicate list has state 3, but must be live",
+	sub {
+		my $at = node_at($_[0], first_list($_[0]));
+		return byte(word($_[0], $at + 4, 1 << 16), node_at($_[0], u32($_[0], $at + 12)) + 8, 3);
+	},
+	'VACUUM TABLE;');
+expect('a page of no kind', "$corrupted \\d+: Field .kind. is 12, but must be between 0 and 10", sub { return byte($_[0], tail_at(block_of($_[0], 0), 'kind'), 12); },
+	'VACUUM TABLE;');
+expect('the entry point is on no layer', "$corrupted \\d+, slot \\d+: The entry point is on layer 77, but the highest",
 	sub { return byte($_[0], node_at($_[0], u32($_[0], meta_at('entry'))) + 9, 77); });
-expect('the free list ends at the page that is put on it', "$corrupted \\d+: the page ends the free list and says that it is not on it",
+expect('the free list ends at the page that is put on it', "$corrupted \\d+: The page is the tail of a free list, but its free list flag is not set",
 	sub {
 		my ($bytes) = @_;
 		my ($unlisted) = grep { page_kind($bytes, $_) == 0 && !ord(substr($bytes, tail_at($_, 'flags'), 1)) } 1 .. blocks($bytes) - 1;

@@ -150,11 +150,11 @@ $node->safe_psql('formats', q{SET search_path = pg_catalog; SET client_min_messa
 is($node->safe_psql('formats', $stats), '1|t|t', 'hnsw_stats() recommends REINDEX');
 unlike($node->safe_psql('formats', "SET enable_seqscan = off; EXPLAIN $search"), qr/t_idx/, 'searches do not use the old index');
 is($node->safe_psql('formats', $search), "20\n18\n22", 'searches return the nearest rows');
-like(messages("SELECT hnsw_recall('t_idx')"), qr/ERROR:  index "t_idx" has format version 1, but this is version \d+\nHINT:  REINDEX/, 'hnsw_recall() raises an error with a hint');
+like(messages("SELECT hnsw_recall('t_idx')"), qr/ERROR:  index "t_idx" has format version 1, but this library supports version \d+\nHINT:  REINDEX/, 'hnsw_recall() raises an error with a hint');
 is(messages(q{INSERT INTO t VALUES (51, '[20,10,1]')}), '', 'inserts work');
 is($node->safe_psql('formats', $stats), '0|t|t', 'after an insert, the file is marked as abandoned');
 like(messages('DELETE FROM t WHERE id = 20; VACUUM (INDEX_CLEANUP on) t'),
-	qr/^psql:<stdin>:1: WARNING:  index "t_idx" is not in use, since it has the format of another release\nHINT:  REINDEX the index.$/, 'VACUUM works');
+	qr/^psql:<stdin>:1: WARNING:  index "t_idx" is not in use because it has the format of another release\nHINT:  REINDEX the index.$/, 'VACUUM works');
 $node->stop('immediate');
 $node->start;
 is($node->safe_psql('formats', $stats), '0|t|t', 'the mark is still there after a crash');

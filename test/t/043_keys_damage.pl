@@ -65,32 +65,45 @@ sub way_to
 }
 
 my @cases = (
-	[ 'entry point of another graph', sub { my $f = shift; my @k = keys_of($f); word($f, $k[0], 0, word($f, $k[1], 0)) }, 'its entry point leads to .*: a node of another graph' ],
-	[ 'entry point that is free', sub { my $f = shift; my ($k) = keys_of($f); word($f, $k, 0, ($f->nodes($ELEMENT, HnswPages::FREE))[0]) }, 'its entry point leads to .*: a slot that is free' ],
-	[ 'no entry point', sub { my $f = shift; word($f, (keys_of($f))[0], 0, 0) }, 'the node is on layer \d+, but searches start on layer -1' ],
-	[ 'newest element', sub { my $f = shift; word($f, (keys_of($f))[0], 12, 0) }, 'the element is not in the list of its key' ],
-	[ 'older element', sub { my $f = shift; $f->at($f->link_offset((elements_of($f, (keys_of($f))[0]))[3], 2 * $f->{m} + 1), 'L', 0) }, 'the element is not in the list of its key' ],
-	[ 'older element of another key', sub { my $f = shift; my @k = keys_of($f); $f->at($f->link_offset((elements_of($f, $k[0]))[3], 2 * $f->{m} + 1), 'L', (elements_of($f, $k[1]))[0]) }, 'an element belongs to another key' ],
-	[ 'circle of elements', sub { my $f = shift; my $e = (elements_of($f, (keys_of($f))[0]))[3]; $f->at($f->link_offset($e, 2 * $f->{m} + 1), 'L', $e) }, 'a list has no end' ],
-	[ 'value', sub { my $f = shift; my ($k) = keys_of($f); $f->at($f->slot_offset($k) + 52 + 1, 'L', 77777) }, "scans for the key's value do not find the key" ],
-	[ 'value of other columns', sub { my $f = shift; $f->at($f->slot_offset((keys_of($f))[0]) + 4, 'S', 6) }, "a key's value is not one of the index's columns" ],
-	[ 'size', sub { my $f = shift; $f->at($f->slot_offset((keys_of($f))[0]) + 4, 'S', 9999) }, 'a key has 9999 bytes, but room for \d+' ],
-	[ 'way', sub { my $f = shift; $f->at(way_to($f, (keys_of($f))[0]), 'L', 0) }, "scans for the key's value do not find the key" ],
-	[ 'way to a node', sub { my $f = shift; $f->at(way_to($f, (keys_of($f))[0]), 'L', ($f->nodes($ELEMENT, $LIVE))[0]) }, 'expected a page of kind "key", not "element"' ],
-	[ 'circle', sub { my $f = shift; my ($k) = keys_of($f); word($f, $k, 20 + 4 * $_, $k) foreach 0 .. 7 }, 'a key leads to itself' ],
-	[ 'key of a node', sub { my $f = shift; my @k = keys_of($f); key_of($f, (elements_of($f, $k[0]))[1], $k[1]) }, "an element belongs to another key" ],
-	[ 'key that is none', sub { my $f = shift; my ($k) = keys_of($f); key_of($f, (elements_of($f, $k))[1], 0x7FFFFFFF) }, "an element belongs to another key" ],
-	[ 'link into another graph', sub { my $f = shift; my @k = keys_of($f); $f->at($f->link_offset((elements_of($f, $k[0]))[1], 0), 'L', (elements_of($f, $k[1]))[0]) }, "a link leads to .*: a node of another key's graph" ],
-	[ 'entry point of the meta page', sub { my $f = shift; $f->meta('entry', ($f->nodes($ELEMENT, $LIVE))[0]) }, 'a field that is not in use is not zero' ],
+	[ 'entry point of another graph', sub { my $f = shift; my @k = keys_of($f); word($f, $k[0], 0, word($f, $k[1], 0)) }, q{SLOT: The key's entry point is SLOT, which belongs to another key, at SLOT.} ],
+	[ 'entry point that is free', sub { my $f = shift; my ($k) = keys_of($f); word($f, $k, 0, ($f->nodes($ELEMENT, HnswPages::FREE))[0]) }, q{SLOT: The key's entry point is SLOT, which is free.} ],
+	[ 'no entry point', sub { my $f = shift; word($f, (keys_of($f))[0], 0, 0) }, 'SLOT: The node is live, but its graph has no entry point.' ],
+	[ 'newest element', sub { my $f = shift; word($f, (keys_of($f))[0], 12, 0) }, 'SLOT: The element is not in the list of its key at SLOT.' ],
+	[ 'older element', sub { my $f = shift; $f->at($f->link_offset((elements_of($f, (keys_of($f))[0]))[3], 2 * $f->{m} + 1), 'L', 0) }, 'SLOT: The element is not in the list of its key at SLOT.' ],
+	[ 'older element of another key', sub { my $f = shift; my @k = keys_of($f); $f->at($f->link_offset((elements_of($f, $k[0]))[3], 2 * $f->{m} + 1), 'L', (elements_of($f, $k[1]))[0]) }, 'BLOCK: The element in slot N belongs to the key at SLOT, but is in the list of the key at SLOT.' ],
+	[ 'circle of elements', sub { my $f = shift; my $e = (elements_of($f, (keys_of($f))[0]))[3]; $f->at($f->link_offset($e, 2 * $f->{m} + 1), 'L', $e) }, 'BLOCK: A chain of elements returns to slot N instead of ending.' ],
+	[ 'value', sub { my $f = shift; my ($k) = keys_of($f); $f->at($f->slot_offset($k) + 52 + 1, 'L', 77777) }, q{SLOT: A search for the key's value finds no key.} ],
+	[ 'value of another key', sub { my $f = shift; my @k = keys_of($f); word($f, $k[0], 52 + 1, word($f, $k[1], 52 + 1)) }, q{SLOT: A search for the key's value finds another key, at SLOT.} ],
+	[ 'value of other columns', sub { my $f = shift; $f->at($f->slot_offset((keys_of($f))[0]) + 4, 'S', 6) }, q{SLOT: The key's value of 6 bytes does not match the types of the key columns.} ],
+	[ 'size', sub { my $f = shift; $f->at($f->slot_offset((keys_of($f))[0]) + 4, 'S', 9999) }, 'SLOT: The key has 9999 bytes, but room for only N.' ],
+	[ 'way', sub { my $f = shift; $f->at(way_to($f, (keys_of($f))[0]), 'L', 0) }, q{SLOT: A search for the key's value finds no key.} ],
+	[ 'way to a node', sub { my $f = shift; $f->at(way_to($f, (keys_of($f))[0]), 'L', ($f->nodes($ELEMENT, $LIVE))[0]) }, 'BLOCK: The page is of kind "element", but must be of kind "key".' ],
+	[ 'circle', sub { my $f = shift; my ($k) = keys_of($f); word($f, $k, 20 + 4 * $_, $k) foreach 0 .. 7 }, 'SLOT: Child 0 of the key is the key itself.' ],
+	[ 'key of a node', sub { my $f = shift; my @k = keys_of($f); key_of($f, (elements_of($f, $k[0]))[1], $k[1]) }, 'BLOCK: The element in slot N belongs to the key at SLOT, but is in the list of the key at SLOT.' ],
+	[ 'key that is none', sub { my $f = shift; my ($k) = keys_of($f); key_of($f, (elements_of($f, $k))[1], 0x7FFFFFFF) }, 'BLOCK: The element in slot N belongs to the key at SLOT, but is in the list of the key at SLOT.' ],
+	[ 'link into another graph', sub { my $f = shift; my @k = keys_of($f); $f->at($f->link_offset((elements_of($f, $k[0]))[1], 0), 'L', (elements_of($f, $k[1]))[0]) }, 'SLOT: A link leads to SLOT, which belongs to another key, at SLOT.' ],
+	[ 'entry point of the meta page', sub { my $f = shift; $f->meta('entry', ($f->nodes($ELEMENT, $LIVE))[0]) }, 'block 0: Field "entry" is N, but must be 0 in an index with key columns.' ],
 );
 foreach my $case (@cases)
 {
 	my ($what, $corruption, $error) = @$case;
 	my $name = corrupted($corruption);
 	my ($status, $out, $errors) = $node->psql($name, "\\set VERBOSITY verbose\nSELECT hnsw_check('t_idx')");
-	like($errors, qr/XX002.*$error/, $what);
+	like($errors, HnswPages::error_pattern('t_idx', $error), $what);
 	$node->safe_psql('postgres', "DROP DATABASE $name");
 }
+
+# Two elements of different keys have the same vector, and exchange their rows.
+my $exchanged = corrupted(
+	sub {
+		my $f = shift;
+		my %by_code;
+		push @{ $by_code{ substr($f->{bytes}, $f->code_offset($_), $f->{code_size}) } }, $_ foreach $f->nodes($ELEMENT, $LIVE);
+		my ($equal) = grep { @$_ > 1 } values %by_code;
+		my @tids = map { $f->slot($_, 'tid') } @$equal;
+		$f->slot($equal->[$_], 'tid', $tids[ 1 - $_ ]) foreach 0, 1;
+	});
+like(($node->psql($exchanged, "\\set VERBOSITY verbose\nSELECT hnsw_check('t_idx', true)"))[2], HnswPages::error_pattern('t_idx', 'SLOT: The key differs from that of row ROW.'), 'rows of two keys exchanged');
 is($node->safe_psql('good', q{SELECT elements > 100 FROM hnsw_check('t_idx', true)}), 't', 'the original index has no corruption');
 
 # Changes that are not corruption: estimated numbers, and the traces of a crash

@@ -243,7 +243,7 @@ foreach my $what (sort keys %corruption)
 	$node->start;
 	$node->psql('postgres', q{SET statement_timeout = '20s'; SET enable_seqscan = off; SET ivfflat.probes = 10;
 		SELECT count(*) FROM (SELECT id FROM small ORDER BY v <-> test_vector(1, 48) LIMIT 10) s;}, stderr => \$err);
-	like($err, qr/index "small_idx" is corrupted at block \d+: /, $what);
+	like($err, qr/index "small_idx" is corrupted at block \d+\nDETAIL:  /, $what);
 	$node->stop;
 	$good->write;
 }

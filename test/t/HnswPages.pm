@@ -17,11 +17,11 @@ my %page_fields = (
 	vector_offset => [ BLOCK - TAIL + 16, 'S' ], used => [ BLOCK - TAIL + 18, 'S' ], nfree => [ BLOCK - TAIL + 20, 'S' ],
 	reserved => [ BLOCK - TAIL + 22, 'C' ], list => [ BLOCK - TAIL + 24, 'L' ], kind => [ BLOCK - 4, 'C' ], flags => [ BLOCK - 3, 'C' ], page_id => [ BLOCK - 2, 'S' ]);
 my %meta_fields = (
-	magic => [ 0, 'L' ], version => [ 4, 'L' ], m => [ 20, 'S' ], code_size => [ 28, 'L' ], vector_size => [ 32, 'L' ],
+	magic => [ 0, 'L' ], version => [ 4, 'L' ], m => [ 20, 'S' ], bits => [ 26, 'c' ], code_size => [ 28, 'L' ], vector_size => [ 32, 'L' ],
 	slot_size => [ 36, 'S' ], slot_start => [ 38, 'S' ], slots_per_page => [ 40, 'S' ], left_out => [ 42, 'S' ],
 	entry => [ 52, 'L' ], fill_page => [ 56, 'L' ], free_head => [ 72, 'L' ], free_tail => [ 88, 'L' ],
 	vector_block => [ 104, 'L' ], vector_end => [ 108, 'L' ], vector_offset => [ 112, 'L' ], layers => [ 116, 'L' ], tuples => [ 120, 'd' ],
-	reach => [ 128, 'f' ], map_root => [ 148, 'L' ], map_root_2 => [ 156, 'L' ], map_stride => [ 164, 'S' ], nlists => [ 172, 'L' ]);
+	reach => [ 128, 'f' ], map_root => [ 148, 'L' ], map_root_2 => [ 156, 'L' ], map_stride => [ 164, 'S' ], key_root => [ 168, 'L' ], nlists => [ 172, 'L' ]);
 my %slot_fields = (
 	tid => [ 0, 'a6' ], base => [ 0, 'L' ], base_rest => [ 4, 'S' ], owner => [ 0, 'L' ], count => [ 4, 'S' ], generation => [ 6, 'S' ],
 	state => [ 8, 'C' ], layer => [ 9, 'C' ], reserved => [ 10, 'S' ], next => [ 12, 'L' ]);
@@ -111,6 +111,25 @@ sub nodes
 		}
 	}
 	return @found;
+}
+
+# Returns a pattern for the error that an index is corrupted, with its detail and its hint.
+# `expected` is "PLACE: DETAIL", literally except for these words: BLOCK stands for any block, SLOT
+# for any block and slot, ROW for any TID, N for any number, and HEX for any hexadecimal number.
+sub error_pattern
+{
+	my ($index, $expected) = @_;
+	my %words = (
+		BLOCK => 'block \d+',
+		SLOT => 'block \d+, slot \d+',
+		ROW => '\(\d+,\d+\)',
+		N => '\d+',
+		HEX => '0x[0-9A-F]+');
+	my $message = $expected =~ /^(?:BLOCK|SLOT|block \d+): /
+		? 'is corrupted at ' . $expected =~ s/: /\nDETAIL:  /r
+		: $expected;
+	my $pattern = quotemeta($message) =~ s/\b(BLOCK|SLOT|ROW|N|HEX)\b/$words{$1}/gr;
+	return qr/ERROR:  XX002: index "$index" $pattern\nHINT:  REINDEX the index\./;
 }
 
 1;
