@@ -16,10 +16,10 @@
 #include "access/amapi.h"
 #include "access/genam.h"
 #include "am/counters.h"
-#include "quantize/quantizer.h"
 #include "node/node.h"
 #include "nodes/execnodes.h"
 #include "nodes/pathnodes.h"
+#include "quantize/quantizer.h"
 #include "scan/scan_settings.h"
 
 #define HNSWC_DEFAULT_M 16
@@ -67,6 +67,7 @@ typedef struct HnswOptions
 
 /* Returns true if the index is one of this library's access methods. */
 extern bool handler_owns_index(const IndexOptInfo *index);
+/* Like handler_owns_index(), for an index that is open. */
 extern bool handler_owns_relation(Relation index);
 /* Returns true if the index with this OID is ours. Locks the index for the time of the call. */
 extern bool handler_owns_oid(Oid index);
@@ -144,43 +145,60 @@ extern void options_choose(const HnswOptions *options, const struct ElementType 
  */
 extern void options_check_shape(Relation index, const IndexShape *shape);
 
-/* am_build.c: the callbacks ambuild and ambuildempty */
+/* am_build.c */
+
+/* ambuild: builds the index in its empty file, and logs it. May start parallel workers. */
 extern IndexBuildResult *hnswbuild(Relation heap, Relation index, IndexInfo *indexInfo);
+/* ambuildempty: writes an index without rows to the init fork of an unlogged index. */
 extern void hnswbuildempty(Relation index);
 
-/* am_insert.c: the callback aminsert */
+/* am_insert.c */
+
+/* aminsert: adds a row, unless its vector cannot be indexed. Always returns false. */
 extern bool hnswinsert(Relation index, Datum *values, bool *isnull, ItemPointer heap_tid,
 					   Relation heap, IndexUniqueCheck checkUnique, bool indexUnchanged,
 					   IndexInfo *indexInfo);
 
-/* am_vacuum.c: the callbacks ambulkdelete and amvacuumcleanup */
+/* am_vacuum.c */
+
+/* ambulkdelete: removes the rows for which `callback` returns true. Allocates `stats` if NULL. */
 extern IndexBulkDeleteResult *hnswbulkdelete(IndexVacuumInfo *info, IndexBulkDeleteResult *stats,
 											 IndexBulkDeleteCallback callback,
 											 void *callback_state);
+/* amvacuumcleanup: returns the statistics. Vacuums once if there was no bulk deletion. */
 extern IndexBulkDeleteResult *hnswvacuumcleanup(IndexVacuumInfo *info,
 												IndexBulkDeleteResult *stats);
+/* Like hnswvacuumcleanup(), and replaces the lists if they no longer fit the rows. */
 extern IndexBulkDeleteResult *ivfflatvacuumcleanup(IndexVacuumInfo *info,
 												   IndexBulkDeleteResult *stats);
 
-/* am_scan.c: the callbacks of scans */
+/* am_scan.c */
+
+/* ambeginscan of each access method: returns a scan descriptor, which needs hnswrescan(). */
 extern IndexScanDesc hnswbeginscan(Relation index, int nkeys, int norderbys);
 extern IndexScanDesc ivfflatbeginscan(Relation index, int nkeys, int norderbys);
+/* amrescan: starts or restarts a scan with these conditions and this query vector. */
 extern void hnswrescan(IndexScanDesc scan, ScanKey keys, int nkeys, ScanKey orderbys,
 					   int norderbys);
+/* amgettuple: sets the next row in the order of distance. Returns false after the last one. */
 extern bool hnswgettuple(IndexScanDesc scan, ScanDirection dir);
+/* amendscan: releases the scan's pins and memory. */
 extern void hnswendscan(IndexScanDesc scan);
 /*
  * Returns the summed counters of all scans made with a scan descriptor. False if the index is not
  * ours, or if it has not been scanned.
  */
 extern bool scan_counters(IndexScanDesc scan, ScanCounters *counters);
+
 /* planner/cost.c: the callback amcostestimate */
 extern void hnswcostestimate(PlannerInfo *root, IndexPath *path, double loop_count,
 							 Cost *indexStartupCost, Cost *indexTotalCost,
 							 Selectivity *indexSelectivity, double *indexCorrelation,
 							 double *indexPages);
 
-/* am_validate.c: the callback amvalidate */
+/* am_validate.c */
+
+/* amvalidate: returns true if the access methods can use the operator class. */
 extern bool hnswvalidate(Oid opclassoid);
 
 #endif /* HNSWC_AM_H */

@@ -11,10 +11,10 @@
 #include "postgres.h"
 
 #include "am/am.h"
+#include "cacheline.h"
 #include "column/element.h"
 #include "column/included_columns.h"
 #include "column/key_columns.h"
-#include "cacheline.h"
 #include "miscadmin.h"
 #include "seed.h"
 #include "storage/sinval.h"

@@ -58,7 +58,7 @@ hnswvacuumcleanup(IndexVacuumInfo *info, IndexBulkDeleteResult *stats)
 	return stats;
 }
 
-/* Cleans up as for a graph, and then makes new lists if the present ones no longer fit the rows. */
+/* Cleans up as for a graph, and then makes new lists if the current ones no longer fit the rows. */
 IndexBulkDeleteResult *
 ivfflatvacuumcleanup(IndexVacuumInfo *info, IndexBulkDeleteResult *stats)
 {

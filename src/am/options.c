@@ -12,10 +12,10 @@
 #include "access/reloptions.h"
 #include "am/am.h"
 #include "catalog/pg_type.h"
-#include "quantize/metric.h"
 #include "column/catalog.h"
-#include "commands/defrem.h"
 #include "column/included_columns.h"
+#include "commands/defrem.h"
+#include "quantize/metric.h"
 #include "utils/lsyscache.h"
 #include "utils/memutils.h"
 
@@ -116,8 +116,8 @@ add_search_options(void)
 					   "Memory of a scan, as a multiple of work_mem", OPTION_NOT_GIVEN, 1.0,
 					   HNSWC_MAX_SCAN_MEM_MULTIPLIER, lock);
 	add_real_reloption(hnsw_relopt_kind, "recall",
-					   "Share of the nearest rows that searches should find", OPTION_NOT_GIVEN, 0.0,
-					   HNSWC_MAX_RECALL, lock);
+					   "Fraction of the nearest rows that searches should find", OPTION_NOT_GIVEN,
+					   0.0, HNSWC_MAX_RECALL, lock);
 	add_string_reloption(
 		hnsw_relopt_kind, "calibration",
 		"The recall that hnsw_calibrate() has measured for some values of ef_search", NULL,
@@ -257,16 +257,19 @@ code_fits(const IndexShape *shape, int bits, int m)
 														shape->nkeys > 0, shape->included_size);
 }
 
-/* Returns the largest number of bits, up to `most`, with which nodes fit a page; 0 if none does. */
+/*
+ * Returns the largest number of bits, up to `max_bits`, with which nodes fit on a page; 0 if none
+ * does.
+ */
 static int
-widest_bits(const IndexShape *shape, int most, int m)
+widest_bits(const IndexShape *shape, int max_bits, int m)
 {
 	/* the last entry only ends the array */
 	for (int i = lengthof(bits_options) - 2; i >= 0; i--)
 	{
 		int bits = bits_options[i].symbol_val;
 
-		if (bits <= most && code_fits(shape, bits, m))
+		if (bits <= max_bits && code_fits(shape, bits, m))
 			return bits;
 	}
 	return 0;

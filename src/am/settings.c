@@ -153,7 +153,7 @@ settings_init(void)
 							 &session.scan_mem_multiplier, 1.0, 1.0, HNSWC_MAX_SCAN_MEM_MULTIPLIER,
 							 PGC_USERSET, GUC_EXPLAIN, NULL, NULL, NULL);
 	DefineCustomRealVariable(
-		"hnsw.recall", "Sets the share of the nearest rows that searches should find.",
+		"hnsw.recall", "Sets the fraction of the nearest rows that searches should find.",
 		"It raises hnsw.ef_search to the value that hnsw_calibrate() has measured for the index. "
 		"Zero turns that off.",
 		&session_recall, 0, 0, HNSWC_MAX_RECALL, PGC_USERSET, GUC_EXPLAIN, NULL, NULL, NULL);

@@ -30,8 +30,8 @@
 
 #include "postgres.h"
 
-#include "index/centroids.h"
 #include "graph/graph.h"
+#include "index/centroids.h"
 #include "node/node.h"
 #include "port/atomics.h"
 #include "storage/lwlock.h"
@@ -175,6 +175,7 @@ extern Slot *arena_take_slot(Arena *arena, PageKind kind, NodeId *node);
 /* Sets the arena's GraphStore. `quantizer` makes the codes that the build compares. */
 extern void arena_store_init(Arena *arena, IndexState *state, const Quantizer *quantizer);
 
+/* Returns the address of a chunk in this process, and attaches the chunk if necessary. */
 static inline char *
 arena_chunk(Arena *arena, uint32 chunk)
 {
@@ -184,6 +185,7 @@ arena_chunk(Arena *arena, uint32 chunk)
 	return likely(address != NULL) ? address : arena_attach_chunk(arena, chunk);
 }
 
+/* Returns a page by its number in the arena, which is not its block number. */
 static inline Page
 arena_page(Arena *arena, uint32 number)
 {

@@ -1,17 +1,15 @@
 /*
  * arena_store.c: the GraphStore of a build, whose nodes are in the arena.
  *
- * A batch of nodes is prefetched and measured in one call. Nothing is removed during a build, so
- * generations are not compared. Readers of neighbor lists take no lock. To change a list, a
- * process takes the node's spinlock, compares the list with the expected one, and stores the new
+ * One call prefetches a batch of nodes and estimates their distances. Nothing is removed during a
+ * build, so generations are not compared. Readers of neighbor lists take no lock. To change a list,
+ * a process takes the node's spinlock, compares the list with the expected one, and stores the new
  * one word by word.
  */
 #include "postgres.h"
 
 #include "build/arena.h"
 #include "cacheline.h"
-#include "miscadmin.h"
-#include "utils/memutils.h"
 
 #define NO_GENERATION 1
 

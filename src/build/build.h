@@ -17,7 +17,7 @@
 #include "storage/dsm.h"
 #include "storage/shm_toc.h"
 
-/* Phases of a build, in order; but a parallel build measures while its workers log. */
+/* Phases of a build, in order; but in a parallel build, the last two overlap. */
 typedef enum BuildPhase
 {
 	PHASE_TRAIN = 1, /* PostgreSQL's PROGRESS_CREATEIDX_SUBPHASE_INITIALIZE */

@@ -19,16 +19,16 @@
 #include "access/htup_details.h"
 #include "access/tableam.h"
 #include "build/build.h"
-#include "quantize/metric.h"
 #include "cacheline.h"
 #include "miscadmin.h"
+#include "quantize/metric.h"
 #include "seed.h"
 #include "utils/sampling.h"
 
 #define SAMPLE_ROWS 2000
 #define MIN_SAMPLE_ROWS 16
-/* The sample may take 1 / SAMPLE_MEMORY_SHARE of maintenance_work_mem. */
-#define SAMPLE_MEMORY_SHARE 4
+/* The sample may take 1 / SAMPLE_MEMORY_DIVISOR of maintenance_work_mem. */
+#define SAMPLE_MEMORY_DIVISOR 4
 /*
  * Minimum number of rows that may be taken from one block. It is small because neighboring rows
  * may be similar.
@@ -53,21 +53,21 @@
 #define PLACE_ROUNDS 3
 /*
  * Sample for the lists of ivfflat: rows per list, and minimum for all lists, as in pgvector; rounds
- * of k-means. The sample may take maintenance_work_mem / LISTS_MEMORY_SHARE, since the build needs
- * little other memory.
+ * of k-means. The sample may take maintenance_work_mem / LISTS_MEMORY_DIVISOR, since the build
+ * needs little other memory.
  */
 #define LIST_SAMPLE_ROWS 50
-#define LEAST_LISTS_SAMPLE 10000
-#define LISTS_MEMORY_SHARE 1.25
+#define MIN_LISTS_SAMPLE 10000
+#define LISTS_MEMORY_DIVISOR 1.25
 /* Fraction of the estimated number of rows that a build relies on. */
 #define SURE_ROWS 0.99
 /* The row map has room for the greatest offset in the sample plus 1 / SPARE_OFFSETS of it. */
 #define SPARE_OFFSETS 8
 /*
- * Vector pages that are being filled may take 1 / BUFFERS_SHARE of shared buffers, because vectors
- * are written row by row.
+ * Vector pages that are being filled may take 1 / BUFFERS_DIVISOR of shared buffers, because
+ * vectors are written row by row.
  */
-#define BUFFERS_SHARE 4
+#define BUFFERS_DIVISOR 4
 
 struct BuildSample
 {
@@ -81,7 +81,7 @@ struct BuildSample
 	/* Number of rows without outliers, which come first. Set when all rows have been read. */
 	uint32 nordinary;
 	uint32 size;             /* rows for which `vectors` has room */
-	uint32 most;             /* maximum number of rows */
+	uint32 max_rows;         /* maximum number of rows */
 	double seen;             /* rows to be indexed in all blocks read so far */
 	OffsetNumber max_offset; /* greatest offset of these rows */
 	BlockNumber heap_blocks;
@@ -116,15 +116,15 @@ sample_row(Relation index, ItemPointer tid, Datum *values, bool *isnull, bool al
 	MemoryContextReset(sample->row_cxt);
 }
 
-/* Chooses up to `most` random blocks, in random order. */
+/* Chooses up to max_blocks random blocks, in random order. */
 static void
-choose_blocks(BuildSample *sample, uint32 most)
+choose_blocks(BuildSample *sample, uint32 max_blocks)
 {
 	BlockSamplerData sampler;
 	pg_prng_state random = seed_generator(0);
 
-	BlockSampler_Init(&sampler, sample->heap_blocks, most, pg_prng_uint32(&random));
-	sample->blocks = palloc(most * sizeof(BlockNumber));
+	BlockSampler_Init(&sampler, sample->heap_blocks, max_blocks, pg_prng_uint32(&random));
+	sample->blocks = palloc(max_blocks * sizeof(BlockNumber));
 	while (BlockSampler_HasMore(&sampler))
 	{
 		uint32 place = (uint32) pg_prng_uint64_range(&random, 0, sample->nblocks);
@@ -142,7 +142,7 @@ choose_blocks(BuildSample *sample, uint32 most)
 static void
 sample_extend(BuildSample *sample, Relation heap, Relation index, IndexInfo *info, uint32 wanted)
 {
-	wanted = Min(wanted, sample->most);
+	wanted = Min(wanted, sample->max_rows);
 	if (wanted > sample->size)
 	{
 		sample->vectors =
@@ -202,9 +202,9 @@ expected_offsets(const BuildSample *sample, Relation heap, Relation index)
 int
 build_map_stride(const BuildSample *sample, Relation heap, Relation index)
 {
-	int most = sample->max_offset > 0 ? sample->max_offset : expected_offsets(sample, heap, index);
+	int limit = sample->max_offset > 0 ? sample->max_offset : expected_offsets(sample, heap, index);
 
-	return Min(most + Max(most / SPARE_OFFSETS, 1), MaxHeapTuplesPerPage);
+	return Min(limit + Max(limit / SPARE_OFFSETS, 1), MaxHeapTuplesPerPage);
 }
 
 /* Returns the estimated number of rows to be indexed. */
@@ -222,21 +222,21 @@ count_clusters(const BuildSample *sample, const PageLayout *layout)
 	/* rows that do not fit into memory are not placed by cluster */
 	double in_memory = (double) maintenance_work_mem * 1024 / BLCKSZ;
 	double run = (double) layout->slots_per_page * layout->vector_size / PAGE_STREAM_SIZE + 1;
-	double most = Min(NBuffers / BUFFERS_SHARE / run, MAX_CLUSTERS);
+	double limit = Min(NBuffers / BUFFERS_DIVISOR / run, MAX_CLUSTERS);
 
 	/* a page with one slot has no place for a neighbor */
 	if (layout->slots_per_page < 2)
 		return 1;
-	return (uint32) Min(Min(pages, in_memory) / CLUSTER_PAGES, most);
+	return (uint32) Min(Min(pages, in_memory) / CLUSTER_PAGES, limit);
 }
 
 uint32
 lists_sample_size(const CodeSpec *spec, uint32 nlists, double memory)
 {
-	double most = memory / LISTS_MEMORY_SHARE / (spec->dims * sizeof(float));
+	double limit = memory / LISTS_MEMORY_DIVISOR / (spec->dims * sizeof(float));
 
-	return (uint32) Min(Max(nlists * LIST_SAMPLE_ROWS, LEAST_LISTS_SAMPLE),
-						Max(most, MIN_SAMPLE_ROWS));
+	return (uint32) Min(Max(nlists * LIST_SAMPLE_ROWS, MIN_LISTS_SAMPLE),
+						Max(limit, MIN_SAMPLE_ROWS));
 }
 
 double
@@ -244,7 +244,7 @@ build_sample_bytes(const IndexShape *shape, double rows)
 {
 	Assert(shape->nlists > 0);
 	return Min(rows, lists_sample_size(&shape->spec, shape->nlists, INFINITY)) * shape->spec.dims *
-		   sizeof(float) * LISTS_MEMORY_SHARE;
+		   sizeof(float) * LISTS_MEMORY_DIVISOR;
 }
 
 BuildSample *
@@ -262,11 +262,12 @@ build_sample(Relation heap, Relation index, IndexInfo *info, const IndexShape *s
 	sample->type = element_type(index, shape->spec.dims);
 	sample->dims = shape->spec.dims;
 	sample->is_of_nothing = heap == NULL;
-	sample->most = shape->nlists > 0
-					   ? lists_sample_size(&shape->spec, shape->nlists, memory)
-					   : (uint32) Min(Max(memory / SAMPLE_MEMORY_SHARE / row_size, MIN_SAMPLE_ROWS),
-									  MAX_CLUSTERS * CLUSTER_SAMPLE_ROWS);
-	sample->size = Min(SAMPLE_ROWS, sample->most);
+	sample->max_rows =
+		shape->nlists > 0
+			? lists_sample_size(&shape->spec, shape->nlists, memory)
+			: (uint32) Min(Max(memory / SAMPLE_MEMORY_DIVISOR / row_size, MIN_SAMPLE_ROWS),
+						   MAX_CLUSTERS * CLUSTER_SAMPLE_ROWS);
+	sample->size = Min(SAMPLE_ROWS, sample->max_rows);
 	sample->vectors = MemoryContextAllocHuge(cxt, sample->size * row_size);
 	if (heap != NULL)
 	{
@@ -274,11 +275,11 @@ build_sample(Relation heap, Relation index, IndexInfo *info, const IndexShape *s
 
 		shape_layout(shape, &layout);
 		sample->heap_blocks = RelationGetNumberOfBlocks(heap);
-		choose_blocks(sample, sample->most);
+		choose_blocks(sample, sample->max_rows);
 		sample->block_rows = Max(BLOCK_ROWS, 4 * sample->size / Max(sample->heap_blocks, 1));
 		sample_extend(sample, heap, index, info, sample->size);
 		sample_extend(sample, heap, index, info,
-					  shape->nlists > 0 ? sample->most
+					  shape->nlists > 0 ? sample->max_rows
 										: count_clusters(sample, &layout) * CLUSTER_SAMPLE_ROWS);
 	}
 	sample->nordinary = sample->n;
@@ -306,7 +307,7 @@ report_few_lists(const BuildSample *sample, const IndexShape *shape, uint32 nlis
 {
 	double bytes = build_sample_bytes(shape, sample_table_rows(sample));
 
-	if (sample->n == sample->most && sample->n / MIN_SAMPLE_PER_CLUSTER < shape->nlists)
+	if (sample->n == sample->max_rows && sample->n / MIN_SAMPLE_PER_CLUSTER < shape->nlists)
 		ereport(NOTICE,
 				(errmsg("ivfflat index created with little memory"),
 				 errdetail("The index has %u of %u lists.", nlists, shape->nlists),

@@ -8,8 +8,8 @@
  */
 #include "postgres.h"
 
-#include "check/check.h"
 #include "cacheline.h"
+#include "check/check.h"
 
 void
 check_codes_begin(HnswCheck *check)

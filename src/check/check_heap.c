@@ -23,8 +23,8 @@
 #include "catalog/index.h"
 #include "check/check.h"
 #include "column/element.h"
-#include "miscadmin.h"
 #include "column/included_columns.h"
+#include "miscadmin.h"
 #include "nodes/execnodes.h"
 #include "utils/memutils.h"
 

@@ -13,8 +13,8 @@
 #include "postgres.h"
 
 #include "check/check.h"
-#include "miscadmin.h"
 #include "column/key_columns.h"
+#include "miscadmin.h"
 #include "utils/memutils.h"
 
 /* Checks that scans for a key's value find the key.  A key without elements need not be found. */

@@ -13,12 +13,12 @@
 
 #include "access/amapi.h"
 #include "access/genam.h"
-#include "quantize/metric.h"
 #include "column/element.h"
 #include "commands/defrem.h"
 #include "distance/distance.h"
 #include "fmgr.h"
 #include "nodes/makefuncs.h"
+#include "quantize/metric.h"
 #include "type/halfvec.h"
 #include "type/int8vec.h"
 #include "type/sparsevec.h"
@@ -204,7 +204,7 @@ extern Datum multi_encode(PG_FUNCTION_ARGS);
  * computes the distance.
  */
 #define SPARSE_CLASS(name, code_metric, sketch_metric, of, distance_name, ...) \
-	static double sparsevec_##name##_measure(const ElementType *type, const struct varlena *a, \
+	static double sparsevec_##name##_distance_of(const ElementType *type, const struct varlena *a, \
 											 const struct varlena *b) \
 	{ \
 		int dims = sparsevec_dims(type, a); \
@@ -218,14 +218,14 @@ extern Datum multi_encode(PG_FUNCTION_ARGS);
 		.id = ELEMENT_SPARSEVEC, .metric = (code_metric), .type_name = "sparsevec", \
 		.dims_name = "dimensions", .max_dims = SPARSE_SKETCH_DIMS, \
 		.is_squared = (code_metric) == METRIC_L2, .in_table = true, .dims = sparsevec_dims, \
-		.elements = sparsevec_floats, .distance = sparsevec_##name##_measure}; \
+		.elements = sparsevec_floats, .distance = sparsevec_##name##_distance_of}; \
 	ELEMENT_SUPPORT(hnsw_sparsevec_##name##_support, distance_name, .id = ELEMENT_SPARSEVEC, \
 					.metric = (sketch_metric), .type_name = "sparsevec", \
 					.dims_name = "dimensions", .max_dims = SPARSEVEC_MAX_DIM, \
 					.is_squared = (code_metric) == METRIC_L2, .in_table = true, \
 					.sketch_dims = SPARSE_SKETCH_DIMS, .plain = &sparsevec_plain_##name, \
 					.dims = sparsevec_dims, .elements = sparsevec_sketch, \
-					.distance = sparsevec_##name##_measure, __VA_ARGS__)
+					.distance = sparsevec_##name##_distance_of, __VA_ARGS__)
 
 #define BIT_CLASS(name, code_metric) \
 	ELEMENT_SUPPORT(hnsw_bit_##name##_support, name##_distance, .id = ELEMENT_BIT, \
@@ -410,8 +410,8 @@ element_read(const ElementType *type, int dims, Datum value, float *vector)
 	struct varlena *detoasted = PG_DETOAST_DATUM(value);
 	int other = type->dims(type, detoasted);
 	const float *elements;
-	float least;
-	float greatest;
+	float min;
+	float max;
 	bool indexed;
 
 	if (type->sketch_dims > 0)
@@ -421,8 +421,8 @@ element_read(const ElementType *type, int dims, Datum value, float *vector)
 	elements = type->elements(detoasted, vector);
 	if (elements != vector)
 		memcpy(vector, elements, dims * sizeof(float));
-	distance->range(vector, dims, &least, &greatest);
-	if (unlikely(!(least >= -FLT_MAX && greatest <= FLT_MAX)))
+	distance->range(vector, dims, &min, &max);
+	if (unlikely(!(min >= -FLT_MAX && max <= FLT_MAX)))
 		value_not_finite(type->type_name);
 	indexed = !code_metric(type->metric)->is_angular || !is_zero(type, detoasted, vector, dims);
 	if ((Pointer) detoasted != DatumGetPointer(value))

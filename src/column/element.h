@@ -11,10 +11,10 @@
 #include "postgres.h"
 
 #include "access/genam.h"
-#include "quantize/quantizer.h"
 #include "compat.h"
 #include "fmgr.h"
 #include "nodes/primnodes.h"
+#include "quantize/quantizer.h"
 #include "utils/rel.h"
 
 /* Support functions of an operator class. */

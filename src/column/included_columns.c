@@ -6,8 +6,8 @@
 
 #include "access/tupmacs.h"
 #include "catalog/pg_type.h"
-#include "common/hashfn.h"
 #include "column/included_columns.h"
+#include "common/hashfn.h"
 #include "utils/builtins.h"
 #include "utils/lsyscache.h"
 #include "utils/typcache.h"
@@ -44,7 +44,7 @@ raise_unhashable(const FormData_pg_attribute *attribute)
 						? errdetail("Columns may be added to a composite type later.")
 						: errdetail("A type without a fixed length of at most %d bytes needs a "
 									"hash function, and this one has none.",
-									INCLUDED_MOST_VALUES),
+									INCLUDED_MAX_VALUES),
 					errhint("Leave the column out, or index an expression of another type.")));
 }
 
@@ -62,7 +62,7 @@ open_column(Relation index, int i, IncludedColumns *columns)
 	column->collation = attribute->attcollation;
 	column->length = attribute->attlen;
 	column->byval = attribute->attbyval;
-	column->hashed = column->length < 0 || column->length > INCLUDED_MOST_VALUES;
+	column->hashed = column->length < 0 || column->length > INCLUDED_MAX_VALUES;
 	column->offset = (uint16) columns->size;
 	column->size = column->hashed ? sizeof(uint32) : column->length;
 	columns->size += column->size;
@@ -101,16 +101,15 @@ included_columns_open(Relation index, int vector)
 	columns->size = flags;
 	for (int i = 0; i < columns->n; i++)
 		open_column(index, columns->first + i, columns);
-	if (columns->size - flags > INCLUDED_MOST_VALUES)
-		ereport(
-			ERROR,
-			(errcode(ERRCODE_PROGRAM_LIMIT_EXCEEDED),
-			 errmsg("columns after the vector of hnsw index \"%s\" take %d bytes, more than %d",
-					RelationGetRelationName(index), columns->size - flags, INCLUDED_MOST_VALUES),
-			 errdetail("Each node of the index keeps their values."),
-			 errhint("Leave out columns that queries filter by rarely, or use narrower types. "
-					 "Columns of variable length take 4 bytes.")));
-	Assert(columns->size <= INCLUDED_MOST_SIZE);
+	if (columns->size - flags > INCLUDED_MAX_VALUES)
+		ereport(ERROR,
+				(errcode(ERRCODE_PROGRAM_LIMIT_EXCEEDED),
+				 errmsg("columns after the vector of hnsw index \"%s\" take %d bytes, more than %d",
+						RelationGetRelationName(index), columns->size - flags, INCLUDED_MAX_VALUES),
+				 errdetail("Each node of the index keeps their values."),
+				 errhint("Leave out columns that queries filter by rarely, or use narrower types. "
+						 "Columns of variable length take 4 bytes.")));
+	Assert(columns->size <= INCLUDED_MAX_SIZE);
 	return columns;
 }
 

@@ -21,7 +21,7 @@
 #include "utils/rel.h"
 
 /* Maximum size of the values of all columns, in bytes, without the null flags. */
-#define INCLUDED_MOST_VALUES 32
+#define INCLUDED_MAX_VALUES 32
 
 /* A column after the vector. */
 typedef struct IncludedColumn
@@ -48,7 +48,7 @@ typedef struct IncludedColumns
 	 */
 	uint32 types;
 	IncludedColumn columns[INDEX_MAX_KEYS];
-	char written[INCLUDED_MOST_SIZE]; /* result of included_columns_write() */
+	char written[INCLUDED_MAX_SIZE]; /* result of included_columns_write() */
 } IncludedColumns;
 
 /*

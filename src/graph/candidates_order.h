@@ -5,8 +5,8 @@
  * mispredicted branches. Here each candidate is compared with all others, four at a time: its
  * position is the number of candidates that come before it.
  */
-#ifndef HNSWC_ORDER_H
-#define HNSWC_ORDER_H
+#ifndef HNSWC_CANDIDATES_ORDER_H
+#define HNSWC_CANDIDATES_ORDER_H
 
 #include "postgres.h"
 
@@ -15,15 +15,16 @@
 #include "graph/graph.h"
 
 /* Maximum number of candidates. For more, an ordinary sort is faster. */
-#define ORDER_MOST 256
+#define ORDER_MAX_CANDIDATES 256
 
 /* SIMD vectors that GCC and Clang support on every architecture. */
 typedef float FourFloats __attribute__((vector_size(16)));
 typedef int32 FourInts __attribute__((vector_size(16)));
 
-StaticAssertDecl(ORDER_MOST % 4 == 0 && ORDER_MOST >= GRAPH_MAX_LINKS,
+StaticAssertDecl(ORDER_MAX_CANDIDATES % 4 == 0 && ORDER_MAX_CANDIDATES >= GRAPH_MAX_LINKS,
 				 "the last four are filled up; a batch has an order");
 
+/* Loads four floats, which need not be aligned. */
 static inline FourFloats
 four_floats(const float *from)
 {
@@ -34,18 +35,18 @@ four_floats(const float *from)
 }
 
 /*
- * Sets order[i] to the index of the i-th nearest of n candidates, n <= ORDER_MOST. Equal distances
- * keep their order.
+ * Sets order[i] to the index of the i-th nearest of n candidates, n <= ORDER_MAX_CANDIDATES. Equal
+ * distances keep their order.
  */
 static inline void
 candidates_order(const Candidate *candidates, int n, int *order)
 {
 	const FourInts lanes = {0, 1, 2, 3};
-	float dist[ORDER_MOST];
-	FourInts place[ORDER_MOST / 4]; /* minus the number of candidates that come before */
+	float dist[ORDER_MAX_CANDIDATES];
+	FourInts place[ORDER_MAX_CANDIDATES / 4]; /* minus the number of candidates that come before */
 	int nfours = (n + 3) / 4;
 
-	Assert(n <= ORDER_MOST);
+	Assert(n <= ORDER_MAX_CANDIDATES);
 	/* a NaN compares false with everything and would have no position */
 	for (int i = 0; i < n; i++)
 		dist[i] = candidates[i].dist < INFINITY ? candidates[i].dist : INFINITY;
@@ -68,4 +69,4 @@ candidates_order(const Candidate *candidates, int n, int *order)
 		order[-place[i / 4][i % 4]] = i;
 }
 
-#endif /* HNSWC_ORDER_H */
+#endif /* HNSWC_CANDIDATES_ORDER_H */

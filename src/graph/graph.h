@@ -21,8 +21,8 @@
 
 #include "postgres.h"
 
-#include "quantize/metric.h"
 #include "graph/visited.h"
+#include "quantize/metric.h"
 
 /*
  * Address of a node, which only its store can interpret. It is 4 aligned bytes, so that it is read
@@ -50,7 +50,7 @@ typedef struct Candidate
 	float dist;  /* estimated distance to the query */
 	float bound; /* the true distance is rarely below dist - bound; a search sets 0 */
 	NodeId node;
-	/* of the slot when it was measured; if it has changed, the slot was reused */
+	/* of the slot when it was visited; if it has changed, the slot was reused */
 	uint16 generation;
 	uint16 flags;
 } Candidate;
@@ -90,14 +90,14 @@ typedef struct GraphStore GraphStore;
 typedef struct GraphQuery
 {
 	const CodeQuery *by_code;
-	/* measures vectors where codes cannot tell nodes apart; NULL if the store has no vectors */
+	/* for exact distances, if codes cannot tell nodes apart; NULL if the store has no vectors */
 	const CodeQuery *by_vector;
 } GraphQuery;
 
 /* An element that is being inserted, or that gets a node on another layer. */
 typedef struct GraphElement
 {
-	const void *code;   /* made by the store's quantizer; searches measure it */
+	const void *code;   /* made by the store's quantizer; searches estimate distances from it */
 	const void *vector; /* made by its vector_quantizer, if it has one */
 	const struct NewElement
 		*stored; /* the values that the store keeps; the graph does not use them */
@@ -111,7 +111,7 @@ typedef struct GraphElement
  */
 struct GraphStore
 {
-	const Quantizer *quantizer; /* makes the codes that searches measure */
+	const Quantizer *quantizer; /* makes the codes of the nodes */
 	/*
 	 * Makes the elements' vectors, if the codes of `quantizer` are not exact; NULL: vectors cannot
 	 * be read.
@@ -121,8 +121,8 @@ struct GraphStore
 	const MetricProperties *metric; /* its last fields control the selection of neighbors */
 
 	/*
-	 * Measures nodes. Writes one candidate for each node that is still on the layer, and returns
-	 * their number.
+	 * Computes the distances of nodes. Writes one candidate for each node that is still on the
+	 * layer, and returns their number.
 	 */
 	int (*visit)(GraphStore *store, const CodeQuery *query, int layer, const NodeId *nodes, int n,
 				 Candidate *out);
@@ -230,10 +230,10 @@ typedef struct GraphSearch
 	int ndiscarded;
 	int discarded_size;
 	int nearlier;   /* the first of `discarded`, found in other graphs: graph_search_set_aside() */
-	int64 nvisited; /* nodes measured since the GraphSearch was created */
+	int64 nvisited; /* nodes visited since the GraphSearch was created */
 	/*
-	 * Nodes are measured by their vectors, because their codes do not distinguish the nearest ones.
-	 * Once set on a layer, it stays set for the layers below.
+	 * Distances are computed from the vectors, because the codes do not distinguish the nearest
+	 * ones. Once set on a layer, it stays set for the layers below.
 	 */
 	bool by_vectors;
 	bool limited;        /* stopped by visit_limit */
@@ -255,7 +255,7 @@ typedef struct GraphSearch
  * Maximum size of a pool that is bounded by distance, as a multiple of the ef that the bound was
  * computed for.
  */
-#define GRAPH_REACH_MOST 3
+#define GRAPH_REACH_MAX_FACTOR 3
 #define GRAPH_REACH_OCTAVES 3
 
 /*
@@ -281,7 +281,7 @@ extern GraphSearch *graph_search_create(GraphStore *store, bool keep);
  * the search. Returns false, with an empty pool, if the graph has no such layer.
  *
  * With a bound that is not NULL and whose rank is not 0, the pool holds the nodes within the bound,
- * at most GRAPH_REACH_MOST * ef live ones; `ef` is the value that the bound was computed for.
+ * at most GRAPH_REACH_MAX_FACTOR * ef live ones; `ef` is the value that the bound was computed for.
  */
 extern bool graph_search(GraphSearch *search, const GraphQuery *query, int layer, int ef,
 						 const GraphBound *bound);
@@ -303,7 +303,7 @@ extern int graph_search_runners_up(GraphSearch *search, int n);
  */
 extern void graph_search_set_aside(GraphSearch *search);
 extern void graph_search_unite(GraphSearch *search);
-/* Measures n nodes of the search's layer and adds the live ones to its pool, however far. */
+/* Visits n nodes of the search's layer and adds the live ones to its pool, at any distance. */
 extern void graph_search_add(GraphSearch *search, NodeId *nodes, int n);
 
 /* reach.c */
@@ -357,9 +357,9 @@ extern GraphSelect *graph_select_create(GraphStore *store, int max_candidates);
  * elements would link only to each other. With metric->fill, rejected candidates then fill up the
  * list, nearest first.
  *
- * `query` is the base. by_vectors says that the candidates were measured by their vectors. If
- * they were not, and codes do not distinguish the nearest ones, the candidates are measured by
- * vectors and sorted again, in place.
+ * `query` is the base. by_vectors says that the candidates' distances are from their vectors. If
+ * they are not, and codes do not distinguish the nearest ones, the candidates are re-ranked by
+ * their vectors, in place.
  */
 extern int graph_select(GraphSelect *select, int layer, Candidate *candidates, int n,
 						const GraphQuery *query, bool by_vectors, NodeId *chosen);

@@ -109,7 +109,7 @@ insert_is_covered(const GraphSearch *search, int rank, float factor)
 
 /*
  * Looks for an element equal to the new one among those that the search has found, and adds the new
- * one to it as a duplicate. Returns false if none is equal. Equal codes have equal estimates, so
+ * row to it as a duplicate. Returns false if none is equal. Equal codes have equal estimates, so
  * only candidates are compared whose distance is that of the new element's own code.
  */
 static bool

@@ -3,8 +3,8 @@
  */
 #include "postgres.h"
 
-#include "graph/graph.h"
 #include "cacheline.h"
+#include "graph/graph.h"
 
 GraphProbe *
 graph_probe_create(GraphStore *store, int dims)

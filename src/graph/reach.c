@@ -26,14 +26,14 @@
  * inserts.
  */
 #define ELEMENTS_PER_SAMPLE 400
-#define LEAST_SAMPLES 64
-#define MOST_SAMPLES 512
+#define MIN_SAMPLES 64
+#define MAX_SAMPLES 512
 /* Maximum number of random elements per sample, since some may give none. */
 #define TRIES 2
 #define REACH_RANK 10
 #define WIDEST_EF (REACH_RANK << GRAPH_REACH_OCTAVES)
 /* Number of distances stored per sample: the element's nearest neighbors, without itself. */
-#define SAMPLE_SIZE (GRAPH_REACH_MOST * WIDEST_EF)
+#define SAMPLE_SIZE (GRAPH_REACH_MAX_FACTOR * WIDEST_EF)
 /*
  * Maximum increase of log2(reach) per octave. Distances that grow faster are caused by duplicates.
  */
@@ -53,7 +53,7 @@ typedef struct ReachSample
 } ReachSample;
 
 /* State of a measurement. */
-typedef struct ReachMeasure
+typedef struct ReachMeasurement
 {
 	GraphStore *store;
 	int dims;
@@ -61,14 +61,14 @@ typedef struct ReachMeasure
 	GraphProbe *probe;
 	ReachSample *samples;
 	int nsamples;
-} ReachMeasure;
+} ReachMeasurement;
 
 /*
  * Adds a sample: the distances from a random element to its nearest neighbors. Adds none if no
  * element is found, or if the search finds too few nodes.
  */
 static void
-take_sample(ReachMeasure *measure)
+take_sample(ReachMeasurement *measure)
 {
 	GraphSearch *search = measure->search;
 	ReachSample *sample = &measure->samples[measure->nsamples];
@@ -95,19 +95,19 @@ take_sample(ReachMeasure *measure)
  * Returns 0 if they differ in length, or are so long that their estimates are compressed.
  */
 static float
-shift_samples(ReachMeasure *measure)
+shift_samples(ReachMeasurement *measure)
 {
-	float least = INFINITY;
-	float greatest = 0;
+	float min = INFINITY;
+	float max = 0;
 	float norm;
 
 	for (int s = 0; s < measure->nsamples; s++)
 	{
-		least = Min(least, measure->samples[s].norm);
-		greatest = Max(greatest, measure->samples[s].norm);
+		min = Min(min, measure->samples[s].norm);
+		max = Max(max, measure->samples[s].norm);
 	}
-	norm = (least + greatest) / 2;
-	if (!(greatest - least <= NORM_SPREAD * norm && code_can_estimate((double) norm * norm)))
+	norm = (min + max) / 2;
+	if (!(max - min <= NORM_SPREAD * norm && code_can_estimate((double) norm * norm)))
 		return 0;
 	for (int s = 0; s < measure->nsamples; s++)
 		for (int i = 0; i < measure->samples[s].n; i++)
@@ -116,31 +116,31 @@ shift_samples(ReachMeasure *measure)
 }
 
 /*
- * Returns the number of nodes, at most `most`, that a search for this sample expands with a given
+ * Returns the number of nodes, at most `limit`, that a search for this sample expands with a given
  * reach.
  */
 static int
-expanded_within(const ReachSample *sample, float reach, int most)
+expanded_within(const ReachSample *sample, float reach, int limit)
 {
 	float nearest = sample->dist[REACH_RANK - 1];
 	float farthest = Max(nearest, reach * nearest);
 	int n = REACH_RANK;
 
-	most = Min(most, sample->n);
-	while (n < most && sample->dist[n] <= farthest)
+	limit = Min(limit, sample->n);
+	while (n < limit && sample->dist[n] <= farthest)
 		n++;
 	return n;
 }
 
 /*
  * Returns log2 of the reach with which searches expand ef nodes on average. The result is between
- * `least` and least + STEEPEST.
+ * min and min + STEEPEST.
  */
 static float
-reach_for(const ReachMeasure *measure, int ef, float least)
+reach_for(const ReachMeasurement *measure, int ef, float min)
 {
-	float below = least;
-	float above = least + STEEPEST;
+	float below = min;
+	float above = min + STEEPEST;
 
 	for (int i = 0; i < BISECTIONS; i++)
 	{
@@ -148,7 +148,8 @@ reach_for(const ReachMeasure *measure, int ef, float least)
 		int64 expanded = 0;
 
 		for (int s = 0; s < measure->nsamples; s++)
-			expanded += expanded_within(&measure->samples[s], exp2f(middle), GRAPH_REACH_MOST * ef);
+			expanded +=
+				expanded_within(&measure->samples[s], exp2f(middle), GRAPH_REACH_MAX_FACTOR * ef);
 		if (expanded < (int64) ef * measure->nsamples)
 			below = middle;
 		else
@@ -160,9 +161,9 @@ reach_for(const ReachMeasure *measure, int ef, float least)
 void
 graph_reach_measure(GraphStore *store, int dims, double elements, GraphReach *reach)
 {
-	int wanted = (int) Max(LEAST_SAMPLES, Min(MOST_SAMPLES, elements / ELEMENTS_PER_SAMPLE));
-	ReachMeasure measure = {.store = store, .dims = dims};
-	float least = 0;
+	int wanted = (int) Max(MIN_SAMPLES, Min(MAX_SAMPLES, elements / ELEMENTS_PER_SAMPLE));
+	ReachMeasurement measure = {.store = store, .dims = dims};
+	float min = 0;
 
 	measure.search = graph_search_create(store, false);
 	measure.probe = graph_probe_create(store, dims);
@@ -182,5 +183,5 @@ graph_reach_measure(GraphStore *store, int dims, double elements, GraphReach *re
 			return;
 	}
 	for (int i = 0; i < GRAPH_REACH_OCTAVES; i++)
-		least = reach->octaves[i] = reach_for(&measure, REACH_RANK << (i + 1), least);
+		min = reach->octaves[i] = reach_for(&measure, REACH_RANK << (i + 1), min);
 }

@@ -3,9 +3,9 @@
  *
  * Instead of the paper's two heaps there is one array sorted by distance, the pool, with a cursor:
  * no unexpanded candidate is before the cursor, and the farthest result is last. A node is expanded
- * by measuring all its unvisited neighbors in one batch, which is merged into the pool. For pools
- * of ordinary size that is faster than heaps. While one batch is measured, the next is prefetched
- * from memory.
+ * by computing the distances of all its unvisited neighbors in one batch, which is merged into the
+ * pool. For pools of ordinary size that is faster than heaps. While one batch is processed, the
+ * next is prefetched from memory.
  *
  * Dead nodes take part in the search, since they may be the only connection to live ones, but they
  * do not count towards ef.
@@ -17,17 +17,16 @@
 
 #include <math.h>
 
-#include "graph/graph.h"
 #include "graph/candidates_order.h"
+#include "graph/graph.h"
 #include "miscadmin.h"
-#include "utils/memutils.h"
 
 /* Initial size of the arrays of candidates. */
 #define FIRST_SIZE 256
 /* Number of candidates whose neighbor lists are prefetched. */
 #define EXPECTED 2
 /*
- * Number of nodes that a descent keeps on a layer: ef / EF_PER_BREADTH, at least LEAST_BREADTH. In
+ * Number of nodes that a descent keeps on a layer: ef / EF_PER_BREADTH, at least MIN_BREADTH. In
  * data with clusters, the nearest node of a layer is often in another cluster than the nearest node
  * of the layer below. A search of layer 0 that starts in the wrong cluster leaves it only with a
  * large ef. The topmost GREEDY_LAYERS layers, which have some dozens of nodes with m = 16, are
@@ -36,7 +35,7 @@
  * For inner products twice as many nodes are kept, because few nodes link to short vectors and a
  * cluster of them is hard to reach.
  */
-#define LEAST_BREADTH 3
+#define MIN_BREADTH 3
 #define EF_PER_BREADTH 8
 #define GREEDY_LAYERS 2
 /*
@@ -131,8 +130,8 @@ search_trim(GraphSearch *search)
 }
 
 /*
- * Measures nodes for which GraphStore.fetch was called, and writes them to search->found. Returns
- * the number of nodes that still exist.
+ * Computes the distances of nodes for which GraphStore.fetch was called, and writes them to
+ * search->found. Returns the number of nodes that still exist.
  */
 static int
 search_visit(GraphSearch *search, const NodeId *nodes, int n)
@@ -176,9 +175,9 @@ candidates_within(const Candidate *candidates, int n, float dist)
 	return within;
 }
 
-/* Measures a batch of nodes and adds them to the pool, or to the discarded ones if too far. */
+/* Visits a batch of nodes and adds them to the pool, or to the discarded ones if too far. */
 static void
-search_measure(GraphSearch *search, const NodeId *nodes, int n)
+search_visit_batch(GraphSearch *search, const NodeId *nodes, int n)
 {
 	Candidate *found = search->found;
 	Candidate *pool;
@@ -270,7 +269,7 @@ search_run(GraphSearch *search)
 		NodeId *done = batch;
 		int nahead = search_next_batch(search, ahead);
 
-		search_measure(search, batch, nbatch);
+		search_visit_batch(search, batch, nbatch);
 		CHECK_FOR_INTERRUPTS();
 		if (nahead == 0)
 			nahead = search_next_batch(search, ahead);
@@ -281,8 +280,8 @@ search_run(GraphSearch *search)
 }
 
 /*
- * Returns true if vectors have to be measured: codes do not tell half of the pool from the query
- * itself, so that their order means nothing.
+ * Returns true if distances have to be computed from vectors: codes do not tell half of the pool
+ * from the query itself, so that their order means nothing.
  */
 static bool
 search_needs_vectors(const GraphSearch *search)
@@ -310,7 +309,7 @@ search_layer(GraphSearch *search, int layer, int ef)
 	int n;
 
 	search->layer = layer;
-	search->ef = search->bound.rank > 0 ? GRAPH_REACH_MOST * ef : ef;
+	search->ef = search->bound.rank > 0 ? GRAPH_REACH_MAX_FACTOR * ef : ef;
 	for (;;)
 	{
 		search->npool = search->nlive = search->cursor = 0;
@@ -321,7 +320,7 @@ search_layer(GraphSearch *search, int layer, int ef)
 		memcpy(batch, search->entries, search->nentries * sizeof(NodeId));
 		n = visited_add_new(&search->visited, batch, search->nentries);
 		store->fetch(store, batch, n);
-		search_measure(search, batch, n);
+		search_visit_batch(search, batch, n);
 		search->nearest_entry = search->nlive > 0 ? search_rank_dist(search, 1) : INFINITY;
 		search_run(search);
 		if (!search_needs_vectors(search))
@@ -367,7 +366,7 @@ graph_search(GraphSearch *search, const GraphQuery *query, int layer, int ef,
 	int breadth = ef / (search->store->metric->fill ? EF_PER_BREADTH / 2 : EF_PER_BREADTH);
 
 	Assert(ef > 0 && layer >= 0);
-	breadth = Max(LEAST_BREADTH, Min(breadth, GRAPH_MAX_BREADTH));
+	breadth = Max(MIN_BREADTH, Min(breadth, GRAPH_MAX_BREADTH));
 	search->query = *query;
 	search->by_vectors &= search->nearlier > 0;
 	search->bound.rank = 0;

@@ -3,7 +3,7 @@
  *
  * Distances between candidates are estimated from code to code. In a tight cluster the codes may
  * not distinguish the nearest candidates from the base, the node whose neighbors are selected.
- * Such estimates would link nodes at random. Then the vectors are measured instead.
+ * Such estimates would link nodes at random. Then distances are computed from the vectors.
  *
  * How strictly the selection prunes depends on the metric (quantize/metric.c). Inner products do
  * not obey the triangle inequality: a long vector is nearer to every candidate than the base is,
@@ -13,8 +13,8 @@
  */
 #include "postgres.h"
 
-#include "graph/graph.h"
 #include "cacheline.h"
+#include "graph/graph.h"
 
 /*
  * Number of chosen neighbors that a candidate is compared with at a time. Most candidates pass all
@@ -148,9 +148,9 @@ select_look_up(GraphSelect *select, int layer, Candidate *candidates, int n)
 	return nfound;
 }
 
-/* Measures candidates from the base, and sorts them together with their codes. */
+/* Computes the candidates' distances from the base, and sorts them together with their codes. */
 static void
-select_measure(GraphSelect *select, const CodeQuery *base, Candidate *candidates, int n)
+select_sort_by_distance(GraphSelect *select, const CodeQuery *base, Candidate *candidates, int n)
 {
 	Assert(n <= UINT16_MAX);
 	code_distances(base, select->codes, n, select->distances, NULL);
@@ -166,7 +166,7 @@ select_measure(GraphSelect *select, const CodeQuery *base, Candidate *candidates
 		select->codes[i] = select->found_codes[candidates[i].generation];
 }
 
-/* Returns true if vectors have to be measured: codes do not tell the nearest from the base. */
+/* Returns true if vectors have to be used: codes do not tell the nearest from the base. */
 static bool
 select_needs_vectors(const GraphSelect *select, const CodeQuery *base, int n)
 {
@@ -186,7 +186,7 @@ graph_select(GraphSelect *select, int layer, Candidate *candidates, int n, const
 	{
 		select->by_vectors = true;
 		n = select_look_up(select, layer, candidates, n);
-		select_measure(select, query->by_vector, candidates, n);
+		select_sort_by_distance(select, query->by_vector, candidates, n);
 	}
 	return select_from(select, candidates, n, limit, chosen);
 }
@@ -228,7 +228,7 @@ graph_select_around(GraphSelect *select, const SelectAround *around, NodeId *cho
 		if (base == NULL)
 			return -1;
 		n = select_look_up(select, around->layer, candidates, n);
-		select_measure(select, base, candidates, n);
+		select_sort_by_distance(select, base, candidates, n);
 		if (!select_needs_vectors(select, base, n))
 			break;
 		select->by_vectors = true;

@@ -6,7 +6,7 @@
 #include "graph/visited.h"
 
 /* log2 of the minimum number of places. */
-#define LEAST_BITS 8
+#define MIN_BITS 8
 
 void
 visited_init(VisitedSet *set)
@@ -18,7 +18,7 @@ visited_init(VisitedSet *set)
 void
 visited_reset(VisitedSet *set, uint32 expected)
 {
-	int bits = LEAST_BITS;
+	int bits = MIN_BITS;
 	uint32 size;
 
 	while (UINT64CONST(1) << bits < 4 * (uint64) expected)

@@ -105,12 +105,14 @@ uint32
 page_extent(const PageLayout *layout, BlockNumber nblocks)
 {
 	uint32 run = layout->slots_per_page * layout->vector_size;
-	uint32 least = (run + PAGE_STREAM_SIZE - 1) / PAGE_STREAM_SIZE;
-	uint32 most = Max(least, nblocks < LARGE_INDEX ? MAX_SMALL_EXTENT_PAGES : MAX_EXTENT_PAGES);
-	uint32 best = least;
+	uint32 min_pages = (run + PAGE_STREAM_SIZE - 1) / PAGE_STREAM_SIZE;
+	uint32 max_pages =
+		Max(min_pages, nblocks < LARGE_INDEX ? MAX_SMALL_EXTENT_PAGES : MAX_EXTENT_PAGES);
+	uint32 best = min_pages;
 	double best_waste = 1.0;
 
-	for (uint32 pages = least; pages <= most && run > 0 && best_waste > LITTLE_WASTE; pages++)
+	for (uint32 pages = min_pages; pages <= max_pages && run > 0 && best_waste > LITTLE_WASTE;
+		 pages++)
 	{
 		uint32 bytes = pages * PAGE_STREAM_SIZE;
 		double waste = (double) (bytes % run) / bytes;
@@ -136,7 +138,7 @@ page_layout_init(PageLayout *layout, uint32 code_size, uint32 vector_size, int m
 
 	memset(layout, 0, sizeof(*layout));
 	if (keyed)
-		size = MAXALIGN(Max(key_offset + 2 * sizeof(NodeId), sizeof(KeySlot) + KEY_LEAST_ROOM));
+		size = MAXALIGN(Max(key_offset + 2 * sizeof(NodeId), sizeof(KeySlot) + KEY_MIN_ROOM));
 	if (size > usable)
 		return false;
 	layout->slots_per_page = usable / size;
@@ -160,7 +162,7 @@ page_layout_init(PageLayout *layout, uint32 code_size, uint32 vector_size, int m
 	layout->vector_size = vector_size;
 	layout->duplicates_per_slot =
 		(layout->slot_size - sizeof(Slot)) / (sizeof(ItemPointerData) + included_size);
-	Assert(layout->duplicates_per_slot > 0 && included_size <= INCLUDED_MOST_SIZE);
+	Assert(layout->duplicates_per_slot > 0 && included_size <= INCLUDED_MAX_SIZE);
 	layout->m = m;
 	Assert(layout->slot_start + layout->slots_per_page * layout->slot_size <=
 		   BLCKSZ - sizeof(PageTail));

@@ -37,8 +37,8 @@
 
 #include "postgres.h"
 
-#include "quantize/quantizer.h"
 #include "graph/graph.h"
+#include "quantize/quantizer.h"
 #include "storage/block.h"
 #include "storage/bufpage.h"
 #include "storage/itemptr.h"
@@ -132,13 +132,13 @@ StaticAssertDecl(offsetof(KeySlot, generation) == offsetof(Slot, generation) &&
 				 "state and generation are shared");
 
 /* Minimum room for the value of a key in a slot, in bytes. */
-#define KEY_LEAST_ROOM 76
+#define KEY_MIN_ROOM 76
 
 /*
  * Maximum size of the included values in a slot, in bytes: 4 for the null flags and 32 for the
  * values of the columns after the vector. See column/included_columns.h.
  */
-#define INCLUDED_MOST_SIZE 36
+#define INCLUDED_MAX_SIZE 36
 /*
  * Included values are padded to a multiple of this size, in bytes. So codes have the same alignment
  * as in an index without included columns.

@@ -15,9 +15,7 @@
 
 #include "access/htup_details.h"
 #include "access/xact.h"
-#include "access/xlog.h"
 #include "cacheline.h"
-#include "miscadmin.h"
 #include "index/metapage.h"
 #include "utils/hsearch.h"
 #include "utils/memutils.h"
@@ -130,7 +128,7 @@ meta_shape(Relation index, const MetaPage *meta, IndexShape *shape)
 	shape->included_types = meta->included_types;
 	CHECK_META_RANGE(metric, 0, METRICS - 1);
 	CHECK_META_PAIR(nincluded, included_size);
-	CHECK_META_RANGE(included_size, 0, INCLUDED_MOST_SIZE);
+	CHECK_META_RANGE(included_size, 0, INCLUDED_MAX_SIZE);
 	if (code_size(&shape->spec) == 0)
 		page_corrupted(index, HNSWC_META_BLOCK,
 					   "No quantizer supports type %d with metric %d, %u dimensions and %d bits.",

@@ -21,7 +21,6 @@
 #include "index/format.h"
 #include "index/version.h"
 #include "store/store.h"
-#include "utils/memutils.h"
 
 /* The first word of a meta page that pgvector wrote. */
 #define PGVECTOR_MAGIC 0xA953A953

@@ -1,10 +1,10 @@
 /*
  * node.h: stores graphs, inverted lists and vectors on the pages of an index.
  *
- *   slot.[ch]           pins and locks slots
+ *   slot.[ch]           pins and locks slots, and reports corrupted ones
  *   alloc.c             allocates and frees slots and vector space
  *   vectors.c           vector stream
- *   read.c              GraphStore on pages: reads and measures nodes
+ *   read.c              GraphStore on pages: reads nodes and estimates their distances
  *   write.c             GraphStore on pages: changes the graph
  *   duplicates.c        lists of rows with equal vectors
  *   rowmap.c            row map: from a row of the table to its node
@@ -139,7 +139,7 @@ extern void vector_read(PageReader *reader, uint64 position, void *data);
 /* read.c */
 
 /*
- * The rows of an element, as they were read while it was measured. Read without a lock, so the
+ * The rows of an element, as they were read with its code. Read without a lock, so the
  * contents are undefined if the slot is being freed or reused.
  */
 typedef struct NodeRow
@@ -147,13 +147,13 @@ typedef struct NodeRow
 	ItemPointerData heap_tid; /* invalid if the element's own row was deleted (SLOT_SHELL) */
 	NodeId duplicates;        /* first list of duplicates, or NODE_NONE */
 	bool uniform;             /* the duplicates have the same included columns */
-	char included[INCLUDED_MOST_SIZE]; /* its included columns, if the index has any */
+	char included[INCLUDED_MAX_SIZE]; /* its included columns, if the index has any */
 } NodeRow;
 
 /*
- * Measures n nodes, at most GRAPH_MAX_LINKS. Sets out[i] for nodes[i], with out[i].node = NODE_NONE
- * if that node is not on the layer any more. Sets the candidates' bounds only if `bounds` is set,
- * and rows[i] only if `rows` is not NULL. The caller holds no page lock.
+ * Estimates the distances of n nodes, at most GRAPH_MAX_LINKS. Sets out[i] for nodes[i], with
+ * out[i].node = NODE_NONE if that node is not on the layer any more. Sets the candidates' bounds
+ * only if `bounds` is set, and rows[i] only if `rows` is not NULL. The caller holds no page lock.
  */
 extern void nodes_estimate(PageReader *reader, const CodeQuery *query, int layer,
 						   const NodeId *nodes, int n, bool bounds, Candidate *out, NodeRow *rows);

@@ -7,8 +7,8 @@
  *
  * Nodes are read in two steps: the caller first has all of them fetched, from disk or into the
  * CPU's cache, does something else in the meantime, and then reads them. Pinning and releasing a
- * page takes as long as measuring a code on it. So searches read pages optimistically, without a
- * pin (store/optimistic.h), and pin only those for which this fails.
+ * page takes as long as estimating a distance from a code. So searches read pages optimistically,
+ * without a pin (store/optimistic.h), and pin only those for which this fails.
  *
  * Everything that is read from a slot is either constant while the slot is in use or a single
  * aligned word or byte; see src/node/README. If a slot is not on the expected layer, it was reused
@@ -82,10 +82,10 @@ candidate_read(const PageLayout *layout, Slot *slot, int layer, Candidate *candi
 	return true;
 }
 
-/* Measures a node while its page is pinned. */
+/* Estimates a node's distance while its page is pinned. */
 static void
-measure_pinned(PageReader *reader, const CodeQuery *query, int layer, NodeId node, bool bounds,
-			   Candidate *out, NodeRow *row)
+estimate_pinned(PageReader *reader, const CodeQuery *query, int layer, NodeId node, bool bounds,
+				Candidate *out, NodeRow *row)
 {
 	Slot *slot;
 	Buffer buffer = node_pin(reader, node, layer_kind(layer), &slot);
@@ -154,8 +154,8 @@ nodes_estimate(PageReader *reader, const CodeQuery *query, int layer, const Node
 	/* pages that are pinned are counted by the functions that pin them */
 	read_count(reader, n - nmissed);
 	for (int k = 0; k < nmissed; k++)
-		measure_pinned(reader, query, layer, nodes[missed[k]], bounds, &out[missed[k]],
-					   rows != NULL ? &rows[missed[k]] : NULL);
+		estimate_pinned(reader, query, layer, nodes[missed[k]], bounds, &out[missed[k]],
+						rows != NULL ? &rows[missed[k]] : NULL);
 }
 
 static int

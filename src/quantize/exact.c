@@ -21,8 +21,8 @@
 #include <math.h>
 #include <string.h>
 
-#include "quantize/quantizer_internal.h"
 #include "quantize/metric.h"
+#include "quantize/quantizer_internal.h"
 
 /* Exponent of the greatest element of a code, as a half. */
 #define HALF_EXPONENT 14
@@ -158,7 +158,7 @@ exact_decode(const Quantizer *quantizer, const void *code, float *vector, void *
 }
 
 static double
-exact_measure(const CodeQuery *query, const void *code)
+operator_distance(const CodeQuery *query, const void *code)
 {
 	const CodeSpec *spec = &query->quantizer->spec;
 
@@ -210,10 +210,10 @@ exact_distance(const CodeQuery *query, const void *code, float *bound)
 									inverse);
 	else
 	{
-		double measured = exact_measure(query, code);
+		double exact = operator_distance(query, code);
 
 		/* the cosine distance of a zero vector is NaN; it is ordered as if at a right angle */
-		estimate = code_compressed(isnan(measured) ? 1 : measured);
+		estimate = code_compressed(isnan(exact) ? 1 : exact);
 	}
 	if (bound != NULL)
 		*bound = exact_rounding(query, estimate);
@@ -272,6 +272,6 @@ const CodeFamily exact_family = {
 	.query = exact_query,
 	.query_code = exact_query_code,
 	.distances = exact_distances,
-	.measure = exact_measure,
+	.exact_distance = operator_distance,
 	.rounding = exact_rounding,
 };

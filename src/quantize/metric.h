@@ -5,8 +5,8 @@
  * operator class. Only two things are elsewhere: how a family computes the distance, and the size
  * of its rounding errors (scan/cutoff_margin.c).
  */
-#ifndef HNSWC_CODE_METRIC_H
-#define HNSWC_CODE_METRIC_H
+#ifndef HNSWC_METRIC_H
+#define HNSWC_METRIC_H
 
 #include <stdbool.h>
 
@@ -37,4 +37,4 @@ typedef struct MetricProperties
 /* Returns the properties of a metric. */
 extern const MetricProperties *code_metric(Metric metric);
 
-#endif /* HNSWC_CODE_METRIC_H */
+#endif /* HNSWC_METRIC_H */

@@ -7,9 +7,9 @@
 #include <math.h>
 #include <string.h>
 
-#include "quantize/quantizer_internal.h"
-#include "quantize/pq.h"
 #include "quantize/metric.h"
+#include "quantize/pq.h"
+#include "quantize/quantizer_internal.h"
 #include "quantize/rotation.h"
 #include "quantize/width.h"
 
@@ -194,5 +194,5 @@ code_rounding(const CodeQuery *query, float estimate)
 double
 code_exact_distance(const CodeQuery *query, const void *code)
 {
-	return query->quantizer->family->measure(query, code);
+	return query->quantizer->family->exact_distance(query, code);
 }

@@ -2,8 +2,8 @@
  * quantizer_internal.h: declarations shared by the files of this directory: quantizers, prepared
  * queries and families of codes.
  *
- * The metric and the number of bits determine the family of a code: rotated (1, 2, 4 and 8 bits for
- * L2, inner product and cosine), scalar (1, 2, 4 and 8 bits for L1) or copy (half precision, exact
+ * The metric and the number of bits determine the family of a code: RaBitQ (1, 2, 4 and 8 bits for
+ * L2, inner product and cosine), scalar (1, 2, 4 and 8 bits for L1) or exact (half precision, exact
  * or bit strings). quantizer.c chooses the family and calls its functions.
  */
 #ifndef HNSWC_QUANTIZER_INTERNAL_H
@@ -12,8 +12,8 @@
 #include <float.h>
 #include <math.h>
 
-#include "quantize/quantizer.h"
 #include "distance/distance.h"
+#include "quantize/quantizer.h"
 
 #define CODE_ROUND_UP(n, to) (((size_t) (n) + (to) -1) / (to) * (to))
 
@@ -23,7 +23,7 @@
 /* Packed codes have a multiple of this number of dimensions. */
 #define CODE_BLOCK 16
 
-/* Size in bytes of the factors at the start of rotated and scalar codes: four floats. */
+/* Size in bytes of the factors at the start of RaBitQ and scalar codes: four floats. */
 #define CODE_FACTORS_SIZE 16
 
 /* The functions of a family. Each implements the function of quantizer.h with a similar name. */
@@ -39,7 +39,7 @@ typedef struct CodeFamily
 	void (*distances)(const CodeQuery *query, const void *const *codes, int n, float *dist,
 					  float *bound);
 	/* code_exact_distance(); NULL if codes do not hold the vector */
-	double (*measure)(const CodeQuery *query, const void *code);
+	double (*exact_distance)(const CodeQuery *query, const void *code);
 	/* code_rounding(); NULL if codes do not hold the vector */
 	float (*rounding)(const CodeQuery *query, float estimate);
 	/* code_within_error(); NULL if it is always false */

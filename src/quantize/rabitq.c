@@ -35,8 +35,8 @@
 #include <math.h>
 #include <string.h>
 
-#include "quantize/quantizer_internal.h"
 #include "quantize/pq.h"
+#include "quantize/quantizer_internal.h"
 #include "quantize/rotation.h"
 #include "quantize/width.h"
 

@@ -14,8 +14,8 @@
  * Signs, transform and butterfly are each their own inverse, so the inverse rotation applies the
  * same steps in reverse order.
  */
-#include "quantize/rotation.h"
 #include "distance/distance.h"
+#include "quantize/rotation.h"
 
 /*
  * Number of rounds if the length is a power of two, and for other lengths. The latter is even, so

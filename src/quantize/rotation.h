@@ -1,8 +1,8 @@
 /*
  * rotation.h: a random rotation of a vector in O(n log n) steps.
  */
-#ifndef HNSWC_CODE_ROTATION_H
-#define HNSWC_CODE_ROTATION_H
+#ifndef HNSWC_ROTATION_H
+#define HNSWC_ROTATION_H
 
 #include <stddef.h>
 #include <stdint.h>
@@ -16,4 +16,4 @@ extern void rotation_apply(const uint32_t *signs, float *x, size_t n);
 /* Applies the inverse rotation to n floats in place. */
 extern void rotation_undo(const uint32_t *signs, float *x, size_t n);
 
-#endif /* HNSWC_CODE_ROTATION_H */
+#endif /* HNSWC_ROTATION_H */

@@ -39,8 +39,8 @@ _Static_assert(sizeof(ScalarFactors) == CODE_FACTORS_SIZE, "factors are 16 bytes
  */
 #define SMALLEST_STEP 1e-37f
 
-/* A level represents zero if at least 1 / ZERO_SHARE of the elements are zero. */
-#define ZERO_SHARE 4
+/* A level represents zero if at least 1 / ZERO_DIVISOR of the elements are zero. */
+#define ZERO_DIVISOR 4
 
 /*
  * Error bounds, see scalar_bound(): the number of standard deviations, and the maximum rounding
@@ -107,7 +107,7 @@ line_fit(const float *v, size_t n, int bits, uint8_t *u)
 
 	for (i = 0; i < n; i++)
 		zeros += v[i] == 0;
-	if (zeros >= (n + ZERO_SHARE - 1) / ZERO_SHARE && line.step > SMALLEST_STEP)
+	if (zeros >= (n + ZERO_DIVISOR - 1) / ZERO_DIVISOR && line.step > SMALLEST_STEP)
 	{
 		float level = floorf(-line.lo / line.step + 0.5f);
 

@@ -14,8 +14,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "quantize/quantizer_internal.h"
 #include "quantize/metric.h"
+#include "quantize/quantizer_internal.h"
 
 /*
  * Maximum number of vectors from which medians are computed. With 255, their error is about an
@@ -25,7 +25,7 @@
 /* Maximum number of vectors from which the radius is computed. */
 #define RADIUS_VECTORS 1023
 /* Fraction of these vectors that is within the radius. Vectors equal to the center do not count. */
-#define RADIUS_SHARE 0.8
+#define RADIUS_FRACTION 0.8
 /*
  * Vectors farther from the center than this multiple of the radius are outliers. A smaller limit
  * would remove ordinary vectors of long-tailed data. Outliers below the limit do little harm: if
@@ -88,8 +88,8 @@ find_medians(const float *sample, size_t n, size_t dims, float *center)
 }
 
 /*
- * Returns the squared radius around `center` that contains RADIUS_SHARE of the sample, or 0 if all
- * vectors equal the center.
+ * Returns the squared radius around `center` that contains RADIUS_FRACTION of the sample, or 0 if
+ * all vectors equal the center.
  */
 static double
 find_radius(const float *sample, size_t n, size_t dims, const float *center)
@@ -104,7 +104,7 @@ find_radius(const float *sample, size_t n, size_t dims, const float *center)
 		nsquares += squares[nsquares] > 0;
 	}
 	qsort(squares, nsquares, sizeof(double), compare_doubles);
-	return nsquares > 0 ? squares[(size_t) ((double) (nsquares - 1) * RADIUS_SHARE)] : 0;
+	return nsquares > 0 ? squares[(size_t) ((double) (nsquares - 1) * RADIUS_FRACTION)] : 0;
 }
 
 static void
@@ -123,17 +123,17 @@ size_t
 code_remove_outliers(float *sample, size_t n, size_t dims, float *center)
 {
 	size_t nordinary = 0;
-	double most;
+	double max_square;
 
 	if (n == 0)
 		return 0;
 	find_medians(sample, n, dims, center);
-	most = ORDINARY_RADII * ORDINARY_RADII * find_radius(sample, n, dims, center);
+	max_square = ORDINARY_RADII * ORDINARY_RADII * find_radius(sample, n, dims, center);
 	for (size_t k = 0; k < n; k++)
 	{
 		float *vector = sample + k * dims;
 
-		if (distance_square(vector, center, dims) > most)
+		if (distance_square(vector, center, dims) > max_square)
 			continue;
 		if (nordinary < k)
 			swap_vectors(sample + nordinary * dims, vector, dims);

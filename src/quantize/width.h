@@ -4,10 +4,10 @@
  * To add a width, add a row to the table in width.c, a value of the index option `bits`, and a
  * kernel that multiplies codes of that width.
  */
-#ifndef HNSWC_CODE_WIDTH_H
-#define HNSWC_CODE_WIDTH_H
+#ifndef HNSWC_WIDTH_H
+#define HNSWC_WIDTH_H
 
-/* Number of scales among which the grid of a rotated code is chosen. */
+/* Number of scales among which the grid of a RaBitQ code is chosen. */
 #define WIDTH_TRIALS 7
 /* Greatest number of bits of a quantized dimension. */
 #define CODE_MAX_PACKED 8
@@ -15,7 +15,7 @@
 typedef struct CodeWidth
 {
 	/*
-	 * Rotated codes (rabitq.c): a level u represents u - center. With 8 bits, level 0 is not used.
+	 * RaBitQ codes (rabitq.c): a level u represents u - center. With 8 bits, level 0 is not used.
 	 * That makes the grid symmetric with 0 on it, so that centered levels fit into int8.
 	 */
 	float center;
@@ -39,4 +39,4 @@ typedef struct CodeWidth
 /* By the number of bits. If there are no codes with that number, all fields are 0. */
 extern const CodeWidth code_widths[CODE_MAX_PACKED + 1];
 
-#endif /* HNSWC_CODE_WIDTH_H */
+#endif /* HNSWC_WIDTH_H */

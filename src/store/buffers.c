@@ -369,7 +369,7 @@ release_owner(ResourceOwner owner)
 
 /*
  * Appends an empty block and returns its pinned buffer. Does not take the extension lock, because
- * the caller prevents concurrent extensions: see src/node/README.
+ * the caller prevents concurrent extensions: see src/store/README.
  *
  * If the block cannot be written, from PostgreSQL 16 on its buffer stays marked as being written
  * until its resource owner is released. The next backend that appends a block gets the same buffer

@@ -4,7 +4,7 @@
  * A backend remembers in which buffer it last saw a block. read_begin() checks that the buffer
  * holds the block, the caller copies what it needs, and read_validate() checks that the buffer
  * still holds the block. If either check fails, the caller discards the copy and reads the page
- * with a pin. src/node/README explains why this is safe on each major version of PostgreSQL, and
+ * with a pin. src/store/README explains why this is safe on each major version of PostgreSQL, and
  * which decisions must not rely on an optimistic read.
  *
  * Allowed only if PageReader.optimistic is set: not during recovery, when readers need the share
@@ -15,8 +15,8 @@
 
 #include "postgres.h"
 
-#include "executor/instrument.h"
 #include "cacheline.h"
+#include "executor/instrument.h"
 #include "storage/buf_internals.h"
 #include "store/store.h"
 
@@ -30,6 +30,7 @@ state_is_cooling(BufferState state)
 	return BUF_STATE_GET_USAGECOUNT(state) < BM_MAX_USAGE_COUNT;
 }
 
+/* Like state_is_cooling(), for the current state of a shared buffer. Takes no lock. */
 static inline bool
 buffer_is_cooling(Buffer buffer)
 {

@@ -5,7 +5,7 @@
  * cache.c       what a backend remembers of a file: its size, and the buffers of its blocks
  * buffers.c     pins and locks pages, after checking that the block exists and its kind
  * optimistic.h  reads pages without a pin, and validates the reads afterwards
- * edit_wal.c        changes pages in place and writes generic WAL records
+ * edit_wal.c    changes pages in place and writes generic WAL records
  * locks.c       lets vacuum wait for running inserts
  *
  * A reader takes a pin, and during recovery the share lock as well. A writer locks one page

@@ -22,7 +22,7 @@
 #include "value.h"
 
 /* Maximum number of bytes of a text in an error message. */
-#define EXCERPT_MOST 200
+#define MAX_EXCERPT 200
 
 /*
  * Returns the first `length` bytes of a text for an error message. If there are more than 200,
@@ -31,9 +31,9 @@
 static const char *
 excerpt(const char *text, Size length)
 {
-	if (length <= EXCERPT_MOST)
+	if (length <= MAX_EXCERPT)
 		return pnstrdup(text, length);
-	return psprintf("%.*s...", pg_mbcliplen(text, (int) length, EXCERPT_MOST), text);
+	return psprintf("%.*s...", pg_mbcliplen(text, (int) length, MAX_EXCERPT), text);
 }
 
 void

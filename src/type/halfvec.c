@@ -15,9 +15,9 @@
 #include "utils/float.h"
 #include "utils/varbit.h"
 
+#include "dense.h"
 #include "distance/distance.h"
 #include "distance/half.h"
-#include "dense.h"
 #include "operand.h"
 #include "vector.h"
 

@@ -16,8 +16,8 @@
 #include "utils/array.h"
 #include "utils/float.h"
 
-#include "distance/distance.h"
 #include "dense.h"
+#include "distance/distance.h"
 #include "halfvec.h"
 #include "operand.h"
 #include "vector.h"

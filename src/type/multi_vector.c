@@ -39,10 +39,10 @@
 #include "utils/float.h"
 #include "utils/lsyscache.h"
 
-#include "quantize/rotation.h"
-#include "distance/distance.h"
 #include "dense.h"
+#include "distance/distance.h"
 #include "operand.h"
+#include "quantize/rotation.h"
 #include "vector.h"
 
 /*

@@ -11,8 +11,8 @@
 #include "libpq/pqformat.h"
 #include "utils/array.h"
 
-#include "distance/half.h"
 #include "dense.h"
+#include "distance/half.h"
 #include "halfvec.h"
 #include "vector.h"
 

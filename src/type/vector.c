@@ -25,8 +25,8 @@
 #include "utils/float.h"
 #include "utils/varbit.h"
 
-#include "distance/distance.h"
 #include "dense.h"
+#include "distance/distance.h"
 #include "operand.h"
 
 const DenseType vector_type = {.name = "vector",

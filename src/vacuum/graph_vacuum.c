@@ -23,13 +23,12 @@
 #include "postgres.h"
 
 #include "access/transam.h"
-#include "commands/vacuum.h"
 #include "commands/progress.h"
+#include "commands/vacuum.h"
 #include "compat.h"
-#include "miscadmin.h"
-#include "vacuum/graph_vacuum.h"
 #include "utils/hsearch.h"
 #include "utils/memutils.h"
+#include "vacuum/graph_vacuum.h"
 #include "vacuum/statistics.h"
 
 /* Returns true if a row was deleted. `block` contains its address. */
@@ -383,7 +382,7 @@ vacuum_init(HnswVacuum *vacuum)
 	node_set_init(&vacuum->dead, size);
 	node_set_init(&vacuum->pruned, size);
 	vacuum->to_repair =
-		hash_create("hnsw corrupted graphs", 64, &ctl, HASH_ELEM | HASH_BLOBS | HASH_CONTEXT);
+		hash_create("hnsw graphs to repair", 64, &ctl, HASH_ELEM | HASH_BLOBS | HASH_CONTEXT);
 }
 
 void

@@ -1,11 +1,9 @@
 /*
- * graph_vacuum.h: the state of one vacuum run over an index.
- *
- *   graph_vacuum.c         marks deleted rows and dead nodes, and frees their slots at the end
- *   repair_links.c  removes all links to dead nodes, and reconnects what they connected
+ * graph_vacuum.h: the state of one vacuum run over an index. The README lists the files, and
+ * explains why a run is correct.
  */
-#ifndef HNSWC_VACUUM_H
-#define HNSWC_VACUUM_H
+#ifndef HNSWC_GRAPH_VACUUM_H
+#define HNSWC_GRAPH_VACUUM_H
 
 #include "postgres.h"
 
@@ -138,4 +136,4 @@ extern void graph_vacuum(IndexVacuumInfo *info, IndexBulkDeleteResult *stats,
  */
 extern void graph_vacuum_repair(HnswVacuum *vacuum);
 
-#endif /* HNSWC_VACUUM_H */
+#endif /* HNSWC_GRAPH_VACUUM_H */

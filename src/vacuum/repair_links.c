@@ -5,7 +5,7 @@
  * node pages, including those added since the run started, and gives each live node that links to a
  * dead one a new list of neighbors. Then makes sure that each entry point is a live node on the
  * highest layer of its graph. Afterwards no live node links to a dead one, and no node is on a
- * higher layer than the entry point; see src/node/README.
+ * higher layer than the entry point; see src/vacuum/README.
  *
  * But some live nodes may be hard to reach:
  *
@@ -31,8 +31,8 @@
 #include "commands/vacuum.h"
 #include "compat.h"
 #include "miscadmin.h"
-#include "vacuum/graph_vacuum.h"
 #include "utils/hsearch.h"
+#include "vacuum/graph_vacuum.h"
 
 /* The state of graph_vacuum_repair(). */
 typedef struct Repairer
@@ -241,7 +241,7 @@ repair_links(Repairer *repairer)
 	return any;
 }
 
-/* Connects a node as if it were inserted now, unless it is not live or its graph is uncorrupted. */
+/* Connects a live node as if it were inserted now, if its graph needs repair. */
 static bool
 connect_node(Repairer *repairer, NodeId node)
 {

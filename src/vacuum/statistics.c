@@ -16,7 +16,7 @@
  * The reach of searches is measured again when the number of rows has changed by this fraction. It
  * changes slowly, and repeated measurements differ slightly anyway.
  */
-#define CHANGED_SHARE 0.5
+#define CHANGED_FRACTION 0.5
 
 /*
  * Minimum of sqrt(dimensions) * 2^bits for which distances that are estimated from codes are good
@@ -49,7 +49,7 @@ reach_is_measurable(const IndexState *state)
 static bool
 has_changed(const IndexState *state, double tuples)
 {
-	return fabs(tuples - state->tuples) > CHANGED_SHARE * state->tuples;
+	return fabs(tuples - state->tuples) > CHANGED_FRACTION * state->tuples;
 }
 
 void
