@@ -1,8 +1,10 @@
-# Corrupted files. Whatever bytes an index consists of, each statement that uses it ends soon, with a result or with an error
-# that names the index and the block. The server does not crash, and the table is unchanged.
+# Corrupted files. Whatever bytes an index consists of, each statement that uses it ends soon, with
+# a result or with an error that names the index and the block. The server does not crash, and the
+# table is unchanged.
 #
-# A database with many indexes is copied as files, so that shared buffers have no pages of the copy. Then the file of each
-# index in the copy gets one change, and the index is searched, extended, vacuumed and checked.
+# A database with many indexes is copied as files, so that shared buffers have no pages of the copy.
+# Then the file of each index in the copy gets one change, and the index is searched, extended,
+# vacuumed and checked.
 #
 # HNSWC_SEED chooses the changes. The file of a failure is kept.
 # HNSWC_DAMAGE_COPIES is the number of copies.
@@ -21,49 +23,86 @@ my $copies = $ENV{HNSWC_DAMAGE_COPIES} // (is_long() ? 250 : 20);
 my ($patience, $limit) = (20, 300);
 my $page = 8192;
 
-# The type of the column, its value for row i, operator class, options, and the access method if it is not hnsw.
+# The kinds of index. `value` is the column's value for row i. Missing entries have these defaults.
+my %defaults = (
+	type => 'vector(24)',
+	value => 'test_vector(i, 24)',
+	opclass => 'vector_l2_ops',
+	operator => '<->',
+	options => 'm = 4, ef_construction = 16',
+	method => 'hnsw');
+my %cosine = (opclass => 'vector_cosine_ops', operator => '<=>');
+my %bit = (type => 'bit(64)', value => 'hashint8extended(i, 1)::bit(64)');
 my %kinds = (
-	l2 => [ 'vector(24)', 'test_vector(i, 24)', 'vector_l2_ops', '' ],
-	few_links => [ 'vector(24)', 'test_vector(i, 24)', 'vector_cosine_ops', 'm = 2, bits = 1, rerank = table, ef_construction = 8' ],
-	half_copy => [ 'vector(24)', 'test_vector(i, 24)', 'vector_ip_ops', 'm = 4, bits = 4, rerank = half, ef_construction = 16' ],
-	exact => [ 'vector(24)', 'test_vector(i, 24)', 'vector_l2_ops', 'm = 4, bits = 32, ef_construction = 16' ],
-	l1 => [ 'vector(24)', 'test_vector(i, 24)', 'vector_l1_ops', 'm = 4, ef_construction = 16' ],
-	wide => [ 'vector(700)', 'test_vector(i % 50, 700)', 'vector_l2_ops', 'm = 3, bits = 2, ef_construction = 8' ],
-	halves => [ 'halfvec(24)', 'test_vector(i, 24)::halfvec', 'halfvec_cosine_ops', 'm = 4, ef_construction = 16' ],
-	bytes => [ 'int8vec(24)', '(test_vector(i, 24) * array_fill(30, ARRAY[24])::vector)::int8vec', 'int8vec_l2_ops', 'm = 4, ef_construction = 16' ],
-	bits => [ 'bit(64)', 'hashint8extended(i, 1)::bit(64)', 'bit_hamming_ops', 'm = 4, ef_construction = 16' ],
-	jaccard => [ 'bit(64)', 'hashint8extended(i, 1)::bit(64)', 'bit_jaccard_ops', 'm = 4, ef_construction = 16' ],
-	behind => [ 'vector(24)', 'test_vector(i, 24)', 'vector_l2_ops, id, (md5(id::text)::uuid)', 'm = 4, ef_construction = 16' ],
-	lists => [ 'vector(24)', 'test_vector(i, 24)', 'vector_l2_ops', 'lists = 5', 'ivfflat' ],
-	lists_copy => [ 'vector(24)', 'test_vector(i, 24)', 'vector_cosine_ops', 'lists = 2, rerank = half', 'ivfflat' ],
-	unfinished => [ 'vector(24)', 'test_vector(i, 24)', 'vector_l2_ops', 'lists = 5', 'ivfflat' ],
-	sparse => [ 'sparsevec(500)', q[format('{%s:1,%s:%s}/500', 1 + i % 100, 101 + i % 37, i)::sparsevec], 'sparsevec_l2_ops', 'm = 4, ef_construction = 16' ],
-);
-my %operators = (l2 => '<->', behind => '<->', few_links => '<=>', half_copy => '<#>', exact => '<->', l1 => '<+>', wide => '<->',
-	halves => '<=>', bytes => '<->', lists => '<->', lists_copy => '<=>', unfinished => '<->', bits => '<~>', jaccard => '<%>', sparse => '<->');
+	l2 => { options => '' },
+	few_links => { %cosine, options => 'm = 2, bits = 1, rerank = table, ef_construction = 8' },
+	half_copy => {
+		opclass => 'vector_ip_ops',
+		operator => '<#>',
+		options => 'm = 4, bits = 4, rerank = half, ef_construction = 16'
+	},
+	exact => { options => 'm = 4, bits = 32, ef_construction = 16' },
+	l1 => { opclass => 'vector_l1_ops', operator => '<+>' },
+	wide => {
+		type => 'vector(700)',
+		value => 'test_vector(i % 50, 700)',
+		options => 'm = 3, bits = 2, ef_construction = 8'
+	},
+	halves => {
+		type => 'halfvec(24)',
+		value => 'test_vector(i, 24)::halfvec',
+		opclass => 'halfvec_cosine_ops',
+		operator => '<=>'
+	},
+	bytes => {
+		type => 'int8vec(24)',
+		value => '(test_vector(i, 24) * array_fill(30, ARRAY[24])::vector)::int8vec',
+		opclass => 'int8vec_l2_ops'
+	},
+	bits => { %bit, opclass => 'bit_hamming_ops', operator => '<~>' },
+	jaccard => { %bit, opclass => 'bit_jaccard_ops', operator => '<%>' },
+	behind => { opclass => 'vector_l2_ops, id, (md5(id::text)::uuid)' },
+	lists => { method => 'ivfflat', options => 'lists = 5' },
+	lists_copy => { %cosine, method => 'ivfflat', options => 'lists = 2, rerank = half' },
+	unfinished => { method => 'ivfflat', options => 'lists = 5' },
+	sparse => {
+		type => 'sparsevec(500)',
+		value => q[format('{%s:1,%s:%s}/500', 1 + i % 100, 101 + i % 37, i)::sparsevec],
+		opclass => 'sparsevec_l2_ops'
+	});
+$_ = { %defaults, %$_ } foreach values %kinds;
 my @kinds = sort keys %kinds;
 # more indexes of one kind, for specific changes
 my @cases = map { "case$_" } 1 .. 16;
-($kinds{$_}, $operators{$_}) = ($kinds{l1}, $operators{l1}) foreach @cases;
+$kinds{$_} = $kinds{l1} foreach @cases;
 
-# Data checksums, the default since PostgreSQL 18, would report the corruption first, so they are off.
-my $node = hnsw_node('corruption', 'restart_after_crash = off', 'ignore_checksum_failure = on', 'max_connections = 20');
+# Data checksums, the default since PostgreSQL 18, would report the corruption first, so they are
+# off.
+my $node = hnsw_node(
+	'corruption',
+	'restart_after_crash = off',
+	'ignore_checksum_failure = on',
+	'max_connections = 20');
 
-# Free lists need deleted rows: whole pages of them, and duplicates. There are also several layers, lists of duplicates in
-# several slots, and pages that INSERT has added.
+# Free lists need deleted rows: whole pages of them, and duplicates. There are also several layers,
+# lists of duplicates in several slots, and pages that INSERT has added.
 sub table_of
 {
 	my ($kind) = @_;
-	my ($type, $value, $opclass, $options, $method) = (@{ $kinds{$kind} }, 'hnsw');
+	my ($type, $value, $opclass, $options, $method) =
+	  @{ $kinds{$kind} }{qw(type value opclass options method)};
 	my $with = $options ? "WITH ($options)" : '';
 	return qq{
 		CREATE TABLE $kind (id int, v $type);
 		INSERT INTO $kind SELECT i, $value FROM generate_series(1, 300) i;
-		INSERT INTO $kind SELECT 300 + n, $value FROM (SELECT n, 7 AS i FROM generate_series(1, 120) n) s;
+		INSERT INTO $kind SELECT 300 + n, $value
+			FROM (SELECT n, 7 AS i FROM generate_series(1, 120) n) s;
 		CREATE INDEX ${kind}_idx ON $kind USING $method (v $opclass) $with;
 		INSERT INTO $kind SELECT i, $value FROM generate_series(421, 500) i;
-		INSERT INTO $kind SELECT 500 + n, $value FROM (SELECT n, 9 AS i FROM generate_series(1, 90) n) s;
-		DELETE FROM $kind WHERE id BETWEEN 101 AND 180 OR id BETWEEN 301 AND 350 OR id BETWEEN 421 AND 440 OR id > 550;
+		INSERT INTO $kind SELECT 500 + n, $value
+			FROM (SELECT n, 9 AS i FROM generate_series(1, 90) n) s;
+		DELETE FROM $kind WHERE id BETWEEN 101 AND 180 OR id BETWEEN 301 AND 350
+			OR id BETWEEN 421 AND 440 OR id > 550;
 		VACUUM $kind;
 		DELETE FROM $kind WHERE id > 540;
 	};
@@ -77,14 +116,17 @@ foreach my $template ([ kinds => @kinds ], [ cases => @cases ])
 	if ($database eq 'kinds')
 	{
 		# VACUUM was canceled while it replaced the lists. The next one completes that.
-		$node->safe_psql($database, 'INSERT INTO unfinished SELECT 541 + i % 400, test_vector(i, 24) FROM generate_series(1, 3000) i');
+		$node->safe_psql($database,
+				'INSERT INTO unfinished SELECT 541 + i % 400, test_vector(i, '
+			  . '24) FROM generate_series(1, 3000) i');
 		leave_lists_unfinished($node, $database, 'unfinished');
 	}
 	foreach my $kind (@tables)
 	{
 		$template{$kind} = $database;
 		# rows left after statements()
-		$expected{$kind} = $node->safe_psql($database, "SELECT count(*) FROM $kind WHERE id % 5 <> 0");
+		$expected{$kind} =
+		  $node->safe_psql($database, "SELECT count(*) FROM $kind WHERE id % 5 <> 0");
 		$path{$kind} = $node->safe_psql($database, "SELECT pg_relation_filepath('${kind}_idx')");
 	}
 }
@@ -96,18 +138,74 @@ foreach my $kind (@kinds, @cases)
 }
 
 # Fields of a page's tail and of the meta page that the tests change: offset, size and place.
-my %meta = (magic => 0, version => 4, params_block => 48, entry => 52, fill_page => 56, free_head => 72, free_tail => 88,
-	vector_block => 104, vector_end => 108, vector_offset => 112);
-my %tail = (next_page => 8, vector_block => 12, vector_offset => 16, used => 18, nfree => 20, kind => 28, flags => 29);
+my %meta = (
+	magic => 0,
+	version => 4,
+	params_block => 48,
+	entry => 52,
+	fill_page => 56,
+	free_head => 72,
+	free_tail => 88,
+	vector_block => 104,
+	vector_end => 108,
+	vector_offset => 112);
+my %tail = (
+	next_page => 8,
+	vector_block => 12,
+	vector_offset => 16,
+	used => 18,
+	nfree => 20,
+	kind => 28,
+	flags => 29);
 
-sub meta_at { my ($field, $i) = @_; return 24 + $meta{$field} + 4 * ($i // 0); }
-sub tail_at { my ($block, $field) = @_; return ($block + 1) * $page - 32 + $tail{$field}; }
-sub u32 { my ($bytes, $at) = @_; return unpack('L', substr($bytes, $at, 4)); }
-sub u16 { my ($bytes, $at) = @_; return unpack('S', substr($bytes, $at, 2)); }
-sub blocks { my ($bytes) = @_; return length($bytes) / $page; }
-sub page_kind { my ($bytes, $block) = @_; return ord(substr($bytes, tail_at($block, 'kind'), 1)); }
-sub slot_at { my ($bytes, $block, $slot) = @_; return $block * $page + u16($bytes, 24 + 38) + $slot * u16($bytes, 24 + 36); }
-sub node_at { my ($bytes, $node) = @_; my $per = u16($bytes, 24 + 40); return slot_at($bytes, int($node / $per), $node % $per); }
+sub meta_at
+{
+	my ($field, $i) = @_;
+	return 24 + $meta{$field} + 4 * ($i // 0);
+}
+
+sub tail_at
+{
+	my ($block, $field) = @_;
+	return ($block + 1) * $page - 32 + $tail{$field};
+}
+
+sub u32
+{
+	my ($bytes, $at) = @_;
+	return unpack('L', substr($bytes, $at, 4));
+}
+
+sub u16
+{
+	my ($bytes, $at) = @_;
+	return unpack('S', substr($bytes, $at, 2));
+}
+
+sub blocks
+{
+	my ($bytes) = @_;
+	return length($bytes) / $page;
+}
+
+sub page_kind
+{
+	my ($bytes, $block) = @_;
+	return ord(substr($bytes, tail_at($block, 'kind'), 1));
+}
+
+sub slot_at
+{
+	my ($bytes, $block, $slot) = @_;
+	return $block * $page + u16($bytes, 24 + 38) + $slot * u16($bytes, 24 + 36);
+}
+
+sub node_at
+{
+	my ($bytes, $node) = @_;
+	my $per = u16($bytes, 24 + 40);
+	return slot_at($bytes, int($node / $per), $node % $per);
+}
 
 # Returns the first block of a kind of page.
 sub block_of
@@ -116,8 +214,19 @@ sub block_of
 	return (grep { page_kind($bytes, $_) == $kind } 1 .. blocks($bytes) - 1)[0];
 }
 
-sub word { my ($bytes, $at, $value) = @_; substr($bytes, $at, 4) = pack('L', $value); return $bytes; }
-sub byte { my ($bytes, $at, $value) = @_; substr($bytes, $at, 1) = chr($value); return $bytes; }
+sub word
+{
+	my ($bytes, $at, $value) = @_;
+	substr($bytes, $at, 4) = pack('L', $value);
+	return $bytes;
+}
+
+sub byte
+{
+	my ($bytes, $at, $value) = @_;
+	substr($bytes, $at, 1) = chr($value);
+	return $bytes;
+}
 
 sub write_file
 {
@@ -148,17 +257,32 @@ sub corrupted_copy
 	return $name;
 }
 
-# Returns the statements that are run with an index, after an optional first one, in which TABLE stands for the table's
-# name.
+# Returns an ORDER BY expression for the index of a kind.
+sub order_of
+{
+	my ($kind) = @_;
+	my ($operator, $value) = @{ $kinds{$kind} }{qw(operator value)};
+	return "v $operator (SELECT v FROM (SELECT $value AS v FROM generate_series(9, 9) i) s)";
+}
+
+# Returns the statements that are run with an index, after an optional first one, in which TABLE
+# stands for the table's name.
 sub statements
 {
 	my ($kind, $first) = @_;
-	my $value = $kinds{$kind}[1];
-	my $order = "v $operators{$kind} (SELECT v FROM (SELECT $value AS v FROM generate_series(9, 9) i) s)";
+	my $value = $kinds{$kind}{value};
+	my $order = order_of($kind);
 	my $check = "SELECT count(*) FROM hnsw_check('${kind}_idx', true);";
 	# searches with a filter read the included columns
-	my $filtered = $kinds{$kind}[2] !~ /,/ ? '' : join('', map { "SELECT count(*) FROM (SELECT id FROM $kind WHERE $_ ORDER BY $order LIMIT 10) s;" }
-		'id % 2 = 0 AND id > 7', 'id < 5', q{id IN (1, 20, 300, 545) OR md5(id::text)::uuid > 'e0000000-0000-0000-0000-000000000000'});
+	my @filters = (
+		'id % 2 = 0 AND id > 7',
+		'id < 5',
+		q{id IN (1, 20, 300, 545) OR md5(id::text)::uuid > }
+		  . q{'e0000000-0000-0000-0000-000000000000'});
+	@filters = () unless $kinds{$kind}{opclass} =~ /,/;
+	my $filtered = join('',
+		map { "SELECT count(*) FROM (SELECT id FROM $kind WHERE $_ ORDER BY $order LIMIT 10) s;" }
+		  @filters);
 	$first =~ s/TABLE/$kind/g;
 	return qq{
 		\\warn AT $kind
@@ -169,7 +293,8 @@ sub statements
 		$check
 		SELECT count(*) FROM hnsw_stats('${kind}_idx', true);
 		INSERT INTO $kind SELECT i, $value FROM generate_series(1000, 1060) i;
-		INSERT INTO $kind SELECT 2000 + n, $value FROM (SELECT n, 9 AS i FROM generate_series(1, 40) n) s;
+		INSERT INTO $kind SELECT 2000 + n, $value
+			FROM (SELECT n, 9 AS i FROM generate_series(1, 40) n) s;
 		DELETE FROM $kind WHERE id >= 1000 OR id % 5 = 0;
 		VACUUM $kind;
 		SELECT count(*) FROM (SELECT id FROM $kind ORDER BY $order) s;
@@ -182,27 +307,37 @@ sub statements
 	};
 }
 
-# Returns true if a statement may end with this message. An error has to name the index and, unless it concerns the whole
-# file, a block. If PostgreSQL itself rejects the page, the error names the file.
+# Returns true if a statement may end with this message. An error has to name the index and, unless
+# it concerns the whole file, a block. If PostgreSQL itself rejects the page, the error names the
+# file.
 sub is_good_error
 {
 	my ($kind, $line) = @_;
-	return 1 if $line =~ /ERROR:  XX002: index "${kind}_idx" is corrupted at block \d+(, slot \d+)?: /;
-	return 1 if $line =~ /ERROR:  XX002: index "${kind}_idx" (has format version|was built by)/;
-	return 1 if $line =~ /ERROR:  XX002: index "${kind}_idx" is corrupted: it refers to block \d+ of table "$kind", /;
-	return 1 if $line =~ /ERROR:  XX002: index "${kind}_idx" does not have row \(\d+,\d+\) of table "$kind"/;
+	my $index = qr/ERROR:  XX002: index "${kind}_idx"/;
+	return 1 if $line =~ /$index is corrupted at block \d+(, slot \d+)?: /;
+	return 1 if $line =~ /$index (has format version|was built by)/;
+	return 1 if $line =~ /$index is corrupted: it refers to block \d+ of table "$kind", /;
+	return 1 if $line =~ /$index does not have row \(\d+,\d+\) of table "$kind"/;
 	return 1 if $line =~ /ERROR:  XX001: invalid page in block \d+ of relation/;
 	return 0;
 }
 
-# Runs all statements on the indexes of a copy. Returns the unacceptable results and all errors, by index.
+# Runs all statements on the indexes of a copy. Returns the unacceptable results and all errors, by
+# index.
 sub try_copy
 {
 	my ($name, %first) = @_;
 	my ($stdout, $stderr, $timed_out) = ('', '', 0);
-	my $script = "\\set VERBOSITY verbose\nSET statement_timeout = '${patience}s'; SET enable_seqscan = off;\n"
-		. join("\n", map { statements($_, $first{$_}) } sort keys %first);
-	$node->psql($name, $script, stdout => \$stdout, stderr => \$stderr, on_error_stop => 0, timeout => $limit,
+	my $script =
+		"\\set VERBOSITY verbose\nSET statement_timeout = '${patience}s'; "
+	  . "SET enable_seqscan = off;\n"
+	  . join("\n", map { statements($_, $first{$_}) } sort keys %first);
+	$node->psql(
+		$name, $script,
+		stdout => \$stdout,
+		stderr => \$stderr,
+		on_error_stop => 0,
+		timeout => $limit,
 		timed_out => \$timed_out);
 	# an error and its detail become one line
 	$stderr =~ s/\nDETAIL:  /: /g;
@@ -220,12 +355,13 @@ sub try_copy
 	foreach my $kind (keys %first)
 	{
 		push @{ $bad{$kind} }, 'the table has changed'
-			if !$bad{$kind} && $stdout !~ /^rows $kind\|$expected{$kind}$/m;
+		  if !$bad{$kind} && $stdout !~ /^rows $kind\|$expected{$kind}$/m;
 	}
 	return (\%bad, \%seen);
 }
 
-# Tests a copy with some corrupted indexes. Each has a file, a description of the change, and an optional first statement.
+# Tests a copy with some corrupted indexes. Each has a file, a description of the change, and an
+# optional first statement.
 sub try_files
 {
 	my ($what, %corruption) = @_;
@@ -239,7 +375,8 @@ sub try_files
 		diag(join("\n", @{ $bad->{$kind} }, "the file: $kept"));
 	}
 	ok(!%$bad, $what) unless %$bad;
-	BAIL_OUT('the server has gone') unless $node->psql('postgres', 'SELECT 1', timeout => $limit) == 0;
+	BAIL_OUT('the server has gone')
+	  unless $node->psql('postgres', 'SELECT 1', timeout => $limit) == 0;
 	$node->safe_psql('postgres', "DROP DATABASE $name");
 	return %$seen;
 }
@@ -253,13 +390,16 @@ sub try_waiting
 	foreach my $case (sort keys %waiting)
 	{
 		my $what = $waiting{$case}[1];
-		if (defined $wanted{$case}) { like($seen{$case} // '', $wanted{$case}, "$what: the error"); }
+		if (defined $wanted{$case}) {
+			like($seen{$case} // '', $wanted{$case}, "$what: the error");
+		}
 		else { is($seen{$case}, undef, "$what: no error"); }
 	}
 	%waiting = ();
 }
 
-# Adds a case: $corruption changes the file, and the statements have to raise this error (undef: none is required).
+# Adds a case: $corruption changes the file, and the statements have to raise this error (undef:
+# none is required).
 sub expect
 {
 	my ($what, $error, $corruption, $first) = @_;
@@ -273,29 +413,101 @@ sub expect
 ### The file as a whole
 
 my $corrupted = 'XX002: index "INDEX" is corrupted at block';
-expect('the file as it was', undef, sub { return $_[0]; });
-expect('another version', 'XX002.*"INDEX" has format version 999', sub { return word($_[0], meta_at('version'), 999); });
-expect('another implementation', 'XX002.*"INDEX".*another release or implementation', sub { return word($_[0], meta_at('magic'), 0xA953A953); });
-expect('a wrong magic number', "$corrupted 0", sub { return word($_[0], meta_at('magic'), 0x64636261); });
+expect(
+	'the file as it was',
+	undef,
+	sub {
+		my ($bytes) = @_;
+		return $bytes;
+	});
+expect(
+	'another version',
+	'XX002.*"INDEX" has format version 999',
+	sub {
+		my ($bytes) = @_;
+		return word($bytes, meta_at('version'), 999);
+	});
+expect(
+	'another implementation',
+	'XX002.*"INDEX".*another release or implementation',
+	sub {
+		my ($bytes) = @_;
+		return word($bytes, meta_at('magic'), 0xA953A953);
+	});
+expect(
+	'a wrong magic number',
+	"$corrupted 0",
+	sub {
+		my ($bytes) = @_;
+		return word($bytes, meta_at('magic'), 0x64636261);
+	});
 expect('an empty file', "$corrupted 0", sub { return ''; });
-expect('a truncated file', "$corrupted \\d", sub { return substr($_[0], 0, 3 * $page); });
-expect('a file of zeroes', "$corrupted 0", sub { return "\0" x length($_[0]); });
-expect('the file of another index', "$corrupted 0: Field .metric. is 0, but the definition of the index requires 3", sub { return $good{wide}; });
-expect('zeroed pages', "$corrupted \\d", sub { return substr($_[0], 0, 2 * $page) . "\0" x (length($_[0]) - 2 * $page); });
+expect(
+	'a truncated file',
+	"$corrupted \\d",
+	sub {
+		my ($bytes) = @_;
+		return substr($bytes, 0, 3 * $page);
+	});
+expect(
+	'a file of zeroes',
+	"$corrupted 0",
+	sub {
+		my ($bytes) = @_;
+		return "\0" x length($bytes);
+	});
+expect(
+	'the file of another index',
+	"$corrupted 0: Field .metric. is 0, but the definition of the index requires 3",
+	sub { return $good{wide}; });
+expect(
+	'zeroed pages',
+	"$corrupted \\d",
+	sub {
+		my ($bytes) = @_;
+		return substr($bytes, 0, 2 * $page) . "\0" x (length($bytes) - 2 * $page);
+	});
 
 ### Addresses that lead to the present page or nowhere. Some of these once caused endless waits.
 
 my %nowhere = (
 	'the meta page' => sub { return 0; },
 	'beyond the file' => sub { return 100000; },
-	'a page of another kind' => sub { return block_of($_[0], 3); });
+	'a page of another kind' => sub {
+		my ($bytes) = @_;
+		return block_of($bytes, 3);
+	});
 
-sub per_page { return u16($_[0], 24 + 40); }
-sub node_on { my ($bytes, $block) = @_; return $block * per_page($bytes) + 1; }
-# if there is no page to fill, the free list is used
-sub unfilled { my ($bytes, $i) = @_; return word($bytes, meta_at('fill_page', $i), 0xFFFFFFFF); }
-sub free_head { return u32($_[0], meta_at('free_head')); }
-sub free_tail { return u32($_[0], meta_at('free_tail')); }
+sub per_page
+{
+	my ($bytes) = @_;
+	return u16($bytes, 24 + 40);
+}
+
+sub node_on
+{
+	my ($bytes, $block) = @_;
+	return $block * per_page($bytes) + 1;
+}
+
+# Removes the page to fill of a kind, so that the free list is used.
+sub unfilled
+{
+	my ($bytes, $i) = @_;
+	return word($bytes, meta_at('fill_page', $i), 0xFFFFFFFF);
+}
+
+sub free_head
+{
+	my ($bytes) = @_;
+	return u32($bytes, meta_at('free_head'));
+}
+
+sub free_tail
+{
+	my ($bytes) = @_;
+	return u32($bytes, meta_at('free_tail'));
+}
 
 # The offsets of the slots of elements that have duplicates.
 sub owners
@@ -304,16 +516,26 @@ sub owners
 	my @owners;
 	foreach my $block (grep { page_kind($bytes, $_) == 0 } 1 .. blocks($bytes) - 1)
 	{
-		push @owners, grep { ord(substr($bytes, $_ + 8, 1)) == 1 && u32($bytes, $_ + 12) != 0 }
-			map { slot_at($bytes, $block, $_) } 0 .. u16($bytes, tail_at($block, 'used')) - 1;
+		push @owners,
+		  grep { ord(substr($bytes, $_ + 8, 1)) == 1 && u32($bytes, $_ + 12) != 0 }
+		  map { slot_at($bytes, $block, $_) } 0 .. u16($bytes, tail_at($block, 'used')) - 1;
 	}
 	return @owners;
 }
-sub first_list { my ($bytes) = @_; return u32($bytes, (owners($bytes))[0] + 12); }
+
+sub first_list
+{
+	my ($bytes) = @_;
+	return u32($bytes, (owners($bytes))[0] + 12);
+}
 
 foreach my $case (@cases)
 {
-	cmp_ok(free_head($good{$case}), '<', blocks($good{$case}), "$case: there is a list of pages with free slots");
+	cmp_ok(
+		free_head($good{$case}),
+		'<',
+		blocks($good{$case}),
+		"$case: there is a list of pages with free slots");
 	cmp_ok(scalar(owners($good{$case})), '>=', 2, "$case: there are elements with duplicates");
 }
 foreach my $where (sort keys %nowhere)
@@ -321,79 +543,227 @@ foreach my $where (sort keys %nowhere)
 	my $block = $nowhere{$where};
 	foreach my $i (0 .. 2)
 	{
-		expect("the free list $i begins at $where", $corrupted,
-			sub { return word(unfilled($_[0], $i), meta_at('free_head', $i), $block->($_[0])); });
-		expect("the page to fill $i is $where", $corrupted,
-			sub { return word($_[0], meta_at('fill_page', $i), $block->($_[0])); });
+		expect(
+			"the free list $i begins at $where",
+			$corrupted,
+			sub {
+				my ($bytes) = @_;
+				return word(unfilled($bytes, $i), meta_at('free_head', $i), $block->($bytes));
+			});
+		expect(
+			"the page to fill $i is $where",
+			$corrupted,
+			sub {
+				my ($bytes) = @_;
+				return word($bytes, meta_at('fill_page', $i), $block->($bytes));
+			});
 	}
-	expect("the free list ends at $where", $corrupted, sub { return word($_[0], meta_at('free_tail'), $block->($_[0])); },
+	expect(
+		"the free list ends at $where",
+		$corrupted,
+		sub {
+			my ($bytes) = @_;
+			return word($bytes, meta_at('free_tail'), $block->($bytes));
+		},
 		'VACUUM TABLE;');
-	expect("the entry point is on $where", $corrupted, sub { return word($_[0], meta_at('entry'), node_on($_[0], $block->($_[0]))); });
-	expect("the parameters are on $where", $corrupted, sub { return word($_[0], meta_at('params_block'), $block->($_[0])); });
-	expect("vectors are on $where", $corrupted, sub { return word($_[0], tail_at(block_of($_[0], 0), 'vector_block'), $block->($_[0])); })
-		unless $where eq 'a page of another kind';
-	expect("duplicates are on $where", $corrupted, sub { return word($_[0], (owners($_[0]))[0] + 12, node_on($_[0], $block->($_[0]))); });
+	expect(
+		"the entry point is on $where",
+		$corrupted,
+		sub {
+			my ($bytes) = @_;
+			return word($bytes, meta_at('entry'), node_on($bytes, $block->($bytes)));
+		});
+	expect(
+		"the parameters are on $where",
+		$corrupted,
+		sub {
+			my ($bytes) = @_;
+			return word($bytes, meta_at('params_block'), $block->($bytes));
+		});
+	expect(
+		"vectors are on $where",
+		$corrupted,
+		sub {
+			my ($bytes) = @_;
+			return word($bytes, tail_at(block_of($bytes, 0), 'vector_block'), $block->($bytes));
+		}) unless $where eq 'a page of another kind';
+	expect(
+		"duplicates are on $where",
+		$corrupted,
+		sub {
+			my ($bytes) = @_;
+			return word($bytes, (owners($bytes))[0] + 12, node_on($bytes, $block->($bytes)));
+		});
 }
-expect('the last of the free list has lost its mark', $corrupted, sub { return byte($_[0], tail_at(free_tail($_[0]), 'flags'), 0); },
-	'VACUUM TABLE;');
-expect('the free list leads into itself', $corrupted,
-	sub { return word(unfilled($_[0], 0), tail_at(free_head($_[0]), 'next_page'), free_head($_[0])); },
-	'INSERT INTO TABLE SELECT i, test_vector(i, 24) FROM generate_series(5000, 5400) i;');
-expect('the vector stream ends before it begins', $corrupted, sub { return word(unfilled($_[0], 0), meta_at('vector_end'), 1); });
-expect('vectors are on no block', $corrupted, sub { return word($_[0], tail_at(block_of($_[0], 0), 'vector_block'), 0xFFFFFFFF); });
-expect('vectors are on their own elements', $corrupted,
-	sub { my $block = block_of($_[0], 0); return word($_[0], tail_at($block, 'vector_block'), $block); });
-expect('duplicates are on the page of their element', $corrupted,
-	sub { my $owner = (owners($_[0]))[0]; return word($_[0], $owner + 12, node_on($_[0], int($owner / $page))); });
-expect('a row is beyond the table', 'XX002: index "INDEX" is corrupted: it refers to block', sub { return word($_[0], (owners($_[0]))[0], 1); });
-expect('a list of duplicates leads into itself', $corrupted,
-	sub { my $list = first_list($_[0]); return word($_[0], node_at($_[0], $list) + 12, $list); });
-expect('a list of duplicates leads into itself and is empty', $corrupted,
-	sub {
-		my $list = first_list($_[0]);
-		return word(word($_[0], node_at($_[0], $list) + 12, $list), node_at($_[0], $list) + 4, 1 << 16);
-	},
-	'VACUUM TABLE;');
-expect('a list of duplicates is too long', "$corrupted \\d+: A duplicate list has 999 rows, but room for only",
-	sub { return word($_[0], node_at($_[0], first_list($_[0])) + 4, 1 << 16 | 999); }, 'VACUUM TABLE;');
-expect('a row of a list of duplicates has no address', "$corrupted \\d+, slot \\d+: Row 0 of the duplicate list has the invalid TID",
-	sub { my $at = node_at($_[0], first_list($_[0])); return byte(byte($_[0], $at + 20, 0), $at + 21, 0); }, 'VACUUM TABLE;');
-expect('the row of an element has no address', "$corrupted \\d+: A row has the invalid TID",
-	sub { my $at = (owners($_[0]))[0]; return byte(byte($_[0], $at + 4, 0), $at + 5, 0); }, 'VACUUM TABLE;');
-expect('an element is on a layer', "$corrupted \\d", sub { return byte($_[0], (owners($_[0]))[0] + 9, 1); }, 'VACUUM TABLE;');
-expect('an empty list of duplicates has no owner', "$corrupted \\d+: A duplicate list belongs to .*, but the index has only",
-	sub {
-		my $at = node_at($_[0], first_list($_[0]));
-		return word(word($_[0], $at, 0x7FFFFFFF), $at + 4, 1 << 16);
-	},
-	'VACUUM TABLE;');
-expect('the list behind an empty one is of another element', "$corrupted \\d+: The duplicate list in slot \\d+ belongs to .*, but is on the chain of",
-	sub {
-		my $at = node_at($_[0], first_list($_[0]));
-		return word(word($_[0], $at + 4, 1 << 16), node_at($_[0], u32($_[0], $at + 12)), 0x7FFFFFFF);
-	},
-	'VACUUM TABLE;');
-expect('VACUUM finds a list of another element', "$corrupted \\d+, slot \\d+: The duplicate list belongs to .*, but is on the chain of",
-	sub {
-		my $at = node_at($_[0], first_list($_[0]));
-		my $other = node_on($_[0], block_of($_[0], 0));
-		return word(word($_[0], $at + 4, 1 << 16), node_at($_[0], u32($_[0], $at + 12)), $other);
-	},
-	'VACUUM TABLE;');
-expect('VACUUM finds a list that is not in use', "$corrupted \\d+, slot \\d+: The duplicate list has state 3, but must be live",
-	sub {
-		my $at = node_at($_[0], first_list($_[0]));
-		return byte(word($_[0], $at + 4, 1 << 16), node_at($_[0], u32($_[0], $at + 12)) + 8, 3);
-	},
-	'VACUUM TABLE;');
-expect('a page of no kind', "$corrupted \\d+: Field .kind. is 12, but must be between 0 and 10", sub { return byte($_[0], tail_at(block_of($_[0], 0), 'kind'), 12); },
-	'VACUUM TABLE;');
-expect('the entry point is on no layer', "$corrupted \\d+, slot \\d+: The entry point is on layer 77, but the highest",
-	sub { return byte($_[0], node_at($_[0], u32($_[0], meta_at('entry'))) + 9, 77); });
-expect('the free list ends at the page that is put on it', "$corrupted \\d+: The page is the tail of a free list, but its free list flag is not set",
+expect(
+	'the last of the free list has lost its mark',
+	$corrupted,
 	sub {
 		my ($bytes) = @_;
-		my ($unlisted) = grep { page_kind($bytes, $_) == 0 && !ord(substr($bytes, tail_at($_, 'flags'), 1)) } 1 .. blocks($bytes) - 1;
+		return byte($bytes, tail_at(free_tail($bytes), 'flags'), 0);
+	},
+	'VACUUM TABLE;');
+expect(
+	'the free list leads into itself',
+	$corrupted,
+	sub {
+		my ($bytes) = @_;
+		return word(unfilled($bytes, 0), tail_at(free_head($bytes), 'next_page'),
+			free_head($bytes));
+	},
+	'INSERT INTO TABLE SELECT i, test_vector(i, 24) FROM generate_series(5000, 5400) i;');
+expect(
+	'the vector stream ends before it begins',
+	$corrupted,
+	sub {
+		my ($bytes) = @_;
+		return word(unfilled($bytes, 0), meta_at('vector_end'), 1);
+	});
+expect(
+	'vectors are on no block',
+	$corrupted,
+	sub {
+		my ($bytes) = @_;
+		return word($bytes, tail_at(block_of($bytes, 0), 'vector_block'), 0xFFFFFFFF);
+	});
+expect(
+	'vectors are on their own elements',
+	$corrupted,
+	sub {
+		my ($bytes) = @_;
+		my $block = block_of($bytes, 0);
+		return word($bytes, tail_at($block, 'vector_block'), $block);
+	});
+expect(
+	'duplicates are on the page of their element',
+	$corrupted,
+	sub {
+		my ($bytes) = @_;
+		my $owner = (owners($bytes))[0];
+		return word($bytes, $owner + 12, node_on($bytes, int($owner / $page)));
+	});
+expect(
+	'a row is beyond the table',
+	'XX002: index "INDEX" is corrupted: it refers to block',
+	sub {
+		my ($bytes) = @_;
+		return word($bytes, (owners($bytes))[0], 1);
+	});
+expect(
+	'a list of duplicates leads into itself',
+	$corrupted,
+	sub {
+		my ($bytes) = @_;
+		my $list = first_list($bytes);
+		return word($bytes, node_at($bytes, $list) + 12, $list);
+	});
+expect(
+	'a list of duplicates leads into itself and is empty',
+	$corrupted,
+	sub {
+		my ($bytes) = @_;
+		my $list = first_list($bytes);
+		return word(
+			word($bytes, node_at($bytes, $list) + 12, $list),
+			node_at($bytes, $list) + 4,
+			1 << 16);
+	},
+	'VACUUM TABLE;');
+expect(
+	'a list of duplicates is too long',
+	"$corrupted \\d+: A duplicate list has 999 rows, but room for only",
+	sub {
+		my ($bytes) = @_;
+		return word($bytes, node_at($bytes, first_list($bytes)) + 4, 1 << 16 | 999);
+	},
+	'VACUUM TABLE;');
+expect(
+	'a row of a list of duplicates has no address',
+	"$corrupted \\d+, slot \\d+: Row 0 of the duplicate list has the invalid TID",
+	sub {
+		my ($bytes) = @_;
+		my $at = node_at($bytes, first_list($bytes));
+		return byte(byte($bytes, $at + 20, 0), $at + 21, 0);
+	},
+	'VACUUM TABLE;');
+expect(
+	'the row of an element has no address',
+	"$corrupted \\d+: A row has the invalid TID",
+	sub {
+		my ($bytes) = @_;
+		my $at = (owners($bytes))[0];
+		return byte(byte($bytes, $at + 4, 0), $at + 5, 0);
+	},
+	'VACUUM TABLE;');
+expect(
+	'an element is on a layer',
+	"$corrupted \\d",
+	sub {
+		my ($bytes) = @_;
+		return byte($bytes, (owners($bytes))[0] + 9, 1);
+	},
+	'VACUUM TABLE;');
+expect(
+	'an empty list of duplicates has no owner',
+	"$corrupted \\d+: A duplicate list belongs to .*, but the index has only",
+	sub {
+		my ($bytes) = @_;
+		my $at = node_at($bytes, first_list($bytes));
+		return word(word($bytes, $at, 0x7FFFFFFF), $at + 4, 1 << 16);
+	},
+	'VACUUM TABLE;');
+expect(
+	'the list after an empty one is of another element',
+	"$corrupted \\d+: The duplicate list in slot \\d+ belongs to .*, but is on the chain of",
+	sub {
+		my ($bytes) = @_;
+		my $at = node_at($bytes, first_list($bytes));
+		return word(word($bytes, $at + 4, 1 << 16), node_at($bytes, u32($bytes, $at + 12)),
+			0x7FFFFFFF);
+	},
+	'VACUUM TABLE;');
+expect(
+	'VACUUM finds a list of another element',
+	"$corrupted \\d+, slot \\d+: The duplicate list belongs to .*, but is on the chain of",
+	sub {
+		my ($bytes) = @_;
+		my $at = node_at($bytes, first_list($bytes));
+		my $other = node_on($bytes, block_of($bytes, 0));
+		return word(word($bytes, $at + 4, 1 << 16), node_at($bytes, u32($bytes, $at + 12)), $other);
+	},
+	'VACUUM TABLE;');
+expect(
+	'VACUUM finds a list that is not in use',
+	"$corrupted \\d+, slot \\d+: The duplicate list has state 3, but must be live",
+	sub {
+		my ($bytes) = @_;
+		my $at = node_at($bytes, first_list($bytes));
+		return byte(word($bytes, $at + 4, 1 << 16), node_at($bytes, u32($bytes, $at + 12)) + 8, 3);
+	},
+	'VACUUM TABLE;');
+expect(
+	'a page of no kind',
+	"$corrupted \\d+: Field .kind. is 12, but must be between 0 and 10",
+	sub {
+		my ($bytes) = @_;
+		return byte($bytes, tail_at(block_of($bytes, 0), 'kind'), 12);
+	},
+	'VACUUM TABLE;');
+expect(
+	'the entry point is on no layer',
+	"$corrupted \\d+, slot \\d+: The entry point is on layer 77, but the highest",
+	sub {
+		my ($bytes) = @_;
+		return byte($bytes, node_at($bytes, u32($bytes, meta_at('entry'))) + 9, 77);
+	});
+expect(
+	'the free list ends at the page that is put on it',
+	"$corrupted \\d+: The page is the tail of a free list, " . "but its free list flag is not set",
+	sub {
+		my ($bytes) = @_;
+		my ($unlisted) =
+		  grep { page_kind($bytes, $_) == 0 && !ord(substr($bytes, tail_at($_, 'flags'), 1)) }
+		  1 .. blocks($bytes) - 1;
 		return word($bytes, meta_at('free_tail'), $unlisted);
 	},
 	'DELETE FROM TABLE WHERE id % 5 = 0; VACUUM TABLE;');
@@ -405,7 +775,8 @@ srand($seed);
 
 sub pick { return $_[ int(rand(@_)) ]; }
 
-# Returns a random offset: in the meta page, a page's header or tail, the head of a slot, a link, or anywhere.
+# Returns a random offset: in the meta page, a page's header or tail, the head of a slot, a link, or
+# anywhere.
 sub pick_place
 {
 	my ($bytes) = @_;
@@ -424,11 +795,16 @@ sub pick_word
 {
 	my ($bytes) = @_;
 	my $blocks = blocks($bytes);
-	return pick(0, 1, 2, $blocks - 1, $blocks, int(rand($blocks)), int(rand($blocks * per_page($bytes))), 0x7FFFFFFF, 0xFFFFFFFE,
-		0xFFFFFFFF, int(rand(4294967296)));
+	return pick(
+		0, 1, 2, $blocks - 1,
+		$blocks,
+		int(rand($blocks)),
+		int(rand($blocks * per_page($bytes))),
+		0x7FFFFFFF, 0xFFFFFFFE, 0xFFFFFFFF, int(rand(4294967296)));
 }
 
-# Changes the file of a kind of index at one place. Returns the file and a description of the change.
+# Changes the file of a kind of index at one place. Returns the file and a description of the
+# change.
 sub change
 {
 	my ($kind) = @_;
@@ -480,19 +856,26 @@ foreach my $n (1 .. $copies)
 {
 	try_files("seed $seed, copy $n", map { $_ => [ change($_) ] } @kinds);
 }
-diag(sprintf('%d changes, seed %d, %.0f s; errors: %s', $copies * @kinds, $seed, time() - $began,
-	join(', ', map { "$_ $errors{$_}" } sort keys %errors)));
+diag(
+	sprintf(
+		'%d changes, seed %d, %.0f s; errors: %s',
+		$copies * @kinds,
+		$seed,
+		time() - $began,
+		join(', ', map { "$_ $errors{$_}" } sort keys %errors)));
 
 ### REINDEX repairs the corruption
 
 my $copy = corrupted_copy(map { $_ => word($good{$_}, meta_at('magic'), 0) } @kinds);
 foreach my $kind (@kinds)
 {
-	my $order = "v $operators{$kind} (SELECT v FROM (SELECT $kinds{$kind}[1] AS v FROM generate_series(9, 9) i) s)";
-	is($node->safe_psql($copy, qq{
+	my $order = order_of($kind);
+	is( $node->safe_psql(
+			$copy, qq{
 		REINDEX INDEX ${kind}_idx;
 		SET enable_seqscan = off;
-		SELECT count(*) FROM (SELECT id FROM $kind WHERE id % 5 <> 0 ORDER BY $order) s}), $expected{$kind},
+		SELECT count(*) FROM (SELECT id FROM $kind WHERE id % 5 <> 0 ORDER BY $order) s}),
+		$expected{$kind},
 		"$kind: REINDEX repairs the index");
 }
 
