@@ -139,4 +139,4 @@ test-packages:
 demo:
 	@PG_CONFIG='$(PG_CONFIG)' demo/run $(if $(findstring command,$(origin DATA)),'$(DATA)')
 bench:
-	@PG_CONFIG='$(PG_CONFIG)' bench/run $(ARGS)
+	@PG_CONFIG='$(PG_CONFIG)' bench/run $(or $(ARGS),--help)

@@ -1,99 +1,146 @@
 /*
- * client.c: measures the speed of a prepared query with binary parameters, for bench/run.
+ * client.c: measures the time of a prepared statement with binary parameters, for bench/run.
  *
- *   client VECTORS QUERY SECONDS CPU SEED PIPELINE [WARM_UP]
+ *   client CONNECTION PARAMETERS STATEMENT SETTING
  *
- * VECTORS is an SQL query. Each of its rows has the parameters for one run of QUERY, $1 and so on.
- * The connection is set by libpq's environment variables. The program pins itself and, if possible,
- * its backend to CPU. Then it runs QUERY with random parameters for SECONDS, after WARM_UP seconds
- * that are not counted, and prints "qps N pinned 0|1 cpu N". The last number is queries per second
- * of CPU time of both processes, or nan if that is not known. Other load on the machine hardly
- * changes it.
+ * PARAMETERS is an SQL query. Each of its rows has the parameters for one execution of STATEMENT.
+ * The program prints the process id of its backend, and then runs the commands that
+ * harness/worker.py describes. The VALUE of a command is assigned to SETTING, unless it is
+ * "default". STATEMENT returns an integer column, or nothing.
  *
- * PIPELINE is the number of queries that are sent before their results are read. If it is above 1,
- * libpq's pipeline mode is used.
- *
- * pgbench cannot send binary parameters. It would also measure the time to parse the vectors.
+ * pgbench cannot send binary parameters, and Python takes about as long as a fast search.
  */
-#define _GNU_SOURCE
-#include "asking.h"
+#include <arpa/inet.h>
+#include <stdint.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <time.h>
 
-/* Sends n queries in pipeline mode, and then reads all results. */
-static void
-ask_together(PGconn *conn, const PGresult *vectors, int n)
+#include <libpq-fe.h>
+
+#define MAX_PARAMETERS 32
+
+/* Returns the time of a monotonic clock, in seconds. */
+static double
+now(void)
 {
-	PGresult *end;
+	struct timespec time;
 
-	for (int i = 0; i < n; i++)
-		send_query(conn, vectors);
-	if (!PQpipelineSync(conn))
-		fail(conn, "pipeline");
-	for (int i = 0; i < n; i++)
-	{
-		check_answer(conn, PQgetResult(conn));
-		if (PQgetResult(conn) != NULL)
-			fail(conn, "query");
-	}
-	end = PQgetResult(conn);
-	if (PQresultStatus(end) != PGRES_PIPELINE_SYNC)
-		fail(conn, "pipeline");
-	PQclear(end);
+	clock_gettime(CLOCK_MONOTONIC, &time);
+	return (double) time.tv_sec + 1e-9 * (double) time.tv_nsec;
 }
 
-/*
- * Runs the query at least once, and for at least `seconds`. Returns the number of queries, and
- * their time in *took.
- */
-static long
-ask_for(PGconn *conn, const PGresult *vectors, int pipeline, double seconds, double *took)
+/* Returns `result`. If it is an error, prints it and ends the program. */
+static PGresult *
+checked(PGconn *conn, PGresult *result)
 {
-	double began = now();
-	long asked = 0;
-
-	do
+	if (PQresultStatus(result) != PGRES_TUPLES_OK && PQresultStatus(result) != PGRES_COMMAND_OK)
 	{
-		if (pipeline > 1)
-			ask_together(conn, vectors, pipeline);
-		else
-			ask(conn, vectors);
-		asked += pipeline;
-		*took = now() - began;
-	} while (*took < seconds);
-	return asked;
+		fprintf(stderr, "client: %s", PQerrorMessage(conn));
+		exit(1);
+	}
+	return result;
+}
+
+/* Changes the setting and prepares the statement again, because its plan may depend on it. */
+static void
+prepare(PGconn *conn, const PGresult *parameters, const char *statement, const char *setting,
+		const char *value)
+{
+	const char *assignment[] = {setting, value};
+	Oid types[MAX_PARAMETERS];
+
+	if (strcmp(value, "default") != 0)
+		PQclear(checked(conn, PQexecParams(conn, "SELECT set_config($1, $2, false)", 2, NULL,
+										   assignment, NULL, NULL, 0)));
+	for (int i = 0; i < PQnfields(parameters); i++)
+		types[i] = PQftype(parameters, i);
+	PQclear(checked(conn, PQexec(conn, "DEALLOCATE ALL")));
+	PQclear(checked(conn, PQprepare(conn, "s", statement, PQnfields(parameters), types)));
+}
+
+/* Executes the statement with one row of parameters. Writes its time and its result to `out`. */
+static void
+execute(PGconn *conn, const PGresult *parameters, int row, FILE *out)
+{
+	const char *values[MAX_PARAMETERS];
+	int lengths[MAX_PARAMETERS];
+	int formats[MAX_PARAMETERS];
+	int n = PQnfields(parameters);
+	PGresult *result;
+	double start;
+
+	for (int i = 0; i < n; i++)
+	{
+		values[i] = PQgetvalue(parameters, row, i);
+		lengths[i] = PQgetlength(parameters, row, i);
+		formats[i] = 1;
+	}
+	start = now();
+	result = checked(conn, PQexecPrepared(conn, "s", n, values, lengths, formats, 1));
+	fprintf(out, "%ld", (long) (1e9 * (now() - start)));
+	for (int i = 0; i < PQntuples(result); i++)
+	{
+		uint32_t id;
+
+		memcpy(&id, PQgetvalue(result, i, 0), sizeof(id));
+		fprintf(out, " %u", ntohl(id));
+	}
+	fputc(',', out);
+	PQclear(result);
+}
+
+/* Runs one command. Prints its output at the end, so that the reader sleeps until then. */
+static void
+run_command(PGconn *conn, const PGresult *parameters, long first, long count, double seconds)
+{
+	char *text;
+	size_t length;
+	FILE *out = open_memstream(&text, &length);
+	double end = now() + seconds;
+
+	for (long i = 0; i < count && (i == 0 || now() < end); i++)
+		execute(conn, parameters, (int) ((first + i) % PQntuples(parameters)), out);
+	fclose(out);
+	puts(text);
+	fflush(stdout);
+	free(text);
 }
 
 int
 main(int argc, char **argv)
 {
 	PGconn *conn;
-	PGresult *vectors;
-	int cpu;
-	int pinned;
-	int pipeline;
-	long asked;
-	double took;
-	double cpu_began;
+	PGresult *parameters;
+	char value[64];
+	char prepared_for[64] = "";
+	long first;
+	long count;
+	double seconds;
 
-	if (argc < 7 || argc > 8 || (pipeline = atoi(argv[6])) < 1)
+	if (argc != 5)
 	{
-		fprintf(stderr, "usage: client VECTORS QUERY SECONDS CPU SEED PIPELINE [WARM_UP]\n");
+		fprintf(stderr, "usage: client CONNECTION PARAMETERS STATEMENT SETTING\n");
 		return 2;
 	}
-	conn = connect_server();
-	cpu = atoi(argv[4]);
-	pinned = pin(0, cpu) && pin_backend(conn, cpu);
-	vectors = vectors_get(conn, argv[1]);
-	srand48(atol(argv[5]));
-	prepare_warm(conn, argv[2], vectors);
-	if (pipeline > 1 && !PQenterPipelineMode(conn))
-		fail(conn, "pipeline");
-	if (argc == 8)
-		(void) ask_for(conn, vectors, pipeline, atof(argv[7]), &took);
-	cpu_began = cpu_seconds(conn);
-	asked = ask_for(conn, vectors, pipeline, atof(argv[3]), &took);
-	printf("qps %.3f pinned %d cpu %.3f\n", (double) asked / took, pinned,
-		   (double) asked / (cpu_seconds(conn) - cpu_began));
-	PQclear(vectors);
+	conn = PQconnectdb(argv[1]);
+	parameters = checked(conn, PQexecParams(conn, argv[2], 0, NULL, NULL, NULL, NULL, 1));
+	if (PQntuples(parameters) == 0 || PQnfields(parameters) > MAX_PARAMETERS)
+	{
+		fprintf(stderr, "client: no rows or too many columns in: %s\n", argv[2]);
+		return 1;
+	}
+	printf("%d\n", PQbackendPID(conn));
+	fflush(stdout);
+	while (scanf("%63s %ld %ld %lf", value, &first, &count, &seconds) == 4)
+	{
+		if (strcmp(value, prepared_for) != 0)
+			prepare(conn, parameters, argv[3], argv[4], value);
+		strcpy(prepared_for, value);
+		run_command(conn, parameters, first, count, seconds);
+	}
+	PQclear(parameters);
 	PQfinish(conn);
 	return 0;
 }

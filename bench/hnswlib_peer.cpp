@@ -1,29 +1,18 @@
 /*
- * hnswlib_peer.cpp: measures hnswlib with the same data, for bench/run.
+ * hnswlib_peer.cpp: builds and searches an index of hnswlib, for bench/run.
  *
- *   hnswlib_peer BASE QUERIES l2|ip M EF_CONSTRUCTION THREADS CPU
+ *   hnswlib_peer ROWS QUERIES DIMENSIONS l2|ip K THREADS M EF_CONSTRUCTION
  *
- * BASE and QUERIES are .fvecs files. For cosine distances, use normalised vectors and ip. The
- * program builds the index with THREADS threads, and prints "built SECONDS BYTES". It pins itself
- * to CPU if that is permitted, and prints "pinned 1" or "pinned 0". Then it runs commands from its
- * standard input, on one thread:
- *
- *   answer EF K           for each query, a line with the ids of the K nearest rows
- *   speed EF K SECONDS    "qps N"
- *
- * Compile it with -O3 -march=native, as is usual for hnswlib.
+ * ROWS and QUERIES are files of float32 values. The program builds the index with THREADS threads,
+ * and prints the seconds, the CPU seconds and the bytes that this took. Then it runs the commands
+ * that harness/worker.py describes, on one thread. The VALUE of a command is ef.
  */
-#include <sched.h>
-
-#include <algorithm>
 #include <atomic>
 #include <chrono>
-#include <cstdio>
-#include <cstdlib>
+#include <ctime>
 #include <fstream>
 #include <iostream>
 #include <memory>
-#include <random>
 #include <string>
 #include <thread>
 #include <vector>
@@ -34,9 +23,18 @@ using Index = hnswlib::HierarchicalNSW<float>;
 
 struct Vectors
 {
-	size_t count = 0;
-	size_t dimensions = 0;
+	size_t dimensions;
+	size_t count;
 	std::vector<float> values;
+
+	Vectors(const char *path, size_t dimensions) : dimensions(dimensions)
+	{
+		std::ifstream in(path, std::ios::binary | std::ios::ate);
+
+		values.resize(in.tellg() / sizeof(float));
+		count = values.size() / dimensions;
+		in.seekg(0).read(reinterpret_cast<char *>(values.data()), values.size() * sizeof(float));
+	}
 
 	const float *row(size_t i) const
 	{
@@ -44,71 +42,18 @@ struct Vectors
 	}
 };
 
-static Vectors
-read_fvecs(const char *path)
-{
-	Vectors vectors;
-	std::ifstream in(path, std::ios::binary);
-	int32_t dimensions = 0;
-
-	if (!in)
-	{
-		std::fprintf(stderr, "hnswlib_peer: cannot read %s\n", path);
-		std::exit(1);
-	}
-	while (in.read(reinterpret_cast<char *>(&dimensions), sizeof(dimensions)))
-	{
-		vectors.dimensions = dimensions;
-		vectors.values.resize((vectors.count + 1) * vectors.dimensions);
-		in.read(
-			reinterpret_cast<char *>(vectors.values.data() + vectors.count * vectors.dimensions),
-			dimensions * sizeof(float));
-		vectors.count++;
-	}
-	return vectors;
-}
-
+/* Returns the time of a monotonic clock, in seconds. */
 static double
-seconds_since(std::chrono::steady_clock::time_point start)
+now()
 {
-	return std::chrono::duration<double>(std::chrono::steady_clock::now() - start).count();
+	using namespace std::chrono;
+
+	return duration<double>(steady_clock::now().time_since_epoch()).count();
 }
 
-static bool
-pin_to(int cpu)
-{
-	cpu_set_t set;
-
-	CPU_ZERO(&set);
-	CPU_SET(cpu, &set);
-	return sched_setaffinity(0, sizeof(set), &set) == 0;
-}
-
-/* Adds the first element alone, as hnswlib's own bindings do, and the others in parallel. */
-static void
-build(Index &index, const Vectors &base, int threads)
-{
-	std::atomic<size_t> next(1);
-	std::vector<std::thread> workers;
-
-	index.addPoint(base.row(0), 0);
-	for (int t = 0; t < threads; t++)
-		workers.emplace_back(
-			[&]
-			{
-				for (size_t i = next++; i < base.count; i = next++)
-					index.addPoint(base.row(i), i);
-			});
-	for (auto &worker : workers)
-		worker.join();
-}
-
-/*
- * Returns the size of the index in bytes: layer 0 with the vectors, and the links of the upper
- * layers.
- */
+/* Returns the size of layer 0 with the vectors, and of the links of the upper layers, in bytes. */
 static size_t
-size_of(Index &index, size_t count)
+size_of(const Index &index, size_t count)
 {
 	size_t bytes = count * index.size_data_per_element_;
 
@@ -117,70 +62,77 @@ size_of(Index &index, size_t count)
 	return bytes;
 }
 
-/* Runs random queries for `seconds`. Returns the number of queries per second. */
-static double
-measure_speed(Index &index, const Vectors &queries, size_t k, double seconds)
+/* Adds the first row alone and the others in parallel. Prints the time and the size. */
+static void
+build(Index &index, const Vectors &rows, int threads)
 {
-	std::minstd_rand random(1);
-	auto start = std::chrono::steady_clock::now();
-	size_t done = 0;
+	double start = now();
+	std::clock_t cpu_start = std::clock();
+	std::atomic<size_t> next(1);
+	std::vector<std::thread> workers;
 
-	while (seconds_since(start) < seconds)
-		for (int i = 0; i < 16; i++, done++)
-			index.searchKnn(queries.row(random() % queries.count), k);
-	return done / seconds_since(start);
+	index.addPoint(rows.row(0), 0);
+	for (int t = 0; t < threads; t++)
+		workers.emplace_back(
+			[&]
+			{
+				for (size_t i = next++; i < rows.count; i = next++)
+					index.addPoint(rows.row(i), i);
+			});
+	for (auto &worker : workers)
+		worker.join();
+	std::cout << now() - start << ' ' << double(std::clock() - cpu_start) / CLOCKS_PER_SEC << ' '
+			  << size_of(index, rows.count) << std::endl;
 }
 
-static void
-print_answers(Index &index, const Vectors &queries, size_t k)
+/* Runs one search. Returns its time and its result as text. */
+static std::string
+search(const Index &index, const float *query, size_t k)
 {
-	for (size_t q = 0; q < queries.count; q++)
-	{
-		auto found = index.searchKnn(queries.row(q), k);
+	double start = now();
+	auto found = index.searchKnn(query, k);
+	std::string text = std::to_string(long(1e9 * (now() - start)));
 
-		for (; !found.empty(); found.pop())
-			std::cout << found.top().second << ' ';
-		std::cout << '\n';
-	}
-	std::cout.flush();
+	for (; !found.empty(); found.pop())
+		text += ' ' + std::to_string(found.top().second);
+	return text + ',';
 }
 
 int
 main(int argc, char **argv)
 {
-	if (argc != 8)
+	if (argc != 9)
 	{
-		std::fprintf(stderr,
-					 "usage: hnswlib_peer BASE QUERIES l2|ip M EF_CONSTRUCTION THREADS CPU\n");
+		std::cerr << "usage: hnswlib_peer ROWS QUERIES DIMENSIONS l2|ip K THREADS M "
+					 "EF_CONSTRUCTION\n";
 		return 2;
 	}
-	Vectors base = read_fvecs(argv[1]);
-	Vectors queries = read_fvecs(argv[2]);
+	size_t dimensions = std::stoul(argv[3]);
+	size_t k = std::stoul(argv[5]);
+	Vectors rows(argv[1], dimensions);
+	Vectors queries(argv[2], dimensions);
 	std::unique_ptr<hnswlib::SpaceInterface<float>> space;
 
-	if (std::string(argv[3]) == "ip")
-		space.reset(new hnswlib::InnerProductSpace(base.dimensions));
+	if (std::string(argv[4]) == "ip")
+		space.reset(new hnswlib::InnerProductSpace(dimensions));
 	else
-		space.reset(new hnswlib::L2Space(base.dimensions));
+		space.reset(new hnswlib::L2Space(dimensions));
 
-	Index index(space.get(), base.count, std::atoi(argv[4]), std::atoi(argv[5]));
-	auto start = std::chrono::steady_clock::now();
+	Index index(space.get(), rows.count, std::stoul(argv[7]), std::stoul(argv[8]));
+	size_t ef, first, count;
+	double seconds;
 
-	build(index, base, std::atoi(argv[6]));
-	std::cout << "built " << seconds_since(start) << ' ' << size_of(index, base.count) << std::endl;
-	std::cout << "pinned " << pin_to(std::atoi(argv[7])) << std::endl;
-
-	std::string command;
-	size_t ef, k;
-	while (std::cin >> command >> ef >> k)
+	build(index, rows, std::stoi(argv[6]));
+	rows.values = std::vector<float>();
+	while (std::cin >> ef >> first >> count >> seconds)
 	{
-		double seconds;
+		double end = now() + seconds;
+		std::string text;
 
-		index.setEf(std::max(ef, k));
-		if (command == "answer")
-			print_answers(index, queries, k);
-		else if (std::cin >> seconds)
-			std::cout << "qps " << measure_speed(index, queries, k, seconds) << std::endl;
+		index.setEf(ef);
+		for (size_t i = 0; i < count && (i == 0 || now() < end); i++)
+			text += search(index, queries.row((first + i) % queries.count), k);
+		std::cout << text << std::endl;
 	}
 	return 0;
 }

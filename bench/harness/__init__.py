@@ -1,1 +1,1 @@
-"""The modules of bench/run."""
+"""The code of bench/run. ../README.md lists the modules."""

@@ -1,64 +1,76 @@
-"""Measures which parts of the code take the time of a query (--profile): perf samples the backend's stack.
-
-A sample counts for the first group that contains one of the functions on the stack. For some groups only the innermost function counts.
-Inlined functions count as their caller. The library must not be stripped.
-"""
+"""Measures with perf which code takes the time of a search."""
 import collections
-import os
+import re
+import signal
 import subprocess
-import tempfile
-import time
 
-from .server import Failure
+from . import search, vectors
+from .common import Failure, run, scratch
+from .worker import MEASURING_CPU
 
-SECONDS = 6
-SCAN = {"hnswgettuple", "hnswrescan", "hnswbeginscan", "hnswendscan"}
-GROUPS = (  # name, functions, whether only the innermost function counts
-    ("rows of the table", {"index_fetch_heap", "rows_expect", "rows_expect_tuple", "rows_hand_over"}, False),
-    ("upper layers", {"graph_search_descend"}, False),
-    ("query preparation", {"coder_query", "element_read"}, False),
-    ("re-ranking", {"scan_measure", "vector_distances", "scan_queue_pool", "scan_queue_is_beyond", "scan_queue_is_empty",
-                    "graph_search_runners_up", "read_bounds"}, False),
-    ("codes", {"dot", "sum", "cosine", "line_l1", "hamming", "and_count", "code_distance", "code_distances", "rotated_distance",
-               "scalar_distance", "copy_distance", "copy_measure"}, True),
-    ("nodes: finding and waiting for them", {"page_store_fetch", "nodes_measure"}, False),
-    ("pool", {"search_offer", "search_merge", "__memmove_avx512_unaligned_erms", "__memmove_avx_unaligned_erms"}, True),
-    ("links, visited set", {"graph_search_layer", "search_run"}, False),
-)
+TOP_FUNCTIONS = 25
 
 
-def group_of(stack):
-    functions = set(stack)
-    for name, members, innermost in GROUPS:
-        if stack[0] in members if innermost else functions & members:
-            return name
-    return "rest of the scan" if functions & SCAN else "protocol, executor"
+def source_directories(library):
+    """Returns the directory in src/ of each function. Inlined code counts for its caller."""
+    found = re.findall(r" [tT] (\S+)\t.*/(src(?:/[^/]+)?)/[^/]+:\d+",
+                       run("nm", "--line-numbers", "--defined-only", library))
+    return dict(found)
 
 
-def stacks(path):
-    """Returns the names of the functions on the stack of each sample, innermost first."""
-    text = subprocess.run(["perf", "script", "-i", path, "-F", "ip,sym"], text=True, check=True, stdout=subprocess.PIPE,
-                          stderr=subprocess.DEVNULL).stdout
-    for block in text.strip().split("\n\n"):
-        lines = [line.split(None, 1) for line in block.strip().split("\n")]
-        yield [line[1].split("+")[0] if len(line) > 1 else "" for line in lines]
+def sample(worker, value, seconds):
+    """Runs searches. Returns their mean seconds, and the samples by (program, file, function)."""
+    output = scratch() / "perf.data"
+    run("perf", "--version")
+    # Samples the CPU, not the processes, which would make each switch between them much slower.
+    with subprocess.Popen(["perf", "record", "-e", "cpu-clock", "-F", "5000", "-N", "-o", output,
+                           "--cpu", str(MEASURING_CPU)], text=True,
+                          stdout=subprocess.PIPE, stderr=subprocess.STDOUT) as perf:
+        latency = worker.latencies(value, seconds=seconds).mean()
+        perf.send_signal(signal.SIGINT)
+        messages = perf.communicate()[0]
+    if not output.exists() or not output.stat().st_size:
+        raise Failure(f"perf: {messages}")
+    text = run("perf", "script", "-i", output, "-F", "comm,ip,sym,dso",
+               "--pid", f"{worker.process.pid},{worker.greeting[0]}")
+    samples = re.findall(r"^ *(\S+) +[0-9a-f]+ (.*) \((.*)\)$", text, re.M)
+    return latency, collections.Counter((program, file, name) for program, name, file in samples)
 
 
-def print_shares(side):
-    with tempfile.TemporaryDirectory() as directory:
-        path = os.path.join(directory, "perf.data")
-        for ef in side.efs:
-            cpu = side.server.cpus[0]
-            running = side.client.start(side.query("$1"), SECONDS + 2, side.settings_at(ef), cpu)
-            time.sleep(1)
-            pid = side.server.sql("SELECT pid FROM pg_stat_activity WHERE application_name = 'hnswc_bench'")
-            recorded = subprocess.run(["perf", "record", "-g", "-F", "5000", "-o", path, "-p", pid, "--", "sleep", str(SECONDS)],
-                                      text=True, stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
-            speed = side.client.finish(running)
-            if recorded.returncode:
-                raise Failure(f"perf: {recorded.stdout.strip()}")
-            found = collections.Counter(group_of(stack) for stack in stacks(path))
-            shares = "; ".join(f"{name} {100 * n / found.total():.0f} %" for name, n in found.most_common())
-            side.say(f"ef {ef:>4}, {1e6 / speed:,.0f} us: {shares}")
-        constant = side.client.speed("SELECT 1 WHERE $1 IS NOT NULL", 1, side.args.seconds, {})
-        side.say(f"a prepared statement that returns a constant: {1e6 / constant:,.1f} us")
+def part_of(program, file, function, directories):
+    if "kernel" in file:
+        return "kernel"
+    if program != "postgres":
+        return "client"
+    if file.endswith("/postgres"):
+        return "PostgreSQL"
+    if file.endswith(("/hnswc.so", "/vector.so")):
+        return directories.get(function, "extension, other")
+    return "system libraries"
+
+
+def measure(data, sides, args):
+    """Profiles each side at the first value of its parameter that reaches the recall."""
+    condition = vectors.Filter.parse(args.filter)
+    tables = {"profile": [], "functions": []}
+    for side in sides:
+        side.open(data, [condition.column] if condition else [])
+        side.prepare_searches()
+        point = search.find_curve(side, condition, data.exact_answers(condition), args)[-1]
+        latency, samples = sample(point.worker, point.value, args.seconds)
+        library = next((file for _, file, _ in samples if file.endswith("/hnswc.so")), None)
+        directories = source_directories(library) if library else {}
+        parts, functions = collections.Counter(), collections.Counter()
+        for (program, file, function), count in samples.items():
+            part = part_of(program, file, function, directories)
+            parts[part] += count / samples.total()
+            functions[part, function] += count / samples.total()
+        head = {"side": side.label, "value": point.value, "recall": point.recall}
+        tables["profile"] += [{**head, "part": part, "percent": 100 * fraction,
+                               "latency_us": 1e6 * latency * fraction}
+                              for part, fraction in [("all", 1), *parts.most_common()]]
+        tables["functions"] += [{"side": side.label, "part": part, "function": function,
+                                 "percent": 100 * fraction, "latency_us": 1e6 * latency * fraction}
+                                for (part, function), fraction
+                                in functions.most_common(TOP_FUNCTIONS)]
+    return tables

@@ -1,0 +1,157 @@
+"""Measures hnswc and compares it with other systems. bench/README.md has examples."""
+import argparse
+import contextlib
+import fnmatch
+import importlib
+import os
+import signal
+import subprocess
+import sys
+import time
+
+from . import report, results, standard
+from .common import ROOT, Failure, say
+
+SIDES_HELP = ("ENGINE[,WORD]...: hnswc, hnswc@COMMIT, pgvector, hnswlib or faiss, with words such "
+              "as ivfflat, untuned, included, m=32, maintenance_work_mem=64MB, memory=256MB")
+RECALLS = (.9, .95, .99)
+
+
+def add_measurement(commands, name, function, text, libraries=False, sides=("hnswc",)):
+    """Adds a subcommand that calls MODULE.FUNCTION(data, sides, args) for its tables."""
+    parser = commands.add_parser(name, help=text, description=text, allow_abbrev=False)
+    parser.set_defaults(function=function, libraries=libraries, sweep=None)
+    option = parser.add_argument
+    option("set", help="name of a set in --data, a directory with base.fvecs, or an HDF5 file")
+    option("sides", nargs="*", default=sides, metavar="side", help=SIDES_HELP)
+    option("--all", metavar="WORDS", help="words for all sides that are in PostgreSQL")
+    option("--conda", action="store_true", help="use conda-forge's PostgreSQL, as with pgvector")
+    option("--save", metavar="NAME", help="write the result to bench/results/NAME.json")
+    option = parser.add_argument_group("data").add_argument
+    option("--data", default=os.environ.get("HNSWC_BENCH_DATA"), metavar="DIR",
+           help="directory of the sets (default: $HNSWC_BENCH_DATA)")
+    option("--rows", type=int, help="use only the first rows")
+    option("--made", type=int, metavar="ROWS", help="use rows drawn from a model of the set")
+    option("--type", choices=("vector", "halfvec", "int8vec"), default="vector")
+    option("--metric", choices=("l2", "cosine", "ip"), help="default: that of the set")
+    option("--queries", type=int, default=1000, help="maximum number (default: %(default)s)")
+    option("-k", type=int, default=10, help="LIMIT of the searches (default: %(default)s)")
+    return parser
+
+
+def add_timing(parser, rounds=15, seconds=.2, recalls=RECALLS):
+    """Adds the options whose default is not None."""
+    for name, default, text, keywords in (
+            ("--rounds", rounds, "alternating rounds", {"type": int}),
+            ("--seconds", seconds, "time for each point in a round", {"type": float}),
+            ("--recall", recalls, "recalls to compare at", {"type": float, "nargs": "+"})):
+        if default is not None:
+            parser.add_argument(name, default=default, help=text + " (default: %(default)s)",
+                                **keywords)
+    return parser.add_argument
+
+
+def create_parser():
+    parser = argparse.ArgumentParser("bench/run", description=__doc__)
+    commands = parser.add_subparsers(dest="command", required=True, metavar="SUBCOMMAND")
+
+    option = add_timing(add_measurement(commands, "search", "search.measure",
+                                        "QPS against recall, also with filters", libraries=True))
+    option("--filter", nargs="+", default=["none"],
+           help="none, a fraction such as 0.01, or a comparison such as section=query")
+    option("--sweep", nargs="+", help="values of ef_search or probes (default: as --recall needs)")
+
+    add_timing(add_measurement(commands, "build", "writes.measure_builds",
+                               "time and size of index builds", libraries=True), 3, None, None)
+
+    option = add_timing(add_measurement(commands, "changes", "writes.measure_changes",
+                                        "inserts, their WAL, VACUUM, searches after it, updates"))
+    option("--inserts", type=int, default=6000, help="rows to insert (default: %(default)s)")
+    option("--delete", type=float, default=.2, metavar="FRACTION",
+           help="rows to delete; 0 skips VACUUM and searches (default: %(default)s)")
+
+    option = add_timing(add_measurement(commands, "life", "life.measure",
+                                        "recall, latency and size while all rows are replaced"))
+    option("--turnovers", type=int, default=10,
+           help="how often each row is replaced (default: %(default)s)")
+    option("--drift", action="store_true", help="let the distribution of the rows change")
+
+    option = add_timing(add_measurement(commands, "profile", "profile.measure",
+                                        "time of a search by source directory"), None, 10, [.95])
+    option("--filter", default="none", help="as for search")
+
+    both_indexes = ("hnswc", "hnswc,ivfflat")
+    add_timing(add_measurement(commands, "costs", "costs.measure", "constants of the cost model",
+                               sides=both_indexes), recalls=None)
+    add_timing(add_measurement(commands, "check-made", "search.check_made",
+                               "whether made rows are as hard to search as real ones",
+                               sides=both_indexes), None, None)
+
+    option = commands.add_parser("standard", help="the measurements of the documents").add_argument
+    option("data", help="directory of the sets")
+    option("names", nargs="*", default=["*"], help="only these results; * is a wildcard")
+    option("--list", action="store_true", help="only print the commands")
+    option = commands.add_parser("report", help="update the documents from results").add_argument
+    option("--check", action="store_true", help="change nothing, and fail if they differ")
+    commands.add_parser("show", help="print and plot a result").add_argument("file")
+    return parser
+
+
+def install_packages():
+    if subprocess.run([ROOT / "test/deps", "server", "bench"], check=False).returncode:
+        raise Failure("the packages of the benchmark are not installed")
+    importlib.invalidate_caches()
+
+
+def measure(args, words):
+    import psycopg  # not at the top: install_packages() installs what these imports need
+
+    from . import sides, vectors
+
+    module, function = args.function.split(".")
+    function = getattr(importlib.import_module("." + module, __package__), function)
+    data = vectors.open_set(args)
+    with contextlib.ExitStack() as stack:
+        created = sides.create(args, stack)
+        try:
+            tables = function(data, created, args)
+        except psycopg.Error as error:
+            raise Failure(f"PostgreSQL: {error}") from None
+    report.show(results.write(args.save, words, data, created, tables))
+
+
+def run_standard(args):
+    """Runs each measurement in a process of its own. A failure does not stop the others."""
+    start, failed = time.monotonic(), []
+    for name, command in standard.COMMANDS.items():
+        if any(fnmatch.fnmatch(name, pattern) for pattern in args.names):
+            words = [*command.split(), "--conda", "--save", name]
+            say(f"== {(time.monotonic() - start) / 60:.0f} min: "
+                + results.command_without_paths(words))
+            if not args.list and subprocess.run([ROOT / "bench/run", *words, "--data", args.data],
+                                                check=False).returncode:
+                failed.append(name)
+    if failed:
+        raise Failure(f"these measurements failed: {' '.join(failed)}")
+
+
+def main():
+    args = create_parser().parse_args()
+    for number in (signal.SIGTERM, signal.SIGHUP):  # stop the servers, as after Ctrl-C
+        signal.signal(number, signal.default_int_handler)
+    os.umask(0o022)  # servers may run as another user
+    try:
+        if not getattr(args, "check", False):
+            install_packages()
+        if args.command == "report":
+            report.update(args.check)
+        elif args.command == "show":
+            report.show(args.file)
+        elif args.command == "standard":
+            run_standard(args)
+        else:
+            measure(args, sys.argv[1:])
+    except Failure as failure:
+        sys.exit(f"bench/run: {failure}")
+    except KeyboardInterrupt:
+        sys.exit(130)

@@ -1,0 +1,156 @@
+"""Measures searches: QPS against recall, with and without filters, and with limited memory."""
+from dataclasses import dataclass, replace
+
+import numpy as np
+
+from . import vectors
+from .common import MB, Failure, say
+from .rounds import alternate, interpolate, ratio
+
+WARM_UP = .2  # time before each measurement that refills the CPU's caches, relative to its time
+
+
+@dataclass
+class Point:
+    """The searches of one side, with one filter and one value of the search's parameter."""
+    side: object
+    filter: str
+    worker: object
+    value: object
+    recall: float | None  # None for the btree lookup
+    latency: float  # seconds, from the pass that found the recall
+    qps: np.ndarray = None  # in each round
+    disk: np.ndarray = None  # bytes and requests per query, in each round
+
+
+def sweep(point_at, values, targets):
+    """Returns the points that are needed to interpolate between the target recalls."""
+    points = []
+    for value in values:
+        points.append(point_at(value))
+        misses = [1 - point.recall for point in points]
+        stalled = len(misses) > 4 and misses[-1] > .95 * misses[-4]
+        if points[-1].recall >= max(targets) or stalled:
+            break
+    return points
+
+
+def frontier(points):
+    """Returns the points for which no other is both faster and better, by increasing recall."""
+    best = []
+    for point in sorted(points, key=lambda point: point.latency):
+        if not best or point.recall > best[-1].recall:
+            best.append(point)
+    return best
+
+
+def find_curve(side, condition, exact, args):
+    """Returns the points of one side and filter, with their recall."""
+    worker, name = side.searcher(condition), condition.name if condition else "none"
+    if worker is None:
+        return []
+    if side.method == "btree":
+        return [Point(side, name, worker, "default", None, 0)]
+
+    def point_at(value):
+        answers, latency = worker.answers(value, len(exact))
+        return Point(side, name, worker, value, vectors.recall(exact, answers, side.data.k),
+                     latency)
+
+    say(f"{side.label}: recall" + (f" with filter {name}" if condition else ""))
+    if args.sweep:
+        return [point_at(value) for value in args.sweep]
+    sweeps = [sweep(point_at, values, args.recall) for values in side.sweeps()]
+    points = sweeps[0]
+    if len(sweeps) > 1:  # a second pass makes it unlikely that noise removes a good point
+        points = frontier([replace(point, latency=min(point.latency, point_at(point.value).latency))
+                           for point in sum(sweeps, [])])
+    while len(points) > 1 and points[1].recall < min(args.recall):
+        del points[0]
+    return points
+
+
+def time_point(point, seconds):
+    """Returns QPS, and the bytes and requests read from disk per query."""
+    limited = point.side.memory_limit
+    point.worker.latencies(point.value, seconds=WARM_UP * seconds)
+    before = point.side.server.disk_reads() if limited else (0, 0)
+    latencies = point.worker.latencies(point.value, seconds=seconds)
+    after = point.side.server.disk_reads() if limited else (0, 0)
+    return 1 / latencies.mean(), *(np.subtract(after, before) / len(latencies))
+
+
+def point_row(point):
+    return {"side": point.side.label, "filter": point.filter, "value": point.value,
+            "recall": point.recall, "qps": np.median(point.qps)}
+
+
+def target_rows(curves, targets):
+    """Yields a row for each curve and target. Ratios are to the first curve with that filter."""
+    baselines = {}
+    for curve in curves:
+        side, name, recalls = curve[0].side, curve[0].filter, [point.recall for point in curve]
+        for target in targets:
+            row = {"side": side.label, "filter": name, "target": target}
+            reached = [1] if recalls == [None] else recalls
+            qps = interpolate(reached, [point.qps for point in curve], target)
+            baseline = baselines.setdefault((name, target), qps)
+            if qps is not None:
+                row |= {"qps": np.median(qps), "latency_us": 1e6 / np.median(qps)}
+                if baseline is not None and baseline is not qps:
+                    row |= ratio(qps, baseline)
+                if side.memory_limit:
+                    size, reads = interpolate(reached, [p.disk.mean(axis=0) for p in curve], target)
+                    row |= {"read_kb": size / 1024, "reads": reads}
+            yield row
+
+
+def compare(sides, exact_by_filter, args):
+    """Measures sides that have their indexes. Returns the tables `points` and `search`."""
+    curves = [curve for condition, exact in exact_by_filter.items() for side in sides
+              if (curve := find_curve(side, condition, exact, args))]
+    if not curves:
+        raise Failure("none of the sides can use these filters")
+    # points that will be compared are measured one after the other
+    points = sorted(sum(curves, []), key=lambda point: (point.filter, point.recall or 0))
+    results = alternate(points, args.rounds, lambda point: time_point(point, args.seconds),
+                        f"{args.rounds} rounds of {len(points)} points")
+    for point, result in zip(points, results):
+        point.qps, point.disk = result[:, 0], result[:, 1:]
+    return {"points": [point_row(point) for curve in curves for point in curve],
+            "search": list(target_rows(curves, args.recall))}
+
+
+def measure(data, sides, args):
+    conditions = [vectors.Filter.parse(text) for text in args.filter]
+    exact = {condition: data.exact_answers(condition) for condition in conditions}
+    for side in sides:
+        side.open(data, sorted({condition.column for condition in conditions if condition}))
+        side.prepare_searches()
+    tables = compare(sides, exact, args)
+    tables["disk"] = [{"side": side.label, "memory_mb": side.memory_limit / MB,
+                       "index_mb": side.db.index_bytes() / MB,
+                       "disk_latency_us": 1e6 * side.server.disk_latency()}
+                      for side in sides if side.memory_limit]
+    return tables
+
+
+def check_made(data, sides, args):
+    """Compares the value of the search's parameter that a real set and a made one need."""
+    needed, rows = {}, []
+    for made in (False, True):
+        variant = replace(data, made=made)
+        for side in sides:
+            with side:
+                side.open(variant)
+                side.prepare_searches()
+                curve = find_curve(side, None, variant.exact_answers(), args)
+            for target in args.recall:
+                needed[side, target, made] = interpolate(
+                    [point.recall for point in curve], [point.value for point in curve], target)
+    for side in sides:
+        for target in args.recall:
+            real, made = needed[side, target, False], needed[side, target, True]
+            rows.append({"side": side.label, "target": target, "real_value": real,
+                         "made_value": made, "ratio": real and made and made / real})
+    return {"made": rows}

@@ -1,0 +1,303 @@
+"""Sides: the systems and indexes that a run compares. ../README.md describes how to name them."""
+import contextlib
+import copy
+import fcntl
+import functools
+import itertools
+import json
+import re
+import time
+
+from . import install, server, sql, vectors
+from .common import CPUS, MB, ROOT, Failure, Unavailable, cache, digest, say, scratch
+from .worker import Worker, pin
+
+STEPS = (1, 2, 3, 4, 6, 8, 10, 15, 20, 30, 40, 60, 80, 120, 160, 240, 320, 480, 640, 1000)
+SETTINGS = {"hnsw": "hnsw.ef_search", "ivfflat": "ivfflat.probes", "btree": ""}
+FLAGS = {*SETTINGS, "untuned", "included", "keyed"}
+LOADING = {**server.TUNED, "wal_level": "minimal", "max_wal_senders": 0}
+
+
+class Side:
+    """A side is a context manager that ends its processes."""
+
+    def __init__(self, text, common_words=()):
+        self.engine, *words = text.split(",")
+        self.flags = {word for word in (*common_words, *words) if "=" not in word}
+        self.options = dict(word.split("=", 1) for word in (*common_words, *words) if "=" in word)
+        self.label = self.options.pop("label", text.replace(",", " "))
+        if self.flags - FLAGS:
+            raise Failure(f"{text}: unknown word {', '.join(self.flags - FLAGS)}")
+        self.data = None
+        self.workers = []
+
+    def __enter__(self):
+        return self
+
+    def __exit__(self, *_):
+        self.stop_workers()
+
+    def start_worker(self, *command):
+        self.workers.append(Worker(*command))
+        return self.workers[-1]
+
+    def stop_workers(self):
+        while self.workers:
+            self.workers.pop().close()
+
+
+class Postgres(Side):
+    """hnswc or pgvector, in a server of its own."""
+
+    def __init__(self, text, common_words, pg_config):
+        super().__init__(text, common_words)
+        self.installation = (install.pgvector() if self.engine == "pgvector" else
+                             install.hnswc(pg_config, self.engine.partition("@")[2]))
+        self.method = next((method for method in SETTINGS if method in self.flags), "hnsw")
+        self.settings = {} if "untuned" in self.flags else dict(server.TUNED)
+        self.memory_limit = parse_size(self.options.pop("memory", "0MB"))
+        names = server.setting_names(self.installation.bindir)
+        for name in [name for name in self.options if "." in name or name in names]:
+            self.settings[name] = self.options.pop(name)
+        self.server = self.db = self.lock = None
+        self.definition = None  # of the vector index
+
+    def __exit__(self, *_):
+        self.stop_workers()
+        if self.server:
+            self.server.stop()
+
+    def describe(self):
+        return {"side": self.label, "engine": self.engine.partition("@")[0],
+                "version": self.installation.version, "postgres": self.installation.postgres,
+                "settings": self.settings}
+
+    def restart(self, settings=None, memory_limit=None):
+        """Starts the server with the side's settings, and these in addition."""
+        self.stop_workers()
+        self.server.start(self.installation.settings | self.settings | (settings or {}),
+                          memory_limit)
+        self.db = sql.Database(self.server.conninfo, self.data)
+
+    def create_cluster(self, chunks):
+        self.server.create()
+        self.restart(LOADING)
+        self.db.create_items(self.installation.extension, chunks)
+
+    def open(self, data, filter_columns=()):
+        """Starts a server with the rows of a set, in a cached cluster if there is one."""
+        self.define(data, filter_columns)
+        self.server = server.Server(self.installation.bindir, self.lock_cluster())
+        loaded = self.server.directory / "loaded"
+        if not loaded.exists():
+            self.create_cluster(data.chunks(f"{self.label}: loading"))
+            self.db.checkpoint()
+            loaded.touch()
+        self.restart()
+        self.db.load("queries", [data.queries])
+        self.db.set_btree_indexes(["part"] if self.method == "btree" else
+                                  [] if self.flags & {"included", "keyed"} else filter_columns)
+
+    def open_empty(self, data):
+        """Starts a server with an empty table, in a temporary cluster."""
+        self.define(data, ())
+        self.server = server.Server(self.installation.bindir, scratch())
+        self.create_cluster([])
+
+    def define(self, data, filter_columns):
+        self.data = data
+        if "untuned" not in self.flags:
+            self.settings.setdefault("maintenance_work_mem", server.build_memory(data))
+        self.definition = sql.index_definition(
+            data, self.method, self.options, filter_columns if "keyed" in self.flags else (),
+            filter_columns if "included" in self.flags else ())
+
+    @property
+    def index_marker(self):
+        """Name of the file that exists beside a cluster while that has the side's index."""
+        return "index-" + digest(self.installation.code_key, self.definition, self.settings)
+
+    def lock_cluster(self):
+        """Returns the directory of a cluster that no other side or run uses. Prefers one that has
+        the side's index."""
+        parent = cache("clusters") / (f"{self.data.source}-{self.data.rows}-"
+                                      + digest(self.data.key, self.installation.catalog_key))
+        with_index = [file.parent for file in parent.glob(f"*/{self.index_marker}")]
+        for directory in itertools.chain(with_index, (parent / str(n) for n in itertools.count())):
+            directory.mkdir(parents=True, exist_ok=True)
+            self.lock = (directory / "lock").open("w")
+            with contextlib.suppress(BlockingIOError):
+                fcntl.flock(self.lock, fcntl.LOCK_EX | fcntl.LOCK_NB)
+                return directory
+
+    def fork(self, label):
+        """Returns a side with a temporary copy of the cluster. Both servers are stopped."""
+        self.stop_workers()
+        other = copy.copy(self)
+        other.label, other.workers, other.server = label, [], self.server.copy()
+        return other
+
+    def timed(self, action):
+        """Calls action(). Returns its seconds, and the CPU seconds of the server."""
+        start, cpu_start = time.perf_counter(), self.server.cpu_seconds()
+        action()
+        return time.perf_counter() - start, self.server.cpu_seconds() - cpu_start
+
+    def build(self):
+        """Builds the index. Returns its seconds, CPU seconds and bytes."""
+        say(f"{self.label}: building the index")
+        for file in self.server.directory.glob("index-*"):
+            file.unlink()
+        self.db.drop_index()
+        times = self.timed(lambda: self.db.create_index(self.definition))
+        self.db.checkpoint()
+        (self.server.directory / self.index_marker).touch()
+        return *times, self.db.index_bytes()
+
+    def prepare_searches(self):
+        """Builds the index unless the cluster has it, and then applies the memory limit."""
+        if self.method != "btree" and not (self.server.directory / self.index_marker).exists():
+            self.build()
+        if self.memory_limit:
+            self.restart({"shared_buffers": f"{self.memory_limit // 4 // MB}MB",
+                          "huge_pages": "off"}, self.memory_limit)
+
+    def client(self, parameters, statement, settings=None):
+        """Returns a Worker that runs a statement. Its greeting is the id of its backend."""
+        options = " ".join(f"-c {name}={value}" for name, value in (settings or {}).items())
+        worker = self.start_worker(install.client(), f"{self.server.conninfo} options='{options}'",
+                                   parameters, statement, SETTINGS[self.method])
+        pin(int(worker.greeting[0]))
+        return worker
+
+    def searcher(self, condition=None, settings=None):
+        """Returns a Worker that runs the queries, or None if the side cannot use the Filter."""
+        settings = {"enable_seqscan": "off", **(settings or {})}
+        if self.method == "btree":
+            settings["plan_cache_mode"] = "force_generic_plan"
+            return None if condition else self.client(*sql.btree_lookup(self.data), settings)
+        if condition and self.engine == "pgvector":  # by default, it would return too few rows
+            name = f"{self.method}.iterative_scan"
+            settings[name] = self.settings.get(name, "relaxed_order")
+        return self.client(*sql.search(self.data, condition), settings)
+
+    def sweeps(self):
+        """Returns lists of values of the search's parameter, each with increasing recall."""
+        return [[step for step in STEPS if self.method == "ivfflat" or step >= self.data.k]]
+
+
+class Library(Side):
+    """A library in a process of its own. A subclass has `command` and arguments()."""
+    memory_limit = 0
+
+    def __init__(self, text):
+        super().__init__(text)
+        if self.flags or self.options.keys() - {"threads", *self.OPTIONS}:
+            raise Failure(f"{self.engine} has only the options threads, {', '.join(self.OPTIONS)}")
+
+    def open(self, data, filter_columns=()):
+        self.data = data
+
+    @functools.cached_property
+    def files(self):
+        """Files of the rows and the queries."""
+        directory = scratch()
+        for name, chunks in (("rows", self.data.chunks(f"{self.label}: loading")),
+                             ("queries", [self.data.queries])):
+            with (directory / name).open("wb") as file:
+                for rows in chunks:
+                    file.write(vectors.comparable(rows.vectors, self.data.metric).tobytes())
+        return directory / "rows", directory / "queries"
+
+    def build(self):
+        files = self.files
+        say(f"{self.label}: building the index")
+        self.stop_workers()
+        metric = self.COSINE if self.data.metric == "cosine" else self.data.metric
+        worker = self.start_worker(*self.command, *files, self.data.dimensions, metric, self.data.k,
+                                   self.options.get("threads", len(CPUS)), *self.arguments())
+        return tuple(map(json.loads, worker.greeting))
+
+    def prepare_searches(self):
+        self.build()
+
+    def searcher(self, condition=None):
+        return None if condition else self.workers[0]
+
+    def describe(self):
+        return {"side": self.label, "engine": self.engine, "version": self.version,
+                "arguments": self.arguments()}
+
+
+class Hnswlib(Library):
+    method = "hnsw"
+    OPTIONS = ("m", "ef_construction")
+    COSINE = "ip"  # the fastest metric that orders normalised vectors as the cosine does
+
+    def __init__(self, text):
+        super().__init__(text)
+        self.command = [install.hnswlib_peer()]
+        self.version = install.debian_version("libhnswlib-dev")
+
+    def arguments(self):
+        return [self.options.get("m", 16), self.options.get("ef_construction", 64)]
+
+    def sweeps(self):
+        return [[step for step in STEPS if step >= self.data.k]]
+
+
+class Faiss(Library):
+    method = "ivfflat"
+    OPTIONS = ("lists", "pq")
+    COSINE = "l2"  # product quantization estimates this better than the inner product
+
+    def __init__(self, text):
+        super().__init__(text)
+        environment = install.conda_environment("faiss")
+        self.command = [environment / "bin/python", "-I", ROOT / "bench/faiss_peer.py"]
+        self.version = install.conda_version(environment, "faiss")
+
+    def arguments(self):
+        lists = self.options.get("lists", round(2 * self.data.rows ** .5))
+        codes = self.options.get("pq", f"{self.data.dimensions // 2}x4fs")
+        return [f"IVF{lists},PQ{codes},RFlat"]
+
+    def sweeps(self):
+        """One sweep of the probes for each number of re-ranked rows."""
+        return [[f"{probes}x{factor}" for probes in STEPS]
+                for factor in (2, 4, 6, 8, 12, 16, 32, 64)]
+
+
+def parse_size(text):
+    match = re.fullmatch(r"(\d+)([MG])B", text)
+    if not match:
+        raise Failure(f"{text} is not a size such as 256MB")
+    return int(match[1]) * MB * (1024 if match[2] == "G" else 1)
+
+
+def create(args, stack):
+    """Returns the sides that the command names. The ExitStack ends their processes."""
+    engines = [re.split("[,@]", text)[0] for text in args.sides]
+    pg_config = install.system_pg_config()
+    if args.conda or "pgvector" in engines:
+        try:
+            pg_config = install.conda_pg_config()
+        except Unavailable as reason:
+            say(f"using the system's PostgreSQL: {reason}")
+    common_words = args.all.split(",") if args.all else ()
+    sides = []
+    for text, engine in zip(args.sides, engines):
+        try:
+            if engine in ("hnswc", "pgvector"):
+                sides.append(stack.enter_context(Postgres(text, common_words, pg_config)))
+            elif engine in ("hnswlib", "faiss") and args.libraries:
+                sides.append(stack.enter_context((Faiss if engine == "faiss" else Hnswlib)(text)))
+            else:
+                raise Failure(f"{text} cannot be a side of this measurement")
+        except Unavailable as reason:
+            say(f"skipping {text}: {reason}")
+    if not sides or len({side.label for side in sides}) < len(sides):
+        raise Failure("a run needs sides, with different names: see label= in bench/README.md")
+    if args.command != "search" and any(side.memory_limit for side in sides):
+        raise Failure("only `search` can limit the memory")
+    return sides

@@ -1,0 +1,185 @@
+"""All SQL of the benchmarks.
+
+The vectors are in the table `items`, and the queries in `queries`. Both have the columns `id`, `v`
+and the integer columns of the data set.
+"""
+import numpy as np
+import psycopg
+
+from .common import say
+
+OPERATORS = {"l2": "<->", "cosine": "<=>", "ip": "<#>"}
+ELEMENTS = {"vector": ">f4", "halfvec": ">f2", "int8vec": "i1"}  # in the binary format
+COPY_HEADER = b"PGCOPY\n\xff\r\n\0" + bytes(8)
+COPY_TRAILER = b"\xff\xff"
+
+
+def copy_records(rows, vector_type):
+    """Returns Rows in the binary format of COPY."""
+    fields = [("id", ">i4", rows.ids), *((name, ">i4", c) for name, c in rows.columns.items())]
+    dimensions = rows.vectors.shape[1]
+    vector = np.dtype([("dimensions", ">i2"), ("unused", ">i2"),
+                       ("elements", ELEMENTS[vector_type], (dimensions,))])
+    layout = [(name, [("size", ">i4"), ("value", kind)]) for name, kind, _ in fields]
+    records = np.zeros(len(rows.ids), [("field count", ">i2"), *layout,
+                                       ("v", [("size", ">i4"), ("value", vector)])])
+    records["field count"] = len(fields) + 1
+    for name, _, values in fields:
+        records[name]["size"], records[name]["value"] = 4, values
+    records["v"]["size"] = vector.itemsize
+    records["v"]["value"]["dimensions"] = dimensions
+    records["v"]["value"]["elements"] = rows.vectors
+    return records.tobytes()
+
+
+def index_definition(data, method, options, keys, included):
+    """Returns the part of CREATE INDEX after USING."""
+    columns = [*keys, f"v {data.type}_{data.metric}_ops"]
+    definition = f"{method} ({', '.join(columns)})"
+    if included:
+        definition += f" INCLUDE ({', '.join(included)})"
+    if options:
+        definition += f" WITH ({', '.join(f'{n} = {v}' for n, v in options.items())})"
+    return definition
+
+
+# Each function below returns the query for the parameters and the statement, for client.c.
+
+def search(data, condition=None):
+    """The nearest rows that pass a Filter."""
+    parameters, where = "v", ""
+    if condition:
+        value = "$2" if condition.value is None else condition.value
+        parameters += f", {condition.column}" if condition.value is None else ""
+        where = f"WHERE {condition.column} {condition.operator} {value} "
+    return (f"SELECT {parameters} FROM queries ORDER BY id",
+            f"SELECT id FROM items {where}ORDER BY v {OPERATORS[data.metric]} $1 LIMIT {data.k}")
+
+
+def btree_lookup(data):
+    """As many rows as a search returns, from random pages of the table, by a btree index."""
+    return ("SELECT part / 2 FROM queries ORDER BY id",
+            f"SELECT id FROM items WHERE part >= $1 ORDER BY part LIMIT {data.k}")
+
+
+def insert(data):
+    """One row of the table `staging`."""
+    parameters = ", ".join(f"${i + 1}" for i in range(len(data.column_names) + 2))
+    return "SELECT * FROM staging ORDER BY id", f"INSERT INTO items VALUES ({parameters})"
+
+
+def update_counter():
+    """A change of an indexed column other than the vector, in a random row."""
+    return ("SELECT id FROM items ORDER BY part, id LIMIT 100000",
+            "UPDATE items SET counter = counter + 1 WHERE id = $1")
+
+
+class Database:
+    """A connection to a server with the tables of a DataSet."""
+
+    def __init__(self, conninfo, data):
+        self.data = data
+        self.connection = psycopg.connect(conninfo, autocommit=True, prepare_threshold=None)
+        self.connection.pgconn.nonblocking = 0  # or COPY would collect its data in memory
+        self.connection.add_notice_handler(self.print_notice)
+
+    @staticmethod
+    def print_notice(notice):
+        if "skipping" not in notice.message_primary:
+            say(f"  {notice.severity}: {notice.message_primary}")
+
+    def execute(self, *statements):
+        for statement in statements:
+            cursor = self.connection.execute(statement)
+        return cursor
+
+    def value(self, query):
+        return self.execute(query).fetchone()[0]
+
+    def load(self, table, chunks):
+        """Creates or replaces a table, with the Rows in `chunks`."""
+        columns = "".join(f"{name} int, " for name in self.data.column_names)
+        with self.connection.transaction():
+            self.execute(f"DROP TABLE IF EXISTS {table}",
+                         f"CREATE TABLE {table} (id int, {columns}"
+                         f"v {self.data.type}({self.data.dimensions}))")
+            with self.connection.cursor().copy(
+                    f"COPY {table} FROM STDIN (FORMAT binary, FREEZE)") as copy:
+                copy.write(COPY_HEADER)
+                for rows in chunks:
+                    copy.write(copy_records(rows, self.data.type))
+                copy.write(COPY_TRAILER)
+
+    def create_items(self, extension, chunks):
+        self.execute(f"CREATE EXTENSION {extension}", "CREATE EXTENSION pg_prewarm")
+        self.load("items", chunks)
+        self.execute("ALTER TABLE items ADD PRIMARY KEY (id)", "VACUUM ANALYZE items")
+
+    def set_btree_indexes(self, columns):
+        """Creates btree indexes on these columns of the data set, and drops those on others."""
+        for column in self.data.column_names:
+            self.execute(f"CREATE INDEX IF NOT EXISTS items_{column} ON items ({column})"
+                         if column in columns else f"DROP INDEX IF EXISTS items_{column}")
+
+    def add_counter(self):
+        """Adds a column with an index, so that its updates are not heap-only (HOT)."""
+        self.execute("ALTER TABLE items ADD counter int DEFAULT 0",
+                     "CREATE INDEX ON items (counter)")
+
+    def create_index(self, definition):
+        self.execute(f"CREATE INDEX items_v ON items USING {definition}")
+
+    def drop_index(self):
+        self.execute("DROP INDEX IF EXISTS items_v", "CHECKPOINT")
+
+    def index_bytes(self):
+        return self.value("SELECT coalesce(pg_relation_size(to_regclass('items_v')), 0)")
+
+    def table_pages(self):
+        return self.value("SELECT pg_relation_size('items') / 8192")
+
+    def prewarm(self):
+        self.execute("SELECT pg_prewarm('items_v')")
+
+    def checkpoint(self):
+        self.execute("CHECKPOINT")
+
+    def wal_position(self):
+        return int(self.value("SELECT pg_current_wal_insert_lsn() - '0/0'"))
+
+    def delete(self, condition):
+        self.execute("ALTER TABLE items SET (autovacuum_enabled = off)",
+                     f"DELETE FROM items WHERE {condition.column} {condition.operator} "
+                     f"{condition.value}")
+
+    def vacuum(self):
+        self.execute("VACUUM (INDEX_CLEANUP on) items")
+
+    def autovacuum_count(self):
+        return self.value("SELECT pg_stat_get_autovacuum_count('items'::regclass)")
+
+    def stage(self, rows):
+        """Loads Rows into the table `staging`."""
+        self.load("staging", [rows])
+        self.execute("CREATE INDEX ON staging (id)", "ANALYZE staging")
+
+    def change_rows(self, updated, replaced, counted):
+        """Changes the rows with these ids. `updated` get their vector from `staging`, `replaced`
+        are deleted if they exist and inserted from there, and `counted` get a new counter."""
+        for statement, ids in (
+                ("UPDATE items SET v = (SELECT v FROM staging WHERE id = items.id)", updated),
+                ("DELETE FROM items", replaced),
+                ("INSERT INTO items SELECT * FROM staging", replaced),
+                ("UPDATE items SET counter = counter + 1", counted)):
+            self.connection.execute(statement + " WHERE id = ANY (%s::int[])", [ids.tolist()])
+
+    def mean_visited_nodes(self, condition, settings):
+        """Runs 100 searches. Returns the mean of `nodes` in hnsw_last_scan()."""
+        parameters, statement = search(self.data, condition)
+        queries, nodes = self.execute(parameters + " LIMIT 100").fetchall(), []
+        self.execute(*(f"SET {name} = {value}" for name, value in settings.items()))
+        for (vector,) in queries:
+            self.execute(statement.replace("$1", f"'{vector}'"))
+            nodes.append(self.value("SELECT nodes FROM hnsw_last_scan()"))
+        self.execute("RESET ALL")
+        return np.mean(nodes)

@@ -1,0 +1,136 @@
+"""Formats results as Markdown, with one number in a cell."""
+import textwrap
+
+from .common import Failure
+
+COLUMNS = {  # headings, in the order in which tables show them
+    "set": "data set",
+    "side": "",
+    "filter": "filter",
+    "target": "at recall",
+    "generations": "rows written / table size",
+    "constant": "constant",
+    "value": "ef_search or probes",
+    "recall": "recall",
+    "part": "code",
+    "function": "function",
+    "percent": "% of the time",
+    "qps": "QPS",
+    "latency_us": "µs per query",
+    "p99_us": "p99 latency, µs",
+    "real_value": "ef_search or probes, real rows",
+    "made_value": "made rows",
+    "build_s": "build, s",
+    "build_cpu_s": "build, CPU s",
+    "ratio": "ratio",
+    "ratio_q1": "lower quartile",
+    "ratio_q3": "upper quartile",
+    "read_kb": "kB read per query",
+    "reads": "reads per query",
+    "memory_mb": "memory, MB",
+    "disk_latency_us": "disk latency, µs",
+    "inserts": "inserts per second",
+    "updates": "updates per second",
+    "wal_warm_kb": "WAL per insert, kB",
+    "wal_warm_lz4_kb": "with lz4",
+    "wal_checkpoint_kb": "after a checkpoint",
+    "wal_checkpoint_lz4_kb": "after a checkpoint, with lz4",
+    "vacuum_s": "VACUUM, s",
+    "vacuum_cpu_s": "VACUUM, CPU s",
+    "index_mb": "index, MB",
+    "row_bytes": "bytes per row",
+    "autovacuums": "autovacuums",
+    "cost": "cost",
+}
+KEYS = ("set", "side", "filter", "target", "generations", "constant", "value", "part", "function")
+SUMMARY = (  # heading, table, column, and the values that select its rows
+    ("search at recall 0.95, QPS", "search", "qps", {"filter": "none", "target": .95}),
+    ("search at recall 0.99, QPS", "search", "qps", {"filter": "none", "target": .99}),
+    ("search with a filter that 10 % pass, recall 0.95, QPS", "search", "qps",
+     {"filter": "10 %", "target": .95}),
+    ("index build, seconds", "build", "build_s", {}),
+    ("inserts per second", "changes", "inserts", {}),
+    ("index size, MB", "build", "index_mb", {}),
+)
+
+
+def cell(column, value):
+    if value is None:
+        return "-"
+    if isinstance(value, str) or column in KEYS:
+        return f"{value:g}" if isinstance(value, float) else str(value)
+    if column == "recall":
+        return f"{value:.4f}"
+    digits = 0 if isinstance(value, int) or abs(value) >= 100 else 1 if abs(value) >= 10 else 2
+    return f"{value:,.{digits}f}"
+
+
+def unique(values):
+    return list(dict.fromkeys(values))
+
+
+def markdown(headings, lines):
+    """Returns a table. Columns of numbers are aligned to the right."""
+    columns = list(zip(headings, *lines))
+    widths = [max(3, *map(len, column)) for column in columns]
+    numeric = [not any(character.isalpha() for text in column[1:] for character in text)
+               for column in columns]
+    rule = ["-" * (width - 1) + (":" if right else "-") for width, right in zip(widths, numeric)]
+    return "\n".join("| " + " | ".join(text.rjust(width) if right else text.ljust(width)
+                                       for text, width, right in zip(line, widths, numeric)) + " |"
+                     for line in (headings, rule, *lines))
+
+
+def select(results, name, selection):
+    """Returns the rows of a table in all results. selection has the accepted texts by column."""
+    rows = [{"set": result["data"]["name"], **row}
+            for result in results for row in result["tables"].get(name, ())]
+    rows = [row for row in rows if all(cell(column, row.get(column)) in texts
+                                       for column, texts in selection.items())]
+    if not rows:
+        raise Failure(f"the results have no rows of the table {name} with {selection}")
+    return rows
+
+
+def table(results, name, columns=None, across=None, **selection):
+    """Returns a table of the results, without key columns that are the same in all rows.
+
+    columns: the figures to show. across: a key column whose values become the columns.
+    """
+    rows = select(results, name, selection)
+    present = [column for column in COLUMNS if any(column in row for row in rows)]
+    keys = [column for column in present if column in KEYS and [column] != across and
+            (column == "side" or len({row.get(column) for row in rows}) > 1)]
+    figures = columns or [column for column in present if column not in KEYS]
+    if not across:
+        return markdown([COLUMNS[column] for column in keys + figures],
+                        [[cell(c, row.get(c)) for c in keys + figures] for row in rows])
+    (key,), figure = across, figures[0]
+    cells = {(tuple(cell(c, row.get(c)) for c in keys), cell(key, row[key])): row.get(figure)
+             for row in rows}
+    values = unique(value for _, value in cells)
+    return markdown([COLUMNS[column] for column in keys] + values,
+                    [[*line, *(cell(figure, cells.get((line, value))) for value in values)]
+                     for line in unique(line for line, _ in cells)])
+
+
+def summary(results):
+    """Returns the main figures of a search, a build and a changes result, a column per side."""
+    sides = unique(side["side"] for result in results for side in result["sides"])
+    lines = []
+    for heading, name, column, wanted in SUMMARY:
+        rows = select(results, name, {c: [cell(c, value)] for c, value in wanted.items()})
+        figures = {row["side"]: row.get(column) for row in rows}
+        lines.append([heading, *(cell(column, figures.get(side)) for side in sides)])
+    return markdown(["", *sides], lines)
+
+
+def source(results):
+    """Returns when, where and how the results were measured."""
+    sides = [side for result in results for side in result["sides"]]
+    versions = unique([f"{side['engine']} {side['version']}" for side in sides] +
+                      [f"PostgreSQL {side['postgres']}" for side in sides if "postgres" in side])
+    places = unique(f"{result['date']} on {result['processor']}, {result['cpus']} CPUs, "
+                    f"{result['memory_gb']} GB" for result in results)
+    text = textwrap.fill(f"Measured {'; '.join(places)}. Versions: {', '.join(versions)}.", 100)
+    return "\n".join([text, "", "```", *(result["command"] for result in results), "```"])

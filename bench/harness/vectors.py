@@ -1,0 +1,241 @@
+"""Data sets: reads vectors, streams their rows, and computes exact answers and recall."""
+import csv
+import functools
+import operator
+import re
+from dataclasses import dataclass, replace
+from pathlib import Path
+from typing import NamedTuple
+
+import h5py
+import numpy as np
+
+from . import mixture
+from .common import Failure, cache, digest, progress
+
+COSINE_SETS = ("bible-1024", "debian-384", "imagenet-1280", "notes-384")
+HDF5_METRICS = {"euclidean": "l2", "angular": "cosine", "dot": "ip"}
+CHUNK = 25_000  # rows that are in memory at a time
+PARTS = 10_000  # the column `part` has the values 0 to PARTS - 1
+TIES = 90  # exact answers have this many more rows than k, in case their distances are equal
+COMPARISONS = {"=": operator.eq, "<>": operator.ne, "<": operator.lt, ">=": operator.ge}
+
+
+class Rows(NamedTuple):
+    ids: np.ndarray
+    vectors: np.ndarray
+    columns: dict  # integer arrays by name
+
+
+class Filter(NamedTuple):
+    name: str
+    column: str
+    operator: str
+    value: int | None  # None: the value of the same column in the query's row
+
+    @staticmethod
+    def parse(text):
+        """Accepts "none", a fraction of the rows, or a comparison such as section=query."""
+        if text == "none":
+            return None
+        if re.fullmatch(r"0?\.\d+", text):
+            return Filter(f"{100 * float(text):g} %", "part", "<", round(float(text) * PARTS))
+        match = re.fullmatch(r"(\w+)(=|<>|<|>=)(\d+|query)", text)
+        if not match:
+            raise Failure(f"{text} is not a filter")
+        column, comparison, value = match.groups()
+        return Filter(" ".join(match.groups()), column, comparison,
+                      None if value == "query" else int(value))
+
+    def passes(self, rows, queries):
+        """Returns a mask of the rows, or one such mask for each query."""
+        value = queries.columns[self.column][:, None] if self.value is None else self.value
+        return COMPARISONS[self.operator](rows.columns[self.column], value)
+
+
+def numbered(vectors, first_id=0, columns=None):
+    """Returns Rows with consecutive ids. `part` is a hash of the id, unrelated to the vector."""
+    ids = np.arange(first_id, first_id + len(vectors))
+    part = (ids * 2654435761 % 2 ** 32 * PARTS) >> 32
+    return Rows(ids, vectors, {"part": part, **(columns or {})})
+
+
+@dataclass(frozen=True)
+class DataSet:
+    source: str  # name of the real set
+    base: np.ndarray  # its rows
+    base_columns: dict
+    real_queries: Rows
+    metric: str
+    type: str
+    k: int  # rows that a search returns
+    rows: int
+    made: bool  # whether the rows are drawn from a model of the real ones
+
+    @property
+    def name(self):
+        return self.source + (f", {self.rows:,} made rows" if self.made else "")
+
+    @property
+    def dimensions(self):
+        return self.base.shape[1]
+
+    @property
+    def column_names(self):
+        return ["part", *([] if self.made else self.base_columns)]
+
+    @functools.cached_property
+    def source_key(self):
+        return digest(self.base.shape, self.base[::len(self.base) // 100 + 1].tobytes())
+
+    @property
+    def key(self):
+        """Identifies the rows in the cache."""
+        return digest(self.source_key, self.rows, self.type, self.column_names,
+                      self.made and mixture.KEY)
+
+    @property
+    def queries(self):
+        return numbered(self.real_queries.vectors) if self.made else self.real_queries
+
+    def chunks(self, title, start=0):
+        """Yields the Rows from number `start` on, a few at a time."""
+        model = mixture.Mixture(self.base, self.source_key) if self.made else None
+        for chunk in progress(range(start - start % CHUNK, self.rows, CHUNK), title):
+            first, end = max(chunk, start), min(chunk + CHUNK, self.rows)
+            if model:
+                yield numbered(model.draw(CHUNK, seed=chunk)[first - chunk:end - chunk], first)
+            else:
+                yield numbered(self.base[first:end], first,
+                               {name: c[first:end] for name, c in self.base_columns.items()})
+
+    def split(self, extra):
+        """Returns a set to start with, and one that has `extra` rows more."""
+        if self.made or self.rows + extra <= len(self.base):
+            return self, replace(self, rows=self.rows + extra)
+        if extra >= self.rows:
+            raise Failure(f"{self.name} has only {self.rows:,} rows")
+        return replace(self, rows=self.rows - extra), self
+
+    def exact_answers(self, condition=None):
+        """Returns exact_answers() of this set, from the cache if possible."""
+        if condition and condition.column not in self.column_names:
+            raise Failure(f"{self.name} has no column {condition.column}")
+        path = cache("answers") / (digest(self.key, self.queries.vectors.tobytes(), self.metric,
+                                          self.k, condition) + ".npy")
+        if not path.exists():
+            np.save(path, exact_answers(self.chunks("exact answers"), self.queries, self.metric,
+                                        self.k, condition))
+        return np.load(path)
+
+
+def read_fvecs(path):
+    """Maps a file that has for each vector its dimensions as int32, and then float32 values."""
+    words = np.memmap(path, np.int32, "r")
+    return np.asarray(words).reshape(-1, words[0] + 1)[:, 1:].view(np.float32)
+
+
+def read_columns(directory):
+    """Returns the columns of base.tsv and those of query.tsv. Texts are replaced by numbers."""
+    if not (directory / "base.tsv").exists():
+        return {}, {}
+    base, queries = (list(csv.DictReader((directory / name).read_text().splitlines(),
+                                         delimiter="\t", quoting=csv.QUOTE_NONE))
+                     for name in ("base.tsv", "query.tsv"))
+    columns = {}
+    for name in [name for name in base[0] if name != "id"]:
+        values = [row[name] or "0" for row in base + queries]
+        columns[name] = (np.array(values, int) if all(map(str.isdigit, values))
+                         else np.unique(values, return_inverse=True)[1])
+    return ({name: values[:len(base)] for name, values in columns.items()},
+            {name: values[len(base):] for name, values in columns.items()})
+
+
+def convert(base, queries, vector_type):
+    """Returns rows and queries with values that the type can store exactly."""
+    if vector_type == "halfvec":
+        return (vectors.astype(np.float16).astype(np.float32) for vectors in (base, queries))
+    if vector_type == "vector":
+        return base, queries
+    if base.min() >= 0 and base.max() <= 255 and np.array_equal(base, np.rint(base)):
+        return base - 128, np.clip(queries - 128, -128, 127)  # L2 distances do not change
+    scale = 127 / np.abs(base).max()
+    return np.rint(base * scale), np.clip(np.rint(queries * scale), -128, 127)
+
+
+def open_set(args):
+    """Returns the DataSet that the command's options describe."""
+    path = Path(args.data or "") / args.set
+    path = path if path.exists() else Path(args.set)
+    if path.is_file():
+        with h5py.File(path) as file:
+            base, queries = (np.asarray(file[name], np.float32) for name in ("train", "test"))
+            metric = HDF5_METRICS.get(file.attrs.get("distance"))
+        base_columns, query_columns = {}, {}
+    elif (path / "base.fvecs").exists():
+        base, queries = read_fvecs(path / "base.fvecs"), read_fvecs(path / "query.fvecs")
+        metric = "cosine" if path.name in COSINE_SETS else "l2"
+        base_columns, query_columns = read_columns(path)
+    else:
+        raise Failure(f"there is no data set {args.set}: see --data")
+    if not (args.metric or metric):
+        raise Failure(f"the distance of {args.set} is not known: use --metric")
+    if (args.rows or 0) > len(base):
+        raise Failure(f"{args.set} has only {len(base):,} rows: see --made")
+    base, queries = convert(base, queries[:args.queries], args.type)
+    queries = numbered(queries, 0, {name: c[:args.queries] for name, c in query_columns.items()})
+    return DataSet(path.name.removesuffix(".hdf5"), base, base_columns, queries,
+                   args.metric or metric, args.type, args.k, args.made or args.rows or len(base),
+                   bool(args.made))
+
+
+def comparable(vectors, metric):
+    """Returns vectors whose inner product is the cosine, if that is the metric."""
+    if metric != "cosine":
+        return vectors
+    return vectors / np.maximum(np.linalg.norm(vectors, axis=-1, keepdims=True), 1e-30)
+
+
+def distances(queries, vectors, metric):
+    """Returns the matrix of distances, in the precision of the arguments. L2 is squared."""
+    matrix = comparable(-queries, metric) @ comparable(vectors, metric).T
+    if metric == "l2":
+        matrix *= 2
+        matrix += (vectors ** 2).sum(axis=1)
+        matrix += (queries ** 2).sum(axis=1)[:, None]
+    elif metric == "cosine":
+        matrix += 1
+    return matrix
+
+
+def exact_answers(chunks, queries, metric, k, condition=None):
+    """Compares each query with all rows. Returns for each query the ids of the rows that are not
+    farther away than the k-th nearest, padded with -1."""
+    width, count = k + TIES, len(queries.ids)
+    nearest, ids = np.full((count, width), np.inf), np.full((count, width), -1)
+    for rows in chunks:
+        # single precision finds the candidates, and double precision sorts them
+        rough = distances(queries.vectors, rows.vectors, metric)
+        promising = rough < nearest[:, -1:].astype(np.float32)
+        if condition:
+            promising &= condition.passes(rows, queries)
+        for query in np.flatnonzero(promising.any(axis=1)):
+            found = np.flatnonzero(promising[query])
+            if len(found) > width:
+                found = found[np.argpartition(rough[query, found], width)[:width]]
+            exact = distances(queries.vectors[[query]].astype(float),
+                              rows.vectors[found].astype(float), metric)[0]
+            merged = np.concatenate((nearest[query], exact))
+            order = np.argsort(merged, kind="stable")[:width]
+            nearest[query] = merged[order]
+            ids[query] = np.concatenate((ids[query], rows.ids[found]))[order]
+    kth = nearest[:, [k - 1]]
+    rounding = 1e-6 * (1 if metric == "cosine" else np.abs(kth))  # of float32 arithmetic
+    return np.where(nearest <= kth + rounding, ids, -1)
+
+
+def recall(exact, answers, k):
+    """Returns the fraction of the k nearest rows that are in the answers."""
+    correct = [set(ids[ids >= 0].tolist()) for ids in exact]
+    found = sum(len(ids.intersection(answer)) for ids, answer in zip(correct, answers))
+    return found / max(1, sum(min(k, len(ids)) for ids in correct))

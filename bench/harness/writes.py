@@ -1,0 +1,90 @@
+"""Measures builds, inserts with their WAL, updates and VACUUM."""
+import contextlib
+
+import numpy as np
+
+from . import search, sql, vectors
+from .common import MB
+from .rounds import alternate, ratio
+
+WAL_INSERTS = 100  # inserts over which the WAL is averaged
+UPDATES = 100  # in each round
+WAL_CASES = {  # each case restarts the server, and so starts with a checkpoint
+    "wal_warm_kb": {"full_page_writes": "off", "wal_compression": "off"},
+    "wal_warm_lz4_kb": {"full_page_writes": "off", "wal_compression": "lz4"},
+    "wal_checkpoint_kb": {"full_page_writes": "on", "wal_compression": "off"},
+    "wal_checkpoint_lz4_kb": {"full_page_writes": "on", "wal_compression": "lz4"},
+}
+
+
+def measure_builds(data, sides, args):
+    for side in sides:
+        side.open(data)
+    results = alternate(sides, args.rounds, lambda side: side.build(), "builds")
+    rows = []
+    for side, result in zip(sides, results):
+        seconds, cpu_seconds, size = np.median(result, axis=0)
+        rows.append({"side": side.label, "build_s": seconds, "build_cpu_s": cpu_seconds,
+                     "index_mb": size / MB, "row_bytes": size / data.rows,
+                     **(ratio(result[:, 1], results[0][:, 1]) if rows else {})})
+    return {"build": rows}
+
+
+def rates(sides, statement, count, rounds, title):
+    """Runs a statement `count` times in each round. Returns each side's median rate."""
+    workers = [side.client(*statement) for side in sides]
+    results = alternate(workers, rounds, lambda w: 1 / w.latencies(count=count).mean(), title)
+    return [np.median(result) for result in results]
+
+
+def wal_per_insert(side, settings, first):
+    """Restarts the server, and inserts rows of `staging` from number `first` on. Returns kB."""
+    side.restart(settings)
+    worker = side.client(*sql.insert(side.data))
+    worker.position = first
+    start = side.db.wal_position()
+    worker.latencies(count=WAL_INSERTS)
+    return (side.db.wal_position() - start) / WAL_INSERTS / 1024
+
+
+def measure_changes(data, sides, args):
+    """Inserts, updates and deletes rows in copies of the clusters."""
+    per_round = max(1, args.inserts // args.rounds)
+    inserts = per_round * args.rounds
+    before, after = data.split(inserts + WAL_INSERTS * len(WAL_CASES))
+    with contextlib.ExitStack() as stack:
+        copies = []
+        for side in sides:
+            side.open(before)
+            side.prepare_searches()
+            copies.append(stack.enter_context(side.fork(side.label)))
+        for side in copies:
+            side.restart()
+            side.db.load("staging", after.chunks(f"{side.label}: new rows", start=before.rows))
+            side.db.prewarm()
+        speeds = rates(copies, sql.insert(data), per_round, args.rounds, "inserts")
+        rows = [{"side": side.label, "inserts": speed} for side, speed in zip(copies, speeds)]
+        for side, row in zip(copies, rows):
+            for number, (column, settings) in enumerate(WAL_CASES.items()):
+                row[column] = wal_per_insert(side, settings, inserts + number * WAL_INSERTS)
+            side.restart()
+            side.db.prewarm()
+        tables = delete_and_search(after, copies, rows, args) if args.delete else {}
+        for side in copies:
+            side.db.add_counter()
+        speeds = rates(copies, sql.update_counter(), UPDATES, args.rounds, "updates")
+        for row, speed in zip(rows, speeds):
+            row["updates"] = speed
+    return {**tables, "changes": rows}
+
+
+def delete_and_search(data, sides, rows, args):
+    """Adds the times of VACUUM to the sides' rows. Returns the tables of the searches after it."""
+    deleted = vectors.Filter.parse(f"{args.delete:f}")
+    exact = data.exact_answers(deleted._replace(operator=">="))
+    for side, row in zip(sides, rows):
+        side.db.delete(deleted)
+        row["vacuum_s"], row["vacuum_cpu_s"] = side.timed(side.db.vacuum)
+        row["index_mb"] = side.db.index_bytes() / MB
+        side.db.checkpoint()
+    return search.compare(sides, {None: exact}, args)
