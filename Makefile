@@ -4,7 +4,7 @@
 #   make install-vector      also installs it under the name "vector", for clients that create this extension
 #   make uninstall           removes all files
 #
-#   make demo [DATA=dir]     shows searches and their speed, in about three minutes
+#   make demo [KEEP=1]       searches words by meaning, in about three minutes; KEEP=1 leaves the server running
 #   make test                runs all tests in a temporary cluster; installs missing Debian packages
 #   make test-long           runs longer crash and concurrency tests, and valgrind, too
 #   make coverage            measures the line coverage of src/
@@ -137,6 +137,6 @@ test-versions:
 test-packages:
 	@test/packages
 demo:
-	@PG_CONFIG='$(PG_CONFIG)' demo/run $(if $(findstring command,$(origin DATA)),'$(DATA)')
+	@PG_CONFIG='$(PG_CONFIG)' KEEP='$(KEEP)' demo/run
 bench:
 	@PG_CONFIG='$(PG_CONFIG)' bench/run $(or $(ARGS),--help)

@@ -200,34 +200,35 @@ test_upgrade() {
 	sql -d e -c "ALTER EXTENSION vector UPDATE" -c "DROP EXTENSION vector CASCADE"
 }
 
-# make demo on a minimal system
+# make demo on a minimal system. The argument is npm's registry.
 test_demo() {
+	export npm_config_registry=$1
+	[ ! -e /out/npm-ca.pem ] || export NODE_EXTRA_CA_CERTS=/out/npm-ca.pem
 	apt-get update -q
 	apt-get install -q -y make
 	tree
-	# invalid arguments: there is a message, and no package is installed
-	packages=$(dpkg -l | wc -l)
-	for arguments in "DATA=/nowhere" "DATA=/tmp" "DATA=/nowhere METRIC=l3"; do
-		if env ${arguments#* } make demo ${arguments% *} >/tmp/log 2>&1; then echo "not refused: $arguments"; exit 1; fi
-		grep -q "^demo: " /tmp/log
-	done
-	same "$(dpkg -l | wc -l)" "$packages"
 	# on a terminal of size 0, where psql could wait in a pager
-
 	script -qec "stty rows 0 cols 0; exec make demo" /tmp/log </dev/null >/dev/null
-	tail -n 40 /tmp/log
-	grep -q "exact scan" /tmp/log
-	grep -q "Index Scan using items_v_idx" /tmp/log
-	grep -q "Done. The server and its data have been removed" /tmp/log
-	not grep -q Traceback /tmp/log
+	tail -n 60 /tmp/log
+	grep -q "^ *bass " /tmp/log
+	grep -q "^ *cooking " /tmp/log
+	grep -qE "ef_search = 320 +(99|100)\.[0-9]% +[0-9]+ +([3-9]|[0-9]{2,})x" /tmp/log # the index is used
+	grep -q "Done. The server has been removed" /tmp/log
+	grep -q "</svg>" ~/.cache/hnswc/demo.svg
 	[ -z "$(ls /var/lib/postgresql/*/* 2>/dev/null)" ] # Debian's package has not created a cluster
 	[ -z "$(find / -xdev -name "hnswc.control" ! -path "/src/*" ! -path "/tmp/tree/*")" ]
+	# KEEP=1, without the registry and beside an installed hnswc: the printed commands work
+	installed=$(pg_config --pkglibdir)/hnswc.so
+	echo "another version" >"$installed"
+	npm_config_registry=http://localhost:1 make demo KEEP=1 >/tmp/log
+	sed -n '/^  Try:/,/;$/{s/Try://;p}' /tmp/log | eval "$(sed -n 's/^  Connect://p' /tmp/log)" | grep eruption
+	eval "$(sed -n 's/^  Stop.*://p' /tmp/log)"
+	same "$(cat "$installed")" "another version"
 	# interrupted
-	timeout -s INT 20 make demo >/tmp/log 2>&1 </dev/null || true
+	timeout -s INT 10 make demo >/tmp/log 2>&1 </dev/null || true
 	sleep 2
 	tail -n 5 /tmp/log
 	grep -q "interrupted" /tmp/log
-	not grep -q Traceback /tmp/log
 	[ -z "$(find /tmp -maxdepth 1 -name "hnswc.*")" ]
 	not grep -qsx postgres /proc/[0-9]*/comm
 }
