@@ -96,8 +96,7 @@ hnswgettuple(IndexScanDesc scan, ScanDirection dir)
 	}
 	found = scan_next_row(so);
 	Assert(CurrentMemoryContext == cxt);
-	/* of several conditions on a key column, the index has tested one */
-	scan->xs_recheck = scan->numberOfKeys > so->state->shape.nkeys;
+	scan->xs_recheck = false;
 	scan->xs_recheckorderby = false;
 	counters_leave(&so->counters, &call);
 	return found;

@@ -239,49 +239,88 @@ typedef struct KeyChoice
 /* A condition on a key column, and the values that it allows. */
 typedef struct KeyCondition
 {
-	ScanKey key; /* NULL: there is no condition */
-	KeyChoice *choices;
+	ScanKey key;
+	KeyChoice *choices; /* distinct, sorted by their bits; NULL for IS NOT NULL */
 	int n;
 	int at; /* index of the present choice */
 } KeyCondition;
 
 /*
- * The keys that a scan searches for. For each column, one condition supplies the values to search
- * for. If there are others, the executor tests them (IndexScanDesc.xs_recheck).
+ * The keys that a scan searches for. For each column, the condition with the fewest choices
+ * supplies the values to look up. A key that is found has to satisfy the other conditions, too.
  */
 typedef struct KeySearch
 {
 	const KeyColumns *columns;
-	KeyCondition conditions[INDEX_MAX_KEYS];
+	KeyCondition *conditions;
+	int nconditions;
+	KeyCondition *suppliers[INDEX_MAX_KEYS]; /* by column */
 } KeySearch;
 
-/* Returns the hash function for values of `type`, which may differ from the column's. */
-static FmgrInfo
-find_hash(Relation index, const KeyColumn *column, Oid type)
+/* Looks up the functions for values of `type`, which may differ from the column's. */
+static KeyColumn
+column_for_type(Relation index, const KeyColumn *column, Oid type)
 {
-	FmgrInfo hash;
-	Oid function;
+	KeyColumn other = *column;
+	Oid hash;
+	Oid equal;
 
 	if (!OidIsValid(type) || type == column->type)
-		return column->hash;
-	function = get_opfamily_proc(column->family, type, type, HASH_PROC);
-	if (!OidIsValid(function))
-		elog(ERROR, "operator family %u of index \"%s\" has no hash function for type %u",
-			 column->family, RelationGetRelationName(index), type);
-	fmgr_info(function, &hash);
-	return hash;
+		return other;
+	hash = get_opfamily_proc(column->family, type, type, HASH_PROC);
+	equal = get_opfamily_member(column->family, type, type, EQUAL_STRATEGY);
+	if (!OidIsValid(hash) || !OidIsValid(equal))
+		elog(ERROR, "operator family %u of index \"%s\" lacks a member for type %u", column->family,
+			 RelationGetRelationName(index), type);
+	fmgr_info(hash, &other.hash);
+	fmgr_info(get_opcode(equal), &other.equal);
+	return other;
+}
+
+static int
+compare_choices(const void *a, const void *b)
+{
+	uint64 x = ((const KeyChoice *) a)->bits;
+	uint64 y = ((const KeyChoice *) b)->bits;
+
+	return (x > y) - (x < y);
+}
+
+/*
+ * Returns true if one of n sorted choices equals `wanted`. `equal` gets wanted's value as its left
+ * argument.
+ */
+static bool
+has_choice(const KeyChoice *choices, int n, const KeyChoice *wanted, FmgrInfo *equal, Oid collation)
+{
+	const KeyChoice *choice = bsearch(wanted, choices, n, sizeof(KeyChoice), compare_choices);
+
+	if (choice == NULL)
+		return false;
+	while (choice > choices && choice[-1].bits == wanted->bits)
+		choice--;
+	for (; choice < choices + n && choice->bits == wanted->bits; choice++)
+		if (choice->isnull || wanted->isnull
+				? choice->isnull == wanted->isnull
+				: DatumGetBool(FunctionCall2Coll(equal, collation, wanted->value, choice->value)))
+			return true;
+	return false;
 }
 
 /* Determines the values that a condition allows. */
 static KeyCondition
-read_condition(Relation index, const KeyColumn *column, ScanKey key)
+read_condition(Relation index, const KeyColumn *key_column, ScanKey key)
 {
 	KeyCondition condition = {.key = key};
-	FmgrInfo hash;
+	KeyColumn column;
+	KeyChoice *choices;
 	Datum *values = &key->sk_argument;
 	bool *nulls = &(bool){false};
-	int n = 1;
+	int nvalues = 1;
+	int n = 0;
 
+	if (key->sk_flags & SK_SEARCHNOTNULL)
+		return condition;
 	if (key->sk_flags & SK_ISNULL)
 	{
 		/* IS NULL has one choice; a comparison with null has none */
@@ -298,18 +337,26 @@ read_condition(Relation index, const KeyColumn *column, ScanKey key)
 		char align;
 
 		get_typlenbyvalalign(ARR_ELEMTYPE(array), &length, &byval, &align);
-		deconstruct_array(array, ARR_ELEMTYPE(array), length, byval, align, &values, &nulls, &n);
+		deconstruct_array(array, ARR_ELEMTYPE(array), length, byval, align, &values, &nulls,
+						  &nvalues);
 	}
-	hash = find_hash(index, column, key->sk_subtype);
-	condition.choices = palloc(Max(n, 1) * sizeof(KeyChoice));
-	for (int i = 0; i < n; i++)
+	column = column_for_type(index, key_column, key->sk_subtype);
+	choices = condition.choices = palloc(Max(nvalues, 1) * sizeof(KeyChoice));
+	for (int i = 0; i < nvalues; i++)
 		if (!nulls[i])
-			condition.choices[condition.n++] = (KeyChoice){
-				.value = values[i], .bits = hashed_bits(&hash, column->collation, values[i])};
+			choices[n++] = (KeyChoice){
+				.value = values[i], .bits = hashed_bits(&column.hash, column.collation, values[i])};
+	qsort(choices, n, sizeof(KeyChoice), compare_choices);
+	for (int i = 0; i < n; i++)
+	{
+		CHECK_FOR_INTERRUPTS();
+		if (!has_choice(choices, condition.n, &choices[i], &column.equal, column.collation))
+			choices[condition.n++] = choices[i];
+	}
 	return condition;
 }
 
-/* Returns true if a key has the present choices. */
+/* Returns true if a key has the suppliers' present choices, and satisfies all other conditions. */
 static bool
 equals_search(const char *key, Size size, void *arg)
 {
@@ -319,16 +366,19 @@ equals_search(const char *key, Size size, void *arg)
 
 	if (!key_columns_read(search->columns, key, size, values, isnull))
 		return false;
-	for (int i = 0; i < search->columns->n; i++)
+	for (int i = 0; i < search->nconditions; i++)
 	{
 		const KeyCondition *condition = &search->conditions[i];
-		const KeyChoice *choice = &condition->choices[condition->at];
+		int column = condition->key->sk_attno - 1;
+		const KeyCondition *supplier = search->suppliers[column];
+		/* if the key has the supplier's choice, it has the same bits */
+		KeyChoice stored = {isnull[column], values[column], supplier->choices[supplier->at].bits};
 
-		if (choice->isnull != isnull[i])
-			return false;
-		if (!isnull[i] && !DatumGetBool(FunctionCall2Coll(&condition->key->sk_func,
-														  search->columns->columns[i].collation,
-														  values[i], choice->value)))
+		if (condition->choices == NULL
+				? stored.isnull
+				: !has_choice(condition->choices + condition->at,
+							  condition == supplier ? 1 : condition->n, &stored,
+							  &condition->key->sk_func, search->columns->columns[column].collation))
 			return false;
 	}
 	return true;
@@ -341,23 +391,26 @@ equals_search(const char *key, Size size, void *arg)
 static void
 read_conditions(KeyColumns *columns, Relation index, ScanKey keys, int nkeys, KeySearch *search)
 {
+	search->conditions = palloc(nkeys * sizeof(KeyCondition));
 	for (int i = 0; i < nkeys; i++)
 	{
 		int number = keys[i].sk_attno - 1;
-		KeyCondition condition;
+		KeyCondition *condition = &search->conditions[search->nconditions];
 
-		/* the executor tests IS NOT NULL */
-		if (keys[i].sk_flags & SK_SEARCHNOTNULL)
+		/* the index has no rows whose vector is null */
+		if (number == columns->n && (keys[i].sk_flags & SK_SEARCHNOTNULL))
 			continue;
 		if (number >= columns->n || (keys[i].sk_flags & SK_ROW_HEADER))
 			elog(ERROR, "index \"%s\" cannot be searched by column %d",
 				 RelationGetRelationName(index), number + 1);
-		condition = read_condition(index, &columns->columns[number], &keys[i]);
-		if (search->conditions[number].key == NULL || condition.n < search->conditions[number].n)
-			search->conditions[number] = condition;
+		*condition = read_condition(index, &columns->columns[number], &keys[i]);
+		search->nconditions++;
+		if (condition->choices != NULL &&
+			(search->suppliers[number] == NULL || condition->n < search->suppliers[number]->n))
+			search->suppliers[number] = condition;
 	}
 	for (int i = 0; i < columns->n; i++)
-		if (search->conditions[i].key == NULL)
+		if (search->suppliers[i] == NULL)
 			ereport(ERROR,
 					(errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
 					 errmsg("cannot scan hnsw index \"%s\" without a value for column \"%s\"",
@@ -371,9 +424,9 @@ next_choices(KeySearch *search)
 {
 	for (int i = search->columns->n - 1; i >= 0; i--)
 	{
-		if (++search->conditions[i].at < search->conditions[i].n)
+		if (++search->suppliers[i]->at < search->suppliers[i]->n)
 			return true;
-		search->conditions[i].at = 0;
+		search->suppliers[i]->at = 0;
 	}
 	return false;
 }
@@ -394,13 +447,13 @@ key_columns_find(KeyColumns *columns, PageReader *reader, ScanKey keys, int nkey
 	KeySearch search = {.columns = columns};
 	int size = 16;
 	int n = 0;
-	int unique = 0;
 
 	read_conditions(columns, reader->index, keys, nkeys, &search);
 	*refs = palloc(size * sizeof(KeyRef));
 	for (int i = 0; i < columns->n; i++)
-		if (search.conditions[i].n == 0)
+		if (search.suppliers[i]->n == 0)
 			return 0;
+	/* the choices are distinct, so no key is found twice */
 	do
 	{
 		KeyProbe probe = {.equals = equals_search, .arg = &search};
@@ -408,14 +461,11 @@ key_columns_find(KeyColumns *columns, PageReader *reader, ScanKey keys, int nkey
 		CHECK_FOR_INTERRUPTS();
 		for (int i = 0; i < columns->n; i++)
 			probe.hash =
-				add_hash(probe.hash, search.conditions[i].choices[search.conditions[i].at].bits);
+				add_hash(probe.hash, search.suppliers[i]->choices[search.suppliers[i]->at].bits);
 		if (n == size)
 			*refs = repalloc_huge(*refs, (Size) (size *= 2) * sizeof(KeyRef));
 		n += key_find(reader, &probe, &(*refs)[n]);
 	} while (next_choices(&search));
 	qsort(*refs, n, sizeof(KeyRef), compare_refs);
-	for (int i = 0; i < n; i++)
-		if (unique == 0 || (*refs)[i].key != (*refs)[unique - 1].key)
-			(*refs)[unique++] = (*refs)[i];
-	return unique;
+	return n;
 }

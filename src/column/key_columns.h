@@ -56,10 +56,9 @@ extern KeyColumns *key_columns_open(Relation index, const IndexState *state);
 extern void key_columns_probe(KeyColumns *columns, Relation index, const Datum *values,
 							  const bool *isnull, KeyProbe *probe);
 /*
- * Finds the keys that satisfy a scan's conditions: one condition for each column, and perhaps not
- * the others, so that the executor has to test these. Returns their number. *refs is allocated in
- * the current context, sorted by address, and has no duplicates. Raises an error if a key column
- * has no condition. The caller holds no page lock.
+ * Finds the keys that satisfy all conditions of a scan, and returns their number. *refs is
+ * allocated in the current context, sorted by address, and has no duplicates. Raises an error if a
+ * key column has no condition. The caller holds no page lock.
  */
 extern int key_columns_find(KeyColumns *columns, PageReader *reader, ScanKey keys, int nkeys,
 							KeyRef **refs);

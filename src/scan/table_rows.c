@@ -205,10 +205,7 @@ open_conditions(const HnswScan *so, RowOrigin origin)
 		return NULL;
 	if (!IsA(node, IndexScanState))
 		return origin == FROM_INDEX && set != NULL && !set->recheck ? NULL : so->filter->conditions;
-	/* of several conditions on a key column, the index has tested one */
-	if (origin == FROM_INDEX && so->desc->numberOfKeys <= so->state->shape.nkeys)
-		return NULL;
-	return ((const IndexScanState *) node)->indexqualorig;
+	return origin == FROM_INDEX ? NULL : ((const IndexScanState *) node)->indexqualorig;
 }
 
 /*

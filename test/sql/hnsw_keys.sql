@@ -45,6 +45,20 @@ SELECT condition, rows, differences(condition, rows) FROM unnest(ARRAY['tenant =
 	'tenant = 6::smallint', 'tenant IN (7, 8, 7, NULL, 1000)', 'tenant IS NULL', 'tenant = 3 AND tenant IN (3, 4)',
 	'tenant = 3 AND tenant IS NOT NULL AND v IS NOT NULL', 'tenant = 3 AND kind = ''b''', 'tenant = 1000', 'tenant = ANY (''{}'')',
 	'tenant = ANY (NULL::int[])', 'tenant IN (3, 4) AND tenant = 4']) condition, unnest(ARRAY[10, 1000]) rows;
+-- the index intersects several conditions on a column, and searches only the graphs that remain
+SELECT condition, differences(condition, 1000), (hnsw_last_scan()).returned
+FROM unnest(ARRAY['tenant = 3 AND tenant IN (4, 5)', 'tenant IN (3, 4) AND tenant IN (4::int8, 5, 4, 6)',
+	'tenant IS NULL AND tenant IN (3, 4)', 'tenant IS NULL AND tenant IS NOT NULL']) condition;
+-- a repeated value is looked up once, and different values with the same hash are all looked up
+CREATE TABLE pairs AS SELECT 1 AS a, b, '[1]'::vector(1) AS v FROM unnest('{116078,297644}'::text[]) b;
+CREATE INDEX ON pairs USING hnsw (a, b, v vector_l2_ops);
+SELECT count(DISTINCT hashtext(b)) FROM pairs;
+SET enable_seqscan = off;
+SELECT count(*) FROM (SELECT FROM pairs WHERE a = ANY (array_fill(1, '{300}'))
+	AND b = ANY (ARRAY(SELECT b FROM pairs, generate_series(1, 150))) ORDER BY v <-> '[0]' LIMIT 5) s;
+SELECT blocks_hit + blocks_read < 100 AS few_blocks FROM hnsw_last_scan();
+RESET enable_seqscan;
+DROP TABLE pairs;
 EXPLAIN (COSTS OFF) SELECT id FROM keys WHERE tenant = 3 ORDER BY v <-> '[1,2,3]' LIMIT 3;
 -- other forms of the condition
 EXPLAIN (COSTS OFF) SELECT id FROM keys WHERE tenant IN (3, 4) ORDER BY 1 / (1 + (v <-> '[1,2,3]')) DESC LIMIT 3;
