@@ -186,7 +186,7 @@ extern bool hnswgettuple(IndexScanDesc scan, ScanDirection dir);
 extern void hnswendscan(IndexScanDesc scan);
 /*
  * Returns the summed counters of all scans made with a scan descriptor. False if the index is not
- * ours, or if it has not been scanned.
+ * ours, if it has not been scanned, or if rows of its table may be hidden from the user.
  */
 extern bool scan_counters(IndexScanDesc scan, ScanCounters *counters);
 

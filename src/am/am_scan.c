@@ -14,6 +14,7 @@
 #include "am/am.h"
 #include "ivf/ivf.h"
 #include "pgstat.h"
+#include "query/hidden_rows.h"
 #include "scan/scan.h"
 #include "utils/builtins.h"
 #include "utils/snapmgr.h"
@@ -113,5 +114,5 @@ scan_counters(IndexScanDesc scan, ScanCounters *counters)
 	*counters = so->totals;
 	if (scan_is_started(so))
 		counters_add(counters, &so->counters);
-	return OidIsValid(counters->index);
+	return OidIsValid(counters->index) && !hidden_rows_possible(counters->index);
 }

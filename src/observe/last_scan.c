@@ -1,13 +1,16 @@
 /*
- * last_scan.c: hnsw_last_scan() returns the counters of the session's last scan of an index. It
- * needs no privileges, because the counters are about the session's own query. It does not open the
- * index, which may have been dropped in the meantime.
+ * last_scan.c: hnsw_last_scan() returns the counters of the session's last scan of an index.
+ *
+ * The counters include rows that row-level security, a view or a SECURITY DEFINER function has
+ * hidden. So they are null unless the user may read all rows of the table. The function does not
+ * open the index, which may have been dropped in the meantime.
  */
 #include "postgres.h"
 
 #include "am/am.h"
 #include "fmgr.h"
 #include "observe/observe.h"
+#include "query/hidden_rows.h"
 #include "utils/builtins.h"
 
 PG_FUNCTION_INFO_V1(hnsw_last_scan);
@@ -22,6 +25,12 @@ hnsw_last_scan(PG_FUNCTION_ARGS)
 	if (!OidIsValid(counters->index))
 		PG_RETURN_NULL();
 	row_add(&row, ObjectIdGetDatum(counters->index));
+	if (hidden_rows_possible(counters->index))
+	{
+		while (row.n < row.desc->natts)
+			row_add_null(&row);
+		return row_finish(&row);
+	}
 	row_add(&row, CStringGetTextDatum(counters_strategy(counters)));
 	row_add(&row, Int32GetDatum(counters->ef_search));
 	row_add(&row, Int32GetDatum(counters->ef));

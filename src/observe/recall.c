@@ -12,6 +12,7 @@
 #include "catalog/pg_type.h"
 #include "miscadmin.h"
 #include "observe/observe.h"
+#include "query/hidden_rows.h"
 #include "utils/acl.h"
 #include "utils/builtins.h"
 #include "utils/lsyscache.h"
@@ -104,6 +105,8 @@ static void
 run(RecallSample *test, FunctionCallInfo fcinfo)
 {
 	ReturnSetInfo *result = (ReturnSetInfo *) fcinfo->resultinfo;
+	/* as in hnsw_last_scan() */
+	bool hides_nodes = hidden_rows_possible(RelationGetRelid(test->target.index));
 
 	recall_measure(test);
 	for (int i = 0; test->n > 0 && i < test->nrows; i++)
@@ -112,7 +115,7 @@ run(RecallSample *test, FunctionCallInfo fcinfo)
 		Datum values[] = {Int32GetDatum(row->width), Float8GetDatum(row->recall),
 						  Float8GetDatum(row->mean_us), Float8GetDatum(row->p99_us),
 						  Float8GetDatum(row->nodes)};
-		bool isnull[lengthof(values)] = {false, isnan(row->recall)};
+		bool isnull[lengthof(values)] = {false, isnan(row->recall), false, false, hides_nodes};
 
 		tuplestore_putvalues(result->setResult, result->setDesc, values, isnull);
 	}

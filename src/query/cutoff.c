@@ -9,6 +9,11 @@
  * The conditions compare the distance of ORDER BY, or a value computed from it (chain.h), with an
  * expression that does not depend on the row: 1 - (v <=> $1) > 0.8, or 1 / (1 + (v <-> $1)) >= 0.5.
  * The executor still applies the filter, so the scan may return a few rows that do not pass.
+ *
+ * Such a condition is not leakproof. If it ended the scan at a row that row-level security hides,
+ * the user could find that row's distance by bisection. The planner has sorted the filter by
+ * security level. So if rows may be hidden, only the last of these conditions is used, and only for
+ * rows that pass all conditions before it, which are called its guard.
  */
 #include "postgres.h"
 
@@ -22,6 +27,7 @@
 #include "query/chain.h"
 #include "query/cutoff.h"
 #include "query/expression.h"
+#include "query/hidden_rows.h"
 #include "utils/datum.h"
 
 /* A condition that limits the distance, and the expressions to evaluate for the limit. */
@@ -41,6 +47,8 @@ struct Cutoff
 {
 	PlanState *node;
 	List *clauses;
+	bool is_guarded;
+	ExprState *guard; /* NULL if there is no condition before the clause */
 };
 
 /*
@@ -92,26 +100,42 @@ match_clause(Node *expr, const OpExpr *ordering, PlanState *parent)
 }
 
 Cutoff *
-cutoff_find(PlanState *node, const OpExpr *ordering)
+cutoff_find(PlanState *node, const OpExpr *ordering, Oid index)
 {
+	MemoryContext old = MemoryContextSwitchTo(node->state->es_query_cxt);
 	Cutoff *cutoff = NULL;
-	MemoryContext old;
+	List *clauses = NIL;
+	int last = 0;
 	ListCell *cell;
 
-	old = MemoryContextSwitchTo(node->state->es_query_cxt);
 	foreach (cell, node->plan->qual)
 	{
 		CutoffClause *clause = match_clause(lfirst(cell), ordering, node);
 
 		if (clause == NULL)
 			continue;
-		if (cutoff == NULL)
-			cutoff = palloc0(sizeof(Cutoff));
-		cutoff->node = node;
-		cutoff->clauses = lappend(cutoff->clauses, clause);
+		clauses = lappend(clauses, clause);
+		last = foreach_current_index(cell);
+	}
+	if (clauses != NIL)
+	{
+		cutoff = palloc(sizeof(Cutoff));
+		*cutoff = (Cutoff){node, clauses, hidden_rows_possible(index)};
+		if (cutoff->is_guarded)
+		{
+			cutoff->clauses = list_make1(llast(clauses));
+			cutoff->guard = ExecInitQual(list_truncate(list_copy(node->plan->qual), last), node);
+		}
 	}
 	MemoryContextSwitchTo(old);
 	return cutoff;
+}
+
+bool
+cutoff_guard(const Cutoff *cutoff, ExprState **guard)
+{
+	*guard = cutoff->guard;
+	return cutoff->is_guarded;
 }
 
 static Datum

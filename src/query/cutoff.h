@@ -16,9 +16,16 @@ typedef struct Cutoff Cutoff;
 
 /*
  * Finds the conditions that limit the distance in the filter of an index scan (IndexScanState) or a
- * filtered scan (CustomScanState) that orders by `ordering`. Returns NULL if there are none.
+ * filtered scan (CustomScanState) of `index` that orders by `ordering`. Returns NULL if there are
+ * none.
  */
-extern Cutoff *cutoff_find(PlanState *node, const OpExpr *ordering);
+extern Cutoff *cutoff_find(PlanState *node, const OpExpr *ordering, Oid index);
+
+/*
+ * Returns true if rows may be hidden from the user. The limit may then be evaluated for, and
+ * compared with, only rows that pass the conditions *guard, which is NULL if there are none.
+ */
+extern bool cutoff_guard(const Cutoff *cutoff, ExprState **guard);
 
 /*
  * Returns the greatest distance from `query`, the vector that the scan searches for, at which a row

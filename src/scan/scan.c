@@ -98,7 +98,7 @@ attach_to_plan(HnswScan *so)
 	node = so->nodes.node;
 	if (node != NULL && node->plan->qual != NIL)
 	{
-		so->cutoff = cutoff_find(node, so->nodes.order);
+		so->cutoff = cutoff_find(node, so->nodes.order, RelationGetRelid(so->desc->indexRelation));
 		so->quals = included_quals_find(node, so->desc->indexRelation, so->state);
 	}
 	rows_open(so);
@@ -288,6 +288,8 @@ find_result(HnswScan *so)
 static bool
 is_cut_off(HnswScan *so, const ScanResult *nearest)
 {
+	if (!rows_may_cut_off(so, &nearest->heap_tid))
+		return false;
 	/* the filter's limit is evaluated only if there is a row, as in the executor */
 	if (isnan(so->cutoff_dist))
 		so->cutoff_dist = scan_cutoff_dist(so);

@@ -344,6 +344,8 @@ extern bool rows_test_whole_filter(const HnswScan *so);
  * Returns true if a row of the index is visible, and passes what the scan evaluates of the filter.
  */
 extern bool rows_test(HnswScan *so, const ItemPointerData *tid);
+/* Returns true if so->cutoff may end the scan at this row, because the row is not hidden. */
+extern bool rows_may_cut_off(HnswScan *so, const ItemPointerData *tid);
 /* Returns true if the scan can read all rows of the table, and the user's limits allow it. */
 extern bool rows_may_read_table(const HnswScan *so);
 /*

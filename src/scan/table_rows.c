@@ -283,6 +283,22 @@ rows_test(HnswScan *so, const ItemPointerData *tid)
 	return verdict == ROW_PASSES;
 }
 
+bool
+rows_may_cut_off(HnswScan *so, const ItemPointerData *tid)
+{
+	ExprState *guard;
+	bool may;
+
+	if (!cutoff_guard(so->cutoff, &guard))
+		return true;
+	if (!ItemPointerIsValid(tid) || !fetch_row(so, tid))
+		return false;
+	/* the guard is the start of the filter, so it evaluates nothing that examine_row() did not */
+	may = examine_row(so, FROM_INDEX, NULL) == ROW_FAILS_FILTER && node_accepts(so, guard);
+	ExecClearTuple(so->table->slot);
+	return may;
+}
+
 /* Measures a row and adds it to the results, if the snapshot sees it. */
 static void
 measure_row(HnswScan *so, RowOrigin origin, NodeId element, const ItemPointerData *tid)

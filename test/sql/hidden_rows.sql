@@ -64,6 +64,52 @@ ANALYZE docs;
 PREPARE numbers AS SELECT id FROM docs WHERE published AND body::int > 0 ORDER BY v <-> '[10.1,-9]' LIMIT 2;
 EXPLAIN (COSTS OFF) EXECUTE numbers;
 EXECUTE numbers;
-DROP TABLE docs, sink;
+RESET hnsw.filtered_scan;
+
+-- A limit of the distance acts only on rows that the user may see. Tenant 9 is hidden.
+CREATE TABLE notes AS SELECT CASE WHEN i <= 5 THEN 9 ELSE 1 END AS tenant, ARRAY[i]::vector(1) AS v
+	FROM generate_series(1, 3000) i;
+CREATE INDEX notes_idx ON notes USING hnsw (tenant, v vector_l2_ops);
+ANALYZE notes;
+GRANT SELECT ON notes TO regress_searcher;
+ALTER TABLE notes ENABLE ROW LEVEL SECURITY;
+CREATE POLICY p ON notes USING (tenant IN (SELECT generate_series(1, 2)));
+CREATE FUNCTION fail() RETURNS float8 LANGUAGE plpgsql STABLE AS $$
+BEGIN
+	RAISE 'the limit was evaluated';
+END $$;
+-- Returns the numbers of rows that a search returns and that its filter removes.
+CREATE FUNCTION removed(tenants text, bound text) RETURNS text LANGUAGE plpgsql AS $$
+DECLARE
+	plan json;
+BEGIN
+	EXECUTE format('EXPLAIN (ANALYZE, FORMAT json) SELECT FROM notes WHERE tenant IN (%s)
+		AND v <-> ''[0]'' < (SELECT %s) ORDER BY v <-> ''[0]'' LIMIT 10', tenants, bound) INTO plan;
+	RETURN concat((plan #>> '{0,Plan,Actual Rows}')::numeric::int, ' ',
+		substring(plan::text FROM '"Rows Removed by Filter": (\d+)'));
+END $$;
+SET ROLE regress_searcher;
+SELECT bound, removed('9', bound) AS hidden, removed('1, 9', bound) AS both
+	FROM unnest('{0.5,2.5,5.5,7.5}'::text[]) bound;
+SELECT removed('9', 'fail()');
+-- the counters would tell how many hidden rows a scan has passed
+SELECT index, strategy, nodes, returned, blocks_hit FROM hnsw_last_scan();
+SELECT recall, nodes FROM hnsw_recall('notes_idx', sample => 1, ef => '{40}');
+RESET ROLE;
+-- a policy on the key column keeps the scan out of other graphs
+ALTER POLICY p ON notes USING (tenant = ANY ('{1,2}'));
+SET ROLE regress_searcher;
+SELECT removed('9', '5.5') AS hidden, removed('1, 9', '7.5') AS both;
+RESET ROLE;
+-- a user who may read all rows gets the counters, also of a partition
+CREATE TABLE all_notes (LIKE notes) PARTITION BY LIST (tenant);
+ALTER TABLE all_notes ATTACH PARTITION notes DEFAULT;
+GRANT SELECT ON all_notes TO regress_searcher;
+SET ROLE regress_searcher;
+SELECT removed('1', '7.5');
+SELECT returned FROM hnsw_last_scan();
+RESET ROLE;
+DROP TABLE docs, sink, all_notes;
+DROP FUNCTION fail, removed;
 DROP FUNCTION guard, searches;
 DROP ROLE regress_searcher;

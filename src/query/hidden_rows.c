@@ -1,0 +1,44 @@
+/*
+ * hidden_rows.c: whether a table may have rows that the current user must not see.
+ *
+ * A finished plan does not tell which of its conditions protect rows. So this file asks what the
+ * user could read anyway.
+ */
+#include "postgres.h"
+
+#include "catalog/index.h"
+#include "catalog/partition.h"
+#include "miscadmin.h"
+#include "query/hidden_rows.h"
+#include "utils/acl.h"
+#include "utils/lsyscache.h"
+#include "utils/rls.h"
+
+/* Returns true if a query of this table returns all its rows to the current user. */
+static bool
+shows_all_rows(Oid table)
+{
+	bool is_dropped = false;
+
+	return pg_class_aclcheck_ext(table, GetUserId(), ACL_SELECT, &is_dropped) == ACLCHECK_OK &&
+		   check_enable_rls(table, InvalidOid, true) != RLS_ENABLED;
+}
+
+bool
+hidden_rows_possible(Oid index)
+{
+	Oid table;
+	ListCell *cell;
+
+	if (superuser())
+		return false;
+	table = IndexGetRelation(index, true);
+	if (!OidIsValid(table))
+		return true;
+	if (shows_all_rows(table))
+		return false;
+	foreach (cell, get_rel_relispartition(table) ? get_partition_ancestors(table) : NIL)
+		if (shows_all_rows(lfirst_oid(cell)))
+			return false;
+	return true;
+}
