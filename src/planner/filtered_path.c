@@ -30,8 +30,8 @@
 int hnsw_filtered_scan = FILTERED_SCAN_ON;
 
 /*
- * Returns true if an index's predicate may be evaluated for any row of the table. A filtered scan
- * does that before it evaluates row-level security policies.
+ * Returns true if the predicate of one of the bitmap's indexes may be evaluated for any row of the
+ * table. A filtered scan does that before it evaluates row-level security policies.
  */
 static bool
 is_predicate_safe(const PlannerInfo *root, const IndexOptInfo *index)
@@ -201,10 +201,14 @@ filtered_paths_add(PlannerInfo *root, RelOptInfo *rel)
 		IndexOptInfo *info = lfirst_node(IndexOptInfo, cell);
 		IndexPath *plain;
 
-		/* An index with key columns already has a separate graph for the rows of each key. */
+		/*
+		 * An index with key columns already has a separate graph for the rows of each key. User
+		 * code in the predicate need not be part of the query, so the user may not be allowed to
+		 * execute it.
+		 */
 		if (!handler_owns_index(info) || handler_vector_column(info) > 0 ||
-			(info->indpred != NIL && !info->predOK) || !is_predicate_safe(root, info) ||
-			!path_may_read_rows(info))
+			(info->indpred != NIL && !info->predOK) ||
+			expr_calls_user_code((Node *) info->indpred) || !path_may_read_rows(info))
 			continue;
 		plain = path_by_distance(root, rel, info);
 		if (plain == NULL)

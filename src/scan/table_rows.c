@@ -39,7 +39,7 @@ struct TableReader
 	 */
 	ExprState *element;
 	bool element_has_user_code;
-	ExprState *predicate; /* of a partial index, or NULL */
+	ExprState *predicate; /* of a partial index; NULL until it is needed */
 	float *vector;
 	void *code;
 };
@@ -108,7 +108,7 @@ rows_open(HnswScan *so)
 	internals_open_table(so);
 }
 
-/* Prepares the index's expression and predicate, unless that has been done. */
+/* Prepares the index's expression, unless that has been done. */
 static void
 prepare_expressions(HnswScan *so)
 {
@@ -124,7 +124,6 @@ prepare_expressions(HnswScan *so)
 	GetPerTupleExprContext(table->estate)->ecxt_scantuple = table->slot;
 	table->element = ExecPrepareExpr(element_expression(index), table->estate);
 	table->element_has_user_code = expr_calls_user_code((Node *) table->element->expr);
-	table->predicate = ExecPrepareQual(RelationGetIndexPredicate(index), table->estate);
 	table->vector = cacheline_alloc(so->state->shape.spec.dims * sizeof(float));
 	table->code = cacheline_alloc(so->state->layout.code_size);
 	MemoryContextSwitchTo(old);
@@ -176,6 +175,21 @@ measure_slot(HnswScan *so, double *dist)
 	MemoryContextSwitchTo(old);
 	ResetPerTupleExprContext(table->estate);
 	return isnan(*dist) ? ROW_IS_ZERO : verdict;
+}
+
+/*
+ * Evaluates the predicate of a partial index for the row in the reader's slot. It is prepared only
+ * now, because that requires the privilege to execute its functions.
+ */
+static bool
+predicate_accepts(HnswScan *so)
+{
+	TableReader *table = so->table;
+
+	if (table->predicate == NULL)
+		table->predicate =
+			ExecPrepareQual(RelationGetIndexPredicate(so->desc->indexRelation), table->estate);
+	return ExecQualAndReset(table->predicate, GetPerTupleExprContext(table->estate));
 }
 
 /* Evaluates conditions of the plan node for the row in the reader's slot. NULL is true. */
@@ -238,8 +252,7 @@ examine_row(HnswScan *so, RowOrigin origin, double *dist)
 	needs_protection = dist != NULL && table->element_has_user_code;
 	if (origin == FROM_INDEX && dist != NULL && !needs_protection)
 		return measure_slot(so, dist);
-	if (origin != FROM_INDEX &&
-		!ExecQualAndReset(table->predicate, GetPerTupleExprContext(table->estate)))
+	if (origin != FROM_INDEX && !predicate_accepts(so))
 		return ROW_FAILS_PREDICATE;
 	if (!node_accepts(so, open_conditions(so, origin)))
 		return ROW_FAILS_CONDITIONS;

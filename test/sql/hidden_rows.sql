@@ -64,6 +64,21 @@ ANALYZE docs;
 PREPARE numbers AS SELECT id FROM docs WHERE published AND body::int > 0 ORDER BY v <-> '[10.1,-9]' LIMIT 2;
 EXPLAIN (COSTS OFF) EXECUTE numbers;
 EXECUTE numbers;
+-- a search needs no privilege for the functions of a predicate
+CREATE FUNCTION private(int) RETURNS bool LANGUAGE plpgsql IMMUTABLE AS 'BEGIN RETURN false; END';
+REVOKE EXECUTE ON FUNCTION private FROM PUBLIC;
+CREATE TABLE parts AS SELECT id, published, owner, v FROM docs;
+CREATE INDEX ON parts USING hnsw (v vector_l2_ops) WITH (bits = 4, rerank = table)
+	WHERE published OR private(id);
+CREATE INDEX ON parts (owner);
+ANALYZE parts;
+GRANT SELECT ON parts TO regress_searcher;
+SET ROLE regress_searcher;
+SELECT id FROM parts WHERE published ORDER BY v <-> '[1,0]' LIMIT 1;
+SELECT id FROM parts WHERE published AND owner = 7 ORDER BY v <-> '[10,1]' LIMIT 1;
+RESET ROLE;
+DROP TABLE parts;
+DROP FUNCTION private;
 RESET hnsw.filtered_scan;
 
 -- A limit of the distance acts only on rows that the user may see. Tenant 9 is hidden.
