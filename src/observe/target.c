@@ -208,7 +208,7 @@ target_assume_owner(const IndexTarget *target, SavedUser *saved)
 
 	GetUserIdAndSecContext(&saved->user, &saved->context);
 	saved->nest_level = NewGUCNestLevel();
-	if (user != saved->user)
+	if (target->is_owner)
 		(void) set_config_option("search_path", "pg_catalog, pg_temp", PGC_USERSET, PGC_S_SESSION,
 								 GUC_ACTION_SAVE, true, 0, false);
 	SetUserIdAndSecContext(user, saved->context | SECURITY_RESTRICTED_OPERATION);

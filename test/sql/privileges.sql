@@ -47,6 +47,12 @@ SELECT recall FROM hnsw_recall('owned.by_function', sample => 5, ef => '{400}');
 SELECT max(recall) FROM hnsw_calibrate('owned.by_function', sample => 20);
 SELECT heap_rows FROM hnsw_check('owned.by_function', true);
 
+-- so does the owner
+SET ROLE regress_owner;
+SELECT recall FROM hnsw_recall('owned.by_function', sample => 5, ef => '{400}');
+SELECT heap_rows FROM hnsw_check('owned.by_function', true);
+RESET ROLE;
+
 -- so does a role that may check all indexes
 BEGIN;
 GRANT EXECUTE ON FUNCTION hnsw_check TO regress_reader;
