@@ -35,6 +35,7 @@
 #include "access/table.h"
 #include "catalog/pg_am.h"
 #include "catalog/pg_inherits.h"
+#include "catalog/pg_proc.h"
 #include "compat.h"
 #include "nodes/makefuncs.h"
 #include "nodes/nodeFuncs.h"
@@ -101,6 +102,9 @@ is_one_element(Node *array)
 /*
  * Returns true if one of the conditions allows only one value of an index's column. They depend on
  * no other tables with several rows.
+ *
+ * The operator has to be immutable. One that converts the column by a setting may match several
+ * values: two timestamps equal the same timestamptz if daylight saving time skips one of them.
  */
 static bool
 is_fixed_column(Relation index, int i, Index table, const List *conditions)
@@ -113,6 +117,7 @@ is_fixed_column(Relation index, int i, Index table, const List *conditions)
 		if (comparison_find(lfirst(cell), is_column, &column, &found) && !found.needs_all &&
 			(!found.is_array || is_one_element(found.value)) &&
 			get_op_opfamily_strategy(found.opno, index->rd_opfamily[i]) == BTEqualStrategyNumber &&
+			op_volatile(found.opno) == PROVOLATILE_IMMUTABLE &&
 			found.collation == index->rd_indcollation[i] &&
 			!bms_is_member((int) table, pull_varnos(NULL, found.value)))
 			return true;
