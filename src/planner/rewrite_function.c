@@ -15,8 +15,10 @@
 #include "nodes/nodeFuncs.h"
 #include "optimizer/clauses.h"
 #include "optimizer/optimizer.h"
+#include "parser/parsetree.h"
 #include "planner/rewrite.h"
 #include "query/chain.h"
+#include "query/order.h"
 #include "utils/builtins.h"
 #include "utils/syscache.h"
 
@@ -79,23 +81,28 @@ expanded_call(const Inlining *inlining, RangeTblEntry *rte, Oid function)
 	return copy;
 }
 
-/* Returns true if a query or an expression refers to a whole row of this type. */
+/*
+ * Returns true if a subquery in place of an entry of FROM could not be printed as SQL. Its row has
+ * no named type. And it has a null for each dropped column of the function's type, which is missing
+ * from the columns of a JOIN.
+ */
 static bool
-uses_whole_row(Node *node, void *type)
+needs_row_type(Query *query, Index table)
 {
-	if (node == NULL)
-		return false;
-	if (IsA(node, Var))
-		return ((Var *) node)->varattno == 0 && ((Var *) node)->vartype == *(Oid *) type;
-	if (IsA(node, Query))
-		return query_tree_walker((Query *) node, uses_whole_row, type, 0);
-	return expression_tree_walker(node, uses_whole_row, type);
+	ListCell *cell;
+
+	if (list_member(rt_fetch(table, query->rtable)->eref->colnames, makeString("")))
+		foreach (cell, query->rtable)
+			if (lfirst_node(RangeTblEntry, cell)->rtekind == RTE_JOIN)
+				return true;
+	return order_uses_whole_row(query, table);
 }
 
 /* Turns an entry of a query's FROM into a subquery if it calls an SQL function with a distance. */
 static void
-inline_call(Inlining *inlining, Query *query, RangeTblEntry *rte)
+inline_call(Inlining *inlining, Query *query, Index table)
 {
+	RangeTblEntry *rte = rt_fetch(table, query->rtable);
 	FuncExpr *call = (FuncExpr *) linitial_node(RangeTblFunction, rte->functions)->funcexpr;
 	RangeTblEntry *expanded;
 	PlannerInfo *root;
@@ -106,8 +113,7 @@ inline_call(Inlining *inlining, Query *query, RangeTblEntry *rte)
 		list_member_oid(inlining->active, call->funcid))
 		return;
 	expanded = expanded_call(inlining, rte, call->funcid);
-	/* in SQL, a subquery's row has no named type */
-	if (expanded == NULL || uses_whole_row((Node *) query, &call->funcresulttype))
+	if (expanded == NULL || needs_row_type(query, table))
 		return;
 	if (inlining->glob == NULL)
 		inlining->glob = makeNode(PlannerGlobal);
@@ -145,7 +151,7 @@ inline_calls(Node *node, void *arg)
 	(void) query_tree_walker((Query *) node, inline_calls, arg, 0);
 	foreach (cell, ((Query *) node)->rtable)
 		if (lfirst_node(RangeTblEntry, cell)->rtekind == RTE_FUNCTION)
-			inline_call(arg, (Query *) node, lfirst(cell));
+			inline_call(arg, (Query *) node, foreach_current_index(cell) + 1);
 	return false;
 }
 

@@ -89,6 +89,6 @@ rewrite_limit_union(Query *query)
 	if (all != NULL && all->setOperations != NULL && all->limitCount == NULL &&
 		all->limitOffset == NULL && all->cteList == NIL && query->cteList == NIL &&
 		!rte->security_barrier && query->limitOption == LIMIT_OPTION_COUNT &&
-		!contain_volatile_functions((Node *) query))
+		!contain_volatile_functions((Node *) query) && !order_uses_whole_row(query, table))
 		limit_parts(query, all, all->setOperations);
 }

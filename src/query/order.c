@@ -37,6 +37,31 @@ order_only_table(const Query *query)
 	return from != NULL && IsA(from, RangeTblRef) ? ((const RangeTblRef *) from)->rtindex : 0;
 }
 
+/* `wanted` is a Var that names the table, as the query that `node` belongs to refers to it. */
+static bool
+find_whole_row(Node *node, void *wanted)
+{
+	const Var *var = (const Var *) node;
+	Var row = *(const Var *) wanted;
+
+	if (node == NULL)
+		return false;
+	if (IsA(node, Var))
+		return var->varattno == 0 && var->varno == row.varno && var->varlevelsup == row.varlevelsup;
+	if (!IsA(node, Query))
+		return expression_tree_walker(node, find_whole_row, wanted);
+	row.varlevelsup++;
+	return query_tree_walker((Query *) node, find_whole_row, &row, 0);
+}
+
+bool
+order_uses_whole_row(Query *query, Index table)
+{
+	Var row = {.varno = (int) table};
+
+	return query_tree_walker(query, find_whole_row, &row, 0);
+}
+
 List *
 order_conjuncts(Node *condition)
 {

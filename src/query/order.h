@@ -18,6 +18,12 @@ extern bool order_is_plain(const Query *query);
 extern Index order_only_table(const Query *query);
 
 /*
+ * Returns true if a query, or a subquery in it, uses a row of one of its tables as a single value.
+ * A rewrite cannot replace such a reference: ROW(...) has neither the type nor the column names.
+ */
+extern bool order_uses_whole_row(Query *query, Index table);
+
+/*
  * Returns the conditions that are joined by AND in a condition, at any depth. Returns NIL for NULL.
  */
 extern List *order_conjuncts(Node *condition);

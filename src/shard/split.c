@@ -50,16 +50,20 @@ is_selection(const RangeTblEntry *rte)
 }
 
 /*
- * Returns true if an entry of FROM is a partitioned table, or a view or subquery that only selects
- * from one.
+ * Returns true if a query reads one partitioned table, or a view or subquery that only selects from
+ * one, and uses no row of these as a whole.
  */
 static bool
-is_partitioned(const RangeTblEntry *rte)
+reads_partitions(Query *query)
 {
-	while (is_selection(rte))
-		rte = rt_fetch(order_only_table(rte->subquery), rte->subquery->rtable);
-	return rte->rtekind == RTE_RELATION && rte->relkind == RELKIND_PARTITIONED_TABLE && rte->inh &&
-		   rte->tablesample == NULL && rte->securityQuals == NIL;
+	Index table = order_only_table(query);
+	const RangeTblEntry *rte = rt_fetch(table, query->rtable);
+	bool is_partitioned = rte->rtekind == RTE_RELATION && rte->inh &&
+						  rte->relkind == RELKIND_PARTITIONED_TABLE && rte->tablesample == NULL &&
+						  rte->securityQuals == NIL;
+
+	return (is_selection(rte) ? reads_partitions(rte->subquery) : is_partitioned) &&
+		   !order_uses_whole_row(query, table);
 }
 
 /*
@@ -67,12 +71,10 @@ is_partitioned(const RangeTblEntry *rte)
  * split_query() checks the rest.
  */
 static bool
-is_candidate(const Query *query)
+is_candidate(Query *query)
 {
-	Index table = order_only_table(query);
-
-	return table != 0 && query->limitOption == LIMIT_OPTION_COUNT &&
-		   order_first_key(query) != NULL && is_partitioned(rt_fetch(table, query->rtable));
+	return order_only_table(query) != 0 && query->limitOption == LIMIT_OPTION_COUNT &&
+		   order_first_key(query) != NULL && reads_partitions(query);
 }
 
 static bool

@@ -68,7 +68,7 @@ ship_column(const Var *var, Shards *shards)
 
 	/* is_candidate(): there is no other table */
 	Assert(var->varno == shards->table);
-	/* A whole row has another type in each partition, and system columns have no meaning here. */
+	/* other system columns have no meaning on another server */
 	if (var->varattno <= 0 && var->varattno != TableOidAttributeNumber)
 		shards->failed = true;
 	column->varlevelsup = 0;

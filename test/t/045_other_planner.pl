@@ -97,5 +97,25 @@ foreach my $order (@orders)
 			map { "hnsw_$_" } qw(filtered hybrid keys missing one_row order own planner range rank) ]),
 		"the planner's tests pass with $order") or diag slurp_file("$output/regression.diffs");
 }
+
+# Rewrites that SQL could not express do not apply.
+$node->safe_psql('postgres', q{
+	CREATE TABLE gap (id int, dropped int, v vector(2));
+	ALTER TABLE gap DROP COLUMN dropped;
+	INSERT INTO gap VALUES (1, '[1,1]');
+	CREATE FUNCTION near_gap(q vector) RETURNS SETOF gap LANGUAGE sql STABLE
+		AS 'SELECT * FROM gap ORDER BY v <-> q LIMIT 3';
+});
+my %unchanged = (
+	q{SELECT j.id FROM (near_gap('[0,0]') n JOIN gap USING (id)) j} => '1',
+	"SELECT id FROM (SELECT * FROM t WHERE tenant = 1 UNION ALL SELECT * FROM t WHERE tenant = 2) u
+		WHERE to_jsonb(u) ? 'id' $near" => '1,2,11',
+	"SELECT to_jsonb(s) -> 'id' FROM (SELECT id, v FROM spread) s $near" => '1,2,3');
+foreach my $order (@orders)
+{
+	local $ENV{PGOPTIONS} = $order;
+	is($node->safe_psql('postgres', "SELECT ARRAY($_)"), "{$unchanged{$_}}", s/\s+/ /gr)
+		foreach sort keys %unchanged;
+}
 $node->stop;
 done_testing();
