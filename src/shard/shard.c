@@ -36,11 +36,19 @@
 
 static create_upper_paths_hook_type previous_create_upper_paths = NULL;
 
-/*
- * Set to true if a server cannot run a whole subquery of the split statement that is being planned.
- * NULL if the statement is not split.
- */
-static bool *refused = NULL;
+/* What the planner has found out about the subqueries for foreign tables. */
+typedef struct ShardPlanning
+{
+	/*
+	 * The planner has got such a subquery. It does not if another extension's hook has printed and
+	 * parsed the statement. That plan would need privileges on the partitions, not on their parent.
+	 */
+	bool is_seen;
+	bool is_refused; /* a server cannot run its whole subquery */
+} ShardPlanning;
+
+/* Of the split statement that is being planned; NULL if the statement is not split. */
+static ShardPlanning *planning = NULL;
 
 /* Returns the foreign table of a shard's subquery, or NULL for other queries. */
 static RelOptInfo *
@@ -148,17 +156,20 @@ static void
 create_upper_paths(PlannerInfo *root, UpperRelationKind stage, RelOptInfo *input,
 				   RelOptInfo *output, void *extra)
 {
-	RelOptInfo *rel = refused == NULL || stage != UPPERREL_FINAL ? NULL : shard_rel(root);
+	RelOptInfo *rel = planning == NULL || stage != UPPERREL_FINAL ? NULL : shard_rel(root);
 	Path *path;
 
 	if (previous_create_upper_paths)
 		previous_create_upper_paths(root, stage, input, output, extra);
-	if (rel == NULL || IS_DUMMY_REL(rel))
+	if (rel == NULL)
+		return;
+	planning->is_seen = true;
+	if (IS_DUMMY_REL(rel))
 		return;
 	path = remote_path(root, rel, extra);
 	if (path == NULL)
 	{
-		*refused = true;
+		planning->is_refused = true;
 		return;
 	}
 	/* postgres_fdw estimates one row for a grouping without keys; use the table's estimate. */
@@ -172,7 +183,7 @@ create_upper_paths(PlannerInfo *root, UpperRelationKind stage, RelOptInfo *input
 void
 shard_describe_table(PlannerInfo *root, const RelOptInfo *rel)
 {
-	if (refused != NULL && root->parse->queryId == SHARD_QUERY_ID && root->query_level > 1 &&
+	if (planning != NULL && root->parse->queryId == SHARD_QUERY_ID && root->query_level > 1 &&
 		rel->fdwroutine != NULL && is_postgres(rel->serverid))
 		shard_retype_columns(root);
 }
@@ -182,23 +193,23 @@ shard_plan(PLANNER_PARAMETERS, planner_hook_type plan)
 {
 	Query *split = shards_split(parse, params);
 	/* planning may call functions that plan statements themselves */
-	bool *outer = refused;
-	bool is_refused = false;
+	ShardPlanning *outer = planning;
+	ShardPlanning found = {0};
 	PlannedStmt *volatile stmt = NULL;
 
 	if (split == NULL)
 		return NULL;
-	refused = &is_refused;
+	planning = &found;
 	PG_TRY();
 	{
 		stmt = plan(PLANNER_ARGUMENTS(split));
 	}
 	PG_FINALLY();
 	{
-		refused = outer;
+		planning = outer;
 	}
 	PG_END_TRY();
-	if (is_refused)
+	if (!found.is_seen || found.is_refused)
 		return NULL;
 	DROP_IDLE_PERMISSIONS(stmt);
 	return stmt;

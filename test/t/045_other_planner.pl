@@ -117,5 +117,21 @@ foreach my $order (@orders)
 	is($node->safe_psql('postgres', "SELECT ARRAY($_)"), "{$unchanged{$_}}", s/\s+/ /gr)
 		foreach sort keys %unchanged;
 }
+
+# Privileges and policies are those of the partitioned table, not of its partitions.
+$node->safe_psql('postgres', qq{
+	CREATE ROLE parent_reader;
+	CREATE USER MAPPING FOR parent_reader SERVER self
+		OPTIONS (user '@{[ $node->safe_psql('postgres', 'SELECT user') ]}', password_required 'false');
+	GRANT SELECT ON spread TO parent_reader;
+	INSERT INTO here VALUES (1, 101, 'sad', '[0,0]');
+	ALTER TABLE here ENABLE ROW LEVEL SECURITY;
+});
+foreach my $order (@orders)
+{
+	local $ENV{PGOPTIONS} = $order;
+	is($node->safe_psql('postgres', "SET ROLE parent_reader; SELECT ARRAY(SELECT id FROM spread $near)"),
+		'{101,1,2}', 'a search needs no privileges on partitions');
+}
 $node->stop;
 done_testing();
