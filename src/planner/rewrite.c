@@ -125,7 +125,7 @@ rewrite_query(Node *node, void *arg)
 		return expression_tree_walker(node, rewrite_query, outer);
 	rewrite_limit_ranks(&level);
 	rewrite_order_by_rank(query);
-	if (order_first_key(query) != NULL && expr_has_distance(order_first_key(query)))
+	if (expr_has_distance(order_first_key(query)) && !order_is_too_deep(query))
 	{
 		order_by_unrounded(query);
 		rewrite_limit_union(query);

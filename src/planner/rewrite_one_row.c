@@ -53,6 +53,12 @@
 #include "utils/lsyscache.h"
 #include "utils/rel.h"
 
+/*
+ * Maximum number of tables that are replaced in one query. The subquery for a table contains those
+ * for the tables that select its row, so its size can grow exponentially with their number.
+ */
+#define MAX_ONE_ROW_TABLES 5
+
 /* A table in FROM that has at most one row. */
 typedef struct OneRow
 {
@@ -475,7 +481,7 @@ rewrite_one_row_table(const QueryLevel *level)
 		}
 	}
 	/* the table that remains is the one that may have an index */
-	if (bms_membership(tables) != BMS_SINGLETON ||
+	if (list_length(rows) > MAX_ONE_ROW_TABLES || bms_membership(tables) != BMS_SINGLETON ||
 		rt_fetch(bms_singleton_member(tables), query->rtable)->rtekind != RTE_RELATION)
 		return;
 	foreach (cell, rows)

@@ -17,6 +17,8 @@
 
 /* Limit for LIMIT and OFFSET, so that their sum does not overflow an int8. */
 #define MOST_ROWS (INT64CONST(1) << 61)
+/* Maximum levels of ORDER BY with a LIMIT in a rewritten query: enough to re-rank twice. */
+#define MAX_ORDER_LEVELS 3
 
 bool
 order_is_plain(const Query *query)
@@ -115,6 +117,28 @@ order_first_key(const Query *query)
 	return strategy_of(query, first) == InvalidStrategy
 			   ? NULL
 			   : get_sortgroupclause_expr(first, query->targetList);
+}
+
+/* Returns true if a query or expression has more than *allowed levels of ORDER BY with a LIMIT. */
+static bool
+nests_deeper(Node *node, void *allowed)
+{
+	int below = *(int *) allowed;
+
+	if (node == NULL)
+		return false;
+	if (!IsA(node, Query))
+		return expression_tree_walker(node, nests_deeper, allowed);
+	below -= order_first_key((Query *) node) != NULL;
+	return below < 0 || query_tree_walker((Query *) node, nests_deeper, &below, 0);
+}
+
+bool
+order_is_too_deep(Query *query)
+{
+	int allowed = MAX_ORDER_LEVELS;
+
+	return nests_deeper((Node *) query, &allowed);
 }
 
 void

@@ -36,6 +36,12 @@ extern List *order_conjuncts(Node *condition);
 extern Node *order_first_key(const Query *query);
 
 /*
+ * Returns true if a query has too many nested levels of ORDER BY with a LIMIT to be rewritten.
+ * Rewrites copy subqueries or plan them in advance, so their work grows exponentially with these.
+ */
+extern bool order_is_too_deep(Query *query);
+
+/*
  * Replaces the first expression of ORDER BY, keeping the direction. order_first_key(query) must not
  * be NULL. The old expression stays in the target list if the query returns it.
  */

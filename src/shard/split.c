@@ -74,7 +74,7 @@ static bool
 is_candidate(Query *query)
 {
 	return order_only_table(query) != 0 && query->limitOption == LIMIT_OPTION_COUNT &&
-		   order_first_key(query) != NULL && reads_partitions(query);
+		   order_first_key(query) != NULL && reads_partitions(query) && !order_is_too_deep(query);
 }
 
 static bool
