@@ -4,13 +4,14 @@
  * Many clients put a search into an SQL function and call SELECT * FROM nearest($1, 10). The
  * planner inlines the function, but only after planner_hook, which is too late to rewrite it. So
  * that is done here, by the planner's own rules. Other calls stay as they are, and no argument is
- * evaluated.
+ * evaluated. A function whose text cannot be parsed stays, too: the planner may discard the call.
  */
 #include "postgres.h"
 
 #include "access/transam.h"
 #include "catalog/pg_language.h"
 #include "catalog/pg_proc.h"
+#include "catalog/pg_type.h"
 #include "compat.h"
 #include "nodes/nodeFuncs.h"
 #include "optimizer/clauses.h"
@@ -19,7 +20,9 @@
 #include "planner/rewrite.h"
 #include "query/chain.h"
 #include "query/order.h"
+#include "query/subtransaction.h"
 #include "utils/builtins.h"
+#include "utils/lsyscache.h"
 #include "utils/syscache.h"
 
 typedef struct Inlining
@@ -30,11 +33,19 @@ typedef struct Inlining
 	bool has_inlined;
 } Inlining;
 
+/* The arguments and the result of parse_body(). */
+typedef struct FunctionBody
+{
+	PlannerInfo *root;
+	RangeTblEntry *call;
+	Query *query; /* NULL if the function cannot be inlined */
+} FunctionBody;
+
 static bool inline_calls(Node *node, void *arg);
 
 /*
- * Returns true if a function is likely to contain a distance, judging by its arguments and its
- * text. This spares other functions from being parsed twice.
+ * Returns true if a function is likely to contain a distance, judging by its text, or by an
+ * argument of an extension's type. This spares other functions from being parsed twice.
  */
 static bool
 may_search(HeapTuple tuple)
@@ -46,8 +57,12 @@ may_search(HeapTuple tuple)
 	bool isnull;
 
 	for (int i = 0; i < function->pronargs; i++)
-		if (function->proargtypes.values[i] >= FirstNormalObjectId)
+	{
+		Oid type = getBaseType(function->proargtypes.values[i]);
+
+		if (type >= FirstNormalObjectId && get_typtype(type) == TYPTYPE_BASE)
 			return true;
+	}
 	source = TextDatumGetCString(SysCacheGetAttr(PROCOID, tuple, Anum_pg_proc_prosrc, &isnull));
 	for (int i = 0; i < lengthof(words); i++)
 		if (strstr(source, words[i]) != NULL)
@@ -98,39 +113,44 @@ needs_row_type(Query *query, Index table)
 	return order_uses_whole_row(query, table);
 }
 
+static void
+parse_body(void *arg)
+{
+	FunctionBody *body = arg;
+
+	body->query = INLINE_FUNCTION_IN_FROM(body->root, body->call);
+}
+
 /* Turns an entry of a query's FROM into a subquery if it calls an SQL function with a distance. */
 static void
 inline_call(Inlining *inlining, Query *query, Index table)
 {
 	RangeTblEntry *rte = rt_fetch(table, query->rtable);
 	FuncExpr *call = (FuncExpr *) linitial_node(RangeTblFunction, rte->functions)->funcexpr;
-	RangeTblEntry *expanded;
-	PlannerInfo *root;
-	Query *body;
+	FunctionBody body;
 	ListCell *cell;
 
 	if (!IsA(call, FuncExpr) || call->funcid < FirstNormalObjectId ||
 		list_member_oid(inlining->active, call->funcid))
 		return;
-	expanded = expanded_call(inlining, rte, call->funcid);
-	if (expanded == NULL || needs_row_type(query, table))
+	body.call = expanded_call(inlining, rte, call->funcid);
+	if (body.call == NULL || needs_row_type(query, table))
 		return;
 	if (inlining->glob == NULL)
 		inlining->glob = makeNode(PlannerGlobal);
-	root = makeNode(PlannerInfo);
-	root->glob = inlining->glob;
-	root->parse = query;
-	body = INLINE_FUNCTION_IN_FROM(root, expanded);
-	if (body == NULL)
+	body.root = makeNode(PlannerInfo);
+	body.root->glob = inlining->glob;
+	body.root->parse = query;
+	if (!subtransaction_try(parse_body, &body) || body.query == NULL)
 		return;
 	inlining->active = lappend_oid(inlining->active, call->funcid);
-	(void) inline_calls((Node *) body, inlining);
+	(void) inline_calls((Node *) body.query, inlining);
 	inlining->active = list_delete_last(inlining->active);
-	if (!inlining->is_search && !chain_in_query(body))
+	if (!inlining->is_search && !chain_in_query(body.query))
 		return;
 	inlining->has_inlined = true;
 	rte->rtekind = RTE_SUBQUERY;
-	rte->subquery = body;
+	rte->subquery = body.query;
 	rte->functions = NIL;
 	/* the query has a null for each dropped column of the function's type */
 	foreach (cell, rte->eref->colnames)

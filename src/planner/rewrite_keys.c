@@ -47,9 +47,9 @@
 #include "planner/rewrite.h"
 #include "query/chain.h"
 #include "query/comparison.h"
-#include "query/expression.h"
 #include "query/order.h"
 #include "query/plan_walker.h"
+#include "query/subtransaction.h"
 #include "rewrite/rewriteManip.h"
 #include "utils/lsyscache.h"
 #include "utils/rel.h"
@@ -79,20 +79,21 @@ is_self_contained(const void *node)
 	return equal(inside, node);
 }
 
-/*
- * Returns true if a query or an expression has a call that the planner evaluates, and that may
- * fail.
- */
-static bool
-has_folded_call(Node *node, void *arg)
+/* The arguments and the result of plan_keys(). */
+typedef struct KeysPlan
 {
-	if (node == NULL || expr_literal_number(node) != NULL)
-		return false;
-	if (IsA(node, Query))
-		return query_tree_walker((Query *) node, has_folded_call, arg, 0);
-	return ((IsA(node, FuncExpr) || IsA(node, OpExpr) || IsA(node, CoerceViaIO)) &&
-			expr_is_constant(node) && !contain_mutable_functions(node)) ||
-		   expression_tree_walker(node, has_folded_call, arg);
+	const Query *keys;
+	const QueryLevel *level;
+	PlannedStmt *stmt;
+} KeysPlan;
+
+static void
+plan_keys(void *arg)
+{
+	KeysPlan *plan = arg;
+
+	plan->stmt =
+		PLAN_QUERY(copyObject((Query *) plan->keys), plan->level->text, plan->level->params);
 }
 
 static void
@@ -104,23 +105,21 @@ note_custom_scan(Plan **plan, void *found)
 
 /*
  * Returns true if a subquery can run on its own and is expected to return at most MOST_KEYS rows.
- * Plans the subquery for that, unless this may raise an error in a part of the statement that
- * PostgreSQL might discard. Returns false if another extension executes the subquery: Citus, for
+ * Plans the subquery for that, and returns false if this fails. Also returns false if another extension executes the subquery: Citus, for
  * example, needs the original condition to join the tables on each worker.
  */
 static bool
 gives_few_keys(const Query *keys, const QueryLevel *level)
 {
-	PlannedStmt *stmt;
+	KeysPlan plan = {keys, level};
 	bool is_custom = false;
 
 	if (keys->commandType != CMD_SELECT || keys->hasModifyingCTE || keys->rowMarks != NIL ||
 		!is_self_contained(keys) || contain_volatile_functions((Node *) keys) ||
-		(level->outer != NULL && has_folded_call((Node *) keys, NULL)))
+		!subtransaction_try(plan_keys, &plan))
 		return false;
-	stmt = PLAN_QUERY(copyObject((Query *) keys), level->text, level->params);
-	plan_walk(stmt, note_custom_scan, &is_custom);
-	return !is_custom && stmt->planTree->plan_rows <= MOST_KEYS;
+	plan_walk(plan.stmt, note_custom_scan, &is_custom);
+	return !is_custom && plan.stmt->planTree->plan_rows <= MOST_KEYS;
 }
 
 /*

@@ -21,10 +21,10 @@
 #include "nodes/nodeFuncs.h"
 #include "parser/parsetree.h"
 #include "query/plan_walker.h"
+#include "query/subtransaction.h"
 #include "shard/split.h"
 #include "utils/guc.h"
 #include "utils/memutils.h"
-#include "utils/resowner.h"
 
 static bool partial_results = false;
 static ExecutorStart_hook_type previous_executor_start = NULL;
@@ -35,6 +35,13 @@ typedef struct ShardScans
 	List *scans; /* the ForeignScan nodes of the query's shards */
 	List *away;  /* OIDs of the servers that cannot be reached */
 } ShardScans;
+
+/* A foreign scan of a query that is about to start. */
+typedef struct ShardScan
+{
+	const QueryDesc *query;
+	const ForeignScan *scan;
+} ShardScan;
 
 /* Returns true if a plan node is a subquery made by shard_query() that runs on a foreign server. */
 static bool
@@ -71,8 +78,10 @@ is_writing(const QueryDesc *query)
  * wrapper's error if that fails.
  */
 static void
-try_scan(const QueryDesc *query, const ForeignScan *scan)
+try_scan(void *shard)
 {
+	const QueryDesc *query = ((const ShardScan *) shard)->query;
+	const ForeignScan *scan = ((const ShardScan *) shard)->scan;
 	EState *state = CreateExecutorState();
 	MemoryContext context = MemoryContextSwitchTo(state->es_query_cxt);
 	ForeignScan *alone = makeNode(ForeignScan);
@@ -99,38 +108,16 @@ try_scan(const QueryDesc *query, const ForeignScan *scan)
 static bool
 is_reached(const QueryDesc *query, const ForeignScan *scan)
 {
-	MemoryContext context = CurrentMemoryContext;
-	ResourceOwner owner = CurrentResourceOwner;
-	volatile bool reached = true;
+	ErrorData *error = subtransaction_run(try_scan, &(ShardScan){query, scan});
 
-	BeginInternalSubTransaction(NULL);
-	PG_TRY();
-	{
-		try_scan(query, scan);
-		ReleaseCurrentSubTransaction();
-	}
-	PG_CATCH();
-	{
-		ErrorData *error;
-
-		MemoryContextSwitchTo(context);
-		error = CopyErrorData();
-		FlushErrorState();
-		RollbackAndReleaseCurrentSubTransaction();
-		MemoryContextSwitchTo(context);
-		CurrentResourceOwner = owner;
-		if (error->sqlerrcode != ERRCODE_SQLCLIENT_UNABLE_TO_ESTABLISH_SQLCONNECTION)
-			ReThrowError(error);
-		ereport(WARNING,
-				(errmsg("the result does not have the rows of server \"%s\"",
-						GetForeignServer(scan->fs_server)->servername),
-				 errdetail_internal("%s", error->detail ? error->detail : error->message)));
-		reached = false;
-	}
-	PG_END_TRY();
-	MemoryContextSwitchTo(context);
-	CurrentResourceOwner = owner;
-	return reached;
+	if (error == NULL)
+		return true;
+	if (error->sqlerrcode != ERRCODE_SQLCLIENT_UNABLE_TO_ESTABLISH_SQLCONNECTION)
+		ReThrowError(error);
+	ereport(WARNING, (errmsg("the result does not have the rows of server \"%s\"",
+							 GetForeignServer(scan->fs_server)->servername),
+					  errdetail_internal("%s", error->detail ? error->detail : error->message)));
+	return false;
 }
 
 /* Returns a plan node without rows that has the same columns as the given one. */

@@ -28,12 +28,14 @@
 #include "query/chain.h"
 #include "query/expression.h"
 #include "query/order.h"
+#include "query/subtransaction.h"
 #include "shard/split.h"
 #include "rewrite/rewriteManip.h"
 #include "utils/builtins.h"
 
 typedef struct Split
 {
+	Query *statement;
 	ParamListInfo params;
 	bool done; /* true if at least one query has been split */
 } Split;
@@ -281,6 +283,12 @@ split_queries(Node *node, void *split)
 	return query_tree_walker((Query *) node, split_queries, split, 0);
 }
 
+static void
+split_statement(void *split)
+{
+	(void) split_queries((Node *) ((Split *) split)->statement, split);
+}
+
 Query *
 shards_split(Query *parse, ParamListInfo params)
 {
@@ -288,7 +296,7 @@ shards_split(Query *parse, ParamListInfo params)
 
 	if (!has_candidate((Node *) parse, NULL))
 		return NULL;
-	parse = copyObject(parse);
-	(void) split_queries((Node *) parse, &split);
-	return split.done ? parse : NULL;
+	split.statement = copyObject(parse);
+	/* pruning evaluates constants, also in subqueries that the planner would discard */
+	return subtransaction_try(split_statement, &split) && split.done ? split.statement : NULL;
 }

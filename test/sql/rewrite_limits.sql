@@ -36,4 +36,26 @@ RESET statement_timeout;
 DROP FUNCTION nested;
 DROP TABLE pairs;
 
+-- The planner discards a branch, so the functions in it do not have to be valid.
+CREATE TYPE mood AS ENUM ('happy');
+SET check_function_bodies = off;
+CREATE FUNCTION by_mood(mood) RETURNS SETOF int LANGUAGE sql STABLE AS 'SELECT i FROM optional';
+CREATE FUNCTION by_vector(vector) RETURNS SETOF int LANGUAGE sql STABLE
+	AS 'SELECT i FROM optional ORDER BY v <-> $1 LIMIT 1';
+PREPARE branch(bool) AS SELECT CASE WHEN $1 THEN (SELECT count(*) FROM by_mood('happy')) ELSE 0 END;
+EXECUTE branch(false);
+SELECT CASE WHEN false THEN (SELECT count(*) FROM by_vector('[0]')) ELSE 0 END;
+SELECT CASE WHEN false THEN (SELECT id FROM t WHERE id IN (SELECT * FROM by_mood('happy'))
+	ORDER BY v <-> '[0]' LIMIT 1) ELSE 0 END;
+CREATE TABLE parted (LIKE t) PARTITION BY RANGE (id);
+SELECT CASE WHEN false THEN (SELECT id FROM parted WHERE id < 1 / 0 ORDER BY v <-> '[0]' LIMIT 1)
+	ELSE 0 END;
+DROP TABLE parted;
+\set VERBOSITY sqlstate
+EXECUTE branch(true);
+SELECT * FROM by_vector('[0]');
+\set VERBOSITY default
+DROP FUNCTION by_mood, by_vector;
+DROP TYPE mood;
+
 DROP TABLE t;
