@@ -464,10 +464,31 @@ has_unknown_key(const IndexPath *path)
 }
 
 /*
+ * Returns true if another index is better than a key's own graph, even for the largest key. If a
+ * fraction s of the table's n rows pass the other conditions, that index reads at most s * n rows,
+ * and the graph LIMIT / s.
+ */
+static bool
+is_filter_narrower(PlannerInfo *root, const IndexPath *keyed)
+{
+	const IndexOptInfo *info = keyed->indexinfo;
+	List *others = NIL;
+	Selectivity selectivity;
+	ListCell *cell;
+
+	foreach (cell, info->indrestrictinfo)
+		if (!is_redundant_with_indexclauses(lfirst(cell), keyed->indexclauses))
+			others = lappend(others, lfirst(cell));
+	selectivity = clauselist_selectivity(root, others, 0, JOIN_INNER, NULL);
+	return is_filter_indexed(info) &&
+		   selectivity * selectivity * info->rel->tuples < Max(root->limit_tuples, EXPECTED_LIMIT);
+}
+
+/*
  * A plan for an unknown key is made for a key of average size, and then used for the largest one,
  * too. The time of all other plans grows in proportion to the key's rows. The key's own graph is
  * hardly slower than they are even for few rows, so it gets a lower cost than all of them, unless
- * another condition has an index.
+ * another condition is selective and has an index.
  */
 void
 paths_prefer_keys(PlannerInfo *root, RelOptInfo *rel)
@@ -485,11 +506,11 @@ paths_prefer_keys(PlannerInfo *root, RelOptInfo *rel)
 		ListCell *other;
 
 		if (!handler_owns_index(info) || handler_vector_column(info) == 0 ||
-			(info->indpred != NIL && !info->predOK) || is_filter_indexed(info))
+			(info->indpred != NIL && !info->predOK))
 			continue;
 		keyed = path_by_distance(root, rel, info);
 		if (keyed == NULL || !has_unknown_key(keyed) ||
-			keyed->path.startup_cost >= LAST_RESORT_COST)
+			keyed->path.startup_cost >= LAST_RESORT_COST || is_filter_narrower(root, keyed))
 			continue;
 		foreach (other, rel->pathlist)
 		{

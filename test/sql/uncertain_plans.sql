@@ -34,6 +34,21 @@ SELECT dims, tenants, tenant_plan(dims, tenants, false) AS spread,
 	tenant_plan(dims, tenants, true) AS clustered
 FROM unnest('{3,100}'::int[]) dims, unnest('{11,101,1001}'::int[]) tenants;
 
+-- A second condition with an index takes the place of the tenant's graph only if few rows pass it.
+CREATE TABLE t AS SELECT i AS id, i % 2 * (i % 301) AS tenant, i % 10 AS kind,
+	array_fill(i, '{32}')::vector(32) AS v FROM generate_series(1, 8000) i;
+CREATE INDEX everyone ON t USING hnsw (v vector_l2_ops) WITH (ef_construction = 32);
+CREATE INDEX own_graph ON t USING hnsw (tenant, v vector_l2_ops) WITH (ef_construction = 32);
+CREATE INDEX by_kind ON t (tenant, kind);
+CREATE INDEX by_id ON t (id);
+ANALYZE t;
+PREPARE many AS SELECT id FROM t WHERE tenant = $1 AND kind < $2 ORDER BY v <-> $3 LIMIT 10;
+PREPARE tenth AS SELECT id FROM t WHERE tenant = $1 AND kind = $2 ORDER BY v <-> $3 LIMIT 10;
+PREPARE one AS SELECT id FROM t WHERE tenant = $1 AND id = $2 ORDER BY v <-> $3 LIMIT 10;
+SELECT name, index_of(format('EXECUTE %s(0, 9, NULL)', name))
+FROM unnest('{many,tenth,one}'::text[]) name;
+DROP TABLE t;
+
 -- Filters on JSON fields have no statistics. Some rows have no vector.
 CREATE TABLE t AS SELECT i AS id, jsonb_build_object('lang', 'en', 'n', i % 2) AS meta,
 	CASE WHEN i > 1 THEN ARRAY[i % 71, i / 71] END::vector(2) AS v FROM generate_series(1, 8000) i;
