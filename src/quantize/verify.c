@@ -3,10 +3,12 @@
  *
  * Codes of the same vector that were made on different CPUs need not be equal, because their
  * kernels add in different orders. Factors may differ in their last digits and a level by one. If
- * two grids are equally good, all levels may differ. But each of these codes represents the vector
- * equally well. So the check decodes the code and measures its distance from the vector. The
- * distance may be larger than for a new code by one step of the grid in one dimension. Factors that
- * decoding does not use are compared directly.
+ * two grids are equally good, all levels may differ. The same is true if the code was made from a
+ * vector of which only a half-precision copy is known. So the check decodes the code and computes
+ * its distance from the vector.
+ *
+ * Quantized codes are not checked if the squares of the vector's elements overflow or underflow in
+ * float32. The smallest change of such a vector can lead to an entirely different code.
  */
 #include <math.h>
 #include <string.h>
@@ -14,25 +16,22 @@
 #include "quantize/quantizer_internal.h"
 #include "quantize/metric.h"
 
-/* Number of factors at the start of rotated and scalar codes. */
+/* Number of factors at the start of RaBitQ and scalar codes. */
 #define FACTORS 4
 
-/* The step of a rotated code's grid is at most STEP * 2^-bits standard deviations. */
+/* The step of a RaBitQ code's grid is at most STEP * 2^-bits standard deviations. */
 #define STEP 6.0
 /*
  * Maximum relative difference between equally good grids: of the squared error of the decoded
  * vector, and of the factors that are estimated from the grid.
  */
-#define ERROR_SHARE 0.03
-#define ESTIMATE_SHARE 0.25
-/*
- * ERROR_SHARE and ESTIMATE_SHARE for vectors that were rounded to half precision, which may lead to
- * another grid.
- */
-#define ROUGH_ERROR_SHARE 0.25
-#define ROUGH_ESTIMATE_SHARE 0.5
+#define ERROR_TOLERANCE 0.03
+#define ESTIMATE_TOLERANCE 0.25
+/* The same for vectors that were rounded to half precision, which may lead to another grid. */
+#define ROUGH_ERROR_TOLERANCE 0.25
+#define ROUGH_ESTIMATE_TOLERANCE 0.5
 /* Maximum relative difference between the scales of two equally good grids. */
-#define GRID_SHARE 1.5
+#define GRID_TOLERANCE 1.5
 /*
  * Maximum relative difference between float32 sums that add the elements of a vector in different
  * orders.
@@ -43,12 +42,19 @@
  * 2^-11.
  */
 #define ROUGH_ROUNDING 1e-3
+/* Maximum error of a norm whose squares underflow in float32: sqrt(2^-149 * dimensions). */
+#define UNDERFLOW 0x1p-65
+/*
+ * Rounding may change the direction from the centroid to a vector whose distance from it is at most
+ * this multiple of the rounding error. test/c/verify_test.c tests such vectors.
+ */
+#define NEAR_CENTROID 4
 
-/* Maximum difference between a factor of two codes: share * the factor + rest. */
+/* Maximum difference between a factor of two codes: relative * the factor + absolute. */
 typedef struct Tolerance
 {
-	double share;
-	double rest;
+	double relative;
+	double absolute;
 } Tolerance;
 
 /*
@@ -64,21 +70,101 @@ factors_agree(const void *code, const void *expected, const Tolerance *tolerance
 
 		memcpy(&a, (const char *) code + i * sizeof(a), sizeof(a));
 		memcpy(&b, (const char *) expected + i * sizeof(b), sizeof(b));
-		if (!(fabs((double) a - b) <= tolerance[i].share * fabs((double) b) + tolerance[i].rest))
+		if (!(fabs((double) a - b) <=
+			  tolerance[i].relative * fabs((double) b) + tolerance[i].absolute))
 			return false;
 	}
 	return true;
 }
 
-/* Returns the square of the L2 distance between times * a and b. */
+/* Returns the L2 distance between times * the vector and a code. Sets comparison->decoded. */
 static double
-square_between(const float *a, double times, const float *b, size_t n)
+decoding_error(const Quantizer *quantizer, const CodeComparison *comparison, const void *code,
+			   double times, void *scratch)
 {
 	double sum = 0;
 
-	for (size_t i = 0; i < n; i++)
-		sum += (times * a[i] - b[i]) * (times * a[i] - b[i]);
-	return sum;
+	quantizer_decode(quantizer, code, comparison->decoded, scratch);
+	for (int i = 0; i < quantizer->spec.dims; i++)
+	{
+		double difference = times * comparison->vector[i] - comparison->decoded[i];
+
+		sum += difference * difference;
+	}
+	return sqrt(sum);
+}
+
+/*
+ * Returns true if a scalar code is as far from the vector as its own factors say (scalar.c). It is
+ * not compared with a new code, because Lloyd's iteration may end in another local optimum.
+ * `length` is the vector's.
+ */
+static bool
+scalar_matches(const Quantizer *quantizer, const CodeComparison *comparison, const void *code,
+			   double length, double rounding, void *scratch)
+{
+	size_t dims = (size_t) quantizer->spec.dims;
+	double norm = decoding_error(quantizer, comparison, code, 1, scratch);
+	double absolute = 0;
+	float factors[FACTORS];
+
+	memcpy(factors, code, sizeof(factors));
+	for (size_t i = 0; i < dims; i++)
+		absolute += fabs((double) comparison->vector[i] - comparison->decoded[i]);
+	return factors[1] >= 0 && factors[1] <= 2 * length &&
+		   fabs(absolute - factors[2]) <= sqrt((double) dims) * rounding &&
+		   fabs(norm - factors[3]) <= rounding + UNDERFLOW;
+}
+
+/* Returns the number of bits that are set in the levels of a code. */
+static float
+count_ones(const Quantizer *quantizer, const void *code)
+{
+	int ones = 0;
+
+	for (size_t i = CODE_FACTORS_SIZE; i < quantizer->size; i++)
+		ones += __builtin_popcount(((const uint8_t *) code)[i]);
+	return (float) ones;
+}
+
+/*
+ * Returns true if the factors of a RaBitQ code (rabitq.c) agree with those of a new code, and if it
+ * is about as near to times * the vector. `length` is the sum of that vector's and the centroid's.
+ */
+static bool
+rabitq_matches(const Quantizer *quantizer, const CodeComparison *comparison, const void *code,
+			   double times, double length, double rounding, void *scratch)
+{
+	int bits = quantizer->spec.bits;
+	double root = sqrt((double) quantizer->padded);
+	double step;
+	double error;
+	float factors[FACTORS];
+	Tolerance tolerances[FACTORS] = {
+		{0, 2 * rounding * length}, {0, INFINITY}, {0, rounding}, {0, INFINITY}};
+
+	memcpy(factors, comparison->expected, sizeof(factors));
+	/* near the centroid, only the factors that do not depend on the direction are known */
+	if (factors[2] <= NEAR_CENTROID * rounding)
+		return factors_agree(code, factors, tolerances, FACTORS);
+	step = STEP * factors[2] / root / (bits < 1 ? 1 : 1 << bits);
+	tolerances[1] = (Tolerance){GRID_TOLERANCE, 0};
+	tolerances[3] = (Tolerance){comparison->rough ? ROUGH_ESTIMATE_TOLERANCE : ESTIMATE_TOLERANCE,
+								(step + rounding) / root};
+	error = decoding_error(quantizer, comparison, comparison->expected, times, scratch);
+	if (bits == 1)
+	{
+		factors[3] = count_ones(quantizer, code);
+		tolerances[3] = (Tolerance){0, 0};
+	}
+	else
+		/* decoding drops the error in the padding, which another grid may have in the vector */
+		error = fmax(error, factors[2] * sin(atan(factors[3] * root / factors[2])));
+	error *= sqrt(1 + (comparison->rough ? ROUGH_ERROR_TOLERANCE : ERROR_TOLERANCE));
+	/* the level of one dimension may differ */
+	return factors_agree(code, factors, tolerances, FACTORS) &&
+		   decoding_error(quantizer, comparison, code, times, scratch) <=
+			   hypot(error, step) + rounding;
 }
 
 bool
@@ -86,19 +172,11 @@ code_matches_vector(const Quantizer *quantizer, const CodeComparison *comparison
 					void *scratch)
 {
 	const CodeSpec *spec = &quantizer->spec;
-	size_t dims = (size_t) spec->dims;
-	const float *vector = comparison->vector;
-	const void *expected = comparison->expected;
-	double error_share = comparison->rough ? ROUGH_ERROR_SHARE : ERROR_SHARE;
-	double share = comparison->rough ? ROUGH_ESTIMATE_SHARE : ESTIMATE_SHARE;
-	double length = distance_length(vector, dims);
+	double length = distance_length(comparison->vector, (size_t) spec->dims);
 	double times = 1;
 	double rounding;
-	double step = 0;
-	double error;
-	float factors[FACTORS];
 
-	if (memcmp(code, expected, quantizer->size) == 0)
+	if (memcmp(code, comparison->expected, quantizer->size) == 0)
 		return true;
 	if (code_metric(spec->metric)->is_binary)
 		return false;
@@ -115,41 +193,16 @@ code_matches_vector(const Quantizer *quantizer, const CodeComparison *comparison
 		/* decoding does not use the inverse length, which precedes the elements */
 		size_t at = code_head_size(spec) - sizeof(float);
 
-		if (spec->metric == METRIC_COSINE &&
-			!factors_agree((const char *) code + at, (const char *) expected + at,
-						   &(Tolerance){ROUNDING, 0}, 1))
-			return false;
+		return (spec->metric != METRIC_COSINE ||
+				factors_agree((const char *) code + at, (const char *) comparison->expected + at,
+							  &(Tolerance){ROUNDING, 0}, 1)) &&
+			   decoding_error(quantizer, comparison, code, 1, scratch) <=
+				   decoding_error(quantizer, comparison, comparison->expected, 1, scratch) +
+					   rounding;
 	}
-	else if (quantizer->family == &scalar_family)
-	{
-		memcpy(factors, expected, sizeof(factors));
-		step = factors[1];
-		if (!factors_agree(code, expected,
-						   (Tolerance[]){{0, 2 * step + rounding},
-										 {share, rounding},
-										 {share, step + (double) dims * rounding},
-										 {share, step + rounding}},
-						   FACTORS))
-			return false;
-	}
-	else
-	{
-		memcpy(factors, expected, sizeof(factors));
-		step = STEP * factors[2] / sqrt((double) quantizer->padded) /
-			   (spec->bits < 1 ? 1 : 1 << spec->bits);
-		if (!factors_agree(
-				code, expected,
-				(Tolerance[]){{0, 2 * rounding * length},
-							  {GRID_SHARE, 0},
-							  {0, rounding},
-							  {share, (step + rounding) / sqrt((double) quantizer->padded)}},
-				FACTORS))
-			return false;
-	}
-	quantizer_decode(quantizer, expected, comparison->decoded, scratch);
-	error = square_between(vector, times, comparison->decoded, dims);
-	quantizer_decode(quantizer, code, comparison->decoded, scratch);
-	/* an error in one dimension adds to the square of the distance */
-	return sqrt(square_between(vector, times, comparison->decoded, dims)) <=
-		   sqrt(error * (1 + error_share) + step * step) + rounding;
+	if (!code_can_estimate(length * length) || !code_can_estimate(times * times))
+		return true;
+	if (quantizer->family == &scalar_family)
+		return scalar_matches(quantizer, comparison, code, length, rounding, scratch);
+	return rabitq_matches(quantizer, comparison, code, times, length, rounding, scratch);
 }

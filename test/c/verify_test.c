@@ -148,6 +148,64 @@ test_case(int dims, Metric metric, int bits, Kind kind)
 	free(sample);
 }
 
+/* Writes n vectors whose elements are random within +-spread around 1, 2, 3 ..., times `scale`. */
+static void
+fill_around(float *v, int n, int dims, double spread, double scale)
+{
+	for (int i = 0; i < n * dims; i++)
+		v[i] = (float) (scale * (1 + i % dims + spread * (2 * random_unit() - 1)));
+}
+
+/*
+ * A code is accepted for the half-precision copy of its vector, even if rounding changes the vector
+ * by more than its distance from the centroid, or if sums of its elements overflow.
+ */
+static void
+test_half_copy(int dims, Metric metric, int bits, double spread, double scale)
+{
+	float *sample = take(100 * (size_t) dims * sizeof(float));
+	Setup setup;
+	Setup half;
+	Case c = {.setup = &setup, .vector = sample, .decoded = sample + dims};
+	void *copy;
+	int rejected = 0;
+
+	fill_around(sample, 100, dims, spread, scale);
+	setup = setup_open(dims, metric, bits, random_bits(), sample, 100);
+	half = setup_open(dims, metric, CODE_BITS_HALF, 0, sample, 100);
+	c.code = take(setup.size);
+	c.expected = take(setup.size);
+	copy = take(half.size);
+	for (int i = 0; i < VECTORS; i++)
+	{
+		fill_around(c.vector, 1, dims, spread, scale);
+		quantizer_encode(setup.quantizer, c.vector, c.code, setup.scratch);
+		quantizer_encode(half.quantizer, c.vector, copy, half.scratch);
+		quantizer_decode(half.quantizer, copy, c.vector, half.scratch);
+		quantizer_encode(setup.quantizer, c.vector, c.expected, setup.scratch);
+		rejected += !is_of(&c, true);
+	}
+	CHECK(rejected == 0, "%d dimensions, metric %d, %d bits, spread %g, scale %g: %d rejected",
+		  dims, (int) metric, bits, spread, scale, rejected);
+	setup_close(&setup);
+	setup_close(&half);
+	free(c.code);
+	free(c.expected);
+	free(copy);
+	free(sample);
+}
+
+static void
+test_half_copies(int dims, Metric metric, int bits)
+{
+	static const double scales[] = {1e-42, 1e-38, 1e-30, 1e-22, 1e15, 1e17, 1e27, 1e33, 3e35};
+
+	for (double spread = 1e-6; spread < 100; spread *= 4)
+		test_half_copy(dims, metric, bits, spread, 1);
+	for (size_t i = 0; i < sizeof(scales) / sizeof(scales[0]); i++)
+		test_half_copy(dims, metric, bits, 1000, scales[i]);
+}
+
 int
 main(int argc, char **argv)
 {
@@ -165,5 +223,9 @@ main(int argc, char **argv)
 			for (metric = METRIC_L2; metric <= METRIC_L1; metric++)
 				for (kind = GAUSSIAN; kind <= SPARSE; kind++)
 					test_case(all_dims[d], (Metric) metric, all_bits[b], (Kind) kind);
+	for (d = 0; d < (argc > 1 ? 1 : 3); d++)
+		for (b = 0; all_bits[b] < CODE_BITS_HALF; b++)
+			for (metric = METRIC_L2; metric <= METRIC_L1; metric++)
+				test_half_copies(all_dims[d], (Metric) metric, all_bits[b]);
 	return check_result("verify");
 }

@@ -137,3 +137,10 @@ SELECT current_user = session_user AS same;
 DROP TABLE expressions, empty, t, temporary, unlogged, parts CASCADE;
 DROP FUNCTION who, test_vector;
 DROP ROLE regress_hnsw_owner, regress_hnsw_other;
+
+-- The half-precision copies of these vectors equal their centroid.
+CREATE TABLE near_centroid (v vector(3));
+INSERT INTO near_centroid VALUES ('[1,2.0001,3]'), ('[1,1.9999,3]');
+CREATE INDEX near_centroid_idx ON near_centroid USING hnsw (v vector_l2_ops) WITH (rerank = half);
+SELECT elements FROM hnsw_check('near_centroid_idx');
+DROP TABLE near_centroid;
