@@ -112,7 +112,7 @@ SELECT index, strategy, nodes, returned, blocks_hit FROM hnsw_last_scan();
 SELECT recall, nodes FROM hnsw_recall('notes_idx', sample => 1, ef => '{40}');
 RESET ROLE;
 -- a policy on the key column keeps the scan out of other graphs
-ALTER POLICY p ON notes USING (tenant = ANY ('{1,2}'));
+ALTER POLICY p ON notes USING (tenant = ANY (ARRAY(SELECT generate_series(1, 2))));
 SET ROLE regress_searcher;
 SELECT removed('9', '5.5') AS hidden, removed('1, 9', '7.5') AS both;
 RESET ROLE;
