@@ -40,7 +40,7 @@
 #include "query/chain.h"
 #include "planner/filtered.h"
 #include "planner/key_paths.h"
-#include "planner/unindexed_rows.h"
+#include "planner/path_use.h"
 #include "planner/path.h"
 #include "planner/range.h"
 #include "query/left_out.h"

@@ -14,7 +14,7 @@
 #include "nodes/execnodes.h"
 #include "nodes/extensible.h"
 #include "nodes/pathnodes.h"
-#include "planner/unindexed_rows.h"
+#include "planner/path_use.h"
 
 /* The setting hnsw.filtered_scan. */
 typedef enum FilteredScanUse

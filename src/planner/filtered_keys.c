@@ -18,11 +18,11 @@
 #include "am/am.h"
 #include "optimizer/cost.h"
 #include "optimizer/optimizer.h"
-#include "optimizer/pathnode.h"
 #include "optimizer/paths.h"
 #include "parser/parsetree.h"
 #include "planner/filtered.h"
 #include "planner/path.h"
+#include "planner/standard_paths.h"
 
 /* Number of elements that PostgreSQL assumes for an array of unknown value. */
 #define UNKNOWN_KEYS 10
@@ -157,24 +157,6 @@ is_by_distance(PlannerInfo *root, RelOptInfo *rel)
 	return false;
 }
 
-/* Creates PostgreSQL's standard paths for a table again. */
-static void
-make_paths(PlannerInfo *root, RelOptInfo *rel)
-{
-	int workers = compute_parallel_worker(rel, rel->pages, -1, max_parallel_workers_per_gather);
-
-	/* joins would keep references to the old paths */
-	Assert(rel->cheapest_total_path == NULL);
-	rel->pathlist = NIL;
-	rel->partial_pathlist = NIL;
-	rel->ppilist = NIL; /* parameterized paths, whose row estimates are outdated */
-	add_path(rel, create_seqscan_path(root, rel, rel->lateral_relids, 0));
-	if (rel->consider_parallel && rel->lateral_relids == NULL && workers > 0)
-		add_partial_path(rel, create_seqscan_path(root, rel, NULL, workers));
-	create_index_paths(root, rel);
-	create_tidscan_paths(root, rel);
-}
-
 void
 filtered_count_keys(PlannerInfo *root, RelOptInfo *rel)
 {
@@ -188,5 +170,5 @@ filtered_count_keys(PlannerInfo *root, RelOptInfo *rel)
 	if (!corrected)
 		return;
 	set_baserel_size_estimates(root, rel);
-	make_paths(root, rel);
+	standard_paths_recreate(root, rel);
 }

@@ -23,8 +23,9 @@
 #include "optimizer/pathnode.h"
 #include "optimizer/paths.h"
 #include "planner/filtered.h"
-#include "planner/unindexed_rows.h"
+#include "planner/path_use.h"
 #include "planner/path.h"
+#include "planner/standard_paths.h"
 #include "query/expression.h"
 
 int hnsw_filtered_scan = FILTERED_SCAN_ON;
@@ -74,7 +75,7 @@ find_bitmap(PlannerInfo *root, RelOptInfo *rel, List *indexes)
 {
 	ListCell *cell;
 
-	foreach (cell, paths_of_indexes(root, rel, indexes))
+	foreach (cell, standard_paths_of_indexes(root, rel, indexes))
 	{
 		Path *path = lfirst(cell);
 

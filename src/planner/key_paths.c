@@ -29,7 +29,7 @@
 #include "nodes/nodeFuncs.h"
 #include "optimizer/optimizer.h"
 #include "planner/key_paths.h"
-#include "planner/path.h"
+#include "planner/standard_paths.h"
 #include "utils/lsyscache.h"
 #include "utils/selfuncs.h"
 
@@ -95,7 +95,7 @@ key_clauses(PlannerInfo *root, IndexOptInfo *index, List **clauses)
 	finder->index.nkeycolumns = handler_vector_column(index);
 	finder->index.amcanorderbyop = false;
 	finder->index.amcostestimate = note_clauses;
-	(void) paths_of_indexes(root, index->rel, list_make1(finder));
+	(void) standard_paths_of_indexes(root, index->rel, list_make1(finder));
 	*clauses = finder->clauses;
 	return key_graphs(root, index, *clauses) > 0;
 }

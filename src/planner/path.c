@@ -45,23 +45,6 @@
 #include "query/left_out.h"
 #include "utils/lsyscache.h"
 
-List *
-paths_of_indexes(PlannerInfo *root, const RelOptInfo *rel, List *indexes)
-{
-	RelOptInfo *copy = makeNode(RelOptInfo);
-
-	Assert(IS_SIMPLE_REL(rel));
-	*copy = *rel;
-	copy->indexlist = indexes;
-	copy->pathlist = NIL;
-	copy->partial_pathlist = NIL;
-	copy->consider_parallel = false;
-	copy->joininfo = NIL;
-	copy->has_eclass_joins = false;
-	create_index_paths(root, copy);
-	return copy->pathlist;
-}
-
 OpExpr *
 path_distance(const DistanceCall *call, IndexOptInfo *info)
 {

@@ -13,12 +13,6 @@
 extern void paths_add(PlannerInfo *root, RelOptInfo *rel);
 
 /*
- * Returns the paths that PostgreSQL makes for a table with these indexes, without joins: a list of
- * Path.
- */
-extern List *paths_of_indexes(PlannerInfo *root, const RelOptInfo *rel, List *indexes);
-
-/*
  * Returns a path for an index in the order of the query's first sort key, even if the planner has
  * made the same path. Returns NULL if the index does not have this order, or if its key columns are
  * not fixed.

@@ -1,7 +1,7 @@
 /*
  * rewrite.c: rewrites queries to equivalent ones for which the planner can use an index.
  *
- * Each kind of rewriting has its own file. This one has the common functions and one small kind:
+ * Each kind of rewriting has its own file. This one calls them, and has one small kind:
  * ORDER BY round((1 - (v <=> $1))::numeric, 4) DESC LIMIT 20 may return rows with equal rounded
  * values in any order. So 1 - (v <=> $1) is a valid order, too, if there is no second sort key.
  * An index path cannot have the order of a numeric, and is inefficient for rounded values.
@@ -27,27 +27,6 @@
 #include "query/expression.h"
 #include "planner/rewrite.h"
 #include "utils/lsyscache.h"
-
-CommonTableExpr *
-cte_named(const Query *query, const char *name)
-{
-	ListCell *cell;
-
-	foreach (cell, query->cteList)
-		if (strcmp(lfirst_node(CommonTableExpr, cell)->ctename, name) == 0)
-			return lfirst(cell);
-	return NULL;
-}
-
-CommonTableExpr *
-cte_of(const QueryLevel *level, const RangeTblEntry *rte)
-{
-	if (rte->rtekind != RTE_CTE)
-		return NULL;
-	for (Index up = rte->ctelevelsup; level != NULL && up > 0; up--)
-		level = level->outer;
-	return level != NULL ? cte_named(level->query, rte->ctename) : NULL;
-}
 
 /*
  * Returns true if a step rounds its result, or returns a numeric, whose order an index path cannot

@@ -8,6 +8,7 @@
  *	rewrite_one_row.c  distances from a value in a table of one row
  *	rewrite_keys.c     conditions on other tables that select a few keys
  *	rewrite_join.c     what the last two have in common: joins, and subqueries for their tables
+ *	rewrite_cte.c      finds WITH queries
  */
 #ifndef HNSWC_REWRITE_H
 #define HNSWC_REWRITE_H
@@ -35,6 +36,9 @@ typedef struct QueryLevel
  * of the statement's parameters, or is NULL.
  */
 extern void rewrite_queries(Query *parse, const char *text, ParamListInfo params);
+
+/* rewrite_cte.c */
+
 /* Returns a query's WITH query by name, or NULL. */
 extern CommonTableExpr *cte_named(const Query *query, const char *name);
 /* Returns the WITH query that an entry of a query's FROM refers to, or NULL for other entries. */

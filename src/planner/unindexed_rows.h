@@ -1,5 +1,5 @@
 /*
- * unindexed_rows.h: rows that an index does not have, and which paths may do without them.
+ * unindexed_rows.h: whether an index lacks rows that a query may want.
  *
  * An index has no rows whose vector is null. For cosine it also has no zero vectors, which have no
  * direction. In ascending order of distance these rows come last: the distance of a zero vector is
@@ -13,13 +13,6 @@
 
 #include "nodes/pathnodes.h"
 
-typedef enum PathUse
-{
-	PATH_FREE,        /* the path may be used at its normal cost */
-	PATH_LAST_RESORT, /* used only if the user has disabled all other paths */
-	PATH_NEVER,
-} PathUse;
-
 /*
  * Returns true if an index lacks no row that passes the table's filter and has a null (`nulls`) or
  * a zero vector (`zeros`). `distance` is what a path orders by. If the result depends on the
@@ -29,7 +22,10 @@ typedef enum PathUse
 extern bool unindexed_none(PlannerInfo *root, const IndexOptInfo *index, OpExpr *distance,
 						   bool nulls, bool zeros);
 
-/* Tells whether an ordered path returns all rows that the query level needs. */
-extern PathUse path_use(PlannerInfo *root, const IndexPath *path);
+/*
+ * Returns true if the table's conditions refer to the indexed expression `element`, or to a column
+ * that it is computed from, but may be true if that is null.
+ */
+extern bool unindexed_nulls_wanted(const IndexOptInfo *index, Node *element);
 
 #endif /* HNSWC_MISSING_H */

@@ -1,0 +1,194 @@
+/*
+ * path_use.c: which queries may use an ordered path, although its index may lack rows.
+ *
+ * The planner assumes that an ordered path returns all rows of the table. If an index may not have
+ * all of them, path_use() decides:
+ *
+ *   - A query level with a LIMIT, or a cursor, takes the nearest rows and stops, so it may use the
+ *     index. If fewer rows have a vector than the LIMIT asks for, the result is short. The
+ *     documentation says so, and pgvector does the same. If the planner expects this, the path is a
+ *     last resort.
+ *   - For a level that sorts all its rows and does not stop, the path is a last resort. A sort is
+ *     complete and cheaper.
+ *   - Some steps look at more rows than the nearest ones: window functions that see later rows
+ *     (count(*) OVER (), ntile), WITH TIES, DISTINCT and grouping. Missing rows would make their
+ *     results wrong even for the rows that are there. They never get the path, unless they look
+ *     only at earlier rows and a LIMIT stops them. If no row is missing, the path is correct for
+ *     them, but a last resort if they look at all rows.
+ *   - A filter on the vector that nulls pass (v IS NULL, (v <-> $1 < 1) IS NOT FALSE) asks for rows
+ *     that are not in the index. The path is never used for it.
+ *   - With hnsw.range_scan, a path that ends at a limit of the distance returns all rows within it.
+ *
+ * A scan may also end before it has returned all rows of the index, depending on the settings. The
+ * steps that look at more rows then never get the path.
+ */
+#include "postgres.h"
+
+#include <limits.h>
+
+#include "access/genam.h"
+#include "am/am.h"
+#include "optimizer/optimizer.h"
+#include "optimizer/tlist.h"
+#include "planner/path.h"
+#include "planner/path_use.h"
+#include "planner/range.h"
+#include "planner/unindexed_rows.h"
+#include "query/expression.h"
+
+/*
+ * Returns true if a query level is not read to its end, because of its own LIMIT, the LIMIT of the
+ * outer query, or a cursor.
+ */
+static bool
+is_stopped(const PlannerInfo *root)
+{
+	if (root->tuple_fraction <= 0)
+		return false;
+	/* A tuple_fraction below 1 does not mean that a subquery in an expression stops early. */
+	return root->parse->limitCount != NULL || root->query_level == 1 || root->tuple_fraction >= 1 ||
+		   (root->parent_root != NULL && root->tuple_fraction == root->parent_root->tuple_fraction);
+}
+
+/* Returns true if the rows of a query level keep the order in which its tables return them. */
+static bool
+keeps_order(const PlannerInfo *root)
+{
+	return root->sort_pathkeys == NIL || root->query_pathkeys == NIL ||
+		   linitial(root->sort_pathkeys) == linitial(root->query_pathkeys);
+}
+
+/*
+ * Returns true if no window function of a query level depends on later rows. Rows that are equal in
+ * a window's order are processed together. So if there are several windows with an order, they all
+ * need the same one, which is then the distance.
+ */
+static bool
+windows_look_back(const Query *query)
+{
+	const Node *order = NULL;
+	ListCell *cell;
+
+	Assert(query->hasWindowFuncs);
+	foreach (cell, query->windowClause)
+	{
+		const WindowClause *window = lfirst_node(WindowClause, cell);
+		Node *first;
+
+		if (window->partitionClause != NIL ||
+			(window->frameOptions & FRAMEOPTION_END_UNBOUNDED_FOLLOWING))
+			return false;
+		if (window->orderClause == NIL)
+		{
+			if (window->frameOptions & (FRAMEOPTION_RANGE | FRAMEOPTION_GROUPS))
+				return false;
+			continue;
+		}
+		first = get_sortgroupclause_expr(linitial(window->orderClause), query->targetList);
+		if (order != NULL && !equal(order, first))
+			return false;
+		order = first;
+	}
+	return !expr_has_forward_window_function((Node *) query->targetList);
+}
+
+/*
+ * Returns true if a scan may end before it has returned all rows of its index, because of the
+ * settings or the index's options.
+ */
+static bool
+is_scan_cut(const IndexOptInfo *index)
+{
+	/* the planner holds a lock */
+	Relation relation = index_open(index->indexoid, NoLock);
+	ScanSettings settings = settings_of(relation);
+
+	index_close(relation, NoLock);
+	return settings.iterative_scan == ITERATIVE_SCAN_OFF || settings.max_scan_tuples < INT_MAX ||
+		   handler_has_lists(index);
+}
+
+/* Returns true if a query level groups its rows. */
+static bool
+is_grouped(const PlannerInfo *root)
+{
+	const Query *query = root->parse;
+
+	return query->groupClause != NIL || query->groupingSets != NIL || query->hasAggs ||
+		   root->hasHavingQual;
+}
+
+/* Returns true if a step of the query level looks at more rows than the first ones. */
+static bool
+looks_at_all(const PlannerInfo *root)
+{
+	const Query *query = root->parse;
+	bool grouped = is_grouped(root);
+
+	if (!grouped && query->distinctClause == NIL && !query->hasWindowFuncs)
+		return false;
+	return !is_stopped(root) || !keeps_order(root) || (grouped && root->group_pathkeys == NIL) ||
+		   (query->hasWindowFuncs && !windows_look_back(query));
+}
+
+/* Returns true if the index's table is the only one that a query level reads. */
+static bool
+is_alone(const PlannerInfo *root, const IndexOptInfo *index)
+{
+	return index->rel->reloptkind == RELOPT_BASEREL &&
+		   bms_equal(index->rel->relids, root->all_baserels);
+}
+
+/*
+ * Returns true if the planner expects that the index has enough rows for the LIMIT. Also returns
+ * true if tables are joined, since the number of rows is not known then.
+ */
+static bool
+is_limit_met(PlannerInfo *root, const IndexPath *path)
+{
+	const IndexOptInfo *index = path->indexinfo;
+	const RelOptInfo *rel = index->rel;
+	double passing =
+		rel->tuples > 0
+			? index->tuples *
+				  Min(rel->rows * default_selectivity_correction(root, path) / rel->tuples, 1.0)
+			: index->tuples;
+
+	return !is_alone(root, index) || root->limit_tuples <= passing;
+}
+
+/*
+ * Returns true if LIMIT ... WITH TIES may need rows that are missing from the index. That is
+ * impossible if there is no filter and the index has many more rows than the LIMIT. The factor of 2
+ * allows for an old row count.
+ */
+static bool
+has_last_ties(const PlannerInfo *root, const IndexOptInfo *index)
+{
+	return root->parse->limitOption == LIMIT_OPTION_WITH_TIES &&
+		   !(is_alone(root, index) && index->rel->baserestrictinfo == NIL &&
+			 root->limit_tuples > 0 && 2 * root->limit_tuples <= index->tuples);
+}
+
+PathUse
+path_use(PlannerInfo *root, const IndexPath *path)
+{
+	const IndexOptInfo *index = path->indexinfo;
+	OpExpr *distance = linitial_node(OpExpr, path->indexorderbys);
+	bool at_all = looks_at_all(root);
+	/* Missing rows can also change the result of these steps, even if a LIMIT stops the query. */
+	bool at_last = at_all || is_grouped(root) || has_last_ties(root, index);
+	bool for_nulls = unindexed_nulls_wanted(index, linitial(distance->args));
+	bool to_end = !is_stopped(root) || !is_limit_met(root, path);
+
+	Assert(handler_owns_index(index));
+	if ((!at_last && !for_nulls && !to_end) || range_ends(root, path))
+		return PATH_FREE;
+	if ((at_last && is_scan_cut(index)) ||
+		!unindexed_none(root, index, distance, at_last || for_nulls, at_last))
+		return PATH_NEVER;
+	return at_all || (to_end && (handler_has_lists(index) ||
+								 !unindexed_none(root, index, distance, true, true)))
+			   ? PATH_LAST_RESORT
+			   : PATH_FREE;
+}

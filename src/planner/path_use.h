@@ -1,0 +1,24 @@
+/*
+ * path_use.h: which queries may use an ordered path, although its index may lack rows.
+ */
+#ifndef HNSWC_PATH_USE_H
+#define HNSWC_PATH_USE_H
+
+#include "postgres.h"
+
+#include "nodes/pathnodes.h"
+
+typedef enum PathUse
+{
+	PATH_FREE,        /* the path may be used at its normal cost */
+	PATH_LAST_RESORT, /* used only if the user has disabled all other paths */
+	PATH_NEVER,
+} PathUse;
+
+/*
+ * Returns whether an ordered path may be used, which depends on whether it returns all rows that
+ * the query level needs. May mark the path's distance: see query/left_out.h.
+ */
+extern PathUse path_use(PlannerInfo *root, const IndexPath *path);
+
+#endif /* HNSWC_PATH_USE_H */

@@ -1,0 +1,43 @@
+/*
+ * standard_paths.c: lets PostgreSQL's planner create its own paths for a table once more.
+ */
+#include "postgres.h"
+
+#include "optimizer/cost.h"
+#include "optimizer/pathnode.h"
+#include "optimizer/paths.h"
+#include "planner/standard_paths.h"
+
+List *
+standard_paths_of_indexes(PlannerInfo *root, const RelOptInfo *rel, List *indexes)
+{
+	RelOptInfo *copy = makeNode(RelOptInfo);
+
+	Assert(IS_SIMPLE_REL(rel));
+	*copy = *rel;
+	copy->indexlist = indexes;
+	copy->pathlist = NIL;
+	copy->partial_pathlist = NIL;
+	copy->consider_parallel = false;
+	copy->joininfo = NIL;
+	copy->has_eclass_joins = false;
+	create_index_paths(root, copy);
+	return copy->pathlist;
+}
+
+void
+standard_paths_recreate(PlannerInfo *root, RelOptInfo *rel)
+{
+	int workers = compute_parallel_worker(rel, rel->pages, -1, max_parallel_workers_per_gather);
+
+	/* joins would keep references to the old paths */
+	Assert(rel->cheapest_total_path == NULL);
+	rel->pathlist = NIL;
+	rel->partial_pathlist = NIL;
+	rel->ppilist = NIL; /* parameterized paths, whose row estimates are outdated */
+	add_path(rel, create_seqscan_path(root, rel, rel->lateral_relids, 0));
+	if (rel->consider_parallel && rel->lateral_relids == NULL && workers > 0)
+		add_partial_path(rel, create_seqscan_path(root, rel, NULL, workers));
+	create_index_paths(root, rel);
+	create_tidscan_paths(root, rel);
+}
