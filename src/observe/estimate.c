@@ -23,13 +23,13 @@
 #include "utils/lsyscache.h"
 #include "utils/varlena.h"
 
-/* Share of pages that are not full at the end of a build. */
-#define OPEN_PAGES_SHARE 0.02
+/* Fraction of pages that are not full at the end of a build. */
+#define OPEN_PAGES_FRACTION 0.02
 /*
  * Memory of a build in addition to pages: clusters, open pages of each process, and the unused end
  * of large allocations.
  */
-#define BUILD_OVERHEAD_SHARE 0.06
+#define BUILD_OVERHEAD_FRACTION 0.06
 #define BUILD_OVERHEAD_BYTES (4.0 * 1024 * 1024)
 /*
  * Bytes of the map from blocks to pages that a build keeps, for each block of the file. It has room
@@ -140,7 +140,7 @@ make_estimate(IndexShape *shape, double rows, Estimate *estimate)
 	shape_layout(shape, &layout);
 	Assert(layout.slots_per_page > 0);
 	run_pages = (double) layout.slots_per_page * layout.vector_size / PAGE_STREAM_SIZE;
-	estimate->node_pages = ceil(ceil(rows / layout.slots_per_page) * (1.0 + OPEN_PAGES_SHARE));
+	estimate->node_pages = ceil(ceil(rows / layout.slots_per_page) * (1.0 + OPEN_PAGES_FRACTION));
 	estimate->upper_pages =
 		ceil(rows * graph_upper_fraction(shape->m, shape->layers) / layout.slots_per_page);
 	estimate->vector_pages = ceil(estimate->node_pages * run_pages);
@@ -148,7 +148,7 @@ make_estimate(IndexShape *shape, double rows, Estimate *estimate)
 	side = build_side_size(&shape->spec);
 	pages = estimate->node_pages + estimate->upper_pages;
 	estimate->build_bytes =
-		pages * (BLCKSZ + layout.slots_per_page * (side + 1.0)) * (1.0 + BUILD_OVERHEAD_SHARE) +
+		pages * (BLCKSZ + layout.slots_per_page * (side + 1.0)) * (1.0 + BUILD_OVERHEAD_FRACTION) +
 		BUILD_OVERHEAD_BYTES + BLOCK_MAP_BYTES * (pages + estimate->vector_pages);
 	if (shape->nlists > 0)
 		add_lists(shape, &layout, rows, estimate);
@@ -171,7 +171,7 @@ hnsw_estimate(PG_FUNCTION_ARGS)
 	row_begin(&row, fcinfo);
 	if (rows < 0 || rows > PG_UINT32_MAX)
 		ereport(ERROR, (errcode(ERRCODE_INVALID_PARAMETER_VALUE),
-						errmsg("the number of rows must be from 0 to %u, not " INT64_FORMAT,
+						errmsg("number of rows must be from 0 to %u, not " INT64_FORMAT,
 							   PG_UINT32_MAX, rows)));
 	parsed = (const HnswOptions *) (by_lists ? ivfflatoptions(options, true)
 											 : hnswoptions(options, true));

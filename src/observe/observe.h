@@ -7,9 +7,10 @@
  * last_scan.c     hnsw_last_scan()
  * explain.c       EXPLAIN (ANALYZE), from PostgreSQL 18 on
  * recall.c        hnsw_recall(), hnsw_calibrate()
- * recall_sample.c   searches of an index, compared with exact answers
+ * recall_sample.c searches of an index, compared with exact answers
  * target.c        the index that a function looks at
- * result_row.c           a row of results
+ * open_index.c    opens an index that a user has named
+ * result_row.c    a row of results
  */
 #ifndef HNSWC_OBSERVE_H
 #define HNSWC_OBSERVE_H
@@ -39,7 +40,9 @@ typedef struct ResultRow
 
 /* Starts a row. Raises an error if the function is not declared to return a row. */
 extern void row_begin(ResultRow *row, FunctionCallInfo fcinfo);
+/* Adds the next column. */
 extern void row_add(ResultRow *row, Datum value);
+/* Adds a null as the next column. */
 extern void row_add_null(ResultRow *row);
 /* Returns the row. Raises an error unless all columns have been added. */
 extern Datum row_finish(ResultRow *row);
@@ -56,9 +59,9 @@ typedef struct IndexTarget
 } IndexTarget;
 
 /*
- * Opens an index by its OID. Raises an error if it is not an index that can be searched. With
- * `for_pages`, which is for functions that read the index's pages directly, also if the user may
- * not do that.
+ * Opens an index by its OID. Raises an error if it is not an index that can be searched. If
+ * `for_pages`, the caller reads the index's pages directly, and the user needs the privilege for
+ * that. Takes AccessShareLock on the table and the index.
  */
 extern void target_open(IndexTarget *target, Oid index, bool for_pages);
 /* Closes the relations. Their locks stay until the end of the transaction. */
@@ -72,7 +75,7 @@ typedef struct TargetKey
 	Oid type;             /* of the column */
 } TargetKey;
 
-/* The parts of a search by an index, as SQL with all names qualified. */
+/* The parts of a search by an index, as SQL. */
 typedef struct TargetSql
 {
 	int nkeys;
@@ -85,9 +88,10 @@ typedef struct TargetSql
 	const char *from;    /* FROM and WHERE for all rows that are in the index */
 } TargetSql;
 
-/* Writes the SQL for searches by an index. */
+/* Fills *sql. Names are qualified as far as the current search_path requires. */
 extern void target_describe(const IndexTarget *target, TargetSql *sql);
 
+/* The state of the session before target_assume_owner(). */
 typedef struct SavedUser
 {
 	Oid user;
@@ -103,6 +107,7 @@ typedef struct SavedUser
  * their temporary objects, and functions that their session has compiled, would run as the owner.
  */
 extern void target_assume_owner(const IndexTarget *target, SavedUser *saved);
+/* Restores the user and all settings that were changed since target_assume_owner(). */
 extern void target_resume_user(const SavedUser *saved);
 
 /* explain.c */
@@ -126,8 +131,8 @@ typedef struct RecallRow
 typedef struct RecallSample
 {
 	IndexTarget target;
-	int k;               /* the number of rows to search for */
-	int sample;          /* maximum number of queries */
+	int k; /* the number of rows to search for */
+	int max_queries;
 	bool are_rows;       /* the queries are random rows of the table; otherwise: */
 	const char *queries; /* SQL that returns the index's key columns and a vector */
 	ArrayType *array;    /* $1 of this SQL, or NULL */
@@ -138,10 +143,10 @@ typedef struct RecallSample
 } RecallSample;
 
 /*
- * Searches for all queries with each width, and fills in test->n and test->rows. Raises an error
- * if the queries have other types than the index.
+ * Searches for all queries with each width, and fills in sample->n and sample->rows. Raises an
+ * error if the queries have other types than the index.
  */
-extern void recall_measure(RecallSample *test);
+extern void recall_measure(RecallSample *sample);
 
 /* open_index.c */
 

@@ -2,7 +2,7 @@
  * open_index.c: opens the index that a user names in a call of a function, such as hnsw_check().
  *
  * The user may name any relation. Each reason why it cannot be used has an error message of its
- * own: it is not an index, not one of ours, not valid, or not readable in this session.
+ * own: it is not an index, not a vector index, not valid, or not readable in this session.
  *
  * Locks: AccessShareLock on the table and then the index, as in a query. They stay until the end of
  * the transaction.
@@ -20,7 +20,7 @@
 #include "utils/builtins.h"
 #include "utils/lsyscache.h"
 
-/* Raises an error unless the relation is an index of ours that can be read now. */
+/* Raises an error unless the relation is one of this extension's indexes and can be read now. */
 static void
 check_index(Relation index)
 {
@@ -38,11 +38,11 @@ check_index(Relation index)
 				(errcode(ERRCODE_WRONG_OBJECT_TYPE), errmsg("\"%s\" is not an hnsw index", name)));
 	if (RELATION_IS_OTHER_TEMP(index))
 		ereport(ERROR, (errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
-						errmsg("\"%s\" is a temporary index of another session", name)));
+						errmsg("cannot access temporary index \"%s\" of another session", name)));
 	if (!index->rd_index->indisvalid)
 		ereport(ERROR, (errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
 						errmsg("index \"%s\" is not valid", name),
-						errhint("It is being built, or its build has failed: then REINDEX it.")));
+						errhint("If its build has failed, REINDEX it.")));
 	if (index->rd_rel->relpersistence == RELPERSISTENCE_UNLOGGED && RecoveryInProgress())
 		ereport(ERROR,
 				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
@@ -58,7 +58,7 @@ open_named_index(Oid index, Relation *table)
 
 	if (name == NULL)
 		ereport(ERROR, (errcode(ERRCODE_UNDEFINED_TABLE),
-						errmsg("there is no relation with OID %u", index)));
+						errmsg("relation with OID %u does not exist", index)));
 	if (!OidIsValid(heap))
 		ereport(ERROR,
 				(errcode(ERRCODE_WRONG_OBJECT_TYPE), errmsg("\"%s\" is not an index", name)));
@@ -67,7 +67,7 @@ open_named_index(Oid index, Relation *table)
 	/* it may have been dropped, and its OID given to another one, before it was locked */
 	if (IndexGetRelation(index, true) != heap)
 		ereport(ERROR, (errcode(ERRCODE_UNDEFINED_TABLE),
-						errmsg("there is no relation with OID %u", index)));
+						errmsg("relation with OID %u does not exist", index)));
 	check_index(relation);
 	Assert(relation->rd_index->indrelid == heap);
 	return relation;

@@ -36,7 +36,7 @@ read_argument(FunctionCallInfo fcinfo, int argument, const char *name, int most)
 {
 	if (PG_ARGISNULL(argument))
 		ereport(ERROR,
-				(errcode(ERRCODE_NULL_VALUE_NOT_ALLOWED), errmsg("%s may not be null", name)));
+				(errcode(ERRCODE_NULL_VALUE_NOT_ALLOWED), errmsg("%s must not be null", name)));
 	if (PG_GETARG_INT32(argument) < 1 || PG_GETARG_INT32(argument) > most)
 		ereport(ERROR,
 				(errcode(ERRCODE_INVALID_PARAMETER_VALUE),
@@ -46,26 +46,26 @@ read_argument(FunctionCallInfo fcinfo, int argument, const char *name, int most)
 
 /* Adds a width, keeping the widths sorted and different. */
 static void
-add_width(RecallSample *test, int width)
+add_width(RecallSample *sample, int width)
 {
-	int place = test->nrows;
+	int place = sample->nrows;
 
-	while (place > 0 && test->rows[place - 1].width > width)
+	while (place > 0 && sample->rows[place - 1].width > width)
 		place--;
-	if (place > 0 && test->rows[place - 1].width == width)
+	if (place > 0 && sample->rows[place - 1].width == width)
 		return;
-	memmove(&test->rows[place + 1], &test->rows[place],
-			(test->nrows++ - place) * sizeof(RecallRow));
-	test->rows[place].width = width;
+	memmove(&sample->rows[place + 1], &sample->rows[place],
+			(sample->nrows++ - place) * sizeof(RecallRow));
+	sample->rows[place].width = width;
 }
 
 /* Sets the widths to those of an array, or to the default ones if it is NULL. */
 static void
-set_widths(RecallSample *test, ArrayType *array)
+set_widths(RecallSample *sample, ArrayType *array)
 {
-	bool has_lists = options_of(test->target.index)->lists > 0;
+	bool has_lists = options_of(sample->target.index)->lists > 0;
 	int most = has_lists ? IVFFLAT_MAX_LISTS : HNSWC_MAX_EF_SEARCH;
-	ScanSettings settings = settings_of(test->target.index);
+	ScanSettings settings = settings_of(sample->target.index);
 	const int *widths = default_widths;
 	int n = lengthof(default_widths);
 
@@ -73,45 +73,45 @@ set_widths(RecallSample *test, ArrayType *array)
 	{
 		if (ARR_NDIM(array) > 1 || array_contains_nulls(array))
 			ereport(ERROR, (errcode(ERRCODE_ARRAY_SUBSCRIPT_ERROR),
-							errmsg("ef must be an array of one dimension without nulls")));
+							errmsg("ef must be a one-dimensional array without nulls")));
 		widths = (const int *) ARR_DATA_PTR(array);
 		n = ArrayGetNItems(ARR_NDIM(array), ARR_DIMS(array));
 	}
-	test->rows = palloc((n + 1) * sizeof(RecallRow));
+	sample->rows = palloc((n + 1) * sizeof(RecallRow));
 	for (int i = 0; i < n; i++)
 	{
 		if (widths[i] < 1 || widths[i] > most)
 			ereport(ERROR, (errcode(ERRCODE_INVALID_PARAMETER_VALUE),
 							errmsg("ef must be from 1 to %d, not %d", most, widths[i])));
-		add_width(test, widths[i]);
+		add_width(sample, widths[i]);
 	}
 	if (array == NULL)
-		add_width(test, has_lists ? settings.probes : settings.ef_search);
+		add_width(sample, has_lists ? settings.probes : settings.ef_search);
 }
 
 /* Opens the index, which is the first argument. `k` is the number of the argument k. */
 static void
-begin(RecallSample *test, FunctionCallInfo fcinfo, int k)
+begin(RecallSample *sample, FunctionCallInfo fcinfo, int k)
 {
 	settings_check_ours();
-	test->k = read_argument(fcinfo, k, "k", MAX_K);
-	target_open(&test->target, PG_GETARG_OID(0), false);
+	sample->k = read_argument(fcinfo, k, "k", MAX_K);
+	target_open(&sample->target, PG_GETARG_OID(0), false);
 	/* raises an error if the index cannot be read */
-	(void) state_get(test->target.index);
+	(void) state_get(sample->target.index);
 }
 
 /* Measures all widths, and adds a row for each to the function's result. */
 static void
-run(RecallSample *test, FunctionCallInfo fcinfo)
+run(RecallSample *sample, FunctionCallInfo fcinfo)
 {
 	ReturnSetInfo *result = (ReturnSetInfo *) fcinfo->resultinfo;
 	/* as in hnsw_last_scan() */
-	bool hides_nodes = hidden_rows_possible(RelationGetRelid(test->target.index));
+	bool hides_nodes = hidden_rows_possible(RelationGetRelid(sample->target.index));
 
-	recall_measure(test);
-	for (int i = 0; test->n > 0 && i < test->nrows; i++)
+	recall_measure(sample);
+	for (int i = 0; sample->n > 0 && i < sample->nrows; i++)
 	{
-		const RecallRow *row = &test->rows[i];
+		const RecallRow *row = &sample->rows[i];
 		Datum values[] = {Int32GetDatum(row->width), Float8GetDatum(row->recall),
 						  Float8GetDatum(row->mean_us), Float8GetDatum(row->p99_us),
 						  Float8GetDatum(row->nodes)};
@@ -119,12 +119,12 @@ run(RecallSample *test, FunctionCallInfo fcinfo)
 
 		tuplestore_putvalues(result->setResult, result->setDesc, values, isnull);
 	}
-	target_close(&test->target);
+	target_close(&sample->target);
 }
 
 /* Sets the index's option "calibration" to what was measured. */
 static void
-store_calibration(const RecallSample *test, Oid index)
+store_calibration(const RecallSample *sample, Oid index)
 {
 	StringInfoData command;
 
@@ -132,9 +132,9 @@ store_calibration(const RecallSample *test, Oid index)
 	appendStringInfo(&command, "ALTER INDEX %s SET (calibration = '",
 					 quote_qualified_identifier(get_namespace_name(get_rel_namespace(index)),
 												get_rel_name(index)));
-	for (int i = 0; i < test->nrows; i++)
-		appendStringInfo(&command, "%s%d:%.4g", i > 0 ? "," : "", test->rows[i].width,
-						 test->rows[i].recall);
+	for (int i = 0; i < sample->nrows; i++)
+		appendStringInfo(&command, "%s%d:%.4g", i > 0 ? "," : "", sample->rows[i].width,
+						 sample->rows[i].recall);
 	appendStringInfoString(&command, "')");
 	SPI_connect();
 	if (SPI_execute(command.data, false, 0) != SPI_OK_UTILITY)
@@ -153,16 +153,16 @@ PG_FUNCTION_INFO_V1(hnsw_calibrate);
 Datum
 hnsw_recall(PG_FUNCTION_ARGS)
 {
-	RecallSample test = {.are_rows = PG_ARGISNULL(3)};
+	RecallSample sample = {.are_rows = PG_ARGISNULL(3)};
 
 	InitMaterializedSRF(fcinfo, 0);
 	if (PG_ARGISNULL(0))
 		PG_RETURN_NULL();
-	begin(&test, fcinfo, 1);
-	set_widths(&test, PG_ARGISNULL(4) ? NULL : PG_GETARG_ARRAYTYPE_P(4));
-	test.sample = read_argument(fcinfo, 2, "sample", MAX_SAMPLE);
-	test.queries = test.are_rows ? NULL : text_to_cstring(PG_GETARG_TEXT_PP(3));
-	run(&test, fcinfo);
+	begin(&sample, fcinfo, 1);
+	set_widths(&sample, PG_ARGISNULL(4) ? NULL : PG_GETARG_ARRAYTYPE_P(4));
+	sample.max_queries = read_argument(fcinfo, 2, "sample", MAX_SAMPLE);
+	sample.queries = sample.are_rows ? NULL : text_to_cstring(PG_GETARG_TEXT_PP(3));
+	run(&sample, fcinfo);
 	PG_RETURN_NULL();
 }
 
@@ -170,16 +170,16 @@ hnsw_recall(PG_FUNCTION_ARGS)
 Datum
 hnsw_recall_array(PG_FUNCTION_ARGS)
 {
-	RecallSample test = {.queries = "SELECT pg_catalog.unnest($1)"};
+	RecallSample sample = {.queries = "SELECT pg_catalog.unnest($1)"};
 
 	InitMaterializedSRF(fcinfo, 0);
 	if (PG_ARGISNULL(0) || PG_ARGISNULL(1))
 		PG_RETURN_NULL();
-	begin(&test, fcinfo, 2);
-	set_widths(&test, PG_ARGISNULL(3) ? NULL : PG_GETARG_ARRAYTYPE_P(3));
-	test.array = PG_GETARG_ARRAYTYPE_P(1);
-	test.sample = ArrayGetNItems(ARR_NDIM(test.array), ARR_DIMS(test.array));
-	run(&test, fcinfo);
+	begin(&sample, fcinfo, 2);
+	set_widths(&sample, PG_ARGISNULL(3) ? NULL : PG_GETARG_ARRAYTYPE_P(3));
+	sample.array = PG_GETARG_ARRAYTYPE_P(1);
+	sample.max_queries = ArrayGetNItems(ARR_NDIM(sample.array), ARR_DIMS(sample.array));
+	run(&sample, fcinfo);
 	PG_RETURN_NULL();
 }
 
@@ -190,37 +190,37 @@ hnsw_recall_array(PG_FUNCTION_ARGS)
 Datum
 hnsw_calibrate(PG_FUNCTION_ARGS)
 {
-	RecallSample test = {.are_rows = PG_ARGISNULL(1)};
+	RecallSample sample = {.are_rows = PG_ARGISNULL(1)};
 	const char *name;
 
 	PreventCommandIfReadOnly("hnsw_calibrate()");
 	PreventCommandDuringRecovery("hnsw_calibrate()");
 	InitMaterializedSRF(fcinfo, 0);
 	if (PG_ARGISNULL(0))
-		ereport(ERROR, (errcode(ERRCODE_NULL_VALUE_NOT_ALLOWED), errmsg("index may not be null")));
-	begin(&test, fcinfo, 3);
-	test.sample = read_argument(fcinfo, 2, "sample", MAX_SAMPLE);
-	test.queries = test.are_rows ? NULL : text_to_cstring(PG_GETARG_TEXT_PP(1));
-	name = pstrdup(RelationGetRelationName(test.target.index));
-	if (options_of(test.target.index)->lists > 0)
+		ereport(ERROR, (errcode(ERRCODE_NULL_VALUE_NOT_ALLOWED), errmsg("index must not be null")));
+	begin(&sample, fcinfo, 3);
+	sample.max_queries = read_argument(fcinfo, 2, "sample", MAX_SAMPLE);
+	sample.queries = sample.are_rows ? NULL : text_to_cstring(PG_GETARG_TEXT_PP(1));
+	name = pstrdup(RelationGetRelationName(sample.target.index));
+	if (options_of(sample.target.index)->lists > 0)
 		ereport(ERROR,
 				(errcode(ERRCODE_WRONG_OBJECT_TYPE),
 				 errmsg("\"%s\" is an ivfflat index, on which hnsw.recall has no effect", name),
 				 errhint("Call hnsw_recall(), and set ivfflat.probes according to its result.")));
-	if (!test.target.is_owner)
+	if (!sample.target.is_owner)
 		aclcheck_error(ACLCHECK_NOT_OWNER, OBJECT_INDEX, name);
-	test.rows = palloc((lengthof(calibration_widths) + 1) * sizeof(RecallRow));
+	sample.rows = palloc((lengthof(calibration_widths) + 1) * sizeof(RecallRow));
 	for (int i = 0; i < lengthof(calibration_widths); i++)
-		add_width(&test, calibration_widths[i]);
+		add_width(&sample, calibration_widths[i]);
 	/* closes the index, because ALTER INDEX refuses one that the session has open */
-	run(&test, fcinfo);
-	if (test.n < MIN_CALIBRATION_QUERIES)
+	run(&sample, fcinfo);
+	if (sample.n < MIN_CALIBRATION_QUERIES)
 		ereport(ERROR, (errcode(ERRCODE_INVALID_PARAMETER_VALUE),
-						errmsg("an index is calibrated with at least %d queries, not %d",
-							   MIN_CALIBRATION_QUERIES, test.n)));
-	if (isnan(test.rows[0].recall))
+						errmsg("calibration needs at least %d queries, but got %d",
+							   MIN_CALIBRATION_QUERIES, sample.n)));
+	if (isnan(sample.rows[0].recall))
 		ereport(ERROR, (errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
 						errmsg("index \"%s\" has no rows for the queries to find", name)));
-	store_calibration(&test, PG_GETARG_OID(0));
+	store_calibration(&sample, PG_GETARG_OID(0));
 	PG_RETURN_NULL();
 }

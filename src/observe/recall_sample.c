@@ -43,31 +43,31 @@
 typedef struct NearestRows
 {
 	int n;
-	double *distances; /* room for Measuring.limit */
+	double *distances; /* room for RecallState.limit */
 } NearestRows;
 
 /* A vector to search for, among the rows with its key. */
-typedef struct Question
+typedef struct SampleQuery
 {
 	Datum values[INDEX_MAX_KEYS]; /* of the key columns, then the vector, not toasted */
 	bool isnull[INDEX_MAX_KEYS];
 	uint64 key; /* hash of the key columns */
 	NearestRows exact;
-} Question;
+} SampleQuery;
 
-typedef struct Measuring
+typedef struct RecallState
 {
-	RecallSample *test;
+	RecallSample *sample;
 	Relation index;
 	TargetSql sql;
 	KeyColumns *key_columns; /* NULL: there are none */
 	FmgrInfo distance;
 	int limit; /* rows to search for: a query that is a row also finds itself */
-	Question *questions;
+	SampleQuery *queries;
 	SPIPlanPtr plan;
 	uint32 plan_nulls; /* bit i: the plan searches for rows with a null in key column i */
 	NearestRows found; /* by the last search */
-} Measuring;
+} RecallState;
 
 /*
  * Raises an error unless a query returns the index's key columns and then a value to search for.
@@ -98,7 +98,7 @@ check_columns(Relation index, TupleDesc desc)
 
 /* Reads the values of a row.  Returns the hash of those of the key columns. */
 static uint64
-read_values(Measuring *measuring, HeapTuple row, TupleDesc desc, Datum *values, bool *isnull)
+read_values(RecallState *state, HeapTuple row, TupleDesc desc, Datum *values, bool *isnull)
 {
 	int vector = desc->natts - 1;
 	KeyProbe probe = {0};
@@ -106,46 +106,46 @@ read_values(Measuring *measuring, HeapTuple row, TupleDesc desc, Datum *values, 
 	heap_deform_tuple(row, desc, values, isnull);
 	if (!isnull[vector])
 		values[vector] = PointerGetDatum(PG_DETOAST_DATUM(values[vector]));
-	if (measuring->key_columns != NULL)
-		key_columns_probe(measuring->key_columns, measuring->index, values, isnull, &probe);
+	if (state->key_columns != NULL)
+		key_columns_probe(state->key_columns, state->index, values, isnull, &probe);
 	return probe.hash;
 }
 
 /* Takes random rows of an SQL query, of which $1 is `array`, as queries. */
 static void
-read_questions(Measuring *measuring, const char *query, ArrayType *array)
+read_queries(RecallState *state, const char *sql, ArrayType *array)
 {
-	RecallSample *test = measuring->test;
+	RecallSample *sample = state->sample;
 	Oid type = array != NULL ? get_array_type(ARR_ELEMTYPE(array)) : InvalidOid;
 	Datum argument = PointerGetDatum(array);
-	int length = strlen(query);
+	int length = strlen(sql);
 	Portal portal;
 
-	while (length > 0 && strchr(" \t\r\n;", query[length - 1]) != NULL)
+	while (length > 0 && strchr(" \t\r\n;", sql[length - 1]) != NULL)
 		length--;
-	query = psprintf("SELECT * FROM (%.*s\n) query ORDER BY pg_catalog.random() LIMIT %d", length,
-					 query, test->sample);
-	portal = SPI_cursor_open_with_args(NULL, query, array != NULL, &type, &argument, NULL, true,
+	sql = psprintf("SELECT * FROM (%.*s\n) query ORDER BY pg_catalog.random() LIMIT %d", length,
+				   sql, sample->max_queries);
+	portal = SPI_cursor_open_with_args(NULL, sql, array != NULL, &type, &argument, NULL, true,
 									   CURSOR_OPT_NO_SCROLL);
-	check_columns(measuring->index, portal->tupDesc);
-	SPI_cursor_fetch(portal, true, test->sample);
-	measuring->questions = palloc(Max(SPI_processed, 1) * sizeof(Question));
+	check_columns(state->index, portal->tupDesc);
+	SPI_cursor_fetch(portal, true, sample->max_queries);
+	state->queries = palloc(Max(SPI_processed, 1) * sizeof(SampleQuery));
 	for (uint64 i = 0; i < SPI_processed; i++)
 	{
-		Question *question = &measuring->questions[test->n];
+		SampleQuery *query = &state->queries[sample->n];
 
-		question->key = read_values(measuring, SPI_tuptable->vals[i], SPI_tuptable->tupdesc,
-									question->values, question->isnull);
-		question->exact = (NearestRows){0, palloc(measuring->limit * sizeof(double))};
-		test->n += !question->isnull[measuring->sql.nkeys];
+		query->key = read_values(state, SPI_tuptable->vals[i], SPI_tuptable->tupdesc, query->values,
+								 query->isnull);
+		query->exact = (NearestRows){0, palloc(state->limit * sizeof(double))};
+		sample->n += !query->isnull[state->sql.nkeys];
 	}
 	SPI_cursor_close(portal);
 }
 
 static double
-measure(Measuring *measuring, Datum a, Datum b)
+compute_distance(RecallState *state, Datum a, Datum b)
 {
-	return DatumGetFloat8(FunctionCall2(&measuring->distance, a, b));
+	return DatumGetFloat8(FunctionCall2(&state->distance, a, b));
 }
 
 /* Adds a distance, if it is among the smallest. */
@@ -165,10 +165,10 @@ nearest_add(NearestRows *nearest, int limit, double distance)
 
 /* Removes a query that is a row from its own nearest rows, and all rows beyond the k-th. */
 static void
-leave_out_self(Measuring *measuring, const Question *question, NearestRows *rows)
+leave_out_self(RecallState *state, const SampleQuery *query, NearestRows *rows)
 {
-	Datum vector = question->values[measuring->sql.nkeys];
-	double self = measuring->test->are_rows ? measure(measuring, vector, vector) : NAN;
+	Datum vector = query->values[state->sql.nkeys];
+	double self = state->sample->are_rows ? compute_distance(state, vector, vector) : NAN;
 	int place = 0;
 
 	while (place < rows->n && rows->distances[place] != self)
@@ -176,23 +176,23 @@ leave_out_self(Measuring *measuring, const Question *question, NearestRows *rows
 	if (place < rows->n)
 		memmove(&rows->distances[place], &rows->distances[place + 1],
 				(--rows->n - place) * sizeof(double));
-	rows->n = Min(rows->n, measuring->test->k);
+	rows->n = Min(rows->n, state->sample->k);
 }
 
 /* Finds the true nearest rows of all queries. */
 static void
-find_exact(Measuring *measuring)
+find_exact(RecallState *state)
 {
-	RecallSample *test = measuring->test;
+	RecallSample *sample = state->sample;
 	MemoryContext row_cxt =
 		AllocSetContextCreate(CurrentMemoryContext, "hnsw exact row", ALLOCSET_DEFAULT_SIZES);
-	const char *query = psprintf("SELECT %s %s", measuring->sql.columns, measuring->sql.from);
+	const char *sql = psprintf("SELECT %s %s", state->sql.columns, state->sql.from);
 	Portal portal =
-		SPI_cursor_open_with_args(NULL, query, 0, NULL, NULL, NULL, true, CURSOR_OPT_NO_SCROLL);
-	int column = measuring->sql.nkeys;
-	Question row;
+		SPI_cursor_open_with_args(NULL, sql, 0, NULL, NULL, NULL, true, CURSOR_OPT_NO_SCROLL);
+	int column = state->sql.nkeys;
+	SampleQuery row;
 
-	check_columns(measuring->index, portal->tupDesc);
+	check_columns(state->index, portal->tupDesc);
 	while (SPI_cursor_fetch(portal, true, FETCH_ROWS), SPI_processed > 0)
 	{
 		MemoryContext old = MemoryContextSwitchTo(row_cxt);
@@ -200,93 +200,90 @@ find_exact(Measuring *measuring)
 		for (uint64 i = 0; i < SPI_processed; i++)
 		{
 			CHECK_FOR_INTERRUPTS();
-			row.key = read_values(measuring, SPI_tuptable->vals[i], SPI_tuptable->tupdesc,
-								  row.values, row.isnull);
+			row.key = read_values(state, SPI_tuptable->vals[i], SPI_tuptable->tupdesc, row.values,
+								  row.isnull);
 			/* the query excludes nulls, but a function may return another value at each call */
-			for (Question *question = measuring->questions;
-				 question < measuring->questions + test->n; question++)
-				if (!row.isnull[column] && question->key == row.key)
-					nearest_add(&question->exact, measuring->limit,
-								measure(measuring, row.values[column], question->values[column]));
+			for (SampleQuery *query = state->queries; query < state->queries + sample->n; query++)
+				if (!row.isnull[column] && query->key == row.key)
+					nearest_add(&query->exact, state->limit,
+								compute_distance(state, row.values[column], query->values[column]));
 			MemoryContextReset(row_cxt);
 		}
 		MemoryContextSwitchTo(old);
 		SPI_freetuptable(SPI_tuptable);
 	}
 	SPI_cursor_close(portal);
-	for (int i = 0; i < test->n; i++)
-		leave_out_self(measuring, &measuring->questions[i], &measuring->questions[i].exact);
+	for (int i = 0; i < sample->n; i++)
+		leave_out_self(state, &state->queries[i], &state->queries[i].exact);
 }
 
 /* Plans the search for a query. Its parameters are its values: the key columns, then the vector. */
 static void
-plan_search(Measuring *measuring, const Question *question)
+plan_search(RecallState *state, const SampleQuery *query)
 {
-	const TargetSql *sql = &measuring->sql;
+	const TargetSql *sql = &state->sql;
 	Oid types[INDEX_MAX_KEYS];
 	uint32 nulls = 0;
-	StringInfoData query;
+	StringInfoData command;
 
 	for (int i = 0; i < sql->nkeys; i++)
-		nulls |= (uint32) question->isnull[i] << i;
+		nulls |= (uint32) query->isnull[i] << i;
 	/* IS NULL has no parameter, so a query with nulls in other columns needs another plan */
-	if (measuring->plan != NULL && nulls == measuring->plan_nulls)
+	if (state->plan != NULL && nulls == state->plan_nulls)
 		return;
-	if (measuring->plan != NULL)
-		SPI_freeplan(measuring->plan);
-	measuring->plan_nulls = nulls;
-	initStringInfo(&query);
-	appendStringInfo(&query, "SELECT %s %s", sql->order, sql->from);
+	if (state->plan != NULL)
+		SPI_freeplan(state->plan);
+	state->plan_nulls = nulls;
+	initStringInfo(&command);
+	appendStringInfo(&command, "SELECT %s %s", sql->order, sql->from);
 	for (int i = 0; i < sql->nkeys; i++)
 	{
 		types[i] = sql->keys[i].type;
-		if (question->isnull[i])
-			appendStringInfo(&query, " AND %s IS NULL", sql->keys[i].column);
+		if (query->isnull[i])
+			appendStringInfo(&command, " AND %s IS NULL", sql->keys[i].column);
 		else
-			appendStringInfo(&query, " AND %s", sql->keys[i].equality);
+			appendStringInfo(&command, " AND %s", sql->keys[i].equality);
 	}
 	types[sql->nkeys] = sql->type;
-	appendStringInfo(&query, " ORDER BY 1 LIMIT %d", measuring->limit);
-	measuring->plan =
-		SPI_prepare_cursor(query.data, sql->nkeys + 1, types, CURSOR_OPT_GENERIC_PLAN);
-	if (measuring->plan == NULL)
+	appendStringInfo(&command, " ORDER BY 1 LIMIT %d", state->limit);
+	state->plan = SPI_prepare_cursor(command.data, sql->nkeys + 1, types, CURSOR_OPT_GENERIC_PLAN);
+	if (state->plan == NULL)
 		elog(ERROR, "SPI_prepare_cursor failed: %s", SPI_result_code_string(SPI_result));
-	pfree(query.data);
+	pfree(command.data);
 }
 
 /* Searches for a query's nearest rows.  Returns the time that it took, in microseconds. */
 static double
-search(Measuring *measuring, const Question *question)
+search(RecallState *state, const SampleQuery *query)
 {
 	char nulls[INDEX_MAX_KEYS];
 	instr_time start;
 	instr_time end;
 
 	CHECK_FOR_INTERRUPTS();
-	plan_search(measuring, question);
-	for (int i = 0; i <= measuring->sql.nkeys; i++)
-		nulls[i] = question->isnull[i] ? 'n' : ' ';
+	plan_search(state, query);
+	for (int i = 0; i <= state->sql.nkeys; i++)
+		nulls[i] = query->isnull[i] ? 'n' : ' ';
 	last_scan.index = InvalidOid;
 	INSTR_TIME_SET_CURRENT(start);
-	if (SPI_execute_plan(measuring->plan, (Datum *) question->values, nulls, true, 0) !=
-		SPI_OK_SELECT)
+	if (SPI_execute_plan(state->plan, (Datum *) query->values, nulls, true, 0) != SPI_OK_SELECT)
 		elog(ERROR, "SPI_execute_plan failed: %s", SPI_result_code_string(SPI_result));
 	INSTR_TIME_SET_CURRENT(end);
-	if (last_scan.index != RelationGetRelid(measuring->index))
+	if (last_scan.index != RelationGetRelid(state->index))
 		ereport(ERROR, (errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
-						errmsg("the planner does not use index \"%s\"",
-							   RelationGetRelationName(measuring->index))));
-	measuring->found.n = 0;
+						errmsg("could not plan a search with index \"%s\"",
+							   RelationGetRelationName(state->index))));
+	state->found.n = 0;
 	for (uint64 i = 0; i < SPI_processed; i++)
 	{
 		bool isnull;
 		Datum distance = SPI_getbinval(SPI_tuptable->vals[i], SPI_tuptable->tupdesc, 1, &isnull);
 
 		if (!isnull)
-			nearest_add(&measuring->found, measuring->limit, DatumGetFloat8(distance));
+			nearest_add(&state->found, state->limit, DatumGetFloat8(distance));
 	}
 	SPI_freetuptable(SPI_tuptable);
-	leave_out_self(measuring, question, &measuring->found);
+	leave_out_self(state, query, &state->found);
 	INSTR_TIME_SUBTRACT(end, start);
 	return INSTR_TIME_GET_DOUBLE(end) * 1e6;
 }
@@ -313,23 +310,23 @@ to_tenths(double value)
 
 /* Searches for all queries with one width. */
 static void
-measure_width(Measuring *measuring, RecallRow *row)
+measure_width(RecallState *state, RecallRow *row)
 {
-	int n = measuring->test->n;
+	int n = state->sample->n;
 	double *times = palloc(n * sizeof(double));
 	double time = 0;
 	double nodes = 0;
 	int64 right = 0;
 	int64 wanted = 0;
 
-	set_option(options_of(measuring->index)->lists > 0 ? "ivfflat.probes" : "hnsw.ef_search",
+	set_option(options_of(state->index)->lists > 0 ? "ivfflat.probes" : "hnsw.ef_search",
 			   psprintf("%d", row->width));
 	for (int q = 0; q < n; q++)
 	{
-		const NearestRows *exact = &measuring->questions[q].exact;
-		const NearestRows *found = &measuring->found;
+		const NearestRows *exact = &state->queries[q].exact;
+		const NearestRows *found = &state->found;
 
-		time += times[q] = search(measuring, &measuring->questions[q]);
+		time += times[q] = search(state, &state->queries[q]);
 		nodes += last_scan.nodes;
 		wanted += exact->n;
 		for (int i = 0; i < Min(found->n, exact->n); i++)
@@ -346,9 +343,9 @@ measure_width(Measuring *measuring, RecallRow *row)
 
 /* Searches with all widths.  The planner is made to use this index only. */
 static void
-measure_widths(Measuring *measuring)
+measure_widths(RecallState *state)
 {
-	RecallSample *test = measuring->test;
+	RecallSample *sample = state->sample;
 	ScanCounters saved_scan = last_scan;
 
 	set_option("hnsw.recall", "0");
@@ -357,11 +354,11 @@ measure_widths(Measuring *measuring)
 	set_option("enable_indexscan", "on");
 	PG_TRY();
 	{
-		hooks_use_only(RelationGetRelid(measuring->index));
+		hooks_use_only(RelationGetRelid(state->index));
 		/* the largest is measured twice, so that the pages are in memory when times count */
-		measure_width(measuring, &test->rows[test->nrows - 1]);
-		for (int i = test->nrows - 1; i >= 0; i--)
-			measure_width(measuring, &test->rows[i]);
+		measure_width(state, &sample->rows[sample->nrows - 1]);
+		for (int i = sample->nrows - 1; i >= 0; i--)
+			measure_width(state, &sample->rows[i]);
 	}
 	PG_FINALLY();
 	{
@@ -372,28 +369,27 @@ measure_widths(Measuring *measuring)
 }
 
 void
-recall_measure(RecallSample *test)
+recall_measure(RecallSample *sample)
 {
-	Measuring measuring = {
-		.test = test, .index = test->target.index, .limit = test->k + test->are_rows};
+	RecallState state = {
+		.sample = sample, .index = sample->target.index, .limit = sample->k + sample->are_rows};
 	SavedUser saved_user;
 
 	SPI_connect();
-	measuring.key_columns = key_columns_open(measuring.index, state_get(measuring.index));
-	measuring.found.distances = palloc(measuring.limit * sizeof(double));
-	measuring.sql.nkeys = element_column(measuring.index);
-	if (!test->are_rows)
-		read_questions(&measuring, test->queries, test->array);
-	target_assume_owner(&test->target, &saved_user);
-	target_describe(&test->target, &measuring.sql);
-	fmgr_info(measuring.sql.distance, &measuring.distance);
-	if (test->are_rows)
-		read_questions(&measuring,
-					   psprintf("SELECT %s %s", measuring.sql.columns, measuring.sql.from), NULL);
+	state.key_columns = key_columns_open(state.index, state_get(state.index));
+	state.found.distances = palloc(state.limit * sizeof(double));
+	state.sql.nkeys = element_column(state.index);
+	if (!sample->are_rows)
+		read_queries(&state, sample->queries, sample->array);
+	target_assume_owner(&sample->target, &saved_user);
+	target_describe(&sample->target, &state.sql);
+	fmgr_info(state.sql.distance, &state.distance);
+	if (sample->are_rows)
+		read_queries(&state, psprintf("SELECT %s %s", state.sql.columns, state.sql.from), NULL);
 	set_option("enable_indexscan", "off");
-	find_exact(&measuring);
-	if (test->n > 0 && test->nrows > 0)
-		measure_widths(&measuring);
+	find_exact(&state);
+	if (sample->n > 0 && sample->nrows > 0)
+		measure_widths(&state);
 	target_resume_user(&saved_user);
 	SPI_finish();
 }

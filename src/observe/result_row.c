@@ -38,7 +38,7 @@ row_finish(ResultRow *row)
 {
 	if (row->n != row->desc->natts)
 		ereport(ERROR, (errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
-						errmsg("the function's declaration is of another release than the library"),
-						errhint("ALTER EXTENSION hnswc UPDATE, and connect again.")));
+						errmsg("function declaration does not match the loaded library"),
+						errhint("Run ALTER EXTENSION hnswc UPDATE, and connect again.")));
 	return HeapTupleGetDatum(heap_form_tuple(row->desc, row->values, row->isnull));
 }

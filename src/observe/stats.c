@@ -6,7 +6,7 @@
  *
  * Two numbers tell how an index has changed since it was built:
  *
- * - `added` is the share of elements that were inserted later. A build leaves slots of the first
+ * - `added` is the fraction of elements that were inserted later. A build leaves slots of the first
  *   generation on its own blocks, whose number the meta page keeps. All others came by INSERT.
  * - `drift` is the distance of the elements' mean from the centroid that the codes were trained
  *   with, divided by the elements' mean distance from that centroid. The error of a code grows with
@@ -37,10 +37,10 @@
 /* Blocks that are read unless all are wanted. */
 #define SAMPLE_BLOCKS 1000
 /*
- * Drift from which on a REINDEX is advised: codes are as coarse as with a bit less (sqrt(3) / 2).
+ * Drift above which a REINDEX is advised. At sqrt(3) / 2, codes have lost the accuracy of one bit.
  */
 #define REINDEX_DRIFT 0.866
-/* Share of free slots from which on a REINDEX is advised, for their space. */
+/* Fraction of free slots above which a REINDEX is advised, to reclaim their space. */
 #define REINDEX_FREE 0.5
 
 typedef struct LayerCounts
@@ -82,8 +82,8 @@ typedef struct Stats
 	bool sampled; /* the counts are estimates, from SAMPLE_BLOCKS blocks */
 	PageCounts counts;
 	Drift drift;
-	double drift_share; /* share of the pages read whose elements are added to `drift` */
-	char *page;         /* copy of the page that is being counted */
+	double drift_fraction; /* fraction of the pages read whose elements are added to `drift` */
+	char *page;            /* copy of the page that is being counted */
 	pg_prng_state random;
 } Stats;
 
@@ -139,7 +139,7 @@ count_nodes(Stats *stats, BlockNumber block, Page page)
 	PageCounts *counts = &stats->counts;
 	uint32 used = page_used(&stats->reader, block, page);
 	bool add_drift =
-		stats->drift.centroid != NULL && pg_prng_double(&stats->random) < stats->drift_share;
+		stats->drift.centroid != NULL && pg_prng_double(&stats->random) < stats->drift_fraction;
 
 	Assert(used <= layout->slots_per_page);
 	for (uint32 i = 0; i < used; i++)
@@ -225,10 +225,10 @@ count_pages(Stats *stats, bool exact)
 	BlockNumber others = stats->nblocks - first;
 	BlockSamplerData sampler;
 
-	stats->drift_share = 1;
+	stats->drift_fraction = 1;
 	if (exact || others <= SAMPLE_BLOCKS)
 	{
-		stats->drift_share = (double) SAMPLE_BLOCKS / Max(others, 1);
+		stats->drift_fraction = (double) SAMPLE_BLOCKS / Max(others, 1);
 		for (BlockNumber block = first; block < stats->nblocks; block++)
 			count_page(stats, block);
 	}

@@ -39,7 +39,7 @@ check_reader(const IndexTarget *target)
 	ereport(ERROR,
 			(errcode(ERRCODE_INSUFFICIENT_PRIVILEGE),
 			 errmsg("permission denied for index \"%s\"", RelationGetRelationName(target->index)),
-			 errhint("It takes SELECT on the table, or the role pg_read_all_stats.")));
+			 errdetail("SELECT on the table, or the role \"pg_read_all_stats\", is required.")));
 }
 
 /* Returns true if Citus manages a table. Its catalog has the table's OID in the first column. */

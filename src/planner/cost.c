@@ -68,7 +68,7 @@
  * Cost of a cached page, relative to a page that is read at random. A cached page only has to be
  * pinned, and the cost of visiting a node already includes most of that.
  */
-#define CACHED_PAGE_SHARE 0.005
+#define CACHED_PAGE_FACTOR 0.005
 /*
  * Average width in bytes above which vectors are taken to be in the table's own pages. For values
  * in a TOAST table, the table has only a pointer, so their average width is less.
@@ -85,10 +85,10 @@
  */
 #define REFUSED_COST 1.0e30
 /*
- * Cost of a filtered scan that searches, relative to a plain index scan. Both do the same work, but
- * the filtered scan can still change to the bitmap, so it is preferred if the costs are equal.
+ * Cost of a preferred path, relative to the path that it has to beat. For example, a filtered scan
+ * that searches does the same work as a plain index scan, but can still change to the bitmap.
  */
-#define SEARCH_SHARE 0.95
+#define PREFERRED_FACTOR 0.95
 
 /* The properties of an index that its costs depend on. */
 typedef struct ScanModel
@@ -154,7 +154,7 @@ read_model(PlannerInfo *root, const IndexPath *path, ScanModel *model)
 	model->rerank = RERANK_TUPLES * cpu_tuple_cost;
 	get_tablespace_page_costs(info->reltablespace, &random_cost, NULL);
 	cached = Min(1.0, (double) effective_cache_size / model->pages);
-	model->page = random_cost * (1.0 - cached + cached * CACHED_PAGE_SHARE);
+	model->page = random_cost * (1.0 - cached + cached * CACHED_PAGE_FACTOR);
 }
 
 /*
@@ -230,12 +230,12 @@ heap_page_cost(const PlannerInfo *root, const IndexOptInfo *info)
 
 /*
  * Returns the fraction of the table's rows that pass the conditions on included columns, which a
- * scan tests within the index. Returns 1 if there are none.
+ * scan evaluates within the index. Returns 1 if there are none.
  */
 static double
-tested_share(PlannerInfo *root, const IndexOptInfo *info)
+included_selectivity(PlannerInfo *root, const IndexOptInfo *info)
 {
-	List *tested = NIL;
+	List *included = NIL;
 	ListCell *cell;
 	Relation index;
 
@@ -247,28 +247,28 @@ tested_share(PlannerInfo *root, const IndexOptInfo *info)
 		RestrictInfo *rinfo = lfirst_node(RestrictInfo, cell);
 
 		if (included_quals_condition(index, info->rel->relid, (Node *) rinfo->clause))
-			tested = lappend(tested, rinfo);
+			included = lappend(included, rinfo);
 	}
 	index_close(index, NoLock);
-	return clauselist_selectivity(root, tested, 0, JOIN_INNER, NULL);
+	return clauselist_selectivity(root, included, 0, JOIN_INNER, NULL);
 }
 
 /*
- * Returns the cost of a search before its first row, as a number of visited nodes. `share` is the
- * fraction of rows that pass the conditions on included columns. An ivfflat search reads the
+ * Returns the cost of a search before its first row, as a number of visited nodes. `selectivity` is
+ * the fraction of rows that pass the conditions on included columns. An ivfflat search reads the
  * nearest lists. A graph search with such conditions may read all elements instead of walking the
  * graph, if that is cheaper.
  */
 static double
-first_visits(const ScanModel *model, double share)
+first_visits(const ScanModel *model, double selectivity)
 {
-	double passing = Max(share, 1 / model->rows);
+	double passing = Max(selectivity, 1 / model->rows);
 	double width = search_width(model->ef_search, EXPECTED_LIMIT, passing, passing);
 
-	Assert(share >= 0 && share <= 1);
+	Assert(selectivity >= 0 && selectivity <= 1);
 	if (model->listed > 0)
 		return model->listed * COST_OF_LISTED_ROW;
-	if (share == 1)
+	if (selectivity == 1)
 		return search_cost(model->m, width, model->rows);
 	return Min(search_cost(model->m, width, model->rows), model->rows * COST_OF_LISTED_ROW);
 }
@@ -305,7 +305,7 @@ has_exact_vectors(const IndexOptInfo *info)
 		   (shape->rerank == RERANK_HALF && shape->spec.type == ELEMENT_HALFVEC);
 }
 
-/* Tells whether a path may be used. Gives it a copy of its distance, for query/left_out.h. */
+/* Returns whether a path may be used. Gives it a copy of its distance, for query/left_out.h. */
 static PathUse
 decide_use(PlannerInfo *root, IndexPath *path)
 {
@@ -345,7 +345,7 @@ hnswcostestimate(PlannerInfo *root, IndexPath *path, double loop_count, Cost *in
 	double pages;
 	double reads;
 	double graphs = key_graphs(root, path->indexinfo, path->indexclauses);
-	double share;
+	double selectivity;
 	double row_visits;
 
 	memset(&generic, 0, sizeof(generic));
@@ -364,9 +364,9 @@ hnswcostestimate(PlannerInfo *root, IndexPath *path, double loop_count, Cost *in
 	if (handler_vector_column(path->indexinfo) > 0)
 		/* all keys are assumed to have the same number of rows */
 		model.rows = Max(generic.indexSelectivity * path->indexinfo->rel->tuples / graphs, 1.0);
-	share = tested_share(root, path->indexinfo);
+	selectivity = included_selectivity(root, path->indexinfo);
 	row_visits = model.listed > 0 ? COST_OF_LISTED_ROW : COST_PER_CANDIDATE;
-	visits = graphs * first_visits(&model, share);
+	visits = graphs * first_visits(&model, selectivity);
 	/* in a nested loop, later searches find pages in the cache that earlier ones have read */
 	pages = index_pages_fetched(visits * loop_count, model.pages, model.pages, root) / loop_count;
 	*indexStartupCost = model.prepare + visits * model.visit + pages * model.page +
@@ -375,10 +375,11 @@ hnswcostestimate(PlannerInfo *root, IndexPath *path, double loop_count, Cost *in
 	model.rows *= graphs;
 	reads = range_ends(root, path) ? range_rows(root, path)
 								   : model.rows / default_selectivity_correction(root, path);
-	*indexTotalCost = *indexStartupCost +
-					  reads * (row_visits * (model.visit + model.page) +
-							   share * (model.rerank + heap_page_cost(root, path->indexinfo)));
-	*indexSelectivity = generic.indexSelectivity * share * Min(reads / model.rows, 1.0);
+	*indexTotalCost =
+		*indexStartupCost +
+		reads * (row_visits * (model.visit + model.page) +
+				 selectivity * (model.rerank + heap_page_cost(root, path->indexinfo)));
+	*indexSelectivity = generic.indexSelectivity * selectivity * Min(reads / model.rows, 1.0);
 	*indexPages = pages;
 	/* also false for NaN, with which the planner would choose any path */
 	Assert(*indexStartupCost <= *indexTotalCost);
@@ -415,10 +416,10 @@ bitmap_cost(PlannerInfo *root, const IndexPath *plain, Path *bitmap, Path *path)
 static Cost
 cost_at_limit(const PlannerInfo *root, const Path *path, double rows)
 {
-	double share = root->limit_tuples > 0 ? Min(root->limit_tuples / Max(rows, 1), 1) : 1;
+	double fraction = root->limit_tuples > 0 ? Min(root->limit_tuples / Max(rows, 1), 1) : 1;
 
 	Assert(path->startup_cost <= path->total_cost);
-	return path->startup_cost + (path->total_cost - path->startup_cost) * share;
+	return path->startup_cost + (path->total_cost - path->startup_cost) * fraction;
 }
 
 void
@@ -432,16 +433,16 @@ filtered_cost(PlannerInfo *root, const IndexPath *plain, Path *bitmap, PathUse u
 		path->total_cost += LAST_RESORT_COST;
 	}
 	/*
-	 * If the index can test the filter by included columns, a plain scan is cheaper than a filtered
-	 * one.
+	 * If the index can evaluate the filter by included columns, a plain scan is cheaper than a
+	 * filtered one.
 	 */
-	if (tested_share(root, plain->indexinfo) < 1)
+	if (included_selectivity(root, plain->indexinfo) < 1)
 		return;
-	if (cost_at_limit(root, &plain->path, path->rows) * SEARCH_SHARE <
+	if (cost_at_limit(root, &plain->path, path->rows) * PREFERRED_FACTOR <
 		cost_at_limit(root, path, path->rows))
 	{
-		path->startup_cost = plain->path.startup_cost * SEARCH_SHARE;
-		path->total_cost = plain->path.total_cost * SEARCH_SHARE;
+		path->startup_cost = plain->path.startup_cost * PREFERRED_FACTOR;
+		path->total_cost = plain->path.total_cost * PREFERRED_FACTOR;
 	}
 }
 
@@ -519,7 +520,7 @@ paths_prefer_keys(PlannerInfo *root, RelOptInfo *rel)
 
 			if (path->param_info == NULL && !(is_ordered && IsA(path, IndexPath) &&
 											  ((const IndexPath *) path)->indexclauses != NIL))
-				factor = Min(factor, SEARCH_SHARE *
+				factor = Min(factor, PREFERRED_FACTOR *
 										 (is_ordered ? cost_at_limit(root, path, rel->rows)
 													 : path->total_cost) /
 										 cost_at_limit(root, &keyed->path, rel->rows));

@@ -24,7 +24,7 @@ typedef enum FilteredScanUse
 	FILTERED_SCAN_FORCE, /* the planner takes its cost for 0, for tests and comparisons */
 } FilteredScanUse;
 
-extern int hnsw_filtered_scan;
+extern int hnsw_filtered_scan; /* a FilteredScanUse */
 
 /* Registers the plan node. Call it once, when the library is loaded. */
 extern void filtered_init(void);

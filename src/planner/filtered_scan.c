@@ -357,10 +357,10 @@ filtered_explain(CustomScanState *css, List *ancestors, ExplainState *es)
 	ExplainPropertyFloat("Bitmap Rows", NULL, node->rows, 0, es);
 	if (node->lossy > 0 || es->format != EXPLAIN_FORMAT_TEXT)
 		ExplainPropertyInteger("Lossy Heap Blocks", NULL, node->lossy, es);
-	ExplainPropertyInteger("Nodes Measured", NULL, counters.nodes, es);
+	ExplainPropertyInteger("Nodes Visited", NULL, counters.nodes, es);
 	ExplainPropertyInteger("Rows Reranked", NULL, counters.reranked, es);
 	if (counters.table_rows > 0 || es->format != EXPLAIN_FORMAT_TEXT)
-		ExplainPropertyInteger("Rows Measured from Table", NULL, counters.table_rows, es);
+		ExplainPropertyInteger("Rows Read from Table", NULL, counters.table_rows, es);
 	if (css->ss.ps.instrument->nfiltered2 > 0 || es->format != EXPLAIN_FORMAT_TEXT)
 		ExplainPropertyFloat("Rows Removed by Index Recheck", NULL,
 							 css->ss.ps.instrument->nfiltered2, 0, es);

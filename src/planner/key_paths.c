@@ -7,9 +7,9 @@
  * nested loops. Because of the access method's flags it makes no path without a condition on the
  * first column. hnswcostestimate() rejects paths without a condition on one of the others.
  *
- * Conditions on columns after the vector are part of the filter, not index conditions. A scan tests
- * those that it can by itself (query/included_quals.h). So the planner is told that these columns
- * are INCLUDE columns, which they equal in every other respect.
+ * Conditions on columns after the vector are part of the filter, not index conditions. A scan
+ * evaluates those that it can by itself (query/included_quals.h). So the planner is told that these
+ * columns are INCLUDE columns, which they equal in every other respect.
  *
  * Some flags of the access method are right only for indexes with key columns. key_index_describe()
  * sets them for each of these indexes.

@@ -42,7 +42,7 @@
  * Estimated fraction of the table's rows within a limit that is not known when the query is
  * planned. PostgreSQL uses the same default for a range of values.
  */
-#define UNKNOWN_SHARE 0.005
+#define UNKNOWN_SELECTIVITY 0.005
 /* Maximum for the estimated number of times that the inner side of a join is scanned. */
 #define MAX_LOOPS 1.0e6
 
@@ -60,7 +60,7 @@ typedef struct RangeBound
 
 /*
  * Returns true and fills *range if a condition limits the distance that the index orders by. The
- * vector that the distance is measured from, and the limit, may be columns of other tables.
+ * query vector and the limit may be columns of other tables.
  */
 static bool
 find_range(Node *condition, IndexOptInfo *index, RangeBound *range)
@@ -117,21 +117,21 @@ loops_of(const PlannerInfo *root, const Bitmapset *outer)
 
 /*
  * Corrects the planner's row estimate for a condition that limits a distance, in the table and in
- * its existing paths. `share` is the estimated fraction of rows that pass. PostgreSQL assumes a
- * third of all rows. It would then expect a sequential scan to find a matching row soon, and choose
- * that for EXISTS.
+ * its existing paths. `selectivity` is the estimated fraction of rows that pass. PostgreSQL assumes
+ * a third of all rows. It would then expect a sequential scan to find a matching row soon, and
+ * choose that for EXISTS.
  */
 static void
-correct_rows(RelOptInfo *rel, RestrictInfo *rinfo, double share)
+correct_rows(RelOptInfo *rel, RestrictInfo *rinfo, double selectivity)
 {
 	double factor;
 	ListCell *cell;
 
-	Assert(share >= 0 && share <= 1);
-	if (!(rinfo->norm_selec > share))
+	Assert(selectivity >= 0 && selectivity <= 1);
+	if (!(rinfo->norm_selec > selectivity))
 		return;
-	factor = share / rinfo->norm_selec;
-	rinfo->norm_selec = share;
+	factor = selectivity / rinfo->norm_selec;
+	rinfo->norm_selec = selectivity;
 	rel->rows = clamp_row_est(rel->rows * factor);
 	foreach (cell, rel->pathlist)
 		((Path *) lfirst(cell))->rows = clamp_row_est(((Path *) lfirst(cell))->rows * factor);
@@ -265,7 +265,7 @@ double
 range_rows(PlannerInfo *root, const IndexPath *path)
 {
 	const IndexOptInfo *index = path->indexinfo;
-	double unknown = Max(index->tuples * UNKNOWN_SHARE, 1.0);
+	double unknown = Max(index->tuples * UNKNOWN_SELECTIVITY, 1.0);
 	RangeBound range;
 	const Const *query;
 	double distance;

@@ -30,9 +30,10 @@ extern bool range_ends(PlannerInfo *root, const IndexPath *path);
 extern double range_rows(PlannerInfo *root, const IndexPath *path);
 
 /* range_selectivity.c */
+
 /*
- * Estimates the number of an index's rows within a distance of a vector, measured by the index's
- * operator. The caller holds a lock on the index. Raises the errors of a scan.
+ * Estimates the number of an index's rows within a distance of a vector, in the unit of the
+ * index's operator. The caller holds a lock on the index. Raises the errors of a scan.
  */
 extern double range_estimate_rows(Relation index, Datum query, double distance);
 

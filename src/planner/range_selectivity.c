@@ -19,22 +19,22 @@
 /* Rows to search for. That takes about as long as a query; more rows give a better estimate. */
 #define WITHIN_EF 100
 /*
- * The exponent is computed from the distances of the n-th and the n / INNER_SHARE-th nearest row.
+ * The exponent is computed from the distances of the n-th and the n / RANK_RATIO-th nearest row.
  */
-#define INNER_SHARE 8
+#define RANK_RATIO 8
 
 /* Returns the number of rows within a distance, given the n nearest, all of which are within it. */
 static double
 extrapolate(const Candidate *pool, int n, double dist, double tuples)
 {
-	double inner = pool[n / INNER_SHARE].dist;
+	double inner = pool[n / RANK_RATIO].dist;
 	double outer = pool[n - 1].dist;
 
 	Assert(n > 0 && outer >= inner);
 	/* inner products are negative, and equal distances have no power */
-	if (n < INNER_SHARE || !(inner > 0) || !(outer > inner))
+	if (n < RANK_RATIO || !(inner > 0) || !(outer > inner))
 		return tuples;
-	return Min(tuples, n * pow(dist / outer, log(INNER_SHARE) / log(outer / inner)));
+	return Min(tuples, n * pow(dist / outer, log(RANK_RATIO) / log(outer / inner)));
 }
 
 static double

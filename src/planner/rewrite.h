@@ -7,7 +7,7 @@
  *	rewrite_rank.c     window functions that number rows by distance
  *	rewrite_one_row.c  distances from a value in a table of one row
  *	rewrite_keys.c     conditions on other tables that select a few keys
- *	rewrite_join.c     what the last two have in common: joins, and subqueries for their tables
+ *	rewrite_join.c     for the previous two: joins, and subqueries for their tables
  *	rewrite_cte.c      finds WITH queries
  */
 #ifndef HNSWC_REWRITE_H
@@ -114,6 +114,7 @@ extern List *joins_conditions_on(const Joins *joins, Index table, const Bitmapse
  */
 extern Query *joins_table_query(const Query *outer, Index table, const Node *expr,
 								const List *conditions);
+/* Returns an EXISTS, ARRAY or scalar subquery expression. The caller sets Query.hasSubLinks. */
 extern Node *joins_sublink(SubLinkType type, Query *query);
 
 #endif /* HNSWC_REWRITE_H */

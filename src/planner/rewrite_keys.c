@@ -27,7 +27,7 @@
  *
  * A query is changed only if this is likely to be faster: it orders by a distance of the table, the
  * table has one of this extension's indexes and an index that can find rows by the column, and the
- * planner expects at most MOST_KEYS keys. If there are more keys, they are still all collected, as
+ * planner expects at most MAX_KEYS keys. If there are more keys, they are still all collected, as
  * a hash join would do, and looked up in the index one by one, as a nested loop would do.
  */
 #include "postgres.h"
@@ -58,7 +58,7 @@
  * Maximum number of keys, by the planner's estimate. Looking up this many takes one or two
  * milliseconds.
  */
-#define MOST_KEYS 1000
+#define MAX_KEYS 1000
 
 /* The table whose distance a query is ordered by. */
 typedef struct SearchedTable
@@ -104,9 +104,10 @@ note_custom_scan(Plan **plan, void *found)
 }
 
 /*
- * Returns true if a subquery can run on its own and is expected to return at most MOST_KEYS rows.
- * Plans the subquery for that, and returns false if this fails. Also returns false if another extension executes the subquery: Citus, for
- * example, needs the original condition to join the tables on each worker.
+ * Returns true if a subquery can run on its own and is expected to return at most MAX_KEYS rows.
+ * Plans the subquery for that, and returns false if this fails. Also returns false if another
+ * extension executes the subquery: Citus, for example, needs the original condition to join the
+ * tables on each worker.
  */
 static bool
 gives_few_keys(const Query *keys, const QueryLevel *level)
@@ -119,11 +120,11 @@ gives_few_keys(const Query *keys, const QueryLevel *level)
 		!subtransaction_try(plan_keys, &plan))
 		return false;
 	plan_walk(plan.stmt, note_custom_scan, &is_custom);
-	return !is_custom && plan.stmt->planTree->plan_rows <= MOST_KEYS;
+	return !is_custom && plan.stmt->planTree->plan_rows <= MAX_KEYS;
 }
 
 /*
- * Returns true if an index can find or test rows by the values of a column. Any column of this
+ * Returns true if an index can find or filter rows by the values of a column. Any column of this
  * extension's indexes will do, and the first one of other indexes that support bitmap scans.
  */
 static bool

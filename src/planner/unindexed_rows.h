@@ -6,8 +6,8 @@
  * NaN, and nulls come after that. So a query that stops after the nearest rows does not miss them,
  * but a query that looks at all rows does.
  */
-#ifndef HNSWC_MISSING_H
-#define HNSWC_MISSING_H
+#ifndef HNSWC_UNINDEXED_ROWS_H
+#define HNSWC_UNINDEXED_ROWS_H
 
 #include "postgres.h"
 
@@ -28,4 +28,4 @@ extern bool unindexed_none(PlannerInfo *root, const IndexOptInfo *index, OpExpr 
  */
 extern bool unindexed_nulls_wanted(const IndexOptInfo *index, Node *element);
 
-#endif /* HNSWC_MISSING_H */
+#endif /* HNSWC_UNINDEXED_ROWS_H */

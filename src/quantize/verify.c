@@ -27,7 +27,7 @@
  */
 #define ERROR_TOLERANCE 0.03
 #define ESTIMATE_TOLERANCE 0.25
-/* The same for vectors that were rounded to half precision, which may lead to another grid. */
+/* Tolerances for vectors that were rounded to half precision, which may lead to another grid. */
 #define ROUGH_ERROR_TOLERANCE 0.25
 #define ROUGH_ESTIMATE_TOLERANCE 0.5
 /* Maximum relative difference between the scales of two equally good grids. */

@@ -122,7 +122,7 @@ extern bool chain_find(Node *expr, Chain *chain);
 
 /* Returns true if an expression contains a call of a distance or similarity at any depth. */
 extern bool expr_has_distance(Node *expr);
-/* The same for a query, including its subqueries. */
+/* Returns true if a query or one of its subqueries calls a distance or a similarity. */
 extern bool chain_in_query(Query *query);
 
 /*

@@ -37,7 +37,7 @@ typedef struct CutoffClause
 	ExprState *value;                     /* of bound.value */
 	ExprState *operands[CHAIN_MAX_STEPS]; /* of the chain's steps */
 	/*
-	 * The vector that the condition measures from, if its expression differs from that of ORDER BY.
+	 * The condition's query vector, if its expression differs from that of ORDER BY.
 	 * If the values differ as well, the condition is ignored.
 	 */
 	ExprState *query;
@@ -52,8 +52,8 @@ struct Cutoff
 };
 
 /*
- * Returns true if a clause's distance is the one that the scan orders by. If the vectors that they
- * measure from are different expressions, sets clause->query, so that their values are compared
+ * Returns true if a clause's distance is the one that the scan orders by. If their query vectors
+ * are different expressions, sets clause->query, so that their values are compared
  * when the scan starts.
  */
 static bool

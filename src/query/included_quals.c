@@ -1,13 +1,13 @@
 /*
- * included_quals.c: converts the filter of a scan to tests of an index's included columns.
+ * included_quals.c: converts the filter of a scan to quals on an index's included columns.
  *
- * The index tests rows that the executor might never have looked at, such as rows hidden by
- * row-level security. So a test must not call a function with a row's value, which could leak it:
- * tests compare integers only. The values that columns are compared with are evaluated once per
- * scan, as for other index conditions.
+ * The index evaluates quals for rows that the executor might never have looked at, such as rows
+ * hidden by row-level security. So a qual must not call a function with a row's value, which could
+ * leak it: quals compare integers only. The values that columns are compared with are evaluated
+ * once per scan, as for other index conditions.
  *
- * Columns that are stored as a hash, and UUIDs, of which the first 8 bytes are compared, are tested
- * for equality only.
+ * Columns that are stored as a hash, and UUIDs, of which the first 8 bytes are compared, support
+ * only equality.
  */
 #include "postgres.h"
 
@@ -89,7 +89,7 @@ is_included(Node *expr, void *included)
 	return column_of(included, expr) >= 0;
 }
 
-/* Returns the stored form of a type's values, or INCLUDED_NONE if they cannot be tested. */
+/* Returns the stored form of a type's values, or INCLUDED_NONE if quals do not support it. */
 static IncludedKind
 kind_of(Oid type)
 {
@@ -138,98 +138,98 @@ are_comparable(Oid column, Oid value)
 }
 
 /*
- * Fills a test that compares a stored hash with the hash of the value. Returns false if equal
+ * Fills a qual that compares a stored hash with the hash of the value. Returns false if equal
  * values may have different hashes. With a collation that treats different strings as equal, that
  * is so unless the hash was computed with the same collation.
  */
 static bool
-test_hash(const IncludedColumn *column, const Comparison *comparison, IncludedQual *test)
+fill_by_hash(const IncludedColumn *column, const Comparison *comparison, IncludedQual *qual)
 {
 	Oid family = lookup_type_cache(column->type, TYPECACHE_HASH_OPFAMILY)->hash_opf;
 
 	if (!OidIsValid(family) ||
 		get_op_opfamily_strategy(comparison->opno, family) != HTEqualStrategyNumber ||
-		get_opfamily_proc(family, test->value_type, test->value_type, HASHSTANDARD_PROC) !=
+		get_opfamily_proc(family, qual->value_type, qual->value_type, HASHSTANDARD_PROC) !=
 			column->hash.fn_oid ||
 		(OidIsValid(comparison->collation) && comparison->collation != column->collation &&
 		 !get_collation_isdeterministic(comparison->collation)))
 		return false;
-	test->hash = (FmgrInfo *) &column->hash;
-	test->collation = column->collation;
-	test->kind = INCLUDED_UINT4;
-	test->strategy = BTEqualStrategyNumber;
+	qual->hash = (FmgrInfo *) &column->hash;
+	qual->collation = column->collation;
+	qual->kind = INCLUDED_UINT4;
+	qual->strategy = BTEqualStrategyNumber;
 	return true;
 }
 
 /*
- * Fills a test for a column whose values are stored themselves. Returns false if the operator
- * cannot be tested.
+ * Fills a qual for a column whose values are stored themselves. Returns false if the operator
+ * is not supported.
  */
 static bool
-test_value(const IncludedColumn *column, const Comparison *comparison, IncludedQual *test)
+fill_by_value(const IncludedColumn *column, const Comparison *comparison, IncludedQual *qual)
 {
 	Oid family = lookup_type_cache(column->type, TYPECACHE_BTREE_OPFAMILY)->btree_opf;
 	bool only_equality = column->type == UUIDOID || type_is_enum(column->type);
 
 	/* The operators of enums are declared for anyenum. */
-	if (test->value_type == ANYENUMOID)
-		test->value_type = column->type;
-	test->kind = kind_of(column->type);
-	test->value_kind = kind_of(test->value_type);
-	if (!OidIsValid(family) || test->kind == INCLUDED_NONE ||
-		!are_comparable(column->type, test->value_type))
+	if (qual->value_type == ANYENUMOID)
+		qual->value_type = column->type;
+	qual->kind = kind_of(column->type);
+	qual->value_kind = kind_of(qual->value_type);
+	if (!OidIsValid(family) || qual->kind == INCLUDED_NONE ||
+		!are_comparable(column->type, qual->value_type))
 		return false;
-	test->strategy = get_op_opfamily_strategy(comparison->opno, family);
-	if (test->strategy != InvalidStrategy)
-		return !only_equality || test->strategy == BTEqualStrategyNumber;
+	qual->strategy = get_op_opfamily_strategy(comparison->opno, family);
+	if (qual->strategy != InvalidStrategy)
+		return !only_equality || qual->strategy == BTEqualStrategyNumber;
 	/* column <> value */
-	test->negated = true;
-	test->strategy = get_op_opfamily_strategy(get_negator(comparison->opno), family);
-	return !only_equality && test->strategy == BTEqualStrategyNumber;
+	qual->negated = true;
+	qual->strategy = get_op_opfamily_strategy(get_negator(comparison->opno), family);
+	return !only_equality && qual->strategy == BTEqualStrategyNumber;
 }
 
 static bool
-test_comparison(const Included *included, const Comparison *comparison, IncludedQual *test)
+fill_comparison(const Included *included, const Comparison *comparison, IncludedQual *qual)
 {
-	const IncludedColumn *column = &included->columns->columns[test->column];
+	const IncludedColumn *column = &included->columns->columns[qual->column];
 	Oid left;
 
 	if (!expr_is_fixed(comparison->value))
 		return false;
-	op_input_types(comparison->opno, &left, &test->value_type);
-	test->value = (Expr *) comparison->value;
-	test->is_array = comparison->is_array;
-	if (column->hashed ? !test_hash(column, comparison, test)
-					   : !test_value(column, comparison, test))
+	op_input_types(comparison->opno, &left, &qual->value_type);
+	qual->value = (Expr *) comparison->value;
+	qual->is_array = comparison->is_array;
+	if (column->hashed ? !fill_by_hash(column, comparison, qual)
+					   : !fill_by_value(column, comparison, qual))
 		return false;
 	return !comparison->is_array ||
-		   (!comparison->needs_all && !test->negated && test->strategy == BTEqualStrategyNumber);
+		   (!comparison->needs_all && !qual->negated && qual->strategy == BTEqualStrategyNumber);
 }
 
-/* Fills *test for a condition. Returns false if the index cannot test it. */
+/* Fills *qual for a condition. Returns false if the index cannot evaluate it. */
 static bool
-find_test(Included *included, Node *condition, IncludedQual *test)
+find_qual(Included *included, Node *condition, IncludedQual *qual)
 {
 	Comparison comparison;
 	bool is_null_test = IsA(condition, NullTest) && !((NullTest *) condition)->argisrow;
 
-	memset(test, 0, sizeof(*test));
+	memset(qual, 0, sizeof(*qual));
 	if (!is_null_test && !comparison_find(condition, is_included, included, &comparison))
 		return false;
-	test->column = column_of(included, is_null_test ? (Node *) ((NullTest *) condition)->arg
+	qual->column = column_of(included, is_null_test ? (Node *) ((NullTest *) condition)->arg
 													: comparison.column);
-	if (test->column < 0)
+	if (qual->column < 0)
 		return false;
-	Assert(test->column < included->columns->n);
-	test->offset = included->columns->columns[test->column].offset;
-	test->column_type = included->columns->columns[test->column].type;
+	Assert(qual->column < included->columns->n);
+	qual->offset = included->columns->columns[qual->column].offset;
+	qual->column_type = included->columns->columns[qual->column].type;
 	if (!is_null_test)
-		return test_comparison(included, &comparison, test);
-	test->null_passes = ((NullTest *) condition)->nulltesttype == IS_NULL;
+		return fill_comparison(included, &comparison, qual);
+	qual->null_passes = ((NullTest *) condition)->nulltesttype == IS_NULL;
 	/* IS NOT NULL: every number passes. Read one byte, which every stored value has. */
-	test->kind = INCLUDED_BYTE;
-	test->first = PG_INT64_MIN;
-	test->last = PG_INT64_MAX;
+	qual->kind = INCLUDED_BYTE;
+	qual->first = PG_INT64_MIN;
+	qual->last = PG_INT64_MAX;
 	return true;
 }
 
@@ -237,38 +237,38 @@ bool
 included_quals_condition(Relation index, Index relid, Node *condition)
 {
 	Included included = included_open(index, relid);
-	IncludedQual test;
+	IncludedQual qual;
 
-	return find_test(&included, condition, &test);
+	return find_qual(&included, condition, &qual);
 }
 
-/* Returns the tests for a node's filter, or NULL if none of its conditions can be tested. */
+/* Returns the quals for a node's filter, or NULL if none of its conditions is supported. */
 static IncludedQuals *
-find_tests(PlanState *node, Included *included)
+find_quals(PlanState *node, Included *included)
 {
-	IncludedQuals *tests = palloc0(sizeof(IncludedQuals));
+	IncludedQuals *quals = palloc0(sizeof(IncludedQuals));
 	ListCell *cell;
 
 	Assert(node->plan->qual != NIL);
-	tests->node = node;
-	tests->tests = palloc(list_length(node->plan->qual) * sizeof(IncludedQual));
+	quals->node = node;
+	quals->quals = palloc(list_length(node->plan->qual) * sizeof(IncludedQual));
 	foreach (cell, node->plan->qual)
 	{
-		IncludedQual *test = &tests->tests[tests->n];
+		IncludedQual *qual = &quals->quals[quals->n];
 
-		if (!find_test(included, lfirst(cell), test))
+		if (!find_qual(included, lfirst(cell), qual))
 			continue;
-		if (test->value != NULL)
-			test->state = ExecInitExpr(test->value, node);
-		tests->n++;
+		if (qual->value != NULL)
+			qual->state = ExecInitExpr(qual->value, node);
+		quals->n++;
 	}
-	return tests->n > 0 ? tests : NULL;
+	return quals->n > 0 ? quals : NULL;
 }
 
 IncludedQuals *
 included_quals_find(PlanState *node, Relation index, const IndexState *state)
 {
-	IncludedQuals *tests = NULL;
+	IncludedQuals *quals = NULL;
 	Included included;
 	MemoryContext old;
 
@@ -282,9 +282,9 @@ included_quals_find(PlanState *node, Relation index, const IndexState *state)
 	 * built.
 	 */
 	if (included_columns_are_current(included.columns, state))
-		tests = find_tests(node, &included);
+		quals = find_quals(node, &included);
 	MemoryContextSwitchTo(old);
-	return tests;
+	return quals;
 }
 
 static int
@@ -298,30 +298,30 @@ compare_numbers(const void *a, const void *b)
 
 /* Converts a value that a column is compared with to an integer. */
 static int64
-value_number(const IncludedQual *test, Datum value)
+value_number(const IncludedQual *qual, Datum value)
 {
 	char bytes[sizeof(Datum)];
 
-	if (test->hash != NULL)
-		return DatumGetUInt32(FunctionCall1Coll(test->hash, test->collation, value));
-	if (test->value_type == DATEOID && test->column_type != DATEOID)
+	if (qual->hash != NULL)
+		return DatumGetUInt32(FunctionCall1Coll(qual->hash, qual->collation, value));
+	if (qual->value_type == DATEOID && qual->column_type != DATEOID)
 	{
 		int64 time = 0;
 
 		/* A date outside the range of timestamps is converted to infinity, but sorts before it. */
-		if (!DATE_TO_TIMESTAMP(DatumGetDateADT(value), test->column_type == TIMESTAMPTZOID, &time))
+		if (!DATE_TO_TIMESTAMP(DatumGetDateADT(value), qual->column_type == TIMESTAMPTZOID, &time))
 			time += time > 0 ? -1 : 1;
 		return time;
 	}
-	if (!get_typbyval(test->value_type))
-		return included_number(test->value_kind, DatumGetPointer(value));
-	store_att_byval(bytes, value, get_typlen(test->value_type));
-	return included_number(test->value_kind, bytes);
+	if (!get_typbyval(qual->value_type))
+		return included_number(qual->value_kind, DatumGetPointer(value));
+	store_att_byval(bytes, value, get_typlen(qual->value_type));
+	return included_number(qual->value_kind, bytes);
 }
 
-/* Makes a test pass the elements of an array: column = ANY (array). */
+/* Makes a qual pass the elements of an array: column = ANY (array). */
 static void
-set_numbers(IncludedQual *test, Datum value)
+set_numbers(IncludedQual *qual, Datum value)
 {
 	/* Copy the array: the executor frees the value with the next row. */
 	ArrayType *array = DatumGetArrayTypePCopy(value);
@@ -332,66 +332,66 @@ set_numbers(IncludedQual *test, Datum value)
 	bool *nulls;
 	int n;
 
-	Assert(test->strategy == BTEqualStrategyNumber && !test->negated);
+	Assert(qual->strategy == BTEqualStrategyNumber && !qual->negated);
 	get_typlenbyvalalign(ARR_ELEMTYPE(array), &length, &byval, &align);
 	deconstruct_array(array, ARR_ELEMTYPE(array), length, byval, align, &elements, &nulls, &n);
-	test->numbers = palloc(Max(n, 1) * sizeof(int64));
-	test->n = 0;
+	qual->numbers = palloc(Max(n, 1) * sizeof(int64));
+	qual->n = 0;
 	for (int i = 0; i < n; i++)
 		if (!nulls[i])
-			test->numbers[test->n++] = value_number(test, elements[i]);
-	qsort(test->numbers, test->n, sizeof(int64), compare_numbers);
-	if (test->n > 0)
+			qual->numbers[qual->n++] = value_number(qual, elements[i]);
+	qsort(qual->numbers, qual->n, sizeof(int64), compare_numbers);
+	if (qual->n > 0)
 	{
-		test->first = test->numbers[0];
-		test->last = test->numbers[test->n - 1];
+		qual->first = qual->numbers[0];
+		qual->last = qual->numbers[qual->n - 1];
 	}
 }
 
-/* Sets a test's range to the integers that pass `column operator number`. */
+/* Sets a qual's range to the integers that pass `column operator number`. */
 static void
-set_range(IncludedQual *test, int64 number)
+set_range(IncludedQual *qual, int64 number)
 {
-	Assert(test->strategy >= BTLessStrategyNumber && test->strategy <= BTGreaterStrategyNumber);
-	Assert(!test->negated || test->strategy == BTEqualStrategyNumber);
+	Assert(qual->strategy >= BTLessStrategyNumber && qual->strategy <= BTGreaterStrategyNumber);
+	Assert(!qual->negated || qual->strategy == BTEqualStrategyNumber);
 	/* No integer is less than the smallest one: leave the range empty. */
-	if ((test->strategy == BTLessStrategyNumber && number == PG_INT64_MIN) ||
-		(test->strategy == BTGreaterStrategyNumber && number == PG_INT64_MAX))
+	if ((qual->strategy == BTLessStrategyNumber && number == PG_INT64_MIN) ||
+		(qual->strategy == BTGreaterStrategyNumber && number == PG_INT64_MAX))
 		return;
-	test->first = PG_INT64_MIN;
-	test->last = PG_INT64_MAX;
-	if (test->strategy <= BTEqualStrategyNumber)
-		test->last = number - (test->strategy == BTLessStrategyNumber);
-	if (test->strategy >= BTEqualStrategyNumber)
-		test->first = number + (test->strategy == BTGreaterStrategyNumber);
+	qual->first = PG_INT64_MIN;
+	qual->last = PG_INT64_MAX;
+	if (qual->strategy <= BTEqualStrategyNumber)
+		qual->last = number - (qual->strategy == BTLessStrategyNumber);
+	if (qual->strategy >= BTEqualStrategyNumber)
+		qual->first = number + (qual->strategy == BTGreaterStrategyNumber);
 }
 
 void
-included_quals_start(IncludedQuals *tests)
+included_quals_start(IncludedQuals *quals)
 {
-	for (int i = 0; i < tests->n; i++)
+	for (int i = 0; i < quals->n; i++)
 	{
-		IncludedQual *test = &tests->tests[i];
+		IncludedQual *qual = &quals->quals[i];
 		bool isnull;
 		Datum value;
 
-		if (test->state == NULL)
+		if (qual->state == NULL)
 			continue;
-		value = ExecEvalExprSwitchContext(test->state, tests->node->ps_ExprContext, &isnull);
-		/* Start with a test that no row passes, which is right for a comparison with null. */
-		test->numbers = NULL;
-		test->first = test->negated ? PG_INT64_MIN : PG_INT64_MAX;
-		test->last = test->negated ? PG_INT64_MAX : PG_INT64_MIN;
-		if (!isnull && test->is_array)
-			set_numbers(test, value);
+		value = ExecEvalExprSwitchContext(qual->state, quals->node->ps_ExprContext, &isnull);
+		/* Start with a qual that no row passes, which is right for a comparison with null. */
+		qual->numbers = NULL;
+		qual->first = qual->negated ? PG_INT64_MIN : PG_INT64_MAX;
+		qual->last = qual->negated ? PG_INT64_MAX : PG_INT64_MIN;
+		if (!isnull && qual->is_array)
+			set_numbers(qual, value);
 		else if (!isnull)
-			set_range(test, value_number(test, value));
+			set_range(qual, value_number(qual, value));
 	}
 }
 
 bool
-included_list_has(const IncludedQual *test, int64 number)
+included_qual_has(const IncludedQual *qual, int64 number)
 {
-	Assert(test->numbers != NULL);
-	return bsearch(&number, test->numbers, test->n, sizeof(int64), compare_numbers) != NULL;
+	Assert(qual->numbers != NULL);
+	return bsearch(&number, qual->numbers, qual->n, sizeof(int64), compare_numbers) != NULL;
 }

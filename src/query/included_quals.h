@@ -1,13 +1,14 @@
 /*
- * included_quals.h: tests conditions on an index's included columns within the index.
+ * included_quals.h: evaluates conditions on an index's included columns within the index.
  *
  * An index on (embedding, created_at) stores created_at in its nodes (column/included_columns.h),
- * so a search can drop a row without reading it from the table. The index tests those parts of a
- * scan's filter that compare an included column with a value by =, <>, <, <=, >, >=, IN or = ANY,
- * as well as IS [NOT] NULL and boolean columns. The executor applies the whole filter again. So a
- * test may pass a row that the filter drops, but it never drops a row that the filter passes.
+ * so a search can drop a row without reading it from the table. The index evaluates those parts of
+ * a scan's filter that compare an included column with a value by =, <>, <, <=, >, >=, IN or = ANY,
+ * as well as IS [NOT] NULL and boolean columns. The executor applies the whole filter again. So the
+ * index may pass a row that the filter drops, but it never drops a row that the filter passes.
  *
- * Every test has the same form: the column's value, as an integer, is in a range or in a list.
+ * A condition is converted to a qual, and all quals have the same form: the column's value, as an
+ * integer, is in a range or in a list.
  */
 #ifndef HNSWC_INCLUDED_QUALS_H
 #define HNSWC_INCLUDED_QUALS_H
@@ -25,7 +26,7 @@
  */
 typedef enum IncludedKind
 {
-	INCLUDED_NONE, /* the type cannot be tested */
+	INCLUDED_NONE, /* quals do not support the type */
 	INCLUDED_BYTE, /* unsigned */
 	INCLUDED_INT2,
 	INCLUDED_INT4,
@@ -40,7 +41,7 @@ typedef struct IncludedQual
 	int column;    /* index among the included columns, from 0 */
 	uint16 offset; /* of the column's value, in bytes from the start of the row's included values */
 	IncludedKind kind;
-	bool null_passes; /* the test is IS NULL: only null passes */
+	bool null_passes; /* the qual is IS NULL: only null passes */
 	/* Range of the integers that pass, inclusive. If `negated`, all others pass. */
 	int64 first;
 	int64 last;
@@ -67,11 +68,11 @@ typedef struct IncludedQuals
 {
 	PlanState *node;
 	int n;
-	IncludedQual *tests;
+	IncludedQual *quals;
 } IncludedQuals;
 
 /*
- * Returns the tests for the filter of an index scan's node. Returns NULL if there are none, if
+ * Returns the quals for the filter of an index scan's node. Returns NULL if there are none, if
  * `node` is NULL or another kind of node, and if the included columns' types have changed since the
  * index was built. The result is allocated for as long as the query runs.
  */
@@ -81,11 +82,11 @@ extern IncludedQuals *included_quals_find(PlanState *node, Relation index, const
  * Evaluates the expressions that columns are compared with. Call it when a scan starts or restarts,
  * in a memory context that lives until the next call.
  */
-extern void included_quals_start(IncludedQuals *tests);
+extern void included_quals_start(IncludedQuals *quals);
 
 /*
- * Returns true if scans of the index would test a condition within the index. relid is the table's
- * number in the condition's query. The caller holds a lock on the table.
+ * Returns true if scans of the index would evaluate a condition within the index. relid is the
+ * table's number in the condition's query. The caller holds a lock on the table.
  */
 extern bool included_quals_condition(Relation index, Index relid, Node *condition);
 
@@ -146,30 +147,30 @@ included_number(IncludedKind kind, const char *from)
 	pg_unreachable();
 }
 
-/* Returns true if a number is in test->numbers, which must not be NULL. */
-extern bool included_list_has(const IncludedQual *test, int64 number);
+/* Returns true if a number is in qual->numbers, which must not be NULL. */
+extern bool included_qual_has(const IncludedQual *qual, int64 number);
 
 /*
- * Returns true if a row passes all tests. `values` are its included values, in the form in which
+ * Returns true if a row passes all quals. `values` are its included values, in the form in which
  * index nodes store them.
  */
 static inline bool
-included_quals_pass(const IncludedQuals *tests, const char *values)
+included_quals_pass(const IncludedQuals *quals, const char *values)
 {
-	for (int i = 0; i < tests->n; i++)
+	for (int i = 0; i < quals->n; i++)
 	{
-		const IncludedQual *test = &tests->tests[i];
+		const IncludedQual *qual = &quals->quals[i];
 		int64 number;
 
-		if (test->null_passes || included_is_null(values, test->column))
+		if (qual->null_passes || included_is_null(values, qual->column))
 		{
-			if (test->null_passes && included_is_null(values, test->column))
+			if (qual->null_passes && included_is_null(values, qual->column))
 				continue;
 			return false;
 		}
-		number = included_number(test->kind, values + test->offset);
-		if (((number >= test->first) & (number <= test->last) &&
-			 (test->numbers == NULL || included_list_has(test, number))) == test->negated)
+		number = included_number(qual->kind, values + qual->offset);
+		if (((number >= qual->first) & (number <= qual->last) &&
+			 (qual->numbers == NULL || included_qual_has(qual, number))) == qual->negated)
 			return false;
 	}
 	return true;

@@ -17,10 +17,10 @@
 
 #include "nodes/primnodes.h"
 
-/* What the plan relies on. */
+/* Kinds of rows that the plan assumes not to exist. */
 #define LEFT_OUT_NO_NULL 0x01
 #define LEFT_OUT_NO_ZERO 0x02
-/* Where such rows belong in the plan's order. Without these marks they come last. */
+/* Position of these rows in the plan's order. Without these marks they come last. */
 #define LEFT_OUT_NULLS_FIRST 0x04
 #define LEFT_OUT_ZEROS_FIRST 0x08
 #define LEFT_OUT_ANYWHERE 0x10

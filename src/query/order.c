@@ -16,7 +16,7 @@
 #include "utils/lsyscache.h"
 
 /* Limit for LIMIT and OFFSET, so that their sum does not overflow an int8. */
-#define MOST_ROWS (INT64CONST(1) << 61)
+#define MAX_ROWS (INT64CONST(1) << 61)
 /* Maximum levels of ORDER BY with a LIMIT in a rewritten query: enough to re-rank twice. */
 #define MAX_ORDER_LEVELS 3
 
@@ -167,8 +167,8 @@ order_limit_with_offset(const Query *query)
 	if (query->limitOffset == NULL)
 		return query->limitCount;
 	return expr_plus(
-		expr_minmax(IS_LEAST, query->limitCount, MOST_ROWS),
-		expr_minmax(IS_LEAST, expr_minmax(IS_GREATEST, query->limitOffset, 0), MOST_ROWS));
+		expr_minmax(IS_LEAST, query->limitCount, MAX_ROWS),
+		expr_minmax(IS_LEAST, expr_minmax(IS_GREATEST, query->limitOffset, 0), MAX_ROWS));
 }
 
 bool

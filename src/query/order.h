@@ -54,8 +54,7 @@ extern void order_replace_key(Query *query, Node *expr);
 extern TargetEntry *order_target_entry(Query *query, Node *expr);
 /*
  * Returns LIMIT + OFFSET of a query that has a LIMIT. A null LIMIT means all rows, and a null
- * OFFSET
- * 0. For a negative number, the query itself raises the error.
+ * OFFSET means none. For a negative number, the query itself raises the error.
  */
 extern Node *order_limit_with_offset(const Query *query);
 /* Returns true if a query only selects columns and rows from one table. */

@@ -1,8 +1,8 @@
 /*
  * plan_walker.h: visits all nodes of a finished plan.
  */
-#ifndef HNSWC_PLANS_H
-#define HNSWC_PLANS_H
+#ifndef HNSWC_PLAN_WALKER_H
+#define HNSWC_PLAN_WALKER_H
 
 #include "postgres.h"
 
@@ -17,4 +17,4 @@ typedef void (*PlanVisitor)(Plan **plan, void *arg);
  */
 extern void plan_walk(PlannedStmt *stmt, PlanVisitor visit, void *arg);
 
-#endif /* HNSWC_PLANS_H */
+#endif /* HNSWC_PLAN_WALKER_H */

@@ -1,8 +1,8 @@
 /*
  * running_plan.h: finds the plan nodes around a running index scan.
  */
-#ifndef HNSWC_RUNNING_H
-#define HNSWC_RUNNING_H
+#ifndef HNSWC_RUNNING_PLAN_H
+#define HNSWC_RUNNING_PLAN_H
 
 #include "postgres.h"
 
@@ -37,4 +37,4 @@ extern ScanNodes running_nodes(IndexScanDesc scan, PlanState *filtered);
 /* Returns the number of rows that a cursor is fetching now; ALL_ROWS for other queries. */
 extern double running_fetched_rows(void);
 
-#endif /* HNSWC_RUNNING_H */
+#endif /* HNSWC_RUNNING_PLAN_H */

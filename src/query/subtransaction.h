@@ -14,7 +14,7 @@
 extern ErrorData *subtransaction_run(void (*function)(void *arg), void *arg);
 
 /*
- * The same for parsing or planning a part of a statement ahead of PostgreSQL, which may discard
+ * Runs a function that parses or plans a part of a statement ahead of PostgreSQL, which may discard
  * that part. Returns false after an error; PostgreSQL raises it again if it needs the part. Also
  * returns false in parallel mode. Cancellation, timeouts and deadlocks are still raised.
  */

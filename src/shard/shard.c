@@ -36,12 +36,13 @@
 
 static create_upper_paths_hook_type previous_create_upper_paths = NULL;
 
-/* What the planner has found out about the subqueries for foreign tables. */
+/* The outcome of planning the subqueries for foreign tables. */
 typedef struct ShardPlanning
 {
 	/*
-	 * The planner has got such a subquery. It does not if another extension's hook has printed and
-	 * parsed the statement. That plan would need privileges on the partitions, not on their parent.
+	 * True if the planner has met a marked subquery. The marks are lost if another extension's hook
+	 * has printed and parsed the statement. That plan would need privileges on the partitions, not
+	 * on their parent.
 	 */
 	bool is_seen;
 	bool is_refused; /* a server cannot run its whole subquery */

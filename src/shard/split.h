@@ -20,8 +20,8 @@
  * rows of its own partition. If rows are equal in all sort keys, PostgreSQL may return any of them,
  * with or without the split.
  */
-#ifndef HNSWC_SHARDS_H
-#define HNSWC_SHARDS_H
+#ifndef HNSWC_SPLIT_H
+#define HNSWC_SPLIT_H
 
 #include "postgres.h"
 
@@ -137,10 +137,10 @@ extern void shard_retype_columns(PlannerInfo *root);
 /* partial.c */
 
 /*
- * Defines the setting hnsw.partial_results. While it is on, the servers of a query's shards are
- * connected to before the query starts. Servers that cannot be reached are removed from its plan,
- * with a WARNING for each.
+ * Installs the hook for hnsw.partial_results, and defines that setting. While it is on, the servers
+ * of a query's shards are connected to before the query starts. Servers that cannot be reached are
+ * removed from its plan, with a WARNING for each.
  */
 extern void partial_init(void);
 
-#endif /* HNSWC_SHARDS_H */
+#endif /* HNSWC_SPLIT_H */
