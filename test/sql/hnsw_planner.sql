@@ -16,7 +16,7 @@ INSERT INTO small SELECT i, i % 500, test_vector(i, 64) FROM generate_series(1, 
 INSERT INTO large SELECT i, i % 2000, test_vector(i, 64) FROM generate_series(1, 20000) i;
 CREATE INDEX ON tiny USING hnsw (v vector_l2_ops);
 CREATE INDEX ON small USING hnsw (v vector_l2_ops);
-CREATE INDEX ON large USING hnsw (v vector_l2_ops);
+CREATE INDEX ON large USING hnsw (v vector_l2_ops) WITH (ef_construction = 32);
 CREATE INDEX ON large (category);
 VACUUM ANALYZE tiny, small, large;
 
@@ -46,7 +46,7 @@ EXPLAIN (COSTS OFF) SELECT id FROM large WHERE kind < 4 ORDER BY v <-> target() 
 EXPLAIN (COSTS OFF) SELECT id FROM large WHERE kind < 20 ORDER BY v <-> target() LIMIT 10;
 -- vectors in the TOAST table: a search is faster
 CREATE TABLE outside AS SELECT id, kind, test_vector(id, 520)::vector(520) AS v FROM large WHERE id <= 10000;
-CREATE INDEX ON outside USING hnsw (v vector_l2_ops);
+CREATE INDEX ON outside USING hnsw (v vector_l2_ops) WITH (ef_construction = 32);
 CREATE INDEX ON outside (kind);
 VACUUM ANALYZE outside;
 EXPLAIN (COSTS OFF) SELECT id FROM outside WHERE kind < 8 ORDER BY v <-> target(520) LIMIT 10;

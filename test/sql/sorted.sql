@@ -1,7 +1,7 @@
 -- ORDER BY returns sorted rows and meets its LIMIT, even from poor indexes that find many rows late.
 SET client_min_messages = warning;
 CREATE FUNCTION noise(i int) RETURNS vector LANGUAGE sql IMMUTABLE AS
-	'SELECT ARRAY(SELECT hashint4(i * 32 + j) / 2147483648.0 FROM generate_series(1, 32) j)::vector';
+	'SELECT ARRAY(SELECT hashint4(i * 32 + j) / 2 ^ 31 FROM generate_series(1, 32) j)::vector';
 CREATE TABLE t (id int, v vector(32)) PARTITION BY RANGE (id);
 CREATE TABLE large PARTITION OF t FOR VALUES FROM (1) TO (3001);
 CREATE TABLE small PARTITION OF t FOR VALUES FROM (3001) TO (4001);

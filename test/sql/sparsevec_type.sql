@@ -66,7 +66,7 @@ CREATE FUNCTION document(i int) RETURNS sparsevec LANGUAGE sql IMMUTABLE AS $$
 	SELECT ('{' || string_agg(w || ':' || x, ',') || '}/30000')::sparsevec FROM (
 		SELECT 1 + CASE WHEN j <= 40 THEN abs(hashint4(i % 100 * 1000 + abs(hashint4(i * 100 + j) % 120))) % 30000
 				ELSE abs(hashint4(i * 100 + j)) % 30000 END AS w,
-			max((0.5 + abs(hashint4(i + j * 7919) / 2147483648.0))::real) AS x
+			max((0.5 + abs(hashint4(i + j * 7919) / 2 ^ 31))::real) AS x
 		FROM generate_series(1, 60) j GROUP BY 1) s
 $$;
 CREATE TABLE s (id int, v sparsevec(30000));

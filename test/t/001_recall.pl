@@ -7,7 +7,7 @@ use HnswTest;
 use Test::More;
 
 my $rows = is_long() ? 50000 : 6000;
-my $node = hnsw_node('recall', 'max_parallel_maintenance_workers = 1');
+my $node = hnsw_node('recall', 'shared_buffers = 64MB', 'max_parallel_maintenance_workers = 1');
 my %operators = (l2 => '<->', ip => '<#>', cosine => '<=>', l1 => '<+>');
 
 $node->safe_psql('postgres', qq{
@@ -74,7 +74,7 @@ cmp_ok($best, '>=', 0.999, "ef_search 400: recall $best");
 # layers. Here a descent that keeps one node for each layer gives a recall of 0.71, one that keeps several 0.85.
 $node->safe_psql('postgres', q{
 	CREATE FUNCTION clustered_vector(i int) RETURNS vector LANGUAGE sql IMMUTABLE PARALLEL SAFE AS $$
-		SELECT array_agg(((hashint4(i % 500 * 1009 + j) + 0.02 * hashint4(i * 31 + 7 * j + 999)) / 2147483648.0)::real
+		SELECT array_agg(((hashint4(i % 500 * 1009 + j) + 0.02::float8 * hashint4(i * 31 + 7 * j + 999)) / 2 ^ 31)::real
 			ORDER BY j)::vector FROM generate_series(1, 16) j
 	$$;
 	CREATE TABLE clustered (v vector(16));

@@ -9,7 +9,7 @@ use Test::More;
 
 my $rounds = is_long() ? 40 : 10;
 my $rows = is_long() ? 10000 : 3000;
-my $node = hnsw_node('recycle');
+my $node = hnsw_node('recycle', 'shared_buffers = 64MB');
 my $all_once = '0 missed, 0 too many, 0 twice';
 
 # A query in another database does not keep the space from being reused.

@@ -10,12 +10,12 @@ use Test::More;
 
 my $rows = 20000;
 my $groups = 6;
-my $node = hnsw_node('placement', 'max_parallel_maintenance_workers = 2', 'min_parallel_table_scan_size = 0');
+my $node = hnsw_node('placement', 'shared_buffers = 64MB', 'max_parallel_maintenance_workers = 2', 'min_parallel_table_scan_size = 0');
 
 # distant groups, whose rows come in random order; every 20th vector occurs twice
 $node->safe_psql('postgres', qq{
 	CREATE FUNCTION place_vector(i int) RETURNS vector LANGUAGE sql IMMUTABLE PARALLEL SAFE AS \$\$
-		SELECT array_agg(((hashint4(abs(hashint4(i)) % $groups * 1009 + j) + 0.1 * hashint4(i * 1013 + j)) / 2147483648.0)::real
+		SELECT array_agg(((hashint4(abs(hashint4(i)) % $groups * 1009 + j) + 0.1::float8 * hashint4(i * 1013 + j)) / 2 ^ 31)::real
 			ORDER BY j)::vector FROM generate_series(1, 256) j \$\$;
 	CREATE TABLE t (id int, place int, v vector(256));
 	ALTER TABLE t ALTER v SET STORAGE PLAIN;

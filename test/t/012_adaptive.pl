@@ -7,7 +7,7 @@ use lib $FindBin::RealBin;
 use HnswTest;
 use Test::More;
 
-my $node = hnsw_node('adaptive', 'max_parallel_maintenance_workers = 0');
+my $node = hnsw_node('adaptive', 'shared_buffers = 64MB', 'max_parallel_maintenance_workers = 0');
 my @operators = (['l2', '<->'], ['cosine', '<=>'], ['l1', '<+>'], ['ip', '<#>']);
 
 # Easy and hard queries: rows around some points, which differ from them in few dimensions or in many. All vectors have the
@@ -15,9 +15,9 @@ my @operators = (['l2', '<->'], ['cosine', '<=>'], ['l1', '<+>'], ['ip', '<#>'])
 $node->safe_psql('postgres', q{
 	CREATE FUNCTION mixed_vector(i int) RETURNS vector LANGUAGE sql IMMUTABLE PARALLEL SAFE AS $$
 		SELECT l2_normalize(array_agg(((hashint4(i % 30 * 1009 + j) +
-			CASE WHEN i % 2 = 0 THEN 0.4 * hashint4(i * 31 + 7 * j + 999)
+			CASE WHEN i % 2 = 0 THEN 0.4::float8 * hashint4(i * 31 + 7 * j + 999)
 				ELSE 0.8 * (hashint4(i) * sin(j)::float8 + hashint4(-i) * cos(2 * j)::float8)
-			END) / 2147483648.0)::real ORDER BY j)::vector) FROM generate_series(1, 32) j
+			END) / 2 ^ 31)::real ORDER BY j)::vector) FROM generate_series(1, 32) j
 	$$;
 	CREATE TABLE t (id int, v vector(32));
 	INSERT INTO t SELECT i, mixed_vector(i) FROM generate_series(1, 15000) i;

@@ -7,12 +7,12 @@ use lib $FindBin::RealBin;
 use HnswTest;
 use Test::More;
 
-my $node = hnsw_node('filter', 'max_parallel_maintenance_workers = 0');
+my $node = hnsw_node('filter', 'shared_buffers = 64MB', 'max_parallel_maintenance_workers = 0');
 
 # The hardest data: all rows are at about the same distance from each other, and the filter does not depend on the vector.
 $node->safe_psql('postgres', q{
 	CREATE FUNCTION any_vector(i int) RETURNS vector LANGUAGE sql IMMUTABLE PARALLEL SAFE AS $$
-		SELECT array_agg((hashint4(i * 100 + j) / 2147483648.0)::real ORDER BY j)::vector FROM generate_series(1, 20) j
+		SELECT array_agg((hashint4(i * 100 + j) / 2 ^ 31)::real ORDER BY j)::vector FROM generate_series(1, 20) j
 	$$;
 	CREATE TABLE t (id int, v vector(20));
 	INSERT INTO t SELECT i, any_vector(i) FROM generate_series(1, 12000) i;

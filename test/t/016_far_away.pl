@@ -17,7 +17,7 @@ my $dims = 24;
 my $queries = 25;
 # The tolerance for random differences of recall, with 250 wanted rows. Codes with few bits vary more.
 my %tolerance = ('bits = 1' => 0.06, 'bits = 2' => 0.04);
-my $node = hnsw_node('far_away', 'max_parallel_maintenance_workers = 1', 'parallel_setup_cost = 0');
+my $node = hnsw_node('far_away', 'shared_buffers = 64MB', 'max_parallel_maintenance_workers = 1', 'parallel_setup_cost = 0');
 
 my %operators = (l2 => '<->', ip => '<#>', cosine => '<=>', l1 => '<+>');
 # For each kind, the outlier i made from an ordinary vector v.

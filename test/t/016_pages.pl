@@ -6,7 +6,7 @@ use lib $FindBin::RealBin;
 use HnswTest;
 use Test::More;
 
-my $node = hnsw_node('pages', 'max_parallel_maintenance_workers = 0');
+my $node = hnsw_node('pages', 'shared_buffers = 64MB', 'max_parallel_maintenance_workers = 0');
 
 # Rows around some points, and hard queries: rows that are near in a few dimensions may be far in the others.
 $node->safe_psql('postgres', q{
@@ -141,7 +141,7 @@ foreach my $statement (map { $_->[1] } @statements[0, 4])
 # when that happens.
 $node->safe_psql('postgres', q{
 	CREATE TABLE wide AS SELECT i AS id, repeat('x', 1800) AS filler,
-		(SELECT array_agg((hashint4(i * 100 + j) / 2147483648.0)::real ORDER BY j)::vector(24) AS v FROM generate_series(1, 24) j)
+		(SELECT array_agg((hashint4(i * 100 + j) / 2 ^ 31)::real ORDER BY j)::vector(24) AS v FROM generate_series(1, 24) j)
 		FROM generate_series(1, 6000) i;
 	CREATE INDEX ON wide USING hnsw (v vector_l2_ops) WITH (m = 5, ef_construction = 20);
 	CREATE INDEX ON wide (id);

@@ -13,7 +13,7 @@ my $by_index = "LOAD 'hnswc'; SET enable_seqscan = off; SET enable_sort = off;";
 # Random vectors without structure, so that a search has to visit many nodes.
 $node->safe_psql('postgres', q{
 	CREATE FUNCTION any_vector(i int) RETURNS vector LANGUAGE sql IMMUTABLE PARALLEL SAFE AS $$
-		SELECT array_agg((hashint4(i * 100 + j) / 2147483648.0)::real ORDER BY j)::vector FROM generate_series(1, 16) j
+		SELECT array_agg((hashint4(i * 100 + j) / 2 ^ 31)::real ORDER BY j)::vector FROM generate_series(1, 16) j
 	$$;
 	CREATE TABLE t (id int, v vector(16));
 	INSERT INTO t SELECT i, any_vector(i) FROM generate_series(1, 8000) i;

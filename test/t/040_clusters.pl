@@ -12,7 +12,7 @@ use Test::More;
 use Time::HiRes qw(time);
 
 my $dims = 48;
-my $node = hnsw_node('clusters', 'max_wal_size = 1GB', 'max_parallel_maintenance_workers = 0');
+my $node = hnsw_node('clusters', 'shared_buffers = 64MB', 'max_wal_size = 1GB', 'max_parallel_maintenance_workers = 0');
 my $directory = PostgreSQL::Test::Utils::tempdir();
 chmod 0755, $directory;
 

@@ -80,6 +80,7 @@ END $$;
 };
 
 # Returns a started cluster with the extension and the functions above. Settings that begin with -- are arguments of initdb.
+# shared_buffers is 1 MB unless it is set, so that pages are evicted all the time.
 sub hnsw_node
 {
 	my ($name, @settings) = @_;
@@ -87,8 +88,7 @@ sub hnsw_node
 	my @extra = grep { /^--/ } @settings;
 	@settings = grep { !/^--/ } @settings;
 	$node->init(allows_streaming => 1, extra => \@extra);
-	# PostgreSQL 16 and 17 sort for the array_agg of test_vector(). With enable_sort = off its cost is high enough for JIT,
-	# at each call
+	# with enable_seqscan or enable_sort = off, costs are high enough for JIT, which takes long
 	$node->append_conf('postgresql.conf', join("\n", 'autovacuum = off', 'fsync = off', 'jit = off', @settings, ''));
 	$node->append_conf('postgresql.conf', "hnsw.seed = $chosen_seed") if defined $chosen_seed;
 	$node->start;
