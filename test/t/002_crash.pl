@@ -79,11 +79,13 @@ DROP INDEX other_idx;
 
 foreach my $round (1 .. $rounds)
 {
+	my $enough = $node->safe_psql('postgres', 'SELECT last_value FROM t_id_seq') + 200 + int(rand(600));
 	my $inserts = IPC::Run::start([ 'pgbench', '-n', '-c', '2', '-T', '60', '-f', $load, $node->connstr('postgres') ],
 		'>', '/dev/null', '2>', '/dev/null');
 	my $maintenance = IPC::Run::start([ 'pgbench', '-n', '-c', '1', '-T', '60', '-f', $maintain, $node->connstr('postgres') ],
 		'>', '/dev/null', '2>', '/dev/null');
-	usleep(int(500_000 + rand(2_000_000)));
+	$node->poll_query_until('postgres', "SELECT last_value > $enough FROM t_id_seq") or die 'the load has stopped';
+	usleep(int(rand(100_000)));
 	$node->stop('immediate');
 	IPC::Run::finish($inserts);
 	IPC::Run::finish($maintenance);

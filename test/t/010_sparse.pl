@@ -49,7 +49,7 @@ $node->safe_psql('postgres', <<'EOF');
 CREATE FUNCTION elements(v sparsevec) RETURNS int LANGUAGE sql AS $$ SELECT (length(s) - length(replace(s, ':', ''))) FROM (SELECT v::text AS s) x $$;
 
 -- The share of the ten nearest that the index finds at ef_search 100; for some of the queries, milliseconds and blocks of a
--- search at ef_search 40 and of an exact scan.
+-- search at ef_search 40 and of an exact scan. The fastest of three runs counts, because other processes can delay a run.
 CREATE FUNCTION compare(op text) RETURNS TABLE (recall numeric, index_ms numeric, exact_ms numeric, index_blocks bigint,
 	exact_blocks bigint, plan text) LANGUAGE plpgsql AS $$
 DECLARE
@@ -58,6 +58,7 @@ DECLARE
 	answer float8[];
 	exact float8[];
 	explained json;
+	fastest numeric;
 	good int := 0;
 	wanted int := 0;
 	ms numeric[] := '{0, 0}';
@@ -72,8 +73,12 @@ BEGIN
 			exact := CASE way WHEN 1 THEN answer ELSE exact END;
 			CONTINUE WHEN NOT query.explain;
 			PERFORM set_config('hnsw.ef_search', '40', true);
-			EXECUTE 'EXPLAIN (ANALYZE, BUFFERS, TIMING OFF, FORMAT json) ' || statement INTO explained USING query.v;
-			ms[way] := ms[way] + (explained->0->>'Execution Time')::numeric;
+			fastest := NULL;
+			FOR run IN 1..3 LOOP
+				EXECUTE 'EXPLAIN (ANALYZE, BUFFERS, TIMING OFF, FORMAT json) ' || statement INTO explained USING query.v;
+				fastest := least(fastest, (explained->0->>'Execution Time')::numeric);
+			END LOOP;
+			ms[way] := ms[way] + fastest;
 			blocks[way] := blocks[way] + (explained->0->'Plan'->>'Shared Hit Blocks')::bigint + (explained->0->'Plan'->>'Shared Read Blocks')::bigint;
 		END LOOP;
 		wanted := wanted + cardinality(exact);

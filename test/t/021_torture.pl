@@ -168,6 +168,19 @@ sub start_maintenance
 	return start_session('maintenance', "SET lock_timeout = '2s';\n" . join("\n", @commands) . "\n");
 }
 
+# Waits until the writers have ended this number of transactions.
+sub wait_for_transactions
+{
+	my ($count, @writers) = @_;
+	my $end = time + $PostgreSQL::Test::Utils::timeout_default;
+	while (join('', map { slurp_file($_->{out}) } @writers) =~ tr/\n// < $count)
+	{
+		die 'the writers have stopped' if time > $end;
+		usleep(10_000);
+	}
+	return;
+}
+
 # Stops the server immediately, or kills one of its processes, and waits for recovery.
 sub crash
 {
@@ -274,7 +287,7 @@ foreach my $round (1 .. $rounds)
 	# the check does not apply to changes that were made under other settings
 	$node->safe_psql('postgres', 'CHECKPOINT');
 	my @sessions = ((map { start_writer($_) } 0 .. $writers - 1), start_maintenance());
-	usleep(int(200_000 + rand(900_000)));
+	wait_for_transactions(20 + int(rand($transactions)), @sessions[ 0 .. $writers - 1 ]);
 	crash($how);
 	foreach my $session (@sessions)
 	{

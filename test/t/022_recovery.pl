@@ -150,12 +150,12 @@ caught_up($standby, 'without feedback');
 
 # The target of the point-in-time recovery: after some commits, and during an insert
 my $then = content($primary);
-my $unfinished = IPC::Run::start([ 'psql', '-X', '-q', '-c', q{BEGIN; INSERT INTO t (v) SELECT test_vector(i, 16) FROM generate_series(1, 30) i; SELECT pg_sleep(3); ROLLBACK},
-	$primary->connstr('postgres') ], '>', '/dev/null', '2>', '/dev/null');
-$primary->poll_query_until('postgres', q{SELECT count(*) = 1 FROM pg_stat_activity WHERE query LIKE 'BEGIN; INSERT%' AND wait_event = 'PgSleep'}) or die 'no open transaction';
+my $unfinished = $primary->background_psql('postgres');
+$unfinished->query_safe('BEGIN; INSERT INTO t (v) SELECT test_vector(i, 16) FROM generate_series(1, 30) i');
 $primary->safe_psql('postgres', q{SELECT pg_create_restore_point('then')});
 $primary->safe_psql('postgres', q{DELETE FROM t WHERE id % 2 = 0; INSERT INTO t (v) SELECT test_vector(-i, 16) FROM generate_series(1, 400) i});
-IPC::Run::finish($unfinished);
+$unfinished->query_safe('ROLLBACK');
+$unfinished->quit;
 $primary->safe_psql('postgres', 'VACUUM t; SELECT pg_switch_wal()');
 $primary->poll_query_until('postgres', q{SELECT last_archived_wal >= pg_walfile_name(pg_current_wal_lsn() - 1) OR pg_switch_wal() IS NULL FROM pg_stat_archiver}) or die 'nothing is archived';
 my $restored = PostgreSQL::Test::Cluster->new('restored');

@@ -40,6 +40,8 @@ sub cached
 
 sub statistics
 {
+	# a backend reports its counts when it exits, which can be after psql has ended
+	$node->poll_query_until('postgres', q{SELECT count(*) = 1 FROM pg_stat_activity WHERE backend_type = 'client backend'});
 	my @counts = split /\|/, $node->safe_psql('postgres', q{
 		SELECT idx_blks_hit, heap_blks_hit, idx_blks_read FROM pg_statio_user_tables WHERE relname = 't'});
 	return @counts;
