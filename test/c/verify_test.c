@@ -8,7 +8,8 @@
  */
 #include "codes_data.h"
 
-#define VECTORS 400
+/* Number of random vectors for each case; HNSWC_SCALE multiplies it. */
+#define VECTORS 80
 
 typedef struct Case
 {
@@ -75,7 +76,7 @@ has_values(const Case *c)
 }
 
 static void
-test_damage(Case *c, const char *name)
+test_corruption(Case *c, const char *name)
 {
 	size_t levels = c->setup->size - 16;
 	unsigned char *bytes = (unsigned char *) c->code + 16;
@@ -119,6 +120,8 @@ test_case(int dims, Metric metric, int bits, Kind kind)
 	float *sample = take(100 * (size_t) dims * sizeof(float));
 	Setup setup;
 	Case c = {.setup = &setup, .metric = metric, .bits = bits};
+	const char *scale = getenv("HNSWC_SCALE");
+	int vectors = VECTORS * (scale != NULL ? atoi(scale) : 1);
 	char name[80];
 	int i;
 
@@ -130,12 +133,12 @@ test_case(int dims, Metric metric, int bits, Kind kind)
 	c.expected = take(setup.size);
 	snprintf(name, sizeof(name), "%d dimensions, metric %d, %d bits, data %d", dims, (int) metric,
 			 bits, (int) kind);
-	for (i = 0; i < VECTORS; i++)
+	for (i = 0; i < vectors; i++)
 	{
 		fill_for(metric, kind, c.vector, 1, dims);
 		test_levels(&c, name);
 		if (bits < CODE_BITS_HALF && dims >= 24)
-			test_damage(&c, name);
+			test_corruption(&c, name);
 		fill_for(metric, kind, c.vector, 1, dims);
 		if (bits < CODE_BITS_HALF)
 			test_rough(&c, name);

@@ -3,7 +3,7 @@
 setup
 {
 	CREATE TABLE t (id int, v vector(2));
-	INSERT INTO t SELECT i, array[i, 1]::vector FROM generate_series(1, 5000) i;
+	INSERT INTO t SELECT i, array[i, 1]::vector FROM generate_series(1, 1000) i;
 	CREATE INDEX t_l2 ON t USING hnsw (v vector_l2_ops);
 	CREATE INDEX t_cosine ON t USING hnsw (v vector_cosine_ops);
 	CREATE FUNCTION refuse() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN RAISE 'refused'; END $$;

@@ -6,7 +6,7 @@ use lib $FindBin::RealBin;
 use HnswTest;
 use Test::More;
 
-my $rows = is_long() ? 50000 : 6000;
+my $rows = is_exhaustive() ? 50000 : 6000;
 my $node = hnsw_node('recall', 'shared_buffers = 64MB', 'max_parallel_maintenance_workers = 1');
 my %operators = (l2 => '<->', ip => '<#>', cosine => '<=>', l1 => '<+>');
 

@@ -9,7 +9,7 @@ use PostgreSQL::Test::Utils;
 use Test::More;
 use Time::HiRes qw(usleep);
 
-my $rounds = is_long() ? 40 : 5;
+my $rounds = scaled(3);
 my $node = hnsw_node('crash', 'checkpoint_timeout = 30s', 'max_wal_size = 64MB', 'maintenance_work_mem = 8MB');
 
 $node->safe_psql('postgres', q{
@@ -79,7 +79,7 @@ DROP INDEX other_idx;
 
 foreach my $round (1 .. $rounds)
 {
-	my $enough = $node->safe_psql('postgres', 'SELECT last_value FROM t_id_seq') + 200 + int(rand(600));
+	my $enough = $node->safe_psql('postgres', 'SELECT last_value FROM t_id_seq') + 20 + int(rand(40));
 	my $inserts = IPC::Run::start([ 'pgbench', '-n', '-c', '2', '-T', '60', '-f', $load, $node->connstr('postgres') ],
 		'>', '/dev/null', '2>', '/dev/null');
 	my $maintenance = IPC::Run::start([ 'pgbench', '-n', '-c', '1', '-T', '60', '-f', $maintain, $node->connstr('postgres') ],

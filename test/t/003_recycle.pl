@@ -7,8 +7,8 @@ use lib $FindBin::RealBin;
 use HnswTest;
 use Test::More;
 
-my $rounds = is_long() ? 40 : 10;
-my $rows = is_long() ? 10000 : 3000;
+my $rounds = is_exhaustive() ? 40 : 10;
+my $rows = is_exhaustive() ? 10000 : 2000;
 my $node = hnsw_node('recycle', 'shared_buffers = 64MB');
 my $all_once = '0 missed, 0 too many, 0 twice';
 

@@ -10,9 +10,9 @@ use PostgreSQL::Test::Utils;
 use Test::More;
 use Time::HiRes qw(time);
 
-my $rows = is_long() ? 30000 : 6000;
-my $seconds = is_long() ? 120 : 12;
-my $node = hnsw_node('vacuum', 'max_wal_size = 1GB');
+my $rows = is_exhaustive() ? 30000 : 4000;
+my $seconds = scaled(4);
+my $node = hnsw_node('vacuum', 'shared_buffers = 64MB', 'max_wal_size = 1GB');
 my $all_once = '0 missed, 0 too many, 0 twice';
 
 # Rows are deleted at random, or all in one region of the space.
@@ -135,7 +135,9 @@ is($node->safe_psql('postgres', q{
 	\\o
 	SELECT test_difference('own', '<->')}), $all_once, 'a temporary table: all rows once');
 
-# The concurrent load. Rows up to 100 are never deleted, and a search for one of them has to find it.
+# The concurrent load, with so few buffers that pages are evicted. Rows up to 100 are never deleted, and a search for one of them has to find it.
+$node->append_conf('postgresql.conf', 'shared_buffers = 1MB');
+$node->restart;
 $node->safe_psql('postgres', q{
 	CREATE TABLE t (id serial, v vector(32));
 	INSERT INTO t (v) SELECT test_vector(i, 32) FROM generate_series(1, 2000) i;

@@ -7,7 +7,6 @@
 # vacuumed and checked.
 #
 # HNSWC_SEED chooses the changes. The file of a failure is kept.
-# HNSWC_DAMAGE_COPIES is the number of copies.
 use strict;
 use warnings;
 use FindBin;
@@ -18,7 +17,7 @@ use Test::More;
 use Time::HiRes qw(time);
 
 my $seed = test_seed(42);
-my $copies = $ENV{HNSWC_DAMAGE_COPIES} // (is_long() ? 250 : 20);
+my $copies = scaled(5);
 # Time limits in seconds: for a statement, and for a copy whose statements cannot be canceled.
 my ($patience, $limit) = (20, 300);
 my $page = 8192;

@@ -8,7 +8,7 @@ use HnswTest;
 use PostgreSQL::Test::Utils;
 use Test::More;
 
-my $cases = is_long() ? 20000 : 1000;
+my $cases = scaled(1000);
 my $seed = test_seed(1);
 my $node = hnsw_node('input');
 my $dir = $node->basedir;

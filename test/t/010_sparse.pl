@@ -7,7 +7,7 @@ use lib $FindBin::RealBin;
 use HnswTest;
 use Test::More;
 
-my $rows = is_long() ? 20000 : 4000;
+my $rows = is_exhaustive() ? 20000 : 4000;
 my $queries = 20;
 my $dims = 30000;
 my $node = hnsw_node('sparse', 'max_parallel_maintenance_workers = 1', 'jit = off', 'max_parallel_workers_per_gather = 0',
@@ -49,7 +49,7 @@ $node->safe_psql('postgres', <<'EOF');
 CREATE FUNCTION elements(v sparsevec) RETURNS int LANGUAGE sql AS $$ SELECT (length(s) - length(replace(s, ':', ''))) FROM (SELECT v::text AS s) x $$;
 
 -- The share of the ten nearest that the index finds at ef_search 100; for some of the queries, milliseconds and blocks of a
--- search at ef_search 40 and of an exact scan. The fastest of three runs counts, because other processes can delay a run.
+-- search at ef_search 40 and of an exact scan. A search is so short that other processes can multiply its time, so the fastest of three runs counts.
 CREATE FUNCTION compare(op text) RETURNS TABLE (recall numeric, index_ms numeric, exact_ms numeric, index_blocks bigint,
 	exact_blocks bigint, plan text) LANGUAGE plpgsql AS $$
 DECLARE
@@ -74,7 +74,7 @@ BEGIN
 			CONTINUE WHEN NOT query.explain;
 			PERFORM set_config('hnsw.ef_search', '40', true);
 			fastest := NULL;
-			FOR run IN 1..3 LOOP
+			FOR run IN 1..CASE way WHEN 1 THEN 1 ELSE 3 END LOOP
 				EXECUTE 'EXPLAIN (ANALYZE, BUFFERS, TIMING OFF, FORMAT json) ' || statement INTO explained USING query.v;
 				fastest := least(fastest, (explained->0->>'Execution Time')::numeric);
 			END LOOP;

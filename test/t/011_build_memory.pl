@@ -86,7 +86,7 @@ is($node->safe_psql('postgres', q{SELECT reltuples FROM pg_class WHERE relname =
 $node->safe_psql('postgres', 'DROP INDEX t_idx');
 
 # typical sizes: many rows, and wide ones
-foreach my $table (is_long() ? ([ many => 200000, 128 ], [ wide => 30000, 1536 ]) : ())
+foreach my $table (is_exhaustive() ? ([ many => 200000, 128 ], [ wide => 30000, 1536 ]) : ())
 {
 	my ($name, $rows, $dims) = @$table;
 	$node->safe_psql('postgres', qq{

@@ -2,6 +2,7 @@
 # a filter, whether the planner's estimate is right, too low or too high. The work is at most that of a larger LIMIT.
 use strict;
 use warnings;
+use Digest::MD5 qw(md5_hex);
 use FindBin;
 use lib $FindBin::RealBin;
 use HnswTest;
@@ -20,8 +21,22 @@ $node->safe_psql('postgres', q{
 	CREATE TABLE tenth (id int PRIMARY KEY);
 	INSERT INTO tenth SELECT id FROM t WHERE id % 10 = 5;
 	ANALYZE t, tenth;
-	CREATE TABLE query AS SELECT any_vector(i) AS v, NULL::float8 AS farthest FROM generate_series(1000001, 1000300) i;
+	CREATE TABLE query AS SELECT any_vector(i) AS v FROM generate_series(1000001, 1000300) i;
 });
+
+# Returns the name of a table of the queries, each with the distance of its last row by exact search.
+sub exact_table
+{
+	my ($filter, $limit) = @_;
+	my $name = "exact_${limit}_" . md5_hex($filter);
+	$node->safe_psql('postgres', qq{
+		CREATE TABLE IF NOT EXISTS $name AS WITH passing AS MATERIALIZED (SELECT v FROM t WHERE $filter)
+		SELECT v, (SELECT max(d) AS farthest
+			FROM (SELECT p.v <-> q.v AS d FROM passing p ORDER BY d LIMIT $limit) nearest)
+		FROM query q
+	});
+	return $name;
+}
 
 # Returns the share of the nearest passing rows that is missing, and the number of pages and nodes read.
 sub effort
@@ -29,13 +44,8 @@ sub effort
 	my ($filter, $limit, $adaptive) = @_;
 	my $settings = "LOAD 'hnswc'; SET enable_seqscan = off; SET enable_hashjoin = off; SET enable_mergejoin = off;
 		SET hnsw.ef_search = 20; SET hnsw.adaptive_search = $adaptive;";
-	my $found = "query q CROSS JOIN LATERAL
+	my $found = exact_table($filter, $limit) . " q CROSS JOIN LATERAL
 		(SELECT t.v <-> q.v AS d FROM t WHERE $filter ORDER BY t.v <-> q.v LIMIT $limit) f";
-	$node->safe_psql('postgres', qq{
-		SET enable_indexscan = off;
-		UPDATE query q SET farthest =
-			(SELECT max(d) FROM (SELECT t.v <-> q.v AS d FROM t WHERE $filter ORDER BY d LIMIT $limit) nearest)
-	});
 	my $missed = $node->safe_psql('postgres', "$settings SELECT 1 - avg((d <= farthest + 1e-6)::int) FROM $found");
 	my $plan = $node->safe_psql('postgres', "$settings EXPLAIN (ANALYZE, BUFFERS, COSTS OFF, TIMING OFF) SELECT count(d) FROM $found");
 	like($plan, qr/Index Scan using t_idx/, "$filter: uses the index");

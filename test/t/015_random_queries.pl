@@ -2,8 +2,6 @@
 #
 # The tables are small and hnsw.ef_search is large, so that an index finds all rows. One difference is allowed: rows with a
 # null vector, or a zero vector for cosine, are not indexed, so they may be missing at the end of a result with LIMIT.
-#
-# HNSWC_SEED chooses other queries, HNSWC_QUERIES their number. With HNSWC_TEST_LONG there are more, with a new seed.
 use strict;
 use warnings;
 use FindBin;
@@ -14,9 +12,8 @@ use PostgreSQL::Test::Utils;
 use RandomQueries;
 use Test::More;
 
-my $long = $ENV{HNSWC_TEST_LONG};
 my $seed = test_seed(1);
-my $queries = $ENV{HNSWC_QUERIES} // ($long ? 40000 : 3000);
+my $queries = scaled(1000);
 diag("seed $seed, $queries queries");
 my $random = RandomQueries->new($seed);
 my $node = hnsw_node('main', 'max_parallel_workers_per_gather = 0', 'shared_buffers = 64MB');

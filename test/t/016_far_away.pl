@@ -2,7 +2,7 @@
 # as without them, and the outliers by queries near them. Tested for metrics, kinds of outliers, codes, re-ranking and ways
 # of building.
 #
-# Each combination of metric and options is tested with some kinds and ways of building in turn. make test-long tests all
+# Each combination of metric and options is tested with some kinds and ways of building in turn. An exhaustive run tests all
 # combinations.
 use strict;
 use warnings;
@@ -11,7 +11,7 @@ use lib $FindBin::RealBin;
 use HnswTest;
 use Test::More;
 
-my $rows = is_long() ? 10000 : 2000;
+my $rows = is_exhaustive() ? 10000 : 2000;
 my $far = $rows / 100;
 my $dims = 24;
 my $queries = 25;
@@ -99,7 +99,7 @@ foreach my $metric (sort keys %operators)
 		# are built
 		my $tolerance = $metric eq 'ip' ? 0.08 : $tolerance{$options} // 0.02;
 		my $builds = $metric eq 'ip' ? 3 : 1;
-		my @tried = is_long() ? (map { my $kind = $_; map { [$kind, $_] } @ways } @kinds) :
+		my @tried = is_exhaustive() ? (map { my $kind = $_; map { [$kind, $_] } @ways } @kinds) :
 			([$kinds[$turn % @kinds], $ways[$turn % @ways]]);
 		my $without;
 

@@ -11,7 +11,7 @@ use PostgreSQL::Test::Utils;
 use Test::More;
 
 my $seed = test_seed(20);
-my $queries = is_long() ? 1500 : 150;
+my $queries = scaled(150);
 
 my $primary = hnsw_node('filtered_primary');
 $primary->backup('base');

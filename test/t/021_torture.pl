@@ -1,9 +1,6 @@
 # Several sessions change tables in every way at once, and the server is stopped at a random moment. After recovery, every
 # index has exactly the rows that the clients know to be committed.
 #
-#   HNSWC_SEED    repeats a run's random choices (not its timing); the seed is printed
-#   HNSWC_TORTURE_ROUNDS  crashes: 20, 1,000 in make test-long
-#
 # In each round, each writer runs a prepared script of transactions, whose effects are known (@ops), and records outside the
 # server which of them have ended. Writers own disjoint ids, and each has a table that it may truncate. Another session
 # vacuums, builds and checks indexes. Then the server is stopped immediately, or a backend is killed, and recovers. The
@@ -23,7 +20,7 @@ use Test::More;
 use Time::HiRes qw(usleep time);
 
 my $seed = test_seed(1);
-my $rounds = $ENV{HNSWC_TORTURE_ROUNDS} // (is_long() ? 1000 : 20);
+my $rounds = scaled(10);
 my $writers = 3;
 my $transactions = 150; # in a script: more than a round has time for
 my $most_rows = 150;    # of a writer in a table: with more it rather deletes

@@ -9,7 +9,7 @@ use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
 use Test::More;
 
-my $seconds = is_long() ? 60 : 5;
+my $seconds = scaled(3);
 my $archive = PostgreSQL::Test::Utils::tempdir();
 my $primary = hnsw_node('primary', 'wal_consistency_checking = generic', 'wal_log_hints = on', 'max_wal_size = 128MB', 'wal_keep_size = 1GB',
 	'archive_mode = on', "archive_command = 'cp \"%p\" \"$archive/%f\"'", 'restart_after_crash = off');

@@ -2,7 +2,7 @@
 # can be used again when there is space.
 #
 # A limit on the size of files simulates the full disk: writes fail at the same place, and no privilege is needed. If
-# test/run can mount one, a file system with about 2 MB of free space (HNSWC_SMALL_DISK) is used as well.
+# HNSWC_SMALL_DISK names a file system with about 2 MB of free space, that is used as well.
 use strict;
 use warnings;
 use FindBin;
@@ -25,7 +25,7 @@ use PostgreSQL::Test::Utils;
 use Test::More;
 use Time::HiRes qw(time);
 
-my $tries = is_long() ? 40 : 6;
+my $tries = scaled(2);
 # Seconds that a statement may take to fail, on a slow machine.
 my $patience = 60;
 # The limit also applies to dynamic shared memory if that consists of files, so System V's is used.

@@ -18,7 +18,7 @@ use Watch;
 
 plan skip_all => 'this system does not allow mounting a file system' unless $mounted;
 
-my $rows = is_long() ? 40000 : 10000;
+my $rows = is_exhaustive() ? 40000 : 10000;
 my $node = hnsw_node('shared_memory', 'dynamic_shared_memory_type = posix', 'min_parallel_table_scan_size = 0',
 	'maintenance_work_mem = 1GB', 'max_parallel_maintenance_workers = 2');
 $node->safe_psql('postgres', qq{
@@ -40,7 +40,7 @@ my $before = taken();
 my $most_shared = 0;
 my $blamed = 0;
 # sizes around the 16 MB that a build leaves to others, and the whole file system
-foreach my $megabytes (is_long() ? (1, 4, 15 .. 24, 32, 60) : (1, 17, 20, 60))
+foreach my $megabytes (is_exhaustive() ? (1, 4, 15 .. 24, 32, 60) : (1, 17, 20, 60))
 {
 	my $filler = $size - taken() - 1024 * $megabytes;
 	system('dd', 'if=/dev/zero', 'of=/dev/shm/filler', 'bs=1024', "count=$filler", 'status=none') == 0 or die 'dd';

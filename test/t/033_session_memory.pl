@@ -13,7 +13,7 @@ my ($dims, $rows) = (32, 3000);
 my $indexes = 200;
 # Each round runs $shapes queries.
 my $shapes = 20;
-my $queries = is_long() ? 100000 : 10000;
+my $queries = is_exhaustive() ? 100000 : 10000;
 # After the first rounds, everything that a session allocates once has been allocated.
 my $rounds = $queries / $shapes;
 my $first = $rounds / 10;

@@ -1,7 +1,7 @@
 # Clustered rows are found as well as in a new index after many deletes and inserts. VACUUM removes links and upper nodes,
 # but searches still reach every cluster, and inserts link rows within the right one.
 #
-# With HNSWC_TEST_LONG=1 this is the whole matrix of docs/PERFORMANCE.md. The names of the tests contain the results.
+# An exhaustive run has the whole matrix of docs/PERFORMANCE.md. The names of the tests contain the results.
 use strict;
 use warnings;
 use FindBin;
@@ -139,7 +139,7 @@ sub churn
 }
 
 my @cases;
-if (is_long())
+if (is_exhaustive())
 {
 	foreach my $seed (1 .. 2)
 	{
@@ -165,8 +165,8 @@ cmp_ok($gone, '<=', $gone_fresh + $searches / 2000,
 	"in $steps_done steps $gone of $searches queries found none of their ten nearest, $gone_fresh in new indexes");
 
 # Clusters are replaced by new ones; also with an index that was created on an empty table.
-my $drift_steps = is_long() ? 20 : 5;
-foreach my $case ([ 'l2', '' ], [ 'l2', 'WITH (layers = 1)' ], is_long() ? ([ 'cosine', '' ], [ 'ip', '' ]) : ())
+my $drift_steps = is_exhaustive() ? 20 : 5;
+foreach my $case ([ 'l2', '' ], [ 'l2', 'WITH (layers = 1)' ], is_exhaustive() ? ([ 'cosine', '' ], [ 'ip', '' ]) : ())
 {
 	my ($metric, $with) = @$case;
 	srand(7);
@@ -193,7 +193,7 @@ foreach my $case ([ 'l2', '' ], [ 'l2', 'WITH (layers = 1)' ], is_long() ? ([ 'c
 }
 
 # A queue: the oldest rows are deleted and new ones inserted. Neither the size of the index nor the work of an insert grows.
-my $turnovers = is_long() ? 20 : 3;
+my $turnovers = is_exhaustive() ? 20 : 3;
 my $batches = 5;
 my ($rows, $next) = (3000, 3000);
 srand(9);

@@ -7,7 +7,7 @@ use HnswTest;
 use IPC::Run;
 use Test::More;
 
-my $rounds = is_long() ? 60 : 5;
+my $rounds = scaled(5);
 my $node = hnsw_node('entry');
 # with m = 2, a third of the nodes of each layer is also on the next one
 $node->safe_psql('postgres', q{

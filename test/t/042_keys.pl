@@ -10,7 +10,7 @@ use PostgreSQL::Test::Utils;
 use Test::More;
 use Time::HiRes qw(usleep);
 
-my $rounds = is_long() ? 10 : 1;
+my $rounds = scaled(1);
 my $node = hnsw_node('keys', 'checkpoint_timeout = 30s', 'max_wal_size = 64MB', 'max_parallel_maintenance_workers = 2');
 
 $node->safe_psql('postgres', q{

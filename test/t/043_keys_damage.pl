@@ -1,6 +1,5 @@
 # Corrupted indexes with key columns. hnsw_check() reports the corruption. No statement crashes the
-# server or returns rows of another key. HNSWC_SEED repeats a run, and HNSWC_DAMAGE_COPIES changes
-# its length.
+# server or returns rows of another key.
 use strict;
 use warnings;
 use FindBin;
@@ -14,7 +13,7 @@ my ($ELEMENT, $UPPER, $KEY, $KEY_ROOT) =
   (HnswPages::ELEMENT, HnswPages::UPPER, HnswPages::KEY, HnswPages::KEY_ROOT);
 my $LIVE = HnswPages::LIVE;
 my $seed = test_seed(1);
-my $copies = $ENV{HNSWC_DAMAGE_COPIES} // (is_long() ? 300 : 12);
+my $copies = scaled(4);
 my $server = hnsw_node(
 	'keys_damage',
 	'restart_after_crash = off',

@@ -10,7 +10,7 @@ use PostgreSQL::Test::Utils;
 use Test::More;
 
 my $seed = test_seed(23);
-my $queries = is_long() ? 2000 : 200;
+my $queries = scaled(200);
 
 my $primary = hnsw_node('included_primary', 'max_parallel_maintenance_workers = 2', 'min_parallel_table_scan_size = 0');
 $primary->backup('base');

@@ -9,7 +9,7 @@ use HnswTest;
 use PostgreSQL::Test::Utils;
 use Test::More;
 
-my $rows = is_long() ? 50000 : 5000;
+my $rows = is_exhaustive() ? 50000 : 5000;
 my $node = hnsw_node('ivfflat', 'ignore_checksum_failure = on', "min_parallel_table_scan_size = '64kB'", "maintenance_work_mem = '64MB'");
 my $all_once = '0 missed, 0 too many, 0 twice';
 
@@ -207,7 +207,7 @@ append_to_file($load, q{
 INSERT INTO grown SELECT nextval('ids'), test_vector(:i + n, 48) FROM generate_series(1, 5) n;
 DELETE FROM grown WHERE id = (SELECT id FROM grown ORDER BY v <-> test_vector(:i, 48) LIMIT 1);
 });
-my $clients = IPC::Run::start([ 'pgbench', '-n', '-c', '4', '-T', is_long() ? 60 : 4, '-f', $load, $node->connstr('postgres') ],
+my $clients = IPC::Run::start([ 'pgbench', '-n', '-c', '4', '-T', is_exhaustive() ? 60 : 4, '-f', $load, $node->connstr('postgres') ],
 	'>', '/dev/null', '2>', '/dev/null');
 foreach my $i (1 .. 10)
 {

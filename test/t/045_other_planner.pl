@@ -86,15 +86,18 @@ foreach my $order ('-c session_preload_libraries=hnswc', @orders)
 	}
 }
 
-# The SQL tests of the planner.
+# The SQL tests of the planner. make test runs each in one of the orders, longer runs in both.
+my @tests = ('hidden_rows',
+	map { "hnsw_$_" } qw(filtered hybrid keys missing one_row order own planner range rank));
 my $output = PostgreSQL::Test::Utils::tempdir();
 symlink("$FindBin::RealBin/../../expected", "$output/expected") or die "symlink: $!";
-foreach my $order (@orders)
+foreach my $turn (0 .. $#orders)
 {
+	my $order = $orders[$turn];
+	my @chosen = @tests[ grep { $_ % @orders == $turn || scaled(1) > 1 } 0 .. $#tests ];
 	local $ENV{PGOPTIONS} = $order;
 	ok(run_log([ $ENV{PG_REGRESS}, '--bindir=', "--host=$host", "--port=$port",
-			'--inputdir=test', "--outputdir=$output", '--load-extension=hnswc', 'hidden_rows',
-			map { "hnsw_$_" } qw(filtered hybrid keys missing one_row order own planner range rank) ]),
+			'--inputdir=test', "--outputdir=$output", '--load-extension=hnswc', @chosen ]),
 		"the planner's tests pass with $order") or diag slurp_file("$output/regression.diffs");
 }
 

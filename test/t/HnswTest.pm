@@ -9,17 +9,24 @@ use IPC::Run;
 use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
 use Exporter 'import';
-our @EXPORT = qw(hnsw_node extension_from_script recall rows_match slow_vacuum leave_lists_unfinished is_long test_seed
+our @EXPORT = qw(hnsw_node extension_from_script recall rows_match slow_vacuum leave_lists_unfinished scaled is_exhaustive test_seed
 	other_planner_orders);
 
-# Returns 1 for make test-long.
-sub is_long
+# Returns the number of rounds, seconds or cases of a random test, given that of make test.
+sub scaled
 {
-	return $ENV{HNSWC_TEST_LONG} ? 1 : 0;
+	my ($count) = @_;
+	return $count * ($ENV{HNSWC_SCALE} // 1);
 }
 
-# The seed that HNSWC_SEED names, or a new one in a long run. Otherwise all tests have fixed seeds.
-my $chosen_seed = $ENV{HNSWC_SEED} // (is_long() ? time % 1_000_000_000 : undef);
+# Returns true in runs that may take hours. They use large tables and all combinations of options.
+sub is_exhaustive
+{
+	return scaled(1) >= 100;
+}
+
+# Without HNSWC_SEED, all tests have fixed seeds.
+my $chosen_seed = $ENV{HNSWC_SEED};
 Test::More::diag("HNSWC_SEED=$chosen_seed") if defined $chosen_seed;
 
 # Seeds rand() and pgbench, and returns the seed: `fixed`, unless another one was chosen.
