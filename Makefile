@@ -4,9 +4,10 @@
 #   make install-vector      also installs it under the name "vector", for clients that create this extension
 #   make uninstall           removes all files
 #
-#   make demo [KEEP=1]       searches words by meaning, in about three minutes; KEEP=1 leaves the server running
-#   make test                runs all tests in a temporary cluster; installs missing Debian packages
-#   make test-long           runs longer crash and concurrency tests, and valgrind, too
+#   make demo [KEEP=1]       searches words by meaning; KEEP=1 leaves the server running
+#   make test-quick          runs the style, SQL, isolation and C tests, in about two minutes
+#   make test                runs the tests in temporary clusters; installs missing Debian packages
+#   make test-long           runs longer random and crash tests, and tests without assertions
 #   make coverage            measures the line coverage of src/
 #   make test-cassert        runs the SQL and isolation tests in a server built with --enable-cassert
 #   make test-extensions     runs searches beside TimescaleDB, pg_hint_plan, pgbouncer and others, in a chroot
@@ -119,13 +120,18 @@ dist:
 	git archive --format=zip --prefix=hnswc-$(EXTVERSION)/ -o dist/hnswc-$(EXTVERSION).zip HEAD
 	@echo "dist/hnswc-$(EXTVERSION).zip"
 
-.PHONY: help test test-long coverage test-cassert test-extensions test-versions test-packages demo bench
+.PHONY: help test-quick test test-long coverage test-cassert test-extensions test-versions
+.PHONY: test-packages demo bench
 help:
 	@sed -n '3,/^$$/s/^# \{0,1\}//p' $(firstword $(MAKEFILE_LIST))
+test-quick:
+	@PG_CONFIG='$(PG_CONFIG)' test/run sql c-native isolation examples layers
 test:
 	@PG_CONFIG='$(PG_CONFIG)' test/run
 test-long:
-	@PG_CONFIG='$(PG_CONFIG)' HNSWC_TEST_LONG=1 test/run
+	@PG_CONFIG='$(PG_CONFIG)' COPT= test/run valgrind sql pinned clients isolation examples
+	@PG_CONFIG='$(PG_CONFIG)' HNSWC_SCALE=$(or $(HNSWC_SCALE),5) \
+		HNSWC_SEED=$(or $(HNSWC_SEED),$$(date +%s)) test/run neon c fuzz tap
 coverage:
 	@PG_CONFIG='$(PG_CONFIG)' test/coverage
 test-cassert:
