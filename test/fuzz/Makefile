@@ -1,5 +1,5 @@
 # Fuzzes the functions that parse numbers and read values from tables, with libFuzzer, AddressSanitizer and UBSan. It needs no
-# server. test/t/010_input.pl tests text and binary input.
+# server. test/t/063_invalid_input.pl tests text and binary input.
 #
 #   make check FUZZ_SECONDS=12      prints "ok fuzz NAME" or "not ok fuzz NAME"; does nothing if clang or libFuzzer is not installed
 #

@@ -1,4 +1,4 @@
--- hnsw_check(): its numbers, its errors and its privileges. test/t/020_check.pl tests corrupted indexes.
+-- hnsw_check(): its numbers, its errors and its privileges. test/t/061_check_finds_corruption.pl tests corrupted indexes.
 SET client_min_messages = warning;
 
 \getenv srcdir PG_ABS_SRCDIR

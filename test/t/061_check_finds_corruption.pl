@@ -1,6 +1,6 @@
 # hnsw_check() finds every kind of corruption, with an error that names the index, the block and the
 # slot. Intact indexes of every kind give no error, also during changes and on a standby (see also
-# 021 to 023).
+# 051 and 054).
 use strict;
 use warnings;
 use FindBin;

@@ -15,7 +15,7 @@ my $LIVE = HnswPages::LIVE;
 my $seed = test_seed(1);
 my $copies = scaled(4);
 my $server = hnsw_node(
-	'keys_damage',
+	'keys_corruption',
 	'restart_after_crash = off',
 	'ignore_checksum_failure = on',
 	'statement_timeout = 60s');

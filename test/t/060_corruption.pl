@@ -368,7 +368,7 @@ sub try_files
 	my ($bad, $seen) = try_copy($name, map { $_ => $corruption{$_}[2] // '' } keys %corruption);
 	foreach my $kind (sort keys %$bad)
 	{
-		my $kept = "${PostgreSQL::Test::Utils::log_path}/damage_${name}_$kind";
+		my $kept = "${PostgreSQL::Test::Utils::log_path}/corrupted_${name}_$kind";
 		write_file($kept, $corruption{$kind}[0]);
 		fail("$what, $kind: $corruption{$kind}[1]");
 		diag(join("\n", @{ $bad->{$kind} }, "the file: $kept"));
