@@ -1,7 +1,7 @@
 # hnswc, built by PGXS.
 #
-#   make && make install     builds and installs hnswc; needs the server's headers; PG_CONFIG=... chooses the server
-#   make install-vector      also installs it under the name "vector", for clients that create this extension
+#   make && make install     builds and installs hnswc; needs the server's headers
+#   make install-vector      also installs it under the name "vector", which some clients create
 #   make uninstall           removes all files
 #
 #   make demo [KEEP=1]       searches words by meaning; KEEP=1 leaves the server running
@@ -9,29 +9,33 @@
 #   make test                runs the tests in temporary clusters; installs missing Debian packages
 #   make test-long           runs longer random and crash tests, and tests without assertions
 #   make coverage            measures the line coverage of src/
-#   make test-cassert        runs the SQL and isolation tests in a server built with --enable-cassert
-#   make test-extensions     runs searches beside TimescaleDB, pg_hint_plan, pgbouncer and others, in a chroot
+#   make test-cassert        runs the SQL and isolation tests in a server with assertions
+#   make test-extensions     runs searches beside TimescaleDB, pgbouncer and others, in a chroot
 #   make test-versions       runs the tests with PostgreSQL 17, 18 and 19, in chroots
-#   make test-packages       tests the packages, pgxn, the Dockerfile, pg_upgrade and the demo, in chroots
-#   make installcheck        runs SQL, isolation and TAP tests in a running server that has hnswc installed
+#   make test-packages       tests the packages, pgxn, the Dockerfile, pg_upgrade and the demo
+#   make installcheck        runs SQL, isolation and TAP tests in a running server with hnswc
 #   make bench ARGS='...'    measures speed and recall; see bench/README.md
 #
 #   make deb                 builds Debian packages in dist/
 #   make dist                builds the archive for PGXN in dist/
 #
-# WERROR=1 treats warnings as errors, and with_llvm=no does not build the JIT compiler's bitcode. See also CONTRIBUTING.md.
+# PG_CONFIG=... chooses the server, WERROR=1 treats warnings as errors, and with_llvm=no does not
+# build the JIT compiler's bitcode. See also CONTRIBUTING.md.
 
 EXTENSION = hnswc
 EXTVERSION := $(shell sed -n "s/^default_version = '\(.*\)'/\1/p" hnswc.control)
 MODULE_big = hnswc
 OBJS = $(patsubst %.c,%.o,$(sort $(wildcard src/*.c src/*/*.c)))
 
-# The install scripts consist of several parts. The extension "vector" has the same objects and library. Its version is pgvector's,
-# 1.0, followed by that of hnswc: 1.0.200 is 0.2.0.
+# The install scripts consist of several parts. The extension "vector" has the same objects and
+# library. Its version is pgvector's, 1.0, followed by that of hnswc: 1.0.200 is 0.2.0.
 NEW_PARTS = pgvector-1.0.sql 0.2.0-classes.sql 0.2.0.sql int8vec.sql comments.sql
-PARTS = $(addprefix sql/,preamble.sql vector.sql halfvec.sql sparsevec.sql bit.sql hnsw.sql $(NEW_PARTS))
+PARTS = $(addprefix sql/,preamble.sql vector.sql halfvec.sql sparsevec.sql bit.sql hnsw.sql \
+	$(NEW_PARTS))
 UPGRADE_PARTS = $(addprefix sql/,0.1.0--0.2.0.sql $(NEW_PARTS) outdated.sql)
-VECTOR_VERSION := 1.0.$(shell echo $(EXTVERSION) | awk -F. '{ print 10000 * $$1 + 100 * $$2 + $$3 }')
+VECTOR_VERSION := 1.0.$(shell echo $(EXTVERSION) | \
+	awk -F. '{ print 10000 * $$1 + 100 * $$2 + $$3 }')
+VECTOR_COMMENT = hnswc under the name of pgvector: vector types and an HNSW index
 CREATE_SCRIPT = sql/built/hnswc--$(EXTVERSION).sql
 UPGRADE_SCRIPT = sql/built/hnswc--0.1.0--$(EXTVERSION).sql
 VECTOR_FILES = sql/built/vector.control sql/built/vector--$(VECTOR_VERSION).sql
@@ -62,13 +66,15 @@ ifneq ($(wildcard $(PGXS)),)
 include $(PGXS)
 else
 all install installcheck clean:
-	@echo "$(PG_CONFIG) finds no server headers: install postgresql-server-dev-NN, or set PG_CONFIG" >&2; exit 1
+	@echo "$(PG_CONFIG) finds no server headers:" \
+		"install postgresql-server-dev-NN, or set PG_CONFIG" >&2; exit 1
 endif
 
 # join_script COMMAND PARTS: writes a script that only COMMAND can run, not psql.
 define join_script
 	@mkdir -p sql/built
-	{ printf '%s\n' '\echo Use "$(1)" to load this file. \quit' '-- hnswc $(EXTVERSION)'; for part in $(2); do echo; cat $$part; done; } >$@.tmp && mv $@.tmp $@
+	{ printf '%s\n' '\echo Use "$(1)" to load this file. \quit' '-- hnswc $(EXTVERSION)'; \
+		for part in $(2); do echo; cat $$part; done; } >$@.tmp && mv $@.tmp $@
 endef
 $(CREATE_SCRIPT): $(PARTS) hnswc.control
 	$(call join_script,CREATE EXTENSION hnswc,$(PARTS))
@@ -78,26 +84,32 @@ sql/built/vector--$(VECTOR_VERSION).sql: $(PARTS) hnswc.control
 	$(call join_script,CREATE EXTENSION vector,$(PARTS))
 sql/built/vector.control: hnswc.control
 	@mkdir -p sql/built
-	sed "s/^comment = .*/comment = 'hnswc under the name of pgvector: vector types and an HNSW index'/; \
-		s/^default_version = .*/default_version = '$(VECTOR_VERSION)'/" hnswc.control >$@.tmp && mv $@.tmp $@
+	sed "s/^comment = .*/comment = '$(VECTOR_COMMENT)'/; \
+		s/^default_version = .*/default_version = '$(VECTOR_VERSION)'/" hnswc.control \
+		>$@.tmp && mv $@.tmp $@
 
 # PGXS does not track headers, so the compiler writes the dependencies to .d files.
 -include $(OBJS:.o=.d)
 $(OBJS:.o=.bc): $(wildcard src/*.h src/*/*.h)
 
-# The extension "vector", for clients and dumps that create it. This never overwrites pgvector's files.
+# The extension "vector", for clients and dumps that create it. This never overwrites
+# pgvector's files.
 extension_dir = $(DESTDIR)$(datadir)/extension
 .PHONY: install-vector uninstall-vector
 install-vector: $(VECTOR_FILES) install
 	@files=$$(ls '$(DESTDIR)$(pkglibdir)'/vector.* 2>/dev/null; \
-		grep -Ls "libdir/hnswc" '$(extension_dir)'/vector.control; grep -Ls '^-- hnswc ' '$(extension_dir)'/vector--*.sql); \
+		grep -Ls "libdir/hnswc" '$(extension_dir)'/vector.control; \
+		grep -Ls '^-- hnswc ' '$(extension_dir)'/vector--*.sql); \
 	if [ -n "$$files" ]; then \
-		echo "pgvector is installed in this server, and hnswc under the name \"vector\" would take its place:" $$files >&2; \
-		echo "Remove pgvector first, or use hnswc under its own name: see docs/MIGRATION.md" >&2; exit 1; fi
+		echo "pgvector is installed in this server," \
+			"and hnswc under the name \"vector\" would take its place:" $$files >&2; \
+		echo "Remove pgvector first, or use hnswc under its own name: see docs/MIGRATION.md" >&2; \
+		exit 1; fi
 	$(INSTALL_DATA) $(VECTOR_FILES) '$(extension_dir)/'
 uninstall-vector:
 	@files=$$(grep -ls "libdir/hnswc" '$(extension_dir)'/vector.control; \
-		grep -ls '^-- hnswc ' '$(extension_dir)'/vector--*.sql); [ -z "$$files" ] || { echo rm -f $$files; rm -f $$files; }
+		grep -ls '^-- hnswc ' '$(extension_dir)'/vector--*.sql); \
+		[ -z "$$files" ] || { echo rm -f $$files; rm -f $$files; }
 
 # The migration scripts. uninstall also removes files of other versions.
 migrate_dir = $(DESTDIR)$(datadir)/contrib/hnswc

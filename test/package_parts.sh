@@ -1,38 +1,58 @@
-# The tests that test/packages runs as root in chroots. Each function is a test. Packages are in /out, and the source tree in /src.
+# The tests that test/packages runs as root in chroots. Each function is a test. Packages are in
+# /out, and the source tree in /src.
 # shellcheck shell=bash disable=SC2034,SC2015
 set -euo pipefail
 
-tree() { cp -r /src /tmp/tree; cd /tmp/tree; rm -rf dist sql/built; find . \( -name "*.o" -o -name "*.bc" -o -name "*.so" \) -delete; }
+tree() {
+	cp -r /src /tmp/tree
+	cd /tmp/tree
+	rm -rf dist sql/built
+	find . \( -name "*.o" -o -name "*.bc" -o -name "*.so" \) -delete
+}
 cluster() { pg_createcluster "$1" "$2" -- -A trust >/dev/null; pg_ctlcluster "$1" "$2" start; }
 sql() { runuser -u postgres -- psql -qXAt -v ON_ERROR_STOP=1 --cluster "$cluster" "$@"; }
 same() { [ "$1" = "$2" ] || { printf "got:    %s\nwanted: %s\n" "$1" "$2"; return 1; }; }
-not() { if "$@"; then return 1; fi; } # unlike `! command`, this ends the script if the command succeeds
+# unlike `! command`, this ends the script if the command succeeds
+not() { if "$@"; then return 1; fi; }
 data="CREATE TABLE items (id int PRIMARY KEY, v vector(3), h halfvec(3), s sparsevec(3), b bit(3));
 	INSERT INTO items SELECT i, a::vector, a::halfvec, a::sparsevec, (i % 8)::bit(3)
-		FROM generate_series(1, 500) i, LATERAL (SELECT ARRAY[i % 50, i * 7 % 113, 1.5]::real[] AS a) s;
-	CREATE INDEX ON items (h); CREATE INDEX ON items USING hnsw ((v::halfvec(3)) halfvec_l2_ops) WHERE id > 5;
-	CREATE UNLOGGED TABLE unlogged AS TABLE items; CREATE INDEX ON unlogged USING hnsw (v vector_l2_ops);
+		FROM generate_series(1, 500) i,
+			LATERAL (SELECT ARRAY[i % 50, i * 7 % 113, 1.5]::real[] AS a) s;
+	CREATE INDEX ON items (h);
+	CREATE INDEX ON items USING hnsw ((v::halfvec(3)) halfvec_l2_ops) WHERE id > 5;
+	CREATE UNLOGGED TABLE unlogged AS TABLE items;
+	CREATE INDEX ON unlogged USING hnsw (v vector_l2_ops);
 	CREATE TABLE parts (id int, v vector(3)) PARTITION BY RANGE (id);
 	CREATE TABLE parts_1 PARTITION OF parts FOR VALUES FROM (0) TO (1000);
-	INSERT INTO parts SELECT id, v FROM items; CREATE INDEX ON parts USING hnsw (v vector_ip_ops) WITH (m = 8, ef_construction = 32);
+	INSERT INTO parts SELECT id, v FROM items;
+	CREATE INDEX ON parts USING hnsw (v vector_ip_ops) WITH (m = 8, ef_construction = 32);
 	DO \$\$ DECLARE c record; BEGIN
-		FOR c IN SELECT opcname, opcintype::regtype::text AS type FROM pg_opclass JOIN pg_am a ON a.oid = opcmethod WHERE amname = 'hnsw'
+		FOR c IN SELECT opcname, opcintype::regtype::text AS type
+			FROM pg_opclass JOIN pg_am a ON a.oid = opcmethod WHERE amname = 'hnsw'
 			AND opcintype::regtype::text IN ('vector', 'halfvec', 'sparsevec', 'bit') LOOP
 			EXECUTE format('CREATE INDEX ON items USING hnsw (%I %I)',
-				CASE c.type WHEN 'vector' THEN 'v' WHEN 'halfvec' THEN 'h' WHEN 'sparsevec' THEN 's' ELSE 'b' END, c.opcname);
+				CASE c.type WHEN 'vector' THEN 'v' WHEN 'halfvec' THEN 'h'
+					WHEN 'sparsevec' THEN 's' ELSE 'b' END, c.opcname);
 		END LOOP;
 	END \$\$"
 answers() {
-	sql -d "$1" -c "SELECT md5(string_agg(i::text, ',' ORDER BY id)) FROM items i" -c "SET enable_seqscan = off" -c "SET enable_sort = off" \
-		-c "SELECT array_agg(d) FROM (SELECT (v <-> '[3,3,3]')::numeric(9,3) AS d FROM items ORDER BY v <-> '[3,3,3]' LIMIT 9) s" \
-		-c "SELECT array_agg(d) FROM (SELECT (h <-> '[3,3,3]')::numeric(9,3) AS d FROM items ORDER BY h <-> '[3,3,3]' LIMIT 9) s" \
-		-c "SELECT array_agg(d) FROM (SELECT (s <+> '{1:3}/3')::numeric(9,3) AS d FROM items ORDER BY s <+> '{1:3}/3' LIMIT 9) s" \
-		-c "SELECT array_agg(d) FROM (SELECT (b <~> B'101')::int AS d FROM items ORDER BY b <~> B'101' LIMIT 9) s" \
-		-c "SELECT array_agg(d) FROM (SELECT (v <#> '[3,3,3]')::numeric(9,3) AS d FROM parts ORDER BY v <#> '[3,3,3]' LIMIT 9) s"
+	sql -d "$1" -c "SELECT md5(string_agg(i::text, ',' ORDER BY id)) FROM items i" \
+		-c "SET enable_seqscan = off" -c "SET enable_sort = off" \
+		-c "SELECT array_agg(d) FROM (SELECT (v <-> '[3,3,3]')::numeric(9,3) AS d
+			FROM items ORDER BY v <-> '[3,3,3]' LIMIT 9) s" \
+		-c "SELECT array_agg(d) FROM (SELECT (h <-> '[3,3,3]')::numeric(9,3) AS d
+			FROM items ORDER BY h <-> '[3,3,3]' LIMIT 9) s" \
+		-c "SELECT array_agg(d) FROM (SELECT (s <+> '{1:3}/3')::numeric(9,3) AS d
+			FROM items ORDER BY s <+> '{1:3}/3' LIMIT 9) s" \
+		-c "SELECT array_agg(d)
+			FROM (SELECT (b <~> B'101')::int AS d FROM items ORDER BY b <~> B'101' LIMIT 9) s" \
+		-c "SELECT array_agg(d) FROM (SELECT (v <#> '[3,3,3]')::numeric(9,3) AS d
+			FROM parts ORDER BY v <#> '[3,3,3]' LIMIT 9) s"
 }
 by_index() {
 	local plan
-	plan=$(sql -d "$1" -c "SET enable_seqscan = off" -c "EXPLAIN SELECT id FROM items ORDER BY v <-> '[3,3,3]' LIMIT 9")
+	plan=$(sql -d "$1" -c "SET enable_seqscan = off" \
+		-c "EXPLAIN SELECT id FROM items ORDER BY v <-> '[3,3,3]' LIMIT 9")
 	grep -q "Index Scan using items_v_idx" <<<"$plan" || { echo "$plan"; return 1; }
 }
 
@@ -69,7 +89,8 @@ test_install() {
 	apt-get install -q -y "$deb" "$vector"
 	same "$(answers d)" "$before"
 	sql -d d -c "ALTER EXTENSION hnswc UPDATE"
-	same "$(sql -d d -c "SELECT extversion FROM pg_extension WHERE extname = 'hnswc'")" "$(sed -n "s/^default_version = '\(.*\)'/\1/p" /src/hnswc.control)"
+	same "$(sql -d d -c "SELECT extversion FROM pg_extension WHERE extname = 'hnswc'")" \
+		"$(sed -n "s/^default_version = '\(.*\)'/\1/p" /src/hnswc.control)"
 	same "$(answers d)" "$before"
 	# under the name vector
 	sql -d e -c "CREATE EXTENSION IF NOT EXISTS vector" -c "$data"
@@ -79,7 +100,9 @@ test_install() {
 	# after purging
 	pg_dropcluster --stop "$version" test
 	apt-get purge -q -y "$package" "$package-vector"
-	left=$(find / -xdev \( -path /out -o -path /src -o -path /proc -o -path /tmp \) -prune -o -name "*hnswc*" -print -o -path "*/extension/vector*" -print | grep -v /var/lib/dpkg/info || true)
+	left=$(find / -xdev \( -path /out -o -path /src -o -path /proc -o -path /tmp \) \
+		-prune -o -name "*hnswc*" -print -o -path "*/extension/vector*" -print |
+		grep -v /var/lib/dpkg/info || true)
 	same "$left" ""
 	same "$(dpkg -l "*hnswc*" 2>/dev/null | grep -c "^[ir][iUFHc]" || true)" 0
 }
@@ -97,12 +120,14 @@ test_pgvector() {
 	said=$(sql -d d -c "CREATE EXTENSION hnswc" 2>&1) && exit 1
 	grep -q "HINT:.*MIGRATION.md" <<<"$said"
 	# hnswc can be preloaded for the whole server if a database has pgvector
-	sql -d postgres -c "ALTER SYSTEM SET session_preload_libraries = hnswc" -c "SELECT pg_reload_conf()" >/dev/null
+	sql -d postgres -c "ALTER SYSTEM SET session_preload_libraries = hnswc" \
+		-c "SELECT pg_reload_conf()" >/dev/null
 	sleep 1
 	same "$(sql -d d -c "SET hnsw.ef_search = 50" -c "SELECT '[1,2]'::vector <-> '[1,2]'")" 0
 	sql -d f -c "CREATE EXTENSION hnswc" -c "$data"
 	same "$(answers f)" "$before"
-	sql -d postgres -c "ALTER SYSTEM RESET session_preload_libraries" -c "SELECT pg_reload_conf()" >/dev/null
+	sql -d postgres -c "ALTER SYSTEM RESET session_preload_libraries" \
+		-c "SELECT pg_reload_conf()" >/dev/null
 	# in place
 	script=/usr/share/postgresql/17/contrib/hnswc/pgvector_to_hnswc.sql
 	sql -d d -v dry_run=1 -f "$script"
@@ -144,8 +169,8 @@ test_pgxn() {
 	by_index postgres
 }
 
-# LINES: runs the RUN lines of the Dockerfile, and installs the files of its COPY lines: first those of the extension's image, as
-# a volume, and then those of the server's image
+# LINES: runs the RUN lines of the Dockerfile, and installs the files of its COPY lines: first those
+# of the extension's image, as a volume, and then those of the server's image
 test_docker() {
 	apt-get update -q
 	apt-get install -q -y postgresql-18
@@ -157,8 +182,10 @@ test_docker() {
 	cluster=18/test
 	cluster 18 test
 	not sql -d postgres -c "CREATE EXTENSION vector"
-	sql -d postgres -c "ALTER SYSTEM SET extension_control_path = '\$system:/extensions/hnswc/share'" \
-		-c "ALTER SYSTEM SET dynamic_library_path = '\$libdir:/extensions/hnswc/lib'" -c "SELECT pg_reload_conf()"
+	sql -d postgres \
+		-c "ALTER SYSTEM SET extension_control_path = '\$system:/extensions/hnswc/share'" \
+		-c "ALTER SYSTEM SET dynamic_library_path = '\$libdir:/extensions/hnswc/lib'" \
+			-c "SELECT pg_reload_conf()"
 	sql -d postgres -c "CREATE EXTENSION vector" -c "$data"
 	by_index postgres
 	rm -r /extensions
@@ -173,30 +200,39 @@ test_docker() {
 test_upgrade() {
 	sed "s/trixie/bookworm/g" /etc/apt/sources.list >/etc/apt/sources.list.d/bookworm.list
 	apt-get update -q
-	apt-get install -q -y postgresql-15 postgresql-17 /out/postgresql-15-hnswc*_amd64.deb /out/postgresql-17-hnswc*_amd64.deb
+	apt-get install -q -y postgresql-15 postgresql-17 /out/postgresql-15-hnswc*_amd64.deb \
+		/out/postgresql-17-hnswc*_amd64.deb
 	cluster=15/test
 	cluster 15 test
 	sql -d postgres -c "CREATE DATABASE d" -c "CREATE DATABASE e"
 	sql -d d -c "CREATE EXTENSION hnswc" -c "$data"
-	sql -d e -c "CREATE SCHEMA ext" -c "CREATE EXTENSION vector SCHEMA ext" -c "ALTER DATABASE e SET search_path = public, ext"
+	sql -d e -c "CREATE SCHEMA ext" -c "CREATE EXTENSION vector SCHEMA ext" \
+		-c "ALTER DATABASE e SET search_path = public, ext"
 	sql -d e -c "$data"
 	before=$(answers d)
 	pg_ctlcluster 15 test stop
-	pg_createcluster 17 test -- -A trust --no-data-checksums >/dev/null 2>&1 || pg_createcluster 17 test -- -A trust >/dev/null
+	pg_createcluster 17 test -- -A trust --no-data-checksums >/dev/null 2>&1 ||
+		pg_createcluster 17 test -- -A trust >/dev/null
 	cd /tmp
-	runuser -u postgres -- /usr/lib/postgresql/17/bin/pg_upgrade -b /usr/lib/postgresql/15/bin -B /usr/lib/postgresql/17/bin \
+	runuser -u postgres -- /usr/lib/postgresql/17/bin/pg_upgrade \
+		-b /usr/lib/postgresql/15/bin -B /usr/lib/postgresql/17/bin \
 		-d /var/lib/postgresql/15/test -D /var/lib/postgresql/17/test \
-		-o "-c config_file=/etc/postgresql/15/test/postgresql.conf" -O "-c config_file=/etc/postgresql/17/test/postgresql.conf" ||
-		{ find /var/lib/postgresql/17/test/pg_upgrade_output.d -name "*.log" -exec tail -n 20 {} +; exit 1; }
+		-o "-c config_file=/etc/postgresql/15/test/postgresql.conf" \
+			-O "-c config_file=/etc/postgresql/17/test/postgresql.conf" ||
+		{ find /var/lib/postgresql/17/test/pg_upgrade_output.d -name "*.log" \
+			-exec tail -n 20 {} +; exit 1; }
 	cluster=17/test
 	pg_ctlcluster 17 test start
 	same "$(answers d)" "$before"
 	same "$(answers e)" "$before"
 	by_index d
 	by_index e
-	sql -d d -c "INSERT INTO items (id, v) VALUES (1000, '[3,3,3]')" -c "DELETE FROM items WHERE id < 100" -c "VACUUM items"
-	same "$(sql -d d -c "SET enable_seqscan = off" -c "SELECT id FROM items ORDER BY v <-> '[3,3,3]' LIMIT 1")" 1000
-	sql -d d -c "ALTER EXTENSION hnswc UPDATE" -c "REINDEX TABLE items" -c "DROP EXTENSION hnswc CASCADE"
+	sql -d d -c "INSERT INTO items (id, v) VALUES (1000, '[3,3,3]')" \
+		-c "DELETE FROM items WHERE id < 100" -c "VACUUM items"
+	same "$(sql -d d -c "SET enable_seqscan = off" \
+		-c "SELECT id FROM items ORDER BY v <-> '[3,3,3]' LIMIT 1")" 1000
+	sql -d d -c "ALTER EXTENSION hnswc UPDATE" -c "REINDEX TABLE items" \
+		-c "DROP EXTENSION hnswc CASCADE"
 	sql -d e -c "ALTER EXTENSION vector UPDATE" -c "DROP EXTENSION vector CASCADE"
 }
 
@@ -212,7 +248,8 @@ test_demo() {
 	tail -n 60 /tmp/log
 	grep -q "^ *bass " /tmp/log
 	grep -q "^ *cooking " /tmp/log
-	grep -qE "ef_search = 320 +(99|100)\.[0-9]% +[0-9]+ +([3-9]|[0-9]{2,})x" /tmp/log # the index is used
+	# the index is used
+	grep -qE "ef_search = 320 +(99|100)\.[0-9]% +[0-9]+ +([3-9]|[0-9]{2,})x" /tmp/log
 	grep -q "Done. The server has been removed" /tmp/log
 	grep -q "</svg>" ~/.cache/hnswc/demo.svg
 	[ -z "$(ls /var/lib/postgresql/*/* 2>/dev/null)" ] # Debian's package has not created a cluster
@@ -221,7 +258,8 @@ test_demo() {
 	installed=$(pg_config --pkglibdir)/hnswc.so
 	echo "another version" >"$installed"
 	npm_config_registry=http://localhost:1 make demo KEEP=1 >/tmp/log
-	sed -n '/^  Try:/,/;$/{s/Try://;p}' /tmp/log | eval "$(sed -n 's/^  Connect://p' /tmp/log)" | grep eruption
+	sed -n '/^  Try:/,/;$/{s/Try://;p}' /tmp/log |
+		eval "$(sed -n 's/^  Connect://p' /tmp/log)" | grep eruption
 	eval "$(sed -n 's/^  Stop.*://p' /tmp/log)"
 	same "$(cat "$installed")" "another version"
 	# interrupted

@@ -3,16 +3,21 @@ examples=$clients/../../examples
 
 # loaded TABLE: checks the rows, the vectors, which each program computes by sin(), and the index.
 loaded() {
-	same "$(query "SELECT count(*), count(DISTINCT id), min(id), max(id) FROM $1")" '5000|5000|1|5000'
-	same "$(query "SELECT count(*) FROM $1 WHERE embedding <> (SELECT array_agg(sin(id * i)::real ORDER BY i)::vector FROM generate_series(1, 8) i)")" 0
-	same "$(query "SET enable_seqscan = off; SELECT id FROM $1 ORDER BY embedding <-> (SELECT embedding FROM $1 WHERE id = 4321) LIMIT 1")" 4321
-	has "$(query "SET enable_seqscan = off; EXPLAIN SELECT id FROM $1 ORDER BY embedding <-> '[1,1,1,1,1,1,1,1]' LIMIT 1")" 'Index Scan using'
+	same "$(query "SELECT count(*), count(DISTINCT id), min(id), max(id) FROM $1")" \
+		'5000|5000|1|5000'
+	same "$(query "SELECT count(*) FROM $1 WHERE embedding <>
+		(SELECT array_agg(sin(id * i)::real ORDER BY i)::vector FROM generate_series(1, 8) i)")" 0
+	same "$(query "SET enable_seqscan = off; SELECT id FROM $1
+		ORDER BY embedding <-> (SELECT embedding FROM $1 WHERE id = 4321) LIMIT 1")" 4321
+	has "$(query "SET enable_seqscan = off; EXPLAIN SELECT id FROM $1
+		ORDER BY embedding <-> '[1,1,1,1,1,1,1,1]' LIMIT 1")" 'Index Scan using'
 	query "DROP TABLE $1"
 }
 
 by_c() {
 	local pg_config=${PG_CONFIG:-pg_config}
-	gcc -O2 -Wall -Wextra -Werror -I"$("$pg_config" --includedir)" "$examples/load.c" -L"$("$pg_config" --libdir)" -lpq -lm -o "$work/load"
+	gcc -O2 -Wall -Wextra -Werror -I"$("$pg_config" --includedir)" "$examples/load.c" \
+		-L"$("$pg_config" --libdir)" -lpq -lm -o "$work/load"
 	"$work/load" 5000
 	loaded loaded_by_c
 }
@@ -22,7 +27,8 @@ by_python() { # MODULE: the program cannot import the other driver
 	[ "$1" = psycopg ] || hidden=psycopg
 	mkdir -p "$work/hidden_$1"
 	echo "raise ImportError('hidden')" >"$work/hidden_$1/$hidden.py"
-	has "$(PYTHONDONTWRITEBYTECODE=1 PYTHONPATH=$work/hidden_$1 /usr/bin/python3 "$examples/load.py" 5000)" "5000 rows by $1"
+	has "$(PYTHONDONTWRITEBYTECODE=1 PYTHONPATH=$work/hidden_$1 /usr/bin/python3 \
+		"$examples/load.py" 5000)" "5000 rows by $1"
 	loaded loaded_by_python
 }
 
@@ -32,7 +38,8 @@ by_node() {
 	loaded loaded_by_node
 }
 
-if [ -e "$("${PG_CONFIG:-pg_config}" --includedir)/libpq-fe.h" ] && command -v gcc >/dev/null 2>&1; then
+if [ -e "$("${PG_CONFIG:-pg_config}" --includedir)/libpq-fe.h" ] &&
+	command -v gcc >/dev/null 2>&1; then
 	check "bulk loading: C" by_c
 else
 	skipped "bulk loading: C" "gcc or libpq's headers are missing"

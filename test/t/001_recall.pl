@@ -10,7 +10,8 @@ my $rows = is_exhaustive() ? 50000 : 6000;
 my $node = hnsw_node('recall', 'shared_buffers = 64MB', 'max_parallel_maintenance_workers = 1');
 my %operators = (l2 => '<->', ip => '<#>', cosine => '<=>', l1 => '<+>');
 
-$node->safe_psql('postgres', qq{
+$node->safe_psql(
+	'postgres', qq{
 	CREATE TABLE t (id int, v vector(48));
 	INSERT INTO t SELECT i, test_vector(i, 48) FROM generate_series(1, $rows) i;
 	CREATE TABLE inserted (LIKE t);
@@ -22,7 +23,9 @@ sub check
 	my ($table, $metric, $how) = @_;
 	my $found = recall($node, $table, $operators{$metric});
 	cmp_ok($found, '>=', 0.98, "$metric, $how: recall $found");
-	is(rows_match($node, $table, $operators{$metric}), '0 missed, 0 too many, 0 twice', "$metric, $how: returns all rows once");
+	is( rows_match($node, $table, $operators{$metric}),
+		'0 missed, 0 too many, 0 twice',
+		"$metric, $how: returns all rows once");
 }
 
 foreach my $metric (sort keys %operators)
@@ -34,18 +37,26 @@ foreach my $metric (sort keys %operators)
 	check('t', $metric, 'serial build');
 	$node->safe_psql('postgres', 'DROP INDEX t_idx');
 
-	$node->psql('postgres', "SET maintenance_work_mem = '64MB'; SET client_min_messages = debug1; CREATE $index",
+	$node->psql(
+		'postgres',
+		"SET maintenance_work_mem = '64MB'; SET client_min_messages = debug1; CREATE $index",
 		stderr => \$err);
 	check('t', $metric, 'parallel build');
 	$node->safe_psql('postgres', 'DROP INDEX t_idx');
 
-	$node->psql('postgres', "SET maintenance_work_mem = '1MB'; SET max_parallel_maintenance_workers = 0; CREATE $index",
+	$node->psql(
+		'postgres',
+		"SET maintenance_work_mem = '1MB'; SET max_parallel_maintenance_workers = 0; CREATE $index",
 		stderr => \$err);
-	like($err, qr/no longer fits into maintenance_work_mem after \d+ tuples/, "$metric: a notice says that the memory is too small");
+	like(
+		$err,
+		qr/no longer fits into maintenance_work_mem after \d+ tuples/,
+		"$metric: a notice says that the memory is too small");
 	check('t', $metric, 'beyond maintenance_work_mem');
 	$node->safe_psql('postgres', 'DROP INDEX t_idx');
 
-	$node->safe_psql('postgres', qq{
+	$node->safe_psql(
+		'postgres', qq{
 		TRUNCATE inserted;
 		INSERT INTO inserted SELECT * FROM t LIMIT 200;
 		CREATE INDEX inserted_idx ON inserted USING hnsw (v vector_${metric}_ops);
@@ -57,29 +68,37 @@ foreach my $metric (sort keys %operators)
 
 # Parallel workers really take part: the planner uses them for a build of this size.
 $node->safe_psql('postgres', 'ALTER TABLE t RESET (parallel_workers)');
-$node->append_conf('postgresql.conf', "log_min_messages = debug1\nmin_parallel_table_scan_size = '64kB'");
+$node->append_conf('postgresql.conf',
+	"log_min_messages = debug1\nmin_parallel_table_scan_size = '64kB'");
 $node->restart;
 my $log_start = -s $node->logfile;
-$node->safe_psql('postgres', "SET maintenance_work_mem = '64MB'; CREATE INDEX t_idx ON t USING hnsw (v vector_l2_ops)");
+$node->safe_psql('postgres',
+	"SET maintenance_work_mem = '64MB'; CREATE INDEX t_idx ON t USING hnsw (v vector_l2_ops)");
 my $log = PostgreSQL::Test::Utils::slurp_file($node->logfile, $log_start);
-like($log, qr/building index "t_idx" on table "t" with request for 1 parallel worker|starting background worker process "parallel worker/,
-	'a parallel worker was started');
+my $requested = qr/building index "t_idx" on table "t" with request for 1 parallel worker/;
+my $started = qr/starting background worker process "parallel worker/;
+like($log, qr/$requested|$started/, 'a parallel worker was started');
 check('t', 'l2', 'parallel build by size');
 
 # Recall reaches 0.999 with a large ef_search.
 my $best = recall($node, 't', '<->', ef => 400, queries => 100);
 cmp_ok($best, '>=', 0.999, "ef_search 400: recall $best");
 
-# Narrow clusters that are far apart: a search that descends into the wrong one finds nothing. A small m creates many
-# layers. Here a descent that keeps one node for each layer gives a recall of 0.71, one that keeps several 0.85.
-$node->safe_psql('postgres', q{
-	CREATE FUNCTION clustered_vector(i int) RETURNS vector LANGUAGE sql IMMUTABLE PARALLEL SAFE AS $$
-		SELECT array_agg(((hashint4(i % 500 * 1009 + j) + 0.02::float8 * hashint4(i * 31 + 7 * j + 999)) / 2 ^ 31)::real
+# Narrow clusters that are far apart: a search that descends into the wrong one finds nothing. A
+# small m creates many layers. Here a descent that keeps one node for each layer gives a recall of
+# 0.71, one that keeps several 0.85.
+$node->safe_psql(
+	'postgres', q{
+	CREATE FUNCTION clustered_vector(i int) RETURNS vector
+		LANGUAGE sql IMMUTABLE PARALLEL SAFE AS $$
+		SELECT array_agg(((hashint4(i % 500 * 1009 + j) + 0.02::float8
+			* hashint4(i * 31 + 7 * j + 999)) / 2 ^ 31)::real
 			ORDER BY j)::vector FROM generate_series(1, 16) j
 	$$;
 	CREATE TABLE clustered (v vector(16));
 	INSERT INTO clustered SELECT clustered_vector(i) FROM generate_series(1, 20000) i;
-	CREATE TABLE query AS SELECT clustered_vector(i) AS v, NULL::float8 AS tenth FROM generate_series(1000000, 1000299) i;
+	CREATE TABLE query AS SELECT clustered_vector(i) AS v, NULL::float8 AS tenth
+		FROM generate_series(1000000, 1000299) i;
 	UPDATE query q SET tenth = (SELECT max(d) FROM
 		(SELECT c.v <-> q.v AS d FROM clustered c ORDER BY d LIMIT 10) nearest);
 });
@@ -87,7 +106,8 @@ $node->safe_psql('postgres', q{
 my $clustered = 0;
 foreach my $build (1 .. 4)
 {
-	$clustered += 0.25 * $node->safe_psql('postgres', q{
+	$clustered += 0.25 * $node->safe_psql(
+		'postgres', q{
 		LOAD 'hnswc';
 		SET client_min_messages = error;
 		DROP INDEX IF EXISTS clustered_idx;

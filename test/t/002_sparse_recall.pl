@@ -1,5 +1,5 @@
-# Sparse vectors with 1,000 dimensions and more, with the recommended m: recall of every metric, and the work of a search
-# compared with a sequential scan.
+# Sparse vectors with 1,000 dimensions and more, with the recommended m: recall of every metric, and
+# the work of a search compared with a sequential scan.
 use strict;
 use warnings;
 use FindBin;
@@ -10,11 +10,16 @@ use Test::More;
 my $rows = is_exhaustive() ? 20000 : 4000;
 my $queries = 20;
 my $dims = 30000;
-my $node = hnsw_node('sparse', 'max_parallel_maintenance_workers = 1', 'jit = off', 'max_parallel_workers_per_gather = 0',
+my $node = hnsw_node(
+	'sparse',
+	'max_parallel_maintenance_workers = 1',
+	'jit = off',
+	'max_parallel_workers_per_gather = 0',
 	"shared_buffers = '256MB'");
 my %operators = (l2 => '<->', ip => '<#>', cosine => '<=>', l1 => '<+>');
 
-# Terms of a text about two topics. Each topic, and the language as a whole, has terms that are more frequent than others.
+# Terms of a text about two topics. Each topic, and the language as a whole, has terms that are more
+# frequent than others.
 sub text_vector
 {
 	my ($main, $other) = (int rand(40), int rand(40));
@@ -37,7 +42,8 @@ my $file = $node->basedir . '/rows';
 open(my $out, '>', $file) or die;
 print $out "$_\t" . text_vector() . "\n" for 1 .. $rows + $queries;
 close($out);
-$node->safe_psql('postgres', qq{
+$node->safe_psql(
+	'postgres', qq{
 	CREATE TABLE t (id int, v sparsevec($dims));
 	COPY t FROM '$file';
 	CREATE TABLE q AS SELECT * FROM t WHERE id > $rows;
@@ -46,11 +52,14 @@ $node->safe_psql('postgres', qq{
 });
 unlink($file);
 $node->safe_psql('postgres', <<'EOF');
-CREATE FUNCTION elements(v sparsevec) RETURNS int LANGUAGE sql AS $$ SELECT (length(s) - length(replace(s, ':', ''))) FROM (SELECT v::text AS s) x $$;
+CREATE FUNCTION elements(v sparsevec) RETURNS int LANGUAGE sql
+	AS $$ SELECT (length(s) - length(replace(s, ':', ''))) FROM (SELECT v::text AS s) x $$;
 
--- The share of the ten nearest that the index finds at ef_search 100; for some of the queries, milliseconds and blocks of a
--- search at ef_search 40 and of an exact scan. A search is so short that other processes can multiply its time, so the fastest of three runs counts.
-CREATE FUNCTION compare(op text) RETURNS TABLE (recall numeric, index_ms numeric, exact_ms numeric, index_blocks bigint,
+-- The share of the ten nearest that the index finds at ef_search 100; for some of the queries,
+-- milliseconds and blocks of a search at ef_search 40 and of an exact scan. A search is so short
+-- that other processes can multiply its time, so the fastest of three runs counts.
+CREATE FUNCTION compare(op text)
+RETURNS TABLE (recall numeric, index_ms numeric, exact_ms numeric, index_blocks bigint,
 	exact_blocks bigint, plan text) LANGUAGE plpgsql AS $$
 DECLARE
 	statement text := format('SELECT v %s $1 AS d FROM t ORDER BY v %1$s $1 LIMIT 10', op);
@@ -75,40 +84,51 @@ BEGIN
 			PERFORM set_config('hnsw.ef_search', '40', true);
 			fastest := NULL;
 			FOR run IN 1..CASE way WHEN 1 THEN 1 ELSE 3 END LOOP
-				EXECUTE 'EXPLAIN (ANALYZE, BUFFERS, TIMING OFF, FORMAT json) ' || statement INTO explained USING query.v;
+				EXECUTE 'EXPLAIN (ANALYZE, BUFFERS, TIMING OFF, FORMAT json) ' || statement
+					INTO explained USING query.v;
 				fastest := least(fastest, (explained->0->>'Execution Time')::numeric);
 			END LOOP;
 			ms[way] := ms[way] + fastest;
-			blocks[way] := blocks[way] + (explained->0->'Plan'->>'Shared Hit Blocks')::bigint + (explained->0->'Plan'->>'Shared Read Blocks')::bigint;
+			blocks[way] := blocks[way] + (explained->0->'Plan'->>'Shared Hit Blocks')::bigint
+				+ (explained->0->'Plan'->>'Shared Read Blocks')::bigint;
 		END LOOP;
 		wanted := wanted + cardinality(exact);
-		good := good + (SELECT count(*) FROM unnest(answer) d WHERE d <= exact[10] + 1e-6 * abs(exact[10]));
+		good := good + (SELECT count(*) FROM unnest(answer) d
+			WHERE d <= exact[10] + 1e-6 * abs(exact[10]));
 	END LOOP;
 	RETURN QUERY SELECT round(good / wanted::numeric, 4), ms[2], ms[1], blocks[2], blocks[1],
-		jsonb_path_query_first(explained::jsonb, '$.**."Node Type" ? (@ like_regex "Scan")') #>> '{}';
+		jsonb_path_query_first(explained::jsonb,
+			'$.**."Node Type" ? (@ like_regex "Scan")') #>> '{}';
 END $$;
 EOF
-cmp_ok($node->safe_psql('postgres', 'SELECT min(elements(v)) FROM (SELECT v FROM t LIMIT 200) s'), '>=', 1000, 'rows have the expected number of elements');
+cmp_ok($node->safe_psql('postgres', 'SELECT min(elements(v)) FROM (SELECT v FROM t LIMIT 200) s'),
+	'>=', 1000, 'rows have the expected number of elements');
 
 foreach my $metric (sort keys %operators)
 {
-	$node->safe_psql('postgres', "CREATE INDEX t_idx ON t USING hnsw (v sparsevec_${metric}_ops) WITH (m = 32)");
+	$node->safe_psql('postgres',
+		"CREATE INDEX t_idx ON t USING hnsw (v sparsevec_${metric}_ops) WITH (m = 32)");
 	my ($recall, $index_ms, $exact_ms, $index_blocks, $exact_blocks, $plan) =
 		split(/\|/, $node->safe_psql('postgres', "SELECT * FROM compare('$operators{$metric}')"));
 	is($plan, 'Index Scan', "$metric: the index is used");
 	cmp_ok($recall, '>=', 0.95, "$metric: recall $recall");
 	# about 150 of the rows are measured exactly
-	cmp_ok($index_blocks, '<', $exact_blocks / 5, "$metric: $index_blocks blocks, the scan $exact_blocks");
+	cmp_ok(
+		$index_blocks, '<',
+		$exact_blocks / 5,
+		"$metric: $index_blocks blocks, the scan $exact_blocks");
 	cmp_ok($index_ms, '<', $exact_ms / 5, "$metric: $index_ms ms, the scan $exact_ms ms");
 	$node->safe_psql('postgres', 'DROP INDEX t_idx');
 }
 
 # Inserted rows are found as well as those of the build.
-$node->safe_psql('postgres', q{
+$node->safe_psql(
+	'postgres', q{
 	CREATE INDEX t_idx ON t USING hnsw (v sparsevec_l2_ops);
 	INSERT INTO t SELECT id, v FROM q;
 });
-my $own = $node->safe_psql('postgres', q{
+my $own = $node->safe_psql(
+	'postgres', q{
 	SET enable_seqscan = off;
 	SET hnsw.ef_search = 100;
 	SELECT count(*) FROM q WHERE (SELECT id FROM t ORDER BY t.v <-> q.v LIMIT 1) = q.id

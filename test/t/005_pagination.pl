@@ -1,4 +1,5 @@
-# Pagination: pages of the same size are parts of one sorted answer, so they neither repeat nor skip rows.
+# Pagination: pages of the same size are parts of one sorted answer, so they neither repeat nor skip
+# rows.
 use strict;
 use warnings;
 use FindBin;
@@ -8,10 +9,13 @@ use Test::More;
 
 my $node = hnsw_node('pages', 'shared_buffers = 64MB', 'max_parallel_maintenance_workers = 0');
 
-# Rows around some points, and hard queries: rows that are near in a few dimensions may be far in the others.
-$node->safe_psql('postgres', q{
+# Rows around some points, and hard queries: rows that are near in a few dimensions may be far in
+# the others.
+$node->safe_psql(
+	'postgres', q{
 	CREATE FUNCTION point(i int) RETURNS vector LANGUAGE sql IMMUTABLE PARALLEL SAFE AS $$
-		SELECT array_agg(((hashint4(i % 20 * 1009 + j)::float8 + hashint4(i * 31 + 7 * j + 999)) / 4294967296.0)::real ORDER BY j)::vector
+		SELECT array_agg(((hashint4(i % 20 * 1009 + j)::float8 + hashint4(i * 31 + 7 * j + 999))
+			/ 4294967296.0)::real ORDER BY j)::vector
 		FROM generate_series(1, 24) j
 	$$;
 	CREATE TABLE t (id int PRIMARY KEY, kind int, v vector(24));
@@ -24,7 +28,8 @@ $node->safe_psql('postgres', q{
 	ANALYZE t, parent;
 
 	-- what a query returns from one row on to another
-	CREATE FUNCTION part(statement text, q vector, first int, n int) RETURNS int[] LANGUAGE plpgsql AS $$
+	CREATE FUNCTION part(statement text, q vector, first int, n int) RETURNS int[]
+		LANGUAGE plpgsql AS $$
 	DECLARE
 		ids int[] := '{}';
 		one int;
@@ -55,13 +60,15 @@ $node->safe_psql('postgres', q{
 	DECLARE
 		n int;
 	BEGIN
-		EXECUTE format('SELECT count(*) FROM (SELECT v <-> $2 < lag(v <-> $2) OVER (ORDER BY place) AS early
+		EXECUTE format('SELECT count(*)
+			FROM (SELECT v <-> $2 < lag(v <-> $2) OVER (ORDER BY place) AS early
 			FROM unnest($1) WITH ORDINALITY u (id, place) JOIN %s USING (id)) s WHERE early',
 			substring(statement FROM 'FROM (t|wide) ')) INTO n USING ids, q;
 		RETURN CASE current_setting('hnsw.iterative_scan') WHEN 'strict_order' THEN n ELSE 0 END;
 	END $$;
-	-- Counts wrong pages, short or unsorted answers, and repeated rows. A page is wrong if one that starts in the middle of
-	-- it has other rows, which shows rows that are skipped between two pages.
+	-- Counts wrong pages, short or unsorted answers, and repeated rows. A page is wrong if one that
+	-- starts in the middle of it has other rows, which shows rows that are skipped between two
+	-- pages.
 	CREATE FUNCTION differences(statement text, total int) RETURNS text LANGUAGE plpgsql AS $$
 	DECLARE
 		whole int[];
@@ -78,7 +85,8 @@ $node->safe_psql('postgres', q{
 				paged := paged || part(statement, vector_query, page * 20, 20);
 				CONTINUE WHEN page = 0;
 				wrong_pages := wrong_pages +
-					(part(statement, vector_query, page * 20 - 10, 20) <> paged[page * 20 - 9:page * 20 + 10])::int;
+					(part(statement, vector_query,
+						page * 20 - 10, 20) <> paged[page * 20 - 9:page * 20 + 10])::int;
 			END LOOP;
 			wrong_pages := wrong_pages + unsorted(statement, paged, vector_query);
 			twice := twice + total - (SELECT count(DISTINCT i) FROM unnest(paged) i)::int;
@@ -93,15 +101,16 @@ $node->safe_psql('postgres', q{
 	END $$;
 });
 
-my $settings = 'SET enable_seqscan = off; SET enable_sort = off; SET enable_hashjoin = off; SET enable_mergejoin = off;
+my $settings = 'SET enable_seqscan = off; SET enable_sort = off; SET enable_hashjoin = off;
+		SET enable_mergejoin = off;
 	SET enable_bitmapscan = off;';
 my @statements = (
-	['plain', 'SELECT id FROM t ORDER BY v <-> $1', 1000],
-	['filter', 'SELECT id FROM t WHERE kind = 3 ORDER BY v <-> $1', 200],
-	['filter of an expression', 'SELECT id FROM t WHERE abs(id) % 7 = 2 ORDER BY v <-> $1', 300],
-	['join', 'SELECT t.id FROM t JOIN parent USING (id) ORDER BY v <-> $1', 300],
-	['ties', 'SELECT id FROM t ORDER BY v <-> $1, id', 300],
-	['locked', 'SELECT id FROM (SELECT id FROM t ORDER BY v <-> $1 FOR SHARE) s', 100]);
+	[ 'plain', 'SELECT id FROM t ORDER BY v <-> $1', 1000 ],
+	[ 'filter', 'SELECT id FROM t WHERE kind = 3 ORDER BY v <-> $1', 200 ],
+	[ 'filter of an expression', 'SELECT id FROM t WHERE abs(id) % 7 = 2 ORDER BY v <-> $1', 300 ],
+	[ 'join', 'SELECT t.id FROM t JOIN parent USING (id) ORDER BY v <-> $1', 300 ],
+	[ 'ties', 'SELECT id FROM t ORDER BY v <-> $1, id', 300 ],
+	[ 'locked', 'SELECT id FROM (SELECT id FROM t ORDER BY v <-> $1 FOR SHARE) s', 100 ]);
 
 sub check
 {
@@ -110,13 +119,17 @@ sub check
 	foreach (@statements)
 	{
 		my ($name, $statement, $total) = @$_;
-		# an incremental sort needs sorted input, and the number of rows that it reads depends on the LIMIT
+		# an incremental sort needs sorted input, and the number of rows that it reads depends on
+		# the LIMIT
 		next if $name eq 'ties' && $setting =~ /relaxed/;
 		my $plan = $node->safe_psql('postgres',
-			"$settings EXPLAIN " . $statement =~ s/\$1/(SELECT q FROM query LIMIT 1)/r . ' LIMIT 10');
+			"$settings EXPLAIN " . $statement =~
+				s/\$1/(SELECT q FROM query LIMIT 1)/r . ' LIMIT 10');
 		like($plan, qr/Index Scan using t_v_idx/, "$name: uses the index");
-		is($node->safe_psql('postgres', "$settings $setting SELECT differences('$statement', $total)"),
-			'0 pages, 0 limits, 0 twice', "$index, $setting $name");
+		is( $node->safe_psql(
+				'postgres', "$settings $setting SELECT differences('$statement', $total)"),
+			'0 pages, 0 limits, 0 twice',
+			"$index, $setting $name");
 	}
 }
 
@@ -128,45 +141,63 @@ check('8 bits', "SET hnsw.ef_search = 100; SET hnsw.adaptive_search = off;");
 check('8 bits', "SET work_mem = '64kB';");
 
 # A cursor has no LIMIT, but its rows are sorted, too.
-foreach my $statement (map { $_->[1] } @statements[0, 4])
+foreach my $statement (map { $_->[1] } @statements[ 0, 4 ])
 {
-	is($node->safe_psql('postgres', qq{
+	is( $node->safe_psql(
+			'postgres', qq{
 		$settings
 		SELECT count(*) FROM query, fetched('$statement', q, 300) ids
-		WHERE unsorted('$statement', ids, q) > 0 OR (SELECT count(DISTINCT i) FROM unnest(ids) i) < 300
-	}), 0, "cursor: $statement");
+		WHERE unsorted('$statement', ids, q) > 0 OR
+			(SELECT count(DISTINCT i) FROM unnest(ids) i) < 300
+	}),
+		0,
+		"cursor: $statement");
 }
 
-# A scan reads the table if few rows pass a filter. It finds rows there that the search has missed, so the OFFSET must not decide
-# when that happens.
-$node->safe_psql('postgres', q{
+# A scan reads the table if few rows pass a filter. It finds rows there that the search has missed,
+# so the OFFSET must not decide when that happens.
+$node->safe_psql(
+	'postgres', q{
 	CREATE TABLE wide AS SELECT i AS id, repeat('x', 1800) AS filler,
-		(SELECT array_agg((hashint4(i * 100 + j) / 2 ^ 31)::real ORDER BY j)::vector(24) AS v FROM generate_series(1, 24) j)
+		(SELECT array_agg((hashint4(i * 100 + j) / 2 ^ 31)::real ORDER BY j)::vector(24) AS v
+			FROM generate_series(1, 24) j)
 		FROM generate_series(1, 6000) i;
 	CREATE INDEX ON wide USING hnsw (v vector_l2_ops) WITH (m = 5, ef_construction = 20);
 	CREATE INDEX ON wide (id);
 	ANALYZE wide;
 });
-is($node->safe_psql('postgres', qq{
+is( $node->safe_psql(
+		'postgres', qq{
 	$settings
 	SET hnsw.ef_search = 5;
 	SELECT differences('SELECT id FROM wide WHERE id % 5 = 2 ORDER BY v <-> \$1', 100)
-}), '0 pages, 0 limits, 0 twice', 'a filter in a poor index');
+}),
+	'0 pages, 0 limits, 0 twice',
+	'a filter in a poor index');
 
 # The quality does not depend on the LIMIT: each finds about the same share of the nearest rows.
 foreach my $limit (10, 40, 100, 400)
 {
-	cmp_ok($node->safe_psql('postgres', qq{
+	cmp_ok(
+		$node->safe_psql(
+			'postgres', qq{
 		$settings
 		CREATE TEMP TABLE found AS
-			SELECT number, unnest(part('SELECT id FROM t ORDER BY v <-> \$1', q, 0, $limit)) AS id FROM query;
+			SELECT number, unnest(part('SELECT id FROM t ORDER BY v <-> \$1', q, 0, $limit)) AS id
+				FROM query;
 		SET enable_indexscan = off; SET enable_seqscan = on; SET enable_sort = on;
-		SELECT avg((v <-> q <= farthest + 1e-6)::int) FROM found JOIN t USING (id) JOIN query USING (number),
-			LATERAL (SELECT max(d) AS farthest FROM (SELECT v <-> q AS d FROM t ORDER BY d LIMIT $limit) nearest) n
-	}), '>', 0.9, "LIMIT $limit: recall");
+		SELECT avg((v <-> q <= farthest + 1e-6)::int)
+			FROM found JOIN t USING (id) JOIN query USING (number),
+			LATERAL (SELECT max(d) AS farthest
+				FROM (SELECT v <-> q AS d FROM t ORDER BY d LIMIT $limit) nearest) n
+	}),
+		'>',
+		0.9,
+		"LIMIT $limit: recall");
 }
 
-$node->safe_psql('postgres', 'DROP INDEX t_v_idx; CREATE INDEX ON t USING hnsw (v vector_l2_ops) WITH (m = 6, bits = 1)');
+$node->safe_psql('postgres',
+	'DROP INDEX t_v_idx; CREATE INDEX ON t USING hnsw (v vector_l2_ops) WITH (m = 6, bits = 1)');
 check('1 bit', '');
 $node->stop;
 done_testing();

@@ -1,5 +1,6 @@
-# Queries with a filter. Searches get wider if the filter drops rows, so that the passing rows are found better than without
-# a filter, whether the planner's estimate is right, too low or too high. The work is at most that of a larger LIMIT.
+# Queries with a filter. Searches get wider if the filter drops rows, so that the passing rows are
+# found better than without a filter, whether the planner's estimate is right, too low or too high.
+# The work is at most that of a larger LIMIT.
 use strict;
 use warnings;
 use Digest::MD5 qw(md5_hex);
@@ -10,10 +11,13 @@ use Test::More;
 
 my $node = hnsw_node('filter', 'shared_buffers = 64MB', 'max_parallel_maintenance_workers = 0');
 
-# The hardest data: all rows are at about the same distance from each other, and the filter does not depend on the vector.
-$node->safe_psql('postgres', q{
+# The hardest data: all rows are at about the same distance from each other, and the filter does not
+# depend on the vector.
+$node->safe_psql(
+	'postgres', q{
 	CREATE FUNCTION any_vector(i int) RETURNS vector LANGUAGE sql IMMUTABLE PARALLEL SAFE AS $$
-		SELECT array_agg((hashint4(i * 100 + j) / 2 ^ 31)::real ORDER BY j)::vector FROM generate_series(1, 20) j
+		SELECT array_agg((hashint4(i * 100 + j) / 2 ^ 31)::real ORDER BY j)::vector
+			FROM generate_series(1, 20) j
 	$$;
 	CREATE TABLE t (id int, v vector(20));
 	INSERT INTO t SELECT i, any_vector(i) FROM generate_series(1, 12000) i;
@@ -24,13 +28,16 @@ $node->safe_psql('postgres', q{
 	CREATE TABLE query AS SELECT any_vector(i) AS v FROM generate_series(1000001, 1000300) i;
 });
 
-# Returns the name of a table of the queries, each with the distance of its last row by exact search.
+# Returns the name of a table of the queries, each with the distance of its last row by exact
+# search.
 sub exact_table
 {
 	my ($filter, $limit) = @_;
 	my $name = "exact_${limit}_" . md5_hex($filter);
-	$node->safe_psql('postgres', qq{
-		CREATE TABLE IF NOT EXISTS $name AS WITH passing AS MATERIALIZED (SELECT v FROM t WHERE $filter)
+	$node->safe_psql(
+		'postgres', qq{
+		CREATE TABLE IF NOT EXISTS $name
+			AS WITH passing AS MATERIALIZED (SELECT v FROM t WHERE $filter)
 		SELECT v, (SELECT max(d) AS farthest
 			FROM (SELECT p.v <-> q.v AS d FROM passing p ORDER BY d LIMIT $limit) nearest)
 		FROM query q
@@ -38,33 +45,37 @@ sub exact_table
 	return $name;
 }
 
-# Returns the share of the nearest passing rows that is missing, and the number of pages and nodes read.
+# Returns the share of the nearest passing rows that is missing, and the number of pages and nodes
+# read.
 sub effort
 {
 	my ($filter, $limit, $adaptive) = @_;
-	my $settings = "LOAD 'hnswc'; SET enable_seqscan = off; SET enable_hashjoin = off; SET enable_mergejoin = off;
+	my $settings = "LOAD 'hnswc'; SET enable_seqscan = off; SET enable_hashjoin = off;
+			SET enable_mergejoin = off;
 		SET hnsw.ef_search = 20; SET hnsw.adaptive_search = $adaptive;";
 	my $found = exact_table($filter, $limit) . " q CROSS JOIN LATERAL
 		(SELECT t.v <-> q.v AS d FROM t WHERE $filter ORDER BY t.v <-> q.v LIMIT $limit) f";
-	my $missed = $node->safe_psql('postgres', "$settings SELECT 1 - avg((d <= farthest + 1e-6)::int) FROM $found");
-	my $plan = $node->safe_psql('postgres', "$settings EXPLAIN (ANALYZE, BUFFERS, COSTS OFF, TIMING OFF) SELECT count(d) FROM $found");
+	my $missed = $node->safe_psql('postgres',
+		"$settings SELECT 1 - avg((d <= farthest + 1e-6)::int) FROM $found");
+	my $plan = $node->safe_psql('postgres',
+		"$settings EXPLAIN (ANALYZE, BUFFERS, COSTS OFF, TIMING OFF) SELECT count(d) FROM $found");
 	like($plan, qr/Index Scan using t_idx/, "$filter: uses the index");
 	my ($looks) = $plan =~ /Index Scan using t_idx.*?shared hit=(\d+)/s;
 	return ($missed, $looks);
 }
 
-# Each filter has the LIMIT that needs the same number of rows without a filter, and the maximum share of missing rows
-# relative to a query without a filter, with adaptive_search on and off. The planner expects 1/200 of the rows for
-# expressions, and a third for inequalities.
+# Each filter has the LIMIT that needs the same number of rows without a filter, and the maximum
+# share of missing rows relative to a query without a filter, with adaptive_search on and off. The
+# planner expects 1/200 of the rows for expressions, and a third for inequalities.
 my @filters = (
-	['id <= 3000', 40, 0.8, 0.92],
-	['id <= 1200', 100, 0.5, 0.5],
-	['id <= 400', 300, 0.25, 0.25],
-	['id % 10 = 3', 100, 0.7, 0.7],
-	['id % 30 = 3', 300, 0.45, 0.4],
-	['abs(id % 10) < 1', 100, 0.85, 0.87],
-	['abs(id % 30) < 1', 300, 0.5, 0.45],
-	['EXISTS (SELECT FROM tenth WHERE tenth.id = t.id)', 100, 0.72, 1]);
+	[ 'id <= 3000', 40, 0.8, 0.92 ],
+	[ 'id <= 1200', 100, 0.5, 0.5 ],
+	[ 'id <= 400', 300, 0.25, 0.25 ],
+	[ 'id % 10 = 3', 100, 0.7, 0.7 ],
+	[ 'id % 30 = 3', 300, 0.45, 0.4 ],
+	[ 'abs(id % 10) < 1', 100, 0.85, 0.87 ],
+	[ 'abs(id % 30) < 1', 300, 0.5, 0.45 ],
+	[ 'EXISTS (SELECT FROM tenth WHERE tenth.id = t.id)', 100, 0.72, 1 ]);
 foreach my $adaptive ('on', 'off')
 {
 	my ($unfiltered) = effort('true', 10, $adaptive);
@@ -76,26 +87,37 @@ foreach my $adaptive ('on', 'off')
 		my ($missed, $looks) = effort($filter, 10, $adaptive);
 
 		$share = $share_fixed if $adaptive eq 'off';
-		cmp_ok($missed, '<', $share * $unfiltered, "$filter, adaptive $adaptive: $missed missed, without a filter $unfiltered");
-		cmp_ok($looks, '<', 1.7 * $limit_looks{$limit},
+		cmp_ok(
+			$missed, '<',
+			$share * $unfiltered,
+			"$filter, adaptive $adaptive: $missed missed, without a filter $unfiltered");
+		cmp_ok(
+			$looks, '<',
+			1.7 * $limit_looks{$limit},
 			"$filter, adaptive $adaptive: work $looks, with LIMIT $limit $limit_looks{$limit}");
 	}
 }
 
-# A wide search misses fewer nodes, but the errors of coarse codes remain. So a search for a tenth of the rows visits nearly as many
-# nodes as one without a filter and ten times the ef_search.
-$node->safe_psql('postgres', 'DROP INDEX t_idx; CREATE INDEX t_idx ON t USING hnsw (v vector_l2_ops) WITH (bits = 1)');
+# A wide search misses fewer nodes, but the errors of coarse codes remain. So a search for a tenth
+# of the rows visits nearly as many nodes as one without a filter and ten times the ef_search.
+$node->safe_psql('postgres',
+	'DROP INDEX t_idx; CREATE INDEX t_idx ON t USING hnsw (v vector_l2_ops) WITH (bits = 1)');
 
 sub nodes
 {
 	my ($filter, $ef_search) = @_;
-	my $result = $node->safe_psql('postgres', qq{
-		LOAD 'hnswc'; SET enable_seqscan = off; SET hnsw.adaptive_search = off; SET hnsw.ef_search = $ef_search;
+	my $result = $node->safe_psql(
+		'postgres', qq{
+		LOAD 'hnswc'; SET enable_seqscan = off; SET hnsw.adaptive_search = off;
+		SET hnsw.ef_search = $ef_search;
 		SELECT id FROM t WHERE $filter ORDER BY v <-> any_vector(-1) LIMIT 10;
 		SELECT nodes FROM hnsw_last_scan()
 	});
 	return (split /\n/, $result)[-1];
 }
 my ($filtered, $wide) = (nodes('id % 10 = 3', 60), nodes('true', 600));
-cmp_ok($filtered, '>', 0.72 * $wide, "a filter with coarse codes: $filtered nodes, without a filter and a larger ef_search $wide");
+cmp_ok(
+	$filtered, '>',
+	0.72 * $wide,
+	"a filter with coarse codes: $filtered nodes, without a filter and a larger ef_search $wide");
 done_testing();

@@ -1,6 +1,7 @@
-# Random filters with indexes of all kinds, in order of distance. A filtered scan returns the same rows as a sort, on a
-# primary during changes and on its standby. Errors are rows that do not pass, repeated rows, a wrong order, and missing
-# rows. If all rows of the filter were measured, the result is exact.
+# Random filters with indexes of all kinds, in order of distance. A filtered scan returns the same
+# rows as a sort, on a primary during changes and on its standby. Errors are rows that do not pass,
+# repeated rows, a wrong order, and missing rows. If all rows of the filter were measured, the
+# result is exact.
 use strict;
 use warnings;
 use FindBin;
@@ -19,10 +20,13 @@ my $standby = PostgreSQL::Test::Cluster->new('filtered_standby');
 $standby->init_from_backup($primary, 'base', has_streaming => 1);
 $standby->start;
 
-$primary->safe_psql('postgres', q{
-	CREATE TABLE t (id int PRIMARY KEY, v vector(16), g int, r float8, b int, tags int[], n int) WITH (fillfactor = 50);
+$primary->safe_psql(
+	'postgres', q{
+	CREATE TABLE t (id int PRIMARY KEY, v vector(16), g int, r float8, b int, tags int[], n int)
+		WITH (fillfactor = 50);
 	CREATE FUNCTION fill(first int, last int) RETURNS void LANGUAGE sql AS $$
-		INSERT INTO t SELECT i, CASE WHEN i % 50 = 1 THEN NULL WHEN i % 20 < 2 THEN test_vector(i % 3, 16) ELSE test_vector(i, 16) END,
+		INSERT INTO t SELECT i, CASE WHEN i % 50 = 1 THEN NULL
+			WHEN i % 20 < 2 THEN test_vector(i % 3, 16) ELSE test_vector(i, 16) END,
 			i % 37, hashint4(i) / 2147483648.0, i / 60, ARRAY[i % 7, i % 11, i % 101], i % 5
 			FROM generate_series(first, last) i $$;
 	SELECT fill(1, 5000);
@@ -35,10 +39,12 @@ $primary->safe_psql('postgres', q{
 	CREATE INDEX t_n ON t USING hash (n);
 	VACUUM ANALYZE t;
 	-- what is wrong with the answer to a query; nothing if it is as it has to be
-	CREATE FUNCTION wrong(condition text, operator text, q int, k int, OUT filtered bool, OUT measured bool, OUT missed int, OUT fault text)
+	CREATE FUNCTION wrong(condition text, operator text, q int, k int, OUT filtered bool,
+		OUT measured bool, OUT missed int, OUT fault text)
 		LANGUAGE plpgsql AS $$
 	DECLARE
-		sql text := format('SELECT id, v %1$s test_vector(%2$s, 16) AS d FROM t WHERE %3$s ORDER BY v %1$s test_vector(%2$s, 16) LIMIT %4$s',
+		sql text := format('SELECT id, v %1$s test_vector(%2$s, 16) AS d FROM t WHERE %3$s
+			ORDER BY v %1$s test_vector(%2$s, 16) LIMIT %4$s',
 			operator, -q, condition, k);
 		line text;
 		ids int[];
@@ -53,16 +59,20 @@ $primary->safe_psql('postgres', q{
 		END LOOP;
 		EXECUTE format('SELECT array_agg(id), array_agg(d) FROM (%s) s', sql) INTO ids, found;
 		SELECT strategy = 'bitmap' INTO measured FROM hnsw_last_scan();
-		EXECUTE format('WITH passing AS MATERIALIZED (SELECT id, v %s test_vector(%s, 16) AS d FROM t WHERE (%s) IS TRUE AND v IS NOT NULL)
-			SELECT array_agg(id), (SELECT array_agg(d ORDER BY d) FROM (SELECT d FROM passing ORDER BY d LIMIT %s) s) FROM passing',
+		EXECUTE format('WITH passing AS MATERIALIZED
+			(SELECT id, v %s test_vector(%s, 16) AS d FROM t WHERE (%s) IS TRUE AND v IS NOT NULL)
+			SELECT array_agg(id), (SELECT array_agg(d ORDER BY d)
+				FROM (SELECT d FROM passing ORDER BY d LIMIT %s) s) FROM passing',
 			operator, -q, condition, k) INTO passing, wanted;
 		rows := coalesce(cardinality(ids), 0);
 		SELECT count(*) INTO missed FROM generate_series(1, coalesce(cardinality(wanted), 0)) i
 			WHERE found[i] IS DISTINCT FROM wanted[i];
-		fault := CASE WHEN rows <> coalesce(cardinality(wanted), 0) THEN format('%s rows, not %s', rows, coalesce(cardinality(wanted), 0))
+		fault := CASE WHEN rows <> coalesce(cardinality(wanted), 0)
+			THEN format('%s rows, not %s', rows, coalesce(cardinality(wanted), 0))
 			WHEN NOT coalesce(ids, '{}') <@ coalesce(passing, '{}') THEN 'a row that does not pass'
 			WHEN rows <> (SELECT count(DISTINCT i) FROM unnest(ids) i) THEN 'a row twice'
-			WHEN EXISTS (SELECT FROM generate_series(2, rows) i WHERE found[i] < found[i - 1]) THEN 'out of order'
+			WHEN EXISTS (SELECT FROM generate_series(2, rows) i WHERE found[i] < found[i - 1])
+				THEN 'out of order'
 			WHEN filtered AND measured AND missed > 0 THEN 'not exact, though measured' END;
 	END $$;
 });
@@ -72,15 +82,17 @@ sub pick { return $_[ int(rand(@_)) ]; }
 # Returns a condition that uses one or several indexes, perhaps with another one that uses none.
 sub condition
 {
-	my @parts = map { pick(
-		'g = ' . int(rand(40)),
-		'g IN (' . join(', ', map { int(rand(37)) } 1 .. 1 + int(rand(12))) . ')',
-		sprintf('r BETWEEN %.3f AND %.3f', sort { $a <=> $b } rand(2) - 1, rand(2) - 1),
-		sprintf('r > %.3f', rand(2) - 1),
-		'b BETWEEN ' . join(' AND ', sort { $a <=> $b } map { int(rand(90)) } 1, 2),
-		'tags @> ARRAY[' . int(rand(101)) . ']',
-		'tags && ARRAY[' . join(', ', map { int(rand(101)) } 1 .. 3) . ']',
-		'n = ' . int(rand(6))) } 1 .. 1 + int(rand(2));
+	my @parts = map {
+		pick(
+			'g = ' . int(rand(40)),
+			'g IN (' . join(', ', map { int(rand(37)) } 1 .. 1 + int(rand(12))) . ')',
+			sprintf('r BETWEEN %.3f AND %.3f', sort { $a <=> $b } rand(2) - 1, rand(2) - 1),
+			sprintf('r > %.3f', rand(2) - 1),
+			'b BETWEEN ' . join(' AND ', sort { $a <=> $b } map { int(rand(90)) } 1, 2),
+			'tags @> ARRAY[' . int(rand(101)) . ']',
+			'tags && ARRAY[' . join(', ', map { int(rand(101)) } 1 .. 3) . ']',
+			'n = ' . int(rand(6)))
+	} 1 .. 1 + int(rand(2));
 	my $condition = join(pick(' AND ', ' OR '), @parts);
 	$condition = "($condition) AND id % 3 = 1" if rand() < 0.2;
 	return $condition;
@@ -89,11 +101,20 @@ sub condition
 sub try_filters
 {
 	my ($node, $when) = @_;
-	my @lines = map { sprintf('SELECT %s, w.* FROM wrong(%s, %s, %d, %d) w;',
-		(map { my $text = $_; $text =~ s/'/''/g; "'$text'" } $_, $_), pick("'<->'", "'<=>'"), int(rand(100000)), pick(1, 5, 10, 40, 300)) }
+	my @lines = map {
+		sprintf(
+			'SELECT %s, w.* FROM wrong(%s, %s, %d, %d) w;',
+			(map { my $text = $_; $text =~ s/'/''/g; "'$text'" } $_, $_),
+			pick("'<->'", "'<=>'"),
+			int(rand(100000)), pick(1, 5, 10, 40, 300))
+		}
 		map { condition() } 1 .. $queries;
-	my $answers = $node->safe_psql('postgres', join("\n", 'SET enable_seqscan = off; SET enable_sort = off;',
-		pick('', q{SET work_mem = '64kB';}), @lines));
+	my $answers = $node->safe_psql(
+		'postgres',
+		join("\n",
+			'SET enable_seqscan = off; SET enable_sort = off;',
+			pick('', q{SET work_mem = '64kB';}),
+			@lines));
 	my ($filtered, $measured, $missed, $faults) = (0, 0, 0, '');
 	foreach my $line (split /\n/, $answers)
 	{
@@ -104,16 +125,18 @@ sub try_filters
 		$faults .= "$condition: $fault\n" if defined $fault && $fault ne '';
 	}
 	is($faults, '', "$when: $queries filters");
-	note("$when: $filtered by filtered scans, $measured of them measured; $missed rows were not the nearest");
+	note(     "$when: $filtered by filtered scans, $measured of them measured; "
+			. "$missed rows were not the nearest");
 	cmp_ok($measured, '>=', $queries / 8, "$when: many filters used a bitmap");
 }
 
 try_filters($primary, 'as built');
 $primary->wait_for_catchup($standby, 'replay', $primary->lsn('write'));
 try_filters($standby, 'on the standby');
-# Deletes, inserts that reuse the space, and updates of vectors and other columns. Pages get more rows than when the indexes
-# were built, and versions from aborted transactions.
-$primary->safe_psql('postgres', q{
+# Deletes, inserts that reuse the space, and updates of vectors and other columns. Pages get more
+# rows than when the indexes were built, and versions from aborted transactions.
+$primary->safe_psql(
+	'postgres', q{
 	DELETE FROM t WHERE id % 4 = 0;
 	VACUUM t;
 	SELECT fill(5001, 6200);
@@ -128,6 +151,10 @@ $primary->safe_psql('postgres', 'VACUUM t');
 try_filters($primary, 'after a vacuum');
 $primary->wait_for_catchup($standby, 'replay', $primary->lsn('write'));
 try_filters($standby, 'on the standby after all that');
-is($primary->safe_psql('postgres', q{SELECT count(*) FROM (SELECT hnsw_check('t_v', true), hnsw_check('t_c', true)) s}), '1', 'hnsw_check() finds no corruption');
+is( $primary->safe_psql(
+		'postgres',
+		q{SELECT count(*) FROM (SELECT hnsw_check('t_v', true), hnsw_check('t_c', true)) s}),
+	'1',
+	'hnsw_check() finds no corruption');
 
 done_testing();

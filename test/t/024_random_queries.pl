@@ -1,7 +1,9 @@
-# Random queries return the same rows with an index, without any, and with distances that the planner does not recognize.
+# Random queries return the same rows with an index, without any, and with distances that the
+# planner does not recognize.
 #
-# The tables are small and hnsw.ef_search is large, so that an index finds all rows. One difference is allowed: rows with a
-# null vector, or a zero vector for cosine, are not indexed, so they may be missing at the end of a result with LIMIT.
+# The tables are small and hnsw.ef_search is large, so that an index finds all rows. One difference
+# is allowed: rows with a null vector, or a zero vector for cosine, are not indexed, so they may be
+# missing at the end of a result with LIMIT.
 use strict;
 use warnings;
 use FindBin;
@@ -22,17 +24,25 @@ my $dims = $RandomQueries::dims;
 my $rows = $RandomQueries::rows;
 my $some = join ', ', map { "(hashint4(i * 100 + $_) % 5)::real" } 1 .. $dims;
 my $bits = 2 * $dims;
-$node->safe_psql('postgres', qq{
-	CREATE TABLE target (id int PRIMARY KEY, other int, v vector($dims), u vector($dims), h halfvec($dims), s sparsevec($dims), b bit($bits));
-	CREATE FUNCTION number(i int) RETURNS vector LANGUAGE sql IMMUTABLE AS \$\$ SELECT ARRAY[$some]::vector \$\$;
-	INSERT INTO target SELECT i, 21 - i, v, v, v, v::sparsevec, hashint4(i)::bit($bits) FROM (SELECT i, number(-i) AS v FROM generate_series(1, 20) i) x;
-	CREATE TABLE item (id int PRIMARY KEY, kind int, n int, v vector($dims) NOT NULL, u vector($dims) NOT NULL, w vector($dims), h halfvec($dims) NOT NULL,
+$node->safe_psql(
+	'postgres', qq{
+	CREATE TABLE target (id int PRIMARY KEY, other int, v vector($dims), u vector($dims),
+		h halfvec($dims), s sparsevec($dims), b bit($bits));
+	CREATE FUNCTION number(i int) RETURNS vector LANGUAGE sql IMMUTABLE
+		AS \$\$ SELECT ARRAY[$some]::vector \$\$;
+	INSERT INTO target SELECT i, 21 - i, v, v, v, v::sparsevec, hashint4(i)::bit($bits)
+		FROM (SELECT i, number(-i) AS v FROM generate_series(1, 20) i) x;
+	CREATE TABLE item (id int PRIMARY KEY, kind int, n int, v vector($dims) NOT NULL,
+		u vector($dims) NOT NULL, w vector($dims), h halfvec($dims) NOT NULL,
 		s sparsevec($dims) NOT NULL, b bit($bits) NOT NULL);
-	INSERT INTO item SELECT i, i % 5, nullif(i % 11, 3), v, v + array_fill(0.5, ARRAY[$dims])::vector, CASE i % 9 WHEN 0 THEN NULL WHEN 1 THEN 0 * v ELSE v END, v,
-		v::sparsevec, hashint4(i)::bit($bits) FROM (SELECT i, number(CASE WHEN i % 20 = 0 THEN 1 ELSE i END) AS v FROM generate_series(1, $rows) i) x;
+	INSERT INTO item SELECT i, i % 5, nullif(i % 11, 3), v, v + array_fill(0.5,
+		ARRAY[$dims])::vector, CASE i % 9 WHEN 0 THEN NULL WHEN 1 THEN 0 * v ELSE v END, v,
+		v::sparsevec, hashint4(i)::bit($bits) FROM (SELECT i,
+			number(CASE WHEN i % 20 = 0 THEN 1 ELSE i END) AS v FROM generate_series(1, $rows) i) x;
 }
-	=~ s/0 \* v/array_fill(0, ARRAY[$dims])::vector/r);
-$node->safe_psql('postgres', qq{
+		=~ s/0 \* v/array_fill(0, ARRAY[$dims])::vector/r);
+$node->safe_psql(
+	'postgres', qq{
 	CREATE TABLE part (LIKE item INCLUDING ALL) PARTITION BY RANGE (id);
 	CREATE TABLE part_1 PARTITION OF part FOR VALUES FROM (0) TO (200);
 	CREATE TABLE part_2 PARTITION OF part FOR VALUES FROM (200) TO (1000000);
@@ -42,29 +52,48 @@ $node->safe_psql('postgres', qq{
 });
 foreach my $table (qw(item part secret))
 {
-	my $and_ip = $table eq 'item' ? "CREATE INDEX ON item USING hnsw (v vector_ip_ops) WITH (bits = 32);
-		CREATE INDEX ON item USING hnsw (v vector_l1_ops) WITH (bits = 32); CREATE INDEX ON item USING hnsw (u vector_cosine_ops) WITH (bits = 32);
-		CREATE INDEX ON item USING hnsw (w vector_l2_ops) WITH (bits = 32); CREATE INDEX ON item USING hnsw (w vector_cosine_ops) WITH (bits = 32);
-		CREATE INDEX ON item USING hnsw (h halfvec_l2_ops) WITH (bits = 32); CREATE INDEX ON item USING hnsw (s sparsevec_l2_ops);
-		CREATE INDEX ON item USING hnsw (b bit_hamming_ops); CREATE INDEX ON item USING hnsw (b bit_jaccard_ops); CREATE INDEX ON item (kind);
-		CREATE INDEX item_some ON item USING hnsw (v vector_l2_ops) WITH (bits = 32) WHERE kind < 3;" : '';
-	$node->safe_psql('postgres', "CREATE INDEX ON $table USING hnsw (v vector_l2_ops) WITH (bits = 32); $and_ip");
+	my $and_ip = $table eq 'item'
+		? "CREATE INDEX ON item USING hnsw (v vector_ip_ops) WITH (bits = 32);
+		CREATE INDEX ON item USING hnsw (v vector_l1_ops) WITH (bits = 32);
+		CREATE INDEX ON item USING hnsw (u vector_cosine_ops) WITH (bits = 32);
+		CREATE INDEX ON item USING hnsw (w vector_l2_ops) WITH (bits = 32);
+		CREATE INDEX ON item USING hnsw (w vector_cosine_ops) WITH (bits = 32);
+		CREATE INDEX ON item USING hnsw (h halfvec_l2_ops) WITH (bits = 32);
+		CREATE INDEX ON item USING hnsw (s sparsevec_l2_ops);
+		CREATE INDEX ON item USING hnsw (b bit_hamming_ops);
+		CREATE INDEX ON item USING hnsw (b bit_jaccard_ops); CREATE INDEX ON item (kind);
+		CREATE INDEX item_some ON item USING hnsw (v vector_l2_ops) WITH (bits = 32)
+			WHERE kind < 3;"
+		: '';
+	$node->safe_psql('postgres',
+		"CREATE INDEX ON $table USING hnsw (v vector_l2_ops) WITH (bits = 32); $and_ip");
 }
 foreach my $column (qw(v u h s b))
 {
 	my %types = (v => 'vector', u => 'vector', h => 'halfvec', s => 'sparsevec', b => 'bit');
-	$node->safe_psql('postgres', "CREATE FUNCTION target_$column(i int) RETURNS $types{$column} LANGUAGE sql STABLE COST 1 AS \$\$ SELECT $column FROM target WHERE id = i \$\$");
+	$node->safe_psql(
+		'postgres',
+		"CREATE FUNCTION target_$column(i int) RETURNS $types{$column} LANGUAGE sql STABLE COST 1
+			AS \$\$ SELECT $column FROM target WHERE id = i \$\$"
+	);
 }
-my %operators = (l2 => '<->', ip => '<#>', cosine => '<=>', l1 => '<+>', hamming => '<~>', jaccard => '<%>');
+my %operators =
+	(l2 => '<->', ip => '<#>', cosine => '<=>', l1 => '<+>', hamming => '<~>', jaccard => '<%>');
 foreach my $metric (sort keys %operators)
 {
 	foreach my $type ($metric =~ /hamming|jaccard/ ? 'bit' : qw(vector halfvec sparsevec))
 	{
-		$node->safe_psql('postgres', "CREATE FUNCTION hidden_$metric(a $type, b $type) RETURNS float8 LANGUAGE plpgsql IMMUTABLE STRICT AS \$\$ BEGIN RETURN a $operators{$metric} b; END \$\$");
+		$node->safe_psql(
+			'postgres',
+			"CREATE FUNCTION hidden_$metric(a $type, b $type) RETURNS float8
+				LANGUAGE plpgsql IMMUTABLE STRICT AS \$\$ BEGIN
+				RETURN a $operators{$metric} b; END \$\$"
+		);
 	}
 }
 # Rows with an even id are hidden from the reader, by a policy or by a view.
-$node->safe_psql('postgres', qq{
+$node->safe_psql(
+	'postgres', qq{
 	CREATE FUNCTION guard(id int, value anyelement) RETURNS anyelement
 	LANGUAGE plpgsql IMMUTABLE COST 0.001 AS 'BEGIN
 		ASSERT id % 2 = 1 OR current_user <> ''reader''; RETURN value; END';
@@ -74,7 +103,8 @@ $node->safe_psql('postgres', qq{
 	CREATE INDEX ON guarded USING ivfflat (v vector_ip_ops) WITH (lists = 1) WHERE guard(id, true);
 	CREATE INDEX ON guarded USING hnsw ((guard(id, v)::vector($dims)) vector_l2_ops)
 		WITH (bits = 8, rerank = table);
-	CREATE INDEX ON guarded USING hnsw ((guard(id, v)::vector($dims)) vector_l1_ops) WHERE id % 2 = 1;
+	CREATE INDEX ON guarded USING hnsw ((guard(id, v)::vector($dims)) vector_l1_ops)
+		WHERE id % 2 = 1;
 	CREATE INDEX ON guarded (kind);
 	CREATE INDEX ON guarded (n) WHERE id % 2 = 1;
 	ALTER TABLE guarded ENABLE ROW LEVEL SECURITY;
@@ -83,9 +113,10 @@ $node->safe_psql('postgres', qq{
 	CREATE VIEW sorted_barrier WITH (security_barrier) AS SELECT * FROM guarded WHERE id % 2 <> 0
 		ORDER BY guard(id, v)::vector($dims) <-> number(7), id LIMIT 30;
 });
-# Runs a query and rolls back its changes. Returns the rows or the error; with `plan`, also whether an hnsw index is
-# scanned.
-$node->safe_psql('postgres', q{
+# Runs a query and rolls back its changes. Returns the rows or the error; with `plan`, also whether
+# an hnsw index is scanned.
+$node->safe_psql(
+	'postgres', q{
 	CREATE TABLE answer (query int, form text, plan boolean, lines text, PRIMARY KEY (query, form));
 	CREATE FUNCTION run(query text, OUT lines text) LANGUAGE plpgsql AS $$
 	DECLARE
@@ -122,9 +153,13 @@ $node->safe_psql('postgres', q{
 # Settings that change plans but must not change results.
 sub settings
 {
-	my @settings = ('enable_hashjoin', 'enable_mergejoin', 'enable_bitmapscan', 'enable_material', 'enable_incremental_sort');
+	my @settings = (
+		'enable_hashjoin', 'enable_mergejoin',
+		'enable_bitmapscan', 'enable_material',
+		'enable_incremental_sort');
 	my @chosen = map { "SET $_ = " . ($random->chance(25) ? 'off' : 'on') . ';' } @settings;
-	# high costs instead of enable_seqscan = off, which would force index plans that are only a last resort
+	# high costs instead of enable_seqscan = off, which would force index plans that are only a last
+	# resort
 	push @chosen, 'SET seq_page_cost = ' . $random->one_of(1, 1000, 1000, 1000) . ';';
 	push @chosen, 'SET hnsw.range_scan = ' . $random->one_of('on', 'off') . ';';
 	push @chosen, 'SET hnsw.adaptive_search = ' . $random->one_of('on', 'off', 'off') . ';';
@@ -139,11 +174,14 @@ sub statements
 	my @before = ("SET ROLE $role");
 	if ($prepared)
 	{
-		push @before, "PREPARE q$n(int) AS $text", 'SET plan_cache_mode = force_generic_plan', "SELECT run('EXECUTE q$n(17)')";
+		push @before, "PREPARE q$n(int) AS $text", 'SET plan_cache_mode = force_generic_plan',
+			"SELECT run('EXECUTE q$n(17)')";
 		$run = "EXECUTE q$n(3)";
 	}
 	my $plan = $explain ? "is_by_index(\$q\$$run\$q\$)" : 'NULL';
-	return join ";\n", @before, "INSERT INTO answer SELECT $n, '$form', $plan, run(\$q\$$run\$q\$)", 'RESET ROLE', 'RESET plan_cache_mode', $prepared ? "DEALLOCATE q$n" : (), '';
+	return join ";\n", @before,
+		"INSERT INTO answer SELECT $n, '$form', $plan, run(\$q\$$run\$q\$)", 'RESET ROLE',
+		'RESET plan_cache_mode', $prepared ? "DEALLOCATE q$n" : (), '';
 }
 
 my @asked;
@@ -158,8 +196,13 @@ foreach my $n (1 .. $queries)
 	push @asked, $query;
 	next if $query->{agree} eq 'skip';
 	my ($shown, $hidden) = map { RandomQueries::expand($query->{text}, $_) } 0, 1;
-	$scripts[ $n % @sessions ] .= settings() . "\n" . statements($n, $shown, 'index', $prepared, $role, 1) . "RESET ALL;\nSET hnsw.ef_search = 1000;\nSET enable_indexscan = off;\n"
-		. statements($n, $shown, 'table', $prepared, $role, 0) . "RESET enable_indexscan;\n" . statements($n, $hidden, 'hidden', $prepared, $role, 0);
+	$scripts[ $n % @sessions ] .=
+		  settings() . "\n"
+		. statements($n, $shown, 'index', $prepared, $role, 1)
+		. "RESET ALL;\nSET hnsw.ef_search = 1000;\nSET enable_indexscan = off;\n"
+		. statements($n, $shown, 'table', $prepared, $role, 0)
+		. "RESET enable_indexscan;\n"
+		. statements($n, $hidden, 'hidden', $prepared, $role, 0);
 }
 my $began = time;
 foreach my $options (@sessions)
@@ -170,7 +213,13 @@ foreach my $options (@sessions)
 note('ran in ' . (time - $began) . ' s');
 
 my %answers;
-foreach my $line (split /\x1e/, $node->safe_psql('postgres', q{SELECT string_agg(query || chr(31) || form || chr(31) || coalesce(plan::text, '') || chr(31) || lines, chr(30)) FROM answer}))
+foreach my $line (
+	split /\x1e/,
+	$node->safe_psql(
+		'postgres',
+		q{SELECT string_agg(query || chr(31) || form || chr(31) || coalesce(plan::text, '')
+			|| chr(31) || lines, chr(30)) FROM answer}
+	))
 {
 	my ($n, $form, $plan, $lines) = split /\x1f/, $line, -1;
 	$answers{$n}{$form} = [ split /\n/, $lines ];
@@ -186,7 +235,8 @@ sub agree
 	return 0 if $how eq 'same' || @$got > @$expected;
 	foreach my $i (0 .. $#$expected)
 	{
-		return 0 if $i < @$got ? $got->[$i] ne $expected->[$i] : $expected->[$i] !~ /(,|\()(NaN)?\)$/;
+		return 0
+			if $i < @$got ? $got->[$i] ne $expected->[$i] : $expected->[$i] !~ /(,|\()(NaN)?\)$/;
 	}
 	return 1;
 }
@@ -200,9 +250,14 @@ foreach my $n (1 .. $queries)
 	$by_index++ if $answer->{plan} eq 'true';
 	foreach my $form ('index', 'table')
 	{
-		next if agree($form eq 'table' && $how eq 'prefix' ? 'same' : $how, $answer->{$form}, $answer->{hidden});
+		next
+			if agree($form eq 'table' && $how eq 'prefix' ? 'same' : $how,
+			$answer->{$form}, $answer->{hidden});
 		$failed++;
-		diag("query $n, $query->{kind}, $form, by $query->{agree}: " . RandomQueries::expand($query->{text}, 0) . "\n  got      @{$answer->{$form}}\n  expected @{$answer->{hidden}}") if $failed <= 10;
+		diag(     "query $n, $query->{kind}, $form, by $query->{agree}: "
+				. RandomQueries::expand($query->{text}, 0)
+				. "\n  got      @{$answer->{$form}}\n  expected @{$answer->{hidden}}")
+			if $failed <= 10;
 	}
 }
 is($failed, 0, "seed $seed: all results agree");

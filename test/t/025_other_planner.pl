@@ -11,7 +11,8 @@ use Test::More;
 my $node = hnsw_node('other', 'shared_buffers = 64MB', 'max_connections = 20');
 my @orders = other_planner_orders();
 my ($host, $port) = ($node->host, $node->port);
-$node->safe_psql('postgres', q{
+$node->safe_psql(
+	'postgres', q{
 	CREATE TYPE mood AS ENUM ('sad', 'happy');
 	CREATE TABLE t (tenant int, id int PRIMARY KEY, m mood DEFAULT 'happy', v vector(2));
 	INSERT INTO t (tenant, id, v) SELECT i % 10, i, ARRAY[i, 0] FROM generate_series(1, 100) i;
@@ -45,15 +46,19 @@ sub received
 	return $notices || die 'no query was reported';
 }
 
-is(received('tree', 'on', $_), received('tree', 'off', $_), "unchanged: $_") foreach (
+is(received('tree', 'on', $_), received('tree', 'off', $_), "unchanged: $_")
+	foreach (
 	'SELECT id FROM t, upto(1 + 1) u WHERE id = u ORDER BY id LIMIT 1',
 	q{SELECT id FROM equal_to('[1,0]')},
 	'SELECT id FROM happy ORDER BY id LIMIT 1',
 	# no rewrite applies to this search
 	q{SELECT a.id FROM t a JOIN t b ON a.tenant = b.tenant ORDER BY a.v <-> b.v LIMIT 1});
-like(received('sql', 'on', 'SELECT b.id FROM t a, t b
+like(
+	received(
+		'sql', 'on', 'SELECT b.id FROM t a, t b
 		WHERE a.tenant = 7 AND a.id = 7 AND b.tenant = a.tenant ORDER BY a.v <-> b.v LIMIT 3'),
-	qr/\(b\.tenant = a\.tenant\).*ORDER BY \(\( SELECT/s, 'a rewrite keeps equalities');
+	qr/\(b\.tenant = a\.tenant\).*ORDER BY \(\( SELECT/s,
+	'a rewrite keeps equalities');
 
 # Queries, in which $1 is 0, and their results.
 my $near = q{ORDER BY v <-> '[0,0]' LIMIT 3};
@@ -71,10 +76,11 @@ my %results = (
 	'SELECT pg_typeof(f) FROM near(1) f' => 't',
 	q{SELECT * FROM countdown(2, '[0,0]')} => '0',
 	"SELECT m::text || id FROM happy WHERE id > (SELECT 1) $near" => 'happy2,happy3,happy4',
-	"SELECT id FROM spread WHERE CASE WHEN \$1 = 0 THEN true ELSE id < 9 / \$1 END $near" => '1,2,3',
+	"SELECT id FROM spread WHERE CASE WHEN \$1 = 0 THEN true ELSE id < 9 / \$1 END $near" =>
+		'1,2,3',
 	map { sprintf($skipped, $_) => '0' } 'generate_series(1, 100 / $1)', 'near(100 / $1)',
-		"(SELECT FROM t WHERE id IN (SELECT id FROM t WHERE tenant = 1 / \$1) $near) s",
-		q{(SELECT FROM t ORDER BY round(v <-> '[0,0]') + 1 / 0 LIMIT 1) s});
+	"(SELECT FROM t WHERE id IN (SELECT id FROM t WHERE tenant = 1 / \$1) $near) s",
+	q{(SELECT FROM t ORDER BY round(v <-> '[0,0]') + 1 / 0 LIMIT 1) s});
 foreach my $order ('-c session_preload_libraries=hnswc', @orders)
 {
 	local $ENV{PGOPTIONS} = $order;
@@ -87,7 +93,8 @@ foreach my $order ('-c session_preload_libraries=hnswc', @orders)
 }
 
 # The SQL tests of the planner. make test runs each in one of the orders, longer runs in both.
-my @tests = ('hidden_rows',
+my @tests = (
+	'hidden_rows',
 	map { "hnsw_$_" } qw(filtered hybrid keys missing one_row order own planner range rank));
 my $output = PostgreSQL::Test::Utils::tempdir();
 symlink("$FindBin::RealBin/../../expected", "$output/expected") or die "symlink: $!";
@@ -96,13 +103,19 @@ foreach my $turn (0 .. $#orders)
 	my $order = $orders[$turn];
 	my @chosen = @tests[ grep { $_ % @orders == $turn || scaled(1) > 1 } 0 .. $#tests ];
 	local $ENV{PGOPTIONS} = $order;
-	ok(run_log([ $ENV{PG_REGRESS}, '--bindir=', "--host=$host", "--port=$port",
-			'--inputdir=test', "--outputdir=$output", '--load-extension=hnswc', @chosen ]),
+	ok( run_log(
+			[
+				$ENV{PG_REGRESS}, '--bindir=',
+				"--host=$host", "--port=$port",
+				'--inputdir=test', "--outputdir=$output",
+				'--load-extension=hnswc', @chosen
+			]),
 		"the planner's tests pass with $order") or diag slurp_file("$output/regression.diffs");
 }
 
 # Rewrites that SQL could not express do not apply.
-$node->safe_psql('postgres', q{
+$node->safe_psql(
+	'postgres', q{
 	CREATE TABLE gap (id int, dropped int, v vector(2));
 	ALTER TABLE gap DROP COLUMN dropped;
 	INSERT INTO gap VALUES (1, '[1,1]');
@@ -122,10 +135,12 @@ foreach my $order (@orders)
 }
 
 # Privileges and policies are those of the partitioned table, not of its partitions.
-$node->safe_psql('postgres', qq{
+$node->safe_psql(
+	'postgres', qq{
 	CREATE ROLE parent_reader;
 	CREATE USER MAPPING FOR parent_reader SERVER self
-		OPTIONS (user '@{[ $node->safe_psql('postgres', 'SELECT user') ]}', password_required 'false');
+		OPTIONS (user '@{[ $node->safe_psql('postgres', 'SELECT user') ]}',
+			password_required 'false');
 	GRANT SELECT ON spread TO parent_reader;
 	INSERT INTO here VALUES (1, 101, 'sad', '[0,0]');
 	ALTER TABLE here ENABLE ROW LEVEL SECURITY;
@@ -133,8 +148,10 @@ $node->safe_psql('postgres', qq{
 foreach my $order (@orders)
 {
 	local $ENV{PGOPTIONS} = $order;
-	is($node->safe_psql('postgres', "SET ROLE parent_reader; SELECT ARRAY(SELECT id FROM spread $near)"),
-		'{101,1,2}', 'a search needs no privileges on partitions');
+	is( $node->safe_psql(
+			'postgres', "SET ROLE parent_reader; SELECT ARRAY(SELECT id FROM spread $near)"),
+		'{101,1,2}',
+		'a search needs no privileges on partitions');
 }
 $node->stop;
 done_testing();

@@ -1,5 +1,6 @@
-# A build stores rows that are near each other on the same pages, in whatever order it reads them, and fills nearly all
-# pages. This holds with and without workers, if the number of rows was estimated wrongly, and if memory is too small.
+# A build stores rows that are near each other on the same pages, in whatever order it reads them,
+# and fills nearly all pages. This holds with and without workers, if the number of rows was
+# estimated wrongly, and if memory is too small.
 use strict;
 use warnings;
 use FindBin;
@@ -10,23 +11,31 @@ use Test::More;
 
 my $rows = 20000;
 my $groups = 6;
-my $node = hnsw_node('placement', 'shared_buffers = 64MB', 'max_parallel_maintenance_workers = 2', 'min_parallel_table_scan_size = 0');
+my $node = hnsw_node(
+	'placement',
+	'shared_buffers = 64MB',
+	'max_parallel_maintenance_workers = 2',
+	'min_parallel_table_scan_size = 0');
 
 # distant groups, whose rows come in random order; every 20th vector occurs twice
-$node->safe_psql('postgres', qq{
+$node->safe_psql(
+	'postgres', qq{
 	CREATE FUNCTION place_vector(i int) RETURNS vector LANGUAGE sql IMMUTABLE PARALLEL SAFE AS \$\$
-		SELECT array_agg(((hashint4(abs(hashint4(i)) % $groups * 1009 + j) + 0.1::float8 * hashint4(i * 1013 + j)) / 2 ^ 31)::real
+		SELECT array_agg(((hashint4(abs(hashint4(i)) % $groups * 1009 + j) + 0.1::float8
+			* hashint4(i * 1013 + j)) / 2 ^ 31)::real
 			ORDER BY j)::vector FROM generate_series(1, 256) j \$\$;
 	CREATE TABLE t (id int, place int, v vector(256));
 	ALTER TABLE t ALTER v SET STORAGE PLAIN;
 	INSERT INTO t SELECT i, abs(hashint4(n)) % $groups, place_vector(n)
-		FROM generate_series(1, $rows) i, LATERAL (SELECT CASE WHEN i % 20 = 0 THEN i - 1 ELSE i END AS n) s;
+		FROM generate_series(1, $rows) i,
+			LATERAL (SELECT CASE WHEN i % 20 = 0 THEN i - 1 ELSE i END AS n) s;
 });
 
 # Returns the groups of the rows on each page of elements, read from the index's file.
 sub element_pages
 {
-	my %place = map { split /\|/ } split /\n/, $node->safe_psql('postgres', "SELECT ctid, place FROM t");
+	my %place = map { split /\|/ } split /\n/,
+		$node->safe_psql('postgres', "SELECT ctid, place FROM t");
 	my $path = $node->safe_psql('postgres', "CHECKPOINT; SELECT pg_relation_filepath('t_idx')");
 	my $file = slurp_file($node->data_dir . "/$path");
 	my ($slot_size, $slot_start, $slots_per_page) = unpack('S3', substr($file, 24 + 36, 6));
@@ -39,7 +48,8 @@ sub element_pages
 		my %groups;
 		foreach my $slot (0 .. $used - 1)
 		{
-			my ($high, $low, $offset) = unpack('S3', substr($file, $page + $slot_start + $slot * $slot_size, 6));
+			my ($high, $low, $offset) =
+				unpack('S3', substr($file, $page + $slot_start + $slot * $slot_size, 6));
 			$groups{ $place{ sprintf('(%d,%d)', $high * 65536 + $low, $offset) } }++;
 		}
 		push @pages, { used => $used, groups => scalar keys %groups };
@@ -66,15 +76,22 @@ foreach my $case (
 	[ 'serial', $serial, 2 ],
 	[ 'parallel', 'ALTER TABLE t SET (parallel_workers = 2)', 2 ],
 	[ 'some of the rows', $serial, 2, 'WHERE id < 14000 OR id % 4 = 0' ],
-	[ 'little memory', "$serial; SET maintenance_work_mem = '4MB'", 4 ]) # what does not fit is put anywhere
+	# what does not fit is put anywhere
+	[ 'little memory', "$serial; SET maintenance_work_mem = '4MB'", 4 ])
 {
 	my ($name, $settings, $most, $where) = (@$case, '');
-	$node->safe_psql('postgres', "$settings; CREATE INDEX t_idx ON t USING hnsw (v vector_l2_ops) $where");
+	$node->safe_psql('postgres',
+		"$settings; CREATE INDEX t_idx ON t USING hnsw (v vector_l2_ops) $where");
 	my ($groups_on_page, $unused) = placement();
-	note(sprintf("%s: %.2f groups on a page, %.4f of the slots unused", $name, $groups_on_page, $unused));
+	note(
+		sprintf(
+			"%s: %.2f groups on a page, %.4f of the slots unused",
+			$name, $groups_on_page, $unused));
 	cmp_ok($groups_on_page, '<', $most, "$name: rows of different groups are on different pages");
 	cmp_ok($unused, '<', 0.02, "$name: pages are full");
-	is(rows_match($node, 't', '<->'), '0 missed, 0 too many, 0 twice', "$name: all rows are found once") unless $where;
+	is( rows_match($node, 't', '<->'),
+		'0 missed, 0 too many, 0 twice',
+		"$name: all rows are found once") unless $where;
 	$node->safe_psql('postgres', 'DROP INDEX t_idx');
 }
 done_testing();

@@ -1,5 +1,6 @@
-# A build keeps to maintenance_work_mem, with any number of workers. This includes the graph in shared memory and the
-# private memory of the processes. All rows are indexed, whether they fit or not.
+# A build keeps to maintenance_work_mem, with any number of workers. This includes the graph in
+# shared memory and the private memory of the processes. All rows are indexed, whether they fit or
+# not.
 use strict;
 use warnings;
 use FindBin;
@@ -9,17 +10,25 @@ use Test::More;
 use Watch;
 
 my $all = 230000;
-my $node = hnsw_node('build_memory', 'min_parallel_table_scan_size = 0', 'shared_buffers = 512MB', 'max_wal_size = 4GB');
+my $node = hnsw_node(
+	'build_memory',
+	'min_parallel_table_scan_size = 0',
+	'shared_buffers = 512MB',
+	'max_wal_size = 4GB');
 my $megabyte = 1024 * 1024;
-# Megabytes that a process has before the build, and that one row with the search for its neighbors needs.
+# Megabytes that a process has before the build, and that one row with the search for its neighbors
+# needs.
 my $own = 8;
 
-$node->safe_psql('postgres', qq{
+$node->safe_psql(
+	'postgres', qq{
 	CREATE TABLE t AS
-		SELECT i AS id, array[hashint4(i), hashint4(-i), hashint4(7 * i), 0]::vector(4) AS v FROM generate_series(1, $all) i;
+		SELECT i AS id, array[hashint4(i), hashint4(-i), hashint4(7 * i), 0]::vector(4) AS v
+			FROM generate_series(1, $all) i;
 });
 
-# Builds an index. Returns the greatest private and shared memory of a process, and the output of psql.
+# Builds an index. Returns the greatest private and shared memory of a process, and the output of
+# psql.
 sub build
 {
 	my ($name, $sql) = @_;
@@ -32,8 +41,13 @@ sub build
 sub keeps_to
 {
 	my ($name, $megabytes, $workers, $private, $shared) = @_;
-	note(sprintf('%s: a process takes %.1f MB, shared memory %.1f MB', $name, $private / $megabyte, $shared / $megabyte));
-	SKIP:
+	note(
+		sprintf(
+			'%s: a process takes %.1f MB, shared memory %.1f MB',
+			$name,
+			$private / $megabyte,
+			$shared / $megabyte));
+SKIP:
 	{
 		skip 'there is no /proc', 2 unless has_proc();
 		# the leader reads the sample before it allocates the graph
@@ -41,20 +55,25 @@ sub keeps_to
 		cmp_ok($private, '<=', ($most + $own) * $megabyte, "$name: memory of a process");
 		# since PostgreSQL 19, the server's registry of shared memory takes a megabyte
 		my $registry = $node->pg_version->major >= 19 ? 1 : 0;
-		cmp_ok($shared, '<=', (($workers > 0 ? $megabytes + 2 : 2) + $registry) * $megabyte, "$name: shared memory");
+		cmp_ok(
+			$shared, '<=',
+			(($workers > 0 ? $megabytes + 2 : 2) + $registry) * $megabyte,
+			"$name: shared memory");
 	}
 }
 
 my $node_size = 16 + 16 + 4 + 2 * 16 * 4; # head, factors, code of 8 bits a dimension, links
 
-# with as many clusters as the last has to place rows by, rows find room on open pages for long after the last page was taken
+# with as many clusters as the last has to place rows by, rows find room on open pages for long
+# after the last page was taken
 foreach my $case ([ 1, 0, 15000 ], [ 4, 1, 15000 ], [ 30, 1, $all ])
 {
 	my ($megabytes, $workers, $rows) = @$case;
 	my $name = "$megabytes MB, $workers workers";
 	my $fit = $rows;
 
-	my ($private, $shared, $err) = build($name, qq{
+	my ($private, $shared, $err) = build(
+		$name, qq{
 		SET maintenance_work_mem = '${megabytes}MB';
 		ALTER TABLE t SET (parallel_workers = $workers);
 		CREATE INDEX t_idx ON t USING hnsw (v vector_l2_ops) WITH (ef_construction = 32)
@@ -62,44 +81,73 @@ foreach my $case ([ 1, 0, 15000 ], [ 4, 1, 15000 ], [ 30, 1, $all ])
 	$fit = $1 if $err =~ /no longer fits into maintenance_work_mem after (\d+) tuples/;
 	note("$name: $fit tuples");
 	cmp_ok($fit * $node_size, '<=', $megabytes * $megabyte, "$name: the build keeps to the limit");
-	cmp_ok($fit * $node_size, '>=', 0.4 * $megabytes * $megabyte, "$name: the build uses a large part of the memory") if $fit < $rows;
+	cmp_ok(
+		$fit * $node_size,
+		'>=',
+		0.4 * $megabytes * $megabyte,
+		"$name: the build uses a large part of the memory") if $fit < $rows;
 	keeps_to($name, $megabytes, $workers, $private, $shared);
-	is($node->safe_psql('postgres', "SELECT reltuples FROM pg_class WHERE relname = 't_idx'"), $rows, "$name: all rows");
+	is($node->safe_psql('postgres', "SELECT reltuples FROM pg_class WHERE relname = 't_idx'"),
+		$rows, "$name: all rows");
 	$node->safe_psql('postgres', 'DROP INDEX t_idx');
 }
 
 # comparing a row's key with those in the index takes no memory that stays
-keeps_to('a key column', 4, 0, build('a key column', q{
+keeps_to(
+	'a key column',
+	4, 0,
+	build(
+		'a key column', q{
 	SET maintenance_work_mem = '4MB';
 	ALTER TABLE t SET (parallel_workers = 0);
-	CREATE INDEX t_idx ON t USING hnsw ((repeat(md5((id % 100)::text), 2)), v vector_l2_ops) WITH (m = 4, ef_construction = 8)
+	CREATE INDEX t_idx ON t USING hnsw ((repeat(md5((id % 100)::text), 2)), v vector_l2_ops)
+		WITH (m = 4, ef_construction = 8)
 		WHERE id <= 100000}));
 $node->safe_psql('postgres', 'DROP INDEX t_idx');
 
 # rows with equal vectors share a node, but they may be more than memory has room for
-keeps_to('equal vectors', 1, 0, build('equal vectors', q{
+keeps_to(
+	'equal vectors',
+	1, 0,
+	build(
+		'equal vectors', q{
 	SET maintenance_work_mem = '1MB';
 	ALTER TABLE t SET (parallel_workers = 0);
-	CREATE INDEX t_idx ON t USING hnsw ((CASE WHEN id < 100 THEN v ELSE '[1,2,3,4]' END::vector(4)) vector_l2_ops,
-		(md5(id::text)::uuid), (md5((-id)::text)::uuid)) WITH (m = 4, ef_construction = 8) WHERE id <= 110000}));
-is($node->safe_psql('postgres', q{SELECT reltuples FROM pg_class WHERE relname = 't_idx'}), 110000, 'equal vectors: all rows');
+	CREATE INDEX t_idx ON t
+		USING hnsw ((CASE WHEN id < 100 THEN v ELSE '[1,2,3,4]' END::vector(4)) vector_l2_ops,
+		(md5(id::text)::uuid), (md5((-id)::text)::uuid)) WITH (m = 4, ef_construction = 8)
+			WHERE id <= 110000}
+	));
+is($node->safe_psql('postgres', q{SELECT reltuples FROM pg_class WHERE relname = 't_idx'}),
+	110000, 'equal vectors: all rows');
 $node->safe_psql('postgres', 'DROP INDEX t_idx');
 
 # typical sizes: many rows, and wide ones
 foreach my $table (is_exhaustive() ? ([ many => 200000, 128 ], [ wide => 30000, 1536 ]) : ())
 {
 	my ($name, $rows, $dims) = @$table;
-	$node->safe_psql('postgres', qq{
+	$node->safe_psql(
+		'postgres', qq{
 		CREATE TABLE $name (id int, v vector($dims));
 		SELECT setseed(0.1);
-		INSERT INTO $name SELECT i, (SELECT array_agg(random()) FROM generate_series(1, $dims) WHERE i > 0) FROM generate_series(1, $rows) i});
-	foreach my $case (map { my $megabytes = $_; map { [ $megabytes, $_ ] } 0, 2 } 16, 64, 1024)
+		INSERT INTO $name SELECT i, (SELECT array_agg(random()) FROM generate_series(1, $dims)
+			WHERE i > 0) FROM generate_series(1, $rows) i}
+	);
+	foreach my $case (
+		map {
+			my $megabytes = $_;
+			map { [ $megabytes, $_ ] } 0, 2
+		} 16,
+		64,
+		1024)
 	{
 		my ($megabytes, $workers) = @$case;
-		my ($private, $shared) = build("$name, $megabytes MB, $workers workers", qq{
+		my ($private, $shared) = build(
+			"$name, $megabytes MB, $workers workers", qq{
 			ALTER TABLE $name SET (parallel_workers = $workers);
 			SET maintenance_work_mem = '${megabytes}MB';
-			CREATE INDEX long_idx ON $name USING hnsw (v vector_l2_ops) WITH (ef_construction = 32)});
+			CREATE INDEX long_idx ON $name USING hnsw (v vector_l2_ops)
+				WITH (ef_construction = 32)});
 		keeps_to("$name, $megabytes MB, $workers workers", $megabytes, $workers, $private, $shared);
 		$node->safe_psql('postgres', 'DROP INDEX long_idx');
 	}

@@ -1,11 +1,13 @@
-# Parallel builds with little shared memory, as in containers. A build uses the memory that is available, and runs without
-# workers if that is too little. It does not fail, and releases all memory.
+# Parallel builds with little shared memory, as in containers. A build uses the memory that is
+# available, and runs without workers if that is too little. It does not fail, and releases all
+# memory.
 use strict;
 use warnings;
 use FindBin;
 use lib $FindBin::RealBin;
 use Namespace;
 my ($mounted, $size);
+
 BEGIN
 {
 	$size = 64 * 1024;
@@ -19,11 +21,17 @@ use Watch;
 plan skip_all => 'this system does not allow mounting a file system' unless $mounted;
 
 my $rows = is_exhaustive() ? 40000 : 10000;
-my $node = hnsw_node('shared_memory', 'dynamic_shared_memory_type = posix', 'min_parallel_table_scan_size = 0',
-	'maintenance_work_mem = 1GB', 'max_parallel_maintenance_workers = 2');
-$node->safe_psql('postgres', qq{
+my $node = hnsw_node(
+	'shared_memory',
+	'dynamic_shared_memory_type = posix',
+	'min_parallel_table_scan_size = 0',
+	'maintenance_work_mem = 1GB',
+	'max_parallel_maintenance_workers = 2');
+$node->safe_psql(
+	'postgres', qq{
 	CREATE TABLE t (id int, v vector(64));
-	INSERT INTO t SELECT i, array_fill(hashint4(i) / 1e9::real, ARRAY[1])::vector || test_vector(i % 5000, 63)
+	INSERT INTO t
+		SELECT i, array_fill(hashint4(i) / 1e9::real, ARRAY[1])::vector || test_vector(i % 5000, 63)
 		FROM generate_series(1, $rows) i;
 	ALTER TABLE t SET (parallel_workers = 2);
 });
@@ -43,21 +51,31 @@ my $blamed = 0;
 foreach my $megabytes (is_exhaustive() ? (1, 4, 15 .. 24, 32, 60) : (1, 17, 20, 60))
 {
 	my $filler = $size - taken() - 1024 * $megabytes;
-	system('dd', 'if=/dev/zero', 'of=/dev/shm/filler', 'bs=1024', "count=$filler", 'status=none') == 0 or die 'dd';
-	my ($failed, $said, $private, $shared) = watch_sql($node, 'CREATE INDEX t_idx ON t USING hnsw (v vector_l2_ops) WITH (ef_construction = 32)');
+	system('dd', 'if=/dev/zero', 'of=/dev/shm/filler', 'bs=1024', "count=$filler", 'status=none')
+		== 0
+		or die 'dd';
+	my ($failed, $said, $private, $shared) = watch_sql($node,
+		'CREATE INDEX t_idx ON t USING hnsw (v vector_l2_ops) WITH (ef_construction = 32)');
 	unlink '/dev/shm/filler';
 	is($failed, 0, "$megabytes MB of shared memory: the index is built") or diag($said);
-	note(sprintf('of %d MB of shared memory a process mapped %.1f MB', $megabytes, $shared / 1048576));
+	note(
+		sprintf(
+			'of %d MB of shared memory a process mapped %.1f MB', $megabytes, $shared / 1048576));
 	cmp_ok($shared, '<=', 1048576 * ($megabytes + 1.5), 'it uses no more memory than there is');
 	$blamed += $said =~ m{no longer fits into /dev/shm after \d+ tuples};
 	unlike($said, qr/fits into maintenance_work_mem/, 'no notice blames maintenance_work_mem');
 	$most_shared = $shared if $shared > $most_shared;
-	is($node->safe_psql('postgres', q{SELECT reltuples FROM pg_class WHERE relname = 't_idx'}), $rows, 'the index has all rows');
+	is($node->safe_psql('postgres', q{SELECT reltuples FROM pg_class WHERE relname = 't_idx'}),
+		$rows, 'the index has all rows');
 	$node->safe_psql('postgres', 'DROP INDEX t_idx');
 	cmp_ok(taken(), '<=', $before + 64, 'all shared memory is released');
 }
 cmp_ok($blamed, '>', 0, 'a notice says that shared memory is too small');
-like(slurp_file($node->logfile), qr{LOG:  hnsw graph no longer fits into /dev/shm}, 'the log says so, too');
-cmp_ok($most_shared, '>=', 3 * 1048576, 'a build with enough shared memory has workers') if has_proc();
+like(
+	slurp_file($node->logfile),
+	qr{LOG:  hnsw graph no longer fits into /dev/shm},
+	'the log says so, too');
+cmp_ok($most_shared, '>=', 3 * 1048576, 'a build with enough shared memory has workers')
+	if has_proc();
 
 done_testing();

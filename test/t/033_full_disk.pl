@@ -1,22 +1,26 @@
-# A full disk. Statements that need space end soon with PostgreSQL's error, in all processes. The index is not corrupted, and
-# can be used again when there is space.
+# A full disk. Statements that need space end soon with PostgreSQL's error, in all processes. The
+# index is not corrupted, and can be used again when there is space.
 #
-# A limit on the size of files simulates the full disk: writes fail at the same place, and no privilege is needed. If
-# HNSWC_SMALL_DISK names a file system with about 2 MB of free space, that is used as well.
+# A limit on the size of files simulates the full disk: writes fail at the same place, and no
+# privilege is needed. If HNSWC_SMALL_DISK names a file system with about 2 MB of free space, that
+# is used as well.
 use strict;
 use warnings;
 use FindBin;
 use lib $FindBin::RealBin;
 
-# Maximum size of a file in bytes. It is larger than any file of an empty cluster, whose WAL segments have 1 MB.
+# Maximum size of a file in bytes. It is larger than any file of an empty cluster, whose WAL
+# segments have 1 MB.
 my $limit;
+
 BEGIN
 {
 	$limit = 3 * 1024 * 1024;
 	if (!$ENV{HNSWC_FILE_LIMIT})
 	{
 		$ENV{HNSWC_FILE_LIMIT} = $limit;
-		exec 'sh', '-c', "ulimit -f " . $limit / 512 . ' && exec "$@"', 'sh', $^X, (map { "-I$_" } @INC), $0;
+		exec 'sh', '-c', "ulimit -f " . $limit / 512 . ' && exec "$@"', 'sh', $^X,
+			(map { "-I$_" } @INC), $0;
 		die "sh: $!";
 	}
 }
@@ -29,11 +33,19 @@ my $tries = scaled(2);
 # Seconds that a statement may take to fail, on a slow machine.
 my $patience = 60;
 # The limit also applies to dynamic shared memory if that consists of files, so System V's is used.
-my $node = hnsw_node('full_disk', '--wal-segsize=1', 'dynamic_shared_memory_type = sysv', 'min_parallel_table_scan_size = 0',
-	'max_wal_size = 32MB', 'maintenance_work_mem = 64MB', 'max_parallel_maintenance_workers = 2', 'log_statement = none');
+my $node = hnsw_node(
+	'full_disk',
+	'--wal-segsize=1',
+	'dynamic_shared_memory_type = sysv',
+	'min_parallel_table_scan_size = 0',
+	'max_wal_size = 32MB',
+	'maintenance_work_mem = 64MB',
+	'max_parallel_maintenance_workers = 2',
+	'log_statement = none');
 my $full = qr/could not (extend|write) file/;
 
-$node->safe_psql('postgres', q{
+$node->safe_psql(
+	'postgres', q{
 	CREATE TABLE t (id int, v vector(32));
 	INSERT INTO t SELECT i, test_vector(i, 32) FROM generate_series(1, 9000) i;
 });
@@ -43,7 +55,11 @@ sub fails_soon
 {
 	my ($what, $statement) = @_;
 	my ($stderr, $timed_out) = ('', 0);
-	my $failed = $node->psql('postgres', $statement, stderr => \$stderr, timeout => $patience, timed_out => \$timed_out);
+	my $failed = $node->psql(
+		'postgres', $statement,
+		stderr => \$stderr,
+		timeout => $patience,
+		timed_out => \$timed_out);
 	ok(!$timed_out && $failed, "$what: the build ends");
 	like($stderr, $full, "$what: there is an error");
 	BAIL_OUT("$what hangs") if $timed_out;
@@ -58,21 +74,31 @@ sub is_whole
 ### Build
 
 # pages with few nodes, so that all processes extend the file most of the time
-my $create = 'CREATE INDEX %s ON t USING hnsw (v vector_l2_ops) WITH (m = %d, ef_construction = %d) %s';
+my $create =
+	'CREATE INDEX %s ON t USING hnsw (v vector_l2_ops) WITH (m = %d, ef_construction = %d) %s';
+
 sub try_builds
 {
 	my ($where, $m, $tablespace) = @_;
 	foreach my $workers (0, 1, 2)
 	{
 		$node->safe_psql('postgres', "ALTER TABLE t SET (parallel_workers = $workers)");
-		fails_soon("$where, $workers workers, try $_", sprintf($create, 't_idx', $m, 2 * $m, $tablespace)) foreach 1 .. $tries;
+		fails_soon("$where, $workers workers, try $_",
+			sprintf($create, 't_idx', $m, 2 * $m, $tablespace))
+			foreach 1 .. $tries;
 		# rows that do not fit into memory are inserted page by page
-		fails_soon("$where, $workers workers, little memory", "SET maintenance_work_mem = '1MB';"
-			. sprintf($create, 't_idx', $m, 2 * $m, $tablespace));
+		fails_soon(
+			"$where, $workers workers, little memory",
+			"SET maintenance_work_mem = '1MB';" . sprintf($create, 't_idx', $m, 2 * $m, $tablespace)
+		);
 	}
-	is($node->safe_psql('postgres', "SELECT count(*) FROM pg_stat_activity WHERE backend_type = 'parallel worker'"), '0',
+	is( $node->safe_psql(
+			'postgres',
+			"SELECT count(*) FROM pg_stat_activity WHERE backend_type = 'parallel worker'"),
+		'0',
 		"$where: no worker is left");
-	is($node->safe_psql('postgres', 'SELECT count(*) FROM pg_locks WHERE NOT granted'), '0', "$where: no process waits for a lock");
+	is($node->safe_psql('postgres', 'SELECT count(*) FROM pg_locks WHERE NOT granted'),
+		'0', "$where: no process waits for a lock");
 }
 try_builds('a limit', 64, '');
 if ($ENV{HNSWC_SMALL_DISK})
@@ -83,12 +109,14 @@ if ($ENV{HNSWC_SMALL_DISK})
 	try_builds('a small disk', 16, 'TABLESPACE small');
 	$node->safe_psql('postgres', 'DROP TABLESPACE small');
 }
-$node->safe_psql('postgres', 'DELETE FROM t WHERE id > 1000; VACUUM t;' . sprintf($create, 't_idx', 16, 64, ''));
+$node->safe_psql('postgres',
+	'DELETE FROM t WHERE id > 1000; VACUUM t;' . sprintf($create, 't_idx', 16, 64, ''));
 is_whole('a build that fits, after those that did not', 't');
 
 ### Insert and vacuum
 
-$node->safe_psql('postgres', q{
+$node->safe_psql(
+	'postgres', q{
 	CREATE TABLE u (id int, v vector(32));
 	CREATE INDEX u_idx ON u USING hnsw (v vector_l2_ops) WITH (m = 48, ef_construction = 96);
 	CREATE PROCEDURE fill(from_id int, to_id int) LANGUAGE plpgsql AS $$
@@ -104,23 +132,36 @@ my $rows = $node->safe_psql('postgres', 'SELECT count(*) FROM u');
 my $size = $node->safe_psql('postgres', q{SELECT pg_relation_size('u_idx')});
 note("$rows rows fit");
 cmp_ok($size, '>=', $limit - 8192, 'the disk is full');
-fails_soon("insert $_ more", "CALL fill(1000000 + 1000 * $_, 1000000 + 1000 * $_ + 999)") foreach 1 .. 5;
+fails_soon("insert $_ more", "CALL fill(1000000 + 1000 * $_, 1000000 + 1000 * $_ + 999)")
+	foreach 1 .. 5;
 is_whole('after inserts that failed', 'u');
 
 # blocks in the file that are not used, because extending it failed
 my $blank = 0;
 $node->safe_psql('postgres', 'CHECKPOINT');
-my $file = slurp_file($node->data_dir . '/' . $node->safe_psql('postgres', q{SELECT pg_relation_filepath('u_idx')}));
-for (my $at = 0; $at < length($file); $at += 8192) { $blank++ if substr($file, $at, 8192) !~ /[^\0]/; }
+my $file = slurp_file(
+	$node->data_dir . '/' . $node->safe_psql('postgres', q{SELECT pg_relation_filepath('u_idx')}));
+for (my $at = 0; $at < length($file); $at += 8192)
+{
+	$blank++ if substr($file, $at, 8192) !~ /[^\0]/;
+}
 cmp_ok($blank, '<=', 1, 'failed inserts leave at most one unused block');
 
 my $err = '';
-is($node->psql('postgres', 'DELETE FROM u WHERE id % 2 = 0; VACUUM u', stderr => \$err, timeout => $patience), 0, 'vacuum')
-	or diag($err);
+is( $node->psql(
+		'postgres', 'DELETE FROM u WHERE id % 2 = 0; VACUUM u',
+		stderr => \$err,
+		timeout => $patience),
+	0, 'vacuum') or diag($err);
 is_whole('after vacuum', 'u');
-is($node->psql('postgres', 'SELECT txid_current(); CALL fill(2000000, 2000199)', stderr => \$err, timeout => $patience), 0,
+is( $node->psql(
+		'postgres', 'SELECT txid_current(); CALL fill(2000000, 2000199)',
+		stderr => \$err,
+		timeout => $patience),
+	0,
 	'inserts reuse the space that VACUUM has freed') or diag($err);
 is_whole('after inserts into free slots', 'u');
-is($node->safe_psql('postgres', q{SELECT pg_relation_size('u_idx')}), $size, 'the file has not grown');
+is($node->safe_psql('postgres', q{SELECT pg_relation_size('u_idx')}),
+	$size, 'the file has not grown');
 
 done_testing();

@@ -1,5 +1,5 @@
-# VACUUM. Afterwards the remaining rows are found as well as in a new index. During it, inserts, deletes and searches
-# continue, and the index returns every committed row and no deleted one.
+# VACUUM. Afterwards the remaining rows are found as well as in a new index. During it, inserts,
+# deletes and searches continue, and the index returns every committed row and no deleted one.
 use strict;
 use warnings;
 use FindBin;
@@ -22,12 +22,17 @@ foreach my $case (
 	[ 'cosine', '<=>', 'WITH (rerank = half)', 'nine of ten', 'hashint4(id) % 10 <> 0' ],
 	[ 'l2', '<->', '', 'all but one of a hundred', 'hashint4(id) % 100 <> 0' ],
 	[ 'l1', '<+>', 'WITH (m = 8, rerank = table)', 'a fifth', 'hashint4(id) % 5 = 0' ],
-	[ 'l2', '<->', '', 'the nearest third', "id IN (SELECT id FROM t ORDER BY v <-> test_vector(3, 32) LIMIT $rows / 3)" ])
+	[
+		'l2', '<->', '',
+		'the nearest third',
+		"id IN (SELECT id FROM t ORDER BY v <-> test_vector(3, 32) LIMIT $rows / 3)"
+	])
 {
 	my ($metric, $operator, $with, $what, $which) = @$case;
 	my $name = "$metric $with, $what deleted";
 
-	$node->safe_psql('postgres', qq{
+	$node->safe_psql(
+		'postgres', qq{
 		CREATE TABLE t (id int, v vector(32));
 		INSERT INTO t SELECT i, test_vector(i, 32) FROM generate_series(1, $rows) i;
 		CREATE INDEX t_idx ON t USING hnsw (v vector_${metric}_ops) $with;
@@ -43,7 +48,8 @@ foreach my $case (
 
 # A VACUUM may be interrupted at any point, and the next one completes its work.
 my $interrupted = 0;
-$node->safe_psql('postgres', qq{
+$node->safe_psql(
+	'postgres', qq{
 	CREATE TABLE t (id int, v vector(32));
 	INSERT INTO t SELECT i, test_vector(i - i / 5 % 2, 32) FROM generate_series(1, $rows) i;
 	CREATE INDEX t_idx ON t USING hnsw (v vector_l2_ops);
@@ -54,49 +60,78 @@ foreach my $timeout (1 .. 40)
 	$node->psql('postgres', "SET statement_timeout = $timeout; VACUUM t", stderr => \$err);
 	$interrupted++ if $err =~ /statement timeout/;
 	next if $timeout % 10;
-	is(rows_match($node, 't', '<->'), $all_once, "after $interrupted interrupted vacuums: all rows once");
-	$node->safe_psql('postgres', qq{
+	is(rows_match($node, 't', '<->'),
+		$all_once, "after $interrupted interrupted vacuums: all rows once");
+	$node->safe_psql(
+		'postgres', qq{
 		DELETE FROM t WHERE id % 7 = $timeout / 10;
-		INSERT INTO t SELECT $rows + 1000 * $timeout + i, test_vector(i, 32) FROM generate_series(1, 100) i});
+		INSERT INTO t SELECT $rows + 1000 * $timeout + i, test_vector(i, 32)
+			FROM generate_series(1, 100) i}
+	);
 }
 cmp_ok($interrupted, '>', 0, 'some vacuums were interrupted');
 $node->safe_psql('postgres', 'VACUUM t');
 is(rows_match($node, 't', '<->'), $all_once, 'after a complete vacuum: all rows once');
 $node->safe_psql('postgres', 'DROP TABLE t');
 
-# During VACUUM, a row is inserted on a new page of the index, and a duplicate of it is recorded on an old page that VACUUM
-# has not read yet.
-$node->safe_psql('postgres', q{
+# During VACUUM, a row is inserted on a new page of the index, and a duplicate of it is recorded on
+# an old page that VACUUM has not read yet.
+$node->safe_psql(
+	'postgres', q{
 	CREATE TABLE t (id int, v vector(32));
 	INSERT INTO t SELECT i, test_vector(i, 32) FROM generate_series(1, 1000) i;
 	INSERT INTO t SELECT 1000 + i, test_vector(1, 32) FROM generate_series(1, 5) i;
 	CREATE INDEX t_idx ON t USING hnsw (v vector_l2_ops)});
 my $slow_output = '';
-my $slow = IPC::Run::start([ 'psql', '-X', '-q', '-c', 'SET vacuum_cost_delay = 100', '-c', 'SET vacuum_cost_limit = 1', '-c', 'VACUUM t',
-		$node->connstr('postgres') ], '>', \$slow_output, '2>&1');
-$node->poll_query_until('postgres', q{SELECT EXISTS (SELECT FROM pg_stat_progress_vacuum WHERE phase LIKE '%index%')});
+my $slow = IPC::Run::start(
+	[
+		'psql', '-X', '-q', '-c', 'SET vacuum_cost_delay = 100',
+		'-c', 'SET vacuum_cost_limit = 1',
+		'-c', 'VACUUM t', $node->connstr('postgres')
+	],
+	'>',
+	\$slow_output,
+	'2>&1');
+$node->poll_query_until('postgres',
+	q{SELECT EXISTS (SELECT FROM pg_stat_progress_vacuum WHERE phase LIKE '%index%')});
 select undef, undef, undef, 0.2;
-$node->safe_psql('postgres', qq{
-	INSERT INTO t SELECT $_ + i, test_vector(2000 + i, 32) FROM generate_series(1, 100) i}) foreach 2000, 3000;
+$node->safe_psql(
+	'postgres', qq{
+	INSERT INTO t SELECT $_ + i, test_vector(2000 + i, 32) FROM generate_series(1, 100) i}
+) foreach 2000, 3000;
 IPC::Run::finish($slow);
 is($slow_output, '', 'VACUUM meets duplicates of elements that are newer than itself');
 is(rows_match($node, 't', '<->'), $all_once, 'afterwards: all rows once');
 $node->safe_psql('postgres', 'DROP TABLE t');
 
-# While VACUUM marks the rows of a cluster, rows are inserted there on new pages of the index. All nodes to which these link
-# are removed, so VACUUM has to connect them with others. It is stopped while it sleeps, so that it holds no lock. It sleeps
-# when it changes a page for the first time after the checkpoint.
-$node->safe_psql('postgres', q{
-	CREATE FUNCTION cluster_vector(place int) RETURNS vector VOLATILE RETURN ARRAY[place + random(), random(), random(), random()]::vector;
+# While VACUUM marks the rows of a cluster, rows are inserted there on new pages of the index. All
+# nodes to which these link are removed, so VACUUM has to connect them with others. It is stopped
+# while it sleeps, so that it holds no lock. It sleeps when it changes a page for the first time
+# after the checkpoint.
+$node->safe_psql(
+	'postgres', q{
+	CREATE FUNCTION cluster_vector(place int) RETURNS vector VOLATILE
+		RETURN ARRAY[place + random(), random(), random(), random()]::vector;
 	CREATE TABLE t (id serial, v vector(4));
 	SELECT setseed(0.1);
 	INSERT INTO t (v) SELECT cluster_vector(i % 2 * 100) FROM generate_series(1, 4000) i;
 	CREATE INDEX t_idx ON t USING hnsw (v vector_l2_ops) WITH (m = 4, ef_construction = 32)});
 $node->safe_psql('postgres', 'CHECKPOINT');
 $node->safe_psql('postgres', 'DELETE FROM t WHERE id % 2 = 1');
-$slow = IPC::Run::start([ 'psql', '-X', '-q', (map { ('-c', "SET vacuum_cost_$_") } 'delay = 50', 'limit = 1', 'page_hit = 0', 'page_miss = 0'),
-		'-c', 'VACUUM t', $node->connstr('postgres') ], '>', \$slow_output, '2>&1');
-my $sleeping = q{SELECT pid FROM pg_stat_progress_vacuum JOIN pg_stat_activity USING (pid) WHERE phase LIKE '%index%' AND wait_event = 'VacuumDelay'};
+$slow = IPC::Run::start(
+	[
+		'psql', '-X', '-q',
+		(   map { ('-c', "SET vacuum_cost_$_") } 'delay = 50',
+			'limit = 1', 'page_hit = 0', 'page_miss = 0'),
+		'-c',
+		'VACUUM t',
+		$node->connstr('postgres')
+	],
+	'>',
+	\$slow_output,
+	'2>&1');
+my $sleeping = q{SELECT pid FROM pg_stat_progress_vacuum JOIN pg_stat_activity USING (pid)
+		WHERE phase LIKE '%index%' AND wait_event = 'VacuumDelay'};
 my $stopped = '';
 for (my $end = time + 60; time < $end && !$stopped;)
 {
@@ -105,25 +140,31 @@ for (my $end = time + 60; time < $end && !$stopped;)
 	$stopped = $node->safe_psql('postgres', $sleeping) or kill 'CONT', $pid;
 }
 ok($stopped, 'VACUUM is stopped while it marks rows');
-$node->safe_psql('postgres', q{
+$node->safe_psql(
+	'postgres', q{
 	SELECT setseed(0.2);
 	INSERT INTO t (v) SELECT cluster_vector(0) FROM generate_series(1, 400);
 	INSERT INTO t (v) SELECT cluster_vector(100) FROM generate_series(1, 10)});
 kill 'CONT', $stopped if $stopped;
 IPC::Run::finish($slow);
-cmp_ok($node->safe_psql('postgres', q{SELECT unreachable FROM hnsw_check('t_idx')}), '<=', 1, 'links lead to the rows inserted during VACUUM');
+cmp_ok($node->safe_psql('postgres', q{SELECT unreachable FROM hnsw_check('t_idx')}),
+	'<=', 1, 'links lead to the rows inserted during VACUUM');
 is(rows_match($node, 't', '<->'), $all_once, 'afterwards: all rows once');
 $node->safe_psql('postgres', 'DROP TABLE t');
 
 # Unlogged and temporary tables.
-is($node->safe_psql('postgres', q{
+is( $node->safe_psql(
+		'postgres', q{
 	CREATE UNLOGGED TABLE u (id int, v vector(32));
 	CREATE INDEX u_idx ON u USING hnsw (v vector_l2_ops);
 	INSERT INTO u SELECT i, test_vector(i, 32) FROM generate_series(1, 1000) i;
-	DELETE FROM u WHERE id % 3 = 0}), '', 'an unlogged table');
+	DELETE FROM u WHERE id % 3 = 0}),
+	'',
+	'an unlogged table');
 $node->safe_psql('postgres', 'VACUUM u');
 is(rows_match($node, 'u', '<->'), $all_once, 'an unlogged table: all rows once');
-is($node->safe_psql('postgres', q{
+is( $node->safe_psql(
+		'postgres', q{
 	SET client_min_messages = warning;
 	CREATE TEMP TABLE own (id int, v vector(32));
 	CREATE INDEX own_idx ON own USING hnsw (v vector_l2_ops);
@@ -133,18 +174,23 @@ is($node->safe_psql('postgres', q{
 	VACUUM own;
 	INSERT INTO own SELECT i, test_vector(i, 32) FROM generate_series(2001, 2300) i;
 	\\o
-	SELECT test_difference('own', '<->')}), $all_once, 'a temporary table: all rows once');
+	SELECT test_difference('own', '<->')}),
+	$all_once,
+	'a temporary table: all rows once');
 
-# The concurrent load, with so few buffers that pages are evicted. Rows up to 100 are never deleted, and a search for one of them has to find it.
+# The concurrent load, with so few buffers that pages are evicted. Rows up to 100 are never deleted,
+# and a search for one of them has to find it.
 $node->append_conf('postgresql.conf', 'shared_buffers = 1MB');
 $node->restart;
-$node->safe_psql('postgres', q{
+$node->safe_psql(
+	'postgres', q{
 	CREATE TABLE t (id serial, v vector(32));
 	INSERT INTO t (v) SELECT test_vector(i, 32) FROM generate_series(1, 2000) i;
 	CREATE INDEX t_idx ON t USING hnsw (v vector_l2_ops);
 	CREATE TABLE coarse (id serial, v vector(32));
 	INSERT INTO coarse (v) SELECT test_vector(i, 32) FROM generate_series(1, 1000) i;
-	CREATE INDEX coarse_idx ON coarse USING hnsw (v vector_cosine_ops) WITH (bits = 1, m = 6, ef_construction = 24);
+	CREATE INDEX coarse_idx ON coarse USING hnsw (v vector_cosine_ops)
+		WITH (bits = 1, m = 6, ef_construction = 24);
 	CREATE TABLE searches (found bool, twice bool);
 });
 my $directory = PostgreSQL::Test::Utils::tempdir();
@@ -165,7 +211,8 @@ ROLLBACK;
 	delete => q{
 \set i random(1, 1000)
 DELETE FROM t WHERE id IN (SELECT id FROM t WHERE id > 100 ORDER BY hashint4(id + :i) LIMIT 8);
-DELETE FROM coarse WHERE id IN (SELECT id FROM coarse WHERE id > 100 ORDER BY hashint4(id + :i) LIMIT 2);
+DELETE FROM coarse
+	WHERE id IN (SELECT id FROM coarse WHERE id > 100 ORDER BY hashint4(id + :i) LIMIT 2);
 },
 	search => q{
 \set i random(1, 100)
@@ -188,9 +235,13 @@ FETCH 1000 FROM c;
 COMMIT;
 });
 my %weights = (insert => 4, abort => 1, delete => 4, search => 4, cursor => 1);
-my @options = map { append_to_file("$directory/$_.sql", $scripts{$_}); ('-f', "$directory/$_.sql\@$weights{$_}") } sort keys %scripts;
+my @options = map {
+	append_to_file("$directory/$_.sql", $scripts{$_});
+	('-f', "$directory/$_.sql\@$weights{$_}")
+} sort keys %scripts;
 my $output = '';
-my $load = IPC::Run::start([ 'pgbench', '-n', '-c', '4', '-j', '2', '-T', $seconds, @options, $node->connstr('postgres') ],
+my $load = IPC::Run::start(
+	[ 'pgbench', '-n', '-c', '4', '-j', '2', '-T', $seconds, @options, $node->connstr('postgres') ],
 	'>', \$output, '2>&1');
 my $vacuums = 0;
 my $errors = '';
@@ -202,9 +253,12 @@ for (my $end = time + $seconds; time < $end; $vacuums++)
 }
 ok($load->finish, 'the load has no errors') or diag($output);
 is($errors, '', "$vacuums vacuums have no errors");
-is($node->safe_psql('postgres', 'SELECT count(*) FROM searches WHERE twice'), '0', 'no search returned a row twice');
-is($node->safe_psql('postgres', 'SELECT count(*) FROM searches WHERE found IS NOT TRUE'), '0', 'each search found its row');
-cmp_ok($node->safe_psql('postgres', 'SELECT count(*) FROM searches'), '>', 0, 'searches ran during the vacuums');
+is($node->safe_psql('postgres', 'SELECT count(*) FROM searches WHERE twice'),
+	'0', 'no search returned a row twice');
+is($node->safe_psql('postgres', 'SELECT count(*) FROM searches WHERE found IS NOT TRUE'),
+	'0', 'each search found its row');
+cmp_ok($node->safe_psql('postgres', 'SELECT count(*) FROM searches'),
+	'>', 0, 'searches ran during the vacuums');
 foreach my $when ('after the load', 'after another vacuum')
 {
 	is(rows_match($node, 't', '<->'), $all_once, "t $when: all rows once");

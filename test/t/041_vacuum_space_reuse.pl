@@ -1,5 +1,5 @@
-# Rounds of deletes, vacuums and inserts. VACUUM frees space that inserts reuse, so the index stops growing. All rows are
-# found, and recall does not decrease.
+# Rounds of deletes, vacuums and inserts. VACUUM frees space that inserts reuse, so the index stops
+# growing. All rows are found, and recall does not decrease.
 use strict;
 use warnings;
 use FindBin;
@@ -13,10 +13,17 @@ my $node = hnsw_node('recycle', 'shared_buffers = 64MB');
 my $all_once = '0 missed, 0 too many, 0 twice';
 
 # A query in another database does not keep the space from being reused.
-my $other = IPC::Run::start([ 'psql', '-X', '-c', 'SELECT pg_sleep(3600)', $node->connstr('template1') ], '>', '/dev/null', '2>', '/dev/null');
-$node->poll_query_until('postgres', q{SELECT count(*) = 1 FROM pg_stat_activity WHERE datname = 'template1' AND backend_xmin IS NOT NULL});
+my $other =
+	IPC::Run::start([ 'psql', '-X', '-c', 'SELECT pg_sleep(3600)', $node->connstr('template1') ],
+	'>', '/dev/null', '2>', '/dev/null');
+$node->poll_query_until(
+	'postgres',
+	q{SELECT count(*) = 1 FROM pg_stat_activity
+		WHERE datname = 'template1' AND backend_xmin IS NOT NULL}
+);
 
-# A fifth of the rows repeats vectors of the same round, so lists of duplicates are created and removed, too.
+# A fifth of the rows repeats vectors of the same round, so lists of duplicates are created and
+# removed, too.
 my $next = 0;
 
 sub load_rows
@@ -25,8 +32,10 @@ sub load_rows
 	my $piece = $count / $pieces;
 	foreach (1 .. $pieces)
 	{
-		$node->safe_psql('postgres', qq{
-			INSERT INTO $table SELECT $next + i, test_vector($next + i - CASE WHEN i % 5 = 0 THEN i / 2 % 7 ELSE 0 END, 32)
+		$node->safe_psql(
+			'postgres', qq{
+			INSERT INTO $table SELECT $next + i,
+				test_vector($next + i - CASE WHEN i % 5 = 0 THEN i / 2 % 7 ELSE 0 END, 32)
 			FROM generate_series(1, $piece) i});
 		$next += $piece;
 	}
@@ -39,8 +48,12 @@ sub size_of
 	return $node->safe_psql('postgres', "SELECT pg_relation_size('$index')");
 }
 
-foreach my $case ([ 'plain', '' ], [ 'coarse', "WITH (bits = 1, rerank = half)" ], [ 'bare', "WITH (rerank = table, m = 6)" ],
-	[ 'lists', 'WITH (lists = 10)', 'ivfflat' ], [ 'lists_with_vectors', 'WITH (lists = 10, rerank = index)', 'ivfflat' ])
+foreach my $case (
+	[ 'plain', '' ],
+	[ 'coarse', "WITH (bits = 1, rerank = half)" ],
+	[ 'bare', "WITH (rerank = table, m = 6)" ],
+	[ 'lists', 'WITH (lists = 10)', 'ivfflat' ],
+	[ 'lists_with_vectors', 'WITH (lists = 10, rerank = index)', 'ivfflat' ])
 {
 	my ($table, $with, $method) = (@$case, 'hnsw');
 	my $batch = $rows / 5;
@@ -48,20 +61,31 @@ foreach my $case ([ 'plain', '' ], [ 'coarse', "WITH (bits = 1, rerank = half)" 
 
 	$node->safe_psql('postgres', "CREATE TABLE $table (id int, v vector(32))");
 	load_rows($table, $rows, 1);
-	$node->safe_psql('postgres', "CREATE INDEX ${table}_idx ON $table USING $method (v vector_l2_ops) $with");
+	$node->safe_psql('postgres',
+		"CREATE INDEX ${table}_idx ON $table USING $method (v vector_l2_ops) $with");
 	foreach my $round (1 .. $rounds)
 	{
-		$node->safe_psql('postgres', qq{
-			DELETE FROM $table WHERE id IN (SELECT id FROM $table ORDER BY hashint4(id + $round) LIMIT $batch)});
+		$node->safe_psql(
+			'postgres', qq{
+			DELETE FROM $table
+				WHERE id IN (SELECT id FROM $table ORDER BY hashint4(id + $round) LIMIT $batch)}
+		);
 		$node->safe_psql('postgres', "VACUUM $table");
 		# in one transaction, which can reuse what earlier rounds have freed, or in several
 		load_rows($table, $batch, $round % 2 ? 1 : 4);
 		push @sizes, size_of("${table}_idx");
 	}
-	is($node->safe_psql('postgres', "SELECT count(*) FROM $table"), $rows, "$table: the number of rows is the same in each round");
-	cmp_ok($sizes[-1], '<=', 1.03 * $sizes[$rounds / 2 - 1], "$table: the index stops growing: @sizes");
+	is($node->safe_psql('postgres', "SELECT count(*) FROM $table"),
+		$rows, "$table: the number of rows is the same in each round");
+	cmp_ok(
+		$sizes[-1], '<=',
+		1.03 * $sizes[ $rounds / 2 - 1 ],
+		"$table: the index stops growing: @sizes");
 	# VACUUM makes new lists for an ivfflat index in a second copy
-	cmp_ok($sizes[-1], '<=', ($method eq 'ivfflat' ? 2 : 1.75) * $sizes[0], "$table: the index is not much larger than necessary");
+	cmp_ok(
+		$sizes[-1], '<=',
+		($method eq 'ivfflat' ? 2 : 1.75) * $sizes[0],
+		"$table: the index is not much larger than necessary");
 	is(rows_match($node, $table, '<->'), $all_once, "$table: all rows are found once");
 
 	my $found = recall($node, $table, '<->', probes => 3);
@@ -77,8 +101,13 @@ foreach my $round (1 .. 3)
 {
 	$node->safe_psql('postgres', 'DELETE FROM plain');
 	$node->safe_psql('postgres', 'VACUUM plain');
-	is($node->safe_psql('postgres', 'SET enable_seqscan = off; SELECT count(*) FROM (SELECT id FROM plain ORDER BY v <-> test_vector(1, 32)) s'),
-		'0', "round $round: an index without rows returns nothing");
+	is( $node->safe_psql(
+			'postgres',
+			'SET enable_seqscan = off;
+				SELECT count(*) FROM (SELECT id FROM plain ORDER BY v <-> test_vector(1, 32)) s'
+		),
+		'0',
+		"round $round: an index without rows returns nothing");
 	# another transaction, so that the freed slots are old enough to be reused
 	$node->safe_psql('postgres', 'SELECT pg_current_xact_id()');
 	load_rows('plain', 2 * $rows, 1);
@@ -87,10 +116,11 @@ foreach my $round (1 .. 3)
 cmp_ok(size_of('plain_idx'), '<=', 1.1 * $size, "the index has not grown: $size");
 
 # Statistics
-is($node->safe_psql('postgres', "SELECT reltuples FROM pg_class WHERE relname = 'plain_idx'"), '0', 'VACUUM counts the rows');
+is($node->safe_psql('postgres', "SELECT reltuples FROM pg_class WHERE relname = 'plain_idx'"),
+	'0', 'VACUUM counts the rows');
 $node->safe_psql('postgres', 'VACUUM plain');
-is($node->safe_psql('postgres', "SELECT reltuples FROM pg_class WHERE relname = 'plain_idx'"), 2 * $rows,
-	'a VACUUM without dead rows counts the rows');
+is($node->safe_psql('postgres', "SELECT reltuples FROM pg_class WHERE relname = 'plain_idx'"),
+	2 * $rows, 'a VACUUM without dead rows counts the rows');
 
 $other->kill_kill;
 done_testing();

@@ -1,7 +1,9 @@
-# Clustered rows are found as well as in a new index after many deletes and inserts. VACUUM removes links and upper nodes,
-# but searches still reach every cluster, and inserts link rows within the right one.
+# Clustered rows are found as well as in a new index after many deletes and inserts. VACUUM removes
+# links and upper nodes, but searches still reach every cluster, and inserts link rows within the
+# right one.
 #
-# An exhaustive run has the whole matrix of docs/PERFORMANCE.md. The names of the tests contain the results.
+# An exhaustive run has the whole matrix of docs/PERFORMANCE.md. The names of the tests contain the
+# results.
 use strict;
 use warnings;
 use FindBin;
@@ -12,19 +14,27 @@ use Test::More;
 use Time::HiRes qw(time);
 
 my $dims = 48;
-my $node = hnsw_node('clusters', 'shared_buffers = 64MB', 'max_wal_size = 1GB', 'max_parallel_maintenance_workers = 0');
+my $node = hnsw_node(
+	'clusters',
+	'shared_buffers = 64MB',
+	'max_wal_size = 1GB',
+	'max_parallel_maintenance_workers = 0');
 my $directory = PostgreSQL::Test::Utils::tempdir();
 chmod 0755, $directory;
 
-# gone: number of queries that found none of their ten nearest rows; recall: share of the ten nearest rows that all queries
-# found.
-$node->safe_psql('postgres', qq{
+# gone: number of queries that found none of their ten nearest rows; recall: share of the ten
+# nearest rows that all queries found.
+$node->safe_psql(
+	'postgres', qq{
 	CREATE TABLE query (id int, v vector($dims));
-	CREATE FUNCTION nearest(tbl text, op text, by_index bool) RETURNS TABLE (query int, ids int[]) LANGUAGE plpgsql AS \$\$
+	CREATE FUNCTION nearest(tbl text, op text, by_index bool) RETURNS TABLE (query int, ids int[])
+		LANGUAGE plpgsql AS \$\$
 	BEGIN
-		PERFORM set_config('enable_indexscan', by_index::text, true), set_config('enable_seqscan', (NOT by_index)::text, true),
+		PERFORM set_config('enable_indexscan', by_index::text, true),
+			set_config('enable_seqscan', (NOT by_index)::text, true),
 			set_config('enable_sort', (NOT by_index)::text, true);
-		RETURN QUERY EXECUTE format('SELECT q.id, array(SELECT t.id FROM %I t ORDER BY t.v %s q.v LIMIT 10) FROM query q', tbl, op);
+		RETURN QUERY EXECUTE format('SELECT q.id,
+			array(SELECT t.id FROM %I t ORDER BY t.v %s q.v LIMIT 10) FROM query q', tbl, op);
 	END \$\$;
 	CREATE FUNCTION found(tbl text, op text, OUT gone int, OUT recall numeric) LANGUAGE sql AS \$\$
 		SELECT count(*) FILTER (WHERE n = 0), round(avg(n) / 10, 4)
@@ -40,7 +50,9 @@ sub gauss
 sub centres
 {
 	my ($n) = @_;
-	return map { [ map { gauss() } 1 .. $dims ] } 1 .. $n;
+	return map {
+		[ map { gauss() } 1 .. $dims ]
+	} 1 .. $n;
 }
 
 # Writes n rows for COPY, from the clusters around these centres in turn. Returns the file.
@@ -52,7 +64,8 @@ sub rows_file
 	foreach my $i (0 .. $n - 1)
 	{
 		my $centre = $centres[ $i % @centres ];
-		$rows .= ($first + $i) . "\t[" . join(',', map { sprintf '%.5f', $_ + 0.5 * gauss() } @$centre) . "]\n";
+		$rows .= ($first + $i) . "\t["
+			. join(',', map { sprintf '%.5f', $_ + 0.5 * gauss() } @$centre) . "]\n";
 	}
 	open my $handle, '>', $file or die "$file: $!";
 	print $handle $rows;
@@ -64,14 +77,17 @@ sub rows_file
 sub set_queries
 {
 	my ($n, @centres) = @_;
-	$node->safe_psql('postgres', "TRUNCATE query; COPY query FROM '" . rows_file(0, $n, @centres) . "'");
+	$node->safe_psql('postgres',
+		"TRUNCATE query; COPY query FROM '" . rows_file(0, $n, @centres) . "'");
 }
 
-# Returns the results of the index of t and of a new index with the same rows: (gone, recall, gone, recall).
+# Returns the results of the index of t and of a new index with the same rows: (gone, recall, gone,
+# recall).
 sub compare
 {
 	my ($metric, $operator, $with) = @_;
-	my $result = $node->safe_psql('postgres', qq{
+	my $result = $node->safe_psql(
+		'postgres', qq{
 		CREATE TABLE fresh AS TABLE t;
 		CREATE INDEX ON fresh USING hnsw (v vector_${metric}_ops) $with;
 		SET hnsw.ef_search = 40;
@@ -86,14 +102,16 @@ my ($searches, $gone, $gone_fresh, $steps_done, $recall, $recall_fresh) = (0, 0,
 sub create_table
 {
 	my ($metric, $with, $file) = @_;
-	$node->safe_psql('postgres', qq{
+	$node->safe_psql(
+		'postgres', qq{
 		DROP TABLE IF EXISTS t;
 		CREATE TABLE t (id int, v vector($dims));
 		COPY t FROM '$file';
 		CREATE INDEX t_idx ON t USING hnsw (v vector_${metric}_ops) $with});
 }
 
-# Steps that delete the oldest quarter of the rows and insert the same number of new ones from the same clusters.
+# Steps that delete the oldest quarter of the rows and insert the same number of new ones from the
+# same clusters.
 sub churn
 {
 	my ($metric, $with, $clusters, $per, $seed, $steps) = @_;
@@ -111,7 +129,8 @@ sub churn
 		my $next = $rows + ($step - 1) * $rows / 4;
 		my $oldest = $step * $rows / 4;
 		my $file = rows_file($next, $rows / 4, @centres);
-		$node->safe_psql('postgres', "DELETE FROM t WHERE id < $oldest; VACUUM t; COPY t FROM '$file'");
+		$node->safe_psql('postgres',
+			"DELETE FROM t WHERE id < $oldest; VACUUM t; COPY t FROM '$file'");
 		my @found = compare($metric, $operators{$metric}, $with);
 		$gone_here += $found[0];
 		$sum += $found[1];
@@ -126,12 +145,19 @@ sub churn
 	$recall += $sum;
 	$recall_fresh += $sum_fresh;
 	# the random error of the mean of a few hundred searches with one bit per dimension
-	cmp_ok($mean, '>=', $mean_fresh - 0.02,
-		sprintf('%s: after %d steps recall %.4f, of new indexes %.4f, %d queries found nothing', $name, $steps, $mean, $mean_fresh, $gone_here));
-	my ($unreachable, $uppers, $expected) = split /\|/, $node->safe_psql('postgres', q{
+	cmp_ok(
+		$mean, '>=',
+		$mean_fresh - 0.02,
+		sprintf(
+			'%s: after %d steps recall %.4f, of new indexes %.4f, %d queries found nothing',
+			$name, $steps, $mean, $mean_fresh, $gone_here));
+	my ($unreachable, $uppers, $expected) = split /\|/, $node->safe_psql(
+		'postgres', q{
 		DELETE FROM t WHERE id % 4 = 0;
 		VACUUM t;
-		SELECT unreachable, upper_nodes, round(upper_nodes_expected) FROM hnsw_check('t_idx', heapallindexed => true)});
+		SELECT unreachable, upper_nodes, round(upper_nodes_expected)
+			FROM hnsw_check('t_idx', heapallindexed => true)}
+	);
 	# if all nodes around an element have a full list of links, one element may be unreachable
 	cmp_ok($unreachable, '<=', 1, "$name: after one more vacuum links lead to all elements");
 	cmp_ok($uppers, '>=', $expected / 2, "$name: $uppers upper nodes, of a new index $expected");
@@ -147,26 +173,41 @@ if (is_exhaustive())
 		{
 			foreach my $with ('', 'WITH (bits = 1)', 'WITH (bits = 4)', 'WITH (bits = 8)')
 			{
-				push @cases, [ $metric, $with, 20, 150, $seed, 6 ], [ $metric, $with, 200, 50, $seed, 4 ];
+				push @cases, [ $metric, $with, 20, 150, $seed, 6 ],
+					[ $metric, $with, 200, 50, $seed, 4 ];
 			}
 		}
 	}
 }
 else
 {
-	@cases = ([ 'l2', '', 20, 150, 1, 6 ], [ 'cosine', 'WITH (bits = 8)', 20, 150, 2, 4 ], [ 'ip', 'WITH (bits = 4)', 20, 150, 3, 4 ],
-		[ 'l2', 'WITH (bits = 1)', 20, 150, 4, 4 ], [ 'l2', 'WITH (layers = 1)', 20, 150, 5, 4 ]);
+	@cases = (
+		[ 'l2', '', 20, 150, 1, 6 ],
+		[ 'cosine', 'WITH (bits = 8)', 20, 150, 2, 4 ],
+		[ 'ip', 'WITH (bits = 4)', 20, 150, 3, 4 ],
+		[ 'l2', 'WITH (bits = 1)', 20, 150, 4, 4 ],
+		[ 'l2', 'WITH (layers = 1)', 20, 150, 5, 4 ]);
 }
 churn(@$_) foreach @cases;
-cmp_ok($recall, '>=', $recall_fresh - 0.01 * $steps_done,
-	sprintf('in %d steps recall %.4f, of new indexes %.4f', $steps_done, $recall / $steps_done, $recall_fresh / $steps_done));
+cmp_ok(
+	$recall, '>=',
+	$recall_fresh - 0.01 * $steps_done,
+	sprintf(
+		'in %d steps recall %.4f, of new indexes %.4f',
+		$steps_done,
+		$recall / $steps_done,
+		$recall_fresh / $steps_done));
 # Layers are random: one failed search in 2,000 is chance, a lost cluster would cause many.
 cmp_ok($gone, '<=', $gone_fresh + $searches / 2000,
-	"in $steps_done steps $gone of $searches queries found none of their ten nearest, $gone_fresh in new indexes");
+		  "in $steps_done steps $gone of $searches queries found none of their ten nearest, "
+		. "$gone_fresh in new indexes");
 
 # Clusters are replaced by new ones; also with an index that was created on an empty table.
 my $drift_steps = is_exhaustive() ? 20 : 5;
-foreach my $case ([ 'l2', '' ], [ 'l2', 'WITH (layers = 1)' ], is_exhaustive() ? ([ 'cosine', '' ], [ 'ip', '' ]) : ())
+foreach my $case (
+	[ 'l2', '' ],
+	[ 'l2', 'WITH (layers = 1)' ],
+	is_exhaustive() ? ([ 'cosine', '' ], [ 'ip', '' ]) : ())
 {
 	my ($metric, $with) = @$case;
 	srand(7);
@@ -174,25 +215,33 @@ foreach my $case ([ 'l2', '' ], [ 'l2', 'WITH (layers = 1)' ], is_exhaustive() ?
 	my $next = 0;
 	my ($rows, $quarter) = (3000, 750);
 
-	$node->safe_psql('postgres', "DROP TABLE IF EXISTS t; CREATE TABLE t (id int, v vector($dims));
-		CREATE INDEX t_idx ON t USING hnsw (v vector_${metric}_ops) $with; COPY t FROM '" . rows_file(0, $rows, @centres) . "'");
+	$node->safe_psql(
+		'postgres', "DROP TABLE IF EXISTS t; CREATE TABLE t (id int, v vector($dims));
+		CREATE INDEX t_idx ON t USING hnsw (v vector_${metric}_ops) $with; COPY t FROM '"
+			. rows_file(0, $rows, @centres) . "'");
 	set_queries(100, @centres);
 	my @found = compare($metric, $operators{$metric}, '');
-	cmp_ok($found[1], '>=', $found[3] - 0.02, "$metric $with, filled when empty: recall $found[1], of a new index $found[3], $found[0] found nothing");
+	cmp_ok($found[1], '>=', $found[3] - 0.02,
+			  "$metric $with, filled when empty: recall $found[1], of a new index $found[3], "
+			. "$found[0] found nothing");
 	foreach my $step (1 .. $drift_steps)
 	{
 		@centres = (@centres[ 5 .. 19 ], centres(5));
 		my $file = rows_file($rows + ($step - 1) * $quarter, $quarter, @centres[ 15 .. 19 ]);
 		my $oldest = $step * $quarter;
-		$node->safe_psql('postgres', "DELETE FROM t WHERE id < $oldest; VACUUM t; COPY t FROM '$file'");
+		$node->safe_psql('postgres',
+			"DELETE FROM t WHERE id < $oldest; VACUUM t; COPY t FROM '$file'");
 	}
 	# after four steps all rows of the first table are deleted, and only these clusters are left
 	set_queries(100, @centres);
 	@found = compare($metric, $operators{$metric}, '');
-	cmp_ok($found[1], '>=', $found[3] - 0.02, "$metric $with, drifting: recall $found[1], of a new index $found[3], $found[0] found nothing");
+	cmp_ok($found[1], '>=', $found[3] - 0.02,
+			  "$metric $with, drifting: recall $found[1], of a new index $found[3], "
+			. "$found[0] found nothing");
 }
 
-# A queue: the oldest rows are deleted and new ones inserted. Neither the size of the index nor the work of an insert grows.
+# A queue: the oldest rows are deleted and new ones inserted. Neither the size of the index nor the
+# work of an insert grows.
 my $turnovers = is_exhaustive() ? 20 : 3;
 my $batches = 5;
 my ($rows, $next) = (3000, 3000);
@@ -209,10 +258,12 @@ foreach my $turnover (1 .. $turnovers)
 		my $file = rows_file($next, $rows / $batches, @centres);
 		$next += $rows / $batches;
 		my $oldest = $next - $rows;
-		$node->safe_psql('postgres', "CREATE TABLE batch (id int, v vector($dims)); COPY batch FROM '$file';
+		$node->safe_psql(
+			'postgres', "CREATE TABLE batch (id int, v vector($dims)); COPY batch FROM '$file';
 			DELETE FROM t WHERE id < $oldest; VACUUM t");
 		my $start = time;
-		my $plan = $node->safe_psql('postgres', 'EXPLAIN (ANALYZE, BUFFERS) INSERT INTO t TABLE batch');
+		my $plan =
+			$node->safe_psql('postgres', 'EXPLAIN (ANALYZE, BUFFERS) INSERT INTO t TABLE batch');
 		$seconds += time - $start;
 		$reads += $1 if $plan =~ /Buffers: shared hit=(\d+)/;
 		$node->safe_psql('postgres', 'DROP TABLE batch');
@@ -222,10 +273,21 @@ foreach my $turnover (1 .. $turnovers)
 	push @rates, $rows / $seconds;
 }
 my @found = compare('l2', '<->', '');
-note(sprintf 'turnovers: pages %s; buffers an insert %s; inserts a second %s', join(' ', @pages), join(' ', map { sprintf '%.0f', $_ } @reads),
+note(
+	sprintf 'turnovers: pages %s; buffers an insert %s; inserts a second %s',
+	join(' ', @pages),
+	join(' ', map { sprintf '%.0f', $_ } @reads),
 	join(' ', map { sprintf '%.0f', $_ } @rates));
-cmp_ok($found[1], '>=', $found[3] - 0.02, "after $turnovers turnovers: recall $found[1], of a new index $found[3], $found[0] found nothing");
-cmp_ok($pages[-1], '<=', 1.2 * $pages[0], "after $turnovers turnovers: $pages[-1] pages, after one $pages[0]");
-cmp_ok($reads[-1], '<=', 1.2 * $reads[0], "after $turnovers turnovers an insert reads no more buffers than after one");
+cmp_ok($found[1], '>=', $found[3] - 0.02,
+		  "after $turnovers turnovers: recall $found[1], of a new index $found[3], "
+		. "$found[0] found nothing");
+cmp_ok(
+	$pages[-1], '<=',
+	1.2 * $pages[0],
+	"after $turnovers turnovers: $pages[-1] pages, after one $pages[0]");
+cmp_ok(
+	$reads[-1], '<=',
+	1.2 * $reads[0],
+	"after $turnovers turnovers an insert reads no more buffers than after one");
 
 done_testing();

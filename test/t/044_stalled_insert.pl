@@ -11,20 +11,25 @@ use Time::HiRes qw(sleep);
 
 my $node = hnsw_node('stalled');
 my $page_locks = q{pg_locks WHERE locktype = 'page' AND relation = 't_idx'::regclass};
-$node->safe_psql('postgres', q{
+$node->safe_psql(
+	'postgres', q{
 	CREATE TABLE t (id int, v vector(32));
 	INSERT INTO t SELECT i, test_vector(i, 32) FROM generate_series(1, 2000) i;
 	CREATE TABLE more AS TABLE t;
 	CREATE INDEX t_idx ON t USING hnsw (v vector_l2_ops) WITH (ef_construction = 400);
 	DELETE FROM t WHERE id % 3 = 0});
 
-# Returns the result of a query, or undef after some seconds without one: the stopped process may hold a latch of the
-# server.
+# Returns the result of a query, or undef after some seconds without one: the stopped process may
+# hold a latch of the server.
 sub ask
 {
 	my ($query) = @_;
 	my ($output, $timed_out) = ('', 0);
-	my $code = $node->psql('postgres', "SET statement_timeout = 4000; $query", stdout => \$output, timeout => 5, timed_out => \$timed_out);
+	my $code = $node->psql(
+		'postgres', "SET statement_timeout = 4000; $query",
+		stdout => \$output,
+		timeout => 5,
+		timed_out => \$timed_out);
 	return !$timed_out && $code == 0 ? $output : undef;
 }
 
@@ -45,19 +50,31 @@ sub background
 {
 	my ($statement) = @_;
 	my $output = '';
-	my $run = IPC::Run::start([ 'psql', '-X', '-q', '-v', 'ON_ERROR_STOP=1', '-d', $node->connstr('postgres'), '-c', $statement ], '>', \$output, '2>&1');
+	my $run = IPC::Run::start(
+		[
+			'psql', '-X', '-q', '-v', 'ON_ERROR_STOP=1', '-d', $node->connstr('postgres'),
+			'-c', $statement
+		],
+		'>',
+		\$output,
+		'2>&1');
 	return ($run, \$output);
 }
 
-# A session with a long insert is stopped while it holds the insert lock. If it also holds a latch or a page lock, for which
-# everybody has to wait, it continues and is stopped again.
-my ($writer, $writer_output) = background('INSERT INTO t SELECT more.id, v FROM generate_series(1, 1000), more');
+# A session with a long insert is stopped while it holds the insert lock. If it also holds a latch
+# or a page lock, for which everybody has to wait, it continues and is stopped again.
+my ($writer, $writer_output) =
+	background('INSERT INTO t SELECT more.id, v FROM generate_series(1, 1000), more');
 my ($vacuum, $vacuum_output);
 my ($stopped, $inserted) = (0, 0);
 my $pid = '';
 foreach (1 .. 600)
 {
-	$pid = $node->safe_psql('postgres', q{SELECT pid FROM pg_stat_activity WHERE query LIKE 'INSERT INTO t SELECT more%' AND state = 'active'});
+	$pid = $node->safe_psql(
+		'postgres',
+		q{SELECT pid FROM pg_stat_activity
+			WHERE query LIKE 'INSERT INTO t SELECT more%' AND state = 'active'}
+	);
 	last if $pid;
 	sleep 0.1;
 }
@@ -65,7 +82,8 @@ ok($pid, 'the insert has started');
 foreach (1 .. 10)
 {
 	kill 'STOP', $pid;
-	if ((ask("SELECT string_agg(DISTINCT pid::text, ' ') FROM $page_locks AND granted") // '') eq $pid)
+	if ((ask("SELECT string_agg(DISTINCT pid::text, ' ') FROM $page_locks AND granted") // '') eq
+		$pid)
 	{
 		$stopped++;
 		($vacuum, $vacuum_output) = background('VACUUM t');
@@ -79,8 +97,11 @@ foreach (1 .. 10)
 	$node->safe_psql('postgres', 'DELETE FROM t WHERE ctid IN (SELECT ctid FROM t LIMIT 5)');
 	sleep 0.03;
 }
-ok($inserted, "another session can insert while an insert is stopped and a vacuum waits for it ($stopped tries)");
-ok($vacuum && $vacuum->finish, 'the vacuum continues after the insert') or diag($vacuum_output ? $$vacuum_output : 'not started');
+ok($inserted,
+		  "another session can insert while an insert is stopped and a vacuum waits for it "
+		. "($stopped tries)");
+ok($vacuum && $vacuum->finish, 'the vacuum continues after the insert')
+	or diag($vacuum_output ? $$vacuum_output : 'not started');
 $node->safe_psql('postgres', "SELECT pg_cancel_backend($pid)");
 $writer->finish;
 like($$writer_output, qr/canceling statement/, 'the insert was still running');

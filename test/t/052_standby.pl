@@ -1,4 +1,5 @@
-# A streaming standby returns the same rows as its primary: after a build, during inserts, and after a vacuum.
+# A streaming standby returns the same rows as its primary: after a build, during inserts, and after
+# a vacuum.
 use strict;
 use warnings;
 use FindBin;
@@ -14,7 +15,8 @@ my $standby = PostgreSQL::Test::Cluster->new('standby');
 $standby->init_from_backup($primary, 'base', has_streaming => 1);
 $standby->start;
 
-$primary->safe_psql('postgres', q{
+$primary->safe_psql(
+	'postgres', q{
 	CREATE TABLE t (id int, v vector(32));
 	INSERT INTO t SELECT i, test_vector(i, 32) FROM generate_series(1, 3000) i;
 	CREATE INDEX l2_idx ON t USING hnsw (v vector_l2_ops);
@@ -28,64 +30,84 @@ sub same_answers
 	$primary->wait_for_catchup($standby, 'replay', $primary->lsn('write'));
 	foreach my $operator ('<->', '<=>', '<#>')
 	{
-		my $query = "SET enable_seqscan = off; SET enable_sort = off; SELECT q, (SELECT string_agg(id::text, ' ')
-			FROM (SELECT id FROM t ORDER BY v $operator test_vector(-q, 32) LIMIT 20) s) FROM generate_series(1, 50) q";
+		my $query = "SET enable_seqscan = off; SET enable_sort = off;
+				SELECT q, (SELECT string_agg(id::text, ' ')
+			FROM (SELECT id FROM t ORDER BY v $operator test_vector(-q, 32) LIMIT 20) s)
+				FROM generate_series(1, 50) q";
 		my $expected = $primary->safe_psql('postgres', $query);
 		like($expected, qr/^50\|\d+ \d+/m, "$operator, $when: a search on the primary");
-		is($standby->safe_psql('postgres', $query), $expected, "$operator, $when: the standby returns the same");
+		is($standby->safe_psql('postgres', $query),
+			$expected, "$operator, $when: the standby returns the same");
 	}
 }
 
 same_answers('after the build');
 
 # a parallel build, whose pages several processes write to the WAL
-$primary->safe_psql('postgres', q{
+$primary->safe_psql(
+	'postgres', q{
 	CREATE TABLE wide (id int, v vector(512)) WITH (parallel_workers = 2);
 	INSERT INTO wide SELECT i, test_vector(i, 512) FROM generate_series(1, 2000) i;
 	SET maintenance_work_mem = '128MB';
 	SET min_parallel_table_scan_size = 0;
 	CREATE INDEX wide_idx ON wide USING hnsw (v vector_l2_ops);
 });
-cmp_ok($primary->safe_psql('postgres', q{SELECT pg_relation_size('wide_idx') / 8192}), '>', 2 * 256, 'several processes write WAL');
+cmp_ok($primary->safe_psql('postgres', q{SELECT pg_relation_size('wide_idx') / 8192}),
+	'>', 2 * 256, 'several processes write WAL');
 $primary->wait_for_catchup($standby, 'replay', $primary->lsn('write'));
 my $all = q{SET enable_seqscan = off; SET enable_sort = off;
-	SELECT count(DISTINCT id), md5(string_agg(id::text, ' ')) FROM (SELECT id FROM wide ORDER BY v <-> test_vector(0, 512)) s};
+	SELECT count(DISTINCT id), md5(string_agg(id::text, ' '))
+		FROM (SELECT id FROM wide ORDER BY v <-> test_vector(0, 512)) s};
 my $on_primary = $primary->safe_psql('postgres', $all);
 like($on_primary, qr/^2000\|/m, 'built in parallel: the primary has all rows');
-is($standby->safe_psql('postgres', $all), $on_primary, 'built in parallel: the standby has all rows');
-$primary->safe_psql('postgres', 'INSERT INTO t SELECT i, test_vector(i, 32) FROM generate_series(3001, 5000) i');
-$primary->safe_psql('postgres', 'INSERT INTO t SELECT i, test_vector(1, 32) FROM generate_series(5001, 5600) i');
+is($standby->safe_psql('postgres', $all),
+	$on_primary, 'built in parallel: the standby has all rows');
+$primary->safe_psql('postgres',
+	'INSERT INTO t SELECT i, test_vector(i, 32) FROM generate_series(3001, 5000) i');
+$primary->safe_psql('postgres',
+	'INSERT INTO t SELECT i, test_vector(1, 32) FROM generate_series(5001, 5600) i');
 same_answers('after inserts');
 
 my $load = PostgreSQL::Test::Utils::tempdir() . '/search.sql';
-append_to_file($load, q{
+append_to_file(
+	$load, q{
 \set q random(1, 1000)
 SET enable_seqscan = off;
 SELECT id FROM t ORDER BY v <-> test_vector(-:q, 32) LIMIT 50;
 });
 my $errors = '';
-my $searches = IPC::Run::start([ 'pgbench', '-n', '-c', '2', '-T', '6', '-f', $load, $standby->connstr('postgres') ],
+my $searches = IPC::Run::start(
+	[ 'pgbench', '-n', '-c', '2', '-T', '6', '-f', $load, $standby->connstr('postgres') ],
 	'>', '/dev/null', '2>', \$errors);
 foreach my $i (1 .. 5)
 {
 	$primary->safe_psql('postgres', "DELETE FROM t WHERE id % 5 = $i - 1");
 	$primary->safe_psql('postgres', 'VACUUM t');
-	$primary->safe_psql('postgres', "INSERT INTO t SELECT 10000 * $i + i, test_vector(10000 * $i + i, 32) FROM generate_series(1, 800) i");
+	$primary->safe_psql(
+		'postgres',
+		"INSERT INTO t SELECT 10000 * $i + i, test_vector(10000 * $i + i, 32)
+			FROM generate_series(1, 800) i"
+	);
 }
 IPC::Run::finish($searches);
 # replay may cancel a query, as on any standby; all other errors are failures
-unlike($errors, qr/ERROR:(?!.*canceling statement due to conflict with recovery)/, 'searches on the standby during VACUUM and inserts have no errors');
+unlike(
+	$errors,
+	qr/ERROR:(?!.*canceling statement due to conflict with recovery)/,
+	'searches on the standby during VACUUM and inserts have no errors');
 same_answers('after vacuums and reuse');
 is(rows_match($primary, 't', '<->'), '0 missed, 0 too many, 0 twice', 'the primary has all rows');
 
 # VACUUM replaces the lists of the ivfflat index, because the table has grown.
-$primary->safe_psql('postgres', 'INSERT INTO t SELECT i, test_vector(i, 32) FROM generate_series(200001, 208000) i; VACUUM t');
+$primary->safe_psql('postgres',
+	'INSERT INTO t SELECT i, test_vector(i, 32) FROM generate_series(200001, 208000) i; VACUUM t');
 same_answers('after new lists');
 
 # Before VACUUM uses the pages of former lists again, replay waits for a scan that reads them.
 $standby->append_conf('postgresql.conf', 'max_standby_streaming_delay = -1');
 $standby->reload;
-$primary->safe_psql('postgres', q{
+$primary->safe_psql(
+	'postgres', q{
 	CREATE TABLE listed (id int, v vector(32));
 	INSERT INTO listed SELECT i, test_vector(i, 32) FROM generate_series(1, 500) i;
 	CREATE INDEX listed_idx ON listed USING ivfflat (v vector_l2_ops) WITH (lists = 10);
@@ -95,31 +117,40 @@ $primary->safe_psql('postgres', q{
 $primary->safe_psql('postgres', 'VACUUM (INDEX_CLEANUP off) listed');
 $primary->wait_for_catchup($standby, 'replay', $primary->lsn('write'));
 my $cursor = $standby->background_psql('postgres');
-$cursor->query_safe(q{BEGIN; SET enable_seqscan = off; SET enable_sort = off;
+$cursor->query_safe(
+	q{BEGIN; SET enable_seqscan = off; SET enable_sort = off;
 	SET ivfflat.iterative_scan = relaxed_order;
 	DECLARE c CURSOR FOR SELECT id FROM listed ORDER BY v <-> test_vector(1, 32);});
 my @fetched = split /\n/, $cursor->query_safe('FETCH 1 FROM c');
-$primary->safe_psql('postgres', $_) foreach 'VACUUM listed', 'SELECT pg_current_xact_id()', 'VACUUM listed';
+$primary->safe_psql('postgres', $_)
+	foreach 'VACUUM listed', 'SELECT pg_current_xact_id()', 'VACUUM listed';
 my $end = $primary->lsn('write');
-$standby->poll_query_until('postgres', qq{SELECT pg_last_wal_replay_lsn() >= '$end'
+$standby->poll_query_until(
+	'postgres', qq{SELECT pg_last_wal_replay_lsn() >= '$end'
 	OR EXISTS (SELECT FROM pg_stat_activity WHERE wait_event = 'RecoveryConflictSnapshot')});
 push @fetched, split /\n/, $cursor->query_safe('FETCH ALL FROM c');
 $cursor->quit;
 is(scalar(@fetched), 2000, 'a scan on the standby reads former lists to their end');
 
-# after the first row that is not indexed, the index is not used for orders in which this row comes first
+# after the first row that is not indexed, the index is not used for orders in which this row comes
+# first
 my $farthest = q{SELECT id FROM t ORDER BY -(v <-> test_vector(1, 32)) DESC LIMIT 1};
-like($standby->safe_psql('postgres', "SET enable_seqscan = off; EXPLAIN $farthest"), qr/Index Scan/, 'descending order uses the index');
+like($standby->safe_psql('postgres', "SET enable_seqscan = off; EXPLAIN $farthest"),
+	qr/Index Scan/, 'descending order uses the index');
 $primary->safe_psql('postgres', 'INSERT INTO t VALUES (100000, NULL)');
 $primary->wait_for_catchup($standby, 'replay', $primary->lsn('write'));
-is($standby->safe_psql('postgres', "SET enable_seqscan = off; $farthest"), 100000, 'after a null was inserted, it comes first');
+is($standby->safe_psql('postgres', "SET enable_seqscan = off; $farthest"),
+	100000, 'after a null was inserted, it comes first');
 $primary->safe_psql('postgres', 'DELETE FROM t WHERE v IS NULL');
 $primary->wait_for_catchup($standby, 'replay', $primary->lsn('write'));
 
 # the standby is promoted
 $standby->promote;
-$standby->safe_psql('postgres', 'INSERT INTO t SELECT i, test_vector(i, 32) FROM generate_series(100001, 100500) i');
-is(rows_match($standby, 't', '<->'), '0 missed, 0 too many, 0 twice', 'after the promotion: all rows');
+$standby->safe_psql('postgres',
+	'INSERT INTO t SELECT i, test_vector(i, 32) FROM generate_series(100001, 100500) i');
+is( rows_match($standby, 't', '<->'),
+	'0 missed, 0 too many, 0 twice',
+	'after the promotion: all rows');
 my $found = recall($standby, 't', '<->');
 cmp_ok($found, '>=', 0.97, "after the promotion: recall $found");
 

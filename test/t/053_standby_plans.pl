@@ -1,5 +1,5 @@
-# The primary invalidates the plans of sessions on a standby when a row is not indexed, even if the transaction of the first
-# such row was rolled back.
+# The primary invalidates the plans of sessions on a standby when a row is not indexed, even if the
+# transaction of the first such row was rolled back.
 use strict;
 use warnings;
 use FindBin;
@@ -18,8 +18,10 @@ $standby->start;
 
 # One session of the standby: each statement's answer.
 my ($in, $out, $err) = ('', '', '');
-my $session = IPC::Run::start([ 'psql', '-XqAt', '-v', 'ON_ERROR_STOP=1', '-d', $standby->connstr('postgres') ],
+my $session = IPC::Run::start(
+	[ 'psql', '-XqAt', '-v', 'ON_ERROR_STOP=1', '-d', $standby->connstr('postgres') ],
 	\$in, \$out, \$err, my $timer = IPC::Run::timeout($PostgreSQL::Test::Utils::timeout_default));
+
 sub ask
 {
 	my ($statement) = @_;
@@ -34,7 +36,8 @@ sub ask
 
 sub make_table
 {
-	$primary->safe_psql('postgres', q{
+	$primary->safe_psql(
+		'postgres', q{
 		DROP TABLE IF EXISTS t;
 		CREATE TABLE t (id int, v vector(2));
 		INSERT INTO t SELECT i, ARRAY[i, 1]::vector FROM generate_series(1, 5000) i;
@@ -66,14 +69,32 @@ sub test_way
 
 my $null = 'INSERT INTO t VALUES (9000, NULL)';
 my $zero = q{INSERT INTO t VALUES (9000, '[0,0]')};
-test_way('a row is left out', [ $null ], [ [ nearest => '9000 3 4' ] ]);
-test_way('the first is rolled back', [ "BEGIN; $null; ROLLBACK", $null ], [ [ nearest => '3 4 2' ], [ nearest => '9000 3 4' ] ]);
-test_way('in one session', [ "BEGIN; $null; ROLLBACK; $null" ], [ [ nearest => '9000 3 4' ] ]);
-test_way('an error undoes the first', [ "INSERT INTO t SELECT 9000, CASE WHEN i < 2 THEN NULL ELSE ARRAY[1 / (i - 2)]::vector END FROM generate_series(1, 2) i", $null ],
+test_way('a row is left out', [$null], [ [ nearest => '9000 3 4' ] ]);
+test_way(
+	'the first is rolled back',
+	[ "BEGIN; $null; ROLLBACK", $null ],
 	[ [ nearest => '3 4 2' ], [ nearest => '9000 3 4' ] ]);
-test_way('a vector of zeroes', [ "BEGIN; $zero; ROLLBACK", $zero ], [ [ likest => '3 4 5' ], [ likest => '9000 3 4' ] ]);
-test_way('a prepared transaction', [ "BEGIN; $null; PREPARE TRANSACTION 'p'", "COMMIT PREPARED 'p'" ], [ [ nearest => '3 4 2' ], [ nearest => '9000 3 4' ] ]);
-test_way('an update', [ "BEGIN; UPDATE t SET v = NULL WHERE id = 3; ROLLBACK", "UPDATE t SET v = NULL WHERE id = 2" ], [ [ nearest => '3 4 2' ], [ nearest => '2 3 4' ] ]);
+test_way('in one session', ["BEGIN; $null; ROLLBACK; $null"], [ [ nearest => '9000 3 4' ] ]);
+test_way(
+	'an error undoes the first',
+	[
+		"INSERT INTO t SELECT 9000, CASE WHEN i < 2 THEN NULL ELSE ARRAY[1 / (i - 2)]::vector END
+			FROM generate_series(1, 2) i",
+		$null
+	],
+	[ [ nearest => '3 4 2' ], [ nearest => '9000 3 4' ] ]);
+test_way(
+	'a vector of zeroes',
+	[ "BEGIN; $zero; ROLLBACK", $zero ],
+	[ [ likest => '3 4 5' ], [ likest => '9000 3 4' ] ]);
+test_way(
+	'a prepared transaction',
+	[ "BEGIN; $null; PREPARE TRANSACTION 'p'", "COMMIT PREPARED 'p'" ],
+	[ [ nearest => '3 4 2' ], [ nearest => '9000 3 4' ] ]);
+test_way(
+	'an update',
+	[ "BEGIN; UPDATE t SET v = NULL WHERE id = 3; ROLLBACK", "UPDATE t SET v = NULL WHERE id = 2" ],
+	[ [ nearest => '3 4 2' ], [ nearest => '2 3 4' ] ]);
 
 $in .= "\\q\n";
 $session->finish;

@@ -1,5 +1,6 @@
-# Replay. Standbys under load return complete results or an error, with and without hot_standby_feedback. A promoted
-# standby, an old primary after pg_rewind, and a backup restored to a point in time have uncorrupted indexes with all rows.
+# Replay. Standbys under load return complete results or an error, with and without
+# hot_standby_feedback. A promoted standby, an old primary after pg_rewind, and a backup restored to
+# a point in time have uncorrupted indexes with all rows.
 use strict;
 use warnings;
 use FindBin;
@@ -11,18 +12,28 @@ use Test::More;
 
 my $seconds = scaled(3);
 my $archive = PostgreSQL::Test::Utils::tempdir();
-my $primary = hnsw_node('primary', 'wal_consistency_checking = generic', 'wal_log_hints = on', 'max_wal_size = 128MB', 'wal_keep_size = 1GB',
-	'archive_mode = on', "archive_command = 'cp \"%p\" \"$archive/%f\"'", 'restart_after_crash = off');
+my $primary = hnsw_node(
+	'primary',
+	'wal_consistency_checking = generic',
+	'wal_log_hints = on',
+	'max_wal_size = 128MB',
+	'wal_keep_size = 1GB',
+	'archive_mode = on',
+	"archive_command = 'cp \"%p\" \"$archive/%f\"'",
+	'restart_after_crash = off');
 my @indexes = ([ 't_l2', '<->' ], [ 't_cosine', '<=>' ], [ 't_ip', '<#>' ]);
-$primary->safe_psql('postgres', q{
+$primary->safe_psql(
+	'postgres', q{
 	CREATE TABLE t (id serial, v vector(16));
 	INSERT INTO t (v) SELECT test_vector(i, 16) FROM generate_series(1, 1500) i;
 	INSERT INTO t (v) SELECT test_vector(i % 5, 16) FROM generate_series(1, 500) i;
 	CREATE INDEX t_l2 ON t USING hnsw (v vector_l2_ops) WITH (m = 6, ef_construction = 16);
-	CREATE INDEX t_cosine ON t USING hnsw (v vector_cosine_ops) WITH (bits = 1, rerank = half, m = 5, ef_construction = 12);
+	CREATE INDEX t_cosine ON t USING hnsw (v vector_cosine_ops)
+		WITH (bits = 1, rerank = half, m = 5, ef_construction = 12);
 	CREATE UNLOGGED TABLE u AS SELECT v::vector(16) FROM t LIMIT 10;
 	CREATE INDEX u_idx ON u USING hnsw (v vector_l2_ops);
-	CREATE INDEX t_ip ON t USING hnsw (v vector_ip_ops) WITH (rerank = table, m = 6, ef_construction = 16);
+	CREATE INDEX t_ip ON t USING hnsw (v vector_ip_ops)
+		WITH (rerank = table, m = 6, ef_construction = 16);
 });
 $primary->backup('base');
 
@@ -45,14 +56,25 @@ sub sound
 	foreach my $index (@indexes)
 	{
 		my ($name, $operator) = @$index;
-		is($node->safe_psql('postgres', "SELECT heap_rows FROM hnsw_check('$name', true)"), $rows, "$when: $name has no corruption");
-		is($node->safe_psql('postgres', "SET enable_seqscan = off; SET enable_sort = off;
-			SELECT count(DISTINCT id), count(*) FROM (SELECT id FROM t ORDER BY v $operator test_vector(1, 16)) s"), "$rows|$rows", "$when: $name has all rows once");
+		is($node->safe_psql('postgres', "SELECT heap_rows FROM hnsw_check('$name', true)"),
+			$rows, "$when: $name has no corruption");
+		is( $node->safe_psql(
+				'postgres', "SET enable_seqscan = off; SET enable_sort = off;
+			SELECT count(DISTINCT id), count(*)
+				FROM (SELECT id FROM t ORDER BY v $operator test_vector(1, 16)) s"
+			),
+			"$rows|$rows",
+			"$when: $name has all rows once");
 	}
 	return;
 }
 
-sub content { my ($node) = @_; return $node->safe_psql('postgres', q{SELECT count(*), md5(string_agg(id || ':' || v, ' ' ORDER BY id)) FROM t}); }
+sub content
+{
+	my ($node) = @_;
+	return $node->safe_psql('postgres',
+		q{SELECT count(*), md5(string_agg(id || ':' || v, ' ' ORDER BY id)) FROM t});
+}
 
 sub script
 {
@@ -66,10 +88,19 @@ sub script
 sub pgbench
 {
 	my ($node, $errors, $clients, @files) = @_;
-	return IPC::Run::start([ 'pgbench', '-n', '-c', $clients, '-T', $seconds, (map { ('-f', $_) } @files), $node->connstr('postgres') ], '>', '/dev/null', '2>', $errors);
+	return IPC::Run::start(
+		[
+			'pgbench', '-n', '-c', $clients, '-T', $seconds,
+			(map { ('-f', $_) } @files),
+			$node->connstr('postgres')
+		],
+		'>',
+		'/dev/null',
+		'2>', $errors);
 }
 
-my $write = script('write', q{
+my $write = script(
+	'write', q{
 \set i random(1, 1000000)
 \set d random(0, 4)
 INSERT INTO t (v) SELECT test_vector(:i + n, 16) FROM generate_series(1, 8) n;
@@ -78,15 +109,19 @@ DELETE FROM t WHERE id IN (SELECT id FROM t ORDER BY hashint4(id + :i) LIMIT 12)
 });
 my $vacuum = script('vacuum', "VACUUM t;\n");
 # counts all rows in three ways under one snapshot; raises a division by zero if they differ
-my $read = script('read', q{
+my $read = script(
+	'read', q{
 BEGIN ISOLATION LEVEL REPEATABLE READ;
 SET LOCAL enable_seqscan = off;
 SET LOCAL enable_sort = off;
 SELECT count(*) FROM t;
 SELECT pg_sleep(0.1 * random());
-SELECT 1 / (count(*) = (SELECT count(*) FROM t) AND count(*) = count(DISTINCT id))::int FROM (SELECT id FROM t ORDER BY v <-> test_vector(1, 16)) s;
-SELECT 1 / (count(*) = (SELECT count(*) FROM t) AND count(*) = count(DISTINCT id))::int FROM (SELECT id FROM t ORDER BY v <=> test_vector(2, 16)) s;
-SELECT 1 / (count(*) = (SELECT count(*) FROM t) AND count(*) = count(DISTINCT id))::int FROM (SELECT id FROM t ORDER BY v <#> test_vector(3, 16)) s;
+SELECT 1 / (count(*) = (SELECT count(*) FROM t) AND count(*) = count(DISTINCT id))::int
+	FROM (SELECT id FROM t ORDER BY v <-> test_vector(1, 16)) s;
+SELECT 1 / (count(*) = (SELECT count(*) FROM t) AND count(*) = count(DISTINCT id))::int
+	FROM (SELECT id FROM t ORDER BY v <=> test_vector(2, 16)) s;
+SELECT 1 / (count(*) = (SELECT count(*) FROM t) AND count(*) = count(DISTINCT id))::int
+	FROM (SELECT id FROM t ORDER BY v <#> test_vector(3, 16)) s;
 COMMIT;
 });
 my $check = script('check', join('', map { "SELECT hnsw_check('$_->[0]', true, 50);\n" } @indexes));
@@ -102,7 +137,15 @@ sub read_until
 		foreach my $file ($read, $check)
 		{
 			my ($out, $err) = ('', '');
-			IPC::Run::run([ 'psql', '-X', '-q', '-v', 'ON_ERROR_STOP=1', '-v', 'VERBOSITY=verbose', '-f', $file, $node->connstr('postgres') ], '>', \$out, '2>', \$err);
+			IPC::Run::run(
+				[
+					'psql', '-X', '-q', '-v', 'ON_ERROR_STOP=1', '-v', 'VERBOSITY=verbose', '-f',
+					$file, $node->connstr('postgres')
+				],
+				'>',
+				\$out,
+				'2>',
+				\$err);
 			$errors .= $err;
 			$runs++;
 		}
@@ -115,10 +158,12 @@ sub under_load
 {
 	my ($reader) = @_;
 	my @errors = ('', '');
-	my @load = (pgbench($primary, \$errors[0], 2, $write), pgbench($primary, \$errors[1], 1, $vacuum));
+	my @load =
+		(pgbench($primary, \$errors[0], 2, $write), pgbench($primary, \$errors[1], 1, $vacuum));
 	my @result = $reader->(time() + $seconds);
 	IPC::Run::finish($_) foreach @load;
-	is(join('', grep { /ERROR|FATAL/ } map { split(/^/, $_) } @errors), '', 'the load on the primary runs');
+	is(join('', grep { /ERROR|FATAL/ } map { split(/^/, $_) } @errors),
+		'', 'the load on the primary runs');
 	return @result;
 }
 
@@ -131,65 +176,118 @@ sub caught_up
 	return;
 }
 
-my $standby = new_standby('standby', 'hot_standby_feedback = on', 'wal_receiver_status_interval = 1s', 'max_standby_streaming_delay = -1');
-$primary->poll_query_until('postgres', 'SELECT backend_xmin IS NOT NULL FROM pg_stat_replication') or die 'no feedback';
+my $standby = new_standby(
+	'standby',
+	'hot_standby_feedback = on',
+	'wal_receiver_status_interval = 1s',
+	'max_standby_streaming_delay = -1');
+$primary->poll_query_until('postgres', 'SELECT backend_xmin IS NOT NULL FROM pg_stat_replication')
+	or die 'no feedback';
 my ($errors, $runs) = under_load(sub { return read_until($standby, @_) });
 is($errors, '', "with feedback: $runs transactions are complete, and no check finds corruption");
 caught_up($standby, 'with feedback');
 my ($status, $out, $err) = $standby->psql('postgres', q{SELECT hnsw_check('u_idx')});
-like($err, qr/index "u_idx" is unlogged, and so does not exist during recovery/, 'the standby has no unlogged indexes');
+like(
+	$err,
+	qr/index "u_idx" is unlogged, and so does not exist during recovery/,
+	'the standby has no unlogged indexes');
 
-$standby->append_conf('postgresql.conf', "hot_standby_feedback = off\nmax_standby_streaming_delay = 50ms\n");
+$standby->append_conf('postgresql.conf',
+	"hot_standby_feedback = off\nmax_standby_streaming_delay = 50ms\n");
 $standby->reload;
-$primary->poll_query_until('postgres', 'SELECT backend_xmin IS NULL FROM pg_stat_replication') or die 'feedback goes on';
+$primary->poll_query_until('postgres', 'SELECT backend_xmin IS NULL FROM pg_stat_replication')
+	or die 'feedback goes on';
 ($errors, $runs) = under_load(sub { return read_until($standby, @_) });
 my @lines = grep { /(ERROR|FATAL|PANIC): / } split(/^/, $errors);
-my @unexpected = grep { !/(?:40(?:001|P01)|FATAL): +(?:canceling statement|terminating connection) due to conflict with recovery/ } @lines;
-is(join('', @unexpected), '', "without feedback: $runs transactions are complete or, " . @lines . ' of them, canceled as conflicts are');
+my $conflict = qr/(?:canceling statement|terminating connection) due to conflict with recovery/;
+my @unexpected = grep { !/(?:40(?:001|P01)|FATAL): +$conflict/ } @lines;
+is( join('', @unexpected),
+	'',
+	"without feedback: $runs transactions are complete or, "
+		. @lines
+		. ' of them, canceled as conflicts are');
 caught_up($standby, 'without feedback');
 
 # The target of the point-in-time recovery: after some commits, and during an insert
 my $then = content($primary);
 my $unfinished = $primary->background_psql('postgres');
-$unfinished->query_safe('BEGIN; INSERT INTO t (v) SELECT test_vector(i, 16) FROM generate_series(1, 30) i');
+$unfinished->query_safe(
+	'BEGIN; INSERT INTO t (v) SELECT test_vector(i, 16) FROM generate_series(1, 30) i');
 $primary->safe_psql('postgres', q{SELECT pg_create_restore_point('then')});
-$primary->safe_psql('postgres', q{DELETE FROM t WHERE id % 2 = 0; INSERT INTO t (v) SELECT test_vector(-i, 16) FROM generate_series(1, 400) i});
+$primary->safe_psql(
+	'postgres',
+	q{DELETE FROM t WHERE id % 2 = 0;
+		INSERT INTO t (v) SELECT test_vector(-i, 16) FROM generate_series(1, 400) i}
+);
 $unfinished->query_safe('ROLLBACK');
 $unfinished->quit;
 $primary->safe_psql('postgres', 'VACUUM t; SELECT pg_switch_wal()');
-$primary->poll_query_until('postgres', q{SELECT last_archived_wal >= pg_walfile_name(pg_current_wal_lsn() - 1) OR pg_switch_wal() IS NULL FROM pg_stat_archiver}) or die 'nothing is archived';
+$primary->poll_query_until(
+	'postgres',
+	q{SELECT last_archived_wal >= pg_walfile_name(pg_current_wal_lsn() - 1)
+		OR pg_switch_wal() IS NULL FROM pg_stat_archiver}
+) or die 'nothing is archived';
 my $restored = PostgreSQL::Test::Cluster->new('restored');
 $restored->init_from_backup($primary, 'base');
-$restored->append_conf('postgresql.conf', "restore_command = 'cp \"$archive/%f\" \"%p\"'\nrecovery_target_name = 'then'\nrecovery_target_action = promote\narchive_mode = off\n");
+$restored->append_conf('postgresql.conf',
+		  "restore_command = 'cp \"$archive/%f\" \"%p\"'\nrecovery_target_name "
+		. "= 'then'\nrecovery_target_action = promote\narchive_mode = off\n");
 append_to_file($restored->data_dir . '/recovery.signal', '');
 $restored->start;
-$restored->poll_query_until('postgres', 'SELECT NOT pg_is_in_recovery()') or die 'recovery does not end';
+$restored->poll_query_until('postgres', 'SELECT NOT pg_is_in_recovery()')
+	or die 'recovery does not end';
 is(content($restored), $then, 'restored to a point in time: the rows of that moment');
 sound($restored, 'restored');
-$restored->safe_psql('postgres', 'DELETE FROM t WHERE id % 3 = 0; VACUUM t; INSERT INTO t (v) SELECT test_vector(i, 16) FROM generate_series(1, 500) i');
+$restored->safe_psql(
+	'postgres',
+	'DELETE FROM t WHERE id % 3 = 0; VACUUM t;
+		INSERT INTO t (v) SELECT test_vector(i, 16) FROM generate_series(1, 500) i'
+);
 sound($restored, 'restored, changed and vacuumed');
 $restored->stop;
 
 # The standby is promoted, and pg_rewind undoes what the old primary did after that
 $primary->wait_for_catchup($standby, 'replay', $primary->lsn('insert'));
 $standby->promote;
-$primary->safe_psql('postgres', q{INSERT INTO t (v) SELECT test_vector(i, 16) FROM generate_series(1, 700) i; DELETE FROM t WHERE id % 3 = 0; VACUUM t});
-$standby->safe_psql('postgres', q{DELETE FROM t WHERE id % 4 = 0; VACUUM t; INSERT INTO t (v) SELECT test_vector(2000 + i, 16) FROM generate_series(1, 300) i; CHECKPOINT});
+$primary->safe_psql(
+	'postgres',
+	q{INSERT INTO t (v) SELECT test_vector(i, 16) FROM generate_series(1, 700) i;
+		DELETE FROM t WHERE id % 3 = 0; VACUUM t}
+);
+$standby->safe_psql(
+	'postgres',
+	q{DELETE FROM t WHERE id % 4 = 0; VACUUM t;
+		INSERT INTO t (v) SELECT test_vector(2000 + i, 16) FROM generate_series(1, 300) i;
+		CHECKPOINT}
+);
 sound($standby, 'promoted');
 $primary->stop;
-command_ok([ 'pg_rewind', '--source-server', $standby->connstr('postgres'), '--target-pgdata', $primary->data_dir, '--no-sync' ], 'pg_rewind');
+command_ok(
+	[
+		'pg_rewind', '--source-server',
+		$standby->connstr('postgres'), '--target-pgdata',
+		$primary->data_dir, '--no-sync'
+	],
+	'pg_rewind');
 $primary->append_conf('postgresql.conf', 'port = ' . $primary->port . "\narchive_mode = off\n");
 $primary->enable_streaming($standby);
 $primary->start;
 $standby->wait_for_catchup($primary, 'replay', $standby->lsn('insert'));
 is(content($primary), content($standby), 'after pg_rewind: the rows of the new primary');
 sound($primary, 'rewound');
-$standby->safe_psql('postgres', q{DELETE FROM t WHERE id % 5 = 0; VACUUM t; INSERT INTO t (v) SELECT test_vector(3000 + i, 16) FROM generate_series(1, 300) i});
+$standby->safe_psql(
+	'postgres',
+	q{DELETE FROM t WHERE id % 5 = 0; VACUUM t;
+		INSERT INTO t (v) SELECT test_vector(3000 + i, 16) FROM generate_series(1, 300) i}
+);
 $standby->wait_for_catchup($primary, 'replay', $standby->lsn('insert'));
 sound($primary, 'rewound, and followed');
 
 foreach my $node ($primary, $standby, $restored)
 {
-	unlike(slurp_file($node->logfile), qr/PANIC:|TRAP:|inconsistent page/, $node->name . ': nothing bad in the log');
+	unlike(
+		slurp_file($node->logfile),
+		qr/PANIC:|TRAP:|inconsistent page/,
+		$node->name . ': nothing bad in the log');
 }
 done_testing();

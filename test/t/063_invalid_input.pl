@@ -1,5 +1,5 @@
-# Texts and binary forms of the types, changed at random: each is rejected, or read as a value that is written as the same
-# bytes and whose text is read as the same value.
+# Texts and binary forms of the types, changed at random: each is rejected, or read as a value that
+# is written as the same bytes and whose text is read as the same value.
 use strict;
 use warnings;
 use FindBin;
@@ -13,16 +13,18 @@ my $seed = test_seed(1);
 my $node = hnsw_node('input');
 my $dir = $node->basedir;
 my %samples = (
-	vector => ['[1,-2.5,3e-2]', '[ 0.1 , 16777217 ,1e38]'],
-	halfvec => ['[1,-2.5,65504]', '[6e-8,0.333]'],
-	int8vec => ['[1,-2.5,127]', '[ -128 , 0.4 , 7 ]'],
-	sparsevec => ['{1:0.5,3:2,1000:-7}/100000', '{}/5', ' { 2 : 1e-40 , 1 : 3 } / 2 ']);
+	vector => [ '[1,-2.5,3e-2]', '[ 0.1 , 16777217 ,1e38]' ],
+	halfvec => [ '[1,-2.5,65504]', '[6e-8,0.333]' ],
+	int8vec => [ '[1,-2.5,127]', '[ -128 , 0.4 , 7 ]' ],
+	sparsevec => [ '{1:0.5,3:2,1000:-7}/100000', '{}/5', ' { 2 : 1e-40 , 1 : 3 } / 2 ' ]);
 
 # Replaces, removes or inserts up to three characters of a string.
 sub change
 {
 	my ($string, @letters) = @_;
-	substr($string, int rand(length($string) + 1), int rand(2)) = rand() < 0.2 ? '' : $letters[ rand @letters ] for 1 .. rand 4;
+	substr($string, int rand(length($string) + 1), int rand(2)) =
+		rand() < 0.2 ? '' : $letters[ rand @letters ]
+		for 1 .. rand 4;
 	return $string;
 }
 
@@ -34,39 +36,47 @@ sub check
 
 	cmp_ok($accepted, '>', $cases / 20, "$type: valid $what is accepted");
 	cmp_ok($accepted, '<', $cases, "$type: invalid $what is rejected");
-	is($node->safe_psql('postgres', "SELECT * FROM accepted WHERE $different"), '', "$type: $what is the same after a round trip");
+	is($node->safe_psql('postgres', "SELECT * FROM accepted WHERE $different"),
+		'', "$type: $what is the same after a round trip");
 }
 
 foreach my $type (sort keys %samples)
 {
 	my @samples = @{ $samples{$type} };
-	my @valid = map { pack('H*', $node->safe_psql('postgres', "SELECT encode(${type}_send('$_'), 'hex')")) } @samples;
+	my @valid =
+		map { pack('H*', $node->safe_psql('postgres', "SELECT encode(${type}_send('$_'), 'hex')")) }
+		@samples;
 	my $statements = '';
 
 	open(my $texts, '>', "$dir/texts") or die;
-	print $texts change($samples[ rand @samples ], split(//, '0123456789.,:/-+eExnaif{}[] ')) . "\n" for 1 .. $cases;
+	print $texts change($samples[ rand @samples ], split(//, '0123456789.,:/-+eExnaif{}[] ')) . "\n"
+		for 1 .. $cases;
 	close($texts);
-	$node->safe_psql('postgres', qq{
+	$node->safe_psql(
+		'postgres', qq{
 		CREATE TABLE texts (t text);
 		COPY texts FROM '$dir/texts';
 		CREATE TABLE accepted (v $type);
 		DO \$\$ DECLARE r record; BEGIN
 			FOR r IN SELECT * FROM texts LOOP
-				BEGIN INSERT INTO accepted VALUES (r.t::$type); EXCEPTION WHEN data_exception OR program_limit_exceeded THEN END;
+				BEGIN INSERT INTO accepted VALUES (r.t::$type);
+					EXCEPTION WHEN data_exception OR program_limit_exceeded THEN END;
 			END LOOP;
 		END \$\$;
 	});
 	check($type, 'text', "${type}_send(v) <> ${type}_send(v::text::$type)");
 
 	# a COPY for each binary form, since an error ends it
-	$node->safe_psql('postgres', "DROP TABLE texts, accepted; CREATE TABLE accepted (sent bytea, v $type)");
+	$node->safe_psql('postgres',
+		"DROP TABLE texts, accepted; CREATE TABLE accepted (sent bytea, v $type)");
 	for (1 .. $cases)
 	{
 		my $bytes = change($valid[ rand @valid ], map { chr } 0 .. 3, 0x7f, 0x80, 0xff);
 		my $size = length $bytes;
 
 		open(my $out, '>:raw', "$dir/binary$_") or die;
-		print $out "PGCOPY\n\377\r\n\0", pack("NN n N a$size N a$size n", 0, 0, 2, $size, $bytes, $size, $bytes, 0xffff);
+		print $out "PGCOPY\n\377\r\n\0",
+			pack("NN n N a$size N a$size n", 0, 0, 2, $size, $bytes, $size, $bytes, 0xffff);
 		close($out);
 		$statements .= "COPY accepted FROM '$dir/binary$_' WITH (FORMAT binary);\n";
 	}

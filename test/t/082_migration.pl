@@ -1,7 +1,7 @@
-# migrate/pgvector_to_hnswc.sql, on a database with the objects of pgvector. A copy of this library under pgvector's name
-# provides their types, and pgvector/vector.c their access methods. Tables keep their files and all rows, and the indexes
-# work afterwards. A dry run or a refusal changes nothing. Also the extension's other name: make install-vector and
-# migrate/rename_extension.sql.
+# migrate/pgvector_to_hnswc.sql, on a database with the objects of pgvector. A copy of this library
+# under pgvector's name provides their types, and pgvector/vector.c their access methods. Tables
+# keep their files and all rows, and the indexes work afterwards. A dry run or a refusal changes
+# nothing. Also the extension's other name: make install-vector and migrate/rename_extension.sql.
 use strict;
 use warnings;
 use FindBin;
@@ -24,35 +24,61 @@ make_path("$libraries/types", "$libraries/am", "$libraries/settings");
 chmod 0755, $libraries, "$libraries/types", "$libraries/am", "$libraries/settings";
 copy("$dir{pkglibdir}/hnswc.so", "$libraries/types/vector.so") or die "hnswc.so: $!";
 chmod 0755, "$libraries/types/vector.so";
-my $compile = "gcc -O1 -fPIC -shared -I'$dir{'includedir-server'}' '$FindBin::RealBin/pgvector/vector.c'";
-if (system("$compile -o '$libraries/am/vector.so' && $compile -DSTANDIN_SETTINGS -o '$libraries/settings/vector.so'") != 0)
+my $compile =
+	"gcc -O1 -fPIC -shared -I'$dir{'includedir-server'}' '$FindBin::RealBin/pgvector/vector.c'";
+if (system(
+			  "$compile -o '$libraries/am/vector.so' && $compile -DSTANDIN_SETTINGS -o "
+			. "'$libraries/settings/vector.so'") != 0)
 {
 	plan skip_all => 'gcc cannot make the stand-in for pgvector';
 }
 
-# The objects that pgvector 0.8 creates: types, functions, operators and casts as in this extension, and its own operator
-# classes.
+# The objects that pgvector 0.8 creates: types, functions, operators and casts as in this extension,
+# and its own operator classes.
 sub standin_script
 {
-	my $sql = slurp_file("$dir{sharedir}/extension/hnswc--0.1.0.sql"); # has nothing that pgvector does not have
+	# has nothing that pgvector does not have
+	my $sql = slurp_file("$dir{sharedir}/extension/hnswc--0.1.0.sql");
 	my %support = (
-		vector => { l2 => ['vector_l2_squared_distance'], ip => ['vector_negative_inner_product'],
-			cosine => ['vector_negative_inner_product', 'vector_norm'], l1 => ['l1_distance'] },
-		halfvec => { l2 => ['halfvec_l2_squared_distance'], ip => ['halfvec_negative_inner_product'],
-			cosine => ['halfvec_negative_inner_product', 'l2_norm'], l1 => ['l1_distance'] },
-		sparsevec => { l2 => ['sparsevec_l2_squared_distance'], ip => ['sparsevec_negative_inner_product'],
-			cosine => ['sparsevec_negative_inner_product', 'l2_norm'], l1 => ['l1_distance'] },
+		vector => {
+			l2 => ['vector_l2_squared_distance'],
+			ip => ['vector_negative_inner_product'],
+			cosine => [ 'vector_negative_inner_product', 'vector_norm' ],
+			l1 => ['l1_distance']
+		},
+		halfvec => {
+			l2 => ['halfvec_l2_squared_distance'],
+			ip => ['halfvec_negative_inner_product'],
+			cosine => [ 'halfvec_negative_inner_product', 'l2_norm' ],
+			l1 => ['l1_distance']
+		},
+		sparsevec => {
+			l2 => ['sparsevec_l2_squared_distance'],
+			ip => ['sparsevec_negative_inner_product'],
+			cosine => [ 'sparsevec_negative_inner_product', 'l2_norm' ],
+			l1 => ['l1_distance']
+		},
 		bit => { hamming => ['hamming_distance'], jaccard => ['jaccard_distance'] });
-	my %operator = (l2 => '<->', ip => '<#>', cosine => '<=>', l1 => '<+>', hamming => '<~>', jaccard => '<%>');
+	my %operator = (
+		l2 => '<->',
+		ip => '<#>',
+		cosine => '<=>',
+		l1 => '<+>',
+		hamming => '<~>',
+		jaccard => '<%>');
 
 	$sql =~ s/^\\echo.*\n//mg;
 	$sql =~ s/CREATE FUNCTION hnsw_\w+_support.*?;\n//sg;
 	$sql =~ s/CREATE OPERATOR CLASS \w+\s+FOR TYPE \w+ USING hnsw.*?;\n//sg;
 	$sql =~ s/(FUNCTION hnswhandler.*?)MODULE_PATHNAME/$1$libraries\/am\/vector/s;
 	$sql =~ s/MODULE_PATHNAME/$libraries\/types\/vector/g;
-	$sql .= "CREATE FUNCTION $_(internal) RETURNS internal AS '$libraries/am/vector', 'standin_support' LANGUAGE C;\n"
-		foreach qw(hnsw_halfvec_support hnsw_sparsevec_support hnsw_bit_support ivfflat_halfvec_support ivfflat_bit_support);
-	$sql .= "CREATE FUNCTION ivfflathandler(internal) RETURNS index_am_handler AS '$libraries/am/vector' LANGUAGE C;
+	$sql .=
+		  "CREATE FUNCTION $_(internal) RETURNS internal AS '$libraries/am/vector', "
+		. "'standin_support' LANGUAGE C;\n"
+		foreach qw(hnsw_halfvec_support hnsw_sparsevec_support hnsw_bit_support
+		ivfflat_halfvec_support ivfflat_bit_support);
+	$sql .= "CREATE FUNCTION ivfflathandler(internal) RETURNS index_am_handler
+			AS '$libraries/am/vector' LANGUAGE C;
 		CREATE ACCESS METHOD ivfflat TYPE INDEX HANDLER ivfflathandler;\n";
 	foreach my $am (qw(hnsw ivfflat))
 	{
@@ -61,12 +87,20 @@ sub standin_script
 			foreach my $metric (sort keys %{ $support{$type} })
 			{
 				my ($distance, $norm) = @{ $support{$type}{$metric} };
-				next if $am eq 'ivfflat' && ($type eq 'sparsevec' || $metric eq 'l1' || $metric eq 'jaccard');
-				my $default = $am eq 'ivfflat' && $type eq 'vector' && $metric eq 'l2' ? 'DEFAULT' : '';
-				$sql .= "CREATE OPERATOR CLASS ${type}_${metric}_ops $default FOR TYPE $type USING $am AS
-					OPERATOR 1 $operator{$metric} ($type, $type) FOR ORDER BY float_ops, FUNCTION 1 $distance($type, $type)"
+				next
+					if $am eq 'ivfflat'
+					&& ($type eq 'sparsevec' || $metric eq 'l1' || $metric eq 'jaccard');
+				my $default =
+					$am eq 'ivfflat' && $type eq 'vector' && $metric eq 'l2' ? 'DEFAULT' : '';
+				$sql .= "CREATE OPERATOR CLASS ${type}_${metric}_ops $default
+						FOR TYPE $type USING $am AS
+					OPERATOR 1 $operator{$metric} ($type, $type) FOR ORDER BY float_ops,
+						FUNCTION 1 $distance($type, $type)"
 					. ($norm ? ", FUNCTION 2 $norm($type)" : '')
-					. ($type ne 'vector' ? ', FUNCTION ' . ($am eq 'hnsw' ? 3 : 5) . " ${am}_${type}_support(internal)" : '') . ";\n";
+					. (
+					$type ne 'vector'
+					? ', FUNCTION ' . ($am eq 'hnsw' ? 3 : 5) . " ${am}_${type}_support(internal)"
+					: '') . ";\n";
 			}
 		}
 	}
@@ -76,9 +110,12 @@ sub standin_script
 my $standin = standin_script();
 # The objects that 1.0 adds. hnswc has no final function with this name.
 my $standin_1_0 = qq{
-	CREATE FUNCTION vector_dims(sparsevec) RETURNS int AS '$libraries/types/vector', 'sparsevec_dims' LANGUAGE C IMMUTABLE STRICT PARALLEL SAFE;
-	CREATE FUNCTION halfvec_total(float8[]) RETURNS halfvec AS '$libraries/types/vector', 'halfvec_sum' LANGUAGE C IMMUTABLE STRICT PARALLEL SAFE;
-	CREATE OR REPLACE AGGREGATE sum(halfvec) (SFUNC = halfvec_accum, STYPE = float8[], FINALFUNC = halfvec_total, COMBINEFUNC = halfvec_combine,
+	CREATE FUNCTION vector_dims(sparsevec) RETURNS int
+		AS '$libraries/types/vector', 'sparsevec_dims' LANGUAGE C IMMUTABLE STRICT PARALLEL SAFE;
+	CREATE FUNCTION halfvec_total(float8[]) RETURNS halfvec
+		AS '$libraries/types/vector', 'halfvec_sum' LANGUAGE C IMMUTABLE STRICT PARALLEL SAFE;
+	CREATE OR REPLACE AGGREGATE sum(halfvec) (SFUNC = halfvec_accum, STYPE = float8[],
+		FINALFUNC = halfvec_total, COMBINEFUNC = halfvec_combine,
 		INITCOND = '{0}', PARALLEL = SAFE);
 };
 my $node = PostgreSQL::Test::Cluster->new('migration');
@@ -91,7 +128,8 @@ sub standin_database
 {
 	my ($name, $schema, $version) = @_;
 	$node->safe_psql('postgres', "CREATE DATABASE $name");
-	extension_from_script($node, $name, $schema, $version, $version =~ /^0/ ? $standin : $standin . $standin_1_0);
+	extension_from_script($node, $name, $schema, $version,
+		$version =~ /^0/ ? $standin : $standin . $standin_1_0);
 	return;
 }
 
@@ -99,7 +137,8 @@ sub standin_database
 sub state
 {
 	my ($name) = @_;
-	return $node->safe_psql($name, q{
+	return $node->safe_psql(
+		$name, q{
 		SELECT extname, extversion, extnamespace::regnamespace FROM pg_extension;
 		SELECT md5(string_agg(p::text, ',' ORDER BY oid)) FROM pg_proc p;
 		SELECT md5(string_agg(p::text, ',' ORDER BY oid)) FROM pg_amproc p;
@@ -107,7 +146,8 @@ sub state
 		SELECT md5(string_agg(p::text, ',' ORDER BY oid)) FROM pg_opclass p;
 		SELECT md5(string_agg(d::text, ',' ORDER BY d::text)) FROM pg_depend d;
 		SELECT md5(string_agg(c::text, ',' ORDER BY oid)) FROM pg_class c WHERE oid >= 16384;
-		SELECT md5(string_agg(n::text, ',' ORDER BY oid)) FROM pg_namespace n WHERE nspname !~ '^pg_(toast_)?temp';
+		SELECT md5(string_agg(n::text, ',' ORDER BY oid)) FROM pg_namespace n
+			WHERE nspname !~ '^pg_(toast_)?temp';
 	});
 }
 
@@ -115,7 +155,11 @@ sub migrate
 {
 	my ($name, @options) = @_;
 	my ($stdout, $stderr);
-	my $status = $node->psql($name, '', extra_params => [ '-X', @options, '-f', $script ], stdout => \$stdout, stderr => \$stderr);
+	my $status = $node->psql(
+		$name, '',
+		extra_params => [ '-X', @options, '-f', $script ],
+		stdout => \$stdout,
+		stderr => \$stderr);
 	return ($status, $stdout, $stderr);
 }
 
@@ -135,21 +179,28 @@ sub refused
 sub objects
 {
 	my ($name) = @_;
-	return $node->safe_psql($name, q{
+	return $node->safe_psql(
+		$name, q{
 		SELECT md5(string_agg(i::text, ',' ORDER BY id)) FROM items i;
-		SELECT md5(string_agg(i::text, ',' ORDER BY id)) FROM items i WHERE h > '[0,0,0]' AND v <> '[1,1,1]';
-		SELECT pg_relation_filepath('items'), pg_relation_filepath('items_btree'), 'items_idx'::regclass::oid;
-		SELECT 'vector'::regtype::oid, '<->(vector,vector)'::regoperator::oid, 'l2_distance(vector,vector)'::regprocedure::oid;
+		SELECT md5(string_agg(i::text, ',' ORDER BY id)) FROM items i
+			WHERE h > '[0,0,0]' AND v <> '[1,1,1]';
+		SELECT pg_relation_filepath('items'), pg_relation_filepath('items_btree'),
+			'items_idx'::regclass::oid;
+		SELECT 'vector'::regtype::oid, '<->(vector,vector)'::regoperator::oid,
+			'l2_distance(vector,vector)'::regprocedure::oid;
 		TABLE nearest;
 		TABLE means;
-		SELECT pg_get_viewdef('nearest'), pg_get_indexdef('items_idx'::regclass), pg_get_indexdef('items_bits'::regclass);
+		SELECT pg_get_viewdef('nearest'), pg_get_indexdef('items_idx'::regclass),
+			pg_get_indexdef('items_bits'::regclass);
 	});
 }
 
 my $data = q{
-	CREATE TABLE items (id int PRIMARY KEY, v vector(3), h halfvec(3), s sparsevec(3), b bit(3), n vector(3) GENERATED ALWAYS AS (l2_normalize(v)) STORED);
+	CREATE TABLE items (id int PRIMARY KEY, v vector(3), h halfvec(3), s sparsevec(3),
+		b bit(3), n vector(3) GENERATED ALWAYS AS (l2_normalize(v)) STORED);
 	INSERT INTO items SELECT i, a::vector, a::halfvec, a::sparsevec, (i % 8)::bit(3)
-		FROM generate_series(1, 500) i, LATERAL (SELECT ARRAY[i % 50, i * 7 % 113, 1.5]::real[] AS a) s;
+		FROM generate_series(1, 500) i,
+			LATERAL (SELECT ARRAY[i % 50, i * 7 % 113, 1.5]::real[] AS a) s;
 	CREATE INDEX items_btree ON items (h);
 	CREATE INDEX items_idx ON items USING hnsw (v vector_l2_ops) WITH (m = 8, ef_construction = 40);
 	CREATE INDEX items_cosine ON items USING hnsw (v vector_cosine_ops) WHERE id > 3;
@@ -163,7 +214,8 @@ my $data = q{
 	CREATE TABLE parts_1 PARTITION OF parts FOR VALUES FROM (0) TO (10);
 	CREATE INDEX ON parts USING hnsw (v vector_ip_ops);
 	CREATE VIEW nearest AS SELECT id, v <-> '[3,3,3]' AS far FROM items ORDER BY far, id LIMIT 5;
-	CREATE MATERIALIZED VIEW means AS SELECT id % 3 AS class, avg(v) AS mean, sum(h) AS total FROM items GROUP BY 1 ORDER BY 1;
+	CREATE MATERIALIZED VIEW means AS SELECT id % 3 AS class, avg(v) AS mean, sum(h) AS total
+		FROM items GROUP BY 1 ORDER BY 1;
 	GRANT EXECUTE ON FUNCTION l2_distance(vector, vector) TO PUBLIC;
 };
 
@@ -172,26 +224,50 @@ $node->safe_psql('d', $data);
 my $before = objects('d');
 
 # refusals
+my $supported = qr/but this script supports only 0\.8 and 1\.0/;
 $node->safe_psql('d', q{UPDATE pg_extension SET extversion = '0.7.4' WHERE extname = 'vector'});
-refused('an older version', 'd', qr/version 0\.7\.4, but this script supports only 0\.8 and 1\.0.*HINT: .*ALTER EXTENSION vector UPDATE/s);
+refused('an older version',
+	'd', qr/version 0\.7\.4, $supported.*HINT: .*ALTER EXTENSION vector UPDATE/s);
 $node->safe_psql('d', q{UPDATE pg_extension SET extversion = '1.1.0' WHERE extname = 'vector'});
-refused('a newer version', 'd', qr/version 1\.1\.0, but this script supports only 0\.8 and 1\.0.*HINT: .*newer release of hnswc/s);
+refused('a newer version', 'd', qr/version 1\.1\.0, $supported.*HINT: .*newer release of hnswc/s);
 $node->safe_psql('d', q{UPDATE pg_extension SET extversion = '0.8.1' WHERE extname = 'vector'});
 
-$node->safe_psql('d', 'CREATE FUNCTION stranger(vector) RETURNS int LANGUAGE sql AS $$ SELECT 1 $$;
+$node->safe_psql(
+	'd', 'CREATE FUNCTION stranger(vector) RETURNS int LANGUAGE sql AS $$ SELECT 1 $$;
 	ALTER EXTENSION vector ADD FUNCTION stranger(vector)');
-refused('a function of another language in the extension', 'd', qr/functions that are not in pgvector's library: function (public\.)?stranger/);
-$node->safe_psql('d', 'ALTER EXTENSION vector DROP FUNCTION stranger(vector); DROP FUNCTION stranger(vector);
+refused('a function of another language in the extension',
+	'd', qr/functions that are not in pgvector's library: function (public\.)?stranger/);
+$node->safe_psql(
+	'd', 'ALTER EXTENSION vector DROP FUNCTION stranger(vector); DROP FUNCTION stranger(vector);
 	CREATE TABLE stranger (a int); ALTER EXTENSION vector ADD TABLE stranger');
-refused('a table in the extension', 'd', qr/has objects that hnswc does not have: .*table stranger/);
-$node->safe_psql('d', 'ALTER EXTENSION vector DROP TABLE stranger; ALTER EXTENSION vector DROP FUNCTION subvector(vector, int, int)');
-refused('a missing function', 'd', qr/does not have these objects of pgvector: function subvector\(vector,integer,integer\)/);
-$node->safe_psql('d', 'ALTER EXTENSION vector ADD FUNCTION subvector(vector, int, int); ALTER FUNCTION subvector(vector, int, int) VOLATILE');
-refused('a function with other properties', 'd', qr/another definition than in hnswc:\s+function subvector\(vector,integer,integer\)/);
-$node->safe_psql('d', 'ALTER FUNCTION subvector(vector, int, int) IMMUTABLE;
-	CREATE OPERATOR CLASS mine FOR TYPE vector USING hnsw AS OPERATOR 1 <-> (vector, vector) FOR ORDER BY float_ops, FUNCTION 1 l2_distance(vector, vector)');
-refused('a user\'s operator class', 'd', qr/operator classes for hnsw or ivfflat that do not belong to pgvector: .*mine/);
-$node->safe_psql('d', 'DROP OPERATOR FAMILY mine USING hnsw CASCADE; CREATE ROLE ordinary LOGIN; ALTER DATABASE d OWNER TO ordinary');
+refused('a table in the extension', 'd',
+	qr/has objects that hnswc does not have: .*table stranger/);
+$node->safe_psql(
+	'd',
+	'ALTER EXTENSION vector DROP TABLE stranger;
+		ALTER EXTENSION vector DROP FUNCTION subvector(vector, int, int)'
+);
+refused('a missing function',
+	'd', qr/does not have these objects of pgvector: function subvector\(vector,integer,integer\)/);
+$node->safe_psql(
+	'd',
+	'ALTER EXTENSION vector ADD FUNCTION subvector(vector, int, int);
+		ALTER FUNCTION subvector(vector, int, int) VOLATILE'
+);
+refused('a function with other properties',
+	'd', qr/another definition than in hnswc:\s+function subvector\(vector,integer,integer\)/);
+$node->safe_psql(
+	'd', 'ALTER FUNCTION subvector(vector, int, int) IMMUTABLE;
+	CREATE OPERATOR CLASS mine FOR TYPE vector USING hnsw AS OPERATOR 1 <-> (vector, vector)
+		FOR ORDER BY float_ops, FUNCTION 1 l2_distance(vector, vector)'
+);
+refused('a user\'s operator class',
+	'd', qr/operator classes for hnsw or ivfflat that do not belong to pgvector: .*mine/);
+$node->safe_psql(
+	'd',
+	'DROP OPERATOR FAMILY mine USING hnsw CASCADE; CREATE ROLE ordinary LOGIN;
+		ALTER DATABASE d OWNER TO ordinary'
+);
 refused('an ordinary role', 'd', qr/must be superuser/, '-U', 'ordinary');
 my $other = $node->background_psql('d');
 $other->query_safe('SELECT 1') if $other->can('query_safe');
@@ -206,7 +282,10 @@ my $untouched = state('d');
 my ($status, $stdout, $stderr) = migrate('d', '-v', 'dry_run=1');
 is($status, 0, 'dry run') or diag $stderr;
 like($stderr, qr/index to be rebuilt: public\.items_idx/, 'the dry run lists the indexes');
-like($stderr, qr/to be dropped: .*function ivfflat_bit_support/, 'the dry run lists objects to be dropped');
+like(
+	$stderr,
+	qr/to be dropped: .*function ivfflat_bit_support/,
+	'the dry run lists objects to be dropped');
 like($stdout, qr/dry run/, 'the output says that it was a dry run');
 is(state('d'), $untouched, 'the dry run does not change the database');
 
@@ -215,95 +294,185 @@ is(state('d'), $untouched, 'the dry run does not change the database');
 is($status, 0, 'migration') or diag $stderr;
 like($stdout, qr/has hnswc now/, 'the output names the new extension');
 is(objects('d'), $before, 'files, rows, OIDs and definitions are the same as before');
-is($node->safe_psql('d', q{SELECT string_agg(extname, ' ' ORDER BY extname) FROM pg_extension}), 'hnswc plpgsql', 'the extension is called hnswc');
-is($node->safe_psql('d', q{SELECT count(*) FROM pg_proc WHERE probin ~ 'vector'}), '0', 'no function uses pgvector\'s library');
-is($node->safe_psql('d', q{SELECT count(*) FROM pg_am WHERE amname ~ 'pgvector'}), '0', 'the temporary access methods have been removed');
-is($node->safe_psql('d', q{SELECT count(*) FROM pg_index WHERE NOT indisvalid}), '0', 'all indexes are valid');
+is( $node->safe_psql('d', q{SELECT string_agg(extname, ' ' ORDER BY extname) FROM pg_extension}),
+	'hnswc plpgsql',
+	'the extension is called hnswc');
+is($node->safe_psql('d', q{SELECT count(*) FROM pg_proc WHERE probin ~ 'vector'}),
+	'0', 'no function uses pgvector\'s library');
+is($node->safe_psql('d', q{SELECT count(*) FROM pg_am WHERE amname ~ 'pgvector'}),
+	'0', 'the temporary access methods have been removed');
+is($node->safe_psql('d', q{SELECT count(*) FROM pg_index WHERE NOT indisvalid}),
+	'0', 'all indexes are valid');
 
 # The catalogs are the same as after CREATE EXTENSION hnswc, except for OIDs.
 my $helpers = slurp_file("$FindBin::RealBin/../extension_objects.sql");
 $node->safe_psql('postgres', 'CREATE DATABASE fresh');
 # with the privilege that allows changes of the system catalogs
-$node->safe_psql('fresh', "CREATE EXTENSION hnswc; GRANT EXECUTE ON FUNCTION l2_distance(vector, vector) TO PUBLIC; $helpers");
+$node->safe_psql(
+	'fresh',
+	"CREATE EXTENSION hnswc; GRANT EXECUTE ON FUNCTION l2_distance(vector, vector) TO PUBLIC;
+		$helpers"
+);
+
 sub same_catalog
 {
 	my ($name, $extension) = @_;
 	my $objects = q{SELECT string_agg(o, chr(1)) FROM test_objects('%s') o};
-	my %there = map { $_ => 1 } split /\x01/, $node->safe_psql($name, "$helpers; " . sprintf($objects, $extension));
-	my %wanted = map { $_ => 1 } split /\x01/, $node->safe_psql('fresh', sprintf($objects, 'hnswc'));
+	my %there = map { $_ => 1 } split /\x01/,
+		$node->safe_psql($name, "$helpers; " . sprintf($objects, $extension));
+	my %wanted = map { $_ => 1 } split /\x01/,
+		$node->safe_psql('fresh', sprintf($objects, 'hnswc'));
 	cmp_ok(scalar keys %wanted, '>', 200, 'there are objects to compare');
-	is(join("\n", grep { !$wanted{$_} } sort keys %there), '', "$name: the catalogs contain nothing that a new database does not have");
-	is(join("\n", grep { !$there{$_} } sort keys %wanted), '', "$name: the catalogs contain all that a new database has");
+	is(join("\n", grep { !$wanted{$_} } sort keys %there),
+		'', "$name: the catalogs contain nothing that a new database does not have");
+	is(join("\n", grep { !$there{$_} } sort keys %wanted),
+		'', "$name: the catalogs contain all that a new database has");
 	$node->safe_psql($name, 'DROP FUNCTION test_objects, test_rows, test_named');
 	return;
 }
 same_catalog('d', 'hnswc');
-is($node->safe_psql('d', q{SELECT obj_description(oid, 'pg_extension') FROM pg_extension WHERE extname = 'hnswc'}),
-	$node->safe_psql('fresh', q{SELECT obj_description(oid, 'pg_extension') FROM pg_extension WHERE extname = 'hnswc'}), 'the extension\'s comment');
+is( $node->safe_psql(
+		'd',
+		q{SELECT obj_description(oid, 'pg_extension') FROM pg_extension WHERE extname = 'hnswc'}),
+	$node->safe_psql(
+		'fresh',
+		q{SELECT obj_description(oid, 'pg_extension') FROM pg_extension WHERE extname = 'hnswc'}),
+	'the extension\'s comment');
 
 # Indexes can be searched, extended and built, and a dump contains the extension hnswc.
-foreach my $query (q{v <-> '[3,3,3]'}, q{v <=> '[3,3,3]'}, q{v::halfvec(3) <+> '[3,3,3]'}, q{s <#> '{1:3,2:3,3:3}/3'}, q{b <%> B'101'})
+foreach my $query (
+	q{v <-> '[3,3,3]'},
+	q{v <=> '[3,3,3]'},
+	q{v::halfvec(3) <+> '[3,3,3]'},
+	q{s <#> '{1:3,2:3,3:3}/3'},
+	q{b <%> B'101'})
 {
-	my $search = "SELECT array_agg(d) FROM (SELECT ($query)::numeric(10,3) AS d FROM items WHERE id > 3 ORDER BY $query LIMIT 5) s";
+	my $search = "SELECT array_agg(d) FROM (SELECT ($query)::numeric(10,3) AS d FROM items
+			WHERE id > 3 ORDER BY $query LIMIT 5) s";
 	my $by_index = 'SET enable_seqscan = off; SET enable_sort = off';
-	like($node->safe_psql('d', "$by_index; EXPLAIN $search"), qr/(Index Scan using|Index Name:) items_(idx|cosine|h|s|bits)/, "$query uses its index");
-	is($node->safe_psql('d', "$by_index; $search"), $node->safe_psql('d', "SET enable_indexscan = off; $search"), "$query: the index returns the right rows");
+	like(
+		$node->safe_psql('d', "$by_index; EXPLAIN $search"),
+		qr/(Index Scan using|Index Name:) items_(idx|cosine|h|s|bits)/,
+		"$query uses its index");
+	is( $node->safe_psql('d', "$by_index; $search"),
+		$node->safe_psql('d', "SET enable_indexscan = off; $search"),
+		"$query: the index returns the right rows");
 }
-$node->safe_psql('d', q{INSERT INTO items (id, v) VALUES (1000, '[3,3,3]'); INSERT INTO parts VALUES (1, '[1,2]'); VACUUM items;
+$node->safe_psql(
+	'd',
+	q{INSERT INTO items (id, v) VALUES (1000, '[3,3,3]');
+		INSERT INTO parts VALUES (1, '[1,2]'); VACUUM items;
 	CREATE INDEX ON items USING hnsw (n vector_l2_ops)});
-is($node->safe_psql('d', q{SET enable_seqscan = off; SELECT id FROM items ORDER BY v <-> '[3,3,3]' LIMIT 1}), '1000', 'a new row is found');
-command_like([ 'pg_dump', '-s', '-d', $node->connstr('d') ], qr/CREATE EXTENSION IF NOT EXISTS hnswc/, 'pg_dump dumps the extension hnswc');
+is( $node->safe_psql(
+		'd', q{SET enable_seqscan = off; SELECT id FROM items ORDER BY v <-> '[3,3,3]' LIMIT 1}),
+	'1000',
+	'a new row is found');
+command_like(
+	[ 'pg_dump', '-s', '-d', $node->connstr('d') ],
+	qr/CREATE EXTENSION IF NOT EXISTS hnswc/,
+	'pg_dump dumps the extension hnswc');
 refused('a second time', 'd', qr/already has the extension hnswc/);
 $node->safe_psql('d', 'DROP EXTENSION hnswc CASCADE');
-is($node->safe_psql('d', q{SELECT count(*) FROM pg_proc WHERE probin ~ 'hnswc'}), '0', 'DROP EXTENSION removes all objects');
+is($node->safe_psql('d', q{SELECT count(*) FROM pg_proc WHERE probin ~ 'hnswc'}),
+	'0', 'DROP EXTENSION removes all objects');
 
 # in another schema, whose name needs quotes
 standin_database('q', '"Ext.1 x"', '1.0.0');
 $node->safe_psql('q', 'SET search_path = "Ext.1 x"; ' . $data);
 ($status, $stdout, $stderr) = migrate('q');
 is($status, 0, 'migration in another schema') or diag $stderr;
-is($node->safe_psql('q', q{SELECT extnamespace::regnamespace FROM pg_extension WHERE extname = 'hnswc'}), '"Ext.1 x"', 'the schema does not change');
-is($node->safe_psql('q', q{SET search_path = "Ext.1 x"; SET enable_seqscan = off; SELECT id % 50 FROM items ORDER BY v <-> '[3,21,1.5]' LIMIT 1}),
-	'3', 'a search in another schema');
+is( $node->safe_psql(
+		'q', q{SELECT extnamespace::regnamespace FROM pg_extension WHERE extname = 'hnswc'}),
+	'"Ext.1 x"',
+	'the schema does not change');
+is( $node->safe_psql(
+		'q',
+		q{SET search_path = "Ext.1 x"; SET enable_seqscan = off;
+			SELECT id % 50 FROM items ORDER BY v <-> '[3,21,1.5]' LIMIT 1}
+	),
+	'3',
+	'a search in another schema');
 
-# CREATE EXTENSION hnswc gives a hint if the database has pgvector, or this extension under its other name.
+# CREATE EXTENSION hnswc gives a hint if the database has pgvector, or this extension under its
+# other name.
 standin_database('p', 'public', '0.8.0');
 my $stderr2 = '';
 $node->psql('p', 'CREATE EXTENSION hnswc', stderr => \$stderr2);
-like($stderr2, qr/type "vector" already exists.*has pgvector, as the extension "vector", version 0\.8\.0.*HINT: .*MIGRATION\.md/s,
+my $has_pgvector = qr/has pgvector, as the extension "vector", version 0\.8\.0/;
+like(
+	$stderr2,
+	qr/type "vector" already exists.*$has_pgvector.*HINT: .*MIGRATION\.md/s,
 	'CREATE EXTENSION hnswc gives a hint if the database has pgvector');
 $node->psql('p', 'CREATE SCHEMA other; CREATE EXTENSION hnswc SCHEMA other', stderr => \$stderr2);
 like($stderr2, qr/HINT: .*MIGRATION\.md/s, 'also in another schema');
 
-# Both libraries in one session: the settings belong to the library that was loaded first, and the other one works, too.
+# Both libraries in one session: the settings belong to the library that was loaded first, and the
+# other one works, too.
 my $load = "LOAD '$libraries/settings/vector'";
-$node->psql('fresh', "$load; SET hnsw.ef_search = 7; SELECT '[1,2]'::vector <-> '[1,2]'; SELECT l2_distance('[1]'::vector, '[1]')",
-	stdout => \$stdout, stderr => \$stderr2);
+$node->psql(
+	'fresh',
+	"$load; SET hnsw.ef_search = 7; SELECT '[1,2]'::vector <-> '[1,2]';
+		SELECT l2_distance('[1]'::vector, '[1]')",
+	stdout => \$stdout,
+	stderr => \$stderr2);
 is($stdout, "0\n0", 'hnswc works after pgvector was loaded');
-is(() = $stderr2 =~ /WARNING: .*settings hnsw\.\* are pgvector's/g, 1, 'there is one warning about the settings');
+is(() = $stderr2 =~ /WARNING: .*settings hnsw\.\* are pgvector's/g,
+	1, 'there is one warning about the settings');
 unlike($stderr2, qr/ERROR/, 'there is no error');
-$node->safe_psql('postgres', "ALTER DATABASE p SET session_preload_libraries = 'hnswc'; ALTER DATABASE fresh SET session_preload_libraries = 'hnswc'");
-$node->psql('p', "SHOW hnswc.simd_level; $load; SHOW hnsw.ef_search; SHOW hnsw.adaptive_search", stderr => \$stderr2);
-like($stderr2, qr/\A[^\n]*ERROR: +unrecognized configuration parameter "hnsw.adaptive_search"/,
+$node->safe_psql(
+	'postgres',
+	"ALTER DATABASE p SET session_preload_libraries = 'hnswc';
+		ALTER DATABASE fresh SET session_preload_libraries = 'hnswc'"
+);
+$node->psql(
+	'p',
+	"SHOW hnswc.simd_level; $load; SHOW hnsw.ef_search; SHOW hnsw.adaptive_search",
+	stderr => \$stderr2);
+like(
+	$stderr2,
+	qr/\A[^\n]*ERROR: +unrecognized configuration parameter "hnsw.adaptive_search"/,
 	'if hnswc is preloaded, a database with pgvector has pgvector\'s settings');
-is($node->safe_psql('fresh', 'SHOW hnsw.adaptive_search'), 'on', 'and a database with hnswc has those of hnswc');
-$node->safe_psql('postgres', "ALTER DATABASE p RESET session_preload_libraries; ALTER DATABASE fresh RESET session_preload_libraries");
+is($node->safe_psql('fresh', 'SHOW hnsw.adaptive_search'),
+	'on', 'and a database with hnswc has those of hnswc');
+$node->safe_psql(
+	'postgres',
+	"ALTER DATABASE p RESET session_preload_libraries;
+		ALTER DATABASE fresh RESET session_preload_libraries"
+);
 
 # The extension's other name, if it is installed.
-my $ours = $node->safe_psql('postgres', q{SELECT count(*) FROM pg_available_extensions WHERE name = 'vector' AND comment LIKE 'hnswc %'});
+my $ours = $node->safe_psql('postgres',
+	q{SELECT count(*) FROM pg_available_extensions WHERE name = 'vector' AND comment LIKE 'hnswc %'}
+);
+
 sub rename_extension
 {
 	my ($database, $name) = @_;
 	my $stderr = '';
-	$node->psql($database, '', extra_params => [ '-X', '-v', "name=$name", '-f', "$root/migrate/rename_extension.sql" ], stderr => \$stderr);
+	$node->psql(
+		$database, '',
+		extra_params => [ '-X', '-v', "name=$name", '-f', "$root/migrate/rename_extension.sql" ],
+		stderr => \$stderr);
 	return $stderr;
 }
-like(rename_extension('p', 'hnswc'), qr/the extension vector in this database is not hnswc/, 'the script does not rename pgvector');
-like(rename_extension('fresh', 'pgvector'), qr/can be called hnswc or vector, not pgvector/, 'the script rejects other names');
+like(
+	rename_extension('p', 'hnswc'),
+	qr/the extension vector in this database is not hnswc/,
+	'the script does not rename pgvector');
+like(
+	rename_extension('fresh', 'pgvector'),
+	qr/can be called hnswc or vector, not pgvector/,
+	'the script rejects other names');
 if (!$ours)
 {
-	refused('a name that is not installed', 'p', qr/not installed in this server under the name vector/, '-v', 'name=vector');
-	like(rename_extension('fresh', 'vector'), qr/not installed in this server under the name vector/, 'the script rejects a name that is not installed');
+	refused(
+		'a name that is not installed', 'p',
+		qr/not installed in this server under the name vector/, '-v',
+		'name=vector');
+	like(
+		rename_extension('fresh', 'vector'),
+		qr/not installed in this server under the name vector/,
+		'the script rejects a name that is not installed');
 }
 SKIP:
 {
@@ -312,16 +481,35 @@ SKIP:
 	($status, $stdout, $stderr) = migrate('p', '-v', 'name=vector');
 	is($status, 0, 'migration without changing the name') or diag $stderr;
 	same_catalog('p', 'vector');
-	is($node->safe_psql('p', q{SET enable_seqscan = off; SELECT id % 50 FROM items ORDER BY v <-> '[3,21,1.5]' LIMIT 1}), '3', 'a search after this migration');
+	is( $node->safe_psql(
+			'p',
+			q{SET enable_seqscan = off;
+				SELECT id % 50 FROM items ORDER BY v <-> '[3,21,1.5]' LIMIT 1}
+		),
+		'3',
+		'a search after this migration');
 	$node->psql('p', 'CREATE EXTENSION hnswc', stderr => \$stderr2);
-	like($stderr2, qr/has hnswc already, as the extension "vector".*two names of one extension/s, 'CREATE EXTENSION hnswc gives a hint if the extension exists as vector');
-	like(rename_extension('p', 'hnswc'), qr/the extension vector is now called hnswc/, 'rename vector to hnswc');
+	like(
+		$stderr2,
+		qr/has hnswc already, as the extension "vector".*two names of one extension/s,
+		'CREATE EXTENSION hnswc gives a hint if the extension exists as vector');
+	like(
+		rename_extension('p', 'hnswc'),
+		qr/the extension vector is now called hnswc/,
+		'rename vector to hnswc');
 	same_catalog('p', 'hnswc');
-	like(rename_extension('p', 'vector'), qr/the extension hnswc is now called vector, version 1\.0\./, 'rename hnswc to vector');
+	like(
+		rename_extension('p', 'vector'),
+		qr/the extension hnswc is now called vector, version 1\.0\./,
+		'rename hnswc to vector');
 	same_catalog('p', 'vector');
-	like(rename_extension('p', 'vector'), qr/already has an extension vector/, 'renaming it again fails');
+	like(
+		rename_extension('p', 'vector'),
+		qr/already has an extension vector/,
+		'renaming it again fails');
 	$node->safe_psql('p', 'ALTER EXTENSION vector UPDATE; DROP EXTENSION vector CASCADE');
-	is($node->safe_psql('p', q{SELECT count(*) FROM pg_proc WHERE probin ~ 'hnswc'}), '0', 'DROP EXTENSION vector removes all objects');
+	is($node->safe_psql('p', q{SELECT count(*) FROM pg_proc WHERE probin ~ 'hnswc'}),
+		'0', 'DROP EXTENSION vector removes all objects');
 }
 
 # The scripts run as superuser, in a database where other users may have created objects.
@@ -330,7 +518,9 @@ $node->safe_psql('planted', $data);
 plant_lookalikes($node, 'planted', glob "$root/{migrate,sql}/*.sql");
 ($status, $stdout, $stderr) = migrate('planted');
 is($status, 0, 'the migration calls no planted function or operator') or diag $stderr;
-like(rename_extension('planted', 'vector'), $ours ? qr/is now called/ : qr/not installed/,
+like(
+	rename_extension('planted', 'vector'),
+	$ours ? qr/is now called/ : qr/not installed/,
 	'nor does the script that renames the extension');
 is(lookalikes_in_use($node, 'planted'), '', 'no object refers to one');
 $node->stop;
@@ -343,7 +533,8 @@ SKIP:
 	my $extensions = "$there$dir{sharedir}/extension";
 	my $files = sub { my $found = `find '$there' -type f ! -name log`; return $found; };
 	skip 'no make', 1 if system("make --version >$there/log 2>&1") != 0;
-	is(system("$make install-vector >$there/log 2>&1"), 0, 'make install-vector') or diag slurp_file("$there/log");
+	is(system("$make install-vector >$there/log 2>&1"), 0, 'make install-vector')
+		or diag slurp_file("$there/log");
 	like($files->(), qr{vector\.control}, 'it installs the control file');
 	like($files->(), qr{hnswc\.so}, 'it installs the library');
 	is(system("$make install-vector >$there/log 2>&1"), 0, 'make install-vector can be repeated');
@@ -355,17 +546,23 @@ SKIP:
 	is(system("$make uninstall >$there/log 2>&1"), 0, 'make uninstall');
 	is($files->(), '', 'it removes all files');
 	append_to_file("$extensions/vector--0.7.0.sql", 'SELECT 1');
-	isnt(system("$make install-vector >$there/log 2>&1"), 0, 'make install-vector fails if pgvector\'s scripts exist');
-	like(slurp_file("$there/log"), qr/pgvector is installed in this server.*MIGRATION\.md/s, 'the error names the document');
+	isnt(system("$make install-vector >$there/log 2>&1"),
+		0, 'make install-vector fails if pgvector\'s scripts exist');
+	like(
+		slurp_file("$there/log"),
+		qr/pgvector is installed in this server.*MIGRATION\.md/s,
+		'the error names the document');
 	ok(!-f "$extensions/vector.control", 'it installs nothing after this error');
 	unlink "$extensions/vector--0.7.0.sql";
 	append_to_file("$extensions/vector.control", "default_version = '0.8.0'\n");
-	isnt(system("$make install-vector >$there/log 2>&1"), 0, 'make install-vector fails if pgvector\'s control file exists');
+	isnt(system("$make install-vector >$there/log 2>&1"),
+		0, 'make install-vector fails if pgvector\'s control file exists');
 	is(system("$make uninstall >$there/log 2>&1"), 0, 'make uninstall if pgvector is installed');
 	is($files->(), "$extensions/vector.control\n", 'it does not remove pgvector\'s files');
 	unlink "$extensions/vector.control";
 	append_to_file("$there$dir{pkglibdir}/vector.so", 'x');
-	isnt(system("$make install-vector >$there/log 2>&1"), 0, 'make install-vector fails if pgvector\'s library exists');
+	isnt(system("$make install-vector >$there/log 2>&1"),
+		0, 'make install-vector fails if pgvector\'s library exists');
 	ok(!-f "$extensions/vector.control", 'it installs nothing after this error, either');
 }
 

@@ -1,6 +1,6 @@
-# A table over several servers. Random queries return the same rows as with a single table, the shards' indexes are used,
-# and settings are sent to the shards. If a shard fails, there is an error, or hnsw.partial_results skips it, until its
-# standby is promoted with all committed rows.
+# A table over several servers. Random queries return the same rows as with a single table, the
+# shards' indexes are used, and settings are sent to the shards. If a shard fails, there is an
+# error, or hnsw.partial_results skips it, until its standby is promoted with all committed rows.
 use strict;
 use warnings;
 use FindBin;
@@ -12,17 +12,21 @@ use Test::More;
 
 my $parent = hnsw_node('parent');
 my @shards = map { hnsw_node("shard$_", 'wal_level = replica') } 1 .. 3;
-$_->safe_psql('postgres', 'CREATE TABLE items (title text, id int PRIMARY KEY, kind int, v vector(16))') foreach @shards;
+$_->safe_psql('postgres',
+	'CREATE TABLE items (title text, id int PRIMARY KEY, kind int, v vector(16))')
+	foreach @shards;
 
 # The first shard has a standby. A commit waits until the standby shows it.
 $shards[0]->backup('base');
 my $standby = PostgreSQL::Test::Cluster->new('standby');
 $standby->init_from_backup($shards[0], 'base', has_streaming => 1);
 $standby->start;
-$shards[0]->append_conf('postgresql.conf', "synchronous_standby_names = 'ANY 1 (standby)'\nsynchronous_commit = remote_apply\n");
+$shards[0]->append_conf('postgresql.conf',
+	"synchronous_standby_names = 'ANY 1 (standby)'\nsynchronous_commit = remote_apply\n");
 $shards[0]->reload;
 
-$parent->safe_psql('postgres', q{
+$parent->safe_psql(
+	'postgres', q{
 	CREATE EXTENSION postgres_fdw;
 	ALTER DATABASE postgres SET session_preload_libraries = 'hnswc';
 	CREATE TABLE items (id int, kind int, title text, v vector(16)) PARTITION BY HASH (id);
@@ -33,15 +37,21 @@ foreach my $i (0 .. 2)
 	my @nodes = ($shards[$i], $i == 0 ? $standby : ());
 	my $hosts = join(',', map { $_->host } @nodes);
 	my $ports = join(',', map { $_->port } @nodes);
-	$parent->safe_psql('postgres', qq{
-		CREATE SERVER s$i FOREIGN DATA WRAPPER postgres_fdw OPTIONS (host '$hosts', port '$ports', dbname 'postgres',
-			target_session_attrs 'read-write', extensions 'hnswc', async_capable 'true', options '-c hnsw.ef_search=77');
+	$parent->safe_psql(
+		'postgres', qq{
+		CREATE SERVER s$i FOREIGN DATA WRAPPER postgres_fdw
+			OPTIONS (host '$hosts', port '$ports', dbname 'postgres',
+			target_session_attrs 'read-write', extensions 'hnswc', async_capable 'true',
+				options '-c hnsw.ef_search=77');
 		CREATE USER MAPPING FOR CURRENT_USER SERVER s$i;
-		CREATE FOREIGN TABLE items_$i PARTITION OF items FOR VALUES WITH (MODULUS 3, REMAINDER $i) SERVER s$i OPTIONS (table_name 'items');
+		CREATE FOREIGN TABLE items_$i PARTITION OF items FOR VALUES
+			WITH (MODULUS 3, REMAINDER $i) SERVER s$i OPTIONS (table_name 'items');
 	});
 }
-$parent->safe_psql('postgres', q{
-	INSERT INTO whole SELECT i, hashint4(i) % 10, 'title ' || i % 40, CASE WHEN i % 50 > 0 THEN test_vector(i, 16) END
+$parent->safe_psql(
+	'postgres', q{
+	INSERT INTO whole SELECT i, hashint4(i) % 10, 'title ' || i % 40,
+		CASE WHEN i % 50 > 0 THEN test_vector(i, 16) END
 		FROM generate_series(1, 2000) i;
 	INSERT INTO items SELECT * FROM whole;
 	ANALYZE whole;
@@ -49,23 +59,47 @@ $parent->safe_psql('postgres', q{
 
 # Without indexes on the shards all searches are exact.
 srand(5);
-sub pick { return $_[int(rand(@_))] }
+sub pick { return $_[ int(rand(@_)) ] }
 
 sub random_query
 {
-	my $value = pick("'[" . join(',', map { sprintf '%.2f', rand(2) - 1 } 1 .. 16) . "]'",
-		sprintf('(SELECT v FROM TABLE_NAME WHERE id = %d)', 1 + int(rand(40))), "test_vector(-3, 16)");
+	my $value = pick(
+		"'[" . join(',', map { sprintf '%.2f', rand(2) - 1 } 1 .. 16) . "]'",
+		sprintf('(SELECT v FROM TABLE_NAME WHERE id = %d)', 1 + int(rand(40))),
+		"test_vector(-3, 16)");
 	my $operator = pick('<->', '<=>', '<#>', '<+>');
-	my $distance = pick("v $operator $value", "v $operator $value", "${value}::vector(16) $operator v");
-	my $order = pick($distance, $distance, "$distance NULLS FIRST", "$distance DESC", "1 - ($distance) DESC NULLS LAST",
-		"($distance)::real", "coalesce($distance, 0.5)", "round(($distance)::numeric, 2)");
-	my $columns = pick('id', 'id, title', "id, $distance AS d", 'id, kind + 1, upper(title)', 'v, id', "$distance > 0.5, id");
-	my @conditions = grep { rand() < 0.25 } 'kind > 0', "title <> 'title 7'", "$distance < 2", 'v IS NOT NULL', 'id % 3 = 1',
-		'id <= (SELECT 1500)', "now() > '2001-01-01' AND kind < 5", 'id IN (3, 4, 5, 6, 7, 8)', "EXISTS (SELECT WHERE kind < 8)";
+	my $distance =
+		pick("v $operator $value", "v $operator $value", "${value}::vector(16) $operator v");
+	my $order = pick(
+		$distance,
+		$distance,
+		"$distance NULLS FIRST",
+		"$distance DESC",
+		"1 - ($distance) DESC NULLS LAST",
+		"($distance)::real",
+		"coalesce($distance, 0.5)",
+		"round(($distance)::numeric, 2)");
+	my $columns = pick(
+		'id', 'id, title',
+		"id, $distance AS d",
+		'id, kind + 1, upper(title)',
+		'v, id', "$distance > 0.5, id");
+	my @conditions = grep { rand() < 0.25 } 'kind > 0', "title <> 'title 7'", "$distance < 2",
+		'v IS NOT NULL', 'id % 3 = 1',
+		'id <= (SELECT 1500)', "now() > '2001-01-01' AND kind < 5", 'id IN (3, 4, 5, 6, 7, 8)',
+		"EXISTS (SELECT WHERE kind < 8)";
 	my $where = @conditions ? 'WHERE ' . join(' AND ', @conditions) : '';
-	my $limit = pick('LIMIT 5', 'LIMIT 20 OFFSET 7', 'LIMIT 3 OFFSET (SELECT 2)', 'LIMIT 2500', 'FETCH FIRST 6 ROWS ONLY');
+	my $limit = pick(
+		'LIMIT 5',
+		'LIMIT 20 OFFSET 7',
+		'LIMIT 3 OFFSET (SELECT 2)',
+		'LIMIT 2500',
+		'FETCH FIRST 6 ROWS ONLY');
 	my $query = "SELECT $columns FROM TABLE_NAME $where ORDER BY $order, id $limit";
-	return pick($query, $query, "SELECT * FROM ($query) s", "WITH s AS MATERIALIZED ($query) SELECT count(*), min(s::text) FROM s");
+	return pick(
+		$query, $query,
+		"SELECT * FROM ($query) s",
+		"WITH s AS MATERIALIZED ($query) SELECT count(*), min(s::text) FROM s");
 }
 
 my $split = 0;
@@ -77,7 +111,9 @@ foreach (1 .. 150)
 	my $query = random_query();
 	(my $here = $query) =~ s/TABLE_NAME/whole/g;
 	(my $there = $query) =~ s/TABLE_NAME/items/g;
-	$script .= "\\echo query $there\nEXPLAIN VERBOSE $there;\n\\echo answer\n$there;\n\\echo expected\n$here;\n";
+	$script .=
+		  "\\echo query $there\nEXPLAIN VERBOSE $there;\n\\echo answer\n$there;\n\\echo "
+		. "expected\n$here;\n";
 }
 my $output = $parent->safe_psql('postgres', $script);
 foreach my $part (split /^query /m, $output)
@@ -96,25 +132,34 @@ is($bad, 0, 'random queries return the same as with a single table');
 cmp_ok($split, '>', 75, "most queries are split: $split");
 
 # With the shards' indexes, and with the settings of the server
-$_->safe_psql('postgres', 'CREATE INDEX items_v_idx ON items USING hnsw (v vector_l2_ops); ANALYZE items;
+$_->safe_psql(
+	'postgres', 'CREATE INDEX items_v_idx ON items USING hnsw (v vector_l2_ops); ANALYZE items;
 	CREATE VIEW settings AS SELECT current_setting($$hnsw.ef_search$$) AS ef') foreach @shards;
-$parent->safe_psql('postgres', q{CREATE FOREIGN TABLE settings (ef text) SERVER s1 OPTIONS (table_name 'settings')});
-is($parent->safe_psql('postgres', 'SELECT ef FROM settings'), 77, 'settings in the server\'s options take effect on the shard');
+$parent->safe_psql('postgres',
+	q{CREATE FOREIGN TABLE settings (ef text) SERVER s1 OPTIONS (table_name 'settings')});
+is($parent->safe_psql('postgres', 'SELECT ef FROM settings'),
+	77, 'settings in the server\'s options take effect on the shard');
 my $search = q{SELECT id FROM items ORDER BY v <-> (SELECT test_vector(4, 16)) LIMIT 5};
 my $expected = $parent->safe_psql('postgres', $search =~ s/items/whole/r);
 is($parent->safe_psql('postgres', $search), $expected, 'a search with the shards\' indexes');
 foreach my $shard (@shards)
 {
-	$shard->poll_query_until('postgres', q{SELECT idx_scan > 0 FROM pg_stat_user_indexes WHERE indexrelname = 'items_v_idx'})
-	  or die 'the index is not used on ' . $shard->name;
+	$shard->poll_query_until('postgres',
+		q{SELECT idx_scan > 0 FROM pg_stat_user_indexes WHERE indexrelname = 'items_v_idx'})
+		or die 'the index is not used on ' . $shard->name;
 }
 
 # The standby shows every acknowledged commit: read-your-writes by remote_apply.
-my @written = map { $_ + 0 } split /\n/, $parent->safe_psql('postgres', q{INSERT INTO items SELECT i, 1, 'new', test_vector(i, 16)
-	FROM generate_series(20001, 20030) i RETURNING CASE WHEN tableoid = 'items_0'::regclass THEN id END});
+my @written = map { $_ + 0 } split /\n/, $parent->safe_psql(
+	'postgres', q{INSERT INTO items SELECT i, 1, 'new', test_vector(i, 16)
+	FROM generate_series(20001, 20030) i RETURNING CASE WHEN tableoid = 'items_0'::regclass
+		THEN id END}
+);
 @written = grep { $_ } @written;
 cmp_ok(scalar @written, '>', 3, 'the first shard has new rows');
-is($standby->safe_psql('postgres', 'SELECT count(*) FROM items WHERE id IN (' . join(',', @written) . ')'), scalar @written,
+is( $standby->safe_psql(
+		'postgres', 'SELECT count(*) FROM items WHERE id IN (' . join(',', @written) . ')'),
+	scalar @written,
 	'its standby shows them at once');
 my $before = $parent->safe_psql('postgres', $search);
 my $rows = $parent->safe_psql('postgres', 'SELECT count(*) FROM items');
@@ -124,11 +169,14 @@ $shards[0]->stop('immediate');
 my ($status, $out, $err) = $parent->psql('postgres', $search);
 isnt($status, 0, 'a search fails');
 like($err, qr/could not connect to server "s0"/, 'the error names the server');
-is($parent->safe_psql('postgres', q{SELECT count(*) > 100 FROM items_1}), 't', 'the other shards still answer');
+is($parent->safe_psql('postgres', q{SELECT count(*) > 100 FROM items_1}),
+	't', 'the other shards still answer');
 
 # With hnsw.partial_results, these searches return the rows of the other shards, with a warning.
-my $rest = $parent->safe_psql('postgres', $search =~ s/items/(SELECT * FROM items_1 UNION ALL SELECT * FROM items_2) s/r);
+my $rest = $parent->safe_psql('postgres',
+	$search =~ s/items/(SELECT * FROM items_1 UNION ALL SELECT * FROM items_2) s/r);
 my $lacks = qr/WARNING:  the result does not have the rows of server "s0"/;
+
 sub partial
 {
 	my ($sql) = @_;
@@ -138,7 +186,10 @@ sub partial
 foreach (
 	[ 'a search', "$search;" ],
 	[ 'a cursor', "BEGIN; DECLARE c SCROLL CURSOR FOR $search; FETCH ALL FROM c; COMMIT;" ],
-	[ 'a generic plan', "SET plan_cache_mode = force_generic_plan; PREPARE p AS $search; EXECUTE p;" ],
+	[
+		'a generic plan',
+		"SET plan_cache_mode = force_generic_plan; PREPARE p AS $search; EXECUTE p;"
+	],
 	[ 'one server after the other', "SET enable_async_append = off; $search;" ])
 {
 	my ($name, $sql) = @$_;
@@ -146,25 +197,46 @@ foreach (
 	is($out, $rest, "$name returns the rows of the other servers");
 	like($err, $lacks, 'a warning names the missing server');
 }
-my $lost = $parent->safe_psql('postgres', q{SELECT id FROM whole WHERE satisfies_hash_partition('items'::regclass, 3, 0, id) LIMIT 1});
-like(partial("EXPLAIN (ANALYZE, COSTS OFF) $search"), qr/One-Time Filter: false/, 'EXPLAIN ANALYZE shows the missing shard');
+my $lost = $parent->safe_psql('postgres',
+	q{SELECT id FROM whole WHERE satisfies_hash_partition('items'::regclass, 3, 0, id) LIMIT 1});
+like(
+	partial("EXPLAIN (ANALYZE, COSTS OFF) $search"),
+	qr/One-Time Filter: false/,
+	'EXPLAIN ANALYZE shows the missing shard');
 unlike((partial("EXPLAIN $search"))[1], $lacks, 'EXPLAIN does not connect to the servers');
-is(partial("SELECT id FROM items WHERE id = $lost ORDER BY v <-> test_vector(1, 16) LIMIT 1"), '', 'the result is empty if the only shard of a search is missing');
-foreach my $sql ('SELECT count(*) FROM items', 'SELECT id FROM items_0 ORDER BY v <-> test_vector(1, 16) LIMIT 1',
-	"INSERT INTO whole (id) SELECT id + 100000 FROM ($search) s", "CREATE TABLE copied AS $search", "SET hnsw.rewrite = off; $search")
+is(partial("SELECT id FROM items WHERE id = $lost ORDER BY v <-> test_vector(1, 16) LIMIT 1"),
+	'', 'the result is empty if the only shard of a search is missing');
+foreach my $sql (
+	'SELECT count(*) FROM items',
+	'SELECT id FROM items_0 ORDER BY v <-> test_vector(1, 16) LIMIT 1',
+	"INSERT INTO whole (id) SELECT id + 100000 FROM ($search) s",
+	"CREATE TABLE copied AS $search",
+	"SET hnsw.rewrite = off; $search")
 {
 	like((partial($sql))[1], qr/ERROR:  could not connect to server "s0"/, "$sql fails");
 }
 # A lost connection is opened again, but not in the transaction that used it.
-my $restart = '\! pg_ctl -D ' . $shards[1]->data_dir . ' -m immediate -w -l ' . $shards[1]->logfile . " restart >/dev/null\n";
+my $restart =
+	  '\! pg_ctl -D '
+	. $shards[1]->data_dir
+	. ' -m immediate -w -l '
+	. $shards[1]->logfile
+	. " restart >/dev/null\n";
 is(partial("$search;\n$restart$search;"), "$rest\n$rest", 'a restarted server is used again');
-like((partial("BEGIN; $search;\n$restart$search;"))[1], qr/ERROR:  (?!could not connect)/, 'a lost connection is an error in the same transaction');
+like(
+	(partial("BEGIN; $search;\n$restart$search;"))[1],
+	qr/ERROR:  (?!could not connect)/,
+	'a lost connection is an error in the same transaction');
 
 # The standby is promoted and takes the shard's place under the same name.
 $standby->promote;
 is($parent->safe_psql('postgres', $search), $before, 'the promoted standby returns the same rows');
-is($parent->safe_psql('postgres', 'SELECT count(*) FROM items'), $rows, 'it has all committed rows');
-$standby->safe_psql('postgres', q{ALTER SYSTEM SET synchronous_standby_names = ''; SELECT pg_reload_conf()});
-$parent->safe_psql('postgres', q{INSERT INTO items SELECT i, 1, 'new', test_vector(4, 16) FROM generate_series(30001, 30030) i});
+is($parent->safe_psql('postgres', 'SELECT count(*) FROM items'), $rows,
+	'it has all committed rows');
+$standby->safe_psql('postgres',
+	q{ALTER SYSTEM SET synchronous_standby_names = ''; SELECT pg_reload_conf()});
+$parent->safe_psql('postgres',
+	q{INSERT INTO items SELECT i, 1, 'new', test_vector(4, 16) FROM generate_series(30001, 30030) i}
+);
 is($parent->safe_psql('postgres', 'SELECT count(*) FROM items'), $rows + 30, 'it accepts new rows');
 done_testing();

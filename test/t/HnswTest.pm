@@ -1,4 +1,5 @@
-# Functions for all TAP tests: a cluster with the extension, test vectors, and recall compared with exact search.
+# Functions for all TAP tests: a cluster with the extension, test vectors, and recall compared with
+# exact search.
 package HnswTest;
 
 use strict;
@@ -9,8 +10,8 @@ use IPC::Run;
 use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
 use Exporter 'import';
-our @EXPORT = qw(hnsw_node extension_from_script recall rows_match slow_vacuum leave_lists_unfinished scaled is_exhaustive test_seed
-	other_planner_orders);
+our @EXPORT = qw(hnsw_node extension_from_script recall rows_match slow_vacuum
+	leave_lists_unfinished scaled is_exhaustive test_seed other_planner_orders);
 
 # Returns the number of rounds, seconds or cases of a random test, given that of make test.
 sub scaled
@@ -41,9 +42,11 @@ test_seed(1);
 
 my $functions = slurp_file(dirname(__FILE__) . '/../test_vector.sql') . q{
 -- The share of the k nearest rows by exact search that a search through the index finds.
-CREATE FUNCTION test_recall(tbl text, op text, k int, queries int) RETURNS numeric LANGUAGE plpgsql AS $$
+CREATE FUNCTION test_recall(tbl text, op text, k int, queries int) RETURNS numeric
+LANGUAGE plpgsql AS $$
 DECLARE
-	statement text := format('SELECT array_agg(d) FROM (SELECT v %s $1 AS d FROM %I ORDER BY v %1$s $1 LIMIT $2) s', op, tbl);
+	statement text := format('SELECT array_agg(d)
+		FROM (SELECT v %s $1 AS d FROM %I ORDER BY v %1$s $1 LIMIT $2) s', op, tbl);
 	dims int;
 	query vector;
 	exact float8[];
@@ -54,17 +57,21 @@ BEGIN
 	EXECUTE format('SELECT vector_dims(v) FROM %I LIMIT 1', tbl) INTO dims;
 	FOR q IN 1..queries LOOP
 		query := test_vector(1000000 + q, dims);
-		PERFORM set_config('enable_indexscan', 'off', true), set_config('enable_seqscan', 'on', true);
+		PERFORM set_config('enable_indexscan', 'off', true),
+			set_config('enable_seqscan', 'on', true);
 		EXECUTE statement INTO exact USING query, k;
-		PERFORM set_config('enable_indexscan', 'on', true), set_config('enable_seqscan', 'off', true);
+		PERFORM set_config('enable_indexscan', 'on', true),
+			set_config('enable_seqscan', 'off', true);
 		EXECUTE statement INTO found USING query, k;
 		wanted := wanted + cardinality(exact);
-		good := good + (SELECT count(*) FROM unnest(found) d WHERE d <= exact[cardinality(exact)] + 1e-6);
+		good := good + (SELECT count(*) FROM unnest(found) d
+			WHERE d <= exact[cardinality(exact)] + 1e-6);
 	END LOOP;
 	RETURN round(good / wanted::numeric, 4);
 END $$;
 
--- Rows that a scan of the whole index misses, and rows that it returns though it should not, or twice.
+-- Rows that a scan of the whole index misses, and rows that it returns though it should not, or
+-- twice.
 CREATE FUNCTION test_difference(tbl text, op text) RETURNS text LANGUAGE plpgsql AS $$
 DECLARE
 	statement text;
@@ -74,7 +81,8 @@ BEGIN
 	EXECUTE format('SELECT vector_dims(v) FROM %I LIMIT 1', tbl) INTO dims;
 	PERFORM set_config('enable_indexscan', 'on', true), set_config('enable_seqscan', 'off', true),
 		set_config('enable_sort', 'off', true);
-	EXECUTE format('CREATE TEMP TABLE scanned AS SELECT id FROM %I ORDER BY v %s $1', tbl, op) USING test_vector(0, dims);
+	EXECUTE format('CREATE TEMP TABLE scanned AS SELECT id FROM %I ORDER BY v %s $1', tbl, op)
+		USING test_vector(0, dims);
 	PERFORM set_config('enable_indexscan', 'off', true), set_config('enable_seqscan', 'on', true),
 		set_config('enable_sort', 'on', true);
 	EXECUTE format('SELECT format(''%%s missed, %%s too many, %%s twice'',
@@ -86,8 +94,9 @@ BEGIN
 END $$;
 };
 
-# Returns a started cluster with the extension and the functions above. Settings that begin with -- are arguments of initdb.
-# shared_buffers is 1 MB unless it is set, so that pages are evicted all the time.
+# Returns a started cluster with the extension and the functions above. Settings that begin with --
+# are arguments of initdb. shared_buffers is 1 MB unless it is set, so that pages are evicted all
+# the time.
 sub hnsw_node
 {
 	my ($name, @settings) = @_;
@@ -96,24 +105,29 @@ sub hnsw_node
 	@settings = grep { !/^--/ } @settings;
 	$node->init(allows_streaming => 1, extra => \@extra);
 	# with enable_seqscan or enable_sort = off, costs are high enough for JIT, which takes long
-	$node->append_conf('postgresql.conf', join("\n", 'autovacuum = off', 'fsync = off', 'jit = off', @settings, ''));
+	$node->append_conf('postgresql.conf',
+		join("\n", 'autovacuum = off', 'fsync = off', 'jit = off', @settings, ''));
 	$node->append_conf('postgresql.conf', "hnsw.seed = $chosen_seed") if defined $chosen_seed;
 	$node->start;
 	$node->safe_psql('postgres', "CREATE EXTENSION hnswc; $functions");
 	return $node;
 }
 
-# Runs the script of an extension that is not installed, and adds the new objects to the extension "vector".
+# Runs the script of an extension that is not installed, and adds the new objects to the extension
+# "vector".
 sub extension_from_script
 {
 	my ($node, $database, $schema, $version, $script) = @_;
-	$node->safe_psql($database, qq{
+	$node->safe_psql(
+		$database, qq{
 		CREATE SCHEMA IF NOT EXISTS $schema;
 		SET search_path = $schema;
 		CREATE TEMP TABLE before AS SELECT max(oid::int8) AS oid FROM (
-			SELECT oid FROM pg_proc UNION SELECT oid FROM pg_type UNION SELECT oid FROM pg_am UNION SELECT oid FROM pg_cast) s;
+			SELECT oid FROM pg_proc UNION SELECT oid FROM pg_type UNION SELECT oid
+				FROM pg_am UNION SELECT oid FROM pg_cast) s;
 		$script
-		INSERT INTO pg_extension SELECT pg_nextoid('pg_extension', 'oid', 'pg_extension_oid_index'), 'vector', 10,
+		INSERT INTO pg_extension
+			SELECT pg_nextoid('pg_extension', 'oid', 'pg_extension_oid_index'), 'vector', 10,
 			'$schema'::regnamespace, true, '$version';
 		INSERT INTO pg_depend SELECT c, o.oid, 0, 'pg_extension'::regclass, e.oid, 0, 'e'
 			FROM pg_extension e, (
@@ -124,7 +138,8 @@ sub extension_from_script
 				UNION ALL SELECT 'pg_opfamily'::regclass, oid FROM pg_opfamily
 				UNION ALL SELECT 'pg_am'::regclass, oid FROM pg_am) o (c, oid)
 			WHERE e.extname = 'vector' AND o.oid::int8 > (SELECT oid FROM before);
-		ALTER EXTENSION vector ADD TYPE vector; -- with its array type, where those are members: since 17
+		ALTER EXTENSION vector ADD TYPE vector;
+		-- with its array type, where those are members: since 17
 		ALTER EXTENSION vector ADD TYPE halfvec;
 		ALTER EXTENSION vector ADD TYPE sparsevec;
 	});
@@ -137,8 +152,10 @@ sub other_planner_orders
 	my $library = PostgreSQL::Test::Utils::tempdir() . '/other_planner.so';
 	my $here = dirname(__FILE__);
 	my ($headers) = run_command([ $ENV{PG_CONFIG} // 'pg_config', '--includedir-server' ]);
-	system_or_bail(qw(cc -shared -fPIC), "-I$headers", "-I$here/../../src",
-		"$here/modules/other_planner.c", '-o', $library);
+	system_or_bail(
+		qw(cc -shared -fPIC),
+		"-I$headers", "-I$here/../../src", "$here/modules/other_planner.c",
+		'-o', $library);
 	$library = Cwd::abs_path($library);
 	return map { "-c session_preload_libraries=$_" } "$library,hnswc", "hnswc,$library";
 }
@@ -149,17 +166,24 @@ sub recall
 	my $ef = $options{ef} // 100;
 	my $probes = $options{probes} // 1;
 	my $queries = $options{queries} // 40;
-	return $node->safe_psql('postgres',
-		"SET hnsw.ef_search = $ef; SET ivfflat.probes = $probes; SELECT test_recall('$table', '$operator', 10, $queries)");
+	return $node->safe_psql(
+		'postgres',
+		"SET hnsw.ef_search = $ef; SET ivfflat.probes = $probes;
+			SELECT test_recall('$table', '$operator', 10, $queries)"
+	);
 }
 
-# Returns '0 missed, 0 too many, 0 twice' if a scan of the index returns exactly the table's rows. Dies if hnsw_check()
-# finds corruption in an index of the table.
+# Returns '0 missed, 0 too many, 0 twice' if a scan of the index returns exactly the table's rows.
+# Dies if hnsw_check() finds corruption in an index of the table.
 sub rows_match
 {
 	my ($node, $table, $operator) = @_;
-	$node->safe_psql('postgres', qq{SELECT hnsw_check(indexrelid, true) FROM pg_index JOIN pg_class c ON c.oid = indexrelid
-		WHERE indrelid = '$table'::regclass AND indisvalid AND relam IN (SELECT oid FROM pg_am WHERE amname IN ('hnsw', 'ivfflat'))});
+	$node->safe_psql(
+		'postgres',
+		qq{SELECT hnsw_check(indexrelid, true) FROM pg_index JOIN pg_class c ON c.oid = indexrelid
+		WHERE indrelid = '$table'::regclass AND indisvalid AND relam IN
+			(SELECT oid FROM pg_am WHERE amname IN ('hnsw', 'ivfflat'))}
+	);
 	return $node->safe_psql('postgres', "SELECT test_difference('$table', '$operator')");
 }
 
@@ -167,18 +191,31 @@ sub rows_match
 sub slow_vacuum
 {
 	my ($node, $database, $table, $delay) = @_;
-	my $vacuum = IPC::Run::start([ 'psql', '-X', '-q', '-c', "SET vacuum_cost_delay = $delay", '-c', 'SET vacuum_cost_limit = 1',
-			'-c', 'SET vacuum_cost_page_dirty = 0', '-c', "VACUUM $table", $node->connstr($database) ], '>', '/dev/null', '2>', '/dev/null');
+	my $vacuum = IPC::Run::start(
+		[
+			'psql', '-X',
+			'-q', '-c',
+			"SET vacuum_cost_delay = $delay", '-c',
+			'SET vacuum_cost_limit = 1', '-c',
+			'SET vacuum_cost_page_dirty = 0', '-c',
+			"VACUUM $table", $node->connstr($database)
+		],
+		'>',
+		'/dev/null',
+		'2>',
+		'/dev/null');
 	$node->poll_query_until('postgres', 'SELECT EXISTS (SELECT FROM pg_stat_progress_vacuum)');
 	return $vacuum;
 }
 
-# Cancels a VACUUM of a table with an ivfflat index TABLE_idx when it has copied half of the elements to new lists.
+# Cancels a VACUUM of a table with an ivfflat index TABLE_idx when it has copied half of the
+# elements to new lists.
 sub leave_lists_unfinished
 {
 	my ($node, $database, $table) = @_;
 	my $vacuum = slow_vacuum($node, $database, $table, 10);
-	$node->poll_query_until($database, "SELECT mapped < 0.5 * elements FROM hnsw_check('${table}_idx')")
+	$node->poll_query_until($database,
+		"SELECT mapped < 0.5 * elements FROM hnsw_check('${table}_idx')")
 		or die 'VACUUM makes no new lists';
 	$node->safe_psql('postgres', 'SELECT pg_cancel_backend(pid) FROM pg_stat_progress_vacuum');
 	IPC::Run::finish($vacuum);

@@ -21,8 +21,9 @@ sub plant_lookalikes
 	my %operators = map { $_ => 1 } '=', '<>', '~~', '!~~', $script =~ m{ ([-+*/<>=~!|#%&]+) }g;
 	my ($functions, $operators) = map { join ',', sort keys %$_ } \%functions, \%operators;
 
-	$node->safe_psql($database, "SET test.functions = '{$functions}';"
-		. "SET test.operators = '{$operators}';" . q{
+	$node->safe_psql(
+		$database, "SET test.functions = '{$functions}';"
+			. "SET test.operators = '{$operators}';" . q{
 		SET search_path = pg_catalog;
 		DO $$
 		DECLARE
@@ -58,7 +59,8 @@ sub plant_lookalikes
 sub lookalikes_in_use
 {
 	my ($node, $database) = @_;
-	return $node->safe_psql($database, q{
+	return $node->safe_psql(
+		$database, q{
 		SET search_path = pg_catalog;
 		WITH f AS (SELECT oid FROM pg_proc WHERE prosrc ~ 'a look-alike runs'),
 		planted AS (TABLE f UNION ALL SELECT oid FROM pg_operator WHERE oprcode IN (TABLE f))

@@ -1,4 +1,5 @@
-# Measures the memory of a cluster's processes while a statement runs, from /proc, if the system has it.
+# Measures the memory of a cluster's processes while a statement runs, from /proc, if the system has
+# it.
 package Watch;
 
 use strict;
@@ -14,7 +15,8 @@ sub has_proc
 	return -r '/proc/self/status' ? 1 : 0;
 }
 
-# Returns the contents of a file, or an empty string if it does not exist any more because the process has ended.
+# Returns the contents of a file, or an empty string if it does not exist any more because the
+# process has ended.
 sub content
 {
 	my ($name) = @_;
@@ -36,8 +38,7 @@ sub shared_memory
 	my ($pid) = @_;
 	my ($maps, $mapped) = (content("/proc/$pid/maps"), 0);
 	no warnings 'portable'; # addresses of 64 bits
-	$mapped += hex($2) - hex($1)
-		while $maps =~ m{^([0-9a-f]+)-([0-9a-f]+) .*/dev/shm/PostgreSQL}mg;
+	$mapped += hex($2) - hex($1) while $maps =~ m{^([0-9a-f]+)-([0-9a-f]+) .*/dev/shm/PostgreSQL}mg;
 	return $mapped;
 }
 
@@ -62,8 +63,8 @@ sub most
 	return map { $a->[$_] > $b->[$_] ? $a->[$_] : $b->[$_] } 0 .. $#$a;
 }
 
-# Runs statements in one session. Returns the exit status and output of psql, and the greatest private and shared memory of
-# a process of the cluster during that time.
+# Runs statements in one session. Returns the exit status and output of psql, and the greatest
+# private and shared memory of a process of the cluster during that time.
 sub watch_sql
 {
 	my ($node, $sql) = @_;
@@ -73,7 +74,9 @@ sub watch_sql
 	if ($psql == 0)
 	{
 		open(STDOUT, '>', $output) && open(STDERR, '>&', \*STDOUT) or die "$output: $!";
-		exec('psql', '-XAtq', '-v', 'ON_ERROR_STOP=1', '-d', $node->connstr('postgres'),
+		exec(
+			'psql', '-XAtq', '-v', 'ON_ERROR_STOP=1', '-d',
+			$node->connstr('postgres'),
 			map { ('-c', $_) } split(/;\s*/, $sql));
 	}
 	while (waitpid($psql, WNOHANG) == 0)

@@ -9,12 +9,21 @@ use PostgreSQL::Test::Utils;
 use Test::More;
 
 my $others = 'timescaledb,pg_hint_plan,pg_stat_statements,auto_explain,pgaudit,hypopg';
-my $node = hnsw_node('extensions', "shared_preload_libraries = '$others'", 'shared_buffers = 64MB',
-	'timescaledb.telemetry_level = off', 'timescaledb.max_background_workers = 0',
-	'pg_stat_statements.track = all', 'pg_stat_statements.track_planning = on',
-	'auto_explain.log_min_duration = 0', 'auto_explain.log_analyze = on',
-	'auto_explain.log_verbose = on', "pgaudit.log = 'read'", 'pgaudit.log_relation = on',
-	'hnsw.ef_search = 400', 'max_connections = 30');
+my $node = hnsw_node(
+	'extensions',
+	"shared_preload_libraries = '$others'",
+	'shared_buffers = 64MB',
+	'timescaledb.telemetry_level = off',
+	'timescaledb.max_background_workers = 0',
+	'pg_stat_statements.track = all',
+	'pg_stat_statements.track_planning = on',
+	'auto_explain.log_min_duration = 0',
+	'auto_explain.log_analyze = on',
+	'auto_explain.log_verbose = on',
+	"pgaudit.log = 'read'",
+	'pgaudit.log_relation = on',
+	'hnsw.ef_search = 400',
+	'max_connections = 30');
 sub sql { return $node->safe_psql('postgres', $_[0]); }
 sql("CREATE EXTENSION $_") foreach qw(timescaledb pg_stat_statements pgaudit hypopg pg_repack);
 sql(q{
@@ -43,7 +52,8 @@ my @queries = (
 	"SELECT id FROM @ WHERE v <-> $q < 1 $near",
 	"SELECT id FROM @ WHERE tenant IN (SELECT id FROM tenants WHERE region = 2) $near",
 	"SELECT id FROM plain WHERE id IN (SELECT id FROM @ WHERE tenant = 3) $near",
-	"SELECT id FROM @ t WHERE EXISTS (SELECT FROM tenants WHERE id = t.tenant AND region = 1) $near",
+	"SELECT id FROM @ t
+		WHERE EXISTS (SELECT FROM tenants WHERE id = t.tenant AND region = 1) $near",
 	"SELECT t.id FROM @ t JOIN tenants n ON n.id = t.tenant WHERE region = 3 $near",
 	"SELECT id FROM (SELECT * FROM @ WHERE tenant = 7 UNION ALL SELECT * FROM @ WHERE tenant = 8) u
 		$near",
@@ -62,23 +72,31 @@ foreach my $libraries ($others, "hnswc,$others")
 	$node->restart;
 	is(sql("SET enable_seqscan = off; $_; $_"), "$exact{$_}\n$exact{$_}", s/\s+/ /gr)
 		foreach sort keys %exact;
-	like(sql("SET enable_seqscan = off; EXPLAIN SELECT id FROM hyper $near"),
-		qr/Index Scan using _hyper\w+_hyper_idx/, 'chunks are searched by their indexes');
+	like(
+		sql("SET enable_seqscan = off; EXPLAIN SELECT id FROM hyper $near"),
+		qr/Index Scan using _hyper\w+_hyper_idx/,
+		'chunks are searched by their indexes');
 	like(sql("EXPLAIN /*+ SeqScan(plain) */ SELECT id FROM plain WHERE tenant = 7 $near"),
 		qr/Seq Scan/, 'a hint prevents the search');
 	like(sql("EXPLAIN /*+ IndexScan(plain plain_idx) */ SELECT id FROM plain WHERE id < 9 $near"),
 		qr/plain_idx/, 'a hint enforces the search');
 	# auto_explain cannot name a hypothetical index, with or without hnswc
-	like(sql("SET auto_explain.log_min_duration = -1;
+	like(
+		sql("SET auto_explain.log_min_duration = -1;
 		SELECT hypopg_create_index('CREATE INDEX ON plain ((id % 500))');
-		EXPLAIN SELECT id FROM plain WHERE id % 500 = 1 $near"), qr/Scan .*<\d+>btree_plain/,
+		EXPLAIN SELECT id FROM plain WHERE id % 500 = 1 $near"),
+		qr/Scan .*<\d+>btree_plain/,
 		'a hypothetical index for the filter');
 }
 cmp_ok(sql(q{SELECT sum(calls) FROM pg_stat_statements WHERE query ~ 'rank\(\)' AND toplevel}),
 	'>=', 8, 'pg_stat_statements counts rewritten queries');
-like(slurp_file($node->logfile), qr/AUDIT: .*TABLE,public\.tenants,.*region = 2/,
+like(
+	slurp_file($node->logfile),
+	qr/AUDIT: .*TABLE,public\.tenants,.*region = 2/,
 	'pgaudit logs the tables of rewritten queries');
-like(($node->psql('postgres', "SELECT hnsw_check('hyper_idx')"))[2], qr/ERROR: .* chunks of/,
+like(
+	($node->psql('postgres', "SELECT hnsw_check('hyper_idx')"))[2],
+	qr/ERROR: .* chunks of/,
 	'hnsw_check() does not succeed for the empty parent');
 
 sql('DELETE FROM plain WHERE id % 3 = 0');
@@ -88,11 +106,21 @@ is(rows_match($node, 'plain', '<->'), '0 missed, 0 too many, 0 twice', 'the inde
 # Four clients share two sessions. Each checks that a prepared search finds a row by its vector.
 my ($dir, $host, $port) = ($node->basedir, $node->host, $node->port);
 my $pooled = PostgreSQL::Test::Cluster::get_free_port();
-append_to_file("$dir/pgbouncer.ini", join "\n", '[databases]',
-	"postgres = host=$host port=$port user=postgres", '[pgbouncer]', "unix_socket_dir = $host",
-	"listen_port = $pooled", 'auth_type = any', 'pool_mode = transaction', 'default_pool_size = 2',
-	'max_prepared_statements = 10', '');
-append_to_file("$dir/search.sql", q{\set id 3 * random(1, 1000) + 1
+append_to_file(
+	"$dir/pgbouncer.ini",
+	join "\n",
+	'[databases]',
+	"postgres = host=$host port=$port user=postgres",
+	'[pgbouncer]',
+	"unix_socket_dir = $host",
+	"listen_port = $pooled",
+	'auth_type = any',
+	'pool_mode = transaction',
+	'default_pool_size = 2',
+	'max_prepared_statements = 10',
+	'');
+append_to_file(
+	"$dir/search.sql", q{\set id 3 * random(1, 1000) + 1
 	BEGIN;
 	SET LOCAL hnsw.ef_search = 200;
 	SELECT 1 / (id = :id)::int FROM (SELECT b.id FROM plain a, plain b WHERE a.id = :id
@@ -100,8 +128,12 @@ append_to_file("$dir/search.sql", q{\set id 3 * random(1, 1000) + 1
 	COMMIT;});
 my $pooler = IPC::Run::start([ '/usr/sbin/pgbouncer', '-q', "$dir/pgbouncer.ini" ]);
 sleep 1 until -S "$host/.s.PGSQL.$pooled" || !$pooler->pumpable;
-command_ok([ qw(pgbench -n -c 4 -j 4 -t 50 -M prepared -h), $host, '-p', $pooled, '-f',
-	"$dir/search.sql", 'postgres' ], 'prepared searches through pgbouncer in transaction mode');
+command_ok(
+	[
+		qw(pgbench -n -c 4 -j 4 -t 50 -M prepared -h),
+		$host, '-p', $pooled, '-f', "$dir/search.sql", 'postgres'
+	],
+	'prepared searches through pgbouncer in transaction mode');
 $pooler->kill_kill;
 $node->stop;
 done_testing();
