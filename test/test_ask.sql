@@ -1,8 +1,10 @@
 -- Needs test_vector().
 \set test_vector :srcdir '/test_vector.sql'
 \i :test_vector
--- Returns the parts of a query's plan that match a pattern, its result, and whether another query has the same result.
-CREATE FUNCTION ask(query text, same text, steps text, OUT plan text, OUT answer text, OUT is_right boolean) LANGUAGE plpgsql AS $$
+-- Returns the parts of a query's plan that match a pattern, its result, and whether another query
+-- has the same result.
+CREATE FUNCTION ask(query text, same text, steps text, OUT plan text, OUT answer text,
+	OUT is_right boolean) LANGUAGE plpgsql AS $$
 DECLARE
 	line text;
 	expected text;

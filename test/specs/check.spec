@@ -15,18 +15,21 @@ teardown
 
 session writer
 step begin	{ BEGIN; }
-step insert	{ INSERT INTO items SELECT 1000 + i, ARRAY[i / 10.0, 0, 0]::vector FROM generate_series(1, 50) i; }
+step insert	{ INSERT INTO items SELECT 1000 + i, ARRAY[i / 10.0, 0, 0]::vector
+	FROM generate_series(1, 50) i; }
 step equal	{ INSERT INTO items SELECT 2000 + id, v FROM items WHERE id < 100; }
 step delete	{ DELETE FROM items WHERE id % 2 = 0; }
 step null	{ INSERT INTO items VALUES (3000, NULL); }
 step change	{ UPDATE changed SET v = '[5,5,5]'; }
 step create	{ CREATE INDEX changed_v ON changed USING hnsw (v vector_l2_ops); }
-step temporary	{ CREATE TEMP TABLE mine (v vector(3)); CREATE INDEX mine_v ON mine USING hnsw (v vector_l2_ops); }
+step temporary	{ CREATE TEMP TABLE mine (v vector(3));
+	CREATE INDEX mine_v ON mine USING hnsw (v vector_l2_ops); }
 step rollback	{ ROLLBACK; }
 step commit	{ COMMIT; }
 
 session checker
-step check	{ SELECT index_rows, dead > 0 AS dead, free > 0 AS free, unreachable < 10 AS reachable, found >= 0.9 AS found, heap_rows FROM hnsw_check('items_v', true, NULL); }
+step check	{ SELECT index_rows, dead > 0 AS dead, free > 0 AS free, unreachable < 10 AS reachable,
+	found >= 0.9 AS found, heap_rows FROM hnsw_check('items_v', true, NULL); }
 step old	{ BEGIN ISOLATION LEVEL REPEATABLE READ; SELECT count(*) FROM items; }
 step younger	{ SELECT heap_rows FROM hnsw_check('changed_v', true); }
 step itself	{ SELECT index_rows FROM hnsw_check('changed_v'); }

@@ -9,13 +9,17 @@ setup
 	CREATE INDEX items_g ON items (g);
 	ANALYZE items;
 	-- compares a filtered scan with a sequential scan
-	CREATE FUNCTION check_filter(query vector) RETURNS TABLE (plan text, n int, same boolean) LANGUAGE plpgsql AS $$
+	CREATE FUNCTION check_filter(query vector) RETURNS TABLE (plan text, n int, same boolean)
+		LANGUAGE plpgsql AS $$
 	DECLARE line text; found float8[]; wanted float8[];
 	BEGIN
-		FOR line IN EXECUTE 'EXPLAIN SELECT id FROM items WHERE g = 3 ORDER BY v <-> $1 LIMIT 60' USING query LOOP
-			plan := coalesce(plan, substring(line FROM 'HNSW Filtered Scan|Index Scan using items_v'));
+		FOR line IN EXECUTE 'EXPLAIN SELECT id FROM items WHERE g = 3 ORDER BY v <-> $1 LIMIT 60'
+			USING query LOOP
+			plan := coalesce(plan,
+				substring(line FROM 'HNSW Filtered Scan|Index Scan using items_v'));
 		END LOOP;
-		SELECT array_agg(d) INTO found FROM (SELECT v <-> query AS d FROM items WHERE g = 3 ORDER BY v <-> query LIMIT 60) s;
+		SELECT array_agg(d) INTO found
+			FROM (SELECT v <-> query AS d FROM items WHERE g = 3 ORDER BY v <-> query LIMIT 60) s;
 		WITH a AS MATERIALIZED (SELECT v <-> query AS d FROM items WHERE g = 3)
 			SELECT array_agg(d) INTO wanted FROM (SELECT d FROM a ORDER BY d LIMIT 60) s;
 		RETURN QUERY SELECT plan, cardinality(found), found = wanted;
@@ -49,8 +53,10 @@ step touch	{ UPDATE items SET id = -id WHERE id = 103; }
 step move	{ UPDATE items SET v = v + '[500,0,0]' WHERE id % 10 = 3 AND id > 50; }
 step delete	{ DELETE FROM items WHERE id % 2 = 1; }
 step vacuum	{ VACUUM items; }
-step insert	{ INSERT INTO items SELECT 2000 + i, ARRAY[3 * i, 1, 1]::vector, i % 5 FROM generate_series(1, 200) i; }
-step again	{ INSERT INTO items SELECT 5000 + i, ARRAY[3 * i, 1, 1]::vector, i % 5 FROM generate_series(1, 200) i; }
+step insert	{ INSERT INTO items SELECT 2000 + i, ARRAY[3 * i, 1, 1]::vector, i % 5
+	FROM generate_series(1, 200) i; }
+step again	{ INSERT INTO items SELECT 5000 + i, ARRAY[3 * i, 1, 1]::vector, i % 5
+	FROM generate_series(1, 200) i; }
 step same	{ INSERT INTO items SELECT 3000 + i, '[31,3,0]', i % 5 FROM generate_series(1, 40) i; }
 step wcommit	{ COMMIT; }
 

@@ -19,20 +19,24 @@ step open	{ DECLARE c CURSOR FOR SELECT id FROM items ORDER BY v <-> '[0,0,0]'; 
 step fetch3	{ FETCH 3 FROM c; }
 step rest	{ FETCH ALL FROM c; }
 step nearest	{ SELECT id FROM items ORDER BY v <-> '[0,0,0]' LIMIT 3; }
-step all	{ SELECT count(*), count(DISTINCT id) FROM (SELECT id FROM items ORDER BY v <-> '[0,0,0]') s; }
+step all	{ SELECT count(*), count(DISTINCT id)
+	FROM (SELECT id FROM items ORDER BY v <-> '[0,0,0]') s; }
 step commit	{ COMMIT; }
 
 session writer
 step wbegin	{ BEGIN; }
-step insert	{ INSERT INTO items SELECT 100 + i, ARRAY[i / 100.0, 0, 0]::vector FROM generate_series(1, 40) i; }
-step equal	{ INSERT INTO items SELECT 200 + i, v FROM items, generate_series(1, 30) i WHERE id = 5; }
+step insert	{ INSERT INTO items SELECT 100 + i, ARRAY[i / 100.0, 0, 0]::vector
+	FROM generate_series(1, 40) i; }
+step equal	{ INSERT INTO items SELECT 200 + i, v FROM items, generate_series(1, 30) i
+	WHERE id = 5; }
 step update	{ UPDATE items SET v = '[0,0,0]' WHERE id = 12; }
 step wcommit	{ COMMIT; }
 step wrollback	{ ROLLBACK; }
 
 # a cursor does not return rows that are inserted after it was opened
 permutation begin open fetch3 insert equal rest commit nearest all
-# the same for rows with equal vectors, and for a row that moves to a region that the cursor has passed
+# the same for rows with equal vectors, and for a row that moves to a region that the cursor has
+# passed
 permutation begin open equal update fetch3 rest commit nearest all
 # uncommitted rows are not visible, and rows that were rolled back never are
 permutation wbegin insert nearest wcommit nearest all

@@ -1,5 +1,5 @@
-# Nulls and zero vectors come first in descending order. When the first such row is inserted, sessions replace their index
-# plans, even if the transaction of that row is rolled back.
+# Nulls and zero vectors come first in descending order. When the first such row is inserted,
+# sessions replace their index plans, even if the transaction of that row is rolled back.
 setup
 {
 	CREATE TABLE t (id int, v vector(2));
@@ -38,7 +38,8 @@ step savepoint { SAVEPOINT s; }
 step rollback_to { ROLLBACK TO s; }
 step rollback { ROLLBACK; }
 step commit { COMMIT; }
-step refusing { CREATE TRIGGER refuse AFTER INSERT ON t FOR EACH ROW WHEN (NEW.id = 5002) EXECUTE FUNCTION refuse(); }
+step refusing { CREATE TRIGGER refuse AFTER INSERT ON t FOR EACH ROW
+	WHEN (NEW.id = 5002) EXECUTE FUNCTION refuse(); }
 step null_again { INSERT INTO t VALUES (5004, NULL); }
 step zero_again { INSERT INTO t VALUES (5005, '[0,0]'); }
 
@@ -58,7 +59,8 @@ permutation plan_cosine read_cosine begin zero rollback read_cosine zero_again r
 permutation plan read begin savepoint null rollback_to read null_again read commit read
 # the first transaction is still in progress
 permutation plan read begin null read null_other read rollback read
-permutation plan_cosine read_cosine begin zero read_cosine zero_other read_cosine rollback read_cosine
+permutation plan_cosine read_cosine begin zero read_cosine zero_other
+	read_cosine rollback read_cosine
 # an error rolls the row back
 permutation plan refusing read null read null_other read
 # the reader has locked the table, so it does not learn of the invalidation before it uses its plan

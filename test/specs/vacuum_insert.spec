@@ -16,14 +16,17 @@ teardown
 session inserter
 setup		{ SET enable_seqscan = off; SET enable_sort = off; }
 step begin	{ BEGIN; }
-step insert	{ INSERT INTO items SELECT 1000 + i, ARRAY[i / 10.0, 0, 0]::vector FROM generate_series(1, 50) i; }
+step insert	{ INSERT INTO items SELECT 1000 + i, ARRAY[i / 10.0, 0, 0]::vector
+	FROM generate_series(1, 50) i; }
 step equal	{ INSERT INTO items SELECT 2000 + id, v FROM items WHERE id < 100; }
 step savepoint	{ SAVEPOINT s; }
 step undo	{ ROLLBACK TO s; }
 step commit	{ COMMIT; }
 step rollback	{ ROLLBACK; }
-step nearest	{ SELECT id FROM (SELECT id FROM items ORDER BY v <-> '[0,0,0]' LIMIT 4) s ORDER BY id; }
-step all	{ SELECT count(*), count(DISTINCT id) FROM (SELECT id FROM items ORDER BY v <-> '[0,0,0]') s; }
+step nearest	{ SELECT id FROM (SELECT id FROM items ORDER BY v <-> '[0,0,0]' LIMIT 4) s
+	ORDER BY id; }
+step all	{ SELECT count(*), count(DISTINCT id)
+	FROM (SELECT id FROM items ORDER BY v <-> '[0,0,0]') s; }
 
 session vacuumer
 step vacuum	{ VACUUM items; }

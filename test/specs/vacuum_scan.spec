@@ -7,7 +7,8 @@ setup
 	INSERT INTO items SELECT 1000 + i, '[31,3,0]' FROM generate_series(1, 50) i;
 	CREATE INDEX items_v ON items USING hnsw (v vector_l2_ops);
 	DELETE FROM items WHERE id % 2 = 0;
-	CREATE FUNCTION rest(c refcursor, most int) RETURNS TABLE (rows bigint, ids bigint) LANGUAGE plpgsql AS $$
+	CREATE FUNCTION rest(c refcursor, most int) RETURNS TABLE (rows bigint, ids bigint)
+		LANGUAGE plpgsql AS $$
 	DECLARE id int; v vector; found_ids int[] = ARRAY[]::int[];
 	BEGIN
 		LOOP
@@ -35,11 +36,13 @@ step skip	{ SELECT * FROM rest('c', 40); }
 step rest	{ SELECT * FROM rest('c', NULL); }
 step commit	{ COMMIT; }
 step nearest	{ SELECT id FROM items ORDER BY v <-> '[0,0,0]' LIMIT 3; }
-step all	{ SELECT count(*), count(DISTINCT id), min(id), max(id) FROM (SELECT id FROM items ORDER BY v <-> '[0,0,0]') s; }
+step all	{ SELECT count(*), count(DISTINCT id), min(id), max(id)
+	FROM (SELECT id FROM items ORDER BY v <-> '[0,0,0]') s; }
 
 session writer
 step vacuum	{ VACUUM items; }
-step insert	{ INSERT INTO items SELECT 2000 + i, ARRAY[i, 0, 0]::vector FROM generate_series(1, 150) i; }
+step insert	{ INSERT INTO items SELECT 2000 + i, ARRAY[i, 0, 0]::vector
+	FROM generate_series(1, 150) i; }
 step delete	{ DELETE FROM items WHERE id > 100; }
 step empty	{ DELETE FROM items; }
 

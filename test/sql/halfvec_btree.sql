@@ -1,5 +1,6 @@
 CREATE TABLE halfvec_btree (id serial, v halfvec);
-INSERT INTO halfvec_btree (v) VALUES ('[1,2,3]'), ('[1,2]'), ('[-1]'), (NULL), ('[1,3]'), ('[0,9,9]'), ('[1,2,-3]'), ('[1]');
+INSERT INTO halfvec_btree (v) VALUES ('[1,2,3]'), ('[1,2]'), ('[-1]'), (NULL),
+	('[1,3]'), ('[0,9,9]'), ('[1,2,-3]'), ('[1]');
 INSERT INTO halfvec_btree (v) VALUES ('[1,2]'), ('[1,2,3]');
 
 -- order by sorting
@@ -43,7 +44,8 @@ SELECT v FROM halfvec_btree ORDER BY v;
 -- an index of several pages, with short headers
 
 CREATE TABLE halfvec_btree_many (id int, v halfvec(5));
-INSERT INTO halfvec_btree_many SELECT i, ARRAY[i * 37 % 1009, i % 7, 1, 2, 3] FROM generate_series(1, 5000) i;
+INSERT INTO halfvec_btree_many SELECT i, ARRAY[i * 37 % 1009, i % 7, 1, 2, 3]
+	FROM generate_series(1, 5000) i;
 CREATE INDEX ON halfvec_btree_many (v);
 SET enable_seqscan = off;
 SELECT count(*) FROM halfvec_btree_many WHERE v >= '[100,0,0,0,0]' AND v < '[200,0,0,0,0]';

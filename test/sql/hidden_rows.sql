@@ -2,7 +2,8 @@
 SET client_min_messages = warning;
 CREATE ROLE regress_searcher;
 CREATE TABLE docs (id int, published bool, owner int, body text, v vector(2));
-INSERT INTO docs SELECT i, i % 10 > 0, i / 10 % 50, CASE WHEN i % 10 > 0 THEN i::text ELSE 'SECRET' END,
+INSERT INTO docs SELECT i, i % 10 > 0, i / 10 % 50, CASE WHEN i % 10 > 0 THEN i::text
+	ELSE 'SECRET' END,
 	ARRAY[i % 61, i / 61] FROM generate_series(1, 3000) i;
 CREATE INDEX docs_owner ON docs (owner);
 CREATE TABLE sink (id int);
@@ -48,20 +49,23 @@ SET enable_seqscan = off;
 SET enable_sort = off;
 SELECT kind, predicate, searches(kind || predicate, 'v') AS on_column,
 	searches(kind || predicate, '(guard(body, v)::vector(2))') AS on_expression
-FROM unnest(ARRAY['hnsw (%s vector_l2_ops)', 'hnsw (%s vector_l2_ops) WITH (bits = 4, rerank = half)',
+FROM unnest(ARRAY['hnsw (%s vector_l2_ops)',
+	'hnsw (%s vector_l2_ops) WITH (bits = 4, rerank = half)',
 	'ivfflat (%s) WITH (bits = 4, lists = 10)']) kind,
 	unnest(ARRAY['', ' WHERE published', ' WHERE guard(body, true)']) predicate;
 
 -- a filtered scan evaluates an index's expression only for rows that pass its predicate
 SET hnsw.filtered_scan = force;
-CREATE INDEX docs_idx ON docs USING hnsw ((ARRAY[body::int]::vector(1)) vector_l2_ops) WHERE published;
+CREATE INDEX docs_idx ON docs USING hnsw ((ARRAY[body::int]::vector(1)) vector_l2_ops)
+	WHERE published;
 SELECT id FROM docs WHERE published AND owner = 7
 ORDER BY ARRAY[body::int]::vector(1) <-> '[0]' LIMIT 2;
 -- and the same for the indexes of its bitmap
 CREATE INDEX ON docs USING hnsw (v vector_l2_ops);
 CREATE INDEX ON docs ((body::int)) WHERE published;
 ANALYZE docs;
-PREPARE numbers AS SELECT id FROM docs WHERE published AND body::int > 0 ORDER BY v <-> '[10.1,-9]' LIMIT 2;
+PREPARE numbers AS SELECT id FROM docs WHERE published AND body::int > 0
+	ORDER BY v <-> '[10.1,-9]' LIMIT 2;
 EXPLAIN (COSTS OFF) EXECUTE numbers;
 EXECUTE numbers;
 -- a search needs no privilege for the functions of a predicate

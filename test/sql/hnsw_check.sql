@@ -1,4 +1,5 @@
--- hnsw_check(): its numbers, its errors and its privileges. test/t/061_check_finds_corruption.pl tests corrupted indexes.
+-- hnsw_check(): its numbers, its errors and its privileges. test/t/061_check_finds_corruption.pl
+-- tests corrupted indexes.
 SET client_min_messages = warning;
 
 \getenv srcdir PG_ABS_SRCDIR
@@ -7,10 +8,13 @@ SET client_min_messages = warning;
 
 -- every operator class, with nulls, zero vectors and duplicates
 CREATE TABLE t (id int, v vector(24), h halfvec(24), i int8vec(24), s sparsevec(24), b bit(24));
-INSERT INTO t SELECT i, v, v, (v * array_fill(30, ARRAY[24])::vector)::int8vec, v, binary_quantize(v)::bit(24) FROM (SELECT i, test_vector(i, 24) AS v FROM generate_series(1, 300) i) x;
+INSERT INTO t SELECT i, v, v, (v * array_fill(30, ARRAY[24])::vector)::int8vec, v,
+	binary_quantize(v)::bit(24)
+	FROM (SELECT i, test_vector(i, 24) AS v FROM generate_series(1, 300) i) x;
 INSERT INTO t SELECT 1000 + n, v, h, i, s, b FROM t, generate_series(1, 40) n WHERE id = 7;
 INSERT INTO t VALUES (2000, NULL, NULL, NULL, NULL, NULL);
-INSERT INTO t SELECT 2002, array_fill(0, ARRAY[24])::vector, array_fill(0, ARRAY[24])::halfvec, array_fill(0, ARRAY[24])::int8vec, '{}/24', repeat('0', 24)::bit(24);
+INSERT INTO t SELECT 2002, array_fill(0, ARRAY[24])::vector, array_fill(0, ARRAY[24])::halfvec,
+	array_fill(0, ARRAY[24])::int8vec, '{}/24', repeat('0', 24)::bit(24);
 CREATE INDEX t_vector_l2 ON t USING hnsw (v vector_l2_ops);
 CREATE INDEX t_vector_ip ON t USING hnsw (v vector_ip_ops);
 CREATE INDEX t_vector_cosine ON t USING hnsw (v vector_cosine_ops);
@@ -29,10 +33,14 @@ CREATE INDEX t_sparsevec_cosine ON t USING hnsw (s sparsevec_cosine_ops);
 CREATE INDEX t_sparsevec_l1 ON t USING hnsw (s sparsevec_l1_ops);
 CREATE INDEX t_bit_hamming ON t USING hnsw (b bit_hamming_ops);
 CREATE INDEX t_bit_jaccard ON t USING hnsw (b bit_jaccard_ops);
-CREATE VIEW checks AS SELECT indexrelid::regclass AS index, index_rows AS rows, heap_rows, dead, free,
-	searched = elements AS all_searched, found >= 0.95 AS found, upper_nodes BETWEEN 1 AND 3 * upper_nodes_expected AS dense,
-	element_pages > 0 AND upper_pages > 0 AND (duplicate_pages > 0) = (duplicates > 0) AS pages, vector_pages > 0 AS vectors, empty_pages
-FROM pg_index, hnsw_check(indexrelid, true, NULL) WHERE indrelid = 't'::regclass AND indexrelid::regclass::text ~ '^t_';
+CREATE VIEW checks AS SELECT indexrelid::regclass AS index, index_rows AS rows,
+	heap_rows, dead, free,
+	searched = elements AS all_searched, found >= 0.95 AS found,
+	upper_nodes BETWEEN 1 AND 3 * upper_nodes_expected AS dense,
+	element_pages > 0 AND upper_pages > 0 AND (duplicate_pages > 0) = (duplicates > 0) AS pages,
+	vector_pages > 0 AS vectors, empty_pages
+FROM pg_index, hnsw_check(indexrelid, true, NULL)
+	WHERE indrelid = 't'::regclass AND indexrelid::regclass::text ~ '^t_';
 SELECT * FROM checks ORDER BY index::text COLLATE "C";
 
 -- every number of bits, and every value of rerank
@@ -45,9 +53,11 @@ DECLARE
 BEGIN
 	FOREACH bits IN ARRAY ARRAY[1, 2, 4, 8, 32] LOOP
 		FOREACH rerank IN ARRAY ARRAY['index', 'half', 'table'] LOOP
-			EXECUTE format('CREATE INDEX any_idx ON t USING hnsw (v vector_cosine_ops) WITH (bits = %s, rerank = %s, m = 5, ef_construction = 10)', bits, rerank);
+			EXECUTE format('CREATE INDEX any_idx ON t USING hnsw (v vector_cosine_ops)
+				WITH (bits = %s, rerank = %s, m = 5, ef_construction = 10)', bits, rerank);
 			SELECT * INTO checked FROM hnsw_check('any_idx', true);
-			IF (checked.elements, checked.duplicates, checked.heap_rows) IS DISTINCT FROM (300::bigint, 40::bigint, 342::bigint) THEN
+			IF (checked.elements, checked.duplicates,
+				checked.heap_rows) IS DISTINCT FROM (300::bigint, 40::bigint, 342::bigint) THEN
 				RAISE EXCEPTION '% %: %', bits, rerank, checked;
 			END IF;
 			DROP INDEX any_idx;
@@ -58,9 +68,11 @@ SET client_min_messages = warning;
 
 -- after DELETE, and after VACUUM; with vectors encoded by other instruction sets
 DELETE FROM t WHERE id % 3 = 0;
-SELECT bool_and(rows = 341 - (index::text ~ 'cosine')::int) AS rows, bool_and(heap_rows = 229) AS heap_rows FROM checks;
+SELECT bool_and(rows = 341 - (index::text ~ 'cosine')::int) AS rows,
+	bool_and(heap_rows = 229) AS heap_rows FROM checks;
 VACUUM t;
-SELECT bool_and(rows = heap_rows - 1 - (index::text ~ 'cosine')::int) AS rows, bool_and(dead = 0) AS none_dead, bool_and(free > 0) AS some_free FROM checks;
+SELECT bool_and(rows = heap_rows - 1 - (index::text ~ 'cosine')::int) AS rows,
+	bool_and(dead = 0) AS none_dead, bool_and(free > 0) AS some_free FROM checks;
 SET hnswc.simd_level = portable;
 SELECT bool_and(rows = heap_rows - 1 - (index::text ~ 'cosine')::int) AS rows FROM checks;
 RESET hnswc.simd_level;

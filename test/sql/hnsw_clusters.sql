@@ -1,17 +1,20 @@
--- Rows of tight clusters are told apart, although codes of a few bits are nearly the same for all rows of a cluster. A search for a
--- row's own vector finds the row, unless it ends in another cluster, which may happen to one in a hundred. Half of the rows are
--- there when the index is built, the others are inserted.
+-- Rows of tight clusters are told apart, although codes of a few bits are nearly the same for all
+-- rows of a cluster. A search for a row's own vector finds the row, unless it ends in another
+-- cluster, which may happen to one in a hundred. Half of the rows are there when the index is
+-- built, the others are inserted.
 SET client_min_messages = warning;
 -- the data follow from the seed, too: PGOPTIONS='-c hnsw.seed=7' tries others
 LOAD 'hnswc';
 SELECT FROM setseed(current_setting('hnsw.seed')::int / 2147483648.0);
-CREATE TABLE centers AS SELECT c, array_agg(100 * random()) AS x FROM generate_series(0, 19) c, generate_series(1, 64) GROUP BY c;
+CREATE TABLE centers AS SELECT c, array_agg(100 * random()) AS x
+	FROM generate_series(0, 19) c, generate_series(1, 64) GROUP BY c;
 CREATE FUNCTION confused(width float8, options text) RETURNS text LANGUAGE plpgsql AS $$
 DECLARE
 	others int;
 	hidden bigint;
 BEGIN
-	CREATE TABLE source AS SELECT i AS id, (SELECT array_agg(x + width * random()) FROM unnest(centers.x) x)::vector AS v
+	CREATE TABLE source AS SELECT i AS id,
+		(SELECT array_agg(x + width * random()) FROM unnest(centers.x) x)::vector AS v
 		FROM generate_series(1, 3000) i JOIN centers ON c = i % 20;
 	CREATE TABLE clustered AS SELECT * FROM source WHERE id <= 1500;
 	ALTER TABLE clustered ALTER v TYPE vector(64);
@@ -27,6 +30,7 @@ BEGIN
 END $$;
 SET enable_seqscan = off;
 SELECT width, confused(width, '') FROM unnest(ARRAY[.1, 1, 3]) width;
-SELECT options, confused(.3, options) FROM unnest(ARRAY['WITH (bits = 1)', 'WITH (bits = 8)', 'WITH (rerank = half)']) options;
+SELECT options, confused(.3, options)
+	FROM unnest(ARRAY['WITH (bits = 1)', 'WITH (bits = 8)', 'WITH (rerank = half)']) options;
 DROP FUNCTION confused;
 DROP TABLE centers;

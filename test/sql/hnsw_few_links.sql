@@ -13,9 +13,11 @@ DECLARE
 	good int := 0;
 BEGIN
 	FOR q IN 1..100 LOOP
-		PERFORM set_config('enable_indexscan', 'off', true), set_config('enable_seqscan', 'on', true);
+		PERFORM set_config('enable_indexscan', 'off', true),
+			set_config('enable_seqscan', 'on', true);
 		exact := ARRAY(SELECT v <~> random_bits(-q) FROM b ORDER BY v <~> random_bits(-q) LIMIT 20);
-		PERFORM set_config('enable_indexscan', 'on', true), set_config('enable_seqscan', 'off', true);
+		PERFORM set_config('enable_indexscan', 'on', true),
+			set_config('enable_seqscan', 'off', true);
 		found := ARRAY(SELECT v <~> random_bits(-q) FROM b ORDER BY v <~> random_bits(-q) LIMIT 20);
 		good := good + (SELECT count(*) FROM unnest(found) d WHERE d <= exact[20]);
 	END LOOP;
@@ -23,17 +25,21 @@ BEGIN
 END $$;
 SET hnsw.ef_search = 100;
 -- without filling up the lists of links, the share is 0.36; pgvector finds 0.56
-SELECT found > 0.52 AS good, CASE WHEN found > 0.52 THEN 0 ELSE found END AS found FROM share_found() AS found;
--- VACUUM repairs the nodes that lost most links: without this, the share is 0.56; pgvector finds 0.65
+SELECT found > 0.52 AS good, CASE WHEN found > 0.52 THEN 0 ELSE found END AS found
+	FROM share_found() AS found;
+-- VACUUM repairs the nodes that lost most links: without this, the share is 0.56; pgvector finds
+-- 0.65
 DELETE FROM b WHERE id % 3 = 0;
 VACUUM b;
-SELECT found > 0.60 AS good, CASE WHEN found > 0.60 THEN 0 ELSE found END AS found FROM share_found() AS found;
+SELECT found > 0.60 AS good, CASE WHEN found > 0.60 THEN 0 ELSE found END AS found
+	FROM share_found() AS found;
 DROP TABLE b;
 DROP FUNCTION share_found, random_bits;
 
 -- sparse vectors of few dimensions, inserted one by one
 CREATE FUNCTION random_sparse(i int) RETURNS sparsevec(3) LANGUAGE sql IMMUTABLE AS $$
-	SELECT format('{1:%s,2:%s,3:%s}/3', hashint4(i), hashint4(-2 * i), hashint4(3 * i + 1))::sparsevec(3)
+	SELECT format('{1:%s,2:%s,3:%s}/3', hashint4(i), hashint4(-2 * i),
+		hashint4(3 * i + 1))::sparsevec(3)
 $$;
 CREATE TABLE s (id int, v sparsevec(3));
 CREATE INDEX ON s USING hnsw (v sparsevec_cosine_ops);
@@ -45,15 +51,18 @@ DECLARE
 	good int := 0;
 BEGIN
 	FOR q IN 1..100 LOOP
-		PERFORM set_config('enable_indexscan', 'off', true), set_config('enable_seqscan', 'on', true);
+		PERFORM set_config('enable_indexscan', 'off', true),
+			set_config('enable_seqscan', 'on', true);
 		exact := ARRAY(SELECT id FROM s ORDER BY v <=> random_sparse(100000 + q) LIMIT 10);
-		PERFORM set_config('enable_indexscan', 'on', true), set_config('enable_seqscan', 'off', true);
+		PERFORM set_config('enable_indexscan', 'on', true),
+			set_config('enable_seqscan', 'off', true);
 		found := ARRAY(SELECT id FROM s ORDER BY v <=> random_sparse(100000 + q) LIMIT 10);
 		good := good + (SELECT count(*) FROM unnest(found) f WHERE f = ANY (exact));
 	END LOOP;
 	RETURN good / 1000.0;
 END $$;
 RESET hnsw.ef_search;
-SELECT found > 0.98 AS good, CASE WHEN found > 0.98 THEN 0 ELSE found END AS found FROM share_found() AS found;
+SELECT found > 0.98 AS good, CASE WHEN found > 0.98 THEN 0 ELSE found END AS found
+	FROM share_found() AS found;
 DROP TABLE s;
 DROP FUNCTION share_found, random_sparse;

@@ -1,7 +1,8 @@
 -- The hybrid searches in README.md and docs/QUERIES.md: each form uses the index for the vectors.
 SET client_min_messages = warning;
 CREATE TABLE items (id int PRIMARY KEY, category int, title text, embedding vector(3));
-INSERT INTO items SELECT i, i % 10, CASE WHEN i % 500 = 7 THEN 'apple ' ELSE 'pear ' END || i, ARRAY[sin(i), cos(i), sin(i * 3)]::vector
+INSERT INTO items SELECT i, i % 10, CASE WHEN i % 500 = 7 THEN 'apple '
+	ELSE 'pear ' END || i, ARRAY[sin(i), cos(i), sin(i * 3)]::vector
 	FROM generate_series(1, 5000) i;
 CREATE INDEX ON items USING hnsw (embedding vector_cosine_ops);
 CREATE INDEX ON items USING gin (to_tsvector('english', title));
@@ -22,11 +23,18 @@ BEGIN
 	RETURN QUERY EXECUTE 'SELECT id || '' '' || round(score, 5) FROM (' || query || ') found';
 END $$;
 
-\set merge 'SELECT id, sum(weight / (10 + rank)) AS score FROM (SELECT id, rank, 0.6 AS weight FROM by_meaning UNION ALL SELECT id, rank, 0.4 FROM by_text) found GROUP BY id ORDER BY score DESC, id LIMIT 8'
-\set text 'by_text AS (SELECT id, row_number() OVER (ORDER BY ts_rank_cd(to_tsvector(''english'', title), query) DESC, id) AS rank FROM items, plainto_tsquery(''english'', ''apple'') query WHERE to_tsvector(''english'', title) @@ query ORDER BY rank LIMIT 20)'
-\set bm25 'by_text AS (SELECT id, row_number() OVER (ORDER BY distance, id) AS rank FROM (SELECT id, title <@> ''apple'' AS distance FROM items ORDER BY distance, id LIMIT 20) best)'
-\set meaning 'by_meaning AS (SELECT id, row_number() OVER (ORDER BY embedding <=> ''[1,2,3.5]'') AS rank FROM items ORDER BY rank LIMIT 20)'
-\set filtered 'by_meaning AS (SELECT id, row_number() OVER (ORDER BY embedding <=> ''[1,2,3.5]'') AS rank FROM items WHERE category = 7 ORDER BY rank LIMIT 20)'
+SELECT $$SELECT id, sum(weight / (10 + rank)) AS score FROM (SELECT id, rank, 0.6 AS weight
+	FROM by_meaning UNION ALL SELECT id, rank, 0.4 FROM by_text) found GROUP BY id
+	ORDER BY score DESC, id LIMIT 8$$ AS "merge" \gset
+SELECT $$by_text AS (SELECT id, row_number() OVER (ORDER BY ts_rank_cd(to_tsvector('english',
+	title), query) DESC, id) AS rank FROM items, plainto_tsquery('english', 'apple') query
+	WHERE to_tsvector('english', title) @@ query ORDER BY rank LIMIT 20)$$ AS "text" \gset
+SELECT $$by_text AS (SELECT id, row_number() OVER (ORDER BY distance, id) AS rank FROM (SELECT id,
+	title <@> 'apple' AS distance FROM items ORDER BY distance, id LIMIT 20) best)$$ AS "bm25" \gset
+SELECT $$by_meaning AS (SELECT id, row_number() OVER (ORDER BY embedding <=> '[1,2,3.5]') AS rank
+	FROM items ORDER BY rank LIMIT 20)$$ AS "meaning" \gset
+SELECT $$by_meaning AS (SELECT id, row_number() OVER (ORDER BY embedding <=> '[1,2,3.5]') AS rank
+	FROM items WHERE category = 7 ORDER BY rank LIMIT 20)$$ AS "filtered" \gset
 
 SELECT * FROM show('WITH ' || :'meaning' || ', ' || :'text' || ' ' || :'merge');
 SELECT * FROM show('WITH ' || :'meaning' || ', ' || :'bm25' || ' ' || :'merge');

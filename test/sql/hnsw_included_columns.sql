@@ -1,10 +1,13 @@
--- Included columns, after the vector or in INCLUDE. The index tests conditions on them, so the table is read only for matching
--- rows.
+-- Included columns, after the vector or in INCLUDE. The index tests conditions on them, so the
+-- table is read only for matching rows.
 \i test/test_vector.sql
 CREATE TYPE mood AS ENUM ('sad', 'ok', 'happy');
-CREATE TABLE rows (id int, g int, at timestamptz, price float8, open bool, name text, u uuid, m mood, v vector(8));
-INSERT INTO rows SELECT i, CASE WHEN i % 10 > 0 THEN i % 100 END, '2024-01-01 UTC'::timestamptz + i * interval '1 hour', i / 10.0,
-	i % 2 = 0, 'name' || i % 50, md5((i % 20)::text)::uuid, (enum_range(NULL::mood))[1 + i % 3], test_vector(i / 2, 8)
+CREATE TABLE rows (id int, g int, at timestamptz, price float8, open bool,
+	name text, u uuid, m mood, v vector(8));
+INSERT INTO rows SELECT i, CASE WHEN i % 10 > 0 THEN i % 100 END,
+	'2024-01-01 UTC'::timestamptz + i * interval '1 hour', i / 10.0,
+	i % 2 = 0, 'name' || i % 50, md5((i % 20)::text)::uuid,
+	(enum_range(NULL::mood))[1 + i % 3], test_vector(i / 2, 8)
 	FROM generate_series(1, 2000) i;
 CREATE INDEX rows_idx ON rows USING hnsw (v vector_l2_ops, g, at, open) INCLUDE (price, name, m);
 VACUUM ANALYZE rows;
@@ -24,37 +27,48 @@ BEGIN
 	RETURN 'none';
 END $$;
 -- Returns the same, and whether a sort returns the same rows.
-CREATE FUNCTION ask(condition text, OUT same bool, OUT rows bigint, OUT dropped text) LANGUAGE plpgsql AS $$
+CREATE FUNCTION ask(condition text, OUT same bool, OUT rows bigint, OUT dropped text)
+LANGUAGE plpgsql AS $$
 DECLARE
-	statement text := format('SELECT id FROM rows WHERE %s ORDER BY v <-> test_vector(77, 8), id LIMIT 10', condition);
+	statement text := format('SELECT id FROM rows WHERE %s
+		ORDER BY v <-> test_vector(77, 8), id LIMIT 10', condition);
 	found int[];
 	exact int[];
 BEGIN
 	EXECUTE format('SELECT array_agg(id) FROM (%s) s', statement) INTO found;
-	EXECUTE format('SELECT array_agg(id) FROM (SELECT id FROM (SELECT *, v <-> test_vector(77, 8) AS d FROM rows WHERE %s OFFSET 0) s
+	EXECUTE format('SELECT array_agg(id)
+		FROM (SELECT id FROM (SELECT *, v <-> test_vector(77, 8) AS d FROM rows WHERE %s OFFSET 0) s
 		ORDER BY d + 0, id LIMIT 10) s', condition) INTO exact;
 	same := found IS NOT DISTINCT FROM exact;
 	rows := coalesce(cardinality(found), 0);
 	dropped := dropped(statement);
 END $$;
 SELECT condition, a.* FROM unnest(ARRAY[
-	'g = 7', 'g < 7', 'g <= 7::bigint', '7::smallint > g', 'g >= 90', 'g <> 3', 'g BETWEEN 4 AND 8', 'g IN (1, 2, 3)', 'g = ANY (ARRAY[5, NULL])',
-	'g NOT IN (1, 2)', 'g NOT IN (1, NULL)', 'g IS NULL', 'g IS NOT NULL', 'open', 'NOT open', 'open IS TRUE', 'open = false',
-	$c$at > '2024-03-01'$c$, $c$at >= date '2024-03-01' AND at < date '2024-03-02'$c$, 'price < 10.5', $c$price > 'NaN'$c$,
-	$c$name = 'name7'$c$, $c$name IN ('name7', 'name8')$c$, $c$m = 'happy'$c$, 'g = 3 OR g = 5 AND open', $c$(g < 3 OR name = 'name5') AND price < 100$c$,
-	'g = 5000', 'g = 7 AND id % 3 = 0', $c$name LIKE '%7'$c$]) WITH ORDINALITY c (condition, n), ask(condition) a ORDER BY n;
+	'g = 7', 'g < 7', 'g <= 7::bigint', '7::smallint > g', 'g >= 90', 'g <> 3',
+	'g BETWEEN 4 AND 8', 'g IN (1, 2, 3)', 'g = ANY (ARRAY[5, NULL])',
+	'g NOT IN (1, 2)', 'g NOT IN (1, NULL)', 'g IS NULL', 'g IS NOT NULL', 'open',
+	'NOT open', 'open IS TRUE', 'open = false',
+	$c$at > '2024-03-01'$c$, $c$at >= date '2024-03-01' AND at < date '2024-03-02'$c$,
+	'price < 10.5', $c$price > 'NaN'$c$,
+	$c$name = 'name7'$c$, $c$name IN ('name7', 'name8')$c$, $c$m = 'happy'$c$,
+	'g = 3 OR g = 5 AND open', $c$(g < 3 OR name = 'name5') AND price < 100$c$,
+	'g = 5000', 'g = 7 AND id % 3 = 0', $c$name LIKE '%7'$c$])
+		WITH ORDINALITY c (condition, n), ask(condition) a ORDER BY n;
 
 -- parameters, also in an OR where only the parameters are evaluated
-PREPARE by_parameter (int, text) AS SELECT id FROM rows WHERE g = $1 AND ($2 = '' OR price < $2::float8) ORDER BY v <-> test_vector(77, 8) LIMIT 3;
+PREPARE by_parameter (int, text) AS SELECT id FROM rows
+	WHERE g = $1 AND ($2 = '' OR price < $2::float8) ORDER BY v <-> test_vector(77, 8) LIMIT 3;
 SET plan_cache_mode = force_generic_plan;
 EXECUTE by_parameter (7, '');
 EXECUTE by_parameter (7, '50');
 EXECUTE by_parameter (NULL, '50');
 RESET plan_cache_mode;
 -- for each row of another table
-SELECT k, id FROM (VALUES (1), (2), (2000)) k (k) LEFT JOIN LATERAL (SELECT id FROM rows WHERE g = k ORDER BY v <-> test_vector(5, 8) LIMIT 1) s ON true;
+SELECT k, id FROM (VALUES (1), (2), (2000)) k (k) LEFT JOIN LATERAL
+	(SELECT id FROM rows WHERE g = k ORDER BY v <-> test_vector(5, 8) LIMIT 1) s ON true;
 -- a subquery in an OR runs only if a row needs it
-SELECT id FROM rows WHERE price > 0 OR g = (SELECT 1 / (count(*) - 2000) FROM rows) ORDER BY v <-> test_vector(77, 8), id LIMIT 2;
+SELECT id FROM rows WHERE price > 0 OR g = (SELECT 1 / (count(*) - 2000) FROM rows)
+	ORDER BY v <-> test_vector(77, 8), id LIMIT 2;
 SELECT same, rows FROM ask('g = 3 OR g = (SELECT 5)');
 -- the subquery of IN runs once, and the index tests its values
 SELECT a.* FROM ask('g IN (SELECT i FROM generate_series(20, 29) i)') a;
@@ -72,28 +86,36 @@ SELECT same, rows FROM ask('g = 500');
 SELECT same, rows FROM ask('g IN (54, 55, 56, 57, 58)');
 SELECT count(*) FROM hnsw_check('rows_idx', true);
 
--- After an update, the index tests conditions as before: a search measures only rows that pass them.
-CREATE TABLE updated AS SELECT i AS id, i % 100 AS g, 'new' AS state, test_vector(i, 8)::vector(8) AS v FROM generate_series(1, 3000) i;
+-- After an update, the index tests conditions as before: a search measures only rows that pass
+-- them.
+CREATE TABLE updated AS SELECT i AS id, i % 100 AS g, 'new' AS state,
+	test_vector(i, 8)::vector(8) AS v FROM generate_series(1, 3000) i;
 CREATE INDEX updated_idx ON updated USING hnsw (v vector_l2_ops, g) INCLUDE (state);
 UPDATE updated SET id = id + 1;
 VACUUM updated;
 SELECT count(*) FROM (SELECT FROM updated WHERE g = 7 ORDER BY v <-> test_vector(77, 8) LIMIT 10) s;
 SELECT reranked < 50 AS few FROM hnsw_last_scan();
 UPDATE updated SET state = CASE WHEN g < 10 THEN 'done' ELSE 'failed' END;
-SELECT count(*) FROM (SELECT FROM updated WHERE g = 7 AND state = 'done' ORDER BY v <-> test_vector(77, 8) LIMIT 30) s;
+SELECT count(*) FROM (SELECT FROM updated WHERE g = 7 AND state = 'done'
+	ORDER BY v <-> test_vector(77, 8) LIMIT 30) s;
 VACUUM updated;
-SELECT count(*) FROM (SELECT FROM updated WHERE g = 7 AND state = 'done' ORDER BY v <-> test_vector(77, 8) LIMIT 10) s;
+SELECT count(*) FROM (SELECT FROM updated WHERE g = 7 AND state = 'done'
+	ORDER BY v <-> test_vector(77, 8) LIMIT 10) s;
 SELECT reranked < 50 AS few FROM hnsw_last_scan();
 SELECT count(*) FROM hnsw_check('updated_idx', true);
 DROP TABLE updated;
 
 -- equal vectors with distances measured in the table, and in the graph of a key
-CREATE TABLE measured AS SELECT i AS id, i % 3 AS tenant, i % 13 AS n, test_vector(CASE WHEN i % 5 = 2 THEN i % 30 ELSE i END, 16)::vector(16) AS v
+CREATE TABLE measured AS SELECT i AS id, i % 3 AS tenant, i % 13 AS n,
+	test_vector(CASE WHEN i % 5 = 2 THEN i % 30 ELSE i END, 16)::vector(16) AS v
 	FROM generate_series(1, 5000) i;
-CREATE INDEX ON measured USING hnsw (tenant, v vector_cosine_ops, n) WITH (bits = 8, rerank = table);
+CREATE INDEX ON measured USING hnsw (tenant, v vector_cosine_ops, n)
+	WITH (bits = 8, rerank = table);
 ANALYZE measured;
-SELECT n, count(*), (SELECT count(*) FROM (SELECT FROM measured m WHERE tenant = 1 AND m.n = k.n AND id % 4 > 0
-	ORDER BY v <=> test_vector(-37, 16) LIMIT 300) s) FROM measured k WHERE tenant = 1 AND n > 5 AND id % 4 > 0 GROUP BY n ORDER BY n;
+SELECT n, count(*),
+	(SELECT count(*) FROM (SELECT FROM measured m WHERE tenant = 1 AND m.n = k.n AND id % 4 > 0
+	ORDER BY v <=> test_vector(-37, 16) LIMIT 300) s) FROM measured k
+		WHERE tenant = 1 AND n > 5 AND id % 4 > 0 GROUP BY n ORDER BY n;
 DROP TABLE measured;
 
 -- UUIDs
@@ -101,8 +123,10 @@ CREATE TABLE owned (id int, owner uuid, v vector(2));
 INSERT INTO owned SELECT i, md5((i % 20)::text)::uuid, ARRAY[i, 1] FROM generate_series(1, 200) i;
 CREATE INDEX ON owned USING hnsw (v vector_l2_ops) INCLUDE (owner);
 SELECT id FROM owned WHERE owner = md5('7')::uuid ORDER BY v <-> '[0,0]' LIMIT 3;
-SELECT dropped($$SELECT id FROM owned WHERE owner = md5('7')::uuid ORDER BY v <-> '[0,0]' LIMIT 3$$),
-	dropped($$SELECT id FROM owned WHERE owner IN (md5('7')::uuid, md5('8')::uuid) ORDER BY v <-> '[0,0]' LIMIT 3$$);
+SELECT dropped($$SELECT id FROM owned WHERE owner = md5('7')::uuid
+	ORDER BY v <-> '[0,0]' LIMIT 3$$),
+	dropped($$SELECT id FROM owned WHERE owner IN (md5('7')::uuid, md5('8')::uuid)
+		ORDER BY v <-> '[0,0]' LIMIT 3$$);
 DROP TABLE owned;
 
 -- time zones more than a day from UTC
@@ -139,7 +163,8 @@ DROP TABLE hashed;
 
 -- row-level security
 CREATE TABLE seen (id int, owner text, n int, v vector(2));
-INSERT INTO seen SELECT i, CASE WHEN i % 2 = 0 THEN 'attributes_user' ELSE 'other' END, i, ARRAY[i, 1] FROM generate_series(1, 20) i;
+INSERT INTO seen SELECT i, CASE WHEN i % 2 = 0 THEN 'attributes_user' ELSE 'other' END, i,
+	ARRAY[i, 1] FROM generate_series(1, 20) i;
 CREATE INDEX ON seen USING hnsw (v vector_l2_ops, owner, n);
 ALTER TABLE seen ENABLE ROW LEVEL SECURITY;
 CREATE POLICY own ON seen USING (owner = current_user::text);
@@ -182,7 +207,8 @@ CREATE INDEX ON wide USING hnsw (v vector_l2_ops, p);
 CREATE INDEX ON wide USING hnsw (v vector_l2_ops) INCLUDE (p);
 SELECT error_of('CREATE INDEX ON wide USING hnsw (v vector_l2_ops) INCLUDE (t)');
 SELECT error_of('CREATE INDEX ON wide USING hnsw (v vector_l2_ops, a) INCLUDE (ts)');
--- A search that reads vectors from the table does not call functions of other columns: they are the owner's code.
+-- A search that reads vectors from the table does not call functions of other columns: they are the
+-- owner's code.
 CREATE FUNCTION only_writes(id int) RETURNS int LANGUAGE plpgsql IMMUTABLE AS $$
 BEGIN
 	IF current_setting('test.reads', true) = 'on' THEN

@@ -1,8 +1,9 @@
--- Key columns: an index on (tenant, v) has a graph for each tenant. A query with a condition on the tenant searches that
--- tenant's graph. Other queries do not use the index.
+-- Key columns: an index on (tenant, v) has a graph for each tenant. A query with a condition on the
+-- tenant searches that tenant's graph. Other queries do not use the index.
 
 CREATE TABLE keys (id int PRIMARY KEY, tenant int, kind text, v vector(3));
-INSERT INTO keys SELECT i, nullif(i % 20, 19), (ARRAY['a', 'b', 'c'])[i % 3 + 1], ARRAY[i % 7, i % 11, i % 13]
+INSERT INTO keys SELECT i, nullif(i % 20, 19), (ARRAY['a', 'b', 'c'])[i % 3 + 1],
+	ARRAY[i % 7, i % 11, i % 13]
 	FROM generate_series(1, 2000) i;
 CREATE INDEX keys_tenant ON keys USING hnsw (tenant, v vector_l2_ops);
 ANALYZE keys;
@@ -10,7 +11,8 @@ ANALYZE keys;
 -- The number of rows that differ between the index and a sort, for the nearest LIMIT rows.
 CREATE FUNCTION differences(condition text, rows int) RETURNS int LANGUAGE plpgsql AS $$
 DECLARE
-	query text := format('SELECT v <-> ''[3,5,6]'' FROM keys WHERE %s ORDER BY v <-> ''[3,5,6]'' LIMIT %s', condition, rows);
+	query text := format('SELECT v <-> ''[3,5,6]'' FROM keys WHERE %s
+		ORDER BY v <-> ''[3,5,6]'' LIMIT %s', condition, rows);
 	plan text;
 	n int;
 BEGIN
@@ -24,7 +26,8 @@ BEGIN
 	SET LOCAL enable_seqscan = on;
 	SET LOCAL enable_indexscan = off;
 	EXECUTE format('CREATE TEMP TABLE by_table AS %s', query);
-	SELECT count(*) INTO n FROM ((TABLE by_index EXCEPT ALL TABLE by_table) UNION ALL (TABLE by_table EXCEPT ALL TABLE by_index)) d;
+	SELECT count(*) INTO n FROM ((TABLE by_index EXCEPT ALL TABLE by_table)
+		UNION ALL (TABLE by_table EXCEPT ALL TABLE by_index)) d;
 	DROP TABLE by_index, by_table;
 	RETURN n;
 END $$;
@@ -41,40 +44,51 @@ END $$;
 
 -- queries
 
-SELECT condition, rows, differences(condition, rows) FROM unnest(ARRAY['tenant = 3', '4 = tenant', 'tenant = 5::bigint',
-	'tenant = 6::smallint', 'tenant IN (7, 8, 7, NULL, 1000)', 'tenant IS NULL', 'tenant = 3 AND tenant IN (3, 4)',
-	'tenant = 3 AND tenant IS NOT NULL AND v IS NOT NULL', 'tenant = 3 AND kind = ''b''', 'tenant = 1000', 'tenant = ANY (''{}'')',
-	'tenant = ANY (NULL::int[])', 'tenant IN (3, 4) AND tenant = 4']) condition, unnest(ARRAY[10, 1000]) rows;
+SELECT condition, rows, differences(condition, rows)
+	FROM unnest(ARRAY['tenant = 3', '4 = tenant', 'tenant = 5::bigint',
+	'tenant = 6::smallint', 'tenant IN (7, 8, 7, NULL, 1000)', 'tenant IS NULL',
+	'tenant = 3 AND tenant IN (3, 4)',
+	'tenant = 3 AND tenant IS NOT NULL AND v IS NOT NULL', 'tenant = 3 AND kind = ''b''',
+	'tenant = 1000', 'tenant = ANY (''{}'')',
+	'tenant = ANY (NULL::int[])', 'tenant IN (3, 4) AND tenant = 4']) condition,
+		unnest(ARRAY[10, 1000]) rows;
 -- the index intersects several conditions on a column, and searches only the graphs that remain
 SELECT condition, differences(condition, 1000), (hnsw_last_scan()).returned
-FROM unnest(ARRAY['tenant = 3 AND tenant IN (4, 5)', 'tenant IN (3, 4) AND tenant IN (4::int8, 5, 4, 6)',
+FROM unnest(ARRAY['tenant = 3 AND tenant IN (4, 5)',
+	'tenant IN (3, 4) AND tenant IN (4::int8, 5, 4, 6)',
 	'tenant IS NULL AND tenant IN (3, 4)', 'tenant IS NULL AND tenant IS NOT NULL']) condition;
 -- a repeated value is looked up once, and different values with the same hash are all looked up
-CREATE TABLE pairs AS SELECT 1 AS a, b, '[1]'::vector(1) AS v FROM unnest('{116078,297644}'::text[]) b;
+CREATE TABLE pairs AS SELECT 1 AS a, b, '[1]'::vector(1) AS v
+	FROM unnest('{116078,297644}'::text[]) b;
 CREATE INDEX ON pairs USING hnsw (a, b, v vector_l2_ops);
 SELECT count(DISTINCT hashtext(b)) FROM pairs;
 SET enable_seqscan = off;
 SELECT count(*) FROM (SELECT FROM pairs WHERE a = ANY (array_fill(1, '{300}'))
-	AND b = ANY (ARRAY(SELECT b FROM pairs, generate_series(1, 150))) ORDER BY v <-> '[0]' LIMIT 5) s;
+	AND b = ANY (ARRAY(SELECT b FROM pairs, generate_series(1, 150)))
+		ORDER BY v <-> '[0]' LIMIT 5) s;
 SELECT blocks_hit + blocks_read < 100 AS few_blocks FROM hnsw_last_scan();
 RESET enable_seqscan;
 DROP TABLE pairs;
 EXPLAIN (COSTS OFF) SELECT id FROM keys WHERE tenant = 3 ORDER BY v <-> '[1,2,3]' LIMIT 3;
 -- other forms of the condition
-EXPLAIN (COSTS OFF) SELECT id FROM keys WHERE tenant IN (3, 4) ORDER BY 1 / (1 + (v <-> '[1,2,3]')) DESC LIMIT 3;
+EXPLAIN (COSTS OFF) SELECT id FROM keys WHERE tenant IN (3, 4)
+	ORDER BY 1 / (1 + (v <-> '[1,2,3]')) DESC LIMIT 3;
 EXPLAIN (COSTS OFF) SELECT id FROM keys WHERE tenant = 3 ORDER BY v <-> '[1,2,3]', id LIMIT 3;
 -- no condition on the tenant
 SET enable_seqscan = off;
 SELECT plan_of($$SELECT id FROM keys ORDER BY v <-> '[1,2,3]' LIMIT 3$$);
 SELECT plan_of($$SELECT id FROM keys WHERE tenant < 3 ORDER BY v <-> '[1,2,3]' LIMIT 3$$);
 SELECT plan_of($$SELECT id FROM keys WHERE tenant IS NOT NULL ORDER BY v <-> '[1,2,3]' LIMIT 3$$);
-SELECT plan_of($$SELECT id FROM keys WHERE tenant = 3 OR kind = 'a' ORDER BY v <-> '[1,2,3]' LIMIT 3$$);
+SELECT plan_of($$SELECT id FROM keys WHERE tenant = 3 OR kind = 'a'
+	ORDER BY v <-> '[1,2,3]' LIMIT 3$$);
 -- no ORDER BY, a null vector, and a condition that the index does not support
 SELECT plan_of($$SELECT id FROM keys WHERE tenant = 3$$);
-EXPLAIN (COSTS OFF) SELECT id FROM keys WHERE tenant = 3 AND v IS NULL ORDER BY v <-> '[1,2,3]' LIMIT 3;
+EXPLAIN (COSTS OFF) SELECT id FROM keys WHERE tenant = 3 AND v IS NULL
+	ORDER BY v <-> '[1,2,3]' LIMIT 3;
 RESET enable_seqscan;
 -- a null vector: all rows of the tenant are returned
-SELECT count(*) FROM (SELECT tenant FROM keys WHERE tenant = 3 ORDER BY v <-> NULL LIMIT 1000) s WHERE tenant = 3;
+SELECT count(*) FROM (SELECT tenant FROM keys WHERE tenant = 3 ORDER BY v <-> NULL LIMIT 1000) s
+	WHERE tenant = 3;
 
 -- parameters of a nested loop, of a prepared statement and of a policy
 
@@ -122,22 +136,27 @@ DROP TABLE members;
 
 -- a filter that hardly any row passes: the scan may read all rows of this tenant
 
-SELECT count(*), bool_and(tenant = 3) FROM (SELECT tenant FROM keys WHERE tenant = 3 AND id % 100 = 3
+SELECT count(*), bool_and(tenant = 3)
+	FROM (SELECT tenant FROM keys WHERE tenant = 3 AND id % 100 = 3
 	ORDER BY v <-> '[3,5,6]' LIMIT 1000) s;
 
--- changes: equal vectors of different tenants, new tenants, rows that change their tenant, and deleted tenants
+-- changes: equal vectors of different tenants, new tenants, rows that change their tenant, and
+-- deleted tenants
 
 INSERT INTO keys SELECT 3000 + i, 100 + i % 50, 'x', '[3,5,6]' FROM generate_series(1, 500) i;
 SELECT sum(differences('tenant = ' || t, 1000)) FROM generate_series(100, 149) t;
 UPDATE keys SET tenant = 200 WHERE tenant BETWEEN 100 AND 109;
-SELECT differences('tenant = 200', 1000), differences('tenant = 105', 1000), differences('tenant IN (105, 110, 200)', 1000);
+SELECT differences('tenant = 200', 1000), differences('tenant = 105', 1000),
+	differences('tenant IN (105, 110, 200)', 1000);
 SELECT elements, index_rows, unreachable FROM hnsw_check('keys_tenant', true);
 DELETE FROM keys WHERE tenant >= 100 OR tenant < 5;
 VACUUM keys;
 SELECT elements, index_rows, unreachable FROM hnsw_check('keys_tenant', true);
-SELECT condition, differences(condition, 1000) FROM unnest(ARRAY['tenant = 3', 'tenant = 7', 'tenant = 200', 'tenant IS NULL',
+SELECT condition, differences(condition, 1000)
+	FROM unnest(ARRAY['tenant = 3', 'tenant = 7', 'tenant = 200', 'tenant IS NULL',
 	'tenant IN (3, 120, 7)']) condition;
-INSERT INTO keys SELECT 4000 + i, i % 10, 'y', ARRAY[i % 7, i % 5, i % 3] FROM generate_series(1, 200) i;
+INSERT INTO keys SELECT 4000 + i, i % 10, 'y', ARRAY[i % 7, i % 5, i % 3]
+	FROM generate_series(1, 200) i;
 SELECT sum(differences('tenant = ' || t, 1000)) FROM generate_series(0, 9) t;
 SELECT elements, index_rows, unreachable FROM hnsw_check('keys_tenant', true);
 DELETE FROM keys;
@@ -147,16 +166,20 @@ DROP INDEX keys_tenant;
 
 -- several key columns, which may be expressions
 
-INSERT INTO keys SELECT i, nullif(i % 20, 19), nullif((ARRAY['a', 'b', 'c'])[i % 3 + 1], 'c'), ARRAY[i % 7, i % 11, i % 13]
+INSERT INTO keys SELECT i, nullif(i % 20, 19), nullif((ARRAY['a', 'b', 'c'])[i % 3 + 1], 'c'),
+	ARRAY[i % 7, i % 11, i % 13]
 	FROM generate_series(1, 2000) i;
 CREATE INDEX keys_both ON keys USING hnsw (kind, (tenant % 5), (id % 2 = 0), v vector_l2_ops);
 ANALYZE keys;
-SELECT condition, differences(condition, 1000) FROM unnest(ARRAY['kind = ''a'' AND tenant % 5 = 2 AND id % 2 = 0',
+SELECT condition, differences(condition, 1000)
+	FROM unnest(ARRAY['kind = ''a'' AND tenant % 5 = 2 AND id % 2 = 0',
 	'kind IN (''a'', ''b'', ''z'') AND tenant % 5 IN (1, 2) AND id % 2 = 0',
 	'kind IS NULL AND tenant % 5 IS NULL AND id % 2 = 0']) condition;
 SET enable_seqscan = off;
-SELECT plan_of($$SELECT id FROM keys WHERE kind = 'a' AND tenant % 5 = 1 ORDER BY v <-> '[1,2,3]' LIMIT 3$$);
-SELECT plan_of($$SELECT id FROM keys WHERE tenant % 5 = 1 AND id % 2 = 0 ORDER BY v <-> '[1,2,3]' LIMIT 3$$);
+SELECT plan_of($$SELECT id FROM keys WHERE kind = 'a' AND tenant % 5 = 1
+	ORDER BY v <-> '[1,2,3]' LIMIT 3$$);
+SELECT plan_of($$SELECT id FROM keys WHERE tenant % 5 = 1 AND id % 2 = 0
+	ORDER BY v <-> '[1,2,3]' LIMIT 3$$);
 RESET enable_seqscan;
 SELECT elements, index_rows, unreachable FROM hnsw_check('keys_both', true);
 REINDEX INDEX keys_both;
@@ -167,12 +190,15 @@ SELECT elements, lacks_nulls FROM hnsw_stats('keys_both', true);
 -- hnsw_recall() compares with rows that have the same key, which may contain nulls
 
 SELECT recall FROM hnsw_recall('keys_both', sample => 200, ef => '{200}');
-SELECT recall FROM hnsw_recall('keys_both', ef => '{200}', queries => $$SELECT kind, 2, true, v FROM keys WHERE id < 50$$);
-SELECT recall IS NULL AS none FROM hnsw_recall('keys_both', ef => '{200}', queries => $$SELECT text 'z', 2, true, v FROM keys LIMIT 5$$);
+SELECT recall FROM hnsw_recall('keys_both', ef => '{200}', queries => $$SELECT kind, 2, true, v
+	FROM keys WHERE id < 50$$);
+SELECT recall IS NULL AS none FROM hnsw_recall('keys_both', ef => '{200}',
+	queries => $$SELECT text 'z', 2, true, v FROM keys LIMIT 5$$);
 
 -- a boolean column as a condition
 
-CREATE TABLE flags AS SELECT i % 2 = 0 AS flag, ARRAY[i, i, i]::vector(3) v FROM generate_series(1, 100) i;
+CREATE TABLE flags AS SELECT i % 2 = 0 AS flag, ARRAY[i, i, i]::vector(3) v
+	FROM generate_series(1, 100) i;
 CREATE INDEX ON flags USING hnsw (flag, v vector_l2_ops);
 SET enable_seqscan = off;
 EXPLAIN (COSTS OFF) SELECT v FROM flags WHERE flag ORDER BY v <-> '[7,7,7]' LIMIT 2;
@@ -183,20 +209,24 @@ RESET enable_seqscan;
 -- every type of key column
 
 CREATE TYPE mood AS ENUM ('sad', 'glad');
-CREATE FUNCTION try_type(type text, one text, other text, same text DEFAULT NULL) RETURNS text LANGUAGE plpgsql AS $$
+CREATE FUNCTION try_type(type text, one text, other text, same text DEFAULT NULL) RETURNS text
+LANGUAGE plpgsql AS $$
 DECLARE
 	one_rows int;
 	other_rows int;
 	null_rows int;
 	plan text;
-	query text := 'SELECT count(*) FROM (SELECT FROM typed WHERE k %s ORDER BY v <-> ''[1,2,3]'' LIMIT 100) s';
+	query text := 'SELECT count(*)
+		FROM (SELECT FROM typed WHERE k %s ORDER BY v <-> ''[1,2,3]'' LIMIT 100) s';
 BEGIN
 	EXECUTE format('CREATE TEMP TABLE typed (k %s, v vector(3))', type);
 	EXECUTE format('CREATE INDEX ON typed USING hnsw (k, v vector_l2_ops)');
-	EXECUTE format('INSERT INTO typed SELECT (ARRAY[%L, %L, NULL])[1 + i %% 3]::%s, ARRAY[i, i, i] FROM generate_series(1, 30) i',
+	EXECUTE format('INSERT INTO typed SELECT (ARRAY[%L, %L, NULL])[1 + i %% 3]::%s, ARRAY[i, i, i]
+		FROM generate_series(1, 30) i',
 		one, other, type);
 	SET LOCAL enable_seqscan = off;
-	EXECUTE 'EXPLAIN (FORMAT JSON) ' || format(query, format('= %L', coalesce(same, one))) INTO plan;
+	EXECUTE 'EXPLAIN (FORMAT JSON) ' || format(query, format('= %L', coalesce(same, one)))
+		INTO plan;
 	IF plan !~ 'Order By' THEN
 		RAISE EXCEPTION 'not by the index: %', plan;
 	END IF;
@@ -207,21 +237,29 @@ BEGIN
 	DROP TABLE typed;
 	RETURN format('%s %s %s', one_rows, other_rows, null_rows);
 END $$;
-SELECT type, try_type(type, one, other, same) FROM (VALUES ('int2', '1', '-1', NULL), ('int4', '1', '2', NULL), ('int8', '1', '10000000000', NULL),
-	('oid', '1', '4000000000', NULL), ('bool', 'true', 'false', NULL), ('date', '2024-01-01', 'infinity', NULL),
-	('timestamp', '2024-01-01 12:00', '2024-01-02', NULL), ('timestamptz', '2024-01-01 12:00+0', '2024-01-02 00:00+0', '2024-01-01 13:00+1'),
-	('uuid', 'a0eebc99-9c0b-4ef8-bb6d-6bb9bd380a11', 'a0eebc99-9c0b-4ef8-bb6d-6bb9bd380a12', NULL), ('text', 'a', '', NULL),
-	('varchar(10)', 'a', 'b', NULL), ('char(10)', 'a', 'b', 'a  '), ('"char"', 'a', 'b', NULL), ('mood', 'sad', 'glad', NULL),
+SELECT type, try_type(type, one, other, same) FROM
+	(VALUES ('int2', '1', '-1', NULL), ('int4', '1', '2', NULL), ('int8', '1', '10000000000', NULL),
+	('oid', '1', '4000000000', NULL), ('bool', 'true', 'false', NULL),
+	('date', '2024-01-01', 'infinity', NULL),
+	('timestamp', '2024-01-01 12:00', '2024-01-02', NULL),
+	('timestamptz', '2024-01-01 12:00+0', '2024-01-02 00:00+0', '2024-01-01 13:00+1'),
+	('uuid', 'a0eebc99-9c0b-4ef8-bb6d-6bb9bd380a11', 'a0eebc99-9c0b-4ef8-bb6d-6bb9bd380a12', NULL),
+	('text', 'a', '', NULL),
+	('varchar(10)', 'a', 'b', NULL), ('char(10)', 'a', 'b', 'a  '),
+	('"char"', 'a', 'b', NULL), ('mood', 'sad', 'glad', NULL),
 	('numeric', '1.0', '2', '1.00'), ('macaddr', '08:00:2b:01:02:03', '08:00:2b:01:02:04', NULL),
 	('inet', '10.0.0.1', '10.0.0.1/8', '10.0.0.1/32')) t (type, one, other, same);
-SELECT bool_and(amvalidate(oid)) FROM pg_opclass WHERE opcmethod = (SELECT oid FROM pg_am WHERE amname = 'hnsw');
+SELECT bool_and(amvalidate(oid)) FROM pg_opclass
+	WHERE opcmethod = (SELECT oid FROM pg_am WHERE amname = 'hnsw');
 
 -- all rows of a tenant are returned, including unreachable ones, also during concurrent inserts
 
 CREATE TABLE many (id int, tenant int8, v vector(4)) WITH (autovacuum_enabled = off);
-CREATE INDEX many_idx ON many USING hnsw (tenant, v vector_l2_ops) WITH (m = 2, ef_construction = 4);
+CREATE INDEX many_idx ON many USING hnsw (tenant, v vector_l2_ops)
+	WITH (m = 2, ef_construction = 4);
 CREATE FUNCTION spread(i int) RETURNS vector LANGUAGE sql IMMUTABLE AS
-	$$SELECT ARRAY[hashint4(i), hashint4(-i), hashint4(i + 1000000), hashint4(i + 2000000)]::float8[]::vector$$;
+	$$SELECT ARRAY[hashint4(i), hashint4(-i), hashint4(i + 1000000),
+	hashint4(i + 2000000)]::float8[]::vector$$;
 INSERT INTO many SELECT i, 1, spread(i) FROM generate_series(1, 1500) i;
 SELECT unreachable > 0 AS some_are FROM hnsw_check('many_idx', true);
 SET enable_seqscan = off;
@@ -244,8 +282,10 @@ SELECT count_while_added();
 RESET hnsw.iterative_scan;
 DELETE FROM many WHERE id % 3 > 0;
 VACUUM many;
-SELECT count(*), count(DISTINCT id) FROM (SELECT id FROM many WHERE tenant = 1 ORDER BY v <-> '[1,2,3,4]') s;
-SELECT count(*), count(DISTINCT id) FROM (SELECT id FROM many WHERE tenant = 1 ORDER BY v <-> NULL) s;
+SELECT count(*), count(DISTINCT id)
+	FROM (SELECT id FROM many WHERE tenant = 1 ORDER BY v <-> '[1,2,3,4]') s;
+SELECT count(*), count(DISTINCT id)
+	FROM (SELECT id FROM many WHERE tenant = 1 ORDER BY v <-> NULL) s;
 
 -- bigint values with equal halves, for which PostgreSQL's hash function returns 0
 
@@ -259,16 +299,19 @@ SELECT elements FROM hnsw_check('many_idx', true);
 -- keys with equal hashes
 
 CREATE FUNCTION same_hash(text) RETURNS int LANGUAGE sql IMMUTABLE AS 'SELECT 1';
-CREATE OPERATOR CLASS same_hash_ops FOR TYPE text USING hnsw AS OPERATOR 2 = (text, text), FUNCTION 2 same_hash(text);
+CREATE OPERATOR CLASS same_hash_ops FOR TYPE text USING hnsw AS OPERATOR 2 = (text, text),
+	FUNCTION 2 same_hash(text);
 CREATE INDEX many_same ON many USING hnsw ((id::text) same_hash_ops, v vector_l2_ops);
 INSERT INTO many SELECT i, 1, spread(i) FROM generate_series(2, 200) i;
 SELECT id FROM many WHERE id::text IN ('1', '77', '200', '201') ORDER BY v <-> '[1,2,3,4]';
 SELECT elements FROM hnsw_check('many_same', true);
 RESET enable_seqscan;
 RESET enable_sort;
--- a search for an unknown tenant stays in that tenant's empty graph, even if there are other indexes
+-- a search for an unknown tenant stays in that tenant's empty graph, even if there are other
+-- indexes
 CREATE TABLE shares (tenant int, v vector(3));
-INSERT INTO shares SELECT CASE WHEN i % 2 = 0 THEN 0 ELSE i % 100 END, ARRAY[i % 17, i % 13, i % 7] FROM generate_series(1, 3000) i;
+INSERT INTO shares SELECT CASE WHEN i % 2 = 0 THEN 0 ELSE i % 100 END, ARRAY[i % 17, i % 13, i % 7]
+	FROM generate_series(1, 3000) i;
 CREATE INDEX ON shares USING hnsw (v vector_l2_ops);
 CREATE INDEX shares_keyed ON shares USING hnsw (tenant, v vector_l2_ops);
 CREATE INDEX ON shares (tenant);
@@ -279,7 +322,8 @@ EXPLAIN (COSTS off) EXECUTE share (0);
 RESET plan_cache_mode;
 -- two conditions on one key column are both used, also if the query sorts by more than the distance
 SET enable_incremental_sort = off;
-EXPLAIN (COSTS off) SELECT tenant FROM shares WHERE tenant IN (6, 7) AND tenant = 7 ORDER BY v <-> '[1,2,3]', tenant + 1 LIMIT 10;
+EXPLAIN (COSTS off) SELECT tenant FROM shares WHERE tenant IN (6, 7) AND tenant = 7
+	ORDER BY v <-> '[1,2,3]', tenant + 1 LIMIT 10;
 RESET enable_incremental_sort;
 DROP TABLE shares;
 

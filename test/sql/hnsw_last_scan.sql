@@ -14,20 +14,27 @@ SET enable_sort = off;
 
 -- a search for a few rows: one round, no sweep, and no time because logging is off
 SELECT count(*) FROM (SELECT id FROM t ORDER BY v <-> test_vector(-1, 32) LIMIT 10) s;
-SELECT index, strategy, ef_search, ef, rounds, nodes BETWEEN 40 AND 2000 AS nodes, reranked BETWEEN 10 AND 200 AS reranked,
-	returned, kept_back, swept, table_rows, blocks_hit > 0 AS blocks_hit, blocks_read, milliseconds FROM hnsw_last_scan();
+SELECT index, strategy, ef_search, ef, rounds, nodes BETWEEN 40 AND 2000 AS nodes,
+	reranked BETWEEN 10 AND 200 AS reranked,
+	returned, kept_back, swept, table_rows, blocks_hit > 0 AS blocks_hit, blocks_read, milliseconds
+		FROM hnsw_last_scan();
 -- a query that does not use the index does not change the counters
 SELECT returned FROM hnsw_last_scan();
 
--- A filter that few rows pass: the scan reads the table, or continues its search if max_scan_tuples forbids that.
-SELECT count(*) FROM (SELECT id FROM t WHERE id % 100 = 0 ORDER BY v <-> test_vector(-1, 32) LIMIT 10) s;
+-- A filter that few rows pass: the scan reads the table, or continues its search if max_scan_tuples
+-- forbids that.
+SELECT count(*)
+	FROM (SELECT id FROM t WHERE id % 100 = 0 ORDER BY v <-> test_vector(-1, 32) LIMIT 10) s;
 SELECT strategy, table_rows FROM hnsw_last_scan();
 SET hnsw.max_scan_tuples = 1999;
-SELECT count(*) FROM (SELECT id FROM t WHERE id % 100 = 0 ORDER BY v <-> test_vector(-1, 32) LIMIT 10) s;
-SELECT strategy, rounds > 1 AS rounds, returned > 100 AS returned, reranked >= returned AS reranked FROM hnsw_last_scan();
+SELECT count(*)
+	FROM (SELECT id FROM t WHERE id % 100 = 0 ORDER BY v <-> test_vector(-1, 32) LIMIT 10) s;
+SELECT strategy, rounds > 1 AS rounds, returned > 100 AS returned, reranked >= returned AS reranked
+	FROM hnsw_last_scan();
 RESET hnsw.max_scan_tuples;
 -- each search of a nested loop is a scan of its own
-SELECT count(*) FROM generate_series(1, 3) i, LATERAL (SELECT id FROM t ORDER BY v <-> test_vector(-i, 32) LIMIT i) s;
+SELECT count(*) FROM generate_series(1, 3) i,
+	LATERAL (SELECT id FROM t ORDER BY v <-> test_vector(-i, 32) LIMIT i) s;
 SELECT returned FROM hnsw_last_scan();
 -- ef_search is the index's option, and a larger LIMIT makes the search wider
 ALTER INDEX t_idx SET (ef_search = 20);
@@ -41,24 +48,26 @@ CREATE INDEX t_table ON t USING hnsw (v vector_l2_ops) WITH (rerank = 'table');
 DROP INDEX t_idx;
 SELECT count(*) FROM (SELECT id FROM t ORDER BY v <-> test_vector(-1, 32) LIMIT 10) s;
 SELECT index, table_rows = reranked AS table_rows FROM hnsw_last_scan();
--- With a sketch, each element has to be measured in the table. So a scan that needs more rows continues its search, and does not
--- read all elements.
+-- With a sketch, each element has to be measured in the table. So a scan that needs more rows
+-- continues its search, and does not read all elements.
 CREATE TABLE sparse (id int, v sparsevec(5000));
-INSERT INTO sparse SELECT i, format('{%s:1,%s:2,%s:3}/5000', i % 50 + 1, i % 71 + 100, i % 1000 + 300)::sparsevec
+INSERT INTO sparse
+	SELECT i, format('{%s:1,%s:2,%s:3}/5000', i % 50 + 1, i % 71 + 100, i % 1000 + 300)::sparsevec
 	FROM generate_series(1, 3000) i;
 CREATE INDEX sparse_idx ON sparse USING hnsw (v sparsevec_l2_ops);
 SELECT count(*) FROM (SELECT id FROM sparse ORDER BY v <-> '{10:1,110:2,310:3}/5000' LIMIT 150) s;
 SELECT strategy, table_rows < 1000 AS few_table_rows FROM hnsw_last_scan();
 DROP TABLE sparse;
 
--- An index that was created on an empty table, before VACUUM or ANALYZE has counted the rows: the scan knows that it would take
--- long to read all elements.
+-- An index that was created on an empty table, before VACUUM or ANALYZE has counted the rows: the
+-- scan knows that it would take long to read all elements.
 CREATE TABLE grown (id int, a int, v vector(3)) WITH (autovacuum_enabled = off);
 CREATE INDEX grown_idx ON grown USING hnsw (v vector_l2_ops, a);
 INSERT INTO grown SELECT i, i % 3, test_vector(i, 3) FROM generate_series(1, 10000) i;
 SELECT count(*) FROM (SELECT id FROM grown ORDER BY v <-> test_vector(-1, 3) LIMIT 50) s;
 SELECT strategy, swept, table_rows FROM hnsw_last_scan();
-SELECT count(*) FROM (SELECT id FROM grown WHERE a = 1 ORDER BY v <-> test_vector(-1, 3) LIMIT 10) s;
+SELECT count(*)
+	FROM (SELECT id FROM grown WHERE a = 1 ORDER BY v <-> test_vector(-1, 3) LIMIT 10) s;
 SELECT strategy, swept, table_rows FROM hnsw_last_scan();
 DROP TABLE grown;
 

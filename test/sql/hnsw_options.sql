@@ -11,7 +11,8 @@ CREATE INDEX ON t USING hnsw (v vector_l2_ops) WITH (layers = 2);
 CREATE INDEX ON t USING hnsw (v vector_l2_ops) WITH (bits = 3);
 CREATE INDEX ON t USING hnsw (v vector_l2_ops) WITH (rerank = elsewhere);
 CREATE INDEX ON t USING hnsw (v vector_l2_ops) WITH (lists = 100);
-CREATE INDEX t_idx ON t USING hnsw (v vector_l2_ops) WITH (m = 100, ef_construction = 1000, bits = 1, rerank = half);
+CREATE INDEX t_idx ON t USING hnsw (v vector_l2_ops)
+	WITH (m = 100, ef_construction = 1000, bits = 1, rerank = half);
 \d t
 ALTER INDEX t_idx SET (m = 8);
 REINDEX INDEX t_idx;
@@ -20,7 +21,8 @@ ALTER INDEX t_idx SET (ef_construction = 4);
 REINDEX INDEX t_idx;
 DROP TABLE t;
 
--- a flat graph has entry points on layer 1, and no layer above; with m = 2 a third of the nodes of a layer would be on the next
+-- a flat graph has entry points on layer 1, and no layer above; with m = 2 a third of the nodes of
+-- a layer would be on the next
 CREATE TABLE t (v vector(3));
 CREATE INDEX t_idx ON t USING hnsw (v vector_l2_ops) WITH (layers = 1, m = 2);
 INSERT INTO t SELECT ARRAY[i, i % 10, 1]::vector FROM generate_series(1, 500) i;
@@ -86,9 +88,11 @@ INSERT INTO wide (v) VALUES ('[1,2,3]');
 UPDATE pg_attribute SET atttypmod = 2 WHERE attrelid = 'wide'::regclass AND attname = 'v';
 CREATE INDEX ON wide USING hnsw (v vector_l2_ops);
 DROP TABLE wide;
--- ALTER TABLE can remove the declared number of dimensions. It keeps the index, which works as before.
+-- ALTER TABLE can remove the declared number of dimensions. It keeps the index, which works as
+-- before.
 CREATE TABLE undeclared (id int, v vector(3), short sparsevec(100), long sparsevec(5000));
-INSERT INTO undeclared SELECT i, ARRAY[i, i % 7, 1]::vector, format('{1:%s,2:%s,99:1}/100', i, i % 7)::sparsevec,
+INSERT INTO undeclared SELECT i, ARRAY[i, i % 7, 1]::vector,
+	format('{1:%s,2:%s,99:1}/100', i, i % 7)::sparsevec,
 	format('{1:%s,2:%s,4999:1}/5000', i, i % 7)::sparsevec FROM generate_series(1, 200) i;
 CREATE INDEX undeclared_v ON undeclared USING hnsw (v vector_l2_ops);
 CREATE INDEX undeclared_short ON undeclared USING hnsw (short sparsevec_l2_ops);
@@ -102,6 +106,7 @@ SET enable_seqscan = off;
 SELECT id FROM undeclared ORDER BY v <-> '[201,5,1]' LIMIT 2;
 SELECT id FROM undeclared ORDER BY short <-> '{1:201,2:5,99:1}/100' LIMIT 2;
 SELECT id FROM undeclared ORDER BY long <-> '{1:201,2:5,4999:1}/5000' LIMIT 2;
-SELECT i, (hnsw_check(i, true)).heap_rows FROM unnest('{undeclared_v,undeclared_short,undeclared_long}'::regclass[]) i;
+SELECT i, (hnsw_check(i, true)).heap_rows
+	FROM unnest('{undeclared_v,undeclared_short,undeclared_long}'::regclass[]) i;
 REINDEX INDEX undeclared_v;
 DROP TABLE undeclared;

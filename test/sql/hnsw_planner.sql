@@ -7,10 +7,12 @@ SET max_parallel_workers_per_gather = 0;
 CREATE TABLE tiny (id int, v vector(64));
 CREATE TABLE small (id int PRIMARY KEY, category int, v vector(64));
 CREATE TABLE large (id int PRIMARY KEY, category int, v vector(64));
--- The query's vector. The planner does not know its value, it costs nothing, and all versions of EXPLAIN show it in the same
--- way.
-CREATE FUNCTION target() RETURNS vector LANGUAGE sql STABLE COST 0.0001 AS $$ SELECT v FROM tiny LIMIT 1 $$;
-CREATE FUNCTION target(dims int) RETURNS vector LANGUAGE sql STABLE COST 0.0001 AS $$ SELECT test_vector(1, dims) LIMIT 1 $$;
+-- The query's vector. The planner does not know its value, it costs nothing, and all versions of
+-- EXPLAIN show it in the same way.
+CREATE FUNCTION target() RETURNS vector LANGUAGE sql STABLE COST 0.0001
+	AS $$ SELECT v FROM tiny LIMIT 1 $$;
+CREATE FUNCTION target(dims int) RETURNS vector LANGUAGE sql STABLE COST 0.0001
+	AS $$ SELECT test_vector(1, dims) LIMIT 1 $$;
 INSERT INTO tiny SELECT i, test_vector(i, 64) FROM generate_series(1, 10) i;
 INSERT INTO small SELECT i, i % 500, test_vector(i, 64) FROM generate_series(1, 2000) i;
 INSERT INTO large SELECT i, i % 2000, test_vector(i, 64) FROM generate_series(1, 20000) i;
@@ -35,7 +37,8 @@ EXPLAIN (COSTS OFF) SELECT id FROM large ORDER BY v <-> target() DESC LIMIT 10;
 EXPLAIN (COSTS OFF) SELECT id FROM large WHERE category > 500 ORDER BY v <-> target() LIMIT 10;
 EXPLAIN (COSTS OFF) SELECT id FROM large WHERE category = 7 ORDER BY v <-> target() LIMIT 10;
 EXPLAIN (COSTS OFF) SELECT id FROM large WHERE id = 7 ORDER BY v <-> target() LIMIT 10;
--- 800 of 20,000 rows pass: if the table's pages contain the vectors, measuring all of them is faster than a search
+-- 800 of 20,000 rows pass: if the table's pages contain the vectors, measuring all of them is
+-- faster than a search
 ALTER TABLE large ADD kind int;
 UPDATE large SET kind = id % 100;
 CREATE INDEX ON large (kind);
@@ -45,7 +48,8 @@ SET hnsw.filtered_scan = off;
 EXPLAIN (COSTS OFF) SELECT id FROM large WHERE kind < 4 ORDER BY v <-> target() LIMIT 10;
 EXPLAIN (COSTS OFF) SELECT id FROM large WHERE kind < 20 ORDER BY v <-> target() LIMIT 10;
 -- vectors in the TOAST table: a search is faster
-CREATE TABLE outside AS SELECT id, kind, test_vector(id, 520)::vector(520) AS v FROM large WHERE id <= 10000;
+CREATE TABLE outside AS SELECT id, kind, test_vector(id, 520)::vector(520) AS v
+	FROM large WHERE id <= 10000;
 CREATE INDEX ON outside USING hnsw (v vector_l2_ops) WITH (ef_construction = 32);
 CREATE INDEX ON outside (kind);
 VACUUM ANALYZE outside;
@@ -54,6 +58,7 @@ EXPLAIN (COSTS OFF) SELECT id FROM outside WHERE kind < 1 ORDER BY v <-> target(
 RESET hnsw.filtered_scan;
 DROP TABLE outside;
 -- the inner side of a nested loop
-EXPLAIN (COSTS OFF) SELECT t.id, s.id FROM tiny t, LATERAL (SELECT id FROM large ORDER BY large.v <-> t.v LIMIT 3) s;
+EXPLAIN (COSTS OFF) SELECT t.id, s.id
+	FROM tiny t, LATERAL (SELECT id FROM large ORDER BY large.v <-> t.v LIMIT 3) s;
 DROP TABLE tiny, small, large;
 DROP FUNCTION target(), target(int), test_vector;

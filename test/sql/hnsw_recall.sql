@@ -9,15 +9,18 @@ INSERT INTO "A b"."T x" SELECT i, test_vector(i, 32) FROM generate_series(1, 900
 INSERT INTO "A b"."T x" SELECT i + 900, test_vector(i % 7, 32) FROM generate_series(1, 50) i;
 INSERT INTO "A b"."T x" VALUES (0, NULL);
 -- few bits, so that searches miss some rows
-CREATE INDEX "I y" ON "A b"."T x" USING hnsw ("my v" vector_l2_ops) WITH (bits = 1, rerank = 'table', m = 4, ef_construction = 8);
+CREATE INDEX "I y" ON "A b"."T x" USING hnsw ("my v" vector_l2_ops)
+	WITH (bits = 1, rerank = 'table', m = 4, ef_construction = 8);
 ANALYZE "A b"."T x";
 
--- The share of the k nearest rows that searches for some vectors find, compared by distance. A row is not a result of its own
--- query.
-CREATE FUNCTION recall(tbl regclass, col text, op text, k int, are_rows bool, questions text) RETURNS float8 LANGUAGE plpgsql AS $$
+-- The share of the k nearest rows that searches for some vectors find, compared by distance. A row
+-- is not a result of its own query.
+CREATE FUNCTION recall(tbl regclass, col text, op text, k int, are_rows bool, questions text)
+RETURNS float8 LANGUAGE plpgsql AS $$
 DECLARE
 	statement text := format('SELECT coalesce(array_agg(d ORDER BY d), ''{}'') FROM
-		(SELECT %I %s $1 AS d FROM %s WHERE %1$I IS NOT NULL ORDER BY %1$I %2$s $1 LIMIT $2) s WHERE d <> ''NaN''', col, op, tbl);
+		(SELECT %I %s $1 AS d FROM %s WHERE %1$I IS NOT NULL ORDER BY %1$I %2$s $1 LIMIT $2) s
+			WHERE d <> ''NaN''', col, op, tbl);
 	more int := are_rows::int;
 	question record;
 	self float8;
@@ -27,9 +30,11 @@ DECLARE
 	wanted int := 0;
 BEGIN
 	FOR question IN EXECUTE questions LOOP
-		PERFORM set_config('enable_indexscan', 'off', true), set_config('enable_seqscan', 'on', true);
+		PERFORM set_config('enable_indexscan', 'off', true),
+			set_config('enable_seqscan', 'on', true);
 		EXECUTE statement INTO exact USING question.v, k + more;
-		PERFORM set_config('enable_indexscan', 'on', true), set_config('enable_seqscan', 'off', true);
+		PERFORM set_config('enable_indexscan', 'on', true),
+			set_config('enable_seqscan', 'off', true);
 		EXECUTE statement INTO found USING question.v, k + more;
 		IF are_rows THEN
 			EXECUTE format('SELECT $1 %s $1', op) INTO self USING question.v;
@@ -47,20 +52,25 @@ END $$;
 
 -- vectors in an array, and of a query
 SELECT array_agg(test_vector(-i, 32)) AS questions FROM generate_series(1, 40) i \gset
-CREATE TEMP TABLE measured AS SELECT * FROM hnsw_recall('"A b"."I y"', :'questions'::vector[], ef => '{40,5,5,200}');
-SELECT ef_search, ef_search = 5 AND recall < 1 AS misses, mean_us > 0 AND p99_us >= mean_us AS times, nodes > ef_search AS nodes FROM measured;
+CREATE TEMP TABLE measured AS SELECT *
+	FROM hnsw_recall('"A b"."I y"', :'questions'::vector[], ef => '{40,5,5,200}');
+SELECT ef_search, ef_search = 5 AND recall < 1 AS misses,
+	mean_us > 0 AND p99_us >= mean_us AS times, nodes > ef_search AS nodes FROM measured;
 SELECT bool_and(a.recall <= b.recall AND a.nodes < b.nodes) AS more_with_more
 	FROM measured a JOIN measured b ON a.ef_search < b.ef_search;
 SET hnsw.ef_search = 5;
-SELECT recall('"A b"."T x"', 'my v', '<->', 10, false, 'SELECT test_vector(-i, 32) v FROM generate_series(1, 40) i') = recall AS same
+SELECT recall('"A b"."T x"', 'my v', '<->', 10, false,
+	'SELECT test_vector(-i, 32) v FROM generate_series(1, 40) i') = recall AS same
 	FROM measured WHERE ef_search = 5;
 RESET hnsw.ef_search;
 SELECT r.recall = m.recall AS same FROM measured m JOIN hnsw_recall('"A b"."I y"', ef => '{5}',
 	queries => 'SELECT test_vector(-i, 32) FROM generate_series(1, 40) i') r USING (ef_search);
 -- all rows as queries; duplicates of a query are results
-SELECT r.recall = recall('"A b"."T x"', 'my v', '<->', 10, true, 'SELECT "my v" v FROM "A b"."T x" WHERE "my v" IS NOT NULL') AS same
+SELECT r.recall = recall('"A b"."T x"', 'my v', '<->', 10, true,
+	'SELECT "my v" v FROM "A b"."T x" WHERE "my v" IS NOT NULL') AS same
 	FROM hnsw_recall('"A b"."I y"', sample => 100000, ef => '{40}') r;
-SELECT r.recall = recall('"A b"."T x"', 'my v', '<->', 1, true, 'SELECT "my v" v FROM "A b"."T x" WHERE "my v" IS NOT NULL') AS same
+SELECT r.recall = recall('"A b"."T x"', 'my v', '<->', 1, true,
+	'SELECT "my v" v FROM "A b"."T x" WHERE "my v" IS NOT NULL') AS same
 	FROM hnsw_recall('"A b"."I y"', k => 1, sample => 100000, ef => '{40}') r;
 -- the default values of ef_search
 ALTER INDEX "A b"."I y" SET (ef_search = 33);
@@ -75,11 +85,16 @@ SHOW hnsw.ef_search;
 SHOW enable_seqscan;
 RESET enable_seqscan;
 
--- other operator classes, indexes on expressions, partial indexes, and several indexes on one column
+-- other operator classes, indexes on expressions, partial indexes, and several indexes on one
+-- column
 CREATE TABLE t (id int, v vector(16), h halfvec(16), i int8vec(16), b bit(64), s sparsevec(100));
-INSERT INTO t SELECT i, test_vector(i, 16), test_vector(i, 16)::halfvec, (test_vector(i, 16) * array_fill(30, ARRAY[16])::vector)::int8vec, substring(sha256(i::text::bytea)::text FROM 2)::bit(64),
-	format('{%s:1,%s:%s}/100', 1 + i % 50, 51 + i % 49, 1 + i % 3)::sparsevec FROM generate_series(1, 300) i;
-INSERT INTO t VALUES (0, array_fill(0, ARRAY[16])::vector, array_fill(0, ARRAY[16])::halfvec, array_fill(0, ARRAY[16])::int8vec, 0::bit(64), '{}/100');
+INSERT INTO t SELECT i, test_vector(i, 16), test_vector(i, 16)::halfvec,
+	(test_vector(i, 16) * array_fill(30, ARRAY[16])::vector)::int8vec,
+	substring(sha256(i::text::bytea)::text FROM 2)::bit(64),
+	format('{%s:1,%s:%s}/100', 1 + i % 50, 51 + i % 49, 1 + i % 3)::sparsevec
+		FROM generate_series(1, 300) i;
+INSERT INTO t VALUES (0, array_fill(0, ARRAY[16])::vector, array_fill(0, ARRAY[16])::halfvec,
+	array_fill(0, ARRAY[16])::int8vec, 0::bit(64), '{}/100');
 CREATE INDEX t_cosine ON t USING hnsw (v vector_cosine_ops);
 CREATE INDEX t_ip ON t USING hnsw (v vector_ip_ops);
 CREATE INDEX t_l1 ON t USING hnsw (h halfvec_l1_ops);
@@ -89,12 +104,14 @@ CREATE INDEX t_sparse ON t USING hnsw (s sparsevec_l2_ops);
 CREATE INDEX t_part ON t USING hnsw (v vector_l2_ops) WHERE id % 3 = 0;
 CREATE INDEX t_expression ON t USING hnsw ((subvector(v, 1, 8)::vector(8)) vector_l2_ops);
 ANALYZE t;
-SELECT i, recall FROM unnest('{t_cosine,t_ip,t_l1,t_bytes,t_hamming,t_sparse,t_part,t_expression}'::regclass[]) i,
+SELECT i, recall FROM
+	unnest('{t_cosine,t_ip,t_l1,t_bytes,t_hamming,t_sparse,t_part,t_expression}'::regclass[]) i,
 	hnsw_recall(i, sample => 50, ef => '{400}');
 SELECT count(*) FROM hnsw_recall('t_cosine', ARRAY[]::vector[]);
 SELECT ef_search, recall FROM hnsw_recall('t_part', ARRAY[NULL, test_vector(1, 16)], ef => '{400}');
 
--- Users without SELECT on the table get an error. With row-level security, queries see the user's rows.
+-- Users without SELECT on the table get an error. With row-level security, queries see the user's
+-- rows.
 CREATE ROLE hnsw_recall_user;
 GRANT USAGE ON SCHEMA "A b" TO hnsw_recall_user;
 SET ROLE hnsw_recall_user;
@@ -109,7 +126,8 @@ ALTER TABLE "A b"."T x" ENABLE ROW LEVEL SECURITY;
 CREATE POLICY own ON "A b"."T x" USING (owner = current_user);
 SET ROLE hnsw_recall_user;
 SELECT recall FROM hnsw_recall('"A b"."I y"', k => 1000, sample => 100, ef => '{1000}');
-SELECT count(*) FROM hnsw_recall('"A b"."I y"', queries => 'SELECT "my v" FROM "A b"."T x" WHERE id > 0', sample => 1);
+SELECT count(*) FROM hnsw_recall('"A b"."I y"',
+	queries => 'SELECT "my v" FROM "A b"."T x" WHERE id > 0', sample => 1);
 RESET ROLE;
 -- no visible rows: no result; the owner sees all rows
 ALTER POLICY own ON "A b"."T x" USING (owner = 'nobody');

@@ -1,7 +1,9 @@
 -- The row map: every way to add a row to an index sets the row's entry.
 SET client_min_messages = warning;
-CREATE FUNCTION maps(index regclass) RETURNS TABLE (map_pages bool, all_mapped bool, elements bigint, duplicates bigint)
-	LANGUAGE sql AS $$ SELECT map_pages > 0, mapped = elements, elements, duplicates FROM hnsw_check(index, true, 0) $$;
+CREATE FUNCTION maps(index regclass)
+RETURNS TABLE (map_pages bool, all_mapped bool, elements bigint, duplicates bigint)
+	LANGUAGE sql AS $$ SELECT map_pages > 0, mapped = elements, elements, duplicates
+		FROM hnsw_check(index, true, 0) $$;
 CREATE FUNCTION a_point(i int) RETURNS vector LANGUAGE sql IMMUTABLE
 	AS $$ SELECT ARRAY[i % 101, i % 37, i % 13, i::float8 / 1000]::vector(4) $$;
 

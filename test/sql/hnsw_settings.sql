@@ -1,4 +1,5 @@
--- The settings for searches: a setting that is set counts first, then the index's option, then the default.
+-- The settings for searches: a setting that is set counts first, then the index's option, then the
+-- default.
 SET client_min_messages = warning;
 \getenv srcdir PG_ABS_SRCDIR
 \set test_vector :srcdir '/test_vector.sql'
@@ -17,7 +18,8 @@ DECLARE
 	plan json;
 BEGIN
 	EXECUTE 'EXPLAIN (SETTINGS, FORMAT json) ' || query INTO plan;
-	RETURN QUERY SELECT format('%s = %s', key, value) FROM json_each_text(plan->0->'Settings') WHERE key LIKE '%.%' ORDER BY key;
+	RETURN QUERY SELECT format('%s = %s', key, value) FROM json_each_text(plan->0->'Settings')
+		WHERE key LIKE '%.%' ORDER BY key;
 END $$;
 SELECT settings($$SELECT id FROM t ORDER BY v <-> '[1,2,3]' LIMIT 5$$);
 DROP FUNCTION settings;
@@ -104,16 +106,19 @@ ALTER INDEX t_idx SET (scan_mem_multiplier = 1001);
 DROP TABLE t;
 DROP FUNCTION ask;
 
--- partitions have the options that the parent index had when they were created, and may have their own
+-- partitions have the options that the parent index had when they were created, and may have their
+-- own
 CREATE TABLE t (id int, v vector(3)) PARTITION BY LIST (id);
 CREATE TABLE t1 PARTITION OF t FOR VALUES IN (1);
 CREATE TABLE t2 PARTITION OF t FOR VALUES IN (2);
 INSERT INTO t SELECT 1 + i % 2, test_vector(i, 3) FROM generate_series(1, 500) i;
-CREATE INDEX t_idx ON t USING hnsw (v vector_l2_ops) WITH (ef_search = 5, iterative_scan = off, adaptive_search = off);
+CREATE INDEX t_idx ON t USING hnsw (v vector_l2_ops)
+	WITH (ef_search = 5, iterative_scan = off, adaptive_search = off);
 CREATE TABLE t3 PARTITION OF t FOR VALUES IN (3);
 INSERT INTO t SELECT 3, test_vector(i, 3) FROM generate_series(1, 100) i;
 ALTER INDEX t2_v_idx SET (ef_search = 6);
-SELECT id, count(*) FROM (SELECT id FROM t ORDER BY v <-> '[0,0,0]' LIMIT 300) s GROUP BY id ORDER BY id;
+SELECT id, count(*) FROM (SELECT id FROM t ORDER BY v <-> '[0,0,0]' LIMIT 300) s
+	GROUP BY id ORDER BY id;
 DO $$
 DECLARE
 	partition regclass;
@@ -122,6 +127,7 @@ BEGIN
 		EXECUTE format('ALTER INDEX %s SET (ef_search = 8)', partition);
 	END LOOP;
 END $$;
-SELECT id, count(*) FROM (SELECT id FROM t ORDER BY v <-> '[0,0,0]' LIMIT 300) s GROUP BY id ORDER BY id;
+SELECT id, count(*) FROM (SELECT id FROM t ORDER BY v <-> '[0,0,0]' LIMIT 300) s
+	GROUP BY id ORDER BY id;
 DROP TABLE t;
 DROP FUNCTION test_vector, startup_cost;

@@ -6,10 +6,12 @@ SET client_min_messages = warning;
 CREATE TABLE t (id int, v vector(16));
 INSERT INTO t SELECT i, test_vector(i, 16) FROM generate_series(1, 2000) i;
 -- few bits, so that searches miss some rows
-CREATE INDEX t_idx ON t USING hnsw (v vector_l2_ops) WITH (m = 4, ef_construction = 8, bits = 1, rerank = 'table');
+CREATE INDEX t_idx ON t USING hnsw (v vector_l2_ops)
+	WITH (m = 4, ef_construction = 8, bits = 1, rerank = 'table');
 ANALYZE t;
 SET enable_seqscan = off;
-PREPARE ask AS SELECT count(*) FROM (SELECT id FROM t ORDER BY v <-> (SELECT test_vector(-1, 16)) LIMIT 10) s;
+PREPARE ask AS SELECT count(*)
+	FROM (SELECT id FROM t ORDER BY v <-> (SELECT test_vector(-1, 16)) LIMIT 10) s;
 
 -- Without a calibration, there is one warning in each session, and hnsw.recall has no effect.
 SET hnsw.recall = 0.98;
@@ -21,17 +23,22 @@ RESET hnsw.recall;
 -- hnsw_calibrate() returns the same as hnsw_recall(), and stores it in the index
 CREATE TABLE asked AS SELECT test_vector(-i, 16) AS v FROM generate_series(1, 100) i;
 CREATE TEMP TABLE measured AS SELECT * FROM hnsw_calibrate('t_idx', 'SELECT v FROM asked');
-SELECT array_agg(ef_search) AS widths, bool_and(mean_us > 0 AND nodes > 0) AS measured FROM measured;
-SELECT bool_and(m.recall = r.recall) AS same FROM measured m JOIN hnsw_recall('t_idx', queries => 'SELECT v FROM asked', ef => '{10,80,320}') r USING (ef_search);
+SELECT array_agg(ef_search) AS widths, bool_and(mean_us > 0 AND nodes > 0) AS measured
+	FROM measured;
+SELECT bool_and(m.recall = r.recall) AS same FROM measured m JOIN hnsw_recall('t_idx',
+	queries => 'SELECT v FROM asked', ef => '{10,80,320}') r USING (ef_search);
 CREATE FUNCTION calibration(index regclass) RETURNS text LANGUAGE sql AS $$
-	SELECT option_value FROM pg_class, pg_options_to_table(reloptions) WHERE oid = index AND option_name = 'calibration'
+	SELECT option_value FROM pg_class, pg_options_to_table(reloptions)
+		WHERE oid = index AND option_name = 'calibration'
 $$;
-SELECT calibration('t_idx') = (SELECT string_agg(ef_search || ':' || round(recall::numeric, 4)::float8, ',' ORDER BY ef_search) FROM measured) AS kept;
+SELECT calibration('t_idx') = (SELECT string_agg(ef_search || ':'
+	|| round(recall::numeric, 4)::float8, ',' ORDER BY ef_search) FROM measured) AS kept;
 -- other queries of the same kind reach the wanted recall
 SET hnsw.ef_search = 10;
 ALTER INDEX t_idx SET (recall = 0.98);
 SELECT r.ef_search > 10 AS more, r.recall > 0.97 AS found FROM hnsw_stats('t_idx') s,
-	hnsw_recall('t_idx', queries => 'SELECT test_vector(-i, 16) FROM generate_series(101, 200) i', ef => ARRAY[s.ef_search]) r;
+	hnsw_recall('t_idx', queries => 'SELECT test_vector(-i, 16) FROM generate_series(101, 200) i',
+		ef => ARRAY[s.ef_search]) r;
 ALTER INDEX t_idx RESET (recall);
 RESET hnsw.ef_search;
 -- calibration with rows of the table, for another LIMIT
@@ -67,7 +74,8 @@ CREATE FUNCTION startup_cost() RETURNS float8 LANGUAGE plpgsql AS $$
 DECLARE
 	plan json;
 BEGIN
-	EXECUTE 'EXPLAIN (FORMAT json) SELECT id FROM t ORDER BY v <-> test_vector(0, 16) LIMIT 1' INTO plan;
+	EXECUTE 'EXPLAIN (FORMAT json) SELECT id FROM t ORDER BY v <-> test_vector(0, 16) LIMIT 1'
+		INTO plan;
 	RETURN plan #>> '{0,Plan,Startup Cost}';
 END $$;
 SELECT startup_cost() AS much \gset

@@ -5,11 +5,12 @@ SET client_min_messages = warning;
 \set test_vector :srcdir '/test_vector.sql'
 \i :test_vector
 
--- The share of the k nearest rows that the index finds, over 20 queries. Rows are compared by distance, so any of several rows
--- at the same distance counts.
+-- The share of the k nearest rows that the index finds, over 20 queries. Rows are compared by
+-- distance, so any of several rows at the same distance counts.
 CREATE FUNCTION test_recall(tbl text, op text, k int) RETURNS numeric LANGUAGE plpgsql AS $$
 DECLARE
-	statement text := format('SELECT array_agg(d) FROM (SELECT v %s $1 AS d FROM %I WHERE v IS NOT NULL ORDER BY v %1$s $1 LIMIT $2) s', op, tbl);
+	statement text := format('SELECT array_agg(d) FROM
+		(SELECT v %s $1 AS d FROM %I WHERE v IS NOT NULL ORDER BY v %1$s $1 LIMIT $2) s', op, tbl);
 	dims int;
 	exact float8[];
 	found float8[];
@@ -18,12 +19,15 @@ DECLARE
 BEGIN
 	EXECUTE format('SELECT vector_dims(v) FROM %I WHERE v IS NOT NULL LIMIT 1', tbl) INTO dims;
 	FOR q IN 1..20 LOOP
-		PERFORM set_config('enable_indexscan', 'off', true), set_config('enable_seqscan', 'on', true);
+		PERFORM set_config('enable_indexscan', 'off', true),
+			set_config('enable_seqscan', 'on', true);
 		EXECUTE statement INTO exact USING test_vector(1000000 + q, dims), k;
-		PERFORM set_config('enable_indexscan', 'on', true), set_config('enable_seqscan', 'off', true);
+		PERFORM set_config('enable_indexscan', 'on', true),
+			set_config('enable_seqscan', 'off', true);
 		EXECUTE statement INTO found USING test_vector(1000000 + q, dims), k;
 		wanted := wanted + cardinality(exact);
-		good := good + (SELECT count(*) FROM unnest(found) d WHERE d <= exact[cardinality(exact)] + 1e-6);
+		good := good + (SELECT count(*) FROM unnest(found) d
+			WHERE d <= exact[cardinality(exact)] + 1e-6);
 	END LOOP;
 	RETURN round(good / wanted::numeric, 3);
 END $$;
@@ -57,7 +61,8 @@ DECLARE
 BEGIN
 	FOREACH bits IN ARRAY ARRAY[1, 2, 4, 8, 32] LOOP
 		FOREACH rerank IN ARRAY ARRAY['index', 'half', 'table'] LOOP
-			EXECUTE format('CREATE INDEX t_idx ON t USING hnsw (v vector_l2_ops) WITH (bits = %s, rerank = %s)', bits, rerank);
+			EXECUTE format('CREATE INDEX t_idx ON t USING hnsw (v vector_l2_ops)
+				WITH (bits = %s, rerank = %s)', bits, rerank);
 			PERFORM set_config('hnsw.ef_search', '200', true);
 			recall := test_recall('t', '<->', 10);
 			IF recall < (CASE bits WHEN 1 THEN 0.9 ELSE 0.98 END) THEN
@@ -83,9 +88,11 @@ DROP TABLE e;
 
 -- a scan in several steps returns each row once
 SET enable_seqscan = off;
-CREATE INDEX t_idx ON t USING hnsw (v vector_cosine_ops) WITH (bits = 1, rerank = table, m = 4, ef_construction = 16);
+CREATE INDEX t_idx ON t USING hnsw (v vector_cosine_ops)
+	WITH (bits = 1, rerank = table, m = 4, ef_construction = 16);
 SELECT count(*), count(DISTINCT id) FROM (SELECT id FROM t ORDER BY v <=> test_vector(3, 24)) s;
-SELECT count(*), count(DISTINCT id) FROM (SELECT id FROM t ORDER BY v <=> test_vector(3, 24) LIMIT 500) s;
+SELECT count(*), count(DISTINCT id)
+	FROM (SELECT id FROM t ORDER BY v <=> test_vector(3, 24) LIMIT 500) s;
 DROP INDEX t_idx;
 
 -- rows are returned in order of their exact distances, whatever the codes are
@@ -93,7 +100,8 @@ CREATE INDEX t_idx ON t USING hnsw (v vector_l2_ops) WITH (bits = 1);
 SELECT count(*) AS out_of_order FROM (
 	SELECT d < lag(d) OVER (ORDER BY n) AS wrong FROM (
 		SELECT row_number() OVER () AS n, d FROM (
-			SELECT v <-> test_vector(77, 24) AS d FROM t ORDER BY v <-> test_vector(77, 24) LIMIT 300) s) s) s
+			SELECT v <-> test_vector(77, 24) AS d FROM t
+				ORDER BY v <-> test_vector(77, 24) LIMIT 300) s) s) s
 WHERE wrong;
 DROP INDEX t_idx;
 
@@ -112,18 +120,22 @@ INSERT INTO z VALUES (6, NULL), (7, '[0,0,0]');
 SELECT id FROM z ORDER BY v <-> '[0,0,0]' LIMIT 2;
 DROP TABLE z;
 
--- a LIMIT is filled if the table has enough rows, even with a selective filter and a small ef_search
+-- a LIMIT is filled if the table has enough rows, even with a selective filter and a small
+-- ef_search
 CREATE INDEX t_idx ON t USING hnsw (v vector_l2_ops);
 SET hnsw.ef_search = 5;
 SELECT count(*) FROM (SELECT id FROM t ORDER BY v <-> test_vector(0, 24)) s;
-SELECT count(*) FROM (SELECT id FROM t WHERE id % 100 = 0 ORDER BY v <-> test_vector(0, 24) LIMIT 15) s;
+SELECT count(*)
+	FROM (SELECT id FROM t WHERE id % 100 = 0 ORDER BY v <-> test_vector(0, 24) LIMIT 15) s;
 SET hnsw.iterative_scan = relaxed_order;
-SELECT count(*) FROM (SELECT id FROM t WHERE id % 100 = 0 ORDER BY v <-> test_vector(0, 24) LIMIT 15) s;
+SELECT count(*)
+	FROM (SELECT id FROM t WHERE id % 100 = 0 ORDER BY v <-> test_vector(0, 24) LIMIT 15) s;
 SET hnsw.iterative_scan = off;
 SELECT count(*) FROM (SELECT id FROM t ORDER BY v <-> test_vector(0, 24)) s;
 RESET hnsw.iterative_scan;
 SET hnsw.max_scan_tuples = 1;
-SELECT count(*) BETWEEN 5 AND 500 AS limited FROM (SELECT id FROM t ORDER BY v <-> test_vector(0, 24)) s;
+SELECT count(*) BETWEEN 5 AND 500 AS limited
+	FROM (SELECT id FROM t ORDER BY v <-> test_vector(0, 24)) s;
 RESET hnsw.max_scan_tuples;
 -- all rows are returned once, the nearest ones first
 SELECT count(*), count(DISTINCT id) FROM (SELECT id FROM t ORDER BY v <-> test_vector(0, 24)) s;
@@ -133,10 +145,12 @@ SELECT count(*), count(DISTINCT id) FROM (SELECT id FROM t ORDER BY v <-> test_v
 RESET work_mem;
 
 -- rescans: nested loops, LATERAL, parameters; cursors
-SELECT q, (SELECT id FROM t ORDER BY v <-> test_vector(q, 24) LIMIT 1) AS nearest FROM generate_series(1, 5) q;
+SELECT q, (SELECT id FROM t ORDER BY v <-> test_vector(q, 24) LIMIT 1) AS nearest
+	FROM generate_series(1, 5) q;
 SELECT q, array_agg(id = q ORDER BY n) AS own_first
 FROM generate_series(11, 13) q,
-	LATERAL (SELECT id, row_number() OVER () AS n FROM (SELECT id FROM t ORDER BY v <-> test_vector(q, 24) LIMIT 3) s) s
+	LATERAL (SELECT id, row_number() OVER () AS n
+		FROM (SELECT id FROM t ORDER BY v <-> test_vector(q, 24) LIMIT 3) s) s
 GROUP BY q ORDER BY q;
 PREPARE nearest(vector) AS SELECT id FROM t ORDER BY v <-> $1 LIMIT 1;
 EXECUTE nearest(test_vector(42, 24));
@@ -172,14 +186,20 @@ SET enable_hashjoin = off;
 SET enable_mergejoin = off;
 SET enable_material = off;
 SET enable_memoize = off;
-EXPLAIN (VERBOSE, COSTS OFF) SELECT t.id, name FROM t JOIN parent USING (id) ORDER BY v <-> '[1]' LIMIT 1;
-EXPLAIN (VERBOSE, COSTS OFF) SELECT t.id, a.name, b.name FROM t LEFT JOIN parent a ON a.id = t.id LEFT JOIN parent b ON b.id = a.id + 1
+EXPLAIN (VERBOSE, COSTS OFF) SELECT t.id, name FROM t JOIN parent USING (id)
 	ORDER BY v <-> '[1]' LIMIT 1;
-EXPLAIN (VERBOSE, COSTS OFF) SELECT t.id, name, v <-> '[1]' AS d FROM t JOIN parent USING (id) ORDER BY v <-> '[1]' LIMIT 1;
-EXPLAIN (VERBOSE, COSTS OFF) SELECT t.id, name, 1 - (v <-> '[1]') AS d FROM t JOIN parent USING (id) ORDER BY v <-> '[1]' LIMIT 1;
+EXPLAIN (VERBOSE, COSTS OFF) SELECT t.id, a.name, b.name
+	FROM t LEFT JOIN parent a ON a.id = t.id LEFT JOIN parent b ON b.id = a.id + 1
+	ORDER BY v <-> '[1]' LIMIT 1;
+EXPLAIN (VERBOSE, COSTS OFF) SELECT t.id, name, v <-> '[1]' AS d
+	FROM t JOIN parent USING (id) ORDER BY v <-> '[1]' LIMIT 1;
+EXPLAIN (VERBOSE, COSTS OFF) SELECT t.id, name, 1 - (v <-> '[1]') AS d
+	FROM t JOIN parent USING (id) ORDER BY v <-> '[1]' LIMIT 1;
 SELECT t.id, name FROM t JOIN parent USING (id) ORDER BY v <-> test_vector(7, 24) LIMIT 2;
-SELECT t.id, a.name, b.name FROM t LEFT JOIN parent a ON a.id = t.id LEFT JOIN parent b ON b.id = a.id + 1 ORDER BY v <-> test_vector(9, 24) LIMIT 1;
-SELECT t.id, name, round((v <-> test_vector(7, 24))::numeric, 6) AS d FROM t JOIN parent ON parent.id = t.id + 1 ORDER BY v <-> test_vector(7, 24) LIMIT 1;
+SELECT t.id, a.name, b.name FROM t LEFT JOIN parent a ON a.id = t.id
+	LEFT JOIN parent b ON b.id = a.id + 1 ORDER BY v <-> test_vector(9, 24) LIMIT 1;
+SELECT t.id, name, round((v <-> test_vector(7, 24))::numeric, 6) AS d
+	FROM t JOIN parent ON parent.id = t.id + 1 ORDER BY v <-> test_vector(7, 24) LIMIT 1;
 RESET enable_hashjoin;
 RESET enable_mergejoin;
 RESET enable_material;
@@ -208,21 +228,26 @@ INSERT INTO same SELECT i, test_vector(1, 24) FROM generate_series(1, 3000) i;
 INSERT INTO same SELECT i, test_vector(i, 24) FROM generate_series(3001, 3100) i;
 CREATE INDEX same_idx ON same USING hnsw (v vector_l2_ops);
 INSERT INTO same SELECT i, test_vector(1, 24) FROM generate_series(4001, 6000) i;
-SELECT count(*), count(DISTINCT id), max(d) FROM (SELECT id, v <-> test_vector(1, 24) AS d FROM same ORDER BY v <-> test_vector(1, 24) LIMIT 5000) s;
-SELECT count(*), count(DISTINCT id) FROM (SELECT id FROM same ORDER BY v <-> test_vector(3050, 24)) s;
+SELECT count(*), count(DISTINCT id), max(d) FROM (SELECT id, v <-> test_vector(1, 24) AS d
+	FROM same ORDER BY v <-> test_vector(1, 24) LIMIT 5000) s;
+SELECT count(*), count(DISTINCT id)
+	FROM (SELECT id FROM same ORDER BY v <-> test_vector(3050, 24)) s;
 SELECT pg_relation_size('same_idx') < 400 * 8192 AS small;
 DELETE FROM same WHERE id % 2 = 0;
 VACUUM same;
-SELECT count(*), count(DISTINCT id) FROM (SELECT id FROM same ORDER BY v <-> test_vector(3050, 24)) s;
+SELECT count(*), count(DISTINCT id)
+	FROM (SELECT id FROM same ORDER BY v <-> test_vector(3050, 24)) s;
 DROP TABLE same;
 
--- partial indexes, indexes on expressions, unlogged, temporary and partitioned tables, and several indexes on one column
+-- partial indexes, indexes on expressions, unlogged, temporary and partitioned tables, and several
+-- indexes on one column
 CREATE INDEX t_idx ON t USING hnsw (v vector_l2_ops) WHERE id < 100;
 SELECT count(*) FROM (SELECT id FROM t WHERE id < 100 ORDER BY v <-> test_vector(5, 24)) s;
 DROP INDEX t_idx;
 CREATE INDEX t_idx ON t USING hnsw ((subvector(v, 1, 8)::vector(8)) vector_l2_ops);
 EXPLAIN (COSTS OFF) SELECT id FROM t ORDER BY subvector(v, 1, 8)::vector(8) <-> '[1]' LIMIT 1;
-SELECT count(*) FROM (SELECT id FROM t ORDER BY subvector(v, 1, 8)::vector(8) <-> test_vector(5, 8) LIMIT 10) s;
+SELECT count(*)
+	FROM (SELECT id FROM t ORDER BY subvector(v, 1, 8)::vector(8) <-> test_vector(5, 8) LIMIT 10) s;
 DROP INDEX t_idx;
 CREATE UNLOGGED TABLE u (id int, v vector(24));
 CREATE INDEX u_idx ON u USING hnsw (v vector_l2_ops);
@@ -246,7 +271,8 @@ EXPLAIN (COSTS OFF) SELECT id FROM parted ORDER BY v <-> '[1]' LIMIT 3;
 SELECT test_recall('parted', '<->', 10) >= 0.98 AS recall;
 DROP TABLE parted;
 
--- a build that exceeds maintenance_work_mem; the number of rows in the notice depends on random layers
+-- a build that exceeds maintenance_work_mem; the number of rows in the notice depends on random
+-- layers
 SET maintenance_work_mem = '1MB';
 CREATE TABLE big (id int, v vector(64));
 INSERT INTO big SELECT i, test_vector(i, 64) FROM generate_series(1, 12000) i;
@@ -281,5 +307,6 @@ CREATE INDEX ON t USING hnsw (v vector_l2_ops, v vector_ip_ops);
 CREATE UNIQUE INDEX ON t USING hnsw (v vector_l2_ops);
 CREATE INDEX ON t USING hnsw (id vector_l2_ops);
 DROP TABLE untyped, t;
-SELECT amvalidate(oid) FROM pg_opclass WHERE opcmethod = (SELECT oid FROM pg_am WHERE amname = 'hnsw');
+SELECT amvalidate(oid) FROM pg_opclass
+	WHERE opcmethod = (SELECT oid FROM pg_am WHERE amname = 'hnsw');
 DROP FUNCTION test_recall, test_vector;

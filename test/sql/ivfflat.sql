@@ -15,7 +15,8 @@ CREATE INDEX ON wide USING ivfflat (v) WITH (bits = 8);
 CREATE INDEX ON wide USING ivfflat (b bit_hamming_ops);
 CREATE INDEX ON wide USING ivfflat (any_bits bit_hamming_ops);
 DROP TABLE wide;
-CREATE OPERATOR CLASS bare_ops FOR TYPE vector USING ivfflat AS OPERATOR 1 <-> (vector, vector) FOR ORDER BY float_ops;
+CREATE OPERATOR CLASS bare_ops FOR TYPE vector USING ivfflat AS OPERATOR 1 <-> (vector, vector)
+	FOR ORDER BY float_ops;
 SELECT amvalidate(oid) FROM pg_opclass WHERE opcname = 'bare_ops';
 CREATE INDEX t_bare ON t USING ivfflat (v bare_ops);
 DROP OPERATOR FAMILY bare_ops USING ivfflat;
@@ -31,16 +32,19 @@ SET ivfflat.max_probes = 0;
 SET ivfflat.unknown = 1;
 RESET ivfflat.iterative_scan;
 
--- vector_l2_ops is the default operator class; an index on an empty table has one list, and a notice says so
+-- vector_l2_ops is the default operator class; an index on an empty table has one list, and a
+-- notice says so
 CREATE INDEX t_v ON t USING ivfflat (v);
 CREATE INDEX t_h ON t USING ivfflat (h halfvec_cosine_ops) WITH (lists = 1);
 CREATE INDEX t_b ON t USING ivfflat (b bit_hamming_ops) WITH (lists = 5);
 \d t
-INSERT INTO t SELECT i, ARRAY[i, i % 7, 1]::vector, ARRAY[i, i % 7, 1]::halfvec, (i % 256)::bit(8) FROM generate_series(1, 1000) i;
+INSERT INTO t SELECT i, ARRAY[i, i % 7, 1]::vector, ARRAY[i, i % 7, 1]::halfvec, (i % 256)::bit(8)
+	FROM generate_series(1, 1000) i;
 INSERT INTO t VALUES (0, NULL, '[0,0,0]', NULL);
 SET enable_seqscan = off;
 -- the default of ivfflat.probes is the square root of the number of lists
-SELECT name, ef_search AS probes FROM unnest(ARRAY['t_v', 't_h', 't_b']) name, hnsw_stats(name::regclass);
+SELECT name, ef_search AS probes
+	FROM unnest(ARRAY['t_v', 't_h', 't_b']) name, hnsw_stats(name::regclass);
 SELECT id FROM t ORDER BY v <-> '[500,3,1]' LIMIT 3;
 SELECT id FROM t ORDER BY h <=> '[1,1,1]' LIMIT 3;
 SELECT id FROM t WHERE id < 256 ORDER BY b <~> '11111111', id LIMIT 1;
@@ -49,7 +53,8 @@ CREATE FUNCTION cost_of_first() RETURNS float8 LANGUAGE plpgsql AS $$
 DECLARE
 	plan json;
 BEGIN
-	EXECUTE $q$EXPLAIN (FORMAT JSON) SELECT id FROM t ORDER BY v <-> '[500,3,1]' LIMIT 3$q$ INTO plan;
+	EXECUTE $q$EXPLAIN (FORMAT JSON) SELECT id FROM t
+		ORDER BY v <-> '[500,3,1]' LIMIT 3$q$ INTO plan;
 	RETURN plan -> 0 -> 'Plan' ->> 'Startup Cost';
 END $$;
 ANALYZE t;
@@ -73,26 +78,31 @@ SELECT strategy, rounds > 1 AS went_on FROM hnsw_last_scan();
 SELECT count(*) FROM (SELECT id FROM t WHERE id % 100 = 99 ORDER BY v <-> '[500,3,1]' LIMIT 5) s;
 SELECT strategy ~ '^lists' AS by_lists FROM hnsw_last_scan();
 SET ivfflat.max_probes = 3;
-SELECT count(*) BETWEEN 3 AND 899 AS some FROM (SELECT id FROM t ORDER BY v <-> '[500,3,1]' LIMIT 900) s;
+SELECT count(*) BETWEEN 3 AND 899 AS some
+	FROM (SELECT id FROM t ORDER BY v <-> '[500,3,1]' LIMIT 900) s;
 -- ivfflat.max_probes also limits scans with a filter, which would otherwise read the table
-SELECT count(*) < 9 AS some FROM (SELECT id FROM t WHERE id % 100 = 99 ORDER BY v <-> '[500,3,1]' LIMIT 9) s;
+SELECT count(*) < 9 AS some
+	FROM (SELECT id FROM t WHERE id % 100 = 99 ORDER BY v <-> '[500,3,1]' LIMIT 9) s;
 SELECT strategy, ef_search FROM hnsw_last_scan();
 -- the last step reads only as many lists as ivfflat.max_probes allows
 SET ivfflat.probes = 2;
 SELECT count(*) AS in_rounds FROM (SELECT id FROM t ORDER BY v <-> '[500,3,1]' LIMIT 900) s \gset
 SELECT rounds FROM hnsw_last_scan();
 SET ivfflat.probes = 3;
-SELECT count(*) = :in_rounds AS of_three_lists FROM (SELECT id FROM t ORDER BY v <-> '[500,3,1]' LIMIT 900) s;
+SELECT count(*) = :in_rounds AS of_three_lists
+	FROM (SELECT id FROM t ORDER BY v <-> '[500,3,1]' LIMIT 900) s;
 SELECT ef_search FROM hnsw_stats('t_v');
 SET ivfflat.probes = 1;
 RESET ivfflat.max_probes;
 SET ivfflat.iterative_scan = off;
-SELECT count(*) BETWEEN 1 AND 300 AS few FROM (SELECT id FROM t ORDER BY v <-> '[500,3,1]' LIMIT 900) s;
+SELECT count(*) BETWEEN 1 AND 300 AS few
+	FROM (SELECT id FROM t ORDER BY v <-> '[500,3,1]' LIMIT 900) s;
 SET ivfflat.probes = 100;
 SELECT count(*) FROM (SELECT id FROM t ORDER BY v <-> '[500,3,1]' LIMIT 900) s;
 RESET ivfflat.iterative_scan;
 -- an upper limit of the distance ends a scan
-SELECT count(*) FROM (SELECT id FROM t WHERE v <-> '[500,3,1]' < 10 ORDER BY v <-> '[500,3,1]' LIMIT 500) s;
+SELECT count(*)
+	FROM (SELECT id FROM t WHERE v <-> '[500,3,1]' < 10 ORDER BY v <-> '[500,3,1]' LIMIT 500) s;
 RESET ivfflat.probes;
 RESET enable_seqscan;
 
@@ -102,7 +112,8 @@ CREATE INDEX t_id ON t (id);
 VACUUM ANALYZE t;
 EXPLAIN (COSTS OFF) SELECT id FROM t ORDER BY v <-> '[500,3,1]' LIMIT 3;
 EXPLAIN (COSTS OFF) SELECT id FROM t ORDER BY v <-> '[500,3,1]';
-EXPLAIN (COSTS OFF) SELECT id FROM t WHERE id BETWEEN 5000 AND 8000 ORDER BY v <-> '[500,3,1]' LIMIT 3;
+EXPLAIN (COSTS OFF) SELECT id FROM t WHERE id BETWEEN 5000 AND 8000
+	ORDER BY v <-> '[500,3,1]' LIMIT 3;
 SELECT id FROM t WHERE id BETWEEN 5000 AND 8000 ORDER BY v <-> '[500,3,1]' LIMIT 3;
 -- if no row of the nearest lists passes the filter, the scan does not return all of them first
 SET ivfflat.probes = 5;
@@ -125,14 +136,16 @@ DROP TABLE t;
 
 CREATE UNLOGGED TABLE u (v vector(3));
 INSERT INTO u SELECT ARRAY[i, 1, 1]::vector FROM generate_series(1, 100) i;
-CREATE INDEX ON u USING ivfflat (v vector_ip_ops) WITH (lists = 3, bits = 8, rerank = half, row_map = off);
+CREATE INDEX ON u USING ivfflat (v vector_ip_ops)
+	WITH (lists = 3, bits = 8, rerank = half, row_map = off);
 SET enable_seqscan = off;
 SET ivfflat.probes = 10;
 SELECT v FROM u ORDER BY v <#> '[1,0,0]' LIMIT 2;
 DROP TABLE u;
 
 -- maintenance_work_mem limits the number of lists; VACUUM does not replace the lists by fewer ones
-CREATE TABLE wide AS SELECT i AS id, (SELECT array_agg(sin(i * d) ORDER BY d) FROM generate_series(1, 500) d)::vector(500) AS v
+CREATE TABLE wide AS SELECT i AS id,
+	(SELECT array_agg(sin(i * d) ORDER BY d) FROM generate_series(1, 500) d)::vector(500) AS v
 	FROM generate_series(1, 1000) i;
 \set VERBOSITY terse
 SET maintenance_work_mem = '1MB';
@@ -148,14 +161,17 @@ RESET maintenance_work_mem;
 VACUUM wide;
 DROP TABLE wide;
 
--- codes of less than one bit per dimension; a search with all lists finds the nearest rows, and returns all
-CREATE TABLE wide AS SELECT i AS id, (SELECT array_agg(sin(i * d) ORDER BY d) FROM generate_series(1, 100) d)::vector(100) AS v
+-- codes of less than one bit per dimension; a search with all lists finds the nearest rows, and
+-- returns all
+CREATE TABLE wide AS SELECT i AS id,
+	(SELECT array_agg(sin(i * d) ORDER BY d) FROM generate_series(1, 100) d)::vector(100) AS v
 	FROM generate_series(1, 600) i;
 CREATE INDEX ON wide USING hnsw (v vector_l2_ops) WITH (bits = 0.5);
 CREATE INDEX wide_half ON wide USING ivfflat (v vector_l2_ops) WITH (lists = 5, bits = 0.5);
 SELECT bits FROM hnsw_stats('wide_half');
 SELECT id FROM wide ORDER BY v <-> (SELECT v FROM wide WHERE id = 77) LIMIT 1;
-SELECT count(DISTINCT id) FROM (SELECT id FROM wide ORDER BY v <-> (SELECT v FROM wide WHERE id = 77) LIMIT 600) s;
+SELECT count(DISTINCT id)
+	FROM (SELECT id FROM wide ORDER BY v <-> (SELECT v FROM wide WHERE id = 77) LIMIT 600) s;
 DROP INDEX wide_half;
 CREATE INDEX wide_quarter ON wide USING ivfflat (v vector_cosine_ops) WITH (lists = 5, bits = 0.25);
 SELECT bits FROM hnsw_stats('wide_quarter');

@@ -25,11 +25,13 @@ SET statement_timeout = '10s';
 SELECT nested($$SELECT id FROM t WHERE id IN (%s) ORDER BY v <-> '[0]' LIMIT 5$$, 'SELECT 1');
 SELECT nested($$SELECT id FROM (SELECT * FROM t WHERE k < 9 UNION ALL SELECT * FROM t WHERE k > 9) u
 	WHERE id + 0 IN (%s) ORDER BY v <-> '[0]' LIMIT 5$$, 'SELECT 1');
-SELECT nested($$SELECT b.id FROM t a, t b WHERE a.id = (%s) ORDER BY a.v <-> b.v LIMIT 1$$, 'SELECT 1');
+SELECT nested($$SELECT b.id FROM t a, t b WHERE a.id = (%s)
+	ORDER BY a.v <-> b.v LIMIT 1$$, 'SELECT 1');
 -- each table selects the row of the next one by two columns
 SELECT format('SELECT t.id FROM t, pairs p0 %s WHERE p0.id = 1 AND p0.k = 1
 	ORDER BY t.v <-> p30.v LIMIT 1', string_agg(format(
-		'JOIN pairs p%1$s ON p%1$s.id = p%2$s.id + 1 AND p%1$s.k = p%2$s.k + 1', i, i - 1), ' ')) AS chain
+		'JOIN pairs p%1$s ON p%1$s.id = p%2$s.id + 1 AND p%1$s.k = p%2$s.k + 1', i, i - 1), ' '))
+			AS chain
 FROM generate_series(1, 30) i \gset
 :chain;
 RESET statement_timeout;

@@ -10,9 +10,12 @@ SELECT sum(v) FROM unnest(ARRAY['[3e38]', '[3e38]']::vector[]) v;
 
 -- groups and windows do not share a state
 
-SELECT i % 3 AS k, avg(ARRAY[i, -i]::vector), sum(ARRAY[i, -i]::vector), count(*) FROM generate_series(1, 9) i GROUP BY 1 ORDER BY 1;
-SELECT i, avg(ARRAY[i, 2 * i]::vector) OVER (ORDER BY i), sum(ARRAY[i]::vector) OVER (ORDER BY i ROWS 1 PRECEDING) FROM generate_series(1, 5) i;
-SELECT k, avg(ARRAY[k, i]::vector) FROM generate_series(1, 2) k, generate_series(1, 4) i GROUP BY ROLLUP (k) ORDER BY k;
+SELECT i % 3 AS k, avg(ARRAY[i, -i]::vector), sum(ARRAY[i, -i]::vector), count(*)
+	FROM generate_series(1, 9) i GROUP BY 1 ORDER BY 1;
+SELECT i, avg(ARRAY[i, 2 * i]::vector) OVER (ORDER BY i),
+	sum(ARRAY[i]::vector) OVER (ORDER BY i ROWS 1 PRECEDING) FROM generate_series(1, 5) i;
+SELECT k, avg(ARRAY[k, i]::vector) FROM generate_series(1, 2) k, generate_series(1, 4) i
+	GROUP BY ROLLUP (k) ORDER BY k;
 
 -- the functions of the transition state
 
@@ -22,7 +25,8 @@ SELECT vector_accum('{1,2,3}', '[1]');
 SELECT vector_accum('{}', '[1]');
 SELECT vector_accum('{{1,2}}', '[1]');
 SELECT vector_accum('{1,NULL}', '[1]');
-SELECT vector_combine('{0}', '{0}'), vector_combine('{2,3,4}', '{0}'), vector_combine('{0}', '{2,3,4}'), vector_combine('{2,3,4}', '{3,-3,1}');
+SELECT vector_combine('{0}', '{0}'), vector_combine('{2,3,4}', '{0}'),
+	vector_combine('{0}', '{2,3,4}'), vector_combine('{2,3,4}', '{3,-3,1}');
 SELECT vector_combine('{2,3,4}', '{3,1}');
 SELECT vector_combine('{2,1e308}', '{2,1e308}');
 SELECT vector_combine('{2,1e308}', '{}');

@@ -1,5 +1,6 @@
 CREATE TABLE vector_btree (id serial, v vector);
-INSERT INTO vector_btree (v) VALUES ('[1,2,3]'), ('[1,2]'), ('[-1]'), (NULL), ('[1,3]'), ('[0,9,9]'), ('[1,2,-3]'), ('[1]');
+INSERT INTO vector_btree (v) VALUES ('[1,2,3]'), ('[1,2]'), ('[-1]'), (NULL),
+	('[1,3]'), ('[0,9,9]'), ('[1,2,-3]'), ('[1]');
 INSERT INTO vector_btree (v) VALUES ('[1,2]'), ('[1,2,3]');
 
 -- order by sorting
@@ -43,7 +44,8 @@ SELECT v FROM vector_btree ORDER BY v;
 -- an index of several pages, with short headers
 
 CREATE TABLE vector_btree_many (id int, v vector(5));
-INSERT INTO vector_btree_many SELECT i, ARRAY[i * 37 % 1009, i % 7, 1, 2, 3] FROM generate_series(1, 5000) i;
+INSERT INTO vector_btree_many SELECT i, ARRAY[i * 37 % 1009, i % 7, 1, 2, 3]
+	FROM generate_series(1, 5000) i;
 CREATE INDEX ON vector_btree_many (v);
 SET enable_seqscan = off;
 SELECT count(*) FROM vector_btree_many WHERE v >= '[100,0,0,0,0]' AND v < '[200,0,0,0,0]';
@@ -60,7 +62,8 @@ BEGIN
 	RETURN plan #>> '{0,Plan,Plan Rows}';
 END $$;
 ANALYZE vector_btree_many;
-SELECT expected_rows($$SELECT FROM vector_btree_many WHERE v <> '[37,1,1,2,3]'$$) > 4900 AS nearly_all;
+SELECT expected_rows($$SELECT FROM vector_btree_many
+	WHERE v <> '[37,1,1,2,3]'$$) > 4900 AS nearly_all;
 DROP FUNCTION expected_rows;
 
 DROP TABLE vector_btree, vector_btree_many;

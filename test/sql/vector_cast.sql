@@ -33,7 +33,8 @@ SELECT vector_to_float4('[1,2]', -1, false);
 SELECT array_length('[1,2,3]'::vector, 1);
 \set VERBOSITY default
 SELECT ('[1,2,3]'::vector::real[])[2];
-SELECT array_to_vector(array_agg(i ORDER BY i), 3, false)::real[] = '{1,2,3}' FROM generate_series(1, 3) i;
+SELECT array_to_vector(array_agg(i ORDER BY i), 3, false)::real[] = '{1,2,3}'
+	FROM generate_series(1, 3) i;
 
 -- to another type modifier
 
@@ -44,7 +45,8 @@ SELECT vector('[1,2,3]', 3, true), vector('[1,2,3]', -1, true);
 -- casts from arrays are assignment casts, not implicit ones
 
 CREATE TABLE vector_cast (v vector(3));
-INSERT INTO vector_cast VALUES (ARRAY[1,2,3]), (ARRAY[1.5,2,3]), ('{4,5,6}'::real[]), ('{7,8,9}'::double precision[]);
+INSERT INTO vector_cast VALUES (ARRAY[1,2,3]), (ARRAY[1.5,2,3]), ('{4,5,6}'::real[]),
+	('{7,8,9}'::double precision[]);
 INSERT INTO vector_cast VALUES (ARRAY[1,2]);
 INSERT INTO vector_cast VALUES ('[1,2]'::vector);
 SELECT * FROM vector_cast;

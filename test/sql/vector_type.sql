@@ -78,21 +78,27 @@ SELECT ('[' || repeat('1,', 16000) || '1]')::vector;
 
 SELECT ('[' || repeat('1,', 16000) || '1]')::vector;
 CREATE TABLE vector_big (id int PRIMARY KEY, v vector(16000));
-INSERT INTO vector_big SELECT k, array_agg(i * k)::vector FROM generate_series(1, 16000) i, generate_series(1, 3) k GROUP BY k;
+INSERT INTO vector_big SELECT k, array_agg(i * k)::vector
+	FROM generate_series(1, 16000) i, generate_series(1, 3) k GROUP BY k;
 SELECT attstorage FROM pg_attribute WHERE attrelid = 'vector_big'::regclass AND attname = 'v';
-SELECT pg_relation_size(reltoastrelid) > 3 * 64000 AS out_of_line FROM pg_class WHERE oid = 'vector_big'::regclass;
-SELECT id, vector_dims(v), pg_column_size(v), subvector(v, 15998, 5), v = v::text::vector AS text_round_trip FROM vector_big ORDER BY id;
-SELECT id, v = (SELECT array_agg(i * id)::vector FROM generate_series(1, 16000) i) AS same FROM vector_big ORDER BY id;
+SELECT pg_relation_size(reltoastrelid) > 3 * 64000 AS out_of_line FROM pg_class
+	WHERE oid = 'vector_big'::regclass;
+SELECT id, vector_dims(v), pg_column_size(v), subvector(v, 15998, 5),
+	v = v::text::vector AS text_round_trip FROM vector_big ORDER BY id;
+SELECT id, v = (SELECT array_agg(i * id)::vector FROM generate_series(1, 16000) i) AS same
+	FROM vector_big ORDER BY id;
 ALTER TABLE vector_big ALTER v SET STORAGE EXTENDED;
 INSERT INTO vector_big SELECT 4, array_agg(1)::vector FROM generate_series(1, 16000);
-SELECT pg_column_size(v) < 16000 AS compressed, vector_dims(v), vector_norm(v) FROM vector_big WHERE id = 4;
+SELECT pg_column_size(v) < 16000 AS compressed, vector_dims(v), vector_norm(v)
+	FROM vector_big WHERE id = 4;
 INSERT INTO vector_big VALUES (5, '[1]');
 DROP TABLE vector_big;
 
 -- COPY, text and binary
 
 CREATE TABLE vector_copy (id serial, v vector(3));
-INSERT INTO vector_copy (v) VALUES ('[1,2,3]'), ('[-0.1,1e-45,3.4028235e38]'), (NULL), ('[-0,0,0.33333334]');
+INSERT INTO vector_copy (v) VALUES ('[1,2,3]'), ('[-0.1,1e-45,3.4028235e38]'),
+	(NULL), ('[-0,0,0.33333334]');
 COPY vector_copy (v) TO STDOUT;
 COPY vector_copy (v) FROM STDIN;
 [1e-3,2,3]
@@ -105,7 +111,8 @@ CREATE TABLE vector_copied (LIKE vector_copy);
 \copy vector_copy to 'results/vector_type.bin' with (format binary)
 \copy vector_copied from 'results/vector_type.bin' with (format binary)
 SELECT id, v FROM vector_copied ORDER BY id;
-SELECT count(*) FROM vector_copy a FULL JOIN vector_copied b USING (id) WHERE vector_send(a.v) IS DISTINCT FROM vector_send(b.v);
+SELECT count(*) FROM vector_copy a FULL JOIN vector_copied b USING (id)
+	WHERE vector_send(a.v) IS DISTINCT FROM vector_send(b.v);
 
 SELECT vector_send('[1,-2.5]');
 
