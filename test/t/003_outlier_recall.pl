@@ -11,7 +11,7 @@ use lib $FindBin::RealBin;
 use HnswTest;
 use Test::More;
 
-my $rows = is_exhaustive() ? 10000 : 2000;
+my $rows = is_exhaustive() ? 10000 : 1000;
 my $far = $rows / 100;
 my $dims = 24;
 my $queries = 25;

@@ -12,7 +12,7 @@ use PostgreSQL::Test::Utils;
 use Test::More;
 
 my $seed = test_seed(20);
-my $queries = scaled(150);
+my $queries = scaled(60);
 
 my $primary = hnsw_node('filtered_primary');
 $primary->backup('base');

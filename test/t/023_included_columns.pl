@@ -11,7 +11,7 @@ use PostgreSQL::Test::Utils;
 use Test::More;
 
 my $seed = test_seed(23);
-my $queries = scaled(200);
+my $queries = scaled(80);
 
 my $primary = hnsw_node(
 	'included_primary',

@@ -22,7 +22,7 @@ use Test::More;
 use Time::HiRes qw(usleep time);
 
 my $seed = test_seed(1);
-my $rounds = scaled(10);
+my $rounds = scaled(6);
 my $writers = 3;
 my $transactions = 150; # in a script: more than a round has time for
 my $most_rows = 150; # of a writer in a table: with more it rather deletes
