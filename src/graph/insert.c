@@ -327,7 +327,10 @@ link_back(GraphInsert *insert, int layer, NodeId node, NodeId created, bool forc
 	BackLink link = {.node = node, .layer = layer, .created = created, .force = force};
 	uint8 *selected = store->selected ? store->selected(store, node, layer) : NULL;
 
-	Assert(node != created && created != NODE_NONE && layer >= 0 && layer <= GRAPH_MAX_LAYER);
+	Assert(created != NODE_NONE && layer >= 0 && layer <= GRAPH_MAX_LAYER);
+	/* in a corrupted index, the new node may have got the slot of one that the search has found */
+	if (node == created)
+		return false;
 	for (;;)
 	{
 		link.evicted = NODE_NONE;
