@@ -13,6 +13,7 @@
 #include "catalog/pg_proc.h"
 #include "distance/distance.h"
 #include "fmgr.h"
+#include "kinds.h"
 #include "miscadmin.h"
 #include "node/node.h"
 #include "observe/observe.h"
@@ -121,6 +122,7 @@ _PG_init(void)
 	observe_explain_init();
 	if (settings)
 		settings_init();
+	kinds_register(kinds_all);
 	options_init();
 	state_init(options_check_shape);
 }

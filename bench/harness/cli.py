@@ -59,7 +59,7 @@ def create_parser():
                                         "QPS against recall, also with filters", libraries=True))
     option("--filter", nargs="+", default=["none"],
            help="none, a fraction such as 0.01, or a comparison such as section=query")
-    option("--sweep", nargs="+", help="values of ef_search or probes (default: as --recall needs)")
+    option("--sweep", nargs="+", help="values of ef_search, leaves or probes (default: all)")
 
     add_timing(add_measurement(commands, "build", "writes.measure_builds",
                                "time and size of index builds", libraries=True), 3, None, None)

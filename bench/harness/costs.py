@@ -21,8 +21,8 @@ CASES = {  # name: index, filter, settings
     "no fetches": ("hnsw", "part<0", FETCH),
     "fetches": ("hnsw", "part=query", FETCH),  # other rows each time, so not in the CPU's cache
     "table": ("hnsw", "part<0", TABLE),
-    "few lists": ("ivfflat", "none", {"ivfflat.probes": 10}),
-    "many lists": ("ivfflat", "none", {"ivfflat.probes": 50}),
+    "few leaves": ("ivfflat", "none", {"ivfflat.leaves": 20}),
+    "many leaves": ("ivfflat", "none", {"ivfflat.leaves": 100}),
 }
 
 
@@ -54,7 +54,7 @@ def measure(data, sides, args):
         "nanoseconds per node": 1e9 * node,
         "COST_PER_CANDIDATE": per_candidate,
         "COST_OF_SEARCH": work["narrow"] - 100 * per_candidate,
-        "COST_OF_LISTED_ROW": slope("few lists", "many lists") / node,
+        "COST_OF_LEAF / 256 + COST_OF_SCANNED_CODE": slope("few leaves", "many leaves") / node,
         "COST_OF_SET_ROW": slope("small set", "large set") / node,
         "COST_OF_FETCHED_ROW": slope("no fetches", "fetches") / node,
         f"COST_OF_TABLE_PAGE + {data.rows / pages:.0f} * COST_OF_TABLE_ROW":

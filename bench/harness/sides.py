@@ -13,7 +13,8 @@ from .common import CPUS, MB, ROOT, Failure, Unavailable, cache, digest, say, sc
 from .worker import Worker, pin
 
 STEPS = (1, 2, 3, 4, 6, 8, 10, 15, 20, 30, 40, 60, 80, 120, 160, 240, 320, 480, 640, 1000)
-SETTINGS = {"hnsw": "hnsw.ef_search", "ivfflat": "ivfflat.probes", "btree": ""}
+IVF_STEPS = (*STEPS, 1500, 2000, 3000)
+SETTINGS = {"hnsw": "hnsw.ef_search", "ivfflat": "ivfflat.leaves", "btree": ""}
 FLAGS = {*SETTINGS, "untuned", "included", "keyed"}
 LOADING = {**server.TUNED, "wal_level": "minimal", "max_wal_senders": 0}
 
@@ -162,11 +163,17 @@ class Postgres(Side):
             self.restart({"shared_buffers": f"{self.memory_limit // 4 // MB}MB",
                           "huge_pages": "off"}, self.memory_limit)
 
+    @property
+    def swept_setting(self):
+        """The setting that trades speed for recall. Probes are counted in the option `lists`."""
+        in_lists = "lists" in self.options or self.engine == "pgvector"
+        return "ivfflat.probes" if self.method == "ivfflat" and in_lists else SETTINGS[self.method]
+
     def client(self, parameters, statement, settings=None):
         """Returns a Worker that runs a statement. Its greeting is the id of its backend."""
         options = " ".join(f"-c {name}={value}" for name, value in (settings or {}).items())
         worker = self.start_worker(install.client(), f"{self.server.conninfo} options='{options}'",
-                                   parameters, statement, SETTINGS[self.method])
+                                   parameters, statement, self.swept_setting)
         pin(int(worker.greeting[0]))
         return worker
 
@@ -183,7 +190,7 @@ class Postgres(Side):
 
     def sweeps(self):
         """Returns lists of values of the search's parameter, each with increasing recall."""
-        return [[step for step in STEPS if self.method == "ivfflat" or step >= self.data.k]]
+        return [IVF_STEPS if self.method == "ivfflat" else [s for s in STEPS if s >= self.data.k]]
 
 
 class Library(Side):

@@ -1,7 +1,8 @@
 /*
  * am.h: the access methods hnsw and ivfflat: callbacks, options and settings. See the README.
  *
- * handler.c      hnswhandler(), ivfflathandler(): the tables of callbacks; which indexes are ours
+ * handler.c      which indexes are ours
+ * graph_insert.c adds a row to an hnsw index
  * am_*.c         the callbacks for builds, inserts, scans, VACUUM and operator classes
  * options.c      options of an index
  * settings.c     settings of a session
@@ -35,6 +36,7 @@
 
 #define IVFFLAT_DEFAULT_LISTS 100
 #define IVFFLAT_MAX_LISTS 32768
+#define IVFFLAT_MAX_LEAVES 1000000
 
 /* The value of an option that was not given. */
 #define OPTION_NOT_GIVEN (-1)
@@ -76,8 +78,9 @@ extern bool handler_owns_oid(Oid index);
  * release: then it cannot be used.
  */
 extern bool handler_is_outdated(const IndexOptInfo *index);
-/* Returns true if an index of ours, which the planner holds a lock on, is one of ivfflat. */
-extern bool handler_has_lists(const IndexOptInfo *index);
+/* Returns the kind of an index of ours, which the planner holds a lock on. */
+extern const IndexKind *handler_kind(const IndexOptInfo *index);
+
 /*
  * Returns the number of an index's vector column, counted from 0. The columns before it are key
  * columns. For the planner, those after it are like INCLUDE columns: see key_index_describe().
@@ -102,6 +105,10 @@ extern void settings_check_ours(void);
  * if it is set, otherwise the index's option, otherwise the default.
  */
 extern ScanSettings settings_of(Relation index);
+
+/* IndexKind.settings of hnsw and of ivfflat. */
+extern void settings_of_graph(Relation index, ScanSettings *settings);
+extern void settings_of_lists(Relation index, ScanSettings *settings);
 /* calibration.c */
 
 /* Raises an error unless this is a valid value of the option "calibration", or NULL. */
@@ -123,7 +130,7 @@ extern bytea *ivfflatoptions(Datum reloptions, bool validate);
 /* Returns the options of an index.  They are valid as long as the caller has the index open. */
 extern const HnswOptions *options_of(Relation index);
 /*
- * Returns the bits per dimension of an index's codes. If they are the default, the index may have
+ * Returns the bits per dimension of a graph's codes. If they are the default, the index may have
  * fewer, because its nodes would not have fitted a page.
  */
 extern int options_bits(const HnswOptions *options, const CodeSpec *spec);
@@ -133,12 +140,12 @@ extern int options_bits(const HnswOptions *options, const CodeSpec *spec);
  */
 extern void options_shape(Relation index, IndexShape *shape);
 struct ElementType;
-/*
- * Fills in what options decide in a shape: m, ef_construction, bits and rerank. The type, metric
- * and dimensions are there already.
- */
-extern void options_choose(const HnswOptions *options, const struct ElementType *type,
-						   IndexShape *shape);
+/* IndexKind.choose_shape of hnsw and of ivfflat. */
+extern void options_choose_graph(const HnswOptions *options, const struct ElementType *type,
+								 IndexShape *shape);
+extern void options_choose_lists(const HnswOptions *options, const struct ElementType *type,
+								 IndexShape *shape);
+
 /*
  * Raises ERRCODE_INDEX_CORRUPTED unless a shape, read from the index's meta page, has the type,
  * metric, dimensions and columns of the index. What options decide may differ.
@@ -159,6 +166,12 @@ extern bool hnswinsert(Relation index, Datum *values, bool *isnull, ItemPointer 
 					   Relation heap, IndexUniqueCheck checkUnique, bool indexUnchanged,
 					   IndexInfo *indexInfo);
 
+/* graph_insert.c */
+
+/* IndexKind.insert of hnsw. */
+extern void graph_insert_row(Relation heap, Relation index, IndexState *state,
+							 const struct IndexRow *row);
+
 /* am_vacuum.c */
 
 /* ambulkdelete: removes the rows for which `callback` returns true. Allocates `stats` if NULL. */
@@ -168,15 +181,9 @@ extern IndexBulkDeleteResult *hnswbulkdelete(IndexVacuumInfo *info, IndexBulkDel
 /* amvacuumcleanup: returns the statistics. Vacuums once if there was no bulk deletion. */
 extern IndexBulkDeleteResult *hnswvacuumcleanup(IndexVacuumInfo *info,
 												IndexBulkDeleteResult *stats);
-/* Like hnswvacuumcleanup(), and replaces the lists if they no longer fit the rows. */
-extern IndexBulkDeleteResult *ivfflatvacuumcleanup(IndexVacuumInfo *info,
-												   IndexBulkDeleteResult *stats);
 
 /* am_scan.c */
 
-/* ambeginscan of each access method: returns a scan descriptor, which needs hnswrescan(). */
-extern IndexScanDesc hnswbeginscan(Relation index, int nkeys, int norderbys);
-extern IndexScanDesc ivfflatbeginscan(Relation index, int nkeys, int norderbys);
 /* amrescan: starts or restarts a scan with these conditions and this query vector. */
 extern void hnswrescan(IndexScanDesc scan, ScanKey keys, int nkeys, ScanKey orderbys,
 					   int norderbys);

@@ -1,86 +1,15 @@
 /*
- * am_insert.c: adds one row to an index.
- *
- * This file encodes the vector. graph_insert() searches for its neighbors and links it. In an
- * ivfflat index the row is added to the nearest list.
- *
- * Locks: the insert lock, shared, from before the search until the last link is written. VACUUM
- * waits for it, so that no insert links to an element that is being removed. In an ivfflat index,
- * the lock of the lists.
+ * am_insert.c: the callback aminsert, which adds one row to an index of any kind.
  */
 #include "postgres.h"
 
 #include "am/am.h"
-#include "cacheline.h"
-#include "column/element.h"
-#include "column/included_columns.h"
-#include "column/key_columns.h"
+#include "column/index_row.h"
 #include "miscadmin.h"
-#include "seed.h"
 #include "storage/sinval.h"
 #include "storage/standby.h"
 #include "utils/inval.h"
-
-static void *
-encode(const Quantizer *quantizer, Size size, const float *vector)
-{
-	void *code = cacheline_alloc(size);
-
-	quantizer_encode(quantizer, vector, code, cacheline_alloc(quantizer_scratch_size(quantizer)));
-	return code;
-}
-
-/* Adds a row to its list. */
-static void
-insert_in_list(Relation index, const float *vector, ItemPointer heap_tid)
-{
-	NewElement element = {*heap_tid};
-	IndexState *state;
-	PageStore *pages;
-
-	locks_acquire_lists(index, ShareLock);
-	/* VACUUM may have replaced the lists before the lock was granted */
-	state = state_get(index);
-	Assert(state->shape.nlists > 0);
-	pages = page_store_open(index, state, true);
-	element.code = encode(state->quantizer, state->layout.code_size, vector);
-	if (state->layout.vector_size > 0)
-		element.vector = encode(state->vector_quantizer, state->layout.vector_size, vector);
-	if (state->list_finder == NULL)
-	{
-		MemoryContext old = MemoryContextSwitchTo(state->cxt);
-
-		state->list_finder = ivf_finder_create(state);
-		MemoryContextSwitchTo(old);
-	}
-	ivf_insert(pages, ivf_list_of(state->list_finder, vector), &element);
-	locks_release_lists(index, ShareLock);
-}
-
-static void
-insert_row(Relation index, IndexState *state, const float *vector, NewElement *stored,
-		   const KeyProbe *key)
-{
-	PageStore *pages = page_store_open(index, state, true);
-	GraphInsert *insert = graph_insert_create(&pages->store, state->shape.ef_construction);
-	GraphProbe *probe = graph_probe_create(&pages->store, state->shape.spec.dims);
-	GraphElement element = {.stored = stored, .base = NODE_NONE};
-	BlockNumber lock;
-
-	Assert(state->shape.nlists == 0 && ItemPointerIsValid(&stored->heap_tid));
-	element.code = stored->code = encode(state->quantizer, state->layout.code_size, vector);
-	if (state->layout.vector_size > 0)
-		element.vector = stored->vector =
-			encode(state->vector_quantizer, state->layout.vector_size, vector);
-	graph_probe_vector(probe, vector);
-	lock = locks_begin_insert(index);
-	if (state->shape.nkeys > 0)
-		pages->key = key_make(&pages->reader, key, true);
-	graph_insert(insert, &probe->query, &element,
-				 graph_random_layer(state->shape.m, state->shape.layers,
-									seed_row_fraction(&stored->heap_tid)));
-	locks_end_insert(index, lock);
-}
+#include "utils/memutils.h"
 
 /*
  * Invalidates the plans that read a table, in all sessions, here and on standbys. That happens at
@@ -136,45 +65,26 @@ hnswinsert(Relation index, Datum *values, bool *isnull, ItemPointer heap_tid, Re
 	MemoryContext cxt;
 	MemoryContext old;
 	IndexState *state;
-	int column = element_column(index);
-	float *vector;
+	IndexRow *row;
+	uint16 left_out;
 
 	if (version_abandon_if_old(index))
 		return false;
 	state = state_get(index);
-	if (isnull[column])
-	{
-		leave_out(index, state, heap, META_NO_NULL);
-		return false;
-	}
 	cxt = AllocSetContextCreate(CurrentMemoryContext, "hnsw insert", ALLOCSET_DEFAULT_SIZES);
 	old = MemoryContextSwitchTo(cxt);
-	vector = cacheline_alloc(state->shape.spec.dims * sizeof(float));
-	if (element_read(element_type(index, state->shape.spec.dims), state->shape.spec.dims,
-					 values[column], vector))
-	{
-		KeyProbe key = {0};
-		NewElement stored = {*heap_tid};
-
-		if (state->shape.nkeys > 0)
-			key_columns_probe(key_columns_open(index, state), index, values, isnull, &key);
-		if (state->shape.nincluded > 0)
-		{
-			IncludedColumns *included = included_columns_open(index, column);
-
-			/* ALTER TABLE keeps the index's file, and may later restore the column's type */
-			if (included->types != state->shape.included_types &&
-				!(state->flags & META_MIXED_HASHES))
-				metapage_set_flag(index, state, META_MIXED_HASHES, true, true);
-			stored.included = included_columns_write(included, values, isnull);
-		}
-		if (state->shape.nlists > 0)
-			insert_in_list(index, vector, heap_tid);
-		else
-			insert_row(index, state, vector, &stored, &key);
-	}
+	row = row_values_create(index, &state->shape);
+	left_out = row_values_read(row, heap_tid, values, isnull);
+	if (left_out != 0)
+		leave_out(index, state, heap, left_out);
 	else
-		leave_out(index, state, heap, META_NO_ZERO);
+	{
+		/* ALTER TABLE keeps the index's file, and may later restore the column's type */
+		if (row->columns != NULL && row->columns->types != state->shape.included_types &&
+			!(state->flags & META_MIXED_HASHES))
+			metapage_set_flag(index, state, META_MIXED_HASHES, true, true);
+		state->shape.kind->insert(heap, index, state, row);
+	}
 	MemoryContextSwitchTo(old);
 	MemoryContextDelete(cxt);
 	return false;

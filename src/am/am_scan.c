@@ -12,24 +12,11 @@
 
 #include "access/relscan.h"
 #include "am/am.h"
-#include "ivf/ivf.h"
 #include "pgstat.h"
 #include "query/hidden_rows.h"
 #include "scan/scan.h"
 #include "utils/builtins.h"
 #include "utils/snapmgr.h"
-
-IndexScanDesc
-hnswbeginscan(Relation index, int nkeys, int norderbys)
-{
-	return scan_begin(index, nkeys, norderbys, graph_source_create);
-}
-
-IndexScanDesc
-ivfflatbeginscan(Relation index, int nkeys, int norderbys)
-{
-	return scan_begin(index, nkeys, norderbys, ivf_source_create);
-}
 
 void
 hnswrescan(IndexScanDesc scan, ScanKey keys, int nkeys, ScanKey orderbys, int norderbys)

@@ -4,8 +4,6 @@
 #include "postgres.h"
 
 #include "am/am.h"
-#include "ivf/ivf.h"
-#include "vacuum/graph_vacuum.h"
 
 /*
  * Returns true and raises a warning if the index has another format version, so that it cannot be
@@ -32,38 +30,25 @@ hnswbulkdelete(IndexVacuumInfo *info, IndexBulkDeleteResult *stats,
 		stats = palloc0(sizeof(IndexBulkDeleteResult));
 	if (is_abandoned(info->index, stats))
 		return stats;
-	graph_vacuum(info, stats, callback, callback_state);
+	kind_of(info->index)->bulk_delete(info, stats, callback, callback_state);
 	return stats;
 }
 
-/*
- * If there was no bulk deletion before, runs once without removing rows, to count them and to
- * complete an interrupted run.
- */
 IndexBulkDeleteResult *
 hnswvacuumcleanup(IndexVacuumInfo *info, IndexBulkDeleteResult *stats)
 {
+	bool deleted = stats != NULL;
+
 	if (info->analyze_only)
 		return stats;
-	if (stats == NULL)
-	{
+	if (!deleted)
 		stats = palloc0(sizeof(IndexBulkDeleteResult));
-		if (!is_abandoned(info->index, stats))
-			graph_vacuum(info, stats, NULL, NULL);
-	}
+	/* the bulk deletion has raised the warning */
+	if (deleted ? version_of(info->index) == HNSWC_VERSION : !is_abandoned(info->index, stats))
+		kind_of(info->index)->cleanup(info, stats, deleted);
 	stats->num_pages = RelationGetNumberOfBlocks(info->index);
 	/* rows inserted during vacuum may have been counted in the index but not in the table */
 	if (!info->estimated_count)
 		stats->num_index_tuples = Min(stats->num_index_tuples, info->num_heap_tuples);
-	return stats;
-}
-
-/* Cleans up as for a graph, and then makes new lists if the current ones no longer fit the rows. */
-IndexBulkDeleteResult *
-ivfflatvacuumcleanup(IndexVacuumInfo *info, IndexBulkDeleteResult *stats)
-{
-	stats = hnswvacuumcleanup(info, stats);
-	if (!info->analyze_only && version_of(info->index) == HNSWC_VERSION)
-		ivf_renew_lists(info->index, stats->num_index_tuples, options_of(info->index)->lists);
 	return stats;
 }

@@ -32,13 +32,9 @@ counters_strategy(const ScanCounters *counters)
 		return "sweep";
 	if (counters->by_set && counters->rounds == 0)
 		return "bitmap";
-	if (counters->by_lists)
-		return counters->by_set ? "lists, bitmap" : counters->by_table ? "lists, table" : "lists";
-	if (counters->by_set)
-		return "graph, bitmap";
-	if (counters->by_table)
-		return "graph, table";
-	return counters->swept > 0 ? "graph, sweep" : "graph";
+	if (counters->by_set || counters->by_table)
+		return psprintf("%s, %s", counters->search, counters->by_set ? "bitmap" : "table");
+	return counters->swept > 0 ? psprintf("%s, sweep", counters->search) : counters->search;
 }
 
 static void

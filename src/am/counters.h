@@ -23,7 +23,7 @@ extern ScanCounters last_scan;
 
 /* Defines the setting hnsw.log_min_duration. */
 extern void counters_init(void);
-/* Returns a constant string that names the scan's strategy, such as "graph". */
+/* Returns the name of the scan's strategy, such as "graph". May allocate in the current context. */
 extern const char *counters_strategy(const ScanCounters *counters);
 
 /* Call these before and after the work for a row. They add its blocks and time to the counters. */

@@ -15,6 +15,7 @@
 #include "column/catalog.h"
 #include "column/included_columns.h"
 #include "commands/defrem.h"
+#include "distance/half.h"
 #include "quantize/metric.h"
 #include "utils/lsyscache.h"
 #include "utils/memutils.h"
@@ -61,22 +62,19 @@ static relopt_enum_elt_def iterative_scan_options[] = {
  * way as with exact distances. From about 64 dimensions on, 4 bits are enough. With fewer
  * dimensions the error of a code is larger and there are fewer bytes to save, so the default is 8.
  * It is also 8 for L1, which has no rotation to spread the error over the dimensions. Bit strings
- * are stored as they are, and so are the bytes of an int8vec in a graph: apart from its links, the
- * graph is smaller than with codes and vectors.
+ * are stored as they are.
  */
 static int
-default_bits(const CodeSpec *spec, bool has_lists)
+default_bits(const CodeSpec *spec)
 {
 	int bits = code_metric(spec->metric)->default_bits;
 
-	if (spec->type == ELEMENT_INT8VEC && !has_lists)
-		return CODE_BITS_EXACT;
 	return bits < 8 && spec->dims < CODE_FEW_DIMS ? 8 : bits;
 }
 
 /* Adds the options that both access methods have. */
 static void
-add_code_options(relopt_kind kind)
+add_common_options(relopt_kind kind)
 {
 	bool lists = kind == ivfflat_relopt_kind;
 
@@ -90,8 +88,13 @@ add_code_options(relopt_kind kind)
 	add_enum_reloption(kind, "rerank", "Source of the vectors for exact distances", rerank_options,
 					   OPTION_NOT_GIVEN, "Valid values are \"index\", \"half\", and \"table\".",
 					   AccessExclusiveLock);
-	add_bool_reloption(kind, "row_map", "Stores the position of each row of the table in the index",
-					   true, AccessExclusiveLock);
+	/* ALTER INDEX takes a lock that lets searches and writes go on */
+	add_real_reloption(kind, "recall", "Fraction of the nearest rows that searches should find",
+					   OPTION_NOT_GIVEN, 0.0, HNSWC_MAX_RECALL, ShareUpdateExclusiveLock);
+	add_string_reloption(
+		kind, "calibration",
+		"The recall that hnsw_calibrate() has measured for some widths of a search", NULL,
+		calibration_check, ShareUpdateExclusiveLock);
 }
 
 /* Adds the options for searches. ALTER INDEX takes a lock that lets searches and writes go on. */
@@ -115,13 +118,6 @@ add_search_options(void)
 	add_real_reloption(hnsw_relopt_kind, "scan_mem_multiplier",
 					   "Memory of a scan, as a multiple of work_mem", OPTION_NOT_GIVEN, 1.0,
 					   HNSWC_MAX_SCAN_MEM_MULTIPLIER, lock);
-	add_real_reloption(hnsw_relopt_kind, "recall",
-					   "Fraction of the nearest rows that searches should find", OPTION_NOT_GIVEN,
-					   0.0, HNSWC_MAX_RECALL, lock);
-	add_string_reloption(
-		hnsw_relopt_kind, "calibration",
-		"The recall that hnsw_calibrate() has measured for some values of ef_search", NULL,
-		calibration_check, lock);
 }
 
 void
@@ -139,12 +135,16 @@ options_init(void)
 	add_int_reloption(hnsw_relopt_kind, "layers",
 					  "Layers of the graph; 0: as many as its size needs", 0, 0, 1,
 					  AccessExclusiveLock);
-	add_code_options(hnsw_relopt_kind);
+	add_bool_reloption(hnsw_relopt_kind, "row_map",
+					   "Stores the position of each row of the table in the index", true,
+					   AccessExclusiveLock);
+	add_common_options(hnsw_relopt_kind);
 	add_search_options();
 	ivfflat_relopt_kind = add_reloption_kind();
-	add_int_reloption(ivfflat_relopt_kind, "lists", "Number of inverted lists",
-					  IVFFLAT_DEFAULT_LISTS, 1, IVFFLAT_MAX_LISTS, AccessExclusiveLock);
-	add_code_options(ivfflat_relopt_kind);
+	add_int_reloption(ivfflat_relopt_kind, "lists",
+					  "Number of probes that stands for the whole index", IVFFLAT_DEFAULT_LISTS, 1,
+					  IVFFLAT_MAX_LISTS, AccessExclusiveLock);
+	add_common_options(ivfflat_relopt_kind);
 	hnsw_defaults = (const HnswOptions *) hnswoptions((Datum) 0, false);
 	ivfflat_defaults = (const HnswOptions *) ivfflatoptions((Datum) 0, false);
 	MemoryContextSwitchTo(old);
@@ -180,16 +180,12 @@ ivfflatoptions(Datum reloptions, bool validate)
 		{"lists", RELOPT_TYPE_INT, offsetof(HnswOptions, lists)},
 		{"bits", RELOPT_TYPE_ENUM, offsetof(HnswOptions, bits)},
 		{"rerank", RELOPT_TYPE_ENUM, offsetof(HnswOptions, rerank)},
-		{"row_map", RELOPT_TYPE_BOOL, offsetof(HnswOptions, row_map)},
+		{"recall", RELOPT_TYPE_REAL, offsetof(HnswOptions, recall)},
+		{"calibration", RELOPT_TYPE_STRING, offsetof(HnswOptions, calibration)},
 	};
-	HnswOptions *options = (HnswOptions *) build_reloptions(
-		reloptions, validate, ivfflat_relopt_kind, sizeof(HnswOptions), table, lengthof(table));
 
-	/* ivfflat has no options for searches */
-	options->ef_search = options->adaptive_search = OPTION_NOT_GIVEN;
-	options->iterative_scan = options->max_scan_tuples = OPTION_NOT_GIVEN;
-	options->scan_mem_multiplier = options->recall = OPTION_NOT_GIVEN;
-	return (bytea *) options;
+	return (bytea *) build_reloptions(reloptions, validate, ivfflat_relopt_kind,
+									  sizeof(HnswOptions), table, lengthof(table));
 }
 
 const HnswOptions *
@@ -203,8 +199,10 @@ options_of(Relation index)
 int
 options_bits(const HnswOptions *options, const CodeSpec *spec)
 {
-	return options->bits != OPTION_NOT_GIVEN ? options->bits
-											 : default_bits(spec, options->lists > 0);
+	if (options->bits != OPTION_NOT_GIVEN)
+		return options->bits;
+	/* apart from its links, such a graph is smaller than with codes and vectors */
+	return spec->type == ELEMENT_INT8VEC ? CODE_BITS_EXACT : default_bits(spec);
 }
 
 /* Returns the dimensions of the indexed column or expression. Raises an error if there are none. */
@@ -265,7 +263,7 @@ static int
 widest_bits(const IndexShape *shape, int max_bits, int m)
 {
 	/* the last entry only ends the array */
-	for (int i = lengthof(bits_options) - 2; i >= 0; i--)
+	for (int i = lengthof(bits_options) - 2; i >= LISTS_BITS; i--)
 	{
 		int bits = bits_options[i].symbol_val;
 
@@ -298,19 +296,11 @@ choose_bits(const HnswOptions *options, IndexShape *shape)
 	int fitting = widest_bits(shape, wanted, m);
 	bool given = options->bits != OPTION_NOT_GIVEN;
 
-	if (given && code_metric(spec->metric)->is_binary && wanted != CODE_BITS_EXACT)
-		ereport(ERROR, (errcode(ERRCODE_INVALID_PARAMETER_VALUE),
-						errmsg("option \"bits\" is not supported for type bit"),
-						errdetail("Bit strings are indexed without quantization."),
-						errhint("Leave out the option \"bits\".")));
 	if (fitting == 0 || (given && fitting != wanted))
 		ereport(ERROR,
 				(errcode(ERRCODE_PROGRAM_LIMIT_EXCEEDED),
-				 shape->nlists > 0
-					 ? errmsg("codes of %s bits for %d dimensions do not fit on a page",
-							  bits_name(wanted), spec->dims)
-					 : errmsg("codes of %s bits for %d dimensions do not fit on a page with m = %d",
-							  bits_name(wanted), spec->dims, m),
+				 errmsg("codes of %s bits for %d dimensions do not fit on a page with m = %d",
+						bits_name(wanted), spec->dims, m),
 				 fitting != 0 ? errhint("Use bits = %s or fewer.", bits_name(fitting))
 							  : errhint("Use a smaller m.")));
 	spec->bits = fitting;
@@ -327,7 +317,7 @@ column_shape(Relation index, const ElementType *type, int dims, IndexShape *shap
 
 	memset(shape, 0, sizeof(*shape));
 	shape->spec.type = type->id;
-	shape->nlists = options_of(index)->lists;
+	shape->kind = kind_of(index);
 	shape->nkeys = element_column(index);
 	included = included_columns_open(index, shape->nkeys);
 	shape->nincluded = included->n;
@@ -366,37 +356,59 @@ options_check_shape(Relation index, const IndexShape *shape)
 	check_defined(index, "included_size", shape->included_size, column.included_size);
 }
 
-/* Chooses m and ef_construction of a graph. */
+/* Raises an error for options that the type does not support. */
 static void
-choose_graph(const HnswOptions *options, IndexShape *shape)
+check_type_options(const HnswOptions *options, const ElementType *type)
 {
-	shape->m = options->m;
-	shape->ef_construction = options->ef_construction;
-	shape->layers = options->layers;
-	if (shape->ef_construction < 2 * shape->m)
+	if (code_metric(type->metric)->is_binary && options->bits != OPTION_NOT_GIVEN &&
+		options->bits != CODE_BITS_EXACT)
 		ereport(ERROR, (errcode(ERRCODE_INVALID_PARAMETER_VALUE),
-						errmsg("ef_construction must be greater than or equal to 2 * m")));
-	if (code_metric(shape->spec.metric)->is_binary)
-		shape->m = widest_m(shape, shape->m);
-}
-
-void
-options_choose(const HnswOptions *options, const ElementType *type, IndexShape *shape)
-{
-	bool has_copies = options->rerank != OPTION_NOT_GIVEN && options->rerank != RERANK_TABLE;
-
-	if (shape->nlists == 0)
-		choose_graph(options, shape);
-	choose_bits(options, shape);
-	if (type->in_table && has_copies)
+						errmsg("option \"bits\" is not supported for type bit"),
+						errdetail("Bit strings are indexed without quantization."),
+						errhint("Leave out the option \"bits\".")));
+	if (type->in_table && options->rerank != OPTION_NOT_GIVEN && options->rerank != RERANK_TABLE)
 		ereport(ERROR, (errcode(ERRCODE_INVALID_PARAMETER_VALUE),
 						errmsg("option \"rerank\" is not supported for type %s", type->type_name),
 						errdetail("The index does not store vectors of this type."),
 						errhint("Leave out the option \"rerank\".")));
-	if (!type->in_table && shape->spec.bits == CODE_BITS_EXACT && has_copies)
+}
+
+/* Returns the option `rerank`. If it is not given, returns `fallback`. */
+static RerankSource
+choose_rerank(const HnswOptions *options, const ElementType *type, RerankSource fallback)
+{
+	RerankSource rerank = options->rerank != OPTION_NOT_GIVEN ? options->rerank : fallback;
+
+	/* exact bytes and bits are smaller than halves, and give the operator's distances */
+	return rerank == RERANK_HALF && type->width < sizeof(half) ? RERANK_INDEX : rerank;
+}
+
+/* Returns the way to store exact vectors. Half-precision vectors lose nothing as halves. */
+static RerankSource
+exact_copies(const ElementType *type)
+{
+	return type->id == ELEMENT_HALFVEC ? RERANK_HALF : RERANK_INDEX;
+}
+
+void
+options_choose_graph(const HnswOptions *options, const ElementType *type, IndexShape *shape)
+{
+	bool is_binary = code_metric(shape->spec.metric)->is_binary;
+
+	shape->m = is_binary ? widest_m(shape, options->m) : options->m;
+	shape->ef_construction = options->ef_construction;
+	shape->layers = options->layers;
+	shape->map_stride = options->row_map; /* the build raises it */
+	if (options->ef_construction < 2 * options->m)
+		ereport(ERROR, (errcode(ERRCODE_INVALID_PARAMETER_VALUE),
+						errmsg("ef_construction must be greater than or equal to 2 * m")));
+	check_type_options(options, type);
+	choose_bits(options, shape);
+	if (shape->spec.bits == CODE_BITS_EXACT && options->rerank != OPTION_NOT_GIVEN &&
+		options->rerank != RERANK_TABLE)
 		ereport(WARNING,
 				(errmsg("option \"rerank\" has no effect if nodes contain the exact values"),
-				 code_metric(shape->spec.metric)->is_binary
+				 is_binary
 					 ? errhint("Leave out the option \"rerank\": bit strings are not quantized.")
 					 : errhint("Leave out the option \"rerank\", or use bits = 8 or fewer.")));
 	if (type->in_table && shape->spec.bits == CODE_BITS_EXACT)
@@ -404,18 +416,27 @@ options_choose(const HnswOptions *options, const ElementType *type, IndexShape *
 		shape->spec.bits = 8;
 	if (type->in_table || shape->spec.bits == CODE_BITS_EXACT)
 		shape->rerank = RERANK_TABLE; /* an exact code needs no copy of the vector */
-	else if (options->rerank != OPTION_NOT_GIVEN)
-		shape->rerank = options->rerank;
-	else if (shape->nlists > 0)
-		shape->rerank = RERANK_TABLE;
 	else
-		/* half-precision vectors lose nothing as halves */
-		shape->rerank = type->id == ELEMENT_HALFVEC ? RERANK_HALF : RERANK_INDEX;
-	/* exact bytes are smaller than halves, and give the operator's distances */
-	if (type->id == ELEMENT_INT8VEC && shape->rerank == RERANK_HALF)
-		shape->rerank = RERANK_INDEX;
-	Assert(code_size(&shape->spec) > 0);
-	Assert(shape->nlists > 0 ? shape->m == 0 : shape->m >= HNSWC_MIN_M && shape->m <= HNSWC_MAX_M);
+		shape->rerank = choose_rerank(options, type, exact_copies(type));
+	Assert(code_size(&shape->spec) > 0 && shape->m >= HNSWC_MIN_M && shape->m <= HNSWC_MAX_M);
+}
+
+void
+options_choose_lists(const HnswOptions *options, const ElementType *type, IndexShape *shape)
+{
+	int bits = options->bits != OPTION_NOT_GIVEN ? options->bits : default_bits(&shape->spec);
+
+	/* a superuser may have created the operator class */
+	if (type->in_table || type->metric == METRIC_L1 || type->metric == METRIC_JACCARD)
+		ereport(ERROR,
+				(errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
+				 errmsg("ivfflat does not support this distance for type %s", type->type_name),
+				 errhint("Use an hnsw index.")));
+	check_type_options(options, type);
+	/* lists always have codes, so exact values are the smallest codes and the vectors */
+	shape->spec.bits = bits == CODE_BITS_EXACT ? 1 : bits;
+	shape->rerank =
+		choose_rerank(options, type, bits == CODE_BITS_EXACT ? exact_copies(type) : RERANK_TABLE);
 }
 
 void
@@ -427,5 +448,5 @@ options_shape(Relation index, IndexShape *shape)
 	type = element_type(index, 0);
 	catalog_check_opclass(index);
 	column_shape(index, type, column_dims(index, type), shape);
-	options_choose(options_of(index), type, shape);
+	shape->kind->choose_shape(options_of(index), type, shape);
 }

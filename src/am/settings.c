@@ -14,7 +14,6 @@
 #include "postgres.h"
 
 #include <limits.h>
-#include <math.h>
 
 #include "access/parallel.h"
 #include "am/am.h"
@@ -52,7 +51,6 @@ static ScanSettings session = {
 
 /* The values of the settings ivfflat.*. */
 static ScanSettings list_session = {
-	.ef_search = HNSWC_DEFAULT_EF_SEARCH,
 	.iterative_scan = ITERATIVE_SCAN_STRICT,
 	.max_scan_tuples = INT_MAX,
 	.scan_mem_multiplier = 1.0,
@@ -91,9 +89,15 @@ static void
 list_settings_init(void)
 {
 	DefineCustomIntVariable(
-		"ivfflat.probes", "Sets the number of lists that a search reads.",
-		"With more lists, a search finds more of the true nearest rows and takes longer. 0 stands "
-		"for the square root of the index's option \"lists\".",
+		"ivfflat.leaves", "Sets the number of leaves that a search for ten rows reads.",
+		"A leaf has about 256 rows. With more leaves, a search finds more of the true nearest rows "
+		"and takes longer. With 0, ivfflat.probes decides.",
+		&list_session.ef_search, 0, 0, IVFFLAT_MAX_LEAVES, PGC_USERSET, GUC_EXPLAIN, NULL, NULL,
+		NULL);
+	DefineCustomIntVariable(
+		"ivfflat.probes", "Sets the part of an index that a search reads, in lists.",
+		"The whole index has as many lists as its option \"lists\" says. With 0, each search "
+		"decides how much it reads.",
 		&list_session.probes, 0, 0, IVFFLAT_MAX_LISTS, PGC_USERSET, GUC_EXPLAIN, NULL, NULL, NULL);
 	DefineCustomEnumVariable(
 		"ivfflat.iterative_scan", "Sets whether a scan continues until its LIMIT is reached.",
@@ -154,8 +158,9 @@ settings_init(void)
 							 PGC_USERSET, GUC_EXPLAIN, NULL, NULL, NULL);
 	DefineCustomRealVariable(
 		"hnsw.recall", "Sets the fraction of the nearest rows that searches should find.",
-		"It raises hnsw.ef_search to the value that hnsw_calibrate() has measured for the index. "
-		"Zero turns that off.",
+		"It raises hnsw.ef_search or ivfflat.leaves to the value that hnsw_calibrate() has "
+		"measured "
+		"for the index. Zero turns that off.",
 		&session_recall, 0, 0, HNSWC_MAX_RECALL, PGC_USERSET, GUC_EXPLAIN, NULL, NULL, NULL);
 	MarkGUCPrefixReserved("hnsw");
 	list_settings_init();
@@ -198,18 +203,6 @@ warn_uncalibrated(Relation index)
 							  quote_identifier(RelationGetRelationName(index)))));
 }
 
-/* Returns the ef_search that gives this recall; 0 if the index is not calibrated. */
-static int
-ef_search_for(Relation index, double recall)
-{
-	const HnswOptions *options = options_of(index);
-
-	if (options->calibration != 0)
-		return calibration_width((const char *) options + options->calibration, recall);
-	warn_uncalibrated(index);
-	return 0;
-}
-
 /*
  * Replaces `value` by an index's option, unless the option was not given or the session's setting
  * is set.
@@ -221,29 +214,57 @@ ef_search_for(Relation index, double recall)
 			(value) = (given);                \
 	} while (0)
 
+/*
+ * Returns the width that gives the recall which is asked for; 0 if there is none, or no
+ * calibration.
+ */
+static int
+calibrated_width(Relation index)
+{
+	const HnswOptions *options = options_of(index);
+	double recall = session_recall;
+
+	TAKE_OPTION(recall, SETTING_RECALL, options->recall);
+	if (recall == 0)
+		return 0;
+	if (options->calibration != 0)
+		return calibration_width((const char *) options + options->calibration, recall);
+	warn_uncalibrated(index);
+	return 0;
+}
+
+void
+settings_of_graph(Relation index, ScanSettings *settings)
+{
+	const HnswOptions *options = options_of(index);
+	int calibrated = calibrated_width(index);
+
+	*settings = session;
+	settings->m = options->m;
+	TAKE_OPTION(settings->ef_search, SETTING_EF_SEARCH, options->ef_search);
+	TAKE_OPTION(settings->adaptive_search, SETTING_ADAPTIVE_SEARCH, options->adaptive_search);
+	TAKE_OPTION(settings->iterative_scan, SETTING_ITERATIVE_SCAN, options->iterative_scan);
+	TAKE_OPTION(settings->max_scan_tuples, SETTING_MAX_SCAN_TUPLES, options->max_scan_tuples);
+	TAKE_OPTION(settings->scan_mem_multiplier, SETTING_SCAN_MEM_MULTIPLIER,
+				options->scan_mem_multiplier);
+	settings->ef_search = Max(settings->ef_search, calibrated);
+	Assert(settings->ef_search >= 1 && settings->ef_search <= HNSWC_MAX_EF_SEARCH);
+}
+
+void
+settings_of_lists(Relation index, ScanSettings *settings)
+{
+	*settings = list_session;
+	settings->lists = options_of(index)->lists;
+	settings->min_leaves = calibrated_width(index);
+}
+
 ScanSettings
 settings_of(Relation index)
 {
-	const HnswOptions *options = options_of(index);
-	ScanSettings settings = options->lists > 0 ? list_session : session;
-	double recall = session_recall;
+	ScanSettings settings;
 
-	if (options->lists > 0)
-	{
-		if (settings.probes == 0)
-			settings.probes = (int) rint(sqrt(options->lists));
-		return settings;
-	}
-	TAKE_OPTION(recall, SETTING_RECALL, options->recall);
-	TAKE_OPTION(settings.ef_search, SETTING_EF_SEARCH, options->ef_search);
-	TAKE_OPTION(settings.adaptive_search, SETTING_ADAPTIVE_SEARCH, options->adaptive_search);
-	TAKE_OPTION(settings.iterative_scan, SETTING_ITERATIVE_SCAN, options->iterative_scan);
-	TAKE_OPTION(settings.max_scan_tuples, SETTING_MAX_SCAN_TUPLES, options->max_scan_tuples);
-	TAKE_OPTION(settings.scan_mem_multiplier, SETTING_SCAN_MEM_MULTIPLIER,
-				options->scan_mem_multiplier);
-	if (recall > 0)
-		settings.ef_search = Max(settings.ef_search, ef_search_for(index, recall));
-	Assert(settings.ef_search >= 1 && settings.ef_search <= HNSWC_MAX_EF_SEARCH);
+	kind_of(index)->settings(index, &settings);
 	Assert(settings.iterative_scan >= ITERATIVE_SCAN_OFF &&
 		   settings.iterative_scan <= ITERATIVE_SCAN_RELAXED);
 	return settings;

@@ -103,7 +103,6 @@ arena_shared_init(ArenaShared *shared, const PageLayout *layout, const ArenaPlan
 	pg_atomic_init_u32(&shared->entry, NODE_NONE);
 	pg_atomic_init_u64(&shared->tuples, 0);
 	shared->memory_limit = plan->memory_limit;
-	shared->flushed = plan->by_lists;
 	shared->expected_rows = plan->rows;
 	shared->max_chunks = max_chunks(layout, plan);
 	shared->max_blocks = max_blocks(layout, plan);

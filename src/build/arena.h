@@ -10,7 +10,7 @@
  * Serial and parallel builds use the same code. Memory is allocated in chunks, by palloc or from a
  * DSA area that all workers attach.
  *
- * Elements of one cluster (index/centroids.h) go to the same pages, because a search visits nodes
+ * Elements of one cluster (build/centroids.h) go to the same pages, because a search visits nodes
  * that are near each other. A process owns a page while it inserts a row there. Between rows the
  * page is on its cluster's list of open pages (arena_fill.c).
  *
@@ -31,7 +31,8 @@
 #include "postgres.h"
 
 #include "graph/graph.h"
-#include "index/centroids.h"
+#include "build/centroids.h"
+#include "build/centroids.h"
 #include "node/node.h"
 #include "port/atomics.h"
 #include "storage/lwlock.h"
@@ -52,7 +53,6 @@ typedef struct ArenaPlan
 	double rows;     /* estimated number of rows, rather too low than too high */
 	Size side_size;  /* see ArenaShared */
 	const Clusters *clusters;
-	bool by_lists; /* ivfflat: rows go to the pages at once */
 } ArenaPlan;
 
 /* State shared by all processes of a build. Its size is arena_shared_size() bytes. */

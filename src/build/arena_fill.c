@@ -96,7 +96,7 @@ place_of(Arena *arena, const CodeQuery *query)
 
 	if (arena->key == NODE_NONE || key_word(&arena->reader, arena->key, offsetof(KeySlot, count)) >=
 									   FEW_PAGES * arena->layout->slots_per_page)
-		place += cluster_find(arena->finder, query, 1);
+		place += cluster_find(arena->finder, query);
 	return place % arena->shared->nclusters;
 }
 

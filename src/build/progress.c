@@ -1,8 +1,8 @@
 /*
  * progress.c: reports the progress of CREATE INDEX in pg_stat_progress_create_index.
  *
- * The number of rows done never decreases. If it exceeds the expected number, that is raised. The
- * process that runs CREATE INDEX reports the rows of all processes.
+ * Within a phase, the number of rows done never decreases. If it exceeds the expected number, that
+ * is raised. The process that runs CREATE INDEX reports the rows of all processes.
  */
 #include "postgres.h"
 
@@ -28,8 +28,8 @@ hnswbuildphasename(int64 phase)
 			return "inserting rows in memory";
 		case PHASE_INSERT_ON_DISK:
 			return "inserting rows on disk, since memory is used up";
-		case PHASE_LISTS:
-			return "inserting rows into lists";
+		case PHASE_SORT:
+			return "sorting rows by region";
 		case PHASE_WRITE:
 			return "writing pages";
 		case PHASE_MEASURE:

@@ -16,7 +16,6 @@
 #include "access/xact.h"
 #include "catalog/pg_proc.h"
 #include "check/check.h"
-#include "column/key_columns.h"
 #include "fmgr.h"
 #include "miscadmin.h"
 #include "observe/observe.h"
@@ -73,31 +72,12 @@ begin_check(HnswCheck *check)
 							   RelationGetRelationName(check->index)),
 						errdetail("The index was created after the snapshot was taken.")));
 	check->state = state_get(check->index);
-	check->layout = &check->state->layout;
 	check->nblocks = RelationGetNumberOfBlocks(check->index);
 	reader_init(&check->reader, check->index, check->state);
 	check->reader.strategy = GetAccessStrategy(BAS_BULKREAD);
-	check->nnodes = (uint64) Min(check->nblocks, page_max_block(check->layout) + 1) *
-					check->layout->slots_per_page;
-	check->kinds = palloc_extended(check->nblocks, MCXT_ALLOC_HUGE | MCXT_ALLOC_ZERO);
-	check->flags = palloc_extended(check->nblocks, MCXT_ALLOC_HUGE | MCXT_ALLOC_ZERO);
-	check->nodes = palloc_extended(check->nnodes, MCXT_ALLOC_HUGE | MCXT_ALLOC_ZERO);
-	check->marks = palloc_extended(check->nnodes, MCXT_ALLOC_HUGE | MCXT_ALLOC_ZERO);
 	check->rows_size = 1024;
 	check->rows = palloc(check->rows_size * sizeof(IndexedRow));
 	check->page = palloc(BLCKSZ);
-	check->from = check_slot_create(check);
-	check->to = check_slot_create(check);
-	check->again = check_slot_create(check);
-	check->heap_row = table_slot_create(check->heap, NULL);
-	check_codes_begin(check);
-	check->key_columns = key_columns_open(check->index, check->state);
-	if (check->key_columns == NULL)
-		return;
-	check->node_keys =
-		palloc_extended(check->nnodes * sizeof(NodeId), MCXT_ALLOC_HUGE | MCXT_ALLOC_ZERO);
-	check->key_cxt =
-		AllocSetContextCreate(CurrentMemoryContext, "hnsw check key", ALLOCSET_DEFAULT_SIZES);
 }
 
 /* Runs all steps as the table's owner, and fills check->counts. */
@@ -108,21 +88,10 @@ run_check(HnswCheck *check, const IndexTarget *target)
 		AllocSetContextCreate(CurrentMemoryContext, "hnsw check", ALLOCSET_DEFAULT_SIZES);
 	MemoryContext old = MemoryContextSwitchTo(cxt);
 	SavedUser user;
-	bool has_graph;
 
 	target_assume_owner(target, &user);
 	begin_check(check);
-	check_pages(check);
-	check_space(check);
-	has_graph = check->state->shape.nlists == 0;
-	check->entry_layer =
-		has_graph && check->key_columns == NULL ? check_entry(check, NODE_NONE) : -1;
-	check_keys(check);
-	check_references(check);
-	if (has_graph)
-		check_reach(check);
-	check_rows(check);
-	ExecDropSingleTupleTableSlot(check->heap_row);
+	check->state->shape.kind->check(check);
 	UnregisterSnapshot(check->snapshot);
 	FreeAccessStrategy(check->reader.strategy);
 	target_resume_user(&user);

@@ -12,6 +12,7 @@
 
 #include "postgres.h"
 
+#include "column/index_row.h"
 #include "miscadmin.h"
 #include "node/node.h"
 #include "utils/snapshot.h"
@@ -20,7 +21,6 @@
  * In HnswCheck.kinds: all bytes of the page are zero, because the server stopped while adding it.
  */
 #define BLOCK_EMPTY 0xFF
-#define BLOCK_FORMER 0xFE /* element page of an inverted list that is not in use */
 
 /*
  * HnswCheck.nodes has one byte for each node address: the state that its slot had when
@@ -68,11 +68,13 @@ typedef struct SlotCopy
 	const char *problem;
 } SlotCopy;
 
-/* A row that a node of the index stores. */
+/* A row that the index stores. */
 typedef struct IndexedRow
 {
 	ItemPointerData tid;
-	NodeId node;
+	uint16 slot; /* ivfflat: in its segment */
+	NodeId node; /* ivfflat: the first block of its segment */
+	uint32 list; /* ivfflat: the id of its list */
 } IndexedRow;
 
 /* Buffers for comparing a code with a vector. */
@@ -102,8 +104,8 @@ typedef struct HnswCheck
 	uint64 nnodes; /* node addresses on these blocks */
 
 	/* Results of check_pages() and marks of later steps. */
-	uint8 *kinds;      /* by block: PageKind, BLOCK_EMPTY or BLOCK_FORMER */
-	uint8 *flags;      /* by block: flags of the page's tail; check_space.c adds ON_LIST */
+	uint8 *kinds;      /* by block: PageKind or BLOCK_EMPTY */
+	uint8 *flags;      /* by block: flags of the page's tail */
 	uint8 *nodes;      /* by node address: see NODE_LAYER */
 	uint8 *marks;      /* by node address: see MARK_HAS_UPPER */
 	NodeId *node_keys; /* by node address: the node's key; NULL without key columns */
@@ -158,6 +160,33 @@ check_was_on(const HnswCheck *check, NodeId node, PageKind kind)
 	return check_node(check, node) != 0 && check->kinds[node_block(check->layout, node)] == kind;
 }
 
+/* check_graph.c, check_lists.c: IndexKind.check of hnsw and of ivfflat */
+
+extern void check_graph(HnswCheck *check);
+extern void check_lists(HnswCheck *check);
+
+/* check_table.c */
+
+/* Records that the index stores a row. */
+extern void check_note_row(HnswCheck *check, IndexedRow row);
+
+/* Sorts the recorded rows by their TIDs. */
+extern void check_sort_rows(HnswCheck *check);
+
+/*
+ * Compares what the index stores with a row of the table. `values` is NULL if the row's vector
+ * cannot be indexed; `problem` is then "null" or "zero". values->included is NULL if it cannot be
+ * compared.
+ */
+typedef void (*RowVerifier)(HnswCheck *check, IndexedRow *row, const IndexRow *values,
+							const char *problem, void *arg);
+
+/*
+ * Checks that each row of the table that the check's snapshot sees is among the sorted rows, and
+ * calls `verify` for it. Also checks the flags that say that all rows are indexed.
+ */
+extern void check_table(HnswCheck *check, RowVerifier verify, void *arg);
+
 /* check_read.c */
 
 /* Copies a block to check->page.  Returns false if the page is empty; otherwise sets *kind. */
@@ -196,6 +225,11 @@ extern bool check_complete(HnswCheck *check, const Slot *slot);
 
 /* check_pages.c */
 
+/*
+ * Checks the page in check->page by itself: its header, its slots if it has any, and unused bytes.
+ */
+extern void check_page(HnswCheck *check, BlockNumber block, PageKind kind);
+
 /* Checks each page by itself, and records the kind of each page and the state of each node. */
 extern void check_pages(HnswCheck *check);
 
@@ -218,7 +252,7 @@ extern bool check_has_vector(HnswCheck *check, const SlotCopy *element);
 /* check_space.c */
 
 
-/* Checks the meta page, free lists, and the inverted lists of ivfflat. */
+/* Checks the meta page and the free lists. */
 extern void check_space(HnswCheck *check);
 
 /* check_reach.c */
@@ -243,7 +277,7 @@ extern void check_keys(HnswCheck *check);
 /* Returns true if an element's key has the values of a row's key columns. */
 extern bool check_row_key(HnswCheck *check, const SlotCopy *element, Datum *values, bool *isnull);
 
-/* check_heap.c */
+/* check_rows.c */
 
 
 /*

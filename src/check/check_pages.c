@@ -38,19 +38,6 @@ static const SlotRule slot_rules[PAGE_NODE_KINDS] = {
 	[PAGE_KEY] = {"key", 1 << SLOT_LIVE, "live"},
 };
 
-/* Records that a node stores this row. */
-static void
-note_row(HnswCheck *check, const ItemPointerData *tid, NodeId node)
-{
-	Assert(ItemPointerIsValid(tid));
-	if (check->nrows == check->rows_size)
-	{
-		check->rows_size *= 2;
-		check->rows = repalloc_huge(check->rows, check->rows_size * sizeof(IndexedRow));
-	}
-	check->rows[check->nrows++] = (IndexedRow){*tid, node};
-}
-
 /* Returns the first byte before `end` that is not zero, or NULL. */
 static const uint8 *
 first_nonzero(const void *from, const void *end)
@@ -138,7 +125,7 @@ verify_element(HnswCheck *check, NodeId node, Slot *slot)
 		if (!ItemPointerIsValid(&slot->u.heap_tid))
 			check_failed(check, node, "The element has the invalid TID (%u,0).",
 						 ItemPointerGetBlockNumberNoCheck(&slot->u.heap_tid));
-		note_row(check, &slot->u.heap_tid, node);
+		check_note_row(check, (IndexedRow){slot->u.heap_tid, .node = node});
 	}
 	check->counts.elements += slot_is_live(slot);
 	verify_links(check, node, slot);
@@ -174,7 +161,7 @@ verify_list(HnswCheck *check, NodeId node, const DuplicateSlot *list)
 		if (!ItemPointerIsValid(&list->tids[i]))
 			check_failed(check, node, "Row %d of the duplicate list has the invalid TID (%u,0).", i,
 						 ItemPointerGetBlockNumberNoCheck(&list->tids[i]));
-		note_row(check, &list->tids[i], node);
+		check_note_row(check, (IndexedRow){list->tids[i], .node = node});
 	}
 	check->counts.duplicates += list->count;
 }
@@ -265,7 +252,6 @@ verify_node_page(HnswCheck *check, BlockNumber block)
 	PageHeader header = (PageHeader) check->page;
 	uint32 used = page_used(&check->reader, block, check->page);
 	uint32 nfree = 0;
-	bool in_list = tail->kind == PAGE_ELEMENT && check->state->shape.nlists > 0;
 
 	if (used == 0 && header->pd_lower != SizeOfPageHeaderData)
 		page_corrupted(check->index, block,
@@ -273,10 +259,9 @@ verify_node_page(HnswCheck *check, BlockNumber block)
 					   header->pd_lower, SizeOfPageHeaderData);
 	verify_unused(check, block, SizeOfPageHeaderData, layout->slot_start);
 	page_check_field(check->index, block, "flags", tail->flags, 0, PAGE_ON_FREE_LIST);
-	page_check_field(check->index, block, "reserved", tail->reserved, 0, 0);
-	if (!in_list)
-		page_check_field(check->index, block, "list", tail->list, 0, 0);
-	if (!in_list && !(tail->flags & PAGE_ON_FREE_LIST) && tail->next_page != InvalidBlockNumber)
+	for (int i = 0; i < lengthof(tail->reserved); i++)
+		page_check_field(check->index, block, "reserved", tail->reserved[i], 0, 0);
+	if (!(tail->flags & PAGE_ON_FREE_LIST) && tail->next_page != InvalidBlockNumber)
 		page_corrupted(check->index, block,
 					   "Field \"next_page\" is %u, but the page is not on a free list.",
 					   tail->next_page);
@@ -285,8 +270,6 @@ verify_node_page(HnswCheck *check, BlockNumber block)
 					   "The page has nodes, but node addresses end at block %u.",
 					   page_max_block(layout));
 	verify_run(check, block, tail);
-	if (!page_is_current(check->state, tail))
-		return;
 	for (uint32 i = 0; i < used; i++)
 	{
 		Slot *slot = page_slot(layout, check->page, i);
@@ -301,10 +284,24 @@ verify_node_page(HnswCheck *check, BlockNumber block)
 }
 
 void
-check_pages(HnswCheck *check)
+check_page(HnswCheck *check, BlockNumber block, PageKind kind)
 {
 	PageHeader header = (PageHeader) check->page;
 
+	page_check_field(check->index, block, "pd_lower", header->pd_lower,
+					 page_is_words(kind) ? PAGE_STREAM_START + PAGE_STREAM_SIZE
+										 : SizeOfPageHeaderData,
+					 header->pd_special);
+	if (kind >= PAGE_NODE_KINDS)
+		page_check_field(check->index, block, "flags", page_tail(check->page)->flags, 0, 0);
+	else
+		verify_node_page(check, block);
+	verify_unused(check, block, header->pd_lower, header->pd_special);
+}
+
+void
+check_pages(HnswCheck *check)
+{
 	for (BlockNumber block = HNSWC_META_BLOCK; block < check->nblocks; block++)
 	{
 		PageKind kind;
@@ -315,18 +312,10 @@ check_pages(HnswCheck *check)
 			check->counts.empty_pages++;
 			continue;
 		}
-		page_check_field(check->index, block, "pd_lower", header->pd_lower,
-						 page_is_words(kind) ? PAGE_STREAM_START + PAGE_STREAM_SIZE
-											 : SizeOfPageHeaderData,
-						 header->pd_special);
-		if (kind < PAGE_NODE_KINDS)
-			verify_node_page(check, block);
-		else
-			page_check_field(check->index, block, "flags", page_tail(check->page)->flags, 0, 0);
-		verify_unused(check, block, header->pd_lower, header->pd_special);
+		/* the pages of ivfflat come last */
+		page_check_field(check->index, block, "kind", kind, 0, PAGE_SEGMENT - 1);
+		check_page(check, block, kind);
 		check->kinds[block] = (uint8) kind;
-		if (kind == PAGE_ELEMENT && !page_is_current(check->state, page_tail(check->page)))
-			check->kinds[block] = BLOCK_FORMER;
 		check->flags[block] = page_tail(check->page)->flags;
 		check->counts.pages[kind]++;
 	}

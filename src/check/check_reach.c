@@ -199,8 +199,6 @@ search_element(HnswCheck *check, NodeId node, const Slot *slot, PageKind kind)
 void
 check_reach(HnswCheck *check)
 {
-	/* ivfflat has no links */
-	Assert(check->state->shape.nlists == 0);
 	do
 	{
 		check->any = false;

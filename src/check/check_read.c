@@ -66,8 +66,7 @@ check_read_meta(HnswCheck *check, MetaPage *meta)
 
 	memcpy(meta, page_meta(BufferGetPage(buffer)), sizeof(*meta));
 	page_unlock(buffer);
-	/* VACUUM gives an ivfflat index another uid when it replaces the lists */
-	if (meta->uid != check->state->uid && check->state->shape.nlists == 0)
+	if (meta->uid != check->state->uid)
 		page_corrupted(check->index, HNSWC_META_BLOCK,
 					   "Field \"uid\" is %llu, but was %llu when the check began.",
 					   (unsigned long long) meta->uid, (unsigned long long) check->state->uid);

@@ -262,8 +262,7 @@ check_node_references(HnswCheck *check, NodeId node, const Slot *slot, PageKind 
 	if (check->node_keys != NULL &&
 		!check_was_on(check, *slot_key(check->layout, (Slot *) slot), PAGE_KEY))
 		(void) check_reference(check, node, kind, REF_KEY, 0);
-	if (check->state->shape.nlists == 0)
-		check_entry_layer(check, node, slot);
+	check_entry_layer(check, node, slot);
 	if (kind == PAGE_UPPER)
 	{
 		check_down(check, node);

@@ -9,12 +9,7 @@
  * - The page to which the meta page adds new nodes of a kind has this kind.
  * - New vectors are written after those of all elements.
  * - The statistics on the meta page are finite and not negative.
- * - An inverted list of ivfflat is a chain of pages, each of which names the list
- *   (ivf_next_page() raises these errors).  It ends at the page that the list's head names.
- *   Each page with elements is on the chain of a list.
  *
- * Pages are only appended to inverted lists, and never removed, so concurrent inserts do no harm.
- * If VACUUM replaces the lists, the old ones stay until the check has ended.
  * Free lists change at both ends, under the exclusive lock of the meta page.  So if a free list
  * looks wrong, it is read again while the meta page is locked.
  *
@@ -27,12 +22,6 @@
 
 #include "check/check.h"
 #include "miscadmin.h"
-
-/*
- * Bit of check->flags: the page is on the chain of an inverted list.  No flag of a page's tail has
- * this value.
- */
-#define ON_LIST 0x80
 
 /*
  * Copies the current tail of a page.  Returns NULL if the index has such a page of this kind, and
@@ -146,10 +135,10 @@ check_meta(HnswCheck *check)
 			page_corrupted(index, HNSWC_META_BLOCK,
 						   "Root %d of the row map is block %u, but the index has no row map.", i,
 						   meta.map_roots[i]);
-	if (meta.entry != NODE_NONE && (meta.nkeys > 0 || meta.nlists > 0))
+	if (meta.entry != NODE_NONE && meta.nkeys > 0)
 		page_corrupted(index, HNSWC_META_BLOCK,
-					   "Field \"entry\" is %u, but must be 0 in an index with %s.", meta.entry,
-					   meta.nkeys > 0 ? "key columns" : "inverted lists");
+					   "Field \"entry\" is %u, but must be 0 in an index with key columns.",
+					   meta.entry);
 	verify_statistic(check, "tuples", meta.tuples, 0);
 	verify_statistic(check, "norm", meta.reach.norm, 0);
 	for (int i = 0; i < GRAPH_REACH_OCTAVES; i++)
@@ -168,46 +157,10 @@ check_meta(HnswCheck *check)
 			STREAM_FORMAT_ARGS(next_vector), STREAM_FORMAT_ARGS(check->run_end));
 }
 
-/*
- * Marks the pages of an inverted list with ON_LIST, and checks that its last page is on the chain.
- */
-static void
-follow_list(HnswCheck *check, uint32 list)
-{
-	ListCursor cursor;
-	Buffer buffer;
-	ListHead head = ivf_list_open(&check->reader, list, &cursor);
-	bool has_last = head.last == 0;
-
-	while ((buffer = ivf_next_page(&check->reader, &cursor)) != InvalidBuffer)
-	{
-		BlockNumber block = BufferGetBlockNumber(buffer);
-
-		page_unlock(buffer);
-		has_last |= block == head.last;
-		if (block < check->nblocks)
-			check->flags[block] |= ON_LIST;
-		CHECK_FOR_INTERRUPTS();
-	}
-	/* other pages may follow, which have been appended since the head was read */
-	if (!has_last || (head.first == 0) != (head.last == 0))
-		page_corrupted(check->index, check->state->lists_block + list / LISTS_PER_PAGE,
-					   "List %u does not lead to its last page, block %u.", list, head.last);
-}
-
 void
 check_space(HnswCheck *check)
 {
-	uint32 nlists = check->state->shape.nlists;
-
 	check_meta(check);
 	for (int kind = 0; kind < PAGE_NODE_KINDS; kind++)
 		check_free_space(check, kind);
-	for (uint32 list = 0; list < nlists; list++)
-		follow_list(check, list);
-	for (BlockNumber block = HNSWC_META_BLOCK + 1; block < check->nblocks && nlists > 0; block++)
-		if (check->kinds[block] == PAGE_ELEMENT && !(check->flags[block] & ON_LIST) &&
-			check_node(check, node_address(check->layout, block, 0)) != 0)
-			page_corrupted(check->index, block,
-						   "The page has elements, but is not on an inverted list.");
 }

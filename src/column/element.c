@@ -127,6 +127,18 @@ bit_floats(const struct varlena *value, float *buffer)
 	return buffer;
 }
 
+static double
+bit_distance(const ElementType *type, const struct varlena *a, const struct varlena *b)
+{
+	int dims = bit_dims(type, a);
+	int others = bit_dims(type, b);
+
+	if (dims != others)
+		raise_different(type, dims, others);
+	return distance_between(type->metric, elements_bits(VARBITS(a)), elements_bits(VARBITS(b)),
+							dims);
+}
+
 static int
 sparsevec_dims(const ElementType *type, const struct varlena *value)
 {
@@ -230,7 +242,8 @@ extern Datum multi_encode(PG_FUNCTION_ARGS);
 #define BIT_CLASS(name, code_metric) \
 	ELEMENT_SUPPORT(hnsw_bit_##name##_support, name##_distance, .id = ELEMENT_BIT, \
 					.metric = (code_metric), .type_name = "bit", .dims_name = "lengths", \
-					.max_dims = CODE_MAX_BINARY_DIMS, .dims = bit_dims, .elements = bit_floats)
+					.max_dims = CODE_MAX_BINARY_DIMS, .dims = bit_dims, .elements = bit_floats, \
+					.distance = bit_distance)
 
 DENSE_CLASSES(vector, .id = ELEMENT_VECTOR, .max_dims = VECTOR_MAX_DIM, .width = sizeof(float))
 DENSE_CLASSES(halfvec, .id = ELEMENT_HALFVEC, .max_dims = HALFVEC_MAX_DIM, .width = sizeof(half))

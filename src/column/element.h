@@ -74,8 +74,7 @@ typedef struct ElementType
 	ElementFunction similarity_function;
 	/*
 	 * Returns the distance between two detoasted values, bit for bit as the operator does; for L2,
-	 * its square. Raises an error if their dimensions differ. NULL for bit strings, because the
-	 * index stores their exact values.
+	 * its square. Raises an error if their dimensions differ.
 	 */
 	double (*distance)(const struct ElementType *type, const struct varlena *a,
 					   const struct varlena *b);

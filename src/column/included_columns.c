@@ -8,6 +8,7 @@
 #include "catalog/pg_type.h"
 #include "column/included_columns.h"
 #include "common/hashfn.h"
+#include "distance/distance.h"
 #include "utils/builtins.h"
 #include "utils/lsyscache.h"
 #include "utils/typcache.h"
@@ -38,7 +39,7 @@ pg_noreturn static void
 raise_unhashable(const FormData_pg_attribute *attribute)
 {
 	ereport(ERROR, (errcode(ERRCODE_UNDEFINED_FUNCTION),
-					errmsg("column \"%s\" of type %s cannot be included in an hnsw index",
+					errmsg("column \"%s\" of type %s cannot be included in a vector index",
 						   NameStr(attribute->attname), format_type_be(attribute->atttypid)),
 					is_composite(attribute->atttypid)
 						? errdetail("Columns may be added to a composite type later.")
@@ -104,9 +105,9 @@ included_columns_open(Relation index, int vector)
 	if (columns->size - flags > INCLUDED_MAX_VALUES)
 		ereport(ERROR,
 				(errcode(ERRCODE_PROGRAM_LIMIT_EXCEEDED),
-				 errmsg("columns after the vector of hnsw index \"%s\" take %d bytes, more than %d",
+				 errmsg("columns after the vector of index \"%s\" take %d bytes, more than %d",
 						RelationGetRelationName(index), columns->size - flags, INCLUDED_MAX_VALUES),
-				 errdetail("Each node of the index keeps their values."),
+				 errdetail("The index keeps their values for each row."),
 				 errhint("Leave out columns that queries filter by rarely, or use narrower types. "
 						 "Columns of variable length take 4 bytes.")));
 	Assert(columns->size <= INCLUDED_MAX_SIZE);
@@ -153,4 +154,34 @@ included_columns_write(IncludedColumns *columns, const Datum *values, const bool
 			write_value(column, values[from], to + column->offset);
 	}
 	return to;
+}
+
+/* Returns the size of the value, or of the byte of null flags, at an offset of a row's values. */
+static int
+size_at(const IncludedColumns *columns, int offset)
+{
+	for (int i = 0; i < columns->n; i++)
+		if (columns->columns[i].offset == offset)
+			return columns->columns[i].size;
+	return 1;
+}
+
+void
+included_columns_put(const IncludedColumns *columns, const char *values, char *block, int row)
+{
+	for (int offset = 0, size; offset < columns->size; offset += size)
+	{
+		size = size_at(columns, offset);
+		memcpy(block + BLOCK_ROWS * offset + row * size, values + offset, size);
+	}
+}
+
+void
+included_columns_get(const IncludedColumns *columns, const char *block, int row, char *values)
+{
+	for (int offset = 0, size; offset < columns->size; offset += size)
+	{
+		size = size_at(columns, offset);
+		memcpy(values + offset, block + BLOCK_ROWS * offset + row * size, size);
+	}
 }

@@ -10,6 +10,10 @@
  * is stored as in the table. For other types, 4 bytes are stored: the result of the type's default
  * hash function, which is enough to exclude most rows whose value differs from a given one. The
  * value of a null is zero.
+ *
+ * ivfflat stores the values of BLOCK_ROWS rows together as a block. It has an array for each byte
+ * of the null flags and for each column. The array for byte offset n of a row begins at BLOCK_ROWS
+ * * n.
  */
 #ifndef HNSWC_INCLUDED_COLUMNS_H
 #define HNSWC_INCLUDED_COLUMNS_H
@@ -64,6 +68,14 @@ extern IncludedColumns *included_columns_open(Relation index, int vector);
  */
 extern const char *included_columns_write(IncludedColumns *columns, const Datum *values,
 										  const bool *isnull);
+
+/* Copies the values of a row to row number `row` of a block. */
+extern void included_columns_put(const IncludedColumns *columns, const char *values, char *block,
+								 int row);
+
+/* Copies row number `row` of a block to `values`, which has columns->size bytes. */
+extern void included_columns_get(const IncludedColumns *columns, const char *block, int row,
+								 char *values);
 
 /* Returns true if all stored values were hashed as the columns' present types are. */
 static inline bool

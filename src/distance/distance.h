@@ -120,6 +120,53 @@ typedef struct Grid
 	float high;
 } Grid;
 
+/*
+ * A panel has PANEL_WIDTH vectors, transposed: first element 0 of each vector, then element 1, and
+ * so on. So one element of another vector is multiplied with all of them at once.
+ */
+#define PANEL_WIDTH 16
+
+/*
+ * A block has the codes of BLOCK_ROWS rows, interleaved so that 4 bits of many rows select entries
+ * of a lookup table with one instruction (FastScan: Andre, Kermarrec and Le Scouarnec, "Cache
+ * locality is not enough", VLDB 2015). A code has a multiple of 4 bytes. Bytes 4t to 4t + 3 select
+ * entries of the tables 8t to 8t + 3 with their lower 4 bits, and of the next four with the upper.
+ *
+ * After the codes, a block has a float `add` for each row. Then it has a uint32 for each row, with
+ * the upper 16 bits of two floats: `scale` in its upper half, and `error` in its lower half.
+ */
+#define BLOCK_ROWS 32
+
+/* The entry of a lookup table that stands for 0. Entries are 1 to 127. */
+#define TABLE_ZERO 64
+
+/* Returns the position of byte j of a row's code within its block. */
+static inline size_t
+block_position(size_t row, size_t j)
+{
+	return j / 4 * 128 + row / 16 * 64 + j % 4 * 16 + row % 8 * 2 + row % 16 / 8;
+}
+
+/* A query, prepared for blocks. See BlockEstimates for the meaning of the numbers. */
+typedef struct BlockQuery
+{
+	const uint8_t *tables; /* 16 entries each */
+	float step;
+	float base;
+	float add_weight;
+	float bound_weight;
+	float threshold;
+} BlockQuery;
+
+/* The results for the rows of a block. */
+typedef struct BlockEstimates
+{
+	float known[BLOCK_ROWS];    /* base + add_weight * add */
+	float product[BLOCK_ROWS];  /* step * the sum of the entries that the code selects */
+	float estimate[BLOCK_ROWS]; /* known - scale * product */
+	float bound[BLOCK_ROWS];    /* bound_weight * error */
+} BlockEstimates;
+
 /* Number of bytes after the operand q of `dot` that have to be readable. */
 #define DISTANCE_PADDING 64
 
@@ -150,8 +197,6 @@ typedef struct DistanceKernels
 	 * bits, (k + 1) * bits) of byte j are dimension k * w + j, for k from 0 to 8 / bits - 1. So
 	 * consecutive bytes of a code belong to consecutive elements of the query, for registers of any
 	 * width.
-	 *
-	 * `bits` is -2 or -4 for codes with 1/2 or 1/4 bit per dimension; see quantize/pq.h.
 	 */
 	int32_t (*dot)(const uint8_t *code, const int8_t *q, int bits, size_t n);
 	/*
@@ -159,6 +204,27 @@ typedef struct DistanceKernels
 	 * (2^bits - 1). Returns the sum of q. Also writes to the DISTANCE_PADDING bytes after q.
 	 */
 	int32_t (*center)(const uint8_t *code, int8_t *q, int bits, size_t n);
+
+	/*
+	 * Sets found[i] to the number of the centroid c with the greatest <x[i], c> + bias(c), for n
+	 * vectors. Each panel of centroids is followed by their PANEL_WIDTH biases.
+	 */
+	void (*nearest)(const float *x, size_t n, size_t dims, const float *panels, size_t npanels,
+					uint32_t *found);
+
+	/*
+	 * Divides x into groups of 4, 8 or 16 elements, and writes the PANEL_WIDTH products of group g
+	 * with the panel at codebooks + g * stride. Returns the greatest absolute product.
+	 */
+	float (*group_products)(const float *x, size_t n, size_t group_dims, const float *codebooks,
+							size_t stride, float *products);
+
+	/*
+	 * Estimates the distances of a block's rows, whose codes have `nbytes` bytes. Bit i of the
+	 * result is 0 if the estimate of row i minus its bound exceeds the query's threshold.
+	 */
+	uint32_t (*scan_block)(const uint8_t *block, size_t nbytes, const BlockQuery *query,
+						   BlockEstimates *estimates);
 
 	/* Return the number of bits that are set in a XOR b, and in a AND b. */
 	int64_t (*hamming)(const uint8_t *a, const uint8_t *b, size_t nbytes);
@@ -178,6 +244,15 @@ typedef struct DistanceKernels
 	 */
 	void (*residual)(float *x, const float *v, double times, const float *c, double scale, size_t n,
 					 double sums[2]);
+	/* x = v - times * c, in float32. Returns the square of x. */
+	float (*subtract)(float *x, const float *v, float times, const float *c, size_t n);
+
+	/* sums += x */
+	void (*accumulate)(double *sums, const float *x, size_t n);
+
+	/* bytes = round(x * scale) + zero, modulo 256. The products are between -128 and 128. */
+	void (*round_bytes)(const float *x, float scale, int zero, size_t n, uint8_t *bytes);
+
 	/* Changes the sign of an element if bit 31 - round of its `signs` is set. */
 	void (*flip)(float *x, const uint32_t *signs, int round, size_t n);
 	/* (a, b) = (a + b, a - b) / sqrt(2) */

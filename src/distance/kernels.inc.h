@@ -61,17 +61,20 @@ TARGET_BEGIN(TARGET)
 #define SHUFFLE(x, indexes) __builtin_shuffle(x, indexes)
 #endif
 #define ALWAYS_INLINE inline __attribute__((always_inline))
+#define UNROLL PRAGMA(GCC unroll 16)
 #define LANES (VECTOR_SIZE / sizeof(float))
 
 /* A register of each element type. The types with At are the same in memory, at any address. */
 typedef float Floats __attribute__((vector_size(VECTOR_SIZE)));
 typedef int32_t Ints __attribute__((vector_size(VECTOR_SIZE)));
 typedef int16_t Shorts __attribute__((vector_size(VECTOR_SIZE)));
+typedef uint16_t Counts __attribute__((vector_size(VECTOR_SIZE)));
 typedef uint8_t Bytes __attribute__((vector_size(VECTOR_SIZE)));
 typedef Floats FloatsAt __attribute__((aligned(1), may_alias));
 typedef Ints IntsAt __attribute__((aligned(1), may_alias));
 typedef Bytes BytesAt __attribute__((aligned(1), may_alias));
 typedef float FourFloats __attribute__((vector_size(16)));
+typedef uint16_t EightCounts __attribute__((vector_size(16)));
 
 /* Loads the first n bytes of a register, followed by zeros. n may exceed the register's size. */
 static inline Bytes
@@ -143,6 +146,37 @@ store_halves(void *halves, Floats x)
 	for (size_t i = 0; i < LANES; i++)
 		copy[i] = half_from_float(x[i]);
 	memcpy(halves, copy, sizeof(copy));
+#endif
+}
+
+/* Replaces each byte, 0 to 15, by that entry of a table. Each 16 bytes have their own table. */
+static inline Bytes
+look_up(Bytes tables, Bytes entries)
+{
+#if defined(KERNELS_AVX512)
+	return (Bytes) _mm512_shuffle_epi8((__m512i) tables, (__m512i) entries);
+#elif defined(KERNELS_AVX2)
+	return (Bytes) _mm256_shuffle_epi8((__m256i) tables, (__m256i) entries);
+#elif defined(KERNELS_NEON)
+	return vqtbl1q_u8(tables, entries);
+#else
+	for (size_t i = 0; i < VECTOR_SIZE; i++)
+		entries[i] = tables[entries[i]];
+	return entries;
+#endif
+}
+
+/* Returns the result of a comparison as a number with a bit for each lane. */
+static inline uint32_t
+lane_bits(Ints comparison)
+{
+#if defined(KERNELS_AVX512)
+	return _mm512_movepi32_mask((__m512i) comparison);
+#elif defined(KERNELS_AVX2)
+	return (uint32_t) _mm256_movemask_ps((__m256) comparison);
+#else
+	comparison &= (Ints){1, 2, 4, 8};
+	return (uint32_t) (comparison[0] | comparison[1] | comparison[2] | comparison[3]);
 #endif
 }
 
@@ -443,49 +477,11 @@ dot_bits(const uint8_t *code, const int8_t *q, int bits, size_t n)
 	return sum_ints(sums);
 }
 
-/*
- * For codes with less than 1 bit per dimension: adds the elements that the code selects, one of
- * each group of `dims`. The groups of a register are independent, so they need no table look-ups.
- */
-static ALWAYS_INLINE int32_t
-dot_groups(const uint8_t *code, const int8_t *q, size_t dims, size_t n)
-{
-	static const uint8_t ones[VECTOR_SIZE] = {[0 ... VECTOR_SIZE - 1] = 0xFF};
-	size_t ngroups = n / dims;
-	size_t width = (ngroups + 1) / 2;
-	Ints sums = {0};
-
-	for (size_t half = 0; half < 2; half++)
-	{
-		size_t end = half == 0 ? width : ngroups - width;
-
-		for (size_t j = 0; j < end; j += VECTOR_SIZE)
-		{
-			Bytes selected = (Bytes) ((Shorts) load_bytes(code + j, width - j) >> 4 * half) & 15;
-			Bytes negative = (Bytes) ((selected & (uint8_t) (dims & 15)) != 0);
-			Bytes values = {0};
-
-			selected &= (uint8_t) (dims - 1);
-			for (size_t i = 0; i < dims; i++)
-				values |= *(const BytesAt *) (q + i * ngroups + half * width + j) &
-						  (Bytes) (selected == (uint8_t) i);
-			values = (values ^ negative) - negative;
-			values &= load_bytes(ones, end - j);
-			sums = add_pairs(sums, multiply_pairs((Bytes){0} + 1, values));
-		}
-	}
-	return sum_ints(sums);
-}
-
 static int32_t
 dot(const uint8_t *code, const int8_t *q, int bits, size_t n)
 {
 	switch (bits)
 	{
-		case -4:
-			return dot_groups(code, q, 16, n);
-		case -2:
-			return dot_groups(code, q, 8, n);
 		case 1:
 			return dot_bits(code, q, 1, n);
 		case 2:
@@ -517,6 +513,187 @@ center(const uint8_t *code, int8_t *q, int bits, size_t n)
 		}
 	/* the lanes after the end of the code are -middle */
 	return sum_ints(sums) + (lanes - (int32_t) n) * middle;
+}
+
+/* Returns the lanes of `a` where a comparison is true, and those of `b` elsewhere. */
+static inline Ints
+choose(Ints comparison, Ints a, Ints b)
+{
+	return (comparison & a) | (~comparison & b);
+}
+
+/* Registers in a row of a panel. */
+#define PANEL_PARTS (PANEL_WIDTH / LANES)
+/* Vectors that nearest() compares with a panel at once. They have eight accumulators. */
+#define TILE_ROWS (8 / PANEL_PARTS)
+
+/* Does the work of nearest() for the TILE_ROWS vectors of `rows`. */
+static inline void
+nearest_tile(const float *const *rows, size_t dims, const float *panels, size_t npanels,
+			 uint32_t *found)
+{
+	Floats best[TILE_ROWS][PANEL_PARTS];
+	Ints best_panel[TILE_ROWS][PANEL_PARTS] = {0};
+
+	for (size_t p = 0; p < npanels; p++, panels += (dims + 1) * PANEL_WIDTH)
+	{
+		const FloatsAt *panel = (const FloatsAt *) panels;
+		Floats sums[TILE_ROWS][PANEL_PARTS];
+
+		UNROLL for (size_t r = 0; r < TILE_ROWS; r++)
+			UNROLL for (size_t k = 0; k < PANEL_PARTS; k++) sums[r][k] =
+				panel[dims * PANEL_PARTS + k];
+		for (size_t d = 0; d < dims; d++)
+			UNROLL for (size_t r = 0; r < TILE_ROWS; r++)
+				UNROLL for (size_t k = 0; k < PANEL_PARTS; k++) sums[r][k] +=
+				rows[r][d] * panel[d * PANEL_PARTS + k];
+		UNROLL for (size_t r = 0; r < TILE_ROWS; r++)
+			UNROLL for (size_t k = 0; k < PANEL_PARTS; k++)
+		{
+			Ints better = p == 0 ? (Ints){0} - 1 : sums[r][k] > best[r][k];
+
+			best[r][k] = (Floats) choose(better, (Ints) sums[r][k], (Ints) best[r][k]);
+			best_panel[r][k] = choose(better, (Ints){0} + (int32_t) p, best_panel[r][k]);
+		}
+	}
+	for (size_t r = 0; r < TILE_ROWS; r++)
+	{
+		float scores[PANEL_WIDTH];
+		int32_t numbers[PANEL_WIDTH];
+		size_t at = 0;
+
+		memcpy(scores, best[r], sizeof(scores));
+		memcpy(numbers, best_panel[r], sizeof(numbers));
+		for (size_t k = 1; k < PANEL_WIDTH; k++)
+			at = scores[k] > scores[at] ? k : at;
+		found[r] = (uint32_t) ((size_t) numbers[at] * PANEL_WIDTH + at);
+	}
+}
+
+static void
+nearest(const float *x, size_t n, size_t dims, const float *panels, size_t npanels, uint32_t *found)
+{
+	for (size_t i = 0; i < n; i += TILE_ROWS)
+	{
+		const float *rows[TILE_ROWS];
+		uint32_t tile[TILE_ROWS];
+
+		for (size_t r = 0; r < TILE_ROWS; r++)
+			rows[r] = x + (i + r < n ? i + r : i) * dims;
+		nearest_tile(rows, dims, panels, npanels, tile);
+		memcpy(found + i, tile, (n - i < TILE_ROWS ? n - i : TILE_ROWS) * sizeof(uint32_t));
+	}
+}
+
+static ALWAYS_INLINE float
+group_products_of(const float *x, size_t n, size_t group_dims, const float *codebooks,
+				  size_t stride, float *products)
+{
+	Ints greatest = {0};
+	int32_t bits = 0;
+	float result;
+
+	for (size_t i = 0; i < n; i += group_dims, codebooks += stride)
+		UNROLL for (size_t k = 0; k < PANEL_PARTS; k++, products += LANES)
+		{
+			Floats sum = {0};
+			Ints magnitude;
+
+			UNROLL for (size_t d = 0; d < group_dims; d++) sum +=
+				x[i + d] * ((const FloatsAt *) codebooks)[d * PANEL_PARTS + k];
+			*(FloatsAt *) products = sum;
+			/* the bits of floats that are not negative sort as integers */
+			magnitude = (Ints) sum & INT32_MAX;
+			greatest = choose(magnitude > greatest, magnitude, greatest);
+		}
+	for (size_t i = 0; i < LANES; i++)
+		bits = greatest[i] > bits ? greatest[i] : bits;
+	memcpy(&result, &bits, sizeof(result));
+	return result;
+}
+
+static float
+group_products(const float *x, size_t n, size_t group_dims, const float *codebooks, size_t stride,
+			   float *products)
+{
+	if (group_dims == 4)
+		return group_products_of(x, n, 4, codebooks, stride, products);
+	if (group_dims == 8)
+		return group_products_of(x, n, 8, codebooks, stride, products);
+	return group_products_of(x, n, 16, codebooks, stride, products);
+}
+
+/* Bytes of a code whose entries can be added in 16 bits: each byte adds up to 2 * 127. */
+#define COUNTED_BYTES 256
+
+/* Adds up the parts of a register that have eight counts each, and adds the result to `totals`. */
+static ALWAYS_INLINE void
+add_counts(int32_t *totals, Counts counts)
+{
+	EightCounts parts[VECTOR_SIZE / 16];
+
+	memcpy(parts, &counts, sizeof(counts));
+	UNROLL for (size_t i = 1; i < VECTOR_SIZE / 16; i++) parts[0] += parts[i];
+	for (size_t i = 0; i < 8; i++)
+		totals[i] += parts[0][i];
+}
+
+/* Adds the entries that the bytes [from, end) of each row's code select to the row's total. */
+static ALWAYS_INLINE void
+add_entries(const uint8_t *block, const uint8_t *tables, size_t from, size_t end, int32_t *totals)
+{
+	Counts pairs[2] = {{0}, {0}}; /* sums of pairs of bytes, modulo 2^16 */
+	Counts upper[2] = {{0}, {0}}; /* sums of their upper bytes */
+
+	for (size_t at = from * BLOCK_ROWS; at < end * BLOCK_ROWS; at += 128)
+		UNROLL for (size_t part = at; part < at + 64; part += VECTOR_SIZE)
+		{
+			Bytes low = *(const BytesAt *) (tables + part);
+			Bytes high = *(const BytesAt *) (tables + part + 64);
+
+			UNROLL for (size_t half = 0; half < 2; half++)
+			{
+				Bytes codes = *(const BytesAt *) (block + part + 64 * half);
+				Counts entries = (Counts) (look_up(low, codes & 15) +
+										   look_up(high, (Bytes) ((Counts) codes >> 4) & 15));
+
+				pairs[half] += entries;
+				upper[half] += entries >> 8;
+			}
+		}
+	UNROLL for (size_t half = 0; half < 2; half++)
+	{
+		add_counts(totals + 16 * half, pairs[half] - (upper[half] << 8));
+		add_counts(totals + 16 * half + 8, upper[half]);
+	}
+}
+
+static uint32_t
+scan_block(const uint8_t *block, size_t nbytes, const BlockQuery *query, BlockEstimates *estimates)
+{
+	const FloatsAt *add = (const FloatsAt *) (block + BLOCK_ROWS * nbytes);
+	const IntsAt *factors = (const IntsAt *) (add + BLOCK_ROWS / LANES);
+	int32_t totals[BLOCK_ROWS] = {0};
+	uint32_t beyond = 0;
+
+	for (size_t j = 0; j < nbytes; j += COUNTED_BYTES)
+		add_entries(block, query->tables, j,
+					nbytes - j < COUNTED_BYTES ? nbytes : j + COUNTED_BYTES, totals);
+	for (size_t k = 0; k < BLOCK_ROWS / LANES; k++)
+	{
+		Ints total = ((const IntsAt *) totals)[k] - (int32_t) nbytes * 2 * TABLE_ZERO;
+		Floats product = __builtin_convertvector(total, Floats) * query->step;
+		Floats known = query->base + query->add_weight * add[k];
+		Floats estimate = known - product * (Floats) (factors[k] & ~0xFFFF);
+		Floats bound = query->bound_weight * (Floats) (factors[k] << 16);
+
+		((FloatsAt *) estimates->known)[k] = known;
+		((FloatsAt *) estimates->product)[k] = product;
+		((FloatsAt *) estimates->estimate)[k] = estimate;
+		((FloatsAt *) estimates->bound)[k] = bound;
+		beyond |= lane_bits(estimate - bound > query->threshold) << (k * LANES);
+	}
+	return ~beyond;
 }
 
 /* Returns the number of bits that are set in a AND b, or in a XOR b. */
@@ -608,6 +785,36 @@ residual(float *x, const float *v, double times, const float *c, double scale, s
 	}
 	sums[0] = square;
 	sums[1] = dot;
+}
+
+static float
+subtract(float *restrict x, const float *v, float times, const float *c, size_t n)
+{
+	float square = 0;
+
+	for (size_t i = 0; i < n; i++)
+	{
+		x[i] = v[i] - times * c[i];
+		square += x[i] * x[i];
+	}
+	return square;
+}
+
+static void
+accumulate(double *restrict sums, const float *restrict x, size_t n)
+{
+	for (size_t i = 0; i < n; i++)
+		sums[i] += x[i];
+}
+
+static void
+round_bytes(const float *restrict x, float scale, int zero, size_t n, uint8_t *restrict bytes)
+{
+	/* 256 makes the numbers positive, so that the conversion rounds down */
+	float add = (float) zero + 256.5f;
+
+	for (size_t i = 0; i < n; i++)
+		bytes[i] = (uint8_t) (int32_t) (x[i] * scale + add);
 }
 
 static void
@@ -791,10 +998,16 @@ const DistanceKernels KERNELS = {
 	.f32_from_half = f32_from_half,
 	.dot = dot,
 	.center = center,
+	.nearest = nearest,
+	.group_products = group_products,
+	.scan_block = scan_block,
 	.hamming = hamming,
 	.and_count = and_count,
 	.range = range,
 	.residual = residual,
+	.subtract = subtract,
+	.accumulate = accumulate,
+	.round_bytes = round_bytes,
 	.flip = flip,
 	.butterfly = butterfly,
 	.hadamard = hadamard,

@@ -62,6 +62,17 @@ visited_add_new(VisitedSet *set, uint32 *nodes, int n)
 	return added;
 }
 
+/* Returns true if a node is in the set. */
+static inline bool
+visited_has(const VisitedSet *set, uint32 node)
+{
+	uint32 at = (node * 0x9E3779B1u) >> set->shift;
+
+	while (set->keys[at] != node && set->keys[at] != 0)
+		at = (at + 1) & set->mask;
+	return set->keys[at] != 0;
+}
+
 /* Adds a node. Returns false if it was already in the set. */
 static inline bool
 visited_add(VisitedSet *set, uint32 node)

@@ -38,16 +38,10 @@ ASSERT_OFFSET(MetaPage, map_roots, 148);
 ASSERT_OFFSET(MetaPage, map_stride, 164);
 ASSERT_OFFSET(MetaPage, nkeys, 166);
 ASSERT_OFFSET(MetaPage, key_root, 168);
-ASSERT_OFFSET(MetaPage, nlists, 172);
-ASSERT_OFFSET(MetaPage, lists_block, 176);
-ASSERT_OFFSET(MetaPage, nincluded, 180);
-ASSERT_OFFSET(MetaPage, included_size, 182);
-ASSERT_OFFSET(MetaPage, included_types, 184);
-ASSERT_OFFSET(MetaPage, first_list, 188);
-ASSERT_OFFSET(MetaPage, next_list, 192);
-ASSERT_OFFSET(MetaPage, former_params, 196);
-ASSERT_OFFSET(MetaPage, lists_inserted, 200);
-ASSERT_OFFSET(MetaPage, lists_xid, 208);
+ASSERT_OFFSET(MetaPage, kind, 172);
+ASSERT_OFFSET(MetaPage, nincluded, 176);
+ASSERT_OFFSET(MetaPage, included_size, 178);
+ASSERT_OFFSET(MetaPage, included_types, 180);
 
 ASSERT_OFFSET(Slot, u, 0);
 ASSERT_OFFSET(Slot, generation, 6);
@@ -71,15 +65,10 @@ ASSERT_OFFSET(KeySlot, newest, 12);
 ASSERT_OFFSET(KeySlot, count, 16);
 ASSERT_OFFSET(KeySlot, children, 20);
 
-ASSERT_OFFSET(ListHead, wait_xid, 0);
-ASSERT_OFFSET(ListHead, first, 8);
-ASSERT_OFFSET(ListHead, last, 12);
-ASSERT_OFFSET(ListHead, free, 16);
-StaticAssertDecl(sizeof(ListHead) == 24, "see docs/FORMAT.md: heads of lists");
-
 StaticAssertDecl(PAGE_ELEMENT == 0 && PAGE_UPPER == 1 && PAGE_DUPLICATE == 2 && PAGE_KEY == 3 &&
 					 PAGE_VECTOR == 4 && PAGE_PARAMS == 5 && PAGE_META == 6 && PAGE_MAP_LEAF == 7 &&
-					 PAGE_MAP_INNER == 8 && PAGE_KEY_ROOT == 9 && PAGE_LISTS == 10,
+					 PAGE_MAP_INNER == 8 && PAGE_KEY_ROOT == 9 && PAGE_SEGMENT == 10 &&
+					 PAGE_SEGMENT_REST == 11,
 				 "see docs/FORMAT.md: kinds of page");
 StaticAssertDecl(SLOT_UNUSED == 0 && SLOT_LIVE == 1 && SLOT_SHELL == 2 && SLOT_DEAD == 3 &&
 					 SLOT_FREE == 4,

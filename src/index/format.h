@@ -1,9 +1,10 @@
 /*
  * format.h: the on-disk format of an index. docs/FORMAT.md describes it in prose.
  *
- * Block 0 is the meta page. All other pages have a kind: node pages of four kinds (elements on
- * layer 0, nodes of the layers above, lists of duplicates, keys), vector pages, parameter pages,
- * pages of the row map, the root of the keys, and heads of inverted lists. Node pages contain slots
+ * Block 0 is the meta page, and parameter pages follow. The other pages of ivfflat are described in
+ * ivf/ivf_format.h. Those of hnsw are: node pages of four kinds (elements on
+ * layer 0, nodes of the layers above, lists of duplicates, keys), vector pages,
+ * pages of the row map, and the root of the keys. Node pages contain slots
  * of one fixed size and no line pointers. A node's address is block * slots_per_page + slot, so its
  * page can be computed from its address. pd_lower is the end of the last slot ever used, and
  * pd_special is the start of the PageTail; full-page images leave out the bytes between them.
@@ -15,7 +16,6 @@
  *   vector page  | header 24 | 8,160 bytes of the vector stream | end of a PageTail, 8 |
  *   map page     | header 24 | 2,040 words of 4 bytes | end of a PageTail, 8 |
  *   key root     | header 24 | 2,040 words of 4 bytes | end of a PageTail, 8 |
- *   lists        | header 24 | 340 ListHeads of 24 bytes | end of a PageTail, 8 |
  *
  * Slots have included values if the index has columns after the vector, and a key if it has columns
  * before the vector.
@@ -45,7 +45,7 @@
 #include "store/page.h"
 
 #define HNSWC_MAGIC 0x43574E48 /* "HNWC" */
-#define HNSWC_VERSION 3
+#define HNSWC_VERSION 4
 #define HNSWC_META_BLOCK 0
 
 /* The states of a slot on a node page. */
@@ -168,7 +168,7 @@ typedef enum RerankSource
  */
 #define MAP_LEVELS 4
 
-/* The contents of block 0. */
+/* The contents of block 0. In ivfflat, the fields that describe nodes and the graph are zero. */
 typedef struct MetaPage
 {
 	uint32 magic;   /* HNSWC_MAGIC */
@@ -217,36 +217,19 @@ typedef struct MetaPage
 	uint16 nkeys; /* number of columns before the vector; never changes */
 	/* Root page of the tree of keys; 0: no key columns. Never changes. */
 	BlockNumber key_root;
-	/* ivfflat: number of inverted lists; 0: the index has a graph */
-	uint32 nlists;
-	BlockNumber lists_block; /* ivfflat: first page of the lists' heads */
-	uint16 nincluded;        /* number of columns after the vector; never changes */
-	uint16 included_size;    /* bytes of the included values in a slot; never changes */
+	uint32 kind;          /* IndexKind.id; never changes */
+	uint16 nincluded;     /* number of columns after the vector; never changes */
+	uint16 included_size; /* bytes of the included values in a slot; never changes */
 	/*
 	 * Identifies the types whose hash functions were used, see IncludedColumns.types. Never
 	 * changes.
 	 */
 	uint32 included_types;
-	/*
-	 * ivfflat: PageTail.list of the pages of list 0. Pages of list i have first_list + i. VACUUM
-	 * may replace all lists by new ones, which have higher numbers.
-	 */
-	uint32 first_list;
-	uint32 next_list; /* ivfflat: the first number that no page has */
-	/*
-	 * ivfflat: first parameter page of the former lists, or of unfinished ones. New lists overwrite
-	 * these pages if there are enough, and no scan reads the former lists any more. 0: there are
-	 * none.
-	 */
-	BlockNumber former_params;
-	/* ivfflat: rows inserted since the lists were made, until the last vacuum */
-	double lists_inserted;
-	uint64 lists_xid; /* ivfflat: FullTransactionId when the lists came into use */
 } MetaPage;
 
 StaticAssertDecl(offsetof(MetaPage, built_blocks) ==
 						 offsetof(MetaPage, reach) + sizeof(GraphReach) &&
-					 sizeof(MetaPage) == offsetof(MetaPage, built_blocks) + 72,
+					 sizeof(MetaPage) == offsetof(MetaPage, built_blocks) + 40,
 				 "MetaPage is part of the on-disk format");
 
 StaticAssertDecl(sizeof(MetaPage) <= BLCKSZ - SizeOfPageHeaderData - sizeof(PageTail),
@@ -496,25 +479,6 @@ key_child(uint64 hash, int depth)
 	/* each level uses three bits; below the last one, all keys are first children */
 	return 3 * depth < 64 ? (int) ((hash >> (3 * depth)) % KEY_CHILDREN) : 0;
 }
-
-/*
- * The head of an inverted list of ivfflat, on a page of kind PAGE_LISTS. The pages of a list are
- * linked by PageTail.next_page. Block 0 means that there is no page.
- */
-typedef struct ListHead
-{
-	/*
-	 * FullTransactionId: free slots are not searched for until all transactions before it have
-	 * ended
-	 */
-	uint64 wait_xid;
-	BlockNumber first;
-	BlockNumber last; /* the last page, to which new elements are added */
-	BlockNumber free; /* the first page that may have free slots; 0: no free slots */
-	uint32 reserved;  /* zero */
-} ListHead;
-
-#define LISTS_PER_PAGE ((uint32) (PAGE_STREAM_SIZE / sizeof(ListHead)))
 
 /* Returns the number of pages for n items, of which a page has room for `per_page`. */
 static inline uint32

@@ -6,6 +6,7 @@
 #include "postgres.h"
 
 #include "access/xloginsert.h"
+#include "cacheline.h"
 #include "index/metapage.h"
 #include "index/version.h"
 #include "miscadmin.h"
@@ -30,144 +31,13 @@ metapage_read(Relation index, MetaPage *meta)
 					   meta->magic, HNSWC_MAGIC);
 }
 
-/*
- * Initializes a page of the given kind: block *block, which is increased and already has this kind,
- * or a page that is appended if *block is InvalidBlockNumber. Returns its buffer, locked.
- */
-static Buffer
-new_page(Relation index, ForkNumber fork, PageKind kind, BlockNumber *block)
-{
-	Buffer buffer = *block == InvalidBlockNumber
-						? page_append(index, fork)
-						: page_lock(index, (*block)++, kind, BUFFER_LOCK_EXCLUSIVE);
-
-	page_init(BufferGetPage(buffer), kind);
-	return buffer;
-}
-
-/* Marks a page as dirty, logs it if `wal` is set, and releases its buffer. */
-static void
-finish_page(Buffer buffer, bool wal)
-{
-	START_CRIT_SECTION();
-	MarkBufferDirty(buffer);
-	if (wal)
-		log_newpage_buffer(buffer, true);
-	END_CRIT_SECTION();
-	page_unlock(buffer);
-}
-
-uint64
-metapage_new_uid(void)
-{
-	uint64 uid;
-
-	if (!pg_strong_random(&uid, sizeof(uid)))
-		ereport(ERROR,
-				(errcode(ERRCODE_INTERNAL_ERROR), errmsg("could not generate a random number")));
-	return uid;
-}
-
-BlockNumber
-metapage_write_params(Relation index, ForkNumber fork, const IndexShape *shape, const void *params,
-					  BlockNumber *block, bool wal)
-{
-	BlockNumber first = InvalidBlockNumber;
-	uint32 size = shape_params_size(shape);
-	const char *from = params;
-
-	while (size > 0)
-	{
-		uint32 part = Min(size, PAGE_STREAM_SIZE);
-		Buffer buffer = new_page(index, fork, PAGE_PARAMS, block);
-		Page page = BufferGetPage(buffer);
-
-		first = Min(first, BufferGetBlockNumber(buffer));
-		memcpy((char *) page + PAGE_STREAM_START, from, part);
-		((PageHeader) page)->pd_lower = PAGE_STREAM_START + part;
-		finish_page(buffer, wal);
-		from += part;
-		size -= part;
-	}
-	return first;
-}
-
-BlockNumber
-metapage_write_heads(Relation index, ForkNumber fork, const IndexShape *shape, BlockNumber *block,
-					 bool wal)
-{
-	BlockNumber first = InvalidBlockNumber;
-
-	for (uint32 list = 0; list < shape->nlists; list += LISTS_PER_PAGE)
-	{
-		Buffer buffer = new_page(index, fork, PAGE_LISTS, block);
-
-		first = Min(first, BufferGetBlockNumber(buffer));
-		finish_page(buffer, wal);
-	}
-	return first;
-}
-
-/* Fills in the meta page of a new index without rows. */
-static void
-fill_meta(MetaPage *meta, const IndexShape *shape, const PageLayout *layout)
-{
-	BlockNumber next_block =
-		HNSWC_META_BLOCK + 1 + pages_for(shape_params_size(shape), PAGE_STREAM_SIZE);
-
-	meta->magic = HNSWC_MAGIC;
-	meta->version = HNSWC_VERSION;
-	meta->uid = metapage_new_uid();
-	meta->dims = shape->spec.dims;
-	meta->m = shape->m;
-	meta->ef_construction = shape->ef_construction;
-	meta->type = shape->spec.type;
-	meta->metric = shape->spec.metric;
-	meta->bits = shape->spec.bits;
-	meta->rerank = shape->rerank;
-	meta->code_size = layout->code_size;
-	meta->vector_size = layout->vector_size;
-	meta->slot_size = layout->slot_size;
-	meta->slot_start = layout->slot_start;
-	meta->slots_per_page = layout->slots_per_page;
-	meta->flags = META_NO_NULL | META_NO_ZERO;
-	meta->params_size = shape_params_size(shape);
-	meta->params_block = HNSWC_META_BLOCK + 1;
-	meta->entry = NODE_NONE;
-	for (int kind = 0; kind < PAGE_NODE_KINDS; kind++)
-	{
-		meta->fill_page[kind] = InvalidBlockNumber;
-		meta->free_head[kind] = InvalidBlockNumber;
-		meta->free_tail[kind] = InvalidBlockNumber;
-	}
-	meta->vector_block = meta->vector_end = 0;
-	meta->vector_offset = 0;
-	meta->tuples = 0;
-	meta->map_stride = shape->map_stride;
-	memset(&meta->reach, 0, sizeof(meta->reach));
-	meta->built_blocks = 0;
-	meta->layers = shape->layers;
-	meta->nkeys = shape->nkeys;
-	meta->key_root = shape->nkeys > 0 ? next_block : 0;
-	meta->nlists = shape->nlists;
-	meta->lists_block = shape->nlists > 0 ? next_block : 0;
-	meta->nincluded = shape->nincluded;
-	meta->included_size = shape->included_size;
-	meta->included_types = shape->included_types;
-	meta->first_list = 0;
-	meta->next_list = shape->nlists;
-	meta->former_params = 0;
-	meta->lists_inserted = 0;
-	meta->lists_xid = 0;
-}
-
 void
 metapage_set_statistics(Relation index, const IndexStatistics *statistics)
 {
 	Buffer buffer = page_lock(index, HNSWC_META_BLOCK, PAGE_META, BUFFER_LOCK_EXCLUSIVE);
 	MetaPage *meta = page_meta(BufferGetPage(buffer));
 
-	if (meta->tuples != statistics->tuples || statistics->inserted > 0 ||
+	if (meta->tuples != statistics->tuples ||
 		memcmp(&meta->reach, &statistics->reach, sizeof(meta->reach)) != 0)
 	{
 		PageEdit edit;
@@ -177,7 +47,6 @@ metapage_set_statistics(Relation index, const IndexStatistics *statistics)
 		page = edit_page(&edit, buffer);
 		edit_set(&edit, page, &meta->tuples, statistics->tuples);
 		edit_write(&edit, page, &meta->reach, &statistics->reach, sizeof(meta->reach));
-		edit_set(&edit, page, &meta->lists_inserted, meta->lists_inserted + statistics->inserted);
 		edit_commit(&edit);
 		edit_free(&edit);
 	}
@@ -208,24 +77,88 @@ metapage_set_flag(Relation index, IndexState *state, uint16 flag, bool value, bo
 }
 
 void
-metapage_create(Relation index, ForkNumber fork, const IndexShape *shape, const void *params,
-				bool wal)
+metapage_init(MetaPage *meta, const IndexShape *shape, Size params_size)
 {
-	PageLayout layout;
-	Buffer buffer;
-	Page page;
-	BlockNumber end = InvalidBlockNumber;
+	memset(meta, 0, sizeof(*meta));
+	meta->magic = HNSWC_MAGIC;
+	meta->version = HNSWC_VERSION;
+	if (!pg_strong_random(&meta->uid, sizeof(meta->uid)))
+		ereport(ERROR,
+				(errcode(ERRCODE_INTERNAL_ERROR), errmsg("could not generate a random number")));
+	meta->kind = shape->kind->id;
+	meta->dims = shape->spec.dims;
+	meta->type = shape->spec.type;
+	meta->metric = shape->spec.metric;
+	meta->bits = shape->spec.bits;
+	meta->rerank = shape->rerank;
+	meta->vector_size = shape_vector_size(shape);
+	meta->flags = META_NO_NULL | META_NO_ZERO;
+	meta->params_size = params_size;
+	meta->params_block = HNSWC_META_BLOCK + 1;
+	meta->m = shape->m;
+	meta->ef_construction = shape->ef_construction;
+	meta->layers = shape->layers;
+	meta->map_stride = shape->map_stride;
+	meta->nkeys = shape->nkeys;
+	meta->nincluded = shape->nincluded;
+	meta->included_size = shape->included_size;
+	meta->included_types = shape->included_types;
+}
 
-	shape_layout(shape, &layout);
+void
+metapage_append(Relation index, ForkNumber fork, PageKind kind, const void *data, Size size)
+{
+	Buffer buffer = page_append(index, fork);
+	Page page = BufferGetPage(buffer);
+
+	page_init(page, kind);
+	if (size > 0)
+	{
+		memcpy((char *) page + PAGE_STREAM_START, data, size);
+		((PageHeader) page)->pd_lower = PAGE_STREAM_START + size;
+	}
+	START_CRIT_SECTION();
+	MarkBufferDirty(buffer);
+	if (fork == INIT_FORKNUM)
+		log_newpage_buffer(buffer, true);
+	END_CRIT_SECTION();
+	page_unlock(buffer);
+}
+
+void
+metapage_create(Relation index, ForkNumber fork, const MetaPage *meta, Size size,
+				const void *params)
+{
 	Assert(RelationGetNumberOfBlocksInFork(index, fork) == 0);
-	buffer = new_page(index, fork, PAGE_META, &end);
-	Assert(BufferGetBlockNumber(buffer) == HNSWC_META_BLOCK);
-	page = BufferGetPage(buffer);
-	fill_meta(page_meta(page), shape, &layout);
-	((PageHeader) page)->pd_lower = PAGE_STREAM_START + sizeof(MetaPage);
-	finish_page(buffer, wal);
-	(void) metapage_write_params(index, fork, shape, params, &end, wal);
-	if (shape->nkeys > 0)
-		finish_page(new_page(index, fork, PAGE_KEY_ROOT, &end), wal);
-	(void) metapage_write_heads(index, fork, shape, &end, wal);
+	metapage_append(index, fork, PAGE_META, meta, size);
+	for (Size done = 0; done < meta->params_size; done += PAGE_STREAM_SIZE)
+		metapage_append(index, fork, PAGE_PARAMS, (const char *) params + done,
+						Min(meta->params_size - done, PAGE_STREAM_SIZE));
+}
+
+void *
+metapage_read_params(Relation index, const MetaPage *meta, Size size)
+{
+	char *params = cacheline_alloc(size);
+	BlockNumber block = meta->params_block;
+
+	META_CHECK_EQUAL(params_size, size);
+	for (Size done = 0; done < size; done += PAGE_STREAM_SIZE)
+	{
+		Buffer buffer = page_lock(index, block++, PAGE_PARAMS, BUFFER_LOCK_SHARE);
+
+		memcpy(params + done, (char *) BufferGetPage(buffer) + PAGE_STREAM_START,
+			   Min(size - done, PAGE_STREAM_SIZE));
+		page_unlock(buffer);
+	}
+	return params;
+}
+
+void
+metapage_check_pair(Relation index, const char *a_name, uint32 a, const char *b_name, uint32 b)
+{
+	if ((a == 0) != (b == 0))
+		page_corrupted(index, HNSWC_META_BLOCK,
+					   "Field \"%s\" is %u and field \"%s\" is %u, but both or neither must be 0.",
+					   a_name, a, b_name, b);
 }

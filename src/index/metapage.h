@@ -8,19 +8,26 @@
 
 #include "index/state.h"
 
+/* Sets the fields that follow from the shape of a new index, and all others to zero. */
+extern void metapage_init(MetaPage *meta, const IndexShape *shape, Size params_size);
+
 /*
- * Creates the meta page, the parameter pages, and the root of the keys or the heads of the lists in
- * an empty fork. `params` has shape_params_size() bytes. WAL-logged if `wal` is set.
+ * Creates the meta page and the parameter pages in an empty fork. `meta` has `size` bytes, because
+ * a kind may add fields. Only pages of the init fork are logged.
  */
-extern void metapage_create(Relation index, ForkNumber fork, const IndexShape *shape,
-							const void *params, bool wal);
+extern void metapage_create(Relation index, ForkNumber fork, const MetaPage *meta, Size size,
+							const void *params);
+
+/* Appends a further page as metapage_create() does. It begins with `size` bytes of data. */
+extern void metapage_append(Relation index, ForkNumber fork, PageKind kind, const void *data,
+							Size size);
+
 /* Copies the meta page, after checking it. Takes its share lock. */
 extern void metapage_read(Relation index, MetaPage *meta);
 /* Statistics of an index, which are kept on its meta page. */
 typedef struct IndexStatistics
 {
 	double tuples;
-	double inserted; /* rows inserted since the statistics were last written */
 	GraphReach reach;
 } IndexStatistics;
 
@@ -30,17 +37,19 @@ extern void metapage_set_statistics(Relation index, const IndexStatistics *stati
 extern void metapage_set_built(Relation index);
 /* Sets or clears one of the flags META_*. Takes the exclusive lock of the meta page. */
 extern void metapage_set_flag(Relation index, IndexState *state, uint16 flag, bool value, bool wal);
-/* Returns a random number for MetaPage.uid. */
-extern uint64 metapage_new_uid(void);
-
 /*
- * Writes the parameter pages, or the pages with the heads of empty lists, and returns their first
- * block. They overwrite pages of the same kind from *block on, which is advanced, or are appended
- * if *block is InvalidBlockNumber. The caller prevents concurrent extensions of the file.
+ * Returns the data of the parameter pages, allocated in the current context. Raises
+ * ERRCODE_INDEX_CORRUPTED unless it has `size` bytes.
  */
-extern BlockNumber metapage_write_params(Relation index, ForkNumber fork, const IndexShape *shape,
-										 const void *params, BlockNumber *block, bool wal);
-extern BlockNumber metapage_write_heads(Relation index, ForkNumber fork, const IndexShape *shape,
-										BlockNumber *block, bool wal);
+extern void *metapage_read_params(Relation index, const MetaPage *meta, Size size);
+
+/* These raise ERRCODE_INDEX_CORRUPTED for a field of `meta`, which is a copy from `index`. */
+#define META_CHECK_RANGE(field, min, max) \
+	page_check_field(index, HNSWC_META_BLOCK, #field, meta->field, min, max)
+#define META_CHECK_EQUAL(field, value) META_CHECK_RANGE(field, value, value)
+/* Both fields have to be zero, or neither. */
+#define META_CHECK_PAIR(a, b) metapage_check_pair(index, #a, meta->a, #b, meta->b)
+extern void metapage_check_pair(Relation index, const char *a_name, uint32 a, const char *b_name,
+								uint32 b);
 
 #endif /* HNSWC_METAPAGE_H */

@@ -14,16 +14,20 @@ shape_rerank_spec(const IndexShape *shape)
 	return spec;
 }
 
+uint32
+shape_vector_size(const IndexShape *shape)
+{
+	CodeSpec spec = shape_rerank_spec(shape);
+
+	return shape->spec.bits == CODE_BITS_EXACT || shape->rerank == RERANK_TABLE ? 0
+																				: code_size(&spec);
+}
+
 void
 shape_layout(const IndexShape *shape, PageLayout *layout)
 {
-	CodeSpec vector_spec = shape_rerank_spec(shape);
-	uint32 vector_size = 0;
-
-	if (shape->spec.bits != CODE_BITS_EXACT && shape->rerank != RERANK_TABLE)
-		vector_size = code_size(&vector_spec);
-	if (!page_layout_init(layout, code_size(&shape->spec), vector_size, shape->m, shape->nkeys > 0,
-						  shape->included_size))
+	if (!page_layout_init(layout, code_size(&shape->spec), shape_vector_size(shape), shape->m,
+						  shape->nkeys > 0, shape->included_size))
 		ereport(ERROR,
 				(errcode(ERRCODE_PROGRAM_LIMIT_EXCEEDED),
 				 errmsg("a node with %d dimensions of %d bits and m = %d does not fit on a page",

@@ -40,78 +40,28 @@ static uint64 use_counter = 0;
 /* See state_init(). */
 static ShapeCheck check_shape;
 
-/* Returns a new quantizer, allocated in the current context. */
-static Quantizer *
-make_quantizer(const CodeSpec *spec, const void *params)
+Quantizer *
+state_make_quantizer(const CodeSpec *spec, const void *params)
 {
 	return quantizer_init(cacheline_alloc(quantizer_size(spec)), spec, params);
 }
 
-/* Reads the parameter pages, `size` bytes from `block` on, into state->params. */
-static void
-read_params(Relation index, IndexState *state, BlockNumber block, uint32 size)
+void
+state_raise_no_quantizer(Relation index, const MetaPage *meta)
 {
-	char *to;
-
-	if (size / PAGE_STREAM_SIZE >= RelationGetNumberOfBlocks(index))
-		page_corrupted(index, HNSWC_META_BLOCK,
-					   "The parameters have %u bytes, but the index has only %u blocks.", size,
-					   RelationGetNumberOfBlocks(index));
-	state->params = to = cacheline_alloc(size);
-	while (size > 0)
-	{
-		uint32 part = Min(size, PAGE_STREAM_SIZE);
-		Buffer buffer = page_lock(index, block, PAGE_PARAMS, BUFFER_LOCK_SHARE);
-
-		memcpy(to, (char *) BufferGetPage(buffer) + PAGE_STREAM_START, part);
-		page_unlock(buffer);
-		to += part;
-		size -= part;
-		block++;
-	}
-}
-
-/* Raises an error unless a field of the meta page is between min and max. */
-#define CHECK_META_RANGE(field, min, max) \
-	page_check_field(index, HNSWC_META_BLOCK, #field, meta->field, min, max)
-#define CHECK_META_EQUAL(field, value) CHECK_META_RANGE(field, value, value)
-
-/* Raises an error unless two fields of the meta page are both zero or both not zero. */
-#define CHECK_META_PAIR(a, b) check_pair(index, #a, meta->a, #b, meta->b)
-
-static void
-check_pair(Relation index, const char *a_name, uint32 a, const char *b_name, uint32 b)
-{
-	if ((a == 0) != (b == 0))
-		page_corrupted(index, HNSWC_META_BLOCK,
-					   "Field \"%s\" is %u and field \"%s\" is %u, but both or neither must be 0.",
-					   a_name, a, b_name, b);
-}
-
-/*
- * Raises an error if the layout stored on the meta page differs from the one computed from its
- * constants.
- */
-static void
-check_layout(Relation index, const MetaPage *meta, const IndexShape *shape,
-			 const PageLayout *layout)
-{
-	CHECK_META_RANGE(map_stride, 0, MaxHeapTuplesPerPage);
-	CHECK_META_PAIR(nkeys, key_root);
-	CHECK_META_PAIR(nlists, lists_block);
-	CHECK_META_EQUAL(params_size, shape_params_size(shape));
-	CHECK_META_EQUAL(code_size, layout->code_size);
-	CHECK_META_EQUAL(vector_size, layout->vector_size);
-	CHECK_META_EQUAL(slot_size, layout->slot_size);
-	CHECK_META_EQUAL(slot_start, layout->slot_start);
-	CHECK_META_EQUAL(slots_per_page, layout->slots_per_page);
+	page_corrupted(index, HNSWC_META_BLOCK,
+				   "No quantizer supports type %d with metric %d, %u dimensions and %d bits.",
+				   meta->type, meta->metric, meta->dims, meta->bits);
 }
 
 /* Fills in *shape from the meta page. Raises an error if its values are impossible. */
 static void
 meta_shape(Relation index, const MetaPage *meta, IndexShape *shape)
 {
+	CodeSpec exact;
+
 	memset(shape, 0, sizeof(*shape));
+	shape->kind = kind_of(index);
 	shape->spec.dims = meta->dims;
 	shape->spec.metric = meta->metric;
 	shape->spec.bits = meta->bits;
@@ -122,40 +72,17 @@ meta_shape(Relation index, const MetaPage *meta, IndexShape *shape)
 	shape->layers = meta->layers;
 	shape->map_stride = meta->map_stride;
 	shape->nkeys = meta->nkeys;
-	shape->nlists = meta->nlists;
 	shape->nincluded = meta->nincluded;
 	shape->included_size = meta->included_size;
 	shape->included_types = meta->included_types;
-	CHECK_META_RANGE(metric, 0, METRICS - 1);
-	CHECK_META_PAIR(nincluded, included_size);
-	CHECK_META_RANGE(included_size, 0, INCLUDED_MAX_SIZE);
-	if (code_size(&shape->spec) == 0)
-		page_corrupted(index, HNSWC_META_BLOCK,
-					   "No quantizer supports type %d with metric %d, %u dimensions and %d bits.",
-					   meta->type, meta->metric, meta->dims, meta->bits);
-	CHECK_META_RANGE(rerank, 0, RERANK_TABLE);
-	CHECK_META_RANGE(layers, 0, 1);
-	if (meta->nlists > 0)
-		CHECK_META_EQUAL(m, 0);
-	else
-		CHECK_META_RANGE(m, GRAPH_MIN_M, GRAPH_MAX_M);
-	/* the clusters follow the parameters of the codes */
-	if (meta->nlists > 0 && meta->params_size > shape_params_size(shape))
-		shape->clusters_size = meta->params_size - shape_params_size(shape);
-}
-
-/* Checks the clusters, which were read with the parameters, and creates their quantizer. */
-static void
-read_clusters(Relation index, IndexState *state)
-{
-	CodeSpec spec = cluster_spec(&state->shape.spec);
-
-	state->clusters = shape_clusters(&state->shape, state->params);
-	if (!clusters_are_sound(state->clusters, state->shape.clusters_size, state->shape.nlists,
-							code_size(&spec)))
-		page_corrupted(index, HNSWC_META_BLOCK + 1,
-					   "the clusters of the lists contradict themselves");
-	state->cluster_quantizer = make_quantizer(&spec, state->params);
+	META_CHECK_EQUAL(kind, shape->kind->id);
+	META_CHECK_RANGE(metric, 0, METRICS - 1);
+	META_CHECK_PAIR(nincluded, included_size);
+	META_CHECK_RANGE(included_size, 0, INCLUDED_MAX_SIZE);
+	META_CHECK_RANGE(rerank, 0, RERANK_TABLE);
+	exact = shape_rerank_spec(shape);
+	if (code_size(&exact) == 0)
+		state_raise_no_quantizer(index, meta);
 }
 
 /*
@@ -174,7 +101,8 @@ find_horizon(Relation index)
 	return horizon;
 }
 
-IndexState *
+/* Returns a new state for an index with this meta page, in a child of the current context. */
+static IndexState *
 state_create(Relation index, const MetaPage *meta)
 {
 	IndexShape shape;
@@ -189,22 +117,14 @@ state_create(Relation index, const MetaPage *meta)
 	state->cxt = cxt;
 	state->uid = meta->uid;
 	state->shape = shape;
-	state->key_root = meta->key_root;
 	check_shape(index, &shape);
-	shape_layout(&shape, &state->layout);
-	check_layout(index, meta, &shape, &state->layout);
-	read_params(index, state, meta->params_block, meta->params_size);
-	Assert(state->layout.slots_per_page > 0);
-	state->quantizer = make_quantizer(&shape.spec, state->params);
-	state->lists_block = meta->lists_block;
-	state->first_list = meta->first_list;
-	if (shape.nlists > 0)
-		read_clusters(index, state);
+	shape.kind->open(index, state, meta);
+	META_CHECK_EQUAL(vector_size, shape_vector_size(&shape));
 	if (shape.spec.bits != CODE_BITS_EXACT)
 	{
 		CodeSpec vector_spec = shape_rerank_spec(&shape);
 
-		state->vector_quantizer = make_quantizer(&vector_spec, state->params);
+		state->vector_quantizer = state_make_quantizer(&vector_spec, NULL);
 	}
 	page_cache_init(&state->cache, index, cxt);
 	state->horizon = find_horizon(index);
@@ -251,7 +171,6 @@ state_get(Relation index)
 	cached = hash_search(states, &locator, HASH_ENTER, &found);
 	if (!found)
 		cached->state = NULL;
-	/* VACUUM may replace the lists of an ivfflat index even while its state is being created */
 	while (cached->state == NULL || !read_changing(index, cached->state))
 	{
 		MetaPage meta;

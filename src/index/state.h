@@ -41,13 +41,9 @@ typedef struct IndexState
 	GraphReach reach;
 	BlockNumber map_roots[MAP_LEVELS];
 	BlockNumber key_root; /* 0: the index has no key columns */
-	/* ivfflat: centroids of the lists; NULL if the index has a graph */
-	const Clusters *clusters;
-	Quantizer *cluster_quantizer; /* for the centroids */
-	BlockNumber lists_block;
-	uint32 first_list;              /* see MetaPage */
-	struct ListFinder *list_finder; /* created by the first insert */
-	uint16 flags;                   /* META_NO_NULL, META_NO_ZERO */
+	struct IvfIndex *ivf; /* ivfflat only; then layout, params and quantizer are zero */
+	uint32 row_size;      /* approximate number of bytes that a row takes in the index */
+	uint16 flags;         /* META_NO_NULL, META_NO_ZERO */
 	/*
 	 * flags that were cleared and whose clearing this backend has announced to others, see
 	 * am/am_insert.c
@@ -69,8 +65,11 @@ typedef struct IndexState
  */
 extern IndexState *state_get(Relation index);
 
-/* Returns a new state for an index with this meta page, allocated in the current context. */
-extern IndexState *state_create(Relation index, const MetaPage *meta);
+/* Returns a new quantizer, allocated in the current context. Exact ones need no `params`. */
+extern Quantizer *state_make_quantizer(const CodeSpec *spec, const void *params);
+
+/* Raises ERRCODE_INDEX_CORRUPTED for a meta page whose codes cannot exist. */
+pg_noreturn extern void state_raise_no_quantizer(Relation index, const MetaPage *meta);
 
 /*
  * Raises ERRCODE_INDEX_CORRUPTED if a shape from the meta page does not match the index's columns.
@@ -87,14 +86,4 @@ reader_init(PageReader *reader, Relation index, IndexState *state)
 	page_reader_init(reader, index, &state->cache);
 	reader->state = state;
 }
-/*
- * Returns true if the rows on an element page are in the index. In ivfflat, this is not the case
- * for pages of lists that have been replaced, or that are not in use yet.
- */
-static inline bool
-page_is_current(const IndexState *state, const PageTail *tail)
-{
-	return state->shape.nlists == 0 || tail->list - state->first_list < state->shape.nlists;
-}
-
 #endif /* HNSWC_STATE_H */

@@ -1,20 +1,74 @@
 /*
- * ivf.h: the inverted lists of ivfflat.
+ * ivf.h: the index kind ivfflat, as other directories use it. See the README.
  */
 #ifndef HNSWC_IVF_H
 #define HNSWC_IVF_H
 
 #include "postgres.h"
 
+#include "build/build.h"
+#include "ivf/ivf_segment.h"
 #include "scan/scan.h"
 
-/* Returns a source that reads the lists nearest to the query, allocated in the current context. */
-extern CandidateSource *ivf_source_create(HnswScan *so);
+/* ivf_build.c */
+
+extern const BuildMethods ivf_build_methods;
 
 /*
- * Replaces the lists of an index with `rows` rows by about `wanted` new ones, if the present ones
- * no longer fit the rows. Called by VACUUM.
+ * Returns the maintenance_work_mem beyond which a build of this many rows gains nothing, in bytes.
  */
-extern void ivf_renew_lists(Relation index, double rows, uint32 wanted);
+extern double ivf_build_memory(const IvfIndex *ivf, double rows);
+
+/* ivf_insert.c */
+
+/* IndexKind.insert: adds a row to the nearest leaf, and splits the leaf if it becomes too long. */
+extern void ivf_insert(Relation heap, Relation index, IndexState *state, const IndexRow *row);
+
+/* ivf_scan.c */
+
+extern const ScanMethods ivf_scan_methods;
+
+/* ivf_vacuum.c */
+
+/* Removes the rows for which `callback` returns true, and adds their number to *stats. */
+extern void ivf_delete_rows(IndexVacuumInfo *info, IndexBulkDeleteResult *stats,
+							IndexBulkDeleteCallback callback, void *callback_state);
+
+/* Splits, merges and renews the lists that need it, and counts the rows and pages in *stats. */
+extern void ivf_cleanup(IndexVacuumInfo *info, IndexBulkDeleteResult *stats, bool deleted);
+
+/* ivf_walk.c */
+
+/* Visits all lists of the tree. Initialize it with ivf_walk_init(). */
+typedef struct IvfWalk
+{
+	IvfStore *store;
+	/*
+	 * Called for each list, for a parent before its children. Returns false if the list turns out
+	 * to have been replaced. `targets` has the children of an inner list, by slot.
+	 */
+	bool (*visit)(struct IvfWalk *walk, const Segment *first, const ListRef *targets);
+	void *arg;
+	int min_level;      /* lists below this level are not read */
+	VisitedSet visited; /* ids of the lists that are not visited again */
+	VisitedSet replaced;
+} IvfWalk;
+
+/* Initializes a walk in the current context. */
+extern void ivf_walk_init(IvfWalk *walk, IvfStore *store,
+						  bool (*visit)(IvfWalk *, const Segment *, const ListRef *), void *arg);
+
+/*
+ * Visits the lists that have not been visited. Returns false if it may have missed some, because
+ * lists were replaced meanwhile.
+ */
+extern bool ivf_walk_once(IvfWalk *walk);
+
+/*
+ * Repeats ivf_walk_once() until it has missed no list. So each row that was in the index before the
+ * call, and stays there, is in at least one visited leaf. This does not end while lists are
+ * replaced faster than they are visited, so a walk that sleeps needs the maintenance lock.
+ */
+extern void ivf_walk(IvfWalk *walk);
 
 #endif /* HNSWC_IVF_H */

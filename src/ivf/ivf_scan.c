@@ -1,225 +1,375 @@
 /*
- * ivf_scan.c: reads the inverted lists of an ivfflat index, the nearest ones first.
+ * ivf_scan.c: the source of a scan of an ivfflat index.
  *
- * A step reads the nearest ivfflat.probes lists that have not been read, and measures the codes of
- * all their elements. If a filter drops rows, a step reads more lists. The next lists may have rows
- * that are nearer than some that have been returned.
+ * A step finds the nearest rows in the nearest leaves, and adds them to the scan's results with
+ * lower bounds of their distances. The scan reads them from the table as far as it needs them. If
+ * it needs more rows, the next step starts again at the root, with more leaves and a looser
+ * threshold, and adds the rows that are new. So a step holds nothing of the index that a later one
+ * needs, and lists may be replaced between two steps.
  *
- * The lists of a step are read in parallel, one page of each at a time: while a page is measured,
- * the next pages of the other lists are read ahead from disk.
+ * If a list is replaced during a step, the step descends again and reads the leaves that it has not
+ * read. These include the successors. A row that is found twice is recognized by its TID.
  *
- * Locks: the share lock of one page at a time.
+ * Locks: none between two calls.
  */
 #include "postgres.h"
 
 #include <math.h>
 
+#include "access/relscan.h"
+#include "cacheline.h"
+#include "common/hashfn.h"
 #include "ivf/ivf.h"
-#include "miscadmin.h"
-#include "store/optimistic.h"
+#include "ivf/ivf_search.h"
+#include "quantize/metric.h"
 #include "scan/strategy.h"
 
 /*
- * The nearest lists are found among the centroids of the nearest groups.  These constants limit how
- * many centroids are measured: the minimum, and the number for each list that is read.
+ * A search for r times as many rows, or with a filter that 1 / r of the rows pass, reads r to the
+ * power of this times as many leaves. 0.17 keeps the recall if rows pass at random, and 0.3 also
+ * for most filters that depend on the distance.
  */
-#define MIN_MEASURED 1024
-#define MEASURED_PER_PROBE 4
-/*
- * If a share of s of all rows passes a filter, a search reads pow(s, -PROBES_EXPONENT) times the
- * lists. For rows that pass at random, 0.17 keeps the recall. 0.3 also keeps it for most filters
- * that depend on the distance (bench/run --method ivfflat --filter grid).
- */
-#define PROBES_EXPONENT 0.3
-/*
- * Number of results after which the strategy is asked again: the rows of the nearest lists may all
- * fail a filter or a join.
- */
-#define RESULTS_PER_CHECK 100
+#define LEAVES_EXPONENT 0.3
 
-typedef struct ListSource
-{
-	CandidateSource source; /* first: CandidateSource is cast to ListSource */
-	ListFinder *finder;
-	bool *read;   /* by list number: true if the list has been read */
-	uint32 nread; /* lists that have been read */
-	uint32 nnear; /* lists in finder->near, none of which has been read */
-} ListSource;
-
-/* Measures the elements of a page. */
-static void
-measure_page(HnswScan *so, Buffer buffer)
-{
-	const PageLayout *layout = &so->state->layout;
-	BlockNumber block = BufferGetBlockNumber(buffer);
-	Page page = BufferGetPage(buffer);
-	uint32 used = page_used(&so->pages->reader, block, page);
-	const void *codes[BLCKSZ / sizeof(Slot)];
-	float dist[BLCKSZ / sizeof(Slot)];
-	Candidate *out = queue_reserve(so, (int) used);
-	int n = 0;
-
-	for (uint32 i = 0; i < used; i++)
-	{
-		Slot *slot = page_slot(layout, page, i);
-
-		if (!slot_is_live(slot))
-			continue;
-		codes[n] = slot_code(layout, slot);
-		out[n++] =
-			(Candidate){.node = node_address(layout, block, i), .generation = slot->generation};
-	}
-	code_distances(so->query.by_code, codes, n, dist, NULL);
-	for (int i = 0; i < n; i++)
-		out[i].dist = isnan(dist[i]) ? INFINITY : dist[i];
-	queue_added(so, n);
-	so->counters.nodes += n;
-}
-
-/* Reads the nearest n lists of finder->near. */
-static void
-read_lists(ListSource *lists, HnswScan *so, uint32 n)
-{
-	PageReader *reader = &so->pages->reader;
-	ListCursor *cursors = MemoryContextAlloc(so->scan_cxt, n * sizeof(ListCursor));
-
-	for (uint32 i = 0; i < n; i++)
-	{
-		lists->read[lists->finder->near[i].node] = true;
-		(void) ivf_list_open(reader, lists->finder->near[i].node, &cursors[i]);
-	}
-	while (n > 0)
-	{
-		uint32 left = 0;
-
-		for (uint32 i = 0; i < n; i++)
-		{
-			Buffer buffer;
-
-			reader_fetch(reader, cursors[i + 1 < n ? i + 1 : 0].next, 0, BLCKSZ);
-			buffer = ivf_next_page(reader, &cursors[i]);
-			if (!BufferIsValid(buffer))
-				continue;
-			measure_page(so, buffer);
-			page_unlock(buffer);
-			/* its turn comes after the other lists, so it can be read from disk meanwhile */
-			reader_fetch(reader, cursors[i].next, 0, 0);
-			cursors[left++] = cursors[i];
-			CHECK_FOR_INTERRUPTS();
-		}
-		n = left;
-	}
-	pfree(cursors);
-}
-
-/* Fills finder->near with the nearest lists, at least `least`, and removes those already read. */
-static void
-find_lists(ListSource *lists, HnswScan *so, uint32 least)
-{
-	Candidate *near = lists->finder->near;
-	uint32 n = ivf_lists_near(lists->finder, so->query.vector, least);
-
-	lists->nnear = 0;
-	for (uint32 i = 0; i < n; i++)
-		if (!lists->read[near[i].node])
-			near[lists->nnear++] = near[i];
-}
+/* Without settings, a search begins with AUTO_FACTOR * nleaves^AUTO_EXPONENT leaves. */
+#define AUTO_FACTOR 4.0
+#define AUTO_EXPONENT 0.33
+/* It doubles them while the farther half has more than this fraction of the nearest rows. */
+#define AUTO_GAIN 0.08
 
 /*
- * Returns how many times ivfflat.probes lists a step reads because of the query's filter. The fewer
- * rows pass, the farther away are the nearest of them, and the more lists they are in. If fewer
- * rows pass near the query than on average, the step looks for the same number of passing rows.
+ * Leaves that are read for ivfflat.probes, relative to its fraction of the option `lists`. The
+ * lists of pgvector that queries hit are longer than the average.
  */
+#define PROBES_RESERVE 1.25
+
+/*
+ * Rows are dropped if their estimates exceed the threshold by this many standard deviations. Each
+ * doubling of the leaves beyond the automatic number adds DEVIATIONS_PER_OCTAVE.
+ */
+#define DEVIATIONS 1.4
+#define DEVIATIONS_PER_OCTAVE 0.3
+#define MIN_DEVIATIONS 1.0
+#define MAX_DEVIATIONS 4.0
+
+/* A step keeps this multiple of the wanted rows, because some may be dead or fail the filter. */
+#define ROWS_RESERVE 1.5
+
+typedef struct SeenRow
+{
+	ItemPointerData tid;
+	char status;
+} SeenRow;
+
+#define SH_PREFIX seen
+#define SH_ELEMENT_TYPE SeenRow
+#define SH_KEY_TYPE ItemPointerData
+#define SH_KEY tid
+#define SH_HASH_KEY(table, key) \
+	murmurhash32(murmurhash32(ItemPointerGetBlockNumberNoCheck(&(key))) + (key).ip_posid)
+#define SH_EQUAL(table, a, b) (memcmp(&(a), &(b), sizeof(ItemPointerData)) == 0)
+#define SH_SCOPE static inline
+#define SH_DECLARE
+#define SH_DEFINE
+#include "lib/simplehash.h"
+
+typedef struct IvfSource
+{
+	CandidateSource source; /* first: CandidateSource is cast to IvfSource */
+	IvfStore store;
+	IvfSearch *search;
+	float *vector;   /* the query, transformed */
+	seen_hash *seen; /* rows that have been added to the results */
+	VisitedSet read; /* ids of the leaves that this step has read */
+	double nleaves;  /* number of leaves that the last step was to read */
+	bool complete;   /* the last step has added all rows of all leaves that the scan may read */
+} IvfSource;
+
 static double
-filter_factor(const HnswScan *so)
+automatic_leaves(double nleaves)
 {
-	double share = scan_observed_selectivity(so);
-	double planned = Max(scan_planned_selectivity(so), share);
-
-	return planned / share * pow(planned, -PROBES_EXPONENT);
+	return AUTO_FACTOR * pow(nleaves, AUTO_EXPONENT);
 }
 
-/*
- * Returns how many lists the next step reads: ivfflat.probes, and more if a filter drops rows.
- * ivfflat.max_probes limits all steps together.
- */
-static uint32
-next_probes(const ListSource *lists, const HnswScan *so)
+/* Returns the number of leaves that stand for a number of lists, as pgvector counts them. */
+static double
+leaves_of_probes(const ScanSettings *settings, int probes, double nleaves)
 {
-	uint32 most = Min(so->state->shape.nlists, Max(so->settings.max_probes, so->settings.probes));
-	double probes = so->settings.probes;
-
-	if (so->settings.iterative_scan != ITERATIVE_SCAN_OFF)
-		probes *= filter_factor(so);
-	else if (lists->nread > 0)
-		return 0;
-	return lists->nread >= most ? 0 : (uint32) Min(ceil(probes), most - lists->nread);
+	if (probes >= settings->lists)
+		return INFINITY;
+	return Max(PROBES_RESERVE * probes / settings->lists * nleaves, probes);
 }
 
 static bool
-list_advance(CandidateSource *source, HnswScan *so)
+is_automatic(const ScanSettings *settings)
 {
-	ListSource *lists = (ListSource *) source;
-	uint32 nlists = so->state->shape.nlists;
-	int64 before = so->counters.nodes;
+	return settings->ef_search == 0 && settings->probes == 0;
+}
 
-	if (!source->started)
-	{
-		memset(lists->read, 0, nlists * sizeof(bool));
-		lists->nread = lists->nnear = 0;
-	}
-	else if (so->results.ntaken >= source->target && source->target > 0)
-	{
-		/* the strategy has been asked again, and there are more results */
-		source->target = so->results.ntaken + RESULTS_PER_CHECK;
-		return true;
-	}
-	while (so->counters.nodes == before)
-	{
-		uint32 probes = next_probes(lists, so);
+/* Returns the number of leaves that a search for ten rows reads first, of `nleaves`. */
+static double
+first_leaves(const ScanSettings *settings, double nleaves)
+{
+	double leaves = settings->ef_search > 0 ? settings->ef_search
+					: settings->probes > 0  ? leaves_of_probes(settings, settings->probes, nleaves)
+											: automatic_leaves(nleaves);
 
-		if (probes == 0)
-			return false;
-		if (lists->nnear < probes)
-			find_lists(lists, so,
-					   lists->nread > 0
-						   ? nlists
-						   : (uint32) Min(Max(MIN_MEASURED, (double) MEASURED_PER_PROBE * probes),
-										  nlists));
-		Assert(lists->nnear >= probes);
-		candidates_select(lists->finder->near, lists->nnear, probes);
-		read_lists(lists, so, probes);
-		so->counters.rounds++;
-		so->counters.ef = (int) probes;
-		lists->nread += probes;
-		lists->nnear -= probes;
-		memmove(lists->finder->near, lists->finder->near + probes,
-				lists->nnear * sizeof(Candidate));
+	return ceil(Min(Max(leaves, settings->min_leaves), nleaves));
+}
+
+/* Returns the maximum number of leaves that the present step may read. */
+static double
+max_leaves(const IvfSource *ivf, const HnswScan *so)
+{
+	const ScanSettings *settings = &so->settings;
+	double nleaves = ivf->search->meta.nleaves;
+	double first = is_automatic(settings) ? 0 : first_leaves(settings, nleaves);
+
+	if (settings->iterative_scan == ITERATIVE_SCAN_OFF && ivf->source.started)
+		return ivf->nleaves;
+	if (settings->iterative_scan == ITERATIVE_SCAN_OFF && first > 0)
+		return first;
+	return ceil(Max(leaves_of_probes(settings, settings->max_probes, nleaves), first));
+}
+
+/*
+ * Returns the number of leaves for an aim, if the fraction `tested` of their rows passes the quals.
+ * If fewer rows pass near the query than on average, a step looks for as many rows that pass.
+ */
+static double
+leaves_for(const IvfSource *ivf, const HnswScan *so, const SearchAim *aim, double tested)
+{
+	double observed = aim->selectivity * tested;
+	double planned = Max(scan_planned_selectivity(so), observed);
+
+	return first_leaves(&so->settings, ivf->search->meta.nleaves) * planned / observed *
+		   pow(Max(aim->wanted / EXPECTED_LIMIT, 1) / planned, LEAVES_EXPONENT);
+}
+
+/* Returns true if the farther half of the scanned leaves has enough of the nearest rows. */
+static bool
+is_gaining(IvfSearch *search)
+{
+	const IvfLevelSearch *leaves = &search->leaves;
+	int ngained = 0;
+	int nearlier = 0;
+
+	for (int i = 0; i < leaves->nhits; i++)
+		if (leaves->hits[i].upper <= leaves->threshold)
+			*(2 * leaves->hits[i].rank < leaves->nlists ? &nearlier : &ngained) += 1;
+	/* rows at equal distances replace none */
+	return Min(ngained, leaves->wanted - nearlier) > AUTO_GAIN * leaves->wanted;
+}
+
+/* Returns the number of leaves that the step should read, judging by those that it has read. */
+static double
+more_leaves(const IvfSource *ivf, const HnswScan *so, const SearchAim *aim)
+{
+	const IvfLevelSearch *leaves = &ivf->search->leaves;
+	double needed = 0;
+
+	if (so->quals != NULL)
+		needed = leaves_for(ivf, so, aim, (leaves->npassing + 1.0) / (leaves->nentries + 1.0));
+	if (leaves->npassing < aim->rank || (is_automatic(&so->settings) && is_gaining(ivf->search)))
+		needed = Max(needed, 2 * ivf->nleaves);
+	return needed > 1.25 * ivf->nleaves ? Min(needed, 4 * ivf->nleaves) : ivf->nleaves;
+}
+
+/* Scans the ivf->nleaves nearest leaves, except those that the step has read. */
+static void
+scan_leaves(IvfSource *ivf)
+{
+	IvfSearch *search = ivf->search;
+	int n = 0;
+
+	ivf_descend(search, 0, ivf->nleaves < search->meta.nleaves ? ivf->nleaves : INFINITY);
+	for (int i = 0; i < search->nlists; i++)
+		if (visited_add(&ivf->read, search->lists[i].id))
+			search->lists[n++] = search->lists[i];
+	ivf_level_scan(search, &search->leaves, search->lists, n);
+}
+
+/* Adds a row that a search has found to the results. `dist` is that of its vector in the index. */
+static void
+add_result(IvfSource *ivf, HnswScan *so, const IvfHit *hit, const ItemPointerData *tid, double dist)
+{
+	const IvfQuery *query = &ivf->search->query;
+	bool is_bound = so->query.given && (query->by_vector == NULL || scan_vectors_are_rounded(so));
+
+	if (!so->query.given)
+		dist = 0;
+	else if (query->by_vector == NULL)
+		dist = hit->lower > LEAST_PRODUCT ? hit->lower * query->unit : -INFINITY;
+	else if (is_bound)
+		dist = scan_least_dist(so, dist);
+	so->counters.reranked += !is_bound;
+	results_add(so, NODE_NONE, dist, tid, NODE_NONE)->is_bound = is_bound;
+	if (hit->upper <= ivf->search->leaves.threshold)
+		internals_prefetch_row(so, tid);
+}
+
+/* Adds the rows of the hits to the results, except those that have been added before. */
+static void
+add_results(IvfSource *ivf, HnswScan *so)
+{
+	const IvfLevelSearch *leaves = &ivf->search->leaves;
+	ItemPointerData tids[IVF_MAX_SLOTS];
+	double distances[IVF_MAX_SLOTS];
+	int n;
+
+	ivf_fetch_targets(ivf->search, leaves);
+	for (const IvfHit *hits = leaves->hits; hits < leaves->hits + leaves->nhits; hits += n)
+	{
+		bool valid;
+
+		CHECK_FOR_INTERRUPTS();
+		n = ivf_read_targets(ivf->search, 0, hits, (int) (leaves->hits + leaves->nhits - hits),
+							 tids, distances, &valid);
+		for (int i = 0; i < n && valid; i++)
+		{
+			bool found;
+
+			ivf_check_tid(&ivf->store, hits->segment.block, &tids[i]);
+			(void) seen_insert(ivf->seen, tids[i], &found);
+			if (!found)
+				add_result(ivf, so, &hits[i], &tids[i], distances[i]);
+		}
 	}
-	source->taken_before = so->results.ntaken;
-	source->target = so->settings.iterative_scan == ITERATIVE_SCAN_OFF
-						 ? PG_UINT64_MAX
-						 : so->results.ntaken + RESULTS_PER_CHECK;
+}
+
+static float
+deviations_for(const IvfSource *ivf)
+{
+	double nleaves = ivf->search->meta.nleaves;
+	double octaves = log2(ivf->nleaves / automatic_leaves(nleaves));
+
+	if (ivf->nleaves >= nleaves)
+		return MAX_DEVIATIONS;
+	return (float) Min(Max(DEVIATIONS + DEVIATIONS_PER_OCTAVE * octaves, MIN_DEVIATIONS),
+					   MAX_DEVIATIONS);
+}
+
+/* Searches the leaves that the step has not read, and adds the nearest rows to the results. */
+static void
+search_leaves(IvfSource *ivf, HnswScan *so, const SearchAim *aim, double most)
+{
+	IvfSearch *search = ivf->search;
+	IvfLevelSearch *leaves = &search->leaves;
+	double more = ivf->nleaves;
+
+	ivf_level_begin(leaves, 0, ROWS_RESERVE * aim->rank, deviations_for(ivf));
+	do
+	{
+		ivf->nleaves = more;
+		scan_leaves(ivf);
+		more = ceil(Min(more_leaves(ivf, so, aim), most));
+	} while (more > ivf->nleaves && !search->has_all && !search->changed);
+	add_results(ivf, so);
+	if (leaves->nhits < leaves->npassing && so->query.given)
+		ivf->source.horizon = Min(ivf->source.horizon, leaves->threshold * search->query.unit);
+	ivf->complete &= leaves->nhits == leaves->npassing;
+}
+
+/* Prepares the search for the scan's query. */
+static void
+ivf_start(HnswScan *so)
+{
+	IvfSource *ivf = (IvfSource *) so->search;
+	IvfQuery query = {.vector = ivf->vector, .metric = METRIC_L2, .quals = so->quals, .unit = 1};
+
+	ivf_store_init(&ivf->store, so->desc->indexRelation, so->state, false);
+	if (so->query.given)
+	{
+		query.unit = ivf_transform_query(ivf->store.ivf, so->query.vector, ivf->vector);
+		query.metric = ivf->store.ivf->leaves.quantizer.metric;
+		query.by_vector = scan_reranks_in_table(so) ? NULL : so->query.by_vector;
+	}
+	else
+		memset(ivf->vector, 0, ivf->store.ivf->dims * sizeof(float));
+	ivf_search_start(ivf->search, &query);
+	ivf_read_meta(&ivf->store, &ivf->search->meta);
+	ivf->seen = seen_create(so->scan_cxt, 4 * EXPECTED_LIMIT, NULL);
+	ivf->nleaves = 0;
+}
+
+static bool
+ivf_advance(CandidateSource *source, HnswScan *so)
+{
+	IvfSource *ivf = (IvfSource *) source;
+	SearchAim aim = scan_next_aim(so, source, true);
+	double most;
+	double least = 1;
+
+	if (source->started && ivf->complete)
+		return false;
+	if (source->started)
+		/* a leaf costs about as much as a row that is returned, and makes late rows rarer */
+		least = Max(ivf->nleaves, aim.rank);
+	most = max_leaves(ivf, so);
+	ivf->nleaves = ceil(Min(
+		Max(leaves_for(ivf, so, &aim, so->quals != NULL ? scan_first_selectivity(so) : 1), least),
+		most));
+	visited_reset(&ivf->read, (uint32) Min(ivf->nleaves, ivf->search->meta.nleaves));
+	ivf->complete = true;
+	do
+	{
+		ivf->search->changed = false;
+		search_leaves(ivf, so, &aim, most);
+	} while (ivf->search->changed);
+	ivf->complete &= ivf->search->has_all || ivf->nleaves >= most;
+
+	source->target = ivf->complete ? PG_UINT64_MAX : (uint64) (ROWS_RESERVE * aim.rank);
+	so->counters.rounds++;
+	so->counters.ef = (int) ivf->read.count;
+	so->counters.nodes = ivf->search->nestimates;
 	return true;
 }
 
+/* Returns the cost of a step, in an index of `rows` rows, of which this fraction passes. */
 static double
-list_first_cost(const HnswScan *so, double wanted, double share)
+step_cost(const ScanSettings *settings, double rows, double wanted, double selectivity)
 {
-	double fraction = Min((double) so->settings.probes / so->state->shape.nlists, 1);
+	double nleaves = Max(rows / IVF_LIST_ROWS, 1);
+	double more = pow(Max(wanted / EXPECTED_LIMIT, 1) / selectivity, LEAVES_EXPONENT);
 
-	return so->keys.rows * fraction * COST_OF_LISTED_ROW;
+	return Min(first_leaves(settings, nleaves) * more, nleaves) *
+		   (COST_OF_LEAF + IVF_LIST_ROWS * COST_OF_SCANNED_CODE);
 }
 
-CandidateSource *
-ivf_source_create(HnswScan *so)
+static double
+ivf_first_cost(const HnswScan *so, double wanted, double selectivity)
 {
-	ListSource *lists = palloc0(sizeof(ListSource));
-
-	lists->source.advance = list_advance;
-	lists->source.first_cost = list_first_cost;
-	lists->source.node_cost = COST_OF_LISTED_ROW;
-	lists->finder = ivf_finder_create(so->state);
-	lists->read = palloc(so->state->shape.nlists * sizeof(bool));
-	return &lists->source;
+	return step_cost(&so->settings, so->keys.rows, wanted, selectivity);
 }
+
+static double
+ivf_planned_cost(const ScanSettings *settings, double rows, double selectivity)
+{
+	return step_cost(settings, rows, EXPECTED_LIMIT, Max(selectivity, 1 / rows));
+}
+
+static void
+ivf_create_sources(HnswScan *so)
+{
+	IvfSource *ivf = palloc0(sizeof(IvfSource));
+
+	ivf->source = (CandidateSource){
+		.advance = ivf_advance,
+		.first_cost = ivf_first_cost,
+		.node_cost = COST_OF_SCANNED_CODE,
+	};
+	ivf_store_init(&ivf->store, so->desc->indexRelation, so->state, false);
+	ivf->search = ivf_search_create(&ivf->store);
+	ivf->vector = cacheline_alloc(ivf->store.ivf->dims * sizeof(float));
+	visited_init(&ivf->read);
+	so->search = &ivf->source;
+	so->rows = row_source_create(so);
+}
+
+const ScanMethods ivf_scan_methods = {
+	.name = "lists",
+	.create = ivf_create_sources,
+	.start = ivf_start,
+	.planned_cost = ivf_planned_cost,
+	.rejected_cost = COST_OF_SCANNED_CODE,
+};

@@ -25,19 +25,23 @@
  */
 #include "postgres.h"
 
-#include "access/gist_private.h"
 #include "access/xlog.h"
 #include "miscadmin.h"
 #include "node/node.h"
 #include "utils/snapmgr.h"
 
-bool
+/*
+ * Returns true if all transactions that were running at `free_xid`, a FullTransactionId, have
+ * ended.
+ */
+static bool
 alloc_may_reuse(const IndexState *state, uint64 free_xid)
 {
 	return IS_REMOVABLE_FULL_XID(state->horizon, FullTransactionIdFromU64(free_xid));
 }
 
-bool
+/* Finds a freed slot that may be reused on a locked page. Returns false if there is none. */
+static bool
 alloc_find_freed(const IndexState *state, Page page, uint32 *slot)
 {
 	PageTail *tail = page_tail(page);
@@ -80,7 +84,11 @@ next_generation(uint16 generation)
 	return generation == PG_UINT16_MAX ? 2 : generation + 1;
 }
 
-bool
+/*
+ * Allocates a slot on a page, a freed one if possible. Returns false, without a lock, if it is
+ * full.
+ */
+static bool
 alloc_take_slot(PageReader *reader, PageEdit *edit, PageKind kind, BlockNumber block,
 				SlotPlace *place)
 {
@@ -330,27 +338,6 @@ alloc_slot(PageReader *reader, PageEdit *edit, PageKind kind, SlotPlace *place)
 }
 
 void
-alloc_log_reuse(Relation index, BlockNumber block, uint64 xid)
-{
-	if (XLogStandbyInfoActive() && RelationNeedsWAL(index))
-		LOG_PAGE_REUSE(index, block, FullTransactionIdFromU64(xid));
-}
-
-/* Removes all elements from a page, which keeps its place in the vector stream. */
-static int
-clear_page(PageEdit *edit, Buffer buffer)
-{
-	PageTail *tail = page_tail(BufferGetPage(buffer));
-	PageTail old = *tail;
-	int n = edit_fresh_page(edit, buffer, PAGE_ELEMENT);
-
-	edit_set(edit, n, &tail->list, old.list);
-	edit_set(edit, n, &tail->vector_block, old.vector_block);
-	edit_set(edit, n, &tail->vector_offset, old.vector_offset);
-	return n;
-}
-
-void
 alloc_list_page(PageReader *reader, BlockNumber block, PageKind kind)
 {
 	Buffer meta_buffer;
@@ -358,18 +345,12 @@ alloc_list_page(PageReader *reader, BlockNumber block, PageKind kind)
 	Buffer buffer;
 	Buffer last = InvalidBuffer;
 	PageTail *tail;
-	bool former; /* a page of an inverted list that has been replaced */
-	bool is_free;
 
 	meta_buffer = alloc_lock_meta(reader);
 	meta = page_meta(BufferGetPage(meta_buffer));
 	buffer = reader_lock_page(reader, block, kind, BUFFER_LOCK_EXCLUSIVE);
 	tail = page_tail(BufferGetPage(buffer));
-	former = kind == PAGE_ELEMENT && !page_is_current(reader->state, tail);
-	is_free =
-		former ? alloc_may_reuse(reader->state, meta->lists_xid) && block != meta->fill_page[kind]
-			   : tail->nfree > 0;
-	if (is_free && !(tail->flags & PAGE_ON_FREE_LIST))
+	if (tail->nfree > 0 && !(tail->flags & PAGE_ON_FREE_LIST))
 	{
 		PageEdit edit;
 		int m;
@@ -379,11 +360,9 @@ alloc_list_page(PageReader *reader, BlockNumber block, PageKind kind)
 			page_corrupted(
 				reader->index, block,
 				"The page is the tail of a free list, but its free list flag is not set.");
-		if (former)
-			alloc_log_reuse(reader->index, block, meta->lists_xid);
 		edit_init(&edit, reader->index, true);
 		m = edit_page(&edit, meta_buffer);
-		n = former ? clear_page(&edit, buffer) : edit_page(&edit, buffer);
+		n = edit_page(&edit, buffer);
 		edit_set(&edit, n, &tail->flags, tail->flags | PAGE_ON_FREE_LIST);
 		edit_set(&edit, n, &tail->next_page, InvalidBlockNumber);
 		if (meta->free_tail[kind] == InvalidBlockNumber)
@@ -449,8 +428,7 @@ alloc_free_slots(PageReader *reader, BlockNumber block, PageKind kind, FullTrans
 		edit_commit(&edit);
 	}
 	edit_free(&edit);
-	*listed = (tail->flags & PAGE_ON_FREE_LIST) ||
-			  (nfree == 0 && (kind != PAGE_ELEMENT || page_is_current(reader->state, tail)));
+	*listed = (tail->flags & PAGE_ON_FREE_LIST) || nfree == 0;
 	page_unlock(buffer);
 	return used - nfree;
 }

@@ -1,5 +1,5 @@
 /*
- * node.h: stores graphs, inverted lists and vectors on the pages of an index.
+ * node.h: stores graphs and vectors on the pages of an index.
  *
  *   slot.[ch]           pins and locks slots, and reports corrupted ones
  *   alloc.c             allocates and frees slots and vector space
@@ -9,7 +9,6 @@
  *   duplicates.c        lists of rows with equal vectors
  *   rowmap.c            row map: from a row of the table to its node
  *   keys.c              keys: from values of the key columns to their graph
- *   list_pages.c        the pages of the inverted lists of ivfflat
  *
  * Locks: a reader takes a pin, and during recovery the share lock as well. A writer locks one page
  * exclusively, or several in this order: meta page, node pages, duplicate page, vector pages, row
@@ -65,7 +64,7 @@ extern int alloc_free_slots(PageReader *reader, BlockNumber block, PageKind kind
 
 /*
  * Appends a page with free slots to the free list of its kind, unless it is in the list already.
- * Pages of former inverted lists go there when no scan can be reading them. The caller holds no
+ * The caller holds no
  * page lock.
  */
 extern void alloc_list_page(PageReader *reader, BlockNumber block, PageKind kind);
@@ -77,27 +76,6 @@ extern void alloc_list_page(PageReader *reader, BlockNumber block, PageKind kind
  */
 extern Buffer alloc_block(PageReader *reader);
 
-/* The following functions are for other files of this directory. */
-
-/*
- * Allocates a slot on the given page as alloc_slot() does. Prefers freed slots that may be reused.
- * Returns false, without a lock, if the page has no slot left.
- */
-extern bool alloc_take_slot(PageReader *reader, PageEdit *edit, PageKind kind, BlockNumber block,
-							SlotPlace *place);
-/*
- * Returns true if a slot that was freed at `free_xid` (a FullTransactionId) may be reused, because
- * all transactions of this database that were running then have ended.
- */
-extern bool alloc_may_reuse(const IndexState *state, uint64 free_xid);
-/*
- * Called before a page of former lists is used for something else, when alloc_may_reuse(xid) is
- * true. Has standbys wait for queries that may still read the page, or cancel them, as for other
- * conflicts with recovery.
- */
-extern void alloc_log_reuse(Relation index, BlockNumber block, uint64 xid);
-/* Finds a freed slot that may be reused on a locked page. Returns false if there is none. */
-extern bool alloc_find_freed(const IndexState *state, Page page, uint32 *slot);
 /*
  * Locks the meta page exclusively, and checks its data about the vector stream. The caller holds no
  * page lock.
@@ -174,7 +152,6 @@ typedef struct PageStore
 	PageReader reader;
 	bool wal;     /* write WAL; false during a build */
 	NodeId key;   /* the key whose graph is used; NODE_NONE: no key columns, or no key selected */
-	uint32 list;  /* ivfflat: the list to which new elements are added */
 	char *copies; /* buffer for the results of codes() */
 	Size copies_size;
 	pg_prng_state random; /* for GraphStore.random */
@@ -378,65 +355,5 @@ typedef struct KeyCursor
  * canceled because of a conflict with recovery.
  */
 extern Buffer key_next_element(PageReader *reader, KeyCursor *cursor, NodeId *element, Slot **slot);
-
-/* list_pages.c */
-
-/* Allocates a slot for a new element of an inverted list, with the contract of alloc_slot(). */
-extern void ivf_alloc_slot(PageReader *reader, PageEdit *edit, uint32 list, SlotPlace *place);
-/* Adds an element to an inverted list, in one edit. The caller holds no page lock. */
-extern void ivf_insert(PageStore *pages, uint32 list, const NewElement *element);
-/*
- * Records in the head of a page's list that the page has freed slots. Returns false if the page
- * belongs to a former list. The caller holds no page lock.
- */
-extern bool ivf_note_free(PageReader *reader, BlockNumber block);
-/*
- * Returns the last page of a list, or 0 if the list is empty. Later inserts add elements only to
- * this page and to those after it: freed slots on other pages are not used before the next VACUUM.
- * The caller holds the lock of the lists exclusively.
- */
-extern BlockNumber ivf_list_end(PageReader *reader, uint32 list);
-/*
- * Returns true if an element is in one of the lists in use. The row map may lead to an element in
- * lists that VACUUM is making, or has left unfinished. Its page may be cleared at any time.
- */
-extern bool ivf_has_element(PageReader *reader, NodeId element);
-
-/* Memory for finding the lists whose centroids are near a vector. */
-typedef struct ListFinder
-{
-	const IndexState *state;
-	ClusterFinder *clusters;
-	CodeQuery *query;
-	void *scratch;
-	Candidate *near; /* results of ivf_lists_near(); node is the number of the list */
-} ListFinder;
-
-/* Allocates a finder in the current context. */
-extern ListFinder *ivf_finder_create(const IndexState *state);
-/* Returns the list to which a row with this vector belongs. */
-extern uint32 ivf_list_of(ListFinder *finder, const float *vector);
-/*
- * Finds the lists nearest to a vector and writes them to finder->near, unsorted. Returns their
- * number, which is at least `least`, or the number of all lists if the index has fewer.
- */
-extern uint32 ivf_lists_near(ListFinder *finder, const float *vector, uint32 least);
-
-/* A position in an inverted list, which is read page by page. */
-typedef struct ListCursor
-{
-	uint32 list;
-	BlockNumber next; /* InvalidBlockNumber: the end of the list */
-	ChainGuard guard;
-} ListCursor;
-
-/* Initializes a cursor for a list, and returns the list's head. */
-extern ListHead ivf_list_open(PageReader *reader, uint32 list, ListCursor *cursor);
-/*
- * Returns the buffer of the list's next page, pinned and share-locked, or InvalidBuffer at the end.
- * Live elements on the page are complete. The caller releases the buffer, and holds no page lock
- * during the call.
- */
-extern Buffer ivf_next_page(PageReader *reader, ListCursor *cursor);
 
 #endif /* HNSWC_NODE_H */

@@ -102,10 +102,7 @@ page_store_create(GraphStore *store, const GraphElement *element, int layer, Nod
 	Assert((layer == 0) == (element->base == NODE_NONE));
 	Assert((reader->state->shape.nkeys > 0) == (pages->key != NODE_NONE));
 	edit_init(&edit, reader->index, pages->wal);
-	if (reader->state->shape.nlists > 0)
-		ivf_alloc_slot(reader, &edit, pages->list, &place);
-	else
-		alloc_slot(reader, &edit, layer_kind(layer), &place);
+	alloc_slot(reader, &edit, layer_kind(layer), &place);
 	if (layer == 0 && reader->state->layout.vector_size > 0)
 		vector_write(reader, place.vector, element->stored->vector, pages->wal);
 	write_slot(pages, &edit, &place, element, layer, below, links, n);

@@ -12,17 +12,21 @@
 #include "access/genam.h"
 #include "access/reloptions.h"
 #include "am/am.h"
-#include "build/build.h"
+#include "build/graph_build.h"
 #include "catalog/pg_opclass.h"
 #include "catalog/pg_type.h"
 #include "quantize/quantizer.h"
 #include "column/catalog.h"
 #include "commands/defrem.h"
+#include "ivf/ivf.h"
+#include "ivf/ivf_partition.h"
 #include "observe/observe.h"
 #include "utils/builtins.h"
 #include "utils/lsyscache.h"
 #include "utils/varlena.h"
 
+/* A build makes more leaves than planned by this factor, because it splits long ones. */
+#define LEAVES_EXCESS 1.15
 /* Fraction of pages that are not full at the end of a build. */
 #define OPEN_PAGES_FRACTION 0.02
 /*
@@ -37,25 +41,16 @@
  */
 #define BLOCK_MAP_BYTES (2.0 * sizeof(uint32))
 
-typedef struct Estimate
-{
-	double node_pages;
-	double upper_pages;
-	double vector_pages;
-	double other_pages;
-	double build_bytes;
-} Estimate;
-
-/* Returns true if the options have `lists`, which only ivfflat has. */
-static bool
-has_lists(Datum options)
+/* Returns the kind of index that the options are for: only ivfflat has `lists`. */
+static const IndexKind *
+find_kind(Datum options)
 {
 	ListCell *cell;
 
 	foreach (cell, untransformRelOptions(options))
 		if (strcmp(lfirst_node(DefElem, cell)->defname, "lists") == 0)
-			return true;
-	return false;
+			return kind_by_name("ivfflat");
+	return kind_by_name("hnsw");
 }
 
 /*
@@ -94,43 +89,41 @@ choose_shape(const ElementType *type, int dims, const HnswOptions *options, Inde
 				(errcode(ERRCODE_INVALID_PARAMETER_VALUE),
 				 errmsg("%s must be from 1 to %d, not %d", type->dims_name, type->max_dims, dims)));
 	type = element_type_of(type, dims);
-	memset(shape, 0, sizeof(*shape));
 	shape->spec.type = type->id;
 	shape->spec.metric = type->metric;
 	shape->spec.dims = type->sketch_dims > 0 ? type->sketch_dims : dims;
-	shape->nlists = options->lists;
-	options_choose(options, type, shape);
+	shape->kind->choose_shape(options, type, shape);
 }
 
-/*
- * Adds what an ivfflat index has in addition to the pages of its elements. Its build needs memory
- * for a sample, and none for pages.
- */
-static void
-add_lists(IndexShape *shape, const PageLayout *layout, double rows, Estimate *estimate)
+/* The leaves of a new index have between a half and one and a half times the average rows. */
+void
+estimate_lists(const IndexShape *shape, double rows, IndexEstimate *estimate)
 {
-	uint32 nlists =
-		(uint32) Min(shape->nlists, Max(rows, 1)); /* there are not more lists than rows */
-	CodeSpec spec = cluster_spec(&shape->spec);
+	const IvfIndex *ivf = ivf_index_create(shape, NULL);
+	double nleaves = rows > 0 ? Max(rint(LEAVES_EXCESS * rows / IVF_LIST_ROWS), 1) : 0;
+	double nparents = nleaves > 1 ? ceil(nleaves / IVF_LIST_ROWS) : 0;
+	double pages = 0;
+	double capacity = 0;
 
-	shape->clusters_size = clusters_size(nlists, (uint32) ceil(sqrt(nlists)), code_size(&spec));
-	/* each list has at least one page, and its last page is half full on average */
-	estimate->node_pages = Max(estimate->node_pages + ceil(nlists / 2.0), nlists);
-	if (layout->vector_size > 0)
+	for (int i = 0; i < 16 && nleaves > 0; i++)
 	{
-		/* an extent holds the vectors of whole pages only, and the rest of it stays unused */
-		uint32 extent = page_extent(layout, (BlockNumber) estimate->node_pages);
-		uint32 runs = extent * PAGE_STREAM_SIZE / (layout->slots_per_page * layout->vector_size);
+		double slots = ceil(rows / nleaves * (nleaves > 1 ? 0.5 + i / 15.0 : 1));
+		int size_class = ivf_size_class(&ivf->leaves, (uint32) slots);
 
-		estimate->vector_pages = ceil(estimate->node_pages / runs) * extent;
+		pages += nleaves / 16 * ivf_class_pages(size_class);
+		capacity += nleaves / 16 * ivf->leaves.layouts[size_class].capacity;
 	}
-	estimate->other_pages += ceil((double) shape->clusters_size / PAGE_STREAM_SIZE) +
-							 ceil((double) nlists / LISTS_PER_PAGE);
-	estimate->build_bytes = build_sample_bytes(shape, rows) + BUILD_OVERHEAD_BYTES;
+	if (nparents > 0)
+		pages += nparents * ivf_class_pages(ivf_size_class(
+								&ivf->inner, (uint32) (nleaves / nparents) + IVF_SPARE_SLOTS));
+	estimate->vector_pages = rint(capacity * ivf->leaves.vector_size / PAGE_STREAM_SIZE);
+	estimate->node_pages = ceil(pages) - estimate->vector_pages;
+	estimate->other_pages = ivf->first_block;
+	estimate->build_bytes = ivf_build_memory(ivf, rows) + BUILD_OVERHEAD_BYTES;
 }
 
-static void
-make_estimate(IndexShape *shape, double rows, Estimate *estimate)
+void
+estimate_graph(const IndexShape *shape, double rows, IndexEstimate *estimate)
 {
 	PageLayout layout;
 	double run_pages;
@@ -141,17 +134,15 @@ make_estimate(IndexShape *shape, double rows, Estimate *estimate)
 	Assert(layout.slots_per_page > 0);
 	run_pages = (double) layout.slots_per_page * layout.vector_size / PAGE_STREAM_SIZE;
 	estimate->node_pages = ceil(ceil(rows / layout.slots_per_page) * (1.0 + OPEN_PAGES_FRACTION));
-	estimate->upper_pages =
-		ceil(rows * graph_upper_fraction(shape->m, shape->layers) / layout.slots_per_page);
 	estimate->vector_pages = ceil(estimate->node_pages * run_pages);
+	estimate->node_pages +=
+		ceil(rows * graph_upper_fraction(shape->m, shape->layers) / layout.slots_per_page);
 	estimate->other_pages = 1 + ceil((double) code_params_size(&shape->spec) / PAGE_STREAM_SIZE);
 	side = build_side_size(&shape->spec);
-	pages = estimate->node_pages + estimate->upper_pages;
+	pages = estimate->node_pages;
 	estimate->build_bytes =
 		pages * (BLCKSZ + layout.slots_per_page * (side + 1.0)) * (1.0 + BUILD_OVERHEAD_FRACTION) +
 		BUILD_OVERHEAD_BYTES + BLOCK_MAP_BYTES * (pages + estimate->vector_pages);
-	if (shape->nlists > 0)
-		add_lists(shape, &layout, rows, estimate);
 }
 
 PG_FUNCTION_INFO_V1(hnsw_estimate);
@@ -161,10 +152,10 @@ hnsw_estimate(PG_FUNCTION_ARGS)
 {
 	int64 rows = PG_GETARG_INT64(0);
 	Datum options = PG_GETARG_DATUM(3);
-	bool by_lists = has_lists(options);
+	const IndexKind *kind = find_kind(options);
 	const HnswOptions *parsed;
-	IndexShape shape;
-	Estimate estimate;
+	IndexShape shape = {kind};
+	IndexEstimate estimate;
 	ResultRow row;
 	double all;
 
@@ -173,14 +164,12 @@ hnsw_estimate(PG_FUNCTION_ARGS)
 		ereport(ERROR, (errcode(ERRCODE_INVALID_PARAMETER_VALUE),
 						errmsg("number of rows must be from 0 to %u, not " INT64_FORMAT,
 							   PG_UINT32_MAX, rows)));
-	parsed = (const HnswOptions *) (by_lists ? ivfflatoptions(options, true)
-											 : hnswoptions(options, true));
-	choose_shape(
-		find_class(by_lists ? "ivfflat" : "hnsw", PG_GETARG_TEXT_PP(2), fcinfo->flinfo->fn_oid),
-		PG_GETARG_INT32(1), parsed, &shape);
-	make_estimate(&shape, (double) rows, &estimate);
-	all = estimate.node_pages + estimate.upper_pages + estimate.vector_pages + estimate.other_pages;
-	row_add(&row, Int64GetDatum((int64) (estimate.node_pages + estimate.upper_pages) * BLCKSZ));
+	parsed = (const HnswOptions *) kind->options(options, true);
+	choose_shape(find_class(kind->name, PG_GETARG_TEXT_PP(2), fcinfo->flinfo->fn_oid),
+				 PG_GETARG_INT32(1), parsed, &shape);
+	kind->estimate(&shape, (double) rows, &estimate);
+	all = estimate.node_pages + estimate.vector_pages + estimate.other_pages;
+	row_add(&row, Int64GetDatum((int64) estimate.node_pages * BLCKSZ));
 	row_add(&row, Int64GetDatum((int64) estimate.vector_pages * BLCKSZ));
 	row_add(&row, Int64GetDatum((int64) all * BLCKSZ));
 	row_add(&row, CStringGetTextDatum(

@@ -2,6 +2,8 @@
  * observe.h: SQL functions that look at indexes and scans. See the README.
  *
  * stats.c         hnsw_stats()
+ * graph_stats.c   its numbers for hnsw
+ * list_stats.c    its numbers for ivfflat
  * estimate.c      hnsw_estimate()
  * prewarm.c       hnsw_prewarm()
  * last_scan.c     hnsw_last_scan()
@@ -110,6 +112,55 @@ extern void target_assume_owner(const IndexTarget *target, SavedUser *saved);
 /* Restores the user and all settings that were changed since target_assume_owner(). */
 extern void target_resume_user(const SavedUser *saved);
 
+/* graph_stats.c, list_stats.c */
+
+/* What hnsw_stats() returns about the contents of an index. */
+typedef struct IndexCounts
+{
+	bool sampled; /* the numbers are estimates */
+	double rows;
+	double elements;
+	double dead;
+	double free;  /* slots that can be reused */
+	double added; /* fraction of the elements that were inserted after the build */
+	double drift; /* NAN if it does not apply */
+	bool needs_reindex;
+	/* By layer or level. In ivfflat, the entries of lists are nodes, and their children links. */
+	double nodes[GRAPH_MAX_LAYER + 1];
+	double links[GRAPH_MAX_LAYER + 1];
+	double node_pages;
+	double upper_pages;
+	double vector_pages;
+	double duplicate_pages;
+	double other_pages;
+} IndexCounts;
+
+/* Fraction of free space above which a REINDEX is advised, to reclaim it. */
+#define REINDEX_FREE 0.5
+
+/* IndexKind.count of hnsw and of ivfflat. *counts starts as zeros. */
+extern void stats_count_graph(Relation index, bool exact, IndexCounts *counts);
+extern void stats_count_lists(Relation index, bool exact, IndexCounts *counts);
+
+/* estimate.c */
+
+typedef struct IndexEstimate
+{
+	double node_pages; /* of all layers or levels */
+	double vector_pages;
+	double other_pages;
+	double build_bytes; /* of maintenance_work_mem */
+} IndexEstimate;
+
+/* IndexKind.estimate of hnsw and of ivfflat. */
+extern void estimate_graph(const IndexShape *shape, double rows, IndexEstimate *estimate);
+extern void estimate_lists(const IndexShape *shape, double rows, IndexEstimate *estimate);
+
+/* prewarm.c: IndexKind.prewarm of hnsw and of ivfflat */
+
+extern BlockNumber prewarm_graph(Relation index, PrewarmWhat what);
+extern BlockNumber prewarm_lists(Relation index, PrewarmWhat what);
+
 /* explain.c */
 
 /* Installs the hook. Called once, when the library is loaded. Does nothing before PostgreSQL 18. */
@@ -120,7 +171,7 @@ extern void observe_explain_init(void);
 /* The result of all searches with one width. */
 typedef struct RecallRow
 {
-	int width;     /* ef_search, or probes of ivfflat */
+	int width;     /* ef_search, or leaves of ivfflat */
 	double recall; /* NAN if no query has a nearest row */
 	double mean_us;
 	double p99_us;

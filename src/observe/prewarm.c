@@ -2,27 +2,21 @@
  * prewarm.c: hnsw_prewarm(index, what) reads an index, or the part of it that every search needs,
  * into shared buffers.
  *
- * The kind of a page is only known after reading it. So the whole file is read in physical order
- * through a small ring of buffers (BAS_BULKREAD), and each page that is to stay in memory is read
- * again without the ring. In this way vectors, which are most of the file, do not displace other
- * pages.
+ * In a graph, the kind of a page is only known after reading it. So the whole file is read in
+ * physical order through a small ring of buffers (BAS_BULKREAD), and each page that is to stay in
+ * memory is read again without the ring. In this way vectors, which are most of the file, do not
+ * displace other pages.
  *
  * Locks: none but pins; during recovery the share lock of one page at a time.
  */
 #include "postgres.h"
 
 #include "am/am.h"
+#include "ivf/ivf.h"
 #include "miscadmin.h"
 #include "observe/observe.h"
 #include "storage/bufmgr.h"
 #include "utils/builtins.h"
-
-typedef enum PrewarmWhat
-{
-	PREWARM_UPPER, /* layers above 0, and what is read before them */
-	PREWARM_NODES, /* all pages but those of vectors */
-	PREWARM_ALL,
-} PrewarmWhat;
 
 static bool
 is_wanted(PrewarmWhat what, Page page)
@@ -40,7 +34,7 @@ is_wanted(PrewarmWhat what, Page page)
 		   kind != PAGE_MAP_LEAF && kind != PAGE_MAP_INNER;
 }
 
-/* Reads all blocks and keeps those that are wanted; returns their number. */
+/* Reads the first blocks and keeps those that are wanted; returns their number. */
 static BlockNumber
 read_blocks(PageReader *reader, BlockNumber nblocks, PrewarmWhat what)
 {
@@ -66,6 +60,53 @@ read_blocks(PageReader *reader, BlockNumber nblocks, PrewarmWhat what)
 	return nwanted;
 }
 
+BlockNumber
+prewarm_graph(Relation index, PrewarmWhat what)
+{
+	PageReader reader;
+
+	reader_init(&reader, index, state_get(index));
+	return read_blocks(&reader, RelationGetNumberOfBlocks(index), what);
+}
+
+/* IvfWalk.visit: reads the pages of a list before those of its vectors, and counts them. */
+static bool
+read_list(IvfWalk *walk, const Segment *first, const ListRef *targets)
+{
+	PageReader *reader = &walk->store->reader;
+	Segment segment = *first;
+
+	for (uint32 n = 1;; n++)
+	{
+		uint32 npages = pages_for(segment.layout->vectors, PAGE_STREAM_SIZE);
+		ListRef next = ivf_segment_next(walk->store, &segment, n);
+
+		for (uint32 i = 0; i < npages; i++)
+			reader_unpin(reader, reader_pin(reader, segment.ref.block + i,
+											i == 0 ? PAGE_SEGMENT : PAGE_SEGMENT_REST));
+		*(BlockNumber *) walk->arg += npages;
+		if (next.block == 0 || !ivf_segment_open(walk->store, next, 0, &segment))
+			return true;
+	}
+}
+
+BlockNumber
+prewarm_lists(Relation index, PrewarmWhat what)
+{
+	BlockNumber nwanted;
+	IvfStore store;
+	IvfWalk walk;
+
+	if (what == PREWARM_ALL)
+		return prewarm_graph(index, what);
+	ivf_store_init(&store, index, state_get(index), false);
+	nwanted = read_blocks(&store.reader, store.ivf->first_block, what);
+	ivf_walk_init(&walk, &store, read_list, &nwanted);
+	walk.min_level = what == PREWARM_UPPER;
+	ivf_walk(&walk);
+	return nwanted;
+}
+
 static PrewarmWhat
 parse_what(const char *what)
 {
@@ -88,11 +129,9 @@ hnsw_prewarm(PG_FUNCTION_ARGS)
 	PrewarmWhat what = parse_what(text_to_cstring(PG_GETARG_TEXT_PP(1)));
 	BlockNumber nwanted;
 	IndexTarget target;
-	PageReader reader;
 
 	target_open(&target, PG_GETARG_OID(0), true);
-	reader_init(&reader, target.index, state_get(target.index));
-	nwanted = read_blocks(&reader, RelationGetNumberOfBlocks(target.index), what);
+	nwanted = kind_of(target.index)->prewarm(target.index, what);
 	target_close(&target);
 	PG_RETURN_INT64(nwanted);
 }

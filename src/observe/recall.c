@@ -3,7 +3,7 @@
  * ef_search. hnsw_calibrate() does the same for a fixed range of values, and stores the result in
  * the index's option "calibration", by which hnsw.recall chooses an ef_search (am/settings.c).
  *
- * For ivfflat the values are those of ivfflat.probes. Both are called the width of a search here.
+ * For ivfflat the values are those of ivfflat.leaves. Both are called the width of a search here.
  */
 #include "postgres.h"
 
@@ -63,8 +63,7 @@ add_width(RecallSample *sample, int width)
 static void
 set_widths(RecallSample *sample, ArrayType *array)
 {
-	bool has_lists = options_of(sample->target.index)->lists > 0;
-	int most = has_lists ? IVFFLAT_MAX_LISTS : HNSWC_MAX_EF_SEARCH;
+	int most = kind_of(sample->target.index)->max_width;
 	ScanSettings settings = settings_of(sample->target.index);
 	const int *widths = default_widths;
 	int n = lengthof(default_widths);
@@ -86,7 +85,7 @@ set_widths(RecallSample *sample, ArrayType *array)
 		add_width(sample, widths[i]);
 	}
 	if (array == NULL)
-		add_width(sample, has_lists ? settings.probes : settings.ef_search);
+		add_width(sample, settings.ef_search);
 }
 
 /* Opens the index, which is the first argument. `k` is the number of the argument k. */
@@ -202,11 +201,6 @@ hnsw_calibrate(PG_FUNCTION_ARGS)
 	sample.max_queries = read_argument(fcinfo, 2, "sample", MAX_SAMPLE);
 	sample.queries = sample.are_rows ? NULL : text_to_cstring(PG_GETARG_TEXT_PP(1));
 	name = pstrdup(RelationGetRelationName(sample.target.index));
-	if (options_of(sample.target.index)->lists > 0)
-		ereport(ERROR,
-				(errcode(ERRCODE_WRONG_OBJECT_TYPE),
-				 errmsg("\"%s\" is an ivfflat index, on which hnsw.recall has no effect", name),
-				 errhint("Call hnsw_recall(), and set ivfflat.probes according to its result.")));
 	if (!sample.target.is_owner)
 		aclcheck_error(ACLCHECK_NOT_OWNER, OBJECT_INDEX, name);
 	sample.rows = palloc((lengthof(calibration_widths) + 1) * sizeof(RecallRow));

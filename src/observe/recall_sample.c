@@ -319,8 +319,7 @@ measure_width(RecallState *state, RecallRow *row)
 	int64 right = 0;
 	int64 wanted = 0;
 
-	set_option(options_of(state->index)->lists > 0 ? "ivfflat.probes" : "hnsw.ef_search",
-			   psprintf("%d", row->width));
+	set_option(kind_of(state->index)->width_setting, psprintf("%d", row->width));
 	for (int q = 0; q < n; q++)
 	{
 		const NearestRows *exact = &state->queries[q].exact;

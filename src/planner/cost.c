@@ -44,6 +44,7 @@
 #include "planner/path.h"
 #include "planner/range.h"
 #include "query/left_out.h"
+#include "scan/scan.h"
 #include "scan/strategy.h"
 #include "utils/lsyscache.h"
 #include "utils/selfuncs.h"
@@ -95,25 +96,14 @@ typedef struct ScanModel
 {
 	double rows; /* number of rows in the index */
 	BlockNumber pages;
-	int m;
-	int ef_search;
-	double listed; /* ivfflat: rows in the lists that a search reads first; 0 for a graph */
-	Cost prepare;  /* of opening the index and preparing the query */
-	Cost visit;    /* of computing one estimated distance */
-	Cost rerank;   /* of computing one exact distance */
-	Cost page;     /* of reading a page of the index, part of which is cached */
+	const ScanMethods *methods;
+	ScanSettings settings;
+	double reranked; /* number of exact distances before the first row */
+	Cost prepare;    /* of opening the index and preparing the query */
+	Cost visit;      /* of computing one estimated distance */
+	Cost rerank;     /* of computing one exact distance */
+	Cost page;       /* of reading a page of the index, part of which is cached */
 } ScanModel;
-
-/*
- * Returns the number of lists of an ivfflat index, which is lower than its option `lists` if it was
- * created on an empty table. With enable_indexscan off, returns the option and does not read the
- * index, which may be corrupted.
- */
-static double
-count_lists(Relation index)
-{
-	return enable_indexscan ? state_get(index)->shape.nlists : options_of(index)->lists;
-}
 
 /*
  * Fills *model from the index and its statistics. The planner already holds a lock on the index.
@@ -130,7 +120,6 @@ read_model(PlannerInfo *root, const IndexPath *path, ScanModel *model)
 	Relation index = index_open(info->indexoid, NoLock);
 	const ElementType *type = element_type(index, 0);
 	const HnswOptions *options = options_of(index);
-	ScanSettings settings = settings_of(index);
 	CodeSpec spec = {.dims =
 						 type->sketch_dims > 0 ? type->sketch_dims : Max(element_typmod(index), 1),
 					 .metric = type->metric,
@@ -141,11 +130,9 @@ read_model(PlannerInfo *root, const IndexPath *path, ScanModel *model)
 	spec.bits = options_bits(options, &spec);
 	model->rows = Max(info->tuples, 1.0);
 	model->pages = Max(info->pages, 1);
-	model->m = options->m;
-	model->ef_search = settings.ef_search;
-	model->listed = 0;
-	if (options->lists > 0)
-		model->listed = Max(model->rows * Min(settings.probes / count_lists(index), 1.0), 1.0);
+	model->methods = kind_of(index)->scan;
+	model->settings = settings_of(index);
+	model->reranked = Max(model->settings.ef_search, EXPECTED_LIMIT);
 	index_close(index, NoLock);
 	model->prepare = cpu_operator_cost * PREPARE_OPERATORS +
 					 index_other_operands_eval_cost(root, path->indexorderbys);
@@ -254,26 +241,6 @@ included_selectivity(PlannerInfo *root, const IndexOptInfo *info)
 }
 
 /*
- * Returns the cost of a search before its first row, as a number of visited nodes. `selectivity` is
- * the fraction of rows that pass the conditions on included columns. An ivfflat search reads the
- * nearest lists. A graph search with such conditions may read all elements instead of walking the
- * graph, if that is cheaper.
- */
-static double
-first_visits(const ScanModel *model, double selectivity)
-{
-	double passing = Max(selectivity, 1 / model->rows);
-	double width = search_width(model->ef_search, EXPECTED_LIMIT, passing, passing);
-
-	Assert(selectivity >= 0 && selectivity <= 1);
-	if (model->listed > 0)
-		return model->listed * COST_OF_LISTED_ROW;
-	if (selectivity == 1)
-		return search_cost(model->m, width, model->rows);
-	return Min(search_cost(model->m, width, model->rows), model->rows * COST_OF_LISTED_ROW);
-}
-
-/*
  * Returns true if a path orders by a single distance, and the index's operator class supports it.
  */
 static bool
@@ -365,12 +332,13 @@ hnswcostestimate(PlannerInfo *root, IndexPath *path, double loop_count, Cost *in
 		/* all keys are assumed to have the same number of rows */
 		model.rows = Max(generic.indexSelectivity * path->indexinfo->rel->tuples / graphs, 1.0);
 	selectivity = included_selectivity(root, path->indexinfo);
-	row_visits = model.listed > 0 ? COST_OF_LISTED_ROW : COST_PER_CANDIDATE;
-	visits = graphs * first_visits(&model, selectivity);
+	row_visits =
+		selectivity * COST_PER_CANDIDATE + (1 - selectivity) * model.methods->rejected_cost;
+	visits = graphs * model.methods->planned_cost(&model.settings, model.rows, selectivity);
 	/* in a nested loop, later searches find pages in the cache that earlier ones have read */
 	pages = index_pages_fetched(visits * loop_count, model.pages, model.pages, root) / loop_count;
 	*indexStartupCost = model.prepare + visits * model.visit + pages * model.page +
-						model.ef_search * model.rerank +
+						model.reranked * model.rerank +
 						(use == PATH_LAST_RESORT ? LAST_RESORT_COST : 0);
 	model.rows *= graphs;
 	reads = range_ends(root, path) ? range_rows(root, path)
@@ -402,7 +370,7 @@ bitmap_cost(PlannerInfo *root, const IndexPath *plain, Path *bitmap, Path *path)
 	path->startup_cost = cost + model.prepare +
 						 index_pages_fetched(rows, model.pages, model.pages, root) * model.page +
 						 rows * COST_OF_SET_ROW * model.visit +
-						 Min(rows, model.ef_search) * model.rerank;
+						 Min(rows, model.reranked) * model.rerank;
 	get_tablespace_page_costs(rel->reltablespace, &random_cost, NULL);
 	path->total_cost = path->startup_cost + rel->baserestrictcost.startup +
 					   index_pages_fetched(rows, rel->pages, rel->pages, root) * random_cost +

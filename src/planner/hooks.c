@@ -100,14 +100,15 @@ is_outdone(const RelOptInfo *rel, const IndexOptInfo *index)
 	const char *fault;
 	ListCell *cell;
 
-	if (!handler_owns_index(index) || handler_vector_column(index) > 0 || !handler_has_lists(index))
+	if (!handler_owns_index(index) || handler_vector_column(index) > 0 ||
+		handler_kind(index)->has_high_recall)
 		return false;
 	foreach (cell, rel->indexlist)
 	{
 		const IndexOptInfo *other = lfirst_node(IndexOptInfo, cell);
 
 		if (handler_owns_index(other) && handler_vector_column(other) == 0 &&
-			!handler_has_lists(other) && other->indpred == NIL &&
+			handler_kind(other)->has_high_recall && other->indpred == NIL &&
 			catalog_opclass(other->opfamily[0], other->opcintype[0], &fault) ==
 				catalog_opclass(index->opfamily[0], index->opcintype[0], &fault) &&
 			equal(linitial(other->indextlist), linitial(index->indextlist)))

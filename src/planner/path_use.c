@@ -105,7 +105,7 @@ is_scan_cut(const IndexOptInfo *index)
 
 	index_close(relation, NoLock);
 	return settings.iterative_scan == ITERATIVE_SCAN_OFF || settings.max_scan_tuples < INT_MAX ||
-		   handler_has_lists(index);
+		   !handler_kind(index)->has_high_recall;
 }
 
 /* Returns true if a query level groups its rows. */
@@ -187,7 +187,7 @@ path_use(PlannerInfo *root, const IndexPath *path)
 	if ((at_last && is_scan_cut(index)) ||
 		!unindexed_none(root, index, distance, at_last || for_nulls, at_last))
 		return PATH_NEVER;
-	return at_all || (to_end && (handler_has_lists(index) ||
+	return at_all || (to_end && (!handler_kind(index)->has_high_recall ||
 								 !unindexed_none(root, index, distance, true, true)))
 			   ? PATH_LAST_RESORT
 			   : PATH_FREE;

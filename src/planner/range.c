@@ -219,9 +219,8 @@ range_ends(PlannerInfo *root, const IndexPath *path)
 	RangeBound range;
 
 	Assert(list_length(path->indexorderbys) == 1);
-	/* an ivfflat index reads only some of its lists */
 	if (!hnsw_range_scan || !enable_indexscan || handler_vector_column(path->indexinfo) > 0 ||
-		handler_has_lists(path->indexinfo) || !find_bound(path, &range))
+		!handler_kind(path->indexinfo)->has_high_recall || !find_bound(path, &range))
 		return false;
 	return unindexed_none(root, path->indexinfo, linitial(path->indexorderbys),
 						  range.lets_nulls_pass, range.lets_zeros_pass);

@@ -1,256 +1,214 @@
 /*
- * kmeans.c: computes clusters by k-means in two levels, from a sample.
- *
- * Initial centroids are chosen by k-means++ (Arthur and Vassilvitskii, 2007), followed by Lloyd's
- * iterations. They use squared L2 distances of the sample's float32 vectors. That is exact for L2
- * and cosine, and good enough for other metrics. For bit strings, each number of a mean is rounded
- * to 0 or 1.
- *
- * Sums of squares are float32. So a sample with very large or very small numbers is multiplied by a
- * power of two first.
+ * kmeans.c: k-means; see kmeans.h.
  */
 #include "postgres.h"
 
 #include <math.h>
 
-#include "quantize/kmeans.h"
-#include "quantize/metric.h"
-#include "distance/distance.h"
-#include "cacheline.h"
 #include "miscadmin.h"
-#include "seed.h"
+#include "quantize/kmeans.h"
+#include "quantize/pq.h"
 
-/* A sample is scaled if its greatest absolute value is outside this range. */
-#define SMALL_SAMPLE 0x1p-40f
-#define LARGE_SAMPLE 0x1p40f
+/* Number of rows that are assigned between two checks for interrupts. */
+#define CHUNK_ROWS 256
 
-typedef struct Training
+/* Groups are trained with this number of rows each. More rows do not improve searches. */
+#define ROWS_PER_GROUP 256
+
+/* Iterations for a codebook. After these, its error falls by less than 1 %. */
+#define CODEBOOK_ROUNDS 12
+
+static void *
+allocate(Size n, Size size)
 {
-	const float *sample;
-	size_t dims;
-	int rounds;
-	bool binary;
-	uint32 *owners; /* index of the nearest centroid for each of the current rows */
-	uint32 *counts;
-	float *sums;
-	/*
-	 * For each of the current rows, while initial centroids are chosen: the squared distance to the
-	 * nearest centroid so far.
-	 */
-	float *nearest;
-	pg_prng_state random;
-} Training;
-
-static inline const float *
-training_row(const Training *training, uint32 row)
-{
-	return training->sample + (Size) row * training->dims;
+	return palloc_extended(n * size, MCXT_ALLOC_HUGE | MCXT_ALLOC_ZERO);
 }
 
-/* Sets training->owners to the nearest of k centroids for each of n rows. */
-static void
-assign_rows(Training *training, const uint32 *rows, uint32 n, const float *centroids, uint32 k)
+void
+kmeans_seed(const float *vectors, uint32 n, size_t dims, float *centroids, uint32 k)
 {
-	size_t dims = training->dims;
-
-	for (uint32 i = 0; i < n; i++)
-	{
-		const float *vector = training_row(training, rows[i]);
-		float best = INFINITY;
-
-		CHECK_FOR_INTERRUPTS();
-		training->owners[i] = 0;
-		for (uint32 c = 0; c < k; c++)
-		{
-			float dist = distance->sum(METRIC_L2, elements_floats(vector),
-									   elements_floats(centroids + (Size) c * dims), dims);
-
-			if (dist < best)
-			{
-				best = dist;
-				training->owners[i] = c;
-			}
-		}
-	}
+	Assert(k <= n);
+	for (uint64 c = 0; c < k; c++)
+		memcpy(centroids + c * dims, vectors + c * n / k * dims, dims * sizeof(float));
 }
 
-/* Moves each centroid to the mean of its rows. A centroid without rows stays. */
-static void
-move_centroids(Training *training, const uint32 *rows, uint32 n, float *centroids, uint32 k)
+/*
+ * Returns the centroids as panels for distance->nearest(). They are moved by the first centroid, so
+ * that an offset of all vectors costs no precision, and scaled, so that products do not overflow.
+ */
+static float *
+make_panels(const float *centroids, uint32 k, size_t dims)
 {
-	size_t dims = training->dims;
+	size_t npanels = (k + PANEL_WIDTH - 1) / PANEL_WIDTH;
+	float *panels = allocate(npanels * (dims + 1) * PANEL_WIDTH, sizeof(float));
+	double greatest = 0;
+	double scale;
 
-	memset(training->counts, 0, k * sizeof(uint32));
-	memset(training->sums, 0, k * dims * sizeof(float));
-	for (uint32 i = 0; i < n; i++)
-	{
-		const float *vector = training_row(training, rows[i]);
-		float *sum = training->sums + training->owners[i] * dims;
-
-		training->counts[training->owners[i]]++;
+	for (size_t c = 1; c < k; c++)
 		for (size_t d = 0; d < dims; d++)
-			sum[d] += vector[d];
-	}
-	for (uint32 c = 0; c < k; c++)
-		for (size_t d = 0; d < dims && training->counts[c] > 0; d++)
-		{
-			float mean = training->sums[c * dims + d] / (float) training->counts[c];
+			greatest = Max(greatest, fabs((double) centroids[c * dims + d] - centroids[d]));
+	scale = greatest > 0 ? 1 / (4 * greatest * (double) dims) : 0;
+	for (size_t c = 0; c < npanels * PANEL_WIDTH; c++)
+	{
+		float *column = panels + c / PANEL_WIDTH * (dims + 1) * PANEL_WIDTH + c % PANEL_WIDTH;
+		double bias = c < k ? 0 : -INFINITY;
 
-			centroids[c * dims + d] = training->binary ? rintf(mean) : mean;
+		for (size_t d = 0; d < dims && c < k; d++)
+		{
+			double element = centroids[c * dims + d];
+
+			column[d * PANEL_WIDTH] = (float) ((element - centroids[d]) * scale);
+			bias -= column[d * PANEL_WIDTH] * (element + centroids[d]) / 2;
 		}
+		column[dims * PANEL_WIDTH] = (float) bias;
+	}
+	return panels;
 }
 
-/*
- * Chooses k rows as initial centroids. Each is drawn with a probability proportional to its squared
- * distance from the nearest centroid chosen before. Returns their number, which is lower if there
- * are fewer different rows.
- */
-static uint32
-seed_centroids(Training *training, const uint32 *rows, uint32 n, float *centroids, uint32 k)
+void
+kmeans_assign(const float *vectors, uint32 n, size_t dims, const float *centroids, uint32 k,
+			  uint32 *owners)
 {
-	size_t dims = training->dims;
-	uint32 chosen = (uint32) pg_prng_uint64_range(&training->random, 0, n - 1);
+	float *panels;
+
+	if (k == 1)
+	{
+		memset(owners, 0, n * sizeof(uint32));
+		return;
+	}
+	panels = make_panels(centroids, k, dims);
+	for (size_t i = 0; i < n; i += CHUNK_ROWS)
+	{
+		CHECK_FOR_INTERRUPTS();
+		distance->nearest(vectors + i * dims, Min(CHUNK_ROWS, n - i), dims, panels,
+						  (k + PANEL_WIDTH - 1) / PANEL_WIDTH, owners + i);
+	}
+	/* centroids from a corrupted page may be NaN, and then the padding of a panel may win */
+	for (uint32 i = 0; i < n; i++)
+		owners[i] = Min(owners[i], k - 1);
+	pfree(panels);
+}
+
+void
+kmeans_move(const float *vectors, uint32 n, size_t dims, float *centroids, uint32 k,
+			const uint32 *owners)
+{
+	double *sums = allocate(k * dims, sizeof(double));
+	uint32 *counts = allocate(k, sizeof(uint32));
+
+	for (size_t i = 0; i < n; i++)
+	{
+		counts[owners[i]]++;
+		distance->accumulate(sums + owners[i] * dims, vectors + i * dims, dims);
+	}
+	for (size_t c = 0; c < k; c++)
+		for (size_t d = 0; d < dims && counts[c] > 0; d++)
+			centroids[c * dims + d] = (float) (sums[c * dims + d] / counts[c]);
+	pfree(counts);
+	pfree(sums);
+}
+
+void
+kmeans_iterate(const float *vectors, uint32 n, size_t dims, float *centroids, uint32 k, int rounds,
+			   uint32 *owners)
+{
+	for (int round = 0; round < (k > 1 ? rounds : 1); round++)
+	{
+		kmeans_assign(vectors, n, dims, centroids, k, owners);
+		kmeans_move(vectors, n, dims, centroids, k, owners);
+	}
+}
+
+/* Sorts rows by their owners, in place. Returns where the rows of each of the k owners end. */
+static uint32 *
+sort_by_owner(float *vectors, uint32 n, size_t dims, uint32 *owners, uint32 k)
+{
+	uint32 *next = allocate(k + 1, sizeof(uint32));
+	uint32 *ends = allocate(k, sizeof(uint32));
+	float *spare = palloc(dims * sizeof(float));
 
 	for (uint32 i = 0; i < n; i++)
-		training->nearest[i] = INFINITY;
+		ends[owners[i]]++;
 	for (uint32 c = 0; c < k; c++)
-	{
-		float *centroid = centroids + (Size) c * dims;
-		double left = 0;
-
-		CHECK_FOR_INTERRUPTS();
-		memcpy(centroid, training_row(training, rows[chosen]), dims * sizeof(float));
-		for (uint32 i = 0; i < n; i++)
+		next[c + 1] = ends[c] += next[c];
+	for (uint32 c = 0; c < k; c++)
+		while (next[c] < ends[c])
 		{
-			float dist = distance->sum(METRIC_L2, elements_floats(training_row(training, rows[i])),
-									   elements_floats(centroid), dims);
+			size_t from = next[c];
+			uint32 owner = owners[from];
+			size_t to = next[owner]++;
 
-			training->nearest[i] = Min(training->nearest[i], dist);
-			left += training->nearest[i];
+			if (to == from)
+				continue;
+			memcpy(spare, vectors + to * dims, dims * sizeof(float));
+			memcpy(vectors + to * dims, vectors + from * dims, dims * sizeof(float));
+			memcpy(vectors + from * dims, spare, dims * sizeof(float));
+			owners[from] = owners[to];
+			owners[to] = owner;
 		}
-		if (left <= 0)
-			return c + 1;
-		left *= pg_prng_double(&training->random);
-		for (chosen = 0; chosen < n - 1 && left >= training->nearest[chosen]; chosen++)
-			left -= training->nearest[chosen];
-	}
-	return k;
-}
-
-/*
- * Computes k centroids, k > 0, from n rows of the sample, or fewer if there are not as many
- * different rows. Sets training->owners to each row's centroid. Returns the number of centroids.
- */
-static uint32
-find_centroids(Training *training, const uint32 *rows, uint32 n, float *centroids, uint32 k)
-{
-	k = seed_centroids(training, rows, n, centroids, k);
-	for (int round = 0; round < training->rounds; round++)
-	{
-		assign_rows(training, rows, n, centroids, k);
-		move_centroids(training, rows, n, centroids, k);
-	}
-	assign_rows(training, rows, n, centroids, k);
-	return k;
-}
-
-/*
- * Sorts the rows 0 to n - 1 by their centroids, the groups. Group g has the rows from
- * rows[start[g]] to rows[start[g + 1] - 1]. Removes groups without rows, and returns the number of
- * groups left.
- */
-static uint32
-sort_by_group(const Training *training, uint32 n, uint32 k, float *centroids, uint32 *rows,
-			  uint32 *start)
-{
-	uint32 ngroups = 0;
-	uint32 sorted = 0;
-
-	for (uint32 c = 0; c < k; c++)
-	{
-		start[ngroups] = sorted;
-		for (uint32 i = 0; i < n; i++)
-			if (training->owners[i] == c)
-				rows[sorted++] = i;
-		if (sorted == start[ngroups])
-			continue;
-		memmove(centroids + ngroups * training->dims, centroids + c * training->dims,
-				training->dims * sizeof(float));
-		ngroups++;
-	}
-	start[ngroups] = sorted;
-	return ngroups;
-}
-
-/*
- * Returns the power of two by which the sample has to be multiplied; 1 if its numbers are in range.
- */
-static double
-sample_scale(const float *sample, Size n)
-{
-	float least;
-	float greatest;
-
-	distance->range(sample, n, &least, &greatest);
-	greatest = Max(greatest, -least);
-	if (greatest == 0 || (greatest >= SMALL_SAMPLE && greatest <= LARGE_SAMPLE))
-		return 1.0;
-	return ldexp(1.0, -ilogbf(greatest));
-}
-
-static void
-scale_floats(float *x, double scale, Size n)
-{
-	for (Size i = 0; i < n; i++)
-		x[i] = (float) (x[i] * scale);
+	return ends;
 }
 
 KMeans
-kmeans_train(const CodeSpec *spec, float *sample, uint32 n, uint32 nclusters, int rounds)
+kmeans_train(float *sample, uint32 n, size_t dims, uint32 ngroups, uint32 nclusters, int rounds)
 {
-	uint32 k = Min(nclusters, n / MIN_SAMPLE_PER_CLUSTER);
-	uint32 ngroups = (uint32) ceil(sqrt(k));
-	uint32 most = k + ngroups; /* each group gets at least one cluster */
-	Training training = {.sample = sample, .dims = spec->dims, .random = seed_generator(0)};
-	double scale;
-	float *centroids;
-	uint32 *rows;
-	uint32 *start;
-	uint32 *first;
+	uint32 ntrained = (uint32) Min(n, (uint64) ngroups * ROWS_PER_GROUP);
+	KMeans kmeans = {
+		.first = allocate(ngroups + 1, sizeof(uint32)),
+		.groups = allocate(ngroups * dims, sizeof(float)),
+		.centroids = allocate((nclusters + ngroups) * dims, sizeof(float)),
+		.owners = allocate(n, sizeof(uint32)),
+	};
+	uint32 *ends;
 
-	if (k < 2)
-		return (KMeans){0};
-	scale = sample_scale(sample, (Size) n * training.dims);
-	if (scale != 1.0)
-		scale_floats(sample, scale, (Size) n * training.dims);
-	training.rounds = rounds;
-	training.binary = code_metric(spec->metric)->is_binary;
-	training.owners = palloc(n * sizeof(uint32));
-	training.nearest = palloc(n * sizeof(float));
-	training.counts = palloc(most * sizeof(uint32));
-	training.sums = cacheline_alloc(most * training.dims * sizeof(float));
-	centroids = cacheline_alloc((ngroups + most) * training.dims * sizeof(float));
-	rows = palloc(n * sizeof(uint32));
-	start = palloc((ngroups + 1) * sizeof(uint32));
-	first = palloc((ngroups + 1) * sizeof(uint32));
-
-	for (uint32 i = 0; i < n; i++)
-		rows[i] = i;
-	ngroups = find_centroids(&training, rows, n, centroids, ngroups);
-	ngroups = sort_by_group(&training, n, ngroups, centroids, rows, start);
-	first[0] = 0;
-	for (uint32 g = 0; g < ngroups; g++)
+	kmeans_seed(sample, ntrained, dims, kmeans.groups, ngroups);
+	kmeans_iterate(sample, ntrained, dims, kmeans.groups, ngroups, rounds, kmeans.owners);
+	kmeans_assign(sample, n, dims, kmeans.groups, ngroups, kmeans.owners);
+	ends = sort_by_owner(sample, n, dims, kmeans.owners, ngroups);
+	for (uint64 g = 0, start = 0; g < ngroups; start = ends[g++])
 	{
-		uint32 share = (uint32) ((uint64) start[g + 1] * k / n - (uint64) start[g] * k / n);
+		uint32 nrows = (uint32) (ends[g] - start);
+		uint32 k = (uint32) Max((uint64) ends[g] * nclusters / n - start * nclusters / n, 1);
+		uint32 first = kmeans.first[kmeans.ngroups];
+		float *centroids = kmeans.centroids + first * dims;
 
-		first[g + 1] =
-			first[g] + find_centroids(&training, rows + start[g], start[g + 1] - start[g],
-									  centroids + (Size) (ngroups + first[g]) * training.dims,
-									  Max(share, 1));
+		if (nrows == 0)
+			continue;
+		kmeans_seed(sample + start * dims, nrows, dims, centroids, k);
+		kmeans_iterate(sample + start * dims, nrows, dims, centroids, k, rounds,
+					   kmeans.owners + start);
+		for (uint64 i = start; i < ends[g]; i++)
+			kmeans.owners[i] += first;
+		memmove(kmeans.groups + kmeans.ngroups * dims, kmeans.groups + g * dims,
+				dims * sizeof(float));
+		kmeans.first[++kmeans.ngroups] = first + k;
 	}
-	if (first[ngroups] == 1)
-		return (KMeans){0};
-	if (scale != 1.0)
-		scale_floats(centroids, 1.0 / scale, (Size) (ngroups + first[ngroups]) * training.dims);
-	return (KMeans){ngroups, first, centroids};
+	return kmeans;
+}
+
+void
+kmeans_train_codebooks(const float *directions, uint32 n, size_t dims, size_t group_dims,
+					   float *codebooks)
+{
+	float *parts = allocate(n * group_dims, sizeof(float));
+	float *codewords = allocate(PANEL_WIDTH * group_dims, sizeof(float));
+	uint32 *owners = allocate(n, sizeof(uint32));
+
+	for (size_t at = 0; at < dims; at += group_dims, codebooks += pq_codebook_floats(group_dims))
+	{
+		for (size_t i = 0; i < n; i++)
+			memcpy(parts + i * group_dims, directions + i * dims + at, group_dims * sizeof(float));
+		for (size_t i = 0; i < PANEL_WIDTH * group_dims; i++)
+			codewords[i] = codebooks[i % group_dims * PANEL_WIDTH + i / group_dims];
+		kmeans_iterate(parts, n, group_dims, codewords, PANEL_WIDTH, CODEBOOK_ROUNDS, owners);
+		for (size_t k = 0; k < PANEL_WIDTH; k++)
+		{
+			const float *codeword = codewords + k * group_dims;
+
+			for (size_t d = 0; d < group_dims; d++)
+				codebooks[d * PANEL_WIDTH + k] = codeword[d];
+			codebooks[group_dims * PANEL_WIDTH + k] =
+				(float) (-pow(distance_length(codeword, group_dims), 2) / 2);
+		}
+	}
 }

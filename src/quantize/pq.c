@@ -1,68 +1,50 @@
 /*
- * pq.c: see pq.h.
+ * pq.c: encodes directions by product quantization; see pq.h.
  */
 #include <math.h>
 #include <string.h>
 
 #include "quantize/pq.h"
 
-/* Returns the number of dimensions in a group. */
-static inline size_t
-group_dims(int bits)
-{
-	return (size_t) (-4 * bits);
-}
+/*
+ * Length of a default codeword, in standard deviations: the mean of the greatest of 16 Gaussians.
+ */
+#define CODEWORD_LENGTH 1.77
 
-size_t
-pq_size(int bits, size_t n)
-{
-	return (n / group_dims(bits) + 1) / 2;
-}
-
+/* The codewords are the axes: 16, or 8 in both directions. */
 void
-pq_pack(const float *x, int bits, size_t n, uint8_t *packed, float sums[2])
+pq_default(float *codebooks, size_t dims, size_t group_dims)
 {
-	size_t dims = group_dims(bits);
-	size_t ngroups = n / dims;
-	size_t width = pq_size(bits, n);
+	float length = (float) (CODEWORD_LENGTH / sqrt((double) dims));
 
-	memset(packed, 0, width);
-	sums[0] = (float) ngroups;
-	sums[1] = 0;
-	for (size_t g = 0; g < ngroups; g++)
+	for (size_t i = 0; i < dims; i += group_dims, codebooks += pq_codebook_floats(group_dims))
 	{
-		size_t kept = 0;
-		float greatest = -INFINITY;
-
-		for (size_t i = 0; i < dims; i++)
+		memset(codebooks, 0, pq_codebook_floats(group_dims) * sizeof(float));
+		for (size_t k = 0; k < PANEL_WIDTH; k++)
 		{
-			float signed_value = x[i * ngroups + g];
-			bool is_negative = dims == 8 && signed_value < 0;
-			float value = is_negative ? -signed_value : signed_value;
-
-			if (value > greatest)
-			{
-				greatest = value;
-				kept = is_negative ? i + dims : i;
-			}
+			codebooks[k % group_dims * PANEL_WIDTH + k] = k < group_dims ? length : -length;
+			codebooks[group_dims * PANEL_WIDTH + k] = -length * length / 2;
 		}
-		sums[1] += greatest;
-		packed[g % width] |= (uint8_t) (kept << (g / width * 4));
 	}
 }
 
 void
-pq_unpack(const uint8_t *packed, int bits, size_t n, int8_t *levels)
+pq_encode(const float *codebooks, size_t dims, size_t group_dims, const float *direction,
+		  float *products, uint8_t *codewords, float sums[2])
 {
-	size_t dims = group_dims(bits);
-	size_t ngroups = n / dims;
-	size_t width = pq_size(bits, n);
+	size_t stride = pq_codebook_floats(group_dims);
 
-	memset(levels, 0, n);
-	for (size_t g = 0; g < ngroups; g++)
+	(void) distance->group_products(direction, dims, group_dims, codebooks, stride, products);
+	sums[0] = sums[1] = 0;
+	for (size_t g = 0; g < dims / group_dims; g++, products += PANEL_WIDTH)
 	{
-		size_t kept = packed[g % width] >> (g / width * 4) & 15;
+		const float *bias = codebooks + g * stride + group_dims * PANEL_WIDTH;
+		size_t best = 0;
 
-		levels[(kept & (dims - 1)) * ngroups + g] = (kept & dims) != 0 ? -1 : 1;
+		for (size_t k = 1; k < PANEL_WIDTH; k++)
+			best = products[k] + bias[k] > products[best] + bias[best] ? k : best;
+		codewords[g] = (uint8_t) best;
+		sums[0] -= 2 * bias[best];
+		sums[1] += products[best];
 	}
 }

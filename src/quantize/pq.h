@@ -1,35 +1,34 @@
 /*
- * pq.h: the levels of rotated codes with less than one bit per dimension.
+ * pq.h: product quantization (Jegou, Douze and Schmid, 2011) of directions, with 4 bits per group.
  *
- * The rotated direction is divided into groups of 8 dimensions (1/2 bit) or 16 (1/4 bit). A code
- * keeps one dimension of each group, in 4 bits: with 1/2 bit the one with the greatest absolute
- * value, and its sign; with 1/4 bit the greatest one. Its level is 1 or -1, and all others are 0.
- *
- * Of G groups, group g has the dimensions g, G + g, 2G + g and so on. In w = (G + 1) / 2 bytes,
- * byte j has group j in its lower bits, and w + j in its upper ones. So one register compares the
- * codes of many groups with a place in the group (dot_groups() in distance/kernels.inc.h).
- *
- * This is product quantization (Jegou, Douze and Schmid, 2011) with a fixed codebook. After the
- * random rotation every group looks like a Gaussian, so there is nothing to train. The squared
- * cosine of the angle between a vector and its code is .40 with 1/2 bit and .20 with 1/4 bit (1
- * bit: .64).
- *
- * `bits` is CODE_BITS_1_2 or CODE_BITS_1_4, and n is a multiple of 16.
+ * A direction is divided into groups of 8 or 16 dimensions. Each group has a codebook of 16
+ * codewords, and is replaced by the nearest of them. A codebook is a panel (distance.h), followed
+ * by -|codeword|^2 / 2 for each codeword. kmeans.h trains codebooks.
  */
 #ifndef HNSWC_PQ_H
 #define HNSWC_PQ_H
 
-#include <stdbool.h>
-#include <stddef.h>
-#include <stdint.h>
+#include "distance/distance.h"
 
-/* Returns the number of bytes of the levels of n dimensions. */
-extern size_t pq_size(int bits, size_t n);
+/* Returns the number of floats in a group's codebook. */
+static inline size_t
+pq_codebook_floats(size_t group_dims)
+{
+	return (group_dims + 1) * PANEL_WIDTH;
+}
+
 /*
- * Chooses the levels for x and packs them. Sets sums[0] to the square of the levels, and sums[1] to
- * their product with x.
+ * Writes codebooks that need no training, for directions with `dims` dimensions. They are close to
+ * the best ones for random directions.
  */
-extern void pq_pack(const float *x, int bits, size_t n, uint8_t *packed, float sums[2]);
-extern void pq_unpack(const uint8_t *packed, int bits, size_t n, int8_t *levels);
+extern void pq_default(float *codebooks, size_t dims, size_t group_dims);
+
+/*
+ * Writes the number of each group's nearest codeword to `codewords`. Sets sums[0] to the square of
+ * the decoded direction, and sums[1] to its product with the direction. `products` is scratch
+ * memory for PANEL_WIDTH floats per group.
+ */
+extern void pq_encode(const float *codebooks, size_t dims, size_t group_dims,
+					  const float *direction, float *products, uint8_t *codewords, float sums[2]);
 
 #endif /* HNSWC_PQ_H */

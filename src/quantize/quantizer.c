@@ -8,7 +8,6 @@
 #include <string.h>
 
 #include "quantize/metric.h"
-#include "quantize/pq.h"
 #include "quantize/quantizer_internal.h"
 #include "quantize/rotation.h"
 #include "quantize/width.h"
@@ -33,11 +32,6 @@ code_size(const CodeSpec *spec)
 		return spec->bits == CODE_BITS_EXACT ? CODE_ROUND_UP(dims, 32) / 8 : 0;
 	if (spec->bits == CODE_BITS_EXACT && spec->type == ELEMENT_INT8VEC)
 		return code_head_size(spec) + CODE_ROUND_UP(dims, 4);
-	if (spec->bits == CODE_BITS_1_4 || spec->bits == CODE_BITS_1_2)
-		return spec->metric == METRIC_L1
-				   ? 0
-				   : code_head_size(spec) +
-						 CODE_ROUND_UP(pq_size(spec->bits, spec_padded(spec)), 4);
 	if (spec->bits != CODE_BITS_HALF && spec->bits != CODE_BITS_EXACT)
 	{
 		if (spec->bits < 1 || spec->bits > CODE_MAX_PACKED || code_widths[spec->bits].center == 0)
@@ -100,6 +94,8 @@ quantizer_init(void *memory, const CodeSpec *spec, const void *params)
 	quantizer->signs = (uint32_t *) ((char *) memory + QUANTIZER_HEADER);
 	quantizer->centroid = (float *) (quantizer->signs + quantizer->padded);
 	memset(quantizer->centroid, 0, quantizer->padded * sizeof(float));
+	if (quantizer->family == &exact_family)
+		return quantizer;
 	rotation_signs(load_le(params, CODE_SEED_SIZE), quantizer->signs, quantizer->padded);
 	if (!code_metric(spec->metric)->has_centroid)
 		return quantizer;

@@ -1,5 +1,5 @@
 /*
- * rabitq.c: codes of 1/4 to 8 bits per dimension for L2, inner product and cosine: RaBitQ and
+ * rabitq.c: codes of 1 to 8 bits per dimension for L2, inner product and cosine: RaBitQ and
  * its extended form.
  *
  * c is the centroid, r the length of v - c for a vector v, and o = P(v - c) / r the rotated
@@ -15,8 +15,7 @@
  *							to o. 1-bit codes store the number of ones instead, and compute
  *							the error from the other factors, as |x|^2 is always n / 4
  *	16		n*bits/8	levels, packed as distance.h describes, zero-padded to a multiple of 4.
- *							With 1 bit, dimension i is bit i % 8 of byte i / 8. With less than 1
- *							bit see pq.h; then x is the vector of levels
+ *							With 1 bit, dimension i is bit i % 8 of byte i / 8.
  *
  * A query is a code as well: one of 8 bits if it is made from a vector. So the estimate of
  * p = <v - c, q - c> is an integer dot product of levels, multiplied by both rescales, and
@@ -35,8 +34,8 @@
 #include <math.h>
 #include <string.h>
 
-#include "quantize/pq.h"
 #include "quantize/quantizer_internal.h"
+#include "quantize/rabitq.h"
 #include "quantize/rotation.h"
 #include "quantize/width.h"
 
@@ -68,17 +67,13 @@ level_index(const Quantizer *quantizer, size_t i)
 }
 
 /*
- * Rounds the direction x, of length 1, to the grid that makes the smallest angle with it, of
- * `ntrials` scales around an expected best one. The extended paper finds the best scale by
- * visiting every scale at which a level changes. But after the rotation the coordinates are close
- * to Gaussian, and the trials come within a fraction of a per cent of it. For the expected best
- * scale, the grid ends `clip` standard deviations from 0, or at the greatest absolute value.
- *
- * Writes the levels to u. Sets sums[0] to the square of the rounded vector, and sums[1] to its
- * product with x.
+ * The extended paper finds the best scale by visiting every scale at which a level changes. But
+ * after the rotation the coordinates are close to Gaussian, and the trials come within a fraction
+ * of a percent of it. For the expected best scale, the grid ends `clip` standard deviations from 0,
+ * or at the greatest absolute value.
  */
-static void
-round_direction(const float *x, int bits, int ntrials, size_t n, uint8_t *u, float sums[2])
+void
+rabitq_round(const float *x, int bits, int ntrials, size_t n, uint8_t *u, float sums[2])
 {
 	const CodeWidth *width = &code_widths[bits];
 	Grid grid = {
@@ -137,18 +132,14 @@ quantize(const Quantizer *quantizer, const float *vector, int bits, float *x, ui
 	factors.add = code_clamp(quantizer->spec.metric == METRIC_L2 ? radius * radius : -sums[1]);
 	if (length <= 0)
 	{
-		/* 0 also for codes with less than 1 bit: they have no center */
-		memset(u, (int) code_widths[bits < 1 ? 0 : bits].center, n);
+		memset(u, (int) code_widths[bits].center, n);
 		return factors;
 	}
 
 	distance->residual(x, vector, times, quantizer->centroid, 1 / length, dims, sums);
 	memset(x + dims, 0, (n - dims) * sizeof(float));
 	rotation_apply(quantizer->signs, x, n);
-	if (bits < 1)
-		pq_pack(x, bits, n, u, products);
-	else
-		round_direction(x, bits, bits == quantizer->spec.bits ? WIDTH_TRIALS : 1, n, u, products);
+	rabitq_round(x, bits, bits == quantizer->spec.bits ? WIDTH_TRIALS : 1, n, u, products);
 	factors.rescale = (float) (radius / products[1]);
 	/* 1 / f^2 - 1 */
 	sums[0] = products[0] / ((double) products[1] * products[1]) - 1;
@@ -178,10 +169,7 @@ rabitq_encode(const Quantizer *quantizer, const float *vector, void *code, void 
 	}
 	memset(code, 0, quantizer->size);
 	memcpy(code, &factors, sizeof(factors));
-	if (quantizer->spec.bits < 1)
-		memcpy((uint8_t *) code + sizeof(factors), u, pq_size(quantizer->spec.bits, n));
-	else
-		distance->pack(u, (uint8_t *) code + sizeof(factors), quantizer->spec.bits, n);
+	distance->pack(u, (uint8_t *) code + sizeof(factors), quantizer->spec.bits, n);
 }
 
 static void
@@ -195,15 +183,10 @@ rabitq_decode(const Quantizer *quantizer, const void *code, float *vector, void 
 	double scale;
 
 	memcpy(&factors, code, sizeof(factors));
-	if (quantizer->spec.bits < 1)
-		pq_unpack((const uint8_t *) code + sizeof(factors), quantizer->spec.bits, n, (int8_t *) u);
-	else
-		distance->unpack((const uint8_t *) code + sizeof(factors), u, quantizer->spec.bits, n);
+	distance->unpack((const uint8_t *) code + sizeof(factors), u, quantizer->spec.bits, n);
 	for (size_t i = 0; i < n; i++)
 	{
-		x[i] = quantizer->spec.bits < 1 ? (float) ((int8_t *) u)[i]
-										: (float) u[level_index(quantizer, i)] -
-											  code_widths[quantizer->spec.bits].center;
+		x[i] = (float) u[level_index(quantizer, i)] - code_widths[quantizer->spec.bits].center;
 		square += x[i] * x[i];
 	}
 	rotation_undo(quantizer->signs, x, n);
@@ -253,9 +236,7 @@ query_levels(CodeQuery *query, const Factors *factors, double error, const uint8
 	query->scale = bits == 1   ? 2.0f / (float) quantizer->padded
 				   : bits == 8 ? factors->rescale
 							   : 0.5f * factors->rescale;
-	query->offset = quantizer->spec.bits < 1
-						? 0
-						: -code_widths[quantizer->spec.bits].center * (float) sum * query->scale;
+	query->offset = -code_widths[quantizer->spec.bits].center * (float) sum * query->scale;
 }
 
 static void

@@ -21,12 +21,15 @@
 #include "optimizer/optimizer.h"
 #include "query/comparison.h"
 #include "query/expression.h"
+#include "port/pg_bitutils.h"
+#include "port/pg_bswap.h"
 #include "query/included_quals.h"
 #include "rewrite/rewriteManip.h"
 #include "utils/array.h"
 #include "utils/date.h"
 #include "utils/lsyscache.h"
 #include "utils/typcache.h"
+#include "utils/uuid.h"
 
 /* An index's included columns, as a query refers to them. */
 typedef struct Included
@@ -91,7 +94,7 @@ is_included(Node *expr, void *included)
 
 /* Returns the stored form of a type's values, or INCLUDED_NONE if quals do not support it. */
 static IncludedKind
-kind_of(Oid type)
+included_kind(Oid type)
 {
 	switch (type)
 	{
@@ -174,8 +177,8 @@ fill_by_value(const IncludedColumn *column, const Comparison *comparison, Includ
 	/* The operators of enums are declared for anyenum. */
 	if (qual->value_type == ANYENUMOID)
 		qual->value_type = column->type;
-	qual->kind = kind_of(column->type);
-	qual->value_kind = kind_of(qual->value_type);
+	qual->kind = included_kind(column->type);
+	qual->value_kind = included_kind(qual->value_type);
 	if (!OidIsValid(family) || qual->kind == INCLUDED_NONE ||
 		!are_comparable(column->type, qual->value_type))
 		return false;
@@ -394,4 +397,106 @@ included_qual_has(const IncludedQual *qual, int64 number)
 {
 	Assert(qual->numbers != NULL);
 	return bsearch(&number, qual->numbers, qual->n, sizeof(int64), compare_numbers) != NULL;
+}
+
+/* Returns a word whose bit i is bit number `bit` of byte i, for BLOCK_ROWS bytes. */
+static inline uint32
+gather_bits(const void *bytes, int bit)
+{
+	uint32 bits = 0;
+
+	for (int i = 0; i < BLOCK_ROWS; i += 8)
+	{
+		uint64 word;
+
+		/* the product gathers the lowest bits of all bytes in its highest byte */
+		memcpy(&word, (const char *) bytes + i, sizeof(word));
+		word = pg_hton64(word) >> bit & UINT64CONST(0x0101010101010101);
+		bits |= (uint32) (word * UINT64CONST(0x8040201008040201) >> 56) << i;
+	}
+	return bits;
+}
+
+/*
+ * Returns the rows of a block whose values, `size` bytes each, are in the range and in the list.
+ * Values of this kind are numbers from `min` to `max`.
+ */
+static pg_attribute_always_inline uint32
+find_in_block(const IncludedQual *qual, IncludedKind kind, int size, int64 min, int64 max,
+			  const char *values, uint32 rows)
+{
+	int64 first = Max(qual->first, min);
+	int64 last = Min(qual->last, max);
+	uint64 span = (uint64) last - (uint64) first;
+	uint8 in_range[BLOCK_ROWS];
+
+	if (first > last)
+		return 0;
+	for (int i = 0; i < BLOCK_ROWS; i++)
+	{
+		uint64 above = (uint64) included_number(kind, values + i * size) - (uint64) first;
+
+		/* all processors have vector instructions for comparing 32 bits */
+		in_range[i] = max <= PG_UINT32_MAX ? (uint32) above <= (uint32) span : above <= span;
+	}
+	rows &= gather_bits(in_range, 0);
+	for (uint32 left = qual->numbers != NULL ? rows : 0; left != 0; left &= left - 1)
+	{
+		int i = pg_rightmost_one_pos32(left);
+
+		if (!included_qual_has(qual, included_number(kind, values + i * size)))
+			rows &= ~(1U << i);
+	}
+	return rows;
+}
+
+/* Calls find_in_block(), so that there is a loop for each kind. */
+static uint32
+find_by_kind(const IncludedQual *qual, const char *values, uint32 rows)
+{
+	switch (qual->kind)
+	{
+		case INCLUDED_BYTE:
+			return find_in_block(qual, INCLUDED_BYTE, 1, 0, PG_UINT8_MAX, values, rows);
+		case INCLUDED_INT2:
+			return find_in_block(qual, INCLUDED_INT2, 2, PG_INT16_MIN, PG_INT16_MAX, values, rows);
+		case INCLUDED_INT4:
+			return find_in_block(qual, INCLUDED_INT4, 4, PG_INT32_MIN, PG_INT32_MAX, values, rows);
+		case INCLUDED_UINT4:
+			return find_in_block(qual, INCLUDED_UINT4, 4, 0, PG_UINT32_MAX, values, rows);
+		case INCLUDED_FLOAT4:
+			return find_in_block(qual, INCLUDED_FLOAT4, 4, PG_INT64_MIN, PG_INT64_MAX, values,
+								 rows);
+		case INCLUDED_INT8:
+			if (qual->column_type == UUIDOID)
+				return find_in_block(qual, INCLUDED_INT8, UUID_LEN, PG_INT64_MIN, PG_INT64_MAX,
+									 values, rows);
+			return find_in_block(qual, INCLUDED_INT8, 8, PG_INT64_MIN, PG_INT64_MAX, values, rows);
+		default:
+			return find_in_block(qual, INCLUDED_FLOAT8, 8, PG_INT64_MIN, PG_INT64_MAX, values,
+								 rows);
+	}
+}
+
+uint32
+included_quals_pass_block(const IncludedQuals *quals, const char *block, uint32 rows)
+{
+	for (const IncludedQual *qual = quals->quals; qual < quals->quals + quals->n; qual++)
+	{
+		uint32 nulls;
+
+		/* IS NULL and IS NOT NULL have no value */
+		if (qual->value != NULL)
+		{
+			uint32 found = find_by_kind(qual, block + BLOCK_ROWS * qual->offset, rows);
+
+			rows &= qual->negated ? ~found : found;
+		}
+		if (rows == 0)
+			break;
+		nulls = gather_bits(block + BLOCK_ROWS * (qual->column / BITS_PER_BYTE),
+							qual->column % BITS_PER_BYTE);
+		rows &= qual->null_passes ? nulls : ~nulls;
+	}
+	return rows;
 }

@@ -176,4 +176,10 @@ included_quals_pass(const IncludedQuals *quals, const char *values)
 	return true;
 }
 
+/*
+ * Returns those of the bits of `rows` whose rows pass all quals. `block` has the included values of
+ * BLOCK_ROWS rows (column/included_columns.h).
+ */
+extern uint32 included_quals_pass_block(const IncludedQuals *quals, const char *block, uint32 rows);
+
 #endif /* HNSWC_INCLUDED_QUALS_H */

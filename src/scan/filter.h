@@ -4,7 +4,7 @@
  *
  * Collecting the set takes time in proportion to the table or to the set.  So a scan starts without
  * it, unless the set is small, and drops the rows that do not pass.  When the search
- * has cost as much as the set would, the set is collected and all its rows are measured.
+ * has cost as much as the set would, the set is collected and all its rows are ranked.
  */
 #ifndef HNSWC_FILTER_H
 #define HNSWC_FILTER_H

@@ -19,6 +19,7 @@
 #include <math.h>
 
 #include "access/relscan.h"
+#include "cacheline.h"
 #include "quantize/metric.h"
 #include "quantize/width.h"
 #include "distance/distance.h"
@@ -28,11 +29,7 @@
 /* Maximum number of candidates in the pool.  A wider search empties the pool and refills it. */
 #define MAX_POOL 2000
 /* Fraction of the pool, nearest first, in which the search has missed hardly any candidate. */
-#define COMPLETE_SHARE 0.7
-/* Minimum growth of the number of results from one step to the next. */
-#define MIN_GROWTH 1.5
-/* Minimum share of passing rows that the first search assumes, because the planner may be wrong. */
-#define MIN_PLANNED_SHARE 0.1
+#define COMPLETE_FRACTION 0.7
 /*
  * Maximum number of candidates beyond the pool that are queued.  Their exact distance may be less
  * than that of some in the pool, because codes are approximate.
@@ -52,45 +49,17 @@ typedef struct GraphSource
 	uint64 nbefore; /* candidates that left the pool when it was emptied */
 } GraphSource;
 
-/* The number of results that a step looks for, including those of earlier steps. */
-typedef struct SearchAim
-{
-	double wanted; /* results that pass the query's filter */
-	double rank;   /* results with or without passing the filter */
-	double share;  /* wanted / rank */
-} SearchAim;
-
-static SearchAim
-next_aim(const HnswScan *so, const CandidateSource *source)
-{
-	double taken = (double) so->results.ntaken;
-	double share = scan_observed_selectivity(so);
-	SearchAim aim = {10, 10, 1};
-
-	if (so->settings.iterative_scan == ITERATIVE_SCAN_OFF)
-		return aim;
-	aim.wanted = scan_next_step(so, taken * share);
-	aim.rank = aim.wanted / (source->started ? share : Max(share, MIN_PLANNED_SHARE));
-	if (source->started)
-		/* a search for no more than the one before would find nothing new */
-		aim.rank = Max(aim.rank, (double) source->target * MIN_GROWTH + 1);
-	if (share == 1)
-		aim.wanted = aim.rank;
-	aim.share = aim.wanted / aim.rank;
-	return aim;
-}
-
 /*
- * Returns the share of the nodes near the query that pass the tests on included columns. Looks at
+ * Returns the fraction of the nodes near the query that pass the quals. Looks at
  * the nearest nodes until `wanted` of them pass.
  */
 static double
-tested_share(const HnswScan *so, const GraphSearch *search, double wanted)
+quals_selectivity(const HnswScan *so, const GraphSearch *search, double wanted)
 {
 	int nlive = 0;
 
 	if (search->npool == 0)
-		return Max(scan_planned_selectivity(so), MIN_PLANNED_SHARE);
+		return scan_first_selectivity(so);
 	for (int i = 0; i < search->npool; i++)
 	{
 		nlive += !(search->pool[i].flags & CANDIDATE_BRIDGE);
@@ -102,13 +71,13 @@ tested_share(const HnswScan *so, const GraphSearch *search, double wanted)
 
 /*
  * Returns the width of the next search: the number of candidates to find, including those found
- * before, that pass the tests on included columns.
+ * before, that pass the quals.
  */
 static double
 next_width(const HnswScan *so, const GraphSearch *search, const SearchAim *aim)
 {
-	double tested = so->quals != NULL ? tested_share(so, search, aim->wanted) : 1;
-	double width = scan_width(so, aim->wanted, aim->share * tested);
+	double tested = so->quals != NULL ? quals_selectivity(so, search, aim->wanted) : 1;
+	double width = scan_width(so, aim->wanted, aim->selectivity * tested);
 
 	if (so->quals != NULL)
 		width = search->npool == 0 ? width * tested : search->nlive + Max(width - search->npool, 0);
@@ -147,11 +116,11 @@ bound_for(const HnswScan *so, int width, int rank)
 }
 
 /*
- * Returns true if a node that is visited may have a row that passes the tests.  If its duplicates
+ * Returns true if a node that is visited may have a row that passes the quals.  If its duplicates
  * have other included columns than the node, they are tested later.
  */
 static bool
-row_passes_tests(const NodeRow *row, void *arg)
+row_passes_quals(const NodeRow *row, void *arg)
 {
 	const HnswScan *so = arg;
 
@@ -176,7 +145,7 @@ begin_search(HnswScan *so, GraphSearch *search, const SearchAim *aim)
 		/* beyond this, reading all elements of the index is cheaper */
 		limit = Min(limit, Max(so->keys.rows, so->state->tuples) * COST_OF_LISTED_ROW);
 	search->visit_limit = (int64) Max(limit, so->settings.ef_search);
-	so->pages->wanted = so->quals != NULL ? row_passes_tests : NULL;
+	so->pages->wanted = so->quals != NULL ? row_passes_quals : NULL;
 	so->pages->wanted_arg = so;
 	search->npool = search->nlive = 0;
 	so->counters.ef = width = (int) Min(next_width(so, search, aim), MAX_POOL);
@@ -273,7 +242,9 @@ graph_advance(CandidateSource *source, HnswScan *so)
 {
 	GraphSource *graph = (GraphSource *) source;
 	GraphSearch *search = graph->search;
-	SearchAim aim = next_aim(so, source);
+	SearchAim aim = so->settings.iterative_scan == ITERATIVE_SCAN_OFF
+						? (SearchAim){EXPECTED_LIMIT, EXPECTED_LIMIT, 1}
+						: scan_next_aim(so, source, false);
 	int64 visited = search->nvisited;
 	double missing;
 
@@ -287,14 +258,14 @@ graph_advance(CandidateSource *source, HnswScan *so)
 		continue_search(so, graph, &aim);
 	else
 		return false;
-	/* widen if fewer nodes near the query passed the tests than expected */
+	/* widen if fewer nodes near the query passed the quals than expected */
 	if (so->quals != NULL && can_continue(search) && next_width(so, search, &aim) > search->nlive)
 		continue_search(so, graph, &aim);
 	/*
 	 * With a filter, a search may have to be wider than the pool. But when it has cost as much as
 	 * reading all elements of the index, that is the better way.
 	 */
-	while (aim.share < 1 && so->quals == NULL && can_continue(search) &&
+	while (aim.selectivity < 1 && so->quals == NULL && can_continue(search) &&
 		   so->counters.nodes + search->nvisited - visited < so->keys.rows * COST_OF_LISTED_ROW &&
 		   (missing = next_width(so, search, &aim) - (double) graph->nbefore - MAX_POOL) > 0)
 	{
@@ -303,34 +274,81 @@ graph_advance(CandidateSource *source, HnswScan *so)
 	}
 	so->counters.rounds++;
 	so->counters.nodes += search->nvisited - visited;
-	/* if it reached its limit because hardly any row passes the tests, all elements are read */
+	/* if it reached its limit because hardly any row passes the quals, all elements are read */
 	if (search->limited && so->quals != NULL && so->counters.nodes < so->settings.max_scan_tuples)
 		return false;
 	source->target = (uint64) aim.rank;
 	if (so->settings.iterative_scan == ITERATIVE_SCAN_OFF)
 		source->target = so->settings.ef_search;
-	else if (aim.share == 1)
+	else if (aim.selectivity == 1)
 		source->target =
-			Max(source->target, graph->nbefore + (uint64) (search->nlive * COMPLETE_SHARE));
+			Max(source->target, graph->nbefore + (uint64) (search->nlive * COMPLETE_FRACTION));
 	queue_found(so, search, source->target);
 	return true;
 }
 
 static double
-graph_first_cost(const HnswScan *so, double wanted, double share)
+graph_first_cost(const HnswScan *so, double wanted, double selectivity)
 {
-	return search_cost(so->state->shape.m, scan_width(so, wanted, share), so->keys.rows);
+	return search_cost(so->state->shape.m, scan_width(so, wanted, selectivity), so->keys.rows);
 }
 
-CandidateSource *
-graph_source_create(HnswScan *so)
+static void
+graph_create_sources(HnswScan *so)
 {
+	Relation index = so->desc->indexRelation;
 	GraphSource *graph = palloc0(sizeof(GraphSource));
 
+	so->pages = page_store_open(index, so->state, true);
+	so->query.code_memory = cacheline_alloc(code_query_size(so->state->quantizer));
+	so->keys.columns = key_columns_open(index, so->state);
 	graph->source.advance = graph_advance;
 	graph->source.first_cost = graph_first_cost;
 	graph->source.node_cost = 1;
-	graph->source.is_ordered = true;
 	graph->search = graph_search_create(&so->pages->store, true);
-	return &graph->source;
+	so->search = &graph->source;
+	so->rows = row_source_create(so);
+	so->sweep = sweep_source_create(so);
 }
+
+/* Prepares the query for the codes, and finds the graphs of the keys that the scan asks for. */
+static void
+graph_start(HnswScan *so)
+{
+	ScanQuery *query = &so->query;
+
+	reader_init(&so->pages->reader, so->desc->indexRelation, so->state);
+	so->pages->wanted = NULL;
+	if (query->given)
+		query->by_code = quantizer_query(so->state->quantizer, query->code_memory, query->vector,
+										 query->scratch);
+	if (so->state->vector_quantizer == NULL)
+		query->by_vector = query->by_code;
+	if (so->keys.columns == NULL)
+		return;
+	so->keys.n = key_columns_find(so->keys.columns, &so->pages->reader, so->desc->keyData,
+								  so->desc->numberOfKeys, &so->keys.graphs);
+	so->keys.rows = 0;
+	for (int i = 0; i < so->keys.n; i++)
+		so->keys.rows += so->keys.graphs[i].count;
+	so->keys.rows = Max(so->keys.rows, 1);
+}
+
+/* With conditions on included columns, reading all elements may be cheaper than a search. */
+static double
+graph_planned_cost(const ScanSettings *settings, double rows, double selectivity)
+{
+	double passing = Max(selectivity, 1 / rows);
+	double width = search_width(settings->ef_search, EXPECTED_LIMIT, passing, passing);
+	double cost = search_cost(settings->m, width, rows);
+
+	return selectivity == 1 ? cost : Min(cost, rows * COST_OF_LISTED_ROW);
+}
+
+const ScanMethods graph_scan_methods = {
+	.name = "graph",
+	.create = graph_create_sources,
+	.start = graph_start,
+	.planned_cost = graph_planned_cost,
+	.rejected_cost = COST_PER_CANDIDATE,
+};

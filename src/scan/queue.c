@@ -4,7 +4,7 @@
  * Most queries end after a few rows. So candidates are sorted by their estimated distances in
  * batches, nearest first, and re-ranked a few at a time (rerank.c).
  *
- * A measured row may be returned if no candidate can be nearer. The exact distance of a candidate
+ * A re-ranked row may be returned if no candidate can be nearer. The exact distance of a candidate
  * is hardly ever less than its estimate minus its error bound. Reading a bound costs as much as
  * visiting the node. So bounds are read for a few candidates at a time, and those of the others are
  * assumed to be at most BOUND_MARGIN times the greatest known.
@@ -202,10 +202,10 @@ bound_more(HnswScan *so)
 }
 
 bool
-queue_may_be_nearer(HnswScan *so, double measured)
+queue_may_be_nearer(HnswScan *so, double exact)
 {
 	CandidateQueue *queue = &so->queue;
-	float dist = so->query.given ? code_compressed(measured) : 0;
+	float dist = so->query.given ? code_compressed(exact) : 0;
 
 	for (;;)
 	{

@@ -42,8 +42,7 @@ bool
 rerank_next(HnswScan *so)
 {
 	bool has_vectors = so->query.given && so->state->vector_quantizer != NULL;
-	bool is_rounded =
-		has_vectors && so->state->shape.rerank == RERANK_HALF && so->type->id != ELEMENT_HALFVEC;
+	bool is_rounded = has_vectors && scan_vectors_are_rounded(so);
 	ElementRef refs[FIRST_BATCH];
 	const Candidate *candidates;
 	int n = queue_take(so, so->queue.next == 0 ? FIRST_BATCH : NEXT_BATCH, &candidates);
@@ -63,7 +62,7 @@ rerank_next(HnswScan *so)
 		if (so->quals != NULL && !included_quals_pass(so->quals, refs[i].row.included))
 			ItemPointerSetInvalid(&refs[i].row.heap_tid);
 	}
-	if (has_vectors && scan_measures_in_table(so))
+	if (has_vectors && scan_reranks_in_table(so))
 	{
 		rows_rerank_elements(so, candidates, refs, n);
 		return true;
@@ -78,6 +77,8 @@ rerank_next(HnswScan *so)
 											 refs[i].row.duplicates);
 
 			result->is_bound = is_rounded;
+			if (ItemPointerIsValid(&result->heap_tid))
+				internals_prefetch_row(so, &result->heap_tid);
 		}
 	return true;
 }

@@ -25,7 +25,7 @@ results_init(HnswScan *so)
 
 	so->results.tids = palloc(nduplicates * sizeof(ItemPointerData));
 	so->results.included = palloc(nduplicates * so->state->layout.included_size + 1);
-	so->results.measured = pairingheap_allocate(result_compare, NULL);
+	so->results.heap = pairingheap_allocate(result_compare, NULL);
 	initStringInfo(&so->results.returned);
 }
 
@@ -40,10 +40,8 @@ results_add(HnswScan *so, NodeId element, double dist, const ItemPointerData *he
 	result->heap_tid = *heap_tid;
 	result->element = element;
 	result->duplicates = duplicates;
-	result->is_bound = false;
-	pairingheap_add(so->results.measured, &result->heap_node);
-	if (ItemPointerIsValid(heap_tid))
-		internals_prefetch_row(so, heap_tid);
+	result->is_bound = result->is_visible = false;
+	pairingheap_add(so->results.heap, &result->heap_node);
 	return result;
 }
 
@@ -67,7 +65,7 @@ void
 results_forget(HnswScan *so)
 {
 	queue_reset(&so->queue);
-	pairingheap_reset(so->results.measured);
+	pairingheap_reset(so->results.heap);
 }
 
 void
@@ -87,12 +85,13 @@ results_take(HnswScan *so, ScanResult *result)
 {
 	ScanResults *results = &so->results;
 
-	Assert(!result->is_bound && &result->heap_node == pairingheap_first(results->measured));
+	Assert(!result->is_bound && &result->heap_node == pairingheap_first(results->heap));
 	/* all rows of the result before have been returned */
 	Assert(results->next_tid == results->ntids && results->duplicates.list == NODE_NONE);
 	results->ntaken++;
-	(void) pairingheap_remove_first(results->measured);
+	(void) pairingheap_remove_first(results->heap);
 	results->last_dist = result->dist;
+	results->last_is_visible = result->is_visible;
 	results->next_tid = 0;
 	results->ntids = ItemPointerIsValid(&result->heap_tid);
 	results->tids[0] = result->heap_tid;
@@ -121,7 +120,7 @@ results_next_row(HnswScan *so)
 		if ((results->set != NULL && !rowset_has(results->set, tid)) ||
 			(results->done != NULL && rowset_has(results->done, tid)))
 			continue;
-		if (results->set == NULL && so->source != so->sweep)
+		if (so->source == so->search)
 			/* another source may find it again */
 			appendBinaryStringInfo(&results->returned, (const char *) tid, sizeof(ItemPointerData));
 		so->counters.returned++;

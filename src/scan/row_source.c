@@ -1,10 +1,11 @@
 /*
- * row_source.c: measures each row of a set, such as the rows that pass the query's filter.
+ * row_source.c: estimates the distance of each row of a set, such as the rows that pass the query's
+ * filter.
  *
  * The row map leads from a row's TID to its element.  An entry may be outdated, so the element is
  * used only if it has this TID.  If the element has duplicates, the row may be in one of its lists,
- * which are read afterwards.  Rows whose element was not found are measured in the table.  So each
- * row of the set is returned.
+ * which are read afterwards.  Rows whose element was not found are read from the table.  So each
+ * row of the set is returned. An index without a row map has all rows read from the table.
  *
  * Locks: none.
  */
@@ -13,7 +14,7 @@
 #include "miscadmin.h"
 #include "scan/scan.h"
 
-/* Elements that are fetched from memory together, while the batch before is measured. */
+/* Elements that are fetched from memory together, while the batch before is estimated. */
 #define BATCH 64
 
 typedef struct RowBatch
@@ -31,24 +32,24 @@ typedef struct SharedElement
 	ItemPointerData own_tid;
 } SharedElement;
 
-typedef struct SetMeasure
+typedef struct SetScan
 {
 	HnswScan *so;
 	RowBatch batches[2];
 	int filling;            /* which batch is being filled; the other one is being fetched */
 	StringInfoData shared;  /* SharedElement */
 	StringInfoData missing; /* TIDs of rows for which no element is known to have them */
-} SetMeasure;
+} SetScan;
 
 static void
-add_missing(SetMeasure *set, const ItemPointerData *tid)
+add_missing(SetScan *set, const ItemPointerData *tid)
 {
 	appendBinaryStringInfo(&set->missing, (const char *) tid, sizeof(ItemPointerData));
 }
 
-/* Measures a batch that has been fetched. */
+/* Estimates the distances of a batch that has been fetched. */
 static void
-measure_batch(SetMeasure *set, RowBatch *batch)
+estimate_batch(SetScan *set, RowBatch *batch)
 {
 	HnswScan *so = set->so;
 	Candidate *out = queue_reserve(so, batch->n);
@@ -60,9 +61,7 @@ measure_batch(SetMeasure *set, RowBatch *batch)
 				   rows);
 	for (int i = 0; i < batch->n; i++)
 	{
-		bool is_live =
-			found[i].node != NODE_NONE && !(found[i].flags & CANDIDATE_DEAD) &&
-			(so->state->shape.nlists == 0 || ivf_has_element(&so->pages->reader, found[i].node));
+		bool is_live = found[i].node != NODE_NONE && !(found[i].flags & CANDIDATE_DEAD);
 		bool is_own = is_live && ItemPointerCompare(&rows[i].heap_tid, &batch->tids[i]) == 0;
 
 		if (is_live && rows[i].duplicates != NODE_NONE)
@@ -81,21 +80,21 @@ measure_batch(SetMeasure *set, RowBatch *batch)
 	batch->n = 0;
 }
 
-/* Starts fetching the batch that has been filled, and measures the one before. */
+/* Starts fetching the batch that has been filled, and estimates the one before. */
 static void
-next_batch(SetMeasure *set)
+next_batch(SetScan *set)
 {
 	RowBatch *filled = &set->batches[set->filling];
 
 	page_store_fetch(&set->so->pages->store, filled->nodes, filled->n);
 	set->filling = 1 - set->filling;
 	if (set->batches[set->filling].n > 0)
-		measure_batch(set, &set->batches[set->filling]);
+		estimate_batch(set, &set->batches[set->filling]);
 }
 
-/* Looks up and measures all rows of the set. */
+/* Looks up and estimates all rows of the set. */
 static void
-measure_set(SetMeasure *set, const RowSet *rows)
+estimate_set(SetScan *set, const RowSet *rows)
 {
 	PageReader *reader = &set->so->pages->reader;
 	MapCursor map = {0};
@@ -133,7 +132,7 @@ shared_compare(const void *a, const void *b)
 
 /* Adds each element with duplicates once to the candidates, and removes its rows from `missing`. */
 static void
-add_shared(SetMeasure *set, RowSet *missing)
+add_shared(SetScan *set, RowSet *missing)
 {
 	HnswScan *so = set->so;
 	SharedElement *shared = (SharedElement *) set->shared.data;
@@ -164,23 +163,28 @@ static bool
 row_advance(CandidateSource *source, HnswScan *so)
 {
 	MemoryContext old;
-	SetMeasure *set;
+	SetScan *set;
 	RowSet *missing;
 
 	Assert(so->results.set != NULL && so->query.given);
 	if (source->started)
 		return false;
+	source->target = PG_UINT64_MAX;
+	if (so->state->shape.map_stride == 0)
+	{
+		rows_rerank_set(so, so->results.set);
+		return true;
+	}
 	old = MemoryContextSwitchTo(so->scan_cxt);
-	set = palloc0(sizeof(SetMeasure));
+	set = palloc0(sizeof(SetScan));
 	set->so = so;
 	initStringInfo(&set->shared);
 	initStringInfo(&set->missing);
-	measure_set(set, so->results.set);
+	estimate_set(set, so->results.set);
 	missing = rowset_from_tids(so->scan_cxt, (ItemPointerData *) set->missing.data,
 							   set->missing.len / sizeof(ItemPointerData));
 	add_shared(set, missing);
 	rows_rerank_set(so, missing);
-	source->target = PG_UINT64_MAX;
 	MemoryContextSwitchTo(old);
 	return true;
 }

@@ -29,21 +29,20 @@
 
 /* Allocates a scan of an index, which can be used for several scan descriptors in turn. */
 static HnswScan *
-scan_create(Relation index, IndexState *state, SourceCreator create_search)
+scan_create(IndexScanDesc desc, IndexState *state)
 {
 	MemoryContext cxt =
 		AllocSetContextCreate(CurrentMemoryContext, "hnsw scan", ALLOCSET_DEFAULT_SIZES);
 	MemoryContext old = MemoryContextSwitchTo(cxt);
 	HnswScan *so = palloc0(sizeof(HnswScan));
-	size_t scratch = quantizer_scratch_size(state->quantizer);
+	size_t scratch = state->quantizer != NULL ? quantizer_scratch_size(state->quantizer) : 0;
 
 	so->cxt = cxt;
 	so->scan_cxt = AllocSetContextCreate(cxt, "hnsw scan rows", ALLOCSET_DEFAULT_SIZES);
 	so->state = state;
-	so->type = element_type(index, state->shape.spec.dims);
-	so->pages = page_store_open(index, state, true);
+	so->type = element_type(desc->indexRelation, state->shape.spec.dims);
+	so->desc = desc;
 	so->query.vector = cacheline_alloc(state->shape.spec.dims * sizeof(float));
-	so->query.code_memory = cacheline_alloc(code_query_size(state->quantizer));
 	if (state->vector_quantizer)
 	{
 		scratch = Max(scratch, quantizer_scratch_size(state->vector_quantizer));
@@ -51,10 +50,7 @@ scan_create(Relation index, IndexState *state, SourceCreator create_search)
 		so->query.vector_copy = cacheline_alloc(state->layout.vector_size);
 	}
 	so->query.scratch = cacheline_alloc(scratch);
-	so->keys.columns = key_columns_open(index, state);
-	so->search = create_search(so);
-	so->rows = row_source_create(so);
-	so->sweep = sweep_source_create(so);
+	state->shape.kind->scan->create(so);
 	queue_reset(&so->queue);
 	results_init(so);
 	MemoryContextSwitchTo(old);
@@ -62,7 +58,7 @@ scan_create(Relation index, IndexState *state, SourceCreator create_search)
 }
 
 IndexScanDesc
-scan_begin(Relation index, int nkeys, int norderbys, SourceCreator create_search)
+scan_begin(Relation index, int nkeys, int norderbys)
 {
 	IndexScanDesc desc = RelationGetIndexScan(index, nkeys, norderbys);
 	IndexState *state = state_get(index);
@@ -72,11 +68,10 @@ scan_begin(Relation index, int nkeys, int norderbys, SourceCreator create_search
 	if (so != NULL)
 		MemoryContextSetParent(so->cxt, CurrentMemoryContext);
 	else
-		so = scan_create(index, state, create_search);
+		so = scan_create(desc, state);
 	desc->opaque = so;
 	so->desc = desc;
 	so->filter = NULL;
-	reader_init(&so->pages->reader, index, state);
 	return desc;
 }
 
@@ -113,13 +108,11 @@ static double
 count_rows(const HnswScan *so)
 {
 	Relation index = so->desc->indexRelation;
-	const PageLayout *layout = &so->state->layout;
 	double counted = Max(index->rd_rel->reltuples, so->state->tuples);
 
 	if (counted > 0)
 		return counted;
-	return (double) RelationGetNumberOfBlocks(index) * BLCKSZ /
-		   (layout->slot_size + layout->vector_size);
+	return (double) RelationGetNumberOfBlocks(index) * BLCKSZ / so->state->row_size;
 }
 
 /* Returns the state of a scan's order before its first row. */
@@ -146,7 +139,7 @@ scan_start(HnswScan *so, const ScanSettings *settings)
 {
 	MemoryContext old = MemoryContextSwitchTo(so->scan_cxt);
 	const ScanKeyData *order = &so->desc->orderByData[0];
-	bool by_lists = so->state->shape.nlists > 0;
+	const ScanMethods *methods = so->state->shape.kind->scan;
 	ScanQuery *query = &so->query;
 	bool is_index_scan;
 
@@ -157,38 +150,24 @@ scan_start(HnswScan *so, const ScanSettings *settings)
 	so->settings = *settings;
 	so->counters = (ScanCounters){
 		.index = RelationGetRelid(so->desc->indexRelation),
-		.by_lists = by_lists,
-		.ef_search = by_lists ? settings->probes : settings->ef_search,
+		.search = methods->name,
+		.ef_search = settings->ef_search,
 	};
 	so->results.last_dist = -INFINITY;
 	so->cutoff_dist = NAN;
 	so->cut_off = false;
 	so->keys.graphs = &so->keys.whole;
 	so->keys.n = 1;
-	if (so->keys.columns == NULL)
-		so->keys.rows = count_rows(so);
-	else
-	{
-		so->keys.n = key_columns_find(so->keys.columns, &so->pages->reader, so->desc->keyData,
-									  so->desc->numberOfKeys, &so->keys.graphs);
-		so->keys.rows = 0;
-		for (int i = 0; i < so->keys.n; i++)
-			so->keys.rows += so->keys.graphs[i].count;
-	}
-	so->keys.rows = Max(so->keys.rows, 1);
+	so->keys.rows = Max(count_rows(so), 1);
 	if (so->quals != NULL)
 		included_quals_start(so->quals);
 	query->given =
 		!(order->sk_flags & SK_ISNULL) &&
 		element_read(so->type, so->state->shape.spec.dims, order->sk_argument, query->vector);
-	if (query->given)
-	{
-		query->by_code = query->by_vector = quantizer_query(
-			so->state->quantizer, query->code_memory, query->vector, query->scratch);
-		if (so->state->vector_quantizer != NULL)
-			query->by_vector = quantizer_query(so->state->vector_quantizer, query->vector_memory,
-											   query->vector, query->scratch);
-	}
+	if (query->given && so->state->vector_quantizer != NULL)
+		query->by_vector = quantizer_query(so->state->vector_quantizer, query->vector_memory,
+										   query->vector, query->scratch);
+	methods->start(so);
 	so->counters.has_query = query->given;
 	query->value = NULL;
 	so->order = start_order(so);
@@ -207,18 +186,26 @@ scan_start(HnswScan *so, const ScanSettings *settings)
 	MemoryContextSwitchTo(old);
 }
 
+static void
+reset_source(CandidateSource *source)
+{
+	source->started = source->ended = false;
+}
+
 void
 scan_reset(HnswScan *so)
 {
 	ScanResults *results = &so->results;
 
 	queue_reset(&so->queue);
-	pairingheap_reset(results->measured);
+	pairingheap_reset(results->heap);
 	output_reset(&so->output);
 	so->source = NULL;
 	so->counters.index = InvalidOid;
-	so->search->started = so->rows->started = so->sweep->started = false;
-	so->search->ended = so->rows->ended = so->sweep->ended = false;
+	reset_source(so->search);
+	reset_source(so->rows);
+	if (so->sweep != NULL)
+		reset_source(so->sweep);
 	results->ntaken = results->nfailed = results->ndropped = 0;
 	results->ntids = results->next_tid = 0;
 	results->duplicates.list = NODE_NONE;
@@ -241,7 +228,6 @@ scan_close(HnswScan *so)
 	so->table = NULL;
 	so->cutoff = NULL;
 	so->quals = NULL;
-	so->pages->wanted = NULL;
 	memset(&so->totals, 0, sizeof(so->totals));
 	if (state->spare_scan == NULL && MemoryContextMemAllocated(so->cxt, true) <= MAX_SPARE_MEMORY)
 	{
@@ -253,26 +239,28 @@ scan_close(HnswScan *so)
 }
 
 /*
- * Measures candidates until the nearest result is certain, and returns it. Returns NULL if the
+ * Re-ranks candidates until the nearest result is certain, and returns it. Returns NULL if the
  * source has to search for more first.
  */
 static ScanResult *
 find_result(HnswScan *so)
 {
-	pairingheap *measured = so->results.measured;
+	pairingheap *heap = so->results.heap;
 
 	while (so->results.ntaken < so->source->target)
 	{
-		if (!pairingheap_is_empty(measured))
+		if (!pairingheap_is_empty(heap))
 		{
 			ScanResult *nearest =
-				pairingheap_container(ScanResult, heap_node, pairingheap_first(measured));
+				pairingheap_container(ScanResult, heap_node, pairingheap_first(heap));
 
 			if (!queue_may_be_nearer(so, nearest->dist))
 			{
+				if (nearest->dist > so->source->horizon)
+					return NULL;
 				if (!nearest->is_bound)
 					return nearest;
-				(void) pairingheap_remove_first(measured);
+				(void) pairingheap_remove_first(heap);
 				rows_rerank_element(so, nearest->element, &nearest->heap_tid, nearest->duplicates);
 				pfree(nearest);
 				continue;
@@ -304,8 +292,7 @@ static bool
 finish_by_table(HnswScan *so, const ScanResult *nearest)
 {
 	/* sources that return rows in exact order keep no list of them */
-	double after =
-		so->results.set != NULL || so->source == so->sweep ? so->results.last_dist : -INFINITY;
+	double after = so->source != so->search ? so->results.last_dist : -INFINITY;
 
 	if ((code_can_estimate(nearest->dist) && !scan_table_is_cheaper(so)) ||
 		nearest->dist <= after || !rows_may_read_table(so))
@@ -340,8 +327,7 @@ next_row(HnswScan *so)
 		{
 			results_forget(so);
 			so->source->target = 0;
-			/* a source that is not ordered may have nearer rows later */
-			so->cut_off = so->search->is_ordered || so->results.ntaken == so->source->taken_before;
+			so->cut_off = true;
 		}
 	}
 	return tid;
@@ -368,7 +354,7 @@ collect_rows(HnswScan *so, double wanted, double page)
 		order->ended = tid == NULL;
 		if (order->ended)
 			return;
-		if (!rows_test(so, tid))
+		if (!rows_test(so, tid, so->results.last_is_visible))
 		{
 			results_note_failed(&so->results);
 			continue;

@@ -2,7 +2,7 @@
  * scan.h: a scan of an index in order of distance.
  *
  * A source gives candidates with estimated distances (CandidateSource). They wait in a queue
- * (CandidateQueue) until they are measured exactly. The nearest measured row is taken as soon as
+ * (CandidateQueue) until they are re-ranked. The nearest result is taken as soon as
  * no candidate can be nearer (ScanResults). Rows that pass the filter are sorted (ScanOutput).
  *
  * The README lists the files, and explains how they work together.
@@ -42,31 +42,55 @@ typedef struct CandidateSource
 	 * Returns the expected cost of the first call of advance(), if it has to find `wanted` rows and
 	 * this fraction of the rows passes the filter. Only for the source that is asked first.
 	 */
-	double (*first_cost)(const HnswScan *so, double wanted, double share);
+	double (*first_cost)(const HnswScan *so, double wanted, double selectivity);
 	double node_cost; /* cost of each node that it counts in ScanCounters.nodes */
-	/* later calls of advance() find hardly any row that is nearer than those taken before */
-	bool is_ordered;
 
 	/*
 	 * Number of results, nearest first, for which the search was wide enough.  After these, the
 	 * strategy is asked for a source again.
 	 */
 	uint64 target;
-	uint64 taken_before; /* ivfflat: results that had been taken when lists were read last */
-	bool started;        /* advance() has returned for the present query */
-	bool ended;          /* advance() has returned false */
+	double horizon; /* the search was not wide enough for results that are farther than this */
+	bool started;   /* advance() has returned for the present query */
+	bool ended;     /* advance() has returned false */
 } CandidateSource;
 
-/* Allocates a source in the current memory context. Called once for each HnswScan. */
-typedef CandidateSource *(*SourceCreator)(HnswScan *so);
+/* The parts of a scan that depend on the kind of index. */
+typedef struct ScanMethods
+{
+	const char *name; /* of the search, in hnsw_last_scan() */
+	/*
+	 * Sets so->search, so->rows and, if the kind has one, so->sweep. Allocates in the current
+	 * context. Called once for each HnswScan.
+	 */
+	void (*create)(HnswScan *so);
+	/* Prepares the sources for a new query. */
+	void (*start)(HnswScan *so);
+
+	/*
+	 * For the planner: returns the cost (strategy.h) of the search for the first rows of an index
+	 * with `rows` rows, if this fraction of them passes the conditions on included columns.
+	 */
+	double (*planned_cost)(const ScanSettings *settings, double rows, double selectivity);
+	/* Cost of each row that fails these conditions, when the search is continued. */
+	double rejected_cost;
+} ScanMethods;
+
+/* The number of results that a step looks for, including those of earlier steps. */
+typedef struct SearchAim
+{
+	double wanted;      /* results that pass the query's filter */
+	double rank;        /* results with or without passing the filter */
+	double selectivity; /* wanted / rank */
+} SearchAim;
 
 /* The query's vector.  Rows are returned in order of their distance from it. */
 typedef struct ScanQuery
 {
 	bool given; /* false if it is NULL or has no direction for cosine: all distances are equal */
 	float *vector;
-	struct varlena *value; /* the detoasted Datum; NULL until a row is measured in the table */
-	void *code_memory;     /* of by_code */
+	struct varlena *value; /* the detoasted Datum; NULL until a row is re-ranked from the table */
+	void *code_memory;     /* of by_code; hnsw only */
 	void *vector_memory;   /* of by_vector */
 	void *scratch;
 	char *vector_copy;    /* room for a stored vector */
@@ -80,7 +104,7 @@ typedef struct CandidateQueue
 	Candidate *candidates;
 	int n;
 	int size;
-	int next;    /* those before have been measured */
+	int next;    /* those before have been re-ranked */
 	int nsorted; /* candidates from here on are in no order, and not nearer than those before */
 	/*
 	 * The `bound` of the candidates before this one is set: the minimum of the exact distances of
@@ -97,16 +121,19 @@ typedef struct ScanResult
 	pairingheap_node heap_node;
 	double dist;              /* of the operator, for L2 its square; INFINITY for NaN */
 	ItemPointerData heap_tid; /* invalid if the element's own row has been deleted */
-	NodeId element;           /* NODE_NONE if the row was measured without its element */
+	NodeId element;           /* NODE_NONE if the row was found without its element */
 	NodeId duplicates;        /* first list of further rows with an equal vector, or NODE_NONE */
-	bool is_bound;            /* `dist` is a lower bound, from a rounded copy of the vector */
+	bool is_bound;            /* `dist` is a lower bound, from a code or a rounded vector */
+	bool is_visible;          /* the row has been read from the table */
 } ScanResult;
 
 typedef struct ScanResults
 {
-	pairingheap *measured; /* ScanResult, nearest first */
-	uint64 ntaken;         /* results taken from `measured` since the scan started */
-	double last_dist;      /* of the last result taken */
+	pairingheap *heap;    /* ScanResult, nearest first */
+	uint64 ntaken;        /* results taken from `heap` since the scan started */
+	double last_dist;     /* of the last result taken */
+	bool last_is_visible; /* see ScanResult.is_visible */
+
 	/* rows of the last result, which are returned one by one */
 	ItemPointerData *tids;
 	int ntids;
@@ -168,7 +195,7 @@ struct HnswScan
 	IndexScanDesc desc;
 	IndexState *state;
 	const ElementType *type;
-	PageStore *pages;
+	PageStore *pages;       /* hnsw only */
 	MemoryContext cxt;      /* kept for the next scan of the index */
 	MemoryContext scan_cxt; /* reset by a rescan */
 	ScanSettings settings;
@@ -182,7 +209,7 @@ struct HnswScan
 	ScanGraphs keys;
 	CandidateSource *search; /* graph_source.c or ivf/ivf_scan.c */
 	CandidateSource *rows;   /* row_source.c */
-	CandidateSource *sweep;  /* sweep_source.c */
+	CandidateSource *sweep;  /* sweep_source.c; NULL if the search can find all rows */
 	CandidateSource *source; /* the present one; NULL before the first row */
 	CandidateQueue queue;
 	ScanResults results;
@@ -196,12 +223,9 @@ struct HnswScan
 
 /* scan.c */
 
-/*
- * Opens an index for scanning, and returns the descriptor, whose `opaque` is the HnswScan.
- * `create_search` creates the source that the scan asks first.
- */
-extern IndexScanDesc scan_begin(Relation index, int nkeys, int norderbys,
-								SourceCreator create_search);
+/* Opens an index for scanning, and returns the descriptor, whose `opaque` is the HnswScan. */
+extern IndexScanDesc scan_begin(Relation index, int nkeys, int norderbys);
+
 /* Starts a scan for a query. */
 extern void scan_start(HnswScan *so, const ScanSettings *settings);
 /* Returns true between scan_start() and scan_reset(). */
@@ -218,9 +242,16 @@ extern void scan_reset(HnswScan *so);
 extern void scan_close(HnswScan *so);
 /* Returns true if exact distances are computed from the rows of the table, not from the index. */
 static inline bool
-scan_measures_in_table(const HnswScan *so)
+scan_reranks_in_table(const HnswScan *so)
 {
-	return so->state->vector_quantizer != NULL && so->state->layout.vector_size == 0;
+	return so->state->vector_quantizer != NULL && so->state->shape.rerank == RERANK_TABLE;
+}
+
+/* Returns true if the vectors in the index give only lower bounds; see scan_least_dist(). */
+static inline bool
+scan_vectors_are_rounded(const HnswScan *so)
+{
+	return so->state->shape.rerank == RERANK_HALF && so->type->id != ELEMENT_HALFVEC;
 }
 /* Returns the maximum size of a scan's candidates, in bytes. */
 static inline double
@@ -257,7 +288,7 @@ results_note_failed(ScanResults *results)
 extern void results_leave_out_returned(HnswScan *so);
 /*
  * Copies the TIDs of a list of duplicates and moves the cursor to the next list, without the rows
- * that fail the tests on included columns.  Returns the number of rows.
+ * that fail the quals on included columns.  Returns the number of rows.
  */
 extern int results_read_duplicates(HnswScan *so, DuplicateCursor *cursor, ItemPointerData *tids);
 
@@ -284,22 +315,35 @@ extern bool scan_search(HnswScan *so);
  * Returns the total number of rows that the next step of a search looks for, if `passed` have been
  * found: 10, then the LIMIT, then the next of 20, 50, 100, 200 and so on, and a reserve.
  */
-extern double scan_next_step(const HnswScan *so, double passed);
+extern double scan_next_step(const HnswScan *so, double passed, bool whole_page);
 /*
- * Returns the width of a search of the graph for `wanted` rows if this share of the rows near the
- * query passes the filter; see search_width().
+ * Returns what the next step of a source looks for. If `whole_page` is set, the first step looks
+ * for the LIMIT at once.
  */
-extern double scan_width(const HnswScan *so, double wanted, double share);
-/* Returns the share of the index's rows that the planner expects to reach the LIMIT. */
-extern double scan_planned_selectivity(const HnswScan *so);
-/* Returns the share of the returned rows that pass the filter.  Starts with the planner's share. */
-extern double scan_observed_selectivity(const HnswScan *so);
+extern SearchAim scan_next_aim(const HnswScan *so, const CandidateSource *source, bool whole_page);
 
 /*
- * graph_source.c, row_source.c, sweep_source.c.  Each source is allocated in the
- * current memory context, once for each HnswScan.
+ * Returns the width of a search of the graph for `wanted` rows if this fraction of the rows near
+ * the query passes the filter; see search_width().
  */
-extern CandidateSource *graph_source_create(HnswScan *so);
+extern double scan_width(const HnswScan *so, double wanted, double selectivity);
+/* Returns the fraction of the index's rows that the planner expects to reach the LIMIT. */
+extern double scan_planned_selectivity(const HnswScan *so);
+/* Like scan_planned_selectivity(), with a minimum, because the planner may be wrong. */
+extern double scan_first_selectivity(const HnswScan *so);
+
+/*
+ * Returns the fraction of the returned rows that pass the filter.  Starts with the planner's
+ * estimate.
+ */
+extern double scan_observed_selectivity(const HnswScan *so);
+
+/* graph_source.c */
+
+extern const ScanMethods graph_scan_methods;
+
+/* row_source.c, sweep_source.c. Each source is allocated in the current memory context. */
+
 extern CandidateSource *row_source_create(HnswScan *so);
 extern CandidateSource *sweep_source_create(HnswScan *so);
 /* queue.c */
@@ -315,11 +359,12 @@ extern Candidate *queue_reserve(HnswScan *so, int n);
 extern void queue_added(HnswScan *so, int n);
 /*
  * Moves the candidates to a sort in temporary files if they take more memory than the scan may use.
- * For a source that adds all its candidates before the first is measured; `last`: it has added all.
+ * For a source that adds all its candidates before the first is re-ranked; `last`: it has added
+ * all.
  */
 extern void queue_limit_memory(HnswScan *so, bool last);
-/* Returns true if a candidate that has not been measured may be nearer than this distance. */
-extern bool queue_may_be_nearer(HnswScan *so, double measured);
+/* Returns true if a candidate that has not been re-ranked may be nearer than this distance. */
+extern bool queue_may_be_nearer(HnswScan *so, double exact);
 /*
  * Removes up to `most` of the nearest candidates, and returns their number. *candidates is valid
  * until the queue is used again.
@@ -342,8 +387,9 @@ extern void rows_open(HnswScan *so);
 extern bool rows_test_whole_filter(const HnswScan *so);
 /*
  * Returns true if a row of the index is visible, and passes what the scan evaluates of the filter.
+ * `is_visible`: the row is known to be visible.
  */
-extern bool rows_test(HnswScan *so, const ItemPointerData *tid);
+extern bool rows_test(HnswScan *so, const ItemPointerData *tid, bool is_visible);
 /* Returns true if so->cutoff may end the scan at this row, because the row is not hidden. */
 extern bool rows_may_cut_off(HnswScan *so, const ItemPointerData *tid);
 /* Returns true if the scan can read all rows of the table, and the user's limits allow it. */
@@ -355,15 +401,17 @@ extern bool rows_may_read_table(const HnswScan *so);
  * the order is not known.
  */
 extern void rows_sort_table(HnswScan *so, double after, int left_out);
-/* Measures the rows of one element in the table and adds them to the results. */
+/* Re-ranks the rows of one element from the table and adds them to the results. */
 extern void rows_rerank_element(HnswScan *so, NodeId element, const ItemPointerData *heap_tid,
 								NodeId duplicates);
 /* Frees the scan's TableReader. */
 extern void rows_close(HnswScan *so);
-/* Measures n elements by their rows and adds these to the results. */
+/* Re-ranks n elements by their rows and adds these to the results. */
 extern void rows_rerank_elements(HnswScan *so, const Candidate *candidates, const ElementRef *refs,
 								 int n);
-/* Measures rows, and adds those that are visible to the snapshot to the results. */
+/*
+ * Computes the distances of rows, and adds those that are visible to the snapshot to the results.
+ */
 extern void rows_rerank_set(HnswScan *so, const RowSet *rows);
 /*
  * Returns a filter for an index scan with a WHERE clause, which reads the table to find the rows

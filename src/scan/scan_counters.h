@@ -10,21 +10,21 @@
 
 typedef struct ScanCounters
 {
-	Oid index;        /* InvalidOid: no scan has ended yet */
-	bool by_lists;    /* the index is one of ivfflat */
-	bool by_table;    /* the scan read the table to find the rows that pass the filter */
-	bool by_set;      /* a filtered scan measured all rows of its bitmap */
-	bool has_query;   /* false: the query is NULL or a zero vector, so all distances are equal */
-	int ef_search;    /* the setting; for ivfflat, the number of probes */
-	int ef;           /* the width of the last search */
-	int rounds;       /* searches, including continued ones */
-	int64 nodes;      /* measured by searches, of all layers */
-	int64 reranked;   /* candidates measured exactly */
-	int64 returned;   /* rows taken from the index, before the filter */
-	int64 kept_back;  /* rows found too late for their place in the order */
-	int64 swept;      /* elements read in physical order because searches found too few rows */
-	int64 table_rows; /* rows that the scan itself read from the table */
-	int64 blocks_hit; /* blocks of the index, and of the table if the scan itself reads it */
+	Oid index;          /* InvalidOid: no scan has ended yet */
+	const char *search; /* ScanMethods.name */
+	bool by_table;      /* the scan read the table to find the rows that pass the filter */
+	bool by_set;        /* a filtered scan ranked all rows of its bitmap */
+	bool has_query;     /* false: the query is NULL or a zero vector, so all distances are equal */
+	int ef_search;      /* the setting; for ivfflat, ivfflat.leaves */
+	int ef;             /* the width of the last search */
+	int rounds;         /* searches, including continued ones */
+	int64 nodes;        /* visited by searches, of all layers */
+	int64 reranked;     /* candidates whose exact distance was computed */
+	int64 returned;     /* rows taken from the index, before the filter */
+	int64 kept_back;    /* rows found too late for their place in the order */
+	int64 swept;        /* elements read in physical order because searches found too few rows */
+	int64 table_rows;   /* rows that the scan itself read from the table */
+	int64 blocks_hit;   /* blocks of the index, and of the table if the scan itself reads it */
 	int64 blocks_read;
 	bool timed;          /* the time is measured, because slow scans are logged */
 	double milliseconds; /* spent in the access method */

@@ -24,9 +24,13 @@ typedef struct ScanSettings
 	int iterative_scan; /* IterativeScan */
 	int max_scan_tuples;
 	double scan_mem_multiplier;
-	/* ivfflat: lists that a step reads, and lists that all steps may read */
+	int m; /* hnsw: the option, for the planner */
+
+	/* ivfflat. ef_search is ivfflat.leaves, which may be 0. */
 	int probes;
 	int max_probes;
+	int lists;      /* the option, which is the unit of the two above */
+	int min_leaves; /* that the recall which is asked for needs */
 } ScanSettings;
 
 #endif /* HNSWC_SCAN_SETTINGS_H */

@@ -9,7 +9,7 @@
 #include "scan/strategy.h"
 
 /*
- * Weight of the planner's estimate of the share of passing rows: it counts like this number of
+ * Weight of the planner's estimate of the fraction of passing rows: it counts like this number of
  * returned rows.
  */
 #define ESTIMATE_WEIGHT 10
@@ -17,6 +17,12 @@
 #define STEP_RESERVE 1.1
 /* Maximum number of rows that the second step looks for. Wider searches proceed in parts anyway. */
 #define MAX_SECOND_STEP 1000
+/* Minimum growth of the number of results from one step to the next. */
+#define MIN_GROWTH 1.5
+/*
+ * Minimum fraction of passing rows that the first search assumes, because the planner may be wrong.
+ */
+#define MIN_PLANNED_SELECTIVITY 0.1
 /* Number of candidates that a search looks for, per wanted row. */
 #define WIDTH_PER_ROW 1.15
 
@@ -30,22 +36,23 @@ search_cost(int m, double width, double rows)
 }
 
 double
-search_width(int ef_search, double wanted, double share, double planned)
+search_width(int ef_search, double wanted, double selectivity, double planned)
 {
 	double width = WIDTH_PER_ROW * wanted;
 
-	Assert(share > 0 && share <= 1 && planned >= 0 && planned <= 1);
-	return (width + Max(ef_search - width, 0) * sqrt(Max(planned, share))) / share;
+	Assert(selectivity > 0 && selectivity <= 1 && planned >= 0 && planned <= 1);
+	return (width + Max(ef_search - width, 0) * sqrt(Max(planned, selectivity))) / selectivity;
 }
 
 double
-scan_next_step(const HnswScan *so, double passed)
+scan_next_step(const HnswScan *so, double passed, bool whole_page)
 {
 	static const int digits[] = {1, 2, 5};
 	double page = Min(so->order.page, MAX_SECOND_STEP);
 
 	/* a filter on the distance may end the scan long before the LIMIT */
-	if (page > EXPECTED_LIMIT && passed < page && so->counters.rounds > 0 && so->cutoff == NULL)
+	if (page > EXPECTED_LIMIT && passed < page && (whole_page || so->counters.rounds > 0) &&
+		so->cutoff == NULL)
 		return page * STEP_RESERVE;
 	if (passed < 10)
 		return 10;
@@ -80,7 +87,7 @@ scan_observed_selectivity(const HnswScan *so)
 }
 
 double
-scan_width(const HnswScan *so, double wanted, double share)
+scan_width(const HnswScan *so, double wanted, double selectivity)
 {
 	double planned = scan_planned_selectivity(so);
 
@@ -89,6 +96,30 @@ scan_width(const HnswScan *so, double wanted, double share)
 	 * width has to grow faster with the number of rows that do not pass.
 	 */
 	if (so->state->shape.spec.bits < CODE_FINE_BITS)
-		planned = sqrt(Max(planned, share));
-	return search_width(so->settings.ef_search, wanted, share, planned);
+		planned = sqrt(Max(planned, selectivity));
+	return search_width(so->settings.ef_search, wanted, selectivity, planned);
+}
+
+double
+scan_first_selectivity(const HnswScan *so)
+{
+	return Max(scan_planned_selectivity(so), MIN_PLANNED_SELECTIVITY);
+}
+
+SearchAim
+scan_next_aim(const HnswScan *so, const CandidateSource *source, bool whole_page)
+{
+	double selectivity = scan_observed_selectivity(so);
+	SearchAim aim;
+
+	aim.wanted = scan_next_step(so, (double) so->results.ntaken * selectivity, whole_page);
+	aim.rank =
+		aim.wanted / (source->started ? selectivity : Max(selectivity, MIN_PLANNED_SELECTIVITY));
+	if (source->started)
+		/* a search for no more than the one before would find nothing new */
+		aim.rank = Max(aim.rank, (double) source->target * MIN_GROWTH + 1);
+	if (selectivity == 1)
+		aim.wanted = aim.rank;
+	aim.selectivity = aim.wanted / aim.rank;
+	return aim;
 }

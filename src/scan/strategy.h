@@ -2,7 +2,7 @@
  * strategy.h: the costs of the ways to find a query's rows, for scans and for the planner.
  *
  * The unit of all costs is a node of the graph that a search visits, about 60 to 100 ns.
- * `bench/costs` measures them.
+ * `bench/run costs` measures them.
  */
 #ifndef HNSWC_STRATEGY_H
 #define HNSWC_STRATEGY_H
@@ -13,12 +13,16 @@
 #define COST_OF_SEARCH 400.0
 /* Cost of a search for each candidate that it looks for, with m = 16. */
 #define COST_PER_CANDIDATE 12.0
-/*
- * Cost of measuring an element if elements are read in physical order: those of a list of ivfflat,
- * or all.
- */
+/* Cost of estimating the distance of an element if all are read in physical order. */
 #define COST_OF_LISTED_ROW 0.15
-/* Cost of adding a row to a set, finding its element by the row map, and measuring it. */
+/*
+ * Cost of a leaf of ivfflat, with its part of the descent, and of each row that is scanned there.
+ */
+#define COST_OF_LEAF 10.0
+#define COST_OF_SCANNED_CODE 0.02
+/*
+ * Cost of adding a row to a set, finding its element by the row map, and estimating its distance.
+ */
 #define COST_OF_SET_ROW 3.0
 /* Cost of reading a row of the table by its TID. */
 #define COST_OF_FETCHED_ROW 30.0
@@ -40,12 +44,13 @@ extern double search_cost(int m, double width, double rows);
  * look for. With this width, the search misses as few of these rows as a search with ef_search
  * misses of the nearest 10.
  *
- * `share` is the fraction of the rows near the query that pass. `planned` is the fraction of all
- * rows that the planner expects to pass. The fewer rows pass, the wider the search. But wide
+ * `selectivity` is the fraction of the rows near the query that pass. `planned` is the fraction of
+ * all rows that the planner expects to pass. The fewer rows pass, the wider the search. But wide
  * searches miss less, so the part of ef_search that exceeds the wanted rows is only multiplied by 1
- * / sqrt(share). If `planned` is greater than `share`, the rows that pass are in other regions than
- * the query, and few links lead there. Then this part is greater, up to 1 / share times.
+ * / sqrt(selectivity). If `planned` is greater than `selectivity`, the rows that pass are in other
+ * regions than the query, and few links lead there. Then this part is greater, up to 1 /
+ * selectivity times.
  */
-extern double search_width(int ef_search, double wanted, double share, double planned);
+extern double search_width(int ef_search, double wanted, double selectivity, double planned);
 
 #endif /* HNSWC_STRATEGY_H */

@@ -90,7 +90,7 @@ read_pages(SweepSource *sweep, HnswScan *so, Candidate *out)
 		buffer = reader_pin_any(reader, block, sweep->strategy);
 		page = BufferGetPage(buffer);
 		if (!PageIsNew(page) && page_tail(page)->page_id == HNSWC_PAGE_ID &&
-			page_tail(page)->kind == PAGE_ELEMENT && page_is_current(so->state, page_tail(page)))
+			page_tail(page)->kind == PAGE_ELEMENT)
 			n = read_page(so, block, page, out);
 		reader_unpin(reader, buffer);
 	}

@@ -5,7 +5,7 @@
  * Rows are read under the scan's snapshot. examine_row() alone decides what is evaluated on a row,
  * and in which order. The executor applies the filter again to each row that is returned.
  *
- * Locks: a page of the table is pinned while its row is measured. It is share-locked to find the
+ * Locks: a page of the table is pinned while its row is read. It is share-locked to find the
  * root line pointers of HOT-updated rows.
  */
 #include "postgres.h"
@@ -41,7 +41,6 @@ struct TableReader
 	bool element_has_user_code;
 	ExprState *predicate; /* of a partial index; NULL until it is needed */
 	float *vector;
-	void *code;
 };
 
 /* How the scan got to a row, which tells what is known about it. */
@@ -125,7 +124,6 @@ prepare_expressions(HnswScan *so)
 	table->element = ExecPrepareExpr(element_expression(index), table->estate);
 	table->element_has_user_code = expr_calls_user_code((Node *) table->element->expr);
 	table->vector = cacheline_alloc(so->state->shape.spec.dims * sizeof(float));
-	table->code = cacheline_alloc(so->state->layout.code_size);
 	MemoryContextSwitchTo(old);
 	if (table->element_has_user_code && so->nodes.node == NULL)
 		ereport(ERROR, (errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
@@ -147,7 +145,7 @@ rows_close(HnswScan *so)
 
 /* Evaluates the index's expression for the row in the reader's slot, and computes its distance. */
 static RowVerdict
-measure_slot(HnswScan *so, double *dist)
+compute_distance(HnswScan *so, double *dist)
 {
 	TableReader *table = so->table;
 	MemoryContext old = MemoryContextSwitchTo(so->scan_cxt);
@@ -162,16 +160,10 @@ measure_slot(HnswScan *so, double *dist)
 	*dist = 0;
 	if (isnull)
 		verdict = ROW_IS_NULL;
-	else if (so->query.given && so->type->distance != NULL)
+	else if (so->query.given)
 		*dist = so->type->distance(so->type, PG_DETOAST_DATUM(value), so->query.value);
 	else if (!element_read(so->type, so->state->shape.spec.dims, value, table->vector))
 		verdict = ROW_IS_ZERO;
-	else if (so->query.given)
-	{
-		/* the code of a bit string is exact */
-		quantizer_encode(so->state->quantizer, table->vector, table->code, so->query.scratch);
-		*dist = code_exact_distance(so->query.by_code, table->code);
-	}
 	MemoryContextSwitchTo(old);
 	ResetPerTupleExprContext(table->estate);
 	return isnan(*dist) ? ROW_IS_ZERO : verdict;
@@ -251,14 +243,14 @@ examine_row(HnswScan *so, RowOrigin origin, double *dist)
 		prepare_expressions(so);
 	needs_protection = dist != NULL && table->element_has_user_code;
 	if (origin == FROM_INDEX && dist != NULL && !needs_protection)
-		return measure_slot(so, dist);
+		return compute_distance(so, dist);
 	if (origin != FROM_INDEX && !predicate_accepts(so))
 		return ROW_FAILS_PREDICATE;
 	if (!node_accepts(so, open_conditions(so, origin)))
 		return ROW_FAILS_CONDITIONS;
 	if ((table->tests_filter || needs_protection) && !node_accepts(so, so->nodes.node->qual))
 		return ROW_FAILS_FILTER;
-	return dist != NULL ? measure_slot(so, dist) : ROW_PASSES;
+	return dist != NULL ? compute_distance(so, dist) : ROW_PASSES;
 }
 
 /*
@@ -283,10 +275,13 @@ rows_test_whole_filter(const HnswScan *so)
 }
 
 bool
-rows_test(HnswScan *so, const ItemPointerData *tid)
+rows_test(HnswScan *so, const ItemPointerData *tid, bool is_visible)
 {
 	RowVerdict verdict;
 
+	if (is_visible && open_conditions(so, FROM_INDEX) == NULL &&
+		(!so->table->tests_filter || so->nodes.node->qual == NULL))
+		return true;
 	if (!fetch_row(so, tid))
 		return false;
 	verdict = examine_row(so, FROM_INDEX, NULL);
@@ -312,9 +307,9 @@ rows_may_cut_off(HnswScan *so, const ItemPointerData *tid)
 	return may;
 }
 
-/* Measures a row and adds it to the results, if the snapshot sees it. */
+/* Re-ranks a row and adds it to the results, if the snapshot sees it. */
 static void
-measure_row(HnswScan *so, RowOrigin origin, NodeId element, const ItemPointerData *tid)
+rerank_row(HnswScan *so, RowOrigin origin, NodeId element, const ItemPointerData *tid)
 {
 	RowVerdict verdict;
 	double dist;
@@ -328,7 +323,7 @@ measure_row(HnswScan *so, RowOrigin origin, NodeId element, const ItemPointerDat
 	verdict = examine_row(so, origin, &dist);
 	ExecClearTuple(so->table->slot);
 	if (verdict == ROW_PASSES)
-		(void) results_add(so, element, dist, tid, NODE_NONE);
+		results_add(so, element, dist, tid, NODE_NONE)->is_visible = true;
 	else if (verdict == ROW_FAILS_CONDITIONS || verdict == ROW_FAILS_FILTER)
 	{
 		/* the strategy learns from it, as from a result that is taken and fails */
@@ -345,13 +340,13 @@ rows_rerank_element(HnswScan *so, NodeId element, const ItemPointerData *heap_ti
 	DuplicateCursor cursor = {element, duplicates};
 
 	if (ItemPointerIsValid(heap_tid))
-		measure_row(so, FROM_INDEX, element, heap_tid);
+		rerank_row(so, FROM_INDEX, element, heap_tid);
 	while (cursor.list != NODE_NONE)
 	{
 		int nrows = results_read_duplicates(so, &cursor, so->results.tids);
 
 		for (int k = 0; k < nrows; k++)
-			measure_row(so, FROM_INDEX, element, &so->results.tids[k]);
+			rerank_row(so, FROM_INDEX, element, &so->results.tids[k]);
 	}
 }
 
@@ -374,7 +369,7 @@ rows_rerank_set(HnswScan *so, const RowSet *rows)
 	ItemPointerData tid;
 
 	while (rowset_next(rows, &cursor, &tid))
-		measure_row(so, FROM_SET, NODE_NONE, &tid);
+		rerank_row(so, FROM_SET, NODE_NONE, &tid);
 }
 
 /* A sequential scan of the table. */
@@ -449,7 +444,7 @@ rows_may_read_table(const HnswScan *so)
 	return so->query.given && so->settings.iterative_scan != ITERATIVE_SCAN_OFF &&
 		   so->settings.max_scan_tuples >=
 			   Max(so->desc->heapRelation->rd_rel->reltuples, so->keys.rows) &&
-		   so->settings.max_probes >= (int64) so->state->shape.nlists && table_can_be_read(so);
+		   so->settings.max_probes >= so->settings.lists && table_can_be_read(so);
 }
 
 pg_noreturn static void

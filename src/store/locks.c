@@ -22,13 +22,12 @@
  *     requests of an insert fail only if vacuum moved from one lock to the other in between; then
  *     the first lock is free, and the insert tries again.
  *
- * An ivfflat index has no links, so vacuum may free nodes at any time. There the first lock has
- * another purpose: inserts hold it while they add a row to a list, and VACUUM holds it exclusively
- * while it replaces the lists.
+ * The tags of these two locks are those of pages, but they do not protect these pages.
  *
- * These are the only heavyweight locks besides those of the relation. Their tags are those of two
- * pages, but they do not protect these pages. They are never requested while a page lock is held.
- * Scans do not use them.
+ * An ivfflat index has other locks (ivf/README). Their tags are those of tuples, because some
+ * releases of PostgreSQL allow no further lock while that of a page is held.
+ *
+ * No lock of this file is requested while a buffer is locked. Scans do not use them.
  */
 #include "postgres.h"
 
@@ -72,14 +71,28 @@ locks_wait_for_inserts(Relation index)
 	UnlockPage(index, FIRST_LOCK, ExclusiveLock);
 }
 
-void
-locks_acquire_lists(Relation index, LOCKMODE mode)
+static LOCKTAG
+list_tag(Relation index, BlockNumber block)
 {
-	LockPage(index, FIRST_LOCK, mode);
+	LOCKTAG tag;
+
+	SET_LOCKTAG_TUPLE(tag, index->rd_lockInfo.lockRelId.dbId, index->rd_lockInfo.lockRelId.relId,
+					  block, FirstOffsetNumber);
+	return tag;
+}
+
+bool
+locks_acquire_list(Relation index, BlockNumber block, bool wait)
+{
+	LOCKTAG tag = list_tag(index, block);
+
+	return LockAcquire(&tag, ExclusiveLock, false, !wait) != LOCKACQUIRE_NOT_AVAIL;
 }
 
 void
-locks_release_lists(Relation index, LOCKMODE mode)
+locks_release_list(Relation index, BlockNumber block)
 {
-	UnlockPage(index, FIRST_LOCK, mode);
+	LOCKTAG tag = list_tag(index, block);
+
+	LockRelease(&tag, ExclusiveLock, false);
 }

@@ -11,7 +11,6 @@ ASSERT_OFFSET(PageTail, vector_block, 12);
 ASSERT_OFFSET(PageTail, vector_offset, 16);
 ASSERT_OFFSET(PageTail, used, 18);
 ASSERT_OFFSET(PageTail, nfree, 20);
-ASSERT_OFFSET(PageTail, list, 24);
 ASSERT_OFFSET(PageTail, kind, 28);
 ASSERT_OFFSET(PageTail, flags, 29);
 ASSERT_OFFSET(PageTail, page_id, 30);

@@ -25,9 +25,10 @@ typedef enum PageKind
 	PAGE_MAP_LEAF,  /* row map: addresses of the rows' nodes, see node/rowmap.c */
 	PAGE_MAP_INNER, /* row map: block numbers of leaves or of inner pages */
 	PAGE_KEY_ROOT,  /* root of the tree of keys */
-	PAGE_LISTS,     /* ivfflat: heads of the inverted lists, see node/list_pages.c */
-	PAGE_ANY_NODE,  /* never on disk; as an argument: PAGE_ELEMENT or PAGE_UPPER */
-	PAGE_ANY,       /* never on disk; as an argument: any kind, or an empty page */
+	PAGE_SEGMENT,   /* ivfflat: first page of a segment, see ivf/ivf_format.h */
+	PAGE_SEGMENT_REST,
+	PAGE_ANY_NODE, /* never on disk; as an argument: PAGE_ELEMENT or PAGE_UPPER */
+	PAGE_ANY,      /* never on disk; as an argument: any kind, or an empty page */
 } PageKind;
 
 /* Number of kinds with slots; these come first in PageKind. */
@@ -40,14 +41,12 @@ typedef struct PageTail
 {
 	/* FullTransactionId when the page's oldest free slot was freed */
 	uint64 free_xid;
-	/* next page of the free list; on element pages of ivfflat, next page of the inverted list */
-	BlockNumber next_page;
+	BlockNumber next_page;    /* of the free list */
 	BlockNumber vector_block; /* element pages: the block where slot 0's vector starts */
 	uint16 vector_offset;     /* byte offset within that block's part of the stream */
 	uint16 used;              /* slots [0, used) have been allocated at least once */
 	uint16 nfree;             /* number of these slots that are free now */
-	uint16 reserved;          /* zero */
-	uint32 list;              /* element pages of ivfflat: number of the list; else zero */
+	uint16 reserved[3];       /* zero */
 	/* pages for which page_is_stream() is true have only the fields from here on */
 	uint8 kind; /* PageKind */
 	uint8 flags;
@@ -79,8 +78,7 @@ page_tail(Page page)
 static inline bool
 page_is_words(PageKind kind)
 {
-	return kind == PAGE_MAP_LEAF || kind == PAGE_MAP_INNER || kind == PAGE_KEY_ROOT ||
-		   kind == PAGE_LISTS;
+	return kind == PAGE_MAP_LEAF || kind == PAGE_MAP_INNER || kind == PAGE_KEY_ROOT;
 }
 
 /*
@@ -90,7 +88,8 @@ page_is_words(PageKind kind)
 static inline bool
 page_is_stream(PageKind kind)
 {
-	return kind == PAGE_VECTOR || kind == PAGE_PARAMS || page_is_words(kind);
+	return kind == PAGE_VECTOR || kind == PAGE_PARAMS || kind == PAGE_SEGMENT ||
+		   kind == PAGE_SEGMENT_REST || page_is_words(kind);
 }
 
 /* Returns the size of the special area on pages of this kind, in bytes. */

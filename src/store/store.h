@@ -244,6 +244,12 @@ extern void edit_alone(Relation index, Buffer buffer, void *target, const void *
 		edit_alone((index), (buffer), (field), &edit_value, sizeof(edit_value), (wal)); \
 	} while (0)
 
+/*
+ * Called before entries are removed whose rows are dead on this server. Has standbys wait for the
+ * queries that may still see them, or cancel these, as for other conflicts with recovery.
+ */
+extern void edit_log_conflict(Relation index, BlockNumber block, Relation heap);
+
 /* locks.c */
 
 /*
@@ -259,11 +265,15 @@ extern void locks_end_insert(Relation index, BlockNumber lock);
  * page lock.
  */
 extern void locks_wait_for_inserts(Relation index);
+/* In place of a leaf's block: the lock that a session needs to change the tree of lists. */
+#define MAINTENANCE_LOCK ((BlockNumber) 0)
+
 /*
- * The lock of an ivfflat index's lists: inserts hold it in ShareLock mode, and VACUUM in
- * ExclusiveLock mode while it replaces the lists. The caller holds no page lock.
+ * Takes the exclusive lock of the ivfflat leaf that begins at `block`, or MAINTENANCE_LOCK. Returns
+ * false if it is not free and `wait` is not set. The caller holds no page lock.
  */
-extern void locks_acquire_lists(Relation index, LOCKMODE mode);
-extern void locks_release_lists(Relation index, LOCKMODE mode);
+extern bool locks_acquire_list(Relation index, BlockNumber block, bool wait);
+/* Releases the lock. After an error, the end of the transaction or subtransaction releases it. */
+extern void locks_release_list(Relation index, BlockNumber block);
 
 #endif /* HNSWC_STORE_H */

@@ -217,10 +217,7 @@ mark_block(HnswVacuum *vacuum, BlockNumber block)
 	vacuum->blocks[block] = kind < PAGE_NODE_KINDS ? kind : BLOCK_OTHER;
 	if (kind == PAGE_ELEMENT)
 		skip_vectors(vacuum, block, tail);
-	if (kind == PAGE_ELEMENT && !page_is_current(vacuum->reader->state, tail))
-		vacuum->blocks[block] =
-			tail->flags & PAGE_ON_FREE_LIST ? BLOCK_OTHER : PAGE_ELEMENT | BLOCK_HAS_FREE;
-	else if (kind == PAGE_ELEMENT || kind == PAGE_DUPLICATE)
+	if (kind == PAGE_ELEMENT || kind == PAGE_DUPLICATE)
 		mark_page(vacuum, block, buffer);
 	page_unlock(buffer);
 }
@@ -350,13 +347,12 @@ vacuum_free(HnswVacuum *vacuum)
 		if (vacuum->blocks[block] & BLOCK_HAS_FREE)
 		{
 			PageKind kind = vacuum->blocks[block] & BLOCK_KIND;
-			bool in_list = kind == PAGE_ELEMENT && vacuum->reader->state->shape.nlists > 0;
 			bool listed;
 
 			VACUUM_DELAY_POINT();
 			if (alloc_free_slots(vacuum->reader, block, kind, free_xid, &listed) == 0)
 				vacuum->stats->pages_deleted++;
-			if (!listed && !(in_list && ivf_note_free(vacuum->reader, block)))
+			if (!listed)
 				alloc_list_page(vacuum->reader, block, kind);
 		}
 }
@@ -394,24 +390,27 @@ graph_vacuum(IndexVacuumInfo *info, IndexBulkDeleteResult *stats, IndexBulkDelet
 	MemoryContext old = MemoryContextSwitchTo(cxt);
 	HnswVacuum vacuum = {info, stats, callback, callback_state};
 	IndexStatistics statistics;
-	double rows = -stats->tuples_removed; /* at the start of this run, or inserted since */
 
 	Assert(info->index->rd_rel->relkind == RELKIND_INDEX);
 	stats->num_index_tuples = 0;
 	stats->pages_deleted = 0;
 	vacuum_init(&vacuum);
 	vacuum_mark(&vacuum);
-	/* elements of inverted lists have no links to repair */
-	if (hash_get_num_entries(vacuum.to_repair) > 0 && vacuum.reader->state->shape.nlists == 0)
+	if (hash_get_num_entries(vacuum.to_repair) > 0)
 		graph_vacuum_repair(&vacuum);
 	vacuum_free(&vacuum);
 	statistics_compute(info->index, stats->num_index_tuples, &statistics);
-	rows += stats->num_index_tuples + stats->tuples_removed;
-	statistics.inserted = Max(rows - vacuum.reader->state->tuples, 0);
 	metapage_set_statistics(info->index, &statistics);
 	stats->num_pages = RelationGetNumberOfBlocks(info->index);
 	stats->pages_free = stats->pages_deleted;
 	stats->estimated_count = false;
 	MemoryContextSwitchTo(old);
 	MemoryContextDelete(cxt);
+}
+
+void
+graph_vacuum_cleanup(IndexVacuumInfo *info, IndexBulkDeleteResult *stats, bool deleted)
+{
+	if (!deleted)
+		graph_vacuum(info, stats, NULL, NULL);
 }

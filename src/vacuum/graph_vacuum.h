@@ -136,4 +136,7 @@ extern void graph_vacuum(IndexVacuumInfo *info, IndexBulkDeleteResult *stats,
  */
 extern void graph_vacuum_repair(HnswVacuum *vacuum);
 
+/* IndexKind.cleanup: without a bulk deletion, counts the rows and completes an interrupted run. */
+extern void graph_vacuum_cleanup(IndexVacuumInfo *info, IndexBulkDeleteResult *stats, bool deleted);
+
 #endif /* HNSWC_GRAPH_VACUUM_H */

@@ -64,9 +64,8 @@ statistics_compute(Relation index, double tuples, IndexStatistics *statistics)
 
 	Assert(tuples >= 0);
 	statistics->tuples = tuples;
-	statistics->inserted = 0;
 	*reach = state->reach;
-	if (!reach_is_measurable(state) || state->shape.nlists > 0)
+	if (!reach_is_measurable(state))
 		memset(reach, 0, sizeof(*reach));
 	else if (!(reach->octaves[0] > 0) || has_changed(state, tuples))
 		graph_reach_measure(&pages->store, state->shape.spec.dims, tuples, reach);

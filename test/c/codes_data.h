@@ -1,5 +1,5 @@
 /*
- * codes_data.h: synthetic vectors for codes_test.c, and a quantizer with its
+ * codes_data.h: synthetic vectors for the tests of codes, and a quantizer with its
  * memory. The data are the same in each run and on every machine.
  */
 #ifndef CODES_DATA_H
@@ -30,7 +30,7 @@ typedef enum Kind
 
 static uint64_t random_state;
 
-static uint64_t
+static inline uint64_t
 random_bits(void)
 {
 	uint64_t z = (random_state += UINT64_C(0x9E3779B97F4A7C15));
@@ -40,13 +40,13 @@ random_bits(void)
 	return z ^ (z >> 31);
 }
 
-static double
+static inline double
 random_unit(void)
 {
 	return ((double) (random_bits() >> 11) + 0.5) / 9007199254740992.0;
 }
 
-static double
+static inline double
 random_gaussian(void)
 {
 	return sqrt(-2 * log(random_unit())) * cos(6.283185307179586 * random_unit());
@@ -55,7 +55,7 @@ random_gaussian(void)
 /*
  * Writes a random vector. CLUSTERED vectors are from eight clusters that do not depend on the seed.
  */
-static void
+static inline void
 fill(Kind kind, float *v, int dims)
 {
 	uint64_t keep = random_bits();
@@ -84,7 +84,7 @@ fill(Kind kind, float *v, int dims)
 	}
 }
 
-static void
+static inline void
 normalize(float *v, int dims)
 {
 	double square = 0;
@@ -96,7 +96,7 @@ normalize(float *v, int dims)
 		v[i] = (float) (v[i] / sqrt(square));
 }
 
-static void
+static inline void
 fill_for(Metric metric, Kind kind, float *v, int n, int dims)
 {
 	int k;
@@ -109,7 +109,7 @@ fill_for(Metric metric, Kind kind, float *v, int n, int dims)
 	}
 }
 
-static double
+static inline double
 true_distance(Metric metric, const float *a, const float *b, int dims)
 {
 	double sum = 0;
@@ -137,7 +137,7 @@ typedef struct Setup
 	float *centroid;
 } Setup;
 
-static void *
+static inline void *
 take(size_t size)
 {
 	void *memory;
@@ -148,7 +148,7 @@ take(size_t size)
 	return memory;
 }
 
-static Setup
+static inline Setup
 setup_open(int dims, Metric metric, int bits, uint64_t seed, const float *sample, size_t n)
 {
 	Setup b;
@@ -169,7 +169,7 @@ setup_open(int dims, Metric metric, int bits, uint64_t seed, const float *sample
 	return b;
 }
 
-static void
+static inline void
 setup_close(Setup *b)
 {
 	free(b->params);

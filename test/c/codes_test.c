@@ -179,11 +179,8 @@ measure(const CodeSpec *spec, const Pool *pool, Measured *m)
 		}
 		quantizer_query(b.quantizer, b.query, v, b.scratch);
 		errors_add(&m->direct, &b, v, codes);
-		if (spec->bits >= 1)
-		{
-			check_symmetric(&b, v, codes);
-			errors_add(&m->pairs, &b, v, codes);
-		}
+		check_symmetric(&b, v, codes);
+		errors_add(&m->pairs, &b, v, codes);
 		free(codes);
 		setup_close(&b);
 	}
@@ -203,11 +200,11 @@ typedef struct Limits
 	double bias;   /* of pairs, whose two roundings are not quite independent */
 } Limits;
 
-/* Codes with less than 1 bit are not compared with each other. */
 static const Limits rotated_limits[] = {
-	{1, 0.90, 1.60, 0.90, 0.02},       {2, 0.43, 0.65, 0.56, 0.05},
-	{4, 0.135, 0.18, 0.19, 0.005},     {8, 0.014, 0.014, 0.0125, 0.0005},
-	{CODE_BITS_1_2, 1.35, 0, 0.96, 0}, {CODE_BITS_1_4, 2.25, 0, 1.00, 0},
+	{1, 0.90, 1.60, 0.90, 0.02},
+	{2, 0.43, 0.65, 0.56, 0.05},
+	{4, 0.135, 0.18, 0.19, 0.005},
+	{8, 0.014, 0.014, 0.0125, 0.0005},
 };
 
 static const Limits scalar_limits[] = {
@@ -251,7 +248,7 @@ check_estimates(Metric metric, int dims, Kind kind, const Pool *pool)
 	char what[100];
 	int i;
 
-	for (i = 0; i < (metric == METRIC_L1 ? 4 : 6); i++)
+	for (i = 0; i < 4; i++)
 	{
 		const Limits *limits = metric == METRIC_L1 ? &scalar_limits[i] : &rotated_limits[i];
 		CodeSpec spec = {dims, metric, limits->bits, ELEMENT_VECTOR};
@@ -265,11 +262,9 @@ check_estimates(Metric metric, int dims, Kind kind, const Pool *pool)
 				 dims);
 		errors_check(&m.direct, &spec, what, limits->direct, 1e-4);
 		CHECK(dims < 16 || m.most <= limits->decode, "%s: decoding loses %g", what, m.most);
-		CHECK(dims < 16 || i == 0 || limits->bits < 1 || m.loss < 0.85 * loss,
+		CHECK(dims < 16 || i == 0 || m.loss < 0.85 * loss,
 			  "%s: decoding loses %g, half the bits %g", what, m.loss, loss);
 		loss = m.loss;
-		if (limits->bits < 1)
-			continue;
 		strncat(what, ", of codes", sizeof(what) - strlen(what) - 1);
 		errors_check(&m.pairs, &spec, what, limits->pairs, limits->bias);
 	}
@@ -362,14 +357,13 @@ recall_count(Metric metric, int bits, const float *rows)
 static void
 test_recall(void)
 {
-	/* minimum of recall_count(), of 200, by metric, for 1/4, 1/2, 1, 2, 4, 8, 16 and 32 bits */
-	static const int bits[] = {CODE_BITS_1_4,  CODE_BITS_1_2,  1, 2, 4, 8,
-							   CODE_BITS_HALF, CODE_BITS_EXACT};
-	static const int least[][8] = {
-		{20, 40, 60, 100, 190, 200, 200, 200},
-		{20, 40, 60, 100, 190, 200, 200, 200},
-		{20, 40, 60, 100, 190, 200, 200, 200},
-		{0, 0, 50, 110, 190, 200, 200, 200},
+	/* minimum of recall_count(), of 200, by metric, for 1, 2, 4, 8, 16 and 32 bits */
+	static const int bits[] = {1, 2, 4, 8, CODE_BITS_HALF, CODE_BITS_EXACT};
+	static const int least[][6] = {
+		{60, 100, 190, 200, 200, 200},
+		{60, 100, 190, 200, 200, 200},
+		{60, 100, 190, 200, 200, 200},
+		{50, 110, 190, 200, 200, 200},
 	};
 	float *rows = take((ROWS + QUERIES) * RECALL_DIMS * sizeof(float));
 	int metric;
@@ -379,7 +373,7 @@ test_recall(void)
 	{
 		random_state = 99;
 		fill_for((Metric) metric, CLUSTERED, rows, ROWS + QUERIES, RECALL_DIMS);
-		for (i = metric == METRIC_L1 ? 2 : 0; i < 8; i++)
+		for (i = 0; i < 6; i++)
 		{
 			int found = recall_count((Metric) metric, bits[i], rows);
 

@@ -360,35 +360,6 @@ test_dots(const DistanceKernels *k, size_t n, size_t off)
 	}
 }
 
-/* Codes with 1/2 and 1/4 bit per dimension: each group of 8 or 16 dimensions has 4 bits. */
-static void
-test_groups(const DistanceKernels *k, size_t n, size_t off)
-{
-	for (size_t dims = 8; dims <= 16; dims *= 2)
-	{
-		size_t ngroups = n / dims;
-		size_t width = (ngroups + 1) / 2;
-		uint8_t *code = place(0, width, off);
-		int8_t *q = place(1, n + DISTANCE_PADDING, off);
-		int32_t sum = 0;
-
-		fill_bytes(code, width);
-		fill_bytes(q, n + DISTANCE_PADDING);
-		for (size_t i = 0; i < n; i++)
-			if (q[i] == -128)
-				q[i] = -127;
-		for (size_t g = 0; g < ngroups; g++)
-		{
-			size_t kept = code[g % width] >> (g < width ? 0 : 4) & 15;
-			int value = q[kept % dims * ngroups + g];
-
-			sum += kept >= dims ? -value : value;
-		}
-		CHECK(k->dot(code, q, -(int) dims / 4, n) == sum, "%s dims %zu n %zu off %zu", k->name,
-			  dims, n, off);
-	}
-}
-
 static void
 test_bits(const DistanceKernels *k, size_t nbytes, size_t off)
 {
@@ -463,6 +434,224 @@ test_byte_sums(const DistanceKernels *k, size_t n, size_t off)
 				  "%s metric %d n %zu off %zu", k->name, (int) metric, n, off);
 }
 
+/* ---- k-means and blocks ---- */
+
+/* subtract() and accumulate() */
+static void
+test_residuals(const DistanceKernels *k, size_t n, size_t off)
+{
+	static double sums[MOST + 1];
+	float *v = place(0, n * sizeof(float), off * 4 % 64);
+	float *x = place(1, n * sizeof(float), off * 8 % 64);
+	float times = draw_float();
+	double square = 0;
+	size_t wrong = 0;
+	float got;
+
+	fill_floats(v, n);
+	fill_floats(y_of, n);
+	got = k->subtract(x, v, times, y_of, n);
+	for (size_t i = 0; i < n; i++)
+	{
+		wrong += !(fabs(x[i] - (v[i] - (double) times * y_of[i])) <= 2e-7);
+		square += (double) x[i] * x[i];
+	}
+	CHECK(wrong == 0 && is_close(got, square, square, n), "%s n %zu off %zu", k->name, n, off);
+	for (size_t i = 0; i <= n; i++)
+		sums[i] = 1e9;
+	k->accumulate(sums, v, n);
+	for (size_t i = 0; i <= n; i++)
+		wrong += sums[i] != 1e9 + (i < n ? (double) v[i] : 0);
+	CHECK(wrong == 0, "%s n %zu off %zu", k->name, n, off);
+}
+
+/* The two uses: entries of lookup tables, and levels of a query. */
+static void
+test_round_bytes(const DistanceKernels *k, size_t n, size_t off)
+{
+	float *x = place(0, n * sizeof(float), off * 4 % 64);
+	uint8_t *bytes = place(1, n, off);
+
+	fill_floats(x, n);
+	for (size_t i = 0; i < n; i += 5)
+		x[i] = (float) (i % 3) - 1;
+	for (int zero = TABLE_ZERO; zero <= 128; zero *= 2)
+	{
+		size_t wrong = 0;
+
+		k->round_bytes(x, (float) zero - 1, zero, n, bytes);
+		for (size_t i = 0; i < n; i++)
+			wrong += !(fabs(bytes[i] - zero - (zero - 1.0) * x[i]) <= 0.5001);
+		CHECK(wrong == 0, "%s n %zu off %zu zero %d", k->name, n, off, zero);
+	}
+}
+
+/* Returns the product of x with a vector of a panel. */
+static double
+panel_product(const float *x, size_t dims, const float *panel, size_t c)
+{
+	double sum = 0;
+
+	for (size_t d = 0; d < dims; d++)
+		sum += (double) x[d] * panel[d * PANEL_WIDTH + c];
+	return sum;
+}
+
+static double
+centroid_score(const float *x, size_t dims, const float *panels, size_t c)
+{
+	const float *panel = panels + c / PANEL_WIDTH * (dims + 1) * PANEL_WIDTH;
+
+	return panel_product(x, dims, panel, c % PANEL_WIDTH) +
+		   panel[dims * PANEL_WIDTH + c % PANEL_WIDTH];
+}
+
+/* The last panel is filled up with biases of -INFINITY, as k-means does it. */
+static void
+test_nearest(const DistanceKernels *k, size_t n, size_t dims, size_t ncentroids)
+{
+	size_t npanels = (ncentroids + PANEL_WIDTH - 1) / PANEL_WIDTH;
+	size_t nfloats = npanels * (dims + 1) * PANEL_WIDTH;
+	float *x = place(0, n * dims * sizeof(float), 0);
+	float *panels = place(1, nfloats * sizeof(float), 0);
+	uint32_t found[32];
+
+	fill_floats(x, n * dims);
+	fill_floats(panels, nfloats);
+	for (size_t c = ncentroids; c < npanels * PANEL_WIDTH; c++)
+		panels[nfloats - PANEL_WIDTH + c % PANEL_WIDTH] = -INFINITY;
+	found[n] = 12345;
+	k->nearest(x, n, dims, panels, npanels, found);
+	CHECK(found[n] == 12345, "%s n %zu: written beyond the end", k->name, n);
+	for (size_t i = 0; i < n; i++, x += dims)
+	{
+		double best = -INFINITY;
+
+		for (size_t c = 0; c < ncentroids; c++)
+			best = fmax(best, centroid_score(x, dims, panels, c));
+		CHECK(found[i] < ncentroids && is_close(centroid_score(x, dims, panels, found[i]), best,
+												sqrt((double) dims) + 1, dims),
+			  "%s n %zu dims %zu centroids %zu row %zu", k->name, n, dims, ncentroids, i);
+	}
+}
+
+/* With a stride of 0, all groups have the same codebook. */
+static void
+test_group_products(const DistanceKernels *k, size_t ngroups, size_t dims, size_t stride)
+{
+	static float products[MOST + 1];
+	size_t nfloats = (ngroups - 1) * stride + dims * PANEL_WIDTH;
+	float *x = place(0, ngroups * dims * sizeof(float), 0);
+	float *codebooks = place(1, nfloats * sizeof(float), 0);
+	float greatest = 0;
+	size_t wrong = 0;
+	float got;
+
+	fill_floats(x, ngroups * dims);
+	fill_floats(codebooks, nfloats);
+	products[ngroups * PANEL_WIDTH] = 12345;
+	got = k->group_products(x, ngroups * dims, dims, codebooks, stride, products);
+	for (size_t g = 0; g < ngroups; g++)
+		for (size_t c = 0; c < PANEL_WIDTH; c++)
+		{
+			float product = products[g * PANEL_WIDTH + c];
+
+			wrong +=
+				!is_close(product, panel_product(x + g * dims, dims, codebooks + g * stride, c),
+						  (double) dims, dims);
+			greatest = fmaxf(greatest, fabsf(product));
+		}
+	CHECK(wrong == 0 && got == greatest && products[ngroups * PANEL_WIDTH] == 12345,
+		  "%s groups %zu dims %zu stride %zu", k->name, ngroups, dims, stride);
+}
+
+/* Returns the sum of the entries that the code of a row selects. */
+static int64_t
+selected_entries(const uint8_t *block, size_t nbytes, const uint8_t *tables, size_t row)
+{
+	int64_t sum = 0;
+
+	for (size_t j = 0; j < nbytes; j++)
+	{
+		uint8_t byte = block[block_position(row, j)];
+		const uint8_t *table = tables + (j / 4 * 8 + j % 4) * 16;
+
+		sum += table[byte & 15] + table[4 * 16 + (byte >> 4)] - 2 * TABLE_ZERO;
+	}
+	return sum;
+}
+
+/*
+ * All entries of the tables are `entry`, or random if that is 0. No sum may overflow. A row whose
+ * estimate is not a number is kept.
+ */
+static void
+test_block(const DistanceKernels *k, size_t nbytes, size_t off, uint8_t entry)
+{
+	uint8_t *tables = place(0, 2 * 16 * nbytes, off);
+	uint8_t *block = place(1, BLOCK_ROWS * (nbytes + 8), off);
+	BlockQuery query = {tables, 0.25f, 3, -2, 4, 3};
+	size_t nan_row = draw() % BLOCK_ROWS;
+	float adds[BLOCK_ROWS];
+	uint32_t factors[BLOCK_ROWS];
+	BlockEstimates got;
+	uint32_t found;
+
+	for (size_t i = 0; i < 2 * 16 * nbytes; i++)
+		tables[i] = entry > 0 ? entry : (uint8_t) (1 + draw() % 127);
+	fill_bytes(block, BLOCK_ROWS * nbytes);
+	fill_floats(adds, BLOCK_ROWS);
+	adds[nan_row] = NAN;
+	/* both factors are from 0.5 to 1, in steps of 1 / 256 */
+	for (size_t row = 0; row < BLOCK_ROWS; row++)
+		factors[row] = 0x3F003F00 | ((uint32_t) draw() & 0x007F007F);
+	memcpy(block + BLOCK_ROWS * nbytes, adds, sizeof(adds));
+	memcpy(block + BLOCK_ROWS * nbytes + sizeof(adds), factors, sizeof(factors));
+	found = k->scan_block(block, nbytes, &query, &got);
+	for (size_t row = 0; row < BLOCK_ROWS; row++)
+	{
+		double product = query.step * (double) selected_entries(block, nbytes, tables, row);
+		double known = query.base + (double) query.add_weight * adds[row];
+		double scale = 0.5 + (factors[row] >> 16 & 0x7F) / 256.0;
+		double bound = query.bound_weight * (0.5 + (factors[row] & 0x7F) / 256.0);
+
+		CHECK(got.product[row] == product && got.bound[row] == bound,
+			  "%s bytes %zu off %zu row %zu", k->name, nbytes, off, row);
+		CHECK(row == nan_row ||
+				  (is_close(got.known[row], known, 5, 1) &&
+				   is_close(got.estimate[row], known - scale * product, 5 + fabs(product), 1)),
+			  "%s bytes %zu off %zu row %zu", k->name, nbytes, off, row);
+		CHECK((found >> row & 1) == !(got.estimate[row] - got.bound[row] > query.threshold),
+			  "%s bytes %zu off %zu row %zu", k->name, nbytes, off, row);
+	}
+}
+
+static void
+test_panels_and_blocks(const DistanceKernels *k)
+{
+	static const size_t dims[] = {1, 3, 8, 32, 100, 768};
+	/* around the lengths at which sums of 16 bits are emptied, and up to 64,000 bits */
+	static const size_t nbytes[] = {4, 8, 12, 16, 96, 252, 256, 260, 512, 516, 2000, 8000};
+
+	for (size_t d = 0; d < sizeof(dims) / sizeof(dims[0]); d++)
+		for (size_t n = 0; n <= 19; n += quick ? 9 : 1)
+			for (size_t ncentroids = 1; ncentroids <= 49; ncentroids += 8 - n % 2)
+				test_nearest(k, n, dims[d], ncentroids);
+	for (size_t group_dims = 4; group_dims <= 16; group_dims *= 2)
+		for (size_t ngroups = 8; ngroups <= 512; ngroups += ngroups < 64 ? 8 : 224)
+		{
+			test_group_products(k, ngroups, group_dims, 0);
+			test_group_products(k, ngroups, group_dims, (group_dims + 1) * PANEL_WIDTH);
+		}
+	for (size_t i = 0; i < sizeof(nbytes) / sizeof(nbytes[0]); i++)
+	{
+		for (size_t off = 0; off < 64; off += quick ? 60 : 4)
+			test_block(k, nbytes[i], off, 0);
+		test_block(k, nbytes[i], 0, 1);
+		test_block(k, nbytes[i], 0, 127);
+	}
+}
+
 /* ---- all tests ---- */
 
 static void
@@ -474,7 +663,8 @@ test_length(const DistanceKernels *k, size_t n, size_t off)
 	test_bits(k, n / 8 + off % 8, off);
 	if (n % 16 == 0 && n > 0)
 		test_dots(k, n, off);
-	test_groups(k, n, off);
+	test_residuals(k, n, off);
+	test_round_bytes(k, n, off);
 }
 
 static void
@@ -497,6 +687,7 @@ test_level(DistanceLevel level)
 	for (size_t n = 16; n <= MOST; n *= 2)
 		test_hadamard(k, n);
 	test_halves(k);
+	test_panels_and_blocks(k);
 }
 
 /* distance_init() chooses the highest supported level up to the requested one. */
@@ -522,7 +713,7 @@ main(int argc, char **argv)
 {
 	(void) argv;
 	quick = argc > 1;
-	fence[0] = fenced_open(MOST * sizeof(float) + 64);
+	fence[0] = fenced_open(4 * MOST * sizeof(float));
 	fence[1] = fenced_open(9 * MOST * sizeof(float));
 	test_choice();
 	for (int level = DISTANCE_PORTABLE; level <= DISTANCE_AVX512; level++)

@@ -4,14 +4,16 @@ CREATE TABLE t (id int, v vector(3), h halfvec(3), b bit(8), s sparsevec(3), pla
 CREATE INDEX ON t USING ivfflat (v) WITH (lists = 0);
 CREATE INDEX ON t USING ivfflat (v) WITH (lists = 32769);
 CREATE INDEX ON t USING ivfflat (v) WITH (m = 16);
+CREATE INDEX ON t USING ivfflat (v) WITH (row_map = off);
+CREATE INDEX ON t USING ivfflat (v) WITH (bits = 3);
+CREATE INDEX ON t USING ivfflat (b bit_hamming_ops) WITH (bits = 4);
 CREATE INDEX ON t USING ivfflat (v vector_l1_ops);
 CREATE INDEX ON t USING ivfflat (s sparsevec_l2_ops);
 CREATE INDEX ON t USING ivfflat (plain);
 CREATE INDEX ON t USING ivfflat (id, v);
 CREATE INDEX ON t USING ivfflat (id);
 -- error messages that both access methods have name ivfflat
-CREATE TABLE wide (v vector(16000), b bit(64001), any_bits varbit(8));
-CREATE INDEX ON wide USING ivfflat (v) WITH (bits = 8);
+CREATE TABLE wide (b bit(64001), any_bits varbit(8));
 CREATE INDEX ON wide USING ivfflat (b bit_hamming_ops);
 CREATE INDEX ON wide USING ivfflat (any_bits bit_hamming_ops);
 DROP TABLE wide;
@@ -20,7 +22,13 @@ CREATE OPERATOR CLASS bare_ops FOR TYPE vector USING ivfflat AS OPERATOR 1 <-> (
 SELECT amvalidate(oid) FROM pg_opclass WHERE opcname = 'bare_ops';
 CREATE INDEX t_bare ON t USING ivfflat (v bare_ops);
 DROP OPERATOR FAMILY bare_ops USING ivfflat;
+CREATE OPERATOR CLASS l1_ops FOR TYPE vector USING ivfflat AS OPERATOR 1 <+> (vector, vector)
+	FOR ORDER BY float_ops, FUNCTION 1 hnsw_vector_l1_support(internal);
+CREATE INDEX t_l1 ON t USING ivfflat (v l1_ops);
+DROP OPERATOR FAMILY l1_ops USING ivfflat;
 
+SHOW ivfflat.leaves;
+SET ivfflat.leaves = -1;
 SHOW ivfflat.probes;
 SET ivfflat.probes = -1;
 SET ivfflat.probes = 32769;
@@ -32,8 +40,7 @@ SET ivfflat.max_probes = 0;
 SET ivfflat.unknown = 1;
 RESET ivfflat.iterative_scan;
 
--- vector_l2_ops is the default operator class; an index on an empty table has one list, and a
--- notice says so
+-- vector_l2_ops is the default operator class
 CREATE INDEX t_v ON t USING ivfflat (v);
 CREATE INDEX t_h ON t USING ivfflat (h halfvec_cosine_ops) WITH (lists = 1);
 CREATE INDEX t_b ON t USING ivfflat (b bit_hamming_ops) WITH (lists = 5);
@@ -42,13 +49,27 @@ INSERT INTO t SELECT i, ARRAY[i, i % 7, 1]::vector, ARRAY[i, i % 7, 1]::halfvec,
 	FROM generate_series(1, 1000) i;
 INSERT INTO t VALUES (0, NULL, '[0,0,0]', NULL);
 SET enable_seqscan = off;
--- the default of ivfflat.probes is the square root of the number of lists
-SELECT name, ef_search AS probes
+-- by default, each search decides how many leaves it reads
+SELECT name, ef_search AS leaves, bits, rerank
 	FROM unnest(ARRAY['t_v', 't_h', 't_b']) name, hnsw_stats(name::regclass);
-SELECT id FROM t ORDER BY v <-> '[500,3,1]' LIMIT 3;
+SELECT id FROM t ORDER BY v <-> '[500.1,3,1]' LIMIT 3;
 SELECT id FROM t ORDER BY h <=> '[1,1,1]' LIMIT 3;
 SELECT id FROM t WHERE id < 256 ORDER BY b <~> '11111111', id LIMIT 1;
--- VACUUM creates more lists; the planner knows that there is only one before
+-- without a query, or with one that has no direction, all indexed rows are returned
+SELECT count(*) FROM (SELECT FROM t ORDER BY v <-> (SELECT NULL::vector) LIMIT 1000) s;
+SELECT count(*) FROM (SELECT FROM t ORDER BY h <=> '[0,0,0]' LIMIT 1000) s;
+SELECT id FROM t ORDER BY v <-> '[1,2]' LIMIT 1;
+DROP INDEX t_v, t_h, t_b;
+
+INSERT INTO t SELECT i, ARRAY[i, i % 7, 1]::vector FROM generate_series(1001, 20000) i;
+CREATE INDEX t_v ON t USING ivfflat (v) WITH (lists = 20);
+VACUUM ANALYZE t;
+SELECT nodes[2] AS leaves FROM hnsw_stats('t_v', true) \gset
+-- Returns the number of leaves that a search for ten rows reads.
+CREATE FUNCTION leaves_read() RETURNS int LANGUAGE sql AS $$
+	SELECT FROM t ORDER BY v <-> '[500,3,1]' LIMIT 10;
+	SELECT ef FROM hnsw_last_scan()
+$$;
 CREATE FUNCTION cost_of_first() RETURNS float8 LANGUAGE plpgsql AS $$
 DECLARE
 	plan json;
@@ -57,48 +78,53 @@ BEGIN
 		ORDER BY v <-> '[500,3,1]' LIMIT 3$q$ INTO plan;
 	RETURN plan -> 0 -> 'Plan' ->> 'Startup Cost';
 END $$;
-ANALYZE t;
-SELECT ef_search, cost_of_first() AS one_list FROM hnsw_stats('t_v') \gset
-SELECT :ef_search AS ef_search;
-VACUUM t;
-SELECT ef_search, cost_of_first() < 0.8 * :one_list AS cheaper FROM hnsw_stats('t_v');
-DROP FUNCTION cost_of_first;
-SET ivfflat.probes = 2000;
+SELECT leaves_read() BETWEEN 2 AND :leaves / 2 AS some;
+-- ivfflat.probes is a fraction of the option "lists"; the planner knows that
+SET ivfflat.probes = 5;
+SELECT leaves_read() BETWEEN :leaves / 4 AND :leaves / 2 AS quarter;
+SELECT cost_of_first() AS quarter \gset
+SET ivfflat.probes = 20;
+SELECT leaves_read() = :leaves AS all, :quarter < 0.8 * cost_of_first() AS cheaper;
+ALTER INDEX t_v SET (lists = 80);
+SELECT leaves_read() BETWEEN :leaves / 4 AND :leaves / 2 AS quarter;
+ALTER INDEX t_v SET (lists = 20);
+-- ivfflat.leaves comes first
+SET ivfflat.leaves = 3;
+SELECT leaves_read(), ef_search FROM hnsw_stats('t_v');
+SELECT ef_search FROM hnsw_last_scan();
+SET ivfflat.leaves = 2000;
+SELECT leaves_read() = :leaves AS all;
 SELECT ef_search FROM hnsw_recall('t_v', sample => 2) WHERE ef_search > 320;
-SET ivfflat.probes = 200;
-SELECT id FROM t ORDER BY v <-> '[500,3,1]' LIMIT 3;
-RESET ivfflat.probes;
+RESET ivfflat.leaves;
+DROP FUNCTION cost_of_first, leaves_read;
 
 -- a scan reads ivfflat.probes lists, and more if it needs more rows
 SET ivfflat.probes = 1;
-DROP INDEX t_v;
-CREATE INDEX t_v ON t USING ivfflat (v) WITH (lists = 20);
-SELECT count(*), count(DISTINCT id) FROM (SELECT id FROM t ORDER BY v <-> '[500,3,1]' LIMIT 900) s;
-SELECT strategy, rounds > 1 AS went_on FROM hnsw_last_scan();
+SELECT count(*), count(DISTINCT id)
+	FROM (SELECT id FROM t ORDER BY v <-> '[500,3,1]' LIMIT 18000) s;
+SELECT strategy, ef > :leaves / 2 AS went_on FROM hnsw_last_scan();
 SELECT count(*) FROM (SELECT id FROM t WHERE id % 100 = 99 ORDER BY v <-> '[500,3,1]' LIMIT 5) s;
 SELECT strategy ~ '^lists' AS by_lists FROM hnsw_last_scan();
 SET ivfflat.max_probes = 3;
-SELECT count(*) BETWEEN 3 AND 899 AS some
-	FROM (SELECT id FROM t ORDER BY v <-> '[500,3,1]' LIMIT 900) s;
+SELECT count(*) BETWEEN 2000 AND 6000 AS some
+	FROM (SELECT id FROM t ORDER BY v <-> '[500,3,1]' LIMIT 18000) s;
 -- ivfflat.max_probes also limits scans with a filter, which would otherwise read the table
 SELECT count(*) < 9 AS some
-	FROM (SELECT id FROM t WHERE id % 100 = 99 ORDER BY v <-> '[500,3,1]' LIMIT 9) s;
-SELECT strategy, ef_search FROM hnsw_last_scan();
+	FROM (SELECT id FROM t WHERE id % 2000 = 99 ORDER BY v <-> '[500,3,1]' LIMIT 9) s;
+SELECT strategy, rounds > 1 AS went_on FROM hnsw_last_scan();
 -- the last step reads only as many lists as ivfflat.max_probes allows
 SET ivfflat.probes = 2;
-SELECT count(*) AS in_rounds FROM (SELECT id FROM t ORDER BY v <-> '[500,3,1]' LIMIT 900) s \gset
-SELECT rounds FROM hnsw_last_scan();
+SELECT count(*) AS in_rounds FROM (SELECT id FROM t ORDER BY v <-> '[500,3,1]' LIMIT 18000) s \gset
 SET ivfflat.probes = 3;
 SELECT count(*) = :in_rounds AS of_three_lists
-	FROM (SELECT id FROM t ORDER BY v <-> '[500,3,1]' LIMIT 900) s;
-SELECT ef_search FROM hnsw_stats('t_v');
+	FROM (SELECT id FROM t ORDER BY v <-> '[500,3,1]' LIMIT 18000) s;
 SET ivfflat.probes = 1;
 RESET ivfflat.max_probes;
 SET ivfflat.iterative_scan = off;
-SELECT count(*) BETWEEN 1 AND 300 AS few
-	FROM (SELECT id FROM t ORDER BY v <-> '[500,3,1]' LIMIT 900) s;
+SELECT count(*) BETWEEN 1 AND 3000 AS few
+	FROM (SELECT id FROM t ORDER BY v <-> '[500,3,1]' LIMIT 18000) s;
 SET ivfflat.probes = 100;
-SELECT count(*) FROM (SELECT id FROM t ORDER BY v <-> '[500,3,1]' LIMIT 900) s;
+SELECT count(*) FROM (SELECT id FROM t ORDER BY v <-> '[500,3,1]' LIMIT 18000) s;
 RESET ivfflat.iterative_scan;
 -- an upper limit of the distance ends a scan
 SELECT count(*)
@@ -107,7 +133,6 @@ RESET ivfflat.probes;
 RESET enable_seqscan;
 
 -- plans: no sort of the whole table; a bitmap of another index; not used if there is an hnsw index
-INSERT INTO t SELECT i, ARRAY[i, i % 7, 1]::vector FROM generate_series(1001, 20000) i;
 CREATE INDEX t_id ON t (id);
 VACUUM ANALYZE t;
 EXPLAIN (COSTS OFF) SELECT id FROM t ORDER BY v <-> '[500,3,1]' LIMIT 3;
@@ -115,11 +140,11 @@ EXPLAIN (COSTS OFF) SELECT id FROM t ORDER BY v <-> '[500,3,1]';
 EXPLAIN (COSTS OFF) SELECT id FROM t WHERE id BETWEEN 5000 AND 8000
 	ORDER BY v <-> '[500,3,1]' LIMIT 3;
 SELECT id FROM t WHERE id BETWEEN 5000 AND 8000 ORDER BY v <-> '[500,3,1]' LIMIT 3;
--- if no row of the nearest lists passes the filter, the scan does not return all of them first
+-- if no row of the nearest lists passes the filter, the scan does not return all 5,000 first
 SET ivfflat.probes = 5;
 SET hnsw.filtered_scan = force;
 SELECT id FROM t WHERE id BETWEEN 15000 AND 18000 ORDER BY v <-> '[500,3,1]' LIMIT 3;
-SELECT strategy, returned < 1000 AS few FROM hnsw_last_scan();
+SELECT strategy, returned < 2500 AS few FROM hnsw_last_scan();
 RESET hnsw.filtered_scan;
 RESET ivfflat.probes;
 CREATE INDEX t_hnsw ON t USING hnsw (v vector_l2_ops);
@@ -127,39 +152,30 @@ EXPLAIN (COSTS OFF) SELECT id FROM t ORDER BY v <-> '[500,3,1]' LIMIT 3;
 DROP INDEX t_hnsw;
 
 -- new rows reuse the space of deleted ones
-DELETE FROM t WHERE id % 2 = 0;
+SELECT free, pg_relation_size('t_v') AS size FROM hnsw_check('t_v') \gset
+DELETE FROM t WHERE id % 4 = 0;
 VACUUM t;
-SELECT elements, dead, free FROM hnsw_check('t_v', true);
+SELECT elements, dead, free - :free AS freed FROM hnsw_check('t_v', true);
+INSERT INTO t SELECT i, ARRAY[i, i % 7, 1]::vector FROM generate_series(8, 20000, 8) i;
+SELECT pg_relation_size('t_v') = :size AS same_size;
+SELECT index_rows, round(added::numeric, 2) AS added, drift, reindex FROM hnsw_stats('t_v', true);
 CREATE INDEX CONCURRENTLY t_c ON t USING ivfflat (v vector_cosine_ops) WITH (lists = 10);
 SELECT element_pages > 0 AS pages, elements, unreachable FROM hnsw_check('t_c', true);
+-- the file keeps the segments of merged leaves
+DELETE FROM t WHERE id > 1000;
+VACUUM t;
+SELECT index_rows, measured_rows, reindex, bytes = node_bytes + upper_bytes + other_bytes AS adds_up
+	FROM hnsw_stats('t_v', true);
 DROP TABLE t;
 
 CREATE UNLOGGED TABLE u (v vector(3));
 INSERT INTO u SELECT ARRAY[i, 1, 1]::vector FROM generate_series(1, 100) i;
 CREATE INDEX ON u USING ivfflat (v vector_ip_ops)
-	WITH (lists = 3, bits = 8, rerank = half, row_map = off);
+	WITH (lists = 3, bits = 8, rerank = half);
 SET enable_seqscan = off;
 SET ivfflat.probes = 10;
 SELECT v FROM u ORDER BY v <#> '[1,0,0]' LIMIT 2;
 DROP TABLE u;
-
--- maintenance_work_mem limits the number of lists; VACUUM does not replace the lists by fewer ones
-CREATE TABLE wide AS SELECT i AS id,
-	(SELECT array_agg(sin(i * d) ORDER BY d) FROM generate_series(1, 500) d)::vector(500) AS v
-	FROM generate_series(1, 1000) i;
-\set VERBOSITY terse
-SET maintenance_work_mem = '1MB';
-CREATE INDEX wide_few ON wide USING ivfflat (v vector_l2_ops) WITH (lists = 200);
-DROP INDEX wide_few;
-RESET maintenance_work_mem;
-CREATE INDEX wide_all ON wide USING ivfflat (v vector_l2_ops) WITH (lists = 200);
-INSERT INTO wide SELECT id + 1000, v FROM wide;
-\set VERBOSITY default
-SET maintenance_work_mem = '1MB';
-VACUUM wide;
-RESET maintenance_work_mem;
-VACUUM wide;
-DROP TABLE wide;
 
 -- codes of less than one bit per dimension; a search with all lists finds the nearest rows, and
 -- returns all
@@ -177,4 +193,9 @@ CREATE INDEX wide_quarter ON wide USING ivfflat (v vector_cosine_ops) WITH (list
 SELECT bits FROM hnsw_stats('wide_quarter');
 SELECT id FROM wide ORDER BY v <=> (SELECT v FROM wide WHERE id = 77) LIMIT 1;
 SELECT elements FROM hnsw_check('wide_quarter', true);
+-- exact vectors are stored beside codes of 1 bit, and the table is read only for the results
+CREATE INDEX wide_exact ON wide USING ivfflat (v vector_l2_ops) WITH (bits = 32);
+SELECT bits, rerank, vector_bytes >= 600 * 400 AS has_vectors FROM hnsw_stats('wide_exact');
+SELECT id FROM wide ORDER BY v <-> (SELECT v FROM wide WHERE id = 77) LIMIT 1;
+SELECT table_rows FROM hnsw_last_scan();
 DROP TABLE wide;

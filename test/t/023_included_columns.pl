@@ -11,7 +11,7 @@ use PostgreSQL::Test::Utils;
 use Test::More;
 
 my $seed = test_seed(23);
-my $queries = scaled(80);
+my $queries = scaled(120);
 
 my $primary = hnsw_node(
 	'included_primary',
@@ -40,6 +40,7 @@ $primary->safe_psql(
 	CREATE INDEX t_v ON t USING hnsw (v vector_l2_ops, g, at, b) INCLUDE (r, name, c);
 	CREATE INDEX t_c ON t USING hnsw (tenant, v vector_cosine_ops, (g % 5), u)
 		INCLUDE (at, n) WITH (bits = 8, rerank = table);
+	CREATE INDEX t_p ON t USING ivfflat (v vector_ip_ops) INCLUDE (g, at, b, r, name, c);
 	VACUUM ANALYZE t;
 	-- what is wrong with the answer to a query; nothing if it is as it has to be
 	CREATE FUNCTION wrong(condition text, operator text, q int, k int,
@@ -136,7 +137,7 @@ sub try_filters
 		push @lines,
 			sprintf(
 			'SELECT $c$%s$c$, w.* FROM wrong($c$%s$c$, %s, %d, %d) w;',
-			$text, $text, $keyed ? "'<=>'" : "'<->'",
+			$text, $text, $keyed ? "'<=>'" : pick("'<->'", "'<#>'"),
 			int(rand(100000)), pick(1, 5, 10, 40, 300));
 	}
 	my $answers = $node->safe_psql(
@@ -180,7 +181,8 @@ $primary->wait_for_catchup($standby, 'replay', $primary->lsn('write'));
 try_filters($standby, 'on the standby after all that');
 is( $primary->safe_psql(
 		'postgres',
-		q{SELECT count(*) FROM (SELECT hnsw_check('t_v', true), hnsw_check('t_c', true)) s}),
+		q{SELECT count(*) FROM (SELECT hnsw_check('t_v', true), hnsw_check('t_c', true),
+			hnsw_check('t_p', true)) s}),
 	'1',
 	'hnsw_check() finds no corruption');
 

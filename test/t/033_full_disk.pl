@@ -60,7 +60,7 @@ sub fails_soon
 		stderr => \$stderr,
 		timeout => $patience,
 		timed_out => \$timed_out);
-	ok(!$timed_out && $failed, "$what: the build ends");
+	ok(!$timed_out && $failed, "$what: the statement ends");
 	like($stderr, $full, "$what: there is an error");
 	BAIL_OUT("$what hangs") if $timed_out;
 }
@@ -163,5 +163,62 @@ is( $node->psql(
 is_whole('after inserts into free slots', 'u');
 is($node->safe_psql('postgres', q{SELECT pg_relation_size('u_idx')}),
 	$size, 'the file has not grown');
+
+### ivfflat
+
+# The index is larger than the table, and each split needs many pages.
+my $lists =
+	q{CREATE INDEX w_idx ON w USING ivfflat (v) INCLUDE (id) WITH (bits = 8, rerank = index)};
+$node->safe_psql(
+	'postgres', q{
+	CREATE TABLE w (id int, v vector(32));
+	INSERT INTO w SELECT i, test_vector(i, 32) FROM generate_series(1, 16500) i;
+	CREATE PROCEDURE fill_lists(from_id int, to_id int) LANGUAGE plpgsql AS $$
+	BEGIN
+		FOR i IN from_id .. to_id BY 20 LOOP
+			INSERT INTO w SELECT n, test_vector(n, 32) FROM generate_series(i, i + 19) n;
+			COMMIT;
+		END LOOP;
+	END $$;
+});
+fails_soon("ivfflat, $_ workers", "ALTER TABLE w SET (parallel_workers = $_); $lists") foreach 0, 1;
+$node->safe_psql('postgres', "DELETE FROM w WHERE id > 9000; VACUUM w; $lists");
+foreach my $try (1 .. 3)
+{
+	fails_soon("ivfflat, inserts $try", "CALL fill_lists($try * 100000, $try * 100000 + 90000)");
+	is_whole("ivfflat, after inserts $try", 'w');
+}
+cmp_ok($node->safe_psql('postgres', q{SELECT pg_relation_size('w_idx')}),
+	'>=', $limit - 8192, 'ivfflat: the disk is full');
+
+# VACUUM removes rows without any free space. It may lack the space to merge leaves.
+$node->psql('postgres', 'DELETE FROM w WHERE id % 10 > 0; VACUUM w', stderr => \$err);
+like($err, qr/^$|$full/, 'ivfflat: VACUUM ends');
+is_whole('ivfflat, after VACUUM', 'w');
+is($node->psql('postgres', 'CALL fill_lists(500000, 502000)', stderr => \$err),
+	0, 'ivfflat: inserts reuse the space that VACUUM has freed') or diag($err);
+is_whole('ivfflat, after inserts into free slots', 'w');
+
+# Inserts do not split the leaves of an index on a user's function. VACUUM has no room for that.
+$node->safe_psql(
+	'postgres', q{
+	DROP INDEX w_idx;
+	TRUNCATE w;
+	CREATE FUNCTION same(v vector) RETURNS vector LANGUAGE plpgsql IMMUTABLE
+		AS 'BEGIN RETURN v; END';
+	CREATE INDEX w_idx ON w USING ivfflat ((same(v)::vector(32))) WITH (bits = 8, rerank = index);
+	INSERT INTO w SELECT i, test_vector(i, 32) FROM generate_series(1, 9000) i});
+foreach my $try (1, 2)
+{
+	fails_soon("ivfflat, split by VACUUM $try", 'VACUUM w');
+	is( $node->safe_psql(
+			'postgres', q{SELECT elements, empty_pages > 0 FROM hnsw_check('w_idx', true)}),
+		'9000|t',
+		"ivfflat, after the failed split $try: all rows, and unused segments");
+}
+is($node->psql('postgres', 'DELETE FROM w WHERE id > 3000; VACUUM w', stderr => \$err),
+	0, 'ivfflat: fewer rows are split within these segments') or diag($err);
+is($node->safe_psql('postgres', q{SELECT elements, upper_nodes > 1 FROM hnsw_check('w_idx', true)}),
+	'3000|t', 'ivfflat, after this split');
 
 done_testing();

@@ -56,7 +56,8 @@ foreach my $case (
 	[ 'lists_with_vectors', 'WITH (lists = 10, rerank = index)', 'ivfflat' ])
 {
 	my ($table, $with, $method) = (@$case, 'hnsw');
-	my $batch = $rows / 5;
+	# the leaves of ivfflat are renewed, beside the old ones, after they got twice their rows
+	my $batch = $rows / ($method eq 'ivfflat' ? 1 : 5);
 	my @sizes;
 
 	$node->safe_psql('postgres', "CREATE TABLE $table (id int, v vector(32))");
@@ -77,11 +78,12 @@ foreach my $case (
 	}
 	is($node->safe_psql('postgres', "SELECT count(*) FROM $table"),
 		$rows, "$table: the number of rows is the same in each round");
+	# one segment is 5 % of such a small ivfflat index
 	cmp_ok(
 		$sizes[-1], '<=',
-		1.03 * $sizes[ $rounds / 2 - 1 ],
+		($method eq 'ivfflat' ? 1.1 : 1.03) * $sizes[ $rounds / 2 - 1 ],
 		"$table: the index stops growing: @sizes");
-	# VACUUM makes new lists for an ivfflat index in a second copy
+	# the size of an ivfflat index includes the segments of the leaves that were replaced last
 	cmp_ok(
 		$sizes[-1], '<=',
 		($method eq 'ivfflat' ? 2 : 1.75) * $sizes[0],

@@ -98,39 +98,10 @@ unlike(
 same_answers('after vacuums and reuse');
 is(rows_match($primary, 't', '<->'), '0 missed, 0 too many, 0 twice', 'the primary has all rows');
 
-# VACUUM replaces the lists of the ivfflat index, because the table has grown.
+# Most leaves of the ivfflat index are split. 055_ivfflat_standby.pl has scans during splits.
 $primary->safe_psql('postgres',
 	'INSERT INTO t SELECT i, test_vector(i, 32) FROM generate_series(200001, 208000) i; VACUUM t');
 same_answers('after new lists');
-
-# Before VACUUM uses the pages of former lists again, replay waits for a scan that reads them.
-$standby->append_conf('postgresql.conf', 'max_standby_streaming_delay = -1');
-$standby->reload;
-$primary->safe_psql(
-	'postgres', q{
-	CREATE TABLE listed (id int, v vector(32));
-	INSERT INTO listed SELECT i, test_vector(i, 32) FROM generate_series(1, 500) i;
-	CREATE INDEX listed_idx ON listed USING ivfflat (v vector_l2_ops) WITH (lists = 10);
-	INSERT INTO listed SELECT i, test_vector(i, 32) FROM generate_series(501, 2000) i;
-});
-# the table's own pages are vacuumed before, so that they cause no conflict
-$primary->safe_psql('postgres', 'VACUUM (INDEX_CLEANUP off) listed');
-$primary->wait_for_catchup($standby, 'replay', $primary->lsn('write'));
-my $cursor = $standby->background_psql('postgres');
-$cursor->query_safe(
-	q{BEGIN; SET enable_seqscan = off; SET enable_sort = off;
-	SET ivfflat.iterative_scan = relaxed_order;
-	DECLARE c CURSOR FOR SELECT id FROM listed ORDER BY v <-> test_vector(1, 32);});
-my @fetched = split /\n/, $cursor->query_safe('FETCH 1 FROM c');
-$primary->safe_psql('postgres', $_)
-	foreach 'VACUUM listed', 'SELECT pg_current_xact_id()', 'VACUUM listed';
-my $end = $primary->lsn('write');
-$standby->poll_query_until(
-	'postgres', qq{SELECT pg_last_wal_replay_lsn() >= '$end'
-	OR EXISTS (SELECT FROM pg_stat_activity WHERE wait_event = 'RecoveryConflictSnapshot')});
-push @fetched, split /\n/, $cursor->query_safe('FETCH ALL FROM c');
-$cursor->quit;
-is(scalar(@fetched), 2000, 'a scan on the standby reads former lists to their end');
 
 # after the first row that is not indexed, the index is not used for orders in which this row comes
 # first

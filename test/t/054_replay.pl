@@ -21,7 +21,11 @@ my $primary = hnsw_node(
 	'archive_mode = on',
 	"archive_command = 'cp \"%p\" \"$archive/%f\"'",
 	'restart_after_crash = off');
-my @indexes = ([ 't_l2', '<->' ], [ 't_cosine', '<=>' ], [ 't_ip', '<#>' ]);
+my @indexes = (
+	[ 't_l2', '<->' ],
+	[ 't_cosine', '<=>' ],
+	[ 't_ip', '<#>' ],
+	[ 't_lists', '<->', 'v::halfvec(16)' ]);
 $primary->safe_psql(
 	'postgres', q{
 	CREATE TABLE t (id serial, v vector(16));
@@ -34,6 +38,8 @@ $primary->safe_psql(
 	CREATE INDEX u_idx ON u USING hnsw (v vector_l2_ops);
 	CREATE INDEX t_ip ON t USING hnsw (v vector_ip_ops)
 		WITH (rerank = table, m = 6, ef_construction = 16);
+	CREATE INDEX t_lists ON t USING ivfflat ((v::halfvec(16)) halfvec_l2_ops) INCLUDE (id)
+		WITH (rerank = half);
 });
 $primary->backup('base');
 
@@ -55,13 +61,14 @@ sub sound
 	cmp_ok($rows, '>', 1000, "$when: the table has rows: $rows");
 	foreach my $index (@indexes)
 	{
-		my ($name, $operator) = @$index;
+		my ($name, $operator, $element) = (@$index, 'v');
 		is($node->safe_psql('postgres', "SELECT heap_rows FROM hnsw_check('$name', true)"),
 			$rows, "$when: $name has no corruption");
 		is( $node->safe_psql(
 				'postgres', "SET enable_seqscan = off; SET enable_sort = off;
 			SELECT count(DISTINCT id), count(*)
-				FROM (SELECT id FROM t ORDER BY v $operator test_vector(1, 16)) s"
+				FROM (SELECT id FROM t
+				ORDER BY $element $operator (SELECT $element FROM test_vector(1, 16) v)) s"
 			),
 			"$rows|$rows",
 			"$when: $name has all rows once");
@@ -108,7 +115,7 @@ INSERT INTO t (v) SELECT test_vector(:d, 16) FROM generate_series(1, 4) n;
 DELETE FROM t WHERE id IN (SELECT id FROM t ORDER BY hashint4(id + :i) LIMIT 12);
 });
 my $vacuum = script('vacuum', "VACUUM t;\n");
-# counts all rows in three ways under one snapshot; raises a division by zero if they differ
+# counts all rows by each index under one snapshot; raises a division by zero if they differ
 my $read = script(
 	'read', q{
 BEGIN ISOLATION LEVEL REPEATABLE READ;
@@ -122,6 +129,8 @@ SELECT 1 / (count(*) = (SELECT count(*) FROM t) AND count(*) = count(DISTINCT id
 	FROM (SELECT id FROM t ORDER BY v <=> test_vector(2, 16)) s;
 SELECT 1 / (count(*) = (SELECT count(*) FROM t) AND count(*) = count(DISTINCT id))::int
 	FROM (SELECT id FROM t ORDER BY v <#> test_vector(3, 16)) s;
+SELECT 1 / (count(*) = (SELECT count(*) FROM t) AND count(*) = count(DISTINCT id))::int
+	FROM (SELECT id FROM t ORDER BY v::halfvec(16) <-> test_vector(4, 16)::halfvec) s;
 COMMIT;
 });
 my $check = script('check', join('', map { "SELECT hnsw_check('$_->[0]', true, 50);\n" } @indexes));

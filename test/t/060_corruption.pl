@@ -29,9 +29,11 @@ my %defaults = (
 	opclass => 'vector_l2_ops',
 	operator => '<->',
 	options => 'm = 4, ef_construction = 16',
+	include => '',
 	method => 'hnsw');
 my %cosine = (opclass => 'vector_cosine_ops', operator => '<=>');
 my %bit = (type => 'bit(64)', value => 'hashint8extended(i, 1)::bit(64)');
+my %ivfflat = (method => 'ivfflat');
 my %kinds = (
 	l2 => { options => '' },
 	few_links => { %cosine, options => 'm = 2, bits = 1, rerank = table, ef_construction = 8' },
@@ -61,9 +63,15 @@ my %kinds = (
 	bits => { %bit, opclass => 'bit_hamming_ops', operator => '<~>' },
 	jaccard => { %bit, opclass => 'bit_jaccard_ops', operator => '<%>' },
 	behind => { opclass => 'vector_l2_ops, id, (md5(id::text)::uuid)' },
-	lists => { method => 'ivfflat', options => 'lists = 5' },
-	lists_copy => { %cosine, method => 'ivfflat', options => 'lists = 2, rerank = half' },
-	unfinished => { method => 'ivfflat', options => 'lists = 5' },
+	lists => { %ivfflat, options => '' },
+	lists_copy => { %ivfflat, %cosine, options => 'bits = 2, rerank = half' },
+	lists_product => {
+		%ivfflat,
+		opclass => 'vector_ip_ops',
+		operator => '<#>',
+		options => 'bits = 0.5'
+	},
+	lists_included => { %ivfflat, include => 'INCLUDE (id)', options => 'bits = 32' },
 	sparse => {
 		type => 'sparsevec(500)',
 		value => q[format('{%s:1,%s:%s}/500', 1 + i % 100, 101 + i % 37, i)::sparsevec],
@@ -88,9 +96,9 @@ my $node = hnsw_node(
 sub table_of
 {
 	my ($kind) = @_;
-	my ($type, $value, $opclass, $options, $method) =
-	  @{ $kinds{$kind} }{qw(type value opclass options method)};
-	my $with = $options ? "WITH ($options)" : '';
+	my ($type, $value, $opclass, $options, $method, $include) =
+	  @{ $kinds{$kind} }{qw(type value opclass options method include)};
+	my $with = $options ? "$include WITH ($options)" : $include;
 	return qq{
 		CREATE TABLE $kind (id int, v $type);
 		INSERT INTO $kind SELECT i, $value FROM generate_series(1, 300) i;
@@ -106,20 +114,24 @@ sub table_of
 		DELETE FROM $kind WHERE id > 540;
 	};
 }
+
+sub is_ivfflat { return $kinds{ $_[0] }{method} eq 'ivfflat'; }
+
+# An ivfflat index needs more rows for its leaves to be split.
+sub more_rows
+{
+	my ($kind, $count) = @_;
+	return "INSERT INTO $kind SELECT 541 + i % 400, test_vector(i, 24)
+		FROM generate_series(1, $count) i;";
+}
+
 my (%template, %expected, %path, %good);
 foreach my $template ([ kinds => @kinds ], [ cases => @cases ])
 {
 	my ($database, @tables) = @$template;
 	$node->safe_psql('postgres', "CREATE DATABASE $database TEMPLATE postgres");
 	$node->safe_psql($database, join("\n", map { table_of($_) } @tables));
-	if ($database eq 'kinds')
-	{
-		# VACUUM was canceled while it replaced the lists. The next one completes that.
-		$node->safe_psql($database,
-				'INSERT INTO unfinished SELECT 541 + i % 400, test_vector(i, '
-			  . '24) FROM generate_series(1, 3000) i');
-		leave_lists_unfinished($node, $database, 'unfinished');
-	}
+	$node->safe_psql($database, more_rows($_, 1200)) foreach grep { is_ivfflat($_) } @tables;
 	foreach my $kind (@tables)
 	{
 		$template{$kind} = $database;
@@ -147,7 +159,8 @@ my %meta = (
 	free_tail => 88,
 	vector_block => 104,
 	vector_end => 108,
-	vector_offset => 112);
+	vector_offset => 112,
+	root => 184);
 my %tail = (
 	next_page => 8,
 	vector_block => 12,
@@ -278,10 +291,11 @@ sub statements
 		'id < 5',
 		q{id IN (1, 20, 300, 545) OR md5(id::text)::uuid > }
 		  . q{'e0000000-0000-0000-0000-000000000000'});
-	@filters = () unless $kinds{$kind}{opclass} =~ /,/;
+	@filters = () unless $kinds{$kind}{opclass} =~ /,/ || $kinds{$kind}{include};
 	my $filtered = join('',
 		map { "SELECT count(*) FROM (SELECT id FROM $kind WHERE $_ ORDER BY $order LIMIT 10) s;" }
 		  @filters);
+	my $inserted = is_ivfflat($kind) ? 1900 : 1060;
 	$first =~ s/TABLE/$kind/g;
 	return qq{
 		\\warn AT $kind
@@ -291,7 +305,8 @@ sub statements
 		$filtered
 		$check
 		SELECT count(*) FROM hnsw_stats('${kind}_idx', true);
-		INSERT INTO $kind SELECT i, $value FROM generate_series(1000, 1060) i;
+		SELECT hnsw_prewarm('${kind}_idx', 'nodes');
+		INSERT INTO $kind SELECT i, $value FROM generate_series(1000, $inserted) i;
 		INSERT INTO $kind SELECT 2000 + n, $value
 			FROM (SELECT n, 9 AS i FROM generate_series(1, 40) n) s;
 		DELETE FROM $kind WHERE id >= 1000 OR id % 5 = 0;
@@ -742,10 +757,10 @@ expect(
 	'VACUUM TABLE;');
 expect(
 	'a page of no kind',
-	"$corrupted \\d+: Field .kind. is 12, but must be between 0 and 10",
+	"$corrupted \\d+: Field .kind. is 13, but must be between 0 and 11",
 	sub {
 		my ($bytes) = @_;
-		return byte($bytes, tail_at(block_of($bytes, 0), 'kind'), 12);
+		return byte($bytes, tail_at(block_of($bytes, 0), 'kind'), 13);
 	},
 	'VACUUM TABLE;');
 expect(
@@ -774,15 +789,23 @@ srand($seed);
 
 sub pick { return $_[ int(rand(@_)) ]; }
 
-# Returns a random offset: in the meta page, a page's header or tail, the head of a slot, a link, or
-# anywhere.
+# Returns a random offset: in the meta page, a page's header or tail, the head of a slot, a link,
+# the header of a segment, a reference to a leaf, or anywhere.
 sub pick_place
 {
 	my ($bytes) = @_;
 	my $block = 1 + int(rand(blocks($bytes) - 1));
 	my $r = rand();
-	return 24 + 4 * int(rand(54)) if $r < 0.2;
+	return 24 + 4 * int(rand(60)) if $r < 0.2;
 	return $block * $page + int(rand(24)) if $r < 0.25;
+	if ($r > 0.3 && $r < 0.85 && page_kind($bytes, 2) == 10)
+	{
+		my $root = u32($bytes, meta_at('root')) * $page;
+		my $at = $page * pick(grep { page_kind($bytes, $_) == 10 } 2 .. blocks($bytes) - 1) + 24;
+		my $reference = index($bytes, pack('LL', $at / $page, u32($bytes, $at)), $root);
+		return $reference + pick(0, 4) if $r < 0.4 && $reference > 0;
+		return $at + 4 * int(rand($r < 0.7 ? 9 : 100));
+	}
 	return ($block + 1) * $page - 32 + 2 * int(rand(16)) if $r < 0.45;
 	return int(rand(length($bytes) - 4)) if $r > 0.85 || page_kind($bytes, $block) > 2;
 	my $slot = slot_at($bytes, $block, int(rand(u16($bytes, tail_at($block, 'used')) || 1)));
@@ -798,7 +821,7 @@ sub pick_word
 		0, 1, 2, $blocks - 1,
 		$blocks,
 		int(rand($blocks)),
-		int(rand($blocks * per_page($bytes))),
+		int(rand($blocks * (per_page($bytes) || 1))),
 		0x7FFFFFFF, 0xFFFFFFFE, 0xFFFFFFFF, int(rand(4294967296)));
 }
 

@@ -90,12 +90,12 @@ add_case(
 	sub { $file->page(2, 'page_id', 1) });
 add_case(
 	'kind of page',
-	'BLOCK: Field "kind" is 12, but must be between 0 and 10.',
-	sub { $file->page(2, 'kind', 12) });
+	'BLOCK: Field "kind" is 13, but must be between 0 and 11.',
+	sub { $file->page(2, 'kind', 13) });
 add_case(
 	'a kind that is only asked for',
-	'BLOCK: Field "kind" is 11, but must be between 0 and 10.',
-	sub { $file->page(2, 'kind', 11) });
+	'BLOCK: Field "kind" is 12, but must be between 0 and 11.',
+	sub { $file->page(2, 'kind', 12) });
 
 ### The row map
 

@@ -167,5 +167,37 @@ ok($first_total > 2500 && $first_total < 3700,
 	"tuples_total is estimated at the start: $first_total of 3100");
 ok($last_done > 0, "tuples_done increases: $last_done");
 ok($phases{'inserting rows in memory'}, 'phases are told: ' . join(', ', sort keys %phases));
+
+# the same for ivfflat
+$node->safe_psql(
+	'postgres', q{DROP INDEX t_idx, t_slow;
+	CREATE INDEX t_idx ON t USING ivfflat (v) WITH (rerank = index)});
+($all, $upper, $nodes) = map { $node->safe_psql('postgres', "SELECT hnsw_prewarm('t_idx', '$_')") }
+	qw(all upper nodes);
+is( "$all|$upper",
+	$node->safe_psql(
+		'postgres', q{SELECT bytes / 8192, 2 + upper_bytes / 8192 FROM hnsw_stats('t_idx')}),
+	'ivfflat: all pages, and those above the leaves');
+ok($upper < $nodes && $nodes < $all / 3, "ivfflat: the pages without vectors: $nodes of $all");
+my @reads = map { read_after($_ && "SELECT hnsw_prewarm('t_idx', '$_');") } '', qw(upper nodes all);
+is(scalar(grep { $reads[$_] >= $reads[ $_ - 1 ] } 1 .. 3),
+	0, "ivfflat: searches read fewer blocks: @reads");
+
+# The index's function reports the progress of its own build.
+$node->safe_psql(
+	'postgres', q{
+	CREATE FUNCTION watched(id int, v vector) RETURNS vector LANGUAGE plpgsql IMMUTABLE AS $$
+	BEGIN
+		IF id = 2900 THEN
+			PERFORM pg_stat_clear_snapshot();
+			RAISE NOTICE '%', (SELECT concat_ws('|', phase, tuples_done, tuples_total)
+				FROM pg_stat_progress_create_index);
+		END IF;
+		RETURN v;
+	END $$});
+(undef, undef, $error) =
+	$node->psql('postgres', 'CREATE INDEX ON t USING ivfflat ((watched(id, v)::vector(96)))');
+my ($done, $total) = $error =~ /building index: sorting rows by region\|(\d+)\|(\d+)/;
+ok($done > 2500 && $done <= $total && $total < 3700, "ivfflat: progress $done of $total");
 $node->stop;
 done_testing();

@@ -17,11 +17,12 @@ use constant {
 	META => 6,
 	MAP_LEAF => 7,
 	KEY_ROOT => 9,
-	LISTS => 10
+	SEGMENT => 10
 };
 use constant { UNUSED => 0, LIVE => 1, SHELL => 2, DEAD => 3, FREE => 4 };
 
-# Field => [ offset, type for pack() ], for the page header and the tail, the meta page, and slots.
+# Field => [ offset, type for pack() ], for the page header and the tail, the meta page, the
+# header of a segment, and slots.
 my %page_fields = (
 	lower => [ 12, 'S' ],
 	upper => [ 14, 'S' ],
@@ -33,7 +34,6 @@ my %page_fields = (
 	used => [ BLOCK - TAIL + 18, 'S' ],
 	nfree => [ BLOCK - TAIL + 20, 'S' ],
 	reserved => [ BLOCK - TAIL + 22, 'C' ],
-	list => [ BLOCK - TAIL + 24, 'L' ],
 	kind => [ BLOCK - 4, 'C' ],
 	flags => [ BLOCK - 3, 'C' ],
 	page_id => [ BLOCK - 2, 'S' ]);
@@ -62,7 +62,22 @@ my %meta_fields = (
 	map_root_2 => [ 156, 'L' ],
 	map_stride => [ 164, 'S' ],
 	key_root => [ 168, 'L' ],
-	nlists => [ 172, 'L' ]);
+	kind => [ 172, 'L' ],
+	root => [ 184, 'L' ],
+	root_id => [ 188, 'L' ],
+	nleaves => [ 200, 'L' ],
+	end => [ 204, 'L' ],
+	pending => [ 208, 'L' ],
+	free => [ 212, 'L' ]);
+my %segment_fields = (
+	id => [ 0, 'L' ],
+	next => [ 4, 'L' ],
+	next_free => [ 8, 'L' ],
+	size_class => [ 24, 'C' ],
+	level => [ 25, 'C' ],
+	live => [ 32, 'a96' ],
+	last_live => [ 124, 'L' ],
+	centroid => [ 128, 'f' ]);
 my %slot_fields = (
 	tid => [ 0, 'a6' ],
 	base => [ 0, 'L' ],
@@ -110,8 +125,8 @@ sub field
 	return $self->at($start + $field->[0], $field->[1], $value);
 }
 
-# Read or write a field: page(BLOCK, FIELD [, VALUE]), meta(FIELD [, VALUE]), slot(NODE, FIELD [,
-# VALUE]).
+# Read or write a field: page(BLOCK, FIELD [, VALUE]), meta(FIELD [, VALUE]), segment(BLOCK, FIELD
+# [, VALUE]), slot(NODE, FIELD [, VALUE]).
 sub page
 {
 	my ($self, $block, @rest) = @_;
@@ -124,13 +139,19 @@ sub meta
 	return $self->field(\%meta_fields, HEADER, @rest);
 }
 
+sub segment
+{
+	my ($self, $block, @rest) = @_;
+	return $self->field(\%segment_fields, $block * BLOCK + HEADER, @rest);
+}
+
 sub slot
 {
 	my ($self, $node, @rest) = @_;
 	return $self->field(\%slot_fields, $self->slot_offset($node), @rest);
 }
 
-# Reads or writes the entry for a kind of page in an array of the meta page.
+# Reads or writes the entry for a kind of page, or a size class, in an array of the meta page.
 sub meta_of_kind
 {
 	my ($self, $name, $kind, $value) = @_;

@@ -11,7 +11,7 @@ use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
 use Exporter 'import';
 our @EXPORT = qw(hnsw_node extension_from_script recall rows_match slow_vacuum
-	leave_lists_unfinished scaled is_exhaustive test_seed other_planner_orders);
+	scaled is_exhaustive test_seed other_planner_orders);
 
 # Returns the number of rounds, seconds or cases of a random test, given that of make test.
 sub scaled
@@ -164,7 +164,7 @@ sub recall
 {
 	my ($node, $table, $operator, %options) = @_;
 	my $ef = $options{ef} // 100;
-	my $probes = $options{probes} // 1;
+	my $probes = $options{probes} // 0;
 	my $queries = $options{queries} // 40;
 	return $node->safe_psql(
 		'postgres',
@@ -206,20 +206,6 @@ sub slow_vacuum
 		'/dev/null');
 	$node->poll_query_until('postgres', 'SELECT EXISTS (SELECT FROM pg_stat_progress_vacuum)');
 	return $vacuum;
-}
-
-# Cancels a VACUUM of a table with an ivfflat index TABLE_idx when it has copied half of the
-# elements to new lists.
-sub leave_lists_unfinished
-{
-	my ($node, $database, $table) = @_;
-	my $vacuum = slow_vacuum($node, $database, $table, 10);
-	$node->poll_query_until($database,
-		"SELECT mapped < 0.5 * elements FROM hnsw_check('${table}_idx')")
-		or die 'VACUUM makes no new lists';
-	$node->safe_psql('postgres', 'SELECT pg_cancel_backend(pid) FROM pg_stat_progress_vacuum');
-	IPC::Run::finish($vacuum);
-	return;
 }
 
 1;

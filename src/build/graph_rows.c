@@ -1,23 +1,18 @@
 /*
- * insert_rows.c: inserts heap tuples into the index, in every process of a build.
+ * graph_rows.c: inserts rows into the graph, in every process of a build.
  *
- * Rows of ivfflat are inserted into their lists on pages, as INSERT does it. Rows of a graph are
- * inserted into the arena. The first process that finds memory used up writes the arena to the
- * file. From then on all processes insert through the page store, as INSERT does.
+ * Rows are inserted into the arena. The first process that finds memory used up writes the arena to
+ * the file. From then on all processes insert through the page store, as INSERT does.
  *
  * Locks: the arena's flush_lock is held shared while a row is inserted into the arena, and
  * exclusively while the arena is written out.
  */
 #include "postgres.h"
 
-#include "access/tableam.h"
-#include "build/build.h"
+#include "build/graph_build.h"
 #include "cacheline.h"
 #include "miscadmin.h"
 #include "seed.h"
-
-/* Number of rows between two progress reports. */
-#define REPORT_ROWS 256
 
 CodeSpec
 build_spec(const CodeSpec *stored)
@@ -58,27 +53,21 @@ scratch_size(const BuildRows *rows)
 }
 
 BuildRows *
-build_rows_create(Relation heap, Relation index, IndexInfo *info, ArenaShared *shared,
-				  dsa_area *area)
+build_rows_create(Relation index, ArenaShared *shared, dsa_area *area, bool report)
 {
 	BuildRows *rows = palloc0(sizeof(BuildRows));
 
-	rows->heap = heap;
 	rows->index = index;
-	rows->info = info;
+	rows->report = report;
 	rows->state = state_get(index);
-	rows->type = element_type(index, rows->state->shape.spec.dims);
 	rows->shared = shared;
 	rows->row_cxt =
 		AllocSetContextCreate(CurrentMemoryContext, "hnsw build row", ALLOCSET_DEFAULT_SIZES);
 	rows->build_quantizer = build_quantizer(rows->state);
-	if (rows->state->shape.nlists > 0)
-		rows->lists = ivf_finder_create(rows->state);
 	rows->arena = arena_attach(shared, area, index, rows->state);
 	arena_store_init(rows->arena, rows->state, rows->build_quantizer);
 	rows->insert = graph_insert_create(&rows->arena->store, rows->state->shape.ef_construction);
 	rows->probe = graph_probe_create(&rows->arena->store, rows->state->shape.spec.dims);
-	rows->vector = cacheline_alloc(rows->state->shape.spec.dims * sizeof(float));
 	rows->code = cacheline_alloc(rows->state->layout.code_size);
 	if (shared->side_size > 0)
 		rows->side_code = cacheline_alloc(shared->side_size);
@@ -86,26 +75,26 @@ build_rows_create(Relation heap, Relation index, IndexInfo *info, ArenaShared *s
 		rows->stored = cacheline_alloc(rows->state->layout.vector_size);
 	rows->scratch = cacheline_alloc(scratch_size(rows));
 	rows->key_columns = key_columns_open(index, rows->state);
-	rows->included_columns = included_columns_open(index, element_column(index));
 	return rows;
 }
 
-/* Encodes rows->vector in all the forms that the index or the build stores. */
+/* Encodes rows->row->vector in all the forms that the index or the build stores. */
 static void
 encode_row(BuildRows *rows)
 {
-	quantizer_encode(rows->state->quantizer, rows->vector, rows->code, rows->scratch);
+	quantizer_encode(rows->state->quantizer, rows->row->vector, rows->code, rows->scratch);
 	if (rows->side_code)
-		quantizer_encode(rows->build_quantizer, rows->vector, rows->side_code, rows->scratch);
+		quantizer_encode(rows->build_quantizer, rows->row->vector, rows->side_code, rows->scratch);
 	if (rows->stored)
-		quantizer_encode(rows->state->vector_quantizer, rows->vector, rows->stored, rows->scratch);
+		quantizer_encode(rows->state->vector_quantizer, rows->row->vector, rows->stored,
+						 rows->scratch);
 }
 
 /* Inserts the current row into the graph. `code` is the code that the graph's store compares. */
 static void
 insert_element(BuildRows *rows, const void *code, ItemPointer tid, int layer)
 {
-	NewElement stored = {*tid, rows->code, rows->stored, rows->included};
+	NewElement stored = {*tid, rows->code, rows->stored, rows->row->included};
 	GraphElement element = {code, rows->stored, &stored, NODE_NONE};
 
 	graph_insert(rows->insert, &rows->probe->query, &element, layer);
@@ -134,7 +123,7 @@ insert_in_memory(BuildRows *rows, ItemPointer tid, int layer)
 
 	if (shared->flushed)
 		return false;
-	graph_probe_vector(rows->probe, rows->vector);
+	graph_probe_vector(rows->probe, rows->row->vector);
 	LWLockAcquire(&shared->flush_lock, LW_SHARED);
 	if (!shared->flushed && rows->key_columns != NULL)
 		rows->arena->key = make_key(rows, &rows->arena->reader);
@@ -196,16 +185,6 @@ flush_full_arena(BuildRows *rows)
 }
 
 static void
-insert_in_list(BuildRows *rows, ItemPointer tid)
-{
-	NewElement stored = {*tid, rows->code, rows->stored};
-
-	if (rows->pages == NULL)
-		rows->pages = page_store_open(rows->index, rows->state, false);
-	ivf_insert(rows->pages, ivf_list_of(rows->lists, rows->vector), &stored);
-}
-
-static void
 insert_in_pages(BuildRows *rows, ItemPointer tid, int layer)
 {
 	IndexState *state = rows->state;
@@ -221,91 +200,31 @@ insert_in_pages(BuildRows *rows, ItemPointer tid, int layer)
 	}
 	if (rows->key_columns != NULL)
 		rows->pages->key = make_key(rows, &rows->pages->reader);
-	graph_probe_vector(rows->probe, rows->vector);
+	graph_probe_vector(rows->probe, rows->row->vector);
 	insert_element(rows, rows->code, tid, layer);
 }
 
-static void
-insert_in_graph(BuildRows *rows, ItemPointer tid)
+void
+build_rows_insert(BuildRows *rows, const IndexRow *row)
 {
-	int layer =
-		graph_random_layer(rows->state->shape.m, rows->state->shape.layers, seed_row_fraction(tid));
+	const IndexShape *shape = &rows->state->shape;
+	ItemPointerData tid = row->tid;
+	int layer = graph_random_layer(shape->m, shape->layers, seed_row_fraction(&tid));
 
-	if (insert_in_memory(rows, tid, layer))
-		return;
-	flush_full_arena(rows);
-	insert_in_pages(rows, tid, layer);
-}
-
-static void
-report_row(BuildRows *rows)
-{
-	uint64 tuples = pg_atomic_add_fetch_u64(&rows->shared->tuples, 1);
-
-	if (rows->report && tuples % REPORT_ROWS == 0)
-		progress_rows(tuples);
-}
-
-/*
- * Records that a row was not indexed, by clearing `flag` in the meta page. No plan uses the index
- * yet, so none has to be invalidated.
- */
-static void
-leave_out(Relation index, IndexState *state, uint16 flag)
-{
-	if (state->flags & flag)
-		metapage_set_flag(index, state, flag, false, false);
-}
-
-static void
-build_row(Relation index, ItemPointer tid, Datum *values, bool *isnull, bool alive, void *arg)
-{
-	BuildRows *rows = arg;
-	int column = element_column(index);
-	MemoryContext old;
-	bool indexed;
-
-	CHECK_FOR_INTERRUPTS();
-	if (isnull[column])
+	rows->row = row;
+	if (rows->key_columns != NULL)
 	{
-		leave_out(index, rows->state, META_NO_NULL);
-		return;
-	}
-	old = MemoryContextSwitchTo(rows->row_cxt);
-	indexed = element_read(rows->type, rows->state->shape.spec.dims, values[column], rows->vector);
-	if (indexed && rows->key_columns != NULL)
-		key_columns_probe(rows->key_columns, index, values, isnull, &rows->key);
-	if (indexed)
-		rows->included = included_columns_write(rows->included_columns, values, isnull);
-	MemoryContextSwitchTo(old);
-	if (!indexed)
-	{
-		MemoryContextReset(rows->row_cxt);
-		leave_out(index, rows->state, META_NO_ZERO);
-		return;
+		MemoryContext old = MemoryContextSwitchTo(rows->row_cxt);
+
+		key_columns_probe(rows->key_columns, rows->index, row->values, row->isnull, &rows->key);
+		MemoryContextSwitchTo(old);
 	}
 	encode_row(rows);
-	if (rows->lists != NULL)
-		insert_in_list(rows, tid);
-	else
-		insert_in_graph(rows, tid);
+	if (!insert_in_memory(rows, &tid, layer))
+	{
+		flush_full_arena(rows);
+		insert_in_pages(rows, &tid, layer);
+	}
 	MemoryContextReset(rows->row_cxt);
-	report_row(rows);
-}
-
-double
-build_rows_scan(BuildRows *rows, TableScanDesc scan)
-{
-	/* a serial scan starts at the first block, so that the same table gives the same index */
-	return table_index_build_scan(rows->heap, rows->index, rows->info, scan != NULL, rows->report,
-								  build_row, rows, scan);
-}
-
-void
-build_rows_finish(BuildRows *rows)
-{
-	Assert(!LWLockHeldByMe(&rows->shared->flush_lock));
-	progress_phase(PHASE_WRITE);
-	if (!rows->shared->flushed)
-		arena_flush(rows->arena);
+	pg_atomic_fetch_add_u64(&rows->shared->tuples, 1);
 }

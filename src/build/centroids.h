@@ -1,23 +1,21 @@
 /*
  * centroids.h: divides the vector space into clusters. A build stores rows of the same cluster on
- * the same pages; an ivfflat index has one inverted list per cluster.
+ * the same pages.
  *
  * A cluster is the set of vectors that are nearer to its centroid than to any other. The centroids
  * are found by k-means on a sample (quantize/kmeans.c), on two levels: groups, and clusters within
  * each group. So finding one of k clusters takes a multiple of sqrt(k) distance computations.
  * Centroids are stored as codes.
  *
- * Clusters contain no pointers, so they may be copied to shared memory or to pages. Rows with equal
+ * Clusters contain no pointers, so they may be copied to shared memory. Rows with equal
  * vectors are always in the same cluster.
  */
-#ifndef HNSWC_CLUSTER_H
-#define HNSWC_CLUSTER_H
+#ifndef HNSWC_CENTROIDS_H
+#define HNSWC_CENTROIDS_H
 
 #include "postgres.h"
 
 #include "quantize/quantizer.h"
-#include "graph/graph.h"
-#include "quantize/kmeans.h"
 
 /* The header of the clusters, which arrays follow. */
 typedef struct Clusters
@@ -32,8 +30,6 @@ typedef struct Clusters
 					 * the codes of the groups' centroids; the codes of the clusters' centroids.
 					 */
 } Clusters;
-
-StaticAssertDecl(sizeof(Clusters) == 24, "Clusters are part of the on-disk format of ivfflat");
 
 /* Returns the array `first`: group g has the clusters first[g] to first[g + 1] - 1. */
 static inline uint32 *
@@ -71,16 +67,6 @@ clusters_size(uint32 nclusters, uint32 ngroups, uint32 code_size)
 		   ncodes * code_size;
 }
 
-/*
- * Returns true if data that was read from pages, `size` bytes, is consistent and has `nclusters`
- * clusters and codes of `code_size` bytes. Then the functions below stay within the data.
- */
-extern bool clusters_are_sound(const Clusters *clusters, uint64 size, uint32 nclusters,
-							   uint32 code_size);
-
-/* Rounds of k-means for the lists of ivfflat. Ten rounds give the same recall. */
-#define LIST_ROUNDS 5
-
 /* Returns the clusters of kmeans_train(), with centroids that `quantizer` has encoded. */
 extern Clusters *clusters_train(const Quantizer *quantizer, const CodeSpec *spec, float *sample,
 								uint32 n, uint32 nclusters, int rounds);
@@ -89,31 +75,17 @@ extern Clusters *clusters_train(const Quantizer *quantizer, const CodeSpec *spec
 typedef struct ClusterFinder
 {
 	const Clusters *clusters;
-	const uint32 *first;
-	const float *bias;
 	const void **codes;
 	float *distances;
-	Candidate *groups;
-	Candidate *near; /* results of clusters_around(); node is the number of the cluster */
 } ClusterFinder;
 
 /* Returns a new finder for these clusters, allocated in the current context. */
 extern ClusterFinder *cluster_finder_create(const Clusters *clusters);
 /*
- * Measures the clusters in the groups nearest to a query, and writes them to finder->near,
- * unsorted. Returns their number, which is at least `least`, or the number of all clusters if there
- * are fewer. `query` must have been made by the quantizer of the centroids.
- *
- * If `cells` is set, the distances include the bias, so that the nearest cluster is the one that
- * the query belongs to. Otherwise they are the query's own distances, which differ from these for
- * inner products.
+ * Returns the cluster that a vector belongs to, a number from 0 on: the nearest one of the nearest
+ * group. Clusters with adjacent numbers are usually in the same group. `query` must have been made
+ * by the quantizer of the centroids.
  */
-extern uint32 clusters_around(ClusterFinder *finder, const CodeQuery *query, uint32 least,
-							  bool cells);
-/*
- * Returns the cluster that a vector belongs to, a number from 0 on: the nearest of those that
- * clusters_around() measures. Clusters with adjacent numbers are usually in the same group.
- */
-extern uint32 cluster_find(ClusterFinder *finder, const CodeQuery *query, uint32 least);
+extern uint32 cluster_find(ClusterFinder *finder, const CodeQuery *query);
 
-#endif /* HNSWC_CLUSTER_H */
+#endif /* HNSWC_CENTROIDS_H */

@@ -1,0 +1,101 @@
+/*
+ * kind.h: the kinds of index, hnsw and ivfflat. A kind is a table of functions.
+ *
+ * Code that serves both kinds calls these functions, and does not ask which kind an index has. The
+ * tables are in src/kinds.c. To add a kind, add a table there and an access method in sql/.
+ */
+#ifndef HNSWC_KIND_H
+#define HNSWC_KIND_H
+
+#include "postgres.h"
+
+#include "access/amapi.h"
+#include "access/genam.h"
+#include "index/format.h"
+
+struct BuildMethods;
+struct ElementType;
+struct HnswCheck;
+struct HnswOptions;
+struct IndexCounts;
+struct IndexEstimate;
+struct IndexRow;
+struct IndexShape;
+struct IndexState;
+struct ScanMethods;
+struct ScanSettings;
+
+/* The part of an index that hnsw_prewarm() reads. */
+typedef enum PrewarmWhat
+{
+	PREWARM_UPPER, /* what every search reads: the layers or levels above 0 */
+	PREWARM_NODES, /* all pages but those of vectors */
+	PREWARM_ALL,
+} PrewarmWhat;
+
+typedef struct IndexKind
+{
+	const char *name; /* of the access method */
+	uint32 id;        /* on the meta page */
+
+	/* Options and settings */
+
+	/* amoptions. It also tells which kind a relation has. */
+	amoptions_function options;
+	/*
+	 * Fills in what the options decide in the shape of a new index. The type, metric, dimensions
+	 * and columns are there already. Raises an error if there can be no such index.
+	 */
+	void (*choose_shape)(const struct HnswOptions *options, const struct ElementType *type,
+						 struct IndexShape *shape);
+	/* Sets *settings to those for searching an index now. */
+	void (*settings)(Relation index, struct ScanSettings *settings);
+	/* The setting that ScanSettings.ef_search comes from, and its maximum. */
+	const char *width_setting;
+	int max_width;
+
+	/* Reading and writing */
+
+	/*
+	 * Completes a new state, which has its shape, from the meta page and the parameter pages.
+	 * Raises ERRCODE_INDEX_CORRUPTED if these are impossible.
+	 */
+	void (*open)(Relation index, struct IndexState *state, const MetaPage *meta);
+	const struct BuildMethods *build;
+	/* Adds a row. Allocates in the current context. */
+	void (*insert)(Relation heap, Relation index, struct IndexState *state,
+				   const struct IndexRow *row);
+	/* Removes the rows for which `callback` returns true, and adds their number to *stats. */
+	void (*bulk_delete)(IndexVacuumInfo *info, IndexBulkDeleteResult *stats,
+						IndexBulkDeleteCallback callback, void *callback_state);
+	/* Ends a VACUUM, and counts the rows in *stats. `deleted`: bulk_delete() has been called. */
+	void (*cleanup)(IndexVacuumInfo *info, IndexBulkDeleteResult *stats, bool deleted);
+	const struct ScanMethods *scan;
+	/*
+	 * Scans find nearly all of the nearest rows, however many are read. The planner uses only such
+	 * indexes for all rows within a distance, and prefers them to others.
+	 */
+	bool has_high_recall;
+
+	/* The functions of observe/ and check/ */
+
+	/* Fills *counts for hnsw_stats(). Unless `exact` is set, it may read only a sample. */
+	void (*count)(Relation index, bool exact, struct IndexCounts *counts);
+	/* Fills *estimate for an index with this shape and number of rows. */
+	void (*estimate)(const struct IndexShape *shape, double rows, struct IndexEstimate *estimate);
+	/* Reads pages into shared buffers, and returns their number. */
+	BlockNumber (*prewarm)(Relation index, PrewarmWhat what);
+	/* Does the work of hnsw_check(). */
+	void (*check)(struct HnswCheck *check);
+} IndexKind;
+
+/* Makes the kinds known. The array ends with NULL. Called once, when the library is loaded. */
+extern void kinds_register(const IndexKind *const *all);
+
+/* Returns the kind of an index. NULL if it belongs to another access method. */
+extern const IndexKind *kind_of(Relation index);
+
+/* Returns the kind whose access method has this name. */
+extern const IndexKind *kind_by_name(const char *name);
+
+#endif /* HNSWC_KIND_H */

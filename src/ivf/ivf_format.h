@@ -1,0 +1,128 @@
+/*
+ * ivf_format.h: the on-disk format of an ivfflat index. docs/FORMAT.md describes it in prose.
+ *
+ * The index is a tree of lists. Each list has a centroid, and entries that are encoded relative to
+ * it. The entries of a leaf are rows of the table. Those of an inner list are the centroids of its
+ * children. A list consists of segments. A segment is a run of adjacent pages, whose data form one
+ * stream of bytes:
+ *
+ *   SegmentHeader   128 bytes
+ *   centroid        a float for each padded dimension
+ *   blocks          for each 32 slots: a block of codes (quantize/fastscan.h)
+ *   included        leaves, for each 32 slots: a block of included values
+ *   (column/included_columns.h) targets         for each slot: the TID of its row, or the ListRef
+ *   of its child further         for each slot: the further bits of its code vectors
+ *   leaves, for each slot: its vector, if the index stores these
+ */
+#ifndef HNSWC_IVF_FORMAT_H
+#define HNSWC_IVF_FORMAT_H
+
+#include "postgres.h"
+
+#include "index/format.h"
+
+/*
+ * Average number of entries of a new list. Lists of 250 need a third fewer rows than lists of
+ * 1,000.
+ */
+#define IVF_LIST_ROWS 256
+
+/* Maximum number of blocks of a segment, and of its slots. */
+#define IVF_MAX_BLOCKS 24
+#define IVF_MAX_SLOTS (IVF_MAX_BLOCKS * BLOCK_ROWS)
+
+/* Maximum level of a list. Leaves have level 0. */
+#define IVF_MAX_LEVEL 15
+
+/* Number of sizes that a segment can have; see ivf_class_pages(). */
+#define IVF_CLASSES 48
+
+/*
+ * A list, or one of its segments. A segment is reused as soon as its list has been replaced, and
+ * then gets another id.
+ */
+typedef struct ListRef
+{
+	BlockNumber block; /* first page of the segment; 0: none */
+	uint32 id;         /* of the list; never 0 */
+} ListRef;
+
+typedef struct SegmentHeader
+{
+	uint32 id;             /* of its list */
+	BlockNumber next;      /* next segment of the list, or 0. An inner list has only one */
+	BlockNumber next_free; /* next segment of a free list or of IvfMeta.pending, or 0 */
+	uint32 stamp;          /* inner list: IvfMeta.next_id when it last got new entries */
+	uint32 nwritten;       /* number of entries when the segment was written */
+	uint32 ninserted;      /* number of entries that were added later */
+	uint8 size_class;      /* never changes */
+	uint8 level;
+	uint8 reserved[6];           /* zero */
+	uint32 live[IVF_MAX_BLOCKS]; /* a bit for each slot that has an entry */
+} SegmentHeader;
+
+StaticAssertDecl(sizeof(SegmentHeader) == 128, "SegmentHeader is part of the on-disk format");
+
+/* Follows MetaPage on the meta page. */
+typedef struct IvfMeta
+{
+	ListRef root;     /* block 0: the index has never had a row */
+	uint32 next_id;   /* of the next list */
+	uint32 nreplaced; /* incremented when lists are replaced */
+	uint32 nleaves;
+	BlockNumber end; /* the block after the last segment; the file may be longer */
+	BlockNumber
+		pending; /* chain of the segments that are in no list of the tree, and not free yet */
+	BlockNumber free[IVF_CLASSES]; /* chains of free segments, by size */
+} IvfMeta;
+
+/* The contents of the parameter pages. */
+typedef struct IvfParams
+{
+	uint64 seed;                            /* of the rotation */
+	double scale;                           /* a power of two by which all vectors are multiplied */
+	float codebooks[FLEXIBLE_ARRAY_MEMBER]; /* if bits are less than 1; see quantize/pq.h */
+} IvfParams;
+
+/* Where the parts of a segment begin, in bytes from the start of its stream. */
+typedef struct SegmentLayout
+{
+	uint32 capacity; /* number of slots; 0 if the segment is too small for its level */
+	uint32 blocks;
+	uint32 included;
+	uint32 targets;
+	uint32 further;
+	uint32 vectors;
+	uint32 end;
+} SegmentLayout;
+
+/* Targets begin at a multiple of this, so that none of them crosses the end of a page. */
+#define IVF_TARGET_ALIGN 24
+
+StaticAssertDecl(PAGE_STREAM_SIZE % IVF_TARGET_ALIGN == 0 &&
+					 IVF_TARGET_ALIGN % sizeof(ListRef) == 0 &&
+					 IVF_TARGET_ALIGN % sizeof(ItemPointerData) == 0,
+				 "a target is read under the lock of one page");
+
+/* Returns the number of pages of a size class: 1 to 8, then 10, 12, 14, 16, 20, 24 and so on. */
+static inline uint32
+ivf_class_pages(int size_class)
+{
+	return size_class < 3 ? size_class + 1 : (4 + (size_class - 3) % 4) << (size_class - 3) / 4;
+}
+
+/* Returns the part of the meta page that belongs to ivfflat. */
+static inline IvfMeta *
+ivf_meta(Page page)
+{
+	return (IvfMeta *) (page_meta(page) + 1);
+}
+
+/* Returns the header of the segment that begins with this page. */
+static inline SegmentHeader *
+ivf_header(Page page)
+{
+	return (SegmentHeader *) ((char *) page + PAGE_STREAM_START);
+}
+
+#endif /* HNSWC_IVF_FORMAT_H */

@@ -1,0 +1,157 @@
+/*
+ * ivf_insert.c: adds a row to an ivfflat index.
+ *
+ * The row goes to a free slot of the leaf with the nearest centroid. It is written first, and then
+ * its bit is set in the header. A full leaf gets another segment. If the leaf becomes too long, the
+ * insert splits it, unless another session is changing the tree.
+ *
+ * Locks: the lock of the leaf; after that, the maintenance lock if it is free.
+ */
+#include "postgres.h"
+
+#include "ivf/ivf.h"
+#include "ivf/ivf_partition.h"
+#include "ivf/ivf_search.h"
+#include "ivf/ivf_split.h"
+#include "query/expression.h"
+
+/* A leaf that is full grows by at least this fraction of its entries. */
+#define GROWTH 0.3
+
+/*
+ * Makes the entry the first one of an empty tree. Returns false if the tree is not empty any more.
+ */
+static bool
+insert_first(IvfStore *store, const IvfEntries *entry)
+{
+	IvfMeta meta;
+
+	(void) locks_acquire_list(store->reader.index, MAINTENANCE_LOCK, true);
+	ivf_read_meta(store, &meta);
+	if (meta.root.block == 0)
+	{
+		ivf_free_pending(store);
+		ivf_set_root(store, ivf_partition(entry, 1, NULL, 0, IVF_MAX_NEW_LISTS).lists[0], 1);
+	}
+	locks_release_list(store->reader.index, MAINTENANCE_LOCK);
+	return meta.root.block == 0;
+}
+
+/* Returns the first free slot of a segment, or its capacity if it is full. */
+static uint32
+free_slot(const Segment *segment)
+{
+	uint32 block = 0;
+
+	while (block < IVF_MAX_BLOCKS && segment->header.live[block] == PG_UINT32_MAX)
+		block++;
+	if (block == IVF_MAX_BLOCKS)
+		return IVF_MAX_SLOTS;
+	return block * BLOCK_ROWS + pg_rightmost_one_pos32(~segment->header.live[block]);
+}
+
+/* Sets the bit of a slot that has been written. */
+static void
+publish_slot(IvfStore *store, BlockNumber block, uint32 slot)
+{
+	SegmentHeader *header;
+	Buffer buffer = ivf_segment_lock(store, block, &header);
+	uint32 *word = &header->live[slot / BLOCK_ROWS];
+	PageEdit edit;
+
+	edit_init(&edit, store->reader.index, store->wal);
+	edit_page(&edit, buffer);
+	edit_set(&edit, 0, word, *word | 1U << slot % BLOCK_ROWS);
+	edit_set(&edit, 0, &header->ninserted, header->ninserted + 1);
+	edit_commit(&edit);
+	edit_free(&edit);
+	page_unlock(buffer);
+}
+
+/* Adds the entry to a leaf, whose lock the caller holds. Returns the leaf's number of entries. */
+static uint32
+insert_in_leaf(IvfStore *store, const IvfEntries *entry, ListRef leaf)
+{
+	ListCounts counts = {0};
+	Segment segment;
+	Segment chosen = {0};
+	ListRef ref = leaf;
+
+	for (uint32 n = 1; ref.block != 0; ref = ivf_segment_next(store, &segment, n++))
+	{
+		ivf_segment_open_locked(store, ref, 0, &segment);
+		ivf_count_segment(&counts, &segment);
+		if (chosen.ref.block == 0 && counts.nlive < counts.capacity)
+			chosen = segment;
+	}
+	if (chosen.ref.block == 0)
+		ivf_segment_allocate(store, &(SegmentHeader){.id = leaf.id},
+							 (uint32) Min(Max(GROWTH * counts.nlive, BLOCK_ROWS), IVF_MAX_SLOTS),
+							 leaf.block, &chosen);
+	/* the insert that added a segment may have failed before it wrote the centroid */
+	if (chosen.header.nwritten + chosen.header.ninserted == 0)
+	{
+		Size size = store->ivf->dims * sizeof(float);
+		float *centroid = palloc(size);
+
+		ivf_read_centroid(store, leaf.block, centroid);
+		ivf_segment_write(store, chosen.ref.block, sizeof(SegmentHeader), size, centroid);
+	}
+	ivf_write_entry(entry, 0, &chosen, free_slot(&chosen));
+	publish_slot(store, chosen.ref.block, free_slot(&chosen));
+	return counts.nlive + 1;
+}
+
+/* Finds the nearest leaf and locks it. Its block is 0 if the tree is empty. */
+static ListRef
+lock_nearest_leaf(IvfStore *store, const float *vector)
+{
+	IvfSearch *search = ivf_search_create(store);
+	IvfMeta meta;
+
+	ivf_search_start(search, &(IvfQuery){vector, METRIC_L2});
+	for (;;)
+	{
+		ivf_descend(search, 0, 1);
+		if (search->meta.root.block == 0)
+			return (ListRef){0};
+		if (search->nlists == 0 || search->lists[0].block == 0)
+			page_corrupted(store->reader.index, search->meta.root.block,
+						   "The descent from this root reaches no leaf.");
+		(void) locks_acquire_list(store->reader.index, search->lists[0].block, true);
+		/* a leaf that has been replaced looks as before, until its segment is reused */
+		ivf_read_meta(store, &meta);
+		if (meta.nreplaced == search->meta.nreplaced)
+			return search->lists[0];
+		locks_release_list(store->reader.index, search->lists[0].block);
+	}
+}
+
+void
+ivf_insert(Relation heap, Relation index, IndexState *state, const IndexRow *row)
+{
+	IvfStore store;
+	IvfEntries *entry;
+	ListRef leaf;
+	uint32 length;
+
+	ivf_store_init(&store, index, state, true);
+	entry = ivf_entries_create(&store, 0, row->columns);
+	ivf_entries_add_row(entry, &row->tid, row->vector, row->included);
+	while ((leaf = lock_nearest_leaf(&store, entry->vectors)).block == 0)
+		if (insert_first(&store, entry))
+			return;
+	length = insert_in_leaf(&store, entry, leaf);
+	locks_release_list(index, leaf.block);
+
+	/*
+	 * A split evaluates the index's expression for other rows. Functions of users could reveal
+	 * these to this session, so such indexes are split only by VACUUM.
+	 */
+	if (length > IVF_SPLIT_ROWS && !expr_calls_user_code((Node *) element_expression(index)) &&
+		locks_acquire_list(index, MAINTENANCE_LOCK, false))
+	{
+		(void) ivf_replace_list(&store, heap, leaf);
+		locks_release_list(index, MAINTENANCE_LOCK);
+	}
+}

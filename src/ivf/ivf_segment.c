@@ -1,0 +1,244 @@
+/*
+ * ivf_segment.c: reads and writes the streams of segments; see ivf_segment.h.
+ *
+ * Locks: one page at a time.
+ */
+#include "postgres.h"
+
+#include "ivf/ivf_segment.h"
+
+/* Equal bytes between two changes are logged, too, if they are fewer than a fragment's header. */
+#define MIN_GAP 4
+
+void
+ivf_store_init(IvfStore *store, Relation index, IndexState *state, bool wal)
+{
+	reader_init(&store->reader, index, state);
+	store->ivf = state->ivf;
+	store->wal = wal;
+}
+
+void
+ivf_read_meta(IvfStore *store, IvfMeta *meta)
+{
+	Buffer buffer =
+		reader_lock_page(&store->reader, HNSWC_META_BLOCK, PAGE_META, BUFFER_LOCK_SHARE);
+
+	*meta = *ivf_meta(BufferGetPage(buffer));
+	page_unlock(buffer);
+	page_check_field(store->reader.index, HNSWC_META_BLOCK, "nleaves", meta->nleaves, 0, meta->end);
+}
+
+/*
+ * Copies a part of a page without a pin, if that is possible. With `twice`, the copy is compared
+ * with the page once more, which excludes the rare wrong copy (store/README).
+ */
+static inline bool
+copy_optimistically(PageReader *reader, PagePart part, void *to, bool twice)
+{
+	const char *page = read_begin(reader, part.block, part.kind);
+
+	if (page == NULL)
+		return false;
+	memcpy(to, page + part.offset, part.size);
+	if (!read_validate(reader, part.block) ||
+		(twice &&
+		 (memcmp(to, page + part.offset, part.size) != 0 || !read_validate(reader, part.block))))
+		return false;
+	read_count(reader, 1);
+	return true;
+}
+
+static inline void
+copy_part(PageReader *reader, PagePart part, void *to, ReadMode mode)
+{
+	Buffer buffer;
+
+	if (mode != READ_LOCKED && copy_optimistically(reader, part, to, mode == READ_CHECKED))
+		return;
+	buffer = reader_lock_page(reader, part.block, part.kind, BUFFER_LOCK_SHARE);
+	memcpy(to, (char *) BufferGetPage(buffer) + part.offset, part.size);
+	page_unlock(buffer);
+}
+
+void
+ivf_segment_read(IvfStore *store, BlockNumber block, uint32 offset, uint32 size, void *to,
+				 ReadMode mode)
+{
+	for (uint32 done = 0; done < size;)
+	{
+		PagePart part = ivf_first_part(block, offset + done, size - done);
+
+		copy_part(&store->reader, part, (char *) to + done, mode);
+		done += part.size;
+	}
+}
+
+bool
+ivf_segment_is_valid(IvfStore *store, ListRef ref, uint32 *stamp)
+{
+	SegmentHeader header;
+
+	pg_read_barrier();
+	copy_part(&store->reader, ivf_first_part(ref.block, 0, offsetof(SegmentHeader, nwritten)),
+			  &header, READ_CHECKED);
+	if (stamp != NULL)
+		*stamp = header.stamp;
+	return header.id == ref.id;
+}
+
+/* Raises an error if a valid header is impossible for a segment of this level. */
+static void
+check_header(IvfStore *store, BlockNumber block, const SegmentHeader *header, int level)
+{
+	Relation index = store->reader.index;
+	uint32 capacity;
+	uint32 beyond = 0;
+
+	if (level == IVF_ANY_LEVEL ? header->level > IVF_MAX_LEVEL : header->level != level)
+		page_corrupted(index, block, "The segment is on level %d, expected %s%d.", header->level,
+					   level == IVF_ANY_LEVEL ? "at most " : "",
+					   level == IVF_ANY_LEVEL ? IVF_MAX_LEVEL : level);
+	if (header->size_class >= IVF_CLASSES)
+		page_corrupted(index, block, "The segment has size class %d, expected less than %d.",
+					   header->size_class, IVF_CLASSES);
+	if (header->level > 0 && header->next != 0)
+		page_corrupted(index, block, "An inner list continues at block %u, expected one segment.",
+					   header->next);
+	capacity = ivf_level(store->ivf, header->level)->layouts[header->size_class].capacity;
+	for (uint32 b = capacity / BLOCK_ROWS; b < IVF_MAX_BLOCKS; b++)
+		beyond |= header->live[b] >> (b == capacity / BLOCK_ROWS ? capacity % BLOCK_ROWS : 0);
+	if (beyond != 0 || capacity == 0)
+		page_corrupted(index, block, "The segment has entries beyond its %u slots.", capacity);
+}
+
+bool
+ivf_segment_open(IvfStore *store, ListRef ref, int level, Segment *segment)
+{
+	SegmentHeader *header = &segment->header;
+
+	if (unlikely(ref.id == 0))
+		page_corrupted(store->reader.index, ref.block, "A reference to the segment has the id 0.");
+	/* an inner list gets and loses several entries at once, so its header is read under the lock */
+	copy_part(&store->reader, ivf_first_part(ref.block, 0, sizeof(*header)), header,
+			  level == 0 ? READ_CHECKED : READ_LOCKED);
+	if (header->id != ref.id)
+		return false;
+	check_header(store, ref.block, header, level);
+	segment->ref = ref;
+	segment->format = ivf_level(store->ivf, header->level);
+	segment->layout = &segment->format->layouts[header->size_class];
+	return true;
+}
+
+void
+ivf_raise_wrong_id(IvfStore *store, ListRef ref)
+{
+	Segment segment;
+
+	for (uint32 n = 1;
+		 ivf_segment_open(store, ref, IVF_ANY_LEVEL, &segment) && segment.header.next != 0; n++)
+		ref = ivf_segment_next(store, &segment, n);
+	page_corrupted(store->reader.index, ref.block, "The segment belongs to list %u, expected %u.",
+				   segment.header.id, ref.id);
+}
+
+void
+ivf_segment_open_locked(IvfStore *store, ListRef ref, int level, Segment *segment)
+{
+	if (!ivf_segment_open(store, ref, level, segment))
+		ivf_raise_wrong_id(store, ref);
+}
+
+/* All segments that have been read are within the size of the file that the reader knows. */
+ListRef
+ivf_segment_next(IvfStore *store, const Segment *segment, uint32 count)
+{
+	if (count > store->reader.cache->nblocks)
+		page_corrupted(store->reader.index, segment->ref.block,
+					   "The segments of list %u form a cycle.", segment->ref.id);
+	return (ListRef){segment->header.next, segment->ref.id};
+}
+
+void
+ivf_count_segment(ListCounts *counts, const Segment *segment)
+{
+	counts->level = segment->header.level;
+	counts->nlive += ivf_count_live(&segment->header);
+	counts->capacity += segment->layout->capacity;
+	counts->nwritten += segment->header.nwritten;
+	counts->ninserted += segment->header.ninserted;
+	counts->npages += ivf_class_pages(segment->header.size_class);
+}
+
+bool
+ivf_count_list(IvfStore *store, ListRef list, ListCounts *counts)
+{
+	Segment segment;
+
+	*counts = (ListCounts){0};
+	for (uint32 n = 1; list.block != 0; list = ivf_segment_next(store, &segment, n++))
+	{
+		if (!ivf_segment_open(store, list, n == 1 ? IVF_ANY_LEVEL : 0, &segment))
+			return false;
+		ivf_count_segment(counts, &segment);
+	}
+	return true;
+}
+
+Buffer
+ivf_segment_lock(IvfStore *store, BlockNumber block, SegmentHeader **header)
+{
+	Buffer buffer = reader_lock_page(&store->reader, block, PAGE_SEGMENT, BUFFER_LOCK_EXCLUSIVE);
+
+	*header = ivf_header(BufferGetPage(buffer));
+	return buffer;
+}
+
+/* Adds the runs of bytes that differ between a page and `from` to an edit of that page. */
+static void
+edit_differences(PageEdit *edit, char *target, const char *from, uint32 size)
+{
+	for (uint32 start = 0; start < size; start++)
+	{
+		uint32 end = start + 1;
+
+		if (target[start] == from[start])
+			continue;
+		for (uint32 i = end; i < size && i <= end + MIN_GAP; i++)
+			if (target[i] != from[i])
+				end = i + 1;
+		edit_write(edit, 0, target + start, from + start, end - start);
+		start = end;
+	}
+}
+
+void
+ivf_segment_write(IvfStore *store, BlockNumber block, uint32 offset, uint32 size, const void *from)
+{
+	for (uint32 done = 0; done < size;)
+	{
+		PagePart part = ivf_first_part(block, offset + done, size - done);
+		Buffer buffer =
+			reader_lock_page(&store->reader, part.block, part.kind, BUFFER_LOCK_EXCLUSIVE);
+		PageHeader page = (PageHeader) BufferGetPage(buffer);
+		PageEdit edit;
+
+		edit_init(&edit, store->reader.index, store->wal);
+		edit_page(&edit, buffer);
+		if (edit.wal)
+			edit_differences(&edit, (char *) page + part.offset, (const char *) from + done,
+							 part.size);
+		else
+			edit_write(&edit, 0, (char *) page + part.offset, (const char *) from + done,
+					   part.size);
+		/* full-page images leave out the bytes after pd_lower */
+		if (page->pd_lower < part.offset + part.size)
+			edit_set(&edit, 0, &page->pd_lower, part.offset + part.size);
+		if (edit.pages[0].ndelta > 0)
+			edit_commit(&edit);
+		edit_free(&edit);
+		page_unlock(buffer);
+		done += part.size;
+	}
+}

@@ -1,0 +1,217 @@
+/*
+ * ivf_segment.h: reads, writes, allocates and frees the segments of lists.
+ *
+ * A segment may be reused for another list while it is read. So readers copy what they need, and
+ * then call ivf_segment_is_valid(). Unless a function says otherwise, the caller holds no page
+ * lock.
+ */
+#ifndef HNSWC_IVF_SEGMENT_H
+#define HNSWC_IVF_SEGMENT_H
+
+#include "postgres.h"
+
+#include "ivf/ivf_index.h"
+#include "port/pg_bitutils.h"
+#include "store/optimistic.h"
+
+/* The access of one scan, insert or VACUUM to the lists of an index. */
+typedef struct IvfStore
+{
+	PageReader reader;
+	const IvfIndex *ivf;
+	bool wal; /* false during a build */
+} IvfStore;
+
+/* A segment whose header has been read. */
+typedef struct Segment
+{
+	ListRef ref;
+	const IvfLevel *format;
+	const SegmentLayout *layout;
+	SegmentHeader header;
+} Segment;
+
+/* For ivf_segment_open(): the segment may have any level. */
+#define IVF_ANY_LEVEL (-1)
+
+/* ivf_segment.c */
+
+/* Initializes a store for an opened index. */
+extern void ivf_store_init(IvfStore *store, Relation index, IndexState *state, bool wal);
+
+/* Copies the index's part of the meta page, under its share lock. */
+extern void ivf_read_meta(IvfStore *store, IvfMeta *meta);
+
+/*
+ * Reads the header of a segment, which is expected on this level. Returns false if the segment
+ * belongs to another list now. Raises ERRCODE_INDEX_CORRUPTED if the header is impossible.
+ */
+extern bool ivf_segment_open(IvfStore *store, ListRef ref, int level, Segment *segment);
+
+/*
+ * Like ivf_segment_open(), for callers whose locks keep the list from being replaced: another id is
+ * corruption.
+ */
+extern void ivf_segment_open_locked(IvfStore *store, ListRef ref, int level, Segment *segment);
+
+/* Raises ERRCODE_INDEX_CORRUPTED for a list of which a segment has another id. */
+pg_noreturn extern void ivf_raise_wrong_id(IvfStore *store, ListRef ref);
+
+/*
+ * Returns the segment after this one in its list; its block is 0 at the end. `count` is the number
+ * of the list's segments so far. Raises ERRCODE_INDEX_CORRUPTED if the list has a cycle.
+ */
+extern ListRef ivf_segment_next(IvfStore *store, const Segment *segment, uint32 count);
+
+/*
+ * Returns true if the segment still belongs to its list, so that all copies from it are right. Sets
+ * *stamp to its present stamp, unless that is NULL.
+ */
+extern bool ivf_segment_is_valid(IvfStore *store, ListRef ref, uint32 *stamp);
+
+/* How ivf_segment_read() protects a read. */
+typedef enum ReadMode
+{
+	READ_OPTIMISTIC, /* for estimates: in a very rare case, the copy is of another page */
+	READ_CHECKED,    /* a value that is being written may be copied in part */
+	READ_LOCKED,     /* each page is copied under its share lock */
+} ReadMode;
+
+/* Copies bytes of the stream of the segment at `block`. */
+extern void ivf_segment_read(IvfStore *store, BlockNumber block, uint32 offset, uint32 size,
+							 void *to, ReadMode mode);
+
+/* Writes bytes to the stream, with an edit for each page. Only bytes that change are logged. */
+extern void ivf_segment_write(IvfStore *store, BlockNumber block, uint32 offset, uint32 size,
+							  const void *from);
+
+/* Locks the first page of a segment exclusively, and sets *header. Release it by page_unlock(). */
+extern Buffer ivf_segment_lock(IvfStore *store, BlockNumber block, SegmentHeader **header);
+
+/* Raises ERRCODE_INDEX_CORRUPTED unless a TID that was read from a segment is valid. */
+static inline void
+ivf_check_tid(IvfStore *store, BlockNumber block, const ItemPointerData *tid)
+{
+	OffsetNumber offset = ItemPointerGetOffsetNumberNoCheck(tid);
+
+	if (unlikely(!OffsetNumberIsValid(offset)))
+		page_corrupted(store->reader.index, block, "A row has offset %u, expected 1 to %u.", offset,
+					   MaxOffsetNumber);
+}
+
+/* Returns true if a slot has an entry. */
+static inline bool
+ivf_slot_is_live(const SegmentHeader *header, uint32 slot)
+{
+	return (header->live[slot / BLOCK_ROWS] >> slot % BLOCK_ROWS) & 1;
+}
+
+/* Returns the number of entries of a segment. */
+static inline uint32
+ivf_count_live(const SegmentHeader *header)
+{
+	return (uint32) pg_popcount((const char *) header->live, sizeof(header->live));
+}
+
+/* The numbers of SegmentHeader, added up for a list. */
+typedef struct ListCounts
+{
+	int level;
+	uint32 nlive;
+	uint32 capacity;
+	uint32 nwritten;
+	uint32 ninserted;
+	uint32 npages;
+} ListCounts;
+
+/* Adds a segment to the counts of its list, which start as zeros. */
+extern void ivf_count_segment(ListCounts *counts, const Segment *segment);
+
+/* Counts a list. Returns false if it has been replaced. */
+extern bool ivf_count_list(IvfStore *store, ListRef list, ListCounts *counts);
+
+/* The part of a range of a stream that is on one page. */
+typedef struct PagePart
+{
+	BlockNumber block;
+	PageKind kind;
+	uint32 offset; /* on the page */
+	uint32 size;
+} PagePart;
+
+/* Returns the first part of a range. */
+static inline PagePart
+ivf_first_part(BlockNumber segment, uint32 offset, uint32 size)
+{
+	uint32 page = offset / PAGE_STREAM_SIZE;
+
+	offset %= PAGE_STREAM_SIZE;
+	return (PagePart){segment + page, page == 0 ? PAGE_SEGMENT : PAGE_SEGMENT_REST,
+					  PAGE_STREAM_START + offset, Min(size, PAGE_STREAM_SIZE - offset)};
+}
+
+/* Starts to fetch bytes of a segment's stream: from disk, and the first `cached` into the CPU. */
+static inline void
+ivf_segment_fetch(IvfStore *store, BlockNumber block, uint32 offset, uint32 size, uint32 cached)
+{
+	for (uint32 done = 0; done < size;)
+	{
+		PagePart part = ivf_first_part(block, offset + done, size - done);
+
+		reader_fetch(&store->reader, part.block, part.offset,
+					 done < cached ? Min(part.size, cached - done) : 0);
+		done += part.size;
+	}
+}
+
+/* Bytes of a segment's stream that are read in place, if that is possible. */
+typedef struct SegmentView
+{
+	const void *data;
+	BlockNumber page; /* that is read optimistically; 0 if `data` is a copy */
+} SegmentView;
+
+/*
+ * Starts to read bytes of a stream for an estimate. They are copied to `copy` if necessary. The
+ * data may be wrong until ivf_view_end() has returned true, and no page may be pinned before that.
+ */
+static inline SegmentView
+ivf_view_begin(IvfStore *store, BlockNumber block, uint32 offset, uint32 size, void *copy)
+{
+	PagePart part = ivf_first_part(block, offset, size);
+	const char *page = part.size == size ? read_begin(&store->reader, part.block, part.kind) : NULL;
+
+	if (likely(page != NULL))
+		return (SegmentView){page + part.offset, part.block};
+	ivf_segment_read(store, block, offset, size, copy, READ_OPTIMISTIC);
+	return (SegmentView){copy, 0};
+}
+
+/* Returns false if the page has left its buffer meanwhile, so that the read has to be repeated. */
+static inline bool
+ivf_view_end(IvfStore *store, SegmentView view)
+{
+	return view.page == 0 || likely(read_validate(&store->reader, view.page));
+}
+
+/* ivf_alloc.c */
+
+/* Returns the id for a new list. */
+extern uint32 ivf_new_id(IvfStore *store);
+
+/*
+ * Allocates an empty segment for the list and the level of `header`, and opens it. It has about
+ * `nslots` slots; for an inner list at least that many. The caller writes its
+ * centroid before its first entry.
+ *
+ * If `after` is not 0, the segment becomes the successor of that one, and the caller holds the lock
+ * of the leaf. Otherwise its successor is header->next, it is pending, and the caller holds the
+ * maintenance lock.
+ */
+extern void ivf_segment_allocate(IvfStore *store, const SegmentHeader *header, uint32 nslots,
+								 BlockNumber after, Segment *segment);
+
+/* Frees all pending segments. The caller holds the maintenance lock. */
+extern void ivf_free_pending(IvfStore *store);
+
+#endif /* HNSWC_IVF_SEGMENT_H */

@@ -1,0 +1,207 @@
+/*
+ * ivf_table.c: reads the exact vectors of indexed rows from the table; see ivf_table.h.
+ *
+ * A split needs all rows that any transaction may still see, also those of running transactions. No
+ * snapshot protects these: a row may become dead while it is read, and lose its values in the TOAST
+ * table. PostgreSQL's functions raise an error then, so this file reads such values itself.
+ *
+ * Locks: a pin on the page of the last row.
+ */
+#include "postgres.h"
+
+#include "access/detoast.h"
+#include "access/genam.h"
+#include "access/heaptoast.h"
+#include "access/sysattr.h"
+#include "access/table.h"
+#include "access/tableam.h"
+#include "access/toast_internals.h"
+#include "compat.h"
+#include "ivf/ivf_table.h"
+#include "optimizer/optimizer.h"
+#include "storage/bufmgr.h"
+#include "utils/fmgroids.h"
+#include "utils/snapmgr.h"
+
+struct IvfTable
+{
+	Relation heap;
+	Relation index;
+	BlockNumber nblocks;
+	const ElementType *type;
+	int dims;
+	float *vector;
+	SnapshotData snapshot; /* sees all rows that are not dead */
+	IndexFetchTableData *fetch;
+	TupleTableSlot *version; /* as the table returns it */
+	TupleTableSlot *row;     /* a copy of the newest version */
+	EState *estate;
+	ExprState *element;
+	Bitmapset *columns; /* that `element` uses, as pull_varattnos() numbers them */
+	Relation toast;     /* NULL until it is needed */
+	Relation *toast_indexes;
+	int ntoast_indexes;
+	int valid_index;
+};
+
+IvfTable *
+ivf_table_open(Relation heap, Relation index, int dims)
+{
+	IvfTable *table = palloc0(sizeof(IvfTable));
+	Expr *element = element_expression(index);
+
+	table->heap = heap;
+	table->index = index;
+	table->nblocks = RelationGetNumberOfBlocks(heap);
+	table->type = element_type(index, dims);
+	table->dims = dims;
+	table->vector = palloc(dims * sizeof(float));
+	InitNonVacuumableSnapshot(table->snapshot, GlobalVisTestFor(heap));
+	table->fetch = TABLE_INDEX_FETCH_BEGIN(heap);
+	table->version = table_slot_create(heap, NULL);
+	table->row = MakeSingleTupleTableSlot(RelationGetDescr(heap), &TTSOpsHeapTuple);
+	table->estate = CreateExecutorState();
+	GetPerTupleExprContext(table->estate)->ecxt_scantuple = table->row;
+	table->element = ExecPrepareExpr(element, table->estate);
+	pull_varattnos((Node *) element, 1, &table->columns);
+	return table;
+}
+
+void
+ivf_table_prefetch(IvfTable *table, const ItemPointerData *tid)
+{
+	if (ItemPointerGetBlockNumber(tid) < table->nblocks)
+		PrefetchBuffer(table->heap, MAIN_FORKNUM, ItemPointerGetBlockNumber(tid));
+}
+
+/* Returns a copy of a value in the TOAST table, perhaps compressed; NULL if a chunk is missing. */
+static struct varlena *
+read_external(IvfTable *table, const struct varlena *pointer)
+{
+	struct varatt_external external;
+	struct varlena *value;
+	ScanKeyData key;
+	SysScanDesc scan;
+	HeapTuple chunk;
+	Size size;
+	Size done = 0;
+
+	VARATT_EXTERNAL_GET_POINTER(external, pointer);
+	size = VARATT_EXTERNAL_GET_EXTSIZE(external);
+	value = palloc(VARHDRSZ + size);
+	if (VARATT_EXTERNAL_IS_COMPRESSED(external))
+		SET_VARSIZE_COMPRESSED(value, VARHDRSZ + size);
+	else
+		SET_VARSIZE(value, VARHDRSZ + size);
+	ScanKeyInit(&key, 1, BTEqualStrategyNumber, F_OIDEQ, ObjectIdGetDatum(external.va_valueid));
+	scan = systable_beginscan_ordered(table->toast, table->toast_indexes[table->valid_index],
+									  SnapshotAny, 1, &key);
+	while ((chunk = systable_getnext_ordered(scan, ForwardScanDirection)) != NULL)
+	{
+		bool isnull;
+		Pointer data = DatumGetPointer(heap_getattr(chunk, 3, table->toast->rd_att, &isnull));
+
+		if (isnull || VARSIZE_ANY_EXHDR(data) > size - done)
+			break;
+		memcpy((char *) value + VARHDRSZ + done, VARDATA_ANY(data), VARSIZE_ANY_EXHDR(data));
+		done += VARSIZE_ANY_EXHDR(data);
+	}
+	systable_endscan_ordered(scan);
+	return done == size ? value : NULL;
+}
+
+/* Replaces the row's TOAST pointers that the expression uses. Returns false if a value is gone. */
+static bool
+read_externals(IvfTable *table)
+{
+	TupleTableSlot *row = table->row;
+	bool whole_row = bms_is_member(-FirstLowInvalidHeapAttributeNumber, table->columns);
+
+	slot_getallattrs(row);
+	for (int i = 0; i < row->tts_tupleDescriptor->natts; i++)
+	{
+		struct varlena *value = (struct varlena *) DatumGetPointer(row->tts_values[i]);
+
+		if (row->tts_isnull[i] || TupleDescAttr(row->tts_tupleDescriptor, i)->attlen != -1 ||
+			!(whole_row ||
+			  bms_is_member(i + 1 - FirstLowInvalidHeapAttributeNumber, table->columns)) ||
+			!VARATT_IS_EXTERNAL_ONDISK(value))
+			continue;
+		if (table->toast == NULL)
+		{
+			MemoryContext old = MemoryContextSwitchTo(table->estate->es_query_cxt);
+
+			table->toast = table_open(table->heap->rd_rel->reltoastrelid, AccessShareLock);
+			table->valid_index = toast_open_indexes(table->toast, AccessShareLock,
+													&table->toast_indexes, &table->ntoast_indexes);
+			MemoryContextSwitchTo(old);
+		}
+		if ((value = read_external(table, value)) == NULL)
+			return false;
+		row->tts_values[i] = PointerGetDatum(value);
+	}
+	return true;
+}
+
+/*
+ * Copies the newest version of a row that is not dead. Older ones may have another vector, if they
+ * were updated before the index was created. Returns false if there is none.
+ */
+static bool
+read_newest(IvfTable *table, ItemPointerData tid)
+{
+	bool call_again = false;
+	bool found = false;
+
+	if (ItemPointerGetBlockNumber(&tid) >= table->nblocks)
+		ereport(ERROR,
+				(errcode(ERRCODE_INDEX_CORRUPTED),
+				 errmsg("index \"%s\" is corrupted: it refers to block %u of table \"%s\", "
+						"which has only %u",
+						RelationGetRelationName(table->index), ItemPointerGetBlockNumber(&tid),
+						RelationGetRelationName(table->heap), table->nblocks),
+				 errhint("REINDEX the index.")));
+	while (table_index_fetch_tuple(table->fetch, &tid, &table->snapshot, table->version,
+								   &call_again, NULL))
+	{
+		ExecCopySlot(table->row, table->version);
+		found = true;
+		if (!call_again)
+			break;
+	}
+	return found;
+}
+
+const float *
+ivf_table_read(IvfTable *table, const ItemPointerData *tid)
+{
+	MemoryContext old;
+	Datum value;
+	bool isnull = true;
+
+	if (!read_newest(table, *tid))
+		return NULL;
+	ResetPerTupleExprContext(table->estate);
+	old = MemoryContextSwitchTo(GetPerTupleMemoryContext(table->estate));
+	if (read_externals(table))
+	{
+		value = ExecEvalExpr(table->element, GetPerTupleExprContext(table->estate), &isnull);
+		isnull = isnull || !element_read(table->type, table->dims, value, table->vector);
+	}
+	MemoryContextSwitchTo(old);
+	return isnull ? NULL : table->vector;
+}
+
+void
+ivf_table_close(IvfTable *table)
+{
+	if (table->toast != NULL)
+	{
+		toast_close_indexes(table->toast_indexes, table->ntoast_indexes, AccessShareLock);
+		table_close(table->toast, AccessShareLock);
+	}
+	ExecDropSingleTupleTableSlot(table->row);
+	ExecDropSingleTupleTableSlot(table->version);
+	table_index_fetch_end(table->fetch);
+	FreeExecutorState(table->estate);
+}

@@ -1,0 +1,31 @@
+/*
+ * ivf_table.h: reads the exact vectors of indexed rows from the table, for splits.
+ */
+#ifndef HNSWC_IVF_TABLE_H
+#define HNSWC_IVF_TABLE_H
+
+#include "postgres.h"
+
+#include "column/element.h"
+#include "executor/executor.h"
+
+typedef struct IvfTable IvfTable;
+
+/*
+ * Prepares to read the rows of an index with `dims` dimensions, in the current context. The rows
+ * may be invisible to the session, and the index's expression is evaluated for them.
+ */
+extern IvfTable *ivf_table_open(Relation heap, Relation index, int dims);
+
+/* Starts to read a row's page from disk. */
+extern void ivf_table_prefetch(IvfTable *table, const ItemPointerData *tid);
+
+/*
+ * Returns the vector of a row, which is valid until the next call. Returns NULL if the row is dead,
+ * so that no transaction of this server can see it. Raises the errors of the index's expression.
+ */
+extern const float *ivf_table_read(IvfTable *table, const ItemPointerData *tid);
+
+extern void ivf_table_close(IvfTable *table);
+
+#endif /* HNSWC_IVF_TABLE_H */

@@ -1,0 +1,102 @@
+/*
+ * kinds.c: the two kinds of index (index/kind.h), and the handlers of their access methods.
+ */
+#include "postgres.h"
+
+#include "am/am.h"
+#include "build/graph_build.h"
+#include "check/check.h"
+#include "commands/vacuum.h"
+#include "compat.h"
+#include "index/graph_index.h"
+#include "ivf/ivf.h"
+#include "kinds.h"
+#include "observe/observe.h"
+#include "vacuum/graph_vacuum.h"
+
+static const IndexKind hnsw_kind = {
+	.name = "hnsw",
+	.id = 0,
+	.options = hnswoptions,
+	.choose_shape = options_choose_graph,
+	.settings = settings_of_graph,
+	.width_setting = "hnsw.ef_search",
+	.max_width = HNSWC_MAX_EF_SEARCH,
+	.open = graph_index_open,
+	.build = &graph_build_methods,
+	.insert = graph_insert_row,
+	.bulk_delete = graph_vacuum,
+	.cleanup = graph_vacuum_cleanup,
+	.scan = &graph_scan_methods,
+	.has_high_recall = true,
+	.count = stats_count_graph,
+	.estimate = estimate_graph,
+	.prewarm = prewarm_graph,
+	.check = check_graph,
+};
+
+static const IndexKind ivfflat_kind = {
+	.name = "ivfflat",
+	.id = 1,
+	.options = ivfflatoptions,
+	.choose_shape = options_choose_lists,
+	.settings = settings_of_lists,
+	.width_setting = "ivfflat.leaves",
+	.max_width = IVFFLAT_MAX_LEAVES,
+	.open = ivf_open,
+	.build = &ivf_build_methods,
+	.insert = ivf_insert,
+	.bulk_delete = ivf_delete_rows,
+	.cleanup = ivf_cleanup,
+	.scan = &ivf_scan_methods,
+	.count = stats_count_lists,
+	.estimate = estimate_lists,
+	.prewarm = prewarm_lists,
+	.check = check_lists,
+};
+
+const IndexKind *const kinds_all[] = {&hnsw_kind, &ivfflat_kind, NULL};
+
+/*
+ * The properties and callbacks that both access methods share. All other members are false or NULL.
+ *
+ * Strategies are those of the operator class. A scan has an ORDER BY, and conditions on key columns
+ * only. For an index with key columns, key_index_describe() changes amoptionalkey and
+ * amsearchnulls.
+ */
+#define COMMON_MEMBERS                                                                            \
+	.type = T_IndexAmRoutine, .amsupport = HNSWC_NPROCS, .amcanorderbyop = true,                  \
+	.amoptionalkey = true, .amsearcharray = true, .amcaninclude = true, AM_BUILDS_IN_PARALLEL,    \
+	.ambuild = hnswbuild, .ambuildempty = hnswbuildempty, .ambuildphasename = hnswbuildphasename, \
+	.aminsert = hnswinsert, .ambulkdelete = hnswbulkdelete, .amvacuumcleanup = hnswvacuumcleanup, \
+	.amcostestimate = hnswcostestimate, .amvalidate = hnswvalidate, .ambeginscan = scan_begin,    \
+	.amrescan = hnswrescan, .amgettuple = hnswgettuple, .amendscan = hnswendscan
+
+/* Key columns stand before the vector, included columns after it. */
+static const IndexAmRoutine hnsw_routine = {
+	COMMON_MEMBERS,
+	.amoptions = hnswoptions,
+	.amcanmulticol = true,
+	.amparallelvacuumoptions = VACUUM_OPTION_PARALLEL_BULKDEL | VACUUM_OPTION_PARALLEL_COND_CLEANUP,
+};
+
+/* The cleanup evaluates the index's expression, which may not be safe in a parallel worker. */
+static const IndexAmRoutine ivfflat_routine = {
+	COMMON_MEMBERS,
+	.amoptions = ivfflatoptions,
+	.amparallelvacuumoptions = VACUUM_OPTION_PARALLEL_BULKDEL,
+};
+
+PG_FUNCTION_INFO_V1(hnswhandler);
+Datum
+hnswhandler(PG_FUNCTION_ARGS)
+{
+	RETURN_AM_ROUTINE(&hnsw_routine);
+}
+
+PG_FUNCTION_INFO_V1(ivfflathandler);
+Datum
+ivfflathandler(PG_FUNCTION_ARGS)
+{
+	RETURN_AM_ROUTINE(&ivfflat_routine);
+}

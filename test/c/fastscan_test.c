@@ -1,0 +1,391 @@
+/*
+ * fastscan_test.c: the codes of ivfflat (quantize/fastscan.h, pq.h), for each instruction set of
+ * this CPU. Estimates are unbiased, their errors are as large as the codes say, and further bits
+ * make them smaller.
+ *
+ * With any argument ("quick") it tests fewer dimensions.
+ */
+#include "codes_data.h"
+#include "quantize/fastscan.h"
+#include "quantize/pq.h"
+#include "quantize/rotation.h"
+
+#define LENGTH_OF(array) (sizeof(array) / sizeof((array)[0]))
+
+/* A width of codes, and the maximum error of a product, in units of |r| |y| / sqrt(dims). */
+typedef struct Width
+{
+	int bits;
+	double in_block;
+	double refined;
+} Width;
+
+/* The errors of RaBitQ are 0.76, 0.36, 0.10 and 0.007. Lookup tables have one of 0.03. */
+static const Width widths[] = {
+	{CODE_BITS_1_4, 2.3, 0}, {CODE_BITS_1_2, 1.4, 0}, {1, 0.85, 0},
+	{2, 0.85, 0.42},         {4, 0.85, 0.125},        {8, 0.85, 0.035},
+};
+
+/* The metric for which codes are made, and that by which they are searched. */
+static const Metric metrics[][2] = {
+	{METRIC_L2, METRIC_L2},
+	{METRIC_IP, METRIC_IP},
+	{METRIC_L2, METRIC_IP},
+};
+
+/* One block with its centroid and a query. All memory has exactly the documented size. */
+typedef struct List
+{
+	FastScanQuantizer quantizer;
+	int dims; /* before padding */
+	size_t n;
+	Metric metric; /* of the query */
+	float *codebooks;
+	float *rows;
+	float *centroid;
+	float *vector;
+	uint8_t *block;
+	uint8_t *further;
+	void *scratch;
+	FastScanQuery query;
+	BlockEstimates estimates;
+	char name[100];
+} List;
+
+static List
+list_open(int dims, int bits, const Metric pair[2])
+{
+	size_t n = fastscan_padded(dims, bits);
+	List list = {.dims = dims, .n = n, .metric = pair[1]};
+	size_t group_dims = fastscan_quantizer(dims, n, bits, pair[0], NULL).group_dims;
+
+	list.codebooks = take(n / group_dims * pq_codebook_floats(group_dims) * sizeof(float));
+	if (bits < 0)
+		pq_default(list.codebooks, n, group_dims);
+	list.quantizer = fastscan_quantizer(dims, n, bits, pair[0], list.codebooks);
+	list.rows = take((BLOCK_ROWS + 2) * n * sizeof(float));
+	list.centroid = list.rows + BLOCK_ROWS * n;
+	list.vector = list.centroid + n;
+	list.block = take(list.quantizer.block_size);
+	list.further = take(BLOCK_ROWS * list.quantizer.further_size);
+	list.scratch = take(fastscan_scratch_size(&list.quantizer));
+	list.query.levels = memset(take(n + DISTANCE_PADDING), 0, n + DISTANCE_PADDING);
+	snprintf(list.name, sizeof(list.name), "%s, %d dims, %d bits, metrics %d %d", distance->name,
+			 dims, bits, pair[0], pair[1]);
+	return list;
+}
+
+static void
+list_close(List *list)
+{
+	free(list->codebooks);
+	free(list->rows);
+	free(list->block);
+	free(list->further);
+	free(list->scratch);
+	free(list->query.levels);
+}
+
+/* Draws the rows, the centroid and the query, moves them by `offset`, and rotates them. */
+static void
+list_fill(List *list, Kind kind, float offset, float scale)
+{
+	uint32_t *signs = take(list->n * sizeof(uint32_t));
+
+	rotation_signs(random_bits(), signs, list->n);
+	memset(list->rows, 0, (BLOCK_ROWS + 2) * list->n * sizeof(float));
+	for (float *v = list->rows; v <= list->vector; v += list->n)
+	{
+		fill(kind, v, list->dims);
+		v[0] += 0.01f; /* a sparse vector may be zero */
+		for (int d = 0; d < list->dims; d++)
+			v[d] = (v[d] * (v == list->centroid ? 0.2f : 1) + offset) * scale;
+		rotation_apply(signs, v, list->n);
+	}
+	free(signs);
+}
+
+static void
+list_encode(List *list, size_t row)
+{
+	fastscan_encode(&list->quantizer, list->rows + row * list->n, list->centroid, list->block, row,
+					list->further + row * list->quantizer.further_size, list->scratch);
+}
+
+/* Encodes all rows and estimates their distances, with bounds of one standard deviation. */
+static void
+list_scan(List *list)
+{
+	for (size_t row = 0; row < BLOCK_ROWS; row++)
+		list_encode(list, row);
+	fastscan_prepare(&list->quantizer, list->vector, list->centroid, list->metric, 1, &list->query,
+					 list->scratch);
+	list->query.block.threshold = INFINITY;
+	CHECK(distance->scan_block(list->block, list->quantizer.code_size, &list->query.block,
+							   &list->estimates) == UINT32_MAX,
+		  "%s", list->name);
+	if (list->quantizer.further_size > 0)
+		fastscan_prepare_refine(&list->quantizer, &list->query, list->scratch);
+}
+
+/* Returns the best estimate for a row, and sets its standard deviation. */
+static float
+list_refine(const List *list, size_t row, float *deviation)
+{
+	*deviation = list->estimates.bound[row];
+	if (list->quantizer.further_size == 0)
+		return list->estimates.estimate[row];
+	return fastscan_refine(&list->quantizer, &list->query, list->estimates.known[row],
+						   list->estimates.product[row],
+						   list->further + row * list->quantizer.further_size, deviation);
+}
+
+static double
+list_distance(const List *list, size_t row)
+{
+	return true_distance(list->metric, list->rows + row * list->n, list->vector, (int) list->n);
+}
+
+/* Sums over estimates. Errors are in the units of Width. */
+typedef struct Errors
+{
+	double n;
+	double square;
+	double deviation_square;
+	double broken; /* number of errors beyond three of their standard deviations */
+	/* The rows of a block share a query, so each block is one sample of the bias. */
+	double block;
+	double blocks_sum;
+	double blocks_square;
+} Errors;
+
+static void
+errors_add(Errors *errors, double error, double deviation)
+{
+	errors->n++;
+	errors->square += error * error;
+	errors->deviation_square += deviation * deviation;
+	errors->broken += !(fabs(error) <= 3 * deviation);
+	errors->block += error / BLOCK_ROWS;
+	if (fmod(errors->n, BLOCK_ROWS) > 0)
+		return;
+	errors->blocks_sum += errors->block;
+	errors->blocks_square += errors->block * errors->block;
+	errors->block = 0;
+}
+
+static void
+errors_check(const Errors *errors, const List *list, Kind kind, double limit)
+{
+	double nblocks = errors->n / BLOCK_ROWS;
+	double error = sqrt(errors->square / errors->n);
+	double deviation = sqrt(errors->deviation_square / errors->n);
+	double bias = errors->blocks_sum / nblocks;
+	double doubt = sqrt((errors->blocks_square / nblocks - bias * bias) / (nblocks - 1));
+
+	/* with few dimensions, rows have nearly the same direction and so the same error */
+	CHECK(error <= limit * (list->dims < 16 ? 1.5 : 1), "%s, kind %d: error %g", list->name, kind,
+		  error);
+	CHECK(fabs(bias) <= 5 * doubt, "%s, kind %d: bias %g +- %g", list->name, kind, bias, doubt);
+	CHECK(errors->broken <= 0.005 * errors->n + 3, "%s, kind %d: %g of %g bounds broken",
+		  list->name, kind, errors->broken, errors->n);
+	CHECK(deviation <= 1.25 * list->quantizer.widening * limit, "%s, kind %d: mean bound %g",
+		  list->name, kind, deviation);
+}
+
+/* With `is_near`, the query is near the rows, so that an estimate that tends to 0 is biased. */
+static void
+test_estimates(List *list, const Width *width, Kind kind, bool is_near)
+{
+	int nblocks = list->dims > 200 ? 16 : 40;
+	Errors in_block = {0};
+	Errors refined = {0};
+
+	for (int b = 0; b < nblocks; b++)
+	{
+		list_fill(list, kind, (float) (b % 2 * 3), 1);
+		for (size_t i = 0; i < BLOCK_ROWS * list->n && is_near; i++)
+			list->rows[i] += list->vector[i % list->n] - list->centroid[i % list->n];
+		list_scan(list);
+		for (size_t row = 0; row < BLOCK_ROWS; row++)
+		{
+			double length = sqrt(true_distance(METRIC_L2, list->rows + row * list->n,
+											   list->centroid, (int) list->n));
+			/* the second term is for float32, which matters if y is 0 */
+			double unit = length * list->query.weight / sqrt((double) list->n) +
+						  1e-3 * fabs(list_distance(list, row));
+			float deviation;
+			float estimate = list_refine(list, row, &deviation);
+			double noise = 1e-6 * fabs(list_distance(list, row));
+
+			errors_add(&in_block, (list->estimates.estimate[row] - list_distance(list, row)) / unit,
+					   (list->estimates.bound[row] + noise) / unit);
+			errors_add(&refined, (estimate - list_distance(list, row)) / unit,
+					   (deviation + noise) / unit);
+		}
+	}
+	errors_check(&in_block, list, kind, width->in_block);
+	if (width->refined > 0)
+		errors_check(&refined, list, kind, width->refined);
+}
+
+/* A row that equals its centroid has no error, whatever the other rows are. */
+static void
+test_centroid(List *list, float scale)
+{
+	float deviation;
+	float estimate;
+
+	list_fill(list, GAUSSIAN, 1, scale);
+	memcpy(list->rows, list->centroid, list->n * sizeof(float));
+	list_scan(list);
+	estimate = list_refine(list, 0, &deviation);
+	CHECK(fabs(estimate - list_distance(list, 0)) <= 1e-5 * list->dims * scale * scale &&
+			  estimate == list->estimates.estimate[0] && deviation == 0,
+		  "%s, scale %g: %g +- %g, not %g", list->name, scale, estimate, deviation,
+		  list_distance(list, 0));
+}
+
+/* A power of two changes only the exponents, up to the longest vectors. */
+static void
+test_scaled(List *list, float scale)
+{
+	uint64_t seed = random_bits();
+	float expected[BLOCK_ROWS];
+	float deviation;
+
+	random_state = seed;
+	list_fill(list, GAUSSIAN, 1, 1);
+	list_scan(list);
+	for (size_t row = 0; row < BLOCK_ROWS; row++)
+		expected[row] = list_refine(list, row, &deviation) * scale * scale;
+	random_state = seed;
+	list_fill(list, GAUSSIAN, 1, scale);
+	list_scan(list);
+	for (size_t row = 0; row < BLOCK_ROWS; row++)
+		CHECK(list_refine(list, row, &deviation) == expected[row], "%s, scale %g, row %zu",
+			  list->name, scale, row);
+}
+
+/* Vectors whose squares underflow give finite estimates. */
+static void
+test_tiny(List *list, float scale)
+{
+	list_fill(list, GAUSSIAN, 1, scale);
+	list_scan(list);
+	for (size_t row = 0; row < BLOCK_ROWS; row++)
+	{
+		float deviation;
+		float estimate = list_refine(list, row, &deviation);
+
+		CHECK(fabsf(estimate) < 1e-30 && deviation < 1e-30, "%s, scale %g: %g +- %g", list->name,
+			  scale, estimate, deviation);
+	}
+}
+
+/* An insert writes its row into a block that has other rows, and a former row in its slot. */
+static void
+test_overwrite(List *list)
+{
+	size_t size = list->quantizer.block_size;
+	uint8_t *expected = take(size);
+
+	list_fill(list, GAUSSIAN, 0, 1);
+	memset(list->block, 0, size);
+	list_scan(list);
+	memcpy(expected, list->block, size);
+	memset(list->block, 255, size);
+	for (size_t row = BLOCK_ROWS; row-- > 0;)
+		list_encode(list, row);
+	CHECK(memcmp(list->block, expected, size) == 0, "%s", list->name);
+	free(expected);
+}
+
+/* With any codebooks, each group gets its nearest codeword, and the sums are those of these. */
+static void
+test_pq(size_t group_dims)
+{
+	size_t ngroups = 24;
+	size_t stride = pq_codebook_floats(group_dims);
+	float *codebooks = take(ngroups * stride * sizeof(float));
+	float *x = take(ngroups * group_dims * sizeof(float));
+	float *products = take(ngroups * PANEL_WIDTH * sizeof(float));
+	float codewords[24][PANEL_WIDTH][16];
+	uint8_t code[24];
+	double square = 0;
+	double product = 0;
+	float sums[2];
+
+	fill(GAUSSIAN, x, (int) (ngroups * group_dims));
+	for (size_t g = 0; g < ngroups; g++)
+		for (size_t c = 0; c < PANEL_WIDTH; c++)
+		{
+			fill(GAUSSIAN, codewords[g][c], (int) group_dims);
+			for (size_t d = 0; d < group_dims; d++)
+				codebooks[g * stride + d * PANEL_WIDTH + c] = codewords[g][c][d];
+			codebooks[g * stride + group_dims * PANEL_WIDTH + c] =
+				(float) true_distance(METRIC_IP, codewords[g][c], codewords[g][c],
+									  (int) group_dims) /
+				2;
+		}
+	pq_encode(codebooks, ngroups * group_dims, group_dims, x, products, code, sums);
+	for (size_t g = 0; g < ngroups; g++)
+	{
+		const float *part = x + g * group_dims;
+		const float *chosen = codewords[g][code[g]];
+
+		for (size_t c = 0; c < PANEL_WIDTH; c++)
+			CHECK(true_distance(METRIC_L2, part, chosen, (int) group_dims) <=
+					  true_distance(METRIC_L2, part, codewords[g][c], (int) group_dims) + 1e-4,
+				  "%s: group %zu of %zu dims", distance->name, g, group_dims);
+		square -= true_distance(METRIC_IP, chosen, chosen, (int) group_dims);
+		product -= true_distance(METRIC_IP, chosen, part, (int) group_dims);
+	}
+	CHECK(fabs(sums[0] - square) < 1e-5 * square && fabs(sums[1] - product) < 1e-5 * square,
+		  "%s: groups of %zu dims", distance->name, group_dims);
+	free(codebooks);
+	free(x);
+	free(products);
+}
+
+static void
+test_level(bool quick)
+{
+	static const int dims[] = {3, 100, 1, 17, 64, 768, 16000};
+
+	for (size_t d = 0; d < (quick ? 2 : LENGTH_OF(dims)); d++)
+		for (size_t w = 0; w < LENGTH_OF(widths); w++)
+			for (size_t m = 0; m < (dims[d] > 2000 ? 1 : LENGTH_OF(metrics)); m++)
+			{
+				List list = list_open(dims[d], widths[w].bits, metrics[m]);
+
+				random_state = d * 100 + w * 10 + m;
+				/* the kinds take turns; with few dimensions, their vectors are mostly equal */
+				if (dims[d] < 2000)
+					test_estimates(&list, &widths[w], dims[d] < 64 ? GAUSSIAN : (w + m) % KINDS,
+								   (d + w + m) % 2);
+				test_centroid(&list, 1);
+				test_centroid(&list, 0);
+				test_scaled(&list, FASTSCAN_LONGEST / 256);
+				test_scaled(&list, 0x1p-30f);
+				test_tiny(&list, 1e-25f);
+				test_tiny(&list, 1e-42f);
+				test_overwrite(&list);
+				list_close(&list);
+			}
+	test_pq(8);
+	test_pq(16);
+}
+
+int
+main(int argc, char **argv)
+{
+	(void) argv;
+	for (int level = DISTANCE_PORTABLE; level <= DISTANCE_AVX512; level++)
+		if (distance_kernels((DistanceLevel) level) != NULL)
+		{
+			distance_init((DistanceLevel) level);
+			test_level(argc > 1);
+		}
+	return check_result("fastscan");
+}
