@@ -20,6 +20,8 @@
 #include "utils/inval.h"
 #include "utils/memutils.h"
 
+/* Bytes that a search for ten rows needs for its candidates and results. */
+#define FIRST_BLOCK_SIZE 4096
 /* Bytes that a scan may keep for the next one. */
 #define MAX_SPARE_MEMORY (2 * 1024 * 1024)
 /*
@@ -27,18 +29,22 @@
  */
 #define PARTITION_RESERVE 4
 
-/* Allocates a scan of an index, which can be used for several scan descriptors in turn. */
+/*
+ * Allocates a scan of an index, which can be used for several scan descriptors in turn. Its
+ * contexts have small blocks, because a query may have a scan for each of many partitions.
+ */
 static HnswScan *
 scan_create(IndexScanDesc desc, IndexState *state)
 {
 	MemoryContext cxt =
-		AllocSetContextCreate(CurrentMemoryContext, "hnsw scan", ALLOCSET_DEFAULT_SIZES);
+		AllocSetContextCreate(CurrentMemoryContext, "hnsw scan", ALLOCSET_SMALL_SIZES);
 	MemoryContext old = MemoryContextSwitchTo(cxt);
 	HnswScan *so = palloc0(sizeof(HnswScan));
 	size_t scratch = state->quantizer != NULL ? quantizer_scratch_size(state->quantizer) : 0;
 
 	so->cxt = cxt;
-	so->scan_cxt = AllocSetContextCreate(cxt, "hnsw scan rows", ALLOCSET_DEFAULT_SIZES);
+	so->scan_cxt =
+		AllocSetContextCreate(cxt, "hnsw scan rows", 0, FIRST_BLOCK_SIZE, ALLOCSET_DEFAULT_MAXSIZE);
 	so->state = state;
 	so->type = element_type(desc->indexRelation, state->shape.spec.dims);
 	so->desc = desc;

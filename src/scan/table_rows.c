@@ -15,6 +15,7 @@
 
 #include "access/relscan.h"
 #include "access/tableam.h"
+#include "access/visibilitymap.h"
 #include "quantize/metric.h"
 #include "compat.h"
 #include "executor/executor.h"
@@ -30,6 +31,7 @@ struct TableReader
 {
 	TupleTableSlot *slot;      /* the present row */
 	bool tests_filter;         /* the filter may be evaluated twice for a row */
+	Buffer map_buffer;         /* pinned page of the visibility map */
 	ExprContext *node_context; /* for conditions of the plan node; NULL until it is needed */
 	/* The other fields are set by prepare_expressions(), which most scans do not need. */
 	EState *estate;
@@ -136,6 +138,8 @@ void
 rows_close(HnswScan *so)
 {
 	ExecDropSingleTupleTableSlot(so->table->slot);
+	if (BufferIsValid(so->table->map_buffer))
+		ReleaseBuffer(so->table->map_buffer);
 	if (so->table->node_context != NULL)
 		FreeExprContext(so->table->node_context, true);
 	if (so->table->estate != NULL)
@@ -274,13 +278,25 @@ rows_test_whole_filter(const HnswScan *so)
 	return so->table->tests_filter;
 }
 
+/*
+ * Returns true if the visibility map says that all rows of a row's page are visible. VACUUM may
+ * have removed the row meanwhile. Then the executor drops it, and asks for another one.
+ */
+static bool
+is_on_visible_page(HnswScan *so, const ItemPointerData *tid)
+{
+	return so->heap.index != NULL &&
+		   VM_ALL_VISIBLE(so->heap.index, ItemPointerGetBlockNumber(tid), &so->table->map_buffer);
+}
+
 bool
 rows_test(HnswScan *so, const ItemPointerData *tid, bool is_visible)
 {
 	RowVerdict verdict;
 
-	if (is_visible && open_conditions(so, FROM_INDEX) == NULL &&
-		(!so->table->tests_filter || so->nodes.node->qual == NULL))
+	if (open_conditions(so, FROM_INDEX) == NULL &&
+		(!so->table->tests_filter || so->nodes.node->qual == NULL) &&
+		(is_visible || is_on_visible_page(so, tid)))
 		return true;
 	if (!fetch_row(so, tid))
 		return false;

@@ -9,10 +9,11 @@
  */
 #include "postgres.h"
 
+#include "port/pg_bitutils.h"
 #include "store/store.h"
 
-/* Least and greatest size of the array of hints. */
-#define MIN_HINTS 1024
+/* Greatest size of a new array of hints, and of one that has grown. */
+#define FIRST_HINTS 1024
 #define MAX_HINTS (1024 * 1024)
 
 /* Gives a cache an array of this size, a power of two, and keeps the hints that it has. */
@@ -44,7 +45,7 @@ page_cache_init(PageCache *cache, Relation index, MemoryContext cxt)
 	*cache = (PageCache){.locator = RELATION_LOCATOR(index),
 						 .cxt = cxt,
 						 .nblocks = RelationGetNumberOfBlocks(index)};
-	set_size(cache, MIN_HINTS);
+	set_size(cache, pg_nextpower2_32(Min(cache->nblocks + 2, FIRST_HINTS)));
 }
 
 void

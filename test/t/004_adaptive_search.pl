@@ -220,9 +220,11 @@ my @queries = (
 	"SELECT id FROM t ORDER BY $distance, id LIMIT 150");
 foreach my $ef (10, 40)
 {
-	my $plain = looks("SELECT id FROM t ORDER BY $distance LIMIT 150", $ef);
 	foreach my $query (@queries)
 	{
+		# with an OFFSET, a scan takes the steps of the earlier pages
+		my $limit = $query =~ /OFFSET/ ? 'OFFSET 50 LIMIT 100' : 'LIMIT 150';
+		my $plain = looks("SELECT id FROM t ORDER BY $distance $limit", $ef);
 		my $looks = looks($query, $ef);
 		ok(defined $looks, "$query: uses the index");
 		cmp_ok(
