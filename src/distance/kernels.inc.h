@@ -534,6 +534,7 @@ nearest_tile(const float *const *rows, size_t dims, const float *panels, size_t 
 {
 	Floats best[TILE_ROWS][PANEL_PARTS];
 	Ints best_panel[TILE_ROWS][PANEL_PARTS] = {0};
+	const Ints all_lanes = (Ints){0} - 1;
 
 	for (size_t p = 0; p < npanels; p++, panels += (dims + 1) * PANEL_WIDTH)
 	{
@@ -550,7 +551,7 @@ nearest_tile(const float *const *rows, size_t dims, const float *panels, size_t 
 		UNROLL for (size_t r = 0; r < TILE_ROWS; r++)
 			UNROLL for (size_t k = 0; k < PANEL_PARTS; k++)
 		{
-			Ints better = p == 0 ? (Ints){0} - 1 : sums[r][k] > best[r][k];
+			Ints better = p == 0 ? all_lanes : sums[r][k] > best[r][k];
 
 			best[r][k] = (Floats) choose(better, (Ints) sums[r][k], (Ints) best[r][k]);
 			best_panel[r][k] = choose(better, (Ints){0} + (int32_t) p, best_panel[r][k]);

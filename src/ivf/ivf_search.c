@@ -563,7 +563,7 @@ ivf_read_targets(IvfSearch *search, int level, const IvfHit *hits, int n, void *
 	for (int i = 0; i < count; i++)
 		memcpy((char *) targets + i * size,
 			   search->batch->copy + (hits[i].slot - hits->slot) * size, size);
-	for (int i = 0; i < count && level == 0 && search->query.by_vector != NULL; i++)
+	for (int i = 0; i < count && distances != NULL && search->query.by_vector != NULL; i++)
 		distances[i] = vector_distance(search, format, &hits[i]);
 
 	*valid = ivf_segment_is_valid(search->store, hits->segment, &stamp);

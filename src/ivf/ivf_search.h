@@ -118,8 +118,9 @@ extern void ivf_fetch_targets(IvfSearch *search, const IvfLevelSearch *level_sea
 
 /*
  * Copies the targets of the first hits that are in the same segment, at most n, to `targets`.
- * Returns their number. For rows, also computes their `distances` if the query has `by_vector`.
- * Sets *valid to false, and search->changed, if the segment has changed since it was scanned.
+ * Returns their number. `distances` is NULL for lists; for rows it is set if the query has
+ * `by_vector`. Sets *valid to false, and search->changed, if the segment has changed since it was
+ * scanned.
  */
 extern int ivf_read_targets(IvfSearch *search, int level, const IvfHit *hits, int n, void *targets,
 							double *distances, bool *valid);
