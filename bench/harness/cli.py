@@ -90,6 +90,7 @@ def create_parser():
     option = commands.add_parser("standard", help="the measurements of the documents").add_argument
     option("data", help="directory of the sets")
     option("names", nargs="*", default=["*"], help="only these results; * is a wildcard")
+    option("--large", action="store_true", help="measure large tables instead")
     option("--list", action="store_true", help="only print the commands")
     option = commands.add_parser("report", help="update the documents from results").add_argument
     option("--check", action="store_true", help="change nothing, and fail if they differ")
@@ -123,7 +124,7 @@ def measure(args, words):
 def run_standard(args):
     """Runs each measurement in a process of its own. A failure does not stop the others."""
     start, failed = time.monotonic(), []
-    for name, command in standard.COMMANDS.items():
+    for name, command in (standard.LARGE if args.large else standard.STANDARD).items():
         if any(fnmatch.fnmatch(name, pattern) for pattern in args.names):
             words = [*command.split(), "--conda", "--save", name]
             say(f"== {(time.monotonic() - start) / 60:.0f} min: "
