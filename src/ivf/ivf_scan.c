@@ -32,7 +32,7 @@
 #define LEAVES_EXPONENT 0.3
 
 /* Without settings, a search begins with AUTO_FACTOR * nleaves^AUTO_EXPONENT leaves. */
-#define AUTO_FACTOR 4.0
+#define AUTO_FACTOR 5.0
 #define AUTO_EXPONENT 0.33
 /* It doubles them while the farther half has more than this fraction of the nearest rows. */
 #define AUTO_GAIN 0.08
@@ -47,7 +47,7 @@
  * Rows are dropped if their estimates exceed the threshold by this many standard deviations. Each
  * doubling of the leaves beyond the automatic number adds DEVIATIONS_PER_OCTAVE.
  */
-#define DEVIATIONS 1.4
+#define DEVIATIONS 1.5
 #define DEVIATIONS_PER_OCTAVE 0.3
 #define MIN_DEVIATIONS 1.0
 #define MAX_DEVIATIONS 4.0
