@@ -31,7 +31,11 @@
  */
 #define SIBLINGS 3
 
-/* A list is merged if it has fewer entries than this, and has lost half of those that it had. */
+/*
+ * A list with fewer entries than this is short. If it has lost half of its entries, it is merged
+ * with its nearest siblings. Otherwise it may be short for a reason, as a list of outliers is. Then
+ * it is only merged with those siblings that are short, too.
+ */
 #define SHORT_LIST (IVF_LIST_ROWS / 3)
 
 /* A list is renewed if it has got this multiple of its entries since its centroid was computed. */
@@ -67,13 +71,20 @@ typedef struct OldEntry
 	char included[FLEXIBLE_ARRAY_MEMBER];
 } OldEntry;
 
-bool
-ivf_list_is_due(const ListCounts *counts)
+/* Returns true if a list has changed so much since it was written that it has to be replaced. */
+static bool
+has_changed(const ListCounts *counts)
 {
 	return counts->nlive > IVF_SPLIT_ROWS ||
 		   (counts->nlive < SHORT_LIST &&
 			2 * counts->nlive < counts->nwritten + counts->ninserted) ||
 		   counts->ninserted > TURNOVER * Max(counts->nlive, IVF_LIST_ROWS);
+}
+
+bool
+ivf_list_is_due(const ListCounts *counts)
+{
+	return has_changed(counts) || counts->nlive < SHORT_LIST;
 }
 
 /*
@@ -110,7 +121,7 @@ find_parent(Replacement *change)
 
 /* Adds the nearest siblings of old[0] to the old lists, as far as their entries fit into memory. */
 static void
-add_siblings(Replacement *change, uint32 nentries)
+add_siblings(Replacement *change, uint32 nentries, bool only_short)
 {
 	IvfSearch *search = change->search;
 
@@ -124,7 +135,8 @@ add_siblings(Replacement *change, uint32 nentries)
 			continue;
 		if (!ivf_count_list(change->store, sibling, &counts))
 			ivf_raise_wrong_id(change->store, sibling);
-		if (nentries + counts.nlive > Min(change->fitting, (SIBLINGS + 2) * IVF_SPLIT_ROWS))
+		if ((only_short && counts.nlive >= SHORT_LIST) ||
+			nentries + counts.nlive > Min(change->fitting, (SIBLINGS + 2) * IVF_SPLIT_ROWS))
 			continue;
 		nentries += counts.nlive;
 		change->slots[change->nold] = search->inner.hits[i].slot;
@@ -417,10 +429,13 @@ replace_list(IvfStore *store, Relation heap, ListRef list, bool force)
 	Replacement change = {.store = store, .heap = heap, .nold = 1, .old = {list}};
 	ListCounts counts;
 	ListCounts parent = {0};
+	bool needed;
+	List *changed;
 
 	check_stack_depth();
 	if (!ivf_count_list(store, list, &counts) || !(force || ivf_list_is_due(&counts)))
 		return NIL;
+	needed = force || has_changed(&counts);
 	change.level = counts.level;
 	change.fitting = ivf_entries_fitting(store->ivf, maintenance_memory());
 	change.seeds = palloc((SIBLINGS + 1) * store->ivf->dims * sizeof(float));
@@ -428,7 +443,7 @@ replace_list(IvfStore *store, Relation heap, ListRef list, bool force)
 	if (!find_parent(&change))
 		return NIL;
 	if (change.parent.ref.block == 0)
-		return replace_old_lists(&change);
+		return needed ? replace_old_lists(&change) : NIL;
 
 	ivf_count_segment(&parent, &change.parent);
 	if (parent.capacity - parent.nlive < IVF_MAX_NEW_LISTS)
@@ -436,8 +451,12 @@ replace_list(IvfStore *store, Relation heap, ListRef list, bool force)
 		(void) replace_list(store, heap, change.parent.ref, true);
 		return replace_list(store, heap, list, force);
 	}
-	add_siblings(&change, counts.nlive);
-	return replace_old_lists(&change);
+	add_siblings(&change, counts.nlive, !needed);
+	if (!needed && change.nold == 1)
+		return NIL;
+	changed = replace_old_lists(&change);
+	/* short lists that have not become fewer would be merged again and again */
+	return needed || list_length(changed) <= change.nold ? changed : NIL;
 }
 
 List *

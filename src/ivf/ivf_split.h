@@ -11,7 +11,7 @@
 
 #include "ivf/ivf_segment.h"
 
-/* Returns true if a list should be replaced. */
+/* Returns true if a list should be replaced, or is short and may be merged with others. */
 extern bool ivf_list_is_due(const ListCounts *counts);
 
 /*

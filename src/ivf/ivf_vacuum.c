@@ -14,11 +14,15 @@
 #include "postgres.h"
 
 #include "access/table.h"
+#include "access/xact.h"
+#include "catalog/pg_proc.h"
 #include "commands/vacuum.h"
 #include "compat.h"
 #include "index/metapage.h"
 #include "ivf/ivf.h"
 #include "ivf/ivf_split.h"
+#include "nodes/makefuncs.h"
+#include "optimizer/clauses.h"
 
 typedef struct Deletion
 {
@@ -151,6 +155,19 @@ survey_list(IvfWalk *walk, const Segment *first, const ListRef *targets)
 	return true;
 }
 
+/*
+ * Returns true if the vectors of rows can be computed now. During a parallel VACUUM, even its
+ * leader must not call a function that is PARALLEL UNSAFE.
+ */
+static bool
+can_compute_vectors(Relation index)
+{
+	Query *query = makeNode(Query);
+
+	query->targetList = list_make1(makeTargetEntry(element_expression(index), 1, NULL, false));
+	return !IsInParallelMode() || max_parallel_hazard(query) != PROPARALLEL_UNSAFE;
+}
+
 void
 ivf_cleanup(IndexVacuumInfo *info, IndexBulkDeleteResult *stats, bool deleted)
 {
@@ -165,6 +182,15 @@ ivf_cleanup(IndexVacuumInfo *info, IndexBulkDeleteResult *stats, bool deleted)
 	ivf_walk_init(&walk, &store, survey_list, &survey);
 	walk_without_splits(&walk);
 	store.reader.strategy = NULL;
+	if (survey.due != NIL && !can_compute_vectors(info->index))
+	{
+		ereport(WARNING,
+				(errmsg("lists of index \"%s\" were not split or merged",
+						RelationGetRelationName(info->index)),
+				 errdetail("Its expression is parallel unsafe, and this VACUUM is parallel."),
+				 errhint("Use VACUUM (PARALLEL 0).")));
+		survey.due = NIL;
+	}
 	/* each list for the rows that there are now is written a few times at most */
 	budget = 16 * (list_length(survey.due) + (int64) survey.nrows / IVF_LIST_ROWS);
 	for (; survey.due != NIL && budget > 0; budget--)

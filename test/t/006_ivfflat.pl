@@ -179,4 +179,49 @@ $node->safe_psql(
 	VACUUM t});
 is_as_new('created empty, and filled with rows far from zero');
 
+### VACUUM merges short leaves
+
+sub leaves
+{
+	return $node->safe_psql('postgres', "SELECT nodes[2] FROM hnsw_stats('t_idx', true)");
+}
+
+# The rows drift, and one in 1,000 is kept. So merges of nearly empty leaves give a short one.
+$node->safe_psql(
+	'postgres', q{
+	DROP TABLE t;
+	CREATE TABLE t (id int, v vector(8));
+	CREATE INDEX t_idx ON t USING ivfflat (v)});
+$node->safe_psql(
+	'postgres',
+	join '',
+	map {
+		qq{INSERT INTO t SELECT i, test_vector(i, 8) + array_fill(i / 1000.0, '{8}')::vector
+			FROM generate_series($_ * 5000, $_ * 5000 + 4999) i;
+		DELETE FROM t WHERE id < $_ * 5000 AND id % 1000 <> 0;
+		VACUUM t;}
+	} 0 .. 29);
+is_sound($node, 't', 'a sliding window');
+my $aged = leaves();
+$node->safe_psql('postgres', 'REINDEX INDEX t_idx');
+cmp_ok($aged, '<=', 1.3 * leaves(), 'a sliding window leaves no trail of short leaves');
+
+$node->safe_psql(
+	'postgres', q{
+	CREATE FUNCTION unsafe(a real[]) RETURNS vector LANGUAGE plpgsql IMMUTABLE PARALLEL UNSAFE AS
+		'BEGIN RETURN a::public.vector; EXCEPTION WHEN data_exception THEN RETURN NULL; END';
+	DROP TABLE t;
+	CREATE TABLE t WITH (autovacuum_enabled = off) AS
+		SELECT i AS id, test_vector(i, 8)::real[] AS a FROM generate_series(1, 3000) i;
+	CREATE INDEX ON t (id);
+	CREATE INDEX t_idx ON t USING ivfflat ((unsafe(a)::vector(8)));
+	DELETE FROM t WHERE id % 10 > 0});
+my $before = leaves();
+my ($status, undef, $errors) =
+	$node->psql('postgres', 'SET min_parallel_index_scan_size = 0; VACUUM (PARALLEL 1) t');
+is($status, 0, 'a parallel VACUUM does not call a parallel unsafe function');
+like($errors, qr/WARNING:  lists of index "t_idx" were not split or merged/, 'and says so');
+$node->safe_psql('postgres', 'VACUUM (PARALLEL 0) t');
+cmp_ok(leaves(), '<', $before / 2, 'a serial VACUUM then merges the leaves');
+
 done_testing();
