@@ -62,6 +62,28 @@ internals_prefetch_row(HnswScan *so, const ItemPointerData *tid)
 }
 
 /*
+ * The line pointer is read without a pin, from whatever is in the buffer now. Nothing but the CPU's
+ * cache depends on it.
+ */
+void
+internals_prefetch_tuple(HnswScan *so, const ItemPointerData *tid)
+{
+	OffsetNumber number = ItemPointerGetOffsetNumber(tid);
+	const BlockHint *hint;
+	ItemIdData line;
+	Page page;
+
+	if (so->heap.index == NULL || !so->heap.use_hints || number > MaxHeapTuplesPerPage)
+		return;
+	hint = reader_hint(&so->heap, ItemPointerGetBlockNumber(tid));
+	if (hint->block != ItemPointerGetBlockNumber(tid))
+		return;
+	page = BufferGetPage(hint->buffer);
+	line = *PageGetItemId(page, number);
+	prefetch_line((const char *) page + ItemIdGetOffset(&line) % BLCKSZ);
+}
+
+/*
  * For each row, the executor looks up its page in the buffer mapping table, and then waits for
  * memory several times. For ten rows this takes a tenth of a fast query's time. reader_pin() is
  * faster, and the scan has prefetched the page into the CPU's cache. The executor does not

@@ -38,6 +38,17 @@ is_key_wanted(const HnswScan *so, NodeId key)
 	return false;
 }
 
+/*
+ * Returns true if the row of a candidate will probably be read. The last candidates that are
+ * re-ranked only prove that they are not among the nearest.
+ */
+static bool
+is_row_expected(const HnswScan *so, const Candidate *candidate)
+{
+	return so->filter != NULL ||
+		   candidate - so->queue.candidates < so->order.first + (double) so->order.nreturned;
+}
+
 bool
 rerank_next(HnswScan *so)
 {
@@ -77,7 +88,7 @@ rerank_next(HnswScan *so)
 											 refs[i].row.duplicates);
 
 			result->is_bound = is_rounded;
-			if (ItemPointerIsValid(&result->heap_tid))
+			if (ItemPointerIsValid(&result->heap_tid) && is_row_expected(so, &candidates[i]))
 				internals_prefetch_row(so, &result->heap_tid);
 		}
 	return true;

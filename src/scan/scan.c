@@ -365,6 +365,7 @@ collect_rows(HnswScan *so, double wanted, double page)
 			results_note_failed(&so->results);
 			continue;
 		}
+		internals_prefetch_tuple(so, tid);
 		output_add(so, tid, dist, late);
 		farthest = Max(farthest, dist);
 		n += !late;

@@ -427,6 +427,8 @@ extern void internals_open_table(HnswScan *so);
 
 /* Starts to fetch a row's page from disk, or its line pointer into the CPU's cache. */
 extern void internals_prefetch_row(HnswScan *so, const ItemPointerData *tid);
+/* Prefetches the row itself into the CPU's cache. Call it some time after the function above. */
+extern void internals_prefetch_tuple(HnswScan *so, const ItemPointerData *tid);
 /* Gives the executor the pinned page of the row that is returned. */
 extern void internals_pin_row(HnswScan *so, const ItemPointerData *tid);
 /* Adds rows that the scan has tested and not returned to the plan node's instrumentation. */
