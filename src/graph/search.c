@@ -23,21 +23,19 @@
 
 /* Initial size of the arrays of candidates. */
 #define FIRST_SIZE 256
-/* Number of candidates whose neighbor lists are prefetched. */
-#define EXPECTED 2
 /*
  * Number of nodes that a descent keeps on a layer: ef / EF_PER_BREADTH, at least MIN_BREADTH. In
  * data with clusters, the nearest node of a layer is often in another cluster than the nearest node
  * of the layer below. A search of layer 0 that starts in the wrong cluster leaves it only with a
- * large ef. The topmost GREEDY_LAYERS layers, which have some dozens of nodes with m = 16, are
- * descended with one node; but never layer 1, which determines where the search of layer 0 starts.
+ * large ef. Small layers are descended with one node: the top one, and each one below a layer on
+ * which fewer than 2 * m nodes were visited. But never layer 1, which determines where the search
+ * of layer 0 starts.
  *
  * For inner products twice as many nodes are kept, because few nodes link to short vectors and a
  * cluster of them is hard to reach.
  */
 #define MIN_BREADTH 3
 #define EF_PER_BREADTH 8
-#define GREEDY_LAYERS 2
 /*
  * Number of nodes that a search expands in addition to those that stay in its pool. Each adds about
  * m visited nodes. Sizes the set of visited nodes.
@@ -205,6 +203,9 @@ search_visit_batch(GraphSearch *search, const NodeId *nodes, int n)
 	if (nnear == 0)
 		return;
 	pool = search->pool;
+	/* one of them may be expanded next */
+	for (int i = 0; i < nnear; i++)
+		search->store->fetch_links(search->store, found[i].node, search->layer);
 	candidates_order(found, nnear, order);
 	for (int i = 0; i < nnear; i++)
 		rank[i] = candidates_within(pool, end, found[order[i]].dist);
@@ -246,9 +247,6 @@ search_next_batch(GraphSearch *search, NodeId *batch)
 		nbatch = visited_add_new(&search->visited, batch, nbatch);
 	}
 	store->fetch(store, batch, nbatch);
-	/* these are expanded next unless the current batches contain nearer nodes */
-	for (int i = 0; i < EXPECTED && search->cursor + i < search->npool; i++)
-		store->fetch_links(store, search->pool[search->cursor + i].node, search->layer);
 	return nbatch;
 }
 
@@ -374,7 +372,8 @@ graph_search(GraphSearch *search, const GraphQuery *query, int layer, int ef,
 	search->nentries = search->top >= layer;
 	for (int above = search->top; above > layer && search->nentries > 0; above--)
 	{
-		int kept = above > 1 && above > search->top - GREEDY_LAYERS ? 1 : breadth;
+		bool is_small = above == search->top || search->visited.count < 2 * search->store->m;
+		int kept = above > 1 && is_small ? 1 : breadth;
 
 		search_layer(search, above, kept);
 		search_step_down(search, kept);

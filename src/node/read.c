@@ -24,32 +24,38 @@
 #include "store/optimistic.h"
 #include "utils/memutils.h"
 
-/* Starts to fetch `size` bytes of a node's slot, from `offset` on. */
+/* Prefetches `size` bytes of a node's slot, from `offset` on. */
 static inline void
-fetch_slot(PageReader *reader, NodeId node, Size offset, Size size)
+prefetch_slot(PageReader *reader, NodeId node, Size offset, Size size)
 {
 	const PageLayout *layout = &reader->state->layout;
 
-	reader_fetch(reader, node_block(layout, node),
-				 layout->slot_start + node_slot(layout, node) * layout->slot_size + offset, size);
+	reader_prefetch(reader, node_block(layout, node),
+					layout->slot_start + node_slot(layout, node) * layout->slot_size + offset,
+					size);
 }
 
 void
 page_store_fetch(GraphStore *store, const NodeId *nodes, int n)
 {
 	PageReader *reader = &((PageStore *) store)->reader;
+	const PageLayout *layout = &reader->state->layout;
 
 	for (int i = 0; i < n; i++)
-		fetch_slot(reader, nodes[i], 0, reader->state->layout.links_offset);
+		prefetch_slot(reader, nodes[i], 0, layout->links_offset);
+	/* a loop of its own, because it waits for the buffers' descriptors */
+	for (int i = 0; i < n; i++)
+		reader_request(reader, node_block(layout, nodes[i]));
 }
 
+/* The node has just been visited, so its page is in shared buffers. */
 static void
 page_store_fetch_links(GraphStore *store, NodeId node, int layer)
 {
 	PageReader *reader = &((PageStore *) store)->reader;
 
-	fetch_slot(reader, node, reader->state->layout.links_offset,
-			   GRAPH_CAPACITY(store->m, layer) * sizeof(NodeId));
+	prefetch_slot(reader, node, reader->state->layout.links_offset,
+				  GRAPH_CAPACITY(store->m, layer) * sizeof(NodeId));
 }
 
 /*

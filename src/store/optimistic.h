@@ -93,24 +93,42 @@ read_count(const PageReader *reader, int n)
 }
 
 /*
- * Starts to fetch what a later read of a page will touch: `size` bytes from `offset` on are
- * prefetched into the CPU's cache. If the page is not in shared buffers, the operating system
- * starts to read it. The caller holds no page lock.
- *
- * The buffer's tag is read without a lock, so a page may be fetched in vain, or not be.
+ * Prefetches what a later read of a page will touch into the CPU's cache: `size` bytes from
+ * `offset` on, and the buffer's descriptor. Does not wait for memory.
  */
 static inline void
-reader_fetch(PageReader *reader, BlockNumber block, Size offset, Size size)
+reader_prefetch(PageReader *reader, BlockNumber block, Size offset, Size size)
 {
 	const BlockHint *hint = reader_hint(reader, block);
 
 	if (likely(hint->block == block && reader->use_hints))
 	{
 		prefetch_bytes((const char *) BufferGetPage(hint->buffer) + offset, size);
-		if (likely(GetBufferDescriptor(hint->buffer - 1)->tag.blockNum == block))
-			return;
+		prefetch_line(GetBufferDescriptor(hint->buffer - 1));
 	}
-	reader_read_ahead(reader, block);
+}
+
+/*
+ * Lets the operating system start to read a page if it is not in shared buffers. The buffer's tag
+ * is read without a lock, so a page may be requested in vain, or not be. The caller holds no page
+ * lock.
+ */
+static inline void
+reader_request(PageReader *reader, BlockNumber block)
+{
+	const BlockHint *hint = reader_hint(reader, block);
+
+	if (unlikely(hint->block != block || !reader->use_hints ||
+				 GetBufferDescriptor(hint->buffer - 1)->tag.blockNum != block))
+		reader_read_ahead(reader, block);
+}
+
+/* Starts to fetch a part of a page, from disk or into the CPU's cache. */
+static inline void
+reader_fetch(PageReader *reader, BlockNumber block, Size offset, Size size)
+{
+	reader_prefetch(reader, block, offset, size);
+	reader_request(reader, block);
 }
 
 #endif /* HNSWC_OPTIMISTIC_H */
