@@ -446,33 +446,54 @@ f32_from_half(float *dst, const half *src, float scale, size_t n)
 }
 
 /*
- * Multiplies the parts of each byte one after the other. A byte with 8 bits is two parts of 4 for
- * the same dimension, because multiply_pairs() cannot multiply larger levels.
+ * Adds the products of one register of a code to `sums`. q has the query's elements for the first
+ * part of its first byte, and those for the next part are `width` further. A byte with 8 bits is
+ * two parts of 4 for the same dimension, because multiply_pairs() cannot multiply larger levels.
  */
+static ALWAYS_INLINE Ints
+dot_register(Ints sums, Bytes bytes, const int8_t *q, int bits, size_t width)
+{
+	int part = bits < 8 ? bits : 4;
+	Shorts pairs = {0};
+
+	UNROLL for (int shift = 0; shift < 8; shift += part)
+	{
+		Bytes levels = (Bytes) ((Shorts) bytes >> shift) & (uint8_t) ((1 << part) - 1);
+		const int8_t *values = q + (bits < 8 ? (size_t) (shift / part) * width : 0);
+		Shorts products = multiply_pairs(levels, *(const BytesAt *) values);
+
+		if (bits == 8 && shift == 4)
+			sums += add_pairs((Ints){0}, products) * 16;
+		else
+			pairs += products;
+	}
+	return add_pairs(sums, pairs);
+}
+
 static ALWAYS_INLINE int32_t
 dot_bits(const uint8_t *code, const int8_t *q, int bits, size_t n)
 {
+	static const uint64_t zeros_then_ones[16] = {[8] = ~0ULL, ~0ULL, ~0ULL, ~0ULL,
+												 ~0ULL,       ~0ULL, ~0ULL, ~0ULL};
 	size_t width = n * (size_t) bits / 8;
-	int part = bits < 8 ? bits : 4;
+	size_t rest = width % VECTOR_SIZE;
 	Ints sums = {0};
 
-	for (size_t j = 0; j < width; j += VECTOR_SIZE)
+	if (width < VECTOR_SIZE)
+		return sum_ints(dot_register(sums, load_bytes(code, width), q, bits, width));
+	for (size_t j = 0; j < width - rest; j += VECTOR_SIZE)
+		sums = dot_register(sums, *(const BytesAt *) (code + j), q + j, bits, width);
+	if (rest > 0)
 	{
-		Bytes bytes = load_bytes(code + j, width - j);
-		Shorts pairs = {0};
+		/*
+		 * The last register overlaps the one before. A load beyond the code, even a masked one,
+		 * would wait for a cache line that has not been prefetched.
+		 */
+		size_t j = width - VECTOR_SIZE;
+		Bytes mask =
+			*(const BytesAt *) ((const uint8_t *) &zeros_then_ones[8] - VECTOR_SIZE + rest);
 
-		for (int shift = 0; shift < 8; shift += part)
-		{
-			Bytes levels = (Bytes) ((Shorts) bytes >> shift) & (uint8_t) ((1 << part) - 1);
-			const int8_t *values = q + (bits < 8 ? (size_t) (shift / part) * width : 0) + j;
-			Shorts products = multiply_pairs(levels, *(const BytesAt *) values);
-
-			if (bits == 8 && shift == 4)
-				sums += add_pairs((Ints){0}, products) * 16;
-			else
-				pairs += products;
-		}
-		sums = add_pairs(sums, pairs);
+		sums = dot_register(sums, *(const BytesAt *) (code + j) & mask, q + j, bits, width);
 	}
 	return sum_ints(sums);
 }
