@@ -80,7 +80,8 @@ next_width(const HnswScan *so, const GraphSearch *search, const SearchAim *aim)
 	double width = scan_width(so, aim->wanted, aim->selectivity * tested);
 
 	if (so->quals != NULL)
-		width = search->npool == 0 ? width * tested : search->nlive + Max(width - search->npool, 0);
+		/* of the nodes that the pool still lacks, only this fraction counts */
+		width = search->nlive + ceil(Max(width - search->npool, 0) * tested);
 	return width;
 }
 

@@ -105,6 +105,17 @@ SELECT reranked < 50 AS few FROM hnsw_last_scan();
 SELECT count(*) FROM hnsw_check('updated_idx', true);
 DROP TABLE updated;
 
+-- If fewer rows pass than the first search assumes, it is widened, but only as far as needed.
+CREATE TABLE rare AS SELECT i % 100 AS g, test_vector(i, 3)::vector(3) AS v
+	FROM generate_series(1, 30000) i;
+CREATE INDEX ON rare USING hnsw (v vector_l2_ops, g) WITH (m = 8, ef_construction = 16);
+ANALYZE rare;
+SET hnsw.ef_search = 10;
+SELECT count(*) FROM (SELECT FROM rare WHERE g = 7 ORDER BY v <-> test_vector(-1, 3) LIMIT 10) s;
+SELECT swept, nodes < 2000 AS few FROM hnsw_last_scan();
+RESET hnsw.ef_search;
+DROP TABLE rare;
+
 -- equal vectors with distances measured in the table, and in the graph of a key
 CREATE TABLE measured AS SELECT i AS id, i % 3 AS tenant, i % 13 AS n,
 	test_vector(CASE WHEN i % 5 = 2 THEN i % 30 ELSE i END, 16)::vector(16) AS v
