@@ -29,7 +29,8 @@ def sweep(point_at, values, targets):
     for value in values:
         points.append(point_at(value))
         misses = [1 - point.recall for point in points]
-        stalled = len(misses) > 4 and misses[-1] > .95 * misses[-4]
+        # with a filter, the smallest values all lead to the same search
+        stalled = len(misses) > 7 and misses[-1] > .95 * misses[-4]
         if points[-1].recall >= max(targets) or stalled:
             break
     return points

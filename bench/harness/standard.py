@@ -61,7 +61,7 @@ LARGE = {
     "10m-build": f"build {SIFT} {FORMER} hnswc,ivfflat {TEN_MILLION} --rounds 1",
     "10m-search": f"search {SIFT} {FORMER} hnswc,ivfflat {TEN_MILLION} --recall 0.9 0.95",
     "10m-memory": f"search {SIFT} {FORMER} hnswc,ivfflat {TEN_MILLION} --all memory=256MB "
-                  "--recall 0.95 --rounds 5 --seconds 1 --sweep 60 120 160",
+                  "--recall 0.95 --rounds 5 --seconds 1",
     "10m-filter": f"search {SIFT} hnswc,ivfflat,included {TEN_MILLION} --recall 0.95 "
                   "--filter none 0.01",
     "100m-build": f"build {HUNDRED_MILLION} --rounds 1",
