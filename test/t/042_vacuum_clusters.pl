@@ -2,7 +2,7 @@
 # links and upper nodes, but searches still reach every cluster, and inserts link rows within the
 # right one.
 #
-# An exhaustive run has the whole matrix of docs/PERFORMANCE.md. The names of the tests contain the
+# An exhaustive run has all combinations of metric and bits. The names of the tests contain the
 # results.
 use strict;
 use warnings;
