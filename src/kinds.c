@@ -69,7 +69,7 @@ const IndexKind *const kinds_all[] = {&hnsw_kind, &ivfflat_kind, NULL};
 	.amoptionalkey = true, .amsearcharray = true, .amcaninclude = true, AM_BUILDS_IN_PARALLEL,    \
 	.ambuild = hnswbuild, .ambuildempty = hnswbuildempty, .ambuildphasename = hnswbuildphasename, \
 	.aminsert = hnswinsert, .ambulkdelete = hnswbulkdelete, .amvacuumcleanup = hnswvacuumcleanup, \
-	.amcostestimate = hnswcostestimate, .amvalidate = hnswvalidate, .ambeginscan = scan_begin,    \
+	.amcostestimate = hnswcostestimate, .amvalidate = hnswvalidate, .ambeginscan = hnswbeginscan, \
 	.amrescan = hnswrescan, .amgettuple = hnswgettuple, .amendscan = hnswendscan
 
 /* Key columns stand before the vector, included columns after it. */

@@ -184,6 +184,8 @@ extern IndexBulkDeleteResult *hnswvacuumcleanup(IndexVacuumInfo *info,
 
 /* am_scan.c */
 
+/* ambeginscan: returns a scan descriptor, which needs hnswrescan(). */
+extern IndexScanDesc hnswbeginscan(Relation index, int nkeys, int norderbys);
 /* amrescan: starts or restarts a scan with these conditions and this query vector. */
 extern void hnswrescan(IndexScanDesc scan, ScanKey keys, int nkeys, ScanKey orderbys,
 					   int norderbys);

@@ -18,6 +18,12 @@
 #include "utils/builtins.h"
 #include "utils/snapmgr.h"
 
+IndexScanDesc
+hnswbeginscan(Relation index, int nkeys, int norderbys)
+{
+	return scan_begin(index, nkeys, norderbys);
+}
+
 void
 hnswrescan(IndexScanDesc scan, ScanKey keys, int nkeys, ScanKey orderbys, int norderbys)
 {
