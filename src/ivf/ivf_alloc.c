@@ -16,8 +16,8 @@
 /* A free segment is used if its size class differs by at most this from the wanted one. */
 #define MAX_CLASS_DIFFERENCE 6
 
-static Buffer
-lock_meta(IvfStore *store, IvfMeta **meta)
+Buffer
+ivf_lock_meta(IvfStore *store, IvfMeta **meta)
 {
 	Buffer buffer =
 		reader_lock_page(&store->reader, HNSWC_META_BLOCK, PAGE_META, BUFFER_LOCK_EXCLUSIVE);
@@ -30,7 +30,7 @@ uint32
 ivf_new_id(IvfStore *store)
 {
 	IvfMeta *meta;
-	Buffer buffer = lock_meta(store, &meta);
+	Buffer buffer = ivf_lock_meta(store, &meta);
 	uint32 id = Max(meta->next_id, 1);
 
 	edit_field(store->reader.index, buffer, &meta->next_id, id + 1, store->wal);
@@ -148,7 +148,7 @@ ivf_segment_allocate(IvfStore *store, const SegmentHeader *header, uint32 nslots
 	int wanted = ivf_size_class(format, nslots);
 	SegmentHeader empty = {.id = header->id, .next = header->next, .level = header->level};
 	IvfMeta *meta;
-	Buffer meta_buffer = lock_meta(store, &meta);
+	Buffer meta_buffer = ivf_lock_meta(store, &meta);
 	int size_class = find_free_class(meta, format, wanted, header->level == 0);
 	ListRef ref;
 
@@ -166,7 +166,7 @@ static bool
 free_first_pending(IvfStore *store)
 {
 	IvfMeta *meta;
-	Buffer meta_buffer = lock_meta(store, &meta);
+	Buffer meta_buffer = ivf_lock_meta(store, &meta);
 	BlockNumber block = meta->pending;
 
 	if (block != 0)

@@ -163,10 +163,10 @@ train(const IndexShape *shape, BuildSample *sample, IvfParams *params)
 static void
 set_temporary_root(IvfStore *store, ListRef root)
 {
-	Buffer buffer =
-		page_lock(store->reader.index, HNSWC_META_BLOCK, PAGE_META, BUFFER_LOCK_EXCLUSIVE);
+	IvfMeta *meta;
+	Buffer buffer = ivf_lock_meta(store, &meta);
 
-	edit_field(store->reader.index, buffer, &ivf_meta(BufferGetPage(buffer))->root, root, false);
+	edit_field(store->reader.index, buffer, &meta->root, root, false);
 	page_unlock(buffer);
 }
 

@@ -76,6 +76,7 @@ insert_in_leaf(IvfStore *store, const IvfEntries *entry, ListRef leaf)
 	Segment segment;
 	Segment chosen = {0};
 	ListRef ref = leaf;
+	uint32 slot;
 
 	for (uint32 n = 1; ref.block != 0; ref = ivf_segment_next(store, &segment, n++))
 	{
@@ -97,8 +98,9 @@ insert_in_leaf(IvfStore *store, const IvfEntries *entry, ListRef leaf)
 		ivf_read_centroid(store, leaf.block, centroid);
 		ivf_segment_write(store, chosen.ref.block, sizeof(SegmentHeader), size, centroid);
 	}
-	ivf_write_entry(entry, 0, &chosen, free_slot(&chosen));
-	publish_slot(store, chosen.ref.block, free_slot(&chosen));
+	slot = free_slot(&chosen);
+	ivf_write_entry(entry, 0, &chosen, slot);
+	publish_slot(store, chosen.ref.block, slot);
 	return counts.nlive + 1;
 }
 

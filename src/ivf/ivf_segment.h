@@ -196,6 +196,9 @@ ivf_view_end(IvfStore *store, SegmentView view)
 
 /* ivf_alloc.c */
 
+/* Locks the meta page exclusively, and sets *meta. Release it by page_unlock(). */
+extern Buffer ivf_lock_meta(IvfStore *store, IvfMeta **meta);
+
 /* Returns the id for a new list. */
 extern uint32 ivf_new_id(IvfStore *store);
 

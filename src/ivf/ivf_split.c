@@ -297,9 +297,8 @@ chain_old_segments(Replacement *change)
 static void
 exchange(IvfStore *store, const Segment *parent, ListRef root, BlockNumber old, int more_leaves)
 {
-	Buffer meta_buffer =
-		reader_lock_page(&store->reader, HNSWC_META_BLOCK, PAGE_META, BUFFER_LOCK_EXCLUSIVE);
-	IvfMeta *meta = ivf_meta(BufferGetPage(meta_buffer));
+	IvfMeta *meta;
+	Buffer meta_buffer = ivf_lock_meta(store, &meta);
 	Buffer buffer = InvalidBuffer;
 	SegmentHeader *header;
 	PageEdit edit;
@@ -370,9 +369,8 @@ remove_empty_ancestors(Replacement *change)
 	}
 }
 
-/* Returns a List with a copy of a reference appended. */
-static List *
-append_ref(List *lists, ListRef ref)
+List *
+ivf_append_ref(List *lists, ListRef ref)
 {
 	return lappend(lists, memcpy(palloc(sizeof(ListRef)), &ref, sizeof(ListRef)));
 }
@@ -397,11 +395,11 @@ replace_old_lists(Replacement *change)
 		remove_empty_ancestors(change);
 	has_parent = change->parent.ref.block != 0;
 	for (uint32 i = 0; i < entries->n; i++)
-		changed = append_ref(changed, ((const ListRef *) entries->data)[i]);
+		changed = ivf_append_ref(changed, ((const ListRef *) entries->data)[i]);
 	if (has_parent)
 	{
 		prepare_parent(change, entries);
-		changed = append_ref(changed, change->parent.ref);
+		changed = ivf_append_ref(changed, change->parent.ref);
 	}
 	else
 		root = ivf_write_root(entries);
@@ -473,7 +471,7 @@ ivf_replace_list(IvfStore *store, Relation heap, ListRef list)
 	changed = replace_list(store, heap, list, false);
 	MemoryContextSwitchTo(old);
 	foreach (cell, changed)
-		copy = append_ref(copy, *(const ListRef *) lfirst(cell));
+		copy = ivf_append_ref(copy, *(const ListRef *) lfirst(cell));
 	MemoryContextDelete(cxt);
 	return copy;
 }

@@ -14,6 +14,9 @@
 /* Returns true if a list should be replaced, or is short and may be merged with others. */
 extern bool ivf_list_is_due(const ListCounts *counts);
 
+/* Returns a List of ListRef with a copy of `ref` appended, in the current context. */
+extern List *ivf_append_ref(List *lists, ListRef ref);
+
 /*
  * Replaces a list if it is still in the tree and due. Returns the lists that may be due as a
  * result, as a List of ListRef in the current context. Reads rows of the table, see ivf_table.h.

@@ -150,8 +150,7 @@ survey_list(IvfWalk *walk, const Segment *first, const ListRef *targets)
 	survey->nrows += counts.level == 0 ? counts.nlive : 0;
 	survey->npages += counts.npages;
 	if (ivf_list_is_due(&counts))
-		survey->due =
-			lappend(survey->due, memcpy(palloc(sizeof(ListRef)), &first->ref, sizeof(ListRef)));
+		survey->due = ivf_append_ref(survey->due, first->ref);
 	return true;
 }
 

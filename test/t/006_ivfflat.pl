@@ -181,11 +181,6 @@ is_as_new('created empty, and filled with rows far from zero');
 
 ### VACUUM merges short leaves
 
-sub leaves
-{
-	return $node->safe_psql('postgres', "SELECT nodes[2] FROM hnsw_stats('t_idx', true)");
-}
-
 # The rows drift, and one in 1,000 is kept. So merges of nearly empty leaves give a short one.
 $node->safe_psql(
 	'postgres', q{
@@ -202,9 +197,10 @@ $node->safe_psql(
 		VACUUM t;}
 	} 0 .. 29);
 is_sound($node, 't', 'a sliding window');
-my $aged = leaves();
+my $aged = leaves_of($node, 't');
 $node->safe_psql('postgres', 'REINDEX INDEX t_idx');
-cmp_ok($aged, '<=', 1.3 * leaves(), 'a sliding window leaves no trail of short leaves');
+cmp_ok($aged, '<=', 1.3 * leaves_of($node, 't'),
+	'a sliding window leaves no trail of short leaves');
 
 $node->safe_psql(
 	'postgres', q{
@@ -216,12 +212,12 @@ $node->safe_psql(
 	CREATE INDEX ON t (id);
 	CREATE INDEX t_idx ON t USING ivfflat ((unsafe(a)::vector(8)));
 	DELETE FROM t WHERE id % 10 > 0});
-my $before = leaves();
+my $before = leaves_of($node, 't');
 my ($status, undef, $errors) =
 	$node->psql('postgres', 'SET min_parallel_index_scan_size = 0; VACUUM (PARALLEL 1) t');
 is($status, 0, 'a parallel VACUUM does not call a parallel unsafe function');
 like($errors, qr/WARNING:  lists of index "t_idx" were not split or merged/, 'and says so');
 $node->safe_psql('postgres', 'VACUUM (PARALLEL 0) t');
-cmp_ok(leaves(), '<', $before / 2, 'a serial VACUUM then merges the leaves');
+cmp_ok(leaves_of($node, 't'), '<', $before / 2, 'a serial VACUUM then merges the leaves');
 
 done_testing();
