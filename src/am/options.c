@@ -201,7 +201,7 @@ options_bits(const HnswOptions *options, const CodeSpec *spec)
 {
 	if (options->bits != OPTION_NOT_GIVEN)
 		return options->bits;
-	/* apart from its links, such a graph is smaller than with codes and vectors */
+	/* the exact bytes of an int8vec take less space than a code and a copy of them */
 	return spec->type == ELEMENT_INT8VEC ? CODE_BITS_EXACT : default_bits(spec);
 }
 

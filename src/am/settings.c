@@ -159,8 +159,7 @@ settings_init(void)
 	DefineCustomRealVariable(
 		"hnsw.recall", "Sets the fraction of the nearest rows that searches should find.",
 		"It raises hnsw.ef_search or ivfflat.leaves to the value that hnsw_calibrate() has "
-		"measured "
-		"for the index. Zero turns that off.",
+		"measured for the index. Zero turns that off.",
 		&session_recall, 0, 0, HNSWC_MAX_RECALL, PGC_USERSET, GUC_EXPLAIN, NULL, NULL, NULL);
 	MarkGUCPrefixReserved("hnsw");
 	list_settings_init();

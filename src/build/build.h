@@ -25,7 +25,7 @@ typedef struct BuildProcess
 	void *own;        /* for the kind's state of this process */
 } BuildProcess;
 
-/* What the leader knows before the table is scanned. */
+/* The leader's estimates for a build, made before the table is scanned. */
 typedef struct BuildPlan
 {
 	double rows; /* estimated number of rows, rather too low than too high */

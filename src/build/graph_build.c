@@ -170,7 +170,7 @@ graph_prepare(Relation heap, Relation index, IndexInfo *info, IndexShape *shape,
 	MemoryContextDelete(sample->cxt);
 }
 
-/* Returns the part of the shared memory after that of the DSA area. */
+/* Returns the arena's shared state. It follows the DSA area in the shared memory. */
 static ArenaShared *
 shared_arena(const BuildProcess *process)
 {

@@ -12,8 +12,8 @@
  * value of a null is zero.
  *
  * ivfflat stores the values of BLOCK_ROWS rows together as a block. It has an array for each byte
- * of the null flags and for each column. The array for byte offset n of a row begins at BLOCK_ROWS
- * * n.
+ * of the null flags and for each column. The array for byte offset n of a row begins at byte
+ * BLOCK_ROWS * n.
  */
 #ifndef HNSWC_INCLUDED_COLUMNS_H
 #define HNSWC_INCLUDED_COLUMNS_H

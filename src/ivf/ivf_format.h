@@ -9,10 +9,10 @@
  *   SegmentHeader   128 bytes
  *   centroid        a float for each padded dimension
  *   blocks          for each 32 slots: a block of codes (quantize/fastscan.h)
- *   included        leaves, for each 32 slots: a block of included values
- *   (column/included_columns.h) targets         for each slot: the TID of its row, or the ListRef
- *   of its child further         for each slot: the further bits of its code vectors
- *   leaves, for each slot: its vector, if the index stores these
+ *   included        leaves, for each 32 slots: a block of values (column/included_columns.h)
+ *   targets         for each slot: the TID of its row, or the ListRef of its child
+ *   further         for each slot: the further bits of its code
+ *   vectors         leaves, for each slot: its vector, if the index stores these
  */
 #ifndef HNSWC_IVF_FORMAT_H
 #define HNSWC_IVF_FORMAT_H
@@ -70,9 +70,8 @@ typedef struct IvfMeta
 	uint32 next_id;   /* of the next list */
 	uint32 nreplaced; /* incremented when lists are replaced */
 	uint32 nleaves;
-	BlockNumber end; /* the block after the last segment; the file may be longer */
-	BlockNumber
-		pending; /* chain of the segments that are in no list of the tree, and not free yet */
+	BlockNumber end;               /* the block after the last segment; the file may be longer */
+	BlockNumber pending;           /* chain of segments that are neither in the tree nor free */
 	BlockNumber free[IVF_CLASSES]; /* chains of free segments, by size */
 } IvfMeta;
 
@@ -84,7 +83,7 @@ typedef struct IvfParams
 	float codebooks[FLEXIBLE_ARRAY_MEMBER]; /* if bits are less than 1; see quantize/pq.h */
 } IvfParams;
 
-/* Where the parts of a segment begin, in bytes from the start of its stream. */
+/* The offsets of a segment's parts, in bytes from the start of its stream. */
 typedef struct SegmentLayout
 {
 	uint32 capacity; /* number of slots; 0 if the segment is too small for its level */

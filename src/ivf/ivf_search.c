@@ -555,7 +555,7 @@ ivf_read_targets(IvfSearch *search, int level, const IvfHit *hits, int n, void *
 	while (count < n && hits[count].segment.block == hits->segment.block &&
 		   hits[count].segment.id == hits->segment.id && hits[count].slot > hits[count - 1].slot)
 		count++;
-	/* under the lock, because a torn TID could be that of a visible row */
+	/* a TID that is read while it is written could lead to a wrong row, so lock the page */
 	ivf_segment_read(search->store, hits->segment.block,
 					 format->layouts[hits->size_class].targets + hits->slot * size,
 					 (hits[count - 1].slot - hits->slot + 1) * size, search->batch->copy,

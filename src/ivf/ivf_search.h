@@ -36,7 +36,7 @@ typedef struct IvfHit
 	float product;
 } IvfHit;
 
-/* What a search looks for. */
+/* The vector and the conditions of a search. */
 typedef struct IvfQuery
 {
 	const float *vector; /* transformed */
@@ -54,7 +54,7 @@ typedef struct IvfLevelSearch
 {
 	int level;
 	double wanted;
-	float deviations; /* entries are dropped if they exceed the threshold by so many */
+	float deviations; /* standard deviations by which an entry may exceed the threshold */
 	float threshold;
 	IvfHit *hits;
 	int nhits;

@@ -69,7 +69,7 @@ extern ListRef ivf_segment_next(IvfStore *store, const Segment *segment, uint32 
  */
 extern bool ivf_segment_is_valid(IvfStore *store, ListRef ref, uint32 *stamp);
 
-/* How ivf_segment_read() protects a read. */
+/* The protection of ivf_segment_read() against concurrent changes. */
 typedef enum ReadMode
 {
 	READ_OPTIMISTIC, /* for estimates: in a very rare case, the copy is of another page */
@@ -204,8 +204,8 @@ extern uint32 ivf_new_id(IvfStore *store);
 
 /*
  * Allocates an empty segment for the list and the level of `header`, and opens it. It has about
- * `nslots` slots; for an inner list at least that many. The caller writes its
- * centroid before its first entry.
+ * `nslots` slots; an inner list has at least `nslots`. The caller writes its centroid before its
+ * first entry.
  *
  * If `after` is not 0, the segment becomes the successor of that one, and the caller holds the lock
  * of the leaf. Otherwise its successor is header->next, it is pending, and the caller holds the

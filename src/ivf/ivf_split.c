@@ -71,7 +71,7 @@ typedef struct OldEntry
 	char included[FLEXIBLE_ARRAY_MEMBER];
 } OldEntry;
 
-/* Returns true if a list has changed so much since it was written that it has to be replaced. */
+/* Returns true if a list is too long, has lost half of its entries, or is due by TURNOVER. */
 static bool
 has_changed(const ListCounts *counts)
 {

@@ -114,7 +114,7 @@ extern void target_resume_user(const SavedUser *saved);
 
 /* graph_stats.c, list_stats.c */
 
-/* What hnsw_stats() returns about the contents of an index. */
+/* The contents of an index, counted for hnsw_stats(). */
 typedef struct IndexCounts
 {
 	bool sampled; /* the numbers are estimates */
