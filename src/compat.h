@@ -91,36 +91,6 @@ find_setting(const char *name)
 #endif
 
 /*
- * The wait event of the locks of a build's shared memory. Since 19 a server has room for 256 such
- * names until it restarts, so all builds use one.
- */
-#if PG_VERSION_NUM >= 190000
-static inline void
-new_build_tranche(void *tranche, void *name)
-{
-	*(int *) tranche = LWLockNewTrancheId(name);
-}
-
-static inline int
-build_tranche(void)
-{
-	bool found;
-
-	return *(int *) GetNamedDSMSegment("hnswc build tranche", sizeof(int), new_build_tranche,
-									   &found, "HnswBuild");
-}
-#else
-static inline int
-build_tranche(void)
-{
-	int tranche = LWLockNewTrancheId();
-
-	LWLockRegisterTranche(tranche, "HnswBuild");
-	return tranche;
-}
-#endif
-
-/*
  * Converts a date to a timestamp, with or without time zone. False if it is out of range: the
  * timestamp is then infinity or -infinity.
  */

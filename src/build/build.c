@@ -1,24 +1,26 @@
 /*
  * build.c: the steps of a build, with or without parallel workers.
  *
- * The leader adds rows like a worker. All processes read the table by one parallel scan. When all
- * have finished, the leader writes the index to shared buffers. Then all processes write the pages
- * to the WAL, some blocks at a time. Before the leader joins in, it computes the statistics, which
- * only reads the index. They are stored after all pages are logged.
+ * The leader works like a worker. All processes read the table by one parallel scan, and add the
+ * rows to a sort. Then they run the steps of the kind of index, and the leader completes the index
+ * in shared buffers. Then all processes write the pages to the WAL, some blocks at a time. Before
+ * the leader joins in, it computes the statistics, which only reads the index. They are stored
+ * after all pages are logged.
  *
- * A barrier separates these phases. A worker that starts late joins in the present phase.
+ * A barrier separates these phases. A worker that starts after the table scan only logs pages.
  *
  * Pages are logged only at the end. Until then no other session sees the index, and after a crash
  * its file is removed.
  */
 #include "postgres.h"
 
+#include <sys/statvfs.h>
+
 #include "access/parallel.h"
 #include "access/table.h"
 #include "access/tableam.h"
 #include "access/xact.h"
 #include "access/xloginsert.h"
-#include "build/arena.h"
 #include "build/build.h"
 #include "cacheline.h"
 #include "catalog/index.h"
@@ -26,6 +28,7 @@
 #include "pgstat.h"
 #include "storage/barrier.h"
 #include "storage/buf_internals.h"
+#include "storage/dsm_impl.h"
 #include "tcop/tcopprot.h"
 #include "utils/memutils.h"
 #include "utils/resowner.h"
@@ -41,6 +44,8 @@
 #define REPORT_ROWS 256
 /* Number of blocks that a process logs at a time. */
 #define LOG_BLOCKS 256
+/* Bytes of /dev/shm that a build leaves to other processes. */
+#define SHM_RESERVE (16 * 1024 * 1024)
 
 typedef struct BuildShared
 {
@@ -48,20 +53,14 @@ typedef struct BuildShared
 	Oid index;
 	bool concurrent;
 	int nprocesses;
-	Barrier barrier; /* its phase is a SharedPhase */
+	Barrier barrier; /* its phases: the table scan, each step, BuildMethods.finish, logging */
+	dsm_handle sort;
 	pg_atomic_uint64 heap_tuples;
 	pg_atomic_uint64 index_tuples;
 	pg_atomic_flag broken_hot_chain;
 	pg_atomic_uint64 log_next; /* first block that no process has taken for logging */
-	BlockNumber log_end;       /* number of blocks to log; set in SHARED_WRITE */
+	BlockNumber log_end;       /* number of blocks to log; set after BuildMethods.finish */
 } BuildShared;
-
-typedef enum SharedPhase
-{
-	SHARED_SCAN,
-	SHARED_WRITE, /* the leader writes the pages, and the workers wait */
-	SHARED_LOG,
-} SharedPhase;
 
 /* The state of a process. */
 typedef struct Build
@@ -113,31 +112,60 @@ add_row(Relation index, ItemPointer tid, Datum *values, bool *isnull, bool alive
 	MemoryContextReset(build->row_cxt);
 }
 
-/*
- * Adds this process's part of the rows, and waits for the other processes.
- *
- * After an error the leader waits for its workers to end before it releases its resources. Since
- * PostgreSQL 19 these include page locks, which the workers may be waiting for. So page locks are
- * released here.
- */
+static void
+wait_for_others(Build *build)
+{
+	(void) BarrierArriveAndWait(&build->shared->barrier, WAIT_EVENT_PARALLEL_CREATE_INDEX_SCAN);
+}
+
+/* Adds this process's part of the rows to the sort. */
 static void
 scan_table(Build *build)
 {
 	BuildProcess *process = &build->process;
-	volatile double heap_tuples = 0;
+	double heap_tuples;
 
 	build->state = state_get(process->index);
 	build->row = row_values_create(process->index, &build->state->shape);
 	build->row_cxt =
 		AllocSetContextCreate(CurrentMemoryContext, "hnsw build row", ALLOCSET_DEFAULT_SIZES);
 	build->methods->begin_rows(process);
+	/* a serial scan starts at the first block, so that the same table gives the same index */
+	heap_tuples = table_index_build_scan(
+		process->heap, process->index, build->info, build->scan != NULL, process->is_leader,
+		add_row, build,
+		build->scan != NULL ? TABLE_BEGINSCAN_PARALLEL(process->heap, build->scan) : NULL);
+	row_sort_end_input(process->sort);
+	count_rows(build);
+	pg_atomic_fetch_add_u64(&build->shared->heap_tuples, (int64) heap_tuples);
+	if (build->info->ii_BrokenHotChain)
+		(void) pg_atomic_test_set_flag(&build->shared->broken_hot_chain);
+}
+
+/*
+ * Does this process's part of the table scan and of all steps.
+ *
+ * After an error the leader waits for its workers to end before it releases its resources. Since
+ * PostgreSQL 19 these include page locks, which the workers may be waiting for. So page locks are
+ * released here.
+ */
+static void
+take_part(Build *build)
+{
 	PG_TRY();
 	{
-		/* a serial scan starts at the first block, so that the same table gives the same index */
-		heap_tuples = table_index_build_scan(
-			process->heap, process->index, build->info, build->scan != NULL, process->is_leader,
-			add_row, build,
-			build->scan != NULL ? TABLE_BEGINSCAN_PARALLEL(process->heap, build->scan) : NULL);
+		scan_table(build);
+		wait_for_others(build);
+		if (build->process.is_leader)
+		{
+			progress_phase(PHASE_WRITE);
+			row_sort_perform(build->process.sort);
+		}
+		for (int step = 0; step < build->methods->nsteps; step++)
+		{
+			build->methods->step(&build->process, step);
+			wait_for_others(build);
+		}
 	}
 	PG_CATCH();
 	{
@@ -145,20 +173,12 @@ scan_table(Build *build)
 		PG_RE_THROW();
 	}
 	PG_END_TRY();
-	if (build->methods->end_rows != NULL)
-		build->methods->end_rows(process);
-	count_rows(build);
-	pg_atomic_fetch_add_u64(&build->shared->heap_tuples, (int64) heap_tuples);
-	if (build->info->ii_BrokenHotChain)
-		(void) pg_atomic_test_set_flag(&build->shared->broken_hot_chain);
-	(void) BarrierArriveAndWait(&build->shared->barrier, WAIT_EVENT_PARALLEL_CREATE_INDEX_SCAN);
 }
 
 /* Writes pages to the WAL until all are taken. */
 static void
 log_pages(Relation index, BuildShared *shared)
 {
-	Assert(BarrierPhase(&shared->barrier) == SHARED_LOG);
 	for (;;)
 	{
 		uint64 block = pg_atomic_fetch_add_u64(&shared->log_next, LOG_BLOCKS);
@@ -189,6 +209,8 @@ init_shared(Build *build, const BuildPlan *plan)
 	pg_atomic_init_u64(&shared->index_tuples, 0);
 	pg_atomic_init_flag(&shared->broken_hot_chain);
 	pg_atomic_init_u64(&shared->log_next, 0);
+	build->process.sort =
+		row_sort_create(shared->nprocesses, build->process.seg != NULL ? &shared->sort : NULL);
 	build->methods->init_shared(&build->process, plan);
 }
 
@@ -208,7 +230,6 @@ add_chunk(ParallelContext *pcxt, uint64 key, Size size)
 	return chunk;
 }
 
-
 /* Ends the parallel mode, after which the build has no workers. */
 static void
 end_workers(Build *build)
@@ -222,12 +243,15 @@ end_workers(Build *build)
 	build->process.seg = NULL;
 }
 
-static void
-end_process(Build *build)
+/* Returns true if there is enough dynamic shared memory. /dev/shm is small in many containers. */
+static bool
+shm_has_room(Size wanted)
 {
-	if (build->methods->end != NULL)
-		build->methods->end(&build->process);
-	build->process.own = NULL;
+	struct statvfs fs;
+
+	if (dynamic_shared_memory_type != DSM_IMPL_POSIX || statvfs("/dev/shm", &fs) != 0)
+		return true;
+	return (double) fs.f_bavail * fs.f_frsize >= (double) wanted + SHM_RESERVE;
 }
 
 /* Starts workers. Returns false, with everything undone, if none could be started. */
@@ -235,12 +259,11 @@ static bool
 start_workers(Build *build, int nworkers, const BuildPlan *plan)
 {
 	Relation heap = build->process.heap;
-	Size kind_size = plan->shared_size + (nworkers + 1) * plan->process_size;
 	Size text_size = debug_query_string != NULL ? strlen(debug_query_string) + 1 : 0;
 	Size scan_size;
 	ParallelContext *pcxt;
 
-	if (nworkers == 0 || !arena_shm_fits(kind_size))
+	if (nworkers == 0 || !shm_has_room(plan->shared_size))
 		return false;
 	EnterParallelMode();
 	pcxt = build->pcxt =
@@ -250,7 +273,7 @@ start_workers(Build *build, int nworkers, const BuildPlan *plan)
 	scan_size = table_parallelscan_estimate(heap, build->snapshot);
 	estimate_chunk(pcxt, sizeof(BuildShared));
 	estimate_chunk(pcxt, scan_size);
-	estimate_chunk(pcxt, kind_size);
+	estimate_chunk(pcxt, plan->shared_size);
 	estimate_chunk(pcxt, text_size);
 	InitializeParallelDSM(pcxt);
 	if (pcxt->seg != NULL)
@@ -260,14 +283,14 @@ start_workers(Build *build, int nworkers, const BuildPlan *plan)
 		table_parallelscan_initialize(heap, build->scan, build->snapshot);
 		if (text_size > 0)
 			memcpy(add_chunk(pcxt, KEY_QUERY_TEXT, text_size), debug_query_string, text_size);
-		build->process.shared = add_chunk(pcxt, KEY_KIND, kind_size);
+		build->process.shared = add_chunk(pcxt, KEY_KIND, plan->shared_size);
 		build->process.seg = pcxt->seg;
 		build->process.nprocesses = nworkers + 1;
 		init_shared(build, plan);
 		LaunchParallelWorkers(pcxt);
 		if (pcxt->nworkers_launched > 0)
 			return true;
-		end_process(build);
+		row_sort_end(build->process.sort);
 	}
 	end_workers(build);
 	return false;
@@ -283,23 +306,23 @@ build_index(Relation heap, Relation index, IndexInfo *info, IndexShape *shape,
 
 	progress_phase(PHASE_TRAIN);
 	build.methods->prepare(heap, index, info, shape, &plan);
+	progress_phase(PHASE_SORT);
 	progress_expect(plan.rows);
 	if (!start_workers(&build, build_workers(heap, index, info), &plan))
 	{
 		build.shared = palloc(sizeof(BuildShared));
-		build.process.shared = cacheline_alloc(plan.shared_size + plan.process_size);
+		build.process.shared = cacheline_alloc(plan.shared_size);
 		build.process.nprocesses = 1;
 		init_shared(&build, &plan);
 	}
-	scan_table(&build);
+	take_part(&build);
 	result->heap_tuples = (double) pg_atomic_read_u64(&build.shared->heap_tuples);
 	result->index_tuples = (double) pg_atomic_read_u64(&build.shared->index_tuples);
 	info->ii_BrokenHotChain |= !pg_atomic_unlocked_test_flag(&build.shared->broken_hot_chain);
 
-	progress_phase(PHASE_WRITE);
-	build.methods->write(&build.process);
+	build.methods->finish(&build.process);
 	build.shared->log_end = RelationNeedsWAL(index) ? RelationGetNumberOfBlocks(index) : 0;
-	(void) BarrierArriveAndWait(&build.shared->barrier, WAIT_EVENT_PARALLEL_CREATE_INDEX_SCAN);
+	wait_for_others(&build);
 	statistics.tuples = result->index_tuples;
 	if (build.methods->compute_statistics != NULL)
 	{
@@ -309,10 +332,10 @@ build_index(Relation heap, Relation index, IndexInfo *info, IndexShape *shape,
 	progress_phase(PHASE_LOG);
 	log_pages(index, build.shared);
 	if (build.pcxt != NULL)
+	{
 		WaitForParallelWorkersToFinish(build.pcxt);
-	end_process(&build);
-	if (build.pcxt != NULL)
 		end_workers(&build);
+	}
 	metapage_set_statistics(index, &statistics);
 	metapage_set_built(index);
 	progress_end((uint64) result->index_tuples);
@@ -326,7 +349,6 @@ hnsw_parallel_build_main(dsm_segment *seg, shm_toc *toc)
 	LOCKMODE index_lock = shared->concurrent ? RowExclusiveLock : AccessExclusiveLock;
 	Build build = {.shared = shared, .scan = shm_toc_lookup(toc, KEY_SCAN, false)};
 	BuildProcess *process = &build.process;
-	int phase;
 
 	debug_query_string = shm_toc_lookup(toc, KEY_QUERY_TEXT, true);
 	pgstat_report_activity(STATE_RUNNING, debug_query_string);
@@ -339,14 +361,14 @@ hnsw_parallel_build_main(dsm_segment *seg, shm_toc *toc)
 	build.info = BuildIndexInfo(process->index);
 	build.info->ii_Concurrent = shared->concurrent;
 
-	phase = BarrierAttach(&shared->barrier);
-	if (phase == SHARED_SCAN)
-		scan_table(&build);
-	if (phase <= SHARED_WRITE)
-		(void) BarrierArriveAndWait(&shared->barrier, WAIT_EVENT_PARALLEL_CREATE_INDEX_SCAN);
+	if (BarrierAttach(&shared->barrier) == 0)
+	{
+		process->sort = row_sort_attach(shared->sort);
+		take_part(&build);
+	}
+	while (BarrierPhase(&shared->barrier) < build.methods->nsteps + 2)
+		wait_for_others(&build);
 	log_pages(process->index, shared);
-	if (phase == SHARED_SCAN)
-		end_process(&build);
 	index_close(process->index, index_lock);
 	table_close(process->heap, heap_lock);
 }

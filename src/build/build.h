@@ -7,6 +7,7 @@
 #include "postgres.h"
 
 #include "access/genam.h"
+#include "build/row_sort.h"
 #include "column/index_row.h"
 #include "index/metapage.h"
 #include "nodes/execnodes.h"
@@ -21,6 +22,7 @@ typedef struct BuildProcess
 	bool is_leader;   /* it runs CREATE INDEX, and reports the progress */
 	dsm_segment *seg; /* NULL if the build has no workers */
 	int nprocesses;   /* maximum number of processes, with the leader */
+	RowSort *sort;    /* gets the rows; the leader reads them after the table scan */
 	void *shared;     /* BuildPlan.shared_size bytes that all processes share */
 	void *own;        /* for the kind's state of this process */
 } BuildProcess;
@@ -28,11 +30,9 @@ typedef struct BuildProcess
 /* The leader's estimates for a build, made before the table is scanned. */
 typedef struct BuildPlan
 {
-	double rows; /* estimated number of rows, rather too low than too high */
-	/* Bytes of shared memory: shared_size, and process_size for each process. */
-	Size shared_size;
-	Size process_size;
-	void *own; /* for init_shared() */
+	double rows;      /* estimated number of rows, rather too low than too high */
+	Size shared_size; /* bytes of memory that all processes share */
+	void *own;        /* for init_shared() */
 } BuildPlan;
 
 /* The steps of a build that depend on the kind of index, in the order in which they are called. */
@@ -47,18 +47,18 @@ typedef struct BuildMethods
 	/* Initializes process->shared, in the leader. */
 	void (*init_shared)(BuildProcess *process, const BuildPlan *plan);
 
-	/* Each process that scans a part of the table calls the following three. */
+	/* Each process that takes part in the table scan calls the following three. */
 	void (*begin_rows)(BuildProcess *process);
-	/* The memory of the current context is not freed before the end of the build. */
+	/* Adds a row to process->sort. The current context is not freed before the end of the build. */
 	void (*add_row)(BuildProcess *process, const IndexRow *row);
-	void (*end_rows)(BuildProcess *process); /* may be NULL */
+	/* Called for 0 to nsteps - 1. A step begins when all processes have ended the one before. */
+	void (*step)(BuildProcess *process, int step);
+	int nsteps;
 
-	/* Writes the index to shared buffers. The leader calls it after all rows have been added. */
-	void (*write)(BuildProcess *process);
+	/* Completes the index in shared buffers. Only the leader calls it. */
+	void (*finish)(BuildProcess *process);
 	/* Computes the statistics, while workers write the WAL. NULL if the number of rows is all. */
 	void (*compute_statistics)(Relation index, double tuples, IndexStatistics *statistics);
-	/* Releases what init_shared() or begin_rows() has attached to. May be NULL. */
-	void (*end)(BuildProcess *process);
 } BuildMethods;
 
 /* build.c */
@@ -84,10 +84,12 @@ extern int build_workers(Relation heap, Relation index, IndexInfo *info);
 typedef enum BuildPhase
 {
 	PHASE_TRAIN = 1, /* PostgreSQL's PROGRESS_CREATEIDX_SUBPHASE_INITIALIZE */
-	PHASE_INSERT,
-	PHASE_INSERT_ON_DISK, /* maintenance_work_mem is used up */
-	PHASE_SORT,           /* ivfflat: replaces the two phases above */
+	PHASE_SORT,
 	PHASE_WRITE,
+	PHASE_COMPARE, /* this one and the next three are only for hnsw */
+	PHASE_SELECT,
+	PHASE_INSERT,
+	PHASE_CONNECT,
 	PHASE_MEASURE,
 	PHASE_LOG,
 } BuildPhase;
@@ -99,8 +101,10 @@ extern char *hnswbuildphasename(int64 phase);
 extern void progress_phase(BuildPhase phase);
 /* Sets the expected number of rows, and the number of rows done to 0. */
 extern void progress_expect(double rows);
-/* Reports the number of rows inserted so far by all processes. */
+/* Reports the number of rows that have been done so far by all processes. */
 extern void progress_rows(uint64 rows);
+/* Reports how much of its input the present phase has read, in bytes. It is shown in blocks. */
+extern void progress_input(uint64 read, uint64 total);
 /* Reports the final number of rows. */
 extern void progress_end(uint64 rows);
 

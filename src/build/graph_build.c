@@ -2,8 +2,8 @@
  * graph_build.c: the BuildMethods of hnsw.
  *
  * The codes are trained with a sample, which also gives the clusters by which rows are placed on
- * pages. For an empty table the centroid is zero: codes are valid, but less accurate. All processes
- * insert into one arena (graph_rows.c). With workers, its memory is a DSA area.
+ * pages. For an empty table the centroid is zero: codes are valid, but less accurate. Then the
+ * steps of graph_build.h follow. Each reads the shuffle that the step before it has written.
  */
 #include "postgres.h"
 
@@ -25,30 +25,24 @@
 #define SURE_ROWS 0.99
 /* Number of sample rows per cluster. */
 #define CLUSTER_SAMPLE_ROWS 8
-/*
- * Number of element pages per cluster. Each cluster leaves about half a page unused, which is 1 %
- * with this value.
- */
-#define CLUSTER_PAGES 48
-/*
- * Maximum number of clusters, so that finding a row's cluster is cheap compared with inserting the
- * row.
- */
+/* Number of element pages per cluster. */
+#define CLUSTER_PAGES 16
+/* Maximum number of clusters. It limits the sample, and the time to find a row's cluster. */
 #define MAX_CLUSTERS 4096
 /*
- * Rounds of k-means for placing rows. More rounds hardly move the centroids and do not fill pages
- * better.
+ * Rounds of k-means for placing rows. More rounds hardly move the centroids.
  */
 #define PLACE_ROUNDS 3
 /* The row map has room for the greatest offset in the sample plus 1 / SPARE_OFFSETS of it. */
 #define SPARE_OFFSETS 8
-/*
- * Vector pages that are being filled may take 1 / BUFFERS_DIVISOR of shared buffers, because
- * vectors are written row by row.
- */
-#define BUFFERS_DIVISOR 4
-/* Size of the DSA area's part within the segment, in bytes. The area grows by further segments. */
-#define AREA_INITIAL_SIZE (256 * 1024)
+
+/* The memory that the processes of a build share. */
+typedef struct GraphShared
+{
+	ShuffleShared shuffles[GRAPH_STEPS - 1]; /* the results of the steps */
+	pg_atomic_uint32 nparts;
+	Clusters clusters; /* with its arrays */
+} GraphShared;
 
 /* Returns the estimated size of a vector within its heap tuple, in bytes. */
 static Size
@@ -102,20 +96,20 @@ choose_map_stride(const BuildSample *sample, Relation heap, Relation index)
 
 /* Returns the number of clusters for placing rows. */
 static uint32
-count_clusters(const BuildSample *sample, const PageLayout *layout)
+count_clusters(double rows, const PageLayout *layout)
 {
-	double pages = sample_table_rows(sample) / layout->slots_per_page;
-	/* rows that do not fit into memory are not placed by cluster */
-	double in_memory = (double) maintenance_work_mem * 1024 / BLCKSZ;
-	double run = (double) layout->slots_per_page * layout->vector_size / PAGE_STREAM_SIZE + 1;
-	double limit = Min(NBuffers / BUFFERS_DIVISOR / run, MAX_CLUSTERS);
-
-	/* a page with one slot has no place for a neighbor */
-	if (layout->slots_per_page < 2)
-		return 1;
-	return (uint32) Min(Min(pages, in_memory) / CLUSTER_PAGES, limit);
+	return (uint32) Min(rows / layout->slots_per_page / CLUSTER_PAGES, MAX_CLUSTERS);
 }
 
+double
+graph_build_memory(const IndexShape *shape, double rows)
+{
+	PageLayout layout;
+
+	shape_layout(shape, &layout);
+	return (double) SAMPLE_MEMORY_DIVISOR * CLUSTER_SAMPLE_ROWS * count_clusters(rows, &layout) *
+		   shape->spec.dims * sizeof(float);
+}
 
 /* Returns the clusters by which rows are placed on pages, allocated in the current context. */
 static Clusters *
@@ -123,28 +117,22 @@ train_clusters(const BuildSample *sample, const IndexState *state)
 {
 	CodeSpec spec = build_spec(&state->shape.spec);
 	MemoryContext old = MemoryContextSwitchTo(sample->cxt);
-	Clusters *clusters = clusters_train(build_quantizer(state), &spec, sample->vectors, sample->n,
-										count_clusters(sample, &state->layout), PLACE_ROUNDS);
+	Clusters *clusters =
+		clusters_train(build_quantizer(state), &spec, sample->vectors, sample->n,
+					   count_clusters(sample_table_rows(sample), &state->layout), PLACE_ROUNDS);
 
 	MemoryContextSwitchTo(old);
 	return memcpy(palloc(clusters->size), clusters, clusters->size);
 }
 
 static void
-make_plan(Relation heap, Relation index, const BuildSample *sample, BuildPlan *plan)
+make_plan(Relation index, const BuildSample *sample, BuildPlan *plan)
 {
-	IndexState *state = state_get(index);
-	ArenaPlan *arena = plan->own = palloc(sizeof(ArenaPlan));
+	Clusters *clusters = train_clusters(sample, state_get(index));
 
-	*arena = (ArenaPlan){
-		.memory_limit = (Size) maintenance_work_mem * 1024,
-		.max_rows = Max(RelationGetNumberOfBlocks(heap), 1) * (double) MaxHeapTuplesPerPage,
-		.rows = SURE_ROWS * sample_table_rows(sample),
-		.side_size = build_side_size(&state->shape.spec),
-		.clusters = train_clusters(sample, state),
-	};
-	plan->rows = arena->rows;
-	plan->shared_size = AREA_INITIAL_SIZE + arena_shared_size(&state->layout, arena);
+	plan->rows = SURE_ROWS * sample_table_rows(sample);
+	plan->shared_size = offsetof(GraphShared, clusters) + clusters->size;
+	plan->own = clusters;
 }
 
 static void
@@ -159,72 +147,101 @@ graph_prepare(Relation heap, Relation index, IndexInfo *info, IndexShape *shape,
 	PageLayout layout;
 
 	shape_layout(shape, &layout);
-	sample_extend(sample, count_clusters(sample, &layout) * CLUSTER_SAMPLE_ROWS);
+	sample_extend(sample, count_clusters(sample_table_rows(sample), &layout) * CLUSTER_SAMPLE_ROWS);
 	sample_remove_outliers(sample);
 	code_train(&shape->spec, pg_prng_uint64(&random), sample->vectors, sample->n, params);
 	if (shape->map_stride != 0)
 		shape->map_stride = choose_map_stride(sample, heap, index);
 	graph_index_create(index, plan != NULL ? MAIN_FORKNUM : INIT_FORKNUM, shape, params);
 	if (plan != NULL)
-		make_plan(heap, index, sample, plan);
+		make_plan(index, sample, plan);
 	MemoryContextDelete(sample->cxt);
-}
-
-/* Returns the arena's shared state. It follows the DSA area in the shared memory. */
-static ArenaShared *
-shared_arena(const BuildProcess *process)
-{
-	return (ArenaShared *) ((char *) process->shared + AREA_INITIAL_SIZE);
 }
 
 static void
 graph_init_shared(BuildProcess *process, const BuildPlan *plan)
 {
-	ArenaShared *shared = shared_arena(process);
-	dsa_area *area = NULL;
+	GraphShared *shared = process->shared;
+	const Clusters *clusters = plan->own;
 
-	arena_shared_init(shared, &state_get(process->index)->layout, plan->own);
-	if (process->seg != NULL)
-	{
-		area = dsa_create_in_place(process->shared, AREA_INITIAL_SIZE, shared->flush_lock.tranche,
-								   process->seg);
-		arena_bound_area(shared, area);
-	}
-	process->own = build_rows_create(process->index, shared, area, true);
+	for (int i = 0; i < lengthof(shared->shuffles) && process->seg != NULL; i++)
+		shuffle_init_shared(&shared->shuffles[i], process->nprocesses, process->seg);
+	pg_atomic_init_u32(&shared->nparts, 0);
+	memcpy(&shared->clusters, clusters, clusters->size);
 }
 
 static void
 graph_begin_rows(BuildProcess *process)
 {
-	if (process->is_leader)
-		progress_phase(PHASE_INSERT);
-	else
-		process->own = build_rows_create(process->index, shared_arena(process),
-										 dsa_attach_in_place(process->shared, process->seg), false);
+	GraphShared *shared = process->shared;
+	GraphBuild *build = process->own = palloc0(sizeof(GraphBuild));
+	IndexState *state = state_get(process->index);
+	CodeSpec spec = build_spec(&state->shape.spec);
+	Size sizes[] = {offsetof(PartRow, code) + code_size(&spec),
+					offsetof(PartRow, code) + code_size(&spec), sizeof(Offer), sizeof(NodeId)};
+
+	build->state = state;
+	build->pages = page_store_open(process->index, state, false);
+	build->quantizer = build_quantizer(state);
+	build->part_row_size = sizes[STEP_WRITE];
+	build->memory = (Size) maintenance_work_mem * 1024 / process->nprocesses;
+	build->nparts = &shared->nparts;
+	node_set_init(&build->elements, 0);
+	build->rows = graph_rows_create(build, &shared->clusters);
+	for (int i = 0; i < lengthof(build->shuffles); i++)
+	{
+		build->shuffles[i] = shuffle_create(sizes[i], build->memory / 4);
+		if (process->seg != NULL)
+			shuffle_attach(build->shuffles[i], &shared->shuffles[i], process->seg);
+	}
 }
 
 static void
 graph_add_row(BuildProcess *process, const IndexRow *row)
 {
-	build_rows_insert(process->own, row);
+	graph_rows_add(process->own, row, process->sort);
 }
 
 static void
-graph_write(BuildProcess *process)
+graph_step(BuildProcess *process, int step)
 {
-	BuildRows *rows = process->own;
+	static const BuildPhase phases[GRAPH_STEPS] = {PHASE_WRITE, PHASE_WRITE, PHASE_COMPARE,
+												   PHASE_SELECT, PHASE_INSERT};
+	static void (*const functions[GRAPH_STEPS])(GraphBuild *, Shuffle *, Shuffle *) = {
+		[STEP_SPLIT] = graph_split_graphs,
+		[STEP_COMPARE] = graph_compare_parts,
+		[STEP_SELECT] = graph_select_links,
+		[STEP_INSERT] = graph_insert_chosen,
+	};
+	GraphBuild *build = process->own;
+	Shuffle *output = step < STEP_INSERT ? build->shuffles[step] : NULL;
+	MemoryContext cxt =
+		AllocSetContextCreate(CurrentMemoryContext, "hnsw build step", ALLOCSET_DEFAULT_SIZES);
+	MemoryContext old = MemoryContextSwitchTo(cxt);
 
-	if (!rows->shared->flushed)
-		arena_flush(rows->arena);
+	if (process->is_leader)
+		progress_phase(phases[step]);
+	if (step > STEP_WRITE)
+	{
+		Shuffle *input = build->shuffles[step - 1];
+
+		shuffle_begin_reading(input, process->is_leader ? progress_input : NULL);
+		functions[step](build, input, output);
+		shuffle_reset(input);
+	}
+	else if (process->is_leader)
+		graph_rows_write(build, process->sort, output);
+	if (output != NULL)
+		shuffle_end_writing(output);
+	MemoryContextSwitchTo(old);
+	MemoryContextDelete(cxt);
 }
 
 static void
-graph_end(BuildProcess *process)
+graph_finish(BuildProcess *process)
 {
-	BuildRows *rows = process->own;
-
-	if (rows->arena->area != NULL)
-		dsa_detach(rows->arena->area);
+	progress_phase(PHASE_CONNECT);
+	graph_connect(process->own);
 }
 
 const BuildMethods graph_build_methods = {
@@ -232,7 +249,8 @@ const BuildMethods graph_build_methods = {
 	.init_shared = graph_init_shared,
 	.begin_rows = graph_begin_rows,
 	.add_row = graph_add_row,
-	.write = graph_write,
+	.step = graph_step,
+	.nsteps = GRAPH_STEPS,
+	.finish = graph_finish,
 	.compute_statistics = statistics_compute,
-	.end = graph_end,
 };

@@ -1,18 +1,40 @@
 /*
- * graph_rows.c: inserts rows into the graph, in every process of a build.
+ * graph_rows.c: sorts the rows of the table, and writes them as elements without links.
  *
- * Rows are inserted into the arena. The first process that finds memory used up writes the arena to
- * the file. From then on all processes insert through the page store, as INSERT does.
- *
- * Locks: the arena's flush_lock is held shared while a row is inserted into the arena, and
- * exclusively while the arena is written out.
+ * Rows are sorted by their key, then by their cluster, and then by their code. So each graph has
+ * consecutive pages, near elements share pages, and equal vectors follow each other.
  */
 #include "postgres.h"
 
 #include "build/graph_build.h"
 #include "cacheline.h"
-#include "miscadmin.h"
-#include "seed.h"
+#include "column/key_columns.h"
+#include "common/hashfn.h"
+
+/* A sort key has 63 bits: the address of the row's key, its cluster, and a hash of its code. */
+#define HASH_BITS 18
+#define KEY_SHIFT 31
+
+/* The positions of a row's values in its data, which begin with its code. */
+typedef struct RowFormat
+{
+	Size vector;
+	Size build_code; /* 0: the build compares the stored code */
+	Size included;
+	Size tid;
+	Size size;
+} RowFormat;
+
+typedef struct GraphRows
+{
+	RowFormat format;
+	char *data;
+	void *scratch;
+	void *query_memory;
+	ClusterFinder *finder;
+	KeyColumns *key_columns; /* NULL: there are none */
+	MemoryContext key_cxt;   /* for comparing the keys of one row */
+} GraphRows;
 
 CodeSpec
 build_spec(const CodeSpec *stored)
@@ -21,14 +43,6 @@ build_spec(const CodeSpec *stored)
 
 	spec.bits = Max(spec.bits, CODE_FINE_BITS);
 	return spec;
-}
-
-Size
-build_side_size(const CodeSpec *stored)
-{
-	CodeSpec spec = build_spec(stored);
-
-	return spec.bits != stored->bits ? code_size(&spec) : 0;
 }
 
 const Quantizer *
@@ -41,190 +55,123 @@ build_quantizer(const IndexState *state)
 	return quantizer_init(cacheline_alloc(quantizer_size(&spec)), &spec, state->params);
 }
 
-static Size
-scratch_size(const BuildRows *rows)
+GraphRows *
+graph_rows_create(GraphBuild *build, const Clusters *clusters)
 {
-	Size size = Max(quantizer_scratch_size(rows->state->quantizer),
-					quantizer_scratch_size(rows->build_quantizer));
+	IndexState *state = build->state;
+	GraphRows *rows = palloc0(sizeof(GraphRows));
+	RowFormat *format = &rows->format;
 
-	if (rows->state->vector_quantizer)
-		size = Max(size, quantizer_scratch_size(rows->state->vector_quantizer));
-	return size;
-}
-
-BuildRows *
-build_rows_create(Relation index, ArenaShared *shared, dsa_area *area, bool report)
-{
-	BuildRows *rows = palloc0(sizeof(BuildRows));
-
-	rows->index = index;
-	rows->report = report;
-	rows->state = state_get(index);
-	rows->shared = shared;
-	rows->row_cxt =
-		AllocSetContextCreate(CurrentMemoryContext, "hnsw build row", ALLOCSET_DEFAULT_SIZES);
-	rows->build_quantizer = build_quantizer(rows->state);
-	rows->arena = arena_attach(shared, area, index, rows->state);
-	arena_store_init(rows->arena, rows->state, rows->build_quantizer);
-	rows->insert = graph_insert_create(&rows->arena->store, rows->state->shape.ef_construction);
-	rows->probe = graph_probe_create(&rows->arena->store, rows->state->shape.spec.dims);
-	rows->code = cacheline_alloc(rows->state->layout.code_size);
-	if (shared->side_size > 0)
-		rows->side_code = cacheline_alloc(shared->side_size);
-	if (rows->state->layout.vector_size > 0)
-		rows->stored = cacheline_alloc(rows->state->layout.vector_size);
-	rows->scratch = cacheline_alloc(scratch_size(rows));
-	rows->key_columns = key_columns_open(index, rows->state);
+	format->vector = state->layout.code_size;
+	format->included = format->vector + state->layout.vector_size;
+	if (build->quantizer != state->quantizer)
+	{
+		format->build_code = format->included;
+		format->included += build->part_row_size - offsetof(PartRow, code);
+	}
+	format->tid = format->included + state->layout.included_size;
+	format->size = format->tid + sizeof(ItemPointerData);
+	rows->data = cacheline_alloc(format->size);
+	rows->scratch = cacheline_alloc(quantizer_scratch_size(build->quantizer));
+	rows->query_memory = cacheline_alloc(code_query_size(build->quantizer));
+	rows->finder = cluster_finder_create(clusters);
+	rows->key_columns = key_columns_open(build->pages->reader.index, state);
+	rows->key_cxt =
+		AllocSetContextCreate(CurrentMemoryContext, "hnsw build key", ALLOCSET_DEFAULT_SIZES);
 	return rows;
 }
 
-/* Encodes rows->row->vector in all the forms that the index or the build stores. */
-static void
-encode_row(BuildRows *rows)
-{
-	quantizer_encode(rows->state->quantizer, rows->row->vector, rows->code, rows->scratch);
-	if (rows->side_code)
-		quantizer_encode(rows->build_quantizer, rows->row->vector, rows->side_code, rows->scratch);
-	if (rows->stored)
-		quantizer_encode(rows->state->vector_quantizer, rows->row->vector, rows->stored,
-						 rows->scratch);
-}
-
-/* Inserts the current row into the graph. `code` is the code that the graph's store compares. */
-static void
-insert_element(BuildRows *rows, const void *code, ItemPointer tid, int layer)
-{
-	NewElement stored = {*tid, rows->code, rows->stored, rows->row->included};
-	GraphElement element = {code, rows->stored, &stored, NODE_NONE};
-
-	graph_insert(rows->insert, &rows->probe->query, &element, layer);
-}
-
-/*
- * Returns the address of the current row's key, and adds the key if it does not exist. Comparing
- * keys allocates memory, which is freed after the row.
- */
+/* Returns the address of a row's key, and adds the key if it does not exist. */
 static NodeId
-make_key(BuildRows *rows, PageReader *reader)
+make_key(GraphBuild *build, const IndexRow *row)
 {
-	MemoryContext old = MemoryContextSwitchTo(rows->row_cxt);
-	NodeId key = key_make(reader, &rows->key, false);
+	GraphRows *rows = build->rows;
+	PageReader *reader = &build->pages->reader;
+	MemoryContext old = MemoryContextSwitchTo(rows->key_cxt);
+	KeyProbe probe = {0};
+	NodeId key;
 
+	key_columns_probe(rows->key_columns, reader->index, row->values, row->isnull, &probe);
+	key = key_make(reader, &probe, false);
 	MemoryContextSwitchTo(old);
+	MemoryContextReset(rows->key_cxt);
 	return key;
 }
 
-/* Inserts the current row into the arena. Returns false if the arena is full or was written out. */
-static bool
-insert_in_memory(BuildRows *rows, ItemPointer tid, int layer)
+void
+graph_rows_add(GraphBuild *build, const IndexRow *row, RowSort *sort)
 {
-	ArenaShared *shared = rows->shared;
-	bool done = false;
+	const IndexState *state = build->state;
+	GraphRows *rows = build->rows;
+	const RowFormat *format = &rows->format;
+	char *data = rows->data;
+	int64 key = rows->key_columns != NULL ? make_key(build, row) : NODE_NONE;
+	uint32 cluster;
+	uint32 hash;
 
-	if (shared->flushed)
-		return false;
-	graph_probe_vector(rows->probe, rows->row->vector);
-	LWLockAcquire(&shared->flush_lock, LW_SHARED);
-	if (!shared->flushed && rows->key_columns != NULL)
-		rows->arena->key = make_key(rows, &rows->arena->reader);
-	if (!shared->flushed && arena_reserve(rows->arena, rows->probe->query.by_code))
-	{
-		insert_element(rows, rows->side_code ? rows->side_code : rows->code, tid, layer);
-		arena_release(rows->arena);
-		done = true;
-	}
-	LWLockRelease(&shared->flush_lock);
-	return done;
+	quantizer_encode(state->quantizer, row->vector, data, rows->scratch);
+	if (state->layout.vector_size > 0)
+		quantizer_encode(state->vector_quantizer, row->vector, data + format->vector,
+						 rows->scratch);
+	if (format->build_code > 0)
+		quantizer_encode(build->quantizer, row->vector, data + format->build_code, rows->scratch);
+	if (row->included != NULL)
+		memcpy(data + format->included, row->included, state->layout.included_size);
+	memcpy(data + format->tid, &row->tid, sizeof(row->tid));
+
+	cluster =
+		cluster_find(rows->finder, quantizer_query_code(build->quantizer, rows->query_memory,
+														data + format->build_code, rows->scratch));
+	hash = hash_bytes((const unsigned char *) data, (int) state->layout.code_size);
+	Assert(cluster < 1 << (KEY_SHIFT - HASH_BITS));
+	row_sort_put(sort, key << KEY_SHIFT | cluster << HASH_BITS | hash >> (32 - HASH_BITS), data,
+				 format->size);
 }
 
-/*
- * Reports that the remaining rows do not fit into memory, and which limit was reached. `level` is
- * NOTICE for the client, or LOG_SERVER_ONLY for the server's log, which omits notices by default.
- */
+/* Adds an element to build->elements, in the context of `build`. */
 static void
-report_full(int level, ArenaShared *shared)
+remember_element(GraphBuild *build, NodeId node)
 {
-	int64 tuples = (int64) pg_atomic_read_u64(&shared->tuples);
-
-	if (shared->shm_full)
-		ereport(level,
-				(errmsg("hnsw graph no longer fits into /dev/shm after " INT64_FORMAT " tuples",
-						tuples),
-				 errdetail("Building will take significantly more time."),
-				 errhint("Make /dev/shm as large as maintenance_work_mem, or set "
-						 "max_parallel_maintenance_workers to 0.")));
-	else
-		ereport(level,
-				(errmsg("hnsw graph no longer fits into maintenance_work_mem after " INT64_FORMAT
-						" tuples",
-						tuples),
-				 errdetail("Building will take significantly more time."),
-				 errhint("Increase maintenance_work_mem to speed up builds.")));
-}
-
-/*
- * Writes out the arena because memory is used up, unless another process has done so. Takes
- * flush_lock exclusively.
- */
-static void
-flush_full_arena(BuildRows *rows)
-{
-	ArenaShared *shared = rows->shared;
-
-	if (shared->flushed)
-		return;
-	LWLockAcquire(&shared->flush_lock, LW_EXCLUSIVE);
-	if (!shared->flushed)
+	if (node >= build->elements.size)
 	{
-		report_full(NOTICE, shared);
-		report_full(LOG_SERVER_ONLY, shared);
-		arena_flush(rows->arena);
-	}
-	Assert(shared->flushed);
-	LWLockRelease(&shared->flush_lock);
-}
+		MemoryContext old = MemoryContextSwitchTo(GetMemoryChunkContext(build));
 
-static void
-insert_in_pages(BuildRows *rows, ItemPointer tid, int layer)
-{
-	IndexState *state = rows->state;
-
-	Assert(rows->shared->flushed && !LWLockHeldByMe(&rows->shared->flush_lock));
-	if (rows->pages == NULL)
-	{
-		rows->pages = page_store_open(rows->index, state, false);
-		rows->insert = graph_insert_create(&rows->pages->store, state->shape.ef_construction);
-		rows->probe = graph_probe_create(&rows->pages->store, state->shape.spec.dims);
-		if (rows->report)
-			progress_phase(PHASE_INSERT_ON_DISK);
+		node_set_grow(&build->elements, (uint64) node + node / 4 + 1);
+		MemoryContextSwitchTo(old);
 	}
-	if (rows->key_columns != NULL)
-		rows->pages->key = make_key(rows, &rows->pages->reader);
-	graph_probe_vector(rows->probe, rows->row->vector);
-	insert_element(rows, rows->code, tid, layer);
+	node_set_add(&build->elements, node);
 }
 
 void
-build_rows_insert(BuildRows *rows, const IndexRow *row)
+graph_rows_write(GraphBuild *build, RowSort *sort, Shuffle *graphs)
 {
-	const IndexShape *shape = &rows->state->shape;
-	ItemPointerData tid = row->tid;
-	int layer = graph_random_layer(shape->m, shape->layers, seed_row_fraction(&tid));
+	const RowFormat *format = &build->rows->format;
+	GraphStore *store = &build->pages->store;
+	NodeId node = NODE_NONE;
+	uint32 graph = 0;
+	int64 last_key = -1;
+	int64 key;
+	const char *data;
 
-	rows->row = row;
-	if (rows->key_columns != NULL)
+	for (; (data = row_sort_next(sort, &key)) != NULL; last_key = key)
 	{
-		MemoryContext old = MemoryContextSwitchTo(rows->row_cxt);
+		NewElement stored = {
+			.code = data, .vector = data + format->vector, .included = data + format->included};
+		GraphElement element = {stored.code, stored.vector, &stored, NODE_NONE};
+		PartRow *row;
 
-		key_columns_probe(rows->key_columns, rows->index, row->values, row->isnull, &rows->key);
-		MemoryContextSwitchTo(old);
+		memcpy(&stored.heap_tid, data + format->tid, sizeof(stored.heap_tid));
+		if (key == last_key && store->absorb(store, &element, node, FIRST_GENERATION))
+			continue;
+		graph += build->pages->key != (NodeId) (key >> KEY_SHIFT);
+		build->pages->key = (NodeId) (key >> KEY_SHIFT);
+		node = store->create(store, &element, 0, NODE_NONE, &node, 0);
+		remember_element(build, node);
+		row = shuffle_add(graphs, graph);
+		row->node = node;
+		row->is_home = true;
+		memcpy(row->code, data + format->build_code,
+			   build->part_row_size - offsetof(PartRow, code));
 	}
-	encode_row(rows);
-	if (!insert_in_memory(rows, &tid, layer))
-	{
-		flush_full_arena(rows);
-		insert_in_pages(rows, &tid, layer);
-	}
-	MemoryContextReset(rows->row_cxt);
-	pg_atomic_fetch_add_u64(&rows->shared->tuples, 1);
+	row_sort_end(sort);
 }

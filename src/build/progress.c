@@ -24,14 +24,18 @@ hnswbuildphasename(int64 phase)
 	{
 		case PHASE_TRAIN:
 			return "learning codes from a sample";
-		case PHASE_INSERT:
-			return "inserting rows in memory";
-		case PHASE_INSERT_ON_DISK:
-			return "inserting rows on disk, since memory is used up";
 		case PHASE_SORT:
 			return "sorting rows by region";
 		case PHASE_WRITE:
 			return "writing pages";
+		case PHASE_COMPARE:
+			return "comparing rows within partitions";
+		case PHASE_SELECT:
+			return "selecting neighbors";
+		case PHASE_INSERT:
+			return "inserting upper layers";
+		case PHASE_CONNECT:
+			return "connecting unreachable rows";
 		case PHASE_MEASURE:
 			return "measuring searches";
 		case PHASE_LOG:
@@ -70,6 +74,15 @@ progress_rows(uint64 rows)
 	done = Max(done, rows);
 	expected = Max(expected, done);
 	report();
+}
+
+void
+progress_input(uint64 read, uint64 total)
+{
+	const int params[] = {PROGRESS_SCAN_BLOCKS_DONE, PROGRESS_SCAN_BLOCKS_TOTAL};
+	int64 values[] = {(int64) (read / BLCKSZ), (int64) (total / BLCKSZ)};
+
+	pgstat_progress_update_multi_param(lengthof(params), params, values);
 }
 
 void

@@ -127,6 +127,22 @@ typedef struct Grid
 #define PANEL_WIDTH 16
 
 /*
+ * A panel of codes has the levels of PANEL_WIDTH codes with 4 bits, packed as for `dot` and
+ * transposed in words of 4 bytes. A float `add` for each code follows, and then a float `factor`.
+ * A PanelQuery's distance from a code is add + code's add + (scale * dot + offset) * code's factor.
+ */
+typedef struct PanelQuery
+{
+	const int8_t *q; /* from `center` */
+	float scale;
+	float offset;
+	float add;
+} PanelQuery;
+
+/* Number of queries that are compared with a panel of codes at once. */
+#define PANEL_QUERIES 8
+
+/*
  * A block has the codes of BLOCK_ROWS rows, interleaved so that 4 bits of many rows select entries
  * of a lookup table with one instruction (FastScan: Andre, Kermarrec and Le Scouarnec, "Cache
  * locality is not enough", VLDB 2015). A code has a multiple of 4 bytes. Bytes 4t to 4t + 3 select
@@ -166,6 +182,9 @@ typedef struct BlockEstimates
 	float estimate[BLOCK_ROWS]; /* known - scale * product */
 	float bound[BLOCK_ROWS];    /* bound_weight * error */
 } BlockEstimates;
+
+/* Maximum number of points of a spanning tree, and of values that `least` finds. */
+#define TREE_MAX_POINTS 256
 
 /* Number of bytes after the operand q of `dot` that have to be readable. */
 #define DISTANCE_PADDING 64
@@ -211,6 +230,27 @@ typedef struct DistanceKernels
 	 */
 	void (*nearest)(const float *x, size_t n, size_t dims, const float *panels, size_t npanels,
 					uint32_t *found);
+
+	/*
+	 * Computes the distances of PANEL_QUERIES queries from panels of codes whose levels have
+	 * `nbytes` bytes, a multiple of 8. Each query gets npanels * PANEL_WIDTH consecutive results.
+	 */
+	void (*panel_distances)(const PanelQuery *queries, const uint8_t *panels, size_t npanels,
+							size_t nbytes, float *dist);
+
+	/*
+	 * Sets found[0] to found[k - 1] to the positions of the k least values, the least first. n is a
+	 * multiple of PANEL_WIDTH, and at least k values are finite. The values are restored at the
+	 * end.
+	 */
+	void (*least)(float *values, size_t n, size_t k, uint32_t *found);
+
+	/*
+	 * Finds a minimum spanning tree of n points by Prim's algorithm, and sets parents[i] to the
+	 * neighbor of point i on its path to point 0. `dist` has `width` distances for each point: a
+	 * multiple of PANEL_WIDTH, at most TREE_MAX_POINTS.
+	 */
+	void (*spanning_tree)(const float *dist, size_t n, size_t width, uint32_t *parents);
 
 	/*
 	 * Divides x into groups of 4, 8 or 16 elements, and writes the PANEL_WIDTH products of group g

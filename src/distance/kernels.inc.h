@@ -3,7 +3,7 @@
  *
  * The file kernels_SET.c of an instruction set defines KERNELS_SET and includes this file. The code
  * uses the vector extensions of GCC and clang. Only the functions from load_bytes() to
- * add_products() need instructions that these extensions cannot express.
+ * add_level_products() need instructions that these extensions cannot express.
  */
 #include <float.h>
 #include <math.h>
@@ -180,6 +180,19 @@ lane_bits(Ints comparison)
 #endif
 }
 
+/* Returns the lesser value of each lane, and that of `b` if that of `a` is NaN. */
+static inline Floats
+lesser(Floats a, Floats b)
+{
+#if defined(KERNELS_AVX512)
+	return _mm512_min_ps(a, b);
+#elif defined(KERNELS_AVX2)
+	return _mm256_min_ps(a, b);
+#else
+	return (Floats) (((a < b) & (Ints) a) | (~(a < b) & (Ints) b));
+#endif
+}
+
 /*
  * Multiplies unsigned by signed bytes and adds two products in each lane. Which two is up to the
  * instruction set. The result is exact for levels up to 15, also after eight results are added.
@@ -212,6 +225,26 @@ add_products(Ints sum, Shorts a, Shorts b)
 #else
 	return sum + ((Ints) ((Ints) a << 16) >> 16) * ((Ints) ((Ints) b << 16) >> 16) +
 		   ((Ints) a >> 16) * ((Ints) b >> 16);
+#endif
+}
+
+/* Adds to each lane of `sum` the products of its four bytes in `low` and `high`, from -15 to 15. */
+static inline Ints
+add_level_products(Ints sum, Bytes low, Bytes q_low, Bytes high, Bytes q_high)
+{
+#if defined(KERNELS_AVX512)
+	sum = (Ints) _mm512_dpbusd_epi32((__m512i) sum, (__m512i) low, (__m512i) q_low);
+	return (Ints) _mm512_dpbusd_epi32((__m512i) sum, (__m512i) high, (__m512i) q_high);
+#elif defined(KERNELS_NEON)
+	int16x8_t first = vmull_s8(vget_low_s8((int8x16_t) low), vget_low_s8((int8x16_t) q_low));
+	int16x8_t second = vmull_high_s8((int8x16_t) low, (int8x16_t) q_low);
+
+	first = vmlal_s8(first, vget_low_s8((int8x16_t) high), vget_low_s8((int8x16_t) q_high));
+	second = vmlal_high_s8(second, (int8x16_t) high, (int8x16_t) q_high);
+	return vpadalq_s16(sum, vpaddq_s16(first, second));
+#else
+	return add_products(sum, multiply_pairs(low, q_low) + multiply_pairs(high, q_high),
+						(Shorts){0} + 1);
 #endif
 }
 
@@ -607,6 +640,143 @@ nearest(const float *x, size_t n, size_t dims, const float *panels, size_t npane
 	}
 }
 
+/* Returns a register in which each lane has the same four bytes. */
+static inline Bytes
+repeat_word(const int8_t *bytes)
+{
+	int32_t word;
+
+	memcpy(&word, bytes, sizeof(word));
+	return (Bytes) ((Ints){0} + word);
+}
+
+/* Does the work of panel_distances() for TILE_ROWS queries and one panel. */
+static inline void
+panel_tile(const PanelQuery *queries, const uint8_t *panel, size_t nbytes, float *dist,
+		   size_t width)
+{
+	const BytesAt *levels = (const BytesAt *) panel;
+	const FloatsAt *adds = (const FloatsAt *) (panel + nbytes * PANEL_WIDTH);
+	const FloatsAt *factors = adds + PANEL_PARTS;
+	Ints sums[TILE_ROWS][PANEL_PARTS];
+
+	UNROLL for (size_t r = 0; r < TILE_ROWS; r++) UNROLL for (size_t k = 0; k < PANEL_PARTS; k++)
+		sums[r][k] = (Ints){0};
+	for (size_t j = 0; j < nbytes; j += sizeof(int32_t), levels += PANEL_PARTS)
+		UNROLL for (size_t k = 0; k < PANEL_PARTS; k++)
+		{
+			Bytes low = levels[k] & 15;
+			Bytes high = (Bytes) ((Shorts) levels[k] >> 4) & 15;
+
+			UNROLL for (size_t r = 0; r < TILE_ROWS; r++) sums[r][k] =
+				add_level_products(sums[r][k], low, repeat_word(queries[r].q + j), high,
+								   repeat_word(queries[r].q + nbytes + j));
+		}
+	UNROLL for (size_t r = 0; r < TILE_ROWS; r++) UNROLL for (size_t k = 0; k < PANEL_PARTS; k++)
+	{
+		Floats products =
+			__builtin_convertvector(sums[r][k], Floats) * queries[r].scale + queries[r].offset;
+
+		((FloatsAt *) (dist + r * width))[k] = adds[k] + queries[r].add + products * factors[k];
+	}
+}
+
+static void
+panel_distances(const PanelQuery *queries, const uint8_t *panels, size_t npanels, size_t nbytes,
+				float *dist)
+{
+	size_t width = npanels * PANEL_WIDTH;
+
+	for (size_t p = 0; p < npanels; p++, panels += (nbytes + 2 * sizeof(float)) * PANEL_WIDTH)
+		for (size_t r = 0; r < PANEL_QUERIES; r += TILE_ROWS)
+			panel_tile(queries + r, panels, nbytes, dist + r * width + p * PANEL_WIDTH, width);
+}
+
+/* The least value that each lane has seen, and the position of its register's first lane. */
+typedef struct LaneMinima
+{
+	Floats values;
+	Ints starts;
+} LaneMinima;
+
+static inline LaneMinima
+minima_start(void)
+{
+	return (LaneMinima){(Floats){0} + INFINITY, (Ints){0}};
+}
+
+/* Adds the register that begins at position `start`. NaN is ignored. */
+static inline void
+minima_add(LaneMinima *minima, Floats x, size_t start)
+{
+	minima->starts = choose(x < minima->values, (Ints){0} + (int32_t) start, minima->starts);
+	minima->values = lesser(x, minima->values);
+}
+
+/* Returns the position of the least value; 0 if none was finite. */
+static inline uint32_t
+minima_position(LaneMinima minima)
+{
+	static const int32_t numbers[] = {0, 1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15};
+	Floats all = minima.values;
+	int lane;
+
+	UNROLL for (int32_t step = 1; step < (int32_t) LANES; step *= 2) all =
+		lesser(SHUFFLE(all, *(const IntsAt *) numbers ^ step), all);
+	lane = __builtin_ctz(lane_bits(minima.values == all));
+	return (uint32_t) (minima.starts[lane] + lane);
+}
+
+static void
+least(float *values, size_t n, size_t k, uint32_t *found)
+{
+	float taken[TREE_MAX_POINTS];
+
+	for (size_t j = 0; j < k; j++)
+	{
+		LaneMinima minima = minima_start();
+
+		for (size_t i = 0; i < n; i += LANES)
+			minima_add(&minima, *(const FloatsAt *) (values + i), i);
+		found[j] = minima_position(minima);
+		taken[j] = values[found[j]];
+		values[found[j]] = INFINITY;
+	}
+	while (k-- > 0)
+		values[found[k]] = taken[k];
+}
+
+static void
+spanning_tree(const float *dist, size_t n, size_t width, uint32_t *parents)
+{
+	/* of each point from the tree; NaN, with which comparisons fail, if it is part of the tree */
+	float gaps[TREE_MAX_POINTS];
+	uint32_t nearest_in_tree[TREE_MAX_POINTS] = {0};
+	uint32_t added = 0;
+
+	for (size_t i = 0; i < width; i++)
+		gaps[i] = i < n ? FLT_MAX : NAN;
+	for (size_t size = 1; size < n; size++)
+	{
+		LaneMinima minima = minima_start();
+
+		gaps[added] = NAN;
+		for (size_t i = 0; i < width; i += LANES)
+		{
+			FloatsAt *gap = (FloatsAt *) (gaps + i);
+			IntsAt *from = (IntsAt *) (nearest_in_tree + i);
+			Floats row = *(const FloatsAt *) (dist + added * width + i);
+			Ints nearer = row < *gap;
+
+			*gap = (Floats) choose(nearer, (Ints) row, (Ints) *gap);
+			*from = choose(nearer, (Ints){0} + (int32_t) added, *from);
+			minima_add(&minima, *gap, i);
+		}
+		added = minima_position(minima);
+	}
+	memcpy(parents, nearest_in_tree, n * sizeof(uint32_t));
+}
+
 static ALWAYS_INLINE float
 group_products_of(const float *x, size_t n, size_t group_dims, const float *codebooks,
 				  size_t stride, float *products)
@@ -725,6 +895,18 @@ count_bits(bool common, const uint8_t *a, const uint8_t *b, size_t nbytes)
 	int64_t sum = 0;
 	size_t i = 0;
 
+#if defined(KERNELS_AVX512)
+	Ints counts = {0};
+
+	for (; i < nbytes; i += VECTOR_SIZE)
+	{
+		Bytes x = load_bytes(a + i, nbytes - i);
+		Bytes y = load_bytes(b + i, nbytes - i);
+
+		counts += (Ints) _mm512_popcnt_epi32((__m512i) (common ? x & y : x ^ y));
+	}
+	sum = sum_ints(counts);
+#endif
 	for (; i + sizeof(uint64_t) <= nbytes; i += sizeof(uint64_t))
 	{
 		uint64_t x;
@@ -1021,6 +1203,9 @@ const DistanceKernels KERNELS = {
 	.dot = dot,
 	.center = center,
 	.nearest = nearest,
+	.panel_distances = panel_distances,
+	.least = least,
+	.spanning_tree = spanning_tree,
 	.group_products = group_products,
 	.scan_block = scan_block,
 	.hamming = hamming,

@@ -5,7 +5,7 @@
  * node above layer 0 holds a copy of the element's code and the address of the element's node one
  * layer down. The functions here search a layer, select neighbors, insert an element, and repair
  * the graph around removed nodes. They access nodes only through GraphStore, which works in
- * batches. It has two implementations: the memory arena of a build, and the pages of an index.
+ * batches. src/node implements it on the pages of an index.
  *
  * Invariants: no lock and no pin is held between two calls of the store. A neighbor list is
  * changed only by GraphStore.relink, a compare-and-write: if the list has changed since it was
@@ -72,9 +72,6 @@ typedef struct Candidate
 
 #define CANDIDATE_TAKEN 0x0004 /* for callers that continue a search: it has been used */
 
-/* Selected earlier together with the others that have this flag: they do not reject each other. */
-#define CANDIDATE_SELECTED 0x0008
-
 /* The generation is unknown: the node that is in the slot now is accepted. */
 #define CANDIDATE_ANY_GENERATION 0x0020
 
@@ -138,7 +135,8 @@ struct GraphStore
 	int (*neighbors)(GraphStore *store, NodeId node, int layer, int generation, NodeId *out);
 	/*
 	 * Sets codes[i] to the code of nodes[i], or to its vector if `vectors` is set; NULL if the node
-	 * is no longer on the layer. The pointers are valid until the next call.
+	 * is no longer on the layer. The pointers are valid until the next call. Codes
+	 * may be read without a lock, so they only serve for estimates.
 	 */
 	void (*codes)(GraphStore *store, int layer, const NodeId *nodes, int n, bool vectors,
 				  const void **codes);
@@ -147,7 +145,7 @@ struct GraphStore
 
 	/*
 	 * Returns the node on layer 0 of a random element, and selects its graph as the current one, to
-	 * which entry() and set_entry() refer. NODE_NONE if none is found. NULL in a build.
+	 * which entry() and set_entry() refer. NODE_NONE if none is found.
 	 */
 	NodeId (*random)(GraphStore *store);
 	/* Returns the entry point and sets its layer; NODE_NONE and -1 if the graph is empty. */
@@ -166,7 +164,6 @@ struct GraphStore
 	/*
 	 * Removes nodes from the array that are not live now, and returns how many are left. Nodes that
 	 * get new links have to be checked in this way, because visit() may read a slot without a lock.
-	 * NULL if the store never removes nodes.
 	 */
 	int (*confirm)(GraphStore *store, int layer, NodeId *nodes, int n);
 	/*
@@ -175,13 +172,6 @@ struct GraphStore
 	 */
 	bool (*relink)(GraphStore *store, NodeId node, int layer, const NodeId *expected, int nexpected,
 				   const NodeId *wanted, int nwanted);
-	/*
-	 * Returns a pointer to the number of neighbors, from the start of the list, that were selected
-	 * together and so need not be compared with each other again. It is written without a lock. A
-	 * wrong value is harmless: a neighbor may stay that would have been rejected. NULL if the
-	 * store does not keep this number.
-	 */
-	uint8 *(*selected)(GraphStore *store, NodeId node, int layer);
 };
 
 /* Maximum number of links of a new node. */
@@ -337,12 +327,8 @@ typedef struct GraphSelect
 	const void **codes;
 	const void **found_codes;
 	const void **chosen_codes;
-	/* codes of chosen candidates that may reject one that was selected earlier */
-	const void **fresh_codes;
 	float *distances;
 	NodeId *rejected;
-	/* result: number of chosen that passed the selection; the others filled up the list */
-	int nselected;
 } GraphSelect;
 
 /* Allocates working memory for up to max_candidates, in the current memory context. */
@@ -373,11 +359,6 @@ typedef struct SelectAround
 	const NodeId *nodes;
 	int n;
 	int nkept; /* the first nkept are always chosen, and may reject others */
-	/*
-	 * The first nselected were selected together for this base earlier and do not reject each
-	 * other. Used if nkept is 0.
-	 */
-	int nselected;
 	int limit;
 } SelectAround;
 
@@ -424,6 +405,9 @@ graph_upper_fraction(int m, int layers)
  * Inserts an element with nodes on layer 0 to `layer`, or one layer higher or more if searches
  * would miss it otherwise. Sets element->base, unless the element was added to an equal one as a
  * duplicate. `query` is the element's vector, made by the store's quantizer.
+ *
+ * If element->base is set already, the element has a node on layer 0 but no other. That node gets
+ * the links of a new one in addition to its own.
  */
 extern void graph_insert(GraphInsert *insert, const GraphQuery *query, GraphElement *element,
 						 int layer);

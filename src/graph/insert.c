@@ -79,7 +79,7 @@ insert_select(GraphInsert *insert, int layer)
 	int n = graph_select(insert->select, layer, search->pool, search->npool, &search->query,
 						 search->by_vectors, links);
 
-	insert->nlinks[layer] = store->confirm ? store->confirm(store, layer, links, n) : n;
+	insert->nlinks[layer] = store->confirm(store, layer, links, n);
 	Assert(insert->nlinks[layer] <= n && n <= graph_new_links(store, layer));
 	return insert->nlinks[layer];
 }
@@ -141,6 +141,16 @@ insert_has_found(const GraphSearch *search, NodeId node)
 	return false;
 }
 
+/* Returns true if a search of layer 0 has found neither a node nor its nearest neighbor. */
+static bool
+insert_has_missed(const GraphSearch *search, NodeId node)
+{
+	NodeId links[GRAPH_MAX_LINKS];
+	int n = search->store->neighbors(search->store, node, 0, GENERATION_ANY, links);
+
+	return n > 0 && !insert_has_found(search, node) && !insert_has_found(search, links[0]);
+}
+
 /*
  * Adds the neighbors selected one layer higher to the candidates on this one. In a large cluster
  * the search finds only nodes of the same cluster; these lead into others.
@@ -173,18 +183,26 @@ insert_search_layer(GraphInsert *insert, const GraphQuery *query, const GraphEle
 					int layer, bool *absorbed)
 {
 	GraphSearch *search = insert->search;
+	/*
+	 * an element that has its neighbors and gets an upper node only needs a link into its cluster
+	 */
+	bool is_narrow = layer == 0 && element->base != NODE_NONE && insert->nlinks[1] > 0;
 
 	do
 	{
 		CHECK_FOR_INTERRUPTS();
-		if (!graph_search(search, query, layer, insert->ef_construction, NULL))
+		if (!graph_search(search, query, layer, is_narrow ? 2 : insert->ef_construction, NULL))
 			return;
 		insert->lost = !insert_is_covered(search, 2 * insert->store->m, COVER_SPREAD) ||
 					   !insert_is_covered(search, EARLY_RANK, EARLY_SPREAD);
-		insert_keep_live(search, NODE_NONE);
-		if (layer == 0 && absorbed != NULL && (*absorbed = insert_absorbed(insert, query, element)))
+		if (layer == 0 && element->base != NODE_NONE)
+			insert->lost |= insert_has_missed(search, element->base);
+		insert_keep_live(search, element->base);
+		if (layer == 0 && element->base == NODE_NONE &&
+			(*absorbed = insert_absorbed(insert, query, element)))
 			return;
-		insert_add_far(insert, layer);
+		if (!is_narrow)
+			insert_add_far(insert, layer);
 		/* if all selected nodes were removed in the meantime, search again */
 	} while (search->npool > 0 && insert_select(insert, layer) == 0);
 }
@@ -245,7 +263,6 @@ typedef struct BackLink
 	bool force;
 	NodeId old[GRAPH_MAX_LINKS + 1];
 	int nold;
-	int nselected; /* see GraphStore.selected; first for `old`, then for `wanted` */
 	NodeId wanted[GRAPH_MAX_LINKS + 1];
 	int nwanted;
 	bool linked;
@@ -263,22 +280,18 @@ back_link_select(GraphInsert *insert, BackLink *link, int capacity)
 						   .layer = link->layer,
 						   .nodes = link->old,
 						   .n = link->nold + 1,
-						   .nselected = link->nselected,
 						   .limit = capacity};
 
 	Assert(link->nold == capacity && link->old[link->nold] == link->created);
 	link->nwanted = graph_select_around(insert->select, &around, link->wanted);
 	if (link->nwanted < 0)
 		return false;
-	link->nselected = insert->select->nselected;
-	Assert(link->nselected <= link->nwanted && link->nwanted <= capacity);
 	link->linked = false;
 	for (int i = 0; i < link->nwanted; i++)
 		link->linked |= link->wanted[i] == link->created;
 	if (!link->linked && link->force)
 	{
 		link->evicted = link->nwanted == capacity ? link->wanted[--link->nwanted] : NODE_NONE;
-		link->nselected = Min(link->nselected, link->nwanted);
 		link->wanted[link->nwanted++] = link->created;
 		link->linked = true;
 	}
@@ -298,7 +311,7 @@ back_link_adopt(GraphStore *store, const BackLink *link)
 	NodeId links[GRAPH_MAX_LINKS + 1];
 	int n;
 
-	if (store->confirm && store->confirm(store, link->layer, &evicted, 1) == 0)
+	if (store->confirm(store, link->layer, &evicted, 1) == 0)
 		return;
 	do
 	{
@@ -325,7 +338,6 @@ link_back(GraphInsert *insert, int layer, NodeId node, NodeId created, bool forc
 	GraphStore *store = insert->store;
 	int capacity = GRAPH_CAPACITY(store->m, layer);
 	BackLink link = {.node = node, .layer = layer, .created = created, .force = force};
-	uint8 *selected = store->selected ? store->selected(store, node, layer) : NULL;
 
 	Assert(created != NODE_NONE && layer >= 0 && layer <= GRAPH_MAX_LAYER);
 	/* in a corrupted index, the new node may have got the slot of one that the search has found */
@@ -334,7 +346,6 @@ link_back(GraphInsert *insert, int layer, NodeId node, NodeId created, bool forc
 	for (;;)
 	{
 		link.evicted = NODE_NONE;
-		link.nselected = selected ? *(volatile uint8 *) selected : 0;
 		link.nold = store->neighbors(store, node, layer, GENERATION_ANY, link.old);
 		Assert(link.nold <= capacity);
 		for (int i = 0; i < link.nold; i++)
@@ -351,8 +362,6 @@ link_back(GraphInsert *insert, int layer, NodeId node, NodeId created, bool forc
 			return false;
 		if (store->relink(store, node, layer, link.old, link.nold, link.wanted, link.nwanted))
 		{
-			if (selected && link.nold == capacity)
-				*selected = (uint8) link.nselected;
 			if (link.evicted != NODE_NONE)
 				back_link_adopt(store, &link);
 			return link.linked;
@@ -400,16 +409,17 @@ void
 graph_insert(GraphInsert *insert, const GraphQuery *query, GraphElement *element, int layer)
 {
 	GraphStore *store = insert->store;
-	NodeId created[GRAPH_MAX_LAYER + 1] = {NODE_NONE};
+	NodeId created[GRAPH_MAX_LAYER + 1] = {element->base};
+	bool exists = element->base != NODE_NONE;
 	bool absorbed = false;
 	int top;
 	NodeId entry = store->entry(store, &top);
 	bool found = insert_find_links(insert, query, element, &layer, &absorbed);
 
-	Assert(layer >= 0 && layer <= GRAPH_MAX_LAYER && element->base == NODE_NONE);
+	Assert(layer >= 0 && layer <= GRAPH_MAX_LAYER);
 	if (absorbed)
 		return;
-	for (int on = 0; on <= layer; on++)
+	for (int on = exists; on <= layer; on++)
 	{
 		created[on] = store->create(store, element, on, on == 0 ? NODE_NONE : created[on - 1],
 									insert->links[on], insert->nlinks[on]);
@@ -433,6 +443,8 @@ graph_insert(GraphInsert *insert, const GraphQuery *query, GraphElement *element
 	/* all nodes of the element are complete before other nodes link to them */
 	for (int on = 0; on <= layer; on++)
 		Assert(created[on] != NODE_NONE);
+	for (int i = 0; exists && i < insert->nlinks[0]; i++)
+		(void) link_back(insert, 0, created[0], insert->links[0][i], false);
 	for (int on = 0; on <= layer; on++)
 		link_all_back(insert, on, created[on]);
 	insert_raise_entry(store, created[layer], layer);

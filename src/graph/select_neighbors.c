@@ -48,7 +48,6 @@ graph_select_create(GraphStore *store, int max_candidates)
 	select->codes = palloc(max_candidates * sizeof(void *));
 	select->found_codes = palloc(max_candidates * sizeof(void *));
 	select->chosen_codes = palloc(max_candidates * sizeof(void *));
-	select->fresh_codes = palloc(max_candidates * sizeof(void *));
 	select->distances = palloc(max_candidates * sizeof(float));
 	select->rejected = palloc(max_candidates * sizeof(NodeId));
 	return select;
@@ -86,41 +85,32 @@ passes(GraphSelect *select, float dist, const void *code, const void **others, i
 
 /*
  * Selects neighbors from n sorted candidates, whose codes are select->codes. Candidates to be kept
- * are chosen first. Two candidates that were selected together before do not reject each other, so
- * they are compared with the others only.
+ * are chosen first.
  */
 static int
 select_from(GraphSelect *select, const Candidate *candidates, int n, int limit, NodeId *chosen)
 {
 	int nchosen = 0;
-	int nfresh = 0;
 	int nrejected = 0;
 
 	for (int i = 0; i < n; i++)
 		if (candidates[i].flags & CANDIDATE_KEPT)
 		{
-			select->fresh_codes[nchosen] = select->chosen_codes[nchosen] = select->codes[i];
+			select->chosen_codes[nchosen] = select->codes[i];
 			chosen[nchosen++] = candidates[i].node;
 		}
-	nfresh = nchosen;
 	for (int i = 0; i < n && nchosen < limit; i++)
 	{
-		bool before = (candidates[i].flags & CANDIDATE_SELECTED) != 0;
-
 		if (candidates[i].flags & CANDIDATE_KEPT)
 			continue;
-		if (!passes(select, candidates[i].dist, select->codes[i],
-					before ? select->fresh_codes : select->chosen_codes, before ? nfresh : nchosen))
+		if (!passes(select, candidates[i].dist, select->codes[i], select->chosen_codes, nchosen))
 		{
 			select->rejected[nrejected++] = candidates[i].node;
 			continue;
 		}
-		if (!before)
-			select->fresh_codes[nfresh++] = select->codes[i];
 		select->chosen_codes[nchosen] = select->codes[i];
 		chosen[nchosen++] = candidates[i].node;
 	}
-	select->nselected = nchosen;
 	for (int i = 0; select->store->metric->fill && i < nrejected && nchosen < limit; i++)
 		chosen[nchosen++] = select->rejected[i];
 	return nchosen;
@@ -217,9 +207,7 @@ graph_select_around(GraphSelect *select, const SelectAround *around, NodeId *cho
 		if (around->nodes[i] != around->base)
 			candidates[n++] = (Candidate){
 				.node = around->nodes[i],
-				.flags = i < around->nkept       ? CANDIDATE_KEPT
-						 : i < around->nselected ? CANDIDATE_SELECTED
-												 : 0,
+				.flags = i < around->nkept ? CANDIDATE_KEPT : 0,
 			};
 	select->by_vectors = false;
 	for (;;)

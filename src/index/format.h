@@ -80,6 +80,9 @@ typedef struct Slot
 	NodeId next;
 } Slot;
 
+/* The generation of a slot in its first use. */
+#define FIRST_GENERATION 1
+
 StaticAssertDecl(sizeof(Slot) == 16, "Slot is part of the on-disk format");
 
 /* A slot on a duplicate page: a list of rows whose vectors equal that of an element, the owner. */

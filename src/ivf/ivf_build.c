@@ -19,9 +19,6 @@
 #include <math.h>
 
 #include "build/sample.h"
-#include "catalog/pg_operator_d.h"
-#include "catalog/pg_type_d.h"
-#include "executor/tuptable.h"
 #include "ivf/ivf.h"
 #include "ivf/ivf_partition.h"
 #include "ivf/ivf_search.h"
@@ -32,7 +29,6 @@
 #include "quantize/pq.h"
 #include "seed.h"
 #include "utils/memutils.h"
-#include "utils/tuplesort.h"
 
 /*
  * Average number of rows of a cell. Rows at the border of a cell may miss their nearest leaf, but
@@ -57,9 +53,7 @@
 typedef struct IvfShared
 {
 	uint32 ncells;
-	pg_atomic_uint32 nsorts; /* number of processes that have sorted rows */
 	pg_atomic_uint64 cell_rows[FLEXIBLE_ARRAY_MEMBER];
-	/* a Sharedsort follows */
 } IvfShared;
 
 /* The state of a process. */
@@ -72,9 +66,9 @@ typedef struct IvfBuild
 	Quantizer *exact; /* for the vectors in the sort */
 	void *code;
 	void *scratch;
-	Tuplesortstate *sort;
-	TupleTableSlot *slot;
-	bytea *data; /* of a row in the sort: its TID, its included values and its exact code */
+	RowSort *sort;
+	char *data; /* of a row in the sort: its TID, its included values and its exact code */
+	Size data_size;
 } IvfBuild;
 
 /* Returns the memory that a part of the build may use, in bytes. */
@@ -185,18 +179,6 @@ write_cells(Relation index, const float *centroids, uint32 ncells)
 	set_temporary_root(&store, ivf_write_root(entries));
 }
 
-static Size
-shared_size(uint32 ncells)
-{
-	return MAXALIGN(offsetof(IvfShared, cell_rows) + ncells * sizeof(pg_atomic_uint64));
-}
-
-static Sharedsort *
-shared_sort(IvfShared *shared)
-{
-	return (Sharedsort *) ((char *) shared + shared_size(shared->ncells));
-}
-
 static void
 ivf_prepare(Relation heap, Relation index, IndexInfo *info, IndexShape *shape, BuildPlan *plan)
 {
@@ -225,8 +207,7 @@ ivf_prepare(Relation heap, Relation index, IndexInfo *info, IndexShape *shape, B
 	if (plan != NULL)
 		*plan = (BuildPlan){
 			.rows = sample_table_rows(sample),
-			.shared_size = shared_size(ncells),
-			.process_size = tuplesort_estimate_shared(1),
+			.shared_size = offsetof(IvfShared, cell_rows) + ncells * sizeof(pg_atomic_uint64),
 			.own = memcpy(palloc(sizeof(ncells)), &ncells, sizeof(ncells)),
 		};
 	MemoryContextDelete(sample->cxt);
@@ -238,34 +219,8 @@ ivf_init_shared(BuildProcess *process, const BuildPlan *plan)
 	IvfShared *shared = process->shared;
 
 	shared->ncells = *(const uint32 *) plan->own;
-	pg_atomic_init_u32(&shared->nsorts, 0);
 	for (uint32 cell = 0; cell < shared->ncells; cell++)
 		pg_atomic_init_u64(&shared->cell_rows[cell], 0);
-	if (process->seg != NULL)
-		tuplesort_initialize_shared(shared_sort(shared), process->nprocesses, process->seg);
-}
-
-/* Starts a sort. `nsorts` is the number of sorts that it merges, or 0 if it gets rows. */
-static void
-begin_sort(BuildProcess *process, IvfBuild *build, int nsorts)
-{
-	SortCoordinate coordinate = NULL;
-	AttrNumber key = 1;
-	Oid less = Int8LessOperator;
-	Oid collation = InvalidOid;
-	bool nulls_first = false;
-
-	if (process->seg != NULL)
-	{
-		coordinate = palloc(sizeof(SortCoordinateData));
-		coordinate->isWorker = nsorts == 0;
-		coordinate->nParticipants = nsorts == 0 ? -1 : nsorts;
-		coordinate->sharedsort = shared_sort(build->shared);
-	}
-	build->sort = tuplesort_begin_heap(
-		build->slot->tts_tupleDescriptor, 1, &key, &less, &collation, &nulls_first,
-		maintenance_work_mem / 2 / (nsorts == 0 ? process->nprocesses : 1), coordinate,
-		TUPLESORT_NONE);
 }
 
 static void
@@ -274,8 +229,6 @@ ivf_begin_rows(BuildProcess *process)
 	IvfBuild *build = process->own = palloc0(sizeof(IvfBuild));
 	IndexState *state = state_get(process->index);
 	CodeSpec spec = state->shape.spec;
-	TupleDesc desc = CreateTemplateTupleDesc(2);
-	Size size;
 
 	ivf_store_init(&build->store, process->index, state, false);
 	build->shared = process->shared;
@@ -285,19 +238,9 @@ ivf_begin_rows(BuildProcess *process)
 	build->exact = state_make_quantizer(&spec, NULL);
 	build->code = palloc(code_size(&spec));
 	build->scratch = palloc(quantizer_scratch_size(build->exact));
-	size = VARHDRSZ + sizeof(ItemPointerData) + state->shape.included_size + code_size(&spec);
-	build->data = palloc(size);
-	SET_VARSIZE(build->data, size);
-
-	TupleDescInitEntry(desc, 1, NULL, INT8OID, -1, 0);
-	TupleDescInitEntry(desc, 2, NULL, BYTEAOID, -1, 0);
-	TupleDescFinalize(desc);
-	build->slot = MakeSingleTupleTableSlot(desc, &TTSOpsMinimalTuple);
-	if (process->is_leader)
-		progress_phase(PHASE_SORT);
-	else
-		tuplesort_attach_shared(shared_sort(build->shared), process->seg);
-	begin_sort(process, build, 0);
+	build->sort = process->sort;
+	build->data_size = sizeof(ItemPointerData) + state->shape.included_size + code_size(&spec);
+	build->data = palloc(build->data_size);
 }
 
 /*
@@ -315,7 +258,6 @@ static void
 ivf_add_row(BuildProcess *process, const IndexRow *row)
 {
 	IvfBuild *build = process->own;
-	TupleTableSlot *slot = build->slot;
 	Size head = sizeof(row->tid) + build->store.ivf->leaves.included_size;
 	uint32 cell = 0;
 
@@ -327,29 +269,12 @@ ivf_add_row(BuildProcess *process, const IndexRow *row)
 		cell = build->search->lists[0].block - 1;
 	}
 	pg_atomic_fetch_add_u64(&build->shared->cell_rows[cell], 1);
-	memcpy(VARDATA(build->data), &row->tid, sizeof(row->tid));
+	memcpy(build->data, &row->tid, sizeof(row->tid));
 	if (row->included != NULL)
-		memcpy(VARDATA(build->data) + sizeof(row->tid), row->included, head - sizeof(row->tid));
+		memcpy(build->data + sizeof(row->tid), row->included, head - sizeof(row->tid));
 	quantizer_encode(build->exact, row->vector, build->code, build->scratch);
-	memcpy(VARDATA(build->data) + head, build->code, VARSIZE(build->data) - VARHDRSZ - head);
-
-	ExecClearTuple(slot);
-	slot->tts_values[0] = Int64GetDatum(sort_key(cell, &row->tid));
-	slot->tts_values[1] = PointerGetDatum(build->data);
-	slot->tts_isnull[0] = slot->tts_isnull[1] = false;
-	tuplesort_puttupleslot(build->sort, ExecStoreVirtualTuple(slot));
-}
-
-static void
-ivf_end_rows(BuildProcess *process)
-{
-	IvfBuild *build = process->own;
-
-	if (process->seg == NULL)
-		return;
-	tuplesort_performsort(build->sort);
-	tuplesort_end(build->sort);
-	pg_atomic_fetch_add_u32(&build->shared->nsorts, 1);
+	memcpy(build->data + head, build->code, build->data_size - head);
+	row_sort_put(build->sort, sort_key(cell, &row->tid), build->data, build->data_size);
 }
 
 /* Replaces the entries by the next n rows of the sort. */
@@ -360,18 +285,15 @@ read_rows(IvfBuild *build, IvfEntries *rows, uint64 n)
 
 	for (rows->n = 0; rows->n < n;)
 	{
-		ItemPointerData tid;
-		const bytea *value;
-		bool isnull;
+		int64 key;
+		const char *data = row_sort_next(build->sort, &key);
 
-		CHECK_FOR_INTERRUPTS();
-		if (!tuplesort_gettupleslot(build->sort, true, false, build->slot, NULL))
+		if (data == NULL)
 			elog(ERROR, "the sort has too few rows");
-		value = (const bytea *) DatumGetPointer(slot_getattr(build->slot, 2, &isnull));
-		memcpy(&tid, VARDATA_ANY(value), sizeof(tid));
-		memcpy(build->code, VARDATA_ANY(value) + head, VARSIZE_ANY_EXHDR(value) - head);
+		memcpy(build->code, data + head, build->data_size - head);
 		quantizer_decode(build->exact, build->code, build->vector, build->scratch);
-		ivf_entries_add_row(rows, &tid, build->vector, VARDATA_ANY(value) + sizeof(tid));
+		ivf_entries_add_row(rows, (const ItemPointerData *) data, build->vector,
+							data + sizeof(ItemPointerData));
 	}
 }
 
@@ -451,12 +373,9 @@ ivf_write(BuildProcess *process)
 	for (uint32 cell = 0; cell < build->shared->ncells; cell++)
 		rows += (double) pg_atomic_read_u64(&build->shared->cell_rows[cell]);
 	progress_expect(rows);
-	if (process->seg != NULL)
-		begin_sort(process, build, (int) pg_atomic_read_u32(&build->shared->nsorts));
-	tuplesort_performsort(build->sort);
 	ivf_free_pending(&build->store);
 	write_tree(build);
-	tuplesort_end(build->sort);
+	row_sort_end(build->sort);
 }
 
 const BuildMethods ivf_build_methods = {
@@ -464,6 +383,5 @@ const BuildMethods ivf_build_methods = {
 	.init_shared = ivf_init_shared,
 	.begin_rows = ivf_begin_rows,
 	.add_row = ivf_add_row,
-	.end_rows = ivf_end_rows,
-	.write = ivf_write,
+	.finish = ivf_write,
 };

@@ -117,7 +117,7 @@ alloc_take_slot(PageReader *reader, PageEdit *edit, PageKind kind, BlockNumber b
 	}
 	else
 	{
-		place->generation = 1;
+		place->generation = FIRST_GENERATION;
 		edit_set(edit, place->page, &tail->used, tail->used + 1);
 		edit_set(edit, place->page, &((PageHeader) page)->pd_lower,
 				 layout->slot_start + (place->slot + 1) * layout->slot_size);

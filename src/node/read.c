@@ -287,12 +287,28 @@ static bool
 copy_code(PageReader *reader, int layer, NodeId node, bool vector, char *to)
 {
 	const PageLayout *layout = &reader->state->layout;
+	BlockNumber block = node_block(layout, node);
+	Page page = vector ? NULL : read_begin(reader, block, layer_kind(layer));
 	Slot *slot;
-	Buffer buffer = node_pin(reader, node, layer_kind(layer), &slot);
-	NodeId base = slot_base(slot);
-	uint64 position = layer == 0 ? element_vector(layout, BufferGetPage(buffer), node) : 0;
+	Buffer buffer;
+	NodeId base;
+	uint64 position;
 	bool found;
 
+	if (page != NULL)
+	{
+		slot = page_slot(layout, page, node_slot(layout, node));
+		found = slot_is_on(slot, layer);
+		memcpy(to, slot_code(layout, slot), layout->code_size);
+		if (found && read_validate(reader, block))
+		{
+			read_count(reader, 1);
+			return true;
+		}
+	}
+	buffer = node_pin(reader, node, layer_kind(layer), &slot);
+	base = slot_base(slot);
+	position = layer == 0 ? element_vector(layout, BufferGetPage(buffer), node) : 0;
 	/* when a slot is freed, its state changes before its base is overwritten */
 	pg_read_barrier();
 	found = slot_is_on(slot, layer);

@@ -27,19 +27,8 @@
 
 /* A build makes more leaves than planned by this factor, because it splits long ones. */
 #define LEAVES_EXCESS 1.15
-/* Fraction of pages that are not full at the end of a build. */
-#define OPEN_PAGES_FRACTION 0.02
-/*
- * Memory of a build in addition to pages: clusters, open pages of each process, and the unused end
- * of large allocations.
- */
-#define BUILD_OVERHEAD_FRACTION 0.06
+/* Memory of a build that does not depend on the number of rows. */
 #define BUILD_OVERHEAD_BYTES (4.0 * 1024 * 1024)
-/*
- * Bytes of the map from blocks to pages that a build keeps, for each block of the file. It has room
- * for twice the expected blocks.
- */
-#define BLOCK_MAP_BYTES (2.0 * sizeof(uint32))
 
 /* Returns the kind of index that the options are for: only ivfflat has `lists`. */
 static const IndexKind *
@@ -127,22 +116,16 @@ estimate_graph(const IndexShape *shape, double rows, IndexEstimate *estimate)
 {
 	PageLayout layout;
 	double run_pages;
-	double pages;
-	Size side;
 
 	shape_layout(shape, &layout);
 	Assert(layout.slots_per_page > 0);
 	run_pages = (double) layout.slots_per_page * layout.vector_size / PAGE_STREAM_SIZE;
-	estimate->node_pages = ceil(ceil(rows / layout.slots_per_page) * (1.0 + OPEN_PAGES_FRACTION));
+	estimate->node_pages = ceil(rows / layout.slots_per_page);
 	estimate->vector_pages = ceil(estimate->node_pages * run_pages);
 	estimate->node_pages +=
 		ceil(rows * graph_upper_fraction(shape->m, shape->layers) / layout.slots_per_page);
 	estimate->other_pages = 1 + ceil((double) code_params_size(&shape->spec) / PAGE_STREAM_SIZE);
-	side = build_side_size(&shape->spec);
-	pages = estimate->node_pages;
-	estimate->build_bytes =
-		pages * (BLCKSZ + layout.slots_per_page * (side + 1.0)) * (1.0 + BUILD_OVERHEAD_FRACTION) +
-		BUILD_OVERHEAD_BYTES + BLOCK_MAP_BYTES * (pages + estimate->vector_pages);
+	estimate->build_bytes = graph_build_memory(shape, rows) + BUILD_OVERHEAD_BYTES;
 }
 
 PG_FUNCTION_INFO_V1(hnsw_estimate);

@@ -177,6 +177,29 @@ extern void code_distances(const CodeQuery *query, const void *const *codes, int
  */
 extern float code_distance(const CodeQuery *query, const void *code, float *bound);
 
+/* Codes that are prepared for comparison with many queries; see matrix.c. */
+typedef struct CodeColumns
+{
+	const void *const *codes;
+	int n;
+	int width;       /* n, rounded up to a multiple of PANEL_WIDTH */
+	uint8_t *panels; /* NULL if the codes are compared one by one */
+} CodeColumns;
+
+/* Prepares n codes, which must stay valid, in code_columns_size() bytes of `memory`. */
+extern size_t code_columns_size(const Quantizer *quantizer, int n);
+extern CodeColumns code_columns(const Quantizer *quantizer, void *memory, const void *const *codes,
+								int n);
+
+/*
+ * Estimates the distances from n queries, which were made from codes, to all columns. n is 1 to
+ * PANEL_QUERIES, and `dist` has room for PANEL_QUERIES rows of columns->width floats. The rest of
+ * each row is set to infinity. Estimates are those of code_distances(), except for rounding and for
+ * vectors that the codes cannot tell apart.
+ */
+extern void code_matrix(const CodeQuery *const *queries, int n, const CodeColumns *columns,
+						float *dist);
+
 /*
  * Returns the distance that SQL's operator computes (for L2, its square), bit for bit, if the code
  * holds the vector: with CODE_BITS_EXACT, and with CODE_BITS_HALF if the elements are

@@ -26,6 +26,17 @@
 /* Size in bytes of the factors at the start of RaBitQ and scalar codes: four floats. */
 #define CODE_FACTORS_SIZE 16
 
+/* The factors of a RaBitQ code; rabitq.c explains them. */
+typedef struct RabitqFactors
+{
+	float add;
+	float rescale;
+	float radius;
+	float error;
+} RabitqFactors;
+
+_Static_assert(sizeof(RabitqFactors) == CODE_FACTORS_SIZE, "factors are 16 bytes on disk");
+
 /* The functions of a family. Each implements the function of quantizer.h with a similar name. */
 typedef struct CodeFamily
 {

@@ -39,16 +39,6 @@
 #include "quantize/rotation.h"
 #include "quantize/width.h"
 
-typedef struct Factors
-{
-	float add;
-	float rescale;
-	float radius;
-	float error;
-} Factors;
-
-_Static_assert(sizeof(Factors) == CODE_FACTORS_SIZE, "factors are 16 bytes on disk");
-
 /* Greatest r. Longer residuals are shortened to it, so that products stay within float32. */
 #define LONGEST 0x1p100
 
@@ -108,12 +98,12 @@ rabitq_round(const float *x, int bits, int ntrials, size_t n, uint8_t *u, float 
  * Computes the factors of a vector's code and its levels, one in each byte of u. `bits` may differ
  * from the quantizer's. x is scratch memory for the padded dimensions.
  */
-static Factors
+static RabitqFactors
 quantize(const Quantizer *quantizer, const float *vector, int bits, float *x, uint8_t *u)
 {
 	size_t dims = (size_t) quantizer->spec.dims;
 	size_t n = quantizer->padded;
-	Factors factors = {0};
+	RabitqFactors factors = {0};
 	double times = 1;
 	double sums[2];
 	float products[2];
@@ -159,7 +149,7 @@ rabitq_encode(const Quantizer *quantizer, const float *vector, void *code, void 
 	size_t n = quantizer->padded;
 	float *x = scratch;
 	uint8_t *u = (uint8_t *) (x + n);
-	Factors factors = quantize(quantizer, vector, quantizer->spec.bits, x, u);
+	RabitqFactors factors = quantize(quantizer, vector, quantizer->spec.bits, x, u);
 
 	if (quantizer->spec.bits == 1)
 	{
@@ -178,7 +168,7 @@ rabitq_decode(const Quantizer *quantizer, const void *code, float *vector, void 
 	size_t n = quantizer->padded;
 	float *x = scratch;
 	uint8_t *u = (uint8_t *) (x + n);
-	Factors factors;
+	RabitqFactors factors;
 	double square = 0;
 	double scale;
 
@@ -204,7 +194,7 @@ rabitq_decode(const Quantizer *quantizer, const void *code, float *vector, void 
  * factors.
  */
 static double
-error_of(const Quantizer *quantizer, const Factors *factors)
+error_of(const Quantizer *quantizer, const RabitqFactors *factors)
 {
 	double rest;
 
@@ -220,7 +210,7 @@ error_of(const Quantizer *quantizer, const Factors *factors)
  * quantizer's.
  */
 static void
-query_levels(CodeQuery *query, const Factors *factors, double error, const uint8_t *levels,
+query_levels(CodeQuery *query, const RabitqFactors *factors, double error, const uint8_t *levels,
 			 int bits)
 {
 	const Quantizer *quantizer = query->quantizer;
@@ -244,7 +234,7 @@ rabitq_query(CodeQuery *query, const float *vector, void *scratch)
 {
 	float *x = scratch;
 	uint8_t *u = (uint8_t *) (x + query->quantizer->padded);
-	Factors factors = quantize(query->quantizer, vector, 8, x, u);
+	RabitqFactors factors = quantize(query->quantizer, vector, 8, x, u);
 
 	query_levels(query, &factors, factors.error, u, 8);
 }
@@ -253,7 +243,7 @@ static void
 rabitq_query_code(CodeQuery *query, const void *code, void *scratch)
 {
 	const Quantizer *quantizer = query->quantizer;
-	Factors factors;
+	RabitqFactors factors;
 
 	(void) scratch;
 	memcpy(&factors, code, sizeof(factors));
@@ -279,14 +269,14 @@ static inline float
 levels_product(const CodeQuery *query, const void *code)
 {
 	const Quantizer *quantizer = query->quantizer;
-	const uint8_t *levels = (const uint8_t *) code + sizeof(Factors);
+	const uint8_t *levels = (const uint8_t *) code + sizeof(RabitqFactors);
 
 	return (float) distance->dot(levels, query->data, quantizer->spec.bits, quantizer->padded);
 }
 
 /* Returns the estimated product of two residuals, from that of their levels. */
 static inline double
-residual_product(const CodeQuery *query, const Factors *factors, float levels)
+residual_product(const CodeQuery *query, const RabitqFactors *factors, float levels)
 {
 	float product = query->scale * levels + query->offset;
 	double limit = (double) factors->radius * query->radius;
@@ -303,7 +293,7 @@ residual_product(const CodeQuery *query, const Factors *factors, float levels)
  * "RaBitQ".
  */
 static double
-product_error(const CodeQuery *query, const Factors *factors, double p)
+product_error(const CodeQuery *query, const RabitqFactors *factors, double p)
 {
 	const Quantizer *quantizer = query->quantizer;
 	double radius = factors->radius;
@@ -336,7 +326,7 @@ product_error(const CodeQuery *query, const Factors *factors, double p)
  * p.
  */
 static float
-distance_bound(const CodeQuery *query, const Factors *factors, double p, double d)
+distance_bound(const CodeQuery *query, const RabitqFactors *factors, double p, double d)
 {
 	bool is_l2 = query->quantizer->spec.metric == METRIC_L2;
 	double radius = factors->radius;
@@ -359,7 +349,7 @@ rabitq_distances(const CodeQuery *query, const void *const *codes, int n, float 
 		dist[i] = levels_product(query, codes[i]);
 	for (int i = 0; i < n; i++)
 	{
-		Factors factors;
+		RabitqFactors factors;
 		double p;
 		double d;
 
@@ -382,7 +372,7 @@ rabitq_distances(const CodeQuery *query, const void *const *codes, int n, float 
 static bool
 rabitq_within_error(const CodeQuery *query, const void *code)
 {
-	Factors factors;
+	RabitqFactors factors;
 	double p;
 
 	memcpy(&factors, code, sizeof(factors));

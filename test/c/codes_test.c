@@ -873,6 +873,67 @@ test_binary(void)
 			}
 }
 
+/* Compares a matrix of estimates with those of code_distance(), for vectors of this magnitude. */
+static void
+check_matrix(Metric metric, int dims, int bits, float magnitude)
+{
+	enum
+	{
+		NASKED = 5,
+		ALL = NASKED + 21
+	};
+	float *v = take(sizeof(float) * ALL * (size_t) dims);
+	float *dist = take(sizeof(float) * PANEL_QUERIES * 2 * PANEL_WIDTH);
+	const void *codes[ALL];
+	const CodeQuery *queries[NASKED];
+	CodeColumns columns;
+	void *memory;
+	Setup s;
+
+	fill_for(metric, CLUSTERED, v, ALL, dims);
+	for (int i = 0; i < ALL * dims && metric != METRIC_COSINE; i++)
+		v[i] *= magnitude;
+	s = setup_open(dims, metric, bits, 1, v, ALL);
+	for (int i = 0; i < ALL; i++)
+		quantizer_encode(s.quantizer, v + i * dims, (void *) (codes[i] = take(s.size)), s.scratch);
+	for (int i = 0; i < NASKED; i++)
+		queries[i] = quantizer_query_code(s.quantizer, take(code_query_size(s.quantizer)), codes[i],
+										  s.scratch);
+	memory = take(code_columns_size(s.quantizer, ALL - NASKED));
+	columns = code_columns(s.quantizer, memory, codes + NASKED, ALL - NASKED);
+	code_matrix(queries, NASKED, &columns, dist);
+	for (int i = 0; i < NASKED * columns.width; i++)
+	{
+		int j = i % columns.width;
+		float expected =
+			j < columns.n ? code_distance(queries[i / columns.width], columns.codes[j], NULL) : 0;
+
+		CHECK(j < columns.n ? fabsf(dist[i] - expected) <= 1e-4 * (fabsf(expected) + 1)
+							: dist[i] == INFINITY,
+			  "metric %d dims %d bits %d: %g, not %g", metric, dims, bits, dist[i], expected);
+	}
+	for (int i = 0; i < ALL; i++)
+		free((void *) codes[i]);
+	for (int i = 0; i < NASKED; i++)
+		free((void *) queries[i]);
+	free(memory);
+	free(dist);
+	free(v);
+	setup_close(&s);
+}
+
+static void
+test_matrices(void)
+{
+	for (Metric metric = METRIC_L2; metric <= METRIC_L1; metric++)
+		for (int dims = 40; dims < 1500; dims *= 3)
+		{
+			check_matrix(metric, dims, 4, 1);
+			check_matrix(metric, dims, 4, 1e25f);
+			check_matrix(metric, dims, 8, 1);
+		}
+}
+
 int
 main(int argc, char **argv)
 {
@@ -890,6 +951,7 @@ main(int argc, char **argv)
 		distance_init(levels[i]);
 		test_copies();
 		test_batches();
+		test_matrices();
 		test_extremes();
 		test_equal();
 		test_binary();

@@ -626,6 +626,51 @@ test_block(const DistanceKernels *k, size_t nbytes, size_t off, uint8_t entry)
 	}
 }
 
+/* The k least values are found in their order, also among equal ones, and stay where they are. */
+static void
+test_least(const DistanceKernels *k, size_t n, size_t wanted)
+{
+	float *values = place(0, n * sizeof(float), 4);
+	float before[1024];
+	uint32_t found[TREE_MAX_POINTS];
+
+	for (size_t i = 0; i < n; i++)
+		values[i] = before[i] = (float) (draw() % (2 * n)) - (float) n;
+	k->least(values, n, wanted, found);
+	CHECK(memcmp(values, before, n * sizeof(float)) == 0, "%s n %zu", k->name, n);
+	for (size_t j = 0; j < wanted; j++)
+	{
+		for (size_t i = 0; i < n; i++)
+			CHECK(before[found[j]] < INFINITY && before[found[j]] <= before[i], "%s n %zu rank %zu",
+				  k->name, n, j);
+		before[found[j]] = INFINITY;
+	}
+}
+
+/* The minimum spanning tree of the points 0 to n - 1 on a line links each one to the next. */
+static void
+test_spanning_tree(const DistanceKernels *k, size_t n)
+{
+	static float dist[TREE_MAX_POINTS * TREE_MAX_POINTS];
+	size_t width = (n + PANEL_WIDTH - 1) / PANEL_WIDTH * PANEL_WIDTH;
+	uint32_t parents[TREE_MAX_POINTS];
+	int x[TREE_MAX_POINTS] = {0};
+
+	for (size_t i = 0; i < n; i++)
+	{
+		size_t other = draw() % (i + 1);
+
+		x[i] = x[other];
+		x[other] = (int) i;
+	}
+	for (size_t i = 0; i < n * width; i++)
+		dist[i] = (float) abs(x[i / width] - x[i % width]);
+	k->spanning_tree(dist, n, width, parents);
+	for (size_t i = 0; i < n; i++)
+		CHECK(x[parents[i]] == x[i] + (x[i] < x[0]) - (x[i] > x[0]), "%s n %zu point %zu", k->name,
+			  n, i);
+}
+
 static void
 test_panels_and_blocks(const DistanceKernels *k)
 {
@@ -637,6 +682,11 @@ test_panels_and_blocks(const DistanceKernels *k)
 		for (size_t n = 0; n <= 19; n += quick ? 9 : 1)
 			for (size_t ncentroids = 1; ncentroids <= 49; ncentroids += 8 - n % 2)
 				test_nearest(k, n, dims[d], ncentroids);
+	for (size_t n = PANEL_WIDTH; n <= 1024; n *= 2)
+		for (size_t wanted = 1; wanted <= n && wanted <= TREE_MAX_POINTS; wanted *= 4)
+			test_least(k, n, wanted);
+	for (size_t n = 1; n <= TREE_MAX_POINTS; n += n < 36 ? 1 : 20)
+		test_spanning_tree(k, n);
 	for (size_t group_dims = 4; group_dims <= 16; group_dims *= 2)
 		for (size_t ngroups = 8; ngroups <= 512; ngroups += ngroups < 64 ? 8 : 224)
 		{

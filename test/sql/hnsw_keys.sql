@@ -94,9 +94,9 @@ SELECT count(*) FROM (SELECT tenant FROM keys WHERE tenant = 3 ORDER BY v <-> NU
 
 SET enable_seqscan = off;
 SELECT t, array_agg(id ORDER BY id), bool_and(tenant = t) FROM generate_series(1, 3) t, LATERAL
-	(SELECT id, tenant FROM keys WHERE tenant = t ORDER BY v <-> '[3,5,6]' LIMIT 2) s GROUP BY t;
+	(SELECT id, tenant FROM keys WHERE tenant = t ORDER BY v <-> '[3,5.1,6]' LIMIT 2) s GROUP BY t;
 SET plan_cache_mode = force_generic_plan;
-PREPARE nearest(int) AS SELECT id FROM keys WHERE tenant = $1 ORDER BY v <-> '[3,5,6]' LIMIT 2;
+PREPARE nearest(int) AS SELECT id FROM keys WHERE tenant = $1 ORDER BY v <-> '[3,5.1,6]' LIMIT 2;
 EXPLAIN (COSTS OFF) EXECUTE nearest(3);
 EXECUTE nearest(3);
 EXECUTE nearest(4);
@@ -108,8 +108,8 @@ ALTER TABLE keys ENABLE ROW LEVEL SECURITY;
 CREATE POLICY own_rows ON keys USING (tenant = current_setting('keys.tenant')::int);
 SET ROLE hnsw_keys_user;
 SET keys.tenant = 3;
-EXPLAIN (COSTS OFF) SELECT id FROM keys ORDER BY v <-> '[3,5,6]' LIMIT 2;
-SELECT id FROM keys ORDER BY v <-> '[3,5,6]' LIMIT 2;
+EXPLAIN (COSTS OFF) SELECT id FROM keys ORDER BY v <-> '[3,5.1,6]' LIMIT 2;
+SELECT id FROM keys ORDER BY v <-> '[3,5.1,6]' LIMIT 2;
 RESET ROLE;
 ALTER TABLE keys DISABLE ROW LEVEL SECURITY;
 DROP OWNED BY hnsw_keys_user;

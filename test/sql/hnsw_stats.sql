@@ -107,22 +107,6 @@ SELECT i, e.bytes / pg_relation_size(i)::float8 BETWEEN 0.8 AND 1.1 AS bytes,
 	('many_lists', 32, 'vector_l2_ops', '{lists=10}'),
 	('many_kept', 32, 'vector_l2_ops', '{lists=40,rerank=half}')) c (i, dims, class, options),
 	hnsw_stats(i, true) s, hnsw_estimate(8000, c.dims, class, options) e;
--- a build with the estimated memory raises no notice; with half of it, a notice says that it is too
--- little
-SELECT maintenance_work_mem FROM hnsw_estimate(16000, 64, 'vector_l2_ops', '{bits=32}') \gset
-CREATE TABLE wide AS SELECT (v || v)::vector(64) v FROM many
-	UNION ALL SELECT (v || v + v)::vector(64) FROM many;
-SET client_min_messages = notice;
-SET maintenance_work_mem = :'maintenance_work_mem';
-CREATE INDEX wide_idx ON wide USING hnsw (v vector_l2_ops) WITH (bits = 32, ef_construction = 32);
-SELECT ceil(trim('MB' FROM :'maintenance_work_mem')::numeric / 2) || 'MB' AS half \gset
-SET maintenance_work_mem = :'half';
--- only the SQLSTATE, because the number of rows in the notice varies
-\set VERBOSITY sqlstate
-CREATE INDEX ON wide USING hnsw (v vector_l2_ops) WITH (bits = 32, ef_construction = 32);
-\set VERBOSITY default
-RESET maintenance_work_mem;
-SET client_min_messages = warning;
 SELECT * FROM hnsw_estimate(0, 3);
 SELECT * FROM hnsw_estimate(1000000, 1536, 'public.halfvec_cosine_ops', '{rerank=table}');
 -- the extension's schema need not be in the search path
@@ -145,5 +129,5 @@ INSERT INTO pages SELECT array_fill(i, ARRAY[2000])::vector FROM generate_series
 CREATE INDEX pages_idx ON pages USING hnsw (v vector_l2_ops) WITH (m = 4, ef_construction = 8);
 SELECT estimated, elements BETWEEN 1000 AND 1400 AS about FROM hnsw_stats('pages_idx');
 SELECT estimated, elements FROM hnsw_stats('pages_idx', true);
-DROP TABLE t, far, many, wide, pages;
+DROP TABLE t, far, many, pages;
 DROP FUNCTION test_vector;

@@ -271,8 +271,7 @@ EXPLAIN (COSTS OFF) SELECT id FROM parted ORDER BY v <-> '[1]' LIMIT 3;
 SELECT test_recall('parted', '<->', 10) >= 0.98 AS recall;
 DROP TABLE parted;
 
--- a build that exceeds maintenance_work_mem; the number of rows in the notice depends on random
--- layers
+-- a build that exceeds maintenance_work_mem
 SET maintenance_work_mem = '1MB';
 CREATE TABLE big (id int, v vector(64));
 INSERT INTO big SELECT i, test_vector(i, 64) FROM generate_series(1, 12000) i;

@@ -48,10 +48,7 @@ foreach my $metric (sort keys %operators)
 		'postgres',
 		"SET maintenance_work_mem = '1MB'; SET max_parallel_maintenance_workers = 0; CREATE $index",
 		stderr => \$err);
-	like(
-		$err,
-		qr/no longer fits into maintenance_work_mem after \d+ tuples/,
-		"$metric: a notice says that the memory is too small");
+	is($err, '', "$metric: little memory is no reason for a notice");
 	check('t', $metric, 'beyond maintenance_work_mem');
 	$node->safe_psql('postgres', 'DROP INDEX t_idx');
 

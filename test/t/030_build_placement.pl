@@ -76,8 +76,7 @@ foreach my $case (
 	[ 'serial', $serial, 2 ],
 	[ 'parallel', 'ALTER TABLE t SET (parallel_workers = 2)', 2 ],
 	[ 'some of the rows', $serial, 2, 'WHERE id < 14000 OR id % 4 = 0' ],
-	# what does not fit is put anywhere
-	[ 'little memory', "$serial; SET maintenance_work_mem = '4MB'", 4 ])
+	[ 'little memory', "$serial; SET maintenance_work_mem = '4MB'", 2 ])
 {
 	my ($name, $settings, $most, $where) = (@$case, '');
 	$node->safe_psql('postgres',

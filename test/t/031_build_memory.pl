@@ -1,6 +1,5 @@
-# A build keeps to maintenance_work_mem, with any number of workers. This includes the graph in
-# shared memory and the private memory of the processes. All rows are indexed, whether they fit or
-# not.
+# A build keeps to maintenance_work_mem, with any number of workers. Each process has an equal part
+# of it, and uses temporary files for the rest.
 use strict;
 use warnings;
 use FindBin;
@@ -50,45 +49,32 @@ sub keeps_to
 SKIP:
 	{
 		skip 'there is no /proc', 2 unless has_proc();
-		# the leader reads the sample before it allocates the graph
-		my $most = $workers > 0 ? $megabytes / 4 : $megabytes;
+		my $most = $megabytes / ($workers + 1);
 		cmp_ok($private, '<=', ($most + $own) * $megabyte, "$name: memory of a process");
 		# since PostgreSQL 19, the server's registry of shared memory takes a megabyte
 		my $registry = $node->pg_version->major >= 19 ? 1 : 0;
-		cmp_ok(
-			$shared, '<=',
-			(($workers > 0 ? $megabytes + 2 : 2) + $registry) * $megabyte,
-			"$name: shared memory");
+		cmp_ok($shared, '<=', (2 + $registry) * $megabyte, "$name: shared memory");
 	}
 }
 
-my $node_size = 16 + 16 + 4 + 2 * 16 * 4; # head, factors, code of 8 bits a dimension, links
-
-# with as many clusters as the last has to place rows by, rows find room on open pages for long
-# after the last page was taken
 foreach my $case ([ 1, 0, 15000 ], [ 4, 1, 15000 ], [ 30, 1, $all ])
 {
 	my ($megabytes, $workers, $rows) = @$case;
 	my $name = "$megabytes MB, $workers workers";
-	my $fit = $rows;
 
-	my ($private, $shared, $err) = build(
+	my ($private, $shared) = build(
 		$name, qq{
 		SET maintenance_work_mem = '${megabytes}MB';
 		ALTER TABLE t SET (parallel_workers = $workers);
 		CREATE INDEX t_idx ON t USING hnsw (v vector_l2_ops) WITH (ef_construction = 32)
 			WHERE id <= $rows});
-	$fit = $1 if $err =~ /no longer fits into maintenance_work_mem after (\d+) tuples/;
-	note("$name: $fit tuples");
-	cmp_ok($fit * $node_size, '<=', $megabytes * $megabyte, "$name: the build keeps to the limit");
-	cmp_ok(
-		$fit * $node_size,
-		'>=',
-		0.4 * $megabytes * $megabyte,
-		"$name: the build uses a large part of the memory") if $fit < $rows;
 	keeps_to($name, $megabytes, $workers, $private, $shared);
 	is($node->safe_psql('postgres', "SELECT reltuples FROM pg_class WHERE relname = 't_idx'"),
 		$rows, "$name: all rows");
+	is($node->safe_psql('postgres', "SELECT index_rows, unreachable FROM hnsw_check('t_idx')"),
+		"$rows|0", "$name: all rows can be reached");
+	is($node->safe_psql('postgres', 'SELECT count(*) FROM pg_ls_tmpdir()'),
+		0, "$name: no temporary file is left");
 	$node->safe_psql('postgres', 'DROP INDEX t_idx');
 }
 

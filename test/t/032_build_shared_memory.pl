@@ -1,6 +1,5 @@
-# Parallel builds with little shared memory, as in containers. A build uses the memory that is
-# available, and runs without workers if that is too little. It does not fail, and releases all
-# memory.
+# Parallel builds with little shared memory, as in containers. A build needs little of it, and runs
+# without workers if there is hardly any. It does not fail, and releases all memory.
 use strict;
 use warnings;
 use FindBin;
@@ -24,6 +23,7 @@ my $rows = is_exhaustive() ? 40000 : 10000;
 my $node = hnsw_node(
 	'shared_memory',
 	'dynamic_shared_memory_type = posix',
+	'log_min_messages = debug1',
 	'min_parallel_table_scan_size = 0',
 	'maintenance_work_mem = 1GB',
 	'max_parallel_maintenance_workers = 2');
@@ -45,8 +45,6 @@ sub taken
 }
 
 my $before = taken();
-my $most_shared = 0;
-my $blamed = 0;
 # sizes around the 16 MB that a build leaves to others, and the whole file system
 foreach my $megabytes (is_exhaustive() ? (1, 4, 15 .. 24, 32, 60) : (1, 17, 20, 60))
 {
@@ -54,6 +52,7 @@ foreach my $megabytes (is_exhaustive() ? (1, 4, 15 .. 24, 32, 60) : (1, 17, 20, 
 	system('dd', 'if=/dev/zero', 'of=/dev/shm/filler', 'bs=1024', "count=$filler", 'status=none')
 		== 0
 		or die 'dd';
+	my $log_start = -s $node->logfile;
 	my ($failed, $said, $private, $shared) = watch_sql($node,
 		'CREATE INDEX t_idx ON t USING hnsw (v vector_l2_ops) WITH (ef_construction = 32)');
 	unlink '/dev/shm/filler';
@@ -62,20 +61,14 @@ foreach my $megabytes (is_exhaustive() ? (1, 4, 15 .. 24, 32, 60) : (1, 17, 20, 
 		sprintf(
 			'of %d MB of shared memory a process mapped %.1f MB', $megabytes, $shared / 1048576));
 	cmp_ok($shared, '<=', 1048576 * ($megabytes + 1.5), 'it uses no more memory than there is');
-	$blamed += $said =~ m{no longer fits into /dev/shm after \d+ tuples};
-	unlike($said, qr/fits into maintenance_work_mem/, 'no notice blames maintenance_work_mem');
-	$most_shared = $shared if $shared > $most_shared;
+	is($said, '', 'there is no notice');
+	my $has_workers = slurp_file($node->logfile, $log_start) =~ /process "parallel worker/;
+	ok($has_workers == ($megabytes > 16), 'the build has workers if it can leave 16 MB to others')
+		if $megabytes != 16;
 	is($node->safe_psql('postgres', q{SELECT reltuples FROM pg_class WHERE relname = 't_idx'}),
 		$rows, 'the index has all rows');
 	$node->safe_psql('postgres', 'DROP INDEX t_idx');
 	cmp_ok(taken(), '<=', $before + 64, 'all shared memory is released');
 }
-cmp_ok($blamed, '>', 0, 'a notice says that shared memory is too small');
-like(
-	slurp_file($node->logfile),
-	qr{LOG:  hnsw graph no longer fits into /dev/shm},
-	'the log says so, too');
-cmp_ok($most_shared, '>=', 3 * 1048576, 'a build with enough shared memory has workers')
-	if has_proc();
 
 done_testing();

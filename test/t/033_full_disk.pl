@@ -86,7 +86,7 @@ sub try_builds
 		fails_soon("$where, $workers workers, try $_",
 			sprintf($create, 't_idx', $m, 2 * $m, $tablespace))
 			foreach 1 .. $tries;
-		# rows that do not fit into memory are inserted page by page
+		# rows that do not fit into memory go to temporary files
 		fails_soon(
 			"$where, $workers workers, little memory",
 			"SET maintenance_work_mem = '1MB';" . sprintf($create, 't_idx', $m, 2 * $m, $tablespace)

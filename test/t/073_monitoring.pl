@@ -166,7 +166,7 @@ is($backwards, 0, 'tuples_done and tuples_total never decrease, and tuples_done 
 ok($first_total > 2500 && $first_total < 3700,
 	"tuples_total is estimated at the start: $first_total of 3100");
 ok($last_done > 0, "tuples_done increases: $last_done");
-ok($phases{'inserting rows in memory'}, 'phases are told: ' . join(', ', sort keys %phases));
+ok($phases{'sorting rows by region'}, 'phases are told: ' . join(', ', sort keys %phases));
 
 # the same for ivfflat
 $node->safe_psql(

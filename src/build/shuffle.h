@@ -1,0 +1,69 @@
+/*
+ * shuffle.h: groups records of a fixed size by bucket, within a limit of memory.
+ *
+ * Records are first all written, in any order, and then read bucket by bucket. A shuffle may be
+ * shared: then all processes of a build write to it, and each bucket is read by one of them. That
+ * is what a tuplesort cannot do. A process's records of one bucket stay in their order.
+ */
+#ifndef HNSWC_SHUFFLE_H
+#define HNSWC_SHUFFLE_H
+
+#include "postgres.h"
+
+#include "port/atomics.h"
+#include "storage/sharedfileset.h"
+
+typedef struct Shuffle Shuffle;
+
+/* The part of a shuffle that is in shared memory. */
+typedef struct ShuffleShared
+{
+	SharedFileSet files; /* one for each process that has written records */
+	int nprocesses;
+	pg_atomic_uint32 nusers;      /* processes that have attached and not finished reading */
+	pg_atomic_uint32 next_bucket; /* all buckets before it have been taken */
+	pg_atomic_uint64 nwritten;    /* records */
+	pg_atomic_uint64 ntaken;
+} ShuffleShared;
+
+/* A function that is told how many bytes of the records have been taken by readers. */
+typedef void (*ShuffleProgress)(uint64 taken, uint64 total);
+
+/*
+ * Returns an empty shuffle in the current context. It takes about `memory` bytes, and beyond that a
+ * temporary file.
+ */
+extern Shuffle *shuffle_create(Size record_size, Size memory);
+
+/* Initializes the shared part. The leader calls it before it starts workers. */
+extern void shuffle_init_shared(ShuffleShared *shared, int nprocesses, dsm_segment *seg);
+/* Makes a new shuffle this process's access to a shared one. */
+extern void shuffle_attach(Shuffle *shuffle, ShuffleShared *shared, dsm_segment *seg);
+
+/*
+ * Adds a record to a bucket, and returns its memory, which the caller fills before the next call.
+ * Memory and time depend on the difference between the least and the greatest bucket.
+ */
+extern void *shuffle_add(Shuffle *shuffle, uint32 bucket);
+/* Called after this process's last record. */
+extern void shuffle_end_writing(Shuffle *shuffle);
+
+/* Called after all processes have ended writing. `progress` may be NULL. */
+extern void shuffle_begin_reading(Shuffle *shuffle, ShuffleProgress progress);
+/*
+ * Takes the least bucket that has records and has not been taken. Returns the number of its records
+ * and sets *bucket unless that is NULL. Returns 0 if there is none.
+ */
+extern uint64 shuffle_next_bucket(Shuffle *shuffle, uint32 *bucket);
+/* Copies the next records of that bucket, at most `most`. Returns their number, 0 at the end. */
+extern int shuffle_read(Shuffle *shuffle, void *records, int most);
+/* Makes the next shuffle_read() start at the first record of the bucket again. */
+extern void shuffle_rewind(Shuffle *shuffle);
+
+/*
+ * Ends reading, and frees memory and files. The shuffle is empty afterwards, and can be used again
+ * unless it is shared.
+ */
+extern void shuffle_reset(Shuffle *shuffle);
+
+#endif /* HNSWC_SHUFFLE_H */

@@ -1,0 +1,36 @@
+-- A build links all rows so that searches find them, also in data that are hard to partition.
+SET client_min_messages = warning;
+SET max_parallel_maintenance_workers = 0;
+SET enable_seqscan = off;
+
+-- Returns a point of the unit cube around the origin that depends only on the number.
+CREATE FUNCTION point_of(number int) RETURNS vector LANGUAGE sql IMMUTABLE AS $$
+	SELECT array_agg(hashint4(number * 64 + j) / 2 ^ 32)::vector FROM generate_series(1, 64) j $$;
+CREATE FUNCTION scaled(v vector, factor float8) RETURNS vector LANGUAGE sql IMMUTABLE AS $$
+	SELECT v * array_fill(factor, '{64}')::vector $$;
+
+-- Indexes 6,000 rows, and counts the rows that a search for their own vector does not find.
+CREATE FUNCTION built(vector_of_i text, definition text DEFAULT '(v vector_l2_ops)',
+	OUT unreachable bigint, OUT are_found boolean) LANGUAGE plpgsql AS $$
+BEGIN
+	EXECUTE format('CREATE TABLE t AS SELECT floor(log(1.5, i))::int tenant, (%s)::vector(64) v
+		FROM generate_series(1, 6000) i', vector_of_i);
+	EXECUTE 'CREATE INDEX t_idx ON t USING hnsw ' || definition;
+	SELECT c.unreachable, c.found >= 0.99 INTO unreachable, are_found FROM hnsw_check('t_idx') c;
+	DROP TABLE t;
+END $$;
+
+-- groups of near-duplicates; clusters that may have no upper node; clusters larger than a leaf
+SELECT size, b.* FROM unnest('{3,10,40,150,3000}'::int[]) size,
+	built(format('point_of(i / %s) + scaled(point_of(-i), 0.01)', size)) b;
+-- there are only three different distances
+SELECT * FROM built('SELECT array_agg((j IN (i % 32, 32 + i / 32 % 16, 48 + i / 512))::int)
+	FROM generate_series(0, 63) j', '(v vector_l2_ops) WITH (bits = 32)');
+-- inner products of vectors whose lengths differ by a factor of 1,000
+SELECT * FROM built('scaled(point_of(i), 1000 ^ (i / 6000.0))', '(v vector_ip_ops)');
+-- tenants with 1 to 1,700 rows
+SELECT * FROM built('point_of(i / 10) + scaled(point_of(-i), 0.3)', '(tenant, v vector_l2_ops)');
+-- each step needs temporary files
+SET maintenance_work_mem = '1MB';
+SELECT * FROM built('point_of(i / 10) + scaled(point_of(-i), 0.3)');
+DROP FUNCTION built, scaled, point_of;
