@@ -227,7 +227,7 @@ graph_step(BuildProcess *process, int step)
 
 		shuffle_begin_reading(input, process->is_leader ? progress_input : NULL);
 		functions[step](build, input, output);
-		shuffle_reset(input);
+		shuffle_free(input);
 	}
 	else if (process->is_leader)
 		graph_rows_write(build, process->sort, output);

@@ -104,6 +104,7 @@ graph_select_links(GraphBuild *build, Shuffle *offers, Shuffle *chosen)
 	uint32 nranges = node_address(layout, nblocks, 0) / graph_range_size(layout) + 1;
 	uint32 range;
 
+	graph_select_use_matrices(selection.select);
 	visited_init(&selection.seen);
 	while (shuffle_next_bucket(offers, &range) > 0)
 	{
@@ -156,6 +157,7 @@ graph_insert_chosen(GraphBuild *build, Shuffle *chosen, Shuffle *none)
 	void *code = cacheline_alloc(build->state->layout.code_size);
 	NodeId node;
 
+	graph_select_use_matrices(insert->select);
 	while (shuffle_next_bucket(chosen, NULL) > 0)
 		while (shuffle_read(chosen, &node, 1) > 0)
 		{

@@ -47,15 +47,14 @@ struct Shuffle
 	uint32 capacity; /* maximum number of records in memory */
 	ShuffleShared *shared;
 	ShuffleShared own; /* what `shared` points to if the shuffle is not shared */
-	MemoryContext cxt; /* of all that the following fields point to */
-
-	/* The records in memory. */
-	uint32 n;
-	uint32 size;
+	/* Room for records, allocated with the first one. */
 	char *records;
 	uint32 *buckets;
 	uint32 *order; /* their numbers, sorted by bucket */
-	uint32 *ends;  /* of each bucket in `order`, from the bucket `least` on */
+
+	MemoryContext cxt; /* of all that the following fields point to */
+	uint32 n;          /* number of records in memory */
+	uint32 *ends;      /* of each bucket in `order`, from the bucket `least` on */
 	uint32 least;
 	List *files; /* open files; while writing, only that of this process */
 
@@ -202,40 +201,41 @@ write_run(Shuffle *shuffle)
 	shuffle->n = 0;
 }
 
-static void *
-resize(Shuffle *shuffle, void *array, Size element_size)
-{
-	Size size = shuffle->size * element_size;
-
-	return array == NULL ? MemoryContextAlloc(shuffle->cxt, size) : repalloc(array, size);
-}
-
 /* Makes room for another record in memory. */
 static void
 make_room(Shuffle *shuffle)
 {
-	if (shuffle->size == shuffle->capacity)
+	Size size = shuffle->capacity * (shuffle->record_size + 2 * sizeof(uint32));
+
+	if (shuffle->buckets != NULL)
 	{
 		write_run(shuffle);
 		return;
 	}
-	shuffle->size = Min(4 * shuffle->size + 64, shuffle->capacity);
-	shuffle->records = resize(shuffle, shuffle->records, shuffle->record_size);
-	shuffle->buckets = resize(shuffle, shuffle->buckets, sizeof(uint32));
-	shuffle->order = resize(shuffle, shuffle->order, sizeof(uint32));
+	shuffle->buckets = MemoryContextAlloc(GetMemoryChunkContext(shuffle), size);
+	shuffle->order = shuffle->buckets + shuffle->capacity;
+	shuffle->records = (char *) (shuffle->order + shuffle->capacity);
+}
+
+static void
+free_room(Shuffle *shuffle)
+{
+	if (shuffle->buckets != NULL)
+		pfree(shuffle->buckets);
+	shuffle->buckets = NULL;
 }
 
 void *
 shuffle_add(Shuffle *shuffle, uint32 bucket)
 {
 	Assert(bucket != NO_BUCKET && shuffle->runs == NIL);
-	if (unlikely(shuffle->n == shuffle->size))
+	if (unlikely(shuffle->n == shuffle->capacity || shuffle->buckets == NULL))
 		make_room(shuffle);
 	shuffle->buckets[shuffle->n] = bucket;
 	return shuffle->records + shuffle->n++ * shuffle->record_size;
 }
 
-/* Closes the files, and frees the memory. Files of a shared shuffle remain. */
+/* Forgets all records, and closes the files. Those of a shared shuffle remain. */
 static void
 release(Shuffle *shuffle)
 {
@@ -254,6 +254,8 @@ shuffle_end_writing(Shuffle *shuffle)
 		write_run(shuffle);
 	else if (shuffle->n > 0)
 		(void) sort_records(shuffle);
+	if (shuffle->files != NIL)
+		free_room(shuffle);
 	if (is_shared(shuffle))
 		release(shuffle);
 }
@@ -401,9 +403,16 @@ shuffle_rewind(Shuffle *shuffle)
 void
 shuffle_reset(Shuffle *shuffle)
 {
+	Assert(!is_shared(shuffle));
 	release(shuffle);
-	if (!is_shared(shuffle))
-		init_counters(shuffle->shared);
-	else if (pg_atomic_sub_fetch_u32(&shuffle->shared->nusers, 1) == 0)
+	init_counters(shuffle->shared);
+}
+
+void
+shuffle_free(Shuffle *shuffle)
+{
+	release(shuffle);
+	free_room(shuffle);
+	if (is_shared(shuffle) && pg_atomic_sub_fetch_u32(&shuffle->shared->nusers, 1) == 0)
 		SharedFileSetDeleteAll(&shuffle->shared->files);
 }

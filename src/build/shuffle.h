@@ -60,10 +60,9 @@ extern int shuffle_read(Shuffle *shuffle, void *records, int most);
 /* Makes the next shuffle_read() start at the first record of the bucket again. */
 extern void shuffle_rewind(Shuffle *shuffle);
 
-/*
- * Ends reading, and frees memory and files. The shuffle is empty afterwards, and can be used again
- * unless it is shared.
- */
+/* Empties a shuffle that is not shared, so that it can be written again. */
 extern void shuffle_reset(Shuffle *shuffle);
+/* Ends reading, and frees the memory of the records. The last reader removes the files. */
+extern void shuffle_free(Shuffle *shuffle);
 
 #endif /* HNSWC_SHUFFLE_H */

@@ -329,10 +329,13 @@ typedef struct GraphSelect
 	const void **chosen_codes;
 	float *distances;
 	NodeId *rejected;
+	struct SelectMatrix *matrix; /* NULL: codes are compared one by one */
 } GraphSelect;
 
 /* Allocates working memory for up to max_candidates, in the current memory context. */
 extern GraphSelect *graph_select_create(GraphStore *store, int max_candidates);
+/* Allocates memory that makes selections faster. It pays if there are many of them. */
+extern void graph_select_use_matrices(GraphSelect *select);
 
 /*
  * Selects the neighbors of a new node from candidates sorted by their distance to it (Algorithm 4

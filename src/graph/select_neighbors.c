@@ -26,6 +26,23 @@
  * candidate may be a near-duplicate in any data.
  */
 #define TOLD_RANK 2
+/*
+ * Range of the number of candidates for which all their distances are computed as a matrix. That
+ * takes half the time, although a selection needs only a third of them.
+ */
+#define MIN_MATRIX 12
+#define MAX_MATRIX 128
+
+/* Memory for comparing candidates as a matrix. */
+typedef struct SelectMatrix
+{
+	CodeColumns columns;
+	void *column_memory;
+	void *query_memory[PANEL_QUERIES];
+	int chosen[GRAPH_MAX_LINKS]; /* the columns of the chosen candidates */
+	int width;                   /* of the rows in `dist` */
+	float dist[PANEL_QUERIES * MAX_MATRIX];
+} SelectMatrix;
 
 GraphSelect *
 graph_select_create(GraphStore *store, int max_candidates)
@@ -51,6 +68,17 @@ graph_select_create(GraphStore *store, int max_candidates)
 	select->distances = palloc(max_candidates * sizeof(float));
 	select->rejected = palloc(max_candidates * sizeof(NodeId));
 	return select;
+}
+
+void
+graph_select_use_matrices(GraphSelect *select)
+{
+	const Quantizer *quantizer = select->store->quantizer;
+
+	select->matrix = palloc(sizeof(SelectMatrix));
+	select->matrix->column_memory = cacheline_alloc(code_columns_size(quantizer, MAX_MATRIX));
+	for (int i = 0; i < PANEL_QUERIES; i++)
+		select->matrix->query_memory[i] = cacheline_alloc(code_query_size(quantizer));
 }
 
 static const Quantizer *
@@ -83,6 +111,47 @@ passes(GraphSelect *select, float dist, const void *code, const void **others, i
 	return pass;
 }
 
+/* Returns the prepared matrix for the codes of n candidates; NULL if it would not be faster. */
+static SelectMatrix *
+prepare_matrix(GraphSelect *select, int n)
+{
+	SelectMatrix *matrix = select->matrix;
+
+	if (matrix == NULL || select->by_vectors || n < MIN_MATRIX || n > MAX_MATRIX)
+		return NULL;
+	matrix->columns =
+		code_columns(select->store->quantizer, matrix->column_memory, select->codes, n);
+	return matrix->columns.panels != NULL ? matrix : NULL;
+}
+
+/* Like passes(), for candidate i and the chosen ones. Called for one candidate after the other. */
+static bool
+passes_in_matrix(GraphSelect *select, float dist, int i, int nchosen)
+{
+	SelectMatrix *matrix = select->matrix;
+	bool pass = true;
+
+	if (i % PANEL_QUERIES == 0)
+	{
+		const CodeQuery *queries[PANEL_QUERIES];
+		CodeColumns nearer = matrix->columns;
+		int n = Min(PANEL_QUERIES, nearer.n - i);
+
+		for (int j = 0; j < n; j++)
+			queries[j] = quantizer_query_code(select->store->quantizer, matrix->query_memory[j],
+											  select->codes[i + j], select->scratch);
+		nearer.n = i + n;
+		matrix->width = nearer.width = TYPEALIGN(PANEL_WIDTH, nearer.n);
+		code_matrix(queries, n, &nearer, matrix->dist);
+	}
+	for (int j = 0; j < nchosen; j++)
+		pass &= select->store->metric->alpha *
+					matrix->dist[i % PANEL_QUERIES * matrix->width + matrix->chosen[j]] >
+				dist;
+	matrix->chosen[nchosen] = i;
+	return pass;
+}
+
 /*
  * Selects neighbors from n sorted candidates, whose codes are select->codes. Candidates to be kept
  * are chosen first.
@@ -92,6 +161,7 @@ select_from(GraphSelect *select, const Candidate *candidates, int n, int limit, 
 {
 	int nchosen = 0;
 	int nrejected = 0;
+	SelectMatrix *matrix;
 
 	for (int i = 0; i < n; i++)
 		if (candidates[i].flags & CANDIDATE_KEPT)
@@ -99,11 +169,14 @@ select_from(GraphSelect *select, const Candidate *candidates, int n, int limit, 
 			select->chosen_codes[nchosen] = select->codes[i];
 			chosen[nchosen++] = candidates[i].node;
 		}
+	matrix = nchosen == 0 ? prepare_matrix(select, n) : NULL;
 	for (int i = 0; i < n && nchosen < limit; i++)
 	{
 		if (candidates[i].flags & CANDIDATE_KEPT)
 			continue;
-		if (!passes(select, candidates[i].dist, select->codes[i], select->chosen_codes, nchosen))
+		if (matrix != NULL ? !passes_in_matrix(select, candidates[i].dist, i, nchosen)
+						   : !passes(select, candidates[i].dist, select->codes[i],
+									 select->chosen_codes, nchosen))
 		{
 			select->rejected[nrejected++] = candidates[i].node;
 			continue;
