@@ -40,6 +40,8 @@ STANDARD = {
               "--sweep 1 3 10 30",
     "codes-build": f"build {IMAGENET} {SMALLER_CODES} --rounds 1",
     "codes-search": f"search {IMAGENET} {SMALLER_CODES} {SHORT}",
+    "codes-recall": f"search {NOTES} hnswc,bits=32 {SMALLER_CODES} hnswc,bits=1 hnswc,rerank=table "
+                    "--all hnsw.adaptive_search=off --rounds 1 --seconds 0.1 --sweep 10 20 40 80",
     "made": f"check-made {SIFT}",
     "million-build": f"build {MILLION} --rounds 1",
     "million-search": f"search {SIFT} faiss hnswc,ivfflat hnswc --made 1000000 --seconds 0.1 "
@@ -54,7 +56,16 @@ TEN_MILLION = "--made 10000000 --queries 500"
 HUNDRED_MILLION = (f"{SIFT} hnswc,ivfflat --made 100000000 --queries 500 --type int8vec "
                    "--all maintenance_work_mem=4GB")
 
+# These compare builds of graphs from partitions with the former builds by inserts.
+GRAPHS = "hnswc@298d1be,label=former hnswc"
+GRAPH_SEARCHES = "--seconds 0.1 --queries 500 --filter none 0.1"
+
 LARGE = {
+    "graph-build-1m": f"build {SIFT} {GRAPHS} hnswc,maintenance_work_mem=64MB --made 1000000 "
+                      "--rounds 1",
+    "graph-search-1m": f"search {SIFT} {GRAPHS} --made 1000000 {GRAPH_SEARCHES}",
+    "graph-build-wide": f"build {IMAGENET} {GRAPHS} --made 250000 --rounds 1",
+    "graph-search-wide": f"search {IMAGENET} {GRAPHS} --made 250000 {GRAPH_SEARCHES}",
     "wide-search": f"search {IMAGENET} faiss hnswc,ivfflat hnswc,ivfflat,bits=0.5 --made 250000 "
                    "--seconds 0.1 --queries 300 --recall 0.9 0.95",
     "drift": f"life {SIFT} hnswc,ivfflat --made 1050000 --turnovers 20 --drift --recall 0.95",
