@@ -1,9 +1,11 @@
 /*
- * graph_links.c: turns offers into links, builds the upper layers, and connects what is left.
+ * graph_links.c: turns offers into links, builds the upper layers, and connects unreachable
+ * elements.
  *
  * Each element has a random number, which determines its highest layer. Those with upper nodes are
- * inserted as INSERT does it. So is each element whose number is greater than those of all its
- * candidates: it may belong to a cluster without an upper node, and then its insert adds one.
+ * inserted as INSERT does it. The same is done for each element whose number is greater than those
+ * of all its candidates: it may belong to a cluster without an upper node, and then its insert adds
+ * one.
  */
 #include "postgres.h"
 

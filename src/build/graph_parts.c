@@ -1,10 +1,11 @@
 /*
  * graph_parts.c: finds candidates for the neighbors of each element, without searching a graph.
  *
- * A part is split around some of its rows, the leaders: each row goes to its nearest few leaders.
- * This is repeated until the parts are small. In such a leaf all distances are computed, and near
- * rows are offered to each other. Source: "PiPNN" (arXiv 2602.21247). The constants were chosen
- * by the nodes that searches visit for the same recall, on the data sets of bench/.
+ * A part is split around a sample of its rows, the leaders: each row goes to its 1 to 6 nearest
+ * leaders. This is repeated until a part has at most LEAF_ROWS rows. In this leaf all distances are
+ * computed, and near rows are offered to each other. Source: "PiPNN" (arXiv 2602.21247). The
+ * constants were chosen by the nodes that searches visit for the same recall, on the data sets of
+ * bench/.
  *
  * Distances are estimated from codes, a matrix at a time. If codes do not tell a row from its
  * nearest ones, as in a tight cluster, its distances are computed from the vectors.

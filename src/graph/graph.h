@@ -115,6 +115,7 @@ struct GraphStore
 	 */
 	const Quantizer *vector_quantizer;
 	int m;
+	double size; /* approximate number of nodes of all graphs; only for allocating memory */
 	const MetricProperties *metric; /* its last fields control the selection of neighbors */
 
 	/*

@@ -304,6 +304,8 @@ search_layer(GraphSearch *search, int layer, int ef)
 {
 	GraphStore *store = search->store;
 	NodeId *batch = search->batches[0];
+	/* the graph may have grown since its size was estimated */
+	double most = Max(store->size, search->visited.allocated / 4);
 	int n;
 
 	search->layer = layer;
@@ -314,7 +316,7 @@ search_layer(GraphSearch *search, int layer, int ef)
 		search->ndiscarded = search->nearlier;
 		search->limit = NAN;
 		search->limited = false;
-		visited_reset(&search->visited, (ef + EXPANDED_ON_THE_WAY) * store->m);
+		visited_reset(&search->visited, (uint32) Min((ef + EXPANDED_ON_THE_WAY) * store->m, most));
 		memcpy(batch, search->entries, search->nentries * sizeof(NodeId));
 		n = visited_add_new(&search->visited, batch, search->nentries);
 		store->fetch(store, batch, n);

@@ -235,6 +235,7 @@ page_store_open(Relation index, IndexState *state, bool wal)
 	pages->store.quantizer = state->quantizer;
 	pages->store.vector_quantizer = state->layout.vector_size > 0 ? state->vector_quantizer : NULL;
 	pages->store.m = state->shape.m;
+	pages->store.size = (double) pages->reader.cache->nblocks * BLCKSZ / state->row_size;
 	pages->store.metric = code_metric(state->shape.spec.metric);
 	page_store_set_readers(&pages->store);
 	pages->store.set_entry = page_store_set_entry;

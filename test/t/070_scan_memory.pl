@@ -186,5 +186,24 @@ is( $node->safe_psql(
 	),
 	't|0',
 	'a finished scan leaves no memory context');
+
+# The scan of each partition takes memory in proportion to its work, not to its search width.
+$node->safe_psql(
+	'postgres',
+	'CREATE TABLE parted (id int, v vector(16)) PARTITION BY HASH (id);'
+		. join('',
+		map { "CREATE TABLE p$_ PARTITION OF parted FOR VALUES WITH (MODULUS 50, REMAINDER $_);" }
+			0 .. 49)
+		. 'INSERT INTO parted SELECT * FROM t WHERE id <= 2500;
+		CREATE INDEX ON parted USING hnsw (v vector_l2_ops); ANALYZE parted');
+my ($narrow, $wide) = map {
+	(split /\n/, $node->safe_psql(
+		'postgres', qq{
+		$by_index SET hnsw.ef_search = $_; BEGIN;
+		DECLARE nearest CURSOR FOR SELECT id FROM parted ORDER BY v <-> any_vector(0) LIMIT 10;
+		MOVE 1 FROM nearest;
+		SELECT sum(total_bytes) FROM pg_backend_memory_contexts WHERE name ~ '^hnsw scan'}))[-1]
+} 40, 1000;
+cmp_ok($wide, '<=', 1.5 * $narrow, "small partitions: $wide bytes for a wide search, $narrow else");
 $node->stop;
 done_testing();
