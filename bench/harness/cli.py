@@ -4,6 +4,7 @@ import contextlib
 import fnmatch
 import importlib
 import os
+import re
 import signal
 import subprocess
 import sys
@@ -17,6 +18,21 @@ SIDES_HELP = ("ENGINE[,WORD]...: hnswc, hnswc@COMMIT, pgvector, hnswlib or faiss
 RECALLS = (.9, .95, .99)
 
 
+def checked(convert, is_valid, expected):
+    """Returns a type for argparse that accepts only some values."""
+    def parse(text):
+        with contextlib.suppress(ValueError):
+            if is_valid(value := convert(text)):
+                return value
+        raise argparse.ArgumentTypeError(f"{text} is not {expected}")
+    return parse
+
+
+COUNT = checked(int, lambda number: number > 0, "a positive integer")
+RECALL = checked(float, lambda recall: 0 < recall <= 1, "a fraction such as 0.95")
+NAME = checked(str, lambda name: re.fullmatch(r"[\w.-]+", name), "a name without a directory")
+
+
 def add_measurement(commands, name, function, text, libraries=False, sides=("hnswc",)):
     """Adds a subcommand that calls MODULE.FUNCTION(data, sides, args) for its tables."""
     parser = commands.add_parser(name, help=text, description=text, allow_abbrev=False)
@@ -26,25 +42,25 @@ def add_measurement(commands, name, function, text, libraries=False, sides=("hns
     option("sides", nargs="*", default=sides, metavar="side", help=SIDES_HELP)
     option("--all", metavar="WORDS", help="words for all sides that are in PostgreSQL")
     option("--conda", action="store_true", help="use conda-forge's PostgreSQL, as with pgvector")
-    option("--save", metavar="NAME", help="write the result to bench/results/NAME.json")
+    option("--save", type=NAME, metavar="NAME", help="write the result to bench/results/NAME.json")
     option = parser.add_argument_group("data").add_argument
     option("--data", default=os.environ.get("HNSWC_BENCH_DATA"), metavar="DIR",
            help="directory of the sets (default: $HNSWC_BENCH_DATA)")
-    option("--rows", type=int, help="use only the first rows")
-    option("--made", type=int, metavar="ROWS", help="use rows drawn from a model of the set")
+    option("--rows", type=COUNT, help="use only the first rows")
+    option("--made", type=COUNT, metavar="ROWS", help="use rows drawn from a model of the set")
     option("--type", choices=("vector", "halfvec", "int8vec"), default="vector")
     option("--metric", choices=("l2", "cosine", "ip"), help="default: that of the set")
-    option("--queries", type=int, default=1000, help="maximum number (default: %(default)s)")
-    option("-k", type=int, default=10, help="LIMIT of the searches (default: %(default)s)")
+    option("--queries", type=COUNT, default=1000, help="maximum number (default: %(default)s)")
+    option("-k", type=COUNT, default=10, help="LIMIT of the searches (default: %(default)s)")
     return parser
 
 
 def add_timing(parser, rounds=15, seconds=.2, recalls=RECALLS):
     """Adds the options whose default is not None."""
     for name, default, text, keywords in (
-            ("--rounds", rounds, "alternating rounds", {"type": int}),
+            ("--rounds", rounds, "alternating rounds", {"type": COUNT}),
             ("--seconds", seconds, "time for each point in a round", {"type": float}),
-            ("--recall", recalls, "recalls to compare at", {"type": float, "nargs": "+"})):
+            ("--recall", recalls, "recalls to compare at", {"type": RECALL, "nargs": "+"})):
         if default is not None:
             parser.add_argument(name, default=default, help=text + " (default: %(default)s)",
                                 **keywords)
@@ -66,13 +82,13 @@ def create_parser():
 
     option = add_timing(add_measurement(commands, "changes", "writes.measure_changes",
                                         "inserts, their WAL, VACUUM, searches after it, updates"))
-    option("--inserts", type=int, default=6000, help="rows to insert (default: %(default)s)")
+    option("--inserts", type=COUNT, default=6000, help="rows to insert (default: %(default)s)")
     option("--delete", type=float, default=.2, metavar="FRACTION",
            help="rows to delete; 0 skips VACUUM and searches (default: %(default)s)")
 
     option = add_timing(add_measurement(commands, "life", "life.measure",
                                         "recall, latency and size while all rows are replaced"))
-    option("--turnovers", type=int, default=10,
+    option("--turnovers", type=COUNT, default=10,
            help="how often each row is replaced (default: %(default)s)")
     option("--drift", action="store_true", help="let the distribution of the rows change")
 
@@ -124,7 +140,11 @@ def measure(args, words):
 def run_standard(args):
     """Runs each measurement in a process of its own. A failure does not stop the others."""
     start, failed = time.monotonic(), []
-    for name, command in (standard.LARGE if args.large else standard.STANDARD).items():
+    commands = standard.LARGE if args.large else standard.STANDARD
+    for pattern in args.names:
+        if not fnmatch.filter(commands, pattern):
+            raise Failure(f"no measurement is named {pattern}: see --list and --large")
+    for name, command in commands.items():
         if any(fnmatch.fnmatch(name, pattern) for pattern in args.names):
             words = [*command.split(), "--conda", "--save", name]
             say(f"== {(time.monotonic() - start) / 60:.0f} min: "

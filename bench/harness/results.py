@@ -64,7 +64,10 @@ def write(name, words, data, sides, tables):
 
 
 def read(path):
-    return json.loads(Path(path).read_text())
+    try:
+        return json.loads(Path(path).read_text())
+    except (OSError, ValueError) as error:
+        raise Failure(f"cannot read the result {path}: {error}") from None
 
 
 def find(patterns):

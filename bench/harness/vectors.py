@@ -3,6 +3,7 @@ import csv
 import functools
 import operator
 import re
+import zlib
 from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import NamedTuple
@@ -86,7 +87,9 @@ class DataSet:
 
     @functools.cached_property
     def source_key(self):
-        return digest(self.base.shape, self.base[::len(self.base) // 100 + 1].tobytes())
+        chunks = (self.base[first:first + CHUNK] for first in range(0, len(self.base), CHUNK))
+        return digest(self.base.shape, [zlib.crc32(array.tobytes())
+                                        for array in (*chunks, *self.base_columns.values())])
 
     @property
     def key(self):
@@ -163,21 +166,28 @@ def convert(base, queries, vector_type):
     return np.rint(base * scale), np.clip(np.rint(queries * scale), -128, 127)
 
 
+def read_set(path):
+    """Returns the rows, the queries, the metric or None, and the columns of rows and queries."""
+    if path.is_file():
+        with h5py.File(path) as file:
+            base, queries = (np.asarray(file[name], np.float32) for name in ("train", "test"))
+            return base, queries, HDF5_METRICS.get(file.attrs.get("distance")), {}, {}
+    return (read_fvecs(path / "base.fvecs"), read_fvecs(path / "query.fvecs"),
+            "cosine" if path.name in COSINE_SETS else "l2", *read_columns(path))
+
+
 def open_set(args):
     """Returns the DataSet that the command's options describe."""
     path = Path(args.data or "") / args.set
     path = path if path.exists() else Path(args.set)
-    if path.is_file():
-        with h5py.File(path) as file:
-            base, queries = (np.asarray(file[name], np.float32) for name in ("train", "test"))
-            metric = HDF5_METRICS.get(file.attrs.get("distance"))
-        base_columns, query_columns = {}, {}
-    elif (path / "base.fvecs").exists():
-        base, queries = read_fvecs(path / "base.fvecs"), read_fvecs(path / "query.fvecs")
-        metric = "cosine" if path.name in COSINE_SETS else "l2"
-        base_columns, query_columns = read_columns(path)
-    else:
+    if not path.exists():
         raise Failure(f"there is no data set {args.set}: see --data")
+    try:
+        base, queries, metric, base_columns, query_columns = read_set(path)
+    except (OSError, KeyError, ValueError) as error:
+        raise Failure(f"cannot read the data set {args.set}: {error}") from None
+    if base.ndim != 2 or base.shape[1:] != queries.shape[1:] or not (base.size and queries.size):
+        raise Failure(f"{args.set} has rows of shape {base.shape} and queries of {queries.shape}")
     if not (args.metric or metric):
         raise Failure(f"the distance of {args.set} is not known: use --metric")
     if (args.rows or 0) > len(base):
