@@ -29,7 +29,7 @@ OBJS = $(patsubst %.c,%.o,$(sort $(wildcard src/*.c src/*/*.c)))
 
 # The install scripts consist of several parts. The extension "vector" has the same objects and
 # library. Its version is pgvector's, 1.0, followed by that of hnswc: 1.0.200 is 0.2.0.
-NEW_PARTS = pgvector-1.0.sql 0.2.0-classes.sql 0.2.0.sql int8vec.sql comments.sql
+NEW_PARTS = pgvector-1.0.sql 0.2.0-classes.sql 0.2.0.sql int8vec.sql max_sim.sql comments.sql
 PARTS = $(addprefix sql/,preamble.sql vector.sql halfvec.sql sparsevec.sql bit.sql hnsw.sql \
 	$(NEW_PARTS))
 UPGRADE_PARTS = $(addprefix sql/,0.1.0--0.2.0.sql $(NEW_PARTS) outdated.sql)

@@ -187,9 +187,9 @@ BEGIN
 		RAISE EXCEPTION 'the extension vector has objects that hnswc does not have: %', names;
 	END IF;
 
-	-- objects that only hnswc has: their names begin with hnsw or contain int8vec, or they are functions for many vectors. The
+	-- objects that only hnswc has: their names begin with hnsw or contain int8vec, or they are for arrays of vectors. The
 	-- others are those that pgvector 1.0 has and 0.8 does not.
-	SELECT string_agg(type || ' ' || name, ', ') INTO names FROM matched WHERE old IS NULL AND name !~ '^(hnsw|max_sim|multi_encode)|int8vec'
+	SELECT string_agg(type || ' ' || name, ', ') INTO names FROM matched WHERE old IS NULL AND name !~ '^hnsw|int8vec|max_sim|<#>\(\w+\[\]'
 		AND name NOT IN ('vector_dims(sparsevec)', 'halfvec_sum(double precision[])');
 	IF names IS NOT NULL THEN
 		RAISE EXCEPTION 'the extension vector does not have these objects of pgvector: %', names;
@@ -263,7 +263,7 @@ UPDATE pg_amop o SET amopmethod = method FROM moving m
 UPDATE pg_depend d SET refobjid = method FROM moving m
 	WHERE d.classid = m.classid AND d.objid = m.oid AND refclassid = 'pg_am'::regclass AND refobjid = was;
 
--- Functions and casts that only hnswc has refer to the copy's types: let them refer to the types that stay.
+-- Functions, casts, operators and their classes that only hnswc has refer to the copy's types: let them refer to the types that stay.
 
 CREATE TEMP TABLE retyped ON COMMIT DROP AS
 	SELECT s.* FROM matched m JOIN pg_type o ON o.oid = m.old JOIN pg_type n ON n.oid = m.new,
@@ -279,6 +279,19 @@ UPDATE pg_proc p SET prorettype = pg_temp.retype(prorettype),
 	FROM matched m WHERE m.classid = 'pg_proc'::regclass AND m.old IS NULL AND p.oid = m.new;
 UPDATE pg_cast c SET castsource = pg_temp.retype(castsource), casttarget = pg_temp.retype(casttarget)
 	FROM matched m WHERE m.classid = 'pg_cast'::regclass AND m.old IS NULL AND c.oid = m.new;
+UPDATE pg_operator o SET oprleft = pg_temp.retype(oprleft), oprright = pg_temp.retype(oprright)
+	FROM matched m WHERE m.classid = 'pg_operator'::regclass AND m.old IS NULL AND o.oid = m.new;
+UPDATE pg_opclass c SET opcintype = pg_temp.retype(opcintype) FROM moving m WHERE m.classid = 'pg_opclass'::regclass AND c.oid = m.oid;
+UPDATE pg_amop SET amoplefttype = pg_temp.retype(amoplefttype), amoprighttype = pg_temp.retype(amoprighttype)
+	FROM moving m WHERE m.classid = 'pg_opfamily'::regclass AND amopfamily = m.oid;
+UPDATE pg_amproc SET amproclefttype = pg_temp.retype(amproclefttype), amprocrighttype = pg_temp.retype(amprocrighttype)
+	FROM moving m WHERE m.classid = 'pg_opfamily'::regclass AND amprocfamily = m.oid;
+UPDATE pg_depend d SET refobjid = pg_temp.retype(refobjid) -- the members of these families
+	WHERE classid IN ('pg_amop'::regclass, 'pg_amproc'::regclass) AND refclassid = 'pg_type'::regclass AND refobjid IN (SELECT new FROM retyped)
+		AND (classid, objid) IN (
+			SELECT 'pg_amop'::regclass::oid, a.oid FROM pg_amop a JOIN moving m ON m.classid = 'pg_opfamily'::regclass AND m.oid = amopfamily
+			UNION ALL
+			SELECT 'pg_amproc'::regclass::oid, a.oid FROM pg_amproc a JOIN moving m ON m.classid = 'pg_opfamily'::regclass AND m.oid = amprocfamily);
 UPDATE pg_depend d SET refobjid = pg_temp.retype(refobjid)
 	FROM matched m WHERE d.classid = m.classid AND d.objid = m.new AND m.old IS NULL AND refclassid = 'pg_type'::regclass;
 

@@ -69,23 +69,3 @@ CREATE FUNCTION hnsw_prewarm(index regclass, what text DEFAULT 'all') RETURNS bi
 
 COMMENT ON FUNCTION hnsw_prewarm(regclass, text) IS
 	'reads an hnsw index, or its nodes or upper layers, into shared buffers; returns the number of blocks';
-
--- documents and queries with many vectors. The arguments are polymorphic, because users of pgvector have a function
--- max_sim(vector[], vector[]) of their own.
-
-CREATE FUNCTION max_sim(document anycompatiblearray, query anycompatiblearray) RETURNS double precision
-	AS 'MODULE_PATHNAME' LANGUAGE C IMMUTABLE STRICT PARALLEL SAFE COST 1000;
-
-COMMENT ON FUNCTION max_sim(anycompatiblearray, anycompatiblearray) IS
-	'for each vector of the query the largest inner product with a vector of the document, summed';
-
-CREATE FUNCTION multi_encode(document anyarray, dims integer) RETURNS vector
-	AS 'MODULE_PATHNAME' LANGUAGE C IMMUTABLE STRICT PARALLEL SAFE COST 1000;
-
-COMMENT ON FUNCTION multi_encode(anyarray, integer) IS
-	'one vector for the vectors of a document; its inner product with multi_encode_query() approximates max_sim()';
-
-CREATE FUNCTION multi_encode_query(query anyarray, dims integer) RETURNS vector
-	AS 'MODULE_PATHNAME' LANGUAGE C IMMUTABLE STRICT PARALLEL SAFE COST 1000;
-
-COMMENT ON FUNCTION multi_encode_query(anyarray, integer) IS 'one vector for the vectors of a query; see multi_encode()';

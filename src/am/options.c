@@ -210,6 +210,7 @@ static int
 column_dims(Relation index, const ElementType *type)
 {
 	int dims = element_typmod(index);
+	const char *brackets = type->is_array ? "[]" : "";
 
 	/* the type modifier of bit varying is a maximum length, not the length */
 	if (getBaseType(TupleDescAttr(RelationGetDescr(index), element_column(index))->atttypid) ==
@@ -223,9 +224,9 @@ column_dims(Relation index, const ElementType *type)
 		ereport(ERROR, (errcode(ERRCODE_INVALID_PARAMETER_VALUE),
 						errmsg("column does not have dimensions"),
 						errhint("Give the column its number of dimensions, ALTER TABLE ... ALTER "
-								"COLUMN ... TYPE %s(n), "
-								"or index an expression, ((column::%s(n))).",
-								type->type_name, type->type_name)));
+								"COLUMN ... TYPE %s(n)%s, "
+								"or index an expression, ((column::%s(n)%s)).",
+								type->type_name, brackets, type->type_name, brackets)));
 	if (dims > type->max_dims)
 		ereport(ERROR, (errcode(ERRCODE_PROGRAM_LIMIT_EXCEEDED),
 						errmsg("column cannot have more than %d dimensions for %s index",
@@ -317,6 +318,7 @@ column_shape(Relation index, const ElementType *type, int dims, IndexShape *shap
 
 	memset(shape, 0, sizeof(*shape));
 	shape->spec.type = type->id;
+	shape->is_array = type->is_array;
 	shape->kind = kind_of(index);
 	shape->nkeys = element_column(index);
 	included = included_columns_open(index, shape->nkeys);
@@ -348,7 +350,8 @@ options_check_shape(Relation index, const IndexShape *shape)
 	if (dims < 0)
 		dims = shape->spec.dims;
 	column_shape(index, element_type(index, shape->spec.dims), dims, &column);
-	check_defined(index, "type", shape->spec.type, column.spec.type);
+	check_defined(index, "type", shape->spec.type + shape->is_array * META_TYPE_ARRAY,
+				  column.spec.type + column.is_array * META_TYPE_ARRAY);
 	check_defined(index, "metric", shape->spec.metric, column.spec.metric);
 	check_defined(index, "dims", shape->spec.dims, column.spec.dims);
 	check_defined(index, "nkeys", shape->nkeys, column.nkeys);
@@ -368,7 +371,8 @@ check_type_options(const HnswOptions *options, const ElementType *type)
 						errhint("Leave out the option \"bits\".")));
 	if (type->in_table && options->rerank != OPTION_NOT_GIVEN && options->rerank != RERANK_TABLE)
 		ereport(ERROR, (errcode(ERRCODE_INVALID_PARAMETER_VALUE),
-						errmsg("option \"rerank\" is not supported for type %s", type->type_name),
+						errmsg("option \"rerank\" is not supported for type %s%s", type->type_name,
+							   type->is_array ? "[]" : ""),
 						errdetail("The index does not store vectors of this type."),
 						errhint("Leave out the option \"rerank\".")));
 }
@@ -395,6 +399,11 @@ options_choose_graph(const HnswOptions *options, const ElementType *type, IndexS
 {
 	bool is_binary = code_metric(shape->spec.metric)->is_binary;
 
+	/* a superuser may have created the operator class */
+	if (type->is_array)
+		ereport(ERROR, (errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
+						errmsg("hnsw does not support arrays of vectors"),
+						errhint("Use an ivfflat index.")));
 	shape->m = is_binary ? widest_m(shape, options->m) : options->m;
 	shape->ef_construction = options->ef_construction;
 	shape->layers = options->layers;
@@ -424,10 +433,14 @@ options_choose_graph(const HnswOptions *options, const ElementType *type, IndexS
 void
 options_choose_lists(const HnswOptions *options, const ElementType *type, IndexShape *shape)
 {
-	int bits = options->bits != OPTION_NOT_GIVEN ? options->bits : default_bits(&shape->spec);
+	/* max_sim() is estimated from only some of a row's vectors, so finer codes would not help */
+	int fallback =
+		type->is_array && shape->spec.dims >= CODE_FEW_DIMS ? 1 : default_bits(&shape->spec);
+	int bits = options->bits != OPTION_NOT_GIVEN ? options->bits : fallback;
 
 	/* a superuser may have created the operator class */
-	if (type->in_table || type->metric == METRIC_L1 || type->metric == METRIC_JACCARD)
+	if (type->id == ELEMENT_SPARSEVEC || type->metric == METRIC_L1 ||
+		type->metric == METRIC_JACCARD)
 		ereport(ERROR,
 				(errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
 				 errmsg("ivfflat does not support this distance for type %s", type->type_name),
@@ -435,8 +448,9 @@ options_choose_lists(const HnswOptions *options, const ElementType *type, IndexS
 	check_type_options(options, type);
 	/* lists always have codes, so exact values are the smallest codes and the vectors */
 	shape->spec.bits = bits == CODE_BITS_EXACT ? 1 : bits;
-	shape->rerank =
-		choose_rerank(options, type, bits == CODE_BITS_EXACT ? exact_copies(type) : RERANK_TABLE);
+	shape->rerank = choose_rerank(options, type,
+								  bits == CODE_BITS_EXACT && !type->in_table ? exact_copies(type)
+																			 : RERANK_TABLE);
 }
 
 void

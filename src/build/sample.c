@@ -24,11 +24,15 @@
  * may be similar.
  */
 #define MIN_BLOCK_ROWS 16
+/* Maximum number of vectors that are taken from one array, which may be similar as well. */
+#define ARRAY_VECTORS 4
+
 static void
 sample_row(Relation index, ItemPointer tid, Datum *values, bool *isnull, bool alive, void *arg)
 {
 	BuildSample *sample = arg;
 	float *vector = sample->vectors + (Size) sample->n * sample->dims;
+	ElementVectors vectors;
 	MemoryContext old;
 
 	if (isnull[element_column(index)])
@@ -38,10 +42,16 @@ sample_row(Relation index, ItemPointer tid, Datum *values, bool *isnull, bool al
 	if (sample->n == sample->block_end)
 		return;
 	old = MemoryContextSwitchTo(sample->row_cxt);
-	if (element_read(sample->type, sample->dims, values[element_column(index)], vector))
+	vectors = element_open(sample->type, sample->dims, values[element_column(index)], vector);
+	sample->rows_read++;
+	sample->vectors_read += Max(vectors.n, 1);
+	/* from the middle of equal parts, because the first vector of an array may be special */
+	for (int i = 0, n = Min(vectors.n, ARRAY_VECTORS); i < n && sample->n < sample->block_end; i++)
 	{
+		vectors.buffer = vector + i * sample->dims;
+		(void) element_get(&vectors, (2 * i + 1) * vectors.n / (2 * n));
 		if (code_metric(sample->type->metric)->is_angular)
-			(void) code_normalize(vector, sample->dims);
+			(void) code_normalize(vectors.buffer, sample->dims);
 		sample->n++;
 	}
 	MemoryContextSwitchTo(old);
@@ -91,6 +101,12 @@ double
 sample_table_rows(const BuildSample *sample)
 {
 	return sample->nread > 0 ? sample->seen / sample->nread * sample->heap_blocks : 0.0;
+}
+
+double
+sample_table_vectors(const BuildSample *sample)
+{
+	return sample_table_rows(sample) * (sample->vectors_read / Max(sample->rows_read, 1));
 }
 
 BuildSample *

@@ -25,7 +25,9 @@ typedef struct BuildSample
 	MemoryContext row_cxt;
 	Size row_size;
 	uint32 max_rows;
-	double seen; /* rows to be indexed in all blocks read so far */
+	double seen;         /* rows to be indexed in all blocks read so far */
+	double rows_read;    /* those whose values have been read */
+	double vectors_read; /* the vectors of these, or 1 for a value without any */
 	BlockNumber heap_blocks;
 	BlockNumber *blocks; /* chosen, in random order */
 	uint32 nblocks;
@@ -45,6 +47,9 @@ extern void sample_extend(BuildSample *sample, double wanted);
 
 /* Returns the estimated number of rows to be indexed. */
 extern double sample_table_rows(const BuildSample *sample);
+
+/* Returns the estimated number of their vectors. It differs only for arrays. */
+extern double sample_table_vectors(const BuildSample *sample);
 
 /* Removes the vectors that are far from nearly all others, because they would move centroids. */
 extern void sample_remove_outliers(BuildSample *sample);

@@ -72,9 +72,10 @@ typedef struct SlotCopy
 typedef struct IndexedRow
 {
 	ItemPointerData tid;
-	uint16 slot; /* ivfflat: in its segment */
-	NodeId node; /* ivfflat: the first block of its segment */
-	uint32 list; /* ivfflat: the id of its list */
+	uint16 slot;     /* ivfflat: in its segment */
+	NodeId node;     /* ivfflat: the first block of its segment */
+	uint32 list;     /* ivfflat: the id of its list */
+	uint16 position; /* of the vector in the row's array; 0 for other types */
 } IndexedRow;
 
 /* Buffers for comparing a code with a vector. */
@@ -170,7 +171,7 @@ extern void check_lists(HnswCheck *check);
 /* Records that the index stores a row. */
 extern void check_note_row(HnswCheck *check, IndexedRow row);
 
-/* Sorts the recorded rows by their TIDs. */
+/* Sorts the recorded rows by their TIDs and positions. */
 extern void check_sort_rows(HnswCheck *check);
 
 /*
@@ -183,7 +184,7 @@ typedef void (*RowVerifier)(HnswCheck *check, IndexedRow *row, const IndexRow *v
 
 /*
  * Checks that each row of the table that the check's snapshot sees is among the sorted rows, and
- * calls `verify` for it. Also checks the flags that say that all rows are indexed.
+ * calls `verify` for it, with position 0. Also checks the flags that say that all rows are indexed.
  */
 extern void check_table(HnswCheck *check, RowVerifier verify, void *arg);
 

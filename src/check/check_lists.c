@@ -8,7 +8,7 @@
  *   chain, and the meta page has the right number of leaves.
  * - The index has no row twice, and none beyond the end of the table.
  * - With heapallindexed, each row has the code, the vector and the included values of the table's
- *   row.
+ *   row. For arrays, all of this holds for each vector, and the index has no further vectors.
  *
  * Other sessions may replace lists and reuse their segments. So a difference is an error only if
  * the segment still has its id afterwards. The place of each segment is checked only if no segment
@@ -154,11 +154,10 @@ static bool
 note_rows(ListCheck *lists, const Segment *segment)
 {
 	IvfStore *store = &lists->store;
-	const ItemPointerData *tids;
+	RowTarget rows[IVF_MAX_SLOTS];
 
 	ivf_read_centroid(store, segment->ref.block, lists->vector);
-	tids = read_part(lists, segment, segment->layout->targets,
-					 segment->layout->capacity * sizeof(ItemPointerData));
+	ivf_read_rows(store, segment, rows);
 	if (!ivf_segment_is_valid(store, segment->ref, NULL))
 		return false;
 	if (ivf_count_live(&segment->header) > 0 &&
@@ -169,9 +168,9 @@ note_rows(ListCheck *lists, const Segment *segment)
 	for (uint32 slot = 0; slot < segment->layout->capacity; slot++)
 		if (ivf_slot_is_live(&segment->header, slot))
 		{
-			ivf_check_tid(store, segment->ref.block, &tids[slot]);
-			check_note_row(lists->check,
-						   (IndexedRow){tids[slot], slot, segment->ref.block, segment->ref.id});
+			ivf_check_tid(store, segment->ref.block, &rows[slot].tid);
+			check_note_row(lists->check, (IndexedRow){rows[slot].tid, slot, segment->ref.block,
+													  segment->ref.id, rows[slot].position});
 		}
 	return true;
 }
@@ -267,14 +266,16 @@ check_file(ListCheck *lists)
 static bool
 open_row(ListCheck *lists, IndexedRow *row, Segment *segment)
 {
-	ItemPointerData tid;
+	uint32 size = lists->store.ivf->leaves.target_size;
+	RowTarget target = {0};
 
 	if (!ivf_segment_open(&lists->store, (ListRef){row->node, row->list}, 0, segment) ||
 		!ivf_slot_is_live(&segment->header, row->slot))
 		return false;
-	ivf_segment_read(&lists->store, row->node, segment->layout->targets + row->slot * sizeof(tid),
-					 sizeof(tid), &tid, READ_LOCKED);
-	return memcmp(&tid, &row->tid, sizeof(tid)) == 0 &&
+	ivf_segment_read(&lists->store, row->node, segment->layout->targets + row->slot * size, size,
+					 &target, READ_LOCKED);
+	return memcmp(&target.tid, &row->tid, sizeof(row->tid)) == 0 &&
+		   target.position == row->position &&
 		   ivf_segment_is_valid(&lists->store, segment->ref, NULL);
 }
 
@@ -293,8 +294,8 @@ check_each_once(ListCheck *lists)
 
 		CHECK_FOR_INTERRUPTS();
 		if (row > check->rows && ItemPointerEquals(&row[-1].tid, &row->tid) &&
-			open_row(lists, row, &segment) && open_row(lists, row - 1, &segment) &&
-			open_row(lists, row, &segment))
+			row[-1].position == row->position && open_row(lists, row, &segment) &&
+			open_row(lists, row - 1, &segment) && open_row(lists, row, &segment))
 		{
 			ivf_read_meta(&lists->store, &meta);
 			if (row[-1].list == row->list || meta.nreplaced == lists->meta.nreplaced)
@@ -313,23 +314,26 @@ check_each_once(ListCheck *lists)
 
 /* Returns what differs between a row of the table and its entry, or NULL. */
 static const char *
-find_difference(ListCheck *lists, const Segment *segment, uint32 slot, const IndexRow *values)
+find_difference(ListCheck *lists, const Segment *segment, const IndexedRow *row,
+				const IndexRow *values)
 {
+	const float *vector = element_get(&values->vectors, row->position);
+	uint32 slot = row->slot;
 	const IvfLevel *format = segment->format;
 	const Quantizer *exact = lists->check->state->vector_quantizer;
 	uint32 size = BLOCK_ROWS * format->included_size;
 	char included[INCLUDED_MAX_SIZE];
 
 	ivf_read_centroid(&lists->store, segment->ref.block, lists->centroid);
-	ivf_transform(lists->store.ivf, values->vector, lists->vector);
+	ivf_transform(lists->store.ivf, vector, lists->vector);
 	if (!has_code(lists, segment, slot))
 		return "code";
 	if (format->vector_size > 0)
 	{
 		void *code = palloc(format->vector_size);
 
-		quantizer_encode(exact, values->vector, code, lists->scratch);
-		if (!code_matches_vector(exact, &(CodeComparison){values->vector, code, lists->vector},
+		quantizer_encode(exact, vector, code, lists->scratch);
+		if (!code_matches_vector(exact, &(CodeComparison){vector, code, lists->vector},
 								 read_part(lists, segment,
 										   segment->layout->vectors + slot * format->vector_size,
 										   format->vector_size),
@@ -345,23 +349,50 @@ find_difference(ListCheck *lists, const Segment *segment, uint32 slot, const Ind
 	return memcmp(included, values->included, format->included_size) != 0 ? "included value" : NULL;
 }
 
-/* A RowVerifier. */
+/* Compares one entry with its row. The arguments are those of a RowVerifier. */
 static void
-verify_row(HnswCheck *check, IndexedRow *row, const IndexRow *values, const char *problem,
-		   void *arg)
+verify_entry(ListCheck *lists, IndexedRow *row, const IndexRow *values, const char *problem)
 {
+	HnswCheck *check = lists->check;
 	Segment segment;
 
-	if (!open_row(arg, row, &segment))
+	if (!open_row(lists, row, &segment))
 		return;
 	if (values == NULL)
 		page_corrupted(check->index, row->node, "Row (%u,%u) is in slot %u, but its vector is %s.",
 					   TID_FORMAT_ARGS(&row->tid), row->slot, problem);
-	problem = find_difference(arg, &segment, row->slot, values);
-	if (problem != NULL && open_row(arg, row, &segment))
+	if (row->position >= values->vectors.n)
+		page_corrupted(check->index, row->node,
+					   "Slot %u has vector %d of row (%u,%u), which has only %d.", row->slot,
+					   row->position + 1, TID_FORMAT_ARGS(&row->tid), values->vectors.n);
+	problem = find_difference(lists, &segment, row, values);
+	if (problem != NULL && open_row(lists, row, &segment))
 		page_corrupted(check->index, row->node,
 					   "The %s in slot %u differs from that of row (%u,%u).", problem, row->slot,
 					   TID_FORMAT_ARGS(&row->tid));
+}
+
+/* A RowVerifier. The other entries of the row follow `first`. */
+static void
+verify_row(HnswCheck *check, IndexedRow *first, const IndexRow *values, const char *problem,
+		   void *arg)
+{
+	IndexedRow *end = check->rows + check->nrows;
+	int expected = 0;
+
+	/* an entry may have been recorded twice, if its list was replaced */
+	for (IndexedRow *row = first; row < end && ItemPointerEquals(&row->tid, &first->tid); row++)
+	{
+		verify_entry(arg, row, values, problem);
+		expected += row->position == expected;
+	}
+	if (values != NULL && expected < values->vectors.n)
+		ereport(ERROR,
+				(errcode(ERRCODE_INDEX_CORRUPTED),
+				 errmsg("index \"%s\" does not have vector %d of row (%u,%u) of table \"%s\"",
+						RelationGetRelationName(check->index), expected + 1,
+						TID_FORMAT_ARGS(&first->tid), RelationGetRelationName(check->heap)),
+				 errhint("REINDEX the index.")));
 }
 
 void

@@ -38,10 +38,12 @@ check_note_row(HnswCheck *check, IndexedRow row)
 static int
 row_compare(const void *a, const void *b)
 {
-	return ItemPointerCompare((ItemPointer) & ((const IndexedRow *) a)->tid,
-							  (ItemPointer) & ((const IndexedRow *) b)->tid);
-}
+	const IndexedRow *x = a;
+	const IndexedRow *y = b;
+	int order = ItemPointerCompare((ItemPointer) &x->tid, (ItemPointer) &y->tid);
 
+	return order != 0 ? order : x->position - y->position;
+}
 
 void
 check_sort_rows(HnswCheck *check)

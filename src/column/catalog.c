@@ -15,6 +15,7 @@
 #include "catalog/pg_proc.h"
 #include "catalog/pg_type.h"
 #include "column/catalog.h"
+#include "nodes/nodeFuncs.h"
 #include "utils/builtins.h"
 #include "utils/hsearch.h"
 #include "utils/inval.h"
@@ -166,6 +167,26 @@ catalog_function(Oid function, VectorFunction *own)
 	Assert(!kept->is_own || kept->own.element != NULL);
 	*own = kept->own;
 	return kept->is_own;
+}
+
+bool
+catalog_call(Oid function, const Node *argument, VectorFunction *own)
+{
+	ElementTypeId id;
+	Oid element;
+
+	if (!catalog_function(function, own))
+		return false;
+	if (own->role != FUNCTION_SIMILARITY || !own->element->is_array)
+		return true;
+	own->type = exprType(argument);
+	element = get_element_type(own->type);
+	if (!OidIsValid(element) || !vector_array_element(element, &id))
+		return false;
+	for (const ElementType *const *type = element_types; *type != NULL; type++)
+		if ((*type)->is_array && (*type)->id == id)
+			own->element = *type;
+	return true;
 }
 
 const ElementType *

@@ -47,6 +47,12 @@ typedef struct VectorFunction
 extern bool catalog_function(Oid function, VectorFunction *own);
 
 /*
+ * Like catalog_function(), for a call whose first argument is this expression. Only this function
+ * finds the operator class and the type for max_sim(), which is polymorphic.
+ */
+extern bool catalog_call(Oid function, const Node *argument, VectorFunction *own);
+
+/*
  * Returns the descriptor of an operator class, given by its family and type. Returns NULL if an
  * index cannot have this class, and sets *fault to a sentence that says why.
  */

@@ -167,7 +167,13 @@ sparsevec_sketch(const struct varlena *value, float *buffer)
 	return buffer;
 }
 
-extern Datum multi_encode(PG_FUNCTION_ARGS);
+static double
+array_distance(const ElementType *type, const struct varlena *document, const struct varlena *query)
+{
+	return -vector_array_max_sim(type->id, document, query);
+}
+
+extern Datum max_sim(PG_FUNCTION_ARGS);
 
 #define C_FUNCTION(function) \
 	{                        \
@@ -200,8 +206,8 @@ extern Datum multi_encode(PG_FUNCTION_ARGS);
 					.elements = type##_floats, .distance = dense_distance, __VA_ARGS__)
 
 /*
- * Defines all operator classes of a type with one array of elements. The other arguments are fields
- * of ElementType.
+ * Defines all operator classes of a type with one array of elements, and the one for arrays of its
+ * values. The other arguments are fields of ElementType.
  */
 #define DENSE_CLASSES(type, ...) \
 	extern Datum type##_inner_product(PG_FUNCTION_ARGS); \
@@ -209,7 +215,11 @@ extern Datum multi_encode(PG_FUNCTION_ARGS);
 	DENSE_CLASS(type, ip, METRIC_IP, type##_negative_inner_product, \
 				.similarity_function = C_FUNCTION(type##_inner_product), __VA_ARGS__) \
 	DENSE_CLASS(type, cosine, METRIC_COSINE, type##_cosine_distance, __VA_ARGS__) \
-	DENSE_CLASS(type, l1, METRIC_L1, type##_l1_distance, __VA_ARGS__)
+	DENSE_CLASS(type, l1, METRIC_L1, type##_l1_distance, __VA_ARGS__) \
+	ELEMENT_SUPPORT(hnsw_##type##_max_sim_support, type##_negative_max_sim, .metric = METRIC_IP, \
+					.type_name = #type, .dims_name = "dimensions", .is_array = true, \
+					.in_table = true, .similarity_function = C_FUNCTION(max_sim), \
+					.distance = array_distance, __VA_ARGS__)
 
 /*
  * Defines an operator class of sparsevec, and its descriptor for columns that need no sketch. `of`
@@ -266,25 +276,17 @@ BIT_CLASS(jaccard, METRIC_JACCARD)
 /* clang-format on */
 
 const ElementType *const element_types[] = {
-	&hnsw_vector_l2_support_element,
-	&hnsw_vector_ip_support_element,
-	&hnsw_vector_cosine_support_element,
-	&hnsw_vector_l1_support_element,
-	&hnsw_halfvec_l2_support_element,
-	&hnsw_halfvec_ip_support_element,
-	&hnsw_halfvec_cosine_support_element,
-	&hnsw_halfvec_l1_support_element,
-	&hnsw_int8vec_l2_support_element,
-	&hnsw_int8vec_ip_support_element,
-	&hnsw_int8vec_cosine_support_element,
-	&hnsw_int8vec_l1_support_element,
-	&hnsw_sparsevec_l2_support_element,
-	&hnsw_sparsevec_ip_support_element,
-	&hnsw_sparsevec_cosine_support_element,
-	&hnsw_sparsevec_l1_support_element,
-	&hnsw_bit_hamming_support_element,
-	&hnsw_bit_jaccard_support_element,
-	NULL,
+	&hnsw_vector_l2_support_element,        &hnsw_vector_ip_support_element,
+	&hnsw_vector_cosine_support_element,    &hnsw_vector_l1_support_element,
+	&hnsw_halfvec_l2_support_element,       &hnsw_halfvec_ip_support_element,
+	&hnsw_halfvec_cosine_support_element,   &hnsw_halfvec_l1_support_element,
+	&hnsw_int8vec_l2_support_element,       &hnsw_int8vec_ip_support_element,
+	&hnsw_int8vec_cosine_support_element,   &hnsw_int8vec_l1_support_element,
+	&hnsw_sparsevec_l2_support_element,     &hnsw_sparsevec_ip_support_element,
+	&hnsw_sparsevec_cosine_support_element, &hnsw_sparsevec_l1_support_element,
+	&hnsw_bit_hamming_support_element,      &hnsw_bit_jaccard_support_element,
+	&hnsw_vector_max_sim_support_element,   &hnsw_halfvec_max_sim_support_element,
+	&hnsw_int8vec_max_sim_support_element,  NULL,
 };
 
 void
@@ -302,7 +304,7 @@ element_type_of(const ElementType *type, int dims)
 {
 	const ElementType *plain = type->plain;
 
-	Assert(type->dims != NULL && type->elements != NULL);
+	Assert(type->is_array || (type->dims != NULL && type->elements != NULL));
 	Assert((type->sketch_dims > 0) == (plain != NULL));
 	return plain != NULL && dims > 0 && dims <= plain->max_dims ? plain : type;
 }
@@ -327,24 +329,6 @@ element_expression(Relation index)
 	return list_nth(stringToNode(TextDatumGetCString(stored)), before);
 }
 
-/*
- * Returns the dimensions of an indexed call of multi_encode(document, dims) if these are a
- * constant. Returns -1 for other expressions and for columns.
- */
-static int32
-encoded_dims(Relation index)
-{
-	const FuncExpr *call = (const FuncExpr *) element_expression(index);
-	FmgrInfo function;
-
-	if (!IsA(call, FuncExpr) || list_length(call->args) != 2 || !IsA(lsecond(call->args), Const))
-		return -1;
-	fmgr_info(call->funcid, &function);
-	if (function.fn_addr != multi_encode)
-		return -1;
-	return DatumGetInt32(lsecond_node(Const, call->args)->constvalue);
-}
-
 int32
 element_typmod(Relation index)
 {
@@ -354,7 +338,7 @@ element_typmod(Relation index)
 
 	if (typmod < 0)
 		(void) getBaseTypeAndTypmod(attribute->atttypid, &typmod);
-	return typmod < 0 ? encoded_dims(index) : typmod;
+	return typmod;
 }
 
 const ElementType *
@@ -441,4 +425,20 @@ element_read(const ElementType *type, int dims, Datum value, float *vector)
 	if ((Pointer) detoasted != DatumGetPointer(value))
 		pfree(detoasted);
 	return indexed;
+}
+
+ElementVectors
+element_open(const ElementType *type, int dims, Datum value, float *buffer)
+{
+	VectorArray array;
+
+	if (!type->is_array)
+		return (ElementVectors){.n = element_read(type, dims, value, buffer), .buffer = buffer};
+	array = vector_array_open(PG_DETOAST_DATUM(value), type->id, "document", dims);
+	if (array.count > ELEMENT_MAX_VECTORS)
+		ereport(ERROR, (errcode(ERRCODE_PROGRAM_LIMIT_EXCEEDED),
+						errmsg("document has %d vectors, but an index allows at most %d",
+							   array.count, ELEMENT_MAX_VECTORS),
+						errhint("Divide the document into several rows.")));
+	return (ElementVectors){array.count, array, buffer};
 }

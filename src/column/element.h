@@ -15,6 +15,7 @@
 #include "fmgr.h"
 #include "nodes/primnodes.h"
 #include "quantize/quantizer.h"
+#include "type/multi_vector.h"
 #include "utils/rel.h"
 
 /* Support functions of an operator class. */
@@ -26,6 +27,9 @@
 #define HNSWC_DISTANCE_STRATEGY 1
 /* Strategy number of the equality operator in the class of a key column. */
 #define HNSWC_EQUAL_STRATEGY 2
+
+/* Maximum number of vectors of a row, because an index stores their positions in 16 bits. */
+#define ELEMENT_MAX_VECTORS (PG_UINT16_MAX + 1)
 
 /* A C function of this library: its name in the catalog and its address. */
 typedef struct ElementFunction
@@ -44,6 +48,11 @@ typedef struct ElementType
 	int width;       /* bytes of an element in the table; 0 for bit strings and sparse vectors */
 	bool is_squared; /* the index orders rows by the square of the operator's result */
 	bool in_table;   /* the index does not store the vectors; the table is read for distances */
+	/*
+	 * A value is an array of vectors of this type, and the distance is the negative of max_sim().
+	 * Its operands cannot be exchanged. `dims` and `elements` are NULL.
+	 */
+	bool is_array;
 	/*
 	 * For types with more dimensions than an index can store: the number of dimensions of the
 	 * sketch that the index stores instead. `elements` returns the sketch, and `metric` applies to
@@ -102,8 +111,7 @@ extern const ElementType *element_type_of(const ElementType *type, int dims);
 
 /*
  * Returns the declared number of dimensions of an index's vector column, or -1 if there is none. If
- * the column's type is a domain, the domain's typmod counts; if it is a call of multi_encode(), its
- * second argument.
+ * the column's type is a domain, the domain's typmod counts.
  */
 extern int32 element_typmod(Relation index);
 
@@ -139,8 +147,35 @@ extern void element_check_columns(Relation index);
  * Copies a value's elements to `vector`, which has room for `dims` floats. Raises the error of the
  * distance function if the value has another number of dimensions, and errors if it is corrupted or
  * has elements that are not finite. Returns false if an index does not store the value: a zero
- * vector under cosine.
+ * vector under cosine. Not for arrays.
  */
 extern bool element_read(const ElementType *type, int dims, Datum value, float *vector);
+
+/* The vectors that an index stores for a value of any type. */
+typedef struct ElementVectors
+{
+	int n;             /* 0 if element_read() returns false; more than 1 only for arrays */
+	VectorArray array; /* its count is 0 unless the value is an array */
+	float *buffer;
+} ElementVectors;
+
+/*
+ * Like element_read(), but also for arrays, for which it raises the errors of max_sim() and an
+ * error if they are too long. The result may refer to the value, or to a copy of it in the current
+ * context. `buffer` has room for `dims` floats.
+ */
+extern ElementVectors element_open(const ElementType *type, int dims, Datum value, float *buffer);
+
+/*
+ * Returns one of the vectors, counted from 0, in their buffer. Raises an error if it is corrupted.
+ */
+static inline float *
+element_get(const ElementVectors *vectors, int position)
+{
+	Assert(position >= 0 && position < vectors->n);
+	if (vectors->array.count > 0)
+		vector_array_get(&vectors->array, position, vectors->buffer);
+	return vectors->buffer;
+}
 
 #endif /* HNSWC_ELEMENT_H */

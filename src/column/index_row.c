@@ -27,7 +27,8 @@ row_values_read(IndexRow *row, ItemPointer tid, Datum *values, bool *isnull)
 	row->isnull = isnull;
 	if (isnull[row->column])
 		return META_NO_NULL;
-	if (!element_read(row->type, row->dims, values[row->column], row->vector))
+	row->vectors = element_open(row->type, row->dims, values[row->column], row->vector);
+	if (row->vectors.n == 0)
 		return META_NO_ZERO;
 	if (row->columns != NULL)
 		row->included = included_columns_write(row->columns, values, isnull);

@@ -20,8 +20,9 @@ typedef struct IndexRow
 	ItemPointerData tid;
 	Datum *values; /* of all columns of the index */
 	bool *isnull;
-	float *vector;
-	const char *included; /* NULL if the index has no included columns */
+	float *vector;          /* of a row that has only one; otherwise use element_get() */
+	ElementVectors vectors; /* their buffer is `vector` */
+	const char *included;   /* NULL if the index has no included columns */
 } IndexRow;
 
 /* Allocates the memory for reading the rows of an index, in the current context. */
@@ -30,7 +31,7 @@ extern IndexRow *row_values_create(Relation index, const IndexShape *shape);
 /*
  * Reads a row from the values of the index's columns. Returns 0, or the flag of the meta page that
  * has to be cleared because the row cannot be indexed: META_NO_NULL or META_NO_ZERO. Raises the
- * errors of element_read(). May allocate in the current context.
+ * errors of element_open(). The row may refer to memory that this allocates in the current context.
  */
 extern uint16 row_values_read(IndexRow *row, ItemPointer tid, Datum *values, bool *isnull);
 

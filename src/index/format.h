@@ -180,7 +180,7 @@ typedef struct MetaPage
 	uint32 dims;
 	uint16 m;
 	uint16 ef_construction;
-	uint8 type;         /* ElementTypeId: type of the indexed column */
+	uint8 type;         /* ElementTypeId of the indexed column, and META_TYPE_ARRAY */
 	uint8 metric;       /* Metric */
 	int8 bits;          /* CodeSpec.bits of the codes in the nodes */
 	uint8 rerank;       /* RerankSource */
@@ -229,6 +229,9 @@ typedef struct MetaPage
 	 */
 	uint32 included_types;
 } MetaPage;
+
+/* Added to MetaPage.type if the column has arrays of vectors. */
+#define META_TYPE_ARRAY 0x80
 
 StaticAssertDecl(offsetof(MetaPage, built_blocks) ==
 						 offsetof(MetaPage, reach) + sizeof(GraphReach) &&

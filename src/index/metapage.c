@@ -87,7 +87,7 @@ metapage_init(MetaPage *meta, const IndexShape *shape, Size params_size)
 				(errcode(ERRCODE_INTERNAL_ERROR), errmsg("could not generate a random number")));
 	meta->kind = shape->kind->id;
 	meta->dims = shape->spec.dims;
-	meta->type = shape->spec.type;
+	meta->type = shape->spec.type | (shape->is_array ? META_TYPE_ARRAY : 0);
 	meta->metric = shape->spec.metric;
 	meta->bits = shape->spec.bits;
 	meta->rerank = shape->rerank;

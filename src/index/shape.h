@@ -13,6 +13,7 @@ typedef struct IndexShape
 {
 	const IndexKind *kind;
 	CodeSpec spec;
+	bool is_array; /* the column has arrays of vectors, and each vector has an entry */
 	RerankSource rerank;
 	int m;
 	int ef_construction;

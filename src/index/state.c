@@ -65,7 +65,8 @@ meta_shape(Relation index, const MetaPage *meta, IndexShape *shape)
 	shape->spec.dims = meta->dims;
 	shape->spec.metric = meta->metric;
 	shape->spec.bits = meta->bits;
-	shape->spec.type = meta->type;
+	shape->spec.type = meta->type & ~META_TYPE_ARRAY;
+	shape->is_array = (meta->type & META_TYPE_ARRAY) != 0;
 	shape->rerank = meta->rerank;
 	shape->m = meta->m;
 	shape->ef_construction = meta->ef_construction;

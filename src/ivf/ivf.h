@@ -21,7 +21,7 @@ extern double ivf_build_memory(const IvfIndex *ivf, double rows);
 
 /* ivf_insert.c */
 
-/* IndexKind.insert: adds a row to the nearest leaf, and splits the leaf if it becomes too long. */
+/* IndexKind.insert: adds each vector of a row to its nearest leaf, which may then be split. */
 extern void ivf_insert(Relation heap, Relation index, IndexState *state, const IndexRow *row);
 
 /* ivf_scan.c */

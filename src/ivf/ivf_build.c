@@ -11,6 +11,8 @@
  *    file.
  * 4. The centroids of the leaves are divided into the lists of the next level in the same way.
  *
+ * If the column has arrays, each of their vectors counts as a row here.
+ *
  * Half of maintenance_work_mem is for the sample and later for the sort. A quarter each is for the
  * rows of a cell, and for the centroids of leaves that have no parent yet.
  */
@@ -67,7 +69,7 @@ typedef struct IvfBuild
 	void *code;
 	void *scratch;
 	RowSort *sort;
-	char *data; /* of a row in the sort: its TID, its included values and its exact code */
+	char *data; /* of a row in the sort: its target, its included values and its exact code */
 	Size data_size;
 } IvfBuild;
 
@@ -130,7 +132,7 @@ train(const IndexShape *shape, BuildSample *sample, IvfParams *params)
 	pg_prng_state random = seed_generator(0);
 	const IvfIndex *ivf = ivf_index_create(shape, NULL);
 	double cell_rows = Min(CELL_ROWS, ivf_entries_fitting(ivf, memory_part(0.25)) / 2);
-	double wanted = Min(ceil(sample_table_rows(sample) / cell_rows), MAX_CELLS);
+	double wanted = Min(ceil(sample_table_vectors(sample) / cell_rows), MAX_CELLS);
 	uint32 ncells;
 	KMeans cells;
 
@@ -239,7 +241,8 @@ ivf_begin_rows(BuildProcess *process)
 	build->code = palloc(code_size(&spec));
 	build->scratch = palloc(quantizer_scratch_size(build->exact));
 	build->sort = process->sort;
-	build->data_size = sizeof(ItemPointerData) + state->shape.included_size + code_size(&spec);
+	build->data_size =
+		state->ivf->leaves.target_size + state->shape.included_size + code_size(&spec);
 	build->data = palloc(build->data_size);
 }
 
@@ -247,44 +250,57 @@ ivf_begin_rows(BuildProcess *process)
  * Returns the key by which a row is sorted. The rows of a cell are in an order that looks random.
  */
 static int64
-sort_key(uint32 cell, const ItemPointerData *tid)
+sort_key(uint32 cell, RowTarget row)
 {
-	uint64 number = (uint64) ItemPointerGetBlockNumber(tid) << 16 | ItemPointerGetOffsetNumber(tid);
+	uint64 number = ((uint64) row.position << 32) +
+					((uint64) ItemPointerGetBlockNumber(&row.tid) << 16) +
+					ItemPointerGetOffsetNumber(&row.tid);
 
 	return (int64) ((uint64) cell << TID_BITS | number * UINT64CONST(0x9E3779B97F4B) << 16 >> 16);
 }
 
+/* Finds the cell of a vector of a row, and adds the vector to the sort. */
 static void
-ivf_add_row(BuildProcess *process, const IndexRow *row)
+add_vector(IvfBuild *build, RowTarget row, const float *vector, const char *included)
 {
-	IvfBuild *build = process->own;
-	Size head = sizeof(row->tid) + build->store.ivf->leaves.included_size;
+	const IvfLevel *format = &build->store.ivf->leaves;
+	Size head = format->target_size + format->included_size;
 	uint32 cell = 0;
 
 	if (build->shared->ncells > 1)
 	{
-		ivf_transform(build->store.ivf, row->vector, build->vector);
+		ivf_transform(build->store.ivf, vector, build->vector);
 		ivf_search_start(build->search, &(IvfQuery){build->vector, METRIC_L2});
 		ivf_descend(build->search, 0, 1);
 		cell = build->search->lists[0].block - 1;
 	}
 	pg_atomic_fetch_add_u64(&build->shared->cell_rows[cell], 1);
-	memcpy(build->data, &row->tid, sizeof(row->tid));
-	if (row->included != NULL)
-		memcpy(build->data + sizeof(row->tid), row->included, head - sizeof(row->tid));
-	quantizer_encode(build->exact, row->vector, build->code, build->scratch);
+	memcpy(build->data, &row, format->target_size);
+	if (included != NULL)
+		memcpy(build->data + format->target_size, included, format->included_size);
+	quantizer_encode(build->exact, vector, build->code, build->scratch);
 	memcpy(build->data + head, build->code, build->data_size - head);
-	row_sort_put(build->sort, sort_key(cell, &row->tid), build->data, build->data_size);
+	row_sort_put(build->sort, sort_key(cell, row), build->data, build->data_size);
+}
+
+static void
+ivf_add_row(BuildProcess *process, const IndexRow *row)
+{
+	for (int i = 0; i < row->vectors.n; i++)
+		add_vector(process->own, (RowTarget){row->tid, (uint16) i}, element_get(&row->vectors, i),
+				   row->included);
 }
 
 /* Replaces the entries by the next n rows of the sort. */
 static void
 read_rows(IvfBuild *build, IvfEntries *rows, uint64 n)
 {
-	Size head = sizeof(ItemPointerData) + rows->format->included_size;
+	Size target_size = rows->format->target_size;
+	Size head = target_size + rows->format->included_size;
 
 	for (rows->n = 0; rows->n < n;)
 	{
+		RowTarget row = {0};
 		int64 key;
 		const char *data = row_sort_next(build->sort, &key);
 
@@ -292,8 +308,8 @@ read_rows(IvfBuild *build, IvfEntries *rows, uint64 n)
 			elog(ERROR, "the sort has too few rows");
 		memcpy(build->code, data + head, build->data_size - head);
 		quantizer_decode(build->exact, build->code, build->vector, build->scratch);
-		ivf_entries_add_row(rows, (const ItemPointerData *) data, build->vector,
-							data + sizeof(ItemPointerData));
+		memcpy(&row, data, target_size);
+		ivf_entries_add_row(rows, row, build->vector, data + target_size);
 	}
 }
 

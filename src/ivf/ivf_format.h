@@ -2,15 +2,15 @@
  * ivf_format.h: the on-disk format of an ivfflat index. docs/FORMAT.md describes it in prose.
  *
  * The index is a tree of lists. Each list has a centroid, and entries that are encoded relative to
- * it. The entries of a leaf are rows of the table. Those of an inner list are the centroids of its
- * children. A list consists of segments. A segment is a run of adjacent pages, whose data form one
- * stream of bytes:
+ * it. The entries of a leaf are vectors of the table's rows. Those of an inner list are the
+ * centroids of its children. A list consists of segments. A segment is a run of adjacent pages,
+ * whose data form one stream of bytes:
  *
  *   SegmentHeader   128 bytes
  *   centroid        a float for each padded dimension
  *   blocks          for each 32 slots: a block of codes (quantize/fastscan.h)
  *   included        leaves, for each 32 slots: a block of values (column/included_columns.h)
- *   targets         for each slot: the TID of its row, or the ListRef of its child
+ *   targets         for each slot: the RowTarget of its row, or the ListRef of its child
  *   further         for each slot: the further bits of its code
  *   vectors         leaves, for each slot: its vector, if the index stores these
  */
@@ -46,6 +46,13 @@ typedef struct ListRef
 	BlockNumber block; /* first page of the segment; 0: none */
 	uint32 id;         /* of the list; never 0 */
 } ListRef;
+
+/* The target of an entry of a leaf. Only an index on arrays stores the position. */
+typedef struct RowTarget
+{
+	ItemPointerData tid;
+	uint16 position; /* of the entry's vector in the row's array, from 0; otherwise 0 */
+} RowTarget;
 
 typedef struct SegmentHeader
 {
@@ -100,6 +107,7 @@ typedef struct SegmentLayout
 
 StaticAssertDecl(PAGE_STREAM_SIZE % IVF_TARGET_ALIGN == 0 &&
 					 IVF_TARGET_ALIGN % sizeof(ListRef) == 0 &&
+					 sizeof(RowTarget) == sizeof(ListRef) &&
 					 IVF_TARGET_ALIGN % sizeof(ItemPointerData) == 0,
 				 "a target is read under the lock of one page");
 

@@ -73,7 +73,7 @@ ivf_index_create(const IndexShape *shape, const IvfParams *params)
 	ivf->leaves.quantizer = fastscan_quantizer(spec->dims, ivf->dims, spec->bits, metric,
 											   params != NULL ? params->codebooks : NULL);
 	ivf->leaves.included_size = shape->included_size;
-	ivf->leaves.target_size = sizeof(ItemPointerData);
+	ivf->leaves.target_size = shape->is_array ? sizeof(RowTarget) : sizeof(ItemPointerData);
 	ivf->leaves.vector_size = shape_vector_size(shape);
 	compute_layouts(&ivf->leaves);
 	/* a row belongs to the nearest centroid by L2, whatever the index's metric is */

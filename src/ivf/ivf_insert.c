@@ -5,6 +5,9 @@
  * its bit is set in the header. A full leaf gets another segment. If the leaf becomes too long, the
  * insert splits it, unless another session is changing the tree.
  *
+ * The vectors of an array are added one by one. After an error or a crash, the row is dead, and
+ * VACUUM removes those that were added.
+ *
  * Locks: the lock of the leaf; after that, the maintenance lock if it is free.
  */
 #include "postgres.h"
@@ -14,6 +17,7 @@
 #include "ivf/ivf_search.h"
 #include "ivf/ivf_split.h"
 #include "query/expression.h"
+#include "utils/memutils.h"
 
 /* A leaf that is full grows by at least this fraction of its entries. */
 #define GROWTH 0.3
@@ -129,8 +133,9 @@ lock_nearest_leaf(IvfStore *store, const float *vector)
 	}
 }
 
-void
-ivf_insert(Relation heap, Relation index, IndexState *state, const IndexRow *row)
+/* Adds one vector of a row. Allocates in the current context. */
+static void
+insert_vector(Relation heap, Relation index, IndexState *state, const IndexRow *row, int position)
 {
 	IvfStore store;
 	IvfEntries *entry;
@@ -139,7 +144,8 @@ ivf_insert(Relation heap, Relation index, IndexState *state, const IndexRow *row
 
 	ivf_store_init(&store, index, state, true);
 	entry = ivf_entries_create(&store, 0, row->columns);
-	ivf_entries_add_row(entry, &row->tid, row->vector, row->included);
+	ivf_entries_add_row(entry, (RowTarget){row->tid, (uint16) position},
+						element_get(&row->vectors, position), row->included);
 	while ((leaf = lock_nearest_leaf(&store, entry->vectors)).block == 0)
 		if (insert_first(&store, entry))
 			return;
@@ -156,4 +162,20 @@ ivf_insert(Relation heap, Relation index, IndexState *state, const IndexRow *row
 		(void) ivf_replace_list(&store, heap, leaf);
 		locks_release_list(index, MAINTENANCE_LOCK);
 	}
+}
+
+void
+ivf_insert(Relation heap, Relation index, IndexState *state, const IndexRow *row)
+{
+	MemoryContext cxt =
+		AllocSetContextCreate(CurrentMemoryContext, "ivfflat entry", ALLOCSET_DEFAULT_SIZES);
+	MemoryContext old = MemoryContextSwitchTo(cxt);
+
+	for (int position = 0; position < row->vectors.n; position++)
+	{
+		insert_vector(heap, index, state, row, position);
+		MemoryContextReset(cxt);
+	}
+	MemoryContextSwitchTo(old);
+	MemoryContextDelete(cxt);
 }

@@ -95,22 +95,22 @@ append_entry(IvfEntries *entries)
 }
 
 void
-ivf_entries_add_row(IvfEntries *entries, const ItemPointerData *tid, const float *vector,
-					const char *included)
+ivf_entries_add_row(IvfEntries *entries, RowTarget row, const float *vector, const char *included)
 {
 	const IvfLevel *format = entries->format;
 	char *data = append_entry(entries);
 
 	Assert(entries->level == 0);
 	ivf_transform(entries->store->ivf, vector, entry_vector(entries, entries->n - 1));
-	memcpy(data, tid, sizeof(*tid));
+	memcpy(data, &row, format->target_size);
+	data += format->target_size;
 	if (format->included_size > 0)
-		memcpy(data + sizeof(*tid), included, format->included_size);
+		memcpy(data, included, format->included_size);
 	if (format->vector_size > 0)
 	{
 		quantizer_encode(entries->store->reader.state->vector_quantizer, vector, entries->code,
 						 entries->scratch);
-		memcpy(data + sizeof(*tid) + format->included_size, entries->code, format->vector_size);
+		memcpy(data + format->included_size, entries->code, format->vector_size);
 	}
 }
 

@@ -51,9 +51,9 @@ typedef struct IvfPartition
 /* Returns an empty array of entries, allocated in the current context. */
 extern IvfEntries *ivf_entries_create(IvfStore *store, int level, const IncludedColumns *included);
 
-/* Appends a row of the table. `vector` is not transformed. */
-extern void ivf_entries_add_row(IvfEntries *entries, const ItemPointerData *tid,
-								const float *vector, const char *included);
+/* Appends a vector of a row. `vector` is not transformed. */
+extern void ivf_entries_add_row(IvfEntries *entries, RowTarget row, const float *vector,
+								const char *included);
 
 /* Appends the entry that leads to a list with this centroid. */
 extern void ivf_entries_add_list(IvfEntries *entries, ListRef list, const float *centroid);

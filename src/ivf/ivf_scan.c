@@ -20,16 +20,10 @@
 #include "cacheline.h"
 #include "common/hashfn.h"
 #include "ivf/ivf.h"
+#include "ivf/ivf_scan.h"
 #include "ivf/ivf_search.h"
 #include "quantize/metric.h"
 #include "scan/strategy.h"
-
-/*
- * A search for r times as many rows, or with a filter that 1 / r of the rows pass, reads r to the
- * power of this times as many leaves. 0.17 keeps the recall if rows pass at random, and 0.3 also
- * for most filters that depend on the distance.
- */
-#define LEAVES_EXPONENT 0.3
 
 /* Without settings, a search begins with AUTO_FACTOR * nleaves^AUTO_EXPONENT leaves. */
 #define AUTO_FACTOR 5.0
@@ -106,27 +100,29 @@ is_automatic(const ScanSettings *settings)
 	return settings->ef_search == 0 && settings->probes == 0;
 }
 
-/* Returns the number of leaves that a search for ten rows reads first, of `nleaves`. */
-static double
-first_leaves(const ScanSettings *settings, double nleaves)
+double
+ivf_first_leaves(const ScanSettings *settings, double nleaves, double automatic)
 {
 	double leaves = settings->ef_search > 0 ? settings->ef_search
 					: settings->probes > 0  ? leaves_of_probes(settings, settings->probes, nleaves)
-											: automatic_leaves(nleaves);
+											: automatic;
 
 	return ceil(Min(Max(leaves, settings->min_leaves), nleaves));
 }
 
-/* Returns the maximum number of leaves that the present step may read. */
 static double
-max_leaves(const IvfSource *ivf, const HnswScan *so)
+first_leaves(const ScanSettings *settings, double nleaves)
 {
-	const ScanSettings *settings = &so->settings;
-	double nleaves = ivf->search->meta.nleaves;
-	double first = is_automatic(settings) ? 0 : first_leaves(settings, nleaves);
+	return ivf_first_leaves(settings, nleaves, automatic_leaves(nleaves));
+}
 
-	if (settings->iterative_scan == ITERATIVE_SCAN_OFF && ivf->source.started)
-		return ivf->nleaves;
+double
+ivf_max_leaves(const ScanSettings *settings, double nleaves, double before)
+{
+	double first = is_automatic(settings) ? 0 : ivf_first_leaves(settings, nleaves, 0);
+
+	if (settings->iterative_scan == ITERATIVE_SCAN_OFF && before > 0)
+		return before;
 	if (settings->iterative_scan == ITERATIVE_SCAN_OFF && first > 0)
 		return first;
 	return ceil(Max(leaves_of_probes(settings, settings->max_probes, nleaves), first));
@@ -272,7 +268,7 @@ search_leaves(IvfSource *ivf, HnswScan *so, const SearchAim *aim, double most)
 
 /* Prepares the search for the scan's query. */
 static void
-ivf_start(HnswScan *so)
+start_search(HnswScan *so)
 {
 	IvfSource *ivf = (IvfSource *) so->search;
 	IvfQuery query = {.vector = ivf->vector, .metric = METRIC_L2, .quals = so->quals, .unit = 1};
@@ -305,7 +301,7 @@ ivf_advance(CandidateSource *source, HnswScan *so)
 	if (source->started)
 		/* a leaf costs about as much as a row that is returned, and makes late rows rarer */
 		least = Max(ivf->nleaves, aim.rank);
-	most = max_leaves(ivf, so);
+	most = ivf_max_leaves(&so->settings, ivf->search->meta.nleaves, ivf->nleaves);
 	ivf->nleaves = ceil(Min(
 		Max(leaves_for(ivf, so, &aim, so->quals != NULL ? scan_first_selectivity(so) : 1), least),
 		most));
@@ -348,8 +344,8 @@ ivf_planned_cost(const ScanSettings *settings, double rows, double selectivity)
 	return step_cost(settings, rows, EXPECTED_LIMIT, Max(selectivity, 1 / rows));
 }
 
-static void
-ivf_create_sources(HnswScan *so)
+static CandidateSource *
+create_search(HnswScan *so)
 {
 	IvfSource *ivf = palloc0(sizeof(IvfSource));
 
@@ -362,8 +358,23 @@ ivf_create_sources(HnswScan *so)
 	ivf->search = ivf_search_create(&ivf->store);
 	ivf->vector = cacheline_alloc(ivf->store.ivf->dims * sizeof(float));
 	visited_init(&ivf->read);
-	so->search = &ivf->source;
+	return &ivf->source;
+}
+
+static void
+ivf_create_sources(HnswScan *so)
+{
+	so->search = so->type->is_array ? ivf_max_sim_create(so) : create_search(so);
 	so->rows = row_source_create(so);
+}
+
+static void
+ivf_start(HnswScan *so)
+{
+	if (so->type->is_array)
+		ivf_max_sim_start(so);
+	else
+		start_search(so);
 }
 
 const ScanMethods ivf_scan_methods = {

@@ -136,6 +136,13 @@ ivf_level_begin(IvfLevelSearch *level_search, int level, double wanted, float de
 	};
 }
 
+void
+ivf_level_begin_within(IvfLevelSearch *level_search, int level, float threshold)
+{
+	ivf_level_begin(level_search, level, 0, 0);
+	level_search->threshold = threshold;
+}
+
 /*
  * Notes that a segment was reused. Then its list has left the tree, and no later descent finds it.
  */
@@ -441,7 +448,7 @@ refine_hits(IvfSearch *search, IvfLevelSearch *level_search, int first)
 			refine_hit(search, format, hit);
 		if (hit->lower > level_search->threshold)
 			continue;
-		if (hit->upper < level_search->threshold)
+		if (hit->upper < level_search->threshold && level_search->wanted > 0)
 			add_bound(search, level_search, hit->upper);
 		level_search->hits[level_search->nhits++] = *hit;
 	}

@@ -53,7 +53,7 @@ typedef struct IvfBatch IvfBatch;
 typedef struct IvfLevelSearch
 {
 	int level;
-	double wanted;
+	double wanted;    /* 0 if the threshold is fixed */
 	float deviations; /* standard deviations by which an entry may exceed the threshold */
 	float threshold;
 	IvfHit *hits;
@@ -105,6 +105,9 @@ extern void ivf_nearest_children(IvfSearch *search, ListRef parent, int level, i
 /* Starts the search of a level for its `wanted` nearest entries. */
 extern void ivf_level_begin(IvfLevelSearch *level_search, int level, double wanted,
 							float deviations);
+
+/* Starts the search of a level for all entries whose estimates are within a fixed threshold. */
+extern void ivf_level_begin_within(IvfLevelSearch *level_search, int level, float threshold);
 
 /*
  * Scans lists, which should be the nearest first. Afterwards the hits are all entries of the lists

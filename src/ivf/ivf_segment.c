@@ -74,6 +74,21 @@ ivf_segment_read(IvfStore *store, BlockNumber block, uint32 offset, uint32 size,
 	}
 }
 
+void
+ivf_read_rows(IvfStore *store, const Segment *segment, RowTarget *rows)
+{
+	uint32 size = segment->format->target_size;
+
+	ivf_segment_read(store, segment->ref.block, segment->layout->targets,
+					 segment->layout->capacity * size, rows, READ_LOCKED);
+	/* make room for the positions, if the index has none */
+	for (uint32 slot = segment->layout->capacity; size < sizeof(RowTarget) && slot-- > 0;)
+	{
+		memmove(&rows[slot].tid, (const char *) rows + slot * size, sizeof(ItemPointerData));
+		rows[slot].position = 0;
+	}
+}
+
 bool
 ivf_segment_is_valid(IvfStore *store, ListRef ref, uint32 *stamp)
 {

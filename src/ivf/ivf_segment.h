@@ -99,6 +99,9 @@ ivf_check_tid(IvfStore *store, BlockNumber block, const ItemPointerData *tid)
 					   MaxOffsetNumber);
 }
 
+/* Copies the targets of all slots of a leaf's segment, under the share locks of their pages. */
+extern void ivf_read_rows(IvfStore *store, const Segment *segment, RowTarget *rows);
+
 /* Returns true if a slot has an entry. */
 static inline bool
 ivf_slot_is_live(const SegmentHeader *header, uint32 slot)

@@ -65,7 +65,7 @@ typedef struct OldEntry
 {
 	union
 	{
-		ItemPointerData tid;
+		RowTarget row; /* first its TID, by which entries are sorted */
 		ListRef child;
 	};
 	char included[FLEXIBLE_ARRAY_MEMBER];
@@ -172,7 +172,7 @@ read_old_list(Replacement *change, ListRef list, const IncludedColumns *included
 			memcpy(entry, copy + (layout->targets - layout->included) + slot * format->target_size,
 				   format->target_size);
 			if (change->level == 0)
-				ivf_check_tid(change->store, list.block, &entry->tid);
+				ivf_check_tid(change->store, list.block, &entry->row.tid);
 			if (format->included_size > 0)
 				included_columns_get(included,
 									 copy + slot / BLOCK_ROWS * BLOCK_ROWS * format->included_size,
@@ -214,9 +214,9 @@ rewrite_rows(Replacement *change, const IncludedColumns *included, char *old, ui
 
 			CHECK_FOR_INTERRUPTS();
 			for (; ahead < Min(i + PREFETCH_ROWS * nbatches, n); ahead += nbatches)
-				ivf_table_prefetch(table, &((const OldEntry *) (old + ahead * size))->tid);
-			if ((vector = ivf_table_read(table, &entry->tid)) != NULL)
-				ivf_entries_add_row(entries, &entry->tid, vector, entry->included);
+				ivf_table_prefetch(table, &((const OldEntry *) (old + ahead * size))->row.tid);
+			if ((vector = ivf_table_read(table, entry->row)) != NULL)
+				ivf_entries_add_row(entries, entry->row, vector, entry->included);
 		}
 		nkept += entries->n;
 		if (partition.k > 0)

@@ -31,7 +31,9 @@ struct IvfTable
 	const ElementType *type;
 	int dims;
 	float *vector;
-	SnapshotData snapshot; /* sees all rows that are not dead */
+	ItemPointerData tid;    /* of the row that was read last; zeros at first */
+	ElementVectors vectors; /* of that row; none if it is dead */
+	SnapshotData snapshot;  /* sees all rows that are not dead */
 	IndexFetchTableData *fetch;
 	TupleTableSlot *version; /* as the table returns it */
 	TupleTableSlot *row;     /* a copy of the newest version */
@@ -172,24 +174,36 @@ read_newest(IvfTable *table, ItemPointerData tid)
 	return found;
 }
 
-const float *
-ivf_table_read(IvfTable *table, const ItemPointerData *tid)
+/* Returns the vectors of a row, which are valid until the next call. A dead row has none. */
+static ElementVectors
+read_vectors(IvfTable *table, ItemPointerData tid)
 {
+	ElementVectors vectors = {0};
 	MemoryContext old;
-	Datum value;
-	bool isnull = true;
 
-	if (!read_newest(table, *tid))
-		return NULL;
+	if (!read_newest(table, tid))
+		return vectors;
 	ResetPerTupleExprContext(table->estate);
 	old = MemoryContextSwitchTo(GetPerTupleMemoryContext(table->estate));
 	if (read_externals(table))
 	{
-		value = ExecEvalExpr(table->element, GetPerTupleExprContext(table->estate), &isnull);
-		isnull = isnull || !element_read(table->type, table->dims, value, table->vector);
+		bool isnull;
+		Datum value = ExecEvalExpr(table->element, GetPerTupleExprContext(table->estate), &isnull);
+
+		if (!isnull)
+			vectors = element_open(table->type, table->dims, value, table->vector);
 	}
 	MemoryContextSwitchTo(old);
-	return isnull ? NULL : table->vector;
+	return vectors;
+}
+
+const float *
+ivf_table_read(IvfTable *table, RowTarget row)
+{
+	if (memcmp(&row.tid, &table->tid, sizeof(row.tid)) != 0)
+		table->vectors = read_vectors(table, row.tid);
+	table->tid = row.tid;
+	return row.position < table->vectors.n ? element_get(&table->vectors, row.position) : NULL;
 }
 
 void

@@ -8,6 +8,7 @@
 
 #include "column/element.h"
 #include "executor/executor.h"
+#include "ivf/ivf_format.h"
 
 typedef struct IvfTable IvfTable;
 
@@ -21,10 +22,11 @@ extern IvfTable *ivf_table_open(Relation heap, Relation index, int dims);
 extern void ivf_table_prefetch(IvfTable *table, const ItemPointerData *tid);
 
 /*
- * Returns the vector of a row, which is valid until the next call. Returns NULL if the row is dead,
- * so that no transaction of this server can see it. Raises the errors of the index's expression.
+ * Returns the vector of an entry, which is valid until the next call. Returns NULL if the row is
+ * dead, so that no transaction of this server can see it. Raises the errors of the index's
+ * expression. Successive calls for the same row read it once.
  */
-extern const float *ivf_table_read(IvfTable *table, const ItemPointerData *tid);
+extern const float *ivf_table_read(IvfTable *table, RowTarget row);
 
 extern void ivf_table_close(IvfTable *table);
 

@@ -52,26 +52,25 @@ clear_slots(IvfStore *store, ListRef ref, const uint32 *dead)
 static bool
 delete_in_segment(IvfStore *store, Deletion *deletion, const Segment *segment)
 {
-	ItemPointerData tids[IVF_MAX_SLOTS];
+	RowTarget rows[IVF_MAX_SLOTS];
 	uint32 dead[IVF_MAX_BLOCKS] = {0};
 	uint32 ndead = 0;
 
-	ivf_segment_read(store, segment->ref.block, segment->layout->targets,
-					 segment->layout->capacity * sizeof(ItemPointerData), tids, READ_LOCKED);
+	ivf_read_rows(store, segment, rows);
 	if (!ivf_segment_is_valid(store, segment->ref, NULL))
 		return false;
 	for (uint32 slot = 0; slot < segment->layout->capacity; slot++)
 	{
 		if (!ivf_slot_is_live(&segment->header, slot))
 			continue;
-		ivf_check_tid(store, segment->ref.block, &tids[slot]);
-		if (deletion->callback(&tids[slot], deletion->callback_state))
+		ivf_check_tid(store, segment->ref.block, &rows[slot].tid);
+		if (deletion->callback(&rows[slot].tid, deletion->callback_state))
 		{
 			dead[slot / BLOCK_ROWS] |= 1U << slot % BLOCK_ROWS;
 			ndead++;
+			deletion->nremoved += rows[slot].position == 0;
 		}
 	}
-	deletion->nremoved += ndead;
 	return ndead == 0 || clear_slots(store, segment->ref, dead);
 }
 
@@ -133,11 +132,30 @@ ivf_delete_rows(IndexVacuumInfo *info, IndexBulkDeleteResult *stats,
 typedef struct Survey
 {
 	double nrows;
+	double nentries; /* of leaves */
 	double npages;
 	List *due; /* of ListRef */
 } Survey;
 
-/* IvfWalk.visit */
+/* Returns the number of a leaf's entries that are the first vector of their row. */
+static uint32
+count_first_vectors(IvfStore *store, ListRef leaf)
+{
+	RowTarget rows[IVF_MAX_SLOTS];
+	Segment segment;
+	uint32 count = 0;
+
+	for (uint32 n = 1; leaf.block != 0; leaf = ivf_segment_next(store, &segment, n++))
+	{
+		ivf_segment_open_locked(store, leaf, 0, &segment);
+		ivf_read_rows(store, &segment, rows);
+		for (uint32 slot = 0; slot < segment.layout->capacity; slot++)
+			count += ivf_slot_is_live(&segment.header, slot) && rows[slot].position == 0;
+	}
+	return count;
+}
+
+/* IvfWalk.visit. The caller holds the maintenance lock. */
 static bool
 survey_list(IvfWalk *walk, const Segment *first, const ListRef *targets)
 {
@@ -147,7 +165,13 @@ survey_list(IvfWalk *walk, const Segment *first, const ListRef *targets)
 	VACUUM_DELAY_POINT();
 	if (!ivf_count_list(walk->store, first->ref, &counts))
 		return false;
-	survey->nrows += counts.level == 0 ? counts.nlive : 0;
+	if (counts.level == 0)
+	{
+		survey->nentries += counts.nlive;
+		survey->nrows += walk->store->ivf->shape->is_array
+							 ? count_first_vectors(walk->store, first->ref)
+							 : counts.nlive;
+	}
 	survey->npages += counts.npages;
 	if (ivf_list_is_due(&counts))
 		survey->due = ivf_append_ref(survey->due, first->ref);
@@ -191,7 +215,7 @@ ivf_cleanup(IndexVacuumInfo *info, IndexBulkDeleteResult *stats, bool deleted)
 		survey.due = NIL;
 	}
 	/* each list for the rows that there are now is written a few times at most */
-	budget = 16 * (list_length(survey.due) + (int64) survey.nrows / IVF_LIST_ROWS);
+	budget = 16 * (list_length(survey.due) + (int64) survey.nentries / IVF_LIST_ROWS);
 	for (; survey.due != NIL && budget > 0; budget--)
 	{
 		ListRef list = *(const ListRef *) llast(survey.due);

@@ -79,6 +79,7 @@ choose_shape(const ElementType *type, int dims, const HnswOptions *options, Inde
 				 errmsg("%s must be from 1 to %d, not %d", type->dims_name, type->max_dims, dims)));
 	type = element_type_of(type, dims);
 	shape->spec.type = type->id;
+	shape->is_array = type->is_array;
 	shape->spec.metric = type->metric;
 	shape->spec.dims = type->sketch_dims > 0 ? type->sketch_dims : dims;
 	shape->kind->choose_shape(options, type, shape);

@@ -65,6 +65,8 @@
  * in units of cpu_tuple_cost.
  */
 #define RERANK_TUPLES 4
+/* Typical number of rows for which a search of arrays computes max_sim(); see ivf_max_sim.c. */
+#define MAX_SIM_RERANKED 100
 /*
  * Cost of a cached page, relative to a page that is read at random. A cached page only has to be
  * pinned, and the cost of visiting a node already includes most of that.
@@ -139,6 +141,14 @@ read_model(PlannerInfo *root, const IndexPath *path, ScanModel *model)
 	model->visit = cpu_index_tuple_cost +
 				   cpu_operator_cost * (1.0 + (double) code_size(&spec) / BYTES_PER_OPERATOR);
 	model->rerank = RERANK_TUPLES * cpu_tuple_cost;
+	if (type->is_array)
+	{
+		QualCost max_sim;
+
+		cost_qual_eval(&max_sim, path->indexorderbys, root);
+		model->rerank = max_sim.per_tuple;
+		model->reranked = Min(MAX_SIM_RERANKED, model->rows);
+	}
 	get_tablespace_page_costs(info->reltablespace, &random_cost, NULL);
 	cached = Min(1.0, (double) effective_cache_size / model->pages);
 	model->page = random_cost * (1.0 - cached + cached * CACHED_PAGE_FACTOR);

@@ -59,7 +59,7 @@ path_distance(const DistanceCall *call, IndexOptInfo *info)
 	if (call->function.type != type ||
 		call->function.element != catalog_opclass(info->opfamily[column], type, &fault))
 		return NULL;
-	if (!match_index_to_operand(row, column, info))
+	if (distance_commutes(call) && !match_index_to_operand(row, column, info))
 	{
 		row = call->right;
 		query = call->left;

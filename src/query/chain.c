@@ -117,7 +117,8 @@ distance_call(Node *expr, DistanceCall *call)
 		return false;
 	function = function_of(expr, &args);
 	if (!OidIsValid(function) || list_length(args) != 2 ||
-		!catalog_function(function, &call->function) || call->function.role == FUNCTION_SUPPORT)
+		!catalog_call(function, linitial(args), &call->function) ||
+		call->function.role == FUNCTION_SUPPORT)
 		return false;
 	call->left = linitial(args);
 	call->right = lsecond(args);
@@ -130,7 +131,7 @@ same_distance(const DistanceCall *a, const DistanceCall *b)
 {
 	return a->function.element == b->function.element && a->function.type == b->function.type &&
 		   ((equal(a->left, b->left) && equal(a->right, b->right)) ||
-			(equal(a->left, b->right) && equal(a->right, b->left)));
+			(distance_commutes(a) && equal(a->left, b->right) && equal(a->right, b->left)));
 }
 
 /*

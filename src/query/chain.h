@@ -107,9 +107,16 @@ typedef struct Shape
  */
 extern bool distance_call(Node *expr, DistanceCall *call);
 
+/* Returns true if the arguments of a call can be exchanged. Those of max_sim() cannot. */
+static inline bool
+distance_commutes(const DistanceCall *call)
+{
+	return !call->function.element->is_array;
+}
+
 /*
- * Returns true if two calls compute the same distance between the same vectors, in any order. One
- * of them may be the similarity that is the other's negative.
+ * Returns true if two calls compute the same distance between the same vectors, in any order if it
+ * commutes. One of them may be the similarity that is the other's negative.
  */
 extern bool same_distance(const DistanceCall *a, const DistanceCall *b);
 

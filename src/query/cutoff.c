@@ -70,7 +70,7 @@ match_call(CutoffClause *clause, const OpExpr *ordering, PlanState *parent)
 	/* In the scan's own order the planner has put the indexed expression on the left. */
 	if (equal(call->left, order.left))
 		other = call->right;
-	else if (equal(call->right, order.left))
+	else if (distance_commutes(call) && equal(call->right, order.left))
 		other = call->left;
 	else
 		return false;

@@ -167,10 +167,10 @@ scan_start(HnswScan *so, const ScanSettings *settings)
 	so->keys.rows = Max(count_rows(so), 1);
 	if (so->quals != NULL)
 		included_quals_start(so->quals);
-	query->given =
-		!(order->sk_flags & SK_ISNULL) &&
-		element_read(so->type, so->state->shape.spec.dims, order->sk_argument, query->vector);
-	if (query->given && so->state->vector_quantizer != NULL)
+	query->given = !(order->sk_flags & SK_ISNULL) &&
+				   (so->type->is_array || element_read(so->type, so->state->shape.spec.dims,
+													   order->sk_argument, query->vector));
+	if (query->given && !so->type->is_array && so->state->vector_quantizer != NULL)
 		query->by_vector = quantizer_query(so->state->vector_quantizer, query->vector_memory,
 										   query->vector, query->scratch);
 	methods->start(so);

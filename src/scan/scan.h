@@ -43,7 +43,8 @@ typedef struct CandidateSource
 	 * this fraction of the rows passes the filter. Only for the source that is asked first.
 	 */
 	double (*first_cost)(const HnswScan *so, double wanted, double selectivity);
-	double node_cost; /* cost of each node that it counts in ScanCounters.nodes */
+	double node_cost;     /* cost of each node that it counts in ScanCounters.nodes */
+	double distance_cost; /* for arrays: cost of a row's exact distance; otherwise 0 */
 
 	/*
 	 * Number of results, nearest first, for which the search was wide enough.  After these, the
@@ -87,8 +88,8 @@ typedef struct SearchAim
 /* The query's vector.  Rows are returned in order of their distance from it. */
 typedef struct ScanQuery
 {
-	bool given; /* false if it is NULL or has no direction for cosine: all distances are equal */
-	float *vector;
+	bool given;    /* false if it is NULL or has no direction for cosine: all distances are equal */
+	float *vector; /* not set for an array, which the source reads itself */
 	struct varlena *value; /* the detoasted Datum; NULL until a row is re-ranked from the table */
 	void *code_memory;     /* of by_code; hnsw only */
 	void *vector_memory;   /* of by_vector */
@@ -404,6 +405,8 @@ extern void rows_sort_table(HnswScan *so, double after, int left_out);
 /* Re-ranks the rows of one element from the table and adds them to the results. */
 extern void rows_rerank_element(HnswScan *so, NodeId element, const ItemPointerData *heap_tid,
 								NodeId duplicates);
+/* Re-ranks a row that the index has. Returns true if it has been added to the results. */
+extern bool rows_rerank_row(HnswScan *so, const ItemPointerData *tid);
 /* Frees the scan's TableReader. */
 extern void rows_close(HnswScan *so);
 /* Re-ranks n elements by their rows and adds these to the results. */

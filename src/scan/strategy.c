@@ -49,7 +49,7 @@ cost_of_table_vector(const HnswScan *so)
 {
 	bool is_toasted = so->state->shape.spec.dims * so->type->width > TOAST_TUPLE_THRESHOLD;
 
-	return is_toasted ? COST_OF_FETCHED_ROW : COST_OF_SET_ROW;
+	return (is_toasted ? COST_OF_FETCHED_ROW : COST_OF_SET_ROW) + so->search->distance_cost;
 }
 
 /* Returns true if the scan's memory is enough for this number of results. */

@@ -20,6 +20,9 @@
  */
 #define COST_OF_LEAF 10.0
 #define COST_OF_SCANNED_CODE 0.02
+/* For arrays: cost of an entry that is scanned, and of one multiplication in max_sim(). */
+#define COST_OF_GAIN 0.25
+#define COST_OF_PRODUCT 0.002
 /*
  * Cost of adding a row to a set, finding its element by the row map, and estimating its distance.
  */

@@ -166,7 +166,7 @@ compute_distance(HnswScan *so, double *dist)
 		verdict = ROW_IS_NULL;
 	else if (so->query.given)
 		*dist = so->type->distance(so->type, PG_DETOAST_DATUM(value), so->query.value);
-	else if (!element_read(so->type, so->state->shape.spec.dims, value, table->vector))
+	else if (element_open(so->type, so->state->shape.spec.dims, value, table->vector).n == 0)
 		verdict = ROW_IS_ZERO;
 	MemoryContextSwitchTo(old);
 	ResetPerTupleExprContext(table->estate);
@@ -232,7 +232,8 @@ open_conditions(const HnswScan *so, RowOrigin origin)
  *
  * For a row of the index, an expression without user code needs no protection: it has been
  * evaluated for this row before, without an error. It then comes first, and the caller tests the
- * row later, if it is among the nearest.
+ * row later, if it is among the nearest. But max_sim() costs more than most filters, so it comes
+ * last, unless the scan needs the distances of failing rows to end at a cutoff.
  */
 static RowVerdict
 examine_row(HnswScan *so, RowOrigin origin, double *dist)
@@ -246,7 +247,8 @@ examine_row(HnswScan *so, RowOrigin origin, double *dist)
 	if (origin != FROM_INDEX || dist != NULL)
 		prepare_expressions(so);
 	needs_protection = dist != NULL && table->element_has_user_code;
-	if (origin == FROM_INDEX && dist != NULL && !needs_protection)
+	if (origin == FROM_INDEX && dist != NULL && !needs_protection &&
+		(!so->type->is_array || so->cutoff != NULL))
 		return compute_distance(so, dist);
 	if (origin != FROM_INDEX && !predicate_accepts(so))
 		return ROW_FAILS_PREDICATE;
@@ -323,8 +325,8 @@ rows_may_cut_off(HnswScan *so, const ItemPointerData *tid)
 	return may;
 }
 
-/* Re-ranks a row and adds it to the results, if the snapshot sees it. */
-static void
+/* Re-ranks a row and adds it to the results, if the snapshot sees it. Returns true if added. */
+static bool
 rerank_row(HnswScan *so, RowOrigin origin, NodeId element, const ItemPointerData *tid)
 {
 	RowVerdict verdict;
@@ -332,10 +334,10 @@ rerank_row(HnswScan *so, RowOrigin origin, NodeId element, const ItemPointerData
 
 	/* the rows of an element may be in the set only in part */
 	if (so->results.set != NULL && !rowset_has(so->results.set, tid))
-		return;
+		return false;
 	so->counters.table_rows++;
 	if (!fetch_row(so, tid))
-		return;
+		return false;
 	verdict = examine_row(so, origin, &dist);
 	ExecClearTuple(so->table->slot);
 	if (verdict == ROW_PASSES)
@@ -346,7 +348,16 @@ rerank_row(HnswScan *so, RowOrigin origin, NodeId element, const ItemPointerData
 		so->results.ntaken++;
 		so->counters.returned++;
 		results_note_failed(&so->results);
+		if (origin == FROM_INDEX)
+			internals_count_removed(so, verdict == ROW_FAILS_FILTER, verdict != ROW_FAILS_FILTER);
 	}
+	return verdict == ROW_PASSES;
+}
+
+bool
+rows_rerank_row(HnswScan *so, const ItemPointerData *tid)
+{
+	return rerank_row(so, FROM_INDEX, NODE_NONE, tid);
 }
 
 void

@@ -1,5 +1,4 @@
--- Documents and queries with many vectors: max_sim() and the encodings that let an index find
--- candidates for it.
+-- Documents and queries with many vectors: max_sim(). ivfflat_max_sim.sql tests its index.
 
 -- max_sim: the first vector of the query meets the second one of the document (2), the second one
 -- the first (3)
@@ -41,58 +40,12 @@ LANGUAGE sql AS 'SELECT 42.0::float8';
 SELECT max_sim('{"[1]"}'::vector[], '{"[1]"}'::vector[]);
 DROP FUNCTION max_sim(vector[], vector[]);
 
--- Encodings are the same on every machine, with every instruction set.
-SELECT multi_encode('{"[1,0]","[0,2]","[3,1]"}'::vector[], 8),
-	multi_encode_query('{"[1,0]","[0,2]","[3,1]"}'::vector[], 8);
-CREATE FUNCTION digests() RETURNS SETOF text LANGUAGE sql AS $$
-	SELECT md5(string_agg(multi_encode(vectors, dims)::text
-		|| multi_encode_query(vectors::halfvec[], dims), ' ' ORDER BY n))
-	FROM (SELECT n, array_agg(v ORDER BY i) AS vectors
-		FROM generate_series(1, 200, 33) n, generate_series(1, 9) i, LATERAL (
-			SELECT array_agg(((i * 7 + j * j) % 19 - 9) / 4.0 ORDER BY j)::vector AS v
-				FROM generate_series(1, n) j) t GROUP BY n) s,
-		(VALUES (8), (100), (1024), (4096)) d (dims)
-	GROUP BY dims ORDER BY dims
-$$;
-SELECT * FROM digests();
-SET hnswc.simd_level = portable;
-SELECT * FROM digests();
-RESET hnswc.simd_level;
-
--- Every number of dimensions can be had.
-SELECT count(multi_encode('{"[1,2]"}'::vector[], dims)) FROM generate_series(8, 100) dims;
--- A document is not nearer to all queries because it has fewer vectors: the encodings have the same
--- length.
-SELECT round(vector_norm(multi_encode(tokens[:1], 1024))::numeric, 3) AS one_vector,
-	round(vector_norm(multi_encode(tokens, 1024))::numeric, 3) AS many
-FROM (SELECT array_agg(l2_normalize(ARRAY[sin(i), cos(i * 3), sin(i * 7), 1]::vector)) AS tokens
-	FROM generate_series(1, 99) i) t;
--- The inner product of the encodings is exact for one vector each, and near max_sim() otherwise.
-SELECT round(inner_product(multi_encode('{"[1,2,3]"}'::vector[], 1024),
-	multi_encode_query('{"[4,5,6]"}'::vector[], 1024))::numeric, 3);
-SELECT corr(max_sim(d.tokens, q.tokens), inner_product(multi_encode(d.tokens, 1024),
-	multi_encode_query(q.tokens, 1024))) > 0.9 AS is_near
-FROM page d, page q;
-
--- An index on the encoding finds candidates, which max_sim() orders. It knows its dimensions from
--- the call.
-CREATE INDEX page_idx ON page USING hnsw (multi_encode(tokens, 256) vector_ip_ops);
-CREATE INDEX page_half_idx ON page USING hnsw (id, multi_encode(halves, 64) vector_ip_ops);
-SELECT index, dims FROM (VALUES ('page_idx'), ('page_half_idx')) i (index),
-	hnsw_stats(index::regclass);
-SET enable_seqscan = off;
-SET plan_cache_mode = force_generic_plan;
-PREPARE best (vector[]) AS SELECT id FROM (
-	SELECT id, tokens FROM page
-		ORDER BY multi_encode(tokens, 256) <#> multi_encode_query($1, 256) LIMIT 20
-) candidates ORDER BY max_sim(tokens, $1) DESC LIMIT 3;
-EXPLAIN (COSTS OFF) EXECUTE best ('{"[1,0,1,0,1]","[0,1,0,0,3]"}');
-EXECUTE best ('{"[1,0,1,0,1]","[0,1,0,0,3]"}');
-SELECT id FROM page ORDER BY max_sim(tokens, '{"[1,0,1,0,1]","[0,1,0,0,3]"}') DESC LIMIT 3;
-INSERT INTO page VALUES (100, NULL, NULL), (101, '{"[9,9,9,9,9]"}', '{"[9,9,9,9,9]"}');
-SELECT id FROM page ORDER BY multi_encode(tokens,
-	256) <#> multi_encode_query('{"[1,1,1,1,1]"}'::vector[], 256) LIMIT 1;
-RESET enable_seqscan;
+-- The operator is the negative, and its operands cannot be exchanged.
+SELECT bool_and(d.tokens <#> q.tokens = -max_sim(d.tokens, q.tokens)
+		AND d.halves <#> q.halves = -max_sim(d.halves, q.halves)) AS is_negative,
+	bool_and(d.tokens <#> q.tokens = q.tokens <#> d.tokens) AS commutes
+FROM page d, page q WHERE q.id IN (3, 5, 55);
+SELECT '{"[1,2]","[3,4]"}'::int8vec[] <#> '{"[1,1]","[-1,0]"}';
 
 -- errors
 SELECT max_sim('{}'::vector[], '{"[1]"}');
@@ -104,26 +57,18 @@ SELECT max_sim('{"[1,2]"}'::halfvec[], '{"[1,2]","[1,2,3]"}');
 SELECT max_sim('{1,2}'::int[], '{3}');
 SELECT max_sim('{"{1:1}/2"}'::sparsevec[], '{"{1:1}/2"}');
 SELECT max_sim('{"[NaN]"}'::vector[], '{"[1]"}');
-SELECT multi_encode('{"[1]",NULL}'::vector[], 64);
-SELECT multi_encode_query(query => '{}'::vector[], dims => 64);
-SELECT multi_encode('{"[1]"}'::vector[], 7);
-SELECT multi_encode_query('{"[1]"}'::vector[], 16001);
-SELECT multi_encode_query(array_fill('[3e38,3e38]'::vector, ARRAY[9]), 64);
-CREATE INDEX ON page USING hnsw (multi_encode(tokens, id) vector_ip_ops);
 \set VERBOSITY sqlstate
 SELECT max_sim('{}'::vector[], '{"[1]"}');
 SELECT max_sim('{{"[1]"},{"[2]"}}'::vector[], '{"[1]"}');
 SELECT max_sim('{"[1]",NULL}'::vector[], '{"[1]"}');
 SELECT max_sim('{"[1,2]","[3]"}'::vector[], '{"[1,2]"}');
 SELECT max_sim('{1,2}'::int[], '{3}');
-SELECT multi_encode('{"[1]"}'::vector[], 7);
 \set VERBOSITY default
 
 -- corrupted elements: the second one is longer than the array, or an element is NaN
 CREATE CAST (bytea AS vector) WITHOUT FUNCTION;
 SELECT max_sim(ARRAY['[1]'::vector, '\x0500000000000000'::bytea::vector], '{"[1]"}');
 SELECT max_sim(ARRAY['[1]'::vector, '\x010000000000c07f'::bytea::vector], '{"[1]"}');
-SELECT multi_encode(ARRAY['\x010000000000c07f'::bytea::vector], 64);
 DROP CAST (bytea AS vector);
 DROP TABLE page;
-DROP FUNCTION digests, plain_max_sim;
+DROP FUNCTION plain_max_sim;

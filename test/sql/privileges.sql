@@ -25,8 +25,7 @@ CREATE TABLE owned.t AS SELECT n, ARRAY[n, 1]::vector::owned.embedding AS v
 CREATE INDEX by_function ON owned.t USING hnsw ((owned.point_of(n)::vector(2)) vector_l2_ops);
 CREATE INDEX by_domain ON owned.t USING hnsw (v vector_l2_ops);
 CREATE TABLE owned.documents (tokens vector(2)[]);
-CREATE INDEX by_constant ON owned.documents
-	USING hnsw (multi_encode(tokens[1:checked(5)], 1024) vector_ip_ops);
+CREATE INDEX by_constant ON owned.documents USING ivfflat ((tokens[1:checked(5)]::vector(2)[]));
 GRANT SELECT ON owned.t TO regress_reader;
 SET ROLE regress_reader;
 CREATE FUNCTION planted.abs(int) RETURNS int LANGUAGE plpgsql IMMUTABLE AS $$

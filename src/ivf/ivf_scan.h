@@ -1,0 +1,40 @@
+/*
+ * ivf_scan.h: what the two sources of ivfflat share: ivf_scan.c, and ivf_max_sim.c for arrays.
+ */
+#ifndef HNSWC_IVF_SCAN_H
+#define HNSWC_IVF_SCAN_H
+
+#include "postgres.h"
+
+#include "scan/scan.h"
+
+/*
+ * A search for r times as many rows, or with a filter that 1 / r of the rows pass, reads r to the
+ * power of this times as many leaves. 0.17 keeps the recall if rows pass at random, and 0.3 also
+ * for most filters that depend on the distance.
+ */
+#define LEAVES_EXPONENT 0.3
+
+/* ivf_scan.c */
+
+/*
+ * Returns the number of leaves that a search for ten rows reads first, of `nleaves`. Without
+ * settings, it is `automatic`.
+ */
+extern double ivf_first_leaves(const ScanSettings *settings, double nleaves, double automatic);
+
+/*
+ * Returns the maximum number of leaves that a step may read, of `nleaves`. `before` is the number
+ * for the step before it, or 0.
+ */
+extern double ivf_max_leaves(const ScanSettings *settings, double nleaves, double before);
+
+/* ivf_max_sim.c */
+
+/* Returns the source for an index on arrays of vectors, allocated in the current context. */
+extern CandidateSource *ivf_max_sim_create(HnswScan *so);
+
+/* Prepares that source for a new query. Raises the errors of max_sim() for the query's array. */
+extern void ivf_max_sim_start(HnswScan *so);
+
+#endif /* HNSWC_IVF_SCAN_H */
