@@ -96,6 +96,12 @@ def create_parser():
                                         "time of a search by source directory"), None, 10, [.95])
     option("--filter", default="none", help="as for search")
 
+    texts = add_measurement(commands, "max-sim", "max_sim.measure",
+                            "documents with many vectors; the set is gcide, or a file of texts",
+                            sides=("hnswc,ivfflat",))
+    add_timing(texts, 10, None, None)("--sweep", nargs="+", help="values of ivfflat.leaves")
+    texts.set_defaults(type="halfvec", queries=100, sweep=["default", "10", "20", "40", "80"])
+
     both_indexes = ("hnswc", "hnswc,ivfflat")
     add_timing(add_measurement(commands, "costs", "costs.measure", "constants of the cost model",
                                sides=both_indexes), recalls=None)
@@ -126,8 +132,9 @@ def measure(args, words):
     from . import sides, vectors
 
     module, function = args.function.split(".")
-    function = getattr(importlib.import_module("." + module, __package__), function)
-    data = vectors.open_set(args)
+    module = importlib.import_module("." + module, __package__)
+    function = getattr(module, function)
+    data = getattr(module, "open_set", vectors.open_set)(args)
     with contextlib.ExitStack() as stack:
         created = sides.create(args, stack)
         try:

@@ -3,6 +3,8 @@
 The vectors are in the table `items`, and the queries in `queries`. Both have the columns `id`, `v`
 and the integer columns of the data set.
 """
+import struct
+
 import numpy as np
 import psycopg
 
@@ -14,21 +16,26 @@ COPY_HEADER = b"PGCOPY\n\xff\r\n\0" + bytes(8)
 COPY_TRAILER = b"\xff\xff"
 
 
+def binary_vectors(vectors, vector_type):
+    """Returns an array of records, each with the size of a vector and its binary format."""
+    dimensions = vectors.shape[1]
+    records = np.zeros(len(vectors), [("size", ">i4"), ("dimensions", ">i2"), ("unused", ">i2"),
+                                      ("elements", ELEMENTS[vector_type], (dimensions,))])
+    records["size"], records["dimensions"] = records.itemsize - 4, dimensions
+    records["elements"] = vectors
+    return records
+
+
 def copy_records(rows, vector_type):
     """Returns Rows in the binary format of COPY."""
     fields = [("id", ">i4", rows.ids), *((name, ">i4", c) for name, c in rows.columns.items())]
-    dimensions = rows.vectors.shape[1]
-    vector = np.dtype([("dimensions", ">i2"), ("unused", ">i2"),
-                       ("elements", ELEMENTS[vector_type], (dimensions,))])
+    vectors = binary_vectors(rows.vectors, vector_type)
     layout = [(name, [("size", ">i4"), ("value", kind)]) for name, kind, _ in fields]
-    records = np.zeros(len(rows.ids), [("field count", ">i2"), *layout,
-                                       ("v", [("size", ">i4"), ("value", vector)])])
+    records = np.zeros(len(rows.ids), [("field count", ">i2"), *layout, ("v", vectors.dtype)])
     records["field count"] = len(fields) + 1
     for name, _, values in fields:
         records[name]["size"], records[name]["value"] = 4, values
-    records["v"]["size"] = vector.itemsize
-    records["v"]["value"]["dimensions"] = dimensions
-    records["v"]["value"]["elements"] = rows.vectors
+    records["v"] = vectors
     return records.tobytes()
 
 
@@ -54,6 +61,12 @@ def search(data, condition=None):
         where = f"WHERE {condition.column} {condition.operator} {value} "
     return (f"SELECT {parameters} FROM queries ORDER BY id",
             f"SELECT id FROM items {where}ORDER BY v {OPERATORS[data.metric]} $1 LIMIT {data.k}")
+
+
+def max_sim(data):
+    """The best documents, if `v` has arrays of vectors."""
+    return ("SELECT v FROM queries ORDER BY id",
+            f"SELECT id FROM items ORDER BY max_sim(v, $1) DESC LIMIT {data.k}")
 
 
 def btree_lookup(data):
@@ -109,6 +122,20 @@ class Database:
                 for rows in chunks:
                     copy.write(copy_records(rows, self.data.type))
                 copy.write(COPY_TRAILER)
+
+    def load_arrays(self, table, matrices):
+        """Creates or replaces a table that has an array of vectors for each matrix."""
+        element = self.value(f"SELECT '{self.data.type}'::regtype::oid")
+        self.execute(f"DROP TABLE IF EXISTS {table}",
+                     f"CREATE TABLE {table} (id int, v {self.data.type}({self.data.dimensions})[])")
+        with self.connection.cursor().copy(f"COPY {table} FROM STDIN (FORMAT binary)") as copy:
+            copy.write(COPY_HEADER)
+            for number, matrix in enumerate(matrices):
+                array = (struct.pack(">iiIii", 1, 0, element, len(matrix), 1)
+                         + binary_vectors(matrix, self.data.type).tobytes())
+                copy.write(struct.pack(">hiii", 2, 4, number, len(array)) + array)
+            copy.write(COPY_TRAILER)
+        self.execute(f"VACUUM ANALYZE {table}")
 
     def create_items(self, extension, chunks):
         self.execute(f"CREATE EXTENSION {extension}", "CREATE EXTENSION pg_prewarm")

@@ -48,6 +48,7 @@ STANDARD = {
                       "--queries 500",
     "million-changes": f"changes {MILLION} {SHORT} --queries 500 --delete 0.01",
     "life": f"life {SIFT} hnswc pgvector --rows 55000 {SHORT}",
+    "max-sim": "max-sim gcide",
 }
 
 # These compare ivfflat with its predecessor, whose lists were long and had no fast scan.
