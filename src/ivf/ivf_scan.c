@@ -32,12 +32,6 @@
 #define AUTO_GAIN 0.08
 
 /*
- * Leaves that are read for ivfflat.probes, relative to its fraction of the option `lists`. The
- * lists of pgvector that queries hit are longer than the average.
- */
-#define PROBES_RESERVE 1.25
-
-/*
  * Rows are dropped if their estimates exceed the threshold by this many standard deviations. Each
  * doubling of the leaves beyond the automatic number adds DEVIATIONS_PER_OCTAVE.
  */
@@ -85,47 +79,10 @@ automatic_leaves(double nleaves)
 	return AUTO_FACTOR * pow(nleaves, AUTO_EXPONENT);
 }
 
-/* Returns the number of leaves that stand for a number of lists, as pgvector counts them. */
-static double
-leaves_of_probes(const ScanSettings *settings, int probes, double nleaves)
-{
-	if (probes >= settings->lists)
-		return INFINITY;
-	return Max(PROBES_RESERVE * probes / settings->lists * nleaves, probes);
-}
-
-static bool
-is_automatic(const ScanSettings *settings)
-{
-	return settings->ef_search == 0 && settings->probes == 0;
-}
-
-double
-ivf_first_leaves(const ScanSettings *settings, double nleaves, double automatic)
-{
-	double leaves = settings->ef_search > 0 ? settings->ef_search
-					: settings->probes > 0  ? leaves_of_probes(settings, settings->probes, nleaves)
-											: automatic;
-
-	return ceil(Min(Max(leaves, settings->min_leaves), nleaves));
-}
-
 static double
 first_leaves(const ScanSettings *settings, double nleaves)
 {
 	return ivf_first_leaves(settings, nleaves, automatic_leaves(nleaves));
-}
-
-double
-ivf_max_leaves(const ScanSettings *settings, double nleaves, double before)
-{
-	double first = is_automatic(settings) ? 0 : ivf_first_leaves(settings, nleaves, 0);
-
-	if (settings->iterative_scan == ITERATIVE_SCAN_OFF && before > 0)
-		return before;
-	if (settings->iterative_scan == ITERATIVE_SCAN_OFF && first > 0)
-		return first;
-	return ceil(Max(leaves_of_probes(settings, settings->max_probes, nleaves), first));
 }
 
 /*
@@ -166,7 +123,8 @@ more_leaves(const IvfSource *ivf, const HnswScan *so, const SearchAim *aim)
 
 	if (so->quals != NULL)
 		needed = leaves_for(ivf, so, aim, (leaves->npassing + 1.0) / (leaves->nentries + 1.0));
-	if (leaves->npassing < aim->rank || (is_automatic(&so->settings) && is_gaining(ivf->search)))
+	if (leaves->npassing < aim->rank ||
+		(ivf_leaves_are_automatic(&so->settings) && is_gaining(ivf->search)))
 		needed = Max(needed, 2 * ivf->nleaves);
 	return needed > 1.25 * ivf->nleaves ? Min(needed, 4 * ivf->nleaves) : ivf->nleaves;
 }

@@ -15,7 +15,14 @@
  */
 #define LEAVES_EXPONENT 0.3
 
-/* ivf_scan.c */
+/* ivf_leaves.c */
+
+/* Returns true if no setting says how many leaves are read. */
+static inline bool
+ivf_leaves_are_automatic(const ScanSettings *settings)
+{
+	return settings->ef_search == 0 && settings->probes == 0;
+}
 
 /*
  * Returns the number of leaves that a search for ten rows reads first, of `nleaves`. Without

@@ -172,7 +172,7 @@ sub messages
 	return $stderr;
 }
 
-my $search = q{SELECT id FROM t ORDER BY v <-> '[20,10,1]' LIMIT 3};
+my $search = q{SELECT id FROM t ORDER BY v <-> '[19.9,10,1]' LIMIT 3};
 my $stats = q{SELECT format_version, dims IS NULL, reindex FROM hnsw_stats('t_idx')};
 my @scripts = glob "$FindBin::RealBin/../../sql/*.sql";
 plant_lookalikes($node, 'formats', @scripts);

@@ -1,0 +1,45 @@
+/*
+ * ivf_leaves.c: the number of leaves that the settings let a scan read.
+ */
+#include "postgres.h"
+
+#include <math.h>
+
+#include "ivf/ivf_scan.h"
+
+/*
+ * Leaves that are read for ivfflat.probes, relative to its fraction of the option `lists`. The
+ * lists of pgvector that queries hit are longer than the average.
+ */
+#define PROBES_RESERVE 1.25
+
+/* Returns the number of leaves that stand for a number of lists, as pgvector counts them. */
+static double
+leaves_of_probes(const ScanSettings *settings, int probes, double nleaves)
+{
+	if (probes >= settings->lists)
+		return INFINITY;
+	return Max(PROBES_RESERVE * probes / settings->lists * nleaves, probes);
+}
+
+double
+ivf_first_leaves(const ScanSettings *settings, double nleaves, double automatic)
+{
+	double leaves = settings->ef_search > 0 ? settings->ef_search
+					: settings->probes > 0  ? leaves_of_probes(settings, settings->probes, nleaves)
+											: automatic;
+
+	return ceil(Min(Max(leaves, settings->min_leaves), nleaves));
+}
+
+double
+ivf_max_leaves(const ScanSettings *settings, double nleaves, double before)
+{
+	double first = ivf_leaves_are_automatic(settings) ? 0 : ivf_first_leaves(settings, nleaves, 0);
+
+	if (settings->iterative_scan == ITERATIVE_SCAN_OFF && before > 0)
+		return before;
+	if (settings->iterative_scan == ITERATIVE_SCAN_OFF && first > 0)
+		return first;
+	return ceil(Max(leaves_of_probes(settings, settings->max_probes, nleaves), first));
+}
