@@ -6,6 +6,9 @@
  * Vacuum may have removed a row whose TID is returned. That is harmless under an MVCC snapshot,
  * which does not see a row that has taken its place. Other snapshots are refused.
  *
+ * kill_prior_tuple is not used: the scan reads the rows before the executor does, and marks the
+ * dead ones itself ("Dead rows" in src/scan/README).
+ *
  * Locks: none.  src/node/README explains why pins are enough.
  */
 #include "postgres.h"

@@ -72,7 +72,8 @@ typedef struct SlotCopy
 typedef struct IndexedRow
 {
 	ItemPointerData tid;
-	uint16 slot;     /* ivfflat: in its segment */
+	uint16 slot : 15; /* ivfflat: in its segment */
+	uint16 killed : 1;
 	NodeId node;     /* ivfflat: the first block of its segment */
 	uint32 list;     /* ivfflat: the id of its list */
 	uint16 position; /* of the vector in the row's array; 0 for other types */

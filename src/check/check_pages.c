@@ -112,6 +112,17 @@ verify_free_xid(HnswCheck *check, NodeId node, Slot *slot, const PageTail *tail)
 					 (unsigned long long) freed, (unsigned long long) tail->free_xid);
 }
 
+/* Records a row of a slot. Returns false if its TID is invalid. */
+static bool
+note_row(HnswCheck *check, NodeId node, const ItemPointerData *stored)
+{
+	IndexedRow row = {tid_unmarked(stored), .killed = tid_is_killed(stored), .node = node};
+
+	if (ItemPointerIsValid(&row.tid))
+		check_note_row(check, row);
+	return ItemPointerIsValid(&row.tid);
+}
+
 static void
 verify_element(HnswCheck *check, NodeId node, Slot *slot)
 {
@@ -120,13 +131,9 @@ verify_element(HnswCheck *check, NodeId node, Slot *slot)
 					 "The element is %s, but has a duplicate list at block %u, slot %u.",
 					 slot->state == SLOT_DEAD ? "dead" : "free",
 					 NODE_FORMAT_ARGS(check->layout, slot->next));
-	if (slot->state == SLOT_LIVE)
-	{
-		if (!ItemPointerIsValid(&slot->u.heap_tid))
-			check_failed(check, node, "The element has the invalid TID (%u,0).",
-						 ItemPointerGetBlockNumberNoCheck(&slot->u.heap_tid));
-		check_note_row(check, (IndexedRow){slot->u.heap_tid, .node = node});
-	}
+	if (slot->state == SLOT_LIVE && !note_row(check, node, &slot->u.heap_tid))
+		check_failed(check, node, "The element has the invalid TID (%u,0).",
+					 ItemPointerGetBlockNumberNoCheck(&slot->u.heap_tid));
 	check->counts.elements += slot_is_live(slot);
 	verify_links(check, node, slot);
 }
@@ -157,12 +164,9 @@ verify_list(HnswCheck *check, NodeId node, const DuplicateSlot *list)
 		check_failed(check, node, "The duplicate list has %u rows, but room for only %u.",
 					 list->count, check->layout->duplicates_per_slot);
 	for (int i = 0; i < list->count; i++)
-	{
-		if (!ItemPointerIsValid(&list->tids[i]))
+		if (!note_row(check, node, &list->tids[i]))
 			check_failed(check, node, "Row %d of the duplicate list has the invalid TID (%u,0).", i,
 						 ItemPointerGetBlockNumberNoCheck(&list->tids[i]));
-		check_note_row(check, (IndexedRow){list->tids[i], .node = node});
-	}
 	check->counts.duplicates += list->count;
 }
 

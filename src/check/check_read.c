@@ -141,7 +141,7 @@ bool
 check_row_visible(HnswCheck *check, const ItemPointerData *tid)
 {
 	IndexFetchTableData *fetch;
-	ItemPointerData at = *tid;
+	ItemPointerData at = tid_unmarked(tid);
 	bool call_again = false;
 	bool all_dead;
 	bool found;

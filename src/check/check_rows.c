@@ -17,6 +17,15 @@
 
 #include "check/check.h"
 
+/* Returns true if a TID from a slot equals the row's TID. */
+static bool
+is_row(const ItemPointerData *stored, const IndexedRow *row)
+{
+	ItemPointerData tid = tid_unmarked(stored);
+
+	return memcmp(&tid, &row->tid, sizeof(tid)) == 0;
+}
+
 /*
  * Copies a row's node to check->to, and returns how often the node has the row now.  If `included`
  * is not NULL, counts only rows with these included columns.
@@ -34,11 +43,11 @@ node_has_row(HnswCheck *check, IndexedRow *row, const char *included)
 	if (!check_slot_read(check, check->to, row->node, kind) || slot->state != SLOT_LIVE)
 		return 0;
 	if (kind == PAGE_ELEMENT)
-		return ItemPointerEquals(&slot->u.heap_tid, &row->tid) &&
+		return is_row(&slot->u.heap_tid, row) &&
 			   (included == NULL ||
 				memcmp(slot_included(layout, slot), included, layout->included_size) == 0);
 	for (int i = 0; i < Min(list->count, layout->duplicates_per_slot); i++)
-		n += ItemPointerEquals(&list->tids[i], &row->tid) &&
+		n += is_row(&list->tids[i], row) &&
 			 (included == NULL ||
 			  memcmp(duplicate_included(layout, list, i), included, layout->included_size) == 0);
 	return n;

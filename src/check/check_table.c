@@ -1,9 +1,9 @@
 /*
  * check_table.c: looks for each row of the table in an index of any kind, as amcheck does.
  *
- * The index has each row of the table that the check's snapshot sees. Rows that cannot be indexed
- * are not in the index, and a flag on its meta page says that the table has such rows. These are
- * nulls and, for cosine distance, zero vectors.
+ * The index has each row of the table that the check's snapshot sees, and has not marked it as
+ * killed. Rows that cannot be indexed are not in the index, and a flag on its meta page says that
+ * the table has such rows. These are nulls and, for cosine distance, zero vectors.
  */
 #include "postgres.h"
 
@@ -71,6 +71,13 @@ find_row(Relation index, ItemPointer tid, Datum *values, bool *isnull, bool aliv
 							   RelationGetRelationName(index), TID_FORMAT_ARGS(tid),
 							   RelationGetRelationName(check->heap)),
 						errhint("REINDEX the index.")));
+	if (row != NULL && row->killed && !check->snapshot->takenDuringRecovery)
+		ereport(ERROR,
+				(errcode(ERRCODE_INDEX_CORRUPTED),
+				 errmsg("index \"%s\" has marked the visible row (%u,%u) of table \"%s\" as dead",
+						RelationGetRelationName(index), TID_FORMAT_ARGS(tid),
+						RelationGetRelationName(check->heap)),
+				 errhint("REINDEX the index.")));
 	/* the type of an included column may have changed */
 	if (heap->values->columns != NULL &&
 		!included_columns_are_current(heap->values->columns, check->state))

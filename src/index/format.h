@@ -25,7 +25,7 @@
  * - Searches read live slots without a lock. So these parts of a slot never change between its
  *   allocation and its reuse: heap TID, included values (except those of a shell), code, layer, and
  *   `next` of a node above layer 0. All other parts are single aligned words (a link, `next` of an
- *   element) or bytes (state).
+ *   element) or bytes (state). A TID may get the bit TID_KILLED, which changes a single byte.
  * - A page keeps its kind for ever. All slots of element pages are on layer 0, and those of upper
  *   pages are on higher layers.
  * - The vectors of a page's slots are stored one after the other in the vector stream, starting at
@@ -58,6 +58,28 @@ typedef enum SlotState
 	SLOT_DEAD,
 	SLOT_FREE, /* no node links to it; may be reused when old enough, see slot_freed() */
 } SlotState;
+
+/*
+ * A bit in the offset of a TID in an element or a list of duplicates: the row is dead to all
+ * transactions of the primary server. See "Dead rows" in src/scan/README.
+ */
+#define TID_KILLED 0x8000
+
+StaticAssertDecl(MaxOffsetNumber < TID_KILLED, "no offset has the bit");
+
+/* Returns true if a TID from a slot is marked as killed. */
+static inline bool
+tid_is_killed(const ItemPointerData *stored)
+{
+	return (stored->ip_posid & TID_KILLED) != 0;
+}
+
+/* Returns a TID from a slot without its mark, as the table knows it. */
+static inline ItemPointerData
+tid_unmarked(const ItemPointerData *stored)
+{
+	return (ItemPointerData){stored->ip_blkid, stored->ip_posid & ~TID_KILLED};
+}
 
 /*
  * The header of a slot on element and upper pages. The values of the columns after the vector

@@ -6,7 +6,7 @@
  * centroids of its children. A list consists of segments. A segment is a run of adjacent pages,
  * whose data form one stream of bytes:
  *
- *   SegmentHeader   128 bytes
+ *   SegmentHeader   224 bytes
  *   centroid        a float for each padded dimension
  *   blocks          for each 32 slots: a block of codes (quantize/fastscan.h)
  *   included        leaves, for each 32 slots: a block of values (column/included_columns.h)
@@ -66,9 +66,11 @@ typedef struct SegmentHeader
 	uint8 level;
 	uint8 reserved[6];           /* zero */
 	uint32 live[IVF_MAX_BLOCKS]; /* a bit for each slot that has an entry */
+	/* leaves: a bit for each entry whose row is killed; see "Dead rows" in src/scan/README */
+	uint32 killed[IVF_MAX_BLOCKS];
 } SegmentHeader;
 
-StaticAssertDecl(sizeof(SegmentHeader) == 128, "SegmentHeader is part of the on-disk format");
+StaticAssertDecl(sizeof(SegmentHeader) == 224, "SegmentHeader is part of the on-disk format");
 
 /* Follows MetaPage on the meta page. */
 typedef struct IvfMeta

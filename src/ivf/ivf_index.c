@@ -14,6 +14,7 @@
 
 ASSERT_OFFSET(SegmentHeader, size_class, 24);
 ASSERT_OFFSET(SegmentHeader, live, 32);
+ASSERT_OFFSET(SegmentHeader, killed, 128);
 ASSERT_OFFSET(IvfMeta, free, 28);
 ASSERT_OFFSET(IvfParams, codebooks, 16);
 

@@ -54,17 +54,19 @@ free_slot(const Segment *segment)
 	return block * BLOCK_ROWS + pg_rightmost_one_pos32(~segment->header.live[block]);
 }
 
-/* Sets the bit of a slot that has been written. */
+/* Sets the bit of a slot that has been written, and clears the mark of its former row. */
 static void
 publish_slot(IvfStore *store, BlockNumber block, uint32 slot)
 {
 	SegmentHeader *header;
 	Buffer buffer = ivf_segment_lock(store, block, &header);
 	uint32 *word = &header->live[slot / BLOCK_ROWS];
+	uint32 *killed = &header->killed[slot / BLOCK_ROWS];
 	PageEdit edit;
 
 	edit_init(&edit, store->reader.index, store->wal);
 	edit_page(&edit, buffer);
+	edit_set(&edit, 0, killed, *killed & ~(1U << slot % BLOCK_ROWS));
 	edit_set(&edit, 0, word, *word | 1U << slot % BLOCK_ROWS);
 	edit_set(&edit, 0, &header->ninserted, header->ninserted + 1);
 	edit_commit(&edit);

@@ -46,6 +46,9 @@
 typedef struct SeenRow
 {
 	ItemPointerData tid;
+	uint16 slot; /* where the row was found: see IvfHit */
+	ListRef segment;
+	uint8 size_class;
 	char status;
 } SeenRow;
 
@@ -181,10 +184,14 @@ add_results(IvfSource *ivf, HnswScan *so)
 							 tids, distances, &valid);
 		for (int i = 0; i < n && valid; i++)
 		{
+			SeenRow *seen;
 			bool found;
 
 			ivf_check_tid(&ivf->store, hits->segment.block, &tids[i]);
-			(void) seen_insert(ivf->seen, tids[i], &found);
+			seen = seen_insert(ivf->seen, tids[i], &found);
+			seen->slot = hits[i].slot;
+			seen->segment = hits[i].segment;
+			seen->size_class = hits[i].size_class;
 			if (!found)
 				add_result(ivf, so, &hits[i], &tids[i], distances[i]);
 		}
@@ -240,6 +247,7 @@ start_search(HnswScan *so)
 	}
 	else
 		memset(ivf->vector, 0, ivf->store.ivf->dims * sizeof(float));
+	query.skips_killed = scan_skips_killed(so);
 	ivf_search_start(ivf->search, &query);
 	ivf_read_meta(&ivf->store, &ivf->search->meta);
 	ivf->seen = seen_create(so->scan_cxt, 4 * EXPECTED_LIMIT, NULL);
@@ -279,6 +287,16 @@ ivf_advance(CandidateSource *source, HnswScan *so)
 	return true;
 }
 
+static void
+ivf_kill_seen_row(HnswScan *so, RowPlace place, const DeadRow *row)
+{
+	IvfSource *ivf = (IvfSource *) so->search;
+	const SeenRow *seen = seen_lookup(ivf->seen, row->tid);
+
+	if (seen != NULL)
+		ivf_kill_row(&ivf->store, seen->segment, seen->size_class, seen->slot, row);
+}
+
 /* Returns the cost of a step, in an index of `rows` rows, of which this fraction passes. */
 static double
 step_cost(const ScanSettings *settings, double rows, double wanted, double selectivity)
@@ -309,6 +327,7 @@ create_search(HnswScan *so)
 
 	ivf->source = (CandidateSource){
 		.advance = ivf_advance,
+		.kill_row = ivf_kill_seen_row,
 		.first_cost = ivf_first_cost,
 		.node_cost = COST_OF_SCANNED_CODE,
 	};

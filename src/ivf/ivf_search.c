@@ -221,7 +221,7 @@ static void
 open_task(IvfSearch *search, IvfLevelSearch *level_search, SegmentTask task)
 {
 	BatchSegment *item = &search->batch->segments[search->batch->n];
-	const SegmentHeader *header = &item->segment.header;
+	SegmentHeader *header = &item->segment.header;
 	ListRef next;
 
 	if (!ivf_segment_open(search->store, task.ref, level_search->level, &item->segment))
@@ -232,6 +232,9 @@ open_task(IvfSearch *search, IvfLevelSearch *level_search, SegmentTask task)
 	next = ivf_segment_next(search->store, &item->segment, task.count);
 	if (next.block != 0)
 		add_task(search, (SegmentTask){next, task.rank, task.count + 1});
+	if (search->query.skips_killed && header->level == 0)
+		for (int b = 0; b < IVF_MAX_BLOCKS; b++)
+			header->live[b] &= ~header->killed[b];
 	item->rank = task.rank;
 	item->nblocks = (item->segment.layout->capacity + BLOCK_ROWS - 1) / BLOCK_ROWS;
 	while (item->nblocks > 0 && header->live[item->nblocks - 1] == 0)

@@ -45,6 +45,7 @@ typedef struct IvfQuery
 	const IncludedQuals *quals; /* NULL: all rows are wanted */
 	const CodeQuery *by_vector; /* for the vectors in the index; NULL: they are not read */
 	double unit;                /* result of ivf_transform_query() */
+	bool skips_killed;          /* rows that are marked as killed are not wanted */
 } IvfQuery;
 
 typedef struct IvfBatch IvfBatch;

@@ -257,3 +257,23 @@ ivf_segment_write(IvfStore *store, BlockNumber block, uint32 offset, uint32 size
 		done += part.size;
 	}
 }
+
+/* While the first page is locked, the entry is not removed, and so its TID does not change. */
+void
+ivf_kill_row(IvfStore *store, ListRef segment, int size_class, uint32 slot, const DeadRow *row)
+{
+	const IvfLevel *format = &store->ivf->leaves;
+	uint32 offset = format->layouts[size_class].targets + slot * format->target_size;
+	PagePart part = ivf_first_part(segment.block, offset, sizeof(ItemPointerData));
+	Buffer targets = reader_pin(&store->reader, part.block, part.kind);
+	SegmentHeader *header;
+	Buffer buffer = ivf_segment_lock(store, segment.block, &header);
+	uint32 *word = &header->killed[slot / BLOCK_ROWS];
+
+	if (header->id == segment.id && ivf_slot_is_live(header, slot) &&
+		!ivf_slot_is_killed(header, slot) &&
+		dead_row_is_at(row, (ItemPointerData *) (BufferGetPage(targets) + part.offset)))
+		edit_field(store->reader.index, buffer, word, *word | 1U << slot % BLOCK_ROWS, true);
+	page_unlock(buffer);
+	reader_unpin(&store->reader, targets);
+}

@@ -11,6 +11,7 @@
 #include "postgres.h"
 
 #include "ivf/ivf_index.h"
+#include "node/node.h"
 #include "port/pg_bitutils.h"
 #include "store/optimistic.h"
 
@@ -88,6 +89,10 @@ extern void ivf_segment_write(IvfStore *store, BlockNumber block, uint32 offset,
 /* Locks the first page of a segment exclusively, and sets *header. Release it by page_unlock(). */
 extern Buffer ivf_segment_lock(IvfStore *store, BlockNumber block, SegmentHeader **header);
 
+/* Marks a row as killed if it is still in this slot of a leaf's segment. */
+extern void ivf_kill_row(IvfStore *store, ListRef segment, int size_class, uint32 slot,
+						 const DeadRow *row);
+
 /* Raises ERRCODE_INDEX_CORRUPTED unless a TID that was read from a segment is valid. */
 static inline void
 ivf_check_tid(IvfStore *store, BlockNumber block, const ItemPointerData *tid)
@@ -107,6 +112,13 @@ static inline bool
 ivf_slot_is_live(const SegmentHeader *header, uint32 slot)
 {
 	return (header->live[slot / BLOCK_ROWS] >> slot % BLOCK_ROWS) & 1;
+}
+
+/* Returns true if the entry in a slot is marked as killed. */
+static inline bool
+ivf_slot_is_killed(const SegmentHeader *header, uint32 slot)
+{
+	return (header->killed[slot / BLOCK_ROWS] >> slot % BLOCK_ROWS) & 1;
 }
 
 /* Returns the number of entries of a segment. */

@@ -7,6 +7,7 @@
  *   read.c              GraphStore on pages: reads nodes and estimates their distances
  *   write.c             GraphStore on pages: changes the graph
  *   duplicates.c        lists of rows with equal vectors
+ *   kill.c              marks rows that scans have found dead
  *   rowmap.c            row map: from a row of the table to its node
  *   keys.c              keys: from values of the key columns to their graph
  *
@@ -118,7 +119,7 @@ extern void vector_read(PageReader *reader, uint64 position, void *data);
 
 /*
  * The rows of an element, as they were read with its code. Read without a lock, so the
- * contents are undefined if the slot is being freed or reused.
+ * contents are undefined if the slot is being freed or reused. The TID may have TID_KILLED.
  */
 typedef struct NodeRow
 {
@@ -218,9 +219,37 @@ typedef struct DuplicateCursor
  * Copies the heap TIDs of the next list to `tids`, which has room for layout.duplicates_per_slot.
  * Returns their number, which may be 0. If `included` is not NULL, also copies the rows' included
  * columns there, layout.included_size bytes each. Called only if cursor->list is not NODE_NONE.
+ * The TIDs may have TID_KILLED.
  */
 extern int duplicates_next(PageReader *reader, DuplicateCursor *cursor, ItemPointerData *tids,
 						   char *included);
+
+/* kill.c */
+
+/* A row that a scan has found dead to all transactions. */
+typedef struct DeadRow
+{
+	ItemPointerData tid;
+	/* Reads the table again. Returns false if a new row has taken the TID meanwhile. */
+	bool (*is_still_dead)(const struct DeadRow *row);
+	void *arg;
+} DeadRow;
+
+/*
+ * Returns true if a TID in the index belongs to the dead row. The caller holds a lock that keeps
+ * the entry from being removed or replaced until it has been marked.
+ */
+static inline bool
+dead_row_is_at(const DeadRow *row, const ItemPointerData *stored)
+{
+	return memcmp(stored, &row->tid, sizeof(ItemPointerData)) == 0 && row->is_still_dead(row);
+}
+
+/*
+ * Marks a row as killed if this slot has it: an element or a list of duplicates, as `kind` says.
+ * The caller holds no page lock.
+ */
+extern void node_kill_row(PageReader *reader, NodeId node, PageKind kind, const DeadRow *row);
 
 /* rowmap.c */
 

@@ -288,6 +288,13 @@ graph_advance(CandidateSource *source, HnswScan *so)
 	return true;
 }
 
+static void
+graph_kill_row(HnswScan *so, RowPlace place, const DeadRow *row)
+{
+	if (place.node != NODE_NONE)
+		node_kill_row(&so->pages->reader, place.node, place.kind, row);
+}
+
 static double
 graph_first_cost(const HnswScan *so, double wanted, double selectivity)
 {
@@ -306,6 +313,7 @@ graph_create_sources(HnswScan *so)
 	graph->source.advance = graph_advance;
 	graph->source.first_cost = graph_first_cost;
 	graph->source.node_cost = 1;
+	graph->source.kill_row = graph_kill_row;
 	graph->search = graph_search_create(&so->pages->store, true);
 	so->search = &graph->source;
 	so->rows = row_source_create(so);

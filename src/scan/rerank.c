@@ -70,7 +70,8 @@ rerank_next(HnswScan *so)
 		if (so->state->shape.nkeys > 0 && !is_key_wanted(so, refs[i].key))
 			refs[i].valid = false;
 		/* the element may have duplicates that pass */
-		if (so->quals != NULL && !included_quals_pass(so->quals, refs[i].row.included))
+		if (scan_unmark(so, &refs[i].row.heap_tid) ||
+			(so->quals != NULL && !included_quals_pass(so->quals, refs[i].row.included)))
 			ItemPointerSetInvalid(&refs[i].row.heap_tid);
 	}
 	if (has_vectors && scan_reranks_in_table(so))

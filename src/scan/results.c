@@ -53,10 +53,9 @@ results_read_duplicates(HnswScan *so, DuplicateCursor *cursor, ItemPointerData *
 							so->quals != NULL ? so->results.included : NULL);
 	int npassing = 0;
 
-	if (so->quals == NULL)
-		return n;
 	for (int i = 0; i < n; i++)
-		if (included_quals_pass(so->quals, so->results.included + i * size))
+		if (!scan_unmark(so, &tids[i]) &&
+			(so->quals == NULL || included_quals_pass(so->quals, so->results.included + i * size)))
 			tids[npassing++] = tids[i];
 	return npassing;
 }
@@ -95,7 +94,14 @@ results_take(HnswScan *so, ScanResult *result)
 	results->next_tid = 0;
 	results->ntids = ItemPointerIsValid(&result->heap_tid);
 	results->tids[0] = result->heap_tid;
+	results->place = (RowPlace){result->element, PAGE_ELEMENT};
 	results->duplicates = (DuplicateCursor){result->element, result->duplicates};
+	if (results->ntids == 0 && result->duplicates == NODE_NONE)
+	{
+		/* an element without rows has taken a place in the search, so the next one is wider */
+		so->counters.returned++;
+		results_note_failed(results);
+	}
 	pfree(result);
 }
 
@@ -112,6 +118,7 @@ results_next_row(HnswScan *so)
 		{
 			if (results->duplicates.list == NODE_NONE)
 				return NULL;
+			results->place = (RowPlace){results->duplicates.list, PAGE_DUPLICATE};
 			results->ntids = results_read_duplicates(so, &results->duplicates, results->tids);
 			results->next_tid = 0;
 			continue;

@@ -62,6 +62,7 @@ estimate_batch(SetScan *set, RowBatch *batch)
 	for (int i = 0; i < batch->n; i++)
 	{
 		bool is_live = found[i].node != NODE_NONE && !(found[i].flags & CANDIDATE_DEAD);
+		bool is_killed = is_live && scan_unmark(so, &rows[i].heap_tid);
 		bool is_own = is_live && ItemPointerCompare(&rows[i].heap_tid, &batch->tids[i]) == 0;
 
 		if (is_live && rows[i].duplicates != NODE_NONE)
@@ -70,7 +71,7 @@ estimate_batch(SetScan *set, RowBatch *batch)
 
 			appendBinaryStringInfo(&set->shared, (const char *) &element, sizeof(element));
 		}
-		else if (is_own)
+		else if (is_own && !is_killed)
 			out[nout++] = found[i];
 		if (!is_own)
 			add_missing(set, &batch->tids[i]);
@@ -154,7 +155,11 @@ add_shared(SetScan *set, RowSet *missing)
 			int nrows = duplicates_next(&so->pages->reader, &cursor, so->results.tids, NULL);
 
 			for (int k = 0; k < nrows; k++)
-				rowset_remove(missing, &so->results.tids[k]);
+			{
+				ItemPointerData tid = tid_unmarked(&so->results.tids[k]);
+
+				rowset_remove(missing, &tid);
+			}
 		}
 	}
 }

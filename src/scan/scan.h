@@ -13,6 +13,7 @@
 #include "postgres.h"
 
 #include "access/genam.h"
+#include "access/relscan.h"
 #include "column/element.h"
 #include "lib/pairingheap.h"
 #include "lib/stringinfo.h"
@@ -28,6 +29,13 @@
 #include "utils/tuplesort.h"
 
 typedef struct HnswScan HnswScan;
+
+/* The slot of a graph from which a row's TID was read. */
+typedef struct RowPlace
+{
+	NodeId node;   /* NODE_NONE if the row was found without its element */
+	PageKind kind; /* PAGE_ELEMENT or PAGE_DUPLICATE */
+} RowPlace;
 
 /*
  * A source of candidates.  Each source embeds this as the first member of a struct that only its
@@ -45,6 +53,12 @@ typedef struct CandidateSource
 	double (*first_cost)(const HnswScan *so, double wanted, double selectivity);
 	double node_cost;     /* cost of each node that it counts in ScanCounters.nodes */
 	double distance_cost; /* for arrays: cost of a row's exact distance; otherwise 0 */
+
+	/*
+	 * Marks a row as killed, if the scan has found it in the index and it is still there. Only for
+	 * the source that is asked first; NULL if it marks no rows.
+	 */
+	void (*kill_row)(HnswScan *so, RowPlace place, const DeadRow *row);
 
 	/*
 	 * Number of results, nearest first, for which the search was wide enough.  After these, the
@@ -139,6 +153,7 @@ typedef struct ScanResults
 	ItemPointerData *tids;
 	int ntids;
 	int next_tid;
+	RowPlace place;             /* of `tids` */
 	DuplicateCursor duplicates; /* of that result's element */
 	char *included;             /* included columns of one list of duplicates */
 	int64 nfailed;              /* rows that were not visible or did not pass the filter */
@@ -254,6 +269,24 @@ scan_vectors_are_rounded(const HnswScan *so)
 {
 	return so->state->shape.rerank == RERANK_HALF && so->type->id != ELEMENT_HALFVEC;
 }
+/*
+ * Returns true if the scan skips killed rows, and marks further ones. A snapshot that was taken on
+ * a standby may see them, also after a promotion.
+ */
+static inline bool
+scan_skips_killed(const HnswScan *so)
+{
+	return !so->desc->xactStartedInRecovery && !so->desc->xs_snapshot->takenDuringRecovery;
+}
+/* Removes the mark from a TID that was read from a slot. Returns true if its row is skipped. */
+static inline bool
+scan_unmark(const HnswScan *so, ItemPointerData *tid)
+{
+	bool is_killed = tid_is_killed(tid);
+
+	*tid = tid_unmarked(tid);
+	return is_killed && scan_skips_killed(so);
+}
 /* Returns the maximum size of a scan's candidates, in bytes. */
 static inline double
 scan_memory(const HnswScan *so)
@@ -289,7 +322,7 @@ results_note_failed(ScanResults *results)
 extern void results_leave_out_returned(HnswScan *so);
 /*
  * Copies the TIDs of a list of duplicates and moves the cursor to the next list, without the rows
- * that fail the quals on included columns.  Returns the number of rows.
+ * that are killed or fail the quals on included columns.  Returns the number of rows.
  */
 extern int results_read_duplicates(HnswScan *so, DuplicateCursor *cursor, ItemPointerData *tids);
 
@@ -387,7 +420,8 @@ extern void rows_open(HnswScan *so);
 /* Returns true if the scan evaluates the whole filter of its plan node, which is not volatile. */
 extern bool rows_test_whole_filter(const HnswScan *so);
 /*
- * Returns true if a row of the index is visible, and passes what the scan evaluates of the filter.
+ * Returns true if the row from results_next_row() is visible, and passes what the scan evaluates of
+ * the filter.
  * `is_visible`: the row is known to be visible.
  */
 extern bool rows_test(HnswScan *so, const ItemPointerData *tid, bool is_visible);

@@ -38,16 +38,19 @@ read_slot(const HnswScan *so, NodeId node, Slot *slot, Candidate *out)
 	const PageLayout *layout = &so->state->layout;
 	bool single = slot->next == NODE_NONE;
 	bool uniform = single || *(const volatile uint16 *) &slot->uniform;
+	ItemPointerData tid;
 	float dist = 0;
 
 	if (!slot_is_live(slot))
 		return false;
 	/* vacuum changes the included columns of a shell before it sets the flag */
 	pg_read_barrier();
+	tid = slot->u.heap_tid;
 	/* an element with duplicates may have other rows */
 	if ((uniform && so->quals != NULL &&
 		 !included_quals_pass(so->quals, slot_included(layout, slot))) ||
-		(single && so->results.set != NULL && !rowset_has(so->results.set, &slot->u.heap_tid)))
+		(single && (scan_unmark(so, &tid) ||
+					(so->results.set != NULL && !rowset_has(so->results.set, &tid)))))
 		return false;
 	if (so->query.given)
 		dist = code_distance(so->query.by_code, slot_code(layout, slot), NULL);

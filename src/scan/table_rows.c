@@ -6,7 +6,7 @@
  * and in which order. The executor applies the filter again to each row that is returned.
  *
  * Locks: a page of the table is pinned while its row is read. It is share-locked to find the
- * root line pointers of HOT-updated rows.
+ * root line pointers of HOT-updated rows. A dead row is read again under the lock of an index page.
  */
 #include "postgres.h"
 
@@ -259,19 +259,42 @@ examine_row(HnswScan *so, RowOrigin origin, double *dist)
 	return dist != NULL ? compute_distance(so, dist) : ROW_PASSES;
 }
 
-/*
- * Reads the version of a row that the snapshot sees into the slot. Returns false if there is none.
- */
+/* Looks for a row's visible version. Sets *all_dead if no transaction can see any version. */
 static bool
-fetch_row(HnswScan *so, const ItemPointerData *heap_tid)
+fetch_version(HnswScan *so, ItemPointerData tid, bool *all_dead)
 {
-	ItemPointerData tid = *heap_tid;
 	bool call_again = false;
 
-	CHECK_FOR_INTERRUPTS();
-	internals_pin_row(so, &tid);
+	*all_dead = false;
 	return table_index_fetch_tuple(so->desc->xs_heapfetch, &tid, so->desc->xs_snapshot,
-								   so->table->slot, &call_again, NULL);
+								   so->table->slot, &call_again, all_dead);
+}
+
+/* DeadRow.is_still_dead. The row's page is still pinned. */
+static bool
+is_still_dead(const DeadRow *row)
+{
+	bool all_dead;
+
+	return !fetch_version(row->arg, row->tid, &all_dead) && all_dead;
+}
+
+/*
+ * Reads the version of a row that the snapshot sees into the slot. Returns false if there is none.
+ * If the row is dead to all transactions, marks it as killed in the index.
+ */
+static bool
+fetch_row(HnswScan *so, RowPlace place, const ItemPointerData *tid)
+{
+	bool all_dead;
+
+	CHECK_FOR_INTERRUPTS();
+	internals_pin_row(so, tid);
+	if (fetch_version(so, *tid, &all_dead))
+		return true;
+	if (all_dead && scan_skips_killed(so) && so->search->kill_row != NULL)
+		so->search->kill_row(so, place, &(DeadRow){*tid, is_still_dead, so});
+	return false;
 }
 
 bool
@@ -300,7 +323,7 @@ rows_test(HnswScan *so, const ItemPointerData *tid, bool is_visible)
 		(!so->table->tests_filter || so->nodes.node->qual == NULL) &&
 		(is_visible || is_on_visible_page(so, tid)))
 		return true;
-	if (!fetch_row(so, tid))
+	if (!fetch_row(so, so->results.place, tid))
 		return false;
 	verdict = examine_row(so, FROM_INDEX, NULL);
 	ExecClearTuple(so->table->slot);
@@ -317,7 +340,7 @@ rows_may_cut_off(HnswScan *so, const ItemPointerData *tid)
 
 	if (!cutoff_guard(so->cutoff, &guard))
 		return true;
-	if (!ItemPointerIsValid(tid) || !fetch_row(so, tid))
+	if (!ItemPointerIsValid(tid) || !fetch_row(so, (RowPlace){NODE_NONE}, tid))
 		return false;
 	/* the guard is the start of the filter, so it evaluates nothing that examine_row() did not */
 	may = examine_row(so, FROM_INDEX, NULL) == ROW_FAILS_FILTER && node_accepts(so, guard);
@@ -327,7 +350,8 @@ rows_may_cut_off(HnswScan *so, const ItemPointerData *tid)
 
 /* Re-ranks a row and adds it to the results, if the snapshot sees it. Returns true if added. */
 static bool
-rerank_row(HnswScan *so, RowOrigin origin, NodeId element, const ItemPointerData *tid)
+rerank_row(HnswScan *so, RowOrigin origin, NodeId element, RowPlace place,
+		   const ItemPointerData *tid)
 {
 	RowVerdict verdict;
 	double dist;
@@ -336,7 +360,7 @@ rerank_row(HnswScan *so, RowOrigin origin, NodeId element, const ItemPointerData
 	if (so->results.set != NULL && !rowset_has(so->results.set, tid))
 		return false;
 	so->counters.table_rows++;
-	if (!fetch_row(so, tid))
+	if (!fetch_row(so, place, tid))
 		return false;
 	verdict = examine_row(so, origin, &dist);
 	ExecClearTuple(so->table->slot);
@@ -357,7 +381,7 @@ rerank_row(HnswScan *so, RowOrigin origin, NodeId element, const ItemPointerData
 bool
 rows_rerank_row(HnswScan *so, const ItemPointerData *tid)
 {
-	return rerank_row(so, FROM_INDEX, NODE_NONE, tid);
+	return rerank_row(so, FROM_INDEX, NODE_NONE, (RowPlace){NODE_NONE}, tid);
 }
 
 void
@@ -367,13 +391,14 @@ rows_rerank_element(HnswScan *so, NodeId element, const ItemPointerData *heap_ti
 	DuplicateCursor cursor = {element, duplicates};
 
 	if (ItemPointerIsValid(heap_tid))
-		rerank_row(so, FROM_INDEX, element, heap_tid);
+		rerank_row(so, FROM_INDEX, element, (RowPlace){element, PAGE_ELEMENT}, heap_tid);
 	while (cursor.list != NODE_NONE)
 	{
+		RowPlace place = {cursor.list, PAGE_DUPLICATE};
 		int nrows = results_read_duplicates(so, &cursor, so->results.tids);
 
 		for (int k = 0; k < nrows; k++)
-			rerank_row(so, FROM_INDEX, element, &so->results.tids[k]);
+			rerank_row(so, FROM_INDEX, element, place, &so->results.tids[k]);
 	}
 }
 
@@ -396,7 +421,7 @@ rows_rerank_set(HnswScan *so, const RowSet *rows)
 	ItemPointerData tid;
 
 	while (rowset_next(rows, &cursor, &tid))
-		rerank_row(so, FROM_SET, NODE_NONE, &tid);
+		rerank_row(so, FROM_SET, NODE_NONE, (RowPlace){NODE_NONE}, &tid);
 }
 
 /* A sequential scan of the table. */

@@ -35,6 +35,8 @@
 static bool
 row_is_gone(HnswVacuum *vacuum, BlockNumber block, ItemPointerData tid)
 {
+	/* queries on a standby may see a killed row, so only the callback decides */
+	tid = tid_unmarked(&tid);
 	if (!ItemPointerIsValid(&tid))
 		page_corrupted(vacuum->info->index, block, "A row has the invalid TID (%u,0).",
 					   ItemPointerGetBlockNumberNoCheck(&tid));

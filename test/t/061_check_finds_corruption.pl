@@ -623,6 +623,13 @@ add_case(
 	'does not have row ROW of table "t"',
 	sub { $file->slot(plain_element(), 'state', $DEAD) });
 add_case(
+	'row that is killed',
+	'has marked the visible row ROW of table "t" as dead',
+	sub {
+		my $offset = $file->slot_offset(plain_element()) + 4;
+		$file->at($offset, 'S', $file->at($offset, 'S') | 0x8000);
+	});
+add_case(
 	'rows exchanged',
 	'SLOT: The vector differs from that of row ROW.',
 	sub {

@@ -55,7 +55,7 @@ sub layout
 	for (my $slots = 768;; $slots--)
 	{
 		my $nblocks = int(($slots + 31) / 32);
-		my %at = (codes => 128 + 32 * 4);
+		my %at = (codes => 224 + 32 * 4);
 		$at{adds} = $at{codes} + 32 * 4;
 		$at{included} = $at{codes} + $nblocks * 32 * (4 + 8);
 		$at{targets} = 24 * int(($at{included} + $nblocks * 32 * $included + 23) / 24);
@@ -283,6 +283,10 @@ add_case(
 	'a lost row',
 	sub { stream($leaf, 32, 'L', stream($leaf, 32, 'L') & ~1) },
 	check => 'does not have row ROW of table "T"');
+add_case(
+	'a row that is killed',
+	sub { $file->segment($leaf, 'killed', "\1") },
+	check => 'has marked the visible row ROW of table "T" as dead');
 add_case(
 	'a row whose vector is null',
 	sub { part($leaf, 'targets', 0, 'a6', pack('S3', 0, 0, 1)) },

@@ -1,0 +1,162 @@
+# Scans mark dead rows in the index, and later scans do not read them from the table. The marks hide
+# no row that is visible: to an old snapshot, on a standby, or after its TID or slot was reused.
+use strict;
+use warnings;
+use FindBin;
+use lib $FindBin::RealBin;
+use HnswTest;
+use IvfflatTest;
+use PostgreSQL::Test::Cluster;
+use PostgreSQL::Test::Utils;
+use Test::More;
+
+my $primary = ivfflat_node(
+	'primary', '--data-checksums',
+	'enable_seqscan = off',
+	'enable_sort = off',
+	'wal_keep_size = 1GB',
+	'max_standby_streaming_delay = -1');
+$primary->backup('base');
+my $standby = PostgreSQL::Test::Cluster->new('standby');
+$standby->init_from_backup($primary, 'base', has_streaming => 1);
+$standby->start;
+
+sub sql { return $primary->safe_psql('postgres', $_[0]); }
+
+sub catch_up { return $primary->wait_for_catchup($standby, 'replay', $primary->lsn('write')); }
+
+# Each table has one of these indexes.
+my %indexes = (
+	graph => 'hnsw (v vector_l2_ops)',
+	graph_table => 'hnsw (v vector_l2_ops) WITH (rerank = table)',
+	graph_half => 'hnsw (v vector_l2_ops, id) WITH (rerank = half)',
+	lists => 'ivfflat (v)',
+	lists_index => 'ivfflat (v) WITH (rerank = index)');
+my @tables = sort keys %indexes;
+
+# Pages have so much free space that they are not pruned, which would be a conflict with recovery.
+sql(qq{CREATE TABLE $_ (id int, hits int, v vector(2))
+		WITH (fillfactor = 50, vacuum_truncate = off);
+	INSERT INTO $_ SELECT i, 0, test_point(i) FROM generate_series(1, 1000) i;
+	ALTER TABLE $_ SET (fillfactor = 100);
+	CREATE INDEX ON $_ (hits);
+	CREATE INDEX ${_}_idx ON $_ USING $indexes{$_};
+	ANALYZE $_}) foreach @tables;
+
+sub nearest
+{
+	my ($table, $limit, $filter) = @_;
+	$filter //= 'true';
+	return "ARRAY(SELECT id FROM $table WHERE $filter ORDER BY v <-> '[0.5,0.5]' LIMIT $limit)";
+}
+
+sub has_all_rows
+{
+	my ($node, $table, $name) = @_;
+	is(rows_match($node, $table, '<->'), '0 missed, 0 too many, 0 twice', "$table: $name");
+	return;
+}
+
+### Snapshots that still see the rows
+
+my $count = join(' + ', map { 'cardinality(' . nearest($_, 5000) . ')' } @tables);
+my $begin = "BEGIN ISOLATION LEVEL REPEATABLE READ; SELECT $count";
+catch_up();
+my $old = $primary->background_psql('postgres');
+my $remote = $standby->background_psql('postgres');
+$_->query_safe($begin) foreach $old, $remote;
+sql("DELETE FROM $_ WHERE id % 2 = 0") foreach @tables;
+is(sql("SELECT $count"), 2500, 'a new snapshot does not see deleted rows');
+is($old->query_safe("SELECT $count; COMMIT"), 5000, 'an old snapshot still sees them');
+my $start = $primary->lsn('insert');
+is(sql("SELECT $count"), 2500, 'a scan marks them when it has ended');
+cmp_ok(sql("SELECT pg_current_wal_insert_lsn() - '$start'"), '>', 2500 * 24, 'marks are logged');
+sql('SELECT pg_switch_wal()');
+catch_up();
+is($remote->query_safe("SELECT $count; COMMIT"), 5000, 'a snapshot on the standby ignores marks');
+$remote->quit;
+has_all_rows($primary, $_, 'with marks') foreach @tables;
+
+### Later scans do not read dead rows
+
+# Returns the number of accesses to the table's pages by a search, in a new session.
+sub table_reads
+{
+	my ($table, $filter) = @_;
+	my $fetched = "pg_stat_get_xact_blocks_fetched('$table'::regclass)";
+	my ($before, undef, $after) = split /\n/,
+	  sql("BEGIN; SELECT $fetched; SELECT ${\nearest($table, 10, $filter)}; SELECT $fetched");
+	return $after - $before;
+}
+
+# Each version gets its own page, so that each access to one is counted. Updates that keep the
+# vector make duplicates, and the others make elements.
+my %updates = (duplicates => '', elements => q{, v = v + '[0.00001,0]'});
+foreach my $table (@tables)
+{
+	sql("ALTER TABLE $table ADD filler text; ALTER TABLE $table ALTER filler SET STORAGE plain");
+	foreach my $kind (sort keys %updates)
+	{
+		sql("VACUUM $table");
+		my $hot = sql('SELECT ' . nearest($table, 10));
+		sql("UPDATE $table SET hits = hits + 1, filler = repeat('x', 5000) $updates{$kind}
+			WHERE id = ANY ('$hot');" x 20);
+		cmp_ok(table_reads($table), '>', 150, "$table: the first search reads dead $kind");
+		cmp_ok(table_reads($table), '<', 50, "$table: the second one does not");
+		is(sql('SELECT ' . nearest($table, 10)), $hot, "$table: it has the same rows")
+		  if $kind eq 'duplicates';
+	}
+}
+
+# The bitmap of a filtered scan contains dead rows, too. The row map leads to their marks.
+sql("UPDATE graph SET hits = -1 - hits % 2, filler = repeat('x', 5000) WHERE id < 20;");
+sql("UPDATE graph SET hits = hits - 1 WHERE id < 20;" x 10 . 'ANALYZE graph');
+like(
+	sql('EXPLAIN (ANALYZE, COSTS OFF) SELECT ' . nearest('graph', 10, 'hits < 0')),
+	qr/Strategy: (?!graph)/,
+	'a filtered scan ranks the rows of its bitmap');
+cmp_ok(table_reads('graph', 'hits < 0'), '<', 50, 'the second filtered scan skips dead rows');
+
+### A crash
+
+sql('SELECT pg_switch_wal()');
+$old->quit;
+$primary->stop('immediate');
+$primary->start;
+foreach my $table (@tables)
+{
+	cmp_ok(table_reads($table), '<', 50, "$table: marks survive a crash");
+	has_all_rows($primary, $table, 'after a crash');
+}
+
+### Reused slots and TIDs
+
+# The cursor has read the entries of dead rows before VACUUM removes them. It looks for them in the
+# table when some of their TIDs are unused and others belong to new rows, which have their slots.
+my $cursor = $primary->background_psql('postgres');
+foreach my $table (@tables)
+{
+	sql("TRUNCATE $table;
+		INSERT INTO $table SELECT i, 0, test_point(i % 4) FROM generate_series(1, 400) i;
+		DELETE FROM $table WHERE id > 4");
+	$cursor->query_safe(
+		"BEGIN; SET hnsw.iterative_scan = relaxed_order; SET ivfflat.iterative_scan = relaxed_order;
+		DECLARE c CURSOR FOR SELECT id FROM $table ORDER BY v <-> '[0.5,0.5]'; FETCH c");
+	sql("VACUUM $table;
+		INSERT INTO $table SELECT i, 0, test_point(i % 4) FROM generate_series(5, 200) i");
+	is(scalar(split /\n/, $cursor->query_safe('FETCH ALL FROM c; COMMIT')),
+		3, "$table: a cursor returns its rows");
+	has_all_rows($primary, $table, 'new rows do not get the marks of dead ones');
+
+	sql("DELETE FROM $table WHERE id > 2; SELECT ${\nearest($table, 5000)}; VACUUM $table");
+	sql("SELECT pg_current_xact_id();
+		INSERT INTO $table SELECT i, 0, test_point(i % 7) FROM generate_series(3, 400) i");
+	has_all_rows($primary, $table, 'reused slots lose their marks');
+}
+$cursor->quit;
+
+catch_up();
+$standby->promote;
+has_all_rows($standby, $_, 'after a promotion') foreach @tables;
+
+done_testing();
