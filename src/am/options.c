@@ -407,7 +407,7 @@ options_choose_graph(const HnswOptions *options, const ElementType *type, IndexS
 	shape->m = is_binary ? widest_m(shape, options->m) : options->m;
 	shape->ef_construction = options->ef_construction;
 	shape->layers = options->layers;
-	shape->map_stride = options->row_map; /* the build raises it */
+	shape->row_map = options->row_map;
 	if (options->ef_construction < 2 * options->m)
 		ereport(ERROR, (errcode(ERRCODE_INVALID_PARAMETER_VALUE),
 						errmsg("ef_construction must be greater than or equal to 2 * m")));

@@ -7,15 +7,12 @@
  */
 #include "postgres.h"
 
-#include "access/detoast.h"
-#include "access/heaptoast.h"
 #include "access/htup_details.h"
 #include "build/graph_build.h"
 #include "build/sample.h"
 #include "cacheline.h"
 #include "index/graph_index.h"
 #include "miscadmin.h"
-#include "quantize/metric.h"
 #include "seed.h"
 #include "vacuum/statistics.h"
 
@@ -33,8 +30,6 @@
  * Rounds of k-means for placing rows. More rounds hardly move the centroids.
  */
 #define PLACE_ROUNDS 3
-/* The row map has room for the greatest offset in the sample plus 1 / SPARE_OFFSETS of it. */
-#define SPARE_OFFSETS 8
 
 /* The memory that the processes of a build share. */
 typedef struct GraphShared
@@ -43,56 +38,6 @@ typedef struct GraphShared
 	pg_atomic_uint32 nparts;
 	Clusters clusters; /* with its arrays */
 } GraphShared;
-
-/* Returns the estimated size of a vector within its heap tuple, in bytes. */
-static Size
-vector_width(const BuildSample *sample)
-{
-	Size size = (Size) sample->dims * sample->type->width;
-
-	if (code_metric(sample->type->metric)->is_binary)
-		size = sample->dims / BITS_PER_BYTE;
-	if (sample->type->sketch_dims > 0 || size > TOAST_TUPLE_TARGET)
-		return TOAST_POINTER_SIZE;
-	return size;
-}
-
-/*
- * Estimates the greatest number of rows on a page of a table that is still empty. Values of
- * variable length are assumed to be short.
- */
-static int
-expected_offsets(const BuildSample *sample, Relation heap, Relation index)
-{
-	TupleDesc columns = RelationGetDescr(heap);
-	Oid type = TupleDescAttr(RelationGetDescr(index), element_column(index))->atttypid;
-	Size width = MAXALIGN(SizeofHeapTupleHeader);
-
-	for (int i = 0; i < columns->natts; i++)
-	{
-		Form_pg_attribute column = TupleDescAttr(columns, i);
-
-		if (column->attisdropped)
-			continue;
-		if (column->attlen > 0)
-			width += column->attlen;
-		else
-			width += column->atttypid == type ? vector_width(sample) : 1;
-	}
-	return (BLCKSZ - SizeOfPageHeaderData) / (MAXALIGN(width) + sizeof(ItemIdData));
-}
-
-/*
- * Returns the number of entries that the row map has for each block of the table. It is based on
- * the greatest offset in the sample, or on the estimated width of a row if the table is empty.
- */
-static int
-choose_map_stride(const BuildSample *sample, Relation heap, Relation index)
-{
-	int limit = sample->max_offset > 0 ? sample->max_offset : expected_offsets(sample, heap, index);
-
-	return Min(limit + Max(limit / SPARE_OFFSETS, 1), MaxHeapTuplesPerPage);
-}
 
 /* Returns the number of clusters for placing rows. */
 static uint32
@@ -150,8 +95,6 @@ graph_prepare(Relation heap, Relation index, IndexInfo *info, IndexShape *shape,
 	sample_extend(sample, count_clusters(sample_table_rows(sample), &layout) * CLUSTER_SAMPLE_ROWS);
 	sample_remove_outliers(sample);
 	code_train(&shape->spec, pg_prng_uint64(&random), sample->vectors, sample->n, params);
-	if (shape->map_stride != 0)
-		shape->map_stride = choose_map_stride(sample, heap, index);
 	graph_index_create(index, plan != NULL ? MAIN_FORKNUM : INIT_FORKNUM, shape, params);
 	if (plan != NULL)
 		make_plan(index, sample, plan);

@@ -38,7 +38,6 @@ sample_row(Relation index, ItemPointer tid, Datum *values, bool *isnull, bool al
 	if (isnull[element_column(index)])
 		return;
 	sample->seen++;
-	sample->max_offset = Max(sample->max_offset, ItemPointerGetOffsetNumberNoCheck(tid));
 	if (sample->n == sample->block_end)
 		return;
 	old = MemoryContextSwitchTo(sample->row_cxt);

@@ -14,9 +14,8 @@ typedef struct BuildSample
 	MemoryContext cxt; /* contains the sample; delete it to free the sample */
 	const ElementType *type;
 	int dims;
-	float *vectors;          /* one after the other; of length 1 for the cosine distance */
-	uint32 n;                /* number of vectors */
-	OffsetNumber max_offset; /* greatest offset of a row in the blocks that were read */
+	float *vectors; /* one after the other; of length 1 for the cosine distance */
+	uint32 n;       /* number of vectors */
 
 	/* Only for sample.c. */
 	Relation heap;

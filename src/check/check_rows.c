@@ -88,7 +88,7 @@ report_map_entry(HnswCheck *check, IndexedRow *row, const MapCursor *cursor, Nod
 {
 	SlotCopy *copy = check->to;
 
-	if (cursor->block == 0)
+	if (cursor->leaves[map_part(&row->tid)] == 0)
 		check_failed(check, row->node,
 					 "The row map has no leaf page for the element's row (%u,%u).",
 					 TID_FORMAT_ARGS(&row->tid));
@@ -119,7 +119,7 @@ check_map(HnswCheck *check)
 
 		CHECK_FOR_INTERRUPTS();
 		if (!check_was_on(check, row->node, PAGE_ELEMENT) ||
-			ItemPointerGetOffsetNumber(&row->tid) > check->state->shape.map_stride)
+			!rowmap_covers(check->state, &row->tid))
 			continue;
 		node = rowmap_find(&check->reader, &cursor, &row->tid);
 		if (node == row->node)

@@ -131,7 +131,7 @@ check_meta(HnswCheck *check)
 	page_check_field(index, HNSWC_META_BLOCK, "flags", meta.flags, 0,
 					 META_NO_NULL | META_NO_ZERO | META_MIXED_HASHES);
 	for (int i = 0; i < MAP_LEVELS; i++)
-		if (meta.map_roots[i] != 0 && meta.map_stride == 0)
+		if (meta.map_roots[i] != 0 && meta.row_map == 0)
 			page_corrupted(index, HNSWC_META_BLOCK,
 						   "Root %d of the row map is block %u, but the index has no row map.", i,
 						   meta.map_roots[i]);

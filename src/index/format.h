@@ -237,9 +237,8 @@ typedef struct MetaPage
 	 * does not exist yet. See node/rowmap.c.
 	 */
 	BlockNumber map_roots[MAP_LEVELS];
-	/* Row map entries per block of the table; 0: no row map. Never changes. */
-	uint16 map_stride;
-	uint16 nkeys; /* number of columns before the vector; never changes */
+	uint16 row_map; /* 1 if the index has a row map, else 0; never changes */
+	uint16 nkeys;   /* number of columns before the vector; never changes */
 	/* Root page of the tree of keys; 0: no key columns. Never changes. */
 	BlockNumber key_root;
 	uint32 kind;          /* IndexKind.id; never changes */

@@ -259,11 +259,35 @@ extern void node_kill_row(PageReader *reader, NodeId node, PageKind kind, const 
  */
 extern void rowmap_set(PageReader *reader, const ItemPointerData *tid, NodeId node, bool wal);
 
-/* The leaf that was read last: the next row is probably on it as well. Starts with zeros. */
+/*
+ * Number of entries that a leaf has for each of its blocks of the table. With fewer, a small table
+ * would need many leaves; with more, a table with few rows on a page would waste their entries.
+ */
+#define MAP_STRIDE 16
+/* Number of blocks of the table whose entries are on the same leaves: a range. */
+#define MAP_RANGE_BLOCKS (MAP_PAGE_WORDS / MAP_STRIDE)
+/* Maximum number of leaves of a range. */
+#define MAP_PARTS ((MaxHeapTuplesPerPage + MAP_STRIDE - 1) / MAP_STRIDE)
+
+/* Returns true if the index has a row map, and that has room for this row: always in a heap. */
+static inline bool
+rowmap_covers(const IndexState *state, const ItemPointerData *tid)
+{
+	return state->shape.row_map && ItemPointerGetOffsetNumber(tid) <= MaxHeapTuplesPerPage;
+}
+
+/* Returns which of the leaves of its range has the entry of a row. */
+static inline uint32
+map_part(const ItemPointerData *tid)
+{
+	return (ItemPointerGetOffsetNumber(tid) - 1) / MAP_STRIDE;
+}
+
+/* The range that was read last: the next row is probably in it as well. Starts with zeros. */
 typedef struct MapCursor
 {
-	uint32 leaf;
-	BlockNumber block; /* 0: the map does not have this leaf */
+	uint32 range;
+	BlockNumber leaves[MAP_PARTS]; /* 0: not looked up yet, or the map does not have this leaf */
 } MapCursor;
 
 /*
@@ -272,13 +296,6 @@ typedef struct MapCursor
  * lock.
  */
 extern NodeId rowmap_find(PageReader *reader, MapCursor *cursor, const ItemPointerData *tid);
-
-/* Returns the number of blocks of the table whose entries are on one leaf. */
-static inline uint32
-map_leaf_blocks(int stride)
-{
-	return MAP_PAGE_WORDS / stride;
-}
 
 /* Returns the number of inner pages between the root and a leaf of the row map. */
 static inline int

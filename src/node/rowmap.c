@@ -1,10 +1,10 @@
 /*
  * rowmap.c: the row map, which finds the node of a row of the table.
  *
- * Each block of the table has `stride` entries, one for each of its first `stride` rows; other rows
- * have no entry. A leaf contains the entries of as many blocks as fit. So the entry of the row at
- * offset o of block b is word (b % blocks) * stride + o - 1 of leaf b / blocks, where `blocks` is
- * the number of blocks per leaf.
+ * The table is divided into ranges of MAP_RANGE_BLOCKS blocks. The first leaf of a range has the
+ * entries of the first MAP_STRIDE rows of each block, the second one those of the next MAP_STRIDE,
+ * and so on. A leaf is added when it gets its first entry. So the size of the map follows the
+ * number of rows that pages of the table have, and nothing has to be known about them in advance.
  *
  * Above the leaves are inner pages, which contain block numbers. The meta page has several roots,
  * one for each possible number of inner pages on the way to a leaf: root 0 is the first leaf, root
@@ -16,9 +16,9 @@
  * - An entry is a hint. It counts only if the node is live and the row is the node's own or one of
  *   its duplicates. So vacuum does not have to clear the entries of deleted rows. For a row without
  *   a valid entry, the distance is computed from the table.
- * - If a row is visible to a snapshot and has a node, its entry contains that node, unless its
- *   offset is greater than `stride`. An insert sets the entry after it has created the node; if the
- *   server crashes in between, the row's transaction is aborted.
+ * - If a row is visible to a snapshot and has a node, its entry contains that node. An insert
+ *   sets the entry after it has created the node; if the server crashes in between, the row's
+ *   transaction is aborted.
  * - Roots and words of inner pages are set only once.
  *
  * Locks: the exclusive lock of a leaf, to set an entry, is taken while no other is held. Pages are
@@ -30,18 +30,26 @@
 #include "node/node.h"
 #include "store/optimistic.h"
 
-/* Returns the number of the leaf that has the entries of a block of the table. */
+/* Returns the number of the range that contains a row. */
 static inline uint32
-map_leaf(const IndexState *state, BlockNumber heap_block)
+map_range(const ItemPointerData *tid)
 {
-	return heap_block / map_leaf_blocks(state->shape.map_stride);
+	return ItemPointerGetBlockNumber(tid) / MAP_RANGE_BLOCKS;
 }
 
-/* Returns the index of the first entry of a block of the table, on its leaf. */
+/* Returns the number of the leaf that has the entry of a row. */
 static inline uint32
-map_first_word(const IndexState *state, BlockNumber heap_block)
+map_leaf(const ItemPointerData *tid)
 {
-	return heap_block % map_leaf_blocks(state->shape.map_stride) * state->shape.map_stride;
+	return map_range(tid) * MAP_PARTS + map_part(tid);
+}
+
+/* Returns the index of a row's entry on its leaf. */
+static inline uint32
+map_word(const ItemPointerData *tid)
+{
+	return ItemPointerGetBlockNumber(tid) % MAP_RANGE_BLOCKS * MAP_STRIDE +
+		   (ItemPointerGetOffsetNumber(tid) - 1) % MAP_STRIDE;
 }
 
 /* Returns the kind of the pages that are `level` steps above the leaves. */
@@ -140,16 +148,13 @@ void
 rowmap_set(PageReader *reader, const ItemPointerData *tid, NodeId node, bool wal)
 {
 	IndexState *state = reader->state;
-	BlockNumber heap_block = ItemPointerGetBlockNumber(tid);
-	OffsetNumber offset = ItemPointerGetOffsetNumber(tid);
-	uint32 leaf;
+	uint32 leaf = map_leaf(tid);
 	BlockNumber block;
 	Buffer buffer;
 
 	Assert(node != NODE_NONE && !page_lock_is_held() && !reader->lock);
-	if (offset > state->shape.map_stride)
+	if (!rowmap_covers(state, tid))
 		return;
-	leaf = map_leaf(state, heap_block);
 	block = find_leaf(reader, state->map_roots, leaf, InvalidBuffer, wal);
 	if (block == 0)
 	{
@@ -161,9 +166,7 @@ rowmap_set(PageReader *reader, const ItemPointerData *tid, NodeId node, bool wal
 		page_unlock(meta_buffer);
 	}
 	buffer = reader_lock_page(reader, block, PAGE_MAP_LEAF, BUFFER_LOCK_EXCLUSIVE);
-	edit_field(reader->index, buffer,
-			   &map_words(BufferGetPage(buffer))[map_first_word(state, heap_block) + offset - 1],
-			   node, wal);
+	edit_field(reader->index, buffer, &map_words(BufferGetPage(buffer))[map_word(tid)], node, wal);
 	page_unlock(buffer);
 }
 
@@ -171,19 +174,15 @@ NodeId
 rowmap_find(PageReader *reader, MapCursor *cursor, const ItemPointerData *tid)
 {
 	const IndexState *state = reader->state;
-	BlockNumber heap_block = ItemPointerGetBlockNumber(tid);
-	OffsetNumber offset = ItemPointerGetOffsetNumber(tid);
-	uint32 leaf;
+	BlockNumber *block;
 
 	Assert(!page_lock_is_held());
-	if (offset > state->shape.map_stride)
+	if (!rowmap_covers(state, tid))
 		return NODE_NONE;
-	leaf = map_leaf(state, heap_block);
-	if (cursor->block == 0 || cursor->leaf != leaf)
-		*cursor =
-			(MapCursor){leaf, find_leaf(reader, state->map_roots, leaf, InvalidBuffer, false)};
-	if (cursor->block == 0)
-		return NODE_NONE;
-	return read_word(reader, cursor->block, PAGE_MAP_LEAF,
-					 map_first_word(state, heap_block) + offset - 1);
+	if (cursor->range != map_range(tid))
+		*cursor = (MapCursor){map_range(tid)};
+	block = &cursor->leaves[map_part(tid)];
+	if (*block == 0)
+		*block = find_leaf(reader, state->map_roots, map_leaf(tid), InvalidBuffer, false);
+	return *block != 0 ? read_word(reader, *block, PAGE_MAP_LEAF, map_word(tid)) : NODE_NONE;
 }

@@ -62,5 +62,14 @@ INSERT INTO wide SELECT i, array_fill(i, ARRAY[128])::vector FROM generate_serie
 CREATE INDEX wide_v ON wide USING hnsw (v vector_l2_ops) WITH (m = 4, ef_construction = 8);
 SELECT map_pages * 8192.0 / index_rows < 6 AS small FROM hnsw_check('wide_v', searches => 0);
 
-DROP TABLE t, e, u, wide;
+-- the first rows do not tell how many a page will have: they are few, or longer than later ones
+CREATE TABLE few (id int, v vector(4), note text);
+INSERT INTO few SELECT i, a_point(i) FROM generate_series(1, 3) i;
+CREATE INDEX few_v ON few USING hnsw (v vector_l2_ops);
+INSERT INTO few SELECT i, a_point(i), repeat('x', 1500) FROM generate_series(4, 700) i;
+CREATE INDEX few_long ON few USING hnsw (v vector_l2_ops);
+INSERT INTO few SELECT i, a_point(i) FROM generate_series(701, 2000) i;
+SELECT * FROM maps('few_v') UNION ALL SELECT * FROM maps('few_long');
+
+DROP TABLE t, e, u, wide, few;
 DROP FUNCTION maps, a_point;

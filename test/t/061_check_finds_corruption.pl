@@ -144,7 +144,7 @@ add_case(
 	'a root without a map',
 	'block 0: Root 0 of the row map is BLOCK, but the index has no row map.',
 	sub {
-		$file->meta('map_stride', 0);
+		$file->meta('row_map', 0);
 		substr($file->{bytes}, $_ * 8192, 8192) = "\0" x 8192
 		  foreach $file->pages_of(HnswPages::MAP_LEAF);
 	});

@@ -121,8 +121,8 @@ add_case(
 	scan => 'block 0: Field "kind" is 0, but must be 1.');
 add_case(
 	'a row map',
-	sub { $file->meta('map_stride', 52) },
-	scan => 'block 0: Field "map_stride" is 52, but must be 0.');
+	sub { $file->meta('row_map', 52) },
+	scan => 'block 0: Field "row_map" is 52, but must be 0.');
 add_case(
 	'bits',
 	sub { $file->meta('bits', 3) },
