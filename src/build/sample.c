@@ -141,6 +141,8 @@ sample_remove_outliers(BuildSample *sample)
 {
 	float *center = MemoryContextAlloc(sample->cxt, sample->dims * sizeof(float));
 
+	if (sample_table_rows(sample) < MIN_SAMPLE_ROWS)
+		sample->n = 0;
 	if (!code_metric(sample->type->metric)->is_binary)
 		sample->n = code_remove_outliers(sample->vectors, sample->n, sample->dims, center);
 }

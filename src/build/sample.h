@@ -50,7 +50,10 @@ extern double sample_table_rows(const BuildSample *sample);
 /* Returns the estimated number of their vectors. It differs only for arrays. */
 extern double sample_table_vectors(const BuildSample *sample);
 
-/* Removes the vectors that are far from nearly all others, because they would move centroids. */
+/*
+ * Removes the vectors that are far from nearly all others, because they would move centroids. If
+ * the table has only a few rows, removes all: they may be placeholders, far from all later rows.
+ */
 extern void sample_remove_outliers(BuildSample *sample);
 
 #endif /* HNSWC_SAMPLE_H */

@@ -107,18 +107,19 @@ attach_to_plan(HnswScan *so)
 }
 
 /*
- * Returns the number of rows in the index: as VACUUM or ANALYZE has counted them or, if neither has
- * run since the index was created on an empty table, estimated from the size of the file.
+ * Returns the number of rows in the index, as VACUUM or ANALYZE has counted them. If there were
+ * none, or most have been added since, estimates it from the size of the file.
  */
 static double
 count_rows(const HnswScan *so)
 {
 	Relation index = so->desc->indexRelation;
-	double counted = Max(index->rd_rel->reltuples, so->state->tuples);
+	double counted = scan_counted_rows(so);
+	/* the cache knows the size as soon as a search has reached a new block */
+	double new_blocks = counted > 0 ? (double) so->state->cache.nblocks - index->rd_rel->relpages
+									: RelationGetNumberOfBlocks(index);
 
-	if (counted > 0)
-		return counted;
-	return (double) RelationGetNumberOfBlocks(index) * BLCKSZ / so->state->row_size;
+	return Max(counted, new_blocks * BLCKSZ / so->state->row_size);
 }
 
 /* Returns the state of a scan's order before its first row. */

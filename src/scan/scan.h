@@ -287,6 +287,12 @@ scan_unmark(const HnswScan *so, ItemPointerData *tid)
 	*tid = tid_unmarked(tid);
 	return is_killed && scan_skips_killed(so);
 }
+/* Returns the number of the index's rows at the last build, VACUUM or ANALYZE. */
+static inline double
+scan_counted_rows(const HnswScan *so)
+{
+	return Max(so->desc->indexRelation->rd_rel->reltuples, so->state->tuples);
+}
 /* Returns the maximum size of a scan's candidates, in bytes. */
 static inline double
 scan_memory(const HnswScan *so)

@@ -73,6 +73,9 @@ scan_planned_selectivity(const HnswScan *so)
 		return 1;
 	passing = so->nodes.is_direct ? outerPlanState(so->nodes.limit)->plan->plan_rows
 								  : node->plan->plan_rows;
+	/* if the last count is outdated, so is the planner's estimate */
+	if (so->keys.columns == NULL && scan_counted_rows(so) >= 1)
+		return Min(passing / scan_counted_rows(so), 1);
 	return Min(passing / so->keys.rows, 1);
 }
 

@@ -13,10 +13,10 @@
 #include "vacuum/statistics.h"
 
 /*
- * The reach of searches is measured again when the number of rows has changed by this fraction. It
- * changes slowly, and repeated measurements differ slightly anyway.
+ * Measurements are repeated when the number of rows has passed a power of this. Their results
+ * change slowly, and repeated ones differ slightly anyway.
  */
-#define CHANGED_FRACTION 0.5
+#define SIZE_STEP 1.5
 
 /*
  * Minimum of sqrt(dimensions) * 2^bits for which distances that are estimated from codes are good
@@ -45,11 +45,14 @@ reach_is_measurable(const IndexState *state)
 		   (state->shape.spec.bits >= CODE_FINE_BITS || state->layout.vector_size > 0);
 }
 
-/* Returns true if the number of rows has changed too much since the last measurement. */
+/*
+ * Returns true if the number of rows has changed too much since the last measurement. The limits
+ * are fixed, so that many small changes add up.
+ */
 static bool
 has_changed(const IndexState *state, double tuples)
 {
-	return fabs(tuples - state->tuples) > CHANGED_FRACTION * state->tuples;
+	return floor(log1p(tuples) / log(SIZE_STEP)) != floor(log1p(state->tuples) / log(SIZE_STEP));
 }
 
 void
