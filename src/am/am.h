@@ -159,6 +159,11 @@ extern IndexBuildResult *hnswbuild(Relation heap, Relation index, IndexInfo *ind
 /* ambuildempty: writes an index without rows to the init fork of an unlogged index. */
 extern void hnswbuildempty(Relation index);
 
+/* coarse_codes.c */
+
+/* Warns if a graph that has just been built has codes with which searches miss near rows. */
+extern void coarse_codes_warn(Relation heap, Relation index);
+
 /* am_insert.c */
 
 /* aminsert: adds a row, unless its vector cannot be indexed. Always returns false. */

@@ -32,6 +32,7 @@ hnswbuild(Relation heap, Relation index, IndexInfo *info)
 	error_context_stack = &context;
 	options_shape(index, &shape);
 	build_index(heap, index, info, &shape, result);
+	coarse_codes_warn(heap, index);
 	error_context_stack = context.previous;
 	MemoryContextSwitchTo(old);
 	MemoryContextDelete(cxt);

@@ -169,8 +169,10 @@ note_rows(ListCheck *lists, const Segment *segment)
 		if (ivf_slot_is_live(&segment->header, slot))
 		{
 			ivf_check_tid(store, segment->ref.block, &rows[slot].tid);
-			check_note_row(lists->check, (IndexedRow){rows[slot].tid, slot, ivf_slot_is_killed(&segment->header, slot), segment->ref.block,
-													  segment->ref.id, rows[slot].position});
+			check_note_row(lists->check,
+						   (IndexedRow){rows[slot].tid, slot,
+										ivf_slot_is_killed(&segment->header, slot),
+										segment->ref.block, segment->ref.id, rows[slot].position});
 		}
 	return true;
 }
