@@ -39,6 +39,7 @@
 #define MARK_REACHED 0x04   /* links lead to it from the entry point */
 #define MARK_TO_EXPAND 0x08 /* reached, but its own links have not been followed yet */
 #define MARK_CHOSEN 0x10    /* to be searched for */
+#define MARK_HAD_LIST 0x20  /* element: check_pages() saw duplicates, and left out its own row */
 
 /* Numbers that hnsw_check() returns. */
 typedef struct CheckCounts
@@ -78,6 +79,13 @@ typedef struct IndexedRow
 	uint32 list;     /* ivfflat: the id of its list */
 	uint16 position; /* of the vector in the row's array; 0 for other types */
 } IndexedRow;
+
+/* Returns the row for a TID in an element or a list of duplicates. */
+static inline IndexedRow
+check_row_of_node(NodeId node, const ItemPointerData *stored)
+{
+	return (IndexedRow){tid_unmarked(stored), .killed = tid_is_killed(stored), .node = node};
+}
 
 /* Buffers for comparing a code with a vector. */
 typedef struct CodeBuffers

@@ -34,7 +34,8 @@ static const SlotRule slot_rules[PAGE_NODE_KINDS] = {
 					  "live, shell, dead or free"},
 	[PAGE_UPPER] = {"upper node", 1 << SLOT_LIVE | 1 << SLOT_DEAD | 1 << SLOT_FREE,
 					"live, dead or free"},
-	[PAGE_DUPLICATE] = {"duplicate list", 1 << SLOT_LIVE | 1 << SLOT_FREE, "live or free"},
+	[PAGE_DUPLICATE] = {"duplicate list", 1 << SLOT_LIVE | 1 << SLOT_DEAD | 1 << SLOT_FREE,
+						"live, dead or free"},
 	[PAGE_KEY] = {"key", 1 << SLOT_LIVE, "live"},
 };
 
@@ -98,7 +99,7 @@ verify_links(HnswCheck *check, NodeId node, Slot *slot)
 static void
 verify_free_xid(HnswCheck *check, NodeId node, Slot *slot, const PageTail *tail)
 {
-	uint64 freed = slot_freed(tail->kind, slot);
+	uint64 freed = xid_from_stored(slot_freed(check->layout, tail->kind, slot));
 	uint64 next = U64FromFullTransactionId(ReadNextFullTransactionId());
 
 	if (freed > next + MAX_XIDS_AHEAD)
@@ -112,15 +113,10 @@ verify_free_xid(HnswCheck *check, NodeId node, Slot *slot, const PageTail *tail)
 					 (unsigned long long) freed, (unsigned long long) tail->free_xid);
 }
 
-/* Records a row of a slot. Returns false if its TID is invalid. */
 static bool
-note_row(HnswCheck *check, NodeId node, const ItemPointerData *stored)
+is_valid_tid(const ItemPointerData *stored)
 {
-	IndexedRow row = {tid_unmarked(stored), .killed = tid_is_killed(stored), .node = node};
-
-	if (ItemPointerIsValid(&row.tid))
-		check_note_row(check, row);
-	return ItemPointerIsValid(&row.tid);
+	return tid_unmarked(stored).ip_posid != InvalidOffsetNumber;
 }
 
 static void
@@ -131,9 +127,13 @@ verify_element(HnswCheck *check, NodeId node, Slot *slot)
 					 "The element is %s, but has a duplicate list at block %u, slot %u.",
 					 slot->state == SLOT_DEAD ? "dead" : "free",
 					 NODE_FORMAT_ARGS(check->layout, slot->next));
-	if (slot->state == SLOT_LIVE && !note_row(check, node, &slot->u.heap_tid))
+	if (slot->state == SLOT_LIVE && !is_valid_tid(&slot->u.heap_tid))
 		check_failed(check, node, "The element has the invalid TID (%u,0).",
 					 ItemPointerGetBlockNumberNoCheck(&slot->u.heap_tid));
+	if (slot->next != NODE_NONE)
+		check->marks[node] |= MARK_HAD_LIST;
+	else if (slot->state == SLOT_LIVE)
+		check_note_row(check, check_row_of_node(node, &slot->u.heap_tid));
 	check->counts.elements += slot_is_live(slot);
 	verify_links(check, node, slot);
 }
@@ -164,9 +164,12 @@ verify_list(HnswCheck *check, NodeId node, const DuplicateSlot *list)
 		check_failed(check, node, "The duplicate list has %u rows, but room for only %u.",
 					 list->count, check->layout->duplicates_per_slot);
 	for (int i = 0; i < list->count; i++)
-		if (!note_row(check, node, &list->tids[i]))
+	{
+		if (!is_valid_tid(&list->tids[i]))
 			check_failed(check, node, "Row %d of the duplicate list has the invalid TID (%u,0).", i,
 						 ItemPointerGetBlockNumberNoCheck(&list->tids[i]));
+		check_note_row(check, check_row_of_node(node, &list->tids[i]));
+	}
 	check->counts.duplicates += list->count;
 }
 

@@ -145,6 +145,10 @@ verify_row(HnswCheck *check, IndexedRow *row, const IndexRow *values, const char
 	memcpy(check->codes.vector, values->vector, values->dims * sizeof(float));
 	has_row = node_has_row(check, row, values->included) > 0;
 	in_list = check->to->tail.kind == PAGE_DUPLICATE;
+	if (in_list)
+		duplicates_check_reuse(&check->reader, row->node, (DuplicateSlot *) check->to->slot);
+	/* VACUUM may have promoted the row since its list was read */
+	has_row |= in_list && check->to->slot->state != SLOT_LIVE;
 	(void) check_slot_read(check, element,
 						   in_list ? ((DuplicateSlot *) check->to->slot)->owner : row->node,
 						   PAGE_ELEMENT);

@@ -101,6 +101,8 @@ ref_problem(const PageLayout *layout, RefKind ref, const SlotCopy *from, const S
 	{
 		NodeId owner = ((DuplicateSlot *) b)->owner;
 
+		if (b->state == SLOT_DEAD)
+			return "which is dead";
 		if (owner == (from->tail.kind == PAGE_ELEMENT ? from->node : ((DuplicateSlot *) a)->owner))
 			return NULL;
 		return other_element(layout, owner);
@@ -246,7 +248,9 @@ check_lost_list(HnswCheck *check, NodeId node, const Slot *slot, PageKind kind)
 		cursor.list = check->from->slot->next;
 	while (cursor.list != NODE_NONE && cursor.list != node)
 		(void) duplicates_next(&check->reader, &cursor, tids, NULL);
-	if (cursor.list == NODE_NONE)
+	/* VACUUM may have promoted the row since the list was read */
+	if (cursor.list == NODE_NONE && check_slot_read(check, check->to, node, PAGE_DUPLICATE) &&
+		check->to->slot->state == SLOT_LIVE && check->to->slot->generation == list->generation)
 		check_failed(check, node,
 					 "The duplicate list is not on the chain of its element at block %u, slot %u.",
 					 NODE_FORMAT_ARGS(layout, list->owner));
@@ -268,6 +272,9 @@ check_node_references(HnswCheck *check, NodeId node, const Slot *slot, PageKind 
 		check_down(check, node);
 		return;
 	}
+	/* VACUUM may have promoted a duplicate before check_pages() read its list */
+	if ((check->marks[node] & MARK_HAD_LIST) && slot->state == SLOT_LIVE)
+		check_note_row(check, check_row_of_node(node, &slot->u.heap_tid));
 	check_code(check, node, slot, page_tail(check->page));
 	if (slot->next != NODE_NONE)
 		check_lists_of(check, node, (Slot *) slot);

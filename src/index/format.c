@@ -55,6 +55,7 @@ ASSERT_OFFSET(DuplicateSlot, generation, 6);
 ASSERT_OFFSET(DuplicateSlot, state, 8);
 ASSERT_OFFSET(DuplicateSlot, next, 12);
 ASSERT_OFFSET(DuplicateSlot, tids, 16);
+ASSERT_OFFSET(ListEnd, freed, 6);
 
 ASSERT_OFFSET(KeySlot, entry, 0);
 ASSERT_OFFSET(KeySlot, size, 4);
@@ -149,8 +150,8 @@ page_layout_init(PageLayout *layout, uint32 code_size, uint32 vector_size, int m
 	layout->links_offset = code_offset + code_size;
 	layout->key_offset = keyed ? key_offset : 0;
 	layout->vector_size = vector_size;
-	layout->duplicates_per_slot =
-		(layout->slot_size - sizeof(Slot)) / (sizeof(ItemPointerData) + included_size);
+	layout->duplicates_per_slot = (layout->slot_size - sizeof(Slot) - sizeof(ListEnd)) /
+								  (sizeof(ItemPointerData) + included_size);
 	Assert(layout->duplicates_per_slot > 0 && included_size <= INCLUDED_MAX_SIZE);
 	layout->m = m;
 	Assert(layout->slot_start + layout->slots_per_page * layout->slot_size <=

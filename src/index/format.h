@@ -11,7 +11,7 @@
  *
  *   node page    | header 24 | gap | slot 0 | slot 1 | ... | PageTail 32 |
  *   slot         | Slot 16 | included | code, code_size | links, 4 * 2m | key, 4 | older, 4 |
- *   duplicates   | DuplicateSlot 16 | heap TIDs, 6 each | their included values |
+ *   duplicates   | DuplicateSlot 16 | heap TIDs, 6 each | their included values | ListEnd 12 |
  *   key          | KeySlot 52 | the values of the key columns |
  *   vector page  | header 24 | 8,160 bytes of the vector stream | end of a PageTail, 8 |
  *   map page     | header 24 | 2,040 words of 4 bytes | end of a PageTail, 8 |
@@ -23,9 +23,9 @@
  * Invariants:
  *
  * - Searches read live slots without a lock. So these parts of a slot never change between its
- *   allocation and its reuse: heap TID, included values (except those of a shell), code, layer, and
- *   `next` of a node above layer 0. All other parts are single aligned words (a link, `next` of an
- *   element) or bytes (state). A TID may get the bit TID_KILLED, which changes a single byte.
+ *   allocation and its reuse: code, layer, and `next` of a node above layer 0. The heap TID and the
+ *   included values change only while the slot is a shell. All other parts are single aligned words
+ *   (a link, `next` of an element) or bytes (state, and the bit TID_KILLED of a TID).
  * - A page keeps its kind for ever. All slots of element pages are on layer 0, and those of upper
  *   pages are on higher layers.
  * - The vectors of a page's slots are stored one after the other in the vector stream, starting at
@@ -107,13 +107,20 @@ typedef struct Slot
 
 StaticAssertDecl(sizeof(Slot) == 16, "Slot is part of the on-disk format");
 
+/* The two halves of a Slot. Each is read and written atomically, see duplicates_promote(). */
+typedef union SlotWords
+{
+	Slot slot;
+	uint64 words[2];
+} SlotWords;
+
 /* A slot on a duplicate page: a list of rows whose vectors equal that of an element, the owner. */
 typedef struct DuplicateSlot
 {
 	uint32 owner; /* the element; used to detect corruption */
 	uint16 count; /* number of rows in the list */
 	uint16 generation;
-	uint8 state;     /* SLOT_UNUSED, SLOT_LIVE or SLOT_FREE */
+	uint8 state;     /* not SLOT_SHELL; SLOT_DEAD: its row has moved to the owner */
 	uint8 layer;     /* zero */
 	uint16 reserved; /* zero */
 	NodeId next;     /* the owner's next list, or NODE_NONE */
@@ -126,6 +133,19 @@ StaticAssertDecl(offsetof(DuplicateSlot, generation) == offsetof(Slot, generatio
 					 offsetof(DuplicateSlot, state) == offsetof(Slot, state) &&
 					 offsetof(DuplicateSlot, next) == offsetof(Slot, next),
 				 "state, generation and next are shared");
+
+/* The low 48 bits of a FullTransactionId, lowest word first. */
+typedef struct StoredXid
+{
+	uint16 words[3];
+} StoredXid;
+
+/* The last bytes of a slot on a duplicate page. They are kept when the slot is reused. */
+typedef struct ListEnd
+{
+	StoredXid promoted; /* when a row last moved from this slot to its owner; 0: never */
+	StoredXid freed;    /* when the slot was last freed; 0: never */
+} ListEnd;
 
 /* Number of children that a key can have in the tree of keys. */
 #define KEY_CHILDREN 8
@@ -417,25 +437,36 @@ slot_set_base(Slot *slot, NodeId base)
 	slot->u.base[2] = 0;
 }
 
-/*
- * Returns the three words in which a free slot stores when it was freed: the low 48 bits of a
- * FullTransactionId. They overwrite the heap TID, the base, or the first duplicate. So a reader
- * without a lock must read one of these first, then a read barrier, and then check the state.
- */
-static inline uint16 *
-slot_freed_words(PageKind kind, Slot *slot)
+static inline StoredXid
+xid_to_stored(uint64 xid)
 {
-	return kind == PAGE_DUPLICATE ? (uint16 *) ((DuplicateSlot *) slot)->tids : slot->u.base;
+	return (StoredXid){{(uint16) xid, (uint16) (xid >> 16), (uint16) (xid >> 32)}};
 }
 
-/* Returns when a slot was freed, as the low 48 bits of a FullTransactionId. */
 static inline uint64
-slot_freed(PageKind kind, Slot *slot)
+xid_from_stored(const StoredXid *xid)
 {
-	const uint16 *words = slot_freed_words(kind, slot);
+	return (uint64) xid->words[0] | (uint64) xid->words[1] << 16 | (uint64) xid->words[2] << 32;
+}
 
-	Assert(kind < PAGE_NODE_KINDS && slot->state == SLOT_FREE);
-	return (uint64) words[0] | (uint64) words[1] << 16 | (uint64) words[2] << 32;
+/* Returns the end of a slot on a duplicate page. */
+static inline ListEnd *
+list_end(const PageLayout *layout, DuplicateSlot *list)
+{
+	return (ListEnd *) ((char *) list + layout->slot_size) - 1;
+}
+
+/*
+ * Returns the place where a free slot stores when it was freed. In a node it overwrites the heap
+ * TID or the base. So a reader without a lock must read one of these first, then a read barrier,
+ * and then check the state.
+ */
+static inline StoredXid *
+slot_freed(const PageLayout *layout, PageKind kind, Slot *slot)
+{
+	Assert(kind < PAGE_NODE_KINDS);
+	return kind == PAGE_DUPLICATE ? &list_end(layout, (DuplicateSlot *) slot)->freed
+								  : (StoredXid *) slot->u.base;
 }
 
 /* Returns the contents of the meta page. */

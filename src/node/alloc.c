@@ -53,7 +53,8 @@ alloc_find_freed(const IndexState *state, Page page, uint32 *slot)
 		Slot *free_slot = page_slot(&state->layout, page, i);
 
 		if (free_slot->state == SLOT_FREE &&
-			alloc_may_reuse(state, slot_freed(tail->kind, free_slot)))
+			alloc_may_reuse(state,
+							xid_from_stored(slot_freed(&state->layout, tail->kind, free_slot))))
 		{
 			*slot = i;
 			return true;
@@ -385,13 +386,12 @@ alloc_list_page(PageReader *reader, BlockNumber block, PageKind kind)
 	page_unlock(meta_buffer);
 }
 
-/* Returns true if a slot contains a dead node or an empty list of duplicates. */
+/* Returns true if a slot is dead, or contains an empty list of duplicates. */
 static bool
 may_free(PageKind kind, const Slot *slot)
 {
-	return kind == PAGE_DUPLICATE
-			   ? slot->state == SLOT_LIVE && ((const DuplicateSlot *) slot)->count == 0
-			   : slot->state == SLOT_DEAD;
+	return slot->state == SLOT_DEAD || (kind == PAGE_DUPLICATE && slot->state == SLOT_LIVE &&
+										((const DuplicateSlot *) slot)->count == 0);
 }
 
 int
@@ -405,7 +405,6 @@ alloc_free_slots(PageReader *reader, BlockNumber block, PageKind kind, FullTrans
 	uint32 used = page_used(reader, block, page);
 	uint64 xid = U64FromFullTransactionId(free_xid);
 	uint64 first = tail->nfree > 0 ? Min(tail->free_xid, xid) : xid;
-	uint16 words[3] = {(uint16) xid, (uint16) (xid >> 16), (uint16) (xid >> 32)};
 	int nfree = tail->nfree;
 	PageEdit edit;
 
@@ -418,7 +417,7 @@ alloc_free_slots(PageReader *reader, BlockNumber block, PageKind kind, FullTrans
 		if (!may_free(kind, slot))
 			continue;
 		edit_set(&edit, 0, &slot->state, SLOT_FREE);
-		edit_write(&edit, 0, slot_freed_words(kind, slot), words, sizeof(words));
+		edit_set(&edit, 0, slot_freed(layout, kind, slot), xid_to_stored(xid));
 		nfree++;
 	}
 	if (nfree > tail->nfree)

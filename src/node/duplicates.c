@@ -6,6 +6,9 @@
  * page, and the number of lists is not limited. If the index has columns after the vector, a list
  * also contains their values for each row.
  *
+ * An UPDATE of another column adds the new version of a row as a duplicate of the old one. When
+ * vacuum has removed the old version, it promotes the new one to the element's own row.
+ *
  * Invariants:
  *
  * - A list belongs to one element, its owner, while it is in use. It is linked from the owner,
@@ -13,7 +16,9 @@
  * - A heap TID never moves from one list to another, so a reader that reads the lists one after the
  *   other sees each TID once.
  * - Only the first list of an element gets new TIDs.
- * - A freed list keeps its owner and its `next` until it is reused, so that readers can continue.
+ * - A dead or freed list keeps its owner, its rows and its `next` until it is reused. So a reader
+ *   that has read the element before a promotion finds the row in the list, and a later one finds
+ *   it in the element.
  * - If a row has other included values than its element, the element is not marked as `uniform`.
  *
  * Locks: an element's first list is replaced or extended under the exclusive lock of the element's
@@ -166,6 +171,48 @@ duplicates_add(PageReader *reader, NodeId element, int generation, const NewElem
 	return result > 0;
 }
 
+void
+duplicates_promote(PageReader *reader, Buffer buffer, Slot *shell, Buffer list_buffer,
+				   DuplicateSlot *list)
+{
+	const PageLayout *layout = &reader->state->layout;
+	SlotWords *target = (SlotWords *) shell;
+	SlotWords head = {.slot = *shell};
+	PageEdit edit;
+
+	Assert(shell->state == SLOT_SHELL && list->count == 1 && list->next == NODE_NONE);
+	head.slot.u.heap_tid = list->tids[0];
+	head.slot.state = SLOT_LIVE;
+	head.slot.uniform = layout->included_size > 0;
+	head.slot.next = NODE_NONE;
+	edit_init(&edit, reader->index, true);
+	edit_page(&edit, buffer);
+	if (layout->included_size > 0)
+		edit_write(&edit, 0, slot_included(layout, shell), duplicate_included(layout, list, 0),
+				   layout->included_size);
+	edit_set(&edit, 0, &target->words[0], head.words[0]);
+	/* last, one store makes the own row valid and removes the list: see row_read() */
+	edit_set(&edit, 0, &target->words[1], head.words[1]);
+	edit_page(&edit, list_buffer);
+	edit_set(&edit, 1, &list->state, SLOT_DEAD);
+	edit_set(&edit, 1, &list_end(layout, list)->promoted,
+			 xid_to_stored(U64FromFullTransactionId(ReadNextFullTransactionId())));
+	edit_commit(&edit);
+	edit_free(&edit);
+}
+
+void
+duplicates_check_reuse(PageReader *reader, NodeId node, DuplicateSlot *list)
+{
+	const PageLayout *layout = &reader->state->layout;
+
+	if (reader->lock && (list->state == SLOT_LIVE || list->count == 0) &&
+		xid_from_stored(&list_end(layout, list)->promoted) >= reader->first_xid)
+		chain_broken(reader, node_block(layout, node),
+					 "The duplicate list in slot %u was reused while it was read.",
+					 node_slot(layout, node));
+}
+
 int
 duplicates_next(PageReader *reader, DuplicateCursor *cursor, ItemPointerData *tids, char *included)
 {
@@ -173,7 +220,7 @@ duplicates_next(PageReader *reader, DuplicateCursor *cursor, ItemPointerData *ti
 	BlockNumber block = node_block(layout, cursor->list);
 	DuplicateSlot *slot;
 	Buffer buffer;
-	int n = 0;
+	int n;
 
 	Assert(cursor->list != NODE_NONE && cursor->owner != NODE_NONE);
 	/* an element may have millions of duplicates */
@@ -191,22 +238,20 @@ duplicates_next(PageReader *reader, DuplicateCursor *cursor, ItemPointerData *ti
 					 "on the chain of block %u, slot %u.",
 					 node_slot(layout, cursor->list), NODE_FORMAT_ARGS(layout, slot->owner),
 					 NODE_FORMAT_ARGS(layout, cursor->owner));
-	if (slot->state != SLOT_LIVE && slot->state != SLOT_FREE)
+	if (slot->state != SLOT_LIVE && slot->state != SLOT_DEAD && slot->state != SLOT_FREE)
 		chain_broken(reader, block,
-					 "The duplicate list in slot %u has state %d, but must be live or free.",
+					 "The duplicate list in slot %u has state %d, but must be live, dead or free.",
 					 node_slot(layout, cursor->list), slot->state);
-	if (slot->state == SLOT_LIVE)
-	{
-		n = slot->count;
-		memcpy(tids, slot->tids, n * sizeof(ItemPointerData));
-		if (included != NULL && n > 0)
-			memcpy(included, duplicate_included(layout, slot, 0), n * layout->included_size);
-		for (int i = 0; i < n; i++)
-			if (!ItemPointerIsValid(&tids[i]))
-				node_corrupted(reader, cursor->list,
-							   "Row %d of the duplicate list has the invalid TID (%u,0).", i,
-							   ItemPointerGetBlockNumberNoCheck(&tids[i]));
-	}
+	duplicates_check_reuse(reader, cursor->list, slot);
+	n = slot->count;
+	memcpy(tids, slot->tids, n * sizeof(ItemPointerData));
+	if (included != NULL && n > 0)
+		memcpy(included, duplicate_included(layout, slot, 0), n * layout->included_size);
+	for (int i = 0; i < n; i++)
+		if (!ItemPointerIsValid(&tids[i]))
+			node_corrupted(reader, cursor->list,
+						   "Row %d of the duplicate list has the invalid TID (%u,0).", i,
+						   ItemPointerGetBlockNumberNoCheck(&tids[i]));
 	cursor->list = slot->next;
 	page_unlock(buffer);
 	return n;

@@ -55,9 +55,9 @@ typedef struct SlotPlace
 extern void alloc_slot(PageReader *reader, PageEdit *edit, PageKind kind, SlotPlace *place);
 
 /*
- * Frees the dead nodes or empty lists of duplicates on a page. Returns the number of slots that are
- * still in use. The slots may be reused when all transactions before `free_xid` have ended; no page
- * may refer to them any more. Clears *listed if alloc_list_page() has to be called. The caller
+ * Frees the dead slots and empty lists of duplicates on a page. Returns the number of slots that
+ * are still in use. The slots may be reused when all transactions before `free_xid` have ended; no
+ * page may refer to them any more. Clears *listed if alloc_list_page() has to be called. The caller
  * holds no page lock.
  */
 extern int alloc_free_slots(PageReader *reader, BlockNumber block, PageKind kind,
@@ -118,7 +118,7 @@ extern void vector_read(PageReader *reader, uint64 position, void *data);
 /* read.c */
 
 /*
- * The rows of an element, as they were read with its code. Read without a lock, so the
+ * The rows of an element at one moment, read with its code. Read without a lock, so the
  * contents are undefined if the slot is being freed or reused. The TID may have TID_KILLED.
  */
 typedef struct NodeRow
@@ -207,6 +207,17 @@ extern PageStore *page_store_open(Relation index, IndexState *state, bool wal);
  */
 extern bool duplicates_add(PageReader *reader, NodeId element, int generation,
 						   const NewElement *row, bool wal);
+/*
+ * Makes the only row of a shell's only list the element's own row, and marks the list as dead. The
+ * caller has locked both pages exclusively.
+ */
+extern void duplicates_promote(PageReader *reader, Buffer buffer, Slot *shell, Buffer list_buffer,
+							   DuplicateSlot *list);
+/*
+ * Raises a conflict with recovery if the slot of a list may have been reused after its row was
+ * promoted, both since the reader started. Does nothing on a primary.
+ */
+extern void duplicates_check_reuse(PageReader *reader, NodeId node, DuplicateSlot *list);
 /* A position in an element's lists of duplicates. May be kept as long as the scan's snapshot. */
 typedef struct DuplicateCursor
 {

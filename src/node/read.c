@@ -59,6 +59,32 @@ page_store_fetch_links(GraphStore *store, NodeId node, int layer)
 }
 
 /*
+ * Reads the rows of an element. Vacuum may be replacing the heap TID and the included values. They
+ * are valid if the word with the state, `uniform` and `next` is the same before and after.
+ */
+static inline void
+row_read(const PageLayout *layout, Slot *slot, NodeRow *row)
+{
+	const volatile SlotWords *source = (SlotWords *) slot;
+	SlotWords head;
+
+	do
+	{
+		head.words[1] = source->words[1];
+		pg_read_barrier();
+		head.words[0] = source->words[0];
+		if (layout->included_size > 0)
+			memcpy(row->included, slot_included(layout, slot), layout->included_size);
+		pg_read_barrier();
+	} while (unlikely(head.words[1] != source->words[1]));
+	row->heap_tid = head.slot.u.heap_tid;
+	row->duplicates = head.slot.next;
+	row->uniform = head.slot.uniform;
+	if (head.slot.state != SLOT_LIVE)
+		ItemPointerSetInvalid(&row->heap_tid);
+}
+
+/*
  * Reads everything but the code from a slot into *candidate and, if it is not NULL, *row. Returns
  * false if the slot's node is not on the layer.
  */
@@ -66,21 +92,7 @@ static inline bool
 candidate_read(const PageLayout *layout, Slot *slot, int layer, Candidate *candidate, NodeRow *row)
 {
 	if (row != NULL)
-	{
-		if (layout->included_size > 0)
-		{
-			row->uniform = *(const volatile uint16 *) &slot->uniform;
-			/* vacuum changes the values of a shell before it sets the flag */
-			pg_read_barrier();
-			memcpy(row->included, slot_included(layout, slot), layout->included_size);
-		}
-		row->heap_tid = slot->u.heap_tid;
-		row->duplicates = *(const volatile NodeId *) &slot->next;
-		/* when a slot is freed, its state changes before its heap TID is overwritten */
-		pg_read_barrier();
-		if (slot->state == SLOT_SHELL)
-			ItemPointerSetInvalid(&row->heap_tid);
-	}
+		row_read(layout, slot, row);
 	if (!slot_is_on(slot, layer))
 		return false;
 	candidate->generation = slot->generation;

@@ -140,6 +140,11 @@ add_shared(SetScan *set, RowSet *missing)
 	int n = set->shared.len / (int) sizeof(SharedElement);
 
 	qsort(shared, n, sizeof(SharedElement), shared_compare);
+	/* an element that was read for several rows may have had duplicates only some of the times */
+	for (int i = so->queue.n - 1; i >= 0 && n > 0; i--)
+		if (bsearch(&(SharedElement){so->queue.candidates[i]}, shared, n, sizeof(SharedElement),
+					shared_compare) != NULL)
+			so->queue.candidates[i] = so->queue.candidates[--so->queue.n];
 	for (int i = 0; i < n; i++)
 	{
 		DuplicateCursor cursor = {shared[i].candidate.node, shared[i].duplicates};

@@ -23,6 +23,7 @@
  */
 #include "postgres.h"
 
+#include "access/transam.h"
 #include "access/xlog.h"
 #include "miscadmin.h"
 #include "storage/bufmgr.h"
@@ -62,6 +63,7 @@ page_reader_init(PageReader *reader, Relation index, PageCache *cache)
 	reader->use_hints = optimistic_reads && !RelationUsesLocalBuffers(index);
 	reader->optimistic = reader->use_hints && !reader->lock;
 	reader->strategy = NULL;
+	reader->first_xid = reader->lock ? U64FromFullTransactionId(ReadNextFullTransactionId()) : 0;
 	Assert(cache->nhints > 0 && (cache->nhints & (cache->nhints - 1)) == 0);
 }
 

@@ -102,12 +102,19 @@ edit_write(PageEdit *edit, int page, void *target, const void *data, Size size)
 
 /*
  * Copies a fragment to its page. Aligned words are stored one by one, so that a reader without a
- * lock sees each word either old or new.
+ * lock sees each word either old or new. So it does a fragment that is one aligned word of 8 bytes.
  */
 static void
 apply_fragment(char *target, const char *data, Size size)
 {
-	if (((uintptr_t) target | size) % sizeof(uint32) == 0)
+	if (size == sizeof(uint64) && (uintptr_t) target % sizeof(uint64) == 0)
+	{
+		uint64 word;
+
+		memcpy(&word, data, sizeof(word));
+		*(volatile uint64 *) target = word;
+	}
+	else if (((uintptr_t) target | size) % sizeof(uint32) == 0)
 	{
 		volatile uint32 *words = (volatile uint32 *) target;
 

@@ -66,6 +66,7 @@ typedef struct PageReader
 	bool use_hints;           /* buffers are looked up in `cache`, and their descriptors are read */
 	bool optimistic;          /* pages may be read without a pin, see optimistic.h */
 	BufferAccessStrategy strategy; /* used by reader_lock_page() and reader_lock_any() */
+	uint64 first_xid; /* during recovery: the next FullTransactionId when the reader started */
 } PageReader;
 
 /* Initializes a reader without a strategy and without an opened index, or for a table. */

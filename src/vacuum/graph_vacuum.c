@@ -6,6 +6,7 @@
  *
  * - Mark: looks up every row. An element without rows becomes dead, and so do its nodes on higher
  *   layers. An element that has lost its own row but has duplicates becomes a shell (SLOT_SHELL).
+ *   If it has only one, that becomes its own row.
  * - Repair: waits for running inserts; inserts that start later do not link to dead nodes. Then
  *   every live node that links to a dead one gets a new list of neighbors, and a dead entry point
  *   is replaced. After that, no scan that starts can reach a dead node. Finally, live nodes that
@@ -61,7 +62,7 @@ add_dead(HnswVacuum *vacuum, BlockNumber block, NodeId node, Slot *slot)
 
 /*
  * Determines the new state of a node and adds a change to the edit. An element whose lists of
- * duplicates will all become empty is marked as a shell here; settle_element() marks it as dead
+ * duplicates will all become empty is marked as a shell here; settle_shell() marks it as dead
  * later. An upper node dies with its element.
  */
 static void
@@ -85,7 +86,7 @@ mark_node(HnswVacuum *vacuum, PageEdit *edit, BlockNumber block, NodeId node, Sl
 			state = SLOT_DEAD;
 		if (state == SLOT_LIVE)
 			vacuum->stats->num_index_tuples += 1;
-		if (state == SLOT_SHELL && !slot->uniform && vacuum->layout->included_size > 0)
+		if (state == SLOT_SHELL)
 			node_set_add(&vacuum->pruned, node);
 	}
 	if (state != slot->state)
@@ -101,6 +102,9 @@ prune_list(HnswVacuum *vacuum, PageEdit *edit, BlockNumber block, DuplicateSlot 
 	const PageLayout *layout = vacuum->layout;
 	int left = 0;
 
+	/* left by an interrupted run */
+	if (list->state == SLOT_DEAD)
+		vacuum->blocks[block] |= BLOCK_HAS_FREE;
 	if (list->state != SLOT_LIVE)
 		return;
 	if (list->count > layout->duplicates_per_slot)
@@ -226,8 +230,8 @@ mark_block(HnswVacuum *vacuum, BlockNumber block)
 
 /*
  * Copies the included values of a shell's rows to the shell if all are the same, so that searches
- * can test them there: usually those of a row that was updated. Only looks at a single list. The
- * shell's page is locked exclusively, so no row is added meanwhile.
+ * can test them there. `list` is its only list. The shell's page is locked exclusively, so no row
+ * is added meanwhile.
  */
 static void
 adopt_included(HnswVacuum *vacuum, Buffer buffer, Slot *shell, DuplicateSlot *list)
@@ -235,7 +239,7 @@ adopt_included(HnswVacuum *vacuum, Buffer buffer, Slot *shell, DuplicateSlot *li
 	const PageLayout *layout = vacuum->layout;
 	PageEdit edit;
 
-	if (layout->included_size == 0 || shell->uniform || list->next != NODE_NONE)
+	if (layout->included_size == 0 || shell->uniform)
 		return;
 	for (int i = 1; i < list->count; i++)
 		if (memcmp(duplicate_included(layout, list, 0), duplicate_included(layout, list, i),
@@ -250,15 +254,29 @@ adopt_included(HnswVacuum *vacuum, Buffer buffer, Slot *shell, DuplicateSlot *li
 	edit_free(&edit);
 }
 
-/*
- * Removes empty lists of duplicates from an element's chain. Marks the element as dead if it has no
- * rows left. The first list may get a new row as long as the element is not locked; the others are
- * changed by vacuum only.
- */
+/* Raises ERRCODE_INDEX_CORRUPTED if a list must not be on an element's chain. */
 static void
-settle_element(HnswVacuum *vacuum, NodeId element)
+verify_list(HnswVacuum *vacuum, NodeId element, NodeId node, const DuplicateSlot *list)
 {
 	const PageLayout *layout = vacuum->layout;
+
+	if (list->state != SLOT_LIVE)
+		node_corrupted(vacuum->reader, node, "The duplicate list has state %d, but must be live.",
+					   list->state);
+	if (list->owner != element)
+		node_corrupted(vacuum->reader, node,
+					   "The duplicate list belongs to block %u, slot %u, but is on the "
+					   "chain of block %u, slot %u.",
+					   NODE_FORMAT_ARGS(layout, list->owner), NODE_FORMAT_ARGS(layout, element));
+}
+
+/*
+ * Removes empty lists of duplicates from an element's chain. The first list may get a new row as
+ * long as the element is not locked; the others are changed by vacuum only.
+ */
+static void
+unlink_empty_lists(HnswVacuum *vacuum, NodeId element)
+{
 	NodeId at = element; /* the element, or the last list that is not empty */
 	NodeId next;
 	ChainGuard guard = {NODE_NONE};
@@ -273,37 +291,57 @@ settle_element(HnswVacuum *vacuum, NodeId element)
 		next = slot_is_live(slot) ? slot->next : NODE_NONE;
 		if (next != NODE_NONE)
 		{
-			Slot *list;
-			Buffer list_buffer = node_pin(vacuum->reader, next, PAGE_DUPLICATE, &list);
+			DuplicateSlot *list;
+			Buffer list_buffer = node_pin(vacuum->reader, next, PAGE_DUPLICATE, (Slot **) &list);
 
 			chain_guard(&guard, vacuum->reader, next, "duplicate lists");
-			if (list->state != SLOT_LIVE)
-				node_corrupted(vacuum->reader, next,
-							   "The duplicate list has state %d, but must be live.", list->state);
-			if (((DuplicateSlot *) list)->owner != element)
-				node_corrupted(vacuum->reader, next,
-							   "The duplicate list belongs to block %u, slot %u, but is on the "
-							   "chain of block %u, slot %u.",
-							   NODE_FORMAT_ARGS(layout, ((DuplicateSlot *) list)->owner),
-							   NODE_FORMAT_ARGS(layout, element));
-			if (((DuplicateSlot *) list)->count == 0)
+			verify_list(vacuum, element, next, list);
+			if (list->count == 0)
 				edit_field(vacuum->info->index, buffer, &slot->next, list->next, true);
 			else
-			{
-				if (slot->state == SLOT_SHELL)
-					adopt_included(vacuum, buffer, slot, (DuplicateSlot *) list);
 				at = next;
-			}
 			reader_unpin(vacuum->reader, list_buffer);
-		}
-		else if (slot->state == SLOT_SHELL)
-		{
-			edit_field(vacuum->info->index, buffer, &slot->state, SLOT_DEAD, true);
-			add_dead(vacuum, node_block(layout, element), element, slot);
 		}
 		page_unlock(buffer);
 		VACUUM_DELAY_POINT();
 	} while (next != NODE_NONE);
+}
+
+/*
+ * If an element is a shell: marks it as dead if it has no row, and promotes the row if it has one.
+ */
+static void
+settle_shell(HnswVacuum *vacuum, NodeId element)
+{
+	const PageLayout *layout = vacuum->layout;
+	Slot *slot;
+	Buffer buffer =
+		node_lock_slot(vacuum->reader, element, PAGE_ELEMENT, BUFFER_LOCK_EXCLUSIVE, &slot);
+
+	if (slot->state == SLOT_SHELL && slot->next == NODE_NONE)
+	{
+		edit_field(vacuum->info->index, buffer, &slot->state, SLOT_DEAD, true);
+		add_dead(vacuum, node_block(layout, element), element, slot);
+	}
+	else if (slot->state == SLOT_SHELL)
+	{
+		BlockNumber block = node_block(layout, slot->next);
+		DuplicateSlot *list;
+		Buffer list_buffer = node_lock_slot(vacuum->reader, slot->next, PAGE_DUPLICATE,
+											BUFFER_LOCK_EXCLUSIVE, (Slot **) &list);
+
+		if (list->next == NODE_NONE && list->count == 1)
+		{
+			duplicates_promote(vacuum->reader, buffer, slot, list_buffer, list);
+			/* a list on a page that was added during this run is freed by the next one */
+			if (block < vacuum->nblocks)
+				vacuum->blocks[block] = PAGE_DUPLICATE | BLOCK_HAS_FREE;
+		}
+		else if (list->next == NODE_NONE)
+			adopt_included(vacuum, buffer, slot, list);
+		page_unlock(list_buffer);
+	}
+	page_unlock(buffer);
 }
 
 /* Marks the dead nodes of the index, and collects them. */
@@ -326,7 +364,10 @@ vacuum_mark(HnswVacuum *vacuum)
 		mark_block(vacuum, block);
 	}
 	while (node_set_next(&vacuum->pruned, &next, &node))
-		settle_element(vacuum, node);
+	{
+		unlink_empty_lists(vacuum, node);
+		settle_shell(vacuum, node);
+	}
 	for (BlockNumber block = HNSWC_META_BLOCK + 1; block < vacuum->nblocks; block++)
 		if (vacuum->blocks[block] == PAGE_UPPER)
 		{

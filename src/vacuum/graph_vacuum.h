@@ -36,7 +36,7 @@ typedef struct HnswVacuum
 	BlockNumber nblocks; /* size of the file when the run started */
 	uint8 *blocks;
 	NodeSet dead;           /* dead nodes, including those left by an interrupted run */
-	NodeSet pruned;         /* elements whose duplicates have changed, see settle_element() */
+	NodeSet pruned;         /* shells, and elements with empty lists of duplicates */
 	struct HTAB *to_repair; /* hash table of GraphToRepair */
 } HnswVacuum;
 

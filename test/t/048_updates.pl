@@ -1,0 +1,125 @@
+# UPDATEs of other columns that are not HOT. The new version of a row becomes a duplicate of the old
+# one, and VACUUM promotes it to the element's own row. Scans return each row once meanwhile.
+use strict;
+use warnings;
+use FindBin;
+use lib $FindBin::RealBin;
+use HnswTest;
+use PostgreSQL::Test::Cluster;
+use PostgreSQL::Test::Utils;
+use Test::More;
+
+my $primary = hnsw_node('primary', 'shared_buffers = 16MB', 'enable_sort = off');
+
+sub sql { return $primary->safe_psql('postgres', $_[0]); }
+
+# Creates the table t. Its index on n prevents HOT updates.
+sub create
+{
+	my ($rows, $index) = @_;
+	sql(qq{SET client_min_messages = warning;
+		DROP TABLE IF EXISTS t;
+		CREATE TABLE t AS
+			SELECT id, 0 AS n, test_vector(id, 32)::vector(32) AS v
+			FROM generate_series(1, $rows) id;
+		CREATE INDEX ON t (n);
+		CREATE INDEX t_idx ON t USING hnsw $index});
+	return;
+}
+
+my $vacuum = 'VACUUM (INDEX_CLEANUP on, TRUNCATE off) t';
+my $by_distance = 'SELECT id FROM t WHERE n >= 0 ORDER BY v <-> test_vector(0, 32)';
+my @indexes = ('(v vector_l2_ops) WITH (rerank = table)', '(v vector_l2_ops) INCLUDE (n)');
+
+### The index keeps its size
+
+foreach my $index (@indexes)
+{
+	create(2000, $index);
+	my $size = sql(q{SELECT pg_relation_size('t_idx')});
+	sql(join ';', map { "UPDATE t SET n = 1 WHERE id % 20 = $_; $vacuum" } 0 .. 19);
+	cmp_ok(sql(q{SELECT pg_relation_size('t_idx')}), '<=', 1.15 * $size, "$index: size");
+	is(sql(q{SELECT elements, duplicates FROM hnsw_check('t_idx', true)}),
+		'2000|0', "$index: all rows are elements");
+	is(sql("SELECT count(*) FROM ($by_distance) s JOIN t USING (id) WHERE n = 1"),
+		2000, "$index: all rows are found");
+}
+
+### Cursors that have read elements before the promotion, and read their lists afterwards
+
+# Opens a cursor when all rows are duplicates of dead versions. Returns the session and a row.
+sub open_cursor
+{
+	my ($node) = @_;
+	my $session = $node->background_psql('postgres', on_error_stop => 0);
+	return ($session, $session->query_safe("BEGIN; DECLARE c CURSOR FOR $by_distance; FETCH c"));
+}
+
+foreach my $index (@indexes)
+{
+	create(300, $index);
+	sql('UPDATE t SET n = 1');
+	my ($session, $first) = open_cursor($primary);
+	sql($vacuum);
+	is(sql(q{SELECT duplicates FROM hnsw_check('t_idx')}), 0, "$index: rows are promoted");
+	sql('UPDATE t SET n = 2');
+	is_deeply(
+		[ sort { $a <=> $b } $first, split /\n/, $session->query_safe('FETCH ALL c') ],
+		[ 1 .. 300 ],
+		"$index: a cursor returns each row once");
+	$session->quit;
+}
+
+### Scans and checks during updates and promotions
+
+create(100, '(v vector_l2_ops) INCLUDE (n)');
+$primary->pgbench(
+	'-n -c 3 -T ' . scaled(3), 0, [qr/processed/], [qr/\A(?!.*error)/si],
+	'each scan returns each row once',
+	{
+		'048_update@3' => qq{SELECT pg_advisory_lock(1);
+			UPDATE t SET n = n + 1 WHERE random() < 0.3;
+			SELECT pg_advisory_unlock(1);
+			$vacuum},
+		'048_scan@6' => qq{SELECT 1 / (count(*) = 100 AND count(DISTINCT id) = 100)::int
+			FROM ($by_distance) s},
+		'048_check@1' => q{SELECT hnsw_check('t_idx', true)}
+	});
+
+### A standby notices that a list was reused by the same element
+
+create(2, '(v vector_l2_ops)');
+$primary->backup('base');
+my $standby = PostgreSQL::Test::Cluster->new('standby');
+$standby->init_from_backup($primary, 'base', has_streaming => 1);
+$standby->start;
+
+sub catch_up { return $primary->wait_for_catchup($standby, 'replay', $primary->lsn('insert')); }
+
+# The second row of the cursor is updated. The table's page for its old version is not the one that
+# the cursor has pinned, so replay does not wait.
+my $second = sql("$by_distance OFFSET 1");
+sql(qq{ALTER TABLE t ADD pad char(5000), ALTER pad SET STORAGE plain;
+	UPDATE t SET pad = ''; VACUUM FULL t; UPDATE t SET n = 1 WHERE id = $second});
+foreach my $reuse (0, 1)
+{
+	catch_up();
+	my ($session, $first) = open_cursor($standby);
+	sql($vacuum);
+	sql("UPDATE t SET n = 2 WHERE id = $second") if $reuse;
+	sql('SELECT pg_switch_wal()');
+	catch_up();
+	my $rest = $session->query('FETCH ALL c');
+	if ($reuse)
+	{
+		like($session->{stderr}, qr/Rows of index "t_idx" .* replaced/, 'standby: a conflict');
+	}
+	else
+	{
+		is($rest, $second, 'standby: a promoted row is found in its list');
+	}
+	$session->quit;
+	sql("UPDATE t SET n = 3 WHERE id = $second");
+}
+
+done_testing();
