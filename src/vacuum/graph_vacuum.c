@@ -384,7 +384,7 @@ vacuum_mark(HnswVacuum *vacuum)
 static void
 vacuum_free(HnswVacuum *vacuum)
 {
-	FullTransactionId free_xid = ReadNextFullTransactionId();
+	FullTransactionId free_xid = InvalidFullTransactionId;
 
 	for (BlockNumber block = HNSWC_META_BLOCK + 1; block < vacuum->nblocks; block++)
 		if (vacuum->blocks[block] & BLOCK_HAS_FREE)
@@ -393,6 +393,8 @@ vacuum_free(HnswVacuum *vacuum)
 			bool listed;
 
 			VACUUM_DELAY_POINT();
+			if (!FullTransactionIdIsValid(free_xid))
+				free_xid = graph_vacuum_free_xid(vacuum->info->index);
 			if (alloc_free_slots(vacuum->reader, block, kind, free_xid, &listed) == 0)
 				vacuum->stats->pages_deleted++;
 			if (!listed)

@@ -127,6 +127,14 @@ node_set_next(const NodeSet *set, uint64 *next, NodeId *node)
 extern void graph_vacuum(IndexVacuumInfo *info, IndexBulkDeleteResult *stats,
 						 IndexBulkDeleteCallback callback, void *callback_state);
 
+/* reuse.c */
+
+/*
+ * Returns the transaction id for alloc_free_slots(), for slots to which no page refers any more.
+ * May wait briefly for queries, and for running inserts. The caller holds no page lock.
+ */
+extern FullTransactionId graph_vacuum_free_xid(Relation index);
+
 /* repair_links.c */
 
 /*

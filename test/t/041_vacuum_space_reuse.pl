@@ -110,8 +110,6 @@ foreach my $round (1 .. 3)
 		),
 		'0',
 		"round $round: an index without rows returns nothing");
-	# another transaction, so that the freed slots are old enough to be reused
-	$node->safe_psql('postgres', 'SELECT pg_current_xact_id()');
 	load_rows('plain', 2 * $rows, 1);
 	is(rows_match($node, 'plain', '<->'), $all_once, "round $round: all rows are found once");
 }
@@ -123,6 +121,30 @@ is($node->safe_psql('postgres', "SELECT reltuples FROM pg_class WHERE relname = 
 $node->safe_psql('postgres', 'VACUUM plain');
 is($node->safe_psql('postgres', "SELECT reltuples FROM pg_class WHERE relname = 'plain_idx'"),
 	2 * $rows, 'a VACUUM without dead rows counts the rows');
+
+# The first transaction after VACUUM reuses the space, unless an older snapshot exists.
+foreach my $case ([ 'hnsw', 0 ], [ 'ivfflat', 0 ], [ 'hnsw', 1 ])
+{
+	my ($method, $has_snapshot) = @$case;
+	my $load = 'INSERT INTO reload SELECT i, test_vector(i, 32) FROM generate_series(1, 3000) i';
+	my $session = $node->background_psql('postgres');
+
+	$node->safe_psql(
+		'postgres', qq{
+		CREATE TABLE reload (id int, v vector(32)) WITH (vacuum_truncate = off);
+		CREATE INDEX reload_idx ON reload USING $method (v vector_l2_ops);
+		$load; DELETE FROM reload});
+	$size = size_of('reload_idx');
+	$session->query_safe('BEGIN ISOLATION LEVEL REPEATABLE READ; SELECT 1') if $has_snapshot;
+	$node->safe_psql('postgres', "VACUUM reload; $load");
+	cmp_ok(
+		size_of('reload_idx') / $size,
+		$has_snapshot ? '>' : '<',
+		$has_snapshot ? 1.7 : 1.1,
+		"$method: growth by a reload, with $has_snapshot older snapshots");
+	$session->quit;
+	$node->safe_psql('postgres', 'DROP TABLE reload');
+}
 
 $other->kill_kill;
 done_testing();
