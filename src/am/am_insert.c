@@ -75,6 +75,7 @@ hnswinsert(Relation index, Datum *values, bool *isnull, ItemPointer heap_tid, Re
 	old = MemoryContextSwitchTo(cxt);
 	row = row_values_create(index, &state->shape);
 	left_out = row_values_read(row, heap_tid, values, isnull);
+	row->is_unchanged = indexUnchanged;
 	if (left_out != 0)
 		leave_out(index, state, heap, left_out);
 	else

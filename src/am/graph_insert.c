@@ -45,8 +45,9 @@ graph_insert_row(Relation heap, Relation index, IndexState *state, const IndexRo
 	lock = locks_begin_insert(index);
 	if (state->shape.nkeys > 0)
 		pages->key = key_make(&pages->reader, &key, true);
-	graph_insert(insert, &probe->query, &element,
-				 graph_random_layer(state->shape.m, state->shape.layers,
-									seed_row_fraction(&stored.heap_tid)));
+	if (!row->is_unchanged || !graph_insert_duplicate(insert, &probe->query, &element))
+		graph_insert(insert, &probe->query, &element,
+					 graph_random_layer(state->shape.m, state->shape.layers,
+										seed_row_fraction(&stored.heap_tid)));
 	locks_end_insert(index, lock);
 }

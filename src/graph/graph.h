@@ -208,6 +208,8 @@ typedef struct GraphSearch
 	GraphBound bound;
 	bool keep;
 	int64 visit_limit; /* stop after visiting this number of nodes on a layer; 0: no limit */
+	/* stop when a node on layer 0 has exactly this distance by its code; NAN: never */
+	float goal;
 
 	VisitedSet visited;
 	Candidate *pool; /* sorted by dist */
@@ -227,7 +229,7 @@ typedef struct GraphSearch
 	 * ones. Once set on a layer, it stays set for the layers below.
 	 */
 	bool by_vectors;
-	bool limited;        /* stopped by visit_limit */
+	bool limited;        /* stopped by visit_limit or goal */
 	int top;             /* layer of the entry point; -1 if the graph is empty */
 	float nearest_entry; /* distance of the nearest live entry; INFINITY if there is none */
 	int nentries;
@@ -415,6 +417,12 @@ graph_upper_fraction(int m, int layers)
  */
 extern void graph_insert(GraphInsert *insert, const GraphQuery *query, GraphElement *element,
 						 int layer);
+/*
+ * Adds an element as a duplicate if a narrow search finds an equal one. Returns false if not. It is
+ * faster than graph_insert(), and worth trying first if an equal element is expected.
+ */
+extern bool graph_insert_duplicate(GraphInsert *insert, const GraphQuery *query,
+								   const GraphElement *element);
 
 /* probe.c */
 

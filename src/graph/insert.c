@@ -35,6 +35,9 @@
 #define EARLY_RANK 6
 #define EARLY_SPREAD 30
 
+/* Pool size of a search for one known vector: the greatest that has the narrowest descent. */
+#define NARROW_EF 24
+
 GraphInsert *
 graph_insert_create(GraphStore *store, int ef_construction)
 {
@@ -131,6 +134,34 @@ insert_absorbed(GraphInsert *insert, const GraphQuery *query, const GraphElement
 	return false;
 }
 
+/*
+ * Searches layer 0 for a new element, and adds it to an equal element if there is one. Returns
+ * false if not; then the search is complete. It stops at the first node that may be equal, which
+ * saves most of the work if only other columns of a row were updated.
+ */
+static bool
+insert_search_equal(GraphInsert *insert, const GraphQuery *query, const GraphElement *element,
+					int ef)
+{
+	GraphSearch *search = insert->search;
+
+	search->goal = code_distance(query->by_code, element->code, NULL);
+	(void) graph_search(search, query, 0, ef, NULL);
+	search->goal = NAN;
+	if (insert_absorbed(insert, query, element))
+		return true;
+	if (!search->limited)
+		return false;
+	(void) graph_search(search, query, 0, ef, NULL);
+	return insert_absorbed(insert, query, element);
+}
+
+bool
+graph_insert_duplicate(GraphInsert *insert, const GraphQuery *query, const GraphElement *element)
+{
+	return insert_search_equal(insert, query, element, NARROW_EF);
+}
+
 /* Returns true if a node is in the search's pool. */
 static bool
 insert_has_found(const GraphSearch *search, NodeId node)
@@ -191,16 +222,19 @@ insert_search_layer(GraphInsert *insert, const GraphQuery *query, const GraphEle
 	do
 	{
 		CHECK_FOR_INTERRUPTS();
-		if (!graph_search(search, query, layer, is_narrow ? 2 : insert->ef_construction, NULL))
+		if (layer > 0 || element->base != NODE_NONE)
+			(void) graph_search(search, query, layer, is_narrow ? 2 : insert->ef_construction,
+								NULL);
+		else if ((*absorbed = insert_search_equal(insert, query, element, insert->ef_construction)))
+			return;
+		/* the graph has no such layer */
+		if (search->nentries == 0)
 			return;
 		insert->lost = !insert_is_covered(search, 2 * insert->store->m, COVER_SPREAD) ||
 					   !insert_is_covered(search, EARLY_RANK, EARLY_SPREAD);
 		if (layer == 0 && element->base != NODE_NONE)
 			insert->lost |= insert_has_missed(search, element->base);
 		insert_keep_live(search, element->base);
-		if (layer == 0 && element->base == NODE_NONE &&
-			(*absorbed = insert_absorbed(insert, query, element)))
-			return;
 		if (!is_narrow)
 			insert_add_far(insert, layer);
 		/* if all selected nodes were removed in the meantime, search again */

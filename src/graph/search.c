@@ -49,6 +49,7 @@ graph_search_create(GraphStore *store, bool keep)
 
 	search->store = store;
 	search->keep = keep;
+	search->goal = NAN;
 	visited_init(&search->visited);
 	search->pool_size = search->discarded_size = FIRST_SIZE;
 	search->pool = palloc(FIRST_SIZE * sizeof(Candidate));
@@ -250,6 +251,19 @@ search_next_batch(GraphSearch *search, NodeId *batch)
 	return nbatch;
 }
 
+/* Returns true if the pool has a live node at the distance search->goal. */
+static bool
+search_has_goal(const GraphSearch *search)
+{
+	int n;
+
+	if (likely(isnan(search->goal)) || search->layer > 0 || search->by_vectors)
+		return false;
+	n = candidates_within(search->pool, search->npool, search->goal);
+	return n > 0 && search->pool[n - 1].dist == search->goal &&
+		   !(search->pool[n - 1].flags & CANDIDATE_DEAD);
+}
+
 /*
  * Expands candidates, nearest first, until the whole pool is expanded or the limit is reached.
  * While a batch is being prefetched, the next one is already chosen from the pool. So a candidate
@@ -269,6 +283,11 @@ search_run(GraphSearch *search)
 
 		search_visit_batch(search, batch, nbatch);
 		CHECK_FOR_INTERRUPTS();
+		if (search_has_goal(search))
+		{
+			search->limited = true;
+			return;
+		}
 		if (nahead == 0)
 			nahead = search_next_batch(search, ahead);
 		batch = ahead;

@@ -31,6 +31,25 @@ my $vacuum = 'VACUUM (INDEX_CLEANUP on, TRUNCATE off) t';
 my $by_distance = 'SELECT id FROM t WHERE n >= 0 ORDER BY v <-> test_vector(0, 32)';
 my @indexes = ('(v vector_l2_ops) WITH (rerank = table)', '(v vector_l2_ops) INCLUDE (n)');
 
+### The search for the old version is short
+
+# Returns the number of buffers that an UPDATE of 200 rows reads.
+sub buffers_of
+{
+	my ($change) = @_;
+	my $plan = sql("BEGIN; EXPLAIN (ANALYZE, BUFFERS) UPDATE t SET $change WHERE id <= 200; ABORT");
+	sql($vacuum);
+	return $plan =~ /Buffers: shared hit=(\d+)/ ? $1 : die $plan;
+}
+
+create(5000, '(v vector_l2_ops)');
+my $other_column = buffers_of('n = 1');
+my $equal_vector = buffers_of('n = 1, v = v');
+my $new_vector = buffers_of('n = 1, v = test_vector(-id, 32)');
+note "buffers: $other_column, $equal_vector, $new_vector";
+cmp_ok($equal_vector, '<', $new_vector / 3, 'an insert stops when it finds an equal vector');
+cmp_ok($other_column, '<', 0.9 * $equal_vector, 'it is faster if the vector was not assigned');
+
 ### The index keeps its size
 
 foreach my $index (@indexes)
