@@ -7,10 +7,10 @@
  * an index costs a fraction of building it. A node for which too few candidates are found is marked
  * `needs_search`, and the caller has to search for its neighbors.
  *
- * A node of bit strings that has lost half of its links is marked `needs_search`, too. Distances of
- * bit strings often tie, and searches end at nodes that have no nearer neighbor. Links from nearby
- * nodes do not change that; links from the nodes where searches for it end do. To search for every
- * node that has lost a link would cost more than a build.
+ * That gives a node links to others, but hardly any links to it: a node that has lost most of its
+ * neighbors is not among the nearest candidates of those that are left. An example is the last
+ * version of a vector that was moved a little many times. So such a node is marked `needs_search`,
+ * too. To search for every node that has lost a link would cost more than a build.
  *
  * The neighbors that a node keeps are not selected again. Many of them were inserted later and
  * linked from here so that they can be reached. A selection would reject them.
@@ -43,6 +43,15 @@
  * searches then need a smaller ef, and take as long for the same recall.
  */
 #define SPARE_LINKS 3
+/*
+ * A node needs a search if it keeps at most this fraction of its links. With a quarter, none of 400
+ * rows was missed that had been moved 20 to 120 times, against 19 without a search (ef = 10).
+ *
+ * Bit strings need it earlier. Their distances often tie, and searches end at nodes that have no
+ * nearer neighbor. Only links from these nodes help.
+ */
+#define FEW_KEPT 0.25
+#define FEW_KEPT_WIDE 0.5
 
 GraphRepair *
 graph_repair_create(GraphStore *store, GraphDeadTest is_dead, void *arg)
@@ -140,9 +149,9 @@ graph_repair_node(GraphRepair *repair, NodeId node, int layer)
 		if (nwanted < 0)
 			return false;
 		Assert(nwanted <= around.limit);
-		repair->needs_search = repair->nnodes < capacity / 2;
-		/* bit strings: neighbors found nearby do not make the node easier to find; see above */
-		repair->needs_search |= store->metric->wide && 2 * repair->nkept <= nold;
+		repair->needs_search =
+			repair->nnodes < capacity / 2 ||
+			repair->nkept <= (store->metric->wide ? FEW_KEPT_WIDE : FEW_KEPT) * nold;
 		if (store->relink(store, node, layer, old, nold, wanted, nwanted))
 			return true;
 		CHECK_FOR_INTERRUPTS();

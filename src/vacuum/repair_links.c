@@ -9,11 +9,10 @@
  *
  * But some live nodes may be hard to reach:
  *
- * - Nodes with few links left (`needs_search`). If nearly all neighbors of a node have died, there
- *   are too few candidates for new links. So the node is connected as if it were inserted now. The
- *   same is done for bit strings that have lost half of their links, and for all nodes above layer
- *   0 that have lost neighbors. There are few of these, and they connect distant parts of the
- *   graph.
+ * - Nodes with few links left (`needs_search`). If most neighbors of a node have died, few nodes
+ *   link to it. So the node is connected as if it were inserted now. The same is done for all nodes
+ *   above layer 0 that have lost neighbors. There are few of these, and they connect distant parts
+ *   of the graph.
  * - Unreachable nodes. No reachable node links to them any more, for example because they were
  *   inserted while this run marked the nodes around them as dead. They are found by following all
  *   links from the entry points, with one bit per node, and are connected in the same way.
