@@ -187,9 +187,9 @@ BEGIN
 		RAISE EXCEPTION 'the extension vector has objects that hnswc does not have: %', names;
 	END IF;
 
-	-- objects that only hnswc has: their names begin with hnsw or contain int8vec, or they are for arrays of vectors. The
+	-- objects that only hnswc has: their names begin with hnsw or contain int8vec, or they are for ranking or for arrays. The
 	-- others are those that pgvector 1.0 has and 0.8 does not.
-	SELECT string_agg(type || ' ' || name, ', ') INTO names FROM matched WHERE old IS NULL AND name !~ '^hnsw|int8vec|max_sim|<#>\(\w+\[\]'
+	SELECT string_agg(type || ' ' || name, ', ') INTO names FROM matched WHERE old IS NULL AND name !~ '^(hnsw|mmr_rank)|int8vec|max_sim|<#>\(\w+\[\]'
 		AND name NOT IN ('vector_dims(sparsevec)', 'halfvec_sum(double precision[])');
 	IF names IS NOT NULL THEN
 		RAISE EXCEPTION 'the extension vector does not have these objects of pgvector: %', names;
