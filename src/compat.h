@@ -402,6 +402,22 @@ typedef struct BitmapPages
 #define PATH_DISABLE(path) ((void) (path))
 #endif
 
+/* Gives a path the disabled nodes of its child. Before 18 they are part of the cost. */
+#if PG_VERSION_NUM >= 180000
+#define PATH_INHERIT_DISABLED(path, child) ((path)->disabled_nodes = (child)->disabled_nodes)
+#else
+#define PATH_INHERIT_DISABLED(path, child) ((void) (path))
+#endif
+
+/* A path that reads a subquery, without parameters. */
+#if PG_VERSION_NUM >= 160000
+#define CREATE_SUBQUERYSCAN_PATH(root, rel, path, pathkeys) \
+	create_subqueryscan_path(root, rel, path, false, pathkeys, NULL)
+#else
+#define CREATE_SUBQUERYSCAN_PATH(root, rel, path, pathkeys) \
+	create_subqueryscan_path(root, rel, path, pathkeys, NULL)
+#endif
+
 /* Iterates over the members of an equivalence class that belong to a relation or its children. */
 #if PG_VERSION_NUM >= 180000
 #define MEMBER_ITERATOR EquivalenceMemberIterator

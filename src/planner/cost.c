@@ -22,10 +22,12 @@
  */
 #include "postgres.h"
 
+#include <float.h>
 #include <math.h>
 
 #include "access/detoast.h"
 #include "access/genam.h"
+#include "access/heaptoast.h"
 #include "access/sysattr.h"
 #include "am/am.h"
 #include "column/element.h"
@@ -43,6 +45,7 @@
 #include "planner/path_use.h"
 #include "planner/path.h"
 #include "planner/range.h"
+#include "planner/rank.h"
 #include "query/left_out.h"
 #include "scan/scan.h"
 #include "scan/strategy.h"
@@ -92,6 +95,15 @@
  * that searches does the same work as a plain index scan, but can still change to the bitmap.
  */
 #define PREFERRED_FACTOR 0.95
+
+/* Cost of a row that a rank node reads, in the unit of scan/strategy.h. */
+#define COST_OF_RANKED_ROW (COST_PER_CANDIDATE + COST_OF_FETCHED_ROW)
+/*
+ * Fraction of the exact plan's cost that a rank node may spend before it runs that plan. With 0.5,
+ * a query that used it up took 1.65 times as long as the exact plan (`bench/run rank debian-384`).
+ * This value leaves more room for errors of the estimates.
+ */
+#define RANK_BUDGET_FRACTION 0.3
 
 /* The properties of an index that its costs depend on. */
 typedef struct ScanModel
@@ -508,4 +520,44 @@ paths_prefer_keys(PlannerInfo *root, RelOptInfo *rel)
 		if (factor < 1)
 			add_path(rel, &keyed->path);
 	}
+}
+
+bool
+rank_may_use(const Path *path)
+{
+	return path->startup_cost < LAST_RESORT_COST * PREFERRED_FACTOR;
+}
+
+/*
+ * The planner's own costs are not suitable here: they leave out the TOAST table, and count cached
+ * pages as if they were read from disk. So the costs are those of scan/strategy.h.
+ */
+double
+rank_budget(PlannerInfo *root, const IndexOptInfo *info)
+{
+	const RelOptInfo *rel = info->rel;
+	Relation index = index_open(info->indexoid, NoLock);
+	int dims = state_get(index)->shape.spec.dims;
+	bool is_toasted = dims * element_type(index, dims)->width > TOAST_TUPLE_THRESHOLD &&
+					  !are_vectors_inline(root, info);
+	double toast = is_toasted ? COST_OF_FETCHED_ROW : 0;
+	double exact =
+		rel->pages * seq_page_cost * COST_OF_TABLE_PAGE + rel->tuples * COST_OF_TABLE_ROW;
+
+	index_close(index, NoLock);
+	/* a plan that costs less than the table's pages finds its rows by another index */
+	if (rel->cheapest_total_path->total_cost < rel->pages * seq_page_cost)
+		exact = Min(exact, rel->rows * COST_OF_FETCHED_ROW);
+	exact += rel->rows * (COST_OF_SET_ROW + toast);
+	return RANK_BUDGET_FRACTION * exact / (COST_OF_RANKED_ROW + toast);
+}
+
+double
+rank_join_budget(double budget, const Path *scan, const Path *join)
+{
+	Cost joining =
+		(join->total_cost - join->startup_cost) - (scan->total_cost - scan->startup_cost);
+	double per_row = Max(joining, 0) / Max(scan->rows, 1) / Max(cpu_tuple_cost, DBL_MIN);
+
+	return budget * COST_OF_RANKED_ROW / (COST_OF_RANKED_ROW + per_row);
 }

@@ -32,6 +32,9 @@ extern void filtered_init(void);
 /* Adds filtered scans in the order of the query to a table's paths. */
 extern void filtered_paths_add(PlannerInfo *root, RelOptInfo *rel);
 
+/* Returns the index of a filtered scan's path, and the distance that it orders by in *distance. */
+extern const IndexOptInfo *filtered_path_index(const Path *path, OpExpr **distance);
+
 /*
  * Corrects the planner's estimate for `column = ANY (ARRAY(subquery))`: the array has as many keys
  * as the subquery returns rows. Does so only if the query is in the order of one of this

@@ -145,7 +145,8 @@ filtered_plan(PlannerInfo *root, RelOptInfo *rel, struct CustomPath *path, List 
 	scan->custom_exprs = list_make2(
 		linitial_node(OpExpr, path->custom_private),
 		bitmap_conditions(linitial_node(BitmapHeapPath, path->custom_paths)->bitmapqual));
-	scan->custom_private = lsecond(path->custom_private);
+	scan->custom_private =
+		list_make1_oid(lsecond_node(IndexOptInfo, path->custom_private)->indexoid);
 	scan->methods = &filtered_scan_methods;
 	return &scan->scan.plan;
 }
@@ -180,10 +181,19 @@ add_filtered_path(PlannerInfo *root, RelOptInfo *rel, IndexPath *plain, Path *bi
 		path->path.startup_cost = path->path.total_cost = 0;
 	path->flags = CUSTOMPATH_SUPPORT_PROJECTION;
 	path->custom_paths = list_make1(heap);
-	path->custom_private =
-		list_make2(linitial(plain->indexorderbys), list_make1_oid(plain->indexinfo->indexoid));
+	path->custom_private = list_make2(linitial(plain->indexorderbys), plain->indexinfo);
 	path->methods = &filtered_path_methods;
 	add_path(rel, &path->path);
+}
+
+const IndexOptInfo *
+filtered_path_index(const Path *path, OpExpr **distance)
+{
+	const List *private = ((const CustomPath *) path)->custom_private;
+
+	Assert(IsA(path, CustomPath) && ((const CustomPath *) path)->methods == &filtered_path_methods);
+	*distance = linitial_node(OpExpr, private);
+	return lsecond_node(IndexOptInfo, private);
 }
 
 void

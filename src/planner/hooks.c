@@ -22,6 +22,7 @@
 #include "planner/key_paths.h"
 #include "planner/path.h"
 #include "planner/range.h"
+#include "planner/rank.h"
 #include "planner/planner.h"
 #include "planner/rewrite.h"
 #include "query/running_plan.h"
@@ -32,6 +33,7 @@ static bool hnsw_rewrite = true;
 
 static planner_hook_type previous_planner = NULL;
 static set_rel_pathlist_hook_type previous_set_rel_pathlist = NULL;
+static create_upper_paths_hook_type previous_create_upper_paths = NULL;
 static REL_INFO_HOOK_TYPE previous_rel_info = NULL;
 
 /* The only index that the planner may use for its table; InvalidOid if it may use all. */
@@ -80,8 +82,20 @@ set_rel_pathlist(PlannerInfo *root, RelOptInfo *rel, Index rti, RangeTblEntry *r
 		filtered_paths_add(root, rel);
 		paths_prefer_keys(root, rel);
 	}
+	if (enable_indexscan && hnsw_rewrite && rel->subroot != NULL && !IS_DUMMY_REL(rel))
+		rank_add_to_subquery(root, rel);
 	if (previous_set_rel_pathlist)
 		previous_set_rel_pathlist(root, rel, rti, rte);
+}
+
+static void
+create_upper_paths(PlannerInfo *root, UpperRelationKind stage, RelOptInfo *input,
+				   RelOptInfo *output, void *extra)
+{
+	if (previous_create_upper_paths)
+		previous_create_upper_paths(root, stage, input, output, extra);
+	if (enable_indexscan && hnsw_rewrite && stage == UPPERREL_ORDERED)
+		rank_add_to_order(root, output);
 }
 
 void
@@ -185,11 +199,14 @@ hooks_init(void)
 	define_settings();
 	running_init();
 	filtered_init();
+	RegisterCustomScanMethods(&rank_scan_methods);
 	shard_init();
 	previous_planner = planner_hook;
 	planner_hook = plan_query;
 	previous_set_rel_pathlist = set_rel_pathlist_hook;
 	set_rel_pathlist_hook = set_rel_pathlist;
+	previous_create_upper_paths = create_upper_paths_hook;
+	create_upper_paths_hook = create_upper_paths;
 	previous_rel_info = REL_INFO_HOOK;
 	REL_INFO_HOOK = describe_indexes;
 }

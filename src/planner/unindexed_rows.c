@@ -38,16 +38,25 @@ static bool
 is_not_null(PlannerInfo *root, const RelOptInfo *rel, const Node *expr)
 {
 	const Var *column = (const Var *) expr;
+	const RangeTblEntry *rte = planner_rt_fetch(rel->relid, root);
 	Relation table;
 	bool yes;
 
-	if (!IsA(expr, Var) || column->varattno < 1 || column->varattno > rel->max_attr)
+	/* the children of a table that is not partitioned need not have its constraint */
+	if (!IsA(expr, Var) || column->varattno < 1 || column->varattno > rel->max_attr ||
+		(rte->inh && rte->relkind != RELKIND_PARTITIONED_TABLE))
 		return false;
 	/* the planner holds a lock */
-	table = table_open(planner_rt_fetch(rel->relid, root)->relid, NoLock);
+	table = table_open(rte->relid, NoLock);
 	yes = IS_NOT_NULL_COLUMN(rel, table, column->varattno);
 	table_close(table, NoLock);
 	return yes;
+}
+
+bool
+unindexed_may_be_null(PlannerInfo *root, const RelOptInfo *rel, const Node *expr)
+{
+	return !are_nulls_excluded(rel, expr) && !is_not_null(root, rel, expr);
 }
 
 bool
@@ -67,8 +76,7 @@ unindexed_none(PlannerInfo *root, const IndexOptInfo *index, OpExpr *distance, b
 	relation = index_open(index->indexoid, NoLock);
 	state = state_get(relation);
 	index_close(relation, NoLock);
-	nulls = nulls && !are_nulls_excluded(index->rel, element) &&
-			!is_not_null(root, index->rel, element);
+	nulls = nulls && unindexed_may_be_null(root, index->rel, element);
 	zeros = zeros && code_metric(state->shape.spec.metric)->is_angular;
 	if ((nulls && !(state->flags & META_NO_NULL)) || (zeros && !(state->flags & META_NO_ZERO)))
 		return false;

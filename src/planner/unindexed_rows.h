@@ -13,6 +13,9 @@
 
 #include "nodes/pathnodes.h"
 
+/* Returns true unless a table's conditions or a NOT NULL constraint exclude nulls of `expr`. */
+extern bool unindexed_may_be_null(PlannerInfo *root, const RelOptInfo *rel, const Node *expr);
+
 /*
  * Returns true if an index lacks no row that passes the table's filter and has a null (`nulls`) or
  * a zero vector (`zeros`). `distance` is what a path orders by. If the result depends on the

@@ -84,27 +84,24 @@ static const StepFunction step_functions[] = {
 	{F_DLOG1, STEP_LN},
 };
 
-/*
- * Returns the function that an expression calls, and its arguments in *args. Returns InvalidOid for
- * other expressions.
- */
-static Oid
-function_of(Node *expr, List **args)
+/* Returns the row of step_functions for a function, or NULL. */
+static const StepFunction *
+find_step_function(Oid function)
 {
-	if (IsA(expr, OpExpr))
-	{
-		OpExpr *op = (OpExpr *) expr;
+	for (int i = 0; i < lengthof(step_functions); i++)
+		if (step_functions[i].function == function)
+			return &step_functions[i];
+	return NULL;
+}
 
-		*args = op->args;
-		/* opfuncid is not set in expressions that were read from the catalog */
-		return OidIsValid(op->opfuncid) ? op->opfuncid : get_opcode(op->opno);
-	}
-	if (IsA(expr, FuncExpr))
-	{
-		*args = ((FuncExpr *) expr)->args;
-		return ((FuncExpr *) expr)->funcid;
-	}
-	return InvalidOid;
+bool
+chain_step_kind(Oid function, StepKind *kind)
+{
+	const StepFunction *found = find_step_function(function);
+
+	if (found != NULL)
+		*kind = found->kind;
+	return found != NULL;
 }
 
 bool
@@ -115,7 +112,7 @@ distance_call(Node *expr, DistanceCall *call)
 
 	if (expr == NULL)
 		return false;
-	function = function_of(expr, &args);
+	function = expr_function(expr, &args);
 	if (!OidIsValid(function) || list_length(args) != 2 ||
 		!catalog_call(function, linitial(args), &call->function) ||
 		call->function.role == FUNCTION_SUPPORT)
@@ -159,11 +156,8 @@ digits_of_typmod(Node *typmod)
 static Node *
 find_function_step(Oid function, List *args, Step *step)
 {
-	const StepFunction *found = NULL;
+	const StepFunction *found = find_step_function(function);
 
-	for (int i = 0; i < lengthof(step_functions) && found == NULL; i++)
-		if (step_functions[i].function == function)
-			found = &step_functions[i];
 	if (found == NULL)
 		return NULL;
 	Assert(list_length(args) == 1 || list_length(args) == 2);
@@ -233,7 +227,7 @@ find_step(Node *expr, Step *step)
 		return find_minmax_step((MinMaxExpr *) expr, step);
 	if (IsA(expr, CoalesceExpr))
 		return find_coalesce_step((CoalesceExpr *) expr, step);
-	function = function_of(expr, &args);
+	function = expr_function(expr, &args);
 	return OidIsValid(function) ? find_function_step(function, args, step) : NULL;
 }
 

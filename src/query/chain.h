@@ -65,6 +65,11 @@ typedef struct Step
 	bool truncates; /* STEP_ROUND: towards zero, not to the nearest number */
 } Step;
 
+/* Maximum relative rounding error of a step. A float8 that is cast to numeric keeps 15 digits. */
+#define STEP_ROUNDING 1e-14
+/* The maximum for a step of type float4, of which a cast to numeric keeps 6 digits. */
+#define FLOAT4_ROUNDING 1e-5
+
 #define CHAIN_MAX_STEPS 12
 
 typedef struct Chain
@@ -126,6 +131,9 @@ extern bool same_distance(const DistanceCall *a, const DistanceCall *b);
  * operands: see chain_shape().
  */
 extern bool chain_find(Node *expr, Chain *chain);
+
+/* Returns true and sets *kind if a function is a step whose first argument is the input x. */
+extern bool chain_step_kind(Oid function, StepKind *kind);
 
 /* Returns true if an expression contains a call of a distance or similarity at any depth. */
 extern bool expr_has_distance(Node *expr);

@@ -18,11 +18,6 @@
 #include "quantize/metric.h"
 #include "query/chain.h"
 
-/* Maximum relative rounding error of a step. A float8 that is cast to numeric keeps 15 digits. */
-#define STEP_ROUNDING 1e-14
-/* The maximum for a step of type float4, of which a cast to numeric keeps 6 digits. */
-#define FLOAT4_ROUNDING 1e-5
-
 /* Returns true if a step with the operand c is monotonic for inputs of at least `least`. */
 static bool
 is_monotonic(const Step *step, double c, double least)

@@ -4,6 +4,7 @@
 #include "postgres.h"
 
 #include "access/htup_details.h"
+#include "access/stratnum.h"
 #include "access/transam.h"
 #include "catalog/namespace.h"
 #include "catalog/pg_language.h"
@@ -15,6 +16,7 @@
 #include "optimizer/optimizer.h"
 #include "query/expression.h"
 #include "utils/fmgroids.h"
+#include "utils/lsyscache.h"
 #include "utils/syscache.h"
 #include "utils/typcache.h"
 
@@ -123,6 +125,31 @@ Oid
 expr_default_order(Node *expr)
 {
 	return lookup_type_cache(exprType(expr), TYPECACHE_BTREE_OPFAMILY)->btree_opf;
+}
+
+bool
+expr_sorts_descending(Node *expr, Oid sortop)
+{
+	return get_op_opfamily_strategy(sortop, expr_default_order(expr)) == BTGreaterStrategyNumber;
+}
+
+Oid
+expr_function(Node *expr, List **args)
+{
+	if (IsA(expr, OpExpr))
+	{
+		OpExpr *op = (OpExpr *) expr;
+
+		*args = op->args;
+		/* opfuncid is not set in expressions that were read from the catalog */
+		return OidIsValid(op->opfuncid) ? op->opfuncid : get_opcode(op->opno);
+	}
+	if (IsA(expr, FuncExpr))
+	{
+		*args = ((FuncExpr *) expr)->args;
+		return ((FuncExpr *) expr)->funcid;
+	}
+	return InvalidOid;
 }
 
 Node *

@@ -34,6 +34,13 @@ extern const Const *expr_literal_number(const Node *expr);
  * InvalidOid if the type has none.
  */
 extern Oid expr_default_order(Node *expr);
+/* Returns true if a sort operator is that of ORDER BY expr DESC. */
+extern bool expr_sorts_descending(Node *expr, Oid sortop);
+/*
+ * Returns the function that an expression calls, and its arguments in *args. Returns InvalidOid for
+ * other expressions.
+ */
+extern Oid expr_function(Node *expr, List **args);
 /* Returns a constant of type int8. */
 extern Node *expr_int8(int64 value);
 /* Returns greatest(value, limit) or least(value, limit), of type int8. A null value is ignored. */

@@ -11,6 +11,7 @@
 
 #include "compat.h"
 #include "executor/executor.h"
+#include "nodes/extensible.h"
 #include "nodes/nodeFuncs.h"
 #include "query/expression.h"
 #include "query/running_plan.h"
@@ -59,9 +60,16 @@ window_reads_all(const WindowAggState *window)
 		   expr_has_forward_window_function((Node *) plan->plan.targetlist);
 }
 
+static bool
+is_rank_node(const PlanState *node)
+{
+	return IsA(node, CustomScanState) &&
+		   strcmp(((const CustomScanState *) node)->methods->CustomName, RANK_NODE_NAME) == 0;
+}
+
 /*
- * Returns the number of a child's rows that a node reads at least, whatever is above the node: 1 or
- * ALL_ROWS. Returns 0 if that depends on the nodes above.
+ * Returns the number of a child's rows that a node reads at least, whatever is above the node.
+ * Returns 0 if that depends on the nodes above.
  */
 static double
 rows_read_by(const PlanState *node, const PlanState *child)
@@ -71,6 +79,8 @@ rows_read_by(const PlanState *node, const PlanState *child)
 
 	if (subplan != NULL)
 		return subplan->subLinkType == EXISTS_SUBLINK ? 1 : ALL_ROWS;
+	if (is_rank_node(node))
+		return ALL_ROWS;
 	switch (nodeTag(node))
 	{
 		case T_SortState:
@@ -104,6 +114,11 @@ pass_node(NodeLookup *lookup, PlanState *node)
 	bool is_join = IsA(node, NestLoopState);
 
 	found->rows = rows_read_by(node, child);
+	if (is_rank_node(node) && child == linitial(((CustomScanState *) node)->custom_ps))
+	{
+		found->rank = (RankReader *) node;
+		found->rows = found->rank->rows;
+	}
 	if (found->rows == 0 && IsA(node, LimitState) && ((LimitState *) node)->limitCount != NULL)
 		found->limit = (LimitState *) node;
 	lookup->child = found->rows > 0 || found->limit != NULL ? NULL : node;
@@ -134,8 +149,8 @@ find_nodes(PlanState *node, void *arg)
 
 	if (node == NULL)
 		return false;
-	if (node == lookup->found.node ||
-		(IsA(node, IndexScanState) && ((IndexScanState *) node)->iss_ScanDesc == lookup->scan))
+	if (node == lookup->found.node || (lookup->scan != NULL && IsA(node, IndexScanState) &&
+									   ((IndexScanState *) node)->iss_ScanDesc == lookup->scan))
 		lookup->found.node = lookup->child = node;
 	else if (!planstate_tree_walker(node, find_nodes, arg) && !find_nodes(recheck_plan(node), arg))
 		return false;
@@ -144,13 +159,13 @@ find_nodes(PlanState *node, void *arg)
 	return true;
 }
 
-ScanNodes
-running_nodes(IndexScanDesc scan, PlanState *filtered)
+/* Finds a node, or the node of an index scan, and what reads its rows. */
+static ScanNodes
+look_up(IndexScanDesc scan, PlanState *node)
 {
-	NodeLookup lookup = {scan, {.node = filtered, .is_direct = true, .fraction = 1, .rows = 1}};
+	NodeLookup lookup = {scan, {.node = node, .is_direct = true, .fraction = 1, .rows = 1}};
 	ScanNodes *found = &lookup.found;
 
-	Assert(scan != NULL);
 	if (running.query != NULL && find_nodes(running.query->planstate, &lookup) &&
 		lookup.child != NULL)
 	{
@@ -158,12 +173,26 @@ running_nodes(IndexScanDesc scan, PlanState *filtered)
 		found->is_fetched = true;
 	}
 	found->is_direct &= found->limit != NULL;
-	if (found->node != NULL)
-		/* a filtered scan has the distance as its first expression: see planner/filtered.h */
-		found->order = linitial_node(
-			OpExpr, filtered != NULL ? castNode(CustomScan, filtered->plan)->custom_exprs
-									 : castNode(IndexScan, found->node->plan)->indexorderbyorig);
 	return *found;
+}
+
+ScanNodes
+running_nodes(IndexScanDesc scan, PlanState *filtered)
+{
+	ScanNodes found = look_up(scan, filtered);
+
+	if (found.node != NULL)
+		/* a filtered scan has the distance as its first expression: see planner/filtered.h */
+		found.order = linitial_node(
+			OpExpr, filtered != NULL ? castNode(CustomScan, filtered->plan)->custom_exprs
+									 : castNode(IndexScan, found.node->plan)->indexorderbyorig);
+	return found;
+}
+
+ScanNodes
+running_nodes_above(PlanState *node)
+{
+	return look_up(NULL, node);
 }
 
 double

@@ -12,12 +12,30 @@
 /* A number of rows that stands for all. */
 #define ALL_ROWS 1.0e18
 
+#define RANK_NODE_NAME "HNSW Rank"
+
+/*
+ * The part of a rank node (planner/rank_node.c) that the scans in its first child know. The node
+ * sorts their rows again, so they also return late rows.
+ */
+typedef struct RankReader
+{
+	CustomScanState css;
+	double rows; /* number of rows that the scans should sort at a time */
+	/*
+	 * Number of rows that the scans may still take, including those that filters and joins drop. If
+	 * it is negative, the scans end, and the node runs its exact plan.
+	 */
+	double budget;
+} RankReader;
+
 /* The plan node of a scan, and what reads its rows. The nodes outlive the scan. */
 typedef struct ScanNodes
 {
 	PlanState *node;   /* an IndexScanState or a CustomScanState; NULL if it was not found */
 	OpExpr *order;     /* the distance that the node orders by, or NULL */
 	LimitState *limit; /* the LIMIT that ends the scan, or NULL */
+	RankReader *rank;  /* the rank node that ends the scan, or NULL */
 	bool is_direct;    /* each row is dropped or reaches `limit` before the next one is read */
 	bool may_drop;     /* nodes between the scan and `limit`, such as joins, may drop rows */
 	double fraction;   /* expected fraction of the LIMIT's rows that come from this scan */
@@ -33,6 +51,9 @@ extern void running_init(void);
  * that uses `scan`, or NULL for an index scan.
  */
 extern ScanNodes running_nodes(IndexScanDesc scan, PlanState *filtered);
+
+/* Returns what reads the rows of any node of the running query. `order` is not set. */
+extern ScanNodes running_nodes_above(PlanState *node);
 
 /* Returns the number of rows that a cursor is fetching now; ALL_ROWS for other queries. */
 extern double running_fetched_rows(void);

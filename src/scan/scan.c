@@ -189,7 +189,8 @@ scan_start(HnswScan *so, const ScanSettings *settings)
 		so->settings.max_scan_tuples = INT_MAX;
 	}
 	if (is_index_scan)
-		so->filter = so->nodes.node->qual != NULL ? rows_create_filter(so) : NULL;
+		so->filter =
+			so->nodes.node->qual != NULL && so->nodes.rank == NULL ? rows_create_filter(so) : NULL;
 	MemoryContextSwitchTo(old);
 }
 
@@ -292,6 +293,19 @@ is_cut_off(HnswScan *so, const ScanResult *nearest)
 }
 
 /*
+ * Adds the rows of the table beyond a distance to the output, as rows_sort_table() does. Below a
+ * rank node it adds none, and lets the node run its exact plan, which reads the table anyway.
+ */
+static void
+read_table(HnswScan *so, double after, int left_out)
+{
+	if (so->nodes.rank != NULL)
+		so->nodes.rank->budget = -1;
+	else
+		rows_sort_table(so, after, left_out);
+}
+
+/*
  * Ends the search and adds all further rows to the output from the table, if codes cannot estimate
  * distances of the nearest result's magnitude, or if that is cheaper. Returns false if not.
  */
@@ -306,7 +320,7 @@ finish_by_table(HnswScan *so, const ScanResult *nearest)
 		return false;
 	Assert(so->query.given);
 	results_leave_out_returned(so);
-	rows_sort_table(so, after, 0);
+	read_table(so, after, 0);
 	return true;
 }
 
@@ -358,7 +372,7 @@ collect_rows(HnswScan *so, double wanted, double page)
 		/* a query for an earlier page would have returned the farther row already */
 		bool late = n >= page && dist < farthest;
 
-		order->ended = tid == NULL;
+		order->ended = tid == NULL || (so->nodes.rank != NULL && --so->nodes.rank->budget < 0);
 		if (order->ended)
 			return;
 		if (!rows_test(so, tid, so->results.last_is_visible))
@@ -396,12 +410,12 @@ fill_output(HnswScan *so)
 	{
 		/* the next statement gets a new plan, even if its transaction has locked the table */
 		AcceptInvalidationMessages();
-		rows_sort_table(so, -INFINITY, unexpected_rows(so));
+		read_table(so, -INFINITY, unexpected_rows(so));
 		so->order.ended = true;
 	}
 	else if (so->settings.iterative_scan == ITERATIVE_SCAN_RELAXED || !so->query.given)
 		collect_rows(so, 1, 1);
-	else if (is_first)
+	else if (is_first || so->nodes.rank != NULL)
 		collect_rows(so, so->order.first, so->order.page);
 	else if (so->nodes.is_fetched)
 		/* a cursor that has read many rows is likely to read as many again */
@@ -422,7 +436,8 @@ note_last_row(HnswScan *so)
 	int64 nused = so->nodes.is_direct ? so->nodes.limit->position : order->nreturned;
 
 	Assert(nused >= order->nused || so->nodes.is_direct);
-	if (nused > order->nused && so->settings.iterative_scan != ITERATIVE_SCAN_RELAXED)
+	if (nused > order->nused && so->settings.iterative_scan != ITERATIVE_SCAN_RELAXED &&
+		so->nodes.rank == NULL)
 	{
 		Assert(order->last_dist >= order->floor);
 		order->floor = order->last_dist;

@@ -34,10 +34,12 @@ $node->safe_psql(
 		FROM (SELECT i, number(-i) AS v FROM generate_series(1, 20) i) x;
 	CREATE TABLE item (id int PRIMARY KEY, kind int, n int, v vector($dims) NOT NULL,
 		u vector($dims) NOT NULL, w vector($dims), h halfvec($dims) NOT NULL,
-		s sparsevec($dims) NOT NULL, b bit($bits) NOT NULL);
+		s sparsevec($dims) NOT NULL, b bit($bits) NOT NULL, p real CHECK (p BETWEEN 0 AND 1),
+		f float8);
 	INSERT INTO item SELECT i, i % 5, nullif(i % 11, 3), v, v + array_fill(0.5,
 		ARRAY[$dims])::vector, CASE i % 9 WHEN 0 THEN NULL WHEN 1 THEN 0 * v ELSE v END, v,
-		v::sparsevec, hashint4(i)::bit($bits) FROM (SELECT i,
+		v::sparsevec, hashint4(i)::bit($bits), nullif(i % 13, 6) / 12.0,
+		('{0, 1.5, -2, 0.25, NULL, NaN, Infinity, -Infinity}'::float8[])[i % 8 + 1] FROM (SELECT i,
 			number(CASE WHEN i % 20 = 0 THEN 1 ELSE i END) AS v FROM generate_series(1, $rows) i) x;
 }
 		=~ s/0 \* v/array_fill(0, ARRAY[$dims])::vector/r);
@@ -192,7 +194,7 @@ foreach my $n (1 .. $queries)
 {
 	my $query = $random->next_query;
 	my $prepared = $random->chance(25) && $query->{text} =~ s/target_(\w)\(\d+\)/target_$1(\$1)/g;
-	my $role = $query->{kind} =~ /secret|guarded/ ? 'reader' : 'postgres';
+	my $role = $query->{text} =~ /secret|guard/ ? 'reader' : 'postgres';
 	push @asked, $query;
 	next if $query->{agree} eq 'skip';
 	my ($shown, $hidden) = map { RandomQueries::expand($query->{text}, $_) } 0, 1;
@@ -242,12 +244,13 @@ sub agree
 }
 
 my ($by_index, $failed) = (0, 0);
+my %kind_by_index;
 foreach my $n (1 .. $queries)
 {
 	my $query = $asked[ $n - 1 ];
 	my $answer = $answers{$n} // next;
 	my $how = $query->{agree} eq 'prefix_last' ? 'same' : $query->{agree};
-	$by_index++ if $answer->{plan} eq 'true';
+	$by_index++, $kind_by_index{ $query->{kind} }++ if $answer->{plan} eq 'true';
 	foreach my $form ('index', 'table')
 	{
 		next
@@ -262,6 +265,8 @@ foreach my $n (1 .. $queries)
 }
 is($failed, 0, "seed $seed: all results agree");
 cmp_ok($by_index, '>', $queries / 4, "$by_index of $queries queries use an index");
+cmp_ok($kind_by_index{$_}, '>', $queries / 100, "$kind_by_index{$_} $_ queries use an index")
+	foreach qw(scored grouped);
 my %errors;
 foreach my $n (keys %answers)
 {

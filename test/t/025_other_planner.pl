@@ -95,7 +95,7 @@ foreach my $order ('-c session_preload_libraries=hnswc', @orders)
 # The SQL tests of the planner. make test runs each in one of the orders, longer runs in both.
 my @tests = (
 	'hidden_rows',
-	map { "hnsw_$_" } qw(filtered hybrid keys missing one_row order own planner range rank));
+	map { "hnsw_$_" } qw(filtered hybrid keys missing one_row order own planner range rank scores));
 my $output = PostgreSQL::Test::Utils::tempdir();
 symlink("$FindBin::RealBin/../../expected", "$output/expected") or die "symlink: $!";
 foreach my $turn (0 .. $#orders)

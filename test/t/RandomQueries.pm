@@ -493,6 +493,99 @@ sub united
 		'same');
 }
 
+# Returns a number that depends on the row. It may be null, NaN or infinite.
+sub boost
+{
+	my ($self, $depth) = @_;
+	return $self->one_of(
+		'p', 'p', 'p', 'f', 'n',
+		'(kind = 2)::int',
+		'(n > 5)::int',
+		'least(greatest(f, 0), 2)',
+		'least(abs(f), 1)',
+		'least(exp(-n / 3.0), 1)',
+		'CASE WHEN n < 4 THEN 0.5 ELSE 1 END',
+		'CASE kind WHEN 0 THEN 1 WHEN 1 THEN 2 END') if $depth == 0;
+	my ($x, $y) = map { $self->boost($self->below($depth)) } 1, 2;
+	my $c = $self->one_of(-1, 0.5, 1, 2, '(SELECT 3)');
+	return $self->one_of(
+		"($x + $y)", "($x - $y)", "($x * $y)", "($c * $x)",
+		"($x / (1 + abs($y)))", "sqrt(abs($x))", "ln(1 + abs($x))", "power(abs($x), 2)",
+		"least($x, $y)", "greatest($x, $y)", "least($x, $c)", "greatest($x, $c)",
+		"coalesce($x, $y)", "coalesce($x, $c)", "($x)::real",
+		"CASE WHEN id % 3 = 0 THEN $x ELSE $y END");
+}
+
+# Returns a table, a distance in it, a score, and the direction that puts near rows first.
+sub score
+{
+	my ($self) = @_;
+	my $table = $self->one_of(qw(item item item part secret));
+	my $column = $table eq 'item' ? $self->one_of(qw(v v u w w h b)) : 'v';
+	my ($distance, $metric) = $self->distance($column, $self->value($column));
+	$distance =~ s/<<\w+/<<l2/, $metric = 'l2' if $table ne 'item';
+	my ($value, $decreasing) = $self->by_distance($distance, $metric);
+	my $boost = $self->boost($self->below(3));
+	my $score = $self->one_of(
+		"$value + $boost",
+		"$value - $boost / 4",
+		"$value * (1 + abs($boost))",
+		"$value / (1 + abs($boost))",
+		"coalesce($value, 3) + $boost",
+		"CASE WHEN kind = 1 THEN $value + $boost ELSE $value END");
+	$decreasing ^= 1 if $self->chance(5);
+	my $nulls = $self->one_of('', ' NULLS LAST', ' NULLS LAST', ' NULLS LAST', ' NULLS FIRST');
+	return ($table, $distance, $score, ($decreasing ? ' DESC' : '') . $nulls);
+}
+
+# Returns a table with a condition, which may be joined to another table.
+sub source
+{
+	my ($self, $table, $distance) = @_;
+	my $join = $self->one_of('', '', '', 'JOIN', 'LEFT JOIN');
+	$join &&= " $join (SELECT id AS n, other FROM target WHERE other <> 17) t USING (n)";
+	return "$table$join WHERE " . $self->condition($distance);
+}
+
+sub scored
+{
+	my ($self) = @_;
+	my ($table, $distance, $score, $direction) = $self->score;
+	my $from = $self->source($table, $distance);
+	return $self->one_of(
+		([ "SELECT id, $score AS x FROM $from ORDER BY x$direction, id " . $self->limit, 'same' ])
+		x 3,
+		[ "SELECT id FROM $from ORDER BY $score$direction FETCH FIRST 5 ROWS WITH TIES", 'bag' ]);
+}
+
+sub grouped
+{
+	my ($self) = @_;
+	my ($table, $distance, $score, $direction) = $self->score;
+	($score, $direction) = ($distance, $self->one_of('', '', '', ' NULLS FIRST'))
+		if $self->chance(50);
+	my $from = $self->source($table, $distance);
+	my $group = $self->one_of('id / 3', 'id % 90', 'n', 'nullif(id % 70, 5)');
+	my $best = ($direction =~ /DESC/ xor $self->chance(5)) ? "max($score)" : "min($score)";
+	my $subquery = $self->one_of(
+		"SELECT $group AS g, $best AS x FROM $from GROUP BY 1",
+		"SELECT DISTINCT ON (g) $group AS g, $score AS x, id FROM $from "
+			. "ORDER BY g, x$direction, id DESC");
+	# the last column of s is compared; adding 0 makes -0 and 0 the same
+	my $column = $subquery =~ /^SELECT DISTINCT/ ? 's.id' : 'x + 0';
+	my $outer = $self->one_of('', " WHERE g % 4 = 1", ' JOIN target t ON t.id = g % 50');
+	my $limit = $self->limit;
+	return $self->one_of(
+		[ "SELECT $group FROM $from GROUP BY 1 ORDER BY $best$direction, 1 $limit", 'same' ],
+		[
+			"SELECT $group FROM $from GROUP BY 1 ORDER BY 1 - min($distance) DESC NULLS LAST, 1 "
+				. $limit,
+			'same'
+		],
+		([ "SELECT g, $column FROM ($subquery) s$outer ORDER BY x$direction, g $limit", 'same' ])
+		x 2);
+}
+
 sub keys_sorted { return sort keys %columns; }
 
 # Returns the next query: { text, agree, kind }.
@@ -502,7 +595,7 @@ sub next_query
 	my $kind = $self->one_of(
 		qw(nearest nearest nearest part secret rounded_order numbered numbered distinct distinct
 			one_row one_row joined joined merged within within changing guarded guarded guarded
-			united));
+			united scored scored scored grouped grouped));
 	my ($text, $agree) =
 		  $kind =~ /^(part|secret)$/ ? $self->nearest($kind)
 		: $kind eq 'nearest' ? $self->nearest('item')

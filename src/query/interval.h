@@ -1,0 +1,48 @@
+/*
+ * interval.h: interval arithmetic for the numbers of SQL, with null and NaN.
+ *
+ * Each function returns an interval that contains the results of its operation for all values of
+ * its arguments. Values for which PostgreSQL raises an error have no result.
+ */
+#ifndef HNSWC_INTERVAL_H
+#define HNSWC_INTERVAL_H
+
+#include "postgres.h"
+
+#include <math.h>
+
+#include "query/chain.h"
+
+/* A set of values. It has no numbers if least > greatest. The limits may be infinite. */
+typedef struct ValueRange
+{
+	double least;
+	double greatest;
+	bool has_nan;
+	bool has_null;
+} ValueRange;
+
+#define RANGE_EMPTY ((ValueRange){INFINITY, -INFINITY})
+
+/* Returns all values of a type, including null. A boolean counts as 0 or 1. */
+extern ValueRange interval_of_type(Oid type);
+
+/* Returns the range of one value. For a type that is not a number, returns all values. */
+extern ValueRange interval_of_value(Oid type, Datum value, bool isnull);
+
+/* Returns the range that contains two others. */
+extern ValueRange interval_union(ValueRange a, ValueRange b);
+
+/* Returns the range of abs(a). */
+extern ValueRange interval_abs(ValueRange a);
+
+/*
+ * Returns the results of a step, without rounding errors. `b` is the second argument, or equals `a`
+ * if the step has only one. STEP_ROUND, STEP_SUBTRACT_FROM and STEP_DIVIDE_INTO are not supported.
+ */
+extern ValueRange interval_step(StepKind kind, ValueRange a, ValueRange b);
+
+/* Returns a range with a margin for a relative rounding error. */
+extern ValueRange interval_widen(ValueRange a, double error);
+
+#endif /* HNSWC_INTERVAL_H */

@@ -1,0 +1,343 @@
+/*
+ * score.c: compiles a sort key to terms, and computes its bounds; see score.h.
+ */
+#include "postgres.h"
+
+#include "catalog/pg_type.h"
+#include "compat.h"
+#include "miscadmin.h"
+#include "nodes/nodeFuncs.h"
+#include "quantize/metric.h"
+#include "query/expression.h"
+#include "query/left_out.h"
+#include "query/score.h"
+#include "utils/fmgroids.h"
+#include "utils/lsyscache.h"
+
+/* Value of an operand that is not known yet. Most are weights between 0 and 1. */
+#define ASSUMED_OPERAND 0.5
+/* Distance of the farthest rows for score_is_bounded(), if the metric has no limit. */
+#define FAR_DISTANCE 1e9
+
+typedef enum TermKind
+{
+	TERM_RANGE, /* a constant, a column, or an expression that is not known */
+	TERM_OPERAND,
+	TERM_DISTANCE,
+	TERM_STEP,
+	TERM_ABS,
+	TERM_EITHER, /* two results of a CASE */
+} TermKind;
+
+typedef struct Term
+{
+	TermKind kind;
+	StepKind step;
+	int a; /* positions of the arguments, which are before the term; for an operand, its number */
+	int b;
+	Oid type;
+	double error; /* maximum relative rounding error */
+	ValueRange values;
+} Term;
+
+struct Score
+{
+	int32 vl_len_;
+	bool descending;
+	bool nulls_first;
+	ValueRange distances; /* of all rows, including those that are in no index */
+	int nterms;
+	Term terms[FLEXIBLE_ARRAY_MEMBER]; /* the last one is the score */
+};
+
+typedef struct Compiler
+{
+	Score *score;
+	const DistanceCall *call;
+	ColumnRange column_range;
+	void *arg;
+	List *operands;
+} Compiler;
+
+static int compile(Compiler *compiler, Node *expr, bool is_optional);
+
+/* Returns true and sets *kind if a function is a step of a chain, or one for other types. */
+static bool
+find_step(Oid function, StepKind *kind)
+{
+	static const struct
+	{
+		StepKind kind;
+		Oid functions[14];
+	} others[] = {
+		{STEP_CAST,
+		 {F_FLOAT8_INT2, F_FLOAT8_INT4, F_FLOAT8_INT8, F_FLOAT4_INT2, F_FLOAT4_INT4, F_FLOAT4_INT8,
+		  F_NUMERIC_INT2, F_NUMERIC_INT4, F_NUMERIC_INT8, F_INT4_INT2, F_INT8_INT2, F_INT8_INT4,
+		  F_INT4_BOOL}},
+		{STEP_NEGATE, {F_INT2UM, F_INT4UM, F_INT8UM}},
+		{STEP_ADD, {F_INT2PL, F_INT4PL, F_INT8PL, F_INT24PL, F_INT42PL, F_INT48PL, F_INT84PL}},
+		{STEP_SUBTRACT, {F_INT2MI, F_INT4MI, F_INT8MI, F_INT24MI, F_INT42MI, F_INT48MI, F_INT84MI}},
+		{STEP_MULTIPLY,
+		 {F_INT2MUL, F_INT4MUL, F_INT8MUL, F_INT24MUL, F_INT42MUL, F_INT48MUL, F_INT84MUL}},
+		{STEP_DIVIDE,
+		 {F_INT2DIV, F_INT4DIV, F_INT8DIV, F_INT24DIV, F_INT42DIV, F_INT48DIV, F_INT84DIV,
+		  F_NUMERIC_DIV}},
+		{STEP_SQRT, {F_SQRT_NUMERIC}},
+		{STEP_POWER, {F_NUMERIC_POWER, F_POWER_NUMERIC_NUMERIC, F_POW_NUMERIC_NUMERIC}},
+		{STEP_EXP, {F_EXP_NUMERIC}},
+		{STEP_LN, {F_LN_NUMERIC}},
+	};
+
+	for (int i = 0; i < lengthof(others); i++)
+		for (const Oid *other = others[i].functions; OidIsValid(*other); other++)
+			if (*other == function)
+			{
+				*kind = others[i].kind;
+				return true;
+			}
+	return chain_step_kind(function, kind) && *kind != STEP_ROUND;
+}
+
+/* Appends a term, and returns its position. */
+static int
+add_term(Compiler *compiler, Term term)
+{
+	int n = compiler->score->nterms;
+	Size size = offsetof(Score, terms) + (n + 1) * sizeof(Term);
+	Score *score = compiler->score = repalloc(compiler->score, size);
+	bool is_float4 = term.type == FLOAT4OID ||
+					 (term.kind == TERM_STEP && score->terms[term.a].type == FLOAT4OID);
+
+	SET_VARSIZE(score, size);
+	term.error = is_float4 ? FLOAT4_ROUNDING : STEP_ROUNDING;
+	term.values = interval_widen(term.values, term.error);
+	score->terms[score->nterms++] = term;
+	return n;
+}
+
+static int
+add_range(Compiler *compiler, Oid type, ValueRange values)
+{
+	return add_term(compiler, (Term){TERM_RANGE, .type = type, .values = values});
+}
+
+/* Returns all results of a distance function, for any vectors. */
+static ValueRange
+all_distances(const DistanceCall *call)
+{
+	const MetricProperties *metric = code_metric(call->function.element->metric);
+
+	return (ValueRange){metric->least, metric->greatest, metric->is_angular, true};
+}
+
+static int
+compile_distance(Compiler *compiler, const DistanceCall *call)
+{
+	int n = same_distance(call, compiler->call)
+				? add_term(compiler, (Term){TERM_DISTANCE, .type = FLOAT8OID})
+				: add_range(compiler, FLOAT8OID, all_distances(call));
+
+	if (call->function.role == FUNCTION_SIMILARITY)
+		return add_term(compiler, (Term){TERM_STEP, STEP_NEGATE, n, n, FLOAT8OID});
+	return n;
+}
+
+/* Compiles arguments, and combines them from left to right by copies of `term`. */
+static int
+compile_list(Compiler *compiler, List *args, Term term, bool is_optional)
+{
+	ListCell *cell;
+
+	term.a = term.b = compile(compiler, linitial(args), is_optional);
+	if (list_length(args) == 1)
+		return add_term(compiler, term);
+	for_each_from(cell, args, 1)
+	{
+		term.b = compile(compiler, lfirst(cell), is_optional || term.step == STEP_COALESCE);
+		term.a = add_term(compiler, term);
+	}
+	return term.a;
+}
+
+static int
+compile_function(Compiler *compiler, Node *expr, Oid type, bool is_optional)
+{
+	List *args = NIL;
+	Oid function = expr_function(expr, &args);
+	ValueRange unknown = interval_of_type(type);
+	Term term = {TERM_STEP, .type = type};
+
+	switch (function)
+	{
+		case F_ABS_FLOAT8:
+		case F_ABS_FLOAT4:
+		case F_ABS_NUMERIC:
+		case F_ABS_INT2:
+		case F_ABS_INT4:
+		case F_ABS_INT8:
+			term.kind = TERM_ABS;
+			return compile_list(compiler, args, term, is_optional);
+		case F_EXTRACT_TEXT_INTERVAL:
+		case F_DATE_PART_TEXT_INTERVAL:
+			unknown.has_nan = false;
+			break;
+		default:
+			if (find_step(function, &term.step))
+				return compile_list(compiler, args, term, is_optional);
+	}
+	return add_range(compiler, type, unknown);
+}
+
+/*
+ * Appends the terms of an expression, and returns the position of the last one. `is_optional` tells
+ * that the query may never evaluate the expression, so that it must not cause an error.
+ */
+static int
+compile(Compiler *compiler, Node *expr, bool is_optional)
+{
+	Oid type = getBaseType(exprType(expr));
+	Term term = {TERM_STEP, .type = type};
+	DistanceCall call;
+	List *results = NIL;
+	ListCell *cell;
+
+	check_stack_depth();
+	if (IsA(expr, Const))
+		return add_range(
+			compiler, type,
+			interval_of_value(type, ((Const *) expr)->constvalue, ((Const *) expr)->constisnull));
+	if (is_optional ? IsA(expr, Param) && ((Param *) expr)->paramkind == PARAM_EXTERN
+					: expr_is_fixed(expr))
+	{
+		compiler->operands = lappend(compiler->operands, expr);
+		return add_term(compiler,
+						(Term){TERM_OPERAND, .a = list_length(compiler->operands) - 1, .type = type,
+							   .values = {ASSUMED_OPERAND, ASSUMED_OPERAND}});
+	}
+	if (distance_call(expr, &call))
+		return compile_distance(compiler, &call);
+	switch (nodeTag(expr))
+	{
+		case T_Var:
+			return add_range(compiler, type, compiler->column_range((Var *) expr, compiler->arg));
+		case T_RelabelType:
+			return compile(compiler, (Node *) ((RelabelType *) expr)->arg, is_optional);
+		case T_MinMaxExpr:
+			term.step = ((MinMaxExpr *) expr)->op == IS_GREATEST ? STEP_GREATEST : STEP_LEAST;
+			return compile_list(compiler, ((MinMaxExpr *) expr)->args, term, is_optional);
+		case T_CoalesceExpr:
+			term.step = STEP_COALESCE;
+			return compile_list(compiler, ((CoalesceExpr *) expr)->args, term, is_optional);
+		case T_CaseExpr:
+			foreach (cell, ((CaseExpr *) expr)->args)
+				results = lappend(results, lfirst_node(CaseWhen, cell)->result);
+			term.kind = TERM_EITHER;
+			return compile_list(compiler, lappend(results, ((CaseExpr *) expr)->defresult), term,
+								true);
+		default:
+			return compile_function(compiler, expr, type, is_optional);
+	}
+}
+
+Score *
+score_compile(Node *expr, bool descending, bool nulls_first, const DistanceCall *call,
+			  ColumnRange column_range, void *arg, List **operands)
+{
+	Compiler compiler = {palloc0(sizeof(Score)), call, column_range, arg};
+
+	compiler.score->descending = descending;
+	compiler.score->nulls_first = nulls_first;
+	compiler.score->distances = all_distances(call);
+	(void) compile(&compiler, expr, false);
+	*operands = compiler.operands;
+	return compiler.score;
+}
+
+void
+score_set_operand(Score *score, int n, Datum value, bool isnull)
+{
+	for (Term *term = score->terms; term < score->terms + score->nterms; term++)
+		if (term->kind == TERM_OPERAND && term->a == n)
+			term->values =
+				interval_widen(interval_of_value(term->type, value, isnull), term->error);
+}
+
+/* Returns the smallest key of the scores in a range. */
+static double
+first_key(const Score *score, ValueRange values)
+{
+	if ((values.has_null && score->nulls_first) || (values.has_nan && score->descending))
+		return -INFINITY;
+	return score->descending ? -values.greatest : values.least;
+}
+
+/* Returns the results of an operation on earlier terms. */
+static ValueRange
+operate(const Score *score, const Term *term)
+{
+	ValueRange a = score->terms[term->a].values;
+	ValueRange b = score->terms[term->b].values;
+	ValueRange result;
+
+	if (term->kind == TERM_ABS)
+		return interval_abs(a);
+	if (term->kind == TERM_EITHER)
+		return interval_union(a, b);
+	result = interval_widen(interval_step(term->step, a, b), term->error);
+	if (term->step == STEP_DIVIDE &&
+		(term->type == INT2OID || term->type == INT4OID || term->type == INT8OID))
+		return (ValueRange){trunc(result.least), trunc(result.greatest), false, result.has_null};
+	return result;
+}
+
+/* Returns a lower bound for the keys of rows with these distances. */
+static double
+evaluate(Score *score, ValueRange distances)
+{
+	for (Term *term = score->terms; term < score->terms + score->nterms; term++)
+		if (term->kind == TERM_DISTANCE)
+			term->values = distances;
+		else if (term->kind != TERM_RANGE && term->kind != TERM_OPERAND)
+			term->values = operate(score, term);
+	return first_key(score, score->terms[score->nterms - 1].values);
+}
+
+int
+score_exclude_unindexed(Score *score)
+{
+	ValueRange null = {INFINITY, -INFINITY, .has_null = true};
+	ValueRange zero = {INFINITY, -INFINITY, .has_nan = score->distances.has_nan};
+	bool no_nulls = evaluate(score, null) < INFINITY;
+	bool no_zeros = zero.has_nan && evaluate(score, zero) < INFINITY;
+
+	score->distances.has_null &= !no_nulls;
+	score->distances.has_nan &= !no_zeros;
+	return (no_nulls ? LEFT_OUT_NO_NULL : 0) | (no_zeros ? LEFT_OUT_NO_ZERO : 0);
+}
+
+double
+score_bound(Score *score, double distance)
+{
+	ValueRange distances = score->distances;
+
+	distances.least = Min(distance, distances.greatest);
+	return evaluate(score, distances);
+}
+
+bool
+score_is_bounded(Score *score)
+{
+	return score_bound(score, FAR_DISTANCE) > score_bound(score, score->distances.least);
+}
+
+double
+score_key(const Score *score, Datum value, bool isnull)
+{
+	return first_key(score, interval_of_value(score->terms[score->nterms - 1].type, value, isnull));
+}
+
+double
+score_of_key(const Score *score, double key)
+{
+	return score->descending ? -key : key;
+}
