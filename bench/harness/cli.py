@@ -103,6 +103,16 @@ def create_parser():
     texts.set_defaults(type="halfvec", queries=100, sweep=["default", "10", "20", "40", "80"])
 
     both_indexes = ("hnswc", "hnswc,ivfflat")
+    option = add_timing(add_measurement(commands, "rank", "rank.measure",
+                                        "scores and groups, against their exact plans",
+                                        sides=both_indexes), 5, 1, None)
+    option("--boost", default="part", metavar="COLUMN",
+           help="rows with small values get a boost (default: %(default)s)")
+    option("--weights", nargs="+", type=float, default=[.02, .05, .1, .2, .9],
+           help="of the boost; the similarity has the rest (default: %(default)s)")
+    option("--group", default="id/8", metavar="EXPRESSION",
+           help="an integer that rows are grouped by (default: %(default)s)")
+
     add_timing(add_measurement(commands, "costs", "costs.measure", "constants of the cost model",
                                sides=both_indexes), recalls=None)
     add_timing(add_measurement(commands, "check-made", "search.check_made",

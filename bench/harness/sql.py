@@ -69,6 +69,28 @@ def max_sim(data):
             f"SELECT id FROM items ORDER BY max_sim(v, $1) DESC LIMIT {data.k}")
 
 
+def boosted(data, column, scale, weight):
+    """The best rows by similarity and a boost, which falls to a half if `column` is `scale`."""
+    return (search(data)[0],
+            f"SELECT id FROM items ORDER BY {1 - weight:g} * (1 - (v {OPERATORS[data.metric]} $1)) "
+            f"+ {weight:g} / (1 + greatest({column}, 0) / {scale}::float8) DESC NULLS LAST, id "
+            f"LIMIT {data.k}")
+
+
+def best_groups(data, group):
+    """The groups that have the nearest rows."""
+    return (search(data)[0],
+            f"SELECT {group} FROM items GROUP BY 1 "
+            f"ORDER BY min(v {OPERATORS[data.metric]} $1), 1 LIMIT {data.k}")
+
+
+def best_of_groups(data, group):
+    """The nearest row of each of these groups."""
+    return (search(data)[0],
+            f"SELECT id FROM (SELECT DISTINCT ON ({group}) id, v {OPERATORS[data.metric]} $1 AS d "
+            f"FROM items ORDER BY {group}, d, id) best ORDER BY d, id LIMIT {data.k}")
+
+
 def btree_lookup(data):
     """As many rows as a search returns, from random pages of the table, by a btree index."""
     return ("SELECT part / 2 FROM queries ORDER BY id",
@@ -210,3 +232,15 @@ class Database:
             nodes.append(self.value("SELECT nodes FROM hnsw_last_scan()"))
         self.execute("RESET ALL")
         return np.mean(nodes)
+
+    def rank_counters(self, parameters, statement, count):
+        """Runs `count` queries. Returns for each the rows that its rank node has read, and how
+        often it has run the exact plan. A plan without such a node counts as exact."""
+        def counters(plan):
+            if "Rows Read" in plan:
+                return plan["Rows Read"], plan["Exact Runs"]
+            return counters(plan["Plans"][0]) if "Plans" in plan else (0, 1)
+
+        explain = "EXPLAIN (ANALYZE, TIMING off, FORMAT json) " + statement
+        return zip(*(counters(self.value(explain.replace("$1", f"'{value}'"))[0]["Plan"])
+                     for (value,) in self.execute(f"{parameters} LIMIT {count}").fetchall()))

@@ -35,6 +35,7 @@ STANDARD = {
                       "section=query section<>query maintainer=query installed_kb>=76510 "
                       "installed_kb<100",
     "filter-keys": f"search {DEBIAN} hnswc hnswc,keyed {FILTERED} --filter section=query",
+    "rank": f"rank {DEBIAN} --boost installed_kb --group maintainer --queries 200",
     "changes": f"changes {NOTES} hnswc pgvector hnswc,ivfflat {SHORT} --inserts 2100",
     "probes": f"search {SIFT} hnswc pgvector --all ivfflat,lists=200 {SHORT} --queries 300 "
               "--sweep 1 3 10 30",
@@ -69,6 +70,7 @@ LARGE = {
     "graph-search-wide": f"search {IMAGENET} {GRAPHS} --made 250000 {GRAPH_SEARCHES}",
     "wide-search": f"search {IMAGENET} faiss hnswc,ivfflat hnswc,ivfflat,bits=0.5 --made 250000 "
                    "--seconds 0.1 --queries 300 --recall 0.9 0.95",
+    "million-rank": f"rank {DEBIAN} --made 1000000 --queries 100",
     "drift": f"life {SIFT} hnswc,ivfflat --made 1050000 --turnovers 20 --drift --recall 0.95",
     "10m-build": f"build {SIFT} {FORMER} hnswc,ivfflat {TEN_MILLION} --rounds 1",
     "10m-search": f"search {SIFT} {FORMER} hnswc,ivfflat {TEN_MILLION} --recall 0.9 0.95",
