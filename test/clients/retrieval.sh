@@ -1,0 +1,16 @@
+# Runs examples/retrieve.py, which searches documents in chunks.
+
+by_retrieve() {
+	local output
+	output=$(/usr/bin/python3 "$clients/../../examples/retrieve.py" 'how do I make coffee')
+	# not the other tenant's document, a second chunk of one, or the old edition
+	same "$(sed -n '1,3s/:.*//p' <<<"$output" | sort | paste -sd,)" 'Coffee,Cold brew,Espresso'
+	has "$output" 'HNSW Rank'
+	has "$output" 'Index Cond: \(tenant_id = '
+}
+
+if /usr/bin/python3 -c 'import psycopg' >/dev/null 2>&1; then
+	check "retrieval: Python" by_retrieve
+else
+	skipped "retrieval: Python" "psycopg is missing"
+fi
