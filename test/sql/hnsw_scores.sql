@@ -82,7 +82,8 @@ SELECT * FROM ask('chunk',
 	'd + greatest(extract(epoch FROM age * interval ''1 s''), 0) / 1000',
 	'd + (v <-> test_vector(5, 16)) / 100',
 	'd - (SELECT 0.1) * weight',
-	'd + weight, age DESC');
+	'd + weight, age DESC',
+	'power(2, d)', 'greatest(d, tenant)', 'coalesce(d, tenant)', 'd::numeric / 3', 'abs(d - 0.1)');
 -- no bound is known, or rows that are far away may come first
 SELECT * FROM ask('chunk',
 	'd - free / 100',
