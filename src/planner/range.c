@@ -88,15 +88,22 @@ find_range(Node *condition, IndexOptInfo *index, RangeBound *range)
  * scan needs a pathkey of type float8. The distance itself is not suitable: it may have columns of
  * another table, and the planner would try to preserve its order above the scan, where it cannot be
  * computed. So the pathkey is a constant, by which any rows are sorted.
+ *
+ * An Append takes over the pathkeys of its children and has to compute them, which PostgreSQL
+ * refuses for constants. So the constant is not marked as one. Its typmod keeps it apart from the
+ * query's own constants.
  */
 static PathKey *
 order_of_nothing(PlannerInfo *root)
 {
-	Const *constant = makeConst(FLOAT8OID, -1, InvalidOid, sizeof(float8),
+	Const *constant = makeConst(FLOAT8OID, 0, InvalidOid, sizeof(float8),
 								Float8GetDatum(get_float8_nan()), false, FLOAT8PASSBYVAL);
-
-	return linitial_node(
+	PathKey *key = linitial_node(
 		PathKey, BUILD_EXPRESSION_PATHKEY(root, (Expr *) constant, Float8LessOperator, NULL));
+
+	key->pk_eclass->ec_has_const = false;
+	linitial_node(EquivalenceMember, key->pk_eclass->ec_members)->em_is_const = false;
+	return key;
 }
 
 /*

@@ -124,7 +124,16 @@ SELECT estimate(:'there') = estimate(:'elsewhere') AS same;
 SET ROLE hnsw_range_role;
 SELECT estimate(:'there') = estimate(:'elsewhere') AS same;
 RESET ROLE;
-DROP TABLE item, asked;
+-- a table of which one partition is read, and two
+CREATE TABLE parts (id int, v vector(32)) PARTITION BY RANGE (id);
+CREATE TABLE item_low PARTITION OF parts FOR VALUES FROM (0) TO (2500);
+CREATE TABLE item_high PARTITION OF parts DEFAULT;
+INSERT INTO parts SELECT id, v FROM item;
+CREATE INDEX ON parts USING hnsw (v vector_l2_ops);
+ANALYZE parts;
+SELECT * FROM ask_all(ARRAY['SELECT id FROM parts WHERE v <-> $ < 1 AND id BETWEEN 1 AND 2000',
+	'SELECT id FROM parts WHERE v <-> $ < 1']);
+DROP TABLE item, asked, parts;
 DROP ROLE hnsw_range_role;
 DROP FUNCTION estimate;
 DROP FUNCTION target, ask, ask_all, test_vector;
