@@ -28,7 +28,7 @@ typedef struct RankKey
 	bool nulls_first;
 } RankKey;
 
-/* What a rank node computes. The lists have RankKeys. */
+/* The order and the groups of a rank node. The lists have RankKeys. */
 typedef struct Ranking
 {
 	List *order;  /* of the result. The first key is the score */

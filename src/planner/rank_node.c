@@ -1,8 +1,8 @@
 /*
  * rank_node.c: the executor node that returns rows by a score, or the best row of each group.
  *
- * It reads rows nearest first and keeps them in a heap by score. The distance of the last row gives
- * a bound for the scores of all later ones (query/score.h). A row whose score is better than the
+ * The node reads rows nearest first, into a heap by score. The distance of the last row gives a
+ * bound for the scores of all later ones (query/score.h). A row whose score is better than the
  * bound is ready. This is the threshold algorithm of Fagin, Lotem and Naor (PODS 2001).
  *
  * The node returns no row until as many are ready as the LIMIT above it needs. It runs the exact

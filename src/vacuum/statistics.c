@@ -46,7 +46,7 @@ reach_is_measurable(const IndexState *state)
 }
 
 /*
- * Returns true if the number of rows has changed too much since the last measurement. The limits
+ * Returns true if the number of rows has passed a limit since the last measurement. The limits
  * are fixed, so that many small changes add up.
  */
 static bool
