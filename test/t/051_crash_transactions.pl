@@ -405,6 +405,8 @@ foreach my $round (1 .. $rounds)
 		my @errors = grep {
 				   /(ERROR|FATAL|PANIC):/
 				&& !/:\s+(57P0[123]|40P01|55P03|42P07|42704|25P02|42601|25P01|3B001):/
+				# 57P03 again: psql prints no SQLSTATE if it cannot connect
+				&& !/^psql: error: connection .* FATAL:  the database system is /
 				&& !/XX000: tuple concurrently updated$/
 		} split(/\n/, slurp_file($session->{err}));
 		is(join("\n", @errors), '', "$name: no unexpected error");
