@@ -17,14 +17,14 @@ my ($rows, $searches) = (4000, 1200);
 plan skip_all => 'pg_buffercache is not installed'
 	if $node->safe_psql('postgres',
 	q{SELECT count(*) FROM pg_available_extensions WHERE name = 'pg_buffercache'}) eq '0';
-# t_idx has pages of vectors and of nodes. 2,048 buffers are enough for the index, its table and the
-# other tables that are read.
+# t_idx has pages of vectors and of nodes, but no row map, which searches would not read. 2,048
+# buffers are enough for the index, its table and the other tables that are read.
 $node->safe_psql(
 	'postgres', qq{
 	CREATE EXTENSION pg_buffercache;
 	CREATE TABLE t (id int, v vector(64));
 	INSERT INTO t SELECT i, test_vector(i, 64) FROM generate_series(1, $rows) i;
-	CREATE INDEX t_idx ON t USING hnsw (v vector_l2_ops);
+	CREATE INDEX t_idx ON t USING hnsw (v vector_l2_ops) WITH (row_map = off);
 	CREATE TABLE queries AS SELECT test_vector(1000000 + i, 64) AS v
 		FROM generate_series(1, $searches) i;
 	CREATE TABLE other (id int, filler text);
