@@ -709,7 +709,9 @@ minima_start(void)
 static inline void
 minima_add(LaneMinima *minima, Floats x, size_t start)
 {
-	minima->starts = choose(x < minima->values, (Ints){0} + (int32_t) start, minima->starts);
+	Ints zeros = {0};
+
+	minima->starts = choose(x < minima->values, zeros + (int32_t) start, minima->starts);
 	minima->values = lesser(x, minima->values);
 }
 
@@ -742,8 +744,8 @@ least(float *values, size_t n, size_t k, uint32_t *found)
 		taken[j] = values[found[j]];
 		values[found[j]] = INFINITY;
 	}
-	while (k-- > 0)
-		values[found[k]] = taken[k];
+	for (size_t j = 1; j <= k; j++)
+		values[found[k - j]] = taken[k - j];
 }
 
 static void
@@ -753,6 +755,7 @@ spanning_tree(const float *dist, size_t n, size_t width, uint32_t *parents)
 	float gaps[TREE_MAX_POINTS];
 	uint32_t nearest_in_tree[TREE_MAX_POINTS] = {0};
 	uint32_t added = 0;
+	Ints zeros = {0};
 
 	for (size_t i = 0; i < width; i++)
 		gaps[i] = i < n ? FLT_MAX : NAN;
@@ -769,7 +772,7 @@ spanning_tree(const float *dist, size_t n, size_t width, uint32_t *parents)
 			Ints nearer = row < *gap;
 
 			*gap = (Floats) choose(nearer, (Ints) row, (Ints) *gap);
-			*from = choose(nearer, (Ints){0} + (int32_t) added, *from);
+			*from = choose(nearer, zeros + (int32_t) added, *from);
 			minima_add(&minima, *gap, i);
 		}
 		added = minima_position(minima);
