@@ -70,7 +70,7 @@ LARGE = {
     "graph-search-wide": f"search {IMAGENET} {GRAPHS} --made 250000 {GRAPH_SEARCHES}",
     "wide-search": f"search {IMAGENET} faiss hnswc,ivfflat hnswc,ivfflat,bits=0.5 --made 250000 "
                    "--seconds 0.1 --queries 300 --recall 0.9 0.95",
-    "million-rank": f"rank {DEBIAN} --made 1000000 --queries 100",
+    "million-rank": f"rank {DEBIAN} --made 1000000 --queries 40 --rounds 3",
     "drift": f"life {SIFT} hnswc,ivfflat --made 1050000 --turnovers 20 --drift --recall 0.95",
     "10m-build": f"build {SIFT} {FORMER} hnswc,ivfflat {TEN_MILLION} --rounds 1",
     "10m-search": f"search {SIFT} {FORMER} hnswc,ivfflat {TEN_MILLION} --recall 0.9 0.95",
