@@ -143,9 +143,14 @@ chain_shape(const Chain *chain, const double *operands, Shape *shape)
 		/* these replace null by c, which may be unknown */
 		if (shape->nulls == NULLS_STAY && (step->kind == STEP_GREATEST ||
 										   step->kind == STEP_LEAST || step->kind == STEP_COALESCE))
+		{
 			shape->nulls = (shape->decreasing ? c <= shape->least : c >= shape->greatest)
 							   ? NULLS_LAST
 							   : NULLS_ANYWHERE;
+			/* the following steps have to be monotonic for c, too */
+			shape->least = fmin(shape->least, c);
+			shape->greatest = fmax(shape->greatest, c);
+		}
 	}
 	return true;
 }

@@ -96,6 +96,9 @@ SELECT orders, by_index('SELECT id FROM item ORDER BY ' || orders || ' LIMIT 5')
 	'coalesce(maybe <-> target(), 5)', 'coalesce(maybe <-> target(), 0)',
 	'greatest(0, maybe <-> target())', 'least(10 - (maybe <-> target()), 100) DESC',
 	'coalesce(10 - (maybe <-> target()), 0) DESC']) orders;
+-- greatest() replaces null by a number for which the division is not monotonic: these come first
+SELECT maybe IS NULL AS is_null FROM item
+ORDER BY 1 / (1 + greatest(-2, exp(-(maybe <-> target()) / 50))) LIMIT 1;
 -- descending order, and expressions without an order by distance
 EXPLAIN (COSTS OFF) SELECT id FROM item ORDER BY 1 - (v <=> target()) LIMIT 5;
 EXPLAIN (COSTS OFF) SELECT id FROM item ORDER BY (v <=> target()) + 1 DESC LIMIT 5;
