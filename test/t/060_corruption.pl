@@ -332,6 +332,7 @@ sub is_good_error
 	return 1 if $line =~ /$index (has format version|was built by)/;
 	return 1 if $line =~ /$index is corrupted: it refers to block \d+ of table "$kind", /;
 	return 1 if $line =~ /$index does not have row \(\d+,\d+\) of table "$kind"/;
+	return 1 if $line =~ /$index has marked the visible row \(\d+,\d+\) of table "$kind"/;
 	return 1 if $line =~ /ERROR:  XX001: invalid page in block \d+ of relation/;
 	return 0;
 }
