@@ -21,6 +21,7 @@
 #include <math.h>
 
 #include "build/sample.h"
+#include "catalog/index.h"
 #include "ivf/ivf.h"
 #include "ivf/ivf_partition.h"
 #include "ivf/ivf_search.h"
@@ -252,9 +253,7 @@ ivf_begin_rows(BuildProcess *process)
 static int64
 sort_key(uint32 cell, RowTarget row)
 {
-	uint64 number = ((uint64) row.position << 32) +
-					((uint64) ItemPointerGetBlockNumber(&row.tid) << 16) +
-					ItemPointerGetOffsetNumber(&row.tid);
+	uint64 number = ((uint64) row.position << 32) + itemptr_encode(&row.tid);
 
 	return (int64) ((uint64) cell << TID_BITS | number * UINT64CONST(0x9E3779B97F4B) << 16 >> 16);
 }

@@ -19,6 +19,7 @@
 
 #include "access/relscan.h"
 #include "cacheline.h"
+#include "catalog/index.h"
 #include "ivf/ivf_scan.h"
 #include "ivf/ivf_search.h"
 #include "scan/strategy.h"
@@ -55,7 +56,7 @@
 /* A row of which a search has found an entry. */
 typedef struct FoundRow
 {
-	uint64 key;    /* its TID */
+	int64 key;     /* its TID, from itemptr_encode() */
 	uint32 search; /* number of the last search that has found it */
 	float best;    /* its gain in that search */
 	float gain;    /* sum of its gains in the searches of that step */
@@ -65,7 +66,7 @@ typedef struct FoundRow
 
 #define SH_PREFIX found
 #define SH_ELEMENT_TYPE FoundRow
-#define SH_KEY_TYPE uint64
+#define SH_KEY_TYPE int64
 #define SH_KEY key
 #define SH_HASH_KEY(table, key) ((uint32) ((key) *UINT64CONST(0x9E3779B97F4A7C15) >> 32))
 #define SH_EQUAL(table, a, b) ((a) == (b))
@@ -96,27 +97,12 @@ typedef struct MaxSimSource
 	bool complete;       /* all rows that the scan may find have been re-ranked */
 } MaxSimSource;
 
-static inline uint64
-key_of_tid(const ItemPointerData *tid)
-{
-	return (uint64) ItemPointerGetBlockNumber(tid) << 16 | ItemPointerGetOffsetNumber(tid);
-}
-
-static ItemPointerData
-tid_of_key(uint64 key)
-{
-	ItemPointerData tid;
-
-	ItemPointerSet(&tid, (BlockNumber) (key >> 16), (OffsetNumber) key);
-	return tid;
-}
-
 /* Notes the gain of an entry. A search counts only the best entry of each row. */
 static inline void
-add_gain(MaxSimSource *ivf, const ItemPointerData *tid, float gain)
+add_gain(MaxSimSource *ivf, ItemPointer tid, float gain)
 {
 	bool is_known;
-	FoundRow *row = found_insert(ivf->rows, key_of_tid(tid), &is_known);
+	FoundRow *row = found_insert(ivf->rows, itemptr_encode(tid), &is_known);
 
 	if (!is_known)
 		row->is_reranked = false;
@@ -242,9 +228,10 @@ search_vector(MaxSimSource *ivf, HnswScan *so, int number)
 static void
 rerank_row(MaxSimSource *ivf, HnswScan *so, FoundRow *row)
 {
-	ItemPointerData tid = tid_of_key(row->key);
+	ItemPointerData tid;
 	uint64 ntaken = so->results.ntaken;
 
+	itemptr_decode(&tid, row->key);
 	row->is_reranked = true;
 	if (!so->query.given)
 		(void) results_add(so, NODE_NONE, 0, &tid, NODE_NONE);
@@ -289,8 +276,9 @@ rerank_best(MaxSimSource *ivf, HnswScan *so, double goal)
 		{
 			for (; ahead < Min(done + PREFETCH_ROWS, end); ahead++)
 			{
-				ItemPointerData tid = tid_of_key(rows[candidates[ahead].node].key);
+				ItemPointerData tid;
 
+				itemptr_decode(&tid, rows[candidates[ahead].node].key);
 				internals_prefetch_row(so, &tid);
 			}
 			rerank_row(ivf, so, &rows[candidates[done].node]);
