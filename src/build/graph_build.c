@@ -7,7 +7,6 @@
  */
 #include "postgres.h"
 
-#include "access/htup_details.h"
 #include "build/graph_build.h"
 #include "build/sample.h"
 #include "cacheline.h"
@@ -120,13 +119,13 @@ graph_begin_rows(BuildProcess *process)
 	GraphBuild *build = process->own = palloc0(sizeof(GraphBuild));
 	IndexState *state = state_get(process->index);
 	CodeSpec spec = build_spec(&state->shape.spec);
-	Size sizes[] = {offsetof(PartRow, code) + code_size(&spec),
-					offsetof(PartRow, code) + code_size(&spec), sizeof(Offer), sizeof(NodeId)};
+	Size row_size = offsetof(PartRow, code) + code_size(&spec);
+	Size sizes[] = {row_size, row_size, sizeof(Offer), sizeof(NodeId)};
 
 	build->state = state;
 	build->pages = page_store_open(process->index, state, false);
 	build->quantizer = build_quantizer(state);
-	build->part_row_size = sizes[STEP_WRITE];
+	build->part_row_size = row_size;
 	build->memory = (Size) maintenance_work_mem * 1024 / process->nprocesses;
 	build->nparts = &shared->nparts;
 	node_set_init(&build->elements, 0);
@@ -150,13 +149,8 @@ graph_step(BuildProcess *process, int step)
 {
 	static const BuildPhase phases[GRAPH_STEPS] = {PHASE_WRITE, PHASE_WRITE, PHASE_COMPARE,
 												   PHASE_SELECT, PHASE_INSERT};
-	static void (*const functions[GRAPH_STEPS])(GraphBuild *, Shuffle *, Shuffle *) = {
-		[STEP_SPLIT] = graph_split_graphs,
-		[STEP_COMPARE] = graph_compare_parts,
-		[STEP_SELECT] = graph_select_links,
-		[STEP_INSERT] = graph_insert_chosen,
-	};
 	GraphBuild *build = process->own;
+	Shuffle *input = step > STEP_WRITE ? build->shuffles[step - 1] : NULL;
 	Shuffle *output = step < STEP_INSERT ? build->shuffles[step] : NULL;
 	MemoryContext cxt =
 		AllocSetContextCreate(CurrentMemoryContext, "hnsw build step", ALLOCSET_DEFAULT_SIZES);
@@ -164,16 +158,29 @@ graph_step(BuildProcess *process, int step)
 
 	if (process->is_leader)
 		progress_phase(phases[step]);
-	if (step > STEP_WRITE)
-	{
-		Shuffle *input = build->shuffles[step - 1];
-
+	if (input != NULL)
 		shuffle_begin_reading(input, process->is_leader ? progress_input : NULL);
-		functions[step](build, input, output);
-		shuffle_free(input);
+	switch ((GraphStep) step)
+	{
+		case STEP_WRITE:
+			if (process->is_leader)
+				graph_rows_write(build, process->sort, output);
+			break;
+		case STEP_SPLIT:
+			graph_split_graphs(build, input, output);
+			break;
+		case STEP_COMPARE:
+			graph_compare_parts(build, input, output);
+			break;
+		case STEP_SELECT:
+			graph_select_links(build, input, output);
+			break;
+		case STEP_INSERT:
+			graph_insert_chosen(build, input);
+			break;
 	}
-	else if (process->is_leader)
-		graph_rows_write(build, process->sort, output);
+	if (input != NULL)
+		shuffle_free(input);
 	if (output != NULL)
 		shuffle_end_writing(output);
 	MemoryContextSwitchTo(old);

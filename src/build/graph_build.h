@@ -107,8 +107,8 @@ extern void graph_compare_parts(GraphBuild *build, Shuffle *parts, Shuffle *offe
 
 /* STEP_SELECT: writes the links of each element, and chooses the elements to be inserted. */
 extern void graph_select_links(GraphBuild *build, Shuffle *offers, Shuffle *chosen);
-/* STEP_INSERT: gives the chosen elements their upper nodes and further links. `none` is NULL. */
-extern void graph_insert_chosen(GraphBuild *build, Shuffle *chosen, Shuffle *none);
+/* STEP_INSERT: gives the chosen elements their upper nodes and further links. */
+extern void graph_insert_chosen(GraphBuild *build, Shuffle *chosen);
 /* Adds links to all elements that cannot be reached. Empties build->elements. */
 extern void graph_connect(GraphBuild *build);
 

@@ -150,7 +150,7 @@ probe_element(GraphBuild *build, GraphProbe *probe, NodeId node, void *code)
 }
 
 void
-graph_insert_chosen(GraphBuild *build, Shuffle *chosen, Shuffle *none)
+graph_insert_chosen(GraphBuild *build, Shuffle *chosen)
 {
 	const IndexShape *shape = &build->state->shape;
 	GraphStore *store = &build->pages->store;

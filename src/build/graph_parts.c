@@ -19,7 +19,6 @@
 #include "cacheline.h"
 #include "seed.h"
 
-
 /* Maximum number of rows of a leaf. */
 #define LEAF_ROWS TREE_MAX_POINTS
 /* Number of leaders that a row goes to in the first and the second split. Later it goes to one. */
@@ -168,7 +167,7 @@ static void
 find_nearest(Partitioner *p, NodeId node, const CodeQuery *query, float *dist, int self, int k,
 			 uint32 *found)
 {
-	int others = p->columns.prepared.n - (self >= 0);
+	int rank = Min(p->columns.prepared.n - (self >= 0), MOST_CONFUSED);
 
 	for (bool by_vectors = false;; by_vectors = true)
 	{
@@ -176,8 +175,8 @@ find_nearest(Partitioner *p, NodeId node, const CodeQuery *query, float *dist, i
 			dist[self] = FLT_MAX;
 		distance->least(dist, p->columns.prepared.width, k, found);
 		if (by_vectors || p->vector_query_memory == NULL ||
-			!code_within_error(query, p->columns.codes[found[Min(k, MOST_CONFUSED) - 1]]) ||
-			!is_confused(p, query, dist, Min(others, MOST_CONFUSED)))
+			!code_within_error(query, p->columns.codes[found[Min(k, rank) - 1]]) ||
+			(k < rank && !is_confused(p, query, dist, rank)))
 			return;
 		compare_vectors(p, node, dist);
 	}
