@@ -124,6 +124,7 @@ SELECT estimate(:'there') = estimate(:'elsewhere') AS same;
 SET ROLE hnsw_range_role;
 SELECT estimate(:'there') = estimate(:'elsewhere') AS same;
 RESET ROLE;
+RESET hnsw.range_scan;
 -- a table of which one partition is read, and two
 CREATE TABLE parts (id int, v vector(32)) PARTITION BY RANGE (id);
 CREATE TABLE item_low PARTITION OF parts FOR VALUES FROM (0) TO (2500);
