@@ -7,10 +7,10 @@
  * an index costs a fraction of building it. A node for which too few candidates are found is marked
  * `needs_search`, and the caller has to search for its neighbors.
  *
- * That gives a node links to others, but hardly any links to it: a node that has lost most of its
- * neighbors is not among the nearest candidates of those that are left. An example is the last
- * version of a vector that was moved a little many times. So such a node is marked `needs_search`,
- * too. To search for every node that has lost a link would cost more than a build.
+ * A repair adds links from a node, but not to it. So a node that keeps at most FEW_KEPT of its
+ * links is marked `needs_search`, too: the remaining nodes have nearer candidates. An example is
+ * the last version of a vector that was updated in small steps. To search for every node that has
+ * lost a link would cost more than a build.
  *
  * The neighbors that a node keeps are not selected again. Many of them were inserted later and
  * linked from here so that they can be reached. A selection would reject them.

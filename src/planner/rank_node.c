@@ -5,11 +5,11 @@
  * bound for the scores of all later ones (query/score.h). A row whose score is better than the
  * bound is ready. This is the threshold algorithm of Fagin, Lotem and Naor (PODS 2001).
  *
- * The node returns no row until as many are ready as the LIMIT above it needs. It runs the exact
- * plan instead if the input ends before that, if the scans have used up their budget, or if the
- * rows that it needs do not fit in work_mem.
+ * The node returns its first row when LIMIT + OFFSET rows are ready. The exact plan runs instead if
+ * the input ends earlier, if the scans have used up their budget, or if these rows do not fit in
+ * work_mem.
  *
- * A join above the node may ask for more rows than the LIMIT. From then on, rows of the input and
+ * A join above the node may ask for more rows than the LIMIT. Then rows of the input and
  * of the exact plan are skipped unless their score is worse than that of the last row returned. All
  * rows with equal scores become ready together, so no row is returned twice.
  */

@@ -45,10 +45,7 @@ reach_is_measurable(const IndexState *state)
 		   (state->shape.spec.bits >= CODE_FINE_BITS || state->layout.vector_size > 0);
 }
 
-/*
- * Returns true if the number of rows has passed a limit since the last measurement. The limits
- * are fixed, so that many small changes add up.
- */
+/* Returns true if the number of rows has passed a power of SIZE_STEP since the last VACUUM. */
 static bool
 has_changed(const IndexState *state, double tuples)
 {
