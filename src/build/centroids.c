@@ -35,12 +35,16 @@ find_nearest(ClusterFinder *finder, const CodeQuery *query, uint32 from, uint32 
 {
 	const float *bias = clusters_bias(finder->clusters) + from;
 	float *distances = finder->distances;
+	float least = INFINITY;
 	uint32 nearest = 0;
 
 	code_distances(query, finder->codes + from, end - from, distances, NULL);
-	for (uint32 i = 1; i < end - from; i++)
-		if (distances[i] + bias[i] < distances[nearest] + bias[nearest])
+	for (uint32 i = 0; i < end - from; i++)
+		if (distances[i] + bias[i] < least)
+		{
+			least = distances[i] + bias[i];
 			nearest = i;
+		}
 	return nearest;
 }
 

@@ -15,6 +15,7 @@
 
 #include "access/parallel.h"
 #include "build/shuffle.h"
+#include "cacheline.h"
 #include "miscadmin.h"
 #include "nodes/pg_list.h"
 #include "storage/buffile.h"
@@ -25,6 +26,9 @@
 /* Limits of a run's size, in bytes. Larger runs are not faster. */
 #define MIN_RUN_SIZE (64 * 1024)
 #define MAX_RUN_SIZE (64 * 1024 * 1024)
+
+/* Number of records that are requested from memory before they are copied. */
+#define PREFETCH_RECORDS 32
 
 /* The records of one bucket in one run. */
 typedef struct Group
@@ -162,10 +166,31 @@ group_at(const Shuffle *shuffle, uint32 start)
 	return (Group){bucket, shuffle->ends[bucket - shuffle->least] - start};
 }
 
-static char *
-record_at(const Shuffle *shuffle, uint32 position)
+static pg_attribute_always_inline void
+gather_sized(const Shuffle *shuffle, uint32 position, uint32 count, char *to, Size size)
 {
-	return shuffle->records + shuffle->order[position] * shuffle->record_size;
+	const uint32 *order = shuffle->order + position;
+	const char *records = shuffle->records;
+	uint32 left = shuffle->n - position;
+
+	for (uint32 i = 0; i < count; i++)
+	{
+		if (i + PREFETCH_RECORDS < left)
+			prefetch_line(records + order[i + PREFETCH_RECORDS] * size);
+		memcpy(to + i * size, records + order[i] * size, size);
+	}
+}
+
+/* Copies records in memory, from a position of shuffle->order on. Small ones need no call. */
+static void
+gather(const Shuffle *shuffle, uint32 position, uint32 count, char *to)
+{
+	if (shuffle->record_size == sizeof(uint32))
+		gather_sized(shuffle, position, count, to, sizeof(uint32));
+	else if (shuffle->record_size == sizeof(uint64))
+		gather_sized(shuffle, position, count, to, sizeof(uint64));
+	else
+		gather_sized(shuffle, position, count, to, shuffle->record_size);
 }
 
 /* Moves the records in memory to a new run in this process's file. */
@@ -173,6 +198,8 @@ static void
 write_run(Shuffle *shuffle)
 {
 	int64 size = (sort_records(shuffle) + 1) * sizeof(Group) + shuffle->n * shuffle->record_size;
+	uint32 per_chunk = BLCKSZ / shuffle->record_size + 1;
+	char *chunk = palloc(per_chunk * shuffle->record_size);
 	uint32 position = 0;
 	BufFile *file;
 	Group group;
@@ -194,9 +221,14 @@ write_run(Shuffle *shuffle)
 		CHECK_FOR_INTERRUPTS();
 		group = group_at(shuffle, position);
 		BufFileWrite(file, &group, sizeof(group));
-		for (uint32 i = 0; i < group.count; i++)
-			BufFileWrite(file, record_at(shuffle, position++), shuffle->record_size);
+		for (uint32 end = position + group.count, count; position < end; position += count)
+		{
+			count = Min(end - position, per_chunk);
+			gather(shuffle, position, count, chunk);
+			BufFileWrite(file, chunk, count * shuffle->record_size);
+		}
 	} while (group.bucket != NO_BUCKET);
+	pfree(chunk);
 	pfree(shuffle->ends);
 	shuffle->n = 0;
 }
@@ -383,10 +415,10 @@ shuffle_read(Shuffle *shuffle, void *records, int most)
 		uint32 count = Min(left, (uint32) (most - n));
 		char *to = (char *) records + n * size;
 
-		if (run->file != NULL && count > 0)
+		if (run->file == NULL)
+			gather(shuffle, run->start + shuffle->done, count, to);
+		else if (count > 0)
 			(void) read_at(run->file, run->start + shuffle->done * size, to, count * size, false);
-		for (uint32 i = 0; run->file == NULL && i < count; i++)
-			memcpy(to + i * size, record_at(shuffle, run->start + shuffle->done + i), size);
 		n += count;
 		shuffle->done = count < left ? shuffle->done + count : 0;
 		shuffle->run += count == left;

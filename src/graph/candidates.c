@@ -3,6 +3,7 @@
  */
 #include "postgres.h"
 
+#include "graph/candidates_order.h"
 #include "graph/graph.h"
 
 /*
@@ -14,12 +15,29 @@
 /* Number of candidates that are compared with a pivot before some are moved. */
 #define CHUNK 64
 
-#define ST_SORT candidates_sort
+#define ST_SORT quicksort
 #define ST_ELEMENT_TYPE Candidate
 #define ST_COMPARE(a, b) (((a)->dist > (b)->dist) - ((a)->dist < (b)->dist))
-#define ST_SCOPE extern
+#define ST_SCOPE static
 #define ST_DEFINE
 #include "lib/sort_template.h"
+
+void
+candidates_sort(Candidate *candidates, size_t n)
+{
+	Candidate unsorted[ORDER_MAX_CANDIDATES];
+	int order[ORDER_MAX_CANDIDATES];
+
+	if (n > ORDER_MAX_CANDIDATES || n == 0)
+	{
+		quicksort(candidates, n);
+		return;
+	}
+	candidates_order(candidates, (int) n, order);
+	memcpy(unsorted, candidates, n * sizeof(Candidate));
+	for (size_t i = 0; i < n; i++)
+		candidates[i] = unsorted[order[i]];
+}
 
 /*
  * Returns a distance slightly greater than the distance of the `wanted` nearest of n candidates,

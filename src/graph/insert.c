@@ -37,6 +37,11 @@
 
 /* Pool size of a search for one known vector: the greatest that has the narrowest descent. */
 #define NARROW_EF 24
+/*
+ * Pool size of a search for a node that is in the graph. In a smaller pool that node would be the
+ * median, and the search would be repeated by vectors.
+ */
+#define OWN_EF 3
 
 GraphInsert *
 graph_insert_create(GraphStore *store, int ef_construction)
@@ -223,7 +228,7 @@ insert_search_layer(GraphInsert *insert, const GraphQuery *query, const GraphEle
 	{
 		CHECK_FOR_INTERRUPTS();
 		if (layer > 0 || element->base != NODE_NONE)
-			(void) graph_search(search, query, layer, is_narrow ? 2 : insert->ef_construction,
+			(void) graph_search(search, query, layer, is_narrow ? OWN_EF : insert->ef_construction,
 								NULL);
 		else if ((*absorbed = insert_search_equal(insert, query, element, insert->ef_construction)))
 			return;
