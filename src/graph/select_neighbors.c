@@ -9,7 +9,8 @@
  * not obey the triangle inequality: a long vector is nearer to every candidate than the base is,
  * and rejects nearly all of them. Distances of bit strings have few different values, and ties
  * reject. For both, the list is filled up with rejected candidates. For other metrics that would
- * slow down searches more than it improves recall.
+ * slow down searches more than it improves recall, unless there is a hub: a vector in the middle of
+ * the data, such as zero among unit vectors, also rejects nearly all candidates.
  */
 #include "postgres.h"
 
@@ -26,6 +27,11 @@
  * candidate may be a near-duplicate in any data.
  */
 #define TOLD_RANK 2
+/*
+ * If fewer neighbors are chosen, there may be a hub. Then the list is filled up to 1.5 m, which
+ * leaves room for later links.
+ */
+#define FEW_CHOSEN 4
 /*
  * Range of the number of candidates for which all their distances are computed as a matrix. That
  * takes half the time, although a selection needs only a third of them.
@@ -184,7 +190,9 @@ select_from(GraphSelect *select, const Candidate *candidates, int n, int limit, 
 		select->chosen_codes[nchosen] = select->codes[i];
 		chosen[nchosen++] = candidates[i].node;
 	}
-	for (int i = 0; select->store->metric->fill && i < nrejected && nchosen < limit; i++)
+	if (!select->store->metric->fill)
+		limit = nchosen < FEW_CHOSEN ? Min(limit, 3 * select->store->m / 2) : 0;
+	for (int i = 0; i < nrejected && nchosen < limit; i++)
 		chosen[nchosen++] = select->rejected[i];
 	return nchosen;
 }

@@ -23,6 +23,8 @@ END $$;
 -- groups of near-duplicates; clusters that may have no upper node; clusters larger than a leaf
 SELECT size, b.* FROM unnest('{3,10,40,150,3000}'::int[]) size,
 	built(format('point_of(i / %s) + scaled(point_of(-i), 0.01)', size)) b;
+-- a hub: the zero vector is nearer to each unit vector than any other is
+SELECT * FROM built('scaled(l2_normalize(point_of(i)), sign(i - 1))');
 -- there are only three different distances
 SELECT * FROM built('SELECT array_agg((j IN (i % 32, 32 + i / 32 % 16, 48 + i / 512))::int)
 	FROM generate_series(0, 63) j', '(v vector_l2_ops) WITH (bits = 32)');
@@ -33,4 +35,10 @@ SELECT * FROM built('point_of(i / 10) + scaled(point_of(-i), 0.3)', '(tenant, v 
 -- each step needs temporary files
 SET maintenance_work_mem = '1MB';
 SELECT * FROM built('point_of(i / 10) + scaled(point_of(-i), 0.3)');
+-- inserts, too, link to other rows than a hub
+CREATE TABLE t AS SELECT scaled(point_of(0), 0)::vector(64) v;
+CREATE INDEX t_idx ON t USING hnsw (v vector_l2_ops);
+INSERT INTO t SELECT l2_normalize(point_of(i)) FROM generate_series(1, 2000) i;
+SELECT unreachable, found >= 0.99 AS are_found FROM hnsw_check('t_idx');
+DROP TABLE t;
 DROP FUNCTION built, scaled, point_of;
