@@ -40,9 +40,9 @@ sub is_sound
 		0,
 		"$name: the index has each vector once");
 	cmp_ok(
-		sql(q{SELECT recall FROM hnsw_recall('t_idx', ef => '{10}',
+		sql(q{SELECT recall FROM hnsw_recall('t_idx', ef => '{20}',
 			queries => 'SELECT text_of(i) FROM generate_series(100001, 100020) i')}),
-		'>=', 0.9, "$name: recall");
+		'>=', 0.97, "$name: recall with the default number of leaves");
 	return;
 }
 
@@ -53,7 +53,7 @@ is_sound('after a parallel build');
 my $scripts = PostgreSQL::Test::Utils::tempdir;
 append_to_file(
 	"$scripts/write", q{\set n random(1, 100000)
-	INSERT INTO t (v) SELECT text_of(:n * 500 + i % 3) FROM generate_series(1, 30) i;
+	INSERT INTO t (v) SELECT text_of((:n + i) * 500 + i % 3) FROM generate_series(1, 30) i;
 	DELETE FROM t WHERE id < (SELECT max(id) - 2000 FROM t)});
 append_to_file("$scripts/vacuum", 'VACUUM t');
 append_to_file("$scripts/scan",
