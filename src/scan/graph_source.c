@@ -30,6 +30,8 @@
 #define MAX_POOL 2000
 /* Fraction of the pool, nearest first, in which the search has missed hardly any candidate. */
 #define COMPLETE_FRACTION 0.7
+/* The same fraction of all candidates, for a search that has refilled its pool. */
+#define DEEP_FRACTION 0.85
 /*
  * Maximum number of candidates beyond the pool that are queued.  Their exact distance may be less
  * than that of some in the pool, because codes are approximate.
@@ -281,9 +283,10 @@ graph_advance(CandidateSource *source, HnswScan *so)
 	source->target = (uint64) aim.rank;
 	if (so->settings.iterative_scan == ITERATIVE_SCAN_OFF)
 		source->target = so->settings.ef_search;
+	else if (aim.selectivity == 1 && graph->nbefore > 0)
+		source->target = (uint64) ((graph->nbefore + search->nlive) * DEEP_FRACTION);
 	else if (aim.selectivity == 1)
-		source->target =
-			Max(source->target, graph->nbefore + (uint64) (search->nlive * COMPLETE_FRACTION));
+		source->target = Max(source->target, (uint64) (search->nlive * COMPLETE_FRACTION));
 	queue_found(so, search, source->target);
 	return true;
 }

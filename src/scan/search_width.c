@@ -25,6 +25,8 @@
 #define MIN_PLANNED_SELECTIVITY 0.1
 /* Number of candidates that a search looks for, per wanted row. */
 #define WIDTH_PER_ROW 1.15
+/* Below a rank node, ef_search is at least half the square root of the rows, up to this. */
+#define MAX_RANK_WIDTH 500
 
 double
 search_cost(int m, double width, double rows)
@@ -93,14 +95,18 @@ double
 scan_width(const HnswScan *so, double wanted, double selectivity)
 {
 	double planned = scan_planned_selectivity(so);
+	int ef_search = so->settings.ef_search;
 
+	/* a ranking replaces an exact query, and may be won by any row that it reads */
+	if (so->nodes.rank != NULL)
+		ef_search = Max(ef_search, (int) Min(sqrt(so->keys.rows) / 2, MAX_RANK_WIDTH));
 	/*
 	 * A wide search misses fewer nodes of the graph, but the errors of coarse codes remain. So the
 	 * width has to grow faster with the number of rows that do not pass.
 	 */
 	if (so->state->shape.spec.bits < CODE_FINE_BITS)
 		planned = sqrt(Max(planned, selectivity));
-	return search_width(so->settings.ef_search, wanted, selectivity, planned);
+	return search_width(ef_search, wanted, selectivity, planned);
 }
 
 double
