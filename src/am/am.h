@@ -75,9 +75,10 @@ extern bool handler_owns_relation(Relation index);
 extern bool handler_owns_oid(Oid index);
 /*
  * Returns true if an index of ours, which the planner holds a lock on, has the format of another
- * release: then it cannot be used.
+ * release: then it cannot be used. Warns once for each index and session, at the first query with
+ * an ORDER BY.
  */
-extern bool handler_is_outdated(const IndexOptInfo *index);
+extern bool handler_is_outdated(const PlannerInfo *root, const IndexOptInfo *index);
 /* Returns the kind of an index of ours, which the planner holds a lock on. */
 extern const IndexKind *handler_kind(const IndexOptInfo *index);
 

@@ -15,10 +15,7 @@ is_abandoned(Relation index, IndexBulkDeleteResult *stats)
 	if (!version_abandon_if_old(index))
 		return false;
 	stats->estimated_count = true;
-	ereport(WARNING,
-			(errmsg("index \"%s\" is not in use because it has the format of another release",
-					RelationGetRelationName(index)),
-			 errhint("REINDEX the index.")));
+	version_warn_unused(index);
 	return true;
 }
 

@@ -4,6 +4,7 @@
 #include "postgres.h"
 
 #include "am/am.h"
+#include "utils/memutils.h"
 
 bool
 handler_owns_index(const IndexOptInfo *index)
@@ -29,12 +30,21 @@ handler_owns_oid(Oid index)
 }
 
 bool
-handler_is_outdated(const IndexOptInfo *index)
+handler_is_outdated(const PlannerInfo *root, const IndexOptInfo *index)
 {
+	static List *warned = NIL; /* OIDs of the indexes that this session has warned about */
 	Relation relation = index_open(index->indexoid, NoLock);
 	bool outdated = version_of(relation) != HNSWC_VERSION;
 
 	Assert(handler_owns_index(index));
+	if (outdated && root->parse->sortClause != NIL && !list_member_oid(warned, index->indexoid))
+	{
+		MemoryContext old = MemoryContextSwitchTo(TopMemoryContext);
+
+		warned = lappend_oid(warned, index->indexoid);
+		MemoryContextSwitchTo(old);
+		version_warn_unused(relation);
+	}
 	index_close(relation, NoLock);
 	return outdated;
 }

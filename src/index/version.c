@@ -48,6 +48,16 @@ version_of(Relation index)
 	return version;
 }
 
+/* Adds the hint to a message about an index of this format version. */
+static int
+errhint_version(uint32 version)
+{
+	if (version > HNSWC_VERSION)
+		return errhint("Connect again: this session has loaded an earlier release. After a "
+					   "downgrade, REINDEX the index.");
+	return errhint("REINDEX the index.");
+}
+
 void
 version_check(Relation index)
 {
@@ -63,9 +73,18 @@ version_check(Relation index)
 					  RelationGetRelationName(index))
 			 : errmsg("index \"%s\" has format version %u, but this library supports version %u",
 					  RelationGetRelationName(index), version, HNSWC_VERSION),
-		 version > HNSWC_VERSION ? errhint("Connect again: this session has loaded an earlier "
-										   "release. After a downgrade, REINDEX the index.")
-								 : errhint("REINDEX the index.")));
+		 errhint_version(version)));
+}
+
+void
+version_warn_unused(Relation index)
+{
+	uint32 version = version_of(index);
+
+	ereport(WARNING,
+			(errmsg("index \"%s\" is not in use because it has the format of another release",
+					RelationGetRelationName(index)),
+			 errhint_version(version)));
 }
 
 bool

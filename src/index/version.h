@@ -16,6 +16,8 @@
 extern uint32 version_of(Relation index);
 /* Raises an error if the index has another format version than this library. */
 extern void version_check(Relation index);
+/* Warns that an index is not in use. It must have another format version than this library. */
+extern void version_warn_unused(Relation index);
 /*
  * Called before a change of the table is applied to the index. Returns true if the index has
  * another format version, so that the change must not be applied. In this case it marks the index

@@ -153,7 +153,7 @@ describe_indexes(REL_INFO_PARAMETERS)
 
 		if (!handler_owns_index(index))
 			continue;
-		if (enable_indexscan && handler_is_outdated(index))
+		if (enable_indexscan && handler_is_outdated(root, index))
 			rel->indexlist = foreach_delete_current(rel->indexlist, cell);
 		else
 			key_index_describe(index);
