@@ -1,239 +1,151 @@
-# ALTER EXTENSION hnswc UPDATE. A database from the script of 0.1.0, with objects of every kind and
-# an index of every operator class, has the same catalogs afterwards as a new one, and returns the
-# same rows. A real index file of an earlier format raises an error with a hint, and REINDEX
-# rebuilds it.
+# Index files that earlier code has written: see test/formats/README.md. Those of the current format
+# can be checked, searched, changed and vacuumed. If this fails, a change of the code needs a new
+# HNSWC_VERSION. Those of older formats give a message, and REINDEX CONCURRENTLY rebuilds them.
 use strict;
 use warnings;
 use FindBin;
 use lib $FindBin::RealBin;
+use Config;
 use HnswTest;
-use Lookalikes;
 use IO::Uncompress::Gunzip qw(gunzip $GunzipError);
 use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
 use Test::More;
 
-my $helpers = slurp_file("$FindBin::RealBin/../extension_objects.sql");
-# the file from another cluster has no checksums, which are the default since PostgreSQL 18
-my $node = hnsw_node('upgrade', 'ignore_checksum_failure = on');
+my $formats = "$FindBin::RealBin/../formats";
+my $block_size = 8192;
+# Checksums are the default only since PostgreSQL 18. They are switched off below.
+my $node = hnsw_node('upgrade', '--data-checksums', 'shared_buffers = 16MB');
+plan skip_all => 'the files are for little-endian 64-bit machines and blocks of 8 kB'
+	if $Config{byteorder} ne '12345678'
+	|| $node->safe_psql('postgres', 'SHOW block_size') != $block_size;
 
-# Returns the lines that only one of two databases has.
-sub compare
-{
-	my ($got, $wanted, $what, %extension) = @_;
-	my %lines;
-	foreach my $database ($got, $wanted)
-	{
-		my $extension = $extension{$database} // 'hnswc';
-		my $separator = "\x01";
-		my $objects = $node->safe_psql($database,
-			"SELECT string_agg(o, chr(1)) FROM test_objects('$extension') o");
-		$lines{$database} = { map { $_ => 1 } split /$separator/, $objects };
-	}
-	cmp_ok(scalar keys %{ $lines{$wanted} }, '>', 200, "$what: there are objects to compare");
-	is(join("\n", sort grep { !$lines{$wanted}{$_} } keys %{ $lines{$got} }),
-		'', "$what: no object that a new database does not have");
-	is(join("\n", sort grep { !$lines{$got}{$_} } keys %{ $lines{$wanted} }),
-		'', "$what: all objects that a new database has");
-	return;
-}
+sub sql { return $node->safe_psql('postgres', shift); }
 
-sub new_database
-{
-	my ($name, $sql) = @_;
-	$node->safe_psql('postgres', "CREATE DATABASE $name");
-	$node->safe_psql($name, $sql);
-	return;
-}
-
-# Objects that a user may have: all types, an index of every operator class, and objects that depend
-# on the extension's.
-my $data = q{
-	CREATE TABLE items (id int PRIMARY KEY, v vector(3), h halfvec(3), s sparsevec(3),
-		b bit(3), anything vector DEFAULT '[1,2]',
-		n vector(3) GENERATED ALWAYS AS (l2_normalize(v)) STORED, CHECK (vector_norm(v) < 1000));
-	INSERT INTO items SELECT i, a::vector, a::halfvec, a::sparsevec, (i % 8)::bit(3)
-		FROM generate_series(1, 500) i,
-			LATERAL (SELECT ARRAY[i % 50, i * 7 % 113, 1.5]::real[] AS a) s;
-	CREATE INDEX items_btree ON items (h);
-	CREATE INDEX ON items USING hnsw ((v::halfvec(3)) halfvec_l1_ops) WHERE id > 3;
-	CREATE TABLE parts (id int, v vector(2)) PARTITION BY RANGE (id);
-	CREATE TABLE parts_1 PARTITION OF parts FOR VALUES FROM (0) TO (10);
-	CREATE INDEX ON parts USING hnsw (v vector_ip_ops)
-		WITH (m = 8, ef_construction = 40, bits = 8, rerank = half);
-	CREATE VIEW nearest AS SELECT id, v <-> '[3,3,3]' AS far FROM items ORDER BY far, id LIMIT 5;
-	CREATE MATERIALIZED VIEW means AS SELECT id % 3 AS class, avg(v) AS mean, sum(h) AS total
-		FROM items GROUP BY 1 ORDER BY 1;
-	CREATE DOMAIN embedding AS vector(3) CHECK (vector_dims(VALUE) = 3);
-	CREATE TYPE pair AS (a vector(2), b halfvec(3));
-	CREATE FUNCTION twice(vector) RETURNS vector LANGUAGE sql IMMUTABLE AS 'SELECT $1 + $1';
-	DO $$ DECLARE c record; BEGIN
-		FOR c IN SELECT opcname, opcintype::regtype::text AS type
-			FROM pg_opclass JOIN pg_am a ON a.oid = opcmethod
-			WHERE amname = 'hnsw' AND opcname !~ '^(hnsw|int8vec)_' LOOP
-			EXECUTE format('CREATE INDEX ON items USING hnsw (%I %I)',
-				CASE c.type WHEN 'vector' THEN 'v' WHEN 'halfvec' THEN 'h'
-					WHEN 'sparsevec' THEN 's' ELSE 'b' END, c.opcname);
-		END LOOP;
-	END $$;
-};
-
-# Returns the results of queries, with exact plans and with the indexes.
-sub answers
-{
-	my ($name) = @_;
-	return $node->safe_psql(
-		$name, q{
-		SELECT md5(string_agg(i::text, ',' ORDER BY id)) FROM items i;
-		TABLE nearest; TABLE means; SELECT twice('[1,2]'), '[1,2,3]'::embedding;
-		SET enable_seqscan = off; SET enable_sort = off;
-		SELECT array_agg(d) FROM (SELECT (v <=> '[3,3,3]')::numeric(9,4) AS d
-			FROM items ORDER BY v <=> '[3,3,3]' LIMIT 20) s;
-		SELECT array_agg(d) FROM (SELECT (b <%> B'101')::numeric(9,4) AS d
-			FROM items ORDER BY b <%> B'101' LIMIT 20) s;
-		SELECT array_agg(d) FROM (SELECT (s <+> '{1:3}/3')::numeric(9,4) AS d
-			FROM items ORDER BY s <+> '{1:3}/3' LIMIT 20) s;
-		SELECT count(*) FROM pg_index JOIN pg_class c ON c.oid = indexrelid
-			JOIN pg_am a ON a.oid = relam WHERE amname = 'hnsw' AND indisvalid;
-	});
-}
-
-new_database('fresh', "CREATE EXTENSION hnswc; $helpers");
-new_database('old', "CREATE EXTENSION hnswc VERSION '0.1.0'; $helpers $data");
-my $version =
-	$node->safe_psql('fresh', q{SELECT extversion FROM pg_extension WHERE extname = 'hnswc'});
-my $before = answers('old');
-$node->safe_psql('old', 'ALTER EXTENSION hnswc UPDATE');
-is($node->safe_psql('old', q{SELECT extversion FROM pg_extension WHERE extname = 'hnswc'}),
-	$version, 'the new version');
-compare('old', 'fresh', 'upgraded');
-is(answers('old'), $before, 'searches return the same rows');
-$node->safe_psql('old', 'DROP EXTENSION hnswc CASCADE');
-is($node->safe_psql('old', q{SELECT count(*) FROM pg_proc WHERE probin ~ 'hnswc'}),
-	'0', 'DROP EXTENSION removes all objects');
-
-# in a separate schema, by the owner of the database
-$node->safe_psql(
-	'postgres',
-	'CREATE ROLE ordinary LOGIN; CREATE DATABASE owned OWNER ordinary;
-		CREATE DATABASE owned_fresh OWNER ordinary'
-);
-foreach my $create ([ 'owned', q{VERSION '0.1.0'} ], [ 'owned_fresh', '' ])
-{
-	my ($database, $which) = @$create;
-	$node->safe_psql(
-		$database,
-		"SET ROLE ordinary; CREATE SCHEMA ext; CREATE EXTENSION hnswc SCHEMA ext $which;
-			RESET ROLE; $helpers"
-	);
-}
-$node->safe_psql('owned', 'SET ROLE ordinary; ALTER EXTENSION hnswc UPDATE');
-compare('owned', 'owned_fresh', 'upgraded in another schema, by the owner');
-
-# The same for the extension "vector", if it is installed and ours.
-SKIP:
-{
-	skip 'the extension "vector" is not installed or not ours', 3
-		if $node->safe_psql(
-		'postgres',
-		q{SELECT count(*) FROM pg_available_extensions
-			WHERE name = 'vector' AND comment LIKE 'hnswc %'}
-		) eq '0';
-	new_database('by_name', "CREATE EXTENSION vector; $helpers");
-	compare('by_name', 'fresh', 'the extension "vector"', by_name => 'vector');
-}
-
-# A file of format 1: it is not used, queries on the table work as without an index, and REINDEX
-# rebuilds it.
-new_database(
-	'formats', q{
-	CREATE EXTENSION hnswc VERSION '0.1.0';
-	CREATE TABLE t (id int, v vector(3));
-	INSERT INTO t SELECT i, array[i, i * 7 % 13, 1]::vector FROM generate_series(1, 50) i;
-	CREATE INDEX t_idx ON t USING hnsw (v vector_l2_ops);
-	CREATE INDEX new_idx ON t USING hnsw (v vector_cosine_ops);
-});
-my $file =
-	$node->data_dir . '/' . $node->safe_psql('formats', q{SELECT pg_relation_filepath('t_idx')});
-$node->stop;
-my $content;
-gunzip("$FindBin::RealBin/../upgrade/format-1.index.gz" => \$content) or die $GunzipError;
-open my $handle, '>', $file or die "$file: $!";
-binmode $handle;
-print $handle $content;
-close $handle;
-$node->start;
-
+# Returns the errors and warnings of statements, without psql's line numbers.
 sub messages
 {
-	my ($statement) = @_;
+	my ($statements) = @_;
 	my $stderr = '';
-	$node->psql('formats', $statement, stderr => \$stderr);
-	return $stderr;
+	$node->psql('postgres', $statements, stderr => \$stderr);
+	return $stderr =~ s/^psql:<stdin>:\d+: //mgr;
 }
 
-my $search = q{SELECT id FROM t ORDER BY v <-> '[19.9,10,1]' LIMIT 3};
-my $stats = q{SELECT format_version, dims IS NULL, reindex FROM hnsw_stats('t_idx')};
-my @scripts = glob "$FindBin::RealBin/../../sql/*.sql";
-plant_lookalikes($node, 'formats', @scripts);
-like(
-	messages('ALTER EXTENSION hnswc UPDATE'),
-	qr/NOTICE:  indexes to be rebuilt: public.t_idx\n.*HINT:  REINDEX/s,
-	'the update names the index');
-is(lookalikes_in_use($node, 'formats'), '', 'the update uses no planted function or operator');
-$node->safe_psql(
-	'formats', q{SET search_path = pg_catalog; SET client_min_messages = warning;
-	SELECT format('DROP FUNCTION %s CASCADE', oid::regprocedure) FROM pg_proc
-	WHERE prosrc ~ 'a look-alike runs' \gexec});
-is($node->safe_psql('formats', $stats), '1|t|t', 'hnsw_stats() recommends REINDEX');
-unlike($node->safe_psql('formats', "SET enable_seqscan = off; EXPLAIN $search"),
-	qr/t_idx/, 'searches do not use the old index');
-is($node->safe_psql('formats', $search), "20\n18\n22", 'searches return the nearest rows');
-my $unsupported = qr/index "t_idx" has format version 1, but this library supports version \d+/;
-like(
-	messages("SELECT hnsw_recall('t_idx')"),
-	qr/ERROR:  $unsupported\nHINT:  REINDEX/,
-	'hnsw_recall() raises an error with a hint');
-is(messages(q{INSERT INTO t VALUES (51, '[20,10,1]')}), '', 'inserts work');
-is($node->safe_psql('formats', $stats), '0|t|t',
-	'after an insert, the file is marked as abandoned');
-my $unused = qr/index "t_idx" is not in use because it has the format of another release/;
-like(
-	messages('DELETE FROM t WHERE id = 20; VACUUM (INDEX_CLEANUP on) t'),
-	qr/^psql:<stdin>:1: WARNING:  $unused\nHINT:  REINDEX the index.$/,
-	'VACUUM works');
+sub path_of { return $node->data_dir . '/' . sql("SELECT pg_relation_filepath('$_[0]')"); }
+
+# Returns the pages of a compressed file, without their LSNs and checksums from another cluster.
+sub pages_in
+{
+	my ($file) = @_;
+	gunzip("$formats/$file.gz" => \my $pages) or die "$file.gz: $GunzipError";
+	substr($pages, $_ * $block_size, 10) = "\0" x 10 foreach 0 .. length($pages) / $block_size - 1;
+	return $pages;
+}
+
+sql(slurp_file("$formats/fixtures.sql")
+		. 'SELECT fixture_create_table(f), fixture_create_index(f) FROM fixtures f');
+my $current = sql(q{SELECT format_version FROM hnsw_stats('hnsw_idx')});
+my @fixtures = split /\n/, sql('SELECT name FROM fixtures');
+my %contents; # by the path of a relation's file
+foreach my $name (@fixtures)
+{
+	$contents{ path_of($name) } = pages_in("$current/$name.table");
+	$contents{ path_of("${name}_idx") } = pages_in("$current/$name.index");
+}
+
+# A table KIND_VERSION for each other format. Format 1 had no ivfflat, and 999 is a future one.
+my @older = ('hnsw_1', map { ("hnsw_$_", "ivfflat_$_") } 2 .. $current - 1);
+my @newer = qw(hnsw_999 ivfflat_999);
+foreach my $table (@older, @newer)
+{
+	my ($kind, $version) = split /_/, $table;
+	sql(qq{CREATE TABLE $table (id int, v vector(3));
+		INSERT INTO $table SELECT i, array[i, i * 7 % 13, 1]::vector FROM generate_series(1, 50) i;
+		CREATE INDEX ${table}_idx ON $table USING $kind (v vector_l2_ops)});
+	my $pages = pages_in(($version < $current ? $version : $current) . "/$kind.index");
+	# the version follows the page header and the magic number
+	substr($pages, 28, 4) = pack('L', $version) if $version > $current;
+	$contents{ path_of("${table}_idx") } = $pages;
+}
+
+# The transaction ids in the files, those of free slots, must be in the past.
+sql('DO $$ BEGIN WHILE txid_current() < 5000 LOOP COMMIT; END LOOP; END $$');
+$node->stop;
+system_or_bail('pg_checksums', '--disable', '--no-sync', $node->data_dir);
+foreach my $path (keys %contents)
+{
+	open(my $file, '>:raw', $path) or die "$path: $!";
+	print $file $contents{$path};
+	close $file;
+}
+$node->start;
+
+foreach my $name (@fixtures)
+{
+	my $fixture = "FROM fixtures f WHERE name = '$name'";
+	my $verify = "SELECT fixture_verify(f) $fixture";
+	is(messages("ANALYZE $name; $verify"), '', "$name: the file is checked and searched");
+	is( messages(
+			"SELECT fixture_insert(f, nrows + 1, nrows * 3 / 2) $fixture; $verify;
+			DELETE FROM $name WHERE id % 4 = 0; VACUUM (INDEX_CLEANUP on) $name; $verify"),
+		'',
+		"$name: inserts and VACUUM");
+}
+
+sub search { return "SELECT id FROM $_[0] ORDER BY v <-> '[19.9,10,1]' LIMIT 3"; }
+sub plan_of { return sql('SET enable_seqscan = off; EXPLAIN ' . search($_[0])); }
+
+sub stats
+{
+	return sql("SELECT format_version, dims IS NULL, reindex FROM hnsw_stats('$_[0]_idx')");
+}
+
+# the query of UPGRADING.md
+my ($outdated) = slurp_file("$formats/../../docs/UPGRADING.md") =~ /^(SELECT format\(.*?;)$/ms;
+is( sql($outdated),
+	join("\n", sort map { "REINDEX INDEX CONCURRENTLY ${_}_idx;" } @older, @newer),
+	'the documented query lists the indexes of other formats');
+
+foreach my $table (@older)
+{
+	my (undef, $version) = split /_/, $table;
+	my $hint = 'HINT:  REINDEX the index.';
+	my $unused = qq{WARNING:  index "${table}_idx" is not in use because it has the format of }
+		. "another release\n$hint";
+
+	is(stats($table), "$version|t|t", "$table: hnsw_stats() recommends REINDEX");
+	unlike(plan_of($table), qr/${table}_idx/, "$table: searches do not use the index");
+	is(sql(search($table)), "20\n18\n22", "$table: searches return the nearest rows");
+	is(messages(search($table) . ';' . search($table)), $unused, "$table: a session warns once");
+	is( messages("SELECT $_('${table}_idx')"),
+		qq{ERROR:  index "${table}_idx" has format version $version, but this library supports }
+			. "version $current\n$hint",
+		"$table: $_() raises an error") foreach qw(hnsw_check hnsw_recall);
+	is(messages("INSERT INTO $table VALUES (51, '[20,10,1]')"), '', "$table: inserts work");
+	is(stats($table), '0|t|t', "$table: after an insert, the file is marked as abandoned");
+	sql("DELETE FROM $table WHERE id = 20");
+	is(messages("VACUUM (INDEX_CLEANUP on) $table"), $unused, "$table: VACUUM works, and warns");
+}
 $node->stop('immediate');
 $node->start;
-is($node->safe_psql('formats', $stats), '0|t|t', 'the mark is still there after a crash');
-$node->safe_psql('formats', 'REINDEX INDEX CONCURRENTLY t_idx');
-is($node->safe_psql('formats', "SET enable_seqscan = off; $search"),
-	"51\n18\n22", 'REINDEX rebuilds the index');
-like($node->safe_psql('formats', "SET enable_seqscan = off; EXPLAIN $search"),
-	qr/t_idx/, 'searches use the new index');
-$node->safe_psql('formats', "SELECT hnsw_check('t_idx', true)");
+foreach my $table (@older)
+{
+	is(stats($table), '0|t|t', "$table: the mark is still there after a crash");
+	is( messages(
+			"REINDEX INDEX CONCURRENTLY ${table}_idx; SELECT hnsw_check('${table}_idx', true)"),
+		'',
+		"$table: REINDEX CONCURRENTLY rebuilds the index");
+	like(plan_of($table), qr/${table}_idx/, "$table: searches use the new index");
+	is(sql('SET enable_seqscan = off;' . search($table)), "51\n18\n22", "$table: their rows");
+}
 
 # A session that still has an old library must not disable an index that newer ones use.
-my $newer =
-	$node->data_dir . '/' . $node->safe_psql('formats', "SELECT pg_relation_filepath('t_idx')");
-$node->stop;
-open($handle, '+<:raw', $newer) or die "$newer: $!";
-seek($handle, 28, 0); # the version, after the page header and the magic number
-print $handle pack('L', 999);
-close $handle;
-$node->start;
-like(messages($_), qr/ERROR:  .* has format version 999.*HINT:  Connect again/s, "newer format: $_")
-	foreach q{INSERT INTO t VALUES (52, '[1,1,1]')}, 'VACUUM t';
-is($node->safe_psql('formats', $stats), '999|t|t', 'an index of a newer format is not changed');
-
-# The install scripts run as superuser, in a schema where other users may have created objects.
-new_database('planted', '');
-plant_lookalikes($node, 'planted', @scripts);
-foreach my $version ('0.1.0', $version)
+foreach my $table (@newer)
 {
-	is($node->psql('planted', "CREATE EXTENSION hnswc VERSION '$version'"),
-		0, "the script of $version calls no planted function or operator");
-	is(lookalikes_in_use($node, 'planted'), '', 'its objects do not refer to one');
-	$node->safe_psql('planted', 'DROP EXTENSION IF EXISTS hnswc');
+	like(messages($_), qr/ERROR:  .* has format version 999.*HINT:  Connect again/s, $_)
+		foreach "INSERT INTO $table VALUES (52, '[1,1,1]')", "VACUUM $table";
+	like(messages(search($table)), qr/^WARNING: .*HINT:  Connect again/s, "$table: searches warn");
+	is(stats($table), '999|t|t', "$table: an index of a newer format is not changed");
 }
 $node->stop;
 

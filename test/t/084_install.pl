@@ -1,0 +1,59 @@
+# CREATE EXTENSION: under both names, by the owner of a database, and in a schema where other users
+# have created objects.
+use strict;
+use warnings;
+use FindBin;
+use lib $FindBin::RealBin;
+use HnswTest;
+use Lookalikes;
+use PostgreSQL::Test::Cluster;
+use PostgreSQL::Test::Utils;
+use Test::More;
+
+my $node = hnsw_node('install');
+
+# Returns all objects of an extension, with all their properties.
+sub objects
+{
+	my ($database, $extension) = @_;
+	my $objects = $node->safe_psql($database,
+		slurp_file("$FindBin::RealBin/../extension_objects.sql")
+			. "SELECT string_agg(o, chr(1) ORDER BY o) FROM test_objects('$extension') o");
+	return [ split /\x01/, $objects ];
+}
+
+SKIP:
+{
+	skip 'the extension "vector" is not installed or not ours', 2
+		if $node->safe_psql(
+		'postgres',
+		q{SELECT count(*) FROM pg_available_extensions
+			WHERE name = 'vector' AND comment LIKE 'hnswc %'}
+		) eq '0';
+	$node->safe_psql('postgres', 'CREATE DATABASE by_name');
+	$node->safe_psql('by_name', 'CREATE EXTENSION vector');
+	my $wanted = objects('postgres', 'hnswc');
+	cmp_ok(scalar @$wanted, '>', 200, 'there are objects to compare');
+	is_deeply(objects('by_name', 'vector'), $wanted, 'the extension "vector" has the same objects');
+}
+
+my $schemas = q{SELECT DISTINCT pronamespace::regnamespace FROM pg_proc WHERE probin ~ 'hnswc'};
+$node->safe_psql('postgres', 'CREATE ROLE ordinary; CREATE DATABASE owned OWNER ordinary');
+is( $node->safe_psql(
+		'owned',
+		"SET ROLE ordinary; CREATE SCHEMA ext; CREATE EXTENSION hnswc SCHEMA ext; $schemas"),
+	'ext',
+	'the owner of a database installs the extension in another schema');
+is( $node->safe_psql('owned', "SET ROLE ordinary; DROP EXTENSION hnswc; DROP SCHEMA ext; $schemas"),
+	'',
+	'DROP EXTENSION removes all objects');
+
+# The install script runs as superuser, in a schema where other users may have created objects.
+$node->safe_psql('postgres', 'CREATE DATABASE planted');
+plant_lookalikes($node, 'planted', glob "$FindBin::RealBin/../../sql/*.sql");
+is($node->psql('planted', 'CREATE EXTENSION hnswc'),
+	0, 'the script calls no planted function or operator');
+is(lookalikes_in_use($node, 'planted'), '', 'its objects do not refer to one');
+$node->stop;
+
+done_testing();
