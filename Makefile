@@ -29,18 +29,13 @@ OBJS = $(patsubst %.c,%.o,$(sort $(wildcard src/*.c src/*/*.c)))
 
 # The install scripts consist of several parts. The extension "vector" has the same objects and
 # library. Its version is pgvector's, 1.0, followed by that of hnswc: 1.0.200 is 0.2.0.
-NEW_PARTS = pgvector-1.0.sql 0.2.0-classes.sql 0.2.0.sql int8vec.sql max_sim.sql comments.sql
-PARTS = $(addprefix sql/,preamble.sql vector.sql halfvec.sql sparsevec.sql bit.sql hnsw.sql \
-	$(NEW_PARTS))
-UPGRADE_PARTS = $(addprefix sql/,0.1.0--0.2.0.sql $(NEW_PARTS) outdated.sql)
+PARTS = $(patsubst %,sql/%.sql,preamble vector halfvec sparsevec int8vec bit hnsw key_columns \
+	ivfflat max_sim mmr index_functions)
 VECTOR_VERSION := 1.0.$(shell echo $(EXTVERSION) | \
 	awk -F. '{ print 10000 * $$1 + 100 * $$2 + $$3 }')
 VECTOR_COMMENT = hnswc under the name of pgvector: vector types and an HNSW index
-CREATE_SCRIPT = sql/built/hnswc--$(EXTVERSION).sql
-UPGRADE_SCRIPT = sql/built/hnswc--0.1.0--$(EXTVERSION).sql
 VECTOR_FILES = sql/built/vector.control sql/built/vector--$(VECTOR_VERSION).sql
-DATA_built = $(CREATE_SCRIPT) $(UPGRADE_SCRIPT)
-DATA = $(wildcard sql/hnswc--*.sql)
+DATA_built = sql/built/hnswc--$(EXTVERSION).sql
 
 # The library does not depend on the CPU of the build: it chooses instruction sets at run time.
 PG_CPPFLAGS = -I$(srcdir)/src
@@ -70,18 +65,14 @@ all install installcheck clean:
 		"install postgresql-server-dev-NN, or set PG_CONFIG" >&2; exit 1
 endif
 
-# join_script COMMAND PARTS: writes a script that only COMMAND can run, not psql.
-define join_script
+# The install scripts, which psql refuses to run.
+$(DATA_built): SCRIPT_EXTENSION = hnswc
+sql/built/vector--$(VECTOR_VERSION).sql: SCRIPT_EXTENSION = vector
+$(DATA_built) sql/built/vector--$(VECTOR_VERSION).sql: $(PARTS) hnswc.control
 	@mkdir -p sql/built
-	{ printf '%s\n' '\echo Use "$(1)" to load this file. \quit' '-- hnswc $(EXTVERSION)'; \
-		for part in $(2); do echo; cat $$part; done; } >$@.tmp && mv $@.tmp $@
-endef
-$(CREATE_SCRIPT): $(PARTS) hnswc.control
-	$(call join_script,CREATE EXTENSION hnswc,$(PARTS))
-$(UPGRADE_SCRIPT): $(UPGRADE_PARTS) hnswc.control
-	$(call join_script,ALTER EXTENSION hnswc UPDATE,$(UPGRADE_PARTS))
-sql/built/vector--$(VECTOR_VERSION).sql: $(PARTS) hnswc.control
-	$(call join_script,CREATE EXTENSION vector,$(PARTS))
+	{ printf '%s\n' '\echo Use "CREATE EXTENSION $(SCRIPT_EXTENSION)" to load this file. \quit' \
+		'-- hnswc $(EXTVERSION)'; for part in $(PARTS); do echo; cat $$part; done; } \
+		>$@.tmp && mv $@.tmp $@
 sql/built/vector.control: hnswc.control
 	@mkdir -p sql/built
 	sed "s/^comment = .*/comment = '$(VECTOR_COMMENT)'/; \

@@ -15,3 +15,11 @@ CREATE OPERATOR <%> (
 	LEFTARG = bit, RIGHTARG = bit, FUNCTION = jaccard_distance,
 	COMMUTATOR = <%>
 );
+
+-- comments
+
+COMMENT ON FUNCTION hamming_distance(bit, bit) IS 'number of bits that differ, operator <~>';
+COMMENT ON FUNCTION jaccard_distance(bit, bit) IS
+	'1 - common bits / bits set in either, operator <%>';
+COMMENT ON OPERATOR <~> (bit, bit) IS 'Hamming distance';
+COMMENT ON OPERATOR <%> (bit, bit) IS 'Jaccard distance';

@@ -112,10 +112,22 @@ CREATE FUNCTION halfvec_avg(double precision[]) RETURNS halfvec
 CREATE FUNCTION halfvec_combine(double precision[], double precision[]) RETURNS double precision[]
 	AS 'MODULE_PATHNAME' LANGUAGE C IMMUTABLE STRICT PARALLEL SAFE;
 
+CREATE FUNCTION halfvec_sum(double precision[]) RETURNS halfvec
+	AS 'MODULE_PATHNAME' LANGUAGE C IMMUTABLE STRICT PARALLEL SAFE;
+
 CREATE AGGREGATE avg(halfvec) (
 	SFUNC = halfvec_accum,
 	STYPE = double precision[],
 	FINALFUNC = halfvec_avg,
+	COMBINEFUNC = halfvec_combine,
+	INITCOND = '{0}',
+	PARALLEL = SAFE
+);
+
+CREATE AGGREGATE sum(halfvec) (
+	SFUNC = halfvec_accum,
+	STYPE = double precision[],
+	FINALFUNC = halfvec_sum,
 	COMBINEFUNC = halfvec_combine,
 	INITCOND = '{0}',
 	PARALLEL = SAFE
@@ -257,3 +269,78 @@ CREATE OPERATOR CLASS halfvec_ops
 	OPERATOR 4 >=,
 	OPERATOR 5 >,
 	FUNCTION 1 halfvec_cmp(halfvec, halfvec);
+
+-- comments
+
+COMMENT ON TYPE halfvec IS 'vector of half-precision numbers';
+COMMENT ON FUNCTION halfvec_in(cstring, oid, integer) IS 'I/O';
+COMMENT ON FUNCTION halfvec_out(halfvec) IS 'I/O';
+COMMENT ON FUNCTION halfvec_typmod_in(cstring[]) IS 'I/O typmod';
+COMMENT ON FUNCTION halfvec_recv(internal, oid, integer) IS 'I/O';
+COMMENT ON FUNCTION halfvec_send(halfvec) IS 'I/O';
+COMMENT ON FUNCTION l2_distance(halfvec, halfvec) IS 'Euclidean distance, operator <->';
+COMMENT ON FUNCTION inner_product(halfvec, halfvec) IS
+	'inner product; operator <#> is its negative';
+COMMENT ON FUNCTION cosine_distance(halfvec, halfvec) IS
+	'cosine distance, 1 - cosine similarity, operator <=>';
+COMMENT ON FUNCTION l1_distance(halfvec, halfvec) IS 'taxicab distance, operator <+>';
+COMMENT ON FUNCTION vector_dims(halfvec) IS 'number of dimensions';
+COMMENT ON FUNCTION l2_norm(halfvec) IS 'Euclidean length';
+COMMENT ON FUNCTION l2_normalize(halfvec) IS 'scaled to Euclidean length 1';
+COMMENT ON FUNCTION binary_quantize(halfvec) IS
+	'one bit per dimension: 1 where the element is above zero';
+COMMENT ON FUNCTION subvector(halfvec, integer, integer) IS
+	'part of a vector: first element, counted from 1, and number of elements';
+COMMENT ON FUNCTION halfvec_add(halfvec, halfvec) IS 'implementation of + operator';
+COMMENT ON FUNCTION halfvec_sub(halfvec, halfvec) IS 'implementation of - operator';
+COMMENT ON FUNCTION halfvec_mul(halfvec, halfvec) IS 'implementation of * operator';
+COMMENT ON FUNCTION halfvec_concat(halfvec, halfvec) IS 'implementation of || operator';
+COMMENT ON FUNCTION halfvec_lt(halfvec, halfvec) IS 'implementation of < operator';
+COMMENT ON FUNCTION halfvec_le(halfvec, halfvec) IS 'implementation of <= operator';
+COMMENT ON FUNCTION halfvec_eq(halfvec, halfvec) IS 'implementation of = operator';
+COMMENT ON FUNCTION halfvec_ne(halfvec, halfvec) IS 'implementation of <> operator';
+COMMENT ON FUNCTION halfvec_ge(halfvec, halfvec) IS 'implementation of >= operator';
+COMMENT ON FUNCTION halfvec_gt(halfvec, halfvec) IS 'implementation of > operator';
+COMMENT ON FUNCTION halfvec_cmp(halfvec, halfvec) IS 'less-equal-greater';
+COMMENT ON FUNCTION halfvec_l2_squared_distance(halfvec, halfvec) IS
+	'square of the Euclidean distance';
+COMMENT ON FUNCTION halfvec_negative_inner_product(halfvec, halfvec) IS
+	'implementation of <#> operator';
+COMMENT ON FUNCTION halfvec_spherical_distance(halfvec, halfvec) IS
+	'angle between vectors of length 1, divided by pi';
+COMMENT ON FUNCTION halfvec_accum(double precision[], halfvec) IS 'aggregate transition function';
+COMMENT ON FUNCTION halfvec_avg(double precision[]) IS 'aggregate final function';
+COMMENT ON FUNCTION halfvec_combine(double precision[], double precision[]) IS
+	'aggregate combine function';
+COMMENT ON FUNCTION halfvec_sum(double precision[]) IS 'aggregate final function';
+COMMENT ON AGGREGATE avg(halfvec) IS
+	'the average, element by element, of all input vectors that are not null';
+COMMENT ON AGGREGATE sum(halfvec) IS
+	'the sum, element by element, of all input vectors that are not null';
+COMMENT ON FUNCTION halfvec(halfvec, integer, boolean) IS
+	'checks the dimensions of a halfvec against those of its column';
+COMMENT ON FUNCTION array_to_halfvec(integer[], integer, boolean) IS 'convert integer[] to halfvec';
+COMMENT ON FUNCTION array_to_halfvec(real[], integer, boolean) IS 'convert real[] to halfvec';
+COMMENT ON FUNCTION array_to_halfvec(double precision[], integer, boolean) IS
+	'convert double precision[] to halfvec';
+COMMENT ON FUNCTION array_to_halfvec(numeric[], integer, boolean) IS 'convert numeric[] to halfvec';
+COMMENT ON FUNCTION halfvec_to_float4(halfvec, integer, boolean) IS 'convert halfvec to real[]';
+COMMENT ON FUNCTION halfvec_to_vector(halfvec, integer, boolean) IS 'convert halfvec to vector';
+COMMENT ON FUNCTION vector_to_halfvec(vector, integer, boolean) IS 'convert vector to halfvec';
+
+COMMENT ON OPERATOR <-> (halfvec, halfvec) IS 'Euclidean distance';
+COMMENT ON OPERATOR <#> (halfvec, halfvec) IS 'negative inner product';
+COMMENT ON OPERATOR <=> (halfvec, halfvec) IS 'cosine distance';
+COMMENT ON OPERATOR <+> (halfvec, halfvec) IS 'taxicab distance';
+COMMENT ON OPERATOR + (halfvec, halfvec) IS 'add element by element';
+COMMENT ON OPERATOR - (halfvec, halfvec) IS 'subtract element by element';
+COMMENT ON OPERATOR * (halfvec, halfvec) IS 'multiply element by element';
+COMMENT ON OPERATOR || (halfvec, halfvec) IS 'concatenate';
+COMMENT ON OPERATOR < (halfvec, halfvec) IS 'less than';
+COMMENT ON OPERATOR <= (halfvec, halfvec) IS 'less than or equal';
+COMMENT ON OPERATOR = (halfvec, halfvec) IS 'equal';
+COMMENT ON OPERATOR <> (halfvec, halfvec) IS 'not equal';
+COMMENT ON OPERATOR >= (halfvec, halfvec) IS 'greater than or equal';
+COMMENT ON OPERATOR > (halfvec, halfvec) IS 'greater than';
+COMMENT ON OPERATOR CLASS halfvec_ops USING btree IS
+	'order: element by element, a shorter prefix first';

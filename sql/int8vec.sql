@@ -1,5 +1,5 @@
--- The type int8vec, which 0.1.0 does not have, with its comments. Part of the scripts that create and that upgrade the extension.
--- It converts to vector implicitly, so functions and aggregates whose results need fractions are those of vector.
+-- The type int8vec: I/O, functions, operators, casts, aggregates, btree, hash. It converts to
+-- vector implicitly, so functions and aggregates whose results need fractions are those of vector.
 
 CREATE TYPE int8vec;
 
@@ -283,48 +283,6 @@ CREATE OPERATOR CLASS int8vec_ops
 	OPERATOR 1 =,
 	FUNCTION 1 int8vec_hash(int8vec);
 
--- hnsw and ivfflat
-
-CREATE FUNCTION hnsw_int8vec_l2_support(internal) RETURNS internal
-	AS 'MODULE_PATHNAME' LANGUAGE C IMMUTABLE PARALLEL SAFE;
-
-CREATE FUNCTION hnsw_int8vec_ip_support(internal) RETURNS internal
-	AS 'MODULE_PATHNAME' LANGUAGE C IMMUTABLE PARALLEL SAFE;
-
-CREATE FUNCTION hnsw_int8vec_cosine_support(internal) RETURNS internal
-	AS 'MODULE_PATHNAME' LANGUAGE C IMMUTABLE PARALLEL SAFE;
-
-CREATE FUNCTION hnsw_int8vec_l1_support(internal) RETURNS internal
-	AS 'MODULE_PATHNAME' LANGUAGE C IMMUTABLE PARALLEL SAFE;
-
-CREATE OPERATOR CLASS int8vec_l2_ops FOR TYPE int8vec USING hnsw AS
-	OPERATOR 1 <-> (int8vec, int8vec) FOR ORDER BY float_ops,
-	FUNCTION 1 hnsw_int8vec_l2_support(internal);
-
-CREATE OPERATOR CLASS int8vec_ip_ops FOR TYPE int8vec USING hnsw AS
-	OPERATOR 1 <#> (int8vec, int8vec) FOR ORDER BY float_ops,
-	FUNCTION 1 hnsw_int8vec_ip_support(internal);
-
-CREATE OPERATOR CLASS int8vec_cosine_ops FOR TYPE int8vec USING hnsw AS
-	OPERATOR 1 <=> (int8vec, int8vec) FOR ORDER BY float_ops,
-	FUNCTION 1 hnsw_int8vec_cosine_support(internal);
-
-CREATE OPERATOR CLASS int8vec_l1_ops FOR TYPE int8vec USING hnsw AS
-	OPERATOR 1 <+> (int8vec, int8vec) FOR ORDER BY float_ops,
-	FUNCTION 1 hnsw_int8vec_l1_support(internal);
-
-CREATE OPERATOR CLASS int8vec_l2_ops FOR TYPE int8vec USING ivfflat AS
-	OPERATOR 1 <-> (int8vec, int8vec) FOR ORDER BY float_ops,
-	FUNCTION 1 hnsw_int8vec_l2_support(internal);
-
-CREATE OPERATOR CLASS int8vec_ip_ops FOR TYPE int8vec USING ivfflat AS
-	OPERATOR 1 <#> (int8vec, int8vec) FOR ORDER BY float_ops,
-	FUNCTION 1 hnsw_int8vec_ip_support(internal);
-
-CREATE OPERATOR CLASS int8vec_cosine_ops FOR TYPE int8vec USING ivfflat AS
-	OPERATOR 1 <=> (int8vec, int8vec) FOR ORDER BY float_ops,
-	FUNCTION 1 hnsw_int8vec_cosine_support(internal);
-
 -- comments
 
 COMMENT ON TYPE int8vec IS 'vector of signed bytes';
@@ -395,14 +353,3 @@ COMMENT ON OPERATOR > (int8vec, int8vec) IS 'greater than';
 COMMENT ON OPERATOR CLASS int8vec_ops USING btree IS
 	'order: element by element, a shorter prefix first';
 COMMENT ON OPERATOR CLASS int8vec_ops USING hash IS 'for hash joins, GROUP BY and DISTINCT';
-COMMENT ON FUNCTION hnsw_int8vec_l2_support(internal) IS 'hnsw support: int8vec by Euclidean distance';
-COMMENT ON FUNCTION hnsw_int8vec_ip_support(internal) IS 'hnsw support: int8vec by negative inner product';
-COMMENT ON FUNCTION hnsw_int8vec_cosine_support(internal) IS 'hnsw support: int8vec by cosine distance';
-COMMENT ON FUNCTION hnsw_int8vec_l1_support(internal) IS 'hnsw support: int8vec by taxicab distance';
-COMMENT ON OPERATOR CLASS int8vec_l2_ops USING hnsw IS 'nearest int8vec by Euclidean distance, operator <->';
-COMMENT ON OPERATOR CLASS int8vec_ip_ops USING hnsw IS 'nearest int8vec by negative inner product, operator <#>';
-COMMENT ON OPERATOR CLASS int8vec_cosine_ops USING hnsw IS 'nearest int8vec by cosine distance, operator <=>';
-COMMENT ON OPERATOR CLASS int8vec_l1_ops USING hnsw IS 'nearest int8vec by taxicab distance, operator <+>';
-COMMENT ON OPERATOR CLASS int8vec_l2_ops USING ivfflat IS 'nearest int8vec by Euclidean distance, operator <->';
-COMMENT ON OPERATOR CLASS int8vec_ip_ops USING ivfflat IS 'nearest int8vec by negative inner product, operator <#>';
-COMMENT ON OPERATOR CLASS int8vec_cosine_ops USING ivfflat IS 'nearest int8vec by cosine distance, operator <=>';

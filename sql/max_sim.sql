@@ -8,51 +8,30 @@ COMMENT ON FUNCTION max_sim(anycompatiblearray, anycompatiblearray) IS
 	'for each vector of the query the largest inner product with a vector of the document, summed';
 
 -- An index needs an operator. It has no commutator, because the document and the query cannot be exchanged.
+--
+-- The statements need the extension's schema in search_path. So the loop must use only qualified names and no operator: see
+-- preamble.sql.
+DO $$
+DECLARE
+	element pg_catalog.text;
+BEGIN
+	FOREACH element IN ARRAY '{vector,halfvec,int8vec}'::pg_catalog.text[] LOOP
+		EXECUTE pg_catalog.replace($sql$
+			CREATE FUNCTION {type}_negative_max_sim({type}[], {type}[]) RETURNS double precision
+				AS 'MODULE_PATHNAME' LANGUAGE C IMMUTABLE STRICT PARALLEL SAFE COST 1000;
+			COMMENT ON FUNCTION {type}_negative_max_sim({type}[], {type}[]) IS 'implementation of <#> operator';
 
-CREATE FUNCTION vector_negative_max_sim(vector[], vector[]) RETURNS double precision
-	AS 'MODULE_PATHNAME' LANGUAGE C IMMUTABLE STRICT PARALLEL SAFE COST 1000;
-COMMENT ON FUNCTION vector_negative_max_sim(vector[], vector[]) IS 'implementation of <#> operator';
+			CREATE OPERATOR <#> (LEFTARG = {type}[], RIGHTARG = {type}[], FUNCTION = {type}_negative_max_sim);
+			COMMENT ON OPERATOR <#> ({type}[], {type}[]) IS 'negative of max_sim(document, query)';
 
-CREATE OPERATOR <#> (LEFTARG = vector[], RIGHTARG = vector[], FUNCTION = vector_negative_max_sim);
-COMMENT ON OPERATOR <#> (vector[], vector[]) IS 'negative of max_sim(document, query)';
+			CREATE FUNCTION hnsw_{type}_max_sim_support(internal) RETURNS internal
+				AS 'MODULE_PATHNAME' LANGUAGE C IMMUTABLE PARALLEL SAFE;
+			COMMENT ON FUNCTION hnsw_{type}_max_sim_support(internal) IS 'hnsw support: array of {type} by max_sim()';
 
-CREATE FUNCTION hnsw_vector_max_sim_support(internal) RETURNS internal
-	AS 'MODULE_PATHNAME' LANGUAGE C IMMUTABLE PARALLEL SAFE;
-COMMENT ON FUNCTION hnsw_vector_max_sim_support(internal) IS 'hnsw support: array of vector by max_sim()';
-
-CREATE OPERATOR CLASS vector_max_sim_ops DEFAULT FOR TYPE vector[] USING ivfflat AS
-	OPERATOR 1 <#> (vector[], vector[]) FOR ORDER BY float_ops,
-	FUNCTION 1 hnsw_vector_max_sim_support(internal);
-COMMENT ON OPERATOR CLASS vector_max_sim_ops USING ivfflat IS 'best array of vector by max_sim(), operator <#>';
-
-CREATE FUNCTION halfvec_negative_max_sim(halfvec[], halfvec[]) RETURNS double precision
-	AS 'MODULE_PATHNAME' LANGUAGE C IMMUTABLE STRICT PARALLEL SAFE COST 1000;
-COMMENT ON FUNCTION halfvec_negative_max_sim(halfvec[], halfvec[]) IS 'implementation of <#> operator';
-
-CREATE OPERATOR <#> (LEFTARG = halfvec[], RIGHTARG = halfvec[], FUNCTION = halfvec_negative_max_sim);
-COMMENT ON OPERATOR <#> (halfvec[], halfvec[]) IS 'negative of max_sim(document, query)';
-
-CREATE FUNCTION hnsw_halfvec_max_sim_support(internal) RETURNS internal
-	AS 'MODULE_PATHNAME' LANGUAGE C IMMUTABLE PARALLEL SAFE;
-COMMENT ON FUNCTION hnsw_halfvec_max_sim_support(internal) IS 'hnsw support: array of halfvec by max_sim()';
-
-CREATE OPERATOR CLASS halfvec_max_sim_ops DEFAULT FOR TYPE halfvec[] USING ivfflat AS
-	OPERATOR 1 <#> (halfvec[], halfvec[]) FOR ORDER BY float_ops,
-	FUNCTION 1 hnsw_halfvec_max_sim_support(internal);
-COMMENT ON OPERATOR CLASS halfvec_max_sim_ops USING ivfflat IS 'best array of halfvec by max_sim(), operator <#>';
-
-CREATE FUNCTION int8vec_negative_max_sim(int8vec[], int8vec[]) RETURNS double precision
-	AS 'MODULE_PATHNAME' LANGUAGE C IMMUTABLE STRICT PARALLEL SAFE COST 1000;
-COMMENT ON FUNCTION int8vec_negative_max_sim(int8vec[], int8vec[]) IS 'implementation of <#> operator';
-
-CREATE OPERATOR <#> (LEFTARG = int8vec[], RIGHTARG = int8vec[], FUNCTION = int8vec_negative_max_sim);
-COMMENT ON OPERATOR <#> (int8vec[], int8vec[]) IS 'negative of max_sim(document, query)';
-
-CREATE FUNCTION hnsw_int8vec_max_sim_support(internal) RETURNS internal
-	AS 'MODULE_PATHNAME' LANGUAGE C IMMUTABLE PARALLEL SAFE;
-COMMENT ON FUNCTION hnsw_int8vec_max_sim_support(internal) IS 'hnsw support: array of int8vec by max_sim()';
-
-CREATE OPERATOR CLASS int8vec_max_sim_ops DEFAULT FOR TYPE int8vec[] USING ivfflat AS
-	OPERATOR 1 <#> (int8vec[], int8vec[]) FOR ORDER BY float_ops,
-	FUNCTION 1 hnsw_int8vec_max_sim_support(internal);
-COMMENT ON OPERATOR CLASS int8vec_max_sim_ops USING ivfflat IS 'best array of int8vec by max_sim(), operator <#>';
+			CREATE OPERATOR CLASS {type}_max_sim_ops DEFAULT FOR TYPE {type}[] USING ivfflat AS
+				OPERATOR 1 <#> ({type}[], {type}[]) FOR ORDER BY float_ops,
+				FUNCTION 1 hnsw_{type}_max_sim_support(internal);
+			COMMENT ON OPERATOR CLASS {type}_max_sim_ops USING ivfflat IS 'best array of {type} by max_sim(), operator <#>';
+		$sql$, '{type}', element);
+	END LOOP;
+END $$;

@@ -252,3 +252,74 @@ CREATE OPERATOR CLASS vector_ops
 	OPERATOR 4 >=,
 	OPERATOR 5 >,
 	FUNCTION 1 vector_cmp(vector, vector);
+
+-- comments
+
+COMMENT ON TYPE vector IS 'vector of single-precision numbers';
+COMMENT ON FUNCTION vector_in(cstring, oid, integer) IS 'I/O';
+COMMENT ON FUNCTION vector_out(vector) IS 'I/O';
+COMMENT ON FUNCTION vector_typmod_in(cstring[]) IS 'I/O typmod';
+COMMENT ON FUNCTION vector_recv(internal, oid, integer) IS 'I/O';
+COMMENT ON FUNCTION vector_send(vector) IS 'I/O';
+COMMENT ON FUNCTION l2_distance(vector, vector) IS 'Euclidean distance, operator <->';
+COMMENT ON FUNCTION inner_product(vector, vector) IS 'inner product; operator <#> is its negative';
+COMMENT ON FUNCTION cosine_distance(vector, vector) IS
+	'cosine distance, 1 - cosine similarity, operator <=>';
+COMMENT ON FUNCTION l1_distance(vector, vector) IS 'taxicab distance, operator <+>';
+COMMENT ON FUNCTION vector_dims(vector) IS 'number of dimensions';
+COMMENT ON FUNCTION vector_norm(vector) IS 'Euclidean length';
+COMMENT ON FUNCTION l2_normalize(vector) IS 'scaled to Euclidean length 1';
+COMMENT ON FUNCTION binary_quantize(vector) IS
+	'one bit per dimension: 1 where the element is above zero';
+COMMENT ON FUNCTION subvector(vector, integer, integer) IS
+	'part of a vector: first element, counted from 1, and number of elements';
+COMMENT ON FUNCTION vector_add(vector, vector) IS 'implementation of + operator';
+COMMENT ON FUNCTION vector_sub(vector, vector) IS 'implementation of - operator';
+COMMENT ON FUNCTION vector_mul(vector, vector) IS 'implementation of * operator';
+COMMENT ON FUNCTION vector_concat(vector, vector) IS 'implementation of || operator';
+COMMENT ON FUNCTION vector_lt(vector, vector) IS 'implementation of < operator';
+COMMENT ON FUNCTION vector_le(vector, vector) IS 'implementation of <= operator';
+COMMENT ON FUNCTION vector_eq(vector, vector) IS 'implementation of = operator';
+COMMENT ON FUNCTION vector_ne(vector, vector) IS 'implementation of <> operator';
+COMMENT ON FUNCTION vector_ge(vector, vector) IS 'implementation of >= operator';
+COMMENT ON FUNCTION vector_gt(vector, vector) IS 'implementation of > operator';
+COMMENT ON FUNCTION vector_cmp(vector, vector) IS 'less-equal-greater';
+COMMENT ON FUNCTION vector_l2_squared_distance(vector, vector) IS
+	'square of the Euclidean distance';
+COMMENT ON FUNCTION vector_negative_inner_product(vector, vector) IS
+	'implementation of <#> operator';
+COMMENT ON FUNCTION vector_spherical_distance(vector, vector) IS
+	'angle between vectors of length 1, divided by pi';
+COMMENT ON FUNCTION vector_accum(double precision[], vector) IS 'aggregate transition function';
+COMMENT ON FUNCTION vector_avg(double precision[]) IS 'aggregate final function';
+COMMENT ON FUNCTION vector_combine(double precision[], double precision[]) IS
+	'aggregate combine function';
+COMMENT ON AGGREGATE avg(vector) IS
+	'the average, element by element, of all input vectors that are not null';
+COMMENT ON AGGREGATE sum(vector) IS
+	'the sum, element by element, of all input vectors that are not null';
+COMMENT ON FUNCTION vector(vector, integer, boolean) IS
+	'checks the dimensions of a vector against those of its column';
+COMMENT ON FUNCTION array_to_vector(integer[], integer, boolean) IS 'convert integer[] to vector';
+COMMENT ON FUNCTION array_to_vector(real[], integer, boolean) IS 'convert real[] to vector';
+COMMENT ON FUNCTION array_to_vector(double precision[], integer, boolean) IS
+	'convert double precision[] to vector';
+COMMENT ON FUNCTION array_to_vector(numeric[], integer, boolean) IS 'convert numeric[] to vector';
+COMMENT ON FUNCTION vector_to_float4(vector, integer, boolean) IS 'convert vector to real[]';
+
+COMMENT ON OPERATOR <-> (vector, vector) IS 'Euclidean distance';
+COMMENT ON OPERATOR <#> (vector, vector) IS 'negative inner product';
+COMMENT ON OPERATOR <=> (vector, vector) IS 'cosine distance';
+COMMENT ON OPERATOR <+> (vector, vector) IS 'taxicab distance';
+COMMENT ON OPERATOR + (vector, vector) IS 'add element by element';
+COMMENT ON OPERATOR - (vector, vector) IS 'subtract element by element';
+COMMENT ON OPERATOR * (vector, vector) IS 'multiply element by element';
+COMMENT ON OPERATOR || (vector, vector) IS 'concatenate';
+COMMENT ON OPERATOR < (vector, vector) IS 'less than';
+COMMENT ON OPERATOR <= (vector, vector) IS 'less than or equal';
+COMMENT ON OPERATOR = (vector, vector) IS 'equal';
+COMMENT ON OPERATOR <> (vector, vector) IS 'not equal';
+COMMENT ON OPERATOR >= (vector, vector) IS 'greater than or equal';
+COMMENT ON OPERATOR > (vector, vector) IS 'greater than';
+COMMENT ON OPERATOR CLASS vector_ops USING btree IS
+	'order: element by element, a shorter prefix first';

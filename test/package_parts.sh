@@ -65,30 +65,19 @@ test_build() {
 	lintian --allow-root --tag-display-limit 0 --fail-on error,warning --display-info dist/*.changes
 }
 
-# VERSION: installs, uses, upgrades and purges the packages for PostgreSQL VERSION
+# VERSION: installs, uses, reinstalls and purges the packages for PostgreSQL VERSION
 test_install() {
 	version=$1 package=postgresql-$1-hnswc cluster=$1/test
 	deb=$(ls /out/${package}_*.deb) vector=$(ls /out/$package-vector_*.deb)
 	apt-get update -q
-	# an earlier version: the same files, called 0.1.0
-	dpkg-deb -R "$deb" /tmp/old
-	extension=/tmp/old/usr/share/postgresql/$version/extension
-	sed -i "s/^Version: .*/Version: 0.1.0-1/" /tmp/old/DEBIAN/control
-	sed -i "s/^default_version = .*/default_version = '0.1.0'/" "$extension/hnswc.control"
-	find "$extension" -name "hnswc--*" ! -name hnswc--0.1.0.sql -delete
-	(cd /tmp/old && find usr -type f -exec md5sum {} + >DEBIAN/md5sums)
-	dpkg-deb -b /tmp/old "/tmp/${package}_0.1.0-1_amd64.deb"
-	apt-get install -q -y "/tmp/${package}_0.1.0-1_amd64.deb"
+	apt-get install -q -y "$deb"
 	cluster "$version" test
 	sql -d postgres -c "CREATE DATABASE d" -c "CREATE DATABASE e"
 	sql -d d -c "CREATE EXTENSION hnswc" -c "$data"
-	same "$(sql -d d -c "SELECT extversion FROM pg_extension WHERE extname = 'hnswc'")" 0.1.0
 	by_index d
 	before=$(answers d)
-	# the upgrade, while the database has sessions
-	apt-get install -q -y "$deb" "$vector"
-	same "$(answers d)" "$before"
-	sql -d d -c "ALTER EXTENSION hnswc UPDATE"
+	# the files are replaced while the server runs, as in an upgrade
+	apt-get install -q -y --reinstall "$deb" "$vector"
 	same "$(sql -d d -c "SELECT extversion FROM pg_extension WHERE extname = 'hnswc'")" \
 		"$(sed -n "s/^default_version = '\(.*\)'/\1/p" /src/hnswc.control)"
 	same "$(answers d)" "$before"

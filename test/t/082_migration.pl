@@ -37,8 +37,7 @@ if (system(
 # and its own operator classes.
 sub standin_script
 {
-	# has nothing that pgvector does not have
-	my $sql = slurp_file("$dir{sharedir}/extension/hnswc--0.1.0.sql");
+	my $sql = join '', map { slurp_file("$root/sql/$_.sql") } qw(vector halfvec sparsevec bit);
 	my %support = (
 		vector => {
 			l2 => ['vector_l2_squared_distance'],
@@ -67,21 +66,23 @@ sub standin_script
 		hamming => '<~>',
 		jaccard => '<%>');
 
-	$sql =~ s/^\\echo.*\n//mg;
-	$sql =~ s/CREATE FUNCTION hnsw_\w+_support.*?;\n//sg;
-	$sql =~ s/CREATE OPERATOR CLASS \w+\s+FOR TYPE \w+ USING hnsw.*?;\n//sg;
-	$sql =~ s/(FUNCTION hnswhandler.*?)MODULE_PATHNAME/$1$libraries\/am\/vector/s;
+	# without our comments and our estimates for <>, and with sum(halfvec) as it was before 1.0
+	$sql =~ s/^COMMENT ON .*?;\n//msg;
+	$sql =~ s/= neq/= eq/g;
+	$sql =~ s/CREATE FUNCTION (vector_dims\(sparsevec\)|halfvec_sum).*?;\n//sg;
+	$sql =~ s/(?<=CREATE AGGREGATE sum\(halfvec\) )\(.*?;/(SFUNC = halfvec_add, STYPE = halfvec,
+		COMBINEFUNC = halfvec_add, PARALLEL = SAFE);/s;
 	$sql =~ s/MODULE_PATHNAME/$libraries\/types\/vector/g;
 	$sql .=
 		  "CREATE FUNCTION $_(internal) RETURNS internal AS '$libraries/am/vector', "
 		. "'standin_support' LANGUAGE C;\n"
 		foreach qw(hnsw_halfvec_support hnsw_sparsevec_support hnsw_bit_support
 		ivfflat_halfvec_support ivfflat_bit_support);
-	$sql .= "CREATE FUNCTION ivfflathandler(internal) RETURNS index_am_handler
-			AS '$libraries/am/vector' LANGUAGE C;
-		CREATE ACCESS METHOD ivfflat TYPE INDEX HANDLER ivfflathandler;\n";
 	foreach my $am (qw(hnsw ivfflat))
 	{
+		$sql .= "CREATE FUNCTION ${am}handler(internal) RETURNS index_am_handler
+				AS '$libraries/am/vector' LANGUAGE C;
+			CREATE ACCESS METHOD $am TYPE INDEX HANDLER ${am}handler;\n";
 		foreach my $type (sort keys %support)
 		{
 			foreach my $metric (sort keys %{ $support{$type} })

@@ -1,7 +1,4 @@
--- Objects that 0.2.0 adds to 0.1.0, with their comments. Part of the scripts that create and that upgrade the extension.
--- To change an object that 0.1.0 has, change its own part and sql/0.1.0--0.2.0.sql.
-
--- checks an index for corruption
+-- Functions that check, measure and describe indexes of both kinds: src/check and src/observe.
 
 CREATE FUNCTION hnsw_check(index regclass, heapallindexed boolean DEFAULT false, searches integer DEFAULT 1000,
 	OUT element_pages bigint, OUT upper_pages bigint, OUT duplicate_pages bigint, OUT vector_pages bigint,
@@ -11,28 +8,6 @@ CREATE FUNCTION hnsw_check(index regclass, heapallindexed boolean DEFAULT false,
 	AS 'MODULE_PATHNAME' LANGUAGE C VOLATILE PARALLEL UNSAFE;
 
 COMMENT ON FUNCTION hnsw_check(regclass, boolean, integer) IS 'checks an hnsw index for corruption';
-
--- diversity
-
-CREATE FUNCTION mmr_rank(embedding vector, relevance double precision, lambda double precision)
-	RETURNS bigint AS 'MODULE_PATHNAME', 'vector_mmr_rank' LANGUAGE C WINDOW IMMUTABLE PARALLEL SAFE;
-
-COMMENT ON FUNCTION mmr_rank(vector, double precision, double precision) IS
-	'position of the row in the order of maximal marginal relevance';
-
-CREATE FUNCTION mmr_rank(embedding halfvec, relevance double precision, lambda double precision)
-	RETURNS bigint AS 'MODULE_PATHNAME', 'halfvec_mmr_rank' LANGUAGE C WINDOW IMMUTABLE PARALLEL SAFE;
-
-COMMENT ON FUNCTION mmr_rank(halfvec, double precision, double precision) IS
-	'position of the row in the order of maximal marginal relevance';
-
-CREATE FUNCTION mmr_rank(embedding sparsevec, relevance double precision, lambda double precision)
-	RETURNS bigint AS 'MODULE_PATHNAME', 'sparsevec_mmr_rank' LANGUAGE C WINDOW IMMUTABLE PARALLEL SAFE;
-
-COMMENT ON FUNCTION mmr_rank(sparsevec, double precision, double precision) IS
-	'position of the row in the order of maximal marginal relevance';
-
--- functions that look at indexes and scans: src/observe
 
 CREATE FUNCTION hnsw_last_scan(OUT index regclass, OUT strategy text, OUT ef_search integer,
 	OUT ef integer, OUT rounds integer, OUT nodes bigint, OUT reranked bigint, OUT returned bigint, OUT kept_back bigint,
