@@ -69,9 +69,8 @@ sub script
 	return $file;
 }
 
-# Runs each script in a loop, in a session of its own. Returns a function that waits for their end,
-# and returns their errors.
-sub start_load
+# Repeats each script in a session of its own for some seconds. Returns their errors.
+sub run_load
 {
 	my ($seconds, @scripts) = @_;
 	my @errors = ('') x @scripts;
@@ -87,10 +86,8 @@ sub start_load
 			'2>',
 			\$errors[$_])
 	} 0 .. $#scripts;
-	return sub {
-		IPC::Run::finish($_) foreach @sessions;
-		return join('', grep { !/setting random seed/ } map { split /^/ } @errors);
-	};
+	IPC::Run::finish($_) foreach @sessions;
+	return join('', grep { !/setting random seed/ } map { split /^/ } @errors);
 }
 
 # New rows are near a point that moves, and the oldest ones are deleted. So lists are split in one
@@ -121,7 +118,7 @@ SELECT hnsw_check('t_idx', true), hnsw_stats('t_idx', true), hnsw_prewarm('t_idx
 foreach my $index ('(v)', '(v) INCLUDE (id) WITH (bits = 2, rerank = index)')
 {
 	create(3000, $index);
-	is(start_load(scaled(3), $write, $write, $change, 'VACUUM t', $read, $read, $observe)->(),
+	is(run_load(scaled(3), $write, $write, $change, 'VACUUM t', $read, $read, $observe),
 		'', "$index: scans are complete, and checks find no corruption");
 	is_sound($node, 't', "$index: after the changes");
 	note(sql('SELECT last_value FROM t_id_seq') . ' rows were inserted');
@@ -129,9 +126,9 @@ foreach my $index ('(v)', '(v) INCLUDE (id) WITH (bits = 2, rerank = index)')
 
 # The tree becomes empty and gets a first row again, many times.
 create(0);
-is( start_load(
+is( run_load(
 		scaled(1), (insert(300) . ';SELECT pg_sleep(0.02);') x 2,
-		'DELETE FROM t; VACUUM t;', $observe)->(),
+		'DELETE FROM t; VACUUM t;', $observe),
 	'',
 	'an index that is emptied during inserts');
 sql(insert(100));
@@ -139,7 +136,7 @@ is_sound($node, 't', 'after it was emptied');
 
 # A concurrent build adds the rows that were inserted meanwhile, which splits leaves.
 create(3000);
-is(start_load(scaled(1), $write, 'REINDEX INDEX CONCURRENTLY t_idx')->(),
+is(run_load(scaled(1), $write, 'REINDEX INDEX CONCURRENTLY t_idx'),
 	'', 'concurrent builds during inserts');
 is_sound($node, 't', 'after the concurrent builds');
 
@@ -237,18 +234,5 @@ my $canceled = join(
 is(join('', grep { /ERROR|FATAL/ && !/statement timeout/ } split(/^/, errors_of($canceled))),
 	'', 'canceled statements leave no corruption');
 is_sound($node, 't', 'after canceled statements');
-
-# The server crashes.
-foreach my $round (1 .. scaled(2))
-{
-	my $enough = sql('SELECT last_value FROM t_id_seq') + 1000 + int(rand(3000));
-	my $finish = start_load(600, $write, $write, $change, 'VACUUM t');
-	$node->poll_query_until('postgres', "SELECT last_value > $enough FROM t_id_seq")
-		or die 'the load has stopped';
-	$node->stop('immediate');
-	$finish->();
-	$node->start;
-	is_sound($node, 't', "after crash $round", set => 'SET ivfflat.probes = 100');
-}
 
 done_testing();

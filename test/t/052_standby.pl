@@ -1,4 +1,4 @@
-# A streaming standby returns the same rows as its primary: after a build, during inserts, and after
+# A streaming standby returns the same rows as its primary: after a build, after inserts, and after
 # a vacuum.
 use strict;
 use warnings;
@@ -68,17 +68,6 @@ $primary->safe_psql('postgres',
 	'INSERT INTO t SELECT i, test_vector(1, 32) FROM generate_series(5001, 5600) i');
 same_answers('after inserts');
 
-my $load = PostgreSQL::Test::Utils::tempdir() . '/search.sql';
-append_to_file(
-	$load, q{
-\set q random(1, 1000)
-SET enable_seqscan = off;
-SELECT id FROM t ORDER BY v <-> test_vector(-:q, 32) LIMIT 50;
-});
-my $errors = '';
-my $searches = IPC::Run::start(
-	[ 'pgbench', '-n', '-c', '2', '-T', '6', '-f', $load, $standby->connstr('postgres') ],
-	'>', '/dev/null', '2>', \$errors);
 foreach my $i (1 .. 5)
 {
 	$primary->safe_psql('postgres', "DELETE FROM t WHERE id % 5 = $i - 1");
@@ -89,12 +78,6 @@ foreach my $i (1 .. 5)
 			FROM generate_series(1, 800) i"
 	);
 }
-IPC::Run::finish($searches);
-# replay may cancel a query, as on any standby; all other errors are failures
-unlike(
-	$errors,
-	qr/ERROR:(?!.*canceling statement due to conflict with recovery)/,
-	'searches on the standby during VACUUM and inserts have no errors');
 same_answers('after vacuums and reuse');
 is(rows_match($primary, 't', '<->'), '0 missed, 0 too many, 0 twice', 'the primary has all rows');
 

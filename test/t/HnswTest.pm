@@ -11,7 +11,7 @@ use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
 use Exporter 'import';
 our @EXPORT = qw(hnsw_node extension_from_script recall rows_match slow_vacuum
-	scaled is_exhaustive test_seed other_planner_orders);
+	scaled is_exhaustive test_seed report_counts other_planner_orders);
 
 # Returns the number of rounds, seconds or cases of a random test, given that of make test.
 sub scaled
@@ -39,6 +39,14 @@ sub test_seed
 	return $seed;
 }
 test_seed(1);
+
+# Prints what a random test has done, given as NAME => NUMBER. test/endurance collects these lines.
+sub report_counts
+{
+	my (%counts) = @_;
+	Test::More::diag(sprintf('count: %9d %s', $counts{$_}, $_)) foreach sort keys %counts;
+	return;
+}
 
 my $functions = slurp_file(dirname(__FILE__) . '/../test_vector.sql') . q{
 -- The share of the k nearest rows by exact search that a search through the index finds.
