@@ -15,8 +15,8 @@ use RandomQueries;
 use Test::More;
 
 my $seed = test_seed(1);
-my $queries = scaled(1000);
-diag("seed $seed, $queries queries");
+my $batch_size = 1000;
+my $queries = scaled($batch_size);
 my $random = RandomQueries->new($seed);
 my $node = hnsw_node('main', 'max_parallel_workers_per_gather = 0', 'shared_buffers = 64MB');
 
@@ -93,6 +93,16 @@ foreach my $metric (sort keys %operators)
 		);
 	}
 }
+# Arrays of one to four vectors.
+$node->safe_psql(
+	'postgres', qq{
+	CREATE TABLE document (id int PRIMARY KEY, kind int, n int, a vector($dims)[]);
+	INSERT INTO document SELECT id, kind, n, CASE WHEN id % 9 <> 0 THEN
+		ARRAY(SELECT number(id % 400 + 50 * j) FROM generate_series(0, id % 4) j) END FROM item;
+	CREATE INDEX ON document USING ivfflat (a) INCLUDE (kind);
+	CREATE FUNCTION hidden_max_sim(a vector[], b vector[]) RETURNS float8
+		LANGUAGE plpgsql IMMUTABLE STRICT AS 'BEGIN RETURN max_sim(a, b); END';
+});
 # Rows with an even id are hidden from the reader, by a policy or by a view.
 $node->safe_psql(
 	'postgres', qq{
@@ -186,46 +196,51 @@ sub statements
 		'RESET plan_cache_mode', $prepared ? "DEALLOCATE q$n" : (), '';
 }
 
-my @asked;
 # The queries take turns between hnswc alone, and another planner hook before and after it.
 my @sessions = ('', other_planner_orders());
-my @scripts = ("SET hnsw.ef_search = 1000;\n") x @sessions;
-foreach my $n (1 .. $queries)
-{
-	my $query = $random->next_query;
-	my $prepared = $random->chance(25) && $query->{text} =~ s/target_(\w)\(\d+\)/target_$1(\$1)/g;
-	my $role = $query->{text} =~ /secret|guard/ ? 'reader' : 'postgres';
-	push @asked, $query;
-	next if $query->{agree} eq 'skip';
-	my ($shown, $hidden) = map { RandomQueries::expand($query->{text}, $_) } 0, 1;
-	$scripts[ $n % @sessions ] .=
-		  settings() . "\n"
-		. statements($n, $shown, 'index', $prepared, $role, 1)
-		. "RESET ALL;\nSET hnsw.ef_search = 1000;\nSET enable_indexscan = off;\n"
-		. statements($n, $shown, 'table', $prepared, $role, 0)
-		. "RESET enable_indexscan;\n"
-		. statements($n, $hidden, 'hidden', $prepared, $role, 0);
-}
-my $began = time;
-foreach my $options (@sessions)
-{
-	local $ENV{PGOPTIONS} = $options;
-	$node->safe_psql('postgres', shift @scripts);
-}
-note('ran in ' . (time - $began) . ' s');
 
-my %answers;
-foreach my $line (
-	split /\x1e/,
-	$node->safe_psql(
+# Runs a batch of queries. Returns them, with the `plan` and the lines of each form.
+sub run_batch
+{
+	my $exact = "SET hnsw.ef_search = 1000; SET ivfflat.leaves = 10000;\n";
+	my @scripts = ($exact) x @sessions;
+	my @asked;
+	while (@asked < $batch_size)
+	{
+		my $query = $random->next_query;
+		next if $query->{agree} eq 'skip';
+		my $n = push @asked, $query;
+		my $prepared =
+			$random->chance(25) && $query->{text} =~ s/target_(\w)\(\d+\)/target_$1(\$1)/g;
+		my $role = $query->{text} =~ /secret|guard/ ? 'reader' : 'postgres';
+		my ($shown, $hidden) = map { RandomQueries::expand($query->{text}, $_) } 0, 1;
+		$scripts[ $n % @sessions ] .=
+			  settings() . "\n"
+			. statements($n, $shown, 'index', $prepared, $role, 1)
+			. "RESET ALL;\n${exact}SET enable_indexscan = off;\n"
+			. statements($n, $shown, 'table', $prepared, $role, 0)
+			. "RESET enable_indexscan;\n"
+			. statements($n, $hidden, 'hidden', $prepared, $role, 0);
+	}
+	foreach my $options (@sessions)
+	{
+		local $ENV{PGOPTIONS} = $options;
+		$node->safe_psql('postgres', shift @scripts);
+	}
+
+	# VACUUM removes the rows of changes that were rolled back, so that the tables stay small.
+	my $answers = $node->safe_psql(
 		'postgres',
 		q{SELECT string_agg(query || chr(31) || form || chr(31) || coalesce(plan::text, '')
-			|| chr(31) || lines, chr(30)) FROM answer}
-	))
-{
-	my ($n, $form, $plan, $lines) = split /\x1f/, $line, -1;
-	$answers{$n}{$form} = [ split /\n/, $lines ];
-	$answers{$n}{plan} = $plan if $form eq 'index';
+			|| chr(31) || lines, chr(30)) FROM answer;
+		TRUNCATE answer; VACUUM item});
+	foreach my $line (split /\x1e/, $answers)
+	{
+		my ($n, $form, $plan, $lines) = split /\x1f/, $line, -1;
+		$asked[ $n - 1 ]{$form} = [ split /\n/, $lines ];
+		$asked[ $n - 1 ]{plan} = $plan if $form eq 'index';
+	}
+	return @asked;
 }
 
 # Returns true if two results agree. Rows that are missing at the end must not have a distance.
@@ -243,35 +258,34 @@ sub agree
 	return 1;
 }
 
-my ($by_index, $failed) = (0, 0);
-my %kind_by_index;
-foreach my $n (1 .. $queries)
+my ($compared, $by_index, $failed) = (0, 0, 0);
+my (%kind_by_index, %errors);
+while ($compared < $queries)
 {
-	my $query = $asked[ $n - 1 ];
-	my $answer = $answers{$n} // next;
-	my $how = $query->{agree} eq 'prefix_last' ? 'same' : $query->{agree};
-	$by_index++, $kind_by_index{ $query->{kind} }++ if $answer->{plan} eq 'true';
-	foreach my $form ('index', 'table')
+	foreach my $query (run_batch())
 	{
-		next
-			if agree($form eq 'table' && $how eq 'prefix' ? 'same' : $how,
-			$answer->{$form}, $answer->{hidden});
-		$failed++;
-		diag(     "query $n, $query->{kind}, $form, by $query->{agree}: "
-				. RandomQueries::expand($query->{text}, 0)
-				. "\n  got      @{$answer->{$form}}\n  expected @{$answer->{hidden}}")
-			if $failed <= 10;
+		$compared++;
+		my $how = $query->{agree} eq 'prefix_last' ? 'same' : $query->{agree};
+		$by_index++, $kind_by_index{ $query->{kind} }++ if $query->{plan} eq 'true';
+		$errors{ $query->{hidden}[0] } = $query->{text} if ($query->{hidden}[0] // '') =~ /^ERROR/;
+		foreach my $form ('index', 'table')
+		{
+			next
+				if agree($form eq 'table' && $how eq 'prefix' ? 'same' : $how,
+				$query->{$form}, $query->{hidden});
+			$failed++;
+			diag(     "query $compared, $query->{kind}, $form, by $query->{agree}: "
+					. RandomQueries::expand($query->{text}, 0)
+					. "\n  got      @{$query->{$form}}\n  expected @{$query->{hidden}}")
+				if $failed <= 10;
+		}
 	}
 }
+report_counts('random queries' => $compared, 'random queries that use an index' => $by_index);
 is($failed, 0, "seed $seed: all results agree");
 cmp_ok($by_index, '>', $queries / 4, "$by_index of $queries queries use an index");
 cmp_ok($kind_by_index{$_}, '>', $queries / 100, "$kind_by_index{$_} $_ queries use an index")
-	foreach qw(scored grouped);
-my %errors;
-foreach my $n (keys %answers)
-{
-	$errors{ $answers{$n}{hidden}[0] }++ if ($answers{$n}{hidden}[0] // '') =~ /^ERROR/;
-}
-diag("$errors{$_} times $_") foreach sort keys %errors;
+	foreach qw(scored grouped similar);
+diag("$_: $errors{$_}") foreach sort keys %errors;
 cmp_ok(scalar(keys %errors), '==', 0, 'no query raises an error');
 done_testing();

@@ -30,7 +30,8 @@ my %functions = (
 	cosine => 'cosine_distance',
 	l1 => 'l1_distance',
 	hamming => 'hamming_distance',
-	jaccard => 'jaccard_distance');
+	jaccard => 'jaccard_distance',
+	max_sim => 'max_sim');
 # Sums of integers have no rounding error, so these distances do not depend on the way in which they
 # are computed.
 my %exact = (l2 => 1, ip => 1, l1 => 1, hamming => 1);
@@ -96,6 +97,7 @@ sub expand
 	$query =~ s{<<(\w+)\|(\w+)\|(.*?)\|(.*?)>>}{
 		my ($metric, $form, $left, $right) = ($1, $2, $3, $4);
 		$hidden ? "hidden_$metric($left, $right)"
+			: $metric eq 'max_sim' && $form eq 'operator' ? "(-($left <#> $right))"
 			: $form eq 'operator' ? "($left $operators{$metric} $right)"
 			: $metric eq 'ip' ? "(-inner_product($left, $right))"
 			: "$functions{$metric}($left, $right)"}ge;
@@ -120,10 +122,11 @@ sub by_distance
 			[ "(-$expr)", 1, 0 ],
 			[ "(($expr)::real)", 0, $positive ]);
 		push @steps, [ "($c / (1 + $expr))", 1, 1 ], [ "sqrt($expr)", 0, 1 ],
-			[ "power($expr, 2)", 0, 1 ], [ "exp(-($expr) / 50)", 1, 1 ], [ "ln(1 + $expr)", 0, 1 ]
+			[ "power($expr, 2)", 0, 1 ], [ "ln(1 + $expr)", 0, 1 ]
 			if $positive;
-		push @steps, [ "greatest(-$c, $expr)", 0, $positive ],
-			[ "least($c * 20, $expr)", 0, $positive ];
+		# exp() of a square may underflow, and greatest() of a null distance is negative
+		push @steps, [ "exp(-($expr) / 50)", 1, 1 ] if $positive && $expr !~ /power/;
+		push @steps, [ "greatest(-$c, $expr)", 0, 0 ], [ "least($c * 20, $expr)", 0, $positive ];
 		my $step = $self->one_of(@steps);
 		$coarse = 1 if $step->[0] =~ /^(greatest|least)/;
 		$expr = $step->[0];
@@ -201,6 +204,23 @@ sub nearest
 			. ", $shown FROM $table WHERE $where ORDER BY $order, $shown "
 			. $self->limit,
 		$agree);
+}
+
+# Returns a query by max_sim(), which is a negative distance like the inner product.
+sub similar
+{
+	my ($self) = @_;
+	my $array = 'ARRAY[' . join(', ', map { $self->value('v') } 0 .. $self->below(3)) . ']';
+	my $similarity = '<<max_sim|' . $self->one_of('operator', 'function') . "|a|$array>>";
+	my ($value, $increasing, $coarse) = $self->by_distance($similarity, 'ip');
+	my $where = $self->condition($self->one_of($similarity, undef));
+	my $order = $self->order($value, $increasing ^ 1);
+	$order .= ' NULLS LAST' if $order =~ /DESC$/;
+	my $shown = rounded($similarity);
+	# greatest() and least() give rows without an array the value of others; they have to come last
+	$order .= ", $shown" if $coarse;
+	return ("SELECT id, $shown FROM document WHERE $where ORDER BY $order, id " . $self->limit,
+		'prefix');
 }
 
 sub rounded_order
@@ -595,7 +615,7 @@ sub next_query
 	my $kind = $self->one_of(
 		qw(nearest nearest nearest part secret rounded_order numbered numbered distinct distinct
 			one_row one_row joined joined merged within within changing guarded guarded guarded
-			united scored scored scored grouped grouped));
+			united scored scored scored grouped grouped similar similar));
 	my ($text, $agree) =
 		  $kind =~ /^(part|secret)$/ ? $self->nearest($kind)
 		: $kind eq 'nearest' ? $self->nearest('item')
