@@ -1,6 +1,6 @@
 # Corrupted files. Whatever bytes an index consists of, each statement that uses it ends soon, with
 # a result or with an error that names the index and the block. The server does not crash, and the
-# table is unchanged.
+# table is unchanged. If hnsw_check() finds nothing, a scan of the whole index is right.
 #
 # A database with many indexes is copied as files, so that shared buffers have no pages of the copy.
 # Then the file of each index in the copy gets one change, and the index is searched, extended,
@@ -14,7 +14,6 @@ use lib $FindBin::RealBin;
 use HnswTest;
 use PostgreSQL::Test::Utils;
 use Test::More;
-use Time::HiRes qw(time);
 
 my $seed = test_seed(42);
 my $copies = scaled(5);
@@ -71,6 +70,14 @@ my %kinds = (
 		operator => '<#>',
 		options => 'bits = 0.5'
 	},
+	lists_arrays => {
+		%ivfflat,
+		type => 'vector(24)[]',
+		value => 'ARRAY[test_vector(i, 24), test_vector(-i, 24)]',
+		opclass => 'vector_max_sim_ops',
+		operator => '<#>',
+		options => ''
+	},
 	lists_included => { %ivfflat, include => 'INCLUDE (id)', options => 'bits = 32' },
 	sparse => {
 		type => 'sparsevec(500)',
@@ -121,7 +128,7 @@ sub is_ivfflat { return $kinds{ $_[0] }{method} eq 'ivfflat'; }
 sub more_rows
 {
 	my ($kind, $count) = @_;
-	return "INSERT INTO $kind SELECT 541 + i % 400, test_vector(i, 24)
+	return "INSERT INTO $kind SELECT 541 + i % 400, $kinds{$kind}{value}
 		FROM generate_series(1, $count) i;";
 }
 
@@ -250,7 +257,6 @@ sub write_file
 }
 
 my $copied = 0;
-my %errors;
 
 # Copies a database. `files` replaces the files of some of its indexes.
 sub corrupted_copy
@@ -304,6 +310,15 @@ sub statements
 		SELECT count(*) FROM (SELECT id FROM $kind ORDER BY $order) s;
 		$filtered
 		$check
+		\\if :ERROR
+		\\else
+		SELECT 'wrong $kind'
+		WHERE ARRAY(SELECT $order FROM $kind ORDER BY 1) <> ARRAY(SELECT unnest(array_agg($order))
+			FROM $kind ORDER BY 1);
+		\\if :ERROR
+		\\echo wrong $kind
+		\\endif
+		\\endif
 		SELECT count(*) FROM hnsw_stats('${kind}_idx', true);
 		SELECT hnsw_prewarm('${kind}_idx', 'nodes');
 		INSERT INTO $kind SELECT i, $value FROM generate_series(1000, $inserted) i;
@@ -331,7 +346,8 @@ sub is_good_error
 	return 1 if $line =~ /$index is corrupted at block \d+(, slot \d+)?: /;
 	return 1 if $line =~ /$index (has format version|was built by)/;
 	return 1 if $line =~ /$index is corrupted: it refers to block \d+ of table "$kind", /;
-	return 1 if $line =~ /$index does not have row \(\d+,\d+\) of table "$kind"/;
+	return 1
+	  if $line =~ /$index does not have (vector \d+ of )?row \(\d+,\d+\) of table "$kind"/;
 	return 1 if $line =~ /$index has marked the visible row \(\d+,\d+\) of table "$kind"/;
 	return 1 if $line =~ /ERROR:  XX001: invalid page in block \d+ of relation/;
 	return 0;
@@ -362,13 +378,14 @@ sub try_copy
 	{
 		$kind = $1 if $line =~ /^AT (\w+)$/;
 		next unless $line =~ /ERROR:|FATAL:|PANIC:|server closed|connection/;
-		$errors{$1}++ if $line =~ /(?:ERROR|FATAL|PANIC): +(\w{5}):/;
 		push @{ $bad{$kind} }, $line unless is_good_error($kind, $line);
 		$seen{$kind} .= "$line\n";
 	}
 	push @{ $bad{$kind} }, "no answer for $limit seconds" if $timed_out;
 	foreach my $kind (keys %first)
 	{
+		push @{ $bad{$kind} }, 'the check passes, but a scan is wrong'
+		  if $stdout =~ /^wrong $kind$/m;
 		push @{ $bad{$kind} }, 'the table has changed'
 		  if !$bad{$kind} && $stdout !~ /^rows $kind\|$expected{$kind}$/m;
 	}
@@ -873,19 +890,24 @@ sub change
 	return ($good{$other}, "the file of $other");
 }
 
-%errors = ();
-my $began = time();
+# Like change(), but the file differs from the original.
+sub real_change
+{
+	my ($kind) = @_;
+	my @change;
+	do { @change = change($kind) } while $change[0] eq $good{$kind};
+	return @change;
+}
+
+my $noticed = 0;
 foreach my $n (1 .. $copies)
 {
-	try_files("seed $seed, copy $n", map { $_ => [ change($_) ] } @kinds);
+	my %seen = try_files("seed $seed, copy $n", map { $_ => [ real_change($_) ] } @kinds);
+	$noticed += keys %seen;
 }
-diag(
-	sprintf(
-		'%d changes, seed %d, %.0f s; errors: %s',
-		$copies * @kinds,
-		$seed,
-		time() - $began,
-		join(', ', map { "$_ $errors{$_}" } sort keys %errors)));
+report_counts(
+	'corrupted index files' => $copies * @kinds,
+	'corrupted index files that raise an error' => $noticed);
 
 ### REINDEX repairs the corruption
 

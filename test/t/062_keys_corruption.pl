@@ -362,6 +362,7 @@ foreach my $n (1 .. $copies)
 	last unless $server->psql('postgres', 'SELECT 1', stdout => \my $one) == 0;
 	$server->safe_psql('postgres', "DROP DATABASE $name");
 }
+report_counts('corrupted index files with key columns' => $copies);
 is($server->safe_psql('postgres', 'SELECT 1'), '1', 'the server is still running');
 note(join(', ', map { "$_ $errors{$_}" } sort keys %errors));
 
