@@ -8,6 +8,7 @@
 #   make test-quick          runs the style, SQL, isolation and C tests, in about two minutes
 #   make test                runs the tests in temporary clusters; installs missing Debian packages
 #   make test-long           runs longer random and crash tests, and tests without assertions
+#   make test-endurance      runs an hour of load and kills, random queries and corrupted files
 #   make coverage            measures the line coverage of src/
 #   make test-cassert        runs the SQL and isolation tests in a server with assertions
 #   make test-extensions     runs searches beside TimescaleDB, pgbouncer and others, in a chroot
@@ -124,7 +125,7 @@ dist:
 	@echo "dist/hnswc-$(EXTVERSION).zip"
 
 .PHONY: help test-quick test test-long coverage test-cassert test-extensions test-versions
-.PHONY: test-packages demo bench
+.PHONY: test-endurance test-packages demo bench
 help:
 	@sed -n '3,/^$$/s/^# \{0,1\}//p' $(firstword $(MAKEFILE_LIST))
 test-quick:
@@ -135,6 +136,8 @@ test-long:
 	@PG_CONFIG='$(PG_CONFIG)' COPT= test/run valgrind sql pinned clients isolation examples
 	@PG_CONFIG='$(PG_CONFIG)' HNSWC_SCALE=$(or $(HNSWC_SCALE),5) \
 		HNSWC_SEED=$(or $(HNSWC_SEED),$$(date +%s)) test/run neon c fuzz tap
+test-endurance:
+	@PG_CONFIG='$(PG_CONFIG)' test/endurance $(MINUTES)
 coverage:
 	@PG_CONFIG='$(PG_CONFIG)' test/coverage
 test-cassert:
