@@ -48,7 +48,7 @@ STANDARD = {
     "million-search": f"search {SIFT} faiss hnswc,ivfflat hnswc --made 1000000 --seconds 0.1 "
                       "--queries 500",
     "million-changes": f"changes {MILLION} {SHORT} --queries 500 --delete 0.01",
-    "life": f"life {SIFT} hnswc pgvector --rows 55000 {SHORT}",
+    "life": f"life {SIFT} hnswc pgvector --rows 110000 {SHORT}",
     "max-sim": "max-sim gcide",
 }
 
@@ -60,9 +60,20 @@ HUNDRED_MILLION = (f"{SIFT} hnswc,ivfflat --made 100000000 --queries 500 --type 
 
 # These compare builds of graphs from partitions with the former builds by inserts.
 GRAPHS = "hnswc@298d1be,label=former hnswc"
-GRAPH_SEARCHES = "--seconds 0.1 --queries 500 --filter none 0.1"
+GRAPH_SEARCHES = "--rounds 9 --seconds 0.05 --queries 500 --recall 0.95 0.99"
+THIRD_OF_ROWS = {SIFT: 66_000, FASHION: 20_000, IMAGENET: 8_000, NOTES: 9_000, DEBIAN: 20_000}
+
+
+def graphs(name):
+    return {f"graph-build-{name}": f"build {name} {GRAPHS} --rounds 1",
+            f"graph-search-{name}": f"search {name} {GRAPHS} {GRAPH_SEARCHES} --filter none 0.1",
+            f"graph-changes-{name}": f"changes {name} {GRAPHS} {GRAPH_SEARCHES} "
+                                     f"--inserts {THIRD_OF_ROWS[name]} --delete 0.5"}
+
 
 LARGE = {
+    **{result: command for name in THIRD_OF_ROWS for result, command in graphs(name).items()},
+    "graph-build-10m": f"build {SIFT} {GRAPHS} --made 10000000 --rounds 1",
     "graph-build-1m": f"build {SIFT} {GRAPHS} hnswc,maintenance_work_mem=64MB --made 1000000 "
                       "--rounds 1",
     "graph-search-1m": f"search {SIFT} {GRAPHS} --made 1000000 {GRAPH_SEARCHES}",
@@ -70,7 +81,8 @@ LARGE = {
     "graph-search-wide": f"search {IMAGENET} {GRAPHS} --made 250000 {GRAPH_SEARCHES}",
     "wide-search": f"search {IMAGENET} faiss hnswc,ivfflat hnswc,ivfflat,bits=0.5 --made 250000 "
                    "--seconds 0.1 --queries 300 --recall 0.9 0.95",
-    "million-rank": f"rank {DEBIAN} --made 1000000 --queries 40 --rounds 3",
+    "million-rank": f"rank {DEBIAN} --made 1000000 --queries 40 --rounds 3 "
+                    "--weights 0.02 0.1 0.2 0.38 0.9",
     "drift": f"life {SIFT} hnswc,ivfflat --made 1050000 --turnovers 20 --drift --recall 0.95",
     "10m-build": f"build {SIFT} {FORMER} hnswc,ivfflat {TEN_MILLION} --rounds 1",
     "10m-search": f"search {SIFT} {FORMER} hnswc,ivfflat {TEN_MILLION} --recall 0.9 0.95",
