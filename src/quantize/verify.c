@@ -43,7 +43,7 @@
  */
 #define ROUGH_ROUNDING 1e-3
 /* Maximum error of a norm whose squares underflow in float32: sqrt(2^-149 * dimensions). */
-#define UNDERFLOW 0x1p-65
+#define UNDERFLOW_ERROR 0x1p-65
 /*
  * Rounding may change the direction from the centroid to a vector whose distance from it is at most
  * this multiple of the rounding error. test/c/verify_test.c tests such vectors.
@@ -113,7 +113,7 @@ scalar_matches(const Quantizer *quantizer, const CodeComparison *comparison, con
 		absolute += fabs((double) comparison->vector[i] - comparison->decoded[i]);
 	return factors[1] >= 0 && factors[1] <= 2 * length &&
 		   fabs(absolute - factors[2]) <= sqrt((double) dims) * rounding &&
-		   fabs(norm - factors[3]) <= rounding + UNDERFLOW;
+		   fabs(norm - factors[3]) <= rounding + UNDERFLOW_ERROR;
 }
 
 /* Returns the number of bits that are set in the levels of a code. */
