@@ -309,9 +309,16 @@ SET plan_cache_mode = force_generic_plan;
 EXPLAIN (COSTS OFF) EXECUTE nearest('[0]', 1);
 RESET plan_cache_mode;
 -- queries of a UNION ALL with conditions are merged in the order of their indexes
-EXPLAIN (COSTS OFF) SELECT id FROM (SELECT id, v FROM item WHERE kind < 50
-	UNION ALL SELECT id, v FROM item WHERE kind < 40) both_kinds
-	ORDER BY v <-> target() LIMIT 5;
+CREATE FUNCTION pg_temp.plan_of(query text) RETURNS SETOF text LANGUAGE plpgsql AS $$
+BEGIN
+	RETURN QUERY EXECUTE 'EXPLAIN (COSTS OFF) ' || query;
+END $$;
+-- PostgreSQL 19 has other names for the subqueries
+SELECT replace(replace(line, 'unnamed_subquery_1', '"*SELECT* 2"'),
+	'unnamed_subquery', '"*SELECT* 1"') AS "QUERY PLAN"
+	FROM pg_temp.plan_of('SELECT id FROM (SELECT id, v FROM item WHERE kind < 50
+		UNION ALL SELECT id, v FROM item WHERE kind < 40) both_kinds
+		ORDER BY v <-> target() LIMIT 5') line;
 SELECT id FROM (SELECT id, v FROM item WHERE kind < 50 UNION ALL SELECT id, v
 	FROM item WHERE kind < 40) both_kinds
 	ORDER BY v <-> target() LIMIT 2;

@@ -109,7 +109,7 @@ DECLARE
 BEGIN
 	OPEN c;
 	FOREACH size IN ARRAY sizes LOOP
-		RETURN QUERY EXECUTE format('FETCH %s FROM %s', size, c);
+		RETURN QUERY EXECUTE format('FETCH %s FROM %I', size, c);
 		INSERT INTO t (id, v) SELECT -id, v FROM later;
 	END LOOP;
 END $$;

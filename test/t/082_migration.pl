@@ -17,20 +17,20 @@ use Test::More;
 my $root = "$FindBin::RealBin/../..";
 my $script = "$root/migrate/pgvector_to_hnswc.sql";
 my $pg_config = $ENV{PG_CONFIG} // 'pg_config';
-my %dir = map { $_ => `$pg_config --$_` } qw(includedir-server pkglibdir sharedir);
-chomp %dir;
+my %config = map { $_ => `$pg_config --$_` } qw(cc includedir-server pkglibdir sharedir);
+chomp %config;
 my $libraries = PostgreSQL::Test::Utils::tempdir();
 make_path("$libraries/types", "$libraries/am", "$libraries/settings");
 chmod 0755, $libraries, "$libraries/types", "$libraries/am", "$libraries/settings";
-copy("$dir{pkglibdir}/hnswc.so", "$libraries/types/vector.so") or die "hnswc.so: $!";
+copy("$config{pkglibdir}/hnswc.so", "$libraries/types/vector.so") or die "hnswc.so: $!";
 chmod 0755, "$libraries/types/vector.so";
-my $compile =
-	"gcc -O1 -fPIC -shared -I'$dir{'includedir-server'}' '$FindBin::RealBin/pgvector/vector.c'";
+my $compile = "$config{cc} -O1 -fPIC -shared -I'$config{'includedir-server'}' "
+	. "'$FindBin::RealBin/pgvector/vector.c'";
 if (system(
 			  "$compile -o '$libraries/am/vector.so' && $compile -DSTANDIN_SETTINGS -o "
 			. "'$libraries/settings/vector.so'") != 0)
 {
-	plan skip_all => 'gcc cannot make the stand-in for pgvector';
+	plan skip_all => 'the compiler cannot make the stand-in for pgvector';
 }
 
 # The objects that pgvector 0.8 creates: types, functions, operators and casts as in this extension,
@@ -531,7 +531,7 @@ SKIP:
 {
 	my $there = PostgreSQL::Test::Utils::tempdir();
 	my $make = "make -s -C '$root' PG_CONFIG='$pg_config' with_llvm=no DESTDIR='$there'";
-	my $extensions = "$there$dir{sharedir}/extension";
+	my $extensions = "$there$config{sharedir}/extension";
 	my $files = sub { my $found = `find '$there' -type f ! -name log`; return $found; };
 	skip 'no make', 1 if system("make --version >$there/log 2>&1") != 0;
 	is(system("$make install-vector >$there/log 2>&1"), 0, 'make install-vector')
@@ -561,7 +561,7 @@ SKIP:
 	is(system("$make uninstall >$there/log 2>&1"), 0, 'make uninstall if pgvector is installed');
 	is($files->(), "$extensions/vector.control\n", 'it does not remove pgvector\'s files');
 	unlink "$extensions/vector.control";
-	append_to_file("$there$dir{pkglibdir}/vector.so", 'x');
+	append_to_file("$there$config{pkglibdir}/vector.so", 'x');
 	isnt(system("$make install-vector >$there/log 2>&1"),
 		0, 'make install-vector fails if pgvector\'s library exists');
 	ok(!-f "$extensions/vector.control", 'it installs nothing after this error, either');

@@ -159,9 +159,12 @@ sub other_planner_orders
 {
 	my $library = PostgreSQL::Test::Utils::tempdir() . '/other_planner.so';
 	my $here = dirname(__FILE__);
-	my ($headers) = run_command([ $ENV{PG_CONFIG} // 'pg_config', '--includedir-server' ]);
+	my ($compiler, $headers) =
+		map { (run_command([ $ENV{PG_CONFIG} // 'pg_config', $_ ]))[0] }
+		qw(--cc --includedir-server);
 	system_or_bail(
-		qw(cc -shared -fPIC),
+		split(' ', $compiler),
+		qw(-shared -fPIC),
 		"-I$headers", "-I$here/../../src", "$here/modules/other_planner.c",
 		'-o', $library);
 	$library = Cwd::abs_path($library);
