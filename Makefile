@@ -10,9 +10,8 @@
 #   make test-long           runs longer random and crash tests, and tests without assertions
 #   make test-endurance      runs an hour of load and kills, random queries and corrupted files
 #   make coverage            measures the line coverage of src/
-#   make test-cassert        runs the SQL and isolation tests in a server with assertions
 #   make test-extensions     runs searches beside TimescaleDB, pgbouncer and others, in a chroot
-#   make test-versions       runs the tests with PostgreSQL 17, 18 and 19, in chroots
+#   make test-versions       runs the tests with PostgreSQL 15 to 19; for ARGS see test/README.md
 #   make test-packages       tests the packages, pgxn, the Dockerfile, pg_upgrade and the demo
 #   make installcheck        runs SQL, isolation and TAP tests in a running server with hnswc
 #   make bench ARGS='...'    measures speed and recall; see bench/README.md
@@ -124,7 +123,7 @@ dist:
 	git archive --format=zip --prefix=hnswc-$(EXTVERSION)/ -o dist/hnswc-$(EXTVERSION).zip HEAD
 	@echo "dist/hnswc-$(EXTVERSION).zip"
 
-.PHONY: help test-quick test test-long coverage test-cassert test-extensions test-versions
+.PHONY: help test-quick test test-long coverage test-extensions test-versions
 .PHONY: test-endurance test-packages demo bench
 help:
 	@sed -n '3,/^$$/s/^# \{0,1\}//p' $(firstword $(MAKEFILE_LIST))
@@ -140,12 +139,10 @@ test-endurance:
 	@PG_CONFIG='$(PG_CONFIG)' test/endurance $(MINUTES)
 coverage:
 	@PG_CONFIG='$(PG_CONFIG)' test/coverage
-test-cassert:
-	@PG_CONFIG='$(PG_CONFIG)' test/cassert
 test-extensions:
 	@test/extensions
 test-versions:
-	@test/versions
+	@test/versions $(ARGS)
 test-packages:
 	@test/packages
 demo:

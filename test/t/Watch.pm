@@ -25,10 +25,12 @@ sub content
 	return <$file> // '';
 }
 
-# Returns the private memory of a process, in bytes.
+# Returns the private memory of a process, in bytes. Returns 0 under ASan, whose shadow memory and
+# quarantine of freed blocks would be counted.
 sub private_memory
 {
 	my ($pid) = @_;
+	return 0 if $ENV{ASAN_OPTIONS};
 	return content("/proc/$pid/status") =~ /^RssAnon:\s+(\d+) kB/m ? $1 * 1024 : 0;
 }
 
