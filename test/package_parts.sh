@@ -22,6 +22,7 @@ data="CREATE TABLE items (id int PRIMARY KEY, v vector(3), h halfvec(3), s spars
 	CREATE INDEX ON items USING hnsw ((v::halfvec(3)) halfvec_l2_ops) WHERE id > 5;
 	CREATE UNLOGGED TABLE unlogged AS TABLE items;
 	CREATE INDEX ON unlogged USING hnsw (v vector_l2_ops);
+	CREATE INDEX ON items USING ivfflat (h halfvec_l2_ops);
 	CREATE TABLE parts (id int, v vector(3)) PARTITION BY RANGE (id);
 	CREATE TABLE parts_1 PARTITION OF parts FOR VALUES FROM (0) TO (1000);
 	INSERT INTO parts SELECT id, v FROM items;

@@ -79,7 +79,8 @@ set_widths(RecallSample *sample, ArrayType *array)
 	sample->rows = palloc((n + 1) * sizeof(RecallRow));
 	for (int i = 0; i < n; i++)
 	{
-		if (widths[i] < 1 || widths[i] > most)
+		/* the present width of ivfflat may be 0, for automatic */
+		if ((widths[i] < 1 && widths[i] != settings.ef_search) || widths[i] > most)
 			ereport(ERROR, (errcode(ERRCODE_INVALID_PARAMETER_VALUE),
 							errmsg("ef must be from 1 to %d, not %d", most, widths[i])));
 		add_width(sample, widths[i]);

@@ -135,6 +135,9 @@ CREATE FUNCTION recall() RETURNS numeric LANGUAGE sql AS $$
 $$;
 SELECT ef_search AS leaves, recall BETWEEN 0.1 AND 0.6 AS low, recall > 0.99 AS high,
 	nodes < 2000 AS few FROM hnsw_recall('t_idx', queries => 'TABLE asked', ef => '{2,1000}');
+-- the width that hnsw_stats() reports can be measured
+SELECT r.ef_search AS leaves
+	FROM hnsw_stats('t_idx') s, hnsw_recall('t_idx', sample => 5, ef => ARRAY[s.ef_search]) r;
 SET ivfflat.leaves = 2;
 SELECT recall() < 0.6 AS low;
 SELECT count(*) > 5 AS widths, max(recall) > 0.99 AS high
