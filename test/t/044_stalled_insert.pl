@@ -16,8 +16,7 @@ $node->safe_psql(
 	CREATE TABLE t (id int, v vector(32));
 	INSERT INTO t SELECT i, test_vector(i, 32) FROM generate_series(1, 2000) i;
 	CREATE TABLE more AS TABLE t;
-	CREATE INDEX t_idx ON t USING hnsw (v vector_l2_ops) WITH (ef_construction = 400);
-	DELETE FROM t WHERE id % 3 = 0});
+	CREATE INDEX t_idx ON t USING hnsw (v vector_l2_ops) WITH (ef_construction = 400)});
 
 # Returns the result of a query, or undef after some seconds without one: the stopped process may
 # hold a latch of the server.
@@ -61,49 +60,37 @@ sub background
 	return ($run, \$output);
 }
 
-# A session with a long insert is stopped while it holds the insert lock. If it also holds a latch
-# or a page lock, for which everybody has to wait, it continues and is stopped again.
-my ($writer, $writer_output) =
-	background('INSERT INTO t SELECT more.id, v FROM generate_series(1, 1000), more');
-my ($vacuum, $vacuum_output);
-my ($stopped, $inserted) = (0, 0);
-my $pid = '';
-foreach (1 .. 600)
+# A session with a long insert is stopped while it holds the insert lock. It may also hold a latch
+# or a page lock, for which everybody has to wait. Then all starts again, because the vacuum needs
+# rows that were deleted before the insert began.
+my ($vacuumed, $vacuum_output, $writer_output);
+my ($tries, $inserted) = (0, 0);
+while (!$inserted && $tries++ < 20)
 {
-	$pid = $node->safe_psql(
-		'postgres',
-		q{SELECT pid FROM pg_stat_activity
-			WHERE query LIKE 'INSERT INTO t SELECT more%' AND state = 'active'}
-	);
-	last if $pid;
-	sleep 0.1;
-}
-ok($pid, 'the insert has started');
-foreach (1 .. 10)
-{
+	my $find_writer = q{SELECT pid FROM pg_stat_activity
+		WHERE query LIKE 'INSERT INTO t SELECT i,%' AND state = 'active'};
+
+	$node->safe_psql('postgres', "DELETE FROM t WHERE id % 25 = $tries");
+	# new vectors need wide searches, which hold no page lock
+	(my $writer, $writer_output) = background(
+		"INSERT INTO t SELECT i, test_vector($tries * 10000 + i, 32)
+		FROM generate_series(1, 100000) i");
+	$node->poll_query_until('postgres', "SELECT EXISTS (SELECT FROM $page_locks)")
+		or die 'the insert does not start';
+	my $pid = $node->safe_psql('postgres', $find_writer);
+
 	kill 'STOP', $pid;
-	if ((ask("SELECT string_agg(DISTINCT pid::text, ' ') FROM $page_locks AND granted") // '') eq
-		$pid)
-	{
-		$stopped++;
-		($vacuum, $vacuum_output) = background('VACUUM t');
-		$inserted = wait_for("SELECT EXISTS (SELECT FROM $page_locks AND NOT granted)")
-			&& defined ask('INSERT INTO t SELECT -id, v FROM more LIMIT 5');
-	}
+	(my $vacuum, $vacuum_output) = background('VACUUM (INDEX_CLEANUP on, TRUNCATE off) t');
+	$inserted = wait_for("SELECT bool_or(pid = $pid) AND NOT bool_and(granted) FROM $page_locks")
+		&& defined ask('INSERT INTO t SELECT -id, v FROM more LIMIT 5');
 	kill 'CONT', $pid;
-	last if $inserted;
-	# dead rows for the next vacuum
-	$vacuum->finish if $vacuum;
-	$node->safe_psql('postgres', 'DELETE FROM t WHERE ctid IN (SELECT ctid FROM t LIMIT 5)');
-	sleep 0.03;
+	$vacuumed = $vacuum->finish;
+	$node->safe_psql('postgres', "SELECT pg_cancel_backend($pid)");
+	$writer->finish;
 }
-ok($inserted,
-		  "another session can insert while an insert is stopped and a vacuum waits for it "
-		. "($stopped tries)");
-ok($vacuum && $vacuum->finish, 'the vacuum continues after the insert')
-	or diag($vacuum_output ? $$vacuum_output : 'not started');
-$node->safe_psql('postgres', "SELECT pg_cancel_backend($pid)");
-$writer->finish;
+note("$tries tries");
+ok($inserted, 'another session can insert while an insert is stopped and a vacuum waits for it');
+ok($vacuumed, 'the vacuum continues after the insert') or diag($$vacuum_output);
 like($$writer_output, qr/canceling statement/, 'the insert was still running');
 $node->safe_psql('postgres', 'VACUUM t');
 is(rows_match($node, 't', '<->'), '0 missed, 0 too many, 0 twice', 'all rows once');
