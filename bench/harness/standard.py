@@ -65,7 +65,7 @@ THIRD_OF_ROWS = {SIFT: 66_000, FASHION: 20_000, IMAGENET: 8_000, NOTES: 9_000, D
 
 
 def graphs(name):
-    return {f"graph-build-{name}": f"build {name} {GRAPHS} --rounds 1",
+    return {f"graph-build-{name}": f"build {name} {GRAPHS} --rounds 3",
             f"graph-search-{name}": f"search {name} {GRAPHS} {GRAPH_SEARCHES} --filter none 0.1",
             f"graph-changes-{name}": f"changes {name} {GRAPHS} {GRAPH_SEARCHES} "
                                      f"--inserts {THIRD_OF_ROWS[name]} --delete 0.5"}
