@@ -30,7 +30,7 @@
 #define MAX_POOL 2000
 /* Fraction of the pool, nearest first, in which the search has missed hardly any candidate. */
 #define COMPLETE_FRACTION 0.7
-/* The same fraction of all candidates, for a search that has refilled its pool. */
+/* Fraction of its candidates that a search may return after it has refilled its pool. */
 #define DEEP_FRACTION 0.85
 /*
  * Maximum number of candidates beyond the pool that are queued.  Their exact distance may be less
