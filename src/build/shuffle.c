@@ -166,6 +166,7 @@ group_at(const Shuffle *shuffle, uint32 start)
 	return (Group){bucket, shuffle->ends[bucket - shuffle->least] - start};
 }
 
+/* Does the work of gather(). If `size` is a constant, the compiler inlines memcpy(). */
 static pg_attribute_always_inline void
 gather_sized(const Shuffle *shuffle, uint32 position, uint32 count, char *to, Size size)
 {
@@ -181,7 +182,7 @@ gather_sized(const Shuffle *shuffle, uint32 position, uint32 count, char *to, Si
 	}
 }
 
-/* Copies records in memory, from a position of shuffle->order on. Small ones need no call. */
+/* Copies `count` records in memory, from a position of shuffle->order on. */
 static void
 gather(const Shuffle *shuffle, uint32 position, uint32 count, char *to)
 {

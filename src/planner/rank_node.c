@@ -3,11 +3,11 @@
  *
  * The node reads rows nearest first, into a heap by score. The distance of the last row gives a
  * bound for the scores of all later ones (query/score.h). A row whose score is better than the
- * bound is ready. This is the threshold algorithm of Fagin, Lotem and Naor (PODS 2001).
+ * bound is ready. Source: the threshold algorithm of Fagin, Lotem and Naor (PODS 2001).
  *
  * The node returns its first row when LIMIT + OFFSET rows are ready. The exact plan runs instead if
- * the input ends earlier, if the scans have used up their budget, or if these rows do not fit in
- * work_mem.
+ * the input ends earlier, if the scans have used up their budget, or if the ready rows do not
+ * fit in work_mem.
  *
  * A join above the node may ask for more rows than the LIMIT. Then rows of the input and
  * of the exact plan are skipped unless their score is worse than that of the last row returned. All

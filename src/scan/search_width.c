@@ -97,7 +97,7 @@ scan_width(const HnswScan *so, double wanted, double selectivity)
 	double planned = scan_planned_selectivity(so);
 	int ef_search = so->settings.ef_search;
 
-	/* a ranking replaces an exact query, and may be won by any row that it reads */
+	/* in a large graph, the default width misses too many of the rows with the best scores */
 	if (so->nodes.rank != NULL)
 		ef_search = Max(ef_search, (int) Min(sqrt(so->keys.rows) / 2, MAX_RANK_WIDTH));
 	/*
