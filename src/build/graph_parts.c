@@ -122,14 +122,17 @@ prepare_columns(Partitioner *p, int n)
 	columns->vectors[0] = NULL;
 }
 
-/* Estimates the distances from n rows, at most PANEL_QUERIES, to the columns. Sets p->queries. */
+/*
+ * Estimates the distances from n rows, at most PANEL_QUERIES, to the first `ncolumns` columns. Sets
+ * p->queries.
+ */
 static void
-compare_tile(Partitioner *p, char *rows, int n, float *dist)
+compare_tile(Partitioner *p, char *rows, int n, int ncolumns, float *dist)
 {
 	for (int i = 0; i < n; i++)
 		p->queries[i] = quantizer_query_code(p->build->quantizer, p->query_memory[i],
 											 row_at(p, rows, i)->code, p->scratch);
-	code_matrix(p->queries, n, &p->columns.prepared, dist);
+	code_matrix(p->queries, n, &p->columns.prepared, ncolumns, dist);
 }
 
 /* Computes the distances from an element to the columns from their vectors. */
@@ -202,10 +205,21 @@ offer_pair(Partitioner *p, uint32 a, uint32 b)
 	offer(p, p->columns.nodes[b], p->columns.nodes[a]);
 }
 
+/* Copies the distances of the n rows from `first` on to the rows before them. */
+static void
+mirror_tile(float *dist, int width, int first, int n)
+{
+	for (int j = 0; j < first; j++)
+		for (int i = first; i < first + n; i++)
+			dist[j * width + i] = dist[i * width + j];
+}
+
 /*
  * Compares the n rows in p->columns.rows with each other. Offers each row its nearest ones, and its
  * neighbors in a minimum spanning tree. The tree connects groups of near-duplicates, which have
  * only each other as their nearest rows.
+ *
+ * Distances are symmetric. So the last rows come first, and are compared with those before them.
  */
 static void
 compare_leaf(Partitioner *p, int n)
@@ -218,14 +232,19 @@ compare_leaf(Partitioner *p, int n)
 	prepare_columns(p, n);
 	width = p->columns.prepared.width;
 	memset(p->offered, 0, n * sizeof(p->offered[0]));
-	for (int i = 0; i < n && n > 1; i++)
+	for (int i = n - 1; i >= 0 && n > 1; i--)
 	{
 		int k = Min(row_at(p, rows, i)->is_home ? HOME_FACTOR * nearest : nearest, n - 1);
-		float *dist = p->dist + i * width;
+		int first = i - i % PANEL_QUERIES;
 
-		if (i % PANEL_QUERIES == 0)
-			compare_tile(p, (char *) row_at(p, rows, i), Min(PANEL_QUERIES, n - i), dist);
-		find_nearest(p, p->columns.nodes[i], p->queries[i % PANEL_QUERIES], dist, i, k, found);
+		if (i == Min(first + PANEL_QUERIES, n) - 1)
+		{
+			compare_tile(p, (char *) row_at(p, rows, first), i + 1 - first, i + 1,
+						 p->dist + first * width);
+			mirror_tile(p->dist, width, first, i + 1 - first);
+		}
+		find_nearest(p, p->columns.nodes[i], p->queries[i - first], p->dist + i * width, i, k,
+					 found);
 		for (int j = 0; j < k; j++)
 			offer_pair(p, i, found[j]);
 	}
@@ -281,7 +300,7 @@ split(Partitioner *p, Shuffle *part, uint64 nrows, int depth, Shuffle *subparts,
 	choose_leaders(p, part, nrows, count_leaders(p, nrows, depth), depth);
 	while ((n = shuffle_read(part, p->tile, PANEL_QUERIES)) > 0)
 	{
-		compare_tile(p, p->tile, n, p->dist);
+		compare_tile(p, p->tile, n, p->columns.prepared.n, p->dist);
 		for (int i = 0; i < n; i++)
 		{
 			PartRow *row = row_at(p, p->tile, i);

@@ -233,10 +233,11 @@ typedef struct DistanceKernels
 
 	/*
 	 * Computes the distances of PANEL_QUERIES queries from panels of codes whose levels have
-	 * `nbytes` bytes, a multiple of 8. Each query gets npanels * PANEL_WIDTH consecutive results.
+	 * `nbytes` bytes, a multiple of 8. Each query gets npanels * PANEL_WIDTH results, at the start
+	 * of its row of `width` floats.
 	 */
 	void (*panel_distances)(const PanelQuery *queries, const uint8_t *panels, size_t npanels,
-							size_t nbytes, float *dist);
+							size_t nbytes, float *dist, size_t width);
 
 	/*
 	 * Sets found[0] to found[k - 1] to the positions of the k least values, the least first. n is a

@@ -228,9 +228,27 @@ add_products(Ints sum, Shorts a, Shorts b)
 #endif
 }
 
-/* Adds to each lane of `sum` the products of its four bytes in `low` and `high`, from -15 to 15. */
+/* Adds two shorts to each lane of `sum`. */
 static inline Ints
-add_level_products(Ints sum, Bytes low, Bytes q_low, Bytes high, Bytes q_high)
+add_pairs(Ints sum, Shorts pairs)
+{
+	return add_products(sum, pairs, (Shorts){0} + 1);
+}
+
+/*
+ * Sums of the products of 4-bit levels. Without an instruction that adds them to 32 bits, each lane
+ * has two sums of 16 bits. These have room for LEVEL_STEPS calls of add_level_products().
+ */
+#if defined(KERNELS_AVX512)
+typedef Ints LevelSums;
+#else
+typedef Shorts LevelSums;
+#endif
+#define LEVEL_STEPS 32
+
+/* Adds to each lane of `sum` the products of its four bytes in `low` and `high`, from -15 to 15. */
+static inline LevelSums
+add_level_products(LevelSums sum, Bytes low, Bytes q_low, Bytes high, Bytes q_high)
 {
 #if defined(KERNELS_AVX512)
 	sum = (Ints) _mm512_dpbusd_epi32((__m512i) sum, (__m512i) low, (__m512i) q_low);
@@ -241,18 +259,20 @@ add_level_products(Ints sum, Bytes low, Bytes q_low, Bytes high, Bytes q_high)
 
 	first = vmlal_s8(first, vget_low_s8((int8x16_t) high), vget_low_s8((int8x16_t) q_high));
 	second = vmlal_high_s8(second, (int8x16_t) high, (int8x16_t) q_high);
-	return vpadalq_s16(sum, vpaddq_s16(first, second));
+	return sum + vpaddq_s16(first, second);
 #else
-	return add_products(sum, multiply_pairs(low, q_low) + multiply_pairs(high, q_high),
-						(Shorts){0} + 1);
+	return sum + multiply_pairs(low, q_low) + multiply_pairs(high, q_high);
 #endif
 }
 
-/* Adds two shorts to each lane of `sum`. */
 static inline Ints
-add_pairs(Ints sum, Shorts pairs)
+add_level_sums(Ints total, LevelSums sum)
 {
-	return add_products(sum, pairs, (Shorts){0} + 1);
+#if defined(KERNELS_AVX512)
+	return total + sum;
+#else
+	return add_pairs(total, sum);
+#endif
 }
 
 /* Loads LANES elements of a vector, from index i. */
@@ -650,19 +670,17 @@ repeat_word(const int8_t *bytes)
 	return (Bytes) ((Ints){0} + word);
 }
 
-/* Does the work of panel_distances() for TILE_ROWS queries and one panel. */
+/* Adds the products of TILE_ROWS queries with the bytes `from` to `end` of a panel's codes. */
 static inline void
-panel_tile(const PanelQuery *queries, const uint8_t *panel, size_t nbytes, float *dist,
-		   size_t width)
+panel_products(const PanelQuery *queries, const uint8_t *panel, size_t nbytes, size_t from,
+			   size_t end, Ints totals[TILE_ROWS][PANEL_PARTS])
 {
-	const BytesAt *levels = (const BytesAt *) panel;
-	const FloatsAt *adds = (const FloatsAt *) (panel + nbytes * PANEL_WIDTH);
-	const FloatsAt *factors = adds + PANEL_PARTS;
-	Ints sums[TILE_ROWS][PANEL_PARTS];
+	const BytesAt *levels = (const BytesAt *) (panel + from * PANEL_WIDTH);
+	LevelSums sums[TILE_ROWS][PANEL_PARTS];
 
 	UNROLL for (size_t r = 0; r < TILE_ROWS; r++) UNROLL for (size_t k = 0; k < PANEL_PARTS; k++)
-		sums[r][k] = (Ints){0};
-	for (size_t j = 0; j < nbytes; j += sizeof(int32_t), levels += PANEL_PARTS)
+		sums[r][k] = (LevelSums){0};
+	for (size_t j = from; j < end; j += sizeof(int32_t), levels += PANEL_PARTS)
 		UNROLL for (size_t k = 0; k < PANEL_PARTS; k++)
 		{
 			Bytes low = levels[k] & 15;
@@ -672,6 +690,24 @@ panel_tile(const PanelQuery *queries, const uint8_t *panel, size_t nbytes, float
 				add_level_products(sums[r][k], low, repeat_word(queries[r].q + j), high,
 								   repeat_word(queries[r].q + nbytes + j));
 		}
+	UNROLL for (size_t r = 0; r < TILE_ROWS; r++) UNROLL for (size_t k = 0; k < PANEL_PARTS; k++)
+		totals[r][k] = add_level_sums(totals[r][k], sums[r][k]);
+}
+
+/* Does the work of panel_distances() for TILE_ROWS queries and one panel. */
+static inline void
+panel_tile(const PanelQuery *queries, const uint8_t *panel, size_t nbytes, float *dist,
+		   size_t width)
+{
+	const FloatsAt *adds = (const FloatsAt *) (panel + nbytes * PANEL_WIDTH);
+	const FloatsAt *factors = adds + PANEL_PARTS;
+	size_t step = LEVEL_STEPS * sizeof(int32_t);
+	Ints sums[TILE_ROWS][PANEL_PARTS];
+
+	UNROLL for (size_t r = 0; r < TILE_ROWS; r++) UNROLL for (size_t k = 0; k < PANEL_PARTS; k++)
+		sums[r][k] = (Ints){0};
+	for (size_t j = 0; j < nbytes; j += step)
+		panel_products(queries, panel, nbytes, j, j + step < nbytes ? j + step : nbytes, sums);
 	UNROLL for (size_t r = 0; r < TILE_ROWS; r++) UNROLL for (size_t k = 0; k < PANEL_PARTS; k++)
 	{
 		Floats products =
@@ -683,10 +719,8 @@ panel_tile(const PanelQuery *queries, const uint8_t *panel, size_t nbytes, float
 
 static void
 panel_distances(const PanelQuery *queries, const uint8_t *panels, size_t npanels, size_t nbytes,
-				float *dist)
+				float *dist, size_t width)
 {
-	size_t width = npanels * PANEL_WIDTH;
-
 	for (size_t p = 0; p < npanels; p++, panels += (nbytes + 2 * sizeof(float)) * PANEL_WIDTH)
 		for (size_t r = 0; r < PANEL_QUERIES; r += TILE_ROWS)
 			panel_tile(queries + r, panels, nbytes, dist + r * width + p * PANEL_WIDTH, width);

@@ -46,7 +46,6 @@ typedef struct SelectMatrix
 	void *column_memory;
 	void *query_memory[PANEL_QUERIES];
 	int chosen[GRAPH_MAX_LINKS]; /* the columns of the chosen candidates */
-	int width;                   /* of the rows in `dist` */
 	float dist[PANEL_QUERIES * MAX_MATRIX];
 } SelectMatrix;
 
@@ -135,25 +134,21 @@ static bool
 passes_in_matrix(GraphSelect *select, float dist, int i, int nchosen)
 {
 	SelectMatrix *matrix = select->matrix;
+	const float *between = matrix->dist + i % PANEL_QUERIES * matrix->columns.width;
 	bool pass = true;
 
 	if (i % PANEL_QUERIES == 0)
 	{
 		const CodeQuery *queries[PANEL_QUERIES];
-		CodeColumns nearer = matrix->columns;
-		int n = Min(PANEL_QUERIES, nearer.n - i);
+		int n = Min(PANEL_QUERIES, matrix->columns.n - i);
 
 		for (int j = 0; j < n; j++)
 			queries[j] = quantizer_query_code(select->store->quantizer, matrix->query_memory[j],
 											  select->codes[i + j], select->scratch);
-		nearer.n = i + n;
-		matrix->width = nearer.width = TYPEALIGN(PANEL_WIDTH, nearer.n);
-		code_matrix(queries, n, &nearer, matrix->dist);
+		code_matrix(queries, n, &matrix->columns, i + n, matrix->dist);
 	}
 	for (int j = 0; j < nchosen; j++)
-		pass &= select->store->metric->alpha *
-					matrix->dist[i % PANEL_QUERIES * matrix->width + matrix->chosen[j]] >
-				dist;
+		pass &= select->store->metric->alpha * between[matrix->chosen[j]] > dist;
 	matrix->chosen[nchosen] = i;
 	return pass;
 }

@@ -41,7 +41,7 @@ code_columns(const Quantizer *quantizer, void *memory, const void *const *codes,
 		return columns;
 	for (int i = 0; i < columns.width; i++)
 	{
-		/* the last panel is filled up with the first code, at an infinite distance */
+		/* the last panel is filled up with the first code */
 		const char *code = codes[i < n ? i : 0];
 		uint32_t *column = (uint32_t *) memory +
 						   (size_t) (i / PANEL_WIDTH) * PANEL_WIDTH * (nwords + 2) +
@@ -51,8 +51,6 @@ code_columns(const Quantizer *quantizer, void *memory, const void *const *codes,
 		memcpy(&factors, code, sizeof(factors));
 		if (factors.radius > PANEL_LONGEST)
 			return columns;
-		if (i >= n)
-			factors.add = INFINITY;
 		factors.rescale *= weight;
 		for (size_t j = 0; j < nwords; j++)
 			memcpy(&column[j * PANEL_WIDTH], code + sizeof(factors) + j * sizeof(uint32_t),
@@ -65,7 +63,8 @@ code_columns(const Quantizer *quantizer, void *memory, const void *const *codes,
 }
 
 void
-code_matrix(const CodeQuery *const *queries, int n, const CodeColumns *columns, float *dist)
+code_matrix(const CodeQuery *const *queries, int n, const CodeColumns *columns, int ncolumns,
+			float *dist)
 {
 	const Quantizer *quantizer = queries[0]->quantizer;
 	PanelQuery rows[PANEL_QUERIES];
@@ -81,14 +80,13 @@ code_matrix(const CodeQuery *const *queries, int n, const CodeColumns *columns, 
 		by_panels = query->radius <= PANEL_LONGEST;
 	}
 	if (by_panels)
-	{
-		distance->panel_distances(rows, columns->panels, (size_t) columns->width / PANEL_WIDTH,
-								  panel_bytes(quantizer), dist);
-		return;
-	}
+		distance->panel_distances(rows, columns->panels,
+								  CODE_ROUND_UP(ncolumns, PANEL_WIDTH) / PANEL_WIDTH,
+								  panel_bytes(quantizer), dist, (size_t) columns->width);
 	for (int i = 0; i < n; i++, dist += columns->width)
 	{
-		code_distances(queries[i], columns->codes, columns->n, dist, NULL);
+		if (!by_panels)
+			code_distances(queries[i], columns->codes, ncolumns, dist, NULL);
 		for (int j = columns->n; j < columns->width; j++)
 			dist[j] = INFINITY;
 	}

@@ -192,13 +192,14 @@ extern CodeColumns code_columns(const Quantizer *quantizer, void *memory, const 
 								int n);
 
 /*
- * Estimates the distances from n queries, which were made from codes, to all columns. n is 1 to
- * PANEL_QUERIES, and `dist` has room for PANEL_QUERIES rows of columns->width floats. The rest of
- * each row is set to infinity. Estimates are those of code_distances(), except for rounding and for
- * vectors that the codes cannot tell apart.
+ * Estimates the distances from n queries, which were made from codes, to the first `ncolumns`
+ * columns. n is 1 to PANEL_QUERIES, and `dist` has room for PANEL_QUERIES rows of columns->width
+ * floats. Further columns of the same panel may be set, too. Those from columns->n on are set to
+ * infinity. Estimates are those of code_distances(), except for rounding and for vectors that the
+ * codes cannot tell apart.
  */
 extern void code_matrix(const CodeQuery *const *queries, int n, const CodeColumns *columns,
-						float *dist);
+						int ncolumns, float *dist);
 
 /*
  * Returns the distance that SQL's operator computes (for L2, its square), bit for bit, if the code

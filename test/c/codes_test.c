@@ -901,7 +901,7 @@ check_matrix(Metric metric, int dims, int bits, float magnitude)
 										  s.scratch);
 	memory = take(code_columns_size(s.quantizer, ALL - NASKED));
 	columns = code_columns(s.quantizer, memory, codes + NASKED, ALL - NASKED);
-	code_matrix(queries, NASKED, &columns, dist);
+	code_matrix(queries, NASKED, &columns, columns.n, dist);
 	for (int i = 0; i < NASKED * columns.width; i++)
 	{
 		int j = i % columns.width;

@@ -671,6 +671,30 @@ test_spanning_tree(const DistanceKernels *k, size_t n)
 			  n, i);
 }
 
+/* The greatest products of 4-bit levels do not overflow, and the rest of each row is not written. */
+static void
+test_panel_distances(const DistanceKernels *k, size_t nbytes)
+{
+	uint8_t *panel = place(1, (nbytes + 2 * sizeof(float)) * PANEL_WIDTH, 0);
+	float *factors = (float *) (panel + nbytes * PANEL_WIDTH);
+	int8_t *q = place(0, 4 * nbytes, 0);
+	PanelQuery queries[PANEL_QUERIES];
+	float dist[PANEL_QUERIES][2 * PANEL_WIDTH] = {0};
+
+	memset(panel, 0xFF, nbytes * PANEL_WIDTH);
+	for (int j = 0; j < 2 * PANEL_WIDTH; j++)
+		factors[j] = j >= PANEL_WIDTH;
+	memset(q, 15, 2 * nbytes);
+	memset(q + 2 * nbytes, -15, 2 * nbytes);
+	for (int i = 0; i < PANEL_QUERIES; i++)
+		queries[i] = (PanelQuery){q + i % 2 * 2 * nbytes, .scale = 1};
+	k->panel_distances(queries, panel, 1, nbytes, dist[0], 2 * PANEL_WIDTH);
+	for (int i = 0; i < PANEL_QUERIES; i++)
+		for (int j = 0; j < 2 * PANEL_WIDTH; j++)
+			CHECK(dist[i][j] == (j < PANEL_WIDTH ? 2 * 15 * queries[i].q[0] * (float) nbytes : 0),
+				  "%s nbytes %zu: %g", k->name, nbytes, dist[i][j]);
+}
+
 static void
 test_panels_and_blocks(const DistanceKernels *k)
 {
@@ -682,6 +706,8 @@ test_panels_and_blocks(const DistanceKernels *k)
 		for (size_t n = 0; n <= 19; n += quick ? 9 : 1)
 			for (size_t ncentroids = 1; ncentroids <= 49; ncentroids += 8 - n % 2)
 				test_nearest(k, n, dims[d], ncentroids);
+	for (size_t n = 8; n <= 8000; n += n < 400 ? 8 : 1900)
+		test_panel_distances(k, n);
 	for (size_t n = PANEL_WIDTH; n <= 1024; n *= 2)
 		for (size_t wanted = 1; wanted <= n && wanted <= TREE_MAX_POINTS; wanted *= 4)
 			test_least(k, n, wanted);
