@@ -576,6 +576,8 @@ sub check_server
 		"$name has exact filtered scans");
 	my $recall = recall($node, 'plain', '<->');
 	cmp_ok($recall, '>=', 0.97, "$name has a recall of $recall");
+	$recall = recall($node, 'lists', '<->', probes => 100);
+	cmp_ok($recall, '>=', 0.95, "$name has a recall of $recall with ivfflat");
 	return;
 }
 
@@ -657,6 +659,8 @@ foreach my $number (1 .. $rounds)
 	settle(\@found, @sessions);
 	check_server($primary, \@found, $name);
 	is(sql('SELECT count(*) FROM unlogged'), $node == $primary ? 0 : 50, "$name: unlogged rows");
+	# The first VACUUM completes what the kill has interrupted. The standby shows its result.
+	sql('VACUUM (INDEX_CLEANUP on) ' . join(', ', @tables)) if rand() < 0.5;
 	# What the scans of the primary have logged must not cancel those of the standby.
 	sql(q{SELECT pg_logical_emit_message(true, '', '')});
 	catch_up();
