@@ -111,7 +111,11 @@ def hnswc(pg_config, commit=None):
         if needs_copy:
             copy_postgres(pg_config, staging)
         make_install(source, pg_config, staging)
-        staging.rename(root)
+        try:
+            staging.rename(root)
+        except OSError:
+            if not root.exists():  # otherwise another run was faster
+                raise
     share, libraries = (relocated(pg_config, name, root) for name in ("--sharedir", "--pkglibdir"))
     scripts = [script.read_bytes() for script in sorted(share.glob("extension/hnswc*"))]
     paths = {"extension_control_path": f"{share}:$system",
