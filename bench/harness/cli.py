@@ -90,6 +90,8 @@ def create_parser():
                                         "recall, latency and size while all rows are replaced"))
     option("--turnovers", type=COUNT, default=10,
            help="how often each row is replaced (default: %(default)s)")
+    option("--pace", type=float, default=20, metavar="SECONDS",
+           help="minimum time in which all rows are replaced (default: %(default)s)")
     option("--drift", action="store_true", help="let the distribution of the rows change")
 
     option = add_timing(add_measurement(commands, "profile", "profile.measure",

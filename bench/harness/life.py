@@ -5,6 +5,7 @@ The rows of the data set are divided into generations. The first fills the table
 replaces all rows once. Some rows of each generation are not inserted, and are its queries.
 """
 import contextlib
+import time
 from dataclasses import replace
 from typing import NamedTuple
 
@@ -17,7 +18,7 @@ from .vectors import Rows
 STEPS = 4  # measurements in each generation
 SEARCHES = 1000  # in each step
 BATCH = 100  # rows that are changed between searches
-AUTOVACUUM = {"autovacuum": "on", "autovacuum_naptime": "1s"}  # months pass in minutes here
+AUTOVACUUM = {"autovacuum": "on", "autovacuum_naptime": "1s"}  # a minute passes in a second here
 
 
 class Step(NamedTuple):
@@ -61,17 +62,20 @@ def history(data, turnovers, drift):
     return steps
 
 
-def run_step(side, step):
-    """Writes the rows of a step in batches, with searches between them. Returns its row."""
+def run_step(side, step, seconds):
+    """Writes the rows of a step in batches, with searches between them, in at least `seconds`.
+    Returns its row."""
     side.db.stage(step.written)
     side.db.load("queries", [step.queries])
     worker, ids, latencies = side.searcher(), step.written.ids, []
     worker.latencies(count=len(step.exact))  # the first queries of a connection are slower
     batches = np.array_split(ids, len(ids) // BATCH + 1)
     for batch, other in zip(batches, reversed(batches)):
+        end = time.monotonic() + seconds / len(batches)
         half = len(batch) // 2 if step.generations > 1 else 0
         side.db.change_rows(updated=batch[:half], replaced=batch[half:], counted=other[:half])
         latencies.extend(worker.latencies(count=SEARCHES // len(batches) + 1))
+        time.sleep(max(0, end - time.monotonic()))
     answers, _ = worker.answers("default", len(step.exact))
     side.stop_workers()
     return {"side": side.label, "generations": step.generations,
@@ -95,7 +99,8 @@ def measure(data, sides, args):
             side.restart(AUTOVACUUM)
             side.db.add_counter()
             side.db.create_index(side.definition)
-            timeline += [run_step(side, step) for step in progress(steps, side.label)]
+            timeline += [run_step(side, step, args.pace / STEPS)
+                         for step in progress(steps, side.label)]
             pairs += [stack.enter_context(side.fork(side.label + ", new index")), side]
         for side in pairs:
             side.restart({"autovacuum": "off"})

@@ -83,7 +83,8 @@ LARGE = {
                    "--seconds 0.1 --queries 300 --recall 0.9 0.95",
     "million-rank": f"rank {DEBIAN} --made 1000000 --queries 40 --rounds 3 "
                     "--weights 0.02 0.1 0.2 0.38 0.9",
-    "drift": f"life {SIFT} hnswc,ivfflat --made 1050000 --turnovers 20 --drift --recall 0.95",
+    "drift": f"life {SIFT} hnswc,ivfflat --made 1050000 --turnovers 20 --drift --pace 0 "
+             "--recall 0.95",
     "10m-build": f"build {SIFT} {FORMER} hnswc,ivfflat {TEN_MILLION} --rounds 1",
     "10m-search": f"search {SIFT} {FORMER} hnswc,ivfflat {TEN_MILLION} --recall 0.9 0.95",
     "10m-memory": f"search {SIFT} {FORMER} hnswc,ivfflat {TEN_MILLION} --all memory=256MB "
