@@ -63,7 +63,9 @@ test_build() {
 	make deb
 	cp dist/*.deb dist/*.changes dist/*.buildinfo /out/
 	apt-get install -q -y lintian
-	lintian --allow-root --tag-display-limit 0 --fail-on error,warning --display-info dist/*.changes
+	# Only a package that is uploaded to Debian has a bug in Debian's tracker to close.
+	lintian --allow-root --tag-display-limit 0 --fail-on error,warning --display-info \
+		--suppress-tags initial-upload-closes-no-bugs dist/*.changes
 }
 
 # VERSION: installs, uses, reinstalls and purges the packages for PostgreSQL VERSION
