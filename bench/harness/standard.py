@@ -9,6 +9,7 @@ SHORT = "--rounds 7 --seconds 0.1"
 FILTERED = f"{SHORT} --queries 200 --recall 0.95"
 BOTH_SERVERS = "hnswc pgvector hnswc,untuned pgvector,untuned"
 SMALLER_CODES = "hnswc hnswc,bits=8 hnswc,bits=2 hnswc,rerank=half hnswc,bits=1,rerank=table"
+ALL_BITS = " ".join(f"hnswc,bits={bits}" for bits in (32, 8, 4, 2, 1))
 MILLION = f"{SIFT} hnswc hnswc,ivfflat --made 1000000"
 
 
@@ -41,8 +42,8 @@ STANDARD = {
               "--sweep 1 3 10 30",
     "codes-build": f"build {IMAGENET} {SMALLER_CODES} --rounds 1",
     "codes-search": f"search {IMAGENET} {SMALLER_CODES} {SHORT}",
-    "codes-recall": f"search {NOTES} hnswc,bits=32 {SMALLER_CODES} hnswc,bits=1 hnswc,rerank=table "
-                    "--all hnsw.adaptive_search=off --rounds 1 --seconds 0.1 --sweep 10 20 40 80",
+    **{f"recall-{name}": f"search {name} {ALL_BITS} --all hnsw.adaptive_search=off --rounds 1 "
+                         "--seconds 0.1 --sweep 10 20 40 80" for name in (SIFT, NOTES, IMAGENET)},
     "made": f"check-made {SIFT}",
     "million-build": f"build {MILLION} --rounds 1",
     "million-search": f"search {SIFT} faiss hnswc,ivfflat hnswc --made 1000000 --seconds 0.1 "
