@@ -52,7 +52,7 @@ foreach my $ef (40, 200, 1000)
 }
 cmp_ok(found('64kB', 1000, 10), '>', 0.99, 'ef_search 1000: finds nearly all rows');
 cmp_ok(found('64kB', 200, 10), '>=', found('64kB', 40, 10), 'a larger ef_search finds more rows');
-is(found('64kB', 40, 5000), found('64kB', 40, 10), 'LIMIT 5000: the first ten are the same');
+cmp_ok(found('64kB', 40, 5000), '==', 1, 'LIMIT 5000: the first ten are the nearest');
 
 # After the search has reached its memory limit, the remaining rows are complete and in order.
 foreach my $bits (1, 8, 32)
