@@ -1,7 +1,7 @@
 /*
  * load.c: loads vectors by binary COPY with libpq, and then creates the index.
  *
- *   cc -O2 -I"$(pg_config --includedir)" load.c -L"$(pg_config --libdir)" -lpq -o load
+ *   cc -O2 -I"$(pg_config --includedir)" load.c -L"$(pg_config --libdir)" -lpq -lm -o load
  *   ./load 100000 "dbname=mydb"
  *
  * Creates the table loaded_by_c (id bigint, embedding vector(8)) with this number of rows. To load

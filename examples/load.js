@@ -1,6 +1,6 @@
 // Loads vectors by binary COPY with pg and pg-copy-streams, and then creates the index.
 //
-//   npm install pg pg-copy-streams
+//   npm install pg pg-copy-streams && npm pkg set type=module
 //   PGDATABASE=mydb node load.js 100000
 //
 // Creates the table loaded_by_node (id bigint, embedding vector(8)) with this number of rows. To load your own vectors, replace
