@@ -17,6 +17,7 @@
 #include "access/xact.h"
 #include "cacheline.h"
 #include "index/metapage.h"
+#include "storage/procarray.h"
 #include "utils/hsearch.h"
 #include "utils/memutils.h"
 #include "utils/snapmgr.h"
@@ -98,6 +99,11 @@ find_horizon(Relation index)
 	Relation heap = RelationIdGetRelation(index->rd_index->indrelid);
 	GlobalVisState *horizon = GlobalVisTestFor(RELATION_IS_LOCAL(heap) ? NULL : heap);
 
+	/*
+	 * Computes the horizons again. Those from the start of the session, before it had a database,
+	 * count the snapshots of all databases, and would be kept until another transaction commits.
+	 */
+	(void) GetOldestNonRemovableTransactionId(heap);
 	RelationClose(heap);
 	return horizon;
 }
