@@ -36,9 +36,10 @@ data="CREATE TABLE items (id int PRIMARY KEY, v vector(3), h halfvec(3), s spars
 					WHEN 'sparsevec' THEN 's' ELSE 'b' END, c.opcname);
 		END LOOP;
 	END \$\$"
+# DATABASE [SETTINGS]: prints the results of searches, by default with indexes
 answers() {
 	sql -d "$1" -c "SELECT md5(string_agg(i::text, ',' ORDER BY id)) FROM items i" \
-		-c "SET enable_seqscan = off" -c "SET enable_sort = off" \
+		-c "${2:-SET enable_seqscan = off; SET enable_sort = off}" \
 		-c "SELECT array_agg(d) FROM (SELECT (v <-> '[3,3,3]')::numeric(9,3) AS d
 			FROM items ORDER BY v <-> '[3,3,3]' LIMIT 9) s" \
 		-c "SELECT array_agg(d) FROM (SELECT (h <-> '[3,3,3]')::numeric(9,3) AS d
@@ -107,7 +108,8 @@ test_pgvector() {
 	cluster 17 test
 	sql -d postgres -c "CREATE DATABASE d" -c "CREATE DATABASE e" -c "CREATE DATABASE f"
 	sql -d d -c "CREATE EXTENSION vector" -c "$data"
-	before=$(answers d)
+	# the exact results, because pgvector's ivfflat misses rows
+	before=$(answers d "SET enable_indexscan = off")
 	# the error of CREATE EXTENSION names the document
 	said=$(sql -d d -c "CREATE EXTENSION hnswc" 2>&1) && exit 1
 	grep -q "HINT:.*MIGRATION.md" <<<"$said"
