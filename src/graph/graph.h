@@ -169,7 +169,8 @@ struct GraphStore
 	int (*confirm)(GraphStore *store, int layer, NodeId *nodes, int n);
 	/*
 	 * Replaces the node's neighbor list by `wanted` if it is still `expected`. Returns false if
-	 * the list has changed; true, without a change, if the node no longer exists.
+	 * the list has changed; true, without a change, if the node no longer exists. The lists may be
+	 * empty, but not NULL.
 	 */
 	bool (*relink)(GraphStore *store, NodeId node, int layer, const NodeId *expected, int nexpected,
 				   const NodeId *wanted, int nwanted);

@@ -476,7 +476,8 @@ graph_insert(GraphInsert *insert, const GraphQuery *query, GraphElement *element
 		entry = store->entry(store, &top);
 		found = insert_find_links(insert, query, element, &layer, NULL);
 		for (int on = 0; on <= layer && found; on++)
-			store->relink(store, created[on], on, NULL, 0, insert->links[on], insert->nlinks[on]);
+			(void) store->relink(store, created[on], on, insert->links[on], 0, insert->links[on],
+								 insert->nlinks[on]);
 		CHECK_FOR_INTERRUPTS();
 	}
 	/* all nodes of the element are complete before other nodes link to them */
