@@ -671,7 +671,7 @@ test_spanning_tree(const DistanceKernels *k, size_t n)
 			  n, i);
 }
 
-/* The greatest products of 4-bit levels do not overflow, and the rest of each row is not written. */
+/* The greatest products of 4-bit levels do not overflow. The rest of each row is not written. */
 static void
 test_panel_distances(const DistanceKernels *k, size_t nbytes)
 {
