@@ -49,9 +49,7 @@ my $before = taken();
 foreach my $megabytes (is_exhaustive() ? (1, 4, 15 .. 24, 32, 60) : (1, 17, 20, 60))
 {
 	my $filler = $size - taken() - 1024 * $megabytes;
-	system('dd', 'if=/dev/zero', 'of=/dev/shm/filler', 'bs=1024', "count=$filler", 'status=none')
-		== 0
-		or die 'dd';
+	append_to_file('/dev/shm/filler', "\0" x (1024 * $filler));
 	my $log_start = -s $node->logfile;
 	my ($failed, $said, $private, $shared) = watch_sql($node,
 		'CREATE INDEX t_idx ON t USING hnsw (v vector_l2_ops) WITH (ef_construction = 32)');
