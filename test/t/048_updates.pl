@@ -42,7 +42,7 @@ sub buffers_of
 	return $plan =~ /Buffers: shared hit=(\d+)/ ? $1 : die $plan;
 }
 
-create(5000, '(v vector_l2_ops)');
+create(5000, '(v vector_l2_ops) WITH (ef_construction = 128)');
 my $other_column = buffers_of('n = 1');
 my $equal_vector = buffers_of('n = 1, v = v');
 my $new_vector = buffers_of('n = 1, v = test_vector(-id, 32)');
