@@ -2,7 +2,7 @@
  * rank_node.c: the executor node that returns rows by a score, or the best row of each group.
  *
  * The node reads rows nearest first, into a heap by score. The distance of the last row gives a
- * bound for the scores of all later ones (query/score.h). A row whose score is better than the
+ * bound for the scores of all later rows (query/score.h). A row whose score is better than the
  * bound is ready. Source: the threshold algorithm of Fagin, Lotem and Naor (PODS 2001).
  *
  * The node returns its first row when LIMIT + OFFSET rows are ready. The exact plan runs instead if
