@@ -576,7 +576,7 @@ sub check_server
 		"$name has exact filtered scans");
 	my $recall = recall($node, 'plain', '<->');
 	cmp_ok($recall, '>=', 0.97, "$name has a recall of $recall");
-	$recall = recall($node, 'lists', '<->', probes => 100);
+	$recall = recall($node, 'lists', '<->');
 	cmp_ok($recall, '>=', 0.95, "$name has a recall of $recall with ivfflat");
 	return;
 }
