@@ -97,6 +97,14 @@ BEGIN
 		RAISE EXCEPTION 'other extensions require the extension vector: %', names;
 	END IF;
 
+	SELECT string_agg(c.oid::regclass::text, ', ' ORDER BY c.oid) INTO names
+		FROM pg_index JOIN pg_class c ON c.oid = indexrelid JOIN pg_am a ON a.oid = c.relam
+		WHERE NOT indisvalid AND c.relkind = 'i' AND amname IN ('hnsw', 'ivfflat');
+	IF names IS NOT NULL THEN
+		RAISE EXCEPTION 'there are invalid indexes: %', names
+			USING HINT = 'A concurrent build that fails leaves an invalid index. Drop it, or complete it with REINDEX.';
+	END IF;
+
 	SELECT string_agg(pg_describe_object(d.classid, d.objid, 0), ', ') INTO names
 		FROM pg_depend d JOIN pg_proc p ON d.classid = 'pg_proc'::regclass AND p.oid = d.objid
 		WHERE d.refclassid = 'pg_extension'::regclass AND d.deptype = 'e'

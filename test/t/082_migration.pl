@@ -233,6 +233,14 @@ $node->safe_psql('d', q{UPDATE pg_extension SET extversion = '1.1.0' WHERE extna
 refused('a newer version', 'd', qr/version 1\.1\.0, $supported.*HINT: .*newer release of hnswc/s);
 $node->safe_psql('d', q{UPDATE pg_extension SET extversion = '0.8.1' WHERE extname = 'vector'});
 
+$node->safe_psql('d',
+	q{UPDATE pg_index SET indisvalid = false WHERE indexrelid = 'items_idx'::regclass});
+refused('an invalid index, in a dry run',
+	'd', qr/invalid indexes: public\.items_idx\b/,
+	'-v', 'dry_run=1');
+$node->safe_psql('d',
+	q{UPDATE pg_index SET indisvalid = true WHERE indexrelid = 'items_idx'::regclass});
+
 $node->safe_psql(
 	'd', 'CREATE FUNCTION stranger(vector) RETURNS int LANGUAGE sql AS $$ SELECT 1 $$;
 	ALTER EXTENSION vector ADD FUNCTION stranger(vector)');
