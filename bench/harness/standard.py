@@ -30,6 +30,7 @@ STANDARD = {
     **builds_and_searches(NOTES),
     **builds_and_searches(SIFT),
     "profile": f"profile {SIFT} hnswc hnswc,ivfflat --seconds 5",
+    "pinned": f"search {SIFT} hnswc hnswc,hnsw.optimistic_reads=off --seconds 0.1 --recall 0.95",
     "filter-fractions": f"search {SIFT} hnswc pgvector hnswc,included hnswc,ivfflat,included "
                         f"{FILTERED} --filter none 0.5 0.1 0.01 0.001",
     "filter-columns": f"search {DEBIAN} hnswc pgvector hnswc,included {FILTERED} --filter none "
@@ -53,8 +54,6 @@ STANDARD = {
     "max-sim": "max-sim gcide",
 }
 
-# These compare ivfflat with its predecessor, whose lists were long and had no fast scan.
-FORMER = "hnswc@298d1be,ivfflat,lists=3162,label=former"
 TEN_MILLION = "--made 10000000 --queries 500"
 HUNDRED_MILLION = (f"{SIFT} hnswc,ivfflat --made 100000000 --queries 500 --type int8vec "
                    "--all maintenance_work_mem=4GB")
@@ -86,9 +85,9 @@ LARGE = {
                     "--weights 0.02 0.1 0.2 0.38 0.9",
     "drift": f"life {SIFT} hnswc,ivfflat --made 1050000 --turnovers 20 --drift --pace 0 "
              "--recall 0.95",
-    "10m-build": f"build {SIFT} {FORMER} hnswc,ivfflat {TEN_MILLION} --rounds 1",
-    "10m-search": f"search {SIFT} {FORMER} hnswc,ivfflat {TEN_MILLION} --recall 0.9 0.95",
-    "10m-memory": f"search {SIFT} {FORMER} hnswc,ivfflat {TEN_MILLION} --all memory=256MB "
+    "10m-build": f"build {SIFT} hnswc,ivfflat {TEN_MILLION} --rounds 1",
+    "10m-search": f"search {SIFT} hnswc,ivfflat {TEN_MILLION} --recall 0.9 0.95",
+    "10m-memory": f"search {SIFT} hnswc,ivfflat {TEN_MILLION} --all memory=256MB "
                   "--recall 0.95 --rounds 5 --seconds 1",
     "10m-filter": f"search {SIFT} hnswc,ivfflat,included {TEN_MILLION} --recall 0.95 "
                   "--filter none 0.01",
