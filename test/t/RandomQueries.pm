@@ -149,7 +149,7 @@ sub condition
 		"${t}id % 7 < $k + 1",
 		"${t}id > " . $self->below($rows),
 		"${t}n IS NOT NULL",
-		"${t}n IS NULL OR ${t}kind < $k");
+		"(${t}n IS NULL OR ${t}kind < $k)");
 	push @conditions, "$bound < " . (1 + $self->below(12)),
 		"$bound BETWEEN -$k AND " . (2 + $self->below(20)),
 		"1 / (1 + abs($bound)) > 0.1", "-$bound > -" . (3 + $self->below(12)), "($bound)::real <= 7"
