@@ -407,11 +407,27 @@ sub unexpected_errors
 
 ### Kills
 
+# Returns the result of a query. Repeats it if replay cancels it, which happens even to the login
+# while a standby is behind its primary.
+sub query_during_replay
+{
+	my ($node, $text) = @_;
+	my ($status, $out, $errors);
+	wait_until(
+		'a query has no conflict with recovery',
+		sub {
+			($status, $out, $errors) = $node->psql('postgres', $text);
+			$errors !~ /conflict with recovery/;
+		});
+	die "$text: $errors" if $status != 0;
+	return $out;
+}
+
 sub processes_of
 {
 	my ($node, $condition) = @_;
 	return split /\n/,
-		$node->safe_psql('postgres',
+		query_during_replay($node,
 		"SELECT pid FROM pg_stat_activity WHERE pid <> pg_backend_pid() AND $condition");
 }
 
@@ -467,7 +483,7 @@ sub kill_and_recover
 	my $other = $node == $primary ? $standby : $primary;
 	my $recover = $kills{$how}->($node);
 	my $load = "application_name = 'load'";
-	$other->safe_psql('postgres',
+	query_during_replay($other,
 		"SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE $load");
 	wait_until(
 		'the sessions have ended',
@@ -486,7 +502,7 @@ sub catch_up
 {
 	my $replayed = "SELECT pg_last_wal_replay_lsn() >= '${\$primary->lsn('flush')}'";
 	wait_until('the standby has caught up',
-		sub { $standby->safe_psql('postgres', $replayed) eq 't' });
+		sub { query_during_replay($standby, $replayed) eq 't' });
 	return;
 }
 
