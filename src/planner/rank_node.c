@@ -9,9 +9,9 @@
  * the input ends earlier, if the scans have used up their budget, or if the ready rows do not
  * fit in work_mem.
  *
- * A join above the node may ask for more rows than the LIMIT. Then rows of the input and
- * of the exact plan are skipped unless their score is worse than that of the last row returned. All
- * rows with equal scores become ready together, so no row is returned twice.
+ * A join above the node may ask for more rows than the LIMIT. Then a row of the input or of the
+ * exact plan is skipped unless its score is worse than the last score returned. All rows with equal
+ * scores become ready together, so no row is returned twice.
  */
 #include "postgres.h"
 
