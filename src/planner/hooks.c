@@ -21,6 +21,7 @@
 #include "planner/filtered.h"
 #include "planner/key_paths.h"
 #include "planner/path.h"
+#include "planner/path_use.h"
 #include "planner/range.h"
 #include "planner/rank.h"
 #include "planner/planner.h"
@@ -33,6 +34,7 @@ static bool hnsw_rewrite = true;
 
 static planner_hook_type previous_planner = NULL;
 static set_rel_pathlist_hook_type previous_set_rel_pathlist = NULL;
+static set_join_pathlist_hook_type previous_set_join_pathlist = NULL;
 static create_upper_paths_hook_type previous_create_upper_paths = NULL;
 static REL_INFO_HOOK_TYPE previous_rel_info = NULL;
 
@@ -84,8 +86,18 @@ set_rel_pathlist(PlannerInfo *root, RelOptInfo *rel, Index rti, RangeTblEntry *r
 	}
 	if (enable_indexscan && hnsw_rewrite && rel->subroot != NULL && !IS_DUMMY_REL(rel))
 		rank_add_to_subquery(root, rel);
+	path_use_foreign(root, rel);
 	if (previous_set_rel_pathlist)
 		previous_set_rel_pathlist(root, rel, rti, rte);
+}
+
+static void
+set_join_pathlist(PlannerInfo *root, RelOptInfo *join, RelOptInfo *outer, RelOptInfo *inner,
+				  JoinType type, JoinPathExtraData *extra)
+{
+	path_use_foreign(root, join);
+	if (previous_set_join_pathlist)
+		previous_set_join_pathlist(root, join, outer, inner, type, extra);
 }
 
 static void
@@ -94,7 +106,10 @@ create_upper_paths(PlannerInfo *root, UpperRelationKind stage, RelOptInfo *input
 {
 	if (previous_create_upper_paths)
 		previous_create_upper_paths(root, stage, input, output, extra);
-	if (enable_indexscan && hnsw_rewrite && stage == UPPERREL_ORDERED)
+	if (stage != UPPERREL_ORDERED)
+		return;
+	path_use_foreign(root, output);
+	if (enable_indexscan && hnsw_rewrite)
 		rank_add_to_order(root, output);
 }
 
@@ -205,6 +220,8 @@ hooks_init(void)
 	planner_hook = plan_query;
 	previous_set_rel_pathlist = set_rel_pathlist_hook;
 	set_rel_pathlist_hook = set_rel_pathlist;
+	previous_set_join_pathlist = set_join_pathlist_hook;
+	set_join_pathlist_hook = set_join_pathlist;
 	previous_create_upper_paths = create_upper_paths_hook;
 	create_upper_paths_hook = create_upper_paths;
 	previous_rel_info = REL_INFO_HOOK;

@@ -21,6 +21,9 @@
  *
  * A scan may also end before it has returned all rows of the index, depending on the settings. The
  * steps that look at more rows then never get the path.
+ *
+ * postgres_fdw sends each query as a cursor, so the other server assumes that it stops. Only this
+ * server knows whether it does: see path_use_foreign().
  */
 #include "postgres.h"
 
@@ -34,6 +37,7 @@
 #include "planner/path_use.h"
 #include "planner/range.h"
 #include "planner/unindexed_rows.h"
+#include "query/chain.h"
 #include "query/expression.h"
 
 /*
@@ -191,4 +195,42 @@ path_use(PlannerInfo *root, const IndexPath *path)
 								 !unindexed_none(root, index, distance, true, true)))
 			   ? PATH_LAST_RESORT
 			   : PATH_FREE;
+}
+
+/* Returns true if the first key of an order is computed from a distance. */
+static bool
+is_by_distance(const List *pathkeys)
+{
+	ListCell *cell;
+
+	if (pathkeys == NIL)
+		return false;
+	foreach (cell, linitial_node(PathKey, pathkeys)->pk_eclass->ec_members)
+		if (expr_has_distance((Node *) lfirst_node(EquivalenceMember, cell)->em_expr))
+			return true;
+	return false;
+}
+
+void
+path_use_foreign(const PlannerInfo *root, RelOptInfo *rel)
+{
+	ListCell *cell;
+
+	if (rel->fdwroutine == NULL || (is_stopped(root) && !looks_at_all(root)))
+		return;
+	if (IS_UPPER_REL(rel))
+	{
+		/* With an OFFSET, the next step would send the order by a path of its own. */
+		if (is_by_distance(root->sort_pathkeys))
+			rel->fdwroutine = NULL;
+		return;
+	}
+	foreach (cell, rel->pathlist)
+	{
+		Path *path = lfirst(cell);
+
+		/* The path cannot be removed, because it may have replaced the one without an order. */
+		if (IsA(path, ForeignPath) && is_by_distance(path->pathkeys))
+			path->pathkeys = NIL;
+	}
 }

@@ -21,4 +21,10 @@ typedef enum PathUse
  */
 extern PathUse path_use(PlannerInfo *root, const IndexPath *path);
 
+/*
+ * If the query level needs all rows, makes sure that no other server is asked to sort them by a
+ * distance. Call it after the paths of a table, a join or ORDER BY have been added.
+ */
+extern void path_use_foreign(const PlannerInfo *root, RelOptInfo *rel);
+
 #endif /* HNSWC_PATH_USE_H */

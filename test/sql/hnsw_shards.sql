@@ -183,6 +183,44 @@ INSERT INTO spread (id, category, v) SELECT id + 5000, category, v FROM spread
 SELECT id FROM spread ORDER BY v <-> '[1,-1,0.5]', id LIMIT 4;
 ROLLBACK;
 
+-- Queries that need all rows get them, although the servers' indexes lack those without a vector.
+BEGIN;
+SET LOCAL enable_sort = off;
+ALTER SERVER shards1 OPTIONS (ADD options '-c enable_sort=off');
+CREATE TABLE parent1 (id int, v vector(3)) PARTITION BY RANGE (id);
+CREATE FOREIGN TABLE child1 PARTITION OF parent1 DEFAULT SERVER shards1
+	OPTIONS (table_name 'remote1');
+CREATE FOREIGN TABLE whole_there (id int) SERVER shards1 OPTIONS (table_name 'whole');
+CREATE FUNCTION counts(source text, OUT unlimited int[], OUT windowed int, OUT numbered int,
+	OUT is_search_sent boolean)
+LANGUAGE plpgsql AS $$
+DECLARE
+	nearest text := 'ORDER BY v <-> ''[1,-1,0.5]''';
+	ending text;
+	n int;
+	plan text;
+BEGIN
+	FOREACH ending IN ARRAY ARRAY['', 'LIMIT ALL', 'OFFSET 100', 'FOR SHARE'] LOOP
+		EXECUTE format('SELECT count(*) FROM (SELECT id FROM %s %s %s) s', source, nearest, ending)
+			INTO n;
+		unlimited := unlimited || n;
+	END LOOP;
+	EXECUTE format('SELECT count(*) OVER () FROM %s %s LIMIT 1', source, nearest) INTO windowed;
+	EXECUTE format('SELECT max(n) FROM (SELECT row_number() OVER (%s) AS n FROM %s) s', nearest,
+		source) INTO numbered;
+	EXECUTE format('EXPLAIN (VERBOSE, FORMAT yaml) SELECT id FROM %s %s FETCH FIRST ROW WITH TIES',
+		source, nearest) INTO plan;
+	is_search_sent := plan ~ 'Remote SQL[^\n]*ORDER BY';
+END $$;
+CREATE VIEW all_counts AS SELECT source, c.* FROM
+	unnest(ARRAY['shard1', 'parent1', 'shard1 JOIN whole_there USING (id)']) source,
+	counts(source) c;
+SELECT count(*) AS all_rows, count(v) AS with_vector FROM remote1;
+TABLE all_counts;
+ALTER SERVER shards1 OPTIONS (ADD use_remote_estimate 'true');
+TABLE all_counts;
+ROLLBACK;
+
 -- parameters
 PREPARE near (vector, text, int, int) AS SELECT id FROM spread WHERE title > $2
 	ORDER BY v <-> $1 LIMIT $3 OFFSET $4;
