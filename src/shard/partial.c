@@ -32,8 +32,9 @@ static ExecutorStart_hook_type previous_executor_start = NULL;
 typedef struct ShardScans
 {
 	List *rtable;
-	List *scans; /* the ForeignScan nodes of the query's shards */
-	List *away;  /* OIDs of the servers that cannot be reached */
+	List *scans;  /* the ForeignScan nodes of the query's shards */
+	List *away;   /* OIDs of the servers that cannot be reached */
+	List *errors; /* the ErrorData for each of these */
 } ShardScans;
 
 /* A foreign scan of a query that is about to start. */
@@ -102,22 +103,20 @@ try_scan(void *shard)
 }
 
 /*
- * Connects to the server of a scan. Returns false and raises a WARNING if it cannot be reached.
- * Raises all other errors.
+ * Connects to the server of a scan. Adds it to shards->away if it cannot be reached. Raises all
+ * other errors.
  */
-static bool
-is_reached(const QueryDesc *query, const ForeignScan *scan)
+static void
+try_server(const QueryDesc *query, const ForeignScan *scan, ShardScans *shards)
 {
 	ErrorData *error = subtransaction_run(try_scan, &(ShardScan){query, scan});
 
 	if (error == NULL)
-		return true;
+		return;
 	if (error->sqlerrcode != ERRCODE_SQLCLIENT_UNABLE_TO_ESTABLISH_SQLCONNECTION)
 		ReThrowError(error);
-	ereport(WARNING, (errmsg("the result does not have the rows of server \"%s\"",
-							 GetForeignServer(scan->fs_server)->servername),
-					  errdetail_internal("%s", error->detail ? error->detail : error->message)));
-	return false;
+	shards->away = lappend_oid(shards->away, scan->fs_server);
+	shards->errors = lappend(shards->errors, error);
 }
 
 /* Returns a plan node without rows that has the same columns as the given one. */
@@ -152,42 +151,63 @@ leave_out(Plan **plan, void *arg)
 		*plan = no_rows(*plan);
 }
 
-/* Removes the shards that cannot be reached from a query's plan. */
+/* Removes the shards that cannot be reached from a query's plan. Fills `shards`. */
 static void
-leave_out_unreached(QueryDesc *query)
+leave_out_unreached(QueryDesc *query, ShardScans *shards)
 {
 	PlannedStmt *stmt = query->plannedstmt;
-	ShardScans shards = {.rtable = stmt->rtable};
 	MemoryContext context;
 	ListCell *cell;
 
-	plan_walk(stmt, find_shard_scan, &shards);
-	foreach (cell, shards.scans)
+	shards->rtable = stmt->rtable;
+	plan_walk(stmt, find_shard_scan, shards);
+	foreach (cell, shards->scans)
 	{
 		const ForeignScan *scan = lfirst_node(ForeignScan, cell);
 
-		if (!list_member_oid(shards.away, scan->fs_server) && !is_reached(query, scan))
-			shards.away = lappend_oid(shards.away, scan->fs_server);
+		if (!list_member_oid(shards->away, scan->fs_server))
+			try_server(query, scan, shards);
 	}
-	if (shards.away == NIL)
+	if (shards->away == NIL)
 		return;
 	/* The original plan may be cached, so change a copy, which lives as long as the query. */
 	context = MemoryContextSwitchTo(GetMemoryChunkContext(query));
 	query->plannedstmt = copyObject(stmt);
-	plan_walk(query->plannedstmt, leave_out, &shards);
+	plan_walk(query->plannedstmt, leave_out, shards);
 	MemoryContextSwitchTo(context);
+}
+
+static void
+warn_of_unreached(const ShardScans *shards)
+{
+	ListCell *server;
+	ListCell *cell;
+
+	forboth(server, shards->away, cell, shards->errors)
+	{
+		const ErrorData *error = lfirst(cell);
+
+		ereport(WARNING,
+				(errmsg("the result does not have the rows of server \"%s\"",
+						GetForeignServer(lfirst_oid(server))->servername),
+				 errdetail_internal("%s", error->detail ? error->detail : error->message)));
+	}
 }
 
 static void
 start_query(QueryDesc *query, int eflags)
 {
+	ShardScans shards = {0};
+
 	if (partial_results && !(eflags & EXEC_FLAG_EXPLAIN_ONLY) && !IsInParallelMode() &&
 		!is_writing(query))
-		leave_out_unreached(query);
+		leave_out_unreached(query, &shards);
 	if (previous_executor_start)
 		previous_executor_start(query, eflags);
 	else
 		standard_ExecutorStart(query, eflags);
+	/* Only now have the user's privileges been checked. */
+	warn_of_unreached(&shards);
 }
 
 void

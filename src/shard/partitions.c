@@ -36,6 +36,7 @@ typedef struct Search
 	Relation top; /* the table that the query names */
 	ParamListInfo params;
 	List *tables;
+	List *parents; /* see Shards */
 	bool has_remote;
 	bool waits; /* partitions may be pruned when the query runs */
 } Search;
@@ -142,6 +143,7 @@ add_partitions(Search *search, Relation rel, List *conditions)
 	rte->rellockmode = AccessShareLock;
 	rte->inh = true;
 	rte->eref = makeAlias(RelationGetRelationName(rel), NIL);
+	search->parents = lappend(search->parents, copyObject(rte));
 	SET_CHECKED_USER(root->parse, rte, InvalidOid);
 	setup_simple_rel_arrays(root);
 	info = build_simple_rel(root, 1, NULL);
@@ -169,7 +171,7 @@ add_partitions(Search *search, Relation rel, List *conditions)
 }
 
 List *
-shard_tables(const Shards *shards, ParamListInfo params)
+shard_tables(Shards *shards, ParamListInfo params)
 {
 	Relation rel =
 		table_open(rt_fetch(shards->table, shards->query->rtable)->relid, AccessShareLock);
@@ -179,5 +181,6 @@ shard_tables(const Shards *shards, ParamListInfo params)
 	ChangeVarNodes(condition, (int) shards->table, 1, 0);
 	add_partitions(&search, rel, condition == NULL ? NIL : list_make1(condition));
 	table_close(rel, NoLock);
+	shards->parents = search.parents;
 	return search.has_remote && !search.waits ? search.tables : NIL;
 }

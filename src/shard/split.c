@@ -266,6 +266,8 @@ split_query(Query *query, Split *split)
 	add_table(query, shard_subquery(union_of(queries), "shards"), shards.values != NIL);
 	if (shards.values != NIL)
 		add_table(query, shard_values(&shards), false);
+	/* A cached plan is discarded if a table in its range table gets or loses a partition. */
+	query->rtable = list_concat(query->rtable, shards.parents);
 	if (list_length(parts) > 1)
 		/* the planner does not recognize this as the order of the subqueries */
 		order_replace_key(query, expr_plus(NULL, order_first_key(query)));

@@ -65,6 +65,7 @@ typedef struct Shards
 	List *shipped;   /* the expressions that each subquery returns */
 	List *values;    /* constant expressions that are computed once, before the subqueries run */
 	List *returned;  /* `shipped`, with references to `values` */
+	List *parents;   /* a RangeTblEntry for each table whose partitions were looked up */
 	/* The subqueries' WHERE and LIMIT, with references to `values`. */
 	Node *condition;
 	Node *limit;
@@ -86,9 +87,9 @@ extern Query *shards_split(Query *parse, ParamListInfo params);
 /*
  * Returns the partitions whose rows may pass shards->condition, as a list of ShardTable. Returns
  * NIL if there are none, if none of them is a foreign table, or if PostgreSQL could exclude more
- * partitions when the query runs. Locks the partitions.
+ * partitions when the query runs. Locks the partitions, and sets shards->parents.
  */
-extern List *shard_tables(const Shards *shards, ParamListInfo params);
+extern List *shard_tables(Shards *shards, ParamListInfo params);
 
 /* subquery.c */
 

@@ -133,7 +133,6 @@ is_operation(const Node *node)
 		case T_Var:
 		case T_List:
 		case T_NamedArgExpr:
-		case T_CaseWhen:
 			return false;
 		default:
 			return true;
@@ -148,6 +147,41 @@ is_unknown(Node *node, void *shards)
 		   (IsA(node, Var) || IsA(node, SubLink) || IsA(node, Aggref) ||
 			IsA(node, CoerceToDomain) || (IsA(node, Param) && !((Shards *) shards)->has_params) ||
 			expression_tree_walker(node, is_unknown, shards));
+}
+
+/*
+ * Returns true if the operands of a node can be computed in advance. Those of CASE, for example,
+ * may never be needed, and a cast of an array has an operand that is computed for each element.
+ */
+static bool
+has_independent_operands(const Node *node)
+{
+	switch (nodeTag(node))
+	{
+		case T_ArrayExpr:
+		case T_BoolExpr:
+		case T_CollateExpr:
+		case T_DistinctExpr:
+		case T_FuncExpr:
+		case T_List:
+		case T_NamedArgExpr:
+		case T_NullTest:
+		case T_OpExpr:
+		case T_RelabelType:
+		case T_ScalarArrayOpExpr:
+		case T_SubscriptingRef:
+			return true;
+		default:
+			return false;
+	}
+}
+
+/* Returns true if an expression has a subquery, or an aggregate of an outer query. */
+static bool
+needs_other_query(Node *node, void *arg)
+{
+	return node != NULL && (IsA(node, SubLink) || IsA(node, Aggref) || IsA(node, GroupingFunc) ||
+							expression_tree_walker(node, needs_other_query, arg));
 }
 
 /* Replaces constant parts of an expression: see shard_hoist(). */
@@ -172,13 +206,10 @@ hoist(Node *node, void *arg)
 		return (Node *) makeVar(shards->values_rti, list_length(shards->values), exprType(node),
 								exprTypmod(node), exprCollation(node), 0);
 	}
-	/* a correlated subquery, or an expression whose parts must not be evaluated in advance */
-	if (IsA(node, SubLink) || IsA(node, CaseExpr) || IsA(node, CoalesceExpr))
-	{
-		shards->failed |= checkExprHasSubLink(node) || contain_aggs_of_level(node, 1);
-		return node;
-	}
-	return expression_tree_mutator(node, hoist, arg);
+	if (has_independent_operands(node))
+		return expression_tree_mutator(node, hoist, arg);
+	shards->failed |= needs_other_query(node, NULL);
+	return node;
 }
 
 Node *

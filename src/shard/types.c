@@ -25,7 +25,10 @@
 #include "utils/array.h"
 #include "utils/builtins.h"
 #include "utils/fmgroids.h"
+#include "utils/inval.h"
 #include "utils/lsyscache.h"
+#include "utils/plancache.h"
+#include "utils/syscache.h"
 
 /* Returns true if a type is an enum or an array of enums. */
 static bool
@@ -124,14 +127,33 @@ text_column(const Var *column)
 	return (Expr *) makeVar(column->varno, column->varattno, TEXTOID, -1, DEFAULT_COLLATION_OID, 0);
 }
 
+static void
+discard_plans(Datum arg, int cache, uint32 hash)
+{
+	ResetPlanCache();
+}
+
+/*
+ * Returns the label of an enum value, as text for a plan. PostgreSQL keeps cached plans if a label
+ * is renamed. So from the first call on, the session discards its plans whenever an enum changes.
+ */
+static Datum
+label_of(Datum value)
+{
+	static bool is_registered = false;
+
+	if (!is_registered)
+		CacheRegisterSyscacheCallback(ENUMOID, discard_plans, (Datum) 0);
+	is_registered = true;
+	return CStringGetTextDatum(DatumGetCString(DirectFunctionCall1(enum_out, value)));
+}
+
 /* Returns the condition column = label, or column <> label, as a comparison of text. */
 static Node *
 compare_label(const Var *column, Oid function, Datum value, bool isnull)
 {
 	Oid opno = function == F_ENUM_EQ ? TextEqualOperator : get_negator(TextEqualOperator);
-	Datum label = isnull
-					  ? (Datum) 0
-					  : CStringGetTextDatum(DatumGetCString(DirectFunctionCall1(enum_out, value)));
+	Datum label = isnull ? (Datum) 0 : label_of(value);
 
 	Assert(function == F_ENUM_EQ || function == F_ENUM_NE);
 	return (Node *) make_opclause(

@@ -274,6 +274,26 @@ EXECUTE nearest;
 SELECT count(*) FROM limits('EXECUTE nearest');
 ROLLBACK;
 EXECUTE nearest;
+-- also below the first level
+CREATE TABLE nested (id int, days text[], v vector(3)) PARTITION BY RANGE (id);
+CREATE TABLE nested_low PARTITION OF nested FOR VALUES FROM (0) TO (100) PARTITION BY RANGE (id);
+CREATE TABLE remote_nested (LIKE nested);
+CREATE FOREIGN TABLE nested1 PARTITION OF nested_low FOR VALUES FROM (0) TO (10) SERVER shards1
+	OPTIONS (table_name 'remote_nested');
+INSERT INTO nested VALUES (1, NULL, '[1,1,1]');
+PREPARE nested AS SELECT id FROM nested ORDER BY v <-> '[0,0,0]' LIMIT 5;
+EXECUTE nested;
+CREATE TABLE nested2 PARTITION OF nested_low FOR VALUES FROM (10) TO (20);
+INSERT INTO nested VALUES (11, '{2020-01-02}', '[0,0,0]');
+EXECUTE nested;
+DEALLOCATE nested;
+-- The cast of an array's elements is not computed in advance.
+SELECT id FROM nested WHERE tableoid = 'nested2'::regclass AND days::date[] @> '{2020-01-02}'
+	ORDER BY v <-> '[0,0,0]' LIMIT 5;
+-- an aggregate of the query two levels up
+SELECT (SELECT (SELECT id FROM nested WHERE CASE WHEN id > 0 THEN id <= min(w.id) END
+	ORDER BY v <-> '[0,0,0]' LIMIT 1)) AS id FROM whole w;
+DROP TABLE nested, remote_nested;
 
 -- the feature is off, or a server does not support it
 ALTER SERVER shards3 OPTIONS (ADD use_remote_estimate 'true');
@@ -344,6 +364,16 @@ SELECT * FROM limits('EXECUTE by_mood (''happy'')');
 EXECUTE by_mood ('happy');
 SELECT id FROM whole_moods WHERE m = 'happy' ORDER BY v <-> '[1,-1,1]', id LIMIT 3;
 DEALLOCATE by_mood;
+-- A cached plan has the label of a value. The view still means that value after labels are swapped.
+CREATE VIEW happy AS SELECT id FROM spread_moods WHERE m = 'happy'
+	ORDER BY v <-> '[1,-1,1]', id LIMIT 3;
+PREPARE happy AS SELECT * FROM happy;
+EXECUTE happy;
+ALTER TYPE mood RENAME VALUE 'happy' TO 'glad';
+ALTER TYPE mood RENAME VALUE 'ok' TO 'happy';
+EXECUTE happy;
+DEALLOCATE happy;
+DROP VIEW happy;
 DROP TABLE spread_moods, remote_moods, whole_moods;
 DROP TYPE price, good_mood, mood;
 

@@ -215,6 +215,14 @@ foreach my $sql (
 {
 	like((partial($sql))[1], qr/ERROR:  could not connect to server "s0"/, "$sql fails");
 }
+$parent->safe_psql('postgres',
+	'CREATE ROLE stranger;'
+	  . join('', map { "CREATE USER MAPPING FOR stranger SERVER s$_
+		OPTIONS (password_required 'false');" } 0 .. 2));
+like(
+	(partial("SET ROLE stranger; $search"))[1],
+	qr/\A[^\n]*ERROR:  permission denied for table items\z/,
+	'a user without privileges is not told which servers are down');
 # A lost connection is opened again, but not in the transaction that used it.
 my $restart =
 	  '\! pg_ctl -D '
