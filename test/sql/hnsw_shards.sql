@@ -138,6 +138,11 @@ SELECT q, s.* FROM (VALUES
 	(15, 'SELECT id FROM spread WHERE v <-> ''[1,-1,0.5]'' IS NULL '
 		'ORDER BY v <-> ''[1,-1,0.5]'', id LIMIT 10')
 ) queries (q, query), spread(query) s ORDER BY q;
+-- The servers get the result of a subquery as an array, but cannot run IN (SELECT ...).
+SELECT * FROM spread('SELECT id FROM spread WHERE title = ANY (ARRAY(SELECT title FROM whole '
+	'WHERE id < 9)) ORDER BY v <-> ''[1,-1,0.5]'' LIMIT 10');
+SELECT * FROM spread('SELECT id FROM spread WHERE title IN (SELECT title FROM whole '
+	'WHERE id < 9) ORDER BY v <-> ''[1,-1,0.5]'' LIMIT 10');
 
 -- queries inside views, subqueries, joins and WITH
 CREATE VIEW shown AS SELECT id AS number, title, v AS embedding FROM spread WHERE category > 0;
