@@ -127,11 +127,11 @@ options_init(void)
 
 	hnsw_relopt_kind = add_reloption_kind();
 	add_int_reloption(hnsw_relopt_kind, "m", "Number of neighbors of a new node", HNSWC_DEFAULT_M,
-					  HNSWC_MIN_M, HNSWC_MAX_M, AccessExclusiveLock);
+					  GRAPH_MIN_M, GRAPH_MAX_M, AccessExclusiveLock);
 	add_int_reloption(hnsw_relopt_kind, "ef_construction",
 					  "Number of candidates for the neighbors of a new node",
-					  HNSWC_DEFAULT_EF_CONSTRUCTION, HNSWC_MIN_EF_CONSTRUCTION,
-					  HNSWC_MAX_EF_CONSTRUCTION, AccessExclusiveLock);
+					  HNSWC_DEFAULT_EF_CONSTRUCTION, GRAPH_MIN_EF_CONSTRUCTION,
+					  GRAPH_MAX_EF_CONSTRUCTION, AccessExclusiveLock);
 	add_int_reloption(hnsw_relopt_kind, "layers",
 					  "Layers of the graph; 0: as many as its size needs", 0, 0, 1,
 					  AccessExclusiveLock);
@@ -279,7 +279,7 @@ static int
 widest_m(const IndexShape *shape, int m)
 {
 	Assert(code_metric(shape->spec.metric)->is_binary);
-	while (m > HNSWC_MIN_M && !code_fits(shape, CODE_BITS_EXACT, m))
+	while (m > GRAPH_MIN_M && !code_fits(shape, CODE_BITS_EXACT, m))
 		m--;
 	return m;
 }
@@ -427,7 +427,7 @@ options_choose_graph(const HnswOptions *options, const ElementType *type, IndexS
 		shape->rerank = RERANK_TABLE; /* an exact code needs no copy of the vector */
 	else
 		shape->rerank = choose_rerank(options, type, exact_copies(type));
-	Assert(code_size(&shape->spec) > 0 && shape->m >= HNSWC_MIN_M && shape->m <= HNSWC_MAX_M);
+	Assert(code_size(&shape->spec) > 0 && shape->m >= GRAPH_MIN_M && shape->m <= GRAPH_MAX_M);
 }
 
 void

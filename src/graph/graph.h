@@ -34,6 +34,8 @@ typedef uint32 NodeId;
 
 #define GRAPH_MIN_M 2
 #define GRAPH_MAX_M 100
+#define GRAPH_MIN_EF_CONSTRUCTION 4
+#define GRAPH_MAX_EF_CONSTRUCTION 1000
 #define GRAPH_MAX_LINKS (2 * GRAPH_MAX_M)
 /*
  * With m = 2, the smallest, a layer has about a third of the nodes of the layer below: 32 layers

@@ -801,6 +801,26 @@ expect(
 	'DELETE FROM TABLE WHERE id % 5 = 0; VACUUM TABLE;');
 try_waiting() if %waiting;
 
+### The least and the greatest value of each 16 bits of the meta page
+
+my $extremes = 0;
+# 240 bytes reach from the first field into the free chains of ivfflat. Short runs try a part.
+foreach my $at (map { 24 + 2 * $_ } grep { $_ % 40 < scaled(1) } 0 .. 119)
+{
+	foreach my $value (0, 0xFFFF)
+	{
+		my %files;
+		foreach my $kind (grep { u16($good{$_}, $at) != $value } @kinds)
+		{
+			$files{$kind} = [ $good{$kind}, "16 bits at $at are $value" ];
+			substr($files{$kind}[0], $at, 2) = pack('S', $value);
+		}
+		try_files("$value at byte $at", %files) if %files;
+		$extremes += keys %files;
+	}
+}
+report_counts('index files with an extreme value on the meta page' => $extremes);
+
 ### Random changes
 
 srand($seed);

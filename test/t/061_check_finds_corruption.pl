@@ -153,6 +153,10 @@ add_case(
 	'block 0: Field "layers" is 2, but must be between 0 and 1.',
 	sub { $file->meta('layers', 2) });
 add_case(
+	'no candidates for inserts',
+	'block 0: Field "ef_construction" is 0, but must be between 4 and 1000.',
+	sub { $file->meta('ef_construction', 0) });
+add_case(
 	'bits of the codes',
 	'block 0: No quantizer supports type 0 with metric 0, 16 dimensions and 3 bits.',
 	sub { $file->meta('bits', 3) });

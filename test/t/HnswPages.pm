@@ -41,6 +41,7 @@ my %meta_fields = (
 	magic => [ 0, 'L' ],
 	version => [ 4, 'L' ],
 	m => [ 20, 'S' ],
+	ef_construction => [ 22, 'S' ],
 	bits => [ 26, 'c' ],
 	code_size => [ 28, 'L' ],
 	vector_size => [ 32, 'L' ],
