@@ -38,7 +38,7 @@ CREATE FUNCTION hnsw_calibrate(index regclass, queries text DEFAULT NULL, sample
 	RETURNS SETOF record AS 'MODULE_PATHNAME' LANGUAGE C VOLATILE PARALLEL UNSAFE;
 
 COMMENT ON FUNCTION hnsw_calibrate(regclass, text, integer, integer) IS
-	'measures the recall of searches of an hnsw index, for the setting hnsw.recall';
+	'measures the recall of searches of an hnsw index, for the setting hnswc.recall';
 
 CREATE FUNCTION hnsw_stats(index regclass, exact boolean DEFAULT false,
 	OUT format_version integer, OUT type text, OUT dims integer, OUT m integer, OUT ef_construction integer,

@@ -105,23 +105,20 @@ database_has_pgvector(void)
 void
 _PG_init(void)
 {
-	/* if we defined the settings hnsw.* here, loading pgvector would fail in this session */
-	bool settings = !database_has_pgvector();
-
 	DefineCustomEnumVariable(
 		"hnswc.simd_level", "Sets the highest instruction set used to measure distances.",
 		"\"auto\" stands for the highest one that the CPU supports. SHOW returns the one in use.",
 		&simd_level, DISTANCE_AUTO, simd_level_options, PGC_USERSET, 0, simd_level_check,
 		simd_level_assign, simd_level_show);
-	MarkGUCPrefixReserved("hnswc");
-	/* these define settings, so they come before settings_init() reserves the prefix "hnsw" */
 	seed_init();
 	buffers_init();
 	hooks_init();
 	counters_init();
 	observe_explain_init();
-	if (settings)
-		settings_init();
+	/* if we defined the settings hnsw.* there, loading pgvector would fail in this session */
+	settings_init(!database_has_pgvector());
+	/* after all settings are defined, because this removes the values of unknown ones */
+	MarkGUCPrefixReserved("hnswc");
 	kinds_register(kinds_all);
 	options_init();
 	state_init(options_check_shape);

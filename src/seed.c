@@ -1,5 +1,5 @@
 /*
- * seed.c: defines the setting hnsw.seed; see seed.h.
+ * seed.c: defines the setting hnswc.seed; see seed.h.
  */
 #include "postgres.h"
 
@@ -13,7 +13,7 @@ int hnsw_seed = 0;
 void
 seed_init(void)
 {
-	DefineCustomIntVariable("hnsw.seed",
+	DefineCustomIntVariable("hnswc.seed",
 							"Sets the seed of the random choices of builds and inserts.", NULL,
 							&hnsw_seed, 0, 0, INT_MAX, PGC_USERSET, 0, NULL, NULL, NULL);
 }

@@ -1,7 +1,7 @@
 /*
  * seed.h: the source of all random choices: samples, rotations, centroids and layers of nodes.
  *
- * They follow from the setting hnsw.seed. So a build without parallel workers gives the same index
+ * They follow from the setting hnswc.seed. So a build without parallel workers gives the same index
  * for the same table, and a failure can be repeated.
  */
 #ifndef HNSWC_SEED_H
@@ -12,7 +12,7 @@
 #include "common/pg_prng.h"
 #include "storage/itemptr.h"
 
-/* The setting hnsw.seed. */
+/* The setting hnswc.seed. */
 extern int hnsw_seed;
 
 /* Defines the setting. Called once, when the library is loaded. */

@@ -101,7 +101,7 @@ def create_parser():
     texts = add_measurement(commands, "max-sim", "max_sim.measure",
                             "documents with many vectors; the set is gcide, or a file of texts",
                             sides=("hnswc,ivfflat",))
-    add_timing(texts, 10, None, None)("--sweep", nargs="+", help="values of ivfflat.leaves")
+    add_timing(texts, 10, None, None)("--sweep", nargs="+", help="values of hnswc.leaves")
     texts.set_defaults(type="halfvec", queries=100, sweep=["default", "10", "20", "40", "80"])
 
     both_indexes = ("hnswc", "hnswc,ivfflat")

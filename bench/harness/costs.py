@@ -9,9 +9,9 @@ from .common import Failure
 from .rounds import alternate
 from .vectors import PARTS, Filter
 
-GRAPH = {"hnsw.adaptive_search": "off"}
-ROW_SET = {"hnsw.filtered_scan": "force"}
-FETCH = {"hnsw.filtered_scan": "off", "enable_indexscan": "off"}
+GRAPH = {"hnswc.adaptive_search": "off"}
+ROW_SET = {"hnswc.filtered_scan": "force"}
+FETCH = {"hnswc.filtered_scan": "off", "enable_indexscan": "off"}
 TABLE = {"enable_seqscan": "on", "enable_indexscan": "off", "enable_bitmapscan": "off"}
 CASES = {  # name: index, filter, settings
     "narrow": ("hnsw", "none", {**GRAPH, "hnsw.ef_search": 100}),
@@ -21,8 +21,8 @@ CASES = {  # name: index, filter, settings
     "no fetches": ("hnsw", "part<0", FETCH),
     "fetches": ("hnsw", "part=query", FETCH),  # other rows each time, so not in the CPU's cache
     "table": ("hnsw", "part<0", TABLE),
-    "few leaves": ("ivfflat", "none", {"ivfflat.leaves": 20}),
-    "many leaves": ("ivfflat", "none", {"ivfflat.leaves": 100}),
+    "few leaves": ("ivfflat", "none", {"hnswc.leaves": 20}),
+    "many leaves": ("ivfflat", "none", {"hnswc.leaves": 100}),
 }
 
 
@@ -39,7 +39,7 @@ def measure(data, sides, args):
         side, condition = by_method[method], Filter.parse(text)
         workers.append(side.searcher(condition, settings))
         if name not in work:
-            work[name] = side.db.mean_visited_nodes(condition, settings)
+            work[name] = side.db.mean_visited_nodes(condition, side.translate(settings))
     results = alternate(workers, args.rounds,
                         lambda worker: worker.latencies(seconds=args.seconds).mean(), "costs")
     seconds = dict(zip(CASES, results))

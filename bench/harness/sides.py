@@ -14,7 +14,7 @@ from .worker import Worker, pin
 
 STEPS = (1, 2, 3, 4, 6, 8, 10, 15, 20, 30, 40, 60, 80, 120, 160, 240, 320, 480, 640, 1000)
 IVF_STEPS = (*STEPS, 1500, 2000, 3000)
-SETTINGS = {"hnsw": "hnsw.ef_search", "ivfflat": "ivfflat.leaves", "btree": ""}
+SETTINGS = {"hnsw": "hnsw.ef_search", "ivfflat": "hnswc.leaves", "btree": ""}
 FLAGS = {*SETTINGS, "untuned", "included", "keyed"}
 LOADING = {**server.TUNED, "wal_level": "minimal", "max_wal_senders": 0}
 
@@ -62,6 +62,7 @@ class Postgres(Side):
             self.settings[name] = self.options.pop(name)
         self.server = self.db = self.lock = None
         self.definition = None  # of the vector index
+        self.own_settings = []  # names of the extension's settings, known once the server has run
 
     def __exit__(self, *_):
         self.stop_workers()
@@ -76,9 +77,21 @@ class Postgres(Side):
     def restart(self, settings=None, memory_limit=None):
         """Starts the server with the side's settings, and these in addition."""
         self.stop_workers()
-        self.server.start(self.installation.settings | self.settings | (settings or {}),
-                          memory_limit)
+        wanted = self.installation.settings | self.settings | (settings or {})
+        given = self.translate(wanted)
+        self.server.start(given, memory_limit)
         self.db = sql.Database(self.server.conninfo, self.data)
+        self.own_settings = self.db.settings_of_library(self.installation.extension)
+        if given != self.translate(wanted):
+            self.restart(settings, memory_limit)
+
+    def setting_name(self, name):
+        """Returns the side's name of a setting, whose prefix can differ between commits."""
+        same = [own for own in self.own_settings if own.partition(".")[2] == name.partition(".")[2]]
+        return same[0] if len(same) == 1 else name
+
+    def translate(self, settings):
+        return {self.setting_name(name): value for name, value in settings.items()}
 
     def create_cluster(self, chunks):
         self.server.create()
@@ -172,9 +185,10 @@ class Postgres(Side):
 
     def client(self, parameters, statement, settings=None):
         """Returns a Worker that runs a statement. Its greeting is the id of its backend."""
-        options = " ".join(f"-c {name}={value}" for name, value in (settings or {}).items())
+        settings = self.translate(settings or {})
+        options = " ".join(f"-c {name}={value}" for name, value in settings.items())
         worker = self.start_worker(install.client(), f"{self.server.conninfo} options='{options}'",
-                                   parameters, statement, self.swept_setting)
+                                   parameters, statement, self.setting_name(self.swept_setting))
         pin(int(worker.greeting[0]))
         return worker
 

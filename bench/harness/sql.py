@@ -131,6 +131,11 @@ class Database:
     def value(self, query):
         return self.execute(query).fetchone()[0]
 
+    def settings_of_library(self, library):
+        rows = self.execute(f"LOAD '{library}'",
+                            "SELECT name FROM pg_settings WHERE name LIKE '%.%'")
+        return [name for (name,) in rows]
+
     def load(self, table, chunks):
         """Creates or replaces a table, with the Rows in `chunks`."""
         columns = "".join(f"{name} int, " for name in self.data.column_names)

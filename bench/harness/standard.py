@@ -30,7 +30,7 @@ STANDARD = {
     **builds_and_searches(NOTES),
     **builds_and_searches(SIFT),
     "profile": f"profile {SIFT} hnswc hnswc,ivfflat --seconds 5",
-    "pinned": f"search {SIFT} hnswc hnswc,hnsw.optimistic_reads=off --seconds 0.1 --recall 0.95",
+    "pinned": f"search {SIFT} hnswc hnswc,hnswc.optimistic_reads=off --seconds 0.1 --recall 0.95",
     "filter-fractions": f"search {SIFT} hnswc pgvector hnswc,included hnswc,ivfflat,included "
                         f"{FILTERED} --filter none 0.5 0.1 0.01 0.001",
     "filter-columns": f"search {DEBIAN} hnswc pgvector hnswc,included {FILTERED} --filter none "
@@ -43,7 +43,7 @@ STANDARD = {
               "--sweep 1 3 10 30",
     "codes-build": f"build {IMAGENET} {SMALLER_CODES} --rounds 1",
     "codes-search": f"search {IMAGENET} {SMALLER_CODES} {SHORT}",
-    **{f"recall-{name}": f"search {name} {ALL_BITS} --all hnsw.adaptive_search=off --rounds 1 "
+    **{f"recall-{name}": f"search {name} {ALL_BITS} --all hnswc.adaptive_search=off --rounds 1 "
                          "--seconds 0.1 --sweep 10 20 40 80" for name in (SIFT, NOTES, IMAGENET)},
     "made": f"check-made {SIFT}",
     "million-build": f"build {MILLION} --rounds 1",

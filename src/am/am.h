@@ -90,8 +90,11 @@ handler_vector_column(const IndexOptInfo *index)
 
 /* settings.c */
 
-/* Defines the settings hnsw.* and ivfflat.*, unless pgvector has done so. */
-extern void settings_init(void);
+/*
+ * Defines the settings of searches. hnsw.* and ivfflat.* are defined only if with_pgvector_names is
+ * true and pgvector has not defined them.
+ */
+extern void settings_init(bool with_pgvector_names);
 /*
  * Raises an error if pgvector has defined the settings of this session, which then have no effect
  * on our indexes.

@@ -2,7 +2,7 @@
  * counters.c: counts what a scan did, for hnsw_last_scan(), EXPLAIN and the log of slow scans.
  *
  * The numbers of blocks are the differences of PostgreSQL's own counters before and after each
- * call. Time is measured only if hnsw.log_min_duration is set.
+ * call. Time is measured only if hnswc.log_min_duration is set.
  */
 #include "postgres.h"
 
@@ -13,14 +13,14 @@
 
 ScanCounters last_scan;
 
-/* The setting hnsw.log_min_duration, in milliseconds; negative: off. */
+/* The setting hnswc.log_min_duration, in milliseconds; negative: off. */
 static double log_min_duration = -1;
 
 void
 counters_init(void)
 {
 	DefineCustomRealVariable(
-		"hnsw.log_min_duration", "Sets the minimum duration of index scans that are logged.",
+		"hnswc.log_min_duration", "Sets the minimum duration of index scans that are logged.",
 		"Only the time within the index counts. 0 logs all scans, -1 none.", &log_min_duration, -1,
 		-1, INT_MAX, PGC_SUSET, GUC_UNIT_MS, NULL, NULL, NULL);
 }

@@ -21,7 +21,7 @@ typedef struct ScanCall
 /* The counters of the scan that ended last in this session. */
 extern ScanCounters last_scan;
 
-/* Defines the setting hnsw.log_min_duration. */
+/* Defines the setting hnswc.log_min_duration. */
 extern void counters_init(void);
 /* Returns the name of the scan's strategy, such as "graph". May allocate in the current context. */
 extern const char *counters_strategy(const ScanCounters *counters);

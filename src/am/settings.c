@@ -6,8 +6,8 @@
  * database, a function or the server. Otherwise the index's option counts, and if there is none,
  * the setting's default.
  *
- * A recall that is asked for, by the setting hnsw.recall or the index's option, raises ef_search to
- * the value with which hnsw_calibrate() has found that recall. It never lowers it.
+ * A recall that is asked for, by the setting hnswc.recall or the index's option, raises ef_search
+ * to the value with which hnsw_calibrate() has found that recall. It never lowers it.
  *
  * PostgreSQL reloads a relation's options after ALTER INDEX, so they apply to the next scan.
  */
@@ -36,8 +36,8 @@ typedef enum Setting
 #define NSETTINGS (SETTING_RECALL + 1)
 
 static const char *const setting_names[NSETTINGS] = {
-	"hnsw.ef_search",       "hnsw.adaptive_search",     "hnsw.iterative_scan",
-	"hnsw.max_scan_tuples", "hnsw.scan_mem_multiplier", "hnsw.recall",
+	"hnsw.ef_search",       "hnswc.adaptive_search",    "hnsw.iterative_scan",
+	"hnsw.max_scan_tuples", "hnsw.scan_mem_multiplier", "hnswc.recall",
 };
 
 /* The values of the settings hnsw.*. If pgvector has defined these, they keep the defaults. */
@@ -63,7 +63,7 @@ static ScanSettings list_session = {
  */
 static const struct config_generic *setting_records[NSETTINGS];
 
-/* The value of hnsw.recall; 0 if no recall is asked for. */
+/* The value of hnswc.recall; 0 if no recall is asked for. */
 static double session_recall;
 
 static const struct config_enum_entry iterative_scan_options[] = {
@@ -89,12 +89,6 @@ static void
 list_settings_init(void)
 {
 	DefineCustomIntVariable(
-		"ivfflat.leaves", "Sets the number of leaves that a search for ten rows reads.",
-		"A leaf has about 256 rows. With more leaves, a search finds more of the true nearest rows "
-		"and takes longer. With 0, ivfflat.probes decides.",
-		&list_session.ef_search, 0, 0, IVFFLAT_MAX_LEAVES, PGC_USERSET, GUC_EXPLAIN, NULL, NULL,
-		NULL);
-	DefineCustomIntVariable(
 		"ivfflat.probes", "Sets the part of an index that a search reads, in lists.",
 		"The whole index has as many lists as its option \"lists\" says. With 0, each search "
 		"decides how much it reads.",
@@ -112,33 +106,15 @@ list_settings_init(void)
 	MarkGUCPrefixReserved("ivfflat");
 }
 
-void
-settings_init(void)
+/* Defines the settings that pgvector has, too. */
+static void
+pgvector_settings_init(void)
 {
-	if (pgvector_has_settings())
-	{
-		if (!IsParallelWorker())
-			ereport(
-				WARNING,
-				(errmsg("the settings hnsw.* are pgvector's in this session, and have no effect on "
-						"indexes of hnswc"),
-				 errdetail("pgvector's library was loaded first. hnswc uses the defaults of its "
-						   "settings."),
-				 errhint(
-					 "Remove pgvector's library \"vector\" from shared_preload_libraries, "
-					 "session_preload_libraries and local_preload_libraries, and connect again.")));
-		return;
-	}
 	DefineCustomIntVariable("hnsw.ef_search", "Sets the number of candidates a search keeps.",
 							"With more candidates, a search finds more of the true nearest rows "
 							"and takes longer. If a query needs more rows, the search continues.",
 							&session.ef_search, HNSWC_DEFAULT_EF_SEARCH, 1, HNSWC_MAX_EF_SEARCH,
 							PGC_USERSET, GUC_EXPLAIN, NULL, NULL, NULL);
-	DefineCustomBoolVariable(
-		"hnsw.adaptive_search", "Sets whether each search decides how many candidates it keeps.",
-		"hnsw.ef_search is then the average. A search ends early if the nearest rows are much "
-		"nearer than the others; otherwise it keeps up to three times as many candidates.",
-		&session.adaptive_search, true, PGC_USERSET, GUC_EXPLAIN, NULL, NULL, NULL);
 	DefineCustomEnumVariable(
 		"hnsw.iterative_scan",
 		"Sets whether a scan continues until its LIMIT is reached, and in which order.",
@@ -156,13 +132,48 @@ settings_init(void)
 							 "Sets the memory a scan may use, as a multiple of work_mem.", NULL,
 							 &session.scan_mem_multiplier, 1.0, 1.0, HNSWC_MAX_SCAN_MEM_MULTIPLIER,
 							 PGC_USERSET, GUC_EXPLAIN, NULL, NULL, NULL);
-	DefineCustomRealVariable(
-		"hnsw.recall", "Sets the fraction of the nearest rows that searches should find.",
-		"It raises hnsw.ef_search or ivfflat.leaves to the value that hnsw_calibrate() has "
-		"measured for the index. Zero turns that off.",
-		&session_recall, 0, 0, HNSWC_MAX_RECALL, PGC_USERSET, GUC_EXPLAIN, NULL, NULL, NULL);
 	MarkGUCPrefixReserved("hnsw");
 	list_settings_init();
+}
+
+void
+settings_init(bool with_pgvector_names)
+{
+	DefineCustomBoolVariable(
+		"hnswc.adaptive_search", "Sets whether each search decides how many candidates it keeps.",
+		"hnsw.ef_search is then the average. A search ends early if the nearest rows are much "
+		"nearer than the others; otherwise it keeps up to three times as many candidates.",
+		&session.adaptive_search, true, PGC_USERSET, GUC_EXPLAIN, NULL, NULL, NULL);
+	DefineCustomIntVariable(
+		"hnswc.leaves", "Sets the number of leaves that a search for ten rows reads.",
+		"A leaf has about 256 rows. With more leaves, a search finds more of the true nearest rows "
+		"and takes longer. With 0, ivfflat.probes decides.",
+		&list_session.ef_search, 0, 0, IVFFLAT_MAX_LEAVES, PGC_USERSET, GUC_EXPLAIN, NULL, NULL,
+		NULL);
+	DefineCustomRealVariable(
+		"hnswc.recall", "Sets the fraction of the nearest rows that searches should find.",
+		"It raises hnsw.ef_search or hnswc.leaves to the value that hnsw_calibrate() has "
+		"measured for the index. Zero turns that off.",
+		&session_recall, 0, 0, HNSWC_MAX_RECALL, PGC_USERSET, GUC_EXPLAIN, NULL, NULL, NULL);
+	setting_records[SETTING_ADAPTIVE_SEARCH] = FIND_SETTING("hnswc.adaptive_search");
+	setting_records[SETTING_RECALL] = FIND_SETTING("hnswc.recall");
+	if (!with_pgvector_names)
+		return;
+	if (pgvector_has_settings())
+	{
+		if (!IsParallelWorker())
+			ereport(
+				WARNING,
+				(errmsg("the settings hnsw.* are pgvector's in this session, and have no effect on "
+						"indexes of hnswc"),
+				 errdetail("pgvector's library was loaded first. hnswc uses the defaults of its "
+						   "settings."),
+				 errhint(
+					 "Remove pgvector's library \"vector\" from shared_preload_libraries, "
+					 "session_preload_libraries and local_preload_libraries, and connect again.")));
+		return;
+	}
+	pgvector_settings_init();
 	/* after all are defined, because defining a setting may move the records of others */
 	for (int i = 0; i < NSETTINGS; i++)
 		setting_records[i] = FIND_SETTING(setting_names[i]);
@@ -184,7 +195,7 @@ is_set(Setting setting)
 	return setting_records[setting] != NULL && setting_records[setting]->source > PGC_S_DEFAULT;
 }
 
-/* Warns that hnsw.recall has no effect on an index; once for each index and session. */
+/* Warns that hnswc.recall has no effect on an index; once for each index and session. */
 static void
 warn_uncalibrated(Relation index)
 {
@@ -196,7 +207,7 @@ warn_uncalibrated(Relation index)
 	old = MemoryContextSwitchTo(TopMemoryContext);
 	warned = lappend_oid(warned, RelationGetRelid(index));
 	MemoryContextSwitchTo(old);
-	ereport(WARNING, (errmsg("hnsw.recall has no effect on index \"%s\", which is not calibrated",
+	ereport(WARNING, (errmsg("hnswc.recall has no effect on index \"%s\", which is not calibrated",
 							 RelationGetRelationName(index)),
 					  errhint("Call hnsw_calibrate('%s').",
 							  quote_identifier(RelationGetRelationName(index)))));

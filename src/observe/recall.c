@@ -1,9 +1,9 @@
 /*
  * recall.c: hnsw_recall() measures the recall and the time of searches with several values of
  * ef_search. hnsw_calibrate() does the same for a fixed range of values, and stores the result in
- * the index's option "calibration", by which hnsw.recall chooses an ef_search (am/settings.c).
+ * the index's option "calibration", by which hnswc.recall chooses an ef_search (am/settings.c).
  *
- * For ivfflat the values are those of ivfflat.leaves. Both are called the width of a search here.
+ * For ivfflat the values are those of hnswc.leaves. Both are called the width of a search here.
  */
 #include "postgres.h"
 

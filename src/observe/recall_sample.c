@@ -347,7 +347,7 @@ measure_widths(RecallState *state)
 	RecallSample *sample = state->sample;
 	ScanCounters saved_scan = last_scan;
 
-	set_option("hnsw.recall", "0");
+	set_option("hnswc.recall", "0");
 	set_option("enable_seqscan", "off");
 	set_option("enable_sort", "off");
 	set_option("enable_indexscan", "on");

@@ -16,7 +16,7 @@
 #include "nodes/pathnodes.h"
 #include "planner/path_use.h"
 
-/* The setting hnsw.filtered_scan. */
+/* The setting hnswc.filtered_scan. */
 typedef enum FilteredScanUse
 {
 	FILTERED_SCAN_OFF,

@@ -3,8 +3,8 @@
  *
  * Each hook also calls the function that was installed before it.
  *
- * With hnsw.rewrite off, queries are planned as they are written. Only filtered scans are still
- * added to the planner's paths; they have a setting of their own, hnsw.filtered_scan.
+ * With hnswc.rewrite off, queries are planned as they are written. Only filtered scans are still
+ * added to the planner's paths; they have a setting of their own, hnswc.filtered_scan.
  */
 #include "postgres.h"
 
@@ -192,15 +192,15 @@ static void
 define_settings(void)
 {
 	DefineCustomBoolVariable(
-		"hnsw.rewrite",
+		"hnswc.rewrite",
 		"Sets whether queries that express a distance in another way can use an index.",
 		"If it is off, only ORDER BY column operator value uses an index.", &hnsw_rewrite, true,
 		PGC_USERSET, GUC_EXPLAIN, NULL, NULL, NULL);
 	DefineCustomBoolVariable(
-		"hnsw.range_scan", "Sets whether queries for all rows within a distance can use an index.",
+		"hnswc.range_scan", "Sets whether queries for all rows within a distance can use an index.",
 		"With an index they are faster, but some of the rows may be missing.", &hnsw_range_scan,
 		false, PGC_USERSET, GUC_EXPLAIN, NULL, NULL, NULL);
-	DefineCustomEnumVariable("hnsw.filtered_scan",
+	DefineCustomEnumVariable("hnswc.filtered_scan",
 							 "Sets whether indexes on other columns can restrict a vector search.",
 							 "If it is off, rows are filtered one by one. With \"force\", such a "
 							 "scan is used whenever it is possible, for comparisons.",

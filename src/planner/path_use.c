@@ -17,7 +17,8 @@
  *     them, but a last resort if they look at all rows.
  *   - A filter on the vector that nulls pass (v IS NULL, (v <-> $1 < 1) IS NOT FALSE) asks for rows
  *     that are not in the index. The path is never used for it.
- *   - With hnsw.range_scan, a path that ends at a limit of the distance returns all rows within it.
+ *   - With hnswc.range_scan, a path that ends at a limit of the distance returns all rows within
+ *   it.
  *
  * A scan may also end before it has returned all rows of the index, depending on the settings. The
  * steps that look at more rows then never get the path.

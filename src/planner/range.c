@@ -9,7 +9,7 @@
  * at the limit of the distance (query/cutoff.c), but it is approximate: it may not find some rows,
  * and a count would be wrong without notice. So by default these queries read the whole table.
  *
- * If hnsw.range_scan is on, each condition that limits a distance gets an index path in the order
+ * If hnswc.range_scan is on, each condition that limits a distance gets an index path in the order
  * of that distance. Its cost depends on the number of rows within the limit. They are counted by a
  * search (planner/range_selectivity.c) if the vector and the limit are known, so that the planner
  * prefers a sequential scan if many rows are within the limit. For a join condition the path is for

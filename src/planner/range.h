@@ -1,5 +1,5 @@
 /*
- * range.h: queries for all rows within a distance, with hnsw.range_scan = on.
+ * range.h: queries for all rows within a distance, with hnswc.range_scan = on.
  */
 #ifndef HNSWC_RANGE_H
 #define HNSWC_RANGE_H
@@ -8,7 +8,7 @@
 
 #include "nodes/pathnodes.h"
 
-/* The setting hnsw.range_scan. */
+/* The setting hnswc.range_scan. */
 extern bool hnsw_range_scan;
 
 /*

@@ -91,7 +91,7 @@ next_width(const HnswScan *so, const GraphSearch *search, const SearchAim *aim)
  * Returns the limit by distance for a search of this width: the search may stop before it has found
  * `width` candidates if the others are much farther than the `rank`-th nearest one. On average it
  * then expands `width` nodes. bound.rank is 0 if there is no limit, for example because
- * hnsw.adaptive_search is off, or the index has no measured reach.
+ * hnswc.adaptive_search is off, or the index has no measured reach.
  */
 static GraphBound
 bound_for(const HnswScan *so, int width, int rank)

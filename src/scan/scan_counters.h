@@ -15,7 +15,7 @@ typedef struct ScanCounters
 	bool by_table;      /* the scan read the table to find the rows that pass the filter */
 	bool by_set;        /* a filtered scan ranked all rows of its bitmap */
 	bool has_query;     /* false: the query is NULL or a zero vector, so all distances are equal */
-	int ef_search;      /* the setting; for ivfflat, ivfflat.leaves */
+	int ef_search;      /* the setting; for ivfflat, hnswc.leaves */
 	int ef;             /* the width of the last search */
 	int rounds;         /* searches, including continued ones */
 	int64 nodes;        /* visited by searches, of all layers */

@@ -26,7 +26,7 @@ typedef struct ScanSettings
 	double scan_mem_multiplier;
 	int m; /* hnsw: the option, for the planner */
 
-	/* ivfflat. ef_search is ivfflat.leaves, which may be 0. */
+	/* ivfflat. ef_search is hnswc.leaves, which may be 0. */
 	int probes;
 	int max_probes;
 	int lists;      /* the option, which is the unit of the two above */

@@ -1,5 +1,6 @@
 /*
- * partial.c: hnsw.partial_results, which returns results without the shards that cannot be reached.
+ * partial.c: hnswc.partial_results, which returns results without the shards that cannot be
+ * reached.
  *
  * A foreign scan cannot continue after an error. So the connections are tested before a query
  * starts: the foreign-data wrapper begins a scan of each shard and ends it at once. This opens the
@@ -213,7 +214,7 @@ start_query(QueryDesc *query, int eflags)
 void
 partial_init(void)
 {
-	DefineCustomBoolVariable("hnsw.partial_results",
+	DefineCustomBoolVariable("hnswc.partial_results",
 							 "Sets whether a search of several servers may leave out those that "
 							 "cannot be reached.",
 							 "A warning names each of them. If it is off, the search fails.",

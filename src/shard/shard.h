@@ -13,8 +13,8 @@
 #include "optimizer/planner.h"
 
 /*
- * Installs the hooks for split searches and defines the setting hnsw.partial_results. Call it once,
- * when the library is loaded.
+ * Installs the hooks for split searches and defines the setting hnswc.partial_results. Call it
+ * once, when the library is loaded.
  */
 extern void shard_init(void);
 

@@ -138,9 +138,9 @@ extern void shard_retype_columns(PlannerInfo *root);
 /* partial.c */
 
 /*
- * Installs the hook for hnsw.partial_results, and defines that setting. While it is on, the servers
- * of a query's shards are connected to before the query starts. Servers that cannot be reached are
- * removed from its plan, with a WARNING for each.
+ * Installs the hook for hnswc.partial_results, and defines that setting. While it is on, the
+ * servers of a query's shards are connected to before the query starts. Servers that cannot be
+ * reached are removed from its plan, with a WARNING for each.
  */
 extern void partial_init(void);
 

@@ -32,7 +32,7 @@
 #include "utils/guc.h"
 #include "utils/resowner.h"
 
-/* The setting hnsw.optimistic_reads. */
+/* The setting hnswc.optimistic_reads. */
 static bool optimistic_reads = BUFFER_INTERNALS_ARE_TESTED;
 
 /*
@@ -48,7 +48,7 @@ void
 buffers_init(void)
 {
 	DefineCustomBoolVariable(
-		"hnsw.optimistic_reads", "Sets whether searches may read pages without pinning them.",
+		"hnswc.optimistic_reads", "Sets whether searches may read pages without pinning them.",
 		"Switch it off if the server has another buffer manager than PostgreSQL.",
 		&optimistic_reads, BUFFER_INTERNALS_ARE_TESTED, PGC_SUSET, 0, NULL, NULL, NULL);
 }

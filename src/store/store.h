@@ -51,7 +51,7 @@ extern void page_cache_remember(PageCache *cache, BlockHint hint);
 
 /* buffers.c */
 
-/* Defines the setting hnsw.optimistic_reads. Called once, when the library is loaded. */
+/* Defines the setting hnswc.optimistic_reads. Called once, when the library is loaded. */
 extern void buffers_init(void);
 /*
  * Reads an index's pages for one scan, insert or vacuum. Functions that take a reader release their

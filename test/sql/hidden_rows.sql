@@ -55,7 +55,7 @@ FROM unnest(ARRAY['hnsw (%s vector_l2_ops)',
 	unnest(ARRAY['', ' WHERE published', ' WHERE guard(body, true)']) predicate;
 
 -- a filtered scan evaluates an index's expression only for rows that pass its predicate
-SET hnsw.filtered_scan = force;
+SET hnswc.filtered_scan = force;
 CREATE INDEX docs_idx ON docs USING hnsw ((ARRAY[body::int]::vector(1)) vector_l2_ops)
 	WHERE published;
 SELECT id FROM docs WHERE published AND owner = 7
@@ -83,7 +83,7 @@ SELECT id FROM parts WHERE published AND owner = 7 ORDER BY v <-> '[10,1]' LIMIT
 RESET ROLE;
 DROP TABLE parts;
 DROP FUNCTION private;
-RESET hnsw.filtered_scan;
+RESET hnswc.filtered_scan;
 
 -- A limit of the distance acts only on rows that the user may see. Tenant 9 is hidden.
 CREATE TABLE notes AS SELECT CASE WHEN i <= 5 THEN 9 ELSE 1 END AS tenant, ARRAY[i]::vector(1) AS v

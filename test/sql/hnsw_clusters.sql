@@ -3,9 +3,9 @@
 -- cluster, which may happen to one in a hundred. Half of the rows are there when the index is
 -- built, the others are inserted.
 SET client_min_messages = warning;
--- the data follow from the seed, too: PGOPTIONS='-c hnsw.seed=7' tries others
+-- the data follow from the seed, too: PGOPTIONS='-c hnswc.seed=7' tries others
 LOAD 'hnswc';
-SELECT FROM setseed(current_setting('hnsw.seed')::int / 2147483648.0);
+SELECT FROM setseed(current_setting('hnswc.seed')::int / 2147483648.0);
 CREATE TABLE centers AS SELECT c, array_agg(100 * random()) AS x
 	FROM generate_series(0, 19) c, generate_series(1, 64) GROUP BY c;
 CREATE FUNCTION confused(width float8, options text) RETURNS text LANGUAGE plpgsql AS $$

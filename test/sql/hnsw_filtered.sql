@@ -98,9 +98,9 @@ SELECT analyzed('SELECT id FROM t WHERE g = 7 AND tags @> ARRAY[2]
 	ORDER BY 1 - (v <-> ''[1, 2, 3]'') DESC, id LIMIT 5');
 -- the distance is not computed if the query does not return it
 EXPLAIN (VERBOSE, COSTS OFF) SELECT id FROM t WHERE g = 7 ORDER BY v <-> '[1, 2, 3]' LIMIT 5;
-SET hnsw.filtered_scan = off;
+SET hnswc.filtered_scan = off;
 EXPLAIN (COSTS OFF) SELECT id FROM t WHERE g = 7 ORDER BY v <-> '[1, 2, 3]' LIMIT 5;
-RESET hnsw.filtered_scan;
+RESET hnswc.filtered_scan;
 
 -- a lossy bitmap
 SET work_mem = '64kB';
@@ -140,7 +140,7 @@ CREATE INDEX u_r ON u (r);
 CREATE FUNCTION rows_of_u() RETURNS text LANGUAGE sql AS $$
 	SELECT format('%s rows, %s different', count(*), count(DISTINCT id))
 		FROM (SELECT id FROM u WHERE r <= 200 ORDER BY v <-> '[500, 400, 300]' LIMIT 1000) s $$;
-SET hnsw.filtered_scan = force;
+SET hnswc.filtered_scan = force;
 UPDATE u SET g = 1 WHERE id % 2 = 0;
 UPDATE u SET g = 1 WHERE id % 2 = 1;
 SELECT rows_of_u();
@@ -151,7 +151,7 @@ BEGIN;
 UPDATE u SET g = 3;
 ROLLBACK;
 SELECT rows_of_u(), hnsw_check('u_v', true) IS NOT NULL AS sound;
-RESET hnsw.filtered_scan;
+RESET hnswc.filtered_scan;
 
 -- A large table. The scan starts without the bitmap, and makes it if hardly any row near the query
 -- passes. If the number of wanted rows is unknown, the graph is searched with the bitmap. If hardly
@@ -164,7 +164,7 @@ CREATE INDEX w_g ON w (g);
 CREATE INDEX w_id ON w (id);
 ANALYZE w;
 SET jit = off;
-SET hnsw.filtered_scan = force;
+SET hnswc.filtered_scan = force;
 CREATE FUNCTION walk(condition text, query text, rows int, known bool)
 RETURNS TABLE (strategy text, n bigint, in_order bool, recall numeric)
 	LANGUAGE plpgsql AS $$
@@ -212,7 +212,7 @@ BEGIN
 END $$;
 SELECT * FROM fetch_all();
 ROLLBACK;
-RESET hnsw.filtered_scan;
+RESET hnswc.filtered_scan;
 
 -- parameters, generic plans, nested loops with the outer row in the condition or in the order, and
 -- LATERAL
@@ -243,12 +243,12 @@ SELECT q.id, (SELECT t.v <-> q.v FROM t WHERE g = 12 ORDER BY t.v <-> q.v LIMIT 
 	FROM q WHERE q.v IS NOT NULL ORDER BY q.id;
 -- Only rows that pass are returned if the first search needs the bitmap and the next ones do not:
 -- one finds enough rows in the graph, and one has no vector.
-SET hnsw.filtered_scan = force;
+SET hnswc.filtered_scan = force;
 SELECT s.n, s.g, count(*) FROM (SELECT q.n, i.g
 	FROM (VALUES (1, '[500, 400, 300]'::vector), (2, '[1600, 1500, 1400]'), (3, NULL)) q (n, v),
 	LATERAL (SELECT g FROM w WHERE g = 3 ORDER BY w.v <-> q.v LIMIT 40) i) s
 		GROUP BY 1, 2 ORDER BY 1, 2;
-RESET hnsw.filtered_scan;
+RESET hnswc.filtered_scan;
 
 -- conditions on other tables that select a few keys
 CREATE TABLE docs (id int PRIMARY KEY, owner int, kind text);
@@ -276,10 +276,10 @@ BEGIN
 			'InitPlan|Semi Join|Index Cond: \(doc_id = ANY'));
 	END LOOP;
 	EXECUTE 'SELECT array_agg(d ORDER BY d) FROM (' || query || ') s' INTO found;
-	SET LOCAL hnsw.rewrite = off;
+	SET LOCAL hnswc.rewrite = off;
 	SET LOCAL enable_indexscan = off;
 	EXECUTE 'SELECT array_agg(d ORDER BY d) FROM (' || query || ') s' INTO wanted;
-	RESET hnsw.rewrite;
+	RESET hnswc.rewrite;
 	RESET enable_indexscan;
 	same := found IS NOT DISTINCT FROM wanted;
 	n := cardinality(found);
@@ -448,7 +448,7 @@ SELECT count(*) FILTER (WHERE found <> expected) AS wrong, count(*) AS asked FRO
 	FROM (SELECT g, count(v) AS expected FROM t WHERE g < 5 GROUP BY g) o) s;
 -- its memory does not grow with the number of vectors that it searches for
 BEGIN;
-SET LOCAL hnsw.filtered_scan = force;
+SET LOCAL hnswc.filtered_scan = force;
 DECLARE searches CURSOR FOR
 	SELECT (SELECT id FROM t WHERE g = 3 ORDER BY v <-> ARRAY[i, 0, 0]::vector LIMIT 1)
 		FROM generate_series(1, 10000) i;

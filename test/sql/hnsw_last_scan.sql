@@ -72,14 +72,14 @@ SELECT strategy, swept, table_rows FROM hnsw_last_scan();
 DROP TABLE grown;
 
 -- the time is measured if slow scans are logged
-SET hnsw.log_min_duration = '1h';
+SET hnswc.log_min_duration = '1h';
 SELECT count(*) FROM (SELECT id FROM t ORDER BY v <-> test_vector(-1, 32) LIMIT 10) s;
 SELECT milliseconds BETWEEN 0 AND 60000 AS measured FROM hnsw_last_scan();
-RESET hnsw.log_min_duration;
-SHOW hnsw.log_min_duration;
+RESET hnswc.log_min_duration;
+SHOW hnswc.log_min_duration;
 CREATE ROLE hnsw_last_scan_user;
 SET ROLE hnsw_last_scan_user;
-SET hnsw.log_min_duration = 0;
+SET hnswc.log_min_duration = 0;
 SELECT returned FROM hnsw_last_scan();
 RESET ROLE;
 DROP ROLE hnsw_last_scan_user;

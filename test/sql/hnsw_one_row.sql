@@ -13,7 +13,7 @@ CREATE TABLE liked (item int, v vector(64));
 INSERT INTO liked SELECT id, v FROM item WHERE id IN (5, 205, 3005);
 VACUUM ANALYZE item, liked;
 SET hnsw.ef_search = 200;
-SET hnsw.filtered_scan = off; -- filtered scans need the same information about the query
+SET hnswc.filtered_scan = off; -- filtered scans need the same information about the query
 
 -- The plan of a query, and its result. The planner cannot look into the function that hides the
 -- distance, so that result is right.

@@ -222,14 +222,14 @@ SELECT count(DISTINCT answer) FROM answers('SELECT id FROM item
 	ORDER BY 1 / (1 + coalesce(maybe <-> target(), ''Infinity'')) DESC LIMIT 20');
 SELECT count(DISTINCT answer) FROM answers('SELECT id FROM item
 	ORDER BY round((1 / (1 + (maybe <-> target())))::numeric, 3) DESC NULLS LAST LIMIT 20');
--- with hnsw.rewrite = off, queries are planned as they are written
-SET hnsw.rewrite = off;
+-- with hnswc.rewrite = off, queries are planned as they are written
+SET hnswc.rewrite = off;
 SELECT orders, by_index('SELECT id FROM item ORDER BY ' || orders || ' LIMIT 5') FROM unnest(ARRAY[
 	'v <=> target()', 'cosine_distance(v, target())', '1 - (v <=> target()) DESC',
 	'round((v <=> target())::numeric, 2)']) orders;
 SELECT by_index('SELECT b.id FROM item a, item b WHERE a.id = 7 ORDER BY a.v <=> b.v LIMIT 5');
 EXPLAIN (COSTS OFF, VERBOSE) SELECT id FROM item ORDER BY v <=> target() LIMIT 5;
-RESET hnsw.rewrite;
+RESET hnswc.rewrite;
 RESET hnsw.ef_search;
 -- An index that has all rows of the table, until a row is null or a zero vector. No other session's
 -- snapshot keeps deleted rows of a temporary table.

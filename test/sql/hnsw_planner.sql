@@ -44,7 +44,7 @@ UPDATE large SET kind = id % 100;
 CREATE INDEX ON large (kind);
 VACUUM FULL large;
 ANALYZE large;
-SET hnsw.filtered_scan = off;
+SET hnswc.filtered_scan = off;
 EXPLAIN (COSTS OFF) SELECT id FROM large WHERE kind < 4 ORDER BY v <-> target() LIMIT 10;
 EXPLAIN (COSTS OFF) SELECT id FROM large WHERE kind < 20 ORDER BY v <-> target() LIMIT 10;
 -- vectors in the TOAST table: a search is faster
@@ -55,7 +55,7 @@ CREATE INDEX ON outside (kind);
 VACUUM ANALYZE outside;
 EXPLAIN (COSTS OFF) SELECT id FROM outside WHERE kind < 8 ORDER BY v <-> target(520) LIMIT 10;
 EXPLAIN (COSTS OFF) SELECT id FROM outside WHERE kind < 1 ORDER BY v <-> target(520) LIMIT 10;
-RESET hnsw.filtered_scan;
+RESET hnswc.filtered_scan;
 DROP TABLE outside;
 -- the inner side of a nested loop
 EXPLAIN (COSTS OFF) SELECT t.id, s.id

@@ -1,4 +1,4 @@
--- All rows within a distance: exact, unless hnsw.range_scan is on and an index scan for few rows is
+-- Rows within a distance: exact, unless hnswc.range_scan is on and an index scan for few rows is
 -- cheaper.
 SET client_min_messages = warning;
 \getenv srcdir PG_ABS_SRCDIR
@@ -30,20 +30,20 @@ BEGIN
 	END LOOP;
 	EXECUTE 'SELECT count(*), md5(string_agg(x::text, '' '' ORDER BY x::text)) FROM ('
 		|| query || ') x' INTO n, expected;
-	PERFORM set_config('hnsw.range_scan', 'on', true);
+	PERFORM set_config('hnswc.range_scan', 'on', true);
 	FOR line IN EXECUTE 'EXPLAIN ' || query LOOP
 		"on" := coalesce("on", substring(line FROM '(?:Index Scan|Seq Scan)(?=.* on item)'));
 	END LOOP;
 	EXECUTE 'SELECT md5(string_agg(x::text, '' '' ORDER BY x::text)) FROM (' || query || ') x'
 		INTO hash;
-	PERFORM set_config('hnsw.range_scan', 'off', true);
+	PERFORM set_config('hnswc.range_scan', 'off', true);
 	is_right := hash IS NOT DISTINCT FROM expected;
 END $$;
 CREATE FUNCTION ask_all(queries text[])
 RETURNS TABLE (query text, off text, "on" text, n bigint, is_right boolean) LANGUAGE sql AS $$
 	SELECT query, a.* FROM unnest(queries) query, ask(query) a
 $$;
-SHOW hnsw.range_scan;
+SHOW hnswc.range_scan;
 SELECT * FROM ask_all(ARRAY[
 	'SELECT id FROM item WHERE v <-> $ < 1', 'SELECT count(*) FROM item WHERE v <-> $ <= 1.2',
 	'SELECT count(*) FROM item WHERE 1 / (1 + (v <-> $)) > 0.5 AND id > 100',
@@ -85,7 +85,7 @@ RESET hnsw.max_scan_tuples;
 SET hnsw.ef_search = 200;
 -- INSERT, UPDATE and DELETE
 BEGIN;
-SET LOCAL hnsw.range_scan = on;
+SET LOCAL hnswc.range_scan = on;
 EXPLAIN (COSTS OFF) DELETE FROM item WHERE v <-> target() < 0.9;
 DELETE FROM item WHERE v <-> target() < 0.9;
 SELECT count(*) FROM item WHERE v <-> (SELECT v FROM item WHERE id = 78) < 0.9;
@@ -93,7 +93,7 @@ ROLLBACK;
 -- prepared statements with generic plans; the setting counts when the query is planned
 PREPARE near(vector, float8) AS SELECT count(*) FROM item WHERE v <-> $1 < $2;
 SET plan_cache_mode = force_generic_plan;
-SET hnsw.range_scan = on;
+SET hnswc.range_scan = on;
 EXPLAIN (COSTS OFF) EXECUTE near(NULL, 1);
 EXECUTE near(target(), 1);
 EXECUTE near(target(), NULL);
@@ -101,9 +101,9 @@ EXECUTE near(NULL, 1);
 RESET plan_cache_mode;
 SELECT count(*) FROM item WHERE v <-> '[1,2,3]' < 1;
 -- not used if the rewriting of queries or index scans are off
-SET hnsw.rewrite = off;
+SET hnswc.rewrite = off;
 EXPLAIN (COSTS OFF) SELECT count(*) FROM item WHERE v <-> target() < 1;
-RESET hnsw.rewrite;
+RESET hnswc.rewrite;
 SET enable_indexscan = off;
 EXPLAIN (COSTS OFF) SELECT count(*) FROM item WHERE v <-> target() < 1;
 -- the estimated cost does not tell whether row-level security hides a row near a vector
@@ -124,7 +124,7 @@ SELECT estimate(:'there') = estimate(:'elsewhere') AS same;
 SET ROLE hnsw_range_role;
 SELECT estimate(:'there') = estimate(:'elsewhere') AS same;
 RESET ROLE;
-RESET hnsw.range_scan;
+RESET hnswc.range_scan;
 -- a table of which one partition is read, and two
 CREATE TABLE parts (id int, v vector(32)) PARTITION BY RANGE (id);
 CREATE TABLE item_low PARTITION OF parts FOR VALUES FROM (0) TO (2500);

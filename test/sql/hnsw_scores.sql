@@ -234,10 +234,10 @@ CREATE INDEX chunk_keys ON chunk USING hnsw (tenant, v vector_cosine_ops);
 SELECT * FROM ask('chunk WHERE tenant = 1', 'd + weight / 10');
 SELECT * FROM ask('chunk', 'd + weight / 10');
 CREATE INDEX ON chunk (age);
-SET hnsw.filtered_scan = force;
+SET hnswc.filtered_scan = force;
 SELECT plan('SELECT id FROM chunk WHERE age < 50 ORDER BY (v <#> q()) - weight LIMIT 10') LIMIT 5;
 SELECT * FROM ask('chunk WHERE age < 50', '(v <#> q()) - weight');
-RESET hnsw.filtered_scan;
+RESET hnswc.filtered_scan;
 
 -- Row-level security: neither the score nor the group sees a hidden row.
 CREATE ROLE regress_score_reader;
@@ -284,7 +284,7 @@ SET min_parallel_table_scan_size = 0;
 SET enable_partitionwise_aggregate = on;
 SELECT * FROM ask('chunk', 'd + weight / 10', 'd - CASE WHEN id = 0 THEN 10 ELSE 0 END');
 SELECT ask('SELECT tenant, doc FROM chunk GROUP BY 1, 2 ORDER BY min(v <=> q()), 1, 2 LIMIT 10');
-SET hnsw.rewrite = off;
+SET hnswc.rewrite = off;
 SELECT * FROM ask('chunk', 'd + weight / 10');
 
 DROP TABLE chunk, whole, doc;

@@ -303,9 +303,9 @@ DROP TABLE nested, remote_nested;
 -- the feature is off, or a server does not support it
 ALTER SERVER shards3 OPTIONS (ADD use_remote_estimate 'true');
 SELECT * FROM spread('SELECT id FROM spread ORDER BY v <-> ''[1,-1,0.5]'' LIMIT 10');
-SET hnsw.rewrite = off;
+SET hnswc.rewrite = off;
 SELECT * FROM spread('SELECT id FROM spread ORDER BY v <-> ''[1,-1,0.5]'' LIMIT 10');
-RESET hnsw.rewrite;
+RESET hnswc.rewrite;
 CREATE FUNCTION odd(i int) RETURNS boolean LANGUAGE plpgsql IMMUTABLE
 	AS 'BEGIN RETURN i % 2 = 1; END';
 SELECT * FROM spread('SELECT id FROM spread WHERE odd(id) ORDER BY v <-> ''[1,-1,0.5]'' LIMIT 10');

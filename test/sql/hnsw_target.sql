@@ -1,4 +1,4 @@
--- hnsw.recall and the index option recall choose an ef_search that hnsw_calibrate() has measured.
+-- hnswc.recall and the index option recall choose an ef_search that hnsw_calibrate() has measured.
 SET client_min_messages = warning;
 \getenv srcdir PG_ABS_SRCDIR
 \set test_vector :srcdir '/test_vector.sql'
@@ -13,12 +13,12 @@ SET enable_seqscan = off;
 PREPARE ask AS SELECT count(*)
 	FROM (SELECT id FROM t ORDER BY v <-> (SELECT test_vector(-1, 16)) LIMIT 10) s;
 
--- Without a calibration, there is one warning in each session, and hnsw.recall has no effect.
-SET hnsw.recall = 0.98;
+-- Without a calibration, there is one warning in each session, and hnswc.recall has no effect.
+SET hnswc.recall = 0.98;
 EXECUTE ask;
 SELECT ef_search FROM hnsw_last_scan();
 EXECUTE ask;
-RESET hnsw.recall;
+RESET hnswc.recall;
 
 -- hnsw_calibrate() returns the same as hnsw_recall(), and stores it in the index
 CREATE TABLE asked AS SELECT test_vector(-i, 16) AS v FROM generate_series(1, 100) i;
@@ -48,7 +48,7 @@ SELECT count(*) FROM hnsw_calibrate('t_idx', sample => 50, k => 20);
 ALTER INDEX t_idx SET (calibration = '10:0.5,20:0.7,40:0.8,80:0.9,200:0.95');
 CREATE FUNCTION chosen(asked float8) RETURNS int LANGUAGE plpgsql AS $$
 BEGIN
-	PERFORM set_config('hnsw.recall', asked::text, true);
+	PERFORM set_config('hnswc.recall', asked::text, true);
 	PERFORM count(*) FROM (SELECT id FROM t ORDER BY v <-> (SELECT test_vector(-1, 16)) LIMIT 10) s;
 	RETURN ef_search FROM hnsw_last_scan();
 END $$;
@@ -79,9 +79,9 @@ BEGIN
 	RETURN plan #>> '{0,Plan,Startup Cost}';
 END $$;
 SELECT startup_cost() AS much \gset
-SET hnsw.recall = 0;
+SET hnswc.recall = 0;
 SELECT startup_cost() < :much AS cheaper;
-RESET hnsw.recall;
+RESET hnswc.recall;
 
 -- REINDEX and dumps keep the calibration
 REINDEX INDEX t_idx;
@@ -90,9 +90,9 @@ SELECT ef_search FROM hnsw_last_scan();
 SELECT pg_get_indexdef('t_idx'::regclass);
 
 -- invalid values
-SET hnsw.recall = 1;
-SET hnsw.recall = -0.1;
-SET hnsw.recall = 'most';
+SET hnswc.recall = 1;
+SET hnswc.recall = -0.1;
+SET hnswc.recall = 'most';
 ALTER INDEX t_idx SET (recall = 1.0);
 CREATE INDEX ON t USING hnsw (v vector_l2_ops) WITH (recall = 2);
 ALTER INDEX t_idx SET (calibration = '');

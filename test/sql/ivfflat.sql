@@ -27,8 +27,8 @@ CREATE OPERATOR CLASS l1_ops FOR TYPE vector USING ivfflat AS OPERATOR 1 <+> (ve
 CREATE INDEX t_l1 ON t USING ivfflat (v l1_ops);
 DROP OPERATOR FAMILY l1_ops USING ivfflat;
 
-SHOW ivfflat.leaves;
-SET ivfflat.leaves = -1;
+SHOW hnswc.leaves;
+SET hnswc.leaves = -1;
 SHOW ivfflat.probes;
 SET ivfflat.probes = -1;
 SET ivfflat.probes = 32769;
@@ -88,14 +88,14 @@ SELECT leaves_read() = :leaves AS all, :quarter < 0.8 * cost_of_first() AS cheap
 ALTER INDEX t_v SET (lists = 80);
 SELECT leaves_read() BETWEEN :leaves / 4 AND :leaves / 2 AS quarter;
 ALTER INDEX t_v SET (lists = 20);
--- ivfflat.leaves comes first
-SET ivfflat.leaves = 3;
+-- hnswc.leaves comes first
+SET hnswc.leaves = 3;
 SELECT leaves_read(), ef_search FROM hnsw_stats('t_v');
 SELECT ef_search FROM hnsw_last_scan();
-SET ivfflat.leaves = 2000;
+SET hnswc.leaves = 2000;
 SELECT leaves_read() = :leaves AS all;
 SELECT ef_search FROM hnsw_recall('t_v', sample => 2) WHERE ef_search > 320;
-RESET ivfflat.leaves;
+RESET hnswc.leaves;
 DROP FUNCTION cost_of_first, leaves_read;
 
 -- a scan reads ivfflat.probes lists, and more if it needs more rows
@@ -142,10 +142,10 @@ EXPLAIN (COSTS OFF) SELECT id FROM t WHERE id BETWEEN 5000 AND 8000
 SELECT id FROM t WHERE id BETWEEN 5000 AND 8000 ORDER BY v <-> '[500,3,1]' LIMIT 3;
 -- if no row of the nearest lists passes the filter, the scan does not return all 5,000 first
 SET ivfflat.probes = 5;
-SET hnsw.filtered_scan = force;
+SET hnswc.filtered_scan = force;
 SELECT id FROM t WHERE id BETWEEN 15000 AND 18000 ORDER BY v <-> '[500,3,1]' LIMIT 3;
 SELECT strategy, returned < 2500 AS few FROM hnsw_last_scan();
-RESET hnsw.filtered_scan;
+RESET hnswc.filtered_scan;
 RESET ivfflat.probes;
 CREATE INDEX t_hnsw ON t USING hnsw (v vector_l2_ops);
 EXPLAIN (COSTS OFF) SELECT id FROM t ORDER BY v <-> '[500,3,1]' LIMIT 3;

@@ -77,7 +77,7 @@ SELECT * FROM compare('SELECT id FROM page ORDER BY max_sim(tokens, $1) DESC LIM
 	'{"[0,0,0,0,0,0,0,0]","[3e38,3e38,0,0,0,0,0,3e38]","[0,1e-38,0,0,0,0,0,0]"}'::vector[]);
 
 -- The settings limit a scan.
-SET ivfflat.leaves = 2;
+SET hnswc.leaves = 2;
 SET ivfflat.iterative_scan = off;
 SELECT count(*) BETWEEN 100 AND 1000 AS is_limited FROM (SELECT FROM page
 	ORDER BY max_sim(tokens, '{"[1,0,0,0,0,0,0,0]"}') DESC LIMIT 5000) s;
@@ -85,7 +85,7 @@ SELECT count(*) BETWEEN 100 AND 1000 AS is_limited FROM (SELECT FROM page
 SET ivfflat.iterative_scan = relaxed_order;
 EXECUTE every (text_of(2001));
 RESET ivfflat.iterative_scan;
-RESET ivfflat.leaves;
+RESET hnswc.leaves;
 SELECT recall FROM hnsw_recall('page_idx', sample => 5, ef => '{100}');
 
 -- errors are those of the exact query

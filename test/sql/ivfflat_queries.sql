@@ -90,10 +90,10 @@ SELECT same, rows FROM near('WHERE id NOT IN (SELECT id FROM later)', '20');
 SELECT same, rows, strategy FROM ask('SELECT d FROM later l, LATERAL
 	(SELECT v <-> l.v AS d FROM t WHERE int2 = l.int2 ORDER BY 1 LIMIT 3) s WHERE l.id < 450');
 -- a bitmap of another index
-SET hnsw.filtered_scan = force;
+SET hnswc.filtered_scan = force;
 SELECT * FROM near('WHERE id BETWEEN 100 AND 130', '9');
 SELECT * FROM near('WHERE id > 130', '9');
-RESET hnsw.filtered_scan;
+RESET hnswc.filtered_scan;
 -- more rows than fit into memory
 SET work_mem = '64kB';
 SELECT * FROM near('', '5000');
@@ -138,13 +138,13 @@ SELECT ef_search AS leaves, recall BETWEEN 0.1 AND 0.6 AS low, recall > 0.99 AS 
 -- the width that hnsw_stats() reports can be measured
 SELECT r.ef_search AS leaves
 	FROM hnsw_stats('t_idx') s, hnsw_recall('t_idx', sample => 5, ef => ARRAY[s.ef_search]) r;
-SET ivfflat.leaves = 2;
+SET hnswc.leaves = 2;
 SELECT recall() < 0.6 AS low;
 SELECT count(*) > 5 AS widths, max(recall) > 0.99 AS high
 	FROM hnsw_calibrate('t_idx', 'TABLE asked');
-SET hnsw.recall = 0.95;
+SET hnswc.recall = 0.95;
 SELECT recall() >= 0.94 AS reached;
-RESET hnsw.recall;
+RESET hnswc.recall;
 ALTER INDEX t_idx SET (recall = 0.8);
 SELECT recall() BETWEEN 0.78 AND 0.95 AS reached;
 DROP TABLE t, asked;

@@ -10,7 +10,7 @@ DECLARE
 		FROM generate_series(1, 40) j) FROM generate_series($1, $2) i';
 	result text;
 BEGIN
-	PERFORM set_config('hnsw.seed', seed::text, true);
+	PERFORM set_config('hnswc.seed', seed::text, true);
 	CREATE TABLE t (v vector(40));
 	EXECUTE rows USING 1, 2000;
 	EXECUTE format('CREATE INDEX t_idx ON t USING %s (v vector_l2_ops)', method);

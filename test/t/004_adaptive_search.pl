@@ -1,4 +1,4 @@
-# hnsw.adaptive_search: searches whose width depends on distances find more rows than those of a
+# hnswc.adaptive_search: searches whose width depends on distances find more rows than those of a
 # fixed width, with the same average work. Otherwise they return the same rows.
 use strict;
 use warnings;
@@ -40,7 +40,7 @@ sub effort
 	my ($operator, $adaptive, $ef, $rank) = @_;
 	$rank //= 10;
 	my $settings = "LOAD 'hnswc'; SET enable_seqscan = off; SET hnsw.ef_search = $ef;
-			SET hnsw.adaptive_search = $adaptive;";
+			SET hnswc.adaptive_search = $adaptive;";
 	my $found = "query q CROSS JOIN LATERAL (SELECT t.v $operator q.v AS d FROM t
 			ORDER BY t.v $operator q.v LIMIT $rank) f";
 	my $recall =

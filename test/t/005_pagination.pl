@@ -136,7 +136,7 @@ sub check
 $node->safe_psql('postgres', 'CREATE INDEX ON t USING hnsw (v vector_l2_ops) WITH (m = 6)');
 check('8 bits', '');
 check('8 bits', "SET hnsw.ef_search = 10; SET hnsw.iterative_scan = 'relaxed_order';");
-check('8 bits', "SET hnsw.ef_search = 100; SET hnsw.adaptive_search = off;");
+check('8 bits', "SET hnsw.ef_search = 100; SET hnswc.adaptive_search = off;");
 # with little memory, the search ends early and the rest of the index is read in physical order
 check('8 bits', "SET work_mem = '64kB';");
 

@@ -148,8 +148,11 @@ foreach my $data (sort keys %unusual)
 sub narrow_recall
 {
 	my ($name) = @_;
-	return is_sound($node, 't', $name, recall => 0.8, queries => 60,
-		set => 'SET ivfflat.leaves = 4');
+	return is_sound(
+		$node, 't', $name,
+		recall => 0.8,
+		queries => 60,
+		set => 'SET hnswc.leaves = 4');
 }
 
 sub is_as_new

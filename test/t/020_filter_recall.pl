@@ -52,7 +52,7 @@ sub effort
 	my ($filter, $limit, $adaptive) = @_;
 	my $settings = "LOAD 'hnswc'; SET enable_seqscan = off; SET enable_hashjoin = off;
 			SET enable_mergejoin = off;
-		SET hnsw.ef_search = 20; SET hnsw.adaptive_search = $adaptive;";
+		SET hnsw.ef_search = 20; SET hnswc.adaptive_search = $adaptive;";
 	my $found = exact_table($filter, $limit) . " q CROSS JOIN LATERAL
 		(SELECT t.v <-> q.v AS d FROM t WHERE $filter ORDER BY t.v <-> q.v LIMIT $limit) f";
 	my $missed = $node->safe_psql('postgres',
@@ -108,7 +108,7 @@ sub nodes
 	my ($filter, $ef_search) = @_;
 	my $result = $node->safe_psql(
 		'postgres', qq{
-		LOAD 'hnswc'; SET enable_seqscan = off; SET hnsw.adaptive_search = off;
+		LOAD 'hnswc'; SET enable_seqscan = off; SET hnswc.adaptive_search = off;
 		SET hnsw.ef_search = $ef_search;
 		SELECT id FROM t WHERE $filter ORDER BY v <-> any_vector(-1) LIMIT 10;
 		SELECT nodes FROM hnsw_last_scan()

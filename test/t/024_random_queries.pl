@@ -173,8 +173,8 @@ sub settings
 	# high costs instead of enable_seqscan = off, which would force index plans that are only a last
 	# resort
 	push @chosen, 'SET seq_page_cost = ' . $random->one_of(1, 1000, 1000, 1000) . ';';
-	push @chosen, 'SET hnsw.range_scan = ' . $random->one_of('on', 'off') . ';';
-	push @chosen, 'SET hnsw.adaptive_search = ' . $random->one_of('on', 'off', 'off') . ';';
+	push @chosen, 'SET hnswc.range_scan = ' . $random->one_of('on', 'off') . ';';
+	push @chosen, 'SET hnswc.adaptive_search = ' . $random->one_of('on', 'off', 'off') . ';';
 	return join ' ', @chosen;
 }
 
@@ -202,7 +202,7 @@ my @sessions = ('', other_planner_orders());
 # Runs a batch of queries. Returns them, with the `plan` and the lines of each form.
 sub run_batch
 {
-	my $exact = "SET hnsw.ef_search = 1000; SET ivfflat.leaves = 10000;\n";
+	my $exact = "SET hnsw.ef_search = 1000; SET hnswc.leaves = 10000;\n";
 	my @scripts = ($exact) x @sessions;
 	my @asked;
 	while (@asked < $batch_size)

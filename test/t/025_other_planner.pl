@@ -41,7 +41,7 @@ $node->safe_psql(
 sub received
 {
 	my ($form, $rewrite, $query) = @_;
-	local $ENV{PGOPTIONS} = "$orders[0] -c other_planner.show=$form -c hnsw.rewrite=$rewrite";
+	local $ENV{PGOPTIONS} = "$orders[0] -c other_planner.show=$form -c hnswc.rewrite=$rewrite";
 	my (undef, undef, $notices) = $node->psql('postgres', $query, on_error_die => 1);
 	return $notices || die 'no query was reported';
 }

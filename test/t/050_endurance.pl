@@ -587,7 +587,7 @@ sub check_server
 	my @filtered = map { search_of('plain', $indexes{plain}[0], some_ids('plain'), 100) } 1 .. 5;
 	is( $node->safe_psql(
 			'postgres',
-			'SET hnsw.filtered_scan = force;'
+			'SET hnswc.filtered_scan = force;'
 				. join('', map { "SELECT is_exact AND plan ~ 'Filtered Scan' FROM $_;" } @filtered)
 		),
 		join("\n", ('t') x @filtered),

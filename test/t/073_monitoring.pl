@@ -30,13 +30,13 @@ my $search =
 # the log of slow scans
 my $at = -s $node->logfile;
 $node->safe_psql('postgres', $search);
-$node->safe_psql('postgres', "SET hnsw.log_min_duration = '1h'; $search");
+$node->safe_psql('postgres', "SET hnswc.log_min_duration = '1h'; $search");
 unlike(
 	slurp_file($node->logfile, $at),
 	qr/scan of index/,
 	'scans are not logged unless they are slow');
 $at = -s $node->logfile;
-$node->safe_psql('postgres', "SET hnsw.log_min_duration = 0; $search");
+$node->safe_psql('postgres', "SET hnswc.log_min_duration = 0; $search");
 my $message = qr/scan of index "t_idx" took [\d.]+ ms/;
 my $detail = join('; ',
 	'strategy: graph',
@@ -49,7 +49,7 @@ like(
 	'a slow scan is logged with its numbers and its statement');
 $at = -s $node->logfile;
 $node->safe_psql(
-	'postgres', "SET hnsw.log_min_duration = 0; SET enable_seqscan = off;
+	'postgres', "SET hnswc.log_min_duration = 0; SET enable_seqscan = off;
 	SELECT count(*) FROM generate_series(1, 5) i,
 		LATERAL (SELECT id FROM t ORDER BY v <-> test_vector(-i, 96) LIMIT i) s"
 );
@@ -172,8 +172,8 @@ ok($phases{'sorting rows by region'}, 'phases are told: ' . join(', ', sort keys
 $node->safe_psql(
 	'postgres', q{DROP INDEX t_idx, t_slow;
 	CREATE INDEX t_idx ON t USING ivfflat (v) WITH (rerank = index)});
-($all, $upper, $nodes) = map { $node->safe_psql('postgres', "SELECT hnsw_prewarm('t_idx', '$_')") }
-	qw(all upper nodes);
+($all, $upper, $nodes) =
+	map { $node->safe_psql('postgres', "SELECT hnsw_prewarm('t_idx', '$_')") } qw(all upper nodes);
 is( "$all|$upper",
 	$node->safe_psql(
 		'postgres', q{SELECT bytes / 8192, 2 + upper_bytes / 8192 FROM hnsw_stats('t_idx')}),

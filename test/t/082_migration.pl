@@ -235,9 +235,10 @@ $node->safe_psql('d', q{UPDATE pg_extension SET extversion = '0.8.1' WHERE extna
 
 $node->safe_psql('d',
 	q{UPDATE pg_index SET indisvalid = false WHERE indexrelid = 'items_idx'::regclass});
-refused('an invalid index, in a dry run',
-	'd', qr/invalid indexes: public\.items_idx\b/,
-	'-v', 'dry_run=1');
+refused(
+	'an invalid index, in a dry run', 'd',
+	qr/invalid indexes: public\.items_idx\b/, '-v',
+	'dry_run=1');
 $node->safe_psql('d',
 	q{UPDATE pg_index SET indisvalid = true WHERE indexrelid = 'items_idx'::regclass});
 
@@ -435,14 +436,14 @@ $node->safe_psql(
 );
 $node->psql(
 	'p',
-	"SHOW hnswc.simd_level; $load; SHOW hnsw.ef_search; SHOW hnsw.adaptive_search",
+	"SHOW hnswc.simd_level; $load; SHOW hnsw.ef_search; SHOW hnsw.scan_mem_multiplier",
 	stderr => \$stderr2);
 like(
 	$stderr2,
-	qr/\A[^\n]*ERROR: +unrecognized configuration parameter "hnsw.adaptive_search"/,
+	qr/\A[^\n]*ERROR: +unrecognized configuration parameter "hnsw.scan_mem_multiplier"/,
 	'if hnswc is preloaded, a database with pgvector has pgvector\'s settings');
-is($node->safe_psql('fresh', 'SHOW hnsw.adaptive_search'),
-	'on', 'and a database with hnswc has those of hnswc');
+is($node->safe_psql('fresh', 'SHOW hnsw.scan_mem_multiplier'),
+	1, 'and a database with hnswc has those of hnswc');
 $node->safe_psql(
 	'postgres',
 	"ALTER DATABASE p RESET session_preload_libraries;

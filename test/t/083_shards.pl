@@ -1,6 +1,6 @@
 # A table over several servers. Random queries return the same rows as with a single table, the
 # shards' indexes are used, and settings are sent to the shards. If a shard fails, there is an
-# error, or hnsw.partial_results skips it, until its standby is promoted with all committed rows.
+# error, or hnswc.partial_results skips it, until its standby is promoted with all committed rows.
 use strict;
 use warnings;
 use FindBin;
@@ -172,7 +172,7 @@ like($err, qr/could not connect to server "s0"/, 'the error names the server');
 is($parent->safe_psql('postgres', q{SELECT count(*) > 100 FROM items_1}),
 	't', 'the other shards still answer');
 
-# With hnsw.partial_results, these searches return the rows of the other shards, with a warning.
+# With hnswc.partial_results, these searches return the rows of the other shards, with a warning.
 my $rest = $parent->safe_psql('postgres',
 	$search =~ s/items/(SELECT * FROM items_1 UNION ALL SELECT * FROM items_2) s/r);
 my $lacks = qr/WARNING:  the result does not have the rows of server "s0"/;
@@ -180,7 +180,7 @@ my $lacks = qr/WARNING:  the result does not have the rows of server "s0"/;
 sub partial
 {
 	my ($sql) = @_;
-	my ($status, $out, $err) = $parent->psql('postgres', "SET hnsw.partial_results = on; $sql");
+	my ($status, $out, $err) = $parent->psql('postgres', "SET hnswc.partial_results = on; $sql");
 	return wantarray ? ($out, $err) : $out;
 }
 foreach (
@@ -211,14 +211,18 @@ foreach my $sql (
 	'SELECT id FROM items_0 ORDER BY v <-> test_vector(1, 16) LIMIT 1',
 	"INSERT INTO whole (id) SELECT id + 100000 FROM ($search) s",
 	"CREATE TABLE copied AS $search",
-	"SET hnsw.rewrite = off; $search")
+	"SET hnswc.rewrite = off; $search")
 {
 	like((partial($sql))[1], qr/ERROR:  could not connect to server "s0"/, "$sql fails");
 }
-$parent->safe_psql('postgres',
-	'CREATE ROLE stranger;'
-	  . join('', map { "CREATE USER MAPPING FOR stranger SERVER s$_
-		OPTIONS (password_required 'false');" } 0 .. 2));
+$parent->safe_psql(
+	'postgres',
+	'CREATE ROLE stranger;' . join(
+		'',
+		map {
+			"CREATE USER MAPPING FOR stranger SERVER s$_
+		OPTIONS (password_required 'false');"
+		} 0 .. 2));
 like(
 	(partial("SET ROLE stranger; $search"))[1],
 	qr/\A[^\n]*ERROR:  permission denied for table items\z/,

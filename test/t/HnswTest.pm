@@ -115,7 +115,7 @@ sub hnsw_node
 	# with enable_seqscan or enable_sort = off, costs are high enough for JIT, which takes long
 	$node->append_conf('postgresql.conf',
 		join("\n", 'autovacuum = off', 'fsync = off', 'jit = off', @settings, ''));
-	$node->append_conf('postgresql.conf', "hnsw.seed = $chosen_seed") if defined $chosen_seed;
+	$node->append_conf('postgresql.conf', "hnswc.seed = $chosen_seed") if defined $chosen_seed;
 	$node->start;
 	$node->safe_psql('postgres', "CREATE EXTENSION hnswc; $functions");
 	return $node;

@@ -63,7 +63,7 @@ my @queries = (
 	"SELECT * FROM \@_near($q)",
 	'SELECT a.id, b.id FROM plain a, LATERAL (SELECT id FROM @ b ORDER BY b.v <-> a.v LIMIT 2) b
 		WHERE a.id < 4 ORDER BY 1, 2');
-my %exact = map { $_ => sql("SET hnsw.rewrite = off; SET enable_indexscan = off; $_") }
+my %exact = map { $_ => sql("SET hnswc.rewrite = off; SET enable_indexscan = off; $_") }
 	map { (s/@/plain/gr, s/@/hyper/gr) } @queries;
 
 foreach my $libraries ($others, "hnswc,$others")
