@@ -25,7 +25,7 @@
 EXTENSION = hnswc
 EXTVERSION := $(shell sed -n "s/^default_version = '\(.*\)'/\1/p" hnswc.control)
 MODULE_big = hnswc
-OBJS = $(patsubst %.c,%.o,$(sort $(wildcard src/*.c src/*/*.c)))
+OBJS = $(patsubst %.c,%.o,$(sort $(wildcard src/*.c src/*/*.c src/*/*/*.c)))
 
 # The install scripts consist of several parts. The extension "vector" has the same objects and
 # library. Its version is pgvector's, 1.0, followed by that of hnswc: 1.0.200 is 0.2.0.
@@ -81,7 +81,7 @@ sql/built/vector.control: hnswc.control
 
 # PGXS does not track headers, so the compiler writes the dependencies to .d files.
 -include $(OBJS:.o=.d)
-$(OBJS:.o=.bc): $(wildcard src/*.h src/*/*.h)
+$(OBJS:.o=.bc): $(wildcard src/*.h src/*/*.h src/*/*/*.h)
 
 # The extension "vector", for clients and dumps that create it. This never overwrites
 # pgvector's files.

@@ -1,4 +1,4 @@
--- Functions that check, measure and describe indexes of both kinds: src/check and src/observe.
+-- Functions that check, measure and describe indexes of both kinds: src/admin.
 
 CREATE FUNCTION hnsw_check(index regclass, heapallindexed boolean DEFAULT false, searches integer DEFAULT 1000,
 	OUT element_pages bigint, OUT upper_pages bigint, OUT duplicate_pages bigint, OUT vector_pages bigint,

@@ -4,15 +4,15 @@
 #include "postgres.h"
 
 #include "am/am.h"
-#include "build/graph_build.h"
-#include "check/check.h"
+#include "hnsw/hnsw_build.h"
+#include "admin/check.h"
 #include "commands/vacuum.h"
 #include "compat.h"
-#include "index/graph_index.h"
+#include "hnsw/hnsw_index.h"
 #include "ivf/ivf.h"
 #include "kinds.h"
-#include "observe/observe.h"
-#include "vacuum/graph_vacuum.h"
+#include "admin/admin.h"
+#include "hnsw/hnsw_vacuum.h"
 
 static const IndexKind hnsw_kind = {
 	.name = "hnsw",

@@ -13,7 +13,7 @@ TOP_FUNCTIONS = 25
 
 def source_directories(library):
     """Returns the directory in src/ of each function. Inlined code counts for its caller."""
-    found = re.findall(r" [tT] (\S+)\t.*/(src(?:/[^/]+)?)/[^/]+:\d+",
+    found = re.findall(r" [tT] (\S+)\t.*/(src(?:/\w+){0,2})/[^/]+:\d+",
                        run("nm", "--line-numbers", "--defined-only", library))
     return dict(found)
 

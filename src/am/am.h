@@ -2,7 +2,7 @@
  * am.h: the access methods hnsw and ivfflat: callbacks, options and settings. See the README.
  *
  * handler.c      which indexes are ours
- * graph_insert.c adds a row to an hnsw index
+ * hnsw_insert.c adds a row to an hnsw index
  * am_*.c         the callbacks for builds, inserts, scans, VACUUM and operator classes
  * options.c      options of an index
  * settings.c     settings of a session
@@ -17,7 +17,7 @@
 #include "access/amapi.h"
 #include "access/genam.h"
 #include "am/counters.h"
-#include "node/node.h"
+#include "hnsw/node/node.h"
 #include "nodes/execnodes.h"
 #include "nodes/pathnodes.h"
 #include "quantize/quantizer.h"
@@ -171,7 +171,7 @@ extern bool hnswinsert(Relation index, Datum *values, bool *isnull, ItemPointer 
 					   Relation heap, IndexUniqueCheck checkUnique, bool indexUnchanged,
 					   IndexInfo *indexInfo);
 
-/* graph_insert.c */
+/* hnsw_insert.c */
 
 /* IndexKind.insert of hnsw. */
 extern void graph_insert_row(Relation heap, Relation index, IndexState *state,

@@ -1,11 +1,11 @@
 /*
- * am_build.c: the callbacks of CREATE INDEX and REINDEX. src/build does the work.
+ * am_build.c: the callbacks of CREATE INDEX and REINDEX. src/index/build does the work.
  */
 #include "postgres.h"
 
 #include "access/table.h"
 #include "am/am.h"
-#include "build/build.h"
+#include "index/build/build.h"
 #include "storage/bufmgr.h"
 #include "utils/memutils.h"
 

@@ -4,7 +4,7 @@
 #include "postgres.h"
 
 #include "am/am.h"
-#include "column/index_row.h"
+#include "index/column/index_row.h"
 #include "miscadmin.h"
 #include "storage/sinval.h"
 #include "storage/standby.h"

@@ -9,7 +9,7 @@
  * kill_prior_tuple is not used: the scan reads the rows before the executor does, and marks the
  * dead ones itself ("Dead rows" in src/scan/README).
  *
- * Locks: none.  src/node/README explains why pins are enough.
+ * Locks: none.  src/hnsw/node/README explains why pins are enough.
  */
 #include "postgres.h"
 

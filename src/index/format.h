@@ -37,7 +37,7 @@
 
 #include "postgres.h"
 
-#include "graph/graph.h"
+#include "hnsw/graph/graph.h"
 #include "quantize/quantizer.h"
 #include "storage/block.h"
 #include "storage/bufpage.h"
@@ -152,7 +152,7 @@ typedef struct ListEnd
 
 /*
  * A slot on a key page. A key is one value of the key columns, and has a graph of its own. The
- * value follows the struct, in the format of column/key_columns.c. A key is never removed.
+ * value follows the struct, in the format of index/column/key_columns.c. A key is never removed.
  */
 typedef struct KeySlot
 {
@@ -181,7 +181,7 @@ StaticAssertDecl(offsetof(KeySlot, generation) == offsetof(Slot, generation) &&
 
 /*
  * Maximum size of the included values in a slot, in bytes: 4 for the null flags and 32 for the
- * values of the columns after the vector. See column/included_columns.h.
+ * values of the columns after the vector. See index/column/included_columns.h.
  */
 #define INCLUDED_MAX_SIZE 36
 /*
@@ -249,12 +249,12 @@ typedef struct MetaPage
 	uint32 vector_offset;
 	uint32 layers;    /* 1: a flat graph, see graph_random_layer(). Never changes */
 	double tuples;    /* number of indexed rows after the last build or vacuum */
-	GraphReach reach; /* how far searches have to look, see vacuum/statistics.c */
+	GraphReach reach; /* how far searches have to look, see hnsw/vacuum/statistics.c */
 	/* Size of the file after the build. Elements on later blocks were inserted. */
 	BlockNumber built_blocks;
 	/*
 	 * Roots of the row map, by the number of inner pages between the root and a leaf. 0: the root
-	 * does not exist yet. See node/rowmap.c.
+	 * does not exist yet. See hnsw/node/rowmap.c.
 	 */
 	BlockNumber map_roots[MAP_LEVELS];
 	uint16 row_map; /* 1 if the index has a row map, else 0; never changes */

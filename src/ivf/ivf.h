@@ -6,7 +6,7 @@
 
 #include "postgres.h"
 
-#include "build/build.h"
+#include "index/build/build.h"
 #include "ivf/ivf_segment.h"
 #include "scan/scan.h"
 

@@ -20,7 +20,7 @@
 
 #include <math.h>
 
-#include "build/sample.h"
+#include "index/build/sample.h"
 #include "catalog/index.h"
 #include "ivf/ivf.h"
 #include "ivf/ivf_partition.h"

@@ -9,7 +9,7 @@
  *   SegmentHeader   224 bytes
  *   centroid        a float for each padded dimension
  *   blocks          for each 32 slots: a block of codes (quantize/fastscan.h)
- *   included        leaves, for each 32 slots: a block of values (column/included_columns.h)
+ *   included        leaves, for each 32 slots: a block of values (index/column/included_columns.h)
  *   targets         for each slot: the RowTarget of its row, or the ListRef of its child
  *   further         for each slot: the further bits of its code
  *   vectors         leaves, for each slot: its vector, if the index stores these

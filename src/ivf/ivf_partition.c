@@ -6,7 +6,7 @@
 
 #include <math.h>
 
-#include "graph/graph.h"
+#include "hnsw/graph/graph.h"
 #include "ivf/ivf_partition.h"
 #include "miscadmin.h"
 #include "quantize/kmeans.h"

@@ -8,7 +8,7 @@
 
 #include "postgres.h"
 
-#include "column/included_columns.h"
+#include "index/column/included_columns.h"
 #include "ivf/ivf_segment.h"
 
 /* A list with more entries than this is split. */

@@ -12,7 +12,7 @@
 #include <math.h>
 
 #include "cacheline.h"
-#include "graph/graph.h"
+#include "hnsw/graph/graph.h"
 #include "ivf/ivf_search.h"
 #include "miscadmin.h"
 

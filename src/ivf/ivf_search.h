@@ -10,7 +10,7 @@
 
 #include "postgres.h"
 
-#include "graph/visited.h"
+#include "scan/visited.h"
 #include "ivf/ivf_segment.h"
 #include "query/included_quals.h"
 

@@ -11,7 +11,7 @@
 #include "postgres.h"
 
 #include "ivf/ivf_index.h"
-#include "node/node.h"
+#include "hnsw/node/node.h"
 #include "port/pg_bitutils.h"
 #include "store/optimistic.h"
 

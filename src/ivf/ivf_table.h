@@ -6,7 +6,7 @@
 
 #include "postgres.h"
 
-#include "column/element.h"
+#include "index/column/element.h"
 #include "executor/executor.h"
 #include "ivf/ivf_format.h"
 

@@ -23,7 +23,7 @@
 
 #include "am/am.h"
 #include "compat.h"
-#include "column/element.h"
+#include "index/column/element.h"
 #include "catalog/pg_opfamily.h"
 #include "catalog/pg_type.h"
 #include "nodes/nodeFuncs.h"

@@ -21,7 +21,7 @@
 #include "am/am.h"
 #include "catalog/pg_operator.h"
 #include "catalog/pg_type.h"
-#include "column/catalog.h"
+#include "index/column/catalog.h"
 #include "compat.h"
 #include "nodes/makefuncs.h"
 #include "nodes/nodeFuncs.h"

@@ -11,7 +11,7 @@
 #include <math.h>
 
 #include "am/am.h"
-#include "column/element.h"
+#include "index/column/element.h"
 #include "cacheline.h"
 #include "planner/range.h"
 #include "utils/memutils.h"

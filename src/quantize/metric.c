@@ -1,11 +1,11 @@
 /*
  * metric.c: the table of metrics.
  *
- * alpha is the factor by which the selection of neighbors prunes, see graph/select_neighbors.c. It
- * is 1.2 for squared distances, which include cosine distances because these are proportional to
- * squared distances of unit vectors. For L1 and Jaccard it is the square root of that. For inner
- * products, which may be negative, a factor has no meaning. Hamming distances have few different
- * values, so ties prune enough without a factor.
+ * alpha is the factor by which the selection of neighbors prunes, see
+ * hnsw/graph/select_neighbors.c. It is 1.2 for squared distances, which include cosine distances
+ * because these are proportional to squared distances of unit vectors. For L1 and Jaccard it is the
+ * square root of that. For inner products, which may be negative, a factor has no meaning. Hamming
+ * distances have few different values, so ties prune enough without a factor.
  */
 #include <assert.h>
 #include <math.h>

@@ -28,7 +28,9 @@ typedef struct MetricProperties
 	double greatest;
 	int default_bits; /* bits a dimension, for vectors of CODE_FEW_DIMS or more dimensions */
 
-	/* The remaining fields control the selection of neighbors; see graph/select_neighbors.c. */
+	/*
+	 * The remaining fields control the selection of neighbors; see hnsw/graph/select_neighbors.c.
+	 */
 	double alpha; /* factor by which selection prunes */
 	bool fill;    /* pruned candidates fill the free places of a list of neighbors */
 	bool wide;    /* a new node gets as many links as layer 0 has room for */

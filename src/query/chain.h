@@ -21,7 +21,7 @@
 
 #include "postgres.h"
 
-#include "column/catalog.h"
+#include "index/column/catalog.h"
 #include "nodes/nodes.h"
 #include "nodes/parsenodes.h"
 #include "nodes/pg_list.h"

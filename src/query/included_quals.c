@@ -15,7 +15,7 @@
 #include "access/stratnum.h"
 #include "access/tupmacs.h"
 #include "catalog/pg_type.h"
-#include "column/element.h"
+#include "index/column/element.h"
 #include "compat.h"
 #include "executor/executor.h"
 #include "optimizer/optimizer.h"

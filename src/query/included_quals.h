@@ -1,11 +1,12 @@
 /*
  * included_quals.h: evaluates conditions on an index's included columns within the index.
  *
- * An index on (embedding, created_at) stores created_at in its nodes (column/included_columns.h),
- * so a search can drop a row without reading it from the table. The index evaluates those parts of
- * a scan's filter that compare an included column with a value by =, <>, <, <=, >, >=, IN or = ANY,
- * as well as IS [NOT] NULL and boolean columns. The executor applies the whole filter again. So the
- * index may pass a row that the filter drops, but it never drops a row that the filter passes.
+ * An index on (embedding, created_at) stores created_at in its nodes
+ * (index/column/included_columns.h), so a search can drop a row without reading it from the table.
+ * The index evaluates those parts of a scan's filter that compare an included column with a value
+ * by =, <>, <, <=, >, >=, IN or = ANY, as well as IS [NOT] NULL and boolean columns. The executor
+ * applies the whole filter again. So the index may pass a row that the filter drops, but it never
+ * drops a row that the filter passes.
  *
  * A condition is converted to a qual, and all quals have the same form: the column's value, as an
  * integer, is in a range or in a list.
@@ -17,7 +18,7 @@
 
 #include <math.h>
 
-#include "column/included_columns.h"
+#include "index/column/included_columns.h"
 #include "nodes/execnodes.h"
 
 /*
@@ -178,7 +179,7 @@ included_quals_pass(const IncludedQuals *quals, const char *values)
 
 /*
  * Returns those of the bits of `rows` whose rows pass all quals. `block` has the included values of
- * BLOCK_ROWS rows (column/included_columns.h).
+ * BLOCK_ROWS rows (index/column/included_columns.h).
  */
 extern uint32 included_quals_pass_block(const IncludedQuals *quals, const char *block, uint32 rows);
 

@@ -182,7 +182,9 @@ running_nodes(IndexScanDesc scan, PlanState *filtered)
 	ScanNodes found = look_up(scan, filtered);
 
 	if (found.node != NULL)
-		/* a filtered scan has the distance as its first expression: see planner/filtered.h */
+		/*
+		 * a filtered scan has the distance as its first expression: see planner/filtered/filtered.h
+		 */
 		found.order = linitial_node(
 			OpExpr, filtered != NULL ? castNode(CustomScan, filtered->plan)->custom_exprs
 									 : castNode(IndexScan, found.node->plan)->indexorderbyorig);

@@ -15,8 +15,8 @@
 #define RANK_NODE_NAME "HNSW Rank"
 
 /*
- * The part of a rank node (planner/rank_node.c) that the scans in its first child know. The node
- * sorts their rows again, so they also return late rows.
+ * The part of a rank node (planner/score/score_node.c) that the scans in its first child know. The
+ * node sorts their rows again, so they also return late rows.
  */
 typedef struct RankReader
 {

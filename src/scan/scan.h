@@ -14,12 +14,12 @@
 
 #include "access/genam.h"
 #include "access/relscan.h"
-#include "column/element.h"
+#include "index/column/element.h"
 #include "lib/pairingheap.h"
 #include "lib/stringinfo.h"
 #include "miscadmin.h"
-#include "column/key_columns.h"
-#include "node/node.h"
+#include "index/column/key_columns.h"
+#include "hnsw/node/node.h"
 #include "query/included_quals.h"
 #include "query/cutoff.h"
 #include "query/running_plan.h"
@@ -223,7 +223,7 @@ struct HnswScan
 	IncludedQuals *quals; /* conditions on included columns, or NULL */
 	RowFilter *filter;    /* the set of rows that pass, or NULL if it cannot be collected */
 	ScanGraphs keys;
-	CandidateSource *search; /* graph_source.c or ivf/ivf_scan.c */
+	CandidateSource *search; /* hnsw_scan.c or ivf/ivf_scan.c */
 	CandidateSource *rows;   /* row_source.c */
 	CandidateSource *sweep;  /* sweep_source.c; NULL if the search can find all rows */
 	CandidateSource *source; /* the present one; NULL before the first row */
@@ -378,7 +378,7 @@ extern double scan_first_selectivity(const HnswScan *so);
  */
 extern double scan_observed_selectivity(const HnswScan *so);
 
-/* graph_source.c */
+/* hnsw_scan.c */
 
 extern const ScanMethods graph_scan_methods;
 

@@ -18,11 +18,11 @@ typedef enum PageKind
 	PAGE_ELEMENT,   /* slots of layer 0 */
 	PAGE_UPPER,     /* slots of the layers above layer 0 */
 	PAGE_DUPLICATE, /* lists of heap TIDs whose vectors are equal */
-	PAGE_KEY,       /* values of the key columns; each has its own graph, see node/keys.c */
-	PAGE_VECTOR,    /* part of the vector stream, see node/vectors.c */
+	PAGE_KEY,       /* values of the key columns; each has its own graph, see hnsw/node/keys.c */
+	PAGE_VECTOR,    /* part of the vector stream, see hnsw/node/vectors.c */
 	PAGE_PARAMS,    /* trained parameters of the codes */
 	PAGE_META,
-	PAGE_MAP_LEAF,  /* row map: addresses of the rows' nodes, see node/rowmap.c */
+	PAGE_MAP_LEAF,  /* row map: addresses of the rows' nodes, see hnsw/node/rowmap.c */
 	PAGE_MAP_INNER, /* row map: block numbers of leaves or of inner pages */
 	PAGE_KEY_ROOT,  /* root of the tree of keys */
 	PAGE_SEGMENT,   /* ivfflat: first page of a segment, see ivf/ivf_format.h */

@@ -9,7 +9,7 @@
  * locks.c       lets vacuum wait for running inserts
  *
  * A reader takes a pin, and during recovery the share lock as well. A writer locks one page
- * exclusively, or several in the order given in src/node/README. No page lock is held during a
+ * exclusively, or several in the order given in src/hnsw/node/README. No page lock is held during a
  * search or a distance computation. See src/store/README.
  */
 #ifndef HNSWC_STORE_H
@@ -61,7 +61,7 @@ typedef struct PageReader
 {
 	Relation index;
 	PageCache *cache;
-	struct IndexState *state; /* the opened index, see node/node.h; NULL if not needed */
+	struct IndexState *state; /* the opened index, see hnsw/node/node.h; NULL if not needed */
 	bool lock;                /* take the share lock with each pin: during recovery */
 	bool use_hints;           /* buffers are looked up in `cache`, and their descriptors are read */
 	bool optimistic;          /* pages may be read without a pin, see optimistic.h */

@@ -1,0 +1,211 @@
+/*
+ * admin.h: SQL functions that look at indexes and scans. See the README.
+ *
+ * stats.c         hnsw_stats()
+ * hnsw_stats.c   its numbers for hnsw
+ * ivf_stats.c    its numbers for ivfflat
+ * estimate.c      hnsw_estimate()
+ * prewarm.c       hnsw_prewarm()
+ * last_scan.c     hnsw_last_scan()
+ * explain.c       EXPLAIN (ANALYZE), from PostgreSQL 18 on
+ * recall.c        hnsw_recall(), hnsw_calibrate()
+ * recall_sample.c searches of an index, compared with exact answers
+ * target.c        the index that a function looks at
+ * open_index.c    opens an index that a user has named
+ * result_row.c    a row of results
+ */
+#ifndef HNSWC_ADMIN_H
+#define HNSWC_ADMIN_H
+
+#include "postgres.h"
+
+#include "am/am.h"
+#include "index/column/element.h"
+#include "executor/spi.h"
+#include "fmgr.h"
+#include "funcapi.h"
+#include "utils/array.h"
+#include "utils/rel.h"
+
+/* result_row.c */
+
+#define RESULT_MAX_COLUMNS 48
+
+/* A row that a function returns. Columns are added in the order of the function's declaration. */
+typedef struct ResultRow
+{
+	TupleDesc desc;
+	int n;
+	Datum values[RESULT_MAX_COLUMNS];
+	bool isnull[RESULT_MAX_COLUMNS];
+} ResultRow;
+
+/* Starts a row. Raises an error if the function is not declared to return a row. */
+extern void row_begin(ResultRow *row, FunctionCallInfo fcinfo);
+/* Adds the next column. */
+extern void row_add(ResultRow *row, Datum value);
+/* Adds a null as the next column. */
+extern void row_add_null(ResultRow *row);
+/* Returns the row. Raises an error unless all columns have been added. */
+extern Datum row_finish(ResultRow *row);
+
+/* target.c */
+
+/* An index that a function looks at, and its table. Both are locked. */
+typedef struct IndexTarget
+{
+	Relation table;
+	Relation index;
+	const ElementType *type; /* of the vectors */
+	bool is_owner;           /* the user has the privileges of the table's owner */
+} IndexTarget;
+
+/*
+ * Opens an index by its OID. Raises an error if it is not an index that can be searched. If
+ * `for_pages`, the caller reads the index's pages directly, and the user needs the privilege for
+ * that. Takes AccessShareLock on the table and the index.
+ */
+extern void target_open(IndexTarget *target, Oid index, bool for_pages);
+/* Closes the relations. Their locks stay until the end of the transaction. */
+extern void target_close(IndexTarget *target);
+
+/* A key column of an index, for queries. */
+typedef struct TargetKey
+{
+	const char *column;   /* the column or expression, as SQL */
+	const char *equality; /* column = $n, where n is the number of the column */
+	Oid type;             /* of the column */
+} TargetKey;
+
+/* The parts of a search by an index, as SQL. */
+typedef struct TargetSql
+{
+	int nkeys;
+	TargetKey *keys;
+	Oid type;            /* of the vectors */
+	Oid distance;        /* the distance operator's function */
+	const char *element; /* the indexed column or expression */
+	const char *columns; /* the key columns and the element, separated by commas */
+	const char *order;   /* the distance between the element and the parameter after the keys */
+	const char *from;    /* FROM and WHERE for all rows that are in the index */
+} TargetSql;
+
+/* Fills *sql. Names are qualified as far as the current search_path requires. */
+extern void target_describe(const IndexTarget *target, TargetSql *sql);
+
+/* The state of the session before target_assume_owner(). */
+typedef struct SavedUser
+{
+	Oid user;
+	int context;
+	int nest_level; /* of settings */
+} SavedUser;
+
+/*
+ * If target->is_owner is set, queries run as the table's owner until target_resume_user(), with a
+ * fixed search_path, because expressions of the index are the owner's code.
+ *
+ * Other users stay who they are. They must not become the owner, even with a fixed search_path:
+ * their temporary objects, and functions that their session has compiled, would run as the owner.
+ */
+extern void target_assume_owner(const IndexTarget *target, SavedUser *saved);
+/* Restores the user and all settings that were changed since target_assume_owner(). */
+extern void target_resume_user(const SavedUser *saved);
+
+/* hnsw_stats.c, ivf_stats.c */
+
+/* The contents of an index, counted for hnsw_stats(). */
+typedef struct IndexCounts
+{
+	bool sampled; /* the numbers are estimates */
+	double rows;
+	double elements;
+	double dead;
+	double free;  /* slots that can be reused */
+	double added; /* fraction of the elements that were inserted after the build */
+	double drift; /* NAN if it does not apply */
+	bool needs_reindex;
+	/* By layer or level. In ivfflat, the entries of lists are nodes, and their children links. */
+	double nodes[GRAPH_MAX_LAYER + 1];
+	double links[GRAPH_MAX_LAYER + 1];
+	double node_pages;
+	double upper_pages;
+	double vector_pages;
+	double duplicate_pages;
+	double other_pages;
+} IndexCounts;
+
+/* Fraction of free space above which a REINDEX is advised, to reclaim it. */
+#define REINDEX_FREE 0.5
+
+/* IndexKind.count of hnsw and of ivfflat. *counts starts as zeros. */
+extern void stats_count_graph(Relation index, bool exact, IndexCounts *counts);
+extern void stats_count_lists(Relation index, bool exact, IndexCounts *counts);
+
+/* estimate.c */
+
+typedef struct IndexEstimate
+{
+	double node_pages; /* of all layers or levels */
+	double vector_pages;
+	double other_pages;
+	double build_bytes; /* of maintenance_work_mem */
+} IndexEstimate;
+
+/* IndexKind.estimate of hnsw and of ivfflat. */
+extern void estimate_graph(const IndexShape *shape, double rows, IndexEstimate *estimate);
+extern void estimate_lists(const IndexShape *shape, double rows, IndexEstimate *estimate);
+
+/* prewarm.c: IndexKind.prewarm of hnsw and of ivfflat */
+
+extern BlockNumber prewarm_graph(Relation index, PrewarmWhat what);
+extern BlockNumber prewarm_lists(Relation index, PrewarmWhat what);
+
+/* explain.c */
+
+/* Installs the hook. Called once, when the library is loaded. Does nothing before PostgreSQL 18. */
+extern void observe_explain_init(void);
+
+/* recall_sample.c */
+
+/* The result of all searches with one width. */
+typedef struct RecallRow
+{
+	int width;     /* ef_search, or leaves of ivfflat */
+	double recall; /* NAN if no query has a nearest row */
+	double mean_us;
+	double p99_us;
+	double nodes;
+} RecallRow;
+
+/* The input and the results of a measurement of recall. */
+typedef struct RecallSample
+{
+	IndexTarget target;
+	int k; /* the number of rows to search for */
+	int max_queries;
+	bool are_rows;       /* the queries are random rows of the table; otherwise: */
+	const char *queries; /* SQL that returns the index's key columns and a vector */
+	ArrayType *array;    /* $1 of this SQL, or NULL */
+	/* results */
+	int n; /* number of queries */
+	int nrows;
+	RecallRow *rows; /* the caller sets their widths, ascending */
+} RecallSample;
+
+/*
+ * Searches for all queries with each width, and fills in sample->n and sample->rows. Raises an
+ * error if the queries have other types than the index.
+ */
+extern void recall_measure(RecallSample *sample);
+
+/* open_index.c */
+
+/*
+ * Opens an index that a user has named, and its table. Raises an error if the relation is not an
+ * index of this access method, or cannot be read at the moment. The locks, AccessShareLock on both,
+ * stay until the end of the transaction.
+ */
+extern Relation open_named_index(Oid index, Relation *table);
+
+#endif /* HNSWC_ADMIN_H */

@@ -1,0 +1,221 @@
+/*
+ * recall.c: hnsw_recall() measures the recall and the time of searches with several values of
+ * ef_search. hnsw_calibrate() does the same for a fixed range of values, and stores the result in
+ * the index's option "calibration", by which hnswc.recall chooses an ef_search (am/settings.c).
+ *
+ * For ivfflat the values are those of hnswc.leaves. Both are called the width of a search here.
+ */
+#include "postgres.h"
+
+#include <math.h>
+
+#include "catalog/pg_type.h"
+#include "miscadmin.h"
+#include "admin/admin.h"
+#include "query/hidden_rows.h"
+#include "utils/acl.h"
+#include "utils/builtins.h"
+#include "utils/lsyscache.h"
+#include "utils/tuplestore.h"
+
+#define MAX_K 1000
+#define MAX_SAMPLE 100000
+/* Minimum number of queries to calibrate an index with: fewer give too uncertain a recall. */
+#define MIN_CALIBRATION_QUERIES 20
+
+/* Widths that hnsw_recall() measures by default, in addition to the one in use. */
+static const int default_widths[] = {20, 40, 80, 160, 320};
+
+/* Widths that hnsw_calibrate() measures. */
+static const int calibration_widths[] = {
+	10, 20, 30, 40, 60, 80, 120, 160, 240, 320, 480, 640, HNSWC_MAX_EF_SEARCH};
+
+/* Returns an integer argument, which must be from 1 to `most`. */
+static int
+read_argument(FunctionCallInfo fcinfo, int argument, const char *name, int most)
+{
+	if (PG_ARGISNULL(argument))
+		ereport(ERROR,
+				(errcode(ERRCODE_NULL_VALUE_NOT_ALLOWED), errmsg("%s must not be null", name)));
+	if (PG_GETARG_INT32(argument) < 1 || PG_GETARG_INT32(argument) > most)
+		ereport(ERROR,
+				(errcode(ERRCODE_INVALID_PARAMETER_VALUE),
+				 errmsg("%s must be from 1 to %d, not %d", name, most, PG_GETARG_INT32(argument))));
+	return PG_GETARG_INT32(argument);
+}
+
+/* Adds a width, keeping the widths sorted and different. */
+static void
+add_width(RecallSample *sample, int width)
+{
+	int place = sample->nrows;
+
+	while (place > 0 && sample->rows[place - 1].width > width)
+		place--;
+	if (place > 0 && sample->rows[place - 1].width == width)
+		return;
+	memmove(&sample->rows[place + 1], &sample->rows[place],
+			(sample->nrows++ - place) * sizeof(RecallRow));
+	sample->rows[place].width = width;
+}
+
+/* Sets the widths to those of an array, or to the default ones if it is NULL. */
+static void
+set_widths(RecallSample *sample, ArrayType *array)
+{
+	int most = kind_of(sample->target.index)->max_width;
+	ScanSettings settings = settings_of(sample->target.index);
+	const int *widths = default_widths;
+	int n = lengthof(default_widths);
+
+	if (array != NULL)
+	{
+		if (ARR_NDIM(array) > 1 || array_contains_nulls(array))
+			ereport(ERROR, (errcode(ERRCODE_ARRAY_SUBSCRIPT_ERROR),
+							errmsg("ef must be a one-dimensional array without nulls")));
+		widths = (const int *) ARR_DATA_PTR(array);
+		n = ArrayGetNItems(ARR_NDIM(array), ARR_DIMS(array));
+	}
+	sample->rows = palloc((n + 1) * sizeof(RecallRow));
+	for (int i = 0; i < n; i++)
+	{
+		/* the present width of ivfflat may be 0, for automatic */
+		if ((widths[i] < 1 && widths[i] != settings.ef_search) || widths[i] > most)
+			ereport(ERROR, (errcode(ERRCODE_INVALID_PARAMETER_VALUE),
+							errmsg("ef must be from 1 to %d, not %d", most, widths[i])));
+		add_width(sample, widths[i]);
+	}
+	if (array == NULL)
+		add_width(sample, settings.ef_search);
+}
+
+/* Opens the index, which is the first argument. `k` is the number of the argument k. */
+static void
+begin(RecallSample *sample, FunctionCallInfo fcinfo, int k)
+{
+	settings_check_ours();
+	sample->k = read_argument(fcinfo, k, "k", MAX_K);
+	target_open(&sample->target, PG_GETARG_OID(0), false);
+	/* raises an error if the index cannot be read */
+	(void) state_get(sample->target.index);
+}
+
+/* Measures all widths, and adds a row for each to the function's result. */
+static void
+run(RecallSample *sample, FunctionCallInfo fcinfo)
+{
+	ReturnSetInfo *result = (ReturnSetInfo *) fcinfo->resultinfo;
+	/* as in hnsw_last_scan() */
+	bool hides_nodes = hidden_rows_possible(RelationGetRelid(sample->target.index));
+
+	recall_measure(sample);
+	for (int i = 0; sample->n > 0 && i < sample->nrows; i++)
+	{
+		const RecallRow *row = &sample->rows[i];
+		Datum values[] = {Int32GetDatum(row->width), Float8GetDatum(row->recall),
+						  Float8GetDatum(row->mean_us), Float8GetDatum(row->p99_us),
+						  Float8GetDatum(row->nodes)};
+		bool isnull[lengthof(values)] = {false, isnan(row->recall), false, false, hides_nodes};
+
+		tuplestore_putvalues(result->setResult, result->setDesc, values, isnull);
+	}
+	target_close(&sample->target);
+}
+
+/* Sets the index's option "calibration" to what was measured. */
+static void
+store_calibration(const RecallSample *sample, Oid index)
+{
+	StringInfoData command;
+
+	initStringInfo(&command);
+	appendStringInfo(&command, "ALTER INDEX %s SET (calibration = '",
+					 quote_qualified_identifier(get_namespace_name(get_rel_namespace(index)),
+												get_rel_name(index)));
+	for (int i = 0; i < sample->nrows; i++)
+		appendStringInfo(&command, "%s%d:%.4g", i > 0 ? "," : "", sample->rows[i].width,
+						 sample->rows[i].recall);
+	appendStringInfoString(&command, "')");
+	SPI_connect();
+	if (SPI_execute(command.data, false, 0) != SPI_OK_UTILITY)
+		elog(ERROR, "could not execute \"%s\"", command.data);
+	SPI_finish();
+}
+
+PG_FUNCTION_INFO_V1(hnsw_recall);
+PG_FUNCTION_INFO_V1(hnsw_recall_array);
+PG_FUNCTION_INFO_V1(hnsw_calibrate);
+
+/*
+ * hnsw_recall(index, k, sample, queries text, ef): with the results of a query, or with rows of the
+ * table. Returns nothing for a null index, so that a query over all indexes can leave some out.
+ */
+Datum
+hnsw_recall(PG_FUNCTION_ARGS)
+{
+	RecallSample sample = {.are_rows = PG_ARGISNULL(3)};
+
+	InitMaterializedSRF(fcinfo, 0);
+	if (PG_ARGISNULL(0))
+		PG_RETURN_NULL();
+	begin(&sample, fcinfo, 1);
+	set_widths(&sample, PG_ARGISNULL(4) ? NULL : PG_GETARG_ARRAYTYPE_P(4));
+	sample.max_queries = read_argument(fcinfo, 2, "sample", MAX_SAMPLE);
+	sample.queries = sample.are_rows ? NULL : text_to_cstring(PG_GETARG_TEXT_PP(3));
+	run(&sample, fcinfo);
+	PG_RETURN_NULL();
+}
+
+/* hnsw_recall(index, queries anyarray, k, ef): with all vectors of an array. */
+Datum
+hnsw_recall_array(PG_FUNCTION_ARGS)
+{
+	RecallSample sample = {.queries = "SELECT pg_catalog.unnest($1)"};
+
+	InitMaterializedSRF(fcinfo, 0);
+	if (PG_ARGISNULL(0) || PG_ARGISNULL(1))
+		PG_RETURN_NULL();
+	begin(&sample, fcinfo, 2);
+	set_widths(&sample, PG_ARGISNULL(3) ? NULL : PG_GETARG_ARRAYTYPE_P(3));
+	sample.array = PG_GETARG_ARRAYTYPE_P(1);
+	sample.max_queries = ArrayGetNItems(ARR_NDIM(sample.array), ARR_DIMS(sample.array));
+	run(&sample, fcinfo);
+	PG_RETURN_NULL();
+}
+
+/*
+ * hnsw_calibrate(index, queries text, sample, k): as hnsw_recall(), and the index keeps the result.
+ * Only the owner may call it, since it changes what others' searches find.
+ */
+Datum
+hnsw_calibrate(PG_FUNCTION_ARGS)
+{
+	RecallSample sample = {.are_rows = PG_ARGISNULL(1)};
+	const char *name;
+
+	PreventCommandIfReadOnly("hnsw_calibrate()");
+	PreventCommandDuringRecovery("hnsw_calibrate()");
+	InitMaterializedSRF(fcinfo, 0);
+	if (PG_ARGISNULL(0))
+		ereport(ERROR, (errcode(ERRCODE_NULL_VALUE_NOT_ALLOWED), errmsg("index must not be null")));
+	begin(&sample, fcinfo, 3);
+	sample.max_queries = read_argument(fcinfo, 2, "sample", MAX_SAMPLE);
+	sample.queries = sample.are_rows ? NULL : text_to_cstring(PG_GETARG_TEXT_PP(1));
+	name = pstrdup(RelationGetRelationName(sample.target.index));
+	if (!sample.target.is_owner)
+		aclcheck_error(ACLCHECK_NOT_OWNER, OBJECT_INDEX, name);
+	sample.rows = palloc((lengthof(calibration_widths) + 1) * sizeof(RecallRow));
+	for (int i = 0; i < lengthof(calibration_widths); i++)
+		add_width(&sample, calibration_widths[i]);
+	/* closes the index, because ALTER INDEX refuses one that the session has open */
+	run(&sample, fcinfo);
+	if (sample.n < MIN_CALIBRATION_QUERIES)
+		ereport(ERROR, (errcode(ERRCODE_INVALID_PARAMETER_VALUE),
+						errmsg("calibration needs at least %d queries, but got %d",
+							   MIN_CALIBRATION_QUERIES, sample.n)));
+	if (isnan(sample.rows[0].recall))
+		ereport(ERROR, (errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+						errmsg("index \"%s\" has no rows for the queries to find", name)));
+	store_calibration(&sample, PG_GETARG_OID(0));
+	PG_RETURN_NULL();
+}

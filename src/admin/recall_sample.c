@@ -1,0 +1,394 @@
+/*
+ * recall_sample.c: searches an index for sample queries, and counts how many of the true nearest
+ * rows are found.
+ *
+ * The queries are rows of the table, or come from an SQL query or an array. The true nearest rows
+ * are found by reading the table once: each vector is fetched once, and compared with all queries
+ * by the operator's own function. Then the index is searched as users do it, with a condition on
+ * each key column. All of these are ordinary SQL queries under one snapshot, so privileges and
+ * row-level security apply.
+ *
+ * Rows are compared by their distances: a row counts as found if it is at least as near as the k-th
+ * true one. Rows whose distance is NaN (zero vectors with the cosine distance) are not in the
+ * index, and are ignored.
+ *
+ * If a query is a row of the table, that row is removed from its results. It is recognized by its
+ * distance from itself. With inner products it may not be among its own nearest rows; then all
+ * results count.
+ *
+ * The measured time is that of the executor, without planning.
+ */
+#include "postgres.h"
+
+#include <math.h>
+
+#include "am/am.h"
+#include "executor/spi.h"
+#include "miscadmin.h"
+#include "index/column/key_columns.h"
+#include "admin/admin.h"
+#include "parser/parse_coerce.h"
+#include "planner/planner.h"
+#include "portability/instr_time.h"
+#include "utils/builtins.h"
+#include "utils/float.h"
+#include "utils/guc.h"
+#include "utils/lsyscache.h"
+#include "utils/memutils.h"
+
+/* Rows fetched at a time. */
+#define FETCH_ROWS 1000
+
+/* The distances of the nearest rows, ascending. */
+typedef struct NearestRows
+{
+	int n;
+	double *distances; /* room for RecallState.limit */
+} NearestRows;
+
+/* A vector to search for, among the rows with its key. */
+typedef struct SampleQuery
+{
+	Datum values[INDEX_MAX_KEYS]; /* of the key columns, then the vector, not toasted */
+	bool isnull[INDEX_MAX_KEYS];
+	uint64 key; /* hash of the key columns */
+	NearestRows exact;
+} SampleQuery;
+
+typedef struct RecallState
+{
+	RecallSample *sample;
+	Relation index;
+	TargetSql sql;
+	KeyColumns *key_columns; /* NULL: there are none */
+	FmgrInfo distance;
+	int limit; /* rows to search for: a query that is a row also finds itself */
+	SampleQuery *queries;
+	SPIPlanPtr plan;
+	uint32 plan_nulls; /* bit i: the plan searches for rows with a null in key column i */
+	NearestRows found; /* by the last search */
+} RecallState;
+
+/*
+ * Raises an error unless a query returns the index's key columns and then a value to search for.
+ * Domains and other types with the same representation are allowed.
+ */
+static void
+check_columns(Relation index, TupleDesc desc)
+{
+	int nkeys = element_column(index);
+	bool same = desc->natts == nkeys + 1;
+	StringInfoData types;
+
+	initStringInfo(&types);
+	for (int i = 0; i <= nkeys; i++)
+	{
+		Oid type = i < nkeys ? TupleDescAttr(RelationGetDescr(index), i)->atttypid
+							 : index->rd_opcintype[i];
+
+		appendStringInfo(&types, "%s%s", i > 0 ? ", " : "", format_type_be(type));
+		same = same && IsBinaryCoercible(TupleDescAttr(desc, i)->atttypid, getBaseType(type));
+	}
+	if (!same)
+		ereport(ERROR, (errcode(ERRCODE_DATATYPE_MISMATCH),
+						errmsg("queries for index \"%s\" must have these types: %s",
+							   RelationGetRelationName(index), types.data),
+						errhint("Values for the key columns come first. Add casts if necessary.")));
+}
+
+/* Reads the values of a row.  Returns the hash of those of the key columns. */
+static uint64
+read_values(RecallState *state, HeapTuple row, TupleDesc desc, Datum *values, bool *isnull)
+{
+	int vector = desc->natts - 1;
+	KeyProbe probe = {0};
+
+	heap_deform_tuple(row, desc, values, isnull);
+	if (!isnull[vector])
+		values[vector] = PointerGetDatum(PG_DETOAST_DATUM(values[vector]));
+	if (state->key_columns != NULL)
+		key_columns_probe(state->key_columns, state->index, values, isnull, &probe);
+	return probe.hash;
+}
+
+/* Takes random rows of an SQL query, of which $1 is `array`, as queries. */
+static void
+read_queries(RecallState *state, const char *sql, ArrayType *array)
+{
+	RecallSample *sample = state->sample;
+	Oid type = array != NULL ? get_array_type(ARR_ELEMTYPE(array)) : InvalidOid;
+	Datum argument = PointerGetDatum(array);
+	int length = strlen(sql);
+	Portal portal;
+
+	while (length > 0 && strchr(" \t\r\n;", sql[length - 1]) != NULL)
+		length--;
+	sql = psprintf("SELECT * FROM (%.*s\n) query ORDER BY pg_catalog.random() LIMIT %d", length,
+				   sql, sample->max_queries);
+	portal = SPI_cursor_open_with_args(NULL, sql, array != NULL, &type, &argument, NULL, true,
+									   CURSOR_OPT_NO_SCROLL);
+	check_columns(state->index, portal->tupDesc);
+	SPI_cursor_fetch(portal, true, sample->max_queries);
+	state->queries = palloc(Max(SPI_processed, 1) * sizeof(SampleQuery));
+	for (uint64 i = 0; i < SPI_processed; i++)
+	{
+		SampleQuery *query = &state->queries[sample->n];
+
+		query->key = read_values(state, SPI_tuptable->vals[i], SPI_tuptable->tupdesc, query->values,
+								 query->isnull);
+		query->exact = (NearestRows){0, palloc(state->limit * sizeof(double))};
+		sample->n += !query->isnull[state->sql.nkeys];
+	}
+	SPI_cursor_close(portal);
+}
+
+static double
+compute_distance(RecallState *state, Datum a, Datum b)
+{
+	return DatumGetFloat8(FunctionCall2(&state->distance, a, b));
+}
+
+/* Adds a distance, if it is among the smallest. */
+static void
+nearest_add(NearestRows *nearest, int limit, double distance)
+{
+	int place;
+
+	if (isnan(distance) || (nearest->n == limit && distance >= nearest->distances[limit - 1]))
+		return;
+	if (nearest->n < limit)
+		nearest->n++;
+	for (place = nearest->n - 1; place > 0 && nearest->distances[place - 1] > distance; place--)
+		nearest->distances[place] = nearest->distances[place - 1];
+	nearest->distances[place] = distance;
+}
+
+/* Removes a query that is a row from its own nearest rows, and all rows beyond the k-th. */
+static void
+leave_out_self(RecallState *state, const SampleQuery *query, NearestRows *rows)
+{
+	Datum vector = query->values[state->sql.nkeys];
+	double self = state->sample->are_rows ? compute_distance(state, vector, vector) : NAN;
+	int place = 0;
+
+	while (place < rows->n && rows->distances[place] != self)
+		place++;
+	if (place < rows->n)
+		memmove(&rows->distances[place], &rows->distances[place + 1],
+				(--rows->n - place) * sizeof(double));
+	rows->n = Min(rows->n, state->sample->k);
+}
+
+/* Finds the true nearest rows of all queries. */
+static void
+find_exact(RecallState *state)
+{
+	RecallSample *sample = state->sample;
+	MemoryContext row_cxt =
+		AllocSetContextCreate(CurrentMemoryContext, "hnsw exact row", ALLOCSET_DEFAULT_SIZES);
+	const char *sql = psprintf("SELECT %s %s", state->sql.columns, state->sql.from);
+	Portal portal =
+		SPI_cursor_open_with_args(NULL, sql, 0, NULL, NULL, NULL, true, CURSOR_OPT_NO_SCROLL);
+	int column = state->sql.nkeys;
+	SampleQuery row;
+
+	check_columns(state->index, portal->tupDesc);
+	while (SPI_cursor_fetch(portal, true, FETCH_ROWS), SPI_processed > 0)
+	{
+		MemoryContext old = MemoryContextSwitchTo(row_cxt);
+
+		for (uint64 i = 0; i < SPI_processed; i++)
+		{
+			CHECK_FOR_INTERRUPTS();
+			row.key = read_values(state, SPI_tuptable->vals[i], SPI_tuptable->tupdesc, row.values,
+								  row.isnull);
+			/* the query excludes nulls, but a function may return another value at each call */
+			for (SampleQuery *query = state->queries; query < state->queries + sample->n; query++)
+				if (!row.isnull[column] && query->key == row.key)
+					nearest_add(&query->exact, state->limit,
+								compute_distance(state, row.values[column], query->values[column]));
+			MemoryContextReset(row_cxt);
+		}
+		MemoryContextSwitchTo(old);
+		SPI_freetuptable(SPI_tuptable);
+	}
+	SPI_cursor_close(portal);
+	for (int i = 0; i < sample->n; i++)
+		leave_out_self(state, &state->queries[i], &state->queries[i].exact);
+}
+
+/* Plans the search for a query. Its parameters are its values: the key columns, then the vector. */
+static void
+plan_search(RecallState *state, const SampleQuery *query)
+{
+	const TargetSql *sql = &state->sql;
+	Oid types[INDEX_MAX_KEYS];
+	uint32 nulls = 0;
+	StringInfoData command;
+
+	for (int i = 0; i < sql->nkeys; i++)
+		nulls |= (uint32) query->isnull[i] << i;
+	/* IS NULL has no parameter, so a query with nulls in other columns needs another plan */
+	if (state->plan != NULL && nulls == state->plan_nulls)
+		return;
+	if (state->plan != NULL)
+		SPI_freeplan(state->plan);
+	state->plan_nulls = nulls;
+	initStringInfo(&command);
+	appendStringInfo(&command, "SELECT %s %s", sql->order, sql->from);
+	for (int i = 0; i < sql->nkeys; i++)
+	{
+		types[i] = sql->keys[i].type;
+		if (query->isnull[i])
+			appendStringInfo(&command, " AND %s IS NULL", sql->keys[i].column);
+		else
+			appendStringInfo(&command, " AND %s", sql->keys[i].equality);
+	}
+	types[sql->nkeys] = sql->type;
+	appendStringInfo(&command, " ORDER BY 1 LIMIT %d", state->limit);
+	state->plan = SPI_prepare_cursor(command.data, sql->nkeys + 1, types, CURSOR_OPT_GENERIC_PLAN);
+	if (state->plan == NULL)
+		elog(ERROR, "SPI_prepare_cursor failed: %s", SPI_result_code_string(SPI_result));
+	pfree(command.data);
+}
+
+/* Searches for a query's nearest rows.  Returns the time that it took, in microseconds. */
+static double
+search(RecallState *state, const SampleQuery *query)
+{
+	char nulls[INDEX_MAX_KEYS];
+	instr_time start;
+	instr_time end;
+
+	CHECK_FOR_INTERRUPTS();
+	plan_search(state, query);
+	for (int i = 0; i <= state->sql.nkeys; i++)
+		nulls[i] = query->isnull[i] ? 'n' : ' ';
+	last_scan.index = InvalidOid;
+	INSTR_TIME_SET_CURRENT(start);
+	if (SPI_execute_plan(state->plan, (Datum *) query->values, nulls, true, 0) != SPI_OK_SELECT)
+		elog(ERROR, "SPI_execute_plan failed: %s", SPI_result_code_string(SPI_result));
+	INSTR_TIME_SET_CURRENT(end);
+	if (last_scan.index != RelationGetRelid(state->index))
+		ereport(ERROR, (errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+						errmsg("could not plan a search with index \"%s\"",
+							   RelationGetRelationName(state->index))));
+	state->found.n = 0;
+	for (uint64 i = 0; i < SPI_processed; i++)
+	{
+		bool isnull;
+		Datum distance = SPI_getbinval(SPI_tuptable->vals[i], SPI_tuptable->tupdesc, 1, &isnull);
+
+		if (!isnull)
+			nearest_add(&state->found, state->limit, DatumGetFloat8(distance));
+	}
+	SPI_freetuptable(SPI_tuptable);
+	leave_out_self(state, query, &state->found);
+	INSTR_TIME_SUBTRACT(end, start);
+	return INSTR_TIME_GET_DOUBLE(end) * 1e6;
+}
+
+static void
+set_option(const char *name, const char *value)
+{
+	(void) set_config_option(name, value, PGC_USERSET, PGC_S_SESSION, GUC_ACTION_SAVE, true, 0,
+							 false);
+}
+
+static int
+compare_doubles(const void *a, const void *b)
+{
+	return float8_cmp_internal(*(const float8 *) a, *(const float8 *) b);
+}
+
+/* Rounds to one decimal place. */
+static double
+to_tenths(double value)
+{
+	return rint(value * 10) / 10;
+}
+
+/* Searches for all queries with one width. */
+static void
+measure_width(RecallState *state, RecallRow *row)
+{
+	int n = state->sample->n;
+	double *times = palloc(n * sizeof(double));
+	double time = 0;
+	double nodes = 0;
+	int64 right = 0;
+	int64 wanted = 0;
+
+	set_option(kind_of(state->index)->width_setting, psprintf("%d", row->width));
+	for (int q = 0; q < n; q++)
+	{
+		const NearestRows *exact = &state->queries[q].exact;
+		const NearestRows *found = &state->found;
+
+		time += times[q] = search(state, &state->queries[q]);
+		nodes += last_scan.nodes;
+		wanted += exact->n;
+		for (int i = 0; i < Min(found->n, exact->n); i++)
+			right += found->distances[i] <= exact->distances[exact->n - 1];
+	}
+	qsort(times, n, sizeof(double), compare_doubles);
+	Assert(right <= wanted);
+	row->recall = wanted > 0 ? (double) right / wanted : NAN;
+	row->mean_us = to_tenths(time / n);
+	row->p99_us = to_tenths(times[(int) ceil(0.99 * n) - 1]);
+	row->nodes = to_tenths(nodes / n);
+	pfree(times);
+}
+
+/* Searches with all widths.  The planner is made to use this index only. */
+static void
+measure_widths(RecallState *state)
+{
+	RecallSample *sample = state->sample;
+	ScanCounters saved_scan = last_scan;
+
+	set_option("hnswc.recall", "0");
+	set_option("enable_seqscan", "off");
+	set_option("enable_sort", "off");
+	set_option("enable_indexscan", "on");
+	PG_TRY();
+	{
+		hooks_use_only(RelationGetRelid(state->index));
+		/* the largest is measured twice, so that the pages are in memory when times count */
+		measure_width(state, &sample->rows[sample->nrows - 1]);
+		for (int i = sample->nrows - 1; i >= 0; i--)
+			measure_width(state, &sample->rows[i]);
+	}
+	PG_FINALLY();
+	{
+		hooks_use_only(InvalidOid);
+		last_scan = saved_scan;
+	}
+	PG_END_TRY();
+}
+
+void
+recall_measure(RecallSample *sample)
+{
+	RecallState state = {
+		.sample = sample, .index = sample->target.index, .limit = sample->k + sample->are_rows};
+	SavedUser saved_user;
+
+	SPI_connect();
+	state.key_columns = key_columns_open(state.index, state_get(state.index));
+	state.found.distances = palloc(state.limit * sizeof(double));
+	state.sql.nkeys = element_column(state.index);
+	if (!sample->are_rows)
+		read_queries(&state, sample->queries, sample->array);
+	target_assume_owner(&sample->target, &saved_user);
+	target_describe(&sample->target, &state.sql);
+	fmgr_info(state.sql.distance, &state.distance);
+	if (sample->are_rows)
+		read_queries(&state, psprintf("SELECT %s %s", state.sql.columns, state.sql.from), NULL);
+	set_option("enable_indexscan", "off");
+	find_exact(&state);
+	if (sample->n > 0 && sample->nrows > 0)
+		measure_widths(&state);
+	target_resume_user(&saved_user);
+	SPI_finish();
+}

@@ -1,0 +1,44 @@
+/*
+ * result_row.c: a row of results, filled column by column.
+ *
+ * The number of columns is checked when the row is complete, because the function may have been
+ * declared by the script of another release.
+ */
+#include "postgres.h"
+
+#include "admin/admin.h"
+
+void
+row_begin(ResultRow *row, FunctionCallInfo fcinfo)
+{
+	if (get_call_result_type(fcinfo, NULL, &row->desc) != TYPEFUNC_COMPOSITE)
+		elog(ERROR, "return type must be a row type");
+	row->desc = BlessTupleDesc(row->desc);
+	row->n = 0;
+}
+
+void
+row_add(ResultRow *row, Datum value)
+{
+	Assert(row->n < RESULT_MAX_COLUMNS);
+	row->values[row->n] = value;
+	row->isnull[row->n++] = false;
+}
+
+void
+row_add_null(ResultRow *row)
+{
+	Assert(row->n < RESULT_MAX_COLUMNS);
+	row->values[row->n] = (Datum) 0;
+	row->isnull[row->n++] = true;
+}
+
+Datum
+row_finish(ResultRow *row)
+{
+	if (row->n != row->desc->natts)
+		ereport(ERROR, (errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+						errmsg("function declaration does not match the loaded library"),
+						errhint("Run ALTER EXTENSION hnswc UPDATE, and connect again.")));
+	return HeapTupleGetDatum(heap_form_tuple(row->desc, row->values, row->isnull));
+}

@@ -1,0 +1,156 @@
+/*
+ * stats.c: hnsw_stats() returns what an index consists of. The kind of index counts it.
+ */
+#include "postgres.h"
+
+#include <math.h>
+
+#include "catalog/pg_type.h"
+#include "admin/admin.h"
+#include "utils/builtins.h"
+
+static void
+add_count(ResultRow *row, double count)
+{
+	row_add(row, Int64GetDatum((int64) rint(count)));
+}
+
+static void
+add_bytes(ResultRow *row, double pages)
+{
+	row_add(row, Int64GetDatum((int64) rint(pages) * BLCKSZ));
+}
+
+static void
+add_shape(ResultRow *row, const IndexTarget *target, const IndexState *state)
+{
+	static const char *const sources[] = {"index", "half", "table"};
+	int bits = state->shape.spec.bits; /* negative: dimensions per bit */
+
+	row_add(row, Int32GetDatum(HNSWC_VERSION));
+	row_add(row, CStringGetTextDatum(target->type->type_name));
+	row_add(row, Int32GetDatum(state->shape.spec.dims));
+	row_add(row, Int32GetDatum(state->shape.m));
+	row_add(row, Int32GetDatum(state->shape.ef_construction));
+	row_add(row, Float4GetDatum(bits < 0 ? -1.0f / (float) bits : (float) bits));
+	row_add(row, CStringGetTextDatum(sources[state->shape.rerank]));
+}
+
+/* Adds arrays with the number of nodes and of their mean links, from layer 0 up. */
+static void
+add_layers(ResultRow *row, const IndexCounts *counts)
+{
+	Datum nodes[GRAPH_MAX_LAYER + 1];
+	Datum links[GRAPH_MAX_LAYER + 1];
+	int top = GRAPH_MAX_LAYER;
+
+	while (top >= 0 && counts->nodes[top] == 0)
+		top--;
+	for (int i = 0; i <= top; i++)
+	{
+		double n = counts->nodes[i];
+
+		nodes[i] = Int64GetDatum((int64) rint(n));
+		links[i] = Float8GetDatum(n > 0 ? counts->links[i] / n : 0);
+	}
+	row_add(row, PointerGetDatum(construct_array(nodes, top + 1, INT8OID, sizeof(int64),
+												 FLOAT8PASSBYVAL, TYPALIGN_DOUBLE)));
+	row_add(row, PointerGetDatum(construct_array(links, top + 1, FLOAT8OID, sizeof(float8),
+												 FLOAT8PASSBYVAL, TYPALIGN_DOUBLE)));
+}
+
+static void
+add_reach(ResultRow *row, const GraphReach *reach)
+{
+	Datum octaves[GRAPH_REACH_OCTAVES];
+
+	if (!(reach->octaves[0] > 0))
+	{
+		row_add_null(row);
+		return;
+	}
+	for (int i = 0; i < GRAPH_REACH_OCTAVES; i++)
+		octaves[i] = Float8GetDatum(exp2(reach->octaves[i]));
+	row_add(row,
+			PointerGetDatum(construct_array(octaves, GRAPH_REACH_OCTAVES, FLOAT8OID, sizeof(float8),
+											FLOAT8PASSBYVAL, TYPALIGN_DOUBLE)));
+}
+
+static Datum
+make_row(ResultRow *row, const IndexTarget *target, const IndexCounts *counts)
+{
+	const IndexState *state = state_get(target->index);
+
+	add_shape(row, target, state);
+	row_add(row, BoolGetDatum(counts->sampled));
+	add_count(row, counts->rows);
+	add_count(row, counts->elements);
+	add_count(row, counts->dead);
+	add_count(row, counts->free);
+	add_layers(row, counts);
+	add_bytes(row, RelationGetNumberOfBlocks(target->index));
+	add_bytes(row, counts->node_pages);
+	add_bytes(row, counts->upper_pages);
+	add_bytes(row, counts->vector_pages);
+	add_bytes(row, counts->duplicate_pages);
+	add_bytes(row, counts->other_pages);
+	row_add(row, BoolGetDatum(!(state->flags & META_NO_NULL)));
+	row_add(row, BoolGetDatum(!(state->flags & META_NO_ZERO)));
+	row_add(row, Int32GetDatum(settings_of(target->index).ef_search));
+	add_reach(row, &state->reach);
+	row_add(row, Int64GetDatum((int64) state->tuples));
+	row_add(row, Float8GetDatum(counts->added));
+	if (isnan(counts->drift))
+		row_add_null(row);
+	else
+		row_add(row, Float8GetDatum(counts->drift));
+	row_add(row, BoolGetDatum(counts->needs_reindex));
+	return row_finish(row);
+}
+
+PG_FUNCTION_INFO_V1(hnsw_stats);
+
+/*
+ * Returns the result for an index that has the format of another release: only the format's
+ * version, the size, and that a REINDEX is needed.
+ */
+static Datum
+outdated_row(ResultRow *row, Relation index)
+{
+	while (row->n < row->desc->natts)
+	{
+		const char *name = NameStr(TupleDescAttr(row->desc, row->n)->attname);
+
+		if (strcmp(name, "format_version") == 0)
+			row_add(row, Int32GetDatum((int32) version_of(index)));
+		else if (strcmp(name, "bytes") == 0)
+			add_bytes(row, RelationGetNumberOfBlocks(index));
+		else if (strcmp(name, "reindex") == 0)
+			row_add(row, BoolGetDatum(true));
+		else
+			row_add_null(row);
+	}
+	return row_finish(row);
+}
+
+Datum
+hnsw_stats(PG_FUNCTION_ARGS)
+{
+	IndexTarget target;
+	IndexCounts counts = {0};
+	ResultRow row;
+	Datum result;
+
+	row_begin(&row, fcinfo);
+	target_open(&target, PG_GETARG_OID(0), true);
+	if (version_of(target.index) != HNSWC_VERSION)
+	{
+		result = outdated_row(&row, target.index);
+		target_close(&target);
+		return result;
+	}
+	kind_of(target.index)->count(target.index, PG_GETARG_BOOL(1), &counts);
+	result = make_row(&row, &target, &counts);
+	target_close(&target);
+	return result;
+}

@@ -1,0 +1,287 @@
+/*
+ * graph_links.c: turns offers into links, builds the upper layers, and connects unreachable
+ * elements.
+ *
+ * Each element has a random number, which determines its highest layer. Those with upper nodes are
+ * inserted as INSERT does it. The same is done for each element whose number is greater than those
+ * of all its candidates: it may belong to a cluster without an upper node, and then its insert adds
+ * one.
+ */
+#include "postgres.h"
+
+#include "hnsw/hnsw_build.h"
+#include "cacheline.h"
+#include "common/hashfn.h"
+#include "miscadmin.h"
+#include "seed.h"
+
+/* Number of candidates from which neighbors are selected at once. Few elements have more. */
+#define MAX_CANDIDATES (2 * GRAPH_MAX_LINKS)
+/*
+ * An element is a hub if it has this multiple of the candidates that it has room for. With inner
+ * products, hubs are the long vectors. Searches end there, but they rarely share a leaf.
+ */
+#define HUB_FACTOR 4
+/* Number of records that are read from a shuffle at once. */
+#define CHUNK 256
+/* Elements are inserted by layer, the highest first. From this layer on, the order is not kept. */
+#define ORDERED_LAYERS 4
+
+/* Returns a random number for an element that depends only on its address and the seed. */
+static uint32
+element_number(NodeId node)
+{
+	return murmurhash32(murmurhash32(node) ^ (uint32) hnsw_seed);
+}
+
+/* Returns the highest layer of an element, in a graph with this value of the option `layers`. */
+static int
+element_layer(const GraphBuild *build, NodeId node, int layers)
+{
+	return graph_random_layer(build->state->shape.m, layers, element_number(node) * 0x1p-32);
+}
+
+typedef struct Selection
+{
+	GraphStore *store;
+	GraphSelect *select;
+	VisitedSet seen;
+	NodeId nodes[MAX_CANDIDATES];
+} Selection;
+
+/*
+ * Moves the neighbors of a node that are selected from n candidates to the front, and counts them.
+ */
+static int
+select_neighbors(Selection *selection, NodeId node, int n)
+{
+	SelectAround around = {.base = node,
+						   .nodes = selection->nodes,
+						   .n = n,
+						   .limit = GRAPH_CAPACITY(selection->store->m, 0)};
+	NodeId chosen[GRAPH_MAX_LINKS];
+
+	n = graph_select_around(selection->select, &around, chosen);
+	Assert(n >= 0);
+	memcpy(selection->nodes, chosen, n * sizeof(NodeId));
+	return n;
+}
+
+/*
+ * Links an element to some of the candidates in the current bucket. Returns true if it has to be
+ * inserted, too: if its number is greater than theirs, or if it is a hub.
+ */
+static bool
+link_element(Selection *selection, NodeId node, Shuffle *candidates)
+{
+	NodeId *nodes = selection->nodes;
+	uint32 greatest = 0;
+	int n = 0;
+	int nread;
+
+	visited_reset(&selection->seen, GRAPH_MAX_LINKS);
+	(void) visited_add(&selection->seen, node);
+	while ((nread = shuffle_read(candidates, nodes + n, MAX_CANDIDATES - n)) > 0)
+	{
+		for (int end = n + visited_add_new(&selection->seen, nodes + n, nread); n < end; n++)
+			greatest = Max(greatest, element_number(nodes[n]));
+		if (n == MAX_CANDIDATES)
+			n = select_neighbors(selection, node, n);
+	}
+	n = select_neighbors(selection, node, n);
+	(void) selection->store->relink(selection->store, node, 0, nodes, 0, nodes, n);
+	return element_number(node) >= greatest ||
+		   (selection->store->metric->is_product &&
+			selection->seen.count > HUB_FACTOR * GRAPH_CAPACITY(selection->store->m, 0));
+}
+
+void
+graph_select_links(GraphBuild *build, Shuffle *offers, Shuffle *chosen)
+{
+	const PageLayout *layout = &build->state->layout;
+	GraphStore *store = &build->pages->store;
+	Selection selection = {store, graph_select_create(store, MAX_CANDIDATES)};
+	Shuffle *candidates = shuffle_create(sizeof(NodeId), build->memory / 4);
+	BlockNumber nblocks = RelationGetNumberOfBlocks(build->pages->reader.index);
+	uint32 nranges = node_address(layout, nblocks, 0) / graph_range_size(layout) + 1;
+	uint32 range;
+
+	graph_select_use_matrices(selection.select);
+	visited_init(&selection.seen);
+	while (shuffle_next_bucket(offers, &range) > 0)
+	{
+		Offer chunk[CHUNK];
+		NodeId node;
+		int n;
+
+		while ((n = shuffle_read(offers, chunk, CHUNK)) > 0)
+			for (int i = 0; i < n; i++)
+				*(NodeId *) shuffle_add(candidates, chunk[i].node) = chunk[i].candidate;
+		shuffle_end_writing(candidates);
+		shuffle_begin_reading(candidates, NULL);
+		while (shuffle_next_bucket(candidates, &node) > 0)
+		{
+			int layer = element_layer(build, node, ORDERED_LAYERS);
+
+			if (link_element(&selection, node, candidates) || layer > 0)
+				*(NodeId *) shuffle_add(chosen, (ORDERED_LAYERS - layer) * nranges + range) = node;
+		}
+		shuffle_reset(candidates);
+	}
+}
+
+/*
+ * Selects the graph of an element, and makes the element the query of a probe. Copies its code
+ * unless `code` is NULL.
+ */
+static void
+probe_element(GraphBuild *build, GraphProbe *probe, NodeId node, void *code)
+{
+	const PageLayout *layout = &build->state->layout;
+	Slot *slot;
+	Buffer buffer = node_pin(&build->pages->reader, node, PAGE_ELEMENT, &slot);
+
+	if (layout->key_offset > 0)
+		build->pages->key = *slot_key(layout, slot);
+	if (code != NULL)
+		memcpy(code, slot_code(layout, slot), layout->code_size);
+	reader_unpin(&build->pages->reader, buffer);
+	(void) graph_probe_node(probe, node, 0);
+}
+
+void
+graph_insert_chosen(GraphBuild *build, Shuffle *chosen)
+{
+	const IndexShape *shape = &build->state->shape;
+	GraphStore *store = &build->pages->store;
+	GraphInsert *insert = graph_insert_create(store, shape->ef_construction);
+	GraphProbe *probe = graph_probe_create(store, shape->spec.dims);
+	void *code = cacheline_alloc(build->state->layout.code_size);
+	NodeId node;
+
+	graph_select_use_matrices(insert->select);
+	while (shuffle_next_bucket(chosen, NULL) > 0)
+		while (shuffle_read(chosen, &node, 1) > 0)
+		{
+			GraphElement element = {.code = code, .base = node};
+
+			probe_element(build, probe, node, code);
+			graph_insert(insert, &probe->query, &element,
+						 element_layer(build, node, shape->layers));
+		}
+}
+
+/*
+ * A traversal of layer 0 that reads pages in their order, so that it needs few of them in memory.
+ */
+typedef struct Traversal
+{
+	GraphStore *store;
+	NodeSet *unreached;
+	NodeSet pending; /* reached elements whose links have not been followed */
+	uint64 npending;
+	uint64 first; /* no element before this address is pending when a pass ends */
+} Traversal;
+
+static void
+mark_reached(Traversal *traversal, NodeId node)
+{
+	if (!node_set_has(traversal->unreached, node))
+		return;
+	node_set_remove(traversal->unreached, node);
+	node_set_add(&traversal->pending, node);
+	traversal->npending++;
+	traversal->first = Min(traversal->first, node);
+}
+
+/* Marks all elements that can be reached from the pending ones, in passes over their addresses. */
+static void
+follow_links(Traversal *traversal)
+{
+	while (traversal->npending > 0)
+	{
+		uint64 next = traversal->first;
+		NodeId node;
+
+		traversal->first = PG_UINT64_MAX;
+		while (traversal->npending > 0 && node_set_next(&traversal->pending, &next, &node))
+		{
+			NodeId links[GRAPH_MAX_LINKS];
+			int n = traversal->store->neighbors(traversal->store, node, 0, GENERATION_ANY, links);
+
+			CHECK_FOR_INTERRUPTS();
+			node_set_remove(&traversal->pending, node);
+			traversal->npending--;
+			for (int i = 0; i < n; i++)
+				mark_reached(traversal, links[i]);
+		}
+	}
+	traversal->first = PG_UINT64_MAX;
+}
+
+/*
+ * Adds a link to a node whose n links are known, unless it has it. If there is no room, replaces
+ * the last.
+ */
+static void
+append_link(GraphStore *store, NodeId node, const NodeId *links, int n, NodeId target)
+{
+	NodeId wanted[GRAPH_MAX_LINKS];
+	int last = Min(n, GRAPH_CAPACITY(store->m, 0) - 1);
+
+	for (int i = 0; i < n; i++)
+		if (links[i] == target)
+			return;
+	memcpy(wanted, links, last * sizeof(NodeId));
+	wanted[last] = target;
+	(void) store->relink(store, node, 0, links, n, wanted, last + 1);
+}
+
+/*
+ * Adds a link to an element from its nearest neighbor that has been reached. Returns false if there
+ * is none. If that neighbor's list is full, its last link moves to the element, so that everything
+ * stays reachable.
+ */
+static bool
+link_from_neighbor(Traversal *traversal, NodeId node)
+{
+	GraphStore *store = traversal->store;
+	int capacity = GRAPH_CAPACITY(store->m, 0);
+	NodeId own[GRAPH_MAX_LINKS];
+	NodeId other[GRAPH_MAX_LINKS];
+	int nown = store->neighbors(store, node, 0, GENERATION_ANY, own);
+	int nearest = 0;
+	int nother;
+
+	while (nearest < nown && node_set_has(traversal->unreached, own[nearest]))
+		nearest++;
+	if (nearest == nown)
+		return false;
+	nother = store->neighbors(store, own[nearest], 0, GENERATION_ANY, other);
+	append_link(store, own[nearest], other, nother, node);
+	if (nother == capacity)
+		append_link(store, node, own, nown, other[capacity - 1]);
+	return true;
+}
+
+void
+graph_connect(GraphBuild *build)
+{
+	GraphStore *store = &build->pages->store;
+	GraphInsert *insert = graph_insert_create(store, build->state->shape.ef_construction);
+	GraphProbe *probe = graph_probe_create(store, build->state->shape.spec.dims);
+	Traversal traversal = {store, &build->elements, .first = PG_UINT64_MAX};
+	NodeId node;
+
+	node_set_init(&traversal.pending, build->elements.size);
+	for (uint64 next = 0; node_set_next(traversal.unreached, &next, &node);)
+	{
+		if (!link_from_neighbor(&traversal, node))
+		{
+			probe_element(build, probe, node, NULL);
+			graph_reconnect(insert, probe, node, 0);
+		}
+		mark_reached(&traversal, node);
+		follow_links(&traversal);
+	}
+}

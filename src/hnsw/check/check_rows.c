@@ -1,0 +1,178 @@
+/*
+ * check_rows.c: checks the rows of an hnsw index against the table.
+ *
+ * check_pages() records the TID of each row with the node that stores it.  Proved here:
+ *
+ * - The index has no row twice, and none beyond the end of the table.
+ * - The row map leads from an element's own row to the element, if the check's snapshot sees it.
+ * - With heapallindexed, each row has the same vector, key columns and included columns as in the
+ *   table.
+ *
+ * VACUUM may remove a row during the check, and an insert may then reuse its TID for another node.
+ * So a TID that was found twice is an error only if both nodes still have it when read again.
+ *
+ * Locks: the share lock of one page at a time.
+ */
+#include "postgres.h"
+
+#include "admin/check.h"
+
+/* Returns true if a TID from a slot equals the row's TID. */
+static bool
+is_row(const ItemPointerData *stored, const IndexedRow *row)
+{
+	ItemPointerData tid = tid_unmarked(stored);
+
+	return memcmp(&tid, &row->tid, sizeof(tid)) == 0;
+}
+
+/*
+ * Copies a row's node to check->to, and returns how often the node has the row now.  If `included`
+ * is not NULL, counts only rows with these included columns.
+ */
+static int
+node_has_row(HnswCheck *check, IndexedRow *row, const char *included)
+{
+	const PageLayout *layout = check->layout;
+	PageKind kind = check->kinds[node_block(layout, row->node)];
+	Slot *slot = check->to->slot;
+	DuplicateSlot *list = (DuplicateSlot *) slot;
+	int n = 0;
+
+	Assert(kind == PAGE_ELEMENT || kind == PAGE_DUPLICATE);
+	if (!check_slot_read(check, check->to, row->node, kind) || slot->state != SLOT_LIVE)
+		return 0;
+	if (kind == PAGE_ELEMENT)
+		return is_row(&slot->u.heap_tid, row) &&
+			   (included == NULL ||
+				memcmp(slot_included(layout, slot), included, layout->included_size) == 0);
+	for (int i = 0; i < Min(list->count, layout->duplicates_per_slot); i++)
+		n += is_row(&list->tids[i], row) &&
+			 (included == NULL ||
+			  memcmp(duplicate_included(layout, list, i), included, layout->included_size) == 0);
+	return n;
+}
+
+/* Checks that the index has each row once, and that its block exists. */
+static void
+check_each_once(HnswCheck *check)
+{
+	BlockNumber nblocks = RelationGetNumberOfBlocks(check->heap);
+
+	for (int64 i = 0; i < check->nrows; i++)
+	{
+		IndexedRow *row = &check->rows[i];
+		IndexedRow *next = row + 1;
+		BlockNumber block = ItemPointerGetBlockNumber(&row->tid);
+
+		CHECK_FOR_INTERRUPTS();
+		if (i + 1 < check->nrows && ItemPointerEquals(&row->tid, &next->tid) &&
+			(row->node == next->node
+				 ? node_has_row(check, row, NULL) > 1
+				 : node_has_row(check, row, NULL) > 0 && node_has_row(check, next, NULL) > 0 &&
+					   node_has_row(check, row, NULL) > 0))
+			check_failed(check, next->node, "Row (%u,%u) is also stored at block %u, slot %u.",
+						 TID_FORMAT_ARGS(&row->tid), NODE_FORMAT_ARGS(check->layout, row->node));
+		/* the table may have grown */
+		if (block >= nblocks && node_has_row(check, row, NULL) > 0 &&
+			block >= (nblocks = RelationGetNumberOfBlocks(check->heap)))
+			check_failed(check, row->node,
+						 "Row (%u,%u) is beyond the end of the table, which has %u blocks.",
+						 TID_FORMAT_ARGS(&row->tid), nblocks);
+	}
+}
+
+/* Raises the error that the row map's entry for an element's row is `entry`, not the element. */
+static void
+report_map_entry(HnswCheck *check, IndexedRow *row, const MapCursor *cursor, NodeId entry)
+{
+	SlotCopy *copy = check->to;
+
+	if (cursor->leaves[map_part(&row->tid)] == 0)
+		check_failed(check, row->node,
+					 "The row map has no leaf page for the element's row (%u,%u).",
+					 TID_FORMAT_ARGS(&row->tid));
+	if (entry == NODE_NONE)
+		check_failed(check, row->node, "The row map has no entry for the element's row (%u,%u).",
+					 TID_FORMAT_ARGS(&row->tid));
+	if (check_slot_read(check, copy, entry, PAGE_ELEMENT))
+		copy->problem = "which is another element";
+	check_failed(check, row->node,
+				 "The row map entry for the element's row (%u,%u) leads to block %u, slot %u, %s.",
+				 TID_FORMAT_ARGS(&row->tid), NODE_FORMAT_ARGS(check->layout, entry), copy->problem);
+}
+
+/*
+ * Counts the elements to which the row map leads from their own row. It must lead to all
+ * of them.
+ */
+static void
+check_map(HnswCheck *check)
+{
+	MapCursor cursor = {0};
+	SlotCopy *copy = check->to;
+
+	for (int64 i = 0; i < check->nrows; i++)
+	{
+		IndexedRow *row = &check->rows[i];
+		NodeId node;
+
+		CHECK_FOR_INTERRUPTS();
+		if (!check_was_on(check, row->node, PAGE_ELEMENT) ||
+			!rowmap_covers(check->state, &row->tid))
+			continue;
+		node = rowmap_find(&check->reader, &cursor, &row->tid);
+		if (node == row->node)
+			check->counts.mapped++;
+		else if (node_has_row(check, row, NULL) > 0 && check_complete(check, copy->slot))
+			report_map_entry(check, row, &cursor, node);
+	}
+}
+
+/* A RowVerifier. */
+static void
+verify_row(HnswCheck *check, IndexedRow *row, const IndexRow *values, const char *problem,
+		   void *arg)
+{
+	const ItemPointerData *tid = &row->tid;
+	SlotCopy *element = check->from;
+	bool has_row;
+	bool in_list;
+
+	if (values == NULL)
+		check_failed(check, row->node, "Row (%u,%u) is in the index, but its vector is %s.",
+					 TID_FORMAT_ARGS(tid), problem);
+	memcpy(check->codes.vector, values->vector, values->dims * sizeof(float));
+	has_row = node_has_row(check, row, values->included) > 0;
+	in_list = check->to->tail.kind == PAGE_DUPLICATE;
+	if (in_list)
+		duplicates_check_reuse(&check->reader, row->node, (DuplicateSlot *) check->to->slot);
+	/* VACUUM may have promoted the row since its list was read */
+	has_row |= in_list && check->to->slot->state != SLOT_LIVE;
+	(void) check_slot_read(check, element,
+						   in_list ? ((DuplicateSlot *) check->to->slot)->owner : row->node,
+						   PAGE_ELEMENT);
+	if (element->problem != NULL)
+		check_failed(check, row->node, "Row (%u,%u) belongs to block %u, slot %u, %s.",
+					 TID_FORMAT_ARGS(tid), NODE_FORMAT_ARGS(check->layout, element->node),
+					 element->problem);
+	if (!check_has_vector(check, element))
+		check_failed(check, row->node, "The vector differs from that of row (%u,%u).",
+					 TID_FORMAT_ARGS(tid));
+	if (!check_row_key(check, element, values->values, values->isnull))
+		check_failed(check, row->node, "The key differs from that of row (%u,%u).",
+					 TID_FORMAT_ARGS(tid));
+	if (!has_row)
+		check_failed(check, row->node, "The included values differ from those of row (%u,%u).",
+					 TID_FORMAT_ARGS(tid));
+}
+
+void
+check_rows(HnswCheck *check)
+{
+	check_sort_rows(check);
+	check_each_once(check);
+	if (check->heapallindexed)
+		check_table(check, verify_row, NULL);
+	check_map(check);
+}

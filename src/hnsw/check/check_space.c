@@ -1,0 +1,166 @@
+/*
+ * check_space.c: checks the meta page, and the chains of pages that start there.
+ *
+ * Proved here:
+ *
+ * - Each kind of node page has a free list, a chain of pages with free slots.  It leads from the
+ *   head to the tail that the meta page names, and contains exactly the pages with
+ *   PAGE_ON_FREE_LIST, each once.
+ * - The page to which the meta page adds new nodes of a kind has this kind.
+ * - New vectors are written after those of all elements.
+ * - The statistics on the meta page are finite and not negative.
+ *
+ * Free lists change at both ends, under the exclusive lock of the meta page.  So if a free list
+ * looks wrong, it is read again while the meta page is locked.
+ *
+ * Locks: the share lock of one page at a time. The second read of a free list also holds the share
+ * lock of the meta page.
+ */
+#include "postgres.h"
+
+#include <math.h>
+
+#include "admin/check.h"
+#include "miscadmin.h"
+
+/*
+ * Copies the current tail of a page.  Returns NULL if the index has such a page of this kind, and
+ * otherwise the reason, as a clause that follows the block number in a message.
+ */
+static const char *
+read_tail(HnswCheck *check, BlockNumber block, PageKind kind, PageTail *tail)
+{
+	BlockNumber nblocks = RelationGetNumberOfBlocks(check->index);
+	Buffer buffer;
+
+	if (block == HNSWC_META_BLOCK)
+		return "which is the meta page";
+	if (block >= nblocks)
+		return psprintf("but the index has only %u blocks", nblocks);
+	buffer = reader_lock_any(&check->reader, block, BUFFER_LOCK_SHARE);
+	*tail = *page_tail(BufferGetPage(buffer));
+	page_unlock(buffer);
+	if (tail->page_id != HNSWC_PAGE_ID)
+		return "which is not initialized";
+	if (tail->kind != kind)
+		return psprintf("which is of kind \"%s\"", page_kind_name(tail->kind));
+	return NULL;
+}
+
+/*
+ * Follows the free list of a kind, starting from a copy of the meta page.  Returns the first
+ * problem, as the predicate of a sentence about the list, or NULL.
+ */
+static const char *
+free_list_problem(HnswCheck *check, PageKind kind, const MetaPage *meta)
+{
+	BlockNumber nblocks = RelationGetNumberOfBlocks(check->index);
+	uint8 *on = palloc_extended(nblocks, MCXT_ALLOC_HUGE | MCXT_ALLOC_ZERO);
+	BlockNumber last = InvalidBlockNumber;
+	PageTail tail;
+
+	for (BlockNumber block = meta->free_head[kind]; block != InvalidBlockNumber;
+		 block = tail.next_page)
+	{
+		const char *problem = read_tail(check, block, kind, &tail);
+
+		if (problem != NULL)
+			return psprintf("leads to block %u, %s", block, problem);
+		if (!(tail.flags & PAGE_ON_FREE_LIST))
+			return psprintf("leads to block %u, whose free list flag is not set", block);
+		CHECK_FOR_INTERRUPTS();
+		if (block < nblocks && on[block]++)
+			return psprintf("returns to block %u instead of ending", block);
+		last = block;
+	}
+	if (last != meta->free_tail[kind])
+		return psprintf("ends at block %u, but field \"free_tail\" is %u", last,
+						meta->free_tail[kind]);
+	for (BlockNumber block = 0; block < check->nblocks; block++)
+		if (check->kinds[block] == kind && (check->flags[block] & PAGE_ON_FREE_LIST) &&
+			!on[block] && read_tail(check, block, kind, &tail) == NULL &&
+			(tail.flags & PAGE_ON_FREE_LIST))
+			return psprintf("does not contain block %u, whose free list flag is set", block);
+	pfree(on);
+	return NULL;
+}
+
+/* Checks the free list of a kind, and the page to which new slots are added. */
+static void
+check_free_space(HnswCheck *check, PageKind kind)
+{
+	MetaPage meta;
+	PageTail tail;
+	Buffer buffer;
+	const char *problem;
+
+	check_read_meta(check, &meta);
+	if (meta.fill_page[kind] != InvalidBlockNumber &&
+		(problem = read_tail(check, meta.fill_page[kind], kind, &tail)) != NULL)
+		page_corrupted(check->index, HNSWC_META_BLOCK,
+					   "The fill page of kind \"%s\" is block %u, %s.", page_kind_name(kind),
+					   meta.fill_page[kind], problem);
+	if (free_list_problem(check, kind, &meta) == NULL)
+		return;
+	buffer = reader_lock_page(&check->reader, HNSWC_META_BLOCK, PAGE_META, BUFFER_LOCK_SHARE);
+	problem = free_list_problem(check, kind, page_meta(BufferGetPage(buffer)));
+	page_unlock(buffer);
+	if (problem != NULL)
+		page_corrupted(check->index, HNSWC_META_BLOCK, "The free list of kind \"%s\" %s.",
+					   page_kind_name(kind), problem);
+}
+
+/* Checks that a statistic on the meta page is finite and at least `min`. */
+static void
+verify_statistic(HnswCheck *check, const char *name, double value, double min)
+{
+	if (!(value >= min && value < INFINITY))
+		page_corrupted(check->index, HNSWC_META_BLOCK,
+					   "Field \"%s\" is %g, but must be finite and at least %g.", name, value, min);
+}
+
+/* Checks the fields of the meta page that other functions do not read. */
+static void
+check_meta(HnswCheck *check)
+{
+	Relation index = check->index;
+	MetaPage meta;
+	uint64 next_vector;
+
+	check_read_meta(check, &meta);
+	page_check_field(index, HNSWC_META_BLOCK, "flags", meta.flags, 0,
+					 META_NO_NULL | META_NO_ZERO | META_MIXED_HASHES);
+	for (int i = 0; i < MAP_LEVELS; i++)
+		if (meta.map_roots[i] != 0 && meta.row_map == 0)
+			page_corrupted(index, HNSWC_META_BLOCK,
+						   "Root %d of the row map is block %u, but the index has no row map.", i,
+						   meta.map_roots[i]);
+	if (meta.entry != NODE_NONE && meta.nkeys > 0)
+		page_corrupted(index, HNSWC_META_BLOCK,
+					   "Field \"entry\" is %u, but must be 0 in an index with key columns.",
+					   meta.entry);
+	verify_statistic(check, "tuples", meta.tuples, 0);
+	verify_statistic(check, "norm", meta.reach.norm, 0);
+	for (int i = 0; i < GRAPH_REACH_OCTAVES; i++)
+		verify_statistic(check, "reach", meta.reach.octaves[i],
+						 i > 0 ? meta.reach.octaves[i - 1] : 0);
+	page_check_field(index, HNSWC_META_BLOCK, "vector_offset", meta.vector_offset, 0,
+					 PAGE_STREAM_SIZE - 1);
+	page_check_field(index, HNSWC_META_BLOCK, "vector_end", meta.vector_end, meta.vector_block,
+					 RelationGetNumberOfBlocks(index));
+	next_vector = (uint64) meta.vector_block * PAGE_STREAM_SIZE + meta.vector_offset;
+	if (next_vector < check->run_end)
+		page_corrupted(
+			index, HNSWC_META_BLOCK,
+			"New vectors start at block %u, offset %u, but existing ones end at block %u, "
+			"offset %u.",
+			STREAM_FORMAT_ARGS(next_vector), STREAM_FORMAT_ARGS(check->run_end));
+}
+
+void
+check_space(HnswCheck *check)
+{
+	check_meta(check);
+	for (int kind = 0; kind < PAGE_NODE_KINDS; kind++)
+		check_free_space(check, kind);
+}

@@ -1,0 +1,506 @@
+/*
+ * insert.c: inserts an element into the graph (Algorithm 1 of the paper), for builds and for single
+ * inserts.
+ *
+ * Order: search all layers; select the new element's neighbors on each; write its nodes from layer
+ * 0 upwards, each complete with its links; add links from its neighbors to it; last, make it the
+ * entry point if it is on a new top layer. So every reachable node is complete, and an error or a
+ * crash at any point leaves a valid graph.
+ *
+ * If the list of a neighbor is full, it is selected again from its old links and the new one,
+ * which may be rejected. A node that all its neighbors reject would be unreachable. Then the
+ * nearest neighbor is made to link to it. The node that had to be dropped for this gets a link
+ * from the new node, so that it stays reachable.
+ *
+ * No lock is held between calls of the store. A new list is decided from a copy and written only if
+ * the list has not changed since; otherwise it is read again.
+ */
+#include "postgres.h"
+
+#include <math.h>
+
+#include "hnsw/graph/graph.h"
+#include "miscadmin.h"
+
+/*
+ * A search started far from what it found if its nearest entry is farther away than COVER_SPREAD
+ * times the 2m-th nearest node. Both distances are counted from the nearest node found. In uniform
+ * data the quotient is less than 2; for a cluster without any entry it is more than 10.
+ *
+ * A cluster needs its entry before it has 2m nodes. Otherwise an insert may miss it and start a
+ * second part, which never gets a link to the first. So the node of rank EARLY_RANK is looked at,
+ * too. The factor is greater, because the distances of few nodes are often similar by chance.
+ */
+#define COVER_SPREAD 3
+#define EARLY_RANK 6
+#define EARLY_SPREAD 30
+
+/* Pool size of a search for one known vector: the greatest that has the narrowest descent. */
+#define NARROW_EF 24
+/*
+ * Pool size of a search for a node that is in the graph. In a smaller pool that node would be the
+ * median, and the search would be repeated by vectors.
+ */
+#define OWN_EF 3
+
+GraphInsert *
+graph_insert_create(GraphStore *store, int ef_construction)
+{
+	GraphInsert *insert = palloc0(sizeof(GraphInsert));
+
+	insert->store = store;
+	insert->ef_construction = ef_construction;
+	insert->search = graph_search_create(store, false);
+	insert->select =
+		graph_select_create(store, Max(ef_construction + GRAPH_MAX_M, GRAPH_MAX_LINKS + 1));
+	return insert;
+}
+
+int
+graph_random_layer(int m, int layers, double random)
+{
+	int layer = (int) floor(-log(1.0 - random) / log(1.5 * m));
+
+	return Min(layer, layers > 0 ? layers : GRAPH_MAX_LAYER);
+}
+
+/* Removes dead nodes and the node `but` from the search's pool. */
+static void
+insert_keep_live(GraphSearch *search, NodeId but)
+{
+	int n = 0;
+
+	Assert(search->npool <= search->pool_size);
+	for (int i = 0; i < search->npool; i++)
+		if (!(search->pool[i].flags & CANDIDATE_DEAD) && search->pool[i].node != but)
+			search->pool[n++] = search->pool[i];
+	search->npool = n;
+}
+
+/* Selects neighbors from the search's pool into insert->links[layer]. Returns their number. */
+static int
+insert_select(GraphInsert *insert, int layer)
+{
+	GraphStore *store = insert->store;
+	GraphSearch *search = insert->search;
+	NodeId *links = insert->links[layer];
+	int n = graph_select(insert->select, layer, search->pool, search->npool, &search->query,
+						 search->by_vectors, links);
+
+	insert->nlinks[layer] = store->confirm(store, layer, links, n);
+	Assert(insert->nlinks[layer] <= n && n <= graph_new_links(store, layer));
+	return insert->nlinks[layer];
+}
+
+/*
+ * Returns true if the nearest entry of the last search was at most `factor` times as far as the
+ * rank-th nearest node. If not, searches for the same vector that come from the layer above may
+ * miss these nodes. Always true if the search found fewer than ef nodes.
+ */
+static bool
+insert_is_covered(const GraphSearch *search, int rank, float factor)
+{
+	float nearest;
+	float spread;
+
+	Assert(search->npool <= search->pool_size);
+	if (search->npool < search->ef)
+		return true;
+	nearest = search->pool[0].dist;
+	spread = search->pool[Min(rank, search->npool) - 1].dist - nearest;
+	/*
+	 * If all entries were removed, nearest_entry is infinite. The spread is 0 if all nodes found
+	 * are equally far.
+	 */
+	return spread <= 0 || search->nearest_entry - nearest <= factor * spread;
+}
+
+/*
+ * Looks for an element equal to the new one among those that the search has found, and adds the new
+ * row to it as a duplicate. Returns false if none is equal. Equal codes have equal estimates, so
+ * only candidates are compared whose distance is that of the new element's own code.
+ */
+static bool
+insert_absorbed(GraphInsert *insert, const GraphQuery *query, const GraphElement *element)
+{
+	GraphStore *store = insert->store;
+	GraphSearch *search = insert->search;
+	float own = search->by_vectors ? code_distance(query->by_vector, element->vector, NULL)
+								   : code_distance(query->by_code, element->code, NULL);
+
+	for (int i = 0; i < search->npool; i++)
+	{
+		Candidate *candidate = &search->pool[i];
+
+		if (candidate->dist == own &&
+			store->absorb(store, element, candidate->node, candidate->generation))
+			return true;
+	}
+	return false;
+}
+
+/*
+ * Searches layer 0 for a new element, and adds it to an equal element if there is one. Returns
+ * false if not; then the search is complete. It stops at the first node that may be equal, which
+ * saves most of the work if only other columns of a row were updated.
+ */
+static bool
+insert_search_equal(GraphInsert *insert, const GraphQuery *query, const GraphElement *element,
+					int ef)
+{
+	GraphSearch *search = insert->search;
+
+	search->goal = code_distance(query->by_code, element->code, NULL);
+	(void) graph_search(search, query, 0, ef, NULL);
+	search->goal = NAN;
+	if (insert_absorbed(insert, query, element))
+		return true;
+	if (!search->limited)
+		return false;
+	(void) graph_search(search, query, 0, ef, NULL);
+	return insert_absorbed(insert, query, element);
+}
+
+bool
+graph_insert_duplicate(GraphInsert *insert, const GraphQuery *query, const GraphElement *element)
+{
+	return insert_search_equal(insert, query, element, NARROW_EF);
+}
+
+/* Returns true if a node is in the search's pool. */
+static bool
+insert_has_found(const GraphSearch *search, NodeId node)
+{
+	for (int i = 0; i < search->npool; i++)
+		if (search->pool[i].node == node)
+			return true;
+	return false;
+}
+
+/* Returns true if a search of layer 0 has found neither a node nor its nearest neighbor. */
+static bool
+insert_has_missed(const GraphSearch *search, NodeId node)
+{
+	NodeId links[GRAPH_MAX_LINKS];
+	int n = search->store->neighbors(search->store, node, 0, GENERATION_ANY, links);
+
+	return n > 0 && !insert_has_found(search, node) && !insert_has_found(search, links[0]);
+}
+
+/*
+ * Adds the neighbors selected one layer higher to the candidates on this one. In a large cluster
+ * the search finds only nodes of the same cluster; these lead into others.
+ */
+static void
+insert_add_far(GraphInsert *insert, int layer)
+{
+	GraphStore *store = insert->store;
+	GraphSearch *search = insert->search;
+	NodeId far[GRAPH_MAX_M];
+	int n = 0;
+
+	for (int i = 0; layer < GRAPH_MAX_LAYER && i < insert->nlinks[layer + 1]; i++)
+	{
+		NodeId below = store->down(store, insert->links[layer + 1][i], layer + 1);
+
+		if (below != NODE_NONE && !insert_has_found(search, below))
+			far[n++] = below;
+	}
+	if (n > 0)
+		graph_search_add(search, far, n);
+}
+
+/*
+ * Searches a layer and selects the new node's neighbors there. Sets insert->lost. On layer 0,
+ * *absorbed is set as in insert_find_links().
+ */
+static void
+insert_search_layer(GraphInsert *insert, const GraphQuery *query, const GraphElement *element,
+					int layer, bool *absorbed)
+{
+	GraphSearch *search = insert->search;
+	/*
+	 * an element that has its neighbors and gets an upper node only needs a link into its cluster
+	 */
+	bool is_narrow = layer == 0 && element->base != NODE_NONE && insert->nlinks[1] > 0;
+
+	do
+	{
+		CHECK_FOR_INTERRUPTS();
+		if (layer > 0 || element->base != NODE_NONE)
+			(void) graph_search(search, query, layer, is_narrow ? OWN_EF : insert->ef_construction,
+								NULL);
+		else if ((*absorbed = insert_search_equal(insert, query, element, insert->ef_construction)))
+			return;
+		/* the graph has no such layer */
+		if (search->nentries == 0)
+			return;
+		insert->lost = !insert_is_covered(search, 2 * insert->store->m, COVER_SPREAD) ||
+					   !insert_is_covered(search, EARLY_RANK, EARLY_SPREAD);
+		if (layer == 0 && element->base != NODE_NONE)
+			insert->lost |= insert_has_missed(search, element->base);
+		insert_keep_live(search, element->base);
+		if (!is_narrow)
+			insert_add_far(insert, layer);
+		/* if all selected nodes were removed in the meantime, search again */
+	} while (search->npool > 0 && insert_select(insert, layer) == 0);
+}
+
+/*
+ * Returns true if the element whose highest layer has just been searched needs a node on the next
+ * one. A graph gets its first upper node early: otherwise the first rows may be left without an
+ * entry when a row of another cluster becomes the entry point.
+ */
+static bool
+insert_needs_layer(const GraphInsert *insert, int layer)
+{
+	const GraphSearch *search = insert->search;
+
+	if (search->top == 0)
+		return layer == 0 && search->npool >= insert->store->m;
+	return layer < search->top && insert->lost;
+}
+
+/*
+ * Searches all layers from *layer down and selects the element's neighbors on each. If searches
+ * from the layer above would probably miss the element, raises *layer by one and searches again.
+ *
+ * Returns false if there is nothing to link to: the graph is empty, or all nodes reachable from the
+ * entry point are removed. Sets *absorbed if the element was added to an equal one as a duplicate;
+ * then it needs no nodes. If `absorbed` is NULL, the element has its nodes already: duplicates are
+ * not looked for, and *layer is not raised.
+ */
+static bool
+insert_find_links(GraphInsert *insert, const GraphQuery *query, const GraphElement *element,
+				  int *layer, bool *absorbed)
+{
+	bool raise;
+
+	do
+	{
+		memset(insert->nlinks, 0, sizeof(insert->nlinks));
+		raise = false;
+		for (int on = *layer; on >= 0 && !raise; on--)
+		{
+			insert_search_layer(insert, query, element, on, absorbed);
+			if (absorbed != NULL && *absorbed)
+				return true;
+			raise = absorbed != NULL && on == *layer && insert_needs_layer(insert, on);
+		}
+		*layer += raise;
+		Assert(*layer <= GRAPH_MAX_LAYER);
+	} while (raise);
+	return insert->nlinks[0] > 0;
+}
+
+/* A neighbor list to which the node `created` is being added. */
+typedef struct BackLink
+{
+	NodeId node;
+	int layer;
+	NodeId created;
+	bool force;
+	NodeId old[GRAPH_MAX_LINKS + 1];
+	int nold;
+	NodeId wanted[GRAPH_MAX_LINKS + 1];
+	int nwanted;
+	bool linked;
+	NodeId evicted; /* dropped because of `force`, though the selection had chosen it */
+} BackLink;
+
+/*
+ * Selects the neighbors of link->node from its full list and the new node. Returns false if
+ * link->node no longer exists.
+ */
+static bool
+back_link_select(GraphInsert *insert, BackLink *link, int capacity)
+{
+	SelectAround around = {.base = link->node,
+						   .layer = link->layer,
+						   .nodes = link->old,
+						   .n = link->nold + 1,
+						   .limit = capacity};
+
+	Assert(link->nold == capacity && link->old[link->nold] == link->created);
+	link->nwanted = graph_select_around(insert->select, &around, link->wanted);
+	if (link->nwanted < 0)
+		return false;
+	link->linked = false;
+	for (int i = 0; i < link->nwanted; i++)
+		link->linked |= link->wanted[i] == link->created;
+	if (!link->linked && link->force)
+	{
+		link->evicted = link->nwanted == capacity ? link->wanted[--link->nwanted] : NODE_NONE;
+		link->wanted[link->nwanted++] = link->created;
+		link->linked = true;
+	}
+	Assert(link->nwanted > 0 && link->nwanted <= capacity && (link->linked || !link->force));
+	return true;
+}
+
+/*
+ * Adds a link from the new node to the node that was dropped for it, which may otherwise be
+ * unreachable. Does nothing if the new node's list is full, or if the dropped node was removed.
+ */
+static void
+back_link_adopt(GraphStore *store, const BackLink *link)
+{
+	int capacity = GRAPH_CAPACITY(store->m, link->layer);
+	NodeId evicted = link->evicted;
+	NodeId links[GRAPH_MAX_LINKS + 1];
+	int n;
+
+	if (store->confirm(store, link->layer, &evicted, 1) == 0)
+		return;
+	do
+	{
+		CHECK_FOR_INTERRUPTS();
+		n = store->neighbors(store, link->created, link->layer, GENERATION_ANY, links);
+		Assert(n <= capacity);
+		for (int i = 0; i < n; i++)
+			if (links[i] == evicted)
+				return;
+		if (n == capacity)
+			return;
+		links[n] = evicted;
+	} while (!store->relink(store, link->created, link->layer, links, n, links, n + 1));
+}
+
+/*
+ * Adds a link from `node` to `created`. If the list of `node` is full, it is selected again from
+ * its old neighbors and `created`, which may be rejected; with `force` it is always included.
+ * Returns true if `node` links to `created` afterwards.
+ */
+static bool
+link_back(GraphInsert *insert, int layer, NodeId node, NodeId created, bool force)
+{
+	GraphStore *store = insert->store;
+	int capacity = GRAPH_CAPACITY(store->m, layer);
+	BackLink link = {.node = node, .layer = layer, .created = created, .force = force};
+
+	Assert(created != NODE_NONE && layer >= 0 && layer <= GRAPH_MAX_LAYER);
+	/* in a corrupted index, the new node may have got the slot of one that the search has found */
+	if (node == created)
+		return false;
+	for (;;)
+	{
+		link.evicted = NODE_NONE;
+		link.nold = store->neighbors(store, node, layer, GENERATION_ANY, link.old);
+		Assert(link.nold <= capacity);
+		for (int i = 0; i < link.nold; i++)
+			if (link.old[i] == created)
+				return true;
+		link.old[link.nold] = created;
+		if (link.nold < capacity)
+		{
+			memcpy(link.wanted, link.old, (link.nold + 1) * sizeof(NodeId));
+			link.nwanted = link.nold + 1;
+			link.linked = true;
+		}
+		else if (!back_link_select(insert, &link, capacity))
+			return false;
+		if (store->relink(store, node, layer, link.old, link.nold, link.wanted, link.nwanted))
+		{
+			if (link.evicted != NODE_NONE)
+				back_link_adopt(store, &link);
+			return link.linked;
+		}
+		CHECK_FOR_INTERRUPTS();
+	}
+}
+
+/*
+ * Adds links from all nodes in insert->links[layer] to `created`. If all of them reject it, forces
+ * a link from the nearest that still exists, so that `created` is reachable.
+ */
+static void
+link_all_back(GraphInsert *insert, int layer, NodeId created)
+{
+	bool reachable = false;
+
+	Assert(insert->nlinks[layer] <= graph_new_links(insert->store, layer));
+	for (int i = 0; i < insert->nlinks[layer]; i++)
+		reachable |= link_back(insert, layer, insert->links[layer][i], created, false);
+	for (int i = 0; i < insert->nlinks[layer] && !reachable; i++)
+		reachable = link_back(insert, layer, insert->links[layer][i], created, true);
+}
+
+/* Makes the new element the entry point unless the present one is on the same or a higher layer. */
+static void
+insert_raise_entry(GraphStore *store, NodeId created, int layer)
+{
+	Assert(created != NODE_NONE && layer <= GRAPH_MAX_LAYER);
+	for (;;)
+	{
+		int top;
+		NodeId entry = store->entry(store, &top);
+
+		if (entry != NODE_NONE && top >= layer)
+			return;
+		/* fails if another insert has changed the entry point: check again */
+		if (store->set_entry(store, entry, created, layer))
+			return;
+		CHECK_FOR_INTERRUPTS();
+	}
+}
+
+void
+graph_insert(GraphInsert *insert, const GraphQuery *query, GraphElement *element, int layer)
+{
+	GraphStore *store = insert->store;
+	NodeId created[GRAPH_MAX_LAYER + 1] = {element->base};
+	bool exists = element->base != NODE_NONE;
+	bool absorbed = false;
+	int top;
+	NodeId entry = store->entry(store, &top);
+	bool found = insert_find_links(insert, query, element, &layer, &absorbed);
+
+	Assert(layer >= 0 && layer <= GRAPH_MAX_LAYER);
+	if (absorbed)
+		return;
+	for (int on = exists; on <= layer; on++)
+	{
+		created[on] = store->create(store, element, on, on == 0 ? NODE_NONE : created[on - 1],
+									insert->links[on], insert->nlinks[on]);
+		element->base = created[0];
+	}
+	while (!found)
+	{
+		/*
+		 * There is no live node to link to: make the element the entry point. It may replace a
+		 * removed one.
+		 */
+		if (store->set_entry(store, entry, created[layer], layer))
+			return;
+		/* another insert has changed the entry point: link to the nodes that exist now */
+		entry = store->entry(store, &top);
+		found = insert_find_links(insert, query, element, &layer, NULL);
+		for (int on = 0; on <= layer && found; on++)
+			(void) store->relink(store, created[on], on, insert->links[on], 0, insert->links[on],
+								 insert->nlinks[on]);
+		CHECK_FOR_INTERRUPTS();
+	}
+	/* all nodes of the element are complete before other nodes link to them */
+	for (int on = 0; on <= layer; on++)
+		Assert(created[on] != NODE_NONE);
+	for (int i = 0; exists && i < insert->nlinks[0]; i++)
+		(void) link_back(insert, 0, created[0], insert->links[0][i], false);
+	for (int on = 0; on <= layer; on++)
+		link_all_back(insert, on, created[on]);
+	insert_raise_entry(store, created[layer], layer);
+}
+
+void
+graph_reconnect(GraphInsert *insert, const GraphProbe *probe, NodeId node, int layer)
+{
+	GraphSearch *search = insert->search;
+	int n;
+
+	if (!graph_search(search, &probe->query, layer, insert->ef_construction, NULL))
+		return;
+	insert_keep_live(search, node);
+	n = insert_select(insert, layer);
+	for (int i = 0; i < n; i++)
+		(void) link_back(insert, layer, node, insert->links[layer][i], false);
+	link_all_back(insert, layer, node);
+}

@@ -1,0 +1,54 @@
+/*
+ * probe.c: makes a vector, or a node of the graph, the query of a search.
+ */
+#include "postgres.h"
+
+#include "cacheline.h"
+#include "hnsw/graph/graph.h"
+
+GraphProbe *
+graph_probe_create(GraphStore *store, int dims)
+{
+	GraphProbe *probe = palloc0(sizeof(GraphProbe));
+	Size scratch_size = quantizer_scratch_size(store->quantizer);
+
+	probe->store = store;
+	probe->query_memory = cacheline_alloc(code_query_size(store->quantizer));
+	if (store->vector_quantizer != NULL)
+	{
+		scratch_size = Max(scratch_size, quantizer_scratch_size(store->vector_quantizer));
+		probe->vector_query_memory = cacheline_alloc(code_query_size(store->vector_quantizer));
+	}
+	probe->scratch = cacheline_alloc(scratch_size);
+	probe->vector = cacheline_alloc(dims * sizeof(float));
+	return probe;
+}
+
+void
+graph_probe_vector(GraphProbe *probe, const float *vector)
+{
+	const GraphStore *store = probe->store;
+
+	probe->query.by_code =
+		quantizer_query(store->quantizer, probe->query_memory, vector, probe->scratch);
+	if (store->vector_quantizer != NULL)
+		probe->query.by_vector = quantizer_query(
+			store->vector_quantizer, probe->vector_query_memory, vector, probe->scratch);
+}
+
+bool
+graph_probe_node(GraphProbe *probe, NodeId node, int layer)
+{
+	GraphStore *store = probe->store;
+	bool by_vector = store->vector_quantizer != NULL;
+	const void *code;
+
+	Assert(node != NODE_NONE);
+	store->codes(store, layer, &node, 1, by_vector, &code);
+	if (code == NULL)
+		return false;
+	quantizer_decode(by_vector ? store->vector_quantizer : store->quantizer, code, probe->vector,
+					 probe->scratch);
+	graph_probe_vector(probe, probe->vector);
+	return true;
+}

@@ -1,0 +1,187 @@
+/*
+ * reach.c: measures how far beyond the nearest nodes a search has to look.
+ *
+ * A pool of fixed size treats all queries alike. If the nearest nodes stand out from the rest, the
+ * search could end much earlier; if all distances are similar, it ends too early. So a search is
+ * bounded by distance: it ends when the nearest candidate left is farther than `reach` times the
+ * rank-th nearest found (Al-Jazzazi, Diwan, Gou, Musco, Musco and Suel, "Distance Adaptive Beam
+ * Search for Provably Accurate Graph-Based Nearest Neighbor Search", 2025).
+ *
+ * The same reach means little work in one data set and a search of everything in another. Therefore
+ * it is measured: it is the value with which searches for random elements expand ef nodes on
+ * average. Distances grow roughly as a power of the rank. So the logarithm of reach is stored for a
+ * few ratios of ef to rank, and interpolated.
+ */
+#include "postgres.h"
+
+#include <math.h>
+
+#include "distance/distance.h"
+#include "hnsw/graph/graph.h"
+#include "miscadmin.h"
+
+/*
+ * Number of sample searches: one per ELEMENTS_PER_SAMPLE elements, within limits. The error of the
+ * result is about 10 % with 64 searches and 3 % with 512. A search takes about as long as ten
+ * inserts.
+ */
+#define ELEMENTS_PER_SAMPLE 400
+#define MIN_SAMPLES 64
+#define MAX_SAMPLES 512
+/* Maximum number of random elements per sample, since some may give none. */
+#define TRIES 2
+#define REACH_RANK 10
+#define WIDEST_EF (REACH_RANK << GRAPH_REACH_OCTAVES)
+/* Number of distances stored per sample: the element's nearest neighbors, without itself. */
+#define SAMPLE_SIZE (GRAPH_REACH_MAX_FACTOR * WIDEST_EF)
+/*
+ * Maximum increase of log2(reach) per octave. Distances that grow faster are caused by duplicates.
+ */
+#define STEEPEST 2.0f
+#define BISECTIONS 24
+/*
+ * Maximum relative difference between the norms of vectors that count as equally long. Norms are
+ * computed from codes.
+ */
+#define NORM_SPREAD 0.05f
+
+typedef struct ReachSample
+{
+	float norm; /* length of the element's vector */
+	int n;
+	float dist[SAMPLE_SIZE]; /* nearest first */
+} ReachSample;
+
+/* State of a measurement. */
+typedef struct ReachMeasurement
+{
+	GraphStore *store;
+	int dims;
+	GraphSearch *search;
+	GraphProbe *probe;
+	ReachSample *samples;
+	int nsamples;
+} ReachMeasurement;
+
+/*
+ * Adds a sample: the distances from a random element to its nearest neighbors. Adds none if no
+ * element is found, or if the search finds too few nodes.
+ */
+static void
+take_sample(ReachMeasurement *measure)
+{
+	GraphSearch *search = measure->search;
+	ReachSample *sample = &measure->samples[measure->nsamples];
+	NodeId node = measure->store->random(measure->store);
+
+	if (node == NODE_NONE || !graph_probe_node(measure->probe, node, 0))
+		return;
+	sample->norm = 0;
+	if (measure->store->metric->is_product)
+		sample->norm = (float) distance_length(measure->probe->vector, measure->dims);
+	(void) graph_search(search, &measure->probe->query, 0, SAMPLE_SIZE + 1, NULL);
+	sample->n = 0;
+	for (int i = 0; i < search->npool && sample->n < SAMPLE_SIZE; i++)
+		if (search->pool[i].node != node && !(search->pool[i].flags & CANDIDATE_DEAD))
+			sample->dist[sample->n++] = search->pool[i].dist;
+	/* with fewer neighbors the search has found the whole graph */
+	if (sample->n >= WIDEST_EF)
+		measure->nsamples++;
+}
+
+/*
+ * Inner products of equally long vectors become distances, 0 for vectors of the same direction, if
+ * the product of both lengths is added. Does so for all samples and returns the vectors' length.
+ * Returns 0 if they differ in length, or are so long that their estimates are compressed.
+ */
+static float
+shift_samples(ReachMeasurement *measure)
+{
+	float min = INFINITY;
+	float max = 0;
+	float norm;
+
+	for (int s = 0; s < measure->nsamples; s++)
+	{
+		min = Min(min, measure->samples[s].norm);
+		max = Max(max, measure->samples[s].norm);
+	}
+	norm = (min + max) / 2;
+	if (!(max - min <= NORM_SPREAD * norm && code_can_estimate((double) norm * norm)))
+		return 0;
+	for (int s = 0; s < measure->nsamples; s++)
+		for (int i = 0; i < measure->samples[s].n; i++)
+			measure->samples[s].dist[i] += norm * measure->samples[s].norm;
+	return norm;
+}
+
+/*
+ * Returns the number of nodes, at most `limit`, that a search for this sample expands with a given
+ * reach.
+ */
+static int
+expanded_within(const ReachSample *sample, float reach, int limit)
+{
+	float nearest = sample->dist[REACH_RANK - 1];
+	float farthest = Max(nearest, reach * nearest);
+	int n = REACH_RANK;
+
+	limit = Min(limit, sample->n);
+	while (n < limit && sample->dist[n] <= farthest)
+		n++;
+	return n;
+}
+
+/*
+ * Returns log2 of the reach with which searches expand ef nodes on average. The result is between
+ * min and min + STEEPEST.
+ */
+static float
+reach_for(const ReachMeasurement *measure, int ef, float min)
+{
+	float below = min;
+	float above = min + STEEPEST;
+
+	for (int i = 0; i < BISECTIONS; i++)
+	{
+		float middle = (below + above) / 2;
+		int64 expanded = 0;
+
+		for (int s = 0; s < measure->nsamples; s++)
+			expanded +=
+				expanded_within(&measure->samples[s], exp2f(middle), GRAPH_REACH_MAX_FACTOR * ef);
+		if (expanded < (int64) ef * measure->nsamples)
+			below = middle;
+		else
+			above = middle;
+	}
+	return above;
+}
+
+void
+graph_reach_measure(GraphStore *store, int dims, double elements, GraphReach *reach)
+{
+	int wanted = (int) Max(MIN_SAMPLES, Min(MAX_SAMPLES, elements / ELEMENTS_PER_SAMPLE));
+	ReachMeasurement measure = {.store = store, .dims = dims};
+	float min = 0;
+
+	measure.search = graph_search_create(store, false);
+	measure.probe = graph_probe_create(store, dims);
+	measure.samples = palloc(wanted * sizeof(ReachSample));
+	for (int i = 0; i < TRIES * wanted && measure.nsamples < wanted; i++)
+	{
+		CHECK_FOR_INTERRUPTS();
+		take_sample(&measure);
+	}
+	memset(reach, 0, sizeof(*reach));
+	if (measure.nsamples < wanted)
+		return;
+	if (store->metric->is_product)
+	{
+		reach->norm = shift_samples(&measure);
+		if (reach->norm == 0)
+			return;
+	}
+	for (int i = 0; i < GRAPH_REACH_OCTAVES; i++)
+		min = reach->octaves[i] = reach_for(&measure, REACH_RANK << (i + 1), min);
+}

@@ -1,0 +1,159 @@
+/*
+ * repair.c: replaces links to removed nodes.
+ *
+ * A node that links to removed nodes keeps its other neighbors. Replacements are selected from the
+ * neighbors of the removed nodes. If these are nearly all removed, too, the walk continues through
+ * removed nodes until it has found enough live ones. This needs no search, so removing a fifth of
+ * an index costs a fraction of building it. A node for which too few candidates are found is marked
+ * `needs_search`, and the caller has to search for its neighbors.
+ *
+ * A repair adds links from a node, but not to it. So a node that keeps at most FEW_KEPT of its
+ * links is marked `needs_search`, too: the remaining nodes have nearer candidates. An example is
+ * the last version of a vector that was updated in small steps. To search for every node that has
+ * lost a link would cost more than a build.
+ *
+ * The neighbors that a node keeps are not selected again. Many of them were inserted later and
+ * linked from here so that they can be reached. A selection would reject them.
+ *
+ * Removed nodes keep their links until their slots are reused, so searches can pass through them
+ * during the repair. No lock is held. If an insert has changed a list in the meantime, it is read
+ * again.
+ *
+ * Source: Singh et al., "FreshDiskANN" (2021), algorithm 4, consolidates deletes in this way.
+ */
+#include "postgres.h"
+
+#include "hnsw/graph/graph.h"
+#include "miscadmin.h"
+
+/*
+ * Maximum number of candidates of a repair, as a multiple of the capacity of a list on layer 0. It
+ * also limits how far a repair walks.
+ */
+#define REPAIR_LISTS 8
+/*
+ * Number of candidates after which the walk stops, as a multiple of the capacity of a list on the
+ * node's layer.
+ */
+#define USEFUL_LISTS 2
+/*
+ * Number of links by which a repair may lengthen a list. Replacements are farther away than the
+ * removed neighbors. Without extra links, recall is up to .007 below the recall of a newly built
+ * graph; with three it is the same. Lists that are nearly full after many vacuums do no harm:
+ * searches then need a smaller ef, and take as long for the same recall.
+ */
+#define SPARE_LINKS 3
+/*
+ * A node needs a search if it keeps at most this fraction of its links. With a quarter, none of 400
+ * rows was missed that had been moved 20 to 120 times, against 19 without a search (ef = 10).
+ *
+ * Bit strings need it earlier. Their distances often tie, and searches end at nodes that have no
+ * nearer neighbor. Only links from these nodes help.
+ */
+#define FEW_KEPT 0.25
+#define FEW_KEPT_WIDE 0.5
+
+GraphRepair *
+graph_repair_create(GraphStore *store, GraphDeadTest is_dead, void *arg)
+{
+	GraphRepair *repair = palloc0(sizeof(GraphRepair));
+
+	repair->store = store;
+	repair->size = REPAIR_LISTS * GRAPH_CAPACITY(store->m, 0);
+	repair->select = graph_select_create(store, repair->size);
+	repair->is_dead = is_dead;
+	repair->arg = arg;
+	visited_init(&repair->met);
+	repair->nodes = palloc(repair->size * sizeof(NodeId));
+	repair->dead = palloc(repair->size * sizeof(NodeId));
+	return repair;
+}
+
+/*
+ * Adds nodes that were not visited before to the candidates, or to the removed nodes, as far as
+ * there is room.
+ */
+static void
+repair_meet(GraphRepair *repair, const NodeId *nodes, int n)
+{
+	for (int i = 0; i < n; i++)
+	{
+		if (!visited_add(&repair->met, nodes[i]))
+			continue;
+		if (!repair->is_dead(nodes[i], repair->arg))
+		{
+			if (repair->nnodes < repair->size)
+				repair->nodes[repair->nnodes++] = nodes[i];
+		}
+		else if (repair->ndead < repair->size)
+			repair->dead[repair->ndead++] = nodes[i];
+	}
+}
+
+/*
+ * Collects candidates for a node whose neighbor list is `list`. Returns false if none of its links
+ * leads to a removed node.
+ */
+static bool
+repair_collect(GraphRepair *repair, NodeId node, int layer, const NodeId *list, int n)
+{
+	GraphStore *store = repair->store;
+	int capacity = GRAPH_CAPACITY(store->m, layer);
+	int nlinked;
+
+	visited_reset(&repair->met, (USEFUL_LISTS + 1) * capacity);
+	visited_add(&repair->met, node);
+	repair->nnodes = repair->ndead = 0;
+	repair_meet(repair, list, n);
+	nlinked = repair->ndead;
+	repair->nkept = repair->nnodes;
+	/* less than n if the list contains a node twice */
+	Assert(nlinked + repair->nkept <= n);
+	for (int i = 0; i < repair->ndead; i++)
+	{
+		NodeId links[GRAPH_MAX_LINKS];
+
+		/* beyond the neighbors' neighbors, one full list of candidates is enough */
+		if (repair->nnodes >= (i < nlinked ? USEFUL_LISTS : 1) * capacity)
+			break;
+		repair_meet(repair, links,
+					store->neighbors(store, repair->dead[i], layer, GENERATION_ANY, links));
+	}
+	return nlinked > 0;
+}
+
+bool
+graph_repair_node(GraphRepair *repair, NodeId node, int layer)
+{
+	GraphStore *store = repair->store;
+	int capacity = GRAPH_CAPACITY(store->m, layer);
+	NodeId old[GRAPH_MAX_LINKS];
+	NodeId wanted[GRAPH_MAX_LINKS];
+
+	for (;;)
+	{
+		int nold = store->neighbors(store, node, layer, GENERATION_ANY, old);
+		SelectAround around;
+		int nwanted;
+
+		if (!repair_collect(repair, node, layer, old, nold))
+			return false;
+		around = (SelectAround){.base = node,
+								.layer = layer,
+								.nodes = repair->nodes,
+								.n = repair->nnodes,
+								.nkept = repair->nkept,
+								.limit = Min(Max(nold + SPARE_LINKS, store->m), capacity)};
+		Assert(around.limit >= Min(nold, capacity) && repair->nkept <= around.limit);
+		nwanted = graph_select_around(repair->select, &around, wanted);
+		if (nwanted < 0)
+			return false;
+		Assert(nwanted <= around.limit);
+		repair->needs_search =
+			repair->nnodes < capacity / 2 ||
+			repair->nkept <= (store->metric->wide ? FEW_KEPT_WIDE : FEW_KEPT) * nold;
+		if (store->relink(store, node, layer, old, nold, wanted, nwanted))
+			return true;
+		CHECK_FOR_INTERRUPTS();
+	}
+}

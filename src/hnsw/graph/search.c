@@ -1,0 +1,481 @@
+/*
+ * search.c: searches one layer (Algorithm 2 of the paper), for scans, inserts and builds.
+ *
+ * Instead of the paper's two heaps there is one array sorted by distance, the pool, with a cursor:
+ * no unexpanded candidate is before the cursor, and the farthest result is last. A node is expanded
+ * by computing the distances of all its unvisited neighbors in one batch, which is merged into the
+ * pool. For pools of ordinary size that is faster than heaps. While one batch is processed, the
+ * next is prefetched from memory.
+ *
+ * Dead nodes take part in the search, since they may be the only connection to live ones, but they
+ * do not count towards ef.
+ *
+ * If the pool is bounded by distance (reach.c), nodes beyond the bound are discarded and all others
+ * are expanded. Invariant: a discarded node is never nearer than a node that stays in the pool.
+ */
+#include "postgres.h"
+
+#include <math.h>
+
+#include "scan/candidates_order.h"
+#include "hnsw/graph/graph.h"
+#include "miscadmin.h"
+
+/* Initial size of the arrays of candidates. */
+#define FIRST_SIZE 256
+/*
+ * Number of nodes that a descent keeps on a layer: ef / EF_PER_BREADTH, at least MIN_BREADTH. In
+ * data with clusters, the nearest node of a layer is often in another cluster than the nearest node
+ * of the layer below. A search of layer 0 that starts in the wrong cluster leaves it only with a
+ * large ef. Small layers are descended with one node: the top one, and each one below a layer on
+ * which fewer than 2 * m nodes were visited. But never layer 1, which determines where the search
+ * of layer 0 starts.
+ *
+ * For inner products twice as many nodes are kept, because few nodes link to short vectors and a
+ * cluster of them is hard to reach.
+ */
+#define MIN_BREADTH 3
+#define EF_PER_BREADTH 8
+/*
+ * Number of nodes that a search expands in addition to those that stay in its pool. Each adds about
+ * m visited nodes. Sizes the set of visited nodes.
+ */
+#define EXPANDED_ON_THE_WAY 8
+
+GraphSearch *
+graph_search_create(GraphStore *store, bool keep)
+{
+	GraphSearch *search = palloc0(sizeof(GraphSearch));
+
+	search->store = store;
+	search->keep = keep;
+	search->goal = NAN;
+	visited_init(&search->visited);
+	search->pool_size = search->discarded_size = FIRST_SIZE;
+	search->pool = palloc(FIRST_SIZE * sizeof(Candidate));
+	search->discarded = palloc(FIRST_SIZE * sizeof(Candidate));
+	return search;
+}
+
+/*
+ * Makes room for n more candidates in the pool, and for discarding them and the whole pool.
+ */
+static inline void
+search_reserve(GraphSearch *search, int n)
+{
+	int pool = search->npool + n;
+	int discarded = search->ndiscarded + pool;
+
+	if (unlikely(pool > search->pool_size))
+	{
+		search->pool_size = Max(2 * search->pool_size, pool);
+		search->pool = repalloc_huge(search->pool, (Size) search->pool_size * sizeof(Candidate));
+	}
+	if (unlikely(discarded > search->discarded_size))
+	{
+		search->discarded_size = Max(2 * search->discarded_size, discarded);
+		search->discarded =
+			repalloc_huge(search->discarded, (Size) search->discarded_size * sizeof(Candidate));
+	}
+}
+
+/*
+ * Returns the distance of the rank-th nearest live node of the pool, which has at least `rank` live
+ * nodes.
+ */
+static float
+search_rank_dist(const GraphSearch *search, int rank)
+{
+	int at = rank - 1;
+
+	Assert(rank > 0 && rank <= search->nlive);
+	if (search->nlive < search->npool)
+		for (at = -1; rank > 0;)
+			rank -= !(search->pool[++at].flags & CANDIDATE_BRIDGE);
+	return search->pool[at].dist;
+}
+
+/*
+ * Discards the farthest candidates until the pool is within ef and its bound, and sets
+ * search->limit.
+ */
+static void
+search_trim(GraphSearch *search)
+{
+	const GraphBound *bound = &search->bound;
+	float farthest = INFINITY;
+
+	if (bound->rank > 0 && search->nlive >= Max(bound->rank, bound->least))
+	{
+		float dist = search_rank_dist(search, bound->rank);
+
+		/* an estimated distance may be less than the base */
+		farthest = Max(dist, bound->base + bound->reach * (dist - bound->base));
+		if (bound->least > 0)
+			farthest = Max(farthest, search_rank_dist(search, bound->least));
+	}
+	while (search->npool > 0 &&
+		   (search->nlive > search->ef || search->pool[search->npool - 1].dist > farthest))
+	{
+		Candidate *last = &search->pool[--search->npool];
+
+		search->nlive -= !(last->flags & CANDIDATE_BRIDGE);
+		search->discarded[search->ndiscarded++] = *last;
+	}
+	if (search->nlive == search->ef)
+		search->limit = search->pool[search->npool - 1].dist;
+	else
+		search->limit = isinf(farthest) ? NAN : farthest;
+}
+
+/*
+ * Computes the distances of nodes for which GraphStore.fetch was called, and writes them to
+ * search->found. Returns the number of nodes that still exist.
+ */
+static int
+search_visit(GraphSearch *search, const NodeId *nodes, int n)
+{
+	GraphStore *store = search->store;
+	Candidate *found = search->found;
+	NodeId still[GRAPH_MAX_LINKS];
+	const void *vectors[GRAPH_MAX_LINKS];
+	int nfound = 0;
+
+	n = store->visit(store, search->query.by_code, search->layer, nodes, n, found);
+	search->nvisited += n;
+	if (!search->by_vectors)
+		return n;
+	for (int i = 0; i < n; i++)
+		still[i] = found[i].node;
+	store->codes(store, search->layer, still, n, true, vectors);
+	for (int i = 0; i < n; i++)
+		if (vectors[i] != NULL)
+		{
+			found[nfound] = found[i];
+			found[nfound++].dist = code_distance(search->query.by_vector, vectors[i], NULL);
+		}
+	return nfound;
+}
+
+/* Returns the number of candidates, of n sorted ones, that are no farther than dist. */
+static inline int
+candidates_within(const Candidate *candidates, int n, float dist)
+{
+	int within = 0;
+
+	/* no branch on the comparison, because its result is unpredictable */
+	while (n > 0)
+	{
+		int half = (n + 1) / 2;
+
+		within += half & -(candidates[within + half - 1].dist <= dist);
+		n -= half;
+	}
+	return within;
+}
+
+/* Visits a batch of nodes and adds them to the pool, or to the discarded ones if too far. */
+static void
+search_visit_batch(GraphSearch *search, const NodeId *nodes, int n)
+{
+	Candidate *found = search->found;
+	Candidate *pool;
+	int nfound = search_visit(search, nodes, n);
+	int end = search->npool;
+	int nnear = 0;
+	int order[GRAPH_MAX_LINKS];
+	int rank[GRAPH_MAX_LINKS];
+
+	if (!search->keep)
+		search->ndiscarded = 0;
+	search_reserve(search, nfound);
+	for (int i = 0; i < nfound; i++)
+	{
+		bool near;
+
+		if (unlikely(isnan(found[i].dist)))
+			found[i].dist = INFINITY;
+		near = !(found[i].dist >= search->limit);
+		search->discarded[search->ndiscarded] = found[i];
+		search->ndiscarded += !near;
+		found[nnear] = found[i];
+		nnear += near;
+	}
+	if (nnear == 0)
+		return;
+	pool = search->pool;
+	/* one of them may be expanded next */
+	for (int i = 0; i < nnear; i++)
+		search->store->fetch_links(search->store, found[i].node, search->layer);
+	candidates_order(found, nnear, order);
+	for (int i = 0; i < nnear; i++)
+		rank[i] = candidates_within(pool, end, found[order[i]].dist);
+	/* merge from the end, so that each candidate of the pool moves only once */
+	for (int i = nnear - 1; i >= 0; i--)
+	{
+		const Candidate *candidate = &found[order[i]];
+
+		memmove(&pool[rank[i] + i + 1], &pool[rank[i]], (end - rank[i]) * sizeof(Candidate));
+		pool[rank[i] + i] = *candidate;
+		search->nlive += !(candidate->flags & CANDIDATE_BRIDGE);
+		end = rank[i];
+	}
+	search->npool += nnear;
+	search->cursor = Min(search->cursor, end);
+	search_trim(search);
+}
+
+/*
+ * Expands the nearest candidate that has unvisited neighbors: copies these to `batch` and starts
+ * to prefetch them. Returns their number; 0 if the whole pool is expanded or the limit is reached.
+ */
+static int
+search_next_batch(GraphSearch *search, NodeId *batch)
+{
+	GraphStore *store = search->store;
+	int nbatch = 0;
+
+	search->limited = search->visit_limit > 0 && search->visited.count >= search->visit_limit;
+	while (nbatch == 0 && search->cursor < search->npool && !search->limited)
+	{
+		Candidate *candidate = &search->pool[search->cursor++];
+
+		if (candidate->flags & CANDIDATE_EXPANDED)
+			continue;
+		candidate->flags |= CANDIDATE_EXPANDED;
+		nbatch =
+			store->neighbors(store, candidate->node, search->layer, candidate->generation, batch);
+		nbatch = visited_add_new(&search->visited, batch, nbatch);
+	}
+	store->fetch(store, batch, nbatch);
+	return nbatch;
+}
+
+/* Returns true if the pool has a live node at the distance search->goal. */
+static bool
+search_has_goal(const GraphSearch *search)
+{
+	int n;
+
+	if (likely(isnan(search->goal)) || search->layer > 0 || search->by_vectors)
+		return false;
+	n = candidates_within(search->pool, search->npool, search->goal);
+	return n > 0 && search->pool[n - 1].dist == search->goal &&
+		   !(search->pool[n - 1].flags & CANDIDATE_DEAD);
+}
+
+/*
+ * Expands candidates, nearest first, until the whole pool is expanded or the limit is reached.
+ * While a batch is being prefetched, the next one is already chosen from the pool. So a candidate
+ * may be expanded too early, but nearly always it would have been expanded anyway.
+ */
+static void
+search_run(GraphSearch *search)
+{
+	NodeId *batch = search->batches[0];
+	NodeId *ahead = search->batches[1];
+	int nbatch = search_next_batch(search, batch);
+
+	while (nbatch > 0)
+	{
+		NodeId *done = batch;
+		int nahead = search_next_batch(search, ahead);
+
+		search_visit_batch(search, batch, nbatch);
+		CHECK_FOR_INTERRUPTS();
+		if (search_has_goal(search))
+		{
+			search->limited = true;
+			return;
+		}
+		if (nahead == 0)
+			nahead = search_next_batch(search, ahead);
+		batch = ahead;
+		nbatch = nahead;
+		ahead = done;
+	}
+}
+
+/*
+ * Returns true if distances have to be computed from vectors: codes do not tell half of the pool
+ * from the query itself, so that their order means nothing.
+ */
+static bool
+search_needs_vectors(const GraphSearch *search)
+{
+	GraphStore *store = search->store;
+	const void *code;
+
+	if (search->by_vectors || search->query.by_vector == NULL || search->npool == 0 ||
+		search->limited)
+		return false;
+	store->codes(store, search->layer, &search->pool[(search->npool - 1) / 2].node, 1, false,
+				 &code);
+	return code != NULL && code_within_error(search->query.by_code, code);
+}
+
+/*
+ * Searches a layer from search->entries within search->bound: with codes and, if these are too
+ * coarse, again with vectors.
+ */
+static void
+search_layer(GraphSearch *search, int layer, int ef)
+{
+	GraphStore *store = search->store;
+	NodeId *batch = search->batches[0];
+	/* the graph may have grown since its size was estimated */
+	double most = Max(store->size, search->visited.allocated / 4);
+	int n;
+
+	search->layer = layer;
+	search->ef = search->bound.rank > 0 ? GRAPH_REACH_MAX_FACTOR * ef : ef;
+	for (;;)
+	{
+		search->npool = search->nlive = search->cursor = 0;
+		search->ndiscarded = search->nearlier;
+		search->limit = NAN;
+		search->limited = false;
+		visited_reset(&search->visited, (uint32) Min((ef + EXPANDED_ON_THE_WAY) * store->m, most));
+		memcpy(batch, search->entries, search->nentries * sizeof(NodeId));
+		n = visited_add_new(&search->visited, batch, search->nentries);
+		store->fetch(store, batch, n);
+		search_visit_batch(search, batch, n);
+		search->nearest_entry = search->nlive > 0 ? search_rank_dist(search, 1) : INFINITY;
+		search_run(search);
+		if (!search_needs_vectors(search))
+			return;
+		search->by_vectors = true;
+	}
+}
+
+/*
+ * Replaces the entries by the nodes one layer lower of the nearest `breadth` nodes found. If all
+ * nodes found were removed, they may have no links to live ones. Then the entry point's element,
+ * which is live, becomes an entry, too.
+ */
+static void
+search_step_down(GraphSearch *search, int breadth)
+{
+	GraphStore *store = search->store;
+	int top;
+
+	search->nentries = 0;
+	for (int i = 0; i < breadth && i < search->npool; i++)
+	{
+		NodeId below = store->down(store, search->pool[i].node, search->layer);
+
+		search->entries[search->nentries] = below;
+		search->nentries += below != NODE_NONE;
+	}
+	if (search->nlive == 0)
+	{
+		NodeId node = store->entry(store, &top);
+
+		for (; node != NODE_NONE && top >= search->layer; top--)
+			node = store->down(store, node, top);
+		search->entries[search->nentries] = node;
+		search->nentries += node != NODE_NONE;
+	}
+}
+
+bool
+graph_search(GraphSearch *search, const GraphQuery *query, int layer, int ef,
+			 const GraphBound *bound)
+{
+	int breadth = ef / (search->store->metric->fill ? EF_PER_BREADTH / 2 : EF_PER_BREADTH);
+
+	Assert(ef > 0 && layer >= 0);
+	breadth = Max(MIN_BREADTH, Min(breadth, GRAPH_MAX_BREADTH));
+	search->query = *query;
+	search->by_vectors &= search->nearlier > 0;
+	search->bound.rank = 0;
+	search->entries[0] = search->store->entry(search->store, &search->top);
+	search->nentries = search->top >= layer;
+	for (int above = search->top; above > layer && search->nentries > 0; above--)
+	{
+		bool is_small = above == search->top || search->visited.count < 2 * search->store->m;
+		int kept = above > 1 && is_small ? 1 : breadth;
+
+		search_layer(search, above, kept);
+		search_step_down(search, kept);
+	}
+	if (bound != NULL)
+		search->bound = *bound;
+	search_layer(search, layer, ef);
+	return search->nentries > 0;
+}
+
+int
+graph_search_runners_up(GraphSearch *search, int n)
+{
+	n = Min(n, search->ndiscarded);
+	candidates_select(search->discarded, search->ndiscarded, n);
+	candidates_sort(search->discarded, n);
+	return n;
+}
+
+/* Moves the nearest discarded candidates to the pool until it has ef live nodes. */
+static void
+search_refill(GraphSearch *search)
+{
+	while (search->nlive < search->ef && search->ndiscarded > 0)
+	{
+		int n = graph_search_runners_up(search, search->ef - search->nlive);
+
+		search_reserve(search, n);
+		Assert(search->npool == 0 ||
+			   search->pool[search->npool - 1].dist <= search->discarded[0].dist);
+		for (int i = 0; i < n; i++)
+			search->nlive += !(search->discarded[i].flags & CANDIDATE_BRIDGE);
+		memcpy(&search->pool[search->npool], search->discarded, n * sizeof(Candidate));
+		search->npool += n;
+		search->ndiscarded -= n;
+		memmove(search->discarded, search->discarded + n, search->ndiscarded * sizeof(Candidate));
+	}
+	search_trim(search);
+}
+
+void
+graph_search_continue(GraphSearch *search, int ef)
+{
+	Assert(search->keep && search->nearlier == 0);
+	/* live nodes that are in the pool stay there, even if they are more than ef */
+	search->ef = Max(ef, search->nlive);
+	search->bound.rank = 0;
+	search_refill(search);
+	search->cursor = 0;
+	search_run(search);
+}
+
+void
+graph_search_set_aside(GraphSearch *search)
+{
+	Assert(search->keep);
+	search_reserve(search, 0);
+	memcpy(&search->discarded[search->ndiscarded], search->pool, search->npool * sizeof(Candidate));
+	search->nearlier = search->ndiscarded += search->npool;
+	search->npool = search->nlive = 0;
+}
+
+void
+graph_search_unite(GraphSearch *search)
+{
+	visited_reset(&search->visited, search->ndiscarded);
+	for (int i = 0; i < search->ndiscarded; i++)
+		visited_add(&search->visited, search->discarded[i].node);
+	search->nearlier = 0;
+	search_refill(search);
+	search->cursor = search->npool;
+}
+
+void
+graph_search_add(GraphSearch *search, NodeId *nodes, int n)
+{
+	search->store->fetch(search->store, nodes, n);
+	n = search_visit(search, nodes, n);
+	search_reserve(search, n);
+	for (int i = 0; i < n; i++)
+		if (!(search->found[i].flags & CANDIDATE_DEAD))
+			search->pool[search->npool++] = search->found[i];
+	candidates_sort(search->pool, search->npool);
+}

@@ -1,0 +1,301 @@
+/*
+ * select_neighbors.c: selects a node's neighbors from candidates (Algorithm 4 of the paper).
+ *
+ * Distances between candidates are estimated from code to code. In a tight cluster the codes may
+ * not distinguish the nearest candidates from the base, the node whose neighbors are selected.
+ * Such estimates would link nodes at random. Then distances are computed from the vectors.
+ *
+ * How strictly the selection prunes depends on the metric (quantize/metric.c). Inner products do
+ * not obey the triangle inequality: a long vector is nearer to every candidate than the base is,
+ * and rejects nearly all of them. Distances of bit strings have few different values, and ties
+ * reject. For both, the list is filled up with rejected candidates. For other metrics that would
+ * slow down searches more than it improves recall, unless there is a hub: a vector in the middle of
+ * the data, such as zero among unit vectors, also rejects nearly all candidates.
+ */
+#include "postgres.h"
+
+#include "cacheline.h"
+#include "hnsw/graph/graph.h"
+
+/*
+ * Number of chosen neighbors that a candidate is compared with at a time. Most candidates pass all
+ * comparisons.
+ */
+#define BATCH 8
+/*
+ * Codes are used if they distinguish the base from the candidate of this rank. The nearest
+ * candidate may be a near-duplicate in any data.
+ */
+#define TOLD_RANK 2
+/*
+ * If fewer neighbors are chosen, there may be a hub. Then the list is filled up to 1.5 m, which
+ * leaves room for later links.
+ */
+#define FEW_CHOSEN 4
+/*
+ * Range of the number of candidates for which all their distances are computed as a matrix. That
+ * takes half the time, although a selection needs only a third of them.
+ */
+#define MIN_MATRIX 12
+#define MAX_MATRIX 128
+
+/* Memory for comparing candidates as a matrix. */
+typedef struct SelectMatrix
+{
+	CodeColumns columns;
+	void *column_memory;
+	void *query_memory[PANEL_QUERIES];
+	int chosen[GRAPH_MAX_LINKS]; /* the columns of the chosen candidates */
+	float dist[PANEL_QUERIES * MAX_MATRIX];
+} SelectMatrix;
+
+GraphSelect *
+graph_select_create(GraphStore *store, int max_candidates)
+{
+	GraphSelect *select = palloc0(sizeof(GraphSelect));
+	Size query_size = code_query_size(store->quantizer);
+	Size scratch_size = quantizer_scratch_size(store->quantizer);
+
+	if (store->vector_quantizer != NULL)
+	{
+		query_size = Max(query_size, code_query_size(store->vector_quantizer));
+		scratch_size = Max(scratch_size, quantizer_scratch_size(store->vector_quantizer));
+	}
+	select->store = store;
+	select->query_memory = cacheline_alloc(query_size);
+	select->scratch = cacheline_alloc(scratch_size);
+	select->size = max_candidates;
+	select->candidates = palloc(max_candidates * sizeof(Candidate));
+	select->nodes = palloc(max_candidates * sizeof(NodeId));
+	select->codes = palloc(max_candidates * sizeof(void *));
+	select->found_codes = palloc(max_candidates * sizeof(void *));
+	select->chosen_codes = palloc(max_candidates * sizeof(void *));
+	select->distances = palloc(max_candidates * sizeof(float));
+	select->rejected = palloc(max_candidates * sizeof(NodeId));
+	return select;
+}
+
+void
+graph_select_use_matrices(GraphSelect *select)
+{
+	const Quantizer *quantizer = select->store->quantizer;
+
+	select->matrix = palloc(sizeof(SelectMatrix));
+	select->matrix->column_memory = cacheline_alloc(code_columns_size(quantizer, MAX_MATRIX));
+	for (int i = 0; i < PANEL_QUERIES; i++)
+		select->matrix->query_memory[i] = cacheline_alloc(code_query_size(quantizer));
+}
+
+static const Quantizer *
+select_quantizer(const GraphSelect *select)
+{
+	return select->by_vectors ? select->store->vector_quantizer : select->store->quantizer;
+}
+
+/* Returns true if a candidate is nearer to the base than to each of n others, by factor alpha. */
+static bool
+passes(GraphSelect *select, float dist, const void *code, const void **others, int n)
+{
+	const GraphStore *store = select->store;
+	CodeQuery *query;
+	bool pass = true;
+
+	if (n == 0)
+		return true;
+	query =
+		quantizer_query_code(select_quantizer(select), select->query_memory, code, select->scratch);
+	for (int from = 0; from < n && pass; from += BATCH)
+	{
+		float between[BATCH];
+		int nbatch = Min(BATCH, n - from);
+
+		code_distances(query, others + from, nbatch, between, NULL);
+		for (int i = 0; i < nbatch; i++)
+			pass &= store->metric->alpha * between[i] > dist;
+	}
+	return pass;
+}
+
+/* Returns the prepared matrix for the codes of n candidates; NULL if it would not be faster. */
+static SelectMatrix *
+prepare_matrix(GraphSelect *select, int n)
+{
+	SelectMatrix *matrix = select->matrix;
+
+	if (matrix == NULL || select->by_vectors || n < MIN_MATRIX || n > MAX_MATRIX)
+		return NULL;
+	matrix->columns =
+		code_columns(select->store->quantizer, matrix->column_memory, select->codes, n);
+	return matrix->columns.panels != NULL ? matrix : NULL;
+}
+
+/* Like passes(), for candidate i and the chosen ones. Called for one candidate after the other. */
+static bool
+passes_in_matrix(GraphSelect *select, float dist, int i, int nchosen)
+{
+	SelectMatrix *matrix = select->matrix;
+	const float *between = matrix->dist + i % PANEL_QUERIES * matrix->columns.width;
+	bool pass = true;
+
+	if (i % PANEL_QUERIES == 0)
+	{
+		const CodeQuery *queries[PANEL_QUERIES];
+		int n = Min(PANEL_QUERIES, matrix->columns.n - i);
+
+		for (int j = 0; j < n; j++)
+			queries[j] = quantizer_query_code(select->store->quantizer, matrix->query_memory[j],
+											  select->codes[i + j], select->scratch);
+		code_matrix(queries, n, &matrix->columns, i + n, matrix->dist);
+	}
+	for (int j = 0; j < nchosen; j++)
+		pass &= select->store->metric->alpha * between[matrix->chosen[j]] > dist;
+	matrix->chosen[nchosen] = i;
+	return pass;
+}
+
+/*
+ * Selects neighbors from n sorted candidates, whose codes are select->codes. Candidates to be kept
+ * are chosen first.
+ */
+static int
+select_from(GraphSelect *select, const Candidate *candidates, int n, int limit, NodeId *chosen)
+{
+	int nchosen = 0;
+	int nrejected = 0;
+	SelectMatrix *matrix;
+
+	for (int i = 0; i < n; i++)
+		if (candidates[i].flags & CANDIDATE_KEPT)
+		{
+			select->chosen_codes[nchosen] = select->codes[i];
+			chosen[nchosen++] = candidates[i].node;
+		}
+	matrix = nchosen == 0 ? prepare_matrix(select, n) : NULL;
+	for (int i = 0; i < n && nchosen < limit; i++)
+	{
+		if (candidates[i].flags & CANDIDATE_KEPT)
+			continue;
+		if (matrix != NULL ? !passes_in_matrix(select, candidates[i].dist, i, nchosen)
+						   : !passes(select, candidates[i].dist, select->codes[i],
+									 select->chosen_codes, nchosen))
+		{
+			select->rejected[nrejected++] = candidates[i].node;
+			continue;
+		}
+		select->chosen_codes[nchosen] = select->codes[i];
+		chosen[nchosen++] = candidates[i].node;
+	}
+	if (!select->store->metric->fill)
+		limit = nchosen < FEW_CHOSEN ? Min(limit, 3 * select->store->m / 2) : 0;
+	for (int i = 0; i < nrejected && nchosen < limit; i++)
+		chosen[nchosen++] = select->rejected[i];
+	return nchosen;
+}
+
+/*
+ * Looks up the codes of candidates, or their vectors, and leaves out candidates that are not on the
+ * layer any more. Returns how many are left.
+ */
+static int
+select_look_up(GraphSelect *select, int layer, Candidate *candidates, int n)
+{
+	int nfound = 0;
+
+	Assert(n <= select->size);
+	for (int i = 0; i < n; i++)
+		select->nodes[i] = candidates[i].node;
+	select->store->codes(select->store, layer, select->nodes, n, select->by_vectors, select->codes);
+	for (int i = 0; i < n; i++)
+	{
+		candidates[nfound] = candidates[i];
+		select->codes[nfound] = select->codes[i];
+		nfound += select->codes[i] != NULL;
+	}
+	return nfound;
+}
+
+/* Computes the candidates' distances from the base, and sorts them together with their codes. */
+static void
+select_sort_by_distance(GraphSelect *select, const CodeQuery *base, Candidate *candidates, int n)
+{
+	Assert(n <= UINT16_MAX);
+	code_distances(base, select->codes, n, select->distances, NULL);
+	for (int i = 0; i < n; i++)
+	{
+		candidates[i].dist = select->distances[i];
+		/* index of its code in select->codes; the slot's generation is no longer needed */
+		candidates[i].generation = (uint16) i;
+	}
+	candidates_sort(candidates, n);
+	memcpy(select->found_codes, select->codes, n * sizeof(void *));
+	for (int i = 0; i < n; i++)
+		select->codes[i] = select->found_codes[candidates[i].generation];
+}
+
+/* Returns true if vectors have to be used: codes do not tell the nearest from the base. */
+static bool
+select_needs_vectors(const GraphSelect *select, const CodeQuery *base, int n)
+{
+	return n > 0 && !select->by_vectors && select->store->vector_quantizer != NULL &&
+		   code_within_error(base, select->codes[Min(n, TOLD_RANK) - 1]);
+}
+
+int
+graph_select(GraphSelect *select, int layer, Candidate *candidates, int n, const GraphQuery *query,
+			 bool by_vectors, NodeId *chosen)
+{
+	int limit = graph_new_links(select->store, layer);
+
+	select->by_vectors = by_vectors;
+	n = select_look_up(select, layer, candidates, n);
+	if (select_needs_vectors(select, query->by_code, n))
+	{
+		select->by_vectors = true;
+		n = select_look_up(select, layer, candidates, n);
+		select_sort_by_distance(select, query->by_vector, candidates, n);
+	}
+	return select_from(select, candidates, n, limit, chosen);
+}
+
+/* Makes the base a query; NULL if it is not on the layer any more. */
+static CodeQuery *
+select_base(GraphSelect *select, const SelectAround *around)
+{
+	GraphStore *store = select->store;
+	const void *code;
+
+	store->codes(store, around->layer, &around->base, 1, select->by_vectors, &code);
+	if (code == NULL)
+		return NULL;
+	return quantizer_query_code(select_quantizer(select), select->query_memory, code,
+								select->scratch);
+}
+
+int
+graph_select_around(GraphSelect *select, const SelectAround *around, NodeId *chosen)
+{
+	Candidate *candidates = select->candidates;
+	const CodeQuery *base;
+	int n = 0;
+
+	Assert(around->n <= select->size);
+	for (int i = 0; i < around->n; i++)
+		if (around->nodes[i] != around->base)
+			candidates[n++] = (Candidate){
+				.node = around->nodes[i],
+				.flags = i < around->nkept ? CANDIDATE_KEPT : 0,
+			};
+	select->by_vectors = false;
+	for (;;)
+	{
+		base = select_base(select, around);
+		if (base == NULL)
+			return -1;
+		n = select_look_up(select, around->layer, candidates, n);
+		select_sort_by_distance(select, base, candidates, n);
+		if (!select_needs_vectors(select, base, n))
+			break;
+		select->by_vectors = true;
+	}
+	return select_from(select, candidates, n, around->limit, chosen);
+}

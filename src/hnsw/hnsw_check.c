@@ -1,0 +1,47 @@
+/*
+ * hnsw_check.c: the steps of checking an hnsw index.
+ */
+#include "postgres.h"
+
+#include "access/tableam.h"
+#include "admin/check.h"
+#include "index/column/key_columns.h"
+#include "utils/memutils.h"
+
+static void
+allocate(HnswCheck *check)
+{
+	check->layout = &check->state->layout;
+	check->nnodes = (uint64) Min(check->nblocks, page_max_block(check->layout) + 1) *
+					check->layout->slots_per_page;
+	check->kinds = palloc_extended(check->nblocks, MCXT_ALLOC_HUGE | MCXT_ALLOC_ZERO);
+	check->flags = palloc_extended(check->nblocks, MCXT_ALLOC_HUGE | MCXT_ALLOC_ZERO);
+	check->nodes = palloc_extended(check->nnodes, MCXT_ALLOC_HUGE | MCXT_ALLOC_ZERO);
+	check->marks = palloc_extended(check->nnodes, MCXT_ALLOC_HUGE | MCXT_ALLOC_ZERO);
+	check->from = check_slot_create(check);
+	check->to = check_slot_create(check);
+	check->again = check_slot_create(check);
+	check->heap_row = table_slot_create(check->heap, NULL);
+	check_codes_begin(check);
+	check->key_columns = key_columns_open(check->index, check->state);
+	if (check->key_columns == NULL)
+		return;
+	check->node_keys =
+		palloc_extended(check->nnodes * sizeof(NodeId), MCXT_ALLOC_HUGE | MCXT_ALLOC_ZERO);
+	check->key_cxt =
+		AllocSetContextCreate(CurrentMemoryContext, "hnsw check key", ALLOCSET_DEFAULT_SIZES);
+}
+
+void
+check_graph(HnswCheck *check)
+{
+	allocate(check);
+	check_pages(check);
+	check_space(check);
+	check->entry_layer = check->key_columns == NULL ? check_entry(check, NODE_NONE) : -1;
+	check_keys(check);
+	check_references(check);
+	check_reach(check);
+	check_rows(check);
+	ExecDropSingleTupleTableSlot(check->heap_row);
+}

@@ -1,0 +1,287 @@
+/*
+ * hnsw_stats.c: counts the contents of an hnsw index, for hnsw_stats().
+ *
+ * It counts what is on the pages: on all of them, or on a random sample of SAMPLE_BLOCKS pages,
+ * whose numbers are scaled up. What comes from the meta page is exact in both cases.
+ *
+ * Two numbers tell how an index has changed since it was built:
+ *
+ * - `added` is the fraction of elements that were inserted later. A build leaves slots of the first
+ *   generation on its own blocks, whose number the meta page keeps. All others came by INSERT.
+ * - `drift` is the distance of the elements' mean from the centroid that the codes were trained
+ *   with, divided by the elements' mean distance from that centroid. The error of a code grows with
+ *   the vector's distance from the centroid: with a drift of d it is 1 / sqrt(1 - d^2) times as
+ *   large as after a REINDEX.
+ *
+ * Locks: the share lock of one page at a time.
+ */
+#include "postgres.h"
+
+#include <math.h>
+
+#include "cacheline.h"
+#include "miscadmin.h"
+#include "admin/admin.h"
+#include "quantize/metric.h"
+#include "seed.h"
+#include "utils/sampling.h"
+
+/* The generation of a slot that has been used once. */
+#define FIRST_GENERATION 1
+/* Blocks that are read unless all are wanted. */
+#define SAMPLE_BLOCKS 1000
+/*
+ * Drift above which a REINDEX is advised. At sqrt(3) / 2, codes have lost the accuracy of one bit.
+ */
+#define REINDEX_DRIFT 0.866
+
+typedef struct LayerCounts
+{
+	double nodes; /* live ones */
+	double links; /* of all live nodes */
+} LayerCounts;
+
+/* Counts of what the pages contain. All are doubles, because scale() multiplies them. */
+typedef struct PageCounts
+{
+	double pages[PAGE_KINDS];
+	double empty_pages;
+	double rows;
+	double elements;
+	double dead;
+	double free;  /* slots that can be reused */
+	double lists; /* slots of duplicates in use */
+	double added;
+	LayerCounts layers[GRAPH_MAX_LAYER + 1];
+} PageCounts;
+
+/* Sums over a random sample of elements, from which the drift is computed. */
+typedef struct Drift
+{
+	float *centroid;    /* NULL: the codes have none */
+	double *difference; /* from the centroid, in each dimension */
+	double distance;    /* from the centroid */
+	float *vector;
+	void *scratch;
+} Drift;
+
+typedef struct Stats
+{
+	Relation index;
+	IndexState *state;
+	PageReader reader;
+	BlockNumber nblocks;
+	bool sampled; /* the counts are estimates, from SAMPLE_BLOCKS blocks */
+	PageCounts counts;
+	Drift drift;
+	double drift_fraction; /* fraction of the pages read whose elements are added to `drift` */
+	char *page;            /* copy of the page that is being counted */
+	pg_prng_state random;
+} Stats;
+
+static void
+drift_init(Drift *drift, const IndexState *state)
+{
+	const CodeSpec *spec = &state->shape.spec;
+
+	if (!code_metric(spec->metric)->has_centroid)
+		return;
+	drift->centroid = palloc(spec->dims * sizeof(float));
+	code_params_centroid(spec, state->params, drift->centroid);
+	drift->difference = palloc0(spec->dims * sizeof(double));
+	drift->vector = cacheline_alloc(spec->dims * sizeof(float));
+	drift->scratch = cacheline_alloc(quantizer_scratch_size(state->quantizer));
+}
+
+static void
+drift_add(Stats *stats, const void *code)
+{
+	Drift *drift = &stats->drift;
+	double square = 0;
+
+	quantizer_decode(stats->state->quantizer, code, drift->vector, drift->scratch);
+	for (int d = 0; d < stats->state->shape.spec.dims; d++)
+	{
+		double difference = drift->vector[d] - drift->centroid[d];
+
+		drift->difference[d] += difference;
+		square += difference * difference;
+	}
+	drift->distance += sqrt(square);
+}
+
+/* Returns the drift (see above); NAN if the codes have no centroid or there are no elements. */
+static double
+drift_result(const Stats *stats)
+{
+	const Drift *drift = &stats->drift;
+	double square = 0;
+
+	if (drift->centroid == NULL || stats->counts.elements == 0)
+		return NAN;
+	for (int d = 0; d < stats->state->shape.spec.dims; d++)
+		square += drift->difference[d] * drift->difference[d];
+	return drift->distance > 0 ? sqrt(square) / drift->distance : 0;
+}
+
+static void
+count_nodes(Stats *stats, BlockNumber block, Page page)
+{
+	const PageLayout *layout = &stats->state->layout;
+	PageCounts *counts = &stats->counts;
+	uint32 used = page_used(&stats->reader, block, page);
+	bool add_drift =
+		stats->drift.centroid != NULL && pg_prng_double(&stats->random) < stats->drift_fraction;
+
+	Assert(used <= layout->slots_per_page);
+	for (uint32 i = 0; i < used; i++)
+	{
+		Slot *slot = page_slot(layout, page, i);
+		NodeId links[GRAPH_MAX_LINKS];
+
+		counts->dead += slot->state == SLOT_DEAD;
+		counts->free += slot->state == SLOT_FREE;
+		if (!slot_is_live(slot) || slot->layer > GRAPH_MAX_LAYER)
+			continue;
+		counts->layers[slot->layer].nodes++;
+		counts->layers[slot->layer].links +=
+			links_read(slot_links(layout, slot), GRAPH_CAPACITY(layout->m, slot->layer), links);
+		if (slot->layer > 0)
+			continue;
+		counts->elements++;
+		counts->rows += slot->state == SLOT_LIVE;
+		counts->added += block >= stats->state->built_blocks || slot->generation > FIRST_GENERATION;
+		if (add_drift)
+			drift_add(stats, slot_code(layout, slot));
+	}
+}
+
+static void
+count_duplicates(Stats *stats, BlockNumber block, Page page)
+{
+	uint32 used = page_used(&stats->reader, block, page);
+
+	for (uint32 i = 0; i < used; i++)
+	{
+		DuplicateSlot *slot = (DuplicateSlot *) page_slot(&stats->state->layout, page, i);
+
+		stats->counts.lists += slot->state == SLOT_LIVE;
+		if (slot->state == SLOT_LIVE)
+			stats->counts.rows += Min(slot->count, stats->state->layout.duplicates_per_slot);
+		else
+			stats->counts.free += slot->state == SLOT_FREE;
+	}
+}
+
+static void
+count_page(Stats *stats, BlockNumber block)
+{
+	Page page = stats->page;
+	Buffer buffer;
+
+	CHECK_FOR_INTERRUPTS();
+	buffer = reader_lock_any(&stats->reader, block, BUFFER_LOCK_SHARE);
+	memcpy(page, BufferGetPage(buffer), BLCKSZ);
+	page_unlock(buffer);
+	if (PageIsNew(page))
+		stats->counts.empty_pages++;
+	else
+	{
+		PageKind kind = page_kind(stats->index, block, page);
+
+		stats->counts.pages[kind]++;
+		if (kind == PAGE_UPPER || kind == PAGE_ELEMENT)
+			count_nodes(stats, block, page);
+		else if (kind == PAGE_DUPLICATE)
+			count_duplicates(stats, block, page);
+	}
+}
+
+/* Multiplies all counts by a factor. */
+static void
+scale(PageCounts *counts, double factor)
+{
+	double *numbers = (double *) counts;
+
+	StaticAssertStmt(sizeof(PageCounts) % sizeof(double) == 0, "all counts are doubles");
+	for (Size i = 0; i < sizeof(PageCounts) / sizeof(double); i++)
+		numbers[i] *= factor;
+}
+
+/* Counts all blocks after the meta page, or a sample of them. */
+static void
+count_pages(Stats *stats, bool exact)
+{
+	const BlockNumber first = HNSWC_META_BLOCK + 1;
+	BlockNumber others = stats->nblocks - first;
+	BlockSamplerData sampler;
+
+	stats->drift_fraction = 1;
+	if (exact || others <= SAMPLE_BLOCKS)
+	{
+		stats->drift_fraction = (double) SAMPLE_BLOCKS / Max(others, 1);
+		for (BlockNumber block = first; block < stats->nblocks; block++)
+			count_page(stats, block);
+	}
+	else
+	{
+		BlockSampler_Init(&sampler, others, SAMPLE_BLOCKS, pg_prng_uint32(&stats->random));
+		while (BlockSampler_HasMore(&sampler))
+			count_page(stats, first + BlockSampler_Next(&sampler));
+		scale(&stats->counts, (double) others / SAMPLE_BLOCKS);
+		stats->sampled = true;
+	}
+	stats->counts.pages[PAGE_META] = 1;
+}
+
+/* Returns the number of slots that have been used. */
+static double
+slots_used(const PageCounts *counts)
+{
+	double used = counts->lists + counts->dead + counts->free;
+
+	for (int i = 0; i <= GRAPH_MAX_LAYER; i++)
+		used += counts->layers[i].nodes;
+	return used;
+}
+
+
+void
+stats_count_graph(Relation index, bool exact, IndexCounts *result)
+{
+	Stats stats = {.index = index, .state = state_get(index), .random = seed_generator(0)};
+	const PageCounts *counts = &stats.counts;
+	const double *pages = counts->pages;
+
+	stats.nblocks = RelationGetNumberOfBlocks(index);
+	reader_init(&stats.reader, index, stats.state);
+	stats.reader.strategy = GetAccessStrategy(BAS_BULKREAD);
+	stats.page = palloc(BLCKSZ);
+	drift_init(&stats.drift, stats.state);
+	count_pages(&stats, exact);
+	FreeAccessStrategy(stats.reader.strategy);
+
+	*result = (IndexCounts){
+		.sampled = stats.sampled,
+		.rows = counts->rows,
+		.elements = counts->elements,
+		.dead = counts->dead,
+		.free = counts->free,
+		.added = counts->elements > 0 ? counts->added / counts->elements : 0,
+		.drift = drift_result(&stats),
+		.node_pages = pages[PAGE_ELEMENT],
+		.upper_pages = pages[PAGE_UPPER],
+		.vector_pages = pages[PAGE_VECTOR],
+		.duplicate_pages = pages[PAGE_DUPLICATE],
+		.other_pages = pages[PAGE_META] + pages[PAGE_PARAMS] + pages[PAGE_MAP_LEAF] +
+					   pages[PAGE_MAP_INNER] + pages[PAGE_KEY] + pages[PAGE_KEY_ROOT] +
+					   counts->empty_pages,
+	};
+	result->needs_reindex =
+		result->drift > REINDEX_DRIFT || counts->free > REINDEX_FREE * slots_used(counts);
+	for (int i = 0; i <= GRAPH_MAX_LAYER; i++)
+	{
+		result->nodes[i] = counts->layers[i].nodes;
+		result->links[i] = counts->layers[i].links;
+	}
+}

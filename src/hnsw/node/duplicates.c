@@ -1,0 +1,258 @@
+/*
+ * duplicates.c: stores rows with equal vectors.
+ *
+ * Rows with equal vectors share one element. The element contains the first row; the heap TIDs of
+ * the others are in lists that are linked from the element. Each list is a slot on a duplicate
+ * page, and the number of lists is not limited. If the index has columns after the vector, a list
+ * also contains their values for each row.
+ *
+ * An UPDATE of another column adds the new version of a row as a duplicate of the old one. When
+ * vacuum has removed the old version, it promotes the new one to the element's own row.
+ *
+ * Invariants:
+ *
+ * - A list belongs to one element, its owner, while it is in use. It is linked from the owner,
+ *   except for a moment after it was created and before it is freed.
+ * - A heap TID never moves from one list to another, so a reader that reads the lists one after the
+ *   other sees each TID once.
+ * - Only the first list of an element gets new TIDs.
+ * - A dead or freed list keeps its owner, its rows and its `next` until it is reused. So a reader
+ *   that has read the element before a promotion finds the row in the list, and a later one finds
+ *   it in the element.
+ * - If a row has other included values than its element, the element is not marked as `uniform`.
+ *
+ * Locks: an element's first list is replaced or extended under the exclusive lock of the element's
+ * page, which is taken before the duplicate page's lock. Only vacuum changes the other lists, under
+ * the exclusive lock of the list's page. Lists are read under their page's share lock.
+ */
+#include "postgres.h"
+
+#include "miscadmin.h"
+#include "hnsw/node/node.h"
+
+/* Writes a row to entry i of a list. */
+static void
+write_row(PageReader *reader, PageEdit *edit, int page, DuplicateSlot *list, int i,
+		  const NewElement *row)
+{
+	const PageLayout *layout = &reader->state->layout;
+
+	edit_write(edit, page, &list->tids[i], &row->heap_tid, sizeof(row->heap_tid));
+	if (layout->included_size > 0)
+		edit_write(edit, page, duplicate_included(layout, list, i), row->included,
+				   layout->included_size);
+}
+
+/*
+ * Adds a row to an element's first list. Returns false if there is no list or it is full. The
+ * element's page is locked exclusively.
+ */
+static bool
+first_list_add(PageReader *reader, NodeId owner, NodeId list, const NewElement *row, bool wal)
+{
+	Buffer buffer;
+	DuplicateSlot *slot;
+	bool added = false;
+
+	if (list == NODE_NONE)
+		return false;
+	buffer = node_lock_slot(reader, list, PAGE_DUPLICATE, BUFFER_LOCK_EXCLUSIVE, (Slot **) &slot);
+	if (slot->state == SLOT_LIVE && slot->owner == owner &&
+		slot->count < reader->state->layout.duplicates_per_slot)
+	{
+		PageEdit edit;
+
+		edit_init(&edit, reader->index, wal);
+		edit_page(&edit, buffer);
+		write_row(reader, &edit, 0, slot, slot->count, row);
+		edit_set(&edit, 0, &slot->count, slot->count + 1);
+		edit_commit(&edit);
+		edit_free(&edit);
+		added = true;
+	}
+	page_unlock(buffer);
+	return added;
+}
+
+/* Creates a list that contains one row, and returns it. It is not linked from the element yet. */
+static NodeId
+new_list(PageReader *reader, NodeId owner, NodeId next, const NewElement *row, bool wal)
+{
+	PageEdit edit;
+	SlotPlace place;
+	DuplicateSlot head = {0};
+
+	edit_init(&edit, reader->index, wal);
+	alloc_slot(reader, &edit, PAGE_DUPLICATE, &place);
+	head.owner = owner;
+	head.count = 1;
+	head.generation = place.generation;
+	head.state = SLOT_LIVE;
+	head.next = next;
+	edit_write(&edit, place.page, place.target, &head, offsetof(DuplicateSlot, tids));
+	write_row(reader, &edit, place.page, (DuplicateSlot *) place.target, 0, row);
+	edit_commit(&edit);
+	edit_free(&edit);
+	page_unlock(place.buffer);
+	return place.node;
+}
+
+/*
+ * Changes a list that is not linked yet. A list that is not needed any more gets a count of 0, so
+ * that vacuum frees it.
+ */
+static void
+change_new_list(PageReader *reader, NodeId list, NodeId next, uint16 count, bool wal)
+{
+	DuplicateSlot *slot;
+	Buffer buffer =
+		node_lock_slot(reader, list, PAGE_DUPLICATE, BUFFER_LOCK_EXCLUSIVE, (Slot **) &slot);
+
+	Assert(slot->state == SLOT_LIVE && slot->count == 1);
+	edit_field(reader->index, buffer, &slot->next, next, wal);
+	if (count != slot->count)
+		edit_field(reader->index, buffer, &slot->count, count, wal);
+	page_unlock(buffer);
+}
+
+/*
+ * Adds a row to an element: to its first list if `list` is NODE_NONE. Otherwise `list` is a new
+ * list that contains the row and whose `next` is *first, and it becomes the element's first list.
+ * Sets *first to the element's present first list. Returns 1 if the row was added, 0 if this needs
+ * a new list whose `next` is *first, and -1 if the element was removed.
+ */
+static int
+try_add(PageReader *reader, NodeId element, int generation, const NewElement *row, NodeId list,
+		NodeId *first, bool wal)
+{
+	Slot *slot;
+	Buffer buffer = node_lock_slot(reader, element, PAGE_ELEMENT, BUFFER_LOCK_EXCLUSIVE, &slot);
+	bool is_live = slot->generation == generation && slot_is_live(slot);
+	int result = 0;
+
+	if (is_live && slot->uniform && !slot_has_included(&reader->state->layout, slot, row->included))
+		edit_field(reader->index, buffer, &slot->uniform, 0, wal);
+	if (!is_live)
+		result = -1;
+	else if (list == NODE_NONE)
+		result = first_list_add(reader, element, slot->next, row, wal) ? 1 : 0;
+	else if (slot->next == *first)
+	{
+		edit_field(reader->index, buffer, &slot->next, list, wal);
+		result = 1;
+	}
+	*first = slot->next;
+	page_unlock(buffer);
+	return result;
+}
+
+bool
+duplicates_add(PageReader *reader, NodeId element, int generation, const NewElement *row, bool wal)
+{
+	NodeId first = NODE_NONE;
+	NodeId list = NODE_NONE;
+	int result;
+
+	Assert(ItemPointerIsValid(&row->heap_tid) && !reader->lock && !page_lock_is_held());
+	while ((result = try_add(reader, element, generation, row, list, &first, wal)) == 0)
+	{
+		/*
+		 * The new list is created without holding a lock, because allocating its slot may lock the
+		 * meta page.
+		 */
+		if (list == NODE_NONE)
+			list = new_list(reader, element, first, row, wal);
+		else
+			change_new_list(reader, list, first, 1, wal);
+		CHECK_FOR_INTERRUPTS();
+	}
+	if (result < 0 && list != NODE_NONE)
+		change_new_list(reader, list, NODE_NONE, 0, wal);
+	return result > 0;
+}
+
+void
+duplicates_promote(PageReader *reader, Buffer buffer, Slot *shell, Buffer list_buffer,
+				   DuplicateSlot *list)
+{
+	const PageLayout *layout = &reader->state->layout;
+	SlotWords *target = (SlotWords *) shell;
+	SlotWords head = {.slot = *shell};
+	PageEdit edit;
+
+	Assert(shell->state == SLOT_SHELL && list->count == 1 && list->next == NODE_NONE);
+	head.slot.u.heap_tid = list->tids[0];
+	head.slot.state = SLOT_LIVE;
+	head.slot.uniform = layout->included_size > 0;
+	head.slot.next = NODE_NONE;
+	edit_init(&edit, reader->index, true);
+	edit_page(&edit, buffer);
+	if (layout->included_size > 0)
+		edit_write(&edit, 0, slot_included(layout, shell), duplicate_included(layout, list, 0),
+				   layout->included_size);
+	edit_set(&edit, 0, &target->words[0], head.words[0]);
+	/* last, one store makes the own row valid and removes the list: see row_read() */
+	edit_set(&edit, 0, &target->words[1], head.words[1]);
+	edit_page(&edit, list_buffer);
+	edit_set(&edit, 1, &list->state, SLOT_DEAD);
+	edit_set(&edit, 1, &list_end(layout, list)->promoted,
+			 xid_to_stored(U64FromFullTransactionId(ReadNextFullTransactionId())));
+	edit_commit(&edit);
+	edit_free(&edit);
+}
+
+void
+duplicates_check_reuse(PageReader *reader, NodeId node, DuplicateSlot *list)
+{
+	const PageLayout *layout = &reader->state->layout;
+
+	if (reader->lock && (list->state == SLOT_LIVE || list->count == 0) &&
+		xid_from_stored(&list_end(layout, list)->promoted) >= reader->first_xid)
+		chain_broken(reader, node_block(layout, node),
+					 "The duplicate list in slot %u was reused while it was read.",
+					 node_slot(layout, node));
+}
+
+int
+duplicates_next(PageReader *reader, DuplicateCursor *cursor, ItemPointerData *tids, char *included)
+{
+	const PageLayout *layout = &reader->state->layout;
+	BlockNumber block = node_block(layout, cursor->list);
+	DuplicateSlot *slot;
+	Buffer buffer;
+	int n;
+
+	Assert(cursor->list != NODE_NONE && cursor->owner != NODE_NONE);
+	/* an element may have millions of duplicates */
+	CHECK_FOR_INTERRUPTS();
+	buffer =
+		node_lock_slot(reader, cursor->list, PAGE_DUPLICATE, BUFFER_LOCK_SHARE, (Slot **) &slot);
+	chain_guard(&cursor->guard, reader, cursor->list, "duplicate lists");
+	if (slot->count > layout->duplicates_per_slot)
+		node_corrupted(reader, cursor->list,
+					   "The duplicate list has %u rows, but room for only %u.", slot->count,
+					   layout->duplicates_per_slot);
+	if (slot->owner != cursor->owner)
+		chain_broken(reader, block,
+					 "The duplicate list in slot %u belongs to block %u, slot %u, but is "
+					 "on the chain of block %u, slot %u.",
+					 node_slot(layout, cursor->list), NODE_FORMAT_ARGS(layout, slot->owner),
+					 NODE_FORMAT_ARGS(layout, cursor->owner));
+	if (slot->state != SLOT_LIVE && slot->state != SLOT_DEAD && slot->state != SLOT_FREE)
+		chain_broken(reader, block,
+					 "The duplicate list in slot %u has state %d, but must be live, dead or free.",
+					 node_slot(layout, cursor->list), slot->state);
+	duplicates_check_reuse(reader, cursor->list, slot);
+	n = slot->count;
+	memcpy(tids, slot->tids, n * sizeof(ItemPointerData));
+	if (included != NULL && n > 0)
+		memcpy(included, duplicate_included(layout, slot, 0), n * layout->included_size);
+	for (int i = 0; i < n; i++)
+		if (!ItemPointerIsValid(&tids[i]))
+			node_corrupted(reader, cursor->list,
+						   "Row %d of the duplicate list has the invalid TID (%u,0).", i,
+						   ItemPointerGetBlockNumberNoCheck(&tids[i]));
+	cursor->list = slot->next;
+	page_unlock(buffer);
+	return n;
+}

@@ -1,0 +1,417 @@
+/*
+ * node.h: stores graphs and vectors on the pages of an index.
+ *
+ *   slot.[ch]           pins and locks slots, and reports corrupted ones
+ *   alloc.c             allocates and frees slots and vector space
+ *   vectors.c           vector stream
+ *   read.c              GraphStore on pages: reads nodes and estimates their distances
+ *   write.c             GraphStore on pages: changes the graph
+ *   duplicates.c        lists of rows with equal vectors
+ *   kill.c              marks rows that scans have found dead
+ *   rowmap.c            row map: from a row of the table to its node
+ *   keys.c              keys: from values of the key columns to their graph
+ *
+ * Locks: a reader takes a pin, and during recovery the share lock as well. A writer locks one page
+ * exclusively, or several in this order: meta page, node pages, duplicate page, vector pages, row
+ * map page. No page lock is held during a search or a distance computation. See
+ * src/hnsw/node/README.
+ */
+#ifndef HNSWC_NODE_H
+#define HNSWC_NODE_H
+
+#include "postgres.h"
+
+#include "access/genam.h"
+#include "access/htup_details.h"
+#include "access/transam.h"
+#include "compat.h"
+#include "hnsw/graph/graph.h"
+#include "index/metapage.h"
+#include "index/version.h"
+#include "hnsw/node/slot.h"
+#include "seed.h"
+#include "storage/bufmgr.h"
+#include "store/store.h"
+#include "utils/rel.h"
+
+/* alloc.c */
+
+/* A slot that was allocated for a new node. Its page is locked exclusively and part of the edit. */
+typedef struct SlotPlace
+{
+	Buffer buffer;
+	int page; /* number of the page in the edit */
+	NodeId node;
+	uint32 slot;
+	uint16 generation; /* to write into the slot */
+	Slot *target;      /* address of the slot on the page */
+	uint64 vector;     /* element pages with vectors: its position, see vectors.c */
+} SlotPlace;
+
+/*
+ * Allocates a slot on a page of the given kind: locks the page and adds the bookkeeping to `edit`.
+ * The caller adds the contents of the slot, commits the edit and releases place->buffer. The caller
+ * holds no page lock.
+ */
+extern void alloc_slot(PageReader *reader, PageEdit *edit, PageKind kind, SlotPlace *place);
+
+/*
+ * Frees the dead slots and empty lists of duplicates on a page. Returns the number of slots that
+ * are still in use. The slots may be reused when all transactions before `free_xid` have ended; no
+ * page may refer to them any more. Clears *listed if alloc_list_page() has to be called. The caller
+ * holds no page lock.
+ */
+extern int alloc_free_slots(PageReader *reader, BlockNumber block, PageKind kind,
+							FullTransactionId free_xid, bool *listed);
+
+/*
+ * Appends a page with free slots to the free list of its kind, unless it is in the list already.
+ * The caller holds no
+ * page lock.
+ */
+extern void alloc_list_page(PageReader *reader, BlockNumber block, PageKind kind);
+
+/*
+ * Returns an empty block at the end of the file, locked exclusively. Uses the last block if it is
+ * empty, which happens after an error or a crash during an extension, and appends one otherwise.
+ * The caller holds the exclusive lock of the meta page, and of no other page.
+ */
+extern Buffer alloc_block(PageReader *reader);
+
+/*
+ * Locks the meta page exclusively, and checks its data about the vector stream. The caller holds no
+ * page lock.
+ */
+extern Buffer alloc_lock_meta(PageReader *reader);
+/*
+ * Provides a page from which new slots of its kind are allocated (MetaPage.fill_page): the first
+ * one of the free list, if its slots may be reused, or a new one. The caller holds the exclusive
+ * lock of the meta page, and of no other page.
+ */
+extern void alloc_next_page(PageReader *reader, PageKind kind, Buffer meta_buffer, bool wal);
+
+/* vectors.c */
+
+/*
+ * Returns the position of a slot's vector in the vector stream: block * PAGE_STREAM_SIZE + offset.
+ * The vectors of the slot's page start at (run_block, run_offset).
+ */
+static inline uint64
+vector_position(const PageLayout *layout, BlockNumber run_block, uint32 run_offset, uint32 slot)
+{
+	Assert(slot <= layout->slots_per_page);
+	return (uint64) run_block * PAGE_STREAM_SIZE + run_offset + (uint64) slot * layout->vector_size;
+}
+/* Returns the position of an element's vector. `page` is the element's page. */
+static inline uint64
+element_vector(const PageLayout *layout, Page page, NodeId element)
+{
+	const PageTail *tail = page_tail(page);
+
+	return vector_position(layout, tail->vector_block, tail->vector_offset,
+						   node_slot(layout, element));
+}
+/* Writes a vector of layout.vector_size bytes. Locks one vector page at a time, exclusively. */
+extern void vector_write(PageReader *reader, uint64 position, const void *data, bool wal);
+/* Copies a vector of layout.vector_size bytes to `data`. */
+extern void vector_read(PageReader *reader, uint64 position, void *data);
+
+/* read.c */
+
+/*
+ * The rows of an element at one moment, read with its code. Read without a lock, so the
+ * contents are undefined if the slot is being freed or reused. The TID may have TID_KILLED.
+ */
+typedef struct NodeRow
+{
+	ItemPointerData heap_tid; /* invalid if the element's own row was deleted (SLOT_SHELL) */
+	NodeId duplicates;        /* first list of duplicates, or NODE_NONE */
+	bool uniform;             /* the duplicates have the same included columns */
+	char included[INCLUDED_MAX_SIZE]; /* its included columns, if the index has any */
+} NodeRow;
+
+/*
+ * Estimates the distances of n nodes, at most GRAPH_MAX_LINKS. Sets out[i] for nodes[i], with
+ * out[i].node = NODE_NONE if that node is not on the layer any more. Sets the candidates' bounds
+ * only if `bounds` is set, and rows[i] only if `rows` is not NULL. The caller holds no page lock.
+ */
+extern void nodes_estimate(PageReader *reader, const CodeQuery *query, int layer,
+						   const NodeId *nodes, int n, bool bounds, Candidate *out, NodeRow *rows);
+
+/* The data of an element to be inserted (GraphElement.stored). */
+typedef struct NewElement
+{
+	ItemPointerData heap_tid;
+	const void *code;     /* layout.code_size bytes */
+	const void *vector;   /* layout.vector_size bytes, or NULL */
+	const char *included; /* layout.included_size bytes, or NULL */
+} NewElement;
+
+/* The graph of an index on its pages, for one scan, insert or vacuum. */
+typedef struct PageStore
+{
+	GraphStore store; /* must be first: functions of the graph layer get its address */
+	PageReader reader;
+	bool wal;     /* write WAL; false during a build */
+	NodeId key;   /* the key whose graph is used; NODE_NONE: no key columns, or no key selected */
+	char *copies; /* buffer for the results of codes() */
+	Size copies_size;
+	pg_prng_state random; /* for GraphStore.random */
+	/*
+	 * Returns true if the search may return an element, judging by its rows. Other elements are
+	 * marked CANDIDATE_UNWANTED. NULL: all elements are wanted. The rows were read without a lock,
+	 * so the test has to be repeated before an element is returned.
+	 */
+	bool (*wanted)(const NodeRow *row, void *arg);
+	void *wanted_arg;
+} PageStore;
+
+/* Sets the members of a GraphStore that only read. For page_store_open(). */
+extern void page_store_set_readers(GraphStore *store);
+
+/* GraphStore.fetch */
+extern void page_store_fetch(GraphStore *store, const NodeId *nodes, int n);
+
+/* The data of an element that a scan needs to return or re-rank it. */
+typedef struct ElementRef
+{
+	bool valid; /* false: the element was removed, and its slot perhaps reused */
+	NodeRow row;
+	NodeId key;    /* the element's key, if the index has key columns */
+	uint64 vector; /* position of its vector, see vectors.c */
+	double dist;   /* from the query, or the candidate's if there was no query */
+} ElementRef;
+
+/*
+ * Reads the elements of n candidates of layer 0. If `query` is not NULL, also computes their
+ * distances while the pages are pinned. The caller holds no page lock.
+ */
+extern void page_store_elements(PageReader *reader, const CodeQuery *query,
+								const Candidate *candidates, int n, ElementRef *refs);
+/*
+ * Replaces the distances of elements by those of their vectors in the index (vectors.c). `query`
+ * was made by the vector quantizer. `scratch` has layout.vector_size bytes. The caller holds no
+ * page lock.
+ */
+extern void vectors_rerank(PageReader *reader, const CodeQuery *query, ElementRef *elements, int n,
+						   void *scratch);
+
+/* write.c */
+
+/* Returns a new store for the graph of an opened index, allocated in the current context. */
+extern PageStore *page_store_open(Relation index, IndexState *state, bool wal);
+/* duplicates.c */
+
+/*
+ * Adds a row to an element whose vector equals the row's. Returns false if the element has been
+ * removed, or its slot reused so that `generation` differs. The caller holds no page lock.
+ */
+extern bool duplicates_add(PageReader *reader, NodeId element, int generation,
+						   const NewElement *row, bool wal);
+/*
+ * Makes the only row of a shell's only list the element's own row, and marks the list as dead. The
+ * caller has locked both pages exclusively.
+ */
+extern void duplicates_promote(PageReader *reader, Buffer buffer, Slot *shell, Buffer list_buffer,
+							   DuplicateSlot *list);
+/*
+ * Raises a conflict with recovery if the slot of a list may have been reused after its row was
+ * promoted, both since the reader started. Does nothing on a primary.
+ */
+extern void duplicates_check_reuse(PageReader *reader, NodeId node, DuplicateSlot *list);
+/* A position in an element's lists of duplicates. May be kept as long as the scan's snapshot. */
+typedef struct DuplicateCursor
+{
+	NodeId owner;
+	NodeId list; /* the next list to read, or NODE_NONE */
+	ChainGuard guard;
+} DuplicateCursor;
+
+/*
+ * Copies the heap TIDs of the next list to `tids`, which has room for layout.duplicates_per_slot.
+ * Returns their number, which may be 0. If `included` is not NULL, also copies the rows' included
+ * columns there, layout.included_size bytes each. Called only if cursor->list is not NODE_NONE.
+ * The TIDs may have TID_KILLED.
+ */
+extern int duplicates_next(PageReader *reader, DuplicateCursor *cursor, ItemPointerData *tids,
+						   char *included);
+
+/* kill.c */
+
+/* A row that a scan has found dead to all transactions. */
+typedef struct DeadRow
+{
+	ItemPointerData tid;
+	/* Reads the table again. Returns false if a new row has taken the TID meanwhile. */
+	bool (*is_still_dead)(const struct DeadRow *row);
+	void *arg;
+} DeadRow;
+
+/*
+ * Returns true if a TID in the index belongs to the dead row. The caller holds a lock that keeps
+ * the entry from being removed or replaced until it has been marked.
+ */
+static inline bool
+dead_row_is_at(const DeadRow *row, const ItemPointerData *stored)
+{
+	return memcmp(stored, &row->tid, sizeof(ItemPointerData)) == 0 && row->is_still_dead(row);
+}
+
+/*
+ * Marks a row as killed if this slot has it: an element or a list of duplicates, as `kind` says.
+ * The caller holds no page lock.
+ */
+extern void node_kill_row(PageReader *reader, NodeId node, PageKind kind, const DeadRow *row);
+
+/* rowmap.c */
+
+/*
+ * Sets the entry of a row in an edit of its own. Adds pages to the row map if necessary. The caller
+ * holds no page lock.
+ */
+extern void rowmap_set(PageReader *reader, const ItemPointerData *tid, NodeId node, bool wal);
+
+/*
+ * Number of entries that a leaf has for each of its blocks of the table. With fewer, a small table
+ * would need many leaves; with more, a table with few rows on a page would waste their entries.
+ */
+#define MAP_STRIDE 16
+/* Number of blocks of the table whose entries are on the same leaves: a range. */
+#define MAP_RANGE_BLOCKS (MAP_PAGE_WORDS / MAP_STRIDE)
+/* Maximum number of leaves of a range. */
+#define MAP_PARTS ((MaxHeapTuplesPerPage + MAP_STRIDE - 1) / MAP_STRIDE)
+
+/* Returns true if the index has a row map, and that has room for this row: always in a heap. */
+static inline bool
+rowmap_covers(const IndexState *state, const ItemPointerData *tid)
+{
+	return state->shape.row_map && ItemPointerGetOffsetNumber(tid) <= MaxHeapTuplesPerPage;
+}
+
+/* Returns which of the leaves of its range has the entry of a row. */
+static inline uint32
+map_part(const ItemPointerData *tid)
+{
+	return (ItemPointerGetOffsetNumber(tid) - 1) / MAP_STRIDE;
+}
+
+/* The range that was read last: the next row is probably in it as well. Starts with zeros. */
+typedef struct MapCursor
+{
+	uint32 range;
+	BlockNumber leaves[MAP_PARTS]; /* 0: not looked up yet, or the map does not have this leaf */
+} MapCursor;
+
+/*
+ * Returns the entry of a row, or NODE_NONE if it has none. An entry is a hint: it counts only if
+ * the node is live and the row is the node's own or one of its duplicates. The caller holds no page
+ * lock.
+ */
+extern NodeId rowmap_find(PageReader *reader, MapCursor *cursor, const ItemPointerData *tid);
+
+/* Returns the number of inner pages between the root and a leaf of the row map. */
+static inline int
+map_leaf_level(uint32 leaf)
+{
+	return leaf == 0                                ? 0
+		   : leaf < MAP_PAGE_WORDS                  ? 1
+		   : leaf < MAP_PAGE_WORDS * MAP_PAGE_WORDS ? 2
+													: 3;
+}
+
+/*
+ * Returns the index of the word that leads to a leaf, on the inner page `level` steps above the
+ * leaf.
+ */
+static inline uint32
+map_inner_word(uint32 leaf, int level)
+{
+	while (--level > 0)
+		leaf /= MAP_PAGE_WORDS;
+	return leaf % MAP_PAGE_WORDS;
+}
+
+/* keys.c: a key is a value of the key columns; each has its own graph */
+
+/* A key to be searched for. */
+typedef struct KeyProbe
+{
+	uint64 hash; /* hash of the value, see index/column/key_columns.c */
+	/*
+	 * Returns true if `key`, the value of a stored key, is the wanted one. Called without page
+	 * locks.
+	 */
+	bool (*equals)(const char *key, Size size, void *arg);
+	void *arg;
+	/* The value to be stored if the key is added; key_find() does not use it. */
+	const char *value;
+	Size size; /* at most key_room() */
+} KeyProbe;
+
+/* The contents of a key at the time when it was read. */
+typedef struct KeyRef
+{
+	NodeId key;
+	NodeId entry;  /* entry point of the key's graph; NODE_NONE: no elements yet */
+	NodeId newest; /* the element that was added last */
+	uint32 count;  /* estimated number of elements; used for costs only */
+} KeyRef;
+
+/*
+ * Searches for a key and reads it. Returns false if it does not exist. The caller holds no page
+ * lock.
+ */
+extern bool key_find(PageReader *reader, const KeyProbe *probe, KeyRef *ref);
+/*
+ * Returns the address of a key, and adds the key if it does not exist. The caller holds no page
+ * lock.
+ */
+extern NodeId key_make(PageReader *reader, const KeyProbe *probe, bool wal);
+/*
+ * Copies the slot of a key, including its value, to `copy`, which has layout.slot_size bytes. The
+ * caller holds no page lock.
+ */
+extern void key_read(PageReader *reader, NodeId key, KeySlot *copy);
+/*
+ * Returns a field of 4 bytes of a key, for example its entry point. `field` is the offset in
+ * KeySlot. The caller holds no page lock.
+ */
+extern uint32 key_word(PageReader *reader, NodeId key, Size field);
+/*
+ * Compares and sets a field of 4 bytes: returns false, without a change, if it is not `expected`.
+ * The caller holds no page lock.
+ */
+extern bool key_replace(PageReader *reader, NodeId key, Size field, uint32 expected, uint32 value,
+						bool wal);
+/*
+ * Adds to the edit that creates an element that the element is the newest of its key. Sets *older
+ * to the element that was the newest before. Returns the buffer of the key page, locked
+ * exclusively, which the caller releases after the commit. The caller holds the lock of the
+ * element's page.
+ */
+extern Buffer key_edit_newest(PageReader *reader, PageEdit *edit, NodeId key, NodeId element,
+							  NodeId *older);
+
+/*
+ * A position in the list of a key's elements. Initialized with {.key = ref.key, .next =
+ * ref.newest}.
+ */
+typedef struct KeyCursor
+{
+	NodeId key;
+	NodeId next;
+	ChainGuard guard;
+} KeyCursor;
+
+/*
+ * Returns the next element of a key, the newest first: pins its page, and sets *element and *slot.
+ * The caller releases the page with reader_unpin(). Returns InvalidBuffer at the end of the list.
+ *
+ * If the cursor was initialized with a KeyRef that was read under a snapshot, it returns every
+ * element that has a row visible to the snapshot. It may also return dead elements, so the caller
+ * checks the slot's state. On a standby an element may be returned twice, and the statement may be
+ * canceled because of a conflict with recovery.
+ */
+extern Buffer key_next_element(PageReader *reader, KeyCursor *cursor, NodeId *element, Slot **slot);
+
+#endif /* HNSWC_NODE_H */

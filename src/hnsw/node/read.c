@@ -1,0 +1,440 @@
+/*
+ * read.c: reads nodes from the pages of an index, for searches. A search spends most of its time
+ * here.
+ *
+ * A function page_store_NAME() implements the member NAME of GraphStore, whose contract is in
+ * hnsw/graph/graph.h. The members that change the graph are in write.c.
+ *
+ * Nodes are read in two steps: the caller first has all of them fetched, from disk or into the
+ * CPU's cache, does something else in the meantime, and then reads them. Pinning and releasing a
+ * page takes as long as estimating a distance from a code. So searches read pages optimistically,
+ * without a pin (store/optimistic.h), and pin only those for which this fails.
+ *
+ * Everything that is read from a slot is either constant while the slot is in use or a single
+ * aligned word or byte; see src/hnsw/node/README. If a slot is not on the expected layer, it was
+ * reused since its address was read, and it is ignored.
+ *
+ * Takes no locks, except the share lock during recovery.
+ */
+#include "postgres.h"
+
+#include <math.h>
+
+#include "hnsw/node/node.h"
+#include "store/optimistic.h"
+#include "utils/memutils.h"
+
+/* Prefetches `size` bytes of a node's slot, from `offset` on. */
+static inline void
+prefetch_slot(PageReader *reader, NodeId node, Size offset, Size size)
+{
+	const PageLayout *layout = &reader->state->layout;
+
+	reader_prefetch(reader, node_block(layout, node),
+					layout->slot_start + node_slot(layout, node) * layout->slot_size + offset,
+					size);
+}
+
+void
+page_store_fetch(GraphStore *store, const NodeId *nodes, int n)
+{
+	PageReader *reader = &((PageStore *) store)->reader;
+	const PageLayout *layout = &reader->state->layout;
+
+	for (int i = 0; i < n; i++)
+		prefetch_slot(reader, nodes[i], 0, layout->links_offset);
+	/* a loop of its own, because it waits for the buffers' descriptors */
+	for (int i = 0; i < n; i++)
+		reader_request(reader, node_block(layout, nodes[i]));
+}
+
+/* The node has just been visited, so its page is in shared buffers. */
+static void
+page_store_fetch_links(GraphStore *store, NodeId node, int layer)
+{
+	PageReader *reader = &((PageStore *) store)->reader;
+
+	prefetch_slot(reader, node, reader->state->layout.links_offset,
+				  GRAPH_CAPACITY(store->m, layer) * sizeof(NodeId));
+}
+
+/*
+ * Reads the rows of an element. Vacuum may be replacing the heap TID and the included values. They
+ * are valid if the word with the state, `uniform` and `next` is the same before and after.
+ */
+static inline void
+row_read(const PageLayout *layout, Slot *slot, NodeRow *row)
+{
+	const volatile SlotWords *source = (SlotWords *) slot;
+	SlotWords head;
+
+	do
+	{
+		head.words[1] = source->words[1];
+		pg_read_barrier();
+		head.words[0] = source->words[0];
+		if (layout->included_size > 0)
+			memcpy(row->included, slot_included(layout, slot), layout->included_size);
+		pg_read_barrier();
+	} while (unlikely(head.words[1] != source->words[1]));
+	row->heap_tid = head.slot.u.heap_tid;
+	row->duplicates = head.slot.next;
+	row->uniform = head.slot.uniform;
+	if (head.slot.state != SLOT_LIVE)
+		ItemPointerSetInvalid(&row->heap_tid);
+}
+
+/*
+ * Reads everything but the code from a slot into *candidate and, if it is not NULL, *row. Returns
+ * false if the slot's node is not on the layer.
+ */
+static inline bool
+candidate_read(const PageLayout *layout, Slot *slot, int layer, Candidate *candidate, NodeRow *row)
+{
+	if (row != NULL)
+		row_read(layout, slot, row);
+	if (!slot_is_on(slot, layer))
+		return false;
+	candidate->generation = slot->generation;
+	candidate->flags = slot->state == SLOT_DEAD ? CANDIDATE_DEAD : 0;
+	return true;
+}
+
+/* Estimates a node's distance while its page is pinned. */
+static void
+estimate_pinned(PageReader *reader, const CodeQuery *query, int layer, NodeId node, bool bounds,
+				Candidate *out, NodeRow *row)
+{
+	Slot *slot;
+	Buffer buffer = node_pin(reader, node, layer_kind(layer), &slot);
+
+	out->bound = 0;
+	if (candidate_read(&reader->state->layout, slot, layer, out, row))
+	{
+		out->node = node;
+		out->dist = code_distance(query, slot_code(&reader->state->layout, slot),
+								  bounds ? &out->bound : NULL);
+	}
+	reader_unpin(reader, buffer);
+}
+
+void
+nodes_estimate(PageReader *reader, const CodeQuery *query, int layer, const NodeId *nodes, int n,
+			   bool bounds, Candidate *out, NodeRow *rows)
+{
+	const PageLayout *layout = &reader->state->layout;
+	BlockNumber blocks[GRAPH_MAX_LINKS];
+	const void *codes[GRAPH_MAX_LINKS];
+	float dist[GRAPH_MAX_LINKS];
+	float bound[GRAPH_MAX_LINKS];
+	int read[GRAPH_MAX_LINKS];   /* index of the node of each code */
+	int missed[GRAPH_MAX_LINKS]; /* indexes of the nodes whose pages have to be pinned */
+	int nread = 0;
+	int nmissed = 0;
+
+	Assert(n <= GRAPH_MAX_LINKS && layer >= 0 && layer <= GRAPH_MAX_LAYER);
+	Assert(!page_lock_is_held());
+	for (int i = 0; i < n; i++)
+	{
+		Page page;
+		Slot *slot;
+
+		blocks[i] = node_block(layout, nodes[i]);
+		page = read_begin(reader, blocks[i], layer_kind(layer));
+		out[i].node = NODE_NONE;
+		if (page == NULL)
+		{
+			missed[nmissed++] = i;
+			continue;
+		}
+		slot = page_slot(layout, page, nodes[i] - blocks[i] * layout->slots_per_page);
+		if (candidate_read(layout, slot, layer, &out[i], rows != NULL ? &rows[i] : NULL))
+		{
+			codes[nread] = slot_code(layout, slot);
+			read[nread++] = i;
+		}
+	}
+	if (nread > 0)
+		code_distances(query, codes, nread, dist, bounds ? bound : NULL);
+	for (int k = 0; k < nread; k++)
+	{
+		int i = read[k];
+
+		if (unlikely(!read_validate(reader, blocks[i])))
+		{
+			missed[nmissed++] = i;
+			continue;
+		}
+		out[i].node = nodes[i];
+		out[i].dist = dist[k];
+		out[i].bound = bounds ? bound[k] : 0;
+	}
+	/* pages that are pinned are counted by the functions that pin them */
+	read_count(reader, n - nmissed);
+	for (int k = 0; k < nmissed; k++)
+		estimate_pinned(reader, query, layer, nodes[missed[k]], bounds, &out[missed[k]],
+						rows != NULL ? &rows[missed[k]] : NULL);
+}
+
+static int
+page_store_visit(GraphStore *store, const CodeQuery *query, int layer, const NodeId *nodes, int n,
+				 Candidate *out)
+{
+	PageStore *pages = (PageStore *) store;
+	bool filtered = layer == 0 && pages->wanted != NULL;
+	NodeRow rows[GRAPH_MAX_LINKS];
+	int nfound = 0;
+
+	nodes_estimate(&pages->reader, query, layer, nodes, n, false, out, filtered ? rows : NULL);
+	for (int i = 0; i < n; i++)
+		if (out[i].node != NODE_NONE)
+		{
+			if (nfound < i)
+				out[nfound] = out[i];
+			if (filtered && !pages->wanted(&rows[i], pages->wanted_arg))
+				out[nfound].flags |= CANDIDATE_UNWANTED;
+			nfound++;
+		}
+	return nfound;
+}
+
+static int
+page_store_neighbors(GraphStore *store, NodeId node, int layer, int generation, NodeId *out)
+{
+	PageReader *reader = &((PageStore *) store)->reader;
+	const PageLayout *layout = &reader->state->layout;
+	BlockNumber block = node_block(layout, node);
+	Page page = NULL;
+
+	/*
+	 * Searches pass the generation. Callers that are going to change the list pass GENERATION_ANY
+	 * and need a read with a pin.
+	 */
+	if (generation != GENERATION_ANY)
+		page = read_begin(reader, block, layer_kind(layer));
+	for (;; page = NULL)
+	{
+		Buffer buffer = InvalidBuffer;
+		Slot *slot;
+		int n = 0;
+
+		if (page != NULL)
+			slot = page_slot(layout, page, node_slot(layout, node));
+		else
+			buffer = node_pin(reader, node, layer_kind(layer), &slot);
+		/*
+		 * freed slots are accepted, so that a search that has reached one can continue: they keep
+		 * their links until they are reused
+		 */
+		if (slot->layer == layer && slot->state != SLOT_UNUSED &&
+			(generation == GENERATION_ANY || generation == slot->generation))
+			n = links_read(slot_links(layout, slot), GRAPH_CAPACITY(layout->m, layer), out);
+		if (page == NULL)
+		{
+			reader_unpin(reader, buffer);
+			return n;
+		}
+		/*
+		 * The list is compared with the page a second time: a wrong list would contain addresses of
+		 * pages that do not exist or are of another kind, and following them would report a
+		 * corrupted index.
+		 */
+		if (read_validate(reader, block) &&
+			memcmp(slot_links(layout, slot), out, n * sizeof(NodeId)) == 0 &&
+			read_validate(reader, block))
+		{
+			read_count(reader, 1);
+			return n;
+		}
+	}
+}
+
+static NodeId
+page_store_down(GraphStore *store, NodeId node, int layer)
+{
+	PageReader *reader = &((PageStore *) store)->reader;
+	Slot *slot;
+	Buffer buffer = node_pin(reader, node, layer_kind(layer), &slot);
+	NodeId below = slot->layer == layer ? *(volatile NodeId *) &slot->next : NODE_NONE;
+
+	reader_unpin(reader, buffer);
+	return below;
+}
+
+static NodeId
+page_store_entry(GraphStore *store, int *layer)
+{
+	PageStore *pages = (PageStore *) store;
+	PageReader *reader = &pages->reader;
+	NodeId entry = NODE_NONE;
+	Buffer buffer;
+	Slot *slot;
+
+	*layer = -1;
+	if (reader->state->shape.nkeys == 0)
+	{
+		buffer = reader_pin(reader, HNSWC_META_BLOCK, PAGE_META);
+		entry = *(volatile NodeId *) &page_meta(BufferGetPage(buffer))->entry;
+		reader_unpin(reader, buffer);
+	}
+	else if (pages->key != NODE_NONE)
+		entry = key_word(reader, pages->key, offsetof(KeySlot, entry));
+	if (entry == NODE_NONE)
+		return NODE_NONE;
+	buffer = node_pin(reader, entry, PAGE_ANY_NODE, &slot);
+	*layer = slot->layer;
+	reader_unpin(reader, buffer);
+	if (*layer > GRAPH_MAX_LAYER)
+		node_corrupted(reader, entry,
+					   "The entry point is on layer %d, but the highest possible layer is %d.",
+					   *layer, GRAPH_MAX_LAYER);
+	return entry;
+}
+
+/*
+ * Copies a node's code, or its vector if `vector` is set. Returns false if the node is not on the
+ * layer any more.
+ */
+static bool
+copy_code(PageReader *reader, int layer, NodeId node, bool vector, char *to)
+{
+	const PageLayout *layout = &reader->state->layout;
+	BlockNumber block = node_block(layout, node);
+	Page page = vector ? NULL : read_begin(reader, block, layer_kind(layer));
+	Slot *slot;
+	Buffer buffer;
+	NodeId base;
+	uint64 position;
+	bool found;
+
+	if (page != NULL)
+	{
+		slot = page_slot(layout, page, node_slot(layout, node));
+		found = slot_is_on(slot, layer);
+		memcpy(to, slot_code(layout, slot), layout->code_size);
+		if (found && read_validate(reader, block))
+		{
+			read_count(reader, 1);
+			return true;
+		}
+	}
+	buffer = node_pin(reader, node, layer_kind(layer), &slot);
+	base = slot_base(slot);
+	position = layer == 0 ? element_vector(layout, BufferGetPage(buffer), node) : 0;
+	/* when a slot is freed, its state changes before its base is overwritten */
+	pg_read_barrier();
+	found = slot_is_on(slot, layer);
+	if (found && !vector)
+		memcpy(to, slot_code(layout, slot), layout->code_size);
+	reader_unpin(reader, buffer);
+	if (!found || !vector)
+		return found;
+	if (layer > 0)
+		return copy_code(reader, 0, base, true, to);
+	vector_read(reader, position, to);
+	return true;
+}
+
+static void
+page_store_codes(GraphStore *store, int layer, const NodeId *nodes, int n, bool vectors,
+				 const void **codes)
+{
+	PageStore *pages = (PageStore *) store;
+	const PageLayout *layout = &pages->reader.state->layout;
+	Size size = vectors ? layout->vector_size : layout->code_size;
+
+	Assert(size > 0 && !page_lock_is_held());
+	if (n * size > pages->copies_size)
+	{
+		if (pages->copies)
+			pfree(pages->copies);
+		pages->copies_size = n * size;
+		pages->copies = MemoryContextAllocHuge(GetMemoryChunkContext(pages), pages->copies_size);
+	}
+	page_store_fetch(store, nodes, n);
+	for (int i = 0; i < n; i++)
+	{
+		char *copy = pages->copies + i * size;
+
+		codes[i] = copy_code(&pages->reader, layer, nodes[i], vectors, copy) ? copy : NULL;
+	}
+}
+
+/* Maximum number of random blocks that are read to find a live element. */
+#define RANDOM_TRIES 64
+
+/* Pages of elements are about equally full, so a random slot on a random page is good enough. */
+static NodeId
+page_store_random(GraphStore *store)
+{
+	PageStore *pages = (PageStore *) store;
+	PageReader *reader = &pages->reader;
+	const PageLayout *layout = &reader->state->layout;
+	BlockNumber nblocks = RelationGetNumberOfBlocks(reader->index);
+	NodeId found = NODE_NONE;
+
+	for (int i = 0; i < RANDOM_TRIES && found == NODE_NONE; i++)
+	{
+		BlockNumber block =
+			(BlockNumber) pg_prng_uint64_range(&pages->random, HNSWC_META_BLOCK, nblocks - 1);
+		Buffer buffer = reader_lock_any(reader, block, BUFFER_LOCK_SHARE);
+		Page page = BufferGetPage(buffer);
+
+		if (!PageIsNew(page) && page_tail(page)->page_id == HNSWC_PAGE_ID &&
+			page_tail(page)->kind == PAGE_ELEMENT && page_used(reader, block, page) > 0)
+		{
+			uint32 at = (uint32) pg_prng_uint64_range(&pages->random, 0,
+													  page_used(reader, block, page) - 1);
+			Slot *slot = page_slot(layout, page, at);
+
+			if (slot_is_live(slot))
+				found = node_address(layout, block, at);
+			if (slot_is_live(slot) && layout->key_offset > 0)
+				pages->key = *slot_key(layout, slot);
+		}
+		page_unlock(buffer);
+	}
+	return found;
+}
+
+void
+page_store_elements(PageReader *reader, const CodeQuery *query, const Candidate *candidates, int n,
+					ElementRef *refs)
+{
+	const PageLayout *layout = &reader->state->layout;
+
+	Assert(!page_lock_is_held());
+	for (int i = 0; i < n; i++)
+		reader_fetch(reader, node_block(layout, candidates[i].node), BLCKSZ - sizeof(PageTail),
+					 sizeof(PageTail));
+	for (int i = 0; i < n; i++)
+	{
+		ElementRef *ref = &refs[i];
+		Candidate now;
+		Slot *slot;
+		Buffer buffer = node_pin(reader, candidates[i].node, PAGE_ELEMENT, &slot);
+
+		ref->valid = candidate_read(layout, slot, 0, &now, &ref->row) &&
+					 !(now.flags & CANDIDATE_DEAD) &&
+					 (now.generation == candidates[i].generation ||
+					  (candidates[i].flags & CANDIDATE_ANY_GENERATION));
+		ref->key = layout->key_offset > 0 ? *slot_key(layout, slot) : NODE_NONE;
+		ref->dist = query == NULL ? candidates[i].dist
+								  : code_exact_distance(query, slot_code(layout, slot));
+		ref->vector = element_vector(layout, BufferGetPage(buffer), candidates[i].node);
+		reader_unpin(reader, buffer);
+	}
+}
+
+void
+page_store_set_readers(GraphStore *store)
+{
+	store->visit = page_store_visit;
+	store->fetch = page_store_fetch;
+	store->fetch_links = page_store_fetch_links;
+	store->neighbors = page_store_neighbors;
+	store->codes = page_store_codes;
+	store->down = page_store_down;
+	store->entry = page_store_entry;
+	store->random = page_store_random;
+}

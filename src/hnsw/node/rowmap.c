@@ -1,0 +1,188 @@
+/*
+ * rowmap.c: the row map, which finds the node of a row of the table.
+ *
+ * The table is divided into ranges of MAP_RANGE_BLOCKS blocks. The first leaf of a range has the
+ * entries of the first MAP_STRIDE rows of each block, the second one those of the next MAP_STRIDE,
+ * and so on. A leaf is added when it gets its first entry. So the size of the map follows the
+ * number of rows that pages of the table have, and nothing has to be known about them in advance.
+ *
+ * Above the leaves are inner pages, which contain block numbers. The meta page has several roots,
+ * one for each possible number of inner pages on the way to a leaf: root 0 is the first leaf, root
+ * 1 is an inner page that leads to the next leaves, and so on. So a root never changes once it is
+ * set.
+ *
+ * Invariants:
+ *
+ * - An entry is a hint. It counts only if the node is live and the row is the node's own or one of
+ *   its duplicates. So vacuum does not have to clear the entries of deleted rows. For a row without
+ *   a valid entry, the distance is computed from the table.
+ * - If a row is visible to a snapshot and has a node, its entry contains that node. An insert
+ *   sets the entry after it has created the node; if the server crashes in between, the row's
+ *   transaction is aborted.
+ * - Roots and words of inner pages are set only once.
+ *
+ * Locks: the exclusive lock of a leaf, to set an entry, is taken while no other is held. Pages are
+ * added under the exclusive lock of the meta page, which is taken before the lock of an inner page.
+ * Readers take no lock, except the share lock of one page during recovery.
+ */
+#include "postgres.h"
+
+#include "hnsw/node/node.h"
+#include "store/optimistic.h"
+
+/* Returns the number of the range that contains a row. */
+static inline uint32
+map_range(const ItemPointerData *tid)
+{
+	return ItemPointerGetBlockNumber(tid) / MAP_RANGE_BLOCKS;
+}
+
+/* Returns the number of the leaf that has the entry of a row. */
+static inline uint32
+map_leaf(const ItemPointerData *tid)
+{
+	return map_range(tid) * MAP_PARTS + map_part(tid);
+}
+
+/* Returns the index of a row's entry on its leaf. */
+static inline uint32
+map_word(const ItemPointerData *tid)
+{
+	return ItemPointerGetBlockNumber(tid) % MAP_RANGE_BLOCKS * MAP_STRIDE +
+		   (ItemPointerGetOffsetNumber(tid) - 1) % MAP_STRIDE;
+}
+
+/* Returns the kind of the pages that are `level` steps above the leaves. */
+static inline PageKind
+map_kind(int level)
+{
+	return level == 0 ? PAGE_MAP_LEAF : PAGE_MAP_INNER;
+}
+
+/*
+ * Returns a word of a page, without a pin if possible. A wrong word would lead to a page that does
+ * not exist, so it is checked as page_store_neighbors() checks a list.
+ */
+static uint32
+read_word(PageReader *reader, BlockNumber block, PageKind kind, uint32 word)
+{
+	Page page = read_begin(reader, block, kind);
+	Buffer buffer;
+	uint32 value;
+
+	if (page != NULL)
+	{
+		const volatile uint32 *at = &map_words(page)[word];
+
+		value = *at;
+		if (read_validate(reader, block) && value == *at && read_validate(reader, block))
+		{
+			read_count(reader, 1);
+			return value;
+		}
+	}
+	buffer = reader_pin(reader, block, kind);
+	value = *(const volatile uint32 *) &map_words(BufferGetPage(buffer))[word];
+	reader_unpin(reader, buffer);
+	return value;
+}
+
+/*
+ * Appends a page `level` steps above the leaves, and sets the word that leads to it: word `word` of
+ * the inner page `parent`, or the root if `parent` is 0. Returns the page's block. The meta page is
+ * locked exclusively.
+ */
+static BlockNumber
+add_page(PageReader *reader, Buffer meta_buffer, BlockNumber parent, uint32 word, int level,
+		 bool wal)
+{
+	MetaPage *meta = page_meta(BufferGetPage(meta_buffer));
+	Buffer buffer = alloc_block(reader);
+	BlockNumber block = BufferGetBlockNumber(buffer);
+	Buffer parent_buffer = InvalidBuffer;
+	PageEdit edit;
+
+	edit_init(&edit, reader->index, wal);
+	edit_fresh_page(&edit, buffer, map_kind(level));
+	if (parent == 0)
+		edit_set(&edit, edit_page(&edit, meta_buffer), &meta->map_roots[level], block);
+	else
+	{
+		parent_buffer = reader_lock_page(reader, parent, PAGE_MAP_INNER, BUFFER_LOCK_EXCLUSIVE);
+		edit_set(&edit, edit_page(&edit, parent_buffer),
+				 &map_words(BufferGetPage(parent_buffer))[word], block);
+	}
+	edit_commit(&edit);
+	edit_free(&edit);
+	if (BufferIsValid(parent_buffer))
+		page_unlock(parent_buffer);
+	page_unlock(buffer);
+	return block;
+}
+
+/*
+ * Returns the block of a leaf, starting from the given roots; 0 if it does not exist. If
+ * `meta_buffer` is valid, which is the meta page locked exclusively, missing pages are added.
+ */
+static BlockNumber
+find_leaf(PageReader *reader, const BlockNumber *roots, uint32 leaf, Buffer meta_buffer, bool wal)
+{
+	int level = map_leaf_level(leaf);
+	BlockNumber block = roots[level];
+
+	if (block == 0 && BufferIsValid(meta_buffer))
+		block = add_page(reader, meta_buffer, 0, 0, level, wal);
+	for (; level > 0 && block != 0; level--)
+	{
+		BlockNumber parent = block;
+		uint32 word = map_inner_word(leaf, level);
+
+		block = read_word(reader, parent, PAGE_MAP_INNER, word);
+		if (block == 0 && BufferIsValid(meta_buffer))
+			block = add_page(reader, meta_buffer, parent, word, level - 1, wal);
+	}
+	return block;
+}
+
+void
+rowmap_set(PageReader *reader, const ItemPointerData *tid, NodeId node, bool wal)
+{
+	IndexState *state = reader->state;
+	uint32 leaf = map_leaf(tid);
+	BlockNumber block;
+	Buffer buffer;
+
+	Assert(node != NODE_NONE && !page_lock_is_held() && !reader->lock);
+	if (!rowmap_covers(state, tid))
+		return;
+	block = find_leaf(reader, state->map_roots, leaf, InvalidBuffer, wal);
+	if (block == 0)
+	{
+		Buffer meta_buffer = alloc_lock_meta(reader);
+		MetaPage *meta = page_meta(BufferGetPage(meta_buffer));
+
+		block = find_leaf(reader, meta->map_roots, leaf, meta_buffer, wal);
+		memcpy(state->map_roots, meta->map_roots, sizeof(state->map_roots));
+		page_unlock(meta_buffer);
+	}
+	buffer = reader_lock_page(reader, block, PAGE_MAP_LEAF, BUFFER_LOCK_EXCLUSIVE);
+	edit_field(reader->index, buffer, &map_words(BufferGetPage(buffer))[map_word(tid)], node, wal);
+	page_unlock(buffer);
+}
+
+NodeId
+rowmap_find(PageReader *reader, MapCursor *cursor, const ItemPointerData *tid)
+{
+	const IndexState *state = reader->state;
+	BlockNumber *block;
+
+	Assert(!page_lock_is_held());
+	if (!rowmap_covers(state, tid))
+		return NODE_NONE;
+	if (cursor->range != map_range(tid))
+		*cursor = (MapCursor){map_range(tid)};
+	block = &cursor->leaves[map_part(tid)];
+	if (*block == 0)
+		*block = find_leaf(reader, state->map_roots, map_leaf(tid), InvalidBuffer, false);
+	return *block != 0 ? read_word(reader, *block, PAGE_MAP_LEAF, map_word(tid)) : NODE_NONE;
+}

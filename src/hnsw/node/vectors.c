@@ -1,0 +1,94 @@
+/*
+ * vectors.c: the vector stream, which contains exact vectors one after the other. They are not in
+ * the nodes, so that a search of the graph touches less memory.
+ *
+ * A position in the stream is a number of bytes: block number * PAGE_STREAM_SIZE + offset within
+ * the page's part of the stream. A vector may continue on the next block.
+ *
+ * A vector is written before its slot becomes live, and does not change while the slot is in use.
+ * So a pin is enough to read it.
+ *
+ * Locks: the exclusive lock of one vector page at a time, for writing. It is taken after the locks
+ * of node pages.
+ */
+#include "postgres.h"
+
+#include "hnsw/node/node.h"
+#include "store/optimistic.h"
+
+void
+vector_write(PageReader *reader, uint64 position, const void *data, bool wal)
+{
+	uint64 end = position + reader->state->layout.vector_size;
+	const char *from = data;
+
+	while (position < end)
+	{
+		Buffer buffer = reader_lock_page(reader, (BlockNumber) (position / PAGE_STREAM_SIZE),
+										 PAGE_VECTOR, BUFFER_LOCK_EXCLUSIVE);
+		Page page = BufferGetPage(buffer);
+		uint32 offset = PAGE_STREAM_START + position % PAGE_STREAM_SIZE;
+		uint32 size = Min(end - position, PAGE_STREAM_START + PAGE_STREAM_SIZE - offset);
+		PageEdit edit;
+
+		edit_init(&edit, reader->index, wal);
+		edit_page(&edit, buffer);
+		edit_write(&edit, 0, (char *) page + offset, from, size);
+		if (((PageHeader) page)->pd_lower < offset + size)
+			edit_set(&edit, 0, &((PageHeader) page)->pd_lower, offset + size);
+		edit_commit(&edit);
+		edit_free(&edit);
+		page_unlock(buffer);
+		from += size;
+		position += size;
+	}
+}
+
+void
+vector_read(PageReader *reader, uint64 position, void *data)
+{
+	uint64 end = position + reader->state->layout.vector_size;
+	char *to = data;
+
+	while (position < end)
+	{
+		Buffer buffer =
+			reader_pin(reader, (BlockNumber) (position / PAGE_STREAM_SIZE), PAGE_VECTOR);
+		uint32 offset = PAGE_STREAM_START + position % PAGE_STREAM_SIZE;
+		uint32 size = Min(end - position, PAGE_STREAM_START + PAGE_STREAM_SIZE - offset);
+
+		memcpy(to, (char *) BufferGetPage(buffer) + offset, size);
+		reader_unpin(reader, buffer);
+		to += size;
+		position += size;
+	}
+}
+
+void
+vectors_rerank(PageReader *reader, const CodeQuery *query, ElementRef *elements, int n,
+			   void *scratch)
+{
+	uint32 size = reader->state->layout.vector_size;
+
+	Assert(size > 0 && !page_lock_is_held());
+	/* start reading all vectors, from disk and into the CPU's cache */
+	for (int i = 0; i < n; i++)
+	{
+		uint64 end = elements[i].vector + size;
+		uint32 part;
+
+		for (uint64 position = elements[i].vector; position < end; position += part)
+		{
+			BlockNumber block = (BlockNumber) (position / PAGE_STREAM_SIZE);
+			uint32 offset = position % PAGE_STREAM_SIZE;
+
+			part = Min(end - position, PAGE_STREAM_SIZE - offset);
+			reader_fetch(reader, block, PAGE_STREAM_START + offset, part);
+		}
+	}
+	for (int i = 0; i < n; i++)
+	{
+		vector_read(reader, elements[i].vector, scratch);
+		elements[i].dist = code_exact_distance(query, scratch);
+	}
+}

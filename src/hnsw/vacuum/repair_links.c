@@ -1,0 +1,381 @@
+/*
+ * repair_links.c: removes all links to dead nodes, and reconnects what these nodes connected.
+ *
+ * First waits until all inserts that may have seen the dead nodes alive have ended. Then reads all
+ * node pages, including those added since the run started, and gives each live node that links to a
+ * dead one a new list of neighbors. Then makes sure that each entry point is a live node on the
+ * highest layer of its graph. Afterwards no live node links to a dead one, and no node is on a
+ * higher layer than the entry point; see src/hnsw/vacuum/README.
+ *
+ * But some live nodes may be hard to reach:
+ *
+ * - Nodes with few links left (`needs_search`). If most neighbors of a node have died, few nodes
+ *   link to it. So the node is connected as if it were inserted now. The same is done for all nodes
+ *   above layer 0 that have lost neighbors. There are few of these, and they connect distant parts
+ *   of the graph.
+ * - Unreachable nodes. No reachable node links to them any more, for example because they were
+ *   inserted while this run marked the nodes around them as dead. They are found by following all
+ *   links from the entry points, with one bit per node, and are connected in the same way.
+ *
+ * All changes are made as an insert makes them, so vacuum may stop at any point.
+ *
+ * The elements of each key are in a list (slot_older()). Dead ones are removed from it: first from
+ * its start, so that no new element refers to a dead one, and then after live elements.
+ *
+ * Locks: waits for inserts (locks_wait_for_inserts()), and once more if an entry point was dead.
+ * The share lock of a page while its links are read. Changes take the locks of the page store.
+ */
+#include "postgres.h"
+
+#include "commands/vacuum.h"
+#include "compat.h"
+#include "miscadmin.h"
+#include "utils/hsearch.h"
+#include "hnsw/hnsw_vacuum.h"
+
+/* The state of graph_vacuum_repair(). */
+typedef struct Repairer
+{
+	HnswVacuum *vacuum;
+	GraphRepair *repair;
+	GraphInsert *insert;
+	GraphProbe *probe;
+	NodeSet live;         /* live nodes of the graphs that have dead ones */
+	NodeSet needs_search; /* those with too few links */
+	NodeSet reached;      /* nodes that can be reached from the entry points */
+	NodeSet pending;      /* reached nodes whose links have not been followed */
+} Repairer;
+
+/*
+ * Maximum number of passes over all links. A new link may replace another one in a full list, which
+ * may have been the only link to some node. So the passes are repeated until all nodes are
+ * reachable, but not for ever, because concurrent inserts change links, too.
+ */
+#define REACH_PASSES 3
+
+/* GraphDeadTest of this run. */
+static bool
+is_dead(NodeId node, void *arg)
+{
+	return node_set_has(&((HnswVacuum *) arg)->dead, node);
+}
+
+/* Returns the graph of a node if it has dead nodes, else NULL. */
+static GraphToRepair *
+find_graph(HnswVacuum *vacuum, Slot *slot)
+{
+	const PageLayout *layout = vacuum->layout;
+	NodeId key = layout->key_offset > 0 ? *slot_key(layout, slot) : NODE_NONE;
+
+	return hash_search(vacuum->to_repair, &key, HASH_FIND, NULL);
+}
+
+/* Returns the first element of a key's list, from `element` on, that is not dead. */
+static NodeId
+skip_dead(HnswVacuum *vacuum, NodeId key, NodeId element)
+{
+	KeyCursor cursor = {.key = key, .next = element};
+
+	while (node_set_has(&vacuum->dead, cursor.next))
+	{
+		Slot *slot;
+
+		reader_unpin(vacuum->reader, key_next_element(vacuum->reader, &cursor, &element, &slot));
+		CHECK_FOR_INTERRUPTS();
+	}
+	return cursor.next;
+}
+
+/* Removes dead elements from the start of a key's list. */
+static void
+repair_newest(HnswVacuum *vacuum, NodeId key)
+{
+	Size field = offsetof(KeySlot, newest);
+	NodeId newest;
+
+	do
+		newest = key_word(vacuum->reader, key, field);
+	while (!key_replace(vacuum->reader, key, field, newest, skip_dead(vacuum, key, newest), true));
+}
+
+/* Removes dead elements from a key's list, between a live element and the next live one. */
+static void
+repair_older(HnswVacuum *vacuum, NodeId element)
+{
+	const PageLayout *layout = vacuum->layout;
+	Slot *slot;
+	Buffer buffer = node_pin(vacuum->reader, element, PAGE_ELEMENT, &slot);
+	/* only vacuum changes this word, so it may be read without a lock */
+	NodeId older = skip_dead(vacuum, *slot_key(layout, slot), *slot_older(layout, slot));
+
+	page_lock_pinned(vacuum->info->index, buffer, BUFFER_LOCK_EXCLUSIVE);
+	edit_field(vacuum->info->index, buffer, slot_older(layout, slot), older, true);
+	page_unlock(buffer);
+}
+
+/* Replaces a node's links to dead nodes, if it has any, and counts it for its graph. */
+static void
+repair_node(Repairer *repairer, NodeId node, Slot *slot)
+{
+	HnswVacuum *vacuum = repairer->vacuum;
+	const PageLayout *layout = vacuum->layout;
+	GraphToRepair *graph = slot_is_live(slot) ? find_graph(vacuum, slot) : NULL;
+	NodeId links[GRAPH_MAX_LINKS];
+	int n = links_read(slot_links(layout, slot), GRAPH_CAPACITY(layout->m, slot->layer), links);
+
+	if (graph == NULL)
+		return;
+	Assert(!node_set_has(&vacuum->dead, node));
+	node_set_add(&repairer->live, node);
+	graph->nlive += slot->layer == 0;
+	if (slot->layer > graph->top_layer)
+	{
+		graph->top = node;
+		graph->top_layer = slot->layer;
+	}
+	if (layout->key_offset > 0 && node_set_has(&vacuum->dead, *slot_older(layout, slot)))
+		repair_older(vacuum, node);
+	while (n > 0 && !node_set_has(&vacuum->dead, links[n - 1]))
+		n--;
+	if (n > 0 && graph_repair_node(repairer->repair, node, slot->layer) &&
+		(slot->layer > 0 || repairer->repair->needs_search))
+		node_set_add(&repairer->needs_search, node);
+}
+
+/* Returns true if pages of this kind contain nodes with links. */
+static inline bool
+has_nodes(uint8 kind)
+{
+	return kind == PAGE_ELEMENT || kind == PAGE_UPPER;
+}
+
+/* Replaces all links to dead nodes on a page, which may be of any kind. */
+static void
+repair_page(Repairer *repairer, BlockNumber block)
+{
+	HnswVacuum *vacuum = repairer->vacuum;
+	Buffer buffer = reader_lock_any(vacuum->reader, block, BUFFER_LOCK_SHARE);
+	PGAlignedBlock copy;
+	uint32 used;
+
+	memcpy(copy.data, BufferGetPage(buffer), BLCKSZ);
+	page_unlock(buffer);
+	if (PageIsNew(copy.data) || !has_nodes(page_tail(copy.data)->kind))
+		return;
+	page_check(vacuum->info->index, block, copy.data, PAGE_ANY_NODE);
+	used = page_used(vacuum->reader, block, copy.data);
+	for (uint32 i = 0; i < used; i++)
+	{
+		CHECK_FOR_INTERRUPTS();
+		repair_node(repairer, node_address(vacuum->layout, block, i),
+					page_slot(vacuum->layout, copy.data, i));
+	}
+}
+
+/*
+ * Replaces the entry point of a graph by the highest live node, if it is dead or on a lower layer.
+ * Returns true if it was dead. Also updates the number of elements of the graph's key.
+ */
+static bool
+repair_entry(HnswVacuum *vacuum, GraphToRepair *graph)
+{
+	GraphStore *store = &vacuum->pages->store;
+	Size count = offsetof(KeySlot, count);
+
+	vacuum->pages->key = graph->key;
+	/* if another backend adds an element at the same time, the old estimate remains */
+	if (graph->key != NODE_NONE)
+		(void) key_replace(vacuum->reader, graph->key, count,
+						   key_word(vacuum->reader, graph->key, count), graph->nlive, true);
+	graph->nlive = 0;
+	for (;;)
+	{
+		int layer;
+		NodeId entry = store->entry(store, &layer);
+		bool dead = entry != NODE_NONE && node_set_has(&vacuum->dead, entry);
+
+		/* an entry point that was set by an insert in the meantime is live */
+		if (!dead && layer >= graph->top_layer)
+			return false;
+		Assert(!node_set_has(&vacuum->dead, graph->top));
+		if (store->set_entry(store, entry, graph->top, Max(graph->top_layer, 0)))
+			return dead;
+		CHECK_FOR_INTERRUPTS();
+	}
+}
+
+/*
+ * Removes all links to dead nodes. Returns true if an entry point was dead. Until it was replaced,
+ * inserts compared their layer with that of the dead one. So they may have created a node that is
+ * higher than the new entry point, on a page that had already been read.
+ */
+static bool
+repair_links(Repairer *repairer)
+{
+	HnswVacuum *vacuum = repairer->vacuum;
+	HASH_SEQ_STATUS seq;
+	GraphToRepair *graph;
+	BlockNumber nblocks;
+	uint64 size;
+	bool any = false;
+
+	locks_wait_for_inserts(vacuum->info->index);
+	/* with new pages: inserts may have linked nodes there only to nodes that are dead */
+	nblocks = RelationGetNumberOfBlocks(vacuum->info->index);
+	size = (uint64) nblocks * vacuum->layout->slots_per_page;
+	node_set_grow(&repairer->live, size);
+	node_set_grow(&repairer->needs_search, size);
+	for (BlockNumber block = HNSWC_META_BLOCK + 1; block < nblocks; block++)
+		if (block >= vacuum->nblocks || has_nodes(vacuum->blocks[block] & BLOCK_KIND))
+		{
+			VACUUM_DELAY_POINT();
+			repair_page(repairer, block);
+		}
+	hash_seq_init(&seq, vacuum->to_repair);
+	while ((graph = hash_seq_search(&seq)) != NULL)
+	{
+		VACUUM_DELAY_POINT();
+		any |= repair_entry(vacuum, graph);
+	}
+	return any;
+}
+
+/* Connects a live node as if it were inserted now, if its graph needs repair. */
+static bool
+connect_node(Repairer *repairer, NodeId node)
+{
+	HnswVacuum *vacuum = repairer->vacuum;
+	Slot *slot;
+	Buffer buffer = node_pin(vacuum->reader, node, PAGE_ANY_NODE, &slot);
+	int layer = slot->layer;
+	GraphToRepair *graph = slot_is_live(slot) ? find_graph(vacuum, slot) : NULL;
+
+	reader_unpin(vacuum->reader, buffer);
+	if (graph == NULL)
+		return false;
+	vacuum->pages->key = graph->key;
+	if (!graph_probe_node(repairer->probe, node, layer))
+		return false;
+	graph_reconnect(repairer->insert, repairer->probe, node, layer);
+	return true;
+}
+
+/*
+ * Adds a node to the reached ones. Ignores nodes on pages that were added after the wait for
+ * inserts: those are linked with live nodes.
+ */
+static void
+reach(Repairer *repairer, NodeId node)
+{
+	if (node == NODE_NONE || node_set_has(&repairer->reached, node))
+		return;
+	node_set_add(&repairer->reached, node);
+	node_set_add(&repairer->pending, node);
+}
+
+/* Reaches the nodes to which a node links. */
+static void
+follow_links(Repairer *repairer, NodeId node)
+{
+	HnswVacuum *vacuum = repairer->vacuum;
+	const PageLayout *layout = vacuum->layout;
+	Slot *slot;
+	Buffer buffer = node_lock_slot(vacuum->reader, node, PAGE_ANY_NODE, BUFFER_LOCK_SHARE, &slot);
+	NodeId links[GRAPH_MAX_LINKS];
+	int n = links_read(slot_links(layout, slot), GRAPH_CAPACITY(layout->m, slot->layer), links);
+
+	if (slot_is_live(slot) && slot->layer > 0)
+		reach(repairer, slot->next);
+	for (int i = 0; i < n && slot_is_live(slot); i++)
+		reach(repairer, links[i]);
+	page_unlock(buffer);
+}
+
+/* Follows the links of all reached nodes, in passes over the index. */
+static void
+reach_all(Repairer *repairer)
+{
+	bool more;
+
+	do
+	{
+		uint64 next = 0;
+		NodeId node;
+
+		more = false;
+		while (node_set_next(&repairer->pending, &next, &node))
+		{
+			VACUUM_DELAY_POINT();
+			node_set_remove(&repairer->pending, node);
+			follow_links(repairer, node);
+			more = true;
+		}
+	} while (more);
+}
+
+/* Finds unreachable live nodes and connects them. Returns true if there were any. */
+static bool
+connect_unreached(Repairer *repairer)
+{
+	HnswVacuum *vacuum = repairer->vacuum;
+	GraphStore *store = &vacuum->pages->store;
+	HASH_SEQ_STATUS seq;
+	GraphToRepair *graph;
+	uint64 next = 0;
+	NodeId node;
+	bool any = false;
+
+	node_set_init(&repairer->reached, repairer->live.size);
+	node_set_init(&repairer->pending, repairer->live.size);
+	hash_seq_init(&seq, vacuum->to_repair);
+	while ((graph = hash_seq_search(&seq)) != NULL)
+	{
+		int layer;
+
+		vacuum->pages->key = graph->key;
+		reach(repairer, store->entry(store, &layer));
+	}
+	reach_all(repairer);
+	while (node_set_next(&repairer->live, &next, &node))
+		if (!node_set_has(&repairer->reached, node) && connect_node(repairer, node))
+		{
+			VACUUM_DELAY_POINT();
+			any = true;
+			reach(repairer, node);
+			reach_all(repairer);
+		}
+	pfree(repairer->reached.words);
+	pfree(repairer->pending.words);
+	return any;
+}
+
+void
+graph_vacuum_repair(HnswVacuum *vacuum)
+{
+	GraphStore *store = &vacuum->pages->store;
+	const IndexShape *shape = &vacuum->reader->state->shape;
+	Repairer repairer = {
+		.vacuum = vacuum,
+		.repair = graph_repair_create(store, is_dead, vacuum),
+		.insert = graph_insert_create(store, shape->ef_construction),
+		.probe = graph_probe_create(store, shape->spec.dims),
+	};
+	HASH_SEQ_STATUS seq;
+	GraphToRepair *graph;
+	uint64 next = 0;
+	NodeId node;
+
+	hash_seq_init(&seq, vacuum->to_repair);
+	while ((graph = hash_seq_search(&seq)) != NULL)
+		if (graph->key != NODE_NONE)
+			repair_newest(vacuum, graph->key);
+	while (repair_links(&repairer))
+		CHECK_FOR_INTERRUPTS();
+	while (node_set_next(&repairer.needs_search, &next, &node))
+	{
+		VACUUM_DELAY_POINT();
+		(void) connect_node(&repairer, node);
+	}
+	for (int pass = 0; pass < REACH_PASSES && connect_unreached(&repairer); pass++)
+		CHECK_FOR_INTERRUPTS();
+}

@@ -1,0 +1,36 @@
+/*
+ * index_row.c: reads the vector and the included values of a row; see index_row.h.
+ */
+#include "postgres.h"
+
+#include "cacheline.h"
+#include "index/column/index_row.h"
+
+IndexRow *
+row_values_create(Relation index, const IndexShape *shape)
+{
+	IndexRow *row = palloc0(sizeof(IndexRow));
+
+	row->dims = shape->spec.dims;
+	row->type = element_type(index, row->dims);
+	row->column = shape->nkeys;
+	row->columns = shape->nincluded > 0 ? included_columns_open(index, row->column) : NULL;
+	row->vector = cacheline_alloc(row->dims * sizeof(float));
+	return row;
+}
+
+uint16
+row_values_read(IndexRow *row, ItemPointer tid, Datum *values, bool *isnull)
+{
+	row->tid = *tid;
+	row->values = values;
+	row->isnull = isnull;
+	if (isnull[row->column])
+		return META_NO_NULL;
+	row->vectors = element_open(row->type, row->dims, values[row->column], row->vector);
+	if (row->vectors.n == 0)
+		return META_NO_ZERO;
+	if (row->columns != NULL)
+		row->included = included_columns_write(row->columns, values, isnull);
+	return 0;
+}

@@ -1,0 +1,39 @@
+/*
+ * index_row.h: a row of the table, in the form that an index stores.
+ */
+#ifndef HNSWC_INDEX_ROW_H
+#define HNSWC_INDEX_ROW_H
+
+#include "postgres.h"
+
+#include "index/column/element.h"
+#include "index/column/included_columns.h"
+
+typedef struct IndexRow
+{
+	const ElementType *type;
+	int dims;
+	int column;               /* of the vector */
+	IncludedColumns *columns; /* NULL if the index has no included columns */
+
+	/* The row that was read last. */
+	ItemPointerData tid;
+	Datum *values; /* of all columns of the index */
+	bool *isnull;
+	float *vector;          /* of a row that has only one; otherwise use element_get() */
+	ElementVectors vectors; /* their buffer is `vector` */
+	const char *included;   /* NULL if the index has no included columns */
+	bool is_unchanged;      /* a hint: an UPDATE made it from a row with the same vector */
+} IndexRow;
+
+/* Allocates the memory for reading the rows of an index, in the current context. */
+extern IndexRow *row_values_create(Relation index, const IndexShape *shape);
+
+/*
+ * Reads a row from the values of the index's columns. Returns 0, or the flag of the meta page that
+ * has to be cleared because the row cannot be indexed: META_NO_NULL or META_NO_ZERO. Raises the
+ * errors of element_open(). The row may refer to memory that this allocates in the current context.
+ */
+extern uint16 row_values_read(IndexRow *row, ItemPointer tid, Datum *values, bool *isnull);
+
+#endif /* HNSWC_INDEX_ROW_H */

@@ -1,0 +1,72 @@
+/*
+ * key_columns.h: the columns of an index before its vector.
+ *
+ * The values of these columns together are a key, and each key has a graph of its own
+ * (hnsw/node/keys.c). Two rows have the same key if their values are equal according to the
+ * columns' operator classes; nulls are equal to each other. An operator class for a key column has
+ * an equality operator and a matching hash function, for example one of PostgreSQL's hash operator
+ * classes.
+ *
+ * A key is stored as its columns one after the other. Each starts with a byte, which is 1 for null
+ * and 0 for a value. A value of fixed length follows as in a table row, without alignment; any
+ * other value follows as its length, 2 bytes, and its bytes. If equal values have different bytes,
+ * those of the first row are stored.
+ */
+#ifndef HNSWC_KEY_COLUMNS_H
+#define HNSWC_KEY_COLUMNS_H
+
+#include "postgres.h"
+
+#include "access/skey.h"
+#include "fmgr.h"
+#include "hnsw/node/node.h"
+#include "utils/rel.h"
+
+/* A column before the vector. */
+typedef struct KeyColumn
+{
+	Oid family;
+	Oid type; /* input type of the operator class */
+	Oid collation;
+	int16 length;
+	bool byval;
+	FmgrInfo equal; /* equality of two values of `type` */
+	FmgrInfo hash;
+} KeyColumn;
+
+/* The key columns of an index, for finding the keys of rows and of scans. */
+typedef struct KeyColumns
+{
+	int n;
+	KeyColumn columns[INDEX_MAX_KEYS];
+	/* the row of the last call of key_columns_probe() */
+	const Datum *values;
+	const bool *isnull;
+	char *stored; /* that row's key in the format above; `room` bytes */
+	uint32 room;
+} KeyColumns;
+
+/* Returns the index's key columns, allocated in the current context; NULL if it has none. */
+extern KeyColumns *key_columns_open(Relation index, const IndexState *state);
+/*
+ * Fills in a probe for the key of a row, which is valid until the next call and as long as `values`
+ * and `isnull`. Its functions allocate in the current context. Raises an error if the key is too
+ * wide.
+ */
+extern void key_columns_probe(KeyColumns *columns, Relation index, const Datum *values,
+							  const bool *isnull, KeyProbe *probe);
+/*
+ * Finds the keys that satisfy all conditions of a scan, and returns their number. *refs is
+ * allocated in the current context, sorted by address, and has no duplicates. Raises an error if a
+ * key column has no condition. The caller holds no page lock.
+ */
+extern int key_columns_find(KeyColumns *columns, PageReader *reader, ScanKey keys, int nkeys,
+							KeyRef **refs);
+/* Reads the values of a stored key; returns false if it is malformed. */
+extern bool key_columns_read(const KeyColumns *columns, const char *key, Size size, Datum *values,
+							 bool *isnull);
+/* Returns true if a stored key equals the key of a row. */
+extern bool key_columns_equal(KeyColumns *columns, const char *key, Size size, const Datum *values,
+							  const bool *isnull);
+
+#endif /* HNSWC_KEY_COLUMNS_H */

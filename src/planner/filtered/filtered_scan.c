@@ -1,0 +1,367 @@
+/*
+ * filtered_scan.c: the executor node of a filtered scan, which returns the rows of a bitmap in the
+ * order of a distance.
+ *
+ * The node scans one of this extension's indexes and gives the scan a RowFilter (scan/filter.h).
+ * When the scan asks for it, the child node builds its bitmap, as for a bitmap heap scan, and the
+ * bitmap is copied to a set of rows. From then on the scan returns only rows of that set. Before
+ * that, or if the bitmap is lossy, the scan checks the bitmap's conditions on each row. As with an
+ * index scan, only rows that are visible to the snapshot are returned, and the executor applies the
+ * rest of the filter.
+ *
+ * A rescan restarts the index scan. The bitmap is built again only if the child's parameters have
+ * changed. Backward scans and mark/restore are not supported.
+ *
+ * Locks: the index is locked in the same mode as the table, until the transaction ends.
+ */
+#include "postgres.h"
+
+#include <float.h>
+
+#include "access/genam.h"
+#include "access/relscan.h"
+#include "access/tableam.h"
+#include "am/am.h"
+#include "index/column/element.h"
+#include "commands/explain.h"
+#include "compat.h"
+#include "executor/executor.h"
+#include "miscadmin.h"
+#include "nodes/makefuncs.h"
+#include "nodes/nodeFuncs.h"
+#include "optimizer/optimizer.h"
+#include "planner/filtered/filtered.h"
+#include "scan/filter.h"
+#include "utils/datum.h"
+#include "utils/lsyscache.h"
+#include "utils/rel.h"
+#include "utils/ruleutils.h"
+
+/*
+ * Size of the block that keep_memory() allocates and frees, in bytes. glibc then keeps up to twice
+ * as much free memory. A bitmap of several thousand pages takes one to two MB.
+ */
+#define KEPT_MEMORY ((Size) 4 * 1024 * 1024)
+
+typedef struct FilteredScanState
+{
+	CustomScanState css; /* has to be the first field */
+	Relation index;
+	ExprState *query; /* computes the vector that the scan searches for */
+	ScanKeyData order;
+	IndexScanDesc scan; /* NULL until the first row is asked for */
+	bool started;       /* the scan has been started since the last rescan */
+	MemoryContext set_cxt;
+	RowFilter filter; /* filter.rows is NULL until the bitmap has been built */
+	/* Totals of all bitmaps, for EXPLAIN. */
+	double rows;
+	int64 lossy; /* blocks for which a bitmap does not have the individual rows */
+} FilteredScanState;
+
+static Node *filtered_create(CustomScan *plan);
+static void filtered_begin(CustomScanState *css, EState *estate, int eflags);
+static TupleTableSlot *filtered_exec(CustomScanState *css);
+static void filtered_end(CustomScanState *css);
+static void filtered_rescan(CustomScanState *css);
+static void filtered_explain(CustomScanState *css, List *ancestors, ExplainState *es);
+static RowSet *make_bitmap(RowFilter *filter, IndexScanDesc scan);
+
+const CustomScanMethods filtered_scan_methods = {
+	.CustomName = "HNSW Filtered Scan",
+	.CreateCustomScanState = filtered_create,
+};
+
+static const CustomExecMethods filtered_exec_methods = {
+	.CustomName = "HNSW Filtered Scan",
+	.BeginCustomScan = filtered_begin,
+	.ExecCustomScan = filtered_exec,
+	.EndCustomScan = filtered_end,
+	.ReScanCustomScan = filtered_rescan,
+	.ExplainCustomScan = filtered_explain,
+};
+
+void
+filtered_init(void)
+{
+	RegisterCustomScanMethods(&filtered_scan_methods);
+}
+
+static inline CustomScan *
+filtered_node_plan(FilteredScanState *node)
+{
+	return castNode(CustomScan, node->css.ss.ps.plan);
+}
+
+static OpExpr *
+distance_of(const CustomScan *plan)
+{
+	return linitial_node(OpExpr, plan->custom_exprs);
+}
+
+/* Returns the conditions that the rows of the bitmap pass. */
+static List *
+conditions_of(const CustomScan *plan)
+{
+	return (List *) lsecond(plan->custom_exprs);
+}
+
+static Oid
+index_of(const CustomScan *plan)
+{
+	return linitial_oid(plan->custom_private);
+}
+
+static Node *
+filtered_create(CustomScan *plan)
+{
+	FilteredScanState *node = palloc0(sizeof(FilteredScanState));
+
+	NodeSetTag(node, T_CustomScanState);
+	node->css.methods = &filtered_exec_methods;
+	return (Node *) node;
+}
+
+/*
+ * Initializes the slot for table rows, the filter and the projection. The executor has initialized
+ * them for virtual tuples, but the rows come from the table.
+ */
+static void
+init_slot(FilteredScanState *node, EState *estate)
+{
+	ScanState *ss = &node->css.ss;
+	Relation heap = ss->ss_currentRelation;
+
+	EXEC_INIT_SCAN_TUPLE_SLOT(estate, ss, heap);
+	ExecAssignScanProjectionInfo(ss);
+	ss->ps.qual = ExecInitQual(ss->ps.plan->qual, &ss->ps);
+}
+
+/*
+ * Initializes the scan's order by the distance operator. start_scan() sets the vector to search
+ * for.
+ */
+static void
+init_order(FilteredScanState *node)
+{
+	OpExpr *distance = distance_of(filtered_node_plan(node));
+	int strategy;
+	Oid left;
+	Oid right;
+
+	get_op_opfamily_properties(distance->opno, node->index->rd_opfamily[0], true, &strategy, &left,
+							   &right);
+	Assert(strategy == HNSWC_DISTANCE_STRATEGY && left == right);
+	ScanKeyEntryInitialize(&node->order, SK_ORDER_BY, 1, strategy, right, distance->inputcollid,
+						   distance->opfuncid, (Datum) 0);
+	node->query = ExecInitExpr((Expr *) lsecond(distance->args), &node->css.ss.ps);
+}
+
+static void
+filtered_begin(CustomScanState *css, EState *estate, int eflags)
+{
+	FilteredScanState *node = (FilteredScanState *) css;
+	CustomScan *plan = filtered_node_plan(node);
+	const Plan *bitmap = linitial(plan->custom_plans);
+
+	Assert(!(eflags & (EXEC_FLAG_BACKWARD | EXEC_FLAG_MARK)));
+	init_slot(node, estate);
+	css->custom_ps = list_make1(ExecInitNode(linitial(plan->custom_plans), estate, eflags));
+	node->filter.conditions = ExecInitQual(conditions_of(plan), &css->ss.ps);
+	if (eflags & EXEC_FLAG_EXPLAIN_ONLY)
+		return;
+	node->index =
+		index_open(index_of(plan), exec_rt_fetch(plan->scan.scanrelid, estate)->rellockmode);
+	init_order(node);
+	node->filter.node = &css->ss.ps;
+	node->filter.collect = make_bitmap;
+	node->filter.expected = bitmap->plan_rows;
+	node->filter.collect_cost = bitmap->total_cost / Max(cpu_tuple_cost, DBL_MIN);
+	node->set_cxt =
+		AllocSetContextCreate(CurrentMemoryContext, "hnsw filtered scan", ALLOCSET_DEFAULT_SIZES);
+}
+
+/* Copies a bitmap to a set of rows in node->set_cxt. */
+static RowSet *
+read_bitmap(FilteredScanState *node, TIDBitmap *bitmap)
+{
+	RowSet *rows = rowset_create(node->set_cxt);
+	OffsetNumber offsets[TBM_MAX_ROWS];
+	BitmapPages pages;
+
+	BITMAP_BEGIN(&pages, bitmap);
+	while (BITMAP_NEXT(&pages))
+	{
+		int n = BITMAP_ROWS(&pages, offsets);
+
+		rowset_add(rows, BITMAP_BLOCK(&pages), offsets, n, BITMAP_RECHECK(&pages));
+		if (n < 0)
+			node->lossy++;
+		else
+			node->rows += n;
+		CHECK_FOR_INTERRUPTS();
+	}
+	BITMAP_END(&pages);
+	return rows;
+}
+
+/*
+ * Makes the C library keep memory that is freed, once per session. By default glibc returns free
+ * memory to the system early. Then each query's bitmap would be built in new pages, which the
+ * system has to clear first; that took half of a scan's time. After a large block has been freed,
+ * glibc keeps up to twice its size.
+ */
+static void
+keep_memory(void)
+{
+	static bool done = false;
+
+	if (!done)
+		pfree(palloc(KEPT_MEMORY));
+	done = true;
+}
+
+/* RowFilter.collect: lets the child build its bitmap and returns its rows. */
+static RowSet *
+make_bitmap(RowFilter *filter, IndexScanDesc scan)
+{
+	FilteredScanState *node =
+		(FilteredScanState *) ((char *) filter - offsetof(FilteredScanState, filter));
+	MemoryContext old = MemoryContextSwitchTo(node->css.ss.ps.state->es_query_cxt);
+	Node *bitmap;
+	RowSet *rows;
+
+	Assert(filter->rows == NULL);
+	keep_memory();
+	bitmap = MultiExecProcNode(linitial(node->css.custom_ps));
+	if (bitmap == NULL || !IsA(bitmap, TIDBitmap))
+		elog(ERROR, "unrecognized result from subplan");
+	rows = read_bitmap(node, (TIDBitmap *) bitmap);
+	tbm_free((TIDBitmap *) bitmap);
+	MemoryContextSwitchTo(old);
+	return rows;
+}
+
+/* Starts or restarts the index scan, with the current value of the vector to search for. */
+static void
+start_scan(FilteredScanState *node)
+{
+	EState *estate = node->css.ss.ps.state;
+	ExprContext *econtext = node->css.ss.ps.ps_ExprContext;
+	MemoryContext old = MemoryContextSwitchTo(estate->es_query_cxt);
+	bool isnull;
+	Datum query;
+
+	/* EXPLAIN does not open the index */
+	Assert(!node->started && node->index != NULL);
+	/*
+	 * The result is in the memory of the current row, so copy it, as the executor does for runtime
+	 * keys.
+	 */
+	query = ExecEvalExprSwitchContext(node->query, econtext, &isnull);
+	if (node->order.sk_argument != 0)
+		pfree(DatumGetPointer(node->order.sk_argument));
+	node->order.sk_argument = isnull ? 0 : datumCopy(query, false, -1);
+	node->order.sk_flags = SK_ORDER_BY | (isnull ? SK_ISNULL : 0);
+	MemoryContextSwitchTo(old);
+	if (node->scan == NULL)
+		node->scan = INDEX_BEGINSCAN(&node->css.ss, node->index, estate->es_snapshot, 0, 1);
+	scan_set_filter(node->scan, &node->filter);
+	index_rescan(node->scan, NULL, 0, &node->order, 1);
+	node->started = true;
+}
+
+/* Returns the next row, before the filter is applied, or an empty slot at the end. */
+static TupleTableSlot *
+filtered_next(ScanState *ss)
+{
+	FilteredScanState *node = (FilteredScanState *) ss;
+	TupleTableSlot *slot = ss->ss_ScanTupleSlot;
+
+	if (!node->started)
+		start_scan(node);
+	return index_getnext_slot(node->scan, ForwardScanDirection, slot) ? slot : ExecClearTuple(slot);
+}
+
+/* Returns true if the new version of an updated row passes the conditions of the bitmap. */
+static bool
+filtered_recheck(ScanState *ss, TupleTableSlot *slot)
+{
+	ss->ps.ps_ExprContext->ecxt_scantuple = slot;
+	return ExecQualAndReset(((FilteredScanState *) ss)->filter.conditions, ss->ps.ps_ExprContext);
+}
+
+static TupleTableSlot *
+filtered_exec(CustomScanState *css)
+{
+	return ExecScan(&css->ss, filtered_next, filtered_recheck);
+}
+
+static void
+filtered_end(CustomScanState *css)
+{
+	FilteredScanState *node = (FilteredScanState *) css;
+
+	if (css->ss.ss_ScanTupleSlot)
+		ExecClearTuple(css->ss.ss_ScanTupleSlot);
+	ExecEndNode(linitial(css->custom_ps));
+	if (node->scan)
+		index_endscan(node->scan);
+	if (node->index)
+		index_close(node->index, NoLock);
+}
+
+static void
+filtered_rescan(CustomScanState *css)
+{
+	FilteredScanState *node = (FilteredScanState *) css;
+	PlanState *child = linitial(css->custom_ps);
+
+	if (css->ss.ps.chgParam != NULL)
+		UpdateChangedParamSet(child, css->ss.ps.chgParam);
+	/* If the parameters are the same, the bitmap is as well, because the snapshot is. */
+	if (child->chgParam != NULL)
+		node->filter.rows = NULL;
+	if (node->filter.rows == NULL && node->set_cxt)
+		MemoryContextReset(node->set_cxt);
+	node->started = false;
+	ExecScanReScan(&css->ss);
+}
+
+/* Adds an expression of the plan to EXPLAIN's output. */
+static void
+explain_expression(const char *label, Node *expr, CustomScanState *css, List *ancestors,
+				   ExplainState *es)
+{
+	List *context = set_deparse_context_plan(es->deparse_cxt, css->ss.ps.plan, ancestors);
+
+	ExplainPropertyText(label, deparse_expression(expr, context, es->verbose, false), es);
+}
+
+static void
+filtered_explain(CustomScanState *css, List *ancestors, ExplainState *es)
+{
+	FilteredScanState *node = (FilteredScanState *) css;
+	CustomScan *plan = filtered_node_plan(node);
+	ScanCounters counters;
+
+	ExplainPropertyText("Index Name", get_rel_name(index_of(plan)), es);
+	explain_expression("Order By", (Node *) distance_of(plan), css, ancestors, es);
+	if (conditions_of(plan) != NIL)
+		explain_expression("Recheck Cond", (Node *) make_ands_explicit(conditions_of(plan)), css,
+						   ancestors, es);
+	if (!es->analyze)
+		return;
+	if (!scan_counters(node->scan, &counters))
+		return;
+	ExplainPropertyText("Strategy", counters_strategy(&counters), es);
+	ExplainPropertyFloat("Bitmap Rows", NULL, node->rows, 0, es);
+	if (node->lossy > 0 || es->format != EXPLAIN_FORMAT_TEXT)
+		ExplainPropertyInteger("Lossy Heap Blocks", NULL, node->lossy, es);
+	ExplainPropertyInteger("Nodes Visited", NULL, counters.nodes, es);
+	ExplainPropertyInteger("Rows Reranked", NULL, counters.reranked, es);
+	if (counters.table_rows > 0 || es->format != EXPLAIN_FORMAT_TEXT)
+		ExplainPropertyInteger("Rows Read from Table", NULL, counters.table_rows, es);
+	if (css->ss.ps.instrument->nfiltered2 > 0 || es->format != EXPLAIN_FORMAT_TEXT)
+		ExplainPropertyFloat("Rows Removed by Index Recheck", NULL,
+							 css->ss.ps.instrument->nfiltered2, 0, es);
+}

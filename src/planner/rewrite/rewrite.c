@@ -1,0 +1,123 @@
+/*
+ * rewrite.c: rewrites queries to equivalent ones for which the planner can use an index.
+ *
+ * Each kind of rewriting has its own file. This one calls them, and has one small kind:
+ * ORDER BY round((1 - (v <=> $1))::numeric, 4) DESC LIMIT 20 may return rows with equal rounded
+ * values in any order. So 1 - (v <=> $1) is a valid order, too, if there is no second sort key.
+ * An index path cannot have the order of a numeric, and is inefficient for rounded values.
+ *
+ * Queries are not changed if another step comes between ORDER BY and LIMIT (DISTINCT, grouping, set
+ * operations, set-returning functions), or if ORDER BY has no distance of this extension.
+ */
+#include "postgres.h"
+
+#include "access/stratnum.h"
+#include "am/am.h"
+#include "catalog/pg_type.h"
+#include "nodes/makefuncs.h"
+#include "nodes/nodeFuncs.h"
+#include "optimizer/clauses.h"
+#include "optimizer/optimizer.h"
+#include "optimizer/tlist.h"
+#include "parser/parse_clause.h"
+#include "parser/parse_oper.h"
+#include "parser/parsetree.h"
+#include "query/chain.h"
+#include "query/order.h"
+#include "query/expression.h"
+#include "planner/rewrite/rewrite.h"
+#include "utils/lsyscache.h"
+
+/*
+ * Returns true if a step rounds its result, or returns a numeric, whose order an index path cannot
+ * have.
+ */
+static bool
+is_rounding(const Step *step)
+{
+	return step->type == NUMERICOID || step->kind == STEP_ROUND;
+}
+
+/*
+ * Returns the value from which a chain's value is rounded, if it has the same order except for
+ * values that become equal. Returns NULL if nothing is rounded, or if the order is different. The
+ * directions of both have to agree, because a reversed order would put zero vectors, whose distance
+ * is NaN, at the other end.
+ */
+static Node *
+unrounded(Chain *chain)
+{
+	double operands[CHAIN_MAX_STEPS];
+	Chain inner = *chain;
+	Shape shape;
+	Shape inner_shape;
+	int innermost = chain->nsteps - 1;
+
+	while (innermost >= 0 && !is_rounding(&chain->steps[innermost]))
+		innermost--;
+	if (innermost < 0)
+		return NULL;
+	inner.nsteps = chain->nsteps - innermost - 1;
+	memmove(inner.steps, &chain->steps[innermost + 1], inner.nsteps * sizeof(Step));
+	chain_constants(chain, operands);
+	if (!chain_shape(chain, operands, &shape) ||
+		!chain_shape(&inner, &operands[innermost + 1], &inner_shape) || shape.nulls != NULLS_STAY ||
+		shape.decreasing != inner_shape.decreasing)
+		return NULL;
+	Assert(chain->steps[innermost].source != NULL);
+	return chain->steps[innermost].source;
+}
+
+/* Replaces ORDER BY round(distance) LIMIT k by ORDER BY distance LIMIT k. */
+static void
+order_by_unrounded(Query *query)
+{
+	Node *rounded = order_first_key(query);
+	Node *expr;
+	Chain chain;
+
+	Assert(expr_has_distance(rounded));
+	if (query->limitOption != LIMIT_OPTION_COUNT || list_length(query->sortClause) != 1 ||
+		contain_volatile_functions(rounded))
+		return;
+	if (!chain_find(rounded, &chain))
+		return;
+	expr = unrounded(&chain);
+	if (expr != NULL)
+		order_replace_key(query, expr);
+}
+
+/*
+ * Rewrites all queries in an expression or query; `arg` is the outer query's QueryLevel. Outer
+ * queries come first, since they may change the queries inside them.
+ */
+static bool
+rewrite_query(Node *node, void *arg)
+{
+	Query *query = (Query *) node;
+	QueryLevel *outer = arg;
+	QueryLevel level = {query, outer->query != NULL ? outer : NULL, outer->text, outer->params};
+
+	if (node == NULL)
+		return false;
+	if (!IsA(node, Query))
+		return expression_tree_walker(node, rewrite_query, outer);
+	rewrite_limit_ranks(&level);
+	rewrite_order_by_rank(query);
+	if (expr_has_distance(order_first_key(query)) && !order_is_too_deep(query))
+	{
+		order_by_unrounded(query);
+		rewrite_limit_union(query);
+		rewrite_one_row_table(&level);
+		rewrite_filter_by_keys(&level);
+	}
+	return query_tree_walker(query, rewrite_query, &level, 0);
+}
+
+void
+rewrite_queries(Query *parse, const char *text, ParamListInfo params)
+{
+	QueryLevel outside = {.text = text, .params = params};
+
+	(void) rewrite_query((Node *) parse, &outside);
+}

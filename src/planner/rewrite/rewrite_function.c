@@ -1,0 +1,185 @@
+/*
+ * rewrite_function.c: replaces calls of SQL functions that contain a search by their queries.
+ *
+ * Many clients put a search into an SQL function and call SELECT * FROM nearest($1, 10). The
+ * planner inlines the function, but only after planner_hook, which is too late to rewrite it. So
+ * that is done here, by the planner's own rules. Other calls stay as they are, and no argument is
+ * evaluated. A function whose text cannot be parsed stays, too: the planner may discard the call.
+ */
+#include "postgres.h"
+
+#include "access/transam.h"
+#include "catalog/pg_language.h"
+#include "catalog/pg_proc.h"
+#include "catalog/pg_type.h"
+#include "compat.h"
+#include "nodes/nodeFuncs.h"
+#include "optimizer/clauses.h"
+#include "optimizer/optimizer.h"
+#include "parser/parsetree.h"
+#include "planner/rewrite/rewrite.h"
+#include "query/chain.h"
+#include "query/order.h"
+#include "query/subtransaction.h"
+#include "utils/builtins.h"
+#include "utils/lsyscache.h"
+#include "utils/syscache.h"
+
+typedef struct Inlining
+{
+	PlannerGlobal *glob; /* collects what the plan depends on; NULL until a function is parsed */
+	List *active;        /* OIDs of the functions that are being inlined, to end recursion */
+	bool is_search; /* the statement itself has a distance, so any function may have its table */
+	bool has_inlined;
+} Inlining;
+
+/* The arguments and the result of parse_body(). */
+typedef struct FunctionBody
+{
+	PlannerInfo *root;
+	RangeTblEntry *call;
+	Query *query; /* NULL if the function cannot be inlined */
+} FunctionBody;
+
+static bool inline_calls(Node *node, void *arg);
+
+/*
+ * Returns true if a function is likely to contain a distance, judging by its text, or by an
+ * argument of an extension's type. This spares other functions from being parsed twice.
+ */
+static bool
+may_search(HeapTuple tuple)
+{
+	static const char *const words[] = {"<->", "<=>", "<#>",       "<+>",
+										"<~>", "<%>", "_distance", "inner_product"};
+	const FormData_pg_proc *function = (Form_pg_proc) GETSTRUCT(tuple);
+	const char *source;
+	bool isnull;
+
+	for (int i = 0; i < function->pronargs; i++)
+	{
+		Oid type = getBaseType(function->proargtypes.values[i]);
+
+		if (type >= FirstNormalObjectId && get_typtype(type) == TYPTYPE_BASE)
+			return true;
+	}
+	source = TextDatumGetCString(SysCacheGetAttr(PROCOID, tuple, Anum_pg_proc_prosrc, &isnull));
+	for (int i = 0; i < lengthof(words); i++)
+		if (strstr(source, words[i]) != NULL)
+			return true;
+	/* a body in BEGIN ATOMIC is stored parsed */
+	return source[0] == '\0';
+}
+
+/*
+ * Returns a copy of an entry of FROM, with named and default arguments in their positions, if it
+ * calls a function that may search. Returns NULL otherwise.
+ */
+static RangeTblEntry *
+expanded_call(const Inlining *inlining, RangeTblEntry *rte, Oid function)
+{
+	HeapTuple tuple = SearchSysCache1(PROCOID, ObjectIdGetDatum(function));
+	RangeTblEntry *copy = NULL;
+
+	if (!HeapTupleIsValid(tuple))
+		elog(ERROR, "cache lookup failed for function %u", function);
+	if (((Form_pg_proc) GETSTRUCT(tuple))->prolang == SQLlanguageId &&
+		(inlining->is_search || may_search(tuple)))
+	{
+		FuncExpr *call;
+
+		copy = copyObject(rte);
+		call = (FuncExpr *) linitial_node(RangeTblFunction, copy->functions)->funcexpr;
+		call->args = expand_function_arguments(call->args, false, call->funcresulttype, tuple);
+	}
+	ReleaseSysCache(tuple);
+	return copy;
+}
+
+/*
+ * Returns true if a subquery in place of an entry of FROM could not be printed as SQL. Its row has
+ * no named type. And it has a null for each dropped column of the function's type, which is missing
+ * from the columns of a JOIN.
+ */
+static bool
+needs_row_type(Query *query, Index table)
+{
+	ListCell *cell;
+
+	if (list_member(rt_fetch(table, query->rtable)->eref->colnames, makeString("")))
+		foreach (cell, query->rtable)
+			if (lfirst_node(RangeTblEntry, cell)->rtekind == RTE_JOIN)
+				return true;
+	return order_uses_whole_row(query, table);
+}
+
+static void
+parse_body(void *arg)
+{
+	FunctionBody *body = arg;
+
+	body->query = INLINE_FUNCTION_IN_FROM(body->root, body->call);
+}
+
+/* Turns an entry of a query's FROM into a subquery if it calls an SQL function with a distance. */
+static void
+inline_call(Inlining *inlining, Query *query, Index table)
+{
+	RangeTblEntry *rte = rt_fetch(table, query->rtable);
+	FuncExpr *call = (FuncExpr *) linitial_node(RangeTblFunction, rte->functions)->funcexpr;
+	FunctionBody body;
+	ListCell *cell;
+
+	if (!IsA(call, FuncExpr) || call->funcid < FirstNormalObjectId ||
+		list_member_oid(inlining->active, call->funcid))
+		return;
+	body.call = expanded_call(inlining, rte, call->funcid);
+	if (body.call == NULL || needs_row_type(query, table))
+		return;
+	if (inlining->glob == NULL)
+		inlining->glob = makeNode(PlannerGlobal);
+	body.root = makeNode(PlannerInfo);
+	body.root->glob = inlining->glob;
+	body.root->parse = query;
+	if (!subtransaction_try(parse_body, &body) || body.query == NULL)
+		return;
+	inlining->active = lappend_oid(inlining->active, call->funcid);
+	(void) inline_calls((Node *) body.query, inlining);
+	inlining->active = list_delete_last(inlining->active);
+	if (!inlining->is_search && !chain_in_query(body.query))
+		return;
+	inlining->has_inlined = true;
+	rte->rtekind = RTE_SUBQUERY;
+	rte->subquery = body.query;
+	rte->functions = NIL;
+	/* the query has a null for each dropped column of the function's type */
+	foreach (cell, rte->eref->colnames)
+		if (strVal(lfirst(cell))[0] == '\0')
+			lfirst(cell) = makeString(pstrdup("dropped"));
+	rte->alias = copyObject(rte->eref);
+}
+
+static bool
+inline_calls(Node *node, void *arg)
+{
+	ListCell *cell;
+
+	if (node == NULL)
+		return false;
+	if (!IsA(node, Query))
+		return expression_tree_walker(node, inline_calls, arg);
+	(void) query_tree_walker((Query *) node, inline_calls, arg, 0);
+	foreach (cell, ((Query *) node)->rtable)
+		if (lfirst_node(RangeTblEntry, cell)->rtekind == RTE_FUNCTION)
+			inline_call(arg, (Query *) node, foreach_current_index(cell) + 1);
+	return false;
+}
+
+PlannerGlobal *
+rewrite_inline_functions(Query *parse, bool is_search)
+{
+	Inlining inlining = {.is_search = is_search};
+
+	(void) inline_calls((Node *) parse, &inlining);
+	return inlining.has_inlined ? inlining.glob : NULL;
+}

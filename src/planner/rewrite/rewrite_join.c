@@ -1,0 +1,143 @@
+/*
+ * rewrite_join.c: the joins of a query that is rewritten.
+ *
+ * rewrite_one_row.c and rewrite_keys.c replace what a query needs of one of its tables by a
+ * subquery:
+ *
+ *	(SELECT expression FROM table WHERE the conditions on that table)
+ *
+ * This file finds the conditions and makes the subquery.
+ */
+#include "postgres.h"
+
+#include "compat.h"
+#include "nodes/makefuncs.h"
+#include "nodes/nodeFuncs.h"
+#include "optimizer/clauses.h"
+#include "optimizer/optimizer.h"
+#include "parser/parsetree.h"
+#include "planner/rewrite/rewrite.h"
+#include "query/order.h"
+#include "rewrite/rewriteManip.h"
+
+Bitmapset *
+joins_tables_in(const Query *query, Node *expr)
+{
+	Bitmapset *tables = pull_varnos(NULL, expr);
+	int table = -1;
+
+	/* since PostgreSQL 16, pull_varnos() includes the outer joins that may make a column null */
+	while ((table = bms_next_member(tables, table)) >= 0)
+		if (rt_fetch(table, query->rtable)->rtekind == RTE_JOIN)
+			tables = bms_del_member(tables, table);
+	return tables;
+}
+
+static void
+add_join(Node *node, Joins *joins)
+{
+	JoinExpr *join = (JoinExpr *) node;
+
+	if (IsA(node, RangeTblRef))
+		joins->inner = bms_add_member(joins->inner, ((RangeTblRef *) node)->rtindex);
+	/* an alias hides the names of the tables, so no new condition could refer to them */
+	if (!IsA(node, JoinExpr) || join->alias != NULL)
+		return;
+	if (join->jointype == JOIN_INNER || join->jointype == JOIN_LEFT)
+		add_join(join->larg, joins);
+	if (join->jointype == JOIN_INNER || join->jointype == JOIN_RIGHT)
+		add_join(join->rarg, joins);
+	if (join->jointype == JOIN_INNER)
+		joins->places = lappend(joins->places, &join->quals);
+	else
+		joins->outer = lappend(joins->outer, join);
+}
+
+void
+joins_find(const Query *query, Joins *joins)
+{
+	ListCell *cell;
+
+	*joins = (Joins){.places = list_make1(&query->jointree->quals)};
+	foreach (cell, query->jointree->fromlist)
+		add_join(lfirst(cell), joins);
+}
+
+List *
+joins_conditions(const Joins *joins)
+{
+	List *conditions = NIL;
+	ListCell *cell;
+
+	foreach (cell, joins->places)
+		conditions = list_concat(conditions, order_conjuncts(*(Node **) lfirst(cell)));
+	return conditions;
+}
+
+List *
+joins_conditions_on(const Joins *joins, Index table, const Bitmapset *given)
+{
+	List *own = NIL;
+	ListCell *cell;
+
+	foreach (cell, joins_conditions(joins))
+	{
+		Bitmapset *tables = bms_difference(pull_varnos(NULL, lfirst(cell)), given);
+
+		if (bms_equal(tables, bms_make_singleton(table)) &&
+			!contain_volatile_functions(lfirst(cell)))
+			own = lappend(own, lfirst(cell));
+	}
+	return own;
+}
+
+/* Converts a reference to the table of an outer query to one to the subquery's own table. */
+static Node *
+own_column(CONST_SINCE_19 Var *var, replace_rte_variables_context *context)
+{
+	Var *column = copyObject((Var *) var);
+
+	Assert(var->varlevelsup > 0);
+	column->varno = column->varnosyn = 1;
+	column->varattnosyn = column->varattno;
+	column->varlevelsup--;
+	CLEAR_NULLING(column);
+	return (Node *) column;
+}
+
+Query *
+joins_table_query(const Query *outer, Index table, const Node *expr, const List *conditions)
+{
+	RangeTblEntry *rte = copyObject(rt_fetch(table, outer->rtable));
+	RangeTblRef *reference = makeNode(RangeTblRef);
+	Query *query = makeNode(Query);
+	List *parts =
+		list_make2(copyObjectImpl(expr), make_ands_explicit(copyObject((List *) conditions)));
+
+	/* the subquery would not check security conditions */
+	Assert(rte->securityQuals == NIL && rte->rtekind != RTE_SUBQUERY);
+	if (rte->rtekind == RTE_CTE)
+		rte->ctelevelsup++;
+	IncrementVarSublevelsUp((Node *) parts, 1, 0);
+	parts = (List *) replace_rte_variables((Node *) parts, (int) table, 1, own_column, NULL, NULL);
+	reference->rtindex = 1;
+	query->commandType = CMD_SELECT;
+	query->canSetTag = true;
+	query->rtable = list_make1(rte);
+	COPY_PERMISSIONS(rte, outer, query);
+	query->jointree = makeFromExpr(list_make1(reference), lsecond(parts));
+	query->targetList = list_make1(makeTargetEntry(linitial(parts), 1, pstrdup("value"), false));
+	query->hasSubLinks = checkExprHasSubLink((Node *) parts);
+	return query;
+}
+
+Node *
+joins_sublink(SubLinkType type, Query *query)
+{
+	SubLink *link = makeNode(SubLink);
+
+	link->subLinkType = type;
+	link->subselect = (Node *) query;
+	link->location = -1;
+	return (Node *) link;
+}

@@ -1,0 +1,489 @@
+/*
+ * rewrite_one_row.c: rewrites ORDER BY distances from a column of a table that has at most one row.
+ *
+ *	WITH taste AS (SELECT avg(v) AS v FROM liked)
+ *	  SELECT id FROM t, taste ORDER BY t.v <=> taste.v LIMIT 20
+ *	SELECT b.id FROM t a JOIN t b ON b.id <> a.id WHERE a.id = 7 ORDER BY a.v <=> b.v LIMIT 20
+ *
+ * An index can return rows in the order of their distance from a single value. But the planner only
+ * sees a distance between columns of two tables, so it would join them, compute all distances and
+ * sort. So columns of tables that have at most one row are replaced by subqueries:
+ *
+ *	... ORDER BY t.v <=> (SELECT v FROM taste) LIMIT 20
+ *	... WHERE b.id <> (SELECT id FROM t WHERE id = 7)
+ *	  ORDER BY (SELECT v FROM t WHERE id = 7) <=> b.v LIMIT 20
+ *
+ * The join remains, for the columns that the query returns. So do its equalities, by which Citus
+ * knows that the rows are on one server. Tables with at most one row are:
+ * - Subqueries and WITH queries that aggregate without GROUP BY, have LIMIT 1 or no FROM, or read a
+ *   single table of which they select one row by a unique index.
+ * - Tables of which the query selects one row by a unique index. Each indexed column has to equal a
+ *   value, or the only element of an array. The value may depend on other tables with one row.
+ * - Functions that return one row, and unnest() of an array with one element.
+ *
+ * A table on the nullable side of an outer join is accepted if the join's own condition selects one
+ * row and refers to no other table. Its columns are null if the row does not exist, and so is the
+ * value of a subquery. Tables with row-level security are not considered.
+ *
+ * If the row of an inner join does not exist, the query returns no rows, but the scan would still
+ * read the whole index. To avoid that, an EXISTS condition is added.
+ */
+#include "postgres.h"
+
+#include "access/genam.h"
+#include "access/stratnum.h"
+#include "access/table.h"
+#include "catalog/pg_am.h"
+#include "catalog/pg_inherits.h"
+#include "catalog/pg_proc.h"
+#include "compat.h"
+#include "nodes/makefuncs.h"
+#include "nodes/nodeFuncs.h"
+#include "optimizer/clauses.h"
+#include "optimizer/optimizer.h"
+#include "parser/parsetree.h"
+#include "planner/rewrite/rewrite.h"
+#include "query/chain.h"
+#include "query/comparison.h"
+#include "query/expression.h"
+#include "query/order.h"
+#include "rewrite/rewriteManip.h"
+#include "utils/array.h"
+#include "utils/fmgroids.h"
+#include "utils/lsyscache.h"
+#include "utils/rel.h"
+
+/*
+ * Maximum number of tables that are replaced in one query. The subquery for a table contains those
+ * for the tables that select its row, so its size can grow exponentially with their number.
+ */
+#define MAX_ONE_ROW_TABLES 5
+
+/* A table in FROM that has at most one row. */
+typedef struct OneRow
+{
+	const QueryLevel *level; /* the query whose FROM has the table */
+	Index table;
+	const JoinExpr *outer; /* the outer join that makes its columns null; NULL for inner joins */
+	List *conditions;      /* the conditions that the row passes */
+} OneRow;
+
+/* One of a table's columns. */
+typedef struct Column
+{
+	Index table;
+	AttrNumber number;
+} Column;
+
+static bool
+is_column(Node *expr, void *arg)
+{
+	const Column *column = arg;
+	const Var *var = (const Var *) expr;
+
+	/* a cast from varchar to text, for example, does not change the value */
+	while (IsA(var, RelabelType))
+		var = (const Var *) ((const RelabelType *) var)->arg;
+	return IsA(var, Var) && var->varno == column->table && var->varlevelsup == 0 &&
+		   var->varattno == column->number;
+}
+
+/* Returns true if an array constant or constructor has exactly one element. */
+static bool
+is_one_element(Node *array)
+{
+	const Const *constant = (const Const *) array;
+	ArrayType *value;
+
+	if (IsA(array, ArrayExpr))
+		return !((ArrayExpr *) array)->multidims &&
+			   list_length(((ArrayExpr *) array)->elements) == 1;
+	if (!IsA(array, Const) || constant->constisnull ||
+		!OidIsValid(get_element_type(constant->consttype)))
+		return false;
+	value = DatumGetArrayTypeP(constant->constvalue);
+	return ArrayGetNItems(ARR_NDIM(value), ARR_DIMS(value)) == 1;
+}
+
+/*
+ * Returns true if one of the conditions allows only one value of an index's column. They depend on
+ * no other tables with several rows.
+ *
+ * The operator has to be immutable. One that converts the column by a setting may match several
+ * values: two timestamps equal the same timestamptz if daylight saving time skips one of them.
+ */
+static bool
+is_fixed_column(Relation index, int i, Index table, const List *conditions)
+{
+	Column column = {table, index->rd_index->indkey.values[i]};
+	Comparison found;
+	ListCell *cell;
+
+	foreach (cell, conditions)
+		if (comparison_find(lfirst(cell), is_column, &column, &found) && !found.needs_all &&
+			(!found.is_array || is_one_element(found.value)) &&
+			get_op_opfamily_strategy(found.opno, index->rd_opfamily[i]) == BTEqualStrategyNumber &&
+			op_volatile(found.opno) == PROVOLATILE_IMMUTABLE &&
+			found.collation == index->rd_indcollation[i] &&
+			!bms_is_member((int) table, pull_varnos(NULL, found.value)))
+			return true;
+	return false;
+}
+
+/*
+ * Returns true if an index is unique, and the conditions fix all its columns. Unique indexes of
+ * other access methods than btree may define equality differently, for example as overlapping
+ * periods.
+ */
+static bool
+selects_one_row(Relation index, Index table, const List *conditions)
+{
+	const Form_pg_index form = index->rd_index;
+
+	if (index->rd_rel->relam != BTREE_AM_OID || !form->indisunique || !form->indisvalid ||
+		!form->indimmediate || RelationGetIndexPredicate(index) != NIL)
+		return false;
+	for (int i = 0; i < form->indnkeyatts; i++)
+		if (form->indkey.values[i] == 0 || !is_fixed_column(index, i, table, conditions))
+			return false;
+	return true;
+}
+
+/* Returns true if the conditions select at most one row of a table by any unique index. */
+static bool
+is_one_row(const Query *query, Index table, const List *conditions)
+{
+	const RangeTblEntry *rte = rt_fetch(table, query->rtable);
+	Relation relation;
+	bool found = false;
+	ListCell *cell;
+
+	/* rows of child tables are not in the indexes of their parent */
+	if (rte->tablesample != NULL || rte->securityQuals != NIL || conditions == NIL ||
+		(rte->inh && rte->relkind != RELKIND_PARTITIONED_TABLE && has_subclass(rte->relid)))
+		return false;
+	/* the parser or the plan cache has already locked the table */
+	relation = table_open(rte->relid, NoLock);
+	foreach (cell, RelationGetIndexList(relation))
+	{
+		Relation index = index_open(lfirst_oid(cell), AccessShareLock);
+
+		found |= selects_one_row(index, table, conditions);
+		index_close(index, AccessShareLock);
+	}
+	table_close(relation, NoLock);
+	return found;
+}
+
+/* Returns true if the query has LIMIT 1. */
+static bool
+is_limited_to_one(const Query *query)
+{
+	const Const *limit = expr_literal_number(query->limitCount);
+
+	return limit != NULL && query->limitOption == LIMIT_OPTION_COUNT &&
+		   limit->constvalue == Int32GetDatum(1);
+}
+
+/*
+ * Returns true if a query returns at most one row. Queries without FROM are only accepted if they
+ * are materialized or volatile, because the planner replaces others by their values itself.
+ */
+static bool
+returns_one_row(const Query *query, bool is_materialized)
+{
+	Index table = order_only_table(query);
+	Joins joins;
+
+	if (query->commandType != CMD_SELECT || query->setOperations != NULL || query->hasTargetSRFs ||
+		query->groupClause != NIL || query->groupingSets != NIL || query->rowMarks != NIL)
+		return false;
+	if (query->hasAggs || is_limited_to_one(query))
+		return true;
+	if (query->jointree->fromlist == NIL)
+		return is_materialized || contain_volatile_functions((Node *) query);
+	joins_find(query, &joins);
+	return table != 0 && rt_fetch(table, query->rtable)->rtekind == RTE_RELATION &&
+		   is_one_row(query, table, joins_conditions_on(&joins, table, NULL));
+}
+
+/* Returns true if a function in FROM has constant arguments and returns one row. */
+static bool
+is_one_row_function(const RangeTblEntry *rte)
+{
+	const FuncExpr *call;
+
+	if (list_length(rte->functions) != 1 || rte->funcordinality ||
+		!expr_is_constant((Node *) rte->functions))
+		return false;
+	call = (const FuncExpr *) linitial_node(RangeTblFunction, rte->functions)->funcexpr;
+	return IsA(call, FuncExpr) && (!call->funcretset || (call->funcid == F_UNNEST_ANYARRAY &&
+														 is_one_element(linitial(call->args))));
+}
+
+/* Returns the subquery or WITH query that an entry of FROM refers to, or NULL for other entries. */
+static const Query *
+query_of(const QueryLevel *level, const RangeTblEntry *rte)
+{
+	const CommonTableExpr *cte = cte_of(level, rte);
+
+	if (cte != NULL)
+		return cte->cterecursive ? NULL : (const Query *) cte->ctequery;
+	/* since PostgreSQL 16 a view's entry has permissions, which a WITH query cannot have */
+	return rte->rtekind == RTE_SUBQUERY && !rte->lateral && !rte->security_barrier &&
+				   !OidIsValid(rte->relid)
+			   ? rte->subquery
+			   : NULL;
+}
+
+static bool
+is_materialized(const CommonTableExpr *cte)
+{
+	return cte != NULL && (cte->ctematerialized == CTEMaterializeAlways ||
+						   (cte->ctematerialized == CTEMaterializeDefault && cte->cterefcount > 1));
+}
+
+/*
+ * Returns a description of a table if it has at most one row, else NULL. The columns of the tables
+ * `given` count as constants.
+ */
+static OneRow *
+find_one_row(const QueryLevel *level, const Joins *joins, Index table, const Bitmapset *given)
+{
+	const RangeTblEntry *rte = rt_fetch(table, level->query->rtable);
+	OneRow *row = palloc0(sizeof(OneRow));
+	const Query *query = query_of(level, rte);
+	ListCell *cell;
+
+	row->level = level;
+	row->table = table;
+	row->conditions = joins_conditions_on(joins, table, given);
+	foreach (cell, joins->outer)
+	{
+		const JoinExpr *join = lfirst_node(JoinExpr, cell);
+		const RangeTblRef *nullable =
+			(const RangeTblRef *) (join->jointype == JOIN_LEFT ? join->rarg : join->larg);
+
+		if (join->jointype != JOIN_FULL && IsA(nullable, RangeTblRef) &&
+			nullable->rtindex == (int) table && !contain_volatile_functions(join->quals) &&
+			bms_is_subset(pull_varnos(NULL, join->quals), bms_make_singleton((int) table)))
+		{
+			row->outer = join;
+			row->conditions = order_conjuncts(join->quals);
+		}
+	}
+	if (rte->securityQuals != NIL || (row->outer == NULL && !bms_is_member(table, joins->inner)))
+		return NULL;
+	if (rte->rtekind == RTE_RELATION ? is_one_row(level->query, table, row->conditions)
+		: query != NULL              ? returns_one_row(query, is_materialized(cte_of(level, rte)))
+									 : rte->rtekind == RTE_FUNCTION && is_one_row_function(rte))
+		return row;
+	return NULL;
+}
+
+/* Returns true if a query, or one around it, has a WITH query of this name. */
+static bool
+is_cte_name(const QueryLevel *level, const char *name)
+{
+	return level != NULL &&
+		   (cte_named(level->query, name) != NULL || is_cte_name(level->outer, name));
+}
+
+/* Converts a subquery in FROM to a WITH query of the same query. */
+static void
+name_subquery(const QueryLevel *level, RangeTblEntry *rte)
+{
+	Query *query = level->query;
+	CommonTableExpr *cte = makeNode(CommonTableExpr);
+	ListCell *cell;
+
+	/* a WITH query cannot refer to the tables beside it */
+	Assert(rte->rtekind == RTE_SUBQUERY && !rte->lateral);
+	cte->ctename = psprintf("one row %d", list_length(query->cteList) + 1);
+	while (is_cte_name(level, cte->ctename))
+		cte->ctename = psprintf("%s'", cte->ctename);
+	cte->ctematerialized = CTEMaterializeDefault;
+	cte->ctequery = (Node *) rte->subquery;
+	cte->location = -1;
+	cte->cterefcount = 1;
+	cte->aliascolnames = copyObject(rte->eref->colnames);
+	cte->ctecolnames = copyObject(rte->eref->colnames);
+	foreach (cell, rte->subquery->targetList)
+	{
+		TargetEntry *entry = lfirst_node(TargetEntry, cell);
+
+		if (entry->resjunk)
+			continue;
+		cte->ctecoltypes = lappend_oid(cte->ctecoltypes, exprType((Node *) entry->expr));
+		cte->ctecoltypmods = lappend_int(cte->ctecoltypmods, exprTypmod((Node *) entry->expr));
+		cte->ctecolcollations =
+			lappend_oid(cte->ctecolcollations, exprCollation((Node *) entry->expr));
+	}
+	query->cteList = lappend(query->cteList, cte);
+	rte->rtekind = RTE_CTE;
+	rte->subquery = NULL;
+	rte->alias = copyObject(rte->eref);
+	rte->ctename = cte->ctename;
+	rte->ctelevelsup = 0;
+	rte->self_reference = false;
+	rte->coltypes = copyObject(cte->ctecoltypes);
+	rte->coltypmods = copyObject(cte->ctecoltypmods);
+	rte->colcollations = copyObject(cte->ctecolcollations);
+}
+
+/*
+ * Returns the query SELECT expr FROM table WHERE conditions for a table of one row. If the table is
+ * itself a subquery, it becomes a WITH query, so that it is still evaluated only once.
+ */
+static Query *
+row_query(const OneRow *row, const Node *expr)
+{
+	Query *query = row->level->query;
+	RangeTblEntry *rte = rt_fetch(row->table, query->rtable);
+
+	if (rte->rtekind == RTE_SUBQUERY)
+		name_subquery(row->level, rte);
+	if (rte->rtekind == RTE_CTE)
+	{
+		/* with two references, the planner materializes the WITH query */
+		cte_of(row->level, rte)->ctematerialized = CTEMaterializeDefault;
+		cte_of(row->level, rte)->cterefcount++;
+	}
+	return joins_table_query(query, row->table, expr, row->conditions);
+}
+
+/* Returns a subquery for the value of a column. */
+static Node *
+column_value(CONST_SINCE_19 Var *var, replace_rte_variables_context *context)
+{
+	Var *column = copyObject((Var *) var);
+	Query *query;
+	Node *value;
+
+	column->varlevelsup = 0;
+	query = row_query(context->callback_arg, (Node *) column);
+	/* a snapshot that is older than the unique index may see several rows */
+	query->limitCount = expr_int8(1);
+	value = joins_sublink(EXPR_SUBLINK, query);
+	IncrementVarSublevelsUp(value, (int) var->varlevelsup, 0);
+	return value;
+}
+
+static Node *
+with_values(const OneRow *row, Node *expr)
+{
+	return replace_rte_variables(expr, (int) row->table, 0, column_value, (void *) row,
+								 &row->level->query->hasSubLinks);
+}
+
+/* Returns true if a table that has at most one row may have none. */
+static bool
+may_be_none(const OneRow *row)
+{
+	const Query *query = query_of(row->level, rt_fetch(row->table, row->level->query->rtable));
+
+	return row->conditions != NIL ||
+		   (query != NULL &&
+			(query->havingQual != NULL || query->limitCount != NULL || query->limitOffset != NULL ||
+			 (!query->hasAggs &&
+			  (query->jointree->fromlist != NIL || query->jointree->quals != NULL))));
+}
+
+/* Returns true if a condition compares two values by an operator "=", as USING does. */
+static bool
+is_equality(const Node *condition)
+{
+	return IsA(condition, OpExpr) &&
+		   strcmp(get_opname(((const OpExpr *) condition)->opno), "=") == 0;
+}
+
+/*
+ * Replaces the columns of a table by their values, in the query's first sort key and in the
+ * conditions that are not on this table alone. Equalities stay, and get a copy with the values.
+ */
+static void
+use_values(OneRow *row, const Joins *joins)
+{
+	Query *query = row->level->query;
+	List *added = NIL;
+	ListCell *cell;
+
+	Assert(rt_fetch(row->table, query->rtable)->securityQuals == NIL);
+	if (row->outer == NULL)
+		/* the columns of other tables have been replaced in these */
+		row->conditions = joins_conditions_on(joins, row->table, NULL);
+	order_replace_key(query, with_values(row, order_first_key(query)));
+	foreach (cell, joins->places)
+	{
+		Node **place = lfirst(cell);
+		List *conditions = order_conjuncts(*place);
+		ListCell *part;
+
+		foreach (part, conditions)
+		{
+			Node *condition = lfirst(part);
+
+			if (list_member_ptr(row->conditions, condition) ||
+				!bms_is_member((int) row->table, pull_varnos(NULL, condition)))
+				continue;
+			if (!is_equality(condition))
+				lfirst(part) = with_values(row, condition);
+			else if (!contain_volatile_functions(condition))
+				added = lappend(added, with_values(row, condition));
+		}
+		if (conditions != NIL)
+			*place = (Node *) make_ands_explicit(conditions);
+	}
+	if (row->outer == NULL && may_be_none(row))
+	{
+		added = lappend(added,
+						joins_sublink(EXISTS_SUBLINK, row_query(row, makeBoolConst(true, false))));
+		query->hasSubLinks = true;
+	}
+	if (added != NIL)
+		query->jointree->quals = (Node *) make_ands_explicit(
+			list_concat(order_conjuncts(query->jointree->quals), added));
+}
+
+void
+rewrite_one_row_table(const QueryLevel *level)
+{
+	Query *query = level->query;
+	Node *expr = order_first_key(query);
+	Bitmapset *tables = joins_tables_in(query, expr);
+	Bitmapset *given = NULL;
+	List *rows = NIL;
+	int before = -1;
+	Joins joins;
+	ListCell *cell;
+
+	Assert(expr_has_distance(expr));
+	if (bms_membership(tables) != BMS_MULTIPLE || contain_volatile_functions(expr) ||
+		contain_subplans(expr))
+		return;
+	joins_find(query, &joins);
+	/* each table that is found may fix the row of another one */
+	while (before < list_length(rows))
+	{
+		before = list_length(rows);
+		for (Index table = 1; table <= list_length(query->rtable); table++)
+		{
+			OneRow *row =
+				bms_is_member((int) table, given) || bms_membership(tables) == BMS_SINGLETON
+					? NULL
+					: find_one_row(level, &joins, table, given);
+
+			if (row == NULL)
+				continue;
+			rows = lappend(rows, row);
+			given = bms_add_member(given, (int) table);
+			tables = bms_del_member(tables, (int) table);
+		}
+	}
+	/* the table that remains is the one that may have an index */
+	if (list_length(rows) > MAX_ONE_ROW_TABLES || bms_membership(tables) != BMS_SINGLETON ||
+		rt_fetch(bms_singleton_member(tables), query->rtable)->rtekind != RTE_RELATION)
+		return;
+	foreach (cell, rows)
+		use_values(lfirst(cell), &joins);
+}

@@ -1,0 +1,197 @@
+/*
+ * rewrite_window.c: queries that number rows by their distance and use only the first numbers.
+ *
+ *   SELECT id, row_number() OVER (ORDER BY v <=> $1) AS rank FROM t ORDER BY rank LIMIT 20
+ *   SELECT id FROM (SELECT id, row_number() OVER (ORDER BY v <=> $1) AS rank FROM t) s
+ *     WHERE rank <= 20
+ *
+ * Hybrid searches use these forms to merge the results of several criteria. PostgreSQL does not
+ * know that the order by number is the order by distance, nor that it can stop after number 20. It
+ * would compute all distances and sort the whole table. So the queries are rewritten to
+ *
+ *   SELECT id, row_number() OVER (ORDER BY v <=> $1) AS rank FROM t
+ *     ORDER BY v <=> $1, rank LIMIT 20
+ *   SELECT id FROM (SELECT id, row_number() OVER (ORDER BY v <=> $1) AS rank FROM t
+ *     ORDER BY v <=> $1, rank LIMIT 20) s WHERE rank <= 20
+ *
+ * This is equivalent. A row that is farther away never has a smaller number, so sorting by distance
+ * first does not change the order. With row_number(), the rows with numbers up to k are the first k
+ * rows. With rank(), rows with equal distances share a number, so the rows with numbers up to k are
+ * the first k rows and those with the same distance as the last of them: LIMIT ... WITH TIES. The
+ * condition on the number remains in the query.
+ *
+ * Queries are not changed if rows are numbered by partition or by several windows.
+ */
+#include "postgres.h"
+
+#include "access/stratnum.h"
+#include "catalog/pg_operator.h"
+#include "catalog/pg_opfamily.h"
+#include "catalog/pg_type.h"
+#include "nodes/makefuncs.h"
+#include "nodes/nodeFuncs.h"
+#include "optimizer/optimizer.h"
+#include "optimizer/tlist.h"
+#include "parser/parse_clause.h"
+#include "parser/parse_coerce.h"
+#include "parser/parse_oper.h"
+#include "parser/parse_relation.h"
+#include "parser/parsetree.h"
+#include "query/chain.h"
+#include "query/comparison.h"
+#include "query/order.h"
+#include "query/expression.h"
+#include "planner/rewrite/rewrite.h"
+#include "utils/fmgroids.h"
+#include "utils/lsyscache.h"
+
+/* Returns true if a query has exactly one window, and no other step that changes its rows. */
+static bool
+is_numbering(const Query *query)
+{
+	return order_is_plain(query) && query->hasWindowFuncs && list_length(query->windowClause) == 1;
+}
+
+/* Returns true if a column numbers the rows in the order of a distance. */
+static bool
+is_rank(const TargetEntry *entry, const Query *query)
+{
+	const WindowFunc *function = (const WindowFunc *) entry->expr;
+	const WindowClause *window = linitial_node(WindowClause, query->windowClause);
+
+	return IsA(function, WindowFunc) &&
+		   (function->winfnoid == F_ROW_NUMBER || function->winfnoid == F_RANK_ ||
+			function->winfnoid == F_DENSE_RANK_) &&
+		   window->partitionClause == NIL && window->orderClause != NIL &&
+		   expr_has_distance(
+			   get_sortgroupclause_expr(linitial(window->orderClause), query->targetList));
+}
+
+/* Returns the window's order, followed by those clauses of `order` that are not in it. */
+static List *
+order_with_distance(const Query *query, List *order)
+{
+	const WindowClause *window = linitial_node(WindowClause, query->windowClause);
+	List *joined = copyObject(window->orderClause);
+	ListCell *cell;
+
+	Assert(window->orderClause != NIL);
+	foreach (cell, order)
+	{
+		SortGroupClause *clause = lfirst_node(SortGroupClause, cell);
+
+		if (get_sortgroupref_clause_noerr(clause->tleSortGroupRef, window->orderClause) == NULL)
+			joined = lappend(joined, clause);
+	}
+	return joined;
+}
+
+void
+rewrite_order_by_rank(Query *query)
+{
+	SortGroupClause *first;
+
+	if (!is_numbering(query) || query->limitCount == NULL || query->sortClause == NIL)
+		return;
+	first = linitial_node(SortGroupClause, query->sortClause);
+	if (first->sortop == Int8LessOperator &&
+		is_rank(get_sortgroupclause_tle(first, query->targetList), query))
+		query->sortClause = order_with_distance(query, query->sortClause);
+}
+
+static bool
+is_int8_column(Node *expr, void *arg)
+{
+	return IsA(expr, Var) && ((Var *) expr)->varlevelsup == 0 && ((Var *) expr)->vartype == INT8OID;
+}
+
+/*
+ * Returns true if a condition is column <= number, column < number or column = number. The number
+ * has to be constant for the whole query. The rewritten query evaluates it earlier, so it must not
+ * depend on the time either.
+ */
+static bool
+is_limit(Node *condition, Comparison *limit)
+{
+	int strategy;
+
+	if (!IsA(condition, OpExpr) || !comparison_find(condition, is_int8_column, NULL, limit))
+		return false;
+	strategy = get_op_opfamily_strategy(limit->opno, INTEGER_BTREE_FAM_OID);
+	return strategy != InvalidStrategy && strategy <= BTEqualStrategyNumber &&
+		   expr_is_constant(limit->value) && !contain_mutable_functions(limit->value);
+}
+
+/*
+ * Returns the subquery or WITH query that an entry of FROM refers to, or NULL. A WITH query that is
+ * used more than once is not returned, because changing it would affect the other uses.
+ */
+static Query *
+query_of(const QueryLevel *outer, const RangeTblEntry *rte)
+{
+	const CommonTableExpr *cte = cte_of(outer, rte);
+
+	if (cte != NULL && cte->cterefcount == 1 && !cte->cterecursive && IsA(cte->ctequery, Query))
+		return (Query *) cte->ctequery;
+	return rte->rtekind == RTE_SUBQUERY ? rte->subquery : NULL;
+}
+
+/*
+ * If a condition is rank <= k on a subquery that numbers its rows by distance, adds a LIMIT to the
+ * subquery.
+ */
+static void
+limit_rank(const QueryLevel *outer, Node *condition)
+{
+	Comparison limit;
+	const Var *var;
+	Query *query;
+	TargetEntry *entry;
+	Oid function;
+
+	if (!is_limit(condition, &limit))
+		return;
+	var = (const Var *) limit.column;
+	query = query_of(outer, rt_fetch(var->varno, outer->query->rtable));
+	if (query == NULL || !is_numbering(query) || query->sortClause != NIL ||
+		query->limitCount != NULL || query->limitOffset != NULL)
+		return;
+	entry = get_tle_by_resno(query->targetList, var->varattno);
+	if (entry == NULL || !is_rank(entry, query))
+		return;
+	function = ((WindowFunc *) entry->expr)->winfnoid;
+	if (function == F_DENSE_RANK_)
+		return;
+	/* a LIMIT must not be negative */
+	query->limitCount =
+		expr_minmax(IS_GREATEST,
+					coerce_to_target_type(NULL, copyObject(limit.value), exprType(limit.value),
+										  INT8OID, -1, COERCION_IMPLICIT, COERCE_IMPLICIT_CAST, -1),
+					0);
+	if (function == F_ROW_NUMBER)
+	{
+		SortGroupClause *by_rank = makeNode(SortGroupClause);
+
+		by_rank->tleSortGroupRef = assignSortGroupRef(entry, query->targetList);
+		get_sort_group_operators(INT8OID, true, true, false, &by_rank->sortop, &by_rank->eqop, NULL,
+								 &by_rank->hashable);
+		query->sortClause = order_with_distance(query, list_make1(by_rank));
+		query->limitOption = LIMIT_OPTION_COUNT;
+	}
+	else
+	{
+		query->sortClause = order_with_distance(query, NIL);
+		query->limitOption = LIMIT_OPTION_WITH_TIES;
+	}
+}
+
+void
+rewrite_limit_ranks(const QueryLevel *level)
+{
+	const Query *query = level->query;
+	ListCell *cell;
+
+	if (query->commandType == CMD_SELECT)
+		foreach (cell, order_conjuncts(query->jointree == NULL ? NULL : query->jointree->quals))
+			limit_rank(level, lfirst(cell));
+}

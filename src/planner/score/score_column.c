@@ -1,0 +1,118 @@
+/*
+ * score_column.c: the values that a column can have, according to constraints and conditions.
+ *
+ * Valid CHECK constraints and the query's conditions on the table count, if they compare the column
+ * with a constant. Statistics are never used. A change of a constraint invalidates the plan.
+ */
+#include "postgres.h"
+
+#include "access/stratnum.h"
+#include "access/table.h"
+#include "compat.h"
+#include "nodes/makefuncs.h"
+#include "nodes/nodeFuncs.h"
+#include "optimizer/optimizer.h"
+#include "optimizer/restrictinfo.h"
+#include "parser/parsetree.h"
+#include "planner/score/score_node.h"
+#include "planner/unindexed_rows.h"
+#include "query/comparison.h"
+#include "query/expression.h"
+#include "query/order.h"
+#include "rewrite/rewriteManip.h"
+#include "utils/lsyscache.h"
+
+/* Returns conditions that are true or null for all rows of a table and of its children. */
+static List *
+check_constraints(PlannerInfo *root, const RelOptInfo *rel)
+{
+	const RangeTblEntry *rte = planner_rt_fetch(rel->relid, root);
+	Relation table = table_open(rte->relid, NoLock); /* the planner holds a lock */
+	const TupleConstr *constraints = RelationGetDescr(table)->constr;
+	List *conditions = NIL;
+
+	for (int i = 0; constraints != NULL && i < constraints->num_check; i++)
+	{
+		const ConstrCheck *check = &constraints->check[i];
+		ListCell *cell;
+
+		if (!check->ccvalid || (check->ccnoinherit && rte->inh))
+			continue;
+		/* the query's user may not be allowed to execute the functions of other users */
+		foreach (cell, order_conjuncts(stringToNode(check->ccbin)))
+			if (!expr_calls_user_code(lfirst(cell)))
+				conditions = lappend(conditions, eval_const_expressions(root, lfirst(cell)));
+	}
+	table_close(table, NoLock);
+	ChangeVarNodes((Node *) conditions, 1, rel->relid, 0);
+	return conditions;
+}
+
+static bool
+is_column(Node *expr, void *column)
+{
+	return equal(IsA(expr, RelabelType) ? (Node *) ((RelabelType *) expr)->arg : expr, column);
+}
+
+/* Removes the values from a range for which a condition is false, if it is a comparison. */
+static void
+apply_condition(ValueRange *range, Var *column, Node *condition)
+{
+	Comparison comparison;
+	const Const *constant;
+	ValueRange limit;
+	int strategy;
+
+	if (!comparison_find(condition, is_column, column, &comparison) || comparison.is_array ||
+		!IsA(comparison.value, Const))
+		return;
+	constant = (const Const *) comparison.value;
+	limit = interval_of_value(constant->consttype, constant->constvalue, constant->constisnull);
+	strategy = get_op_opfamily_strategy(comparison.opno, expr_default_order((Node *) column));
+	if (strategy == InvalidStrategy || limit.has_nan || limit.has_null)
+		return;
+	if (strategy >= BTEqualStrategyNumber)
+		range->least = Max(range->least, limit.least);
+	if (strategy <= BTEqualStrategyNumber)
+	{
+		range->greatest = Min(range->greatest, limit.greatest);
+		range->has_nan = false;
+	}
+}
+
+/* Returns true if an outer join may replace the rows of a table by nulls. */
+static bool
+is_nullable(const PlannerInfo *root, const RelOptInfo *rel)
+{
+	ListCell *cell;
+
+	foreach (cell, root->join_info_list)
+	{
+		const SpecialJoinInfo *join = lfirst(cell);
+
+		if (join->jointype == JOIN_FULL || bms_is_member(rel->relid, join->syn_righthand))
+			return true;
+	}
+	return false;
+}
+
+ValueRange
+rank_column_range(const Var *joined, void *arg)
+{
+	PlannerInfo *root = arg;
+	const RelOptInfo *rel = root->simple_rel_array[joined->varno];
+	ValueRange range = interval_of_type(getBaseType(joined->vartype));
+	Var *column = copyObjectImpl(joined);
+	ListCell *cell;
+
+	if (rel == NULL || rel->rtekind != RTE_RELATION)
+		return range;
+	CLEAR_NULLING(column);
+	foreach (cell, list_concat(check_constraints(root, rel),
+							   extract_actual_clauses(rel->baserestrictinfo, false)))
+		apply_condition(&range, column, lfirst(cell));
+	if (range.least > range.greatest)
+		range = (ValueRange){INFINITY, -INFINITY, range.has_nan};
+	range.has_null = is_nullable(root, rel) || unindexed_may_be_null(root, rel, (Node *) column);
+	return range;
+}

@@ -1,0 +1,553 @@
+/*
+ * score_node.c: the executor node that returns rows by a score, or the best row of each group.
+ *
+ * The node reads rows nearest first, into a heap by score. The distance of the last row gives a
+ * bound for the scores of all later rows (query/score.h). A row whose score is better than the
+ * bound is ready. Source: the threshold algorithm of Fagin, Lotem and Naor (PODS 2001).
+ *
+ * The node returns its first row when LIMIT + OFFSET rows are ready. The exact plan runs instead if
+ * the input ends earlier, if the scans have used up their budget, or if the ready rows do not
+ * fit in work_mem.
+ *
+ * A join above the node may ask for more rows than the LIMIT. Then a row of the input or of the
+ * exact plan is skipped unless its score is worse than the last score returned. All rows with equal
+ * scores become ready together, so no row is returned twice.
+ */
+#include "postgres.h"
+
+#include "access/htup_details.h"
+#include "commands/explain.h"
+#include "compat.h"
+#include "executor/executor.h"
+#include "lib/pairingheap.h"
+#include "lib/rbtree.h"
+#include "miscadmin.h"
+#include "nodes/nodeFuncs.h"
+#include "planner/score/score_node.h"
+#include "query/running_plan.h"
+#include "query/score.h"
+#include "utils/datum.h"
+#include "utils/memutils.h"
+#include "utils/ruleutils.h"
+#include "utils/sortsupport.h"
+
+/* Maximum size of a block of memory, in bytes. Larger blocks could exceed a small work_mem. */
+#define MAX_BLOCK_SIZE (16 * 1024)
+/* Number of rows that the scans sort at a time, for each row of the LIMIT. */
+#define SORTED_PER_ROW 2
+
+typedef struct Row
+{
+	pairingheap_node heap_node; /* has to be the first field */
+	double key;
+	HeapTuple tuple;
+} Row;
+
+typedef struct RowGroup
+{
+	RBTNode tree_node; /* has to be the first field */
+	Row *best;
+} RowGroup;
+
+/* An order of the input's rows. */
+typedef struct RowOrder
+{
+	TupleDesc desc;
+	int nkeys;
+	SortSupport keys;
+} RowOrder;
+
+/* The rows that have been read. They are all in `cxt`. */
+typedef struct RowStore
+{
+	MemoryContext cxt;
+	pairingheap *waiting; /* rows whose key is not less than the bound */
+	Size waiting_size;    /* in bytes */
+	double cutoff;        /* rows with this key or a greater one were dropped to save memory */
+	List *ready;          /* sorted when the first of them is returned */
+	int nreturned;        /* of `ready` */
+	RBTree *groups;       /* the groups that are ready or were returned; NULL without groups */
+	Size ready_size;      /* of `ready` and `groups`, in bytes */
+} RowStore;
+
+typedef struct RankState
+{
+	RankReader reader; /* has to be the first field */
+	Score *score;
+	List *operands; /* ExprStates */
+	RowOrder order;
+	RowOrder group;
+	RowOrder within;
+	RowStore rows;
+	bool started;    /* a row has been asked for since the last rescan */
+	bool is_exact;   /* the rows now come from the exact plan */
+	int64 nread;     /* rows of the input since the last rescan */
+	double last_key; /* of the last row returned from the input; NaN before the first */
+	/* For EXPLAIN. */
+	double bound; /* the last one; NaN if there was none */
+	int64 total_read;
+	int64 exact_runs;
+	Size peak_size;
+} RankState;
+
+static inline void *
+private_of(const RankState *node, RankPrivate element)
+{
+	return list_nth(((const CustomScan *) node->reader.css.ss.ps.plan)->custom_private, element);
+}
+
+static inline PlanState *
+input_of(const RankState *node)
+{
+	return linitial(node->reader.css.custom_ps);
+}
+
+static inline PlanState *
+exact_of(const RankState *node)
+{
+	return lsecond(node->reader.css.custom_ps);
+}
+
+static int
+compare_rows(const RowOrder *order, const Row *a, const Row *b)
+{
+	for (SortSupport key = order->keys; key < order->keys + order->nkeys; key++)
+	{
+		bool a_isnull;
+		bool b_isnull;
+		Datum x = heap_getattr(a->tuple, key->ssup_attno, order->desc, &a_isnull);
+		Datum y = heap_getattr(b->tuple, key->ssup_attno, order->desc, &b_isnull);
+		int result = ApplySortComparator(x, a_isnull, y, b_isnull, key);
+
+		if (result != 0)
+			return result;
+	}
+	return 0;
+}
+
+/* The smallest key is at the top of the heap. */
+static int
+compare_waiting(const pairingheap_node *a, const pairingheap_node *b, void *arg)
+{
+	return (((const Row *) a)->key < ((const Row *) b)->key) -
+		   (((const Row *) a)->key > ((const Row *) b)->key);
+}
+
+static int
+compare_ready(const void *a, const void *b, void *order)
+{
+	CHECK_FOR_INTERRUPTS();
+	return compare_rows(order, lfirst((const ListCell *) a), lfirst((const ListCell *) b));
+}
+
+static int
+compare_groups(const RBTNode *a, const RBTNode *b, void *node)
+{
+	return compare_rows(&((RankState *) node)->group, ((const RowGroup *) a)->best,
+						((const RowGroup *) b)->best);
+}
+
+/* Exchanges the contents of a group's best row and of another row, if that one is better. */
+static void
+keep_best(RBTNode *group, const RBTNode *other, void *node)
+{
+	Row *best = ((RowGroup *) group)->best;
+	Row *row = ((const RowGroup *) other)->best;
+	Row worse = *best;
+
+	if (compare_rows(&((RankState *) node)->within, row, best) >= 0)
+		return;
+	*best = *row;
+	*row = worse;
+}
+
+static RBTNode *
+allocate_group(void *arg)
+{
+	RowStore *rows = &((RankState *) arg)->rows;
+	RBTNode *group = MemoryContextAlloc(rows->cxt, sizeof(RowGroup));
+
+	rows->ready_size += GetMemoryChunkSpace(group);
+	return group;
+}
+
+/* Returns the bytes of a row, with its cell in a list that is half full. */
+static Size
+row_size(Row *row)
+{
+	return GetMemoryChunkSpace(row) + GetMemoryChunkSpace(row->tuple) + 2 * sizeof(ListCell);
+}
+
+/* Frees a row, and subtracts it from a number of bytes. */
+static void
+free_row(Row *row, Size *size)
+{
+	*size -= row_size(row);
+	heap_freetuple(row->tuple);
+	pfree(row);
+}
+
+/* Frees all rows. */
+static void
+reset_rows(RankState *node)
+{
+	MemoryContext cxt = node->rows.cxt;
+	MemoryContext old = MemoryContextSwitchTo(cxt);
+
+	MemoryContextReset(cxt);
+	node->rows = (RowStore){cxt, pairingheap_allocate(compare_waiting, NULL), .cutoff = INFINITY};
+	if (node->group.nkeys > 0)
+		node->rows.groups =
+			rbt_create(sizeof(RowGroup), compare_groups, keep_best, allocate_group, NULL, node);
+	MemoryContextSwitchTo(old);
+}
+
+/* Drops the worst waiting rows, until the others have at most `size` bytes. */
+static void
+drop_worst(RowStore *rows, Size size)
+{
+	pairingheap all = *rows->waiting;
+	Size kept = 0;
+
+	pairingheap_reset(rows->waiting);
+	while (!pairingheap_is_empty(&all))
+	{
+		Row *row = (Row *) pairingheap_remove_first(&all);
+
+		kept += row_size(row);
+		if (kept <= size)
+			pairingheap_add(rows->waiting, &row->heap_node);
+		else
+		{
+			rows->cutoff = Min(rows->cutoff, row->key);
+			free_row(row, &rows->waiting_size);
+		}
+	}
+}
+
+/* Adds a row of the input to the waiting ones, and moves those to `ready` that beat the bound. */
+static void
+add_row(RankState *node, TupleTableSlot *slot, double key)
+{
+	RowStore *rows = &node->rows;
+	MemoryContext old = MemoryContextSwitchTo(rows->cxt);
+
+	if (key < rows->cutoff && !(key <= node->last_key))
+	{
+		Row *row = palloc(sizeof(Row));
+
+		*row = (Row){.key = key, .tuple = ExecCopySlotHeapTuple(slot)};
+		rows->waiting_size += row_size(row);
+		pairingheap_add(rows->waiting, &row->heap_node);
+	}
+	while (!pairingheap_is_empty(rows->waiting) &&
+		   ((Row *) pairingheap_first(rows->waiting))->key < Min(node->bound, rows->cutoff))
+	{
+		RowGroup group = {.best = (Row *) pairingheap_remove_first(rows->waiting)};
+		bool is_new = true;
+
+		rows->waiting_size -= row_size(group.best);
+		rows->ready_size += row_size(group.best);
+		if (rows->groups != NULL)
+			(void) rbt_insert(rows->groups, &group.tree_node, &is_new);
+		if (is_new)
+			rows->ready = lappend(rows->ready, group.best);
+		else
+			free_row(group.best, &rows->ready_size);
+	}
+	MemoryContextSwitchTo(old);
+}
+
+/* Evaluates the score's operands. Returns false if the score has no bound with these values. */
+static bool
+set_operands(RankState *node)
+{
+	ListCell *cell;
+
+	foreach (cell, node->operands)
+	{
+		bool isnull;
+		Datum value = ExecEvalExpr(lfirst(cell), node->reader.css.ss.ps.ps_ExprContext, &isnull);
+
+		score_set_operand(node->score, foreach_current_index(cell), value, isnull);
+	}
+	return score_is_bounded(node->score);
+}
+
+/* Reads one row of the input. Returns false if the exact plan has to take over. */
+static bool
+read_row(RankState *node)
+{
+	TupleTableSlot *slot = ExecProcNode(input_of(node));
+	ExprContext *context = node->reader.css.ss.ps.ps_ExprContext;
+	MemoryContext old;
+	bool isnull;
+	Datum value;
+	double distance;
+	bool is_bounded;
+
+	if (TupIsNull(slot) || node->reader.budget < 0)
+		return false;
+	node->total_read++;
+	value = slot_getattr(slot, RANK_DISTANCE_COLUMN, &isnull);
+	distance = isnull ? NAN : DatumGetFloat8(value);
+	ResetExprContext(context);
+	old = MemoryContextSwitchTo(context->ecxt_per_tuple_memory);
+	/* as in the exact plan, operands are evaluated only if there is a row */
+	is_bounded = (node->nread++ > 0 || set_operands(node)) && !isnan(distance);
+	if (is_bounded)
+	{
+		node->bound = score_bound(
+			node->score, intVal(private_of(node, RANK_IS_SIMILARITY)) ? -distance : distance);
+		value = slot_getattr(slot, node->order.keys[0].ssup_attno, &isnull);
+		add_row(node, slot, score_key(node->score, value, isnull));
+	}
+	MemoryContextSwitchTo(old);
+	return is_bounded;
+}
+
+/* Reads until `wanted` rows are ready, and sorts them. Returns false if that is not possible. */
+static bool
+read_rows(RankState *node, double wanted)
+{
+	RowStore *rows = &node->rows;
+	Size limit = (Size) work_mem * 1024;
+	ListCell *cell;
+
+	foreach (cell, rows->groups == NULL ? rows->ready : NIL)
+		free_row(lfirst(cell), &rows->ready_size);
+	list_free(rows->ready);
+	rows->ready = NIL;
+	rows->nreturned = 0;
+	while (list_length(rows->ready) < wanted)
+	{
+		CHECK_FOR_INTERRUPTS();
+		if ((node->nread > 0 && node->bound >= rows->cutoff) || rows->ready_size > limit / 2 ||
+			!read_row(node))
+			return false;
+		node->peak_size = Max(node->peak_size, rows->waiting_size + rows->ready_size);
+		if (rows->waiting_size + rows->ready_size > limit)
+			drop_worst(rows, limit / 4);
+	}
+	qsort_arg(rows->ready->elements, list_length(rows->ready), sizeof(ListCell), compare_ready,
+			  &node->order);
+	node->last_key = ((Row *) llast(rows->ready))->key;
+	return true;
+}
+
+/* Prepares for the first row. Returns the number of rows that the query is known to need. */
+static double
+start(RankState *node)
+{
+	ScanNodes above = running_nodes_above(&node->reader.css.ss.ps);
+	const LimitState *limit = above.limit;
+	double wanted = above.rows;
+	bool is_all;
+
+	if (limit != NULL)
+		wanted = limit->noCount ? ALL_ROWS : (double) limit->count + (double) limit->offset;
+	is_all = above.is_direct && !above.may_drop && limit->limitOption == LIMIT_OPTION_COUNT;
+	ExecSetTupleBound(is_all && wanted < ALL_ROWS ? (int64) wanted : -1, exact_of(node));
+	wanted = Max(wanted, 1);
+	reset_rows(node);
+	node->reader.rows = wanted * SORTED_PER_ROW;
+	node->reader.budget = intVal(private_of(node, RANK_BUDGET));
+	node->started = true;
+	node->is_exact = false;
+	node->nread = 0;
+	node->last_key = NAN;
+	return wanted;
+}
+
+/* Returns the next row of the exact plan that has not been returned, or NULL. */
+static TupleTableSlot *
+next_exact(RankState *node)
+{
+	PlanState *self = &node->reader.css.ss.ps;
+	TupleTableSlot *result = ExecClearTuple(self->ps_ResultTupleSlot);
+	int column = intVal(private_of(node, RANK_EXACT_COLUMN)) - 1;
+	TupleTableSlot *slot;
+	double key;
+
+	do
+	{
+		MemoryContext old;
+
+		slot = ExecProcNode(exact_of(node));
+		if (TupIsNull(slot))
+			return NULL;
+		slot_getallattrs(slot);
+		ResetExprContext(self->ps_ExprContext);
+		old = MemoryContextSwitchTo(self->ps_ExprContext->ecxt_per_tuple_memory);
+		key = score_key(node->score, slot->tts_values[column], slot->tts_isnull[column]);
+		MemoryContextSwitchTo(old);
+	} while (key <= node->last_key);
+	/* the nodes above expect a virtual tuple */
+	Assert(slot->tts_nvalid == result->tts_tupleDescriptor->natts);
+	memcpy(result->tts_values, slot->tts_values, slot->tts_nvalid * sizeof(Datum));
+	memcpy(result->tts_isnull, slot->tts_isnull, slot->tts_nvalid * sizeof(bool));
+	return ExecStoreVirtualTuple(result);
+}
+
+static TupleTableSlot *
+rank_exec(CustomScanState *css)
+{
+	RankState *node = (RankState *) css;
+	RowStore *rows = &node->rows;
+	TupleTableSlot *slot = ExecClearTuple(css->ss.ss_ScanTupleSlot);
+	double wanted = node->started ? 1 : start(node);
+
+	if (!node->is_exact && rows->nreturned == list_length(rows->ready) &&
+		(wanted > node->reader.budget || !read_rows(node, wanted)))
+	{
+		reset_rows(node);
+		node->is_exact = true;
+		node->exact_runs++;
+	}
+	if (node->is_exact)
+		return next_exact(node);
+	heap_deform_tuple(((Row *) list_nth(rows->ready, rows->nreturned++))->tuple,
+					  slot->tts_tupleDescriptor, slot->tts_values, slot->tts_isnull);
+	ExecStoreVirtualTuple(slot);
+	if (css->ss.ps.ps_ProjInfo == NULL)
+		return slot;
+	ResetExprContext(css->ss.ps.ps_ExprContext);
+	css->ss.ps.ps_ExprContext->ecxt_scantuple = slot;
+	return ExecProject(css->ss.ps.ps_ProjInfo);
+}
+
+static RowOrder
+prepare_order(const RankState *node, RankPrivate element)
+{
+	List *keys = private_of(node, element);
+	RowOrder order = {node->reader.css.ss.ss_ScanTupleSlot->tts_tupleDescriptor, list_length(keys),
+					  palloc0(list_length(keys) * sizeof(SortSupportData))};
+	ListCell *cell;
+
+	foreach (cell, keys)
+	{
+		List *key = lfirst(cell);
+		SortSupport support = &order.keys[foreach_current_index(cell)];
+
+		support->ssup_cxt = CurrentMemoryContext;
+		support->ssup_attno = (AttrNumber) linitial_oid(key);
+		support->ssup_collation = TupleDescAttr(order.desc, support->ssup_attno - 1)->attcollation;
+		support->ssup_nulls_first = lthird_oid(key) != 0;
+		PrepareSortSupportFromOrderingOp(lsecond_oid(key), support);
+	}
+	return order;
+}
+
+static void
+rank_begin(CustomScanState *css, EState *estate, int eflags)
+{
+	RankState *node = (RankState *) css;
+	const CustomScan *plan = (const CustomScan *) css->ss.ps.plan;
+	const Const *score = private_of(node, RANK_SCORE);
+	ListCell *cell;
+
+	Assert(!(eflags & (EXEC_FLAG_BACKWARD | EXEC_FLAG_MARK)));
+	foreach (cell, plan->custom_plans)
+		css->custom_ps = lappend(css->custom_ps, ExecInitNode(lfirst(cell), estate, eflags));
+	node->score = (Score *) DatumGetPointer(datumCopy(score->constvalue, false, -1));
+	node->operands = ExecInitExprList(plan->custom_exprs, &css->ss.ps);
+	node->order = prepare_order(node, RANK_ORDER);
+	node->group = prepare_order(node, RANK_GROUP);
+	node->within = prepare_order(node, RANK_WITHIN);
+	node->rows.cxt = AllocSetContextCreate(CurrentMemoryContext, "hnsw rank", 0,
+										   ALLOCSET_DEFAULT_INITSIZE, MAX_BLOCK_SIZE);
+	node->bound = NAN;
+}
+
+static void
+rank_end(CustomScanState *css)
+{
+	ListCell *cell;
+
+	foreach (cell, css->custom_ps)
+		ExecEndNode(lfirst(cell));
+}
+
+static void
+rank_rescan(CustomScanState *css)
+{
+	ListCell *cell;
+
+	((RankState *) css)->started = false;
+	foreach (cell, css->custom_ps)
+	{
+		PlanState *child = lfirst(cell);
+
+		if (css->ss.ps.chgParam != NULL)
+			UpdateChangedParamSet(child, css->ss.ps.chgParam);
+		/* otherwise the executor rescans the child when it is asked for a row */
+		if (child->chgParam == NULL)
+			ExecReScan(child);
+	}
+}
+
+/* Adds the expressions of keys to EXPLAIN's output. */
+static void
+explain_keys(const char *label, const RankState *node, const RowOrder *order, List *ancestors,
+			 ExplainState *es)
+{
+	CustomScan *plan = (CustomScan *) node->reader.css.ss.ps.plan;
+	List *context = set_deparse_context_plan(es->deparse_cxt, &plan->scan.plan, ancestors);
+	List *texts = NIL;
+
+	for (SortSupport key = order->keys; key < order->keys + order->nkeys; key++)
+	{
+		TargetEntry *entry = list_nth(plan->custom_scan_tlist, key->ssup_attno - 1);
+		const char *nulls = key->ssup_nulls_first ? " NULLS FIRST" : " NULLS LAST";
+
+		texts =
+			lappend(texts, psprintf("%s%s%s",
+									deparse_expression((Node *) entry->expr, context, true, false),
+									key->ssup_reverse ? " DESC" : "",
+									key->ssup_nulls_first != key->ssup_reverse ? nulls : ""));
+	}
+	if (texts != NIL)
+		ExplainPropertyList(label, texts, es);
+}
+
+static void
+rank_explain(CustomScanState *css, List *ancestors, ExplainState *es)
+{
+	RankState *node = (RankState *) css;
+
+	explain_keys("Sort Key", node, &node->order, ancestors, es);
+	explain_keys("Group Key", node, &node->group, ancestors, es);
+	if (es->costs)
+		ExplainPropertyInteger("Row Budget", NULL, intVal(private_of(node, RANK_BUDGET)), es);
+	if (!es->analyze)
+		return;
+	ExplainPropertyInteger("Rows Read", NULL, node->total_read, es);
+	if (isfinite(node->bound))
+		ExplainPropertyFloat("Score Bound", NULL, score_of_key(node->score, node->bound), 6, es);
+	ExplainPropertyInteger("Exact Runs", NULL, node->exact_runs, es);
+	ExplainPropertyInteger("Peak Memory Usage", "kB", (int64) (node->peak_size + 1023) / 1024, es);
+}
+
+static const CustomExecMethods rank_exec_methods = {
+	.CustomName = RANK_NODE_NAME,
+	.BeginCustomScan = rank_begin,
+	.ExecCustomScan = rank_exec,
+	.EndCustomScan = rank_end,
+	.ReScanCustomScan = rank_rescan,
+	.ExplainCustomScan = rank_explain,
+};
+
+static Node *
+rank_create(CustomScan *plan)
+{
+	RankState *node = palloc0(sizeof(RankState));
+
+	NodeSetTag(node, T_CustomScanState);
+	node->reader.css.methods = &rank_exec_methods;
+	return (Node *) node;
+}
+
+const CustomScanMethods rank_scan_methods = {
+	.CustomName = RANK_NODE_NAME,
+	.CreateCustomScanState = rank_create,
+};

@@ -1,0 +1,241 @@
+/*
+ * score_path.c: makes the path and the plan of a rank node.
+ *
+ * The node's input has the distance, the sort keys, and the table columns that the query returns.
+ * A Result node below it computes the sort keys from the distance, which so is computed only once.
+ * All other expressions are computed only for the rows that are returned.
+ */
+#include "postgres.h"
+
+#include <limits.h>
+
+#include "catalog/pg_type.h"
+#include "compat.h"
+#include "nodes/makefuncs.h"
+#include "nodes/nodeFuncs.h"
+#include "optimizer/cost.h"
+#include "optimizer/optimizer.h"
+#include "optimizer/tlist.h"
+#include "parser/parsetree.h"
+#include "planner/score/score_node.h"
+#include "query/expression.h"
+#include "query/running_plan.h"
+#include "query/score.h"
+#include "utils/lsyscache.h"
+
+static Node *
+replace_aggregates(Node *expr, void *arg)
+{
+	if (expr != NULL && IsA(expr, Aggref))
+		return (Node *) linitial_node(TargetEntry, ((Aggref *) expr)->args)->expr;
+	return expression_tree_mutator(expr, replace_aggregates, arg);
+}
+
+Node *
+rank_for_one_row(Node *expr)
+{
+	return replace_aggregates(expr, NULL);
+}
+
+/* Appends the calls of distance and similarity functions in an expression to a list. */
+static bool
+collect_distances(Node *expr, void *list)
+{
+	DistanceCall call;
+
+	if (!distance_call(expr, &call))
+		return expr != NULL && expression_tree_walker(expr, collect_distances, list);
+	*(List **) list = list_append_unique(*(List **) list, expr);
+	return false;
+}
+
+/* Appends the columns to a list that are needed to compute an expression from that list. */
+static bool
+collect_columns(Node *expr, void *list)
+{
+	if (expr == NULL || list_member(*(List **) list, expr))
+		return false;
+	if (!IsA(expr, Var) && !IsA(expr, PlaceHolderVar))
+		return expression_tree_walker(expr, collect_columns, list);
+	*(List **) list = lappend(*(List **) list, expr);
+	return false;
+}
+
+/* Returns the position of an expression in a list, counted from 1, or 0 if it is not in it. */
+static int
+position_in(List *exprs, Node *expr)
+{
+	ListCell *cell;
+
+	foreach (cell, exprs)
+		if (equal(lfirst(cell), expr))
+			return foreach_current_index(cell) + 1;
+	return 0;
+}
+
+/*
+ * Converts RankKeys to the keys of the plan, and appends their expressions to *columns. A key that
+ * is the same for all rows becomes a constant, or the planner could replace an operand by it.
+ */
+static List *
+make_keys(List *rank_keys, List **columns)
+{
+	List *keys = NIL;
+	ListCell *cell;
+
+	foreach (cell, rank_keys)
+	{
+		const RankKey *key = lfirst(cell);
+		Node *expr = key->expr;
+
+		if (expr_is_fixed(rank_for_one_row(expr)))
+			expr = (Node *) makeNullConst(exprType(expr), -1, exprCollation(expr));
+		*columns = list_append_unique(*columns, expr);
+		keys = lappend(keys,
+					   list_make3_oid(position_in(*columns, expr), key->sortop, key->nulls_first));
+	}
+	return keys;
+}
+
+static List *
+target_list(List *exprs)
+{
+	PathTarget *target = create_empty_pathtarget();
+
+	target->exprs = exprs;
+	return make_tlist_from_pathtarget(target);
+}
+
+/*
+ * The path's custom_private has the input's columns, the operands, and the plan's custom_private.
+ */
+static Plan *
+rank_plan(PlannerInfo *root, RelOptInfo *rel, struct CustomPath *path, List *tlist, List *clauses,
+		  List *plans)
+{
+	CustomScan *scan = makeNode(CustomScan);
+	Result *keys = makeNode(Result);
+	List *columns = linitial(path->custom_private);
+	Plan *input = linitial(plans);
+
+	keys->plan.targetlist = target_list((List *) rank_for_one_row((Node *) columns));
+	keys->plan.lefttree = input;
+	keys->plan.startup_cost = input->startup_cost;
+	keys->plan.total_cost = input->total_cost;
+	keys->plan.plan_rows = input->plan_rows;
+	keys->plan.plan_width = input->plan_width;
+	scan->scan.plan.targetlist = tlist;
+	scan->custom_plans = list_make2(keys, lsecond(plans));
+	scan->custom_scan_tlist = target_list(columns);
+	scan->custom_exprs = lsecond(path->custom_private);
+	scan->custom_private = lthird(path->custom_private);
+	scan->methods = &rank_scan_methods;
+	return &scan->scan.plan;
+}
+
+static const CustomPathMethods rank_path_methods = {
+	.CustomName = RANK_NODE_NAME,
+	.PlanCustomPath = rank_plan,
+};
+
+/*
+ * Returns a path with these children. Its first rows cost as much as the rows that it is expected
+ * to read for them. To return all rows, it also runs the exact plan.
+ */
+static CustomPath *
+make_path(Path *input, double reads, Path *exact)
+{
+	CustomPath *path = makeNode(CustomPath);
+
+	path->path.pathtype = T_CustomScan;
+	path->path.parent = exact->parent;
+	path->path.pathtarget = exact->pathtarget;
+	path->path.rows = exact->rows;
+	path->path.pathkeys = exact->pathkeys;
+	path->path.startup_cost = input->startup_cost + (input->total_cost - input->startup_cost) *
+														Min(reads / Max(input->rows, 1), 1);
+	path->path.total_cost = path->path.startup_cost + exact->total_cost;
+	PATH_INHERIT_DISABLED(&path->path, input);
+	path->custom_paths = list_make2(input, exact);
+	path->methods = &rank_path_methods;
+	return path;
+}
+
+/* Returns a rank node that reads rows in the order of one of the score's distances, or NULL. */
+static Path *
+path_for_distance(PlannerInfo *root, const Ranking *ranking, Path *exact, Node *distance)
+{
+	const RankKey *first = linitial(ranking->order);
+	Node *expr = first->expr;
+	RankInput input = {distance, .rows = ranking->limit * RANK_READS_PER_ROW};
+	PathTarget *target = create_empty_pathtarget();
+	List *columns = list_make1(distance);
+	List *private;
+	List *operands;
+	DistanceCall call;
+	Score *score;
+	Path *ordered;
+	CustomPath *path;
+	double budget;
+
+	(void) distance_call(distance, &call);
+	score = score_compile(rank_for_one_row(expr), expr_sorts_descending(expr, first->sortop),
+						  first->nulls_first, &call, rank_column_range, root, &operands);
+	input.is_similarity = call.function.role == FUNCTION_SIMILARITY;
+	input.marks = score_exclude_unindexed(score);
+	if (!score_is_bounded(score))
+		return NULL;
+	private =
+		list_make1(makeConst(BYTEAOID, -1, InvalidOid, -1, PointerGetDatum(score), false, false));
+	private = lappend(private, make_keys(ranking->order, &columns));
+	private = lappend(private, make_keys(ranking->group, &columns));
+	private = lappend(private, make_keys(ranking->within, &columns));
+	(void) collect_columns((Node *) exact->pathtarget->exprs, &columns);
+	target->exprs = list_make1(distance);
+	(void) collect_columns(rank_for_one_row((Node *) columns), &target->exprs);
+	ordered = rank_input_path(root, &input, set_pathtarget_cost_width(root, target), &budget);
+	if (ordered == NULL || budget < input.rows)
+		return NULL;
+	private =
+		list_concat(private, list_make3(makeInteger(input.is_similarity),
+										makeInteger(position_in(exact->pathtarget->exprs, expr)),
+										makeInteger((int) Min(budget, INT_MAX))));
+	Assert(intVal(list_nth(private, RANK_EXACT_COLUMN)) > 0);
+	path = make_path(ordered, input.rows, exact);
+	path->custom_private = list_make3(columns, operands, private);
+	return &path->path;
+}
+
+/*
+ * Returns true if a query level can have two plans, which may both run. They have to see the same
+ * rows, without side effects. PostgreSQL can make only one plan for a subquery in FROM.
+ */
+static bool
+can_run_twice(const PlannerInfo *root)
+{
+	for (int i = 1; i < root->simple_rel_array_size; i++)
+		if (root->simple_rel_array[i] != NULL && (root->simple_rel_array[i]->subroot != NULL ||
+												  root->simple_rte_array[i]->tablesample != NULL))
+			return false;
+	return root->rowMarks == NIL && !contain_volatile_functions((Node *) root->parse);
+}
+
+Path *
+rank_path(PlannerInfo *root, const Ranking *ranking, Path *exact)
+{
+	List *distances = NIL;
+	Path *best = NULL;
+	ListCell *cell;
+
+	if (!can_run_twice(root))
+		return NULL;
+	(void) collect_distances(((RankKey *) linitial(ranking->order))->expr, &distances);
+	foreach (cell, distances)
+	{
+		Path *path = path_for_distance(root, ranking, exact, lfirst(cell));
+
+		if (best == NULL || (path != NULL && path->startup_cost < best->startup_cost))
+			best = path;
+	}
+	return best;
+}

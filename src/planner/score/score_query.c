@@ -1,0 +1,256 @@
+/*
+ * score_query.c: recognizes the queries that a rank node can answer.
+ *
+ *   SELECT ... ORDER BY score LIMIT k
+ *   SELECT doc, min(score) AS s ... GROUP BY doc ORDER BY s LIMIT k
+ *   SELECT ... FROM (SELECT doc, min(score) AS s ... GROUP BY doc) ... ORDER BY s LIMIT k
+ *   SELECT ... FROM (SELECT DISTINCT ON (doc) ..., score AS s ... ORDER BY doc, s) ...
+ *     ORDER BY s LIMIT k
+ *
+ * A group's best row has to be its first in the order of the result, too. That is true if both
+ * orders have the same first key. It is also true if the best row is the nearest one, and the
+ * result is sorted by a value that follows from the distance, as in ORDER BY 1 - min(d) DESC.
+ */
+#include "postgres.h"
+
+#include "catalog/pg_type.h"
+#include "compat.h"
+#include "nodes/nodeFuncs.h"
+#include "optimizer/optimizer.h"
+#include "optimizer/pathnode.h"
+#include "optimizer/paths.h"
+#include "optimizer/planner.h"
+#include "optimizer/tlist.h"
+#include "planner/score/score_node.h"
+#include "query/expression.h"
+#include "query/order.h"
+#include "scan/strategy.h"
+#include "utils/fmgroids.h"
+#include "utils/lsyscache.h"
+#include "utils/typcache.h"
+
+/* Returns a key in the default order of a number. */
+static RankKey *
+make_key(Node *expr, bool descending, bool nulls_first)
+{
+	const TypeCacheEntry *type =
+		lookup_type_cache(exprType(expr), TYPECACHE_LT_OPR | TYPECACHE_GT_OPR);
+	RankKey *key = palloc(sizeof(RankKey));
+
+	*key = (RankKey){expr, descending ? type->gt_opr : type->lt_opr, nulls_first};
+	return key;
+}
+
+/* Returns the RankKeys of SortGroupClauses, except those that are in `except`. */
+static List *
+keys_of(const PlannerInfo *root, List *clauses, List *except)
+{
+	List *keys = NIL;
+	ListCell *cell;
+
+	foreach (cell, clauses)
+	{
+		SortGroupClause *clause = lfirst_node(SortGroupClause, cell);
+		RankKey *key = palloc(sizeof(RankKey));
+
+		*key = (RankKey){get_sortgroupclause_expr(clause, root->processed_tlist), clause->sortop,
+						 clause->nulls_first};
+		if (get_sortgroupref_clause_noerr(clause->tleSortGroupRef, except) == NULL)
+			keys = lappend(keys, key);
+	}
+	return keys;
+}
+
+/* Returns true if a key is a number that is computed from a distance, in its default order. */
+static bool
+is_score(const RankKey *key)
+{
+	Oid type = exprType(key->expr);
+
+	return (type == FLOAT8OID || type == FLOAT4OID || type == NUMERICOID) &&
+		   expr_has_distance(key->expr) &&
+		   op_in_opfamily(key->sortop, expr_default_order(key->expr));
+}
+
+/* Returns the order within groups, if the only aggregate is a min() or max(). Otherwise NIL. */
+static List *
+order_of_aggregate(const PlannerInfo *root)
+{
+	Aggref *aggregate = NULL;
+	ListCell *cell;
+
+	foreach (cell, pull_var_clause((Node *) root->processed_tlist,
+								   PVC_INCLUDE_AGGREGATES | PVC_INCLUDE_PLACEHOLDERS))
+	{
+		Node *expr = lfirst(cell);
+
+		if (IsA(expr, Aggref) && aggregate == NULL)
+			aggregate = (Aggref *) expr;
+		else if (!IsA(expr, Var) && !IsA(expr, PlaceHolderVar) && !equal(expr, aggregate))
+			return NIL;
+	}
+	if (aggregate == NULL || aggregate->aggfilter != NULL || aggregate->aggorder != NIL)
+		return NIL;
+	switch (aggregate->aggfnoid)
+	{
+		case F_MIN_FLOAT8:
+		case F_MIN_FLOAT4:
+		case F_MIN_NUMERIC:
+			return list_make1(make_key((Node *) aggregate, false, false));
+		case F_MAX_FLOAT8:
+		case F_MAX_FLOAT4:
+		case F_MAX_NUMERIC:
+			return list_make1(make_key((Node *) aggregate, true, false));
+		default:
+			return NIL;
+	}
+}
+
+/* Returns true if a group's first row by `best` is also a first one by `score`. */
+static bool
+orders_agree(const RankKey *score, const RankKey *best)
+{
+	double operands[CHAIN_MAX_STEPS];
+	DistanceCall call;
+	Chain chain;
+	Shape shape;
+
+	/* if nulls come first in the result, the node requires that there are none */
+	if (!is_score(best) || (best->nulls_first && !score->nulls_first))
+		return false;
+	if (equal(score->expr, best->expr))
+		return score->sortop == best->sortop;
+	if (!distance_call(rank_for_one_row(best->expr), &call) ||
+		!chain_find(rank_for_one_row(score->expr), &chain) || !same_distance(&call, &chain.call))
+		return false;
+	chain_constants(&chain, operands);
+	return chain_shape(&chain, operands, &shape) && shape.nulls == NULLS_STAY &&
+		   shape.decreasing == expr_sorts_descending(score->expr, score->sortop) &&
+		   (call.function.role == FUNCTION_SIMILARITY) ==
+			   expr_sorts_descending(best->expr, best->sortop);
+}
+
+/*
+ * Sets ranking->group and ranking->within from a query level's GROUP BY or DISTINCT ON. Returns
+ * false if the level does more than to choose the best row of each group.
+ */
+static bool
+find_groups(const PlannerInfo *root, Ranking *ranking)
+{
+	const Query *query = root->parse;
+	List *group = query->hasDistinctOn ? query->distinctClause : query->groupClause;
+
+	if (query->groupingSets != NIL || query->havingQual != NULL || query->hasWindowFuncs ||
+		query->hasTargetSRFs || group == NIL || !grouping_is_sortable(group))
+		return false;
+	ranking->group = keys_of(root, group, NIL);
+	if (query->distinctClause == NIL)
+		ranking->within = order_of_aggregate(root);
+	else if (query->groupClause == NIL && !query->hasAggs)
+		ranking->within = keys_of(root, query->sortClause, group);
+	return ranking->within != NIL &&
+		   orders_agree(linitial(ranking->order), linitial(ranking->within));
+}
+
+/* Returns true if a query level stops after the first rows in the order of its ORDER BY. */
+static bool
+has_limit(const PlannerInfo *root)
+{
+	return root->parse->limitCount != NULL && root->tuple_fraction > 0 &&
+		   root->sort_pathkeys != NIL && root->parse->setOperations == NULL;
+}
+
+/* Returns the expected LIMIT + OFFSET of a query level that has a LIMIT. */
+static double
+expected_limit(const PlannerInfo *root)
+{
+	return root->tuple_fraction >= 1 ? root->tuple_fraction : EXPECTED_LIMIT;
+}
+
+/* Returns a copy of the top node of a path that sorts, or NULL for other paths. */
+static Path *
+copy_sorted_path(const Path *path)
+{
+	Size size = IsA(path, SortPath)          ? sizeof(SortPath)
+				: IsA(path, GatherMergePath) ? sizeof(GatherMergePath)
+				: IsA(path, ProjectionPath)  ? sizeof(ProjectionPath)
+											 : 0;
+
+	return size == 0 ? NULL : memcpy(palloc(size), path, size);
+}
+
+void
+rank_add_to_order(PlannerInfo *root, RelOptInfo *ordered)
+{
+	const Query *query = root->parse;
+	Ranking ranking = {.limit = expected_limit(root)};
+	Chain chain;
+	Path *path;
+
+	if (!has_limit(root) || query->distinctClause != NIL || query->hasWindowFuncs)
+		return;
+	ranking.order = keys_of(root, query->sortClause, NIL);
+	if (!is_score(linitial(ranking.order)))
+		return;
+	/* an index scan can return the order of a chain by itself: see path.c */
+	if (order_is_plain(query) ? chain_find(((RankKey *) linitial(ranking.order))->expr, &chain)
+							  : !find_groups(root, &ranking))
+		return;
+	/* the list is sorted by cost */
+	path = copy_sorted_path(linitial(ordered->pathlist));
+	if (path != NULL && (path = rank_path(root, &ranking, path)) != NULL)
+		add_path(ordered, path);
+}
+
+/* Returns the expression in a subquery by which a path key sorts the subquery's rows, or NULL. */
+static Node *
+sorted_output(const RelOptInfo *rel, const PathKey *key)
+{
+	ListCell *cell;
+
+	foreach (cell, key->pk_eclass->ec_members)
+	{
+		const Var *column = (const Var *) lfirst_node(EquivalenceMember, cell)->em_expr;
+
+		if (IsA(column, Var) && column->varno == rel->relid && column->varattno > 0 &&
+			key->pk_opfamily == expr_default_order((Node *) column))
+			return (Node *) list_nth_node(TargetEntry, rel->subroot->processed_tlist,
+										  column->varattno - 1)
+				->expr;
+	}
+	return NULL;
+}
+
+void
+rank_add_to_subquery(PlannerInfo *root, RelOptInfo *rel)
+{
+	PlannerInfo *subroot = rel->subroot;
+	Ranking ranking = {.limit = expected_limit(root)};
+	RelOptInfo *result;
+	PathKey *outer;
+	PathKey *inner;
+	Node *score;
+	Path *path;
+
+	if (!has_limit(root) || !order_is_plain(root->parse) || root->parse->hasWindowFuncs ||
+		rel->reloptkind != RELOPT_BASEREL || !bms_is_empty(rel->lateral_relids) ||
+		limit_needed(subroot->parse))
+		return;
+	outer = linitial_node(PathKey, root->sort_pathkeys);
+	score = sorted_output(rel, outer);
+	if (!expr_has_distance(score))
+		return;
+	ranking.order =
+		list_make1(make_key(score, !PATHKEY_IS_ASCENDING(outer), outer->pk_nulls_first));
+	if (!is_score(linitial(ranking.order)) || !find_groups(subroot, &ranking))
+		return;
+	inner = rank_pathkey(subroot, score, !PATHKEY_IS_ASCENDING(outer), outer->pk_nulls_first);
+	if (inner == NULL)
+		return;
+	result = fetch_upper_rel(subroot, UPPERREL_FINAL, NULL);
+	path = rank_path(subroot, &ranking,
+					 (Path *) create_sort_path(subroot, result, result->cheapest_total_path,
+											   list_make1(inner), -1));
+	if (path != NULL)
+		add_path(rel, (Path *) CREATE_SUBQUERYSCAN_PATH(root, rel, path, list_make1(outer)));
+}

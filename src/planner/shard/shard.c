@@ -1,0 +1,225 @@
+/*
+ * shard.c: plans a split statement, and installs the hooks for that.
+ *
+ * Each foreign server has to run a shard's whole subquery; see split.h. postgres_fdw can send ORDER
+ * BY and LIMIT to the server, but from a plain table it fetches only columns. The distance would
+ * then be computed locally, from vectors that are transferred just for that. After grouping,
+ * however, postgres_fdw also fetches expressions. So the subquery's result is presented to it as
+ * the result of a grouping without keys and aggregates. The SQL that it sends then has no GROUP BY,
+ * so the rows are the same. postgres_fdw accepts this grouping only if the query seems to have a
+ * HAVING clause, whose condition is empty.
+ *
+ * This is safe because shard_query() returns only columns and expressions of ORDER BY. postgres_fdw
+ * still decides by its own rules which expressions it can send.
+ */
+#include "postgres.h"
+
+#include "access/htup_details.h"
+#include "catalog/pg_class.h"
+#include "catalog/pg_language.h"
+#include "catalog/pg_proc.h"
+#include "compat.h"
+#include "executor/executor.h"
+#include "foreign/fdwapi.h"
+#include "foreign/foreign.h"
+#include "nodes/makefuncs.h"
+#include "optimizer/pathnode.h"
+#include "optimizer/paths.h"
+#include "optimizer/planmain.h"
+#include "optimizer/planner.h"
+#include "parser/parsetree.h"
+#include "planner/shard/shard.h"
+#include "planner/shard/split.h"
+#include "utils/builtins.h"
+#include "utils/guc.h"
+#include "utils/syscache.h"
+
+static create_upper_paths_hook_type previous_create_upper_paths = NULL;
+
+/* The outcome of planning the subqueries for foreign tables. */
+typedef struct ShardPlanning
+{
+	/*
+	 * True if the planner has met a marked subquery. The marks are lost if another extension's hook
+	 * has printed and parsed the statement. That plan would need privileges on the partitions, not
+	 * on their parent.
+	 */
+	bool is_seen;
+	bool is_refused; /* a server cannot run its whole subquery */
+} ShardPlanning;
+
+/* Of the split statement that is being planned; NULL if the statement is not split. */
+static ShardPlanning *planning = NULL;
+
+/* Returns the foreign table of a shard's subquery, or NULL for other queries. */
+static RelOptInfo *
+shard_rel(PlannerInfo *root)
+{
+	const RangeTblRef *ref;
+
+	if (root->parse->queryId != SHARD_QUERY_ID || root->query_level == 1)
+		return NULL;
+	Assert(list_length(root->parse->jointree->fromlist) == 1);
+	ref = linitial_node(RangeTblRef, root->parse->jointree->fromlist);
+	return planner_rt_fetch(ref->rtindex, root)->relkind == RELKIND_FOREIGN_TABLE
+			   ? find_base_rel(root, ref->rtindex)
+			   : NULL;
+}
+
+/* Returns true if a text column of a function's pg_proc row equals a string. */
+static bool
+is_c_string(HeapTuple tuple, AttrNumber column, const char *string)
+{
+	bool isnull;
+	Datum value = SysCacheGetAttr(PROCOID, tuple, column, &isnull);
+
+	return !isnull && strcmp(TextDatumGetCString(value), string) == 0;
+}
+
+/*
+ * Returns true if a server belongs to postgres_fdw. Other wrappers might misunderstand the
+ * grouping. The C function is compared, not its name, because only superusers can define C
+ * functions.
+ */
+static bool
+is_postgres(Oid server)
+{
+	Oid handler = GetForeignDataWrapper(GetForeignServer(server)->fdwid)->fdwhandler;
+	HeapTuple tuple = SearchSysCache1(PROCOID, ObjectIdGetDatum(handler));
+	bool found;
+
+	if (!HeapTupleIsValid(tuple))
+		return false;
+	found = ((Form_pg_proc) GETSTRUCT(tuple))->prolang == ClanguageId &&
+			is_c_string(tuple, Anum_pg_proc_probin, "$libdir/postgres_fdw") &&
+			is_c_string(tuple, Anum_pg_proc_prosrc, "postgres_fdw_handler");
+	ReleaseSysCache(tuple);
+	return found;
+}
+
+/* Returns an upper relation for a step that runs on a table's server. */
+static RelOptInfo *
+remote_step(PlannerInfo *root, UpperRelationKind kind, const RelOptInfo *rel)
+{
+	/* The planner's own upper relations have no relids, so this is a separate one. */
+	RelOptInfo *step = fetch_upper_rel(root, kind, rel->relids);
+
+	step->reltarget = root->upper_targets[UPPERREL_FINAL];
+	step->serverid = rel->serverid;
+	step->userid = rel->userid;
+	step->useridiscurrent = rel->useridiscurrent;
+	step->fdwroutine = rel->fdwroutine;
+	return step;
+}
+
+/*
+ * Returns a path that runs target list, ORDER BY and LIMIT on the server. Returns NULL if the
+ * server cannot run all of them.
+ */
+static Path *
+remote_path(PlannerInfo *root, const RelOptInfo *rel, void *extra)
+{
+	GetForeignUpperPaths_function add_paths;
+	RelOptInfo *rows;
+	RelOptInfo *ordered;
+	RelOptInfo *final;
+	GroupPathExtraData group = {0};
+	bool has_having = root->hasHavingQual;
+
+	/* an empty HAVING is only harmless if nothing is grouped */
+	Assert(!has_having && root->parse->groupClause == NIL && !root->parse->hasAggs);
+	if (rel->fdwroutine == NULL || rel->fdwroutine->GetForeignUpperPaths == NULL ||
+		!is_postgres(rel->serverid) ||
+		list_length(root->sort_pathkeys) != list_length(root->parse->sortClause))
+		return NULL;
+	add_paths = rel->fdwroutine->GetForeignUpperPaths;
+	rows = remote_step(root, UPPERREL_GROUP_AGG, rel);
+	ordered = remote_step(root, UPPERREL_ORDERED, rel);
+	final = remote_step(root, UPPERREL_FINAL, rel);
+	group.patype = PARTITIONWISE_AGGREGATE_NONE;
+	root->hasHavingQual = true;
+	add_paths(root, UPPERREL_GROUP_AGG, unconstify(RelOptInfo *, rel), rows, &group);
+	root->hasHavingQual = has_having;
+	if (rows->pathlist == NIL)
+		return NULL;
+	add_paths(root, UPPERREL_ORDERED, rows, ordered, NULL);
+	if (ordered->pathlist == NIL)
+		return NULL;
+	add_paths(root, UPPERREL_FINAL, ordered, final, extra);
+	return final->pathlist == NIL ? NULL : linitial(final->pathlist);
+}
+
+/*
+ * Gives a subquery for a foreign table the path that its server runs as a whole, or notes that
+ * there is none.
+ */
+static void
+create_upper_paths(PlannerInfo *root, UpperRelationKind stage, RelOptInfo *input,
+				   RelOptInfo *output, void *extra)
+{
+	RelOptInfo *rel = planning == NULL || stage != UPPERREL_FINAL ? NULL : shard_rel(root);
+	Path *path;
+
+	if (previous_create_upper_paths)
+		previous_create_upper_paths(root, stage, input, output, extra);
+	if (rel == NULL)
+		return;
+	planning->is_seen = true;
+	if (IS_DUMMY_REL(rel))
+		return;
+	path = remote_path(root, rel, extra);
+	if (path == NULL)
+	{
+		planning->is_refused = true;
+		return;
+	}
+	/* postgres_fdw estimates one row for a grouping without keys; use the table's estimate. */
+	path->rows = rel->rows;
+	if (((FinalPathExtraData *) extra)->limit_tuples > 0)
+		path->rows = Min(path->rows, ((FinalPathExtraData *) extra)->limit_tuples);
+	output->pathlist = list_make1(path);
+	output->partial_pathlist = NIL;
+}
+
+void
+shard_describe_table(PlannerInfo *root, const RelOptInfo *rel)
+{
+	if (planning != NULL && root->parse->queryId == SHARD_QUERY_ID && root->query_level > 1 &&
+		rel->fdwroutine != NULL && is_postgres(rel->serverid))
+		shard_retype_columns(root);
+}
+
+PlannedStmt *
+shard_plan(PLANNER_PARAMETERS, planner_hook_type plan)
+{
+	Query *split = shards_split(parse, params);
+	/* planning may call functions that plan statements themselves */
+	ShardPlanning *outer = planning;
+	ShardPlanning found = {0};
+	PlannedStmt *volatile stmt = NULL;
+
+	if (split == NULL)
+		return NULL;
+	planning = &found;
+	PG_TRY();
+	{
+		stmt = plan(PLANNER_ARGUMENTS(split));
+	}
+	PG_FINALLY();
+	{
+		planning = outer;
+	}
+	PG_END_TRY();
+	if (!found.is_seen || found.is_refused)
+		return NULL;
+	DROP_IDLE_PERMISSIONS(stmt);
+	return stmt;
+}
+
+void
+shard_init(void)
+{
+	partial_init();
+	previous_create_upper_paths = create_upper_paths_hook;
+	create_upper_paths_hook = create_upper_paths;
+}

@@ -1,0 +1,375 @@
+/*
+ * subquery.c: the subquery for one partition; see split.h.
+ *
+ * A subquery returns columns, the expressions of ORDER BY, and the distance. All other expressions
+ * of the query are computed from these after the subqueries' results have been merged. So a server
+ * that can sort the rows can also compute everything that is returned.
+ *
+ * Some values are the same for all rows, but cannot be sent to a foreign server, such as now() or
+ * an uncorrelated subquery. They are computed once, in a table of one row that the subqueries refer
+ * to.
+ */
+#include "postgres.h"
+
+#include "access/sysattr.h"
+#include "catalog/pg_class.h"
+#include "catalog/pg_type.h"
+#include "compat.h"
+#include "nodes/makefuncs.h"
+#include "nodes/nodeFuncs.h"
+#include "optimizer/optimizer.h"
+#include "optimizer/tlist.h"
+#include "parser/parse_clause.h"
+#include "parser/parsetree.h"
+#include "query/chain.h"
+#include "query/expression.h"
+#include "planner/shard/split.h"
+#include "rewrite/rewriteManip.h"
+
+/* The subquery that an expression is moved to. */
+typedef struct Place
+{
+	const Shards *shards;
+	const ShardTable *table;
+	int depth;
+} Place;
+
+/*
+ * Returns a reference to the subqueries' result column for an expression. Adds the column if it
+ * does not exist.
+ */
+static Var *
+shipped_var(Shards *shards, Node *expr, Index levelsup)
+{
+	int column = 0;
+	ListCell *cell;
+
+	foreach (cell, shards->shipped)
+	{
+		column++;
+		if (equal(lfirst(cell), expr))
+			break;
+	}
+	if (cell == NULL)
+	{
+		shards->shipped = lappend(shards->shipped, copyObject(expr));
+		column++;
+	}
+	return makeVar(shards->rows_rti, column, exprType(expr), exprTypmod(expr), exprCollation(expr),
+				   levelsup);
+}
+
+/* Returns a column of the partitioned table, computed from the subqueries' result columns. */
+static Node *
+ship_column(const Var *var, Shards *shards)
+{
+	Var *column = copyObject((Var *) var);
+	Node *returned;
+
+	/* is_candidate(): there is no other table */
+	Assert(var->varno == shards->table);
+	/* other system columns have no meaning on another server */
+	if (var->varattno <= 0 && var->varattno != TableOidAttributeNumber)
+		shards->failed = true;
+	column->varlevelsup = 0;
+	returned = shard_based((Node *) column);
+	if (!list_member(shards->order, returned))
+		returned = shard_packed((Node *) column);
+	return shard_unpacked((Node *) shipped_var(shards, returned, var->varlevelsup), column);
+}
+
+static Node *
+ship_column_inside(CONST_SINCE_19 Var *var, replace_rte_variables_context *context)
+{
+	return ship_column(var, context->callback_arg);
+}
+
+/*
+ * Returns true if an expression is the distance of ORDER BY, possibly called by another name or
+ * with its arguments swapped.
+ */
+static bool
+is_order_distance(const Shards *shards, Node *node)
+{
+	DistanceCall order;
+	DistanceCall call;
+
+	return distance_call(node, &call) && distance_call(shards->distance, &order) &&
+		   call.function.role == order.function.role && same_distance(&call, &order);
+}
+
+static Node *
+ship(Node *node, void *arg)
+{
+	Shards *shards = arg;
+
+	if (node == NULL)
+		return NULL;
+	if (IsA(node, Query))
+		return replace_rte_variables(node, shards->table, 1, ship_column_inside, shards, NULL);
+	if (IsA(node, Var) && ((Var *) node)->varlevelsup == 0)
+		return ship_column((Var *) node, shards);
+	if (list_member(shards->order, node))
+		return (Node *) shipped_var(shards, node, 0);
+	if (is_order_distance(shards, node))
+		return (Node *) shipped_var(shards, shards->distance, 0);
+	return expression_tree_mutator(node, ship, arg);
+}
+
+Node *
+shard_ship(Node *node, Shards *shards)
+{
+	return ship(node, shards);
+}
+
+/* Returns true if a node has to be computed, and can be on its own, unlike a list for example. */
+static bool
+is_operation(const Node *node)
+{
+	switch (nodeTag(node))
+	{
+		case T_Const:
+		case T_Param:
+		case T_Var:
+		case T_List:
+		case T_NamedArgExpr:
+			return false;
+		default:
+			return true;
+	}
+}
+
+/* Returns true if an expression has a part whose value the planner does not know. */
+static bool
+is_unknown(Node *node, void *shards)
+{
+	return node != NULL &&
+		   (IsA(node, Var) || IsA(node, SubLink) || IsA(node, Aggref) ||
+			IsA(node, CoerceToDomain) || (IsA(node, Param) && !((Shards *) shards)->has_params) ||
+			expression_tree_walker(node, is_unknown, shards));
+}
+
+/*
+ * Returns true if the operands of a node can be computed in advance. Those of CASE, for example,
+ * may never be needed, and a cast of an array has an operand that is computed for each element.
+ */
+static bool
+has_independent_operands(const Node *node)
+{
+	switch (nodeTag(node))
+	{
+		case T_ArrayExpr:
+		case T_BoolExpr:
+		case T_CollateExpr:
+		case T_DistinctExpr:
+		case T_FuncExpr:
+		case T_List:
+		case T_NamedArgExpr:
+		case T_NullTest:
+		case T_OpExpr:
+		case T_RelabelType:
+		case T_ScalarArrayOpExpr:
+		case T_SubscriptingRef:
+			return true;
+		default:
+			return false;
+	}
+}
+
+/* Returns true if an expression has a subquery, or an aggregate of an outer query. */
+static bool
+needs_other_query(Node *node, void *arg)
+{
+	return node != NULL && (IsA(node, SubLink) || IsA(node, Aggref) || IsA(node, GroupingFunc) ||
+							expression_tree_walker(node, needs_other_query, arg));
+}
+
+/* Replaces constant parts of an expression: see shard_hoist(). */
+static Node *
+hoist(Node *node, void *arg)
+{
+	Shards *shards = arg;
+
+	if (node == NULL)
+		return NULL;
+	if (IsA(node, Aggref) || IsA(node, GroupingFunc) || IsA(node, WindowFunc))
+	{
+		shards->failed = true; /* an aggregate of an outer query */
+		return node;
+	}
+	if (is_operation(node) && !contain_vars_of_level(node, 0))
+	{
+		/* The planner will reduce it to a constant anyway. */
+		if (!contain_mutable_functions(node) && !is_unknown(node, shards))
+			return node;
+		shards->values = lappend(shards->values, copyObject(node));
+		return (Node *) makeVar(shards->values_rti, list_length(shards->values), exprType(node),
+								exprTypmod(node), exprCollation(node), 0);
+	}
+	if (has_independent_operands(node))
+		return expression_tree_mutator(node, hoist, arg);
+	shards->failed |= needs_other_query(node, NULL);
+	return node;
+}
+
+Node *
+shard_hoist(Node *node, Shards *shards)
+{
+	return hoist(node, shards);
+}
+
+Query *
+shard_empty_query(void)
+{
+	Query *query = makeNode(Query);
+
+	query->commandType = CMD_SELECT;
+	query->canSetTag = true;
+	query->jointree = makeFromExpr(NIL, NULL);
+	return query;
+}
+
+RangeTblEntry *
+shard_subquery(Query *query, const char *name)
+{
+	RangeTblEntry *rte = makeNode(RangeTblEntry);
+	ListCell *cell;
+
+	rte->rtekind = RTE_SUBQUERY;
+	rte->subquery = query;
+	rte->inFromCl = true;
+	rte->eref = makeAlias(name, NIL);
+	foreach (cell, query->targetList)
+		rte->eref->colnames = lappend(rte->eref->colnames,
+									  makeString(pstrdup(lfirst_node(TargetEntry, cell)->resname)));
+	rte->alias = copyObject(rte->eref);
+	return rte;
+}
+
+RangeTblEntry *
+shard_values(Shards *shards)
+{
+	Query *query = shard_empty_query();
+	ListCell *cell;
+
+	/*
+	 * OFFSET 0 prevents the planner from pulling the subquery up, which would make each shard
+	 * compute the values again.
+	 */
+	query->limitOffset = expr_int8(0);
+	foreach (cell, shards->values)
+	{
+		int column = foreach_current_index(cell) + 1;
+
+		query->targetList =
+			lappend(query->targetList, makeTargetEntry(copyObject(lfirst(cell)), column,
+													   psprintf("value%d", column), false));
+	}
+	/* The expressions are now one query level deeper. */
+	IncrementVarSublevelsUp((Node *) query->targetList, 1, 0);
+	query->hasSubLinks = checkExprHasSubLink((Node *) query->targetList);
+	return shard_subquery(query, "given");
+}
+
+/*
+ * Returns a column as the subquery refers to it: a column of the partition, of the table of values,
+ * or of an outer query.
+ */
+static Node *
+place_var(const Var *var, const Place *place)
+{
+	const Shards *shards = place->shards;
+	Var *placed = copyObject((Var *) var);
+
+	if (var->varlevelsup > 0 || var->varno == shards->values_rti)
+	{
+		placed->varlevelsup += place->depth;
+		return (Node *) placed;
+	}
+	Assert(var->varno == shards->table);
+	if (var->varattno == TableOidAttributeNumber)
+		return (Node *) makeConst(OIDOID, -1, InvalidOid, sizeof(Oid),
+								  ObjectIdGetDatum(place->table->relid), false, true);
+	Assert(var->varattno > 0 && var->varattno <= place->table->map->maplen);
+	return (Node *) makeVar(1, place->table->map->attnums[var->varattno - 1], var->vartype,
+							var->vartypmod, var->varcollid, 0);
+}
+
+static Node *
+place_expr(Node *node, void *place)
+{
+	if (node == NULL)
+		return NULL;
+	Assert(!IsA(node, SubLink));
+	if (IsA(node, Var))
+		return place_var((Var *) node, place);
+	return expression_tree_mutator(node, place_expr, place);
+}
+
+static RangeTblEntry *
+table_entry(Query *query, const Shards *shards, const ShardTable *table)
+{
+	RangeTblEntry *rte = makeNode(RangeTblEntry);
+
+	rte->rtekind = RTE_RELATION;
+	rte->relid = table->relid;
+	rte->relkind = table->relkind;
+	rte->rellockmode = AccessShareLock;
+	rte->inFromCl = true;
+	rte->eref = makeAlias("shard", copyObject(table->columns));
+	SHARD_MARK(rte);
+	SET_CHECKED_USER(query, rte,
+					 CHECKED_USER(shards->query, rt_fetch(shards->table, shards->query->rtable)));
+	return rte;
+}
+
+/* Makes a subquery sort by the result columns for the query's sort keys. */
+static void
+add_order(Query *query, const Shards *shards)
+{
+	ListCell *cell;
+	ListCell *clause;
+
+	forboth(cell, shards->order, clause, shards->clauses)
+	{
+		SortGroupClause *sort = copyObject(lfirst_node(SortGroupClause, clause));
+		int column = 0;
+
+		/* shard_ship() has found all sort keys in the target list */
+		while (!equal(list_nth(shards->shipped, column), lfirst(cell)))
+			column++;
+		sort->tleSortGroupRef =
+			assignSortGroupRef(list_nth(query->targetList, column), query->targetList);
+		query->sortClause = lappend(query->sortClause, sort);
+	}
+}
+
+Query *
+shard_query(const Shards *shards, const ShardTable *table, int depth)
+{
+	Query *query = shard_empty_query();
+	Place place = {shards, table, depth};
+	Node *condition;
+	RangeTblRef *ref = makeNode(RangeTblRef);
+	ListCell *cell;
+
+	Assert(!shards->failed && list_length(shards->returned) == list_length(shards->shipped));
+	query->queryId = SHARD_QUERY_ID;
+	query->rtable = list_make1(table_entry(query, shards, table));
+	ref->rtindex = 1;
+	condition = place_expr(shards->condition, &place);
+	query->jointree = makeFromExpr(list_make1(ref), condition);
+	foreach (cell, shards->returned)
+	{
+		Node *expr = place_expr(lfirst(cell), &place);
+		int column = foreach_current_index(cell) + 1;
+
+		query->targetList =
+			lappend(query->targetList,
+					makeTargetEntry((Expr *) expr, column, psprintf("column%d", column), false));
+	}
+	add_order(query, shards);
+	query->limitCount = place_expr(shards->limit, &place);
+	query->limitOption = LIMIT_OPTION_COUNT;
+	return query;
+}

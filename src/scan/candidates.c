@@ -1,0 +1,119 @@
+/*
+ * candidates.c: sorts candidates, and selects the nearest of many without sorting them.
+ */
+#include "postgres.h"
+
+#include "scan/candidates_order.h"
+#include "hnsw/graph/graph.h"
+
+/*
+ * Number of candidates sampled to choose a pivot, and how many sample places the pivot lies above
+ * the estimated one.
+ */
+#define PIVOT_SAMPLE 32
+#define PIVOT_MARGIN 2
+/* Number of candidates that are compared with a pivot before some are moved. */
+#define CHUNK 64
+
+#define ST_SORT quicksort
+#define ST_ELEMENT_TYPE Candidate
+#define ST_COMPARE(a, b) (((a)->dist > (b)->dist) - ((a)->dist < (b)->dist))
+#define ST_SCOPE static
+#define ST_DEFINE
+#include "lib/sort_template.h"
+
+void
+candidates_sort(Candidate *candidates, size_t n)
+{
+	Candidate unsorted[ORDER_MAX_CANDIDATES];
+	int order[ORDER_MAX_CANDIDATES];
+
+	if (n > ORDER_MAX_CANDIDATES || n == 0)
+	{
+		quicksort(candidates, n);
+		return;
+	}
+	candidates_order(candidates, (int) n, order);
+	memcpy(unsorted, candidates, n * sizeof(Candidate));
+	for (size_t i = 0; i < n; i++)
+		candidates[i] = unsorted[order[i]];
+}
+
+/*
+ * Returns a distance slightly greater than the distance of the `wanted` nearest of n candidates,
+ * estimated from a sample. Most comparisons with it have the same result, which the CPU predicts
+ * well.
+ */
+static float
+choose_pivot(const Candidate *candidates, int64 n, int64 wanted)
+{
+	float sample[PIVOT_SAMPLE] = {0};
+	int place = (int) Min(wanted * PIVOT_SAMPLE / n + PIVOT_MARGIN, PIVOT_SAMPLE - 1);
+
+	if (n < 4 * PIVOT_SAMPLE)
+		return candidates[n / 2].dist;
+	for (int i = 0; i < PIVOT_SAMPLE; i++)
+	{
+		float dist = candidates[n / PIVOT_SAMPLE * i].dist;
+		int at = i;
+
+		for (; at > 0 && sample[at - 1] > dist; at--)
+			sample[at] = sample[at - 1];
+		sample[at] = dist;
+	}
+	return sample[place];
+}
+
+/*
+ * Moves the candidates nearer than `pivot`, or no farther if `equal` is set, to the front. Returns
+ * their number.
+ */
+static uint32
+move_nearer(Candidate *candidates, uint32 n, float pivot, bool equal)
+{
+	uint32 nnear = 0;
+
+	for (uint32 from = 0; from < n; from += CHUNK)
+	{
+		uint32 near[CHUNK];
+		int found = 0;
+
+		/* no branch on the comparison, because its result may be unpredictable */
+		for (uint32 i = from; i < Min(from + CHUNK, n); i++)
+		{
+			near[found] = i;
+			found += (candidates[i].dist < pivot) | (equal & (candidates[i].dist == pivot));
+		}
+		for (int i = 0; i < found; i++)
+		{
+			Candidate swap = candidates[near[i]];
+
+			candidates[near[i]] = candidates[nnear];
+			candidates[nnear++] = swap;
+		}
+	}
+	return nnear;
+}
+
+void
+candidates_select(Candidate *candidates, uint32 n, uint32 wanted)
+{
+	/* the nearest ones that are still wanted are among the n candidates */
+	while (wanted > 0 && wanted < n)
+	{
+		float pivot = choose_pivot(candidates, n, wanted);
+		uint32 near = move_nearer(candidates, n, pivot, false);
+
+		if (near < wanted)
+		{
+			near += move_nearer(candidates + near, n - near, pivot, true);
+			if (near >= wanted)
+				return;
+			candidates += near;
+			wanted -= near;
+			n -= near;
+		}
+		else
+			n = near;
+	}
+}
