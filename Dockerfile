@@ -3,11 +3,12 @@
 #   docker build -t hnswc .
 #   docker run -e POSTGRES_PASSWORD=secret --shm-size=1g hnswc     then run CREATE EXTENSION hnswc, or vector
 #
-# An image with the extension only, for extension_control_path in PostgreSQL 18 and later (see docs/OPERATIONS.md):
+# An image with the extension only, for extension_control_path in PostgreSQL 18 and later (see
+# docs/OPERATIONS.md):
 #
 #   docker build --target extension --build-arg PG_MAJOR=18 -t hnswc-extension .
 #
-# test/packages runs the RUN lines, and tests the files of the COPY lines, without Docker.
+# test/tools/packages runs the RUN lines, and tests the files of the COPY lines, without Docker.
 ARG PG_MAJOR=17
 FROM postgres:${PG_MAJOR} AS build
 ARG PG_MAJOR

@@ -136,15 +136,15 @@ test-long:
 	@PG_CONFIG='$(PG_CONFIG)' HNSWC_SCALE=$(or $(HNSWC_SCALE),5) \
 		HNSWC_SEED=$(or $(HNSWC_SEED),$$(date +%s)) test/run neon c fuzz tap
 test-endurance:
-	@PG_CONFIG='$(PG_CONFIG)' test/endurance $(MINUTES)
+	@PG_CONFIG='$(PG_CONFIG)' test/tools/endurance $(MINUTES)
 coverage:
-	@PG_CONFIG='$(PG_CONFIG)' test/coverage
+	@PG_CONFIG='$(PG_CONFIG)' test/tools/coverage
 test-extensions:
-	@test/extensions
+	@test/tools/extensions
 test-versions:
-	@test/versions $(ARGS)
+	@test/tools/versions $(ARGS)
 test-packages:
-	@test/packages
+	@test/tools/packages
 demo:
 	@PG_CONFIG='$(PG_CONFIG)' KEEP='$(KEEP)' demo/run
 bench:

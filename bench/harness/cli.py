@@ -133,7 +133,7 @@ def create_parser():
 
 
 def install_packages():
-    if subprocess.run([ROOT / "test/deps", "server", "bench"], check=False).returncode:
+    if subprocess.run([ROOT / "test/tools/deps", "server", "bench"], check=False).returncode:
         raise Failure("the packages of the benchmark are not installed")
     importlib.invalidate_caches()
 

@@ -12,11 +12,11 @@
  * page is read by ReadBuffer(), which increments it. This keeps pages in shared buffers as long as
  * if ReadBuffer() was always used, and costs nothing while no buffers are evicted.
  *
- * Checks: only this file reads index pages into buffers (test/check-layers has the exceptions). A
- * block number may come from a corrupted page, so it is compared with the size of the file before
- * the block is read. Before a page is locked, its kind is checked, and that this backend has not
- * locked it already. Pages are locked in the order of their kinds, so a corrupted index can cause
- * an error but no deadlock.
+ * Checks: only this file reads index pages into buffers (test/layers/check-layers has the
+ * exceptions). A block number may come from a corrupted page, so it is compared with the size of
+ * the file before the block is read. Before a page is locked, its kind is checked, and that this
+ * backend has not locked it already. Pages are locked in the order of their kinds, so a corrupted
+ * index can cause an error but no deadlock.
  *
  * A pin is enough to read a page, except during recovery: replay may mark a buffer valid before it
  * has copied the page image into it. So during recovery readers take the share lock as well.

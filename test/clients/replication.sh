@@ -53,7 +53,7 @@ replication() {
 	done
 }
 
-if "$clients/../cluster" start "$work/pg" -o wal_level=logical \
+if "$clients/../tools/cluster" start "$work/pg" -o wal_level=logical \
 	>"$work/environment" 2>"$work/log"; then
 	(
 		# shellcheck source=/dev/null
@@ -61,7 +61,7 @@ if "$clients/../cluster" start "$work/pg" -o wal_level=logical \
 		replication
 		exit "$failed"
 	) || failed=1
-	"$clients/../cluster" stop "$work/pg"
+	"$clients/../tools/cluster" stop "$work/pg"
 else
 	failed "replication: a cluster" <"$work/log"
 fi

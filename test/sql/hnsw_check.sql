@@ -3,7 +3,7 @@
 SET client_min_messages = warning;
 
 \getenv srcdir PG_ABS_SRCDIR
-\set test_vector :srcdir '/test_vector.sql'
+\set test_vector :srcdir '/include/test_vector.sql'
 \i :test_vector
 
 -- every operator class, with nulls, zero vectors and duplicates

@@ -2,7 +2,7 @@
 -- and no row is missing.
 SET client_min_messages = warning;
 \getenv srcdir PG_ABS_SRCDIR
-\set test_vector :srcdir '/test_vector.sql'
+\set test_vector :srcdir '/include/test_vector.sql'
 \i :test_vector
 CREATE FUNCTION test_bytes(v vector) RETURNS int8vec LANGUAGE sql IMMUTABLE
 	AS 'SELECT (v * array_fill(30, ARRAY[32])::vector)::int8vec';

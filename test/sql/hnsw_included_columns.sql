@@ -1,6 +1,6 @@
 -- Included columns, after the vector or in INCLUDE. The index tests conditions on them, so the
 -- table is read only for matching rows.
-\i test/test_vector.sql
+\i test/include/test_vector.sql
 CREATE TYPE mood AS ENUM ('sad', 'ok', 'happy');
 CREATE TABLE rows (id int, g int, at timestamptz, price float8, open bool,
 	name text, u uuid, m mood, v vector(8));

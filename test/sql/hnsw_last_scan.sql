@@ -1,7 +1,7 @@
 -- hnsw_last_scan(): the counters of the session's last scan
 SET client_min_messages = warning;
 \getenv srcdir PG_ABS_SRCDIR
-\set test_vector :srcdir '/test_vector.sql'
+\set test_vector :srcdir '/include/test_vector.sql'
 \i :test_vector
 SELECT index IS NULL AND nodes IS NULL AS none FROM hnsw_last_scan();
 CREATE TABLE t (id int, v vector(32));

@@ -1,7 +1,7 @@
 -- The distance from the vector in a table of one row: the index is used as for a constant.
 SET client_min_messages = warning;
 \getenv srcdir PG_ABS_SRCDIR
-\set test_ask :srcdir '/test_ask.sql'
+\set test_ask :srcdir '/include/test_ask.sql'
 \i :test_ask
 SET max_parallel_workers_per_gather = 0;
 CREATE TABLE item (id int PRIMARY KEY, name varchar UNIQUE, kind int, rank int,

@@ -1,7 +1,7 @@
 -- Expressions that sort like the distance: the index delivers their order, and it is the right one.
 SET client_min_messages = warning;
 \getenv srcdir PG_ABS_SRCDIR
-\set test_vector :srcdir '/test_vector.sql'
+\set test_vector :srcdir '/include/test_vector.sql'
 \i :test_vector
 SET max_parallel_workers_per_gather = 0;
 CREATE TABLE item (id int, kind int, v vector(64) NOT NULL, maybe vector(64), small bit(64));

@@ -1,7 +1,7 @@
 -- Queries for which the planner uses the index, and queries for which it does not.
 SET client_min_messages = warning;
 \getenv srcdir PG_ABS_SRCDIR
-\set test_vector :srcdir '/test_vector.sql'
+\set test_vector :srcdir '/include/test_vector.sql'
 \i :test_vector
 SET max_parallel_workers_per_gather = 0;
 CREATE TABLE tiny (id int, v vector(64));

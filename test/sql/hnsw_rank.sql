@@ -2,7 +2,7 @@
 -- the right numbers.
 SET client_min_messages = warning;
 \getenv srcdir PG_ABS_SRCDIR
-\set test_ask :srcdir '/test_ask.sql'
+\set test_ask :srcdir '/include/test_ask.sql'
 \i :test_ask
 SET max_parallel_workers_per_gather = 0;
 CREATE TABLE item (id int, kind int, v vector(64));

@@ -1,7 +1,7 @@
 -- hnsw_recall() returns the same as measuring with single queries
 SET client_min_messages = warning;
 \getenv srcdir PG_ABS_SRCDIR
-\set test_vector :srcdir '/test_vector.sql'
+\set test_vector :srcdir '/include/test_vector.sql'
 \i :test_vector
 CREATE SCHEMA "A b";
 CREATE TABLE "A b"."T x" (id int PRIMARY KEY, "my v" vector(32), owner text DEFAULT 'joe');

@@ -2,7 +2,7 @@
 -- and have the exact result.
 SET client_min_messages = warning;
 \getenv srcdir PG_ABS_SRCDIR
-\set test_vector :srcdir '/test_vector.sql'
+\set test_vector :srcdir '/include/test_vector.sql'
 \i :test_vector
 SET max_parallel_workers_per_gather = 0;
 SET hnsw.ef_search = 200;

@@ -2,7 +2,7 @@
 -- default.
 SET client_min_messages = warning;
 \getenv srcdir PG_ABS_SRCDIR
-\set test_vector :srcdir '/test_vector.sql'
+\set test_vector :srcdir '/include/test_vector.sql'
 \i :test_vector
 CREATE TABLE t (id int, v vector(3));
 INSERT INTO t SELECT i, test_vector(i, 3) FROM generate_series(1, 500) i;

@@ -1,7 +1,7 @@
 -- hnsw_stats(), the contents of an index, and hnsw_estimate(), the expected size of a new index
 SET client_min_messages = warning;
 \getenv srcdir PG_ABS_SRCDIR
-\set test_vector :srcdir '/test_vector.sql'
+\set test_vector :srcdir '/include/test_vector.sql'
 \i :test_vector
 CREATE TABLE t (id int, v vector(64));
 -- 100 vectors with ten rows each, and 1,000 other rows

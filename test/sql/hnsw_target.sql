@@ -1,7 +1,7 @@
 -- hnswc.recall and the index option recall choose an ef_search that hnsw_calibrate() has measured.
 SET client_min_messages = warning;
 \getenv srcdir PG_ABS_SRCDIR
-\set test_vector :srcdir '/test_vector.sql'
+\set test_vector :srcdir '/include/test_vector.sql'
 \i :test_vector
 CREATE TABLE t (id int, v vector(16));
 INSERT INTO t SELECT i, test_vector(i, 16) FROM generate_series(1, 2000) i;

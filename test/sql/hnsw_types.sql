@@ -2,7 +2,7 @@
 -- returned once, INSERT and DELETE.
 SET client_min_messages = warning;
 \getenv srcdir PG_ABS_SRCDIR
-\set test_vector :srcdir '/test_vector.sql'
+\set test_vector :srcdir '/include/test_vector.sql'
 \i :test_vector
 CREATE FUNCTION test_bytes(i int) RETURNS int8vec LANGUAGE sql IMMUTABLE AS $$
 	SELECT (test_vector(i, 64) * array_fill(30, ARRAY[64])::vector)::int8vec

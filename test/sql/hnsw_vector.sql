@@ -2,7 +2,7 @@
 SET client_min_messages = warning;
 
 \getenv srcdir PG_ABS_SRCDIR
-\set test_vector :srcdir '/test_vector.sql'
+\set test_vector :srcdir '/include/test_vector.sql'
 \i :test_vector
 
 -- The share of the k nearest rows that the index finds, over 20 queries. Rows are compared by

@@ -1,5 +1,5 @@
 -- An ivfflat index on arrays of vectors returns the rows of the exact query by max_sim().
-\i test/test_vector.sql
+\i test/include/test_vector.sql
 -- A text has 2 to 10 of 100 words, whose vectors vary a little.
 CREATE TABLE word AS SELECT i, l2_normalize(test_vector(i, 8)) AS v FROM generate_series(0, 99) i;
 CREATE FUNCTION text_of(n int) RETURNS vector[] LANGUAGE sql STABLE AS $$

@@ -1,6 +1,6 @@
 -- Queries that use an ivfflat index return the same rows as a sort: with conditions on included
 -- columns, with other filters, in joins, by pages and by cursors.
-\i test/test_vector.sql
+\i test/include/test_vector.sql
 CREATE TYPE mood AS ENUM ('sad', 'ok', 'happy');
 -- each column is null in other rows
 CREATE TABLE t AS SELECT i AS id, test_vector(i, 8)::vector(8) AS v,

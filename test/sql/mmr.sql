@@ -1,7 +1,7 @@
 -- mmr_rank() agrees with a direct computation of maximal marginal relevance.
 SET client_min_messages = warning;
 \getenv srcdir PG_ABS_SRCDIR
-\set test_vector :srcdir '/test_vector.sql'
+\set test_vector :srcdir '/include/test_vector.sql'
 \i :test_vector
 -- the vectors are stored out of line
 CREATE TABLE candidate AS SELECT i AS id, v, 1 - (v <=> test_vector(0, 600)) AS relevance

@@ -315,7 +315,7 @@ is($node->safe_psql('d', q{SELECT count(*) FROM pg_index WHERE NOT indisvalid}),
 	'0', 'all indexes are valid');
 
 # The catalogs are the same as after CREATE EXTENSION hnswc, except for OIDs.
-my $helpers = slurp_file("$FindBin::RealBin/../extension_objects.sql");
+my $helpers = slurp_file("$FindBin::RealBin/../include/extension_objects.sql");
 $node->safe_psql('postgres', 'CREATE DATABASE fresh');
 # with the privilege that allows changes of the system catalogs
 $node->safe_psql(

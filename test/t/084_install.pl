@@ -17,7 +17,7 @@ sub objects
 {
 	my ($database, $extension) = @_;
 	my $objects = $node->safe_psql($database,
-		slurp_file("$FindBin::RealBin/../extension_objects.sql")
+		slurp_file("$FindBin::RealBin/../include/extension_objects.sql")
 			. "SELECT string_agg(o, chr(1) ORDER BY o) FROM test_objects('$extension') o");
 	return [ split /\x01/, $objects ];
 }

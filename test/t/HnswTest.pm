@@ -40,7 +40,8 @@ sub test_seed
 }
 test_seed(1);
 
-# Prints what a random test has done, given as NAME => NUMBER. test/endurance collects these lines.
+# Prints what a random test has done, given as NAME => NUMBER. test/tools/endurance collects these
+# lines.
 sub report_counts
 {
 	my (%counts) = @_;
@@ -48,7 +49,7 @@ sub report_counts
 	return;
 }
 
-my $functions = slurp_file(dirname(__FILE__) . '/../test_vector.sql') . q{
+my $functions = slurp_file(dirname(__FILE__) . '/../include/test_vector.sql') . q{
 -- The share of the k nearest rows by exact search that a search through the index finds.
 CREATE FUNCTION test_recall(tbl text, op text, k int, queries int) RETURNS numeric
 LANGUAGE plpgsql AS $$

@@ -1,5 +1,5 @@
 # Searches return the exact answers beside other extensions, in both orders of loading, and through
-# pgbouncer. test/extensions installs them and runs this test.
+# pgbouncer. test/tools/extensions installs them and runs this test.
 use strict;
 use warnings;
 use FindBin;

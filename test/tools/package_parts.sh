@@ -1,5 +1,5 @@
-# The tests that test/packages runs as root in chroots. Each function is a test. Packages are in
-# /out, and the source tree in /src.
+# The tests that test/tools/packages runs as root in chroots. Each function is a test. Packages are
+# in /out, and the source tree in /src.
 # shellcheck shell=bash disable=SC2034,SC2015
 set -euo pipefail
 
@@ -130,8 +130,8 @@ test_pgvector() {
 	same "$(answers d)" "$before"
 	by_index d
 	same "$(sql -d d -c "SELECT extname FROM pg_extension WHERE extname <> 'plpgsql'")" hnswc
-	sql -d d -f /src/test/extension_objects.sql
-	sql -d f -f /src/test/extension_objects.sql
+	sql -d d -f /src/test/include/extension_objects.sql
+	sql -d f -f /src/test/include/extension_objects.sql
 	sql -d d -c "SELECT test_objects('hnswc')" | sort >/tmp/moved
 	sql -d f -c "SELECT test_objects('hnswc')" | sort >/tmp/fresh
 	diff /tmp/moved /tmp/fresh

@@ -1,5 +1,5 @@
 -- Needs test_vector().
-\set test_vector :srcdir '/test_vector.sql'
+\set test_vector :srcdir '/include/test_vector.sql'
 \i :test_vector
 -- Returns the parts of a query's plan that match a pattern, its result, and whether another query
 -- has the same result.
