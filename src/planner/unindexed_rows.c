@@ -6,7 +6,10 @@
  */
 #include "postgres.h"
 
+#include <math.h>
+
 #include "access/genam.h"
+#include "access/stratnum.h"
 #include "access/table.h"
 #include "am/am.h"
 #include "quantize/metric.h"
@@ -18,7 +21,10 @@
 #include "optimizer/optimizer.h"
 #include "parser/parsetree.h"
 #include "planner/unindexed_rows.h"
+#include "query/chain.h"
+#include "query/expression.h"
 #include "query/left_out.h"
+#include "utils/lsyscache.h"
 #include "utils/rel.h"
 
 /* Returns true if a table's conditions exclude all rows for which an expression is null. */
@@ -82,6 +88,39 @@ unindexed_none(PlannerInfo *root, const IndexOptInfo *index, OpExpr *distance, b
 		return false;
 	left_out_mark(distance, (nulls ? LEFT_OUT_NO_NULL : 0) | (zeros ? LEFT_OUT_NO_ZERO : 0));
 	return true;
+}
+
+/* Returns true if a condition is an upper limit of a distance, and false if that is NaN. */
+static bool
+excludes_nan(Node *condition, const DistanceCall *call)
+{
+	Bound bound;
+	const Const *limit;
+	int strategy;
+
+	if (!bound_find(condition, &bound) || !bound.is_less || bound.chain.nsteps > 0 ||
+		!same_distance(&bound.chain.call, call))
+		return false;
+	/* NaN is greater than all numbers, and equal to itself */
+	limit = expr_literal_number(bound.value);
+	strategy =
+		get_op_opfamily_strategy(((OpExpr *) condition)->opno, expr_default_order(bound.value));
+	return strategy == BTLessStrategyNumber || strategy == BTGreaterStrategyNumber ||
+		   (limit != NULL && isfinite(chain_operand(limit->consttype, limit->constvalue)));
+}
+
+void
+unindexed_mark_excluded(PlannerInfo *root, const RelOptInfo *rel, OpExpr *distance)
+{
+	DistanceCall call;
+	ListCell *cell;
+
+	if (!unindexed_may_be_null(root, rel, linitial(distance->args)))
+		left_out_mark(distance, LEFT_OUT_NULLS_FAIL);
+	foreach (cell, rel->baserestrictinfo)
+		if (distance_call((Node *) distance, &call) &&
+			excludes_nan((Node *) lfirst_node(RestrictInfo, cell)->clause, &call))
+			left_out_mark(distance, LEFT_OUT_ZEROS_FAIL);
 }
 
 static bool

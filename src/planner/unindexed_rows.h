@@ -25,6 +25,9 @@ extern bool unindexed_may_be_null(PlannerInfo *root, const RelOptInfo *rel, cons
 extern bool unindexed_none(PlannerInfo *root, const IndexOptInfo *index, OpExpr *distance,
 						   bool nulls, bool zeros);
 
+/* Marks a path's distance with the kinds of unindexed rows that its table's conditions exclude. */
+extern void unindexed_mark_excluded(PlannerInfo *root, const RelOptInfo *rel, OpExpr *distance);
+
 /*
  * Returns true if the table's conditions refer to the indexed expression `element`, or to a column
  * that it is computed from, but may be true if that is null.

@@ -144,9 +144,15 @@ evaluate(const Cutoff *cutoff, ExprState *expr, bool *isnull)
 	return ExecEvalExprSwitchContext(expr, cutoff->node->ps_ExprContext, isnull);
 }
 
+static bool
+replaces_null(const Step *step)
+{
+	return step->kind == STEP_GREATEST || step->kind == STEP_LEAST || step->kind == STEP_COALESCE;
+}
+
 /*
- * Evaluates a chain's operands. Returns false if one of them is null and makes the value null for
- * every row.
+ * Evaluates a chain's operands, which become NaN if they are null. Returns false if a null makes
+ * the value the same for all rows.
  */
 static bool
 evaluate_operands(const Cutoff *cutoff, const CutoffClause *clause, double *operands)
@@ -158,17 +164,27 @@ evaluate_operands(const Cutoff *cutoff, const CutoffClause *clause, double *oper
 		Datum value;
 
 		operands[i] = NAN;
-		if (step->operand == NULL)
+		/* coalesce() does not evaluate its operand for rows that have a distance */
+		if (step->operand == NULL || (step->kind == STEP_COALESCE && !IsA(step->operand, Const)))
 			continue;
 		Assert(clause->operands[i] != NULL);
 		value = evaluate(cutoff, clause->operands[i], &isnull);
 		if (!isnull)
 			operands[i] = chain_operand(exprType(step->operand), value);
-		else if (step->kind != STEP_GREATEST && step->kind != STEP_LEAST &&
-				 step->kind != STEP_COALESCE)
+		else if (!replaces_null(step))
 			return false;
 	}
 	return true;
+}
+
+/* Returns the greatest distance at which a row can pass a clause in which a null is computed. */
+static double
+distance_for_null(const Chain *chain)
+{
+	for (int i = 0; i < chain->nsteps; i++)
+		if (replaces_null(&chain->steps[i]))
+			return INFINITY;
+	return -INFINITY;
 }
 
 /* Returns the greatest distance at which a row can pass a clause. */
@@ -179,19 +195,21 @@ clause_distance(const Cutoff *cutoff, const CutoffClause *clause, Datum query)
 	bool isnull;
 	Datum value;
 
-	/* No row passes a comparison with null. */
 	if (clause->query != NULL)
 	{
 		value = evaluate(cutoff, clause->query, &isnull);
 		if (isnull)
-			return -INFINITY;
+			return distance_for_null(&clause->bound.chain);
 		if (!datum_image_eq(value, query, false, -1))
 			return INFINITY;
 	}
 	Assert(clause->value != NULL);
 	value = evaluate(cutoff, clause->value, &isnull);
-	if (isnull || !evaluate_operands(cutoff, clause, operands))
+	/* No row passes a comparison with null. */
+	if (isnull)
 		return -INFINITY;
+	if (!evaluate_operands(cutoff, clause, operands))
+		return distance_for_null(&clause->bound.chain);
 	return chain_farthest(&clause->bound.chain, operands, clause->bound.is_less,
 						  chain_operand(exprType(clause->bound.value), value));
 }

@@ -24,6 +24,9 @@
 #define LEFT_OUT_NULLS_FIRST 0x04
 #define LEFT_OUT_ZEROS_FIRST 0x08
 #define LEFT_OUT_ANYWHERE 0x10
+/* Below a rank node: kinds of rows that may exist, but cannot pass the table's conditions. */
+#define LEFT_OUT_NULLS_FAIL 0x20
+#define LEFT_OUT_ZEROS_FAIL 0x40
 
 /* Returns the marks of the distance that a path or a scan orders by. */
 static inline int

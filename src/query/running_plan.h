@@ -14,6 +14,15 @@
 
 #define RANK_NODE_NAME "HNSW Rank"
 
+/* The rows that scans have returned when they end. Of several scans, the greatest value counts. */
+typedef enum ScanEnd
+{
+	SCAN_END_UNKNOWN,      /* no scan has ended */
+	SCAN_END_ALL_ROWS,     /* all rows that pass the filter */
+	SCAN_END_INDEXED_ROWS, /* the same, except for nulls and zero vectors */
+	SCAN_END_EARLY,        /* a setting has ended a scan */
+} ScanEnd;
+
 /*
  * The part of a rank node (planner/score/score_node.c) that the scans in its first child know. The
  * node sorts their rows again, so they also return late rows.
@@ -27,6 +36,7 @@ typedef struct RankReader
 	 * it is negative, the scans end, and the node runs its exact plan.
 	 */
 	double budget;
+	ScanEnd end;
 } RankReader;
 
 /* The plan node of a scan, and what reads its rows. The nodes outlive the scan. */

@@ -324,6 +324,13 @@ score_bound(Score *score, double distance)
 	return evaluate(score, distances);
 }
 
+double
+score_bound_unindexed(Score *score)
+{
+	return evaluate(score, (ValueRange){INFINITY, -INFINITY, score->distances.has_nan,
+										score->distances.has_null});
+}
+
 bool
 score_is_bounded(Score *score)
 {

@@ -44,6 +44,9 @@ extern int score_exclude_unindexed(Score *score);
 /* Returns a lower bound for the keys of all rows that are at least at this distance. */
 extern double score_bound(Score *score, double distance);
 
+/* Returns a lower bound for the keys of the rows that are in no index. */
+extern double score_bound_unindexed(Score *score);
+
 /* Returns true if the bound grows with the distance, so that a search can end before all rows. */
 extern bool score_is_bounded(Score *score);
 

@@ -354,6 +354,24 @@ next_row(HnswScan *so)
 	return tid;
 }
 
+/* Returns which rows a scan has found, after its search has ended. */
+static ScanEnd
+kind_of_end(const HnswScan *so)
+{
+	const ScanSettings *settings = &so->settings;
+	int marks = left_out_marks(so->nodes.order);
+
+	/* invariant 2; the settings limit only the search */
+	if (!so->cut_off && so->source == so->search &&
+		(settings->iterative_scan == ITERATIVE_SCAN_OFF ||
+		 so->counters.nodes >= settings->max_scan_tuples || settings->max_probes < settings->lists))
+		return SCAN_END_EARLY;
+	return ((so->state->flags & META_NO_NULL) || (marks & LEFT_OUT_NULLS_FAIL)) &&
+				   ((so->state->flags & META_NO_ZERO) || (marks & LEFT_OUT_ZEROS_FAIL))
+			   ? SCAN_END_ALL_ROWS
+			   : SCAN_END_INDEXED_ROWS;
+}
+
 /*
  * Adds rows that pass the filter to the output until `wanted` of them are not late. The first
  * `page` rows never are.
@@ -372,6 +390,8 @@ collect_rows(HnswScan *so, double wanted, double page)
 		/* a query for an earlier page would have returned the farther row already */
 		bool late = n >= page && dist < farthest;
 
+		if (tid == NULL && so->nodes.rank != NULL)
+			so->nodes.rank->end = Max(so->nodes.rank->end, kind_of_end(so));
 		order->ended = tid == NULL || (so->nodes.rank != NULL && --so->nodes.rank->budget < 0);
 		if (order->ended)
 			return;

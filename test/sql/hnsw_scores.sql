@@ -70,7 +70,8 @@ SELECT * FROM ask('chunk',
 	'0.8 * (1 - d) + 0.2 * least(exp(-age / 30), 1) DESC NULLS LAST',
 	'0.8 * (1 - d) + 0.2 * least(exp(-age / 30.0), 1) DESC',
 	'd * CASE WHEN pinned THEN 0.5 ELSE 1 END',
-	'CASE WHEN pinned THEN d / 2 WHEN age > 10 THEN d END',
+	'CASE WHEN pinned THEN d / 2 WHEN age > 10 THEN d ELSE d + 1 END',
+	'CASE WHEN d < 0.5 THEN d + weight / 10 END',
 	'd - 0.1 * pinned::int',
 	'd * (1 + tenant * 0 + pinned::int)',
 	'd + abs(age - 30) / 100',
@@ -97,6 +98,19 @@ SELECT * FROM ask('chunk',
 	'power(1 - d, 2) * (1 + weight) DESC',
 	'd / (weight - 0.505)',
 	'd * CASE WHEN id < 0 THEN (SELECT id FROM doc) ELSE 1 END');
+
+-- A search does not compute what the query computes only for some rows.
+SELECT * FROM ask('chunk',
+	'CASE WHEN pinned THEN d / 2 WHEN age > 10 THEN d END',
+	$$CASE WHEN id < 0 THEN v <=> '[1,2]' END$$,
+	$$CASE WHEN id > 0 THEN NULL WHEN v <=> '[1,2]' < 1 THEN v <=> '[1,2]' END$$,
+	$$coalesce(weight + 5, v <=> '[1,2]')$$);
+SELECT ask('SELECT tenant + doc * 0 FROM chunk GROUP BY 1 ORDER BY ' || key || ', 1 LIMIT 10'), key
+FROM unnest(ARRAY['sqrt(0.1 - min(v <=> q())) DESC', 'min(v <=> q()), ln(0.1 - min(v <=> q()))'])
+	key;
+SELECT * FROM ask('chunk WHERE coalesce(v <=> q(), (SELECT id FROM doc)) < 0.5', 'd + weight / 9');
+SELECT * FROM ask('chunk WHERE coalesce((v <=> q()) + (SELECT NULL::real), 0) < 0.5',
+	'd + weight / 9');
 
 -- Bounds come from conditions, and from valid constraints that apply to all rows.
 SELECT * FROM ask('chunk WHERE free <= 9', 'd - free / 100');
@@ -157,6 +171,11 @@ SELECT ask('SELECT a.id, found.id FROM chunk a, LATERAL (SELECT id FROM chunk
 	ORDER BY (v <=> a.v) * (a.id % 4 - 1) + weight / 10, id LIMIT a.id) found WHERE a.id < 9
 	ORDER BY 1, 2');
 
+-- only the LIMIT changes, and the exact plan runs
+SELECT ask('SELECT (SELECT count(*) FROM (SELECT min(id) FROM doc) first, (SELECT id FROM chunk
+	ORDER BY (v <=> q()) - CASE WHEN id = 0 THEN 10 ELSE 0 END LIMIT n) best WHERE id > min)
+	FROM generate_series(1, 3) n');
+
 -- Joins
 SELECT plan('SELECT title FROM chunk JOIN doc ON doc.id = doc ORDER BY (v <=> q()) - stars / 50.0
 	LIMIT 10') LIMIT 7;
@@ -167,6 +186,25 @@ SELECT * FROM ask('chunk WHERE doc IN (SELECT id FROM doc WHERE stars > 1)', 'd 
 SELECT * FROM ask('chunk, doc a, doc b WHERE a.id = doc AND b.id = age', 'd - b.stars / 50.0');
 SELECT * FROM ask('doc LEFT JOIN chunk ON doc.id = doc', 'd + weight');
 SELECT * FROM ask('chunk JOIN (SELECT id FROM doc OFFSET 0) doc ON doc.id = doc', 'd + weight');
+
+-- Only inputs that are known to be repeatable may run twice.
+CREATE FUNCTION tenants() RETURNS SETOF int LANGUAGE plpgsql STABLE ROWS 1
+	AS 'BEGIN RETURN NEXT 1; END';
+SELECT answer, source FROM unnest(ARRAY[
+	'JOIN (VALUES (1), (2)) t (n) ON n = tenant',
+	'JOIN generate_series(1, 2) n ON n = tenant',
+	'WHERE (SELECT max(id) FROM doc WHERE id <= doc) > (SELECT random())',
+	'JOIN tenants() n ON n = tenant',
+	'WHERE (SELECT random() + id) > 0',
+	'WHERE (SELECT (SELECT random() + id)) > 0',
+	'WHERE id NOT IN (SELECT id FROM doc TABLESAMPLE SYSTEM (0))',
+	'WHERE id NOT IN (SELECT * FROM (SELECT id FROM doc WHERE id = 0 FOR SHARE) locked)']) source,
+	ask('chunk ' || source, 'd + weight / 10');
+SELECT ask('WITH t (n) AS MATERIALIZED (VALUES (1), (2)) SELECT id FROM chunk JOIN t ON n = tenant
+	ORDER BY (v <=> q()) - CASE WHEN id = 0 THEN 10 ELSE 0 END, id LIMIT 2');
+SELECT ask('WITH RECURSIVE walk (n, found) AS (SELECT 0, 0 UNION ALL (
+	SELECT n + 1, id FROM walk JOIN chunk ON n = tenant
+	ORDER BY (v <=> q()) - CASE WHEN id = 0 THEN 10 ELSE 0 END, id LIMIT 1)) TABLE walk');
 
 -- Groups
 SELECT plan('SELECT doc, min(v <=> q()) AS d FROM chunk GROUP BY doc ORDER BY d LIMIT 10')
@@ -239,6 +277,32 @@ SELECT plan('SELECT id FROM chunk WHERE age < 50 ORDER BY (v <#> q()) - weight L
 SELECT * FROM ask('chunk WHERE age < 50', '(v <#> q()) - weight');
 RESET hnswc.filtered_scan;
 
+-- If the input has ended with all rows that can be in the result, the exact plan does not run.
+BEGIN;
+CREATE TABLE small AS SELECT id, doc, id / 20 AS tenant, pinned, weight, v FROM chunk;
+CREATE INDEX ON small USING hnsw (tenant, v vector_cosine_ops);
+CREATE INDEX ON small USING ivfflat (v vector_cosine_ops);
+ANALYZE small;
+CREATE VIEW ends AS SELECT condition,
+	ask(format('SELECT doc FROM small WHERE %s GROUP BY doc ORDER BY min(v <=> q()), doc LIMIT 30',
+		condition)) AS groups,
+	ask(format(score, condition, 30)) AS with_nulls, ask(format(score, condition, 16)) AS some
+FROM unnest(ARRAY['tenant = 7', 'tenant = -1', 'tenant = 7 AND v IS NOT NULL', 'v <=> q() < 0.05',
+	$$tenant = 7 AND v <=> q() <= 'NaN'$$]) condition,
+	concat('SELECT id FROM small WHERE %s
+		ORDER BY (v <=> q()) + 9 * pinned::int, id LIMIT %s') score;
+TABLE ends;
+SAVEPOINT unlimited;
+SET LOCAL hnsw.iterative_scan = off;
+SET LOCAL hnsw.ef_search = 5;
+TABLE ends LIMIT 1;
+ROLLBACK TO unlimited;
+INSERT INTO small (id, doc, tenant, pinned) VALUES (0, 0, 7, true);
+TABLE ends;
+INSERT INTO small (id, doc, tenant, pinned, v) VALUES (1, 1, 7, true, array_fill(0, '{16}'));
+TABLE ends;
+ROLLBACK;
+
 -- Row-level security: neither the score nor the group sees a hidden row.
 CREATE ROLE regress_score_reader;
 GRANT SELECT ON chunk TO regress_score_reader;
@@ -277,6 +341,30 @@ SELECT * FROM ask('chunk JOIN doc ON doc.id = doc', 'd - stars / 50.0');
 SELECT ask('SELECT doc FROM chunk GROUP BY doc ORDER BY min(v <=> q()), doc LIMIT 10');
 SELECT ask('SELECT * FROM (SELECT DISTINCT ON (doc) id, v <=> q() AS d FROM chunk
 	ORDER BY doc, d, id) s ORDER BY d LIMIT 10');
+-- a join drops the row of the partition without an index whose distance cannot be computed
+BEGIN;
+CREATE TABLE mixed AS SELECT id, doc, v::vector FROM whole;
+CREATE INDEX ON mixed USING hnsw ((v::vector(16)) vector_cosine_ops);
+CREATE TABLE shorter () INHERITS (mixed);
+INSERT INTO shorter VALUES (0, -1, '[1,2]');
+ANALYZE mixed, shorter;
+SELECT * FROM ask('mixed chunk JOIN doc ON doc.id = doc', '(v::vector(16) <=> q()) - stars / 50.0');
+ROLLBACK;
+-- the other tables could be joined partition by partition
+BEGIN;
+CREATE TABLE parted (id int PRIMARY KEY, liked bool, shift int) PARTITION BY RANGE (id);
+CREATE TABLE parted_1 PARTITION OF parted FOR VALUES FROM (0) TO (500);
+CREATE TABLE parted_2 PARTITION OF parted FOR VALUES FROM (500) TO (2000);
+INSERT INTO parted SELECT id, stars = 5 FROM doc;
+ANALYZE parted;
+SET LOCAL enable_partitionwise_join = on;
+SET LOCAL seq_page_cost = 4000;
+PREPARE joined AS SELECT doc, b.id FROM chunk_0 c LEFT JOIN (parted a JOIN parted b USING (id))
+	ON a.id = doc ORDER BY (v <=> q()) * CASE WHEN a.liked THEN 0.5 ELSE 1 END, c.id + a.shift
+	LIMIT 2;
+SELECT rank_node('EXECUTE joined')->'Exact Runs';
+EXECUTE joined;
+ROLLBACK;
 -- the exact plan may be parallel, and aggregate each partition
 SET max_parallel_workers_per_gather = 1;
 SET parallel_setup_cost = 0;
@@ -289,4 +377,4 @@ SELECT * FROM ask('chunk', 'd + weight / 10');
 
 DROP TABLE chunk, whole, doc;
 DROP ROLE regress_score_reader;
-DROP FUNCTION ask(text), ask(text, text[]), rank_node, plan, q, seen, most, test_vector;
+DROP FUNCTION ask(text), ask(text, text[]), rank_node, plan, q, seen, most, tenants, test_vector;

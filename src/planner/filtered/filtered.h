@@ -56,5 +56,6 @@ extern void filtered_cost(PlannerInfo *root, const IndexPath *plain, Path *bitma
  * custom_plans the plan of the bitmap.
  */
 extern const CustomScanMethods filtered_scan_methods;
+extern const CustomPathMethods filtered_path_methods;
 
 #endif /* HNSWC_FILTERED_H */

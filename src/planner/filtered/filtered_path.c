@@ -151,7 +151,7 @@ filtered_plan(PlannerInfo *root, RelOptInfo *rel, struct CustomPath *path, List 
 	return &scan->scan.plan;
 }
 
-static const CustomPathMethods filtered_path_methods = {
+const CustomPathMethods filtered_path_methods = {
 	.CustomName = "HNSW Filtered Scan",
 	.PlanCustomPath = filtered_plan,
 };

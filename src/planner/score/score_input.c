@@ -22,6 +22,7 @@
 #include "planner/path.h"
 #include "planner/score/score_node.h"
 #include "planner/unindexed_rows.h"
+#include "query/chain.h"
 #include "query/left_out.h"
 #include "utils/typcache.h"
 
@@ -80,6 +81,22 @@ index_of_path(const Path *path, OpExpr **distance)
 	return ((const IndexPath *) path)->indexinfo;
 }
 
+/*
+ * Returns true if a distance may be computed for all rows that pass their table's filter. A join
+ * may drop rows for which it fails, unless its argument is a column with fixed dimensions.
+ */
+static bool
+may_sort_table(const PlannerInfo *root, Node *distance)
+{
+	DistanceCall call;
+	Node *element;
+
+	(void) distance_call(distance, &call);
+	element = contain_var_clause(call.left) ? call.left : call.right;
+	return bms_membership(root->all_baserels) == BMS_SINGLETON ||
+		   (IsA(element, Var) && exprTypmod(element) >= 0);
+}
+
 /* Gives a table without children its ordered paths. Returns false if it cannot be read. */
 static bool
 add_table_paths(InputPlanning *planning, RelOptInfo *rel)
@@ -90,7 +107,7 @@ add_table_paths(InputPlanning *planning, RelOptInfo *rel)
 	OpExpr *distance;
 	ListCell *cell;
 
-	if (rel->rtekind != RTE_RELATION || rel->fdwroutine != NULL)
+	if (rel->rtekind != RTE_RELATION)
 		return false;
 	paths_add(root, rel);
 	filtered_paths_add(root, rel);
@@ -102,6 +119,8 @@ add_table_paths(InputPlanning *planning, RelOptInfo *rel)
 			!unindexed_none(root, index, distance, marks & LEFT_OUT_NO_NULL,
 							marks & LEFT_OUT_NO_ZERO))
 			rel->pathlist = foreach_delete_current(rel->pathlist, cell);
+		else
+			unindexed_mark_excluded(root, rel, distance);
 	}
 	if (rel->pathlist != NIL)
 	{
@@ -110,7 +129,7 @@ add_table_paths(InputPlanning *planning, RelOptInfo *rel)
 	}
 	/* a partition without an index is sorted; nothing is known about its nulls and zero vectors */
 	add_path(rel, create_seqscan_path(root, rel, NULL, 0));
-	return marks == 0;
+	return marks == 0 && may_sort_table(root, planning->input->distance);
 }
 
 /* Tells the planner how the distance is computed from the columns of a child, unless it knows. */
@@ -152,18 +171,26 @@ add_parent_paths(InputPlanning *planning, RelOptInfo *rel)
 	return true;
 }
 
-/* Replaces a table's paths by ordered ones with these columns. Returns false if that fails. */
-static bool
-replace_paths(InputPlanning *planning, RelOptInfo *rel, PathTarget *target)
+/* Keeps a copy of a table's RelOptInfo, which rank_input_path() puts back. */
+static void
+save_table(InputPlanning *planning, const RelOptInfo *rel)
 {
 	RelOptInfo *saved = makeNode(RelOptInfo);
 
 	*saved = *rel;
-	planning->saved = lappend(planning->saved, saved);
+	/* the first copy is put back last */
+	planning->saved = lcons(saved, planning->saved);
+}
+
+/* Replaces a table's paths by ordered ones with these columns. Returns false if that fails. */
+static bool
+replace_paths(InputPlanning *planning, RelOptInfo *rel, PathTarget *target)
+{
+	save_table(planning, rel);
 	rel->reltarget = target;
 	rel->pathlist = rel->partial_pathlist = rel->ppilist = NIL;
 	rel->consider_startup = true;
-	rel->consider_parallel = rel->consider_partitionwise_join = false;
+	rel->consider_parallel = false;
 	if (planner_rt_fetch(rel->relid, planning->root)->inh ? !add_parent_paths(planning, rel)
 														  : !add_table_paths(planning, rel))
 		return false;
@@ -199,6 +226,7 @@ plan_input(InputPlanning *planning, RelOptInfo *rel, const PathTarget *target)
 	PathTarget *columns = create_empty_pathtarget();
 	Path *scan;
 	Path *join;
+	ListCell *cell;
 
 	/* if the table is alone, the planner has replaced its columns by the query's expressions */
 	add_new_columns_to_pathtarget(
@@ -210,6 +238,15 @@ plan_input(InputPlanning *planning, RelOptInfo *rel, const PathTarget *target)
 	scan = cheapest_ordered(root, rel);
 	if (scan == NULL || is_alone)
 		return scan;
+	/*
+	 * In a parameterized join of partitions, PostgreSQL 15 makes the wrong condition key = key from
+	 * a sort key that has columns of several tables.
+	 */
+	foreach (cell, root->initial_rels)
+	{
+		save_table(planning, lfirst(cell));
+		lfirst_node(RelOptInfo, cell)->consider_partitionwise_join = false;
+	}
 	join = cheapest_ordered(
 		root, standard_join_search(root, list_length(root->initial_rels), root->initial_rels));
 	if (join != NULL)
@@ -233,7 +270,8 @@ rank_input_path(PlannerInfo *root, const RankInput *input, PathTarget *target, d
 	if (IS_DUMMY_REL(rel) || !bms_is_empty(rel->lateral_relids) ||
 		(key = rank_pathkey(root, input->distance, input->is_similarity, false)) == NULL)
 		return NULL;
-	planning.root = plain_search(root, key, input->rows);
+	/* path_use() avoids an index that would not meet the LIMIT, but the node handles that itself */
+	planning.root = plain_search(root, key, Min(input->rows, Max(rel->rows / 2, 1)));
 	while (list_nth(root->eq_classes, planning.eclass) != key->pk_eclass)
 		planning.eclass++;
 	path = plan_input(&planning, rel, target);

@@ -5,9 +5,9 @@
  * bound for the scores of all later rows (query/score.h). A row whose score is better than the
  * bound is ready. Source: the threshold algorithm of Fagin, Lotem and Naor (PODS 2001).
  *
- * The node returns its first row when LIMIT + OFFSET rows are ready. The exact plan runs instead if
- * the input ends earlier, if the scans have used up their budget, or if the ready rows do not
- * fit in work_mem.
+ * The node returns its first row when LIMIT + OFFSET rows are ready, or when it has read all rows.
+ * The exact plan runs instead if rows may be needed that the input lacks, if the scans have used up
+ * their budget, or if the ready rows do not fit in work_mem.
  *
  * A join above the node may ask for more rows than the LIMIT. Then a row of the input or of the
  * exact plan is skipped unless its score is worse than the last score returned. All rows with equal
@@ -63,7 +63,7 @@ typedef struct RowStore
 	MemoryContext cxt;
 	pairingheap *waiting; /* rows whose key is not less than the bound */
 	Size waiting_size;    /* in bytes */
-	double cutoff;        /* rows with this key or a greater one were dropped to save memory */
+	double cutoff;        /* smallest key that was dropped to save memory; NaN if none */
 	List *ready;          /* sorted when the first of them is returned */
 	int nreturned;        /* of `ready` */
 	RBTree *groups;       /* the groups that are ready or were returned; NULL without groups */
@@ -80,6 +80,8 @@ typedef struct RankState
 	RowOrder within;
 	RowStore rows;
 	bool started;    /* a row has been asked for since the last rescan */
+	bool has_run;    /* the children need a rescan before they are used again */
+	bool has_ended;  /* the input has no more rows */
 	bool is_exact;   /* the rows now come from the exact plan */
 	int64 nread;     /* rows of the input since the last rescan */
 	double last_key; /* of the last row returned from the input; NaN before the first */
@@ -195,7 +197,7 @@ reset_rows(RankState *node)
 	MemoryContext old = MemoryContextSwitchTo(cxt);
 
 	MemoryContextReset(cxt);
-	node->rows = (RowStore){cxt, pairingheap_allocate(compare_waiting, NULL), .cutoff = INFINITY};
+	node->rows = (RowStore){cxt, pairingheap_allocate(compare_waiting, NULL), .cutoff = NAN};
 	if (node->group.nkeys > 0)
 		node->rows.groups =
 			rbt_create(sizeof(RowGroup), compare_groups, keep_best, allocate_group, NULL, node);
@@ -219,20 +221,20 @@ drop_worst(RowStore *rows, Size size)
 			pairingheap_add(rows->waiting, &row->heap_node);
 		else
 		{
-			rows->cutoff = Min(rows->cutoff, row->key);
+			rows->cutoff = fmin(rows->cutoff, row->key);
 			free_row(row, &rows->waiting_size);
 		}
 	}
 }
 
-/* Adds a row of the input to the waiting ones, and moves those to `ready` that beat the bound. */
+/* Adds a row of the input to the waiting ones. */
 static void
 add_row(RankState *node, TupleTableSlot *slot, double key)
 {
 	RowStore *rows = &node->rows;
 	MemoryContext old = MemoryContextSwitchTo(rows->cxt);
 
-	if (key < rows->cutoff && !(key <= node->last_key))
+	if (!(key >= rows->cutoff) && !(key <= node->last_key))
 	{
 		Row *row = palloc(sizeof(Row));
 
@@ -240,8 +242,26 @@ add_row(RankState *node, TupleTableSlot *slot, double key)
 		rows->waiting_size += row_size(row);
 		pairingheap_add(rows->waiting, &row->heap_node);
 	}
+	MemoryContextSwitchTo(old);
+}
+
+/* Returns true if no row of the result is missing from those that were read and kept. */
+static bool
+has_all_rows(const RankState *node)
+{
+	return node->has_ended && node->reader.end == SCAN_END_ALL_ROWS && isnan(node->rows.cutoff);
+}
+
+/* Moves the waiting rows to `ready` that come before all rows that the node does not have. */
+static void
+make_ready(RankState *node)
+{
+	RowStore *rows = &node->rows;
+	MemoryContext old = MemoryContextSwitchTo(rows->cxt);
+
 	while (!pairingheap_is_empty(rows->waiting) &&
-		   ((Row *) pairingheap_first(rows->waiting))->key < Min(node->bound, rows->cutoff))
+		   (has_all_rows(node) ||
+			((Row *) pairingheap_first(rows->waiting))->key < fmin(node->bound, rows->cutoff)))
 	{
 		RowGroup group = {.best = (Row *) pairingheap_remove_first(rows->waiting)};
 		bool is_new = true;
@@ -286,8 +306,14 @@ read_row(RankState *node)
 	double distance;
 	bool is_bounded;
 
-	if (TupIsNull(slot) || node->reader.budget < 0)
+	if (node->reader.budget < 0)
 		return false;
+	if (TupIsNull(slot))
+	{
+		node->has_ended = true;
+		node->bound = score_bound_unindexed(node->score);
+		return node->reader.end == SCAN_END_ALL_ROWS || node->reader.end == SCAN_END_INDEXED_ROWS;
+	}
 	node->total_read++;
 	value = slot_getattr(slot, RANK_DISTANCE_COLUMN, &isnull);
 	distance = isnull ? NAN : DatumGetFloat8(value);
@@ -306,7 +332,10 @@ read_row(RankState *node)
 	return is_bounded;
 }
 
-/* Reads until `wanted` rows are ready, and sorts them. Returns false if that is not possible. */
+/*
+ * Reads until `wanted` rows are ready, or all that are left, and sorts them. Returns false if that
+ * is not possible.
+ */
 static bool
 read_rows(RankState *node, double wanted)
 {
@@ -319,16 +348,19 @@ read_rows(RankState *node, double wanted)
 	list_free(rows->ready);
 	rows->ready = NIL;
 	rows->nreturned = 0;
-	while (list_length(rows->ready) < wanted)
+	while (list_length(rows->ready) < wanted && !has_all_rows(node))
 	{
 		CHECK_FOR_INTERRUPTS();
-		if ((node->nread > 0 && node->bound >= rows->cutoff) || rows->ready_size > limit / 2 ||
-			!read_row(node))
+		if (node->has_ended || (node->nread > 0 && node->bound >= rows->cutoff) ||
+			rows->ready_size > limit / 2 || !read_row(node))
 			return false;
+		make_ready(node);
 		node->peak_size = Max(node->peak_size, rows->waiting_size + rows->ready_size);
 		if (rows->waiting_size + rows->ready_size > limit)
 			drop_worst(rows, limit / 4);
 	}
+	if (rows->ready == NIL)
+		return true;
 	qsort_arg(rows->ready->elements, list_length(rows->ready), sizeof(ListCell), compare_ready,
 			  &node->order);
 	node->last_key = ((Row *) llast(rows->ready))->key;
@@ -343,17 +375,26 @@ start(RankState *node)
 	const LimitState *limit = above.limit;
 	double wanted = above.rows;
 	bool is_all;
+	ListCell *cell;
 
 	if (limit != NULL)
 		wanted = limit->noCount ? ALL_ROWS : (double) limit->count + (double) limit->offset;
 	is_all = above.is_direct && !above.may_drop && limit->limitOption == LIMIT_OPTION_COUNT;
 	ExecSetTupleBound(is_all && wanted < ALL_ROWS ? (int64) wanted : -1, exact_of(node));
+	/*
+	 * A Sort has to know its new bound when it is rescanned. If parameters have changed, the
+	 * executor rescans a child when that is asked for a row.
+	 */
+	foreach (cell, node->reader.css.custom_ps)
+		if (node->has_run && ((PlanState *) lfirst(cell))->chgParam == NULL)
+			ExecReScan(lfirst(cell));
 	wanted = Max(wanted, 1);
 	reset_rows(node);
 	node->reader.rows = wanted * SORTED_PER_ROW;
 	node->reader.budget = intVal(private_of(node, RANK_BUDGET));
-	node->started = true;
-	node->is_exact = false;
+	node->reader.end = SCAN_END_UNKNOWN;
+	node->started = node->has_run = true;
+	node->is_exact = node->has_ended = false;
 	node->nread = 0;
 	node->last_key = NAN;
 	return wanted;
@@ -398,7 +439,7 @@ rank_exec(CustomScanState *css)
 	double wanted = node->started ? 1 : start(node);
 
 	if (!node->is_exact && rows->nreturned == list_length(rows->ready) &&
-		(wanted > node->reader.budget || !read_rows(node, wanted)))
+		(wanted > intVal(private_of(node, RANK_BUDGET)) || !read_rows(node, wanted)))
 	{
 		reset_rows(node);
 		node->is_exact = true;
@@ -406,6 +447,8 @@ rank_exec(CustomScanState *css)
 	}
 	if (node->is_exact)
 		return next_exact(node);
+	if (rows->ready == NIL)
+		return NULL;
 	heap_deform_tuple(((Row *) list_nth(rows->ready, rows->nreturned++))->tuple,
 					  slot->tts_tupleDescriptor, slot->tts_values, slot->tts_isnull);
 	ExecStoreVirtualTuple(slot);
@@ -475,15 +518,7 @@ rank_rescan(CustomScanState *css)
 
 	((RankState *) css)->started = false;
 	foreach (cell, css->custom_ps)
-	{
-		PlanState *child = lfirst(cell);
-
-		if (css->ss.ps.chgParam != NULL)
-			UpdateChangedParamSet(child, css->ss.ps.chgParam);
-		/* otherwise the executor rescans the child when it is asked for a row */
-		if (child->chgParam == NULL)
-			ExecReScan(child);
-	}
+		UpdateChangedParamSet(lfirst(cell), css->ss.ps.chgParam);
 }
 
 /* Adds the expressions of keys to EXPLAIN's output. */

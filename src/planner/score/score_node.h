@@ -2,11 +2,12 @@
  * score_node.h: the rank node, which returns rows by a score, or the best row of each group. See
  * "Scores and groups" in the README.
  *
- *	score_query.c   recognizes the queries
- *	score_path.c    makes the node's path and plan
- *	score_input.c   makes its input, which is ordered by distance
- *	score_column.c  finds the values that a column can have
- *	score_node.c    the executor node
+ *	score_query.c       recognizes the queries
+ *	score_repeatable.c  lists the inputs that may be read twice
+ *	score_path.c        makes the node's path and plan
+ *	score_input.c       makes its input, which is ordered by distance
+ *	score_column.c      finds the values that a column can have
+ *	score_node.c        the executor node
  */
 #ifndef HNSWC_SCORE_NODE_H
 #define HNSWC_SCORE_NODE_H
@@ -53,6 +54,11 @@ extern void rank_add_to_order(PlannerInfo *root, RelOptInfo *ordered);
 
 /* Adds a rank node to the paths of a subquery with groups, in the order of the outer query. */
 extern void rank_add_to_subquery(PlannerInfo *root, RelOptInfo *rel);
+
+/* score_repeatable.c */
+
+/* Returns true if a query level whose tables have been planned may run twice, by two plans. */
+extern bool rank_is_repeatable(const PlannerInfo *root);
 
 /* score_path.c */
 

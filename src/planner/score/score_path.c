@@ -11,6 +11,7 @@
 
 #include "catalog/pg_type.h"
 #include "compat.h"
+#include "miscadmin.h"
 #include "nodes/makefuncs.h"
 #include "nodes/nodeFuncs.h"
 #include "optimizer/cost.h"
@@ -37,16 +38,43 @@ rank_for_one_row(Node *expr)
 	return replace_aggregates(expr, NULL);
 }
 
-/* Appends the calls of distance and similarity functions in an expression to a list. */
-static bool
-collect_distances(Node *expr, void *list)
+/*
+ * Returns the calls of distance and similarity functions that an expression evaluates for each row.
+ * A search must not evaluate other ones, because a condition may guard them against an error.
+ */
+static List *
+unguarded_distances(Node *expr)
 {
 	DistanceCall call;
+	List *found = NIL;
+	List *args = NIL;
+	ListCell *cell;
 
-	if (!distance_call(expr, &call))
-		return expr != NULL && expression_tree_walker(expr, collect_distances, list);
-	*(List **) list = list_append_unique(*(List **) list, expr);
-	return false;
+	check_stack_depth();
+	if (distance_call(expr, &call))
+		return list_make1(expr);
+	if (IsA(expr, CaseExpr))
+	{
+		const CaseExpr *choice = (const CaseExpr *) expr;
+
+		/* those in all results, and those in the first condition */
+		found = unguarded_distances((Node *) choice->defresult);
+		foreach (cell, choice->args)
+			found = list_intersection(
+				found, unguarded_distances((Node *) lfirst_node(CaseWhen, cell)->result));
+		args = list_make1(linitial_node(CaseWhen, choice->args)->expr);
+	}
+	else if (IsA(expr, CoalesceExpr))
+		args = list_make1(linitial(((CoalesceExpr *) expr)->args));
+	else if (IsA(expr, MinMaxExpr))
+		args = ((MinMaxExpr *) expr)->args;
+	else if (IsA(expr, RelabelType))
+		args = list_make1(((RelabelType *) expr)->arg);
+	else
+		(void) expr_function(expr, &args);
+	foreach (cell, args)
+		found = list_concat_unique(found, unguarded_distances(lfirst(cell)));
+	return found;
 }
 
 /* Appends the columns to a list that are needed to compute an expression from that list. */
@@ -206,31 +234,16 @@ path_for_distance(PlannerInfo *root, const Ranking *ranking, Path *exact, Node *
 	return &path->path;
 }
 
-/*
- * Returns true if a query level can have two plans, which may both run. They have to see the same
- * rows, without side effects. PostgreSQL can make only one plan for a subquery in FROM.
- */
-static bool
-can_run_twice(const PlannerInfo *root)
-{
-	for (int i = 1; i < root->simple_rel_array_size; i++)
-		if (root->simple_rel_array[i] != NULL && (root->simple_rel_array[i]->subroot != NULL ||
-												  root->simple_rte_array[i]->tablesample != NULL))
-			return false;
-	return root->rowMarks == NIL && !contain_volatile_functions((Node *) root->parse);
-}
-
 Path *
 rank_path(PlannerInfo *root, const Ranking *ranking, Path *exact)
 {
-	List *distances = NIL;
+	const RankKey *score = linitial(ranking->order);
 	Path *best = NULL;
 	ListCell *cell;
 
-	if (!can_run_twice(root))
+	if (!rank_is_repeatable(root))
 		return NULL;
-	(void) collect_distances(((RankKey *) linitial(ranking->order))->expr, &distances);
-	foreach (cell, distances)
+	foreach (cell, unguarded_distances(rank_for_one_row(score->expr)))
 	{
 		Path *path = path_for_distance(root, ranking, exact, lfirst(cell));
 

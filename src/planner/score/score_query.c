@@ -16,6 +16,7 @@
 #include "catalog/pg_type.h"
 #include "compat.h"
 #include "nodes/nodeFuncs.h"
+#include "optimizer/clauses.h"
 #include "optimizer/optimizer.h"
 #include "optimizer/pathnode.h"
 #include "optimizer/paths.h"
@@ -131,6 +132,32 @@ orders_agree(const RankKey *score, const RankKey *best)
 }
 
 /*
+ * Returns true if the sort keys of groups can be computed for any of their rows, as the node does.
+ * The query computes them only for the best row, and sqrt(1 - min(d)) may fail for the others.
+ */
+static bool
+keys_suit_all_rows(List *keys)
+{
+	ListCell *cell;
+
+	foreach (cell, keys)
+	{
+		Node *expr = ((const RankKey *) lfirst(cell))->expr;
+		Chain chain;
+
+		if (IsA(expr, Aggref) || !contain_agg_clause(expr))
+			continue;
+		/* orders_agree() has checked the arguments of the first key's other steps */
+		if (cell != list_head(keys) || !chain_find(rank_for_one_row(expr), &chain))
+			return false;
+		for (int i = 0; i < chain.nsteps; i++)
+			if (chain.steps[i].kind == STEP_SQRT || chain.steps[i].kind == STEP_EXP)
+				return false;
+	}
+	return true;
+}
+
+/*
  * Sets ranking->group and ranking->within from a query level's GROUP BY or DISTINCT ON. Returns
  * false if the level does more than to choose the best row of each group.
  */
@@ -149,7 +176,8 @@ find_groups(const PlannerInfo *root, Ranking *ranking)
 	else if (query->groupClause == NIL && !query->hasAggs)
 		ranking->within = keys_of(root, query->sortClause, group);
 	return ranking->within != NIL &&
-		   orders_agree(linitial(ranking->order), linitial(ranking->within));
+		   orders_agree(linitial(ranking->order), linitial(ranking->within)) &&
+		   keys_suit_all_rows(ranking->order);
 }
 
 /* Returns true if a query level stops after the first rows in the order of its ORDER BY. */
