@@ -10,6 +10,7 @@
 #include "access/tableam.h"
 #include "catalog/index.h"
 #include "admin/check.h"
+#include "index/column/definition.h"
 #include "utils/memutils.h"
 
 /* A scan of the table that compares its rows with the index. */
@@ -99,6 +100,9 @@ check_table(HnswCheck *check, RowVerifier verify, void *arg)
 
 	heap.row_cxt =
 		AllocSetContextCreate(CurrentMemoryContext, "hnsw check row", ALLOCSET_DEFAULT_SIZES);
+	/* the relation cache's trees may have functions from the caller's search_path */
+	info->ii_Expressions = definition_expressions(RelationGetRelid(check->index));
+	info->ii_Predicate = definition_predicate(RelationGetRelid(check->index));
 	/* use the scan's snapshot, as the first scan of CREATE INDEX CONCURRENTLY does */
 	info->ii_Concurrent = true;
 	scan = table_beginscan_strat(check->heap, check->snapshot, 0, NULL, true, false);

@@ -19,6 +19,7 @@
 #include "compat.h"
 #include "ivf/ivf_table.h"
 #include "optimizer/optimizer.h"
+#include "query/expression.h"
 #include "storage/bufmgr.h"
 #include "utils/fmgroids.h"
 #include "utils/snapmgr.h"
@@ -45,6 +46,12 @@ struct IvfTable
 	int ntoast_indexes;
 	int valid_index;
 };
+
+bool
+ivf_table_is_readable(Relation index)
+{
+	return expr_is_built_in((Node *) element_expression(index));
+}
 
 IvfTable *
 ivf_table_open(Relation heap, Relation index, int dims)

@@ -12,6 +12,9 @@
 
 typedef struct IvfTable IvfTable;
 
+/* Returns true if the index's expression is built in, so that it may be evaluated for any row. */
+extern bool ivf_table_is_readable(Relation index);
+
 /*
  * Prepares to read the rows of an index with `dims` dimensions, in the current context. The rows
  * may be invisible to the session, and the index's expression is evaluated for them.

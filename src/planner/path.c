@@ -78,8 +78,11 @@ path_distance(const DistanceCall *call, IndexOptInfo *info)
 bool
 path_may_read_rows(const IndexOptInfo *index)
 {
-	return !expr_calls_user_code(list_nth(index->indextlist, handler_vector_column(index))) ||
-		   !contain_volatile_functions((Node *) index->rel->baserestrictinfo);
+	Relation relation = index_open(index->indexoid, NoLock); /* the planner holds a lock */
+	bool is_built_in = expr_is_built_in((Node *) element_expression(relation));
+
+	index_close(relation, NoLock);
+	return is_built_in || !contain_volatile_functions((Node *) index->rel->baserestrictinfo);
 }
 
 /* Returns true if all rows that may be missing from an index come last in the order. */

@@ -8,13 +8,16 @@
 #include "access/transam.h"
 #include "catalog/namespace.h"
 #include "catalog/pg_language.h"
+#include "catalog/pg_operator.h"
 #include "catalog/pg_proc.h"
 #include "catalog/pg_type.h"
+#include "miscadmin.h"
 #include "nodes/makefuncs.h"
 #include "nodes/nodeFuncs.h"
 #include "optimizer/clauses.h"
 #include "optimizer/optimizer.h"
 #include "query/expression.h"
+#include "utils/builtins.h"
 #include "utils/fmgroids.h"
 #include "utils/lsyscache.h"
 #include "utils/syscache.h"
@@ -41,34 +44,116 @@ expr_is_constant(Node *expr)
 	return expr_is_fixed(expr) && !is_any_var(expr, NULL);
 }
 
+static bool find_user_code(Node *expr, void *arg);
+
+/*
+ * Returns true if a call of a function may run user code. PostgreSQL's functions that run queries,
+ * casts or the constraints of domains are not immutable: query_to_xml(), to_json(), array_in().
+ * Neither are those of its SQL functions whose bodies are parsed when they are called.
+ */
 static bool
 is_user_function(Oid function, void *arg)
 {
-	HeapTuple tuple;
-	Oid language;
+	HeapTuple tuple = SearchSysCache1(PROCOID, ObjectIdGetDatum(function));
+	Form_pg_proc form;
+	Datum defaults; /* of the arguments; a stored call does not have them */
+	bool isnull;
+	bool result;
 
-	if (function < FirstNormalObjectId)
-		return false;
-	tuple = SearchSysCache1(PROCOID, ObjectIdGetDatum(function));
 	if (!HeapTupleIsValid(tuple))
 		elog(ERROR, "cache lookup failed for function %u", function);
-	language = ((Form_pg_proc) GETSTRUCT(tuple))->prolang;
+	form = (Form_pg_proc) GETSTRUCT(tuple);
+	defaults = SysCacheGetAttr(PROCOID, tuple, Anum_pg_proc_proargdefaults, &isnull);
+	result = form->provolatile != PROVOLATILE_IMMUTABLE ||
+			 (function >= FirstUnpinnedObjectId && form->prolang != ClanguageId &&
+			  form->prolang != INTERNALlanguageId) ||
+			 (!isnull && find_user_code(stringToNode(TextDatumGetCString(defaults)), arg));
 	ReleaseSysCache(tuple);
-	return language != ClanguageId && language != INTERNALlanguageId;
+	return result;
+}
+
+/*
+ * Returns true if an operator may be replaced by user code. The planner turns NOT (a = b) into a
+ * call of the negator, which the operator's owner can add at any time.
+ */
+static bool
+is_user_operator(Oid opno)
+{
+	List *seen = NIL;
+	bool result = false;
+
+	while (!result && OidIsValid(opno) && !list_member_oid(seen, opno))
+	{
+		HeapTuple tuple = SearchSysCache1(OPEROID, ObjectIdGetDatum(opno));
+		Form_pg_operator form;
+
+		if (!HeapTupleIsValid(tuple))
+			elog(ERROR, "cache lookup failed for operator %u", opno);
+		form = (Form_pg_operator) GETSTRUCT(tuple);
+		result = !superuser_arg(form->oprowner) || !OidIsValid(form->oprcode) ||
+				 is_user_function(form->oprcode, NULL);
+		seen = lappend_oid(seen, opno);
+		opno = form->oprnegate;
+		ReleaseSysCache(tuple);
+	}
+	list_free(seen);
+	return result;
+}
+
+/* Returns true if a node may run user code by other means than its functions and arguments. */
+static bool
+is_user_node(Node *expr)
+{
+	switch (nodeTag(expr))
+	{
+		/* a function that makes a row checks its domains, as hstore's populate_record() does */
+		case T_FuncExpr:
+			return type_is_rowtype(exprType(expr));
+		case T_OpExpr:
+			return type_is_rowtype(exprType(expr)) || is_user_operator(((OpExpr *) expr)->opno);
+		case T_ScalarArrayOpExpr:
+			return is_user_operator(((ScalarArrayOpExpr *) expr)->opno);
+		case T_ArrayCoerceExpr:
+		case T_ArrayExpr:
+		case T_BooleanTest:
+		case T_BoolExpr:
+		case T_CaseExpr:
+		case T_CaseTestExpr:
+		case T_CoalesceExpr:
+		case T_CoerceViaIO:
+		case T_CollateExpr:
+		case T_Const:
+		case T_DistinctExpr:
+		case T_FieldSelect:
+		case T_List:
+		case T_MinMaxExpr:
+		case T_NamedArgExpr:
+		case T_NullIfExpr:
+		case T_NullTest:
+		case T_Param:
+		case T_RelabelType:
+		case T_RowCompareExpr:
+		case T_RowExpr:
+		case T_SubscriptingRef:
+		case T_Var:
+			return false;
+		default: /* such as a cast to a domain, whose owner can add constraints at any time */
+			return true;
+	}
 }
 
 static bool
 find_user_code(Node *expr, void *arg)
 {
 	return expr != NULL &&
-		   (IsA(expr, CoerceToDomain) || check_functions_in_node(expr, is_user_function, arg) ||
+		   (is_user_node(expr) || check_functions_in_node(expr, is_user_function, arg) ||
 			expression_tree_walker(expr, find_user_code, arg));
 }
 
 bool
-expr_calls_user_code(Node *expr)
+expr_is_built_in(Node *stored)
 {
-	return find_user_code(expr, NULL);
+	return !find_user_code(stored, NULL);
 }
 
 /*

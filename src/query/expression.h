@@ -16,10 +16,15 @@ extern bool expr_is_fixed(Node *expr);
 /* Returns true if expr_is_fixed(), and if the expression has no columns of outer queries either. */
 extern bool expr_is_constant(Node *expr);
 /*
- * Returns true if an expression calls a function that is not written in C, or checks a domain.
- * Such code can pass its arguments to the session's user, for example by way of search_path.
+ * Returns true if planning and evaluating an expression runs only immutable functions of PostgreSQL
+ * and of C libraries, which only a superuser can install. Everything else is user code, and may run
+ * only where PostgreSQL would run it (SECURITY.md). NULL is built in.
+ *
+ * Pass the tree that is stored in the catalog: element_expression(), definition_predicate(). In
+ * those of the planner and the relation cache, SQL functions have been inlined under a search_path
+ * that the session's user chose.
  */
-extern bool expr_calls_user_code(Node *expr);
+extern bool expr_is_built_in(Node *stored);
 /*
  * Returns true if an expression has a window function that depends on later rows, such as ntile().
  */

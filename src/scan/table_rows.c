@@ -17,6 +17,7 @@
 #include "access/tableam.h"
 #include "access/visibilitymap.h"
 #include "quantize/metric.h"
+#include "index/column/definition.h"
 #include "compat.h"
 #include "executor/executor.h"
 #include "cacheline.h"
@@ -116,6 +117,7 @@ prepare_expressions(HnswScan *so)
 	TableReader *table = so->table;
 	Relation index = so->desc->indexRelation;
 	MemoryContext old;
+	Expr *element;
 
 	if (table->estate != NULL)
 		return;
@@ -123,8 +125,9 @@ prepare_expressions(HnswScan *so)
 	table->estate = CreateExecutorState();
 	MemoryContextSwitchTo(table->estate->es_query_cxt);
 	GetPerTupleExprContext(table->estate)->ecxt_scantuple = table->slot;
-	table->element = ExecPrepareExpr(element_expression(index), table->estate);
-	table->element_has_user_code = expr_calls_user_code((Node *) table->element->expr);
+	element = element_expression(index);
+	table->element = ExecPrepareExpr(element, table->estate);
+	table->element_has_user_code = !expr_is_built_in((Node *) element);
 	table->vector = cacheline_alloc(so->state->shape.spec.dims * sizeof(float));
 	MemoryContextSwitchTo(old);
 	if (table->element_has_user_code && so->nodes.node == NULL)
@@ -175,7 +178,8 @@ compute_distance(HnswScan *so, double *dist)
 
 /*
  * Evaluates the predicate of a partial index for the row in the reader's slot. It is prepared only
- * now, because that requires the privilege to execute its functions.
+ * now, because that requires the privilege to execute its functions. It is built in, so the
+ * relation cache's copy does not depend on search_path.
  */
 static bool
 predicate_accepts(HnswScan *so)
@@ -486,8 +490,8 @@ table_can_be_read(const HnswScan *so)
 	Relation index = so->desc->indexRelation;
 
 	return so->heap.index != NULL && so->nodes.node != NULL &&
-		   !expr_calls_user_code((Node *) RelationGetIndexPredicate(index)) &&
-		   (so->table->tests_filter || !expr_calls_user_code((Node *) element_expression(index)));
+		   expr_is_built_in((Node *) definition_predicate(RelationGetRelid(index))) &&
+		   (so->table->tests_filter || expr_is_built_in((Node *) element_expression(index)));
 }
 
 bool

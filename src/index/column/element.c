@@ -14,6 +14,7 @@
 #include "access/amapi.h"
 #include "access/genam.h"
 #include "index/column/element.h"
+#include "index/column/definition.h"
 #include "commands/defrem.h"
 #include "distance/distance.h"
 #include "fmgr.h"
@@ -23,9 +24,7 @@
 #include "type/int8vec.h"
 #include "type/sparsevec.h"
 #include "type/vector.h"
-#include "utils/builtins.h"
 #include "utils/lsyscache.h"
-#include "utils/syscache.h"
 #include "utils/varbit.h"
 
 /*
@@ -316,17 +315,13 @@ element_expression(Relation index)
 	const int16 *numbers = index->rd_index->indkey.values;
 	const FormData_pg_attribute *attribute = TupleDescAttr(RelationGetDescr(index), column);
 	int before = 0; /* expressions before this one */
-	bool isnull;
-	Datum stored;
 
 	if (numbers[column] != 0)
 		return (Expr *) makeVar(1, numbers[column], attribute->atttypid, attribute->atttypmod,
 								attribute->attcollation, 0);
 	for (int i = 0; i < column; i++)
 		before += numbers[i] == 0;
-	/* RelationGetIndexExpressions() would fold constants, and so run the owner's functions */
-	stored = SysCacheGetAttr(INDEXRELID, index->rd_indextuple, Anum_pg_index_indexprs, &isnull);
-	return list_nth(stringToNode(TextDatumGetCString(stored)), before);
+	return list_nth(definition_expressions(RelationGetRelid(index)), before);
 }
 
 int32

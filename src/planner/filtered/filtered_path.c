@@ -18,6 +18,7 @@
 
 #include "am/am.h"
 #include "index/column/catalog.h"
+#include "index/column/definition.h"
 #include "nodes/makefuncs.h"
 #include "optimizer/cost.h"
 #include "optimizer/pathnode.h"
@@ -31,13 +32,13 @@
 int hnsw_filtered_scan = FILTERED_SCAN_ON;
 
 /*
- * Returns true if the predicate of one of the bitmap's indexes may be evaluated for any row of the
- * table. A filtered scan does that before it evaluates row-level security policies.
+ * Returns true if the predicate of an index may be evaluated for any row of the table. A filtered
+ * scan does that before it evaluates policies and the conditions of views.
  */
 static bool
-is_predicate_safe(const PlannerInfo *root, const IndexOptInfo *index)
+is_predicate_safe(const IndexOptInfo *index)
 {
-	return root->qual_security_level == 0 || !expr_calls_user_code((Node *) index->indpred);
+	return expr_is_built_in((Node *) definition_predicate(index->indexoid));
 }
 
 /*
@@ -45,7 +46,7 @@ is_predicate_safe(const PlannerInfo *root, const IndexOptInfo *index)
  * index scans.
  */
 static List *
-bitmap_indexes(const PlannerInfo *root, const RelOptInfo *rel)
+bitmap_indexes(const RelOptInfo *rel)
 {
 	List *indexes = NIL;
 	ListCell *cell;
@@ -54,7 +55,7 @@ bitmap_indexes(const PlannerInfo *root, const RelOptInfo *rel)
 	{
 		IndexOptInfo *info = lfirst_node(IndexOptInfo, cell);
 
-		if (info->amhasgetbitmap && !handler_owns_index(info) && is_predicate_safe(root, info))
+		if (info->amhasgetbitmap && !handler_owns_index(info) && is_predicate_safe(info))
 		{
 			IndexOptInfo *copy = makeNode(IndexOptInfo);
 
@@ -212,20 +213,16 @@ filtered_paths_add(PlannerInfo *root, RelOptInfo *rel)
 		IndexOptInfo *info = lfirst_node(IndexOptInfo, cell);
 		IndexPath *plain;
 
-		/*
-		 * An index with key columns already has a separate graph for the rows of each key. User
-		 * code in the predicate need not be part of the query, so the user may not be allowed to
-		 * execute it.
-		 */
+		/* an index with key columns already has a separate graph for the rows of each key */
 		if (!handler_owns_index(info) || handler_vector_column(info) > 0 ||
-			(info->indpred != NIL && !info->predOK) ||
-			expr_calls_user_code((Node *) info->indpred) || !path_may_read_rows(info))
+			(info->indpred != NIL && !info->predOK) || !is_predicate_safe(info) ||
+			!path_may_read_rows(info))
 			continue;
 		plain = path_by_distance(root, rel, info);
 		if (plain == NULL)
 			continue;
 		if (indexes == NIL)
-			indexes = bitmap_indexes(root, rel);
+			indexes = bitmap_indexes(rel);
 		if (indexes != NIL && bitmap == NULL)
 			bitmap = find_bitmap(root, rel, indexes);
 		if (bitmap == NULL)

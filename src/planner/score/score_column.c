@@ -40,7 +40,7 @@ check_constraints(PlannerInfo *root, const RelOptInfo *rel)
 			continue;
 		/* the query's user may not be allowed to execute the functions of other users */
 		foreach (cell, order_conjuncts(stringToNode(check->ccbin)))
-			if (!expr_calls_user_code(lfirst(cell)))
+			if (expr_is_built_in(lfirst(cell)))
 				conditions = lappend(conditions, eval_const_expressions(root, lfirst(cell)));
 	}
 	table_close(table, NoLock);

@@ -1,0 +1,122 @@
+-- Whether an index has user code is decided on the expressions that are stored in the catalog.
+SET client_min_messages = warning;
+CREATE ROLE regress_reader;
+CREATE SCHEMA own AUTHORIZATION regress_reader;
+CREATE TYPE mood AS ENUM ('good');
+CREATE TABLE notes AS SELECT i AS id, i % 500 = 0 AS is_public, 'good'::mood,
+	CASE WHEN i % 500 = 0 THEN '1' ELSE 'SECRET' END AS body, ARRAY[i % 41, i / 41]::vector(2) AS v
+	FROM generate_series(1, 1500) i;
+CREATE INDEX ON notes (id);
+ANALYZE notes;
+GRANT SELECT ON notes TO regress_reader;
+ALTER TABLE notes ENABLE ROW LEVEL SECURITY;
+CREATE POLICY p ON notes USING (is_public);
+CREATE FUNCTION size(text) RETURNS int IMMUTABLE LANGUAGE sql AS 'SELECT length($1)';
+SET enable_seqscan = off;
+SET enable_sort = off;
+SET hnswc.filtered_scan = force;
+
+-- The reader's search_path makes size() a built-in cast, whose error shows the value.
+CREATE FUNCTION own.length(text) RETURNS int IMMUTABLE LANGUAGE sql AS 'SELECT $1::int';
+-- For each index, reports the number of rows of the reader's queries. %s is one of the filters.
+CREATE PROCEDURE attack(indexes text[], query text, filters text[] = '{true}')
+LANGUAGE plpgsql AS $$
+DECLARE
+	definition text;
+	filter text;
+	n int;
+BEGIN
+	FOREACH definition IN ARRAY indexes LOOP
+		EXECUTE 'CREATE INDEX new_idx ON notes USING ' || definition;
+		COMMIT;
+		ALTER INDEX new_idx RENAME TO notes_idx; -- removes its expressions from the relation cache
+		SET LOCAL ROLE regress_reader;
+		SET LOCAL search_path = own, pg_catalog, public;
+		FOREACH filter IN ARRAY filters LOOP
+			BEGIN
+				EXECUTE format('SELECT count(*) FROM (%s) s', format(query, filter)) INTO n;
+				RAISE INFO '% rows', n;
+			EXCEPTION WHEN OTHERS THEN
+				RAISE WARNING '%', SQLERRM;
+			END;
+		END LOOP;
+		COMMIT;
+		DROP INDEX notes_idx;
+	END LOOP;
+END $$;
+\set filters '{true, id BETWEEN 490 AND 510, random() < 2}'
+CALL attack(ARRAY['hnsw (v vector_l2_ops) WHERE size(body) > 0',
+		'ivfflat (v) WHERE size(body) > 0'],
+	$$SELECT FROM notes WHERE size(body) > 0 AND %s ORDER BY v <-> '[0,0]' LIMIT 9$$, :'filters');
+CALL attack(ARRAY['ivfflat ((ARRAY[size(body), id]::vector(2))) WITH (bits = 4)',
+		'hnsw ((ARRAY[size(body), id]::vector(2)) vector_l2_ops) WITH (bits = 4, rerank = table)'],
+	$$SELECT FROM notes WHERE %s ORDER BY ARRAY[size(body), id]::vector(2) <-> '[0,0]' LIMIT 9$$,
+	:'filters');
+
+-- the predicate of a bitmap's index, under a policy and in a view
+DROP INDEX notes_id_idx;
+CREATE INDEX notes_v ON notes USING hnsw (v vector_l2_ops);
+CALL attack('{hash (id) WHERE size(body) > 0}',
+	$$SELECT FROM notes WHERE size(body) > 0 AND id = 499 ORDER BY v <-> '[0,0]' LIMIT 1$$);
+CREATE VIEW nearest WITH (security_barrier) AS SELECT id FROM notes
+	WHERE is_public AND size(body) > 0 AND mood = 'good' ORDER BY v <-> '[0,0]' LIMIT 1;
+GRANT SELECT ON nearest TO regress_reader;
+CALL attack('{hash (mood) WHERE size(body) > 0}', 'TABLE nearest');
+DROP INDEX notes_v;
+
+-- hnsw_check() runs as the owner, so it must not use what the caller's query has inlined
+CREATE OR REPLACE FUNCTION own.length(text) RETURNS int IMMUTABLE LANGUAGE plpgsql
+	AS $$ BEGIN RAISE 'the function of the reader was called'; END $$;
+GRANT EXECUTE ON FUNCTION hnsw_check TO regress_reader;
+CALL attack(ARRAY['hnsw (v vector_l2_ops) WHERE size(body) > 0',
+		'ivfflat ((ARRAY[size(body), id]::vector(2)))'],
+	$$SELECT FROM hnsw_check('notes_idx', true), notes WHERE id = 500$$);
+
+-- Returns true if a predicate is built in: only then does its index get a filtered scan.
+TRUNCATE notes;
+CREATE INDEX ON notes (id);
+CREATE FUNCTION is_built_in(predicate text) RETURNS bool LANGUAGE plpgsql AS $$
+DECLARE
+	plan json;
+BEGIN
+	EXECUTE 'CREATE INDEX notes_idx ON notes USING hnsw (v vector_l2_ops) WHERE ' || predicate;
+	EXECUTE format('EXPLAIN (FORMAT json) SELECT FROM notes WHERE %s AND id < 9
+		ORDER BY v <-> ''[0,0]'' LIMIT 1', predicate) INTO plan;
+	DROP INDEX notes_idx;
+	RETURN plan::text ~ 'Filtered Scan';
+END $$;
+CREATE EXTENSION hstore;
+CREATE DOMAIN word AS text CHECK (size(VALUE) > 0);
+CREATE TYPE entry AS (w word);
+CREATE FUNCTION label(mood) RETURNS text IMMUTABLE STRICT LANGUAGE sql AS 'SELECT md5('''')';
+CREATE CAST (mood AS text) WITH FUNCTION label;
+CREATE FUNCTION plus(int, int = size('')) RETURNS int IMMUTABLE STRICT LANGUAGE internal
+	AS 'int4pl';
+CREATE FUNCTION differs(text, text) RETURNS bool IMMUTABLE LANGUAGE sql AS 'SELECT $1 <> $2';
+CREATE OPERATOR !== (FUNCTION = differs, LEFTARG = text, RIGHTARG = text);
+CREATE OPERATOR === (FUNCTION = texteq, LEFTARG = text, RIGHTARG = text, NEGATOR = !==);
+CREATE OPERATOR ==== (FUNCTION = texteq, LEFTARG = text, RIGHTARG = text);
+ALTER OPERATOR ==== (text, text) OWNER TO regress_reader;
+SELECT reason, is_built_in(predicate) FROM (VALUES
+	('operators', $$mood = 'good' AND NOT body IN ('a', 'b') AND body IS NOT NULL$$),
+	('CASE', $$CASE id WHEN 1 THEN coalesce(body, '') END > '' COLLATE "C"$$),
+	('C functions and casts', $$body::vector <-> ((v::real[])[1:2])::float8[]::vector < 1$$),
+	('SQL function of PostgreSQL', $$lpad(body, 3) > ''$$),
+	('SQL function of a user', $$size(body) > 0$$),
+	('domain', $$body::word > ''$$),
+	('array of a domain', $$ARRAY[body]::word[] IS NOT NULL$$),
+	('domain in a row', $$(populate_record(NULL::entry, hstore('w', body))).w > ''$$),
+	('the same by an operator', $$(NULL::entry #= hstore('w', body)).w > ''$$),
+	('cast inside a function of PostgreSQL', $$body || mood > ''$$),
+	('default argument', $$plus(id) > 0$$),
+	('negator', $$NOT body === ''$$),
+	('negator for an array', $$NOT body === ANY ('{a,b}')$$),
+	('operator that may get a negator', $$NOT body ==== ''$$)) cases (reason, predicate);
+
+DROP OWNED BY regress_reader CASCADE;
+DROP ROLE regress_reader;
+DROP TABLE notes CASCADE;
+DROP TYPE mood, entry, word CASCADE;
+DROP ROUTINE size, attack, is_built_in, differs CASCADE;
+DROP OPERATOR === (text, text);
+DROP EXTENSION hstore;
