@@ -131,6 +131,7 @@ is_user_node(Node *expr)
 		case T_NullIfExpr:
 		case T_NullTest:
 		case T_Param:
+		case T_RangeTblFunction:
 		case T_RelabelType:
 		case T_RowCompareExpr:
 		case T_RowExpr:

@@ -47,7 +47,7 @@ table_is_repeatable(const RelOptInfo *rel, const RangeTblEntry *rte, bool is_sub
 			/* the rows are stored; but all scans of a work table share one read position */
 			return !rte->self_reference;
 		case RTE_FUNCTION:
-			return !expr_calls_user_code((Node *) rte->functions);
+			return expr_is_built_in((Node *) rte->functions);
 		case RTE_VALUES:
 		case RTE_RESULT:
 			return true;
