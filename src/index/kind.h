@@ -73,7 +73,7 @@ typedef struct IndexKind
 	const struct ScanMethods *scan;
 	/*
 	 * Scans find nearly all of the nearest rows, however many are read. The planner uses only such
-	 * indexes for all rows within a distance, and prefers them to others.
+	 * indexes for queries that read all rows, and prefers them to others.
 	 */
 	bool has_high_recall;
 

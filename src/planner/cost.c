@@ -44,7 +44,6 @@
 #include "planner/key_paths.h"
 #include "planner/path_use.h"
 #include "planner/path.h"
-#include "planner/range.h"
 #include "planner/score/score_node.h"
 #include "query/left_out.h"
 #include "scan/scan.h"
@@ -363,8 +362,7 @@ hnswcostestimate(PlannerInfo *root, IndexPath *path, double loop_count, Cost *in
 						model.reranked * model.rerank +
 						(use == PATH_LAST_RESORT ? LAST_RESORT_COST : 0);
 	model.rows *= graphs;
-	reads = range_ends(root, path) ? range_rows(root, path)
-								   : model.rows / default_selectivity_correction(root, path);
+	reads = model.rows / default_selectivity_correction(root, path);
 	*indexTotalCost =
 		*indexStartupCost +
 		reads * (row_visits * (model.visit + model.page) +

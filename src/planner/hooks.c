@@ -22,7 +22,6 @@
 #include "planner/key_paths.h"
 #include "planner/path.h"
 #include "planner/path_use.h"
-#include "planner/range.h"
 #include "planner/score/score_node.h"
 #include "planner/planner.h"
 #include "planner/rewrite/rewrite.h"
@@ -79,7 +78,6 @@ set_rel_pathlist(PlannerInfo *root, RelOptInfo *rel, Index rti, RangeTblEntry *r
 		{
 			filtered_count_keys(root, rel);
 			paths_add(root, rel);
-			range_paths_add(root, rel);
 		}
 		filtered_paths_add(root, rel);
 		paths_prefer_keys(root, rel);
@@ -196,10 +194,6 @@ define_settings(void)
 		"Sets whether queries that express a distance in another way can use an index.",
 		"If it is off, only ORDER BY column operator value uses an index.", &hnsw_rewrite, true,
 		PGC_USERSET, GUC_EXPLAIN, NULL, NULL, NULL);
-	DefineCustomBoolVariable(
-		"hnswc.range_scan", "Sets whether queries for all rows within a distance can use an index.",
-		"With an index they are faster, but some of the rows may be missing.", &hnsw_range_scan,
-		false, PGC_USERSET, GUC_EXPLAIN, NULL, NULL, NULL);
 	DefineCustomEnumVariable("hnswc.filtered_scan",
 							 "Sets whether indexes on other columns can restrict a vector search.",
 							 "If it is off, rows are filtered one by one. With \"force\", such a "

@@ -45,7 +45,13 @@
 #include "query/left_out.h"
 #include "utils/lsyscache.h"
 
-OpExpr *
+/*
+ * Converts a call of a distance function to the index's operator, with the indexed expression on
+ * the left. Returns NULL if the call is another distance, or if it is not between the indexed
+ * expression and an expression without columns of the same table. The latter may have columns of
+ * other tables.
+ */
+static OpExpr *
 path_distance(const DistanceCall *call, IndexOptInfo *info)
 {
 	const char *fault;

@@ -19,13 +19,6 @@ extern void paths_add(PlannerInfo *root, RelOptInfo *rel);
  */
 extern IndexPath *path_by_distance(PlannerInfo *root, RelOptInfo *rel, IndexOptInfo *index);
 
-/*
- * Converts a call of a distance function to the index's operator, with the indexed expression on
- * the left. Returns NULL if the call is another distance, or if it is not between the indexed
- * expression and an expression without columns of the same table. The latter may have columns of
- * other tables.
- */
-extern OpExpr *path_distance(const DistanceCall *call, IndexOptInfo *index);
 
 /*
  * Returns the distance by which an index can return its rows in the order of a sort key, whose

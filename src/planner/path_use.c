@@ -17,8 +17,6 @@
  *     them, but a last resort if they look at all rows.
  *   - A filter on the vector that nulls pass (v IS NULL, (v <-> $1 < 1) IS NOT FALSE) asks for rows
  *     that are not in the index. The path is never used for it.
- *   - With hnswc.range_scan, a path that ends at a limit of the distance returns all rows within
- *   it.
  *
  * A scan may also end before it has returned all rows of the index, depending on the settings. The
  * steps that look at more rows then never get the path.
@@ -36,7 +34,6 @@
 #include "optimizer/tlist.h"
 #include "planner/path.h"
 #include "planner/path_use.h"
-#include "planner/range.h"
 #include "planner/unindexed_rows.h"
 #include "query/chain.h"
 #include "query/expression.h"
@@ -187,7 +184,7 @@ path_use(PlannerInfo *root, const IndexPath *path)
 	bool to_end = !is_stopped(root) || !is_limit_met(root, path);
 
 	Assert(handler_owns_index(index));
-	if ((!at_last && !for_nulls && !to_end) || range_ends(root, path))
+	if (!at_last && !for_nulls && !to_end)
 		return PATH_FREE;
 	if ((at_last && is_scan_cut(index)) ||
 		!unindexed_none(root, index, distance, at_last || for_nulls, at_last))

@@ -173,7 +173,6 @@ sub settings
 	# high costs instead of enable_seqscan = off, which would force index plans that are only a last
 	# resort
 	push @chosen, 'SET seq_page_cost = ' . $random->one_of(1, 1000, 1000, 1000) . ';';
-	push @chosen, 'SET hnswc.range_scan = ' . $random->one_of('on', 'off') . ';';
 	push @chosen, 'SET hnswc.adaptive_search = ' . $random->one_of('on', 'off', 'off') . ';';
 	return join ' ', @chosen;
 }
