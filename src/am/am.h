@@ -27,7 +27,6 @@
 #define HNSWC_DEFAULT_EF_CONSTRUCTION 64
 #define HNSWC_DEFAULT_EF_SEARCH 40
 
-#define HNSWC_MAX_SCAN_MEM_MULTIPLIER 1000.0
 #define HNSWC_MAX_RECALL 0.999
 
 #define IVFFLAT_DEFAULT_LISTS 100
@@ -51,14 +50,9 @@ typedef struct HnswOptions
 	int rerank; /* RerankSource */
 	/* for searches */
 	int ef_search;
-	int adaptive_search; /* 1 or 0 */
-	int iterative_scan;  /* IterativeScan */
-	int max_scan_tuples;
-	double scan_mem_multiplier;
 	double recall;
 	int calibration; /* offset of a string, see settings.c; 0: none */
-	bool row_map;
-	int lists; /* of ivfflat; 0 for hnsw, as m and ef_construction are for ivfflat */
+	int lists;       /* of ivfflat; 0 for hnsw, as m and ef_construction are for ivfflat */
 } HnswOptions;
 
 /* handler.c */

@@ -7,8 +7,6 @@
  */
 #include "postgres.h"
 
-#include <limits.h>
-
 #include "access/reloptions.h"
 #include "am/am.h"
 #include "catalog/pg_type.h"
@@ -43,17 +41,6 @@ static relopt_enum_elt_def rerank_options[] = {
 	{"index", RERANK_INDEX},
 	{"half", RERANK_HALF},
 	{"table", RERANK_TABLE},
-	{(const char *) NULL, 0},
-};
-
-static relopt_enum_elt_def switch_options[] = {
-	{"on", 1}, {"off", 0}, {"true", 1}, {"false", 0}, {(const char *) NULL, 0},
-};
-
-static relopt_enum_elt_def iterative_scan_options[] = {
-	{"off", ITERATIVE_SCAN_OFF},
-	{"strict_order", ITERATIVE_SCAN_STRICT},
-	{"relaxed_order", ITERATIVE_SCAN_RELAXED},
 	{(const char *) NULL, 0},
 };
 
@@ -97,29 +84,6 @@ add_common_options(relopt_kind kind)
 		calibration_check, ShareUpdateExclusiveLock);
 }
 
-/* Adds the options for searches. ALTER INDEX takes a lock that lets searches and writes go on. */
-static void
-add_search_options(void)
-{
-	const LOCKMODE lock = ShareUpdateExclusiveLock;
-
-	add_int_reloption(hnsw_relopt_kind, "ef_search", "Candidates that a search keeps",
-					  OPTION_NOT_GIVEN, 1, HNSWC_MAX_EF_SEARCH, lock);
-	add_enum_reloption(hnsw_relopt_kind, "adaptive_search",
-					   "Whether each search decides how many candidates it keeps", switch_options,
-					   OPTION_NOT_GIVEN, "Valid values are \"on\" and \"off\".", lock);
-	add_enum_reloption(hnsw_relopt_kind, "iterative_scan",
-					   "Whether a scan continues until its LIMIT is reached, and in which order",
-					   iterative_scan_options, OPTION_NOT_GIVEN,
-					   "Valid values are \"off\", \"strict_order\", and \"relaxed_order\".", lock);
-	add_int_reloption(hnsw_relopt_kind, "max_scan_tuples",
-					  "Visited nodes after which a scan does not continue", OPTION_NOT_GIVEN, 1,
-					  INT_MAX, lock);
-	add_real_reloption(hnsw_relopt_kind, "scan_mem_multiplier",
-					   "Memory of a scan, as a multiple of work_mem", OPTION_NOT_GIVEN, 1.0,
-					   HNSWC_MAX_SCAN_MEM_MULTIPLIER, lock);
-}
-
 void
 options_init(void)
 {
@@ -135,11 +99,9 @@ options_init(void)
 	add_int_reloption(hnsw_relopt_kind, "layers",
 					  "Layers of the graph; 0: as many as its size needs", 0, 0, 1,
 					  AccessExclusiveLock);
-	add_bool_reloption(hnsw_relopt_kind, "row_map",
-					   "Stores the position of each row of the table in the index", true,
-					   AccessExclusiveLock);
+	add_int_reloption(hnsw_relopt_kind, "ef_search", "Candidates that a search keeps",
+					  OPTION_NOT_GIVEN, 1, HNSWC_MAX_EF_SEARCH, ShareUpdateExclusiveLock);
 	add_common_options(hnsw_relopt_kind);
-	add_search_options();
 	ivfflat_relopt_kind = add_reloption_kind();
 	add_int_reloption(ivfflat_relopt_kind, "lists",
 					  "Number of probes that stands for the whole index", IVFFLAT_DEFAULT_LISTS, 1,
@@ -160,13 +122,8 @@ hnswoptions(Datum reloptions, bool validate)
 		{"bits", RELOPT_TYPE_ENUM, offsetof(HnswOptions, bits)},
 		{"rerank", RELOPT_TYPE_ENUM, offsetof(HnswOptions, rerank)},
 		{"ef_search", RELOPT_TYPE_INT, offsetof(HnswOptions, ef_search)},
-		{"adaptive_search", RELOPT_TYPE_ENUM, offsetof(HnswOptions, adaptive_search)},
-		{"iterative_scan", RELOPT_TYPE_ENUM, offsetof(HnswOptions, iterative_scan)},
-		{"max_scan_tuples", RELOPT_TYPE_INT, offsetof(HnswOptions, max_scan_tuples)},
-		{"scan_mem_multiplier", RELOPT_TYPE_REAL, offsetof(HnswOptions, scan_mem_multiplier)},
 		{"recall", RELOPT_TYPE_REAL, offsetof(HnswOptions, recall)},
 		{"calibration", RELOPT_TYPE_STRING, offsetof(HnswOptions, calibration)},
-		{"row_map", RELOPT_TYPE_BOOL, offsetof(HnswOptions, row_map)},
 	};
 
 	return (bytea *) build_reloptions(reloptions, validate, hnsw_relopt_kind, sizeof(HnswOptions),
@@ -407,7 +364,6 @@ options_choose_graph(const HnswOptions *options, const ElementType *type, IndexS
 	shape->m = is_binary ? widest_m(shape, options->m) : options->m;
 	shape->ef_construction = options->ef_construction;
 	shape->layers = options->layers;
-	shape->row_map = options->row_map;
 	if (options->ef_construction < 2 * options->m)
 		ereport(ERROR, (errcode(ERRCODE_INVALID_PARAMETER_VALUE),
 						errmsg("ef_construction must be greater than or equal to 2 * m")));

@@ -1,6 +1,6 @@
 /*
- * settings.c: how an index is searched: the settings hnsw.* and ivfflat.* of a session, and the
- * options of the same names that an hnsw index may have.
+ * settings.c: how an index is searched: the settings of a session, and the options ef_search and
+ * recall of an index.
  *
  * A setting that is set anywhere counts: in the session or the transaction, for the role, the
  * database, a function or the server. Otherwise the index's option counts, and if there is none,
@@ -22,23 +22,7 @@
 #include "utils/guc.h"
 #include "utils/memutils.h"
 
-/* Settings that are also options of an index. */
-typedef enum Setting
-{
-	SETTING_EF_SEARCH,
-	SETTING_ADAPTIVE_SEARCH,
-	SETTING_ITERATIVE_SCAN,
-	SETTING_MAX_SCAN_TUPLES,
-	SETTING_SCAN_MEM_MULTIPLIER,
-	SETTING_RECALL,
-} Setting;
-
-#define NSETTINGS (SETTING_RECALL + 1)
-
-static const char *const setting_names[NSETTINGS] = {
-	"hnsw.ef_search",       "hnswc.adaptive_search",    "hnsw.iterative_scan",
-	"hnsw.max_scan_tuples", "hnsw.scan_mem_multiplier", "hnswc.recall",
-};
+#define HNSWC_MAX_SCAN_MEM_MULTIPLIER 1000.0
 
 /* The values of the settings hnsw.*. If pgvector has defined these, they keep the defaults. */
 static ScanSettings session = {
@@ -58,10 +42,11 @@ static ScanSettings list_session = {
 };
 
 /*
- * PostgreSQL's records of the settings, which say whether a value was set. NULL if pgvector has
- * defined them.
+ * PostgreSQL's records of the settings that are also options of an index. They say whether a value
+ * was set. NULL if pgvector has defined the setting.
  */
-static const struct config_generic *setting_records[NSETTINGS];
+static const struct config_generic *ef_search_record;
+static const struct config_generic *recall_record;
 
 /* The value of hnswc.recall; 0 if no recall is asked for. */
 static double session_recall;
@@ -155,8 +140,7 @@ settings_init(bool with_pgvector_names)
 		"It raises hnsw.ef_search or hnswc.leaves to the value that hnsw_calibrate() has "
 		"measured for the index. Zero turns that off.",
 		&session_recall, 0, 0, HNSWC_MAX_RECALL, PGC_USERSET, GUC_EXPLAIN, NULL, NULL, NULL);
-	setting_records[SETTING_ADAPTIVE_SEARCH] = FIND_SETTING("hnswc.adaptive_search");
-	setting_records[SETTING_RECALL] = FIND_SETTING("hnswc.recall");
+	recall_record = FIND_SETTING("hnswc.recall");
 	if (!with_pgvector_names)
 		return;
 	if (pgvector_has_settings())
@@ -174,25 +158,23 @@ settings_init(bool with_pgvector_names)
 		return;
 	}
 	pgvector_settings_init();
-	/* after all are defined, because defining a setting may move the records of others */
-	for (int i = 0; i < NSETTINGS; i++)
-		setting_records[i] = FIND_SETTING(setting_names[i]);
+	ef_search_record = FIND_SETTING("hnsw.ef_search");
 }
 
 void
 settings_check_ours(void)
 {
-	if (setting_records[SETTING_EF_SEARCH] == NULL)
+	if (ef_search_record == NULL)
 		ereport(ERROR, (errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
 						errmsg("the settings hnsw.* are pgvector's in this session"),
 						errdetail("pgvector's library was loaded first.")));
 }
 
-/* Returns true if the setting has a value that is not its default. */
+/* Returns true if an index's option is given, and the setting of the same name is not set. */
 static bool
-is_set(Setting setting)
+option_counts(double option, const struct config_generic *setting)
 {
-	return setting_records[setting] != NULL && setting_records[setting]->source > PGC_S_DEFAULT;
+	return option != OPTION_NOT_GIVEN && (setting == NULL || setting->source == PGC_S_DEFAULT);
 }
 
 /* Warns that hnswc.recall has no effect on an index; once for each index and session. */
@@ -214,17 +196,6 @@ warn_uncalibrated(Relation index)
 }
 
 /*
- * Replaces `value` by an index's option, unless the option was not given or the session's setting
- * is set.
- */
-#define TAKE_OPTION(value, setting, given)    \
-	do                                        \
-	{                                         \
-		if ((given) >= 0 && !is_set(setting)) \
-			(value) = (given);                \
-	} while (0)
-
-/*
  * Returns the width that gives the recall which is asked for; 0 if there is none, or no
  * calibration.
  */
@@ -232,9 +203,9 @@ static int
 calibrated_width(Relation index)
 {
 	const HnswOptions *options = options_of(index);
-	double recall = session_recall;
+	double recall =
+		option_counts(options->recall, recall_record) ? options->recall : session_recall;
 
-	TAKE_OPTION(recall, SETTING_RECALL, options->recall);
 	if (recall == 0)
 		return 0;
 	if (options->calibration != 0)
@@ -251,12 +222,8 @@ settings_of_graph(Relation index, ScanSettings *settings)
 
 	*settings = session;
 	settings->m = options->m;
-	TAKE_OPTION(settings->ef_search, SETTING_EF_SEARCH, options->ef_search);
-	TAKE_OPTION(settings->adaptive_search, SETTING_ADAPTIVE_SEARCH, options->adaptive_search);
-	TAKE_OPTION(settings->iterative_scan, SETTING_ITERATIVE_SCAN, options->iterative_scan);
-	TAKE_OPTION(settings->max_scan_tuples, SETTING_MAX_SCAN_TUPLES, options->max_scan_tuples);
-	TAKE_OPTION(settings->scan_mem_multiplier, SETTING_SCAN_MEM_MULTIPLIER,
-				options->scan_mem_multiplier);
+	if (option_counts(options->ef_search, ef_search_record))
+		settings->ef_search = options->ef_search;
 	settings->ef_search = Max(settings->ef_search, calibrated);
 	Assert(settings->ef_search >= 1 && settings->ef_search <= HNSWC_MAX_EF_SEARCH);
 }

@@ -39,7 +39,6 @@ graph_index_open(Relation index, IndexState *state, const MetaPage *meta)
 	META_CHECK_RANGE(layers, 0, 1);
 	META_CHECK_RANGE(m, GRAPH_MIN_M, GRAPH_MAX_M);
 	META_CHECK_RANGE(ef_construction, GRAPH_MIN_EF_CONSTRUCTION, GRAPH_MAX_EF_CONSTRUCTION);
-	META_CHECK_RANGE(row_map, 0, 1);
 	META_CHECK_PAIR(nkeys, key_root);
 	shape_layout(&state->shape, layout);
 	META_CHECK_EQUAL(code_size, layout->code_size);

@@ -98,7 +98,6 @@ metapage_init(MetaPage *meta, const IndexShape *shape, Size params_size)
 	meta->m = shape->m;
 	meta->ef_construction = shape->ef_construction;
 	meta->layers = shape->layers;
-	meta->row_map = shape->row_map;
 	meta->nkeys = shape->nkeys;
 	meta->nincluded = shape->nincluded;
 	meta->included_size = shape->included_size;

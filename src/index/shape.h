@@ -18,7 +18,6 @@ typedef struct IndexShape
 	int m;
 	int ef_construction;
 	int layers;        /* 1: a flat graph, see graph_random_layer(); 0: one with layers */
-	bool row_map;      /* the index has one */
 	int nkeys;         /* number of columns before the vector */
 	int nincluded;     /* number of columns after the vector */
 	int included_size; /* bytes that their values take in a node */

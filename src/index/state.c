@@ -72,7 +72,6 @@ meta_shape(Relation index, const MetaPage *meta, IndexShape *shape)
 	shape->m = meta->m;
 	shape->ef_construction = meta->ef_construction;
 	shape->layers = meta->layers;
-	shape->row_map = meta->row_map;
 	shape->nkeys = meta->nkeys;
 	shape->nincluded = meta->nincluded;
 	shape->included_size = meta->included_size;

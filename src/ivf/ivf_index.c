@@ -97,8 +97,6 @@ ivf_open(Relation index, IndexState *state, const MetaPage *meta)
 	const CodeSpec *spec = &state->shape.spec;
 	const IvfParams *params;
 
-	/* scans of both kinds ask for it */
-	META_CHECK_EQUAL(row_map, 0);
 	if (!fastscan_has_bits(spec->bits))
 		state_raise_no_quantizer(index, meta);
 	params = metapage_read_params(index, meta, ivf_params_size(&state->shape));

@@ -94,10 +94,7 @@ windows_look_back(const Query *query)
 	return !expr_has_forward_window_function((Node *) query->targetList);
 }
 
-/*
- * Returns true if a scan may end before it has returned all rows of its index, because of the
- * settings or the index's options.
- */
+/* Returns true if a scan may end before it has returned all rows of its index. */
 static bool
 is_scan_cut(const IndexOptInfo *index)
 {

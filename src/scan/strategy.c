@@ -67,7 +67,7 @@ static double
 cost_to_rank(const HnswScan *so, double rows)
 {
 	double all = so->keys.rows * COST_OF_LISTED_ROW;
-	double cost = so->state->shape.row_map ? Min(rows * COST_OF_SET_ROW, all) : all;
+	double cost = Min(rows * COST_OF_SET_ROW, all);
 
 	if (so->sweep == NULL)
 		return results_fit(so, rows) ? rows * cost_of_table_vector(so) : INFINITY;
@@ -115,7 +115,7 @@ collect_set(HnswScan *so)
 		return results_fit(so, rows) ? so->rows : so->search;
 	/* the vectors' pages lie between those of the elements, so a sweep reads them as well */
 	pages = so->keys.rows * so->state->row_size / BLCKSZ;
-	if (!so->state->shape.row_map || rows * sizeof(Candidate) > scan_memory(so) ||
+	if (rows * sizeof(Candidate) > scan_memory(so) ||
 		rows * COST_OF_SET_ROW > so->keys.rows * COST_OF_LISTED_ROW + pages * COST_OF_TABLE_PAGE)
 		return so->sweep;
 	return so->rows;

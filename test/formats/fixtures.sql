@@ -15,7 +15,7 @@ INSERT INTO fixtures VALUES
 	('hnsw_2_bits', 'halfvec(20)', 100,
 		'hnsw (v halfvec_ip_ops) WITH (m = 6, bits = 2, rerank = half, layers = 1)', '<#>'),
 	('hnsw_8_bits', 'vector(20)', 100,
-		'hnsw (v vector_l2_ops) WITH (m = 6, bits = 8, rerank = table, row_map = off)', '<->'),
+		'hnsw (v vector_l2_ops) WITH (m = 6, bits = 8, rerank = table)', '<->'),
 	('hnsw_scalar', 'vector(10)', 100,
 		'hnsw (v vector_l1_ops) WITH (m = 6, bits = 4, rerank = index)', '<+>'),
 	('hnsw_exact', 'vector(10)', 100, 'hnsw (v vector_cosine_ops) WITH (m = 6, bits = 32)', '<=>'),
@@ -118,7 +118,7 @@ DECLARE
 	wanted int := 0;
 BEGIN
 	ASSERT counts.heap_rows > f.nrows / 2, 'the table lacks rows';
-	ASSERT (counts.mapped = 0) = (f.definition ~ '^ivfflat|row_map = off'),
+	ASSERT (counts.mapped = 0) = (f.definition ~ '^ivfflat'),
 		format('the row map has %s elements', counts.mapped);
 	FOR seed IN 10001..10010 LOOP
 		exact := fixture_search(f, seed, 5, false);

@@ -400,8 +400,7 @@ SELECT ask('g = 7 AND v IS NOT NULL', 200, '[1, 2, 3]');
 SELECT id FROM t WHERE g = 7 ORDER BY v <-> '[1, 2, 3]' LIMIT 2;
 ROLLBACK;
 
--- a null query, a zero vector with cosine, other index types, binary quantization only, and row_map
--- = off
+-- a null query, a zero vector with cosine, other index types, and binary quantization only
 SELECT count(*) FROM (SELECT id FROM t WHERE g = 7 ORDER BY v <-> NULL LIMIT 20) s;
 CREATE TABLE k (id int, h halfvec(4), i int8vec(4), b bit(16), s sparsevec(50), g int);
 INSERT INTO k SELECT i, ARRAY[i % 17, i % 29, i % 31, i % 5]::vector::halfvec,
@@ -427,13 +426,13 @@ SELECT exact('(h halfvec_cosine_ops)', 'h <=>', '''[1,2,3,4]'''),
 	exact('(h halfvec_l2_ops) WITH (rerank = table)', 'h <->', '''[1,2,3,4]'''),
 	exact('(h halfvec_l1_ops)', 'h <+>', '''[1,2,3,4]'''),
 	exact('(b bit_hamming_ops)', 'b <~>', 'B''1010101010101010'''),
-	exact('(b bit_jaccard_ops) WITH (row_map = off)', 'b <%>', 'B''1010101010101010'''),
+	exact('(b bit_jaccard_ops)', 'b <%>', 'B''1010101010101010'''),
 	exact('(s sparsevec_l2_ops)', 's <->', '''{1:1,45:2}/50'''),
-	exact('(h halfvec_l2_ops) WITH (row_map = off)', 'h <->', '''[1,2,3,4]'''),
+	exact('(h halfvec_l2_ops)', 'h <->', '''[1,2,3,4]'''),
 	exact('((h::vector(4)) vector_l2_ops) WITH (bits = 32)', 'h::vector(4) <->', '''[1,2,3,4]''');
-SELECT exact('(h halfvec_l2_ops) WITH (row_map = off, rerank = half)', 'h <->', '''[1,2,3,4]'''),
+SELECT exact('(h halfvec_l2_ops) WITH (rerank = half)', 'h <->', '''[1,2,3,4]'''),
 	exact('(h halfvec_l2_ops) WHERE id % 2 = 0', 'h <->', '''[1,2,3,4]'''),
-	exact('(s sparsevec_ip_ops) WITH (row_map = off)', 's <#>', '''{1:1,45:2}/50''');
+	exact('(s sparsevec_ip_ops)', 's <#>', '''{1:1,45:2}/50''');
 SELECT exact('(i int8vec_l2_ops)', 'i <->', '''[1,2,3,4]'''),
 	exact('(i int8vec_ip_ops, g)', 'i <#>', '''[1,2,3,4]'''),
 	exact('(i int8vec_cosine_ops) INCLUDE (g) WITH (bits = 4)', 'i <=>', '''[1,2,3,4]'''),

@@ -37,7 +37,7 @@ SET min_parallel_table_scan_size = 0;
 REINDEX INDEX t_v;
 SELECT * FROM maps('t_v');
 
--- indexes on empty tables: logged, temporary and unlogged; and one without a row map
+-- indexes on empty tables: logged, temporary and unlogged
 CREATE TABLE e (id int, v vector(4));
 CREATE INDEX e_v ON e USING hnsw (v vector_l2_ops);
 INSERT INTO e SELECT * FROM t;
@@ -50,11 +50,8 @@ CREATE UNLOGGED TABLE u (id int, v vector(4));
 CREATE INDEX u_v ON u USING hnsw (v vector_l2_ops);
 INSERT INTO u SELECT * FROM t;
 SELECT * FROM maps('u_v');
-CREATE INDEX t_none ON t USING hnsw (v vector_l2_ops) WITH (row_map = off);
 INSERT INTO t SELECT i, a_point(i) FROM generate_series(9001, 9100) i;
-SELECT * FROM maps('t_none');
 SELECT * FROM maps('t_v');
-CREATE INDEX ON t USING hnsw (v vector_l2_ops) WITH (row_map = maybe);
 
 -- the row map takes at most 6 bytes for each row if the table's pages are full
 CREATE TABLE wide (id int, v vector(128));

@@ -29,7 +29,8 @@ RESET ivfflat.probes;
 -- a scan that may not continue returns as many rows as the width of its search
 PREPARE ask AS SELECT count(*) FROM (SELECT id FROM t ORDER BY v <-> '[0,0,0]' LIMIT 100) s;
 EXECUTE ask;
-ALTER INDEX t_idx SET (iterative_scan = off, adaptive_search = off);
+SET hnsw.iterative_scan = off;
+SET hnswc.adaptive_search = off;
 EXECUTE ask;
 ALTER INDEX t_idx SET (ef_search = 7);
 EXECUTE ask;
@@ -48,7 +49,7 @@ ROLLBACK;
 EXECUTE ask;
 SET hnsw.iterative_scan = strict_order;
 EXECUTE ask;
-RESET hnsw.iterative_scan;
+SET hnsw.iterative_scan = off;
 CREATE FUNCTION ask() RETURNS bigint LANGUAGE sql SET hnsw.ef_search = 13
 	AS $$ SELECT count(*) FROM (SELECT id FROM t ORDER BY v <-> '[0,0,0]' LIMIT 100) s $$;
 SELECT ask();
@@ -57,19 +58,26 @@ EXECUTE ask;
 -- the same if it is set for the database or in the connection's options
 DO $$ BEGIN EXECUTE format('ALTER DATABASE %I SET hnsw.ef_search = 15', current_database()); END $$;
 \c -
+SET hnsw.iterative_scan = off;
+SET hnswc.adaptive_search = off;
 SET enable_seqscan = off;
 SELECT count(*) FROM (SELECT id FROM t ORDER BY v <-> '[0,0,0]' LIMIT 100) s;
 DO $$ BEGIN EXECUTE format('ALTER DATABASE %I RESET hnsw.ef_search', current_database()); END $$;
 \c -
+SET hnsw.iterative_scan = off;
+SET hnswc.adaptive_search = off;
 SET enable_seqscan = off;
 SELECT count(*) FROM (SELECT id FROM t ORDER BY v <-> '[0,0,0]' LIMIT 100) s;
 
 -- after the option is reset, the default counts again
 ALTER INDEX t_idx RESET (ef_search);
 SELECT count(*) FROM (SELECT id FROM t ORDER BY v <-> '[0,0,0]' LIMIT 100) s;
-ALTER INDEX t_idx SET (max_scan_tuples = 1, iterative_scan = relaxed_order, adaptive_search = on);
+SET hnsw.max_scan_tuples = 1;
+SET hnsw.iterative_scan = relaxed_order;
+RESET hnswc.adaptive_search;
 SELECT count(*) < 450 AS ended FROM (SELECT id FROM t ORDER BY v <-> '[0,0,0]' LIMIT 450) s;
-ALTER INDEX t_idx RESET (max_scan_tuples, iterative_scan);
+RESET hnsw.max_scan_tuples;
+RESET hnsw.iterative_scan;
 SELECT count(*) FROM (SELECT id FROM t ORDER BY v <-> '[0,0,0]' LIMIT 450) s;
 
 -- the planner uses the same values
@@ -90,7 +98,7 @@ SELECT :wide > 2 * :usual AS dearer, :set = :usual AS as_set;
 
 -- ALTER INDEX does not block searches and changes
 BEGIN;
-ALTER INDEX t_idx SET (ef_search = 50, scan_mem_multiplier = 2);
+ALTER INDEX t_idx SET (ef_search = 50, recall = 0.9);
 SELECT mode FROM pg_locks WHERE relation = 't_idx'::regclass ORDER BY mode;
 COMMIT;
 SELECT reloptions FROM pg_class WHERE oid = 't_idx'::regclass;
@@ -98,11 +106,6 @@ SELECT reloptions FROM pg_class WHERE oid = 't_idx'::regclass;
 -- valid ranges
 ALTER INDEX t_idx SET (ef_search = 0);
 ALTER INDEX t_idx SET (ef_search = 1001);
-ALTER INDEX t_idx SET (adaptive_search = perhaps);
-ALTER INDEX t_idx SET (iterative_scan = on);
-ALTER INDEX t_idx SET (max_scan_tuples = 0);
-ALTER INDEX t_idx SET (scan_mem_multiplier = 0.5);
-ALTER INDEX t_idx SET (scan_mem_multiplier = 1001);
 DROP TABLE t;
 DROP FUNCTION ask;
 
@@ -112,8 +115,9 @@ CREATE TABLE t (id int, v vector(3)) PARTITION BY LIST (id);
 CREATE TABLE t1 PARTITION OF t FOR VALUES IN (1);
 CREATE TABLE t2 PARTITION OF t FOR VALUES IN (2);
 INSERT INTO t SELECT 1 + i % 2, test_vector(i, 3) FROM generate_series(1, 500) i;
-CREATE INDEX t_idx ON t USING hnsw (v vector_l2_ops)
-	WITH (ef_search = 5, iterative_scan = off, adaptive_search = off);
+CREATE INDEX t_idx ON t USING hnsw (v vector_l2_ops) WITH (ef_search = 5);
+SET hnsw.iterative_scan = off;
+SET hnswc.adaptive_search = off;
 CREATE TABLE t3 PARTITION OF t FOR VALUES IN (3);
 INSERT INTO t SELECT 3, test_vector(i, 3) FROM generate_series(1, 100) i;
 ALTER INDEX t2_v_idx SET (ef_search = 6);

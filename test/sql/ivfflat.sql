@@ -4,7 +4,7 @@ CREATE TABLE t (id int, v vector(3), h halfvec(3), b bit(8), s sparsevec(3), pla
 CREATE INDEX ON t USING ivfflat (v) WITH (lists = 0);
 CREATE INDEX ON t USING ivfflat (v) WITH (lists = 32769);
 CREATE INDEX ON t USING ivfflat (v) WITH (m = 16);
-CREATE INDEX ON t USING ivfflat (v) WITH (row_map = off);
+CREATE INDEX ON t USING ivfflat (v) WITH (ef_search = 10);
 CREATE INDEX ON t USING ivfflat (v) WITH (bits = 3);
 CREATE INDEX ON t USING ivfflat (b bit_hamming_ops) WITH (bits = 4);
 CREATE INDEX ON t USING ivfflat (v vector_l1_ops);

@@ -12,9 +12,9 @@ use Test::More;
 
 # Shorter names for the constants of docs/FORMAT.md.
 my ($ELEMENT, $UPPER, $DUPLICATE, $VECTOR) =
-  (HnswPages::ELEMENT, HnswPages::UPPER, HnswPages::DUPLICATE, HnswPages::VECTOR);
+	(HnswPages::ELEMENT, HnswPages::UPPER, HnswPages::DUPLICATE, HnswPages::VECTOR);
 my ($LIVE, $SHELL, $DEAD, $FREE, $NONE) =
-  (HnswPages::LIVE, HnswPages::SHELL, HnswPages::DEAD, HnswPages::FREE, HnswPages::NONE);
+	(HnswPages::LIVE, HnswPages::SHELL, HnswPages::DEAD, HnswPages::FREE, HnswPages::NONE);
 
 # The file that is being changed: a HnswPages.
 my $file;
@@ -34,7 +34,7 @@ sub upper_node
 	my ($layer, $n) = @_;
 	my %below = map { $file->slot($_, 'next') => 1 } $file->nodes($UPPER, $LIVE);
 	my @tops =
-	  grep { $file->slot($_, 'layer') == $layer && !$below{$_} } $file->nodes($UPPER, $LIVE);
+		grep { $file->slot($_, 'layer') == $layer && !$below{$_} } $file->nodes($UPPER, $LIVE);
 	return $tops[ $n // 0 ];
 }
 
@@ -81,7 +81,6 @@ sub add_case
 	return;
 }
 
-
 ### Pages
 
 add_case(
@@ -110,7 +109,7 @@ add_case(
 add_case(
 	'an entry that is no element',
 	q{SLOT: The row map entry for the element's row ROW leads to SLOT, }
-	  . q{which is on a page of kind "upper" instead of "element".},
+		. q{which is on a page of kind "upper" instead of "element".},
 	sub {
 		$file->at(($file->pages_of(HnswPages::MAP_LEAF))[0] * 8192 + 24,
 			'L', $file->node(($file->pages_of($UPPER))[0], 0));
@@ -125,7 +124,7 @@ add_case(
 add_case(
 	'an entry of another row',
 	q{SLOT: The row map entry for the element's row ROW leads to SLOT, }
-	  . q{which is another element.},
+		. q{which is another element.},
 	sub {
 		my ($leaf) = $file->pages_of(HnswPages::MAP_LEAF);
 		$file->at($leaf * 8192 + 24, 'L', $file->at($leaf * 8192 + 28, 'L'));
@@ -139,14 +138,6 @@ add_case(
 		$file->meta('map_root', 0);
 		$file->meta('map_root_2', $block);
 		$file->at($block * 8192 + 24, 'L', $block);
-	});
-add_case(
-	'a root without a map',
-	'block 0: Root 0 of the row map is BLOCK, but the index has no row map.',
-	sub {
-		$file->meta('row_map', 0);
-		substr($file->{bytes}, $_ * 8192, 8192) = "\0" x 8192
-		  foreach $file->pages_of(HnswPages::MAP_LEAF);
 	});
 add_case(
 	'an unknown number of layers',
@@ -283,7 +274,7 @@ add_case(
 add_case(
 	'gap among links',
 	'SLOT: Byte N of the slot is HEX, '
-	  . 'but must be zero because it follows the last of 1 links.',
+		. 'but must be zero because it follows the last of 1 links.',
 	sub { set_link(plain_element(), 1, 0) });
 add_case(
 	'time a slot was freed',
@@ -423,7 +414,7 @@ add_case(
 		my $element = $file->slot($other, 'base');
 		$file->slot($node, $_, $element) foreach ('base', 'next');
 		substr($file->{bytes}, $file->code_offset($node), $file->{code_size}) =
-		  substr($file->{bytes}, $file->code_offset($other), $file->{code_size});
+			substr($file->{bytes}, $file->code_offset($other), $file->{code_size});
 	});
 
 ### Codes
@@ -465,7 +456,7 @@ add_case(
 add_case(
 	'list of another element',
 	'SLOT: The reference to the next duplicate list leads to SLOT, '
-	  . 'which belongs to another element, at SLOT.',
+		. 'which belongs to another element, at SLOT.',
 	sub { $file->slot(plain_element(), 'next', first_list()) });
 add_case(
 	'free list',
@@ -474,7 +465,7 @@ add_case(
 add_case(
 	'no list',
 	'SLOT: The reference to the next duplicate list leads to SLOT, '
-	  . 'but the index has only N blocks.',
+		. 'but the index has only N blocks.',
 	sub { $file->slot(first_list(), 'next', 0x7FFFFFFF) });
 add_case(
 	'circle',
@@ -501,7 +492,7 @@ add_case(
 add_case(
 	'head of a free list',
 	'block 0: The free list of kind "element" leads to block 9999, '
-	  . 'but the index has only N blocks.',
+		. 'but the index has only N blocks.',
 	sub { $file->meta_of_kind('free_head', $ELEMENT, 9999) });
 add_case(
 	'meta page on a free list',
@@ -521,10 +512,10 @@ add_case(
 add_case(
 	'flag of a free page',
 	'block 0: The free list of kind "element" leads to BLOCK, '
-	  . 'whose free list flag is not set.',
+		. 'whose free list flag is not set.',
 	sub {
 		my ($block) = grep { $file->page($_, 'next_page') == $NONE && $file->page($_, 'flags') }
-		  $file->pages_of($ELEMENT);
+			$file->pages_of($ELEMENT);
 		$file->page($block, 'flags', 0);
 	});
 add_case(
@@ -534,7 +525,7 @@ add_case(
 add_case(
 	'page that is lost',
 	'block 0: The free list of kind "element" does not contain BLOCK, '
-	  . 'whose free list flag is set.',
+		. 'whose free list flag is set.',
 	sub {
 		my $block = listed_page($ELEMENT);
 		$file->meta_of_kind('free_head', $ELEMENT, $file->page($block, 'next_page'));
@@ -550,7 +541,7 @@ add_case(
 add_case(
 	'vectors of two pages',
 	q{BLOCK: The page's vectors start at BLOCK, offset N, }
-	  . q{but those of earlier pages end at BLOCK, offset N.},
+		. q{but those of earlier pages end at BLOCK, offset N.},
 	sub {
 		my ($first, $second) = $file->pages_of($ELEMENT);
 		$file->page($second, $_, $file->page($first, $_)) foreach ('vector_block', 'vector_offset');
@@ -616,7 +607,7 @@ add_case(
 	sub {
 		my $node = first_list();
 		substr($file->{bytes}, $file->row_offset($node, 0), 6) =
-		  substr($file->{bytes}, $file->row_offset($node, 1), 6);
+			substr($file->{bytes}, $file->row_offset($node, 1), 6);
 	});
 add_case(
 	'row beyond the table',
@@ -688,7 +679,7 @@ $server->safe_psql(
 $server->safe_psql('postgres', 'DELETE FROM t WHERE id % 10 = 0 OR id BETWEEN 1301 AND 1380');
 $server->safe_psql('postgres', 'VACUUM t');
 my ($block, $offset) =
-  $server->safe_psql('postgres', 'SELECT ctid FROM t WHERE id = 2001') =~ /\((\d+),(\d+)\)/;
+	$server->safe_psql('postgres', 'SELECT ctid FROM t WHERE id = 2001') =~ /\((\d+),(\d+)\)/;
 my $null_row = pack('SSS', 0, $block, $offset);
 my %paths;
 foreach my $index (keys %columns)
@@ -757,8 +748,8 @@ expect_error(
 	'included_idx', 'true',
 	'included values', 'SLOT: The included values differ from those of row ROW.');
 expect_error('uniform_idx', 'true', 'included values of duplicates',
-		'SLOT: The element is marked as uniform, '
-	  . 'but its duplicate ROW has different included values.');
+		  'SLOT: The element is marked as uniform, '
+		. 'but its duplicate ROW has different included values.');
 
 # REINDEX repairs the corruption.
 $server->safe_psql('postgres', 'REINDEX INDEX corrupted_0');

@@ -10,7 +10,7 @@ use PostgreSQL::Test::Utils;
 use Test::More;
 
 my ($ELEMENT, $UPPER, $KEY, $KEY_ROOT) =
-  (HnswPages::ELEMENT, HnswPages::UPPER, HnswPages::KEY, HnswPages::KEY_ROOT);
+	(HnswPages::ELEMENT, HnswPages::UPPER, HnswPages::KEY, HnswPages::KEY_ROOT);
 my $LIVE = HnswPages::LIVE;
 my $seed = test_seed(1);
 my $copies = scaled(4);
@@ -30,7 +30,7 @@ $server->safe_psql(
 	INSERT INTO t SELECT i, i % 9, test_vector(i, 24) FROM generate_series(1, 400) i;
 	INSERT INTO t SELECT i, i % 150 + 10, test_vector(7, 24) FROM generate_series(401, 800) i;
 	CREATE INDEX t_idx ON t USING hnsw (tenant, v vector_l2_ops)
-		WITH (m = 4, ef_construction = 16, row_map = off);
+		WITH (m = 4, ef_construction = 16);
 	DELETE FROM t WHERE tenant % 5 = 0;
 	VACUUM t;
 	INSERT INTO t SELECT i, i % 9, test_vector(i, 24) FROM generate_series(801, 900) i;
@@ -146,7 +146,7 @@ add_case(
 add_case(
 	'older element of another key',
 	'BLOCK: The element in slot N belongs to the key at SLOT, '
-	  . 'but is in the list of the key at SLOT.',
+		. 'but is in the list of the key at SLOT.',
 	sub {
 		my @keys = keys_of();
 		$file->at($file->link_offset((elements_of($keys[0]))[3], 2 * $file->{m} + 1),
@@ -199,7 +199,7 @@ add_case(
 add_case(
 	'key of a node',
 	'BLOCK: The element in slot N belongs to the key at SLOT, '
-	  . 'but is in the list of the key at SLOT.',
+		. 'but is in the list of the key at SLOT.',
 	sub {
 		my @keys = keys_of();
 		key_of((elements_of($keys[0]))[1], $keys[1]);
@@ -207,7 +207,7 @@ add_case(
 add_case(
 	'key that is none',
 	'BLOCK: The element in slot N belongs to the key at SLOT, '
-	  . 'but is in the list of the key at SLOT.',
+		. 'but is in the list of the key at SLOT.',
 	sub {
 		my ($key) = keys_of();
 		key_of((elements_of($key))[1], 0x7FFFFFFF);
@@ -229,7 +229,7 @@ foreach my $case (@cases)
 {
 	my $name = corrupted($case->{change});
 	my ($status, $out, $errors) =
-	  $server->psql($name, "\\set VERBOSITY verbose\nSELECT hnsw_check('t_idx')");
+		$server->psql($name, "\\set VERBOSITY verbose\nSELECT hnsw_check('t_idx')");
 	like($errors, HnswPages::error_pattern('t_idx', $case->{error}), $case->{name});
 	$server->safe_psql('postgres', "DROP DATABASE $name");
 }
@@ -248,7 +248,7 @@ my $exchanged = corrupted(
 		$file->slot($equal->[$_], 'tid', $tids[ 1 - $_ ]) foreach 0, 1;
 	});
 my (undef, undef, $stderr) =
-  $server->psql($exchanged, "\\set VERBOSITY verbose\nSELECT hnsw_check('t_idx', true)");
+	$server->psql($exchanged, "\\set VERBOSITY verbose\nSELECT hnsw_check('t_idx', true)");
 like(
 	$stderr,
 	HnswPages::error_pattern('t_idx', 'SLOT: The key differs from that of row ROW.'),
@@ -358,7 +358,7 @@ foreach my $n (1 .. $copies)
 	$errors{$_}++ foreach $errors =~ /ERROR:\s+(\w{5})/g;
 	ok($out !~ /strange/ && !@bad && $errors !~ /terminat|closed|FATAL|PANIC/,
 		"seed $seed, copy $n")
-	  or diag("$out\n$errors");
+		or diag("$out\n$errors");
 	last unless $server->psql('postgres', 'SELECT 1', stdout => \my $one) == 0;
 	$server->safe_psql('postgres', "DROP DATABASE $name");
 }

@@ -120,10 +120,6 @@ add_case(
 	sub { $file->meta('kind', 0) },
 	scan => 'block 0: Field "kind" is 0, but must be 1.');
 add_case(
-	'a row map',
-	sub { $file->meta('row_map', 52) },
-	scan => 'block 0: Field "row_map" is 52, but must be 0.');
-add_case(
 	'bits',
 	sub { $file->meta('bits', 3) },
 	scan => 'block 0: No quantizer supports type 0 with metric 0, 2 dimensions and 3 bits.');

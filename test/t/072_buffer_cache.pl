@@ -17,14 +17,13 @@ my ($rows, $searches) = (4000, 1200);
 plan skip_all => 'pg_buffercache is not installed'
 	if $node->safe_psql('postgres',
 	q{SELECT count(*) FROM pg_available_extensions WHERE name = 'pg_buffercache'}) eq '0';
-# t_idx has pages of vectors and of nodes, but no row map, which searches would not read. 2,048
-# buffers are enough for the index, its table and the other tables that are read.
+# 2,048 buffers are enough for the index, its table and the other tables that are read.
 $node->safe_psql(
 	'postgres', qq{
 	CREATE EXTENSION pg_buffercache;
 	CREATE TABLE t (id int, v vector(64));
 	INSERT INTO t SELECT i, test_vector(i, 64) FROM generate_series(1, $rows) i;
-	CREATE INDEX t_idx ON t USING hnsw (v vector_l2_ops) WITH (row_map = off);
+	CREATE INDEX t_idx ON t USING hnsw (v vector_l2_ops);
 	CREATE TABLE queries AS SELECT test_vector(1000000 + i, 64) AS v
 		FROM generate_series(1, $searches) i;
 	CREATE TABLE other (id int, filler text);
@@ -33,6 +32,8 @@ $node->safe_psql(
 	CREATE INDEX other_idx ON other (id);
 	VACUUM ANALYZE;
 });
+# Searches without a filter do not read the row map.
+my $map_pages = $node->safe_psql('postgres', q{SELECT map_pages FROM hnsw_check('t_idx')});
 my $search = q{SET enable_seqscan = off;
 	SELECT count(*)
 		FROM queries q CROSS JOIN LATERAL (SELECT id FROM t ORDER BY t.v <-> q.v LIMIT 10) s};
@@ -42,9 +43,11 @@ my $search = q{SET enable_seqscan = off;
 sub cached
 {
 	my ($relation, $least) = @_;
+	my $unread = $relation eq 't_idx' ? $map_pages : 0;
 	return $node->safe_psql(
 		'postgres', qq{
-		SELECT round(100.0 * count(*) / (pg_relation_size('$relation') / 8192)) FROM pg_buffercache
+		SELECT round(100.0 * count(*) / (pg_relation_size('$relation') / 8192 - $unread))
+		FROM pg_buffercache
 		WHERE relfilenode = pg_relation_filenode('$relation') AND relforknumber = 0
 			AND usagecount >= $least
 			AND reldatabase = (SELECT oid FROM pg_database WHERE datname = 'postgres')});

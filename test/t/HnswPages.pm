@@ -61,7 +61,6 @@ my %meta_fields = (
 	reach => [ 128, 'f' ],
 	map_root => [ 148, 'L' ],
 	map_root_2 => [ 156, 'L' ],
-	row_map => [ 164, 'S' ],
 	key_root => [ 168, 'L' ],
 	kind => [ 172, 'L' ],
 	root => [ 184, 'L' ],
@@ -97,7 +96,7 @@ sub new
 	my ($class, $file) = @_;
 	my $self = bless { file => $file, bytes => slurp_file($file) }, $class;
 	$self->{$_} = $self->meta($_)
-	  foreach ('m', 'code_size', 'vector_size', 'slot_size', 'slot_start', 'slots_per_page');
+		foreach ('m', 'code_size', 'vector_size', 'slot_size', 'slot_start', 'slots_per_page');
 	return $self;
 }
 
@@ -182,7 +181,7 @@ sub slot_offset
 {
 	my ($self, $node) = @_;
 	return $self->block_of($node) * BLOCK + $self->{slot_start} +
-	  $node % $self->{slots_per_page} * $self->{slot_size};
+		$node % $self->{slots_per_page} * $self->{slot_size};
 }
 
 # Offsets in the file: of a node's code, of one of its links, and of a row in a list of duplicates.
@@ -208,16 +207,16 @@ sub links
 {
 	my ($self, $node) = @_;
 	return
-	  grep { $_ != 0 }
-	  unpack('L*', substr($self->{bytes}, $self->link_offset($node, 0), 4 * 2 * $self->{m}));
+		grep { $_ != 0 }
+		unpack('L*', substr($self->{bytes}, $self->link_offset($node, 0), 4 * 2 * $self->{m}));
 }
 
 sub pages_of
 {
 	my ($self, $kind) = @_;
 	return
-	  grep { $self->page($_, 'upper') != 0 && $self->page($_, 'kind') == $kind }
-	  0 .. $self->blocks - 1;
+		grep { $self->page($_, 'upper') != 0 && $self->page($_, 'kind') == $kind }
+		0 .. $self->blocks - 1;
 }
 
 # Returns the nodes of a kind that have a state and satisfy an optional condition.
@@ -230,7 +229,7 @@ sub nodes
 		foreach my $node (map { $self->node($block, $_) } 0 .. $self->page($block, 'used') - 1)
 		{
 			push @found, $node
-			  if $self->slot($node, 'state') == $state && (!$condition || $condition->($node));
+				if $self->slot($node, 'state') == $state && (!$condition || $condition->($node));
 		}
 	}
 	return @found;
@@ -249,9 +248,9 @@ sub error_pattern
 		N => '\d+',
 		HEX => '0x[0-9A-F]+');
 	my $message =
-	  $expected =~ /^(?:BLOCK|SLOT|block \d+): /
-	  ? 'is corrupted at ' . $expected =~ s/: /\nDETAIL:  /r
-	  : $expected;
+		$expected =~ /^(?:BLOCK|SLOT|block \d+): /
+		? 'is corrupted at ' . $expected =~ s/: /\nDETAIL:  /r
+		: $expected;
 	my $pattern = quotemeta($message) =~ s/\b(BLOCK|SLOT|ROW|N|HEX)\b/$words{$1}/gr;
 	return qr/ERROR:  XX002: index "$index" $pattern\nHINT:  REINDEX the index\./;
 }

@@ -118,8 +118,7 @@ check_map(HnswCheck *check)
 		NodeId node;
 
 		CHECK_FOR_INTERRUPTS();
-		if (!check_was_on(check, row->node, PAGE_ELEMENT) ||
-			!rowmap_covers(check->state, &row->tid))
+		if (!check_was_on(check, row->node, PAGE_ELEMENT) || !rowmap_covers(&row->tid))
 			continue;
 		node = rowmap_find(&check->reader, &cursor, &row->tid);
 		if (node == row->node)

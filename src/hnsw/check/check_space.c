@@ -130,11 +130,6 @@ check_meta(HnswCheck *check)
 	check_read_meta(check, &meta);
 	page_check_field(index, HNSWC_META_BLOCK, "flags", meta.flags, 0,
 					 META_NO_NULL | META_NO_ZERO | META_MIXED_HASHES);
-	for (int i = 0; i < MAP_LEVELS; i++)
-		if (meta.map_roots[i] != 0 && meta.row_map == 0)
-			page_corrupted(index, HNSWC_META_BLOCK,
-						   "Root %d of the row map is block %u, but the index has no row map.", i,
-						   meta.map_roots[i]);
 	if (meta.entry != NODE_NONE && meta.nkeys > 0)
 		page_corrupted(index, HNSWC_META_BLOCK,
 					   "Field \"entry\" is %u, but must be 0 in an index with key columns.",

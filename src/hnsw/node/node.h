@@ -281,11 +281,11 @@ extern void rowmap_set(PageReader *reader, const ItemPointerData *tid, NodeId no
 /* Maximum number of leaves of a range. */
 #define MAP_PARTS ((MaxHeapTuplesPerPage + MAP_STRIDE - 1) / MAP_STRIDE)
 
-/* Returns true if the index has a row map, and that has room for this row: always in a heap. */
+/* Returns true if the row map has room for this row: always in a heap. */
 static inline bool
-rowmap_covers(const IndexState *state, const ItemPointerData *tid)
+rowmap_covers(const ItemPointerData *tid)
 {
-	return state->shape.row_map && ItemPointerGetOffsetNumber(tid) <= MaxHeapTuplesPerPage;
+	return ItemPointerGetOffsetNumber(tid) <= MaxHeapTuplesPerPage;
 }
 
 /* Returns which of the leaves of its range has the entry of a row. */

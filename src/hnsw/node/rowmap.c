@@ -153,7 +153,7 @@ rowmap_set(PageReader *reader, const ItemPointerData *tid, NodeId node, bool wal
 	Buffer buffer;
 
 	Assert(node != NODE_NONE && !page_lock_is_held() && !reader->lock);
-	if (!rowmap_covers(state, tid))
+	if (!rowmap_covers(tid))
 		return;
 	block = find_leaf(reader, state->map_roots, leaf, InvalidBuffer, wal);
 	if (block == 0)
@@ -177,7 +177,7 @@ rowmap_find(PageReader *reader, MapCursor *cursor, const ItemPointerData *tid)
 	BlockNumber *block;
 
 	Assert(!page_lock_is_held());
-	if (!rowmap_covers(state, tid))
+	if (!rowmap_covers(tid))
 		return NODE_NONE;
 	if (cursor->range != map_range(tid))
 		*cursor = (MapCursor){map_range(tid)};

@@ -180,7 +180,7 @@ row_advance(CandidateSource *source, HnswScan *so)
 	if (source->started)
 		return false;
 	source->target = PG_UINT64_MAX;
-	if (!so->state->shape.row_map)
+	if (so->sweep == NULL)
 	{
 		rows_rerank_set(so, so->results.set);
 		return true;
