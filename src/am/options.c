@@ -29,13 +29,14 @@ static const HnswOptions *ivfflat_defaults;
  * The values of `bits`, ascending. They are an enum and not an integer, because PostgreSQL's error
  * message then lists them.
  */
-static relopt_enum_elt_def bits_options[] = {
-	{"0.25", CODE_BITS_1_4}, /* the first LISTS_BITS are for ivfflat only */
-	{"0.5", CODE_BITS_1_2},   {"1", 1}, {"2", 2}, {"4", 4}, {"8", 8}, {"32", CODE_BITS_EXACT},
-	{(const char *) NULL, 0},
+static relopt_enum_elt_def graph_bits[] = {
+	{"1", 1}, {"2", 2}, {"4", 4}, {"8", 8}, {"32", CODE_BITS_EXACT}, {(const char *) NULL, 0},
 };
 
-#define LISTS_BITS 2
+static relopt_enum_elt_def list_bits[] = {
+	{"0.25", CODE_BITS_1_4},  {"0.5", CODE_BITS_1_2}, {"1", 1}, {"2", 2}, {"4", 4}, {"8", 8},
+	{(const char *) NULL, 0},
+};
 
 static relopt_enum_elt_def rerank_options[] = {
 	{"index", RERANK_INDEX},
@@ -61,17 +62,10 @@ default_bits(const CodeSpec *spec)
 
 /* Adds the options that both access methods have. */
 static void
-add_common_options(relopt_kind kind)
+add_common_options(relopt_kind kind, relopt_enum_elt_def *bits, const char *valid_bits)
 {
-	bool lists = kind == ivfflat_relopt_kind;
-
-	add_enum_reloption(kind, "bits", "Bits per dimension of the codes in the index",
-					   bits_options + (lists ? 0 : LISTS_BITS), OPTION_NOT_GIVEN,
-					   lists
-						   ? "Valid values are \"0.25\", \"0.5\", \"1\", \"2\", \"4\", \"8\", and "
-							 "\"32\"."
-						   : "Valid values are \"1\", \"2\", \"4\", \"8\", and \"32\".",
-					   AccessExclusiveLock);
+	add_enum_reloption(kind, "bits", "Bits per dimension of the codes in the index", bits,
+					   OPTION_NOT_GIVEN, valid_bits, AccessExclusiveLock);
 	add_enum_reloption(kind, "rerank", "Source of the vectors for exact distances", rerank_options,
 					   OPTION_NOT_GIVEN, "Valid values are \"index\", \"half\", and \"table\".",
 					   AccessExclusiveLock);
@@ -101,12 +95,14 @@ options_init(void)
 					  AccessExclusiveLock);
 	add_int_reloption(hnsw_relopt_kind, "ef_search", "Candidates that a search keeps",
 					  OPTION_NOT_GIVEN, 1, HNSWC_MAX_EF_SEARCH, ShareUpdateExclusiveLock);
-	add_common_options(hnsw_relopt_kind);
+	add_common_options(hnsw_relopt_kind, graph_bits,
+					   "Valid values are \"1\", \"2\", \"4\", \"8\", and \"32\".");
 	ivfflat_relopt_kind = add_reloption_kind();
 	add_int_reloption(ivfflat_relopt_kind, "lists",
 					  "Number of probes that stands for the whole index", IVFFLAT_DEFAULT_LISTS, 1,
 					  IVFFLAT_MAX_LISTS, AccessExclusiveLock);
-	add_common_options(ivfflat_relopt_kind);
+	add_common_options(ivfflat_relopt_kind, list_bits,
+					   "Valid values are \"0.25\", \"0.5\", \"1\", \"2\", \"4\", and \"8\".");
 	hnsw_defaults = (const HnswOptions *) hnswoptions((Datum) 0, false);
 	ivfflat_defaults = (const HnswOptions *) ivfflatoptions((Datum) 0, false);
 	MemoryContextSwitchTo(old);
@@ -195,7 +191,7 @@ column_dims(Relation index, const ElementType *type)
 static const char *
 bits_name(int bits)
 {
-	const relopt_enum_elt_def *option = bits_options;
+	const relopt_enum_elt_def *option = graph_bits;
 
 	while (option->symbol_val != bits)
 		option++;
@@ -221,9 +217,9 @@ static int
 widest_bits(const IndexShape *shape, int max_bits, int m)
 {
 	/* the last entry only ends the array */
-	for (int i = lengthof(bits_options) - 2; i >= LISTS_BITS; i--)
+	for (int i = lengthof(graph_bits) - 2; i >= 0; i--)
 	{
-		int bits = bits_options[i].symbol_val;
+		int bits = graph_bits[i].symbol_val;
 
 		if (bits <= max_bits && code_fits(shape, bits, m))
 			return bits;
@@ -389,10 +385,7 @@ options_choose_graph(const HnswOptions *options, const ElementType *type, IndexS
 void
 options_choose_lists(const HnswOptions *options, const ElementType *type, IndexShape *shape)
 {
-	/* max_sim() is estimated from only some of a row's vectors, so finer codes would not help */
-	int fallback =
-		type->is_array && shape->spec.dims >= CODE_FEW_DIMS ? 1 : default_bits(&shape->spec);
-	int bits = options->bits != OPTION_NOT_GIVEN ? options->bits : fallback;
+	bool is_binary = code_metric(type->metric)->is_binary;
 
 	/* a superuser may have created the operator class */
 	if (type->id == ELEMENT_SPARSEVEC || type->metric == METRIC_L1 ||
@@ -402,11 +395,15 @@ options_choose_lists(const HnswOptions *options, const ElementType *type, IndexS
 				 errmsg("ivfflat does not support this distance for type %s", type->type_name),
 				 errhint("Use an hnsw index.")));
 	check_type_options(options, type);
-	/* lists always have codes, so exact values are the smallest codes and the vectors */
-	shape->spec.bits = bits == CODE_BITS_EXACT ? 1 : bits;
-	shape->rerank = choose_rerank(options, type,
-								  bits == CODE_BITS_EXACT && !type->in_table ? exact_copies(type)
-																			 : RERANK_TABLE);
+	if (options->bits != OPTION_NOT_GIVEN)
+		shape->spec.bits = options->bits;
+	/* max_sim() is estimated from only some of a row's vectors, so finer codes would not help */
+	else if (is_binary || (type->is_array && shape->spec.dims >= CODE_FEW_DIMS))
+		shape->spec.bits = 1;
+	else
+		shape->spec.bits = default_bits(&shape->spec);
+	/* a copy of a bit string is as small as its code */
+	shape->rerank = choose_rerank(options, type, is_binary ? RERANK_INDEX : RERANK_TABLE);
 }
 
 void

@@ -5,7 +5,7 @@ CREATE INDEX ON t USING ivfflat (v) WITH (lists = 0);
 CREATE INDEX ON t USING ivfflat (v) WITH (lists = 32769);
 CREATE INDEX ON t USING ivfflat (v) WITH (m = 16);
 CREATE INDEX ON t USING ivfflat (v) WITH (ef_search = 10);
-CREATE INDEX ON t USING ivfflat (v) WITH (bits = 3);
+CREATE INDEX ON t USING ivfflat (v) WITH (bits = 32);
 CREATE INDEX ON t USING ivfflat (b bit_hamming_ops) WITH (bits = 4);
 CREATE INDEX ON t USING ivfflat (v vector_l1_ops);
 CREATE INDEX ON t USING ivfflat (s sparsevec_l2_ops);
@@ -194,7 +194,7 @@ SELECT bits FROM hnsw_stats('wide_quarter');
 SELECT id FROM wide ORDER BY v <=> (SELECT v FROM wide WHERE id = 77) LIMIT 1;
 SELECT elements FROM hnsw_check('wide_quarter', true);
 -- exact vectors are stored beside codes of 1 bit, and the table is read only for the results
-CREATE INDEX wide_exact ON wide USING ivfflat (v vector_l2_ops) WITH (bits = 32);
+CREATE INDEX wide_exact ON wide USING ivfflat (v vector_l2_ops) WITH (bits = 1, rerank = index);
 SELECT bits, rerank, vector_bytes >= 600 * 400 AS has_vectors FROM hnsw_stats('wide_exact');
 SELECT id FROM wide ORDER BY v <-> (SELECT v FROM wide WHERE id = 77) LIMIT 1;
 SELECT table_rows FROM hnsw_last_scan();

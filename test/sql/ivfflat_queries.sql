@@ -23,7 +23,8 @@ CREATE TABLE later AS SELECT * FROM t WHERE id > 400;
 DELETE FROM t WHERE id > 400;
 CREATE INDEX by_l2 ON t USING ivfflat (v vector_l2_ops)
 	INCLUDE (bool, byte, int2, int4, oid, float4, date, mood, text);
-CREATE INDEX by_ip ON t USING ivfflat (v vector_ip_ops) INCLUDE (int8, float8, at) WITH (bits = 32);
+CREATE INDEX by_ip ON t USING ivfflat (v vector_ip_ops) INCLUDE (int8, float8, at)
+	WITH (bits = 1, rerank = index);
 CREATE INDEX by_cosine ON t USING ivfflat (v vector_cosine_ops) INCLUDE (uuid, id) WITH (bits = 1);
 INSERT INTO t SELECT * FROM later WHERE id <= 1100;
 DELETE FROM t WHERE id % 9 = 0;

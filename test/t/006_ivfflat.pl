@@ -55,7 +55,7 @@ my %values = (
 my @options = map {
 	my $bits = $_;
 	map { "bits = $bits, rerank = $_" } qw(table index half)
-} qw(0.25 0.5 1 2 4 8 32);
+} qw(0.25 0.5 1 2 4 8);
 my $turn = 0;
 
 foreach my $type (sort keys %values)
@@ -67,14 +67,14 @@ foreach my $type (sort keys %values)
 		# the operator classes take turns, so that each pair of options is used
 		foreach (1 .. (is_exhaustive() ? @options : $type eq 'vector' ? 3 : 2))
 		{
-			my $with = $options[ $turn++ * 4 % @options ];
+			my $with = $options[ $turn++ * 5 % @options ];
 			try_index("$type, $metric, $with", "${type}_${metric}_ops", "WITH ($with)", 450);
 		}
 	}
 }
 make_source('bit(72)', 1300, 'binary_quantize(test_vector(i, 72))');
 try_index("bit, $_", 'bit_hamming_ops', "WITH ($_)", 450)
-	foreach 'lists = 1', 'rerank = index', 'rerank = half', 'bits = 32';
+	foreach 'lists = 1', 'rerank = index', 'rerank = half', 'rerank = table';
 
 ### Dimensions
 
@@ -134,7 +134,8 @@ foreach my $data (sort keys %unusual)
 	make_source('vector(8)', 1300, $unusual{$data});
 	foreach my $metric (qw(l2 ip), $data eq 'half zero' ? () : 'cosine')
 	{
-		my @ways = ([ '', 0 ], [ '', 600 ], [ 'WITH (bits = 32)', 600 ], [ 'WITH (bits = 32)', 0 ]);
+		my $copies = 'WITH (bits = 1, rerank = index)';
+		my @ways = ([ '', 0 ], [ '', 600 ], [ $copies, 600 ], [ $copies, 0 ]);
 		@ways = $ways[ $turn++ % @ways ] if scaled(1) == 1;
 		try_index("$data, $metric $_->[0], $_->[1] rows at first",
 			"vector_${metric}_ops", @$_, set => 'SET ivfflat.probes = 100')

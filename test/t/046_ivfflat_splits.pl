@@ -39,7 +39,7 @@ sub errors_of { return ($node->psql('postgres', $_[0], on_error_stop => 0))[2]; 
 
 ### Cursors that are open while all of their leaves are replaced, and their segments reused
 
-foreach my $with ('bits = 4', 'bits = 32')
+foreach my $with ('bits = 4', 'bits = 1, rerank = index')
 {
 	create(3000, "(v) INCLUDE (id) WITH ($with)");
 	my $cursor = $node->background_psql('postgres');

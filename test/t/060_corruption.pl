@@ -78,7 +78,8 @@ my %kinds = (
 		operator => '<#>',
 		options => ''
 	},
-	lists_included => { %ivfflat, include => 'INCLUDE (id)', options => 'bits = 32' },
+	lists_included =>
+		{ %ivfflat, include => 'INCLUDE (id)', options => 'bits = 1, rerank = index' },
 	sparse => {
 		type => 'sparsevec(500)',
 		value => q[format('{%s:1,%s:%s}/500', 1 + i % 100, 101 + i % 37, i)::sparsevec],
@@ -104,7 +105,7 @@ sub table_of
 {
 	my ($kind) = @_;
 	my ($type, $value, $opclass, $options, $method, $include) =
-	  @{ $kinds{$kind} }{qw(type value opclass options method include)};
+		@{ $kinds{$kind} }{qw(type value opclass options method include)};
 	my $with = $options ? "$include WITH ($options)" : $include;
 	return qq{
 		CREATE TABLE $kind (id int, v $type);
@@ -144,7 +145,7 @@ foreach my $template ([ kinds => @kinds ], [ cases => @cases ])
 		$template{$kind} = $database;
 		# rows left after statements()
 		$expected{$kind} =
-		  $node->safe_psql($database, "SELECT count(*) FROM $kind WHERE id % 5 <> 0");
+			$node->safe_psql($database, "SELECT count(*) FROM $kind WHERE id % 5 <> 0");
 		$path{$kind} = $node->safe_psql($database, "SELECT pg_relation_filepath('${kind}_idx')");
 	}
 }
@@ -296,11 +297,11 @@ sub statements
 		'id % 2 = 0 AND id > 7',
 		'id < 5',
 		q{id IN (1, 20, 300, 545) OR md5(id::text)::uuid > }
-		  . q{'e0000000-0000-0000-0000-000000000000'});
+			. q{'e0000000-0000-0000-0000-000000000000'});
 	@filters = () unless $kinds{$kind}{opclass} =~ /,/ || $kinds{$kind}{include};
 	my $filtered = join('',
 		map { "SELECT count(*) FROM (SELECT id FROM $kind WHERE $_ ORDER BY $order LIMIT 10) s;" }
-		  @filters);
+			@filters);
 	my $inserted = is_ivfflat($kind) ? 1900 : 1060;
 	$first =~ s/TABLE/$kind/g;
 	return qq{
@@ -347,7 +348,7 @@ sub is_good_error
 	return 1 if $line =~ /$index (has format version|was built by)/;
 	return 1 if $line =~ /$index is corrupted: it refers to block \d+ of table "$kind", /;
 	return 1
-	  if $line =~ /$index does not have (vector \d+ of )?row \(\d+,\d+\) of table "$kind"/;
+		if $line =~ /$index does not have (vector \d+ of )?row \(\d+,\d+\) of table "$kind"/;
 	return 1 if $line =~ /$index has marked the visible row \(\d+,\d+\) of table "$kind"/;
 	return 1 if $line =~ /ERROR:  XX001: invalid page in block \d+ of relation/;
 	return 0;
@@ -360,9 +361,9 @@ sub try_copy
 	my ($name, %first) = @_;
 	my ($stdout, $stderr, $timed_out) = ('', '', 0);
 	my $script =
-		"\\set VERBOSITY verbose\nSET statement_timeout = '${patience}s'; "
-	  . "SET enable_seqscan = off;\n"
-	  . join("\n", map { statements($_, $first{$_}) } sort keys %first);
+		  "\\set VERBOSITY verbose\nSET statement_timeout = '${patience}s'; "
+		. "SET enable_seqscan = off;\n"
+		. join("\n", map { statements($_, $first{$_}) } sort keys %first);
 	$node->psql(
 		$name, $script,
 		stdout => \$stdout,
@@ -385,9 +386,9 @@ sub try_copy
 	foreach my $kind (keys %first)
 	{
 		push @{ $bad{$kind} }, 'the check passes, but a scan is wrong'
-		  if $stdout =~ /^wrong $kind$/m;
+			if $stdout =~ /^wrong $kind$/m;
 		push @{ $bad{$kind} }, 'the table has changed'
-		  if !$bad{$kind} && $stdout !~ /^rows $kind\|$expected{$kind}$/m;
+			if !$bad{$kind} && $stdout !~ /^rows $kind\|$expected{$kind}$/m;
 	}
 	return (\%bad, \%seen);
 }
@@ -408,7 +409,7 @@ sub try_files
 	}
 	ok(!%$bad, $what) unless %$bad;
 	BAIL_OUT('the server has gone')
-	  unless $node->psql('postgres', 'SELECT 1', timeout => $limit) == 0;
+		unless $node->psql('postgres', 'SELECT 1', timeout => $limit) == 0;
 	$node->safe_psql('postgres', "DROP DATABASE $name");
 	return %$seen;
 }
@@ -422,7 +423,8 @@ sub try_waiting
 	foreach my $case (sort keys %waiting)
 	{
 		my $what = $waiting{$case}[1];
-		if (defined $wanted{$case}) {
+		if (defined $wanted{$case})
+		{
 			like($seen{$case} // '', $wanted{$case}, "$what: the error");
 		}
 		else { is($seen{$case}, undef, "$what: no error"); }
@@ -548,9 +550,8 @@ sub owners
 	my @owners;
 	foreach my $block (grep { page_kind($bytes, $_) == 0 } 1 .. blocks($bytes) - 1)
 	{
-		push @owners,
-		  grep { ord(substr($bytes, $_ + 8, 1)) == 1 && u32($bytes, $_ + 12) != 0 }
-		  map { slot_at($bytes, $block, $_) } 0 .. u16($bytes, tail_at($block, 'used')) - 1;
+		push @owners, grep { ord(substr($bytes, $_ + 8, 1)) == 1 && u32($bytes, $_ + 12) != 0 }
+			map { slot_at($bytes, $block, $_) } 0 .. u16($bytes, tail_at($block, 'used')) - 1;
 	}
 	return @owners;
 }
@@ -794,8 +795,8 @@ expect(
 	sub {
 		my ($bytes) = @_;
 		my ($unlisted) =
-		  grep { page_kind($bytes, $_) == 0 && !ord(substr($bytes, tail_at($_, 'flags'), 1)) }
-		  1 .. blocks($bytes) - 1;
+			grep { page_kind($bytes, $_) == 0 && !ord(substr($bytes, tail_at($_, 'flags'), 1)) }
+			1 .. blocks($bytes) - 1;
 		return word($bytes, meta_at('free_tail'), $unlisted);
 	},
 	'DELETE FROM TABLE WHERE id % 5 = 0; VACUUM TABLE;');
