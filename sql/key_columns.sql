@@ -1,6 +1,5 @@
 -- Operator classes for key columns, which are before the vector and have a graph for each value. Operator 2 is equality, and
--- function 2 its hash function. Included columns, after the vector, need an operator class as well, but do not use it. varchar,
--- cidr and domains have the classes of their base types.
+-- function 2 its hash function. varchar, cidr and domains have the classes of their base types.
 
 CREATE OPERATOR FAMILY hnsw_integer_ops USING hnsw;
 COMMENT ON OPERATOR FAMILY hnsw_integer_ops USING hnsw IS 'integers of all widths as keys of hnsw indexes';

@@ -72,7 +72,7 @@ const IndexKind *const kinds_all[] = {&hnsw_kind, &ivfflat_kind, NULL};
 	.amcostestimate = hnswcostestimate, .amvalidate = hnswvalidate, .ambeginscan = hnswbeginscan, \
 	.amrescan = hnswrescan, .amgettuple = hnswgettuple, .amendscan = hnswendscan
 
-/* Key columns stand before the vector, included columns after it. */
+/* Key columns stand before the vector. */
 static const IndexAmRoutine hnsw_routine = {
 	COMMON_MEMBERS,
 	.amoptions = hnswoptions,

@@ -74,7 +74,7 @@ extern const IndexKind *handler_kind(const IndexOptInfo *index);
 
 /*
  * Returns the number of an index's vector column, counted from 0. The columns before it are key
- * columns. For the planner, those after it are like INCLUDE columns: see key_index_describe().
+ * columns.
  */
 static inline int
 handler_vector_column(const IndexOptInfo *index)

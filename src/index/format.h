@@ -17,7 +17,7 @@
  *   map page     | header 24 | 2,040 words of 4 bytes | end of a PageTail, 8 |
  *   key root     | header 24 | 2,040 words of 4 bytes | end of a PageTail, 8 |
  *
- * Slots have included values if the index has columns after the vector, and a key if it has columns
+ * Slots have included values if the index has included columns, and a key if it has columns
  * before the vector.
  *
  * Invariants:
@@ -82,7 +82,7 @@ tid_unmarked(const ItemPointerData *stored)
 }
 
 /*
- * The header of a slot on element and upper pages. The values of the columns after the vector
+ * The header of a slot on element and upper pages. The values of the included columns
  * follow, then the code, then the links.
  */
 typedef struct Slot
@@ -181,7 +181,7 @@ StaticAssertDecl(offsetof(KeySlot, generation) == offsetof(Slot, generation) &&
 
 /*
  * Maximum size of the included values in a slot, in bytes: 4 for the null flags and 32 for the
- * values of the columns after the vector. See index/column/included_columns.h.
+ * values of the included columns. See index/column/included_columns.h.
  */
 #define INCLUDED_MAX_SIZE 36
 /*
@@ -262,7 +262,7 @@ typedef struct MetaPage
 	/* Root page of the tree of keys; 0: no key columns. Never changes. */
 	BlockNumber key_root;
 	uint32 kind;          /* IndexKind.id; never changes */
-	uint16 nincluded;     /* number of columns after the vector; never changes */
+	uint16 nincluded;     /* number of included columns; never changes */
 	uint16 included_size; /* bytes of the included values in a slot; never changes */
 	/*
 	 * Identifies the types whose hash functions were used, see IncludedColumns.types. Never
@@ -289,7 +289,7 @@ typedef struct PageLayout
 	uint32 slot_start;
 	uint32 slots_per_page;
 	uint64 reciprocal;    /* 2^64 / slots_per_page, rounded up; 0 if slots_per_page is 1 */
-	uint32 included_size; /* 0: the index has no columns after the vector */
+	uint32 included_size; /* 0: the index has no included columns */
 	uint32 code_offset;   /* within a slot */
 	uint32 links_offset;  /* within a slot */
 	uint32 key_offset;    /* within a slot; 0: the index has no key columns */

@@ -6,11 +6,6 @@
  * or by a boolean column itself. The planner finds these conditions, also for the inner side of
  * nested loops. Because of the access method's flags it makes no path without a condition on the
  * first column. hnswcostestimate() rejects paths without a condition on one of the others.
- *
- * Conditions on columns after the vector are part of the filter, not index conditions. A scan
- * evaluates those that it can by itself (query/included_quals.h). So the planner is told that these
- * columns are INCLUDE columns, which they equal in every other respect.
- *
  * Some flags of the access method are right only for indexes with key columns. key_index_describe()
  * sets them for each of these indexes.
  *
@@ -23,33 +18,19 @@
 
 #include "am/am.h"
 #include "compat.h"
-#include "index/column/element.h"
 #include "catalog/pg_opfamily.h"
 #include "catalog/pg_type.h"
 #include "nodes/nodeFuncs.h"
 #include "optimizer/optimizer.h"
 #include "planner/key_paths.h"
 #include "planner/standard_paths.h"
-#include "utils/lsyscache.h"
 #include "utils/selfuncs.h"
-
-/* Returns true if a column, counted from 0, has an operator class for vectors. */
-static bool
-is_vector_class(const IndexOptInfo *index, int column)
-{
-	return OidIsValid(get_opfamily_proc(index->opfamily[column], index->opcintype[column],
-										index->opcintype[column], HNSWC_TYPE_PROC));
-}
 
 void
 key_index_describe(IndexOptInfo *index)
 {
-	int vector = 0;
+	int vector = handler_vector_column(index);
 
-	Assert(index->nkeycolumns > 0);
-	while (vector < index->nkeycolumns - 1 && !is_vector_class(index, vector))
-		vector++;
-	index->nkeycolumns = vector + 1;
 	if (vector == 0)
 		return;
 	index->amoptionalkey = false;
@@ -154,7 +135,6 @@ key_graphs(PlannerInfo *root, const IndexOptInfo *index, const List *clauses)
 		IndexClause *clause = lfirst_node(IndexClause, cell);
 		double n = clause->indexcol < vector ? count_values(root, clause) : 0;
 
-		/* columns after the vector are INCLUDE columns for the planner */
 		Assert(clause->indexcol <= vector);
 		if (clause->indexcol == vector && is_about_vector(clause))
 			return 0;

@@ -9,8 +9,8 @@
 #include "nodes/pathnodes.h"
 
 /*
- * Changes the planner's description of one of this extension's indexes: columns after the vector
- * count as INCLUDE columns, and an index with key columns needs conditions on them.
+ * Changes the planner's description of one of this extension's indexes: an index with key columns
+ * needs conditions on them.
  */
 extern void key_index_describe(IndexOptInfo *index);
 /*

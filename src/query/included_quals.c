@@ -24,7 +24,6 @@
 #include "port/pg_bitutils.h"
 #include "port/pg_bswap.h"
 #include "query/included_quals.h"
-#include "rewrite/rewriteManip.h"
 #include "utils/array.h"
 #include "utils/date.h"
 #include "utils/lsyscache.h"
@@ -35,9 +34,8 @@
 typedef struct Included
 {
 	const IncludedColumns *columns;
-	Index relid;                        /* the number of the index's table in the query */
-	AttrNumber numbers[INDEX_MAX_KEYS]; /* columns of the table; 0 for an expression */
-	Node *expressions[INDEX_MAX_KEYS];
+	Index relid;               /* the number of the index's table in the query */
+	const AttrNumber *numbers; /* their numbers in the table; points into the open index */
 } Included;
 
 static Node *
@@ -52,23 +50,9 @@ strip_relabels(Node *node)
 static Included
 included_open(Relation index, Index relid)
 {
-	Included included = {included_columns_open(index, element_column(index)), relid};
-	List *expressions = RelationGetIndexExpressions(index);
-	int nexpressions = 0;
+	const IncludedColumns *columns = included_columns_open(index, element_column(index));
 
-	ChangeVarNodes((Node *) expressions, 1, (int) relid, 0);
-	for (int i = 0; i < RelationGetNumberOfAttributes(index); i++)
-	{
-		int column = i - included.columns->first;
-		AttrNumber number = index->rd_index->indkey.values[i];
-		Node *expression = number == 0 ? list_nth(expressions, nexpressions++) : NULL;
-
-		if (column < 0)
-			continue;
-		included.numbers[column] = number;
-		included.expressions[column] = strip_relabels(expression);
-	}
-	return included;
+	return (Included){columns, relid, &index->rd_index->indkey.values[columns->first]};
 }
 
 /* Returns the index of the included column that an expression is, or -1. */
@@ -80,8 +64,7 @@ column_of(const Included *included, Node *expr)
 		expr != NULL && IsA(expr, Var) && var->varno == included->relid && var->varlevelsup == 0;
 
 	for (int i = 0; i < included->columns->n; i++)
-		if (included->numbers[i] == 0 ? equal(included->expressions[i], expr)
-									  : is_column && var->varattno == included->numbers[i])
+		if (is_column && var->varattno == included->numbers[i])
 			return i;
 	return -1;
 }

@@ -46,7 +46,7 @@ INSERT INTO fixtures VALUES
 	('hnsw_many_keys', 'vector(2)', 200, 'hnsw (id, v vector_l2_ops) WITH (m = 2, bits = 32)',
 		'<->', 'id = 2'),
 	('hnsw_included', 'vector(6)', 100,
-		'hnsw (v vector_l2_ops, tenant) INCLUDE (tag) WITH (m = 6, bits = 8)',
+		'hnsw (v vector_l2_ops) INCLUDE (tenant, tag) WITH (m = 6, bits = 8)',
 		'<->', $$tenant > 0 AND tag = 'b'$$),
 	('ivfflat_included', 'vector(6)', 100,
 		'ivfflat (v vector_l2_ops) INCLUDE (tenant, tag) WITH (bits = 4, rerank = table)',

@@ -1,4 +1,4 @@
--- Included columns, after the vector or in INCLUDE. The index tests conditions on them, so the
+-- Included columns. The index tests conditions on them, so the
 -- table is read only for matching rows.
 \i test/include/test_vector.sql
 CREATE TYPE mood AS ENUM ('sad', 'ok', 'happy');
@@ -9,7 +9,7 @@ INSERT INTO rows SELECT i, CASE WHEN i % 10 > 0 THEN i % 100 END,
 	i % 2 = 0, 'name' || i % 50, md5((i % 20)::text)::uuid,
 	(enum_range(NULL::mood))[1 + i % 3], test_vector(i / 2, 8)
 	FROM generate_series(1, 2000) i;
-CREATE INDEX rows_idx ON rows USING hnsw (v vector_l2_ops, g, at, open) INCLUDE (price, name, m);
+CREATE INDEX rows_idx ON rows USING hnsw (v vector_l2_ops) INCLUDE (g, at, open, price, name, m);
 VACUUM ANALYZE rows;
 SET jit = off;
 SET enable_seqscan = off;
@@ -90,7 +90,7 @@ SELECT count(*) FROM hnsw_check('rows_idx', true);
 -- them.
 CREATE TABLE updated AS SELECT i AS id, i % 100 AS g, 'new' AS state,
 	test_vector(i, 8)::vector(8) AS v FROM generate_series(1, 3000) i;
-CREATE INDEX updated_idx ON updated USING hnsw (v vector_l2_ops, g) INCLUDE (state);
+CREATE INDEX updated_idx ON updated USING hnsw (v vector_l2_ops) INCLUDE (g, state);
 UPDATE updated SET id = id + 1;
 VACUUM updated;
 SELECT count(*) FROM (SELECT FROM updated WHERE g = 7 ORDER BY v <-> test_vector(77, 8) LIMIT 10) s;
@@ -108,7 +108,7 @@ DROP TABLE updated;
 -- If fewer rows pass than the first search assumes, it is widened, but only as far as needed.
 CREATE TABLE rare AS SELECT i % 100 AS g, test_vector(i, 3)::vector(3) AS v
 	FROM generate_series(1, 30000) i;
-CREATE INDEX ON rare USING hnsw (v vector_l2_ops, g) WITH (m = 8, ef_construction = 16);
+CREATE INDEX ON rare USING hnsw (v vector_l2_ops) INCLUDE (g) WITH (m = 8, ef_construction = 16);
 ANALYZE rare;
 SET hnsw.ef_search = 10;
 SELECT count(*) FROM (SELECT FROM rare WHERE g = 7 ORDER BY v <-> test_vector(-1, 3) LIMIT 10) s;
@@ -120,7 +120,7 @@ DROP TABLE rare;
 CREATE TABLE measured AS SELECT i AS id, i % 3 AS tenant, i % 13 AS n,
 	test_vector(CASE WHEN i % 5 = 2 THEN i % 30 ELSE i END, 16)::vector(16) AS v
 	FROM generate_series(1, 5000) i;
-CREATE INDEX ON measured USING hnsw (tenant, v vector_cosine_ops, n)
+CREATE INDEX ON measured USING hnsw (tenant, v vector_cosine_ops) INCLUDE (n)
 	WITH (bits = 8, rerank = table);
 ANALYZE measured;
 SELECT n, count(*),
@@ -176,7 +176,7 @@ DROP TABLE hashed;
 CREATE TABLE seen (id int, owner text, n int, v vector(2));
 INSERT INTO seen SELECT i, CASE WHEN i % 2 = 0 THEN 'attributes_user' ELSE 'other' END, i,
 	ARRAY[i, 1] FROM generate_series(1, 20) i;
-CREATE INDEX ON seen USING hnsw (v vector_l2_ops, owner, n);
+CREATE INDEX ON seen USING hnsw (v vector_l2_ops) INCLUDE (owner, n);
 ALTER TABLE seen ENABLE ROW LEVEL SECURITY;
 CREATE POLICY own ON seen USING (owner = current_user::text);
 CREATE ROLE attributes_user;
@@ -193,7 +193,7 @@ CREATE TABLE parted (k int, g int, v vector(2)) PARTITION BY LIST (k);
 CREATE TABLE parted_1 PARTITION OF parted FOR VALUES IN (1);
 CREATE TABLE parted_2 PARTITION OF parted FOR VALUES IN (2);
 INSERT INTO parted SELECT 1 + i % 2, i % 5, ARRAY[i, 1] FROM generate_series(1, 100) i;
-CREATE INDEX ON parted USING hnsw (v vector_l2_ops, g) INCLUDE (k);
+CREATE INDEX ON parted USING hnsw (v vector_l2_ops) INCLUDE (g, k);
 SELECT pg_get_indexdef('parted_1_v_g_k_idx'::regclass);
 SELECT k, g, v FROM parted WHERE g = 3 ORDER BY v <-> '[0,0]' LIMIT 3;
 DROP TABLE parted;
@@ -211,28 +211,28 @@ EXCEPTION WHEN OTHERS THEN
 END $$;
 CREATE TYPE pair AS (a int, b text);
 CREATE TABLE wide (a uuid, b uuid, c int, j json, p point, t pair, ts pair[], v vector(2));
-CREATE INDEX ON wide USING hnsw (v vector_l2_ops, a, b, c);
+CREATE INDEX ON wide USING hnsw (v vector_l2_ops) INCLUDE (a, b, c);
 CREATE INDEX ON wide USING hnsw (v vector_l2_ops) INCLUDE (j);
 SELECT error_of('CREATE INDEX ON wide USING hnsw (v vector_l2_ops) INCLUDE (v)');
-CREATE INDEX ON wide USING hnsw (v vector_l2_ops, p);
+CREATE INDEX ON wide USING hnsw (v vector_l2_ops, c);
 CREATE INDEX ON wide USING hnsw (v vector_l2_ops) INCLUDE (p);
 SELECT error_of('CREATE INDEX ON wide USING hnsw (v vector_l2_ops) INCLUDE (t)');
-SELECT error_of('CREATE INDEX ON wide USING hnsw (v vector_l2_ops, a) INCLUDE (ts)');
+SELECT error_of('CREATE INDEX ON wide USING hnsw (v vector_l2_ops) INCLUDE (a, ts)');
 -- A search that reads vectors from the table does not call functions of other columns: they are the
 -- owner's code.
 CREATE FUNCTION only_writes(id int) RETURNS int LANGUAGE plpgsql IMMUTABLE AS $$
 BEGIN
 	IF current_setting('test.reads', true) = 'on' THEN
-		RAISE EXCEPTION 'a search calls a function of an included column';
+		RAISE EXCEPTION 'a search calls a function of a key column';
 	END IF;
 	RETURN id;
 END $$;
 CREATE TABLE owned (id int, v vector(3));
 INSERT INTO owned SELECT i, ARRAY[i, i % 7, 1]::vector FROM generate_series(1, 100) i;
-CREATE INDEX ON owned USING hnsw (v vector_l2_ops, only_writes(id)) WITH (rerank = 'table');
+CREATE INDEX ON owned USING hnsw (only_writes(id), v vector_l2_ops) WITH (rerank = 'table');
 SET test.reads = on;
 SET enable_seqscan = off;
-SELECT id FROM owned ORDER BY v <-> '[30,2,1]' LIMIT 1;
+SELECT id FROM owned WHERE only_writes(id) = 30 ORDER BY v <-> '[30,2,1]' LIMIT 1;
 RESET enable_seqscan;
 RESET test.reads;
 DROP TABLE owned;

@@ -26,7 +26,8 @@ $primary->safe_psql(
 	'postgres', q{
 	CREATE TYPE colour AS ENUM ('red', 'green', 'blue');
 	CREATE TABLE t (id int PRIMARY KEY, tenant int, v vector(16), g int, r float8,
-		b bool, at timestamptz, name text, u uuid, c colour, n numeric);
+		b bool, at timestamptz, name text, u uuid, c colour, n numeric,
+		g5 int GENERATED ALWAYS AS (g % 5) STORED);
 	CREATE FUNCTION fill(first int, last int) RETURNS void LANGUAGE sql AS $$
 		INSERT INTO t SELECT i, i % 3, CASE WHEN i % 50 = 1 THEN NULL
 			WHEN i % 5 = 2 THEN test_vector(i % 30, 16) ELSE test_vector(i, 16) END,
@@ -37,9 +38,9 @@ $primary->safe_psql(
 			(enum_range(NULL::colour))[i % 4], i % 13
 			FROM generate_series(first, last) i $$;
 	SELECT fill(1, 5000);
-	CREATE INDEX t_v ON t USING hnsw (v vector_l2_ops, g, at, b) INCLUDE (r, name, c);
-	CREATE INDEX t_c ON t USING hnsw (tenant, v vector_cosine_ops, (g % 5), u)
-		INCLUDE (at, n) WITH (bits = 8, rerank = table);
+	CREATE INDEX t_v ON t USING hnsw (v vector_l2_ops) INCLUDE (g, at, b, r, name, c);
+	CREATE INDEX t_c ON t USING hnsw (tenant, v vector_cosine_ops) INCLUDE (g5, u, at, n)
+		WITH (bits = 8, rerank = table);
 	CREATE INDEX t_p ON t USING ivfflat (v vector_ip_ops) INCLUDE (g, at, b, r, name, c);
 	VACUUM ANALYZE t;
 	-- what is wrong with the answer to a query; nothing if it is as it has to be
@@ -114,7 +115,7 @@ sub part
 			'u IN (' . join(', ', map { q{md5('} . int(rand(10)) . q{')::uuid} } 1 .. 3) . ')';
 		},
 		sub { 'n = ' . int(rand(14)) . pick('', '.0') },
-		sub { 'g % 5 ' . compared() . ' ' . int(rand(5)) },
+		sub { 'g5 ' . compared() . ' ' . int(rand(5)) },
 		sub { 'id % 3 = 1' })->();
 }
 

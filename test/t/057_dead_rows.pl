@@ -11,7 +11,8 @@ use PostgreSQL::Test::Utils;
 use Test::More;
 
 my $primary = ivfflat_node(
-	'primary', '--data-checksums',
+	'primary',
+	'--data-checksums',
 	'enable_seqscan = off',
 	'enable_sort = off',
 	'wal_keep_size = 1GB',
@@ -29,7 +30,7 @@ sub catch_up { return $primary->wait_for_catchup($standby, 'replay', $primary->l
 my %indexes = (
 	graph => 'hnsw (v vector_l2_ops)',
 	graph_table => 'hnsw (v vector_l2_ops) WITH (rerank = table)',
-	graph_half => 'hnsw (v vector_l2_ops, id) WITH (rerank = half)',
+	graph_half => 'hnsw (v vector_l2_ops) INCLUDE (id) WITH (rerank = half)',
 	lists => 'ivfflat (v)',
 	lists_index => 'ivfflat (v) WITH (rerank = index)');
 my @tables = sort keys %indexes;
@@ -85,7 +86,7 @@ sub table_reads
 	my ($table, $filter) = @_;
 	my $fetched = "pg_stat_get_xact_blocks_fetched('$table'::regclass)";
 	my ($before, undef, $after) = split /\n/,
-	  sql("BEGIN; SELECT $fetched; SELECT ${\nearest($table, 10, $filter)}; SELECT $fetched");
+		sql("BEGIN; SELECT $fetched; SELECT ${\nearest($table, 10, $filter)}; SELECT $fetched");
 	return $after - $before;
 }
 
@@ -104,7 +105,7 @@ foreach my $table (@tables)
 		cmp_ok(table_reads($table), '>', 150, "$table: the first search reads dead $kind");
 		cmp_ok(table_reads($table), '<', 50, "$table: the second one does not");
 		is(sql('SELECT ' . nearest($table, 10)), $hot, "$table: it has the same rows")
-		  if $kind eq 'duplicates';
+			if $kind eq 'duplicates';
 	}
 }
 

@@ -61,7 +61,7 @@ my %kinds = (
 	},
 	bits => { %bit, opclass => 'bit_hamming_ops', operator => '<~>' },
 	jaccard => { %bit, opclass => 'bit_jaccard_ops', operator => '<%>' },
-	behind => { opclass => 'vector_l2_ops, id, (md5(id::text)::uuid)' },
+	included => { include => 'INCLUDE (id, u)' },
 	lists => { %ivfflat, options => '' },
 	lists_copy => { %ivfflat, %cosine, options => 'bits = 2, rerank = half' },
 	lists_product => {
@@ -108,7 +108,8 @@ sub table_of
 		@{ $kinds{$kind} }{qw(type value opclass options method include)};
 	my $with = $options ? "$include WITH ($options)" : $include;
 	return qq{
-		CREATE TABLE $kind (id int, v $type);
+		CREATE TABLE $kind (id int, v $type,
+			u uuid GENERATED ALWAYS AS (md5(id::text)::uuid) STORED);
 		INSERT INTO $kind SELECT i, $value FROM generate_series(1, 300) i;
 		INSERT INTO $kind SELECT 300 + n, $value
 			FROM (SELECT n, 7 AS i FROM generate_series(1, 120) n) s;

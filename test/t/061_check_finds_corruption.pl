@@ -658,12 +658,12 @@ my $server = hnsw_node(
 # Each case gets its own index. All have upper layers, chains of several duplicate lists, free slots
 # of elements and of lists, and a null in the table.
 my %columns = (
-	(map { ("corrupted_$_" => 'v vector_l2_ops') } 0 .. $#cases),
-	exchanged_idx => 'v vector_l2_ops',
-	cosine_idx => 'v vector_cosine_ops',
-	zero_idx => 'v vector_cosine_ops',
-	included_idx => 'v vector_l2_ops, id',
-	uniform_idx => 'v vector_l2_ops, id');
+	(map { ("corrupted_$_" => '(v vector_l2_ops)') } 0 .. $#cases),
+	exchanged_idx => '(v vector_l2_ops)',
+	cosine_idx => '(v vector_cosine_ops)',
+	zero_idx => '(v vector_cosine_ops)',
+	included_idx => '(v vector_l2_ops) INCLUDE (id)',
+	uniform_idx => '(v vector_l2_ops) INCLUDE (id)');
 $server->safe_psql(
 	'postgres', q{
 	CREATE TABLE t (id int, v vector(16));
@@ -674,8 +674,7 @@ my $options = 'm = 4, ef_construction = 16';
 $server->safe_psql(
 	'postgres',
 	join(';',
-		map { "CREATE INDEX $_ ON t USING hnsw ($columns{$_}) WITH ($options)" } sort keys %columns)
-);
+		map { "CREATE INDEX $_ ON t USING hnsw $columns{$_} WITH ($options)" } sort keys %columns));
 $server->safe_psql('postgres', 'DELETE FROM t WHERE id % 10 = 0 OR id BETWEEN 1301 AND 1380');
 $server->safe_psql('postgres', 'VACUUM t');
 my ($block, $offset) =

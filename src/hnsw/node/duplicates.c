@@ -3,7 +3,7 @@
  *
  * Rows with equal vectors share one element. The element contains the first row; the heap TIDs of
  * the others are in lists that are linked from the element. Each list is a slot on a duplicate
- * page, and the number of lists is not limited. If the index has columns after the vector, a list
+ * page, and the number of lists is not limited. If the index has included columns, a list
  * also contains their values for each row.
  *
  * An UPDATE of another column adds the new version of a row as a duplicate of the old one. When

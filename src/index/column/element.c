@@ -372,13 +372,16 @@ element_check_columns(Relation index)
 	if (nvectors == 0)
 		ereport(ERROR, (errcode(ERRCODE_INVALID_OBJECT_DEFINITION),
 						errmsg("an hnsw index needs a vector column"),
-						errdetail("Columns before the vector are key columns; columns "
-								  "after it are for filters."),
+						errdetail("Columns before the vector are key columns."),
 						errhint("Add the vector as a column of the index.")));
 	if (nvectors > 1)
 		ereport(ERROR, (errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
 						errmsg("an hnsw index cannot have more than one vector column"),
 						errhint("Create an index for each of them.")));
+	if (!is_vector_class(index, element_column(index)))
+		ereport(ERROR, (errcode(ERRCODE_INVALID_OBJECT_DEFINITION),
+						errmsg("the vector must be the last column of an hnsw index"),
+						errhint("Put columns for filters into an INCLUDE clause.")));
 }
 
 /*

@@ -123,24 +123,18 @@ extern Expr *element_expression(Relation index);
 
 /*
  * Returns the number of the vector column, counted from 0. The columns before it are key columns,
- * those after it included columns. If the index has no vector column, returns the last column that
- * is not an INCLUDE column; element_check_columns() then raises an error.
+ * those after it INCLUDE columns.
  */
 static inline int
 element_column(Relation index)
 {
-	int column = 0;
-	int last = IndexRelationGetNumberOfKeyAttributes(index) - 1;
-
-	while (column < last && !OidIsValid(index_getprocid(index, column + 1, HNSWC_TYPE_PROC)))
-		column++;
-	return column;
+	return IndexRelationGetNumberOfKeyAttributes(index) - 1;
 }
 
 /* Raises the error for an index whose operator class is not valid. `fault` says why. */
 pg_noreturn extern void element_raise_class(Relation index, const char *fault);
 
-/* Raises an error unless an index has exactly one vector column. */
+/* Raises an error unless an index has exactly one vector column, the last before INCLUDE. */
 extern void element_check_columns(Relation index);
 
 /*

@@ -1,5 +1,5 @@
 /*
- * included_columns.c: reads the columns after the vector into the format described in
+ * included_columns.c: reads the included columns into the format described in
  * included_columns.h. Takes no locks.
  */
 #include "postgres.h"
@@ -38,15 +38,16 @@ is_composite(Oid type)
 pg_noreturn static void
 raise_unhashable(const FormData_pg_attribute *attribute)
 {
-	ereport(ERROR, (errcode(ERRCODE_UNDEFINED_FUNCTION),
-					errmsg("column \"%s\" of type %s cannot be included in a vector index",
-						   NameStr(attribute->attname), format_type_be(attribute->atttypid)),
-					is_composite(attribute->atttypid)
-						? errdetail("Columns may be added to a composite type later.")
-						: errdetail("A type without a fixed length of at most %d bytes needs a "
-									"hash function, and this one has none.",
-									INCLUDED_MAX_VALUES),
-					errhint("Leave the column out, or index an expression of another type.")));
+	ereport(ERROR,
+			(errcode(ERRCODE_UNDEFINED_FUNCTION),
+			 errmsg("column \"%s\" of type %s cannot be included in a vector index",
+					NameStr(attribute->attname), format_type_be(attribute->atttypid)),
+			 is_composite(attribute->atttypid)
+				 ? errdetail("Columns may be added to a composite type later.")
+				 : errdetail("A type without a fixed length of at most %d bytes needs a "
+							 "hash function, and this one has none.",
+							 INCLUDED_MAX_VALUES),
+			 errhint("Leave the column out, or include a generated column of another type.")));
 }
 
 /*
@@ -105,7 +106,7 @@ included_columns_open(Relation index, int vector)
 	if (columns->size - flags > INCLUDED_MAX_VALUES)
 		ereport(ERROR,
 				(errcode(ERRCODE_PROGRAM_LIMIT_EXCEEDED),
-				 errmsg("columns after the vector of index \"%s\" take %d bytes, more than %d",
+				 errmsg("included columns of index \"%s\" take %d bytes, more than %d",
 						RelationGetRelationName(index), columns->size - flags, INCLUDED_MAX_VALUES),
 				 errdetail("The index keeps their values for each row."),
 				 errhint("Leave out columns that queries filter by rarely, or use narrower types. "

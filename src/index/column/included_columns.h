@@ -1,5 +1,5 @@
 /*
- * included_columns.h: the columns of an index after its vector, including those of INCLUDE.
+ * included_columns.h: the INCLUDE columns of an index.
  *
  * Their values are stored in the row's node, so that a search can test conditions on them without
  * reading the table (query/included_quals.h). They cannot become outdated, because PostgreSQL makes
@@ -27,7 +27,7 @@
 /* Maximum size of the values of all columns, in bytes, without the null flags. */
 #define INCLUDED_MAX_VALUES 32
 
-/* A column after the vector. */
+/* An included column. */
 typedef struct IncludedColumn
 {
 	Oid type; /* type of the column; for a domain, its base type */
@@ -43,7 +43,7 @@ typedef struct IncludedColumn
 /* All columns of an index after the vector. */
 typedef struct IncludedColumns
 {
-	int first; /* number of the first column after the vector, counted from 0 */
+	int first; /* number of the first included column, counted from 0 */
 	int n;     /* number of columns */
 	int size;  /* bytes in a node, including the null flags */
 	/*
