@@ -11,98 +11,9 @@
 #include "nodes/nodeFuncs.h"
 #include "query/chain.h"
 #include "query/expression.h"
-#include "utils/builtins.h"
+#include "query/interval.h"
 #include "utils/fmgroids.h"
 #include "utils/lsyscache.h"
-#include "utils/numeric.h"
-
-/*
- * A function of PostgreSQL that is a step. The second of two arguments is the operand c. If the
- * first one can be c as well, `swapped` is the step for function(c, x).
- */
-typedef struct StepFunction
-{
-	Oid function;
-	StepKind kind;
-	StepKind swapped; /* STEP_CAST if the first argument cannot be the operand */
-	bool truncates;
-} StepFunction;
-
-static const StepFunction step_functions[] = {
-	{F_FLOAT8PL, STEP_ADD, STEP_ADD},
-	{F_FLOAT4PL, STEP_ADD, STEP_ADD},
-	{F_FLOAT48PL, STEP_ADD, STEP_ADD},
-	{F_FLOAT84PL, STEP_ADD, STEP_ADD},
-	{F_NUMERIC_ADD, STEP_ADD, STEP_ADD},
-	{F_FLOAT8MI, STEP_SUBTRACT, STEP_SUBTRACT_FROM},
-	{F_FLOAT4MI, STEP_SUBTRACT, STEP_SUBTRACT_FROM},
-	{F_FLOAT48MI, STEP_SUBTRACT, STEP_SUBTRACT_FROM},
-	{F_FLOAT84MI, STEP_SUBTRACT, STEP_SUBTRACT_FROM},
-	{F_NUMERIC_SUB, STEP_SUBTRACT, STEP_SUBTRACT_FROM},
-	{F_FLOAT8MUL, STEP_MULTIPLY, STEP_MULTIPLY},
-	{F_FLOAT4MUL, STEP_MULTIPLY, STEP_MULTIPLY},
-	{F_FLOAT48MUL, STEP_MULTIPLY, STEP_MULTIPLY},
-	{F_FLOAT84MUL, STEP_MULTIPLY, STEP_MULTIPLY},
-	{F_NUMERIC_MUL, STEP_MULTIPLY, STEP_MULTIPLY},
-	/*
-	 * Division of numeric is missing: its number of decimal places depends on both arguments, so it
-	 * is not monotonic.
-	 */
-	{F_FLOAT8DIV, STEP_DIVIDE, STEP_DIVIDE_INTO},
-	{F_FLOAT4DIV, STEP_DIVIDE, STEP_DIVIDE_INTO},
-	{F_FLOAT48DIV, STEP_DIVIDE, STEP_DIVIDE_INTO},
-	{F_FLOAT84DIV, STEP_DIVIDE, STEP_DIVIDE_INTO},
-	{F_FLOAT8UM, STEP_NEGATE},
-	{F_FLOAT4UM, STEP_NEGATE},
-	{F_NUMERIC_UMINUS, STEP_NEGATE},
-	{F_FLOAT8UP, STEP_CAST},
-	{F_FLOAT4UP, STEP_CAST},
-	{F_NUMERIC_UPLUS, STEP_CAST},
-	{F_FLOAT4_FLOAT8, STEP_CAST},
-	{F_FLOAT8_FLOAT4, STEP_CAST},
-	{F_NUMERIC_FLOAT8, STEP_CAST},
-	{F_NUMERIC_FLOAT4, STEP_CAST},
-	{F_FLOAT8_NUMERIC, STEP_CAST},
-	{F_FLOAT4_NUMERIC, STEP_CAST},
-	{F_NUMERIC_NUMERIC_INT4, STEP_ROUND, STEP_CAST},
-	{F_ROUND_NUMERIC_INT4, STEP_ROUND, STEP_CAST},
-	{F_TRUNC_NUMERIC_INT4, STEP_ROUND, .truncates = true},
-	{F_ROUND_NUMERIC, STEP_ROUND},
-	{F_TRUNC_NUMERIC, STEP_ROUND, .truncates = true},
-	{F_ROUND_FLOAT8, STEP_ROUND},
-	{F_DROUND, STEP_ROUND},
-	{F_TRUNC_FLOAT8, STEP_ROUND, .truncates = true},
-	{F_DTRUNC, STEP_ROUND, .truncates = true},
-	{F_SQRT_FLOAT8, STEP_SQRT},
-	{F_DSQRT, STEP_SQRT},
-	{F_POWER_FLOAT8_FLOAT8, STEP_POWER, STEP_CAST},
-	{F_POW_FLOAT8_FLOAT8, STEP_POWER, STEP_CAST},
-	{F_DPOW, STEP_POWER, STEP_CAST},
-	{F_EXP_FLOAT8, STEP_EXP},
-	{F_DEXP, STEP_EXP},
-	{F_LN_FLOAT8, STEP_LN},
-	{F_DLOG1, STEP_LN},
-};
-
-/* Returns the row of step_functions for a function, or NULL. */
-static const StepFunction *
-find_step_function(Oid function)
-{
-	for (int i = 0; i < lengthof(step_functions); i++)
-		if (step_functions[i].function == function)
-			return &step_functions[i];
-	return NULL;
-}
-
-bool
-chain_step_kind(Oid function, StepKind *kind)
-{
-	const StepFunction *found = find_step_function(function);
-
-	if (found != NULL)
-		*kind = found->kind;
-	return found != NULL;
-}
 
 bool
 distance_call(Node *expr, DistanceCall *call)
@@ -156,14 +67,13 @@ digits_of_typmod(Node *typmod)
 static Node *
 find_function_step(Oid function, List *args, Step *step)
 {
-	const StepFunction *found = find_step_function(function);
+	StepFunction found;
 
-	if (found == NULL)
+	if (!step_function(function, &found) || !found.keeps_order)
 		return NULL;
 	Assert(list_length(args) == 1 || list_length(args) == 2);
-	step->kind = found->kind;
-	step->truncates = found->truncates;
-	step->operand = NULL;
+	step->kind = found.kind;
+	step->truncates = found.truncates;
 	if (list_length(args) == 1)
 		return linitial(args);
 	if (expr_is_fixed(lsecond(args)))
@@ -172,9 +82,11 @@ find_function_step(Oid function, List *args, Step *step)
 			function == F_NUMERIC_NUMERIC_INT4 ? digits_of_typmod(lsecond(args)) : lsecond(args);
 		return step->operand != NULL ? linitial(args) : NULL;
 	}
-	step->kind = found->swapped;
+	if (found.kind == STEP_POWER || found.kind == STEP_ROUND)
+		return NULL;
+	step->swapped = true;
 	step->operand = linitial(args);
-	return found->swapped != STEP_CAST && expr_is_fixed(step->operand) ? lsecond(args) : NULL;
+	return expr_is_fixed(step->operand) ? lsecond(args) : NULL;
 }
 
 /*
@@ -222,7 +134,7 @@ find_step(Node *expr, Step *step)
 
 	if (type != FLOAT8OID && type != FLOAT4OID && type != NUMERICOID)
 		return NULL;
-	step->type = type;
+	*step = (Step){.type = type};
 	if (IsA(expr, MinMaxExpr))
 		return find_minmax_step((MinMaxExpr *) expr, step);
 	if (IsA(expr, CoalesceExpr))
@@ -278,20 +190,12 @@ chain_in_query(Query *query)
 double
 chain_operand(Oid type, Datum value)
 {
-	double number;
+	ValueRange range = interval_of_value(type, value, false);
 
-	if (type == FLOAT8OID)
-		number = DatumGetFloat8(value);
-	else if (type == FLOAT4OID)
-		number = DatumGetFloat4(value);
-	else if (type == INT4OID)
-		number = DatumGetInt32(value);
-	else if (type == NUMERICOID)
-		number = DatumGetFloat8(DirectFunctionCall1(numeric_float8_no_overflow, value));
-	else
+	if (range.least < range.greatest)
 		return NAN;
 	/* NaN sorts after all numbers */
-	return isnan(number) ? INFINITY : number;
+	return range.has_nan ? INFINITY : range.least;
 }
 
 void

@@ -25,6 +25,7 @@
 #include "nodes/nodes.h"
 #include "nodes/parsenodes.h"
 #include "nodes/pg_list.h"
+#include "query/step.h"
 
 /* A call of one of the extension's distance or similarity functions, directly or by an operator. */
 typedef struct DistanceCall
@@ -35,40 +36,16 @@ typedef struct DistanceCall
 	Oid collation;
 } DistanceCall;
 
-/* The operation of a step, on its input x and its operand c. */
-typedef enum StepKind
-{
-	STEP_CAST, /* x, possibly cast to another type */
-	STEP_ADD,
-	STEP_SUBTRACT,
-	STEP_SUBTRACT_FROM, /* c - x */
-	STEP_NEGATE,
-	STEP_MULTIPLY,
-	STEP_DIVIDE,
-	STEP_DIVIDE_INTO, /* c / x */
-	STEP_SQRT,
-	STEP_POWER,
-	STEP_EXP,
-	STEP_LN,
-	STEP_GREATEST,
-	STEP_LEAST,
-	STEP_COALESCE,
-	STEP_ROUND, /* to c decimal places */
-} StepKind;
-
+/* An operation on an input x, and on an operand c that is the same for all rows. */
 typedef struct Step
 {
 	StepKind kind;
 	Node *source;   /* the expression that computes x */
 	Node *operand;  /* c; NULL for steps that have none */
 	Oid type;       /* of the result: float8, float4 or numeric */
+	bool swapped;   /* c is the first argument, as in c - x */
 	bool truncates; /* STEP_ROUND: towards zero, not to the nearest number */
 } Step;
-
-/* Maximum relative rounding error of a step. A float8 that is cast to numeric keeps 15 digits. */
-#define STEP_ROUNDING 1e-14
-/* The maximum for a step of type float4, of which a cast to numeric keeps 6 digits. */
-#define FLOAT4_ROUNDING 1e-5
 
 #define CHAIN_MAX_STEPS 12
 
@@ -132,9 +109,6 @@ extern bool same_distance(const DistanceCall *a, const DistanceCall *b);
  */
 extern bool chain_find(Node *expr, Chain *chain);
 
-/* Returns true and sets *kind if a function is a step whose first argument is the input x. */
-extern bool chain_step_kind(Oid function, StepKind *kind);
-
 /* Returns true if an expression contains a call of a distance or similarity at any depth. */
 extern bool expr_has_distance(Node *expr);
 /* Returns true if a query or one of its subqueries calls a distance or a similarity. */
@@ -142,7 +116,7 @@ extern bool chain_in_query(Query *query);
 
 /*
  * Returns an operand's value as a float8, with INFINITY for NaN. Returns NaN, which stands for an
- * unknown value, if the type is not float8, float4, int4 or numeric.
+ * unknown value, if the type is not a number.
  */
 extern double chain_operand(Oid type, Datum value);
 

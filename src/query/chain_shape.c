@@ -26,14 +26,12 @@ is_monotonic(const Step *step, double c, double least)
 	{
 		case STEP_ADD:
 		case STEP_SUBTRACT:
-		case STEP_SUBTRACT_FROM:
 			return !isinf(c);
 		case STEP_MULTIPLY:
-		case STEP_DIVIDE:
 			/* the sign of c decides the direction, so c has to be known */
 			return isfinite(c) && c != 0;
-		case STEP_DIVIDE_INTO:
-			return isfinite(c) && c != 0 && least > 0;
+		case STEP_DIVIDE:
+			return isfinite(c) && c != 0 && (!step->swapped || least > 0);
 		case STEP_POWER:
 			return isfinite(c) && c != 0 && (c > 0 ? least >= 0 : least > 0);
 		case STEP_LN:
@@ -50,40 +48,9 @@ is_monotonic(const Step *step, double c, double least)
 static double
 step_result(const Step *step, double c, double x)
 {
-	switch (step->kind)
-	{
-		case STEP_ADD:
-			return x + c;
-		case STEP_SUBTRACT:
-			return x - c;
-		case STEP_SUBTRACT_FROM:
-			return c - x;
-		case STEP_NEGATE:
-			return -x;
-		case STEP_MULTIPLY:
-			return x * c;
-		case STEP_DIVIDE:
-			return x / c;
-		case STEP_DIVIDE_INTO:
-			return c / Max(x, 0.0);
-		case STEP_SQRT:
-			return sqrt(Max(x, 0.0));
-		case STEP_POWER:
-			return pow(Max(x, 0.0), c);
-		case STEP_EXP:
-			return exp(x);
-		case STEP_LN:
-			return log(Max(x, 0.0));
-		case STEP_GREATEST: /* fmax() and fmin() ignore a NaN, as greatest() ignores a null */
-			return fmax(x, c);
-		case STEP_LEAST:
-			return fmin(x, c);
-		case STEP_CAST:
-		case STEP_COALESCE: /* an index has no rows whose distance is null */
-		case STEP_ROUND:
-			return x;
-	}
-	pg_unreachable();
+	if (step->swapped)
+		return step_compute(step->kind, c, step->kind == STEP_DIVIDE ? Max(x, 0.0) : x);
+	return step_compute(step->kind, x, c);
 }
 
 /* Sets the limits of *shape to those of a step's results. */

@@ -78,46 +78,6 @@ interval_union(ValueRange a, ValueRange b)
 						a.has_null || b.has_null};
 }
 
-ValueRange
-interval_abs(ValueRange a)
-{
-	if (!has_numbers(a))
-		return a;
-	return (ValueRange){has_zero(a) ? 0 : Min(fabs(a.least), fabs(a.greatest)),
-						Max(fabs(a.least), fabs(a.greatest)), a.has_nan, a.has_null};
-}
-
-/* Returns the result of an arithmetic step for two numbers. */
-static double
-compute(StepKind kind, double x, double y)
-{
-	switch (kind)
-	{
-		case STEP_CAST:
-			return x;
-		case STEP_NEGATE:
-			return -x;
-		case STEP_ADD:
-			return x + y;
-		case STEP_SUBTRACT:
-			return x - y;
-		case STEP_MULTIPLY:
-			return x == 0 || y == 0 ? 0 : x * y;
-		case STEP_DIVIDE:
-			return x == 0 ? 0 : x / y;
-		case STEP_SQRT:
-			return sqrt(Max(x, 0.0));
-		case STEP_POWER:
-			return pow(fabs(x), y);
-		case STEP_EXP:
-			return exp(x);
-		case STEP_LN:
-			return log(Max(x, 0.0));
-		default:
-			elog(ERROR, "unexpected step %d", (int) kind);
-	}
-}
-
 /* Returns the results of an arithmetic step for the numbers in two ranges, which both have some. */
 static ValueRange
 compute_numbers(StepKind kind, ValueRange a, ValueRange b)
@@ -132,10 +92,12 @@ compute_numbers(StepKind kind, ValueRange a, ValueRange b)
 		b.least = 0.0;
 	if (kind == STEP_DIVIDE && b.greatest == 0)
 		b.greatest = -0.0;
-	include(&result, compute(kind, a.least, b.least));
-	include(&result, compute(kind, a.least, b.greatest));
-	include(&result, compute(kind, a.greatest, b.least));
-	include(&result, compute(kind, a.greatest, b.greatest));
+	include(&result, step_compute(kind, a.least, b.least));
+	include(&result, step_compute(kind, a.least, b.greatest));
+	include(&result, step_compute(kind, a.greatest, b.least));
+	include(&result, step_compute(kind, a.greatest, b.greatest));
+	if (kind == STEP_ABS && has_zero(a))
+		include(&result, 0);
 	if (kind == STEP_MULTIPLY)
 		result.has_nan = (has_zero(a) && has_infinity(b)) || (has_zero(b) && has_infinity(a));
 	return result;
@@ -178,6 +140,7 @@ interval_step(StepKind kind, ValueRange a, ValueRange b)
 {
 	ValueRange result;
 
+	Assert(kind != STEP_ROUND);
 	if (kind == STEP_COALESCE)
 		result = a.has_null ? interval_union(a, b) : a;
 	else if (kind == STEP_GREATEST || kind == STEP_LEAST)

@@ -11,7 +11,7 @@
 
 #include <math.h>
 
-#include "query/chain.h"
+#include "query/step.h"
 
 /* A set of values. It has no numbers if least > greatest. The limits may be infinite. */
 typedef struct ValueRange
@@ -33,12 +33,9 @@ extern ValueRange interval_of_value(Oid type, Datum value, bool isnull);
 /* Returns the range that contains two others. */
 extern ValueRange interval_union(ValueRange a, ValueRange b);
 
-/* Returns the range of abs(a). */
-extern ValueRange interval_abs(ValueRange a);
-
 /*
  * Returns the results of a step, without rounding errors. `b` is the second argument, or equals `a`
- * if the step has only one. STEP_ROUND, STEP_SUBTRACT_FROM and STEP_DIVIDE_INTO are not supported.
+ * if the step has only one. STEP_ROUND is not supported.
  */
 extern ValueRange interval_step(StepKind kind, ValueRange a, ValueRange b);
 

@@ -25,7 +25,6 @@ typedef enum TermKind
 	TERM_OPERAND,
 	TERM_DISTANCE,
 	TERM_STEP,
-	TERM_ABS,
 	TERM_EITHER, /* two results of a CASE */
 } TermKind;
 
@@ -60,43 +59,6 @@ typedef struct Compiler
 } Compiler;
 
 static int compile(Compiler *compiler, Node *expr, bool is_optional);
-
-/* Returns true and sets *kind if a function is a step of a chain, or one for other types. */
-static bool
-find_step(Oid function, StepKind *kind)
-{
-	static const struct
-	{
-		StepKind kind;
-		Oid functions[14];
-	} others[] = {
-		{STEP_CAST,
-		 {F_FLOAT8_INT2, F_FLOAT8_INT4, F_FLOAT8_INT8, F_FLOAT4_INT2, F_FLOAT4_INT4, F_FLOAT4_INT8,
-		  F_NUMERIC_INT2, F_NUMERIC_INT4, F_NUMERIC_INT8, F_INT4_INT2, F_INT8_INT2, F_INT8_INT4,
-		  F_INT4_BOOL}},
-		{STEP_NEGATE, {F_INT2UM, F_INT4UM, F_INT8UM}},
-		{STEP_ADD, {F_INT2PL, F_INT4PL, F_INT8PL, F_INT24PL, F_INT42PL, F_INT48PL, F_INT84PL}},
-		{STEP_SUBTRACT, {F_INT2MI, F_INT4MI, F_INT8MI, F_INT24MI, F_INT42MI, F_INT48MI, F_INT84MI}},
-		{STEP_MULTIPLY,
-		 {F_INT2MUL, F_INT4MUL, F_INT8MUL, F_INT24MUL, F_INT42MUL, F_INT48MUL, F_INT84MUL}},
-		{STEP_DIVIDE,
-		 {F_INT2DIV, F_INT4DIV, F_INT8DIV, F_INT24DIV, F_INT42DIV, F_INT48DIV, F_INT84DIV,
-		  F_NUMERIC_DIV}},
-		{STEP_SQRT, {F_SQRT_NUMERIC}},
-		{STEP_POWER, {F_NUMERIC_POWER, F_POWER_NUMERIC_NUMERIC, F_POW_NUMERIC_NUMERIC}},
-		{STEP_EXP, {F_EXP_NUMERIC}},
-		{STEP_LN, {F_LN_NUMERIC}},
-	};
-
-	for (int i = 0; i < lengthof(others); i++)
-		for (const Oid *other = others[i].functions; OidIsValid(*other); other++)
-			if (*other == function)
-			{
-				*kind = others[i].kind;
-				return true;
-			}
-	return chain_step_kind(function, kind) && *kind != STEP_ROUND;
-}
 
 /* Appends a term, and returns its position. */
 static int
@@ -165,26 +127,13 @@ compile_function(Compiler *compiler, Node *expr, Oid type, bool is_optional)
 	List *args = NIL;
 	Oid function = expr_function(expr, &args);
 	ValueRange unknown = interval_of_type(type);
-	Term term = {TERM_STEP, .type = type};
+	StepFunction step;
 
-	switch (function)
-	{
-		case F_ABS_FLOAT8:
-		case F_ABS_FLOAT4:
-		case F_ABS_NUMERIC:
-		case F_ABS_INT2:
-		case F_ABS_INT4:
-		case F_ABS_INT8:
-			term.kind = TERM_ABS;
-			return compile_list(compiler, args, term, is_optional);
-		case F_EXTRACT_TEXT_INTERVAL:
-		case F_DATE_PART_TEXT_INTERVAL:
-			unknown.has_nan = false;
-			break;
-		default:
-			if (find_step(function, &term.step))
-				return compile_list(compiler, args, term, is_optional);
-	}
+	if (step_function(function, &step) && step.kind != STEP_ROUND)
+		return compile_list(compiler, args, (Term){TERM_STEP, step.kind, .type = type},
+							is_optional);
+	if (function == F_EXTRACT_TEXT_INTERVAL || function == F_DATE_PART_TEXT_INTERVAL)
+		unknown.has_nan = false;
 	return add_range(compiler, type, unknown);
 }
 
@@ -279,8 +228,6 @@ operate(const Score *score, const Term *term)
 	ValueRange b = score->terms[term->b].values;
 	ValueRange result;
 
-	if (term->kind == TERM_ABS)
-		return interval_abs(a);
 	if (term->kind == TERM_EITHER)
 		return interval_union(a, b);
 	result = interval_widen(interval_step(term->step, a, b), term->error);

@@ -15,6 +15,7 @@
 
 #include "postgres.h"
 
+#include "query/chain.h"
 #include "query/interval.h"
 
 /* A compiled score. It is a varlena without pointers, so a plan can have it as a bytea. */

@@ -16,6 +16,7 @@
 
 #include "nodes/extensible.h"
 #include "nodes/pathnodes.h"
+#include "query/chain.h"
 #include "query/interval.h"
 
 /* Number of rows that the node is expected to read for each row that it returns. */
