@@ -58,27 +58,10 @@ TEN_MILLION = "--made 10000000 --queries 500"
 HUNDRED_MILLION = (f"{SIFT} hnswc,ivfflat --made 100000000 --queries 500 --type int8vec "
                    "--all maintenance_work_mem=4GB")
 
-# These compare builds of graphs from partitions with the former builds by inserts.
-GRAPHS = "hnswc@298d1be,label=former hnswc"
-GRAPH_SEARCHES = "--rounds 9 --seconds 0.05 --queries 500 --recall 0.95 0.99"
-THIRD_OF_ROWS = {SIFT: 66_000, FASHION: 20_000, IMAGENET: 8_000, NOTES: 9_000, DEBIAN: 20_000}
-
-
-def graphs(name):
-    return {f"graph-build-{name}": f"build {name} {GRAPHS} --rounds 3",
-            f"graph-search-{name}": f"search {name} {GRAPHS} {GRAPH_SEARCHES} --filter none 0.1",
-            f"graph-changes-{name}": f"changes {name} {GRAPHS} {GRAPH_SEARCHES} "
-                                     f"--inserts {THIRD_OF_ROWS[name]} --delete 0.5"}
-
-
 LARGE = {
-    **{result: command for name in THIRD_OF_ROWS for result, command in graphs(name).items()},
-    "graph-build-10m": f"build {SIFT} {GRAPHS} --made 10000000 --rounds 1",
-    "graph-build-1m": f"build {SIFT} {GRAPHS} hnswc,maintenance_work_mem=64MB --made 1000000 "
+    "graph-build-10m": f"build {SIFT} hnswc --made 10000000 --rounds 1",
+    "graph-build-1m": f"build {SIFT} hnswc hnswc,maintenance_work_mem=64MB --made 1000000 "
                       "--rounds 1",
-    "graph-search-1m": f"search {SIFT} {GRAPHS} --made 1000000 {GRAPH_SEARCHES}",
-    "graph-build-wide": f"build {IMAGENET} {GRAPHS} --made 250000 --rounds 1",
-    "graph-search-wide": f"search {IMAGENET} {GRAPHS} --made 250000 {GRAPH_SEARCHES}",
     "wide-search": f"search {IMAGENET} faiss hnswc,ivfflat hnswc,ivfflat,bits=0.5 --made 250000 "
                    "--seconds 0.1 --queries 300 --recall 0.9 0.95",
     "million-rank": f"rank {DEBIAN} --made 1000000 --queries 40 --rounds 3 "
