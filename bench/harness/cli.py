@@ -47,7 +47,7 @@ def add_measurement(commands, name, function, text, libraries=False, sides=("hns
     option("--data", default=os.environ.get("HNSWC_BENCH_DATA"), metavar="DIR",
            help="directory of the sets (default: $HNSWC_BENCH_DATA)")
     option("--rows", type=COUNT, help="use only the first rows")
-    option("--made", type=COUNT, metavar="ROWS", help="use rows drawn from a model of the set")
+    option("--synthetic", type=COUNT, metavar="ROWS", help="use rows drawn from a model of the set")
     option("--type", choices=("vector", "halfvec", "int8vec"), default="vector")
     option("--metric", choices=("l2", "cosine", "ip"), help="default: that of the set")
     option("--queries", type=COUNT, default=1000, help="maximum number (default: %(default)s)")
@@ -117,8 +117,8 @@ def create_parser():
 
     add_timing(add_measurement(commands, "costs", "costs.measure", "constants of the cost model",
                                sides=both_indexes), recalls=None)
-    add_timing(add_measurement(commands, "check-made", "search.check_made",
-                               "whether made rows are as hard to search as real ones",
+    add_timing(add_measurement(commands, "check-synthetic", "search.check_synthetic",
+                               "whether synthetic rows are as hard to search as real ones",
                                sides=both_indexes), None, None)
 
     option = commands.add_parser("standard", help="the measurements of the documents").add_argument

@@ -2,8 +2,8 @@
 
 Copies of real rows with noise would form clumps of near-duplicates, which are easy to search. The
 model has only a few smooth components, so its rows are independent at any number. `bench/run
-check-made` shows whether they are as hard to search as the real ones. The constants were chosen by
-it; ../README.md has the figures.
+check-synthetic` shows whether they are as hard to search as the real ones. The constants were
+chosen by it; ../README.md has the figures.
 """
 import numpy as np
 

@@ -136,22 +136,23 @@ def measure(data, sides, args):
     return tables
 
 
-def check_made(data, sides, args):
-    """Compares the value of the search's parameter that a real set and a made one need."""
+def check_synthetic(data, sides, args):
+    """Compares the value of the search's parameter that a real set and a synthetic one need."""
     needed, rows = {}, []
-    for made in (False, True):
-        variant = replace(data, made=made)
+    for synthetic in (False, True):
+        variant = replace(data, synthetic=synthetic)
         for side in sides:
             with side:
                 side.open(variant)
                 side.prepare_searches()
                 curve = find_curve(side, None, variant.exact_answers(), args)
             for target in args.recall:
-                needed[side, target, made] = interpolate(
+                needed[side, target, synthetic] = interpolate(
                     [point.recall for point in curve], [point.value for point in curve], target)
     for side in sides:
         for target in args.recall:
-            real, made = needed[side, target, False], needed[side, target, True]
+            real, synthetic = needed[side, target, False], needed[side, target, True]
             rows.append({"side": side.label, "target": target, "real_value": real,
-                         "made_value": made, "ratio": real and made and made / real})
-    return {"made": rows}
+                         "synthetic_value": synthetic,
+                         "ratio": real and synthetic and synthetic / real})
+    return {"synthetic": rows}

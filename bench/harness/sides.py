@@ -172,7 +172,7 @@ class Postgres(Side):
         """Builds the index unless the cluster has it, and then applies the memory limit."""
         if self.method != "btree" and not (self.server.directory / self.index_marker).exists():
             self.build()
-            self.restart()  # searches are a tenth slower in the buffers that a build leaves
+            self.restart()  # searches are 10 % slower in the buffers that a build leaves
         if self.memory_limit:
             self.restart({"shared_buffers": f"{self.memory_limit // 4 // MB}MB",
                           "huge_pages": "off"}, self.memory_limit)

@@ -10,7 +10,7 @@ FILTERED = f"{SHORT} --queries 200 --recall 0.95"
 BOTH_SERVERS = "hnswc pgvector hnswc,untuned pgvector,untuned"
 SMALLER_CODES = "hnswc hnswc,bits=8 hnswc,bits=2 hnswc,rerank=half hnswc,bits=1,rerank=table"
 ALL_BITS = " ".join(f"hnswc,bits={bits}" for bits in (32, 8, 4, 2, 1))
-MILLION = f"{SIFT} hnswc hnswc,ivfflat --made 1000000"
+MILLION = f"{SIFT} hnswc hnswc,ivfflat --synthetic 1000000"
 
 
 def builds_and_searches(name):
@@ -45,28 +45,28 @@ STANDARD = {
     "codes-search": f"search {IMAGENET} {SMALLER_CODES} {SHORT}",
     **{f"recall-{name}": f"search {name} {ALL_BITS} --all hnswc.adaptive_search=off --rounds 1 "
                          "--seconds 0.1 --sweep 10 20 40 80" for name in (SIFT, NOTES, IMAGENET)},
-    "made": f"check-made {SIFT}",
+    "synthetic": f"check-synthetic {SIFT}",
     "million-build": f"build {MILLION} --rounds 1",
-    "million-search": f"search {SIFT} faiss hnswc,ivfflat hnswc --made 1000000 --seconds 0.1 "
+    "million-search": f"search {SIFT} faiss hnswc,ivfflat hnswc --synthetic 1000000 --seconds 0.1 "
                       "--queries 500",
     "million-changes": f"changes {MILLION} {SHORT} --queries 500 --delete 0.01",
     "life": f"life {SIFT} hnswc pgvector --rows 110000 {SHORT}",
     "max-sim": "max-sim gcide",
 }
 
-TEN_MILLION = "--made 10000000 --queries 500"
-HUNDRED_MILLION = (f"{SIFT} hnswc,ivfflat --made 100000000 --queries 500 --type int8vec "
+TEN_MILLION = "--synthetic 10000000 --queries 500"
+HUNDRED_MILLION = (f"{SIFT} hnswc,ivfflat --synthetic 100000000 --queries 500 --type int8vec "
                    "--all maintenance_work_mem=4GB")
 
 LARGE = {
-    "graph-build-10m": f"build {SIFT} hnswc --made 10000000 --rounds 1",
-    "graph-build-1m": f"build {SIFT} hnswc hnswc,maintenance_work_mem=64MB --made 1000000 "
+    "graph-build-10m": f"build {SIFT} hnswc --synthetic 10000000 --rounds 1",
+    "graph-build-1m": f"build {SIFT} hnswc hnswc,maintenance_work_mem=64MB --synthetic 1000000 "
                       "--rounds 1",
-    "wide-search": f"search {IMAGENET} faiss hnswc,ivfflat hnswc,ivfflat,bits=0.5 --made 250000 "
-                   "--seconds 0.1 --queries 300 --recall 0.9 0.95",
-    "million-rank": f"rank {DEBIAN} --made 1000000 --queries 40 --rounds 3 "
+    "wide-search": f"search {IMAGENET} faiss hnswc,ivfflat hnswc,ivfflat,bits=0.5 "
+                   "--synthetic 250000 --seconds 0.1 --queries 300 --recall 0.9 0.95",
+    "million-rank": f"rank {DEBIAN} --synthetic 1000000 --queries 40 --rounds 3 "
                     "--weights 0.02 0.1 0.2 0.38 0.9",
-    "drift": f"life {SIFT} hnswc,ivfflat --made 1050000 --turnovers 20 --drift --pace 0 "
+    "drift": f"life {SIFT} hnswc,ivfflat --synthetic 1050000 --turnovers 20 --drift --pace 0 "
              "--recall 0.95",
     "10m-build": f"build {SIFT} hnswc,ivfflat {TEN_MILLION} --rounds 1",
     "10m-search": f"search {SIFT} hnswc,ivfflat {TEN_MILLION} --recall 0.9 0.95",

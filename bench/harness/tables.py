@@ -23,7 +23,7 @@ COLUMNS = {  # headings, in the order in which tables show them
     "exact_us": "µs of the exact plan",
     "p99_us": "p99 latency, µs",
     "real_value": "ef_search or leaves, real rows",
-    "made_value": "made rows",
+    "synthetic_value": "synthetic rows",
     "build_s": "build, s",
     "build_cpu_s": "build, CPU s",
     "ratio": "ratio",

@@ -71,11 +71,11 @@ class DataSet:
     type: str
     k: int  # rows that a search returns
     rows: int
-    made: bool  # whether the rows are drawn from a model of the real ones
+    synthetic: bool  # whether the rows are drawn from a model of the real ones
 
     @property
     def name(self):
-        return self.source + (f", {self.rows:,} made rows" if self.made else "")
+        return self.source + (f", {self.rows:,} synthetic rows" if self.synthetic else "")
 
     @property
     def dimensions(self):
@@ -83,7 +83,7 @@ class DataSet:
 
     @property
     def column_names(self):
-        return ["part", *([] if self.made else self.base_columns)]
+        return ["part", *([] if self.synthetic else self.base_columns)]
 
     @functools.cached_property
     def source_key(self):
@@ -95,15 +95,15 @@ class DataSet:
     def key(self):
         """Identifies the rows in the cache."""
         return digest(self.source_key, self.rows, self.type, self.column_names,
-                      self.made and mixture.KEY)
+                      self.synthetic and mixture.KEY)
 
     @property
     def queries(self):
-        return numbered(self.real_queries.vectors) if self.made else self.real_queries
+        return numbered(self.real_queries.vectors) if self.synthetic else self.real_queries
 
     def chunks(self, title, start=0):
         """Yields the Rows from number `start` on, a few at a time."""
-        model = mixture.Mixture(self.base, self.source_key) if self.made else None
+        model = mixture.Mixture(self.base, self.source_key) if self.synthetic else None
         for chunk in progress(range(start - start % CHUNK, self.rows, CHUNK), title):
             first, end = max(chunk, start), min(chunk + CHUNK, self.rows)
             if model:
@@ -114,7 +114,7 @@ class DataSet:
 
     def split(self, extra):
         """Returns a set to start with, and one that has `extra` rows more."""
-        if self.made or self.rows + extra <= len(self.base):
+        if self.synthetic or self.rows + extra <= len(self.base):
             return self, replace(self, rows=self.rows + extra)
         if extra >= self.rows:
             raise Failure(f"{self.name} has only {self.rows:,} rows")
@@ -191,12 +191,12 @@ def open_set(args):
     if not (args.metric or metric):
         raise Failure(f"the distance of {args.set} is not known: use --metric")
     if (args.rows or 0) > len(base):
-        raise Failure(f"{args.set} has only {len(base):,} rows: see --made")
+        raise Failure(f"{args.set} has only {len(base):,} rows: see --synthetic")
     base, queries = convert(base, queries[:args.queries], args.type)
     queries = numbered(queries, 0, {name: c[:args.queries] for name, c in query_columns.items()})
     return DataSet(path.name.removesuffix(".hdf5"), base, base_columns, queries,
-                   args.metric or metric, args.type, args.k, args.made or args.rows or len(base),
-                   bool(args.made))
+                   args.metric or metric, args.type, args.k,
+                   args.synthetic or args.rows or len(base), bool(args.synthetic))
 
 
 def comparable(vectors, metric):

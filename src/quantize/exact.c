@@ -37,7 +37,7 @@
 /*
  * Maximum rounding error of an estimated cosine distance of n dimensions. It is the expected
  * difference of two float32 sums of n terms, plus a few steps. Measured with a thousand terms, sums
- * differ by a twentieth of it on average and by a fifth at most.
+ * differ by 5 % of it on average and by 20 % at most.
  */
 #define COSINE_ROUNDING(n) ((float) (0x1p-24 * (8 + sqrt((double) (n)))))
 

@@ -89,7 +89,7 @@ extern bool code_normalize(float *vector, size_t n);
 /*
  * Moves outliers, which are vectors far away from nearly all others, to the end of `sample`.
  * Returns the number of the other vectors, which stay at the start in their order. The n vectors
- * have to be in random order; up to a tenth of them may be outliers at any distance. If n is not 0,
+ * have to be in random order; up to 10 % of them may be outliers at any distance. If n is not 0,
  * sets `center` (dims floats) to the median of every dimension.
  */
 extern size_t code_remove_outliers(float *sample, size_t n, size_t dims, float *center);

@@ -5,7 +5,7 @@
  * close to the vectors. A single outlier at 10^7 would move the mean of a thousand vectors so far
  * away that their differences, and so their codes, would be nearly equal. So outliers are removed
  * from the sample first. They are recognized by their distance from the median of every dimension,
- * which a minority cannot move. The unit of that distance is the radius that contains four fifths
+ * which a minority cannot move. The unit of that distance is the radius that contains 80 %
  * of the sample.
  *
  * Sums are in double, in which the square of a float32 cannot overflow.
@@ -29,7 +29,7 @@
 /*
  * Vectors farther from the center than this multiple of the radius are outliers. A smaller limit
  * would remove ordinary vectors of long-tailed data. Outliers below the limit do little harm: if
- * they are a hundredth of the sample, they move the centroid by 1/25 of the radius.
+ * they are 1 % of the sample, they move the centroid by 1/25 of the radius.
  */
 #define ORDINARY_RADII 4
 /* Number of dimensions that are summed in one pass over the sample. */

@@ -85,7 +85,7 @@ internals_prefetch_tuple(HnswScan *so, const ItemPointerData *tid)
 
 /*
  * For each row, the executor looks up its page in the buffer mapping table, and then waits for
- * memory several times. For ten rows this takes a tenth of a fast query's time. reader_pin() is
+ * memory several times. For ten rows this takes 10 % of a fast query's time. reader_pin() is
  * faster, and the scan has prefetched the page into the CPU's cache. The executor does not
  * look up a page that it has already.
  */

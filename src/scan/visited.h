@@ -1,7 +1,7 @@
 /*
  * visited.h: the set of nodes that a search has visited.
  *
- * This is a hash table with linear probing, mostly less than a quarter full. So a node is nearly
+ * This is a hash table with linear probing, mostly less than 25 % full. So a node is nearly
  * always found, or added, at the first place that is looked at. A search states how many nodes it
  * expects to visit and uses only a part of the table of that size, because emptying it costs a
  * memset.

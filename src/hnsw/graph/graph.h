@@ -38,7 +38,7 @@ typedef uint32 NodeId;
 #define GRAPH_MAX_EF_CONSTRUCTION 1000
 #define GRAPH_MAX_LINKS (2 * GRAPH_MAX_M)
 /*
- * With m = 2, the smallest, a layer has about a third of the nodes of the layer below: 32 layers
+ * With m = 2, the smallest, a layer has about 33 % of the nodes of the layer below: 32 layers
  * are enough for any number of nodes that have an address.
  */
 #define GRAPH_MAX_LAYER 31
@@ -396,12 +396,12 @@ extern GraphInsert *graph_insert_create(GraphStore *store, int ef_construction);
 /*
  * Returns a random highest layer for a new element: floor(-ln(u) / ln(1.5 m)) where u = 1 - random,
  * and `random` is uniform in [0, 1). The paper's Algorithm 1 divides by ln(m). With ln(1.5 m) there
- * are a third fewer upper nodes and recall is the same. With ln(2m), recall is lower for a small ef
+ * are 33 % fewer upper nodes and recall is the same. With ln(2m), recall is lower for a small ef
  * in data with clusters of near-duplicates.
  *
  * If `layers` is 1, the graph is flat: no node is above layer 1, which is a random sample of entry
  * points for layer 0. A smaller sample finds as much until rows are deleted. Then clusters are left
- * without an entry point: with one in (1.5 m)^2 elements, a fifth of the searches missed theirs.
+ * without an entry point: with one in (1.5 m)^2 elements, 20 % of the searches missed theirs.
  */
 extern int graph_random_layer(int m, int layers, double random);
 /* Returns the average number of nodes above layer 0 per element; 0 if m is 0, without a graph. */

@@ -3,7 +3,7 @@
  *
  * A node that links to removed nodes keeps its other neighbors. Replacements are selected from the
  * neighbors of the removed nodes. If these are nearly all removed, too, the walk continues through
- * removed nodes until it has found enough live ones. This needs no search, so removing a fifth of
+ * removed nodes until it has found enough live ones. This needs no search, so removing 20 % of
  * an index costs a fraction of building it. A node for which too few candidates are found is marked
  * `needs_search`, and the caller has to search for its neighbors.
  *
@@ -44,7 +44,7 @@
  */
 #define SPARE_LINKS 3
 /*
- * A node needs a search if it keeps at most this fraction of its links. With a quarter, none of 400
+ * A node needs a search if it keeps at most this fraction of its links. With 25 %, none of 400
  * rows was missed that had been moved 20 to 120 times, against 19 without a search (ef = 10).
  *
  * Bit strings need it earlier. Their distances often tie, and searches end at nodes that have no

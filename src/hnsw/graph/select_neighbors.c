@@ -34,7 +34,7 @@
 #define FEW_CHOSEN 4
 /*
  * Range of the number of candidates for which all their distances are computed as a matrix. That
- * takes half the time, although a selection needs only a third of them.
+ * takes half the time, although a selection needs only 33 % of them.
  */
 #define MIN_MATRIX 12
 #define MAX_MATRIX 128
