@@ -10,7 +10,8 @@
 #include "index/build/build.h"
 #include "hnsw/build/centroids.h"
 #include "hnsw/build/shuffle.h"
-#include "hnsw/hnsw_vacuum.h"
+#include "hnsw/graph/node_set.h"
+#include "hnsw/node/node.h"
 
 /* The steps after the table scan, and the buckets and records of the shuffle that each writes. */
 typedef enum GraphStep

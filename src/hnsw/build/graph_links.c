@@ -12,6 +12,7 @@
 #include "hnsw/hnsw_build.h"
 #include "cacheline.h"
 #include "common/hashfn.h"
+#include "hnsw/graph/traversal.h"
 #include "miscadmin.h"
 #include "seed.h"
 
@@ -171,52 +172,13 @@ graph_insert_chosen(GraphBuild *build, Shuffle *chosen)
 		}
 }
 
-/*
- * A traversal of layer 0 that reads pages in their order, so that it needs few of them in memory.
- */
-typedef struct Traversal
+/* TraversalTargets for layer 0 of a GraphStore. */
+static int
+element_links(void *arg, NodeId node, NodeId *targets)
 {
-	GraphStore *store;
-	NodeSet *unreached;
-	NodeSet pending; /* reached elements whose links have not been followed */
-	uint64 npending;
-	uint64 first; /* no element before this address is pending when a pass ends */
-} Traversal;
+	GraphStore *store = arg;
 
-static void
-mark_reached(Traversal *traversal, NodeId node)
-{
-	if (!node_set_has(traversal->unreached, node))
-		return;
-	node_set_remove(traversal->unreached, node);
-	node_set_add(&traversal->pending, node);
-	traversal->npending++;
-	traversal->first = Min(traversal->first, node);
-}
-
-/* Marks all elements that can be reached from the pending ones, in passes over their addresses. */
-static void
-follow_links(Traversal *traversal)
-{
-	while (traversal->npending > 0)
-	{
-		uint64 next = traversal->first;
-		NodeId node;
-
-		traversal->first = PG_UINT64_MAX;
-		while (traversal->npending > 0 && node_set_next(&traversal->pending, &next, &node))
-		{
-			NodeId links[GRAPH_MAX_LINKS];
-			int n = traversal->store->neighbors(traversal->store, node, 0, GENERATION_ANY, links);
-
-			CHECK_FOR_INTERRUPTS();
-			node_set_remove(&traversal->pending, node);
-			traversal->npending--;
-			for (int i = 0; i < n; i++)
-				mark_reached(traversal, links[i]);
-		}
-	}
-	traversal->first = PG_UINT64_MAX;
+	return store->neighbors(store, node, 0, GENERATION_ANY, targets);
 }
 
 /*
@@ -243,9 +205,8 @@ append_link(GraphStore *store, NodeId node, const NodeId *links, int n, NodeId t
  * stays reachable.
  */
 static bool
-link_from_neighbor(Traversal *traversal, NodeId node)
+link_from_neighbor(GraphStore *store, const NodeSet *unreached, NodeId node)
 {
-	GraphStore *store = traversal->store;
 	int capacity = GRAPH_CAPACITY(store->m, 0);
 	NodeId own[GRAPH_MAX_LINKS];
 	NodeId other[GRAPH_MAX_LINKS];
@@ -253,7 +214,7 @@ link_from_neighbor(Traversal *traversal, NodeId node)
 	int nearest = 0;
 	int nother;
 
-	while (nearest < nown && node_set_has(traversal->unreached, own[nearest]))
+	while (nearest < nown && node_set_has(unreached, own[nearest]))
 		nearest++;
 	if (nearest == nown)
 		return false;
@@ -270,18 +231,18 @@ graph_connect(GraphBuild *build)
 	GraphStore *store = &build->pages->store;
 	GraphInsert *insert = graph_insert_create(store, build->state->shape.ef_construction);
 	GraphProbe *probe = graph_probe_create(store, build->state->shape.spec.dims);
-	Traversal traversal = {store, &build->elements, .first = PG_UINT64_MAX};
+	Traversal traversal = traversal_begin(&build->elements, element_links, store);
 	NodeId node;
 
-	node_set_init(&traversal.pending, build->elements.size);
 	for (uint64 next = 0; node_set_next(traversal.unreached, &next, &node);)
 	{
-		if (!link_from_neighbor(&traversal, node))
+		if (!link_from_neighbor(store, traversal.unreached, node))
 		{
 			probe_element(build, probe, node, NULL);
 			graph_reconnect(insert, probe, node, 0);
 		}
-		mark_reached(&traversal, node);
-		follow_links(&traversal);
+		traversal_mark(&traversal, node);
+		traversal_follow(&traversal);
 	}
+	traversal_end(&traversal);
 }

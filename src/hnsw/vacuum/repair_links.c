@@ -29,6 +29,7 @@
 
 #include "commands/vacuum.h"
 #include "compat.h"
+#include "hnsw/graph/traversal.h"
 #include "miscadmin.h"
 #include "utils/hsearch.h"
 #include "hnsw/hnsw_vacuum.h"
@@ -42,8 +43,6 @@ typedef struct Repairer
 	GraphProbe *probe;
 	NodeSet live;         /* live nodes of the graphs that have dead ones */
 	NodeSet needs_search; /* those with too few links */
-	NodeSet reached;      /* nodes that can be reached from the entry points */
-	NodeSet pending;      /* reached nodes whose links have not been followed */
 } Repairer;
 
 /*
@@ -260,57 +259,25 @@ connect_node(Repairer *repairer, NodeId node)
 	return true;
 }
 
-/*
- * Adds a node to the reached ones. Ignores nodes on pages that were added after the wait for
- * inserts: those are linked with live nodes.
- */
-static void
-reach(Repairer *repairer, NodeId node)
+/* TraversalTargets for the live nodes of all layers. `arg` is the HnswVacuum. */
+static int
+live_targets(void *arg, NodeId node, NodeId *targets)
 {
-	if (node == NODE_NONE || node_set_has(&repairer->reached, node))
-		return;
-	node_set_add(&repairer->reached, node);
-	node_set_add(&repairer->pending, node);
-}
-
-/* Reaches the nodes to which a node links. */
-static void
-follow_links(Repairer *repairer, NodeId node)
-{
-	HnswVacuum *vacuum = repairer->vacuum;
+	HnswVacuum *vacuum = arg;
 	const PageLayout *layout = vacuum->layout;
 	Slot *slot;
 	Buffer buffer = node_lock_slot(vacuum->reader, node, PAGE_ANY_NODE, BUFFER_LOCK_SHARE, &slot);
-	NodeId links[GRAPH_MAX_LINKS];
-	int n = links_read(slot_links(layout, slot), GRAPH_CAPACITY(layout->m, slot->layer), links);
+	int n = 0;
 
-	if (slot_is_live(slot) && slot->layer > 0)
-		reach(repairer, slot->next);
-	for (int i = 0; i < n && slot_is_live(slot); i++)
-		reach(repairer, links[i]);
-	page_unlock(buffer);
-}
-
-/* Follows the links of all reached nodes, in passes over the index. */
-static void
-reach_all(Repairer *repairer)
-{
-	bool more;
-
-	do
+	if (slot_is_live(slot))
 	{
-		uint64 next = 0;
-		NodeId node;
-
-		more = false;
-		while (node_set_next(&repairer->pending, &next, &node))
-		{
-			VACUUM_DELAY_POINT();
-			node_set_remove(&repairer->pending, node);
-			follow_links(repairer, node);
-			more = true;
-		}
-	} while (more);
+		n = links_read(slot_links(layout, slot), GRAPH_CAPACITY(layout->m, slot->layer), targets);
+		if (slot->layer > 0)
+			targets[n++] = slot->next;
+	}
+	page_unlock(buffer);
+	VACUUM_DELAY_POINT();
+	return n;
 }
 
 /* Finds unreachable live nodes and connects them. Returns true if there were any. */
@@ -324,28 +291,31 @@ connect_unreached(Repairer *repairer)
 	uint64 next = 0;
 	NodeId node;
 	bool any = false;
+	NodeSet unreached;
+	Traversal traversal;
 
-	node_set_init(&repairer->reached, repairer->live.size);
-	node_set_init(&repairer->pending, repairer->live.size);
+	/* without pages that were added after the wait for inserts: their nodes link to live ones */
+	node_set_init_full(&unreached, repairer->live.size);
+	traversal = traversal_begin(&unreached, live_targets, vacuum);
 	hash_seq_init(&seq, vacuum->to_repair);
 	while ((graph = hash_seq_search(&seq)) != NULL)
 	{
 		int layer;
 
 		vacuum->pages->key = graph->key;
-		reach(repairer, store->entry(store, &layer));
+		traversal_mark(&traversal, store->entry(store, &layer));
 	}
-	reach_all(repairer);
+	traversal_follow(&traversal);
 	while (node_set_next(&repairer->live, &next, &node))
-		if (!node_set_has(&repairer->reached, node) && connect_node(repairer, node))
+		if (node_set_has(&unreached, node) && connect_node(repairer, node))
 		{
 			VACUUM_DELAY_POINT();
 			any = true;
-			reach(repairer, node);
-			reach_all(repairer);
+			traversal_mark(&traversal, node);
+			traversal_follow(&traversal);
 		}
-	pfree(repairer->reached.words);
-	pfree(repairer->pending.words);
+	traversal_end(&traversal);
+	pfree(unreached.words);
 	return any;
 }
 
