@@ -15,7 +15,6 @@
 #include "fmgr.h"
 #include "kinds.h"
 #include "miscadmin.h"
-#include "hnsw/node/node.h"
 #include "admin/admin.h"
 #include "planner/planner.h"
 #include "seed.h"

@@ -4,15 +4,11 @@
 #include "postgres.h"
 
 #include "am/am.h"
-#include "hnsw/hnsw_build.h"
-#include "admin/check.h"
 #include "commands/vacuum.h"
 #include "compat.h"
-#include "hnsw/hnsw_index.h"
+#include "hnsw/hnsw.h"
 #include "ivf/ivf.h"
 #include "kinds.h"
-#include "admin/admin.h"
-#include "hnsw/hnsw_vacuum.h"
 
 static const IndexKind hnsw_kind = {
 	.name = "hnsw",
@@ -22,6 +18,7 @@ static const IndexKind hnsw_kind = {
 	.settings = settings_of_graph,
 	.width_setting = "hnsw.ef_search",
 	.max_width = HNSWC_MAX_EF_SEARCH,
+	.state_size = sizeof(GraphState),
 	.open = graph_index_open,
 	.build = &graph_build_methods,
 	.insert = graph_insert_row,
@@ -43,6 +40,7 @@ static const IndexKind ivfflat_kind = {
 	.settings = settings_of_lists,
 	.width_setting = "hnswc.leaves",
 	.max_width = IVFFLAT_MAX_LEAVES,
+	.state_size = sizeof(IndexState),
 	.open = ivf_open,
 	.build = &ivf_build_methods,
 	.insert = ivf_insert,

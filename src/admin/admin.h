@@ -1,18 +1,5 @@
 /*
  * admin.h: SQL functions that look at indexes and scans. See the README.
- *
- * stats.c         hnsw_stats()
- * hnsw_stats.c   its numbers for hnsw
- * ivf_stats.c    its numbers for ivfflat
- * estimate.c      hnsw_estimate()
- * prewarm.c       hnsw_prewarm()
- * last_scan.c     hnsw_last_scan()
- * explain.c       EXPLAIN (ANALYZE), from PostgreSQL 18 on
- * recall.c        hnsw_recall(), hnsw_calibrate()
- * recall_sample.c searches of an index, compared with exact answers
- * target.c        the index that a function looks at
- * open_index.c    opens an index that a user has named
- * result_row.c    a row of results
  */
 #ifndef HNSWC_ADMIN_H
 #define HNSWC_ADMIN_H
@@ -112,7 +99,10 @@ extern void target_assume_owner(const IndexTarget *target, SavedUser *saved);
 /* Restores the user and all settings that were changed since target_assume_owner(). */
 extern void target_resume_user(const SavedUser *saved);
 
-/* hnsw_stats.c, ivf_stats.c */
+/* stats.c */
+
+/* Highest layer or level that an index can have. */
+#define STATS_MAX_LAYER 31
 
 /* The contents of an index, counted for hnsw_stats(). */
 typedef struct IndexCounts
@@ -126,8 +116,8 @@ typedef struct IndexCounts
 	double drift; /* NAN if it does not apply */
 	bool needs_reindex;
 	/* By layer or level. In ivfflat, the entries of lists are nodes, and their children links. */
-	double nodes[GRAPH_MAX_LAYER + 1];
-	double links[GRAPH_MAX_LAYER + 1];
+	double nodes[STATS_MAX_LAYER + 1];
+	double links[STATS_MAX_LAYER + 1];
 	double node_pages;
 	double upper_pages;
 	double vector_pages;
@@ -137,10 +127,6 @@ typedef struct IndexCounts
 
 /* Fraction of free space above which a REINDEX is advised, to reclaim it. */
 #define REINDEX_FREE 0.5
-
-/* IndexKind.count of hnsw and of ivfflat. *counts starts as zeros. */
-extern void stats_count_graph(Relation index, bool exact, IndexCounts *counts);
-extern void stats_count_lists(Relation index, bool exact, IndexCounts *counts);
 
 /* estimate.c */
 
@@ -152,14 +138,10 @@ typedef struct IndexEstimate
 	double build_bytes; /* of maintenance_work_mem */
 } IndexEstimate;
 
-/* IndexKind.estimate of hnsw and of ivfflat. */
-extern void estimate_graph(const IndexShape *shape, double rows, IndexEstimate *estimate);
-extern void estimate_lists(const IndexShape *shape, double rows, IndexEstimate *estimate);
+/* prewarm.c */
 
-/* prewarm.c: IndexKind.prewarm of hnsw and of ivfflat */
-
-extern BlockNumber prewarm_graph(Relation index, PrewarmWhat what);
-extern BlockNumber prewarm_lists(Relation index, PrewarmWhat what);
+/* Reads the first blocks of an index into shared buffers, and returns their number. */
+extern BlockNumber prewarm_blocks(PageReader *reader, BlockNumber nblocks);
 
 /* explain.c */
 

@@ -59,7 +59,7 @@ may_execute_any(Oid function)
  * snapshot sees are on the blocks that are checked.
  */
 static void
-begin_check(HnswCheck *check)
+begin_check(IndexCheck *check)
 {
 	Assert(check->snapshot == NULL);
 	check->snapshot = RegisterSnapshot(GetTransactionSnapshot());
@@ -82,7 +82,7 @@ begin_check(HnswCheck *check)
 
 /* Runs all steps as the table's owner, and fills check->counts. */
 static void
-run_check(HnswCheck *check, const IndexTarget *target)
+run_check(IndexCheck *check, const IndexTarget *target)
 {
 	MemoryContext cxt =
 		AllocSetContextCreate(CurrentMemoryContext, "hnsw check", ALLOCSET_DEFAULT_SIZES);
@@ -101,10 +101,9 @@ run_check(HnswCheck *check, const IndexTarget *target)
 
 /* Returns the function's result, with the columns in the order of the declaration in sql/. */
 static Datum
-make_row(HnswCheck *check, ResultRow *row)
+make_row(IndexCheck *check, ResultRow *row)
 {
 	const CheckCounts *counts = &check->counts;
-	const IndexShape *shape = &check->state->shape;
 	Datum values[] = {
 		Int64GetDatum(counts->pages[PAGE_ELEMENT]),
 		Int64GetDatum(counts->pages[PAGE_UPPER]),
@@ -116,7 +115,7 @@ make_row(HnswCheck *check, ResultRow *row)
 		Int64GetDatum(counts->duplicates),
 		Int64GetDatum(check->nrows),
 		Int64GetDatum(counts->upper_nodes),
-		Float8GetDatum(counts->elements * graph_upper_fraction(shape->m, shape->layers)),
+		Float8GetDatum(counts->expected_upper_nodes),
 		Int64GetDatum(counts->mapped),
 		Int64GetDatum(counts->dead),
 		Int64GetDatum(counts->free),
@@ -140,7 +139,7 @@ PG_FUNCTION_INFO_V1(hnsw_check);
 Datum
 hnsw_check(PG_FUNCTION_ARGS)
 {
-	HnswCheck check = {0};
+	IndexCheck check = {0};
 	IndexTarget target;
 	ResultRow row;
 

@@ -1,8 +1,7 @@
 /*
  * check.h: hnsw_check(), which proves that an index is not corrupted.
  *
- * The README of this directory lists what is proved by which file, and explains why the results are
- * certain while other sessions read and write the index.
+ * IndexKind.check does the work, with the functions that are declared here.
  *
  * Locks: the share lock of one page at a time, unless a function says otherwise.  Errors are raised
  * without a lock, with SQLSTATE XX002 if the index is corrupted.
@@ -13,33 +12,9 @@
 #include "postgres.h"
 
 #include "index/column/index_row.h"
+#include "index/metapage.h"
 #include "miscadmin.h"
-#include "hnsw/node/node.h"
 #include "utils/snapshot.h"
-
-/*
- * In HnswCheck.kinds: all bytes of the page are zero, because the server stopped while adding it.
- */
-#define BLOCK_EMPTY 0xFF
-
-/*
- * HnswCheck.nodes has one byte for each node address: the state that its slot had when
- * check_pages() read the page, plus the node's layer.  The byte is 0 if the slot had never been
- * used.
- */
-#define NODE_LAYER 0x1F
-#define NODE_LIVE 0x20 /* SLOT_LIVE or SLOT_SHELL */
-#define NODE_DEAD 0x40
-#define NODE_FREE 0x60
-#define NODE_STATE 0x60
-
-/* Bits of HnswCheck.marks, which has one byte for each node address. */
-#define MARK_HAS_UPPER 0x01 /* a node one layer higher leads down to it */
-#define MARK_LISTED 0x02    /* list: on its element's chain; element: in its key's list */
-#define MARK_REACHED 0x04   /* links lead to it from the entry point */
-#define MARK_TO_EXPAND 0x08 /* reached, but its own links have not been followed yet */
-#define MARK_CHOSEN 0x10    /* to be searched for */
-#define MARK_HAD_LIST 0x20  /* element: check_pages() saw duplicates, and left out its own row */
 
 /* Numbers that hnsw_check() returns. */
 typedef struct CheckCounts
@@ -48,6 +23,7 @@ typedef struct CheckCounts
 	int64 empty_pages;
 	int64 elements; /* live, including those whose own row is gone (SLOT_SHELL) */
 	int64 upper_nodes;
+	double expected_upper_nodes;
 	int64 duplicates; /* rows in lists of duplicates */
 	int64 mapped;     /* elements that the row map finds by their row */
 	int64 dead;
@@ -59,241 +35,72 @@ typedef struct CheckCounts
 	int64 heap_rows;
 } CheckCounts;
 
-/* A copy of a slot, made under its page's lock by check_slot_read(). */
-typedef struct SlotCopy
-{
-	NodeId node;
-	PageTail tail; /* of its page */
-	Slot *slot;    /* layout.slot_size bytes */
-	/* Why the slot cannot be read, as a clause that follows its address; NULL if it was read. */
-	const char *problem;
-} SlotCopy;
-
-/* A row that the index stores. */
+/* A row that the index stores. `node`, `slot` and `list` say where, if the kind needs them. */
 typedef struct IndexedRow
 {
 	ItemPointerData tid;
-	uint16 slot : 15; /* ivfflat: in its segment */
+	uint16 slot : 15;
 	uint16 killed : 1;
-	NodeId node;     /* ivfflat: the first block of its segment */
-	uint32 list;     /* ivfflat: the id of its list */
+	NodeId node;
+	uint32 list;
 	uint16 position; /* of the vector in the row's array; 0 for other types */
 } IndexedRow;
 
-/* Returns the row for a TID in an element or a list of duplicates. */
-static inline IndexedRow
-check_row_of_node(NodeId node, const ItemPointerData *stored)
-{
-	return (IndexedRow){tid_unmarked(stored), .killed = tid_is_killed(stored), .node = node};
-}
-
-/* Buffers for comparing a code with a vector. */
-typedef struct CodeBuffers
-{
-	float *vector; /* the vector to compare with */
-	char *stored;  /* a vector as the index stores it */
-	void *code;    /* the code made from `vector` */
-	float *decoded;
-	void *scratch;
-} CodeBuffers;
-
 /* The state of one call of hnsw_check(). */
-typedef struct HnswCheck
+typedef struct IndexCheck
 {
 	Relation heap;
 	Relation index;
 	IndexState *state;
-	const PageLayout *layout;
 	PageReader reader;
 	Snapshot snapshot;
 	bool heapallindexed; /* also look for each row of the table in the index */
 	int64 searches;      /* number of elements to search for; PG_INT64_MAX for all */
-
-	/* The index when the check began.  Later blocks and nodes are not checked. */
-	BlockNumber nblocks;
-	uint64 nnodes; /* node addresses on these blocks */
-
-	/* Results of check_pages() and marks of later steps. */
-	uint8 *kinds;      /* by block: PageKind or BLOCK_EMPTY */
-	uint8 *flags;      /* by block: flags of the page's tail */
-	uint8 *nodes;      /* by node address: see NODE_LAYER */
-	uint8 *marks;      /* by node address: see MARK_HAS_UPPER */
-	NodeId *node_keys; /* by node address: the node's key; NULL without key columns */
+	BlockNumber nblocks; /* when the check began. Later blocks are not checked */
+	char *page;          /* the page that is being checked */
 	IndexedRow *rows;
 	int64 nrows;
 	int64 rows_size; /* allocated */
-	uint64 run_end;  /* end of the vectors of all element pages: see verify_run() */
 	CheckCounts counts;
-
-	/* The graph whose entry point was read last: its key, and the layer of the entry point. */
-	NodeId entry_key;
-	int entry_layer;
-
-	/* Working memory. */
-	char *page;     /* the page that is being checked */
-	SlotCopy *from; /* the source of a reference, before and after its target was read */
-	SlotCopy *to;
-	SlotCopy *again;
-	CodeBuffers codes;
-	TupleTableSlot *heap_row; /* check_row_visible() */
-	PageStore *pages;         /* these three: search_element() */
-	GraphSearch *search;
-	GraphProbe *probe;
-	bool any; /* set by visitors of check_each_slot() */
-
-	/* Only for an index with key columns; otherwise NULL. */
-	struct KeyColumns *key_columns;
-	MemoryContext key_cxt; /* reset after each key */
-} HnswCheck;
-
-/* Raises the error of node_corrupted().  No page may be locked; a lock holds interrupts off. */
-#define check_failed(check, node, ...) \
-	(AssertMacro(InterruptHoldoffCount == 0), node_corrupted(&(check)->reader, node, __VA_ARGS__))
+} IndexCheck;
 
 /* The arguments for "(%u,%u)" in a message. */
 #define TID_FORMAT_ARGS(tid) ItemPointerGetBlockNumber(tid), ItemPointerGetOffsetNumber(tid)
-/* The arguments for "block %u, offset %u" in a message, from a position in the vector stream. */
-#define STREAM_FORMAT_ARGS(position) \
-	(BlockNumber)((position) / PAGE_STREAM_SIZE), (uint32) ((position) % PAGE_STREAM_SIZE)
-
-/* Returns a node's byte of check->nodes; 0 if the address was not in use when the check began. */
-static inline uint8
-check_node(const HnswCheck *check, NodeId node)
-{
-	return node < check->nnodes ? check->nodes[node] : 0;
-}
-
-/* Returns true if check_pages() found a used slot at this address, on a page of this kind. */
-static inline bool
-check_was_on(const HnswCheck *check, NodeId node, PageKind kind)
-{
-	return check_node(check, node) != 0 && check->kinds[node_block(check->layout, node)] == kind;
-}
-
-/* hnsw_check.c, ivf_check.c: IndexKind.check of hnsw and of ivfflat */
-
-extern void check_graph(HnswCheck *check);
-extern void check_lists(HnswCheck *check);
 
 /* check_table.c */
 
 /* Records that the index stores a row. */
-extern void check_note_row(HnswCheck *check, IndexedRow row);
+extern void check_note_row(IndexCheck *check, IndexedRow row);
 
 /* Sorts the recorded rows by their TIDs and positions. */
-extern void check_sort_rows(HnswCheck *check);
+extern void check_sort_rows(IndexCheck *check);
 
 /*
  * Compares what the index stores with a row of the table. `values` is NULL if the row's vector
  * cannot be indexed; `problem` is then "null" or "zero". values->included is NULL if it cannot be
  * compared.
  */
-typedef void (*RowVerifier)(HnswCheck *check, IndexedRow *row, const IndexRow *values,
+typedef void (*RowVerifier)(IndexCheck *check, IndexedRow *row, const IndexRow *values,
 							const char *problem, void *arg);
 
 /*
  * Checks that each row of the table that the check's snapshot sees is among the sorted rows, and
  * calls `verify` for it, with position 0. Also checks the flags that say that all rows are indexed.
  */
-extern void check_table(HnswCheck *check, RowVerifier verify, void *arg);
+extern void check_table(IndexCheck *check, RowVerifier verify, void *arg);
 
-/* check_read.c */
+/* check_page.c */
 
 /* Copies a block to check->page.  Returns false if the page is empty; otherwise sets *kind. */
-extern bool check_copy_page(HnswCheck *check, BlockNumber block, PageKind *kind);
+extern bool check_copy_page(IndexCheck *check, BlockNumber block, PageKind *kind);
+
 /* Copies the current contents of the meta page. */
-extern void check_read_meta(HnswCheck *check, MetaPage *meta);
+extern void check_read_meta(IndexCheck *check, MetaPage *meta);
 
-typedef void (*CheckVisitor)(HnswCheck *check, NodeId node, const Slot *slot, PageKind kind);
+/* Checks that the bytes [from, end) of check->page, which are not in use, are zero. */
+extern void check_unused(IndexCheck *check, BlockNumber block, int from, int end);
 
-/*
- * Reads the pages of certain kinds again, in physical order, and calls `visit` for the slots that
- * check_pages() found in use and whose marks & mask are `value`.  `kinds` has a bit (1 << PageKind)
- * for each kind.  The slots are copies, on check->page.
- */
-extern void check_each_slot(HnswCheck *check, uint32 kinds, uint8 mask, uint8 value,
-							CheckVisitor visit);
-
-/* Allocates a copy for a slot of any kind. */
-extern SlotCopy *check_slot_create(HnswCheck *check);
-/*
- * Copies the slot of a node that is expected on a page of this kind.  Any address is allowed: if
- * there is no such slot, sets copy->problem, clears the slot and returns false.
- */
-extern bool check_slot_read(HnswCheck *check, SlotCopy *copy, NodeId node, PageKind kind);
-/* Returns a clause like SlotCopy.problem if nothing may refer to a slot in its state, or NULL. */
-extern const char *check_state_problem(const Slot *slot);
-/* Returns a clause like SlotCopy.problem for a node that belongs to the wrong key. */
-extern const char *check_key_problem(const PageLayout *layout, Slot *slot);
-/* Returns true if the check's snapshot sees the row. */
-extern bool check_row_visible(HnswCheck *check, const ItemPointerData *tid);
-/*
- * Returns true if the insert of an element or upper node has ended: the check's snapshot sees the
- * element's own row.
- */
-extern bool check_complete(HnswCheck *check, const Slot *slot);
-
-/* check_pages.c */
-
-/*
- * Checks the page in check->page by itself: its header, its slots if it has any, and unused bytes.
- */
-extern void check_page(HnswCheck *check, BlockNumber block, PageKind kind);
-
-/* Checks each page by itself, and records the kind of each page and the state of each node. */
-extern void check_pages(HnswCheck *check);
-
-
-/* check_slots.c */
-
-
-/* Checks all references between slots, and codes against stored vectors. */
-extern void check_references(HnswCheck *check);
-
-/* check_codes.c */
-
-/* Allocates check->codes. */
-extern void check_codes_begin(HnswCheck *check);
-/* Checks that an element's code is that of its vector, if the index stores that. */
-extern void check_code(HnswCheck *check, NodeId node, const Slot *slot, const PageTail *tail);
-/* Returns true if an element has the vector in check->codes.vector, except for rounding. */
-extern bool check_has_vector(HnswCheck *check, const SlotCopy *element);
-
-/* check_space.c */
-
-
-/* Checks the meta page and the free lists. */
-extern void check_space(HnswCheck *check);
-
-/* check_reach.c */
-
-/*
- * Checks the entry point of a key's graph, or of the index's only graph if `key` is NODE_NONE.
- * Returns its layer, or -1 if there is none.
- */
-extern int check_entry(HnswCheck *check, NodeId key);
-/* Checks that searches start on the layer of a live node or higher. */
-extern void check_entry_layer(HnswCheck *check, NodeId node, const Slot *slot);
-/*
- * Counts the elements to which no links lead from an entry point.  Searches for check->searches
- * random elements by their own vectors, and counts those found.
- */
-extern void check_reach(HnswCheck *check);
-
-/* check_keys.c: all functions do nothing, or return true, if the index has no key columns */
-
-/* Checks all keys and their lists of elements.  Call it after check_pages(). */
-extern void check_keys(HnswCheck *check);
-/* Returns true if an element's key has the values of a row's key columns. */
-extern bool check_row_key(HnswCheck *check, const SlotCopy *element, Datum *values, bool *isnull);
-
-/* check_rows.c */
-
-
-/*
- * Checks that each recorded row is in the index once.  If check->heapallindexed, also checks that
- * each row of the table is in the index, with the right values.
- */
-extern void check_rows(HnswCheck *check);
+/* Checks the header and the unused bytes of check->page, which is of a kind without flags. */
+extern void check_page(IndexCheck *check, BlockNumber block, PageKind kind);
 
 #endif /* HNSWC_CHECK_H */

@@ -16,7 +16,7 @@
 /* A scan of the table that compares its rows with the index. */
 typedef struct HeapScan
 {
-	HnswCheck *check;
+	IndexCheck *check;
 	RowVerifier verify;
 	void *arg;
 	IndexRow *values;
@@ -25,7 +25,7 @@ typedef struct HeapScan
 } HeapScan;
 
 void
-check_note_row(HnswCheck *check, IndexedRow row)
+check_note_row(IndexCheck *check, IndexedRow row)
 {
 	Assert(ItemPointerIsValid(&row.tid));
 	if (check->nrows == check->rows_size)
@@ -47,7 +47,7 @@ row_compare(const void *a, const void *b)
 }
 
 void
-check_sort_rows(HnswCheck *check)
+check_sort_rows(IndexCheck *check)
 {
 	qsort(check->rows, check->nrows, sizeof(IndexedRow), row_compare);
 }
@@ -57,7 +57,7 @@ static void
 find_row(Relation index, ItemPointer tid, Datum *values, bool *isnull, bool alive, void *arg)
 {
 	HeapScan *heap = arg;
-	HnswCheck *check = heap->check;
+	IndexCheck *check = heap->check;
 	IndexedRow wanted = {*tid};
 	IndexedRow *row = bsearch(&wanted, check->rows, check->nrows, sizeof(IndexedRow), row_compare);
 	MemoryContext old = MemoryContextSwitchTo(heap->row_cxt);
@@ -91,7 +91,7 @@ find_row(Relation index, ItemPointer tid, Datum *values, bool *isnull, bool aliv
 }
 
 void
-check_table(HnswCheck *check, RowVerifier verify, void *arg)
+check_table(IndexCheck *check, RowVerifier verify, void *arg)
 {
 	HeapScan heap = {check, verify, arg, row_values_create(check->index, &check->state->shape)};
 	IndexInfo *info = BuildIndexInfo(check->index);

@@ -12,21 +12,16 @@
 #include "access/genam.h"
 #include "access/reloptions.h"
 #include "am/am.h"
-#include "hnsw/hnsw_build.h"
 #include "catalog/pg_opclass.h"
 #include "catalog/pg_type.h"
 #include "quantize/quantizer.h"
 #include "index/column/catalog.h"
 #include "commands/defrem.h"
-#include "ivf/ivf.h"
-#include "ivf/ivf_partition.h"
 #include "admin/admin.h"
 #include "utils/builtins.h"
 #include "utils/lsyscache.h"
 #include "utils/varlena.h"
 
-/* A build makes more leaves than planned by this factor, because it splits long ones. */
-#define LEAVES_EXCESS 1.15
 /* Memory of a build that does not depend on the number of rows. */
 #define BUILD_OVERHEAD_BYTES (4.0 * 1024 * 1024)
 
@@ -85,50 +80,6 @@ choose_shape(const ElementType *type, int dims, const HnswOptions *options, Inde
 	shape->kind->choose_shape(options, type, shape);
 }
 
-/* The leaves of a new index have between a half and one and a half times the average rows. */
-void
-estimate_lists(const IndexShape *shape, double rows, IndexEstimate *estimate)
-{
-	const IvfIndex *ivf = ivf_index_create(shape, NULL);
-	double nleaves = rows > 0 ? Max(rint(LEAVES_EXCESS * rows / IVF_LIST_ROWS), 1) : 0;
-	double nparents = nleaves > 1 ? ceil(nleaves / IVF_LIST_ROWS) : 0;
-	double pages = 0;
-	double capacity = 0;
-
-	for (int i = 0; i < 16 && nleaves > 0; i++)
-	{
-		double slots = ceil(rows / nleaves * (nleaves > 1 ? 0.5 + i / 15.0 : 1));
-		int size_class = ivf_size_class(&ivf->leaves, (uint32) slots);
-
-		pages += nleaves / 16 * ivf_class_pages(size_class);
-		capacity += nleaves / 16 * ivf->leaves.layouts[size_class].capacity;
-	}
-	if (nparents > 0)
-		pages += nparents * ivf_class_pages(ivf_size_class(
-								&ivf->inner, (uint32) (nleaves / nparents) + IVF_SPARE_SLOTS));
-	estimate->vector_pages = rint(capacity * ivf->leaves.vector_size / PAGE_STREAM_SIZE);
-	estimate->node_pages = ceil(pages) - estimate->vector_pages;
-	estimate->other_pages = ivf->first_block;
-	estimate->build_bytes = ivf_build_memory(ivf, rows) + BUILD_OVERHEAD_BYTES;
-}
-
-void
-estimate_graph(const IndexShape *shape, double rows, IndexEstimate *estimate)
-{
-	PageLayout layout;
-	double run_pages;
-
-	shape_layout(shape, &layout);
-	Assert(layout.slots_per_page > 0);
-	run_pages = (double) layout.slots_per_page * layout.vector_size / PAGE_STREAM_SIZE;
-	estimate->node_pages = ceil(rows / layout.slots_per_page);
-	estimate->vector_pages = ceil(estimate->node_pages * run_pages);
-	estimate->node_pages +=
-		ceil(rows * graph_upper_fraction(shape->m, shape->layers) / layout.slots_per_page);
-	estimate->other_pages = 1 + ceil((double) code_params_size(&shape->spec) / PAGE_STREAM_SIZE);
-	estimate->build_bytes = graph_build_memory(shape, rows) + BUILD_OVERHEAD_BYTES;
-}
-
 PG_FUNCTION_INFO_V1(hnsw_estimate);
 
 Datum
@@ -152,6 +103,7 @@ hnsw_estimate(PG_FUNCTION_ARGS)
 	choose_shape(find_class(kind->name, PG_GETARG_TEXT_PP(2), fcinfo->flinfo->fn_oid),
 				 PG_GETARG_INT32(1), parsed, &shape);
 	kind->estimate(&shape, (double) rows, &estimate);
+	estimate.build_bytes += BUILD_OVERHEAD_BYTES;
 	all = estimate.node_pages + estimate.vector_pages + estimate.other_pages;
 	row_add(&row, Int64GetDatum((int64) estimate.node_pages * BLCKSZ));
 	row_add(&row, Int64GetDatum((int64) estimate.vector_pages * BLCKSZ));

@@ -24,8 +24,8 @@
 
 #include "am/am.h"
 #include "executor/spi.h"
-#include "miscadmin.h"
 #include "index/column/key_columns.h"
+#include "miscadmin.h"
 #include "admin/admin.h"
 #include "parser/parse_coerce.h"
 #include "planner/planner.h"

@@ -40,9 +40,9 @@ add_shape(ResultRow *row, const IndexTarget *target, const IndexState *state)
 static void
 add_layers(ResultRow *row, const IndexCounts *counts)
 {
-	Datum nodes[GRAPH_MAX_LAYER + 1];
-	Datum links[GRAPH_MAX_LAYER + 1];
-	int top = GRAPH_MAX_LAYER;
+	Datum nodes[STATS_MAX_LAYER + 1];
+	Datum links[STATS_MAX_LAYER + 1];
+	int top = STATS_MAX_LAYER;
 
 	while (top >= 0 && counts->nodes[top] == 0)
 		top--;

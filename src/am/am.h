@@ -17,7 +17,8 @@
 #include "access/amapi.h"
 #include "access/genam.h"
 #include "am/counters.h"
-#include "hnsw/node/node.h"
+#include "index/metapage.h"
+#include "index/version.h"
 #include "nodes/execnodes.h"
 #include "nodes/pathnodes.h"
 #include "quantize/quantizer.h"
@@ -153,23 +154,12 @@ extern IndexBuildResult *hnswbuild(Relation heap, Relation index, IndexInfo *ind
 /* ambuildempty: writes an index without rows to the init fork of an unlogged index. */
 extern void hnswbuildempty(Relation index);
 
-/* coarse_codes.c */
-
-/* Warns if a graph that has just been built has codes with which searches miss near rows. */
-extern void coarse_codes_warn(Relation heap, Relation index);
-
 /* am_insert.c */
 
 /* aminsert: adds a row, unless its vector cannot be indexed. Always returns false. */
 extern bool hnswinsert(Relation index, Datum *values, bool *isnull, ItemPointer heap_tid,
 					   Relation heap, IndexUniqueCheck checkUnique, bool indexUnchanged,
 					   IndexInfo *indexInfo);
-
-/* hnsw_insert.c */
-
-/* IndexKind.insert of hnsw. */
-extern void graph_insert_row(Relation heap, Relation index, IndexState *state,
-							 const struct IndexRow *row);
 
 /* am_vacuum.c */
 

@@ -32,7 +32,8 @@ hnswbuild(Relation heap, Relation index, IndexInfo *info)
 	error_context_stack = &context;
 	options_shape(index, &shape);
 	build_index(heap, index, info, &shape, result);
-	coarse_codes_warn(heap, index);
+	if (shape.kind->build->advise != NULL)
+		shape.kind->build->advise(heap, index);
 	error_context_stack = context.previous;
 	MemoryContextSwitchTo(old);
 	MemoryContextDelete(cxt);

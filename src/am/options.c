@@ -10,6 +10,7 @@
 #include "access/reloptions.h"
 #include "am/am.h"
 #include "catalog/pg_type.h"
+#include "hnsw/hnsw_format.h"
 #include "index/column/catalog.h"
 #include "index/column/included_columns.h"
 #include "commands/defrem.h"

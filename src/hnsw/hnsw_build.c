@@ -7,6 +7,7 @@
  */
 #include "postgres.h"
 
+#include "hnsw/hnsw.h"
 #include "hnsw/hnsw_build.h"
 #include "index/build/sample.h"
 #include "cacheline.h"
@@ -61,9 +62,9 @@ train_clusters(const BuildSample *sample, const IndexState *state)
 {
 	CodeSpec spec = build_spec(&state->shape.spec);
 	MemoryContext old = MemoryContextSwitchTo(sample->cxt);
-	Clusters *clusters =
-		clusters_train(build_quantizer(state), &spec, sample->vectors, sample->n,
-					   count_clusters(sample_table_rows(sample), &state->layout), PLACE_ROUNDS);
+	Clusters *clusters = clusters_train(
+		build_quantizer(state), &spec, sample->vectors, sample->n,
+		count_clusters(sample_table_rows(sample), &graph_state(state)->layout), PLACE_ROUNDS);
 
 	MemoryContextSwitchTo(old);
 	return memcpy(palloc(clusters->size), clusters, clusters->size);
@@ -203,4 +204,5 @@ const BuildMethods graph_build_methods = {
 	.nsteps = GRAPH_STEPS,
 	.finish = graph_finish,
 	.compute_statistics = statistics_compute,
+	.advise = coarse_codes_warn,
 };

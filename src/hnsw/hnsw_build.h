@@ -67,7 +67,6 @@ graph_range_size(const PageLayout *layout)
 
 /* hnsw_build.c */
 
-extern const BuildMethods graph_build_methods;
 
 /*
  * Returns the bytes of maintenance_work_mem with which a build reads as large a sample as it can
@@ -112,5 +111,10 @@ extern void graph_select_links(GraphBuild *build, Shuffle *offers, Shuffle *chos
 extern void graph_insert_chosen(GraphBuild *build, Shuffle *chosen);
 /* Adds links to all elements that cannot be reached. Empties build->elements. */
 extern void graph_connect(GraphBuild *build);
+
+/* coarse_codes.c */
+
+/* Warns if a graph that has just been built has codes with which searches miss near rows. */
+extern void coarse_codes_warn(Relation heap, Relation index);
 
 #endif /* HNSWC_HNSW_BUILD_H */

@@ -4,26 +4,27 @@
 #include "postgres.h"
 
 #include "access/tableam.h"
-#include "admin/check.h"
+#include "hnsw/hnsw.h"
+#include "hnsw/hnsw_check.h"
 #include "index/column/key_columns.h"
 #include "utils/memutils.h"
 
 static void
 allocate(HnswCheck *check)
 {
-	check->layout = &check->state->layout;
-	check->nnodes = (uint64) Min(check->nblocks, page_max_block(check->layout) + 1) *
+	check->layout = &graph_state(check->common->state)->layout;
+	check->nnodes = (uint64) Min(check->common->nblocks, page_max_block(check->layout) + 1) *
 					check->layout->slots_per_page;
-	check->kinds = palloc_extended(check->nblocks, MCXT_ALLOC_HUGE | MCXT_ALLOC_ZERO);
-	check->flags = palloc_extended(check->nblocks, MCXT_ALLOC_HUGE | MCXT_ALLOC_ZERO);
+	check->kinds = palloc_extended(check->common->nblocks, MCXT_ALLOC_HUGE | MCXT_ALLOC_ZERO);
+	check->flags = palloc_extended(check->common->nblocks, MCXT_ALLOC_HUGE | MCXT_ALLOC_ZERO);
 	check->nodes = palloc_extended(check->nnodes, MCXT_ALLOC_HUGE | MCXT_ALLOC_ZERO);
 	check->marks = palloc_extended(check->nnodes, MCXT_ALLOC_HUGE | MCXT_ALLOC_ZERO);
 	check->from = check_slot_create(check);
 	check->to = check_slot_create(check);
 	check->again = check_slot_create(check);
-	check->heap_row = table_slot_create(check->heap, NULL);
+	check->heap_row = table_slot_create(check->common->heap, NULL);
 	check_codes_begin(check);
-	check->key_columns = key_columns_open(check->index, check->state);
+	check->key_columns = key_columns_open(check->common->index, check->common->state);
 	if (check->key_columns == NULL)
 		return;
 	check->node_keys =
@@ -33,8 +34,11 @@ allocate(HnswCheck *check)
 }
 
 void
-check_graph(HnswCheck *check)
+check_graph(IndexCheck *common)
 {
+	HnswCheck *check = &(HnswCheck){common};
+	const IndexShape *shape = &common->state->shape;
+
 	allocate(check);
 	check_pages(check);
 	check_space(check);
@@ -43,5 +47,7 @@ check_graph(HnswCheck *check)
 	check_references(check);
 	check_reach(check);
 	check_rows(check);
+	common->counts.expected_upper_nodes =
+		common->counts.elements * graph_upper_fraction(shape->m, shape->layers);
 	ExecDropSingleTupleTableSlot(check->heap_row);
 }

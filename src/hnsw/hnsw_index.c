@@ -32,7 +32,8 @@ void
 graph_index_open(Relation index, IndexState *state, const MetaPage *meta)
 {
 	const CodeSpec *spec = &state->shape.spec;
-	PageLayout *layout = &state->layout;
+	GraphState *graph = graph_state(state);
+	PageLayout *layout = &graph->layout;
 
 	if (code_size(spec) == 0)
 		state_raise_no_quantizer(index, meta);
@@ -46,8 +47,9 @@ graph_index_open(Relation index, IndexState *state, const MetaPage *meta)
 	META_CHECK_EQUAL(slot_size, layout->slot_size);
 	META_CHECK_EQUAL(slot_start, layout->slot_start);
 	META_CHECK_EQUAL(slots_per_page, layout->slots_per_page);
-	state->key_root = meta->key_root;
+	graph->key_root = meta->key_root;
+	state->key_room = meta->nkeys > 0 ? key_room(layout) : 0;
 	state->row_size = layout->slot_size + layout->vector_size;
-	state->params = metapage_read_params(index, meta, code_params_size(spec));
-	state->quantizer = state_make_quantizer(spec, state->params);
+	graph->params = metapage_read_params(index, meta, code_params_size(spec));
+	graph->quantizer = state_make_quantizer(spec, graph->params);
 }

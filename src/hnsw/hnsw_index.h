@@ -6,7 +6,33 @@
 
 #include "postgres.h"
 
+#include "hnsw/hnsw_format.h"
 #include "index/state.h"
+
+/* An opened hnsw index. */
+typedef struct GraphState
+{
+	IndexState common;
+	PageLayout layout;
+	void *params;
+	Quantizer *quantizer; /* for the codes in the nodes */
+	BlockNumber key_root; /* 0: the index has no key columns */
+} GraphState;
+
+/* Returns the whole state of an hnsw index. */
+static inline GraphState *
+graph_state(const IndexState *state)
+{
+	Assert(state->shape.kind->state_size == sizeof(GraphState));
+	return (GraphState *) state;
+}
+
+/* Returns the layout of the index that a reader reads. */
+static inline const PageLayout *
+reader_layout(const PageReader *reader)
+{
+	return &graph_state(reader->state)->layout;
+}
 
 /* Writes the pages of an index without rows to an empty fork. `params` are those of the codes. */
 extern void graph_index_create(Relation index, ForkNumber fork, const IndexShape *shape,

@@ -10,6 +10,8 @@
 
 #include "am/am.h"
 #include "cacheline.h"
+#include "hnsw/hnsw.h"
+#include "hnsw/node/node.h"
 #include "index/column/index_row.h"
 #include "index/column/key_columns.h"
 #include "seed.h"
@@ -37,10 +39,11 @@ graph_insert_row(Relation heap, Relation index, IndexState *state, const IndexRo
 
 	if (state->shape.nkeys > 0)
 		key_columns_probe(key_columns_open(index, state), index, row->values, row->isnull, &key);
-	element.code = stored.code = encode(state->quantizer, state->layout.code_size, row->vector);
-	if (state->layout.vector_size > 0)
+	element.code = stored.code =
+		encode(graph_state(state)->quantizer, graph_state(state)->layout.code_size, row->vector);
+	if (graph_state(state)->layout.vector_size > 0)
 		element.vector = stored.vector =
-			encode(state->vector_quantizer, state->layout.vector_size, row->vector);
+			encode(state->vector_quantizer, graph_state(state)->layout.vector_size, row->vector);
 	graph_probe_vector(probe, row->vector);
 	lock = locks_begin_insert(index);
 	if (state->shape.nkeys > 0)

@@ -20,11 +20,11 @@
 
 #include "access/relscan.h"
 #include "cacheline.h"
+#include "hnsw/hnsw.h"
+#include "hnsw/hnsw_scan.h"
 #include "quantize/metric.h"
 #include "quantize/width.h"
 #include "distance/distance.h"
-#include "scan/scan.h"
-#include "scan/strategy.h"
 
 /* Maximum number of candidates in the pool.  A wider search empties the pool and refills it. */
 #define MAX_POOL 2000
@@ -43,13 +43,6 @@
  * and rounding must not exclude them.
  */
 #define SLACK 1e-5f
-
-typedef struct GraphSource
-{
-	CandidateSource source; /* first: CandidateSource is cast to GraphSource */
-	GraphSearch *search;
-	uint64 nbefore; /* candidates that left the pool when it was emptied */
-} GraphSource;
 
 /*
  * Returns the fraction of the nodes near the query that pass the quals. Looks at
@@ -137,31 +130,32 @@ row_passes_quals(const NodeRow *row, void *arg)
 static void
 begin_search(HnswScan *so, GraphSearch *search, const SearchAim *aim)
 {
+	GraphSource *graph = graph_source(so);
 	double limit = Min(so->settings.max_scan_tuples, scan_memory(so) / GRAPH_BYTES_PER_VISITED);
 	bool limited = false;
-	GraphQuery query = {so->query.by_code,
-						so->pages->store.vector_quantizer != NULL ? so->query.by_vector : NULL};
+	GraphQuery query = {graph->by_code,
+						graph->pages->store.vector_quantizer != NULL ? so->query.by_vector : NULL};
 	int width;
 	GraphBound bound;
 
 	if (so->quals != NULL && so->settings.max_scan_tuples == INT_MAX)
 		/* beyond this, reading all elements of the index is cheaper */
-		limit = Min(limit, Max(so->keys.rows, so->state->tuples) * COST_OF_LISTED_ROW);
+		limit = Min(limit, Max(so->nrows, so->state->tuples) * COST_OF_LISTED_ROW);
 	search->visit_limit = (int64) Max(limit, so->settings.ef_search);
-	so->pages->wanted = so->quals != NULL ? row_passes_quals : NULL;
-	so->pages->wanted_arg = so;
+	graph->pages->wanted = so->quals != NULL ? row_passes_quals : NULL;
+	graph->pages->wanted_arg = so;
 	search->npool = search->nlive = 0;
 	so->counters.ef = width = (int) Min(next_width(so, search, aim), MAX_POOL);
 	bound = bound_for(so, width, (int) aim->rank);
-	for (int i = 0; i < so->keys.n; i++)
+	for (int i = 0; i < graph->keys.n; i++)
 	{
-		so->pages->key = so->keys.graphs[i].key;
+		graph->pages->key = graph->keys.graphs[i].key;
 		(void) graph_search(search, &query, 0, width, &bound);
 		limited |= search->limited;
-		if (so->keys.n > 1)
+		if (graph->keys.n > 1)
 			graph_search_set_aside(search);
 	}
-	if (so->keys.n > 1)
+	if (graph->keys.n > 1)
 		graph_search_unite(search);
 	search->limited = limited;
 }
@@ -226,7 +220,7 @@ queue_found(HnswScan *so, GraphSearch *search, uint64 target)
 	int n = 0;
 
 	beyond = beyond > 0 ? graph_search_runners_up(search, Min(beyond, MAX_RUNNERS_UP)) : 0;
-	out = queue_reserve(so, search->npool + beyond);
+	out = queue_reserve(&so->queue, search->npool + beyond);
 	for (int i = 0; i < search->npool + beyond; i++)
 	{
 		Candidate *candidate =
@@ -237,7 +231,7 @@ queue_found(HnswScan *so, GraphSearch *search, uint64 target)
 		out[n++] = *candidate;
 		candidate->flags |= CANDIDATE_TAKEN;
 	}
-	queue_added(so, n);
+	queue_added(&so->queue, n);
 }
 
 static bool
@@ -251,7 +245,7 @@ graph_advance(CandidateSource *source, HnswScan *so)
 	int64 visited = search->nvisited;
 	double missing;
 
-	Assert(so->query.given && so->keys.n > 0 && aim.rank >= 1);
+	Assert(so->query.given && graph->keys.n > 0 && aim.rank >= 1);
 	if (!source->started)
 	{
 		graph->nbefore = 0;
@@ -269,7 +263,7 @@ graph_advance(CandidateSource *source, HnswScan *so)
 	 * reading all elements of the index, that is the better way.
 	 */
 	while (aim.selectivity < 1 && so->quals == NULL && can_continue(search) &&
-		   so->counters.nodes + search->nvisited - visited < so->keys.rows * COST_OF_LISTED_ROW &&
+		   so->counters.nodes + search->nvisited - visited < so->nrows * COST_OF_LISTED_ROW &&
 		   (missing = next_width(so, search, &aim) - (double) graph->nbefore - MAX_POOL) > 0)
 	{
 		queue_found(so, search, (uint64) aim.rank);
@@ -295,55 +289,99 @@ static void
 graph_kill_row(HnswScan *so, RowPlace place, const DeadRow *row)
 {
 	if (place.node != NODE_NONE)
-		node_kill_row(&so->pages->reader, place.node, place.kind, row);
+		node_kill_row(&graph_source(so)->pages->reader, place.node,
+					  place.is_duplicate ? PAGE_DUPLICATE : PAGE_ELEMENT, row);
 }
 
 static double
 graph_first_cost(const HnswScan *so, double wanted, double selectivity)
 {
-	return search_cost(so->state->shape.m, scan_width(so, wanted, selectivity), so->keys.rows);
+	return search_cost(so->state->shape.m, scan_width(so, wanted, selectivity), so->nrows);
 }
 
-static void
-graph_create_sources(HnswScan *so)
+/* Returns true if the rows of a set are so few that looking them up is better than a sweep. */
+static bool
+is_small_set(const HnswScan *so, double rows)
+{
+	/* the vectors' pages lie between those of the elements, so a sweep reads them as well */
+	double pages = so->nrows * so->state->row_size / BLCKSZ;
+
+	return rows * sizeof(Candidate) <= scan_memory(so) &&
+		   rows * COST_OF_SET_ROW <= so->nrows * COST_OF_LISTED_ROW + pages * COST_OF_TABLE_PAGE;
+}
+
+static bool
+graph_add_all(CandidateSource *source, HnswScan *so)
+{
+	Sweep *sweep = &graph_source(so)->sweep;
+
+	if (source->started)
+		return !so->query.given && sweep_advance(sweep, so);
+	if (so->results.set != NULL && is_small_set(so, so->results.set->nrows))
+	{
+		lookup_set(so);
+		return true;
+	}
+	sweep_begin(sweep, so);
+	return sweep_advance(sweep, so);
+}
+
+static double
+graph_cost_of_all(const HnswScan *so, double rows)
+{
+	double cost = Min(rows * COST_OF_SET_ROW, so->nrows * COST_OF_LISTED_ROW);
+
+	/* sketches do not tell which rows are nearest, so all are read from the table */
+	return so->type->sketch_dims > 0 ? cost + rows * COST_OF_FETCHED_ROW : cost;
+}
+
+static CandidateSource *
+graph_create_source(HnswScan *so)
 {
 	Relation index = so->desc->indexRelation;
+	const PageLayout *layout = &graph_state(so->state)->layout;
 	GraphSource *graph = palloc0(sizeof(GraphSource));
 
-	so->pages = page_store_open(index, so->state, true);
-	so->query.code_memory = cacheline_alloc(code_query_size(so->state->quantizer));
-	so->keys.columns = key_columns_open(index, so->state);
+	graph->pages = page_store_open(index, so->state, true);
+	graph->code_memory = cacheline_alloc(code_query_size(graph_state(so->state)->quantizer));
+	graph->scratch = cacheline_alloc(quantizer_scratch_size(graph_state(so->state)->quantizer));
+	graph->vector_copy = cacheline_alloc(layout->vector_size);
+	graph->tids = palloc(layout->duplicates_per_slot * sizeof(ItemPointerData));
+	graph->included = palloc(layout->duplicates_per_slot * layout->included_size + 1);
+	graph->keys.graphs = &graph->keys.whole;
+	graph->keys.n = 1;
+	graph->keys.columns = key_columns_open(index, so->state);
 	graph->source.advance = graph_advance;
 	graph->source.first_cost = graph_first_cost;
 	graph->source.node_cost = 1;
 	graph->source.kill_row = graph_kill_row;
-	graph->search = graph_search_create(&so->pages->store, true);
-	so->search = &graph->source;
-	so->rows = row_source_create(so);
-	so->sweep = sweep_source_create(so);
+	graph->search = graph_search_create(&graph->pages->store, true);
+	return &graph->source;
 }
 
 /* Prepares the query for the codes, and finds the graphs of the keys that the scan asks for. */
 static void
 graph_start(HnswScan *so)
 {
+	GraphSource *graph = graph_source(so);
 	ScanQuery *query = &so->query;
 
-	reader_init(&so->pages->reader, so->desc->indexRelation, so->state);
-	so->pages->wanted = NULL;
+	reader_init(&graph->pages->reader, so->desc->indexRelation, so->state);
+	graph->pages->wanted = NULL;
 	if (query->given)
-		query->by_code = quantizer_query(so->state->quantizer, query->code_memory, query->vector,
-										 query->scratch);
+		graph->by_code = quantizer_query(graph_state(so->state)->quantizer, graph->code_memory,
+										 query->vector, graph->scratch);
 	if (so->state->vector_quantizer == NULL)
-		query->by_vector = query->by_code;
-	if (so->keys.columns == NULL)
+		query->by_vector = graph->by_code;
+	if (graph->keys.columns == NULL)
 		return;
-	so->keys.n = key_columns_find(so->keys.columns, &so->pages->reader, so->desc->keyData,
-								  so->desc->numberOfKeys, &so->keys.graphs);
-	so->keys.rows = 0;
-	for (int i = 0; i < so->keys.n; i++)
-		so->keys.rows += so->keys.graphs[i].count;
-	so->keys.rows = Max(so->keys.rows, 1);
+	graph->keys.n = key_find_all(graph->keys.columns, &graph->pages->reader, so->desc->keyData,
+								 so->desc->numberOfKeys, &graph->keys.graphs);
+	so->is_empty = graph->keys.n == 0;
+	so->nrows = 0;
+	for (int i = 0; i < graph->keys.n; i++)
+		so->nrows += graph->keys.graphs[i].count;
+	so->nrows = Max(so->nrows, 1);
 }
 
 /* With conditions on included columns, reading all elements may be cheaper than a search. */
@@ -359,8 +397,13 @@ graph_planned_cost(const ScanSettings *settings, double rows, double selectivity
 
 const ScanMethods graph_scan_methods = {
 	.name = "graph",
-	.create = graph_create_sources,
+	.create = graph_create_source,
 	.start = graph_start,
+	.add_all = graph_add_all,
+	.cost_of_all = graph_cost_of_all,
+	.rerank = rerank_candidates,
+	.read_bounds = rerank_read_bounds,
+	.read_duplicates = rerank_read_duplicates,
 	.planned_cost = graph_planned_cost,
 	.rejected_cost = COST_PER_CANDIDATE,
 };

@@ -20,11 +20,15 @@
 #include <math.h>
 
 #include "cacheline.h"
+#include "hnsw/hnsw.h"
+#include "hnsw/node/node.h"
 #include "miscadmin.h"
 #include "admin/admin.h"
 #include "quantize/metric.h"
 #include "seed.h"
 #include "utils/sampling.h"
+
+StaticAssertDecl(GRAPH_MAX_LAYER <= STATS_MAX_LAYER, "IndexCounts has all layers");
 
 /* The generation of a slot that has been used once. */
 #define FIRST_GENERATION 1
@@ -87,10 +91,10 @@ drift_init(Drift *drift, const IndexState *state)
 	if (!code_metric(spec->metric)->has_centroid)
 		return;
 	drift->centroid = palloc(spec->dims * sizeof(float));
-	code_params_centroid(spec, state->params, drift->centroid);
+	code_params_centroid(spec, graph_state(state)->params, drift->centroid);
 	drift->difference = palloc0(spec->dims * sizeof(double));
 	drift->vector = cacheline_alloc(spec->dims * sizeof(float));
-	drift->scratch = cacheline_alloc(quantizer_scratch_size(state->quantizer));
+	drift->scratch = cacheline_alloc(quantizer_scratch_size(graph_state(state)->quantizer));
 }
 
 static void
@@ -99,7 +103,7 @@ drift_add(Stats *stats, const void *code)
 	Drift *drift = &stats->drift;
 	double square = 0;
 
-	quantizer_decode(stats->state->quantizer, code, drift->vector, drift->scratch);
+	quantizer_decode(graph_state(stats->state)->quantizer, code, drift->vector, drift->scratch);
 	for (int d = 0; d < stats->state->shape.spec.dims; d++)
 	{
 		double difference = drift->vector[d] - drift->centroid[d];
@@ -127,7 +131,7 @@ drift_result(const Stats *stats)
 static void
 count_nodes(Stats *stats, BlockNumber block, Page page)
 {
-	const PageLayout *layout = &stats->state->layout;
+	const PageLayout *layout = &graph_state(stats->state)->layout;
 	PageCounts *counts = &stats->counts;
 	uint32 used = page_used(&stats->reader, block, page);
 	bool add_drift =
@@ -163,11 +167,13 @@ count_duplicates(Stats *stats, BlockNumber block, Page page)
 
 	for (uint32 i = 0; i < used; i++)
 	{
-		DuplicateSlot *slot = (DuplicateSlot *) page_slot(&stats->state->layout, page, i);
+		DuplicateSlot *slot =
+			(DuplicateSlot *) page_slot(&graph_state(stats->state)->layout, page, i);
 
 		stats->counts.lists += slot->state == SLOT_LIVE;
 		if (slot->state == SLOT_LIVE)
-			stats->counts.rows += Min(slot->count, stats->state->layout.duplicates_per_slot);
+			stats->counts.rows +=
+				Min(slot->count, graph_state(stats->state)->layout.duplicates_per_slot);
 		else
 			stats->counts.free += slot->state == SLOT_FREE;
 	}

@@ -27,6 +27,7 @@
 #include "commands/progress.h"
 #include "commands/vacuum.h"
 #include "compat.h"
+#include "hnsw/hnsw.h"
 #include "utils/hsearch.h"
 #include "utils/memutils.h"
 #include "hnsw/hnsw_vacuum.h"
@@ -416,7 +417,7 @@ vacuum_init(HnswVacuum *vacuum)
 	vacuum->pages = page_store_open(index, state, true);
 	vacuum->reader = &vacuum->pages->reader;
 	vacuum->reader->strategy = vacuum->info->strategy;
-	vacuum->layout = &state->layout;
+	vacuum->layout = &graph_state(state)->layout;
 	vacuum->nblocks = RelationGetNumberOfBlocks(index);
 	vacuum->blocks = palloc_extended(vacuum->nblocks, MCXT_ALLOC_HUGE | MCXT_ALLOC_ZERO);
 	size = (uint64) vacuum->nblocks * vacuum->layout->slots_per_page;

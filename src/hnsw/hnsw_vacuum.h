@@ -44,12 +44,6 @@ typedef struct GraphToRepair
 
 /* hnsw_vacuum.c */
 
-/*
- * Removes the rows for which `callback` returns true, or none if it is NULL, and completes an
- * interrupted run. Counts the rows and fills in *stats.
- */
-extern void graph_vacuum(IndexVacuumInfo *info, IndexBulkDeleteResult *stats,
-						 IndexBulkDeleteCallback callback, void *callback_state);
 
 /* reuse.c */
 
@@ -68,7 +62,5 @@ extern FullTransactionId graph_vacuum_free_xid(Relation index);
  */
 extern void graph_vacuum_repair(HnswVacuum *vacuum);
 
-/* IndexKind.cleanup: without a bulk deletion, counts the rows and completes an interrupted run. */
-extern void graph_vacuum_cleanup(IndexVacuumInfo *info, IndexBulkDeleteResult *stats, bool deleted);
 
 #endif /* HNSWC_HNSW_VACUUM_H */

@@ -15,13 +15,14 @@
 
 struct BuildMethods;
 struct ElementType;
-struct HnswCheck;
+struct IndexCheck;
 struct HnswOptions;
 struct IndexCounts;
 struct IndexEstimate;
 struct IndexRow;
 struct IndexShape;
 struct IndexState;
+struct PageReader;
 struct ScanMethods;
 struct ScanSettings;
 
@@ -56,6 +57,7 @@ typedef struct IndexKind
 
 	/* Reading and writing */
 
+	Size state_size; /* of the kind's struct that begins with an IndexState */
 	/*
 	 * Completes a new state, which has its shape, from the meta page and the parameter pages.
 	 * Raises ERRCODE_INDEX_CORRUPTED if these are impossible.
@@ -77,16 +79,16 @@ typedef struct IndexKind
 	 */
 	bool has_high_recall;
 
-	/* The functions of observe/ and check/ */
+	/* The functions of admin/ */
 
 	/* Fills *counts for hnsw_stats(). Unless `exact` is set, it may read only a sample. */
 	void (*count)(Relation index, bool exact, struct IndexCounts *counts);
 	/* Fills *estimate for an index with this shape and number of rows. */
 	void (*estimate)(const struct IndexShape *shape, double rows, struct IndexEstimate *estimate);
-	/* Reads pages into shared buffers, and returns their number. */
-	BlockNumber (*prewarm)(Relation index, PrewarmWhat what);
+	/* Reads pages into shared buffers, and returns their number. Not for PREWARM_ALL. */
+	BlockNumber (*prewarm)(struct PageReader *reader, PrewarmWhat what);
 	/* Does the work of hnsw_check(). */
-	void (*check)(struct HnswCheck *check);
+	void (*check)(struct IndexCheck *check);
 } IndexKind;
 
 /* Makes the kinds known. The array ends with NULL. Called once, when the library is loaded. */

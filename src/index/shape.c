@@ -22,15 +22,3 @@ shape_vector_size(const IndexShape *shape)
 	return shape->spec.bits == CODE_BITS_EXACT || shape->rerank == RERANK_TABLE ? 0
 																				: code_size(&spec);
 }
-
-void
-shape_layout(const IndexShape *shape, PageLayout *layout)
-{
-	if (!page_layout_init(layout, code_size(&shape->spec), shape_vector_size(shape), shape->m,
-						  shape->nkeys > 0, shape->included_size))
-		ereport(ERROR,
-				(errcode(ERRCODE_PROGRAM_LIMIT_EXCEEDED),
-				 errmsg("a node with %d dimensions of %d bits and m = %d does not fit on a page",
-						shape->spec.dims, shape->spec.bits, shape->m),
-				 errhint("Use fewer bits or a smaller m.")));
-}

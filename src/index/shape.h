@@ -31,7 +31,5 @@ extern CodeSpec shape_rerank_spec(const IndexShape *shape);
 /* Returns the bytes of a row's vector in the index, in addition to its code; 0 if there is none. */
 extern uint32 shape_vector_size(const IndexShape *shape);
 
-/* Computes the layout of a graph's pages. Raises an error if a slot does not fit on a page. */
-extern void shape_layout(const IndexShape *shape, PageLayout *layout);
 
 #endif /* HNSWC_SHAPE_H */

@@ -119,7 +119,7 @@ state_create(Relation index, const MetaPage *meta)
 	meta_shape(index, meta, &shape);
 	cxt = AllocSetContextCreate(CurrentMemoryContext, "hnsw index state", ALLOCSET_SMALL_SIZES);
 	old = MemoryContextSwitchTo(cxt);
-	state = palloc0(sizeof(IndexState));
+	state = palloc0(shape.kind->state_size);
 	state->cxt = cxt;
 	state->uid = meta->uid;
 	state->shape = shape;

@@ -15,6 +15,8 @@
 /*
  * An opened index: everything that stays the same until the index is rebuilt, which changes the uid
  * on its meta page. Cached per backend; valid at least until the end of the transaction.
+ *
+ * It is the first member of a struct of the kind, which has IndexKind.state_size bytes.
  */
 typedef struct IndexState
 {
@@ -22,9 +24,6 @@ typedef struct IndexState
 	PageCache heap_cache; /* of the table; empty until the index is scanned */
 	uint64 uid;
 	IndexShape shape;
-	PageLayout layout;
-	void *params;
-	Quantizer *quantizer; /* for the codes in the nodes */
 	/*
 	 * For the vectors that are re-ranked, which are exact or half precision and come from the index
 	 * or the table. NULL if the nodes contain exact vectors.
@@ -40,8 +39,8 @@ typedef struct IndexState
 	double tuples;
 	GraphReach reach;
 	BlockNumber map_roots[MAP_LEVELS];
-	BlockNumber key_root; /* 0: the index has no key columns */
-	struct IvfIndex *ivf; /* ivfflat only; then layout, params and quantizer are zero */
+	struct IvfIndex *ivf; /* ivfflat only */
+	uint32 key_room;      /* maximum size of the values of a row's key columns, in bytes */
 	uint32 row_size;      /* approximate number of bytes that a row takes in the index */
 	uint16 flags;         /* META_NO_NULL, META_NO_ZERO */
 	/*

@@ -9,6 +9,7 @@
 #include "index/build/build.h"
 #include "ivf/ivf_segment.h"
 #include "scan/scan.h"
+#include "scan/visited.h"
 
 /* ivf_build.c */
 
@@ -18,6 +19,13 @@ extern const BuildMethods ivf_build_methods;
  * Returns the maintenance_work_mem beyond which a build of this many rows gains nothing, in bytes.
  */
 extern double ivf_build_memory(const IvfIndex *ivf, double rows);
+
+/* ivf_check.c, ivf_stats.c, ivf_estimate.c, ivf_prewarm.c: see IndexKind */
+
+extern void check_lists(struct IndexCheck *check);
+extern void stats_count_lists(Relation index, bool exact, struct IndexCounts *counts);
+extern void estimate_lists(const IndexShape *shape, double rows, struct IndexEstimate *estimate);
+extern BlockNumber prewarm_lists(PageReader *reader, PrewarmWhat what);
 
 /* ivf_insert.c */
 

@@ -38,7 +38,7 @@
 
 typedef struct ListCheck
 {
-	HnswCheck *check;
+	IndexCheck *check;
 	IvfStore store;
 	IvfMeta meta;  /* when the check began */
 	uint8 *places; /* by block: number of chains that have the segment which begins there */
@@ -235,7 +235,7 @@ check_chain(ListCheck *lists, BlockNumber block, int size_class)
 static void
 check_file(ListCheck *lists)
 {
-	HnswCheck *check = lists->check;
+	IndexCheck *check = lists->check;
 	BlockNumber first = lists->store.ivf->first_block;
 	BlockNumber next_segment = first;
 
@@ -285,7 +285,7 @@ open_row(ListCheck *lists, IndexedRow *row, Segment *segment)
 static void
 check_each_once(ListCheck *lists)
 {
-	HnswCheck *check = lists->check;
+	IndexCheck *check = lists->check;
 	BlockNumber nblocks = RelationGetNumberOfBlocks(check->heap);
 
 	for (IndexedRow *row = check->rows; row < check->rows + check->nrows; row++)
@@ -355,7 +355,7 @@ find_difference(ListCheck *lists, const Segment *segment, const IndexedRow *row,
 static void
 verify_entry(ListCheck *lists, IndexedRow *row, const IndexRow *values, const char *problem)
 {
-	HnswCheck *check = lists->check;
+	IndexCheck *check = lists->check;
 	Segment segment;
 
 	if (!open_row(lists, row, &segment))
@@ -376,7 +376,7 @@ verify_entry(ListCheck *lists, IndexedRow *row, const IndexRow *values, const ch
 
 /* A RowVerifier. The other entries of the row follow `first`. */
 static void
-verify_row(HnswCheck *check, IndexedRow *first, const IndexRow *values, const char *problem,
+verify_row(IndexCheck *check, IndexedRow *first, const IndexRow *values, const char *problem,
 		   void *arg)
 {
 	IndexedRow *end = check->rows + check->nrows;
@@ -398,7 +398,7 @@ verify_row(HnswCheck *check, IndexedRow *first, const IndexRow *values, const ch
 }
 
 void
-check_lists(HnswCheck *check)
+check_lists(IndexCheck *check)
 {
 	const IvfIndex *ivf = check->state->ivf;
 	ListCheck lists = {

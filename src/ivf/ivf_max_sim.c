@@ -22,7 +22,9 @@
 #include "catalog/index.h"
 #include "ivf/ivf_scan.h"
 #include "ivf/ivf_search.h"
+#include "scan/executor_internals.h"
 #include "scan/strategy.h"
+#include "scan/table_rows.h"
 
 /*
  * The constants were chosen with `bench/run max-sim gcide`, for a recall of 0.96.
@@ -234,7 +236,7 @@ rerank_row(MaxSimSource *ivf, HnswScan *so, FoundRow *row)
 	itemptr_decode(&tid, row->key);
 	row->is_reranked = true;
 	if (!so->query.given)
-		(void) results_add(so, NODE_NONE, 0, &tid, NODE_NONE);
+		(void) results_add(&so->results, NODE_NONE, 0, &tid, NODE_NONE);
 	else if (rows_rerank_row(so, &tid))
 		so->counters.reranked++;
 	else
@@ -327,8 +329,8 @@ max_sim_advance(CandidateSource *source, HnswScan *so)
 	ivf->nleaves =
 		Min(Max(leaves_for(ivf, so, ivf->wanted, scan_first_selectivity(so)), Max(least, 1)), most);
 	if (ivf->rows == NULL)
-		ivf->rows = found_create(so->scan_cxt,
-								 (uint32) Min(so->keys.rows, ivf->nleaves * IVF_LIST_ROWS), NULL);
+		ivf->rows =
+			found_create(so->scan_cxt, (uint32) Min(so->nrows, ivf->nleaves * IVF_LIST_ROWS), NULL);
 	ivf->first_search = ivf->nsearches + 1;
 	for (int i = 0; i < ivf->nvectors; i++)
 		has_all &= search_vector(ivf, so, i);
@@ -397,7 +399,7 @@ ivf_max_sim_start(HnswScan *so)
 	ivf->nleaves = ivf->npassed = 0;
 	ivf->nrejected = 0;
 	ivf->complete = false;
-	per_row = (double) ivf->search->meta.nleaves * IVF_LIST_ROWS / so->keys.rows;
+	per_row = (double) ivf->search->meta.nleaves * IVF_LIST_ROWS / so->nrows;
 	ivf->source.distance_cost =
 		COST_OF_FETCHED_ROW + per_row * ivf->nvectors * ivf->store.ivf->dims * COST_OF_PRODUCT;
 }

@@ -6,10 +6,10 @@
 
 #include <math.h>
 
-#include "hnsw/graph/graph.h"
 #include "ivf/ivf_partition.h"
 #include "miscadmin.h"
 #include "quantize/kmeans.h"
+#include "scan/candidates.h"
 #include "utils/memutils.h"
 
 /* Maximum number of entries of a new list. So a list gets many more before it is split. */

@@ -23,6 +23,7 @@
 #include "ivf/ivf_scan.h"
 #include "ivf/ivf_search.h"
 #include "quantize/metric.h"
+#include "scan/executor_internals.h"
 #include "scan/strategy.h"
 
 /* Without settings, a search begins with AUTO_FACTOR * nleaves^AUTO_EXPONENT leaves. */
@@ -160,7 +161,7 @@ add_result(IvfSource *ivf, HnswScan *so, const IvfHit *hit, const ItemPointerDat
 	else if (is_bound)
 		dist = scan_least_dist(so, dist);
 	so->counters.reranked += !is_bound;
-	results_add(so, NODE_NONE, dist, tid, NODE_NONE)->is_bound = is_bound;
+	results_add(&so->results, NODE_NONE, dist, tid, NODE_NONE)->is_bound = is_bound;
 	if (hit->upper <= ivf->search->leaves.threshold)
 		internals_prefetch_row(so, tid);
 }
@@ -311,7 +312,7 @@ step_cost(const ScanSettings *settings, double rows, double wanted, double selec
 static double
 ivf_first_cost(const HnswScan *so, double wanted, double selectivity)
 {
-	return step_cost(&so->settings, so->keys.rows, wanted, selectivity);
+	return step_cost(&so->settings, so->nrows, wanted, selectivity);
 }
 
 static double
@@ -338,11 +339,13 @@ create_search(HnswScan *so)
 	return &ivf->source;
 }
 
-static void
-ivf_create_sources(HnswScan *so)
+static CandidateSource *
+ivf_create_source(HnswScan *so)
 {
-	so->search = so->type->is_array ? ivf_max_sim_create(so) : create_search(so);
-	so->rows = row_source_create(so);
+	CandidateSource *search = so->type->is_array ? ivf_max_sim_create(so) : create_search(so);
+
+	search->finds_all = true;
+	return search;
 }
 
 static void
@@ -356,8 +359,10 @@ ivf_start(HnswScan *so)
 
 const ScanMethods ivf_scan_methods = {
 	.name = "lists",
-	.create = ivf_create_sources,
+	.create = ivf_create_source,
 	.start = ivf_start,
+	.add_all = scan_add_set,
+	.cost_of_all = scan_cost_of_set,
 	.planned_cost = ivf_planned_cost,
 	.rejected_cost = COST_OF_SCANNED_CODE,
 };

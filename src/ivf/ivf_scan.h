@@ -15,6 +15,15 @@
  */
 #define LEAVES_EXPONENT 0.3
 
+/*
+ * Cost of a leaf of ivfflat, with its part of the descent, and of each row that is scanned there.
+ */
+#define COST_OF_LEAF 10.0
+#define COST_OF_SCANNED_CODE 0.02
+/* For arrays: cost of an entry that is scanned, and of one multiplication in max_sim(). */
+#define COST_OF_GAIN 0.25
+#define COST_OF_PRODUCT 0.002
+
 /* ivf_leaves.c */
 
 /* Returns true if no setting says how many leaves are read. */

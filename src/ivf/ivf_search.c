@@ -12,9 +12,9 @@
 #include <math.h>
 
 #include "cacheline.h"
-#include "hnsw/graph/graph.h"
 #include "ivf/ivf_search.h"
 #include "miscadmin.h"
+#include "scan/candidates.h"
 
 /* Maximum number of segments in a batch. */
 #define MAX_BATCH 32

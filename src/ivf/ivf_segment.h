@@ -10,8 +10,8 @@
 
 #include "postgres.h"
 
+#include "index/metapage.h"
 #include "ivf/ivf_index.h"
-#include "hnsw/node/node.h"
 #include "port/pg_bitutils.h"
 #include "store/optimistic.h"
 

@@ -18,7 +18,7 @@
 /* Number of leaves that are read unless all are wanted. */
 #define SAMPLE_LEAVES 1000
 
-StaticAssertDecl(IVF_MAX_LEVEL < GRAPH_MAX_LAYER, "IndexCounts has room for all levels");
+StaticAssertDecl(IVF_MAX_LEVEL < STATS_MAX_LAYER, "IndexCounts has room for all levels");
 
 typedef struct ListStats
 {

@@ -3,8 +3,8 @@
  */
 #include "postgres.h"
 
+#include "scan/candidates.h"
 #include "scan/candidates_order.h"
-#include "hnsw/graph/graph.h"
 
 /*
  * Number of candidates sampled to choose a pivot, and how many sample places the pivot lies above

@@ -12,7 +12,7 @@
 
 #include <math.h>
 
-#include "hnsw/graph/graph.h"
+#include "scan/candidates.h"
 
 /* Maximum number of candidates. For more, an ordinary sort is faster. */
 #define ORDER_MAX_CANDIDATES 256
@@ -21,8 +21,7 @@
 typedef float FourFloats __attribute__((vector_size(16)));
 typedef int32 FourInts __attribute__((vector_size(16)));
 
-StaticAssertDecl(ORDER_MAX_CANDIDATES % 4 == 0 && ORDER_MAX_CANDIDATES >= GRAPH_MAX_LINKS,
-				 "the last four are filled up; a batch has an order");
+StaticAssertDecl(ORDER_MAX_CANDIDATES % 4 == 0, "the last four are filled up");
 
 /* Loads four floats, which need not be aligned. */
 static inline FourFloats

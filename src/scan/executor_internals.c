@@ -11,6 +11,7 @@
 #include "access/relscan.h"
 #include "access/tableam.h"
 #include "compat.h"
+#include "scan/executor_internals.h"
 #include "scan/scan.h"
 #include "store/optimistic.h"
 

@@ -13,12 +13,18 @@
 #include "catalog/pg_type_d.h"
 #include "compat.h"
 #include "executor/tuptable.h"
-#include "scan/scan.h"
+#include "scan/output.h"
 #include "utils/guc.h"
 #include "utils/memutils.h"
 
 /* Initial size of the array of rows. */
 #define FIRST_SIZE 16
+
+void
+output_init(ScanOutput *output, MemoryContext cxt, double memory)
+{
+	*output = (ScanOutput){cxt, memory};
+}
 
 void
 output_reset(ScanOutput *output)
@@ -31,10 +37,10 @@ output_reset(ScanOutput *output)
 
 /* Starts a sort of tuples with the fields of OutputRow, by the first two. */
 static void
-begin_spill(HnswScan *so)
+begin_spill(ScanOutput *output)
 {
 	static const Oid types[] = {FLOAT8OID, INT8OID, TIDOID, BOOLOID};
-	MemoryContext old = MemoryContextSwitchTo(so->scan_cxt);
+	MemoryContext old = MemoryContextSwitchTo(output->cxt);
 	TupleDesc desc = CreateTemplateTupleDesc(lengthof(types));
 	AttrNumber keys[] = {1, 2};
 	Oid operators[] = {Float8LessOperator, Int8LessOperator};
@@ -44,10 +50,10 @@ begin_spill(HnswScan *so)
 	for (int i = 0; i < lengthof(types); i++)
 		TupleDescInitEntry(desc, i + 1, NULL, types[i], -1, 0);
 	TupleDescFinalize(desc);
-	so->output.slot = MakeSingleTupleTableSlot(desc, &TTSOpsMinimalTuple);
-	so->output.spill = tuplesort_begin_heap(
-		desc, lengthof(keys), keys, operators, collations, nulls_first,
-		(int) Min(scan_memory(so) / 1024, MAX_KILOBYTES), NULL, TUPLESORT_NONE);
+	output->slot = MakeSingleTupleTableSlot(desc, &TTSOpsMinimalTuple);
+	output->spill =
+		tuplesort_begin_heap(desc, lengthof(keys), keys, operators, collations, nulls_first,
+							 (int) Min(output->memory / 1024, MAX_KILOBYTES), NULL, TUPLESORT_NONE);
 	MemoryContextSwitchTo(old);
 }
 
@@ -71,18 +77,17 @@ spill_rows(ScanOutput *output)
 }
 
 void
-output_add(HnswScan *so, const ItemPointerData *tid, double dist, bool late)
+output_add(ScanOutput *output, const ItemPointerData *tid, double dist, bool late)
 {
-	ScanOutput *output = &so->output;
 	Size doubled = 2 * output->size * sizeof(OutputRow);
 
 	Assert(output->next == 0 && !isnan(dist));
 	if (output->rows == NULL)
 	{
-		output->rows = MemoryContextAlloc(so->scan_cxt, FIRST_SIZE * sizeof(OutputRow));
+		output->rows = MemoryContextAlloc(output->cxt, FIRST_SIZE * sizeof(OutputRow));
 		output->size = FIRST_SIZE;
 	}
-	else if (output->n == output->size && doubled <= Min(scan_memory(so), MaxAllocSize))
+	else if (output->n == output->size && doubled <= Min(output->memory, MaxAllocSize))
 	{
 		output->rows = repalloc(output->rows, doubled);
 		output->size *= 2;
@@ -90,7 +95,7 @@ output_add(HnswScan *so, const ItemPointerData *tid, double dist, bool late)
 	else if (output->n == output->size)
 	{
 		if (output->spill == NULL)
-			begin_spill(so);
+			begin_spill(output);
 		spill_rows(output);
 	}
 	output->rows[output->n++] = (OutputRow){dist, output->nadded++, *tid, late};

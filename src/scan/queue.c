@@ -2,7 +2,7 @@
  * queue.c: the candidates of a scan, until their exact distances are known.
  *
  * Most queries end after a few rows. So candidates are sorted by their estimated distances in
- * batches, nearest first, and re-ranked a few at a time (rerank.c).
+ * batches, nearest first, and re-ranked a few at a time.
  *
  * A re-ranked row may be returned if no candidate can be nearer. The exact distance of a candidate
  * is hardly ever less than its estimate minus its error bound. Reading a bound costs as much as
@@ -19,7 +19,7 @@
 #include "catalog/pg_operator_d.h"
 #include "catalog/pg_type_d.h"
 #include "compat.h"
-#include "scan/scan.h"
+#include "scan/queue.h"
 #include "utils/guc.h"
 
 /* Number of candidates that are sorted first. Each later batch doubles what has been sorted. */
@@ -29,8 +29,12 @@
  * lengths of the residuals and the angle between them, which differ little for one query.
  */
 #define BOUND_MARGIN 1.5f
-/* Number of candidates whose error bounds are read together, so that their reads overlap. */
-#define BOUND_BATCH 16
+
+void
+queue_init(CandidateQueue *queue, MemoryContext cxt, BoundReader read_bounds, void *arg)
+{
+	*queue = (CandidateQueue){cxt, read_bounds, arg, .greatest_bound = INFINITY};
+}
 
 void
 queue_reset(CandidateQueue *queue)
@@ -43,10 +47,8 @@ queue_reset(CandidateQueue *queue)
 }
 
 Candidate *
-queue_reserve(HnswScan *so, int n)
+queue_reserve(CandidateQueue *queue, int n)
 {
-	CandidateQueue *queue = &so->queue;
-
 	if (queue->next > 0)
 	{
 		queue->n -= queue->next;
@@ -60,17 +62,15 @@ queue_reserve(HnswScan *so, int n)
 		queue->size = Max(queue->n + n, 2 * queue->size);
 		queue->candidates =
 			queue->candidates == NULL
-				? MemoryContextAllocHuge(so->scan_cxt, queue->size * sizeof(Candidate))
+				? MemoryContextAllocHuge(queue->cxt, queue->size * sizeof(Candidate))
 				: repalloc_huge(queue->candidates, queue->size * sizeof(Candidate));
 	}
 	return queue->candidates + queue->n;
 }
 
 void
-queue_added(HnswScan *so, int n)
+queue_added(CandidateQueue *queue, int n)
 {
-	CandidateQueue *queue = &so->queue;
-
 	queue->n += n;
 	Assert(queue->n <= queue->size && queue->next == 0);
 	/* the new ones may be nearer than those that have been sorted */
@@ -103,21 +103,20 @@ numbered_candidate(int64 number)
 }
 
 void
-queue_limit_memory(HnswScan *so, bool last)
+queue_limit_memory(CandidateQueue *queue, double memory, bool last)
 {
-	CandidateQueue *queue = &so->queue;
-	double most = Min(scan_memory(so) / sizeof(Candidate), INT_MAX / 4);
+	double most = Min(memory / sizeof(Candidate), INT_MAX / 4);
 
 	Assert(queue->next == 0 && queue->nsorted == 0);
 	if (queue->n <= most && (queue->spill == NULL || !last))
 		return;
 	if (queue->spill == NULL)
 	{
-		MemoryContext old = MemoryContextSwitchTo(so->scan_cxt);
+		MemoryContext old = MemoryContextSwitchTo(queue->cxt);
 
-		queue->spill = tuplesort_begin_datum(INT8OID, Int8LessOperator, InvalidOid, false,
-											 (int) Min(scan_memory(so) / 1024, MAX_KILOBYTES), NULL,
-											 TUPLESORT_NONE);
+		queue->spill =
+			tuplesort_begin_datum(INT8OID, Int8LessOperator, InvalidOid, false,
+								  (int) Min(memory / 1024, MAX_KILOBYTES), NULL, TUPLESORT_NONE);
 		MemoryContextSwitchTo(old);
 	}
 	for (int i = 0; i < queue->n; i++)
@@ -130,15 +129,14 @@ queue_limit_memory(HnswScan *so, bool last)
 
 /* Sorts the nearest of the unsorted candidates.  Returns false if there are none. */
 static bool
-sort_more(HnswScan *so)
+sort_more(CandidateQueue *queue)
 {
-	CandidateQueue *queue = &so->queue;
 	int left = queue->n - queue->nsorted;
 	int batch = Min(left, Max(queue->nsorted, FIRST_SORTED));
 
 	if (queue->spill != NULL)
 	{
-		Candidate *out = queue_reserve(so, FIRST_SORTED);
+		Candidate *out = queue_reserve(queue, FIRST_SORTED);
 		Datum number;
 		bool isnull;
 
@@ -156,40 +154,20 @@ sort_more(HnswScan *so)
 
 /* Reads the error bounds of the next BOUND_BATCH candidates.  A search does not compute them. */
 static void
-bound_more(HnswScan *so)
+bound_more(CandidateQueue *queue)
 {
-	CandidateQueue *queue = &so->queue;
 	Candidate *candidates = queue->candidates;
 	int from = Max(queue->nbounded, queue->next);
 	int n = Min(queue->nsorted - from, BOUND_BATCH);
-	bool has_bounds =
-		so->query.given && so->state->vector_quantizer != NULL && so->type->sketch_dims == 0;
-	NodeId nodes[BOUND_BATCH] = {0};
-	Candidate found[BOUND_BATCH];
 	float greatest = 0;
 	float least = INFINITY;
 
 	Assert(n > 0 && from + n <= queue->nsorted);
-	for (int i = 0; i < n; i++)
-		nodes[i] = candidates[from + i].node;
-	if (has_bounds)
-	{
-		page_store_fetch(&so->pages->store, nodes, n);
-		nodes_estimate(&so->pages->reader, so->query.by_code, 0, nodes, n, true, found, NULL);
-	}
+	queue->read_bounds(queue->arg, candidates + from, n);
 	for (int i = n - 1; i >= 0; i--)
 	{
 		Candidate *candidate = &candidates[from + i];
 
-		/* a node that was removed in the meantime is noticed when its element is read */
-		if (has_bounds && found[i].node != NODE_NONE)
-			candidate->bound = found[i].bound;
-		else if (so->type->sketch_dims > 0)
-			/* the estimate of a sketch may be wrong by any amount */
-			candidate->bound = INFINITY;
-		else if (so->query.given && so->state->vector_quantizer == NULL)
-			/* the estimate is the exact distance, except for rounding */
-			candidate->bound = code_rounding(so->query.by_code, candidate->dist);
 		greatest = Max(greatest, candidate->bound);
 		least = Min(least, candidate->dist - candidate->bound);
 		candidate->bound = least;
@@ -202,11 +180,8 @@ bound_more(HnswScan *so)
 }
 
 bool
-queue_may_be_nearer(HnswScan *so, double exact)
+queue_may_be_nearer(CandidateQueue *queue, float dist)
 {
-	CandidateQueue *queue = &so->queue;
-	float dist = so->query.given ? code_compressed(exact) : 0;
-
 	for (;;)
 	{
 		int from = Max(queue->nbounded, queue->next);
@@ -217,20 +192,19 @@ queue_may_be_nearer(HnswScan *so, double exact)
 		{
 			if (queue->candidates[from].dist - BOUND_MARGIN * queue->greatest_bound >= dist)
 				return false;
-			bound_more(so);
+			bound_more(queue);
 		}
-		else if (!sort_more(so))
+		else if (!sort_more(queue))
 			return false;
 	}
 }
 
 int
-queue_take(HnswScan *so, int most, const Candidate **candidates)
+queue_take(CandidateQueue *queue, int most, const Candidate **candidates)
 {
-	CandidateQueue *queue = &so->queue;
 	int n;
 
-	if (queue->next == queue->nsorted && !sort_more(so))
+	if (queue->next == queue->nsorted && !sort_more(queue))
 		return 0;
 	Assert(queue->next < queue->nsorted && queue->nsorted <= queue->n);
 	n = Min(queue->nsorted - queue->next, most);

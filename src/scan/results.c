@@ -5,7 +5,7 @@
 
 #include <math.h>
 
-#include "scan/scan.h"
+#include "scan/results.h"
 
 static int
 result_compare(const pairingheap_node *a, const pairingheap_node *b, void *arg)
@@ -19,21 +19,30 @@ result_compare(const pairingheap_node *a, const pairingheap_node *b, void *arg)
 }
 
 void
-results_init(HnswScan *so)
+results_init(ScanResults *results, MemoryContext cxt, DuplicateReader read_duplicates, void *arg)
 {
-	int nduplicates = Max(so->state->layout.duplicates_per_slot, 1);
+	*results = (ScanResults){cxt, read_duplicates, arg, pairingheap_allocate(result_compare, NULL)};
+	initStringInfo(&results->returned);
+	results_reset(results);
+}
 
-	so->results.tids = palloc(nduplicates * sizeof(ItemPointerData));
-	so->results.included = palloc(nduplicates * so->state->layout.included_size + 1);
-	so->results.heap = pairingheap_allocate(result_compare, NULL);
-	initStringInfo(&so->results.returned);
+void
+results_reset(ScanResults *results)
+{
+	results_forget(results);
+	results->last_dist = -INFINITY;
+	results->ntaken = results->nfailed = results->ndropped = 0;
+	results->ntids = results->next_tid = 0;
+	results->duplicates.list = NODE_NONE;
+	resetStringInfo(&results->returned);
+	results->set = results->done = NULL;
 }
 
 ScanResult *
-results_add(HnswScan *so, NodeId element, double dist, const ItemPointerData *heap_tid,
+results_add(ScanResults *results, NodeId element, double dist, const ItemPointerData *heap_tid,
 			NodeId duplicates)
 {
-	ScanResult *result = MemoryContextAlloc(so->scan_cxt, sizeof(ScanResult));
+	ScanResult *result = MemoryContextAlloc(results->cxt, sizeof(ScanResult));
 
 	Assert(element != NODE_NONE || (duplicates == NODE_NONE && ItemPointerIsValid(heap_tid)));
 	result->dist = isnan(dist) ? INFINITY : dist;
@@ -41,96 +50,80 @@ results_add(HnswScan *so, NodeId element, double dist, const ItemPointerData *he
 	result->element = element;
 	result->duplicates = duplicates;
 	result->is_bound = result->is_visible = false;
-	pairingheap_add(so->results.heap, &result->heap_node);
+	pairingheap_add(results->heap, &result->heap_node);
 	return result;
 }
 
-int
-results_read_duplicates(HnswScan *so, DuplicateCursor *cursor, ItemPointerData *tids)
+ScanResult
+results_remove(ScanResults *results)
 {
-	int size = so->state->layout.included_size;
-	int n = duplicates_next(&so->pages->reader, cursor, tids,
-							so->quals != NULL ? so->results.included : NULL);
-	int npassing = 0;
+	ScanResult *nearest =
+		pairingheap_container(ScanResult, heap_node, pairingheap_remove_first(results->heap));
+	ScanResult copy = *nearest;
 
-	for (int i = 0; i < n; i++)
-		if (!scan_unmark(so, &tids[i]) &&
-			(so->quals == NULL || included_quals_pass(so->quals, so->results.included + i * size)))
-			tids[npassing++] = tids[i];
-	return npassing;
+	pfree(nearest);
+	return copy;
 }
 
 void
-results_forget(HnswScan *so)
+results_forget(ScanResults *results)
 {
-	queue_reset(&so->queue);
-	pairingheap_reset(so->results.heap);
+	pairingheap_reset(results->heap);
 }
 
 void
-results_leave_out_returned(HnswScan *so)
+results_leave_out_returned(ScanResults *results)
 {
-	ScanResults *results = &so->results;
-
 	Assert(results->returned.len % sizeof(ItemPointerData) == 0);
-	results_forget(so);
+	results_forget(results);
 	results->last_dist = -INFINITY;
-	results->done = rowset_from_tids(so->scan_cxt, (ItemPointerData *) results->returned.data,
+	results->done = rowset_from_tids(results->cxt, (ItemPointerData *) results->returned.data,
 									 results->returned.len / sizeof(ItemPointerData));
 }
 
-void
-results_take(HnswScan *so, ScanResult *result)
+bool
+results_take(ScanResults *results)
 {
-	ScanResults *results = &so->results;
+	ScanResult result = results_remove(results);
 
-	Assert(!result->is_bound && &result->heap_node == pairingheap_first(results->heap));
+	Assert(!result.is_bound);
 	/* all rows of the result before have been returned */
 	Assert(results->next_tid == results->ntids && results->duplicates.list == NODE_NONE);
 	results->ntaken++;
-	(void) pairingheap_remove_first(results->heap);
-	results->last_dist = result->dist;
-	results->last_is_visible = result->is_visible;
+	results->last_dist = result.dist;
+	results->last_is_visible = result.is_visible;
 	results->next_tid = 0;
-	results->ntids = ItemPointerIsValid(&result->heap_tid);
-	results->tids[0] = result->heap_tid;
-	results->place = (RowPlace){result->element, PAGE_ELEMENT};
-	results->duplicates = (DuplicateCursor){result->element, result->duplicates};
-	if (results->ntids == 0 && result->duplicates == NODE_NONE)
-	{
-		/* an element without rows has taken a place in the search, so the next one is wider */
-		so->counters.returned++;
-		results_note_failed(results);
-	}
-	pfree(result);
+	results->ntids = ItemPointerIsValid(&result.heap_tid);
+	results->own_tid = result.heap_tid;
+	results->tids = &results->own_tid;
+	results->place = (RowPlace){result.element};
+	results->duplicates = (DuplicateCursor){result.element, result.duplicates};
+	return results->ntids > 0 || result.duplicates != NODE_NONE;
 }
 
 const ItemPointerData *
-results_next_row(HnswScan *so)
+results_next_row(ScanResults *results, bool remember)
 {
-	ScanResults *results = &so->results;
-
 	for (;;)
 	{
-		const ItemPointerData *tid = &results->tids[results->next_tid];
+		const ItemPointerData *tid;
 
 		if (results->next_tid == results->ntids)
 		{
 			if (results->duplicates.list == NODE_NONE)
 				return NULL;
-			results->place = (RowPlace){results->duplicates.list, PAGE_DUPLICATE};
-			results->ntids = results_read_duplicates(so, &results->duplicates, results->tids);
+			results->place = (RowPlace){results->duplicates.list, true};
+			results->ntids =
+				results->read_duplicates(results->arg, &results->duplicates, &results->tids);
 			results->next_tid = 0;
 			continue;
 		}
-		results->next_tid++;
+		tid = &results->tids[results->next_tid++];
 		if ((results->set != NULL && !rowset_has(results->set, tid)) ||
 			(results->done != NULL && rowset_has(results->done, tid)))
 			continue;
-		if (so->source == so->search)
-			/* another source may find it again */
+		if (remember)
 			appendBinaryStringInfo(&results->returned, (const char *) tid, sizeof(ItemPointerData));
-		so->counters.returned++;
 		return tid;
 	}
 }

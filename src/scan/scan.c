@@ -15,8 +15,10 @@
 #include "cacheline.h"
 #include "miscadmin.h"
 #include "query/left_out.h"
+#include "scan/executor_internals.h"
 #include "scan/scan.h"
 #include "scan/strategy.h"
+#include "scan/table_rows.h"
 #include "utils/inval.h"
 #include "utils/memutils.h"
 
@@ -40,7 +42,6 @@ scan_create(IndexScanDesc desc, IndexState *state)
 		AllocSetContextCreate(CurrentMemoryContext, "hnsw scan", ALLOCSET_SMALL_SIZES);
 	MemoryContext old = MemoryContextSwitchTo(cxt);
 	HnswScan *so = palloc0(sizeof(HnswScan));
-	size_t scratch = state->quantizer != NULL ? quantizer_scratch_size(state->quantizer) : 0;
 
 	so->cxt = cxt;
 	so->scan_cxt =
@@ -51,14 +52,13 @@ scan_create(IndexScanDesc desc, IndexState *state)
 	so->query.vector = cacheline_alloc(state->shape.spec.dims * sizeof(float));
 	if (state->vector_quantizer)
 	{
-		scratch = Max(scratch, quantizer_scratch_size(state->vector_quantizer));
 		so->query.vector_memory = cacheline_alloc(code_query_size(state->vector_quantizer));
-		so->query.vector_copy = cacheline_alloc(state->layout.vector_size);
+		so->query.scratch = cacheline_alloc(quantizer_scratch_size(state->vector_quantizer));
 	}
-	so->query.scratch = cacheline_alloc(scratch);
-	state->shape.kind->scan->create(so);
-	queue_reset(&so->queue);
-	results_init(so);
+	so->methods = state->shape.kind->scan;
+	so->search = so->methods->create(so);
+	so->exact = (CandidateSource){.advance = so->methods->add_all};
+	results_init(&so->results, so->scan_cxt, so->methods->read_duplicates, so);
 	MemoryContextSwitchTo(old);
 	return so;
 }
@@ -146,7 +146,6 @@ scan_start(HnswScan *so, const ScanSettings *settings)
 {
 	MemoryContext old = MemoryContextSwitchTo(so->scan_cxt);
 	const ScanKeyData *order = &so->desc->orderByData[0];
-	const ScanMethods *methods = so->state->shape.kind->scan;
 	ScanQuery *query = &so->query;
 	bool is_index_scan;
 
@@ -157,15 +156,15 @@ scan_start(HnswScan *so, const ScanSettings *settings)
 	so->settings = *settings;
 	so->counters = (ScanCounters){
 		.index = RelationGetRelid(so->desc->indexRelation),
-		.search = methods->name,
+		.search = so->methods->name,
 		.ef_search = settings->ef_search,
 	};
-	so->results.last_dist = -INFINITY;
+	queue_init(&so->queue, so->scan_cxt, so->methods->read_bounds, so);
+	output_init(&so->output, so->scan_cxt, scan_memory(so));
 	so->cutoff_dist = NAN;
 	so->cut_off = false;
-	so->keys.graphs = &so->keys.whole;
-	so->keys.n = 1;
-	so->keys.rows = Max(count_rows(so), 1);
+	so->exact.target = PG_UINT64_MAX;
+	so->nrows = Max(count_rows(so), 1);
 	if (so->quals != NULL)
 		included_quals_start(so->quals);
 	query->given = !(order->sk_flags & SK_ISNULL) &&
@@ -174,7 +173,7 @@ scan_start(HnswScan *so, const ScanSettings *settings)
 	if (query->given && !so->type->is_array && so->state->vector_quantizer != NULL)
 		query->by_vector = quantizer_query(so->state->vector_quantizer, query->vector_memory,
 										   query->vector, query->scratch);
-	methods->start(so);
+	so->methods->start(so);
 	so->counters.has_query = query->given;
 	query->value = NULL;
 	so->order = start_order(so);
@@ -203,26 +202,14 @@ reset_source(CandidateSource *source)
 void
 scan_reset(HnswScan *so)
 {
-	ScanResults *results = &so->results;
-
 	queue_reset(&so->queue);
-	pairingheap_reset(results->heap);
+	results_reset(&so->results);
 	output_reset(&so->output);
 	so->source = NULL;
 	so->counters.index = InvalidOid;
 	reset_source(so->search);
-	reset_source(so->rows);
-	if (so->sweep != NULL)
-		reset_source(so->sweep);
-	results->ntaken = results->nfailed = results->ndropped = 0;
-	results->ntids = results->next_tid = 0;
-	results->duplicates.list = NODE_NONE;
-	resetStringInfo(&results->returned);
-	results->set = results->done = NULL;
+	reset_source(&so->exact);
 	MemoryContextReset(so->scan_cxt);
-	so->queue.candidates = NULL;
-	so->queue.size = 0;
-	so->output.rows = NULL;
 }
 
 void
@@ -246,6 +233,20 @@ scan_close(HnswScan *so)
 		MemoryContextDelete(so->cxt);
 }
 
+/* Adds the next few candidates to the results. Returns false if the queue is empty. */
+static bool
+rerank_next(HnswScan *so)
+{
+	const Candidate *candidates;
+	int n =
+		queue_take(&so->queue, so->queue.next == 0 ? RERANK_BATCH : RERANK_NEXT_BATCH, &candidates);
+
+	so->counters.reranked += n;
+	if (n > 0)
+		so->methods->rerank(so, candidates, n);
+	return n > 0;
+}
+
 /*
  * Re-ranks candidates until the nearest result is certain, and returns it. Returns NULL if the
  * source has to search for more first.
@@ -253,31 +254,37 @@ scan_close(HnswScan *so)
 static ScanResult *
 find_result(HnswScan *so)
 {
-	pairingheap *heap = so->results.heap;
-
 	while (so->results.ntaken < so->source->target)
 	{
-		if (!pairingheap_is_empty(heap))
-		{
-			ScanResult *nearest =
-				pairingheap_container(ScanResult, heap_node, pairingheap_first(heap));
+		ScanResult *nearest = results_nearest(&so->results);
+		ScanResult bound;
 
-			if (!queue_may_be_nearer(so, nearest->dist))
-			{
-				if (nearest->dist > so->source->horizon)
-					return NULL;
-				if (!nearest->is_bound)
-					return nearest;
-				(void) pairingheap_remove_first(heap);
-				rows_rerank_element(so, nearest->element, &nearest->heap_tid, nearest->duplicates);
-				pfree(nearest);
-				continue;
-			}
+		if (nearest == NULL ||
+			queue_may_be_nearer(&so->queue, so->query.given ? code_compressed(nearest->dist) : 0))
+		{
+			if (!rerank_next(so))
+				return NULL;
+			continue;
 		}
-		if (!rerank_next(so))
+		if (nearest->dist > so->source->horizon)
 			return NULL;
+		if (!nearest->is_bound)
+			return nearest;
+		bound = results_remove(&so->results);
+		rows_rerank_element(so, bound.element, &bound.heap_tid, bound.duplicates);
 	}
 	return NULL;
+}
+
+/* Takes the nearest result, whose rows come next. */
+static void
+take_result(HnswScan *so)
+{
+	if (results_take(&so->results))
+		return;
+	/* an element without rows has taken a place in the search, so the next one is wider */
+	so->counters.returned++;
+	results_note_failed(&so->results);
 }
 
 /* Returns true if a result, and so all after it, are too far to pass the filter. */
@@ -319,7 +326,8 @@ finish_by_table(HnswScan *so, const ScanResult *nearest)
 		nearest->dist <= after || !rows_may_read_table(so))
 		return false;
 	Assert(so->query.given);
-	results_leave_out_returned(so);
+	queue_reset(&so->queue);
+	results_leave_out_returned(&so->results);
 	read_table(so, after, 0);
 	return true;
 }
@@ -330,7 +338,8 @@ next_row(HnswScan *so)
 {
 	const ItemPointerData *tid;
 
-	while ((tid = results_next_row(so)) == NULL)
+	/* a row from the search may be found again by the exact source */
+	while ((tid = results_next_row(&so->results, so->source == so->search)) == NULL)
 	{
 		ScanResult *nearest = so->source != NULL ? find_result(so) : NULL;
 
@@ -343,14 +352,16 @@ next_row(HnswScan *so)
 		else if (finish_by_table(so, nearest))
 			return NULL;
 		else if (so->cutoff == NULL || !so->query.given || !is_cut_off(so, nearest))
-			results_take(so, nearest);
+			take_result(so);
 		else
 		{
-			results_forget(so);
+			queue_reset(&so->queue);
+			results_forget(&so->results);
 			so->source->target = 0;
 			so->cut_off = true;
 		}
 	}
+	so->counters.returned++;
 	return tid;
 }
 
@@ -401,7 +412,7 @@ collect_rows(HnswScan *so, double wanted, double page)
 			continue;
 		}
 		internals_prefetch_tuple(so, tid);
-		output_add(so, tid, dist, late);
+		output_add(&so->output, tid, dist, late);
 		farthest = Max(farthest, dist);
 		n += !late;
 	}

@@ -1,5 +1,5 @@
 /*
- * search_width.c: how wide a search has to be for the LIMIT and the filter of its query.
+ * search_width.c: how many rows each step of a search looks for, given the LIMIT and the filter.
  */
 #include "postgres.h"
 
@@ -23,28 +23,6 @@
  * Minimum fraction of passing rows that the first search assumes, because the planner may be wrong.
  */
 #define MIN_PLANNED_SELECTIVITY 0.1
-/* Number of candidates that a search looks for, per wanted row. */
-#define WIDTH_PER_ROW 1.15
-/* Below a rank node, ef_search is at least half the square root of the rows, up to this. */
-#define MAX_RANK_WIDTH 500
-
-double
-search_cost(int m, double width, double rows)
-{
-	double visits = (COST_OF_SEARCH + COST_PER_CANDIDATE * width) * m / 16;
-
-	/* in a small graph, most neighbors have been visited before */
-	return visits * rows / (visits + rows);
-}
-
-double
-search_width(int ef_search, double wanted, double selectivity, double planned)
-{
-	double width = WIDTH_PER_ROW * wanted;
-
-	Assert(selectivity > 0 && selectivity <= 1 && planned >= 0 && planned <= 1);
-	return (width + Max(ef_search - width, 0) * sqrt(Max(planned, selectivity))) / selectivity;
-}
 
 double
 scan_next_step(const HnswScan *so, double passed, bool whole_page)
@@ -76,9 +54,9 @@ scan_planned_selectivity(const HnswScan *so)
 	passing = so->nodes.is_direct ? outerPlanState(so->nodes.limit)->plan->plan_rows
 								  : node->plan->plan_rows;
 	/* if the last count is outdated, so is the planner's estimate */
-	if (so->keys.columns == NULL && scan_counted_rows(so) >= 1)
+	if (so->state->shape.nkeys == 0 && scan_counted_rows(so) >= 1)
 		return Min(passing / scan_counted_rows(so), 1);
-	return Min(passing / so->keys.rows, 1);
+	return Min(passing / so->nrows, 1);
 }
 
 double
@@ -89,24 +67,6 @@ scan_observed_selectivity(const HnswScan *so)
 	double planned = so->quals != NULL ? 1 : scan_planned_selectivity(so);
 
 	return (passed + planned * ESTIMATE_WEIGHT) / (returned + ESTIMATE_WEIGHT);
-}
-
-double
-scan_width(const HnswScan *so, double wanted, double selectivity)
-{
-	double planned = scan_planned_selectivity(so);
-	int ef_search = so->settings.ef_search;
-
-	/* in a large graph, the default width misses too many of the rows with the best scores */
-	if (so->nodes.rank != NULL)
-		ef_search = Max(ef_search, (int) Min(sqrt(so->keys.rows) / 2, MAX_RANK_WIDTH));
-	/*
-	 * A wide search misses fewer nodes of the graph, but the errors of coarse codes remain. So the
-	 * width has to grow faster with the number of rows that do not pass.
-	 */
-	if (so->state->shape.spec.bits < CODE_FINE_BITS)
-		planned = sqrt(Max(planned, selectivity));
-	return search_width(ef_search, wanted, selectivity, planned);
 }
 
 double

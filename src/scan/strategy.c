@@ -1,11 +1,9 @@
 /*
  * strategy.c: decides which source a scan asks for its next candidates.
  *
- * A scan searches the graph, or the lists of ivfflat, until this has cost as much as the
- * alternative would. Then it changes to the alternative: it collects the rows that pass the query's
- * filter and ranks only these, or it ranks all elements of the index in physical order. So a
- * scan costs at most about twice as much as the cheapest way, even if the planner's estimates are
- * wrong.
+ * A scan searches until this has cost as much as the exact source would. Then it changes to that
+ * source, which adds the rows that pass the query's filter, or all rows. So a scan costs at most
+ * about twice as much as the cheapest way, even if the planner's estimates are wrong.
  */
 #include "postgres.h"
 
@@ -16,6 +14,7 @@
 #include "access/relscan.h"
 #include "scan/scan.h"
 #include "scan/strategy.h"
+#include "scan/table_rows.h"
 
 /*
  * Returns the expected cost of searching until the LIMIT is met, and after that of the next step.
@@ -59,20 +58,20 @@ results_fit(const HnswScan *so, double rows)
 	return rows * sizeof(ScanResult) <= scan_memory(so);
 }
 
-/*
- * Returns the cost of ranking this number of rows: one by one, or all elements in physical order.
- * If there is no sweep, they are read from the table.
- */
-static double
-cost_to_rank(const HnswScan *so, double rows)
+double
+scan_cost_of_set(const HnswScan *so, double rows)
 {
-	double all = so->keys.rows * COST_OF_LISTED_ROW;
-	double cost = Min(rows * COST_OF_SET_ROW, all);
+	return results_fit(so, rows) ? rows * cost_of_table_vector(so) : INFINITY;
+}
 
-	if (so->sweep == NULL)
-		return results_fit(so, rows) ? rows * cost_of_table_vector(so) : INFINITY;
-	/* sketches do not tell which rows are nearest, so all are read from the table */
-	return so->type->sketch_dims > 0 ? cost + rows * COST_OF_FETCHED_ROW : cost;
+bool
+scan_add_set(CandidateSource *source, HnswScan *so)
+{
+	Assert(so->results.set != NULL && so->query.given);
+	if (source->started)
+		return false;
+	rows_rerank_set(so, so->results.set);
+	return true;
 }
 
 /* Returns true if it is cheaper to collect and rank all rows that pass the filter. */
@@ -82,7 +81,7 @@ set_is_cheaper(const HnswScan *so)
 	const RowFilter *filter = so->filter;
 	double so_far = (double) so->counters.nodes * so->search->node_cost +
 					(double) so->results.ndropped * COST_OF_FETCHED_ROW;
-	double cost = cost_to_rank(so, filter->expected);
+	double cost = so->methods->cost_of_all(so, filter->expected);
 
 	/* the table is read only if a search has met rows that do not pass */
 	if (filter->node == NULL && so->results.ndropped == 0)
@@ -93,16 +92,13 @@ set_is_cheaper(const HnswScan *so)
 }
 
 /*
- * Collects the rows that pass the filter, and returns the source that ranks them: one by one, or
- * with all others if they are many. If there is no sweep, the search then goes on and skips the
- * others.
+ * Collects the rows that pass the filter, and returns the exact source. If they are too many for
+ * it, the search goes on and skips the others.
  */
 static CandidateSource *
 collect_set(HnswScan *so)
 {
 	RowFilter *filter = so->filter;
-	double rows;
-	double pages;
 
 	Assert(so->results.set == NULL);
 	if (filter->rows == NULL)
@@ -110,15 +106,7 @@ collect_set(HnswScan *so)
 	so->results.set = filter->rows;
 	so->counters.by_set = filter->node != NULL;
 	so->counters.by_table = !so->counters.by_set;
-	rows = filter->rows->nrows;
-	if (so->sweep == NULL)
-		return results_fit(so, rows) ? so->rows : so->search;
-	/* the vectors' pages lie between those of the elements, so a sweep reads them as well */
-	pages = so->keys.rows * so->state->row_size / BLCKSZ;
-	if (rows * sizeof(Candidate) > scan_memory(so) ||
-		rows * COST_OF_SET_ROW > so->keys.rows * COST_OF_LISTED_ROW + pages * COST_OF_TABLE_PAGE)
-		return so->sweep;
-	return so->rows;
+	return isinf(so->methods->cost_of_all(so, filter->rows->nrows)) ? so->search : &so->exact;
 }
 
 bool
@@ -127,13 +115,13 @@ scan_table_is_cheaper(const HnswScan *so)
 	const FormData_pg_class *table = so->desc->heapRelation->rd_rel;
 	double dropped = (double) (so->results.ndropped - so->results.nfailed);
 
-	/* a search that is never replaced by a sweep has all its results in memory */
-	if (so->sweep == NULL && so->source == so->search &&
+	/* a search that is never replaced has all its results in memory */
+	if (so->search->finds_all && so->source == so->search &&
 		!results_fit(so, (double) so->results.ntaken))
 		return true;
 	return dropped * COST_OF_FETCHED_ROW >
 		   table->relpages * COST_OF_TABLE_PAGE +
-			   Max(table->reltuples, so->keys.rows) * cost_of_table_vector(so);
+			   Max(table->reltuples, so->nrows) * cost_of_table_vector(so);
 }
 
 /*
@@ -143,24 +131,24 @@ scan_table_is_cheaper(const HnswScan *so)
 static CandidateSource *
 next_source(HnswScan *so)
 {
-	if (so->keys.n == 0 || so->cut_off)
+	if (so->is_empty || so->cut_off)
 		return NULL;
 	if (!so->query.given)
-		return so->sweep != NULL ? so->sweep : so->search;
-	/* the set, or the sweep, contains all rows that the scan may return */
-	if (so->source != NULL && so->source != so->search)
+		return so->search->finds_all ? so->search : &so->exact;
+	/* the exact source has all rows that the scan may return */
+	if (so->source == &so->exact)
 		return so->source;
 	if (so->filter != NULL && so->results.set == NULL && set_is_cheaper(so))
 		return collect_set(so);
 	/* a search that can find all rows applies the user's limits itself */
-	if (so->source == NULL || so->sweep == NULL)
+	if (so->source == NULL || so->search->finds_all)
 		return so->search;
 	if (so->settings.iterative_scan == ITERATIVE_SCAN_OFF ||
 		so->counters.nodes >= so->settings.max_scan_tuples)
 		return NULL;
 	/* joins may drop rows as well, and then there is no set to collect */
-	if (so->search->ended || so->counters.nodes >= cost_to_rank(so, so->keys.rows))
-		return so->sweep;
+	if (so->search->ended || so->counters.nodes >= so->methods->cost_of_all(so, so->nrows))
+		return &so->exact;
 	return so->search;
 }
 
@@ -174,8 +162,11 @@ scan_search(HnswScan *so)
 		if (source == NULL || source->ended)
 			return false;
 		if (so->source != NULL && so->source != source)
+		{
 			/* the new source also finds the rows that have been found but not returned */
-			results_leave_out_returned(so);
+			queue_reset(&so->queue);
+			results_leave_out_returned(&so->results);
+		}
 		/* invariant 2: only a source that has all remaining rows may replace another one */
 		Assert(so->source == NULL || so->source == source || source != so->search);
 		Assert(!page_lock_is_held());

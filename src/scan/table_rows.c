@@ -25,8 +25,10 @@
 #include "optimizer/optimizer.h"
 #include "query/expression.h"
 #include "query/left_out.h"
+#include "scan/executor_internals.h"
 #include "scan/scan.h"
 #include "scan/strategy.h"
+#include "scan/table_rows.h"
 
 struct TableReader
 {
@@ -369,7 +371,7 @@ rerank_row(HnswScan *so, RowOrigin origin, NodeId element, RowPlace place,
 	verdict = examine_row(so, origin, &dist);
 	ExecClearTuple(so->table->slot);
 	if (verdict == ROW_PASSES)
-		results_add(so, element, dist, tid, NODE_NONE)->is_visible = true;
+		results_add(&so->results, element, dist, tid, NODE_NONE)->is_visible = true;
 	else if (verdict == ROW_FAILS_CONDITIONS || verdict == ROW_FAILS_FILTER)
 	{
 		/* the strategy learns from it, as from a result that is taken and fails */
@@ -395,27 +397,16 @@ rows_rerank_element(HnswScan *so, NodeId element, const ItemPointerData *heap_ti
 	DuplicateCursor cursor = {element, duplicates};
 
 	if (ItemPointerIsValid(heap_tid))
-		rerank_row(so, FROM_INDEX, element, (RowPlace){element, PAGE_ELEMENT}, heap_tid);
+		rerank_row(so, FROM_INDEX, element, (RowPlace){element}, heap_tid);
 	while (cursor.list != NODE_NONE)
 	{
-		RowPlace place = {cursor.list, PAGE_DUPLICATE};
-		int nrows = results_read_duplicates(so, &cursor, so->results.tids);
+		RowPlace place = {cursor.list, true};
+		const ItemPointerData *tids;
+		int nrows = so->methods->read_duplicates(so, &cursor, &tids);
 
 		for (int k = 0; k < nrows; k++)
-			rerank_row(so, FROM_INDEX, element, place, &so->results.tids[k]);
+			rerank_row(so, FROM_INDEX, element, place, &tids[k]);
 	}
-}
-
-void
-rows_rerank_elements(HnswScan *so, const Candidate *candidates, const ElementRef *refs, int n)
-{
-	for (int i = 0; i < n; i++)
-		if (refs[i].valid && ItemPointerIsValid(&refs[i].row.heap_tid))
-			internals_prefetch_row(so, &refs[i].row.heap_tid);
-	for (int i = 0; i < n; i++)
-		if (refs[i].valid)
-			rows_rerank_element(so, candidates[i].node, &refs[i].row.heap_tid,
-								refs[i].row.duplicates);
 }
 
 void
@@ -499,7 +490,7 @@ rows_may_read_table(const HnswScan *so)
 {
 	return so->query.given && so->settings.iterative_scan != ITERATIVE_SCAN_OFF &&
 		   so->settings.max_scan_tuples >=
-			   Max(so->desc->heapRelation->rd_rel->reltuples, so->keys.rows) &&
+			   Max(so->desc->heapRelation->rd_rel->reltuples, so->nrows) &&
 		   so->settings.max_probes >= so->settings.lists && table_can_be_read(so);
 }
 
@@ -531,16 +522,17 @@ rows_sort_table(HnswScan *so, double after, int left_out)
 		if (verdict == ROW_PASSES)
 		{
 			if (dist > after && (so->results.done == NULL || !rowset_has(so->results.done, &tid)))
-				output_add(so, &tid, dist, false);
+				output_add(&so->output, &tid, dist, false);
 		}
 		else if (!(left_out & (verdict == ROW_IS_NULL ? LEFT_OUT_NO_NULL : LEFT_OUT_NO_ZERO)))
 			continue;
 		else if (marks & LEFT_OUT_ANYWHERE)
 			raise_outdated_plan(so);
 		else if (verdict == ROW_IS_NULL)
-			output_add(so, &tid, marks & LEFT_OUT_NULLS_FIRST ? -INFINITY : INFINITY, false);
+			output_add(&so->output, &tid, marks & LEFT_OUT_NULLS_FIRST ? -INFINITY : INFINITY,
+					   false);
 		else
-			output_add(so, &tid, marks & LEFT_OUT_ZEROS_FIRST ? -DBL_MAX : DBL_MAX, false);
+			output_add(&so->output, &tid, marks & LEFT_OUT_ZEROS_FIRST ? -DBL_MAX : DBL_MAX, false);
 	}
 }
 
@@ -575,6 +567,6 @@ rows_create_filter(HnswScan *so)
 	filter->collect = collect_passing_rows;
 	filter->expected = so->nodes.node->plan->plan_rows;
 	filter->collect_cost = RelationGetNumberOfBlocks(heap) * COST_OF_TABLE_PAGE +
-						   Max(heap->rd_rel->reltuples, so->keys.rows) * COST_OF_TABLE_ROW;
+						   Max(heap->rd_rel->reltuples, so->nrows) * COST_OF_TABLE_ROW;
 	return filter;
 }

@@ -14,6 +14,7 @@
 
 #include "am/am.h"
 #include "cacheline.h"
+#include "hnsw/hnsw_build.h"
 #include "ivf/ivf_table.h"
 #include "miscadmin.h"
 #include "quantize/width.h"
@@ -103,7 +104,7 @@ coarse_codes_warn(Relation heap, Relation index)
 	int missed = 0;
 
 	/* no option would help types whose vectors are always in the table */
-	if (state->ivf != NULL || exact == NULL || state->shape.rerank != RERANK_TABLE ||
+	if (exact == NULL || state->shape.rerank != RERANK_TABLE ||
 		element_type(index, spec->dims)->in_table)
 		return;
 	if (spec->bits < CODE_FINE_BITS)

@@ -99,7 +99,7 @@ link_element(Selection *selection, NodeId node, Shuffle *candidates)
 void
 graph_select_links(GraphBuild *build, Shuffle *offers, Shuffle *chosen)
 {
-	const PageLayout *layout = &build->state->layout;
+	const PageLayout *layout = &graph_state(build->state)->layout;
 	GraphStore *store = &build->pages->store;
 	Selection selection = {store, graph_select_create(store, MAX_CANDIDATES)};
 	Shuffle *candidates = shuffle_create(sizeof(NodeId), build->memory / 4);
@@ -138,7 +138,7 @@ graph_select_links(GraphBuild *build, Shuffle *offers, Shuffle *chosen)
 static void
 probe_element(GraphBuild *build, GraphProbe *probe, NodeId node, void *code)
 {
-	const PageLayout *layout = &build->state->layout;
+	const PageLayout *layout = &graph_state(build->state)->layout;
 	Slot *slot;
 	Buffer buffer = node_pin(&build->pages->reader, node, PAGE_ELEMENT, &slot);
 
@@ -157,7 +157,7 @@ graph_insert_chosen(GraphBuild *build, Shuffle *chosen)
 	GraphStore *store = &build->pages->store;
 	GraphInsert *insert = graph_insert_create(store, shape->ef_construction);
 	GraphProbe *probe = graph_probe_create(store, shape->spec.dims);
-	void *code = cacheline_alloc(build->state->layout.code_size);
+	void *code = cacheline_alloc(graph_state(build->state)->layout.code_size);
 	NodeId node;
 
 	graph_select_use_matrices(insert->select);

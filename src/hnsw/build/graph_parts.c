@@ -75,7 +75,7 @@ partitioner_create(GraphBuild *build)
 {
 	Partitioner *p = palloc0(sizeof(Partitioner));
 	const Quantizer *exact = build->pages->store.vector_quantizer;
-	Size per_leader = 2 * build->part_row_size + build->state->layout.vector_size;
+	Size per_leader = 2 * build->part_row_size + graph_state(build->state)->layout.vector_size;
 	double most = sqrt(PG_UINT32_MAX);
 	int n;
 
@@ -97,7 +97,7 @@ partitioner_create(GraphBuild *build)
 		p->vector_query_memory = cacheline_alloc(code_query_size(exact));
 	p->scratch = cacheline_alloc(quantizer_scratch_size(build->quantizer));
 	p->dist = cacheline_alloc(Max(PANEL_QUERIES * n, LEAF_ROWS * LEAF_ROWS) * sizeof(float));
-	p->range_size = graph_range_size(&build->state->layout);
+	p->range_size = graph_range_size(&graph_state(build->state)->layout);
 	return p;
 }
 

@@ -51,8 +51,9 @@ build_quantizer(const IndexState *state)
 	CodeSpec spec = build_spec(&state->shape.spec);
 
 	if (spec.bits == state->shape.spec.bits)
-		return state->quantizer;
-	return quantizer_init(cacheline_alloc(quantizer_size(&spec)), &spec, state->params);
+		return graph_state(state)->quantizer;
+	return quantizer_init(cacheline_alloc(quantizer_size(&spec)), &spec,
+						  graph_state(state)->params);
 }
 
 GraphRows *
@@ -62,14 +63,14 @@ graph_rows_create(GraphBuild *build, const Clusters *clusters)
 	GraphRows *rows = palloc0(sizeof(GraphRows));
 	RowFormat *format = &rows->format;
 
-	format->vector = state->layout.code_size;
-	format->included = format->vector + state->layout.vector_size;
-	if (build->quantizer != state->quantizer)
+	format->vector = graph_state(state)->layout.code_size;
+	format->included = format->vector + graph_state(state)->layout.vector_size;
+	if (build->quantizer != graph_state(state)->quantizer)
 	{
 		format->build_code = format->included;
 		format->included += build->part_row_size - offsetof(PartRow, code);
 	}
-	format->tid = format->included + state->layout.included_size;
+	format->tid = format->included + graph_state(state)->layout.included_size;
 	format->size = format->tid + sizeof(ItemPointerData);
 	rows->data = cacheline_alloc(format->size);
 	rows->scratch = cacheline_alloc(quantizer_scratch_size(build->quantizer));
@@ -109,20 +110,20 @@ graph_rows_add(GraphBuild *build, const IndexRow *row, RowSort *sort)
 	uint32 cluster;
 	uint32 hash;
 
-	quantizer_encode(state->quantizer, row->vector, data, rows->scratch);
-	if (state->layout.vector_size > 0)
+	quantizer_encode(graph_state(state)->quantizer, row->vector, data, rows->scratch);
+	if (graph_state(state)->layout.vector_size > 0)
 		quantizer_encode(state->vector_quantizer, row->vector, data + format->vector,
 						 rows->scratch);
 	if (format->build_code > 0)
 		quantizer_encode(build->quantizer, row->vector, data + format->build_code, rows->scratch);
 	if (row->included != NULL)
-		memcpy(data + format->included, row->included, state->layout.included_size);
+		memcpy(data + format->included, row->included, graph_state(state)->layout.included_size);
 	memcpy(data + format->tid, &row->tid, sizeof(row->tid));
 
 	cluster =
 		cluster_find(rows->finder, quantizer_query_code(build->quantizer, rows->query_memory,
 														data + format->build_code, rows->scratch));
-	hash = hash_bytes((const unsigned char *) data, (int) state->layout.code_size);
+	hash = hash_bytes((const unsigned char *) data, (int) graph_state(state)->layout.code_size);
 	Assert(cluster < 1 << (KEY_SHIFT - HASH_BITS));
 	row_sort_put(sort, key << KEY_SHIFT | cluster << HASH_BITS | hash >> (32 - HASH_BITS), data,
 				 format->size);

@@ -9,14 +9,14 @@
 #include "postgres.h"
 
 #include "cacheline.h"
-#include "admin/check.h"
+#include "hnsw/hnsw_check.h"
 
 void
 check_codes_begin(HnswCheck *check)
 {
-	const IndexState *state = check->state;
+	const IndexState *state = check->common->state;
 	const PageLayout *layout = check->layout;
-	Size scratch = quantizer_scratch_size(state->quantizer);
+	Size scratch = quantizer_scratch_size(graph_state(state)->quantizer);
 
 	if (state->vector_quantizer)
 		scratch = Max(scratch, quantizer_scratch_size(state->vector_quantizer));
@@ -44,7 +44,8 @@ read_stored(HnswCheck *check, const PageTail *tail, uint32 slot)
 	for (; left > 0; block++, offset = 0)
 	{
 		uint32 size = Min(left, PAGE_STREAM_SIZE - offset);
-		Buffer buffer = reader_lock_page(&check->reader, block, PAGE_VECTOR, BUFFER_LOCK_SHARE);
+		Buffer buffer =
+			reader_lock_page(&check->common->reader, block, PAGE_VECTOR, BUFFER_LOCK_SHARE);
 
 		memcpy(to, (char *) BufferGetPage(buffer) + PAGE_STREAM_START + offset, size);
 		page_unlock(buffer);
@@ -59,7 +60,7 @@ is_code(HnswCheck *check, const Quantizer *quantizer, const void *code)
 {
 	CodeBuffers *codes = &check->codes;
 	/* a stored half-precision vector differs from the encoded one by up to 2^-11 of each value */
-	bool rough = check->state->shape.rerank == RERANK_HALF;
+	bool rough = check->common->state->shape.rerank == RERANK_HALF;
 
 	Assert(code != codes->code);
 	quantizer_encode(quantizer, codes->vector, codes->code, codes->scratch);
@@ -76,9 +77,11 @@ check_code(HnswCheck *check, NodeId node, const Slot *slot, const PageTail *tail
 	if (check->layout->vector_size == 0)
 		return;
 	read_stored(check, tail, node_slot(check->layout, node));
-	quantizer_decode(check->state->vector_quantizer, codes->stored, codes->vector, codes->scratch);
+	quantizer_decode(check->common->state->vector_quantizer, codes->stored, codes->vector,
+					 codes->scratch);
 	/* on a standby, the slot may have been reused between the two reads */
-	if (!is_code(check, check->state->quantizer, slot_code(check->layout, (Slot *) slot)) &&
+	if (!is_code(check, graph_state(check->common->state)->quantizer,
+				 slot_code(check->layout, (Slot *) slot)) &&
 		check_slot_read(check, check->again, node, PAGE_ELEMENT) &&
 		check->again->slot->generation == slot->generation)
 		check_failed(check, node, "The element's code does not match its stored vector.");
@@ -89,7 +92,8 @@ check_has_vector(HnswCheck *check, const SlotCopy *element)
 {
 	Assert(element->problem == NULL);
 	if (check->layout->vector_size == 0)
-		return is_code(check, check->state->quantizer, slot_code(check->layout, element->slot));
+		return is_code(check, graph_state(check->common->state)->quantizer,
+					   slot_code(check->layout, element->slot));
 	read_stored(check, &element->tail, node_slot(check->layout, element->node));
-	return is_code(check, check->state->vector_quantizer, check->codes.stored);
+	return is_code(check, check->common->state->vector_quantizer, check->codes.stored);
 }

@@ -12,7 +12,7 @@
  */
 #include "postgres.h"
 
-#include "admin/check.h"
+#include "hnsw/hnsw_check.h"
 #include "index/column/key_columns.h"
 #include "miscadmin.h"
 #include "utils/memutils.h"
@@ -32,10 +32,10 @@ verify_value(HnswCheck *check, NodeId key, const KeySlot *slot)
 		check_failed(check, key,
 					 "The key's value of %u bytes does not match the types of the key columns.",
 					 slot->size);
-	key_columns_probe(check->key_columns, check->index, values, isnull, &probe);
+	key_columns_probe(check->key_columns, check->common->index, values, isnull, &probe);
 	if (slot->newest != NODE_NONE)
 	{
-		if (!key_find(&check->reader, &probe, &found))
+		if (!key_find(&check->common->reader, &probe, &found))
 			check_failed(check, key, "A search for the key's value finds no key.");
 		if (found.key != key)
 			check_failed(check, key,
@@ -59,9 +59,10 @@ verify_key(HnswCheck *check, NodeId key, const Slot *key_slot, PageKind kind)
 	Assert(kind == PAGE_KEY);
 	verify_value(check, key, slot);
 	(void) check_entry(check, key);
-	while ((buffer = key_next_element(&check->reader, &cursor, &element, &at)) != InvalidBuffer)
+	while ((buffer = key_next_element(&check->common->reader, &cursor, &element, &at)) !=
+		   InvalidBuffer)
 	{
-		reader_unpin(&check->reader, buffer);
+		reader_unpin(&check->common->reader, buffer);
 		if (element < check->nnodes)
 			check->marks[element] |= MARK_LISTED;
 		CHECK_FOR_INTERRUPTS();
@@ -100,7 +101,7 @@ check_row_key(HnswCheck *check, const SlotCopy *element, Datum *values, bool *is
 	Assert(element->problem == NULL);
 	old = MemoryContextSwitchTo(check->key_cxt);
 	key = palloc(check->layout->slot_size);
-	key_read(&check->reader, *slot_key(check->layout, element->slot), key);
+	key_read(&check->common->reader, *slot_key(check->layout, element->slot), key);
 	same = key_columns_equal(check->key_columns, (char *) (key + 1), key->size, values, isnull);
 	MemoryContextSwitchTo(old);
 	MemoryContextReset(check->key_cxt);

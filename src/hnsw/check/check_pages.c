@@ -12,7 +12,7 @@
  */
 #include "postgres.h"
 
-#include "admin/check.h"
+#include "hnsw/hnsw_check.h"
 
 /*
  * Transaction ids by which the stamp of a free slot may be ahead of the next id.  After a crash,
@@ -49,18 +49,6 @@ first_nonzero(const void *from, const void *end)
 	return NULL;
 }
 
-/* Checks that the bytes [from, end) of check->page, which are not in use, are zero. */
-static void
-verify_unused(HnswCheck *check, BlockNumber block, int from, int end)
-{
-	const uint8 *at = first_nonzero(check->page + from, check->page + end);
-
-	if (at != NULL)
-		page_corrupted(check->index, block,
-					   "Byte %d is 0x%02X, but the unused bytes %d to %d must be zero.",
-					   (int) ((const char *) at - check->page), *at, from, end - 1);
-}
-
 /*
  * Checks a node's array of links.  Each link is another node and occurs once; the unused rest of
  * the array is zero.
@@ -92,7 +80,7 @@ verify_links(HnswCheck *check, NodeId node, Slot *slot)
 			"%d links.",
 			(int) (extra - (const uint8 *) slot), *extra, n);
 	if (slot_is_live(slot))
-		check->counts.links += n;
+		check->common->counts.links += n;
 }
 
 /* Checks the transaction id with which VACUUM stamped a free slot. */
@@ -133,8 +121,8 @@ verify_element(HnswCheck *check, NodeId node, Slot *slot)
 	if (slot->next != NODE_NONE)
 		check->marks[node] |= MARK_HAD_LIST;
 	else if (slot->state == SLOT_LIVE)
-		check_note_row(check, check_row_of_node(node, &slot->u.heap_tid));
-	check->counts.elements += slot_is_live(slot);
+		check_note_row(check->common, check_row_of_node(node, &slot->u.heap_tid));
+	check->common->counts.elements += slot_is_live(slot);
 	verify_links(check, node, slot);
 }
 
@@ -151,7 +139,7 @@ verify_upper(HnswCheck *check, NodeId node, Slot *slot)
 					 "block %u, slot %u.",
 					 NODE_FORMAT_ARGS(check->layout, slot->next),
 					 NODE_FORMAT_ARGS(check->layout, slot_base(slot)));
-	check->counts.upper_nodes += slot->state == SLOT_LIVE;
+	check->common->counts.upper_nodes += slot->state == SLOT_LIVE;
 	verify_links(check, node, slot);
 }
 
@@ -168,9 +156,9 @@ verify_list(HnswCheck *check, NodeId node, const DuplicateSlot *list)
 		if (!is_valid_tid(&list->tids[i]))
 			check_failed(check, node, "Row %d of the duplicate list has the invalid TID (%u,0).", i,
 						 ItemPointerGetBlockNumberNoCheck(&list->tids[i]));
-		check_note_row(check, check_row_of_node(node, &list->tids[i]));
+		check_note_row(check->common, check_row_of_node(node, &list->tids[i]));
 	}
-	check->counts.duplicates += list->count;
+	check->common->counts.duplicates += list->count;
 }
 
 static void
@@ -214,7 +202,7 @@ verify_slot(HnswCheck *check, NodeId node, Slot *slot, const PageTail *tail)
 		verify_key(check, node, (KeySlot *) slot);
 	if (slot->state == SLOT_FREE)
 		verify_free_xid(check, node, slot, tail);
-	check->counts.dead += slot->state == SLOT_DEAD;
+	check->common->counts.dead += slot->state == SLOT_DEAD;
 	check->nodes[node] = slot->layer | (slot->state == SLOT_FREE   ? NODE_FREE
 										: slot->state == SLOT_DEAD ? NODE_DEAD
 																   : NODE_LIVE);
@@ -236,15 +224,16 @@ verify_run(HnswCheck *check, BlockNumber block, const PageTail *tail)
 		(!has_vectors || tail->used == 0))
 		return;
 	if (!has_vectors)
-		page_corrupted(check->index, block,
+		page_corrupted(check->common->index, block,
 					   "The page has no vectors, but says that they start at block %u, offset %u.",
 					   tail->vector_block, tail->vector_offset);
-	page_check_field(check->index, block, "vector_block", tail->vector_block, 0, MaxBlockNumber);
-	page_check_field(check->index, block, "vector_offset", tail->vector_offset, 0,
+	page_check_field(check->common->index, block, "vector_block", tail->vector_block, 0,
+					 MaxBlockNumber);
+	page_check_field(check->common->index, block, "vector_offset", tail->vector_offset, 0,
 					 PAGE_STREAM_SIZE - 1);
 	if (start < check->run_end)
 		page_corrupted(
-			check->index, block,
+			check->common->index, block,
 			"The page's vectors start at block %u, offset %u, but those of earlier pages "
 			"end at block %u, offset %u.",
 			STREAM_FORMAT_ARGS(start), STREAM_FORMAT_ARGS(check->run_end));
@@ -255,75 +244,66 @@ static void
 verify_node_page(HnswCheck *check, BlockNumber block)
 {
 	const PageLayout *layout = check->layout;
-	PageTail *tail = page_tail(check->page);
-	PageHeader header = (PageHeader) check->page;
-	uint32 used = page_used(&check->reader, block, check->page);
+	PageTail *tail = page_tail(check->common->page);
+	PageHeader header = (PageHeader) check->common->page;
+	uint32 used;
 	uint32 nfree = 0;
 
+	page_check_field(check->common->index, block, "pd_lower", header->pd_lower,
+					 SizeOfPageHeaderData, header->pd_special);
+	used = page_used(&check->common->reader, block, check->common->page);
 	if (used == 0 && header->pd_lower != SizeOfPageHeaderData)
-		page_corrupted(check->index, block,
+		page_corrupted(check->common->index, block,
 					   "Field \"pd_lower\" is %u, but must be %zu because no slot is used.",
 					   header->pd_lower, SizeOfPageHeaderData);
-	verify_unused(check, block, SizeOfPageHeaderData, layout->slot_start);
-	page_check_field(check->index, block, "flags", tail->flags, 0, PAGE_ON_FREE_LIST);
+	check_unused(check->common, block, SizeOfPageHeaderData, layout->slot_start);
+	page_check_field(check->common->index, block, "flags", tail->flags, 0, PAGE_ON_FREE_LIST);
 	for (int i = 0; i < lengthof(tail->reserved); i++)
-		page_check_field(check->index, block, "reserved", tail->reserved[i], 0, 0);
+		page_check_field(check->common->index, block, "reserved", tail->reserved[i], 0, 0);
 	if (!(tail->flags & PAGE_ON_FREE_LIST) && tail->next_page != InvalidBlockNumber)
-		page_corrupted(check->index, block,
+		page_corrupted(check->common->index, block,
 					   "Field \"next_page\" is %u, but the page is not on a free list.",
 					   tail->next_page);
 	if (used > 0 && block > page_max_block(layout))
-		page_corrupted(check->index, block,
+		page_corrupted(check->common->index, block,
 					   "The page has nodes, but node addresses end at block %u.",
 					   page_max_block(layout));
 	verify_run(check, block, tail);
 	for (uint32 i = 0; i < used; i++)
 	{
-		Slot *slot = page_slot(layout, check->page, i);
+		Slot *slot = page_slot(layout, check->common->page, i);
 
 		verify_slot(check, node_address(layout, block, i), slot, tail);
 		nfree += slot->state == SLOT_FREE;
 	}
-	check->counts.free += nfree;
+	check->common->counts.free += nfree;
 	if (nfree != tail->nfree)
-		page_corrupted(check->index, block, "Field \"nfree\" is %u, but %u slots are free.",
+		page_corrupted(check->common->index, block, "Field \"nfree\" is %u, but %u slots are free.",
 					   tail->nfree, nfree);
-}
-
-void
-check_page(HnswCheck *check, BlockNumber block, PageKind kind)
-{
-	PageHeader header = (PageHeader) check->page;
-
-	page_check_field(check->index, block, "pd_lower", header->pd_lower,
-					 page_is_words(kind) ? PAGE_STREAM_START + PAGE_STREAM_SIZE
-										 : SizeOfPageHeaderData,
-					 header->pd_special);
-	if (kind >= PAGE_NODE_KINDS)
-		page_check_field(check->index, block, "flags", page_tail(check->page)->flags, 0, 0);
-	else
-		verify_node_page(check, block);
-	verify_unused(check, block, header->pd_lower, header->pd_special);
+	check_unused(check->common, block, header->pd_lower, header->pd_special);
 }
 
 void
 check_pages(HnswCheck *check)
 {
-	for (BlockNumber block = HNSWC_META_BLOCK; block < check->nblocks; block++)
+	for (BlockNumber block = HNSWC_META_BLOCK; block < check->common->nblocks; block++)
 	{
 		PageKind kind;
 
-		if (!check_copy_page(check, block, &kind))
+		if (!check_copy_page(check->common, block, &kind))
 		{
 			check->kinds[block] = BLOCK_EMPTY;
-			check->counts.empty_pages++;
+			check->common->counts.empty_pages++;
 			continue;
 		}
 		/* the pages of ivfflat come last */
-		page_check_field(check->index, block, "kind", kind, 0, PAGE_SEGMENT - 1);
-		check_page(check, block, kind);
+		page_check_field(check->common->index, block, "kind", kind, 0, PAGE_SEGMENT - 1);
+		if (kind < PAGE_NODE_KINDS)
+			verify_node_page(check, block);
+		else
+			check_page(check->common, block, kind);
 		check->kinds[block] = (uint8) kind;
-		check->flags[block] = page_tail(check->page)->flags;
-		check->counts.pages[kind]++;
+		check->flags[block] = page_tail(check->common->page)->flags;
+		check->common->counts.pages[kind]++;
 	}
 }

@@ -18,7 +18,7 @@
 #include "postgres.h"
 
 #include "am/am.h"
-#include "admin/check.h"
+#include "hnsw/hnsw_check.h"
 #include "miscadmin.h"
 #include "seed.h"
 
@@ -37,8 +37,8 @@ read_entry(HnswCheck *check, NodeId key)
 	MetaPage meta;
 
 	if (key != NODE_NONE)
-		return key_word(&check->reader, key, offsetof(KeySlot, entry));
-	check_read_meta(check, &meta);
+		return key_word(&check->common->reader, key, offsetof(KeySlot, entry));
+	check_read_meta(check->common, &meta);
 	return meta.entry;
 }
 
@@ -68,7 +68,7 @@ check_entry(HnswCheck *check, NodeId key)
 		if (read_entry(check, key) != entry)
 			continue;
 		if (key == NODE_NONE)
-			page_corrupted(check->index, HNSWC_META_BLOCK,
+			page_corrupted(check->common->index, HNSWC_META_BLOCK,
 						   "The entry point is block %u, slot %u, %s.",
 						   NODE_FORMAT_ARGS(layout, entry), copy->problem);
 		check_failed(check, key, "The key's entry point is block %u, slot %u, %s.",
@@ -87,7 +87,7 @@ void
 check_entry_layer(HnswCheck *check, NodeId node, const Slot *slot)
 {
 	NodeId key = check->node_keys != NULL ? *slot_key(check->layout, (Slot *) slot) : NODE_NONE;
-	char *page = check->page;
+	char *page = check->common->page;
 
 	if (key == check->entry_key && slot->layer <= check->entry_layer)
 		return;
@@ -100,10 +100,10 @@ check_entry_layer(HnswCheck *check, NodeId node, const Slot *slot)
 	 * Until a VACUUM has ended, there are dead nodes.
 	 */
 	check->any = false;
-	check->page = palloc(BLCKSZ);
+	check->common->page = palloc(BLCKSZ);
 	check_each_slot(check, 1 << PAGE_ELEMENT | 1 << PAGE_UPPER, 0, 0, note_dead);
-	pfree(check->page);
-	check->page = page;
+	pfree(check->common->page);
+	check->common->page = page;
 	if (check->any || check_entry(check, key) != check->entry_layer)
 		return;
 	if (check->entry_layer < 0)
@@ -131,7 +131,7 @@ expand(HnswCheck *check, NodeId node, const Slot *slot, PageKind kind)
 static void
 count_unreachable(HnswCheck *check, NodeId node, const Slot *slot, PageKind kind)
 {
-	check->counts.unreachable += check_complete(check, slot);
+	check->common->counts.unreachable += check_complete(check, slot);
 }
 
 /*
@@ -142,8 +142,8 @@ count_unreachable(HnswCheck *check, NodeId node, const Slot *slot, PageKind kind
 static void
 choose_elements(HnswCheck *check)
 {
-	int64 left = check->counts.elements;
-	int64 wanted = Min(check->searches, left);
+	int64 left = check->common->counts.elements;
+	int64 wanted = Min(check->common->searches, left);
 	pg_prng_state random = seed_generator(0);
 
 	for (NodeId node = 0; wanted > 0; node++)
@@ -170,7 +170,7 @@ search_element(HnswCheck *check, NodeId node, const Slot *slot, PageKind kind)
 {
 	PageStore *pages = check->pages;
 	GraphSearch *search = check->search;
-	int ef = settings_of(check->index).ef_search;
+	int ef = settings_of(check->common->index).ef_search;
 	bool found = false;
 	float farthest = 0;
 
@@ -192,8 +192,8 @@ search_element(HnswCheck *check, NodeId node, const Slot *slot, PageKind kind)
 	/* an element that is being inserted or was removed need not be found */
 	if (!found && !check_complete(check, slot))
 		return;
-	check->counts.searches++;
-	check->counts.found += found;
+	check->common->counts.searches++;
+	check->common->counts.found += found;
 }
 
 void
@@ -206,11 +206,11 @@ check_reach(HnswCheck *check)
 						expand);
 	} while (check->any);
 	check_each_slot(check, 1 << PAGE_ELEMENT, MARK_REACHED, 0, count_unreachable);
-	if (check->searches == 0)
+	if (check->common->searches == 0)
 		return;
-	check->pages = page_store_open(check->index, check->state, false);
+	check->pages = page_store_open(check->common->index, check->common->state, false);
 	check->search = graph_search_create(&check->pages->store, false);
-	check->probe = graph_probe_create(&check->pages->store, check->state->shape.spec.dims);
+	check->probe = graph_probe_create(&check->pages->store, check->common->state->shape.spec.dims);
 	choose_elements(check);
 	check_each_slot(check, 1 << PAGE_ELEMENT, MARK_CHOSEN, MARK_CHOSEN, search_element);
 }

@@ -1,5 +1,5 @@
 /*
- * check_read.c: copies pages and slots for the steps of hnsw_check(), and tests whether the check's
+ * check_read.c: copies slots for the steps of hnsw_check(), and tests whether the check's
  * snapshot sees a row.
  *
  * Locks: the share lock of one page at a time.
@@ -7,23 +7,8 @@
 #include "postgres.h"
 
 #include "access/tableam.h"
-#include "admin/check.h"
+#include "hnsw/hnsw_check.h"
 #include "miscadmin.h"
-
-bool
-check_copy_page(HnswCheck *check, BlockNumber block, PageKind *kind)
-{
-	Buffer buffer;
-
-	CHECK_FOR_INTERRUPTS();
-	buffer = reader_lock_any(&check->reader, block, BUFFER_LOCK_SHARE);
-	memcpy(check->page, BufferGetPage(buffer), BLCKSZ);
-	page_unlock(buffer);
-	if (PageIsNew(check->page))
-		return false;
-	*kind = page_kind(check->index, block, check->page);
-	return true;
-}
 
 void
 check_each_slot(HnswCheck *check, uint32 kinds, uint8 mask, uint8 value, CheckVisitor visit)
@@ -31,7 +16,7 @@ check_each_slot(HnswCheck *check, uint32 kinds, uint8 mask, uint8 value, CheckVi
 	const PageLayout *layout = check->layout;
 
 	Assert(kinds < 1 << PAGE_NODE_KINDS && (value & ~mask) == 0);
-	for (BlockNumber block = HNSWC_META_BLOCK + 1; block < check->nblocks; block++)
+	for (BlockNumber block = HNSWC_META_BLOCK + 1; block < check->common->nblocks; block++)
 	{
 		PageKind kind = check->kinds[block];
 		PageKind now = kind;
@@ -44,32 +29,18 @@ check_each_slot(HnswCheck *check, uint32 kinds, uint8 mask, uint8 value, CheckVi
 			if (!(kinds & (1 << kind)) || check_node(check, node) == 0 ||
 				(check->marks[node] & mask) != value)
 				continue;
-			if (!copied && !check_copy_page(check, block, &now))
-				page_corrupted(check->index, block,
+			if (!copied && !check_copy_page(check->common, block, &now))
+				page_corrupted(check->common->index, block,
 							   "The page was of kind \"%s\", but is empty now.",
 							   page_kind_name(kind));
 			if (now != kind)
-				page_corrupted(check->index, block,
+				page_corrupted(check->common->index, block,
 							   "The page was of kind \"%s\", but is of kind \"%s\" now.",
 							   page_kind_name(kind), page_kind_name(now));
 			copied = true;
-			visit(check, node, page_slot(layout, check->page, i), kind);
+			visit(check, node, page_slot(layout, check->common->page, i), kind);
 		}
 	}
-}
-
-void
-check_read_meta(HnswCheck *check, MetaPage *meta)
-{
-	Buffer buffer =
-		reader_lock_page(&check->reader, HNSWC_META_BLOCK, PAGE_META, BUFFER_LOCK_SHARE);
-
-	memcpy(meta, page_meta(BufferGetPage(buffer)), sizeof(*meta));
-	page_unlock(buffer);
-	if (meta->uid != check->state->uid)
-		page_corrupted(check->index, HNSWC_META_BLOCK,
-					   "Field \"uid\" is %llu, but was %llu when the check began.",
-					   (unsigned long long) meta->uid, (unsigned long long) check->state->uid);
 }
 
 SlotCopy *
@@ -96,12 +67,13 @@ check_slot_read(HnswCheck *check, SlotCopy *copy, NodeId node, PageKind kind)
 	memset(copy->slot, 0, layout->slot_size);
 	if (block == HNSWC_META_BLOCK)
 		copy->problem = "which is on the meta page";
-	else if (block >= check->nblocks && block >= RelationGetNumberOfBlocks(check->index))
-		copy->problem =
-			psprintf("but the index has only %u blocks", RelationGetNumberOfBlocks(check->index));
+	else if (block >= check->common->nblocks &&
+			 block >= RelationGetNumberOfBlocks(check->common->index))
+		copy->problem = psprintf("but the index has only %u blocks",
+								 RelationGetNumberOfBlocks(check->common->index));
 	if (copy->problem != NULL)
 		return false;
-	buffer = reader_lock_any(&check->reader, block, BUFFER_LOCK_SHARE);
+	buffer = reader_lock_any(&check->common->reader, block, BUFFER_LOCK_SHARE);
 	page = BufferGetPage(buffer);
 	copy->tail = *page_tail(page);
 	if (PageIsNew(page))
@@ -147,11 +119,11 @@ check_row_visible(HnswCheck *check, const ItemPointerData *tid)
 	bool found;
 
 	/* a corrupted TID may be beyond the end of the table */
-	if (ItemPointerGetBlockNumber(&at) >= RelationGetNumberOfBlocks(check->heap))
+	if (ItemPointerGetBlockNumber(&at) >= RelationGetNumberOfBlocks(check->common->heap))
 		return false;
-	fetch = TABLE_INDEX_FETCH_BEGIN(check->heap);
-	found = table_index_fetch_tuple(fetch, &at, check->snapshot, check->heap_row, &call_again,
-									&all_dead);
+	fetch = TABLE_INDEX_FETCH_BEGIN(check->common->heap);
+	found = table_index_fetch_tuple(fetch, &at, check->common->snapshot, check->heap_row,
+									&call_again, &all_dead);
 	ExecClearTuple(check->heap_row);
 	table_index_fetch_end(fetch);
 	return found;

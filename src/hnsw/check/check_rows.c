@@ -15,7 +15,7 @@
  */
 #include "postgres.h"
 
-#include "admin/check.h"
+#include "hnsw/hnsw_check.h"
 
 /* Returns true if a TID from a slot equals the row's TID. */
 static bool
@@ -57,16 +57,16 @@ node_has_row(HnswCheck *check, IndexedRow *row, const char *included)
 static void
 check_each_once(HnswCheck *check)
 {
-	BlockNumber nblocks = RelationGetNumberOfBlocks(check->heap);
+	BlockNumber nblocks = RelationGetNumberOfBlocks(check->common->heap);
 
-	for (int64 i = 0; i < check->nrows; i++)
+	for (int64 i = 0; i < check->common->nrows; i++)
 	{
-		IndexedRow *row = &check->rows[i];
+		IndexedRow *row = &check->common->rows[i];
 		IndexedRow *next = row + 1;
 		BlockNumber block = ItemPointerGetBlockNumber(&row->tid);
 
 		CHECK_FOR_INTERRUPTS();
-		if (i + 1 < check->nrows && ItemPointerEquals(&row->tid, &next->tid) &&
+		if (i + 1 < check->common->nrows && ItemPointerEquals(&row->tid, &next->tid) &&
 			(row->node == next->node
 				 ? node_has_row(check, row, NULL) > 1
 				 : node_has_row(check, row, NULL) > 0 && node_has_row(check, next, NULL) > 0 &&
@@ -75,7 +75,7 @@ check_each_once(HnswCheck *check)
 						 TID_FORMAT_ARGS(&row->tid), NODE_FORMAT_ARGS(check->layout, row->node));
 		/* the table may have grown */
 		if (block >= nblocks && node_has_row(check, row, NULL) > 0 &&
-			block >= (nblocks = RelationGetNumberOfBlocks(check->heap)))
+			block >= (nblocks = RelationGetNumberOfBlocks(check->common->heap)))
 			check_failed(check, row->node,
 						 "Row (%u,%u) is beyond the end of the table, which has %u blocks.",
 						 TID_FORMAT_ARGS(&row->tid), nblocks);
@@ -112,17 +112,17 @@ check_map(HnswCheck *check)
 	MapCursor cursor = {0};
 	SlotCopy *copy = check->to;
 
-	for (int64 i = 0; i < check->nrows; i++)
+	for (int64 i = 0; i < check->common->nrows; i++)
 	{
-		IndexedRow *row = &check->rows[i];
+		IndexedRow *row = &check->common->rows[i];
 		NodeId node;
 
 		CHECK_FOR_INTERRUPTS();
 		if (!check_was_on(check, row->node, PAGE_ELEMENT) || !rowmap_covers(&row->tid))
 			continue;
-		node = rowmap_find(&check->reader, &cursor, &row->tid);
+		node = rowmap_find(&check->common->reader, &cursor, &row->tid);
 		if (node == row->node)
-			check->counts.mapped++;
+			check->common->counts.mapped++;
 		else if (node_has_row(check, row, NULL) > 0 && check_complete(check, copy->slot))
 			report_map_entry(check, row, &cursor, node);
 	}
@@ -130,9 +130,10 @@ check_map(HnswCheck *check)
 
 /* A RowVerifier. */
 static void
-verify_row(HnswCheck *check, IndexedRow *row, const IndexRow *values, const char *problem,
+verify_row(IndexCheck *common, IndexedRow *row, const IndexRow *values, const char *problem,
 		   void *arg)
 {
+	HnswCheck *check = arg;
 	const ItemPointerData *tid = &row->tid;
 	SlotCopy *element = check->from;
 	bool has_row;
@@ -145,7 +146,8 @@ verify_row(HnswCheck *check, IndexedRow *row, const IndexRow *values, const char
 	has_row = node_has_row(check, row, values->included) > 0;
 	in_list = check->to->tail.kind == PAGE_DUPLICATE;
 	if (in_list)
-		duplicates_check_reuse(&check->reader, row->node, (DuplicateSlot *) check->to->slot);
+		duplicates_check_reuse(&check->common->reader, row->node,
+							   (DuplicateSlot *) check->to->slot);
 	/* VACUUM may have promoted the row since its list was read */
 	has_row |= in_list && check->to->slot->state != SLOT_LIVE;
 	(void) check_slot_read(check, element,
@@ -169,9 +171,9 @@ verify_row(HnswCheck *check, IndexedRow *row, const IndexRow *values, const char
 void
 check_rows(HnswCheck *check)
 {
-	check_sort_rows(check);
+	check_sort_rows(check->common);
 	check_each_once(check);
-	if (check->heapallindexed)
-		check_table(check, verify_row, NULL);
+	if (check->common->heapallindexed)
+		check_table(check->common, verify_row, check);
 	check_map(check);
 }

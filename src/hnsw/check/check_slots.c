@@ -24,7 +24,7 @@
 #include "postgres.h"
 
 #include "access/xlog.h"
-#include "admin/check.h"
+#include "hnsw/hnsw_check.h"
 
 /* The words of a slot that contain the address of another. */
 typedef enum RefKind
@@ -219,7 +219,7 @@ check_lists_of(HnswCheck *check, NodeId element, Slot *slot)
 	while (list != NODE_NONE)
 	{
 		check_uniform(check, element, slot, (DuplicateSlot *) check->to->slot);
-		chain_guard(&guard, &check->reader, list, "duplicate lists");
+		chain_guard(&guard, &check->common->reader, list, "duplicate lists");
 		if (list < check->nnodes)
 			check->marks[list] |= MARK_LISTED;
 		list = check_reference(check, list, PAGE_DUPLICATE, REF_LIST, 0);
@@ -247,7 +247,7 @@ check_lost_list(HnswCheck *check, NodeId node, const Slot *slot, PageKind kind)
 	if (check_slot_read(check, check->from, list->owner, PAGE_ELEMENT))
 		cursor.list = check->from->slot->next;
 	while (cursor.list != NODE_NONE && cursor.list != node)
-		(void) duplicates_next(&check->reader, &cursor, tids, NULL);
+		(void) duplicates_next(&check->common->reader, &cursor, tids, NULL);
 	/* VACUUM may have promoted the row since the list was read */
 	if (cursor.list == NODE_NONE && check_slot_read(check, check->to, node, PAGE_DUPLICATE) &&
 		check->to->slot->state == SLOT_LIVE && check->to->slot->generation == list->generation)
@@ -274,8 +274,8 @@ check_node_references(HnswCheck *check, NodeId node, const Slot *slot, PageKind 
 	}
 	/* VACUUM may have promoted a duplicate before check_pages() read its list */
 	if ((check->marks[node] & MARK_HAD_LIST) && slot->state == SLOT_LIVE)
-		check_note_row(check, check_row_of_node(node, &slot->u.heap_tid));
-	check_code(check, node, slot, page_tail(check->page));
+		check_note_row(check->common, check_row_of_node(node, &slot->u.heap_tid));
+	check_code(check, node, slot, page_tail(check->common->page));
 	if (slot->next != NODE_NONE)
 		check_lists_of(check, node, (Slot *) slot);
 }

@@ -20,7 +20,7 @@
 
 #include <math.h>
 
-#include "admin/check.h"
+#include "hnsw/hnsw_check.h"
 #include "miscadmin.h"
 
 /*
@@ -30,14 +30,14 @@
 static const char *
 read_tail(HnswCheck *check, BlockNumber block, PageKind kind, PageTail *tail)
 {
-	BlockNumber nblocks = RelationGetNumberOfBlocks(check->index);
+	BlockNumber nblocks = RelationGetNumberOfBlocks(check->common->index);
 	Buffer buffer;
 
 	if (block == HNSWC_META_BLOCK)
 		return "which is the meta page";
 	if (block >= nblocks)
 		return psprintf("but the index has only %u blocks", nblocks);
-	buffer = reader_lock_any(&check->reader, block, BUFFER_LOCK_SHARE);
+	buffer = reader_lock_any(&check->common->reader, block, BUFFER_LOCK_SHARE);
 	*tail = *page_tail(BufferGetPage(buffer));
 	page_unlock(buffer);
 	if (tail->page_id != HNSWC_PAGE_ID)
@@ -54,7 +54,7 @@ read_tail(HnswCheck *check, BlockNumber block, PageKind kind, PageTail *tail)
 static const char *
 free_list_problem(HnswCheck *check, PageKind kind, const MetaPage *meta)
 {
-	BlockNumber nblocks = RelationGetNumberOfBlocks(check->index);
+	BlockNumber nblocks = RelationGetNumberOfBlocks(check->common->index);
 	uint8 *on = palloc_extended(nblocks, MCXT_ALLOC_HUGE | MCXT_ALLOC_ZERO);
 	BlockNumber last = InvalidBlockNumber;
 	PageTail tail;
@@ -76,7 +76,7 @@ free_list_problem(HnswCheck *check, PageKind kind, const MetaPage *meta)
 	if (last != meta->free_tail[kind])
 		return psprintf("ends at block %u, but field \"free_tail\" is %u", last,
 						meta->free_tail[kind]);
-	for (BlockNumber block = 0; block < check->nblocks; block++)
+	for (BlockNumber block = 0; block < check->common->nblocks; block++)
 		if (check->kinds[block] == kind && (check->flags[block] & PAGE_ON_FREE_LIST) &&
 			!on[block] && read_tail(check, block, kind, &tail) == NULL &&
 			(tail.flags & PAGE_ON_FREE_LIST))
@@ -94,19 +94,20 @@ check_free_space(HnswCheck *check, PageKind kind)
 	Buffer buffer;
 	const char *problem;
 
-	check_read_meta(check, &meta);
+	check_read_meta(check->common, &meta);
 	if (meta.fill_page[kind] != InvalidBlockNumber &&
 		(problem = read_tail(check, meta.fill_page[kind], kind, &tail)) != NULL)
-		page_corrupted(check->index, HNSWC_META_BLOCK,
+		page_corrupted(check->common->index, HNSWC_META_BLOCK,
 					   "The fill page of kind \"%s\" is block %u, %s.", page_kind_name(kind),
 					   meta.fill_page[kind], problem);
 	if (free_list_problem(check, kind, &meta) == NULL)
 		return;
-	buffer = reader_lock_page(&check->reader, HNSWC_META_BLOCK, PAGE_META, BUFFER_LOCK_SHARE);
+	buffer =
+		reader_lock_page(&check->common->reader, HNSWC_META_BLOCK, PAGE_META, BUFFER_LOCK_SHARE);
 	problem = free_list_problem(check, kind, page_meta(BufferGetPage(buffer)));
 	page_unlock(buffer);
 	if (problem != NULL)
-		page_corrupted(check->index, HNSWC_META_BLOCK, "The free list of kind \"%s\" %s.",
+		page_corrupted(check->common->index, HNSWC_META_BLOCK, "The free list of kind \"%s\" %s.",
 					   page_kind_name(kind), problem);
 }
 
@@ -115,7 +116,7 @@ static void
 verify_statistic(HnswCheck *check, const char *name, double value, double min)
 {
 	if (!(value >= min && value < INFINITY))
-		page_corrupted(check->index, HNSWC_META_BLOCK,
+		page_corrupted(check->common->index, HNSWC_META_BLOCK,
 					   "Field \"%s\" is %g, but must be finite and at least %g.", name, value, min);
 }
 
@@ -123,11 +124,11 @@ verify_statistic(HnswCheck *check, const char *name, double value, double min)
 static void
 check_meta(HnswCheck *check)
 {
-	Relation index = check->index;
+	Relation index = check->common->index;
 	MetaPage meta;
 	uint64 next_vector;
 
-	check_read_meta(check, &meta);
+	check_read_meta(check->common, &meta);
 	page_check_field(index, HNSWC_META_BLOCK, "flags", meta.flags, 0,
 					 META_NO_NULL | META_NO_ZERO | META_MIXED_HASHES);
 	if (meta.entry != NODE_NONE && meta.nkeys > 0)

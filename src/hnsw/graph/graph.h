@@ -21,16 +21,10 @@
 
 #include "postgres.h"
 
+#include "index/reach.h"
+#include "scan/candidates.h"
 #include "scan/visited.h"
 #include "quantize/metric.h"
-
-/*
- * Address of a node, which only its store can interpret. It is 4 aligned bytes, so that it is read
- * and written atomically.
- */
-typedef uint32 NodeId;
-
-#define NODE_NONE ((NodeId) 0)
 
 #define GRAPH_MIN_M 2
 #define GRAPH_MAX_M 100
@@ -45,17 +39,6 @@ typedef uint32 NodeId;
 
 /* Maximum number of neighbors of a node: 2m on layer 0, m above. */
 #define GRAPH_CAPACITY(m, layer) ((layer) == 0 ? 2 * (m) : (m))
-
-/* A node and its estimated distance to the query of a search. */
-typedef struct Candidate
-{
-	float dist;  /* estimated distance to the query */
-	float bound; /* the true distance is rarely below dist - bound; a search sets 0 */
-	NodeId node;
-	/* of the slot when it was visited; if it has changed, the slot was reused */
-	uint16 generation;
-	uint16 flags;
-} Candidate;
 
 #define CANDIDATE_EXPANDED 0x0001 /* its neighbors have been visited */
 #define CANDIDATE_DEAD \
@@ -73,9 +56,6 @@ typedef struct Candidate
 #define CANDIDATE_BRIDGE (CANDIDATE_DEAD | CANDIDATE_UNWANTED)
 
 #define CANDIDATE_TAKEN 0x0004 /* for callers that continue a search: it has been used */
-
-/* The generation is unknown: the node that is in the slot now is accepted. */
-#define CANDIDATE_ANY_GENERATION 0x0020
 
 /* Stays a neighbor even if the selection would reject it. */
 #define CANDIDATE_KEPT 0x0040
@@ -252,18 +232,6 @@ typedef struct GraphSearch
  * computed for.
  */
 #define GRAPH_REACH_MAX_FACTOR 3
-#define GRAPH_REACH_OCTAVES 3
-
-/*
- * Measured relation between the distance up to which a search looks and the nodes that it expands.
- */
-typedef struct GraphReach
-{
-	/* log2 of the reach for an ef of 2, 4 and 8 times the rank; 0: unknown */
-	float octaves[GRAPH_REACH_OCTAVES];
-	/* common length of all vectors if distances are inner products; else 0 */
-	float norm;
-} GraphReach;
 
 /* search.c */
 /*
@@ -310,13 +278,6 @@ extern void graph_search_add(GraphSearch *search, NodeId *nodes, int n);
  * or if distances are inner products of vectors that differ in length.
  */
 extern void graph_reach_measure(GraphStore *store, int dims, double elements, GraphReach *reach);
-
-/* candidates.c */
-
-/* Sorts by distance, nearest first. */
-extern void candidates_sort(Candidate *candidates, size_t n);
-/* Moves the `wanted` nearest of n candidates to the front of the array, in no particular order. */
-extern void candidates_select(Candidate *candidates, uint32 n, uint32 wanted);
 
 /* select_neighbors.c */
 
@@ -404,11 +365,11 @@ extern GraphInsert *graph_insert_create(GraphStore *store, int ef_construction);
  * without an entry point: with one in (1.5 m)^2 elements, 20 % of the searches missed theirs.
  */
 extern int graph_random_layer(int m, int layers, double random);
-/* Returns the average number of nodes above layer 0 per element; 0 if m is 0, without a graph. */
+/* Returns the average number of nodes above layer 0 per element. */
 static inline double
 graph_upper_fraction(int m, int layers)
 {
-	return m == 0 ? 0 : 1 / (1.5 * m - (layers == 0));
+	return 1 / (1.5 * m - (layers == 0));
 }
 /*
  * Inserts an element with nodes on layer 0 to `layer`, or one layer higher or more if searches

@@ -21,6 +21,8 @@
 #include "hnsw/graph/graph.h"
 #include "miscadmin.h"
 
+StaticAssertDecl(GRAPH_MAX_LINKS <= ORDER_MAX_CANDIDATES, "a batch has an order");
+
 /* Initial size of the arrays of candidates. */
 #define FIRST_SIZE 256
 /*

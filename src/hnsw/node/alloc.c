@@ -50,11 +50,11 @@ alloc_find_freed(const IndexState *state, Page page, uint32 *slot)
 		return false;
 	for (uint32 i = 0; i < tail->used; i++)
 	{
-		Slot *free_slot = page_slot(&state->layout, page, i);
+		Slot *free_slot = page_slot(&graph_state(state)->layout, page, i);
 
 		if (free_slot->state == SLOT_FREE &&
-			alloc_may_reuse(state,
-							xid_from_stored(slot_freed(&state->layout, tail->kind, free_slot))))
+			alloc_may_reuse(state, xid_from_stored(slot_freed(&graph_state(state)->layout,
+															  tail->kind, free_slot))))
 		{
 			*slot = i;
 			return true;
@@ -70,7 +70,7 @@ find_slot(const IndexState *state, Page page, uint32 *slot)
 	if (alloc_find_freed(state, page, slot))
 		return true;
 	*slot = page_tail(page)->used;
-	return page_tail(page)->used < state->layout.slots_per_page;
+	return page_tail(page)->used < graph_state(state)->layout.slots_per_page;
 }
 
 /*
@@ -93,7 +93,7 @@ static bool
 alloc_take_slot(PageReader *reader, PageEdit *edit, PageKind kind, BlockNumber block,
 				SlotPlace *place)
 {
-	const PageLayout *layout = &reader->state->layout;
+	const PageLayout *layout = reader_layout(reader);
 	Page page;
 	PageTail *tail;
 
@@ -162,7 +162,7 @@ extend_stream(PageReader *reader, Buffer meta_buffer, uint64 size, bool wal)
 {
 	MetaPage *meta = page_meta(BufferGetPage(meta_buffer));
 	uint32 pages =
-		stream_left(meta) < size ? page_extent(&reader->state->layout, meta->vector_end) : 0;
+		stream_left(meta) < size ? page_extent(reader_layout(reader), meta->vector_end) : 0;
 
 	for (uint32 i = 0; i < pages; i++)
 	{
@@ -245,7 +245,7 @@ alloc_block(PageReader *reader)
 			return buffer;
 		page_unlock(buffer);
 	}
-	if (nblocks > page_max_block(&reader->state->layout))
+	if (nblocks > page_max_block(reader_layout(reader)))
 		ereport(ERROR, (errcode(ERRCODE_PROGRAM_LIMIT_EXCEEDED),
 						errmsg("index \"%s\" has reached its maximum size",
 							   RelationGetRelationName(reader->index)),
@@ -260,7 +260,7 @@ alloc_block(PageReader *reader)
 static void
 alloc_add_page(PageReader *reader, PageKind kind, Buffer meta_buffer, bool wal)
 {
-	const PageLayout *layout = &reader->state->layout;
+	const PageLayout *layout = reader_layout(reader);
 	MetaPage *meta = page_meta(BufferGetPage(meta_buffer));
 	uint32 run = kind == PAGE_ELEMENT ? layout->slots_per_page * layout->vector_size : 0;
 	Buffer buffer = alloc_block(reader);
@@ -398,7 +398,7 @@ int
 alloc_free_slots(PageReader *reader, BlockNumber block, PageKind kind, FullTransactionId free_xid,
 				 bool *listed)
 {
-	const PageLayout *layout = &reader->state->layout;
+	const PageLayout *layout = reader_layout(reader);
 	Buffer buffer = reader_lock_page(reader, block, kind, BUFFER_LOCK_EXCLUSIVE);
 	Page page = BufferGetPage(buffer);
 	PageTail *tail = page_tail(page);

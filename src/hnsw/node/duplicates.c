@@ -35,7 +35,7 @@ static void
 write_row(PageReader *reader, PageEdit *edit, int page, DuplicateSlot *list, int i,
 		  const NewElement *row)
 {
-	const PageLayout *layout = &reader->state->layout;
+	const PageLayout *layout = reader_layout(reader);
 
 	edit_write(edit, page, &list->tids[i], &row->heap_tid, sizeof(row->heap_tid));
 	if (layout->included_size > 0)
@@ -58,7 +58,7 @@ first_list_add(PageReader *reader, NodeId owner, NodeId list, const NewElement *
 		return false;
 	buffer = node_lock_slot(reader, list, PAGE_DUPLICATE, BUFFER_LOCK_EXCLUSIVE, (Slot **) &slot);
 	if (slot->state == SLOT_LIVE && slot->owner == owner &&
-		slot->count < reader->state->layout.duplicates_per_slot)
+		slot->count < reader_layout(reader)->duplicates_per_slot)
 	{
 		PageEdit edit;
 
@@ -130,7 +130,7 @@ try_add(PageReader *reader, NodeId element, int generation, const NewElement *ro
 	bool is_live = slot->generation == generation && slot_is_live(slot);
 	int result = 0;
 
-	if (is_live && slot->uniform && !slot_has_included(&reader->state->layout, slot, row->included))
+	if (is_live && slot->uniform && !slot_has_included(reader_layout(reader), slot, row->included))
 		edit_field(reader->index, buffer, &slot->uniform, 0, wal);
 	if (!is_live)
 		result = -1;
@@ -175,7 +175,7 @@ void
 duplicates_promote(PageReader *reader, Buffer buffer, Slot *shell, Buffer list_buffer,
 				   DuplicateSlot *list)
 {
-	const PageLayout *layout = &reader->state->layout;
+	const PageLayout *layout = reader_layout(reader);
 	SlotWords *target = (SlotWords *) shell;
 	SlotWords head = {.slot = *shell};
 	PageEdit edit;
@@ -204,7 +204,7 @@ duplicates_promote(PageReader *reader, Buffer buffer, Slot *shell, Buffer list_b
 void
 duplicates_check_reuse(PageReader *reader, NodeId node, DuplicateSlot *list)
 {
-	const PageLayout *layout = &reader->state->layout;
+	const PageLayout *layout = reader_layout(reader);
 
 	if (reader->lock && (list->state == SLOT_LIVE || list->count == 0) &&
 		xid_from_stored(&list_end(layout, list)->promoted) >= reader->first_xid)
@@ -216,7 +216,7 @@ duplicates_check_reuse(PageReader *reader, NodeId node, DuplicateSlot *list)
 int
 duplicates_next(PageReader *reader, DuplicateCursor *cursor, ItemPointerData *tids, char *included)
 {
-	const PageLayout *layout = &reader->state->layout;
+	const PageLayout *layout = reader_layout(reader);
 	BlockNumber block = node_block(layout, cursor->list);
 	DuplicateSlot *slot;
 	Buffer buffer;

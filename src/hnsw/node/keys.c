@@ -68,7 +68,7 @@ lock_word(PageReader *reader, const KeyPath *path, int mode, NodeId **word)
 		*word = &slot->children[path->word];
 		return buffer;
 	}
-	buffer = reader_lock_page(reader, reader->state->key_root, PAGE_KEY_ROOT, mode);
+	buffer = reader_lock_page(reader, graph_state(reader->state)->key_root, PAGE_KEY_ROOT, mode);
 	*word = &map_words(BufferGetPage(buffer))[path->word];
 	return buffer;
 }
@@ -93,9 +93,9 @@ key_read(PageReader *reader, NodeId key, KeySlot *copy)
 	KeySlot *slot;
 	Buffer buffer = lock_key(reader, key, BUFFER_LOCK_SHARE, &slot);
 
-	if (slot->size > key_room(&reader->state->layout))
+	if (slot->size > key_room(reader_layout(reader)))
 		node_corrupted(reader, key, "The key has %u bytes, but room for only %u.", slot->size,
-					   key_room(&reader->state->layout));
+					   key_room(reader_layout(reader)));
 	memcpy(copy, slot, sizeof(KeySlot) + slot->size);
 	page_unlock(buffer);
 }
@@ -124,7 +124,7 @@ path_follow(PageReader *reader, const KeyProbe *probe, KeyPath *path, KeySlot *c
 bool
 key_find(PageReader *reader, const KeyProbe *probe, KeyRef *ref)
 {
-	KeySlot *copy = palloc(reader->state->layout.slot_size);
+	KeySlot *copy = palloc(reader_layout(reader)->slot_size);
 	KeyPath path;
 	bool found;
 
@@ -144,7 +144,7 @@ create_key(PageReader *reader, const KeyProbe *probe, bool wal)
 	SlotPlace place;
 	KeySlot head = {.size = (uint16) probe->size, .state = SLOT_LIVE};
 
-	Assert(probe->size <= key_room(&reader->state->layout));
+	Assert(probe->size <= key_room(reader_layout(reader)));
 	edit_init(&edit, reader->index, wal);
 	alloc_slot(reader, &edit, PAGE_KEY, &place);
 	head.generation = place.generation;
@@ -176,7 +176,7 @@ path_extend(PageReader *reader, KeyPath *path, NodeId key, bool wal)
 NodeId
 key_make(PageReader *reader, const KeyProbe *probe, bool wal)
 {
-	KeySlot *copy = palloc(reader->state->layout.slot_size);
+	KeySlot *copy = palloc(reader_layout(reader)->slot_size);
 	NodeId created = NODE_NONE;
 	KeyPath path;
 
@@ -236,7 +236,7 @@ key_edit_newest(PageReader *reader, PageEdit *edit, NodeId key, NodeId element, 
 Buffer
 key_next_element(PageReader *reader, KeyCursor *cursor, NodeId *element, Slot **slot)
 {
-	const PageLayout *layout = &reader->state->layout;
+	const PageLayout *layout = reader_layout(reader);
 	Buffer buffer;
 
 	if (cursor->next == NODE_NONE)
@@ -253,4 +253,45 @@ key_next_element(PageReader *reader, KeyCursor *cursor, NodeId *element, Slot **
 					 NODE_FORMAT_ARGS(layout, cursor->key));
 	cursor->next = *(volatile NodeId *) slot_older(layout, *slot);
 	return buffer;
+}
+
+/* The keys that key_find_all() has found so far. */
+typedef struct FoundKeys
+{
+	PageReader *reader;
+	KeyRef *refs;
+	int n;
+	int size;
+} FoundKeys;
+
+static void
+add_if_found(const KeyProbe *probe, void *arg)
+{
+	FoundKeys *found = arg;
+
+	if (found->n == found->size)
+		found->refs = repalloc_huge(found->refs, (Size) (found->size *= 2) * sizeof(KeyRef));
+	found->n += key_find(found->reader, probe, &found->refs[found->n]);
+}
+
+/* Sorts KeyRefs by address, for qsort(). */
+static int
+compare_refs(const void *a, const void *b)
+{
+	NodeId x = ((const KeyRef *) a)->key;
+	NodeId y = ((const KeyRef *) b)->key;
+
+	return (x > y) - (x < y);
+}
+
+int
+key_find_all(KeyColumns *columns, PageReader *reader, ScanKey keys, int nkeys, KeyRef **refs)
+{
+	FoundKeys found = {reader, .size = 16};
+
+	found.refs = palloc(found.size * sizeof(KeyRef));
+	key_columns_each(columns, reader->index, keys, nkeys, add_if_found, &found);
+	qsort(found.refs, found.n, sizeof(KeyRef), compare_refs);
+	*refs = found.refs;
+	return found.n;
 }

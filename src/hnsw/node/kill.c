@@ -22,7 +22,7 @@ node_kill_row(PageReader *reader, NodeId node, PageKind kind, const DeadRow *row
 	if (kind == PAGE_DUPLICATE)
 	{
 		tids = ((DuplicateSlot *) slot)->tids;
-		n = Min(((DuplicateSlot *) slot)->count, reader->state->layout.duplicates_per_slot);
+		n = Min(((DuplicateSlot *) slot)->count, reader_layout(reader)->duplicates_per_slot);
 	}
 	for (uint32 i = 0; i < n && slot->state == SLOT_LIVE; i++)
 		if (dead_row_is_at(row, &tids[i]))

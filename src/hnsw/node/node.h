@@ -26,6 +26,7 @@
 #include "access/transam.h"
 #include "compat.h"
 #include "hnsw/graph/graph.h"
+#include "index/column/key_columns.h"
 #include "index/metapage.h"
 #include "index/version.h"
 #include "hnsw/node/slot.h"
@@ -219,14 +220,6 @@ extern void duplicates_promote(PageReader *reader, Buffer buffer, Slot *shell, B
  * promoted, both since the reader started. Does nothing on a primary.
  */
 extern void duplicates_check_reuse(PageReader *reader, NodeId node, DuplicateSlot *list);
-/* A position in an element's lists of duplicates. May be kept as long as the scan's snapshot. */
-typedef struct DuplicateCursor
-{
-	NodeId owner;
-	NodeId list; /* the next list to read, or NODE_NONE */
-	ChainGuard guard;
-} DuplicateCursor;
-
 /*
  * Copies the heap TIDs of the next list to `tids`, which has room for layout.duplicates_per_slot.
  * Returns their number, which may be 0. If `included` is not NULL, also copies the rows' included
@@ -237,25 +230,6 @@ extern int duplicates_next(PageReader *reader, DuplicateCursor *cursor, ItemPoin
 						   char *included);
 
 /* kill.c */
-
-/* A row that a scan has found dead to all transactions. */
-typedef struct DeadRow
-{
-	ItemPointerData tid;
-	/* Reads the table again. Returns false if a new row has taken the TID meanwhile. */
-	bool (*is_still_dead)(const struct DeadRow *row);
-	void *arg;
-} DeadRow;
-
-/*
- * Returns true if a TID in the index belongs to the dead row. The caller holds a lock that keeps
- * the entry from being removed or replaced until it has been marked.
- */
-static inline bool
-dead_row_is_at(const DeadRow *row, const ItemPointerData *stored)
-{
-	return memcmp(stored, &row->tid, sizeof(ItemPointerData)) == 0 && row->is_still_dead(row);
-}
 
 /*
  * Marks a row as killed if this slot has it: an element or a list of duplicates, as `kind` says.
@@ -333,21 +307,6 @@ map_inner_word(uint32 leaf, int level)
 
 /* keys.c: a key is a value of the key columns; each has its own graph */
 
-/* A key to be searched for. */
-typedef struct KeyProbe
-{
-	uint64 hash; /* hash of the value, see index/column/key_columns.c */
-	/*
-	 * Returns true if `key`, the value of a stored key, is the wanted one. Called without page
-	 * locks.
-	 */
-	bool (*equals)(const char *key, Size size, void *arg);
-	void *arg;
-	/* The value to be stored if the key is added; key_find() does not use it. */
-	const char *value;
-	Size size; /* at most key_room() */
-} KeyProbe;
-
 /* The contents of a key at the time when it was read. */
 typedef struct KeyRef
 {
@@ -362,6 +321,13 @@ typedef struct KeyRef
  * lock.
  */
 extern bool key_find(PageReader *reader, const KeyProbe *probe, KeyRef *ref);
+/*
+ * Finds the keys that satisfy all conditions of a scan, and returns their number. *refs is
+ * allocated in the current context, sorted by address, and has no duplicates. Raises an error if a
+ * key column has no condition. The caller holds no page lock.
+ */
+extern int key_find_all(KeyColumns *columns, PageReader *reader, ScanKey keys, int nkeys,
+						KeyRef **refs);
 /*
  * Returns the address of a key, and adds the key if it does not exist. The caller holds no page
  * lock.

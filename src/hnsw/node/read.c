@@ -28,7 +28,7 @@
 static inline void
 prefetch_slot(PageReader *reader, NodeId node, Size offset, Size size)
 {
-	const PageLayout *layout = &reader->state->layout;
+	const PageLayout *layout = reader_layout(reader);
 
 	reader_prefetch(reader, node_block(layout, node),
 					layout->slot_start + node_slot(layout, node) * layout->slot_size + offset,
@@ -39,7 +39,7 @@ void
 page_store_fetch(GraphStore *store, const NodeId *nodes, int n)
 {
 	PageReader *reader = &((PageStore *) store)->reader;
-	const PageLayout *layout = &reader->state->layout;
+	const PageLayout *layout = reader_layout(reader);
 
 	for (int i = 0; i < n; i++)
 		prefetch_slot(reader, nodes[i], 0, layout->links_offset);
@@ -54,7 +54,7 @@ page_store_fetch_links(GraphStore *store, NodeId node, int layer)
 {
 	PageReader *reader = &((PageStore *) store)->reader;
 
-	prefetch_slot(reader, node, reader->state->layout.links_offset,
+	prefetch_slot(reader, node, reader_layout(reader)->links_offset,
 				  GRAPH_CAPACITY(store->m, layer) * sizeof(NodeId));
 }
 
@@ -109,10 +109,10 @@ estimate_pinned(PageReader *reader, const CodeQuery *query, int layer, NodeId no
 	Buffer buffer = node_pin(reader, node, layer_kind(layer), &slot);
 
 	out->bound = 0;
-	if (candidate_read(&reader->state->layout, slot, layer, out, row))
+	if (candidate_read(reader_layout(reader), slot, layer, out, row))
 	{
 		out->node = node;
-		out->dist = code_distance(query, slot_code(&reader->state->layout, slot),
+		out->dist = code_distance(query, slot_code(reader_layout(reader), slot),
 								  bounds ? &out->bound : NULL);
 	}
 	reader_unpin(reader, buffer);
@@ -122,7 +122,7 @@ void
 nodes_estimate(PageReader *reader, const CodeQuery *query, int layer, const NodeId *nodes, int n,
 			   bool bounds, Candidate *out, NodeRow *rows)
 {
-	const PageLayout *layout = &reader->state->layout;
+	const PageLayout *layout = reader_layout(reader);
 	BlockNumber blocks[GRAPH_MAX_LINKS];
 	const void *codes[GRAPH_MAX_LINKS];
 	float dist[GRAPH_MAX_LINKS];
@@ -202,7 +202,7 @@ static int
 page_store_neighbors(GraphStore *store, NodeId node, int layer, int generation, NodeId *out)
 {
 	PageReader *reader = &((PageStore *) store)->reader;
-	const PageLayout *layout = &reader->state->layout;
+	const PageLayout *layout = reader_layout(reader);
 	BlockNumber block = node_block(layout, node);
 	Page page = NULL;
 
@@ -298,7 +298,7 @@ page_store_entry(GraphStore *store, int *layer)
 static bool
 copy_code(PageReader *reader, int layer, NodeId node, bool vector, char *to)
 {
-	const PageLayout *layout = &reader->state->layout;
+	const PageLayout *layout = reader_layout(reader);
 	BlockNumber block = node_block(layout, node);
 	Page page = vector ? NULL : read_begin(reader, block, layer_kind(layer));
 	Slot *slot;
@@ -340,7 +340,7 @@ page_store_codes(GraphStore *store, int layer, const NodeId *nodes, int n, bool 
 				 const void **codes)
 {
 	PageStore *pages = (PageStore *) store;
-	const PageLayout *layout = &pages->reader.state->layout;
+	const PageLayout *layout = reader_layout(&pages->reader);
 	Size size = vectors ? layout->vector_size : layout->code_size;
 
 	Assert(size > 0 && !page_lock_is_held());
@@ -369,7 +369,7 @@ page_store_random(GraphStore *store)
 {
 	PageStore *pages = (PageStore *) store;
 	PageReader *reader = &pages->reader;
-	const PageLayout *layout = &reader->state->layout;
+	const PageLayout *layout = reader_layout(reader);
 	BlockNumber nblocks = RelationGetNumberOfBlocks(reader->index);
 	NodeId found = NODE_NONE;
 
@@ -401,7 +401,7 @@ void
 page_store_elements(PageReader *reader, const CodeQuery *query, const Candidate *candidates, int n,
 					ElementRef *refs)
 {
-	const PageLayout *layout = &reader->state->layout;
+	const PageLayout *layout = reader_layout(reader);
 
 	Assert(!page_lock_is_held());
 	for (int i = 0; i < n; i++)

@@ -9,7 +9,7 @@
 Buffer
 node_pin(PageReader *reader, NodeId node, PageKind kind, Slot **slot)
 {
-	const PageLayout *layout = &reader->state->layout;
+	const PageLayout *layout = reader_layout(reader);
 	Buffer buffer = reader_pin(reader, node_block(layout, node), kind);
 
 	*slot = page_slot(layout, BufferGetPage(buffer), node_slot(layout, node));
@@ -28,14 +28,14 @@ node_corrupted(const PageReader *reader, NodeId node, const char *format, ...)
 	ereport(ERROR, (errcode(ERRCODE_INDEX_CORRUPTED),
 					errmsg("index \"%s\" is corrupted at block %u, slot %u",
 						   RelationGetRelationName(reader->index),
-						   NODE_FORMAT_ARGS(&reader->state->layout, node)),
+						   NODE_FORMAT_ARGS(reader_layout(reader), node)),
 					errdetail_internal("%s", detail), errhint("REINDEX the index.")));
 }
 
 uint32
 page_used(PageReader *reader, BlockNumber block, Page page)
 {
-	const PageLayout *layout = &reader->state->layout;
+	const PageLayout *layout = reader_layout(reader);
 	PageTail *tail = page_tail(page);
 	uint32 end = layout->slot_start + tail->used * layout->slot_size;
 
@@ -70,7 +70,7 @@ chain_broken(PageReader *reader, BlockNumber block, const char *format, ...)
 void
 chain_guard(ChainGuard *guard, PageReader *reader, NodeId next, const char *members)
 {
-	const PageLayout *layout = &reader->state->layout;
+	const PageLayout *layout = reader_layout(reader);
 
 	if (next != NODE_NONE && next == guard->remembered)
 		chain_broken(reader, node_block(layout, next),

@@ -6,7 +6,7 @@
 
 #include "postgres.h"
 
-#include "index/state.h"
+#include "hnsw/hnsw_index.h"
 
 /* Like page_corrupted(), but the message also names the slot. */
 pg_noreturn extern void node_corrupted(const PageReader *reader, NodeId node, const char *format,
@@ -17,18 +17,6 @@ pg_noreturn extern void node_corrupted(const PageReader *reader, NodeId node, co
  * ERRCODE_INDEX_CORRUPTED if the page's tail or header is inconsistent.
  */
 extern uint32 page_used(PageReader *reader, BlockNumber block, Page page);
-
-/*
- * Detects cycles in a linked list of slots. Remembers one slot of the list, and replaces it after
- * 1, 2, 4, ... steps (Brent, "An improved Monte Carlo factorization algorithm", 1980). Initialized
- * with zeros.
- */
-typedef struct ChainGuard
-{
-	NodeId remembered;
-	uint64 steps; /* since `remembered` was replaced */
-	uint64 limit; /* replace `remembered` after this number of steps */
-} ChainGuard;
 
 /*
  * Called for each step through a list. Raises the error of chain_broken() if `next` has been
@@ -50,7 +38,7 @@ pg_noreturn extern void chain_broken(PageReader *reader, BlockNumber block, cons
 static inline Buffer
 node_lock_slot(PageReader *reader, NodeId node, PageKind kind, int mode, Slot **slot)
 {
-	const PageLayout *layout = &reader->state->layout;
+	const PageLayout *layout = reader_layout(reader);
 	Buffer buffer = reader_lock_page(reader, node_block(layout, node), kind, mode);
 
 	*slot = page_slot(layout, BufferGetPage(buffer), node_slot(layout, node));

@@ -19,7 +19,7 @@
 void
 vector_write(PageReader *reader, uint64 position, const void *data, bool wal)
 {
-	uint64 end = position + reader->state->layout.vector_size;
+	uint64 end = position + reader_layout(reader)->vector_size;
 	const char *from = data;
 
 	while (position < end)
@@ -47,7 +47,7 @@ vector_write(PageReader *reader, uint64 position, const void *data, bool wal)
 void
 vector_read(PageReader *reader, uint64 position, void *data)
 {
-	uint64 end = position + reader->state->layout.vector_size;
+	uint64 end = position + reader_layout(reader)->vector_size;
 	char *to = data;
 
 	while (position < end)
@@ -68,7 +68,7 @@ void
 vectors_rerank(PageReader *reader, const CodeQuery *query, ElementRef *elements, int n,
 			   void *scratch)
 {
-	uint32 size = reader->state->layout.vector_size;
+	uint32 size = reader_layout(reader)->vector_size;
 
 	Assert(size > 0 && !page_lock_is_held());
 	/* start reading all vectors, from disk and into the CPU's cache */

@@ -39,7 +39,7 @@ static void
 write_slot(PageStore *pages, PageEdit *edit, SlotPlace *place, const GraphElement *element,
 		   int layer, NodeId below, const NodeId *links, int n)
 {
-	const PageLayout *layout = &pages->reader.state->layout;
+	const PageLayout *layout = reader_layout(&pages->reader);
 	Slot head = {0};
 	NodeId list[GRAPH_MAX_LINKS] = {0};
 	Slot *slot = place->target;
@@ -74,7 +74,7 @@ write_slot(PageStore *pages, PageEdit *edit, SlotPlace *place, const GraphElemen
 static Buffer
 write_key(PageStore *pages, PageEdit *edit, SlotPlace *place, int layer)
 {
-	const PageLayout *layout = &pages->reader.state->layout;
+	const PageLayout *layout = reader_layout(&pages->reader);
 	NodeId older = NODE_NONE;
 	Buffer buffer = InvalidBuffer;
 
@@ -103,7 +103,7 @@ page_store_create(GraphStore *store, const GraphElement *element, int layer, Nod
 	Assert((reader->state->shape.nkeys > 0) == (pages->key != NODE_NONE));
 	edit_init(&edit, reader->index, pages->wal);
 	alloc_slot(reader, &edit, layer_kind(layer), &place);
-	if (layer == 0 && reader->state->layout.vector_size > 0)
+	if (layer == 0 && reader_layout(reader)->vector_size > 0)
 		vector_write(reader, place.vector, element->stored->vector, pages->wal);
 	write_slot(pages, &edit, &place, element, layer, below, links, n);
 	key_buffer = write_key(pages, &edit, &place, layer);
@@ -162,7 +162,7 @@ page_store_relink(GraphStore *store, NodeId node, int layer, const NodeId *expec
 				  const NodeId *wanted, int nwanted)
 {
 	PageStore *pages = (PageStore *) store;
-	const PageLayout *layout = &pages->reader.state->layout;
+	const PageLayout *layout = reader_layout(&pages->reader);
 	int capacity = GRAPH_CAPACITY(store->m, layer);
 	Slot *slot;
 	Buffer buffer = node_pin(&pages->reader, node, layer_kind(layer), &slot);
@@ -197,7 +197,7 @@ page_store_relink(GraphStore *store, NodeId node, int layer, const NodeId *expec
 static bool
 element_equals(PageStore *pages, const GraphElement *element, NodeId node, int generation)
 {
-	const PageLayout *layout = &pages->reader.state->layout;
+	const PageLayout *layout = reader_layout(&pages->reader);
 	Slot *slot;
 	Buffer buffer = node_pin(&pages->reader, node, PAGE_ELEMENT, &slot);
 	bool equal = slot->generation == generation && slot_is_live(slot) &&
@@ -232,8 +232,9 @@ page_store_open(Relation index, IndexState *state, bool wal)
 	reader_init(&pages->reader, index, state);
 	pages->wal = wal;
 	pages->random = seed_generator(0);
-	pages->store.quantizer = state->quantizer;
-	pages->store.vector_quantizer = state->layout.vector_size > 0 ? state->vector_quantizer : NULL;
+	pages->store.quantizer = graph_state(state)->quantizer;
+	pages->store.vector_quantizer =
+		graph_state(state)->layout.vector_size > 0 ? state->vector_quantizer : NULL;
 	pages->store.m = state->shape.m;
 	pages->store.size = (double) pages->reader.cache->nblocks * BLCKSZ / state->row_size;
 	pages->store.metric = code_metric(state->shape.spec.metric);

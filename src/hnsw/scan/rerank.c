@@ -11,26 +11,27 @@
  */
 #include "postgres.h"
 
-#include "scan/scan.h"
+#include <math.h>
 
-/* Number of candidates that are re-ranked at a time: at first about enough for LIMIT 10. */
-#define FIRST_BATCH 16
-#define NEXT_BATCH 8
+#include "hnsw/hnsw_scan.h"
+#include "scan/executor_internals.h"
+#include "scan/table_rows.h"
 
 /* Returns true if the scan searches the graph of a key. */
 static bool
 is_key_wanted(const HnswScan *so, NodeId key)
 {
+	GraphSource *graph = graph_source(so);
 	int from = 0;
-	int end = so->keys.n;
+	int end = graph->keys.n;
 
 	while (from < end)
 	{
 		int middle = from + (end - from) / 2;
 
-		if (so->keys.graphs[middle].key == key)
+		if (graph->keys.graphs[middle].key == key)
 			return true;
-		if (so->keys.graphs[middle].key < key)
+		if (graph->keys.graphs[middle].key < key)
 			from = middle + 1;
 		else
 			end = middle;
@@ -49,20 +50,29 @@ is_row_expected(const HnswScan *so, const Candidate *candidate)
 		   candidate - so->queue.candidates < so->order.first + (double) so->order.nreturned;
 }
 
-bool
-rerank_next(HnswScan *so)
+/* Re-ranks n elements by their rows in the table, and adds these to the results. */
+static void
+rerank_in_table(HnswScan *so, const Candidate *candidates, const ElementRef *refs, int n)
 {
+	for (int i = 0; i < n; i++)
+		if (refs[i].valid && ItemPointerIsValid(&refs[i].row.heap_tid))
+			internals_prefetch_row(so, &refs[i].row.heap_tid);
+	for (int i = 0; i < n; i++)
+		if (refs[i].valid)
+			rows_rerank_element(so, candidates[i].node, &refs[i].row.heap_tid,
+								refs[i].row.duplicates);
+}
+
+void
+rerank_candidates(HnswScan *so, const Candidate *candidates, int n)
+{
+	GraphSource *graph = graph_source(so);
 	bool has_vectors = so->query.given && so->state->vector_quantizer != NULL;
 	bool is_rounded = has_vectors && scan_vectors_are_rounded(so);
-	ElementRef refs[FIRST_BATCH];
-	const Candidate *candidates;
-	int n = queue_take(so, so->queue.next == 0 ? FIRST_BATCH : NEXT_BATCH, &candidates);
+	ElementRef refs[RERANK_BATCH];
 
-	if (n == 0)
-		return false;
-	so->counters.reranked += n;
-	page_store_elements(&so->pages->reader,
-						so->query.given && !has_vectors ? so->query.by_code : NULL, candidates, n,
+	page_store_elements(&graph->pages->reader,
+						so->query.given && !has_vectors ? graph->by_code : NULL, candidates, n,
 						refs);
 	for (int i = 0; i < n; i++)
 	{
@@ -76,21 +86,70 @@ rerank_next(HnswScan *so)
 	}
 	if (has_vectors && scan_reranks_in_table(so))
 	{
-		rows_rerank_elements(so, candidates, refs, n);
-		return true;
+		rerank_in_table(so, candidates, refs, n);
+		return;
 	}
 	if (has_vectors)
-		vectors_rerank(&so->pages->reader, so->query.by_vector, refs, n, so->query.vector_copy);
+		vectors_rerank(&graph->pages->reader, so->query.by_vector, refs, n, graph->vector_copy);
 	for (int i = 0; i < n; i++)
 		if (refs[i].valid)
 		{
 			double dist = is_rounded ? scan_least_dist(so, refs[i].dist) : refs[i].dist;
-			ScanResult *result = results_add(so, candidates[i].node, dist, &refs[i].row.heap_tid,
-											 refs[i].row.duplicates);
+			ScanResult *result = results_add(&so->results, candidates[i].node, dist,
+											 &refs[i].row.heap_tid, refs[i].row.duplicates);
 
 			result->is_bound = is_rounded;
 			if (ItemPointerIsValid(&result->heap_tid) && is_row_expected(so, &candidates[i]))
 				internals_prefetch_row(so, &result->heap_tid);
 		}
-	return true;
+}
+
+void
+rerank_read_bounds(void *arg, Candidate *candidates, int n)
+{
+	const HnswScan *so = arg;
+	GraphSource *graph = graph_source(so);
+	bool has_bounds =
+		so->query.given && so->state->vector_quantizer != NULL && so->type->sketch_dims == 0;
+	NodeId nodes[BOUND_BATCH] = {0};
+	Candidate found[BOUND_BATCH];
+
+	for (int i = 0; i < n; i++)
+		nodes[i] = candidates[i].node;
+	if (has_bounds)
+	{
+		page_store_fetch(&graph->pages->store, nodes, n);
+		nodes_estimate(&graph->pages->reader, graph->by_code, 0, nodes, n, true, found, NULL);
+	}
+	for (int i = 0; i < n; i++)
+	{
+		/* a node that was removed in the meantime is noticed when its element is read */
+		if (has_bounds && found[i].node != NODE_NONE)
+			candidates[i].bound = found[i].bound;
+		else if (so->type->sketch_dims > 0)
+			/* the estimate of a sketch may be wrong by any amount */
+			candidates[i].bound = INFINITY;
+		else if (so->query.given && so->state->vector_quantizer == NULL)
+			/* the estimate is the exact distance, except for rounding */
+			candidates[i].bound = code_rounding(graph->by_code, candidates[i].dist);
+	}
+}
+
+/* Leaves out the rows that are killed, or fail the quals on included columns. */
+int
+rerank_read_duplicates(void *arg, DuplicateCursor *cursor, const ItemPointerData **tids)
+{
+	const HnswScan *so = arg;
+	GraphSource *graph = graph_source(so);
+	int size = so->state->shape.included_size;
+	int n = duplicates_next(&graph->pages->reader, cursor, graph->tids,
+							so->quals != NULL ? graph->included : NULL);
+	int npassing = 0;
+
+	for (int i = 0; i < n; i++)
+		if (!scan_unmark(so, &graph->tids[i]) &&
+			(so->quals == NULL || included_quals_pass(so->quals, graph->included + i * size)))
+			graph->tids[npassing++] = graph->tids[i];
+	*tids = graph->tids;
+	return npassing;
 }

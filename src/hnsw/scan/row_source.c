@@ -5,14 +5,15 @@
  * The row map leads from a row's TID to its element.  An entry may be outdated, so the element is
  * used only if it has this TID.  If the element has duplicates, the row may be in one of its lists,
  * which are read afterwards.  Rows whose element was not found are read from the table.  So each
- * row of the set is returned. An index without a row map has all rows read from the table.
+ * row of the set is returned.
  *
  * Locks: none.
  */
 #include "postgres.h"
 
+#include "hnsw/hnsw_scan.h"
 #include "miscadmin.h"
-#include "scan/scan.h"
+#include "scan/table_rows.h"
 
 /* Elements that are fetched from memory together, while the batch before is estimated. */
 #define BATCH 64
@@ -52,12 +53,13 @@ static void
 estimate_batch(SetScan *set, RowBatch *batch)
 {
 	HnswScan *so = set->so;
-	Candidate *out = queue_reserve(so, batch->n);
+	GraphSource *graph = graph_source(so);
+	Candidate *out = queue_reserve(&so->queue, batch->n);
 	int nout = 0;
 	NodeRow rows[BATCH];
 	Candidate found[BATCH];
 
-	nodes_estimate(&so->pages->reader, so->query.by_code, 0, batch->nodes, batch->n, false, found,
+	nodes_estimate(&graph->pages->reader, graph->by_code, 0, batch->nodes, batch->n, false, found,
 				   rows);
 	for (int i = 0; i < batch->n; i++)
 	{
@@ -76,7 +78,7 @@ estimate_batch(SetScan *set, RowBatch *batch)
 		if (!is_own)
 			add_missing(set, &batch->tids[i]);
 	}
-	queue_added(so, nout);
+	queue_added(&so->queue, nout);
 	so->counters.nodes += batch->n;
 	batch->n = 0;
 }
@@ -87,7 +89,7 @@ next_batch(SetScan *set)
 {
 	RowBatch *filled = &set->batches[set->filling];
 
-	page_store_fetch(&set->so->pages->store, filled->nodes, filled->n);
+	page_store_fetch(&graph_source(set->so)->pages->store, filled->nodes, filled->n);
 	set->filling = 1 - set->filling;
 	if (set->batches[set->filling].n > 0)
 		estimate_batch(set, &set->batches[set->filling]);
@@ -97,7 +99,7 @@ next_batch(SetScan *set)
 static void
 estimate_set(SetScan *set, const RowSet *rows)
 {
-	PageReader *reader = &set->so->pages->reader;
+	PageReader *reader = &graph_source(set->so)->pages->reader;
 	MapCursor map = {0};
 	RowCursor cursor = {0};
 	ItemPointerData tid;
@@ -136,6 +138,7 @@ static void
 add_shared(SetScan *set, RowSet *missing)
 {
 	HnswScan *so = set->so;
+	GraphSource *graph = graph_source(so);
 	SharedElement *shared = (SharedElement *) set->shared.data;
 	int n = set->shared.len / (int) sizeof(SharedElement);
 
@@ -151,17 +154,17 @@ add_shared(SetScan *set, RowSet *missing)
 
 		if (i > 0 && shared[i - 1].candidate.node == shared[i].candidate.node)
 			continue;
-		*queue_reserve(so, 1) = shared[i].candidate;
-		queue_added(so, 1);
+		*queue_reserve(&so->queue, 1) = shared[i].candidate;
+		queue_added(&so->queue, 1);
 		if (ItemPointerIsValid(&shared[i].own_tid))
 			rowset_remove(missing, &shared[i].own_tid);
 		while (cursor.list != NODE_NONE)
 		{
-			int nrows = duplicates_next(&so->pages->reader, &cursor, so->results.tids, NULL);
+			int nrows = duplicates_next(&graph->pages->reader, &cursor, graph->tids, NULL);
 
 			for (int k = 0; k < nrows; k++)
 			{
-				ItemPointerData tid = tid_unmarked(&so->results.tids[k]);
+				ItemPointerData tid = tid_unmarked(&graph->tids[k]);
 
 				rowset_remove(missing, &tid);
 			}
@@ -169,22 +172,14 @@ add_shared(SetScan *set, RowSet *missing)
 	}
 }
 
-static bool
-row_advance(CandidateSource *source, HnswScan *so)
+void
+lookup_set(HnswScan *so)
 {
 	MemoryContext old;
 	SetScan *set;
 	RowSet *missing;
 
 	Assert(so->results.set != NULL && so->query.given);
-	if (source->started)
-		return false;
-	source->target = PG_UINT64_MAX;
-	if (so->sweep == NULL)
-	{
-		rows_rerank_set(so, so->results.set);
-		return true;
-	}
 	old = MemoryContextSwitchTo(so->scan_cxt);
 	set = palloc0(sizeof(SetScan));
 	set->so = so;
@@ -196,14 +191,4 @@ row_advance(CandidateSource *source, HnswScan *so)
 	add_shared(set, missing);
 	rows_rerank_set(so, missing);
 	MemoryContextSwitchTo(old);
-	return true;
-}
-
-CandidateSource *
-row_source_create(HnswScan *so)
-{
-	CandidateSource *source = palloc0(sizeof(CandidateSource));
-
-	source->advance = row_advance;
-	return source;
 }

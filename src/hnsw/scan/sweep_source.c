@@ -16,26 +16,14 @@
 
 #include "access/relscan.h"
 #include "cacheline.h"
+#include "hnsw/hnsw_scan.h"
 #include "miscadmin.h"
-#include "scan/scan.h"
-
-typedef struct SweepSource
-{
-	CandidateSource source; /* first: CandidateSource is cast to SweepSource */
-	BlockNumber next;       /* to read */
-	BlockNumber end;
-	BufferAccessStrategy strategy;
-	/* with key columns: the next element of the key before keys.graphs[next_key] */
-	KeyCursor elements;
-	int next_key;
-	VisitedSet *met; /* during recovery, since an element of a key may be read twice */
-} SweepSource;
 
 /* Makes an element a candidate; returns false if none of its rows can be returned. */
 static bool
 read_slot(const HnswScan *so, NodeId node, Slot *slot, Candidate *out)
 {
-	const PageLayout *layout = &so->state->layout;
+	const PageLayout *layout = &graph_state(so->state)->layout;
 	bool single = slot->next == NODE_NONE;
 	bool uniform = single || *(const volatile uint16 *) &slot->uniform;
 	ItemPointerData tid;
@@ -53,7 +41,7 @@ read_slot(const HnswScan *so, NodeId node, Slot *slot, Candidate *out)
 					(so->results.set != NULL && !rowset_has(so->results.set, &tid)))))
 		return false;
 	if (so->query.given)
-		dist = code_distance(so->query.by_code, slot_code(layout, slot), NULL);
+		dist = code_distance(graph_source(so)->by_code, slot_code(layout, slot), NULL);
 	*out = (Candidate){
 		.dist = isnan(dist) ? INFINITY : dist, .node = node, .generation = slot->generation};
 	return true;
@@ -63,7 +51,7 @@ read_slot(const HnswScan *so, NodeId node, Slot *slot, Candidate *out)
 static int
 read_page(const HnswScan *so, BlockNumber block, Page page, Candidate *out)
 {
-	const PageLayout *layout = &so->state->layout;
+	const PageLayout *layout = &graph_state(so->state)->layout;
 	uint32 used = Min(page_tail(page)->used, layout->slots_per_page);
 	int n = 0;
 
@@ -78,9 +66,9 @@ read_page(const HnswScan *so, BlockNumber block, Page page, Candidate *out)
 
 /* Reads the next page that has candidates; returns how many there are. */
 static int
-read_pages(SweepSource *sweep, HnswScan *so, Candidate *out)
+read_pages(Sweep *sweep, HnswScan *so, Candidate *out)
 {
-	PageReader *reader = &so->pages->reader;
+	PageReader *reader = &graph_source(so)->pages->reader;
 	int n = 0;
 
 	while (n == 0 && sweep->next < sweep->end)
@@ -102,21 +90,22 @@ read_pages(SweepSource *sweep, HnswScan *so, Candidate *out)
 
 /* Reads the next elements of the scan's keys, at most as many as fit a page. */
 static int
-read_keys(SweepSource *sweep, HnswScan *so, Candidate *out)
+read_keys(Sweep *sweep, HnswScan *so, Candidate *out)
 {
-	PageReader *reader = &so->pages->reader;
+	GraphSource *graph = graph_source(so);
+	PageReader *reader = &graph->pages->reader;
 	int n = 0;
 
 	CHECK_FOR_INTERRUPTS();
-	while (n < so->state->layout.slots_per_page)
+	while (n < graph_state(so->state)->layout.slots_per_page)
 	{
 		NodeId node;
 		Slot *slot;
 		Buffer buffer;
 
-		while (sweep->elements.next == NODE_NONE && sweep->next_key < so->keys.n)
+		while (sweep->elements.next == NODE_NONE && sweep->next_key < graph->keys.n)
 		{
-			const KeyRef *key = &so->keys.graphs[sweep->next_key++];
+			const KeyRef *key = &graph->keys.graphs[sweep->next_key++];
 
 			sweep->elements = (KeyCursor){.key = key->key, .next = key->newest};
 		}
@@ -131,9 +120,8 @@ read_keys(SweepSource *sweep, HnswScan *so, Candidate *out)
 	return n;
 }
 
-/* Goes back to the start of the index. */
-static void
-sweep_begin(SweepSource *sweep, HnswScan *so)
+void
+sweep_begin(Sweep *sweep, HnswScan *so)
 {
 	MemoryContext old = MemoryContextSwitchTo(so->scan_cxt);
 
@@ -142,7 +130,7 @@ sweep_begin(SweepSource *sweep, HnswScan *so)
 	sweep->elements.next = NODE_NONE;
 	sweep->next_key = 0;
 	sweep->met = NULL;
-	if (so->pages->reader.lock && so->state->shape.nkeys > 0)
+	if (graph_source(so)->pages->reader.lock && so->state->shape.nkeys > 0)
 	{
 		sweep->met = palloc(sizeof(VisitedSet));
 		visited_init(sweep->met);
@@ -153,34 +141,19 @@ sweep_begin(SweepSource *sweep, HnswScan *so)
 	MemoryContextSwitchTo(old);
 }
 
-static bool
-sweep_advance(CandidateSource *source, HnswScan *so)
+bool
+sweep_advance(Sweep *sweep, HnswScan *so)
 {
-	SweepSource *sweep = (SweepSource *) source;
 	int n;
 
-	if (!source->started)
-		sweep_begin(sweep, so);
-	else if (so->query.given)
-		return false;
 	do
 	{
-		Candidate *out = queue_reserve(so, so->state->layout.slots_per_page);
+		Candidate *out = queue_reserve(&so->queue, graph_state(so->state)->layout.slots_per_page);
 
 		n = so->state->shape.nkeys > 0 ? read_keys(sweep, so, out) : read_pages(sweep, so, out);
-		queue_added(so, n);
-		queue_limit_memory(so, n == 0);
+		queue_added(&so->queue, n);
+		queue_limit_memory(&so->queue, scan_memory(so), n == 0);
 		so->counters.swept += n;
 	} while (n > 0 && so->query.given);
-	source->target = PG_UINT64_MAX;
 	return n > 0 || so->query.given;
-}
-
-CandidateSource *
-sweep_source_create(HnswScan *so)
-{
-	SweepSource *sweep = palloc0(sizeof(SweepSource));
-
-	sweep->source.advance = sweep_advance;
-	return &sweep->source;
 }

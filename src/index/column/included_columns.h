@@ -21,7 +21,7 @@
 #include "postgres.h"
 
 #include "fmgr.h"
-#include "hnsw/node/node.h"
+#include "index/metapage.h"
 #include "utils/rel.h"
 
 /* Maximum size of the values of all columns, in bytes, without the null flags. */

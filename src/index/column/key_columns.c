@@ -54,7 +54,7 @@ key_columns_open(Relation index, const IndexState *state)
 		return NULL;
 	columns = palloc0(sizeof(KeyColumns));
 	columns->n = state->shape.nkeys;
-	columns->room = key_room(&state->layout);
+	columns->room = state->key_room;
 	columns->stored = palloc(columns->room);
 	for (int i = 0; i < columns->n; i++)
 		open_column(index, i, &columns->columns[i]);
@@ -431,28 +431,16 @@ next_choices(KeySearch *search)
 	return false;
 }
 
-/* Sorts KeyRefs by address, for qsort(). */
-static int
-compare_refs(const void *a, const void *b)
-{
-	NodeId x = ((const KeyRef *) a)->key;
-	NodeId y = ((const KeyRef *) b)->key;
-
-	return (x > y) - (x < y);
-}
-
-int
-key_columns_find(KeyColumns *columns, PageReader *reader, ScanKey keys, int nkeys, KeyRef **refs)
+void
+key_columns_each(KeyColumns *columns, Relation index, ScanKey keys, int nkeys,
+				 void (*visit)(const KeyProbe *probe, void *arg), void *arg)
 {
 	KeySearch search = {.columns = columns};
-	int size = 16;
-	int n = 0;
 
-	read_conditions(columns, reader->index, keys, nkeys, &search);
-	*refs = palloc(size * sizeof(KeyRef));
+	read_conditions(columns, index, keys, nkeys, &search);
 	for (int i = 0; i < columns->n; i++)
 		if (search.suppliers[i]->n == 0)
-			return 0;
+			return;
 	/* the choices are distinct, so no key is found twice */
 	do
 	{
@@ -462,10 +450,6 @@ key_columns_find(KeyColumns *columns, PageReader *reader, ScanKey keys, int nkey
 		for (int i = 0; i < columns->n; i++)
 			probe.hash =
 				add_hash(probe.hash, search.suppliers[i]->choices[search.suppliers[i]->at].bits);
-		if (n == size)
-			*refs = repalloc_huge(*refs, (Size) (size *= 2) * sizeof(KeyRef));
-		n += key_find(reader, &probe, &(*refs)[n]);
+		visit(&probe, arg);
 	} while (next_choices(&search));
-	qsort(*refs, n, sizeof(KeyRef), compare_refs);
-	return n;
 }

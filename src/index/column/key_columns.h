@@ -19,8 +19,23 @@
 
 #include "access/skey.h"
 #include "fmgr.h"
-#include "hnsw/node/node.h"
+#include "index/state.h"
 #include "utils/rel.h"
+
+/* A key to be searched for. */
+typedef struct KeyProbe
+{
+	uint64 hash; /* hash of the value */
+	/*
+	 * Returns true if `key`, the value of a stored key, is the wanted one. Called without page
+	 * locks.
+	 */
+	bool (*equals)(const char *key, Size size, void *arg);
+	void *arg;
+	/* The value to be stored if the key is added. */
+	const char *value;
+	Size size; /* at most IndexState.key_room */
+} KeyProbe;
 
 /* A column before the vector. */
 typedef struct KeyColumn
@@ -56,12 +71,11 @@ extern KeyColumns *key_columns_open(Relation index, const IndexState *state);
 extern void key_columns_probe(KeyColumns *columns, Relation index, const Datum *values,
 							  const bool *isnull, KeyProbe *probe);
 /*
- * Finds the keys that satisfy all conditions of a scan, and returns their number. *refs is
- * allocated in the current context, sorted by address, and has no duplicates. Raises an error if a
- * key column has no condition. The caller holds no page lock.
+ * Calls `visit` with a probe for each key that may satisfy the conditions of a scan. No key matches
+ * two probes. Raises an error if a key column has no condition.
  */
-extern int key_columns_find(KeyColumns *columns, PageReader *reader, ScanKey keys, int nkeys,
-							KeyRef **refs);
+extern void key_columns_each(KeyColumns *columns, Relation index, ScanKey keys, int nkeys,
+							 void (*visit)(const KeyProbe *probe, void *arg), void *arg);
 /* Reads the values of a stored key; returns false if it is malformed. */
 extern bool key_columns_read(const KeyColumns *columns, const char *key, Size size, Datum *values,
 							 bool *isnull);

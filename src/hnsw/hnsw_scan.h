@@ -1,0 +1,119 @@
+/*
+ * hnsw_scan.h: the state of a scan of an hnsw index, for hnsw_scan.c and the files in scan/.
+ */
+#ifndef HNSWC_HNSW_SCAN_H
+#define HNSWC_HNSW_SCAN_H
+
+#include "postgres.h"
+
+#include "hnsw/node/node.h"
+#include "scan/scan.h"
+#include "scan/strategy.h"
+
+/* Constant part of a search's cost, with m = 16. */
+#define COST_OF_SEARCH 400.0
+
+/* Cost of estimating the distance of an element if all are read in physical order. */
+#define COST_OF_LISTED_ROW 0.15
+
+/* The graphs that a scan searches: one, or one for each key that its conditions select. */
+typedef struct ScanGraphs
+{
+	KeyColumns *columns; /* NULL if the index has no key columns */
+	KeyRef *graphs;      /* in order of their keys */
+	int n;
+	KeyRef whole; /* the graph of an index without key columns */
+} ScanGraphs;
+
+/* The position of a sweep. */
+typedef struct Sweep
+{
+	BlockNumber next; /* to read */
+	BlockNumber end;
+	BufferAccessStrategy strategy;
+	/* with key columns: the next element of the key before keys.graphs[next_key] */
+	KeyCursor elements;
+	int next_key;
+	VisitedSet *met; /* during recovery, since an element of a key may be read twice */
+} Sweep;
+
+typedef struct GraphSource
+{
+	CandidateSource source; /* first: CandidateSource is cast to GraphSource */
+	PageStore *pages;
+	ScanGraphs keys;
+	GraphSearch *search;
+	uint64 nbefore; /* candidates that left the pool when it was emptied */
+	Sweep sweep;
+	CodeQuery *by_code; /* the query, prepared for the codes in nodes */
+	void *code_memory;  /* of by_code */
+	void *scratch;
+	char *vector_copy;     /* room for a stored vector */
+	ItemPointerData *tids; /* room for a list of duplicates */
+	char *included;        /* and for its included columns */
+} GraphSource;
+
+/* Returns the state of a scan of an hnsw index. */
+static inline GraphSource *
+graph_source(const HnswScan *so)
+{
+	return (GraphSource *) so->search;
+}
+
+/* Removes the mark from a TID that was read from a slot. Returns true if its row is skipped. */
+static inline bool
+scan_unmark(const HnswScan *so, ItemPointerData *tid)
+{
+	bool is_killed = tid_is_killed(tid);
+
+	*tid = tid_unmarked(tid);
+	return is_killed && scan_skips_killed(so);
+}
+
+/* width.c */
+
+/* Returns the cost of a search for `width` candidates in a graph with `rows` elements. */
+extern double search_cost(int m, double width, double rows);
+
+/*
+ * Returns the width of a search for `wanted` rows that pass a filter: the number of candidates to
+ * look for. With this width, the search misses as few of these rows as a search with ef_search
+ * misses of the nearest 10.
+ *
+ * `selectivity` is the fraction of the rows near the query that pass. `planned` is the fraction of
+ * all rows that the planner expects to pass. The fewer rows pass, the wider the search. But wide
+ * searches miss less, so the part of ef_search that exceeds the wanted rows is only multiplied by 1
+ * / sqrt(selectivity). If `planned` is greater than `selectivity`, the rows that pass are in other
+ * regions than the query, and few links lead there. Then this part is greater, up to 1 /
+ * selectivity times.
+ */
+extern double search_width(int ef_search, double wanted, double selectivity, double planned);
+
+/*
+ * Returns the width of a search of the graph for `wanted` rows if this fraction of the rows near
+ * the query passes the filter; see search_width().
+ */
+extern double scan_width(const HnswScan *so, double wanted, double selectivity);
+
+/* rerank.c: see ScanMethods */
+
+extern void rerank_candidates(HnswScan *so, const Candidate *candidates, int n);
+extern void rerank_read_bounds(void *arg, Candidate *candidates, int n);
+extern int rerank_read_duplicates(void *arg, DuplicateCursor *cursor, const ItemPointerData **tids);
+
+/* row_source.c */
+
+/* Adds the rows of so->results.set to the queue, or to the results if the row map lacks them. */
+extern void lookup_set(HnswScan *so);
+
+/* sweep_source.c */
+
+/* Goes back to the start of the index. */
+extern void sweep_begin(Sweep *sweep, HnswScan *so);
+/*
+ * Queues all elements. If the scan has no query vector, queues only the next few, and returns false
+ * at the end.
+ */
+extern bool sweep_advance(Sweep *sweep, HnswScan *so);
+
+#endif /* HNSWC_HNSW_SCAN_H */

@@ -1,0 +1,50 @@
+/*
+ * width.c: the number of candidates that a search of a graph looks for, and its cost.
+ */
+#include "postgres.h"
+
+#include <math.h>
+
+#include "hnsw/hnsw_scan.h"
+
+/* Number of candidates that a search looks for, per wanted row. */
+#define WIDTH_PER_ROW 1.15
+
+/* Below a rank node, ef_search is at least half the square root of the rows, up to this. */
+#define MAX_RANK_WIDTH 500
+
+double
+search_cost(int m, double width, double rows)
+{
+	double visits = (COST_OF_SEARCH + COST_PER_CANDIDATE * width) * m / 16;
+
+	/* in a small graph, most neighbors have been visited before */
+	return visits * rows / (visits + rows);
+}
+
+double
+search_width(int ef_search, double wanted, double selectivity, double planned)
+{
+	double width = WIDTH_PER_ROW * wanted;
+
+	Assert(selectivity > 0 && selectivity <= 1 && planned >= 0 && planned <= 1);
+	return (width + Max(ef_search - width, 0) * sqrt(Max(planned, selectivity))) / selectivity;
+}
+
+double
+scan_width(const HnswScan *so, double wanted, double selectivity)
+{
+	double planned = scan_planned_selectivity(so);
+	int ef_search = so->settings.ef_search;
+
+	/* in a large graph, the default width misses too many of the rows with the best scores */
+	if (so->nodes.rank != NULL)
+		ef_search = Max(ef_search, (int) Min(sqrt(so->nrows) / 2, MAX_RANK_WIDTH));
+	/*
+	 * A wide search misses fewer nodes of the graph, but the errors of coarse codes remain. So the
+	 * width has to grow faster with the number of rows that do not pass.
+	 */
+	if (so->state->shape.spec.bits < CODE_FINE_BITS)
+		planned = sqrt(Max(planned, selectivity));
+	return search_width(ef_search, wanted, selectivity, planned);
+}

@@ -1,0 +1,58 @@
+/*
+ * entry.h: how code that serves all kinds of index refers to their entries.
+ */
+#ifndef HNSWC_ENTRY_H
+#define HNSWC_ENTRY_H
+
+#include "postgres.h"
+
+#include "storage/itemptr.h"
+
+/*
+ * Address of a node, which only the kind can interpret. It is 4 aligned bytes, so that it is read
+ * and written atomically.
+ */
+typedef uint32 NodeId;
+
+#define NODE_NONE ((NodeId) 0)
+
+/*
+ * Detects cycles in a linked list of slots. Remembers one slot of the list, and replaces it after
+ * 1, 2, 4, ... steps (Brent, "An improved Monte Carlo factorization algorithm", 1980). Initialized
+ * with zeros.
+ */
+typedef struct ChainGuard
+{
+	NodeId remembered;
+	uint64 steps; /* since `remembered` was replaced */
+	uint64 limit; /* replace `remembered` after this number of steps */
+} ChainGuard;
+
+/* A position in an element's lists of duplicates. May be kept as long as the scan's snapshot. */
+typedef struct DuplicateCursor
+{
+	NodeId owner;
+	NodeId list; /* the next list to read, or NODE_NONE */
+	ChainGuard guard;
+} DuplicateCursor;
+
+/* A row that a scan has found dead to all transactions. */
+typedef struct DeadRow
+{
+	ItemPointerData tid;
+	/* Reads the table again. Returns false if a new row has taken the TID meanwhile. */
+	bool (*is_still_dead)(const struct DeadRow *row);
+	void *arg;
+} DeadRow;
+
+/*
+ * Returns true if a TID in the index belongs to the dead row. The caller holds a lock that keeps
+ * the entry from being removed or replaced until it has been marked.
+ */
+static inline bool
+dead_row_is_at(const DeadRow *row, const ItemPointerData *stored)
+{
+	return memcmp(stored, &row->tid, sizeof(ItemPointerData)) == 0 && row->is_still_dead(row);
+}
+
+#endif /* HNSWC_ENTRY_H */

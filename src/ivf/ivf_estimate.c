@@ -1,0 +1,40 @@
+/*
+ * ivf_estimate.c: the size of an ivfflat index that does not exist yet, for hnsw_estimate().
+ */
+#include "postgres.h"
+
+#include <math.h>
+
+#include "admin/admin.h"
+#include "ivf/ivf.h"
+#include "ivf/ivf_partition.h"
+
+/* A build makes more leaves than planned by this factor, because it splits long ones. */
+#define LEAVES_EXCESS 1.15
+
+/* The leaves of a new index have between a half and one and a half times the average rows. */
+void
+estimate_lists(const IndexShape *shape, double rows, IndexEstimate *estimate)
+{
+	const IvfIndex *ivf = ivf_index_create(shape, NULL);
+	double nleaves = rows > 0 ? Max(rint(LEAVES_EXCESS * rows / IVF_LIST_ROWS), 1) : 0;
+	double nparents = nleaves > 1 ? ceil(nleaves / IVF_LIST_ROWS) : 0;
+	double pages = 0;
+	double capacity = 0;
+
+	for (int i = 0; i < 16 && nleaves > 0; i++)
+	{
+		double slots = ceil(rows / nleaves * (nleaves > 1 ? 0.5 + i / 15.0 : 1));
+		int size_class = ivf_size_class(&ivf->leaves, (uint32) slots);
+
+		pages += nleaves / 16 * ivf_class_pages(size_class);
+		capacity += nleaves / 16 * ivf->leaves.layouts[size_class].capacity;
+	}
+	if (nparents > 0)
+		pages += nparents * ivf_class_pages(ivf_size_class(
+								&ivf->inner, (uint32) (nleaves / nparents) + IVF_SPARE_SLOTS));
+	estimate->vector_pages = rint(capacity * ivf->leaves.vector_size / PAGE_STREAM_SIZE);
+	estimate->node_pages = ceil(pages) - estimate->vector_pages;
+	estimate->other_pages = ivf->first_block;
+	estimate->build_bytes = ivf_build_memory(ivf, rows);
+}
