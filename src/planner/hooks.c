@@ -46,13 +46,11 @@ plan_query(PLANNER_PARAMETERS)
 	planner_hook_type plan = previous_planner ? previous_planner : standard_planner;
 	PlannerGlobal *inlined;
 	PlannedStmt *stmt;
-	bool is_search;
 
 	if (!hnsw_rewrite)
 		return plan(PLANNER_ARGUMENTS(parse));
-	is_search = chain_in_query(parse);
-	inlined = rewrite_inline_functions(parse, is_search);
-	if (!is_search && inlined == NULL)
+	inlined = rewrite_inline_functions(parse);
+	if (inlined == NULL && !chain_in_query(parse))
 		return plan(PLANNER_ARGUMENTS(parse));
 	rewrite_queries(parse, query_string, params);
 	stmt = shard_plan(PLANNER_ARGUMENTS(parse), plan);

@@ -122,7 +122,7 @@ SELECT * FROM ask('WITH a AS (SELECT target() AS v, 3 AS k),
 SELECT * FROM ask('WITH a AS (SELECT target() AS v) SELECT k, (SELECT string_agg(id::text, '','')
 	FROM (SELECT b.id FROM item b, a WHERE b.kind = k ORDER BY b.v <=> a.v LIMIT 2) x)
 	FROM generate_series(1, 2) k, a a2');
--- outer joins: the vector is null if there is no row
+-- outer joins are not rewritten; the vector is null if there is no row
 SELECT * FROM ask('WITH a AS MATERIALIZED (SELECT target() AS v) SELECT b.id
 	FROM item b LEFT JOIN a ON true ORDER BY b.v <=> a.v LIMIT 3');
 SELECT *

@@ -60,6 +60,76 @@ like(
 	qr/\(b\.tenant = a\.tenant\).*ORDER BY \(\( SELECT/s,
 	'a rewrite keeps equalities');
 
+# Citus refuses these forms if they are rewritten. They reach it unchanged, and have the same plan.
+$node->safe_psql(
+	'postgres', q{
+	CREATE TABLE s (tenant int, id int, v vector(2), w vector(2), PRIMARY KEY (tenant, id))
+		PARTITION BY LIST (tenant);
+	CREATE TABLE s_all (w vector(2), v vector(2), id int NOT NULL, tenant int NOT NULL);
+	ALTER TABLE s ATTACH PARTITION s_all DEFAULT;
+	CREATE TABLE r (id int PRIMARY KEY, v vector(2));
+	CREATE INDEX ON r USING hnsw (v vector_l2_ops);
+	CREATE FUNCTION two(n int) RETURNS SETOF int LANGUAGE sql IMMUTABLE
+		AS 'SELECT n UNION ALL SELECT n + 1';
+	CREATE FUNCTION near_s(q vector) RETURNS SETOF int LANGUAGE sql STABLE
+		AS 'SELECT id FROM s ORDER BY v <-> q LIMIT 3';
+});
+my $self_join = 'SELECT b.id FROM s a, s b WHERE a.tenant = 7 AND a.id = 7 AND b.tenant = a.tenant';
+my $union = '(SELECT * FROM s WHERE id < 5 UNION ALL SELECT * FROM s WHERE id > 9) u';
+my $by_zero = q{ORDER BY v <-> '[0,0]'};
+my @refused = (
+	"$self_join AND NOT EXISTS (SELECT FROM s WHERE s.tenant = a.tenant AND s.id = b.id + 50)
+		ORDER BY a.v <-> b.v LIMIT 3",
+	'SELECT s.id FROM r LEFT JOIN s ON true WHERE r.id = 1 ORDER BY s.v <-> r.v LIMIT 3',
+	'SELECT f.id FROM s o, LATERAL (SELECT b.id FROM s b,
+		(SELECT avg(v) v FROM s WHERE tenant = o.tenant) a
+		WHERE b.tenant = o.tenant ORDER BY a.v <-> b.v LIMIT 1) f WHERE o.id = 7',
+	"SELECT id FROM $union WHERE EXISTS (SELECT FROM s WHERE tenant = u.tenant AND id = u.id + 10)
+		$by_zero LIMIT 3",
+	"SELECT u FROM s, two(id) u $by_zero LIMIT 2",
+	'SELECT a.id FROM s a JOIN s b USING (id), r WHERE r.id = 1 ORDER BY a.v <-> r.v LIMIT 3',
+	# others of these kinds
+	'SELECT a.id FROM r, s a LEFT JOIN s b USING (id) WHERE r.id = 1 ORDER BY a.v <-> r.v LIMIT 3',
+	'SELECT (WITH a AS (SELECT avg(v) v FROM s WHERE tenant = o.tenant)
+		SELECT (SELECT id FROM s, a ORDER BY a.v <-> s.v LIMIT 1)) FROM s o',
+	"SELECT (SELECT max(id) FROM s WHERE tenant = u.tenant) FROM $union $by_zero LIMIT 3",
+	"SELECT (SELECT id FROM $union WHERE tenant = o.tenant $by_zero LIMIT 1) FROM s o",
+	'SELECT n FROM s, near_s(v) n');
+# These forms are rewritten, but only if they can use an index.
+my @plain = (
+	"$self_join ORDER BY a.v <-> b.v LIMIT 3",
+	'SELECT s.id FROM r, s WHERE r.id = 1 ORDER BY s.v <-> r.v LIMIT 3',
+	'WITH a AS (SELECT avg(v) v FROM r) SELECT id FROM s, a ORDER BY a.v <-> s.v LIMIT 3',
+	"SELECT id FROM $union $by_zero LIMIT 3",
+	"SELECT id FROM s WHERE tenant IN (SELECT id FROM r WHERE id < 3) $by_zero LIMIT 3",
+	q{SELECT * FROM near_s('[0,0]')},
+	q{WITH c AS (TABLE s) SELECT id FROM c ORDER BY round(v <-> '[0,0]') LIMIT 3},
+	"SELECT rank() OVER ($by_zero) FROM s ORDER BY 1 LIMIT 3",
+	"SELECT FROM (SELECT rank() OVER ($by_zero) FROM s) n WHERE rank < 3");
+
+# Returns the queries whose text, as the other extension gets it, or plan depends on hnswc.rewrite.
+sub rewritten
+{
+	my @queries = @_;
+	my ($on, $off) = map {
+		local $ENV{PGOPTIONS} = "$orders[0] -c other_planner.show=sql -c hnswc.rewrite=$_";
+		my (undef, $plans, $texts) = $node->psql(
+			'postgres',
+			join('', map { "$_; EXPLAIN (COSTS OFF) $_;\n\\echo NEXT\n\\warn NEXT\n" } @queries),
+			on_error_die => 1);
+		[ map { (split /NEXT/, $plans)[$_] . (split /NEXT/, $texts)[$_] } 0 .. $#queries ];
+	} qw(on off);
+	return [ @queries[ grep { $on->[$_] ne $off->[$_] } 0 .. $#queries ] ];
+}
+
+is_deeply(rewritten(@refused, @plain), [], 'no rewrite without an index');
+$node->safe_psql('postgres',
+	'CREATE INDEX ON s USING hnsw (v vector_ip_ops); CREATE INDEX ON s USING hnsw (w vector_l2_ops)'
+);
+is_deeply(rewritten(@refused, @plain), [], 'no rewrite with indexes for other searches');
+$node->safe_psql('postgres', 'CREATE INDEX ON s_all USING hnsw (v vector_l2_ops)');
+is_deeply(rewritten(@refused, @plain), \@plain, 'only plain forms are rewritten with an index');
+
 # Queries, in which $1 is 0, and their results.
 my $near = q{ORDER BY v <-> '[0,0]' LIMIT 3};
 my $like_a = 'ORDER BY a.v <-> b.v LIMIT 3';

@@ -70,8 +70,9 @@ unrounded(Chain *chain)
 
 /* Replaces ORDER BY round(distance) LIMIT k by ORDER BY distance LIMIT k. */
 static void
-order_by_unrounded(Query *query)
+order_by_unrounded(const QueryLevel *level)
 {
+	Query *query = level->query;
 	Node *rounded = order_first_key(query);
 	Node *expr;
 	Chain chain;
@@ -83,7 +84,7 @@ order_by_unrounded(Query *query)
 	if (!chain_find(rounded, &chain))
 		return;
 	expr = unrounded(&chain);
-	if (expr != NULL)
+	if (expr != NULL && rewrite_has_index(level, 0, expr))
 		order_replace_key(query, expr);
 }
 
@@ -103,11 +104,11 @@ rewrite_query(Node *node, void *arg)
 	if (!IsA(node, Query))
 		return expression_tree_walker(node, rewrite_query, outer);
 	rewrite_limit_ranks(&level);
-	rewrite_order_by_rank(query);
+	rewrite_order_by_rank(&level);
 	if (expr_has_distance(order_first_key(query)) && !order_is_too_deep(query))
 	{
-		order_by_unrounded(query);
-		rewrite_limit_union(query);
+		order_by_unrounded(&level);
+		rewrite_limit_union(&level);
 		rewrite_one_row_table(&level);
 		rewrite_filter_by_keys(&level);
 	}

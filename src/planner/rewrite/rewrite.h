@@ -8,7 +8,8 @@
  *	rewrite_one_row.c  distances from a value in a table of one row
  *	rewrite_keys.c     conditions on other tables that select a few keys
  *	rewrite_join.c     for the previous two: joins, and subqueries for their tables
- *	rewrite_cte.c      finds WITH queries
+ *	rewrite_cte.c      finds WITH queries and subqueries, and tells whether they are correlated
+ *	rewrite_index.c    whether a table has an index that a rewritten query can use
  */
 #ifndef HNSWC_REWRITE_H
 #define HNSWC_REWRITE_H
@@ -24,9 +25,9 @@
 typedef struct QueryLevel
 {
 	Query *query;
-	struct QueryLevel *outer; /* NULL for the outermost */
-	const char *text;         /* of the statement */
-	ParamListInfo params;     /* the values of the statement's parameters; NULL if not known */
+	const struct QueryLevel *outer; /* NULL for the outermost */
+	const char *text;               /* of the statement */
+	ParamListInfo params; /* the values of the statement's parameters; NULL if not known */
 } QueryLevel;
 
 /* rewrite.c */
@@ -43,15 +44,36 @@ extern void rewrite_queries(Query *parse, const char *text, ParamListInfo params
 extern CommonTableExpr *cte_named(const Query *query, const char *name);
 /* Returns the WITH query that an entry of a query's FROM refers to, or NULL for other entries. */
 extern CommonTableExpr *cte_of(const QueryLevel *level, const RangeTblEntry *rte);
+/*
+ * Returns true and fills *inner if an entry of FROM is a subquery, or the only use of a WITH query.
+ */
+extern bool subquery_of(const QueryLevel *level, const RangeTblEntry *rte, QueryLevel *inner);
+/*
+ * Returns true if a query or one of the WITH queries in its FROM uses columns of outer queries, or
+ * if its subqueries use its own columns. Row-level security policies do not count.
+ */
+extern bool subquery_is_correlated(const QueryLevel *level);
+
+/* rewrite_index.c */
+
+/*
+ * Returns true if an index or another server can search a table of a query by a distance in `expr`.
+ * If `table` is 0, any of its tables counts. Locks indexes and child tables for a moment.
+ */
+extern bool rewrite_has_index(const QueryLevel *level, Index table, Node *expr);
+/*
+ * Returns true if a query, or one inside it, returns or sorts by such a distance. With
+ * `only_foreign`, indexes do not count.
+ */
+extern bool rewrite_has_search(Query *query, bool only_foreign);
 
 /* rewrite_function.c */
 
 /*
- * Replaces calls of SQL functions in FROM by their queries, if these have a distance or if the
- * statement has one (`is_search`). Returns what the plan then depends on, in invalItems and
- * dependsOnRole; NULL if nothing was replaced.
+ * Replaces calls of SQL functions in FROM by their queries, if these have a search. Returns what
+ * the plan then depends on, in invalItems and dependsOnRole; NULL if nothing was replaced.
  */
-extern PlannerGlobal *rewrite_inline_functions(Query *parse, bool is_search);
+extern PlannerGlobal *rewrite_inline_functions(Query *parse);
 
 /* rewrite_window.c */
 
@@ -59,7 +81,7 @@ extern PlannerGlobal *rewrite_inline_functions(Query *parse, bool is_search);
  * Replaces ORDER BY rank by an order by the distance and then the rank, if `rank` numbers the rows
  * by their distance.
  */
-extern void rewrite_order_by_rank(Query *query);
+extern void rewrite_order_by_rank(const QueryLevel *level);
 /* For WHERE rank <= k, adds a LIMIT to the subquery that numbers its rows by their distance. */
 extern void rewrite_limit_ranks(const QueryLevel *level);
 
@@ -68,7 +90,7 @@ extern void rewrite_limit_ranks(const QueryLevel *level);
 /* rewrite_union.c */
 
 /* If a query searches a UNION ALL, gives its ORDER BY and LIMIT to the queries of the UNION ALL. */
-extern void rewrite_limit_union(Query *query);
+extern void rewrite_limit_union(const QueryLevel *level);
 
 /* rewrite_one_row.c */
 
@@ -93,16 +115,14 @@ typedef struct Joins
 {
 	/* Tables whose rows pass all conditions of WHERE before an outer join can make them null. */
 	Bitmapset *inner;
-	List *outer;  /* the outer joins of these, as JoinExpr */
-	List *places; /* addresses of WHERE and of the ON clauses of inner joins, as Node ** */
+	bool has_others; /* FROM also has tables that are not in `inner` */
+	List *places;    /* addresses of WHERE and of the ON clauses of inner joins, as Node ** */
 } Joins;
 
 /* Fills *joins. Does not change the query. */
 extern void joins_find(const Query *query, Joins *joins);
 /* Returns the conditions of WHERE and of the inner joins. All rows of the query pass them. */
 extern List *joins_conditions(const Joins *joins);
-/* Returns the tables whose columns an expression uses. */
-extern Bitmapset *joins_tables_in(const Query *query, Node *expr);
 /*
  * Returns the conditions among joins_conditions() that depend only on one table and on the tables
  * `given`, and are not volatile.

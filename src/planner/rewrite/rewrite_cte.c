@@ -1,8 +1,9 @@
 /*
- * rewrite_cte.c: finds the WITH queries that a query refers to.
+ * rewrite_cte.c: the WITH queries and subqueries that a query refers to.
  */
 #include "postgres.h"
 
+#include "nodes/nodeFuncs.h"
 #include "planner/rewrite/rewrite.h"
 
 CommonTableExpr *
@@ -24,4 +25,50 @@ cte_of(const QueryLevel *level, const RangeTblEntry *rte)
 	for (Index up = rte->ctelevelsup; level != NULL && up > 0; up--)
 		level = level->outer;
 	return level != NULL ? cte_named(level->query, rte->ctename) : NULL;
+}
+
+bool
+subquery_of(const QueryLevel *level, const RangeTblEntry *rte, QueryLevel *inner)
+{
+	const CommonTableExpr *cte = cte_of(level, rte);
+
+	*inner = (QueryLevel){rte->subquery, level, level->text, level->params};
+	if (cte == NULL)
+		return rte->rtekind == RTE_SUBQUERY;
+	inner->query = castNode(Query, cte->ctequery);
+	for (Index up = rte->ctelevelsup; up > 0; up--)
+		inner->outer = inner->outer->outer;
+	return cte->cterefcount == 1 && !cte->cterecursive;
+}
+
+/* Returns true if a node has a column of an outer query that is at least *depth levels above it. */
+static bool
+find_outer_column(Node *node, void *depth)
+{
+	Index below = *(Index *) depth + 1;
+
+	if (node == NULL)
+		return false;
+	if (IsA(node, Var))
+		return ((Var *) node)->varlevelsup >= Max(*(Index *) depth, 1);
+	if (IsA(node, Query))
+		return query_tree_walker((Query *) node, find_outer_column, &below, 0);
+	return expression_tree_walker(node, find_outer_column, depth);
+}
+
+bool
+subquery_is_correlated(const QueryLevel *level)
+{
+	Index depth = 0;
+	ListCell *cell;
+
+	foreach (cell, level->query->rtable)
+	{
+		const RangeTblEntry *rte = lfirst(cell);
+		const CommonTableExpr *cte = cte_of(level, rte);
+
+		if (find_outer_column(cte != NULL ? cte->ctequery : (Node *) rte->subquery, &depth))
+			return true;
+	}
+	return query_tree_walker(level->query, find_outer_column, &depth, QTW_IGNORE_RANGE_TABLE);
 }

@@ -5,6 +5,9 @@
  * planner inlines the function, but only after planner_hook, which is too late to rewrite it. So
  * that is done here, by the planner's own rules. Other calls stay as they are, and no argument is
  * evaluated. A function whose text cannot be parsed stays, too: the planner may discard the call.
+ *
+ * If the arguments have columns, the call would become a correlated subquery. That is done only for
+ * searches of foreign tables. The planner's own inlining is enough to use an index.
  */
 #include "postgres.h"
 
@@ -18,7 +21,7 @@
 #include "optimizer/optimizer.h"
 #include "parser/parsetree.h"
 #include "planner/rewrite/rewrite.h"
-#include "query/chain.h"
+#include "query/expression.h"
 #include "query/order.h"
 #include "query/subtransaction.h"
 #include "utils/builtins.h"
@@ -29,7 +32,6 @@ typedef struct Inlining
 {
 	PlannerGlobal *glob; /* collects what the plan depends on; NULL until a function is parsed */
 	List *active;        /* OIDs of the functions that are being inlined, to end recursion */
-	bool is_search; /* the statement itself has a distance, so any function may have its table */
 	bool has_inlined;
 } Inlining;
 
@@ -76,15 +78,14 @@ may_search(HeapTuple tuple)
  * calls a function that may search. Returns NULL otherwise.
  */
 static RangeTblEntry *
-expanded_call(const Inlining *inlining, RangeTblEntry *rte, Oid function)
+expanded_call(RangeTblEntry *rte, Oid function)
 {
 	HeapTuple tuple = SearchSysCache1(PROCOID, ObjectIdGetDatum(function));
 	RangeTblEntry *copy = NULL;
 
 	if (!HeapTupleIsValid(tuple))
 		elog(ERROR, "cache lookup failed for function %u", function);
-	if (((Form_pg_proc) GETSTRUCT(tuple))->prolang == SQLlanguageId &&
-		(inlining->is_search || may_search(tuple)))
+	if (((Form_pg_proc) GETSTRUCT(tuple))->prolang == SQLlanguageId && may_search(tuple))
 	{
 		FuncExpr *call;
 
@@ -121,7 +122,7 @@ parse_body(void *arg)
 	body->query = INLINE_FUNCTION_IN_FROM(body->root, body->call);
 }
 
-/* Turns an entry of a query's FROM into a subquery if it calls an SQL function with a distance. */
+/* Turns an entry of a query's FROM into a subquery if it calls an SQL function with a search. */
 static void
 inline_call(Inlining *inlining, Query *query, Index table)
 {
@@ -133,7 +134,7 @@ inline_call(Inlining *inlining, Query *query, Index table)
 	if (!IsA(call, FuncExpr) || call->funcid < FirstNormalObjectId ||
 		list_member_oid(inlining->active, call->funcid))
 		return;
-	body.call = expanded_call(inlining, rte, call->funcid);
+	body.call = expanded_call(rte, call->funcid);
 	if (body.call == NULL || needs_row_type(query, table))
 		return;
 	if (inlining->glob == NULL)
@@ -146,7 +147,7 @@ inline_call(Inlining *inlining, Query *query, Index table)
 	inlining->active = lappend_oid(inlining->active, call->funcid);
 	(void) inline_calls((Node *) body.query, inlining);
 	inlining->active = list_delete_last(inlining->active);
-	if (!inlining->is_search && !chain_in_query(body.query))
+	if (!rewrite_has_search(body.query, !expr_is_constant((Node *) call->args)))
 		return;
 	inlining->has_inlined = true;
 	rte->rtekind = RTE_SUBQUERY;
@@ -176,9 +177,9 @@ inline_calls(Node *node, void *arg)
 }
 
 PlannerGlobal *
-rewrite_inline_functions(Query *parse, bool is_search)
+rewrite_inline_functions(Query *parse)
 {
-	Inlining inlining = {.is_search = is_search};
+	Inlining inlining = {0};
 
 	(void) inline_calls((Node *) parse, &inlining);
 	return inlining.has_inlined ? inlining.glob : NULL;

@@ -20,19 +20,6 @@
 #include "query/order.h"
 #include "rewrite/rewriteManip.h"
 
-Bitmapset *
-joins_tables_in(const Query *query, Node *expr)
-{
-	Bitmapset *tables = pull_varnos(NULL, expr);
-	int table = -1;
-
-	/* since PostgreSQL 16, pull_varnos() includes the outer joins that may make a column null */
-	while ((table = bms_next_member(tables, table)) >= 0)
-		if (rt_fetch(table, query->rtable)->rtekind == RTE_JOIN)
-			tables = bms_del_member(tables, table);
-	return tables;
-}
-
 static void
 add_join(Node *node, Joins *joins)
 {
@@ -40,6 +27,8 @@ add_join(Node *node, Joins *joins)
 
 	if (IsA(node, RangeTblRef))
 		joins->inner = bms_add_member(joins->inner, ((RangeTblRef *) node)->rtindex);
+	else if (!IsA(node, JoinExpr) || join->alias != NULL || join->jointype != JOIN_INNER)
+		joins->has_others = true;
 	/* an alias hides the names of the tables, so no new condition could refer to them */
 	if (!IsA(node, JoinExpr) || join->alias != NULL)
 		return;
@@ -49,8 +38,6 @@ add_join(Node *node, Joins *joins)
 		add_join(join->rarg, joins);
 	if (join->jointype == JOIN_INNER)
 		joins->places = lappend(joins->places, &join->quals);
-	else
-		joins->outer = lappend(joins->outer, join);
 }
 
 void
@@ -101,7 +88,6 @@ own_column(CONST_SINCE_19 Var *var, replace_rte_variables_context *context)
 	column->varno = column->varnosyn = 1;
 	column->varattnosyn = column->varattno;
 	column->varlevelsup--;
-	CLEAR_NULLING(column);
 	return (Node *) column;
 }
 

@@ -26,7 +26,7 @@
  * subquery, with its security conditions.
  *
  * A query is changed only if this is likely to be faster: it orders by a distance of the table, the
- * table has one of this extension's indexes and an index that can find rows by the column, and the
+ * table has an index for that distance and an index that can find rows by the column, and the
  * planner expects at most MAX_KEYS keys. If there are more keys, they are still all collected, as
  * a hash join would do, and looked up in the index one by one, as a nested loop would do.
  */
@@ -142,7 +142,7 @@ narrows_by(Relation index, AttrNumber column)
 }
 
 /*
- * Returns true if a table has an index of this extension, and an index that can find rows by a
+ * Returns true if a table has an index for the distance, and an index that can find rows by a
  * column.
  */
 static bool
@@ -150,19 +150,17 @@ has_indexes(const SearchedTable *table, AttrNumber column)
 {
 	Relation relation = table_open(rt_fetch(table->number, table->query->rtable)->relid, NoLock);
 	bool narrows = false;
-	bool ours = false;
 	ListCell *cell;
 
 	foreach (cell, RelationGetIndexList(relation))
 	{
 		Relation index = index_open(lfirst_oid(cell), AccessShareLock);
 
-		ours |= handler_owns_relation(index);
 		narrows |= narrows_by(index, column);
 		index_close(index, AccessShareLock);
 	}
 	table_close(relation, NoLock);
-	return narrows && ours;
+	return narrows && rewrite_has_index(table->level, table->number, order_first_key(table->query));
 }
 
 /* Returns true if an expression is a column of the searched table. */

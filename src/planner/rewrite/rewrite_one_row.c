@@ -21,12 +21,11 @@
  *   value, or the only element of an array. The value may depend on other tables with one row.
  * - Functions that return one row, and unnest() of an array with one element.
  *
- * A table on the nullable side of an outer join is accepted if the join's own condition selects one
- * row and refers to no other table. Its columns are null if the row does not exist, and so is the
- * value of a subquery. Tables with row-level security are not considered.
+ * FROM has to consist of the searched table and of such tables, without row-level security on the
+ * latter, and all joins have to be inner joins. No subquery may be correlated.
  *
- * If the row of an inner join does not exist, the query returns no rows, but the scan would still
- * read the whole index. To avoid that, an EXISTS condition is added.
+ * If the row does not exist, the query returns no rows, but the scan would still read the whole
+ * index. To avoid that, an EXISTS condition is added.
  */
 #include "postgres.h"
 
@@ -37,6 +36,7 @@
 #include "catalog/pg_inherits.h"
 #include "catalog/pg_proc.h"
 #include "compat.h"
+#include "index/column/definition.h"
 #include "nodes/makefuncs.h"
 #include "nodes/nodeFuncs.h"
 #include "optimizer/clauses.h"
@@ -64,8 +64,7 @@ typedef struct OneRow
 {
 	const QueryLevel *level; /* the query whose FROM has the table */
 	Index table;
-	const JoinExpr *outer; /* the outer join that makes its columns null; NULL for inner joins */
-	List *conditions;      /* the conditions that the row passes */
+	List *conditions; /* the conditions that the row passes */
 } OneRow;
 
 /* One of a table's columns. */
@@ -141,7 +140,7 @@ selects_one_row(Relation index, Index table, const List *conditions)
 	const Form_pg_index form = index->rd_index;
 
 	if (index->rd_rel->relam != BTREE_AM_OID || !form->indisunique || !form->indisvalid ||
-		!form->indimmediate || RelationGetIndexPredicate(index) != NIL)
+		!form->indimmediate || definition_predicate(RelationGetRelid(index)) != NIL)
 		return false;
 	for (int i = 0; i < form->indnkeyatts; i++)
 		if (form->indkey.values[i] == 0 || !is_fixed_column(index, i, table, conditions))
@@ -253,26 +252,11 @@ find_one_row(const QueryLevel *level, const Joins *joins, Index table, const Bit
 	const RangeTblEntry *rte = rt_fetch(table, level->query->rtable);
 	OneRow *row = palloc0(sizeof(OneRow));
 	const Query *query = query_of(level, rte);
-	ListCell *cell;
 
 	row->level = level;
 	row->table = table;
 	row->conditions = joins_conditions_on(joins, table, given);
-	foreach (cell, joins->outer)
-	{
-		const JoinExpr *join = lfirst_node(JoinExpr, cell);
-		const RangeTblRef *nullable =
-			(const RangeTblRef *) (join->jointype == JOIN_LEFT ? join->rarg : join->larg);
-
-		if (join->jointype != JOIN_FULL && IsA(nullable, RangeTblRef) &&
-			nullable->rtindex == (int) table && !contain_volatile_functions(join->quals) &&
-			bms_is_subset(pull_varnos(NULL, join->quals), bms_make_singleton((int) table)))
-		{
-			row->outer = join;
-			row->conditions = order_conjuncts(join->quals);
-		}
-	}
-	if (rte->securityQuals != NIL || (row->outer == NULL && !bms_is_member(table, joins->inner)))
+	if (rte->securityQuals != NIL)
 		return NULL;
 	if (rte->rtekind == RTE_RELATION ? is_one_row(level->query, table, row->conditions)
 		: query != NULL              ? returns_one_row(query, is_materialized(cte_of(level, rte)))
@@ -356,17 +340,12 @@ row_query(const OneRow *row, const Node *expr)
 static Node *
 column_value(CONST_SINCE_19 Var *var, replace_rte_variables_context *context)
 {
-	Var *column = copyObject((Var *) var);
-	Query *query;
-	Node *value;
+	Query *query = row_query(context->callback_arg, (const Node *) var);
 
-	column->varlevelsup = 0;
-	query = row_query(context->callback_arg, (Node *) column);
+	Assert(var->varlevelsup == 0);
 	/* a snapshot that is older than the unique index may see several rows */
 	query->limitCount = expr_int8(1);
-	value = joins_sublink(EXPR_SUBLINK, query);
-	IncrementVarSublevelsUp(value, (int) var->varlevelsup, 0);
-	return value;
+	return joins_sublink(EXPR_SUBLINK, query);
 }
 
 static Node *
@@ -409,9 +388,8 @@ use_values(OneRow *row, const Joins *joins)
 	ListCell *cell;
 
 	Assert(rt_fetch(row->table, query->rtable)->securityQuals == NIL);
-	if (row->outer == NULL)
-		/* the columns of other tables have been replaced in these */
-		row->conditions = joins_conditions_on(joins, row->table, NULL);
+	/* the columns of other tables have been replaced in these */
+	row->conditions = joins_conditions_on(joins, row->table, NULL);
 	order_replace_key(query, with_values(row, order_first_key(query)));
 	foreach (cell, joins->places)
 	{
@@ -434,7 +412,7 @@ use_values(OneRow *row, const Joins *joins)
 		if (conditions != NIL)
 			*place = (Node *) make_ands_explicit(conditions);
 	}
-	if (row->outer == NULL && may_be_none(row))
+	if (may_be_none(row))
 	{
 		added = lappend(added,
 						joins_sublink(EXISTS_SUBLINK, row_query(row, makeBoolConst(true, false))));
@@ -450,10 +428,11 @@ rewrite_one_row_table(const QueryLevel *level)
 {
 	Query *query = level->query;
 	Node *expr = order_first_key(query);
-	Bitmapset *tables = joins_tables_in(query, expr);
+	Bitmapset *tables = pull_varnos(NULL, expr);
 	Bitmapset *given = NULL;
 	List *rows = NIL;
 	int before = -1;
+	int searched;
 	Joins joins;
 	ListCell *cell;
 
@@ -462,27 +441,30 @@ rewrite_one_row_table(const QueryLevel *level)
 		contain_subplans(expr))
 		return;
 	joins_find(query, &joins);
+	if (joins.has_others || subquery_is_correlated(level))
+		return;
 	/* each table that is found may fix the row of another one */
 	while (before < list_length(rows))
 	{
 		before = list_length(rows);
-		for (Index table = 1; table <= list_length(query->rtable); table++)
+		for (int table = -1; (table = bms_next_member(joins.inner, table)) >= 0;)
 		{
 			OneRow *row =
-				bms_is_member((int) table, given) || bms_membership(tables) == BMS_SINGLETON
+				bms_is_member(table, given) || bms_equal(tables, bms_make_singleton(table))
 					? NULL
 					: find_one_row(level, &joins, table, given);
 
 			if (row == NULL)
 				continue;
 			rows = lappend(rows, row);
-			given = bms_add_member(given, (int) table);
-			tables = bms_del_member(tables, (int) table);
+			given = bms_add_member(given, table);
+			tables = bms_del_member(tables, table);
 		}
 	}
-	/* the table that remains is the one that may have an index */
-	if (list_length(rows) > MAX_ONE_ROW_TABLES || bms_membership(tables) != BMS_SINGLETON ||
-		rt_fetch(bms_singleton_member(tables), query->rtable)->rtekind != RTE_RELATION)
+	if (list_length(rows) > MAX_ONE_ROW_TABLES ||
+		!bms_get_singleton_member(bms_difference(joins.inner, given), &searched) ||
+		rt_fetch(searched, query->rtable)->rtekind != RTE_RELATION ||
+		!rewrite_has_index(level, searched, expr))
 		return;
 	foreach (cell, rows)
 		use_values(lfirst(cell), &joins);

@@ -80,8 +80,9 @@ limit_parts(Query *outer, const Query *all, const Node *tree)
 }
 
 void
-rewrite_limit_union(Query *query)
+rewrite_limit_union(const QueryLevel *level)
 {
+	Query *query = level->query;
 	Index table = order_only_table(query);
 	const RangeTblEntry *rte = table != 0 ? rt_fetch(table, query->rtable) : NULL;
 	const Query *all = rte != NULL && rte->rtekind == RTE_SUBQUERY ? rte->subquery : NULL;
@@ -89,6 +90,7 @@ rewrite_limit_union(Query *query)
 	if (all != NULL && all->setOperations != NULL && all->limitCount == NULL &&
 		all->limitOffset == NULL && all->cteList == NIL && query->cteList == NIL &&
 		!rte->security_barrier && query->limitOption == LIMIT_OPTION_COUNT &&
-		!contain_volatile_functions((Node *) query) && !order_uses_whole_row(query, table))
+		!contain_volatile_functions((Node *) query) && !order_uses_whole_row(query, table) &&
+		!subquery_is_correlated(level) && rewrite_has_index(level, table, order_first_key(query)))
 		limit_parts(query, all, all->setOperations);
 }

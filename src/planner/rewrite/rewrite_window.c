@@ -37,7 +37,6 @@
 #include "parser/parse_oper.h"
 #include "parser/parse_relation.h"
 #include "parser/parsetree.h"
-#include "query/chain.h"
 #include "query/comparison.h"
 #include "query/order.h"
 #include "query/expression.h"
@@ -52,10 +51,11 @@ is_numbering(const Query *query)
 	return order_is_plain(query) && query->hasWindowFuncs && list_length(query->windowClause) == 1;
 }
 
-/* Returns true if a column numbers the rows in the order of a distance. */
+/* Returns true if a column numbers the rows in the order of a distance that has an index. */
 static bool
-is_rank(const TargetEntry *entry, const Query *query)
+is_rank(const TargetEntry *entry, const QueryLevel *level)
 {
+	const Query *query = level->query;
 	const WindowFunc *function = (const WindowFunc *) entry->expr;
 	const WindowClause *window = linitial_node(WindowClause, query->windowClause);
 
@@ -63,7 +63,8 @@ is_rank(const TargetEntry *entry, const Query *query)
 		   (function->winfnoid == F_ROW_NUMBER || function->winfnoid == F_RANK_ ||
 			function->winfnoid == F_DENSE_RANK_) &&
 		   window->partitionClause == NIL && window->orderClause != NIL &&
-		   expr_has_distance(
+		   rewrite_has_index(
+			   level, 0,
 			   get_sortgroupclause_expr(linitial(window->orderClause), query->targetList));
 }
 
@@ -87,15 +88,16 @@ order_with_distance(const Query *query, List *order)
 }
 
 void
-rewrite_order_by_rank(Query *query)
+rewrite_order_by_rank(const QueryLevel *level)
 {
+	Query *query = level->query;
 	SortGroupClause *first;
 
 	if (!is_numbering(query) || query->limitCount == NULL || query->sortClause == NIL)
 		return;
 	first = linitial_node(SortGroupClause, query->sortClause);
 	if (first->sortop == Int8LessOperator &&
-		is_rank(get_sortgroupclause_tle(first, query->targetList), query))
+		is_rank(get_sortgroupclause_tle(first, query->targetList), level))
 		query->sortClause = order_with_distance(query, query->sortClause);
 }
 
@@ -123,20 +125,6 @@ is_limit(Node *condition, Comparison *limit)
 }
 
 /*
- * Returns the subquery or WITH query that an entry of FROM refers to, or NULL. A WITH query that is
- * used more than once is not returned, because changing it would affect the other uses.
- */
-static Query *
-query_of(const QueryLevel *outer, const RangeTblEntry *rte)
-{
-	const CommonTableExpr *cte = cte_of(outer, rte);
-
-	if (cte != NULL && cte->cterefcount == 1 && !cte->cterecursive && IsA(cte->ctequery, Query))
-		return (Query *) cte->ctequery;
-	return rte->rtekind == RTE_SUBQUERY ? rte->subquery : NULL;
-}
-
-/*
  * If a condition is rank <= k on a subquery that numbers its rows by distance, adds a LIMIT to the
  * subquery.
  */
@@ -145,6 +133,7 @@ limit_rank(const QueryLevel *outer, Node *condition)
 {
 	Comparison limit;
 	const Var *var;
+	QueryLevel inner;
 	Query *query;
 	TargetEntry *entry;
 	Oid function;
@@ -152,12 +141,14 @@ limit_rank(const QueryLevel *outer, Node *condition)
 	if (!is_limit(condition, &limit))
 		return;
 	var = (const Var *) limit.column;
-	query = query_of(outer, rt_fetch(var->varno, outer->query->rtable));
-	if (query == NULL || !is_numbering(query) || query->sortClause != NIL ||
-		query->limitCount != NULL || query->limitOffset != NULL)
+	if (!subquery_of(outer, rt_fetch(var->varno, outer->query->rtable), &inner))
+		return;
+	query = inner.query;
+	if (!is_numbering(query) || query->sortClause != NIL || query->limitCount != NULL ||
+		query->limitOffset != NULL)
 		return;
 	entry = get_tle_by_resno(query->targetList, var->varattno);
-	if (entry == NULL || !is_rank(entry, query))
+	if (entry == NULL || !is_rank(entry, &inner))
 		return;
 	function = ((WindowFunc *) entry->expr)->winfnoid;
 	if (function == F_DENSE_RANK_)

@@ -2,7 +2,7 @@
  * score_repeatable.c: the query levels that may have two plans, which can both run.
  *
  * Both plans have to see the same rows, and a second run must have no effect. This file lists what
- * is known to be repeatable. Everything else gets no rank node.
+ * is known to be repeatable. Other query levels get no rank node.
  */
 #include "postgres.h"
 
