@@ -11,6 +11,9 @@
  * step. That one searches again from the root, and re-ranks further rows. The last step reads all
  * leaves, and re-ranks all rows that are left.
  *
+ * If there is no memory for more re-ranked rows, the next step is the last one. It passes
+ * all rows to the scan's output, which can sort them in temporary files.
+ *
  * Locks: none between two calls.
  */
 #include "postgres.h"
@@ -19,7 +22,7 @@
 
 #include "access/relscan.h"
 #include "cacheline.h"
-#include "catalog/index.h"
+#include "ivf/ivf_gains.h"
 #include "ivf/ivf_scan.h"
 #include "ivf/ivf_search.h"
 #include "scan/executor_internals.h"
@@ -50,32 +53,11 @@
 /* Factor by which the leaves grow if they had too few rows. */
 #define LEAVES_GROWTH 4
 
-/* Number of leaves whose entries are in memory at once. */
+/* Maximum number of leaves whose entries are in memory at once, and their part of the memory. */
 #define LEAVES_AT_ONCE 32
+#define LEAVES_MEMORY 0.125
 /* Number of rows whose pages of the table are requested ahead. */
 #define PREFETCH_ROWS 16
-
-/* A row of which a search has found an entry. */
-typedef struct FoundRow
-{
-	int64 key;     /* its TID, from itemptr_encode() */
-	uint32 search; /* number of the last search that has found it */
-	float best;    /* its gain in that search */
-	float gain;    /* sum of its gains in the searches of that step */
-	bool is_reranked;
-	char status;
-} FoundRow;
-
-#define SH_PREFIX found
-#define SH_ELEMENT_TYPE FoundRow
-#define SH_KEY_TYPE int64
-#define SH_KEY key
-#define SH_HASH_KEY(table, key) ((uint32) ((key) *UINT64CONST(0x9E3779B97F4A7C15) >> 32))
-#define SH_EQUAL(table, a, b) ((a) == (b))
-#define SH_SCOPE static inline
-#define SH_DECLARE
-#define SH_DEFINE
-#include "lib/simplehash.h"
 
 typedef struct MaxSimSource
 {
@@ -83,42 +65,20 @@ typedef struct MaxSimSource
 	IvfStore store;
 	IvfSearch *search;
 	VisitedSet read; /* ids of the leaves that the present search has read */
+	int at_once;     /* number of leaves whose entries are in memory at once */
 
 	/* The query. If it is null, it has one vector of zeros. */
 	int nvectors;
 	float *vectors; /* transformed */
 	float *weights; /* their lengths, relative to the greatest */
 
-	found_hash *rows;
-	uint32 nsearches;    /* a step has a search for each vector */
-	uint32 first_search; /* number of the first search of the present step */
-	double nleaves;      /* number of leaves that each of its searches reads */
-	double wanted;       /* number of results for which it searches */
-	double npassed;      /* re-ranked rows that have become results */
-	uint64 nrejected;    /* those that have failed the filter, which ScanResults.ntaken includes */
-	bool complete;       /* all rows that the scan may find have been re-ranked */
+	GainTable *rows;
+	double nleaves;   /* number of leaves that the present step reads for each vector */
+	double wanted;    /* number of results for which it searches */
+	double npassed;   /* re-ranked rows that have become results */
+	uint64 nrejected; /* those that have failed the filter, which ScanResults.ntaken includes */
+	bool complete;    /* all rows that the scan may find have been re-ranked */
 } MaxSimSource;
-
-/* Notes the gain of an entry. A search counts only the best entry of each row. */
-static inline void
-add_gain(MaxSimSource *ivf, ItemPointer tid, float gain)
-{
-	bool is_known;
-	FoundRow *row = found_insert(ivf->rows, itemptr_encode(tid), &is_known);
-
-	if (!is_known)
-		row->is_reranked = false;
-	if (!is_known || row->search < ivf->first_search)
-		row->gain = row->best = gain;
-	else if (row->search != ivf->nsearches)
-		row->gain += row->best = gain;
-	else if (gain > row->best)
-	{
-		row->gain += gain - row->best;
-		row->best = gain;
-	}
-	row->search = ivf->nsearches;
-}
 
 /* Starts to fetch the targets of the hits. A segment has many, so they are requested at once. */
 static void
@@ -152,8 +112,8 @@ add_gains(MaxSimSource *ivf, float missing, float weight)
 		for (int i = 0; i < n && valid; i++)
 		{
 			ivf_check_tid(&ivf->store, hits->segment.block, &targets[i].tid);
-			add_gain(ivf, &targets[i].tid,
-					 weight * (missing - (hits[i].lower + hits[i].upper) / 2));
+			gains_add(ivf->rows, &targets[i].tid,
+					  weight * (missing - (hits[i].lower + hits[i].upper) / 2));
 		}
 	}
 }
@@ -189,10 +149,10 @@ scan_leaves(MaxSimSource *ivf, GainLimits limits, float weight)
 	for (int i = 0; i < search->nlists; i++)
 		if (visited_add(&ivf->read, search->lists[i].id))
 			search->lists[n++] = search->lists[i];
-	for (int i = 0; i < n; i += LEAVES_AT_ONCE)
+	for (int i = 0; i < n; i += ivf->at_once)
 	{
 		ivf_level_begin_within(&search->leaves, 0, limits.threshold);
-		ivf_level_scan(search, &search->leaves, search->lists + i, Min(n - i, LEAVES_AT_ONCE));
+		ivf_level_scan(search, &search->leaves, search->lists + i, Min(n - i, ivf->at_once));
 		add_gains(ivf, limits.missing, weight);
 	}
 }
@@ -208,7 +168,7 @@ search_vector(MaxSimSource *ivf, HnswScan *so, int number)
 	GainLimits limits = {0};
 	bool has_all = true;
 
-	ivf->nsearches++;
+	gains_begin_search(ivf->rows, number == 0);
 	ivf_search_start(
 		search, &(IvfQuery){ivf->vectors + number * ivf->store.ivf->dims, METRIC_IP, so->quals});
 	visited_reset(&ivf->read, (uint32) Min(ivf->nleaves, search->meta.nleaves));
@@ -228,13 +188,11 @@ search_vector(MaxSimSource *ivf, HnswScan *so, int number)
 
 /* Makes a row a result, if it is visible and passes the filter. */
 static void
-rerank_row(MaxSimSource *ivf, HnswScan *so, FoundRow *row)
+rerank_row(MaxSimSource *ivf, HnswScan *so, const Candidate *row)
 {
-	ItemPointerData tid;
+	ItemPointerData tid = gains_tid(ivf->rows, row);
 	uint64 ntaken = so->results.ntaken;
 
-	itemptr_decode(&tid, row->key);
-	row->is_reranked = true;
 	if (!so->query.given)
 		(void) results_add(&so->results, NODE_NONE, 0, &tid, NODE_NONE);
 	else if (rows_rerank_row(so, &tid))
@@ -248,29 +206,26 @@ rerank_row(MaxSimSource *ivf, HnswScan *so, FoundRow *row)
 }
 
 /*
- * Re-ranks the rows with the greatest gains, until `goal` rows have passed since the scan started.
- * Returns false if no row is left.
+ * Re-ranks the rows with the greatest gains, until `goal` rows have passed since the scan started,
+ * or memory is full. Returns false if no row is left.
  */
 static bool
 rerank_best(MaxSimSource *ivf, HnswScan *so, double goal)
 {
-	FoundRow *rows = ivf->rows->data;
-	Candidate *candidates =
-		MemoryContextAllocHuge(so->scan_cxt, ivf->rows->members * sizeof(Candidate));
-	found_iterator iterator;
-	const FoundRow *row;
-	uint32 n = 0;
+	uint32 most = gains_reranks_left(ivf->rows);
+	Candidate *candidates;
+	uint32 n;
 	uint32 done = 0;
 
-	found_start_iterate(ivf->rows, &iterator);
-	while ((row = found_iterate(ivf->rows, &iterator)) != NULL)
-		if (!row->is_reranked)
-			candidates[n++] = (Candidate){.dist = isnan(row->gain) ? 0 : -row->gain,
-										  .node = (NodeId) (row - rows)};
-	while (done < n && ivf->npassed < goal)
+	/* one row more than can be re-ranked shows that rows are left */
+	while (gains_load_spilled(ivf->rows, most + 1))
+		;
+	candidates = gains_candidates(ivf->rows, &n);
+	most = Min(most, n);
+	while (done < most && ivf->npassed < goal)
 	{
 		/* if rows fail the filter, each batch is at least as large as all before it */
-		uint32 end = (uint32) Min(done + Max(ceil(goal - ivf->npassed), done), n);
+		uint32 end = (uint32) Min(done + Max(ceil(goal - ivf->npassed), done), most);
 
 		candidates_select(candidates + done, n - done, end - done);
 		candidates_sort(candidates + done, end - done);
@@ -278,16 +233,40 @@ rerank_best(MaxSimSource *ivf, HnswScan *so, double goal)
 		{
 			for (; ahead < Min(done + PREFETCH_ROWS, end); ahead++)
 			{
-				ItemPointerData tid;
+				ItemPointerData tid = gains_tid(ivf->rows, &candidates[ahead]);
 
-				itemptr_decode(&tid, rows[candidates[ahead].node].key);
 				internals_prefetch_row(so, &tid);
 			}
-			rerank_row(ivf, so, &rows[candidates[done].node]);
+			gains_mark_reranked(ivf->rows, &candidates[done]);
+			rerank_row(ivf, so, &candidates[done]);
 		}
 	}
 	pfree(candidates);
 	return done < n;
+}
+
+/* Ends the scan: adds all rows of this number of leaves to its output, unless it has had them. */
+static void
+output_remaining(MaxSimSource *ivf, HnswScan *so, double nleaves)
+{
+	if (!scan_output_results(so))
+		return;
+	ivf->nleaves = nleaves;
+	for (int i = 0; i < ivf->nvectors; i++)
+		if (search_vector(ivf, so, i))
+			break;
+	do
+	{
+		uint32 n;
+		Candidate *candidates = gains_candidates(ivf->rows, &n);
+
+		for (uint32 i = 0; i < n; i++)
+		{
+			rerank_row(ivf, so, &candidates[i]);
+			(void) scan_output_results(so);
+		}
+		pfree(candidates);
+	} while (gains_load_spilled(ivf->rows, 0));
 }
 
 /* Returns the number of leaves for each vector, to find `wanted` rows if this fraction passes. */
@@ -320,6 +299,11 @@ max_sim_advance(CandidateSource *source, HnswScan *so)
 
 	if (ivf->complete)
 		return false;
+	if (source->started && gains_reranks_left(ivf->rows) == 0)
+	{
+		output_remaining(ivf, so, most);
+		return false;
+	}
 	if (!source->started)
 		ivf->wanted = ceil(scan_next_step(so, 0, true));
 	else if (ivf->npassed < MIN_RERANKED * ivf->wanted)
@@ -329,17 +313,19 @@ max_sim_advance(CandidateSource *source, HnswScan *so)
 	ivf->nleaves =
 		Min(Max(leaves_for(ivf, so, ivf->wanted, scan_first_selectivity(so)), Max(least, 1)), most);
 	if (ivf->rows == NULL)
-		ivf->rows =
-			found_create(so->scan_cxt, (uint32) Min(so->nrows, ivf->nleaves * IVF_LIST_ROWS), NULL);
-	ivf->first_search = ivf->nsearches + 1;
+		ivf->rows = gains_create(so->scan_cxt, scan_memory(so),
+								 Min(so->nrows, ivf->nleaves * IVF_LIST_ROWS));
 	for (int i = 0; i < ivf->nvectors; i++)
 		has_all &= search_vector(ivf, so, i);
 	ivf->complete = !rerank_best(ivf, so, reranked_for(ivf, so, ivf->wanted)) &&
 					(has_all || ivf->nleaves >= most);
 
-	source->target = ivf->complete
-						 ? PG_UINT64_MAX
-						 : ivf->nrejected + (uint64) Min(ivf->wanted, ivf->npassed / MIN_RERANKED);
+	if (ivf->complete)
+		source->target = PG_UINT64_MAX;
+	else if (gains_reranks_left(ivf->rows) == 0)
+		source->target = 0; /* the step may have re-ranked too few rows */
+	else
+		source->target = ivf->nrejected + (uint64) Min(ivf->wanted, ivf->npassed / MIN_RERANKED);
 	so->counters.rounds++;
 	return true;
 }
@@ -382,6 +368,7 @@ void
 ivf_max_sim_start(HnswScan *so)
 {
 	MaxSimSource *ivf = (MaxSimSource *) so->search;
+	double fitting = scan_memory(so) * LEAVES_MEMORY / (2 * IVF_LIST_ROWS * sizeof(IvfHit));
 	double per_row;
 
 	ivf_store_init(&ivf->store, so->desc->indexRelation, so->state, false);
@@ -394,8 +381,8 @@ ivf_max_sim_start(HnswScan *so)
 		ivf->vectors = palloc0(ivf->store.ivf->dims * sizeof(float));
 		ivf->weights = palloc0(sizeof(float));
 	}
+	ivf->at_once = (int) Min(ceil(fitting), LEAVES_AT_ONCE);
 	ivf->rows = NULL;
-	ivf->nsearches = 0;
 	ivf->nleaves = ivf->npassed = 0;
 	ivf->nrejected = 0;
 	ivf->complete = false;

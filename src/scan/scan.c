@@ -312,6 +312,28 @@ read_table(HnswScan *so, double after, int left_out)
 		rows_sort_table(so, after, left_out);
 }
 
+bool
+scan_output_results(HnswScan *so)
+{
+	so->cut_off = true;
+	if (so->nodes.rank != NULL)
+	{
+		so->nodes.rank->budget = -1;
+		return false;
+	}
+	while (!pairingheap_is_empty(so->results.heap))
+	{
+		ScanResult *result = pairingheap_container(ScanResult, heap_node,
+												   pairingheap_remove_first(so->results.heap));
+
+		Assert(result->element == NODE_NONE && !result->is_bound);
+		if (rows_test(so, &result->heap_tid, result->is_visible))
+			output_add(&so->output, &result->heap_tid, result->dist, false);
+		pfree(result);
+	}
+	return true;
+}
+
 /*
  * Ends the search and adds all further rows to the output from the table, if codes cannot estimate
  * distances of the nearest result's magnitude, or if that is cheaper. Returns false if not.

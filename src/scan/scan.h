@@ -151,7 +151,7 @@ struct HnswScan
 	ScanNodes nodes;      /* of the plan that is running */
 	Cutoff *cutoff;       /* filter on the distance, or NULL */
 	double cutoff_dist;   /* no row beyond this passes `cutoff`; NAN until it is evaluated */
-	bool cut_off;         /* all rows that have not been found are beyond cutoff_dist */
+	bool cut_off;         /* all further rows are beyond cutoff_dist, or in the output */
 	IncludedQuals *quals; /* conditions on included columns, or NULL */
 	RowFilter *filter;    /* the set of rows that pass, or NULL if it cannot be collected */
 	double nrows;  /* estimated number of rows of the scan's keys, or of the index; at least 1 */
@@ -184,6 +184,12 @@ scan_is_started(const HnswScan *so)
 }
 /* Sets desc->xs_heaptid to the next row; returns false if there is none. */
 extern bool scan_next_row(HnswScan *so);
+/*
+ * Moves the results to the output, for a source that is short of memory. The source has to add all
+ * its further rows in this way, because no source is asked again. Below a rank node, returns false
+ * and lets the node run its exact plan instead.
+ */
+extern bool scan_output_results(HnswScan *so);
 /* Ends the scan for the present query, so that scan_start() can be called for another one. */
 extern void scan_reset(HnswScan *so);
 /* Ends the scan of a scan descriptor.  Its memory may be kept for the next scan of the index. */

@@ -76,6 +76,26 @@ EXECUTE every ('{"[0,0,0,0,0,0,0,0]"}');
 SELECT * FROM compare('SELECT id FROM page ORDER BY max_sim(tokens, $1) DESC LIMIT 5',
 	'{"[0,0,0,0,0,0,0,0]","[3e38,3e38,0,0,0,0,0,3e38]","[0,1e-38,0,0,0,0,0,0]"}'::vector[]);
 
+-- With little memory, rows are spilled to files, and the results stay the same.
+BEGIN;
+CREATE TABLE many AS SELECT a.i * 100 + b.i AS id,
+	ARRAY[a.v + a.v + b.v, b.v + b.v - a.v]::vector(8)[] AS tokens FROM word a, word b;
+CREATE INDEX ON many USING ivfflat (tokens);
+ANALYZE many;
+SET LOCAL work_mem = '128kB';
+SET LOCAL hnswc.leaves = 1000;
+SELECT condition, size, c.* FROM (VALUES ('true', '10'), ('true', 'ALL'), ('id % 50 = 1', '150'),
+	('id % 50 = 1 AND random() < 2', '150')) v (condition, size),
+	compare(format('SELECT id FROM many WHERE %s ORDER BY max_sim(tokens, $1) DESC, id LIMIT %s',
+		condition, size), text_of(2001)) c;
+SELECT count(*), count(DISTINCT id) AS different FROM (SELECT id FROM many
+	ORDER BY max_sim(tokens, (SELECT NULL::vector[])) DESC LIMIT 20000) s;
+DECLARE found CURSOR FOR SELECT id FROM many ORDER BY max_sim(tokens, text_of(2001)) DESC;
+MOVE 10 FROM found;
+SELECT max(total_bytes) < 128 * 1024 AS fits FROM pg_backend_memory_contexts
+WHERE name ~ 'scan rows';
+ROLLBACK;
+
 -- The settings limit a scan.
 SET hnswc.leaves = 2;
 SET ivfflat.iterative_scan = off;

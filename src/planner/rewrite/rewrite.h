@@ -62,7 +62,7 @@ extern bool subquery_is_correlated(const QueryLevel *level);
  */
 extern bool rewrite_has_index(const QueryLevel *level, Index table, Node *expr);
 /*
- * Returns true if a query, or one inside it, returns or sorts by such a distance. With
+ * Returns true if a query, or one inside it, returns or sorts by a distance with an index. With
  * `only_foreign`, indexes do not count.
  */
 extern bool rewrite_has_search(Query *query, bool only_foreign);

@@ -1,8 +1,8 @@
 /*
  * score_repeatable.c: the query levels that may have two plans, which can both run.
  *
- * Both plans have to see the same rows, and a second run must have no effect. This file lists what
- * is known to be repeatable. Other query levels get no rank node.
+ * Both plans have to see the same rows, and a second run must have no effect. This file lists the
+ * inputs that are known to be repeatable. A query level with other inputs gets no rank node.
  */
 #include "postgres.h"
 
