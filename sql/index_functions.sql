@@ -9,8 +9,9 @@ CREATE FUNCTION hnsw_check(index regclass, heapallindexed boolean DEFAULT false,
 
 COMMENT ON FUNCTION hnsw_check(regclass, boolean, integer) IS 'checks an hnsw index for corruption';
 
-CREATE FUNCTION hnsw_last_scan(OUT index regclass, OUT strategy text, OUT ef_search integer,
-	OUT ef integer, OUT rounds integer, OUT nodes bigint, OUT reranked bigint, OUT returned bigint, OUT kept_back bigint,
+CREATE FUNCTION hnsw_last_scan(OUT index regclass, OUT strategy text, OUT ef_search integer, OUT leaves integer,
+	OUT ef integer, OUT leaves_read integer,
+	OUT rounds integer, OUT nodes bigint, OUT reranked bigint, OUT returned bigint, OUT kept_back bigint,
 	OUT swept bigint, OUT table_rows bigint, OUT blocks_hit bigint, OUT blocks_read bigint,
 	OUT milliseconds double precision)
 	AS 'MODULE_PATHNAME' LANGUAGE C VOLATILE PARALLEL RESTRICTED;
@@ -18,12 +19,12 @@ CREATE FUNCTION hnsw_last_scan(OUT index regclass, OUT strategy text, OUT ef_sea
 COMMENT ON FUNCTION hnsw_last_scan() IS 'counters of the session''s last scan of an hnsw index';
 
 CREATE FUNCTION hnsw_recall(index regclass, k integer DEFAULT 10, sample integer DEFAULT 100, queries text DEFAULT NULL,
-	ef integer[] DEFAULT NULL, OUT ef_search integer, OUT recall double precision, OUT mean_us double precision,
+	widths integer[] DEFAULT NULL, OUT ef_search integer, OUT leaves integer, OUT recall double precision, OUT mean_us double precision,
 	OUT p99_us double precision, OUT nodes double precision)
 	RETURNS SETOF record AS 'MODULE_PATHNAME' LANGUAGE C VOLATILE PARALLEL UNSAFE;
 
-CREATE FUNCTION hnsw_recall(index regclass, queries anyarray, k integer DEFAULT 10, ef integer[] DEFAULT NULL,
-	OUT ef_search integer, OUT recall double precision, OUT mean_us double precision, OUT p99_us double precision,
+CREATE FUNCTION hnsw_recall(index regclass, queries anyarray, k integer DEFAULT 10, widths integer[] DEFAULT NULL,
+	OUT ef_search integer, OUT leaves integer, OUT recall double precision, OUT mean_us double precision, OUT p99_us double precision,
 	OUT nodes double precision)
 	RETURNS SETOF record AS 'MODULE_PATHNAME', 'hnsw_recall_array' LANGUAGE C VOLATILE PARALLEL UNSAFE;
 
@@ -33,7 +34,7 @@ COMMENT ON FUNCTION hnsw_recall(regclass, anyarray, integer, integer[]) IS
 	'recall and time of searches of an hnsw index, by vectors in an array';
 
 CREATE FUNCTION hnsw_calibrate(index regclass, queries text DEFAULT NULL, sample integer DEFAULT 500, k integer DEFAULT 10,
-	OUT ef_search integer, OUT recall double precision, OUT mean_us double precision, OUT p99_us double precision,
+	OUT ef_search integer, OUT leaves integer, OUT recall double precision, OUT mean_us double precision, OUT p99_us double precision,
 	OUT nodes double precision)
 	RETURNS SETOF record AS 'MODULE_PATHNAME' LANGUAGE C VOLATILE PARALLEL UNSAFE;
 
@@ -45,7 +46,7 @@ CREATE FUNCTION hnsw_stats(index regclass, exact boolean DEFAULT false,
 	OUT bits real, OUT rerank text, OUT estimated boolean, OUT index_rows bigint, OUT elements bigint, OUT dead bigint, OUT free bigint,
 	OUT nodes bigint[], OUT links double precision[], OUT bytes bigint, OUT node_bytes bigint, OUT upper_bytes bigint,
 	OUT vector_bytes bigint, OUT duplicate_bytes bigint, OUT other_bytes bigint, OUT lacks_nulls boolean,
-	OUT lacks_zeros boolean, OUT ef_search integer, OUT reach double precision[],
+	OUT lacks_zeros boolean, OUT ef_search integer, OUT leaves integer, OUT reach double precision[],
 	OUT measured_rows bigint, OUT added double precision, OUT drift double precision, OUT reindex boolean)
 	AS 'MODULE_PATHNAME' LANGUAGE C VOLATILE STRICT PARALLEL RESTRICTED;
 
@@ -53,10 +54,11 @@ COMMENT ON FUNCTION hnsw_stats(regclass, boolean) IS
 	'size and state of an hnsw index, estimated from a sample of its pages or counted';
 
 CREATE FUNCTION hnsw_estimate(rows bigint, dims integer, opclass text DEFAULT 'vector_l2_ops', options text[] DEFAULT '{}',
+	method text DEFAULT 'hnsw',
 	OUT node_bytes bigint, OUT vector_bytes bigint, OUT bytes bigint, OUT maintenance_work_mem text)
 	AS 'MODULE_PATHNAME' LANGUAGE C STABLE STRICT PARALLEL SAFE;
 
-COMMENT ON FUNCTION hnsw_estimate(bigint, integer, text, text[]) IS
+COMMENT ON FUNCTION hnsw_estimate(bigint, integer, text, text[], text) IS
 	'size of an index with that number of rows, and the memory to build it in';
 
 CREATE FUNCTION hnsw_prewarm(index regclass, what text DEFAULT 'all') RETURNS bigint

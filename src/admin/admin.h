@@ -33,6 +33,8 @@ extern void row_begin(ResultRow *row, FunctionCallInfo fcinfo);
 extern void row_add(ResultRow *row, Datum value);
 /* Adds a null as the next column. */
 extern void row_add_null(ResultRow *row);
+/* Adds a column for each kind of index. The one with this name gets the width, the others null. */
+extern void row_add_width(ResultRow *row, const char *name, int width);
 /* Returns the row. Raises an error unless all columns have been added. */
 extern Datum row_finish(ResultRow *row);
 

@@ -1,6 +1,6 @@
 /*
  * estimate.c: hnsw_estimate() returns the size of an index that does not exist yet, and the memory
- * to build it in. If the options have `lists` the index is one of ivfflat, otherwise of hnsw.
+ * to build it in.
  *
  * The layout of the pages is computed from the dimensions, the operator class and the options by
  * the code that lays out an index. All vectors are assumed to be different.
@@ -25,16 +25,16 @@
 /* Memory of a build that does not depend on the number of rows. */
 #define BUILD_OVERHEAD_BYTES (4.0 * 1024 * 1024)
 
-/* Returns the kind of index that the options are for: only ivfflat has `lists`. */
+/* Returns the kind of index with this name. Raises an error if there is none. */
 static const IndexKind *
-find_kind(Datum options)
+find_kind(const char *name)
 {
-	ListCell *cell;
+	const IndexKind *kind = kind_by_name(name);
 
-	foreach (cell, untransformRelOptions(options))
-		if (strcmp(lfirst_node(DefElem, cell)->defname, "lists") == 0)
-			return kind_by_name("ivfflat");
-	return kind_by_name("hnsw");
+	if (kind == NULL)
+		ereport(ERROR, (errcode(ERRCODE_INVALID_PARAMETER_VALUE),
+						errmsg("\"%s\" is not an access method of hnswc", name)));
+	return kind;
 }
 
 /*
@@ -87,7 +87,7 @@ hnsw_estimate(PG_FUNCTION_ARGS)
 {
 	int64 rows = PG_GETARG_INT64(0);
 	Datum options = PG_GETARG_DATUM(3);
-	const IndexKind *kind = find_kind(options);
+	const IndexKind *kind = find_kind(text_to_cstring(PG_GETARG_TEXT_PP(4)));
 	const HnswOptions *parsed;
 	IndexShape shape = {kind};
 	IndexEstimate estimate;

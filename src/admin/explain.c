@@ -14,23 +14,23 @@
 static explain_per_node_hook_type previous_explain_node = NULL;
 
 static void
-explain_text(const ScanCounters *counters, ExplainState *es)
+explain_text(const IndexKind *kind, const ScanCounters *counters, ExplainState *es)
 {
 	ExplainIndentText(es);
 	appendStringInfo(es->str,
-					 "HNSW: %s  ef=%d rounds=%d nodes=" INT64_FORMAT " re-ranked=" INT64_FORMAT
+					 "HNSW: %s  %s=%d rounds=%d nodes=" INT64_FORMAT " re-ranked=" INT64_FORMAT
 					 " returned=" INT64_FORMAT " kept back=" INT64_FORMAT " swept=" INT64_FORMAT
 					 " table rows=" INT64_FORMAT "\n",
-					 counters_strategy(counters), counters->ef, counters->rounds, counters->nodes,
-					 counters->reranked, counters->returned, counters->kept_back, counters->swept,
-					 counters->table_rows);
+					 counters_strategy(counters), kind->used_width_column, counters->ef,
+					 counters->rounds, counters->nodes, counters->reranked, counters->returned,
+					 counters->kept_back, counters->swept, counters->table_rows);
 }
 
 static void
-explain_properties(const ScanCounters *counters, ExplainState *es)
+explain_properties(const IndexKind *kind, const ScanCounters *counters, ExplainState *es)
 {
 	ExplainPropertyText("HNSW Strategy", counters_strategy(counters), es);
-	ExplainPropertyInteger("HNSW Ef", NULL, counters->ef, es);
+	ExplainPropertyInteger(kind->used_width_label, NULL, counters->ef, es);
 	ExplainPropertyInteger("HNSW Rounds", NULL, counters->rounds, es);
 	ExplainPropertyInteger("HNSW Nodes", NULL, counters->nodes, es);
 	ExplainPropertyInteger("HNSW Re-ranked", NULL, counters->reranked, es);
@@ -44,6 +44,7 @@ static void
 explain_node(PlanState *node, List *ancestors, const char *relationship, const char *plan_name,
 			 ExplainState *es)
 {
+	const IndexKind *kind;
 	ScanCounters counters;
 
 	if (previous_explain_node)
@@ -51,10 +52,11 @@ explain_node(PlanState *node, List *ancestors, const char *relationship, const c
 	if (!es->analyze || !IsA(node, IndexScanState) ||
 		!scan_counters(((IndexScanState *) node)->iss_ScanDesc, &counters))
 		return;
+	kind = kind_of(((IndexScanState *) node)->iss_RelationDesc);
 	if (es->format == EXPLAIN_FORMAT_TEXT)
-		explain_text(&counters, es);
+		explain_text(kind, &counters, es);
 	else
-		explain_properties(&counters, es);
+		explain_properties(kind, &counters, es);
 }
 
 void

@@ -72,7 +72,7 @@ set_widths(RecallSample *sample, ArrayType *array)
 	{
 		if (ARR_NDIM(array) > 1 || array_contains_nulls(array))
 			ereport(ERROR, (errcode(ERRCODE_ARRAY_SUBSCRIPT_ERROR),
-							errmsg("ef must be a one-dimensional array without nulls")));
+							errmsg("widths must be a one-dimensional array without nulls")));
 		widths = (const int *) ARR_DATA_PTR(array);
 		n = ArrayGetNItems(ARR_NDIM(array), ARR_DIMS(array));
 	}
@@ -82,7 +82,7 @@ set_widths(RecallSample *sample, ArrayType *array)
 		/* the present width of ivfflat may be 0, for automatic */
 		if ((widths[i] < 1 && widths[i] != settings.ef_search) || widths[i] > most)
 			ereport(ERROR, (errcode(ERRCODE_INVALID_PARAMETER_VALUE),
-							errmsg("ef must be from 1 to %d, not %d", most, widths[i])));
+							errmsg("widths must be from 1 to %d, not %d", most, widths[i])));
 		add_width(sample, widths[i]);
 	}
 	if (array == NULL)
@@ -100,6 +100,16 @@ begin(RecallSample *sample, FunctionCallInfo fcinfo, int k)
 	(void) state_get(sample->target.index);
 }
 
+/* Adds a number to a row, or null for NaN. */
+static void
+add_number(ResultRow *row, double number)
+{
+	if (isnan(number))
+		row_add_null(row);
+	else
+		row_add(row, Float8GetDatum(number));
+}
+
 /* Measures all widths, and adds a row for each to the function's result. */
 static void
 run(RecallSample *sample, FunctionCallInfo fcinfo)
@@ -112,12 +122,14 @@ run(RecallSample *sample, FunctionCallInfo fcinfo)
 	for (int i = 0; sample->n > 0 && i < sample->nrows; i++)
 	{
 		const RecallRow *row = &sample->rows[i];
-		Datum values[] = {Int32GetDatum(row->width), Float8GetDatum(row->recall),
-						  Float8GetDatum(row->mean_us), Float8GetDatum(row->p99_us),
-						  Float8GetDatum(row->nodes)};
-		bool isnull[lengthof(values)] = {false, isnan(row->recall), false, false, hides_nodes};
+		ResultRow out = {result->setDesc};
 
-		tuplestore_putvalues(result->setResult, result->setDesc, values, isnull);
+		row_add_width(&out, kind_of(sample->target.index)->width_column, row->width);
+		add_number(&out, row->recall);
+		add_number(&out, row->mean_us);
+		add_number(&out, row->p99_us);
+		add_number(&out, hides_nodes ? NAN : row->nodes);
+		tuplestore_putvalues(result->setResult, out.desc, out.values, out.isnull);
 	}
 	target_close(&sample->target);
 }
@@ -147,8 +159,8 @@ PG_FUNCTION_INFO_V1(hnsw_recall_array);
 PG_FUNCTION_INFO_V1(hnsw_calibrate);
 
 /*
- * hnsw_recall(index, k, sample, queries text, ef): with the results of a query, or with rows of the
- * table. Returns nothing for a null index, so that a query over all indexes can leave some out.
+ * hnsw_recall(index, k, sample, queries text, widths): with the results of a query, or with rows of
+ * the table. Returns nothing for a null index, so that a query over all indexes can leave some out.
  */
 Datum
 hnsw_recall(PG_FUNCTION_ARGS)
@@ -166,7 +178,7 @@ hnsw_recall(PG_FUNCTION_ARGS)
 	PG_RETURN_NULL();
 }
 
-/* hnsw_recall(index, queries anyarray, k, ef): with all vectors of an array. */
+/* hnsw_recall(index, queries anyarray, k, widths): with all vectors of an array. */
 Datum
 hnsw_recall_array(PG_FUNCTION_ARGS)
 {

@@ -8,6 +8,9 @@
 
 #include "admin/admin.h"
 
+/* Number of columns that sql/index_functions.sql has for a width: one for each kind of index. */
+#define WIDTH_COLUMNS 2
+
 void
 row_begin(ResultRow *row, FunctionCallInfo fcinfo)
 {
@@ -31,6 +34,17 @@ row_add_null(ResultRow *row)
 	Assert(row->n < RESULT_MAX_COLUMNS);
 	row->values[row->n] = (Datum) 0;
 	row->isnull[row->n++] = true;
+}
+
+void
+row_add_width(ResultRow *row, const char *name, int width)
+{
+	for (int i = 0; i < WIDTH_COLUMNS; i++)
+		if (row->n < row->desc->natts &&
+			strcmp(NameStr(TupleDescAttr(row->desc, row->n)->attname), name) == 0)
+			row_add(row, Int32GetDatum(width));
+		else
+			row_add_null(row);
 }
 
 Datum

@@ -9,9 +9,11 @@
 #include <limits.h>
 
 #include "am/counters.h"
+#include "index/kind.h"
 #include "utils/guc.h"
 
 ScanCounters last_scan;
+const IndexKind *last_scan_kind;
 
 /* The setting hnswc.log_min_duration, in milliseconds; negative: off. */
 static double log_min_duration = -1;
@@ -40,17 +42,20 @@ counters_strategy(const ScanCounters *counters)
 static void
 log_scan(Relation index, const ScanCounters *counters)
 {
-	ereport(LOG, (errmsg("scan of index \"%s\" took %.3f ms", RelationGetRelationName(index),
-						 counters->milliseconds),
-				  errdetail("strategy: %s; ef_search: %d, ef: %d, rounds: %d; nodes: " INT64_FORMAT
-							", re-ranked: " INT64_FORMAT ", returned: " INT64_FORMAT
-							", kept back: " INT64_FORMAT ", swept: " INT64_FORMAT
-							", table rows: " INT64_FORMAT "; blocks hit: " INT64_FORMAT
-							", read: " INT64_FORMAT,
-							counters_strategy(counters), counters->ef_search, counters->ef,
-							counters->rounds, counters->nodes, counters->reranked,
-							counters->returned, counters->kept_back, counters->swept,
-							counters->table_rows, counters->blocks_hit, counters->blocks_read)));
+	const IndexKind *kind = kind_of(index);
+
+	ereport(LOG,
+			(errmsg("scan of index \"%s\" took %.3f ms", RelationGetRelationName(index),
+					counters->milliseconds),
+			 errdetail("strategy: %s; %s: %d, %s: %d, rounds: %d; nodes: " INT64_FORMAT
+					   ", re-ranked: " INT64_FORMAT ", returned: " INT64_FORMAT
+					   ", kept back: " INT64_FORMAT ", swept: " INT64_FORMAT
+					   ", table rows: " INT64_FORMAT "; blocks hit: " INT64_FORMAT
+					   ", read: " INT64_FORMAT,
+					   counters_strategy(counters), kind->width_column, counters->ef_search,
+					   kind->used_width_column, counters->ef, counters->rounds, counters->nodes,
+					   counters->reranked, counters->returned, counters->kept_back, counters->swept,
+					   counters->table_rows, counters->blocks_hit, counters->blocks_read)));
 }
 
 void
@@ -97,6 +102,7 @@ void
 counters_end(Relation index, const ScanCounters *counters)
 {
 	last_scan = *counters;
+	last_scan_kind = kind_of(index);
 	if (counters->timed && log_min_duration >= 0 && counters->milliseconds >= log_min_duration)
 		log_scan(index, counters);
 }

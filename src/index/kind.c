@@ -30,7 +30,7 @@ kind_by_name(const char *name)
 {
 	const IndexKind *const *kind = kinds;
 
-	while (strcmp((*kind)->name, name) != 0)
+	while (*kind != NULL && strcmp((*kind)->name, name) != 0)
 		kind++;
 	return *kind;
 }

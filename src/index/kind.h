@@ -54,6 +54,10 @@ typedef struct IndexKind
 	/* The setting that ScanSettings.ef_search comes from, and its maximum. */
 	const char *width_setting;
 	int max_width;
+	/* Names in results and logs: of that setting, and of the width that a scan has used. */
+	const char *width_column;
+	const char *used_width_column;
+	const char *used_width_label; /* in EXPLAIN's formats other than text */
 
 	/* Reading and writing */
 
@@ -97,7 +101,7 @@ extern void kinds_register(const IndexKind *const *all);
 /* Returns the kind of an index. NULL if it belongs to another access method. */
 extern const IndexKind *kind_of(Relation index);
 
-/* Returns the kind whose access method has this name. */
+/* Returns the kind whose access method has this name, or NULL. */
 extern const IndexKind *kind_by_name(const char *name);
 
 #endif /* HNSWC_KIND_H */

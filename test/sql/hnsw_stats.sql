@@ -55,10 +55,10 @@ INSERT INTO far SELECT test_vector(i, 64) + array_fill(20, ARRAY[64])::vector
 SELECT array_agg(test_vector(-i, 64) + array_fill(20, ARRAY[64])::vector) AS questions
 	FROM generate_series(1, 20) i \gset
 SELECT round(drift::numeric, 1) AS drift, reindex FROM hnsw_stats('far_idx');
-SELECT recall > 0.8 AS found FROM hnsw_recall('far_idx', :'questions'::vector[], ef => '{10}');
+SELECT recall > 0.8 AS found FROM hnsw_recall('far_idx', :'questions'::vector[], widths => '{10}');
 REINDEX INDEX far_idx;
 SELECT round(drift::numeric, 1) AS drift, reindex FROM hnsw_stats('far_idx');
-SELECT recall > 0.95 AS high FROM hnsw_recall('far_idx', :'questions'::vector[], ef => '{40}');
+SELECT recall > 0.95 AS high FROM hnsw_recall('far_idx', :'questions'::vector[], widths => '{40}');
 -- L1 and bit strings have no centroid
 CREATE INDEX far_l1 ON far USING hnsw (v vector_l1_ops);
 CREATE INDEX far_bit ON far USING hnsw ((binary_quantize(v)::bit(64)) bit_hamming_ops);
@@ -104,9 +104,10 @@ SELECT i, e.bytes / pg_relation_size(i)::float8 BETWEEN 0.8 AND 1.1 AS bytes,
 	('many_bit', 32, 'vector_l2_ops', '{bits=1,rerank=table,m=32}'),
 	('many_exact', 32, 'vector_ip_ops', '{bits=32}'),
 	('many_sparse', 100, 'sparsevec_l2_ops', '{bits=4}'),
-	('many_lists', 32, 'vector_l2_ops', '{lists=10}'),
-	('many_kept', 32, 'vector_l2_ops', '{lists=40,rerank=half}')) c (i, dims, class, options),
-	hnsw_stats(i, true) s, hnsw_estimate(8000, c.dims, class, options) e;
+	('many_lists', 32, 'vector_l2_ops', '{}'),
+	('many_kept', 32, 'vector_l2_ops', '{rerank=half}')) c (i, dims, class, options),
+	hnsw_stats(i, true) s, hnsw_estimate(8000, c.dims, class, options,
+		(SELECT amname FROM pg_am a JOIN pg_class r ON a.oid = relam WHERE r.oid = i)) e;
 SELECT * FROM hnsw_estimate(0, 3);
 SELECT * FROM hnsw_estimate(1000000, 1536, 'public.halfvec_cosine_ops', '{rerank=table}');
 -- the extension's schema need not be in the search path
@@ -118,10 +119,11 @@ SELECT * FROM hnsw_estimate(1, 0);
 SELECT * FROM hnsw_estimate(1, 16001);
 SELECT * FROM hnsw_estimate(1, 3, 'none_ops');
 SELECT * FROM hnsw_estimate(1, 3, 'vector_l2_ops', '{m=1}');
-SELECT * FROM hnsw_estimate(1000000, 768, 'vector_l2_ops', '{lists=1000}');
-SELECT * FROM hnsw_estimate(1, 3, 'vector_l2_ops', '{lists=100,m=8}');
-SELECT * FROM hnsw_estimate(1, 3, 'vector_l1_ops', '{lists=100}');
-SELECT * FROM hnsw_estimate(1, 3, 'vector_l2_ops', '{probes=100}');
+SELECT * FROM hnsw_estimate(1000000, 768, method => 'ivfflat');
+SELECT * FROM hnsw_estimate(1, 3, 'vector_l2_ops', '{m=8}', 'ivfflat');
+SELECT * FROM hnsw_estimate(1, 3, 'vector_l1_ops', '{}', 'ivfflat');
+SELECT * FROM hnsw_estimate(1, 3, 'vector_l2_ops', '{lists=100}');
+SELECT * FROM hnsw_estimate(1, 3, method => 'btree');
 SELECT * FROM hnsw_estimate(1, 16000, 'vector_l2_ops', '{bits=8}');
 -- of a large index only a sample is read, and the result says that the numbers are estimates
 CREATE TABLE pages (v vector(2000));

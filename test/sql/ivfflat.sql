@@ -50,7 +50,7 @@ INSERT INTO t SELECT i, ARRAY[i, i % 7, 1]::vector, ARRAY[i, i % 7, 1]::halfvec,
 INSERT INTO t VALUES (0, NULL, '[0,0,0]', NULL);
 SET enable_seqscan = off;
 -- by default, each search decides how many leaves it reads
-SELECT name, ef_search AS leaves, bits, rerank
+SELECT name, leaves, bits, rerank
 	FROM unnest(ARRAY['t_v', 't_h', 't_b']) name, hnsw_stats(name::regclass);
 SELECT id FROM t ORDER BY v <-> '[500.1,3,1]' LIMIT 3;
 SELECT id FROM t ORDER BY h <=> '[1,1,1]' LIMIT 3;
@@ -68,7 +68,7 @@ SELECT nodes[2] AS leaves FROM hnsw_stats('t_v', true) \gset
 -- Returns the number of leaves that a search for ten rows reads.
 CREATE FUNCTION leaves_read() RETURNS int LANGUAGE sql AS $$
 	SELECT FROM t ORDER BY v <-> '[500,3,1]' LIMIT 10;
-	SELECT ef FROM hnsw_last_scan()
+	SELECT leaves_read FROM hnsw_last_scan()
 $$;
 CREATE FUNCTION cost_of_first() RETURNS float8 LANGUAGE plpgsql AS $$
 DECLARE
@@ -90,11 +90,11 @@ SELECT leaves_read() BETWEEN :leaves / 4 AND :leaves / 2 AS quarter;
 ALTER INDEX t_v SET (lists = 20);
 -- hnswc.leaves comes first
 SET hnswc.leaves = 3;
-SELECT leaves_read(), ef_search FROM hnsw_stats('t_v');
-SELECT ef_search FROM hnsw_last_scan();
+SELECT leaves_read(), leaves FROM hnsw_stats('t_v');
+SELECT ef_search, ef, leaves FROM hnsw_last_scan();
 SET hnswc.leaves = 2000;
 SELECT leaves_read() = :leaves AS all;
-SELECT ef_search FROM hnsw_recall('t_v', sample => 2) WHERE ef_search > 320;
+SELECT leaves FROM hnsw_recall('t_v', sample => 2) WHERE leaves > 320;
 RESET hnswc.leaves;
 DROP FUNCTION cost_of_first, leaves_read;
 
@@ -102,7 +102,7 @@ DROP FUNCTION cost_of_first, leaves_read;
 SET ivfflat.probes = 1;
 SELECT count(*), count(DISTINCT id)
 	FROM (SELECT id FROM t ORDER BY v <-> '[500,3,1]' LIMIT 18000) s;
-SELECT strategy, ef > :leaves / 2 AS went_on FROM hnsw_last_scan();
+SELECT strategy, leaves_read > :leaves / 2 AS went_on FROM hnsw_last_scan();
 SELECT count(*) FROM (SELECT id FROM t WHERE id % 100 = 99 ORDER BY v <-> '[500,3,1]' LIMIT 5) s;
 SELECT strategy ~ '^lists' AS by_lists FROM hnsw_last_scan();
 SET ivfflat.max_probes = 3;

@@ -106,7 +106,7 @@ SET ivfflat.iterative_scan = relaxed_order;
 EXECUTE every (text_of(2001));
 RESET ivfflat.iterative_scan;
 RESET hnswc.leaves;
-SELECT recall FROM hnsw_recall('page_idx', sample => 5, ef => '{100}');
+SELECT recall FROM hnsw_recall('page_idx', sample => 5, widths => '{100}');
 
 -- errors are those of the exact query
 EXECUTE best ('{}');

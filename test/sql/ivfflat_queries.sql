@@ -134,11 +134,11 @@ CREATE FUNCTION recall() RETURNS numeric LANGUAGE sql AS $$
 			ORDER BY d LIMIT 10) AS best FROM asked a OFFSET 0) q,
 		LATERAL (SELECT id FROM t ORDER BY t.v <-> q.v LIMIT 10) s
 $$;
-SELECT ef_search AS leaves, recall BETWEEN 0.1 AND 0.6 AS low, recall > 0.99 AS high,
-	nodes < 2000 AS few FROM hnsw_recall('t_idx', queries => 'TABLE asked', ef => '{2,1000}');
+SELECT leaves, recall BETWEEN 0.1 AND 0.6 AS low, recall > 0.99 AS high,
+	nodes < 2000 AS few FROM hnsw_recall('t_idx', queries => 'TABLE asked', widths => '{2,1000}');
 -- the width that hnsw_stats() reports can be measured
-SELECT r.ef_search AS leaves
-	FROM hnsw_stats('t_idx') s, hnsw_recall('t_idx', sample => 5, ef => ARRAY[s.ef_search]) r;
+SELECT r.leaves
+	FROM hnsw_stats('t_idx') s, hnsw_recall('t_idx', sample => 5, widths => ARRAY[s.leaves]) r;
 SET hnswc.leaves = 2;
 SELECT recall() < 0.6 AS low;
 SELECT count(*) > 5 AS widths, max(recall) > 0.99 AS high

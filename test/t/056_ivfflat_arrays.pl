@@ -40,9 +40,11 @@ sub is_sound
 		0,
 		"$name: the index has each vector once");
 	cmp_ok(
-		sql(q{SELECT recall FROM hnsw_recall('t_idx', ef => '{20}',
+		sql(q{SELECT recall FROM hnsw_recall('t_idx', widths => '{20}',
 			queries => 'SELECT text_of(i) FROM generate_series(100001, 100020) i')}),
-		'>=', 0.97, "$name: recall with the default number of leaves");
+		'>=',
+		0.97,
+		"$name: recall with the default number of leaves");
 	return;
 }
 
@@ -72,10 +74,11 @@ is_sound('after concurrent changes');
 my $before = sql(q{SELECT elements FROM hnsw_check('t_idx')});
 my $insert = IPC::Run::start(
 	[
-		'psql', '-X', '-d', $node->connstr('postgres'), '-c',
-		q{INSERT INTO t (v) SELECT array_agg(v::halfvec) FROM word, generate_series(1, 120)}
+		'psql', '-X', '-d', $node->connstr('postgres'),
+		'-c', q{INSERT INTO t (v) SELECT array_agg(v::halfvec) FROM word, generate_series(1, 120)}
 	],
-	'>&', '/dev/null');
+	'>&',
+	'/dev/null');
 my $added = "SELECT elements - $before FROM hnsw_check('t_idx')";
 $node->poll_query_until('postgres', "SELECT ($added) > 1000") or die 'the insert does not start';
 sql('SELECT pg_switch_wal()');
