@@ -77,13 +77,13 @@ class Postgres(Side):
     def restart(self, settings=None, memory_limit=None):
         """Starts the server with the side's settings, and these in addition."""
         self.stop_workers()
-        wanted = self.installation.settings | self.settings | (settings or {})
-        given = self.translate(wanted)
-        self.server.start(given, memory_limit)
+        if not self.own_settings:
+            self.server.start(self.installation.settings)
+            db = sql.Database(self.server.conninfo, self.data)
+            self.own_settings = db.settings_of_library(self.installation.extension)
+        settings = self.installation.settings | self.settings | (settings or {})
+        self.server.start(self.translate(settings), memory_limit)
         self.db = sql.Database(self.server.conninfo, self.data)
-        self.own_settings = self.db.settings_of_library(self.installation.extension)
-        if given != self.translate(wanted):
-            self.restart(settings, memory_limit)
 
     def setting_name(self, name):
         """Returns the side's name of a setting, whose prefix can differ between commits."""
