@@ -115,10 +115,10 @@ _PG_init(void)
 	counters_init();
 	observe_explain_init();
 	/* if we defined the settings hnsw.* there, loading pgvector would fail in this session */
-	settings_init(!database_has_pgvector());
+	settings_init(kinds_all, !database_has_pgvector());
 	/* after all settings are defined, because this removes the values of unknown ones */
 	MarkGUCPrefixReserved("hnswc");
 	kinds_register(kinds_all);
-	options_init();
+	options_init(kinds_all);
 	state_init(options_check_shape);
 }

@@ -7,15 +7,19 @@
 #include "commands/vacuum.h"
 #include "compat.h"
 #include "hnsw/hnsw.h"
+#include "hnsw/hnsw_options.h"
 #include "ivf/ivf.h"
+#include "ivf/ivf_options.h"
 #include "kinds.h"
 
 static const IndexKind hnsw_kind = {
 	.name = "hnsw",
 	.id = 0,
+	.define_options = graph_define_options,
+	.define_settings = graph_define_settings,
 	.options = hnswoptions,
-	.choose_shape = options_choose_graph,
-	.settings = settings_of_graph,
+	.choose_shape = graph_choose_shape,
+	.settings = graph_settings,
 	.width_setting = "hnsw.ef_search",
 	.max_width = HNSWC_MAX_EF_SEARCH,
 	.width_column = "ef_search",
@@ -38,9 +42,11 @@ static const IndexKind hnsw_kind = {
 static const IndexKind ivfflat_kind = {
 	.name = "ivfflat",
 	.id = 1,
+	.define_options = ivf_define_options,
+	.define_settings = ivf_define_settings,
 	.options = ivfflatoptions,
-	.choose_shape = options_choose_lists,
-	.settings = settings_of_lists,
+	.choose_shape = ivf_choose_shape,
+	.settings = ivf_settings,
 	.width_setting = "hnswc.leaves",
 	.max_width = IVFFLAT_MAX_LEAVES,
 	.width_column = "leaves",

@@ -66,7 +66,7 @@ find_class(const char *am, text *name, Oid function)
 }
 
 static void
-choose_shape(const ElementType *type, int dims, const HnswOptions *options, IndexShape *shape)
+choose_shape(const ElementType *type, int dims, const IndexOptions *options, IndexShape *shape)
 {
 	if (dims < 1 || dims > type->max_dims)
 		ereport(ERROR,
@@ -88,7 +88,7 @@ hnsw_estimate(PG_FUNCTION_ARGS)
 	int64 rows = PG_GETARG_INT64(0);
 	Datum options = PG_GETARG_DATUM(3);
 	const IndexKind *kind = find_kind(text_to_cstring(PG_GETARG_TEXT_PP(4)));
-	const HnswOptions *parsed;
+	const IndexOptions *parsed;
 	IndexShape shape = {kind};
 	IndexEstimate estimate;
 	ResultRow row;
@@ -99,7 +99,7 @@ hnsw_estimate(PG_FUNCTION_ARGS)
 		ereport(ERROR, (errcode(ERRCODE_INVALID_PARAMETER_VALUE),
 						errmsg("number of rows must be from 0 to %u, not " INT64_FORMAT,
 							   PG_UINT32_MAX, rows)));
-	parsed = (const HnswOptions *) kind->options(options, true);
+	parsed = (const IndexOptions *) kind->options(options, true);
 	choose_shape(find_class(kind->name, PG_GETARG_TEXT_PP(2), fcinfo->flinfo->fn_oid),
 				 PG_GETARG_INT32(1), parsed, &shape);
 	kind->estimate(&shape, (double) rows, &estimate);

@@ -28,7 +28,7 @@ static const int default_widths[] = {20, 40, 80, 160, 320};
 
 /* Widths that hnsw_calibrate() measures. */
 static const int calibration_widths[] = {
-	10, 20, 30, 40, 60, 80, 120, 160, 240, 320, 480, 640, HNSWC_MAX_EF_SEARCH};
+	10, 20, 30, 40, 60, 80, 120, 160, 240, 320, 480, 640, CALIBRATION_MAX_WIDTH};
 
 /* Returns an integer argument, which must be from 1 to `most`. */
 static int

@@ -1,13 +1,5 @@
 /*
- * am.h: the access methods hnsw and ivfflat: callbacks, options and settings. See the README.
- *
- * handler.c      which indexes are ours
- * hnsw_insert.c adds a row to an hnsw index
- * am_*.c         the callbacks for builds, inserts, scans, VACUUM and operator classes
- * options.c      options of an index
- * settings.c     settings of a session
- * calibration.c  the measured recall of an index
- * counters.c     what a scan did
+ * am.h: the callbacks, options and settings that all access methods share. See the README.
  */
 #ifndef HNSWC_AM_H
 #define HNSWC_AM_H
@@ -16,6 +8,7 @@
 
 #include "access/amapi.h"
 #include "access/genam.h"
+#include "access/reloptions.h"
 #include "am/counters.h"
 #include "index/metapage.h"
 #include "index/version.h"
@@ -23,38 +16,34 @@
 #include "nodes/pathnodes.h"
 #include "quantize/quantizer.h"
 #include "scan/scan_settings.h"
-
-#define HNSWC_DEFAULT_M 16
-#define HNSWC_DEFAULT_EF_CONSTRUCTION 64
-#define HNSWC_DEFAULT_EF_SEARCH 40
+#include "utils/guc.h"
 
 #define HNSWC_MAX_RECALL 0.999
-
-#define IVFFLAT_DEFAULT_LISTS 100
-#define IVFFLAT_MAX_LISTS 32768
-#define IVFFLAT_MAX_LEAVES 1000000
 
 /* The value of an option that was not given. */
 #define OPTION_NOT_GIVEN (-1)
 
 /*
- * The options of an index. OPTION_NOT_GIVEN stands for a default that depends on the type and the
- * dimensions, or for the session's setting.
+ * The options that all kinds of index have; the first member of each kind's own struct.
+ * OPTION_NOT_GIVEN stands for a default that depends on the column, or for the session's setting.
  */
-typedef struct HnswOptions
+typedef struct IndexOptions
 {
 	int32 vl_len_; /* varlena header */
-	int m;
-	int ef_construction;
-	int layers; /* 1: a flat graph; 0: as many layers as its size needs */
-	int bits;   /* 1, 2, 4, 8 or 32 */
-	int rerank; /* RerankSource */
-	/* for searches */
-	int ef_search;
+	int bits;      /* CodeSpec.bits */
+	int rerank;    /* RerankSource */
 	double recall;
-	int calibration; /* offset of a string, see settings.c; 0: none */
-	int lists;       /* of ivfflat; 0 for hnsw, as m and ef_construction are for ivfflat */
-} HnswOptions;
+	int calibration; /* offset of a string, see calibration.c; 0: none */
+} IndexOptions;
+
+/* Their entries in a kind's array of relopt_parse_elt. */
+/* clang-format off */
+#define COMMON_OPTIONS \
+	{"bits", RELOPT_TYPE_ENUM, offsetof(IndexOptions, bits)}, \
+	{"rerank", RELOPT_TYPE_ENUM, offsetof(IndexOptions, rerank)}, \
+	{"recall", RELOPT_TYPE_REAL, offsetof(IndexOptions, recall)}, \
+	{"calibration", RELOPT_TYPE_STRING, offsetof(IndexOptions, calibration)}
+/* clang-format on */
 
 /* handler.c */
 
@@ -89,7 +78,7 @@ handler_vector_column(const IndexOptInfo *index)
  * Defines the settings of searches. hnsw.* and ivfflat.* are defined only if with_pgvector_names is
  * true and pgvector has not defined them.
  */
-extern void settings_init(bool with_pgvector_names);
+extern void settings_init(const IndexKind *const *kinds, bool with_pgvector_names);
 /*
  * Raises an error if pgvector has defined the settings of this session, which then have no effect
  * on our indexes.
@@ -101,10 +90,22 @@ extern void settings_check_ours(void);
  */
 extern ScanSettings settings_of(Relation index);
 
-/* IndexKind.settings of hnsw and of ivfflat. */
-extern void settings_of_graph(Relation index, ScanSettings *settings);
-extern void settings_of_lists(Relation index, ScanSettings *settings);
+/* The values of the settings *.iterative_scan. */
+extern const struct config_enum_entry settings_iterative_scans[];
+
+struct config_generic;
+/* Returns true if an index's option is given, and the setting of the same name is not set. */
+extern bool settings_option_counts(double option, const struct config_generic *setting);
+/*
+ * Returns the width that gives the recall which is asked for; 0 if there is none, or no
+ * calibration.
+ */
+extern int settings_calibrated_width(Relation index);
+
 /* calibration.c */
+
+/* Greatest width that hnsw_calibrate() measures. No IndexKind.max_width is less. */
+#define CALIBRATION_MAX_WIDTH 1000
 
 /* Raises an error unless this is a valid value of the option "calibration", or NULL. */
 extern void calibration_check(const char *calibration);
@@ -117,29 +118,34 @@ extern int calibration_width(const char *calibration, double recall);
 
 /* options.c */
 
-/* Defines the options of both access methods. */
-extern void options_init(void);
-/* Parse the options of an index: the callbacks amoptions. */
-extern bytea *hnswoptions(Datum reloptions, bool validate);
-extern bytea *ivfflatoptions(Datum reloptions, bool validate);
+/* Defines the options of all kinds. The array ends with NULL, and is in the order of the ids. */
+extern void options_init(const IndexKind *const *kinds);
 /* Returns the options of an index.  They are valid as long as the caller has the index open. */
-extern const HnswOptions *options_of(Relation index);
-/*
- * Returns the bits per dimension of a graph's codes. If they are the default, the index may have
- * fewer, because its nodes would not have fitted a page.
- */
-extern int options_bits(const HnswOptions *options, const CodeSpec *spec);
+extern const IndexOptions *options_of(Relation index);
+/* Returns the option `bits`, or its usual default for the type. A kind may choose fewer. */
+extern int options_bits(const IndexOptions *options, const CodeSpec *spec);
 /*
  * Writes the shape of a new index, which follows from its options, operator class and columns.
  * Raises an error if there can be no such index.
  */
 extern void options_shape(Relation index, IndexShape *shape);
 struct ElementType;
-/* IndexKind.choose_shape of hnsw and of ivfflat. */
-extern void options_choose_graph(const HnswOptions *options, const struct ElementType *type,
-								 IndexShape *shape);
-extern void options_choose_lists(const HnswOptions *options, const struct ElementType *type,
-								 IndexShape *shape);
+
+/* Adds the options that all kinds have. */
+extern void options_add_common(relopt_kind kind, relopt_enum_elt_def *bits, const char *valid_bits);
+/*
+ * Returns the default of `bits`. Fewer bits make smaller nodes, but a search has to take the same
+ * way as with exact distances. From about 64 dimensions on, 4 bits are enough. With fewer
+ * dimensions the error of a code is larger and there are fewer bytes to save, so the default is 8.
+ * It is also 8 for L1, which has no rotation to spread the error over the dimensions. Bit strings
+ * are stored as they are.
+ */
+extern int options_default_bits(const CodeSpec *spec);
+/* Raises an error for options that the type does not support. */
+extern void options_check_type(const IndexOptions *options, const struct ElementType *type);
+/* Returns the option `rerank`. If it is not given, returns `fallback`. */
+extern RerankSource options_choose_rerank(const IndexOptions *options,
+										  const struct ElementType *type, RerankSource fallback);
 
 /*
  * Raises ERRCODE_INDEX_CORRUPTED unless a shape, read from the index's meta page, has the type,

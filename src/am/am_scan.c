@@ -85,11 +85,8 @@ hnswgettuple(IndexScanDesc scan, ScanDirection dir)
 	counters_enter(&call);
 	if (!scan_is_started(so))
 	{
-		ScanSettings settings;
-
 		PGSTAT_COUNT_INDEX_SCAN(scan);
-		settings = settings_of(scan->indexRelation);
-		scan_start(so, &settings);
+		scan_start(so);
 	}
 	found = scan_next_row(so);
 	Assert(CurrentMemoryContext == cxt);

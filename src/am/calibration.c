@@ -34,7 +34,7 @@ calibration_check(const char *calibration)
 
 	if (calibration == NULL)
 		return;
-	while (next_pair(&calibration, &ef, &recall) && ef > before && ef <= HNSWC_MAX_EF_SEARCH)
+	while (next_pair(&calibration, &ef, &recall) && ef > before && ef <= CALIBRATION_MAX_WIDTH)
 		before = ef;
 	if (*calibration != '\0' || before == 0 || ef != before)
 		ereport(ERROR, (errcode(ERRCODE_INVALID_PARAMETER_VALUE),
@@ -50,6 +50,6 @@ calibration_width(const char *calibration, double recall)
 
 	while (next_pair(&calibration, &ef, &measured) && measured < recall)
 		;
-	Assert(ef >= 1 && ef <= HNSWC_MAX_EF_SEARCH);
+	Assert(ef >= 1 && ef <= CALIBRATION_MAX_WIDTH);
 	return ef;
 }

@@ -10,7 +10,6 @@
 #include "access/reloptions.h"
 #include "am/am.h"
 #include "catalog/pg_type.h"
-#include "hnsw/hnsw_format.h"
 #include "index/column/catalog.h"
 #include "index/column/included_columns.h"
 #include "commands/defrem.h"
@@ -19,25 +18,8 @@
 #include "utils/lsyscache.h"
 #include "utils/memutils.h"
 
-static relopt_kind hnsw_relopt_kind;
-static relopt_kind ivfflat_relopt_kind;
-
-/* The options of indexes that were created without any. */
-static const HnswOptions *hnsw_defaults;
-static const HnswOptions *ivfflat_defaults;
-
-/*
- * The values of `bits`, ascending. They are an enum and not an integer, because PostgreSQL's error
- * message then lists them.
- */
-static relopt_enum_elt_def graph_bits[] = {
-	{"1", 1}, {"2", 2}, {"4", 4}, {"8", 8}, {"32", CODE_BITS_EXACT}, {(const char *) NULL, 0},
-};
-
-static relopt_enum_elt_def list_bits[] = {
-	{"0.25", CODE_BITS_1_4},  {"0.5", CODE_BITS_1_2}, {"1", 1}, {"2", 2}, {"4", 4}, {"8", 8},
-	{(const char *) NULL, 0},
-};
+/* By IndexKind.id: the options of indexes that were created without any. */
+static List *defaults = NIL;
 
 static relopt_enum_elt_def rerank_options[] = {
 	{"index", RERANK_INDEX},
@@ -46,24 +28,16 @@ static relopt_enum_elt_def rerank_options[] = {
 	{(const char *) NULL, 0},
 };
 
-/*
- * Returns the default of `bits`. Fewer bits make smaller nodes, but a search has to take the same
- * way as with exact distances. From about 64 dimensions on, 4 bits are enough. With fewer
- * dimensions the error of a code is larger and there are fewer bytes to save, so the default is 8.
- * It is also 8 for L1, which has no rotation to spread the error over the dimensions. Bit strings
- * are stored as they are.
- */
-static int
-default_bits(const CodeSpec *spec)
+int
+options_default_bits(const CodeSpec *spec)
 {
 	int bits = code_metric(spec->metric)->default_bits;
 
 	return bits < 8 && spec->dims < CODE_FEW_DIMS ? 8 : bits;
 }
 
-/* Adds the options that both access methods have. */
-static void
-add_common_options(relopt_kind kind, relopt_enum_elt_def *bits, const char *valid_bits)
+void
+options_add_common(relopt_kind kind, relopt_enum_elt_def *bits, const char *valid_bits)
 {
 	add_enum_reloption(kind, "bits", "Bits per dimension of the codes in the index", bits,
 					   OPTION_NOT_GIVEN, valid_bits, AccessExclusiveLock);
@@ -80,83 +54,34 @@ add_common_options(relopt_kind kind, relopt_enum_elt_def *bits, const char *vali
 }
 
 void
-options_init(void)
+options_init(const IndexKind *const *kinds)
 {
 	MemoryContext old = MemoryContextSwitchTo(TopMemoryContext);
 
-	hnsw_relopt_kind = add_reloption_kind();
-	add_int_reloption(hnsw_relopt_kind, "m", "Number of neighbors of a new node", HNSWC_DEFAULT_M,
-					  GRAPH_MIN_M, GRAPH_MAX_M, AccessExclusiveLock);
-	add_int_reloption(hnsw_relopt_kind, "ef_construction",
-					  "Number of candidates for the neighbors of a new node",
-					  HNSWC_DEFAULT_EF_CONSTRUCTION, GRAPH_MIN_EF_CONSTRUCTION,
-					  GRAPH_MAX_EF_CONSTRUCTION, AccessExclusiveLock);
-	add_int_reloption(hnsw_relopt_kind, "layers",
-					  "Layers of the graph; 0: as many as its size needs", 0, 0, 1,
-					  AccessExclusiveLock);
-	add_int_reloption(hnsw_relopt_kind, "ef_search", "Candidates that a search keeps",
-					  OPTION_NOT_GIVEN, 1, HNSWC_MAX_EF_SEARCH, ShareUpdateExclusiveLock);
-	add_common_options(hnsw_relopt_kind, graph_bits,
-					   "Valid values are \"1\", \"2\", \"4\", \"8\", and \"32\".");
-	ivfflat_relopt_kind = add_reloption_kind();
-	add_int_reloption(ivfflat_relopt_kind, "lists",
-					  "Number of probes that stands for the whole index", IVFFLAT_DEFAULT_LISTS, 1,
-					  IVFFLAT_MAX_LISTS, AccessExclusiveLock);
-	add_common_options(ivfflat_relopt_kind, list_bits,
-					   "Valid values are \"0.25\", \"0.5\", \"1\", \"2\", \"4\", and \"8\".");
-	hnsw_defaults = (const HnswOptions *) hnswoptions((Datum) 0, false);
-	ivfflat_defaults = (const HnswOptions *) ivfflatoptions((Datum) 0, false);
+	for (int i = 0; kinds[i] != NULL; i++)
+	{
+		Assert(kinds[i]->id == i);
+		kinds[i]->define_options();
+		defaults = lappend(defaults, kinds[i]->options((Datum) 0, false));
+	}
 	MemoryContextSwitchTo(old);
 }
 
-bytea *
-hnswoptions(Datum reloptions, bool validate)
-{
-	static const relopt_parse_elt table[] = {
-		{"m", RELOPT_TYPE_INT, offsetof(HnswOptions, m)},
-		{"ef_construction", RELOPT_TYPE_INT, offsetof(HnswOptions, ef_construction)},
-		{"layers", RELOPT_TYPE_INT, offsetof(HnswOptions, layers)},
-		{"bits", RELOPT_TYPE_ENUM, offsetof(HnswOptions, bits)},
-		{"rerank", RELOPT_TYPE_ENUM, offsetof(HnswOptions, rerank)},
-		{"ef_search", RELOPT_TYPE_INT, offsetof(HnswOptions, ef_search)},
-		{"recall", RELOPT_TYPE_REAL, offsetof(HnswOptions, recall)},
-		{"calibration", RELOPT_TYPE_STRING, offsetof(HnswOptions, calibration)},
-	};
-
-	return (bytea *) build_reloptions(reloptions, validate, hnsw_relopt_kind, sizeof(HnswOptions),
-									  table, lengthof(table));
-}
-
-bytea *
-ivfflatoptions(Datum reloptions, bool validate)
-{
-	static const relopt_parse_elt table[] = {
-		{"lists", RELOPT_TYPE_INT, offsetof(HnswOptions, lists)},
-		{"bits", RELOPT_TYPE_ENUM, offsetof(HnswOptions, bits)},
-		{"rerank", RELOPT_TYPE_ENUM, offsetof(HnswOptions, rerank)},
-		{"recall", RELOPT_TYPE_REAL, offsetof(HnswOptions, recall)},
-		{"calibration", RELOPT_TYPE_STRING, offsetof(HnswOptions, calibration)},
-	};
-
-	return (bytea *) build_reloptions(reloptions, validate, ivfflat_relopt_kind,
-									  sizeof(HnswOptions), table, lengthof(table));
-}
-
-const HnswOptions *
+const IndexOptions *
 options_of(Relation index)
 {
 	if (index->rd_options != NULL)
-		return (const HnswOptions *) index->rd_options;
-	return index->rd_indam->amoptions == ivfflatoptions ? ivfflat_defaults : hnsw_defaults;
+		return (const IndexOptions *) index->rd_options;
+	return list_nth(defaults, kind_of(index)->id);
 }
 
 int
-options_bits(const HnswOptions *options, const CodeSpec *spec)
+options_bits(const IndexOptions *options, const CodeSpec *spec)
 {
 	if (options->bits != OPTION_NOT_GIVEN)
 		return options->bits;
 	/* the exact bytes of an int8vec take less space than a code and a copy of them */
-	return spec->type == ELEMENT_INT8VEC ? CODE_BITS_EXACT : default_bits(spec);
+	return spec->type == ELEMENT_INT8VEC ? CODE_BITS_EXACT : options_default_bits(spec);
 }
 
 /* Returns the dimensions of the indexed column or expression. Raises an error if there are none. */
@@ -186,79 +111,6 @@ column_dims(Relation index, const ElementType *type)
 						errmsg("column cannot have more than %d dimensions for %s index",
 							   type->max_dims, get_am_name(index->rd_rel->relam))));
 	return dims;
-}
-
-/* Returns the value of the option `bits` as the user writes it. */
-static const char *
-bits_name(int bits)
-{
-	const relopt_enum_elt_def *option = graph_bits;
-
-	while (option->symbol_val != bits)
-		option++;
-	return option->string_val;
-}
-
-static bool
-code_fits(const IndexShape *shape, int bits, int m)
-{
-	CodeSpec narrower = shape->spec;
-	PageLayout layout;
-
-	narrower.bits = bits;
-	return code_size(&narrower) > 0 && page_layout_init(&layout, code_size(&narrower), 0, m,
-														shape->nkeys > 0, shape->included_size);
-}
-
-/*
- * Returns the largest number of bits, up to `max_bits`, with which nodes fit on a page; 0 if none
- * does.
- */
-static int
-widest_bits(const IndexShape *shape, int max_bits, int m)
-{
-	/* the last entry only ends the array */
-	for (int i = lengthof(graph_bits) - 2; i >= 0; i--)
-	{
-		int bits = graph_bits[i].symbol_val;
-
-		if (bits <= max_bits && code_fits(shape, bits, m))
-			return bits;
-	}
-	return 0;
-}
-
-/* Returns the largest m, up to the given one, with which the nodes of bit strings fit a page. */
-static int
-widest_m(const IndexShape *shape, int m)
-{
-	Assert(code_metric(shape->spec.metric)->is_binary);
-	while (m > GRAPH_MIN_M && !code_fits(shape, CODE_BITS_EXACT, m))
-		m--;
-	return m;
-}
-
-/*
- * Chooses the bits of the codes. If nodes do not fit on a page, a default is lowered, while a value
- * that the user has given is an error.
- */
-static void
-choose_bits(const HnswOptions *options, IndexShape *shape)
-{
-	CodeSpec *spec = &shape->spec;
-	int m = shape->m;
-	int wanted = options_bits(options, spec);
-	int fitting = widest_bits(shape, wanted, m);
-	bool given = options->bits != OPTION_NOT_GIVEN;
-
-	if (fitting == 0 || (given && fitting != wanted))
-		ereport(ERROR,
-				(errcode(ERRCODE_PROGRAM_LIMIT_EXCEEDED),
-				 errmsg("codes of %s bits for %d dimensions do not fit on a page with m = %d",
-						bits_name(wanted), spec->dims, m),
-				 fitting != 0 ? errhint("Use bits = %s or fewer.", bits_name(fitting))
-							  : errhint("Use a smaller m.")));
-	spec->bits = fitting;
 }
 
 /*
@@ -313,9 +165,8 @@ options_check_shape(Relation index, const IndexShape *shape)
 	check_defined(index, "included_size", shape->included_size, column.included_size);
 }
 
-/* Raises an error for options that the type does not support. */
-static void
-check_type_options(const HnswOptions *options, const ElementType *type)
+void
+options_check_type(const IndexOptions *options, const ElementType *type)
 {
 	if (code_metric(type->metric)->is_binary && options->bits != OPTION_NOT_GIVEN &&
 		options->bits != CODE_BITS_EXACT)
@@ -331,80 +182,13 @@ check_type_options(const HnswOptions *options, const ElementType *type)
 						errhint("Leave out the option \"rerank\".")));
 }
 
-/* Returns the option `rerank`. If it is not given, returns `fallback`. */
-static RerankSource
-choose_rerank(const HnswOptions *options, const ElementType *type, RerankSource fallback)
+RerankSource
+options_choose_rerank(const IndexOptions *options, const ElementType *type, RerankSource fallback)
 {
 	RerankSource rerank = options->rerank != OPTION_NOT_GIVEN ? options->rerank : fallback;
 
 	/* exact bytes and bits are smaller than halves, and give the operator's distances */
 	return rerank == RERANK_HALF && type->width < sizeof(half) ? RERANK_INDEX : rerank;
-}
-
-/* Returns the way to store exact vectors. Half-precision vectors lose nothing as halves. */
-static RerankSource
-exact_copies(const ElementType *type)
-{
-	return type->id == ELEMENT_HALFVEC ? RERANK_HALF : RERANK_INDEX;
-}
-
-void
-options_choose_graph(const HnswOptions *options, const ElementType *type, IndexShape *shape)
-{
-	bool is_binary = code_metric(shape->spec.metric)->is_binary;
-
-	/* a superuser may have created the operator class */
-	if (type->is_array)
-		ereport(ERROR, (errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
-						errmsg("hnsw does not support arrays of vectors"),
-						errhint("Use an ivfflat index.")));
-	shape->m = is_binary ? widest_m(shape, options->m) : options->m;
-	shape->ef_construction = options->ef_construction;
-	shape->layers = options->layers;
-	if (options->ef_construction < 2 * options->m)
-		ereport(ERROR, (errcode(ERRCODE_INVALID_PARAMETER_VALUE),
-						errmsg("ef_construction must be greater than or equal to 2 * m")));
-	check_type_options(options, type);
-	choose_bits(options, shape);
-	if (shape->spec.bits == CODE_BITS_EXACT && options->rerank != OPTION_NOT_GIVEN &&
-		options->rerank != RERANK_TABLE)
-		ereport(WARNING,
-				(errmsg("option \"rerank\" has no effect if nodes contain the exact values"),
-				 is_binary
-					 ? errhint("Leave out the option \"rerank\": bit strings are not quantized.")
-					 : errhint("Leave out the option \"rerank\", or use bits = 8 or fewer.")));
-	if (type->in_table && shape->spec.bits == CODE_BITS_EXACT)
-		/* exact codes are of no use for a sketch, nor where the operator computes in double */
-		shape->spec.bits = 8;
-	if (type->in_table || shape->spec.bits == CODE_BITS_EXACT)
-		shape->rerank = RERANK_TABLE; /* an exact code needs no copy of the vector */
-	else
-		shape->rerank = choose_rerank(options, type, exact_copies(type));
-	Assert(code_size(&shape->spec) > 0 && shape->m >= GRAPH_MIN_M && shape->m <= GRAPH_MAX_M);
-}
-
-void
-options_choose_lists(const HnswOptions *options, const ElementType *type, IndexShape *shape)
-{
-	bool is_binary = code_metric(type->metric)->is_binary;
-
-	/* a superuser may have created the operator class */
-	if (type->id == ELEMENT_SPARSEVEC || type->metric == METRIC_L1 ||
-		type->metric == METRIC_JACCARD)
-		ereport(ERROR,
-				(errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
-				 errmsg("ivfflat does not support this distance for type %s", type->type_name),
-				 errhint("Use an hnsw index.")));
-	check_type_options(options, type);
-	if (options->bits != OPTION_NOT_GIVEN)
-		shape->spec.bits = options->bits;
-	/* max_sim() is estimated from only some of a row's vectors, so finer codes would not help */
-	else if (is_binary || (type->is_array && shape->spec.dims >= CODE_FEW_DIMS))
-		shape->spec.bits = 1;
-	else
-		shape->spec.bits = default_bits(&shape->spec);
-	/* a copy of a bit string is as small as its code */
-	shape->rerank = choose_rerank(options, type, is_binary ? RERANK_INDEX : RERANK_TABLE);
 }
 
 void

@@ -21,6 +21,7 @@
 #include "access/relscan.h"
 #include "cacheline.h"
 #include "hnsw/hnsw.h"
+#include "hnsw/hnsw_options.h"
 #include "hnsw/hnsw_scan.h"
 #include "quantize/metric.h"
 #include "quantize/width.h"
@@ -96,7 +97,8 @@ bound_for(const HnswScan *so, int width, int rank)
 	float below = at > 0 ? reach->octaves[at - 1] : 0;
 	GraphBound bound = {0};
 
-	if (!so->settings.adaptive_search || so->settings.iterative_scan == ITERATIVE_SCAN_OFF)
+	if (!graph_own_settings(&so->settings)->adaptive_search ||
+		so->settings.iterative_scan == ITERATIVE_SCAN_OFF)
 		return bound;
 	if (metric->is_product)
 		bound.base =
@@ -390,7 +392,7 @@ graph_planned_cost(const ScanSettings *settings, double rows, double selectivity
 {
 	double passing = Max(selectivity, 1 / rows);
 	double width = search_width(settings->ef_search, EXPECTED_LIMIT, passing, passing);
-	double cost = search_cost(settings->m, width, rows);
+	double cost = search_cost(graph_own_settings(settings)->m, width, rows);
 
 	return selectivity == 1 ? cost : Min(cost, rows * COST_OF_LISTED_ROW);
 }

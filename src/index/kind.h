@@ -16,7 +16,7 @@
 struct BuildMethods;
 struct ElementType;
 struct IndexCheck;
-struct HnswOptions;
+struct IndexOptions;
 struct IndexCounts;
 struct IndexEstimate;
 struct IndexRow;
@@ -41,15 +41,18 @@ typedef struct IndexKind
 
 	/* Options and settings */
 
+	/* These two are called once. Without the argument, only settings hnswc.* may be defined. */
+	void (*define_options)(void);
+	void (*define_settings)(bool with_pgvector_names);
 	/* amoptions. It also tells which kind a relation has. */
 	amoptions_function options;
 	/*
 	 * Fills in what the options decide in the shape of a new index. The type, metric, dimensions
 	 * and columns are there already. Raises an error if there can be no such index.
 	 */
-	void (*choose_shape)(const struct HnswOptions *options, const struct ElementType *type,
+	void (*choose_shape)(const struct IndexOptions *options, const struct ElementType *type,
 						 struct IndexShape *shape);
-	/* Sets *settings to those for searching an index now. */
+	/* Sets *settings to those for searching an index now. Allocates in the current context. */
 	void (*settings)(Relation index, struct ScanSettings *settings);
 	/* The setting that ScanSettings.ef_search comes from, and its maximum. */
 	const char *width_setting;

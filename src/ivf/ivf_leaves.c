@@ -17,29 +17,33 @@
 static double
 leaves_of_probes(const ScanSettings *settings, int probes, double nleaves)
 {
-	if (probes >= settings->lists)
+	const IvfSettings *own = ivf_own_settings(settings);
+
+	if (probes >= own->lists)
 		return INFINITY;
-	return Max(PROBES_RESERVE * probes / settings->lists * nleaves, probes);
+	return Max(PROBES_RESERVE * probes / own->lists * nleaves, probes);
 }
 
 double
 ivf_first_leaves(const ScanSettings *settings, double nleaves, double automatic)
 {
+	const IvfSettings *own = ivf_own_settings(settings);
 	double leaves = settings->ef_search > 0 ? settings->ef_search
-					: settings->probes > 0  ? leaves_of_probes(settings, settings->probes, nleaves)
+					: own->probes > 0       ? leaves_of_probes(settings, own->probes, nleaves)
 											: automatic;
 
-	return ceil(Min(Max(leaves, settings->min_leaves), nleaves));
+	return ceil(Min(Max(leaves, own->min_leaves), nleaves));
 }
 
 double
 ivf_max_leaves(const ScanSettings *settings, double nleaves, double before)
 {
+	const IvfSettings *own = ivf_own_settings(settings);
 	double first = ivf_leaves_are_automatic(settings) ? 0 : ivf_first_leaves(settings, nleaves, 0);
 
 	if (settings->iterative_scan == ITERATIVE_SCAN_OFF && before > 0)
 		return before;
 	if (settings->iterative_scan == ITERATIVE_SCAN_OFF && first > 0)
 		return first;
-	return ceil(Max(leaves_of_probes(settings, settings->max_probes, nleaves), first));
+	return ceil(Max(leaves_of_probes(settings, own->max_probes, nleaves), first));
 }

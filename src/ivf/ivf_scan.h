@@ -6,6 +6,7 @@
 
 #include "postgres.h"
 
+#include "ivf/ivf_options.h"
 #include "scan/scan.h"
 
 /*
@@ -30,7 +31,7 @@
 static inline bool
 ivf_leaves_are_automatic(const ScanSettings *settings)
 {
-	return settings->ef_search == 0 && settings->probes == 0;
+	return settings->ef_search == 0 && ivf_own_settings(settings)->probes == 0;
 }
 
 /*

@@ -132,7 +132,7 @@ read_model(PlannerInfo *root, const IndexPath *path, ScanModel *model)
 	const IndexOptInfo *info = path->indexinfo;
 	Relation index = index_open(info->indexoid, NoLock);
 	const ElementType *type = element_type(index, 0);
-	const HnswOptions *options = options_of(index);
+	const IndexOptions *options = options_of(index);
 	CodeSpec spec = {.dims =
 						 type->sketch_dims > 0 ? type->sketch_dims : Max(element_typmod(index), 1),
 					 .metric = type->metric,
@@ -265,7 +265,7 @@ included_selectivity(PlannerInfo *root, const IndexOptInfo *info)
  * Returns true if a path orders by a single distance, and the index's operator class supports it.
  */
 static bool
-is_by_distance(const IndexPath *path)
+has_own_distance(const IndexPath *path)
 {
 	const IndexOptInfo *info = path->indexinfo;
 	int column = handler_vector_column(info);
@@ -300,7 +300,7 @@ decide_use(PlannerInfo *root, IndexPath *path)
 	OpExpr *distance = makeNode(OpExpr);
 	PathUse use;
 
-	if (!is_by_distance(path) ||
+	if (!has_own_distance(path) ||
 		(!path_may_read_rows(path->indexinfo) && !has_exact_vectors(path->indexinfo)))
 		return PATH_NEVER;
 	*distance = *linitial_node(OpExpr, path->indexorderbys);

@@ -194,7 +194,7 @@ path_use(PlannerInfo *root, const IndexPath *path)
 
 /* Returns true if the first key of an order is computed from a distance. */
 static bool
-is_by_distance(const List *pathkeys)
+starts_with_distance(const List *pathkeys)
 {
 	ListCell *cell;
 
@@ -216,7 +216,7 @@ path_use_foreign(const PlannerInfo *root, RelOptInfo *rel)
 	if (IS_UPPER_REL(rel))
 	{
 		/* With an OFFSET, the next step would send the order by a path of its own. */
-		if (is_by_distance(root->sort_pathkeys))
+		if (starts_with_distance(root->sort_pathkeys))
 			rel->fdwroutine = NULL;
 		return;
 	}
@@ -225,7 +225,7 @@ path_use_foreign(const PlannerInfo *root, RelOptInfo *rel)
 		Path *path = lfirst(cell);
 
 		/* The path cannot be removed, because it may have replaced the one without an order. */
-		if (IsA(path, ForeignPath) && is_by_distance(path->pathkeys))
+		if (IsA(path, ForeignPath) && starts_with_distance(path->pathkeys))
 			path->pathkeys = NIL;
 	}
 }

@@ -142,7 +142,7 @@ start_order(const HnswScan *so)
 }
 
 void
-scan_start(HnswScan *so, const ScanSettings *settings)
+scan_start(HnswScan *so)
 {
 	MemoryContext old = MemoryContextSwitchTo(so->scan_cxt);
 	const ScanKeyData *order = &so->desc->orderByData[0];
@@ -153,11 +153,11 @@ scan_start(HnswScan *so, const ScanSettings *settings)
 	if (so->table == NULL)
 		attach_to_plan(so);
 	is_index_scan = so->nodes.node != NULL && IsA(so->nodes.node, IndexScanState);
-	so->settings = *settings;
+	so->state->shape.kind->settings(so->desc->indexRelation, &so->settings);
 	so->counters = (ScanCounters){
 		.index = RelationGetRelid(so->desc->indexRelation),
 		.search = so->methods->name,
-		.ef_search = settings->ef_search,
+		.ef_search = so->settings.ef_search,
 	};
 	queue_init(&so->queue, so->scan_cxt, so->methods->read_bounds, so);
 	output_init(&so->output, so->scan_cxt, scan_memory(so));
@@ -397,7 +397,7 @@ kind_of_end(const HnswScan *so)
 	/* invariant 2; the settings limit only the search */
 	if (!so->cut_off && so->source == so->search &&
 		(settings->iterative_scan == ITERATIVE_SCAN_OFF ||
-		 so->counters.nodes >= settings->max_scan_tuples || settings->max_probes < settings->lists))
+		 so->counters.nodes >= settings->max_scan_tuples || settings->reads_part))
 		return SCAN_END_EARLY;
 	return ((so->state->flags & META_NO_NULL) || (marks & LEFT_OUT_NULLS_FAIL)) &&
 				   ((so->state->flags & META_NO_ZERO) || (marks & LEFT_OUT_ZEROS_FAIL))

@@ -175,7 +175,7 @@ struct HnswScan
 extern IndexScanDesc scan_begin(Relation index, int nkeys, int norderbys);
 
 /* Starts a scan for a query. */
-extern void scan_start(HnswScan *so, const ScanSettings *settings);
+extern void scan_start(HnswScan *so);
 /* Returns true between scan_start() and scan_reset(). */
 static inline bool
 scan_is_started(const HnswScan *so)

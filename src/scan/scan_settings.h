@@ -1,13 +1,11 @@
 /*
- * scan_settings.h: the settings of a scan. am/settings.c computes them from the session's settings
- * and the index's options.
+ * scan_settings.h: the settings of a scan. IndexKind.settings computes them from the session's
+ * settings and the index's options.
  */
 #ifndef HNSWC_SCAN_SETTINGS_H
 #define HNSWC_SCAN_SETTINGS_H
 
 #include "postgres.h"
-
-#define HNSWC_MAX_EF_SEARCH 1000
 
 typedef enum IterativeScan
 {
@@ -19,18 +17,12 @@ typedef enum IterativeScan
 /* The values of the settings of the same names. */
 typedef struct ScanSettings
 {
-	int ef_search;
-	bool adaptive_search;
+	int ef_search;      /* the value of IndexKind.width_setting; 0: automatic */
 	int iterative_scan; /* IterativeScan */
 	int max_scan_tuples;
 	double scan_mem_multiplier;
-	int m; /* hnsw: the option, for the planner */
-
-	/* ivfflat. ef_search is hnswc.leaves, which may be 0. */
-	int probes;
-	int max_probes;
-	int lists;      /* the option, which is the unit of the two above */
-	int min_leaves; /* that the recall which is asked for needs */
+	bool reads_part; /* a setting of the kind limits the search to a part of the index */
+	const void *own; /* the settings that only the kind has */
 } ScanSettings;
 
 #endif /* HNSWC_SCAN_SETTINGS_H */

@@ -491,7 +491,7 @@ rows_may_read_table(const HnswScan *so)
 	return so->query.given && so->settings.iterative_scan != ITERATIVE_SCAN_OFF &&
 		   so->settings.max_scan_tuples >=
 			   Max(so->desc->heapRelation->rd_rel->reltuples, so->nrows) &&
-		   so->settings.max_probes >= so->settings.lists && table_can_be_read(so);
+		   !so->settings.reads_part && table_can_be_read(so);
 }
 
 pg_noreturn static void

@@ -12,9 +12,9 @@
  */
 #include "postgres.h"
 
-#include "am/am.h"
 #include "cacheline.h"
 #include "hnsw/hnsw_build.h"
+#include "hnsw/hnsw_options.h"
 #include "ivf/ivf_table.h"
 #include "miscadmin.h"
 #include "quantize/width.h"

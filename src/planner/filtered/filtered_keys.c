@@ -140,7 +140,7 @@ correct_selectivity(PlannerInfo *root, RelOptInfo *rel, RestrictInfo *condition)
  * extension.
  */
 static bool
-is_by_distance(PlannerInfo *root, RelOptInfo *rel)
+may_order_by_index(PlannerInfo *root, RelOptInfo *rel)
 {
 	ListCell *cell;
 
@@ -163,7 +163,7 @@ filtered_count_keys(PlannerInfo *root, RelOptInfo *rel)
 	bool corrected = false;
 	ListCell *cell;
 
-	if (root->init_plans == NIL || rel->baserestrictinfo == NIL || !is_by_distance(root, rel))
+	if (root->init_plans == NIL || rel->baserestrictinfo == NIL || !may_order_by_index(root, rel))
 		return;
 	foreach (cell, rel->baserestrictinfo)
 		corrected |= correct_selectivity(root, rel, lfirst_node(RestrictInfo, cell));

@@ -1,0 +1,167 @@
+/*
+ * hnsw_options.c: the options of an hnsw index, and the shape that follows from them.
+ */
+#include "postgres.h"
+
+#include "hnsw/hnsw_format.h"
+#include "hnsw/hnsw_options.h"
+
+static relopt_kind hnsw_relopt_kind;
+
+/*
+ * The values of `bits`, ascending. They are an enum and not an integer, because PostgreSQL's error
+ * message then lists them.
+ */
+static relopt_enum_elt_def graph_bits[] = {
+	{"1", 1}, {"2", 2}, {"4", 4}, {"8", 8}, {"32", CODE_BITS_EXACT}, {(const char *) NULL, 0},
+};
+
+void
+graph_define_options(void)
+{
+	hnsw_relopt_kind = add_reloption_kind();
+	add_int_reloption(hnsw_relopt_kind, "m", "Number of neighbors of a new node", HNSWC_DEFAULT_M,
+					  GRAPH_MIN_M, GRAPH_MAX_M, AccessExclusiveLock);
+	add_int_reloption(hnsw_relopt_kind, "ef_construction",
+					  "Number of candidates for the neighbors of a new node",
+					  HNSWC_DEFAULT_EF_CONSTRUCTION, GRAPH_MIN_EF_CONSTRUCTION,
+					  GRAPH_MAX_EF_CONSTRUCTION, AccessExclusiveLock);
+	add_int_reloption(hnsw_relopt_kind, "layers",
+					  "Layers of the graph; 0: as many as its size needs", 0, 0, 1,
+					  AccessExclusiveLock);
+	add_int_reloption(hnsw_relopt_kind, "ef_search", "Candidates that a search keeps",
+					  OPTION_NOT_GIVEN, 1, HNSWC_MAX_EF_SEARCH, ShareUpdateExclusiveLock);
+	options_add_common(hnsw_relopt_kind, graph_bits,
+					   "Valid values are \"1\", \"2\", \"4\", \"8\", and \"32\".");
+}
+
+bytea *
+hnswoptions(Datum reloptions, bool validate)
+{
+	static const relopt_parse_elt table[] = {
+		COMMON_OPTIONS,
+		{"m", RELOPT_TYPE_INT, offsetof(GraphOptions, m)},
+		{"ef_construction", RELOPT_TYPE_INT, offsetof(GraphOptions, ef_construction)},
+		{"layers", RELOPT_TYPE_INT, offsetof(GraphOptions, layers)},
+		{"ef_search", RELOPT_TYPE_INT, offsetof(GraphOptions, ef_search)},
+	};
+
+	return (bytea *) build_reloptions(reloptions, validate, hnsw_relopt_kind, sizeof(GraphOptions),
+									  table, lengthof(table));
+}
+
+/* Returns the value of the option `bits` as the user writes it. */
+static const char *
+bits_name(int bits)
+{
+	const relopt_enum_elt_def *option = graph_bits;
+
+	while (option->symbol_val != bits)
+		option++;
+	return option->string_val;
+}
+
+static bool
+code_fits(const IndexShape *shape, int bits, int m)
+{
+	CodeSpec narrower = shape->spec;
+	PageLayout layout;
+
+	narrower.bits = bits;
+	return code_size(&narrower) > 0 && page_layout_init(&layout, code_size(&narrower), 0, m,
+														shape->nkeys > 0, shape->included_size);
+}
+
+/*
+ * Returns the largest number of bits, up to `max_bits`, with which nodes fit on a page; 0 if none
+ * does.
+ */
+static int
+widest_bits(const IndexShape *shape, int max_bits, int m)
+{
+	/* the last entry only ends the array */
+	for (int i = lengthof(graph_bits) - 2; i >= 0; i--)
+	{
+		int bits = graph_bits[i].symbol_val;
+
+		if (bits <= max_bits && code_fits(shape, bits, m))
+			return bits;
+	}
+	return 0;
+}
+
+/* Returns the largest m, up to the given one, with which the nodes of bit strings fit a page. */
+static int
+widest_m(const IndexShape *shape, int m)
+{
+	Assert(code_metric(shape->spec.metric)->is_binary);
+	while (m > GRAPH_MIN_M && !code_fits(shape, CODE_BITS_EXACT, m))
+		m--;
+	return m;
+}
+
+/*
+ * Chooses the bits of the codes. If nodes do not fit on a page, a default is lowered, while a value
+ * that the user has given is an error.
+ */
+static void
+choose_bits(const IndexOptions *options, IndexShape *shape)
+{
+	CodeSpec *spec = &shape->spec;
+	int m = shape->m;
+	int wanted = options_bits(options, spec);
+	int fitting = widest_bits(shape, wanted, m);
+	bool given = options->bits != OPTION_NOT_GIVEN;
+
+	if (fitting == 0 || (given && fitting != wanted))
+		ereport(ERROR,
+				(errcode(ERRCODE_PROGRAM_LIMIT_EXCEEDED),
+				 errmsg("codes of %s bits for %d dimensions do not fit on a page with m = %d",
+						bits_name(wanted), spec->dims, m),
+				 fitting != 0 ? errhint("Use bits = %s or fewer.", bits_name(fitting))
+							  : errhint("Use a smaller m.")));
+	spec->bits = fitting;
+}
+
+/* Returns the way to store exact vectors. Half-precision vectors lose nothing as halves. */
+static RerankSource
+exact_copies(const ElementType *type)
+{
+	return type->id == ELEMENT_HALFVEC ? RERANK_HALF : RERANK_INDEX;
+}
+
+void
+graph_choose_shape(const IndexOptions *options, const ElementType *type, IndexShape *shape)
+{
+	const GraphOptions *own = (const GraphOptions *) options;
+	bool is_binary = code_metric(shape->spec.metric)->is_binary;
+
+	/* a superuser may have created the operator class */
+	if (type->is_array)
+		ereport(ERROR, (errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
+						errmsg("hnsw does not support arrays of vectors"),
+						errhint("Use an ivfflat index.")));
+	shape->m = is_binary ? widest_m(shape, own->m) : own->m;
+	shape->ef_construction = own->ef_construction;
+	shape->layers = own->layers;
+	if (own->ef_construction < 2 * own->m)
+		ereport(ERROR, (errcode(ERRCODE_INVALID_PARAMETER_VALUE),
+						errmsg("ef_construction must be greater than or equal to 2 * m")));
+	options_check_type(options, type);
+	choose_bits(options, shape);
+	if (shape->spec.bits == CODE_BITS_EXACT && options->rerank != OPTION_NOT_GIVEN &&
+		options->rerank != RERANK_TABLE)
+		ereport(WARNING,
+				(errmsg("option \"rerank\" has no effect if nodes contain the exact values"),
+				 is_binary
+					 ? errhint("Leave out the option \"rerank\": bit strings are not quantized.")
+					 : errhint("Leave out the option \"rerank\", or use bits = 8 or fewer.")));
+	if (type->in_table && shape->spec.bits == CODE_BITS_EXACT)
+		/* exact codes are of no use for a sketch, nor where the operator computes in double */
+		shape->spec.bits = 8;
+	if (type->in_table || shape->spec.bits == CODE_BITS_EXACT)
+		shape->rerank = RERANK_TABLE; /* an exact code needs no copy of the vector */
+	else
+		shape->rerank = options_choose_rerank(options, type, exact_copies(type));
+	Assert(code_size(&shape->spec) > 0 && shape->m >= GRAPH_MIN_M && shape->m <= GRAPH_MAX_M);
+}

@@ -1,0 +1,49 @@
+/*
+ * hnsw_options.h: the options and settings of hnsw.
+ */
+#ifndef HNSWC_HNSW_OPTIONS_H
+#define HNSWC_HNSW_OPTIONS_H
+
+#include "postgres.h"
+
+#include "am/am.h"
+#include "index/column/element.h"
+
+#define HNSWC_DEFAULT_M 16
+#define HNSWC_DEFAULT_EF_CONSTRUCTION 64
+#define HNSWC_DEFAULT_EF_SEARCH 40
+#define HNSWC_MAX_EF_SEARCH 1000
+
+typedef struct GraphOptions
+{
+	IndexOptions common;
+	int m;
+	int ef_construction;
+	int layers; /* 1: a flat graph; 0: as many layers as its size needs */
+	int ef_search;
+} GraphOptions;
+
+/* ScanSettings.own */
+typedef struct GraphSettings
+{
+	bool adaptive_search;
+	int m; /* the option, for the planner */
+} GraphSettings;
+
+/* Returns the settings that only hnsw has. */
+static inline const GraphSettings *
+graph_own_settings(const ScanSettings *settings)
+{
+	return settings->own;
+}
+
+/* hnsw_options.c, hnsw_settings.c: see IndexKind */
+
+extern void graph_define_options(void);
+extern bytea *hnswoptions(Datum reloptions, bool validate);
+extern void graph_choose_shape(const IndexOptions *options, const ElementType *type,
+							   IndexShape *shape);
+extern void graph_define_settings(bool with_pgvector_names);
+extern void graph_settings(Relation index, ScanSettings *settings);
+
+#endif /* HNSWC_HNSW_OPTIONS_H */

@@ -1,0 +1,77 @@
+/*
+ * hnsw_settings.c: the settings for searches of hnsw indexes. am/settings.c says which value
+ * counts.
+ */
+#include "postgres.h"
+
+#include <limits.h>
+
+#include "hnsw/hnsw_options.h"
+
+#define HNSWC_MAX_SCAN_MEM_MULTIPLIER 1000.0
+
+/* The values of the settings hnsw.*. If pgvector has defined these, they keep the defaults. */
+static ScanSettings session = {
+	.ef_search = HNSWC_DEFAULT_EF_SEARCH,
+	.iterative_scan = ITERATIVE_SCAN_STRICT,
+	.max_scan_tuples = INT_MAX,
+	.scan_mem_multiplier = 1.0,
+};
+
+/* The value of hnswc.adaptive_search. */
+static bool adaptive_search = true;
+
+/* Says whether hnsw.ef_search was set. NULL if pgvector has defined it. */
+static const struct config_generic *ef_search_record;
+
+void
+graph_define_settings(bool with_pgvector_names)
+{
+	DefineCustomBoolVariable(
+		"hnswc.adaptive_search", "Sets whether each search decides how many candidates it keeps.",
+		"hnsw.ef_search is then the average. A search ends early if the nearest rows are much "
+		"nearer than the others; otherwise it keeps up to three times as many candidates.",
+		&adaptive_search, true, PGC_USERSET, GUC_EXPLAIN, NULL, NULL, NULL);
+	if (!with_pgvector_names)
+		return;
+	DefineCustomIntVariable("hnsw.ef_search", "Sets the number of candidates a search keeps.",
+							"With more candidates, a search finds more of the true nearest rows "
+							"and takes longer. If a query needs more rows, the search continues.",
+							&session.ef_search, HNSWC_DEFAULT_EF_SEARCH, 1, HNSWC_MAX_EF_SEARCH,
+							PGC_USERSET, GUC_EXPLAIN, NULL, NULL, NULL);
+	DefineCustomEnumVariable(
+		"hnsw.iterative_scan",
+		"Sets whether a scan continues until its LIMIT is reached, and in which order.",
+		"With \"strict_order\", rows are sorted by distance. With \"relaxed_order\", a few may be "
+		"out of order. With \"off\", a scan ends after hnsw.ef_search candidates.",
+		&session.iterative_scan, ITERATIVE_SCAN_STRICT, settings_iterative_scans, PGC_USERSET,
+		GUC_EXPLAIN, NULL, NULL, NULL);
+	DefineCustomIntVariable(
+		"hnsw.max_scan_tuples",
+		"Sets the number of visited nodes after which a scan does not continue.",
+		"By default there is no limit: a scan continues until its LIMIT is reached or the index "
+		"has no more rows. The first hnsw.ef_search candidates are always returned.",
+		&session.max_scan_tuples, INT_MAX, 1, INT_MAX, PGC_USERSET, GUC_EXPLAIN, NULL, NULL, NULL);
+	DefineCustomRealVariable("hnsw.scan_mem_multiplier",
+							 "Sets the memory a scan may use, as a multiple of work_mem.", NULL,
+							 &session.scan_mem_multiplier, 1.0, 1.0, HNSWC_MAX_SCAN_MEM_MULTIPLIER,
+							 PGC_USERSET, GUC_EXPLAIN, NULL, NULL, NULL);
+	MarkGUCPrefixReserved("hnsw");
+	ef_search_record = FIND_SETTING("hnsw.ef_search");
+}
+
+void
+graph_settings(Relation index, ScanSettings *settings)
+{
+	const GraphOptions *options = (const GraphOptions *) options_of(index);
+	GraphSettings *own = palloc(sizeof(GraphSettings));
+	int calibrated = settings_calibrated_width(index);
+
+	*settings = session;
+	*own = (GraphSettings){adaptive_search, options->m};
+	settings->own = own;
+	if (settings_option_counts(options->ef_search, ef_search_record))
+		settings->ef_search = options->ef_search;
+	settings->ef_search = Max(settings->ef_search, calibrated);
+	Assert(settings->ef_search >= 1 && settings->ef_search <= HNSWC_MAX_EF_SEARCH);
+}

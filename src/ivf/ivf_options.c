@@ -1,0 +1,62 @@
+/*
+ * ivf_options.c: the options of an ivfflat index, and the shape that follows from them.
+ */
+#include "postgres.h"
+
+#include "ivf/ivf_options.h"
+#include "quantize/metric.h"
+
+static relopt_kind ivfflat_relopt_kind;
+
+/* The values of `bits`. */
+static relopt_enum_elt_def list_bits[] = {
+	{"0.25", CODE_BITS_1_4},  {"0.5", CODE_BITS_1_2}, {"1", 1}, {"2", 2}, {"4", 4}, {"8", 8},
+	{(const char *) NULL, 0},
+};
+
+void
+ivf_define_options(void)
+{
+	ivfflat_relopt_kind = add_reloption_kind();
+	add_int_reloption(ivfflat_relopt_kind, "lists",
+					  "Number of probes that stands for the whole index", IVFFLAT_DEFAULT_LISTS, 1,
+					  IVFFLAT_MAX_LISTS, AccessExclusiveLock);
+	options_add_common(ivfflat_relopt_kind, list_bits,
+					   "Valid values are \"0.25\", \"0.5\", \"1\", \"2\", \"4\", and \"8\".");
+}
+
+bytea *
+ivfflatoptions(Datum reloptions, bool validate)
+{
+	static const relopt_parse_elt table[] = {
+		COMMON_OPTIONS,
+		{"lists", RELOPT_TYPE_INT, offsetof(IvfOptions, lists)},
+	};
+
+	return (bytea *) build_reloptions(reloptions, validate, ivfflat_relopt_kind, sizeof(IvfOptions),
+									  table, lengthof(table));
+}
+
+void
+ivf_choose_shape(const IndexOptions *options, const ElementType *type, IndexShape *shape)
+{
+	bool is_binary = code_metric(type->metric)->is_binary;
+
+	/* a superuser may have created the operator class */
+	if (type->id == ELEMENT_SPARSEVEC || type->metric == METRIC_L1 ||
+		type->metric == METRIC_JACCARD)
+		ereport(ERROR,
+				(errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
+				 errmsg("ivfflat does not support this distance for type %s", type->type_name),
+				 errhint("Use an hnsw index.")));
+	options_check_type(options, type);
+	if (options->bits != OPTION_NOT_GIVEN)
+		shape->spec.bits = options->bits;
+	/* max_sim() is estimated from only some of a row's vectors, so finer codes would not help */
+	else if (is_binary || (type->is_array && shape->spec.dims >= CODE_FEW_DIMS))
+		shape->spec.bits = 1;
+	else
+		shape->spec.bits = options_default_bits(&shape->spec);
+	/* a copy of a bit string is as small as its code */
+	shape->rerank = options_choose_rerank(options, type, is_binary ? RERANK_INDEX : RERANK_TABLE);
+}
