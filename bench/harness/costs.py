@@ -1,4 +1,4 @@
-"""Measures the constants of the planner's and the scans' cost model (strategy.h).
+"""Measures the constants of the planner's and the scans' cost model (COST_OF_*).
 
 Their unit is the time to visit a node of the graph. For each cost, two searches differ in one kind
 of work. The difference of their times is divided by the difference of that work.

@@ -1,5 +1,5 @@
 /*
- * am_vacuum.c: the callbacks of VACUUM. src/hnsw/vacuum and ivf/ivf_vacuum.c do the work.
+ * am_vacuum.c: the callbacks of VACUUM. The kind of index does the work.
  */
 #include "postgres.h"
 

@@ -1,6 +1,5 @@
 /*
- * options.c: the options of an index, in CREATE INDEX ... WITH and ALTER INDEX ... SET, and their
- * defaults.
+ * options.c: the options that all kinds of index have, and what the columns decide of a shape.
  *
  * Options that shape an index are read when it is built, and copied to its meta page. A change has
  * an effect at the next REINDEX. Options for searches have an effect at once: see settings.c.

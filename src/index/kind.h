@@ -2,7 +2,7 @@
  * kind.h: the kinds of index, hnsw and ivfflat. A kind is a table of functions.
  *
  * Code that serves both kinds calls these functions, and does not ask which kind an index has. The
- * tables are in src/kinds.c. To add a kind, add a table there and an access method in sql/.
+ * tables are in src/kinds.c. docs/ARCHITECTURE.md says how to add a kind.
  */
 #ifndef HNSWC_KIND_H
 #define HNSWC_KIND_H

@@ -1,5 +1,5 @@
 /*
- * build.h: CREATE INDEX for all kinds of index. The README lists the files.
+ * build.h: CREATE INDEX for all kinds of index. src/index/README lists the files.
  */
 #ifndef HNSWC_BUILD_H
 #define HNSWC_BUILD_H
