@@ -66,21 +66,69 @@ typedef enum RowVerdict
 	ROW_IS_ZERO, /* it passes, but has no cosine distance */
 } RowVerdict;
 
-/* Returns true if a plan of a subquery in a filter has volatile functions. */
+/*
+ * Returns true if a plan of a subquery in a filter has volatile functions, or a node that is not
+ * known to be repeatable.
+ */
 static bool
 is_volatile_plan(PlanState *node, void *arg)
 {
 	const Plan *plan = node->plan;
-	void *more = NULL;
+	void *more = NULL; /* other expressions of the node that may be volatile */
 
-	if (IsA(plan, Result))
-		more = ((const Result *) plan)->resconstantqual;
-	else if (IsA(plan, FunctionScan))
-		more = ((const FunctionScan *) plan)->functions;
-	else if (IsA(plan, ValuesScan))
-		more = ((const ValuesScan *) plan)->values_lists;
-	else if (IsA(plan, NestLoop) || IsA(plan, HashJoin) || IsA(plan, MergeJoin))
-		more = ((const Join *) plan)->joinqual;
+	switch (nodeTag(plan))
+	{
+		case T_Result:
+			more = ((const Result *) plan)->resconstantqual;
+			break;
+		case T_FunctionScan:
+			more = ((const FunctionScan *) plan)->functions;
+			break;
+		case T_ValuesScan:
+			more = ((const ValuesScan *) plan)->values_lists;
+			break;
+		case T_HashJoin:
+		case T_MergeJoin:
+		case T_NestLoop:
+			more = ((const Join *) plan)->joinqual;
+			break;
+		case T_Limit:
+			more =
+				list_make2(((const Limit *) plan)->limitCount, ((const Limit *) plan)->limitOffset);
+			break;
+		case T_WindowAgg:
+			more = list_make2(((const WindowAgg *) plan)->startOffset,
+							  ((const WindowAgg *) plan)->endOffset);
+			break;
+		case T_Agg:
+		case T_Append:
+		case T_BitmapAnd:
+		case T_BitmapHeapScan:
+		case T_BitmapIndexScan:
+		case T_BitmapOr:
+		case T_CteScan:
+		case T_Gather:
+		case T_GatherMerge:
+		case T_Group:
+		case T_Hash:
+		case T_IncrementalSort:
+		case T_IndexOnlyScan:
+		case T_IndexScan:
+		case T_Material:
+		case T_Memoize:
+		case T_MergeAppend:
+		case T_ProjectSet:
+		case T_RecursiveUnion:
+		case T_SeqScan:
+		case T_SetOp:
+		case T_Sort:
+		case T_SubqueryScan:
+		case T_Unique:
+		case T_WorkTableScan:
+			break;
+		default:
+			return true;
+	}
 	return contain_volatile_functions((Node *) list_make3(plan->targetlist, plan->qual, more)) ||
 		   planstate_tree_walker(node, is_volatile_plan, arg);
 }

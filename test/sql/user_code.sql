@@ -1,4 +1,4 @@
--- Whether an index has user code is decided on the expressions that are stored in the catalog.
+-- User code runs only where PostgreSQL would run it. The stored expressions tell what is user code.
 SET client_min_messages = warning;
 CREATE ROLE regress_reader;
 CREATE SCHEMA own AUTHORIZATION regress_reader;
@@ -71,6 +71,17 @@ GRANT EXECUTE ON FUNCTION hnsw_check TO regress_reader;
 CALL attack(ARRAY['hnsw (v vector_l2_ops) WHERE size(body) > 0',
 		'ivfflat ((ARRAY[size(body), id]::vector(2)))'],
 	$$SELECT FROM hnsw_check('notes_idx', true), notes WHERE id = 500$$);
+
+-- a filter runs once for each row if any part of a subquery in it is volatile
+CREATE INDEX notes_v ON notes USING hnsw (v vector_l2_ops);
+CREATE TEMP SEQUENCE calls;
+SELECT id FROM notes WHERE (SELECT id > 0 LIMIT nextval('calls')) ORDER BY v <-> '[2,0]' LIMIT 1;
+SELECT id FROM notes WHERE (SELECT max(id) OVER (ROWS nextval('calls') PRECEDING)) > 0
+	ORDER BY v <-> '[2,0]' LIMIT 1;
+SELECT id FROM notes n WHERE EXISTS (SELECT FROM notes TABLESAMPLE system (100)
+	REPEATABLE (n.id + nextval('calls')) OFFSET 0) ORDER BY v <-> '[2,0]' LIMIT 1;
+SELECT currval('calls');
+DROP INDEX notes_v;
 
 -- Returns true if a predicate is built in: only then does its index get a filtered scan.
 TRUNCATE notes;
