@@ -18,7 +18,13 @@ my $seed = test_seed(1);
 my $batch_size = 1000;
 my $queries = scaled($batch_size);
 my $random = RandomQueries->new($seed);
-my $node = hnsw_node('main', 'max_parallel_workers_per_gather = 0', 'shared_buffers = 64MB');
+my $node = hnsw_node(
+	'main',
+	'max_parallel_workers_per_gather = 0',
+	'shared_buffers = 64MB',
+	'hnsw.ef_search = 1000',
+	'hnswc.leaves = 10000',
+	'log_statement = none');
 
 my $dims = $RandomQueries::dims;
 my $rows = $RandomQueries::rows;
@@ -76,7 +82,7 @@ foreach my $column (qw(v u h s b))
 	$node->safe_psql(
 		'postgres',
 		"CREATE FUNCTION target_$column(i int) RETURNS $types{$column} LANGUAGE sql STABLE COST 1
-			AS \$\$ SELECT $column FROM target WHERE id = i \$\$"
+			AS \$\$ SELECT $column FROM public.target WHERE id = i \$\$"
 	);
 }
 my %operators =
@@ -93,6 +99,55 @@ foreach my $metric (sort keys %operators)
 		);
 	}
 }
+# The partitions of `spread` are two foreign tables and a local one. In `mixed`, the first rows have
+# vectors of another length, and no index.
+$node->safe_psql(
+	'postgres', qq{
+	CREATE EXTENSION postgres_fdw;
+	CREATE TABLE spread (LIKE item INCLUDING CONSTRAINTS) PARTITION BY RANGE (id);
+	CREATE TABLE spread_0 PARTITION OF spread DEFAULT;
+	INSERT INTO spread SELECT id + 1000, kind, n, number(id + 1000), u, w, h, s, b, p, f
+		FROM item WHERE id <= 50;
+	CREATE INDEX ON spread_0 USING hnsw (v vector_l2_ops) WITH (bits = 32);
+	CREATE TABLE mixed (id int, kind int, n int, p real CHECK (p BETWEEN 0 AND 1), f float8,
+		v vector NOT NULL) PARTITION BY RANGE (id);
+	CREATE TABLE mixed_1 PARTITION OF mixed FOR VALUES FROM (0) TO (6);
+	CREATE TABLE mixed_2 PARTITION OF mixed DEFAULT;
+	INSERT INTO mixed SELECT id, kind, n, p, f, CASE WHEN id > 5 THEN v ELSE '[1]' END FROM item;
+	CREATE INDEX ON mixed_2 USING hnsw ((v::vector($dims)) vector_l2_ops) WITH (bits = 32);
+});
+foreach my $shard ([ 1, 0, 200 ], [ 2, 200, 1000 ])
+{
+	my ($n, $from, $to) = @$shard;
+	$node->safe_psql(
+		'postgres', qq{
+		CREATE SERVER shard_$n FOREIGN DATA WRAPPER postgres_fdw OPTIONS (host '${\$node->host}',
+			port '${\$node->port}', dbname 'postgres', extensions 'hnswc', async_capable 'true',
+			options '-c seq_page_cost=1000');
+		CREATE USER MAPPING FOR PUBLIC SERVER shard_$n
+			OPTIONS (user :'USER', password_required 'false');
+		CREATE FOREIGN TABLE spread_$n PARTITION OF spread FOR VALUES FROM ($from) TO ($to)
+			SERVER shard_$n OPTIONS (table_name 'part_$n');
+		ANALYZE spread_$n;
+	});
+}
+# Functions that return their last argument, and keep track of their calls until the rollback.
+$node->safe_psql(
+	'postgres', q{
+	ALTER DATABASE postgres SET test.calls = 0;
+	ALTER DATABASE postgres SET test.keys = ' ';
+	CREATE FUNCTION counted(value int) RETURNS int LANGUAGE plpgsql AS $$
+	BEGIN
+		PERFORM set_config('test.calls', (current_setting('test.calls')::int + 1)::text, true);
+		RETURN value;
+	END $$;
+	CREATE FUNCTION once(key int, value anyelement) RETURNS anyelement LANGUAGE plpgsql AS $$
+	BEGIN
+		ASSERT strpos(current_setting('test.keys'), ' ' || key || ' ') = 0, 'second call';
+		PERFORM set_config('test.keys', current_setting('test.keys') || key || ' ', true);
+		RETURN value;
+	END $$;
+});
 # Arrays of one to four vectors.
 $node->safe_psql(
 	'postgres', qq{
@@ -125,11 +180,10 @@ $node->safe_psql(
 	CREATE VIEW sorted_barrier WITH (security_barrier) AS SELECT * FROM guarded WHERE id % 2 <> 0
 		ORDER BY guard(id, v)::vector($dims) <-> number(7), id LIMIT 30;
 });
-# Runs a query and rolls back its changes. Returns the rows or the error; with `plan`, also whether
-# an hnsw index is scanned.
+# run() runs a query and rolls back its changes. It returns the rows or the error.
 $node->safe_psql(
 	'postgres', q{
-	CREATE TABLE answer (query int, form text, plan boolean, lines text, PRIMARY KEY (query, form));
+	CREATE TABLE answer (query int, form text, run int, lines text);
 	CREATE FUNCTION run(query text, OUT lines text) LANGUAGE plpgsql AS $$
 	DECLARE
 		line record;
@@ -138,22 +192,10 @@ $node->safe_psql(
 		FOR line IN EXECUTE query LOOP
 			answer := answer || line::text;
 		END LOOP;
+		answer := answer || ('calls: ' || nullif(current_setting('test.calls'), '0'));
 		RAISE SQLSTATE 'ZZ000' USING MESSAGE = array_to_string(answer, chr(10));
 	EXCEPTION WHEN OTHERS OR assert_failure THEN
 		lines := CASE WHEN SQLSTATE = 'ZZ000' THEN SQLERRM ELSE 'ERROR ' || SQLERRM END;
-	END $$;
-	CREATE FUNCTION is_by_index(query text) RETURNS boolean LANGUAGE plpgsql AS $$
-	DECLARE
-		line text;
-	BEGIN
-		FOR line IN EXECUTE 'EXPLAIN (COSTS OFF) ' || query LOOP
-			IF line ~ 'Order By: ' THEN
-				RETURN true;
-			END IF;
-		END LOOP;
-		RETURN false;
-	EXCEPTION WHEN OTHERS THEN
-		RETURN NULL;
 	END $$;
 	CREATE ROLE reader;
 	GRANT ALL ON ALL TABLES IN SCHEMA public TO reader;
@@ -165,11 +207,15 @@ $node->safe_psql(
 # Settings that change plans but must not change results.
 sub settings
 {
-	my @settings = (
-		'enable_hashjoin', 'enable_mergejoin',
-		'enable_bitmapscan', 'enable_material',
-		'enable_incremental_sort');
-	my @chosen = map { "SET $_ = " . ($random->chance(25) ? 'off' : 'on') . ';' } @settings;
+	my @settings =
+		qw(hashjoin mergejoin nestloop bitmapscan material memoize incremental_sort hashagg
+		partition_pruning partitionwise_join partitionwise_aggregate async_append);
+	my @chosen = map { "SET enable_$_ = " . ($random->chance(25) ? 'off' : 'on') . ';' } @settings;
+	push @chosen, map { "SET $_;" } grep { $random->chance(15) } 'work_mem = 64',
+		'join_collapse_limit = 1',
+		'from_collapse_limit = 1', 'geqo_threshold = 2', 'constraint_exclusion = on',
+		'random_page_cost = 0.1', 'cpu_operator_cost = 0.1', 'hnswc.filtered_scan = force';
+	push @chosen, 'SET plan_cache_mode = ' . $random->one_of('auto', 'force_generic_plan') . ';';
 	# high costs instead of enable_seqscan = off, which would force index plans that are only a last
 	# resort
 	push @chosen, 'SET seq_page_cost = ' . $random->one_of(1, 1000, 1000, 1000) . ';';
@@ -177,49 +223,52 @@ sub settings
 	return join ' ', @chosen;
 }
 
-# Returns the statements for a query. It may be prepared, and executed with another parameter first.
+# Returns the statements that store the answers of a form of query number `n`. If it has parameters,
+# it is prepared, and runs once for each. The last plan with indexes is stored as the form "plan".
 sub statements
 {
-	my ($n, $text, $form, $prepared, $role, $explain) = @_;
-	my $run = $text;
-	my @before = ("SET ROLE $role");
-	if ($prepared)
-	{
-		push @before, "PREPARE q$n(int) AS $text", 'SET plan_cache_mode = force_generic_plan',
-			"SELECT run('EXECUTE q$n(17)')";
-		$run = "EXECUTE q$n(3)";
-	}
-	my $plan = $explain ? "is_by_index(\$q\$$run\$q\$)" : 'NULL';
-	return join ";\n", @before,
-		"INSERT INTO answer SELECT $n, '$form', $plan, run(\$q\$$run\$q\$)", 'RESET ROLE',
-		'RESET plan_cache_mode', $prepared ? "DEALLOCATE q$n" : (), '';
+	my ($n, $query, $form) = @_;
+	my $text = RandomQueries::expand($query->{text}, $form eq 'hidden');
+	my @parameters = @{ $query->{parameters} };
+	my @runs = @parameters ? map { "EXECUTE q($_)" } @parameters : $text;
+	my @rows = map { "($n, '$form', $_, run(\$q\$$runs[$_]\$q\$))" } keys @runs;
+	push @rows, "($n, 'plan', 0, run(\$q\$EXPLAIN (COSTS OFF) $runs[-1]\$q\$))" if $form eq 'index';
+	return join ";\n", $text =~ /secret|guard/ ? 'SET ROLE reader' : (),
+		@parameters ? "PREPARE q(int) AS $text" : (),
+		'INSERT INTO answer VALUES ' . join(', ', @rows), 'RESET ROLE', 'RESET ALL',
+		'DEALLOCATE ALL', '';
 }
 
 # The queries take turns between hnswc alone, and another planner hook before and after it.
 my @sessions = ('', other_planner_orders());
 
-# Runs a batch of queries. Returns them, with the `plan` and the lines of each form.
+# Runs a batch of queries. Returns them, with the lines of each form and run.
 sub run_batch
 {
-	my $exact = "SET hnsw.ef_search = 1000; SET hnswc.leaves = 10000;\n";
-	my @scripts = ($exact) x @sessions;
+	my @scripts;
 	my @asked;
 	while (@asked < $batch_size)
 	{
 		my $query = $random->next_query;
 		next if $query->{agree} eq 'skip';
 		my $n = push @asked, $query;
-		my $prepared =
-			$random->chance(25) && $query->{text} =~ s/target_(\w)\(\d+\)/target_$1(\$1)/g;
-		my $role = $query->{text} =~ /secret|guard/ ? 'reader' : 'postgres';
-		my ($shown, $hidden) = map { RandomQueries::expand($query->{text}, $_) } 0, 1;
+		my $prepared = $random->chance(15)
+			&& $query->{text} =~ s/(?<=target_\w)\(\d+\)|\(SELECT \d+ AS given\)/(\$1)/g;
+		# the sixth run may make a generic plan, and the seventh reuses it
+		$query->{parameters} = [ $prepared ? map { 1 + $random->below(20) } 1 .. 7 : () ];
+		$query->{settings} = settings();
 		$scripts[ $n % @sessions ] .=
-			  settings() . "\n"
-			. statements($n, $shown, 'index', $prepared, $role, 1)
-			. "RESET ALL;\n${exact}SET enable_indexscan = off;\n"
-			. statements($n, $shown, 'table', $prepared, $role, 0)
-			. "RESET enable_indexscan;\n"
-			. statements($n, $hidden, 'hidden', $prepared, $role, 0);
+			  "$query->{settings}\n"
+			. statements($n, $query, 'index')
+			. "SET enable_indexscan = off;\n"
+			. statements($n, $query, 'table')
+			. statements($n, $query, 'hidden');
+		# PostgreSQL 15's own partitionwise join can be wrong if a sort key has columns of several
+		# tables. The form "own" shows when that happens.
+		$scripts[ $n % @sessions ] .=
+			"$query->{settings} SET hnswc.rewrite = off;\n" . statements($n, $query, 'own')
+			if "$query->{settings} $query->{text}" =~
+			/wise_join = on.*JOIN part.*ORDER BY.*\(other/s;
 	}
 	foreach my $options (@sessions)
 	{
@@ -230,14 +279,12 @@ sub run_batch
 	# VACUUM removes the rows of changes that were rolled back, so that the tables stay small.
 	my $answers = $node->safe_psql(
 		'postgres',
-		q{SELECT string_agg(query || chr(31) || form || chr(31) || coalesce(plan::text, '')
-			|| chr(31) || lines, chr(30)) FROM answer;
+		q{SELECT string_agg(concat_ws(chr(31), query, form, run, lines), chr(30)) FROM answer;
 		TRUNCATE answer; VACUUM item});
 	foreach my $line (split /\x1e/, $answers)
 	{
-		my ($n, $form, $plan, $lines) = split /\x1f/, $line, -1;
-		$asked[ $n - 1 ]{$form} = [ split /\n/, $lines ];
-		$asked[ $n - 1 ]{plan} = $plan if $form eq 'index';
+		my ($n, $form, $run, $lines) = split /\x1f/, $line, -1;
+		$asked[ $n - 1 ]{$form}[$run] = [ split /\n/, $lines ];
 	}
 	return @asked;
 }
@@ -257,34 +304,58 @@ sub agree
 	return 1;
 }
 
-my ($compared, $by_index, $failed) = (0, 0, 0);
+# Returns a description of the first wrong answer to a query, or nothing.
+sub difference
+{
+	my ($query) = @_;
+	foreach my $form ('index', 'table')
+	{
+		my $how = $query->{agree};
+		$how = 'same' if $how eq 'prefix_last' || ($how eq 'prefix' && $form eq 'table');
+		foreach my $run (keys @{ $query->{hidden} })
+		{
+			my ($got, $expected) = map { $query->{$_}[$run] } $form, 'hidden';
+			next if agree($how, $got, $expected);
+			next
+				if $form eq 'index'
+				&& $query->{own}
+				&& !agree($how, $query->{own}[$run], $expected);
+			return join "\n  ",
+				"$query->{kind}, $form, by $how, run $run of (@{$query->{parameters}}):",
+				$query->{settings}, RandomQueries::expand($query->{text}, 0),
+				"got      @$got", "expected @$expected";
+		}
+	}
+	return;
+}
+
+my ($compared, $by_index, $by_shards, $repeated, $failed) = (0) x 5;
 my (%kind_by_index, %errors);
 while ($compared < $queries)
 {
 	foreach my $query (run_batch())
 	{
+		my $plan = "@{$query->{plan}[0]}";
 		$compared++;
-		my $how = $query->{agree} eq 'prefix_last' ? 'same' : $query->{agree};
-		$by_index++, $kind_by_index{ $query->{kind} }++ if $query->{plan} eq 'true';
-		$errors{ $query->{hidden}[0] } = $query->{text} if ($query->{hidden}[0] // '') =~ /^ERROR/;
-		foreach my $form ('index', 'table')
-		{
-			next
-				if agree($form eq 'table' && $how eq 'prefix' ? 'same' : $how,
-				$query->{$form}, $query->{hidden});
-			$failed++;
-			diag(     "query $compared, $query->{kind}, $form, by $query->{agree}: "
-					. RandomQueries::expand($query->{text}, 0)
-					. "\n  got      @{$query->{$form}}\n  expected @{$query->{hidden}}")
-				if $failed <= 10;
-		}
+		$by_index++, $kind_by_index{ $query->{kind} }++ if $plan =~ /Order By: /;
+		$by_shards++ if $plan =~ /Relations: Aggregate on \(spread/ && $query->{text} !~ /GROUP BY/;
+		$repeated++ if @{ $query->{hidden} } > 1;
+		$errors{$_} = $query->{text} foreach grep { /^ERROR/ } map { @$_ } @{ $query->{hidden} };
+		my $difference = difference($query) or next;
+		diag("query $compared, $difference") if ++$failed <= 10;
 	}
 }
-report_counts('random queries' => $compared, 'random queries that use an index' => $by_index);
+report_counts(
+	'random queries' => $compared,
+	'random queries that use an index' => $by_index,
+	'random queries that shards answer' => $by_shards,
+	'random queries that run seven times' => $repeated);
 is($failed, 0, "seed $seed: all results agree");
 cmp_ok($by_index, '>', $queries / 4, "$by_index of $queries queries use an index");
 cmp_ok($kind_by_index{$_}, '>', $queries / 100, "$kind_by_index{$_} $_ queries use an index")
-	foreach qw(scored grouped similar);
+	foreach qw(scored grouped similar composed correlated recursive);
+cmp_ok($by_shards, '>', $queries / 200, "shards answer $by_shards queries");
+cmp_ok($repeated, '>', $queries / 50, "$repeated queries run seven times");
 diag("$_: $errors{$_}") foreach sort keys %errors;
 cmp_ok(scalar(keys %errors), '==', 0, 'no query raises an error');
 done_testing();

@@ -9,6 +9,9 @@
 #   bag      as a bag of lines
 #   prefix   line by line, but rows without a distance may be missing from the end: the last
 #            column of a line is the distance
+#
+# In a prepared statement, the argument of target_v() and its like is the parameter, and so is
+# (SELECT N AS given).
 package RandomQueries;
 
 use strict;
@@ -518,7 +521,11 @@ sub boost
 {
 	my ($self, $depth) = @_;
 	return $self->one_of(
-		'p', 'p', 'p', 'f', 'n',
+		'p',
+		'p',
+		'p',
+		'f',
+		'n',
 		'(kind = 2)::int',
 		'(n > 5)::int',
 		'least(greatest(f, 0), 2)',
@@ -529,21 +536,28 @@ sub boost
 	my ($x, $y) = map { $self->boost($self->below($depth)) } 1, 2;
 	my $c = $self->one_of(-1, 0.5, 1, 2, '(SELECT 3)');
 	return $self->one_of(
-		"($x + $y)", "($x - $y)", "($x * $y)", "($c * $x)",
-		"($x / (1 + abs($y)))", "sqrt(abs($x))", "ln(1 + abs($x))", "power(abs($x), 2)",
-		"least($x, $y)", "greatest($x, $y)", "least($x, $c)", "greatest($x, $c)",
-		"coalesce($x, $y)", "coalesce($x, $c)", "($x)::real",
+		"($x + $y)",
+		"($x - $y)",
+		"($x * $y)",
+		"($c * $x)",
+		"($x / (1 + abs($y)))",
+		"sqrt(abs($x))",
+		"ln(1 + abs($x))",
+		"power(abs($x), 2)",
+		"least($x, $y)",
+		"greatest($x, $y)",
+		"least($x, $c)",
+		"greatest($x, $c)",
+		"coalesce($x, $y)",
+		"coalesce($x, $c)",
+		"($x)::real",
 		"CASE WHEN id % 3 = 0 THEN $x ELSE $y END");
 }
 
-# Returns a table, a distance in it, a score, and the direction that puts near rows first.
-sub score
+# Returns a score, and the direction that puts near rows first.
+sub score_of
 {
-	my ($self) = @_;
-	my $table = $self->one_of(qw(item item item part secret));
-	my $column = $table eq 'item' ? $self->one_of(qw(v v u w w h b)) : 'v';
-	my ($distance, $metric) = $self->distance($column, $self->value($column));
-	$distance =~ s/<<\w+/<<l2/, $metric = 'l2' if $table ne 'item';
+	my ($self, $distance, $metric) = @_;
 	my ($value, $decreasing) = $self->by_distance($distance, $metric);
 	my $boost = $self->boost($self->below(3));
 	my $score = $self->one_of(
@@ -555,16 +569,36 @@ sub score
 		"CASE WHEN kind = 1 THEN $value + $boost ELSE $value END");
 	$decreasing ^= 1 if $self->chance(5);
 	my $nulls = $self->one_of('', ' NULLS LAST', ' NULLS LAST', ' NULLS LAST', ' NULLS FIRST');
-	return ($table, $distance, $score, ($decreasing ? ' DESC' : '') . $nulls);
+	return ($score, ($decreasing ? ' DESC' : '') . $nulls);
+}
+
+# Returns a table, a distance in it, a score, and its direction.
+sub score
+{
+	my ($self) = @_;
+	my $table = $self->one_of(qw(item item item part secret));
+	my $column = $table eq 'item' ? $self->one_of(qw(v v u w w h b)) : 'v';
+	my ($distance, $metric) = $self->distance($column, $self->value($column));
+	$distance =~ s/<<\w+/<<l2/, $metric = 'l2' if $table ne 'item';
+	return ($table, $distance, $self->score_of($distance, $metric));
+}
+
+# Returns a join that adds the column `other`, or nothing.
+sub joined_table
+{
+	my ($self) = @_;
+	my $join = $self->one_of('', '', '', 'JOIN', 'LEFT JOIN');
+	my $table = $self->one_of(
+		'id AS n, other FROM target WHERE other <> 17',
+		'id AS n, y.n AS other FROM part x JOIN part y USING (id)');
+	return $join && " $join (SELECT $table) t USING (n)";
 }
 
 # Returns a table with a condition, which may be joined to another table.
 sub source
 {
 	my ($self, $table, $distance) = @_;
-	my $join = $self->one_of('', '', '', 'JOIN', 'LEFT JOIN');
-	$join &&= " $join (SELECT id AS n, other FROM target WHERE other <> 17) t USING (n)";
-	return "$table$join WHERE " . $self->condition($distance);
+	return $table . $self->joined_table . ' WHERE ' . $self->condition($distance);
 }
 
 sub scored
@@ -602,8 +636,177 @@ sub grouped
 				. $limit,
 			'same'
 		],
-		([ "SELECT g, $column FROM ($subquery) s$outer ORDER BY x$direction, g $limit", 'same' ])
-		x 2);
+		([ "SELECT g, $column FROM ($subquery) s$outer ORDER BY x$direction, g $limit", 'same' ]) x
+			2);
+}
+
+# The next kinds of query are composed: they take the clauses of any search, change some of them,
+# and put the search into another query.
+
+# Returns a positive integer that the planner does not know, unless it is that of a custom plan.
+sub unknown { my ($self) = @_; return '(SELECT ' . (1 + $self->below(20)) . ' AS given)'; }
+
+# Returns an expression that evaluates `value` only if `guard` is true.
+sub guard_by_case
+{
+	my ($self, $guard, $value, $otherwise) = @_;
+	return $self->one_of(
+		"CASE WHEN $guard THEN $value END",
+		"CASE WHEN $guard THEN $value ELSE $otherwise END",
+		"CASE WHEN NOT ($guard) THEN $otherwise ELSE $value END",
+		"coalesce(CASE WHEN NOT ($guard) THEN $otherwise END, $value)");
+}
+
+sub limit_by
+{
+	my ($self, $number) = @_;
+	return 'LIMIT '
+		. $self->one_of(
+		3, $number, $number,
+		"$number * 3 % 7",
+		"2 OFFSET $number",
+		"nullif($number, 2)");
+}
+
+# Returns the clauses of a search that has only one right result. Each may depend on `number`, a
+# positive integer in SQL. Some parts raise an error unless CASE guards them. The search is for
+# `vector`, if that is given.
+sub search
+{
+	my ($self, $number, $vector) = @_;
+	my $table = $self->one_of(qw(item item item item part part spread spread secret mixed));
+	my ($is_safe, $unsafe) = ("$number % 2 = 1", "(7 / ($number % 2))");
+	my $column = $table eq 'mixed' ? "v::vector($dims)" : 'v';
+	my @guards = $table eq 'mixed' ? 'id > 5' : ();
+	$vector //= $self->one_of(($self->value('v')) x 4, map { "target_v($_)" } $number, $unsafe);
+	push @guards, $is_safe if index($vector, $unsafe) >= 0;
+	my $distance = '<<l2|' . $self->one_of(qw(operator function)) . "|$column|$vector>>";
+	my $join = $self->joined_table;
+
+	my ($key, $decreasing) = $self->by_distance($distance, 'l2');
+	my $direction = $decreasing ? ' DESC NULLS LAST' : '';
+	my $weight = $self->one_of(1, 50, $number, $self->guard_by_case($is_safe, $unsafe, 2));
+	my $boost = $join ? $self->one_of('p', '(other > 4)::int') : 'p';
+	($key, $direction) = @{
+		$self->one_of(
+			([ $key, $direction ]) x ($table eq 'spread' ? 6 : 1),
+			([ "$key + $weight * $boost", $direction ]) x 2,
+			[ $self->score_of($distance, 'l2') ])
+	};
+
+	my $where = $self->one_of(
+		($self->condition(@guards ? undef : $distance)) x 3,
+		"kind <> $number % 5",
+		$self->guard_by_case(join(' AND ', $is_safe, @guards), "$distance < $unsafe", 'true'));
+	$key = $self->guard_by_case(join(' AND ', @guards), $key, 99) if @guards;
+	return {
+		columns => '',
+		table => $table,
+		join => $join,
+		where => $where,
+		group => $self->chance(20) && $self->one_of('id / 3', 'id % 90'),
+		key => $key,
+		direction => $direction,
+		limit => $self->limit_by($number)
+	};
+}
+
+# Returns the text of a search. Its first column is `found`.
+sub text_of
+{
+	my ($search) = @_;
+	my ($found, $key, $group_by) = ('id', $search->{key}, '');
+	($found, $key, $group_by) = (
+		$search->{group}, ($search->{direction} =~ /DESC/ ? 'max' : 'min') . "($key)",
+		'GROUP BY 1') if $search->{group};
+	return "SELECT $found AS found$search->{columns} FROM $search->{table}$search->{join} "
+		. "WHERE $search->{where} $group_by ORDER BY $key$search->{direction}, 1 $search->{limit}";
+}
+
+sub composed
+{
+	my ($self) = @_;
+	return (text_of($self->search($self->unknown)), 'same');
+}
+
+# Returns a query that repeats a search for each row of another table.
+sub correlated
+{
+	my ($self) = @_;
+	my $outer =
+		'(VALUES ' . join(', ', map { '(' . (1 + $self->below(9)) . ')' } 1 .. 4) . ') o (i)';
+	my $clauses = $self->search($self->one_of('o.i', $self->unknown));
+	my $search = text_of({ %$clauses, limit => $self->limit_by('o.i') });
+	# on the inner side of a join, a search also restarts with the same parameters
+	$search =
+		  "SELECT found FROM generate_series(1, ${\$self->one_of(1, 2)}) j "
+		. $self->one_of('JOIN', 'LEFT JOIN')
+		. " ($search) s ON found > j"
+		if $self->chance(50);
+	return (
+		$self->one_of(
+			"SELECT i, found FROM $outer, LATERAL ($search) s",
+			"SELECT i, found FROM $outer LEFT JOIN LATERAL ($search) s ON found % 2 = 0",
+			"SELECT i, (SELECT sum(found) FROM ($search) s) FROM $outer",
+			"SELECT i FROM $outer WHERE i * 40 > ANY ($search)"),
+		'bag');
+}
+
+# Returns a recursive query. Each step joins the previous one in a search, or searches for each of
+# its rows.
+sub recursive
+{
+	my ($self) = @_;
+	my $first = $self->search($self->unknown);
+	my $is_lateral = $self->chance(40);
+	my $next = $self->search($is_lateral ? '(previous % 20 + 1)' : $self->unknown);
+	$_->{limit} = 'LIMIT ' . $self->one_of(1, 2) foreach $first, $next;
+	my $step = "SELECT found, step + 1 FROM walk, LATERAL (${\text_of($next)}) s WHERE step < 2";
+	if (!$is_lateral)
+	{
+		@$next{qw(columns group)} = (', step + 1', undef);
+		$next->{join} .= ' JOIN walk ON step < 3 AND '
+			. $self->one_of('kind = previous % 5', 'id > previous', 'id <> previous');
+		$step = text_of($next);
+	}
+	return (
+		"WITH RECURSIVE walk (previous, step) AS (SELECT found, 0 FROM (${\text_of($first)}) s "
+			. $self->one_of('UNION', 'UNION ALL')
+			. " ($step)) TABLE walk",
+		'bag');
+}
+
+# Returns a search with a volatile function. The number of calls of counted() is part of the result.
+# Where that depends on the plan, once() is used, which fails at a second call with the same key.
+sub counting
+{
+	my ($self) = @_;
+	my $vector = $self->value('v');
+	my $place = $self->one_of(qw(columns key limit where where join vector cte));
+	my %vectors = (vector => "(SELECT once(0, $vector))", cte => 'wanted');
+	my $search = $self->search($self->unknown, $vectors{$place});
+	my $with = $place eq 'cte' ? "WITH c AS (SELECT once(0, $vector) AS wanted) " : '';
+	my %additions = (
+		columns => ', counted(1)',
+		key => ' + counted(0)',
+		limit => ' + counted(1)',
+		join => ' JOIN once(0, 2) c (k) ON kind <> k',
+		where => ' AND '
+			. $self->one_of(
+			'once(id, true)',
+			'(SELECT once(id, kind)) < 3',
+			'kind < (SELECT once(0, 3))',
+			'(SELECT true LIMIT once(id, 1))',
+			'(SELECT count(*) FROM generate_series(1, once(id, kind))) < 3',
+			'(SELECT count(*) OVER (ROWS once(id, 1) PRECEDING)) = 1'));
+	# BETWEEN evaluates its operand twice
+	$search->{where} =~ s/BETWEEN \S+ AND/<=/g;
+	# a join may scan the table more than once
+	$search->{join} = ' CROSS JOIN (SELECT 5 AS other) t' if $search->{join};
+	$search->{join} .= ', c' if $with;
+	$search->{$place} .= $additions{$place} if $additions{$place};
+	my $key = 0; # the vector may be written more than once
+	return (($with . text_of($search)) =~ s/(?<=once\()0/--$key/ger, 'same');
 }
 
 sub keys_sorted { return sort keys %columns; }
@@ -615,9 +818,10 @@ sub next_query
 	my $kind = $self->one_of(
 		qw(nearest nearest nearest part secret rounded_order numbered numbered distinct distinct
 			one_row one_row joined joined merged within within changing guarded guarded guarded
-			united scored scored scored grouped grouped similar similar));
+			united scored scored scored grouped grouped similar similar spread composed composed
+			composed correlated correlated correlated recursive recursive counting counting));
 	my ($text, $agree) =
-		  $kind =~ /^(part|secret)$/ ? $self->nearest($kind)
+		  $kind =~ /^(part|secret|spread)$/ ? $self->nearest($kind)
 		: $kind eq 'nearest' ? $self->nearest('item')
 		: $self->$kind;
 	($text, $agree) = @$text if ref $text;
