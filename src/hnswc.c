@@ -104,6 +104,13 @@ database_has_pgvector(void)
 void
 _PG_init(void)
 {
+	bool has_pgvector = database_has_pgvector();
+
+	/*
+	 * After an error, PostgreSQL calls this function again, but a setting cannot be defined twice.
+	 * So from here on it must not read catalogs or be canceled, as it could be by any warning.
+	 */
+	HOLD_INTERRUPTS();
 	DefineCustomEnumVariable(
 		"hnswc.simd_level", "Sets the highest instruction set used to measure distances.",
 		"\"auto\" stands for the highest one that the CPU supports. SHOW returns the one in use.",
@@ -115,10 +122,11 @@ _PG_init(void)
 	counters_init();
 	observe_explain_init();
 	/* if we defined the settings hnsw.* there, loading pgvector would fail in this session */
-	settings_init(kinds_all, !database_has_pgvector());
+	settings_init(kinds_all, !has_pgvector);
 	/* after all settings are defined, because this removes the values of unknown ones */
 	MarkGUCPrefixReserved("hnswc");
 	kinds_register(kinds_all);
 	options_init(kinds_all);
 	state_init(options_check_shape);
+	RESUME_INTERRUPTS();
 }

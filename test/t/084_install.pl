@@ -10,7 +10,7 @@ use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
 use Test::More;
 
-my $node = hnsw_node('install');
+my $node = hnsw_node('install', 'max_prepared_transactions = 1');
 
 # Returns all objects of an extension, with all their properties.
 sub objects
@@ -47,6 +47,14 @@ is( $node->safe_psql(
 is( $node->safe_psql('owned', "SET ROLE ordinary; DROP EXTENSION hnswc; DROP SCHEMA ext; $schemas"),
 	'',
 	'DROP EXTENSION removes all objects');
+
+# Loading the library reads pg_am, so this lock lets it time out.
+my (undef, $loaded, $errors) = $node->psql(
+	'postgres', q{
+	BEGIN; LOCK pg_am; PREPARE TRANSACTION 'lock';
+	SET lock_timeout = 1; LOAD 'hnswc'; RESET lock_timeout;
+	ROLLBACK PREPARED 'lock'; SELECT '[1]'::vector;}, on_error_stop => 0);
+like("$errors $loaded", qr/lock timeout \[1\]$/, 'the library loads after a canceled attempt');
 
 # The install script runs as superuser, in a schema where other users may have created objects.
 $node->safe_psql('postgres', 'CREATE DATABASE planted');
