@@ -88,7 +88,7 @@ next_width(const HnswScan *so, const GraphSearch *search, const SearchAim *aim)
  * hnswc.adaptive_search is off, or the index has no measured reach.
  */
 static GraphBound
-bound_for(const HnswScan *so, int width, int rank)
+bound_for(const HnswScan *so, const GraphQuery *query, int width, int rank)
 {
 	const GraphReach *reach = &so->state->reach;
 	const MetricProperties *metric = code_metric(so->state->shape.spec.metric);
@@ -101,8 +101,7 @@ bound_for(const HnswScan *so, int width, int rank)
 		so->settings.iterative_scan == ITERATIVE_SCAN_OFF)
 		return bound;
 	if (metric->is_product)
-		bound.base =
-			-reach->norm * (float) distance_length(so->query.vector, so->state->shape.spec.dims);
+		bound.base = -reach->norm * query->length;
 	bound.reach = (1 + SLACK) * exp2f(below + (octave - at) * (reach->octaves[at] - below));
 	/* the values come from a page of the index, which may be corrupted */
 	if (octave > 0 && reach->octaves[0] > 0 && bound.reach >= 1)
@@ -136,7 +135,8 @@ begin_search(HnswScan *so, GraphSearch *search, const SearchAim *aim)
 	double limit = Min(so->settings.max_scan_tuples, scan_memory(so) / GRAPH_BYTES_PER_VISITED);
 	bool limited = false;
 	GraphQuery query = {graph->by_code,
-						graph->pages->store.vector_quantizer != NULL ? so->query.by_vector : NULL};
+						graph->pages->store.vector_quantizer != NULL ? so->query.by_vector : NULL,
+						(float) distance_length(so->query.vector, so->state->shape.spec.dims)};
 	int width;
 	GraphBound bound;
 
@@ -148,7 +148,7 @@ begin_search(HnswScan *so, GraphSearch *search, const SearchAim *aim)
 	graph->pages->wanted_arg = so;
 	search->npool = search->nlive = 0;
 	so->counters.ef = width = (int) Min(next_width(so, search, aim), MAX_POOL);
-	bound = bound_for(so, width, (int) aim->rank);
+	bound = bound_for(so, &query, width, (int) aim->rank);
 	for (int i = 0; i < graph->keys.n; i++)
 	{
 		graph->pages->key = graph->keys.graphs[i].key;

@@ -13,7 +13,11 @@
 #include "quantize/metric.h"
 
 static const MetricProperties metrics[] = {
-	[METRIC_L2] = {.has_centroid = true, .greatest = INFINITY, .default_bits = 4, .alpha = 1.2},
+	[METRIC_L2] = {.has_centroid = true,
+				   .is_squared = true,
+				   .greatest = INFINITY,
+				   .default_bits = 4,
+				   .alpha = 1.2},
 	[METRIC_IP] = {.has_centroid = true,
 				   .is_product = true,
 				   .least = -INFINITY,
@@ -21,8 +25,12 @@ static const MetricProperties metrics[] = {
 				   .default_bits = 4,
 				   .alpha = 1.0,
 				   .fill = true},
-	[METRIC_COSINE] =
-		{.has_centroid = true, .is_angular = true, .greatest = 2, .default_bits = 4, .alpha = 1.2},
+	[METRIC_COSINE] = {.has_centroid = true,
+					   .is_angular = true,
+					   .is_squared = true,
+					   .greatest = 2,
+					   .default_bits = 4,
+					   .alpha = 1.2},
 	/* L1 codes are not rotated, so their errors are larger and they need more bits */
 	[METRIC_L1] = {.greatest = INFINITY, .default_bits = 8, .alpha = 1.095},
 	[METRIC_HAMMING] = {.is_binary = true,

@@ -24,7 +24,8 @@ typedef struct MetricProperties
 	 * triangle inequality
 	 */
 	bool is_product;
-	double least; /* smallest and greatest possible distance */
+	bool is_squared; /* the distance is proportional to a squared Euclidean distance */
+	double least;    /* smallest and greatest possible distance */
 	double greatest;
 	int default_bits; /* bits a dimension, for vectors of CODE_FEW_DIMS or more dimensions */
 

@@ -46,6 +46,8 @@
 
 /* Maximum number of nodes that a descent keeps on a layer. */
 #define GRAPH_MAX_BREADTH 16
+/* Pool size of a detour, on all layers. Twice as many nodes find hardly more. */
+#define GRAPH_DETOUR_EF 8
 
 #define CANDIDATE_UNWANTED \
 	0x0010 /* does not match this search's filter, which passes through it: see PageStore.wanted */
@@ -64,6 +66,7 @@
 #define GENERATION_ANY (-1)
 
 typedef struct GraphStore GraphStore;
+typedef struct GraphCrowd GraphCrowd;
 
 /* A vector that is searched for. */
 typedef struct GraphQuery
@@ -71,6 +74,7 @@ typedef struct GraphQuery
 	const CodeQuery *by_code;
 	/* for exact distances, if codes cannot tell nodes apart; NULL if the store has no vectors */
 	const CodeQuery *by_vector;
+	float length; /* of the vector */
 } GraphQuery;
 
 /* An element that is being inserted, or that gets a node on another layer. */
@@ -219,6 +223,11 @@ typedef struct GraphSearch
 	NodeId entries[GRAPH_MAX_BREADTH + 1]; /* nodes from which the search of a layer starts */
 	NodeId batches[2][GRAPH_MAX_LINKS];
 	Candidate found[GRAPH_MAX_LINKS];
+
+	GraphCrowd *crowd;
+	/* of a detour: the width up to which a crowd counts as one node (crowd.c); else 0 */
+	float detour_width;
+	struct GraphSearch *detour; /* makes the detours of this search; NULL until the first one */
 } GraphSearch;
 
 /*
@@ -269,6 +278,27 @@ extern void graph_search_set_aside(GraphSearch *search);
 extern void graph_search_unite(GraphSearch *search);
 /* Visits n nodes of the search's layer and adds the live ones to its pool, at any distance. */
 extern void graph_search_add(GraphSearch *search, NodeId *nodes, int n);
+
+/* crowd.c */
+
+/* The effects of a crowd on the result of a search. */
+typedef struct CrowdEffects
+{
+	/* if it may have kept the search from nearer nodes, GraphSearch.detour_width; else 0 */
+	float detour_width;
+	bool unordered; /* the errors of its estimates exceed their differences */
+} CrowdEffects;
+
+/* Allocates working memory for the next two functions, in the current memory context. */
+extern GraphCrowd *graph_crowd_create(GraphStore *store);
+/* Examines the pool of a search that has ended. There are no effects unless a crowd fills it. */
+extern CrowdEffects graph_crowd_examine(GraphCrowd *crowd, const GraphSearch *search);
+/*
+ * Prepares nodes that a detour has found for its pool, and may reorder them. A node whose crowd has
+ * a member there already gets an infinite distance: it is expanded only if the pool has room left.
+ */
+extern void graph_crowd_thin(GraphCrowd *crowd, const GraphSearch *search, Candidate *found,
+							 int nfound);
 
 /* reach.c */
 
@@ -399,6 +429,7 @@ typedef struct GraphProbe
 	void *vector_query_memory;
 	void *scratch;
 	float *vector;
+	int dims;
 } GraphProbe;
 
 /* Allocates a probe for vectors of `dims` dimensions, in the current memory context. */

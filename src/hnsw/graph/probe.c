@@ -4,6 +4,7 @@
 #include "postgres.h"
 
 #include "cacheline.h"
+#include "distance/distance.h"
 #include "hnsw/graph/graph.h"
 
 GraphProbe *
@@ -13,6 +14,7 @@ graph_probe_create(GraphStore *store, int dims)
 	Size scratch_size = quantizer_scratch_size(store->quantizer);
 
 	probe->store = store;
+	probe->dims = dims;
 	probe->query_memory = cacheline_alloc(code_query_size(store->quantizer));
 	if (store->vector_quantizer != NULL)
 	{
@@ -29,6 +31,7 @@ graph_probe_vector(GraphProbe *probe, const float *vector)
 {
 	const GraphStore *store = probe->store;
 
+	probe->query.length = (float) distance_length(vector, probe->dims);
 	probe->query.by_code =
 		quantizer_query(store->quantizer, probe->query_memory, vector, probe->scratch);
 	if (store->vector_quantizer != NULL)

@@ -20,6 +20,7 @@
 #include "scan/candidates_order.h"
 #include "hnsw/graph/graph.h"
 #include "miscadmin.h"
+#include "utils/memutils.h"
 
 StaticAssertDecl(GRAPH_MAX_LINKS <= ORDER_MAX_CANDIDATES, "a batch has an order");
 
@@ -56,6 +57,7 @@ graph_search_create(GraphStore *store, bool keep)
 	search->pool_size = search->discarded_size = FIRST_SIZE;
 	search->pool = palloc(FIRST_SIZE * sizeof(Candidate));
 	search->discarded = palloc(FIRST_SIZE * sizeof(Candidate));
+	search->crowd = graph_crowd_create(store);
 	return search;
 }
 
@@ -205,6 +207,8 @@ search_visit_batch(GraphSearch *search, const NodeId *nodes, int n)
 	}
 	if (nnear == 0)
 		return;
+	if (unlikely(search->detour_width > 0))
+		graph_crowd_thin(search->crowd, search, found, nnear);
 	pool = search->pool;
 	/* one of them may be expanded next */
 	for (int i = 0; i < nnear; i++)
@@ -298,6 +302,14 @@ search_run(GraphSearch *search)
 	}
 }
 
+/* Returns true if a search by codes has ended, and could be repeated by vectors. */
+static bool
+search_can_use_vectors(const GraphSearch *search)
+{
+	return !search->by_vectors && search->query.by_vector != NULL && search->npool > 0 &&
+		   !search->limited;
+}
+
 /*
  * Returns true if distances have to be computed from vectors: codes do not tell half of the pool
  * from the query itself, so that their order means nothing.
@@ -308,8 +320,7 @@ search_needs_vectors(const GraphSearch *search)
 	GraphStore *store = search->store;
 	const void *code;
 
-	if (search->by_vectors || search->query.by_vector == NULL || search->npool == 0 ||
-		search->limited)
+	if (!search_can_use_vectors(search))
 		return false;
 	store->codes(store, search->layer, &search->pool[(search->npool - 1) / 2].node, 1, false,
 				 &code);
@@ -380,10 +391,68 @@ search_step_down(GraphSearch *search, int breadth)
 	}
 }
 
+/*
+ * Searches again from the entry point, with one node of each crowd in the pool. Then continues the
+ * search from the nodes that were found.
+ */
+static void
+search_detour(GraphSearch *search, float width)
+{
+	GraphQuery query = {search->query.by_code, NULL, search->query.length};
+	GraphSearch *detour = search->detour;
+	NodeId *batch = search->batches[0];
+	int n;
+
+	if (detour == NULL)
+	{
+		MemoryContext old = MemoryContextSwitchTo(GetMemoryChunkContext(search));
+
+		detour = search->detour = graph_search_create(search->store, false);
+		MemoryContextSwitchTo(old);
+	}
+	detour->detour_width = width;
+	detour->visit_limit = search->visit_limit;
+	detour->nvisited = 0;
+	(void) graph_search(detour, &query, search->layer, GRAPH_DETOUR_EF, NULL);
+	search->nvisited += detour->nvisited;
+	search->nearest_entry = Min(search->nearest_entry, detour->nearest_entry);
+	for (int i = 0; i < detour->npool; i++)
+		batch[i] = detour->pool[i].node;
+	n = visited_add_new(&search->visited, batch, detour->npool);
+	search->store->fetch(search->store, batch, n);
+	search_visit_batch(search, batch, n);
+	search_run(search);
+}
+
+/* Improves the result of search_layer() if a crowd fills the pool. */
+static void
+search_resolve_crowd(GraphSearch *search, int ef)
+{
+	CrowdEffects effects = graph_crowd_examine(search->crowd, search);
+
+	if (effects.detour_width > 0)
+	{
+		search_detour(search, effects.detour_width);
+		effects = graph_crowd_examine(search->crowd, search);
+	}
+	if (effects.unordered && search_can_use_vectors(search))
+	{
+		float nearest_entry = search->nearest_entry;
+
+		search->nentries = Min(search->npool, GRAPH_MAX_BREADTH);
+		for (int i = 0; i < search->nentries; i++)
+			search->entries[i] = search->pool[i].node;
+		search->by_vectors = true;
+		search_layer(search, search->layer, ef);
+		search->nearest_entry = nearest_entry;
+	}
+}
+
 bool
 graph_search(GraphSearch *search, const GraphQuery *query, int layer, int ef,
 			 const GraphBound *bound)
 {
+	bool is_detour = search->detour_width > 0;
 	int breadth = ef / (search->store->metric->fill ? EF_PER_BREADTH / 2 : EF_PER_BREADTH);
 
 	Assert(ef > 0 && layer >= 0);
@@ -396,7 +465,7 @@ graph_search(GraphSearch *search, const GraphQuery *query, int layer, int ef,
 	for (int above = search->top; above > layer && search->nentries > 0; above--)
 	{
 		bool is_small = above == search->top || search->visited.count < 2 * search->store->m;
-		int kept = above > 1 && is_small ? 1 : breadth;
+		int kept = is_detour ? ef : above > 1 && is_small ? 1 : breadth;
 
 		search_layer(search, above, kept);
 		search_step_down(search, kept);
@@ -404,6 +473,9 @@ graph_search(GraphSearch *search, const GraphQuery *query, int layer, int ef,
 	if (bound != NULL)
 		search->bound = *bound;
 	search_layer(search, layer, ef);
+	/* if this graph's search has changed to vectors, it has found the query's own cluster */
+	if (!is_detour && !search->limited && (!search->by_vectors || search->nearlier > 0))
+		search_resolve_crowd(search, ef);
 	return search->nentries > 0;
 }
 

@@ -154,6 +154,36 @@ passes_in_matrix(GraphSelect *select, float dist, int i, int nchosen)
 }
 
 /*
+ * Puts far candidates into a full list of `limit` neighbors, of which the first `nkept` stay.
+ * select->distances has the distances of the others. `next` is the first of the n sorted candidates
+ * that the selection has not reached.
+ *
+ * With alpha > 1, the nodes of a cluster with many dimensions hardly reject each other. They would
+ * fill all lists, and no link would lead out of the cluster. So a far candidate replaces a near
+ * neighbor if it passes without alpha. At least half of the list remains for near ones.
+ */
+static void
+select_far(GraphSelect *select, const Candidate *candidates, int next, int n, int nkept, int limit,
+		   NodeId *chosen)
+{
+	double alpha = select->store->metric->alpha;
+	double far = alpha * alpha * candidates[limit / 2].dist;
+	int nfixed = Max(nkept, limit / 2);
+	int nnear = limit;
+
+	while (nnear > nfixed && select->distances[nnear - 1] > far)
+		nnear--;
+	for (int i = n - 1; i >= next && nnear > nfixed && candidates[i].dist > far; i--)
+		if (!(candidates[i].flags & CANDIDATE_KEPT) &&
+			passes(select, alpha * candidates[i].dist, select->codes[i], select->chosen_codes,
+				   limit))
+		{
+			select->chosen_codes[--nnear] = select->codes[i];
+			chosen[nnear] = candidates[i].node;
+		}
+}
+
+/*
  * Selects neighbors from n sorted candidates, whose codes are select->codes. Candidates to be kept
  * are chosen first.
  */
@@ -162,6 +192,7 @@ select_from(GraphSelect *select, const Candidate *candidates, int n, int limit, 
 {
 	int nchosen = 0;
 	int nrejected = 0;
+	int nkept;
 	SelectMatrix *matrix;
 
 	for (int i = 0; i < n; i++)
@@ -170,7 +201,8 @@ select_from(GraphSelect *select, const Candidate *candidates, int n, int limit, 
 			select->chosen_codes[nchosen] = select->codes[i];
 			chosen[nchosen++] = candidates[i].node;
 		}
-	matrix = nchosen == 0 ? prepare_matrix(select, n) : NULL;
+	nkept = nchosen;
+	matrix = nkept == 0 ? prepare_matrix(select, n) : NULL;
 	for (int i = 0; i < n && nchosen < limit; i++)
 	{
 		if (candidates[i].flags & CANDIDATE_KEPT)
@@ -182,8 +214,11 @@ select_from(GraphSelect *select, const Candidate *candidates, int n, int limit, 
 			select->rejected[nrejected++] = candidates[i].node;
 			continue;
 		}
+		select->distances[nchosen] = candidates[i].dist;
 		select->chosen_codes[nchosen] = select->codes[i];
 		chosen[nchosen++] = candidates[i].node;
+		if (nchosen == limit && select->store->metric->alpha > 1)
+			select_far(select, candidates, i + 1, n, nkept, limit, chosen);
 	}
 	if (!select->store->metric->fill)
 		limit = nchosen < FEW_CHOSEN ? Min(limit, 3 * select->store->m / 2) : 0;

@@ -1,0 +1,67 @@
+# Crowds are rows that are much nearer to each other than to the query. Searches leave a crowd in
+# the middle of the data, and find the nearest rows of a crowd whose codes are nearly equal.
+use strict;
+use warnings;
+use FindBin;
+use lib $FindBin::RealBin;
+use HnswTest;
+use Test::More;
+
+my $dims = 96;
+my %operators = (l2 => '<->', ip => '<#>', cosine => '<=>', l1 => '<+>');
+my $node = hnsw_node('crowds', 'shared_buffers = 32MB', 'max_parallel_maintenance_workers = 0');
+my $seed = test_seed(1);
+
+$node->safe_psql(
+	'postgres', qq{
+	SELECT setseed(sin($seed));
+	CREATE FUNCTION noise(length real) RETURNS vector LANGUAGE sql AS \$\$
+		SELECT l2_normalize(array_agg(random() - 0.5)::vector)
+			* array_fill(length, ARRAY[$dims])::vector
+		FROM generate_series(1, $dims) \$\$;
+	CREATE TABLE mean AS SELECT noise(1.1) AS v;
+	CREATE TABLE topics AS SELECT id, v + noise(0.5) AS v FROM mean, generate_series(0, 9) id;
+	CREATE TABLE subjects AS SELECT i AS id, v + noise(0.6) AS v
+		FROM generate_series(0, 99) i JOIN topics ON id = i % 10;
+	CREATE TABLE texts AS SELECT l2_normalize(v + noise(0.55)) AS v
+		FROM subjects, generate_series(1, 20);
+	CREATE TABLE queries AS SELECT id, l2_normalize(v + noise(0.55)) AS v FROM subjects;
+	CREATE TABLE central AS SELECT l2_normalize(v + noise(0.2)) AS v
+		FROM mean, generate_series(1, 2000);
+	CREATE TABLE copies AS SELECT l2_normalize(v + noise(0.02)) AS v
+		FROM subjects, generate_series(1, 250) WHERE id < 3 ORDER BY random();
+	CREATE UNLOGGED TABLE t (v vector($dims));
+});
+
+# Fills the table from `before`, creates the index, and inserts `after` if given. Returns the recall
+# of the queries, and the mean number of nodes that they visit.
+sub measure
+{
+	my ($metric, $before, $after) = @_;
+	my $insert = $after ? "INSERT INTO t $after" : '';
+
+	return split /\|/, $node->safe_psql(
+		'postgres', qq{
+		DROP INDEX IF EXISTS t_idx;
+		TRUNCATE t;
+		INSERT INTO t $before;
+		CREATE INDEX t_idx ON t USING hnsw (v vector_${metric}_ops);
+		$insert;
+		SELECT FROM hnsw_check('t_idx', heapallindexed => true, searches => 0);
+		SELECT recall, nodes FROM hnsw_recall('t_idx', ARRAY(SELECT v FROM queries), 10, '{40}')});
+}
+
+foreach my $metric (sort keys %operators)
+{
+	my ($recall, $nodes) = measure($metric, 'TABLE texts UNION ALL TABLE central');
+	cmp_ok($recall, '>=', 0.97, "$metric, central rows in a new index: recall $recall");
+	cmp_ok($nodes, '<', 500, "$metric, links lead out of them: $nodes nodes");
+
+	($recall) = measure($metric, 'TABLE texts', 'TABLE central LIMIT 600');
+	cmp_ok($recall, '>=', 0.93, "$metric, central rows inserted: recall $recall");
+
+	($recall) = measure($metric, 'TABLE copies LIMIT 0', 'TABLE copies');
+	cmp_ok($recall, '>=', 0.93, "$metric, near-duplicates: recall $recall");
+}
+
+done_testing();
