@@ -92,26 +92,32 @@ select_quantizer(const GraphSelect *select)
 	return select->by_vectors ? select->store->vector_quantizer : select->store->quantizer;
 }
 
-/* Returns true if a candidate is nearer to the base than to each of n others, by factor alpha. */
+/*
+ * Returns true if a candidate is nearer to the base than to each of the n chosen ones, by factor
+ * alpha. The distances between them are taken from its row of the matrix, unless that is NULL.
+ */
 static bool
-passes(GraphSelect *select, float dist, const void *code, const void **others, int n)
+passes(GraphSelect *select, float dist, const void *code, const float *row, int n)
 {
-	const GraphStore *store = select->store;
-	CodeQuery *query;
+	CodeQuery *query = NULL;
 	bool pass = true;
 
-	if (n == 0)
-		return true;
-	query =
-		quantizer_query_code(select_quantizer(select), select->query_memory, code, select->scratch);
+	if (row == NULL && n > 0)
+		query = quantizer_query_code(select_quantizer(select), select->query_memory, code,
+									 select->scratch);
 	for (int from = 0; from < n && pass; from += BATCH)
 	{
-		float between[BATCH];
+		float computed[BATCH];
 		int nbatch = Min(BATCH, n - from);
 
-		code_distances(query, others + from, nbatch, between, NULL);
+		if (row == NULL)
+			code_distances(query, select->chosen_codes + from, nbatch, computed, NULL);
 		for (int i = 0; i < nbatch; i++)
-			pass &= store->metric->alpha * between[i] > dist;
+		{
+			float between = row != NULL ? row[select->matrix->chosen[from + i]] : computed[i];
+
+			pass &= select->store->metric->alpha * between > dist;
+		}
 	}
 	return pass;
 }
@@ -129,13 +135,11 @@ prepare_matrix(GraphSelect *select, int n)
 	return matrix->columns.panels != NULL ? matrix : NULL;
 }
 
-/* Like passes(), for candidate i and the chosen ones. Called for one candidate after the other. */
-static bool
-passes_in_matrix(GraphSelect *select, float dist, int i, int nchosen)
+/* Returns the distances of candidate i from those before it. Called for one after the other. */
+static const float *
+matrix_row(GraphSelect *select, int i)
 {
 	SelectMatrix *matrix = select->matrix;
-	const float *between = matrix->dist + i % PANEL_QUERIES * matrix->columns.width;
-	bool pass = true;
 
 	if (i % PANEL_QUERIES == 0)
 	{
@@ -147,10 +151,7 @@ passes_in_matrix(GraphSelect *select, float dist, int i, int nchosen)
 											  select->codes[i + j], select->scratch);
 		code_matrix(queries, n, &matrix->columns, i + n, matrix->dist);
 	}
-	for (int j = 0; j < nchosen; j++)
-		pass &= select->store->metric->alpha * between[matrix->chosen[j]] > dist;
-	matrix->chosen[nchosen] = i;
-	return pass;
+	return matrix->dist + i % PANEL_QUERIES * matrix->columns.width;
 }
 
 /*
@@ -175,8 +176,7 @@ select_far(GraphSelect *select, const Candidate *candidates, int next, int n, in
 		nnear--;
 	for (int i = n - 1; i >= next && nnear > nfixed && candidates[i].dist > far; i--)
 		if (!(candidates[i].flags & CANDIDATE_KEPT) &&
-			passes(select, alpha * candidates[i].dist, select->codes[i], select->chosen_codes,
-				   limit))
+			passes(select, alpha * candidates[i].dist, select->codes[i], NULL, limit))
 		{
 			select->chosen_codes[--nnear] = select->codes[i];
 			chosen[nnear] = candidates[i].node;
@@ -207,13 +207,14 @@ select_from(GraphSelect *select, const Candidate *candidates, int n, int limit, 
 	{
 		if (candidates[i].flags & CANDIDATE_KEPT)
 			continue;
-		if (matrix != NULL ? !passes_in_matrix(select, candidates[i].dist, i, nchosen)
-						   : !passes(select, candidates[i].dist, select->codes[i],
-									 select->chosen_codes, nchosen))
+		if (!passes(select, candidates[i].dist, select->codes[i],
+					matrix != NULL ? matrix_row(select, i) : NULL, nchosen))
 		{
 			select->rejected[nrejected++] = candidates[i].node;
 			continue;
 		}
+		if (matrix != NULL)
+			matrix->chosen[nchosen] = i;
 		select->distances[nchosen] = candidates[i].dist;
 		select->chosen_codes[nchosen] = select->codes[i];
 		chosen[nchosen++] = candidates[i].node;
