@@ -36,6 +36,13 @@ typedef struct DuplicateCursor
 	ChainGuard guard;
 } DuplicateCursor;
 
+/* The target of an entry of a leaf. Only an index on arrays stores the position. */
+typedef struct RowTarget
+{
+	ItemPointerData tid;
+	uint16 position; /* of the entry's vector in the row's array, from 0; otherwise 0 */
+} RowTarget;
+
 /* A row that a scan has found dead to all transactions. */
 typedef struct DeadRow
 {

@@ -47,13 +47,6 @@ typedef struct ListRef
 	uint32 id;         /* of the list; never 0 */
 } ListRef;
 
-/* The target of an entry of a leaf. Only an index on arrays stores the position. */
-typedef struct RowTarget
-{
-	ItemPointerData tid;
-	uint16 position; /* of the entry's vector in the row's array, from 0; otherwise 0 */
-} RowTarget;
-
 typedef struct SegmentHeader
 {
 	uint32 id;             /* of its list */

@@ -16,7 +16,7 @@
 #include "ivf/ivf_partition.h"
 #include "ivf/ivf_search.h"
 #include "ivf/ivf_split.h"
-#include "ivf/ivf_table.h"
+#include "query/expression.h"
 #include "utils/memutils.h"
 
 /* A leaf that is full grows by at least this fraction of its entries. */
@@ -158,7 +158,7 @@ insert_vector(Relation heap, Relation index, IndexState *state, const IndexRow *
 	 * A split evaluates the index's expression for other rows. Functions of users could reveal
 	 * these to this session, so such indexes are split only by VACUUM.
 	 */
-	if (length > IVF_SPLIT_ROWS && ivf_table_is_readable(index) &&
+	if (length > IVF_SPLIT_ROWS && expr_is_built_in((Node *) element_expression(index)) &&
 		locks_acquire_list(index, MAINTENANCE_LOCK, false))
 	{
 		(void) ivf_replace_list(&store, heap, leaf);

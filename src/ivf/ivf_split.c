@@ -18,7 +18,7 @@
 #include "ivf/ivf_partition.h"
 #include "ivf/ivf_search.h"
 #include "ivf/ivf_split.h"
-#include "ivf/ivf_table.h"
+#include "index/vector_reader.h"
 #include "miscadmin.h"
 #include "postmaster/autovacuum.h"
 #include "storage/procarray.h"
@@ -197,8 +197,8 @@ static IvfPartition
 rewrite_rows(Replacement *change, const IncludedColumns *included, char *old, uint32 n, Size size)
 {
 	IvfStore *store = change->store;
-	IvfTable *table =
-		ivf_table_open(change->heap, store->reader.index, store->ivf->shape->spec.dims);
+	VectorReader *table =
+		vector_reader_open(change->heap, store->reader.index, store->ivf->shape->spec.dims);
 	IvfEntries *entries = ivf_entries_create(store, 0, included);
 	uint32 nbatches = (n + change->fitting - 1) / change->fitting;
 	IvfPartition partition = {0};
@@ -214,8 +214,8 @@ rewrite_rows(Replacement *change, const IncludedColumns *included, char *old, ui
 
 			CHECK_FOR_INTERRUPTS();
 			for (; ahead < Min(i + PREFETCH_ROWS * nbatches, n); ahead += nbatches)
-				ivf_table_prefetch(table, &((const OldEntry *) (old + ahead * size))->row.tid);
-			if ((vector = ivf_table_read(table, entry->row)) != NULL)
+				vector_reader_prefetch(table, &((const OldEntry *) (old + ahead * size))->row.tid);
+			if ((vector = vector_reader_read(table, entry->row)) != NULL)
 				ivf_entries_add_row(entries, entry->row, vector, entry->included);
 		}
 		nkept += entries->n;
@@ -225,7 +225,7 @@ rewrite_rows(Replacement *change, const IncludedColumns *included, char *old, ui
 			partition = ivf_partition(entries, (double) entries->n * (nbatches - batch),
 									  change->seeds, change->nold, IVF_MAX_NEW_LISTS);
 	}
-	ivf_table_close(table);
+	vector_reader_close(table);
 	/* queries on a standby may still see the dead rows */
 	if (nkept < n && store->wal)
 		edit_log_conflict(store->reader.index, change->old[0].block, change->heap);

@@ -19,8 +19,8 @@ extern List *ivf_append_ref(List *lists, ListRef ref);
 
 /*
  * Replaces a list if it is still in the tree and due. Returns the lists that may be due as a
- * result, as a List of ListRef in the current context. Reads rows of the table, see ivf_table.h.
- * The caller holds the maintenance lock, and no other lock of the index.
+ * result, as a List of ListRef in the current context. Reads rows of the table, see
+ * vector_reader.h. The caller holds the maintenance lock, and no other lock of the index.
  */
 extern List *ivf_replace_list(IvfStore *store, Relation heap, ListRef list);
 

@@ -15,7 +15,7 @@
 #include "cacheline.h"
 #include "hnsw/hnsw_build.h"
 #include "hnsw/hnsw_options.h"
-#include "ivf/ivf_table.h"
+#include "index/vector_reader.h"
 #include "miscadmin.h"
 #include "quantize/width.h"
 
@@ -31,7 +31,7 @@ typedef struct CodeTrial
 {
 	PageStore *pages;
 	const IndexState *state;
-	IvfTable *table;
+	VectorReader *table;
 	GraphSearch *search;
 	GraphProbe *probe;
 	void *query_memory; /* these three are for the vector quantizer */
@@ -49,7 +49,7 @@ read_vector(CodeTrial *trial, NodeId node)
 	CHECK_FOR_INTERRUPTS();
 	page_store_elements(&trial->pages->reader, NULL, &candidate, 1, &ref);
 	return ref.valid && ItemPointerIsValid(&ref.row.heap_tid)
-			   ? ivf_table_read(trial->table, (RowTarget){ref.row.heap_tid})
+			   ? vector_reader_read(trial->table, (RowTarget){ref.row.heap_tid})
 			   : NULL;
 }
 
@@ -110,7 +110,7 @@ coarse_codes_warn(Relation heap, Relation index)
 	if (spec->bits < CODE_FINE_BITS)
 		reranked += code_widths[spec->bits].runners_up;
 	trial.pages = page_store_open(index, state, false);
-	trial.table = ivf_table_open(heap, index, spec->dims);
+	trial.table = vector_reader_open(heap, index, spec->dims);
 	trial.search = graph_search_create(&trial.pages->store, false);
 	trial.probe = graph_probe_create(&trial.pages->store, spec->dims);
 	trial.query_memory = cacheline_alloc(code_query_size(exact));
@@ -118,7 +118,7 @@ coarse_codes_warn(Relation heap, Relation index)
 	trial.scratch = cacheline_alloc(quantizer_scratch_size(exact));
 	for (int i = 0; i < SAMPLES; i++)
 		missed += count_missed(&trial, reranked);
-	ivf_table_close(trial.table);
+	vector_reader_close(trial.table);
 	if (missed > (1 - MIN_RECALL) * SAMPLES * RANK)
 		ereport(
 			WARNING,

@@ -1,5 +1,5 @@
 /*
- * ivf_table.c: reads the exact vectors of indexed rows from the table; see ivf_table.h.
+ * vector_reader.c: reads the exact vectors of indexed rows from the table; see vector_reader.h.
  *
  * A split needs all rows that any transaction may still see, also those of running transactions. No
  * snapshot protects these: a row may become dead while it is read, and lose its values in the TOAST
@@ -17,14 +17,13 @@
 #include "access/tableam.h"
 #include "access/toast_internals.h"
 #include "compat.h"
-#include "ivf/ivf_table.h"
+#include "index/vector_reader.h"
 #include "optimizer/optimizer.h"
-#include "query/expression.h"
 #include "storage/bufmgr.h"
 #include "utils/fmgroids.h"
 #include "utils/snapmgr.h"
 
-struct IvfTable
+struct VectorReader
 {
 	Relation heap;
 	Relation index;
@@ -47,16 +46,10 @@ struct IvfTable
 	int valid_index;
 };
 
-bool
-ivf_table_is_readable(Relation index)
+VectorReader *
+vector_reader_open(Relation heap, Relation index, int dims)
 {
-	return expr_is_built_in((Node *) element_expression(index));
-}
-
-IvfTable *
-ivf_table_open(Relation heap, Relation index, int dims)
-{
-	IvfTable *table = palloc0(sizeof(IvfTable));
+	VectorReader *table = palloc0(sizeof(VectorReader));
 	Expr *element = element_expression(index);
 
 	table->heap = heap;
@@ -77,7 +70,7 @@ ivf_table_open(Relation heap, Relation index, int dims)
 }
 
 void
-ivf_table_prefetch(IvfTable *table, const ItemPointerData *tid)
+vector_reader_prefetch(VectorReader *table, const ItemPointerData *tid)
 {
 	if (ItemPointerGetBlockNumber(tid) < table->nblocks)
 		PrefetchBuffer(table->heap, MAIN_FORKNUM, ItemPointerGetBlockNumber(tid));
@@ -85,7 +78,7 @@ ivf_table_prefetch(IvfTable *table, const ItemPointerData *tid)
 
 /* Returns a copy of a value in the TOAST table, perhaps compressed; NULL if a chunk is missing. */
 static struct varlena *
-read_external(IvfTable *table, const struct varlena *pointer)
+read_external(VectorReader *table, const struct varlena *pointer)
 {
 	struct varatt_external external;
 	struct varlena *value;
@@ -121,7 +114,7 @@ read_external(IvfTable *table, const struct varlena *pointer)
 
 /* Replaces the row's TOAST pointers that the expression uses. Returns false if a value is gone. */
 static bool
-read_externals(IvfTable *table)
+read_externals(VectorReader *table)
 {
 	TupleTableSlot *row = table->row;
 	bool whole_row = bms_is_member(-FirstLowInvalidHeapAttributeNumber, table->columns);
@@ -157,7 +150,7 @@ read_externals(IvfTable *table)
  * were updated before the index was created. Returns false if there is none.
  */
 static bool
-read_newest(IvfTable *table, ItemPointerData tid)
+read_newest(VectorReader *table, ItemPointerData tid)
 {
 	bool call_again = false;
 	bool found = false;
@@ -183,7 +176,7 @@ read_newest(IvfTable *table, ItemPointerData tid)
 
 /* Returns the vectors of a row, which are valid until the next call. A dead row has none. */
 static ElementVectors
-read_vectors(IvfTable *table, ItemPointerData tid)
+read_vectors(VectorReader *table, ItemPointerData tid)
 {
 	ElementVectors vectors = {0};
 	MemoryContext old;
@@ -205,7 +198,7 @@ read_vectors(IvfTable *table, ItemPointerData tid)
 }
 
 const float *
-ivf_table_read(IvfTable *table, RowTarget row)
+vector_reader_read(VectorReader *table, RowTarget row)
 {
 	if (memcmp(&row.tid, &table->tid, sizeof(row.tid)) != 0)
 		table->vectors = read_vectors(table, row.tid);
@@ -214,7 +207,7 @@ ivf_table_read(IvfTable *table, RowTarget row)
 }
 
 void
-ivf_table_close(IvfTable *table)
+vector_reader_close(VectorReader *table)
 {
 	if (table->toast != NULL)
 	{
