@@ -120,7 +120,7 @@ _PG_init(void)
 	buffers_init();
 	hooks_init();
 	counters_init();
-	observe_explain_init();
+	admin_explain_init();
 	/* if we defined the settings hnsw.* there, loading pgvector would fail in this session */
 	settings_init(kinds_all, !has_pgvector);
 	/* after all settings are defined, because this removes the values of unknown ones */

@@ -33,10 +33,10 @@ static const IndexKind hnsw_kind = {
 	.cleanup = graph_vacuum_cleanup,
 	.scan = &graph_scan_methods,
 	.has_high_recall = true,
-	.count = stats_count_graph,
-	.estimate = estimate_graph,
-	.prewarm = prewarm_graph,
-	.check = check_graph,
+	.count = graph_count,
+	.estimate = graph_estimate,
+	.prewarm = graph_prewarm,
+	.check = graph_check,
 };
 
 static const IndexKind ivfflat_kind = {
@@ -52,17 +52,17 @@ static const IndexKind ivfflat_kind = {
 	.width_column = "leaves",
 	.used_width_column = "leaves_read",
 	.used_width_label = "HNSW Leaves Read",
-	.state_size = sizeof(IndexState),
+	.state_size = sizeof(IvfState),
 	.open = ivf_open,
 	.build = &ivf_build_methods,
 	.insert = ivf_insert,
 	.bulk_delete = ivf_delete_rows,
 	.cleanup = ivf_cleanup,
 	.scan = &ivf_scan_methods,
-	.count = stats_count_lists,
-	.estimate = estimate_lists,
-	.prewarm = prewarm_lists,
-	.check = check_lists,
+	.count = ivf_count,
+	.estimate = ivf_estimate,
+	.prewarm = ivf_prewarm,
+	.check = ivf_check,
 };
 
 const IndexKind *const kinds_all[] = {&hnsw_kind, &ivfflat_kind, NULL};

@@ -148,7 +148,7 @@ extern BlockNumber prewarm_blocks(PageReader *reader, BlockNumber nblocks);
 /* explain.c */
 
 /* Installs the hook. Called once, when the library is loaded. Does nothing before PostgreSQL 18. */
-extern void observe_explain_init(void);
+extern void admin_explain_init(void);
 
 /* recall_sample.c */
 

@@ -60,7 +60,7 @@ explain_node(PlanState *node, List *ancestors, const char *relationship, const c
 }
 
 void
-observe_explain_init(void)
+admin_explain_init(void)
 {
 	previous_explain_node = explain_per_node_hook;
 	explain_per_node_hook = explain_node;
@@ -69,7 +69,7 @@ observe_explain_init(void)
 #else
 
 void
-observe_explain_init(void)
+admin_explain_init(void)
 {
 }
 

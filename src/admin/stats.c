@@ -60,20 +60,19 @@ add_layers(ResultRow *row, const IndexCounts *counts)
 }
 
 static void
-add_reach(ResultRow *row, const GraphReach *reach)
+add_reach(ResultRow *row, const SearchReach *reach)
 {
-	Datum octaves[GRAPH_REACH_OCTAVES];
+	Datum octaves[REACH_OCTAVES];
 
 	if (!(reach->octaves[0] > 0))
 	{
 		row_add_null(row);
 		return;
 	}
-	for (int i = 0; i < GRAPH_REACH_OCTAVES; i++)
+	for (int i = 0; i < REACH_OCTAVES; i++)
 		octaves[i] = Float8GetDatum(exp2(reach->octaves[i]));
-	row_add(row,
-			PointerGetDatum(construct_array(octaves, GRAPH_REACH_OCTAVES, FLOAT8OID, sizeof(float8),
-											FLOAT8PASSBYVAL, TYPALIGN_DOUBLE)));
+	row_add(row, PointerGetDatum(construct_array(octaves, REACH_OCTAVES, FLOAT8OID, sizeof(float8),
+												 FLOAT8PASSBYVAL, TYPALIGN_DOUBLE)));
 }
 
 static Datum

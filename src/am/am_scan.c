@@ -30,7 +30,7 @@ hnswbeginscan(Relation index, int nkeys, int norderbys)
 void
 hnswrescan(IndexScanDesc scan, ScanKey keys, int nkeys, ScanKey orderbys, int norderbys)
 {
-	HnswScan *so = (HnswScan *) scan->opaque;
+	VectorScan *so = (VectorScan *) scan->opaque;
 	Relation index = scan->indexRelation;
 	Oid type;
 
@@ -65,7 +65,7 @@ hnswrescan(IndexScanDesc scan, ScanKey keys, int nkeys, ScanKey orderbys, int no
 void
 hnswendscan(IndexScanDesc scan)
 {
-	HnswScan *so = (HnswScan *) scan->opaque;
+	VectorScan *so = (VectorScan *) scan->opaque;
 
 	if (scan_is_started(so))
 		counters_end(scan->indexRelation, &so->counters);
@@ -76,7 +76,7 @@ hnswendscan(IndexScanDesc scan)
 bool
 hnswgettuple(IndexScanDesc scan, ScanDirection dir)
 {
-	HnswScan *so = (HnswScan *) scan->opaque;
+	VectorScan *so = (VectorScan *) scan->opaque;
 	MemoryContext cxt PG_USED_FOR_ASSERTS_ONLY = CurrentMemoryContext;
 	ScanCall call;
 	bool found;
@@ -99,11 +99,11 @@ hnswgettuple(IndexScanDesc scan, ScanDirection dir)
 bool
 scan_counters(IndexScanDesc scan, ScanCounters *counters)
 {
-	const HnswScan *so;
+	const VectorScan *so;
 
 	if (scan == NULL || scan->indexRelation->rd_indam->amgettuple != hnswgettuple)
 		return false;
-	so = (const HnswScan *) scan->opaque;
+	so = (const VectorScan *) scan->opaque;
 	*counters = so->totals;
 	if (scan_is_started(so))
 		counters_add(counters, &so->counters);

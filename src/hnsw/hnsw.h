@@ -15,10 +15,10 @@ extern const BuildMethods graph_build_methods;
 
 /* hnsw_check.c, hnsw_stats.c, hnsw_estimate.c, hnsw_prewarm.c: see IndexKind */
 
-extern void check_graph(struct IndexCheck *check);
-extern void stats_count_graph(Relation index, bool exact, struct IndexCounts *counts);
-extern void estimate_graph(const IndexShape *shape, double rows, struct IndexEstimate *estimate);
-extern BlockNumber prewarm_graph(PageReader *reader, PrewarmWhat what);
+extern void graph_check(struct IndexCheck *check);
+extern void graph_count(Relation index, bool exact, struct IndexCounts *counts);
+extern void graph_estimate(const IndexShape *shape, double rows, struct IndexEstimate *estimate);
+extern BlockNumber graph_prewarm(PageReader *reader, PrewarmWhat what);
 
 /* hnsw_insert.c */
 

@@ -10,7 +10,7 @@
 #include "utils/memutils.h"
 
 static void
-allocate(HnswCheck *check)
+allocate(GraphCheck *check)
 {
 	check->layout = &graph_state(check->common->state)->layout;
 	check->nnodes = (uint64) Min(check->common->nblocks, page_max_block(check->layout) + 1) *
@@ -34,9 +34,9 @@ allocate(HnswCheck *check)
 }
 
 void
-check_graph(IndexCheck *common)
+graph_check(IndexCheck *common)
 {
-	HnswCheck *check = &(HnswCheck){common};
+	GraphCheck *check = &(GraphCheck){common};
 	const IndexShape *shape = &common->state->shape;
 
 	allocate(check);

@@ -13,12 +13,12 @@
 #include "hnsw/node/node.h"
 
 /*
- * In HnswCheck.kinds: all bytes of the page are zero, because the server stopped while adding it.
+ * In GraphCheck.kinds: all bytes of the page are zero, because the server stopped while adding it.
  */
 #define BLOCK_EMPTY 0xFF
 
 /*
- * HnswCheck.nodes has one byte for each node address: the state that its slot had when
+ * GraphCheck.nodes has one byte for each node address: the state that its slot had when
  * check_pages() read the page, plus the node's layer.  The byte is 0 if the slot had never been
  * used.
  */
@@ -28,7 +28,7 @@
 #define NODE_FREE 0x60
 #define NODE_STATE 0x60
 
-/* Bits of HnswCheck.marks, which has one byte for each node address. */
+/* Bits of GraphCheck.marks, which has one byte for each node address. */
 #define MARK_HAS_UPPER 0x01 /* a node one layer higher leads down to it */
 #define MARK_LISTED 0x02    /* list: on its element's chain; element: in its key's list */
 #define MARK_REACHED 0x04   /* links lead to it from the entry point */
@@ -64,7 +64,7 @@ typedef struct CodeBuffers
 } CodeBuffers;
 
 /* The state of the check of a graph. */
-typedef struct HnswCheck
+typedef struct GraphCheck
 {
 	IndexCheck *common;
 	const PageLayout *layout;
@@ -96,7 +96,7 @@ typedef struct HnswCheck
 	/* Only for an index with key columns; otherwise NULL. */
 	struct KeyColumns *key_columns;
 	MemoryContext key_cxt; /* reset after each key */
-} HnswCheck;
+} GraphCheck;
 
 /* Raises the error of node_corrupted().  No page may be locked; a lock holds interrupts off. */
 #define check_failed(check, node, ...)        \
@@ -109,72 +109,72 @@ typedef struct HnswCheck
 
 /* Returns a node's byte of check->nodes; 0 if the address was not in use when the check began. */
 static inline uint8
-check_node(const HnswCheck *check, NodeId node)
+check_node(const GraphCheck *check, NodeId node)
 {
 	return node < check->nnodes ? check->nodes[node] : 0;
 }
 
 /* Returns true if check_pages() found a used slot at this address, on a page of this kind. */
 static inline bool
-check_was_on(const HnswCheck *check, NodeId node, PageKind kind)
+check_was_on(const GraphCheck *check, NodeId node, PageKind kind)
 {
 	return check_node(check, node) != 0 && check->kinds[node_block(check->layout, node)] == kind;
 }
 
 /* check_read.c */
 
-typedef void (*CheckVisitor)(HnswCheck *check, NodeId node, const Slot *slot, PageKind kind);
+typedef void (*CheckVisitor)(GraphCheck *check, NodeId node, const Slot *slot, PageKind kind);
 
 /*
  * Reads the pages of certain kinds again, in physical order, and calls `visit` for the slots that
  * check_pages() found in use and whose marks & mask are `value`.  `kinds` has a bit (1 << PageKind)
  * for each kind.  The slots are copies, on check->common->page.
  */
-extern void check_each_slot(HnswCheck *check, uint32 kinds, uint8 mask, uint8 value,
+extern void check_each_slot(GraphCheck *check, uint32 kinds, uint8 mask, uint8 value,
 							CheckVisitor visit);
 
 /* Allocates a copy for a slot of any kind. */
-extern SlotCopy *check_slot_create(HnswCheck *check);
+extern SlotCopy *check_slot_create(GraphCheck *check);
 /*
  * Copies the slot of a node that is expected on a page of this kind.  Any address is allowed: if
  * there is no such slot, sets copy->problem, clears the slot and returns false.
  */
-extern bool check_slot_read(HnswCheck *check, SlotCopy *copy, NodeId node, PageKind kind);
+extern bool check_slot_read(GraphCheck *check, SlotCopy *copy, NodeId node, PageKind kind);
 /* Returns a clause like SlotCopy.problem if nothing may refer to a slot in its state, or NULL. */
 extern const char *check_state_problem(const Slot *slot);
 /* Returns a clause like SlotCopy.problem for a node that belongs to the wrong key. */
 extern const char *check_key_problem(const PageLayout *layout, Slot *slot);
 /* Returns true if the check's snapshot sees the row. */
-extern bool check_row_visible(HnswCheck *check, const ItemPointerData *tid);
+extern bool check_row_visible(GraphCheck *check, const ItemPointerData *tid);
 /*
  * Returns true if the insert of an element or upper node has ended: the check's snapshot sees the
  * element's own row.
  */
-extern bool check_complete(HnswCheck *check, const Slot *slot);
+extern bool check_complete(GraphCheck *check, const Slot *slot);
 
 /* check_pages.c */
 
 /* Checks each page by itself, and records the kind of each page and the state of each node. */
-extern void check_pages(HnswCheck *check);
+extern void check_pages(GraphCheck *check);
 
 /* check_slots.c */
 
 /* Checks all references between slots, and codes against stored vectors. */
-extern void check_references(HnswCheck *check);
+extern void check_references(GraphCheck *check);
 
 /* check_codes.c */
 
 /* Allocates check->codes. */
-extern void check_codes_begin(HnswCheck *check);
+extern void check_codes_begin(GraphCheck *check);
 /* Checks that an element's code is that of its vector, if the index stores that. */
-extern void check_code(HnswCheck *check, NodeId node, const Slot *slot, const PageTail *tail);
+extern void check_code(GraphCheck *check, NodeId node, const Slot *slot, const PageTail *tail);
 /* Returns true if an element has the vector in check->codes.vector, except for rounding. */
-extern bool check_has_vector(HnswCheck *check, const SlotCopy *element);
+extern bool check_has_vector(GraphCheck *check, const SlotCopy *element);
 
 /* check_space.c */
 
 /* Checks the meta page and the free lists. */
-extern void check_space(HnswCheck *check);
+extern void check_space(GraphCheck *check);
 
 /* check_reach.c */
 
@@ -182,21 +182,21 @@ extern void check_space(HnswCheck *check);
  * Checks the entry point of a key's graph, or of the index's only graph if `key` is NODE_NONE.
  * Returns its layer, or -1 if there is none.
  */
-extern int check_entry(HnswCheck *check, NodeId key);
+extern int check_entry(GraphCheck *check, NodeId key);
 /* Checks that searches start on the layer of a live node or higher. */
-extern void check_entry_layer(HnswCheck *check, NodeId node, const Slot *slot);
+extern void check_entry_layer(GraphCheck *check, NodeId node, const Slot *slot);
 /*
  * Counts the elements to which no links lead from an entry point.  Searches for
  * check->common->searches random elements by their own vectors, and counts those found.
  */
-extern void check_reach(HnswCheck *check);
+extern void check_reach(GraphCheck *check);
 
 /* check_keys.c: all functions do nothing, or return true, if the index has no key columns */
 
 /* Checks all keys and their lists of elements.  Call it after check_pages(). */
-extern void check_keys(HnswCheck *check);
+extern void check_keys(GraphCheck *check);
 /* Returns true if an element's key has the values of a row's key columns. */
-extern bool check_row_key(HnswCheck *check, const SlotCopy *element, Datum *values, bool *isnull);
+extern bool check_row_key(GraphCheck *check, const SlotCopy *element, Datum *values, bool *isnull);
 
 /* check_rows.c */
 
@@ -204,6 +204,6 @@ extern bool check_row_key(HnswCheck *check, const SlotCopy *element, Datum *valu
  * Checks that each recorded row is in the index once.  If check->common->heapallindexed, also
  * checks that each row of the table is in the index, with the right values.
  */
-extern void check_rows(HnswCheck *check);
+extern void check_rows(GraphCheck *check);
 
 #endif /* HNSWC_HNSW_CHECK_H */

@@ -10,7 +10,7 @@
 #include "hnsw/hnsw_build.h"
 
 void
-estimate_graph(const IndexShape *shape, double rows, IndexEstimate *estimate)
+graph_estimate(const IndexShape *shape, double rows, IndexEstimate *estimate)
 {
 	PageLayout layout;
 	double run_pages;

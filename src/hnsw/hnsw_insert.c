@@ -21,7 +21,7 @@ encode(const Quantizer *quantizer, Size size, const float *vector)
 {
 	void *code = cacheline_alloc(size);
 
-	quantizer_encode(quantizer, vector, code, cacheline_alloc(quantizer_scratch_size(quantizer)));
+	code_encode(quantizer, vector, code, cacheline_alloc(code_scratch_size(quantizer)));
 	return code;
 }
 

@@ -26,7 +26,7 @@ is_wanted(PrewarmWhat what, Page page)
 }
 
 BlockNumber
-prewarm_graph(PageReader *reader, PrewarmWhat what)
+graph_prewarm(PageReader *reader, PrewarmWhat what)
 {
 	BlockNumber nblocks = RelationGetNumberOfBlocks(reader->index);
 	BufferAccessStrategy ring = GetAccessStrategy(BAS_BULKREAD);

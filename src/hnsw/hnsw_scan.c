@@ -50,7 +50,7 @@
  * the nearest nodes until `wanted` of them pass.
  */
 static double
-quals_selectivity(const HnswScan *so, const GraphSearch *search, double wanted)
+quals_selectivity(const VectorScan *so, const GraphSearch *search, double wanted)
 {
 	int nlive = 0;
 
@@ -70,7 +70,7 @@ quals_selectivity(const HnswScan *so, const GraphSearch *search, double wanted)
  * before, that pass the quals.
  */
 static double
-next_width(const HnswScan *so, const GraphSearch *search, const SearchAim *aim)
+next_width(const VectorScan *so, const GraphSearch *search, const SearchAim *aim)
 {
 	double tested = so->quals != NULL ? quals_selectivity(so, search, aim->wanted) : 1;
 	double width = scan_width(so, aim->wanted, aim->selectivity * tested);
@@ -88,12 +88,12 @@ next_width(const HnswScan *so, const GraphSearch *search, const SearchAim *aim)
  * hnswc.adaptive_search is off, or the index has no measured reach.
  */
 static GraphBound
-bound_for(const HnswScan *so, const GraphQuery *query, int width, int rank)
+bound_for(const VectorScan *so, const GraphQuery *query, int width, int rank)
 {
-	const GraphReach *reach = &so->state->reach;
+	const SearchReach *reach = &so->state->reach;
 	const MetricProperties *metric = code_metric(so->state->shape.spec.metric);
 	float octave = log2f((float) width / rank);
-	int at = Min((int) Max(octave, 0.0f), GRAPH_REACH_OCTAVES - 1);
+	int at = Min((int) Max(octave, 0.0f), REACH_OCTAVES - 1);
 	float below = at > 0 ? reach->octaves[at - 1] : 0;
 	GraphBound bound = {0};
 
@@ -119,7 +119,7 @@ bound_for(const HnswScan *so, const GraphQuery *query, int width, int rank)
 static bool
 row_passes_quals(const NodeRow *row, void *arg)
 {
-	const HnswScan *so = arg;
+	const VectorScan *so = arg;
 
 	if (row->duplicates != NODE_NONE && !row->uniform)
 		return true;
@@ -129,7 +129,7 @@ row_passes_quals(const NodeRow *row, void *arg)
 
 /* Makes the first search of a scan.  Several keys are searched as if they had one graph. */
 static void
-begin_search(HnswScan *so, GraphSearch *search, const SearchAim *aim)
+begin_search(VectorScan *so, GraphSearch *search, const SearchAim *aim)
 {
 	GraphSource *graph = graph_source(so);
 	double limit = Min(so->settings.max_scan_tuples, scan_memory(so) / GRAPH_BYTES_PER_VISITED);
@@ -180,7 +180,7 @@ refill_pool(GraphSource *graph, int width)
 
 /* Continues a search for more results. */
 static void
-continue_search(HnswScan *so, GraphSource *graph, const SearchAim *aim)
+continue_search(VectorScan *so, GraphSource *graph, const SearchAim *aim)
 {
 	if (graph->nbefore > 0 || aim->rank > MAX_POOL)
 		refill_pool(graph, MAX_POOL);
@@ -196,7 +196,7 @@ continue_search(HnswScan *so, GraphSource *graph, const SearchAim *aim)
  * rows to be returned.
  */
 static int
-count_beyond(const HnswScan *so, const GraphSearch *search, uint64 target)
+count_beyond(const VectorScan *so, const GraphSearch *search, uint64 target)
 {
 	int bits = so->state->shape.spec.bits;
 
@@ -215,7 +215,7 @@ count_beyond(const HnswScan *so, const GraphSearch *search, uint64 target)
  * those that have been queued before.
  */
 static void
-queue_found(HnswScan *so, GraphSearch *search, uint64 target)
+queue_found(VectorScan *so, GraphSearch *search, uint64 target)
 {
 	int beyond = count_beyond(so, search, target);
 	Candidate *out;
@@ -237,7 +237,7 @@ queue_found(HnswScan *so, GraphSearch *search, uint64 target)
 }
 
 static bool
-graph_advance(CandidateSource *source, HnswScan *so)
+graph_advance(CandidateSource *source, VectorScan *so)
 {
 	GraphSource *graph = (GraphSource *) source;
 	GraphSearch *search = graph->search;
@@ -288,7 +288,7 @@ graph_advance(CandidateSource *source, HnswScan *so)
 }
 
 static void
-graph_kill_row(HnswScan *so, RowPlace place, const DeadRow *row)
+graph_kill_row(VectorScan *so, RowPlace place, const DeadRow *row)
 {
 	if (place.node != NODE_NONE)
 		node_kill_row(&graph_source(so)->pages->reader, place.node,
@@ -296,14 +296,14 @@ graph_kill_row(HnswScan *so, RowPlace place, const DeadRow *row)
 }
 
 static double
-graph_first_cost(const HnswScan *so, double wanted, double selectivity)
+graph_first_cost(const VectorScan *so, double wanted, double selectivity)
 {
 	return search_cost(so->state->shape.m, scan_width(so, wanted, selectivity), so->nrows);
 }
 
 /* Returns true if the rows of a set are so few that looking them up is better than a sweep. */
 static bool
-is_small_set(const HnswScan *so, double rows)
+is_small_set(const VectorScan *so, double rows)
 {
 	/* the vectors' pages lie between those of the elements, so a sweep reads them as well */
 	double pages = so->nrows * so->state->row_size / BLCKSZ;
@@ -313,7 +313,7 @@ is_small_set(const HnswScan *so, double rows)
 }
 
 static bool
-graph_add_all(CandidateSource *source, HnswScan *so)
+graph_add_all(CandidateSource *source, VectorScan *so)
 {
 	Sweep *sweep = &graph_source(so)->sweep;
 
@@ -329,7 +329,7 @@ graph_add_all(CandidateSource *source, HnswScan *so)
 }
 
 static double
-graph_cost_of_all(const HnswScan *so, double rows)
+graph_cost_of_all(const VectorScan *so, double rows)
 {
 	double cost = Min(rows * COST_OF_SET_ROW, so->nrows * COST_OF_LISTED_ROW);
 
@@ -338,7 +338,7 @@ graph_cost_of_all(const HnswScan *so, double rows)
 }
 
 static CandidateSource *
-graph_create_source(HnswScan *so)
+graph_create_source(VectorScan *so)
 {
 	Relation index = so->desc->indexRelation;
 	const PageLayout *layout = &graph_state(so->state)->layout;
@@ -346,7 +346,7 @@ graph_create_source(HnswScan *so)
 
 	graph->pages = page_store_open(index, so->state, true);
 	graph->code_memory = cacheline_alloc(code_query_size(graph_state(so->state)->quantizer));
-	graph->scratch = cacheline_alloc(quantizer_scratch_size(graph_state(so->state)->quantizer));
+	graph->scratch = cacheline_alloc(code_scratch_size(graph_state(so->state)->quantizer));
 	graph->vector_copy = cacheline_alloc(layout->vector_size);
 	graph->tids = palloc(layout->duplicates_per_slot * sizeof(ItemPointerData));
 	graph->included = palloc(layout->duplicates_per_slot * layout->included_size + 1);
@@ -363,7 +363,7 @@ graph_create_source(HnswScan *so)
 
 /* Prepares the query for the codes, and finds the graphs of the keys that the scan asks for. */
 static void
-graph_start(HnswScan *so)
+graph_start(VectorScan *so)
 {
 	GraphSource *graph = graph_source(so);
 	ScanQuery *query = &so->query;
@@ -371,8 +371,8 @@ graph_start(HnswScan *so)
 	reader_init(&graph->pages->reader, so->desc->indexRelation, so->state);
 	graph->pages->wanted = NULL;
 	if (query->given)
-		graph->by_code = quantizer_query(graph_state(so->state)->quantizer, graph->code_memory,
-										 query->vector, graph->scratch);
+		graph->by_code = code_query(graph_state(so->state)->quantizer, graph->code_memory,
+									query->vector, graph->scratch);
 	if (so->state->vector_quantizer == NULL)
 		query->by_vector = graph->by_code;
 	if (graph->keys.columns == NULL)

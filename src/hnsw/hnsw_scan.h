@@ -55,14 +55,14 @@ typedef struct GraphSource
 
 /* Returns the state of a scan of an hnsw index. */
 static inline GraphSource *
-graph_source(const HnswScan *so)
+graph_source(const VectorScan *so)
 {
 	return (GraphSource *) so->search;
 }
 
 /* Removes the mark from a TID that was read from a slot. Returns true if its row is skipped. */
 static inline bool
-scan_unmark(const HnswScan *so, ItemPointerData *tid)
+scan_unmark(const VectorScan *so, ItemPointerData *tid)
 {
 	bool is_killed = tid_is_killed(tid);
 
@@ -93,27 +93,27 @@ extern double search_width(int ef_search, double wanted, double selectivity, dou
  * Returns the width of a search of the graph for `wanted` rows if this fraction of the rows near
  * the query passes the filter; see search_width().
  */
-extern double scan_width(const HnswScan *so, double wanted, double selectivity);
+extern double scan_width(const VectorScan *so, double wanted, double selectivity);
 
 /* rerank.c: see ScanMethods */
 
-extern void rerank_candidates(HnswScan *so, const Candidate *candidates, int n);
+extern void rerank_candidates(VectorScan *so, const Candidate *candidates, int n);
 extern void rerank_read_bounds(void *arg, Candidate *candidates, int n);
 extern int rerank_read_duplicates(void *arg, DuplicateCursor *cursor, const ItemPointerData **tids);
 
 /* row_source.c */
 
 /* Adds the rows of so->results.set to the queue, or to the results if the row map lacks them. */
-extern void lookup_set(HnswScan *so);
+extern void lookup_set(VectorScan *so);
 
 /* sweep_source.c */
 
 /* Goes back to the start of the index. */
-extern void sweep_begin(Sweep *sweep, HnswScan *so);
+extern void sweep_begin(Sweep *sweep, VectorScan *so);
 /*
  * Queues all elements. If the scan has no query vector, queues only the next few, and returns false
  * at the end.
  */
-extern bool sweep_advance(Sweep *sweep, HnswScan *so);
+extern bool sweep_advance(Sweep *sweep, VectorScan *so);
 
 #endif /* HNSWC_HNSW_SCAN_H */

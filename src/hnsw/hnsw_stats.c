@@ -94,7 +94,7 @@ drift_init(Drift *drift, const IndexState *state)
 	code_params_centroid(spec, graph_state(state)->params, drift->centroid);
 	drift->difference = palloc0(spec->dims * sizeof(double));
 	drift->vector = cacheline_alloc(spec->dims * sizeof(float));
-	drift->scratch = cacheline_alloc(quantizer_scratch_size(graph_state(state)->quantizer));
+	drift->scratch = cacheline_alloc(code_scratch_size(graph_state(state)->quantizer));
 }
 
 static void
@@ -103,7 +103,7 @@ drift_add(Stats *stats, const void *code)
 	Drift *drift = &stats->drift;
 	double square = 0;
 
-	quantizer_decode(graph_state(stats->state)->quantizer, code, drift->vector, drift->scratch);
+	code_decode(graph_state(stats->state)->quantizer, code, drift->vector, drift->scratch);
 	for (int d = 0; d < stats->state->shape.spec.dims; d++)
 	{
 		double difference = drift->vector[d] - drift->centroid[d];
@@ -253,7 +253,7 @@ slots_used(const PageCounts *counts)
 
 
 void
-stats_count_graph(Relation index, bool exact, IndexCounts *result)
+graph_count(Relation index, bool exact, IndexCounts *result)
 {
 	Stats stats = {.index = index, .state = state_get(index), .random = seed_generator(0)};
 	const PageCounts *counts = &stats.counts;

@@ -35,7 +35,7 @@
 
 /* Returns true if a row was deleted. `block` contains its address. */
 static bool
-row_is_gone(HnswVacuum *vacuum, BlockNumber block, ItemPointerData tid)
+row_is_gone(GraphVacuum *vacuum, BlockNumber block, ItemPointerData tid)
 {
 	/* queries on a standby may see a killed row, so only the callback decides */
 	tid = tid_unmarked(&tid);
@@ -47,7 +47,7 @@ row_is_gone(HnswVacuum *vacuum, BlockNumber block, ItemPointerData tid)
 
 /* Records a dead node, whose graph has to be repaired and whose slot is freed at the end. */
 static void
-add_dead(HnswVacuum *vacuum, BlockNumber block, NodeId node, Slot *slot)
+add_dead(GraphVacuum *vacuum, BlockNumber block, NodeId node, Slot *slot)
 {
 	const PageLayout *layout = vacuum->layout;
 	NodeId key = layout->key_offset > 0 ? *slot_key(layout, slot) : NODE_NONE;
@@ -67,7 +67,7 @@ add_dead(HnswVacuum *vacuum, BlockNumber block, NodeId node, Slot *slot)
  * later. An upper node dies with its element.
  */
 static void
-mark_node(HnswVacuum *vacuum, PageEdit *edit, BlockNumber block, NodeId node, Slot *slot)
+mark_node(GraphVacuum *vacuum, PageEdit *edit, BlockNumber block, NodeId node, Slot *slot)
 {
 	uint8 state = slot->state;
 
@@ -98,7 +98,7 @@ mark_node(HnswVacuum *vacuum, PageEdit *edit, BlockNumber block, NodeId node, Sl
 
 /* Removes the deleted rows of a list of duplicates, and moves the others to its start. */
 static void
-prune_list(HnswVacuum *vacuum, PageEdit *edit, BlockNumber block, DuplicateSlot *list)
+prune_list(GraphVacuum *vacuum, PageEdit *edit, BlockNumber block, DuplicateSlot *list)
 {
 	const PageLayout *layout = vacuum->layout;
 	int left = 0;
@@ -146,7 +146,7 @@ prune_list(HnswVacuum *vacuum, PageEdit *edit, BlockNumber block, DuplicateSlot 
 
 /* Marks the dead nodes of a locked page, or removes deleted rows from its lists of duplicates. */
 static void
-mark_page(HnswVacuum *vacuum, BlockNumber block, Buffer buffer)
+mark_page(GraphVacuum *vacuum, BlockNumber block, Buffer buffer)
 {
 	const PageLayout *layout = vacuum->layout;
 	Page page = BufferGetPage(buffer);
@@ -176,7 +176,7 @@ mark_page(HnswVacuum *vacuum, BlockNumber block, Buffer buffer)
  * be beyond vacuum->nblocks.
  */
 static void
-skip_vectors(HnswVacuum *vacuum, BlockNumber block, const PageTail *tail)
+skip_vectors(GraphVacuum *vacuum, BlockNumber block, const PageTail *tail)
 {
 	const PageLayout *layout = vacuum->layout;
 	BlockNumber end;
@@ -204,7 +204,7 @@ skip_vectors(HnswVacuum *vacuum, BlockNumber block, const PageTail *tail)
  * marked later, when all dead elements are known.
  */
 static void
-mark_block(HnswVacuum *vacuum, BlockNumber block)
+mark_block(GraphVacuum *vacuum, BlockNumber block)
 {
 	Buffer buffer = reader_lock_any(vacuum->reader, block, BUFFER_LOCK_EXCLUSIVE);
 	Page page = BufferGetPage(buffer);
@@ -235,7 +235,7 @@ mark_block(HnswVacuum *vacuum, BlockNumber block)
  * is added meanwhile.
  */
 static void
-adopt_included(HnswVacuum *vacuum, Buffer buffer, Slot *shell, DuplicateSlot *list)
+adopt_included(GraphVacuum *vacuum, Buffer buffer, Slot *shell, DuplicateSlot *list)
 {
 	const PageLayout *layout = vacuum->layout;
 	PageEdit edit;
@@ -257,7 +257,7 @@ adopt_included(HnswVacuum *vacuum, Buffer buffer, Slot *shell, DuplicateSlot *li
 
 /* Raises ERRCODE_INDEX_CORRUPTED if a list must not be on an element's chain. */
 static void
-verify_list(HnswVacuum *vacuum, NodeId element, NodeId node, const DuplicateSlot *list)
+verify_list(GraphVacuum *vacuum, NodeId element, NodeId node, const DuplicateSlot *list)
 {
 	const PageLayout *layout = vacuum->layout;
 
@@ -276,7 +276,7 @@ verify_list(HnswVacuum *vacuum, NodeId element, NodeId node, const DuplicateSlot
  * long as the element is not locked; the others are changed by vacuum only.
  */
 static void
-unlink_empty_lists(HnswVacuum *vacuum, NodeId element)
+unlink_empty_lists(GraphVacuum *vacuum, NodeId element)
 {
 	NodeId at = element; /* the element, or the last list that is not empty */
 	NodeId next;
@@ -312,7 +312,7 @@ unlink_empty_lists(HnswVacuum *vacuum, NodeId element)
  * If an element is a shell: marks it as dead if it has no row, and promotes the row if it has one.
  */
 static void
-settle_shell(HnswVacuum *vacuum, NodeId element)
+settle_shell(GraphVacuum *vacuum, NodeId element)
 {
 	const PageLayout *layout = vacuum->layout;
 	Slot *slot;
@@ -347,7 +347,7 @@ settle_shell(HnswVacuum *vacuum, NodeId element)
 
 /* Marks the dead nodes of the index, and collects them. */
 static void
-vacuum_mark(HnswVacuum *vacuum)
+vacuum_mark(GraphVacuum *vacuum)
 {
 	bool report = vacuum->info->report_progress;
 	uint64 next = 0;
@@ -383,7 +383,7 @@ vacuum_mark(HnswVacuum *vacuum)
 
 /* Frees all dead slots and empty lists of duplicates, and completes the free lists. */
 static void
-vacuum_free(HnswVacuum *vacuum)
+vacuum_free(GraphVacuum *vacuum)
 {
 	FullTransactionId free_xid = InvalidFullTransactionId;
 
@@ -405,7 +405,7 @@ vacuum_free(HnswVacuum *vacuum)
 
 /* Opens the index and allocates the sets, in the current context. */
 static void
-vacuum_init(HnswVacuum *vacuum)
+vacuum_init(GraphVacuum *vacuum)
 {
 	Relation index = vacuum->info->index;
 	IndexState *state = state_get(index);
@@ -434,7 +434,7 @@ graph_vacuum(IndexVacuumInfo *info, IndexBulkDeleteResult *stats, IndexBulkDelet
 	MemoryContext cxt =
 		AllocSetContextCreate(CurrentMemoryContext, "hnsw vacuum", ALLOCSET_DEFAULT_SIZES);
 	MemoryContext old = MemoryContextSwitchTo(cxt);
-	HnswVacuum vacuum = {info, stats, callback, callback_state};
+	GraphVacuum vacuum = {info, stats, callback, callback_state};
 	IndexStatistics statistics;
 
 	Assert(info->index->rd_rel->relkind == RELKIND_INDEX);

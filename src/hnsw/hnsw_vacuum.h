@@ -11,13 +11,13 @@
 #include "hnsw/graph/node_set.h"
 #include "hnsw/node/node.h"
 
-/* HnswVacuum.blocks contains the kind of each page, and a flag. */
+/* GraphVacuum.blocks contains the kind of each page, and a flag. */
 #define BLOCK_KIND 0x0F
 #define BLOCK_OTHER 0x0F    /* not a node page */
 #define BLOCK_HAS_FREE 0x10 /* has free slots, or slots to be freed */
 
 /* One vacuum run over an index. */
-typedef struct HnswVacuum
+typedef struct GraphVacuum
 {
 	IndexVacuumInfo *info;
 	IndexBulkDeleteResult *stats;
@@ -31,7 +31,7 @@ typedef struct HnswVacuum
 	NodeSet dead;           /* dead nodes, including those left by an interrupted run */
 	NodeSet pruned;         /* shells, and elements with empty lists of duplicates */
 	struct HTAB *to_repair; /* hash table of GraphToRepair */
-} HnswVacuum;
+} GraphVacuum;
 
 /* A graph that has dead nodes. An index with key columns has a graph for each key. */
 typedef struct GraphToRepair
@@ -60,7 +60,7 @@ extern FullTransactionId graph_vacuum_free_xid(Relation index);
  * live nodes that have become hard to reach. Afterwards no scan or insert that starts can reach a
  * dead node. Waits for running inserts. The caller holds no page lock.
  */
-extern void graph_vacuum_repair(HnswVacuum *vacuum);
+extern void graph_vacuum_repair(GraphVacuum *vacuum);
 
 
 #endif /* HNSWC_HNSW_VACUUM_H */

@@ -84,9 +84,9 @@ typedef struct MetaPage
 	BlockNumber vector_block; /* where the next page's vectors will start */
 	BlockNumber vector_end;   /* end of the allocated vector pages: the first block after them */
 	uint32 vector_offset;
-	uint32 layers;    /* 1: a flat graph, see graph_random_layer(). Never changes */
-	double tuples;    /* number of indexed rows after the last build or vacuum */
-	GraphReach reach; /* how far searches have to look, see hnsw/vacuum/statistics.c */
+	uint32 layers;     /* 1: a flat graph, see graph_random_layer(). Never changes */
+	double tuples;     /* number of indexed rows after the last build or vacuum */
+	SearchReach reach; /* how far searches have to look, see hnsw/vacuum/statistics.c */
 	/* Size of the file after the build. Elements on later blocks were inserted. */
 	BlockNumber built_blocks;
 	/*
@@ -112,7 +112,7 @@ typedef struct MetaPage
 #define META_TYPE_ARRAY 0x80
 
 StaticAssertDecl(offsetof(MetaPage, built_blocks) ==
-						 offsetof(MetaPage, reach) + sizeof(GraphReach) &&
+						 offsetof(MetaPage, reach) + sizeof(SearchReach) &&
 					 sizeof(MetaPage) == offsetof(MetaPage, built_blocks) + 40,
 				 "MetaPage is part of the on-disk format");
 

@@ -28,7 +28,7 @@ extern void metapage_read(Relation index, MetaPage *meta);
 typedef struct IndexStatistics
 {
 	double tuples;
-	GraphReach reach;
+	SearchReach reach;
 } IndexStatistics;
 
 /* Writes the statistics to the meta page if they have changed. Takes the page's exclusive lock. */

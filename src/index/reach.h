@@ -6,17 +6,17 @@
 
 #include "postgres.h"
 
-#define GRAPH_REACH_OCTAVES 3
+#define REACH_OCTAVES 3
 
 /*
  * Measured relation between the distance up to which a search looks and the nodes that it expands.
  */
-typedef struct GraphReach
+typedef struct SearchReach
 {
 	/* log2 of the reach for an ef of 2, 4 and 8 times the rank; 0: unknown */
-	float octaves[GRAPH_REACH_OCTAVES];
+	float octaves[REACH_OCTAVES];
 	/* common length of all vectors if distances are inner products; else 0 */
 	float norm;
-} GraphReach;
+} SearchReach;
 
 #endif /* HNSWC_REACH_H */

@@ -44,7 +44,7 @@ static ShapeCheck check_shape;
 Quantizer *
 state_make_quantizer(const CodeSpec *spec, const void *params)
 {
-	return quantizer_init(cacheline_alloc(quantizer_size(spec)), spec, params);
+	return code_quantizer_init(cacheline_alloc(code_quantizer_size(spec)), spec, params);
 }
 
 void

@@ -37,12 +37,11 @@ typedef struct IndexState
 	 * from the meta page, as of the last call of state_get(); so are reach, map_roots, flags
 	 */
 	double tuples;
-	GraphReach reach;
+	SearchReach reach;
 	BlockNumber map_roots[MAP_LEVELS];
-	struct IvfIndex *ivf; /* ivfflat only */
-	uint32 key_room;      /* maximum size of the values of a row's key columns, in bytes */
-	uint32 row_size;      /* approximate number of bytes that a row takes in the index */
-	uint16 flags;         /* META_NO_NULL, META_NO_ZERO */
+	uint32 key_room; /* maximum size of the values of a row's key columns, in bytes */
+	uint32 row_size; /* approximate number of bytes that a row takes in the index */
+	uint16 flags;    /* META_NO_NULL, META_NO_ZERO */
 	/*
 	 * flags that were cleared and whose clearing this backend has announced to others, see
 	 * am/am_insert.c

@@ -22,10 +22,10 @@ extern double ivf_build_memory(const IvfIndex *ivf, double rows);
 
 /* ivf_check.c, ivf_stats.c, ivf_estimate.c, ivf_prewarm.c: see IndexKind */
 
-extern void check_lists(struct IndexCheck *check);
-extern void stats_count_lists(Relation index, bool exact, struct IndexCounts *counts);
-extern void estimate_lists(const IndexShape *shape, double rows, struct IndexEstimate *estimate);
-extern BlockNumber prewarm_lists(PageReader *reader, PrewarmWhat what);
+extern void ivf_check(struct IndexCheck *check);
+extern void ivf_count(Relation index, bool exact, struct IndexCounts *counts);
+extern void ivf_estimate(const IndexShape *shape, double rows, struct IndexEstimate *estimate);
+extern BlockNumber ivf_prewarm(PageReader *reader, PrewarmWhat what);
 
 /* ivf_insert.c */
 

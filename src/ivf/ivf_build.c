@@ -236,14 +236,14 @@ ivf_begin_rows(BuildProcess *process)
 	ivf_store_init(&build->store, process->index, state, false);
 	build->shared = process->shared;
 	build->search = ivf_search_create(&build->store);
-	build->vector = palloc(state->ivf->dims * sizeof(float));
+	build->vector = palloc(ivf_state(state)->ivf->dims * sizeof(float));
 	spec.bits = spec.type == ELEMENT_HALFVEC ? CODE_BITS_HALF : CODE_BITS_EXACT;
 	build->exact = state_make_quantizer(&spec, NULL);
 	build->code = palloc(code_size(&spec));
-	build->scratch = palloc(quantizer_scratch_size(build->exact));
+	build->scratch = palloc(code_scratch_size(build->exact));
 	build->sort = process->sort;
 	build->data_size =
-		state->ivf->leaves.target_size + state->shape.included_size + code_size(&spec);
+		ivf_state(state)->ivf->leaves.target_size + state->shape.included_size + code_size(&spec);
 	build->data = palloc(build->data_size);
 }
 
@@ -277,7 +277,7 @@ add_vector(IvfBuild *build, RowTarget row, const float *vector, const char *incl
 	memcpy(build->data, &row, format->target_size);
 	if (included != NULL)
 		memcpy(build->data + format->target_size, included, format->included_size);
-	quantizer_encode(build->exact, vector, build->code, build->scratch);
+	code_encode(build->exact, vector, build->code, build->scratch);
 	memcpy(build->data + head, build->code, build->data_size - head);
 	row_sort_put(build->sort, sort_key(cell, row), build->data, build->data_size);
 }
@@ -306,7 +306,7 @@ read_rows(IvfBuild *build, IvfEntries *rows, uint64 n)
 		if (data == NULL)
 			elog(ERROR, "the sort has too few rows");
 		memcpy(build->code, data + head, build->data_size - head);
-		quantizer_decode(build->exact, build->code, build->vector, build->scratch);
+		code_decode(build->exact, build->code, build->vector, build->scratch);
 		memcpy(&row, data, target_size);
 		ivf_entries_add_row(rows, row, build->vector, data + target_size);
 	}

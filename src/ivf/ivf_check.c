@@ -334,7 +334,7 @@ find_difference(ListCheck *lists, const Segment *segment, const IndexedRow *row,
 	{
 		void *code = palloc(format->vector_size);
 
-		quantizer_encode(exact, vector, code, lists->scratch);
+		code_encode(exact, vector, code, lists->scratch);
 		if (!code_matches_vector(exact, &(CodeComparison){vector, code, lists->vector},
 								 read_part(lists, segment,
 										   segment->layout->vectors + slot * format->vector_size,
@@ -398,9 +398,9 @@ verify_row(IndexCheck *check, IndexedRow *first, const IndexRow *values, const c
 }
 
 void
-check_lists(IndexCheck *check)
+ivf_check(IndexCheck *check)
 {
-	const IvfIndex *ivf = check->state->ivf;
+	const IvfIndex *ivf = ivf_state(check->state)->ivf;
 	ListCheck lists = {
 		.check = check,
 		.store = {check->reader, ivf},

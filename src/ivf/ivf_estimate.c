@@ -14,7 +14,7 @@
 
 /* The leaves of a new index have between a half and one and a half times the average rows. */
 void
-estimate_lists(const IndexShape *shape, double rows, IndexEstimate *estimate)
+ivf_estimate(const IndexShape *shape, double rows, IndexEstimate *estimate)
 {
 	const IvfIndex *ivf = ivf_index_create(shape, NULL);
 	double nleaves = rows > 0 ? Max(rint(LEAVES_EXCESS * rows / IVF_LIST_ROWS), 1) : 0;

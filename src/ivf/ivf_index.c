@@ -103,8 +103,8 @@ ivf_open(Relation index, IndexState *state, const MetaPage *meta)
 	if (!(params->scale > 0x1p-200 && params->scale < 0x1p200))
 		page_corrupted(index, HNSWC_META_BLOCK + 1,
 					   "The scale of the vectors is %g, expected 2^-200 to 2^200.", params->scale);
-	state->ivf = ivf_index_create(&state->shape, params);
-	state->row_size = state->ivf->leaves.layouts[IVF_CLASSES - 1].end / IVF_MAX_SLOTS;
+	ivf_state(state)->ivf = ivf_index_create(&state->shape, params);
+	state->row_size = ivf_state(state)->ivf->leaves.layouts[IVF_CLASSES - 1].end / IVF_MAX_SLOTS;
 }
 
 int

@@ -36,6 +36,21 @@ typedef struct IvfIndex
 	BlockNumber first_block; /* of the first segment */
 } IvfIndex;
 
+/* An opened ivfflat index. */
+typedef struct IvfState
+{
+	IndexState common;
+	IvfIndex *ivf;
+} IvfState;
+
+/* Returns the whole state of an ivfflat index. */
+static inline IvfState *
+ivf_state(const IndexState *state)
+{
+	Assert(state->shape.kind->state_size == sizeof(IvfState));
+	return (IvfState *) state;
+}
+
 /* Returns the size of IvfParams for an index, in bytes. */
 extern Size ivf_params_size(const IndexShape *shape);
 

@@ -162,7 +162,7 @@ scan_leaves(MaxSimSource *ivf, GainLimits limits, float weight)
  * lists are replaced meanwhile, it descends again, and keeps its limits.
  */
 static bool
-search_vector(MaxSimSource *ivf, HnswScan *so, int number)
+search_vector(MaxSimSource *ivf, VectorScan *so, int number)
 {
 	IvfSearch *search = ivf->search;
 	GainLimits limits = {0};
@@ -188,7 +188,7 @@ search_vector(MaxSimSource *ivf, HnswScan *so, int number)
 
 /* Makes a row a result, if it is visible and passes the filter. */
 static void
-rerank_row(MaxSimSource *ivf, HnswScan *so, const Candidate *row)
+rerank_row(MaxSimSource *ivf, VectorScan *so, const Candidate *row)
 {
 	ItemPointerData tid = gains_tid(ivf->rows, row);
 	uint64 ntaken = so->results.ntaken;
@@ -210,7 +210,7 @@ rerank_row(MaxSimSource *ivf, HnswScan *so, const Candidate *row)
  * or memory is full. Returns false if no row is left.
  */
 static bool
-rerank_best(MaxSimSource *ivf, HnswScan *so, double goal)
+rerank_best(MaxSimSource *ivf, VectorScan *so, double goal)
 {
 	uint32 most = gains_reranks_left(ivf->rows);
 	Candidate *candidates;
@@ -247,7 +247,7 @@ rerank_best(MaxSimSource *ivf, HnswScan *so, double goal)
 
 /* Ends the scan: adds all rows of this number of leaves to its output, unless it has had them. */
 static void
-output_remaining(MaxSimSource *ivf, HnswScan *so, double nleaves)
+output_remaining(MaxSimSource *ivf, VectorScan *so, double nleaves)
 {
 	if (!scan_output_results(so))
 		return;
@@ -271,7 +271,7 @@ output_remaining(MaxSimSource *ivf, HnswScan *so, double nleaves)
 
 /* Returns the number of leaves for each vector, to find `wanted` rows if this fraction passes. */
 static double
-leaves_for(const MaxSimSource *ivf, const HnswScan *so, double wanted, double selectivity)
+leaves_for(const MaxSimSource *ivf, const VectorScan *so, double wanted, double selectivity)
 {
 	double nleaves = ivf->search->meta.nleaves;
 	double automatic = Max(AUTO_FACTOR * cbrt(nleaves), MIN_AUTO_LEAVES);
@@ -282,7 +282,7 @@ leaves_for(const MaxSimSource *ivf, const HnswScan *so, double wanted, double se
 
 /* Returns the number of passing rows that are re-ranked to find the best `wanted` of them. */
 static double
-reranked_for(const MaxSimSource *ivf, const HnswScan *so, double wanted)
+reranked_for(const MaxSimSource *ivf, const VectorScan *so, double wanted)
 {
 	return Max(RERANK_FACTOR * sqrt(leaves_for(ivf, so, EXPECTED_LIMIT, 1)) *
 				   pow(Max(wanted / EXPECTED_LIMIT, 1), RERANK_EXPONENT),
@@ -290,7 +290,7 @@ reranked_for(const MaxSimSource *ivf, const HnswScan *so, double wanted)
 }
 
 static bool
-max_sim_advance(CandidateSource *source, HnswScan *so)
+max_sim_advance(CandidateSource *source, VectorScan *so)
 {
 	MaxSimSource *ivf = (MaxSimSource *) source;
 	double most = ivf_max_leaves(&so->settings, ivf->search->meta.nleaves, ivf->nleaves);
@@ -331,7 +331,7 @@ max_sim_advance(CandidateSource *source, HnswScan *so)
 }
 
 static double
-max_sim_first_cost(const HnswScan *so, double wanted, double selectivity)
+max_sim_first_cost(const VectorScan *so, double wanted, double selectivity)
 {
 	const MaxSimSource *ivf = (const MaxSimSource *) so->search;
 	double nleaves = Min(leaves_for(ivf, so, wanted, selectivity), ivf->search->meta.nleaves);
@@ -343,7 +343,7 @@ max_sim_first_cost(const HnswScan *so, double wanted, double selectivity)
 
 /* Transforms the vectors of the scan's query. */
 static void
-read_query(MaxSimSource *ivf, const HnswScan *so)
+read_query(MaxSimSource *ivf, const VectorScan *so)
 {
 	const IvfIndex *index = ivf->store.ivf;
 	VectorArray query = vector_array_open(PG_DETOAST_DATUM(so->desc->orderByData[0].sk_argument),
@@ -365,7 +365,7 @@ read_query(MaxSimSource *ivf, const HnswScan *so)
 }
 
 void
-ivf_max_sim_start(HnswScan *so)
+ivf_max_sim_start(VectorScan *so)
 {
 	MaxSimSource *ivf = (MaxSimSource *) so->search;
 	double fitting = scan_memory(so) * LEAVES_MEMORY / (2 * IVF_LIST_ROWS * sizeof(IvfHit));
@@ -392,7 +392,7 @@ ivf_max_sim_start(HnswScan *so)
 }
 
 CandidateSource *
-ivf_max_sim_create(HnswScan *so)
+ivf_max_sim_create(VectorScan *so)
 {
 	MaxSimSource *ivf = palloc0(sizeof(MaxSimSource));
 

@@ -108,8 +108,8 @@ ivf_entries_add_row(IvfEntries *entries, RowTarget row, const float *vector, con
 		memcpy(data, included, format->included_size);
 	if (format->vector_size > 0)
 	{
-		quantizer_encode(entries->store->reader.state->vector_quantizer, vector, entries->code,
-						 entries->scratch);
+		code_encode(entries->store->reader.state->vector_quantizer, vector, entries->code,
+					entries->scratch);
 		memcpy(data + format->included_size, entries->code, format->vector_size);
 	}
 }

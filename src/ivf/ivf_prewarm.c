@@ -28,7 +28,7 @@ read_list(IvfWalk *walk, const Segment *first, const ListRef *targets)
 }
 
 BlockNumber
-prewarm_lists(PageReader *reader, PrewarmWhat what)
+ivf_prewarm(PageReader *reader, PrewarmWhat what)
 {
 	BlockNumber nwanted;
 	IvfStore store;

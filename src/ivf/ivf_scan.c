@@ -94,7 +94,7 @@ first_leaves(const ScanSettings *settings, double nleaves)
  * If fewer rows pass near the query than on average, a step looks for as many rows that pass.
  */
 static double
-leaves_for(const IvfSource *ivf, const HnswScan *so, const SearchAim *aim, double tested)
+leaves_for(const IvfSource *ivf, const VectorScan *so, const SearchAim *aim, double tested)
 {
 	double observed = aim->selectivity * tested;
 	double planned = Max(scan_planned_selectivity(so), observed);
@@ -120,7 +120,7 @@ is_gaining(IvfSearch *search)
 
 /* Returns the number of leaves that the step should read, judging by those that it has read. */
 static double
-more_leaves(const IvfSource *ivf, const HnswScan *so, const SearchAim *aim)
+more_leaves(const IvfSource *ivf, const VectorScan *so, const SearchAim *aim)
 {
 	const IvfLevelSearch *leaves = &ivf->search->leaves;
 	double needed = 0;
@@ -149,7 +149,8 @@ scan_leaves(IvfSource *ivf)
 
 /* Adds a row that a search has found to the results. `dist` is that of its vector in the index. */
 static void
-add_result(IvfSource *ivf, HnswScan *so, const IvfHit *hit, const ItemPointerData *tid, double dist)
+add_result(IvfSource *ivf, VectorScan *so, const IvfHit *hit, const ItemPointerData *tid,
+		   double dist)
 {
 	const IvfQuery *query = &ivf->search->query;
 	bool is_bound = so->query.given && (query->by_vector == NULL || scan_vectors_are_rounded(so));
@@ -168,7 +169,7 @@ add_result(IvfSource *ivf, HnswScan *so, const IvfHit *hit, const ItemPointerDat
 
 /* Adds the rows of the hits to the results, except those that have been added before. */
 static void
-add_results(IvfSource *ivf, HnswScan *so)
+add_results(IvfSource *ivf, VectorScan *so)
 {
 	const IvfLevelSearch *leaves = &ivf->search->leaves;
 	ItemPointerData tids[IVF_MAX_SLOTS];
@@ -213,7 +214,7 @@ deviations_for(const IvfSource *ivf)
 
 /* Searches the leaves that the step has not read, and adds the nearest rows to the results. */
 static void
-search_leaves(IvfSource *ivf, HnswScan *so, const SearchAim *aim, double most)
+search_leaves(IvfSource *ivf, VectorScan *so, const SearchAim *aim, double most)
 {
 	IvfSearch *search = ivf->search;
 	IvfLevelSearch *leaves = &search->leaves;
@@ -234,7 +235,7 @@ search_leaves(IvfSource *ivf, HnswScan *so, const SearchAim *aim, double most)
 
 /* Prepares the search for the scan's query. */
 static void
-start_search(HnswScan *so)
+start_search(VectorScan *so)
 {
 	IvfSource *ivf = (IvfSource *) so->search;
 	IvfQuery query = {.vector = ivf->vector, .metric = METRIC_L2, .quals = so->quals, .unit = 1};
@@ -256,7 +257,7 @@ start_search(HnswScan *so)
 }
 
 static bool
-ivf_advance(CandidateSource *source, HnswScan *so)
+ivf_advance(CandidateSource *source, VectorScan *so)
 {
 	IvfSource *ivf = (IvfSource *) source;
 	SearchAim aim = scan_next_aim(so, source, true);
@@ -289,7 +290,7 @@ ivf_advance(CandidateSource *source, HnswScan *so)
 }
 
 static void
-ivf_kill_seen_row(HnswScan *so, RowPlace place, const DeadRow *row)
+ivf_kill_seen_row(VectorScan *so, RowPlace place, const DeadRow *row)
 {
 	IvfSource *ivf = (IvfSource *) so->search;
 	const SeenRow *seen = seen_lookup(ivf->seen, row->tid);
@@ -310,7 +311,7 @@ step_cost(const ScanSettings *settings, double rows, double wanted, double selec
 }
 
 static double
-ivf_first_cost(const HnswScan *so, double wanted, double selectivity)
+ivf_first_cost(const VectorScan *so, double wanted, double selectivity)
 {
 	return step_cost(&so->settings, so->nrows, wanted, selectivity);
 }
@@ -322,7 +323,7 @@ ivf_planned_cost(const ScanSettings *settings, double rows, double selectivity)
 }
 
 static CandidateSource *
-create_search(HnswScan *so)
+create_search(VectorScan *so)
 {
 	IvfSource *ivf = palloc0(sizeof(IvfSource));
 
@@ -340,7 +341,7 @@ create_search(HnswScan *so)
 }
 
 static CandidateSource *
-ivf_create_source(HnswScan *so)
+ivf_create_source(VectorScan *so)
 {
 	CandidateSource *search = so->type->is_array ? ivf_max_sim_create(so) : create_search(so);
 
@@ -349,7 +350,7 @@ ivf_create_source(HnswScan *so)
 }
 
 static void
-ivf_start(HnswScan *so)
+ivf_start(VectorScan *so)
 {
 	if (so->type->is_array)
 		ivf_max_sim_start(so);

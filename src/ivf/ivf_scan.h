@@ -49,9 +49,9 @@ extern double ivf_max_leaves(const ScanSettings *settings, double nleaves, doubl
 /* ivf_max_sim.c */
 
 /* Returns the source for an index on arrays of vectors, allocated in the current context. */
-extern CandidateSource *ivf_max_sim_create(HnswScan *so);
+extern CandidateSource *ivf_max_sim_create(VectorScan *so);
 
 /* Prepares that source for a new query. Raises the errors of max_sim() for the query's array. */
-extern void ivf_max_sim_start(HnswScan *so);
+extern void ivf_max_sim_start(VectorScan *so);
 
 #endif /* HNSWC_IVF_SCAN_H */

@@ -14,7 +14,7 @@ void
 ivf_store_init(IvfStore *store, Relation index, IndexState *state, bool wal)
 {
 	reader_init(&store->reader, index, state);
-	store->ivf = state->ivf;
+	store->ivf = ivf_state(state)->ivf;
 	store->wal = wal;
 }
 

@@ -65,7 +65,7 @@ count_inner(IvfWalk *walk, const Segment *list, const ListRef *children)
 }
 
 void
-stats_count_lists(Relation index, bool exact, IndexCounts *counts)
+ivf_count(Relation index, bool exact, IndexCounts *counts)
 {
 	ListStats stats = {.counts = counts, .random = seed_generator(0)};
 	BlockNumber nblocks = RelationGetNumberOfBlocks(index);

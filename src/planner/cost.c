@@ -95,14 +95,14 @@
  */
 #define PREFERRED_FACTOR 0.95
 
-/* Cost of a row that a rank node reads, in the unit of scan/strategy.h. */
-#define COST_OF_RANKED_ROW (COST_PER_CANDIDATE + COST_OF_FETCHED_ROW)
+/* Cost of a row that a score node reads, in the unit of scan/strategy.h. */
+#define COST_OF_SCORED_ROW (COST_PER_CANDIDATE + COST_OF_FETCHED_ROW)
 /*
- * Fraction of the exact plan's cost that a rank node may spend before it runs that plan. With 0.5,
+ * Fraction of the exact plan's cost that a score node may spend before it runs that plan. With 0.5,
  * a query that used it up took 1.65 times as long as the exact plan (`bench/run rank debian-384`).
  * This value leaves more room for errors of the estimates.
  */
-#define RANK_BUDGET_FRACTION 0.3
+#define SCORE_BUDGET_FRACTION 0.3
 
 /* The properties of an index that its costs depend on. */
 typedef struct ScanModel
@@ -332,13 +332,13 @@ hnswcostestimate(PlannerInfo *root, IndexPath *path, double loop_count, Cost *in
 	double visits;
 	double pages;
 	double reads;
-	double graphs = key_graphs(root, path->indexinfo, path->indexclauses);
+	double keys = key_count(root, path->indexinfo, path->indexclauses);
 	double selectivity;
 	double row_visits;
 
 	memset(&generic, 0, sizeof(generic));
 	*indexCorrelation = 0.0;
-	use = graphs > 0 ? decide_use(root, path) : PATH_NEVER;
+	use = keys > 0 ? decide_use(root, path) : PATH_NEVER;
 	if (use == PATH_NEVER)
 	{
 		/* the index can only return rows in the order of the distance */
@@ -351,17 +351,17 @@ hnswcostestimate(PlannerInfo *root, IndexPath *path, double loop_count, Cost *in
 	read_model(root, path, &model);
 	if (handler_vector_column(path->indexinfo) > 0)
 		/* all keys are assumed to have the same number of rows */
-		model.rows = Max(generic.indexSelectivity * path->indexinfo->rel->tuples / graphs, 1.0);
+		model.rows = Max(generic.indexSelectivity * path->indexinfo->rel->tuples / keys, 1.0);
 	selectivity = included_selectivity(root, path->indexinfo);
 	row_visits =
 		selectivity * COST_PER_CANDIDATE + (1 - selectivity) * model.methods->rejected_cost;
-	visits = graphs * model.methods->planned_cost(&model.settings, model.rows, selectivity);
+	visits = keys * model.methods->planned_cost(&model.settings, model.rows, selectivity);
 	/* in a nested loop, later searches find pages in the cache that earlier ones have read */
 	pages = index_pages_fetched(visits * loop_count, model.pages, model.pages, root) / loop_count;
 	*indexStartupCost = model.prepare + visits * model.visit + pages * model.page +
 						model.reranked * model.rerank +
 						(use == PATH_LAST_RESORT ? LAST_RESORT_COST : 0);
-	model.rows *= graphs;
+	model.rows *= keys;
 	reads = model.rows / default_selectivity_correction(root, path);
 	*indexTotalCost =
 		*indexStartupCost +
@@ -521,7 +521,7 @@ paths_prefer_keys(PlannerInfo *root, RelOptInfo *rel)
 }
 
 bool
-rank_may_use(const Path *path)
+score_may_use(const Path *path)
 {
 	return path->startup_cost < LAST_RESORT_COST * PREFERRED_FACTOR;
 }
@@ -531,7 +531,7 @@ rank_may_use(const Path *path)
  * pages as if they were read from disk. So the costs are those of scan/strategy.h.
  */
 double
-rank_budget(PlannerInfo *root, const IndexOptInfo *info)
+score_budget(PlannerInfo *root, const IndexOptInfo *info)
 {
 	const RelOptInfo *rel = info->rel;
 	Relation index = index_open(info->indexoid, NoLock);
@@ -547,15 +547,15 @@ rank_budget(PlannerInfo *root, const IndexOptInfo *info)
 	if (rel->cheapest_total_path->total_cost < rel->pages * seq_page_cost)
 		exact = Min(exact, rel->rows * COST_OF_FETCHED_ROW);
 	exact += rel->rows * (COST_OF_SET_ROW + toast);
-	return RANK_BUDGET_FRACTION * exact / (COST_OF_RANKED_ROW + toast);
+	return SCORE_BUDGET_FRACTION * exact / (COST_OF_SCORED_ROW + toast);
 }
 
 double
-rank_join_budget(double budget, const Path *scan, const Path *join)
+score_join_budget(double budget, const Path *scan, const Path *join)
 {
 	Cost joining =
 		(join->total_cost - join->startup_cost) - (scan->total_cost - scan->startup_cost);
 	double per_row = Max(joining, 0) / Max(scan->rows, 1) / Max(cpu_tuple_cost, DBL_MIN);
 
-	return budget * COST_OF_RANKED_ROW / (COST_OF_RANKED_ROW + per_row);
+	return budget * COST_OF_SCORED_ROW / (COST_OF_SCORED_ROW + per_row);
 }

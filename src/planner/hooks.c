@@ -81,7 +81,7 @@ set_rel_pathlist(PlannerInfo *root, RelOptInfo *rel, Index rti, RangeTblEntry *r
 		paths_prefer_keys(root, rel);
 	}
 	if (enable_indexscan && hnsw_rewrite && rel->subroot != NULL && !IS_DUMMY_REL(rel))
-		rank_add_to_subquery(root, rel);
+		score_add_to_subquery(root, rel);
 	path_use_foreign(root, rel);
 	if (previous_set_rel_pathlist)
 		previous_set_rel_pathlist(root, rel, rti, rte);
@@ -106,7 +106,7 @@ create_upper_paths(PlannerInfo *root, UpperRelationKind stage, RelOptInfo *input
 		return;
 	path_use_foreign(root, output);
 	if (enable_indexscan && hnsw_rewrite)
-		rank_add_to_order(root, output);
+		score_add_to_order(root, output);
 }
 
 void
@@ -206,7 +206,7 @@ hooks_init(void)
 	define_settings();
 	running_init();
 	filtered_init();
-	RegisterCustomScanMethods(&rank_scan_methods);
+	RegisterCustomScanMethods(&score_scan_methods);
 	shard_init();
 	previous_planner = planner_hook;
 	planner_hook = plan_query;

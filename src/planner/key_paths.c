@@ -78,7 +78,7 @@ key_clauses(PlannerInfo *root, IndexOptInfo *index, List **clauses)
 	finder->index.amcostestimate = note_clauses;
 	(void) standard_paths_of_indexes(root, index->rel, list_make1(finder));
 	*clauses = finder->clauses;
-	return key_graphs(root, index, *clauses) > 0;
+	return key_count(root, index, *clauses) > 0;
 }
 
 /*
@@ -123,11 +123,11 @@ is_about_vector(const IndexClause *clause)
 }
 
 double
-key_graphs(PlannerInfo *root, const IndexOptInfo *index, const List *clauses)
+key_count(PlannerInfo *root, const IndexOptInfo *index, const List *clauses)
 {
 	int vector = handler_vector_column(index);
 	double values[INDEX_MAX_KEYS] = {0};
-	double graphs = 1;
+	double keys = 1;
 	ListCell *cell;
 
 	foreach (cell, clauses)
@@ -142,6 +142,6 @@ key_graphs(PlannerInfo *root, const IndexOptInfo *index, const List *clauses)
 			values[clause->indexcol] = n;
 	}
 	for (int column = 0; column < vector; column++)
-		graphs *= values[column];
-	return graphs;
+		keys *= values[column];
+	return keys;
 }

@@ -24,6 +24,6 @@ extern bool key_clauses(PlannerInfo *root, IndexOptInfo *index, List **clauses);
  * index has no key columns. Returns 0 if the scan is not possible, because a key column is not
  * fixed or because there is a condition on the vector.
  */
-extern double key_graphs(PlannerInfo *root, const IndexOptInfo *index, const List *clauses);
+extern double key_count(PlannerInfo *root, const IndexOptInfo *index, const List *clauses);
 
 #endif /* HNSWC_KEY_PATHS_H */

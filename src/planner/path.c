@@ -195,7 +195,7 @@ has_ordered_path(PlannerInfo *root, const RelOptInfo *rel, const IndexOptInfo *i
 		const IndexPath *path = lfirst(cell);
 
 		if (IsA(path, IndexPath) && path->indexinfo == info &&
-			list_length(path->indexorderbys) == 1 && key_graphs(root, info, path->indexclauses) > 0)
+			list_length(path->indexorderbys) == 1 && key_count(root, info, path->indexclauses) > 0)
 			return true;
 	}
 	return false;

@@ -75,13 +75,13 @@ code_params_centroid(const CodeSpec *spec, const void *params, float *centroid)
 }
 
 size_t
-quantizer_size(const CodeSpec *spec)
+code_quantizer_size(const CodeSpec *spec)
 {
 	return QUANTIZER_HEADER + spec_padded(spec) * (sizeof(uint32_t) + sizeof(float));
 }
 
 Quantizer *
-quantizer_init(void *memory, const CodeSpec *spec, const void *params)
+code_quantizer_init(void *memory, const CodeSpec *spec, const void *params)
 {
 	Quantizer *quantizer = memory;
 	size_t i;
@@ -106,20 +106,20 @@ quantizer_init(void *memory, const CodeSpec *spec, const void *params)
 }
 
 size_t
-quantizer_scratch_size(const Quantizer *quantizer)
+code_scratch_size(const Quantizer *quantizer)
 {
 	/* a vector and its levels */
 	return quantizer->padded * (sizeof(float) + 1);
 }
 
 void
-quantizer_encode(const Quantizer *quantizer, const float *vector, void *code, void *scratch)
+code_encode(const Quantizer *quantizer, const float *vector, void *code, void *scratch)
 {
 	quantizer->family->encode(quantizer, vector, code, scratch);
 }
 
 void
-quantizer_decode(const Quantizer *quantizer, const void *code, float *vector, void *scratch)
+code_decode(const Quantizer *quantizer, const void *code, float *vector, void *scratch)
 {
 	quantizer->family->decode(quantizer, code, vector, scratch);
 }
@@ -141,7 +141,7 @@ query_start(const Quantizer *quantizer, void *memory)
 }
 
 CodeQuery *
-quantizer_query(const Quantizer *quantizer, void *memory, const float *vector, void *scratch)
+code_query(const Quantizer *quantizer, void *memory, const float *vector, void *scratch)
 {
 	CodeQuery *query = query_start(quantizer, memory);
 
@@ -150,7 +150,7 @@ quantizer_query(const Quantizer *quantizer, void *memory, const float *vector, v
 }
 
 CodeQuery *
-quantizer_query_code(const Quantizer *quantizer, void *memory, const void *code, void *scratch)
+code_query_from_code(const Quantizer *quantizer, void *memory, const void *code, void *scratch)
 {
 	CodeQuery *query = query_start(quantizer, memory);
 

@@ -109,26 +109,25 @@ extern void code_train(const CodeSpec *spec, uint64_t seed, const float *sample,
 extern void code_params_centroid(const CodeSpec *spec, const void *params, float *centroid);
 
 /*
- * Creates a quantizer in quantizer_size() bytes of `memory`. `params` must stay valid as long as
- * the quantizer.
+ * Creates a quantizer in code_quantizer_size() bytes of `memory`. `params` must stay valid as long
+ * as the quantizer.
  */
-extern size_t quantizer_size(const CodeSpec *spec);
-extern Quantizer *quantizer_init(void *memory, const CodeSpec *spec, const void *params);
+extern size_t code_quantizer_size(const CodeSpec *spec);
+extern Quantizer *code_quantizer_init(void *memory, const CodeSpec *spec, const void *params);
 
 /*
  * Encodes a vector into code_size() bytes. On CPUs with other instruction sets the code of the same
- * vector may differ by float32 rounding. `scratch` has quantizer_scratch_size() bytes; threads must
+ * vector may differ by float32 rounding. `scratch` has code_scratch_size() bytes; threads must
  * not share it.
  */
-extern size_t quantizer_scratch_size(const Quantizer *quantizer);
-extern void quantizer_encode(const Quantizer *quantizer, const float *vector, void *code,
-							 void *scratch);
+extern size_t code_scratch_size(const Quantizer *quantizer);
+extern void code_encode(const Quantizer *quantizer, const float *vector, void *code, void *scratch);
 
 /* The vector that code_matches_vector() compares a code with. */
 typedef struct CodeComparison
 {
 	const float *vector;
-	const void *expected; /* the code that quantizer_encode() makes of the vector */
+	const void *expected; /* the code that code_encode() makes of the vector */
 	float *decoded;       /* room for dims floats */
 	/* true if `vector` was rounded to half precision, but the code was made from the original */
 	bool rough;
@@ -142,8 +141,7 @@ extern bool code_matches_vector(const Quantizer *quantizer, const CodeComparison
 								const void *code, void *scratch);
 
 /* Decodes a code into dims floats. The result is approximate unless the code has 32 bits. */
-extern void quantizer_decode(const Quantizer *quantizer, const void *code, float *vector,
-							 void *scratch);
+extern void code_decode(const Quantizer *quantizer, const void *code, float *vector, void *scratch);
 
 /*
  * Prepares a query in code_query_size() bytes of `memory`, from a vector or from a code. Queries
@@ -151,9 +149,9 @@ extern void quantizer_decode(const Quantizer *quantizer, const void *code, float
  * These are symmetric up to the error of the codes, which need at least 1 bit per dimension.
  */
 extern size_t code_query_size(const Quantizer *quantizer);
-extern CodeQuery *quantizer_query(const Quantizer *quantizer, void *memory, const float *vector,
-								  void *scratch);
-extern CodeQuery *quantizer_query_code(const Quantizer *quantizer, void *memory, const void *code,
+extern CodeQuery *code_query(const Quantizer *quantizer, void *memory, const float *vector,
+							 void *scratch);
+extern CodeQuery *code_query_from_code(const Quantizer *quantizer, void *memory, const void *code,
 									   void *scratch);
 
 /*

@@ -84,7 +84,7 @@ decoding_error(const Quantizer *quantizer, const CodeComparison *comparison, con
 {
 	double sum = 0;
 
-	quantizer_decode(quantizer, code, comparison->decoded, scratch);
+	code_decode(quantizer, code, comparison->decoded, scratch);
 	for (int i = 0; i < quantizer->spec.dims; i++)
 	{
 		double difference = times * comparison->vector[i] - comparison->decoded[i];

@@ -24,7 +24,7 @@
 #define LEFT_OUT_NULLS_FIRST 0x04
 #define LEFT_OUT_ZEROS_FIRST 0x08
 #define LEFT_OUT_ANYWHERE 0x10
-/* Below a rank node: kinds of rows that may exist, but cannot pass the table's conditions. */
+/* Below a score node: kinds of rows that may exist, but cannot pass the table's conditions. */
 #define LEFT_OUT_NULLS_FAIL 0x20
 #define LEFT_OUT_ZEROS_FAIL 0x40
 

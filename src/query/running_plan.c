@@ -61,10 +61,10 @@ window_reads_all(const WindowAggState *window)
 }
 
 static bool
-is_rank_node(const PlanState *node)
+is_score_node(const PlanState *node)
 {
 	return IsA(node, CustomScanState) &&
-		   strcmp(((const CustomScanState *) node)->methods->CustomName, RANK_NODE_NAME) == 0;
+		   strcmp(((const CustomScanState *) node)->methods->CustomName, SCORE_NODE_NAME) == 0;
 }
 
 /*
@@ -79,7 +79,7 @@ rows_read_by(const PlanState *node, const PlanState *child)
 
 	if (subplan != NULL)
 		return subplan->subLinkType == EXISTS_SUBLINK ? 1 : ALL_ROWS;
-	if (is_rank_node(node))
+	if (is_score_node(node))
 		return ALL_ROWS;
 	switch (nodeTag(node))
 	{
@@ -114,10 +114,10 @@ pass_node(NodeLookup *lookup, PlanState *node)
 	bool is_join = IsA(node, NestLoopState);
 
 	found->rows = rows_read_by(node, child);
-	if (is_rank_node(node) && child == linitial(((CustomScanState *) node)->custom_ps))
+	if (is_score_node(node) && child == linitial(((CustomScanState *) node)->custom_ps))
 	{
-		found->rank = (RankReader *) node;
-		found->rows = found->rank->rows;
+		found->score = (ScoreReader *) node;
+		found->rows = found->score->rows;
 	}
 	if (found->rows == 0 && IsA(node, LimitState) && ((LimitState *) node)->limitCount != NULL)
 		found->limit = (LimitState *) node;

@@ -12,7 +12,7 @@
 /* A number of rows that stands for all. */
 #define ALL_ROWS 1.0e18
 
-#define RANK_NODE_NAME "HNSW Rank"
+#define SCORE_NODE_NAME "HNSW Rank"
 
 /* The rows that scans have returned when they end. Of several scans, the greatest value counts. */
 typedef enum ScanEnd
@@ -24,10 +24,10 @@ typedef enum ScanEnd
 } ScanEnd;
 
 /*
- * The part of a rank node (planner/score/score_node.c) that the scans in its first child know. The
+ * The part of a score node (planner/score/score_node.c) that the scans in its first child know. The
  * node sorts their rows again, so they also return late rows.
  */
-typedef struct RankReader
+typedef struct ScoreReader
 {
 	CustomScanState css;
 	double rows; /* number of rows that the scans should sort at a time */
@@ -37,20 +37,20 @@ typedef struct RankReader
 	 */
 	double budget;
 	ScanEnd end;
-} RankReader;
+} ScoreReader;
 
 /* The plan node of a scan, and what reads its rows. The nodes outlive the scan. */
 typedef struct ScanNodes
 {
-	PlanState *node;   /* an IndexScanState or a CustomScanState; NULL if it was not found */
-	OpExpr *order;     /* the distance that the node orders by, or NULL */
-	LimitState *limit; /* the LIMIT that ends the scan, or NULL */
-	RankReader *rank;  /* the rank node that ends the scan, or NULL */
-	bool is_direct;    /* each row is dropped or reaches `limit` before the next one is read */
-	bool may_drop;     /* nodes between the scan and `limit`, such as joins, may drop rows */
-	double fraction;   /* expected fraction of the LIMIT's rows that come from this scan */
-	double rows;       /* without a LIMIT: the number of rows that are read at least, or ALL_ROWS */
-	bool is_fetched;   /* only the client ends the scan, and `rows` is what it fetches first */
+	PlanState *node;    /* an IndexScanState or a CustomScanState; NULL if it was not found */
+	OpExpr *order;      /* the distance that the node orders by, or NULL */
+	LimitState *limit;  /* the LIMIT that ends the scan, or NULL */
+	ScoreReader *score; /* the score node that ends the scan, or NULL */
+	bool is_direct;     /* each row is dropped or reaches `limit` before the next one is read */
+	bool may_drop;      /* nodes between the scan and `limit`, such as joins, may drop rows */
+	double fraction;    /* expected fraction of the LIMIT's rows that come from this scan */
+	double rows;     /* without a LIMIT: the number of rows that are read at least, or ALL_ROWS */
+	bool is_fetched; /* only the client ends the scan, and `rows` is what it fetches first */
 } ScanNodes;
 
 /* Installs the hooks that remember the running query. Called once, when the library is loaded. */

@@ -26,7 +26,7 @@
  * the same; otherwise a row may be found late.
  */
 double
-scan_least_dist(const HnswScan *so, double dist)
+scan_least_dist(const VectorScan *so, double dist)
 {
 	int dims = so->state->shape.spec.dims;
 	double norm = distance_length(so->query.vector, dims);
@@ -45,7 +45,7 @@ scan_least_dist(const HnswScan *so, double dist)
 }
 
 double
-scan_cutoff_dist(HnswScan *so)
+scan_cutoff_dist(VectorScan *so)
 {
 	double dist = cutoff_distance(so->cutoff, so->desc->orderByData[0].sk_argument);
 

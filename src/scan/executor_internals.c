@@ -16,7 +16,7 @@
 #include "store/optimistic.h"
 
 void
-internals_open_table(HnswScan *so)
+internals_open_table(VectorScan *so)
 {
 	Relation heap = so->desc->heapRelation;
 	PageCache *cache = &so->state->heap_cache;
@@ -34,7 +34,7 @@ internals_open_table(HnswScan *so)
 
 /* Raises an error if a row of the index is beyond the end of the table. */
 static void
-check_row_address(HnswScan *so, const ItemPointerData *tid)
+check_row_address(VectorScan *so, const ItemPointerData *tid)
 {
 	const PageReader *heap = &so->heap;
 	BlockNumber block = ItemPointerGetBlockNumberNoCheck(tid);
@@ -54,7 +54,7 @@ check_row_address(HnswScan *so, const ItemPointerData *tid)
 }
 
 void
-internals_prefetch_row(HnswScan *so, const ItemPointerData *tid)
+internals_prefetch_row(VectorScan *so, const ItemPointerData *tid)
 {
 	Size end = SizeOfPageHeaderData + ItemPointerGetOffsetNumber(tid) * sizeof(ItemIdData);
 
@@ -67,7 +67,7 @@ internals_prefetch_row(HnswScan *so, const ItemPointerData *tid)
  * cache depends on it.
  */
 void
-internals_prefetch_tuple(HnswScan *so, const ItemPointerData *tid)
+internals_prefetch_tuple(VectorScan *so, const ItemPointerData *tid)
 {
 	OffsetNumber number = ItemPointerGetOffsetNumber(tid);
 	const BlockHint *hint;
@@ -91,7 +91,7 @@ internals_prefetch_tuple(HnswScan *so, const ItemPointerData *tid)
  * look up a page that it has already.
  */
 void
-internals_pin_row(HnswScan *so, const ItemPointerData *tid)
+internals_pin_row(VectorScan *so, const ItemPointerData *tid)
 {
 	IndexFetchHeapData *fetch = (IndexFetchHeapData *) so->desc->xs_heapfetch;
 	BlockNumber block = ItemPointerGetBlockNumber(tid);
@@ -112,7 +112,7 @@ internals_pin_row(HnswScan *so, const ItemPointerData *tid)
  * the scan does not return, and an access method has no supported way to report them.
  */
 void
-internals_count_removed(HnswScan *so, double by_filter, double by_recheck)
+internals_count_removed(VectorScan *so, double by_filter, double by_recheck)
 {
 	InstrCountFiltered1(so->nodes.node, by_filter);
 	InstrCountFiltered2(so->nodes.node, by_recheck);

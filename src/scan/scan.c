@@ -35,13 +35,13 @@
  * Allocates a scan of an index, which can be used for several scan descriptors in turn. Its
  * contexts have small blocks, because a query may have a scan for each of many partitions.
  */
-static HnswScan *
+static VectorScan *
 scan_create(IndexScanDesc desc, IndexState *state)
 {
 	MemoryContext cxt =
 		AllocSetContextCreate(CurrentMemoryContext, "hnsw scan", ALLOCSET_SMALL_SIZES);
 	MemoryContext old = MemoryContextSwitchTo(cxt);
-	HnswScan *so = palloc0(sizeof(HnswScan));
+	VectorScan *so = palloc0(sizeof(VectorScan));
 
 	so->cxt = cxt;
 	so->scan_cxt =
@@ -53,7 +53,7 @@ scan_create(IndexScanDesc desc, IndexState *state)
 	if (state->vector_quantizer)
 	{
 		so->query.vector_memory = cacheline_alloc(code_query_size(state->vector_quantizer));
-		so->query.scratch = cacheline_alloc(quantizer_scratch_size(state->vector_quantizer));
+		so->query.scratch = cacheline_alloc(code_scratch_size(state->vector_quantizer));
 	}
 	so->methods = state->shape.kind->scan;
 	so->search = so->methods->create(so);
@@ -68,7 +68,7 @@ scan_begin(Relation index, int nkeys, int norderbys)
 {
 	IndexScanDesc desc = RelationGetIndexScan(index, nkeys, norderbys);
 	IndexState *state = state_get(index);
-	HnswScan *so = state->spare_scan;
+	VectorScan *so = state->spare_scan;
 
 	state->spare_scan = NULL;
 	if (so != NULL)
@@ -84,12 +84,12 @@ scan_begin(Relation index, int nkeys, int norderbys)
 void
 scan_set_filter(IndexScanDesc scan, RowFilter *filter)
 {
-	((HnswScan *) scan->opaque)->filter = filter;
+	((VectorScan *) scan->opaque)->filter = filter;
 }
 
 /* Finds the scan in the running plan, and opens the table. The executor has both only now. */
 static void
-attach_to_plan(HnswScan *so)
+attach_to_plan(VectorScan *so)
 {
 	/* as long-lived as the scan; the caller's context may be emptied after each row */
 	MemoryContext old = MemoryContextSwitchTo(GetMemoryChunkContext(so->desc));
@@ -111,7 +111,7 @@ attach_to_plan(HnswScan *so)
  * none, or most have been added since, estimates it from the size of the file.
  */
 static double
-count_rows(const HnswScan *so)
+count_rows(const VectorScan *so)
 {
 	Relation index = so->desc->indexRelation;
 	double counted = scan_counted_rows(so);
@@ -124,7 +124,7 @@ count_rows(const HnswScan *so)
 
 /* Returns the state of a scan's order before its first row. */
 static ScanOrder
-start_order(const HnswScan *so)
+start_order(const VectorScan *so)
 {
 	const LimitState *limit = so->nodes.limit;
 	double fraction = Min(PARTITION_RESERVE * so->nodes.fraction, 1);
@@ -142,7 +142,7 @@ start_order(const HnswScan *so)
 }
 
 void
-scan_start(HnswScan *so)
+scan_start(VectorScan *so)
 {
 	MemoryContext old = MemoryContextSwitchTo(so->scan_cxt);
 	const ScanKeyData *order = &so->desc->orderByData[0];
@@ -171,8 +171,8 @@ scan_start(HnswScan *so)
 				   (so->type->is_array || element_read(so->type, so->state->shape.spec.dims,
 													   order->sk_argument, query->vector));
 	if (query->given && !so->type->is_array && so->state->vector_quantizer != NULL)
-		query->by_vector = quantizer_query(so->state->vector_quantizer, query->vector_memory,
-										   query->vector, query->scratch);
+		query->by_vector = code_query(so->state->vector_quantizer, query->vector_memory,
+									  query->vector, query->scratch);
 	so->methods->start(so);
 	so->counters.has_query = query->given;
 	query->value = NULL;
@@ -189,7 +189,7 @@ scan_start(HnswScan *so)
 	}
 	if (is_index_scan)
 		so->filter =
-			so->nodes.node->qual != NULL && so->nodes.rank == NULL ? rows_create_filter(so) : NULL;
+			so->nodes.node->qual != NULL && so->nodes.score == NULL ? rows_create_filter(so) : NULL;
 	MemoryContextSwitchTo(old);
 }
 
@@ -200,7 +200,7 @@ reset_source(CandidateSource *source)
 }
 
 void
-scan_reset(HnswScan *so)
+scan_reset(VectorScan *so)
 {
 	queue_reset(&so->queue);
 	results_reset(&so->results);
@@ -213,7 +213,7 @@ scan_reset(HnswScan *so)
 }
 
 void
-scan_close(HnswScan *so)
+scan_close(VectorScan *so)
 {
 	IndexState *state = so->state;
 
@@ -235,7 +235,7 @@ scan_close(HnswScan *so)
 
 /* Adds the next few candidates to the results. Returns false if the queue is empty. */
 static bool
-rerank_next(HnswScan *so)
+rerank_next(VectorScan *so)
 {
 	const Candidate *candidates;
 	int n =
@@ -252,7 +252,7 @@ rerank_next(HnswScan *so)
  * source has to search for more first.
  */
 static ScanResult *
-find_result(HnswScan *so)
+find_result(VectorScan *so)
 {
 	while (so->results.ntaken < so->source->target)
 	{
@@ -278,7 +278,7 @@ find_result(HnswScan *so)
 
 /* Takes the nearest result, whose rows come next. */
 static void
-take_result(HnswScan *so)
+take_result(VectorScan *so)
 {
 	if (results_take(&so->results))
 		return;
@@ -289,7 +289,7 @@ take_result(HnswScan *so)
 
 /* Returns true if a result, and so all after it, are too far to pass the filter. */
 static bool
-is_cut_off(HnswScan *so, const ScanResult *nearest)
+is_cut_off(VectorScan *so, const ScanResult *nearest)
 {
 	if (!rows_may_cut_off(so, &nearest->heap_tid))
 		return false;
@@ -301,24 +301,24 @@ is_cut_off(HnswScan *so, const ScanResult *nearest)
 
 /*
  * Adds the rows of the table beyond a distance to the output, as rows_sort_table() does. Below a
- * rank node it adds none, and lets the node run its exact plan, which reads the table anyway.
+ * score node it adds none, and lets the node run its exact plan, which reads the table anyway.
  */
 static void
-read_table(HnswScan *so, double after, int left_out)
+read_table(VectorScan *so, double after, int left_out)
 {
-	if (so->nodes.rank != NULL)
-		so->nodes.rank->budget = -1;
+	if (so->nodes.score != NULL)
+		so->nodes.score->budget = -1;
 	else
 		rows_sort_table(so, after, left_out);
 }
 
 bool
-scan_output_results(HnswScan *so)
+scan_output_results(VectorScan *so)
 {
 	so->cut_off = true;
-	if (so->nodes.rank != NULL)
+	if (so->nodes.score != NULL)
 	{
-		so->nodes.rank->budget = -1;
+		so->nodes.score->budget = -1;
 		return false;
 	}
 	while (!pairingheap_is_empty(so->results.heap))
@@ -339,7 +339,7 @@ scan_output_results(HnswScan *so)
  * distances of the nearest result's magnitude, or if that is cheaper. Returns false if not.
  */
 static bool
-finish_by_table(HnswScan *so, const ScanResult *nearest)
+finish_by_table(VectorScan *so, const ScanResult *nearest)
 {
 	/* sources that return rows in exact order keep no list of them */
 	double after = so->source != so->search ? so->results.last_dist : -INFINITY;
@@ -356,7 +356,7 @@ finish_by_table(HnswScan *so, const ScanResult *nearest)
 
 /* Returns the next row, whose distance is results.last_dist, or NULL if the search has ended. */
 static const ItemPointerData *
-next_row(HnswScan *so)
+next_row(VectorScan *so)
 {
 	const ItemPointerData *tid;
 
@@ -389,7 +389,7 @@ next_row(HnswScan *so)
 
 /* Returns which rows a scan has found, after its search has ended. */
 static ScanEnd
-kind_of_end(const HnswScan *so)
+kind_of_end(const VectorScan *so)
 {
 	const ScanSettings *settings = &so->settings;
 	int marks = left_out_marks(so->nodes.order);
@@ -410,7 +410,7 @@ kind_of_end(const HnswScan *so)
  * `page` rows never are.
  */
 static void
-collect_rows(HnswScan *so, double wanted, double page)
+collect_rows(VectorScan *so, double wanted, double page)
 {
 	ScanOrder *order = &so->order;
 	double farthest = -INFINITY;
@@ -423,9 +423,9 @@ collect_rows(HnswScan *so, double wanted, double page)
 		/* a query for an earlier page would have returned the farther row already */
 		bool late = n >= page && dist < farthest;
 
-		if (tid == NULL && so->nodes.rank != NULL)
-			so->nodes.rank->end = Max(so->nodes.rank->end, kind_of_end(so));
-		order->ended = tid == NULL || (so->nodes.rank != NULL && --so->nodes.rank->budget < 0);
+		if (tid == NULL && so->nodes.score != NULL)
+			so->nodes.score->end = Max(so->nodes.score->end, kind_of_end(so));
+		order->ended = tid == NULL || (so->nodes.score != NULL && --so->nodes.score->budget < 0);
 		if (order->ended)
 			return;
 		if (!rows_test(so, tid, so->results.last_is_visible))
@@ -444,7 +444,7 @@ collect_rows(HnswScan *so, double wanted, double page)
  * Returns the kinds of rows that the index has left out, although the plan assumes there are none.
  */
 static int
-unexpected_rows(const HnswScan *so)
+unexpected_rows(const VectorScan *so)
 {
 	int kinds = (so->state->flags & META_NO_NULL ? 0 : LEFT_OUT_NO_NULL) |
 				(so->state->flags & META_NO_ZERO ? 0 : LEFT_OUT_NO_ZERO);
@@ -454,7 +454,7 @@ unexpected_rows(const HnswScan *so)
 
 /* Fills the output with the rows that the query is known to need, or else with a single one. */
 static void
-fill_output(HnswScan *so)
+fill_output(VectorScan *so)
 {
 	bool is_first = so->source == NULL;
 
@@ -468,7 +468,7 @@ fill_output(HnswScan *so)
 	}
 	else if (so->settings.iterative_scan == ITERATIVE_SCAN_RELAXED || !so->query.given)
 		collect_rows(so, 1, 1);
-	else if (is_first || so->nodes.rank != NULL)
+	else if (is_first || so->nodes.score != NULL)
 		collect_rows(so, so->order.first, so->order.page);
 	else if (so->nodes.is_fetched)
 		/* a cursor that has read many rows is likely to read as many again */
@@ -483,14 +483,14 @@ fill_output(HnswScan *so)
  * that the query does not use cannot make later ones late.
  */
 static void
-note_last_row(HnswScan *so)
+note_last_row(VectorScan *so)
 {
 	ScanOrder *order = &so->order;
 	int64 nused = so->nodes.is_direct ? so->nodes.limit->position : order->nreturned;
 
 	Assert(nused >= order->nused || so->nodes.is_direct);
 	if (nused > order->nused && so->settings.iterative_scan != ITERATIVE_SCAN_RELAXED &&
-		so->nodes.rank == NULL)
+		so->nodes.score == NULL)
 	{
 		Assert(order->last_dist >= order->floor);
 		order->floor = order->last_dist;
@@ -500,7 +500,7 @@ note_last_row(HnswScan *so)
 }
 
 bool
-scan_next_row(HnswScan *so)
+scan_next_row(VectorScan *so)
 {
 	ScanOrder *order = &so->order;
 	OutputRow row;

@@ -27,7 +27,7 @@
 #include "scan/filter.h"
 #include "scan/scan_settings.h"
 
-typedef struct HnswScan HnswScan;
+typedef struct VectorScan VectorScan;
 
 /*
  * A source of candidates. A scan has two: the kind's search, which embeds this as the first member
@@ -36,13 +36,13 @@ typedef struct HnswScan HnswScan;
 typedef struct CandidateSource
 {
 	/* Searches for more and adds them to the queue.  Returns false if there are no more. */
-	bool (*advance)(struct CandidateSource *source, HnswScan *so);
+	bool (*advance)(struct CandidateSource *source, VectorScan *so);
 
 	/*
 	 * Returns the expected cost of the first call of advance(), if it has to find `wanted` rows and
 	 * this fraction of the rows passes the filter. Only for the source that is asked first.
 	 */
-	double (*first_cost)(const HnswScan *so, double wanted, double selectivity);
+	double (*first_cost)(const VectorScan *so, double wanted, double selectivity);
 	double node_cost;     /* cost of each node that it counts in ScanCounters.nodes */
 	double distance_cost; /* for arrays: cost of a row's exact distance; otherwise 0 */
 	/*
@@ -54,7 +54,7 @@ typedef struct CandidateSource
 	 * Marks a row as killed, if the scan has found it in the index and it is still there. Only for
 	 * the source that is asked first; NULL if it marks no rows.
 	 */
-	void (*kill_row)(HnswScan *so, RowPlace place, const DeadRow *row);
+	void (*kill_row)(VectorScan *so, RowPlace place, const DeadRow *row);
 
 	/*
 	 * Number of results, nearest first, for which the search was wide enough.  After these, the
@@ -74,24 +74,24 @@ typedef struct CandidateSource
 typedef struct ScanMethods
 {
 	const char *name; /* of the search, in hnsw_last_scan() */
-	/* Returns the search, allocated in the current context. Called once for each HnswScan. */
-	CandidateSource *(*create)(HnswScan *so);
+	/* Returns the search, allocated in the current context. Called once for each VectorScan. */
+	CandidateSource *(*create)(VectorScan *so);
 	/* Prepares it for a new query. With key columns, it also sets so->nrows and so->is_empty. */
-	void (*start)(HnswScan *so);
+	void (*start)(VectorScan *so);
 
 	/*
 	 * advance() of the exact source. It adds at least the rows of so->results.set. If there is no
 	 * set, which happens only without CandidateSource.finds_all, it adds all rows.
 	 */
-	bool (*add_all)(CandidateSource *source, HnswScan *so);
+	bool (*add_all)(CandidateSource *source, VectorScan *so);
 	/* Returns its cost for this number of rows. With finds_all, INFINITY rules it out. */
-	double (*cost_of_all)(const HnswScan *so, double rows);
+	double (*cost_of_all)(const VectorScan *so, double rows);
 
 	/*
 	 * Only for sources that add to the queue. rerank() adds n candidates, at most RERANK_BATCH, to
 	 * the results.
 	 */
-	void (*rerank)(HnswScan *so, const Candidate *candidates, int n);
+	void (*rerank)(VectorScan *so, const Candidate *candidates, int n);
 	BoundReader read_bounds; /* its argument is the scan */
 	/* Only if results can have duplicates. Its argument is the scan. */
 	DuplicateReader read_duplicates;
@@ -138,7 +138,7 @@ typedef struct ScanOrder
 
 typedef struct TableReader TableReader;
 
-struct HnswScan
+struct VectorScan
 {
 	IndexScanDesc desc;
 	IndexState *state;
@@ -171,39 +171,39 @@ struct HnswScan
 
 /* scan.c */
 
-/* Opens an index for scanning, and returns the descriptor, whose `opaque` is the HnswScan. */
+/* Opens an index for scanning, and returns the descriptor, whose `opaque` is the VectorScan. */
 extern IndexScanDesc scan_begin(Relation index, int nkeys, int norderbys);
 
 /* Starts a scan for a query. */
-extern void scan_start(HnswScan *so);
+extern void scan_start(VectorScan *so);
 /* Returns true between scan_start() and scan_reset(). */
 static inline bool
-scan_is_started(const HnswScan *so)
+scan_is_started(const VectorScan *so)
 {
 	return OidIsValid(so->counters.index);
 }
 /* Sets desc->xs_heaptid to the next row; returns false if there is none. */
-extern bool scan_next_row(HnswScan *so);
+extern bool scan_next_row(VectorScan *so);
 /*
  * Moves the results to the output, for a source that is short of memory. The source has to add all
- * its further rows in this way, because no source is asked again. Below a rank node, returns false
+ * its further rows in this way, because no source is asked again. Below a score node, returns false
  * and lets the node run its exact plan instead.
  */
-extern bool scan_output_results(HnswScan *so);
+extern bool scan_output_results(VectorScan *so);
 /* Ends the scan for the present query, so that scan_start() can be called for another one. */
-extern void scan_reset(HnswScan *so);
+extern void scan_reset(VectorScan *so);
 /* Ends the scan of a scan descriptor.  Its memory may be kept for the next scan of the index. */
-extern void scan_close(HnswScan *so);
+extern void scan_close(VectorScan *so);
 /* Returns true if exact distances are computed from the rows of the table, not from the index. */
 static inline bool
-scan_reranks_in_table(const HnswScan *so)
+scan_reranks_in_table(const VectorScan *so)
 {
 	return so->state->vector_quantizer != NULL && so->state->shape.rerank == RERANK_TABLE;
 }
 
 /* Returns true if the vectors in the index give only lower bounds; see scan_least_dist(). */
 static inline bool
-scan_vectors_are_rounded(const HnswScan *so)
+scan_vectors_are_rounded(const VectorScan *so)
 {
 	return so->state->shape.rerank == RERANK_HALF && so->type->id != ELEMENT_HALFVEC;
 }
@@ -212,19 +212,19 @@ scan_vectors_are_rounded(const HnswScan *so)
  * a standby may see them, also after a promotion.
  */
 static inline bool
-scan_skips_killed(const HnswScan *so)
+scan_skips_killed(const VectorScan *so)
 {
 	return !so->desc->xactStartedInRecovery && !so->desc->xs_snapshot->takenDuringRecovery;
 }
 /* Returns the number of the index's rows at the last build, VACUUM or ANALYZE. */
 static inline double
-scan_counted_rows(const HnswScan *so)
+scan_counted_rows(const VectorScan *so)
 {
 	return Max(so->desc->indexRelation->rd_rel->reltuples, so->state->tuples);
 }
 /* Returns the maximum size of a scan's candidates, in bytes. */
 static inline double
-scan_memory(const HnswScan *so)
+scan_memory(const VectorScan *so)
 {
 	return work_mem * 1024.0 * so->settings.scan_mem_multiplier;
 }
@@ -232,12 +232,12 @@ scan_memory(const HnswScan *so)
 /* strategy.c */
 
 /* Returns true if joins have dropped so many rows that sorting the table's rows is cheaper. */
-extern bool scan_table_is_cheaper(const HnswScan *so);
+extern bool scan_table_is_cheaper(const VectorScan *so);
 /* Asks the cheapest source for more candidates.  Returns false if the scan has no more rows. */
-extern bool scan_search(HnswScan *so);
+extern bool scan_search(VectorScan *so);
 /* ScanMethods.add_all and cost_of_all for a kind that reads the rows of a set from the table. */
-extern bool scan_add_set(CandidateSource *source, HnswScan *so);
-extern double scan_cost_of_set(const HnswScan *so, double rows);
+extern bool scan_add_set(CandidateSource *source, VectorScan *so);
+extern double scan_cost_of_set(const VectorScan *so, double rows);
 
 /* search_width.c */
 
@@ -245,23 +245,24 @@ extern double scan_cost_of_set(const HnswScan *so, double rows);
  * Returns the total number of rows that the next step of a search looks for, if `passed` have been
  * found: 10, then the LIMIT, then the next of 20, 50, 100, 200 and so on, and a reserve.
  */
-extern double scan_next_step(const HnswScan *so, double passed, bool whole_page);
+extern double scan_next_step(const VectorScan *so, double passed, bool whole_page);
 /*
  * Returns what the next step of a source looks for. If `whole_page` is set, the first step looks
  * for the LIMIT at once.
  */
-extern SearchAim scan_next_aim(const HnswScan *so, const CandidateSource *source, bool whole_page);
+extern SearchAim scan_next_aim(const VectorScan *so, const CandidateSource *source,
+							   bool whole_page);
 
 /* Returns the fraction of the index's rows that the planner expects to reach the LIMIT. */
-extern double scan_planned_selectivity(const HnswScan *so);
+extern double scan_planned_selectivity(const VectorScan *so);
 /* Like scan_planned_selectivity(), with a minimum, because the planner may be wrong. */
-extern double scan_first_selectivity(const HnswScan *so);
+extern double scan_first_selectivity(const VectorScan *so);
 
 /*
  * Returns the fraction of the returned rows that pass the filter.  Starts with the planner's
  * estimate.
  */
-extern double scan_observed_selectivity(const HnswScan *so);
+extern double scan_observed_selectivity(const VectorScan *so);
 
 /* cutoff_margin.c */
 
@@ -269,8 +270,8 @@ extern double scan_observed_selectivity(const HnswScan *so);
  * Returns the greatest distance, in the units of ScanResult.dist, with which a row may pass the
  * filter on the distance.  INFINITY means that there is no limit.
  */
-extern double scan_cutoff_dist(HnswScan *so);
+extern double scan_cutoff_dist(VectorScan *so);
 /* Returns the least distance that a row can have if its copy in half precision has this one. */
-extern double scan_least_dist(const HnswScan *so, double dist);
+extern double scan_least_dist(const VectorScan *so, double dist);
 
 #endif /* HNSWC_SCAN_H */

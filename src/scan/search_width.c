@@ -25,7 +25,7 @@
 #define MIN_PLANNED_SELECTIVITY 0.1
 
 double
-scan_next_step(const HnswScan *so, double passed, bool whole_page)
+scan_next_step(const VectorScan *so, double passed, bool whole_page)
 {
 	static const int digits[] = {1, 2, 5};
 	double page = Min(so->order.page, MAX_SECOND_STEP);
@@ -43,7 +43,7 @@ scan_next_step(const HnswScan *so, double passed, bool whole_page)
 }
 
 double
-scan_planned_selectivity(const HnswScan *so)
+scan_planned_selectivity(const VectorScan *so)
 {
 	const PlanState *node = so->nodes.node;
 	double passing;
@@ -60,7 +60,7 @@ scan_planned_selectivity(const HnswScan *so)
 }
 
 double
-scan_observed_selectivity(const HnswScan *so)
+scan_observed_selectivity(const VectorScan *so)
 {
 	double returned = (double) so->counters.returned;
 	double passed = returned - (double) so->results.ndropped;
@@ -70,13 +70,13 @@ scan_observed_selectivity(const HnswScan *so)
 }
 
 double
-scan_first_selectivity(const HnswScan *so)
+scan_first_selectivity(const VectorScan *so)
 {
 	return Max(scan_planned_selectivity(so), MIN_PLANNED_SELECTIVITY);
 }
 
 SearchAim
-scan_next_aim(const HnswScan *so, const CandidateSource *source, bool whole_page)
+scan_next_aim(const VectorScan *so, const CandidateSource *source, bool whole_page)
 {
 	double selectivity = scan_observed_selectivity(so);
 	SearchAim aim;

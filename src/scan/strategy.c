@@ -21,7 +21,7 @@
  * The OFFSET does not count, because it must not decide which rows are found.
  */
 static double
-cost_to_search(const HnswScan *so)
+cost_to_search(const VectorScan *so)
 {
 	double passed = (double) (so->counters.returned - so->results.ndropped);
 	double wanted = scan_next_step(so, passed, false);
@@ -44,7 +44,7 @@ cost_to_search(const HnswScan *so)
  * Returns the cost of a row's exact distance, if the rows of the table are read in physical order.
  */
 static double
-cost_of_table_vector(const HnswScan *so)
+cost_of_table_vector(const VectorScan *so)
 {
 	bool is_toasted = so->state->shape.spec.dims * so->type->width > TOAST_TUPLE_THRESHOLD;
 
@@ -53,19 +53,19 @@ cost_of_table_vector(const HnswScan *so)
 
 /* Returns true if the scan's memory is enough for this number of results. */
 static bool
-results_fit(const HnswScan *so, double rows)
+results_fit(const VectorScan *so, double rows)
 {
 	return rows * sizeof(ScanResult) <= scan_memory(so);
 }
 
 double
-scan_cost_of_set(const HnswScan *so, double rows)
+scan_cost_of_set(const VectorScan *so, double rows)
 {
 	return results_fit(so, rows) ? rows * cost_of_table_vector(so) : INFINITY;
 }
 
 bool
-scan_add_set(CandidateSource *source, HnswScan *so)
+scan_add_set(CandidateSource *source, VectorScan *so)
 {
 	Assert(so->results.set != NULL && so->query.given);
 	if (source->started)
@@ -76,7 +76,7 @@ scan_add_set(CandidateSource *source, HnswScan *so)
 
 /* Returns true if it is cheaper to collect and rank all rows that pass the filter. */
 static bool
-set_is_cheaper(const HnswScan *so)
+set_is_cheaper(const VectorScan *so)
 {
 	const RowFilter *filter = so->filter;
 	double so_far = (double) so->counters.nodes * so->search->node_cost +
@@ -96,7 +96,7 @@ set_is_cheaper(const HnswScan *so)
  * it, the search goes on and skips the others.
  */
 static CandidateSource *
-collect_set(HnswScan *so)
+collect_set(VectorScan *so)
 {
 	RowFilter *filter = so->filter;
 
@@ -110,7 +110,7 @@ collect_set(HnswScan *so)
 }
 
 bool
-scan_table_is_cheaper(const HnswScan *so)
+scan_table_is_cheaper(const VectorScan *so)
 {
 	const FormData_pg_class *table = so->desc->heapRelation->rd_rel;
 	double dropped = (double) (so->results.ndropped - so->results.nfailed);
@@ -129,7 +129,7 @@ scan_table_is_cheaper(const HnswScan *so)
  * to end.
  */
 static CandidateSource *
-next_source(HnswScan *so)
+next_source(VectorScan *so)
 {
 	if (so->is_empty || so->cut_off)
 		return NULL;
@@ -153,7 +153,7 @@ next_source(HnswScan *so)
 }
 
 bool
-scan_search(HnswScan *so)
+scan_search(VectorScan *so)
 {
 	for (;;)
 	{

@@ -150,7 +150,7 @@ is_repeatable(const PlanState *node)
 }
 
 void
-rows_open(HnswScan *so)
+rows_open(VectorScan *so)
 {
 	Relation heap = so->desc->heapRelation;
 
@@ -162,7 +162,7 @@ rows_open(HnswScan *so)
 
 /* Prepares the index's expression, unless that has been done. */
 static void
-prepare_expressions(HnswScan *so)
+prepare_expressions(VectorScan *so)
 {
 	TableReader *table = so->table;
 	Relation index = so->desc->indexRelation;
@@ -188,7 +188,7 @@ prepare_expressions(HnswScan *so)
 }
 
 void
-rows_close(HnswScan *so)
+rows_close(VectorScan *so)
 {
 	ExecDropSingleTupleTableSlot(so->table->slot);
 	if (BufferIsValid(so->table->map_buffer))
@@ -202,7 +202,7 @@ rows_close(HnswScan *so)
 
 /* Evaluates the index's expression for the row in the reader's slot, and computes its distance. */
 static RowVerdict
-compute_distance(HnswScan *so, double *dist)
+compute_distance(VectorScan *so, double *dist)
 {
 	TableReader *table = so->table;
 	MemoryContext old = MemoryContextSwitchTo(so->scan_cxt);
@@ -232,7 +232,7 @@ compute_distance(HnswScan *so, double *dist)
  * relation cache's copy does not depend on search_path.
  */
 static bool
-predicate_accepts(HnswScan *so)
+predicate_accepts(VectorScan *so)
 {
 	TableReader *table = so->table;
 
@@ -244,7 +244,7 @@ predicate_accepts(HnswScan *so)
 
 /* Evaluates conditions of the plan node for the row in the reader's slot. NULL is true. */
 static bool
-node_accepts(HnswScan *so, ExprState *conditions)
+node_accepts(VectorScan *so, ExprState *conditions)
 {
 	TableReader *table = so->table;
 
@@ -260,7 +260,7 @@ node_accepts(HnswScan *so, ExprState *conditions)
 
 /* Returns the plan's index conditions, or NULL if a row of this origin is known to pass them. */
 static ExprState *
-open_conditions(const HnswScan *so, RowOrigin origin)
+open_conditions(const VectorScan *so, RowOrigin origin)
 {
 	const PlanState *node = so->nodes.node;
 	const RowSet *set = so->results.set;
@@ -290,7 +290,7 @@ open_conditions(const HnswScan *so, RowOrigin origin)
  * last, unless the scan needs the distances of failing rows to end at a cutoff.
  */
 static RowVerdict
-examine_row(HnswScan *so, RowOrigin origin, double *dist)
+examine_row(VectorScan *so, RowOrigin origin, double *dist)
 {
 	TableReader *table = so->table;
 	bool needs_protection;
@@ -315,7 +315,7 @@ examine_row(HnswScan *so, RowOrigin origin, double *dist)
 
 /* Looks for a row's visible version. Sets *all_dead if no transaction can see any version. */
 static bool
-fetch_version(HnswScan *so, ItemPointerData tid, bool *all_dead)
+fetch_version(VectorScan *so, ItemPointerData tid, bool *all_dead)
 {
 	bool call_again = false;
 
@@ -338,7 +338,7 @@ is_still_dead(const DeadRow *row)
  * If the row is dead to all transactions, marks it as killed in the index.
  */
 static bool
-fetch_row(HnswScan *so, RowPlace place, const ItemPointerData *tid)
+fetch_row(VectorScan *so, RowPlace place, const ItemPointerData *tid)
 {
 	bool all_dead;
 
@@ -352,7 +352,7 @@ fetch_row(HnswScan *so, RowPlace place, const ItemPointerData *tid)
 }
 
 bool
-rows_test_whole_filter(const HnswScan *so)
+rows_test_whole_filter(const VectorScan *so)
 {
 	return so->table->tests_filter;
 }
@@ -362,14 +362,14 @@ rows_test_whole_filter(const HnswScan *so)
  * have removed the row meanwhile. Then the executor drops it, and asks for another one.
  */
 static bool
-is_on_visible_page(HnswScan *so, const ItemPointerData *tid)
+is_on_visible_page(VectorScan *so, const ItemPointerData *tid)
 {
 	return so->heap.index != NULL &&
 		   VM_ALL_VISIBLE(so->heap.index, ItemPointerGetBlockNumber(tid), &so->table->map_buffer);
 }
 
 bool
-rows_test(HnswScan *so, const ItemPointerData *tid, bool is_visible)
+rows_test(VectorScan *so, const ItemPointerData *tid, bool is_visible)
 {
 	RowVerdict verdict;
 
@@ -387,7 +387,7 @@ rows_test(HnswScan *so, const ItemPointerData *tid, bool is_visible)
 }
 
 bool
-rows_may_cut_off(HnswScan *so, const ItemPointerData *tid)
+rows_may_cut_off(VectorScan *so, const ItemPointerData *tid)
 {
 	ExprState *guard;
 	bool may;
@@ -404,7 +404,7 @@ rows_may_cut_off(HnswScan *so, const ItemPointerData *tid)
 
 /* Re-ranks a row and adds it to the results, if the snapshot sees it. Returns true if added. */
 static bool
-rerank_row(HnswScan *so, RowOrigin origin, NodeId element, RowPlace place,
+rerank_row(VectorScan *so, RowOrigin origin, NodeId element, RowPlace place,
 		   const ItemPointerData *tid)
 {
 	RowVerdict verdict;
@@ -433,13 +433,13 @@ rerank_row(HnswScan *so, RowOrigin origin, NodeId element, RowPlace place,
 }
 
 bool
-rows_rerank_row(HnswScan *so, const ItemPointerData *tid)
+rows_rerank_row(VectorScan *so, const ItemPointerData *tid)
 {
 	return rerank_row(so, FROM_INDEX, NODE_NONE, (RowPlace){NODE_NONE}, tid);
 }
 
 void
-rows_rerank_element(HnswScan *so, NodeId element, const ItemPointerData *heap_tid,
+rows_rerank_element(VectorScan *so, NodeId element, const ItemPointerData *heap_tid,
 					NodeId duplicates)
 {
 	DuplicateCursor cursor = {element, duplicates};
@@ -458,7 +458,7 @@ rows_rerank_element(HnswScan *so, NodeId element, const ItemPointerData *heap_ti
 }
 
 void
-rows_rerank_set(HnswScan *so, const RowSet *rows)
+rows_rerank_set(VectorScan *so, const RowSet *rows)
 {
 	RowCursor cursor = {0};
 	ItemPointerData tid;
@@ -481,7 +481,7 @@ typedef struct TableCursor
  * Sets *verdict, and *dist if it is not NULL. Returns false at the end. The cursor starts as zeros.
  */
 static bool
-next_passing_row(HnswScan *so, TableCursor *cursor, ItemPointerData *tid, RowVerdict *verdict,
+next_passing_row(VectorScan *so, TableCursor *cursor, ItemPointerData *tid, RowVerdict *verdict,
 				 double *dist)
 {
 	TupleTableSlot *slot = so->table->slot;
@@ -524,7 +524,7 @@ next_passing_row(HnswScan *so, TableCursor *cursor, ItemPointerData *tid, RowVer
  * see rows that a policy hides. User code in its expression needs a filter that can come first.
  */
 static bool
-table_can_be_read(const HnswScan *so)
+table_can_be_read(const VectorScan *so)
 {
 	Relation index = so->desc->indexRelation;
 
@@ -534,7 +534,7 @@ table_can_be_read(const HnswScan *so)
 }
 
 bool
-rows_may_read_table(const HnswScan *so)
+rows_may_read_table(const VectorScan *so)
 {
 	return so->query.given && so->settings.iterative_scan != ITERATIVE_SCAN_OFF &&
 		   so->settings.max_scan_tuples >=
@@ -543,7 +543,7 @@ rows_may_read_table(const HnswScan *so)
 }
 
 pg_noreturn static void
-raise_outdated_plan(const HnswScan *so)
+raise_outdated_plan(const VectorScan *so)
 {
 	ereport(ERROR, (errcode(ERRCODE_T_R_SERIALIZATION_FAILURE),
 					errmsg("could not serialize access due to a concurrent insert"),
@@ -554,7 +554,7 @@ raise_outdated_plan(const HnswScan *so)
 }
 
 void
-rows_sort_table(HnswScan *so, double after, int left_out)
+rows_sort_table(VectorScan *so, double after, int left_out)
 {
 	int marks = left_out_marks(so->nodes.order);
 	TableCursor cursor = {0};
@@ -588,7 +588,7 @@ rows_sort_table(HnswScan *so, double after, int left_out)
 static RowSet *
 collect_passing_rows(RowFilter *filter, IndexScanDesc desc)
 {
-	HnswScan *so = desc->opaque;
+	VectorScan *so = desc->opaque;
 	RowSet *rows = rowset_create(so->scan_cxt);
 	TableCursor cursor = {0};
 	ItemPointerData tid;
@@ -604,7 +604,7 @@ collect_passing_rows(RowFilter *filter, IndexScanDesc desc)
 }
 
 RowFilter *
-rows_create_filter(HnswScan *so)
+rows_create_filter(VectorScan *so)
 {
 	Relation heap = so->desc->heapRelation;
 	RowFilter *filter;

@@ -9,42 +9,42 @@
 #include "scan/scan.h"
 
 /* Prepares so->heap and so->table, in the current memory context. */
-extern void rows_open(HnswScan *so);
+extern void rows_open(VectorScan *so);
 /* Returns true if the scan evaluates the whole filter of its plan node, which is not volatile. */
-extern bool rows_test_whole_filter(const HnswScan *so);
+extern bool rows_test_whole_filter(const VectorScan *so);
 /*
  * Returns true if the row from results_next_row() is visible, and passes what the scan evaluates of
  * the filter.
  * `is_visible`: the row is known to be visible.
  */
-extern bool rows_test(HnswScan *so, const ItemPointerData *tid, bool is_visible);
+extern bool rows_test(VectorScan *so, const ItemPointerData *tid, bool is_visible);
 /* Returns true if so->cutoff may end the scan at this row, because the row is not hidden. */
-extern bool rows_may_cut_off(HnswScan *so, const ItemPointerData *tid);
+extern bool rows_may_cut_off(VectorScan *so, const ItemPointerData *tid);
 /* Returns true if the scan can read all rows of the table, and the user's limits allow it. */
-extern bool rows_may_read_table(const HnswScan *so);
+extern bool rows_may_read_table(const VectorScan *so);
 /*
  * Reads the table, and adds all rows to the output that pass, are farther than `after`, and are not
  * in results.done. `left_out` has LEFT_OUT_NO_NULL and LEFT_OUT_NO_ZERO for the kinds of rows that
  * are added although the index does not have them. Raises a serialization failure if their place in
  * the order is not known.
  */
-extern void rows_sort_table(HnswScan *so, double after, int left_out);
+extern void rows_sort_table(VectorScan *so, double after, int left_out);
 /* Re-ranks the rows of one element from the table and adds them to the results. */
-extern void rows_rerank_element(HnswScan *so, NodeId element, const ItemPointerData *heap_tid,
+extern void rows_rerank_element(VectorScan *so, NodeId element, const ItemPointerData *heap_tid,
 								NodeId duplicates);
 /* Re-ranks a row that the index has. Returns true if it has been added to the results. */
-extern bool rows_rerank_row(HnswScan *so, const ItemPointerData *tid);
+extern bool rows_rerank_row(VectorScan *so, const ItemPointerData *tid);
 /* Frees the scan's TableReader. */
-extern void rows_close(HnswScan *so);
+extern void rows_close(VectorScan *so);
 /*
  * Computes the distances of rows, and adds those that are visible to the snapshot to the results.
  */
-extern void rows_rerank_set(HnswScan *so, const RowSet *rows);
+extern void rows_rerank_set(VectorScan *so, const RowSet *rows);
 /*
  * Returns a filter for an index scan with a WHERE clause, which reads the table to find the rows
  * that pass.  Returns NULL if that is not possible, for example if the clause has volatile
  * functions.
  */
-extern RowFilter *rows_create_filter(HnswScan *so);
+extern RowFilter *rows_create_filter(VectorScan *so);
 
 #endif /* HNSWC_TABLE_ROWS_H */

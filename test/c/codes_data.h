@@ -159,8 +159,8 @@ setup_open(int dims, Metric metric, int bits, uint64_t seed, const float *sample
 	b.size = code_size(&b.spec);
 	b.params = take(code_params_size(&b.spec));
 	code_train(&b.spec, seed, sample, n, b.params);
-	b.quantizer = quantizer_init(take(quantizer_size(&b.spec)), &b.spec, b.params);
-	b.scratch = take(quantizer_scratch_size(b.quantizer));
+	b.quantizer = code_quantizer_init(take(code_quantizer_size(&b.spec)), &b.spec, b.params);
+	b.scratch = take(code_scratch_size(b.quantizer));
 	b.query = take(code_query_size(b.quantizer));
 	b.centroid = take((size_t) dims * sizeof(float));
 	memset(b.centroid, 0, (size_t) dims * sizeof(float));

@@ -136,9 +136,9 @@ check_symmetric(const Setup *b, const float *v, const char *codes)
 	double size;
 	int i;
 
-	quantizer_query_code(b->quantizer, b->query, other, b->scratch);
+	code_query_from_code(b->quantizer, b->query, other, b->scratch);
 	back = code_distance(b->query, codes, NULL);
-	quantizer_query_code(b->quantizer, b->query, codes, b->scratch);
+	code_query_from_code(b->quantizer, b->query, codes, b->scratch);
 	there = code_distance(b->query, other, NULL);
 	size = 1 + true_distance(METRIC_L1, v, v + dims, dims);
 	for (i = 0; i < dims; i++)
@@ -167,8 +167,8 @@ measure(const CodeSpec *spec, const Pool *pool, Measured *m)
 		double length = sqrt(true_distance(METRIC_L2, v, b.centroid, dims));
 
 		for (k = 0; k < DRAWN; k++)
-			quantizer_encode(b.quantizer, v + (size_t) k * dims, codes + k * b.size, b.scratch);
-		quantizer_decode(b.quantizer, codes, decoded, b.scratch);
+			code_encode(b.quantizer, v + (size_t) k * dims, codes + k * b.size, b.scratch);
+		code_decode(b.quantizer, codes, decoded, b.scratch);
 		if (length > 0)
 		{
 			double loss = sqrt(true_distance(METRIC_L2, v, decoded, dims)) / length;
@@ -177,7 +177,7 @@ measure(const CodeSpec *spec, const Pool *pool, Measured *m)
 			m->most = fmax(m->most, loss);
 			losses++;
 		}
-		quantizer_query(b.quantizer, b.query, v, b.scratch);
+		code_query(b.quantizer, b.query, v, b.scratch);
 		errors_add(&m->direct, &b, v, codes);
 		check_symmetric(&b, v, codes);
 		errors_add(&m->pairs, &b, v, codes);
@@ -321,14 +321,14 @@ recall_count(Metric metric, int bits, const float *rows)
 	for (i = 0; i < ROWS; i++)
 	{
 		list[i] = codes + (size_t) i * b.size;
-		quantizer_encode(b.quantizer, rows + (size_t) i * RECALL_DIMS, codes + (size_t) i * b.size,
-						 b.scratch);
+		code_encode(b.quantizer, rows + (size_t) i * RECALL_DIMS, codes + (size_t) i * b.size,
+					b.scratch);
 	}
 	for (q = 0; q < QUERIES; q++)
 	{
 		const float *query = rows + (size_t) (ROWS + q) * RECALL_DIMS;
 
-		quantizer_query(b.quantizer, b.query, query, b.scratch);
+		code_query(b.quantizer, b.query, query, b.scratch);
 		code_distances(b.query, list, ROWS, dist, NULL);
 		for (i = 0; i < ROWS; i++)
 			exact[i] = true_distance(metric, rows + (size_t) i * RECALL_DIMS, query, RECALL_DIMS);
@@ -414,8 +414,8 @@ test_copies(void)
 			fill(GAUSSIAN, v[1], dims[d]);
 			for (i = 0; i < 2; i++)
 				normalize(v[i], dims[d]);
-			quantizer_encode(exact.quantizer, v[0], code, exact.scratch);
-			quantizer_query(exact.quantizer, exact.query, v[1], exact.scratch);
+			code_encode(exact.quantizer, v[0], code, exact.scratch);
+			code_query(exact.quantizer, exact.query, v[1], exact.scratch);
 			expected = distance_between((Metric) metric, a, b, n);
 			CHECK(code_exact_distance(exact.query, code) == expected, "metric %d dims %zu", metric,
 				  n);
@@ -424,12 +424,12 @@ test_copies(void)
 										  : near == expected && bound <= n * FLT_MIN,
 				  "metric %d dims %zu: %g %g", metric, n, near, expected);
 
-			quantizer_encode(halves.quantizer, v[0], code, halves.scratch);
-			quantizer_decode(halves.quantizer, code, decoded, halves.scratch);
+			code_encode(halves.quantizer, v[0], code, halves.scratch);
+			code_decode(halves.quantizer, code, decoded, halves.scratch);
 			for (i = 0; i < dims[d]; i++)
 				CHECK(fabs((double) decoded[i] - v[0][i]) <= fabs((double) v[0][i]) / 2048,
 					  "dims %zu: %g %g", n, decoded[i], v[0][i]);
-			quantizer_query(halves.quantizer, halves.query, v[1], halves.scratch);
+			code_query(halves.quantizer, halves.query, v[1], halves.scratch);
 			near = true_distance((Metric) metric, decoded, v[1], dims[d]);
 			if (metric == METRIC_COSINE)
 				near = 1 - (1 - near) / sqrt(-true_distance(METRIC_IP, decoded, decoded, dims[d]));
@@ -441,7 +441,7 @@ test_copies(void)
 				CHECK(fabs(code_exact_distance(halves.query, code) -
 						   code_distance(halves.query, code, NULL)) <= bound,
 					  "dims %zu", n);
-			quantizer_query_code(halves.quantizer, halves.query, code, halves.scratch);
+			code_query_from_code(halves.quantizer, halves.query, code, halves.scratch);
 			CHECK(metric != METRIC_L2 || code_distance(halves.query, code, NULL) == 0, "dims %zu",
 				  n);
 			free(code);
@@ -557,11 +557,11 @@ test_batches(void)
 
 					memset(code + s.size, 0x5A, 4);
 					memset(code - 4, 0x5A, 4);
-					quantizer_encode(s.quantizer, v + i * dims[d], code, s.scratch);
+					code_encode(s.quantizer, v + i * dims[d], code, s.scratch);
 					CHECK(memcmp(code + s.size, "ZZZZ", 4) == 0 && memcmp(code - 4, "ZZZZ", 4) == 0,
 						  "bits %d dims %d", all_bits[b], dims[d]);
 					memset(again, 0xFF, s.size);
-					quantizer_encode(s.quantizer, v + i * dims[d], again, s.scratch);
+					code_encode(s.quantizer, v + i * dims[d], again, s.scratch);
 					CHECK(memcmp(again, code, s.size) == 0, "bits %d dims %d", all_bits[b],
 						  dims[d]);
 					list[i] = code;
@@ -571,9 +571,9 @@ test_batches(void)
 					int k;
 
 					if (i == 0)
-						quantizer_query(s.quantizer, s.query, v, s.scratch);
+						code_query(s.quantizer, s.query, v, s.scratch);
 					else
-						quantizer_query_code(s.quantizer, s.query, list[1], s.scratch);
+						code_query_from_code(s.quantizer, s.query, list[1], s.scratch);
 					for (k = 4; k <= 64; k += 4)
 					{
 						memcpy(moved + k, list[7], s.size);
@@ -634,8 +634,8 @@ test_levels(void)
 					float dist;
 
 					distance_init(levels[l]);
-					quantizer_encode(s.quantizer, v, code, s.scratch);
-					quantizer_query(s.quantizer, s.query, v + dims[d], s.scratch);
+					code_encode(s.quantizer, v, code, s.scratch);
+					code_query(s.quantizer, s.query, v + dims[d], s.scratch);
 					dist = code_distance(s.query, code, NULL);
 					if (l == 0)
 						portable = dist;
@@ -694,18 +694,17 @@ test_extremes(void)
 				codes = take(N * s.size);
 				for (i = 0; i < N; i++)
 				{
-					quantizer_encode(s.quantizer, v + i * n, codes + (size_t) i * s.size,
-									 s.scratch);
-					quantizer_decode(s.quantizer, codes + (size_t) i * s.size, decoded, s.scratch);
+					code_encode(s.quantizer, v + i * n, codes + (size_t) i * s.size, s.scratch);
+					code_decode(s.quantizer, codes + (size_t) i * s.size, decoded, s.scratch);
 					for (k = 0; k < n; k++)
 						CHECK(isfinite(decoded[k]), "bits %d dims %d vector %d", s.spec.bits, n, i);
 				}
 				for (i = 0; i < 2 * N; i++)
 				{
 					if (i < N)
-						quantizer_query(s.quantizer, s.query, v + i * n, s.scratch);
+						code_query(s.quantizer, s.query, v + i * n, s.scratch);
 					else
-						quantizer_query_code(s.quantizer, s.query,
+						code_query_from_code(s.quantizer, s.query,
 											 codes + (size_t) (i - N) * s.size, s.scratch);
 					for (k = 0; k < N; k++)
 					{
@@ -719,7 +718,7 @@ test_extremes(void)
 							  "bits %d dims %d", s.spec.bits, n);
 					}
 				}
-				quantizer_query(s.quantizer, s.query, v, s.scratch);
+				code_query(s.quantizer, s.query, v, s.scratch);
 				if (b % 2 == 0)
 				{
 					float self = code_distance(s.query, codes, NULL);
@@ -767,16 +766,16 @@ test_scaled(void)
 				for (i = 0; i < N * DIMS; i++)
 					scaled[i] = ldexpf(v[i], exponents[e]);
 				other = setup_open(DIMS, (Metric) metric, all_bits[b], 19, scaled, N);
-				quantizer_query(one.quantizer, one.query, v, one.scratch);
-				quantizer_query(other.quantizer, other.query, scaled, other.scratch);
+				code_query(one.quantizer, one.query, v, one.scratch);
+				code_query(other.quantizer, other.query, scaled, other.scratch);
 				for (i = 1; i < N; i++)
 				{
 					float bounds[2];
 					double dist[2];
 
-					quantizer_encode(one.quantizer, v + i * DIMS, code, one.scratch);
+					code_encode(one.quantizer, v + i * DIMS, code, one.scratch);
 					dist[0] = unit * code_distance(one.query, code, &bounds[0]);
-					quantizer_encode(other.quantizer, scaled + i * DIMS, code, other.scratch);
+					code_encode(other.quantizer, scaled + i * DIMS, code, other.scratch);
 					dist[1] = code_distance(other.query, code, &bounds[1]);
 					CHECK(fabs(dist[0] - dist[1]) <= 1e-5 * unit * DIMS,
 						  "metric %d bits %d 2^%d: %g %g", metric, all_bits[b], exponents[e],
@@ -811,10 +810,10 @@ test_equal(void)
 			fill_for((Metric) metric, GAUSSIAN, v, 1, 16000);
 			s = setup_open(16000, (Metric) metric, all_bits[b], 17, NULL, 0);
 			code = take(s.size);
-			quantizer_encode(s.quantizer, v, code, s.scratch);
+			code_encode(s.quantizer, v, code, s.scratch);
 			self = true_distance((Metric) metric, v, v, 16000);
 			size = true_distance(METRIC_L2, v, s.centroid, 16000);
-			quantizer_query_code(s.quantizer, s.query, code, s.scratch);
+			code_query_from_code(s.quantizer, s.query, code, s.scratch);
 			dist = code_distance(s.query, code, NULL);
 			CHECK(fabs(dist - self) <= (all_bits[b] == CODE_BITS_HALF ? 1e-3 : 1e-5) * size,
 				  "metric %d bits %d: %g for %g", metric, all_bits[b], dist, self);
@@ -856,15 +855,15 @@ test_binary(void)
 						   : both == 0              ? 1
 													: 1 - (double) both / either;
 				CHECK(s.size == (size_t) (n + 31) / 32 * 4, "dims %d", n);
-				quantizer_encode(s.quantizer, v, code, s.scratch);
-				quantizer_decode(s.quantizer, code, v + 2 * n, s.scratch);
+				code_encode(s.quantizer, v, code, s.scratch);
+				code_decode(s.quantizer, code, v + 2 * n, s.scratch);
 				CHECK(memcmp(v, v + 2 * n, (size_t) n * sizeof(float)) == 0, "dims %d", n);
-				quantizer_query(s.quantizer, s.query, v + n, s.scratch);
+				code_query(s.quantizer, s.query, v + n, s.scratch);
 				CHECK(fabs(code_distance(s.query, code, &bound) - expected) < 1e-6,
 					  "metric %d dims %d", metric, n);
 				CHECK(bound <= FLT_EPSILON, "metric %d dims %d", metric, n);
-				quantizer_query_code(s.quantizer, s.query, code, s.scratch);
-				quantizer_encode(s.quantizer, v + n, code, s.scratch);
+				code_query_from_code(s.quantizer, s.query, code, s.scratch);
+				code_encode(s.quantizer, v + n, code, s.scratch);
 				CHECK(fabs(code_distance(s.query, code, NULL) - expected) < 1e-6,
 					  "metric %d dims %d", metric, n);
 				free(code);
@@ -895,9 +894,9 @@ check_matrix(Metric metric, int dims, int bits, float magnitude)
 		v[i] *= magnitude;
 	s = setup_open(dims, metric, bits, 1, v, ALL);
 	for (int i = 0; i < ALL; i++)
-		quantizer_encode(s.quantizer, v + i * dims, (void *) (codes[i] = take(s.size)), s.scratch);
+		code_encode(s.quantizer, v + i * dims, (void *) (codes[i] = take(s.size)), s.scratch);
 	for (int i = 0; i < NASKED; i++)
-		queries[i] = quantizer_query_code(s.quantizer, take(code_query_size(s.quantizer)), codes[i],
+		queries[i] = code_query_from_code(s.quantizer, take(code_query_size(s.quantizer)), codes[i],
 										  s.scratch);
 	memory = take(code_columns_size(s.quantizer, ALL - NASKED));
 	columns = code_columns(s.quantizer, memory, codes + NASKED, ALL - NASKED);

@@ -39,13 +39,13 @@ test_levels(Case *c, const char *name)
 	size_t i;
 
 	distance_init(DISTANCE_AUTO);
-	quantizer_encode(c->setup->quantizer, c->vector, c->expected, c->setup->scratch);
+	code_encode(c->setup->quantizer, c->vector, c->expected, c->setup->scratch);
 	for (i = 0; i < sizeof(levels) / sizeof(levels[0]); i++)
 	{
 		if (distance_kernels(levels[i]) == NULL)
 			continue;
 		distance_init(levels[i]);
-		quantizer_encode(c->setup->quantizer, c->vector, c->code, c->setup->scratch);
+		code_encode(c->setup->quantizer, c->vector, c->code, c->setup->scratch);
 		distance_init(DISTANCE_AUTO);
 		CHECK(is_of(c, false), "%s: the code of level %d", name, (int) levels[i]);
 	}
@@ -57,10 +57,10 @@ test_rough(Case *c, const char *name)
 {
 	int i;
 
-	quantizer_encode(c->setup->quantizer, c->vector, c->code, c->setup->scratch);
+	code_encode(c->setup->quantizer, c->vector, c->code, c->setup->scratch);
 	for (i = 0; i < c->setup->spec.dims; i++)
 		c->vector[i] *= 1 + (float) ((random_unit() - 0.5) / 2048);
-	quantizer_encode(c->setup->quantizer, c->vector, c->expected, c->setup->scratch);
+	code_encode(c->setup->quantizer, c->vector, c->expected, c->setup->scratch);
 	CHECK(is_of(c, true), "%s: the code of a vector, against its halves", name);
 }
 
@@ -84,7 +84,7 @@ test_corruption(Case *c, const char *name)
 	float factor;
 	int i;
 
-	quantizer_encode(c->setup->quantizer, c->vector, c->expected, c->setup->scratch);
+	code_encode(c->setup->quantizer, c->vector, c->expected, c->setup->scratch);
 	if (c->bits >= 4)
 	{
 		memcpy(c->code, c->expected, c->setup->size);
@@ -110,7 +110,7 @@ test_corruption(Case *c, const char *name)
 	}
 	/* another vector's code */
 	fill_for(c->metric, GAUSSIAN, c->decoded, 1, c->setup->spec.dims);
-	quantizer_encode(c->setup->quantizer, c->decoded, c->code, c->setup->scratch);
+	code_encode(c->setup->quantizer, c->decoded, c->code, c->setup->scratch);
 	CHECK(!is_of(c, false), "%s: the code of another vector", name);
 }
 
@@ -182,10 +182,10 @@ test_half_copy(int dims, Metric metric, int bits, double spread, double scale)
 	for (int i = 0; i < VECTORS; i++)
 	{
 		fill_around(c.vector, 1, dims, spread, scale);
-		quantizer_encode(setup.quantizer, c.vector, c.code, setup.scratch);
-		quantizer_encode(half.quantizer, c.vector, copy, half.scratch);
-		quantizer_decode(half.quantizer, copy, c.vector, half.scratch);
-		quantizer_encode(setup.quantizer, c.vector, c.expected, setup.scratch);
+		code_encode(setup.quantizer, c.vector, c.code, setup.scratch);
+		code_encode(half.quantizer, c.vector, copy, half.scratch);
+		code_decode(half.quantizer, copy, c.vector, half.scratch);
+		code_encode(setup.quantizer, c.vector, c.expected, setup.scratch);
 		rejected += !is_of(&c, true);
 	}
 	CHECK(rejected == 0, "%d dimensions, metric %d, %d bits, spread %g, scale %g: %d rejected",

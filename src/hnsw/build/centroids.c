@@ -82,7 +82,7 @@ pack_clusters(const Quantizer *quantizer, const CodeSpec *spec, const KMeans *km
 	Clusters header = {
 		.nclusters = first[ngroups], .ngroups = ngroups, .code_size = code_size(spec)};
 	Clusters *clusters;
-	void *scratch = cacheline_alloc(quantizer_scratch_size(quantizer));
+	void *scratch = cacheline_alloc(code_scratch_size(quantizer));
 
 	header.size = clusters_size(header.nclusters, ngroups, header.code_size);
 	clusters = palloc0(header.size);
@@ -96,8 +96,8 @@ pack_clusters(const Quantizer *quantizer, const CodeSpec *spec, const KMeans *km
 		for (int d = 0; d < spec->dims && code_metric(spec->metric)->is_binary; d++)
 			centroid[d] = rintf(centroid[d]);
 		clusters_bias(clusters)[i] = centroid_bias(spec, centroid);
-		quantizer_encode(quantizer, centroid,
-						 clusters_codes(clusters) + (Size) i * header.code_size, scratch);
+		code_encode(quantizer, centroid, clusters_codes(clusters) + (Size) i * header.code_size,
+					scratch);
 	}
 	return clusters;
 }

@@ -70,7 +70,7 @@ count_missed(CodeTrial *trial, int reranked)
 
 	if (vector == NULL)
 		return 0;
-	query = quantizer_query(exact, trial->query_memory, vector, trial->scratch);
+	query = code_query(exact, trial->query_memory, vector, trial->scratch);
 	graph_probe_vector(trial->probe, vector);
 	(void) graph_search(trial->search, &trial->probe->query, 0, WIDTH, NULL);
 	for (int i = 0; i < Min(trial->search->npool, WIDTH); i++)
@@ -79,7 +79,7 @@ count_missed(CodeTrial *trial, int reranked)
 
 		if (other == node || (vector = read_vector(trial, other)) == NULL)
 			continue;
-		quantizer_encode(exact, vector, trial->code, trial->scratch);
+		code_encode(exact, vector, trial->code, trial->scratch);
 		found[n] = (Candidate){.dist = code_distance(query, trial->code, NULL), .node = n};
 		n++;
 	}
@@ -115,7 +115,7 @@ coarse_codes_warn(Relation heap, Relation index)
 	trial.probe = graph_probe_create(&trial.pages->store, spec->dims);
 	trial.query_memory = cacheline_alloc(code_query_size(exact));
 	trial.code = cacheline_alloc(code_size(&exact_spec));
-	trial.scratch = cacheline_alloc(quantizer_scratch_size(exact));
+	trial.scratch = cacheline_alloc(code_scratch_size(exact));
 	for (int i = 0; i < SAMPLES; i++)
 		missed += count_missed(&trial, reranked);
 	vector_reader_close(trial.table);

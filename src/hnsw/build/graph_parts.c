@@ -95,7 +95,7 @@ partitioner_create(GraphBuild *build)
 		p->query_memory[i] = cacheline_alloc(code_query_size(build->quantizer));
 	if (exact != NULL)
 		p->vector_query_memory = cacheline_alloc(code_query_size(exact));
-	p->scratch = cacheline_alloc(quantizer_scratch_size(build->quantizer));
+	p->scratch = cacheline_alloc(code_scratch_size(build->quantizer));
 	p->dist = cacheline_alloc(Max(PANEL_QUERIES * n, LEAF_ROWS * LEAF_ROWS) * sizeof(float));
 	p->range_size = graph_range_size(&graph_state(build->state)->layout);
 	return p;
@@ -130,7 +130,7 @@ static void
 compare_tile(Partitioner *p, char *rows, int n, int ncolumns, float *dist)
 {
 	for (int i = 0; i < n; i++)
-		p->queries[i] = quantizer_query_code(p->build->quantizer, p->query_memory[i],
+		p->queries[i] = code_query_from_code(p->build->quantizer, p->query_memory[i],
 											 row_at(p, rows, i)->code, p->scratch);
 	code_matrix(p->queries, n, &p->columns.prepared, ncolumns, dist);
 }
@@ -148,7 +148,7 @@ compare_vectors(Partitioner *p, NodeId node, float *dist)
 									true, columns->vectors);
 	store->codes(store, 0, &node, 1, true, &vector);
 	code_distances(
-		quantizer_query_code(store->vector_quantizer, p->vector_query_memory, vector, p->scratch),
+		code_query_from_code(store->vector_quantizer, p->vector_query_memory, vector, p->scratch),
 		columns->vectors, columns->prepared.n, dist, NULL);
 }
 

@@ -52,8 +52,8 @@ build_quantizer(const IndexState *state)
 
 	if (spec.bits == state->shape.spec.bits)
 		return graph_state(state)->quantizer;
-	return quantizer_init(cacheline_alloc(quantizer_size(&spec)), &spec,
-						  graph_state(state)->params);
+	return code_quantizer_init(cacheline_alloc(code_quantizer_size(&spec)), &spec,
+							   graph_state(state)->params);
 }
 
 GraphRows *
@@ -73,7 +73,7 @@ graph_rows_create(GraphBuild *build, const Clusters *clusters)
 	format->tid = format->included + graph_state(state)->layout.included_size;
 	format->size = format->tid + sizeof(ItemPointerData);
 	rows->data = cacheline_alloc(format->size);
-	rows->scratch = cacheline_alloc(quantizer_scratch_size(build->quantizer));
+	rows->scratch = cacheline_alloc(code_scratch_size(build->quantizer));
 	rows->query_memory = cacheline_alloc(code_query_size(build->quantizer));
 	rows->finder = cluster_finder_create(clusters);
 	rows->key_columns = key_columns_open(build->pages->reader.index, state);
@@ -110,18 +110,17 @@ graph_rows_add(GraphBuild *build, const IndexRow *row, RowSort *sort)
 	uint32 cluster;
 	uint32 hash;
 
-	quantizer_encode(graph_state(state)->quantizer, row->vector, data, rows->scratch);
+	code_encode(graph_state(state)->quantizer, row->vector, data, rows->scratch);
 	if (graph_state(state)->layout.vector_size > 0)
-		quantizer_encode(state->vector_quantizer, row->vector, data + format->vector,
-						 rows->scratch);
+		code_encode(state->vector_quantizer, row->vector, data + format->vector, rows->scratch);
 	if (format->build_code > 0)
-		quantizer_encode(build->quantizer, row->vector, data + format->build_code, rows->scratch);
+		code_encode(build->quantizer, row->vector, data + format->build_code, rows->scratch);
 	if (row->included != NULL)
 		memcpy(data + format->included, row->included, graph_state(state)->layout.included_size);
 	memcpy(data + format->tid, &row->tid, sizeof(row->tid));
 
 	cluster =
-		cluster_find(rows->finder, quantizer_query_code(build->quantizer, rows->query_memory,
+		cluster_find(rows->finder, code_query_from_code(build->quantizer, rows->query_memory,
 														data + format->build_code, rows->scratch));
 	hash = hash_bytes((const unsigned char *) data, (int) graph_state(state)->layout.code_size);
 	Assert(cluster < 1 << (KEY_SHIFT - HASH_BITS));

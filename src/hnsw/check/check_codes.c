@@ -12,14 +12,14 @@
 #include "hnsw/hnsw_check.h"
 
 void
-check_codes_begin(HnswCheck *check)
+check_codes_begin(GraphCheck *check)
 {
 	const IndexState *state = check->common->state;
 	const PageLayout *layout = check->layout;
-	Size scratch = quantizer_scratch_size(graph_state(state)->quantizer);
+	Size scratch = code_scratch_size(graph_state(state)->quantizer);
 
 	if (state->vector_quantizer)
-		scratch = Max(scratch, quantizer_scratch_size(state->vector_quantizer));
+		scratch = Max(scratch, code_scratch_size(state->vector_quantizer));
 	check->codes.scratch = cacheline_alloc(scratch);
 	check->codes.vector = cacheline_alloc(state->shape.spec.dims * sizeof(float));
 	check->codes.decoded = cacheline_alloc(state->shape.spec.dims * sizeof(float));
@@ -32,7 +32,7 @@ check_codes_begin(HnswCheck *check)
  * page.  Unlike vector_read(), does not replace other pages in shared buffers.
  */
 static void
-read_stored(HnswCheck *check, const PageTail *tail, uint32 slot)
+read_stored(GraphCheck *check, const PageTail *tail, uint32 slot)
 {
 	uint32 left = check->layout->vector_size;
 	char *to = check->codes.stored;
@@ -56,29 +56,29 @@ read_stored(HnswCheck *check, const PageTail *tail, uint32 slot)
 
 /* Returns true if `code` is the code of check->codes.vector, except for rounding. */
 static bool
-is_code(HnswCheck *check, const Quantizer *quantizer, const void *code)
+is_code(GraphCheck *check, const Quantizer *quantizer, const void *code)
 {
 	CodeBuffers *codes = &check->codes;
 	/* a stored half-precision vector differs from the encoded one by up to 2^-11 of each value */
 	bool rough = check->common->state->shape.rerank == RERANK_HALF;
 
 	Assert(code != codes->code);
-	quantizer_encode(quantizer, codes->vector, codes->code, codes->scratch);
+	code_encode(quantizer, codes->vector, codes->code, codes->scratch);
 	return code_matches_vector(quantizer,
 							   &(CodeComparison){codes->vector, codes->code, codes->decoded, rough},
 							   code, codes->scratch);
 }
 
 void
-check_code(HnswCheck *check, NodeId node, const Slot *slot, const PageTail *tail)
+check_code(GraphCheck *check, NodeId node, const Slot *slot, const PageTail *tail)
 {
 	CodeBuffers *codes = &check->codes;
 
 	if (check->layout->vector_size == 0)
 		return;
 	read_stored(check, tail, node_slot(check->layout, node));
-	quantizer_decode(check->common->state->vector_quantizer, codes->stored, codes->vector,
-					 codes->scratch);
+	code_decode(check->common->state->vector_quantizer, codes->stored, codes->vector,
+				codes->scratch);
 	/* on a standby, the slot may have been reused between the two reads */
 	if (!is_code(check, graph_state(check->common->state)->quantizer,
 				 slot_code(check->layout, (Slot *) slot)) &&
@@ -88,7 +88,7 @@ check_code(HnswCheck *check, NodeId node, const Slot *slot, const PageTail *tail
 }
 
 bool
-check_has_vector(HnswCheck *check, const SlotCopy *element)
+check_has_vector(GraphCheck *check, const SlotCopy *element)
 {
 	Assert(element->problem == NULL);
 	if (check->layout->vector_size == 0)

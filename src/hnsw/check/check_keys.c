@@ -19,7 +19,7 @@
 
 /* Checks that scans for a key's value find the key.  A key without elements need not be found. */
 static void
-verify_value(HnswCheck *check, NodeId key, const KeySlot *slot)
+verify_value(GraphCheck *check, NodeId key, const KeySlot *slot)
 {
 	MemoryContext old = MemoryContextSwitchTo(check->key_cxt);
 	Datum values[INDEX_MAX_KEYS];
@@ -48,7 +48,7 @@ verify_value(HnswCheck *check, NodeId key, const KeySlot *slot)
 
 /* Checks a key, and marks the elements in its list with MARK_LISTED: a CheckVisitor. */
 static void
-verify_key(HnswCheck *check, NodeId key, const Slot *key_slot, PageKind kind)
+verify_key(GraphCheck *check, NodeId key, const Slot *key_slot, PageKind kind)
 {
 	const KeySlot *slot = (const KeySlot *) key_slot;
 	KeyCursor cursor = {.key = key, .next = slot->newest};
@@ -71,7 +71,7 @@ verify_key(HnswCheck *check, NodeId key, const Slot *key_slot, PageKind kind)
 
 /* Checks an element without MARK_LISTED: a CheckVisitor. */
 static void
-verify_lost_element(HnswCheck *check, NodeId node, const Slot *slot, PageKind kind)
+verify_lost_element(GraphCheck *check, NodeId node, const Slot *slot, PageKind kind)
 {
 	NodeId key = *slot_key(check->layout, (Slot *) slot);
 
@@ -81,7 +81,7 @@ verify_lost_element(HnswCheck *check, NodeId node, const Slot *slot, PageKind ki
 }
 
 void
-check_keys(HnswCheck *check)
+check_keys(GraphCheck *check)
 {
 	if (check->key_columns == NULL)
 		return;
@@ -90,7 +90,7 @@ check_keys(HnswCheck *check)
 }
 
 bool
-check_row_key(HnswCheck *check, const SlotCopy *element, Datum *values, bool *isnull)
+check_row_key(GraphCheck *check, const SlotCopy *element, Datum *values, bool *isnull)
 {
 	MemoryContext old;
 	KeySlot *key;

@@ -54,7 +54,7 @@ first_nonzero(const void *from, const void *end)
  * the array is zero.
  */
 static void
-verify_links(HnswCheck *check, NodeId node, Slot *slot)
+verify_links(GraphCheck *check, NodeId node, Slot *slot)
 {
 	const PageLayout *layout = check->layout;
 	const NodeId *links = slot_links(layout, slot);
@@ -85,7 +85,7 @@ verify_links(HnswCheck *check, NodeId node, Slot *slot)
 
 /* Checks the transaction id with which VACUUM stamped a free slot. */
 static void
-verify_free_xid(HnswCheck *check, NodeId node, Slot *slot, const PageTail *tail)
+verify_free_xid(GraphCheck *check, NodeId node, Slot *slot, const PageTail *tail)
 {
 	uint64 freed = xid_from_stored(slot_freed(check->layout, tail->kind, slot));
 	uint64 next = U64FromFullTransactionId(ReadNextFullTransactionId());
@@ -108,7 +108,7 @@ is_valid_tid(const ItemPointerData *stored)
 }
 
 static void
-verify_element(HnswCheck *check, NodeId node, Slot *slot)
+verify_element(GraphCheck *check, NodeId node, Slot *slot)
 {
 	if (!slot_is_live(slot) && slot->next != NODE_NONE)
 		check_failed(check, node,
@@ -127,7 +127,7 @@ verify_element(HnswCheck *check, NodeId node, Slot *slot)
 }
 
 static void
-verify_upper(HnswCheck *check, NodeId node, Slot *slot)
+verify_upper(GraphCheck *check, NodeId node, Slot *slot)
 {
 	if (slot->state != SLOT_FREE && slot->u.base[2] != 0)
 		check_failed(check, node,
@@ -144,7 +144,7 @@ verify_upper(HnswCheck *check, NodeId node, Slot *slot)
 }
 
 static void
-verify_list(HnswCheck *check, NodeId node, const DuplicateSlot *list)
+verify_list(GraphCheck *check, NodeId node, const DuplicateSlot *list)
 {
 	if (list->state != SLOT_LIVE)
 		return;
@@ -162,7 +162,7 @@ verify_list(HnswCheck *check, NodeId node, const DuplicateSlot *list)
 }
 
 static void
-verify_key(HnswCheck *check, NodeId node, const KeySlot *key)
+verify_key(GraphCheck *check, NodeId node, const KeySlot *key)
 {
 	for (int i = 0; i < KEY_CHILDREN; i++)
 		if (key->children[i] == node)
@@ -174,7 +174,7 @@ verify_key(HnswCheck *check, NodeId node, const KeySlot *key)
 
 /* Checks a slot, and records its state, layer and key. */
 static void
-verify_slot(HnswCheck *check, NodeId node, Slot *slot, const PageTail *tail)
+verify_slot(GraphCheck *check, NodeId node, Slot *slot, const PageTail *tail)
 {
 	const SlotRule *rule = &slot_rules[tail->kind];
 	bool may_be_uniform = tail->kind == PAGE_ELEMENT && check->layout->included_size > 0;
@@ -215,7 +215,7 @@ verify_slot(HnswCheck *check, NodeId node, Slot *slot, const PageTail *tail)
  * in ascending order.
  */
 static void
-verify_run(HnswCheck *check, BlockNumber block, const PageTail *tail)
+verify_run(GraphCheck *check, BlockNumber block, const PageTail *tail)
 {
 	uint64 start = (uint64) tail->vector_block * PAGE_STREAM_SIZE + tail->vector_offset;
 	bool has_vectors = tail->kind == PAGE_ELEMENT && check->layout->vector_size > 0;
@@ -241,7 +241,7 @@ verify_run(HnswCheck *check, BlockNumber block, const PageTail *tail)
 }
 
 static void
-verify_node_page(HnswCheck *check, BlockNumber block)
+verify_node_page(GraphCheck *check, BlockNumber block)
 {
 	const PageLayout *layout = check->layout;
 	PageTail *tail = page_tail(check->common->page);
@@ -284,7 +284,7 @@ verify_node_page(HnswCheck *check, BlockNumber block)
 }
 
 void
-check_pages(HnswCheck *check)
+check_pages(GraphCheck *check)
 {
 	for (BlockNumber block = HNSWC_META_BLOCK; block < check->common->nblocks; block++)
 	{

@@ -23,7 +23,7 @@
 #include "seed.h"
 
 static void
-mark_reached(HnswCheck *check, NodeId node)
+mark_reached(GraphCheck *check, NodeId node)
 {
 	if (check_node(check, node) == 0 || (check->marks[node] & MARK_REACHED))
 		return;
@@ -32,7 +32,7 @@ mark_reached(HnswCheck *check, NodeId node)
 }
 
 static NodeId
-read_entry(HnswCheck *check, NodeId key)
+read_entry(GraphCheck *check, NodeId key)
 {
 	MetaPage meta;
 
@@ -43,7 +43,7 @@ read_entry(HnswCheck *check, NodeId key)
 }
 
 int
-check_entry(HnswCheck *check, NodeId key)
+check_entry(GraphCheck *check, NodeId key)
 {
 	const PageLayout *layout = check->layout;
 	SlotCopy *copy = check->to;
@@ -78,13 +78,13 @@ check_entry(HnswCheck *check, NodeId key)
 
 /* Sets check->any if a slot is dead: a CheckVisitor. */
 static void
-note_dead(HnswCheck *check, NodeId node, const Slot *slot, PageKind kind)
+note_dead(GraphCheck *check, NodeId node, const Slot *slot, PageKind kind)
 {
 	check->any |= slot->state == SLOT_DEAD;
 }
 
 void
-check_entry_layer(HnswCheck *check, NodeId node, const Slot *slot)
+check_entry_layer(GraphCheck *check, NodeId node, const Slot *slot)
 {
 	NodeId key = check->node_keys != NULL ? *slot_key(check->layout, (Slot *) slot) : NODE_NONE;
 	char *page = check->common->page;
@@ -114,7 +114,7 @@ check_entry_layer(HnswCheck *check, NodeId node, const Slot *slot)
 
 /* Marks the nodes to which a node leads: a CheckVisitor. */
 static void
-expand(HnswCheck *check, NodeId node, const Slot *slot, PageKind kind)
+expand(GraphCheck *check, NodeId node, const Slot *slot, PageKind kind)
 {
 	NodeId links[GRAPH_MAX_LINKS];
 	int n = links_read(slot_links(check->layout, (Slot *) slot),
@@ -129,7 +129,7 @@ expand(HnswCheck *check, NodeId node, const Slot *slot, PageKind kind)
 
 /* Counts an element without MARK_REACHED: a CheckVisitor. */
 static void
-count_unreachable(HnswCheck *check, NodeId node, const Slot *slot, PageKind kind)
+count_unreachable(GraphCheck *check, NodeId node, const Slot *slot, PageKind kind)
 {
 	check->common->counts.unreachable += check_complete(check, slot);
 }
@@ -140,7 +140,7 @@ count_unreachable(HnswCheck *check, NodeId node, const Slot *slot, PageKind kind
  * algorithm 3.4.2 S).
  */
 static void
-choose_elements(HnswCheck *check)
+choose_elements(GraphCheck *check)
 {
 	int64 left = check->common->counts.elements;
 	int64 wanted = Min(check->common->searches, left);
@@ -166,7 +166,7 @@ choose_elements(HnswCheck *check)
  * than itself, and with codes of few bits.
  */
 static void
-search_element(HnswCheck *check, NodeId node, const Slot *slot, PageKind kind)
+search_element(GraphCheck *check, NodeId node, const Slot *slot, PageKind kind)
 {
 	PageStore *pages = check->pages;
 	GraphSearch *search = check->search;
@@ -197,7 +197,7 @@ search_element(HnswCheck *check, NodeId node, const Slot *slot, PageKind kind)
 }
 
 void
-check_reach(HnswCheck *check)
+check_reach(GraphCheck *check)
 {
 	do
 	{

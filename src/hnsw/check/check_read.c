@@ -11,7 +11,7 @@
 #include "miscadmin.h"
 
 void
-check_each_slot(HnswCheck *check, uint32 kinds, uint8 mask, uint8 value, CheckVisitor visit)
+check_each_slot(GraphCheck *check, uint32 kinds, uint8 mask, uint8 value, CheckVisitor visit)
 {
 	const PageLayout *layout = check->layout;
 
@@ -44,7 +44,7 @@ check_each_slot(HnswCheck *check, uint32 kinds, uint8 mask, uint8 value, CheckVi
 }
 
 SlotCopy *
-check_slot_create(HnswCheck *check)
+check_slot_create(GraphCheck *check)
 {
 	SlotCopy *copy = palloc0(sizeof(SlotCopy));
 
@@ -53,7 +53,7 @@ check_slot_create(HnswCheck *check)
 }
 
 bool
-check_slot_read(HnswCheck *check, SlotCopy *copy, NodeId node, PageKind kind)
+check_slot_read(GraphCheck *check, SlotCopy *copy, NodeId node, PageKind kind)
 {
 	const PageLayout *layout = check->layout;
 	BlockNumber block = node_block(layout, node);
@@ -110,7 +110,7 @@ check_key_problem(const PageLayout *layout, Slot *slot)
 }
 
 bool
-check_row_visible(HnswCheck *check, const ItemPointerData *tid)
+check_row_visible(GraphCheck *check, const ItemPointerData *tid)
 {
 	IndexFetchTableData *fetch;
 	ItemPointerData at = tid_unmarked(tid);
@@ -130,7 +130,7 @@ check_row_visible(HnswCheck *check, const ItemPointerData *tid)
 }
 
 bool
-check_complete(HnswCheck *check, const Slot *slot)
+check_complete(GraphCheck *check, const Slot *slot)
 {
 	if (slot->layer > 0)
 	{

@@ -31,7 +31,7 @@ is_row(const ItemPointerData *stored, const IndexedRow *row)
  * is not NULL, counts only rows with these included columns.
  */
 static int
-node_has_row(HnswCheck *check, IndexedRow *row, const char *included)
+node_has_row(GraphCheck *check, IndexedRow *row, const char *included)
 {
 	const PageLayout *layout = check->layout;
 	PageKind kind = check->kinds[node_block(layout, row->node)];
@@ -55,7 +55,7 @@ node_has_row(HnswCheck *check, IndexedRow *row, const char *included)
 
 /* Checks that the index has each row once, and that its block exists. */
 static void
-check_each_once(HnswCheck *check)
+check_each_once(GraphCheck *check)
 {
 	BlockNumber nblocks = RelationGetNumberOfBlocks(check->common->heap);
 
@@ -84,7 +84,7 @@ check_each_once(HnswCheck *check)
 
 /* Raises the error that the row map's entry for an element's row is `entry`, not the element. */
 static void
-report_map_entry(HnswCheck *check, IndexedRow *row, const MapCursor *cursor, NodeId entry)
+report_map_entry(GraphCheck *check, IndexedRow *row, const MapCursor *cursor, NodeId entry)
 {
 	SlotCopy *copy = check->to;
 
@@ -107,7 +107,7 @@ report_map_entry(HnswCheck *check, IndexedRow *row, const MapCursor *cursor, Nod
  * of them.
  */
 static void
-check_map(HnswCheck *check)
+check_map(GraphCheck *check)
 {
 	MapCursor cursor = {0};
 	SlotCopy *copy = check->to;
@@ -133,7 +133,7 @@ static void
 verify_row(IndexCheck *common, IndexedRow *row, const IndexRow *values, const char *problem,
 		   void *arg)
 {
-	HnswCheck *check = arg;
+	GraphCheck *check = arg;
 	const ItemPointerData *tid = &row->tid;
 	SlotCopy *element = check->from;
 	bool has_row;
@@ -169,7 +169,7 @@ verify_row(IndexCheck *common, IndexedRow *row, const IndexRow *values, const ch
 }
 
 void
-check_rows(HnswCheck *check)
+check_rows(GraphCheck *check)
 {
 	check_sort_rows(check->common);
 	check_each_once(check);

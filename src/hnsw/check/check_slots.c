@@ -125,7 +125,7 @@ ref_problem(const PageLayout *layout, RefKind ref, const SlotCopy *from, const S
  * the reference any more.  Raises an error if the reference is wrong.
  */
 static NodeId
-check_reference(HnswCheck *check, NodeId node, PageKind kind, RefKind ref, int i)
+check_reference(GraphCheck *check, NodeId node, PageKind kind, RefKind ref, int i)
 {
 	const PageLayout *layout = check->layout;
 	SlotCopy *from = check->from;
@@ -153,7 +153,7 @@ check_reference(HnswCheck *check, NodeId node, PageKind kind, RefKind ref, int i
 }
 
 static void
-check_links(HnswCheck *check, NodeId node, Slot *slot, PageKind kind)
+check_links(GraphCheck *check, NodeId node, Slot *slot, PageKind kind)
 {
 	const PageLayout *layout = check->layout;
 	NodeId links[GRAPH_MAX_LINKS];
@@ -179,7 +179,7 @@ check_links(HnswCheck *check, NodeId node, Slot *slot, PageKind kind)
 
 /* Checks the references of a live upper node to its element and to the node one layer lower. */
 static void
-check_down(HnswCheck *check, NodeId node)
+check_down(GraphCheck *check, NodeId node)
 {
 	NodeId below;
 
@@ -198,7 +198,7 @@ check_down(HnswCheck *check, NodeId node)
 
 /* Checks that the rows of a list have the included values of their element, if it says so. */
 static void
-check_uniform(HnswCheck *check, NodeId element, Slot *slot, DuplicateSlot *list)
+check_uniform(GraphCheck *check, NodeId element, Slot *slot, DuplicateSlot *list)
 {
 	for (int i = 0; i < list->count && slot->uniform; i++)
 		if (!slot_has_included(check->layout, slot, duplicate_included(check->layout, list, i)) &&
@@ -211,7 +211,7 @@ check_uniform(HnswCheck *check, NodeId element, Slot *slot, DuplicateSlot *list)
 
 /* Checks an element's lists of duplicates, and marks them with MARK_LISTED. */
 static void
-check_lists_of(HnswCheck *check, NodeId element, Slot *slot)
+check_lists_of(GraphCheck *check, NodeId element, Slot *slot)
 {
 	ChainGuard guard = {0};
 	NodeId list = check_reference(check, element, PAGE_ELEMENT, REF_LIST, 0);
@@ -231,7 +231,7 @@ check_lists_of(HnswCheck *check, NodeId element, Slot *slot)
  * are read once more, as a scan reads them, because they may have changed since.
  */
 static void
-check_lost_list(HnswCheck *check, NodeId node, const Slot *slot, PageKind kind)
+check_lost_list(GraphCheck *check, NodeId node, const Slot *slot, PageKind kind)
 {
 	const DuplicateSlot *list = (const DuplicateSlot *) slot;
 	const PageLayout *layout = check->layout;
@@ -258,7 +258,7 @@ check_lost_list(HnswCheck *check, NodeId node, const Slot *slot, PageKind kind)
 
 /* Checks a node and the slots that it refers to: a CheckVisitor. */
 static void
-check_node_references(HnswCheck *check, NodeId node, const Slot *slot, PageKind kind)
+check_node_references(GraphCheck *check, NodeId node, const Slot *slot, PageKind kind)
 {
 	check_links(check, node, (Slot *) slot, kind);
 	if (!slot_is_live(slot))
@@ -281,7 +281,7 @@ check_node_references(HnswCheck *check, NodeId node, const Slot *slot, PageKind 
 }
 
 void
-check_references(HnswCheck *check)
+check_references(GraphCheck *check)
 {
 	check_each_slot(check, 1 << PAGE_ELEMENT | 1 << PAGE_UPPER, 0, 0, check_node_references);
 	check_each_slot(check, 1 << PAGE_DUPLICATE, MARK_LISTED, 0, check_lost_list);

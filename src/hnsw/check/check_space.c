@@ -28,7 +28,7 @@
  * otherwise the reason, as a clause that follows the block number in a message.
  */
 static const char *
-read_tail(HnswCheck *check, BlockNumber block, PageKind kind, PageTail *tail)
+read_tail(GraphCheck *check, BlockNumber block, PageKind kind, PageTail *tail)
 {
 	BlockNumber nblocks = RelationGetNumberOfBlocks(check->common->index);
 	Buffer buffer;
@@ -52,7 +52,7 @@ read_tail(HnswCheck *check, BlockNumber block, PageKind kind, PageTail *tail)
  * problem, as the predicate of a sentence about the list, or NULL.
  */
 static const char *
-free_list_problem(HnswCheck *check, PageKind kind, const MetaPage *meta)
+free_list_problem(GraphCheck *check, PageKind kind, const MetaPage *meta)
 {
 	BlockNumber nblocks = RelationGetNumberOfBlocks(check->common->index);
 	uint8 *on = palloc_extended(nblocks, MCXT_ALLOC_HUGE | MCXT_ALLOC_ZERO);
@@ -87,7 +87,7 @@ free_list_problem(HnswCheck *check, PageKind kind, const MetaPage *meta)
 
 /* Checks the free list of a kind, and the page to which new slots are added. */
 static void
-check_free_space(HnswCheck *check, PageKind kind)
+check_free_space(GraphCheck *check, PageKind kind)
 {
 	MetaPage meta;
 	PageTail tail;
@@ -113,7 +113,7 @@ check_free_space(HnswCheck *check, PageKind kind)
 
 /* Checks that a statistic on the meta page is finite and at least `min`. */
 static void
-verify_statistic(HnswCheck *check, const char *name, double value, double min)
+verify_statistic(GraphCheck *check, const char *name, double value, double min)
 {
 	if (!(value >= min && value < INFINITY))
 		page_corrupted(check->common->index, HNSWC_META_BLOCK,
@@ -122,7 +122,7 @@ verify_statistic(HnswCheck *check, const char *name, double value, double min)
 
 /* Checks the fields of the meta page that other functions do not read. */
 static void
-check_meta(HnswCheck *check)
+check_meta(GraphCheck *check)
 {
 	Relation index = check->common->index;
 	MetaPage meta;
@@ -137,7 +137,7 @@ check_meta(HnswCheck *check)
 					   meta.entry);
 	verify_statistic(check, "tuples", meta.tuples, 0);
 	verify_statistic(check, "norm", meta.reach.norm, 0);
-	for (int i = 0; i < GRAPH_REACH_OCTAVES; i++)
+	for (int i = 0; i < REACH_OCTAVES; i++)
 		verify_statistic(check, "reach", meta.reach.octaves[i],
 						 i > 0 ? meta.reach.octaves[i - 1] : 0);
 	page_check_field(index, HNSWC_META_BLOCK, "vector_offset", meta.vector_offset, 0,
@@ -154,7 +154,7 @@ check_meta(HnswCheck *check)
 }
 
 void
-check_space(HnswCheck *check)
+check_space(GraphCheck *check)
 {
 	check_meta(check);
 	for (int kind = 0; kind < PAGE_NODE_KINDS; kind++)

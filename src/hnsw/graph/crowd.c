@@ -67,7 +67,7 @@ graph_crowd_create(GraphStore *store)
 	crowd->base_memory = cacheline_alloc(code_query_size(store->quantizer));
 	if (store->metric->is_product)
 		crowd->other_memory = cacheline_alloc(code_query_size(store->quantizer));
-	crowd->scratch = cacheline_alloc(quantizer_scratch_size(store->quantizer));
+	crowd->scratch = cacheline_alloc(code_scratch_size(store->quantizer));
 	return crowd;
 }
 
@@ -79,7 +79,7 @@ crowd_length(GraphCrowd *crowd, const void *code)
 
 	if (!crowd->store->metric->is_product)
 		return 0;
-	own = quantizer_query_code(crowd->store->quantizer, crowd->other_memory, code, crowd->scratch);
+	own = code_query_from_code(crowd->store->quantizer, crowd->other_memory, code, crowd->scratch);
 	return sqrtf(-code_distance(own, code, NULL));
 }
 
@@ -87,7 +87,7 @@ static void
 crowd_set_base(GraphCrowd *crowd, const void *code)
 {
 	crowd->base =
-		quantizer_query_code(crowd->store->quantizer, crowd->base_memory, code, crowd->scratch);
+		code_query_from_code(crowd->store->quantizer, crowd->base_memory, code, crowd->scratch);
 	crowd->base_length = crowd_length(crowd, code);
 }
 

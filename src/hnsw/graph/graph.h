@@ -307,7 +307,7 @@ extern void graph_crowd_thin(GraphCrowd *crowd, const GraphSearch *search, Candi
  * in the graph and determines the number of searches. All of *reach is 0 if the graph is too small,
  * or if distances are inner products of vectors that differ in length.
  */
-extern void graph_reach_measure(GraphStore *store, int dims, double elements, GraphReach *reach);
+extern void graph_reach_measure(GraphStore *store, int dims, double elements, SearchReach *reach);
 
 /* select_neighbors.c */
 

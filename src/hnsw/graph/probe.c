@@ -11,14 +11,14 @@ GraphProbe *
 graph_probe_create(GraphStore *store, int dims)
 {
 	GraphProbe *probe = palloc0(sizeof(GraphProbe));
-	Size scratch_size = quantizer_scratch_size(store->quantizer);
+	Size scratch_size = code_scratch_size(store->quantizer);
 
 	probe->store = store;
 	probe->dims = dims;
 	probe->query_memory = cacheline_alloc(code_query_size(store->quantizer));
 	if (store->vector_quantizer != NULL)
 	{
-		scratch_size = Max(scratch_size, quantizer_scratch_size(store->vector_quantizer));
+		scratch_size = Max(scratch_size, code_scratch_size(store->vector_quantizer));
 		probe->vector_query_memory = cacheline_alloc(code_query_size(store->vector_quantizer));
 	}
 	probe->scratch = cacheline_alloc(scratch_size);
@@ -33,10 +33,10 @@ graph_probe_vector(GraphProbe *probe, const float *vector)
 
 	probe->query.length = (float) distance_length(vector, probe->dims);
 	probe->query.by_code =
-		quantizer_query(store->quantizer, probe->query_memory, vector, probe->scratch);
+		code_query(store->quantizer, probe->query_memory, vector, probe->scratch);
 	if (store->vector_quantizer != NULL)
-		probe->query.by_vector = quantizer_query(
-			store->vector_quantizer, probe->vector_query_memory, vector, probe->scratch);
+		probe->query.by_vector =
+			code_query(store->vector_quantizer, probe->vector_query_memory, vector, probe->scratch);
 }
 
 bool
@@ -50,8 +50,8 @@ graph_probe_node(GraphProbe *probe, NodeId node, int layer)
 	store->codes(store, layer, &node, 1, by_vector, &code);
 	if (code == NULL)
 		return false;
-	quantizer_decode(by_vector ? store->vector_quantizer : store->quantizer, code, probe->vector,
-					 probe->scratch);
+	code_decode(by_vector ? store->vector_quantizer : store->quantizer, code, probe->vector,
+				probe->scratch);
 	graph_probe_vector(probe, probe->vector);
 	return true;
 }

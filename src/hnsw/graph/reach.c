@@ -31,7 +31,7 @@
 /* Maximum number of random elements per sample, since some may give none. */
 #define TRIES 2
 #define REACH_RANK 10
-#define WIDEST_EF (REACH_RANK << GRAPH_REACH_OCTAVES)
+#define WIDEST_EF (REACH_RANK << REACH_OCTAVES)
 /* Number of distances stored per sample: the element's nearest neighbors, without itself. */
 #define SAMPLE_SIZE (GRAPH_REACH_MAX_FACTOR * WIDEST_EF)
 /*
@@ -159,7 +159,7 @@ reach_for(const ReachMeasurement *measure, int ef, float min)
 }
 
 void
-graph_reach_measure(GraphStore *store, int dims, double elements, GraphReach *reach)
+graph_reach_measure(GraphStore *store, int dims, double elements, SearchReach *reach)
 {
 	int wanted = (int) Max(MIN_SAMPLES, Min(MAX_SAMPLES, elements / ELEMENTS_PER_SAMPLE));
 	ReachMeasurement measure = {.store = store, .dims = dims};
@@ -182,6 +182,6 @@ graph_reach_measure(GraphStore *store, int dims, double elements, GraphReach *re
 		if (reach->norm == 0)
 			return;
 	}
-	for (int i = 0; i < GRAPH_REACH_OCTAVES; i++)
+	for (int i = 0; i < REACH_OCTAVES; i++)
 		min = reach->octaves[i] = reach_for(&measure, REACH_RANK << (i + 1), min);
 }

@@ -54,12 +54,12 @@ graph_select_create(GraphStore *store, int max_candidates)
 {
 	GraphSelect *select = palloc0(sizeof(GraphSelect));
 	Size query_size = code_query_size(store->quantizer);
-	Size scratch_size = quantizer_scratch_size(store->quantizer);
+	Size scratch_size = code_scratch_size(store->quantizer);
 
 	if (store->vector_quantizer != NULL)
 	{
 		query_size = Max(query_size, code_query_size(store->vector_quantizer));
-		scratch_size = Max(scratch_size, quantizer_scratch_size(store->vector_quantizer));
+		scratch_size = Max(scratch_size, code_scratch_size(store->vector_quantizer));
 	}
 	select->store = store;
 	select->query_memory = cacheline_alloc(query_size);
@@ -103,7 +103,7 @@ passes(GraphSelect *select, float dist, const void *code, const float *row, int 
 	bool pass = true;
 
 	if (row == NULL && n > 0)
-		query = quantizer_query_code(select_quantizer(select), select->query_memory, code,
+		query = code_query_from_code(select_quantizer(select), select->query_memory, code,
 									 select->scratch);
 	for (int from = 0; from < n && pass; from += BATCH)
 	{
@@ -147,7 +147,7 @@ matrix_row(GraphSelect *select, int i)
 		int n = Min(PANEL_QUERIES, matrix->columns.n - i);
 
 		for (int j = 0; j < n; j++)
-			queries[j] = quantizer_query_code(select->store->quantizer, matrix->query_memory[j],
+			queries[j] = code_query_from_code(select->store->quantizer, matrix->query_memory[j],
 											  select->codes[i + j], select->scratch);
 		code_matrix(queries, n, &matrix->columns, i + n, matrix->dist);
 	}
@@ -303,7 +303,7 @@ select_base(GraphSelect *select, const SelectAround *around)
 	store->codes(store, around->layer, &around->base, 1, select->by_vectors, &code);
 	if (code == NULL)
 		return NULL;
-	return quantizer_query_code(select_quantizer(select), select->query_memory, code,
+	return code_query_from_code(select_quantizer(select), select->query_memory, code,
 								select->scratch);
 }
 

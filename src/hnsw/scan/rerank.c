@@ -19,7 +19,7 @@
 
 /* Returns true if the scan searches the graph of a key. */
 static bool
-is_key_wanted(const HnswScan *so, NodeId key)
+is_key_wanted(const VectorScan *so, NodeId key)
 {
 	GraphSource *graph = graph_source(so);
 	int from = 0;
@@ -44,7 +44,7 @@ is_key_wanted(const HnswScan *so, NodeId key)
  * re-ranked only prove that they are not among the nearest.
  */
 static bool
-is_row_expected(const HnswScan *so, const Candidate *candidate)
+is_row_expected(const VectorScan *so, const Candidate *candidate)
 {
 	return so->filter != NULL ||
 		   candidate - so->queue.candidates < so->order.first + (double) so->order.nreturned;
@@ -52,7 +52,7 @@ is_row_expected(const HnswScan *so, const Candidate *candidate)
 
 /* Re-ranks n elements by their rows in the table, and adds these to the results. */
 static void
-rerank_in_table(HnswScan *so, const Candidate *candidates, const ElementRef *refs, int n)
+rerank_in_table(VectorScan *so, const Candidate *candidates, const ElementRef *refs, int n)
 {
 	for (int i = 0; i < n; i++)
 		if (refs[i].valid && ItemPointerIsValid(&refs[i].row.heap_tid))
@@ -64,7 +64,7 @@ rerank_in_table(HnswScan *so, const Candidate *candidates, const ElementRef *ref
 }
 
 void
-rerank_candidates(HnswScan *so, const Candidate *candidates, int n)
+rerank_candidates(VectorScan *so, const Candidate *candidates, int n)
 {
 	GraphSource *graph = graph_source(so);
 	bool has_vectors = so->query.given && so->state->vector_quantizer != NULL;
@@ -107,7 +107,7 @@ rerank_candidates(HnswScan *so, const Candidate *candidates, int n)
 void
 rerank_read_bounds(void *arg, Candidate *candidates, int n)
 {
-	const HnswScan *so = arg;
+	const VectorScan *so = arg;
 	GraphSource *graph = graph_source(so);
 	bool has_bounds =
 		so->query.given && so->state->vector_quantizer != NULL && so->type->sketch_dims == 0;
@@ -139,7 +139,7 @@ rerank_read_bounds(void *arg, Candidate *candidates, int n)
 int
 rerank_read_duplicates(void *arg, DuplicateCursor *cursor, const ItemPointerData **tids)
 {
-	const HnswScan *so = arg;
+	const VectorScan *so = arg;
 	GraphSource *graph = graph_source(so);
 	int size = so->state->shape.included_size;
 	int n = duplicates_next(&graph->pages->reader, cursor, graph->tids,

@@ -35,7 +35,7 @@ typedef struct SharedElement
 
 typedef struct SetScan
 {
-	HnswScan *so;
+	VectorScan *so;
 	RowBatch batches[2];
 	int filling;            /* which batch is being filled; the other one is being fetched */
 	StringInfoData shared;  /* SharedElement */
@@ -52,7 +52,7 @@ add_missing(SetScan *set, const ItemPointerData *tid)
 static void
 estimate_batch(SetScan *set, RowBatch *batch)
 {
-	HnswScan *so = set->so;
+	VectorScan *so = set->so;
 	GraphSource *graph = graph_source(so);
 	Candidate *out = queue_reserve(&so->queue, batch->n);
 	int nout = 0;
@@ -137,7 +137,7 @@ shared_compare(const void *a, const void *b)
 static void
 add_shared(SetScan *set, RowSet *missing)
 {
-	HnswScan *so = set->so;
+	VectorScan *so = set->so;
 	GraphSource *graph = graph_source(so);
 	SharedElement *shared = (SharedElement *) set->shared.data;
 	int n = set->shared.len / (int) sizeof(SharedElement);
@@ -173,7 +173,7 @@ add_shared(SetScan *set, RowSet *missing)
 }
 
 void
-lookup_set(HnswScan *so)
+lookup_set(VectorScan *so)
 {
 	MemoryContext old;
 	SetScan *set;

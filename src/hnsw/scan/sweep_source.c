@@ -21,7 +21,7 @@
 
 /* Makes an element a candidate; returns false if none of its rows can be returned. */
 static bool
-read_slot(const HnswScan *so, NodeId node, Slot *slot, Candidate *out)
+read_slot(const VectorScan *so, NodeId node, Slot *slot, Candidate *out)
 {
 	const PageLayout *layout = &graph_state(so->state)->layout;
 	bool single = slot->next == NODE_NONE;
@@ -49,7 +49,7 @@ read_slot(const HnswScan *so, NodeId node, Slot *slot, Candidate *out)
 
 /* Reads the elements of a page; returns how many candidates there are. */
 static int
-read_page(const HnswScan *so, BlockNumber block, Page page, Candidate *out)
+read_page(const VectorScan *so, BlockNumber block, Page page, Candidate *out)
 {
 	const PageLayout *layout = &graph_state(so->state)->layout;
 	uint32 used = Min(page_tail(page)->used, layout->slots_per_page);
@@ -66,7 +66,7 @@ read_page(const HnswScan *so, BlockNumber block, Page page, Candidate *out)
 
 /* Reads the next page that has candidates; returns how many there are. */
 static int
-read_pages(Sweep *sweep, HnswScan *so, Candidate *out)
+read_pages(Sweep *sweep, VectorScan *so, Candidate *out)
 {
 	PageReader *reader = &graph_source(so)->pages->reader;
 	int n = 0;
@@ -90,7 +90,7 @@ read_pages(Sweep *sweep, HnswScan *so, Candidate *out)
 
 /* Reads the next elements of the scan's keys, at most as many as fit a page. */
 static int
-read_keys(Sweep *sweep, HnswScan *so, Candidate *out)
+read_keys(Sweep *sweep, VectorScan *so, Candidate *out)
 {
 	GraphSource *graph = graph_source(so);
 	PageReader *reader = &graph->pages->reader;
@@ -121,7 +121,7 @@ read_keys(Sweep *sweep, HnswScan *so, Candidate *out)
 }
 
 void
-sweep_begin(Sweep *sweep, HnswScan *so)
+sweep_begin(Sweep *sweep, VectorScan *so)
 {
 	MemoryContext old = MemoryContextSwitchTo(so->scan_cxt);
 
@@ -142,7 +142,7 @@ sweep_begin(Sweep *sweep, HnswScan *so)
 }
 
 bool
-sweep_advance(Sweep *sweep, HnswScan *so)
+sweep_advance(Sweep *sweep, VectorScan *so)
 {
 	int n;
 

@@ -10,8 +10,8 @@
 /* Number of candidates that a search looks for, per wanted row. */
 #define WIDTH_PER_ROW 1.15
 
-/* Below a rank node, ef_search is at least half the square root of the rows, up to this. */
-#define MAX_RANK_WIDTH 500
+/* Below a score node, ef_search is at least half the square root of the rows, up to this. */
+#define MAX_SCORE_WIDTH 500
 
 double
 search_cost(int m, double width, double rows)
@@ -32,14 +32,14 @@ search_width(int ef_search, double wanted, double selectivity, double planned)
 }
 
 double
-scan_width(const HnswScan *so, double wanted, double selectivity)
+scan_width(const VectorScan *so, double wanted, double selectivity)
 {
 	double planned = scan_planned_selectivity(so);
 	int ef_search = so->settings.ef_search;
 
 	/* in a large graph, the default width misses too many of the rows with the best scores */
-	if (so->nodes.rank != NULL)
-		ef_search = Max(ef_search, (int) Min(sqrt(so->nrows) / 2, MAX_RANK_WIDTH));
+	if (so->nodes.score != NULL)
+		ef_search = Max(ef_search, (int) Min(sqrt(so->nrows) / 2, MAX_SCORE_WIDTH));
 	/*
 	 * A wide search misses fewer nodes of the graph, but the errors of coarse codes remain. So the
 	 * width has to grow faster with the number of rows that do not pass.

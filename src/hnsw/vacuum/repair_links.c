@@ -37,7 +37,7 @@
 /* The state of graph_vacuum_repair(). */
 typedef struct Repairer
 {
-	HnswVacuum *vacuum;
+	GraphVacuum *vacuum;
 	GraphRepair *repair;
 	GraphInsert *insert;
 	GraphProbe *probe;
@@ -56,12 +56,12 @@ typedef struct Repairer
 static bool
 is_dead(NodeId node, void *arg)
 {
-	return node_set_has(&((HnswVacuum *) arg)->dead, node);
+	return node_set_has(&((GraphVacuum *) arg)->dead, node);
 }
 
 /* Returns the graph of a node if it has dead nodes, else NULL. */
 static GraphToRepair *
-find_graph(HnswVacuum *vacuum, Slot *slot)
+find_graph(GraphVacuum *vacuum, Slot *slot)
 {
 	const PageLayout *layout = vacuum->layout;
 	NodeId key = layout->key_offset > 0 ? *slot_key(layout, slot) : NODE_NONE;
@@ -71,7 +71,7 @@ find_graph(HnswVacuum *vacuum, Slot *slot)
 
 /* Returns the first element of a key's list, from `element` on, that is not dead. */
 static NodeId
-skip_dead(HnswVacuum *vacuum, NodeId key, NodeId element)
+skip_dead(GraphVacuum *vacuum, NodeId key, NodeId element)
 {
 	KeyCursor cursor = {.key = key, .next = element};
 
@@ -87,7 +87,7 @@ skip_dead(HnswVacuum *vacuum, NodeId key, NodeId element)
 
 /* Removes dead elements from the start of a key's list. */
 static void
-repair_newest(HnswVacuum *vacuum, NodeId key)
+repair_newest(GraphVacuum *vacuum, NodeId key)
 {
 	Size field = offsetof(KeySlot, newest);
 	NodeId newest;
@@ -99,7 +99,7 @@ repair_newest(HnswVacuum *vacuum, NodeId key)
 
 /* Removes dead elements from a key's list, between a live element and the next live one. */
 static void
-repair_older(HnswVacuum *vacuum, NodeId element)
+repair_older(GraphVacuum *vacuum, NodeId element)
 {
 	const PageLayout *layout = vacuum->layout;
 	Slot *slot;
@@ -116,7 +116,7 @@ repair_older(HnswVacuum *vacuum, NodeId element)
 static void
 repair_node(Repairer *repairer, NodeId node, Slot *slot)
 {
-	HnswVacuum *vacuum = repairer->vacuum;
+	GraphVacuum *vacuum = repairer->vacuum;
 	const PageLayout *layout = vacuum->layout;
 	GraphToRepair *graph = slot_is_live(slot) ? find_graph(vacuum, slot) : NULL;
 	NodeId links[GRAPH_MAX_LINKS];
@@ -152,7 +152,7 @@ has_nodes(uint8 kind)
 static void
 repair_page(Repairer *repairer, BlockNumber block)
 {
-	HnswVacuum *vacuum = repairer->vacuum;
+	GraphVacuum *vacuum = repairer->vacuum;
 	Buffer buffer = reader_lock_any(vacuum->reader, block, BUFFER_LOCK_SHARE);
 	PGAlignedBlock copy;
 	uint32 used;
@@ -176,7 +176,7 @@ repair_page(Repairer *repairer, BlockNumber block)
  * Returns true if it was dead. Also updates the number of elements of the graph's key.
  */
 static bool
-repair_entry(HnswVacuum *vacuum, GraphToRepair *graph)
+repair_entry(GraphVacuum *vacuum, GraphToRepair *graph)
 {
 	GraphStore *store = &vacuum->pages->store;
 	Size count = offsetof(KeySlot, count);
@@ -211,7 +211,7 @@ repair_entry(HnswVacuum *vacuum, GraphToRepair *graph)
 static bool
 repair_links(Repairer *repairer)
 {
-	HnswVacuum *vacuum = repairer->vacuum;
+	GraphVacuum *vacuum = repairer->vacuum;
 	HASH_SEQ_STATUS seq;
 	GraphToRepair *graph;
 	BlockNumber nblocks;
@@ -243,7 +243,7 @@ repair_links(Repairer *repairer)
 static bool
 connect_node(Repairer *repairer, NodeId node)
 {
-	HnswVacuum *vacuum = repairer->vacuum;
+	GraphVacuum *vacuum = repairer->vacuum;
 	Slot *slot;
 	Buffer buffer = node_pin(vacuum->reader, node, PAGE_ANY_NODE, &slot);
 	int layer = slot->layer;
@@ -259,11 +259,11 @@ connect_node(Repairer *repairer, NodeId node)
 	return true;
 }
 
-/* TraversalTargets for the live nodes of all layers. `arg` is the HnswVacuum. */
+/* TraversalTargets for the live nodes of all layers. `arg` is the GraphVacuum. */
 static int
 live_targets(void *arg, NodeId node, NodeId *targets)
 {
-	HnswVacuum *vacuum = arg;
+	GraphVacuum *vacuum = arg;
 	const PageLayout *layout = vacuum->layout;
 	Slot *slot;
 	Buffer buffer = node_lock_slot(vacuum->reader, node, PAGE_ANY_NODE, BUFFER_LOCK_SHARE, &slot);
@@ -284,7 +284,7 @@ live_targets(void *arg, NodeId node, NodeId *targets)
 static bool
 connect_unreached(Repairer *repairer)
 {
-	HnswVacuum *vacuum = repairer->vacuum;
+	GraphVacuum *vacuum = repairer->vacuum;
 	GraphStore *store = &vacuum->pages->store;
 	HASH_SEQ_STATUS seq;
 	GraphToRepair *graph;
@@ -320,7 +320,7 @@ connect_unreached(Repairer *repairer)
 }
 
 void
-graph_vacuum_repair(HnswVacuum *vacuum)
+graph_vacuum_repair(GraphVacuum *vacuum)
 {
 	GraphStore *store = &vacuum->pages->store;
 	const IndexShape *shape = &vacuum->reader->state->shape;

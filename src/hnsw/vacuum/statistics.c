@@ -56,7 +56,7 @@ void
 statistics_compute(Relation index, double tuples, IndexStatistics *statistics)
 {
 	IndexState *state = state_get(index);
-	GraphReach *reach = &statistics->reach;
+	SearchReach *reach = &statistics->reach;
 	MemoryContext cxt =
 		AllocSetContextCreate(CurrentMemoryContext, "hnsw statistics", ALLOCSET_DEFAULT_SIZES);
 	MemoryContext old = MemoryContextSwitchTo(cxt);

@@ -103,8 +103,8 @@ rewrite_query(Node *node, void *arg)
 		return false;
 	if (!IsA(node, Query))
 		return expression_tree_walker(node, rewrite_query, outer);
-	rewrite_limit_ranks(&level);
-	rewrite_order_by_rank(&level);
+	rewrite_limit_windows(&level);
+	rewrite_order_by_window(&level);
 	if (expr_has_distance(order_first_key(query)) && !order_is_too_deep(query))
 	{
 		order_by_unrounded(&level);

@@ -81,9 +81,9 @@ extern PlannerGlobal *rewrite_inline_functions(Query *parse);
  * Replaces ORDER BY rank by an order by the distance and then the rank, if `rank` numbers the rows
  * by their distance.
  */
-extern void rewrite_order_by_rank(const QueryLevel *level);
+extern void rewrite_order_by_window(const QueryLevel *level);
 /* For WHERE rank <= k, adds a LIMIT to the subquery that numbers its rows by their distance. */
-extern void rewrite_limit_ranks(const QueryLevel *level);
+extern void rewrite_limit_windows(const QueryLevel *level);
 
 /* The following functions expect that order_first_key() finds a distance. */
 

@@ -88,7 +88,7 @@ order_with_distance(const Query *query, List *order)
 }
 
 void
-rewrite_order_by_rank(const QueryLevel *level)
+rewrite_order_by_window(const QueryLevel *level)
 {
 	Query *query = level->query;
 	SortGroupClause *first;
@@ -177,7 +177,7 @@ limit_rank(const QueryLevel *outer, Node *condition)
 }
 
 void
-rewrite_limit_ranks(const QueryLevel *level)
+rewrite_limit_windows(const QueryLevel *level)
 {
 	const Query *query = level->query;
 	ListCell *cell;

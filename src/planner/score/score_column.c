@@ -97,7 +97,7 @@ is_nullable(const PlannerInfo *root, const RelOptInfo *rel)
 }
 
 ValueRange
-rank_column_range(const Var *joined, void *arg)
+score_column_range(const Var *joined, void *arg)
 {
 	PlannerInfo *root = arg;
 	const RelOptInfo *rel = root->simple_rel_array[joined->varno];

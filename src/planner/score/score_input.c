@@ -1,5 +1,5 @@
 /*
- * score_input.c: makes the input of a rank node: the rows of a query level, nearest first.
+ * score_input.c: makes the input of a score node: the rows of a query level, nearest first.
  *
  * The planner has made its paths for another order, and could not use paths that lack rows. So the
  * table with the vectors, its partitions and the joins are planned once more, for a copy of the
@@ -29,7 +29,7 @@
 typedef struct InputPlanning
 {
 	PlannerInfo *root; /* the plain search */
-	const RankInput *input;
+	const ScoreInput *input;
 	int eclass;  /* position of the distance in root->eq_classes */
 	List *saved; /* copies of the RelOptInfos, from before their paths were replaced */
 	double budget;
@@ -38,7 +38,7 @@ typedef struct InputPlanning
 static bool replace_paths(InputPlanning *planning, RelOptInfo *rel, PathTarget *target);
 
 PathKey *
-rank_pathkey(PlannerInfo *root, Node *expr, bool descending, bool nulls_first)
+score_pathkey(PlannerInfo *root, Node *expr, bool descending, bool nulls_first)
 {
 	Oid less = lookup_type_cache(exprType(expr), TYPECACHE_LT_OPR)->lt_opr;
 	PathKey *key = linitial(BUILD_EXPRESSION_PATHKEY(root, (Expr *) expr, less, NULL));
@@ -115,7 +115,7 @@ add_table_paths(InputPlanning *planning, RelOptInfo *rel)
 	foreach (cell, rel->pathlist)
 	{
 		index = index_of_path(lfirst(cell), &distance);
-		if (!rank_may_use(lfirst(cell)) ||
+		if (!score_may_use(lfirst(cell)) ||
 			!unindexed_none(root, index, distance, marks & LEFT_OUT_NO_NULL,
 							marks & LEFT_OUT_NO_ZERO))
 			rel->pathlist = foreach_delete_current(rel->pathlist, cell);
@@ -124,7 +124,7 @@ add_table_paths(InputPlanning *planning, RelOptInfo *rel)
 	}
 	if (rel->pathlist != NIL)
 	{
-		planning->budget += rank_budget(root, index);
+		planning->budget += score_budget(root, index);
 		return true;
 	}
 	/* a partition without an index is sorted; nothing is known about its nulls and zero vectors */
@@ -171,7 +171,7 @@ add_parent_paths(InputPlanning *planning, RelOptInfo *rel)
 	return true;
 }
 
-/* Keeps a copy of a table's RelOptInfo, which rank_input_path() puts back. */
+/* Keeps a copy of a table's RelOptInfo, which score_input_path() puts back. */
 static void
 save_table(InputPlanning *planning, const RelOptInfo *rel)
 {
@@ -250,12 +250,12 @@ plan_input(InputPlanning *planning, RelOptInfo *rel, const PathTarget *target)
 	join = cheapest_ordered(
 		root, standard_join_search(root, list_length(root->initial_rels), root->initial_rels));
 	if (join != NULL)
-		planning->budget = rank_join_budget(planning->budget, scan, join);
+		planning->budget = score_join_budget(planning->budget, scan, join);
 	return join;
 }
 
 Path *
-rank_input_path(PlannerInfo *root, const RankInput *input, PathTarget *target, double *budget)
+score_input_path(PlannerInfo *root, const ScoreInput *input, PathTarget *target, double *budget)
 {
 	InputPlanning planning = {.input = input};
 	RelOptInfo *rel;
@@ -268,7 +268,7 @@ rank_input_path(PlannerInfo *root, const RankInput *input, PathTarget *target, d
 		return NULL;
 	rel = find_base_rel(root, relid);
 	if (IS_DUMMY_REL(rel) || !bms_is_empty(rel->lateral_relids) ||
-		(key = rank_pathkey(root, input->distance, input->is_similarity, false)) == NULL)
+		(key = score_pathkey(root, input->distance, input->is_similarity, false)) == NULL)
 		return NULL;
 	/* path_use() avoids an index that would not meet the LIMIT, but the node handles that itself */
 	planning.root = plain_search(root, key, Min(input->rows, Max(rel->rows / 2, 1)));

@@ -70,9 +70,9 @@ typedef struct RowStore
 	Size ready_size;      /* of `ready` and `groups`, in bytes */
 } RowStore;
 
-typedef struct RankState
+typedef struct ScoreState
 {
-	RankReader reader; /* has to be the first field */
+	ScoreReader reader; /* has to be the first field */
 	Score *score;
 	List *operands; /* ExprStates */
 	RowOrder order;
@@ -90,22 +90,22 @@ typedef struct RankState
 	int64 total_read;
 	int64 exact_runs;
 	Size peak_size;
-} RankState;
+} ScoreState;
 
 static inline void *
-private_of(const RankState *node, RankPrivate element)
+private_of(const ScoreState *node, ScorePrivate element)
 {
 	return list_nth(((const CustomScan *) node->reader.css.ss.ps.plan)->custom_private, element);
 }
 
 static inline PlanState *
-input_of(const RankState *node)
+input_of(const ScoreState *node)
 {
 	return linitial(node->reader.css.custom_ps);
 }
 
 static inline PlanState *
-exact_of(const RankState *node)
+exact_of(const ScoreState *node)
 {
 	return lsecond(node->reader.css.custom_ps);
 }
@@ -145,7 +145,7 @@ compare_ready(const void *a, const void *b, void *order)
 static int
 compare_groups(const RBTNode *a, const RBTNode *b, void *node)
 {
-	return compare_rows(&((RankState *) node)->group, ((const RowGroup *) a)->best,
+	return compare_rows(&((ScoreState *) node)->group, ((const RowGroup *) a)->best,
 						((const RowGroup *) b)->best);
 }
 
@@ -157,7 +157,7 @@ keep_best(RBTNode *group, const RBTNode *other, void *node)
 	Row *row = ((const RowGroup *) other)->best;
 	Row worse = *best;
 
-	if (compare_rows(&((RankState *) node)->within, row, best) >= 0)
+	if (compare_rows(&((ScoreState *) node)->within, row, best) >= 0)
 		return;
 	*best = *row;
 	*row = worse;
@@ -166,7 +166,7 @@ keep_best(RBTNode *group, const RBTNode *other, void *node)
 static RBTNode *
 allocate_group(void *arg)
 {
-	RowStore *rows = &((RankState *) arg)->rows;
+	RowStore *rows = &((ScoreState *) arg)->rows;
 	RBTNode *group = MemoryContextAlloc(rows->cxt, sizeof(RowGroup));
 
 	rows->ready_size += GetMemoryChunkSpace(group);
@@ -191,7 +191,7 @@ free_row(Row *row, Size *size)
 
 /* Frees all rows. */
 static void
-reset_rows(RankState *node)
+reset_rows(ScoreState *node)
 {
 	MemoryContext cxt = node->rows.cxt;
 	MemoryContext old = MemoryContextSwitchTo(cxt);
@@ -229,7 +229,7 @@ drop_worst(RowStore *rows, Size size)
 
 /* Adds a row of the input to the waiting ones. */
 static void
-add_row(RankState *node, TupleTableSlot *slot, double key)
+add_row(ScoreState *node, TupleTableSlot *slot, double key)
 {
 	RowStore *rows = &node->rows;
 	MemoryContext old = MemoryContextSwitchTo(rows->cxt);
@@ -247,14 +247,14 @@ add_row(RankState *node, TupleTableSlot *slot, double key)
 
 /* Returns true if no row of the result is missing from those that were read and kept. */
 static bool
-has_all_rows(const RankState *node)
+has_all_rows(const ScoreState *node)
 {
 	return node->has_ended && node->reader.end == SCAN_END_ALL_ROWS && isnan(node->rows.cutoff);
 }
 
 /* Moves the waiting rows to `ready` that come before all rows that the node does not have. */
 static void
-make_ready(RankState *node)
+make_ready(ScoreState *node)
 {
 	RowStore *rows = &node->rows;
 	MemoryContext old = MemoryContextSwitchTo(rows->cxt);
@@ -280,7 +280,7 @@ make_ready(RankState *node)
 
 /* Evaluates the score's operands. Returns false if the score has no bound with these values. */
 static bool
-set_operands(RankState *node)
+set_operands(ScoreState *node)
 {
 	ListCell *cell;
 
@@ -296,7 +296,7 @@ set_operands(RankState *node)
 
 /* Reads one row of the input. Returns false if the exact plan has to take over. */
 static bool
-read_row(RankState *node)
+read_row(ScoreState *node)
 {
 	TupleTableSlot *slot = ExecProcNode(input_of(node));
 	ExprContext *context = node->reader.css.ss.ps.ps_ExprContext;
@@ -315,7 +315,7 @@ read_row(RankState *node)
 		return node->reader.end == SCAN_END_ALL_ROWS || node->reader.end == SCAN_END_INDEXED_ROWS;
 	}
 	node->total_read++;
-	value = slot_getattr(slot, RANK_DISTANCE_COLUMN, &isnull);
+	value = slot_getattr(slot, SCORE_DISTANCE_COLUMN, &isnull);
 	distance = isnull ? NAN : DatumGetFloat8(value);
 	ResetExprContext(context);
 	old = MemoryContextSwitchTo(context->ecxt_per_tuple_memory);
@@ -324,7 +324,7 @@ read_row(RankState *node)
 	if (is_bounded)
 	{
 		node->bound = score_bound(
-			node->score, intVal(private_of(node, RANK_IS_SIMILARITY)) ? -distance : distance);
+			node->score, intVal(private_of(node, SCORE_IS_SIMILARITY)) ? -distance : distance);
 		value = slot_getattr(slot, node->order.keys[0].ssup_attno, &isnull);
 		add_row(node, slot, score_key(node->score, value, isnull));
 	}
@@ -337,7 +337,7 @@ read_row(RankState *node)
  * is not possible.
  */
 static bool
-read_rows(RankState *node, double wanted)
+read_rows(ScoreState *node, double wanted)
 {
 	RowStore *rows = &node->rows;
 	Size limit = (Size) work_mem * 1024;
@@ -369,7 +369,7 @@ read_rows(RankState *node, double wanted)
 
 /* Prepares for the first row. Returns the number of rows that the query is known to need. */
 static double
-start(RankState *node)
+start(ScoreState *node)
 {
 	ScanNodes above = running_nodes_above(&node->reader.css.ss.ps);
 	const LimitState *limit = above.limit;
@@ -391,7 +391,7 @@ start(RankState *node)
 	wanted = Max(wanted, 1);
 	reset_rows(node);
 	node->reader.rows = wanted * SORTED_PER_ROW;
-	node->reader.budget = intVal(private_of(node, RANK_BUDGET));
+	node->reader.budget = intVal(private_of(node, SCORE_BUDGET));
 	node->reader.end = SCAN_END_UNKNOWN;
 	node->started = node->has_run = true;
 	node->is_exact = node->has_ended = false;
@@ -402,11 +402,11 @@ start(RankState *node)
 
 /* Returns the next row of the exact plan that has not been returned, or NULL. */
 static TupleTableSlot *
-next_exact(RankState *node)
+next_exact(ScoreState *node)
 {
 	PlanState *self = &node->reader.css.ss.ps;
 	TupleTableSlot *result = ExecClearTuple(self->ps_ResultTupleSlot);
-	int column = intVal(private_of(node, RANK_EXACT_COLUMN)) - 1;
+	int column = intVal(private_of(node, SCORE_EXACT_COLUMN)) - 1;
 	TupleTableSlot *slot;
 	double key;
 
@@ -431,15 +431,15 @@ next_exact(RankState *node)
 }
 
 static TupleTableSlot *
-rank_exec(CustomScanState *css)
+score_exec(CustomScanState *css)
 {
-	RankState *node = (RankState *) css;
+	ScoreState *node = (ScoreState *) css;
 	RowStore *rows = &node->rows;
 	TupleTableSlot *slot = ExecClearTuple(css->ss.ss_ScanTupleSlot);
 	double wanted = node->started ? 1 : start(node);
 
 	if (!node->is_exact && rows->nreturned == list_length(rows->ready) &&
-		(wanted > intVal(private_of(node, RANK_BUDGET)) || !read_rows(node, wanted)))
+		(wanted > intVal(private_of(node, SCORE_BUDGET)) || !read_rows(node, wanted)))
 	{
 		reset_rows(node);
 		node->is_exact = true;
@@ -460,7 +460,7 @@ rank_exec(CustomScanState *css)
 }
 
 static RowOrder
-prepare_order(const RankState *node, RankPrivate element)
+prepare_order(const ScoreState *node, ScorePrivate element)
 {
 	List *keys = private_of(node, element);
 	RowOrder order = {node->reader.css.ss.ss_ScanTupleSlot->tts_tupleDescriptor, list_length(keys),
@@ -482,11 +482,11 @@ prepare_order(const RankState *node, RankPrivate element)
 }
 
 static void
-rank_begin(CustomScanState *css, EState *estate, int eflags)
+score_begin(CustomScanState *css, EState *estate, int eflags)
 {
-	RankState *node = (RankState *) css;
+	ScoreState *node = (ScoreState *) css;
 	const CustomScan *plan = (const CustomScan *) css->ss.ps.plan;
-	const Const *score = private_of(node, RANK_SCORE);
+	const Const *score = private_of(node, SCORE_EXPRESSION);
 	ListCell *cell;
 
 	Assert(!(eflags & (EXEC_FLAG_BACKWARD | EXEC_FLAG_MARK)));
@@ -494,16 +494,16 @@ rank_begin(CustomScanState *css, EState *estate, int eflags)
 		css->custom_ps = lappend(css->custom_ps, ExecInitNode(lfirst(cell), estate, eflags));
 	node->score = (Score *) DatumGetPointer(datumCopy(score->constvalue, false, -1));
 	node->operands = ExecInitExprList(plan->custom_exprs, &css->ss.ps);
-	node->order = prepare_order(node, RANK_ORDER);
-	node->group = prepare_order(node, RANK_GROUP);
-	node->within = prepare_order(node, RANK_WITHIN);
+	node->order = prepare_order(node, SCORE_ORDER);
+	node->group = prepare_order(node, SCORE_GROUP);
+	node->within = prepare_order(node, SCORE_WITHIN);
 	node->rows.cxt = AllocSetContextCreate(CurrentMemoryContext, "hnsw rank", 0,
 										   ALLOCSET_DEFAULT_INITSIZE, MAX_BLOCK_SIZE);
 	node->bound = NAN;
 }
 
 static void
-rank_end(CustomScanState *css)
+score_end(CustomScanState *css)
 {
 	ListCell *cell;
 
@@ -512,18 +512,18 @@ rank_end(CustomScanState *css)
 }
 
 static void
-rank_rescan(CustomScanState *css)
+score_rescan(CustomScanState *css)
 {
 	ListCell *cell;
 
-	((RankState *) css)->started = false;
+	((ScoreState *) css)->started = false;
 	foreach (cell, css->custom_ps)
 		UpdateChangedParamSet(lfirst(cell), css->ss.ps.chgParam);
 }
 
 /* Adds the expressions of keys to EXPLAIN's output. */
 static void
-explain_keys(const char *label, const RankState *node, const RowOrder *order, List *ancestors,
+explain_keys(const char *label, const ScoreState *node, const RowOrder *order, List *ancestors,
 			 ExplainState *es)
 {
 	CustomScan *plan = (CustomScan *) node->reader.css.ss.ps.plan;
@@ -546,14 +546,14 @@ explain_keys(const char *label, const RankState *node, const RowOrder *order, Li
 }
 
 static void
-rank_explain(CustomScanState *css, List *ancestors, ExplainState *es)
+score_explain(CustomScanState *css, List *ancestors, ExplainState *es)
 {
-	RankState *node = (RankState *) css;
+	ScoreState *node = (ScoreState *) css;
 
 	explain_keys("Sort Key", node, &node->order, ancestors, es);
 	explain_keys("Group Key", node, &node->group, ancestors, es);
 	if (es->costs)
-		ExplainPropertyInteger("Row Budget", NULL, intVal(private_of(node, RANK_BUDGET)), es);
+		ExplainPropertyInteger("Row Budget", NULL, intVal(private_of(node, SCORE_BUDGET)), es);
 	if (!es->analyze)
 		return;
 	ExplainPropertyInteger("Rows Read", NULL, node->total_read, es);
@@ -563,26 +563,26 @@ rank_explain(CustomScanState *css, List *ancestors, ExplainState *es)
 	ExplainPropertyInteger("Peak Memory Usage", "kB", (int64) (node->peak_size + 1023) / 1024, es);
 }
 
-static const CustomExecMethods rank_exec_methods = {
-	.CustomName = RANK_NODE_NAME,
-	.BeginCustomScan = rank_begin,
-	.ExecCustomScan = rank_exec,
-	.EndCustomScan = rank_end,
-	.ReScanCustomScan = rank_rescan,
-	.ExplainCustomScan = rank_explain,
+static const CustomExecMethods score_exec_methods = {
+	.CustomName = SCORE_NODE_NAME,
+	.BeginCustomScan = score_begin,
+	.ExecCustomScan = score_exec,
+	.EndCustomScan = score_end,
+	.ReScanCustomScan = score_rescan,
+	.ExplainCustomScan = score_explain,
 };
 
 static Node *
-rank_create(CustomScan *plan)
+score_create(CustomScan *plan)
 {
-	RankState *node = palloc0(sizeof(RankState));
+	ScoreState *node = palloc0(sizeof(ScoreState));
 
 	NodeSetTag(node, T_CustomScanState);
-	node->reader.css.methods = &rank_exec_methods;
+	node->reader.css.methods = &score_exec_methods;
 	return (Node *) node;
 }
 
-const CustomScanMethods rank_scan_methods = {
-	.CustomName = RANK_NODE_NAME,
-	.CreateCustomScanState = rank_create,
+const CustomScanMethods score_scan_methods = {
+	.CustomName = SCORE_NODE_NAME,
+	.CreateCustomScanState = score_create,
 };

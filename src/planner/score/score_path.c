@@ -1,5 +1,5 @@
 /*
- * score_path.c: makes the path and the plan of a rank node.
+ * score_path.c: makes the path and the plan of a score node.
  *
  * The node's input has the distance, the sort keys, and the table columns that the query returns.
  * A Result node below it computes the sort keys from the distance, which so is computed only once.
@@ -33,7 +33,7 @@ replace_aggregates(Node *expr, void *arg)
 }
 
 Node *
-rank_for_one_row(Node *expr)
+score_for_one_row(Node *expr)
 {
 	return replace_aggregates(expr, NULL);
 }
@@ -102,21 +102,21 @@ position_in(List *exprs, Node *expr)
 }
 
 /*
- * Converts RankKeys to the keys of the plan, and appends their expressions to *columns. A key that
+ * Converts ScoreKeys to the keys of the plan, and appends their expressions to *columns. A key that
  * is the same for all rows becomes a constant, or the planner could replace an operand by it.
  */
 static List *
-make_keys(List *rank_keys, List **columns)
+make_keys(List *score_keys, List **columns)
 {
 	List *keys = NIL;
 	ListCell *cell;
 
-	foreach (cell, rank_keys)
+	foreach (cell, score_keys)
 	{
-		const RankKey *key = lfirst(cell);
+		const ScoreKey *key = lfirst(cell);
 		Node *expr = key->expr;
 
-		if (expr_is_fixed(rank_for_one_row(expr)))
+		if (expr_is_fixed(score_for_one_row(expr)))
 			expr = (Node *) makeNullConst(exprType(expr), -1, exprCollation(expr));
 		*columns = list_append_unique(*columns, expr);
 		keys = lappend(keys,
@@ -138,15 +138,15 @@ target_list(List *exprs)
  * The path's custom_private has the input's columns, the operands, and the plan's custom_private.
  */
 static Plan *
-rank_plan(PlannerInfo *root, RelOptInfo *rel, struct CustomPath *path, List *tlist, List *clauses,
-		  List *plans)
+score_plan(PlannerInfo *root, RelOptInfo *rel, struct CustomPath *path, List *tlist, List *clauses,
+		   List *plans)
 {
 	CustomScan *scan = makeNode(CustomScan);
 	Result *keys = makeNode(Result);
 	List *columns = linitial(path->custom_private);
 	Plan *input = linitial(plans);
 
-	keys->plan.targetlist = target_list((List *) rank_for_one_row((Node *) columns));
+	keys->plan.targetlist = target_list((List *) score_for_one_row((Node *) columns));
 	keys->plan.lefttree = input;
 	keys->plan.startup_cost = input->startup_cost;
 	keys->plan.total_cost = input->total_cost;
@@ -157,13 +157,13 @@ rank_plan(PlannerInfo *root, RelOptInfo *rel, struct CustomPath *path, List *tli
 	scan->custom_scan_tlist = target_list(columns);
 	scan->custom_exprs = lsecond(path->custom_private);
 	scan->custom_private = lthird(path->custom_private);
-	scan->methods = &rank_scan_methods;
+	scan->methods = &score_scan_methods;
 	return &scan->scan.plan;
 }
 
-static const CustomPathMethods rank_path_methods = {
-	.CustomName = RANK_NODE_NAME,
-	.PlanCustomPath = rank_plan,
+static const CustomPathMethods score_path_methods = {
+	.CustomName = SCORE_NODE_NAME,
+	.PlanCustomPath = score_plan,
 };
 
 /*
@@ -185,17 +185,17 @@ make_path(Path *input, double reads, Path *exact)
 	path->path.total_cost = path->path.startup_cost + exact->total_cost;
 	PATH_INHERIT_DISABLED(&path->path, input);
 	path->custom_paths = list_make2(input, exact);
-	path->methods = &rank_path_methods;
+	path->methods = &score_path_methods;
 	return path;
 }
 
-/* Returns a rank node that reads rows in the order of one of the score's distances, or NULL. */
+/* Returns a score node that reads rows in the order of one of the score's distances, or NULL. */
 static Path *
-path_for_distance(PlannerInfo *root, const Ranking *ranking, Path *exact, Node *distance)
+path_for_distance(PlannerInfo *root, const ScoreQuery *ranking, Path *exact, Node *distance)
 {
-	const RankKey *first = linitial(ranking->order);
+	const ScoreKey *first = linitial(ranking->order);
 	Node *expr = first->expr;
-	RankInput input = {distance, .rows = ranking->limit * RANK_READS_PER_ROW};
+	ScoreInput input = {distance, .rows = ranking->limit * SCORE_READS_PER_ROW};
 	PathTarget *target = create_empty_pathtarget();
 	List *columns = list_make1(distance);
 	List *private;
@@ -207,8 +207,8 @@ path_for_distance(PlannerInfo *root, const Ranking *ranking, Path *exact, Node *
 	double budget;
 
 	(void) distance_call(distance, &call);
-	score = score_compile(rank_for_one_row(expr), expr_sorts_descending(expr, first->sortop),
-						  first->nulls_first, &call, rank_column_range, root, &operands);
+	score = score_compile(score_for_one_row(expr), expr_sorts_descending(expr, first->sortop),
+						  first->nulls_first, &call, score_column_range, root, &operands);
 	input.is_similarity = call.function.role == FUNCTION_SIMILARITY;
 	input.marks = score_exclude_unindexed(score);
 	if (!score_is_bounded(score))
@@ -220,30 +220,30 @@ path_for_distance(PlannerInfo *root, const Ranking *ranking, Path *exact, Node *
 	private = lappend(private, make_keys(ranking->within, &columns));
 	(void) collect_columns((Node *) exact->pathtarget->exprs, &columns);
 	target->exprs = list_make1(distance);
-	(void) collect_columns(rank_for_one_row((Node *) columns), &target->exprs);
-	ordered = rank_input_path(root, &input, set_pathtarget_cost_width(root, target), &budget);
+	(void) collect_columns(score_for_one_row((Node *) columns), &target->exprs);
+	ordered = score_input_path(root, &input, set_pathtarget_cost_width(root, target), &budget);
 	if (ordered == NULL || budget < input.rows)
 		return NULL;
 	private =
 		list_concat(private, list_make3(makeInteger(input.is_similarity),
 										makeInteger(position_in(exact->pathtarget->exprs, expr)),
 										makeInteger((int) Min(budget, INT_MAX))));
-	Assert(intVal(list_nth(private, RANK_EXACT_COLUMN)) > 0);
+	Assert(intVal(list_nth(private, SCORE_EXACT_COLUMN)) > 0);
 	path = make_path(ordered, input.rows, exact);
 	path->custom_private = list_make3(columns, operands, private);
 	return &path->path;
 }
 
 Path *
-rank_path(PlannerInfo *root, const Ranking *ranking, Path *exact)
+score_path(PlannerInfo *root, const ScoreQuery *ranking, Path *exact)
 {
-	const RankKey *score = linitial(ranking->order);
+	const ScoreKey *score = linitial(ranking->order);
 	Path *best = NULL;
 	ListCell *cell;
 
-	if (!rank_is_repeatable(root))
+	if (!score_is_repeatable(root))
 		return NULL;
-	foreach (cell, unguarded_distances(rank_for_one_row(score->expr)))
+	foreach (cell, unguarded_distances(score_for_one_row(score->expr)))
 	{
 		Path *path = path_for_distance(root, ranking, exact, lfirst(cell));
 

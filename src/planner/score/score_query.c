@@ -1,5 +1,5 @@
 /*
- * score_query.c: recognizes the queries that a rank node can answer.
+ * score_query.c: recognizes the queries that a score node can answer.
  *
  *   SELECT ... ORDER BY score LIMIT k
  *   SELECT doc, min(score) AS s ... GROUP BY doc ORDER BY s LIMIT k
@@ -31,18 +31,18 @@
 #include "utils/typcache.h"
 
 /* Returns a key in the default order of a number. */
-static RankKey *
+static ScoreKey *
 make_key(Node *expr, bool descending, bool nulls_first)
 {
 	const TypeCacheEntry *type =
 		lookup_type_cache(exprType(expr), TYPECACHE_LT_OPR | TYPECACHE_GT_OPR);
-	RankKey *key = palloc(sizeof(RankKey));
+	ScoreKey *key = palloc(sizeof(ScoreKey));
 
-	*key = (RankKey){expr, descending ? type->gt_opr : type->lt_opr, nulls_first};
+	*key = (ScoreKey){expr, descending ? type->gt_opr : type->lt_opr, nulls_first};
 	return key;
 }
 
-/* Returns the RankKeys of SortGroupClauses, except those that are in `except`. */
+/* Returns the ScoreKeys of SortGroupClauses, except those that are in `except`. */
 static List *
 keys_of(const PlannerInfo *root, List *clauses, List *except)
 {
@@ -52,10 +52,10 @@ keys_of(const PlannerInfo *root, List *clauses, List *except)
 	foreach (cell, clauses)
 	{
 		SortGroupClause *clause = lfirst_node(SortGroupClause, cell);
-		RankKey *key = palloc(sizeof(RankKey));
+		ScoreKey *key = palloc(sizeof(ScoreKey));
 
-		*key = (RankKey){get_sortgroupclause_expr(clause, root->processed_tlist), clause->sortop,
-						 clause->nulls_first};
+		*key = (ScoreKey){get_sortgroupclause_expr(clause, root->processed_tlist), clause->sortop,
+						  clause->nulls_first};
 		if (get_sortgroupref_clause_noerr(clause->tleSortGroupRef, except) == NULL)
 			keys = lappend(keys, key);
 	}
@@ -64,7 +64,7 @@ keys_of(const PlannerInfo *root, List *clauses, List *except)
 
 /* Returns true if a key is a number that is computed from a distance, in its default order. */
 static bool
-is_score(const RankKey *key)
+is_score(const ScoreKey *key)
 {
 	Oid type = exprType(key->expr);
 
@@ -109,7 +109,7 @@ order_of_aggregate(const PlannerInfo *root)
 
 /* Returns true if a group's first row by `best` is also a first one by `score`. */
 static bool
-orders_agree(const RankKey *score, const RankKey *best)
+orders_agree(const ScoreKey *score, const ScoreKey *best)
 {
 	double operands[CHAIN_MAX_STEPS];
 	DistanceCall call;
@@ -121,8 +121,8 @@ orders_agree(const RankKey *score, const RankKey *best)
 		return false;
 	if (equal(score->expr, best->expr))
 		return score->sortop == best->sortop;
-	if (!distance_call(rank_for_one_row(best->expr), &call) ||
-		!chain_find(rank_for_one_row(score->expr), &chain) || !same_distance(&call, &chain.call))
+	if (!distance_call(score_for_one_row(best->expr), &call) ||
+		!chain_find(score_for_one_row(score->expr), &chain) || !same_distance(&call, &chain.call))
 		return false;
 	chain_constants(&chain, operands);
 	return chain_shape(&chain, operands, &shape) && shape.nulls == NULLS_STAY &&
@@ -142,13 +142,13 @@ keys_suit_all_rows(List *keys)
 
 	foreach (cell, keys)
 	{
-		Node *expr = ((const RankKey *) lfirst(cell))->expr;
+		Node *expr = ((const ScoreKey *) lfirst(cell))->expr;
 		Chain chain;
 
 		if (IsA(expr, Aggref) || !contain_agg_clause(expr))
 			continue;
 		/* orders_agree() has checked the arguments of the first key's other steps */
-		if (cell != list_head(keys) || !chain_find(rank_for_one_row(expr), &chain))
+		if (cell != list_head(keys) || !chain_find(score_for_one_row(expr), &chain))
 			return false;
 		for (int i = 0; i < chain.nsteps; i++)
 			if (chain.steps[i].kind == STEP_SQRT || chain.steps[i].kind == STEP_EXP)
@@ -162,7 +162,7 @@ keys_suit_all_rows(List *keys)
  * false if the level does more than to choose the best row of each group.
  */
 static bool
-find_groups(const PlannerInfo *root, Ranking *ranking)
+find_groups(const PlannerInfo *root, ScoreQuery *ranking)
 {
 	const Query *query = root->parse;
 	List *group = query->hasDistinctOn ? query->distinctClause : query->groupClause;
@@ -208,10 +208,10 @@ copy_sorted_path(const Path *path)
 }
 
 void
-rank_add_to_order(PlannerInfo *root, RelOptInfo *ordered)
+score_add_to_order(PlannerInfo *root, RelOptInfo *ordered)
 {
 	const Query *query = root->parse;
-	Ranking ranking = {.limit = expected_limit(root)};
+	ScoreQuery ranking = {.limit = expected_limit(root)};
 	Chain chain;
 	Path *path;
 
@@ -221,12 +221,12 @@ rank_add_to_order(PlannerInfo *root, RelOptInfo *ordered)
 	if (!is_score(linitial(ranking.order)))
 		return;
 	/* an index scan can return the order of a chain by itself: see path.c */
-	if (order_is_plain(query) ? chain_find(((RankKey *) linitial(ranking.order))->expr, &chain)
+	if (order_is_plain(query) ? chain_find(((ScoreKey *) linitial(ranking.order))->expr, &chain)
 							  : !find_groups(root, &ranking))
 		return;
 	/* the list is sorted by cost */
 	path = copy_sorted_path(linitial(ordered->pathlist));
-	if (path != NULL && (path = rank_path(root, &ranking, path)) != NULL)
+	if (path != NULL && (path = score_path(root, &ranking, path)) != NULL)
 		add_path(ordered, path);
 }
 
@@ -250,10 +250,10 @@ sorted_output(const RelOptInfo *rel, const PathKey *key)
 }
 
 void
-rank_add_to_subquery(PlannerInfo *root, RelOptInfo *rel)
+score_add_to_subquery(PlannerInfo *root, RelOptInfo *rel)
 {
 	PlannerInfo *subroot = rel->subroot;
-	Ranking ranking = {.limit = expected_limit(root)};
+	ScoreQuery ranking = {.limit = expected_limit(root)};
 	RelOptInfo *result;
 	PathKey *outer;
 	PathKey *inner;
@@ -272,13 +272,13 @@ rank_add_to_subquery(PlannerInfo *root, RelOptInfo *rel)
 		list_make1(make_key(score, !PATHKEY_IS_ASCENDING(outer), outer->pk_nulls_first));
 	if (!is_score(linitial(ranking.order)) || !find_groups(subroot, &ranking))
 		return;
-	inner = rank_pathkey(subroot, score, !PATHKEY_IS_ASCENDING(outer), outer->pk_nulls_first);
+	inner = score_pathkey(subroot, score, !PATHKEY_IS_ASCENDING(outer), outer->pk_nulls_first);
 	if (inner == NULL)
 		return;
 	result = fetch_upper_rel(subroot, UPPERREL_FINAL, NULL);
-	path = rank_path(subroot, &ranking,
-					 (Path *) create_sort_path(subroot, result, result->cheapest_total_path,
-											   list_make1(inner), -1));
+	path = score_path(subroot, &ranking,
+					  (Path *) create_sort_path(subroot, result, result->cheapest_total_path,
+												list_make1(inner), -1));
 	if (path != NULL)
 		add_path(rel, (Path *) CREATE_SUBQUERYSCAN_PATH(root, rel, path, list_make1(outer)));
 }

@@ -2,7 +2,7 @@
  * score_repeatable.c: the query levels that may have two plans, which can both run.
  *
  * Both plans have to see the same rows, and a second run must have no effect. This file lists the
- * inputs that are known to be repeatable. A query level with other inputs gets no rank node.
+ * inputs that are known to be repeatable. A query level with other inputs gets no score node.
  */
 #include "postgres.h"
 
@@ -71,7 +71,7 @@ find_unrepeatable_subplan(Node *node, void *glob)
 
 /*
  * `is_subplan` tells that the level is inside an expression. Then it has a single plan, which both
- * plans call, and its initplans may run for each call. Those of the rank node's level run once.
+ * plans call, and its initplans may run for each call. Those of the score node's level run once.
  */
 static bool
 level_is_repeatable(const PlannerInfo *root, bool is_subplan)
@@ -88,7 +88,7 @@ level_is_repeatable(const PlannerInfo *root, bool is_subplan)
 }
 
 bool
-rank_is_repeatable(const PlannerInfo *root)
+score_is_repeatable(const PlannerInfo *root)
 {
 	return level_is_repeatable(root, false);
 }
