@@ -47,7 +47,8 @@ CREATE FUNCTION hnsw_stats(index regclass, exact boolean DEFAULT false,
 	OUT nodes bigint[], OUT links double precision[], OUT bytes bigint, OUT node_bytes bigint, OUT upper_bytes bigint,
 	OUT vector_bytes bigint, OUT duplicate_bytes bigint, OUT other_bytes bigint, OUT lacks_nulls boolean,
 	OUT lacks_zeros boolean, OUT ef_search integer, OUT leaves integer, OUT reach double precision[],
-	OUT measured_rows bigint, OUT added double precision, OUT drift double precision, OUT reindex boolean)
+	OUT measured_rows bigint, OUT added double precision, OUT drift double precision,
+	OUT coarse double precision, OUT reindex boolean)
 	AS 'MODULE_PATHNAME' LANGUAGE C VOLATILE STRICT PARALLEL RESTRICTED;
 
 COMMENT ON FUNCTION hnsw_stats(regclass, boolean) IS

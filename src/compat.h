@@ -580,14 +580,5 @@ drop_idle_permissions(PlannedStmt *stmt)
 
 /* --- WAL --- */
 
-/*
- * Logs that a page of an index will be reused, which scans may still read that began before the
- * transaction id `xid`. The record is GiST's, and contains nothing else. Needs gist_private.h.
- */
-#if PG_VERSION_NUM >= 160000
-#define LOG_PAGE_REUSE(index, block, xid) gistXLogPageReuse(index, index, block, xid)
-#else
-#define LOG_PAGE_REUSE(index, block, xid) gistXLogPageReuse(index, block, xid)
-#endif
 
 #endif /* HNSWC_COMPAT_H */

@@ -86,6 +86,11 @@ def create_parser():
     option("--delete", type=float, default=.2, metavar="FRACTION",
            help="rows to delete; 0 skips VACUUM and searches (default: %(default)s)")
 
+    growth = add_measurement(commands, "growth", "growth.measure",
+                             "an index that is filled by inserts, against a new one")
+    add_timing(growth, recalls=None)
+    growth.set_defaults(sweep=["default"], recall=[0])
+
     option = add_timing(add_measurement(commands, "life", "life.measure",
                                         "recall, latency and size while all rows are replaced"))
     option("--turnovers", type=COUNT, default=10,

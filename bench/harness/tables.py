@@ -34,6 +34,7 @@ COLUMNS = {  # headings, in the order in which tables show them
     "memory_mb": "memory, MB",
     "disk_latency_us": "disk latency, µs",
     "inserts": "inserts per second",
+    "slowest_ms": "slowest 0.1 % of them, ms",
     "updates": "updates per second",
     "wal_warm_kb": "WAL per insert, kB",
     "wal_warm_lz4_kb": "with lz4",

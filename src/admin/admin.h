@@ -113,9 +113,10 @@ typedef struct IndexCounts
 	double rows;
 	double elements;
 	double dead;
-	double free;  /* slots that can be reused */
-	double added; /* fraction of the elements that were inserted after the build */
-	double drift; /* NAN if it does not apply */
+	double free;   /* slots that can be reused */
+	double added;  /* fraction of the elements that were inserted after the build */
+	double drift;  /* NAN if it does not apply */
+	double coarse; /* fraction of the codes that were not made from exact vectors */
 	bool needs_reindex;
 	/* By layer or level. In ivfflat, the entries of lists are nodes, and their children links. */
 	double nodes[STATS_MAX_LAYER + 1];

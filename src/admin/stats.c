@@ -103,6 +103,7 @@ make_row(ResultRow *row, const IndexTarget *target, const IndexCounts *counts)
 		row_add_null(row);
 	else
 		row_add(row, Float8GetDatum(counts->drift));
+	row_add(row, Float8GetDatum(counts->coarse));
 	row_add(row, BoolGetDatum(counts->needs_reindex));
 	return row_finish(row);
 }

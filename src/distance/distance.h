@@ -171,6 +171,7 @@ typedef struct BlockQuery
 	float base;
 	float add_weight;
 	float bound_weight;
+	float square_weight;
 	float threshold;
 } BlockQuery;
 
@@ -180,7 +181,7 @@ typedef struct BlockEstimates
 	float known[BLOCK_ROWS];    /* base + add_weight * add */
 	float product[BLOCK_ROWS];  /* step * the sum of the entries that the code selects */
 	float estimate[BLOCK_ROWS]; /* known - scale * product */
-	float bound[BLOCK_ROWS];    /* bound_weight * error */
+	float error[BLOCK_ROWS];
 } BlockEstimates;
 
 /* Maximum number of points of a spanning tree, and of values that `least` finds. */
@@ -262,7 +263,8 @@ typedef struct DistanceKernels
 
 	/*
 	 * Estimates the distances of a block's rows, whose codes have `nbytes` bytes. Bit i of the
-	 * result is 0 if the estimate of row i minus its bound exceeds the query's threshold.
+	 * result is 0 if the estimate of row i minus its bound exceeds the query's threshold. The
+	 * bound is the greater of bound_weight * error and square_weight * error^2.
 	 */
 	uint32_t (*scan_block)(const uint8_t *block, size_t nbytes, const BlockQuery *query,
 						   BlockEstimates *estimates);

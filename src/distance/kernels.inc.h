@@ -914,13 +914,15 @@ scan_block(const uint8_t *block, size_t nbytes, const BlockQuery *query, BlockEs
 		Floats product = __builtin_convertvector(total, Floats) * query->step;
 		Floats known = query->base + query->add_weight * add[k];
 		Floats estimate = known - product * (Floats) (factors[k] & ~0xFFFF);
-		Floats bound = query->bound_weight * (Floats) (factors[k] << 16);
+		Floats error = (Floats) (factors[k] << 16);
 
 		((FloatsAt *) estimates->known)[k] = known;
 		((FloatsAt *) estimates->product)[k] = product;
 		((FloatsAt *) estimates->estimate)[k] = estimate;
-		((FloatsAt *) estimates->bound)[k] = bound;
-		beyond |= lane_bits(estimate - bound > query->threshold) << (k * LANES);
+		((FloatsAt *) estimates->error)[k] = error;
+		beyond |= lane_bits((estimate - query->bound_weight * error > query->threshold) &
+							(estimate - query->square_weight * error * error > query->threshold))
+				  << (k * LANES);
 	}
 	return ~beyond;
 }

@@ -1,7 +1,7 @@
 /*
  * vector_reader.c: reads the exact vectors of indexed rows from the table; see vector_reader.h.
  *
- * A split needs all rows that any transaction may still see, also those of running transactions. No
+ * VACUUM needs all rows that any transaction may still see, also those of running transactions. No
  * snapshot protects these: a row may become dead while it is read, and lose its values in the TOAST
  * table. PostgreSQL's functions raise an error then, so this file reads such values itself.
  *

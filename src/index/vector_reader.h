@@ -1,5 +1,5 @@
 /*
- * vector_reader.h: reads the exact vectors of indexed rows from the table.
+ * vector_reader.h: reads the exact vectors of indexed rows from the table, visible or not.
  */
 #ifndef HNSWC_VECTOR_READER_H
 #define HNSWC_VECTOR_READER_H

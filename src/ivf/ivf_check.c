@@ -8,7 +8,8 @@
  *   chain, and the meta page has the right number of leaves.
  * - The index has no row twice, and none beyond the end of the table.
  * - With heapallindexed, each row has the code, the vector and the included values of the table's
- *   row. For arrays, all of this holds for each vector, and the index has no further vectors.
+ *   row. A coarse code is as near to the row's vector as its error says. For arrays, all of this
+ *   holds for each vector, and the index has no further vectors.
  *
  * Other sessions may replace lists and reuse their segments. So a difference is an error only if
  * the segment still has its id afterwards. The place of each segment is checked only if no segment
@@ -24,7 +25,7 @@
 #include "cacheline.h"
 #include "admin/check.h"
 #include "ivf/ivf.h"
-#include "ivf/ivf_partition.h"
+#include "quantize/recode.h"
 
 /*
  * A code gives the product of its own residual with itself exactly, except for the rounding of the
@@ -35,6 +36,8 @@
  * Error of a transformed vector that may come from another instruction set, relative to its length.
  */
 #define VECTOR_TOLERANCE 1e-5
+/* The errors of several encodings add up at random. This is the limit, relative to the mean. */
+#define COARSE_TOLERANCE 1.7
 
 typedef struct ListCheck
 {
@@ -45,7 +48,9 @@ typedef struct ListCheck
 	uint32 nleaves;
 	float *centroid;
 	float *vector;
+	float *decoded;
 	uint8 *image; /* of a segment's stream; only some parts are filled */
+	uint8 *further;
 	int8 *levels;
 	void *scratch;
 } ListCheck;
@@ -82,7 +87,7 @@ has_code(ListCheck *lists, const Segment *segment, uint32 slot)
 	double add;
 	double noise;
 	float estimate;
-	float deviation;
+	float error;
 
 	/* in double precision, because the squares of short vectors underflow */
 	distance->residual(lists->scratch, lists->vector, 1, lists->centroid, 1, quantizer->dims, sums);
@@ -114,8 +119,47 @@ has_code(ListCheck *lists, const Segment *segment, uint32 slot)
 							   read_part(lists, segment,
 										 segment->layout->further + slot * quantizer->further_size,
 										 quantizer->further_size),
-							   &deviation);
+							   &error);
 	return fabs(estimate + 2 * square) <= noise;
+}
+
+/* Returns true if a code is as near to lists->vector as its error says. */
+static bool
+is_within_error(ListCheck *lists, const FastScanQuantizer *quantizer, FastScanCode code)
+{
+	size_t dims = quantizer->dims;
+	DecodeError error;
+	double sums[2];
+	double limit;
+
+	if (!recode_decode(quantizer, code, lists->centroid, lists->decoded, &error, lists->scratch))
+		return false;
+	distance->residual(lists->scratch, lists->decoded, 1, lists->vector, 1, dims, sums);
+	limit = pow(COARSE_TOLERANCE * error.deviation * sqrt((double) dims) +
+					VECTOR_TOLERANCE * distance_length(lists->vector, dims) + FLT_MIN,
+				2);
+	return sums[0] <= limit && fabs(error.excess) <= limit + FLT_MIN;
+}
+
+/* Like has_code(), for a slot whose code may be coarse. */
+static bool
+has_coarse_code(ListCheck *lists, const Segment *segment, uint32 slot)
+{
+	const FastScanQuantizer *quantizer = &segment->format->quantizer;
+	FastScanCode code = {lists->image, slot % BLOCK_ROWS};
+
+	(void) read_part(lists, segment,
+					 segment->layout->blocks + slot / BLOCK_ROWS * quantizer->block_size,
+					 quantizer->block_size);
+	if (!is_within_error(lists, quantizer, code))
+		return false;
+	if (quantizer->further_size == 0)
+		return true;
+	code.further = lists->further;
+	ivf_segment_read(&lists->store, segment->ref.block,
+					 segment->layout->further + slot * quantizer->further_size,
+					 quantizer->further_size, code.further, READ_LOCKED);
+	return is_within_error(lists, quantizer, code);
 }
 
 /* Counts a segment that a chain leads to. */
@@ -183,7 +227,7 @@ check_list(IvfWalk *walk, const Segment *first, const ListRef *children)
 {
 	ListCheck *lists = walk->arg;
 	CheckCounts *counts = &lists->check->counts;
-	Segment segment = *first;
+	ListCursor cursor = {walk->store, first->ref, first->header.level};
 
 	ivf_read_centroid(walk->store, first->ref.block, lists->centroid);
 	if (!ivf_segment_is_valid(walk->store, first->ref, NULL))
@@ -194,21 +238,20 @@ check_list(IvfWalk *walk, const Segment *first, const ListRef *children)
 	if (first->header.level > 0)
 		check_children(lists, first, children);
 	lists->nleaves += first->header.level == 0;
-	for (uint32 n = 1;; n++)
+	while (ivf_cursor_next(&cursor))
 	{
-		ListRef next = ivf_segment_next(walk->store, &segment, n);
+		const Segment *segment = &cursor.segment;
 
-		note_place(lists, segment.ref.block);
+		note_place(lists, segment->ref.block);
 		counts->pages[first->header.level == 0 ? PAGE_ELEMENT : PAGE_UPPER] +=
-			ivf_class_pages(segment.header.size_class);
-		counts->free += segment.layout->capacity - ivf_count_live(&segment.header);
-		if (first->header.level == 0 && !note_rows(lists, &segment))
-			return false;
-		if (next.block == 0)
-			return true;
-		if (!ivf_segment_open(walk->store, next, 0, &segment))
+			ivf_class_pages(segment->header.size_class);
+		if (first->header.level > 0)
+			continue;
+		counts->free += segment->layout->capacity - ivf_count_live(&segment->header);
+		if (!note_rows(lists, segment))
 			return false;
 	}
+	return !cursor.is_replaced;
 }
 
 /* Follows a chain of unused segments. They have this size class, unless it is IVF_CLASSES. */
@@ -328,7 +371,7 @@ find_difference(ListCheck *lists, const Segment *segment, const IndexedRow *row,
 
 	ivf_read_centroid(&lists->store, segment->ref.block, lists->centroid);
 	ivf_transform(lists->store.ivf, vector, lists->vector);
-	if (!has_code(lists, segment, slot))
+	if (!(slot < segment->header.ncoarse ? has_coarse_code : has_code)(lists, segment, slot))
 		return "code";
 	if (format->vector_size > 0)
 	{
@@ -406,9 +449,11 @@ ivf_check(IndexCheck *check)
 		.store = {check->reader, ivf},
 		.centroid = cacheline_alloc(ivf->dims * sizeof(float)),
 		.vector = cacheline_alloc(ivf->dims * sizeof(float)),
+		.decoded = cacheline_alloc(ivf->dims * sizeof(float)),
 		.image = cacheline_alloc(ivf_part_size(ivf)),
+		.further = palloc(ivf->leaves.quantizer.further_size),
 		.levels = palloc0(ivf->dims + DISTANCE_PADDING),
-		.scratch = ivf_scratch_create(ivf),
+		.scratch = cacheline_alloc(recode_scratch_size(&ivf->leaves.quantizer)),
 	};
 	IvfWalk walk;
 

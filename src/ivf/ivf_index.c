@@ -5,7 +5,6 @@
 
 #include <math.h>
 
-#include "cacheline.h"
 #include "index/metapage.h"
 #include "ivf/ivf_index.h"
 #include "quantize/metric.h"
@@ -13,6 +12,7 @@
 #include "quantize/rotation.h"
 
 ASSERT_OFFSET(SegmentHeader, size_class, 24);
+ASSERT_OFFSET(SegmentHeader, split_tried, 28);
 ASSERT_OFFSET(SegmentHeader, live, 32);
 ASSERT_OFFSET(SegmentHeader, killed, 128);
 ASSERT_OFFSET(IvfMeta, free, 28);
@@ -123,12 +123,6 @@ ivf_part_size(const IvfIndex *ivf)
 {
 	return Max(Max(ivf->inner.quantizer.block_size, ivf->leaves.vector_size),
 			   IVF_MAX_SLOTS * sizeof(ListRef));
-}
-
-void *
-ivf_scratch_create(const IvfIndex *ivf)
-{
-	return cacheline_alloc(fastscan_scratch_size(&ivf->inner.quantizer));
 }
 
 /* Multiplies a vector by a factor, pads it and rotates it. */

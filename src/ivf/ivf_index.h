@@ -70,14 +70,19 @@ ivf_level(const IvfIndex *ivf, int level)
 	return level == 0 ? &ivf->leaves : &ivf->inner;
 }
 
+/* Returns true if the leaves have the vectors of their rows, without rounding. */
+static inline bool
+ivf_has_exact_vectors(const IvfIndex *ivf)
+{
+	return ivf->shape->rerank == RERANK_INDEX ||
+		   (ivf->shape->rerank == RERANK_HALF && ivf->shape->spec.type == ELEMENT_HALFVEC);
+}
+
 /* Returns the smallest size class of a segment with this number of slots, at most IVF_MAX_SLOTS. */
 extern int ivf_size_class(const IvfLevel *level, uint32 nslots);
 
 /* Returns a size that is enough for a block, a row's further bits or vector, or all targets. */
 extern Size ivf_part_size(const IvfIndex *ivf);
-
-/* Returns new scratch memory for the functions of quantize/fastscan.h, for all levels. */
-extern void *ivf_scratch_create(const IvfIndex *ivf);
 
 /* Transforms the vector of a row into ivf->dims floats. The two may have the same address. */
 extern void ivf_transform(const IvfIndex *ivf, const float *vector, float *transformed);

@@ -3,12 +3,12 @@
  *
  * The row goes to a free slot of the leaf with the nearest centroid. It is written first, and then
  * its bit is set in the header. A full leaf gets another segment. If the leaf becomes too long, the
- * insert splits it, unless another session is changing the tree.
+ * insert splits it, unless another session is changing the tree. It never reads the table.
  *
  * The vectors of an array are added one by one. After an error or a crash, the row is dead, and
  * VACUUM removes those that were added.
  *
- * Locks: the lock of the leaf; after that, the maintenance lock if it is free.
+ * Locks: the lock of the leaf; with it, the maintenance lock if that is free.
  */
 #include "postgres.h"
 
@@ -16,7 +16,6 @@
 #include "ivf/ivf_partition.h"
 #include "ivf/ivf_search.h"
 #include "ivf/ivf_split.h"
-#include "query/expression.h"
 #include "utils/memutils.h"
 
 /* A leaf that is full grows by at least this fraction of its entries. */
@@ -74,22 +73,20 @@ publish_slot(IvfStore *store, BlockNumber block, uint32 slot)
 	page_unlock(buffer);
 }
 
-/* Adds the entry to a leaf, whose lock the caller holds. Returns the leaf's number of entries. */
-static uint32
+/* Adds the entry to a leaf, whose lock the caller holds. Returns the leaf's counts. */
+static ListCounts
 insert_in_leaf(IvfStore *store, const IvfEntries *entry, ListRef leaf)
 {
 	ListCounts counts = {0};
-	Segment segment;
+	ListCursor cursor = {store, leaf, 0, .is_locked = true};
 	Segment chosen = {0};
-	ListRef ref = leaf;
 	uint32 slot;
 
-	for (uint32 n = 1; ref.block != 0; ref = ivf_segment_next(store, &segment, n++))
+	while (ivf_cursor_next(&cursor))
 	{
-		ivf_segment_open_locked(store, ref, 0, &segment);
-		ivf_count_segment(&counts, &segment);
+		ivf_count_segment(&counts, &cursor.segment);
 		if (chosen.ref.block == 0 && counts.nlive < counts.capacity)
-			chosen = segment;
+			chosen = cursor.segment;
 	}
 	if (chosen.ref.block == 0)
 		ivf_segment_allocate(store, &(SegmentHeader){.id = leaf.id},
@@ -107,7 +104,8 @@ insert_in_leaf(IvfStore *store, const IvfEntries *entry, ListRef leaf)
 	slot = free_slot(&chosen);
 	ivf_write_entry(entry, 0, &chosen, slot);
 	publish_slot(store, chosen.ref.block, slot);
-	return counts.nlive + 1;
+	counts.nlive++;
+	return counts;
 }
 
 /* Finds the nearest leaf and locks it. Its block is 0 if the tree is empty. */
@@ -137,12 +135,12 @@ lock_nearest_leaf(IvfStore *store, const float *vector)
 
 /* Adds one vector of a row. Allocates in the current context. */
 static void
-insert_vector(Relation heap, Relation index, IndexState *state, const IndexRow *row, int position)
+insert_vector(Relation index, IndexState *state, const IndexRow *row, int position)
 {
 	IvfStore store;
 	IvfEntries *entry;
 	ListRef leaf;
-	uint32 length;
+	ListCounts counts;
 
 	ivf_store_init(&store, index, state, true);
 	entry = ivf_entries_create(&store, 0, row->columns);
@@ -151,19 +149,9 @@ insert_vector(Relation heap, Relation index, IndexState *state, const IndexRow *
 	while ((leaf = lock_nearest_leaf(&store, entry->vectors)).block == 0)
 		if (insert_first(&store, entry))
 			return;
-	length = insert_in_leaf(&store, entry, leaf);
+	counts = insert_in_leaf(&store, entry, leaf);
+	ivf_split_if_long(&store, leaf, &counts);
 	locks_release_list(index, leaf.block);
-
-	/*
-	 * A split evaluates the index's expression for other rows. Functions of users could reveal
-	 * these to this session, so such indexes are split only by VACUUM.
-	 */
-	if (length > IVF_SPLIT_ROWS && expr_is_built_in((Node *) element_expression(index)) &&
-		locks_acquire_list(index, MAINTENANCE_LOCK, false))
-	{
-		(void) ivf_replace_list(&store, heap, leaf);
-		locks_release_list(index, MAINTENANCE_LOCK);
-	}
 }
 
 void
@@ -175,7 +163,7 @@ ivf_insert(Relation heap, Relation index, IndexState *state, const IndexRow *row
 
 	for (int position = 0; position < row->vectors.n; position++)
 	{
-		insert_vector(heap, index, state, row, position);
+		insert_vector(index, state, row, position);
 		MemoryContextReset(cxt);
 	}
 	MemoryContextSwitchTo(old);

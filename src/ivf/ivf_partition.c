@@ -15,6 +15,9 @@
 /* Maximum number of entries of a new list. So a list gets many more before it is split. */
 #define LONG_LIST (3 * IVF_LIST_ROWS / 2)
 
+/* A list is full if it needs a split, and has this multiple of the entries that were expected. */
+#define SAMPLE_RESERVE 1.25
+
 /* Iterations of k-means. With more, searches of a grown index scan as many rows. */
 #define ROUNDS 3
 
@@ -27,44 +30,14 @@
 /* Number of times that outliers are looked for. The farthest ones hide others. */
 #define OUTLIER_ROUNDS 3
 
-IvfEntries *
-ivf_entries_create(IvfStore *store, int level, const IncludedColumns *included)
-{
-	IvfEntries *entries = palloc(sizeof(IvfEntries));
-	const IvfLevel *format = ivf_level(store->ivf, level);
-
-	*entries = (IvfEntries){
-		.store = store,
-		.included = format->included_size > 0 ? included : NULL,
-		.level = level,
-		.format = format,
-		.vectors = palloc(0),
-		.data = palloc(0),
-		.data_size = format->target_size + format->included_size + format->vector_size,
-		.code = palloc(format->vector_size),
-		.scratch = palloc(fastscan_scratch_size(&format->quantizer)),
-	};
-	return entries;
-}
-
-void
-ivf_entries_free(IvfEntries *entries)
-{
-	pfree(entries->vectors);
-	pfree(entries->data);
-	pfree(entries->code);
-	pfree(entries->scratch);
-	pfree(entries);
-}
-
 double
 ivf_entry_memory(const IvfIndex *ivf)
 {
 	const IvfLevel *format = &ivf->leaves;
 
 	/* a split copies the vectors once, and the array may be a quarter larger than needed */
-	return 2.25 * ivf->dims * sizeof(float) + format->target_size + format->included_size +
-		   format->vector_size;
+	return 2.25 * ivf->dims * sizeof(float) + sizeof(EntrySource) + format->target_size +
+		   format->included_size + format->vector_size;
 }
 
 uint32
@@ -74,55 +47,6 @@ ivf_entries_fitting(const IvfIndex *ivf, double bytes)
 						PG_INT32_MAX);
 }
 
-static inline float *
-entry_vector(const IvfEntries *entries, uint32 i)
-{
-	return entries->vectors + i * entries->store->ivf->dims;
-}
-
-/* Appends an entry, and returns its data. */
-static char *
-append_entry(IvfEntries *entries)
-{
-	if (entries->n == entries->size)
-	{
-		entries->size += entries->size / 4 + 1;
-		entries->vectors = repalloc_huge(entries->vectors,
-										 entries->size * entries->store->ivf->dims * sizeof(float));
-		entries->data = repalloc_huge(entries->data, entries->size * entries->data_size);
-	}
-	return entries->data + entries->n++ * entries->data_size;
-}
-
-void
-ivf_entries_add_row(IvfEntries *entries, RowTarget row, const float *vector, const char *included)
-{
-	const IvfLevel *format = entries->format;
-	char *data = append_entry(entries);
-
-	Assert(entries->level == 0);
-	ivf_transform(entries->store->ivf, vector, entry_vector(entries, entries->n - 1));
-	memcpy(data, &row, format->target_size);
-	data += format->target_size;
-	if (format->included_size > 0)
-		memcpy(data, included, format->included_size);
-	if (format->vector_size > 0)
-	{
-		code_encode(entries->store->reader.state->vector_quantizer, vector, entries->code,
-					entries->scratch);
-		memcpy(data + format->included_size, entries->code, format->vector_size);
-	}
-}
-
-void
-ivf_entries_add_list(IvfEntries *entries, ListRef list, const float *centroid)
-{
-	Assert(entries->level > 0);
-	memcpy(append_entry(entries), &list, sizeof(list));
-	memcpy(entry_vector(entries, entries->n - 1), centroid,
-		   entries->store->ivf->dims * sizeof(float));
-}
-
 void
 ivf_entries_add_partition(IvfEntries *entries, const IvfPartition *partition)
 {
@@ -130,88 +54,6 @@ ivf_entries_add_partition(IvfEntries *entries, const IvfPartition *partition)
 		if (partition->lists[c].block != 0)
 			ivf_entries_add_list(entries, partition->lists[c],
 								 partition->centroids + c * entries->store->ivf->dims);
-}
-
-void
-ivf_read_centroid(IvfStore *store, BlockNumber block, float *centroid)
-{
-	ivf_segment_read(store, block, sizeof(SegmentHeader), store->ivf->dims * sizeof(float),
-					 centroid, READ_CHECKED);
-}
-
-/* A range of bytes of a segment's stream. */
-typedef struct Range
-{
-	uint32 offset;
-	uint32 size;
-} Range;
-
-/* The ranges that contain a slot. It shares the first SHARED_RANGES with the slots of its block. */
-typedef union SlotRanges
-{
-	struct
-	{
-		Range block, included, target, further, vector;
-	};
-	Range all[5];
-} SlotRanges;
-
-#define SHARED_RANGES 2
-
-static SlotRanges
-slot_ranges(const Segment *segment, uint32 slot)
-{
-	const SegmentLayout *layout = segment->layout;
-	const IvfLevel *format = segment->format;
-	uint32 block_size = format->quantizer.block_size;
-	uint32 included_size = BLOCK_ROWS * format->included_size;
-	uint32 further_size = format->quantizer.further_size;
-
-	Assert(slot < layout->capacity);
-	return (SlotRanges){{
-		.block = {layout->blocks + slot / BLOCK_ROWS * block_size, block_size},
-		.included = {layout->included + slot / BLOCK_ROWS * included_size, included_size},
-		.target = {layout->targets + slot * format->target_size, format->target_size},
-		.further = {layout->further + slot * further_size, further_size},
-		.vector = {layout->vectors + slot * format->vector_size, format->vector_size},
-	}};
-}
-
-/* Encodes entry i into a slot of `image`, a copy of a segment's stream that has the centroid. */
-static void
-put_entry(const IvfEntries *entries, uint32 i, const Segment *segment, uint32 slot, uint8 *image)
-{
-	const IvfLevel *format = entries->format;
-	const char *data = entries->data + i * entries->data_size;
-	SlotRanges ranges = slot_ranges(segment, slot);
-
-	fastscan_encode(&format->quantizer, entry_vector(entries, i),
-					(const float *) (image + sizeof(SegmentHeader)), image + ranges.block.offset,
-					slot % BLOCK_ROWS, image + ranges.further.offset, entries->scratch);
-	memcpy(image + ranges.target.offset, data, format->target_size);
-	data += format->target_size;
-	if (entries->included != NULL)
-		included_columns_put(entries->included, data, (char *) image + ranges.included.offset,
-							 slot % BLOCK_ROWS);
-	memcpy(image + ranges.vector.offset, data + format->included_size, format->vector_size);
-}
-
-void
-ivf_write_entry(const IvfEntries *entries, uint32 i, const Segment *segment, uint32 slot)
-{
-	IvfStore *store = entries->store;
-	BlockNumber block = segment->ref.block;
-	SlotRanges ranges = slot_ranges(segment, slot);
-	uint8 *image = palloc(segment->layout->end);
-
-	ivf_read_centroid(store, block, (float *) (image + sizeof(SegmentHeader)));
-	for (const Range *range = ranges.all; range < ranges.all + SHARED_RANGES; range++)
-		ivf_segment_read(store, block, range->offset, range->size, image + range->offset,
-						 READ_CHECKED);
-	put_entry(entries, i, segment, slot, image);
-	for (const Range *range = ranges.all; range < ranges.all + lengthof(ranges.all); range++)
-		ivf_segment_write(store, block, range->offset, range->size, image + range->offset);
-	pfree(image);
 }
 
 /*
@@ -227,26 +69,14 @@ write_segment(const IvfEntries *entries, const uint32 *members, uint32 n, const 
 							.next = list->block,
 							.level = (uint8) entries->level};
 	Segment segment;
-	uint8 *image;
 
 	ivf_segment_allocate(store, &header,
 						 Min(n + (entries->level > 0 ? IVF_SPARE_SLOTS : 0), IVF_MAX_SLOTS), 0,
 						 &segment);
 	Assert(entries->level == 0 || (header.next == 0 && n <= segment.layout->capacity));
-	n = segment.header.nwritten = Min(n, segment.layout->capacity);
-	image = palloc0(segment.layout->end);
-	memcpy(image + sizeof(SegmentHeader), centroid, store->ivf->dims * sizeof(float));
-	for (uint32 slot = 0; slot < n; slot++)
-	{
-		put_entry(entries, members[slot], &segment, slot, image);
-		segment.header.live[slot / BLOCK_ROWS] |= 1U << slot % BLOCK_ROWS;
-	}
-	/* its children have lower ids */
-	segment.header.stamp = entries->level > 0 ? header.id : 0;
-	memcpy(image, &segment.header, sizeof(SegmentHeader));
-	ivf_segment_write(store, segment.ref.block, 0, segment.layout->end, image);
+	n = Min(n, segment.layout->capacity);
+	ivf_write_entries(entries, members, n, centroid, &segment);
 	*list = segment.ref;
-	pfree(image);
 	return n;
 }
 
@@ -262,6 +92,21 @@ find_members(const uint32 *owners, uint32 n, uint32 c, uint32 *members)
 	return count;
 }
 
+/* Moves the numbers of coarse entries to the start of `members`. */
+static void
+put_coarse_first(const IvfEntries *entries, uint32 *members, uint32 n)
+{
+	for (uint32 i = 0, ncoarse = 0; i < n; i++)
+	{
+		uint32 member = members[i];
+
+		if (!ivf_entry_is_coarse(entries, member))
+			continue;
+		members[i] = members[ncoarse];
+		members[ncoarse++] = member;
+	}
+}
+
 /* Adds each entry to the list of its owner. */
 static void
 write_lists(IvfPartition *partition, const IvfEntries *entries, const uint32 *owners)
@@ -273,12 +118,23 @@ write_lists(IvfPartition *partition, const IvfEntries *entries, const uint32 *ow
 		uint32 n = find_members(owners, entries->n, c, members);
 
 		CHECK_FOR_INTERRUPTS();
+		put_coarse_first(entries, members, n);
 		for (uint32 done = 0; done < n;)
 			done += write_segment(entries, members + done, n - done,
 								  partition->centroids + c * entries->store->ivf->dims,
 								  &partition->lists[c]);
 	}
 	pfree(members);
+}
+
+/* Returns the squared distance of entry i from centroid c. */
+static float
+distance_from(const IvfEntries *entries, uint32 i, const float *centroids, uint32 c)
+{
+	size_t dims = entries->store->ivf->dims;
+
+	return (float) distance->sum(METRIC_L2, elements_floats(ivf_entry_vector(entries, i)),
+								 elements_floats(centroids + c * dims), dims);
 }
 
 /* Clusters of entries that are being improved. */
@@ -330,14 +186,15 @@ split_cluster(Clustering *clusters, uint32 c)
 {
 	size_t dims = clusters->dims;
 	uint32 n = find_members(clusters->owners, clusters->entries->n, c, clusters->members);
-	float *vectors = palloc_extended((n + 2) * dims * sizeof(float), MCXT_ALLOC_HUGE);
-	float *two = vectors + n * dims;
+	uint32 ncopied = n < clusters->entries->n ? n : 0;
+	float *two = palloc_extended((2 + ncopied) * dims * sizeof(float), MCXT_ALLOC_HUGE);
+	float *vectors = ncopied > 0 ? two + 2 * dims : clusters->entries->vectors;
 	uint32 *sides = palloc(n * sizeof(uint32));
 	uint32 other = add_cluster(clusters);
 	uint32 nother = 0;
 
-	for (uint32 i = 0; i < n; i++)
-		memcpy(vectors + i * dims, entry_vector(clusters->entries, clusters->members[i]),
+	for (uint32 i = 0; i < ncopied; i++)
+		memcpy(vectors + i * dims, ivf_entry_vector(clusters->entries, clusters->members[i]),
 			   dims * sizeof(float));
 	kmeans_seed(vectors, n, dims, two, 2);
 	kmeans_iterate(vectors, n, dims, two, 2, ROUNDS + 1, sides);
@@ -354,7 +211,7 @@ split_cluster(Clustering *clusters, uint32 c)
 	memcpy(clusters->centroids + c * dims, two, dims * sizeof(float));
 	memcpy(clusters->centroids + other * dims, two + dims, dims * sizeof(float));
 	pfree(sides);
-	pfree(vectors);
+	pfree(two);
 }
 
 /* Moves the outliers of a cluster to a new one. Returns false if it has none. */
@@ -368,9 +225,7 @@ separate_outliers(Clustering *clusters, uint32 c)
 	for (uint32 i = 0; i < n; i++)
 	{
 		sorted[i].node = clusters->members[i];
-		sorted[i].dist = (float) distance->sum(
-			METRIC_L2, elements_floats(entry_vector(clusters->entries, sorted[i].node)),
-			elements_floats(clusters->centroids + c * clusters->dims), clusters->dims);
+		sorted[i].dist = distance_from(clusters->entries, sorted[i].node, clusters->centroids, c);
 	}
 	candidates_sort(sorted, n);
 	while (end > 0 && sorted[end - 1].dist > OUTLIER_FACTOR * sorted[n / 2].dist)
@@ -402,8 +257,10 @@ find_clusters(Clustering *clusters, double total, const float *seeds, uint32 nse
 				  clusters->owners);
 	while (clusters->k < wanted)
 		split_cluster(clusters, largest_cluster(clusters, &count));
-	kmeans_iterate(entries->vectors, entries->n, dims, clusters->centroids, clusters->k, ROUNDS,
-				   clusters->owners);
+	/* if one cluster has become two, k-means has seen all entries already */
+	if (nseeds != 1 || wanted != 2)
+		kmeans_iterate(entries->vectors, entries->n, dims, clusters->centroids, clusters->k, ROUNDS,
+					   clusters->owners);
 
 	for (int round = 0; round < OUTLIER_ROUNDS; round++)
 	{
@@ -436,11 +293,37 @@ ivf_partition(const IvfEntries *entries, double total, const float *seeds, uint3
 	Assert(entries->n > 0 && total >= entries->n);
 	find_clusters(&clusters, total, seeds, nseeds, most);
 	partition =
-		(IvfPartition){clusters.k, clusters.centroids, palloc0(clusters.k * sizeof(ListRef))};
+		(IvfPartition){clusters.k, clusters.centroids, palloc0(clusters.k * sizeof(ListRef)),
+					   palloc0(clusters.k * sizeof(double))};
+	for (uint32 i = 0; i < entries->n; i++)
+		partition.room[clusters.owners[i]]++;
+	for (double *room = partition.room; room < partition.room + partition.k; room++)
+		*room = Max(SAMPLE_RESERVE * *room * total / entries->n, IVF_SPLIT_ROWS) - *room;
 	write_lists(&partition, entries, clusters.owners);
 	pfree(clusters.members);
 	pfree(clusters.owners);
 	return partition;
+}
+
+/* Returns the list that is nearest to entry i and not full, or `owner` if all are full. */
+static uint32
+nearest_with_room(const IvfPartition *partition, const IvfEntries *entries, uint32 i, uint32 owner)
+{
+	float least = INFINITY;
+
+	CHECK_FOR_INTERRUPTS();
+	for (uint32 c = 0; c < partition->k && least > 0; c++)
+	{
+		float dist =
+			partition->room[c] >= 1 ? distance_from(entries, i, partition->centroids, c) : INFINITY;
+
+		if (dist < least)
+		{
+			least = dist;
+			owner = c;
+		}
+	}
+	return owner;
 }
 
 void
@@ -451,6 +334,12 @@ ivf_partition_add(IvfPartition *partition, const IvfEntries *entries)
 	Assert(entries->level == 0);
 	kmeans_assign(entries->vectors, entries->n, entries->store->ivf->dims, partition->centroids,
 				  partition->k, owners);
+	for (uint32 i = 0; i < entries->n; i++)
+	{
+		if (partition->room[owners[i]] < 1)
+			owners[i] = nearest_with_room(partition, entries, i, owners[i]);
+		partition->room[owners[i]]--;
+	}
 	write_lists(partition, entries, owners);
 	pfree(owners);
 }

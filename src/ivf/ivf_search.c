@@ -4,6 +4,7 @@
  * Lists are scanned in batches. First the blocks of all segments of a batch are scanned. Then the
  * further bits of all hits are requested together, from memory or disk, and the hits are refined.
  * The first batches are small, so that the threshold is tight before most lists are scanned.
+ * The segments of a list are scanned one after the other, with the same lookup tables.
  *
  * Locks: the share lock of one page at a time, while it is copied.
  */
@@ -14,6 +15,7 @@
 #include "cacheline.h"
 #include "ivf/ivf_search.h"
 #include "miscadmin.h"
+#include "quantize/recode.h"
 #include "scan/candidates.h"
 
 /* Maximum number of segments in a batch. */
@@ -46,20 +48,28 @@ typedef struct SegmentTask
 	uint32 count; /* number of the segment in its list, from 1 */
 } SegmentTask;
 
+/* The query for a list of the batch. */
+typedef struct ListQuery
+{
+	FastScanQuery query;
+	float rounding; /* maximum error of its distances that is caused by float32 */
+} ListQuery;
+
 /* A segment of the batch. */
 typedef struct BatchSegment
 {
 	Segment segment;
 	uint32 rank;
 	uint32 nblocks; /* up to the last one that has entries */
-	FastScanQuery query;
-	float rounding; /* maximum error of its distances that is caused by float32 */
+	ListQuery *list;
 } BatchSegment;
 
 /* The working memory of a search. */
 struct IvfBatch
 {
-	BatchSegment segments[MAX_BATCH];
+	BatchSegment *segments[MAX_BATCH]; /* by rank */
+	BatchSegment opened[MAX_BATCH];
+	ListQuery queries[MAX_BATCH];
 	int n;
 	int next_segment; /* these two: the block that is prefetched next */
 	uint32 next_block;
@@ -106,7 +116,7 @@ ivf_search_create(IvfStore *store)
 	search->cxt = CurrentMemoryContext;
 	batch->centroid = cacheline_alloc(ivf->dims * sizeof(float));
 	batch->copy = cacheline_alloc(ivf_part_size(ivf));
-	batch->scratch = ivf_scratch_create(ivf);
+	batch->scratch = cacheline_alloc(fastscan_scratch_size(&ivf->inner.quantizer));
 	return search;
 }
 
@@ -189,7 +199,7 @@ fetch_first(IvfSearch *search, const BatchSegment *item)
 		ivf_segment_fetch(search->store, segment->ref.block, segment->layout->included, size, size);
 }
 
-/* Prefetches the next block of the batch that has entries, with the centroid if it is the first. */
+/* Prefetches the next block of the batch that has entries, and the centroid before each list. */
 static inline void
 prefetch_block(IvfSearch *search)
 {
@@ -197,7 +207,7 @@ prefetch_block(IvfSearch *search)
 
 	for (; batch->next_segment < batch->n; batch->next_segment++, batch->next_block = 0)
 	{
-		const BatchSegment *item = &batch->segments[batch->next_segment];
+		const BatchSegment *item = batch->segments[batch->next_segment];
 		const Segment *segment = &item->segment;
 		uint32 size = segment->format->quantizer.block_size;
 		uint32 block = batch->next_block;
@@ -206,7 +216,9 @@ prefetch_block(IvfSearch *search)
 			block++;
 		if (block == item->nblocks)
 			continue;
-		if (batch->next_block == 0)
+		if (batch->next_block == 0 &&
+			(batch->next_segment == 0 ||
+			 batch->segments[batch->next_segment - 1]->rank != item->rank))
 			ivf_segment_fetch(search->store, segment->ref.block, sizeof(SegmentHeader),
 							  segment->layout->blocks - sizeof(SegmentHeader), PREFETCH_BYTES);
 		ivf_segment_fetch(search->store, segment->ref.block, segment->layout->blocks + block * size,
@@ -220,7 +232,9 @@ prefetch_block(IvfSearch *search)
 static void
 open_task(IvfSearch *search, IvfLevelSearch *level_search, SegmentTask task)
 {
-	BatchSegment *item = &search->batch->segments[search->batch->n];
+	BatchSegment *item = &search->batch->opened[search->batch->n];
+	BatchSegment **sorted = search->batch->segments;
+	int at;
 	SegmentHeader *header = &item->segment.header;
 	ListRef next;
 
@@ -241,7 +255,9 @@ open_task(IvfSearch *search, IvfLevelSearch *level_search, SegmentTask task)
 		item->nblocks--;
 	level_search->nentries += ivf_count_live(header);
 	fetch_first(search, item);
-	search->batch->n++;
+	for (at = search->batch->n++; at > 0 && sorted[at - 1]->rank > item->rank; at--)
+		sorted[at] = sorted[at - 1];
+	sorted[at] = item;
 }
 
 /* Clears the bits of the copied header whose rows fail the quals. */
@@ -274,7 +290,7 @@ prepare_query(IvfSearch *search, const IvfLevelSearch *level_search, BatchSegmen
 {
 	IvfBatch *batch = search->batch;
 	const FastScanQuantizer *quantizer = &item->segment.format->quantizer;
-	FastScanQuery *query = &item->query;
+	FastScanQuery *query = &item->list->query;
 	SegmentView view;
 	float error;
 
@@ -286,11 +302,25 @@ prepare_query(IvfSearch *search, const IvfLevelSearch *level_search, BatchSegmen
 						 level_search->deviations, query, batch->scratch);
 		/* for L2, query->weight is twice the distance from the centroid */
 		error = ROUNDING * (2 * batch->query_length + query->weight);
-		item->rounding = search->query.metric == METRIC_L2
-							 ? error * (2 * query->weight + error)
-							 : 4 * ROUNDING * (float) distance_length(view.data, quantizer->dims);
+		item->list->rounding =
+			search->query.metric == METRIC_L2
+				? error * (2 * query->weight + error)
+				: 4 * ROUNDING * (float) distance_length(view.data, quantizer->dims);
 	} while (!ivf_view_end(search->store, view));
-	query->block.threshold = level_search->threshold + item->rounding;
+	query->block.threshold = level_search->threshold + item->list->rounding;
+}
+
+/* Returns this number of standard deviations of an estimate from the code in a slot. */
+static inline float
+bound_of(const BatchSegment *item, uint32 slot, float deviations, float estimate, float error)
+{
+	const Segment *segment = &item->segment;
+
+	return item->list->rounding +
+		   (slot < segment->header.ncoarse
+				? recode_bound(&segment->format->quantizer, &item->list->query, deviations,
+							   estimate, error)
+				: deviations * item->list->query.weight * error);
 }
 
 /* Adds the entries of a block whose bits are set in `found` to the hits. */
@@ -303,7 +333,8 @@ add_hits(IvfSearch *search, IvfLevelSearch *level_search, const BatchSegment *it
 	for (; found != 0; found &= found - 1)
 	{
 		int i = pg_rightmost_one_pos32(found);
-		float bound = estimates->bound[i] + item->rounding;
+		float bound = bound_of(item, block * BLOCK_ROWS + i, level_search->deviations,
+							   estimates->estimate[i], estimates->error[i]);
 
 		level_search->hits[level_search->nhits++] = (IvfHit){
 			.lower = estimates->estimate[i] - bound,
@@ -313,7 +344,7 @@ add_hits(IvfSearch *search, IvfLevelSearch *level_search, const BatchSegment *it
 			.rank = item->rank,
 			.slot = (uint16) (block * BLOCK_ROWS + i),
 			.size_class = item->segment.header.size_class,
-			.in_batch = (uint8) (item - search->batch->segments),
+			.in_batch = (uint8) (item - search->batch->opened),
 			.known = estimates->known[i],
 			.product = estimates->product[i],
 		};
@@ -327,16 +358,14 @@ scan_segment(IvfSearch *search, IvfLevelSearch *level_search, BatchSegment *item
 	IvfBatch *batch = search->batch;
 	const Segment *segment = &item->segment;
 	const FastScanQuantizer *quantizer = &segment->format->quantizer;
-	int before = level_search->nhits;
-	uint32 npassing = ivf_count_live(&segment->header);
+	BlockQuery coarse;
 
-	if (npassing == 0)
-		return;
-	level_search->npassing += npassing;
-	search->nestimates += npassing;
-	prepare_query(search, level_search, item);
+	if (segment->header.ncoarse > 0)
+		coarse = recode_block_query(quantizer, &item->list->query, level_search->deviations);
 	for (uint32 b = 0; b < item->nblocks; b++)
 	{
+		const BlockQuery *query =
+			b * BLOCK_ROWS < segment->header.ncoarse ? &coarse : &item->list->query.block;
 		BlockEstimates estimates;
 		SegmentView view;
 		uint32 found;
@@ -349,16 +378,44 @@ scan_segment(IvfSearch *search, IvfLevelSearch *level_search, BatchSegment *item
 			view = ivf_view_begin(search->store, segment->ref.block,
 								  segment->layout->blocks + b * quantizer->block_size,
 								  quantizer->block_size, batch->copy);
-			found = distance->scan_block(view.data, quantizer->code_size, &item->query.block,
-										 &estimates);
+			found = distance->scan_block(view.data, quantizer->code_size, query, &estimates);
 		} while (!ivf_view_end(search->store, view));
 		add_hits(search, level_search, item, b, found & segment->header.live[b], &estimates);
 	}
+}
+
+/* Scans the segments of one list in the batch, from `first` on. Returns the one after them. */
+static int
+scan_list(IvfSearch *search, IvfLevelSearch *level_search, int first)
+{
+	IvfBatch *batch = search->batch;
+	const FastScanQuantizer *quantizer = &batch->segments[first]->segment.format->quantizer;
+	ListQuery *list = &batch->queries[first];
+	int before = level_search->nhits;
+	uint32 npassing = 0;
+	int end = first;
+
+	for (; end < batch->n && batch->segments[end]->rank == batch->segments[first]->rank; end++)
+	{
+		BatchSegment *item = batch->segments[end];
+		uint32 n = ivf_count_live(&item->segment.header);
+
+		if (n == 0)
+			continue;
+		item->list = list;
+		if (npassing == 0)
+			prepare_query(search, level_search, item);
+		npassing += n;
+		scan_segment(search, level_search, item);
+	}
+	level_search->npassing += npassing;
+	search->nestimates += npassing;
 	if (level_search->nhits == before || quantizer->further_size == 0)
-		return;
-	if (item->query.levels == NULL)
-		item->query.levels = MemoryContextAlloc(search->cxt, quantizer->dims + DISTANCE_PADDING);
-	fastscan_prepare_refine(quantizer, &item->query, batch->scratch);
+		return end;
+	if (list->query.levels == NULL)
+		list->query.levels = MemoryContextAlloc(search->cxt, quantizer->dims + DISTANCE_PADDING);
+	fastscan_prepare_refine(quantizer, &list->query, batch->scratch);
+	return end;
 }
 
 /* Returns the exact distance of a slot's vector in the index. */
@@ -375,7 +432,7 @@ vector_distance(IvfSearch *search, const IvfLevel *format, const IvfHit *hit)
 static inline void
 refine_hit(IvfSearch *search, const IvfLevel *format, IvfHit *hit)
 {
-	const BatchSegment *item = &search->batch->segments[hit->in_batch];
+	const BatchSegment *item = &search->batch->opened[hit->in_batch];
 	uint32 size = format->quantizer.further_size;
 	float estimate;
 	float bound = 0;
@@ -383,17 +440,19 @@ refine_hit(IvfSearch *search, const IvfLevel *format, IvfHit *hit)
 	if (size > 0)
 	{
 		SegmentView view;
+		float error;
 
 		do
 		{
 			view = ivf_view_begin(search->store, hit->segment.block,
 								  item->segment.layout->further + hit->slot * size, size,
 								  search->batch->copy);
-			estimate = fastscan_refine(&format->quantizer, &item->query, hit->known, hit->product,
-									   view.data, &bound);
+			estimate = fastscan_refine(&format->quantizer, &item->list->query, hit->known,
+									   hit->product, view.data, &error);
 		} while (!ivf_view_end(search->store, view));
 		/* lists are chosen by their estimates */
-		bound = item->segment.header.level > 0 ? 0 : REFINED_DEVIATIONS * bound + item->rounding;
+		if (item->segment.header.level == 0)
+			bound = bound_of(item, hit->slot, REFINED_DEVIATIONS, estimate, error);
 	}
 	else
 		estimate = (float) (vector_distance(search, format, hit) / search->query.unit);
@@ -458,7 +517,7 @@ refine_hits(IvfSearch *search, IvfLevelSearch *level_search, int first)
 }
 
 /*
- * Removes the hits of the batch, from `first` on, whose segments have been reused meanwhile. They
+ * Removes the hits of the batch, from `first` on, whose lists have been replaced meanwhile. They
  * may have made the threshold too low. That only leaves more rows to the scan's next step.
  */
 static void
@@ -466,14 +525,14 @@ validate_batch(IvfSearch *search, IvfLevelSearch *level_search, int first)
 {
 	for (int s = 0; s < search->batch->n; s++)
 	{
-		ListRef ref = search->batch->segments[s].segment.ref;
+		ListRef ref = search->batch->segments[s]->segment.ref;
 		int n = first;
 
 		if (likely(ivf_segment_is_valid(search->store, ref, NULL)))
 			continue;
 		note_replaced(search, ref);
 		for (int i = first; i < level_search->nhits; i++)
-			if (level_search->hits[i].segment.block != ref.block)
+			if (level_search->hits[i].segment.id != ref.id)
 				level_search->hits[n++] = level_search->hits[i];
 		level_search->nhits = n;
 	}
@@ -502,13 +561,13 @@ scan_batch(IvfSearch *search, IvfLevelSearch *level_search)
 	int first = level_search->nhits;
 
 	for (int s = 0; s < batch->n; s++)
-		if (has_quals(search, &batch->segments[s].segment))
-			apply_quals(search, &batch->segments[s]);
+		if (has_quals(search, &batch->segments[s]->segment))
+			apply_quals(search, batch->segments[s]);
 	batch->next_segment = batch->next_block = 0;
 	for (uint32 ahead = 0; ahead < PREFETCH_BYTES; ahead += block_size)
 		prefetch_block(search);
-	for (int s = 0; s < batch->n; s++)
-		scan_segment(search, level_search, &batch->segments[s]);
+	for (int s = 0; s < batch->n;)
+		s = scan_list(search, level_search, s);
 	refine_hits(search, level_search, first);
 	validate_batch(search, level_search, first);
 }
@@ -521,13 +580,18 @@ ivf_level_scan(IvfSearch *search, IvfLevelSearch *level_search, const ListRef *l
 	batch->ntasks = 0;
 	for (int i = 0; i < n; i++)
 		add_task(search, (SegmentTask){lists[i], level_search->nlists++, 1});
-	for (int next = 0; next < batch->ntasks;)
+	/* the tasks from n on are the further segments of lists */
+	for (int next = 0, further = n; next < n || further < batch->ntasks;)
 	{
-		int size = (int) Min(batch->tasks[next].rank + batch->tasks[next].count, MAX_BATCH);
+		int size = next < n ? (int) Min(batch->tasks[next].rank + 1, MAX_BATCH) : 0;
 
 		CHECK_FOR_INTERRUPTS();
-		for (batch->n = 0; batch->n < size && next < batch->ntasks; next++)
+		/* a list that continues gets room for two further segments */
+		for (batch->n = 0;
+			 next < n && batch->n < Min(size, MAX_BATCH - 2 * (batch->ntasks - further)); next++)
 			open_task(search, level_search, batch->tasks[next]);
+		while (batch->n < MAX_BATCH && further < batch->ntasks)
+			open_task(search, level_search, batch->tasks[further++]);
 		scan_batch(search, level_search);
 	}
 	apply_threshold(level_search);

@@ -75,6 +75,13 @@ ivf_segment_read(IvfStore *store, BlockNumber block, uint32 offset, uint32 size,
 }
 
 void
+ivf_read_centroid(IvfStore *store, BlockNumber block, float *centroid)
+{
+	ivf_segment_read(store, block, sizeof(SegmentHeader), store->ivf->dims * sizeof(float),
+					 centroid, READ_CHECKED);
+}
+
+void
 ivf_read_rows(IvfStore *store, const Segment *segment, RowTarget *rows)
 {
 	uint32 size = segment->format->target_size;
@@ -123,7 +130,7 @@ check_header(IvfStore *store, BlockNumber block, const SegmentHeader *header, in
 	capacity = ivf_level(store->ivf, header->level)->layouts[header->size_class].capacity;
 	for (uint32 b = capacity / BLOCK_ROWS; b < IVF_MAX_BLOCKS; b++)
 		beyond |= header->live[b] >> (b == capacity / BLOCK_ROWS ? capacity % BLOCK_ROWS : 0);
-	if (beyond != 0 || capacity == 0)
+	if (beyond != 0 || capacity == 0 || header->ncoarse > capacity)
 		page_corrupted(index, block, "The segment has entries beyond its %u slots.", capacity);
 }
 
@@ -149,13 +156,13 @@ ivf_segment_open(IvfStore *store, ListRef ref, int level, Segment *segment)
 void
 ivf_raise_wrong_id(IvfStore *store, ListRef ref)
 {
-	Segment segment;
+	ListCursor cursor = {store, ref, IVF_ANY_LEVEL};
 
-	for (uint32 n = 1;
-		 ivf_segment_open(store, ref, IVF_ANY_LEVEL, &segment) && segment.header.next != 0; n++)
-		ref = ivf_segment_next(store, &segment, n);
-	page_corrupted(store->reader.index, ref.block, "The segment belongs to list %u, expected %u.",
-				   segment.header.id, ref.id);
+	while (ivf_cursor_next(&cursor))
+		continue;
+	page_corrupted(store->reader.index, cursor.is_replaced ? cursor.next.block : ref.block,
+				   "The segment belongs to list %u, expected %u.", cursor.segment.header.id,
+				   ref.id);
 }
 
 void
@@ -175,6 +182,20 @@ ivf_segment_next(IvfStore *store, const Segment *segment, uint32 count)
 	return (ListRef){segment->header.next, segment->ref.id};
 }
 
+bool
+ivf_cursor_next(ListCursor *cursor)
+{
+	if (cursor->count > 0 && cursor->next.block == 0)
+		return false;
+	cursor->is_replaced = !ivf_segment_open(
+		cursor->store, cursor->next, cursor->count == 0 ? cursor->level : 0, &cursor->segment);
+	if (!cursor->is_replaced)
+		cursor->next = ivf_segment_next(cursor->store, &cursor->segment, ++cursor->count);
+	else if (cursor->is_locked)
+		ivf_raise_wrong_id(cursor->store, cursor->next);
+	return !cursor->is_replaced;
+}
+
 void
 ivf_count_segment(ListCounts *counts, const Segment *segment)
 {
@@ -183,22 +204,23 @@ ivf_count_segment(ListCounts *counts, const Segment *segment)
 	counts->capacity += segment->layout->capacity;
 	counts->nwritten += segment->header.nwritten;
 	counts->ninserted += segment->header.ninserted;
+	counts->split_tried += segment->header.split_tried;
+	for (uint32 slot = 0; slot < segment->header.ncoarse; slot += BLOCK_ROWS)
+		counts->ncoarse +=
+			pg_popcount32(segment->header.live[slot / BLOCK_ROWS]
+						  << (BLOCK_ROWS - Min(segment->header.ncoarse - slot, BLOCK_ROWS)));
 	counts->npages += ivf_class_pages(segment->header.size_class);
 }
 
 bool
 ivf_count_list(IvfStore *store, ListRef list, ListCounts *counts)
 {
-	Segment segment;
+	ListCursor cursor = {store, list, IVF_ANY_LEVEL};
 
 	*counts = (ListCounts){0};
-	for (uint32 n = 1; list.block != 0; list = ivf_segment_next(store, &segment, n++))
-	{
-		if (!ivf_segment_open(store, list, n == 1 ? IVF_ANY_LEVEL : 0, &segment))
-			return false;
-		ivf_count_segment(counts, &segment);
-	}
-	return true;
+	while (ivf_cursor_next(&cursor))
+		ivf_count_segment(counts, &cursor.segment);
+	return !cursor.is_replaced;
 }
 
 Buffer
@@ -220,8 +242,9 @@ edit_differences(PageEdit *edit, char *target, const char *from, uint32 size)
 
 		if (target[start] == from[start])
 			continue;
-		for (uint32 i = end; i < size && i <= end + MIN_GAP; i++)
-			if (target[i] != from[i])
+		/* backwards from the longest gap, so that few bytes of a long run are tested */
+		for (uint32 i = Min(end + MIN_GAP, size - 1); i >= end; i--)
+			for (; i >= end && target[i] != from[i]; i = Min(end + MIN_GAP, size - 1))
 				end = i + 1;
 		edit_write(edit, 0, target + start, from + start, end - start);
 		start = end;

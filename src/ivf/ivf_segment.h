@@ -64,6 +64,24 @@ pg_noreturn extern void ivf_raise_wrong_id(IvfStore *store, ListRef ref);
  */
 extern ListRef ivf_segment_next(IvfStore *store, const Segment *segment, uint32 count);
 
+/* A position in the segments of a list. The caller initializes the first four fields. */
+typedef struct ListCursor
+{
+	IvfStore *store;
+	ListRef next;
+	int level;      /* expected */
+	bool is_locked; /* the caller's locks keep the list from being replaced */
+	bool is_replaced;
+	uint32 count; /* of the segments so far */
+	Segment segment;
+} ListCursor;
+
+/*
+ * Opens the next segment. Returns false after the last one. If the segment has another id, it sets
+ * is_replaced and returns false, or raises ERRCODE_INDEX_CORRUPTED if the list is locked.
+ */
+extern bool ivf_cursor_next(ListCursor *cursor);
+
 /*
  * Returns true if the segment still belongs to its list, so that all copies from it are right. Sets
  * *stamp to its present stamp, unless that is NULL.
@@ -107,18 +125,35 @@ ivf_check_tid(IvfStore *store, BlockNumber block, const ItemPointerData *tid)
 /* Copies the targets of all slots of a leaf's segment, under the share locks of their pages. */
 extern void ivf_read_rows(IvfStore *store, const Segment *segment, RowTarget *rows);
 
+/* Copies the centroid of a segment to ivf->dims floats. */
+extern void ivf_read_centroid(IvfStore *store, BlockNumber block, float *centroid);
+
+/* Returns the bit of a slot in a bitmap of IVF_MAX_BLOCKS words. */
+static inline bool
+ivf_slots_have(const uint32 *slots, uint32 slot)
+{
+	return (slots[slot / BLOCK_ROWS] >> slot % BLOCK_ROWS) & 1;
+}
+
+/* Sets the bit of a slot in such a bitmap. */
+static inline void
+ivf_slots_add(uint32 *slots, uint32 slot)
+{
+	slots[slot / BLOCK_ROWS] |= 1U << slot % BLOCK_ROWS;
+}
+
 /* Returns true if a slot has an entry. */
 static inline bool
 ivf_slot_is_live(const SegmentHeader *header, uint32 slot)
 {
-	return (header->live[slot / BLOCK_ROWS] >> slot % BLOCK_ROWS) & 1;
+	return ivf_slots_have(header->live, slot);
 }
 
 /* Returns true if the entry in a slot is marked as killed. */
 static inline bool
 ivf_slot_is_killed(const SegmentHeader *header, uint32 slot)
 {
-	return (header->killed[slot / BLOCK_ROWS] >> slot % BLOCK_ROWS) & 1;
+	return ivf_slots_have(header->killed, slot);
 }
 
 /* Returns the number of entries of a segment. */
@@ -136,6 +171,8 @@ typedef struct ListCounts
 	uint32 capacity;
 	uint32 nwritten;
 	uint32 ninserted;
+	uint32 ncoarse; /* entries in the slots before SegmentHeader.ncoarse */
+	uint32 split_tried;
 	uint32 npages;
 } ListCounts;
 

@@ -1,35 +1,37 @@
 /*
  * ivf_split.c: replaces a list and its nearest siblings by new lists; see ivf_split.h.
  *
- * The entries of the old lists are divided again by k-means, from their exact vectors. Including
- * some siblings keeps rows in the list of their nearest centroid, as the reassignment of SPFresh
- * does (Xu et al., SOSP 2023, section 3.3). The new lists are written beside the old ones. Then one
- * edit of the parent's header exchanges them, so the rows below the parent are the same at any
- * time.
+ * The entries of the old lists are read from the index, and divided again by k-means. The new lists
+ * are written beside the old ones. Then one edit of the parent's header exchanges them, so the rows
+ * below the parent are the same at any time.
  *
- * Locks: the maintenance lock, and the locks of the old leaves from before they are read until they
- * have been replaced. Scans do not wait.
+ * Each move makes a code coarser, so an insert splits only its own leaf. VACUUM can get the exact
+ * vectors from the table. It includes some siblings, which brings rows to the list of their nearest
+ * centroid, as the reassignment of SPFresh does (Xu et al., SOSP 2023, section 3.3).
+ *
+ * Locks: the maintenance lock, except while the table is read. VACUUM locks the old leaves only
+ * after it has written the new ones, and adds the entries that have arrived meanwhile. No slot is
+ * reused until then, because only VACUUM frees slots. Scans do not wait.
  */
 #include "postgres.h"
 
 #include <math.h>
 
-#include "access/transam.h"
 #include "ivf/ivf_partition.h"
 #include "ivf/ivf_search.h"
 #include "ivf/ivf_split.h"
-#include "index/vector_reader.h"
+#include "ivf/ivf_renew.h"
 #include "miscadmin.h"
 #include "postmaster/autovacuum.h"
-#include "storage/procarray.h"
 #include "utils/memutils.h"
 
 /*
- * Number of siblings that are replaced together with a list. An index that has grown by splits
- * needs to scan up to 45 % more rows than a new one with 0, up to 18 % more with 3, and up to 6 %
- * more with 7. The work for each inserted row is in proportion to the number of lists.
+ * Number of siblings that are replaced together with a list. A search then scans up to 6 % more
+ * rows than in a new index, compared with 18 % for 3 siblings and 45 % for none.
  */
-#define SIBLINGS 3
+#define SIBLINGS 7
+/* The same for a parent that is full. An insert may wait for this, so they are fewer. */
+#define FULL_PARENT_SIBLINGS 3
 
 /*
  * A list with fewer entries than this is short. If it has lost half of its entries, it is merged
@@ -41,50 +43,90 @@
 /* A list is renewed if it has got this multiple of its entries since its centroid was computed. */
 #define TURNOVER 2
 
-/* Number of rows whose pages of the table are requested ahead. */
-#define PREFETCH_ROWS 32
+/* A leaf is renewed if more than this fraction of its codes is coarse, as after any split. */
+#define COARSE_FRACTION 0.25
+
+/* After a split has failed, as by a timeout, inserts let the leaf grow by this factor first. */
+#define RETRY_GROWTH 1.25
+
+/* A list that is replaced. */
+typedef struct OldList
+{
+	ListRef ref;
+	uint32 slot; /* in the parent */
+	float *centroid;
+	List *segments; /* of OldSegment */
+} OldList;
+
+typedef struct OldSegment
+{
+	Segment segment;
+	uint32 taken[IVF_MAX_BLOCKS]; /* the slots that have been read */
+} OldSegment;
 
 /* The state of a replacement. */
 typedef struct Replacement
 {
 	IvfStore *store;
-	Relation heap;
 	IvfSearch *search;
 	int level;
 	Segment parent; /* its block is 0 if the list is the root */
 	int nold;
-	ListRef old[SIBLINGS + 1];
-	uint32 slots[SIBLINGS + 1]; /* of the old lists in the parent */
-	float *seeds;               /* their centroids */
-	List *segments;             /* the blocks of their segments */
-	uint32 fitting;             /* number of rows whose vectors fit into memory */
+	OldList old[SIBLINGS + 1];
+	uint32 fitting;    /* number of entries whose vectors fit into memory */
+	IvfEntries *batch; /* the entries that were read last */
+	uint32 nunread;
 } Replacement;
 
-/* An entry of an old list. */
-typedef struct OldEntry
-{
-	union
-	{
-		RowTarget row; /* first its TID, by which entries are sorted */
-		ListRef child;
-	};
-	char included[FLEXIBLE_ARRAY_MEMBER];
-} OldEntry;
-
-/* Returns true if a list is too long, has lost half of its entries, or is due by TURNOVER. */
+/* Returns true if a list needs a split, has lost half of its entries, or needs a renewal. */
 static bool
-has_changed(const ListCounts *counts)
+has_changed(const ListCounts *counts, bool reads_table)
 {
-	return counts->nlive > IVF_SPLIT_ROWS ||
+	return counts->nlive > IVF_SPLIT_ROWS || counts->split_tried > 0 ||
 		   (counts->nlive < SHORT_LIST &&
 			2 * counts->nlive < counts->nwritten + counts->ninserted) ||
-		   counts->ninserted > TURNOVER * Max(counts->nlive, IVF_LIST_ROWS);
+		   counts->ninserted > TURNOVER * Max(counts->nlive, IVF_LIST_ROWS) ||
+		   (reads_table && counts->ncoarse > COARSE_FRACTION * counts->nlive);
 }
 
 bool
-ivf_list_is_due(const ListCounts *counts)
+ivf_list_is_due(const ListCounts *counts, bool reads_table)
 {
-	return has_changed(counts) || counts->nlive < SHORT_LIST;
+	return has_changed(counts, reads_table) || counts->nlive < SHORT_LIST;
+}
+
+static void
+add_old_list(Replacement *change, ListRef list, uint32 slot)
+{
+	float *centroid = palloc(change->store->ivf->dims * sizeof(float));
+
+	ivf_read_centroid(change->store, list.block, centroid);
+	change->old[change->nold++] = (OldList){list, slot, centroid};
+}
+
+/* Returns the memory that this session may use for maintenance, in bytes. */
+static double
+maintenance_memory(void)
+{
+	bool has_own = MyBackendType == B_AUTOVAC_WORKER && autovacuum_work_mem != -1;
+
+	return (has_own ? autovacuum_work_mem : maintenance_work_mem) * 1024.0;
+}
+
+/* Returns a replacement that has one old list so far. */
+static Replacement
+begin_replacement(IvfStore *store, ListRef list, int level)
+{
+	Replacement change = {
+		.store = store,
+		.search = ivf_search_create(store),
+		.level = level,
+		.fitting = ivf_entries_fitting(store->ivf, maintenance_memory()),
+		.batch = ivf_entries_create(store, level, included_columns_open(store->reader.index, 0)),
+	};
+
+	add_old_list(&change, list, 0);
+	return change;
 }
 
 /*
@@ -96,19 +138,18 @@ find_parent(Replacement *change)
 {
 	IvfSearch *search = change->search;
 
-	ivf_read_centroid(change->store, change->old[0].block, change->seeds);
-	ivf_search_start(search, &(IvfQuery){change->seeds, METRIC_L2});
+	ivf_search_start(search, &(IvfQuery){change->old[0].centroid, METRIC_L2});
 	for (double wanted = 1;; wanted *= 8)
 	{
 		ivf_descend(search, change->level, wanted);
 		for (int i = 0; i < search->nlists; i++)
 		{
-			if (search->lists[i].id != change->old[0].id)
+			if (search->lists[i].id != change->old[0].ref.id)
 				continue;
 			change->parent.ref.block = 0;
 			if (search->inner.nhits > 0)
 			{
-				change->slots[0] = search->inner.hits[i].slot;
+				change->old[0].slot = search->inner.hits[i].slot;
 				ivf_segment_open_locked(change->store, search->inner.hits[i].segment,
 										change->level + 1, &change->parent);
 			}
@@ -119,173 +160,177 @@ find_parent(Replacement *change)
 	}
 }
 
-/* Adds the nearest siblings of old[0] to the old lists, as far as their entries fit into memory. */
+/*
+ * Adds the `most` nearest siblings of old[0], which has `nentries`, to the old lists, as far as
+ * their entries fit into memory.
+ */
 static void
-add_siblings(Replacement *change, uint32 nentries, bool only_short)
+add_siblings(Replacement *change, uint32 nentries, int most, bool only_short)
 {
 	IvfSearch *search = change->search;
 
-	ivf_nearest_children(search, change->parent.ref, change->level, SIBLINGS + 1);
-	for (int i = 0; i < search->nlists && change->nold <= SIBLINGS; i++)
+	if (change->parent.ref.block == 0)
+		return;
+	ivf_nearest_children(search, change->parent.ref, change->level, most + 1);
+	for (int i = 0; i < search->nlists && change->nold <= most; i++)
 	{
 		ListRef sibling = search->lists[i];
 		ListCounts counts;
 
-		if (sibling.id == change->old[0].id)
+		if (sibling.id == change->old[0].ref.id)
 			continue;
 		if (!ivf_count_list(change->store, sibling, &counts))
 			ivf_raise_wrong_id(change->store, sibling);
 		if ((only_short && counts.nlive >= SHORT_LIST) ||
-			nentries + counts.nlive > Min(change->fitting, (SIBLINGS + 2) * IVF_SPLIT_ROWS))
+			nentries + counts.nlive > Min(change->fitting, (most + 2) * IVF_SPLIT_ROWS))
 			continue;
 		nentries += counts.nlive;
-		change->slots[change->nold] = search->inner.hits[i].slot;
-		change->old[change->nold++] = sibling;
+		add_old_list(change, sibling, search->inner.hits[i].slot);
 	}
 }
 
-/* Appends the entries of an old list to `entries`, as OldEntry of `size` bytes each. */
+/* Leaves out the old lists that are no children of the parent any more, and updates the slots. */
 static void
-read_old_list(Replacement *change, ListRef list, const IncludedColumns *included, Size size,
-			  StringInfo entries)
+keep_siblings(Replacement *change)
 {
-	Segment segment;
-	OldEntry *entry = palloc0(size);
+	IvfSearch *search = change->search;
 
-	for (uint32 n = 1; list.block != 0; list = ivf_segment_next(change->store, &segment, n++))
+	if (change->nold > 1)
+		ivf_nearest_children(search, change->parent.ref, change->level, IVF_MAX_SLOTS);
+	for (OldList *old = change->old + change->nold - 1; old > change->old; old--)
 	{
-		const SegmentLayout *layout;
-		const IvfLevel *format;
-		char *copy;
+		int i = 0;
 
-		ivf_segment_open_locked(change->store, list, change->level, &segment);
-		change->segments = lappend_int(change->segments, (int) list.block);
-		layout = segment.layout;
-		format = segment.format;
-		copy = palloc(layout->further - layout->included);
-		ivf_segment_read(change->store, list.block, layout->included,
-						 layout->further - layout->included, copy, READ_LOCKED);
-		for (uint32 slot = 0; slot < layout->capacity; slot++)
+		while (i < search->nlists && search->lists[i].id != old->ref.id)
+			i++;
+		if (i < search->nlists)
+			old->slot = search->inner.hits[i].slot;
+		else
 		{
-			if (!ivf_slot_is_live(&segment.header, slot))
-				continue;
-			memcpy(entry, copy + (layout->targets - layout->included) + slot * format->target_size,
-				   format->target_size);
-			if (change->level == 0)
-				ivf_check_tid(change->store, list.block, &entry->row.tid);
-			if (format->included_size > 0)
-				included_columns_get(included,
-									 copy + slot / BLOCK_ROWS * BLOCK_ROWS * format->included_size,
-									 slot % BLOCK_ROWS, entry->included);
-			appendBinaryStringInfo(entries, (const char *) entry, (int) size);
+			ivf_entries_remove_list(change->batch, old->ref.id);
+			*old = change->old[--change->nold];
 		}
-		pfree(copy);
 	}
 }
 
-static int
-compare_tids(const void *a, const void *b)
+/* Returns the OldSegment that a list has for a block, or a new one. */
+static OldSegment *
+old_segment_at(OldList *old, BlockNumber block)
 {
-	return ItemPointerCompare((ItemPointer) a, (ItemPointer) b);
+	ListCell *cell;
+
+	foreach (cell, old->segments)
+		if (((OldSegment *) lfirst(cell))->segment.ref.block == block)
+			return lfirst(cell);
+	old->segments = lappend(old->segments, palloc0(sizeof(OldSegment)));
+	return llast(old->segments);
+}
+
+/* Reads the present headers of the old lists, and counts the entries that have not been read. */
+static void
+read_headers(Replacement *change)
+{
+	change->nunread = 0;
+	for (OldList *old = change->old; old < change->old + change->nold; old++)
+	{
+		ListCursor cursor = {change->store, old->ref, change->level, .is_locked = true};
+
+		while (ivf_cursor_next(&cursor))
+		{
+			OldSegment *known = old_segment_at(old, cursor.segment.ref.block);
+
+			known->segment = cursor.segment;
+			for (int b = 0; b < IVF_MAX_BLOCKS; b++)
+				change->nunread += pg_popcount32(cursor.segment.header.live[b] & ~known->taken[b]);
+		}
+	}
+}
+
+/* Replaces the batch by every step-th entry that has not been read, as far as they fit. */
+static void
+read_batch(Replacement *change, uint32 step)
+{
+	uint32 nseen = 0;
+	uint32 n = 0;
+	ListCell *cell;
+
+	change->batch->n = 0;
+	for (OldList *old = change->old; old < change->old + change->nold; old++)
+		foreach (cell, old->segments)
+		{
+			OldSegment *known = lfirst(cell);
+			uint32 slots[IVF_MAX_BLOCKS] = {0};
+
+			for (int b = 0; b < IVF_MAX_BLOCKS; b++)
+			{
+				for (uint32 rest = known->segment.header.live[b] & ~known->taken[b];
+					 rest != 0 && n < change->fitting; rest &= rest - 1)
+					if (nseen++ % step == 0)
+					{
+						slots[b] |= 1U << pg_rightmost_one_pos32(rest);
+						n++;
+					}
+				known->taken[b] |= slots[b];
+			}
+			if (n > change->batch->n)
+				ivf_entries_read(change->batch, &known->segment, slots, old->centroid);
+		}
+	change->nunread -= n;
+}
+
+/* Reads all entries of the old lists or, if they do not fit into memory, a sample. */
+static void
+read_first_batch(Replacement *change)
+{
+	read_headers(change);
+	ivf_entries_reserve(change->batch, Min(change->nunread, change->fitting));
+	read_batch(change, (change->nunread + change->fitting - 1) / change->fitting);
+}
+
+/* Creates the new lists from the batch. */
+static IvfPartition
+partition_batch(const Replacement *change)
+{
+	size_t dims = change->store->ivf->dims;
+	float *seeds = palloc(change->nold * dims * sizeof(float));
+
+	/* the list itself is the last seed, which is not needed if it is merged */
+	for (int i = 0; i < change->nold; i++)
+		memcpy(seeds + i * dims, change->old[(i + 1) % change->nold].centroid,
+			   dims * sizeof(float));
+	return ivf_partition(change->batch, (double) change->batch->n + change->nunread, seeds,
+						 change->nold, IVF_MAX_NEW_LISTS);
+}
+
+/* Writes the batch, and then all entries that have not been read, to the new lists. */
+static void
+write_remaining(Replacement *change, IvfPartition *partition)
+{
+	read_headers(change);
+	do
+	{
+		if (change->batch->n > 0 && partition->k == 0)
+			*partition = partition_batch(change);
+		else if (change->batch->n > 0)
+			ivf_partition_add(partition, change->batch);
+		read_batch(change, 1);
+	} while (change->batch->n > 0);
 }
 
 /*
- * Writes the rows of the old leaves to new ones. If they do not fit into memory, they are read in
- * several batches, each of which is a sample of all. Dead rows are left out.
+ * Puts the segments of the old lists before a chain, and returns its new start. They are linked by
+ * next_free, which is unused while they are in the tree.
  */
-static IvfPartition
-rewrite_rows(Replacement *change, const IncludedColumns *included, char *old, uint32 n, Size size)
-{
-	IvfStore *store = change->store;
-	VectorReader *table =
-		vector_reader_open(change->heap, store->reader.index, store->ivf->shape->spec.dims);
-	IvfEntries *entries = ivf_entries_create(store, 0, included);
-	uint32 nbatches = (n + change->fitting - 1) / change->fitting;
-	IvfPartition partition = {0};
-	uint32 nkept = 0;
-
-	qsort(old, n, size, compare_tids);
-	for (uint32 batch = 0; batch < nbatches; batch++, entries->n = 0)
-	{
-		for (uint64 i = batch, ahead = batch; i < n; i += nbatches)
-		{
-			const OldEntry *entry = (const OldEntry *) (old + i * size);
-			const float *vector;
-
-			CHECK_FOR_INTERRUPTS();
-			for (; ahead < Min(i + PREFETCH_ROWS * nbatches, n); ahead += nbatches)
-				vector_reader_prefetch(table, &((const OldEntry *) (old + ahead * size))->row.tid);
-			if ((vector = vector_reader_read(table, entry->row)) != NULL)
-				ivf_entries_add_row(entries, entry->row, vector, entry->included);
-		}
-		nkept += entries->n;
-		if (partition.k > 0)
-			ivf_partition_add(&partition, entries);
-		else if (entries->n > 0)
-			partition = ivf_partition(entries, (double) entries->n * (nbatches - batch),
-									  change->seeds, change->nold, IVF_MAX_NEW_LISTS);
-	}
-	vector_reader_close(table);
-	/* queries on a standby may still see the dead rows */
-	if (nkept < n && store->wal)
-		edit_log_conflict(store->reader.index, change->old[0].block, change->heap);
-	return partition;
-}
-
-/* Writes the entries of the old lists to new ones. Returns the entries that lead to these. */
-static IvfEntries *
-rewrite_entries(Replacement *change)
-{
-	IvfStore *store = change->store;
-	Relation index = store->reader.index;
-	size_t dims = store->ivf->dims;
-	const IncludedColumns *included = included_columns_open(index, 0);
-	Size size = INTALIGN(sizeof(OldEntry) + store->ivf->leaves.included_size);
-	IvfEntries *above = ivf_entries_create(store, change->level + 1, NULL);
-	IvfPartition partition = {0};
-	StringInfoData old;
-
-	initStringInfo(&old);
-	for (int i = 0; i < change->nold; i++)
-	{
-		/* the list itself is the last seed, which is not needed if it is merged */
-		ivf_read_centroid(store, change->old[i].block,
-						  change->seeds + (i + change->nold - 1) % change->nold * dims);
-		read_old_list(change, change->old[i], included, size, &old);
-	}
-	if (change->level == 0)
-		partition = rewrite_rows(change, included, old.data, old.len / size, size);
-	else if (old.len > 0)
-	{
-		IvfEntries *entries = ivf_entries_create(store, change->level, NULL);
-		float *centroid = palloc(dims * sizeof(float));
-
-		for (int at = 0; at < old.len; at += size)
-		{
-			ListRef child = ((const OldEntry *) (old.data + at))->child;
-
-			ivf_read_centroid(store, child.block, centroid);
-			ivf_entries_add_list(entries, child, centroid);
-		}
-		partition =
-			ivf_partition(entries, entries->n, change->seeds, change->nold, IVF_MAX_NEW_LISTS);
-	}
-	ivf_entries_add_partition(above, &partition);
-	return above;
-}
-
-/* Chains the old segments by next_free, which is unused while they are in the tree. */
 static BlockNumber
-chain_old_segments(Replacement *change)
+chain_old_segments(Replacement *change, BlockNumber chain)
 {
-	BlockNumber chain = 0;
-	ListCell *cell;
-
-	foreach (cell, change->segments)
+	for (OldList *old = change->old; old < change->old + change->nold; old++)
 	{
-		ivf_segment_write(change->store, lfirst_int(cell), offsetof(SegmentHeader, next_free),
-						  sizeof(chain), &chain);
-		chain = lfirst_int(cell);
+		ListCursor cursor = {change->store, old->ref, change->level, .is_locked = true};
+
+		for (; ivf_cursor_next(&cursor); chain = cursor.segment.ref.block)
+			ivf_segment_write(change->store, cursor.segment.ref.block,
+							  offsetof(SegmentHeader, next_free), sizeof(chain), &chain);
 	}
 	return chain;
 }
@@ -344,29 +389,119 @@ prepare_parent(Replacement *change, const IvfEntries *entries)
 		while (ivf_slot_is_live(header, slot))
 			slot++;
 		ivf_write_entry(entries, i, &change->parent, slot);
-		header->live[slot / BLOCK_ROWS] |= 1U << slot % BLOCK_ROWS;
+		ivf_slots_add(header->live, slot);
 	}
 	for (int i = 0; i < change->nold; i++)
-		header->live[change->slots[i] / BLOCK_ROWS] &= ~(1U << change->slots[i] % BLOCK_ROWS);
+		header->live[change->old[i].slot / BLOCK_ROWS] &= ~(1U << change->old[i].slot % BLOCK_ROWS);
 	header->ninserted += entries->n - Min(entries->n, change->nold);
 }
 
-/*
- * For old lists that have no successors: removes their ancestors with them, as far as these have no
- * other children. So each descent reaches a leaf.
- */
+/* Exchanges the old lists for those of a partition. The caller holds the locks of old leaves. */
 static void
-remove_empty_ancestors(Replacement *change)
+exchange_lists(Replacement change, const IvfPartition *partition)
 {
-	while (change->parent.ref.block != 0 && ivf_count_live(&change->parent.header) == change->nold)
+	IvfStore *store = change.store;
+	IvfEntries *entries = ivf_entries_create(store, change.level + 1, NULL);
+	BlockNumber chain = chain_old_segments(&change, 0);
+	int more_leaves;
+
+	ivf_entries_add_partition(entries, partition);
+	more_leaves = change.level == 0 ? (int) entries->n - change.nold : 0;
+	/* ancestors that would have no children are removed, too, so each descent reaches a leaf */
+	while (entries->n == 0 && change.parent.ref.block != 0 &&
+		   ivf_count_live(&change.parent.header) == change.nold)
 	{
-		change->level++;
-		change->nold = 1;
-		change->old[0] = change->parent.ref;
-		change->segments = lappend_int(change->segments, (int) change->old[0].block);
-		if (!find_parent(change))
-			ivf_raise_wrong_id(change->store, change->old[0]);
+		change = begin_replacement(store, change.parent.ref, change.level + 1);
+		chain = chain_old_segments(&change, chain);
+		if (!find_parent(&change))
+			ivf_raise_wrong_id(store, change.old[0].ref);
 	}
+	if (change.parent.ref.block != 0)
+	{
+		prepare_parent(&change, entries);
+		exchange(store, &change.parent, (ListRef){0}, chain, more_leaves);
+	}
+	else
+		exchange(store, NULL, ivf_write_root(entries), chain, more_leaves);
+}
+
+/* Replaces the old lists, whose first batch has been read. Returns the new ones. */
+static IvfPartition
+finish_replacement(Replacement *change)
+{
+	Relation index = change->store->reader.index;
+	IvfPartition partition = {0};
+
+	ivf_free_pending(change->store);
+	write_remaining(change, &partition);
+	for (int i = 0; i < change->nold && change->level == 0; i++)
+		(void) locks_acquire_list(index, change->old[i].ref.block, true);
+	write_remaining(change, &partition);
+	exchange_lists(*change, &partition);
+	for (int i = 0; i < change->nold && change->level == 0; i++)
+		locks_release_list(index, change->old[i].ref.block);
+	ivf_free_pending(change->store);
+	ivf_entries_free(change->batch);
+	return partition;
+}
+
+/* Like find_parent(), but first replaces a parent that has too few free slots for the new lists. */
+static bool
+find_parent_with_room(Replacement *change)
+{
+	while (find_parent(change))
+	{
+		const Segment *parent = &change->parent;
+		Replacement above;
+
+		if (parent->ref.block == 0 ||
+			parent->layout->capacity - ivf_count_live(&parent->header) >= IVF_MAX_NEW_LISTS)
+			return true;
+		above = begin_replacement(change->store, parent->ref, change->level + 1);
+		if (!find_parent_with_room(&above))
+			ivf_raise_wrong_id(change->store, parent->ref);
+		add_siblings(&above, ivf_count_live(&parent->header), FULL_PARENT_SIBLINGS, false);
+		read_first_batch(&above);
+		(void) finish_replacement(&above);
+	}
+	return false;
+}
+
+void
+ivf_split_if_long(IvfStore *store, ListRef leaf, const ListCounts *counts)
+{
+	Replacement change;
+
+	if (counts->nlive <= Max(IVF_SPLIT_ROWS, RETRY_GROWTH * counts->split_tried) ||
+		!locks_acquire_list(store->reader.index, MAINTENANCE_LOCK, false))
+		return;
+	ivf_segment_write(store, leaf.block, offsetof(SegmentHeader, split_tried),
+					  sizeof(counts->nlive), &counts->nlive);
+	change = begin_replacement(store, leaf, 0);
+	if (find_parent_with_room(&change))
+	{
+		read_first_batch(&change);
+		(void) finish_replacement(&change);
+	}
+	locks_release_list(store->reader.index, MAINTENANCE_LOCK);
+}
+
+/*
+ * Gives the batch its exact vectors from the table. Inserts may split leaves meanwhile. Returns
+ * false if old[0] is one of these.
+ */
+static bool
+read_exact_vectors(Replacement *change, Relation heap)
+{
+	Relation index = change->store->reader.index;
+
+	locks_release_list(index, MAINTENANCE_LOCK);
+	ivf_renew_entries(heap, change->batch);
+	(void) locks_acquire_list(index, MAINTENANCE_LOCK, true);
+	if (!find_parent_with_room(change))
+		return false;
+	keep_siblings(change);
+	return true;
 }
 
 List *
@@ -375,102 +510,67 @@ ivf_append_ref(List *lists, ListRef ref)
 	return lappend(lists, memcpy(palloc(sizeof(ListRef)), &ref, sizeof(ListRef)));
 }
 
-/* Replaces the old lists. Returns the new ones and their parent. */
+/* Does the work of ivf_replace_list(). The caller holds the maintenance lock. */
 static List *
-replace_old_lists(Replacement *change)
+replace_if_due(IvfStore *store, Relation heap, ListRef list)
 {
-	IvfStore *store = change->store;
-	const Replacement locked = *change;
-	bool has_parent;
-	IvfEntries *entries;
-	List *changed = NIL;
-	ListRef root = {0};
-	int more_leaves;
-
-	for (int i = 0; i < locked.nold && locked.level == 0; i++)
-		(void) locks_acquire_list(store->reader.index, locked.old[i].block, true);
-	entries = rewrite_entries(change);
-	more_leaves = change->level == 0 ? (int) entries->n - change->nold : 0;
-	if (entries->n == 0)
-		remove_empty_ancestors(change);
-	has_parent = change->parent.ref.block != 0;
-	for (uint32 i = 0; i < entries->n; i++)
-		changed = ivf_append_ref(changed, ((const ListRef *) entries->data)[i]);
-	if (has_parent)
-	{
-		prepare_parent(change, entries);
-		changed = ivf_append_ref(changed, change->parent.ref);
-	}
-	else
-		root = ivf_write_root(entries);
-	exchange(store, has_parent ? &change->parent : NULL, root, chain_old_segments(change),
-			 more_leaves);
-	for (int i = 0; i < locked.nold && locked.level == 0; i++)
-		locks_release_list(store->reader.index, locked.old[i].block);
-	ivf_free_pending(store);
-	return changed;
-}
-
-/* Returns the memory that this session may use for maintenance, in bytes. */
-static double
-maintenance_memory(void)
-{
-	bool has_own = MyBackendType == B_AUTOVAC_WORKER && autovacuum_work_mem != -1;
-
-	return (has_own ? autovacuum_work_mem : maintenance_work_mem) * 1024.0;
-}
-
-/* Does the work of ivf_replace_list(). With `force`, the list need not be due. */
-static List *
-replace_list(IvfStore *store, Relation heap, ListRef list, bool force)
-{
-	Replacement change = {.store = store, .heap = heap, .nold = 1, .old = {list}};
+	Replacement change;
 	ListCounts counts;
-	ListCounts parent = {0};
+	IvfPartition partition;
+	List *due = NIL;
 	bool needed;
-	List *changed;
+	bool is_sample;
+	int nnew = 0;
 
-	check_stack_depth();
-	if (!ivf_count_list(store, list, &counts) || !(force || ivf_list_is_due(&counts)))
+	if (!ivf_count_list(store, list, &counts) || !ivf_list_is_due(&counts, heap != NULL))
 		return NIL;
-	needed = force || has_changed(&counts);
-	change.level = counts.level;
-	change.fitting = ivf_entries_fitting(store->ivf, maintenance_memory());
-	change.seeds = palloc((SIBLINGS + 1) * store->ivf->dims * sizeof(float));
-	change.search = ivf_search_create(store);
-	if (!find_parent(&change))
+	needed = has_changed(&counts, heap != NULL);
+	change = begin_replacement(store, list, counts.level);
+	if (!find_parent_with_room(&change))
 		return NIL;
-	if (change.parent.ref.block == 0)
-		return needed ? replace_old_lists(&change) : NIL;
-
-	ivf_count_segment(&parent, &change.parent);
-	if (parent.capacity - parent.nlive < IVF_MAX_NEW_LISTS)
-	{
-		(void) replace_list(store, heap, change.parent.ref, true);
-		return replace_list(store, heap, list, force);
-	}
-	add_siblings(&change, counts.nlive, !needed);
+	/* the codes of siblings would become coarser without their exact vectors */
+	if (needed && (heap != NULL || counts.level > 0 || ivf_has_exact_vectors(store->ivf)))
+		add_siblings(&change, counts.nlive, SIBLINGS, false);
+	else if (counts.nlive < SHORT_LIST && counts.nlive > 0)
+		add_siblings(&change, counts.nlive, SIBLINGS, true);
 	if (!needed && change.nold == 1)
 		return NIL;
-	changed = replace_old_lists(&change);
+	read_first_batch(&change);
+	is_sample = change.nunread > 0;
+	if (heap != NULL && change.level == 0 && !read_exact_vectors(&change, heap))
+		return NIL;
+	partition = finish_replacement(&change);
+
+	/* unless only a sample was read, the remaining coarse codes are those of dead or new rows */
+	for (uint32 c = 0; c < partition.k; c++)
+	{
+		if (partition.lists[c].block == 0 || !ivf_count_list(store, partition.lists[c], &counts))
+			continue;
+		nnew++;
+		if (ivf_list_is_due(&counts, heap != NULL && is_sample))
+			due = ivf_append_ref(due, partition.lists[c]);
+	}
+	if (change.parent.ref.block != 0)
+		due = ivf_append_ref(due, change.parent.ref);
 	/* short lists that have not become fewer would be merged again and again */
-	return needed || list_length(changed) <= change.nold ? changed : NIL;
+	return needed || nnew < change.nold ? due : NIL;
 }
 
 List *
 ivf_replace_list(IvfStore *store, Relation heap, ListRef list)
 {
 	MemoryContext cxt =
-		AllocSetContextCreate(CurrentMemoryContext, "ivfflat split", ALLOCSET_DEFAULT_SIZES);
+		AllocSetContextCreate(CurrentMemoryContext, "ivfflat replacement", ALLOCSET_DEFAULT_SIZES);
 	MemoryContext old = MemoryContextSwitchTo(cxt);
-	List *changed;
+	List *due;
 	List *copy = NIL;
 	ListCell *cell;
 
-	ivf_free_pending(store);
-	changed = replace_list(store, heap, list, false);
+	(void) locks_acquire_list(store->reader.index, MAINTENANCE_LOCK, true);
+	due = replace_if_due(store, heap, list);
+	locks_release_list(store->reader.index, MAINTENANCE_LOCK);
 	MemoryContextSwitchTo(old);
-	foreach (cell, changed)
+	foreach (cell, due)
 		copy = ivf_append_ref(copy, *(const ListRef *) lfirst(cell));
 	MemoryContextDelete(cxt);
 	return copy;

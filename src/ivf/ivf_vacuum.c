@@ -9,20 +9,19 @@
  * seen are replaced, and those that result from them.
  *
  * Locks: one page at a time. The maintenance lock for the leaves that splits have made during the
- * deletion, while the headers of all lists are read, and for each replacement.
+ * deletion, and while the headers of all lists are read. For replacements see ivf_split.c.
  */
 #include "postgres.h"
 
 #include "access/table.h"
 #include "access/xact.h"
-#include "catalog/pg_proc.h"
 #include "commands/vacuum.h"
 #include "compat.h"
 #include "index/metapage.h"
 #include "ivf/ivf.h"
 #include "ivf/ivf_split.h"
-#include "nodes/makefuncs.h"
-#include "optimizer/clauses.h"
+#include "ivf/ivf_renew.h"
+#include "query/subtransaction.h"
 
 typedef struct Deletion
 {
@@ -66,7 +65,7 @@ delete_in_segment(IvfStore *store, Deletion *deletion, const Segment *segment)
 		ivf_check_tid(store, segment->ref.block, &rows[slot].tid);
 		if (deletion->callback(&rows[slot].tid, deletion->callback_state))
 		{
-			dead[slot / BLOCK_ROWS] |= 1U << slot % BLOCK_ROWS;
+			ivf_slots_add(dead, slot);
 			ndead++;
 			deletion->nremoved += rows[slot].position == 0;
 		}
@@ -78,21 +77,15 @@ delete_in_segment(IvfStore *store, Deletion *deletion, const Segment *segment)
 static bool
 delete_in_list(IvfWalk *walk, const Segment *first, const ListRef *targets)
 {
-	Segment segment = *first;
+	ListCursor cursor = {walk->store, first->ref, 0};
 
-	for (uint32 n = 1; first->header.level == 0; n++)
+	while (first->header.level == 0 && ivf_cursor_next(&cursor))
 	{
-		ListRef next = ivf_segment_next(walk->store, &segment, n);
-
 		VACUUM_DELAY_POINT();
-		if (!delete_in_segment(walk->store, walk->arg, &segment))
-			return false;
-		if (next.block == 0)
-			break;
-		if (!ivf_segment_open(walk->store, next, 0, &segment))
+		if (!delete_in_segment(walk->store, walk->arg, &cursor.segment))
 			return false;
 	}
-	return true;
+	return !cursor.is_replaced;
 }
 
 static void
@@ -129,29 +122,29 @@ ivf_delete_rows(IndexVacuumInfo *info, IndexBulkDeleteResult *stats,
 	stats->tuples_removed += deletion.nremoved;
 }
 
-typedef struct Survey
+/* The state of ivf_cleanup(). */
+typedef struct Cleanup
 {
+	IvfStore store;
+	Relation heap; /* NULL if it is not read */
 	double nrows;
 	double nentries; /* of leaves */
-	double npages;
-	List *due; /* of ListRef */
-} Survey;
+	double npages;   /* that are in use */
+	List *due;       /* of ListRef */
+} Cleanup;
 
-/* Returns the number of a leaf's entries that are the first vector of their row. */
+/* Returns the number of a leaf segment's entries that are the first vector of their row. */
 static uint32
-count_first_vectors(IvfStore *store, ListRef leaf)
+count_rows(IvfStore *store, const Segment *segment)
 {
 	RowTarget rows[IVF_MAX_SLOTS];
-	Segment segment;
 	uint32 count = 0;
 
-	for (uint32 n = 1; leaf.block != 0; leaf = ivf_segment_next(store, &segment, n++))
-	{
-		ivf_segment_open_locked(store, leaf, 0, &segment);
-		ivf_read_rows(store, &segment, rows);
-		for (uint32 slot = 0; slot < segment.layout->capacity; slot++)
-			count += ivf_slot_is_live(&segment.header, slot) && rows[slot].position == 0;
-	}
+	if (!store->ivf->shape->is_array)
+		return ivf_count_live(&segment->header);
+	ivf_read_rows(store, segment, rows);
+	for (uint32 slot = 0; slot < segment->layout->capacity; slot++)
+		count += ivf_slot_is_live(&segment->header, slot) && rows[slot].position == 0;
 	return count;
 }
 
@@ -159,36 +152,65 @@ count_first_vectors(IvfStore *store, ListRef leaf)
 static bool
 survey_list(IvfWalk *walk, const Segment *first, const ListRef *targets)
 {
-	Survey *survey = walk->arg;
-	ListCounts counts;
+	Cleanup *cleanup = walk->arg;
+	ListCursor cursor = {walk->store, first->ref, first->header.level, .is_locked = true};
+	ListCounts counts = {0};
 
 	VACUUM_DELAY_POINT();
-	if (!ivf_count_list(walk->store, first->ref, &counts))
-		return false;
-	if (counts.level == 0)
+	while (ivf_cursor_next(&cursor))
 	{
-		survey->nentries += counts.nlive;
-		survey->nrows += walk->store->ivf->shape->is_array
-							 ? count_first_vectors(walk->store, first->ref)
-							 : counts.nlive;
+		ivf_count_segment(&counts, &cursor.segment);
+		cleanup->nrows += counts.level == 0 ? count_rows(walk->store, &cursor.segment) : 0;
 	}
-	survey->npages += counts.npages;
-	if (ivf_list_is_due(&counts))
-		survey->due = ivf_append_ref(survey->due, first->ref);
+	cleanup->nentries += counts.level == 0 ? counts.nlive : 0;
+	cleanup->npages += counts.npages;
+	if (ivf_list_is_due(&counts, cleanup->heap != NULL))
+		cleanup->due = ivf_append_ref(cleanup->due, first->ref);
 	return true;
 }
 
-/*
- * Returns true if the vectors of rows can be computed now. During a parallel VACUUM, even its
- * leader must not call a function that is PARALLEL UNSAFE.
- */
-static bool
-can_compute_vectors(Relation index)
+/* Replaces the due lists of a Cleanup, and those that become due by this. */
+static void
+replace_due_lists(void *arg)
 {
-	Query *query = makeNode(Query);
+	Cleanup *cleanup = arg;
+	List *due = cleanup->due;
+	/* each list for the rows that there are now is written a few times at most */
+	int64 budget = 16 * (list_length(due) + (int64) cleanup->nentries / IVF_LIST_ROWS);
 
-	query->targetList = list_make1(makeTargetEntry(element_expression(index), 1, NULL, false));
-	return !IsInParallelMode() || max_parallel_hazard(query) != PROPARALLEL_UNSAFE;
+	for (; due != NIL && budget > 0; budget--)
+	{
+		ListRef list = *(const ListRef *) llast(due);
+
+		due = list_delete_last(due);
+		due = list_concat(due, ivf_replace_list(&cleanup->store, cleanup->heap, list));
+		VACUUM_DELAY_POINT();
+	}
+}
+
+/*
+ * Calls replace_due_lists(). It only improves the index, so an error such as a full disk must not
+ * keep VACUUM from advancing relfrozenxid. Cancels and corruption are still raised. So are all
+ * errors of a parallel VACUUM, which cannot have subtransactions; autovacuum is never parallel.
+ */
+static void
+try_to_replace_lists(Cleanup *cleanup)
+{
+	ErrorData *error = NULL;
+
+	if (IsInParallelMode())
+		replace_due_lists(cleanup);
+	else
+		error = subtransaction_run(replace_due_lists, cleanup);
+	if (error == NULL)
+		return;
+	if (ERRCODE_TO_CATEGORY(error->sqlerrcode) == ERRCODE_OPERATOR_INTERVENTION ||
+		error->sqlerrcode == ERRCODE_INDEX_CORRUPTED || error->sqlerrcode == ERRCODE_DATA_CORRUPTED)
+		ReThrowError(error);
+	ereport(WARNING, (errcode(error->sqlerrcode),
+					  errmsg("could not reorganize index \"%s\": %s",
+							 RelationGetRelationName(cleanup->store.reader.index), error->message),
+					  errdetail("The index stays valid, and the next VACUUM tries again.")));
 }
 
 void
@@ -196,41 +218,20 @@ ivf_cleanup(IndexVacuumInfo *info, IndexBulkDeleteResult *stats, bool deleted)
 {
 	/* VACUUM has locked the table */
 	Relation heap = table_open(info->index->rd_index->indrelid, NoLock);
-	Survey survey = {0};
-	IvfStore store;
+	Cleanup cleanup = {.heap = ivf_can_renew(info->index) ? heap : NULL};
 	IvfWalk walk;
-	int64 budget;
 
-	open_store(&store, info);
-	ivf_walk_init(&walk, &store, survey_list, &survey);
+	open_store(&cleanup.store, info);
+	cleanup.npages = cleanup.store.ivf->first_block;
+	ivf_walk_init(&walk, &cleanup.store, survey_list, &cleanup);
 	walk_without_splits(&walk);
-	store.reader.strategy = NULL;
-	if (survey.due != NIL && !can_compute_vectors(info->index))
-	{
-		ereport(WARNING,
-				(errmsg("lists of index \"%s\" were not split or merged",
-						RelationGetRelationName(info->index)),
-				 errdetail("Its expression is parallel unsafe, and this VACUUM is parallel."),
-				 errhint("Use VACUUM (PARALLEL 0).")));
-		survey.due = NIL;
-	}
-	/* each list for the rows that there are now is written a few times at most */
-	budget = 16 * (list_length(survey.due) + (int64) survey.nentries / IVF_LIST_ROWS);
-	for (; survey.due != NIL && budget > 0; budget--)
-	{
-		ListRef list = *(const ListRef *) llast(survey.due);
-
-		survey.due = list_delete_last(survey.due);
-		(void) locks_acquire_list(info->index, MAINTENANCE_LOCK, true);
-		survey.due = list_concat(survey.due, ivf_replace_list(&store, heap, list));
-		locks_release_list(info->index, MAINTENANCE_LOCK);
-		VACUUM_DELAY_POINT();
-	}
+	cleanup.store.reader.strategy = NULL;
+	try_to_replace_lists(&cleanup);
 	table_close(heap, NoLock);
 
-	stats->num_index_tuples = survey.nrows;
+	stats->num_index_tuples = cleanup.nrows;
 	stats->num_pages = RelationGetNumberOfBlocks(info->index);
 	stats->pages_free = stats->pages_deleted =
-		(BlockNumber) Max(stats->num_pages - store.ivf->first_block - survey.npages, 0);
-	metapage_set_statistics(info->index, &(IndexStatistics){.tuples = survey.nrows});
+		(BlockNumber) Max(stats->num_pages - cleanup.npages, 0);
+	metapage_set_statistics(info->index, &(IndexStatistics){.tuples = cleanup.nrows});
 }

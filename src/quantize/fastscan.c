@@ -8,17 +8,10 @@
 #include <float.h>
 #include <string.h>
 
-#include "quantize/fastscan.h"
+#include "quantize/fastscan_internal.h"
 #include "quantize/pq.h"
 #include "quantize/rabitq.h"
 #include "quantize/width.h"
-
-/*
- * Tangents of the angles that stand for other errors than those of the code: of lookup tables with
- * 7 bits together with a query of 8 bits, and of a scale with 16 bits.
- */
-#define QUERY_TANGENT 0.03
-#define SHORT_SCALE_ERROR 0x1p-9
 
 /* The 16 combinations of four signs, as a panel. Bit d of a codeword's number is dimension d. */
 static const float sign_codebook[4][PANEL_WIDTH] = {
@@ -27,13 +20,6 @@ static const float sign_codebook[4][PANEL_WIDTH] = {
 	{-1, -1, -1, -1, 1, 1, 1, 1, -1, -1, -1, -1, 1, 1, 1, 1},
 	{-1, -1, -1, -1, -1, -1, -1, -1, 1, 1, 1, 1, 1, 1, 1, 1},
 };
-
-/* The factors that turn a product with a decoded direction into an estimate. */
-typedef struct Factors
-{
-	float scale;
-	float error;
-} Factors;
 
 /* The parts of the scratch memory. */
 typedef struct Scratch
@@ -92,51 +78,38 @@ divide_scratch(const FastScanQuantizer *quantizer, const void *scratch)
 					 (uint8_t *) (products + quantizer->dims / 4 * PANEL_WIDTH)};
 }
 
-/*
- * Returns the factors for a decoded direction x, from sums[0] = |x|^2 and sums[1] = <x, r / |r|>.
- */
-static Factors
-make_factors(const FastScanQuantizer *quantizer, double length, const float sums[2])
+/* Copies `width` bits of each of n levels to `part`, from bit `first` on. */
+static void
+extract_bits(const uint8_t *levels, int first, int width, size_t n, uint8_t *part)
 {
-	double square_tangent;
+	uint64_t mask = UINT64_C(0x0101010101010101) * ((1U << width) - 1);
 
-	/* the residual is 0, or the codewords say nothing about it */
-	if (!(sums[1] > 0))
-		return (Factors){0, (float) length};
-	square_tangent = fmax(sums[0] / ((double) sums[1] * sums[1]) - 1, 0);
-	return (Factors){
-		(float) (length / sums[1]),
-		(float) (length * quantizer->widening *
-				 sqrt((square_tangent + QUERY_TANGENT * QUERY_TANGENT) / (quantizer->dims - 1))),
-	};
-}
+	for (size_t i = 0; i < n; i += sizeof(mask))
+	{
+		uint64_t word;
 
-/* Returns the upper 16 bits of a float that is not negative, rounded to the nearest. */
-static uint32_t
-upper_half(float value)
-{
-	uint32_t bits;
-
-	memcpy(&bits, &value, sizeof(bits));
-	return (bits + 0x8000) >> 16;
+		memcpy(&word, levels + i, sizeof(word));
+		word = word >> first & mask;
+		memcpy(part + i, &word, sizeof(word));
+	}
 }
 
 /*
- * Rounds a direction to the levels of RaBitQ. Writes the further bits, and replaces the levels in
- * `bytes` by a codeword for each group. Sets `sums` for the codewords, as make_factors() needs it.
+ * Rounds a direction to the levels of RaBitQ. Writes the further bits, and a codeword for each
+ * group to memory.bytes. Sets `sums` for the codewords, as make_factors() needs it.
  */
 static void
 encode_levels(const FastScanQuantizer *quantizer, const float *direction, double length,
-			  uint8_t *bytes, uint8_t *further, float sums[2])
+			  int ntrials, Scratch memory, uint8_t *further, float sums[2])
 {
+	uint8_t *bytes = memory.bytes;
 	size_t n = quantizer->dims;
 	int lower_bits = quantizer->bits - 1;
 	uint8_t *part = bytes + n;
 	Factors factors;
-	float product = 0;
 
 	if (length > 0)
-		rabitq_round(direction, quantizer->bits, WIDTH_TRIALS, n, bytes, sums);
+		rabitq_round(direction, quantizer->bits, ntrials, n, bytes, sums);
 	else
 		memset(bytes, 0, n);
 	factors = make_factors(quantizer, length, sums);
@@ -145,62 +118,70 @@ encode_levels(const FastScanQuantizer *quantizer, const float *direction, double
 	/* parts of 1, 2 and 4 bits begin at the bits 0, 1 and 3 */
 	for (int width = 1; width <= lower_bits; width *= 2)
 	{
-		for (size_t i = 0; i < n; i++)
-			part[i] = bytes[i] >> (width - 1) & ((1 << width) - 1);
+		extract_bits(bytes, width - 1, width, n, part);
 		distance->pack(part, further + sizeof(factors) + n / 8 * (size_t) (width - 1), width, n);
 	}
+	extract_bits(bytes, lower_bits, 1, n, part);
 	for (size_t i = 0; i < n; i += 4)
-	{
-		int codeword = 0;
-
-		for (size_t d = 0; d < 4; d++)
-			codeword |= bytes[i + d] >> lower_bits << d;
-		for (size_t d = 0; d < 4; d++)
-			product += direction[i + d] * sign_codebook[d][codeword];
-		bytes[i / 4] = (uint8_t) codeword;
-	}
+		bytes[i / 4] = (uint8_t) (part[i] | part[i + 1] << 1 | part[i + 2] << 2 | part[i + 3] << 3);
+	distance->line_values(part, -1, 2, n, memory.products);
 	sums[0] = (float) n;
-	sums[1] = product;
+	sums[1] = (float) distance->sum(METRIC_IP, elements_floats(direction),
+									elements_floats(memory.products), n);
+}
+
+double
+fastscan_residual(const FastScanQuantizer *quantizer, const float *vector, const float *centroid,
+				  float *direction, float *add)
+{
+	size_t n = quantizer->dims;
+	double sums[2];
+	double length;
+
+	distance->residual(direction, vector, 1, centroid, 1, n, sums);
+	length = sqrt(sums[0]);
+	*add = (float) sums[0];
+	if (quantizer->metric == METRIC_IP)
+		*add = (float) (sums[1] / fmax(distance_length(centroid, n), FLT_MIN));
+	if (length > 0)
+		distance->residual(direction, vector, 1, centroid, 1 / length, n, sums);
+	return length;
+}
+
+Factors
+fastscan_round(const FastScanQuantizer *quantizer, const float *direction, double length,
+			   int ntrials, FastScanCode code, void *scratch)
+{
+	Scratch memory = divide_scratch(quantizer, scratch);
+	float sums[2] = {0, 0};
+
+	if (quantizer->bits < 0)
+		pq_encode(quantizer->codebooks, quantizer->dims, quantizer->group_dims, direction,
+				  memory.products, memory.bytes, sums);
+	else
+		encode_levels(quantizer, direction, length, ntrials, memory, code.further, sums);
+	for (size_t j = 0, size = quantizer->code_size; j < size; j += 4)
+	{
+		const uint8_t *codewords = memory.bytes + 2 * j;
+		uint8_t *first = code.block + block_position(code.row, j);
+
+		for (size_t k = 0; k < 4; k++)
+			first[block_position(0, k)] = (uint8_t) (codewords[k] | codewords[k + 4] << 4);
+	}
+	return make_factors(quantizer, length, sums);
 }
 
 void
 fastscan_encode(const FastScanQuantizer *quantizer, const float *vector, const float *centroid,
-				uint8_t *block, size_t row, uint8_t *further, void *scratch)
+				FastScanCode code, void *scratch)
 {
-	Scratch memory = divide_scratch(quantizer, scratch);
-	size_t n = quantizer->dims;
-	uint8_t *adds = block + BLOCK_ROWS * quantizer->code_size;
-	double residual_sums[2];
-	float sums[2] = {0, 0};
-	double length;
+	float *direction = divide_scratch(quantizer, scratch).residual;
 	float add;
-	Factors factors;
-	uint32_t word;
+	double length = fastscan_residual(quantizer, vector, centroid, direction, &add);
 
-	distance->residual(memory.residual, vector, 1, centroid, 1, n, residual_sums);
-	length = sqrt(residual_sums[0]);
-	add = (float) residual_sums[0];
-	if (quantizer->metric == METRIC_IP)
-		add = (float) (residual_sums[1] / fmax(distance_length(centroid, n), FLT_MIN));
-	if (length > 0)
-		distance->residual(memory.residual, vector, 1, centroid, 1 / length, n, residual_sums);
-
-	if (quantizer->bits < 0)
-		pq_encode(quantizer->codebooks, n, quantizer->group_dims, memory.residual, memory.products,
-				  memory.bytes, sums);
-	else
-		encode_levels(quantizer, memory.residual, length, memory.bytes, further, sums);
-	for (size_t j = 0; j < quantizer->code_size; j++)
-	{
-		const uint8_t *codewords = memory.bytes + j / 4 * 8 + j % 4;
-
-		block[block_position(row, j)] = (uint8_t) (codewords[0] | codewords[4] << 4);
-	}
-	factors = make_factors(quantizer, length, sums);
-	word = upper_half(factors.scale) << 16 |
-		   upper_half(factors.error + (float) (SHORT_SCALE_ERROR * length));
-	memcpy(adds + row * sizeof(add), &add, sizeof(add));
-	memcpy(adds + BLOCK_ROWS * sizeof(add) + row * sizeof(word), &word, sizeof(word));
+	put_block_factors(quantizer, code, add,
+					  fastscan_round(quantizer, direction, length, WIDTH_TRIALS, code, scratch),
+					  length);
 }
 
 /* Returns the factor that brings numbers up to this absolute value into [-limit, limit]. */
@@ -237,6 +218,7 @@ fastscan_prepare(const FastScanQuantizer *quantizer, const float *vector, const 
 									along != 0 ? (float) (along / length) : 0, centroid, n);
 		block->base = (float) -product;
 		block->add_weight = (float) -along;
+		query->length = (float) sqrt(square + along * along);
 	}
 	greatest =
 		distance->group_products(memory.residual, n, quantizer->group_dims, quantizer->codebooks,
@@ -248,6 +230,8 @@ fastscan_prepare(const FastScanQuantizer *quantizer, const float *vector, const 
 	query->level_step = times;
 	query->weight = times * sqrtf(square);
 	block->bound_weight = deviations * query->weight;
+	block->square_weight = 0;
+	query->metric = metric;
 }
 
 void
@@ -273,7 +257,7 @@ fastscan_prepare_refine(const FastScanQuantizer *quantizer, FastScanQuery *query
  */
 float
 fastscan_refine(const FastScanQuantizer *quantizer, const FastScanQuery *query, float known,
-				float product, const uint8_t *further, float *deviation)
+				float product, const uint8_t *further, float *error)
 {
 	size_t n = quantizer->dims;
 	float sign_weight = (float) (1 << quantizer->bits) / 4;
@@ -285,7 +269,7 @@ fastscan_refine(const FastScanQuantizer *quantizer, const FastScanQuery *query, 
 		lower += distance->dot(parts + n / 8 * (size_t) (width - 1), query->levels, width, n) *
 				 (1 << (width - 1));
 	memcpy(&factors, further, sizeof(factors));
-	*deviation = factors.error * query->weight;
+	*error = factors.error;
 	return known - factors.scale *
 					   (sign_weight * product +
 						query->level_step *

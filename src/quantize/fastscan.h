@@ -67,10 +67,17 @@ extern FastScanQuantizer fastscan_quantizer(int dims, size_t padded, int bits, M
 /* Returns the bytes of scratch memory that the functions below need. */
 extern size_t fastscan_scratch_size(const FastScanQuantizer *quantizer);
 
-/* Encodes a vector as row `row` of a block, and writes further_size bytes to `further`. */
+/* The place of a code. */
+typedef struct FastScanCode
+{
+	uint8_t *block;
+	size_t row;       /* in the block */
+	uint8_t *further; /* further_size bytes; NULL if that is 0 */
+} FastScanCode;
+
+/* Encodes an exact vector. Other rows of the block do not change. */
 extern void fastscan_encode(const FastScanQuantizer *quantizer, const float *vector,
-							const float *centroid, uint8_t *block, size_t row, uint8_t *further,
-							void *scratch);
+							const float *centroid, FastScanCode code, void *scratch);
 
 /* A query, prepared for the rows of one centroid. */
 typedef struct FastScanQuery
@@ -80,6 +87,8 @@ typedef struct FastScanQuery
 	float level_step; /* difference in distance for each unit of a product with `levels` */
 	float level_sum;
 	float weight; /* standard deviation of a distance, divided by the code's error */
+	Metric metric;
+	float length; /* METRIC_IP: |q| */
 } FastScanQuery;
 
 /*
@@ -99,9 +108,9 @@ extern void fastscan_prepare_refine(const FastScanQuantizer *quantizer, FastScan
 
 /*
  * Returns a better estimate from a row's further bits, and from its values `known` and `product` in
- * BlockEstimates. Sets *deviation to the standard deviation.
+ * BlockEstimates. Sets *error to the `error` of the whole code.
  */
 extern float fastscan_refine(const FastScanQuantizer *quantizer, const FastScanQuery *query,
-							 float known, float product, const uint8_t *further, float *deviation);
+							 float known, float product, const uint8_t *further, float *error);
 
 #endif /* HNSWC_FASTSCAN_H */

@@ -12,7 +12,7 @@ const CodeWidth code_widths[CODE_MAX_PACKED + 1] = {
 		{
 			.center = 1.5f,
 			.clip = 1.99f,
-			.trials = {0.70f, 0.80f, 0.87f, 0.93f, 0.98f, 1.03f, 1.10f},
+			.trials = {0.98f, 0.70f, 0.80f, 0.87f, 0.93f, 1.03f, 1.10f},
 			.line_reach = 1.49f,
 			.line_rounds = 6,
 			.runners_up = 40,
@@ -21,7 +21,7 @@ const CodeWidth code_widths[CODE_MAX_PACKED + 1] = {
 		{
 			.center = 7.5f,
 			.clip = 2.68f,
-			.trials = {0.65f, 0.78f, 0.87f, 0.93f, 0.98f, 1.03f, 1.09f},
+			.trials = {0.98f, 0.65f, 0.78f, 0.87f, 0.93f, 1.03f, 1.09f},
 			.line_reach = 2.51f,
 			.line_rounds = 4,
 			.runners_up = 12,

@@ -21,7 +21,8 @@ typedef struct CodeWidth
 	float center;
 	/* The end of the grid in standard deviations. If it is 0, at the greatest absolute value. */
 	float clip;
-	float trials[WIDTH_TRIALS]; /* scales to try, relative to that grid, up to the first 0 */
+	/* Scales to try, relative to that grid, up to the first 0. The first is best on average. */
+	float trials[WIDTH_TRIALS];
 	/*
 	 * Scalar codes (scalar.c): the distance of the line's ends from the mean, in standard
 	 * deviations. If it is 0, the line goes from the least to the greatest element.

@@ -12,11 +12,9 @@
 #include "postgres.h"
 
 #include "access/generic_xlog.h"
-#include "access/gist_private.h"
 #include "access/xloginsert.h"
 #include "miscadmin.h"
 #include "storage/buf_internals.h"
-#include "storage/procarray.h"
 #include "store/store.h"
 
 /* Initial size of a page's buffer for fragments, in bytes. It is doubled when it is full. */
@@ -205,19 +203,4 @@ edit_alone(Relation index, Buffer buffer, void *target, const void *data, Size s
 	edit_write(&edit, edit_page(&edit, buffer), target, data, size);
 	edit_commit(&edit);
 	edit_free(&edit);
-}
-
-void
-edit_log_conflict(Relation index, BlockNumber block, Relation heap)
-{
-	FullTransactionId next = ReadNextFullTransactionId();
-	TransactionId oldest = GetOldestNonRemovableTransactionId(heap);
-	/* the rows were deleted by transactions before `oldest` */
-	uint64 newest =
-		U64FromFullTransactionId(next) - (int32) (XidFromFullTransactionId(next) - oldest);
-	FullTransactionId horizon = FullTransactionIdFromU64(newest);
-
-	FullTransactionIdRetreat(&horizon);
-	if (XLogStandbyInfoActive() && RelationNeedsWAL(index))
-		LOG_PAGE_REUSE(index, block, horizon);
 }

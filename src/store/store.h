@@ -245,11 +245,6 @@ extern void edit_alone(Relation index, Buffer buffer, void *target, const void *
 		edit_alone((index), (buffer), (field), &edit_value, sizeof(edit_value), (wal)); \
 	} while (0)
 
-/*
- * Called before entries are removed whose rows are dead on this server. Has standbys wait for the
- * queries that may still see them, or cancel these, as for other conflicts with recovery.
- */
-extern void edit_log_conflict(Relation index, BlockNumber block, Relation heap);
 
 /* locks.c */
 

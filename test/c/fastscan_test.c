@@ -1,13 +1,14 @@
 /*
- * fastscan_test.c: the codes of ivfflat (quantize/fastscan.h, pq.h), for each instruction set of
- * this CPU. Estimates are unbiased, their errors are as large as the codes say, and further bits
- * make them smaller.
+ * fastscan_test.c: the codes of ivfflat (quantize/fastscan.h, recode.h, pq.h), for each instruction
+ * set of this CPU. Estimates are unbiased, their errors are as large as the codes say, and further
+ * bits make them smaller.
  *
  * With any argument ("quick") it tests fewer dimensions.
  */
 #include "codes_data.h"
 #include "quantize/fastscan.h"
 #include "quantize/pq.h"
+#include "quantize/recode.h"
 #include "quantize/rotation.h"
 
 #define LENGTH_OF(array) (sizeof(array) / sizeof((array)[0]))
@@ -68,7 +69,7 @@ list_open(int dims, int bits, const Metric pair[2])
 	list.vector = list.centroid + n;
 	list.block = take(list.quantizer.block_size);
 	list.further = take(BLOCK_ROWS * list.quantizer.further_size);
-	list.scratch = take(fastscan_scratch_size(&list.quantizer));
+	list.scratch = take(recode_scratch_size(&list.quantizer));
 	list.query.levels = memset(take(n + DISTANCE_PADDING), 0, n + DISTANCE_PADDING);
 	snprintf(list.name, sizeof(list.name), "%s, %d dims, %d bits, metrics %d %d", distance->name,
 			 dims, bits, pair[0], pair[1]);
@@ -105,19 +106,25 @@ list_fill(List *list, Kind kind, float offset, float scale)
 	free(signs);
 }
 
+static FastScanCode
+list_code(const List *list, size_t row)
+{
+	size_t size = list->quantizer.further_size;
+
+	return (FastScanCode){list->block, row, size > 0 ? list->further + row * size : NULL};
+}
+
 static void
 list_encode(List *list, size_t row)
 {
-	fastscan_encode(&list->quantizer, list->rows + row * list->n, list->centroid, list->block, row,
-					list->further + row * list->quantizer.further_size, list->scratch);
+	fastscan_encode(&list->quantizer, list->rows + row * list->n, list->centroid,
+					list_code(list, row), list->scratch);
 }
 
-/* Encodes all rows and estimates their distances, with bounds of one standard deviation. */
+/* Estimates the distances of all rows. */
 static void
-list_scan(List *list)
+list_estimate(List *list)
 {
-	for (size_t row = 0; row < BLOCK_ROWS; row++)
-		list_encode(list, row);
 	fastscan_prepare(&list->quantizer, list->vector, list->centroid, list->metric, 1, &list->query,
 					 list->scratch);
 	list->query.block.threshold = INFINITY;
@@ -128,16 +135,34 @@ list_scan(List *list)
 		fastscan_prepare_refine(&list->quantizer, &list->query, list->scratch);
 }
 
+/* Encodes all rows and estimates their distances. */
+static void
+list_scan(List *list)
+{
+	for (size_t row = 0; row < BLOCK_ROWS; row++)
+		list_encode(list, row);
+	list_estimate(list);
+}
+
+/* Returns the best estimate for a row, and sets the `error` of its code. */
+static float
+list_best(const List *list, size_t row, float *error)
+{
+	*error = list->estimates.error[row];
+	if (list->quantizer.further_size == 0)
+		return list->estimates.estimate[row];
+	return fastscan_refine(&list->quantizer, &list->query, list->estimates.known[row],
+						   list->estimates.product[row], list_code(list, row).further, error);
+}
+
 /* Returns the best estimate for a row, and sets its standard deviation. */
 static float
 list_refine(const List *list, size_t row, float *deviation)
 {
-	*deviation = list->estimates.bound[row];
-	if (list->quantizer.further_size == 0)
-		return list->estimates.estimate[row];
-	return fastscan_refine(&list->quantizer, &list->query, list->estimates.known[row],
-						   list->estimates.product[row],
-						   list->further + row * list->quantizer.further_size, deviation);
+	float estimate = list_best(list, row, deviation);
+
+	*deviation *= list->query.weight;
+	return estimate;
 }
 
 static double
@@ -219,7 +244,7 @@ test_estimates(List *list, const Width *width, Kind kind, bool is_near)
 			double noise = 1e-6 * fabs(list_distance(list, row));
 
 			errors_add(&in_block, (list->estimates.estimate[row] - list_distance(list, row)) / unit,
-					   (list->estimates.bound[row] + noise) / unit);
+					   (list->estimates.error[row] * list->query.weight + noise) / unit);
 			errors_add(&refined, (estimate - list_distance(list, row)) / unit,
 					   (deviation + noise) / unit);
 		}
@@ -227,6 +252,103 @@ test_estimates(List *list, const Width *width, Kind kind, bool is_near)
 	errors_check(&in_block, list, kind, width->in_block);
 	if (width->refined > 0)
 		errors_check(&refined, list, kind, width->refined);
+}
+
+/* Moves all codes to another centroid. */
+static void
+list_move(List *list, const float *centroid)
+{
+	float *vector = take(list->n * sizeof(float));
+
+	for (size_t row = 0; row < BLOCK_ROWS; row++)
+	{
+		DecodeError error;
+
+		CHECK(recode_decode(&list->quantizer, list_code(list, row), list->centroid, vector, &error,
+							list->scratch),
+			  "%s", list->name);
+		recode_encode(&list->quantizer, vector, &error, centroid, list_code(list, row),
+					  list->scratch);
+	}
+	memcpy(list->centroid, centroid, list->n * sizeof(float));
+	free(vector);
+}
+
+/* Returns the number of rows that three standard deviations of their coarse codes do not cover. */
+static int
+count_broken(List *list)
+{
+	int broken = 0;
+
+	list_estimate(list);
+	for (size_t row = 0; row < BLOCK_ROWS; row++)
+	{
+		double exact = list_distance(list, row);
+		float error;
+		float estimate = list_best(list, row, &error);
+		BlockQuery query;
+		BlockEstimates unused;
+
+		list->query.block.threshold = (float) exact;
+		query = recode_block_query(&list->quantizer, &list->query, 3);
+		broken +=
+			!(fabs(estimate - exact) <=
+			  recode_bound(&list->quantizer, &list->query, 3, estimate, error)) ||
+			!(distance->scan_block(list->block, list->quantizer.code_size, &query, &unused) >> row &
+			  1);
+	}
+	return broken;
+}
+
+/* Bounds that were broken. The errors within a block are correlated, so many lists are added up. */
+typedef struct Broken
+{
+	int rows;
+	int by_query[4];
+} Broken;
+
+/*
+ * The centroid approaches the rows in three steps, each `shift` times as long as a row. The bounds
+ * hold for a random query, at the centroid, in the direction of the last step, and at a row.
+ */
+static void
+test_moved(List *list, float shift, Broken *broken)
+{
+	size_t n = list->n;
+	float *path = take(4 * n * sizeof(float));
+	const float *queries[] = {list->vector, path, path + n, list->rows};
+
+	for (int b = 0; b < 2; b++, broken->rows += BLOCK_ROWS)
+	{
+		list_fill(list, GAUSSIAN, 0, 1);
+		memcpy(path, list->centroid, n * sizeof(float));
+		fill(GAUSSIAN, path + n, 3 * (int) n);
+		for (size_t i = n; i < 4 * n; i++)
+			path[i] = path[i - n] + path[i] * shift * sqrtf((float) list->dims / (float) n);
+		memcpy(list->centroid, path + 3 * n, n * sizeof(float));
+		list_scan(list);
+		for (size_t step = 3; step-- > 0;)
+			list_move(list, path + step * n);
+		for (size_t i = 0; i < n; i++)
+			path[n + i] = path[i] + (path[n + i] - path[i]) / shift * (b % 2 ? 1.0f : -1.0f);
+		for (size_t q = 0; q < LENGTH_OF(queries); q++)
+		{
+			memmove(list->vector, queries[q], n * sizeof(float));
+			broken->by_query[q] += count_broken(list);
+		}
+	}
+	free(path);
+}
+
+/* Codes of the longest vectors stay finite, however often they are moved. */
+static void
+test_moved_often(List *list)
+{
+	list_fill(list, GAUSSIAN, 0, FASTSCAN_LONGEST / 16);
+	list_scan(list);
+	for (size_t step = 0; step < 100; step++)
+		list_move(list, list->rows + step % BLOCK_ROWS * list->n);
+	CHECK(count_broken(list) <= 2, "%s", list->name);
 }
 
 /* A row that equals its centroid has no error, whatever the other rows are. */
@@ -352,6 +474,8 @@ static void
 test_level(bool quick)
 {
 	static const int dims[] = {3, 100, 1, 17, 64, 768, 16000};
+	static const float shifts[] = {0.05f, 0.3f, 10};
+	Broken broken[LENGTH_OF(shifts)] = {{0}};
 
 	for (size_t d = 0; d < (quick ? 2 : LENGTH_OF(dims)); d++)
 		for (size_t w = 0; w < LENGTH_OF(widths); w++)
@@ -371,8 +495,17 @@ test_level(bool quick)
 				test_tiny(&list, 1e-25f);
 				test_tiny(&list, 1e-42f);
 				test_overwrite(&list);
+				for (size_t s = 0; s < LENGTH_OF(shifts) && dims[d] < 2000; s++)
+					test_moved(&list, shifts[s], &broken[s]);
+				if (dims[d] == 64 && m < 2)
+					test_moved_often(&list);
 				list_close(&list);
 			}
+	for (size_t s = 0; s < LENGTH_OF(shifts); s++)
+		for (size_t q = 0; q < LENGTH_OF(broken->by_query); q++)
+			CHECK(broken[s].by_query[q] <= 0.005 * broken[s].rows,
+				  "%s, shift %g, query %zu: %d of %d bounds broken", distance->name, shifts[s], q,
+				  broken[s].by_query[q], broken[s].rows);
 	test_pq(8);
 	test_pq(16);
 }

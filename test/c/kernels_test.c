@@ -590,7 +590,7 @@ test_block(const DistanceKernels *k, size_t nbytes, size_t off, uint8_t entry)
 {
 	uint8_t *tables = place(0, 2 * 16 * nbytes, off);
 	uint8_t *block = place(1, BLOCK_ROWS * (nbytes + 8), off);
-	BlockQuery query = {tables, 0.25f, 3, -2, 4, 3};
+	BlockQuery query = {tables, 0.25f, 3, -2, 4, 6, 3};
 	size_t nan_row = draw() % BLOCK_ROWS;
 	float adds[BLOCK_ROWS];
 	uint32_t factors[BLOCK_ROWS];
@@ -613,15 +613,16 @@ test_block(const DistanceKernels *k, size_t nbytes, size_t off, uint8_t entry)
 		double product = query.step * (double) selected_entries(block, nbytes, tables, row);
 		double known = query.base + (double) query.add_weight * adds[row];
 		double scale = 0.5 + (factors[row] >> 16 & 0x7F) / 256.0;
-		double bound = query.bound_weight * (0.5 + (factors[row] & 0x7F) / 256.0);
+		float error = 0.5f + (float) (factors[row] & 0x7F) / 256;
+		float bound = error * fmaxf(query.bound_weight, query.square_weight * error);
 
-		CHECK(got.product[row] == product && got.bound[row] == bound,
+		CHECK(got.product[row] == product && got.error[row] == error,
 			  "%s bytes %zu off %zu row %zu", k->name, nbytes, off, row);
 		CHECK(row == nan_row ||
 				  (is_close(got.known[row], known, 5, 1) &&
 				   is_close(got.estimate[row], known - scale * product, 5 + fabs(product), 1)),
 			  "%s bytes %zu off %zu row %zu", k->name, nbytes, off, row);
-		CHECK((found >> row & 1) == !(got.estimate[row] - got.bound[row] > query.threshold),
+		CHECK((found >> row & 1) == !(got.estimate[row] - bound > query.threshold),
 			  "%s bytes %zu off %zu row %zu", k->name, nbytes, off, row);
 	}
 }

@@ -59,6 +59,13 @@ INSERT INTO fixtures VALUES
 			WITH (bits = 4) WHERE v IS NOT NULL',
 		'<#>', 'v IS NOT NULL', 'ARRAY[subvector(v, 1, 10), subvector(v, 11, 10)]::vector(10)[]');
 
+-- Coarse codes, which VACUUM cannot renew because of the function.
+CREATE FUNCTION fixture_same(v int8vec) RETURNS int8vec LANGUAGE sql IMMUTABLE RETURN v;
+INSERT INTO fixtures VALUES
+	('ivfflat_coarse', 'int8vec(6)', 600,
+		'ivfflat ((fixture_same(v)::int8vec(6)) int8vec_l2_ops) WITH (bits = 4, rerank = table)',
+		'<->', 'true', 'fixture_same(v)::int8vec(6)');
+
 CREATE FUNCTION fixture_create_table(f fixtures) RETURNS void LANGUAGE plpgsql AS $$
 BEGIN
 	EXECUTE format('CREATE TABLE %I (id int, tenant smallint, tag text, v %s)', f.name, f.type);

@@ -183,6 +183,17 @@ $node->safe_psql(
 	VACUUM t});
 is_as_new('created empty, and filled with rows far from zero');
 
+$node->safe_psql(
+	'postgres', q{
+	ALTER INDEX t_idx SET (bits = 1);
+	TRUNCATE t;
+	INSERT INTO t TABLE source;
+	VACUUM t});
+is_as_new('one bit, created empty and renewed');
+$node->safe_psql('postgres',
+	'ALTER INDEX t_idx RESET (bits); TRUNCATE t; INSERT INTO t TABLE source');
+is_as_new('created empty, before VACUUM');
+
 ### VACUUM merges short leaves
 
 # The rows drift, and one in 1,000 is kept. So merges of nearly empty leaves give a short one.
@@ -220,8 +231,7 @@ my $before = leaves_of($node, 't');
 my ($status, undef, $errors) =
 	$node->psql('postgres', 'SET min_parallel_index_scan_size = 0; VACUUM (PARALLEL 1) t');
 is($status, 0, 'a parallel VACUUM does not call a parallel unsafe function');
-like($errors, qr/WARNING:  lists of index "t_idx" were not split or merged/, 'and says so');
-$node->safe_psql('postgres', 'VACUUM (PARALLEL 0) t');
-cmp_ok(leaves_of($node, 't'), '<', $before / 2, 'a serial VACUUM then merges the leaves');
+is($errors, '', 'and does not warn');
+cmp_ok(leaves_of($node, 't'), '<', $before / 2, 'it merges the leaves');
 
 done_testing();

@@ -188,37 +188,52 @@ foreach my $try (1 .. 3)
 	fails_soon("ivfflat, inserts $try", "CALL fill_lists($try * 100000, $try * 100000 + 90000)");
 	is_whole("ivfflat, after inserts $try", 'w');
 }
-cmp_ok($node->safe_psql('postgres', q{SELECT pg_relation_size('w_idx')}),
-	'>=', $limit - 8192, 'ivfflat: the disk is full');
+cmp_ok(
+	$node->safe_psql('postgres', q{SELECT pg_relation_size('w_idx')}),
+	'>=',
+	$limit - 8192,
+	'ivfflat: the disk is full');
 
 # VACUUM removes rows without any free space. It may lack the space to merge leaves.
 $node->psql('postgres', 'DELETE FROM w WHERE id % 10 > 0; VACUUM w', stderr => \$err);
 like($err, qr/^$|$full/, 'ivfflat: VACUUM ends');
 is_whole('ivfflat, after VACUUM', 'w');
 is($node->psql('postgres', 'CALL fill_lists(500000, 502000)', stderr => \$err),
-	0, 'ivfflat: inserts reuse the space that VACUUM has freed') or diag($err);
+	0, 'ivfflat: inserts reuse the space that VACUUM has freed')
+	or diag($err);
 is_whole('ivfflat, after inserts into free slots', 'w');
 
-# Inserts do not split the leaves of an index on a user's function. VACUUM has no room for that.
+# VACUUM has no room to renew the leaves of an index that has grown by inserts.
 $node->safe_psql(
-	'postgres', q{
+	'postgres', qq{
 	DROP INDEX w_idx;
 	TRUNCATE w;
-	CREATE FUNCTION same(v vector) RETURNS vector LANGUAGE plpgsql IMMUTABLE
-		AS 'BEGIN RETURN v; END';
-	CREATE INDEX w_idx ON w USING ivfflat ((same(v)::vector(32))) WITH (bits = 8, rerank = index);
-	INSERT INTO w SELECT i, test_vector(i, 32) FROM generate_series(1, 9000) i});
+	CREATE INDEX w_idx ON w USING ivfflat (((v || v)::vector(64))) WITH (bits = 8, rerank = half);
+	DO 'BEGIN
+		FOR i IN 1 .. 20000 LOOP
+			EXIT WHEN pg_relation_size(''w_idx'') > $limit - 300000;
+			INSERT INTO w VALUES (i, test_vector(i, 32));
+		END LOOP;
+	END'});
 foreach my $try (1, 2)
 {
-	fails_soon("ivfflat, split by VACUUM $try", 'VACUUM w');
+	is($node->psql('postgres', 'VACUUM FREEZE w', stderr => \$err),
+		0, "ivfflat, renewal $try: VACUUM ends");
+	like(
+		$err,
+		qr/WARNING:  could not reorganize index "w_idx": $full/,
+		"ivfflat, renewal $try: it warns");
 	is( $node->safe_psql(
-			'postgres', q{SELECT elements, empty_pages > 0 FROM hnsw_check('w_idx', true)}),
-		'9000|t',
-		"ivfflat, after the failed split $try: all rows, and unused segments");
+			'postgres', q{SELECT elements = heap_rows, empty_pages > 0, age(relfrozenxid)
+			FROM hnsw_check('w_idx', true), pg_class WHERE relname = 'w'}),
+		't|t|0',
+		"ivfflat, after the failed renewal $try: all rows, unused segments, and a frozen table");
 }
-is($node->psql('postgres', 'DELETE FROM w WHERE id > 3000; VACUUM w', stderr => \$err),
-	0, 'ivfflat: fewer rows are split within these segments') or diag($err);
-is($node->safe_psql('postgres', q{SELECT elements, upper_nodes > 1 FROM hnsw_check('w_idx', true)}),
-	'3000|t', 'ivfflat, after this split');
+$node->psql('postgres', 'DELETE FROM w WHERE id > 2000; VACUUM w', stderr => \$err);
+is($err, '', 'ivfflat: fewer rows are renewed within these segments');
+is( $node->safe_psql(
+		'postgres', q{SELECT elements, upper_nodes > 1 FROM hnsw_check('w_idx', true)}),
+	'2000|t',
+	'ivfflat, after this renewal');
 
 done_testing();

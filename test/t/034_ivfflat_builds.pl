@@ -1,5 +1,5 @@
-# All ways to build an ivfflat index, and all kinds of table. Splits read their rows from the table,
-# so each index is extended afterwards.
+# All ways to build an ivfflat index, and all kinds of table. VACUUM reads the rows of leaves that
+# were split from the table, so each index is extended and vacuumed afterwards.
 use strict;
 use warnings;
 use FindBin;
@@ -21,14 +21,15 @@ sub sql { return $node->safe_psql('postgres', $_[0]); }
 sql(q{CREATE TABLE source AS
 	SELECT i AS id, test_vector(i, 16)::vector(16) AS v FROM generate_series(1, 3000) i});
 
-# Inserts rows and runs `then`. The index must have been split afterwards.
+# Inserts rows, which must split the index, and runs VACUUM.
 sub grows
 {
-	my ($name, $then, %options) = @_;
+	my ($name, %options) = @_;
 	my $before = leaves_of($node, 't');
-	sql("INSERT INTO t (id, v) SELECT * FROM source WHERE id > 700; $then");
+	sql('INSERT INTO t (id, v) SELECT * FROM source WHERE id > 700');
 	cmp_ok(leaves_of($node, 't'), '>', $before, "$name: leaves are split");
 	is_sound($node, 't', $name, %options);
+	sql(q{VACUUM t; SELECT hnsw_check('t_idx', true)});
 	sql('DROP TABLE t');
 	return;
 }
@@ -39,12 +40,12 @@ my $create = 'CREATE INDEX t_idx ON t USING ivfflat';
 ### Kinds of table and index
 
 sql("CREATE UNLOGGED $small; $create (v)");
-grows('unlogged', '');
+grows('unlogged');
 sql("CREATE UNLOGGED $small; $create (v) WITH (bits = 0.5)");
 $node->stop('immediate');
 $node->start;
 is(leaves_of($node, 't'), 0, 'an unlogged index is empty after a crash');
-grows('unlogged, after a crash', '');
+grows('unlogged, after a crash');
 
 like(
 	sql(qq{SET temp_buffers = '800kB'; CREATE TEMP $small; $create (v) WITH (rerank = index);
@@ -55,7 +56,7 @@ like(
 	'temporary');
 
 sql("CREATE $small; $create ((v::halfvec(16)) halfvec_cosine_ops)");
-grows('an expression', '', element => 'v::halfvec(16)', op => '<=>');
+grows('an expression', element => 'v::halfvec(16)', op => '<=>');
 
 sql("CREATE $small; $create (v) WHERE id % 3 > 0; INSERT INTO t SELECT * FROM source OFFSET 700");
 is(sql(q{SELECT elements FROM hnsw_check('t_idx', true)}), 2000, 'a partial index');
@@ -75,7 +76,7 @@ is(sql(q{SELECT elements, upper_nodes < 6 FROM hnsw_check('t_ip', true)}),
 is_sound($node, 't', 'after a parallel VACUUM');
 sql('DROP TABLE t');
 
-# A user's function must not see the rows of others during an insert, so only VACUUM splits.
+# A user's function must not see the rows of others during an insert.
 sql(qq{CREATE FUNCTION counted(v vector) RETURNS vector LANGUAGE plpgsql IMMUTABLE AS \$\$
 	BEGIN
 		PERFORM set_config('test.calls',
@@ -85,12 +86,12 @@ sql(qq{CREATE FUNCTION counted(v vector) RETURNS vector LANGUAGE plpgsql IMMUTAB
 	CREATE $small; $create ((counted(v)::vector(16)))});
 is(sql(q{INSERT INTO t SELECT -id, v FROM source; SHOW test.calls}),
 	3000, "an insert calls a user's function only for its own row");
-grows("a user's function", 'VACUUM t', element => 'counted(v)::vector(16)');
+grows("a user's function", element => 'counted(v)::vector(16)');
 
 # The table's rows have fewer columns than the table, and a dropped one.
 sql(qq{CREATE TABLE t AS SELECT 'a' AS dropped, i AS id FROM generate_series(-400, -1) i;
 	ALTER TABLE t DROP dropped, ADD v vector(16) DEFAULT test_vector(0, 16); $create (v)});
-grows('a column that was added with a default', '');
+grows('a column that was added with a default');
 
 ### Long values
 
@@ -113,6 +114,7 @@ foreach my $case (
 		"$name: the values are stored so");
 	sql("DELETE FROM t WHERE id % 10 = 0; $insert WHERE id BETWEEN 201 AND 600");
 	cmp_ok(leaves_of($node, 't'), '>', 1, "$name: the leaf is split");
+	is(sql(q{VACUUM t; SELECT coarse FROM hnsw_stats('t_idx')}), 0, "$name: it is renewed");
 	is_sound($node, 't', $name, queries => 3);
 	sql('DROP TABLE t');
 }
@@ -128,17 +130,17 @@ $old->query_safe('BEGIN ISOLATION LEVEL REPEATABLE READ; SELECT 1');
 sql("UPDATE t SET v = test_vector(id, 16); $create (v); UPDATE t SET n = 1");
 sql('BEGIN; UPDATE t SET n = 2; ROLLBACK');
 is(sql(q{SELECT count(*) FROM hnsw_check('t_idx') WHERE elements = 700}), 1, 'HOT updates');
-sql('INSERT INTO t SELECT -id, v FROM source');
+sql('INSERT INTO t SELECT -id, v FROM source; VACUUM t');
 $old->query_safe('COMMIT');
 is_sound($node, 't', 'HOT chains with several vectors');
 $old->query_safe('BEGIN ISOLATION LEVEL REPEATABLE READ; SELECT 1');
-sql('DELETE FROM t WHERE id % 2 = 0; INSERT INTO t SELECT id + 10000, v FROM source');
+sql('DELETE FROM t WHERE id % 2 = 0; INSERT INTO t SELECT id + 10000, v FROM source; VACUUM t');
 is( $old->query_safe(
 		q{SELECT faults FROM hnsw_check('t_idx', true), test_search('t', 'v', '<->', 1)}),
 	'',
 	'splits keep the deleted rows that a snapshot sees');
 $old->query_safe('COMMIT; BEGIN; INSERT INTO t SELECT id + 20000, v FROM source WHERE id <= 300');
-sql('INSERT INTO t SELECT id + 30000, v FROM source');
+sql('INSERT INTO t SELECT id + 30000, v FROM source; VACUUM t');
 $old->query_safe('COMMIT');
 $old->quit;
 is_sound($node, 't', 'splits keep the rows of running transactions');
@@ -205,7 +207,7 @@ is(sql(q{SELECT element_pages, upper_pages FROM hnsw_check('t_idx', true)}),
 	'0|0', 'three levels, all rows deleted');
 sql('DROP TABLE t');
 
-# One leaf with many rows is split by VACUUM until the root is full. It is then split, too.
+# Leaves are split until the root is full. It is then split, too.
 sql(qq{CREATE FUNCTION same(v vector) RETURNS vector LANGUAGE plpgsql IMMUTABLE
 		AS 'BEGIN RETURN v; END';
 	CREATE TABLE t AS SELECT i AS id, test_point(i)::vector(2) AS v

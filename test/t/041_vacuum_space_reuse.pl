@@ -56,6 +56,7 @@ foreach my $case (
 	[ 'lists_with_vectors', 'WITH (lists = 10, rerank = index)', 'ivfflat' ])
 {
 	my ($table, $with, $method) = (@$case, 'hnsw');
+	my $rows = $rows * ($method eq 'ivfflat' ? 2 : 1);
 	# the leaves of ivfflat are renewed, beside the old ones, after they got twice their rows
 	my $batch = $rows / ($method eq 'ivfflat' ? 1 : 5);
 	my @sizes;

@@ -192,32 +192,6 @@ cmp_ok($sizes[-1], '<=', 1.2 * $sizes[11],
 
 ### Splits that fail
 
-# The function raises an error at a chosen call. With little memory, a split has written new lists
-# by then.
-sql(q{CREATE SEQUENCE calls MINVALUE -100000;
-	CREATE FUNCTION fragile(v vector) RETURNS vector LANGUAGE plpgsql IMMUTABLE AS $$
-	BEGIN
-		ASSERT nextval('public.calls') <> 0, 'the function fails';
-		RETURN v;
-	END $$;
-	SELECT setval('calls', 1)});
-create(100, '((fragile(v)::vector(2)))');
-sql(insert(8000));
-my $size;
-foreach my $try (1 .. 3)
-{
-	like(
-		errors_of(q{SELECT setval('calls', -5000); SET maintenance_work_mem = '1MB'; VACUUM t}),
-		qr/the function fails/,
-		"try $try: VACUUM fails");
-	cmp_ok(sql(q{SELECT empty_pages FROM hnsw_check('t_idx', true)}),
-		'>', 0, "try $try: the unfinished lists are pending");
-	$size //= sql(q{SELECT pg_relation_size('t_idx')});
-}
-is(sql(q{SELECT pg_relation_size('t_idx')}), $size, 'each try reuses the segments of the last one');
-sql('VACUUM t');
-is_sound($node, 't', 'after a VACUUM that succeeds', element => 'fragile(v)::vector(2)');
-
 # Inserts and VACUUM are canceled at random times. The session stays, and so would its locks.
 create(3000);
 my $canceled = join(

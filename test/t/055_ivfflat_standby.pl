@@ -77,8 +77,7 @@ sub open_cursor
 		DECLARE c CURSOR FOR SELECT id FROM t ORDER BY v <-> '[0.5,0.5]'; FETCH c});
 }
 
-# Splits without dead rows cause no conflict, although they reuse the segments of the cursor's
-# leaves.
+# Splits cause no conflict, although they reuse the segments of the cursor's leaves.
 my @fetched = open_cursor();
 foreach my $round (1 .. 3)
 {
@@ -89,18 +88,19 @@ foreach my $round (1 .. 3)
 push @fetched, split /\n/, $cursor->query_safe('FETCH ALL FROM c; COMMIT');
 is_deeply([ sort { $a <=> $b } @fetched ], [ 1 .. 3000 ], 'a cursor has each row once');
 
-# A split leaves out rows that the cursor still sees. The table's pages have so much free space that
-# they are not pruned, which would cause a conflict, too.
+# A split keeps the dead rows that the cursor still sees, and aborted ones. The table's pages have
+# so much free space that they are not pruned, which would cause a conflict.
 sql(qq{TRUNCATE t; ALTER TABLE t SET (fillfactor = 50); ${\insert(1, 500)};
 	ALTER TABLE t SET (fillfactor = 100)});
 @fetched = open_cursor();
 sql('DELETE FROM t WHERE id <= 400');
-sql(insert(501, 520));
+sql('BEGIN; ' . insert(501, 501) . '; ROLLBACK; ' . insert(502, 520));
 $end = $primary->lsn('write');
 my $waits = q{EXISTS (SELECT FROM pg_stat_activity WHERE wait_event = 'RecoveryConflictSnapshot')};
 $standby->poll_query_until('postgres', "SELECT pg_last_wal_replay_lsn() >= '$end' OR $waits");
-is(sql(q{SELECT elements FROM hnsw_check('t_idx')}), 120, 'a split leaves out dead rows');
-is($standby->safe_psql('postgres', "SELECT $waits"), 't', 'replay waits for a scan that sees them');
+is(sql(q{SELECT elements, upper_nodes > 1 FROM hnsw_check('t_idx')}),
+	'520|t', 'a split keeps dead rows');
+is($standby->safe_psql('postgres', "SELECT $waits"), 'f', 'replay does not wait for the scan');
 push @fetched, split /\n/, $cursor->query_safe('FETCH ALL FROM c; COMMIT');
 is_deeply([ sort { $a <=> $b } @fetched ], [ 1 .. 500 ], 'this scan has each row once');
 $cursor->quit;

@@ -270,7 +270,15 @@ add_case(
 	'a row beyond the table',
 	sub { part($leaf, 'targets', 0, 'L', 0xFFFFFFFF) },
 	check => "block $leaf: Row ROW in slot 0 is beyond the end of the table, which has N blocks.",
-	'scan insert' => 'is corrupted: it refers to block 4294967295 of table "T", which has only N');
+	scan => 'is corrupted: it refers to block 4294967295 of table "T", which has only N');
+add_case(
+	'a vector that is not a number',
+	sub { part($leaf, 'vectors', $file->{vector_size} - 4, 'L', 0xFFFFFFFF) },
+	insert => "block $leaf: The vector of the entry in slot 0 is not finite.");
+add_case(
+	'coarse codes beyond the slots',
+	sub { stream($leaf, 26, 'S', 769) },
+	$all => "block $leaf: The segment has entries beyond its N slots.");
 add_case(
 	'a row twice',
 	sub { part($leaf, 'targets', 0, 'a6', part($other, 'targets', 0, 'a6')) },

@@ -140,11 +140,11 @@ is( $node->safe_psql(
 		'postgres', qq{
 	DROP INDEX t_idx;
 	CREATE INDEX t_idx ON t USING hnsw (v vector_l2_ops)
-		WHERE lower(repeat('a', 1000) || id) LIKE 'a%';
+		WHERE lower(repeat('a', 1000) || id::text) LIKE 'a%';
 	$by_index
 	BEGIN;
 	DECLARE c CURSOR FOR SELECT id > 0 FROM t
-		WHERE v <-> any_vector(1) > 3.2 AND lower(repeat('a', 1000) || id) LIKE 'a%'
+		WHERE v <-> any_vector(1) > 3.2 AND lower(repeat('a', 1000) || id::text) LIKE 'a%'
 		ORDER BY v <-> any_vector(1);
 	FETCH c;
 	SELECT max(total_bytes) < 100000 FROM pg_backend_memory_contexts WHERE name = 'ExprContext';

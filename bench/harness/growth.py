@@ -1,0 +1,51 @@
+"""Measures an index that is created on an empty table, and filled by single inserts."""
+import contextlib
+
+import numpy as np
+
+from . import search, sql
+from .common import MB
+from .rounds import alternate
+
+SLOWEST = .001  # fraction of the inserts whose mean time is reported
+
+
+def fill(data, sides, rounds):
+    """Inserts all rows in alternating rounds. Returns the seconds of each insert, by side."""
+    for side in sides:
+        side.open_empty(data)
+        side.db.load("staging", data.chunks(f"{side.label}: loading"))
+        side.restart()
+        side.db.create_index(side.definition)
+    latencies = {side.client(*sql.insert(data)): [] for side in sides}
+
+    def insert(worker):
+        count = min(data.rows // rounds + 1, data.rows - worker.position)
+        latencies[worker].extend(worker.latencies(count=count))
+
+    alternate(list(latencies), rounds, insert, "inserts")
+    return [np.sort(seconds) for seconds in latencies.values()]
+
+
+def measure(data, sides, args):
+    exact, inserts, grown = data.exact_answers(), [], []
+    for side, seconds in zip(sides, fill(data, sides, args.rounds)):
+        side.db.execute("DROP TABLE staging", "ANALYZE items")
+        side.db.load("queries", [data.queries])
+        with contextlib.ExitStack() as stack:
+            new, vacuumed = (stack.enter_context(side.fork(f"{side.label}, {name}"))
+                             for name in ("new index", "after VACUUM"))
+            for copy in new, vacuumed:
+                copy.restart()
+            new.build()
+            inserts.append({"side": side.label, "inserts": 1 / seconds.mean(),
+                            "slowest_ms": 1e3 * seconds[-int(SLOWEST * data.rows) or -1:].mean(),
+                            "vacuum_cpu_s": vacuumed.timed(vacuumed.db.vacuum)[1]})
+            states = new, side, vacuumed
+            for state in states:
+                state.restart()
+            tables = search.compare(states, {None: exact}, args)
+            grown += [{"recall": point["recall"], "index_mb": state.db.index_bytes() / MB,
+                       **{column: row[column] for column in row if column != "target"}}
+                      for state, point, row in zip(states, tables["points"], tables["search"])]
+    return {"inserts": inserts, "grown": grown}

@@ -1,0 +1,297 @@
+/*
+ * ivf_entries.c: entries of lists in memory; see ivf_entries.h.
+ */
+#include "postgres.h"
+
+#include <math.h>
+
+#include "ivf/ivf_entries.h"
+#include "miscadmin.h"
+
+IvfEntries *
+ivf_entries_create(IvfStore *store, int level, const IncludedColumns *included)
+{
+	IvfEntries *entries = palloc(sizeof(IvfEntries));
+	const IvfLevel *format = ivf_level(store->ivf, level);
+
+	*entries = (IvfEntries){
+		.store = store,
+		.included = format->included_size > 0 ? included : NULL,
+		.level = level,
+		.format = format,
+		.vectors = palloc(0),
+		.sources = palloc(0),
+		.data = palloc(0),
+		.data_size = format->target_size + format->included_size + format->vector_size,
+		.code = palloc(format->vector_size),
+		.scratch = palloc(recode_scratch_size(&format->quantizer)),
+	};
+	return entries;
+}
+
+void
+ivf_entries_free(IvfEntries *entries)
+{
+	pfree(entries->vectors);
+	pfree(entries->sources);
+	pfree(entries->data);
+	pfree(entries->code);
+	pfree(entries->scratch);
+	pfree(entries);
+}
+
+void
+ivf_entries_reserve(IvfEntries *entries, uint32 size)
+{
+	Assert(size >= entries->n);
+	entries->size = size;
+	entries->vectors =
+		repalloc_huge(entries->vectors, size * entries->store->ivf->dims * sizeof(float));
+	entries->sources = repalloc_huge(entries->sources, size * sizeof(EntrySource));
+	entries->data = repalloc_huge(entries->data, size * entries->data_size);
+}
+
+/* Appends an entry, and returns its data. */
+static char *
+append_entry(IvfEntries *entries)
+{
+	if (entries->n == entries->size)
+		ivf_entries_reserve(entries, entries->n + entries->n / 4 + 1);
+	entries->sources[entries->n] = (EntrySource){0};
+	return entries->data + entries->n++ * entries->data_size;
+}
+
+void
+ivf_entries_add_row(IvfEntries *entries, RowTarget row, const float *vector, const char *included)
+{
+	const IvfLevel *format = entries->format;
+	char *data = append_entry(entries);
+
+	Assert(entries->level == 0);
+	ivf_transform(entries->store->ivf, vector, ivf_entry_vector(entries, entries->n - 1));
+	memcpy(data, &row, format->target_size);
+	data += format->target_size;
+	if (format->included_size > 0)
+		memcpy(data, included, format->included_size);
+	if (format->vector_size > 0)
+	{
+		code_encode(entries->store->reader.state->vector_quantizer, vector, entries->code,
+					entries->scratch);
+		memcpy(data + format->included_size, entries->code, format->vector_size);
+	}
+}
+
+void
+ivf_entries_add_list(IvfEntries *entries, ListRef list, const float *centroid)
+{
+	Assert(entries->level > 0);
+	memcpy(append_entry(entries), &list, sizeof(list));
+	memcpy(ivf_entry_vector(entries, entries->n - 1), centroid,
+		   entries->store->ivf->dims * sizeof(float));
+}
+
+RowTarget
+ivf_entry_row(const IvfEntries *entries, uint32 i)
+{
+	RowTarget row = {0};
+
+	memcpy(&row, entries->data + i * entries->data_size, entries->format->target_size);
+	return row;
+}
+
+void
+ivf_entry_set_exact(IvfEntries *entries, uint32 i, const float *vector)
+{
+	ivf_transform(entries->store->ivf, vector, ivf_entry_vector(entries, i));
+	entries->sources[i].error = (DecodeError){0};
+}
+
+void
+ivf_entries_remove_list(IvfEntries *entries, uint32 id)
+{
+	for (uint32 i = entries->n; i-- > 0;)
+	{
+		if (entries->sources[i].list != id)
+			continue;
+		entries->sources[i] = entries->sources[--entries->n];
+		memmove(ivf_entry_vector(entries, i), ivf_entry_vector(entries, entries->n),
+				entries->store->ivf->dims * sizeof(float));
+		memmove(entries->data + i * entries->data_size,
+				entries->data + entries->n * entries->data_size, entries->data_size);
+	}
+}
+
+/* A range of bytes of a segment's stream. */
+typedef struct Range
+{
+	uint32 offset;
+	uint32 size;
+} Range;
+
+/* The ranges that contain a slot. It shares the first SHARED_RANGES with the slots of its block. */
+typedef union SlotRanges
+{
+	struct
+	{
+		Range block, included, target, further, vector;
+	};
+	Range all[5];
+} SlotRanges;
+
+#define SHARED_RANGES 2
+
+static SlotRanges
+slot_ranges(const Segment *segment, uint32 slot)
+{
+	const SegmentLayout *layout = segment->layout;
+	const IvfLevel *format = segment->format;
+	uint32 block_size = format->quantizer.block_size;
+	uint32 included_size = BLOCK_ROWS * format->included_size;
+	uint32 further_size = format->quantizer.further_size;
+
+	Assert(slot < layout->capacity);
+	return (SlotRanges){{
+		.block = {layout->blocks + slot / BLOCK_ROWS * block_size, block_size},
+		.included = {layout->included + slot / BLOCK_ROWS * included_size, included_size},
+		.target = {layout->targets + slot * format->target_size, format->target_size},
+		.further = {layout->further + slot * further_size, further_size},
+		.vector = {layout->vectors + slot * format->vector_size, format->vector_size},
+	}};
+}
+
+/* Returns the place of a slot's code in a copy of the segment's stream. */
+static FastScanCode
+slot_code_in(const Segment *segment, uint32 slot, uint8 *image)
+{
+	SlotRanges ranges = slot_ranges(segment, slot);
+
+	return (FastScanCode){image + ranges.block.offset, slot % BLOCK_ROWS,
+						  ranges.further.size > 0 ? image + ranges.further.offset : NULL};
+}
+
+/* Encodes entry i into a slot of `image`, a copy of a segment's stream that has the centroid. */
+static void
+put_entry(const IvfEntries *entries, uint32 i, const Segment *segment, uint32 slot, uint8 *image)
+{
+	const IvfLevel *format = entries->format;
+	const char *data = entries->data + i * entries->data_size;
+	SlotRanges ranges = slot_ranges(segment, slot);
+
+	recode_encode(&format->quantizer, ivf_entry_vector(entries, i), &entries->sources[i].error,
+				  (const float *) (image + sizeof(SegmentHeader)),
+				  slot_code_in(segment, slot, image), entries->scratch);
+	memcpy(image + ranges.target.offset, data, format->target_size);
+	data += format->target_size;
+	if (entries->included != NULL)
+		included_columns_put(entries->included, data, (char *) image + ranges.included.offset,
+							 slot % BLOCK_ROWS);
+	memcpy(image + ranges.vector.offset, data + format->included_size, format->vector_size);
+}
+
+void
+ivf_write_entry(const IvfEntries *entries, uint32 i, const Segment *segment, uint32 slot)
+{
+	IvfStore *store = entries->store;
+	BlockNumber block = segment->ref.block;
+	SlotRanges ranges = slot_ranges(segment, slot);
+	uint8 *image = palloc(segment->layout->end);
+
+	ivf_read_centroid(store, block, (float *) (image + sizeof(SegmentHeader)));
+	for (const Range *range = ranges.all; range < ranges.all + SHARED_RANGES; range++)
+		ivf_segment_read(store, block, range->offset, range->size, image + range->offset,
+						 READ_CHECKED);
+	put_entry(entries, i, segment, slot, image);
+	for (const Range *range = ranges.all; range < ranges.all + lengthof(ranges.all); range++)
+		ivf_segment_write(store, block, range->offset, range->size, image + range->offset);
+	pfree(image);
+}
+
+void
+ivf_write_entries(const IvfEntries *entries, const uint32 *members, uint32 n, const float *centroid,
+				  const Segment *segment)
+{
+	uint8 *image = palloc0(segment->layout->end);
+	SegmentHeader *header = (SegmentHeader *) image;
+
+	*header = segment->header;
+	header->nwritten = n;
+	/* its children have lower ids */
+	header->stamp = entries->level > 0 ? header->id : 0;
+	memcpy(header + 1, centroid, entries->store->ivf->dims * sizeof(float));
+	for (uint32 slot = 0; slot < n; slot++)
+	{
+		CHECK_FOR_INTERRUPTS();
+		put_entry(entries, members[slot], segment, slot, image);
+		ivf_slots_add(header->live, slot);
+		if (entries->sources[members[slot]].is_killed)
+			ivf_slots_add(header->killed, slot);
+		if (ivf_entry_is_coarse(entries, members[slot]))
+			header->ncoarse = (uint16) (slot + 1);
+	}
+	ivf_segment_write(entries->store, segment->ref.block, 0, segment->layout->end, image);
+	pfree(image);
+}
+
+/* Sets the vector of entry i from its slot in `image`. Returns false if it is not finite. */
+static bool
+get_vector(IvfEntries *entries, uint32 i, const Segment *segment, uint32 slot, uint8 *image,
+		   const float *centroid)
+{
+	IvfStore *store = entries->store;
+	float *vector = ivf_entry_vector(entries, i);
+
+	if (entries->level > 0)
+		ivf_read_centroid(store, ((const ListRef *) entries->data)[i].block, vector);
+	else if (ivf_has_exact_vectors(store->ivf))
+	{
+		memcpy(entries->code, image + slot_ranges(segment, slot).vector.offset,
+			   entries->format->vector_size);
+		code_decode(store->reader.state->vector_quantizer, entries->code, vector, entries->scratch);
+		ivf_entry_set_exact(entries, i, vector);
+	}
+	else
+		return recode_decode(&entries->format->quantizer, slot_code_in(segment, slot, image),
+							 centroid, vector, &entries->sources[i].error, entries->scratch);
+	return isfinite(distance_length(vector, store->ivf->dims));
+}
+
+/* Appends the entry in a slot of `image`, a copy of a segment's stream. */
+static void
+get_entry(IvfEntries *entries, const Segment *segment, uint32 slot, uint8 *image,
+		  const float *centroid)
+{
+	const IvfLevel *format = entries->format;
+	SlotRanges ranges = slot_ranges(segment, slot);
+	uint32 i = entries->n;
+	char *data = append_entry(entries);
+
+	entries->sources[i].list = segment->ref.id;
+	entries->sources[i].is_killed = ivf_slot_is_killed(&segment->header, slot);
+	if (entries->level == 0)
+		ivf_check_tid(entries->store, segment->ref.block,
+					  (ItemPointer) (image + ranges.target.offset));
+	memcpy(data, image + ranges.target.offset, format->target_size);
+	data += format->target_size;
+	if (entries->included != NULL)
+		included_columns_get(entries->included, (char *) image + ranges.included.offset,
+							 slot % BLOCK_ROWS, data);
+	memcpy(data + format->included_size, image + ranges.vector.offset, format->vector_size);
+	if (!get_vector(entries, i, segment, slot, image, centroid))
+		page_corrupted(entries->store->reader.index, segment->ref.block,
+					   "The vector of the entry in slot %u is not finite.", slot);
+}
+
+void
+ivf_entries_read(IvfEntries *entries, const Segment *segment, const uint32 *slots,
+				 const float *centroid)
+{
+	uint8 *image = palloc(segment->layout->end);
+
+	CHECK_FOR_INTERRUPTS();
+	ivf_segment_read(entries->store, segment->ref.block, 0, segment->layout->end, image,
+					 READ_LOCKED);
+	for (uint32 slot = 0; slot < segment->layout->capacity; slot++)
+		if (ivf_slots_have(slots, slot))
+			get_entry(entries, segment, slot, image, centroid);
+	pfree(image);
+}

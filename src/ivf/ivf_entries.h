@@ -1,0 +1,100 @@
+/*
+ * ivf_entries.h: entries of lists in memory: reads them from slots, and writes them to slots.
+ */
+#ifndef HNSWC_IVF_ENTRIES_H
+#define HNSWC_IVF_ENTRIES_H
+
+#include "postgres.h"
+
+#include "index/column/included_columns.h"
+#include "ivf/ivf_segment.h"
+#include "quantize/recode.h"
+
+/* What is known about an entry that was read from a list. It is all zeros for a new entry. */
+typedef struct EntrySource
+{
+	DecodeError error; /* of its vector */
+	uint32 list;       /* id */
+	bool is_killed;
+} EntrySource;
+
+/* Entries of one level, in memory. */
+typedef struct IvfEntries
+{
+	IvfStore *store;
+	const IncludedColumns *included; /* NULL: the entries have no included values */
+	int level;
+	const IvfLevel *format;
+	uint32 n;
+	uint32 size;
+	float *vectors; /* transformed */
+	EntrySource *sources;
+	/* for each entry: its target, then its included values, then its vector as it is stored */
+	char *data;
+	Size data_size;
+	void *code; /* working memory for encoding */
+	void *scratch;
+} IvfEntries;
+
+/* Returns an empty array of entries, allocated in the current context. */
+extern IvfEntries *ivf_entries_create(IvfStore *store, int level, const IncludedColumns *included);
+
+/* Allocates memory for this number of entries, which saves growing in steps. */
+extern void ivf_entries_reserve(IvfEntries *entries, uint32 size);
+
+/* Appends a vector of a row. `vector` is not transformed. */
+extern void ivf_entries_add_row(IvfEntries *entries, RowTarget row, const float *vector,
+								const char *included);
+
+/* Appends the entry that leads to a list with this centroid. */
+extern void ivf_entries_add_list(IvfEntries *entries, ListRef list, const float *centroid);
+
+/*
+ * Appends the entries of a segment whose bits are set in `slots`. They refer to `centroid`, which
+ * is that of the list. Reads only the index: rows are decoded, unless it has their exact vectors.
+ * The caller's locks keep these slots from being reused.
+ */
+extern void ivf_entries_read(IvfEntries *entries, const Segment *segment, const uint32 *slots,
+							 const float *centroid);
+
+/* Removes the entries that were read from the list with this id. */
+extern void ivf_entries_remove_list(IvfEntries *entries, uint32 id);
+
+/* Returns the transformed vector of entry i. */
+static inline float *
+ivf_entry_vector(const IvfEntries *entries, uint32 i)
+{
+	return entries->vectors + i * entries->store->ivf->dims;
+}
+
+/* Returns true if the vector of entry i is not exact, so that its next code is coarse. */
+static inline bool
+ivf_entry_is_coarse(const IvfEntries *entries, uint32 i)
+{
+	return entries->sources[i].error.deviation != 0;
+}
+
+/* Returns the row of entry i of a leaf. */
+extern RowTarget ivf_entry_row(const IvfEntries *entries, uint32 i);
+
+/* Gives entry i of a leaf its exact vector, which is not transformed. */
+extern void ivf_entry_set_exact(IvfEntries *entries, uint32 i, const float *vector);
+
+/* Frees the entries. */
+extern void ivf_entries_free(IvfEntries *entries);
+
+/*
+ * Writes the exact entry i to a slot of a segment that readers may be using. The caller then sets
+ * the slot's bit in the header.
+ */
+extern void ivf_write_entry(const IvfEntries *entries, uint32 i, const Segment *segment,
+							uint32 slot);
+
+/*
+ * Writes a centroid and the n entries whose numbers are in `members` to a segment that has just
+ * been allocated. Coarse entries should come first.
+ */
+extern void ivf_write_entries(const IvfEntries *entries, const uint32 *members, uint32 n,
+							  const float *centroid, const Segment *segment);
+
+#endif /* HNSWC_IVF_ENTRIES_H */

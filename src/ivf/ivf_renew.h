@@ -1,0 +1,23 @@
+/*
+ * ivf_renew.h: gives coarse entries their exact vectors from the table, for VACUUM.
+ */
+#ifndef HNSWC_IVF_RENEW_H
+#define HNSWC_IVF_RENEW_H
+
+#include "postgres.h"
+
+#include "ivf/ivf_entries.h"
+
+/*
+ * Returns true if VACUUM may compute the vectors of an index's rows now. It never calls a user's
+ * code: other sessions ignore its transaction, and autovacuum has no search_path.
+ */
+extern bool ivf_can_renew(Relation index);
+
+/*
+ * Gives the coarse entries of rows their exact vectors. Entries of dead rows stay as they are.
+ * Sleeps as the cost settings of VACUUM demand. Needs ivf_can_renew().
+ */
+extern void ivf_renew_entries(Relation heap, IvfEntries *entries);
+
+#endif /* HNSWC_IVF_RENEW_H */

@@ -1,0 +1,166 @@
+# Splits of ivfflat need only the index. VACUUM renews their coarse codes from the table, but calls
+# no code of users. Neither keeps inserts from working.
+use strict;
+use warnings;
+use FindBin;
+use lib $FindBin::RealBin;
+use HnswTest;
+use IvfflatTest;
+use Test::More;
+
+my $node = ivfflat_node('maintenance', 'shared_buffers = 128MB', 'client_min_messages = warning');
+
+sub sql { return $node->safe_psql('postgres', $_[0]); }
+sub messages { return ($node->psql('postgres', $_[0], on_error_stop => 0))[2]; }
+sub stats { return sql("SELECT $_[0] FROM hnsw_stats('t_idx', true)"); }
+
+# Creates the empty table t, and an index if there is a definition.
+sub create
+{
+	my ($dims, $index) = @_;
+	sql("DROP TABLE IF EXISTS t; CREATE TABLE t (id int, v vector($dims))");
+	sql("CREATE INDEX t_idx ON t USING ivfflat $index") if $index;
+	return;
+}
+
+# Returns the number of pages of the table that an insert reads.
+sub table_pages_read
+{
+	return sql("BEGIN; $_[0]; SELECT pg_stat_get_xact_blocks_fetched('t'::regclass); COMMIT");
+}
+
+sql(q{CREATE TABLE source AS SELECT i AS id, test_vector(i, 64) AS v
+		FROM generate_series(1, 2000) i;
+	CREATE SEQUENCE calls;
+	CREATE FUNCTION counted(v vector) RETURNS vector LANGUAGE plpgsql IMMUTABLE AS $$
+	BEGIN
+		PERFORM nextval('public.calls');
+		RETURN v;
+	END $$;
+	CREATE FUNCTION inlined(v vector) RETURNS vector LANGUAGE sql IMMUTABLE
+		AS 'SELECT public.subvector(v, 1, 64)';
+	CREATE DOMAIN checked AS vector(64) CHECK (counted(VALUE) IS NOT NULL)});
+my $fill = 'INSERT INTO t TABLE source';
+
+### Inserts read no other row, and VACUUM only if the expression is built in
+
+create(64);
+my $without_index = table_pages_read($fill);
+foreach my $case (
+	[ 'v', 'built in' ],
+	[ 'l2_normalize(v)::halfvec(64)', 'built in', 'halfvec_l2_ops' ],
+	[ 'ARRAY[v, v * v]::vector(64)[]', 'built in' ],
+	['counted(v)::vector(64)'],
+	['inlined(v)::vector(64)'],
+	['v::checked::vector::vector(64)'])
+{
+	my ($element, $is_built_in, $opclass) = @$case;
+	create(64, "(($element) ${\($opclass // '')})");
+	is(table_pages_read($fill), $without_index, "$element: inserts read no other rows");
+	is(stats('nodes[2] >= 4, coarse > 0.5'), 't|t', "$element: they split leaves");
+	sql(q{SELECT hnsw_check('t_idx', true), setval('calls', 1)});
+
+	# autovacuum has this search_path
+	is(messages(q{SET search_path = ''; VACUUM FREEZE public.t}), '', "$element: VACUUM ends");
+	is(sql(q{SELECT age(relfrozenxid), last_value FROM pg_class, calls WHERE relname = 't'}),
+		'0|1', "$element: it freezes the table, and calls no function of a user");
+	is($is_built_in ? stats('coarse = 0') : stats('coarse > 0.5 AND reindex'),
+		't', "$element: it renews the codes, or hnsw_stats() advises a REINDEX");
+	is( stats('free'),
+		sql(q{SELECT free FROM hnsw_check('t_idx', true)}),
+		"$element: both functions count the same free slots");
+}
+
+create(64, '(v) WITH (bits = 1, rerank = index)');
+sql($fill);
+is(stats('nodes[2] >= 4, coarse'), 't|0', 'a split uses the exact vectors in the index');
+
+### Coarse codes
+
+# The bounds hold, so a search of all leaves is exact. The rows are tight groups, which are far from
+# the centroids of their first codes.
+foreach
+	my $case ([ 4, 'l2', '<->' ], [ 1, 'l2', '<->' ], [ 0.5, 'cosine', '<=>' ], [ 2, 'ip', '<#>' ])
+{
+	my ($bits, $metric, $op) = @$case;
+	create(64, "(v vector_${metric}_ops) WITH (bits = $bits)");
+	sql(q{INSERT INTO t SELECT a.id, b.v + a.v * array_fill(0.02, '{64}')::vector
+		FROM source a JOIN source b ON b.id = a.id % 8 + 1 ORDER BY a.id});
+	is_sound(
+		$node, 't', "$bits bits, $metric: bounds of coarse codes",
+		op => $op,
+		recall => 0.99,
+		queries => 30,
+		set => 'SET ivfflat.probes = 100');
+}
+
+create(64, '((inlined(v)::vector(64)))');
+sql("$fill LIMIT 513");
+is(stats('nodes[2] > 1, coarse > 0.99'), 't|t', 'the codes of a leaf that was just split');
+sql(q{CREATE OR REPLACE FUNCTION inlined(v vector) RETURNS vector LANGUAGE sql IMMUTABLE
+	RETURN CASE WHEN v = test_vector(7, 64) THEN v + v ELSE v END});
+like(
+	messages(q{SELECT hnsw_check('t_idx', true)}),
+	qr/The code in slot \d+ differs from that of row \(0,7\)/,
+	'hnsw_check() finds a coarse code of another vector');
+
+### A split that is canceled
+
+# With these vectors a split takes much longer than the timeout.
+create(16000, '(v)');
+sql(q{CREATE TABLE wide AS SELECT id, v || array_fill(0, '{15936}')::vector AS v
+		FROM source LIMIT 512;
+	INSERT INTO t TABLE wide});
+messages('SET statement_timeout = 20; INSERT INTO t TABLE wide LIMIT 1')
+	while stats('index_rows') == 512;
+is(leaves_of($node, 't'), 1, 'a timeout cancels a split');
+sql('INSERT INTO t TABLE wide LIMIT 100');
+is(leaves_of($node, 't'), 1, 'the following inserts do not begin it again');
+
+# The leaf is short enough after this, but the next insert would split it.
+sql('DELETE FROM t WHERE ctid IN (SELECT ctid FROM t LIMIT 100)');
+my $size = stats('bytes');
+my $timeout = 50;
+$timeout *= 1.3 while messages("SET statement_timeout = $timeout; VACUUM t") =~ /timeout/;
+cmp_ok(leaves_of($node, 't'), '>', 1, 'VACUUM splits the leaf');
+cmp_ok(stats('bytes'), '<', 2.3 * $size, 'each try reuses the segments of the canceled ones');
+sql(q{SELECT hnsw_check('t_idx', true)});
+
+### Inserts during a renewal
+
+# VACUUM sleeps while it reads the table. Meanwhile all leaves get rows, and some are split.
+create(64, '(v)');
+sql("$fill; VACUUM (INDEX_CLEANUP off) t");
+my $vacuum = slow_vacuum($node, 'postgres', 't', 10);
+is( messages(
+		q{DO $$ BEGIN
+		FOR i IN 1 .. 200 LOOP
+			INSERT INTO t SELECT 10000 * i + id, v + array_fill(i / 1e4, '{64}')::vector
+				FROM source WHERE id IN (1, 2, 3, i + 3);
+			COMMIT;
+			PERFORM pg_sleep(0.01);
+		END LOOP;
+	END $$}),
+	'',
+	'inserts during a slow VACUUM');
+IPC::Run::finish($vacuum);
+is_sound($node, 't', 'the new leaves have these rows');
+
+### Equal rows that do not fit into memory
+
+create(128);
+sql(q{INSERT INTO t SELECT i, array_fill(1, '{128}') FROM generate_series(1, 20000) i;
+	SET maintenance_work_mem = '1MB'; CREATE INDEX t_idx ON t USING ivfflat (v)});
+my $bytes = stats('bytes');
+my $start = sql('VACUUM (FREEZE, INDEX_CLEANUP off) t; SELECT pg_current_wal_insert_lsn()');
+cmp_ok(
+	sql(qq{SET maintenance_work_mem = '1MB'; VACUUM t;
+		SELECT pg_current_wal_insert_lsn() - '$start'}
+	),
+	'<',
+	$bytes / 10,
+	'a build divides equal rows, so VACUUM has little to do');
+cmp_ok(leaves_of($node, 't'), '>=', 20000 / 512, 'their leaves are not too long');
+sql(q{SELECT hnsw_check('t_idx', true)});
+
+done_testing();
