@@ -6,6 +6,9 @@
 # of them have ended. Writers own disjoint ids, so their records tell which rows must exist. The
 # transaction without an answer may be committed or not, but only as a whole.
 #
+# Some statements have a short timeout. Autovacuum runs during the load, and has to advance
+# relfrozenxid of the table `automatic` in each round.
+#
 # HNSWC_SECONDS is the minimum duration of the load, summed over all rounds.
 use strict;
 use warnings;
@@ -31,6 +34,7 @@ my %counts; # of what was done
 # condition that they need. The indexes of a table have different distances.
 my $query = 'vector_of($1, 0)';
 my $small = 'm = 5, ef_construction = 12';
+my $computed = 'users_function(v)::vector(16)';
 my %indexes = (
 	plain => [
 		[ 'hnsw (v vector_l2_ops)', "v <-> $query" ],
@@ -52,6 +56,11 @@ my %indexes = (
 		[ 'ivfflat (v vector_ip_ops) WITH (bits = 0.5)', "v <#> $query" ],
 		[ 'ivfflat (v vector_cosine_ops) INCLUDE (k) WITH (rerank = index)', "v <=> $query" ]
 	],
+	automatic => [
+		[ "ivfflat (($computed))", "$computed <-> $query" ],
+		[ "hnsw (($computed) vector_ip_ops) WITH ($small)", "$computed <#> $query" ],
+		[ 'ivfflat (v) WITH (bits = 1)', "v <-> $query" ]
+	],
 	arrays => [ [ 'ivfflat (v)', '-max_sim(v, array_of($1, 0))' ] ]);
 my @shared = sort keys %indexes;
 # Each writer also has a table that it may truncate.
@@ -64,10 +73,15 @@ $indexes{"own$_"} = [
 	]
 	foreach @writers;
 my @tables = sort keys %indexes;
+# VACUUM and builds would cancel autovacuum, and do its work.
+my @maintained = grep { $_ ne 'automatic' } @tables;
 $indexes{unlogged} = [ [ 'hnsw (v vector_l2_ops)', "v <-> $query" ] ];
 
 # Returns the number of ids that a writer has in a table. ivfflat needs more rows for its splits.
-sub span { return { lists => 2000, plain => 600, arrays => 400 }->{ $_[0] } // 200; }
+sub span
+{
+	return { lists => 2000, automatic => 800, plain => 600, arrays => 400 }->{ $_[0] } // 200;
+}
 sub first_id { return 10_000 * $_[0]; }
 
 # Returns a value of a table's column v, as SQL.
@@ -77,7 +91,9 @@ my $primary = hnsw_node(
 	'primary',
 	'restart_after_crash = on',
 	'log_statement = none',
-	"log_line_prefix = '%m [%p] %e '",
+	"log_line_prefix = '%m %b [%p] %e '",
+	'autovacuum_naptime = 1s',
+	'autovacuum_vacuum_cost_delay = 0',
 	'shared_buffers = 4MB',
 	'max_connections = 20',
 	'max_prepared_transactions = 10',
@@ -104,6 +120,16 @@ BEGIN
 END $$;
 CREATE FUNCTION array_of(i int, center int) RETURNS vector[] LANGUAGE sql IMMUTABLE
 	RETURN ARRAY(SELECT vector_of(i + 1001 * j, center) FROM generate_series(0, i % 6) j);
+
+-- Returns its argument. ANALYZE may call it, but VACUUM must not. Autovacuum has no query.
+CREATE FUNCTION users_function(v vector) RETURNS vector LANGUAGE plpgsql IMMUTABLE AS $$
+BEGIN
+	IF current_query() IS NULL OR current_query() LIKE 'VACUUM%' THEN
+		ASSERT pg_backend_pid() NOT IN (SELECT pid FROM pg_stat_get_progress_info('VACUUM')),
+			'VACUUM runs user code';
+	END IF;
+	RETURN v;
+END $$;
 
 CREATE FUNCTION valid_indexes(tbl regclass) RETURNS oid[] LANGUAGE sql
 	RETURN ARRAY(SELECT indexrelid FROM pg_index WHERE indrelid = tbl AND indisvalid ORDER BY 1);
@@ -148,19 +174,24 @@ foreach my $table (sort keys %indexes)
 {
 	my $type = $table eq 'arrays' ? 'vector(16)[]' : 'vector(16)';
 	my $kind = $table eq 'unlogged' ? 'UNLOGGED' : '';
+	my ($fill, $build) = ('', '');
 	my $sql = "CREATE $kind TABLE $table (id int PRIMARY KEY, k int, n int, v $type NOT NULL)
 		WITH (fillfactor = 80); CREATE INDEX ON $table (k);";
 	foreach my $writer ((grep { $_ eq $table } @shared) ? @writers : ())
 	{
 		my ($first, $last) = map { first_id($writer) + $_ } 0, span($table) / 4;
-		$sql .= "INSERT INTO $table SELECT id, id % 5, 0, ${\value_of($table, 'id', 0)}
+		$fill .= "INSERT INTO $table SELECT id, id % 5, 0, ${\value_of($table, 'id', 0)}
 			FROM generate_series($first, $last) id;";
 		$rows[$writer]{$table}{$_} = $_ % 5 . '|0' foreach $first .. $last;
 	}
-	$sql .= "CREATE INDEX ${table}_$_ ON $table USING $indexes{$table}[$_][0];"
+	$build .= "CREATE INDEX ${table}_$_ ON $table USING $indexes{$table}[$_][0];"
 		foreach keys @{ $indexes{$table} };
-	sql($sql);
+	# indexes that have grown from nothing leave the most work to VACUUM
+	sql($sql . ($table eq 'automatic' ? $build . $fill : $fill . $build));
 }
+sql('ALTER TABLE automatic SET (autovacuum_freeze_min_age = 0, autovacuum_freeze_table_age = 0,
+	autovacuum_vacuum_threshold = 0, autovacuum_vacuum_scale_factor = 0,
+	vacuum_index_cleanup = on)');
 
 $primary->backup('base');
 my $standby = PostgreSQL::Test::Cluster->new('standby');
@@ -174,6 +205,9 @@ $standby->start;
 # have `changes`, and the others have the `name` under which they are counted.
 
 sub pick { return $_[ int(rand(@_)) ]; }
+
+# Returns a statement_timeout: usually none, otherwise 1 to 63 ms.
+sub timeout { return rand() < 0.15 ? int(2**rand(6)) : 0; }
 
 # Applies changes to a writer's rows, and counts the rows that they affect.
 sub apply
@@ -248,6 +282,9 @@ sub write_step
 	foreach my $i (0 .. int(rand(3)))
 	{
 		my ($statement, @more) = statement($round, $writer);
+		# the end of the transaction has no timeout, so its outcome is known
+		$statement = "SET LOCAL statement_timeout = ${\timeout()};\n$statement\n"
+			. 'SET LOCAL statement_timeout = 0;';
 		if (rand() < 0.15)
 		{
 			$sql .= "\\set kept :hot\nSAVEPOINT s$i;\n$statement\nROLLBACK TO s$i;\n";
@@ -287,7 +324,10 @@ sub search_step
 	my $table = pick(@shared, @tables);
 	my $filter = pick('true', 'true', 'k = ' . int(rand(5)), 'k > 1', some_ids($table));
 	my $search = search_of($table, pick(@{ $indexes{$table} }), $filter, pick(1, 10, 100, 'NULL'));
-	return { sql => "SELECT FROM $search;", name => 'searches during the load, ' . $node->name };
+	return {
+		sql => "SET statement_timeout = ${\timeout()}; SELECT FROM $search;",
+		name => 'searches during the load, ' . $node->name
+	};
 }
 
 sub check_step
@@ -303,7 +343,10 @@ sub maintenance_steps
 	my ($round) = @_;
 	my $table = $round->{rebuilt};
 	my $i = pick(keys @{ $indexes{$table} });
-	my $vacuum = sub { "VACUUM (${\pick('INDEX_CLEANUP on', 'FREEZE', 'ANALYZE')}) $_[0];" };
+	my $vacuum = sub {
+		"SET statement_timeout = ${\timeout()};"
+			. "VACUUM (${\pick('INDEX_CLEANUP on', 'FREEZE', 'ANALYZE')}) $_[0];";
+	};
 	my $reindex = [ 'REINDEX CONCURRENTLY', "REINDEX INDEX CONCURRENTLY ${table}_$i;" ];
 	my $build = pick(
 		$reindex, $reindex,
@@ -313,7 +356,9 @@ sub maintenance_steps
 			"DROP INDEX CONCURRENTLY IF EXISTS more;
 				CREATE INDEX CONCURRENTLY more ON $table USING $indexes{$table}[$i][0];"
 		]);
-	my @commands = map { [ 'VACUUM', $vacuum->(pick(@shared, @tables)) ] } 1 .. 4;
+	my @commands = map {
+		[ 'VACUUM', $vacuum->(pick(@maintained, grep { !/^own/ } @maintained)) ]
+	} 1 .. 4;
 	push @commands, [ 'CHECKPOINT', 'CHECKPOINT;' ] if rand() < 0.2;
 	push @commands, $build if $round->{removes_files};
 	return (
@@ -345,7 +390,7 @@ sub start_session
 		'',
 		map {
 				  "\\set ok 1\n\\set hot 0\n$steps[$_]{sql}\n\\if :ERROR\n\\set ok 0\n\\endif\n"
-				. "\\echo $_ :ok :hot\n"
+				. "\\echo $_ :ok :hot\nRESET statement_timeout;\n"
 		} keys @steps);
 	append_to_file("$file.steps", $script);
 	append_to_file("$file.sql",
@@ -363,7 +408,23 @@ sub records_of
 	return map { [split] } slurp_file("$_[0]{file}.out") =~ /^(\d+ \d -?\d+)\n/mg;
 }
 
-# Runs the load for at least `duration` seconds. Returns the sessions, with the writers first.
+sub set_autovacuum { return sql("ALTER SYSTEM SET autovacuum = $_[0]; SELECT pg_reload_conf()"); }
+
+# Waits until autovacuum has advanced relfrozenxid to `xid`, or has failed.
+sub wait_for_autovacuum
+{
+	my ($xid) = @_;
+	my $advanced = "SELECT age(relfrozenxid) <= age('$xid'::xid) FROM pg_class, pg_sleep(0.1)
+		WHERE relname = 'automatic'";
+	my $faults;
+	wait_until('autovacuum has advanced relfrozenxid',
+		sub { ($faults = logged_faults()) || sql($advanced) eq 't' });
+	is($faults, '', "autovacuum advances relfrozenxid to $xid during the load");
+	return;
+}
+
+# Runs the load for at least `duration` seconds, and until autovacuum has frozen the rows from
+# before it. Returns the sessions, with the writers first.
 sub run_load
 {
 	my ($round, $duration) = @_;
@@ -376,6 +437,8 @@ sub run_load
 		[ $primary, 'maintenance', map { maintenance_steps($round) } @steps ],
 		[ $primary, 'reader', map { search_step($primary) } @steps ],
 		[ $standby, 'standby_reader', map { search_step($standby) } @steps ]);
+	my $xid = sql('SELECT pg_current_xact_id()::xid');
+	set_autovacuum('on');
 	my @sessions = map { start_session(@$_) } @scripts;
 	my $began = time;
 	my $enough = 8 + int(rand(8));
@@ -385,9 +448,15 @@ sub run_load
 		sub {
 			all { records_of($_) >= $enough || !$_->{run}->pumpable } @sessions;
 		});
+	wait_for_autovacuum($xid);
+	# Workers that have started go on, so the kill can hit them.
+	set_autovacuum('off');
 	$counts{'seconds of load'} += time - $began;
 	return @sessions;
 }
+
+# PostgreSQL reports some timeouts as a user's request, with the same code.
+my $timed_out = qr/ 57014: /;
 
 # Returns the errors of a session that are not explained by its conflicts with the others.
 sub unexpected_errors
@@ -401,7 +470,7 @@ sub unexpected_errors
 	$expected = qr/ (40001|40P01|55P03): |server was lost| XX000: could not open relation with OID/
 		if $session->{node} == $standby;
 	return
-		grep { /(ERROR|FATAL|PANIC|error):/ && !/$expected/ }
+		grep { /(ERROR|FATAL|PANIC|error):/ && !/$expected|$timed_out/ }
 		slurp_file("$session->{file}.err") =~ /^.*\n/mg;
 }
 
@@ -544,6 +613,7 @@ sub settle
 	{
 		my $steps = $session->{steps};
 		my $next = 0;
+		$counts{'statement timeouts'} += () = slurp_file("$session->{file}.err") =~ /$timed_out/g;
 		foreach my $record (records_of($session))
 		{
 			my ($step, $succeeded, $hot) = @$record;
@@ -601,17 +671,18 @@ sub check_server
 
 my %log_offset;
 
-# Returns the lines of the servers' logs about crashes, corruption and wrong answers, since the last
-# call.
+# Returns the lines of the servers' logs about crashes, corruption, wrong answers and errors of
+# autovacuum other than cancels and deadlocks, since the last call.
 sub logged_faults
 {
 	my $fault = qr/PANIC:|TRAP:|inconsistent page|by signal (?!9)|\] (?:XX00[12]|P0004) /;
+	my $autovacuum = qr/autovacuum worker \S+ (?!57014|40P01)\w+ ERROR/;
 	my $lines = '';
 	foreach my $node (grep { defined } $primary, $standby)
 	{
 		my $log = slurp_file($node->logfile, $log_offset{$node});
 		$log_offset{$node} += length $log;
-		$lines .= $node->name . ": $_" foreach grep { /$fault/ } split /^/, $log;
+		$lines .= $node->name . ": $_" foreach grep { /$fault|$autovacuum/ } split /^/, $log;
 	}
 	return $lines;
 }
@@ -646,7 +717,7 @@ sub begin_round
 	return {
 		number => $number,
 		removes_files => $full_pages eq 'on' || !$compared,
-		rebuilt => pick(@tables),
+		rebuilt => pick(@maintained),
 		trend => $number % 2 ? 'insert' : 'delete'
 	};
 }
@@ -658,6 +729,9 @@ sub clean_up
 	sql(qq{SELECT format('$end PREPARED %L', gid) FROM pg_prepared_xacts \\gexec
 		SELECT 'DROP INDEX ' || indexrelid::regclass FROM pg_index WHERE NOT indisvalid \\gexec
 		SET client_min_messages = warning; DROP INDEX IF EXISTS more});
+	# Its changes would cancel the checks of the standby.
+	wait_until('autovacuum has ended',
+		sub { !processes_of($primary, "backend_type ~ 'autovacuum'") });
 	return;
 }
 
@@ -690,6 +764,7 @@ foreach my $number (1 .. $rounds)
 report_counts(%counts);
 cmp_ok($counts{$_} // 0, '>', 0, "there were $_")
 	foreach 'rows inserted', 'rows deleted', 'rows updated in the vector', 'runs of VACUUM',
+	'statement timeouts',
 	map { "searches during the load, $_" } qw(primary standby);
 
 done_testing();
