@@ -10,7 +10,7 @@
 #include "ivf/ivf_segment.h"
 #include "quantize/recode.h"
 
-/* What is known about an entry that was read from a list. It is all zeros for a new entry. */
+/* The state of an entry that was read from a list. It is all zeros for a new entry. */
 typedef struct EntrySource
 {
 	DecodeError error; /* of its vector */
@@ -50,8 +50,8 @@ extern void ivf_entries_add_row(IvfEntries *entries, RowTarget row, const float 
 extern void ivf_entries_add_list(IvfEntries *entries, ListRef list, const float *centroid);
 
 /*
- * Appends the entries of a segment whose bits are set in `slots`. They refer to `centroid`, which
- * is that of the list. Reads only the index: rows are decoded, unless it has their exact vectors.
+ * Appends the entries of a segment whose bits are set in `slots`. They keep a pointer to the
+ * list's `centroid`. Reads only the index: rows are decoded, unless it has their exact vectors.
  * The caller's locks keep these slots from being reused.
  */
 extern void ivf_entries_read(IvfEntries *entries, const Segment *segment, const uint32 *slots,

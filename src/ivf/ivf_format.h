@@ -22,7 +22,7 @@
 #include "index/format.h"
 
 /*
- * Average number of entries of a new list. Lists of 250 need a third fewer rows than lists of
+ * Average number of entries of a new list. Lists of 250 need 33 % fewer rows than lists of
  * 1,000.
  */
 #define IVF_LIST_ROWS 256

@@ -39,7 +39,7 @@
 #define MIN_AUTO_LEAVES 20
 /*
  * Minimum gain of an entry, relative to the gain of the nearest centroid. Ignoring other entries
- * saves a quarter of the time, and costs 0.006 of the recall.
+ * saves 25 % of the time, and costs 0.006 of the recall.
  */
 #define LEAST_GAIN 0.3f
 /* A search for ten rows re-ranks this number of rows, times the square root of its leaves. */

@@ -35,7 +35,7 @@ ivf_entry_memory(const IvfIndex *ivf)
 {
 	const IvfLevel *format = &ivf->leaves;
 
-	/* a split copies the vectors once, and the array may be a quarter larger than needed */
+	/* a split copies the vectors once, and the array may be 25 % larger than needed */
 	return 2.25 * ivf->dims * sizeof(float) + sizeof(EntrySource) + format->target_size +
 		   format->included_size + format->vector_size;
 }

@@ -135,7 +135,7 @@ ivf_slots_have(const uint32 *slots, uint32 slot)
 	return (slots[slot / BLOCK_ROWS] >> slot % BLOCK_ROWS) & 1;
 }
 
-/* Sets the bit of a slot in such a bitmap. */
+/* Sets the bit of a slot in a bitmap of IVF_MAX_BLOCKS words. */
 static inline void
 ivf_slots_add(uint32 *slots, uint32 slot)
 {

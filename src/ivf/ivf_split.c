@@ -30,7 +30,7 @@
  * rows than in a new index, compared with 18 % for 3 siblings and 45 % for none.
  */
 #define SIBLINGS 7
-/* The same for a parent that is full. An insert may wait for this, so they are fewer. */
+/* Number of siblings for a parent that is full. They are fewer, because an insert may wait. */
 #define FULL_PARENT_SIBLINGS 3
 
 /*

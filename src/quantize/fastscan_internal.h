@@ -52,7 +52,7 @@ upper_half(float value)
 	return (bits + 0x8000) >> 16;
 }
 
-/* Writes the numbers of a code to its block. `length` is that of the residual. */
+/* Writes `add` and the factors of a code to its block, for a residual of this length. */
 static inline void
 put_block_factors(const FastScanQuantizer *quantizer, FastScanCode code, float add, Factors factors,
 				  double length)
