@@ -21,7 +21,7 @@ explain_text(const IndexKind *kind, const ScanCounters *counters, ExplainState *
 					 "HNSW: %s  %s=%d rounds=%d nodes=" INT64_FORMAT " re-ranked=" INT64_FORMAT
 					 " returned=" INT64_FORMAT " kept back=" INT64_FORMAT " swept=" INT64_FORMAT
 					 " table rows=" INT64_FORMAT "\n",
-					 counters_strategy(counters), kind->used_width_column, counters->ef,
+					 counters_strategy(counters), kind->used_width_column, counters->used_width,
 					 counters->rounds, counters->nodes, counters->reranked, counters->returned,
 					 counters->kept_back, counters->swept, counters->table_rows);
 }
@@ -30,7 +30,7 @@ static void
 explain_properties(const IndexKind *kind, const ScanCounters *counters, ExplainState *es)
 {
 	ExplainPropertyText("HNSW Strategy", counters_strategy(counters), es);
-	ExplainPropertyInteger(kind->used_width_label, NULL, counters->ef, es);
+	ExplainPropertyInteger(kind->used_width_label, NULL, counters->used_width, es);
 	ExplainPropertyInteger("HNSW Rounds", NULL, counters->rounds, es);
 	ExplainPropertyInteger("HNSW Nodes", NULL, counters->nodes, es);
 	ExplainPropertyInteger("HNSW Re-ranked", NULL, counters->reranked, es);

@@ -32,8 +32,8 @@ hnsw_last_scan(PG_FUNCTION_ARGS)
 		return row_finish(&row);
 	}
 	row_add(&row, CStringGetTextDatum(counters_strategy(counters)));
-	row_add_width(&row, last_scan_kind->width_column, counters->ef_search);
-	row_add_width(&row, last_scan_kind->used_width_column, counters->ef);
+	row_add_width(&row, last_scan_kind->width_column, counters->width);
+	row_add_width(&row, last_scan_kind->used_width_column, counters->used_width);
 	row_add(&row, Int32GetDatum(counters->rounds));
 	row_add(&row, Int64GetDatum(counters->nodes));
 	row_add(&row, Int64GetDatum(counters->reranked));

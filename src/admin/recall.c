@@ -1,7 +1,7 @@
 /*
  * recall.c: hnsw_recall() measures the recall and the time of searches with several values of
- * ef_search. hnsw_calibrate() does the same for a fixed range of values, and stores the result in
- * the index's option "calibration", by which hnswc.recall chooses an ef_search (am/settings.c).
+ * the width. hnsw_calibrate() does the same for a fixed range of values, and stores the result in
+ * the index's option "calibration", by which hnswc.recall chooses a width (am/settings.c).
  *
  * For ivfflat the values are those of hnswc.leaves. Both are called the width of a search here.
  */
@@ -80,13 +80,13 @@ set_widths(RecallSample *sample, ArrayType *array)
 	for (int i = 0; i < n; i++)
 	{
 		/* the present width of ivfflat may be 0, for automatic */
-		if ((widths[i] < 1 && widths[i] != settings.ef_search) || widths[i] > most)
+		if ((widths[i] < 1 && widths[i] != settings.width) || widths[i] > most)
 			ereport(ERROR, (errcode(ERRCODE_INVALID_PARAMETER_VALUE),
 							errmsg("widths must be from 1 to %d, not %d", most, widths[i])));
 		add_width(sample, widths[i]);
 	}
 	if (array == NULL)
-		add_width(sample, settings.ef_search);
+		add_width(sample, settings.width);
 }
 
 /* Opens the index, which is the first argument. `k` is the number of the argument k. */

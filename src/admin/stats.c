@@ -95,7 +95,7 @@ make_row(ResultRow *row, const IndexTarget *target, const IndexCounts *counts)
 	add_bytes(row, counts->other_pages);
 	row_add(row, BoolGetDatum(!(state->flags & META_NO_NULL)));
 	row_add(row, BoolGetDatum(!(state->flags & META_NO_ZERO)));
-	row_add_width(row, kind_of(target->index)->width_column, settings_of(target->index).ef_search);
+	row_add_width(row, kind_of(target->index)->width_column, settings_of(target->index).width);
 	add_reach(row, &state->reach);
 	row_add(row, Int64GetDatum((int64) state->tuples));
 	row_add(row, Float8GetDatum(counts->added));

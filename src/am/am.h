@@ -111,7 +111,7 @@ extern int settings_calibrated_width(Relation index);
 extern void calibration_check(const char *calibration);
 
 /*
- * Returns the smallest ef_search with which hnsw_calibrate() has measured the recall, or the
+ * Returns the smallest width with which hnsw_calibrate() has measured the recall, or the
  * largest that it has measured if none is enough.
  */
 extern int calibration_width(const char *calibration, double recall);

@@ -1,7 +1,7 @@
 /*
  * calibration.c: the index option "calibration", which hnsw_calibrate() writes.
  *
- * It has pairs of an ef_search and the recall that was measured with it, in ascending order, such
+ * It has pairs of a width and the recall that was measured with it, in ascending order, such
  * as "40:0.95,80:0.98".
  */
 #include "postgres.h"
@@ -9,15 +9,15 @@
 #include "am/am.h"
 
 /*
- * Reads the next "ef_search:recall" of a calibration and advances the pointer. At the end it
- * returns false and leaves *ef as it is.
+ * Reads the next "width:recall" of a calibration and advances the pointer. At the end it
+ * returns false and leaves *width as it is.
  */
 static bool
-next_pair(const char **calibration, int *ef, double *recall)
+next_pair(const char **calibration, int *width, double *recall)
 {
 	int length = 0;
 
-	if (sscanf(*calibration, "%d:%lf%n", ef, recall, &length) != 2)
+	if (sscanf(*calibration, "%d:%lf%n", width, recall, &length) != 2)
 		return false;
 	*calibration += length;
 	if (**calibration == ',')
@@ -29,14 +29,15 @@ void
 calibration_check(const char *calibration)
 {
 	int before = 0;
-	int ef = 0;
+	int width = 0;
 	double recall;
 
 	if (calibration == NULL)
 		return;
-	while (next_pair(&calibration, &ef, &recall) && ef > before && ef <= CALIBRATION_MAX_WIDTH)
-		before = ef;
-	if (*calibration != '\0' || before == 0 || ef != before)
+	while (next_pair(&calibration, &width, &recall) && width > before &&
+		   width <= CALIBRATION_MAX_WIDTH)
+		before = width;
+	if (*calibration != '\0' || before == 0 || width != before)
 		ereport(ERROR, (errcode(ERRCODE_INVALID_PARAMETER_VALUE),
 						errmsg("invalid value for option \"calibration\""),
 						errhint("It is written by hnsw_calibrate().")));
@@ -46,10 +47,10 @@ int
 calibration_width(const char *calibration, double recall)
 {
 	double measured;
-	int ef = 0;
+	int width = 0;
 
-	while (next_pair(&calibration, &ef, &measured) && measured < recall)
+	while (next_pair(&calibration, &width, &measured) && measured < recall)
 		;
-	Assert(ef >= 1 && ef <= CALIBRATION_MAX_WIDTH);
-	return ef;
+	Assert(width >= 1 && width <= CALIBRATION_MAX_WIDTH);
+	return width;
 }

@@ -44,18 +44,18 @@ log_scan(Relation index, const ScanCounters *counters)
 {
 	const IndexKind *kind = kind_of(index);
 
-	ereport(LOG,
-			(errmsg("scan of index \"%s\" took %.3f ms", RelationGetRelationName(index),
-					counters->milliseconds),
-			 errdetail("strategy: %s; %s: %d, %s: %d, rounds: %d; nodes: " INT64_FORMAT
-					   ", re-ranked: " INT64_FORMAT ", returned: " INT64_FORMAT
-					   ", kept back: " INT64_FORMAT ", swept: " INT64_FORMAT
-					   ", table rows: " INT64_FORMAT "; blocks hit: " INT64_FORMAT
-					   ", read: " INT64_FORMAT,
-					   counters_strategy(counters), kind->width_column, counters->ef_search,
-					   kind->used_width_column, counters->ef, counters->rounds, counters->nodes,
-					   counters->reranked, counters->returned, counters->kept_back, counters->swept,
-					   counters->table_rows, counters->blocks_hit, counters->blocks_read)));
+	ereport(LOG, (errmsg("scan of index \"%s\" took %.3f ms", RelationGetRelationName(index),
+						 counters->milliseconds),
+				  errdetail("strategy: %s; %s: %d, %s: %d, rounds: %d; nodes: " INT64_FORMAT
+							", re-ranked: " INT64_FORMAT ", returned: " INT64_FORMAT
+							", kept back: " INT64_FORMAT ", swept: " INT64_FORMAT
+							", table rows: " INT64_FORMAT "; blocks hit: " INT64_FORMAT
+							", read: " INT64_FORMAT,
+							counters_strategy(counters), kind->width_column, counters->width,
+							kind->used_width_column, counters->used_width, counters->rounds,
+							counters->nodes, counters->reranked, counters->returned,
+							counters->kept_back, counters->swept, counters->table_rows,
+							counters->blocks_hit, counters->blocks_read)));
 }
 
 void

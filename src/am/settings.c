@@ -6,7 +6,7 @@
  * database, a function or the server. Otherwise the index's option counts, and if there is none,
  * the setting's default.
  *
- * A recall that is asked for, by the setting hnswc.recall or the index's option, raises ef_search
+ * A recall that is asked for, by the setting hnswc.recall or the index's option, raises the width
  * to the value with which hnsw_calibrate() has found that recall. It never lowers it.
  *
  * PostgreSQL reloads a relation's options after ALTER INDEX, so they apply to the next scan.

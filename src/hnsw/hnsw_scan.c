@@ -143,11 +143,11 @@ begin_search(VectorScan *so, GraphSearch *search, const SearchAim *aim)
 	if (so->quals != NULL && so->settings.max_scan_tuples == INT_MAX)
 		/* beyond this, reading all elements of the index is cheaper */
 		limit = Min(limit, Max(so->nrows, so->state->tuples) * COST_OF_LISTED_ROW);
-	search->visit_limit = (int64) Max(limit, so->settings.ef_search);
+	search->visit_limit = (int64) Max(limit, so->settings.width);
 	graph->pages->wanted = so->quals != NULL ? row_passes_quals : NULL;
 	graph->pages->wanted_arg = so;
 	search->npool = search->nlive = 0;
-	so->counters.ef = width = (int) Min(next_width(so, search, aim), MAX_POOL);
+	so->counters.used_width = width = (int) Min(next_width(so, search, aim), MAX_POOL);
 	bound = bound_for(so, &query, width, (int) aim->rank);
 	for (int i = 0; i < graph->keys.n; i++)
 	{
@@ -187,7 +187,7 @@ continue_search(VectorScan *so, GraphSource *graph, const SearchAim *aim)
 	else
 		graph_search_continue(graph->search,
 							  (int) Min(next_width(so, graph->search, aim), MAX_POOL));
-	so->counters.ef = graph->search->ef;
+	so->counters.used_width = graph->search->ef;
 }
 
 /*
@@ -278,7 +278,7 @@ graph_advance(CandidateSource *source, VectorScan *so)
 		return false;
 	source->target = (uint64) aim.rank;
 	if (so->settings.iterative_scan == ITERATIVE_SCAN_OFF)
-		source->target = so->settings.ef_search;
+		source->target = so->settings.width;
 	else if (aim.selectivity == 1 && graph->nbefore > 0)
 		source->target = (uint64) ((graph->nbefore + search->nlive) * DEEP_FRACTION);
 	else if (aim.selectivity == 1)
@@ -391,7 +391,7 @@ static double
 graph_planned_cost(const ScanSettings *settings, double rows, double selectivity)
 {
 	double passing = Max(selectivity, 1 / rows);
-	double width = search_width(settings->ef_search, EXPECTED_LIMIT, passing, passing);
+	double width = search_width(settings->width, EXPECTED_LIMIT, passing, passing);
 	double cost = search_cost(graph_own_settings(settings)->m, width, rows);
 
 	return selectivity == 1 ? cost : Min(cost, rows * COST_OF_LISTED_ROW);

@@ -12,7 +12,7 @@
 
 /* The values of the settings hnsw.*. If pgvector has defined these, they keep the defaults. */
 static ScanSettings session = {
-	.ef_search = HNSWC_DEFAULT_EF_SEARCH,
+	.width = HNSWC_DEFAULT_EF_SEARCH,
 	.iterative_scan = ITERATIVE_SCAN_STRICT,
 	.max_scan_tuples = INT_MAX,
 	.scan_mem_multiplier = 1.0,
@@ -37,7 +37,7 @@ graph_define_settings(bool with_pgvector_names)
 	DefineCustomIntVariable("hnsw.ef_search", "Sets the number of candidates a search keeps.",
 							"With more candidates, a search finds more of the true nearest rows "
 							"and takes longer. If a query needs more rows, the search continues.",
-							&session.ef_search, HNSWC_DEFAULT_EF_SEARCH, 1, HNSWC_MAX_EF_SEARCH,
+							&session.width, HNSWC_DEFAULT_EF_SEARCH, 1, HNSWC_MAX_EF_SEARCH,
 							PGC_USERSET, GUC_EXPLAIN, NULL, NULL, NULL);
 	DefineCustomEnumVariable(
 		"hnsw.iterative_scan",
@@ -71,7 +71,7 @@ graph_settings(Relation index, ScanSettings *settings)
 	*own = (GraphSettings){adaptive_search, options->m};
 	settings->own = own;
 	if (settings_option_counts(options->ef_search, ef_search_record))
-		settings->ef_search = options->ef_search;
-	settings->ef_search = Max(settings->ef_search, calibrated);
-	Assert(settings->ef_search >= 1 && settings->ef_search <= HNSWC_MAX_EF_SEARCH);
+		settings->width = options->ef_search;
+	settings->width = Max(settings->width, calibrated);
+	Assert(settings->width >= 1 && settings->width <= HNSWC_MAX_EF_SEARCH);
 }

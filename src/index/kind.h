@@ -54,7 +54,7 @@ typedef struct IndexKind
 						 struct IndexShape *shape);
 	/* Sets *settings to those for searching an index now. Allocates in the current context. */
 	void (*settings)(Relation index, struct ScanSettings *settings);
-	/* The setting that ScanSettings.ef_search comes from, and its maximum. */
+	/* The setting that ScanSettings.width comes from, and its maximum. */
 	const char *width_setting;
 	int max_width;
 	/* Names in results and logs: of that setting, and of the width that a scan has used. */

@@ -182,7 +182,7 @@ search_vector(MaxSimSource *ivf, VectorScan *so, int number)
 		scan_leaves(ivf, limits, ivf->weights[number]);
 	} while (search->changed);
 	so->counters.nodes += search->nestimates;
-	so->counters.ef = (int) ivf->read.count;
+	so->counters.used_width = (int) ivf->read.count;
 	return has_all;
 }
 

@@ -284,7 +284,7 @@ ivf_advance(CandidateSource *source, VectorScan *so)
 
 	source->target = ivf->complete ? PG_UINT64_MAX : (uint64) (ROWS_RESERVE * aim.rank);
 	so->counters.rounds++;
-	so->counters.ef = (int) ivf->read.count;
+	so->counters.used_width = (int) ivf->read.count;
 	so->counters.nodes = ivf->search->nestimates;
 	return true;
 }

@@ -22,7 +22,7 @@ ivf_define_settings(bool with_pgvector_names)
 		"hnswc.leaves", "Sets the number of leaves that a search for ten rows reads.",
 		"A leaf has about 256 rows. With more leaves, a search finds more of the true nearest rows "
 		"and takes longer. With 0, ivfflat.probes decides.",
-		&session.ef_search, 0, 0, IVFFLAT_MAX_LEAVES, PGC_USERSET, GUC_EXPLAIN, NULL, NULL, NULL);
+		&session.width, 0, 0, IVFFLAT_MAX_LEAVES, PGC_USERSET, GUC_EXPLAIN, NULL, NULL, NULL);
 	if (!with_pgvector_names)
 		return;
 	DefineCustomIntVariable(

@@ -145,7 +145,7 @@ read_model(PlannerInfo *root, const IndexPath *path, ScanModel *model)
 	model->pages = Max(info->pages, 1);
 	model->methods = kind_of(index)->scan;
 	model->settings = settings_of(index);
-	model->reranked = Max(model->settings.ef_search, EXPECTED_LIMIT);
+	model->reranked = Max(model->settings.width, EXPECTED_LIMIT);
 	index_close(index, NoLock);
 	model->prepare = cpu_operator_cost * PREPARE_OPERATORS +
 					 index_other_operands_eval_cost(root, path->indexorderbys);

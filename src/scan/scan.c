@@ -157,7 +157,7 @@ scan_start(VectorScan *so)
 	so->counters = (ScanCounters){
 		.index = RelationGetRelid(so->desc->indexRelation),
 		.search = so->methods->name,
-		.ef_search = so->settings.ef_search,
+		.width = so->settings.width,
 	};
 	queue_init(&so->queue, so->scan_cxt, so->methods->read_bounds, so);
 	output_init(&so->output, so->scan_cxt, scan_memory(so));

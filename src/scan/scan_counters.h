@@ -15,8 +15,8 @@ typedef struct ScanCounters
 	bool by_table;      /* the scan read the table to find the rows that pass the filter */
 	bool by_set;        /* a filtered scan ranked all rows of its bitmap */
 	bool has_query;     /* false: the query is NULL or a zero vector, so all distances are equal */
-	int ef_search;      /* the setting; for ivfflat, hnswc.leaves */
-	int ef;             /* the width of the last search */
+	int width;          /* ScanSettings.width */
+	int used_width;     /* the width of the last search */
 	int rounds;         /* searches, including continued ones */
 	int64 nodes;        /* visited by searches, of all layers */
 	int64 reranked;     /* candidates whose exact distance was computed */

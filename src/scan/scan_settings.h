@@ -14,10 +14,10 @@ typedef enum IterativeScan
 	ITERATIVE_SCAN_RELAXED,
 } IterativeScan;
 
-/* The values of the settings of the same names. */
+/* The settings that apply to a scan. */
 typedef struct ScanSettings
 {
-	int ef_search;      /* the value of IndexKind.width_setting; 0: automatic */
+	int width;          /* the value of IndexKind.width_setting; 0: automatic */
 	int iterative_scan; /* IterativeScan */
 	int max_scan_tuples;
 	double scan_mem_multiplier;

@@ -170,7 +170,7 @@ search_element(GraphCheck *check, NodeId node, const Slot *slot, PageKind kind)
 {
 	PageStore *pages = check->pages;
 	GraphSearch *search = check->search;
-	int ef = settings_of(check->common->index).ef_search;
+	int ef = settings_of(check->common->index).width;
 	bool found = false;
 	float farthest = 0;
 

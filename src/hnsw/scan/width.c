@@ -35,7 +35,7 @@ double
 scan_width(const VectorScan *so, double wanted, double selectivity)
 {
 	double planned = scan_planned_selectivity(so);
-	int ef_search = so->settings.ef_search;
+	int ef_search = so->settings.width;
 
 	/* in a large graph, the default width misses too many of the rows with the best scores */
 	if (so->nodes.score != NULL)
