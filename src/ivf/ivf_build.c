@@ -23,7 +23,9 @@
 #include "index/build/sample.h"
 #include "catalog/index.h"
 #include "ivf/ivf.h"
+#include "ivf/ivf_options.h"
 #include "ivf/ivf_partition.h"
+#include "ivf/ivf_renew.h"
 #include "ivf/ivf_search.h"
 #include "ivf/ivf_split.h"
 #include "miscadmin.h"
@@ -52,6 +54,8 @@
 #define CODEBOOK_ROWS 4096
 /* Vectors are scaled if their length is beyond this factor from 1. */
 #define ORDINARY_LENGTH 0x1p20
+/* A table with fewer vectors is expected to get most of them after the build. */
+#define NEARLY_EMPTY 4096
 
 typedef struct IvfShared
 {
@@ -182,6 +186,18 @@ write_cells(Relation index, const float *centroids, uint32 ncells)
 	set_temporary_root(&store, ivf_write_root(entries));
 }
 
+/*
+ * Returns true if an index on arrays needs more bits than its default. max_sim() is estimated
+ * without error bounds, so it misses many rows if codes with one bit are coarse. Most codes will be
+ * coarse if inserts fill the index, and they stay so if VACUUM cannot renew them.
+ */
+static bool
+needs_finer_codes(Relation index, const IndexShape *shape, const BuildSample *sample)
+{
+	return shape->is_array && options_of(index)->bits == OPTION_NOT_GIVEN &&
+		   (sample_table_vectors(sample) < NEARLY_EMPTY || !ivf_can_renew(index));
+}
+
 static void
 ivf_prepare(Relation heap, Relation index, IndexInfo *info, IndexShape *shape, BuildPlan *plan)
 {
@@ -199,6 +215,9 @@ ivf_prepare(Relation heap, Relation index, IndexInfo *info, IndexShape *shape, B
 		IvfMeta own;
 	} meta;
 
+	/* the padding and the parameters are the same for 1 to 8 bits */
+	if (needs_finer_codes(index, shape, sample))
+		shape->spec.bits = options_default_bits(&shape->spec);
 	memset(&meta, 0, sizeof(meta));
 	metapage_init(&meta.common, shape, ivf_params_size(shape));
 	meta.own.end = meta.common.params_block + pages_for(meta.common.params_size, PAGE_STREAM_SIZE);

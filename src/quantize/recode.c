@@ -126,6 +126,14 @@ recode_decode(const FastScanQuantizer *quantizer, FastScanCode code, const float
 		memcpy(&factors, code.further, sizeof(factors));
 	decode_direction(quantizer, code, x, (uint8_t *) (x + n));
 	(void) distance->subtract(vector, centroid, -factors.scale, x, n);
+	if (quantizer->metric == METRIC_IP && (length = distance_length(centroid, n)) > FLT_MIN)
+	{
+		/* `add` is the part in the centroid's direction, which matters most for similar vectors */
+		double times = (add - factors.scale * product(x, centroid, n) / length) / length;
+
+		for (size_t i = 0; i < n; i++)
+			vector[i] += (float) (times * centroid[i]);
+	}
 	length = distance_length(vector, n);
 	if (!isfinite(length + add + factors.error) || factors.error < 0)
 		return false;

@@ -97,12 +97,22 @@ foreach
 create(64, '((inlined(v)::vector(64)))');
 sql("$fill LIMIT 513");
 is(stats('nodes[2] > 1, coarse > 0.99'), 't|t', 'the codes of a leaf that was just split');
-sql(q{CREATE OR REPLACE FUNCTION inlined(v vector) RETURNS vector LANGUAGE sql IMMUTABLE
-	RETURN CASE WHEN v = test_vector(7, 64) THEN v + v ELSE v END});
+my $seventh = sql('SELECT v FROM t WHERE id = 7');
+sql(qq{CREATE OR REPLACE FUNCTION inlined(v vector) RETURNS vector LANGUAGE sql IMMUTABLE
+	RETURN CASE WHEN v = '$seventh' THEN v + v ELSE v END});
 like(
 	messages(q{SELECT hnsw_check('t_idx', true)}),
 	qr/The code in slot \d+ differs from that of row \(0,7\)/,
 	'hnsw_check() finds a coarse code of another vector');
+
+# max_sim() has no bounds, so its default codes have to be fine enough for splits.
+sql(q{CREATE TABLE texts (v vector(64)[]); CREATE INDEX texts_idx ON texts USING ivfflat (v);
+	INSERT INTO texts SELECT array_agg(l2_normalize(v + ARRAY(SELECT hashint4(i * 64 + j) / 2 ^ 32
+		FROM generate_series(1, 64) j)::vector))
+	FROM generate_series(0, 7999) i JOIN source ON id = i / 2000 + 1
+	GROUP BY i / 4 ORDER BY i / 4});
+cmp_ok(sql(q{SELECT recall FROM hnsw_recall('texts_idx', sample => 20, widths => '{20}')}),
+	'>=', 0.95, 'arrays: the recall of an index that inserts have filled');
 
 ### A split that is canceled
 
