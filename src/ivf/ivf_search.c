@@ -358,7 +358,7 @@ scan_segment(IvfSearch *search, IvfLevelSearch *level_search, BatchSegment *item
 	IvfBatch *batch = search->batch;
 	const Segment *segment = &item->segment;
 	const FastScanQuantizer *quantizer = &segment->format->quantizer;
-	BlockQuery coarse;
+	BlockQuery coarse = {0};
 
 	if (segment->header.ncoarse > 0)
 		coarse = recode_block_query(quantizer, &item->list->query, level_search->deviations);
