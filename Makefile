@@ -25,17 +25,26 @@
 EXTENSION = hnswc
 EXTVERSION := $(shell sed -n "s/^default_version = '\(.*\)'/\1/p" hnswc.control)
 MODULE_big = hnswc
-OBJS = $(patsubst %.c,%.o,$(sort $(wildcard src/*.c src/*/*.c src/*/*/*.c)))
+OBJS = $(patsubst %.c,%.o,$(filter-out src/alias/%, \
+	$(sort $(wildcard src/*.c src/*/*.c src/*/*/*.c))))
 
-# The install scripts consist of several parts. The extension "vector" has the same objects and
-# library. Its version is pgvector's, 1.0, followed by that of hnswc: 1.0.200 is 0.2.0.
+# The install scripts consist of several parts.
 PARTS = $(patsubst %,sql/%.sql,preamble vector halfvec sparsevec int8vec bit hnsw key_columns \
-	ivfflat max_sim mmr index_functions)
-VECTOR_VERSION := 1.0.$(shell echo $(EXTVERSION) | \
+	ivfflat max_sim mmr index_functions unused_support)
+DATA_built = sql/built/hnswc--$(EXTVERSION).sql
+
+# The extension "vector" has the same objects. Its version is pgvector's 0.8, followed by that of
+# hnswc: 0.8.200 is 0.2.0.
+VECTOR_VERSION := 0.8.$(shell echo $(EXTVERSION) | \
 	awk -F. '{ print 10000 * $$1 + 100 * $$2 + $$3 }')
 VECTOR_COMMENT = hnswc under the name of pgvector: vector types and an HNSW index
-VECTOR_FILES = sql/built/vector.control sql/built/vector--$(VECTOR_VERSION).sql
-DATA_built = sql/built/hnswc--$(EXTVERSION).sql
+# $(call synonyms,VERSION,OTHERS): the update scripts that give a version other numbers.
+synonyms = $(foreach v,$(2),sql/built/vector--$(1)--$(v).sql sql/built/vector--$(v)--$(1).sql)
+# Migrations may name these. They mean 0.2.0 in later releases, too.
+PGVECTOR_VERSIONS = $(addprefix 0.7.,0 1 2 3 4) $(addprefix 0.8.,0 1 2 3 4 5 6 7) 1.0.0
+VECTOR_SYNONYMS = $(call synonyms,0.8.200,1.0.200 $(PGVECTOR_VERSIONS))
+VECTOR_FILES = sql/built/vector.control sql/built/vector--$(VECTOR_VERSION).sql $(VECTOR_SYNONYMS)
+VECTOR_LIBRARY = src/alias/vector$(DLSUFFIX)
 
 # The library does not depend on the CPU of the build: it chooses instruction sets at run time.
 PG_CPPFLAGS = -I$(srcdir)/src
@@ -46,7 +55,7 @@ SHLIB_LINK = -lm
 ifneq ($(shell uname -s),Darwin)
 SHLIB_LINK += -Wl,-Bsymbolic
 endif
-EXTRA_CLEAN = $(OBJS:.o=.d)
+EXTRA_CLEAN = $(OBJS:.o=.d) $(VECTOR_FILES) $(VECTOR_LIBRARY) src/alias/vector.[od]
 
 REGRESS = $(patsubst test/sql/%.sql,%,$(sort $(wildcard test/sql/*.sql)))
 REGRESS_OPTS = --inputdir=test --load-extension=hnswc
@@ -59,6 +68,7 @@ PG_CONFIG ?= pg_config
 PGXS := $(shell $(PG_CONFIG) --pgxs 2>/dev/null)
 ifneq ($(wildcard $(PGXS)),)
 include $(PGXS)
+all: src/alias/vector.o $(VECTOR_LIBRARY)
 else
 all install installcheck clean:
 	@echo "$(PG_CONFIG) finds no server headers:" \
@@ -67,13 +77,15 @@ endif
 
 # The install scripts, which psql refuses to run.
 $(DATA_built): SCRIPT_EXTENSION = hnswc
-sql/built/vector--$(VECTOR_VERSION).sql: SCRIPT_EXTENSION = vector
-$(DATA_built) sql/built/vector--$(VECTOR_VERSION).sql: $(PARTS) hnswc.control
+$(VECTOR_FILES): SCRIPT_EXTENSION = vector
+$(DATA_built) sql/built/vector--$(VECTOR_VERSION).sql: $(PARTS)
+$(VECTOR_SYNONYMS): sql/same_objects.sql
+$(DATA_built) $(filter %.sql,$(VECTOR_FILES)): hnswc.control
 	@mkdir -p sql/built
 	{ printf '%s\n' '\echo Use "CREATE EXTENSION $(SCRIPT_EXTENSION)" to load this file. \quit' \
-		'-- hnswc $(EXTVERSION)'; for part in $(PARTS); do echo; cat $$part; done; } \
+		'-- hnswc $(EXTVERSION)'; for part in $(filter %.sql,$^); do echo; cat $$part; done; } \
 		>$@.tmp && mv $@.tmp $@
-sql/built/vector.control: hnswc.control
+sql/built/vector.control: hnswc.control Makefile
 	@mkdir -p sql/built
 	sed "s/^comment = .*/comment = '$(VECTOR_COMMENT)'/; \
 		s/^default_version = .*/default_version = '$(VECTOR_VERSION)'/" hnswc.control \
@@ -84,22 +96,23 @@ sql/built/vector.control: hnswc.control
 $(OBJS:.o=.bc): $(wildcard src/*.h src/*/*.h src/*/*/*.h)
 
 # The extension "vector", for clients and dumps that create it. This never overwrites
-# pgvector's files.
+# pgvector's files. $(call vector_files,-l) prints ours, and $(call vector_files,-L) all others.
 extension_dir = $(DESTDIR)$(datadir)/extension
+vector_files = \
+	grep -s $(1) libdir/hnswc '$(DESTDIR)$(pkglibdir)'/vector.* '$(extension_dir)'/vector.control; \
+	grep -s $(1) '^-- hnswc ' '$(extension_dir)'/vector--*.sql
 .PHONY: install-vector uninstall-vector
 install-vector: $(VECTOR_FILES) install
-	@files=$$(ls '$(DESTDIR)$(pkglibdir)'/vector.* 2>/dev/null; \
-		grep -Ls "libdir/hnswc" '$(extension_dir)'/vector.control; \
-		grep -Ls '^-- hnswc ' '$(extension_dir)'/vector--*.sql); \
+	@files=$$($(call vector_files,-L)); \
 	if [ -n "$$files" ]; then \
 		echo "pgvector is installed in this server," \
 			"and hnswc under the name \"vector\" would take its place:" $$files >&2; \
 		echo "Remove pgvector first, or use hnswc under its own name: see docs/MIGRATION.md" >&2; \
 		exit 1; fi
 	$(INSTALL_DATA) $(VECTOR_FILES) '$(extension_dir)/'
+	$(INSTALL_SHLIB) $(VECTOR_LIBRARY) '$(DESTDIR)$(pkglibdir)/'
 uninstall-vector:
-	@files=$$(grep -ls "libdir/hnswc" '$(extension_dir)'/vector.control; \
-		grep -ls '^-- hnswc ' '$(extension_dir)'/vector--*.sql); \
+	@files=$$($(call vector_files,-l)); \
 		[ -z "$$files" ] || { echo rm -f $$files; rm -f $$files; }
 
 # The migration scripts. uninstall also removes files of other versions.

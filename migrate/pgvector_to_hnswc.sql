@@ -181,12 +181,9 @@ DO $$
 DECLARE
 	names text;
 BEGIN
-	-- objects that only pgvector has, and that are not needed
+	-- pgvector's final function of sum(halfvec), if hnswc's has another name
 	CREATE TEMP TABLE obsolete ON COMMIT DROP AS
-		SELECT * FROM matched WHERE new IS NULL AND type = 'function' AND name IN ('ivfflat_bit_support(internal)',
-			'ivfflat_halfvec_support(internal)', 'hnsw_bit_support(internal)', 'hnsw_halfvec_support(internal)',
-			'hnsw_sparsevec_support(internal)')
-		UNION ALL SELECT m.* FROM matched m JOIN pg_aggregate a ON aggfinalfn = m.old AND aggfnoid = (
+		SELECT m.* FROM matched m JOIN pg_aggregate a ON aggfinalfn = m.old AND aggfnoid = (
 			SELECT old FROM matched WHERE type = 'aggregate' AND name = 'sum(halfvec)')
 		WHERE m.new IS NULL AND m.type = 'function';
 	SELECT string_agg(type || ' ' || name, ', ') INTO names FROM matched m

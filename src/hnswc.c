@@ -26,6 +26,7 @@
 PG_MODULE_MAGIC;
 
 extern PGDLLEXPORT void _PG_init(void);
+extern PGDLLEXPORT void hnswc_loaded_as_vector(void);
 
 static int simd_level = DISTANCE_AUTO;
 
@@ -99,6 +100,20 @@ database_has_pgvector(void)
 	}
 	ReleaseSysCache(am);
 	return found;
+}
+
+/*
+ * Called by the library "vector" (alias/vector.c). Warns if this database expects pgvector's
+ * functions in that library. An error would prevent connections if the library is preloaded.
+ */
+void
+hnswc_loaded_as_vector(void)
+{
+	if (database_has_pgvector())
+		ereport(WARNING,
+				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+				 errmsg("this database has pgvector, but the server has hnswc in its place"),
+				 errhint("Run migrate/pgvector_to_hnswc.sql: see docs/MIGRATION.md.")));
 }
 
 void

@@ -1,5 +1,5 @@
 -- All objects of pgvector 1.0 that clients and dumps rely on, with their signatures and properties.
--- The handlers and support functions of the access methods are not included.
+-- hnswc's own functions for indexes are not included.
 CREATE TEMP VIEW own AS SELECT classid, objid FROM pg_depend
 WHERE deptype = 'e' AND refclassid = 'pg_extension'::regclass AND refobjid =
 	(SELECT oid FROM pg_extension WHERE extname = 'hnswc');
@@ -14,7 +14,7 @@ WHERE oid IN (SELECT objid FROM own WHERE classid = 'pg_type'::regclass) AND typ
 SELECT p.oid::regprocedure AS function, prorettype::regtype AS result, provolatile AS v,
 	proisstrict AS s, proparallel AS p, prokind AS k
 FROM pg_proc p WHERE oid IN (SELECT objid FROM own WHERE classid = 'pg_proc'::regclass)
-	AND proname !~ '^(hnsw|ivfflat)'
+	AND (proname !~ '^(hnsw|ivfflat)' OR proname ~ '^[a-z]+(handler|_[a-z]+_support)$')
 ORDER BY p.oid::regprocedure::text COLLATE "C";
 
 -- aggregates: transition, final and combine functions, state

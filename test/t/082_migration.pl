@@ -292,10 +292,7 @@ my $untouched = state('d');
 my ($status, $stdout, $stderr) = migrate('d', '-v', 'dry_run=1');
 is($status, 0, 'dry run') or diag $stderr;
 like($stderr, qr/index to be rebuilt: public\.items_idx/, 'the dry run lists the indexes');
-like(
-	$stderr,
-	qr/to be dropped: .*function ivfflat_bit_support/,
-	'the dry run lists objects to be dropped');
+like($stderr, qr/to be dropped: none/, 'all objects of 0.8 stay');
 like($stdout, qr/dry run/, 'the output says that it was a dry run');
 is(state('d'), $untouched, 'the dry run does not change the database');
 
@@ -391,6 +388,7 @@ standin_database('q', '"Ext.1 x"', '1.0.0');
 $node->safe_psql('q', 'SET search_path = "Ext.1 x"; ' . $data);
 ($status, $stdout, $stderr) = migrate('q');
 is($status, 0, 'migration in another schema') or diag $stderr;
+like($stderr, qr/to be dropped: function halfvec_total/, 'it lists objects to be dropped');
 is( $node->safe_psql(
 		'q', q{SELECT extnamespace::regnamespace FROM pg_extension WHERE extname = 'hnswc'}),
 	'"Ext.1 x"',
@@ -488,6 +486,16 @@ SKIP:
 {
 	skip 'the extension "vector" is not installed or not ours', 1 if !$ours;
 	$node->safe_psql('p', $data);
+	my $replaced = qr/this database has pgvector, but .*HINT: .*pgvector_to_hnswc\.sql/s;
+	$node->psql('p', 'ALTER EXTENSION vector UPDATE', stderr => \$stderr);
+	like($stderr, qr/ERROR: +$replaced/, 'an update does not take pgvector for hnswc');
+	$node->psql(
+		'p', q{CREATE FUNCTION f(vector) RETURNS int
+			AS '$libdir/vector', 'vector_dims' LANGUAGE C}, stderr => \$stderr);
+	like(
+		$stderr,
+		qr/WARNING: +$replaced.*ERROR: +could not find function "vector_dims"/s,
+		'the library "vector" has no function of pgvector, and names the script');
 	($status, $stdout, $stderr) = migrate('p', '-v', 'name=vector');
 	is($status, 0, 'migration without changing the name') or diag $stderr;
 	same_catalog('p', 'vector');
@@ -510,7 +518,7 @@ SKIP:
 	same_catalog('p', 'hnswc');
 	like(
 		rename_extension('p', 'vector'),
-		qr/the extension hnswc is now called vector, version 1\.0\./,
+		qr/the extension hnswc is now called vector, version 0\.8\.\d{3}/,
 		'rename hnswc to vector');
 	same_catalog('p', 'vector');
 	like(
@@ -547,6 +555,7 @@ SKIP:
 		or diag slurp_file("$there/log");
 	like($files->(), qr{vector\.control}, 'it installs the control file');
 	like($files->(), qr{hnswc\.so}, 'it installs the library');
+	like($files->(), qr{/vector\.so}, 'and the library "vector"');
 	is(system("$make install-vector >$there/log 2>&1"), 0, 'make install-vector can be repeated');
 	is(system("$make uninstall-vector >$there/log 2>&1"), 0, 'make uninstall-vector');
 	unlike($files->(), qr/vector[.-]/, 'it removes the files of the extension vector');
@@ -574,6 +583,8 @@ SKIP:
 	isnt(system("$make install-vector >$there/log 2>&1"),
 		0, 'make install-vector fails if pgvector\'s library exists');
 	ok(!-f "$extensions/vector.control", 'it installs nothing after this error, either');
+	system("$make uninstall >$there/log 2>&1");
+	is(slurp_file("$there$config{pkglibdir}/vector.so"), 'x', 'pgvector\'s library stays');
 }
 
 done_testing();

@@ -22,19 +22,32 @@ sub objects
 	return [ split /\x01/, $objects ];
 }
 
+my $has_alias = $node->safe_psql('postgres',
+	q{SELECT count(*) FROM pg_available_extensions WHERE name = 'vector' AND comment ~ '^hnswc '});
 SKIP:
 {
-	skip 'the extension "vector" is not installed or not ours', 2
-		if $node->safe_psql(
-		'postgres',
-		q{SELECT count(*) FROM pg_available_extensions
-			WHERE name = 'vector' AND comment LIKE 'hnswc %'}
-		) eq '0';
+	skip 'the extension "vector" is not installed or not ours', 1 if !$has_alias;
 	$node->safe_psql('postgres', 'CREATE DATABASE by_name');
 	$node->safe_psql('by_name', 'CREATE EXTENSION vector');
 	my $wanted = objects('postgres', 'hnswc');
 	cmp_ok(scalar @$wanted, '>', 200, 'there are objects to compare');
 	is_deeply(objects('by_name', 'vector'), $wanted, 'the extension "vector" has the same objects');
+
+	my $show = q{SELECT extversion FROM pg_extension WHERE extname = 'vector'};
+	my $default = $node->safe_psql('by_name', $show);
+	like($default, qr/^0\.8\.\d{3,}$/, 'its version is below 0.9, as some applications demand');
+	foreach my $version ('0.7.0', '0.8.1', '1.0.0', $default =~ s/^0\.8/1.0/r)
+	{
+		is( $node->safe_psql(
+				'by_name', "DROP EXTENSION vector;
+					CREATE EXTENSION vector VERSION '$version'; $show;
+					ALTER EXTENSION vector UPDATE TO '0.8.0'; $show;
+					ALTER EXTENSION vector UPDATE; $show"),
+			"$version\n0.8.0\n$default",
+			"version $version is installed and updated");
+	}
+	$node->safe_psql('by_name', 'DROP FUNCTION test_objects, test_rows, test_named');
+	is_deeply(objects('by_name', 'vector'), $wanted, 'the updates lead to the same objects');
 }
 
 my $schemas = q{SELECT DISTINCT pronamespace::regnamespace FROM pg_proc WHERE probin ~ 'hnswc'};
@@ -62,6 +75,19 @@ plant_lookalikes($node, 'planted', glob "$FindBin::RealBin/../../sql/*.sql");
 is($node->psql('planted', 'CREATE EXTENSION hnswc'),
 	0, 'the script calls no planted function or operator');
 is(lookalikes_in_use($node, 'planted'), '', 'its objects do not refer to one');
+
+if ($has_alias)
+{
+	is($node->psql('planted', q{DROP EXTENSION hnswc; CREATE EXTENSION vector VERSION '0.8.0'}),
+		0, 'the update script calls none, either');
+
+	is($node->safe_psql('by_name', "LOAD '$_'; SHOW hnsw.ef_search"), 40, "$_ loads hnswc")
+		foreach 'vector', '$libdir/vector';
+	$node->append_conf('postgresql.conf', "shared_preload_libraries = 'vector'");
+	$node->restart;
+	is($node->safe_psql('by_name', q{SHOW hnsw.ef_search; SELECT '[1]'::vector}),
+		"40\n[1]", 'the library "vector" can be preloaded');
+}
 $node->stop;
 
 done_testing();

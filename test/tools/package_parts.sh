@@ -86,7 +86,7 @@ test_install() {
 		"$(sed -n "s/^default_version = '\(.*\)'/\1/p" /src/hnswc.control)"
 	same "$(answers d)" "$before"
 	# under the name vector
-	sql -d e -c "CREATE EXTENSION IF NOT EXISTS vector" -c "$data"
+	sql -d e -c "LOAD 'vector'" -c "CREATE EXTENSION IF NOT EXISTS vector" -c "$data"
 	same "$(answers e)" "$before"
 	by_index e
 	[ -f "/usr/share/postgresql/$version/contrib/hnswc/pgvector_to_hnswc.sql" ]
@@ -94,7 +94,7 @@ test_install() {
 	pg_dropcluster --stop "$version" test
 	apt-get purge -q -y "$package" "$package-vector"
 	left=$(find / -xdev \( -path /out -o -path /src -o -path /proc -o -path /tmp \) \
-		-prune -o -name "*hnswc*" -print -o -path "*/extension/vector*" -print |
+		-prune -o -name "*hnswc*" -print -o -path "*/postgresql/*/vector[.-]*" -print |
 		grep -v /var/lib/dpkg/info || true)
 	same "$left" ""
 	same "$(dpkg -l "*hnswc*" 2>/dev/null | grep -c "^[ir][iUFHc]" || true)" 0
@@ -136,7 +136,8 @@ test_pgvector() {
 	sql -d f -c "SELECT test_objects('hnswc')" | sort >/tmp/fresh
 	diff /tmp/moved /tmp/fresh
 	# a dump of pgvector's database, restored with the name vector; the packages exclude each other
-	sql -d e -c "CREATE EXTENSION vector" -c "$data"
+	sql -d e -c "CREATE EXTENSION vector" -c "$data" \
+		-c "GRANT ALL ON ALL FUNCTIONS IN SCHEMA public TO pg_monitor"
 	runuser -u postgres -- pg_dump --cluster "$cluster" -Fc -f /tmp/e.dump e
 	apt-get install -q -y /out/postgresql-17-hnswc-vector_*.deb
 	[ "$(dpkg -l postgresql-17-pgvector | grep -c "^ii")" = 0 ]
@@ -145,6 +146,9 @@ test_pgvector() {
 	same "$(answers restored)" "$before"
 	by_index restored
 	# in place, without changing the name
+	said=$(sql -d e -c "SELECT v FROM items" 2>&1) && exit 1
+	grep -q "HINT:.*pgvector_to_hnswc.sql" <<<"$said"
+	not sql -d e -c "ALTER EXTENSION vector UPDATE"
 	sql -d e -v name=vector -f "$script"
 	same "$(answers e)" "$before"
 	same "$(sql -d e -c "SELECT extname FROM pg_extension WHERE extname <> 'plpgsql'")" vector
@@ -180,7 +184,7 @@ test_docker() {
 		-c "ALTER SYSTEM SET extension_control_path = '\$system:/extensions/hnswc/share'" \
 		-c "ALTER SYSTEM SET dynamic_library_path = '\$libdir:/extensions/hnswc/lib'" \
 			-c "SELECT pg_reload_conf()"
-	sql -d postgres -c "CREATE EXTENSION vector" -c "$data"
+	sql -d postgres -c "LOAD 'vector'" -c "CREATE EXTENSION vector" -c "$data"
 	by_index postgres
 	rm -r /extensions
 	cp -r /installed/. /
