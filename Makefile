@@ -69,6 +69,8 @@ PGXS := $(shell $(PG_CONFIG) --pgxs 2>/dev/null)
 ifneq ($(wildcard $(PGXS)),)
 include $(PGXS)
 all: src/alias/vector.o $(VECTOR_LIBRARY)
+# It calls nothing of the C library, but Debian's packages have to be linked with that.
+$(VECTOR_LIBRARY): override LDFLAGS_SL += $(if $(filter linux,$(PORTNAME)),-Xlinker --no-as-needed)
 else
 all install installcheck clean:
 	@echo "$(PG_CONFIG) finds no server headers:" \
@@ -145,7 +147,7 @@ test-quick:
 test:
 	@PG_CONFIG='$(PG_CONFIG)' test/run
 test-long:
-	@PG_CONFIG='$(PG_CONFIG)' COPT= test/run valgrind sql pinned clients isolation examples
+	@PG_CONFIG='$(PG_CONFIG)' COPT= test/run valgrind sql pinned clients python isolation examples
 	@PG_CONFIG='$(PG_CONFIG)' HNSWC_SCALE=$(or $(HNSWC_SCALE),5) \
 		HNSWC_SEED=$(or $(HNSWC_SEED),$$(date +%s)) test/run neon c fuzz tap
 test-endurance:

@@ -1,0 +1,19 @@
+# Drivers and ORMs of Python, with pgvector-python. Their migrations create the extension "vector".
+python_install() {
+	micromamba create -y --root-prefix "$work/mamba" -p "$work/python" \
+		--override-channels -c conda-forge --file "$clients/python/packages.txt"
+}
+
+if command -v micromamba >/dev/null 2>&1; then
+	check "python: micromamba create" python_install
+else
+	skipped python "micromamba is missing"
+fi
+[ -x "$work/python/bin/python" ] || return 0
+for script in {drivers,with_sqlalchemy}.py\ {psycopg,psycopg2,asyncpg} with_django.py; do
+	new_database
+	query "DROP EXTENSION $extension"
+	# shellcheck disable=SC2086 # a script with its argument
+	PGOPTIONS="$PGOPTIONS -c hnswc.seed=1" \
+		client_script "$clients/python" "$work/python/bin/python" -B $script
+done
