@@ -192,5 +192,7 @@ extern void recall_measure(RecallSample *sample);
  * stay until the end of the transaction.
  */
 extern Relation open_named_index(Oid index, Relation *table);
+/* Returns true if a snapshot may see old versions of rows that the index's build has skipped. */
+extern bool open_index_is_newer(Relation index, Snapshot snapshot);
 
 #endif /* HNSWC_ADMIN_H */

@@ -64,9 +64,7 @@ begin_check(IndexCheck *check)
 	Assert(check->snapshot == NULL);
 	check->snapshot = RegisterSnapshot(GetTransactionSnapshot());
 	if (check->heapallindexed && IsolationUsesXactSnapshot() &&
-		check->index->rd_index->indcheckxmin &&
-		!TransactionIdPrecedes(HeapTupleHeaderGetXmin(check->index->rd_indextuple->t_data),
-							   check->snapshot->xmin))
+		open_index_is_newer(check->index, check->snapshot))
 		ereport(ERROR, (errcode(ERRCODE_T_R_SERIALIZATION_FAILURE),
 						errmsg("index \"%s\" cannot be checked using the transaction's snapshot",
 							   RelationGetRelationName(check->index)),

@@ -72,3 +72,11 @@ open_named_index(Oid index, Relation *table)
 	Assert(relation->rd_index->indrelid == heap);
 	return relation;
 }
+
+bool
+open_index_is_newer(Relation index, Snapshot snapshot)
+{
+	return index->rd_index->indcheckxmin &&
+		   !TransactionIdPrecedes(HeapTupleHeaderGetXmin(index->rd_indextuple->t_data),
+								  snapshot->xmin);
+}

@@ -5,9 +5,89 @@
 
 #include <math.h>
 
+#include "access/tableam.h"
 #include "catalog/pg_type.h"
 #include "admin/admin.h"
+#include "executor/executor.h"
+#include "index/column/definition.h"
+#include "miscadmin.h"
+#include "quantize/metric.h"
+#include "query/expression.h"
 #include "utils/builtins.h"
+#include "utils/snapmgr.h"
+
+/* Largest table that is read for an estimate, in pages: as large as the sample of an index. */
+#define MAX_TABLE_BLOCKS 1000
+
+/*
+ * Returns those of META_NO_NULL and META_NO_ZERO that the index has lost, and without which the
+ * planner does not use it for some orders (planner/unindexed_rows.c).
+ */
+static uint16
+lost_flags(const IndexTarget *target)
+{
+	const IndexState *state = state_get(target->index);
+	int column = target->index->rd_index->indkey.values[element_column(target->index)];
+	uint16 needed = code_metric(state->shape.spec.metric)->is_angular ? META_NO_ZERO : 0;
+
+	if (column == 0 || !TupleDescAttr(RelationGetDescr(target->table), column - 1)->attnotnull)
+		needed |= META_NO_NULL;
+	return needed & ~state->flags;
+}
+
+/*
+ * Returns true if a REINDEX would restore a lost flag, because the nulls or zero vectors are gone.
+ * Reads the table until it has found such rows. A sample might miss them, and the advice would then
+ * remain after each REINDEX. Returns false if the index has user code.
+ */
+static bool
+reindex_restores_flag(const IndexTarget *target)
+{
+	uint16 lost = lost_flags(target);
+	int dims = state_get(target->index)->shape.spec.dims;
+	const ElementType *type = element_type(target->index, dims);
+	Expr *expression = element_expression(target->index);
+	List *predicate = definition_predicate(RelationGetRelid(target->index));
+	EState *estate;
+	ExprContext *context;
+	ExprState *element;
+	ExprState *filter;
+	TableScanDesc scan;
+	float *vector;
+
+	if (lost == 0 || !expr_is_built_in((Node *) expression) ||
+		!expr_is_built_in((Node *) predicate) ||
+		open_index_is_newer(target->index, GetActiveSnapshot()))
+		return false;
+	estate = CreateExecutorState();
+	element = ExecPrepareExpr(expression, estate);
+	filter = ExecPrepareQual(predicate, estate);
+	vector = palloc(dims * sizeof(float));
+	context = GetPerTupleExprContext(estate);
+	context->ecxt_scantuple = table_slot_create(target->table, NULL);
+	scan = table_beginscan_strat(target->table, GetActiveSnapshot(), 0, NULL, true, false);
+	while (lost != 0 && table_scan_getnextslot(scan, ForwardScanDirection, context->ecxt_scantuple))
+	{
+		MemoryContext old;
+		Datum value;
+		bool isnull;
+
+		CHECK_FOR_INTERRUPTS();
+		if (!ExecQualAndReset(filter, context))
+			continue;
+		old = MemoryContextSwitchTo(context->ecxt_per_tuple_memory);
+		value = ExecEvalExpr(element, context, &isnull);
+		if (isnull)
+			lost &= ~META_NO_NULL;
+		else if ((lost & META_NO_ZERO) && element_open(type, dims, value, vector).n == 0)
+			lost &= ~META_NO_ZERO;
+		MemoryContextSwitchTo(old);
+	}
+	table_endscan(scan);
+	ExecDropSingleTupleTableSlot(context->ecxt_scantuple);
+	FreeExecutorState(estate);
+	return lost != 0;
+}
 
 static void
 add_count(ResultRow *row, double count)
@@ -150,6 +230,9 @@ hnsw_stats(PG_FUNCTION_ARGS)
 		return result;
 	}
 	kind_of(target.index)->count(target.index, PG_GETARG_BOOL(1), &counts);
+	if (!counts.needs_reindex &&
+		(PG_GETARG_BOOL(1) || RelationGetNumberOfBlocks(target.table) <= MAX_TABLE_BLOCKS))
+		counts.needs_reindex = reindex_restores_flag(&target);
 	result = make_row(&row, &target, &counts);
 	target_close(&target);
 	return result;

@@ -131,5 +131,44 @@ INSERT INTO pages SELECT array_fill(i, ARRAY[2000])::vector FROM generate_series
 CREATE INDEX pages_idx ON pages USING hnsw (v vector_l2_ops) WITH (m = 4, ef_construction = 8);
 SELECT estimated, elements BETWEEN 1000 AND 1400 AS about FROM hnsw_stats('pages_idx');
 SELECT estimated, elements FROM hnsw_stats('pages_idx', true);
-DROP TABLE t, far, many, pages;
+
+-- after the last null or zero vector is gone, a REINDEX lets descending order use the index again
+CREATE TEMP TABLE filled (id int, v vector(2), padding text) WITH (fillfactor = 10);
+INSERT INTO filled VALUES (1, NULL), (2, NULL);
+CREATE FUNCTION pg_temp.same(v vector) RETURNS vector LANGUAGE plpgsql IMMUTABLE
+	AS 'BEGIN RETURN v; END';
+CREATE INDEX by_cosine ON filled USING hnsw (v vector_cosine_ops);
+CREATE INDEX by_lists ON filled USING ivfflat ((v::halfvec(2)) halfvec_l2_ops);
+CREATE INDEX by_part ON filled USING hnsw (v vector_l2_ops) WHERE id = 1;
+CREATE INDEX by_user ON filled USING hnsw ((pg_temp.same(v)::vector(2)) vector_l2_ops);
+CREATE INDEX by_user_part ON filled USING hnsw (v vector_l2_ops)
+	WHERE pg_temp.same(v) IS NULL OR id > 0;
+PREPARE advised (bool) AS SELECT array_agg(i ORDER BY i) AS advised
+	FROM unnest('{by_cosine,by_lists,by_part,by_user,by_user_part}'::regclass[]) i,
+		hnsw_stats(i, $1) WHERE reindex;
+INSERT INTO filled SELECT 1, test_vector(i, 2) FROM generate_series(1, 200) i;
+REINDEX TABLE filled;
+EXECUTE advised (false);
+UPDATE filled SET v = test_vector(0, 2) WHERE id = 1 AND v IS NULL;
+EXECUTE advised (false);
+-- user code is not run
+UPDATE filled SET v = '[0,0]' WHERE id = 2;
+EXECUTE advised (false);
+-- for a column, the constraint is enough
+ALTER TABLE filled ALTER v SET NOT NULL;
+EXECUTE advised (false);
+DELETE FROM filled WHERE id = 2;
+EXECUTE advised (false);
+-- a large table is read only for exact numbers
+INSERT INTO filled SELECT 3, test_vector(i, 2), repeat('x', 500) FROM generate_series(1, 1000) i;
+EXECUTE advised (false);
+EXECUTE advised (true);
+ALTER TABLE filled ALTER v DROP NOT NULL;
+ANALYZE filled;
+EXPLAIN (COSTS off) SELECT id FROM filled ORDER BY 1 - (v <=> '[1,2]') DESC LIMIT 1;
+REINDEX TABLE filled;
+EXECUTE advised (true);
+SELECT count(*) FROM (SELECT FROM filled ORDER BY 1 - (v <=> '[1,2]') DESC LIMIT 1) s;
+SELECT index FROM hnsw_last_scan();
+DROP TABLE t, far, many, pages, filled;
 DROP FUNCTION test_vector;
