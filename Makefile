@@ -1,6 +1,6 @@
 # hnswc, built by PGXS.
 #
-#   make && make install     builds and installs hnswc; needs the server's headers
+#   make && make install     installs hnswc and hnswc_pgvector; needs the server's headers
 #   make install-vector      also installs it under the name "vector", which some clients create
 #   make uninstall           removes all files
 #
@@ -25,7 +25,7 @@
 EXTENSION = hnswc
 EXTVERSION := $(shell sed -n "s/^default_version = '\(.*\)'/\1/p" hnswc.control)
 MODULE_big = hnswc
-OBJS = $(patsubst %.c,%.o,$(filter-out src/alias/%, \
+OBJS = $(patsubst %.c,%.o,$(filter-out src/alias/% src/library_pgvector.c, \
 	$(sort $(wildcard src/*.c src/*/*.c src/*/*/*.c))))
 
 # The install scripts consist of several parts.
@@ -52,8 +52,9 @@ PG_CFLAGS = -Wextra -Wno-unused-parameter -Wno-sign-compare -Wno-missing-field-i
 	$(if $(WERROR),-Werror) -MMD -MP
 SHLIB_LINK = -lm
 # Without this, the library might call another module's functions that have the same names.
+# The version scripts prevent the opposite.
 ifneq ($(shell uname -s),Darwin)
-SHLIB_LINK += -Wl,-Bsymbolic
+SHLIB_LINK += -Wl,-Bsymbolic -Wl,--version-script=$(filter %.map,$^)
 endif
 EXTRA_CLEAN = $(OBJS:.o=.d) $(VECTOR_FILES) $(VECTOR_LIBRARY) src/alias/vector.[od]
 
@@ -117,6 +118,34 @@ uninstall-vector:
 	@files=$$($(call vector_files,-l)); \
 		[ -z "$$files" ] || { echo rm -f $$files; rm -f $$files; }
 
+# The extension hnswc_pgvector, which indexes pgvector's types. Its library differs in one object
+# file. It gets no bitcode, because inlined code could not call the functions that it hides.
+BESIDE_OBJS = $(OBJS:src/library_hnswc.o=src/library_pgvector.o)
+BESIDE_LIBRARY = hnswc_pgvector$(DLSUFFIX)
+BESIDE_PARTS = $(patsubst %,sql/%.sql,hnsw key_columns ivfflat max_sim mmr index_functions)
+BESIDE_FILES = sql/built/hnswc_pgvector.control sql/built/hnswc_pgvector--$(EXTVERSION).sql
+EXTRA_CLEAN += $(BESIDE_LIBRARY) $(BESIDE_FILES) src/library_pgvector.[od]
+-include src/library_pgvector.d
+.PHONY: install-beside
+ifneq ($(wildcard $(PGXS)),)
+all: $(BESIDE_LIBRARY) $(BESIDE_FILES)
+install: install-beside
+endif
+$(shlib): src/library_hnswc.map
+$(BESIDE_LIBRARY): $(BESIDE_OBJS) src/library_pgvector.map
+	$(LINK.shared) -o $@ $(BESIDE_OBJS) $(LDFLAGS) $(LDFLAGS_SL) $(SHLIB_LINK)
+sql/built/hnswc_pgvector--$(EXTVERSION).sql: sql/pgvector.sql sql/pgvector.sed $(BESIDE_PARTS)
+	@mkdir -p sql/built
+	{ cat $<; grep -hv '^--' $(BESIDE_PARTS) | sed -E -f sql/pgvector.sed; } >$@.tmp && mv $@.tmp $@
+sql/built/hnswc_pgvector.control: hnswc.control
+	@mkdir -p sql/built
+	sed "s|/hnswc|&_pgvector|; s/^relocatable = .*/requires = 'vector'/; \
+		s/^comment = .*/comment = 'indexes of hnswc for the types of pgvector'/" $< \
+		>$@.tmp && mv $@.tmp $@
+install-beside: all installdirs
+	$(INSTALL_SHLIB) $(BESIDE_LIBRARY) '$(DESTDIR)$(pkglibdir)/'
+	$(INSTALL_DATA) $(BESIDE_FILES) '$(extension_dir)/'
+
 # The migration scripts. uninstall also removes files of other versions.
 migrate_dir = $(DESTDIR)$(datadir)/contrib/hnswc
 .PHONY: install-migrate uninstall-rest
@@ -127,6 +156,7 @@ install-migrate:
 uninstall: uninstall-vector uninstall-rest
 uninstall-rest:
 	rm -f '$(extension_dir)'/hnswc--*.sql '$(migrate_dir)'/*.sql
+	rm -f '$(extension_dir)'/hnswc_pgvector[.-]* '$(DESTDIR)$(pkglibdir)/$(BESIDE_LIBRARY)'
 	-rmdir '$(migrate_dir)' 2>/dev/null || true
 
 # Debian packages and the archive for PGXN, in dist/.

@@ -1,5 +1,5 @@
 /*
- * hnswc.c: _PG_init(), which PostgreSQL calls when it loads the library.
+ * hnswc.c: initializes the library when PostgreSQL loads it.
  *
  * It chooses the SIMD kernels, defines the settings and index options, and installs the hooks.
  * Preloading the library is possible but not needed.
@@ -14,6 +14,7 @@
 #include "distance/distance.h"
 #include "fmgr.h"
 #include "kinds.h"
+#include "library.h"
 #include "miscadmin.h"
 #include "admin/admin.h"
 #include "planner/planner.h"
@@ -25,7 +26,6 @@
 
 PG_MODULE_MAGIC;
 
-extern PGDLLEXPORT void _PG_init(void);
 extern PGDLLEXPORT void hnswc_loaded_as_vector(void);
 
 static int simd_level = DISTANCE_AUTO;
@@ -51,7 +51,7 @@ simd_level_check(int *newval, void **extra, GucSource source)
 	return true;
 }
 
-/* Chooses the kernels. PostgreSQL also calls this when the setting is defined in _PG_init(). */
+/* Chooses the kernels. PostgreSQL also calls this when the setting is defined. */
 static void
 simd_level_assign(int newval, void *extra)
 {
@@ -117,9 +117,9 @@ hnswc_loaded_as_vector(void)
 }
 
 void
-_PG_init(void)
+hnswc_init(void)
 {
-	bool has_pgvector = database_has_pgvector();
+	bool has_pgvector = this_library->follows_pgvector || database_has_pgvector();
 
 	/*
 	 * After an error, PostgreSQL calls this function again, but a setting cannot be defined twice.

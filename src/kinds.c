@@ -11,10 +11,10 @@
 #include "ivf/ivf.h"
 #include "ivf/ivf_options.h"
 #include "kinds.h"
+#include "library.h"
 
 static const IndexKind hnsw_kind = {
-	.name = "hnsw",
-	.id = 0,
+	.id = KIND_GRAPH,
 	.define_options = graph_define_options,
 	.define_settings = graph_define_settings,
 	.options = hnswoptions,
@@ -40,8 +40,7 @@ static const IndexKind hnsw_kind = {
 };
 
 static const IndexKind ivfflat_kind = {
-	.name = "ivfflat",
-	.id = 1,
+	.id = KIND_LISTS,
 	.define_options = ivf_define_options,
 	.define_settings = ivf_define_settings,
 	.options = ivfflatoptions,

@@ -30,6 +30,7 @@ jobs:
           - test-versions ARGS='18 release assertions sanitizers'
           - test-versions ARGS='19 release assertions sanitizers'
           - test-versions ARGS='18-cassert'
+          - test-versions ARGS='18 pgvector'
     # The tests install Debian's packages. The chroot of PostgreSQL 19 needs privileges, and
     # directories outside the container's overlay file system. Crash tests need an init process.
     container:

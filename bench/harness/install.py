@@ -4,7 +4,7 @@ import json
 import os
 import re
 import shutil
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from pathlib import Path
 
 from .common import CPUS, ROOT, Failure, Unavailable, cache, digest, run, say, scratch
@@ -13,7 +13,7 @@ CONDA_PACKAGES = {
     "postgres": ("postgresql=18", "pgvector"),
     "faiss": ("faiss=1.7.4=*cpu*", "numpy<2"),  # newer packages are built without AVX2
 }
-SOURCES = ("Makefile", "hnswc.control", "migrate/*.sql", "sql/*.sql", "src/**/*.[ch]")
+SOURCES = ("Makefile", "hnswc.control", "migrate/*.sql", "sql/*.*", "src/**/*.[ch]", "src/*.map")
 
 
 @dataclass
@@ -123,6 +123,13 @@ def hnswc(pg_config, commit=None):
     return Installation(relocated(pg_config, "--bindir", root if needs_copy else Path("/")),
                         {} if needs_copy else paths, postgres, "hnswc", version, code_key,
                         digest(run(pg_config), scripts))
+
+
+def hnswc_pgvector(commit=None):
+    """Like hnswc(), for the extension that indexes pgvector's types."""
+    own = hnswc(conda_pg_config(), commit)
+    return replace(own, extension="hnswc_pgvector",
+                   catalog_key=digest(own.catalog_key, pgvector().catalog_key))
 
 
 def make_install(source, pg_config, root):

@@ -44,7 +44,7 @@ def part_of(program, file, function, directories):
         return "client"
     if file.endswith("/postgres"):
         return "PostgreSQL"
-    if file.endswith(("/hnswc.so", "/vector.so")):
+    if file.endswith(("/hnswc.so", "/hnswc_pgvector.so", "/vector.so")):
         return directories.get(function, "extension, other")
     return "system libraries"
 

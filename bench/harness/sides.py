@@ -16,6 +16,7 @@ STEPS = (1, 2, 3, 4, 6, 8, 10, 15, 20, 30, 40, 60, 80, 120, 160, 240, 320, 480, 
 IVF_STEPS = (*STEPS, 1500, 2000, 3000)
 SETTINGS = {"hnsw": "hnsw.ef_search", "ivfflat": "hnswc.leaves", "btree": ""}
 FLAGS = {*SETTINGS, "untuned", "included", "keyed"}
+RENAMED_METHODS = {("hnswc_pgvector", "hnsw"): "hnswc", ("hnswc_pgvector", "ivfflat"): "hnswc_ivf"}
 LOADING = {**server.TUNED, "wal_level": "minimal", "max_wal_senders": 0}
 
 
@@ -52,8 +53,10 @@ class Postgres(Side):
 
     def __init__(self, text, common_words, pg_config):
         super().__init__(text, common_words)
-        self.installation = (install.pgvector() if self.engine == "pgvector" else
-                             install.hnswc(pg_config, self.engine.partition("@")[2]))
+        name, _, commit = self.engine.partition("@")
+        self.installation = (install.pgvector() if name == "pgvector" else
+                             install.hnswc_pgvector(commit) if name == "hnswc_pgvector" else
+                             install.hnswc(pg_config, commit))
         self.method = next((method for method in SETTINGS if method in self.flags), "hnsw")
         self.settings = {} if "untuned" in self.flags else dict(server.TUNED)
         self.memory_limit = parse_size(self.options.pop("memory", "0MB"))
@@ -122,8 +125,9 @@ class Postgres(Side):
         self.data = data
         if "untuned" not in self.flags:
             self.settings.setdefault("maintenance_work_mem", server.build_memory(data))
+        method = RENAMED_METHODS.get((self.installation.extension, self.method), self.method)
         self.definition = sql.index_definition(
-            data, self.method, self.options, filter_columns if "keyed" in self.flags else (),
+            data, method, self.options, filter_columns if "keyed" in self.flags else (),
             filter_columns if "included" in self.flags else ())
 
     @property
@@ -301,7 +305,7 @@ def create(args, stack):
     """Returns the sides that the command names. The ExitStack ends their processes."""
     engines = [re.split("[,@]", text)[0] for text in args.sides]
     pg_config = install.system_pg_config()
-    if args.conda or "pgvector" in engines:
+    if args.conda or {"pgvector", "hnswc_pgvector"} & set(engines):
         try:
             pg_config = install.conda_pg_config()
         except Unavailable as reason:
@@ -310,7 +314,7 @@ def create(args, stack):
     sides = []
     for text, engine in zip(args.sides, engines):
         try:
-            if engine in ("hnswc", "pgvector"):
+            if engine in ("hnswc", "hnswc_pgvector", "pgvector"):
                 sides.append(stack.enter_context(Postgres(text, common_words, pg_config)))
             elif engine in ("hnswlib", "faiss") and args.libraries:
                 sides.append(stack.enter_context((Faiss if engine == "faiss" else Hnswlib)(text)))

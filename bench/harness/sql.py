@@ -165,7 +165,7 @@ class Database:
         self.execute(f"VACUUM ANALYZE {table}")
 
     def create_items(self, extension, chunks):
-        self.execute(f"CREATE EXTENSION {extension}", "CREATE EXTENSION pg_prewarm")
+        self.execute(f"CREATE EXTENSION {extension} CASCADE", "CREATE EXTENSION pg_prewarm")
         self.load("items", chunks)
         self.execute("ALTER TABLE items ADD PRIMARY KEY (id)", "VACUUM ANALYZE items")
 

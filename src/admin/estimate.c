@@ -14,6 +14,7 @@
 #include "am/am.h"
 #include "catalog/pg_opclass.h"
 #include "catalog/pg_type.h"
+#include "library.h"
 #include "quantize/quantizer.h"
 #include "index/column/catalog.h"
 #include "commands/defrem.h"
@@ -100,8 +101,9 @@ hnsw_estimate(PG_FUNCTION_ARGS)
 						errmsg("number of rows must be from 0 to %u, not " INT64_FORMAT,
 							   PG_UINT32_MAX, rows)));
 	parsed = (const IndexOptions *) kind->options(options, true);
-	choose_shape(find_class(kind->name, PG_GETARG_TEXT_PP(2), fcinfo->flinfo->fn_oid),
-				 PG_GETARG_INT32(1), parsed, &shape);
+	choose_shape(
+		find_class(this_library->methods[kind->id], PG_GETARG_TEXT_PP(2), fcinfo->flinfo->fn_oid),
+		PG_GETARG_INT32(1), parsed, &shape);
 	kind->estimate(&shape, (double) rows, &estimate);
 	estimate.build_bytes += BUILD_OVERHEAD_BYTES;
 	all = estimate.node_pages + estimate.vector_pages + estimate.other_pages;

@@ -17,6 +17,7 @@
 #include "catalog/index.h"
 #include "compat.h"
 #include "admin/admin.h"
+#include "library.h"
 #include "utils/builtins.h"
 #include "utils/lsyscache.h"
 
@@ -35,7 +36,8 @@ check_index(Relation index)
 						 quote_identifier(name))));
 	if (index->rd_indam->ambuild != hnswbuild)
 		ereport(ERROR,
-				(errcode(ERRCODE_WRONG_OBJECT_TYPE), errmsg("\"%s\" is not an hnsw index", name)));
+				(errcode(ERRCODE_WRONG_OBJECT_TYPE),
+				 errmsg("\"%s\" is not an %s index", name, this_library->methods[KIND_GRAPH])));
 	if (RELATION_IS_OTHER_TEMP(index))
 		ereport(ERROR, (errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
 						errmsg("cannot access temporary index \"%s\" of another session", name)));

@@ -7,6 +7,7 @@
 #include "postgres.h"
 
 #include "admin/admin.h"
+#include "library.h"
 
 /* Number of columns that sql/index_functions.sql has for a width: one for each kind of index. */
 #define WIDTH_COLUMNS 2
@@ -51,8 +52,9 @@ Datum
 row_finish(ResultRow *row)
 {
 	if (row->n != row->desc->natts)
-		ereport(ERROR, (errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
-						errmsg("function declaration does not match the loaded library"),
-						errhint("Run ALTER EXTENSION hnswc UPDATE, and connect again.")));
+		ereport(ERROR,
+				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+				 errmsg("function declaration does not match the loaded library"),
+				 errhint("Run ALTER EXTENSION %s UPDATE, and connect again.", this_library->name)));
 	return HeapTupleGetDatum(heap_form_tuple(row->desc, row->values, row->isnull));
 }

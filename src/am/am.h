@@ -97,6 +97,12 @@ struct config_generic;
 /* Returns true if an index's option is given, and the setting of the same name is not set. */
 extern bool settings_option_counts(double option, const struct config_generic *setting);
 /*
+ * Returns the value of a setting that pgvector has defined, if someone has set it and this library
+ * follows pgvector's settings. Otherwise returns `own`. *record caches the lookup, and is NULL
+ * at first.
+ */
+extern double settings_pgvector(const char *name, const struct config_generic **record, double own);
+/*
  * Returns the width that gives the recall which is asked for; 0 if there is none, or no
  * calibration.
  */

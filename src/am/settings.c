@@ -16,6 +16,7 @@
 #include "access/parallel.h"
 #include "am/am.h"
 #include "compat.h"
+#include "library.h"
 #include "utils/builtins.h"
 #include "utils/guc.h"
 #include "utils/memutils.h"
@@ -74,7 +75,7 @@ settings_init(const IndexKind *const *kinds, bool with_pgvector_names)
 void
 settings_check_ours(void)
 {
-	if (!has_pgvector_names)
+	if (!has_pgvector_names && !this_library->follows_pgvector)
 		ereport(ERROR, (errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
 						errmsg("the settings hnsw.* are pgvector's in this session"),
 						errdetail("pgvector's library was loaded first.")));
@@ -84,6 +85,26 @@ bool
 settings_option_counts(double option, const struct config_generic *setting)
 {
 	return option != OPTION_NOT_GIVEN && (setting == NULL || setting->source == PGC_S_DEFAULT);
+}
+
+double
+settings_pgvector(const char *name, const struct config_generic **record, double own)
+{
+	const char *value;
+
+	if (!this_library->follows_pgvector)
+		return own;
+	if (*record == NULL)
+		*record = FIND_SETTING(name);
+	if (*record == NULL || (*record)->source == PGC_S_DEFAULT)
+		return own;
+	value = GetConfigOption(name, false, false);
+	if ((*record)->vartype != PGC_ENUM)
+		return strtod(value, NULL);
+	for (const struct config_enum_entry *entry = settings_iterative_scans; entry->name; entry++)
+		if (strcmp(entry->name, value) == 0)
+			return entry->val;
+	return own;
 }
 
 /* Warns that hnswc.recall has no effect on an index; once for each index and session. */

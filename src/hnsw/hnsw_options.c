@@ -5,6 +5,7 @@
 
 #include "hnsw/hnsw_format.h"
 #include "hnsw/hnsw_options.h"
+#include "library.h"
 
 static relopt_kind hnsw_relopt_kind;
 
@@ -140,7 +141,7 @@ graph_choose_shape(const IndexOptions *options, const ElementType *type, IndexSh
 	if (type->is_array)
 		ereport(ERROR, (errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
 						errmsg("hnsw does not support arrays of vectors"),
-						errhint("Use an ivfflat index.")));
+						errhint("Use an %s index.", this_library->methods[KIND_LISTS])));
 	shape->m = is_binary ? widest_m(shape, own->m) : own->m;
 	shape->ef_construction = own->ef_construction;
 	shape->layers = own->layers;

@@ -60,6 +60,21 @@ graph_define_settings(bool with_pgvector_names)
 	ef_search_record = FIND_SETTING("hnsw.ef_search");
 }
 
+/* Replaces the values that are set in pgvector's settings. */
+static void
+follow_pgvector(ScanSettings *s)
+{
+	static const struct config_generic *width, *order, *tuples, *memory;
+
+	s->width = (int) settings_pgvector("hnsw.ef_search", &width, s->width);
+	s->width = Max(1, Min(s->width, HNSWC_MAX_EF_SEARCH));
+	s->iterative_scan = (int) settings_pgvector("hnsw.iterative_scan", &order, s->iterative_scan);
+	s->max_scan_tuples =
+		(int) settings_pgvector("hnsw.max_scan_tuples", &tuples, s->max_scan_tuples);
+	s->scan_mem_multiplier =
+		settings_pgvector("hnsw.scan_mem_multiplier", &memory, s->scan_mem_multiplier);
+}
+
 void
 graph_settings(Relation index, ScanSettings *settings)
 {
@@ -72,6 +87,7 @@ graph_settings(Relation index, ScanSettings *settings)
 	settings->own = own;
 	if (settings_option_counts(options->ef_search, ef_search_record))
 		settings->width = options->ef_search;
+	follow_pgvector(settings);
 	settings->width = Max(settings->width, calibrated);
 	Assert(settings->width >= 1 && settings->width <= HNSWC_MAX_EF_SEARCH);
 }

@@ -4,6 +4,7 @@
 #include "postgres.h"
 
 #include "index/kind.h"
+#include "library.h"
 #include "utils/rel.h"
 
 static const IndexKind *const *kinds;
@@ -30,7 +31,7 @@ kind_by_name(const char *name)
 {
 	const IndexKind *const *kind = kinds;
 
-	while (*kind != NULL && strcmp((*kind)->name, name) != 0)
+	while (*kind != NULL && strcmp(this_library->methods[(*kind)->id], name) != 0)
 		kind++;
 	return *kind;
 }

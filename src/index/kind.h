@@ -36,8 +36,7 @@ typedef enum PrewarmWhat
 
 typedef struct IndexKind
 {
-	const char *name; /* of the access method */
-	uint32 id;        /* on the meta page */
+	uint32 id; /* a KindId (library.h); on the meta page */
 
 	/* Options and settings */
 

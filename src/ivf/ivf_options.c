@@ -4,6 +4,7 @@
 #include "postgres.h"
 
 #include "ivf/ivf_options.h"
+#include "library.h"
 #include "quantize/metric.h"
 
 static relopt_kind ivfflat_relopt_kind;
@@ -48,7 +49,7 @@ ivf_choose_shape(const IndexOptions *options, const ElementType *type, IndexShap
 		ereport(ERROR,
 				(errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
 				 errmsg("ivfflat does not support this distance for type %s", type->type_name),
-				 errhint("Use an hnsw index.")));
+				 errhint("Use an %s index.", this_library->methods[KIND_GRAPH])));
 	options_check_type(options, type);
 	if (options->bits != OPTION_NOT_GIVEN)
 		shape->spec.bits = options->bits;

@@ -43,6 +43,19 @@ ivf_define_settings(bool with_pgvector_names)
 	MarkGUCPrefixReserved("ivfflat");
 }
 
+/* Replaces the values that are set in pgvector's settings. */
+static void
+follow_pgvector(ScanSettings *s, IvfSettings *own)
+{
+	static const struct config_generic *order, *probes, *max_probes;
+
+	s->iterative_scan =
+		(int) settings_pgvector("ivfflat.iterative_scan", &order, s->iterative_scan);
+	own->probes = (int) settings_pgvector("ivfflat.probes", &probes, own->probes);
+	own->probes = Max(own->probes, 0);
+	own->max_probes = (int) settings_pgvector("ivfflat.max_probes", &max_probes, own->max_probes);
+}
+
 void
 ivf_settings(Relation index, ScanSettings *settings)
 {
@@ -52,6 +65,7 @@ ivf_settings(Relation index, ScanSettings *settings)
 	own->lists = ((const IvfOptions *) options_of(index))->lists;
 	own->min_leaves = settings_calibrated_width(index);
 	*settings = session;
+	follow_pgvector(settings, own);
 	settings->reads_part = own->max_probes < own->lists;
 	settings->own = own;
 }

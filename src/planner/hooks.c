@@ -10,6 +10,7 @@
 
 #include "compat.h"
 #include "executor/executor.h"
+#include "library.h"
 #include "optimizer/cost.h"
 #include "optimizer/pathnode.h"
 #include "optimizer/paths.h"
@@ -40,10 +41,14 @@ static REL_INFO_HOOK_TYPE previous_rel_info = NULL;
 /* The only index that the planner may use for its table; InvalidOid if it may use all. */
 static Oid only_index = InvalidOid;
 
+/* Grows whenever the planner opens one of our indexes, or a foreign table that we may search. */
+static uint64 nsearchable = 0;
+
 static PlannedStmt *
 plan_query(PLANNER_PARAMETERS)
 {
 	planner_hook_type plan = previous_planner ? previous_planner : standard_planner;
+	uint64 nsearchable_before = nsearchable;
 	PlannerGlobal *inlined;
 	PlannedStmt *stmt;
 
@@ -61,7 +66,8 @@ plan_query(PLANNER_PARAMETERS)
 		stmt->invalItems = list_concat(stmt->invalItems, inlined->invalItems);
 		stmt->dependsOnRole |= inlined->dependsOnRole;
 	}
-	unused_distance_remove(stmt);
+	if (nsearchable != nsearchable_before)
+		unused_distance_remove(stmt);
 	return stmt;
 }
 
@@ -164,6 +170,7 @@ describe_indexes(REL_INFO_PARAMETERS)
 
 		if (!handler_owns_index(index))
 			continue;
+		nsearchable++;
 		if (enable_indexscan && handler_is_outdated(root, index))
 			rel->indexlist = foreach_delete_current(rel->indexlist, cell);
 		else
@@ -173,6 +180,7 @@ describe_indexes(REL_INFO_PARAMETERS)
 		if (is_outdone(rel, lfirst(cell)))
 			rel->indexlist = foreach_delete_current(rel->indexlist, cell);
 	shard_describe_table(root, rel);
+	nsearchable += rel->fdwroutine != NULL && this_library->plans_foreign_tables;
 	if (previous_rel_info)
 		previous_rel_info(REL_INFO_ARGUMENTS);
 }

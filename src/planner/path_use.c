@@ -30,6 +30,7 @@
 
 #include "access/genam.h"
 #include "am/am.h"
+#include "library.h"
 #include "optimizer/optimizer.h"
 #include "optimizer/tlist.h"
 #include "planner/path.h"
@@ -211,7 +212,8 @@ path_use_foreign(const PlannerInfo *root, RelOptInfo *rel)
 {
 	ListCell *cell;
 
-	if (rel->fdwroutine == NULL || (is_stopped(root) && !looks_at_all(root)))
+	if (rel->fdwroutine == NULL || !this_library->plans_foreign_tables ||
+		(is_stopped(root) && !looks_at_all(root)))
 		return;
 	if (IS_UPPER_REL(rel))
 	{

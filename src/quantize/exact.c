@@ -22,6 +22,7 @@
 #include <string.h>
 
 #include "quantize/metric.h"
+#include "quantize/operator.h"
 #include "quantize/quantizer_internal.h"
 
 /* Exponent of the greatest element of a code, as a half. */
@@ -40,6 +41,9 @@
  * differ by 5 % of it on average and by 20 % at most.
  */
 #define COSINE_ROUNDING(n) ((float) (0x1p-24 * (8 + sqrt((double) (n)))))
+
+double (*code_other_operator)(ElementTypeId type, Metric metric, Elements a, Elements b,
+							  size_t n) = NULL;
 
 /*
  * Returns the elements that begin at x: of a code, after its head, or of a query for exact codes.
@@ -162,9 +166,9 @@ operator_distance(const CodeQuery *query, const void *code)
 {
 	const CodeSpec *spec = &query->quantizer->spec;
 
-	return distance_between(spec->metric, query->elements,
-							exact_elements(spec, (const char *) code + code_head_size(spec)),
-							(size_t) spec->dims);
+	return code_operator_distance(spec->type, spec->metric, query->elements,
+								  exact_elements(spec, (const char *) code + code_head_size(spec)),
+								  (size_t) spec->dims);
 }
 
 /*
@@ -190,7 +194,12 @@ exact_rounding(const CodeQuery *query, float estimate)
 				return FLT_EPSILON * fabsf(estimate);
 			if (fabsf(estimate) >= CODE_LARGE)
 				return CODE_LARGE_ROUNDING * fabsf(estimate);
-			return fabsf(estimate) < vanished ? (float) vanished : 0;
+			if (fabsf(estimate) < vanished)
+				return (float) vanished;
+			/* another library adds the terms in another order, as estimates of cosines do */
+			return code_other_operator != NULL
+					   ? COSINE_ROUNDING(query->quantizer->spec.dims) * fabsf(estimate)
+					   : 0;
 	}
 }
 
@@ -210,7 +219,7 @@ exact_distance(const CodeQuery *query, const void *code, float *bound)
 									inverse);
 	else
 	{
-		double exact = operator_distance(query, code);
+		double exact = distance_between(spec->metric, query->elements, v, (size_t) spec->dims);
 
 		/* the cosine distance of a zero vector is NaN; it is ordered as if at a right angle */
 		estimate = code_compressed(isnan(exact) ? 1 : exact);

@@ -11,6 +11,7 @@
 #include <float.h>
 
 #include "fmgr.h"
+#include "library.h"
 #include "miscadmin.h"
 #include "utils/array.h"
 #include "utils/builtins.h"
@@ -26,6 +27,7 @@
 typedef struct Form
 {
 	const DenseType *type;
+	const char *input_name;
 	PGFunction input;
 	Size width; /* bytes per dimension */
 } Form;
@@ -35,9 +37,9 @@ extern Datum halfvec_in(PG_FUNCTION_ARGS);
 extern Datum int8vec_in(PG_FUNCTION_ARGS);
 
 static const Form forms[] = {
-	[ELEMENT_VECTOR] = {&vector_type, vector_in, sizeof(float)},
-	[ELEMENT_HALFVEC] = {&halfvec_type, halfvec_in, sizeof(half)},
-	[ELEMENT_INT8VEC] = {&int8vec_type, int8vec_in, sizeof(int8)},
+	[ELEMENT_VECTOR] = {&vector_type, "vector_in", vector_in, sizeof(float)},
+	[ELEMENT_HALFVEC] = {&halfvec_type, "halfvec_in", halfvec_in, sizeof(half)},
+	[ELEMENT_INT8VEC] = {&int8vec_type, "int8vec_in", int8vec_in, sizeof(int8)},
 };
 
 bool
@@ -50,8 +52,13 @@ vector_array_element(Oid type, ElementTypeId *id)
 	getTypeInputInfo(getBaseType(type), &input, &ioparam);
 	fmgr_info(input, &function);
 	for (*id = 0; *id < lengthof(forms); (*id)++)
-		if (function.fn_addr == forms[*id].input)
+	{
+		const char *symbol = forms[*id].input_name;
+
+		if (symbol != NULL &&
+			function.fn_addr == this_library->sql_function(&symbol, forms[*id].input))
 			return true;
+	}
 	return false;
 }
 

@@ -354,7 +354,8 @@ is($failed, 0, "seed $seed: all results agree");
 cmp_ok($by_index, '>', $queries / 4, "$by_index of $queries queries use an index");
 cmp_ok($kind_by_index{$_}, '>', $queries / 100, "$kind_by_index{$_} $_ queries use an index")
 	foreach qw(scored grouped similar composed correlated recursive);
-cmp_ok($by_shards, '>', $queries / 200, "shards answer $by_shards queries");
+cmp_ok($by_shards, '>', $queries / 200, "shards answer $by_shards queries")
+	unless beside_pgvector();
 cmp_ok($repeated, '>', $queries / 50, "$repeated queries run seven times");
 diag("$_: $errors{$_}") foreach sort keys %errors;
 cmp_ok(scalar(keys %errors), '==', 0, 'no query raises an error');

@@ -558,7 +558,7 @@ SKIP:
 	like($files->(), qr{/vector\.so}, 'and the library "vector"');
 	is(system("$make install-vector >$there/log 2>&1"), 0, 'make install-vector can be repeated');
 	is(system("$make uninstall-vector >$there/log 2>&1"), 0, 'make uninstall-vector');
-	unlike($files->(), qr/vector[.-]/, 'it removes the files of the extension vector');
+	unlike($files->(), qr/\bvector[.-]/, 'it removes the files of the extension vector');
 	like($files->(), qr{hnswc\.control}, 'it does not remove the extension hnswc');
 	system("$make install-vector >$there/log 2>&1");
 	append_to_file("$extensions/hnswc--0.0.9.sql", '-- of another version');

@@ -11,7 +11,25 @@ use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
 use Exporter 'import';
 our @EXPORT = qw(hnsw_node extension_from_script recall rows_match slow_vacuum
-	scaled is_exhaustive test_seed report_counts other_planner_orders);
+	scaled is_exhaustive test_seed report_counts other_planner_orders beside_pgvector);
+
+# Returns true if the test is for the extension hnswc_pgvector.
+sub beside_pgvector
+{
+	return $ENV{HNSWC_PGVECTOR};
+}
+my $extension = beside_pgvector() ? 'hnswc_pgvector' : 'hnswc';
+
+# A cluster whose statements get the names of hnswc_pgvector's access methods. To get pgvector's,
+# put their names in double quotes.
+@BesideCluster::ISA = ('PostgreSQL::Test::Cluster');
+
+sub BesideCluster::psql
+{
+	my ($node, $database, $sql, @options) = @_;
+	$sql = $sql =~ s/USING hnsw\b/USING hnswc/gr =~ s/USING ivfflat\b/USING hnswc_ivf/gr;
+	return PostgreSQL::Test::Cluster::psql($node, $database, $sql, @options);
+}
 
 # Returns the number of rounds, seconds or cases of a random test, given that of make test.
 sub scaled
@@ -118,8 +136,8 @@ sub hnsw_node
 		join("\n", 'autovacuum = off', 'fsync = off', 'jit = off', @settings, ''));
 	$node->append_conf('postgresql.conf', "hnswc.seed = $chosen_seed") if defined $chosen_seed;
 	$node->start;
-	$node->safe_psql('postgres', "CREATE EXTENSION hnswc; $functions");
-	return $node;
+	$node->safe_psql('postgres', "CREATE EXTENSION $extension CASCADE; $functions");
+	return beside_pgvector() ? bless($node, 'BesideCluster') : $node;
 }
 
 # Runs the script of an extension that is not installed, and adds the new objects to the extension
@@ -169,7 +187,7 @@ sub other_planner_orders
 		"-I$headers", "-I$here/../../src", "$here/modules/other_planner.c",
 		'-o', $library);
 	$library = Cwd::abs_path($library);
-	return map { "-c session_preload_libraries=$_" } "$library,hnswc", "hnswc,$library";
+	return map { "-c session_preload_libraries=$_" } "$library,$extension", "$extension,$library";
 }
 
 sub recall

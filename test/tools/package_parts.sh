@@ -100,6 +100,18 @@ test_install() {
 	same "$(dpkg -l "*hnswc*" 2>/dev/null | grep -c "^[ir][iUFHc]" || true)" 0
 }
 
+# runs the suite pgvector with the packages of pgvector and hnswc
+test_beside_pgvector() {
+	apt-get update -q
+	apt-get install -q -y libipc-run-perl postgresql-17-pgvector /out/postgresql-17-hnswc_*.deb
+	tree
+	chown -R postgres .
+	for job in pgvector-sql pgvector-024_random_queries test/pgvector/*.pl; do
+		runuser -u postgres -- env PG_CONFIG=pg_config test/tools/job /tmp "$job"
+		grep ' 0$' "/tmp/${job##*/}/counts"
+	done
+}
+
 # migrates databases from pgvector
 test_pgvector() {
 	cluster=17/test

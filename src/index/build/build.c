@@ -24,6 +24,7 @@
 #include "index/build/build.h"
 #include "cacheline.h"
 #include "catalog/index.h"
+#include "library.h"
 #include "miscadmin.h"
 #include "pgstat.h"
 #include "storage/barrier.h"
@@ -266,8 +267,8 @@ start_workers(Build *build, int nworkers, const BuildPlan *plan)
 	if (nworkers == 0 || !shm_has_room(plan->shared_size))
 		return false;
 	EnterParallelMode();
-	pcxt = build->pcxt =
-		CreateParallelContext("$libdir/hnswc", "hnsw_parallel_build_main", nworkers);
+	pcxt = build->pcxt = CreateParallelContext(psprintf("$libdir/%s", this_library->name),
+											   "hnsw_parallel_build_main", nworkers);
 	build->snapshot =
 		build->info->ii_Concurrent ? RegisterSnapshot(GetTransactionSnapshot()) : SnapshotAny;
 	scan_size = table_parallelscan_estimate(heap, build->snapshot);

@@ -15,6 +15,7 @@
 #include "catalog/pg_proc.h"
 #include "catalog/pg_type.h"
 #include "index/column/catalog.h"
+#include "library.h"
 #include "nodes/nodeFuncs.h"
 #include "utils/builtins.h"
 #include "utils/hsearch.h"
@@ -84,12 +85,17 @@ find_symbol(const char *symbol, FunctionRole *role, PGFunction *address)
 		};
 
 		for (int i = 0; i < lengthof(functions); i++)
-			if (functions[i]->symbol != NULL && strcmp(functions[i]->symbol, symbol) == 0)
-			{
-				*role = i;
-				*address = functions[i]->address;
+		{
+			const char *name = functions[i]->symbol;
+
+			/* the name in the catalog is ours, or a part of it */
+			if (name == NULL || strstr(name, symbol) == NULL)
+				continue;
+			*role = i;
+			*address = this_library->sql_function(&name, functions[i]->address);
+			if (strcmp(name, symbol) == 0)
 				return *type;
-			}
+		}
 	}
 	return NULL;
 }

@@ -8,7 +8,7 @@
  *   - An index belongs to this extension if its access method's callbacks are functions of this
  *     library: see am/handler.c.
  *   - A function does if it is written in C and runs a function of this library. Only superusers
- *     can create functions in C.
+ *     can create functions in C. For hnswc_pgvector, the distances are those of pgvector's library.
  *   - An operator does if its function does.
  *   - An operator class does if its support function does, and if its operator computes the
  *     distance that the support function describes, between two values of the class's type.

@@ -18,8 +18,10 @@
 #include "commands/defrem.h"
 #include "distance/distance.h"
 #include "fmgr.h"
+#include "library.h"
 #include "nodes/makefuncs.h"
 #include "quantize/metric.h"
+#include "quantize/operator.h"
 #include "type/halfvec.h"
 #include "type/int8vec.h"
 #include "type/sparsevec.h"
@@ -101,7 +103,8 @@ dense_distance(const ElementType *type, const struct varlena *a, const struct va
 
 	if (dims != others)
 		raise_different(type, dims, others);
-	return distance_between(type->metric, dense_elements(type, a), dense_elements(type, b), dims);
+	return code_operator_distance(type->id, type->metric, dense_elements(type, a),
+								  dense_elements(type, b), dims);
 }
 
 static int
@@ -233,6 +236,8 @@ extern Datum max_sim(PG_FUNCTION_ARGS);
 \
 		if (dims != others) \
 			raise_different(type, dims, others); \
+		if (this_library->sparse_distance != NULL) \
+			return this_library->sparse_distance(code_metric, a, b); \
 		return of; \
 	} \
 	static const ElementType sparsevec_plain_##name = { \

@@ -6,6 +6,7 @@
 
 #include "access/tupmacs.h"
 #include "common/hashfn.h"
+#include "library.h"
 #include "miscadmin.h"
 #include "index/column/key_columns.h"
 #include "utils/array.h"
@@ -172,7 +173,8 @@ store_column(const KeyColumns *columns, Relation index, int i, Datum value, bool
 					columns->room),
 			 errdetail("A node of the index has no room for more."),
 			 errhint("Use a shorter key, for example a number in place of a name, or a hash of it "
-					 "(CREATE INDEX ... USING hnsw (md5(column), ...)).")));
+					 "(CREATE INDEX ... USING %s (md5(column), ...)).",
+					 this_library->methods[KIND_GRAPH])));
 	columns->stored[at++] = isnull;
 	if (header > 0)
 		memcpy(columns->stored + at, &(uint16){(uint16) length}, header);

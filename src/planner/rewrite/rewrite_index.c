@@ -11,6 +11,7 @@
 #include "access/table.h"
 #include "am/am.h"
 #include "catalog/pg_inherits.h"
+#include "library.h"
 #include "miscadmin.h"
 #include "nodes/nodeFuncs.h"
 #include "optimizer/optimizer.h"
@@ -68,7 +69,8 @@ index_matches(const IndexLookup *lookup, Relation index, List *names)
 static bool
 table_has_index(const IndexLookup *lookup, Oid relid, bool with_children, List *names)
 {
-	bool found = get_rel_relkind(relid) == RELKIND_FOREIGN_TABLE;
+	bool found =
+		this_library->plans_foreign_tables && get_rel_relkind(relid) == RELKIND_FOREIGN_TABLE;
 	/* children are not locked yet, and may have been dropped */
 	Relation table = found || lookup->only_foreign ? NULL : try_table_open(relid, AccessShareLock);
 	ListCell *cell;

@@ -22,6 +22,7 @@
 #include "executor/executor.h"
 #include "foreign/fdwapi.h"
 #include "foreign/foreign.h"
+#include "library.h"
 #include "nodes/makefuncs.h"
 #include "optimizer/pathnode.h"
 #include "optimizer/paths.h"
@@ -192,7 +193,7 @@ shard_describe_table(PlannerInfo *root, const RelOptInfo *rel)
 PlannedStmt *
 shard_plan(PLANNER_PARAMETERS, planner_hook_type plan)
 {
-	Query *split = shards_split(parse, params);
+	Query *split = this_library->plans_foreign_tables ? shards_split(parse, params) : NULL;
 	/* planning may call functions that plan statements themselves */
 	ShardPlanning *outer = planning;
 	ShardPlanning found = {0};
