@@ -6,7 +6,7 @@
  * The first batches are small, so that the threshold is tight before most lists are scanned.
  * The segments of a list are scanned one after the other, with the same lookup tables.
  *
- * Locks: the share lock of one page at a time, while it is copied.
+ * Locks: the share lock of one page at a time, while it is copied or, during recovery, scanned.
  */
 #include "postgres.h"
 
@@ -262,7 +262,7 @@ open_task(IvfSearch *search, IvfLevelSearch *level_search, SegmentTask task)
 
 /* Clears the bits of the copied header whose rows fail the quals. */
 static void
-apply_quals(IvfSearch *search, BatchSegment *item)
+apply_quals(IvfSearch *search, PageView *view, BatchSegment *item)
 {
 	Segment *segment = &item->segment;
 	uint32 size = BLOCK_ROWS * segment->format->included_size;
@@ -270,43 +270,43 @@ apply_quals(IvfSearch *search, BatchSegment *item)
 
 	for (uint32 b = 0; b < item->nblocks; b++)
 	{
-		SegmentView view;
 		uint32 passing;
 
 		do
 		{
-			view = ivf_view_begin(search->store, segment->ref.block,
-								  segment->layout->included + b * size, size, copy);
-			passing =
-				included_quals_pass_block(search->query.quals, view.data, segment->header.live[b]);
-		} while (!ivf_view_end(search->store, view));
+			const void *data = ivf_segment_view(search->store, view, segment->ref.block,
+												segment->layout->included + b * size, size, copy);
+
+			passing = included_quals_pass_block(search->query.quals, data, segment->header.live[b]);
+		} while (!view_is_valid(&search->store->reader, view));
 		segment->header.live[b] = passing;
 	}
 }
 
 /* Prepares the query for the centroid of a segment. */
 static void
-prepare_query(IvfSearch *search, const IvfLevelSearch *level_search, BatchSegment *item)
+prepare_query(IvfSearch *search, PageView *view, const IvfLevelSearch *level_search,
+			  BatchSegment *item)
 {
 	IvfBatch *batch = search->batch;
 	const FastScanQuantizer *quantizer = &item->segment.format->quantizer;
 	FastScanQuery *query = &item->list->query;
-	SegmentView view;
 	float error;
 
 	do
 	{
-		view = ivf_view_begin(search->store, item->segment.ref.block, sizeof(SegmentHeader),
-							  quantizer->dims * sizeof(float), batch->centroid);
-		fastscan_prepare(quantizer, search->query.vector, view.data, search->query.metric,
+		const void *data =
+			ivf_segment_view(search->store, view, item->segment.ref.block, sizeof(SegmentHeader),
+							 quantizer->dims * sizeof(float), batch->centroid);
+
+		fastscan_prepare(quantizer, search->query.vector, data, search->query.metric,
 						 level_search->deviations, query, batch->scratch);
 		/* for L2, query->weight is twice the distance from the centroid */
 		error = ROUNDING * (2 * batch->query_length + query->weight);
-		item->list->rounding =
-			search->query.metric == METRIC_L2
-				? error * (2 * query->weight + error)
-				: 4 * ROUNDING * (float) distance_length(view.data, quantizer->dims);
-	} while (!ivf_view_end(search->store, view));
+		item->list->rounding = search->query.metric == METRIC_L2
+								   ? error * (2 * query->weight + error)
+								   : 4 * ROUNDING * (float) distance_length(data, quantizer->dims);
+	} while (!view_is_valid(&search->store->reader, view));
 	query->block.threshold = level_search->threshold + item->list->rounding;
 }
 
@@ -353,7 +353,7 @@ add_hits(IvfSearch *search, IvfLevelSearch *level_search, const BatchSegment *it
 
 /* Scans the blocks of a segment, and adds the entries that have a chance to the hits. */
 static void
-scan_segment(IvfSearch *search, IvfLevelSearch *level_search, BatchSegment *item)
+scan_segment(IvfSearch *search, PageView *view, IvfLevelSearch *level_search, BatchSegment *item)
 {
 	IvfBatch *batch = search->batch;
 	const Segment *segment = &item->segment;
@@ -367,7 +367,6 @@ scan_segment(IvfSearch *search, IvfLevelSearch *level_search, BatchSegment *item
 		const BlockQuery *query =
 			b * BLOCK_ROWS < segment->header.ncoarse ? &coarse : &item->list->query.block;
 		BlockEstimates estimates;
-		SegmentView view;
 		uint32 found;
 
 		if (segment->header.live[b] == 0)
@@ -375,18 +374,19 @@ scan_segment(IvfSearch *search, IvfLevelSearch *level_search, BatchSegment *item
 		prefetch_block(search);
 		do
 		{
-			view = ivf_view_begin(search->store, segment->ref.block,
-								  segment->layout->blocks + b * quantizer->block_size,
-								  quantizer->block_size, batch->copy);
-			found = distance->scan_block(view.data, quantizer->code_size, query, &estimates);
-		} while (!ivf_view_end(search->store, view));
+			const void *data = ivf_segment_view(search->store, view, segment->ref.block,
+												segment->layout->blocks + b * quantizer->block_size,
+												quantizer->block_size, batch->copy);
+
+			found = distance->scan_block(data, quantizer->code_size, query, &estimates);
+		} while (!view_is_valid(&search->store->reader, view));
 		add_hits(search, level_search, item, b, found & segment->header.live[b], &estimates);
 	}
 }
 
 /* Scans the segments of one list in the batch, from `first` on. Returns the one after them. */
 static int
-scan_list(IvfSearch *search, IvfLevelSearch *level_search, int first)
+scan_list(IvfSearch *search, PageView *view, IvfLevelSearch *level_search, int first)
 {
 	IvfBatch *batch = search->batch;
 	const FastScanQuantizer *quantizer = &batch->segments[first]->segment.format->quantizer;
@@ -404,9 +404,9 @@ scan_list(IvfSearch *search, IvfLevelSearch *level_search, int first)
 			continue;
 		item->list = list;
 		if (npassing == 0)
-			prepare_query(search, level_search, item);
+			prepare_query(search, view, level_search, item);
 		npassing += n;
-		scan_segment(search, level_search, item);
+		scan_segment(search, view, level_search, item);
 	}
 	level_search->npassing += npassing;
 	search->nestimates += npassing;
@@ -430,7 +430,7 @@ vector_distance(IvfSearch *search, const IvfLevel *format, const IvfHit *hit)
 
 /* Narrows the bounds of a hit by its further bits or, if it has none, by its vector. */
 static inline void
-refine_hit(IvfSearch *search, const IvfLevel *format, IvfHit *hit)
+refine_hit(IvfSearch *search, PageView *view, const IvfLevel *format, IvfHit *hit)
 {
 	const BatchSegment *item = &search->batch->opened[hit->in_batch];
 	uint32 size = format->quantizer.further_size;
@@ -439,17 +439,17 @@ refine_hit(IvfSearch *search, const IvfLevel *format, IvfHit *hit)
 
 	if (size > 0)
 	{
-		SegmentView view;
 		float error;
 
 		do
 		{
-			view = ivf_view_begin(search->store, hit->segment.block,
-								  item->segment.layout->further + hit->slot * size, size,
-								  search->batch->copy);
+			const void *data = ivf_segment_view(search->store, view, hit->segment.block,
+												item->segment.layout->further + hit->slot * size,
+												size, search->batch->copy);
+
 			estimate = fastscan_refine(&format->quantizer, &item->list->query, hit->known,
-									   hit->product, view.data, &error);
-		} while (!ivf_view_end(search->store, view));
+									   hit->product, data, &error);
+		} while (!view_is_valid(&search->store->reader, view));
 		/* lists are chosen by their estimates */
 		if (item->segment.header.level == 0)
 			bound = bound_of(item, hit->slot, REFINED_DEVIATIONS, estimate, error);
@@ -494,6 +494,7 @@ refine_hits(IvfSearch *search, IvfLevelSearch *level_search, int first)
 	uint32 size = has_further ? format->quantizer.further_size : format->vector_size;
 	bool can_refine = has_further || search->query.by_vector != NULL;
 	IvfHit *end = level_search->hits + level_search->nhits;
+	PageView view = {0};
 
 	for (IvfHit *hit = level_search->hits + first; hit < end && can_refine; hit++)
 	{
@@ -507,13 +508,14 @@ refine_hits(IvfSearch *search, IvfLevelSearch *level_search, int first)
 	for (IvfHit *hit = level_search->hits + first; hit < end; hit++)
 	{
 		if (can_refine && !(hit->lower > level_search->threshold))
-			refine_hit(search, format, hit);
+			refine_hit(search, &view, format, hit);
 		if (hit->lower > level_search->threshold)
 			continue;
 		if (hit->upper < level_search->threshold && level_search->wanted > 0)
 			add_bound(search, level_search, hit->upper);
 		level_search->hits[level_search->nhits++] = *hit;
 	}
+	view_close(&search->store->reader, &view);
 }
 
 /*
@@ -559,15 +561,17 @@ scan_batch(IvfSearch *search, IvfLevelSearch *level_search)
 	IvfBatch *batch = search->batch;
 	uint32 block_size = ivf_level(search->store->ivf, level_search->level)->quantizer.block_size;
 	int first = level_search->nhits;
+	PageView view = {0};
 
 	for (int s = 0; s < batch->n; s++)
 		if (has_quals(search, &batch->segments[s]->segment))
-			apply_quals(search, batch->segments[s]);
+			apply_quals(search, &view, batch->segments[s]);
 	batch->next_segment = batch->next_block = 0;
 	for (uint32 ahead = 0; ahead < PREFETCH_BYTES; ahead += block_size)
 		prefetch_block(search);
 	for (int s = 0; s < batch->n;)
-		s = scan_list(search, level_search, s);
+		s = scan_list(search, &view, level_search, s);
+	view_close(&search->store->reader, &view);
 	refine_hits(search, level_search, first);
 	validate_batch(search, level_search, first);
 }

@@ -29,33 +29,24 @@ ivf_read_meta(IvfStore *store, IvfMeta *meta)
 	page_check_field(store->reader.index, HNSWC_META_BLOCK, "nleaves", meta->nleaves, 0, meta->end);
 }
 
-/*
- * Copies a part of a page without a pin, if that is possible. With `twice`, the copy is compared
- * with the page once more, which excludes the rare wrong copy (store/README).
- */
-static inline bool
-copy_optimistically(PageReader *reader, PagePart part, void *to, bool twice)
-{
-	const char *page = read_begin(reader, part.block, part.kind);
-
-	if (page == NULL)
-		return false;
-	memcpy(to, page + part.offset, part.size);
-	if (!read_validate(reader, part.block) ||
-		(twice &&
-		 (memcmp(to, page + part.offset, part.size) != 0 || !read_validate(reader, part.block))))
-		return false;
-	read_count(reader, 1);
-	return true;
-}
-
+/* Copies a part of a page: optimistically if that is allowed and succeeds, or under its lock. */
 static inline void
 copy_part(PageReader *reader, PagePart part, void *to, ReadMode mode)
 {
+	PageView view = {mode == READ_CHECKED ? read_begin(reader, part.block, part.kind) : NULL,
+					 part.block, part.kind};
 	Buffer buffer;
 
-	if (mode != READ_LOCKED && copy_optimistically(reader, part, to, mode == READ_CHECKED))
-		return;
+	if (view.page != NULL)
+	{
+		memcpy(to, view.page + part.offset, part.size);
+		if (view_confirms(reader, &view, to, view.page + part.offset, part.size))
+		{
+			read_count(reader, 1);
+			return;
+		}
+		view_close(reader, &view);
+	}
 	buffer = reader_lock_page(reader, part.block, part.kind, BUFFER_LOCK_SHARE);
 	memcpy(to, (char *) BufferGetPage(buffer) + part.offset, part.size);
 	page_unlock(buffer);

@@ -91,9 +91,8 @@ extern bool ivf_segment_is_valid(IvfStore *store, ListRef ref, uint32 *stamp);
 /* The protection of ivf_segment_read() against concurrent changes. */
 typedef enum ReadMode
 {
-	READ_OPTIMISTIC, /* for estimates: in a very rare case, the copy is of another page */
-	READ_CHECKED,    /* a value that is being written may be copied in part */
-	READ_LOCKED,     /* each page is copied under its share lock */
+	READ_CHECKED, /* a value that is being written may be copied in part */
+	READ_LOCKED,  /* each page is copied under its share lock */
 } ReadMode;
 
 /* Copies bytes of the stream of the segment at `block`. */
@@ -216,34 +215,26 @@ ivf_segment_fetch(IvfStore *store, BlockNumber block, uint32 offset, uint32 size
 	}
 }
 
-/* Bytes of a segment's stream that are read in place, if that is possible. */
-typedef struct SegmentView
-{
-	const void *data;
-	BlockNumber page; /* that is read optimistically; 0 if `data` is a copy */
-} SegmentView;
-
 /*
- * Starts to read bytes of a stream for an estimate. They are copied to `copy` if necessary. The
- * data may be wrong until ivf_view_end() has returned true, and no page may be pinned before that.
+ * Returns bytes of a segment's stream for an estimate: in place, or in `copy` if they are on several
+ * pages. They may be wrong until view_is_valid() has returned true.
  */
-static inline SegmentView
-ivf_view_begin(IvfStore *store, BlockNumber block, uint32 offset, uint32 size, void *copy)
+static inline const void *
+ivf_segment_view(IvfStore *store, PageView *view, BlockNumber block, uint32 offset, uint32 size,
+				 void *copy)
 {
-	PagePart part = ivf_first_part(block, offset, size);
-	const char *page = part.size == size ? read_begin(&store->reader, part.block, part.kind) : NULL;
+	for (uint32 done = 0; done < size;)
+	{
+		PagePart part = ivf_first_part(block, offset + done, size - done);
+		const char *data = view_page(&store->reader, view, part.block, part.kind) + part.offset;
 
-	if (likely(page != NULL))
-		return (SegmentView){page + part.offset, part.block};
-	ivf_segment_read(store, block, offset, size, copy, READ_OPTIMISTIC);
-	return (SegmentView){copy, 0};
-}
-
-/* Returns false if the page has left its buffer meanwhile, so that the read has to be repeated. */
-static inline bool
-ivf_view_end(IvfStore *store, SegmentView view)
-{
-	return view.page == 0 || likely(read_validate(&store->reader, view.page));
+		if (likely(part.size == size))
+			return data;
+		memcpy((char *) copy + done, data, part.size);
+		if (view_is_valid(&store->reader, view))
+			done += part.size;
+	}
+	return copy;
 }
 
 /* ivf_alloc.c */

@@ -74,7 +74,7 @@ internals_prefetch_tuple(VectorScan *so, const ItemPointerData *tid)
 	ItemIdData line;
 	Page page;
 
-	if (so->heap.index == NULL || !so->heap.use_hints || number > MaxHeapTuplesPerPage)
+	if (so->heap.index == NULL || !so->heap.optimistic || number > MaxHeapTuplesPerPage)
 		return;
 	hint = reader_hint(&so->heap, ItemPointerGetBlockNumber(tid));
 	if (hint->block != ItemPointerGetBlockNumber(tid))
@@ -98,7 +98,7 @@ internals_pin_row(VectorScan *so, const ItemPointerData *tid)
 	Buffer buffer;
 
 	check_row_address(so, tid);
-	if (so->heap.index == NULL || !so->heap.use_hints || fetch == NULL ||
+	if (so->heap.index == NULL || !so->heap.optimistic || fetch == NULL ||
 		(BufferIsValid(fetch->xs_cbuf) && BufferGetBlockNumber(fetch->xs_cbuf) == block))
 		return;
 	buffer = reader_pin(&so->heap, block, PAGE_ANY);

@@ -10,7 +10,7 @@
  * Neither ReadRecentBuffer() nor an optimistic read (optimistic.h) increments the usage count, by
  * which the clock sweep chooses buffers to evict. So if the sweep has lowered a page's count, the
  * page is read by ReadBuffer(), which increments it. This keeps pages in shared buffers as long as
- * if ReadBuffer() was always used, and costs nothing while no buffers are evicted.
+ * if ReadBuffer() was always used, and costs nothing while no buffers are evicted. With hnswc.optimistic_reads off the count is unknown, so ReadBuffer() is called at regular intervals.
  *
  * Checks: only this file reads index pages into buffers (test/layers/check-layers has the
  * exceptions). A block number may come from a corrupted page, so it is compared with the size of
@@ -40,6 +40,12 @@ static bool optimistic_reads = BUFFER_INTERNALS_ARE_TESTED;
  */
 #define MAX_LOCKED (4 * EDIT_MAX_PAGES)
 
+/*
+ * If usage counts are unknown, one of this number of pins of a page is taken by ReadBuffer(). That
+ * adds about 3 % to a search.
+ */
+#define USES_PER_LOOKUP 32
+
 /* The shared buffers that this backend has locked; see count_locked(). */
 static Buffer locked[MAX_LOCKED];
 static int nlocked = 0;
@@ -60,8 +66,7 @@ page_reader_init(PageReader *reader, Relation index, PageCache *cache)
 	reader->cache = cache;
 	reader->state = NULL;
 	reader->lock = RecoveryInProgress();
-	reader->use_hints = optimistic_reads && !RelationUsesLocalBuffers(index);
-	reader->optimistic = reader->use_hints && !reader->lock;
+	reader->optimistic = optimistic_reads && !RelationUsesLocalBuffers(index);
 	reader->strategy = NULL;
 	reader->first_xid = reader->lock ? U64FromFullTransactionId(ReadNextFullTransactionId()) : 0;
 	Assert(cache->nhints > 0 && (cache->nhints & (cache->nhints - 1)) == 0);
@@ -181,13 +186,13 @@ reader_check_block(PageReader *reader, BlockNumber block)
 	}
 }
 
-/* Stores the block, buffer and kind of a pinned page as a hint for later reads. */
+/* Stores the block, buffer and kind of a pinned page as a hint for later reads, if it is shared. */
 static void
 reader_remember(PageReader *reader, Buffer buffer)
 {
 	BlockNumber block = BufferGetBlockNumber(buffer);
 
-	if (reader->use_hints)
+	if (!BufferIsLocal(buffer))
 		page_cache_remember(reader->cache,
 							(BlockHint){.block = block,
 										.buffer = buffer,
@@ -198,13 +203,16 @@ reader_remember(PageReader *reader, Buffer buffer)
  * Pins a block with ReadBuffer(), which increments its usage count, and stores its buffer as a
  * hint. Checks the page, and takes the share lock during recovery.
  */
-static Buffer
+static pg_noinline Buffer
 reader_pin_slowly(PageReader *reader, BlockNumber block, PageKind kind)
 {
+	ReadTimer timer;
 	Buffer buffer;
 
 	reader_check_block(reader, block);
+	timer = read_timer_start();
 	buffer = ReadBuffer(reader->index, block);
+	read_timer_stop(timer, reader->cache);
 	if (reader->lock)
 		LockBuffer(buffer, BUFFER_LOCK_SHARE);
 	page_check(reader->index, block, BufferGetPage(buffer), kind);
@@ -218,8 +226,8 @@ reader_pin(PageReader *reader, BlockNumber block, PageKind kind)
 	BlockHint *hint = reader_hint(reader, block);
 	Buffer buffer = hint->buffer;
 
-	if (reader->use_hints && hint->block == block && kind_matches(hint->kind, kind) &&
-		!buffer_is_cooling(buffer) &&
+	if (hint->block == block && kind_matches(hint->kind, kind) &&
+		(reader->optimistic ? !buffer_is_cooling(buffer) : ++hint->uses < USES_PER_LOOKUP) &&
 		ReadRecentBuffer(reader->cache->locator, MAIN_FORKNUM, block, buffer))
 	{
 		PGSTAT_COUNT_BUFFER_HITS(reader->index, 1);
@@ -332,11 +340,13 @@ reader_lock_page(PageReader *reader, BlockNumber block, PageKind kind, int mode)
 	Assert(mode == BUFFER_LOCK_SHARE || mode == BUFFER_LOCK_EXCLUSIVE);
 	Assert(mode == BUFFER_LOCK_SHARE || !reader->lock);
 	Assert(kind != PAGE_META || !page_lock_is_held()); /* the meta page is locked first */
-	if (reader->strategy == NULL && !reader->lock)
+	if (reader->strategy == NULL)
 	{
 		Buffer buffer = reader_pin(reader, block, kind);
 
-		page_lock_pinned(reader->index, buffer, mode);
+		/* during recovery, the pin comes with the share lock */
+		if (!reader->lock)
+			page_lock_pinned(reader->index, buffer, mode);
 		return buffer;
 	}
 	return read_and_lock(reader, block, kind, mode);

@@ -1,20 +1,26 @@
 /*
- * cache.c: what a backend remembers of an index's file in its own memory: the size, and the buffer
- * in which each block was last seen.
+ * cache.c: what a backend remembers of an index's file in its own memory: the size, the buffer in which each block was last seen, and whether reads wait for the disk.
  *
- * Both may be out of date and are checked when they are used. The hints are a direct-mapped cache:
+ * Size and buffers may be out of date and are checked when they are used. The hints are a direct-mapped cache:
  * blocks whose numbers are equal modulo the size of the array replace each other. The array grows
  * with the number of blocks that the backend reads, not with the file: many clients connect for a
  * single query, and an array for a large file takes ten milliseconds and 12 MB.
  */
 #include "postgres.h"
 
+#include "executor/instrument.h"
 #include "port/pg_bitutils.h"
 #include "store/store.h"
 
 /* Greatest size of a new array of hints, and of one that has grown. */
-#define FIRST_HINTS 1024
+#define FIRST_HINTS 4096
 #define MAX_HINTS (1024 * 1024)
+
+/*
+ * A read that takes longer, in microseconds, has waited for the disk. One from the kernel's cache
+ * takes 2 to 10, and one from an SSD 60 or more.
+ */
+#define SLOW_READ_TIME 40
 
 /* Gives a cache an array of this size, a power of two, and keeps the hints that it has. */
 static void
@@ -57,4 +63,27 @@ page_cache_remember(PageCache *cache, BlockHint hint)
 	if (cache->nreplaced > cache->nhints / 4 && cache->nhints < Min(cache->nblocks, MAX_HINTS))
 		set_size(cache, 2 * cache->nhints);
 	cache->hints[hint.block & (cache->nhints - 1)] = hint;
+}
+
+ReadTimer
+read_timer_start(void)
+{
+	ReadTimer timer = {.nread = pgBufferUsage.shared_blks_read};
+
+	INSTR_TIME_SET_CURRENT(timer.start);
+	return timer;
+}
+
+void
+read_timer_stop(ReadTimer timer, PageCache *cache)
+{
+	instr_time time;
+
+	cache->nfast += cache->nfast < FAST_READS;
+	if (pgBufferUsage.shared_blks_read == timer.nread)
+		return;
+	INSTR_TIME_SET_CURRENT(time);
+	INSTR_TIME_SUBTRACT(time, timer.start);
+	if (INSTR_TIME_GET_MICROSEC(time) > SLOW_READ_TIME)
+		cache->nfast = 0;
 }

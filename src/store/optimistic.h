@@ -7,8 +7,8 @@
  * with a pin. src/store/README explains why this is safe on each major version of PostgreSQL, and
  * which decisions must not rely on an optimistic read.
  *
- * Allowed only if PageReader.optimistic is set: not during recovery, when readers need the share
- * lock, and not for temporary tables.
+ * Allowed only if PageReader.optimistic is set. Otherwise nothing in this file reads a buffer's
+ * descriptor. Most callers use a PageView, which takes a pin if it has to.
  */
 #ifndef HNSWC_OPTIMISTIC_H
 #define HNSWC_OPTIMISTIC_H
@@ -38,9 +38,19 @@ buffer_is_cooling(Buffer buffer)
 }
 
 /*
+ * Returns true if replay may be changing a buffer, which it pins meanwhile. Unlike an edit, it may
+ * write a word in several parts, and mark the buffer valid before it contains the page.
+ */
+static inline bool
+may_be_replayed(const PageReader *reader, BufferDesc *buffer)
+{
+	return unlikely(reader->lock) && BUF_STATE_GET_REFCOUNT(BUFFER_STATE(buffer)) > 0;
+}
+
+/*
  * Starts an optimistic read. Returns the page, or NULL if the block has to be read with a pin: if
  * optimistic reads are not allowed, if it is not known to be in a buffer or to be of that kind, or
- * if its buffer is cooling.
+ * if its buffer is cooling or may be replayed.
  *
  * The tag has to be read before the state. PostgreSQL stores a new tag while the buffer header is
  * locked, and clears BM_VALID before it unlocks the header. So if the state, read after the block's
@@ -61,9 +71,10 @@ read_begin(PageReader *reader, BlockNumber block, PageKind kind)
 		return NULL;
 	pg_read_barrier();
 	state = BUFFER_STATE(buffer);
-	pg_read_barrier();
-	if ((state & (BM_LOCKED | BM_VALID)) != BM_VALID || state_is_cooling(state))
+	if ((state & (BM_LOCKED | BM_VALID)) != BM_VALID || state_is_cooling(state) ||
+		may_be_replayed(reader, buffer))
 		return NULL;
+	pg_read_barrier();
 	return BufferGetPage(hint->buffer);
 }
 
@@ -76,11 +87,12 @@ static inline bool
 read_validate(PageReader *reader, BlockNumber block)
 {
 	const BlockHint *hint = reader_hint(reader, block);
+	BufferDesc *buffer = GetBufferDescriptor(hint->buffer - 1);
 
 	Assert(hint->block == block);
 	pg_read_barrier();
-	return BUFFER_TAG_IS(&GetBufferDescriptor(hint->buffer - 1)->tag, &reader->cache->locator,
-						 block);
+	return BUFFER_TAG_IS(&buffer->tag, &reader->cache->locator, block) &&
+		   !may_be_replayed(reader, buffer);
 }
 
 /* Adds n optimistic reads to PostgreSQL's statistics, as buffer hits. */
@@ -93,15 +105,91 @@ read_count(const PageReader *reader, int n)
 }
 
 /*
+ * A page that is read in place: optimistically if that is possible, otherwise as by reader_pin(). A
+ * view starts as zeros and ends with view_close(). In between, the caller pins no other page.
+ */
+typedef struct PageView
+{
+	Page page; /* NULL: none */
+	BlockNumber block;
+	PageKind kind;
+	Buffer pinned; /* InvalidBuffer if the page is read optimistically */
+} PageView;
+
+/* Releases the page of a view, if it has one. The view can be used again. */
+static inline void
+view_close(PageReader *reader, PageView *view)
+{
+	if (view->pinned != InvalidBuffer)
+		reader_unpin(reader, view->pinned);
+	*view = (PageView){0};
+}
+
+/* Pins a page for a view that has no pin. Raises the errors of reader_pin(). */
+static inline void
+view_pin(PageReader *reader, PageView *view, BlockNumber block, PageKind kind)
+{
+	Buffer buffer = reader_pin(reader, block, kind);
+
+	*view = (PageView){BufferGetPage(buffer), block, kind, buffer};
+}
+
+/*
+ * Moves a view to a block, unless it is there, and returns the page. Its contents may be wrong
+ * until view_is_valid() has returned true. Raises the errors of reader_pin().
+ */
+static inline Page
+view_page(PageReader *reader, PageView *view, BlockNumber block, PageKind kind)
+{
+	if (view->page != NULL && view->block == block)
+		return view->page;
+	view_close(reader, view);
+	*view = (PageView){read_begin(reader, block, kind), block, kind};
+	if (view->page != NULL)
+		read_count(reader, 1);
+	else
+		view_pin(reader, view, block, kind);
+	return view->page;
+}
+
+/* Returns false if the last read has to be repeated, beginning with view_page(). The page is then pinned. */
+static inline bool
+view_is_valid(PageReader *reader, PageView *view)
+{
+	if (view->pinned != InvalidBuffer || likely(read_validate(reader, view->block)))
+		return true;
+	view_pin(reader, view, view->block, view->kind);
+	return false;
+}
+
+/*
+ * Like view_is_valid(), for a copy of bytes of the page that must not be wrong even in the rare case
+ * that a validation misses (src/store/README). Compares it with the page once more.
+ */
+static inline bool
+view_confirms(PageReader *reader, PageView *view, const void *copy, const void *from, Size size)
+{
+	if (view->pinned != InvalidBuffer)
+		return true;
+	if (!view_is_valid(reader, view))
+		return false;
+	pg_read_barrier();
+	if (likely(memcmp(copy, from, size) == 0))
+		return view_is_valid(reader, view);
+	view_pin(reader, view, view->block, view->kind);
+	return false;
+}
+
+/*
  * Prefetches what a later read of a page will touch into the CPU's cache: `size` bytes from
- * `offset` on, and the buffer's descriptor. Does not wait for memory.
+ * `offset` on, and the buffer's descriptor. Reads neither, and does not wait for memory.
  */
 static inline void
 reader_prefetch(PageReader *reader, BlockNumber block, Size offset, Size size)
 {
 	const BlockHint *hint = reader_hint(reader, block);
 
-	if (likely(hint->block == block && reader->use_hints))
+	if (likely(hint->block == block))
 	{
 		prefetch_bytes((const char *) BufferGetPage(hint->buffer) + offset, size);
 		prefetch_line(GetBufferDescriptor(hint->buffer - 1));
@@ -109,7 +197,7 @@ reader_prefetch(PageReader *reader, BlockNumber block, Size offset, Size size)
 }
 
 /*
- * Lets the operating system start to read a page if it is not in shared buffers. The buffer's tag
+ * Lets the operating system start to read a page if it is not in shared buffers, unless reads are fast. The buffer's tag
  * is read without a lock, so a page may be requested in vain, or not be. The caller holds no page
  * lock.
  */
@@ -118,8 +206,8 @@ reader_request(PageReader *reader, BlockNumber block)
 {
 	const BlockHint *hint = reader_hint(reader, block);
 
-	if (unlikely(hint->block != block || !reader->use_hints ||
-				 GetBufferDescriptor(hint->buffer - 1)->tag.blockNum != block))
+	if (reader_is_waiting(reader) && (hint->block != block || !reader->optimistic ||
+									  GetBufferDescriptor(hint->buffer - 1)->tag.blockNum != block))
 		reader_read_ahead(reader, block);
 }
 

@@ -2,7 +2,7 @@
  * store.h: reads, locks and changes the pages of an index file, whatever the pages contain.
  *
  * page.[ch]     the kinds of page, and how an empty page is initialized
- * cache.c       what a backend remembers of a file: its size, and the buffers of its blocks
+ * cache.c       what a backend remembers of a file: its size, its buffers, and the speed of reads
  * buffers.c     pins and locks pages, after checking that the block exists and its kind
  * optimistic.h  reads pages without a pin, and validates the reads afterwards
  * edit_wal.c    changes pages in place and writes generic WAL records
@@ -29,6 +29,7 @@ typedef struct BlockHint
 	BlockNumber block; /* in an empty hint, a number that never maps to this hint */
 	Buffer buffer;     /* InvalidBuffer in an empty hint */
 	uint8 kind;        /* PageKind, already checked; of a table's page, any number */
+	uint8 uses;        /* pins since the last ReadBuffer() */
 } BlockHint;
 
 /* The size of an index's file and the buffers of its blocks, as a backend remembers them. */
@@ -40,6 +41,7 @@ typedef struct PageCache
 	BlockHint *hints;    /* the hint of a block is hints[block % nhints] */
 	uint32 nhints;       /* a power of two */
 	uint32 nreplaced; /* hints that were replaced by those of other blocks since it has this size */
+	uint32 nfast;     /* consecutive reads that did not wait for the disk, up to FAST_READS */
 } PageCache;
 
 /* cache.c */
@@ -48,6 +50,23 @@ typedef struct PageCache
 extern void page_cache_init(PageCache *cache, Relation index, MemoryContext cxt);
 /* Adds the hint of a block, and makes the array larger if it is too small for the blocks in use. */
 extern void page_cache_remember(PageCache *cache, BlockHint hint);
+
+/*
+ * Number of consecutive fast reads after which pages are no longer requested ahead. So many
+ * needless requests take about as long as one read from an SSD.
+ */
+#define FAST_READS 256
+
+/* The state before a read of a page. */
+typedef struct ReadTimer
+{
+	instr_time start;
+	int64 nread; /* pgBufferUsage.shared_blks_read */
+} ReadTimer;
+
+/* Call these before and after a read of the cache's file. They note if it waited for the disk. */
+extern ReadTimer read_timer_start(void);
+extern void read_timer_stop(ReadTimer timer, PageCache *cache);
 
 /* buffers.c */
 
@@ -61,10 +80,9 @@ typedef struct PageReader
 {
 	Relation index;
 	PageCache *cache;
-	struct IndexState *state; /* the opened index, see hnsw/node/node.h; NULL if not needed */
-	bool lock;                /* take the share lock with each pin: during recovery */
-	bool use_hints;           /* buffers are looked up in `cache`, and their descriptors are read */
-	bool optimistic;          /* pages may be read without a pin, see optimistic.h */
+	struct IndexState *state;      /* the opened index, see hnsw/node/node.h; NULL if not needed */
+	bool lock;                     /* take the share lock with each pin: during recovery */
+	bool optimistic;               /* buffers may be read without a pin, see optimistic.h */
 	BufferAccessStrategy strategy; /* used by reader_lock_page() and reader_lock_any() */
 	uint64 first_xid; /* during recovery: the next FullTransactionId when the reader started */
 } PageReader;
@@ -134,6 +152,13 @@ extern bool page_lock_is_held(void);
  * which remembers most blocks that are in shared buffers.
  */
 extern void reader_read_ahead(PageReader *reader, BlockNumber block);
+
+/* Returns true if reads may wait for the disk, so that it pays to request pages ahead. */
+static inline bool
+reader_is_waiting(const PageReader *reader)
+{
+	return reader->cache->nfast < FAST_READS;
+}
 
 /* Returns the hint that a block maps to. It may describe another block. */
 static inline BlockHint *

@@ -94,6 +94,10 @@ foreach my $i (0 .. 5)
 }
 cmp_ok(cached('t_idx', 5), '>=', 97, 'blocks that searches use keep the highest usage count');
 
+$node->restart;
+$node->safe_psql('postgres', "SET hnswc.optimistic_reads = off; $search");
+cmp_ok(cached('t_idx', 5), '>=', 90, 'usage counts also rise without optimistic reads');
+
 ### Statistics
 
 my @before = statistics();
@@ -128,5 +132,14 @@ SKIP:
 		200 * $searches,
 		'pg_stat_io counts these hits');
 }
+
+### ivfflat pins a page for several blocks of codes, and counts the same pages without pins
+
+$node->safe_psql('postgres', 'DROP INDEX t_idx; CREATE INDEX ON t USING ivfflat (v vector_l2_ops)');
+my $explain = $search =~ s/SELECT count/EXPLAIN (ANALYZE, BUFFERS) $&/r;
+my ($unpinned, $pinned) = map {
+	$node->safe_psql('postgres', "SET hnswc.optimistic_reads = $_; $explain") =~ /shared hit=(\d+)/
+} qw(on off);
+cmp_ok(abs($pinned - $unpinned), '<', 0.02 * $unpinned, 'ivfflat has the same hits with pins');
 
 done_testing();

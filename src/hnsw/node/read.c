@@ -44,7 +44,7 @@ page_store_fetch(GraphStore *store, const NodeId *nodes, int n)
 	for (int i = 0; i < n; i++)
 		prefetch_slot(reader, nodes[i], 0, layout->links_offset);
 	/* a loop of its own, because it waits for the buffers' descriptors */
-	for (int i = 0; i < n; i++)
+	for (int i = 0; i < n && reader_is_waiting(reader); i++)
 		reader_request(reader, node_block(layout, nodes[i]));
 }
 
@@ -204,24 +204,21 @@ page_store_neighbors(GraphStore *store, NodeId node, int layer, int generation, 
 	PageReader *reader = &((PageStore *) store)->reader;
 	const PageLayout *layout = reader_layout(reader);
 	BlockNumber block = node_block(layout, node);
-	Page page = NULL;
+	PageView view = {0};
+	Slot *slot;
+	int n;
 
 	/*
 	 * Searches pass the generation. Callers that are going to change the list pass GENERATION_ANY
 	 * and need a read with a pin.
 	 */
-	if (generation != GENERATION_ANY)
-		page = read_begin(reader, block, layer_kind(layer));
-	for (;; page = NULL)
+	if (generation == GENERATION_ANY)
+		view_pin(reader, &view, block, layer_kind(layer));
+	do
 	{
-		Buffer buffer = InvalidBuffer;
-		Slot *slot;
-		int n = 0;
-
-		if (page != NULL)
-			slot = page_slot(layout, page, node_slot(layout, node));
-		else
-			buffer = node_pin(reader, node, layer_kind(layer), &slot);
+		slot = page_slot(layout, view_page(reader, &view, block, layer_kind(layer)),
+						 node_slot(layout, node));
+		n = 0;
 		/*
 		 * freed slots are accepted, so that a search that has reached one can continue: they keep
 		 * their links until they are reused
@@ -229,24 +226,9 @@ page_store_neighbors(GraphStore *store, NodeId node, int layer, int generation, 
 		if (slot->layer == layer && slot->state != SLOT_UNUSED &&
 			(generation == GENERATION_ANY || generation == slot->generation))
 			n = links_read(slot_links(layout, slot), GRAPH_CAPACITY(layout->m, layer), out);
-		if (page == NULL)
-		{
-			reader_unpin(reader, buffer);
-			return n;
-		}
-		/*
-		 * The list is compared with the page a second time: a wrong list would contain addresses of
-		 * pages that do not exist or are of another kind, and following them would report a
-		 * corrupted index.
-		 */
-		if (read_validate(reader, block) &&
-			memcmp(slot_links(layout, slot), out, n * sizeof(NodeId)) == 0 &&
-			read_validate(reader, block))
-		{
-			read_count(reader, 1);
-			return n;
-		}
-	}
+	} while (!view_confirms(reader, &view, out, slot_links(layout, slot), n * sizeof(NodeId)));
+	view_close(reader, &view);
+	return n;
 }
 
 static NodeId

@@ -59,31 +59,20 @@ map_kind(int level)
 	return level == 0 ? PAGE_MAP_LEAF : PAGE_MAP_INNER;
 }
 
-/*
- * Returns a word of a page, without a pin if possible. A wrong word would lead to a page that does
- * not exist, so it is checked as page_store_neighbors() checks a list.
- */
+/* Returns a word of a page. */
 static uint32
 read_word(PageReader *reader, BlockNumber block, PageKind kind, uint32 word)
 {
-	Page page = read_begin(reader, block, kind);
-	Buffer buffer;
+	PageView view = {0};
+	const uint32 *at;
 	uint32 value;
 
-	if (page != NULL)
+	do
 	{
-		const volatile uint32 *at = &map_words(page)[word];
-
-		value = *at;
-		if (read_validate(reader, block) && value == *at && read_validate(reader, block))
-		{
-			read_count(reader, 1);
-			return value;
-		}
-	}
-	buffer = reader_pin(reader, block, kind);
-	value = *(const volatile uint32 *) &map_words(BufferGetPage(buffer))[word];
-	reader_unpin(reader, buffer);
+		at = &map_words(view_page(reader, &view, block, kind))[word];
+		value = *(const volatile uint32 *) at;
+	} while (!view_confirms(reader, &view, &value, at, sizeof(value)));
+	view_close(reader, &view);
 	return value;
 }
 
