@@ -93,4 +93,13 @@ foreach my $case (
 		"$name: all rows are found once") unless $where;
 	$node->safe_psql('postgres', 'DROP INDEX t_idx');
 }
+
+# A cluster of the build has dozens of these groups, and a page has room for three.
+$node->safe_psql(
+	'postgres', q{
+	TRUNCATE t;
+	INSERT INTO t SELECT i, i % 300, test_vector(i % 300, 256)
+		+ test_vector(-i, 256) * array_fill(0.1, '{256}')::vector FROM generate_series(1, 3000) i;
+	CREATE INDEX t_idx ON t USING hnsw (v vector_l2_ops)});
+cmp_ok((placement())[0], '<', 6, 'the rows of a small group share pages');
 done_testing();
