@@ -158,7 +158,7 @@ typedef uint32 BufferState;
 #endif
 
 /* True if the tests were run with this version's buffer descriptors: see store/optimistic.h. */
-#define BUFFER_INTERNALS_ARE_TESTED (PG_VERSION_NUM < 190000)
+#define BUFFER_INTERNALS_ARE_TESTED (PG_VERSION_NUM < 200000)
 
 /* True if this backend holds the exclusive content lock of a shared buffer. For assertions. */
 #if PG_VERSION_NUM >= 190000
