@@ -81,7 +81,7 @@ typedef struct IndexKind
 	const struct ScanMethods *scan;
 	/*
 	 * Scans find nearly all of the nearest rows, however many are read. The planner uses only such
-	 * indexes for queries that read all rows, and prefers them to others.
+	 * indexes for queries that read all rows.
 	 */
 	bool has_high_recall;
 

@@ -11,8 +11,7 @@
  * startup to total cost. That corresponds to the rows that will be fetched. As a result:
  * - A LIMIT of a few rows costs about as much as the startup, less than reading a table of a
  *   thousand vectors.
- * - With a filter that keeps few rows the index becomes expensive, and an index on the filter's
- *   column is chosen instead.
+ * - With a filter that keeps few rows a search becomes expensive; but see adaptive.c.
  * - Ordering the whole table by the index costs more than a sort, which is also exact.
  *
  * A filtered scan can work in two ways. It can search the index and let the executor drop rows that
@@ -40,6 +39,7 @@
 #include "parser/parsetree.h"
 #include "query/included_quals.h"
 #include "query/chain.h"
+#include "planner/cost.h"
 #include "planner/filtered/filtered.h"
 #include "planner/key_paths.h"
 #include "planner/path_use.h"
@@ -67,6 +67,8 @@
  * in units of cpu_tuple_cost.
  */
 #define RERANK_TUPLES 4
+/* Typical number of rows that a search for ten reads from the table, for exact distances. */
+#define TABLE_RERANKED 25
 /* Typical number of rows for which a search of arrays computes max_sim(); see ivf_max_sim.c. */
 #define MAX_SIM_RERANKED 100
 /*
@@ -80,20 +82,10 @@
  */
 #define OUT_OF_LINE_WIDTH (2 * TOAST_POINTER_SIZE)
 /*
- * Cost that is added to a path of last resort (PATH_LAST_RESORT). It exceeds the cost of any
- * ordinary plan, but not the penalty for a path that the user has disabled.
- */
-#define LAST_RESORT_COST 1.0e9
-/*
  * Cost of a path that must not be used. It is greater than the cost of paths that users have
  * disabled. It is not infinity, because the cost of a sort above the path would become NaN.
  */
 #define REFUSED_COST 1.0e30
-/*
- * Cost of a preferred path, relative to the path that it has to beat. For example, a filtered scan
- * that searches does the same work as a plain index scan, but can still change to the bitmap.
- */
-#define PREFERRED_FACTOR 0.95
 
 /* Cost of a row that a score node reads, in the unit of scan/strategy.h. */
 #define COST_OF_SCORED_ROW (COST_PER_CANDIDATE + COST_OF_FETCHED_ROW)
@@ -111,11 +103,12 @@ typedef struct ScanModel
 	BlockNumber pages;
 	const ScanMethods *methods;
 	ScanSettings settings;
-	double reranked; /* number of exact distances before the first row */
-	Cost prepare;    /* of opening the index and preparing the query */
-	Cost visit;      /* of computing one estimated distance */
-	Cost rerank;     /* of computing one exact distance */
-	Cost page;       /* of reading a page of the index, part of which is cached */
+	double reranked;   /* number of exact distances before the first row */
+	Cost prepare;      /* of opening the index and preparing the query */
+	Cost visit;        /* of computing one estimated distance */
+	Cost rerank;       /* of computing one exact distance */
+	Cost first_rerank; /* the same for a row that is not returned, with reading it */
+	Cost page;         /* of reading a page of the index, part of which is cached */
 } ScanModel;
 
 /*
@@ -132,15 +125,14 @@ read_model(PlannerInfo *root, const IndexPath *path, ScanModel *model)
 	const IndexOptInfo *info = path->indexinfo;
 	Relation index = index_open(info->indexoid, NoLock);
 	const ElementType *type = element_type(index, 0);
-	const IndexOptions *options = options_of(index);
-	CodeSpec spec = {.dims =
-						 type->sketch_dims > 0 ? type->sketch_dims : Max(element_typmod(index), 1),
-					 .metric = type->metric,
-					 .type = type->id};
+	/* the user may have disabled index scans because the index is corrupted */
+	const IndexShape *shape = enable_indexscan ? &state_get(index)->shape : NULL;
+	double code_bytes = shape != NULL ? (double) code_size(&shape->spec) : 0;
+	bool reranks_in_table =
+		shape != NULL && shape->rerank == RERANK_TABLE && shape->spec.bits != CODE_BITS_EXACT;
 	double random_cost;
 	double cached;
 
-	spec.bits = options_bits(options, &spec);
 	model->rows = Max(info->tuples, 1.0);
 	model->pages = Max(info->pages, 1);
 	model->methods = kind_of(index)->scan;
@@ -149,8 +141,11 @@ read_model(PlannerInfo *root, const IndexPath *path, ScanModel *model)
 	index_close(index, NoLock);
 	model->prepare = cpu_operator_cost * PREPARE_OPERATORS +
 					 index_other_operands_eval_cost(root, path->indexorderbys);
-	model->visit = cpu_index_tuple_cost +
-				   cpu_operator_cost * (1.0 + (double) code_size(&spec) / BYTES_PER_OPERATOR);
+	model->visit =
+		cpu_index_tuple_cost + cpu_operator_cost * (1.0 + code_bytes / BYTES_PER_OPERATOR);
+	get_tablespace_page_costs(info->reltablespace, &random_cost, NULL);
+	cached = Min(1.0, (double) effective_cache_size / model->pages);
+	model->page = random_cost * (1.0 - cached + cached * CACHED_PAGE_FACTOR);
 	model->rerank = RERANK_TUPLES * cpu_tuple_cost;
 	if (type->is_array)
 	{
@@ -160,17 +155,16 @@ read_model(PlannerInfo *root, const IndexPath *path, ScanModel *model)
 		model->rerank = max_sim.per_tuple;
 		model->reranked = Min(MAX_SIM_RERANKED, model->rows);
 	}
-	get_tablespace_page_costs(info->reltablespace, &random_cost, NULL);
-	cached = Min(1.0, (double) effective_cache_size / model->pages);
-	model->page = random_cost * (1.0 - cached + cached * CACHED_PAGE_FACTOR);
+	model->first_rerank = model->rerank;
+	if (reranks_in_table && !type->is_array)
+	{
+		model->reranked = Min(TABLE_RERANKED, model->rows);
+		model->first_rerank = COST_OF_FETCHED_ROW * (model->visit + model->page);
+	}
 }
 
-/*
- * Returns true if an index of another access method has a column that the query's conditions use,
- * other than a key column.
- */
-static bool
-is_filter_indexed(const IndexOptInfo *info)
+bool
+path_is_filter_indexed(const IndexOptInfo *info)
 {
 	const RelOptInfo *rel = info->rel;
 	Bitmapset *filtered = NULL;
@@ -230,7 +224,7 @@ heap_page_cost(const PlannerInfo *root, const IndexOptInfo *info)
 	const RelOptInfo *rel = info->rel;
 	double random_cost;
 
-	if (!is_filter_indexed(info) || !are_vectors_inline(root, info))
+	if (!path_is_filter_indexed(info) || !are_vectors_inline(root, info))
 		return 0;
 	get_tablespace_page_costs(rel->reltablespace, &random_cost, NULL);
 	return random_cost * Max(0.0, 1.0 - rel->pages / Max(rel->tuples, 1.0));
@@ -359,7 +353,7 @@ hnswcostestimate(PlannerInfo *root, IndexPath *path, double loop_count, Cost *in
 	/* in a nested loop, later searches find pages in the cache that earlier ones have read */
 	pages = index_pages_fetched(visits * loop_count, model.pages, model.pages, root) / loop_count;
 	*indexStartupCost = model.prepare + visits * model.visit + pages * model.page +
-						model.reranked * model.rerank +
+						model.reranked * model.first_rerank +
 						(use == PATH_LAST_RESORT ? LAST_RESORT_COST : 0);
 	model.rows *= keys;
 	reads = model.rows / default_selectivity_correction(root, path);
@@ -390,21 +384,18 @@ bitmap_cost(PlannerInfo *root, const IndexPath *plain, Path *bitmap, Path *path)
 	path->startup_cost = cost + model.prepare +
 						 index_pages_fetched(rows, model.pages, model.pages, root) * model.page +
 						 rows * COST_OF_SET_ROW * model.visit +
-						 Min(rows, model.reranked) * model.rerank;
+						 Min(rows, model.reranked) * model.first_rerank;
 	get_tablespace_page_costs(rel->reltablespace, &random_cost, NULL);
 	path->total_cost = path->startup_cost + rel->baserestrictcost.startup +
 					   index_pages_fetched(rows, rel->pages, rel->pages, root) * random_cost +
 					   rows * (model.rerank + cpu_tuple_cost + rel->baserestrictcost.per_tuple);
 }
 
-/*
- * Returns a path's cost until the query's LIMIT is reached. `rows` is the number of rows that the
- * path returns in total.
- */
-static Cost
-cost_at_limit(const PlannerInfo *root, const Path *path, double rows)
+Cost
+path_cost_at_limit(const PlannerInfo *root, const Path *path)
 {
-	double fraction = root->limit_tuples > 0 ? Min(root->limit_tuples / Max(rows, 1), 1) : 1;
+	double wanted = root->tuple_fraction; /* rows, or a fraction if it is below 1; 0 means all */
+	double fraction = wanted >= 1 ? Min(wanted / Max(path->rows, 1), 1) : wanted > 0 ? wanted : 1;
 
 	Assert(path->startup_cost <= path->total_cost);
 	return path->startup_cost + (path->total_cost - path->startup_cost) * fraction;
@@ -420,110 +411,17 @@ filtered_cost(PlannerInfo *root, const IndexPath *plain, Path *bitmap, PathUse u
 		path->startup_cost += LAST_RESORT_COST;
 		path->total_cost += LAST_RESORT_COST;
 	}
-	/*
-	 * If the index can evaluate the filter by included columns, a plain scan is cheaper than a
-	 * filtered one.
-	 */
-	if (included_selectivity(root, plain->indexinfo) < 1)
-		return;
-	if (cost_at_limit(root, &plain->path, path->rows) * PREFERRED_FACTOR <
-		cost_at_limit(root, path, path->rows))
+	if (path_cost_at_limit(root, &plain->path) < path_cost_at_limit(root, path))
 	{
-		path->startup_cost = plain->path.startup_cost * PREFERRED_FACTOR;
-		path->total_cost = plain->path.total_cost * PREFERRED_FACTOR;
-	}
-}
-
-/* Returns true if a path compares a key column with a value that is not known yet. */
-static bool
-has_unknown_key(const IndexPath *path)
-{
-	ListCell *cell;
-
-	foreach (cell, get_quals_from_indexclauses(path->indexclauses))
-	{
-		Expr *clause = lfirst_node(RestrictInfo, cell)->clause;
-
-		if ((IsA(clause, OpExpr) && !IsA(get_rightop(clause), Const)) ||
-			(IsA(clause, ScalarArrayOpExpr) &&
-			 !IsA(lsecond(((ScalarArrayOpExpr *) clause)->args), Const)))
-			return true;
-	}
-	return false;
-}
-
-/*
- * Returns true if another index is better than a key's own graph, even for the largest key. If a
- * fraction s of the table's n rows pass the other conditions, that index reads at most s * n rows,
- * and the graph LIMIT / s.
- */
-static bool
-is_filter_narrower(PlannerInfo *root, const IndexPath *keyed)
-{
-	const IndexOptInfo *info = keyed->indexinfo;
-	List *others = NIL;
-	Selectivity selectivity;
-	ListCell *cell;
-
-	foreach (cell, info->indrestrictinfo)
-		if (!is_redundant_with_indexclauses(lfirst(cell), keyed->indexclauses))
-			others = lappend(others, lfirst(cell));
-	selectivity = clauselist_selectivity(root, others, 0, JOIN_INNER, NULL);
-	return is_filter_indexed(info) &&
-		   selectivity * selectivity * info->rel->tuples < Max(root->limit_tuples, EXPECTED_LIMIT);
-}
-
-/*
- * A plan for an unknown key is made for a key of average size, and then used for the largest one,
- * too. The time of all other plans grows in proportion to the key's rows. The key's own graph is
- * hardly slower than they are even for few rows, so it gets a lower cost than all of them, unless
- * another condition is selective and has an index.
- */
-void
-paths_prefer_keys(PlannerInfo *root, RelOptInfo *rel)
-{
-	ListCell *cell;
-
-	if (root->query_pathkeys == NIL || root->tuple_fraction <= 0 ||
-		!bms_is_empty(rel->lateral_relids))
-		return;
-	foreach (cell, rel->indexlist)
-	{
-		IndexOptInfo *info = lfirst_node(IndexOptInfo, cell);
-		IndexPath *keyed;
-		double factor = 1;
-		ListCell *other;
-
-		if (!handler_owns_index(info) || handler_vector_column(info) == 0 ||
-			(info->indpred != NIL && !info->predOK))
-			continue;
-		keyed = path_by_distance(root, rel, info);
-		if (keyed == NULL || !has_unknown_key(keyed) ||
-			keyed->path.startup_cost >= LAST_RESORT_COST || is_filter_narrower(root, keyed))
-			continue;
-		foreach (other, rel->pathlist)
-		{
-			const Path *path = lfirst(other);
-			bool is_ordered = pathkeys_contained_in(keyed->path.pathkeys, path->pathkeys);
-
-			if (path->param_info == NULL && !(is_ordered && IsA(path, IndexPath) &&
-											  ((const IndexPath *) path)->indexclauses != NIL))
-				factor = Min(factor, PREFERRED_FACTOR *
-										 (is_ordered ? cost_at_limit(root, path, rel->rows)
-													 : path->total_cost) /
-										 cost_at_limit(root, &keyed->path, rel->rows));
-		}
-		keyed->path.startup_cost *= factor;
-		keyed->path.total_cost *= factor;
-		if (factor < 1)
-			add_path(rel, &keyed->path);
+		path->startup_cost = plain->path.startup_cost;
+		path->total_cost = plain->path.total_cost;
 	}
 }
 
 bool
 score_may_use(const Path *path)
 {
-	return path->startup_cost < LAST_RESORT_COST * PREFERRED_FACTOR;
+	return path->startup_cost < LAST_RESORT_COST;
 }
 
 /*

@@ -17,8 +17,9 @@
 #include "optimizer/plancat.h"
 #include "optimizer/planner.h"
 #include "am/am.h"
-#include "index/column/catalog.h"
 #include "nodes/nodeFuncs.h"
+#include "planner/adaptive.h"
+#include "planner/cost.h"
 #include "planner/filtered/filtered.h"
 #include "planner/key_paths.h"
 #include "planner/path.h"
@@ -44,8 +45,11 @@ static Oid only_index = InvalidOid;
 /* Grows whenever the planner opens one of our indexes, or a foreign table that we may search. */
 static uint64 nsearchable = 0;
 
+/* True if generic_plan_is_worse() for a table of the statement that is being planned. */
+static bool needs_custom_plans = false;
+
 static PlannedStmt *
-plan_query(PLANNER_PARAMETERS)
+rewrite_and_plan(PLANNER_PARAMETERS)
 {
 	planner_hook_type plan = previous_planner ? previous_planner : standard_planner;
 	uint64 nsearchable_before = nsearchable;
@@ -71,6 +75,21 @@ plan_query(PLANNER_PARAMETERS)
 	return stmt;
 }
 
+static PlannedStmt *
+plan_query(PLANNER_PARAMETERS)
+{
+	bool of_outer_statement = needs_custom_plans;
+	PlannedStmt *stmt;
+
+	needs_custom_plans = false;
+	stmt = rewrite_and_plan(PLANNER_ARGUMENTS(parse));
+	/* The plan cache compares this cost. Paths and JIT compilation have been chosen already. */
+	if (needs_custom_plans)
+		stmt->planTree->total_cost += LAST_RESORT_COST;
+	needs_custom_plans = of_outer_statement;
+	return stmt;
+}
+
 static void
 set_rel_pathlist(PlannerInfo *root, RelOptInfo *rel, Index rti, RangeTblEntry *rte)
 {
@@ -84,7 +103,10 @@ set_rel_pathlist(PlannerInfo *root, RelOptInfo *rel, Index rti, RangeTblEntry *r
 			paths_add(root, rel);
 		}
 		filtered_paths_add(root, rel);
-		paths_prefer_keys(root, rel);
+		adaptive_prefer_keys(root, rel);
+		adaptive_prefer_search(root, rel);
+		if (generic_plan_is_worse(root, rel))
+			needs_custom_plans = true;
 	}
 	if (enable_indexscan && hnsw_rewrite && rel->subroot != NULL && !IS_DUMMY_REL(rel))
 		score_add_to_subquery(root, rel);
@@ -97,6 +119,7 @@ static void
 set_join_pathlist(PlannerInfo *root, RelOptInfo *join, RelOptInfo *outer, RelOptInfo *inner,
 				  JoinType type, JoinPathExtraData *extra)
 {
+	adaptive_prefer_search(root, join);
 	path_use_foreign(root, join);
 	if (previous_set_join_pathlist)
 		previous_set_join_pathlist(root, join, outer, inner, type, extra);
@@ -119,33 +142,6 @@ void
 hooks_use_only(Oid index)
 {
 	only_index = index;
-}
-
-/*
- * Returns true if an index is an ivfflat one, and the table also has an hnsw index for the same
- * distance, which finds more in less time.
- */
-static bool
-is_outdone(const RelOptInfo *rel, const IndexOptInfo *index)
-{
-	const char *fault;
-	ListCell *cell;
-
-	if (!handler_owns_index(index) || handler_vector_column(index) > 0 ||
-		handler_kind(index)->has_high_recall)
-		return false;
-	foreach (cell, rel->indexlist)
-	{
-		const IndexOptInfo *other = lfirst_node(IndexOptInfo, cell);
-
-		if (handler_owns_index(other) && handler_vector_column(other) == 0 &&
-			handler_kind(other)->has_high_recall && other->indpred == NIL &&
-			catalog_opclass(other->opfamily[0], other->opcintype[0], &fault) ==
-				catalog_opclass(index->opfamily[0], index->opcintype[0], &fault) &&
-			equal(linitial(other->indextlist), linitial(index->indextlist)))
-			return true;
-	}
-	return false;
 }
 
 static void
@@ -176,9 +172,6 @@ describe_indexes(REL_INFO_PARAMETERS)
 		else
 			key_index_describe(index);
 	}
-	foreach (cell, rel->indexlist)
-		if (is_outdone(rel, lfirst(cell)))
-			rel->indexlist = foreach_delete_current(rel->indexlist, cell);
 	shard_describe_table(root, rel);
 	nsearchable += rel->fdwroutine != NULL && this_library->plans_foreign_tables;
 	if (previous_rel_info)

@@ -143,12 +143,8 @@ path_order(PlannerInfo *root, IndexOptInfo *info, const PathKey *key, Node *expr
 	return distance;
 }
 
-/*
- * Returns the distance by which an index can return its rows in the order of the query's first sort
- * key, or NULL.
- */
-static OpExpr *
-first_order(PlannerInfo *root, RelOptInfo *rel, IndexOptInfo *info)
+OpExpr *
+path_first_order(PlannerInfo *root, RelOptInfo *rel, IndexOptInfo *info)
 {
 	PathKey *key = linitial_node(PathKey, root->query_pathkeys);
 	MEMBER_ITERATOR members;
@@ -171,7 +167,7 @@ first_order(PlannerInfo *root, RelOptInfo *rel, IndexOptInfo *info)
 IndexPath *
 path_by_distance(PlannerInfo *root, RelOptInfo *rel, IndexOptInfo *info)
 {
-	OpExpr *distance = first_order(root, rel, info);
+	OpExpr *distance = path_first_order(root, rel, info);
 	List *clauses;
 
 	if (distance == NULL || !key_clauses(root, info, &clauses))

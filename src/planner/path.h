@@ -19,6 +19,11 @@ extern void paths_add(PlannerInfo *root, RelOptInfo *rel);
  */
 extern IndexPath *path_by_distance(PlannerInfo *root, RelOptInfo *rel, IndexOptInfo *index);
 
+/*
+ * Returns the distance by which an index can return its rows in the order of the query's first sort
+ * key, or NULL.
+ */
+extern OpExpr *path_first_order(PlannerInfo *root, RelOptInfo *rel, IndexOptInfo *info);
 
 /*
  * Returns the distance by which an index can return its rows in the order of a sort key, whose
@@ -38,11 +43,5 @@ extern bool path_may_read_rows(const IndexOptInfo *index);
  * because statistics are missing (default_selectivity.c). At least 1.
  */
 extern double default_selectivity_correction(PlannerInfo *root, const IndexPath *path);
-
-/*
- * Makes sure that an index with key columns is used if the key is a parameter (cost.c). Call it
- * after all other paths of the table have been added.
- */
-extern void paths_prefer_keys(PlannerInfo *root, RelOptInfo *rel);
 
 #endif /* HNSWC_PATH_H */

@@ -38,6 +38,23 @@
 #include "planner/unindexed_rows.h"
 #include "query/chain.h"
 #include "query/expression.h"
+#include "scan/strategy.h"
+
+/*
+ * Minimum number of a table's rows for each row of the LIMIT. Sorting all rows of a smaller table
+ * costs at most about two searches, by the costs of scan/strategy.h.
+ */
+#define MIN_ROWS_PER_RESULT 50
+
+bool
+path_use_takes_few(const PlannerInfo *root, const RelOptInfo *table)
+{
+	bool has_limit =
+		root->tuple_fraction >= 1 || (root->tuple_fraction > 0 && root->parse->limitCount != NULL);
+
+	return has_limit &&
+		   Max(root->tuple_fraction, EXPECTED_LIMIT) * MIN_ROWS_PER_RESULT <= table->tuples;
+}
 
 /*
  * Returns true if a query level is not read to its end, because of its own LIMIT, the LIMIT of the
@@ -95,17 +112,16 @@ windows_look_back(const Query *query)
 	return !expr_has_forward_window_function((Node *) query->targetList);
 }
 
-/* Returns true if a scan may end before it has returned all rows of its index. */
-static bool
-is_scan_cut(const IndexOptInfo *index)
+bool
+path_use_may_end_early(const IndexOptInfo *index, double rows)
 {
 	/* the planner holds a lock */
 	Relation relation = index_open(index->indexoid, NoLock);
 	ScanSettings settings = settings_of(relation);
 
 	index_close(relation, NoLock);
-	return settings.iterative_scan == ITERATIVE_SCAN_OFF || settings.max_scan_tuples < INT_MAX ||
-		   !handler_kind(index)->has_high_recall;
+	return settings.iterative_scan == ITERATIVE_SCAN_OFF || settings.max_scan_tuples < rows ||
+		   settings.reads_part;
 }
 
 /* Returns true if a query level groups its rows. */
@@ -184,11 +200,13 @@ path_use(PlannerInfo *root, const IndexPath *path)
 	Assert(handler_owns_index(index));
 	if (!at_last && !for_nulls && !to_end)
 		return PATH_FREE;
-	if ((at_last && is_scan_cut(index)) ||
+	if ((at_last &&
+		 (!handler_kind(index)->has_high_recall || path_use_may_end_early(index, INT_MAX))) ||
 		!unindexed_none(root, index, distance, at_last || for_nulls, at_last))
 		return PATH_NEVER;
-	return at_all || (to_end && (!handler_kind(index)->has_high_recall ||
-								 !unindexed_none(root, index, distance, true, true)))
+	if (to_end && !handler_kind(index)->has_high_recall && !path_use_takes_few(root, index->rel))
+		return PATH_LAST_RESORT;
+	return at_all || (to_end && !unindexed_none(root, index, distance, true, true))
 			   ? PATH_LAST_RESORT
 			   : PATH_FREE;
 }

@@ -21,6 +21,12 @@ typedef enum PathUse
  */
 extern PathUse path_use(PlannerInfo *root, const IndexPath *path);
 
+/* Returns true if a query level has a LIMIT that is small in relation to the rows of a table. */
+extern bool path_use_takes_few(const PlannerInfo *root, const RelOptInfo *table);
+
+/* Returns true if the settings may end a scan of an index with this number of rows early. */
+extern bool path_use_may_end_early(const IndexOptInfo *index, double rows);
+
 /*
  * If the query level needs all rows, makes sure that no other server is asked to sort them by a
  * distance. Call it after the paths of a table, a join or ORDER BY have been added.

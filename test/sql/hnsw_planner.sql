@@ -33,7 +33,7 @@ EXPLAIN (COSTS OFF) SELECT id FROM large ORDER BY v <-> target();
 EXPLAIN (COSTS OFF) SELECT count(*) FROM large WHERE v IS NOT NULL;
 EXPLAIN (COSTS OFF) SELECT id FROM large ORDER BY v <=> target() LIMIT 10;
 EXPLAIN (COSTS OFF) SELECT id FROM large ORDER BY v <-> target() DESC LIMIT 10;
--- a filter that most rows pass, and one so selective that its own index is better
+-- a filter that most rows pass, a selective one, and one that a single row passes
 EXPLAIN (COSTS OFF) SELECT id FROM large WHERE category > 500 ORDER BY v <-> target() LIMIT 10;
 EXPLAIN (COSTS OFF) SELECT id FROM large WHERE category = 7 ORDER BY v <-> target() LIMIT 10;
 EXPLAIN (COSTS OFF) SELECT id FROM large WHERE id = 7 ORDER BY v <-> target() LIMIT 10;

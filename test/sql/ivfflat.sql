@@ -84,7 +84,7 @@ SET ivfflat.probes = 5;
 SELECT leaves_read() BETWEEN :leaves / 4 AND :leaves / 2 AS quarter;
 SELECT cost_of_first() AS quarter \gset
 SET ivfflat.probes = 20;
-SELECT leaves_read() = :leaves AS all, :quarter < 0.8 * cost_of_first() AS cheaper;
+SELECT leaves_read() = :leaves AS all, :quarter < 0.85 * cost_of_first() AS cheaper;
 ALTER INDEX t_v SET (lists = 80);
 SELECT leaves_read() BETWEEN :leaves / 4 AND :leaves / 2 AS quarter;
 ALTER INDEX t_v SET (lists = 20);
@@ -132,7 +132,7 @@ SELECT count(*)
 RESET ivfflat.probes;
 RESET enable_seqscan;
 
--- plans: no sort of the whole table; a bitmap of another index; not used if there is an hnsw index
+-- plans: no sort of the whole table; a bitmap of another index; an hnsw index is cheaper
 CREATE INDEX t_id ON t (id);
 VACUUM ANALYZE t;
 EXPLAIN (COSTS OFF) SELECT id FROM t ORDER BY v <-> '[500,3,1]' LIMIT 3;

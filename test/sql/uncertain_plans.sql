@@ -59,8 +59,123 @@ SELECT filter, index_of(format(query, filter, '<->')), index_of(format(query, fi
 FROM unnest(ARRAY[$$meta->>'lang' = 'en'$$, $$meta->>'lang' = 'en' AND meta->>'n' = '1'$$,
 	$$meta->>'lang' IN ('en', 'de')$$, $$(meta->>'n')::int BETWEEN 0 AND 5$$,
 	$$meta->>'x' IS NULL OR meta->'n' = '1'$$, $$meta @> (SELECT '{"n": 1}'::jsonb)$$,
-	-- statistics say that hardly any row passes these
+	-- statistics say that hardly any row passes these, so rows without a vector may be needed
 	'id = 7', $$id = 7 AND meta->>'lang' = 'en'$$]) filter,
 	(VALUES ($$SELECT id FROM t WHERE %s ORDER BY v %s '[1,1]' LIMIT 10$$)) q (query);
 DROP TABLE t;
-DROP FUNCTION index_of, tenant_plan;
+
+-- Returns the kinds of nodes that read or sort the rows of t, and the indexes of t.
+CREATE FUNCTION steps_of(query text) RETURNS text LANGUAGE plpgsql AS $$
+DECLARE
+	line text;
+	steps text;
+BEGIN
+	FOR line IN EXECUTE 'EXPLAIN (COSTS off) ' || query LOOP
+		steps := concat_ws(', ', nullif(steps, ''),
+			substring(line FROM '(?<=>  )Sort|Filtered|Tid Scan|\mt_\w+'));
+	END LOOP;
+	RETURN steps;
+END $$;
+
+CREATE TABLE docs (id int PRIMARY KEY, name varchar UNIQUE, author int);
+INSERT INTO docs SELECT i, 'doc' || i, i % 200 FROM generate_series(0, 999) i;
+CREATE TABLE t AS SELECT i AS id, i % 300 AS owner, i % 100 AS kind, i % 1000 AS doc,
+	('doc' || i % 1000)::varchar COLLATE "C" AS path, ('doc' || i % 1000)::varchar AS name,
+	repeat('x', 300) AS body, ARRAY[i % 71, i / 71]::vector(2) AS v FROM generate_series(1, 6000) i;
+ALTER TABLE t ADD FOREIGN KEY (doc) REFERENCES docs;
+CREATE UNIQUE INDEX t_id ON t (id);
+CREATE INDEX t_owner ON t (owner);
+CREATE INDEX t_doc ON t (doc);
+CREATE INDEX t_name ON t (name);
+CREATE INDEX t_path ON t (path);
+CREATE INDEX t_graph ON t USING hnsw (v vector_l2_ops) WITH (ef_construction = 32);
+CREATE INDEX t_lists ON t USING ivfflat (v vector_ip_ops) INCLUDE (owner);
+
+-- The plan has the search and the bitmap for all estimates, unless only one row can pass.
+CREATE FUNCTION plans_of(filter text) RETURNS SETOF text LANGUAGE plpgsql AS $$
+DECLARE
+	ending text;
+	mode text;
+BEGIN
+	FOREACH ending IN ARRAY ARRAY['<-> $2 LIMIT 10', '<#> $2 LIMIT 10', '<-> $2, t.id LIMIT $3']
+	LOOP
+		EXECUTE format('PREPARE s(int, vector, int, int[]) AS SELECT t.id FROM t %s ORDER BY v %s',
+			filter, ending);
+		FOREACH mode IN ARRAY '{force_custom_plan,force_generic_plan}'::text[] LOOP
+			PERFORM set_config('plan_cache_mode', mode, true);
+			RETURN NEXT regexp_replace(steps_of('EXECUTE s(9999, ''[1,1]'', 10, ''{1,2}'')'),
+				't_graph|t_lists', 'search');
+		END LOOP;
+		DEALLOCATE s;
+	END LOOP;
+END $$;
+CREATE VIEW plans AS SELECT filter, (SELECT string_agg(DISTINCT p, ' | ') FROM plans_of(filter) p)
+FROM unnest(ARRAY['WHERE owner = $1', 'WHERE owner < $1', 'WHERE owner = ANY ($4)',
+	'WHERE id BETWEEN $1 AND $1 + 5', 'WHERE owner = $1 AND kind = $1', 'WHERE kind = $1',
+	'WHERE doc IN (SELECT id FROM docs WHERE author = $1)',
+	'WHERE name IN (SELECT name FROM docs WHERE author = $1)',
+	'JOIN docs d ON d.id = doc WHERE author = $1', 'JOIN docs USING (name) WHERE author = $1',
+	'JOIN docs d ON d.id = doc WHERE owner = $1', 'WHERE id = $1',
+	$$WHERE ctid = '(0,1)'$$]) filter;
+SELECT * FROM plans;
+ANALYZE t, docs;
+SELECT * FROM plans;
+
+-- A scan that cannot change to the table is not preferred.
+SELECT steps_of($$SELECT id FROM t WHERE kind = 999 AND random() < 2
+	ORDER BY v <-> '[1,1]' LIMIT 1$$);
+SET hnsw.iterative_scan = off;
+SELECT steps_of($$SELECT id FROM t WHERE kind = 999 ORDER BY v <-> '[1,1]' LIMIT 1$$);
+RESET hnsw.iterative_scan;
+
+-- Costs choose between the vector indexes of a column.
+CREATE INDEX t_all ON t USING ivfflat (v vector_l2_ops);
+CREATE INDEX t_partial ON t USING ivfflat (v vector_l2_ops) WHERE kind = 7;
+CREATE INDEX t_included ON t USING ivfflat (v vector_l2_ops) INCLUDE (kind) WHERE body <> '';
+SELECT filter, steps_of(format($$SELECT id FROM t WHERE %s ORDER BY v <-> '[1,1]' LIMIT 10$$,
+	filter))
+FROM unnest(ARRAY['true', 'owner < 30', 'kind = 7', $$kind = 8 AND body <> ''$$]) filter;
+DROP INDEX t_all, t_included;
+
+-- A prepared statement keeps its custom plans if the generic one would lack an index.
+RESET plan_cache_mode;
+CREATE FUNCTION becomes_generic(filter text) RETURNS bool LANGUAGE plpgsql AS $$
+DECLARE
+	result bool;
+BEGIN
+	EXECUTE format('PREPARE s(int, text) AS SELECT t.id FROM t %s ORDER BY v <-> %L LIMIT 10',
+		filter, '[1,1]');
+	-- this makes the custom plans seem expensive
+	SET LOCAL cpu_operator_cost = 1;
+	FOR i IN 1..5 LOOP
+		EXECUTE 'EXPLAIN EXECUTE s(7, ''doc77%'')';
+	END LOOP;
+	RESET cpu_operator_cost;
+	EXECUTE 'EXPLAIN EXECUTE s(7, ''doc77%'')';
+	SELECT generic_plans > 0 INTO result FROM pg_prepared_statements WHERE name = 's';
+	DEALLOCATE s;
+	RETURN result;
+END $$;
+SELECT filter, becomes_generic(filter) FROM unnest(ARRAY['WHERE $1 IS NULL OR owner = $1',
+	'WHERE owner = coalesce($1, owner)', 'WHERE CASE WHEN $1 > 0 THEN owner = $1 ELSE true END',
+	'WHERE path LIKE $2', 'WHERE kind = $1', 'JOIN docs d ON d.id = doc + 1 WHERE author = $1',
+	-- these lose nothing
+	'WHERE owner = $1', 'WHERE id <> $1', 'WHERE owner = $1 OR doc = $1',
+	'WHERE $2 IS NULL OR body = $2', 'JOIN docs d ON d.id = doc WHERE author = $1']) filter;
+
+-- A row is not compared with each key of another table. This operator counts its calls.
+CREATE SEQUENCE calls;
+CREATE FUNCTION counted_eq(int, int) RETURNS bool LANGUAGE plpgsql IMMUTABLE STRICT
+	AS $$ BEGIN RETURN nextval('calls') > 0 AND $1 = $2; END $$;
+CREATE OPERATOR === (LEFTARG = int, RIGHTARG = int, FUNCTION = counted_eq, COMMUTATOR = ===,
+	HASHES, MERGES);
+CREATE OPERATOR CLASS counted_ops FOR TYPE int USING hash AS OPERATOR 1 ===, FUNCTION 1 hashint4;
+SET enable_indexscan = off;
+SELECT id FROM t WHERE doc === ANY (SELECT id FROM docs WHERE id BETWEEN 70 AND 120)
+ORDER BY v <-> '[1,1]' LIMIT 1;
+SELECT last_value < 6000 AS few_calls FROM calls;
+RESET enable_indexscan;
+DROP OPERATOR FAMILY counted_ops USING hash;
+DROP SEQUENCE calls;
+DROP TABLE t, docs;
+DROP FUNCTION index_of, tenant_plan, steps_of, plans_of, becomes_generic, counted_eq CASCADE;

@@ -32,7 +32,10 @@ extern void filtered_init(void);
 /* Adds filtered scans in the order of the query to a table's paths. */
 extern void filtered_paths_add(PlannerInfo *root, RelOptInfo *rel);
 
-/* Returns the index of a filtered scan's path, and the distance that it orders by in *distance. */
+/*
+ * Returns the vector index of an ordered index scan or a filtered scan, and its distance in
+ * *distance. Returns NULL for all other paths.
+ */
 extern const IndexOptInfo *filtered_path_index(const Path *path, OpExpr **distance);
 
 /*
@@ -42,6 +45,9 @@ extern const IndexOptInfo *filtered_path_index(const Path *path, OpExpr **distan
  * are added.
  */
 extern void filtered_count_keys(PlannerInfo *root, RelOptInfo *rel);
+
+/* Returns true if the query has such an array with the keys of a joined table. */
+extern bool filtered_gives_keys(const PlannerInfo *root, const RelOptInfo *table);
 
 /*
  * Sets the costs of a filtered scan (cost.c). `plain` is a path for the same index without the

@@ -16,6 +16,7 @@
 #include <math.h>
 
 #include "am/am.h"
+#include "nodes/nodeFuncs.h"
 #include "optimizer/cost.h"
 #include "optimizer/optimizer.h"
 #include "optimizer/paths.h"
@@ -47,22 +48,47 @@ find_subquery(const PlannerInfo *root, const Node *array)
 	return NULL;
 }
 
+/* Returns the table whose column a subquery returns, and its OID in *relid; or else NULL. */
+static const RelOptInfo *
+table_of_keys(const PlannerInfo *root, const SubPlan *subplan, Oid *relid)
+{
+	const PlannerInfo *subroot = list_nth(root->glob->subroots, subplan->plan_id - 1);
+	const Query *query = subroot->parse;
+	const Var *key = (Var *) strip_implicit_coercions(
+		(Node *) linitial_node(TargetEntry, query->targetList)->expr);
+
+	if (!IsA(key, Var) || key->varlevelsup > 0 ||
+		rt_fetch(key->varno, query->rtable)->rtekind != RTE_RELATION)
+		return NULL;
+	*relid = rt_fetch(key->varno, query->rtable)->relid;
+	return subroot->simple_rel_array[key->varno];
+}
+
 /*
  * Returns true if the keys of a subquery come from `table`. The subquery has to read the same table
  * with the same number of expected rows, which indicates the same conditions.
  */
 static bool
-gives_keys(const PlannerInfo *root, const RelOptInfo *table, const SubPlan *subplan, double keys)
+gives_keys(const PlannerInfo *root, const RelOptInfo *table, const SubPlan *subplan)
 {
-	const PlannerInfo *subroot = list_nth(root->glob->subroots, subplan->plan_id - 1);
-	const Query *query = subroot->parse;
-	const Var *key = (Var *) linitial_node(TargetEntry, query->targetList)->expr;
+	Oid relid;
 
-	return table != NULL && table->reloptkind == RELOPT_BASEREL && table->rows == keys &&
-		   IsA(key, Var) && key->varlevelsup == 0 &&
-		   rt_fetch(key->varno, query->rtable)->rtekind == RTE_RELATION &&
-		   rt_fetch(key->varno, query->rtable)->relid ==
-			   planner_rt_fetch(table->relid, root)->relid;
+	return table != NULL && table->reloptkind == RELOPT_BASEREL &&
+		   subplan->subLinkType == ARRAY_SUBLINK &&
+		   table->rows == planner_subplan_get_plan(root, subplan)->plan_rows &&
+		   table_of_keys(root, subplan, &relid) != NULL &&
+		   relid == planner_rt_fetch(table->relid, root)->relid;
+}
+
+bool
+filtered_gives_keys(const PlannerInfo *root, const RelOptInfo *table)
+{
+	ListCell *cell;
+
+	foreach (cell, root->init_plans)
+		if (gives_keys(root, table, lfirst_node(SubPlan, cell)))
+			return true;
+	return false;
 }
 
 /*
@@ -85,6 +111,14 @@ correct_join(PlannerInfo *root, RelOptInfo *rel, RelOptInfo *table, const Restri
 	join->min_lefthand = join->syn_lefthand = rel->relids;
 	join->min_righthand = join->syn_righthand = table->relids;
 	join->jointype = JOIN_INNER;
+	/* the planner would estimate a join by its foreign key, and ignore the equality */
+	foreach (cell, root->fkey_list)
+	{
+		const ForeignKeyOptInfo *key = lfirst_node(ForeignKeyOptInfo, cell);
+
+		if (key->nkeys == 1 && key->con_relid == rel->relid && key->ref_relid == table->relid)
+			root->fkey_list = foreach_delete_current(root->fkey_list, cell);
+	}
 	/*
 	 * It is not known yet which table will be the outer one, and there may be a different equality
 	 * for each case.
@@ -111,6 +145,8 @@ correct_selectivity(PlannerInfo *root, RelOptInfo *rel, RestrictInfo *condition)
 {
 	const ScalarArrayOpExpr *any = (ScalarArrayOpExpr *) condition->clause;
 	const SubPlan *subplan;
+	const RelOptInfo *source;
+	Oid relid;
 	double keys;
 
 	if (!IsA(any, ScalarArrayOpExpr) || !any->useOr || condition->norm_selec <= 0)
@@ -120,16 +156,23 @@ correct_selectivity(PlannerInfo *root, RelOptInfo *rel, RestrictInfo *condition)
 		return false;
 	keys = planner_subplan_get_plan(root, subplan)->plan_rows;
 	/*
-	 * PostgreSQL estimated ten independent conditions, joined by OR. The keys are distinct, so
-	 * their selectivities add up.
+	 * PostgreSQL estimated ten independent conditions, joined by OR. The selectivities of distinct
+	 * keys add up. But keys may repeat, so the fraction of their own table is an upper limit.
 	 */
 	condition->norm_selec = Min(keys * (1 - pow(1 - condition->norm_selec, 1.0 / UNKNOWN_KEYS)), 1);
+	source = table_of_keys(root, subplan, &relid);
+	if (source != NULL)
+		condition->norm_selec = Min(condition->norm_selec, keys / Max(source->tuples, 1));
+	/* without a hash table, a row that fails is compared with all keys */
+	if (!OidIsValid(any->hashfuncid))
+		condition->eval_cost.per_tuple =
+			Max(condition->eval_cost.per_tuple, keys * cpu_operator_cost);
 	for (int i = 1; i < root->simple_rel_array_size && rel->reloptkind == RELOPT_BASEREL; i++)
 	{
 		RelOptInfo *table = root->simple_rel_array[i];
 
 		/* if a table is joined with itself, `rel` may look like the table with the keys */
-		if (table != rel && gives_keys(root, table, subplan, keys))
+		if (table != rel && gives_keys(root, table, subplan))
 			correct_join(root, rel, table, condition);
 	}
 	return true;

@@ -159,7 +159,8 @@ const CustomPathMethods filtered_path_methods = {
 
 /*
  * Adds a filtered scan of an index and a bitmap to a table's paths, unless rows may be missing.
- * `plain` is the path for the index alone.
+ * `plain` is the path for the index alone. Such paths are removed: a filtered scan does the same
+ * work until it needs the bitmap.
  */
 static void
 add_filtered_path(PlannerInfo *root, RelOptInfo *rel, IndexPath *plain, Path *bitmap)
@@ -167,6 +168,7 @@ add_filtered_path(PlannerInfo *root, RelOptInfo *rel, IndexPath *plain, Path *bi
 	CustomPath *path = makeNode(CustomPath);
 	PathUse use = path_use(root, plain);
 	Path *heap;
+	ListCell *cell;
 
 	Assert(bitmap->param_info == NULL && list_length(plain->indexorderbys) == 1);
 	if (use == PATH_NEVER)
@@ -184,17 +186,29 @@ add_filtered_path(PlannerInfo *root, RelOptInfo *rel, IndexPath *plain, Path *bi
 	path->custom_paths = list_make1(heap);
 	path->custom_private = list_make2(linitial(plain->indexorderbys), plain->indexinfo);
 	path->methods = &filtered_path_methods;
+	foreach (cell, rel->pathlist)
+		if (IsA(lfirst(cell), IndexPath) &&
+			lfirst_node(IndexPath, cell)->indexinfo == plain->indexinfo)
+			rel->pathlist = foreach_delete_current(rel->pathlist, cell);
 	add_path(rel, &path->path);
 }
 
 const IndexOptInfo *
 filtered_path_index(const Path *path, OpExpr **distance)
 {
-	const List *private = ((const CustomPath *) path)->custom_private;
+	const CustomPath *filtered = (const CustomPath *) path;
+	const IndexPath *plain = (const IndexPath *) path;
 
-	Assert(IsA(path, CustomPath) && ((const CustomPath *) path)->methods == &filtered_path_methods);
-	*distance = linitial_node(OpExpr, private);
-	return lsecond_node(IndexOptInfo, private);
+	if (IsA(path, CustomPath) && filtered->methods == &filtered_path_methods)
+	{
+		*distance = linitial_node(OpExpr, filtered->custom_private);
+		return lsecond_node(IndexOptInfo, filtered->custom_private);
+	}
+	if (!IsA(path, IndexPath) || plain->indexorderbys == NIL ||
+		!handler_owns_index(plain->indexinfo))
+		return NULL;
+	*distance = linitial_node(OpExpr, plain->indexorderbys);
+	return plain->indexinfo;
 }
 
 void

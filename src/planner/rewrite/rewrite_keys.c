@@ -163,14 +163,21 @@ has_indexes(const SearchedTable *table, AttrNumber column)
 	return narrows && rewrite_has_index(table->level, table->number, order_first_key(table->query));
 }
 
+/* Returns an expression without a cast that changes only its type, as from varchar to text. */
+static Node *
+without_relabel(Node *expr)
+{
+	return IsA(expr, RelabelType) ? (Node *) ((RelabelType *) expr)->arg : expr;
+}
+
 /* Returns true if an expression is a column of the searched table. */
 static bool
 is_searched_column(Node *expr, void *arg)
 {
 	const SearchedTable *table = arg;
-	const Var *var = (const Var *) expr;
+	const Var *var = (const Var *) without_relabel(expr);
 
-	return IsA(expr, Var) && (int) var->varno == table->number &&
+	return IsA(var, Var) && (int) var->varno == table->number &&
 		   var->varlevelsup == table->levelsup && var->varattno > 0;
 }
 
@@ -184,21 +191,39 @@ is_key_equality(SearchedTable *table, Node *condition, Comparison *equality)
 }
 
 /*
+ * Returns the function by which the executor can look up rows in a hash table of the keys, or
+ * InvalidOid. It builds that table once. So PostgreSQL asks for it only if the array is a constant,
+ * but the array of a self-contained subquery does not change either, and is never null.
+ */
+static Oid
+hash_function(Oid opno, Oid type)
+{
+	Oid left;
+	Oid right;
+
+	return op_hashjoinable(opno, type) && get_op_hash_functions(opno, &left, &right) &&
+				   left == right
+			   ? left
+			   : InvalidOid;
+}
+
+/*
  * Returns the condition column = ANY (ARRAY(keys)), with the column and the operator of `equality`.
  * Returns NULL if it would not be equivalent, or not faster.
  */
 static Node *
 any_of(const SearchedTable *table, const Comparison *equality, Query *keys)
 {
-	Oid type = exprType((Node *) linitial_node(TargetEntry, keys->targetList)->expr);
-	Var *column = copyObject((Var *) equality->column);
+	Oid type = exprType(equality->value);
+	Node *operand = copyObject(equality->column);
+	Var *column = castNode(Var, without_relabel(operand));
 	ScalarArrayOpExpr *any;
 	Oid left;
 	Oid right;
 
 	Assert(count_nonjunk_tlist_entries(keys->targetList) == 1);
 	op_input_types(equality->opno, &left, &right);
-	if (left != column->vartype || right != type || !OidIsValid(get_array_type(type)) ||
+	if (left != exprType(operand) || right != type || !OidIsValid(get_array_type(type)) ||
 		OidIsValid(get_element_type(type)) || !op_strict(equality->opno) ||
 		!has_indexes(table, column->varattno) || !gives_few_keys(keys, table->level))
 		return NULL;
@@ -206,9 +231,10 @@ any_of(const SearchedTable *table, const Comparison *equality, Query *keys)
 	any = makeNode(ScalarArrayOpExpr);
 	any->opno = equality->opno;
 	any->opfuncid = get_opcode(equality->opno);
+	any->hashfuncid = hash_function(equality->opno, type);
 	any->useOr = true;
 	any->inputcollid = equality->collation;
-	any->args = list_make2(column, joins_sublink(ARRAY_SUBLINK, keys));
+	any->args = list_make2(operand, joins_sublink(ARRAY_SUBLINK, keys));
 	any->location = -1;
 	return (Node *) any;
 }
@@ -222,9 +248,22 @@ from_in(SearchedTable *table, const SubLink *link)
 
 	table->levelsup = 0;
 	if (link->testexpr == NULL || !is_key_equality(table, link->testexpr, &equality) ||
-		!IsA(equality.value, Param) || count_nonjunk_tlist_entries(keys->targetList) != 1)
+		!IsA(without_relabel(equality.value), Param) ||
+		count_nonjunk_tlist_entries(keys->targetList) != 1)
 		return NULL;
-	return any_of(table, &equality, copyObject(keys));
+	keys = copyObject(keys);
+	if (IsA(equality.value, RelabelType))
+	{
+		TargetEntry *key = linitial_node(TargetEntry, keys->targetList);
+		RelabelType *cast = copyObject((RelabelType *) equality.value);
+
+		/* the cast must not change how the subquery sorts or groups */
+		if (key->ressortgroupref != 0 || keys->setOperations != NULL)
+			return NULL;
+		cast->arg = key->expr;
+		key->expr = (Expr *) cast;
+	}
+	return any_of(table, &equality, keys);
 }
 
 /*
@@ -278,9 +317,10 @@ from_join(SearchedTable *table)
 		const RangeTblEntry *partner;
 		List *own;
 
-		if (!is_key_equality(table, lfirst(cell), &equality) || !IsA(equality.value, Var))
+		if (!is_key_equality(table, lfirst(cell), &equality) ||
+			!IsA(without_relabel(equality.value), Var))
 			continue;
-		key = (const Var *) equality.value;
+		key = (const Var *) without_relabel(equality.value);
 		if (key->varlevelsup > 0 || key->varattno <= 0 || key->varno == table->number ||
 			!bms_is_member(key->varno, joins.inner))
 			continue;

@@ -18,6 +18,7 @@
 #include "optimizer/paths.h"
 #include "optimizer/tlist.h"
 #include "parser/parsetree.h"
+#include "planner/adaptive.h"
 #include "planner/filtered/filtered.h"
 #include "planner/path.h"
 #include "planner/score/score_node.h"
@@ -71,16 +72,6 @@ plain_search(const PlannerInfo *root, PathKey *key, double rows)
 	return search;
 }
 
-/* Returns the index of an index scan or a filtered scan, and its distance in *distance. */
-static const IndexOptInfo *
-index_of_path(const Path *path, OpExpr **distance)
-{
-	if (!IsA(path, IndexPath))
-		return filtered_path_index(path, distance);
-	*distance = linitial_node(OpExpr, ((const IndexPath *) path)->indexorderbys);
-	return ((const IndexPath *) path)->indexinfo;
-}
-
 /*
  * Returns true if a distance may be computed for all rows that pass their table's filter. A join
  * may drop rows for which it fails, unless its argument is a column with fixed dimensions.
@@ -111,10 +102,10 @@ add_table_paths(InputPlanning *planning, RelOptInfo *rel)
 		return false;
 	paths_add(root, rel);
 	filtered_paths_add(root, rel);
-	paths_prefer_keys(root, rel);
+	adaptive_prefer_keys(root, rel);
 	foreach (cell, rel->pathlist)
 	{
-		index = index_of_path(lfirst(cell), &distance);
+		index = filtered_path_index(lfirst(cell), &distance);
 		if (!score_may_use(lfirst(cell)) ||
 			!unindexed_none(root, index, distance, marks & LEFT_OUT_NO_NULL,
 							marks & LEFT_OUT_NO_ZERO))

@@ -1,0 +1,135 @@
+/*
+ * generic_plan.c: finds searches that should be planned for each execution.
+ *
+ * After five executions of a prepared statement, PostgreSQL changes to a generic plan if that seems
+ * cheaper. For a search it often does, because default estimates let many rows pass. This is
+ * harmless if the scan can still change to a bitmap. But some plans need the parameters' values:
+ *
+ *   - An index supports a condition only after it is simplified: $1 IS NULL OR owner = $1,
+ *     owner = coalesce($1, owner), CASE, data->>$1 = $2, or path LIKE $1.
+ *   - A condition has to imply the predicate of a partial index.
+ *   - If few rows of a joined table pass, the join has to begin with that table.
+ */
+#include "postgres.h"
+
+#include "am/am.h"
+#include "nodes/nodeFuncs.h"
+#include "optimizer/optimizer.h"
+#include "planner/adaptive.h"
+#include "planner/filtered/filtered.h"
+#include "planner/path.h"
+#include "utils/lsyscache.h"
+
+/* Returns true if an expression has a parameter of the statement. */
+static bool
+has_parameter(Node *node, void *unused)
+{
+	if (node != NULL && IsA(node, Param))
+		return ((Param *) node)->paramkind == PARAM_EXTERN;
+	return expression_tree_walker(node, has_parameter, NULL);
+}
+
+/* Returns true if the values of parameters may decide whether an index supports a condition. */
+static bool
+needs_values(Node *condition, void *unused)
+{
+	ListCell *cell;
+
+	if (!has_parameter(condition, NULL))
+		return false;
+	if (IsA(condition, BoolExpr))
+		return expression_tree_walker(condition, needs_values, NULL);
+	if (!contain_var_clause(condition))
+		return true;
+	if (IsA(condition, ScalarArrayOpExpr))
+		return has_parameter(linitial(((ScalarArrayOpExpr *) condition)->args), NULL);
+	/* support functions derive index conditions from constants, such as the prefix of a pattern */
+	if (!IsA(condition, OpExpr) ||
+		OidIsValid(get_func_support(get_opcode(((OpExpr *) condition)->opno))))
+		return true;
+	foreach (cell, ((OpExpr *) condition)->args)
+		if (has_parameter(lfirst(cell), NULL) && contain_var_clause(lfirst(cell)))
+			return true;
+	return false;
+}
+
+/* Returns true if an index has one of the columns, not counting the vector of a vector index. */
+static bool
+has_column(const IndexOptInfo *index, const Bitmapset *columns)
+{
+	Bitmapset *indexed = NULL;
+
+	for (int i = 0; i < index->ncolumns; i++)
+		if (!handler_owns_index(index) || i != handler_vector_column(index))
+			pull_varattnos(list_nth(index->indextlist, i), index->rel->relid, &indexed);
+	return bms_overlap(indexed, columns);
+}
+
+/* Returns true if a table has an index that a condition can use only with known parameters. */
+static bool
+loses_index(const RelOptInfo *rel, Node *condition)
+{
+	Bitmapset *columns = NULL;
+	ListCell *cell;
+
+	if (!has_parameter(condition, NULL))
+		return false;
+	pull_varattnos(condition, rel->relid, &columns);
+	foreach (cell, rel->indexlist)
+	{
+		const IndexOptInfo *index = lfirst_node(IndexOptInfo, cell);
+		Bitmapset *in_predicate = NULL;
+
+		pull_varattnos((Node *) index->indpred, rel->relid, &in_predicate);
+		if ((!index->predOK && bms_overlap(in_predicate, columns)) ||
+			(has_column(index, columns) && needs_values(condition, NULL)))
+			return true;
+	}
+	return false;
+}
+
+/* Returns true if parameters select rows of a joined table, and the scan lacks their keys. */
+static bool
+loses_join_order(PlannerInfo *root, const RelOptInfo *rel)
+{
+	for (int i = 1; i < root->simple_rel_array_size; i++)
+	{
+		const RelOptInfo *table = root->simple_rel_array[i];
+		ListCell *cell;
+
+		if (table == NULL || table == rel || table->reloptkind != RELOPT_BASEREL ||
+			bms_is_member(i, rel->top_parent_relids) || filtered_gives_keys(root, table))
+			continue;
+		foreach (cell, table->baserestrictinfo)
+			if (has_parameter((Node *) lfirst_node(RestrictInfo, cell)->clause, NULL))
+				return true;
+	}
+	return false;
+}
+
+/* Returns true if the query is ordered by a distance for which the table has any vector index. */
+static bool
+is_searched(PlannerInfo *root, RelOptInfo *rel)
+{
+	ListCell *cell;
+
+	foreach (cell, rel->indexlist)
+		if (handler_owns_index(lfirst(cell)) && path_first_order(root, rel, lfirst(cell)) != NULL)
+			return true;
+	return false;
+}
+
+bool
+generic_plan_is_worse(PlannerInfo *root, RelOptInfo *rel)
+{
+	ListCell *cell;
+
+	if (root->glob->boundParams != NULL || root->query_pathkeys == NIL ||
+		(rel->baserestrictinfo == NIL && bms_membership(root->all_baserels) == BMS_SINGLETON) ||
+		!is_searched(root, rel))
+		return false;
+	foreach (cell, rel->baserestrictinfo)
+		if (loses_index(rel, (Node *) lfirst_node(RestrictInfo, cell)->clause))
+			return true;
+	return loses_join_order(root, rel);
+}
