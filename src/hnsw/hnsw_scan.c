@@ -309,7 +309,7 @@ is_small_set(const VectorScan *so, double rows)
 	double pages = so->nrows * so->state->row_size / BLCKSZ;
 
 	return rows * sizeof(Candidate) <= scan_memory(so) &&
-		   rows * COST_OF_SET_ROW <= so->nrows * COST_OF_LISTED_ROW + pages * COST_OF_TABLE_PAGE;
+		   rows * COST_OF_MAPPED_ROW <= so->nrows * COST_OF_LISTED_ROW + pages * COST_OF_TABLE_PAGE;
 }
 
 static bool
@@ -331,7 +331,7 @@ graph_add_all(CandidateSource *source, VectorScan *so)
 static double
 graph_cost_of_all(const VectorScan *so, double rows)
 {
-	double cost = Min(rows * COST_OF_SET_ROW, so->nrows * COST_OF_LISTED_ROW);
+	double cost = Min(rows * COST_OF_MAPPED_ROW, so->nrows * COST_OF_LISTED_ROW);
 
 	/* sketches do not tell which rows are nearest, so all are read from the table */
 	return so->type->sketch_dims > 0 ? cost + rows * COST_OF_FETCHED_ROW : cost;
@@ -391,7 +391,7 @@ static double
 graph_planned_cost(const ScanSettings *settings, double rows, double selectivity)
 {
 	double passing = Max(selectivity, 1 / rows);
-	double width = search_width(settings->width, EXPECTED_LIMIT, passing, passing);
+	double width = search_width(settings->width, EXPECTED_LIMIT, passing);
 	double cost = search_cost(graph_own_settings(settings)->m, width, rows);
 
 	return selectivity == 1 ? cost : Min(cost, rows * COST_OF_LISTED_ROW);

@@ -16,6 +16,9 @@
 /* Cost of estimating the distance of an element if all are read in physical order. */
 #define COST_OF_LISTED_ROW 0.15
 
+/* Cost of finding the element of a row by the row map, and estimating its distance. */
+#define COST_OF_MAPPED_ROW 0.8
+
 /* The graphs that a scan searches: one, or one for each key that its conditions select. */
 typedef struct ScanGraphs
 {
@@ -76,18 +79,11 @@ scan_unmark(const VectorScan *so, ItemPointerData *tid)
 extern double search_cost(int m, double width, double rows);
 
 /*
- * Returns the width of a search for `wanted` rows that pass a filter: the number of candidates to
- * look for. With this width, the search misses as few of these rows as a search with ef_search
- * misses of the nearest 10.
- *
- * `selectivity` is the fraction of the rows near the query that pass. `planned` is the fraction of
- * all rows that the planner expects to pass. The fewer rows pass, the wider the search. But wide
- * searches miss less, so the part of ef_search that exceeds the wanted rows is only multiplied by 1
- * / sqrt(selectivity). If `planned` is greater than `selectivity`, the rows that pass are in other
- * regions than the query, and few links lead there. Then this part is greater, up to 1 /
- * selectivity times.
+ * Returns the width of a search for `wanted` rows, if this fraction of the rows near the query
+ * passes a filter: the width without the filter, and one more for each row that fails. So the
+ * search goes as far beyond its last row as without the filter.
  */
-extern double search_width(int ef_search, double wanted, double selectivity, double planned);
+extern double search_width(double ef_search, double wanted, double selectivity);
 
 /*
  * Returns the width of a search of the graph for `wanted` rows if this fraction of the rows near

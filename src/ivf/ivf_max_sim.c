@@ -73,11 +73,10 @@ typedef struct MaxSimSource
 	float *weights; /* their lengths, relative to the greatest */
 
 	GainTable *rows;
-	double nleaves;   /* number of leaves that the present step reads for each vector */
-	double wanted;    /* number of results for which it searches */
-	double npassed;   /* re-ranked rows that have become results */
-	uint64 nrejected; /* those that have failed the filter, which ScanResults.ntaken includes */
-	bool complete;    /* all rows that the scan may find have been re-ranked */
+	double nleaves; /* number of leaves that the present step reads for each vector */
+	double wanted;  /* number of results for which it searches */
+	double npassed; /* re-ranked rows that have become results */
+	bool complete;  /* all rows that the scan may find have been re-ranked */
 } MaxSimSource;
 
 /* Starts to fetch the targets of the hits. A segment has many, so they are requested at once. */
@@ -191,7 +190,6 @@ static void
 rerank_row(MaxSimSource *ivf, VectorScan *so, const Candidate *row)
 {
 	ItemPointerData tid = gains_tid(ivf->rows, row);
-	uint64 ntaken = so->results.ntaken;
 
 	if (!so->query.given)
 		(void) results_add(&so->results, NODE_NONE, 0, &tid, NODE_NONE);
@@ -199,7 +197,8 @@ rerank_row(MaxSimSource *ivf, VectorScan *so, const Candidate *row)
 		so->counters.reranked++;
 	else
 	{
-		ivf->nrejected += so->results.ntaken - ntaken;
+		/* the target counts only rows that pass, because gains are no order of distances */
+		so->results.nrejected = 0;
 		return;
 	}
 	ivf->npassed++;
@@ -325,7 +324,7 @@ max_sim_advance(CandidateSource *source, VectorScan *so)
 	else if (gains_reranks_left(ivf->rows) == 0)
 		source->target = 0; /* the step may have re-ranked too few rows */
 	else
-		source->target = ivf->nrejected + (uint64) Min(ivf->wanted, ivf->npassed / MIN_RERANKED);
+		source->target = (uint64) Min(ivf->wanted, ivf->npassed / MIN_RERANKED);
 	so->counters.rounds++;
 	return true;
 }
@@ -384,7 +383,6 @@ ivf_max_sim_start(VectorScan *so)
 	ivf->at_once = (int) Min(ceil(fitting), LEAVES_AT_ONCE);
 	ivf->rows = NULL;
 	ivf->nleaves = ivf->npassed = 0;
-	ivf->nrejected = 0;
 	ivf->complete = false;
 	per_row = (double) ivf->search->meta.nleaves * IVF_LIST_ROWS / so->nrows;
 	ivf->source.distance_cost =

@@ -44,6 +44,15 @@
 /* A step keeps this multiple of the wanted rows, because some may be dead or fail the filter. */
 #define ROWS_RESERVE 1.5
 
+/*
+ * With a filter that 1 / r of the rows pass, a search begins with r to the power of this times as
+ * many leaves. On sift-200k, 0.17 just keeps the recall.
+ */
+#define FILTER_EXPONENT 0.2
+
+/* Cost of a leaf of average length. */
+#define COST_OF_FULL_LEAF (COST_OF_LEAF + IVF_LIST_ROWS * COST_OF_SCANNED_CODE)
+
 typedef struct SeenRow
 {
 	ItemPointerData tid;
@@ -89,18 +98,26 @@ first_leaves(const ScanSettings *settings, double nleaves)
 	return ivf_first_leaves(settings, nleaves, automatic_leaves(nleaves));
 }
 
+/* Returns the factor for the leaves of a search for `wanted` rows, if this fraction passes. */
+static double
+leaves_factor(double wanted, double selectivity)
+{
+	return pow(Max(wanted / EXPECTED_LIMIT, 1), LEAVES_EXPONENT) /
+		   pow(selectivity, FILTER_EXPONENT);
+}
+
 /*
- * Returns the number of leaves for an aim, if the fraction `tested` of their rows passes the quals.
- * If fewer rows pass near the query than on average, a step looks for as many rows that pass.
+ * Returns the number of leaves for an aim, if the fraction `tested` of their rows passes the quals
+ * and the mask. If that is less than on average, the rows that pass are far from the query, and
+ * spread over more leaves.
  */
 static double
 leaves_for(const IvfSource *ivf, const VectorScan *so, const SearchAim *aim, double tested)
 {
-	double observed = aim->selectivity * tested;
-	double planned = Max(scan_planned_selectivity(so), observed);
+	double average = Max(scan_masked_selectivity(so), tested);
 
-	return first_leaves(&so->settings, ivf->search->meta.nleaves) * planned / observed *
-		   pow(Max(aim->wanted / EXPECTED_LIMIT, 1) / planned, LEAVES_EXPONENT);
+	return first_leaves(&so->settings, ivf->search->meta.nleaves) * sqrt(average / tested) *
+		   leaves_factor(aim->wanted, aim->selectivity * average);
 }
 
 /* Returns true if the farther half of the scanned leaves has enough of the nearest rows. */
@@ -125,7 +142,7 @@ more_leaves(const IvfSource *ivf, const VectorScan *so, const SearchAim *aim)
 	const IvfLevelSearch *leaves = &ivf->search->leaves;
 	double needed = 0;
 
-	if (so->quals != NULL)
+	if (so->quals != NULL || so->results.set != NULL)
 		needed = leaves_for(ivf, so, aim, (leaves->npassing + 1.0) / (leaves->nentries + 1.0));
 	if (leaves->npassing < aim->rank ||
 		(ivf_leaves_are_automatic(&so->settings) && is_gaining(ivf->search)))
@@ -212,8 +229,11 @@ deviations_for(const IvfSource *ivf)
 					   MAX_DEVIATIONS);
 }
 
-/* Searches the leaves that the step has not read, and adds the nearest rows to the results. */
-static void
+/*
+ * Searches the leaves that the step has not read, and adds the nearest rows to the results. Returns
+ * false instead if that takes so many leaves that ranking the set is cheaper.
+ */
+static bool
 search_leaves(IvfSource *ivf, VectorScan *so, const SearchAim *aim, double most)
 {
 	IvfSearch *search = ivf->search;
@@ -223,6 +243,9 @@ search_leaves(IvfSource *ivf, VectorScan *so, const SearchAim *aim, double most)
 	ivf_level_begin(leaves, 0, ROWS_RESERVE * aim->rank, deviations_for(ivf));
 	do
 	{
+		if (Min(more, search->meta.nleaves) - ivf->nleaves >
+			scan_cost_to_rank(so) / COST_OF_FULL_LEAF)
+			return false;
 		ivf->nleaves = more;
 		scan_leaves(ivf);
 		more = ceil(Min(more_leaves(ivf, so, aim), most));
@@ -231,6 +254,7 @@ search_leaves(IvfSource *ivf, VectorScan *so, const SearchAim *aim, double most)
 	if (leaves->nhits < leaves->npassing && so->query.given)
 		ivf->source.horizon = Min(ivf->source.horizon, leaves->threshold * search->query.unit);
 	ivf->complete &= leaves->nhits == leaves->npassing;
+	return true;
 }
 
 /* Prepares the search for the scan's query. */
@@ -252,8 +276,7 @@ start_search(VectorScan *so)
 	query.skips_killed = scan_skips_killed(so);
 	ivf_search_start(ivf->search, &query);
 	ivf_read_meta(&ivf->store, &ivf->search->meta);
-	ivf->seen = seen_create(so->scan_cxt, 4 * EXPECTED_LIMIT, NULL);
-	ivf->nleaves = 0;
+	ivf->seen = NULL;
 }
 
 static bool
@@ -263,37 +286,42 @@ ivf_advance(CandidateSource *source, VectorScan *so)
 	SearchAim aim = scan_next_aim(so, source, true);
 	double most;
 	double least = 1;
+	bool found;
 
 	if (source->started && ivf->complete)
 		return false;
 	if (source->started)
 		/* a leaf costs about as much as a row that is returned, and makes late rows rarer */
-		least = Max(ivf->nleaves, aim.rank);
+		least = Max(ivf->nleaves, so->order.nreturned > 0 ? aim.rank : aim.wanted);
+	else
+	{
+		ivf->seen = seen_create(so->scan_cxt, (uint32) (4 * aim.rank), NULL);
+		ivf->nleaves = 0;
+		ivf->search->query.mask = so->results.set;
+	}
 	most = ivf_max_leaves(&so->settings, ivf->search->meta.nleaves, ivf->nleaves);
-	ivf->nleaves = ceil(Min(
-		Max(leaves_for(ivf, so, &aim, so->quals != NULL ? scan_first_selectivity(so) : 1), least),
-		most));
+	ivf->nleaves = ceil(Min(Max(leaves_for(ivf, so, &aim, 1), least), most));
 	visited_reset(&ivf->read, (uint32) Min(ivf->nleaves, ivf->search->meta.nleaves));
 	ivf->complete = true;
 	do
 	{
 		ivf->search->changed = false;
-		search_leaves(ivf, so, &aim, most);
-	} while (ivf->search->changed);
+		found = search_leaves(ivf, so, &aim, most);
+	} while (found && ivf->search->changed);
 	ivf->complete &= ivf->search->has_all || ivf->nleaves >= most;
 
 	source->target = ivf->complete ? PG_UINT64_MAX : (uint64) (ROWS_RESERVE * aim.rank);
 	so->counters.rounds++;
 	so->counters.used_width = (int) ivf->read.count;
 	so->counters.nodes = ivf->search->nestimates;
-	return true;
+	return found;
 }
 
 static void
 ivf_kill_seen_row(VectorScan *so, RowPlace place, const DeadRow *row)
 {
 	IvfSource *ivf = (IvfSource *) so->search;
-	const SeenRow *seen = seen_lookup(ivf->seen, row->tid);
+	const SeenRow *seen = ivf->seen != NULL ? seen_lookup(ivf->seen, row->tid) : NULL;
 
 	if (seen != NULL)
 		ivf_kill_row(&ivf->store, seen->segment, seen->size_class, seen->slot, row);
@@ -304,10 +332,9 @@ static double
 step_cost(const ScanSettings *settings, double rows, double wanted, double selectivity)
 {
 	double nleaves = Max(rows / IVF_LIST_ROWS, 1);
-	double more = pow(Max(wanted / EXPECTED_LIMIT, 1) / selectivity, LEAVES_EXPONENT);
+	double more = leaves_factor(wanted, selectivity);
 
-	return Min(first_leaves(settings, nleaves) * more, nleaves) *
-		   (COST_OF_LEAF + IVF_LIST_ROWS * COST_OF_SCANNED_CODE);
+	return Min(first_leaves(settings, nleaves) * more, nleaves) * COST_OF_FULL_LEAF;
 }
 
 static double
@@ -332,6 +359,7 @@ create_search(VectorScan *so)
 		.kill_row = ivf_kill_seen_row,
 		.first_cost = ivf_first_cost,
 		.node_cost = COST_OF_SCANNED_CODE,
+		.masks = true,
 	};
 	ivf_store_init(&ivf->store, so->desc->indexRelation, so->state, false);
 	ivf->search = ivf_search_create(&ivf->store);

@@ -10,9 +10,8 @@
 #include "scan/scan.h"
 
 /*
- * A search for r times as many rows, or with a filter that 1 / r of the rows pass, reads r to the
- * power of this times as many leaves. 0.17 keeps the recall if rows pass at random, and 0.3 also
- * for most filters that depend on the distance.
+ * A search for r times as many rows reads r to the power of this times as many leaves. For arrays,
+ * so does one with a filter that 1 / r of the rows pass.
  */
 #define LEAVES_EXPONENT 0.3
 

@@ -185,7 +185,7 @@ has_quals(const IvfSearch *search, const Segment *segment)
 	return search->query.quals != NULL && segment->header.level == 0;
 }
 
-/* Starts to fetch a segment's blocks from disk, and its included values into the CPU's cache. */
+/* Starts to fetch a segment's blocks from disk, and what is tested first into the CPU's cache. */
 static void
 fetch_first(IvfSearch *search, const BatchSegment *item)
 {
@@ -197,6 +197,9 @@ fetch_first(IvfSearch *search, const BatchSegment *item)
 		segment->layout->blocks + item->nblocks * segment->format->quantizer.block_size, 0);
 	if (has_quals(search, segment))
 		ivf_segment_fetch(search->store, segment->ref.block, segment->layout->included, size, size);
+	size = Min(item->nblocks * BLOCK_ROWS, segment->layout->capacity) * sizeof(ItemPointerData);
+	if (search->query.mask != NULL && segment->header.level == 0)
+		ivf_segment_fetch(search->store, segment->ref.block, segment->layout->targets, size, size);
 }
 
 /* Prefetches the next block of the batch that has entries, and the centroid before each list. */
@@ -280,6 +283,31 @@ apply_quals(IvfSearch *search, PageView *view, BatchSegment *item)
 			passing = included_quals_pass_block(search->query.quals, data, segment->header.live[b]);
 		} while (!view_is_valid(&search->store->reader, view));
 		segment->header.live[b] = passing;
+	}
+}
+
+/*
+ * Clears the bits of the copied header whose rows are not in the mask. A TID that is being written
+ * may be read in part, but its row is not visible to the scan.
+ */
+static void
+apply_mask(IvfSearch *search, BatchSegment *item)
+{
+	Segment *segment = &item->segment;
+	const RowSet mask = *search->query.mask;
+	const ItemPointerData *tids = (const ItemPointerData *) search->batch->copy;
+	uint32 n = Min(item->nblocks * BLOCK_ROWS, segment->layout->capacity);
+
+	Assert(segment->format->target_size == sizeof(ItemPointerData));
+	ivf_segment_read(search->store, segment->ref.block, segment->layout->targets,
+					 n * sizeof(ItemPointerData), search->batch->copy, READ_CHECKED);
+	for (uint32 b = 0; b < item->nblocks; b++)
+	{
+		uint32 passing = 0;
+
+		for (uint32 end = Min((b + 1) * BLOCK_ROWS, n); end > b * BLOCK_ROWS; end--)
+			passing = 2 * passing + rowset_has(&mask, &tids[end - 1]);
+		segment->header.live[b] &= passing;
 	}
 }
 
@@ -563,6 +591,8 @@ scan_batch(IvfSearch *search, IvfLevelSearch *level_search)
 	int first = level_search->nhits;
 	PageView view = {0};
 
+	for (int s = 0; s < batch->n && search->query.mask != NULL && level_search->level == 0; s++)
+		apply_mask(search, batch->segments[s]);
 	for (int s = 0; s < batch->n; s++)
 		if (has_quals(search, &batch->segments[s]->segment))
 			apply_quals(search, &view, batch->segments[s]);

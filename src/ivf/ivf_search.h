@@ -10,6 +10,7 @@
 
 #include "postgres.h"
 
+#include "scan/rowset.h"
 #include "scan/visited.h"
 #include "ivf/ivf_segment.h"
 #include "query/included_quals.h"
@@ -46,6 +47,7 @@ typedef struct IvfQuery
 	const CodeQuery *by_vector; /* for the vectors in the index; NULL: they are not read */
 	double unit;                /* result of ivf_transform_query() */
 	bool skips_killed;          /* rows that are marked as killed are not wanted */
+	const RowSet *mask;         /* only these rows are wanted; NULL: all */
 } IvfQuery;
 
 typedef struct IvfBatch IvfBatch;
@@ -65,7 +67,7 @@ typedef struct IvfLevelSearch
 	int best_size;
 	uint32 nlists;  /* lists scanned */
 	int64 nentries; /* their entries */
-	int64 npassing; /* those that have passed the quals */
+	int64 npassing; /* those that have passed the quals and the mask */
 } IvfLevelSearch;
 
 typedef struct IvfSearch

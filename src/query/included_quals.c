@@ -230,15 +230,14 @@ included_quals_condition(Relation index, Index relid, Node *condition)
 
 /* Returns the quals for a node's filter, or NULL if none of its conditions is supported. */
 static IncludedQuals *
-find_quals(PlanState *node, Included *included)
+find_quals(PlanState *node, List *conditions, Included *included)
 {
 	IncludedQuals *quals = palloc0(sizeof(IncludedQuals));
 	ListCell *cell;
 
-	Assert(node->plan->qual != NIL);
 	quals->node = node;
-	quals->quals = palloc(list_length(node->plan->qual) * sizeof(IncludedQual));
-	foreach (cell, node->plan->qual)
+	quals->quals = palloc(list_length(conditions) * sizeof(IncludedQual));
+	foreach (cell, conditions)
 	{
 		IncludedQual *qual = &quals->quals[quals->n];
 
@@ -256,19 +255,24 @@ included_quals_find(PlanState *node, Relation index, const IndexState *state)
 {
 	IncludedQuals *quals = NULL;
 	Included included;
+	List *conditions;
 	MemoryContext old;
 
-	if (node == NULL || !IsA(node, IndexScanState) || node->plan->qual == NIL ||
-		element_column(index) + 1 == RelationGetNumberOfAttributes(index))
+	if (node == NULL || element_column(index) + 1 == RelationGetNumberOfAttributes(index))
 		return NULL;
 	old = MemoryContextSwitchTo(node->state->es_query_cxt);
+	conditions = node->plan->qual;
+	/* a filtered scan has the conditions of its bitmap apart */
+	if (IsA(node, CustomScanState))
+		conditions =
+			list_concat_copy(lsecond(((CustomScan *) node->plan)->custom_exprs), conditions);
 	included = included_open(index, ((Scan *) node->plan)->scanrelid);
 	/*
 	 * A column may have been changed to a type with another hash function since the index was
 	 * built.
 	 */
-	if (included_columns_are_current(included.columns, state))
-		quals = find_quals(node, &included);
+	if (conditions != NIL && included_columns_are_current(included.columns, state))
+		quals = find_quals(node, conditions, &included);
 	MemoryContextSwitchTo(old);
 	return quals;
 }

@@ -2,9 +2,8 @@
  * filter.h: the set of rows that pass a query's filter, for a scan that returns them in order of
  * distance.
  *
- * Collecting the set takes time in proportion to the table or to the set.  So a scan starts without
- * it, unless the set is small, and drops the rows that do not pass.  When the search
- * has cost as much as the set would, the set is collected and all its rows are ranked.
+ * Collecting the set takes time in proportion to the table or to the set. strategy.c decides when
+ * that pays.
  */
 #ifndef HNSWC_FILTER_H
 #define HNSWC_FILTER_H
@@ -15,14 +14,27 @@
 #include "nodes/execnodes.h"
 #include "scan/rowset.h"
 
+/* Where the rows of a set come from. */
+typedef enum SetOrigin
+{
+	SET_FROM_BTREE,  /* one scan of a btree, which can pause after any row */
+	SET_FROM_BITMAP, /* a bitmap of any indexes */
+	SET_FROM_TABLE,
+} SetOrigin;
+
 typedef struct RowFilter
 {
-	/* Returns the rows that pass, in memory that lives as long as the filter needs `rows`. */
-	RowSet *(*collect)(struct RowFilter *filter, IndexScanDesc scan);
-	RowSet *rows;          /* NULL until they have been collected; kept when the scan is repeated */
+	/*
+	 * Adds the rows that pass to `rows`. Returns true if that has all of them. SET_FROM_BTREE
+	 * pauses and returns false as soon as it has more than `most`.
+	 */
+	bool (*collect)(struct RowFilter *filter, IndexScanDesc scan, double most);
+	SetOrigin origin;
+	RowSet *rows;          /* kept when the scan is repeated */
+	bool is_complete;      /* collect() has returned true */
 	ExprState *conditions; /* of a filtered scan: true for the rows of the set */
 	double expected;       /* number of rows, by the planner */
-	double collect_cost;   /* in nodes that a search visits */
+	double collect_cost;   /* for that number, in nodes that a search visits */
 	PlanState *node;       /* the node of a filtered scan; NULL for an index scan */
 } RowFilter;
 

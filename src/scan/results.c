@@ -31,7 +31,8 @@ results_reset(ScanResults *results)
 {
 	results_forget(results);
 	results->last_dist = -INFINITY;
-	results->ntaken = results->nfailed = results->ndropped = 0;
+	results->ntaken = results->nrejected = 0;
+	results->nfailed = results->ndropped = results->nmasked = 0;
 	results->ntids = results->next_tid = 0;
 	results->duplicates.list = NODE_NONE;
 	resetStringInfo(&results->returned);
@@ -49,7 +50,8 @@ results_add(ScanResults *results, NodeId element, double dist, const ItemPointer
 	result->heap_tid = *heap_tid;
 	result->element = element;
 	result->duplicates = duplicates;
-	result->is_bound = result->is_visible = false;
+	result->is_bound = result->is_tested = false;
+	result->nrejected = (uint32) results->nrejected;
 	pairingheap_add(results->heap, &result->heap_node);
 	return result;
 }
@@ -77,8 +79,10 @@ results_leave_out_returned(ScanResults *results)
 	Assert(results->returned.len % sizeof(ItemPointerData) == 0);
 	results_forget(results);
 	results->last_dist = -INFINITY;
-	results->done = rowset_from_tids(results->cxt, (ItemPointerData *) results->returned.data,
-									 results->returned.len / sizeof(ItemPointerData));
+	results->ntaken = results->nrejected = 0;
+	results->done = rowset_create(results->cxt);
+	for (int at = 0; at < results->returned.len; at += sizeof(ItemPointerData))
+		rowset_add(results->done, (ItemPointerData *) (results->returned.data + at));
 }
 
 bool
@@ -91,7 +95,7 @@ results_take(ScanResults *results)
 	Assert(results->next_tid == results->ntids && results->duplicates.list == NODE_NONE);
 	results->ntaken++;
 	results->last_dist = result.dist;
-	results->last_is_visible = result.is_visible;
+	results->last_is_tested = result.is_tested;
 	results->next_tid = 0;
 	results->ntids = ItemPointerIsValid(&result.heap_tid);
 	results->own_tid = result.heap_tid;
@@ -119,8 +123,7 @@ results_next_row(ScanResults *results, bool remember)
 			continue;
 		}
 		tid = &results->tids[results->next_tid++];
-		if ((results->set != NULL && !rowset_has(results->set, tid)) ||
-			(results->done != NULL && rowset_has(results->done, tid)))
+		if (results->done != NULL && rowset_has(results->done, tid))
 			continue;
 		if (remember)
 			appendBinaryStringInfo(&results->returned, (const char *) tid, sizeof(ItemPointerData));

@@ -33,18 +33,20 @@ typedef struct ScanResult
 	NodeId element;           /* NODE_NONE if the row was found without its element */
 	NodeId duplicates;        /* first list of further rows with an equal vector, or NODE_NONE */
 	bool is_bound;            /* `dist` is a lower bound, from a code or a rounded vector */
-	bool is_visible;          /* the row has been read from the table */
+	bool is_tested;           /* the row is visible and has passed the filter */
+	uint32 nrejected; /* ScanResults.nrejected when it was added: these were probably nearer */
 } ScanResult;
 
 typedef struct ScanResults
 {
 	MemoryContext cxt;
 	DuplicateReader read_duplicates;
-	void *arg;            /* for read_duplicates */
-	pairingheap *heap;    /* ScanResult, nearest first */
-	uint64 ntaken;        /* results taken from `heap` since the scan started */
-	double last_dist;     /* of the last result taken */
-	bool last_is_visible; /* see ScanResult.is_visible */
+	void *arg;           /* for read_duplicates */
+	pairingheap *heap;   /* ScanResult, nearest first */
+	uint64 ntaken;       /* results taken from `heap` since the scan started */
+	double last_dist;    /* of the last result taken */
+	uint64 nrejected;    /* candidates that have failed the filter before they became results */
+	bool last_is_tested; /* see ScanResult.is_tested */
 
 	/* rows of the last result, which are returned one by one */
 	ItemPointerData own_tid;
@@ -54,11 +56,12 @@ typedef struct ScanResults
 	RowPlace place;             /* of `tids` */
 	DuplicateCursor duplicates; /* of that result's element */
 
-	int64 nfailed;           /* rows that were not visible or did not pass the filter */
-	int64 ndropped;          /* these, and the rows that nodes above the scan have dropped */
+	int64 nfailed;  /* rows that were not visible or did not pass the filter */
+	int64 ndropped; /* these, and the rows that nodes above the scan have dropped */
+	int64 nmasked;  /* those that failed before the search began to skip the rows outside `set` */
 	StringInfoData returned; /* TIDs of returned rows, needed if another source takes over */
 	const RowSet *set;       /* only rows of this set are returned; NULL: all */
-	const RowSet *done;      /* rows that are not returned again; NULL: none */
+	RowSet *done;            /* rows that are not returned again; NULL: none */
 } ScanResults;
 
 /* Initializes *results in the current context. Each result will be allocated in `cxt`. */
@@ -92,6 +95,13 @@ extern bool results_take(ScanResults *results);
  * is set, the row counts for results_leave_out_returned().
  */
 extern const ItemPointerData *results_next_row(ScanResults *results, bool remember);
+
+/* Returns true if a row is known to fail the filter, because it is not in the set. */
+static inline bool
+results_exclude(const ScanResults *results, const ItemPointerData *tid)
+{
+	return results->set != NULL && !rowset_has(results->set, tid);
+}
 
 /* Counts a row that is not visible or does not pass the filter. */
 static inline void

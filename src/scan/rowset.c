@@ -1,141 +1,120 @@
 /*
- * rowset.c: a set of table rows, as an array of bitmaps with 64 offsets of a block each.
+ * rowset.c: a set of table rows; see rowset.h.
  */
 #include "postgres.h"
 
-#include "access/htup_details.h"
 #include "port/pg_bitutils.h"
 #include "scan/rowset.h"
-#include "utils/memutils.h"
-
-#define FIRST_WORDS 64
-#define WORD_ROWS 64
 
 RowSet *
 rowset_create(MemoryContext cxt)
 {
 	RowSet *set = MemoryContextAllocZero(cxt, sizeof(RowSet));
 
-	set->cxt = cxt;
-	set->size = FIRST_WORDS;
-	set->words = MemoryContextAlloc(cxt, set->size * sizeof(RowWord));
+	set->nranges = set->nwords = set->size = 1;
+	set->ranges = MemoryContextAllocZero(cxt, sizeof(RowRange));
+	set->words = MemoryContextAllocZero(cxt, sizeof(uint64));
 	return set;
 }
 
-/* Adds rows of a block: those of word `number` whose bits are set. */
-static void
-add_rows(RowSet *set, BlockNumber block, int number, uint64 rows)
+/* Returns an array with room for at least n items. The new ones are zeros. */
+static void *
+grow(void *array, uint32 *size, uint64 n, Size item_size)
 {
-	uint32 at = set->nwords;
+	Size before = *size * item_size;
 
-	while (at > 0 && set->words[at - 1].block == block && set->words[at - 1].number > number)
-		at--;
-	if (at > 0 && set->words[at - 1].block == block && set->words[at - 1].number == number)
-	{
-		set->words[at - 1].rows |= rows;
-		return;
-	}
-	Assert(at == 0 || set->words[at - 1].block <= block);
-	if (set->nwords == set->size)
-	{
-		set->size *= 2;
-		set->words = repalloc_huge(set->words, (Size) set->size * sizeof(RowWord));
-	}
-	memmove(&set->words[at + 1], &set->words[at], (set->nwords++ - at) * sizeof(RowWord));
-	set->words[at] = (RowWord){.block = block, .number = (uint16) number, .rows = rows};
+	if (n <= *size)
+		return array;
+	if (n > PG_INT32_MAX)
+		elog(ERROR, "too many rows in a set");
+	*size = pg_nextpower2_32((uint32) n);
+	array = repalloc_huge(array, *size * item_size);
+	memset((char *) array + before, 0, *size * item_size - before);
+	return array;
+}
+
+static inline void
+set_bit(uint64 *words, uint64 position)
+{
+	words[position / 64] |= UINT64CONST(1) << position % 64;
+}
+
+/* Gives a row's range a bitmap that is wide enough for it, and copies the previous one. */
+static pg_noinline void
+widen_range(RowSet *set, const ItemPointerData *tid)
+{
+	uint32 number = ItemPointerGetBlockNumber(tid) / ROWSET_RANGE_BLOCKS;
+	RowRange old;
+
+	set->width = Max(set->width, pg_nextpower2_32(ItemPointerGetOffsetNumber(tid)));
+	set->ranges = grow(set->ranges, &set->nranges, number + 2, sizeof(RowRange));
+	set->words = grow(set->words, &set->size, (uint64) set->nwords + set->width, sizeof(uint64));
+	old = set->ranges[number];
+	for (uint32 i = 0; i < old.width; i++)
+		for (uint64 left = set->words[old.first + i]; left != 0; left &= left - 1)
+		{
+			uint32 bit = i * 64 + pg_rightmost_one_pos64(left);
+
+			set_bit(set->words + set->nwords, bit / old.width * set->width + bit % old.width);
+		}
+	set->ranges[number] = (RowRange){set->nwords, set->width};
+	set->nwords += set->width;
 }
 
 void
-rowset_add(RowSet *set, BlockNumber block, const OffsetNumber *offsets, int n, bool recheck)
+rowset_add(RowSet *set, const ItemPointerData *tid)
 {
-	for (int i = 0; i < n; i++)
-		add_rows(set, block, (offsets[i] - 1) / WORD_ROWS,
-				 UINT64CONST(1) << ((offsets[i] - 1) % WORD_ROWS));
-	for (int number = 0; n < 0 && number * WORD_ROWS < MaxHeapTuplesPerPage; number++)
-		add_rows(set, block, number, PG_UINT64_MAX);
-	set->nrows += n < 0 ? MaxHeapTuplesPerPage : n;
-	set->recheck |= recheck || n < 0;
+	uint64 position;
+
+	if (!ItemPointerIsValid(tid))
+		elog(ERROR, "invalid TID for a set of rows");
+	while (unlikely((position = rowset_position(set, tid)) == 0))
+		widen_range(set, tid);
+	set_bit(set->words, position);
+	set->nrows++;
 }
 
-static int
-tid_compare(const void *a, const void *b)
+/* Finds the next row. Returns false at the end. */
+static inline bool
+next_row(const RowSet *set, RowCursor *cursor, ItemPointerData *tid)
 {
-	return ItemPointerCompare((ItemPointer) a, (ItemPointer) b);
-}
-
-RowSet *
-rowset_from_tids(MemoryContext cxt, ItemPointerData *tids, uint64 n)
-{
-	RowSet *set = rowset_create(cxt);
-
-	qsort(tids, n, sizeof(ItemPointerData), tid_compare);
-	for (uint64 i = 0; i < n; i++)
-	{
-		OffsetNumber offset = ItemPointerGetOffsetNumber(&tids[i]);
-
-		rowset_add(set, ItemPointerGetBlockNumber(&tids[i]), &offset, 1, false);
-	}
-	return set;
-}
-
-bool
-rowset_next(const RowSet *set, RowCursor *cursor, ItemPointerData *tid)
-{
-	const RowWord *word;
+	const RowRange *range = &set->ranges[cursor->range];
+	uint32 bit;
 
 	while (cursor->left == 0)
 	{
-		if (cursor->next == set->nwords)
+		if (cursor->next < range->width)
+			cursor->left = set->words[range->first + cursor->next++];
+		else if (cursor->range == set->nranges - 1)
 			return false;
-		cursor->left = set->words[cursor->next++].rows;
+		else
+		{
+			range = &set->ranges[++cursor->range];
+			cursor->next = 0;
+		}
 	}
-	word = &set->words[cursor->next - 1];
-	ItemPointerSet(tid, word->block,
-				   word->number * WORD_ROWS + pg_rightmost_one_pos64(cursor->left) + 1);
+	bit = (cursor->next - 1) * 64 + pg_rightmost_one_pos64(cursor->left);
+	ItemPointerSet(
+		tid, cursor->range * ROWSET_RANGE_BLOCKS + (bit >> pg_rightmost_one_pos32(range->width)),
+		(bit & (range->width - 1)) + 1);
 	cursor->left &= cursor->left - 1;
 	return true;
 }
 
-/* Returns the word of a row and sets *bit to the row's bit.  Returns NULL if there is none. */
-static RowWord *
-find_word(const RowSet *set, const ItemPointerData *tid, uint64 *bit)
+int
+rowset_read(const RowSet *set, RowCursor *cursor, ItemPointerData *tids, int most)
 {
-	BlockNumber block = ItemPointerGetBlockNumberNoCheck(tid);
-	int place = ItemPointerGetOffsetNumberNoCheck(tid) - 1;
-	uint32 from = 0;
-	uint32 end = set->nwords;
+	int n = 0;
 
-	*bit = UINT64CONST(1) << (place % WORD_ROWS);
-	while (from < end)
-	{
-		uint32 middle = from + (end - from) / 2;
-		RowWord *word = &set->words[middle];
-
-		if (word->block == block && word->number == place / WORD_ROWS)
-			return word;
-		if (word->block < block || (word->block == block && word->number < place / WORD_ROWS))
-			from = middle + 1;
-		else
-			end = middle;
-	}
-	return NULL;
-}
-
-bool
-rowset_has(const RowSet *set, const ItemPointerData *tid)
-{
-	uint64 bit;
-	const RowWord *word = find_word(set, tid, &bit);
-
-	return word != NULL && (word->rows & bit) != 0;
+	while (n < most && next_row(set, cursor, &tids[n]))
+		n++;
+	return n;
 }
 
 void
 rowset_remove(RowSet *set, const ItemPointerData *tid)
 {
-	uint64 bit;
-	RowWord *word = find_word(set, tid, &bit);
+	uint64 position = rowset_position(set, tid);
 
-	if (word != NULL)
-		word->rows &= ~bit;
+	set->words[position / 64] &= ~(UINT64CONST(1) << position % 64);
 }

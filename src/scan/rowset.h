@@ -1,5 +1,9 @@
 /*
  * rowset.h: a set of table rows, by their TIDs: the rows that pass a query's filter.
+ *
+ * The table is divided into ranges of blocks. Each range that has rows in the set has a bitmap,
+ * with equally many bits for each block. So rows are added in any order, and tested in constant
+ * time.
  */
 #ifndef HNSWC_ROWSET_H
 #define HNSWC_ROWSET_H
@@ -8,46 +12,65 @@
 
 #include "storage/itemptr.h"
 
-/* Rows of a block with 64 consecutive offsets. */
-typedef struct RowWord
+/* Number of blocks of a range. As it equals the bits of a word, a bitmap has `width` words. */
+#define ROWSET_RANGE_BLOCKS 64
+
+typedef struct RowRange
 {
-	BlockNumber block;
-	uint16 number; /* of the word in its block: offsets from 64 * number + 1 on */
-	uint64 rows;   /* bit i stands for offset 64 * number + 1 + i */
-} RowWord;
+	uint32 first; /* position of its bitmap in RowSet.words */
+	uint32 width; /* bits for each block, a power of two; 0 if it has no bitmap */
+} RowRange;
 
 typedef struct RowSet
 {
-	MemoryContext cxt;
-	RowWord *words; /* in order of block and number */
+	RowRange *ranges;
+	uint32 nranges;
+	uint32 width; /* of new bitmaps */
+	uint64 *words;
 	uint32 nwords;
-	uint32 size;
-	double nrows;
+	uint32 size; /* room in `words` */
+	int64 nrows;
 	bool recheck; /* rows may be in the set that do not pass the filter */
 } RowSet;
 
-/* A position in a set, for rowset_next().  Starts as zeros. */
+/* A position in a set, for rowset_read().  Starts as zeros. */
 typedef struct RowCursor
 {
-	uint32 next; /* word */
+	uint32 range;
+	uint32 next; /* word of that range */
 	uint64 left; /* rows of the word before */
 } RowCursor;
 
 /* Returns an empty set. */
 extern RowSet *rowset_create(MemoryContext cxt);
-/*
- * Adds n rows of the last block of the set, or of one after it, by their offsets. n < 0 adds all
- * offsets that a block can have. `recheck`: the rows may not pass the filter.
- */
-extern void rowset_add(RowSet *set, BlockNumber block, const OffsetNumber *offsets, int n,
-					   bool recheck);
-/* Makes a set of n TIDs.  Sorts the array. */
-extern RowSet *rowset_from_tids(MemoryContext cxt, ItemPointerData *tids, uint64 n);
-/* Returns the next row of a set, in order of their TIDs.  Returns false at the end. */
-extern bool rowset_next(const RowSet *set, RowCursor *cursor, ItemPointerData *tid);
+/* Adds a row. */
+extern void rowset_add(RowSet *set, const ItemPointerData *tid);
+/* Copies up to `most` further rows, in order of their TIDs. Returns their number. */
+extern int rowset_read(const RowSet *set, RowCursor *cursor, ItemPointerData *tids, int most);
 /* Removes a row, if it is in the set. */
 extern void rowset_remove(RowSet *set, const ItemPointerData *tid);
-/* Returns true if a row is in the set. */
-extern bool rowset_has(const RowSet *set, const ItemPointerData *tid);
+
+/* Returns the position of a row's bit in set->words. If it has none, returns 0, a clear bit. */
+static inline uint64
+rowset_position(const RowSet *set, const ItemPointerData *tid)
+{
+	BlockNumber block = ItemPointerGetBlockNumberNoCheck(tid);
+	uint32 place = (OffsetNumber) (ItemPointerGetOffsetNumberNoCheck(tid) - 1);
+	/* the last range is always empty */
+	RowRange range = set->ranges[Min(block / ROWSET_RANGE_BLOCKS, set->nranges - 1)];
+
+	/* no branch, because the result is unpredictable */
+	return ((uint64) range.first * 64 + block % ROWSET_RANGE_BLOCKS * range.width + place) &
+		   -(uint64) (place < range.width);
+}
+
+/* Returns true if a row is in the set. The TID may have any value. */
+static inline bool
+rowset_has(const RowSet *set, const ItemPointerData *tid)
+{
+	uint64 position = rowset_position(set, tid);
+
+	return set->words[position / 64] >> position % 64 & 1;
+}
 
 #endif /* HNSWC_ROWSET_H */

@@ -98,10 +98,8 @@ attach_to_plan(VectorScan *so)
 	so->nodes = running_nodes(so->desc, so->filter != NULL ? so->filter->node : NULL);
 	node = so->nodes.node;
 	if (node != NULL && node->plan->qual != NIL)
-	{
 		so->cutoff = cutoff_find(node, so->nodes.order, RelationGetRelid(so->desc->indexRelation));
-		so->quals = included_quals_find(node, so->desc->indexRelation, so->state);
-	}
+	so->quals = included_quals_find(node, so->desc->indexRelation, so->state);
 	rows_open(so);
 	MemoryContextSwitchTo(old);
 }
@@ -266,7 +264,8 @@ find_result(VectorScan *so)
 				return NULL;
 			continue;
 		}
-		if (nearest->dist > so->source->horizon)
+		if (nearest->dist > so->source->horizon ||
+			so->results.ntaken + nearest->nrejected >= so->source->target)
 			return NULL;
 		if (!nearest->is_bound)
 			return nearest;
@@ -285,6 +284,16 @@ take_result(VectorScan *so)
 	/* an element without rows has taken a place in the search, so the next one is wider */
 	so->counters.returned++;
 	results_note_failed(&so->results);
+}
+
+void
+scan_reject(VectorScan *so)
+{
+	so->results.nrejected++;
+	so->counters.returned++;
+	results_note_failed(&so->results);
+	if (so->nodes.score != NULL && so->source == so->search)
+		so->nodes.score->budget--;
 }
 
 /* Returns true if a result, and so all after it, are too far to pass the filter. */
@@ -327,7 +336,7 @@ scan_output_results(VectorScan *so)
 												   pairingheap_remove_first(so->results.heap));
 
 		Assert(result->element == NODE_NONE && !result->is_bound);
-		if (rows_test(so, &result->heap_tid, result->is_visible))
+		if (result->is_tested || rows_test(so, (RowPlace){NODE_NONE}, &result->heap_tid))
 			output_add(&so->output, &result->heap_tid, result->dist, false);
 		pfree(result);
 	}
@@ -428,7 +437,7 @@ collect_rows(VectorScan *so, double wanted, double page)
 		order->ended = tid == NULL || (so->nodes.score != NULL && --so->nodes.score->budget < 0);
 		if (order->ended)
 			return;
-		if (!rows_test(so, tid, so->results.last_is_visible))
+		if (!so->results.last_is_tested && !rows_test(so, so->results.place, tid))
 		{
 			results_note_failed(&so->results);
 			continue;

@@ -39,7 +39,7 @@ typedef struct CandidateSource
 	bool (*advance)(struct CandidateSource *source, VectorScan *so);
 
 	/*
-	 * Returns the expected cost of the first call of advance(), if it has to find `wanted` rows and
+	 * Returns the expected cost of a call of advance(), if it has to find `wanted` more rows and
 	 * this fraction of the rows passes the filter. Only for the source that is asked first.
 	 */
 	double (*first_cost)(const VectorScan *so, double wanted, double selectivity);
@@ -49,6 +49,8 @@ typedef struct CandidateSource
 	 * A search that is continued finds all rows in the end, and applies the user's limits itself.
 	 */
 	bool finds_all;
+	/* The search skips rows outside the set, so they never become candidates. */
+	bool masks;
 
 	/*
 	 * Marks a row as killed, if the scan has found it in the index and it is still there. Only for
@@ -57,8 +59,8 @@ typedef struct CandidateSource
 	void (*kill_row)(VectorScan *so, RowPlace place, const DeadRow *row);
 
 	/*
-	 * Number of results, nearest first, for which the search was wide enough.  After these, the
-	 * strategy is asked for a source again.
+	 * Number of results and rejected candidates, nearest first, for which the search was wide
+	 * enough. After these, the strategy is asked for a source again.
 	 */
 	uint64 target;
 	double horizon; /* the search was not wide enough for results that are farther than this */
@@ -190,6 +192,8 @@ extern bool scan_next_row(VectorScan *so);
  * and lets the node run its exact plan instead.
  */
 extern bool scan_output_results(VectorScan *so);
+/* Counts a candidate that has failed the filter before its exact distance was computed. */
+extern void scan_reject(VectorScan *so);
 /* Ends the scan for the present query, so that scan_start() can be called for another one. */
 extern void scan_reset(VectorScan *so);
 /* Ends the scan of a scan descriptor.  Its memory may be kept for the next scan of the index. */
@@ -233,6 +237,8 @@ scan_memory(const VectorScan *so)
 
 /* Returns true if joins have dropped so many rows that sorting the table's rows is cheaper. */
 extern bool scan_table_is_cheaper(const VectorScan *so);
+/* Returns the cost of ranking all rows of the set; INFINITY if there is none. */
+extern double scan_cost_to_rank(const VectorScan *so);
 /* Asks the cheapest source for more candidates.  Returns false if the scan has no more rows. */
 extern bool scan_search(VectorScan *so);
 /* ScanMethods.add_all and cost_of_all for a kind that reads the rows of a set from the table. */
@@ -253,16 +259,21 @@ extern double scan_next_step(const VectorScan *so, double passed, bool whole_pag
 extern SearchAim scan_next_aim(const VectorScan *so, const CandidateSource *source,
 							   bool whole_page);
 
-/* Returns the fraction of the index's rows that the planner expects to reach the LIMIT. */
+/*
+ * Returns the fraction of the index's rows that are expected to reach the LIMIT: by the planner,
+ * corrected by the size of the set if that is known.
+ */
 extern double scan_planned_selectivity(const VectorScan *so);
-/* Like scan_planned_selectivity(), with a minimum, because the planner may be wrong. */
+/* Returns the fraction that the first search assumes, because the planner may be wrong. */
 extern double scan_first_selectivity(const VectorScan *so);
+/* Returns the expected fraction of the rows that the search does not skip by itself. */
+extern double scan_masked_selectivity(const VectorScan *so);
 
 /*
- * Returns the fraction of the returned rows that pass the filter.  Starts with the planner's
- * estimate.
+ * Returns the fraction of the search's rows that pass the filter. If few have passed, it is
+ * uncertain. Then `optimistic` chooses a high estimate, and otherwise the most likely one.
  */
-extern double scan_observed_selectivity(const VectorScan *so);
+extern double scan_observed_selectivity(const VectorScan *so, bool optimistic);
 
 /* cutoff_margin.c */
 

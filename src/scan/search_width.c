@@ -8,21 +8,27 @@
 #include "scan/scan.h"
 #include "scan/strategy.h"
 
-/*
- * Weight of the planner's estimate of the fraction of passing rows: it counts like this number of
- * returned rows.
- */
-#define ESTIMATE_WEIGHT 10
+/* The planner's estimate counts at most as much as this number of tested rows. */
+#define MAX_ESTIMATE_WEIGHT 30
+/* An optimistic estimate assumes this number of further rows that pass. */
+#define OPTIMISM 2
 /* Results that a step looks for, relative to a round number such as 20: some are found too late. */
 #define STEP_RESERVE 1.1
 /* Maximum number of rows that the second step looks for. Wider searches proceed in parts anyway. */
 #define MAX_SECOND_STEP 1000
-/* Minimum growth of the number of results from one step to the next. */
-#define MIN_GROWTH 1.5
 /*
- * Minimum fraction of passing rows that the first search assumes, because the planner may be wrong.
+ * Minimum growth of the number of results from one step to the next. With a filter, the next step
+ * often lacks only a row or two.
  */
-#define MIN_PLANNED_SELECTIVITY 0.1
+#define MIN_GROWTH 1.5
+#define MIN_FILTERED_GROWTH 1.2
+/*
+ * If the planner expects fewer rows to pass than MIN_TRUSTED, a wrong estimate would be expensive.
+ * Then the first search assumes TRIAL_SELECTIVITY, with which it is about as wide as without a
+ * filter.
+ */
+#define MIN_TRUSTED 0.07
+#define TRIAL_SELECTIVITY 0.3
 
 double
 scan_next_step(const VectorScan *so, double passed, bool whole_page)
@@ -53,40 +59,70 @@ scan_planned_selectivity(const VectorScan *so)
 		return 1;
 	passing = so->nodes.is_direct ? outerPlanState(so->nodes.limit)->plan->plan_rows
 								  : node->plan->plan_rows;
+	if (so->results.set != NULL)
+		return Min(
+			Min(passing / so->filter->expected, 1) * Max(so->results.set->nrows, 1) / so->nrows, 1);
 	/* if the last count is outdated, so is the planner's estimate */
 	if (so->state->shape.nkeys == 0 && scan_counted_rows(so) >= 1)
 		return Min(passing / scan_counted_rows(so), 1);
 	return Min(passing / so->nrows, 1);
 }
 
-double
-scan_observed_selectivity(const VectorScan *so)
+static double
+trusted(double selectivity)
 {
-	double returned = (double) so->counters.returned;
-	double passed = returned - (double) so->results.ndropped;
-	double planned = so->quals != NULL ? 1 : scan_planned_selectivity(so);
-
-	return (passed + planned * ESTIMATE_WEIGHT) / (returned + ESTIMATE_WEIGHT);
+	return selectivity < MIN_TRUSTED ? TRIAL_SELECTIVITY : selectivity;
 }
 
 double
 scan_first_selectivity(const VectorScan *so)
 {
-	return Max(scan_planned_selectivity(so), MIN_PLANNED_SELECTIVITY);
+	return trusted(scan_planned_selectivity(so));
+}
+
+double
+scan_masked_selectivity(const VectorScan *so)
+{
+	if (so->quals != NULL)
+		return scan_planned_selectivity(so);
+	if (so->results.set != NULL && so->search->masks)
+		return Min(Max(so->results.set->nrows, 1) / so->nrows, 1);
+	return 1;
+}
+
+double
+scan_observed_selectivity(const VectorScan *so, bool optimistic)
+{
+	double seen = (double) (so->counters.returned - so->results.nmasked);
+	double passed = (double) (so->counters.returned - so->results.ndropped);
+	double prior = Min(scan_planned_selectivity(so) / scan_masked_selectivity(so), 1);
+	double weight = so->results.set != NULL ? 1 / prior : Min(1 / prior, MAX_ESTIMATE_WEIGHT);
+
+	if (optimistic)
+	{
+		prior = trusted(prior);
+		weight = OPTIMISM / prior;
+	}
+	return (passed + prior * weight) / (seen + weight);
 }
 
 SearchAim
 scan_next_aim(const VectorScan *so, const CandidateSource *source, bool whole_page)
 {
-	double selectivity = scan_observed_selectivity(so);
+	double selectivity = scan_observed_selectivity(so, true);
+	double passed = (double) (so->counters.returned - so->results.ndropped);
 	SearchAim aim;
 
-	aim.wanted = scan_next_step(so, (double) so->results.ntaken * selectivity, whole_page);
-	aim.rank =
-		aim.wanted / (source->started ? selectivity : Max(selectivity, MIN_PLANNED_SELECTIVITY));
+	/* a result may have several rows */
+	if (source->started)
+		passed = Min(passed, (double) (so->results.ntaken + so->results.nrejected) * selectivity);
+	aim.wanted = scan_next_step(so, passed, whole_page);
+	aim.rank = aim.wanted / selectivity;
 	if (source->started)
 		/* a search for no more than the one before would find nothing new */
-		aim.rank = Max(aim.rank, (double) source->target * MIN_GROWTH + 1);
+		aim.rank =
+			Max(aim.rank,
+				(double) source->target * (selectivity < 1 ? MIN_FILTERED_GROWTH : MIN_GROWTH) + 1);
 	if (selectivity == 1)
 		aim.wanted = aim.rank;
 	aim.selectivity = aim.wanted / aim.rank;

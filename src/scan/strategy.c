@@ -1,9 +1,9 @@
 /*
  * strategy.c: decides which source a scan asks for its next candidates.
  *
- * A scan searches until this has cost as much as the exact source would. Then it changes to that
- * source, which adds the rows that pass the query's filter, or all rows. So a scan costs at most
- * about twice as much as the cheapest way, even if the planner's estimates are wrong.
+ * Before each step it compares three costs: of searching on and testing rows in the table, of
+ * searching with the set of rows that pass as a mask, and of ranking all rows of that set.
+ * "Filters" in the README has the rules.
  */
 #include "postgres.h"
 
@@ -17,27 +17,47 @@
 #include "scan/table_rows.h"
 
 /*
- * Returns the expected cost of searching until the LIMIT is met, and after that of the next step.
- * The OFFSET does not count, because it must not decide which rows are found.
+ * Fraction of the search's cost that is spent on reading a btree, even if its rows seem too many.
  */
-static double
-cost_to_search(const VectorScan *so)
+#define BTREE_FRACTION 0.1
+/* Factor by which a set or a search may exceed its estimate before the scan gives up on it. */
+#define TOLERANCE 2
+
+/* The expected costs of a search. */
+typedef struct SearchCost
+{
+	double search;
+	double tests; /* of the rows that fail in the table, which a mask saves */
+} SearchCost;
+
+/*
+ * Returns the cost of searching until the LIMIT is met, and after that of the next step, if this
+ * fraction of the search's rows passes. The OFFSET does not count, because it must not decide which
+ * rows are found.
+ */
+static SearchCost
+cost_to_search(const VectorScan *so, double selectivity)
 {
 	double passed = (double) (so->counters.returned - so->results.ndropped);
 	double wanted = scan_next_step(so, passed, false);
-	double selectivity = scan_observed_selectivity(so);
-	double dropped;
 
 	/* a filter on the distance ends the scan before it drops many rows */
 	if (so->source != NULL && so->cutoff != NULL)
-		return 0;
+		return (SearchCost){0};
 	if (so->nodes.is_direct && passed < so->order.page)
 		wanted = so->order.page;
 	wanted = Max(wanted - passed, 1);
-	dropped = wanted / selectivity * (1 - selectivity) * COST_OF_FETCHED_ROW;
-	if (so->source != NULL)
-		return dropped;
-	return dropped + so->search->first_cost(so, wanted, selectivity);
+	return (SearchCost){
+		so->search->first_cost(so, wanted, selectivity * scan_masked_selectivity(so)),
+		(wanted / selectivity - wanted) * COST_OF_TESTED_ROW};
+}
+
+/* Returns the cost of the search until now. */
+static double
+cost_so_far(const VectorScan *so)
+{
+	return (double) so->counters.nodes * so->search->node_cost +
+		   (double) so->results.ndropped * COST_OF_TESTED_ROW;
 }
 
 /*
@@ -46,7 +66,11 @@ cost_to_search(const VectorScan *so)
 static double
 cost_of_table_vector(const VectorScan *so)
 {
-	bool is_toasted = so->state->shape.spec.dims * so->type->width > TOAST_TUPLE_THRESHOLD;
+	const FormData_pg_class *table = so->desc->heapRelation->rd_rel;
+	double size = so->state->shape.spec.dims * so->type->width;
+	/* with STORAGE PLAIN, the table is large enough for its vectors */
+	bool is_toasted =
+		size > TOAST_TUPLE_THRESHOLD && (double) table->relpages * BLCKSZ < size * so->nrows;
 
 	return (is_toasted ? COST_OF_FETCHED_ROW : COST_OF_SET_ROW) + so->search->distance_cost;
 }
@@ -61,7 +85,8 @@ results_fit(const VectorScan *so, double rows)
 double
 scan_cost_of_set(const VectorScan *so, double rows)
 {
-	return results_fit(so, rows) ? rows * cost_of_table_vector(so) : INFINITY;
+	return results_fit(so, rows) ? rows * (COST_OF_TABLE_PAGE + cost_of_table_vector(so))
+								 : INFINITY;
 }
 
 bool
@@ -74,39 +99,104 @@ scan_add_set(CandidateSource *source, VectorScan *so)
 	return true;
 }
 
-/* Returns true if it is cheaper to collect and rank all rows that pass the filter. */
-static bool
-set_is_cheaper(const VectorScan *so)
+double
+scan_cost_to_rank(const VectorScan *so)
 {
-	const RowFilter *filter = so->filter;
-	double so_far = (double) so->counters.nodes * so->search->node_cost +
-					(double) so->results.ndropped * COST_OF_FETCHED_ROW;
-	double cost = so->methods->cost_of_all(so, filter->expected);
+	const RowSet *set = so->results.set;
 
-	/* the table is read only if a search has met rows that do not pass */
-	if (filter->node == NULL && so->results.ndropped == 0)
-		return false;
-	if (filter->rows == NULL)
-		cost += filter->collect_cost;
-	return so_far >= cost || cost_to_search(so) > cost;
+	return set != NULL ? so->methods->cost_of_all(so, (double) set->nrows) : INFINITY;
 }
 
-/*
- * Collects the rows that pass the filter, and returns the exact source. If they are too many for
- * it, the search goes on and skips the others.
- */
-static CandidateSource *
+/* Returns the size of the largest set that makes a search cheaper, as a mask or by replacing it. */
+static double
+largest_useful_set(const VectorScan *so, SearchCost cost, double row_cost)
+{
+	return Max(cost.tests / row_cost,
+			   (cost.search + cost.tests) / (row_cost + so->methods->cost_of_all(so, 1)));
+}
+
+/* Returns the number of rows that the scan should have read from the btree by now. */
+static double
+btree_rows_to_read(const VectorScan *so)
+{
+	double selectivity = scan_observed_selectivity(so, false);
+	double useful = largest_useful_set(so, cost_to_search(so, selectivity), COST_OF_BTREE_ROW);
+	double expected = so->source == NULL ? so->filter->expected : selectivity * so->nrows;
+	SearchCost unfiltered = cost_to_search(so, 1);
+	double least = Max(largest_useful_set(so, unfiltered, COST_OF_BTREE_ROW),
+					   BTREE_FRACTION * cost_so_far(so) / COST_OF_BTREE_ROW);
+
+	if (Max(expected, so->filter->rows->nrows) > useful)
+		return least;
+	/* a wrong estimate of the planner must cost little */
+	if (so->source == NULL)
+		useful = Min(expected, unfiltered.search / COST_OF_BTREE_ROW);
+	return Max(least, TOLERANCE * useful);
+}
+
+/* Returns true if a set that can only be collected as a whole is worth its cost. */
+static bool
+whole_set_pays(const VectorScan *so)
+{
+	const RowFilter *filter = so->filter;
+	bool by_table = filter->origin == SET_FROM_TABLE;
+	/* before the first search, any number of rows may pass */
+	double selectivity = so->source == NULL ? 1 : scan_observed_selectivity(so, by_table);
+	double rows = selectivity * so->nrows;
+	SearchCost cost = cost_to_search(so, selectivity);
+	double rank = so->methods->cost_of_all(so, rows);
+	double collect = by_table ? filter->collect_cost
+							  : Max(rows * COST_OF_BITMAP_ROW,
+									filter->collect_cost * Min(rows / filter->expected, 1));
+
+	if (by_table && so->results.ndropped == 0)
+		return false;
+	if (so->source == NULL)
+		return collect < cost.search;
+	return collect + Min(rank, cost.search) < Max(cost.search + cost.tests, cost_so_far(so));
+}
+
+/* Discards what the present source has found, except for the rows that have been returned. */
+static void
+discard_found(VectorScan *so)
+{
+	queue_reset(&so->queue);
+	results_leave_out_returned(&so->results);
+}
+
+/* Collects the rows that pass the filter as far as that pays. Sets results.set if it has all. */
+static void
 collect_set(VectorScan *so)
 {
 	RowFilter *filter = so->filter;
 
-	Assert(so->results.set == NULL);
-	if (filter->rows == NULL)
-		filter->rows = filter->collect(filter, so->desc);
+	if (!filter->is_complete && filter->origin == SET_FROM_BTREE)
+		filter->is_complete = filter->collect(filter, so->desc, btree_rows_to_read(so));
+	else if (!filter->is_complete && whole_set_pays(so))
+		filter->is_complete = filter->collect(filter, so->desc, INFINITY);
+	if (!filter->is_complete)
+		return;
 	so->results.set = filter->rows;
-	so->counters.by_set = filter->node != NULL;
-	so->counters.by_table = !so->counters.by_set;
-	return isinf(so->methods->cost_of_all(so, filter->rows->nrows)) ? so->search : &so->exact;
+	so->counters.by_table = filter->origin == SET_FROM_TABLE;
+	so->counters.by_set = !so->counters.by_table;
+	if (so->search->masks && so->search->started)
+	{
+		discard_found(so);
+		so->results.nmasked = so->results.nfailed;
+		so->search->started = so->search->ended = false;
+	}
+}
+
+/* Returns true if ranking all rows of the set is cheaper than searching with it as a mask. */
+static bool
+ranking_is_cheaper(const VectorScan *so)
+{
+	double rank = scan_cost_to_rank(so);
+
+	return !isinf(rank) &&
+		   (so->search->ended ||
+			TOLERANCE * rank < (double) so->counters.nodes * so->search->node_cost ||
+			rank < cost_to_search(so, scan_observed_selectivity(so, false)).search);
 }
 
 bool
@@ -117,7 +207,7 @@ scan_table_is_cheaper(const VectorScan *so)
 
 	/* a search that is never replaced has all its results in memory */
 	if (so->search->finds_all && so->source == so->search &&
-		!results_fit(so, (double) so->results.ntaken))
+		!results_fit(so, (double) (so->results.ntaken + so->results.nrejected)))
 		return true;
 	return dropped * COST_OF_FETCHED_ROW >
 		   table->relpages * COST_OF_TABLE_PAGE +
@@ -131,15 +221,17 @@ scan_table_is_cheaper(const VectorScan *so)
 static CandidateSource *
 next_source(VectorScan *so)
 {
-	if (so->is_empty || so->cut_off)
+	if (so->is_empty || so->cut_off || (so->nodes.score != NULL && so->nodes.score->budget < 0))
 		return NULL;
 	if (!so->query.given)
 		return so->search->finds_all ? so->search : &so->exact;
 	/* the exact source has all rows that the scan may return */
 	if (so->source == &so->exact)
 		return so->source;
-	if (so->filter != NULL && so->results.set == NULL && set_is_cheaper(so))
-		return collect_set(so);
+	if (so->filter != NULL && so->results.set == NULL)
+		collect_set(so);
+	if (ranking_is_cheaper(so))
+		return &so->exact;
 	/* a search that can find all rows applies the user's limits itself */
 	if (so->source == NULL || so->search->finds_all)
 		return so->search;
@@ -161,12 +253,9 @@ scan_search(VectorScan *so)
 
 		if (source == NULL || source->ended)
 			return false;
+		/* the new source also finds the rows that have been found but not returned */
 		if (so->source != NULL && so->source != source)
-		{
-			/* the new source also finds the rows that have been found but not returned */
-			queue_reset(&so->queue);
-			results_leave_out_returned(&so->results);
-		}
+			discard_found(so);
 		/* invariant 2: only a source that has all remaining rows may replace another one */
 		Assert(so->source == NULL || so->source == source || source != so->search);
 		Assert(!page_lock_is_held());

@@ -15,7 +15,12 @@
  * Cost of adding a row to a set, and of finding and estimating its vector.
  */
 #define COST_OF_SET_ROW 3.0
-/* Cost of reading a row of the table by its TID. */
+/* Costs of adding a row to a set: directly from a btree, and by way of a bitmap. */
+#define COST_OF_BTREE_ROW 0.1
+#define COST_OF_BITMAP_ROW 0.7
+/* Cost of testing a row of the table whose page was prefetched. */
+#define COST_OF_TESTED_ROW 5.0
+/* Cost of a row that is re-ranked and returned, and of a vector in a TOAST table. */
 #define COST_OF_FETCHED_ROW 30.0
 /*
  * Costs of reading the table in physical order: of a page, and of applying the filter to a row. A

@@ -284,10 +284,9 @@ open_conditions(const VectorScan *so, RowOrigin origin)
  *    volatile one.
  * 4. If `dist` is not NULL, the index's expression.
  *
- * For a row of the index, an expression without user code needs no protection: it has been
- * evaluated for this row before, without an error. It then comes first, and the caller tests the
- * row later, if it is among the nearest. But max_sim() costs more than most filters, so it comes
- * last, unless the scan needs the distances of failing rows to end at a cutoff.
+ * A scan with a cutoff needs the distances of failing rows, too. For a row of the index, an
+ * expression without user code needs no protection: it has been evaluated for this row before,
+ * without an error. It then comes first, and the caller tests the row later.
  */
 static RowVerdict
 examine_row(VectorScan *so, RowOrigin origin, double *dist)
@@ -301,8 +300,7 @@ examine_row(VectorScan *so, RowOrigin origin, double *dist)
 	if (origin != FROM_INDEX || dist != NULL)
 		prepare_expressions(so);
 	needs_protection = dist != NULL && table->element_has_user_code;
-	if (origin == FROM_INDEX && dist != NULL && !needs_protection &&
-		(!so->type->is_array || so->cutoff != NULL))
+	if (origin == FROM_INDEX && dist != NULL && !needs_protection && so->cutoff != NULL)
 		return compute_distance(so, dist);
 	if (origin != FROM_INDEX && !predicate_accepts(so))
 		return ROW_FAILS_PREDICATE;
@@ -369,15 +367,22 @@ is_on_visible_page(VectorScan *so, const ItemPointerData *tid)
 }
 
 bool
-rows_test(VectorScan *so, const ItemPointerData *tid, bool is_visible)
+rows_have_conditions(const VectorScan *so)
+{
+	return open_conditions(so, FROM_INDEX) != NULL ||
+		   (so->table->tests_filter && so->nodes.node->qual != NULL);
+}
+
+bool
+rows_test(VectorScan *so, RowPlace place, const ItemPointerData *tid)
 {
 	RowVerdict verdict;
 
-	if (open_conditions(so, FROM_INDEX) == NULL &&
-		(!so->table->tests_filter || so->nodes.node->qual == NULL) &&
-		(is_visible || is_on_visible_page(so, tid)))
+	if (results_exclude(&so->results, tid))
+		return false;
+	if (!rows_have_conditions(so) && is_on_visible_page(so, tid))
 		return true;
-	if (!fetch_row(so, so->results.place, tid))
+	if (!fetch_row(so, place, tid))
 		return false;
 	verdict = examine_row(so, FROM_INDEX, NULL);
 	ExecClearTuple(so->table->slot);
@@ -394,7 +399,8 @@ rows_may_cut_off(VectorScan *so, const ItemPointerData *tid)
 
 	if (!cutoff_guard(so->cutoff, &guard))
 		return true;
-	if (!ItemPointerIsValid(tid) || !fetch_row(so, (RowPlace){NODE_NONE}, tid))
+	if (!ItemPointerIsValid(tid) || results_exclude(&so->results, tid) ||
+		!fetch_row(so, (RowPlace){NODE_NONE}, tid))
 		return false;
 	/* the guard is the start of the filter, so it evaluates nothing that examine_row() did not */
 	may = examine_row(so, FROM_INDEX, NULL) == ROW_FAILS_FILTER && node_accepts(so, guard);
@@ -411,7 +417,7 @@ rerank_row(VectorScan *so, RowOrigin origin, NodeId element, RowPlace place,
 	double dist;
 
 	/* the rows of an element may be in the set only in part */
-	if (so->results.set != NULL && !rowset_has(so->results.set, tid))
+	if (results_exclude(&so->results, tid))
 		return false;
 	so->counters.table_rows++;
 	if (!fetch_row(so, place, tid))
@@ -419,13 +425,10 @@ rerank_row(VectorScan *so, RowOrigin origin, NodeId element, RowPlace place,
 	verdict = examine_row(so, origin, &dist);
 	ExecClearTuple(so->table->slot);
 	if (verdict == ROW_PASSES)
-		results_add(&so->results, element, dist, tid, NODE_NONE)->is_visible = true;
+		results_add(&so->results, element, dist, tid, NODE_NONE)->is_tested = so->cutoff == NULL;
 	else if (verdict == ROW_FAILS_CONDITIONS || verdict == ROW_FAILS_FILTER)
 	{
-		/* the strategy learns from it, as from a result that is taken and fails */
-		so->results.ntaken++;
-		so->counters.returned++;
-		results_note_failed(&so->results);
+		scan_reject(so);
 		if (origin == FROM_INDEX)
 			internals_count_removed(so, verdict == ROW_FAILS_FILTER, verdict != ROW_FAILS_FILTER);
 	}
@@ -461,10 +464,18 @@ void
 rows_rerank_set(VectorScan *so, const RowSet *rows)
 {
 	RowCursor cursor = {0};
-	ItemPointerData tid;
+	ItemPointerData tids[RERANK_BATCH];
+	int n;
 
-	while (rowset_next(rows, &cursor, &tid))
-		rerank_row(so, FROM_SET, NODE_NONE, (RowPlace){NODE_NONE}, &tid);
+	while ((n = rowset_read(rows, &cursor, tids, RERANK_BATCH)) > 0)
+	{
+		for (int i = 0; i < n; i++)
+			internals_prefetch_row(so, &tids[i]);
+		for (int i = 0; i < n; i++)
+			internals_prefetch_tuple(so, &tids[i]);
+		for (int i = 0; i < n; i++)
+			rerank_row(so, FROM_SET, NODE_NONE, (RowPlace){NODE_NONE}, &tids[i]);
+	}
 }
 
 /* A sequential scan of the table. */
@@ -584,23 +595,17 @@ rows_sort_table(VectorScan *so, double after, int left_out)
 	}
 }
 
-/* RowFilter.collect: reads the table and returns the rows that pass. */
-static RowSet *
-collect_passing_rows(RowFilter *filter, IndexScanDesc desc)
+/* RowFilter.collect: reads the table. */
+static bool
+collect_passing_rows(RowFilter *filter, IndexScanDesc desc, double most)
 {
-	VectorScan *so = desc->opaque;
-	RowSet *rows = rowset_create(so->scan_cxt);
 	TableCursor cursor = {0};
 	ItemPointerData tid;
 	RowVerdict verdict;
 
-	while (next_passing_row(so, &cursor, &tid, &verdict, NULL))
-	{
-		OffsetNumber offset = ItemPointerGetOffsetNumber(&tid);
-
-		rowset_add(rows, cursor.block, &offset, 1, false);
-	}
-	return rows;
+	while (next_passing_row(desc->opaque, &cursor, &tid, &verdict, NULL))
+		rowset_add(filter->rows, &tid);
+	return true;
 }
 
 RowFilter *
@@ -613,6 +618,8 @@ rows_create_filter(VectorScan *so)
 		return NULL;
 	filter = MemoryContextAllocZero(so->scan_cxt, sizeof(RowFilter));
 	filter->collect = collect_passing_rows;
+	filter->origin = SET_FROM_TABLE;
+	filter->rows = rowset_create(so->scan_cxt);
 	filter->expected = so->nodes.node->plan->plan_rows;
 	filter->collect_cost = RelationGetNumberOfBlocks(heap) * COST_OF_TABLE_PAGE +
 						   Max(heap->rd_rel->reltuples, so->nrows) * COST_OF_TABLE_ROW;

@@ -12,12 +12,12 @@
 extern void rows_open(VectorScan *so);
 /* Returns true if the scan evaluates the whole filter of its plan node, which is not volatile. */
 extern bool rows_test_whole_filter(const VectorScan *so);
+/* Returns true if rows_test() evaluates conditions, for which it reads the row. */
+extern bool rows_have_conditions(const VectorScan *so);
 /*
- * Returns true if the row from results_next_row() is visible, and passes what the scan evaluates of
- * the filter.
- * `is_visible`: the row is known to be visible.
+ * Returns true if a row of the index is visible, and passes what the scan evaluates of the filter.
  */
-extern bool rows_test(VectorScan *so, const ItemPointerData *tid, bool is_visible);
+extern bool rows_test(VectorScan *so, RowPlace place, const ItemPointerData *tid);
 /* Returns true if so->cutoff may end the scan at this row, because the row is not hidden. */
 extern bool rows_may_cut_off(VectorScan *so, const ItemPointerData *tid);
 /* Returns true if the scan can read all rows of the table, and the user's limits allow it. */

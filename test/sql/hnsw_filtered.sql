@@ -121,12 +121,12 @@ BEGIN
 	RETURN QUERY SELECT plan->>'Strategy', (plan->>'Lossy Heap Blocks')::int > 0,
 		(plan->>'Rows Removed by Index Recheck')::int > 0;
 END $$;
-SELECT *
-	FROM numbers('SELECT id FROM wide WHERE g = 1 ORDER BY v <-> ''[500, 400, 300]'' LIMIT 1000');
+SELECT * FROM numbers('SELECT id FROM wide WHERE g = 1 OR g < -1
+	ORDER BY v <-> ''[500, 400, 300]'' LIMIT 1000');
 WITH all_rows AS MATERIALIZED (SELECT v <-> '[500, 400, 300]' AS d FROM wide WHERE g = 1)
 SELECT array_agg(d) = (SELECT array_agg(d)
 	FROM (SELECT d FROM all_rows ORDER BY d LIMIT 1000) s) AS exact
-	FROM (SELECT v <-> '[500, 400, 300]' AS d FROM wide WHERE g = 1
+	FROM (SELECT v <-> '[500, 400, 300]' AS d FROM wide WHERE g = 1 OR g < -1
 		ORDER BY v <-> '[500, 400, 300]' LIMIT 1000) s;
 RESET work_mem;
 

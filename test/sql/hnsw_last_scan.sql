@@ -29,7 +29,7 @@ SELECT strategy, table_rows FROM hnsw_last_scan();
 SET hnsw.max_scan_tuples = 1999;
 SELECT count(*)
 	FROM (SELECT id FROM t WHERE id % 100 = 0 ORDER BY v <-> test_vector(-1, 32) LIMIT 10) s;
-SELECT strategy, rounds > 1 AS rounds, returned > 100 AS returned, reranked >= returned AS reranked
+SELECT strategy, rounds > 1 AS rounds, returned > 100 AS returned, reranked < 30 AS reranked
 	FROM hnsw_last_scan();
 RESET hnsw.max_scan_tuples;
 -- each search of a nested loop is a scan of its own

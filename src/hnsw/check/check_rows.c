@@ -120,7 +120,7 @@ check_map(GraphCheck *check)
 		CHECK_FOR_INTERRUPTS();
 		if (!check_was_on(check, row->node, PAGE_ELEMENT) || !rowmap_covers(&row->tid))
 			continue;
-		node = rowmap_find(&check->common->reader, &cursor, &row->tid);
+		rowmap_find(&check->common->reader, &cursor, &row->tid, 1, &node);
 		if (node == row->node)
 			check->common->counts.mapped++;
 		else if (node_has_row(check, row, NULL) > 0 && check_complete(check, copy->slot))

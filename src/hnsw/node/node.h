@@ -277,11 +277,12 @@ typedef struct MapCursor
 } MapCursor;
 
 /*
- * Returns the entry of a row, or NODE_NONE if it has none. An entry is a hint: it counts only if
- * the node is live and the row is the node's own or one of its duplicates. The caller holds no page
- * lock.
+ * Sets nodes[i] to the entry of row tids[i], or NODE_NONE if it has none. An entry is a hint: it
+ * counts only if the node is live and the row is the node's own or one of its duplicates. The
+ * caller holds no page lock.
  */
-extern NodeId rowmap_find(PageReader *reader, MapCursor *cursor, const ItemPointerData *tid);
+extern void rowmap_find(PageReader *reader, MapCursor *cursor, const ItemPointerData *tids, int n,
+						NodeId *nodes);
 
 /* Returns the number of inner pages between the root and a leaf of the row map. */
 static inline int

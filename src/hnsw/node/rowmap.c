@@ -59,20 +59,18 @@ map_kind(int level)
 	return level == 0 ? PAGE_MAP_LEAF : PAGE_MAP_INNER;
 }
 
-/* Returns a word of a page. */
+/* Returns a word of a page, to which it moves the view. */
 static uint32
-read_word(PageReader *reader, BlockNumber block, PageKind kind, uint32 word)
+read_word(PageReader *reader, PageView *view, BlockNumber block, PageKind kind, uint32 word)
 {
-	PageView view = {0};
 	const uint32 *at;
 	uint32 value;
 
 	do
 	{
-		at = &map_words(view_page(reader, &view, block, kind))[word];
+		at = &map_words(view_page(reader, view, block, kind))[word];
 		value = *(const volatile uint32 *) at;
-	} while (!view_confirms(reader, &view, &value, at, sizeof(value)));
-	view_close(reader, &view);
+	} while (!view_confirms(reader, view, &value, at, sizeof(value)));
 	return value;
 }
 
@@ -125,8 +123,10 @@ find_leaf(PageReader *reader, const BlockNumber *roots, uint32 leaf, Buffer meta
 	{
 		BlockNumber parent = block;
 		uint32 word = map_inner_word(leaf, level);
+		PageView view = {0};
 
-		block = read_word(reader, parent, PAGE_MAP_INNER, word);
+		block = read_word(reader, &view, parent, PAGE_MAP_INNER, word);
+		view_close(reader, &view);
 		if (block == 0 && BufferIsValid(meta_buffer))
 			block = add_page(reader, meta_buffer, parent, word, level - 1, wal);
 	}
@@ -159,19 +159,39 @@ rowmap_set(PageReader *reader, const ItemPointerData *tid, NodeId node, bool wal
 	page_unlock(buffer);
 }
 
-NodeId
-rowmap_find(PageReader *reader, MapCursor *cursor, const ItemPointerData *tid)
+/* Returns the block of the leaf for a row, or 0 if there is none. */
+static BlockNumber
+leaf_of(PageReader *reader, MapCursor *cursor, const ItemPointerData *tid)
 {
 	const IndexState *state = reader->state;
 	BlockNumber *block;
 
 	Assert(!page_lock_is_held());
 	if (!rowmap_covers(tid))
-		return NODE_NONE;
+		return 0;
 	if (cursor->range != map_range(tid))
 		*cursor = (MapCursor){map_range(tid)};
 	block = &cursor->leaves[map_part(tid)];
 	if (*block == 0)
 		*block = find_leaf(reader, state->map_roots, map_leaf(tid), InvalidBuffer, false);
-	return *block != 0 ? read_word(reader, *block, PAGE_MAP_LEAF, map_word(tid)) : NODE_NONE;
+	return *block;
+}
+
+void
+rowmap_find(PageReader *reader, MapCursor *cursor, const ItemPointerData *tids, int n,
+			NodeId *nodes)
+{
+	PageView view = {0};
+
+	/* `nodes` first has the leaves, whose words are all prefetched before one is read */
+	for (int i = 0; i < n; i++)
+		if ((nodes[i] = leaf_of(reader, cursor, &tids[i])) != 0)
+			reader_prefetch(reader, nodes[i],
+							PAGE_STREAM_START + map_word(&tids[i]) * sizeof(uint32),
+							sizeof(uint32));
+	for (int i = 0; i < n; i++)
+		nodes[i] = nodes[i] != 0
+					   ? read_word(reader, &view, nodes[i], PAGE_MAP_LEAF, map_word(&tids[i]))
+					   : NODE_NONE;
+	view_close(reader, &view);
 }

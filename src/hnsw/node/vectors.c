@@ -74,7 +74,7 @@ vectors_rerank(PageReader *reader, const CodeQuery *query, ElementRef *elements,
 	/* start reading all vectors, from disk and into the CPU's cache */
 	for (int i = 0; i < n; i++)
 	{
-		uint64 end = elements[i].vector + size;
+		uint64 end = elements[i].valid ? elements[i].vector + size : 0;
 		uint32 part;
 
 		for (uint64 position = elements[i].vector; position < end; position += part)
@@ -88,6 +88,8 @@ vectors_rerank(PageReader *reader, const CodeQuery *query, ElementRef *elements,
 	}
 	for (int i = 0; i < n; i++)
 	{
+		if (!elements[i].valid)
+			continue;
 		vector_read(reader, elements[i].vector, scratch);
 		elements[i].dist = code_exact_distance(query, scratch);
 	}

@@ -17,6 +17,9 @@
 #include "scan/executor_internals.h"
 #include "scan/table_rows.h"
 
+/* Rows are tested before they are re-ranked if at most this fraction of them passes. */
+#define TEST_FIRST_SELECTIVITY 0.6
+
 /* Returns true if the scan searches the graph of a key. */
 static bool
 is_key_wanted(const VectorScan *so, NodeId key)
@@ -50,17 +53,50 @@ is_row_expected(const VectorScan *so, const Candidate *candidate)
 		   candidate - so->queue.candidates < so->order.first + (double) so->order.nreturned;
 }
 
-/* Re-ranks n elements by their rows in the table, and adds these to the results. */
-static void
-rerank_in_table(VectorScan *so, const Candidate *candidates, const ElementRef *refs, int n)
+/* The result of a test before re-ranking. */
+typedef enum EarlyTest
 {
+	NOT_TESTED,
+	PASSED,
+	REJECTED,
+} EarlyTest;
+
+/*
+ * Tests the elements that have a single row against the set and, if `in_table` is set, in the
+ * table. Makes those that fail invalid.
+ */
+static void
+test_rows(VectorScan *so, const Candidate *candidates, ElementRef *refs, int n, bool in_table,
+		  EarlyTest *tests)
+{
+	int open[RERANK_BATCH];
+	int nopen = 0;
+
 	for (int i = 0; i < n; i++)
-		if (refs[i].valid && ItemPointerIsValid(&refs[i].row.heap_tid))
-			internals_prefetch_row(so, &refs[i].row.heap_tid);
+	{
+		const NodeRow *row = &refs[i].row;
+
+		if (!refs[i].valid || row->duplicates != NODE_NONE || !ItemPointerIsValid(&row->heap_tid))
+			continue;
+		if (results_exclude(&so->results, &row->heap_tid))
+			tests[i] = REJECTED;
+		else if (in_table)
+		{
+			internals_prefetch_row(so, &row->heap_tid);
+			open[nopen++] = i;
+		}
+	}
+	for (int k = 0; k < nopen; k++)
+		internals_prefetch_tuple(so, &refs[open[k]].row.heap_tid);
+	for (int k = 0; k < nopen; k++)
+	{
+		int i = open[k];
+
+		tests[i] = rows_test(so, (RowPlace){candidates[i].node}, &refs[i].row.heap_tid) ? PASSED
+																						: REJECTED;
+	}
 	for (int i = 0; i < n; i++)
-		if (refs[i].valid)
-			rows_rerank_element(so, candidates[i].node, &refs[i].row.heap_tid,
-								refs[i].row.duplicates);
+		refs[i].valid &= tests[i] != REJECTED;
 }
 
 void
@@ -69,7 +105,9 @@ rerank_candidates(VectorScan *so, const Candidate *candidates, int n)
 	GraphSource *graph = graph_source(so);
 	bool has_vectors = so->query.given && so->state->vector_quantizer != NULL;
 	bool is_rounded = has_vectors && scan_vectors_are_rounded(so);
+	bool in_table = has_vectors && scan_reranks_in_table(so);
 	ElementRef refs[RERANK_BATCH];
+	EarlyTest tests[RERANK_BATCH] = {NOT_TESTED};
 
 	page_store_elements(&graph->pages->reader,
 						so->query.given && !has_vectors ? graph->by_code : NULL, candidates, n,
@@ -84,21 +122,34 @@ rerank_candidates(VectorScan *so, const Candidate *candidates, int n)
 			(so->quals != NULL && !included_quals_pass(so->quals, refs[i].row.included)))
 			ItemPointerSetInvalid(&refs[i].row.heap_tid);
 	}
-	if (has_vectors && scan_reranks_in_table(so))
-	{
-		rerank_in_table(so, candidates, refs, n);
-		return;
-	}
-	if (has_vectors)
+	/* a cutoff needs the distances of rows that fail */
+	if (so->cutoff == NULL)
+		test_rows(so, candidates, refs, n,
+				  !in_table && rows_have_conditions(so) &&
+					  scan_observed_selectivity(so, false) < TEST_FIRST_SELECTIVITY,
+				  tests);
+	for (int i = 0; i < n && in_table; i++)
+		if (refs[i].valid && ItemPointerIsValid(&refs[i].row.heap_tid))
+			internals_prefetch_row(so, &refs[i].row.heap_tid);
+	if (has_vectors && !in_table)
 		vectors_rerank(&graph->pages->reader, so->query.by_vector, refs, n, graph->vector_copy);
 	for (int i = 0; i < n; i++)
-		if (refs[i].valid)
+		if (tests[i] == REJECTED)
+		{
+			scan_reject(so);
+			so->counters.reranked--;
+		}
+		else if (refs[i].valid && in_table)
+			rows_rerank_element(so, candidates[i].node, &refs[i].row.heap_tid,
+								refs[i].row.duplicates);
+		else if (refs[i].valid)
 		{
 			double dist = is_rounded ? scan_least_dist(so, refs[i].dist) : refs[i].dist;
 			ScanResult *result = results_add(&so->results, candidates[i].node, dist,
 											 &refs[i].row.heap_tid, refs[i].row.duplicates);
 
 			result->is_bound = is_rounded;
+			result->is_tested = tests[i] == PASSED;
 			if (ItemPointerIsValid(&result->heap_tid) && is_row_expected(so, &candidates[i]))
 				internals_prefetch_row(so, &result->heap_tid);
 		}

@@ -15,7 +15,7 @@
 #include "miscadmin.h"
 #include "scan/table_rows.h"
 
-/* Elements that are fetched from memory together, while the batch before is estimated. */
+/* Elements that are fetched from memory together. */
 #define BATCH 64
 
 typedef struct RowBatch
@@ -36,17 +36,9 @@ typedef struct SharedElement
 typedef struct SetScan
 {
 	VectorScan *so;
-	RowBatch batches[2];
-	int filling;            /* which batch is being filled; the other one is being fetched */
-	StringInfoData shared;  /* SharedElement */
-	StringInfoData missing; /* TIDs of rows for which no element is known to have them */
+	StringInfoData shared; /* SharedElement */
+	RowSet *missing;       /* rows for which no element is known to have them */
 } SetScan;
-
-static void
-add_missing(SetScan *set, const ItemPointerData *tid)
-{
-	appendBinaryStringInfo(&set->missing, (const char *) tid, sizeof(ItemPointerData));
-}
 
 /* Estimates the distances of a batch that has been fetched. */
 static void
@@ -65,7 +57,8 @@ estimate_batch(SetScan *set, RowBatch *batch)
 	{
 		bool is_live = found[i].node != NODE_NONE && !(found[i].flags & CANDIDATE_DEAD);
 		bool is_killed = is_live && scan_unmark(so, &rows[i].heap_tid);
-		bool is_own = is_live && ItemPointerCompare(&rows[i].heap_tid, &batch->tids[i]) == 0;
+		bool is_own =
+			is_live && memcmp(&rows[i].heap_tid, &batch->tids[i], sizeof(ItemPointerData)) == 0;
 
 		if (is_live && rows[i].duplicates != NODE_NONE)
 		{
@@ -76,52 +69,46 @@ estimate_batch(SetScan *set, RowBatch *batch)
 		else if (is_own && !is_killed)
 			out[nout++] = found[i];
 		if (!is_own)
-			add_missing(set, &batch->tids[i]);
+			rowset_add(set->missing, &batch->tids[i]);
 	}
 	queue_added(&so->queue, nout);
 	so->counters.nodes += batch->n;
-	batch->n = 0;
 }
 
-/* Starts fetching the batch that has been filled, and estimates the one before. */
+/* Finds the elements of a batch of rows, and starts to fetch them. Removes the rows without one. */
 static void
-next_batch(SetScan *set)
+fetch_batch(SetScan *set, MapCursor *map, RowBatch *batch)
 {
-	RowBatch *filled = &set->batches[set->filling];
+	PageStore *pages = graph_source(set->so)->pages;
+	int n = 0;
 
-	page_store_fetch(&graph_source(set->so)->pages->store, filled->nodes, filled->n);
-	set->filling = 1 - set->filling;
-	if (set->batches[set->filling].n > 0)
-		estimate_batch(set, &set->batches[set->filling]);
+	rowmap_find(&pages->reader, map, batch->tids, batch->n, batch->nodes);
+	for (int i = 0; i < batch->n; i++)
+		if (batch->nodes[i] == NODE_NONE)
+			rowset_add(set->missing, &batch->tids[i]);
+		else
+		{
+			batch->nodes[n] = batch->nodes[i];
+			batch->tids[n++] = batch->tids[i];
+		}
+	batch->n = n;
+	page_store_fetch(&pages->store, batch->nodes, n);
 }
 
 /* Looks up and estimates all rows of the set. */
 static void
 estimate_set(SetScan *set, const RowSet *rows)
 {
-	PageReader *reader = &graph_source(set->so)->pages->reader;
 	MapCursor map = {0};
 	RowCursor cursor = {0};
-	ItemPointerData tid;
+	RowBatch batch;
 
-	while (rowset_next(rows, &cursor, &tid))
+	while ((batch.n = rowset_read(rows, &cursor, batch.tids, BATCH)) > 0)
 	{
-		RowBatch *batch = &set->batches[set->filling];
-		NodeId node = rowmap_find(reader, &map, &tid);
-
 		CHECK_FOR_INTERRUPTS();
-		if (node == NODE_NONE)
-		{
-			add_missing(set, &tid);
-			continue;
-		}
-		batch->nodes[batch->n] = node;
-		batch->tids[batch->n++] = tid;
-		if (batch->n == BATCH)
-			next_batch(set);
+		fetch_batch(set, &map, &batch);
+		estimate_batch(set, &batch);
 	}
-	next_batch(set);
-	next_batch(set);
 }
 
 static int
@@ -135,7 +122,7 @@ shared_compare(const void *a, const void *b)
 
 /* Adds each element with duplicates once to the candidates, and removes its rows from `missing`. */
 static void
-add_shared(SetScan *set, RowSet *missing)
+add_shared(SetScan *set)
 {
 	VectorScan *so = set->so;
 	GraphSource *graph = graph_source(so);
@@ -157,7 +144,7 @@ add_shared(SetScan *set, RowSet *missing)
 		*queue_reserve(&so->queue, 1) = shared[i].candidate;
 		queue_added(&so->queue, 1);
 		if (ItemPointerIsValid(&shared[i].own_tid))
-			rowset_remove(missing, &shared[i].own_tid);
+			rowset_remove(set->missing, &shared[i].own_tid);
 		while (cursor.list != NODE_NONE)
 		{
 			int nrows = duplicates_next(&graph->pages->reader, &cursor, graph->tids, NULL);
@@ -166,7 +153,7 @@ add_shared(SetScan *set, RowSet *missing)
 			{
 				ItemPointerData tid = tid_unmarked(&graph->tids[k]);
 
-				rowset_remove(missing, &tid);
+				rowset_remove(set->missing, &tid);
 			}
 		}
 	}
@@ -177,18 +164,15 @@ lookup_set(VectorScan *so)
 {
 	MemoryContext old;
 	SetScan *set;
-	RowSet *missing;
 
 	Assert(so->results.set != NULL && so->query.given);
 	old = MemoryContextSwitchTo(so->scan_cxt);
 	set = palloc0(sizeof(SetScan));
 	set->so = so;
 	initStringInfo(&set->shared);
-	initStringInfo(&set->missing);
+	set->missing = rowset_create(so->scan_cxt);
 	estimate_set(set, so->results.set);
-	missing = rowset_from_tids(so->scan_cxt, (ItemPointerData *) set->missing.data,
-							   set->missing.len / sizeof(ItemPointerData));
-	add_shared(set, missing);
-	rows_rerank_set(so, missing);
+	add_shared(set);
+	rows_rerank_set(so, set->missing);
 	MemoryContextSwitchTo(old);
 }

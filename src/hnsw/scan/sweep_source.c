@@ -37,8 +37,7 @@ read_slot(const VectorScan *so, NodeId node, Slot *slot, Candidate *out)
 	/* an element with duplicates may have other rows */
 	if ((uniform && so->quals != NULL &&
 		 !included_quals_pass(so->quals, slot_included(layout, slot))) ||
-		(single && (scan_unmark(so, &tid) ||
-					(so->results.set != NULL && !rowset_has(so->results.set, &tid)))))
+		(single && (scan_unmark(so, &tid) || results_exclude(&so->results, &tid))))
 		return false;
 	if (so->query.given)
 		dist = code_distance(graph_source(so)->by_code, slot_code(layout, slot), NULL);

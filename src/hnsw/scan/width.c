@@ -10,6 +10,14 @@
 /* Number of candidates that a search looks for, per wanted row. */
 #define WIDTH_PER_ROW 1.15
 
+/*
+ * With coarse codes, a filter that 1 / r of the rows pass multiplies ef_search by r to this power.
+ */
+#define COARSE_EXPONENT 0.75
+
+/* Maximum factor for ef_search if the rows that pass are far from the query. */
+#define MAX_FAR_FACTOR 3
+
 /* Below a score node, ef_search is at least half the square root of the rows, up to this. */
 #define MAX_SCORE_WIDTH 500
 
@@ -23,28 +31,30 @@ search_cost(int m, double width, double rows)
 }
 
 double
-search_width(int ef_search, double wanted, double selectivity, double planned)
+search_width(double ef_search, double wanted, double selectivity)
 {
-	double width = WIDTH_PER_ROW * wanted;
-
-	Assert(selectivity > 0 && selectivity <= 1 && planned >= 0 && planned <= 1);
-	return (width + Max(ef_search - width, 0) * sqrt(Max(planned, selectivity))) / selectivity;
+	Assert(selectivity > 0 && selectivity <= 1);
+	return Max(ef_search, WIDTH_PER_ROW * wanted) + (wanted / selectivity - wanted);
 }
 
 double
 scan_width(const VectorScan *so, double wanted, double selectivity)
 {
-	double planned = scan_planned_selectivity(so);
-	int ef_search = so->settings.width;
+	double ef_search = so->settings.width;
 
 	/* in a large graph, the default width misses too many of the rows with the best scores */
 	if (so->nodes.score != NULL)
 		ef_search = Max(ef_search, (int) Min(sqrt(so->nrows) / 2, MAX_SCORE_WIDTH));
 	/*
+	 * if fewer rows pass here than on average, they lie at the edge of the search, where it misses
+	 * most
+	 */
+	ef_search *= Min(sqrt(Max(scan_planned_selectivity(so) / selectivity, 1)), MAX_FAR_FACTOR);
+	/*
 	 * A wide search misses fewer nodes of the graph, but the errors of coarse codes remain. So the
 	 * width has to grow faster with the number of rows that do not pass.
 	 */
 	if (so->state->shape.spec.bits < CODE_FINE_BITS)
-		planned = sqrt(Max(planned, selectivity));
-	return search_width(ef_search, wanted, selectivity, planned);
+		ef_search /= pow(selectivity, COARSE_EXPONENT);
+	return search_width(ef_search, wanted, selectivity);
 }

@@ -4,10 +4,10 @@
  *
  * The node scans one of this extension's indexes and gives the scan a RowFilter (scan/filter.h).
  * When the scan asks for it, the child node builds its bitmap, as for a bitmap heap scan, and the
- * bitmap is copied to a set of rows. From then on the scan returns only rows of that set. Before
- * that, or if the bitmap is lossy, the scan checks the bitmap's conditions on each row. As with an
- * index scan, only rows that are visible to the snapshot are returned, and the executor applies the
- * rest of the filter.
+ * bitmap is copied to a set of rows. A single btree is read directly instead. From then on the scan
+ * returns only rows of that set. Before that, or if the bitmap is lossy, the scan checks the
+ * bitmap's conditions on each row. As with an index scan, only rows that are visible to the
+ * snapshot are returned, and the executor applies the rest of the filter.
  *
  * A rescan restarts the index scan. The bitmap is built again only if the child's parameters have
  * changed. Backward scans and mark/restore are not supported.
@@ -23,9 +23,11 @@
 #include "access/tableam.h"
 #include "am/am.h"
 #include "index/column/element.h"
+#include "catalog/pg_am_d.h"
 #include "commands/explain.h"
 #include "compat.h"
 #include "executor/executor.h"
+#include "executor/instrument.h"
 #include "miscadmin.h"
 #include "nodes/makefuncs.h"
 #include "nodes/nodeFuncs.h"
@@ -52,7 +54,8 @@ typedef struct FilteredScanState
 	IndexScanDesc scan; /* NULL until the first row is asked for */
 	bool started;       /* the scan has been started since the last rescan */
 	MemoryContext set_cxt;
-	RowFilter filter; /* filter.rows is NULL until the bitmap has been built */
+	RowFilter filter;    /* filter.rows is NULL until a scan starts with the present parameters */
+	IndexScanDesc btree; /* for SET_FROM_BTREE; NULL until it is read */
 	/* Totals of all bitmaps, for EXPLAIN. */
 	double rows;
 	int64 lossy; /* blocks for which a bitmap does not have the individual rows */
@@ -64,7 +67,7 @@ static TupleTableSlot *filtered_exec(CustomScanState *css);
 static void filtered_end(CustomScanState *css);
 static void filtered_rescan(CustomScanState *css);
 static void filtered_explain(CustomScanState *css, List *ancestors, ExplainState *es);
-static RowSet *make_bitmap(RowFilter *filter, IndexScanDesc scan);
+static bool collect_rows(RowFilter *filter, IndexScanDesc scan, double most);
 
 const CustomScanMethods filtered_scan_methods = {
 	.CustomName = "HNSW Filtered Scan",
@@ -156,6 +159,14 @@ init_order(FilteredScanState *node)
 	node->query = ExecInitExpr((Expr *) lsecond(distance->args), &node->css.ss.ps);
 }
 
+/* Returns true if a bitmap is the result of one scan of a btree. */
+static bool
+is_btree_scan(const PlanState *child)
+{
+	return IsA(child, BitmapIndexScanState) &&
+		   ((const BitmapIndexScanState *) child)->biss_RelationDesc->rd_rel->relam == BTREE_AM_OID;
+}
+
 static void
 filtered_begin(CustomScanState *css, EState *estate, int eflags)
 {
@@ -173,35 +184,47 @@ filtered_begin(CustomScanState *css, EState *estate, int eflags)
 		index_open(index_of(plan), exec_rt_fetch(plan->scan.scanrelid, estate)->rellockmode);
 	init_order(node);
 	node->filter.node = &css->ss.ps;
-	node->filter.collect = make_bitmap;
+	node->filter.collect = collect_rows;
+	node->filter.origin =
+		is_btree_scan(linitial(css->custom_ps)) ? SET_FROM_BTREE : SET_FROM_BITMAP;
 	node->filter.expected = bitmap->plan_rows;
 	node->filter.collect_cost = bitmap->total_cost / Max(cpu_tuple_cost, DBL_MIN);
 	node->set_cxt =
 		AllocSetContextCreate(CurrentMemoryContext, "hnsw filtered scan", ALLOCSET_DEFAULT_SIZES);
 }
 
-/* Copies a bitmap to a set of rows in node->set_cxt. */
-static RowSet *
-read_bitmap(FilteredScanState *node, TIDBitmap *bitmap)
+/*
+ * Reads the btree with the child's keys, until the set has more than `most` rows. Returns true at
+ * the end. Unlike the child's bitmap, this can pause, is never lossy, and needs no sort.
+ */
+static bool
+read_btree(FilteredScanState *node, BitmapIndexScanState *child, double most)
 {
-	RowSet *rows = rowset_create(node->set_cxt);
-	OffsetNumber offsets[TBM_MAX_ROWS];
-	BitmapPages pages;
+	PlanState *plan = &child->ss.ps;
+	RowSet *rows = node->filter.rows;
+	int64 before = rows->nrows;
+	ItemPointer tid;
 
-	BITMAP_BEGIN(&pages, bitmap);
-	while (BITMAP_NEXT(&pages))
+	if (before == 0)
 	{
-		int n = BITMAP_ROWS(&pages, offsets);
-
-		rowset_add(rows, BITMAP_BLOCK(&pages), offsets, n, BITMAP_RECHECK(&pages));
-		if (n < 0)
-			node->lossy++;
-		else
-			node->rows += n;
-		CHECK_FOR_INTERRUPTS();
+		/* computes the keys */
+		ExecReScan(plan);
+		if (node->btree == NULL)
+			node->btree = INDEX_BEGINSCAN(&node->css.ss, child->biss_RelationDesc,
+										  plan->state->es_snapshot, child->biss_NumScanKeys, 0);
+		index_rescan(node->btree, child->biss_ScanKeys, child->biss_NumScanKeys, NULL, 0);
 	}
-	BITMAP_END(&pages);
-	return rows;
+	if (plan->instrument != NULL)
+		InstrStartNode(plan->instrument);
+	while (rows->nrows <= most &&
+		   (tid = index_getnext_tid(node->btree, ForwardScanDirection)) != NULL)
+		rowset_add(rows, tid);
+	if (plan->instrument != NULL)
+		InstrStopNode(plan->instrument, (double) (rows->nrows - before));
+	if (rows->nrows > most)
+		return false;
+	node->rows += (double) rows->nrows;
+	return true;
 }
 
 /*
@@ -220,25 +243,53 @@ keep_memory(void)
 	done = true;
 }
 
-/* RowFilter.collect: lets the child build its bitmap and returns its rows. */
-static RowSet *
-make_bitmap(RowFilter *filter, IndexScanDesc scan)
+/* Lets the child build its bitmap, and copies that to the set. */
+static void
+read_bitmap(FilteredScanState *node, PlanState *child)
 {
-	FilteredScanState *node =
-		(FilteredScanState *) ((char *) filter - offsetof(FilteredScanState, filter));
-	MemoryContext old = MemoryContextSwitchTo(node->css.ss.ps.state->es_query_cxt);
-	Node *bitmap;
-	RowSet *rows;
+	Node *bitmap = MultiExecProcNode(child);
+	OffsetNumber offsets[TBM_MAX_ROWS];
+	BitmapPages pages;
 
-	Assert(filter->rows == NULL);
-	keep_memory();
-	bitmap = MultiExecProcNode(linitial(node->css.custom_ps));
 	if (bitmap == NULL || !IsA(bitmap, TIDBitmap))
 		elog(ERROR, "unrecognized result from subplan");
-	rows = read_bitmap(node, (TIDBitmap *) bitmap);
+	BITMAP_BEGIN(&pages, (TIDBitmap *) bitmap);
+	while (BITMAP_NEXT(&pages))
+	{
+		int n = BITMAP_ROWS(&pages, offsets);
+		bool is_lossy = n < 0;
+
+		for (int i = 0; i < (is_lossy ? TBM_MAX_ROWS : n); i++)
+		{
+			ItemPointerData tid;
+
+			ItemPointerSet(&tid, BITMAP_BLOCK(&pages), is_lossy ? i + 1 : offsets[i]);
+			rowset_add(node->filter.rows, &tid);
+		}
+		node->filter.rows->recheck |= is_lossy || BITMAP_RECHECK(&pages);
+		node->lossy += is_lossy;
+		node->rows += Max(n, 0);
+		CHECK_FOR_INTERRUPTS();
+	}
+	BITMAP_END(&pages);
 	tbm_free((TIDBitmap *) bitmap);
+}
+
+/* RowFilter.collect */
+static bool
+collect_rows(RowFilter *filter, IndexScanDesc scan, double most)
+{
+	FilteredScanState *node = (FilteredScanState *) filter->node;
+	MemoryContext old = MemoryContextSwitchTo(node->css.ss.ps.state->es_query_cxt);
+	bool is_complete = true;
+
+	keep_memory();
+	if (filter->origin == SET_FROM_BTREE)
+		is_complete = read_btree(node, linitial(node->css.custom_ps), most);
+	else
+		read_bitmap(node, linitial(node->css.custom_ps));
 	MemoryContextSwitchTo(old);
-	return rows;
+	return is_complete;
 }
 
 /* Starts or restarts the index scan, with the current value of the vector to search for. */
@@ -265,6 +316,12 @@ start_scan(FilteredScanState *node)
 	MemoryContextSwitchTo(old);
 	if (node->scan == NULL)
 		node->scan = INDEX_BEGINSCAN(&node->css.ss, node->index, estate->es_snapshot, 0, 1);
+	if (node->filter.rows == NULL)
+	{
+		MemoryContextReset(node->set_cxt);
+		node->filter.rows = rowset_create(node->set_cxt);
+		node->filter.is_complete = false;
+	}
 	scan_set_filter(node->scan, &node->filter);
 	index_rescan(node->scan, NULL, 0, &node->order, 1);
 	node->started = true;
@@ -303,6 +360,8 @@ filtered_end(CustomScanState *css)
 
 	if (css->ss.ss_ScanTupleSlot)
 		ExecClearTuple(css->ss.ss_ScanTupleSlot);
+	if (node->btree)
+		index_endscan(node->btree);
 	ExecEndNode(linitial(css->custom_ps));
 	if (node->scan)
 		index_endscan(node->scan);
@@ -321,8 +380,6 @@ filtered_rescan(CustomScanState *css)
 	/* If the parameters are the same, the bitmap is as well, because the snapshot is. */
 	if (child->chgParam != NULL)
 		node->filter.rows = NULL;
-	if (node->filter.rows == NULL && node->set_cxt)
-		MemoryContextReset(node->set_cxt);
 	node->started = false;
 	ExecScanReScan(&css->ss);
 }

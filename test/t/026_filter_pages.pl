@@ -1,0 +1,108 @@
+# A filtered scan finds a cheap way by itself, whatever the planner expects. For any fraction of
+# passing rows, it reads at most three times the pages of the best forced strategy, plus those of
+# one search without a filter. Its recall is that of a search without a filter.
+use strict;
+use warnings;
+use FindBin;
+use lib $FindBin::RealBin;
+use HnswTest;
+use List::Util qw(min);
+use Test::More;
+
+my $rows = 12000;
+my $node = hnsw_node('filter_pages', 'shared_buffers = 64MB', 'autovacuum = off', 'jit = off');
+
+# Four columns have the same permutation of the row numbers. By their statistics, all rows have a
+# small value in `too_many`, and none in `too_few`. `place` numbers the rows from one side of the
+# space to the other, so that the first ones are far from most queries.
+$node->safe_psql(
+	'postgres', qq{
+	CREATE UNLOGGED TABLE t (known int, too_many int, too_few int, missing int, place int,
+		v vector(16), padding char(900) DEFAULT '');
+	INSERT INTO t (too_many, too_few) SELECT -1, $rows FROM generate_series(1, 100);
+	ANALYZE t (too_many, too_few);
+	TRUNCATE t;
+	INSERT INTO t SELECT n, n, n, n, row_number() OVER (ORDER BY v) - 1, v
+		FROM (SELECT i, i * 7919 % $rows AS n, test_vector(i, 16) AS v
+			FROM generate_series(1, $rows) i OFFSET 0) s ORDER BY hashint4(i);
+	CREATE INDEX ON t (known);
+	CREATE INDEX ON t (too_many);
+	CREATE INDEX ON t (too_few);
+	CREATE INDEX ON t (missing);
+	CREATE INDEX ON t (place);
+	VACUUM ANALYZE t (known, place);
+
+	CREATE FUNCTION search(condition text, q int) RETURNS text LANGUAGE sql RETURN
+		format('SELECT v <-> %L AS d FROM t WHERE %s ORDER BY d LIMIT 10',
+			test_vector(-q, 16), condition);
+	CREATE FUNCTION pages(query text) RETURNS int LANGUAGE plpgsql AS \$\$
+	DECLARE
+		plan json;
+	BEGIN
+		EXECUTE 'EXPLAIN (ANALYZE, BUFFERS, TIMING off, FORMAT json) ' || query INTO plan;
+		RETURN (plan #>> '{0,Plan,Shared Hit Blocks}')::int
+			+ (plan #>> '{0,Plan,Shared Read Blocks}')::int;
+	END \$\$;
+	CREATE FUNCTION recall(condition text, q int) RETURNS float8 LANGUAGE plpgsql AS \$\$
+	DECLARE
+		n int;
+	BEGIN
+		EXECUTE format('WITH passing AS MATERIALIZED (SELECT v <-> %L AS d FROM t WHERE %s)
+			SELECT count(*) FROM (%s) s WHERE d IN (TABLE passing ORDER BY d LIMIT 10)',
+			test_vector(-q, 16), condition, search(condition, q)) INTO n;
+		RETURN n / 10.0;
+	END \$\$;
+});
+
+my $adaptive = 'SET hnswc.filtered_scan = force';
+my $search_only = 'SET hnswc.filtered_scan = off; SET enable_sort = off';
+my $exact = 'SET hnswc.filtered_scan = off; SET enable_indexscan = off';
+my @counts = (0, 4, 12, 40, 120, 360, 1200, 3600, 10000);
+
+# Returns the averages of an expression over some queries q, for each condition c.
+sub averages
+{
+	my ($settings, $expression, $queries, @conditions) = @_;
+	my $list = join(', ', map { "'$_'" } @conditions);
+	return split /\n/, $node->safe_psql(
+		'postgres', qq{
+		LOAD 'hnswc'; $settings;
+		SELECT (SELECT avg($expression)::real FROM generate_series(1, $queries) q)
+			FROM unnest(ARRAY[$list]) c});
+}
+
+# Returns the pages of a search for each count, which replaces N in the condition.
+sub pages
+{
+	my ($settings, $condition) = @_;
+	return averages($settings, 'pages(search(c, q))', 6, map { $condition =~ s/N/$_/gr } @counts);
+}
+
+my @exact = pages($exact, 'known < N');
+foreach my $kind ('hnsw', 'ivfflat')
+{
+	$node->safe_psql('postgres', "CREATE INDEX t_idx ON t USING $kind (v vector_l2_ops)");
+	my ($unfiltered) = averages($search_only, 'pages(search(c, q))', 6, 'true');
+	my @searched = pages($search_only, 'known < N');
+
+	foreach my $condition (
+		'known < N', 'too_many < N', 'too_few < N', 'missing < N',
+		'known < (SELECT N)',
+		'too_few < N OR too_few IS null')
+	{
+		my @pages = pages($adaptive, $condition);
+		# Of a bitmap, no part can be read. Only a search with its tests shows that it is small.
+		my $searches = $condition =~ / OR / ? 2 : 1;
+		cmp_ok($pages[$_], '<=', 3 * min($exact[$_], $searched[$_]) + $searches * $unfiltered,
+				  "$kind, $condition, N = $counts[$_]: $pages[$_] pages; "
+				. "exact $exact[$_], search $searched[$_], no filter $unfiltered")
+			foreach 0 .. $#counts;
+	}
+
+	my @conditions = map { ("missing < $_", "place < $_") } 360, 1200, 3600;
+	my ($plain, @recall) = averages($adaptive, 'recall(c, q)', 40, 'true', @conditions);
+	cmp_ok($recall[$_], '>=', $plain - 0.01, "$kind, $conditions[$_]: recall $recall[$_]")
+		foreach 0 .. $#conditions;
+	$node->safe_psql('postgres', 'DROP INDEX t_idx');
+}
+done_testing();
