@@ -75,8 +75,8 @@ const IndexKind *const kinds_all[] = {&hnsw_kind, &ivfflat_kind, NULL};
  */
 #define COMMON_MEMBERS                                                                            \
 	.type = T_IndexAmRoutine, .amsupport = HNSWC_NPROCS, .amcanorderbyop = true,                  \
-	.amoptionalkey = true, .amsearcharray = true, .amcaninclude = true, AM_BUILDS_IN_PARALLEL,    \
-	.ambuild = hnswbuild, .ambuildempty = hnswbuildempty, .ambuildphasename = hnswbuildphasename, \
+	.amoptionalkey = true, .amsearcharray = true, AM_BUILDS_IN_PARALLEL, .ambuild = hnswbuild,    \
+	.ambuildempty = hnswbuildempty, .ambuildphasename = hnswbuildphasename,                       \
 	.aminsert = hnswinsert, .ambulkdelete = hnswbulkdelete, .amvacuumcleanup = hnswvacuumcleanup, \
 	.amcostestimate = hnswcostestimate, .amvalidate = hnswvalidate, .ambeginscan = hnswbeginscan, \
 	.amrescan = hnswrescan, .amgettuple = hnswgettuple, .amendscan = hnswendscan
@@ -93,6 +93,7 @@ static const IndexAmRoutine hnsw_routine = {
 static const IndexAmRoutine ivfflat_routine = {
 	COMMON_MEMBERS,
 	.amoptions = ivfflatoptions,
+	.amcaninclude = true,
 	.amparallelvacuumoptions = VACUUM_OPTION_PARALLEL_BULKDEL,
 };
 

@@ -31,9 +31,9 @@ STANDARD = {
     **builds_and_searches(SIFT),
     "profile": f"profile {SIFT} hnswc hnswc,ivfflat --seconds 5",
     "pinned": f"search {SIFT} hnswc hnswc,hnswc.optimistic_reads=off --seconds 0.1 --recall 0.95",
-    "filter-fractions": f"search {SIFT} hnswc pgvector hnswc,included hnswc,ivfflat,included "
+    "filter-fractions": f"search {SIFT} hnswc pgvector hnswc,ivfflat hnswc,ivfflat,included "
                         f"{FILTERED} --filter none 0.5 0.1 0.01 0.001",
-    "filter-columns": f"search {DEBIAN} hnswc pgvector hnswc,included {FILTERED} --filter none "
+    "filter-columns": f"search {DEBIAN} hnswc pgvector hnswc,ivfflat {FILTERED} --filter none "
                       "section=query section<>query maintainer=query installed_kb>=76510 "
                       "installed_kb<100",
     "filter-keys": f"search {DEBIAN} hnswc hnswc,keyed {FILTERED} --filter section=query",

@@ -69,12 +69,10 @@ page_extent(const PageLayout *layout, BlockNumber nblocks)
 }
 
 bool
-page_layout_init(PageLayout *layout, uint32 code_size, uint32 vector_size, int m, bool keyed,
-				 uint32 included_size)
+page_layout_init(PageLayout *layout, uint32 code_size, uint32 vector_size, int m, bool keyed)
 {
 	uint32 usable = BLCKSZ - MAXALIGN(SizeOfPageHeaderData) - sizeof(PageTail);
-	uint32 code_offset = sizeof(Slot) + TYPEALIGN(INCLUDED_ALIGN, included_size);
-	uint32 key_offset = code_offset + code_size + 2 * m * sizeof(NodeId);
+	uint32 key_offset = sizeof(Slot) + code_size + 2 * m * sizeof(NodeId);
 	uint32 size = MAXALIGN(key_offset);
 	uint32 align = CACHE_LINE;
 
@@ -97,14 +95,12 @@ page_layout_init(PageLayout *layout, uint32 code_size, uint32 vector_size, int m
 	layout->slot_size = TYPEALIGN(align, size);
 	layout->slot_start = TYPEALIGN(align, SizeOfPageHeaderData);
 	layout->code_size = code_size;
-	layout->included_size = included_size;
-	layout->code_offset = code_offset;
-	layout->links_offset = code_offset + code_size;
+	layout->links_offset = sizeof(Slot) + code_size;
 	layout->key_offset = keyed ? key_offset : 0;
 	layout->vector_size = vector_size;
-	layout->duplicates_per_slot = (layout->slot_size - sizeof(Slot) - sizeof(ListEnd)) /
-								  (sizeof(ItemPointerData) + included_size);
-	Assert(layout->duplicates_per_slot > 0 && included_size <= INCLUDED_MAX_SIZE);
+	layout->duplicates_per_slot =
+		(layout->slot_size - sizeof(Slot) - sizeof(ListEnd)) / sizeof(ItemPointerData);
+	Assert(layout->duplicates_per_slot > 0);
 	layout->m = m;
 	Assert(layout->slot_start + layout->slots_per_page * layout->slot_size <=
 		   BLCKSZ - sizeof(PageTail));
@@ -123,7 +119,7 @@ void
 shape_layout(const IndexShape *shape, PageLayout *layout)
 {
 	if (!page_layout_init(layout, code_size(&shape->spec), shape_vector_size(shape), shape->m,
-						  shape->nkeys > 0, shape->included_size))
+						  shape->nkeys > 0))
 		ereport(ERROR,
 				(errcode(ERRCODE_PROGRAM_LIMIT_EXCEEDED),
 				 errmsg("a node with %d dimensions of %d bits and m = %d does not fit on a page",

@@ -9,21 +9,20 @@
  * out the bytes between them.
  *
  *   node page    | header 24 | gap | slot 0 | slot 1 | ... | PageTail 32 |
- *   slot         | Slot 16 | included | code, code_size | links, 4 * 2m | key, 4 | older, 4 |
- *   duplicates   | DuplicateSlot 16 | heap TIDs, 6 each | their included values | ListEnd 12 |
+ *   slot         | Slot 16 | code, code_size | links, 4 * 2m | key, 4 | older, 4 |
+ *   duplicates   | DuplicateSlot 16 | heap TIDs, 6 each | ListEnd 12 |
  *   key          | KeySlot 52 | the values of the key columns |
  *   vector page  | header 24 | 8,160 bytes of the vector stream | end of a PageTail, 8 |
  *   map page     | header 24 | 2,040 words of 4 bytes | end of a PageTail, 8 |
  *   key root     | header 24 | 2,040 words of 4 bytes | end of a PageTail, 8 |
  *
- * Slots have included values if the index has included columns, and a key if it has columns
- * before the vector.
+ * Slots have a key if the index has columns before the vector.
  *
  * Invariants:
  *
  * - Searches read live slots without a lock. So these parts of a slot never change between its
- *   allocation and its reuse: code, layer, and `next` of a node above layer 0. The heap TID and the
- *   included values change only while the slot is a shell. All other parts are single aligned words
+ *   allocation and its reuse: code, layer, and `next` of a node above layer 0. The heap TID
+ *   changes only while the slot is a shell. All other parts are single aligned words
  *   (a link, `next` of an element) or bytes (state, and the bit TID_KILLED of a TID).
  * - A page keeps its kind for ever. All slots of element pages are on layer 0, and those of upper
  *   pages are on higher layers.
@@ -73,8 +72,7 @@ tid_unmarked(const ItemPointerData *stored)
 }
 
 /*
- * The header of a slot on element and upper pages. The values of the included columns
- * follow, then the code, then the links.
+ * The header of a slot on element and upper pages. The code follows, then the links.
  */
 typedef struct Slot
 {
@@ -87,8 +85,7 @@ typedef struct Slot
 	uint16 generation; /* incremented at each reuse of the slot */
 	uint8 state;       /* SlotState */
 	uint8 layer;
-	/* element with included values: 1 if those of its duplicates are the same; otherwise 0 */
-	uint16 uniform;
+	uint16 reserved; /* 0 */
 	/* element: its first list of duplicates; upper: the same element's node one layer below */
 	NodeId next;
 } Slot;
@@ -164,17 +161,11 @@ StaticAssertDecl(sizeof(KeySlot) == 52, "KeySlot is part of the on-disk format")
 StaticAssertDecl(offsetof(KeySlot, generation) == offsetof(Slot, generation) &&
 					 offsetof(KeySlot, state) == offsetof(Slot, state) &&
 					 offsetof(KeySlot, layer) == offsetof(Slot, layer) &&
-					 offsetof(KeySlot, reserved) == offsetof(Slot, uniform),
+					 offsetof(KeySlot, reserved) == offsetof(Slot, reserved),
 				 "state and generation are shared");
 
 /* Minimum room for the value of a key in a slot, in bytes. */
 #define KEY_MIN_ROOM 76
-
-/*
- * Included values are padded to a multiple of this size, in bytes. So codes have the same alignment
- * as in an index without included columns.
- */
-#define INCLUDED_ALIGN 16
 
 /* The layout of an index's pages and slots, computed from the index's constants. */
 typedef struct PageLayout
@@ -182,11 +173,9 @@ typedef struct PageLayout
 	uint32 slot_size;
 	uint32 slot_start;
 	uint32 slots_per_page;
-	uint64 reciprocal;    /* 2^64 / slots_per_page, rounded up; 0 if slots_per_page is 1 */
-	uint32 included_size; /* 0: the index has no included columns */
-	uint32 code_offset;   /* within a slot */
-	uint32 links_offset;  /* within a slot */
-	uint32 key_offset;    /* within a slot; 0: the index has no key columns */
+	uint64 reciprocal;   /* 2^64 / slots_per_page, rounded up; 0 if slots_per_page is 1 */
+	uint32 links_offset; /* within a slot */
+	uint32 key_offset;   /* within a slot; 0: the index has no key columns */
 	uint32 code_size;
 	uint32 vector_size; /* 0: no vectors in the index */
 	uint32 duplicates_per_slot;
@@ -199,7 +188,7 @@ typedef struct PageLayout
  * of slots per page. `keyed`: the index has key columns.
  */
 extern bool page_layout_init(PageLayout *layout, uint32 code_size, uint32 vector_size, int m,
-							 bool keyed, uint32 included_size);
+							 bool keyed);
 
 /*
  * Returns the block of a node, which is its address divided by slots_per_page. Multiplies by the
@@ -249,9 +238,9 @@ page_slot(const PageLayout *layout, Page page, uint32 slot)
 
 /* Returns the code in a slot, layout->code_size bytes. */
 static inline void *
-slot_code(const PageLayout *layout, Slot *slot)
+slot_code(Slot *slot)
 {
-	return (char *) slot + layout->code_offset;
+	return (char *) slot + sizeof(Slot);
 }
 
 /* Returns the list of neighbors in a slot. See links_read() for reading it without a lock. */
@@ -259,32 +248,6 @@ static inline NodeId *
 slot_links(const PageLayout *layout, Slot *slot)
 {
 	return (NodeId *) ((char *) slot + layout->links_offset);
-}
-
-/*
- * Returns the included values of an element's own row. The index must have included columns.
- */
-static inline char *
-slot_included(const PageLayout *layout, Slot *slot)
-{
-	Assert(layout->included_size > 0);
-	return (char *) slot + sizeof(Slot);
-}
-
-/* Returns true if an element's included values are these. Always true if the index has none. */
-static inline bool
-slot_has_included(const PageLayout *layout, Slot *slot, const char *included)
-{
-	return layout->included_size == 0 ||
-		   memcmp(slot_included(layout, slot), included, layout->included_size) == 0;
-}
-
-/* Returns the included values of row i of a list of duplicates, counted from 0. */
-static inline char *
-duplicate_included(const PageLayout *layout, DuplicateSlot *list, int i)
-{
-	Assert(layout->included_size > 0 && i >= 0 && i < (int) layout->duplicates_per_slot);
-	return (char *) &list->tids[layout->duplicates_per_slot] + (Size) i * layout->included_size;
 }
 
 /* Returns the word that contains the address of the node's key. The index must have key columns. */

@@ -32,7 +32,7 @@ graph_insert_row(Relation heap, Relation index, IndexState *state, const IndexRo
 	PageStore *pages = page_store_open(index, state, true);
 	GraphInsert *insert = graph_insert_create(&pages->store, state->shape.ef_construction);
 	GraphProbe *probe = graph_probe_create(&pages->store, state->shape.spec.dims);
-	NewElement stored = {.heap_tid = row->tid, .included = row->included};
+	NewElement stored = {.heap_tid = row->tid};
 	GraphElement element = {.stored = &stored, .base = NODE_NONE};
 	KeyProbe key = {0};
 	BlockNumber lock;

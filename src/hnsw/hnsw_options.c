@@ -69,8 +69,8 @@ code_fits(const IndexShape *shape, int bits, int m)
 	PageLayout layout;
 
 	narrower.bits = bits;
-	return code_size(&narrower) > 0 && page_layout_init(&layout, code_size(&narrower), 0, m,
-														shape->nkeys > 0, shape->included_size);
+	return code_size(&narrower) > 0 &&
+		   page_layout_init(&layout, code_size(&narrower), 0, m, shape->nkeys > 0);
 }
 
 /*

@@ -5,9 +5,6 @@
  * on. Each continues the search of the previous one. If a filter drops rows, a step looks for more
  * rows and uses a wider search (search_width()).
  *
- * Conditions on included columns are tested during the search: nodes that fail them are passed
- * through, but do not count as found.
- *
  * An index with key columns has a graph for each key. These graphs are searched one after the
  * other, and the results are merged.
  *
@@ -15,7 +12,6 @@
  */
 #include "postgres.h"
 
-#include <limits.h>
 #include <math.h>
 
 #include "access/relscan.h"
@@ -44,42 +40,6 @@
  * and rounding must not exclude them.
  */
 #define SLACK 1e-5f
-
-/*
- * Returns the fraction of the nodes near the query that pass the quals. Looks at
- * the nearest nodes until `wanted` of them pass.
- */
-static double
-quals_selectivity(const VectorScan *so, const GraphSearch *search, double wanted)
-{
-	int nlive = 0;
-
-	if (search->npool == 0)
-		return scan_first_selectivity(so);
-	for (int i = 0; i < search->npool; i++)
-	{
-		nlive += !(search->pool[i].flags & CANDIDATE_BRIDGE);
-		if (nlive >= wanted)
-			return wanted / (i + 1);
-	}
-	return (nlive + 1.0) / (search->npool + 1);
-}
-
-/*
- * Returns the width of the next search: the number of candidates to find, including those found
- * before, that pass the quals.
- */
-static double
-next_width(const VectorScan *so, const GraphSearch *search, const SearchAim *aim)
-{
-	double tested = so->quals != NULL ? quals_selectivity(so, search, aim->wanted) : 1;
-	double width = scan_width(so, aim->wanted, aim->selectivity * tested);
-
-	if (so->quals != NULL)
-		/* of the nodes that the pool still lacks, only this fraction counts */
-		width = search->nlive + ceil(Max(width - search->npool, 0) * tested);
-	return width;
-}
 
 /*
  * Returns the limit by distance for a search of this width: the search may stop before it has found
@@ -112,21 +72,6 @@ bound_for(const VectorScan *so, const GraphQuery *query, int width, int rank)
 	return bound;
 }
 
-/*
- * Returns true if a node that is visited may have a row that passes the quals.  If its duplicates
- * have other included columns than the node, they are tested later.
- */
-static bool
-row_passes_quals(const NodeRow *row, void *arg)
-{
-	const VectorScan *so = arg;
-
-	if (row->duplicates != NODE_NONE && !row->uniform)
-		return true;
-	return (row->duplicates != NODE_NONE || ItemPointerIsValid(&row->heap_tid)) &&
-		   included_quals_pass(so->quals, row->included);
-}
-
 /* Makes the first search of a scan.  Several keys are searched as if they had one graph. */
 static void
 begin_search(VectorScan *so, GraphSearch *search, const SearchAim *aim)
@@ -140,14 +85,10 @@ begin_search(VectorScan *so, GraphSearch *search, const SearchAim *aim)
 	int width;
 	GraphBound bound;
 
-	if (so->quals != NULL && so->settings.max_scan_tuples == INT_MAX)
-		/* beyond this, reading all elements of the index is cheaper */
-		limit = Min(limit, Max(so->nrows, so->state->tuples) * COST_OF_LISTED_ROW);
 	search->visit_limit = (int64) Max(limit, so->settings.width);
-	graph->pages->wanted = so->quals != NULL ? row_passes_quals : NULL;
-	graph->pages->wanted_arg = so;
 	search->npool = search->nlive = 0;
-	so->counters.used_width = width = (int) Min(next_width(so, search, aim), MAX_POOL);
+	so->counters.used_width = width =
+		(int) Min(scan_width(so, aim->wanted, aim->selectivity), MAX_POOL);
 	bound = bound_for(so, &query, width, (int) aim->rank);
 	for (int i = 0; i < graph->keys.n; i++)
 	{
@@ -186,7 +127,7 @@ continue_search(VectorScan *so, GraphSource *graph, const SearchAim *aim)
 		refill_pool(graph, MAX_POOL);
 	else
 		graph_search_continue(graph->search,
-							  (int) Min(next_width(so, graph->search, aim), MAX_POOL));
+							  (int) Min(scan_width(so, aim->wanted, aim->selectivity), MAX_POOL));
 	so->counters.used_width = graph->search->ef;
 }
 
@@ -228,7 +169,7 @@ queue_found(VectorScan *so, GraphSearch *search, uint64 target)
 		Candidate *candidate =
 			i < search->npool ? &search->pool[i] : &search->discarded[i - search->npool];
 
-		if (candidate->flags & (CANDIDATE_BRIDGE | CANDIDATE_TAKEN))
+		if (candidate->flags & (CANDIDATE_DEAD | CANDIDATE_TAKEN))
 			continue;
 		out[n++] = *candidate;
 		candidate->flags |= CANDIDATE_TAKEN;
@@ -257,25 +198,20 @@ graph_advance(CandidateSource *source, VectorScan *so)
 		continue_search(so, graph, &aim);
 	else
 		return false;
-	/* widen if fewer nodes near the query passed the quals than expected */
-	if (so->quals != NULL && can_continue(search) && next_width(so, search, &aim) > search->nlive)
-		continue_search(so, graph, &aim);
 	/*
 	 * With a filter, a search may have to be wider than the pool. But when it has cost as much as
 	 * reading all elements of the index, that is the better way.
 	 */
-	while (aim.selectivity < 1 && so->quals == NULL && can_continue(search) &&
+	while (aim.selectivity < 1 && can_continue(search) &&
 		   so->counters.nodes + search->nvisited - visited < so->nrows * COST_OF_LISTED_ROW &&
-		   (missing = next_width(so, search, &aim) - (double) graph->nbefore - MAX_POOL) > 0)
+		   (missing = scan_width(so, aim.wanted, aim.selectivity) - (double) graph->nbefore -
+					  MAX_POOL) > 0)
 	{
 		queue_found(so, search, (uint64) aim.rank);
 		refill_pool(graph, (int) Min(ceil(missing), MAX_POOL));
 	}
 	so->counters.rounds++;
 	so->counters.nodes += search->nvisited - visited;
-	/* if it reached its limit because hardly any row passes the quals, all elements are read */
-	if (search->limited && so->quals != NULL && so->counters.nodes < so->settings.max_scan_tuples)
-		return false;
 	source->target = (uint64) aim.rank;
 	if (so->settings.iterative_scan == ITERATIVE_SCAN_OFF)
 		source->target = so->settings.width;
@@ -349,7 +285,6 @@ graph_create_source(VectorScan *so)
 	graph->scratch = cacheline_alloc(code_scratch_size(graph_state(so->state)->quantizer));
 	graph->vector_copy = cacheline_alloc(layout->vector_size);
 	graph->tids = palloc(layout->duplicates_per_slot * sizeof(ItemPointerData));
-	graph->included = palloc(layout->duplicates_per_slot * layout->included_size + 1);
 	graph->keys.graphs = &graph->keys.whole;
 	graph->keys.n = 1;
 	graph->keys.columns = key_columns_open(index, so->state);
@@ -369,7 +304,6 @@ graph_start(VectorScan *so)
 	ScanQuery *query = &so->query;
 
 	reader_init(&graph->pages->reader, so->desc->indexRelation, so->state);
-	graph->pages->wanted = NULL;
 	if (query->given)
 		graph->by_code = code_query(graph_state(so->state)->quantizer, graph->code_memory,
 									query->vector, graph->scratch);
@@ -386,15 +320,11 @@ graph_start(VectorScan *so)
 	so->nrows = Max(so->nrows, 1);
 }
 
-/* With conditions on included columns, reading all elements may be cheaper than a search. */
 static double
 graph_planned_cost(const ScanSettings *settings, double rows, double selectivity)
 {
-	double passing = Max(selectivity, 1 / rows);
-	double width = search_width(settings->width, EXPECTED_LIMIT, passing);
-	double cost = search_cost(graph_own_settings(settings)->m, width, rows);
-
-	return selectivity == 1 ? cost : Min(cost, rows * COST_OF_LISTED_ROW);
+	return search_cost(graph_own_settings(settings)->m,
+					   search_width(settings->width, EXPECTED_LIMIT, selectivity), rows);
 }
 
 const ScanMethods graph_scan_methods = {
@@ -407,5 +337,4 @@ const ScanMethods graph_scan_methods = {
 	.read_bounds = rerank_read_bounds,
 	.read_duplicates = rerank_read_duplicates,
 	.planned_cost = graph_planned_cost,
-	.rejected_cost = COST_PER_CANDIDATE,
 };

@@ -53,7 +53,6 @@ typedef struct GraphSource
 	void *scratch;
 	char *vector_copy;     /* room for a stored vector */
 	ItemPointerData *tids; /* room for a list of duplicates */
-	char *included;        /* and for its included columns */
 } GraphSource;
 
 /* Returns the state of a scan of an hnsw index. */

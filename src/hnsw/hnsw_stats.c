@@ -156,7 +156,7 @@ count_nodes(Stats *stats, BlockNumber block, Page page)
 		counts->rows += slot->state == SLOT_LIVE;
 		counts->added += block >= stats->state->built_blocks || slot->generation > FIRST_GENERATION;
 		if (add_drift)
-			drift_add(stats, slot_code(layout, slot));
+			drift_add(stats, slot_code(slot));
 	}
 }
 

@@ -125,12 +125,7 @@ prune_list(GraphVacuum *vacuum, PageEdit *edit, BlockNumber block, DuplicateSlot
 		if (row_is_gone(vacuum, block, list->tids[i]))
 			continue;
 		if (left < i)
-		{
 			edit_write(edit, 0, &list->tids[left], &list->tids[i], sizeof(ItemPointerData));
-			if (layout->included_size > 0)
-				edit_write(edit, 0, duplicate_included(layout, list, left),
-						   duplicate_included(layout, list, i), layout->included_size);
-		}
 		left++;
 	}
 	vacuum->stats->num_index_tuples += left;
@@ -229,32 +224,6 @@ mark_block(GraphVacuum *vacuum, BlockNumber block)
 	page_unlock(buffer);
 }
 
-/*
- * Copies the included values of a shell's rows to the shell if all are the same, so that searches
- * can test them there. `list` is its only list. The shell's page is locked exclusively, so no row
- * is added meanwhile.
- */
-static void
-adopt_included(GraphVacuum *vacuum, Buffer buffer, Slot *shell, DuplicateSlot *list)
-{
-	const PageLayout *layout = vacuum->layout;
-	PageEdit edit;
-
-	if (layout->included_size == 0 || shell->uniform)
-		return;
-	for (int i = 1; i < list->count; i++)
-		if (memcmp(duplicate_included(layout, list, 0), duplicate_included(layout, list, i),
-				   layout->included_size) != 0)
-			return;
-	edit_init(&edit, vacuum->info->index, true);
-	edit_page(&edit, buffer);
-	edit_write(&edit, 0, slot_included(layout, shell), duplicate_included(layout, list, 0),
-			   layout->included_size);
-	edit_set(&edit, 0, &shell->uniform, 1);
-	edit_commit(&edit);
-	edit_free(&edit);
-}
-
 /* Raises ERRCODE_INDEX_CORRUPTED if a list must not be on an element's chain. */
 static void
 verify_list(GraphVacuum *vacuum, NodeId element, NodeId node, const DuplicateSlot *list)
@@ -338,8 +307,6 @@ settle_shell(GraphVacuum *vacuum, NodeId element)
 			if (block < vacuum->nblocks)
 				vacuum->blocks[block] = PAGE_DUPLICATE | BLOCK_HAS_FREE;
 		}
-		else if (list->next == NODE_NONE)
-			adopt_included(vacuum, buffer, slot, list);
 		page_unlock(list_buffer);
 	}
 	page_unlock(buffer);

@@ -79,7 +79,7 @@ meta_shape(Relation index, const MetaPage *meta, IndexShape *shape)
 	META_CHECK_EQUAL(kind, shape->kind->id);
 	META_CHECK_RANGE(metric, 0, METRICS - 1);
 	META_CHECK_PAIR(nincluded, included_size);
-	META_CHECK_RANGE(included_size, 0, INCLUDED_MAX_SIZE);
+	META_CHECK_RANGE(included_size, 0, index->rd_indam->amcaninclude ? INCLUDED_MAX_SIZE : 0);
 	META_CHECK_RANGE(rerank, 0, RERANK_TABLE);
 	exact = shape_rerank_spec(shape);
 	if (code_size(&exact) == 0)

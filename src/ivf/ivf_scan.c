@@ -231,7 +231,7 @@ deviations_for(const IvfSource *ivf)
 
 /*
  * Searches the leaves that the step has not read, and adds the nearest rows to the results. Returns
- * false instead if that takes so many leaves that ranking the set is cheaper.
+ * false instead if the leaves that it needs cost more than ranking the set.
  */
 static bool
 search_leaves(IvfSource *ivf, VectorScan *so, const SearchAim *aim, double most)

@@ -14,7 +14,7 @@
 #include "nodes/execnodes.h"
 #include "scan/rowset.h"
 
-/* Where the rows of a set come from. */
+/* The origin of a set's rows. */
 typedef enum SetOrigin
 {
 	SET_FROM_BTREE,  /* one scan of a btree, which can pause after any row */

@@ -45,9 +45,6 @@ INSERT INTO fixtures VALUES
 	-- so many keys that some are children of others
 	('hnsw_many_keys', 'vector(2)', 200, 'hnsw (id, v vector_l2_ops) WITH (m = 2, bits = 32)',
 		'<->', 'id = 2'),
-	('hnsw_included', 'vector(6)', 100,
-		'hnsw (v vector_l2_ops) INCLUDE (tenant, tag) WITH (m = 6, bits = 8)',
-		'<->', $$tenant > 0 AND tag = 'b'$$),
 	('ivfflat_included', 'vector(6)', 100,
 		'ivfflat (v vector_l2_ops) INCLUDE (tenant, tag) WITH (bits = 4, rerank = table)',
 		'<->', $$tenant > 0 AND tag = 'b'$$);

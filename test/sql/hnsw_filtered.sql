@@ -434,8 +434,8 @@ SELECT exact('(h halfvec_l2_ops) WITH (rerank = half)', 'h <->', '''[1,2,3,4]'''
 	exact('(h halfvec_l2_ops) WHERE id % 2 = 0', 'h <->', '''[1,2,3,4]'''),
 	exact('(s sparsevec_ip_ops)', 's <#>', '''{1:1,45:2}/50''');
 SELECT exact('(i int8vec_l2_ops)', 'i <->', '''[1,2,3,4]'''),
-	exact('(i int8vec_ip_ops) INCLUDE (g)', 'i <#>', '''[1,2,3,4]'''),
-	exact('(i int8vec_cosine_ops) INCLUDE (g) WITH (bits = 4)', 'i <=>', '''[1,2,3,4]'''),
+	exact('(i int8vec_ip_ops)', 'i <#>', '''[1,2,3,4]'''),
+	exact('(i int8vec_cosine_ops) WITH (bits = 4)', 'i <=>', '''[1,2,3,4]'''),
 	exact('(g, i int8vec_l1_ops)', 'i <+>', '''[1,2,3,4]''');
 
 -- a subquery that reads its scan to the end, once for each row of the outer query

@@ -62,7 +62,7 @@ DROP TABLE sparse;
 -- An index that was created on an empty table, before VACUUM or ANALYZE has counted the rows: the
 -- scan knows that it would take long to read all elements.
 CREATE TABLE grown (id int, a int, v vector(3)) WITH (autovacuum_enabled = off);
-CREATE INDEX grown_idx ON grown USING hnsw (v vector_l2_ops) INCLUDE (a);
+CREATE INDEX grown_idx ON grown USING hnsw (v vector_l2_ops);
 INSERT INTO grown SELECT i, i % 3, test_vector(i, 3) FROM generate_series(1, 10000) i;
 SELECT count(*) FROM (SELECT id FROM grown ORDER BY v <-> test_vector(-1, 3) LIMIT 50) s;
 SELECT strategy, swept, table_rows FROM hnsw_last_scan();

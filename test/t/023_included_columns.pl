@@ -38,10 +38,12 @@ $primary->safe_psql(
 			(enum_range(NULL::colour))[i % 4], i % 13
 			FROM generate_series(first, last) i $$;
 	SELECT fill(1, 5000);
-	CREATE INDEX t_v ON t USING hnsw (v vector_l2_ops) INCLUDE (g, at, b, r, name, c);
-	CREATE INDEX t_c ON t USING hnsw (tenant, v vector_cosine_ops) INCLUDE (g5, u, at, n)
+	CREATE INDEX t_v ON t USING ivfflat (v vector_l2_ops) INCLUDE (g, at, b, r, name, c);
+	CREATE INDEX t_c ON t USING ivfflat (v vector_cosine_ops) INCLUDE (g5, u, at, n)
 		WITH (bits = 8, rerank = table);
-	CREATE INDEX t_p ON t USING ivfflat (v vector_ip_ops) INCLUDE (g, at, b, r, name, c);
+	CREATE INDEX t_p ON t USING ivfflat (v vector_ip_ops) INCLUDE (g, at, b, r, name, c)
+		WITH (rerank = index);
+	CREATE INDEX ON t (tenant);
 	VACUUM ANALYZE t;
 	-- what is wrong with the answer to a query; nothing if it is as it has to be
 	CREATE FUNCTION wrong(condition text, operator text, q int, k int,
@@ -131,14 +133,14 @@ sub try_filters
 	my @lines;
 	foreach my $i (1 .. $queries)
 	{
-		my $keyed = rand() < 0.3;
-		my $text = ($keyed ? pick('tenant = 1 AND ', 'tenant IN (0, 2) AND ') : '') . '('
+		my $by_tenant = rand() < 0.3;
+		my $text = ($by_tenant ? pick('tenant = 1 AND ', 'tenant IN (0, 2) AND ') : '') . '('
 			. condition() . ')';
 
 		push @lines,
 			sprintf(
 			'SELECT $c$%s$c$, w.* FROM wrong($c$%s$c$, %s, %d, %d) w;',
-			$text, $text, $keyed ? "'<=>'" : pick("'<->'", "'<#>'"),
+			$text, $text, $by_tenant ? "'<=>'" : pick("'<->'", "'<#>'"),
 			int(rand(100000)), pick(1, 5, 10, 40, 300));
 	}
 	my $answers = $node->safe_psql(

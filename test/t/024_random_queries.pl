@@ -166,7 +166,7 @@ $node->safe_psql(
 		ASSERT id % 2 = 1 OR current_user <> ''reader''; RETURN value; END';
 	CREATE TABLE guarded AS SELECT id, kind, n, v FROM item;
 	CREATE INDEX ON guarded USING hnsw (v vector_l2_ops) WHERE id % 2 = 1;
-	CREATE INDEX ON guarded USING hnsw (kind, v vector_l1_ops) INCLUDE (n) WHERE id % 2 = 1;
+	CREATE INDEX ON guarded USING hnsw (kind, v vector_l1_ops) WHERE id % 2 = 1;
 	CREATE INDEX ON guarded USING ivfflat (v vector_ip_ops) WITH (lists = 1) WHERE guard(id, true);
 	CREATE INDEX ON guarded USING hnsw ((guard(id, v)::vector($dims)) vector_l2_ops)
 		WITH (bits = 8, rerank = table);

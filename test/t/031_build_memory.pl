@@ -22,8 +22,8 @@ my $own = 8;
 $node->safe_psql(
 	'postgres', qq{
 	CREATE TABLE t AS
-		SELECT i AS id, array[hashint4(i), hashint4(-i), hashint4(7 * i), 0]::vector(4) AS v,
-			md5(i::text)::uuid AS u FROM generate_series(1, $all) i;
+		SELECT i AS id, array[hashint4(i), hashint4(-i), hashint4(7 * i), 0]::vector(4) AS v
+			FROM generate_series(1, $all) i;
 });
 
 # Builds an index. Returns the greatest private and shared memory of a process, and the output of
@@ -101,7 +101,7 @@ keeps_to(
 	ALTER TABLE t SET (parallel_workers = 0);
 	CREATE INDEX t_idx ON t
 		USING hnsw ((CASE WHEN id < 100 THEN v ELSE '[1,2,3,4]' END::vector(4)) vector_l2_ops)
-		INCLUDE (u, u) WITH (m = 4, ef_construction = 8)
+		WITH (m = 4, ef_construction = 8)
 			WHERE id <= 110000}
 	));
 is($node->safe_psql('postgres', q{SELECT reltuples FROM pg_class WHERE relname = 't_idx'}),

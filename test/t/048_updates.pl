@@ -29,7 +29,7 @@ sub create
 
 my $vacuum = 'VACUUM (INDEX_CLEANUP on, TRUNCATE off) t';
 my $by_distance = 'SELECT id FROM t WHERE n >= 0 ORDER BY v <-> test_vector(0, 32)';
-my @indexes = ('(v vector_l2_ops) WITH (rerank = table)', '(v vector_l2_ops) INCLUDE (n)');
+my @indexes = ('(v vector_l2_ops) WITH (rerank = table)', '(v vector_l2_ops)');
 
 ### The search for the old version is short
 
@@ -91,9 +91,12 @@ foreach my $index (@indexes)
 
 ### Scans and checks during updates and promotions
 
-create(100, '(v vector_l2_ops) INCLUDE (n)');
+create(100, '(v vector_l2_ops)');
 $primary->pgbench(
-	'-n -c 3 -T ' . scaled(3), 0, [qr/processed/], [qr/\A(?!.*error)/si],
+	'-n -c 3 -T ' . scaled(3),
+	0,
+	[qr/processed/],
+	[qr/\A(?!.*error)/si],
 	'each scan returns each row once',
 	{
 		'048_update@3' => qq{SELECT pg_advisory_lock(1);

@@ -49,7 +49,7 @@ my %indexes = (
 	],
 	columns => [
 		[ "hnsw (k, v vector_l2_ops) WITH ($small)", "v <-> $query", 'k IN (0, 1, 2, 3, 4)' ],
-		[ "hnsw (v vector_cosine_ops) INCLUDE (k) WITH ($small)", "v <=> $query" ]
+		[ "hnsw (v vector_cosine_ops) WITH ($small)", "v <=> $query" ]
 	],
 	lists => [
 		[ 'ivfflat (v vector_l2_ops)', "v <-> $query" ],

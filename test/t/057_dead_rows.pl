@@ -30,7 +30,7 @@ sub catch_up { return $primary->wait_for_catchup($standby, 'replay', $primary->l
 my %indexes = (
 	graph => 'hnsw (v vector_l2_ops)',
 	graph_table => 'hnsw (v vector_l2_ops) WITH (rerank = table)',
-	graph_half => 'hnsw (v vector_l2_ops) INCLUDE (id) WITH (rerank = half)',
+	graph_half => 'hnsw (v vector_l2_ops) WITH (rerank = half)',
 	lists => 'ivfflat (v)',
 	lists_index => 'ivfflat (v) WITH (rerank = index)');
 my @tables = sort keys %indexes;

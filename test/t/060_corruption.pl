@@ -61,7 +61,6 @@ my %kinds = (
 	},
 	bits => { %bit, opclass => 'bit_hamming_ops', operator => '<~>' },
 	jaccard => { %bit, opclass => 'bit_jaccard_ops', operator => '<%>' },
-	included => { include => 'INCLUDE (id, u)' },
 	lists => { %ivfflat, options => '' },
 	lists_copy => { %ivfflat, %cosine, options => 'bits = 2, rerank = half' },
 	lists_product => {
@@ -79,7 +78,7 @@ my %kinds = (
 		options => ''
 	},
 	lists_included =>
-		{ %ivfflat, include => 'INCLUDE (id)', options => 'bits = 1, rerank = index' },
+		{ %ivfflat, include => 'INCLUDE (id, u)', options => 'bits = 1, rerank = index' },
 	sparse => {
 		type => 'sparsevec(500)',
 		value => q[format('{%s:1,%s:%s}/500', 1 + i % 100, 101 + i % 37, i)::sparsevec],

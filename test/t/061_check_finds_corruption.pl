@@ -243,7 +243,7 @@ add_case(
 	sub { $file->slot(upper_node(1), 'state', $SHELL) });
 add_case(
 	'reserved bytes of a slot',
-	'SLOT: Field "uniform" is 1, but must be 0.',
+	'SLOT: Field "reserved" is 1, but must be 0.',
 	sub { $file->slot(plain_element(), 'reserved', 1) });
 add_case(
 	'layer of an element',
@@ -661,9 +661,7 @@ my %columns = (
 	(map { ("corrupted_$_" => '(v vector_l2_ops)') } 0 .. $#cases),
 	exchanged_idx => '(v vector_l2_ops)',
 	cosine_idx => '(v vector_cosine_ops)',
-	zero_idx => '(v vector_cosine_ops)',
-	included_idx => '(v vector_l2_ops) INCLUDE (id)',
-	uniform_idx => '(v vector_l2_ops) INCLUDE (id)');
+	zero_idx => '(v vector_cosine_ops)');
 $server->safe_psql(
 	'postgres', q{
 	CREATE TABLE t (id int, v vector(16));
@@ -726,14 +724,6 @@ corrupt(
 	'the file of another index',
 	sub { $file->{bytes} = slurp_file($paths{cosine_idx}) });
 corrupt('zero_idx', 'zero vectors', sub { $file->meta('left_out', $file->meta('left_out') | 2) });
-corrupt(
-	'included_idx',
-	'included values',
-	sub { $file->at($file->slot_offset(plain_element()) + 17, 'L', 77777) });
-corrupt(
-	'uniform_idx',
-	'included values of duplicates',
-	sub { $file->slot($file->slot(first_list(), 'owner'), 'reserved', 1) });
 $server->start;
 
 expect_error("corrupted_$_", 'true', $cases[$_]{name}, $cases[$_]{error}) foreach 0 .. $#cases;
@@ -743,12 +733,6 @@ expect_error(
 	'block 0: Field "metric" is 2, but the definition of the index requires 0.');
 expect_error('zero_idx', 'true', 'zero vectors',
 	'block 0: The table has zero vectors, but the meta page says that it has none.');
-expect_error(
-	'included_idx', 'true',
-	'included values', 'SLOT: The included values differ from those of row ROW.');
-expect_error('uniform_idx', 'true', 'included values of duplicates',
-		  'SLOT: The element is marked as uniform, '
-		. 'but its duplicate ROW has different included values.');
 
 # REINDEX repairs the corruption.
 $server->safe_psql('postgres', 'REINDEX INDEX corrupted_0');

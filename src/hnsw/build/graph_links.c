@@ -145,7 +145,7 @@ probe_element(GraphBuild *build, GraphProbe *probe, NodeId node, void *code)
 	if (layout->key_offset > 0)
 		build->pages->key = *slot_key(layout, slot);
 	if (code != NULL)
-		memcpy(code, slot_code(layout, slot), layout->code_size);
+		memcpy(code, slot_code(slot), layout->code_size);
 	reader_unpin(&build->pages->reader, buffer);
 	(void) graph_probe_node(probe, node, 0);
 }

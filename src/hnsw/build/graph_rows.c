@@ -28,7 +28,6 @@ typedef struct RowFormat
 {
 	Size vector;
 	Size build_code; /* 0: the build compares the stored code */
-	Size included;
 	Size tid;
 	Size size;
 } RowFormat;
@@ -84,13 +83,12 @@ graph_rows_create(GraphBuild *build, const Clusters *clusters)
 	RowFormat *format = &rows->format;
 
 	format->vector = graph_state(state)->layout.code_size;
-	format->included = format->vector + graph_state(state)->layout.vector_size;
+	format->tid = format->vector + graph_state(state)->layout.vector_size;
 	if (build->quantizer != graph_state(state)->quantizer)
 	{
-		format->build_code = format->included;
-		format->included += build->part_row_size - offsetof(PartRow, code);
+		format->build_code = format->tid;
+		format->tid += build->part_row_size - offsetof(PartRow, code);
 	}
-	format->tid = format->included + graph_state(state)->layout.included_size;
 	format->size = format->tid + sizeof(ItemPointerData);
 	rows->data = cacheline_alloc(format->size);
 	rows->scratch = cacheline_alloc(code_scratch_size(build->quantizer));
@@ -135,8 +133,6 @@ graph_rows_add(GraphBuild *build, const IndexRow *row, RowSort *sort)
 		code_encode(state->vector_quantizer, row->vector, data + format->vector, rows->scratch);
 	if (format->build_code > 0)
 		code_encode(build->quantizer, row->vector, data + format->build_code, rows->scratch);
-	if (row->included != NULL)
-		memcpy(data + format->included, row->included, graph_state(state)->layout.included_size);
 	memcpy(data + format->tid, &row->tid, sizeof(row->tid));
 
 	cluster =
@@ -171,8 +167,7 @@ write_row(GraphBuild *build, const RowBatch *batch, const char *data, NodeId pre
 {
 	const RowFormat *format = &build->rows->format;
 	GraphStore *store = &build->pages->store;
-	NewElement stored = {
-		.code = data, .vector = data + format->vector, .included = data + format->included};
+	NewElement stored = {.code = data, .vector = data + format->vector};
 	GraphElement element = {stored.code, stored.vector, &stored, NODE_NONE};
 	NodeId node;
 	PartRow *row;

@@ -80,8 +80,7 @@ check_code(GraphCheck *check, NodeId node, const Slot *slot, const PageTail *tai
 	code_decode(check->common->state->vector_quantizer, codes->stored, codes->vector,
 				codes->scratch);
 	/* on a standby, the slot may have been reused between the two reads */
-	if (!is_code(check, graph_state(check->common->state)->quantizer,
-				 slot_code(check->layout, (Slot *) slot)) &&
+	if (!is_code(check, graph_state(check->common->state)->quantizer, slot_code((Slot *) slot)) &&
 		check_slot_read(check, check->again, node, PAGE_ELEMENT) &&
 		check->again->slot->generation == slot->generation)
 		check_failed(check, node, "The element's code does not match its stored vector.");
@@ -93,7 +92,7 @@ check_has_vector(GraphCheck *check, const SlotCopy *element)
 	Assert(element->problem == NULL);
 	if (check->layout->vector_size == 0)
 		return is_code(check, graph_state(check->common->state)->quantizer,
-					   slot_code(check->layout, element->slot));
+					   slot_code(element->slot));
 	read_stored(check, &element->tail, node_slot(check->layout, element->node));
 	return is_code(check, check->common->state->vector_quantizer, check->codes.stored);
 }

@@ -177,15 +177,13 @@ static void
 verify_slot(GraphCheck *check, NodeId node, Slot *slot, const PageTail *tail)
 {
 	const SlotRule *rule = &slot_rules[tail->kind];
-	bool may_be_uniform = tail->kind == PAGE_ELEMENT && check->layout->included_size > 0;
 
 	Assert(node < check->nnodes);
 	if (slot->state > SLOT_FREE || !(rule->states & (1 << slot->state)))
 		check_failed(check, node, "The %s has state %d, but must be %s.", rule->name, slot->state,
 					 rule->state_names);
-	if (slot->uniform > (may_be_uniform ? 1 : 0))
-		check_failed(check, node, "Field \"uniform\" is %u, but must be %s.", slot->uniform,
-					 may_be_uniform ? "0 or 1" : "0");
+	if (slot->reserved != 0)
+		check_failed(check, node, "Field \"reserved\" is %u, but must be 0.", slot->reserved);
 	if (tail->kind != PAGE_UPPER && slot->layer != 0)
 		check_failed(check, node, "The %s is on layer %d, but must be on layer 0.", rule->name,
 					 slot->layer);

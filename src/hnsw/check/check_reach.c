@@ -187,8 +187,7 @@ search_element(GraphCheck *check, NodeId node, const Slot *slot, PageKind kind)
 			farthest = search->pool[i].dist;
 	}
 	found |= search->nlive >= ef &&
-			 code_distance(check->probe->query.by_code, slot_code(check->layout, (Slot *) slot),
-						   NULL) >= farthest;
+			 code_distance(check->probe->query.by_code, slot_code((Slot *) slot), NULL) >= farthest;
 	/* an element that is being inserted or was removed need not be found */
 	if (!found && !check_complete(check, slot))
 		return;

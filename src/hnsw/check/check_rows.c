@@ -5,8 +5,7 @@
  *
  * - The index has no row twice, and none beyond the end of the table.
  * - The row map leads from an element's own row to the element, if the check's snapshot sees it.
- * - With heapallindexed, each row has the same vector, key columns and included columns as in the
- *   table.
+ * - With heapallindexed, each row has the same vector and key columns as in the table.
  *
  * VACUUM may remove a row during the check, and an insert may then reuse its TID for another node.
  * So a TID that was found twice is an error only if both nodes still have it when read again.
@@ -26,12 +25,9 @@ is_row(const ItemPointerData *stored, const IndexedRow *row)
 	return memcmp(&tid, &row->tid, sizeof(tid)) == 0;
 }
 
-/*
- * Copies a row's node to check->to, and returns how often the node has the row now.  If `included`
- * is not NULL, counts only rows with these included columns.
- */
+/* Copies a row's node to check->to, and returns how often the node has the row now. */
 static int
-node_has_row(GraphCheck *check, IndexedRow *row, const char *included)
+node_has_row(GraphCheck *check, IndexedRow *row)
 {
 	const PageLayout *layout = check->layout;
 	PageKind kind = check->kinds[node_block(layout, row->node)];
@@ -43,13 +39,9 @@ node_has_row(GraphCheck *check, IndexedRow *row, const char *included)
 	if (!check_slot_read(check, check->to, row->node, kind) || slot->state != SLOT_LIVE)
 		return 0;
 	if (kind == PAGE_ELEMENT)
-		return is_row(&slot->u.heap_tid, row) &&
-			   (included == NULL ||
-				memcmp(slot_included(layout, slot), included, layout->included_size) == 0);
+		return is_row(&slot->u.heap_tid, row);
 	for (int i = 0; i < Min(list->count, layout->duplicates_per_slot); i++)
-		n += is_row(&list->tids[i], row) &&
-			 (included == NULL ||
-			  memcmp(duplicate_included(layout, list, i), included, layout->included_size) == 0);
+		n += is_row(&list->tids[i], row);
 	return n;
 }
 
@@ -68,13 +60,13 @@ check_each_once(GraphCheck *check)
 		CHECK_FOR_INTERRUPTS();
 		if (i + 1 < check->common->nrows && ItemPointerEquals(&row->tid, &next->tid) &&
 			(row->node == next->node
-				 ? node_has_row(check, row, NULL) > 1
-				 : node_has_row(check, row, NULL) > 0 && node_has_row(check, next, NULL) > 0 &&
-					   node_has_row(check, row, NULL) > 0))
+				 ? node_has_row(check, row) > 1
+				 : node_has_row(check, row) > 0 && node_has_row(check, next) > 0 &&
+					   node_has_row(check, row) > 0))
 			check_failed(check, next->node, "Row (%u,%u) is also stored at block %u, slot %u.",
 						 TID_FORMAT_ARGS(&row->tid), NODE_FORMAT_ARGS(check->layout, row->node));
 		/* the table may have grown */
-		if (block >= nblocks && node_has_row(check, row, NULL) > 0 &&
+		if (block >= nblocks && node_has_row(check, row) > 0 &&
 			block >= (nblocks = RelationGetNumberOfBlocks(check->common->heap)))
 			check_failed(check, row->node,
 						 "Row (%u,%u) is beyond the end of the table, which has %u blocks.",
@@ -123,7 +115,7 @@ check_map(GraphCheck *check)
 		rowmap_find(&check->common->reader, &cursor, &row->tid, 1, &node);
 		if (node == row->node)
 			check->common->counts.mapped++;
-		else if (node_has_row(check, row, NULL) > 0 && check_complete(check, copy->slot))
+		else if (node_has_row(check, row) > 0 && check_complete(check, copy->slot))
 			report_map_entry(check, row, &cursor, node);
 	}
 }
@@ -136,20 +128,17 @@ verify_row(IndexCheck *common, IndexedRow *row, const IndexRow *values, const ch
 	GraphCheck *check = arg;
 	const ItemPointerData *tid = &row->tid;
 	SlotCopy *element = check->from;
-	bool has_row;
 	bool in_list;
 
 	if (values == NULL)
 		check_failed(check, row->node, "Row (%u,%u) is in the index, but its vector is %s.",
 					 TID_FORMAT_ARGS(tid), problem);
 	memcpy(check->codes.vector, values->vector, values->dims * sizeof(float));
-	has_row = node_has_row(check, row, values->included) > 0;
+	(void) node_has_row(check, row);
 	in_list = check->to->tail.kind == PAGE_DUPLICATE;
 	if (in_list)
 		duplicates_check_reuse(&check->common->reader, row->node,
 							   (DuplicateSlot *) check->to->slot);
-	/* VACUUM may have promoted the row since its list was read */
-	has_row |= in_list && check->to->slot->state != SLOT_LIVE;
 	(void) check_slot_read(check, element,
 						   in_list ? ((DuplicateSlot *) check->to->slot)->owner : row->node,
 						   PAGE_ELEMENT);
@@ -162,9 +151,6 @@ verify_row(IndexCheck *common, IndexedRow *row, const IndexRow *values, const ch
 					 TID_FORMAT_ARGS(tid));
 	if (!check_row_key(check, element, values->values, values->isnull))
 		check_failed(check, row->node, "The key differs from that of row (%u,%u).",
-					 TID_FORMAT_ARGS(tid));
-	if (!has_row)
-		check_failed(check, row->node, "The included values differ from those of row (%u,%u).",
 					 TID_FORMAT_ARGS(tid));
 }
 

@@ -9,8 +9,7 @@
  *   kind, so that a search that still stands on such a node can follow them.
  * - A live node above layer 0 belongs to an element that is not free and has the same code.  It
  *   leads down to the same element's node one layer lower, and is the only node that leads there.
- * - A live element's lists of duplicates are in use, belong to it, and end.  Their rows have its
- *   included values if it is marked as uniform.
+ * - A live element's lists of duplicates are in use, belong to it, and end.
  * - A list with a row that the check's snapshot sees is among the lists of its element.  Other
  *   lists may not be: an insert has not linked them yet or has failed, or VACUUM has emptied them.
  *
@@ -110,7 +109,7 @@ ref_problem(const PageLayout *layout, RefKind ref, const SlotCopy *from, const S
 	if (layout->key_offset > 0 && *slot_key(layout, a) != *slot_key(layout, b))
 		return check_key_problem(layout, b);
 	if (ref == REF_ELEMENT)
-		return memcmp(slot_code(layout, a), slot_code(layout, b), layout->code_size) == 0
+		return memcmp(slot_code(a), slot_code(b), layout->code_size) == 0
 				   ? NULL
 				   : "which has a different code";
 	if (b->layer != layer)
@@ -196,29 +195,15 @@ check_down(GraphCheck *check, NodeId node)
 	check->marks[below] |= MARK_HAS_UPPER;
 }
 
-/* Checks that the rows of a list have the included values of their element, if it says so. */
-static void
-check_uniform(GraphCheck *check, NodeId element, Slot *slot, DuplicateSlot *list)
-{
-	for (int i = 0; i < list->count && slot->uniform; i++)
-		if (!slot_has_included(check->layout, slot, duplicate_included(check->layout, list, i)) &&
-			check_row_visible(check, &list->tids[i]))
-			check_failed(check, element,
-						 "The element is marked as uniform, but its duplicate (%u,%u) has "
-						 "different included values.",
-						 TID_FORMAT_ARGS(&list->tids[i]));
-}
-
 /* Checks an element's lists of duplicates, and marks them with MARK_LISTED. */
 static void
-check_lists_of(GraphCheck *check, NodeId element, Slot *slot)
+check_lists_of(GraphCheck *check, NodeId element)
 {
 	ChainGuard guard = {0};
 	NodeId list = check_reference(check, element, PAGE_ELEMENT, REF_LIST, 0);
 
 	while (list != NODE_NONE)
 	{
-		check_uniform(check, element, slot, (DuplicateSlot *) check->to->slot);
 		chain_guard(&guard, &check->common->reader, list, "duplicate lists");
 		if (list < check->nnodes)
 			check->marks[list] |= MARK_LISTED;
@@ -247,7 +232,7 @@ check_lost_list(GraphCheck *check, NodeId node, const Slot *slot, PageKind kind)
 	if (check_slot_read(check, check->from, list->owner, PAGE_ELEMENT))
 		cursor.list = check->from->slot->next;
 	while (cursor.list != NODE_NONE && cursor.list != node)
-		(void) duplicates_next(&check->common->reader, &cursor, tids, NULL);
+		(void) duplicates_next(&check->common->reader, &cursor, tids);
 	/* VACUUM may have promoted the row since the list was read */
 	if (cursor.list == NODE_NONE && check_slot_read(check, check->to, node, PAGE_DUPLICATE) &&
 		check->to->slot->state == SLOT_LIVE && check->to->slot->generation == list->generation)
@@ -277,7 +262,7 @@ check_node_references(GraphCheck *check, NodeId node, const Slot *slot, PageKind
 		check_note_row(check->common, check_row_of_node(node, &slot->u.heap_tid));
 	check_code(check, node, slot, page_tail(check->common->page));
 	if (slot->next != NODE_NONE)
-		check_lists_of(check, node, (Slot *) slot);
+		check_lists_of(check, node);
 }
 
 void

@@ -190,8 +190,8 @@ graph_crowd_thin(GraphCrowd *crowd, const GraphSearch *search, Candidate *found,
 	{
 		const void **code = &codes[first + i];
 
-		/* the pool has a fixed size, however few nodes are live and pass the filter */
-		found[i].flags &= ~CANDIDATE_BRIDGE;
+		/* the pool has a fixed size, however few nodes are live */
+		found[i].flags &= ~CANDIDATE_DEAD;
 		if (*code == NULL)
 			continue;
 		crowd_set_base(crowd, *code);

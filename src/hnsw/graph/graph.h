@@ -49,14 +49,6 @@
 /* Pool size of a detour, on all layers. Twice as many nodes find hardly more. */
 #define GRAPH_DETOUR_EF 8
 
-#define CANDIDATE_UNWANTED \
-	0x0010 /* does not match this search's filter, which passes through it: see PageStore.wanted */
-/*
- * Candidates that the search only passes through: they are in the pool, but do not count towards
- * ef.
- */
-#define CANDIDATE_BRIDGE (CANDIDATE_DEAD | CANDIDATE_UNWANTED)
-
 #define CANDIDATE_TAKEN 0x0004 /* for callers that continue a search: it has been used */
 
 /* Stays a neighbor even if the selection would reject it. */
@@ -202,7 +194,7 @@ typedef struct GraphSearch
 	Candidate *pool; /* sorted by dist */
 	int npool;
 	int pool_size;
-	int nlive; /* those that are no bridges: at most ef */
+	int nlive; /* those that are not dead: at most ef */
 	int cursor;
 	/* no candidate from this distance on can enter the pool; NAN if all can */
 	float limit;

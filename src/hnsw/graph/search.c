@@ -95,7 +95,7 @@ search_rank_dist(const GraphSearch *search, int rank)
 	Assert(rank > 0 && rank <= search->nlive);
 	if (search->nlive < search->npool)
 		for (at = -1; rank > 0;)
-			rank -= !(search->pool[++at].flags & CANDIDATE_BRIDGE);
+			rank -= !(search->pool[++at].flags & CANDIDATE_DEAD);
 	return search->pool[at].dist;
 }
 
@@ -123,7 +123,7 @@ search_trim(GraphSearch *search)
 	{
 		Candidate *last = &search->pool[--search->npool];
 
-		search->nlive -= !(last->flags & CANDIDATE_BRIDGE);
+		search->nlive -= !(last->flags & CANDIDATE_DEAD);
 		search->discarded[search->ndiscarded++] = *last;
 	}
 	if (search->nlive == search->ef)
@@ -223,7 +223,7 @@ search_visit_batch(GraphSearch *search, const NodeId *nodes, int n)
 
 		memmove(&pool[rank[i] + i + 1], &pool[rank[i]], (end - rank[i]) * sizeof(Candidate));
 		pool[rank[i] + i] = *candidate;
-		search->nlive += !(candidate->flags & CANDIDATE_BRIDGE);
+		search->nlive += !(candidate->flags & CANDIDATE_DEAD);
 		end = rank[i];
 	}
 	search->npool += nnear;
@@ -500,7 +500,7 @@ search_refill(GraphSearch *search)
 		Assert(search->npool == 0 ||
 			   search->pool[search->npool - 1].dist <= search->discarded[0].dist);
 		for (int i = 0; i < n; i++)
-			search->nlive += !(search->discarded[i].flags & CANDIDATE_BRIDGE);
+			search->nlive += !(search->discarded[i].flags & CANDIDATE_DEAD);
 		memcpy(&search->pool[search->npool], search->discarded, n * sizeof(Candidate));
 		search->npool += n;
 		search->ndiscarded -= n;

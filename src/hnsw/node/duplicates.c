@@ -3,8 +3,7 @@
  *
  * Rows with equal vectors share one element. The element contains the first row; the heap TIDs of
  * the others are in lists that are linked from the element. Each list is a slot on a duplicate
- * page, and the number of lists is not limited. If the index has included columns, a list
- * also contains their values for each row.
+ * page, and the number of lists is not limited.
  *
  * An UPDATE of another column adds the new version of a row as a duplicate of the old one. When
  * vacuum has removed the old version, it promotes the new one to the element's own row.
@@ -19,7 +18,6 @@
  * - A dead or freed list keeps its owner, its rows and its `next` until it is reused. So a reader
  *   that has read the element before a promotion finds the row in the list, and a later one finds
  *   it in the element.
- * - If a row has other included values than its element, the element is not marked as `uniform`.
  *
  * Locks: an element's first list is replaced or extended under the exclusive lock of the element's
  * page, which is taken before the duplicate page's lock. Only vacuum changes the other lists, under
@@ -29,19 +27,6 @@
 
 #include "miscadmin.h"
 #include "hnsw/node/node.h"
-
-/* Writes a row to entry i of a list. */
-static void
-write_row(PageReader *reader, PageEdit *edit, int page, DuplicateSlot *list, int i,
-		  const NewElement *row)
-{
-	const PageLayout *layout = reader_layout(reader);
-
-	edit_write(edit, page, &list->tids[i], &row->heap_tid, sizeof(row->heap_tid));
-	if (layout->included_size > 0)
-		edit_write(edit, page, duplicate_included(layout, list, i), row->included,
-				   layout->included_size);
-}
 
 /*
  * Adds a row to an element's first list. Returns false if there is no list or it is full. The
@@ -64,7 +49,7 @@ first_list_add(PageReader *reader, NodeId owner, NodeId list, const NewElement *
 
 		edit_init(&edit, reader->index, wal);
 		edit_page(&edit, buffer);
-		write_row(reader, &edit, 0, slot, slot->count, row);
+		edit_write(&edit, 0, &slot->tids[slot->count], &row->heap_tid, sizeof(row->heap_tid));
 		edit_set(&edit, 0, &slot->count, slot->count + 1);
 		edit_commit(&edit);
 		edit_free(&edit);
@@ -90,7 +75,8 @@ new_list(PageReader *reader, NodeId owner, NodeId next, const NewElement *row, b
 	head.state = SLOT_LIVE;
 	head.next = next;
 	edit_write(&edit, place.page, place.target, &head, offsetof(DuplicateSlot, tids));
-	write_row(reader, &edit, place.page, (DuplicateSlot *) place.target, 0, row);
+	edit_write(&edit, place.page, ((DuplicateSlot *) place.target)->tids, &row->heap_tid,
+			   sizeof(row->heap_tid));
 	edit_commit(&edit);
 	edit_free(&edit);
 	page_unlock(place.buffer);
@@ -130,8 +116,6 @@ try_add(PageReader *reader, NodeId element, int generation, const NewElement *ro
 	bool is_live = slot->generation == generation && slot_is_live(slot);
 	int result = 0;
 
-	if (is_live && slot->uniform && !slot_has_included(reader_layout(reader), slot, row->included))
-		edit_field(reader->index, buffer, &slot->uniform, 0, wal);
 	if (!is_live)
 		result = -1;
 	else if (list == NODE_NONE)
@@ -183,13 +167,9 @@ duplicates_promote(PageReader *reader, Buffer buffer, Slot *shell, Buffer list_b
 	Assert(shell->state == SLOT_SHELL && list->count == 1 && list->next == NODE_NONE);
 	head.slot.u.heap_tid = list->tids[0];
 	head.slot.state = SLOT_LIVE;
-	head.slot.uniform = layout->included_size > 0;
 	head.slot.next = NODE_NONE;
 	edit_init(&edit, reader->index, true);
 	edit_page(&edit, buffer);
-	if (layout->included_size > 0)
-		edit_write(&edit, 0, slot_included(layout, shell), duplicate_included(layout, list, 0),
-				   layout->included_size);
 	edit_set(&edit, 0, &target->words[0], head.words[0]);
 	/* last, one store makes the own row valid and removes the list: see row_read() */
 	edit_set(&edit, 0, &target->words[1], head.words[1]);
@@ -214,7 +194,7 @@ duplicates_check_reuse(PageReader *reader, NodeId node, DuplicateSlot *list)
 }
 
 int
-duplicates_next(PageReader *reader, DuplicateCursor *cursor, ItemPointerData *tids, char *included)
+duplicates_next(PageReader *reader, DuplicateCursor *cursor, ItemPointerData *tids)
 {
 	const PageLayout *layout = reader_layout(reader);
 	BlockNumber block = node_block(layout, cursor->list);
@@ -245,8 +225,6 @@ duplicates_next(PageReader *reader, DuplicateCursor *cursor, ItemPointerData *ti
 	duplicates_check_reuse(reader, cursor->list, slot);
 	n = slot->count;
 	memcpy(tids, slot->tids, n * sizeof(ItemPointerData));
-	if (included != NULL && n > 0)
-		memcpy(included, duplicate_included(layout, slot, 0), n * layout->included_size);
 	for (int i = 0; i < n; i++)
 		if (!ItemPointerIsValid(&tids[i]))
 			node_corrupted(reader, cursor->list,

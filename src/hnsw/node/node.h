@@ -127,8 +127,6 @@ typedef struct NodeRow
 {
 	ItemPointerData heap_tid; /* invalid if the element's own row was deleted (SLOT_SHELL) */
 	NodeId duplicates;        /* first list of duplicates, or NODE_NONE */
-	bool uniform;             /* the duplicates have the same included columns */
-	char included[INCLUDED_MAX_SIZE]; /* its included columns, if the index has any */
 } NodeRow;
 
 /*
@@ -143,9 +141,8 @@ extern void nodes_estimate(PageReader *reader, const CodeQuery *query, int layer
 typedef struct NewElement
 {
 	ItemPointerData heap_tid;
-	const void *code;     /* layout.code_size bytes */
-	const void *vector;   /* layout.vector_size bytes, or NULL */
-	const char *included; /* layout.included_size bytes, or NULL */
+	const void *code;   /* layout.code_size bytes */
+	const void *vector; /* layout.vector_size bytes, or NULL */
 } NewElement;
 
 /* The graph of an index on its pages, for one scan, insert or vacuum. */
@@ -158,13 +155,6 @@ typedef struct PageStore
 	char *copies; /* buffer for the results of codes() */
 	Size copies_size;
 	pg_prng_state random; /* for GraphStore.random */
-	/*
-	 * Returns true if the search may return an element, judging by its rows. Other elements are
-	 * marked CANDIDATE_UNWANTED. NULL: all elements are wanted. The rows were read without a lock,
-	 * so the test has to be repeated before an element is returned.
-	 */
-	bool (*wanted)(const NodeRow *row, void *arg);
-	void *wanted_arg;
 } PageStore;
 
 /* Sets the members of a GraphStore that only read. For page_store_open(). */
@@ -222,12 +212,10 @@ extern void duplicates_promote(PageReader *reader, Buffer buffer, Slot *shell, B
 extern void duplicates_check_reuse(PageReader *reader, NodeId node, DuplicateSlot *list);
 /*
  * Copies the heap TIDs of the next list to `tids`, which has room for layout.duplicates_per_slot.
- * Returns their number, which may be 0. If `included` is not NULL, also copies the rows' included
- * columns there, layout.included_size bytes each. Called only if cursor->list is not NODE_NONE.
+ * Returns their number, which may be 0. Called only if cursor->list is not NODE_NONE.
  * The TIDs may have TID_KILLED.
  */
-extern int duplicates_next(PageReader *reader, DuplicateCursor *cursor, ItemPointerData *tids,
-						   char *included);
+extern int duplicates_next(PageReader *reader, DuplicateCursor *cursor, ItemPointerData *tids);
 
 /* kill.c */
 

@@ -59,11 +59,11 @@ page_store_fetch_links(GraphStore *store, NodeId node, int layer)
 }
 
 /*
- * Reads the rows of an element. Vacuum may be replacing the heap TID and the included values. They
- * are valid if the word with the state, `uniform` and `next` is the same before and after.
+ * Reads the rows of an element. Vacuum may be replacing the heap TID. It
+ * is valid if the word with the state and `next` is the same before and after.
  */
 static inline void
-row_read(const PageLayout *layout, Slot *slot, NodeRow *row)
+row_read(Slot *slot, NodeRow *row)
 {
 	const volatile SlotWords *source = (SlotWords *) slot;
 	SlotWords head;
@@ -73,13 +73,10 @@ row_read(const PageLayout *layout, Slot *slot, NodeRow *row)
 		head.words[1] = source->words[1];
 		pg_read_barrier();
 		head.words[0] = source->words[0];
-		if (layout->included_size > 0)
-			memcpy(row->included, slot_included(layout, slot), layout->included_size);
 		pg_read_barrier();
 	} while (unlikely(head.words[1] != source->words[1]));
 	row->heap_tid = head.slot.u.heap_tid;
 	row->duplicates = head.slot.next;
-	row->uniform = head.slot.uniform;
 	if (head.slot.state != SLOT_LIVE)
 		ItemPointerSetInvalid(&row->heap_tid);
 }
@@ -89,10 +86,10 @@ row_read(const PageLayout *layout, Slot *slot, NodeRow *row)
  * false if the slot's node is not on the layer.
  */
 static inline bool
-candidate_read(const PageLayout *layout, Slot *slot, int layer, Candidate *candidate, NodeRow *row)
+candidate_read(Slot *slot, int layer, Candidate *candidate, NodeRow *row)
 {
 	if (row != NULL)
-		row_read(layout, slot, row);
+		row_read(slot, row);
 	if (!slot_is_on(slot, layer))
 		return false;
 	candidate->generation = slot->generation;
@@ -109,11 +106,10 @@ estimate_pinned(PageReader *reader, const CodeQuery *query, int layer, NodeId no
 	Buffer buffer = node_pin(reader, node, layer_kind(layer), &slot);
 
 	out->bound = 0;
-	if (candidate_read(reader_layout(reader), slot, layer, out, row))
+	if (candidate_read(slot, layer, out, row))
 	{
 		out->node = node;
-		out->dist = code_distance(query, slot_code(reader_layout(reader), slot),
-								  bounds ? &out->bound : NULL);
+		out->dist = code_distance(query, slot_code(slot), bounds ? &out->bound : NULL);
 	}
 	reader_unpin(reader, buffer);
 }
@@ -148,9 +144,9 @@ nodes_estimate(PageReader *reader, const CodeQuery *query, int layer, const Node
 			continue;
 		}
 		slot = page_slot(layout, page, nodes[i] - blocks[i] * layout->slots_per_page);
-		if (candidate_read(layout, slot, layer, &out[i], rows != NULL ? &rows[i] : NULL))
+		if (candidate_read(slot, layer, &out[i], rows != NULL ? &rows[i] : NULL))
 		{
-			codes[nread] = slot_code(layout, slot);
+			codes[nread] = slot_code(slot);
 			read[nread++] = i;
 		}
 	}
@@ -181,18 +177,14 @@ page_store_visit(GraphStore *store, const CodeQuery *query, int layer, const Nod
 				 Candidate *out)
 {
 	PageStore *pages = (PageStore *) store;
-	bool filtered = layer == 0 && pages->wanted != NULL;
-	NodeRow rows[GRAPH_MAX_LINKS];
 	int nfound = 0;
 
-	nodes_estimate(&pages->reader, query, layer, nodes, n, false, out, filtered ? rows : NULL);
+	nodes_estimate(&pages->reader, query, layer, nodes, n, false, out, NULL);
 	for (int i = 0; i < n; i++)
 		if (out[i].node != NODE_NONE)
 		{
 			if (nfound < i)
 				out[nfound] = out[i];
-			if (filtered && !pages->wanted(&rows[i], pages->wanted_arg))
-				out[nfound].flags |= CANDIDATE_UNWANTED;
 			nfound++;
 		}
 	return nfound;
@@ -293,7 +285,7 @@ copy_code(PageReader *reader, int layer, NodeId node, bool vector, char *to)
 	{
 		slot = page_slot(layout, page, node_slot(layout, node));
 		found = slot_is_on(slot, layer);
-		memcpy(to, slot_code(layout, slot), layout->code_size);
+		memcpy(to, slot_code(slot), layout->code_size);
 		if (found && read_validate(reader, block))
 		{
 			read_count(reader, 1);
@@ -307,7 +299,7 @@ copy_code(PageReader *reader, int layer, NodeId node, bool vector, char *to)
 	pg_read_barrier();
 	found = slot_is_on(slot, layer);
 	if (found && !vector)
-		memcpy(to, slot_code(layout, slot), layout->code_size);
+		memcpy(to, slot_code(slot), layout->code_size);
 	reader_unpin(reader, buffer);
 	if (!found || !vector)
 		return found;
@@ -396,13 +388,12 @@ page_store_elements(PageReader *reader, const CodeQuery *query, const Candidate 
 		Slot *slot;
 		Buffer buffer = node_pin(reader, candidates[i].node, PAGE_ELEMENT, &slot);
 
-		ref->valid = candidate_read(layout, slot, 0, &now, &ref->row) &&
-					 !(now.flags & CANDIDATE_DEAD) &&
+		ref->valid = candidate_read(slot, 0, &now, &ref->row) && !(now.flags & CANDIDATE_DEAD) &&
 					 (now.generation == candidates[i].generation ||
 					  (candidates[i].flags & CANDIDATE_ANY_GENERATION));
 		ref->key = layout->key_offset > 0 ? *slot_key(layout, slot) : NODE_NONE;
-		ref->dist = query == NULL ? candidates[i].dist
-								  : code_exact_distance(query, slot_code(layout, slot));
+		ref->dist =
+			query == NULL ? candidates[i].dist : code_exact_distance(query, slot_code(slot));
 		ref->vector = element_vector(layout, BufferGetPage(buffer), candidates[i].node);
 		reader_unpin(reader, buffer);
 	}

@@ -51,15 +51,11 @@ write_slot(PageStore *pages, PageEdit *edit, SlotPlace *place, const GraphElemen
 	head.generation = place->generation;
 	head.state = SLOT_LIVE;
 	head.layer = (uint8) layer;
-	head.uniform = layer == 0 && layout->included_size > 0;
 	head.next = below;
 	Assert(n <= 2 * layout->m);
 	memcpy(list, links, n * sizeof(NodeId));
 	edit_write(edit, place->page, slot, &head, sizeof(head));
-	if (layer == 0 && layout->included_size > 0)
-		edit_write(edit, place->page, slot_included(layout, slot), element->stored->included,
-				   layout->included_size);
-	edit_write(edit, place->page, slot_code(layout, slot), element->code, layout->code_size);
+	edit_write(edit, place->page, slot_code(slot), element->code, layout->code_size);
 	if (slot->state != SLOT_UNUSED)
 		n = 2 * layout->m;
 	if (n > 0)
@@ -201,7 +197,7 @@ element_equals(PageStore *pages, const GraphElement *element, NodeId node, int g
 	Slot *slot;
 	Buffer buffer = node_pin(&pages->reader, node, PAGE_ELEMENT, &slot);
 	bool equal = slot->generation == generation && slot_is_live(slot) &&
-				 memcmp(slot_code(layout, slot), element->code, layout->code_size) == 0;
+				 memcmp(slot_code(slot), element->code, layout->code_size) == 0;
 	const void *vector;
 
 	reader_unpin(&pages->reader, buffer);

@@ -118,8 +118,7 @@ rerank_candidates(VectorScan *so, const Candidate *candidates, int n)
 		if (so->state->shape.nkeys > 0 && !is_key_wanted(so, refs[i].key))
 			refs[i].valid = false;
 		/* the element may have duplicates that pass */
-		if (scan_unmark(so, &refs[i].row.heap_tid) ||
-			(so->quals != NULL && !included_quals_pass(so->quals, refs[i].row.included)))
+		if (scan_unmark(so, &refs[i].row.heap_tid))
 			ItemPointerSetInvalid(&refs[i].row.heap_tid);
 	}
 	/* a cutoff needs the distances of rows that fail */
@@ -186,20 +185,17 @@ rerank_read_bounds(void *arg, Candidate *candidates, int n)
 	}
 }
 
-/* Leaves out the rows that are killed, or fail the quals on included columns. */
+/* Leaves out the rows that are killed. */
 int
 rerank_read_duplicates(void *arg, DuplicateCursor *cursor, const ItemPointerData **tids)
 {
 	const VectorScan *so = arg;
 	GraphSource *graph = graph_source(so);
-	int size = so->state->shape.included_size;
-	int n = duplicates_next(&graph->pages->reader, cursor, graph->tids,
-							so->quals != NULL ? graph->included : NULL);
+	int n = duplicates_next(&graph->pages->reader, cursor, graph->tids);
 	int npassing = 0;
 
 	for (int i = 0; i < n; i++)
-		if (!scan_unmark(so, &graph->tids[i]) &&
-			(so->quals == NULL || included_quals_pass(so->quals, graph->included + i * size)))
+		if (!scan_unmark(so, &graph->tids[i]))
 			graph->tids[npassing++] = graph->tids[i];
 	*tids = graph->tids;
 	return npassing;

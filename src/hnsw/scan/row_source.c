@@ -147,7 +147,7 @@ add_shared(SetScan *set)
 			rowset_remove(set->missing, &shared[i].own_tid);
 		while (cursor.list != NODE_NONE)
 		{
-			int nrows = duplicates_next(&graph->pages->reader, &cursor, graph->tids, NULL);
+			int nrows = duplicates_next(&graph->pages->reader, &cursor, graph->tids);
 
 			for (int k = 0; k < nrows; k++)
 			{

@@ -23,24 +23,20 @@
 static bool
 read_slot(const VectorScan *so, NodeId node, Slot *slot, Candidate *out)
 {
-	const PageLayout *layout = &graph_state(so->state)->layout;
 	bool single = slot->next == NODE_NONE;
-	bool uniform = single || *(const volatile uint16 *) &slot->uniform;
 	ItemPointerData tid;
 	float dist = 0;
 
 	if (!slot_is_live(slot))
 		return false;
-	/* vacuum changes the included columns of a shell before it sets the flag */
+	/* vacuum changes the TID of a shell before it removes the list */
 	pg_read_barrier();
 	tid = slot->u.heap_tid;
 	/* an element with duplicates may have other rows */
-	if ((uniform && so->quals != NULL &&
-		 !included_quals_pass(so->quals, slot_included(layout, slot))) ||
-		(single && (scan_unmark(so, &tid) || results_exclude(&so->results, &tid))))
+	if (single && (scan_unmark(so, &tid) || results_exclude(&so->results, &tid)))
 		return false;
 	if (so->query.given)
-		dist = code_distance(graph_source(so)->by_code, slot_code(layout, slot), NULL);
+		dist = code_distance(graph_source(so)->by_code, slot_code(slot), NULL);
 	*out = (Candidate){
 		.dist = isnan(dist) ? INFINITY : dist, .node = node, .generation = slot->generation};
 	return true;
@@ -54,9 +50,6 @@ read_page(const VectorScan *so, BlockNumber block, Page page, Candidate *out)
 	uint32 used = Min(page_tail(page)->used, layout->slots_per_page);
 	int n = 0;
 
-	/* the included columns are in the first cache lines of a slot */
-	for (uint32 i = 0; i < used && so->quals != NULL; i++)
-		prefetch_line(page_slot(layout, page, i));
 	for (uint32 i = 0; i < used; i++)
 		if (read_slot(so, node_address(layout, block, i), page_slot(layout, page, i), out + n))
 			n++;

@@ -386,7 +386,7 @@ element_check_columns(Relation index)
 	if (!is_vector_class(index, element_column(index)))
 		ereport(ERROR, (errcode(ERRCODE_INVALID_OBJECT_DEFINITION),
 						errmsg("the vector must be the last column of an hnsw index"),
-						errhint("Put columns for filters into an INCLUDE clause.")));
+						errhint("Create an ordinary index on the columns of filters.")));
 }
 
 /*

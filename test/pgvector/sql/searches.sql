@@ -10,7 +10,7 @@ CREATE TABLE items AS SELECT id, id % 50 AS tenant, id % 10 AS kind,
 CREATE INDEX their_graph ON items USING hnsw (v vector_cosine_ops) WITH (m = 4);
 CREATE INDEX their_lists ON items USING ivfflat (v vector_cosine_ops);
 CREATE INDEX their_l2 ON items USING ivfflat (v vector_l2_ops);
-CREATE INDEX graph ON items USING hnswc (v vector_cosine_ops) INCLUDE (kind);
+CREATE INDEX graph ON items USING hnswc (v vector_cosine_ops);
 CREATE INDEX lists ON items USING hnswc_ivf (v vector_ip_ops) WITH (lists = 20);
 CREATE INDEX keyed ON items USING hnswc (tenant, v vector_l1_ops);
 CREATE INDEX some_l2 ON items USING hnswc (v vector_l2_ops) WHERE kind = 1;

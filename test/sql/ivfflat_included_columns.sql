@@ -9,7 +9,7 @@ INSERT INTO rows SELECT i, CASE WHEN i % 10 > 0 THEN i % 100 END,
 	i % 2 = 0, 'name' || i % 50, md5((i % 20)::text)::uuid,
 	(enum_range(NULL::mood))[1 + i % 3], test_vector(i / 2, 8)
 	FROM generate_series(1, 2000) i;
-CREATE INDEX rows_idx ON rows USING hnsw (v vector_l2_ops) INCLUDE (g, at, open, price, name, m);
+CREATE INDEX rows_idx ON rows USING ivfflat (v vector_l2_ops) INCLUDE (g, at, open, price, name, m);
 VACUUM ANALYZE rows;
 SET jit = off;
 SET enable_seqscan = off;
@@ -77,7 +77,7 @@ EXPLAIN (COSTS off) SELECT id FROM rows WHERE g = 7 ORDER BY v <-> '[1,2,3,4,5,6
 SELECT count(*) FROM rows WHERE g = 7;
 SELECT id FROM rows WHERE g = 7 ORDER BY v <-> NULL, id LIMIT 2;
 
--- rows with equal vectors share an element, but each row has its own included columns
+-- rows with equal vectors have their own included columns
 SELECT elements, duplicates FROM hnsw_check('rows_idx', true);
 UPDATE rows SET g = 500 WHERE id IN (154, 155);
 DELETE FROM rows WHERE id IN (156, 158);
@@ -90,49 +90,25 @@ SELECT count(*) FROM hnsw_check('rows_idx', true);
 -- them.
 CREATE TABLE updated AS SELECT i AS id, i % 100 AS g, 'new' AS state,
 	test_vector(i, 8)::vector(8) AS v FROM generate_series(1, 3000) i;
-CREATE INDEX updated_idx ON updated USING hnsw (v vector_l2_ops) INCLUDE (g, state);
+CREATE INDEX updated_idx ON updated USING ivfflat (v vector_l2_ops) INCLUDE (g, state);
 UPDATE updated SET id = id + 1;
 VACUUM updated;
 SELECT count(*) FROM (SELECT FROM updated WHERE g = 7 ORDER BY v <-> test_vector(77, 8) LIMIT 10) s;
-SELECT reranked < 50 AS few FROM hnsw_last_scan();
+SELECT table_rows < 50 AS few FROM hnsw_last_scan();
 UPDATE updated SET state = CASE WHEN g < 10 THEN 'done' ELSE 'failed' END;
 SELECT count(*) FROM (SELECT FROM updated WHERE g = 7 AND state = 'done'
 	ORDER BY v <-> test_vector(77, 8) LIMIT 30) s;
 VACUUM updated;
 SELECT count(*) FROM (SELECT FROM updated WHERE g = 7 AND state = 'done'
 	ORDER BY v <-> test_vector(77, 8) LIMIT 10) s;
-SELECT reranked < 50 AS few FROM hnsw_last_scan();
+SELECT table_rows < 50 AS few FROM hnsw_last_scan();
 SELECT count(*) FROM hnsw_check('updated_idx', true);
 DROP TABLE updated;
-
--- If fewer rows pass than the first search assumes, it is widened, but only as far as needed.
-CREATE TABLE rare AS SELECT i % 100 AS g, test_vector(i, 3)::vector(3) AS v
-	FROM generate_series(1, 30000) i;
-CREATE INDEX ON rare USING hnsw (v vector_l2_ops) INCLUDE (g) WITH (m = 8, ef_construction = 16);
-ANALYZE rare;
-SET hnsw.ef_search = 10;
-SELECT count(*) FROM (SELECT FROM rare WHERE g = 7 ORDER BY v <-> test_vector(-1, 3) LIMIT 10) s;
-SELECT swept, nodes < 2000 AS few FROM hnsw_last_scan();
-RESET hnsw.ef_search;
-DROP TABLE rare;
-
--- equal vectors with distances measured in the table, and in the graph of a key
-CREATE TABLE measured AS SELECT i AS id, i % 3 AS tenant, i % 13 AS n,
-	test_vector(CASE WHEN i % 5 = 2 THEN i % 30 ELSE i END, 16)::vector(16) AS v
-	FROM generate_series(1, 5000) i;
-CREATE INDEX ON measured USING hnsw (tenant, v vector_cosine_ops) INCLUDE (n)
-	WITH (bits = 8, rerank = table);
-ANALYZE measured;
-SELECT n, count(*),
-	(SELECT count(*) FROM (SELECT FROM measured m WHERE tenant = 1 AND m.n = k.n AND id % 4 > 0
-	ORDER BY v <=> test_vector(-37, 16) LIMIT 300) s) FROM measured k
-		WHERE tenant = 1 AND n > 5 AND id % 4 > 0 GROUP BY n ORDER BY n;
-DROP TABLE measured;
 
 -- UUIDs
 CREATE TABLE owned (id int, owner uuid, v vector(2));
 INSERT INTO owned SELECT i, md5((i % 20)::text)::uuid, ARRAY[i, 1] FROM generate_series(1, 200) i;
-CREATE INDEX ON owned USING hnsw (v vector_l2_ops) INCLUDE (owner);
+CREATE INDEX ON owned USING ivfflat (v vector_l2_ops) INCLUDE (owner);
 SELECT id FROM owned WHERE owner = md5('7')::uuid ORDER BY v <-> '[0,0]' LIMIT 3;
 SELECT dropped($$SELECT id FROM owned WHERE owner = md5('7')::uuid
 	ORDER BY v <-> '[0,0]' LIMIT 3$$),
@@ -150,7 +126,7 @@ SET timezone = 'UTC';
 -- ALTER TABLE may give a column a type with another hash function
 CREATE TABLE hashed (id int, b text, v vector(2));
 INSERT INTO hashed SELECT i, 'b' || repeat(' ', i), ARRAY[i, 1] FROM generate_series(1, 3) i;
-CREATE INDEX hashed_idx ON hashed USING hnsw (v vector_l2_ops) INCLUDE (b);
+CREATE INDEX hashed_idx ON hashed USING ivfflat (v vector_l2_ops) INCLUDE (b);
 SELECT relfilenode AS file FROM pg_class WHERE relname = 'hashed_idx' \gset
 ALTER TABLE hashed ALTER b TYPE bpchar;
 SELECT relfilenode = :file AS is_kept FROM pg_class WHERE relname = 'hashed_idx';
@@ -162,7 +138,7 @@ SELECT dropped($$SELECT id FROM hashed WHERE b = 'c' ORDER BY v <-> '[0,0]' LIMI
 -- rows that were inserted with another type are found after the type is changed back
 DROP INDEX hashed_idx;
 ALTER TABLE hashed ALTER b TYPE text;
-CREATE INDEX hashed_idx ON hashed USING hnsw (v vector_l2_ops) INCLUDE (b);
+CREATE INDEX hashed_idx ON hashed USING ivfflat (v vector_l2_ops) INCLUDE (b);
 CREATE EXTENSION citext;
 ALTER TABLE hashed ALTER b TYPE citext;
 INSERT INTO hashed VALUES (4, 'Capital', '[4,1]');
@@ -176,7 +152,7 @@ DROP TABLE hashed;
 CREATE TABLE seen (id int, owner text, n int, v vector(2));
 INSERT INTO seen SELECT i, CASE WHEN i % 2 = 0 THEN 'attributes_user' ELSE 'other' END, i,
 	ARRAY[i, 1] FROM generate_series(1, 20) i;
-CREATE INDEX ON seen USING hnsw (v vector_l2_ops) INCLUDE (owner, n);
+CREATE INDEX ON seen USING ivfflat (v vector_l2_ops) INCLUDE (owner, n);
 ALTER TABLE seen ENABLE ROW LEVEL SECURITY;
 CREATE POLICY own ON seen USING (owner = current_user::text);
 CREATE ROLE attributes_user;
@@ -193,7 +169,7 @@ CREATE TABLE parted (k int, g int, v vector(2)) PARTITION BY LIST (k);
 CREATE TABLE parted_1 PARTITION OF parted FOR VALUES IN (1);
 CREATE TABLE parted_2 PARTITION OF parted FOR VALUES IN (2);
 INSERT INTO parted SELECT 1 + i % 2, i % 5, ARRAY[i, 1] FROM generate_series(1, 100) i;
-CREATE INDEX ON parted USING hnsw (v vector_l2_ops) INCLUDE (g, k);
+CREATE INDEX ON parted USING ivfflat (v vector_l2_ops) INCLUDE (g, k);
 SELECT pg_get_indexdef('parted_1_v_g_k_idx'::regclass);
 SELECT k, g, v FROM parted WHERE g = 3 ORDER BY v <-> '[0,0]' LIMIT 3;
 DROP TABLE parted;
@@ -211,13 +187,14 @@ EXCEPTION WHEN OTHERS THEN
 END $$;
 CREATE TYPE pair AS (a int, b text);
 CREATE TABLE wide (a uuid, b uuid, c int, j json, p point, t pair, ts pair[], v vector(2));
-CREATE INDEX ON wide USING hnsw (v vector_l2_ops) INCLUDE (a, b, c);
-CREATE INDEX ON wide USING hnsw (v vector_l2_ops) INCLUDE (j);
-SELECT error_of('CREATE INDEX ON wide USING hnsw (v vector_l2_ops) INCLUDE (v)');
+CREATE INDEX ON wide USING ivfflat (v vector_l2_ops) INCLUDE (a, b, c);
+CREATE INDEX ON wide USING ivfflat (v vector_l2_ops) INCLUDE (j);
+SELECT error_of('CREATE INDEX ON wide USING ivfflat (v vector_l2_ops) INCLUDE (v)');
+CREATE INDEX ON wide USING hnsw (v vector_l2_ops) INCLUDE (c);
 CREATE INDEX ON wide USING hnsw (v vector_l2_ops, c);
-CREATE INDEX ON wide USING hnsw (v vector_l2_ops) INCLUDE (p);
-SELECT error_of('CREATE INDEX ON wide USING hnsw (v vector_l2_ops) INCLUDE (t)');
-SELECT error_of('CREATE INDEX ON wide USING hnsw (v vector_l2_ops) INCLUDE (a, ts)');
+CREATE INDEX ON wide USING ivfflat (v vector_l2_ops) INCLUDE (p);
+SELECT error_of('CREATE INDEX ON wide USING ivfflat (v vector_l2_ops) INCLUDE (t)');
+SELECT error_of('CREATE INDEX ON wide USING ivfflat (v vector_l2_ops) INCLUDE (a, ts)');
 -- A search that reads vectors from the table does not call functions of other columns: they are the
 -- owner's code.
 CREATE FUNCTION only_writes(id int) RETURNS int LANGUAGE plpgsql IMMUTABLE AS $$
