@@ -45,10 +45,10 @@
 #define ROWS_RESERVE 1.5
 
 /*
- * With a filter that 1 / r of the rows pass, a search begins with r to the power of this times as
- * many leaves. On sift-200k, 0.17 just keeps the recall.
+ * With a filter that 1 / r of the rows pass, half of a search's leaves are multiplied by r to the
+ * power of this. That keeps the recall from 30 to 0.1 %, in sets of up to a million rows.
  */
-#define FILTER_EXPONENT 0.2
+#define FILTER_EXPONENT 0.35
 
 /* Cost of a leaf of average length. */
 #define COST_OF_FULL_LEAF (COST_OF_LEAF + IVF_LIST_ROWS * COST_OF_SCANNED_CODE)
@@ -102,8 +102,8 @@ first_leaves(const ScanSettings *settings, double nleaves)
 static double
 leaves_factor(double wanted, double selectivity)
 {
-	return pow(Max(wanted / EXPECTED_LIMIT, 1), LEAVES_EXPONENT) /
-		   pow(selectivity, FILTER_EXPONENT);
+	return pow(Max(wanted / EXPECTED_LIMIT, 1), LEAVES_EXPONENT) *
+		   (1 + pow(selectivity, -FILTER_EXPONENT)) / 2;
 }
 
 /*

@@ -13,7 +13,7 @@
 /*
  * With coarse codes, a filter that 1 / r of the rows pass multiplies ef_search by r to this power.
  */
-#define COARSE_EXPONENT 0.75
+#define COARSE_EXPONENT 0.9
 
 /* Maximum factor for ef_search if the rows that pass are far from the query. */
 #define MAX_FAR_FACTOR 3
