@@ -197,7 +197,8 @@ can_replace_exact(PlannerInfo *root, const Path *scan)
 	OpExpr *distance;
 	const IndexOptInfo *index = filtered_path_index(scan, &distance);
 
-	if (exact == NULL || path_use_may_end_early(index, index->rel->tuples) ||
+	if (exact == NULL ||
+		(IsA(scan, IndexPath) && path_use_may_end_early(index, index->rel->tuples)) ||
 		contain_volatile_functions((Node *) index->rel->baserestrictinfo))
 		return false;
 	if (exact->pathtype == T_SeqScan)

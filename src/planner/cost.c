@@ -385,6 +385,9 @@ bitmap_cost(PlannerInfo *root, const IndexPath *plain, Path *bitmap, Path *path)
 						 index_pages_fetched(rows, model.pages, model.pages, root) * model.page +
 						 rows * COST_OF_SET_ROW * model.visit +
 						 Min(rows, model.reranked) * model.first_rerank;
+	/* some kinds read all rows of a set from the table */
+	if (model.methods->add_all == scan_add_set)
+		path->startup_cost += rows * COST_OF_TESTED_ROW * (model.visit + model.page);
 	get_tablespace_page_costs(rel->reltablespace, &random_cost, NULL);
 	path->total_cost = path->startup_cost + rel->baserestrictcost.startup +
 					   index_pages_fetched(rows, rel->pages, rel->pages, root) * random_cost +

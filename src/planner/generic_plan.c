@@ -6,7 +6,8 @@
  * harmless if the scan can still change to a bitmap. But some plans need the parameters' values:
  *
  *   - An index supports a condition only after it is simplified: $1 IS NULL OR owner = $1,
- *     owner = coalesce($1, owner), CASE, data->>$1 = $2, or path LIKE $1.
+ *     owner = coalesce($1, owner), CASE, data->>$1 = $2, or path LIKE $1. A generic plan can use
+ *     only some of these, and only one at a time (filtered_optional.c).
  *   - A condition has to imply the predicate of a partial index.
  *   - If few rows of a joined table pass, the join has to begin with that table.
  */

@@ -150,7 +150,9 @@ scan_start(VectorScan *so)
 	Assert(!scan_is_started(so) && so->source == NULL && so->results.ntaken == 0);
 	if (so->table == NULL)
 		attach_to_plan(so);
-	is_index_scan = so->nodes.node != NULL && IsA(so->nodes.node, IndexScanState);
+	/* a filtered scan may have no bitmap for its present parameters */
+	is_index_scan = so->nodes.node != NULL &&
+					(IsA(so->nodes.node, IndexScanState) || so->filter->collect == NULL);
 	so->state->shape.kind->settings(so->desc->indexRelation, &so->settings);
 	so->counters = (ScanCounters){
 		.index = RelationGetRelid(so->desc->indexRelation),

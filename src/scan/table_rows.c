@@ -267,6 +267,8 @@ open_conditions(const VectorScan *so, RowOrigin origin)
 
 	if (node == NULL || (origin == FROM_SET && !set->recheck))
 		return NULL;
+	if (!IsA(node, IndexScanState) && so->filter == NULL)
+		return NULL;
 	if (!IsA(node, IndexScanState))
 		return origin == FROM_INDEX && set != NULL && !set->recheck ? NULL : so->filter->conditions;
 	return origin == FROM_INDEX ? NULL : ((const IndexScanState *) node)->indexqualorig;

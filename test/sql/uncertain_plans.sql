@@ -121,6 +121,41 @@ SELECT * FROM plans;
 ANALYZE t, docs;
 SELECT * FROM plans;
 
+-- Optional conditions use their bitmaps, and each rescan chooses again.
+CREATE FUNCTION optional(filter text, OUT is_right bool, OUT bitmap_rows text)
+LANGUAGE plpgsql AS $$
+DECLARE
+	query text := $q$SELECT string_agg(ARRAY(SELECT id FROM t WHERE %s
+			ORDER BY v <-> '[0.1,0.23]' LIMIT 3)::text, ' ')
+		FROM (VALUES (7, NULL::varchar), (NULL, NULL), (NULL, 'doc5'), (8, NULL)) p (o, n)$q$;
+	plan json;
+	found text;
+	exact text;
+BEGIN
+	EXECUTE 'EXPLAIN (ANALYZE, FORMAT json) ' || format(query, filter) INTO plan;
+	bitmap_rows := substring(plan::text FROM '"Bitmap Rows": (\d+)');
+	EXECUTE format(query, filter) INTO found;
+	SET LOCAL enable_indexscan = off;
+	EXECUTE format(query, filter) INTO exact;
+	RESET enable_indexscan;
+	is_right := found = exact;
+END $$;
+SELECT * FROM unnest(ARRAY['o IS NULL OR owner = o', 'o = 7 OR owner = o',
+	'owner = coalesce(o, owner) AND coalesce(n, name) = name',
+	'CASE WHEN o > 7 THEN owner = o ELSE true END', 'CASE WHEN o > 7 THEN true ELSE owner = 1 END',
+	'owner = 5 AND (n IS NULL OR name = n)', 'kind = 99 AND (n IS NULL OR name = n)']) filter,
+	optional(filter);
+
+-- An index does not evaluate an optional condition that could leak rows which a policy hides.
+CREATE INDEX t_numeric ON t ((owner::numeric));
+ALTER TABLE t ENABLE ROW LEVEL SECURITY;
+CREATE POLICY visible ON t USING (kind > 0);
+SET ROLE pg_read_all_data;
+SELECT filter, steps_of(format($$SELECT id FROM t WHERE (SELECT false) OR %s
+	ORDER BY v <-> '[1,1]' LIMIT 1$$, filter))
+FROM unnest(ARRAY['owner = 7', 'owner::numeric = 7']) filter;
+RESET ROLE;
+
 -- A scan that cannot change to the table is not preferred.
 SELECT steps_of($$SELECT id FROM t WHERE kind = 999 AND random() < 2
 	ORDER BY v <-> '[1,1]' LIMIT 1$$);
@@ -178,4 +213,5 @@ RESET enable_indexscan;
 DROP OPERATOR FAMILY counted_ops USING hash;
 DROP SEQUENCE calls;
 DROP TABLE t, docs;
-DROP FUNCTION index_of, tenant_plan, steps_of, plans_of, becomes_generic, counted_eq CASCADE;
+DROP FUNCTION index_of, tenant_plan, steps_of, plans_of, optional, becomes_generic, counted_eq
+	CASCADE;

@@ -1,9 +1,10 @@
 /*
  * filtered.h: filtered scans, which return the rows of a bitmap in the order of a distance.
  *
- *	filtered_path.c  adds the paths and makes the plan
- *	filtered_keys.c  estimates the number of keys in a subquery's array
- *	filtered_scan.c  the executor node
+ *	filtered_path.c      adds the paths and makes the plan
+ *	filtered_keys.c      estimates the number of keys in a subquery's array
+ *	filtered_optional.c  finds conditions that apply only for some parameters
+ *	filtered_scan.c      the executor node
  */
 #ifndef HNSWC_FILTERED_H
 #define HNSWC_FILTERED_H
@@ -50,6 +51,13 @@ extern void filtered_count_keys(PlannerInfo *root, RelOptInfo *rel);
 extern bool filtered_gives_keys(const PlannerInfo *root, const RelOptInfo *table);
 
 /*
+ * Returns a condition that a restriction of a table implies if *guard is true, or NULL. The guard
+ * has no columns. An index may evaluate the condition for any row.
+ */
+extern Expr *filtered_optional_condition(const RelOptInfo *rel, const RestrictInfo *restriction,
+										 Expr **guard);
+
+/*
  * Sets the costs of a filtered scan (cost.c). `plain` is a path for the same index without the
  * bitmap, and `use` the result of path_use() for it.
  */
@@ -58,8 +66,11 @@ extern void filtered_cost(PlannerInfo *root, const IndexPath *plain, Path *bitma
 
 /*
  * A filtered scan's plan node. custom_exprs has the distance, an OpExpr with the indexed expression
- * on the left, and the list of the bitmap's conditions. custom_private has the index's OID, and
- * custom_plans the plan of the bitmap.
+ * on the left, the list of the bitmap's conditions, and a list of guards. custom_private has the
+ * index's OID, and custom_plans the plan of the bitmap.
+ *
+ * With optional conditions there are several bitmaps. The scan uses the first one whose guard is
+ * true, or that has none. The list of conditions is then empty, and the filter has all of them.
  */
 extern const CustomScanMethods filtered_scan_methods;
 extern const CustomPathMethods filtered_path_methods;

@@ -23,6 +23,7 @@
 #include "optimizer/cost.h"
 #include "optimizer/pathnode.h"
 #include "optimizer/paths.h"
+#include "optimizer/restrictinfo.h"
 #include "planner/filtered/filtered.h"
 #include "planner/path_use.h"
 #include "planner/path.h"
@@ -30,6 +31,14 @@
 #include "query/expression.h"
 
 int hnsw_filtered_scan = FILTERED_SCAN_ON;
+
+/* A bitmap that a scan may use. */
+typedef struct BitmapChoice
+{
+	Path *path;
+	Selectivity selectivity;
+	Expr *guard; /* if not NULL, the bitmap has all rows that pass only if this is true */
+} BitmapChoice;
 
 /*
  * Returns true if the predicate of an index may be evaluated for any row of the table. A filtered
@@ -43,10 +52,10 @@ is_predicate_safe(const IndexOptInfo *index)
 
 /*
  * Returns copies of the table's indexes that support bitmap scans. The copies do not support plain
- * index scans.
+ * index scans, and can use the RestrictInfos of `more`, too.
  */
 static List *
-bitmap_indexes(const RelOptInfo *rel)
+bitmap_indexes(const RelOptInfo *rel, const List *more)
 {
 	List *indexes = NIL;
 	ListCell *cell;
@@ -61,6 +70,7 @@ bitmap_indexes(const RelOptInfo *rel)
 
 			*copy = *info;
 			copy->amhasgettuple = false;
+			copy->indrestrictinfo = list_concat_copy(info->indrestrictinfo, more);
 			indexes = lappend(indexes, copy);
 		}
 	}
@@ -68,22 +78,67 @@ bitmap_indexes(const RelOptInfo *rel)
 }
 
 /*
- * Returns the bitmap path by which PostgreSQL would scan a table, or NULL if there is none.
- * `indexes` is the result of bitmap_indexes().
+ * Returns the bitmap by which PostgreSQL would scan a table, or NULL if there is none. `condition`
+ * is added to those of the table, unless it is NULL.
  */
-static Path *
-find_bitmap(PlannerInfo *root, RelOptInfo *rel, List *indexes)
+static BitmapChoice *
+find_bitmap(PlannerInfo *root, const RelOptInfo *rel, Expr *condition)
 {
+	RelOptInfo copy = *rel;
+	List *more = NIL;
 	ListCell *cell;
 
-	foreach (cell, standard_paths_of_indexes(root, rel, indexes))
+	foreach (cell, make_ands_implicit(condition))
+		more = lappend(more, make_simple_restrictinfo(root, lfirst(cell)));
+	copy.baserestrictinfo = list_concat_copy(rel->baserestrictinfo, more);
+	foreach (cell, standard_paths_of_indexes(root, &copy, bitmap_indexes(rel, more)))
 	{
 		Path *path = lfirst(cell);
 
 		if (IsA(path, BitmapHeapPath) && path->param_info == NULL)
-			return ((BitmapHeapPath *) path)->bitmapqual;
+		{
+			BitmapChoice *bitmap = palloc0(sizeof(BitmapChoice));
+			Cost cost;
+
+			bitmap->path = ((BitmapHeapPath *) path)->bitmapqual;
+			cost_bitmap_tree_node(bitmap->path, &cost, &bitmap->selectivity);
+			return bitmap;
+		}
 	}
 	return NULL;
+}
+
+static int
+compare_selectivities(const ListCell *a, const ListCell *b)
+{
+	Selectivity x = ((const BitmapChoice *) lfirst(a))->selectivity;
+	Selectivity y = ((const BitmapChoice *) lfirst(b))->selectivity;
+
+	return (x > y) - (x < y);
+}
+
+/* Returns a table's BitmapChoices, the smallest first. Only the last one may have no guard. */
+static List *
+find_bitmaps(PlannerInfo *root, const RelOptInfo *rel)
+{
+	BitmapChoice *always = find_bitmap(root, rel, NULL);
+	List *bitmaps = always != NULL ? list_make1(always) : NIL;
+	ListCell *cell;
+
+	foreach (cell, rel->baserestrictinfo)
+	{
+		Expr *guard = NULL;
+		Expr *condition = filtered_optional_condition(rel, lfirst(cell), &guard);
+		BitmapChoice *bitmap = condition != NULL ? find_bitmap(root, rel, condition) : NULL;
+
+		if (bitmap != NULL && (always == NULL || bitmap->selectivity < always->selectivity))
+		{
+			bitmap->guard = guard;
+			bitmaps = lappend(bitmaps, bitmap);
+		}
+	}
+	list_sort(bitmaps, compare_selectivities);
+	return bitmaps;
 }
 
 /*
@@ -129,23 +184,31 @@ bitmap_conditions(const Path *path)
 	return conditions;
 }
 
-/* Makes the plan of a filtered scan. `plans` has the plan of the bitmap heap scan. */
+/* Makes the plan of a filtered scan. `plans` has a bitmap heap scan for each bitmap. */
 static Plan *
 filtered_plan(PlannerInfo *root, RelOptInfo *rel, struct CustomPath *path, List *tlist,
 			  List *clauses, List *plans)
 {
 	CustomScan *scan = makeNode(CustomScan);
-	BitmapHeapScan *bitmap = bitmap_plan(linitial(plans));
+	List *guards = lthird(path->custom_private);
+	List *conditions = NIL;
+	ListCell *cell;
 
-	Assert(bitmap->scan.scanrelid == rel->relid);
 	scan->scan.plan.targetlist = tlist;
-	scan->scan.plan.qual = bitmap->scan.plan.qual;
 	scan->scan.scanrelid = rel->relid;
 	scan->flags = path->flags;
-	scan->custom_plans = list_make1(bitmap->scan.plan.lefttree);
-	scan->custom_exprs = list_make2(
-		linitial_node(OpExpr, path->custom_private),
-		bitmap_conditions(linitial_node(BitmapHeapPath, path->custom_paths)->bitmapqual));
+	if (guards != NIL)
+		scan->scan.plan.qual = extract_actual_clauses(clauses, false);
+	else
+	{
+		scan->scan.plan.qual = bitmap_plan(linitial(plans))->scan.plan.qual;
+		conditions =
+			bitmap_conditions(linitial_node(BitmapHeapPath, path->custom_paths)->bitmapqual);
+	}
+	foreach (cell, plans)
+		scan->custom_plans = lappend(scan->custom_plans, outerPlan(bitmap_plan(lfirst(cell))));
+	scan->custom_exprs =
+		list_make3(linitial_node(OpExpr, path->custom_private), conditions, guards);
 	scan->custom_private =
 		list_make1_oid(lsecond_node(IndexOptInfo, path->custom_private)->indexoid);
 	scan->methods = &filtered_scan_methods;
@@ -158,33 +221,40 @@ const CustomPathMethods filtered_path_methods = {
 };
 
 /*
- * Adds a filtered scan of an index and a bitmap to a table's paths, unless rows may be missing.
+ * Adds a filtered scan of an index and bitmaps to a table's paths, unless rows may be missing.
  * `plain` is the path for the index alone. Such paths are removed: a filtered scan does the same
  * work until it needs the bitmap.
  */
 static void
-add_filtered_path(PlannerInfo *root, RelOptInfo *rel, IndexPath *plain, Path *bitmap)
+add_filtered_path(PlannerInfo *root, RelOptInfo *rel, IndexPath *plain, const List *bitmaps)
 {
 	CustomPath *path = makeNode(CustomPath);
 	PathUse use = path_use(root, plain);
-	Path *heap;
+	List *guards = NIL;
 	ListCell *cell;
 
-	Assert(bitmap->param_info == NULL && list_length(plain->indexorderbys) == 1);
+	Assert(list_length(plain->indexorderbys) == 1);
 	if (use == PATH_NEVER)
 		return;
-	heap = (Path *) create_bitmap_heap_path(root, rel, bitmap, NULL, 1.0, 0);
+	foreach (cell, bitmaps)
+	{
+		const BitmapChoice *bitmap = lfirst(cell);
+
+		path->custom_paths = lappend(
+			path->custom_paths, create_bitmap_heap_path(root, rel, bitmap->path, NULL, 1.0, 0));
+		if (bitmap->guard != NULL)
+			guards = lappend(guards, bitmap->guard);
+	}
 	path->path.pathtype = T_CustomScan;
 	path->path.parent = rel;
 	path->path.pathtarget = rel->reltarget;
 	path->path.rows = rel->rows;
 	path->path.pathkeys = plain->path.pathkeys;
-	filtered_cost(root, plain, bitmap, use, &path->path);
+	filtered_cost(root, plain, ((BitmapChoice *) llast(bitmaps))->path, use, &path->path);
 	if (hnsw_filtered_scan == FILTERED_SCAN_FORCE)
 		path->path.startup_cost = path->path.total_cost = 0;
 	path->flags = CUSTOMPATH_SUPPORT_PROJECTION;
-	path->custom_paths = list_make1(heap);
-	path->custom_private = list_make2(linitial(plain->indexorderbys), plain->indexinfo);
+	path->custom_private = list_make3(linitial(plain->indexorderbys), plain->indexinfo, guards);
 	path->methods = &filtered_path_methods;
 	foreach (cell, rel->pathlist)
 		if (IsA(lfirst(cell), IndexPath) &&
@@ -214,8 +284,7 @@ filtered_path_index(const Path *path, OpExpr **distance)
 void
 filtered_paths_add(PlannerInfo *root, RelOptInfo *rel)
 {
-	List *indexes = NIL;
-	Path *bitmap = NULL;
+	List *bitmaps = NIL;
 	ListCell *cell;
 
 	if (hnsw_filtered_scan == FILTERED_SCAN_OFF || !enable_bitmapscan ||
@@ -235,12 +304,10 @@ filtered_paths_add(PlannerInfo *root, RelOptInfo *rel)
 		plain = path_by_distance(root, rel, info);
 		if (plain == NULL)
 			continue;
-		if (indexes == NIL)
-			indexes = bitmap_indexes(rel);
-		if (indexes != NIL && bitmap == NULL)
-			bitmap = find_bitmap(root, rel, indexes);
-		if (bitmap == NULL)
+		if (bitmaps == NIL)
+			bitmaps = find_bitmaps(root, rel);
+		if (bitmaps == NIL)
 			return;
-		add_filtered_path(root, rel, plain, bitmap);
+		add_filtered_path(root, rel, plain, bitmaps);
 	}
 }

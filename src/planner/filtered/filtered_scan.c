@@ -53,6 +53,8 @@ typedef struct FilteredScanState
 	ScanKeyData order;
 	IndexScanDesc scan; /* NULL until the first row is asked for */
 	bool started;       /* the scan has been started since the last rescan */
+	List *guards;       /* ExprStates, for the first children */
+	PlanState *child;   /* the bitmap for the present parameters, or NULL */
 	MemoryContext set_cxt;
 	RowFilter filter;    /* filter.rows is NULL until a scan starts with the present parameters */
 	IndexScanDesc btree; /* for SET_FROM_BTREE; NULL until it is read */
@@ -172,11 +174,13 @@ filtered_begin(CustomScanState *css, EState *estate, int eflags)
 {
 	FilteredScanState *node = (FilteredScanState *) css;
 	CustomScan *plan = filtered_node_plan(node);
-	const Plan *bitmap = linitial(plan->custom_plans);
+	ListCell *cell;
 
 	Assert(!(eflags & (EXEC_FLAG_BACKWARD | EXEC_FLAG_MARK)));
 	init_slot(node, estate);
-	css->custom_ps = list_make1(ExecInitNode(linitial(plan->custom_plans), estate, eflags));
+	foreach (cell, plan->custom_plans)
+		css->custom_ps = lappend(css->custom_ps, ExecInitNode(lfirst(cell), estate, eflags));
+	node->guards = ExecInitExprList(lthird(plan->custom_exprs), &css->ss.ps);
 	node->filter.conditions = ExecInitQual(conditions_of(plan), &css->ss.ps);
 	if (eflags & EXEC_FLAG_EXPLAIN_ONLY)
 		return;
@@ -184,11 +188,6 @@ filtered_begin(CustomScanState *css, EState *estate, int eflags)
 		index_open(index_of(plan), exec_rt_fetch(plan->scan.scanrelid, estate)->rellockmode);
 	init_order(node);
 	node->filter.node = &css->ss.ps;
-	node->filter.collect = collect_rows;
-	node->filter.origin =
-		is_btree_scan(linitial(css->custom_ps)) ? SET_FROM_BTREE : SET_FROM_BITMAP;
-	node->filter.expected = bitmap->plan_rows;
-	node->filter.collect_cost = bitmap->total_cost / Max(cpu_tuple_cost, DBL_MIN);
 	node->set_cxt =
 		AllocSetContextCreate(CurrentMemoryContext, "hnsw filtered scan", ALLOCSET_DEFAULT_SIZES);
 }
@@ -285,11 +284,56 @@ collect_rows(RowFilter *filter, IndexScanDesc scan, double most)
 
 	keep_memory();
 	if (filter->origin == SET_FROM_BTREE)
-		is_complete = read_btree(node, linitial(node->css.custom_ps), most);
+		is_complete = read_btree(node, (BitmapIndexScanState *) node->child, most);
 	else
-		read_bitmap(node, linitial(node->css.custom_ps));
+	{
+		/* the scan may return to a child whose parameters have not changed */
+		if (node->guards != NIL)
+			ExecReScan(node->child);
+		read_bitmap(node, node->child);
+	}
 	MemoryContextSwitchTo(old);
 	return is_complete;
+}
+
+/* Returns the first child that has no guard, or whose guard is true. NULL if there is none. */
+static PlanState *
+choose_child(FilteredScanState *node)
+{
+	ListCell *cell;
+
+	foreach (cell, node->css.custom_ps)
+	{
+		int i = foreach_current_index(cell);
+		bool isnull;
+
+		if (i == list_length(node->guards) ||
+			(DatumGetBool(ExecEvalExprSwitchContext(list_nth(node->guards, i),
+													node->css.ss.ps.ps_ExprContext, &isnull)) &&
+			 !isnull))
+			return lfirst(cell);
+	}
+	return NULL;
+}
+
+/* Makes the filter collect its rows from a child, which may be NULL. */
+static void
+use_child(FilteredScanState *node, PlanState *child)
+{
+	if (child == node->child)
+		return;
+	if (node->btree != NULL)
+		index_endscan(node->btree);
+	node->btree = NULL;
+	node->child = child;
+	node->filter.rows = NULL;
+	node->filter.collect = NULL;
+	if (child == NULL)
+		return;
+	node->filter.collect = collect_rows;
+	node->filter.origin = is_btree_scan(child) ? SET_FROM_BTREE : SET_FROM_BITMAP;
+	node->filter.expected = child->plan->plan_rows;
+	node->filter.collect_cost = child->plan->total_cost / Max(cpu_tuple_cost, DBL_MIN);
 }
 
 /* Starts or restarts the index scan, with the current value of the vector to search for. */
@@ -316,6 +360,7 @@ start_scan(FilteredScanState *node)
 	MemoryContextSwitchTo(old);
 	if (node->scan == NULL)
 		node->scan = INDEX_BEGINSCAN(&node->css.ss, node->index, estate->es_snapshot, 0, 1);
+	use_child(node, choose_child(node));
 	if (node->filter.rows == NULL)
 	{
 		MemoryContextReset(node->set_cxt);
@@ -357,12 +402,14 @@ static void
 filtered_end(CustomScanState *css)
 {
 	FilteredScanState *node = (FilteredScanState *) css;
+	ListCell *cell;
 
 	if (css->ss.ss_ScanTupleSlot)
 		ExecClearTuple(css->ss.ss_ScanTupleSlot);
 	if (node->btree)
 		index_endscan(node->btree);
-	ExecEndNode(linitial(css->custom_ps));
+	foreach (cell, css->custom_ps)
+		ExecEndNode(lfirst(cell));
 	if (node->scan)
 		index_endscan(node->scan);
 	if (node->index)
@@ -373,12 +420,13 @@ static void
 filtered_rescan(CustomScanState *css)
 {
 	FilteredScanState *node = (FilteredScanState *) css;
-	PlanState *child = linitial(css->custom_ps);
+	ListCell *cell;
 
 	if (css->ss.ps.chgParam != NULL)
-		UpdateChangedParamSet(child, css->ss.ps.chgParam);
+		foreach (cell, css->custom_ps)
+			UpdateChangedParamSet(lfirst(cell), css->ss.ps.chgParam);
 	/* If the parameters are the same, the bitmap is as well, because the snapshot is. */
-	if (child->chgParam != NULL)
+	if (node->child != NULL && node->child->chgParam != NULL)
 		node->filter.rows = NULL;
 	node->started = false;
 	ExecScanReScan(&css->ss);
