@@ -288,16 +288,6 @@ take_result(VectorScan *so)
 	results_note_failed(&so->results);
 }
 
-void
-scan_reject(VectorScan *so)
-{
-	so->results.nrejected++;
-	so->counters.returned++;
-	results_note_failed(&so->results);
-	if (so->nodes.score != NULL && so->source == so->search)
-		so->nodes.score->budget--;
-}
-
 /* Returns true if a result, and so all after it, are too far to pass the filter. */
 static bool
 is_cut_off(VectorScan *so, const ScanResult *nearest)

@@ -192,8 +192,6 @@ extern bool scan_next_row(VectorScan *so);
  * and lets the node run its exact plan instead.
  */
 extern bool scan_output_results(VectorScan *so);
-/* Counts a candidate that has failed the filter before its exact distance was computed. */
-extern void scan_reject(VectorScan *so);
 /* Ends the scan for the present query, so that scan_start() can be called for another one. */
 extern void scan_reset(VectorScan *so);
 /* Ends the scan of a scan descriptor.  Its memory may be kept for the next scan of the index. */

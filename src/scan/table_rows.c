@@ -393,6 +393,16 @@ rows_test(VectorScan *so, RowPlace place, const ItemPointerData *tid)
 	return verdict == ROW_PASSES;
 }
 
+void
+rows_reject(VectorScan *so)
+{
+	so->results.nrejected++;
+	so->counters.returned++;
+	results_note_failed(&so->results);
+	if (so->nodes.score != NULL && so->source == so->search)
+		so->nodes.score->budget--;
+}
+
 bool
 rows_may_cut_off(VectorScan *so, const ItemPointerData *tid)
 {
@@ -430,7 +440,7 @@ rerank_row(VectorScan *so, RowOrigin origin, NodeId element, RowPlace place,
 		results_add(&so->results, element, dist, tid, NODE_NONE)->is_tested = so->cutoff == NULL;
 	else if (verdict == ROW_FAILS_CONDITIONS || verdict == ROW_FAILS_FILTER)
 	{
-		scan_reject(so);
+		rows_reject(so);
 		if (origin == FROM_INDEX)
 			internals_count_removed(so, verdict == ROW_FAILS_FILTER, verdict != ROW_FAILS_FILTER);
 	}

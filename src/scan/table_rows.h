@@ -18,6 +18,8 @@ extern bool rows_have_conditions(const VectorScan *so);
  * Returns true if a row of the index is visible, and passes what the scan evaluates of the filter.
  */
 extern bool rows_test(VectorScan *so, RowPlace place, const ItemPointerData *tid);
+/* Counts a candidate that has failed the filter before its exact distance was computed. */
+extern void rows_reject(VectorScan *so);
 /* Returns true if so->cutoff may end the scan at this row, because the row is not hidden. */
 extern bool rows_may_cut_off(VectorScan *so, const ItemPointerData *tid);
 /* Returns true if the scan can read all rows of the table, and the user's limits allow it. */

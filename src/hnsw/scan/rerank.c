@@ -135,7 +135,7 @@ rerank_candidates(VectorScan *so, const Candidate *candidates, int n)
 	for (int i = 0; i < n; i++)
 		if (tests[i] == REJECTED)
 		{
-			scan_reject(so);
+			rows_reject(so);
 			so->counters.reranked--;
 		}
 		else if (refs[i].valid && in_table)
