@@ -104,6 +104,11 @@ def create_parser():
                                         "time of a search by source directory"), None, 10, [.95])
     option("--filter", default="none", help="as for search")
 
+    filtered = add_measurement(commands, "selectivity", "selectivity.measure",
+                               "CPU time with the filters and the table of VectorDBBench")
+    add_timing(filtered, 3, None, (.95, .99))
+    filtered.set_defaults(k=100, queries=50)
+
     texts = add_measurement(commands, "max-sim", "max_sim.measure",
                             "documents with many vectors; the set is gcide, or a file of texts",
                             sides=("hnswc,ivfflat",))

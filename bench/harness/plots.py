@@ -44,7 +44,17 @@ def life_panels(results, **selection):
             for y in ("recall", "p99_us", "index_mb")]
 
 
-PANELS = {"points": search_panels, "life": life_panels}
+def selectivity_panels(results, **selection):
+    """CPU time against the percentage of rows that pass, for each filter and recall."""
+    rows = tables.select(results, "selectivity", selection)
+    return [panel(f"{condition}, recall {target}", "passing", "cpu_us",
+                  [row for row in rows if (row["filter"], row["target"]) == (condition, target)])
+            for condition, target in tables.unique((row["filter"], row["target"]) for row in rows)]
+
+
+PANELS = {"points": search_panels, "life": life_panels, "selectivity": selectivity_panels}
+CAPTIONS = {"points": "QPS against recall", "life": "recall, latency and size",
+            "selectivity": "CPU time against selectivity"}
 
 
 def draw_panel(axes, content, sides):
@@ -55,13 +65,15 @@ def draw_panel(axes, content, sides):
         style = {"color": COLORS[sides.index(side) % len(COLORS)], "label": side}
         if content.x == "recall":
             x = [min(recall, RECALL_TICKS[-1]) for recall in x]
+        if content.x != "generations":
             style["marker"] = MARKERS[sides.index(side) % len(MARKERS)]
         axes.plot(x, y, markersize=5, **style)
     axes.set(title=content.title, xlabel=tables.COLUMNS[content.x],
              ylabel="queries per second" if content.y == "qps" else tables.COLUMNS[content.y])
-    if content.x == "recall":
-        axes.set(xscale="logit", yscale="log")
-        axes.xaxis.set_major_locator(ticker.FixedLocator(RECALL_TICKS))
+    if content.x != "generations":
+        axes.set(xscale="logit" if content.x == "recall" else "log", yscale="log")
+        if content.x == "recall":
+            axes.xaxis.set_major_locator(ticker.FixedLocator(RECALL_TICKS))
         axes.xaxis.set_major_formatter("{x:g}")
         axes.yaxis.set_major_locator(ticker.LogLocator(subs=(1, 2, 5)))
         axes.yaxis.set_major_formatter("{x:,.0f}")

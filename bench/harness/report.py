@@ -29,8 +29,7 @@ def generate(marker, document, figures):
     if view == "plot":
         path = IMAGES / f"{options.pop('file')[0]}.svg"
         figures[path] = plots.PANELS[names[0]](results.find(names[1:]), **options)
-        text = "QPS against recall" if names[0] == "points" else "recall, latency and size"
-        return f"![{text}]({os.path.relpath(path, document.parent)})"
+        return f"![{plots.CAPTIONS[names[0]]}]({os.path.relpath(path, document.parent)})"
     if view in ("summary", "source"):
         return getattr(tables, view)(results.find(names))
     raise Failure(f"{document.name}: unknown view {view}")

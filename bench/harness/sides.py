@@ -15,7 +15,7 @@ from .worker import Worker, pin
 STEPS = (1, 2, 3, 4, 6, 8, 10, 15, 20, 30, 40, 60, 80, 120, 160, 240, 320, 480, 640, 1000)
 IVF_STEPS = (*STEPS, 1500, 2000, 3000)
 SETTINGS = {"hnsw": "hnsw.ef_search", "ivfflat": "hnswc.leaves", "btree": ""}
-FLAGS = {*SETTINGS, "untuned", "included", "keyed"}
+FLAGS = {*SETTINGS, "untuned", "included", "keyed", "plain"}
 RENAMED_METHODS = {("hnswc_pgvector", "hnsw"): "hnswc", ("hnswc_pgvector", "ivfflat"): "hnswc_ivf"}
 LOADING = {**server.TUNED, "wal_level": "minimal", "max_wal_senders": 0}
 
@@ -99,7 +99,7 @@ class Postgres(Side):
     def create_cluster(self, chunks):
         self.server.create()
         self.restart(LOADING)
-        self.db.create_items(self.installation.extension, chunks)
+        self.db.create_items(self.installation.extension, chunks, "plain" in self.flags)
 
     def open(self, data, filter_columns=()):
         """Starts a server with the rows of a set, in a cached cluster if there is one."""
@@ -138,7 +138,8 @@ class Postgres(Side):
     def lock_cluster(self):
         """Returns the directory of a cluster that no other side or run uses. Prefers one that has
         the side's index."""
-        parent = cache("clusters") / (f"{self.data.source}-{self.data.rows}-"
+        storage = "plain-" if "plain" in self.flags else ""
+        parent = cache("clusters") / (f"{self.data.source}-{self.data.rows}-{storage}"
                                       + digest(self.data.key, self.installation.catalog_key))
         with_index = [file.parent for file in parent.glob(f"*/{self.index_marker}")]
         for directory in itertools.chain(with_index, (parent / str(n) for n in itertools.count())):
@@ -198,7 +199,7 @@ class Postgres(Side):
 
     def searcher(self, condition=None, settings=None):
         """Returns a Worker that runs the queries, or None if the side cannot use the Filter."""
-        settings = {"enable_seqscan": "off", **(settings or {})}
+        settings = {"enable_seqscan": self.settings.get("enable_seqscan", "off"), **(settings or {})}
         if self.method == "btree":
             settings["plan_cache_mode"] = "force_generic_plan"
             return None if condition else self.client(*sql.btree_lookup(self.data), settings)

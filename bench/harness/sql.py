@@ -136,13 +136,15 @@ class Database:
                             "SELECT name FROM pg_settings WHERE name LIKE '%.%'")
         return [name for (name,) in rows]
 
-    def load(self, table, chunks):
+    def load(self, table, chunks, plain=False):
         """Creates or replaces a table, with the Rows in `chunks`."""
         columns = "".join(f"{name} int, " for name in self.data.column_names)
         with self.connection.transaction():
             self.execute(f"DROP TABLE IF EXISTS {table}",
                          f"CREATE TABLE {table} (id int, {columns}"
                          f"v {self.data.type}({self.data.dimensions}))")
+            if plain:
+                self.execute(f"ALTER TABLE {table} ALTER v SET STORAGE PLAIN")
             with self.connection.cursor().copy(
                     f"COPY {table} FROM STDIN (FORMAT binary, FREEZE)") as copy:
                 copy.write(COPY_HEADER)
@@ -164,9 +166,9 @@ class Database:
             copy.write(COPY_TRAILER)
         self.execute(f"VACUUM ANALYZE {table}")
 
-    def create_items(self, extension, chunks):
+    def create_items(self, extension, chunks, plain):
         self.execute(f"CREATE EXTENSION {extension} CASCADE", "CREATE EXTENSION pg_prewarm")
-        self.load("items", chunks)
+        self.load("items", chunks, plain)
         self.execute("ALTER TABLE items ADD PRIMARY KEY (id)", "VACUUM ANALYZE items")
 
     def set_btree_indexes(self, columns):
@@ -174,6 +176,9 @@ class Database:
         for column in self.data.column_names:
             self.execute(f"CREATE INDEX IF NOT EXISTS items_{column} ON items ({column})"
                          if column in columns else f"DROP INDEX IF EXISTS items_{column}")
+
+    def delete_statistics(self):
+        self.execute("DELETE FROM pg_statistic WHERE starelid = 'items'::regclass")
 
     def add_counter(self):
         """Adds a column with an index, so that its updates are not heap-only (HOT)."""

@@ -37,6 +37,7 @@ STANDARD = {
                       "section=query section<>query maintainer=query installed_kb>=76510 "
                       "installed_kb<100",
     "filter-keys": f"search {DEBIAN} hnswc hnswc,keyed {FILTERED} --filter section=query",
+    "selectivity": f"selectivity {IMAGENET} hnswc hnswc,ivfflat pgvector",
     "rank": f"rank {DEBIAN} --boost installed_kb --group maintainer --queries 100 --rounds 3",
     "changes": f"changes {NOTES} hnswc pgvector hnswc,ivfflat {SHORT} --inserts 2100",
     "probes": f"search {SIFT} hnswc pgvector --all ivfflat,lists=200 {SHORT} --queries 300 "

@@ -7,6 +7,7 @@ COLUMNS = {  # headings, in the order in which tables show them
     "set": "data set",
     "side": "",
     "filter": "filter",
+    "passing": "% of the rows pass",
     "query": "query",
     "target": "at recall",
     "generations": "rows written / table size",
@@ -20,6 +21,7 @@ COLUMNS = {  # headings, in the order in which tables show them
     "exact_percent": "% by the exact plan",
     "qps": "QPS",
     "latency_us": "µs per query",
+    "cpu_us": "CPU µs per query",
     "exact_us": "µs of the exact plan",
     "p99_us": "p99 latency, µs",
     "real_value": "ef_search or leaves, real rows",
@@ -47,8 +49,8 @@ COLUMNS = {  # headings, in the order in which tables show them
     "autovacuums": "autovacuums",
     "cost": "cost",
 }
-KEYS = ("set", "side", "filter", "query", "target", "generations", "constant", "value", "part",
-        "function")
+KEYS = ("set", "side", "filter", "passing", "query", "target", "generations", "constant", "value",
+        "part", "function")
 SUMMARY = (  # heading, table, column, and the values that select its rows
     ("search at recall 0.95, QPS", "search", "qps", {"filter": "none", "target": .95}),
     ("search at recall 0.99, QPS", "search", "qps", {"filter": "none", "target": .99}),

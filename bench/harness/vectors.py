@@ -12,7 +12,7 @@ import h5py
 import numpy as np
 
 from . import mixture
-from .common import Failure, cache, digest, progress
+from .common import Failure, cache, digest, progress, scratch
 
 COSINE_SETS = ("bible-1024", "debian-384", "imagenet-1280", "notes-384")
 HDF5_METRICS = {"euclidean": "l2", "angular": "cosine", "dot": "ip"}
@@ -26,6 +26,9 @@ class Rows(NamedTuple):
     ids: np.ndarray
     vectors: np.ndarray
     columns: dict  # integer arrays by name
+
+    def column(self, name):
+        return self.ids if name == "id" else self.columns[name]
 
 
 class Filter(NamedTuple):
@@ -50,8 +53,8 @@ class Filter(NamedTuple):
 
     def passes(self, rows, queries):
         """Returns a mask of the rows, or one such mask for each query."""
-        value = queries.columns[self.column][:, None] if self.value is None else self.value
-        return COMPARISONS[self.operator](rows.columns[self.column], value)
+        value = queries.column(self.column)[:, None] if self.value is None else self.value
+        return COMPARISONS[self.operator](rows.column(self.column), value)
 
 
 def numbered(vectors, first_id=0, columns=None):
@@ -122,13 +125,15 @@ class DataSet:
 
     def exact_answers(self, condition=None):
         """Returns exact_answers() of this set, from the cache if possible."""
-        if condition and condition.column not in self.column_names:
+        if condition and condition.column not in ("id", *self.column_names):
             raise Failure(f"{self.name} has no column {condition.column}")
         path = cache("answers") / (digest(self.key, self.queries.vectors.tobytes(), self.metric,
                                           self.k, condition) + ".npy")
         if not path.exists():
-            np.save(path, exact_answers(self.chunks("exact answers"), self.queries, self.metric,
-                                        self.k, condition))
+            draft = scratch() / path.name  # another run must not see a part of the file
+            np.save(draft, exact_answers(self.chunks("exact answers"), self.queries, self.metric,
+                                         self.k, condition))
+            draft.rename(path)
         return np.load(path)
 
 

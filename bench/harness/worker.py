@@ -66,6 +66,10 @@ class Worker:
         return ([results[(query - first) % queries][1:] for query in range(queries)],
                 np.mean([result[0] for result in results]) / 1e9)
 
+    def backend_cpu_seconds(self):
+        """Returns the CPU time that the backend of client.c has used."""
+        return int(Path(f"/proc/{self.greeting[0]}/schedstat").read_text().split()[0]) / 1e9
+
     def close(self):
         self.process.kill()
         self.process.wait()
