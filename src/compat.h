@@ -148,6 +148,18 @@ typedef RelFileNode RelLocator;
 	 (tag)->forkNum == MAIN_FORKNUM)
 #endif
 
+/* Sets the tag of a block of the main fork. */
+#if PG_VERSION_NUM >= 160000
+#define INIT_BUFFER_TAG(tag, locator, block) InitBufferTag(&(tag), &(locator), MAIN_FORKNUM, block)
+#else
+#define INIT_BUFFER_TAG(tag, locator, block) INIT_BUFFERTAG(tag, locator, MAIN_FORKNUM, block)
+#endif
+
+/* Defined if smgrprefetch() takes a number of blocks. */
+#if PG_VERSION_NUM >= 170000
+#define HAVE_PREFETCH_OF_RUNS
+#endif
+
 /* A buffer's flags and usage count, as an atomic read without the header lock. */
 #if PG_VERSION_NUM >= 190000
 typedef uint64 BufferState;

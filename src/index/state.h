@@ -20,8 +20,9 @@
  */
 typedef struct IndexState
 {
-	PageCache cache;      /* its locator is the key in the cache of states */
-	PageCache heap_cache; /* of the table; empty until the index is scanned */
+	PageCache cache;       /* its locator is the key in the cache of states */
+	PageCache heap_cache;  /* of the table; empty until the index is scanned */
+	PageCache toast_cache; /* likewise for its TOAST table */
 	uint64 uid;
 	IndexShape shape;
 	/*

@@ -3,24 +3,19 @@
  *
  * VACUUM needs all rows that any transaction may still see, also those of running transactions. No
  * snapshot protects these: a row may become dead while it is read, and lose its values in the TOAST
- * table. PostgreSQL's functions raise an error then, so this file reads such values itself.
+ * table. PostgreSQL's functions raise an error then, so toast_reader.c reads such values.
  *
  * Locks: a pin on the page of the last row.
  */
 #include "postgres.h"
 
-#include "access/detoast.h"
-#include "access/genam.h"
-#include "access/heaptoast.h"
 #include "access/sysattr.h"
-#include "access/table.h"
 #include "access/tableam.h"
-#include "access/toast_internals.h"
 #include "compat.h"
+#include "index/toast_reader.h"
 #include "index/vector_reader.h"
 #include "optimizer/optimizer.h"
 #include "storage/bufmgr.h"
-#include "utils/fmgroids.h"
 #include "utils/snapmgr.h"
 
 struct VectorReader
@@ -40,10 +35,7 @@ struct VectorReader
 	EState *estate;
 	ExprState *element;
 	Bitmapset *columns; /* that `element` uses, as pull_varattnos() numbers them */
-	Relation toast;     /* NULL until it is needed */
-	Relation *toast_indexes;
-	int ntoast_indexes;
-	int valid_index;
+	ToastReader *toast; /* NULL until it is needed */
 };
 
 VectorReader *
@@ -80,36 +72,19 @@ vector_reader_prefetch(VectorReader *table, const ItemPointerData *tid)
 static struct varlena *
 read_external(VectorReader *table, const struct varlena *pointer)
 {
-	struct varatt_external external;
-	struct varlena *value;
-	ScanKeyData key;
-	SysScanDesc scan;
-	HeapTuple chunk;
-	Size size;
-	Size done = 0;
+	ToastValue value;
 
-	VARATT_EXTERNAL_GET_POINTER(external, pointer);
-	size = VARATT_EXTERNAL_GET_EXTSIZE(external);
-	value = palloc(VARHDRSZ + size);
-	if (VARATT_EXTERNAL_IS_COMPRESSED(external))
-		SET_VARSIZE_COMPRESSED(value, VARHDRSZ + size);
-	else
-		SET_VARSIZE(value, VARHDRSZ + size);
-	ScanKeyInit(&key, 1, BTEqualStrategyNumber, F_OIDEQ, ObjectIdGetDatum(external.va_valueid));
-	scan = systable_beginscan_ordered(table->toast, table->toast_indexes[table->valid_index],
-									  SnapshotAny, 1, &key);
-	while ((chunk = systable_getnext_ordered(scan, ForwardScanDirection)) != NULL)
+	if (table->toast == NULL)
 	{
-		bool isnull;
-		Pointer data = DatumGetPointer(heap_getattr(chunk, 3, table->toast->rd_att, &isnull));
+		MemoryContext old = MemoryContextSwitchTo(table->estate->es_query_cxt);
 
-		if (isnull || VARSIZE_ANY_EXHDR(data) > size - done)
-			break;
-		memcpy((char *) value + VARHDRSZ + done, VARDATA_ANY(data), VARSIZE_ANY_EXHDR(data));
-		done += VARSIZE_ANY_EXHDR(data);
+		table->toast =
+			toast_reader_open(table->heap, palloc0(sizeof(PageCache)), CurrentMemoryContext);
+		MemoryContextSwitchTo(old);
 	}
-	systable_endscan_ordered(scan);
-	return done == size ? value : NULL;
+	memcpy(value.pointer, pointer, sizeof(value.pointer));
+	toast_reader_find(table->toast, &value, 1);
+	return toast_reader_read(table->toast, &value);
 }
 
 /* Replaces the row's TOAST pointers that the expression uses. Returns false if a value is gone. */
@@ -129,15 +104,6 @@ read_externals(VectorReader *table)
 			  bms_is_member(i + 1 - FirstLowInvalidHeapAttributeNumber, table->columns)) ||
 			!VARATT_IS_EXTERNAL_ONDISK(value))
 			continue;
-		if (table->toast == NULL)
-		{
-			MemoryContext old = MemoryContextSwitchTo(table->estate->es_query_cxt);
-
-			table->toast = table_open(table->heap->rd_rel->reltoastrelid, AccessShareLock);
-			table->valid_index = toast_open_indexes(table->toast, AccessShareLock,
-													&table->toast_indexes, &table->ntoast_indexes);
-			MemoryContextSwitchTo(old);
-		}
 		if ((value = read_external(table, value)) == NULL)
 			return false;
 		row->tts_values[i] = PointerGetDatum(value);
@@ -210,10 +176,7 @@ void
 vector_reader_close(VectorReader *table)
 {
 	if (table->toast != NULL)
-	{
-		toast_close_indexes(table->toast_indexes, table->ntoast_indexes, AccessShareLock);
-		table_close(table->toast, AccessShareLock);
-	}
+		toast_reader_close(table->toast);
 	ExecDropSingleTupleTableSlot(table->row);
 	ExecDropSingleTupleTableSlot(table->version);
 	table_index_fetch_end(table->fetch);

@@ -35,6 +35,12 @@
 /* For large n, the parents have at least this multiple of n children. */
 #define MIN_CHOICE 12
 
+/*
+ * Number of blocks that are requested from disk with a leaf's header, which tells their real
+ * number. Most leaves have no more.
+ */
+#define EXPECTED_BLOCKS (IVF_LIST_ROWS * 3 / 2 / BLOCK_ROWS)
+
 /* Distance in bytes by which the prefetching into the CPU's cache is ahead of the scan. */
 #define PREFETCH_BYTES 8192
 /* Maximum error of a transformed vector, relative to its length. */
@@ -166,16 +172,18 @@ note_replaced(IvfSearch *search, ListRef ref)
 	MemoryContextSwitchTo(old);
 }
 
-/* Adds a segment to those that are to be scanned, and starts to fetch its first page. */
+/* Adds a segment to those that are to be scanned, and starts to fetch its first pages. */
 static void
 add_task(IvfSearch *search, SegmentTask task)
 {
 	IvfBatch *batch = search->batch;
+	const FastScanQuantizer *quantizer = &search->store->ivf->leaves.quantizer;
+	uint32 size = sizeof(SegmentHeader) + quantizer->dims * sizeof(float) +
+				  EXPECTED_BLOCKS * quantizer->block_size;
 
 	RESERVE(search, batch->tasks, batch->tasks_size, batch->ntasks + 1);
 	batch->tasks[batch->ntasks++] = task;
-	ivf_segment_fetch(search->store, task.ref.block, 0, sizeof(SegmentHeader),
-					  sizeof(SegmentHeader));
+	ivf_segment_fetch(search->store, task.ref.block, 0, size, sizeof(SegmentHeader));
 }
 
 /* Returns true if a search tests included values. */
@@ -185,16 +193,17 @@ has_quals(const IvfSearch *search, const Segment *segment)
 	return search->query.quals != NULL && segment->header.level == 0;
 }
 
-/* Starts to fetch a segment's blocks from disk, and what is tested first into the CPU's cache. */
+/*
+ * Starts to fetch a segment's blocks and targets from disk, and what is tested first into the CPU's
+ * cache.
+ */
 static void
 fetch_first(IvfSearch *search, const BatchSegment *item)
 {
 	const Segment *segment = &item->segment;
 	uint32 size = item->nblocks * BLOCK_ROWS * segment->format->included_size;
 
-	ivf_segment_fetch(
-		search->store, segment->ref.block, 0,
-		segment->layout->blocks + item->nblocks * segment->format->quantizer.block_size, 0);
+	ivf_segment_fetch(search->store, segment->ref.block, 0, segment->layout->further, 0);
 	if (has_quals(search, segment))
 		ivf_segment_fetch(search->store, segment->ref.block, segment->layout->included, size, size);
 	size = Min(item->nblocks * BLOCK_ROWS, segment->layout->capacity) * sizeof(ItemPointerData);
@@ -222,10 +231,11 @@ prefetch_block(IvfSearch *search)
 		if (batch->next_block == 0 &&
 			(batch->next_segment == 0 ||
 			 batch->segments[batch->next_segment - 1]->rank != item->rank))
-			ivf_segment_fetch(search->store, segment->ref.block, sizeof(SegmentHeader),
-							  segment->layout->blocks - sizeof(SegmentHeader), PREFETCH_BYTES);
-		ivf_segment_fetch(search->store, segment->ref.block, segment->layout->blocks + block * size,
-						  size, size);
+			ivf_segment_prefetch(
+				search->store, segment->ref.block, sizeof(SegmentHeader),
+				Min(segment->layout->blocks - sizeof(SegmentHeader), PREFETCH_BYTES));
+		ivf_segment_prefetch(search->store, segment->ref.block,
+							 segment->layout->blocks + block * size, size);
 		batch->next_block = block + 1;
 		return;
 	}

@@ -201,23 +201,33 @@ ivf_first_part(BlockNumber segment, uint32 offset, uint32 size)
 					  PAGE_STREAM_START + offset, Min(size, PAGE_STREAM_SIZE - offset)};
 }
 
-/* Starts to fetch bytes of a segment's stream: from disk, and the first `cached` into the CPU. */
+/* Starts to fetch bytes of a segment's stream into the CPU's cache. */
 static inline void
-ivf_segment_fetch(IvfStore *store, BlockNumber block, uint32 offset, uint32 size, uint32 cached)
+ivf_segment_prefetch(IvfStore *store, BlockNumber block, uint32 offset, uint32 size)
 {
 	for (uint32 done = 0; done < size;)
 	{
 		PagePart part = ivf_first_part(block, offset + done, size - done);
 
-		reader_fetch(&store->reader, part.block, part.offset,
-					 done < cached ? Min(part.size, cached - done) : 0);
+		reader_prefetch(&store->reader, part.block, part.offset, part.size);
 		done += part.size;
 	}
 }
 
+/* Starts to fetch bytes of a segment's stream: from disk, and the first `cached` into the CPU. */
+static inline void
+ivf_segment_fetch(IvfStore *store, BlockNumber block, uint32 offset, uint32 size, uint32 cached)
+{
+	ivf_segment_prefetch(store, block, offset, cached);
+	if (reader_is_waiting(&store->reader))
+		for (uint32 page = offset / PAGE_STREAM_SIZE; page * PAGE_STREAM_SIZE < offset + size;
+			 page++)
+			reader_request(&store->reader, block + page);
+}
+
 /*
- * Returns bytes of a segment's stream for an estimate: in place, or in `copy` if they are on several
- * pages. They may be wrong until view_is_valid() has returned true.
+ * Returns bytes of a segment's stream for an estimate: in place, or in `copy` if they are on
+ * several pages. They may be wrong until view_is_valid() has returned true.
  */
 static inline const void *
 ivf_segment_view(IvfStore *store, PageView *view, BlockNumber block, uint32 offset, uint32 size,

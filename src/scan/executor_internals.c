@@ -15,23 +15,6 @@
 #include "scan/scan.h"
 #include "store/optimistic.h"
 
-void
-internals_open_table(VectorScan *so)
-{
-	Relation heap = so->desc->heapRelation;
-	PageCache *cache = &so->state->heap_cache;
-
-	so->heap.index = NULL;
-	if (heap->rd_tableam != GetHeapamTableAmRoutine())
-		return;
-	if (cache->nhints == 0)
-		page_cache_init(cache, heap, so->state->cxt);
-	/* ALTER TABLE may have moved the table */
-	cache->locator = RELATION_LOCATOR(heap);
-	page_reader_init(&so->heap, heap, cache);
-	so->heap.lock = false;
-}
-
 /* Raises an error if a row of the index is beyond the end of the table. */
 static void
 check_row_address(VectorScan *so, const ItemPointerData *tid)

@@ -8,9 +8,6 @@
 
 #include "scan/scan.h"
 
-/* Prepares so->heap. */
-extern void internals_open_table(VectorScan *so);
-
 /* Starts to fetch a row's page from disk, or its line pointer into the CPU's cache. */
 extern void internals_prefetch_row(VectorScan *so, const ItemPointerData *tid);
 /* Prefetches the row itself into the CPU's cache. Call it some time after the function above. */

@@ -5,6 +5,7 @@
 
 #include <math.h>
 
+#include "nodes/pg_list.h"
 #include "scan/results.h"
 
 static int
@@ -65,6 +66,24 @@ results_remove(ScanResults *results)
 
 	pfree(nearest);
 	return copy;
+}
+
+int
+results_remove_bounds(ScanResults *results, int n, ScanResult *bounds)
+{
+	List *exact = NIL;
+	ListCell *cell;
+	int nbounds = 0;
+
+	for (; n > 0 && results_nearest(results) != NULL; n--)
+		if (results_nearest(results)->is_bound)
+			bounds[nbounds++] = results_remove(results);
+		else
+			exact = lappend(exact, pairingheap_remove_first(results->heap));
+	foreach (cell, exact)
+		pairingheap_add(results->heap, lfirst(cell));
+	list_free(exact);
+	return nbounds;
 }
 
 void

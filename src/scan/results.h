@@ -87,6 +87,9 @@ results_nearest(const ScanResults *results)
 /* Removes the nearest result, and returns it. */
 extern ScanResult results_remove(ScanResults *results);
 
+/* Moves those of the n nearest results that are bounds to an array. Returns their number. */
+extern int results_remove_bounds(ScanResults *results, int n, ScanResult *bounds);
+
 /* Removes the nearest result, whose rows results_next_row() returns next. False if it has none. */
 extern bool results_take(ScanResults *results);
 

@@ -257,7 +257,6 @@ find_result(VectorScan *so)
 	while (so->results.ntaken < so->source->target)
 	{
 		ScanResult *nearest = results_nearest(&so->results);
-		ScanResult bound;
 
 		if (nearest == NULL ||
 			queue_may_be_nearer(&so->queue, so->query.given ? code_compressed(nearest->dist) : 0))
@@ -271,8 +270,7 @@ find_result(VectorScan *so)
 			return NULL;
 		if (!nearest->is_bound)
 			return nearest;
-		bound = results_remove(&so->results);
-		rows_rerank_element(so, bound.element, &bound.heap_tid, bound.duplicates);
+		rows_rerank_bounds(so);
 	}
 	return NULL;
 }

@@ -18,6 +18,7 @@
 #include "access/visibilitymap.h"
 #include "quantize/metric.h"
 #include "index/column/definition.h"
+#include "index/toast_reader.h"
 #include "compat.h"
 #include "executor/executor.h"
 #include "cacheline.h"
@@ -29,6 +30,18 @@
 #include "scan/scan.h"
 #include "scan/strategy.h"
 #include "scan/table_rows.h"
+
+/* Maximum number of vectors that are read from the TOAST table together. */
+#define TOAST_BATCH 32
+
+/* Rows that have passed, and wait for their vectors. */
+typedef struct ToastedRows
+{
+	ToastReader *reader;
+	int n;
+	ToastValue values[TOAST_BATCH];
+	ScanResult results[TOAST_BATCH]; /* without their distances */
+} ToastedRows;
 
 struct TableReader
 {
@@ -46,6 +59,7 @@ struct TableReader
 	bool element_has_user_code;
 	ExprState *predicate; /* of a partial index; NULL until it is needed */
 	float *vector;
+	ToastedRows *toasted; /* NULL until a vector is in the TOAST table */
 };
 
 /* How the scan got to a row, which tells what is known about it. */
@@ -62,8 +76,9 @@ typedef enum RowVerdict
 	ROW_FAILS_PREDICATE,
 	ROW_FAILS_CONDITIONS, /* on key columns, or of a filtered scan's bitmap */
 	ROW_FAILS_FILTER,
-	ROW_IS_NULL, /* it passes, but its vector is null */
-	ROW_IS_ZERO, /* it passes, but has no cosine distance */
+	ROW_IS_NULL,    /* it passes, but its vector is null */
+	ROW_IS_ZERO,    /* it passes, but has no cosine distance */
+	ROW_IS_TOASTED, /* it passes, and its vector is the last of TableReader.toasted */
 } RowVerdict;
 
 /*
@@ -157,7 +172,7 @@ rows_open(VectorScan *so)
 	so->table = palloc0(sizeof(TableReader));
 	so->table->slot = table_slot_create(heap, NULL);
 	so->table->tests_filter = so->nodes.node != NULL && is_repeatable(so->nodes.node);
-	internals_open_table(so);
+	page_reader_init_table(&so->heap, heap, &so->state->heap_cache, so->state->cxt);
 }
 
 /* Prepares the index's expression, unless that has been done. */
@@ -195,14 +210,39 @@ rows_close(VectorScan *so)
 		ReleaseBuffer(so->table->map_buffer);
 	if (so->table->node_context != NULL)
 		FreeExprContext(so->table->node_context, true);
+	if (so->table->toasted != NULL)
+		toast_reader_close(so->table->toasted->reader);
 	if (so->table->estate != NULL)
 		FreeExecutorState(so->table->estate);
 	pfree(so->table);
 }
 
-/* Evaluates the index's expression for the row in the reader's slot, and computes its distance. */
+/* Adds a TOAST pointer to the batch, which has room for it. */
+static void
+add_toasted(VectorScan *so, const void *pointer)
+{
+	TableReader *table = so->table;
+
+	if (table->toasted == NULL)
+	{
+		MemoryContext old = MemoryContextSwitchTo(table->estate->es_query_cxt);
+
+		table->toasted = palloc0(sizeof(ToastedRows));
+		table->toasted->reader =
+			toast_reader_open(so->desc->heapRelation, &so->state->toast_cache, so->state->cxt);
+		MemoryContextSwitchTo(old);
+	}
+	Assert(table->toasted->n < TOAST_BATCH);
+	memcpy(table->toasted->values[table->toasted->n++].pointer, pointer,
+		   sizeof(table->toasted->values->pointer));
+}
+
+/*
+ * Evaluates the index's expression for the row in the reader's slot, and computes its distance. If
+ * a row that is re-ranked has its vector in the TOAST table, that is left to rows_end_batch().
+ */
 static RowVerdict
-compute_distance(VectorScan *so, double *dist)
+compute_distance(VectorScan *so, RowOrigin origin, double *dist)
 {
 	TableReader *table = so->table;
 	MemoryContext old = MemoryContextSwitchTo(so->scan_cxt);
@@ -217,6 +257,13 @@ compute_distance(VectorScan *so, double *dist)
 	*dist = 0;
 	if (isnull)
 		verdict = ROW_IS_NULL;
+	else if (so->query.given && origin != FROM_TABLE &&
+			 VARATT_IS_EXTERNAL_ONDISK(DatumGetPointer(value)) &&
+			 OidIsValid(so->desc->heapRelation->rd_rel->reltoastrelid))
+	{
+		add_toasted(so, DatumGetPointer(value));
+		verdict = ROW_IS_TOASTED;
+	}
 	else if (so->query.given)
 		*dist = so->type->distance(so->type, PG_DETOAST_DATUM(value), so->query.value);
 	else if (element_open(so->type, so->state->shape.spec.dims, value, table->vector).n == 0)
@@ -303,14 +350,14 @@ examine_row(VectorScan *so, RowOrigin origin, double *dist)
 		prepare_expressions(so);
 	needs_protection = dist != NULL && table->element_has_user_code;
 	if (origin == FROM_INDEX && dist != NULL && !needs_protection && so->cutoff != NULL)
-		return compute_distance(so, dist);
+		return compute_distance(so, origin, dist);
 	if (origin != FROM_INDEX && !predicate_accepts(so))
 		return ROW_FAILS_PREDICATE;
 	if (!node_accepts(so, open_conditions(so, origin)))
 		return ROW_FAILS_CONDITIONS;
 	if ((table->tests_filter || needs_protection) && !node_accepts(so, so->nodes.node->qual))
 		return ROW_FAILS_FILTER;
-	return dist != NULL ? compute_distance(so, dist) : ROW_PASSES;
+	return dist != NULL ? compute_distance(so, origin, dist) : ROW_PASSES;
 }
 
 /* Looks for a row's visible version. Sets *all_dead if no transaction can see any version. */
@@ -420,7 +467,45 @@ rows_may_cut_off(VectorScan *so, const ItemPointerData *tid)
 	return may;
 }
 
-/* Re-ranks a row and adds it to the results, if the snapshot sees it. Returns true if added. */
+int
+rows_end_batch(VectorScan *so)
+{
+	ToastedRows *rows = so->table->toasted;
+	MemoryContext old;
+	int nadded = 0;
+
+	if (rows == NULL || rows->n == 0)
+		return 0;
+	old = MemoryContextSwitchTo(GetPerTupleMemoryContext(so->table->estate));
+	toast_reader_find(rows->reader, rows->values, rows->n);
+	for (int i = 0; i < rows->n; i++)
+	{
+		const ScanResult *row = &rows->results[i];
+		struct varlena *stored = toast_reader_read(rows->reader, &rows->values[i]);
+		/* PostgreSQL raises the error for a missing chunk */
+		struct varlena *value =
+			pg_detoast_datum(stored != NULL ? stored : (struct varlena *) rows->values[i].pointer);
+		double dist = so->type->distance(so->type, value, so->query.value);
+		ScanResult *result;
+
+		pfree(value);
+		if (isnan(dist))
+			continue;
+		result = results_add(&so->results, row->element, dist, &row->heap_tid, NODE_NONE);
+		result->is_tested = so->cutoff == NULL;
+		result->nrejected = row->nrejected;
+		nadded++;
+	}
+	rows->n = 0;
+	MemoryContextSwitchTo(old);
+	ResetPerTupleExprContext(so->table->estate);
+	return nadded;
+}
+
+/*
+ * Re-ranks a row and adds it to the results or to the batch, if the snapshot sees it. Returns true
+ * if it was added to the results.
+ */
 static bool
 rerank_row(VectorScan *so, RowOrigin origin, NodeId element, RowPlace place,
 		   const ItemPointerData *tid)
@@ -438,6 +523,15 @@ rerank_row(VectorScan *so, RowOrigin origin, NodeId element, RowPlace place,
 	ExecClearTuple(so->table->slot);
 	if (verdict == ROW_PASSES)
 		results_add(&so->results, element, dist, tid, NODE_NONE)->is_tested = so->cutoff == NULL;
+	else if (verdict == ROW_IS_TOASTED)
+	{
+		ToastedRows *rows = so->table->toasted;
+
+		rows->results[rows->n - 1] = (ScanResult){
+			.element = element, .heap_tid = *tid, .nrejected = (uint32) so->results.nrejected};
+		if (rows->n == TOAST_BATCH)
+			rows_end_batch(so);
+	}
 	else if (verdict == ROW_FAILS_CONDITIONS || verdict == ROW_FAILS_FILTER)
 	{
 		rows_reject(so);
@@ -450,7 +544,8 @@ rerank_row(VectorScan *so, RowOrigin origin, NodeId element, RowPlace place,
 bool
 rows_rerank_row(VectorScan *so, const ItemPointerData *tid)
 {
-	return rerank_row(so, FROM_INDEX, NODE_NONE, (RowPlace){NODE_NONE}, tid);
+	return rerank_row(so, FROM_INDEX, NODE_NONE, (RowPlace){NODE_NONE}, tid) ||
+		   rows_end_batch(so) > 0;
 }
 
 void
@@ -473,6 +568,23 @@ rows_rerank_element(VectorScan *so, NodeId element, const ItemPointerData *heap_
 }
 
 void
+rows_rerank_bounds(VectorScan *so)
+{
+	double needed = so->order.first - (double) so->results.ntaken;
+	ScanResult bounds[TOAST_BATCH];
+	int n = results_remove_bounds(
+		&so->results, so->table->toasted != NULL ? (int) Max(Min(needed, TOAST_BATCH), 1) : 1,
+		bounds);
+
+	for (int i = 1; i < n; i++)
+		if (ItemPointerIsValid(&bounds[i].heap_tid))
+			internals_prefetch_row(so, &bounds[i].heap_tid);
+	for (int i = 0; i < n; i++)
+		rows_rerank_element(so, bounds[i].element, &bounds[i].heap_tid, bounds[i].duplicates);
+	rows_end_batch(so);
+}
+
+void
 rows_rerank_set(VectorScan *so, const RowSet *rows)
 {
 	RowCursor cursor = {0};
@@ -488,6 +600,7 @@ rows_rerank_set(VectorScan *so, const RowSet *rows)
 		for (int i = 0; i < n; i++)
 			rerank_row(so, FROM_SET, NODE_NONE, (RowPlace){NODE_NONE}, &tids[i]);
 	}
+	rows_end_batch(so);
 }
 
 /* A sequential scan of the table. */

@@ -34,6 +34,18 @@ extern void rows_sort_table(VectorScan *so, double after, int left_out);
 /* Re-ranks the rows of one element from the table and adds them to the results. */
 extern void rows_rerank_element(VectorScan *so, NodeId element, const ItemPointerData *heap_tid,
 								NodeId duplicates);
+
+/*
+ * Must follow the calls of rows_rerank_element(). Reads the vectors that they have left in the
+ * TOAST table, and adds their rows to the results. Returns the number of these.
+ */
+extern int rows_end_batch(VectorScan *so);
+
+/*
+ * Replaces the nearest result, which is a bound, by its exact distance. If vectors are in the TOAST
+ * table, it does so for further results that the query is sure to need.
+ */
+extern void rows_rerank_bounds(VectorScan *so);
 /* Re-ranks a row that the index has. Returns true if it has been added to the results. */
 extern bool rows_rerank_row(VectorScan *so, const ItemPointerData *tid);
 /* Frees the scan's TableReader. */

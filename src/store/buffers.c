@@ -10,7 +10,8 @@
  * Neither ReadRecentBuffer() nor an optimistic read (optimistic.h) increments the usage count, by
  * which the clock sweep chooses buffers to evict. So if the sweep has lowered a page's count, the
  * page is read by ReadBuffer(), which increments it. This keeps pages in shared buffers as long as
- * if ReadBuffer() was always used, and costs nothing while no buffers are evicted. With hnswc.optimistic_reads off the count is unknown, so ReadBuffer() is called at regular intervals.
+ * if ReadBuffer() was always used, and costs nothing while no buffers are evicted. With
+ * hnswc.optimistic_reads off the count is unknown, so ReadBuffer() is called at regular intervals.
  *
  * Checks: only this file reads index pages into buffers (test/layers/check-layers has the
  * exceptions). A block number may come from a corrupted page, so it is compared with the size of
@@ -23,6 +24,7 @@
  */
 #include "postgres.h"
 
+#include "access/tableam.h"
 #include "access/transam.h"
 #include "access/xlog.h"
 #include "miscadmin.h"
@@ -68,8 +70,23 @@ page_reader_init(PageReader *reader, Relation index, PageCache *cache)
 	reader->lock = RecoveryInProgress();
 	reader->optimistic = optimistic_reads && !RelationUsesLocalBuffers(index);
 	reader->strategy = NULL;
+	reader->run_start = reader->run_length = 0;
 	reader->first_xid = reader->lock ? U64FromFullTransactionId(ReadNextFullTransactionId()) : 0;
 	Assert(cache->nhints > 0 && (cache->nhints & (cache->nhints - 1)) == 0);
+}
+
+void
+page_reader_init_table(PageReader *reader, Relation table, PageCache *cache, MemoryContext cxt)
+{
+	reader->index = NULL;
+	if (table->rd_tableam != GetHeapamTableAmRoutine())
+		return;
+	if (cache->nhints == 0)
+		page_cache_init(cache, table, cxt);
+	/* ALTER TABLE may have moved the table */
+	cache->locator = RELATION_LOCATOR(table);
+	page_reader_init(reader, table, cache);
+	reader->lock = false;
 }
 
 void
@@ -210,6 +227,7 @@ reader_pin_slowly(PageReader *reader, BlockNumber block, PageKind kind)
 	Buffer buffer;
 
 	reader_check_block(reader, block);
+	reader_send_requests(reader);
 	timer = read_timer_start();
 	buffer = ReadBuffer(reader->index, block);
 	read_timer_stop(timer, reader->cache);
@@ -425,16 +443,4 @@ page_append(Relation index, ForkNumber fork)
 	page_lock_pinned(index, buffer, BUFFER_LOCK_EXCLUSIVE);
 	Assert(PageIsNew(BufferGetPage(buffer)));
 	return buffer;
-}
-
-/*
- * This does not use a read stream, because few blocks are read together: passing them to the I/O
- * workers of PostgreSQL 18 costs more than it saves, and without workers there is no difference.
- */
-void
-reader_read_ahead(PageReader *reader, BlockNumber block)
-{
-	Assert(!page_lock_is_held());
-	if (block < reader->cache->nblocks && !RelationUsesLocalBuffers(reader->index))
-		PrefetchBuffer(reader->index, MAIN_FORKNUM, block);
 }

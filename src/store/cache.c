@@ -1,10 +1,12 @@
 /*
- * cache.c: what a backend remembers of an index's file in its own memory: the size, the buffer in which each block was last seen, and whether reads wait for the disk.
+ * cache.c: what a backend remembers of an index's file in its own memory: the size, the buffer in
+ * which each block was last seen, and whether reads wait for the disk.
  *
- * Size and buffers may be out of date and are checked when they are used. The hints are a direct-mapped cache:
- * blocks whose numbers are equal modulo the size of the array replace each other. The array grows
- * with the number of blocks that the backend reads, not with the file: many clients connect for a
- * single query, and an array for a large file takes ten milliseconds and 12 MB.
+ * Size and buffers may be out of date and are checked when they are used. The hints are a
+ * direct-mapped cache: blocks whose numbers are equal modulo the size of the array replace each
+ * other. The array grows with the number of blocks that the backend reads, not with the file: many
+ * clients connect for a single query, and an array for a large file takes ten milliseconds and 12
+ * MB.
  */
 #include "postgres.h"
 
@@ -21,6 +23,9 @@
  * takes 2 to 10, and one from an SSD 60 or more.
  */
 #define SLOW_READ_TIME 40
+
+/* Number of reads for which a new session assumes that they wait: about those of one search. */
+#define FIRST_READS 256
 
 /* Gives a cache an array of this size, a power of two, and keeps the hints that it has. */
 static void
@@ -50,6 +55,7 @@ page_cache_init(PageCache *cache, Relation index, MemoryContext cxt)
 {
 	*cache = (PageCache){.locator = RELATION_LOCATOR(index),
 						 .cxt = cxt,
+						 .nfast = FAST_READS - FIRST_READS,
 						 .nblocks = RelationGetNumberOfBlocks(index)};
 	set_size(cache, pg_nextpower2_32(Min(cache->nblocks + 2, FIRST_HINTS)));
 }

@@ -152,7 +152,10 @@ view_page(PageReader *reader, PageView *view, BlockNumber block, PageKind kind)
 	return view->page;
 }
 
-/* Returns false if the last read has to be repeated, beginning with view_page(). The page is then pinned. */
+/*
+ * Returns false if the last read has to be repeated, beginning with view_page(). The page is then
+ * pinned.
+ */
 static inline bool
 view_is_valid(PageReader *reader, PageView *view)
 {
@@ -163,8 +166,8 @@ view_is_valid(PageReader *reader, PageView *view)
 }
 
 /*
- * Like view_is_valid(), for a copy of bytes of the page that must not be wrong even in the rare case
- * that a validation misses (src/store/README). Compares it with the page once more.
+ * Like view_is_valid(), for a copy of bytes of the page that must not be wrong even in the rare
+ * case that a validation misses (src/store/README). Compares it with the page once more.
  */
 static inline bool
 view_confirms(PageReader *reader, PageView *view, const void *copy, const void *from, Size size)
@@ -197,9 +200,9 @@ reader_prefetch(PageReader *reader, BlockNumber block, Size offset, Size size)
 }
 
 /*
- * Lets the operating system start to read a page if it is not in shared buffers, unless reads are fast. The buffer's tag
- * is read without a lock, so a page may be requested in vain, or not be. The caller holds no page
- * lock.
+ * Lets the operating system start to read a page if it is not in shared buffers, unless reads are
+ * fast. The buffer's tag is read without a lock, so a page may be requested in vain, or not be. The
+ * caller holds no page lock.
  */
 static inline void
 reader_request(PageReader *reader, BlockNumber block)

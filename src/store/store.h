@@ -4,6 +4,7 @@
  * page.[ch]     the kinds of page, and how an empty page is initialized
  * cache.c       what a backend remembers of a file: its size, its buffers, and the speed of reads
  * buffers.c     pins and locks pages, after checking that the block exists and its kind
+ * read_ahead.c  asks the operating system for runs of pages
  * optimistic.h  reads pages without a pin, and validates the reads afterwards
  * edit_wal.c    changes pages in place and writes generic WAL records
  * locks.c       lets vacuum wait for running inserts
@@ -52,10 +53,10 @@ extern void page_cache_init(PageCache *cache, Relation index, MemoryContext cxt)
 extern void page_cache_remember(PageCache *cache, BlockHint hint);
 
 /*
- * Number of consecutive fast reads after which pages are no longer requested ahead. So many
- * needless requests take about as long as one read from an SSD.
+ * Number of consecutive fast reads after which pages are no longer requested ahead. A search that
+ * waits for the disk has a few hundred in a row, because their requests hide the wait.
  */
-#define FAST_READS 256
+#define FAST_READS 1024
 
 /* The state before a read of a page. */
 typedef struct ReadTimer
@@ -84,11 +85,20 @@ typedef struct PageReader
 	bool lock;                     /* take the share lock with each pin: during recovery */
 	bool optimistic;               /* buffers may be read without a pin, see optimistic.h */
 	BufferAccessStrategy strategy; /* used by reader_lock_page() and reader_lock_any() */
-	uint64 first_xid; /* during recovery: the next FullTransactionId when the reader started */
+	uint64 first_xid;      /* during recovery: the next FullTransactionId when the reader started */
+	BlockNumber run_start; /* these two: the pages that read_ahead.c has yet to request */
+	uint32 run_length;
 } PageReader;
 
-/* Initializes a reader without a strategy and without an opened index, or for a table. */
+/* Initializes a reader without a strategy and without an opened index. */
 extern void page_reader_init(PageReader *reader, Relation index, PageCache *cache);
+/*
+ * Initializes a reader for a table, and its cache in `cxt` if that is still zeros. Sets
+ * reader->index to NULL if the table is not a heap. Its pins come without a lock, also during
+ * recovery.
+ */
+extern void page_reader_init_table(PageReader *reader, Relation table, PageCache *cache,
+								   MemoryContext cxt);
 /*
  * Pins a block, and during recovery also takes its share lock; release it with reader_unpin().
  * Raises ERRCODE_INDEX_CORRUPTED if the block is beyond the end of the file or not of that kind, so
@@ -146,12 +156,6 @@ extern Buffer page_append(Relation index, ForkNumber fork);
  */
 extern bool page_lock_is_held(void);
 #endif
-/*
- * Asks the operating system to start reading a block that will be pinned soon, unless it is in
- * shared buffers or does not exist. The caller holds no page lock. Call reader_fetch() instead,
- * which remembers most blocks that are in shared buffers.
- */
-extern void reader_read_ahead(PageReader *reader, BlockNumber block);
 
 /* Returns true if reads may wait for the disk, so that it pays to request pages ahead. */
 static inline bool
@@ -201,6 +205,18 @@ extern const char *page_kind_name(int kind);
 extern void page_check(Relation index, BlockNumber block, Page page, PageKind kind);
 /* Returns the kind of a page, which may be any kind that exists on disk. Raises the same error. */
 extern PageKind page_kind(Relation index, BlockNumber block, Page page);
+
+/* read_ahead.c */
+
+/*
+ * Asks the operating system to start reading a block that will be pinned soon, unless it is in
+ * shared buffers or does not exist. The request may wait for adjacent ones, until the reader next
+ * calls ReadBuffer(). The caller holds no page lock. Call reader_fetch() instead, which remembers
+ * most blocks that are in shared buffers.
+ */
+extern void reader_read_ahead(PageReader *reader, BlockNumber block);
+/* Sends the requests that still wait. */
+extern void reader_send_requests(PageReader *reader);
 
 /* edit_wal.c */
 

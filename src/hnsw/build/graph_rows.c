@@ -2,7 +2,9 @@
  * graph_rows.c: sorts the rows of the table, and writes them as elements without links.
  *
  * Rows are sorted by their key, then by their cluster, and then by their code. So each graph has
- * consecutive pages, and equal vectors follow each other. The rows of a cluster are written in a greedy order: next comes the one that is nearest to the last few. So near elements share pages, and a search reads 25 to 35 % fewer pages than with clusters alone.
+ * consecutive pages, and equal vectors follow each other. The rows of a cluster are written in a
+ * greedy order: next comes the one that is nearest to the last few. So near elements share pages,
+ * and a search reads 25 to 35 % fewer pages than with clusters alone.
  */
 #include "postgres.h"
 
@@ -159,8 +161,8 @@ remember_element(GraphBuild *build, NodeId node)
 }
 
 /*
- * Writes a row, and returns its element. That is `previous`, which may be NODE_NONE, if their vectors
- * are equal.
+ * Writes a row, and returns its element. That is `previous`, which may be NODE_NONE, if their
+ * vectors are equal.
  */
 static NodeId
 write_row(GraphBuild *build, const RowBatch *batch, const char *data, NodeId previous)
@@ -184,7 +186,10 @@ write_row(GraphBuild *build, const RowBatch *batch, const char *data, NodeId pre
 	return node;
 }
 
-/* Sets `order` to the first rows of the batch's runs, in reverse greedy order. Returns their number. */
+/*
+ * Sets `order` to the first rows of the batch's runs, in reverse greedy order. Returns their
+ * number.
+ */
 static int
 order_runs(GraphBuild *build, const RowBatch *batch, int *order)
 {
