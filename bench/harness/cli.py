@@ -49,6 +49,7 @@ def add_measurement(commands, name, function, text, libraries=False, sides=("hns
            help="directory of the sets (default: $HNSWC_BENCH_DATA)")
     option("--rows", type=COUNT, help="use only the first rows")
     option("--synthetic", type=COUNT, metavar="ROWS", help="use rows drawn from a model of the set")
+    option("--dimensions", type=COUNT, help="use only the first dimensions")
     option("--type", choices=("vector", "halfvec", "int8vec"), default="vector")
     option("--metric", choices=("l2", "cosine", "ip"), help="default: that of the set")
     option("--queries", type=COUNT, default=1000, help="maximum number (default: %(default)s)")

@@ -38,7 +38,7 @@ def kmeans(rows, count, random):
 
 def fit_gaussian(rows):
     """Returns the mean, and the principal axes with the lengths of their deviations."""
-    variances, axes = np.linalg.eigh(np.cov(rows, rowvar=False, bias=True))
+    variances, axes = np.linalg.eigh(np.cov(rows.T, bias=True))
     power = np.interp(rows.shape[1], list(SHARPNESS), list(SHARPNESS.values()))
     weights = np.maximum(variances[-MAX_AXES:], 1e-30) ** power
     deviations = np.sqrt(weights / weights.sum() * np.abs(variances).sum())

@@ -6,8 +6,10 @@ import numpy as np
 from . import vectors
 from .common import MB, Failure, say
 from .rounds import alternate, interpolate, ratio
+from .sides import Postgres
 
 WARM_UP = .2  # time before each measurement that refills the CPU's caches, relative to its time
+LARGE_SET = 10_000_000  # rows from which a set may not fit into memory
 
 
 @dataclass
@@ -54,6 +56,7 @@ def find_curve(side, condition, exact, args):
         return [Point(side, name, worker, "default", None, 0)]
 
     def point_at(value):
+        worker.position = 0
         answers, latency = worker.answers(value, len(exact))
         return Point(side, name, worker, value, vectors.recall(exact, answers, side.data.k),
                      latency)
@@ -71,13 +74,20 @@ def find_curve(side, condition, exact, args):
     return points
 
 
-def time_point(point, seconds):
-    """Returns QPS, and the bytes and requests read from disk per query."""
-    limited = point.side.memory_limit
+def time_point(point, seconds, unused):
+    """Returns QPS, and the bytes and requests read from disk per query. `unused` has a range of
+    queries for each side that must not repeat any."""
+    limited, queries = point.side.memory_limit, unused.get(point.side)
+    if queries is not None:
+        point.worker.position = queries.start
     point.worker.latencies(point.value, seconds=WARM_UP * seconds)
     before = point.side.server.disk_reads() if limited else (0, 0)
     latencies = point.worker.latencies(point.value, seconds=seconds)
     after = point.side.server.disk_reads() if limited else (0, 0)
+    if queries is not None:
+        if point.worker.position > queries.stop:
+            raise Failure("queries would repeat: use fewer --rounds or --seconds")
+        unused[point.side] = range(point.worker.position, queries.stop)
     return 1 / latencies.mean(), *(np.subtract(after, before) / len(latencies))
 
 
@@ -106,7 +116,7 @@ def target_rows(curves, targets):
             yield row
 
 
-def compare(sides, exact_by_filter, args):
+def compare(sides, exact_by_filter, args, unused=None):
     """Measures sides that have their indexes. Returns the tables `points` and `search`."""
     curves = [curve for condition, exact in exact_by_filter.items() for side in sides
               if (curve := find_curve(side, condition, exact, args))]
@@ -114,7 +124,8 @@ def compare(sides, exact_by_filter, args):
         raise Failure("none of the sides can use these filters")
     # points that will be compared are measured one after the other
     points = sorted(sum(curves, []), key=lambda point: (point.filter, point.recall or 0))
-    results = alternate(points, args.rounds, lambda point: time_point(point, args.seconds),
+    results = alternate(points, args.rounds,
+                        lambda point: time_point(point, args.seconds, unused or {}),
                         f"{args.rounds} rounds of {len(points)} points")
     for point, result in zip(points, results):
         point.qps, point.disk = result[:, 0], result[:, 1:]
@@ -128,7 +139,13 @@ def measure(data, sides, args):
     for side in sides:
         side.open(data, sorted({condition.column for condition in conditions if condition}))
         side.prepare_searches()
-    tables = compare(sides, exact, args)
+    unused = {}
+    if data.rows >= LARGE_SET or any(side.memory_limit for side in sides):
+        further = data.further_queries()
+        for side in filter(lambda side: isinstance(side, Postgres), sides):
+            side.db.load("queries", [data.queries, further])
+            unused[side] = range(further.ids[0], further.ids[-1] + 1)
+    tables = compare(sides, exact, args, unused)
     tables["disk"] = [{"side": side.label, "memory_mb": side.memory_limit / MB,
                        "index_mb": side.db.index_bytes() / MB,
                        "disk_latency_us": 1e6 * side.server.disk_latency()}

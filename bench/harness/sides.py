@@ -178,6 +178,9 @@ class Postgres(Side):
         if self.method != "btree" and not (self.server.directory / self.index_marker).exists():
             self.build()
             self.restart()  # searches are 10 % slower in the buffers that a build leaves
+        self.limit_memory()
+
+    def limit_memory(self):
         if self.memory_limit:
             self.restart({"shared_buffers": f"{self.memory_limit // 4 // MB}MB",
                           "huge_pages": "off"}, self.memory_limit)
@@ -325,6 +328,6 @@ def create(args, stack):
             say(f"skipping {text}: {reason}")
     if not sides or len({side.label for side in sides}) < len(sides):
         raise Failure("a run needs sides, with different names: see label= in bench/README.md")
-    if args.command != "search" and any(side.memory_limit for side in sides):
-        raise Failure("only `search` can limit the memory")
+    if args.command not in ("search", "build") and any(side.memory_limit for side in sides):
+        raise Failure("only `search` and `build` can limit the memory")
     return sides

@@ -191,6 +191,10 @@ class Database:
     def drop_index(self):
         self.execute("DROP INDEX IF EXISTS items_v", "CHECKPOINT")
 
+    def temporary_bytes(self):
+        self.execute("SELECT pg_stat_force_next_flush()")
+        return self.value("SELECT sum(temp_bytes)::int8 FROM pg_stat_database")
+
     def index_bytes(self):
         return self.value("SELECT coalesce(pg_relation_size(to_regclass('items_v')), 0)")
 

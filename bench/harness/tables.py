@@ -46,6 +46,7 @@ COLUMNS = {  # headings, in the order in which tables show them
     "vacuum_cpu_s": "VACUUM, CPU s",
     "index_mb": "index, MB",
     "row_bytes": "bytes per row",
+    "temporary_mb": "temporary files, MB",
     "autovacuums": "autovacuums",
     "cost": "cost",
 }

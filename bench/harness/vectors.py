@@ -104,6 +104,12 @@ class DataSet:
     def queries(self):
         return numbered(self.real_queries.vectors) if self.synthetic else self.real_queries
 
+    def further_queries(self):
+        """Returns real rows in random order, for runs in which no query may repeat."""
+        chosen = np.random.default_rng(1).permutation(len(self.base))[:CHUNK]
+        return numbered(self.base[chosen], len(self.queries.ids),
+                        {name: self.base_columns[name][chosen] for name in self.column_names[1:]})
+
     def chunks(self, title, start=0):
         """Yields the Rows from number `start` on, a few at a time."""
         model = mixture.Mixture(self.base, self.source_key) if self.synthetic else None
@@ -197,9 +203,11 @@ def open_set(args):
         raise Failure(f"the distance of {args.set} is not known: use --metric")
     if (args.rows or 0) > len(base):
         raise Failure(f"{args.set} has only {len(base):,} rows: see --synthetic")
-    base, queries = convert(base, queries[:args.queries], args.type)
+    base, queries = convert(base[:, :args.dimensions], queries[:args.queries, :args.dimensions],
+                            args.type)
     queries = numbered(queries, 0, {name: c[:args.queries] for name, c in query_columns.items()})
-    return DataSet(path.name.removesuffix(".hdf5"), base, base_columns, queries,
+    name = path.name.removesuffix(".hdf5") + (f"-first-{args.dimensions}" if args.dimensions else "")
+    return DataSet(name, base, base_columns, queries,
                    args.metric or metric, args.type, args.k,
                    args.synthetic or args.rows or len(base), bool(args.synthetic))
 

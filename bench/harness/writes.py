@@ -6,6 +6,7 @@ import numpy as np
 from . import search, sql, vectors
 from .common import MB
 from .rounds import alternate, ratio
+from .sides import Postgres
 
 WAL_INSERTS = 100  # inserts over which the WAL is averaged
 UPDATES = 100  # in each round
@@ -17,15 +18,26 @@ WAL_CASES = {  # each case restarts the server, and so starts with a checkpoint
 }
 
 
+def build(side):
+    """Returns the results of side.build(), and the bytes that it wrote to temporary files."""
+    if not isinstance(side, Postgres):
+        return *side.build(), 0
+    before = side.db.temporary_bytes()
+    return *side.build(), side.db.temporary_bytes() - before
+
+
 def measure_builds(data, sides, args):
     for side in sides:
         side.open(data)
-    results = alternate(sides, args.rounds, lambda side: side.build(), "builds")
+        if side.memory_limit:
+            side.limit_memory()
+    results = alternate(sides, args.rounds, build, "builds")
     rows = []
     for side, result in zip(sides, results):
-        seconds, cpu_seconds, size = np.median(result, axis=0)
+        seconds, cpu_seconds, size, temporary = np.median(result, axis=0)
         rows.append({"side": side.label, "build_s": seconds, "build_cpu_s": cpu_seconds,
                      "index_mb": size / MB, "row_bytes": size / data.rows,
+                     "temporary_mb": temporary / MB,
                      **(ratio(result[:, 1], results[0][:, 1]) if rows else {})})
     return {"build": rows}
 
