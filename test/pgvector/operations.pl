@@ -55,7 +55,7 @@ my $writer = IPC::Run::start(
 		END LOOP; END $$}
 	]);
 $node->poll_query_until('postgres', 'SELECT count(*) > 3000 FROM items') or die;
-my $output = sql("$trial SELECT index FROM hnsw_last_scan()");
+my $output = sql($trial);
 sql('INSERT INTO stop DEFAULT VALUES');
 ok($writer->finish, 'the writer gets no error');
 is(scalar(grep { $_ > 0.9 } $output =~ /^([\d.]+)$/gm), 2, 'the trial prints two recalls');
