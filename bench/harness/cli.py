@@ -88,6 +88,13 @@ def create_parser():
     option("--delete", type=float, default=.2, metavar="FRACTION",
            help="rows to delete; 0 skips VACUUM and searches (default: %(default)s)")
 
+    option = add_timing(add_measurement(commands, "pgbench", "pgbench.measure",
+                                        "QPS and p99 of several clients, also beside inserts"),
+                        3, None, None)
+    option("--seconds", type=COUNT, default=3, help="time of a round (default: %(default)s)")
+    option("--clients", type=COUNT, nargs="+", default=(1, 2, 8, 32), help="default: %(default)s")
+    option("--rate", type=COUNT, default=500, help="inserts per second (default: %(default)s)")
+
     growth = add_measurement(commands, "growth", "growth.measure",
                              "an index that is filled by inserts, against a new one")
     add_timing(growth, recalls=None)

@@ -204,6 +204,15 @@ class Database:
     def prewarm(self):
         self.execute("SELECT pg_prewarm('items_v')")
 
+    def prepare_pgbench(self, first_new_id):
+        self.execute("CREATE INDEX ON queries (id)", "CREATE INDEX ON staging (id)",
+                     "ANALYZE queries, staging", "SELECT pg_prewarm('items')",
+                     f"CREATE SEQUENCE staging_ids START {first_new_id}")
+        self.prewarm()
+
+    def count_items(self):
+        return self.value("SELECT count(*) FROM items")
+
     def checkpoint(self):
         self.execute("CHECKPOINT")
 

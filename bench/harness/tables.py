@@ -11,6 +11,7 @@ COLUMNS = {  # headings, in the order in which tables show them
     "query": "query",
     "target": "at recall",
     "generations": "rows written / table size",
+    "clients": "clients",
     "constant": "constant",
     "value": "ef_search, leaves or probes",
     "recall": "recall",
@@ -51,7 +52,7 @@ COLUMNS = {  # headings, in the order in which tables show them
     "cost": "cost",
 }
 KEYS = ("set", "side", "filter", "passing", "query", "target", "generations", "constant", "value",
-        "part", "function")
+        "part", "function", "clients")
 SUMMARY = (  # heading, table, column, and the values that select its rows
     ("search at recall 0.95, QPS", "search", "qps", {"filter": "none", "target": .95}),
     ("search at recall 0.99, QPS", "search", "qps", {"filter": "none", "target": .99}),
