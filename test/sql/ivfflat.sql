@@ -153,7 +153,7 @@ DROP INDEX t_hnsw;
 
 -- new rows reuse the space of deleted ones
 SELECT free, pg_relation_size('t_v') AS size FROM hnsw_check('t_v') \gset
-DELETE FROM t WHERE id % 4 = 0;
+DELETE FROM t WHERE id % 4 = 0 AND v IS NOT NULL;
 VACUUM t;
 SELECT elements, dead, free - :free AS freed FROM hnsw_check('t_v', true);
 INSERT INTO t SELECT i, ARRAY[i, i % 7, 1]::vector FROM generate_series(8, 20000, 8) i;
