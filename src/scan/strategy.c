@@ -17,7 +17,8 @@
 #include "scan/table_rows.h"
 
 /*
- * Fraction of the search's cost that is spent on reading a btree, even if its rows seem too many.
+ * Even if a btree's rows seem too many, the scan spends this fraction of the cost of one search,
+ * and of its failed tests, on reading them.
  */
 #define BTREE_FRACTION 0.1
 /* Factor by which a set or a search may exceed its estimate before the scan gives up on it. */
@@ -123,8 +124,8 @@ btree_rows_to_read(const VectorScan *so)
 	double useful = largest_useful_set(so, cost_to_search(so, selectivity), COST_OF_BTREE_ROW);
 	double expected = so->source == NULL ? so->filter->expected : selectivity * so->nrows;
 	SearchCost unfiltered = cost_to_search(so, 1);
-	double least = Max(largest_useful_set(so, unfiltered, COST_OF_BTREE_ROW),
-					   BTREE_FRACTION * cost_so_far(so) / COST_OF_BTREE_ROW);
+	double tests = (double) so->results.ndropped * COST_OF_TESTED_ROW;
+	double least = BTREE_FRACTION * (unfiltered.search + tests) / COST_OF_BTREE_ROW;
 
 	if (Max(expected, so->filter->rows->nrows) > useful)
 		return least;
