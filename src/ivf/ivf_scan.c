@@ -286,7 +286,7 @@ ivf_advance(CandidateSource *source, VectorScan *so)
 	SearchAim aim = scan_next_aim(so, source, true);
 	double most;
 	double least = 1;
-	bool found;
+	bool found = false;
 
 	if (source->started && ivf->complete)
 		return false;
