@@ -1,16 +1,18 @@
 /*
- * client.c: measures the time of a prepared statement with binary parameters, for bench/run.
+ * client.c: measures the time of a statement, for bench/run.
  *
- *   client CONNECTION PARAMETERS STATEMENT SETTING
+ *   client CONNECTION PARAMETERS STATEMENT SETTING prepared|text
  *
  * PARAMETERS is an SQL query. Each of its rows has the parameters for one execution of STATEMENT.
  * The program prints the process id of its backend, and then runs the commands that
  * harness/worker.py describes. The VALUE of a command is assigned to SETTING, unless it is
- * "default". STATEMENT returns an integer column, or nothing.
+ * "default". The first column of STATEMENT is an integer, if it has one. The statement is either
+ * prepared and has binary parameters, or is sent each time, with its parameters as text.
  *
  * pgbench cannot send binary parameters, and Python takes about as long as a fast search.
  */
 #include <arpa/inet.h>
+#include <stdbool.h>
 #include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -43,6 +45,17 @@ checked(PGconn *conn, PGresult *result)
 	return result;
 }
 
+/* Returns the rows of a query. Uses its own connection, so that the measured one stays new. */
+static PGresult *
+read_parameters(const char *connection, const char *query, bool binary)
+{
+	PGconn *conn = PQconnectdb(connection);
+	PGresult *rows = checked(conn, PQexecParams(conn, query, 0, NULL, NULL, NULL, NULL, binary));
+
+	PQfinish(conn);
+	return rows;
+}
+
 /* Changes the setting and prepares the statement again, because its plan may depend on it. */
 static void
 prepare(PGconn *conn, const PGresult *parameters, const char *statement, const char *setting,
@@ -62,7 +75,7 @@ prepare(PGconn *conn, const PGresult *parameters, const char *statement, const c
 
 /* Executes the statement with one row of parameters. Writes its time and its result to `out`. */
 static void
-execute(PGconn *conn, const PGresult *parameters, int row, FILE *out)
+execute(PGconn *conn, const PGresult *parameters, const char *statement, int row, FILE *out)
 {
 	const char *values[MAX_PARAMETERS];
 	int lengths[MAX_PARAMETERS];
@@ -78,7 +91,10 @@ execute(PGconn *conn, const PGresult *parameters, int row, FILE *out)
 		formats[i] = 1;
 	}
 	start = now();
-	result = checked(conn, PQexecPrepared(conn, "s", n, values, lengths, formats, 1));
+	if (PQbinaryTuples(parameters))
+		result = checked(conn, PQexecPrepared(conn, "s", n, values, lengths, formats, 1));
+	else
+		result = checked(conn, PQexecParams(conn, statement, n, NULL, values, NULL, NULL, 1));
 	fprintf(out, "%ld", (long) (1e9 * (now() - start)));
 	for (int i = 0; i < PQntuples(result); i++)
 	{
@@ -93,7 +109,8 @@ execute(PGconn *conn, const PGresult *parameters, int row, FILE *out)
 
 /* Runs one command. Prints its output at the end, so that the reader sleeps until then. */
 static void
-run_command(PGconn *conn, const PGresult *parameters, long first, long count, double seconds)
+run_command(PGconn *conn, const PGresult *parameters, const char *statement, long first, long count,
+			double seconds)
 {
 	char *text;
 	size_t length;
@@ -101,7 +118,7 @@ run_command(PGconn *conn, const PGresult *parameters, long first, long count, do
 	double end = now() + seconds;
 
 	for (long i = 0; i < count && (i == 0 || now() < end); i++)
-		execute(conn, parameters, (int) ((first + i) % PQntuples(parameters)), out);
+		execute(conn, parameters, statement, (int) ((first + i) % PQntuples(parameters)), out);
 	fclose(out);
 	puts(text);
 	fflush(stdout);
@@ -119,18 +136,20 @@ main(int argc, char **argv)
 	long count;
 	double seconds;
 
-	if (argc != 5)
+	if (argc != 6)
 	{
-		fprintf(stderr, "usage: client CONNECTION PARAMETERS STATEMENT SETTING\n");
+		fprintf(stderr, "usage: client CONNECTION PARAMETERS STATEMENT SETTING prepared|text\n");
 		return 2;
 	}
-	conn = PQconnectdb(argv[1]);
-	parameters = checked(conn, PQexecParams(conn, argv[2], 0, NULL, NULL, NULL, NULL, 1));
+	parameters = read_parameters(argv[1], argv[2], strcmp(argv[5], "text") != 0);
 	if (PQntuples(parameters) == 0 || PQnfields(parameters) > MAX_PARAMETERS)
 	{
 		fprintf(stderr, "client: no rows or too many columns in: %s\n", argv[2]);
 		return 1;
 	}
+	conn = PQconnectdb(argv[1]);
+	if (PQstatus(conn) != CONNECTION_OK)
+		checked(conn, NULL);
 	printf("%d\n", PQbackendPID(conn));
 	fflush(stdout);
 	while (scanf("%63s %ld %ld %lf", value, &first, &count, &seconds) == 4)
@@ -138,7 +157,7 @@ main(int argc, char **argv)
 		if (strcmp(value, prepared_for) != 0)
 			prepare(conn, parameters, argv[3], argv[4], value);
 		strcpy(prepared_for, value);
-		run_command(conn, parameters, first, count, seconds);
+		run_command(conn, parameters, argv[3], first, count, seconds);
 	}
 	PQclear(parameters);
 	PQfinish(conn);

@@ -79,6 +79,15 @@ def create_parser():
            help="none, a fraction such as 0.01, or a comparison such as section=query")
     option("--sweep", nargs="+", help="values of ef_search, leaves or probes (default: all)")
 
+    situations = add_measurement(commands, "situations", "situations.measure",
+                                 "CPU time of a search on a standby, in a new connection, etc.")
+    situations.set_defaults(queries=300)
+    option = add_timing(situations, 9, None, None)
+    option("--only", nargs="+", metavar="SITUATION", help="see bench/README.md (default: all)")
+    option("--filter", nargs="+", default=["none"], help="as for search, in each situation")
+    option("--recall", type=RECALL, help="compare at this recall, not with default settings")
+    option("--count", type=COUNT, default=100, help="queries in a round (default: %(default)s)")
+
     add_timing(add_measurement(commands, "build", "writes.measure_builds",
                                "time and size of index builds", libraries=True), 3, None, None)
 

@@ -15,7 +15,7 @@ from .worker import Worker, pin
 STEPS = (1, 2, 3, 4, 6, 8, 10, 15, 20, 30, 40, 60, 80, 120, 160, 240, 320, 480, 640, 1000)
 IVF_STEPS = (*STEPS, 1500, 2000, 3000)
 SETTINGS = {"hnsw": "hnsw.ef_search", "ivfflat": "hnswc.leaves", "btree": ""}
-FLAGS = {*SETTINGS, "untuned", "included", "keyed", "plain"}
+FLAGS = {*SETTINGS, "untuned", "included", "keyed", "plain", "reuse"}
 RENAMED_METHODS = {("hnswc_pgvector", "hnsw"): "hnswc", ("hnswc_pgvector", "ivfflat"): "hnswc_ivf"}
 LOADING = {**server.TUNED, "wal_level": "minimal", "max_wal_senders": 0}
 
@@ -93,6 +93,9 @@ class Postgres(Side):
         same = [own for own in self.own_settings if own.partition(".")[2] == name.partition(".")[2]]
         return same[0] if len(same) == 1 else name
 
+    def has_setting(self, name):
+        return "." not in name or self.setting_name(name) in self.own_settings
+
     def translate(self, settings):
         return {self.setting_name(name): value for name, value in settings.items()}
 
@@ -112,8 +115,8 @@ class Postgres(Side):
             loaded.touch()
         self.restart()
         self.db.load("queries", [data.queries])
-        self.db.set_btree_indexes(["part"] if self.method == "btree" else
-                                  [] if self.flags & {"included", "keyed"} else filter_columns)
+        indexed = [] if self.flags & {"included", "keyed"} else filter_columns
+        self.db.set_btree_indexes(["part"] if self.method == "btree" else indexed)
 
     def open_empty(self, data):
         """Starts a server with an empty table, in a temporary cluster."""
@@ -133,15 +136,20 @@ class Postgres(Side):
     @property
     def index_marker(self):
         """Name of the file that exists beside a cluster while that has the side's index."""
-        return "index-" + digest(self.installation.code_key, self.definition, self.settings)
+        builder = digest(self.installation.code_key, self.settings)
+        return f"index-{digest(self.definition)}-{builder}"
+
+    @property
+    def usable_markers(self):
+        """Pattern for the markers of the indexes that the side may search."""
+        return f"index-{digest(self.definition)}-*" if "reuse" in self.flags else self.index_marker
 
     def lock_cluster(self):
         """Returns the directory of a cluster that no other side or run uses. Prefers one that has
         the side's index."""
-        storage = "plain-" if "plain" in self.flags else ""
-        parent = cache("clusters") / (f"{self.data.source}-{self.data.rows}-{storage}"
-                                      + digest(self.data.key, self.installation.catalog_key))
-        with_index = [file.parent for file in parent.glob(f"*/{self.index_marker}")]
+        key = digest(self.data.key, self.installation.catalog_key, "plain" in self.flags)
+        parent = cache("clusters") / f"{self.data.source}-{self.data.rows}-{self.method}-{key}"
+        with_index = [file.parent for file in parent.glob(f"*/{self.usable_markers}")]
         for directory in itertools.chain(with_index, (parent / str(n) for n in itertools.count())):
             directory.mkdir(parents=True, exist_ok=True)
             self.lock = (directory / "lock").open("w")
@@ -175,7 +183,7 @@ class Postgres(Side):
 
     def prepare_searches(self):
         """Builds the index unless the cluster has it, and then applies the memory limit."""
-        if self.method != "btree" and not (self.server.directory / self.index_marker).exists():
+        if self.method != "btree" and not any(self.server.directory.glob(self.usable_markers)):
             self.build()
             self.restart()  # searches are 10 % slower in the buffers that a build leaves
         self.limit_memory()
@@ -191,12 +199,13 @@ class Postgres(Side):
         in_lists = "lists" in self.options or self.engine == "pgvector"
         return "ivfflat.probes" if self.method == "ivfflat" and in_lists else SETTINGS[self.method]
 
-    def client(self, parameters, statement, settings=None):
+    def client(self, parameters, statement, settings=None, protocol="prepared"):
         """Returns a Worker that runs a statement. Its greeting is the id of its backend."""
         settings = self.translate(settings or {})
         options = " ".join(f"-c {name}={value}" for name, value in settings.items())
         worker = self.start_worker(install.client(), f"{self.server.conninfo} options='{options}'",
-                                   parameters, statement, self.setting_name(self.swept_setting))
+                                   parameters, statement, self.setting_name(self.swept_setting),
+                                   protocol)
         pin(int(worker.greeting[0]))
         return worker
 
@@ -206,10 +215,14 @@ class Postgres(Side):
         if self.method == "btree":
             settings["plan_cache_mode"] = "force_generic_plan"
             return None if condition else self.client(*sql.btree_lookup(self.data), settings)
-        if condition and self.engine == "pgvector":  # by default, it would return too few rows
-            name = f"{self.method}.iterative_scan"
-            settings[name] = self.settings.get(name, "relaxed_order")
-        return self.client(*sql.search(self.data, condition), settings)
+        return self.client(*sql.search(self.data, condition),
+                           settings | self.filter_settings(condition))
+
+    def filter_settings(self, condition):
+        """Returns the settings without which a search with the Filter would find too few rows."""
+        name = f"{self.method}.iterative_scan"
+        needed = condition and self.engine == "pgvector"
+        return {name: self.settings.get(name, "relaxed_order")} if needed else {}
 
     def sweeps(self):
         """Returns lists of values of the search's parameter, each with increasing recall."""

@@ -63,6 +63,28 @@ def search(data, condition=None):
             f"SELECT id FROM items {where}ORDER BY v {OPERATORS[data.metric]} $1 LIMIT {data.k}")
 
 
+def search_with_parameters(data, condition):
+    """The same, but a number in the Filter is a parameter too."""
+    if not condition or condition.value is None:
+        return search(data, condition)
+    return (f"SELECT v, {condition.value} FROM queries ORDER BY id",
+            search(data, condition._replace(value=None))[1])
+
+
+def search_with_distance(data, condition):
+    """The same as ORMs write it, with the distance as a column."""
+    parameters, statement = search(data, condition)
+    distance = f"v {OPERATORS[data.metric]} $1"
+    return parameters, statement.replace(distance, "distance").replace(
+        "SELECT id", f"SELECT id, {distance}::{data.type} AS distance")
+
+
+def primary_key_lookup(data, _condition):
+    """No search, but a query with the same parameter and as many rows."""
+    return (search(data)[0],
+            f"SELECT id FROM items WHERE id >= vector_dims($1) ORDER BY id LIMIT {data.k}")
+
+
 def max_sim(data):
     """The best documents, if `v` has arrays of vectors."""
     return ("SELECT v FROM queries ORDER BY id",

@@ -6,6 +6,7 @@ from .common import Failure
 COLUMNS = {  # headings, in the order in which tables show them
     "set": "data set",
     "side": "",
+    "situation": "situation",
     "filter": "filter",
     "passing": "% of the rows pass",
     "query": "query",
@@ -23,6 +24,7 @@ COLUMNS = {  # headings, in the order in which tables show them
     "qps": "QPS",
     "latency_us": "µs per query",
     "cpu_us": "CPU µs per query",
+    "times_best": "times the best situation",
     "exact_us": "µs of the exact plan",
     "p99_us": "p99 latency, µs",
     "real_value": "ef_search or leaves, real rows",
@@ -51,8 +53,8 @@ COLUMNS = {  # headings, in the order in which tables show them
     "autovacuums": "autovacuums",
     "cost": "cost",
 }
-KEYS = ("set", "side", "filter", "passing", "query", "target", "generations", "constant", "value",
-        "part", "function", "clients")
+KEYS = ("set", "side", "situation", "filter", "passing", "query", "target", "generations",
+        "constant", "value", "part", "function", "clients")
 SUMMARY = (  # heading, table, column, and the values that select its rows
     ("search at recall 0.95, QPS", "search", "qps", {"filter": "none", "target": .95}),
     ("search at recall 0.99, QPS", "search", "qps", {"filter": "none", "target": .99}),
