@@ -155,9 +155,10 @@ typedef RelFileNode RelLocator;
 #define INIT_BUFFER_TAG(tag, locator, block) INIT_BUFFERTAG(tag, locator, MAIN_FORKNUM, block)
 #endif
 
-/* Defined if smgrprefetch() takes a number of blocks. */
+/* Defined if there are read streams, and smgrprefetch() takes a number of blocks. */
 #if PG_VERSION_NUM >= 170000
-#define HAVE_PREFETCH_OF_RUNS
+#define HAVE_READ_STREAMS
+#include "storage/read_stream.h"
 #endif
 
 /* A buffer's flags and usage count, as an atomic read without the header lock. */

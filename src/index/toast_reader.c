@@ -13,6 +13,7 @@
 #include "access/detoast.h"
 #include "access/genam.h"
 #include "access/heaptoast.h"
+#include "access/nbtree.h"
 #include "access/table.h"
 #include "access/tableam.h"
 #include "access/toast_internals.h"
@@ -52,12 +53,62 @@ unpack_pointer(const ToastValue *value)
 	return external;
 }
 
+/* Returns the child of a locked inner page of the TOAST index that has a value's chunks. */
+static BlockNumber
+child_with_value(Relation index, Page page, Oid id)
+{
+	OffsetNumber low = P_FIRSTDATAKEY(BTPageGetOpaque(page));
+	OffsetNumber high = PageGetMaxOffsetNumber(page);
+
+	/* the first child has no key */
+	while (low < high)
+	{
+		OffsetNumber middle = (low + high + 1) / 2;
+		IndexTuple pivot = (IndexTuple) PageGetItem(page, PageGetItemId(page, middle));
+		bool isnull;
+
+		if (DatumGetObjectId(index_getattr(pivot, 1, RelationGetDescr(index), &isnull)) <= id)
+			low = middle;
+		else
+			high = middle - 1;
+	}
+	return BTreeTupleGetDownLink((IndexTuple) PageGetItem(page, PageGetItemId(page, low)));
+}
+
+/*
+ * Requests the leaf of the TOAST index that has a value's chunks from disk; nbtree has no function
+ * for that. After a concurrent split it may be the wrong leaf, which only costs time.
+ */
+static void
+request_leaf(Relation index, Oid id)
+{
+	Buffer buffer = _bt_getbuf(index, BTREE_METAPAGE, BT_READ);
+	BlockNumber block = BTPageGetMeta(BufferGetPage(buffer))->btm_fastroot;
+	uint32 level = BTPageGetMeta(BufferGetPage(buffer))->btm_fastlevel;
+
+	for (; level > 0; level--)
+	{
+		BTPageOpaque opaque;
+
+		buffer = _bt_relandgetbuf(index, buffer, block, BT_READ);
+		opaque = BTPageGetOpaque(BufferGetPage(buffer));
+		if (P_IGNORE(opaque) || opaque->btpo_level != level)
+			break;
+		block = child_with_value(index, BufferGetPage(buffer), id);
+	}
+	_bt_relbuf(index, buffer);
+	PrefetchBuffer(index, MAIN_FORKNUM, block);
+}
+
 void
 toast_reader_find(ToastReader *toast, ToastValue *values, int n)
 {
 	ScanKeyData key;
 	SysScanDesc scan;
 
+	if (n > 1 && toast->pages.index != NULL && reader_is_waiting(&toast->pages))
+		for (int i = 0; i < n; i++)
+			request_leaf(toast->indexes[toast->valid_index], unpack_pointer(&values[i]).va_valueid);
 	ScanKeyInit(&key, 1, BTEqualStrategyNumber, F_OIDEQ, ObjectIdGetDatum(InvalidOid));
 	scan = systable_beginscan_ordered(toast->table, toast->indexes[toast->valid_index], SnapshotAny,
 									  1, &key);

@@ -37,7 +37,7 @@
 
 /*
  * Number of blocks that are requested from disk with a leaf's header, which tells their real
- * number. Most leaves have no more.
+ * number, unless the session remembers it. Most leaves have no more.
  */
 #define EXPECTED_BLOCKS (IVF_LIST_ROWS * 3 / 2 / BLOCK_ROWS)
 
@@ -50,8 +50,9 @@
 typedef struct SegmentTask
 {
 	ListRef ref;
-	uint32 rank;  /* of its list */
-	uint32 count; /* number of the segment in its list, from 1 */
+	uint32 rank;      /* of its list */
+	uint32 count;     /* number of the segment in its list, from 1 */
+	uint32 requested; /* bytes from its start that have been requested from disk */
 } SegmentTask;
 
 /* The query for a list of the batch. */
@@ -181,9 +182,11 @@ add_task(IvfSearch *search, SegmentTask task)
 	uint32 size = sizeof(SegmentHeader) + quantizer->dims * sizeof(float) +
 				  EXPECTED_BLOCKS * quantizer->block_size;
 
+	task.requested = PAGE_STREAM_SIZE * reader_expected_run(&search->store->reader, task.ref.block,
+															pages_for(size, PAGE_STREAM_SIZE));
 	RESERVE(search, batch->tasks, batch->tasks_size, batch->ntasks + 1);
 	batch->tasks[batch->ntasks++] = task;
-	ivf_segment_fetch(search->store, task.ref.block, 0, size, sizeof(SegmentHeader));
+	ivf_segment_fetch(search->store, task.ref.block, 0, task.requested, sizeof(SegmentHeader));
 }
 
 /* Returns true if a search tests included values. */
@@ -194,16 +197,19 @@ has_quals(const IvfSearch *search, const Segment *segment)
 }
 
 /*
- * Starts to fetch a segment's blocks and targets from disk, and what is tested first into the CPU's
- * cache.
+ * Starts to fetch a segment's blocks after the first `requested` bytes from disk, and what is
+ * tested first into the CPU's cache.
  */
 static void
-fetch_first(IvfSearch *search, const BatchSegment *item)
+fetch_first(IvfSearch *search, const BatchSegment *item, uint32 requested)
 {
 	const Segment *segment = &item->segment;
 	uint32 size = item->nblocks * BLOCK_ROWS * segment->format->included_size;
+	uint32 end = segment->layout->blocks + item->nblocks * segment->format->quantizer.block_size;
 
-	ivf_segment_fetch(search->store, segment->ref.block, 0, segment->layout->further, 0);
+	reader_note_run(&search->store->reader, segment->ref.block, pages_for(end, PAGE_STREAM_SIZE));
+	if (end > requested)
+		ivf_segment_fetch(search->store, segment->ref.block, requested, end - requested, 0);
 	if (has_quals(search, segment))
 		ivf_segment_fetch(search->store, segment->ref.block, segment->layout->included, size, size);
 	size = Min(item->nblocks * BLOCK_ROWS, segment->layout->capacity) * sizeof(ItemPointerData);
@@ -267,7 +273,7 @@ open_task(IvfSearch *search, IvfLevelSearch *level_search, SegmentTask task)
 	while (item->nblocks > 0 && header->live[item->nblocks - 1] == 0)
 		item->nblocks--;
 	level_search->nentries += ivf_count_live(header);
-	fetch_first(search, item);
+	fetch_first(search, item, task.requested);
 	for (at = search->batch->n++; at > 0 && sorted[at - 1]->rank > item->rank; at--)
 		sorted[at] = sorted[at - 1];
 	sorted[at] = item;

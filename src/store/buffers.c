@@ -205,15 +205,13 @@ reader_check_block(PageReader *reader, BlockNumber block)
 
 /* Stores the block, buffer and kind of a pinned page as a hint for later reads, if it is shared. */
 static void
-reader_remember(PageReader *reader, Buffer buffer)
+reader_remember(PageReader *reader, Buffer buffer, uint8 kind)
 {
 	BlockNumber block = BufferGetBlockNumber(buffer);
 
 	if (!BufferIsLocal(buffer))
 		page_cache_remember(reader->cache,
-							(BlockHint){.block = block,
-										.buffer = buffer,
-										.kind = page_tail(BufferGetPage(buffer))->kind});
+							(BlockHint){.block = block, .buffer = buffer, .kind = kind});
 }
 
 /*
@@ -234,26 +232,42 @@ reader_pin_slowly(PageReader *reader, BlockNumber block, PageKind kind)
 	if (reader->lock)
 		LockBuffer(buffer, BUFFER_LOCK_SHARE);
 	page_check(reader->index, block, BufferGetPage(buffer), kind);
-	reader_remember(reader, buffer);
+	reader_remember(reader, buffer, page_tail(BufferGetPage(buffer))->kind);
 	return buffer;
+}
+
+/*
+ * Pins the buffer of a hint, and locks it during recovery. Returns false if it has another block.
+ */
+static inline bool
+pin_by_hint(PageReader *reader, const BlockHint *hint)
+{
+	if (!ReadRecentBuffer(reader->cache->locator, MAIN_FORKNUM, hint->block, hint->buffer))
+		return false;
+	PGSTAT_COUNT_BUFFER_HITS(reader->index, 1);
+	if (reader->lock)
+		LockBuffer(hint->buffer, BUFFER_LOCK_SHARE);
+	return true;
+}
+
+/* Returns true if a pin need not increment the usage count of a hint's buffer. */
+static inline bool
+is_warm(const PageReader *reader, BlockHint *hint)
+{
+	return reader->optimistic ? !buffer_is_cooling(hint->buffer) : ++hint->uses < USES_PER_LOOKUP;
 }
 
 Buffer
 reader_pin(PageReader *reader, BlockNumber block, PageKind kind)
 {
 	BlockHint *hint = reader_hint(reader, block);
-	Buffer buffer = hint->buffer;
 
-	if (hint->block == block && kind_matches(hint->kind, kind) &&
-		(reader->optimistic ? !buffer_is_cooling(buffer) : ++hint->uses < USES_PER_LOOKUP) &&
-		ReadRecentBuffer(reader->cache->locator, MAIN_FORKNUM, block, buffer))
+	if (hint->block == block && kind_matches(hint->kind, kind) && is_warm(reader, hint) &&
+		pin_by_hint(reader, hint))
 	{
-		PGSTAT_COUNT_BUFFER_HITS(reader->index, 1);
 		Assert(block < reader->cache->nblocks);
-		if (reader->lock)
-			LockBuffer(buffer, BUFFER_LOCK_SHARE);
-		Assert(kind_matches(page_tail(BufferGetPage(buffer))->kind, kind));
-		return buffer;
+		Assert(kind_matches(page_tail(BufferGetPage(hint->buffer))->kind, kind));
+		return hint->buffer;
 	}
 	return reader_pin_slowly(reader, block, kind);
 }
@@ -261,12 +275,17 @@ reader_pin(PageReader *reader, BlockNumber block, PageKind kind)
 Buffer
 reader_pin_any(PageReader *reader, BlockNumber block, BufferAccessStrategy strategy)
 {
+	BlockHint *hint = reader_hint(reader, block);
 	Buffer buffer;
 
+	if (hint->block == block && (strategy != NULL || is_warm(reader, hint)) &&
+		pin_by_hint(reader, hint))
+		return hint->buffer;
 	reader_check_block(reader, block);
 	buffer = ReadBufferExtended(reader->index, MAIN_FORKNUM, block, RBM_NORMAL, strategy);
 	if (reader->lock)
 		LockBuffer(buffer, BUFFER_LOCK_SHARE);
+	reader_remember(reader, buffer, PAGE_ANY);
 	return buffer;
 }
 

@@ -65,6 +65,8 @@ page_cache_remember(PageCache *cache, BlockHint hint)
 {
 	const BlockHint *old = &cache->hints[hint.block & (cache->nhints - 1)];
 
+	if (old->block == hint.block)
+		hint.run = old->run;
 	cache->nreplaced += old->buffer != InvalidBuffer && old->block != hint.block;
 	if (cache->nreplaced > cache->nhints / 4 && cache->nhints < Min(cache->nblocks, MAX_HINTS))
 		set_size(cache, 2 * cache->nhints);

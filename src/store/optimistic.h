@@ -209,6 +209,7 @@ reader_request(PageReader *reader, BlockNumber block)
 {
 	const BlockHint *hint = reader_hint(reader, block);
 
+	Assert(!page_lock_is_held());
 	if (reader_is_waiting(reader) && (hint->block != block || !reader->optimistic ||
 									  GetBufferDescriptor(hint->buffer - 1)->tag.blockNum != block))
 		reader_read_ahead(reader, block);

@@ -40,7 +40,7 @@ is_in_shared_buffers(PageReader *reader, BlockNumber block)
 static void
 request_run(Relation rel, BlockNumber first, int n)
 {
-#if defined(HAVE_PREFETCH_OF_RUNS)
+#if defined(HAVE_READ_STREAMS)
 	if (!(io_direct_flags & IO_DIRECT_DATA))
 		(void) smgrprefetch(RelationGetSmgr(rel), MAIN_FORKNUM, first, n);
 #elif defined(USE_POSIX_FADVISE) && defined(POSIX_FADV_WILLNEED)
@@ -77,7 +77,6 @@ reader_read_ahead(PageReader *reader, BlockNumber block)
 	/* very large for a block before the run */
 	uint32 position = block - reader->run_start;
 
-	Assert(!page_lock_is_held());
 	if (block >= reader->cache->nblocks || RelationUsesLocalBuffers(reader->index))
 		return;
 	if (!reader->optimistic)

@@ -29,8 +29,9 @@ typedef struct BlockHint
 {
 	BlockNumber block; /* in an empty hint, a number that never maps to this hint */
 	Buffer buffer;     /* InvalidBuffer in an empty hint */
-	uint8 kind;        /* PageKind, already checked; of a table's page, any number */
+	uint8 kind;        /* PageKind if it was checked, else PAGE_ANY; in a table, any number */
 	uint8 uses;        /* pins since the last ReadBuffer() */
+	uint8 run;         /* pages from this one on that were last read together; 0 if unknown */
 } BlockHint;
 
 /* The size of an index's file and the buffers of its blocks, as a backend remembers them. */
@@ -171,6 +172,23 @@ reader_hint(PageReader *reader, BlockNumber block)
 	return &reader->cache->hints[block & (reader->cache->nhints - 1)];
 }
 
+/* Remembers that this number of pages is read together, from a block on that was just read. */
+static inline void
+reader_note_run(PageReader *reader, BlockNumber block, uint32 npages)
+{
+	if (reader_hint(reader, block)->block == block)
+		reader_hint(reader, block)->run = (uint8) Min(npages, PG_UINT8_MAX);
+}
+
+/* Returns the number that reader_note_run() has remembered for a block, or else `guess`. */
+static inline uint32
+reader_expected_run(PageReader *reader, BlockNumber block, uint32 guess)
+{
+	const BlockHint *hint = reader_hint(reader, block);
+
+	return hint->block == block && hint->run > 0 ? hint->run : guess;
+}
+
 /* Size of the buffer for the detail of an error about corruption, in bytes. */
 #define CORRUPTION_DETAIL_SIZE 256
 
@@ -217,6 +235,29 @@ extern PageKind page_kind(Relation index, BlockNumber block, Page page);
 extern void reader_read_ahead(PageReader *reader, BlockNumber block);
 /* Sends the requests that still wait. */
 extern void reader_send_requests(PageReader *reader);
+
+/* sequence.c */
+
+/*
+ * Returns the strategy for reading all of this number of blocks, which may be NULL. As in
+ * PostgreSQL's sequential scans, a large file must not displace other pages.
+ */
+extern BufferAccessStrategy strategy_for_reading(BlockNumber nblocks);
+
+/* Reads all pages of a table in physical order. */
+typedef struct PageSequence
+{
+	PageReader *reader;
+	BlockNumber next; /* the next block to request */
+	BlockNumber nblocks;
+	BufferAccessStrategy strategy;
+	struct ReadStream *stream; /* NULL if the pages are pinned by their hints */
+} PageSequence;
+
+/* Starts a sequence. It has to stay at its address, and be read to its end in the same context. */
+extern void page_sequence_begin(PageSequence *sequence, PageReader *reader);
+/* Returns the next page, pinned. At the end, frees the sequence and returns InvalidBuffer. */
+extern Buffer page_sequence_next(PageSequence *sequence);
 
 /* edit_wal.c */
 
