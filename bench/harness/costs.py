@@ -55,9 +55,9 @@ def measure(data, sides, args):
         "COST_PER_CANDIDATE": per_candidate,
         "COST_OF_SEARCH": work["narrow"] - 100 * per_candidate,
         "COST_OF_LEAF / 256 + COST_OF_SCANNED_CODE": slope("few leaves", "many leaves") / node,
-        "COST_OF_SET_ROW": slope("small set", "large set") / node,
+        "COST_OF_BTREE_ROW + COST_OF_MAPPED_ROW": slope("small set", "large set") / node,
         "COST_OF_FETCHED_ROW": slope("no fetches", "fetches") / node,
-        f"COST_OF_TABLE_PAGE + {data.rows / pages:.0f} * COST_OF_TABLE_ROW":
+        f"COST_OF_SEQ_SCAN_PAGE + {data.rows / pages:.0f} * COST_OF_TABLE_ROW":
             np.median(seconds["table"]) / pages / node,
     }
     return {"costs": [{"constant": name, "cost": cost} for name, cost in costs.items()]}

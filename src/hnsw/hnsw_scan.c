@@ -237,15 +237,21 @@ graph_first_cost(const VectorScan *so, double wanted, double selectivity)
 	return search_cost(so->state->shape.m, scan_width(so, wanted, selectivity), so->nrows);
 }
 
-/* Returns true if the rows of a set are so few that looking them up is better than a sweep. */
-static bool
-is_small_set(const VectorScan *so, double rows)
+static double
+cost_of_sweep(const VectorScan *so)
 {
 	/* the vectors' pages lie between those of the elements, so a sweep reads them as well */
 	double pages = so->nrows * so->state->row_size / BLCKSZ;
 
+	return so->nrows * COST_OF_LISTED_ROW + pages * COST_OF_TABLE_PAGE;
+}
+
+/* Returns true if the rows of a set are so few that looking them up is better than a sweep. */
+static bool
+is_small_set(const VectorScan *so, double rows)
+{
 	return rows * sizeof(Candidate) <= scan_memory(so) &&
-		   rows * COST_OF_MAPPED_ROW <= so->nrows * COST_OF_LISTED_ROW + pages * COST_OF_TABLE_PAGE;
+		   rows * COST_OF_MAPPED_ROW <= cost_of_sweep(so);
 }
 
 static bool
@@ -267,7 +273,7 @@ graph_add_all(CandidateSource *source, VectorScan *so)
 static double
 graph_cost_of_all(const VectorScan *so, double rows)
 {
-	double cost = Min(rows * COST_OF_MAPPED_ROW, so->nrows * COST_OF_LISTED_ROW);
+	double cost = Min(rows * COST_OF_MAPPED_ROW, cost_of_sweep(so));
 
 	/* sketches do not tell which rows are nearest, so all are read from the table */
 	return so->type->sketch_dims > 0 ? cost + rows * COST_OF_FETCHED_ROW : cost;

@@ -23,7 +23,6 @@
 #include "ivf/ivf_scan.h"
 #include "ivf/ivf_search.h"
 #include "quantize/metric.h"
-#include "scan/executor_internals.h"
 #include "scan/strategy.h"
 
 /* Without settings, a search begins with AUTO_FACTOR * nleaves^AUTO_EXPONENT leaves. */
@@ -45,10 +44,10 @@
 #define ROWS_RESERVE 1.5
 
 /*
- * With a filter that 1 / r of the rows pass, half of a search's leaves are multiplied by r to the
+ * With a filter that 1 / r of the rows pass, a third of a search's leaves is multiplied by r to the
  * power of this. That keeps the recall from 30 to 0.1 %, in sets of up to a million rows.
  */
-#define FILTER_EXPONENT 0.35
+#define FILTER_EXPONENT 0.4
 
 /* Cost of a leaf of average length. */
 #define COST_OF_FULL_LEAF (COST_OF_LEAF + IVF_LIST_ROWS * COST_OF_SCANNED_CODE)
@@ -103,7 +102,7 @@ static double
 leaves_factor(double wanted, double selectivity)
 {
 	return pow(Max(wanted / EXPECTED_LIMIT, 1), LEAVES_EXPONENT) *
-		   (1 + pow(selectivity, -FILTER_EXPONENT)) / 2;
+		   (2 + pow(selectivity, -FILTER_EXPONENT)) / 3;
 }
 
 /*
@@ -180,8 +179,8 @@ add_result(IvfSource *ivf, VectorScan *so, const IvfHit *hit, const ItemPointerD
 		dist = scan_least_dist(so, dist);
 	so->counters.reranked += !is_bound;
 	results_add(&so->results, NODE_NONE, dist, tid, NODE_NONE)->is_bound = is_bound;
-	if (hit->upper <= ivf->search->leaves.threshold)
-		internals_prefetch_row(so, tid);
+	if (hit->upper <= ivf->search->leaves.threshold && so->heap.index != NULL)
+		reader_request(&so->heap, ItemPointerGetBlockNumber(tid));
 }
 
 /* Adds the rows of the hits to the results, except those that have been added before. */
@@ -359,6 +358,7 @@ create_search(VectorScan *so)
 		.kill_row = ivf_kill_seen_row,
 		.first_cost = ivf_first_cost,
 		.node_cost = COST_OF_SCANNED_CODE,
+		.row_cost = COST_OF_REFINED_ROW,
 		.masks = true,
 	};
 	ivf_store_init(&ivf->store, so->desc->indexRelation, so->state, false);

@@ -18,8 +18,10 @@
 /*
  * Cost of a leaf of ivfflat, with its part of the descent, and of each row that is scanned there.
  */
-#define COST_OF_LEAF 10.0
+#define COST_OF_LEAF 20.0
 #define COST_OF_SCANNED_CODE 0.02
+/* Cost of a row that a search finds: several others are refined with it, and all are sorted. */
+#define COST_OF_REFINED_ROW 8.0
 /* For arrays: cost of an entry that is scanned, and of one multiplication in max_sim(). */
 #define COST_OF_GAIN 0.25
 #define COST_OF_PRODUCT 0.002

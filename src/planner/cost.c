@@ -87,6 +87,8 @@
  */
 #define REFUSED_COST 1.0e30
 
+/* Cost of a page in PostgreSQL's sequential scan, which looks up the buffer of each. */
+#define COST_OF_SEQ_SCAN_PAGE 2.5
 /* Cost of a row that a score node reads, in the unit of scan/strategy.h. */
 #define COST_OF_SCORED_ROW (COST_PER_CANDIDATE + COST_OF_FETCHED_ROW)
 /*
@@ -441,7 +443,7 @@ score_budget(PlannerInfo *root, const IndexOptInfo *info)
 					  !are_vectors_inline(root, info);
 	double toast = is_toasted ? COST_OF_FETCHED_ROW : 0;
 	double exact =
-		rel->pages * seq_page_cost * COST_OF_TABLE_PAGE + rel->tuples * COST_OF_TABLE_ROW;
+		rel->pages * seq_page_cost * COST_OF_SEQ_SCAN_PAGE + rel->tuples * COST_OF_TABLE_ROW;
 
 	index_close(index, NoLock);
 	/* a plan that costs less than the table's pages finds its rows by another index */

@@ -11,9 +11,14 @@
 #include "access/relscan.h"
 #include "access/tableam.h"
 #include "compat.h"
+#include "miscadmin.h"
 #include "scan/executor_internals.h"
 #include "scan/scan.h"
+#include "storage/predicate.h"
 #include "store/optimistic.h"
+
+/* Number of pages by which prefetching into the CPU's cache is ahead of a sequential scan. */
+#define PAGES_AHEAD 4
 
 /* Raises an error if a row of the index is beyond the end of the table. */
 static void
@@ -101,17 +106,75 @@ internals_count_removed(VectorScan *so, double by_filter, double by_recheck)
 	InstrCountFiltered2(so->nodes.node, by_recheck);
 }
 
-/*
- * A sequential scan returns the position of the visible version of a row, but indexes have that of
- * its first version. The table access method has no function for this; its own scan for index
- * builds does the same.
- */
-void
-internals_read_roots(TupleTableSlot *slot, OffsetNumber *roots)
+/* Finds the visible rows of the cursor's page, as a bitmap heap scan does. */
+static void
+find_visible_rows(VectorScan *so, TableCursor *cursor)
 {
-	Buffer buffer = ((BufferHeapTupleTableSlot *) slot)->buffer;
+	BlockNumber block = BufferGetBlockNumber(cursor->buffer);
+	Snapshot snapshot = so->desc->xs_snapshot;
+	Page page;
+	bool all_visible;
 
-	LockBuffer(buffer, BUFFER_LOCK_SHARE);
-	heap_get_root_tuples(BufferGetPage(buffer), roots);
-	LockBuffer(buffer, BUFFER_LOCK_UNLOCK);
+	CHECK_FOR_INTERRUPTS();
+	reader_prefetch(&so->heap, block + 2 * PAGES_AHEAD, 0, SizeOfPageHeaderData);
+	cursor->nrows = cursor->next_row = 0;
+	LockBuffer(cursor->buffer, BUFFER_LOCK_SHARE);
+	page = BufferGetPage(cursor->buffer);
+	/* as in heapam.c, a standby does not trust the page's flag */
+	all_visible = PageIsAllVisible(page) && !snapshot->takenDuringRecovery;
+	for (int root = 1; root <= Min(PageGetMaxOffsetNumber(page), MaxHeapTuplesPerPage); root++)
+	{
+		HeapTuple row = &cursor->rows[cursor->nrows];
+		ItemId item = PageGetItemId(page, root);
+		ItemPointerData tid;
+
+		/* rows have about the same places on all pages */
+		reader_prefetch(&so->heap, block + PAGES_AHEAD, ItemIdGetOffset(item) % BLCKSZ, 1);
+		ItemPointerSet(&tid, block, root);
+		cursor->roots[cursor->nrows] = root;
+		if (all_visible && ItemIdIsNormal(item))
+		{
+			*row = (HeapTupleData){ItemIdGetLength(item), tid, RelationGetRelid(so->heap.index),
+								   (HeapTupleHeader) PageGetItem(page, item)};
+			cursor->nrows += !HeapTupleIsHeapOnly(row);
+		}
+		else
+			cursor->nrows += heap_hot_search_buffer(&tid, so->heap.index, cursor->buffer, snapshot,
+													row, NULL, true);
+	}
+	LockBuffer(cursor->buffer, BUFFER_LOCK_UNLOCK);
+}
+
+/*
+ * The table access method's scan returns the position of a row's visible version, but indexes have
+ * that of its first one. With a few wide rows on each page, it also spends half of its time in the
+ * buffer mapping table.
+ */
+bool
+internals_next_row(VectorScan *so, TableCursor *cursor, TupleTableSlot *slot, ItemPointerData *tid)
+{
+	Relation table = so->heap.index;
+
+	if (cursor->pages.reader == NULL)
+	{
+		Assert(table != NULL && so->desc->xs_snapshot->snapshot_type == SNAPSHOT_MVCC);
+		PredicateLockRelation(table, so->desc->xs_snapshot);
+		pgstat_count_heap_scan(table);
+		page_sequence_begin(&cursor->pages, &so->heap);
+	}
+	while (cursor->next_row == cursor->nrows)
+	{
+		ExecClearTuple(slot);
+		if (BufferIsValid(cursor->buffer))
+			reader_unpin(&so->heap, cursor->buffer);
+		cursor->buffer = page_sequence_next(&cursor->pages);
+		if (!BufferIsValid(cursor->buffer))
+			return false;
+		find_visible_rows(so, cursor);
+	}
+	pgstat_count_heap_getnext(table);
+	*tid = cursor->rows[cursor->next_row].t_self;
+	ItemPointerSetOffsetNumber(tid, cursor->roots[cursor->next_row]);
+	ExecStoreBufferHeapTuple(&cursor->rows[cursor->next_row++], slot, cursor->buffer);
+	return true;
 }

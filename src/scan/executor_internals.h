@@ -6,7 +6,9 @@
 
 #include "postgres.h"
 
+#include "access/htup_details.h"
 #include "scan/scan.h"
+#include "store/store.h"
 
 /* Starts to fetch a row's page from disk, or its line pointer into the CPU's cache. */
 extern void internals_prefetch_row(VectorScan *so, const ItemPointerData *tid);
@@ -17,10 +19,23 @@ extern void internals_pin_row(VectorScan *so, const ItemPointerData *tid);
 /* Adds rows that the scan has tested and not returned to the plan node's instrumentation. */
 extern void internals_count_removed(VectorScan *so, double by_filter, double by_recheck);
 
+
+/* A sequential scan of the table. It starts as zeros. */
+typedef struct TableCursor
+{
+	PageSequence pages;
+	Buffer buffer; /* the pinned page, which has the following rows */
+	int nrows;
+	int next_row;
+	HeapTupleData rows[MaxHeapTuplesPerPage];
+	OffsetNumber roots[MaxHeapTuplesPerPage];
+} TableCursor;
+
 /*
- * Sets roots[i] to the offset by which indexes know the row at offset i + 1, for all rows on the
- * page of a slot's row. Takes the page's share lock.
+ * Stores the next visible row of the table in a slot, and sets *tid to the TID that indexes have
+ * for it. At the end, clears the slot, releases the pin and returns false. The table is a heap.
  */
-extern void internals_read_roots(TupleTableSlot *slot, OffsetNumber *roots);
+extern bool internals_next_row(VectorScan *so, TableCursor *cursor, TupleTableSlot *slot,
+							   ItemPointerData *tid);
 
 #endif /* HNSWC_EXECUTOR_INTERNALS_H */

@@ -44,6 +44,7 @@ typedef struct CandidateSource
 	 */
 	double (*first_cost)(const VectorScan *so, double wanted, double selectivity);
 	double node_cost;     /* cost of each node that it counts in ScanCounters.nodes */
+	double row_cost;      /* of each row that it finds, if first_cost() does not include that */
 	double distance_cost; /* for arrays: cost of a row's exact distance; otherwise 0 */
 	/*
 	 * A search that is continued finds all rows in the end, and applies the user's limits itself.
@@ -252,7 +253,7 @@ extern double scan_cost_of_set(const VectorScan *so, double rows);
 extern double scan_next_step(const VectorScan *so, double passed, bool whole_page);
 /*
  * Returns what the next step of a source looks for. If `whole_page` is set, the first step looks
- * for the LIMIT at once.
+ * for the LIMIT at once, unless many rows are expected to fail.
  */
 extern SearchAim scan_next_aim(const VectorScan *so, const CandidateSource *source,
 							   bool whole_page);

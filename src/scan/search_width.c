@@ -29,6 +29,8 @@
  */
 #define MIN_TRUSTED 0.07
 #define TRIAL_SELECTIVITY 0.3
+/* If fewer rows are expected to pass, the first search is a small one even for a large LIMIT. */
+#define MIN_FOR_WHOLE_PAGE 0.4
 
 double
 scan_next_step(const VectorScan *so, double passed, bool whole_page)
@@ -36,8 +38,11 @@ scan_next_step(const VectorScan *so, double passed, bool whole_page)
 	static const int digits[] = {1, 2, 5};
 	double page = Min(so->order.page, MAX_SECOND_STEP);
 
-	/* a filter on the distance may end the scan long before the LIMIT */
-	if (page > EXPECTED_LIMIT && passed < page && (whole_page || so->counters.rounds > 0) &&
+	/*
+	 * The first rows show how many pass, before a wide search depends on that. A filter on the
+	 * distance may end the scan long before the LIMIT.
+	 */
+	if (page > EXPECTED_LIMIT && passed < page && (whole_page || passed >= EXPECTED_LIMIT / 2) &&
 		so->cutoff == NULL)
 		return page * STEP_RESERVE;
 	if (passed < 10)
@@ -116,7 +121,7 @@ scan_next_aim(const VectorScan *so, const CandidateSource *source, bool whole_pa
 	/* a result may have several rows */
 	if (source->started)
 		passed = Min(passed, (double) (so->results.ntaken + so->results.nrejected) * selectivity);
-	aim.wanted = scan_next_step(so, passed, whole_page);
+	aim.wanted = scan_next_step(so, passed, whole_page && selectivity >= MIN_FOR_WHOLE_PAGE);
 	aim.rank = aim.wanted / selectivity;
 	if (source->started)
 		/* a search for no more than the one before would find nothing new */

@@ -21,6 +21,11 @@
  * and of its failed tests, on reading them.
  */
 #define BTREE_FRACTION 0.1
+/*
+ * A larger fraction of the rows is not collected before the first search. Without statistics, the
+ * planner expects a third of them for any inequality.
+ */
+#define MAX_PLANNED_SET 0.3
 /* Factor by which a set or a search may exceed its estimate before the scan gives up on it. */
 #define TOLERANCE 2
 
@@ -49,8 +54,9 @@ cost_to_search(const VectorScan *so, double selectivity)
 		wanted = so->order.page;
 	wanted = Max(wanted - passed, 1);
 	return (SearchCost){
-		so->search->first_cost(so, wanted, selectivity * scan_masked_selectivity(so)),
-		(wanted / selectivity - wanted) * COST_OF_TESTED_ROW};
+		so->search->first_cost(so, wanted, selectivity * scan_masked_selectivity(so)) +
+			wanted * so->search->row_cost,
+		(wanted / selectivity - wanted) * (COST_OF_TESTED_ROW + so->search->row_cost)};
 }
 
 /* Returns the cost of the search until now. */
@@ -127,6 +133,8 @@ btree_rows_to_read(const VectorScan *so)
 	double tests = (double) so->results.ndropped * COST_OF_TESTED_ROW;
 	double least = BTREE_FRACTION * (unfiltered.search + tests) / COST_OF_BTREE_ROW;
 
+	if (so->source == NULL)
+		useful = Min(useful, MAX_PLANNED_SET * so->nrows);
 	if (Max(expected, so->filter->rows->nrows) > useful)
 		return least;
 	/* a wrong estimate of the planner must cost little */

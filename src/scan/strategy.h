@@ -11,9 +11,7 @@
 
 /* Cost of a search for each candidate that it looks for, with default options. */
 #define COST_PER_CANDIDATE 12.0
-/*
- * Cost of adding a row to a set, and of finding and estimating its vector.
- */
+/* Cost of a row's exact distance, if its vector is on a page of the table that is pinned. */
 #define COST_OF_SET_ROW 3.0
 /* Costs of adding a row to a set: directly from a btree, and by way of a bitmap. */
 #define COST_OF_BTREE_ROW 0.1
@@ -26,7 +24,7 @@
  * Costs of reading the table in physical order: of a page, and of applying the filter to a row. A
  * page of the index costs the same.
  */
-#define COST_OF_TABLE_PAGE 2.5
+#define COST_OF_TABLE_PAGE 1.2
 #define COST_OF_TABLE_ROW 0.2
 
 /* Number of rows that a query is expected to read if it has no LIMIT, or the LIMIT is not known. */

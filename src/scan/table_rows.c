@@ -5,8 +5,8 @@
  * Rows are read under the scan's snapshot. examine_row() alone decides what is evaluated on a row,
  * and in which order. The executor applies the filter again to each row that is returned.
  *
- * Locks: a page of the table is pinned while its row is read. It is share-locked to find the
- * root line pointers of HOT-updated rows. A dead row is read again under the lock of an index page.
+ * Locks: a page of the table is pinned while its row is read. It is share-locked to find its
+ * visible rows. A dead row is read again under the lock of an index page.
  */
 #include "postgres.h"
 
@@ -57,7 +57,8 @@ struct TableReader
 	 */
 	ExprState *element;
 	bool element_has_user_code;
-	ExprState *predicate; /* of a partial index; NULL until it is needed */
+	bool predicate_is_prepared;
+	ExprState *predicate; /* of a partial index */
 	float *vector;
 	ToastedRows *toasted; /* NULL until a vector is in the TOAST table */
 };
@@ -283,10 +284,12 @@ predicate_accepts(VectorScan *so)
 {
 	TableReader *table = so->table;
 
-	if (table->predicate == NULL)
+	if (!table->predicate_is_prepared)
 		table->predicate =
 			ExecPrepareQual(RelationGetIndexPredicate(so->desc->indexRelation), table->estate);
-	return ExecQualAndReset(table->predicate, GetPerTupleExprContext(table->estate));
+	table->predicate_is_prepared = true;
+	return table->predicate == NULL ||
+		   ExecQualAndReset(table->predicate, GetPerTupleExprContext(table->estate));
 }
 
 /* Evaluates conditions of the plan node for the row in the reader's slot. NULL is true. */
@@ -572,13 +575,14 @@ rows_rerank_bounds(VectorScan *so)
 {
 	double needed = so->order.first - (double) so->results.ntaken;
 	ScanResult bounds[TOAST_BATCH];
-	int n = results_remove_bounds(
-		&so->results, so->table->toasted != NULL ? (int) Max(Min(needed, TOAST_BATCH), 1) : 1,
-		bounds);
+	int n = results_remove_bounds(&so->results, (int) Max(Min(needed, TOAST_BATCH), 1), bounds);
 
-	for (int i = 1; i < n; i++)
+	for (int i = 0; i < n; i++)
 		if (ItemPointerIsValid(&bounds[i].heap_tid))
 			internals_prefetch_row(so, &bounds[i].heap_tid);
+	for (int i = 0; i < n; i++)
+		if (ItemPointerIsValid(&bounds[i].heap_tid))
+			internals_prefetch_tuple(so, &bounds[i].heap_tid);
 	for (int i = 0; i < n; i++)
 		rows_rerank_element(so, bounds[i].element, &bounds[i].heap_tid, bounds[i].duplicates);
 	rows_end_batch(so);
@@ -603,53 +607,31 @@ rows_rerank_set(VectorScan *so, const RowSet *rows)
 	rows_end_batch(so);
 }
 
-/* A sequential scan of the table. */
-typedef struct TableCursor
+/* The rows of the table that pass. */
+typedef struct PassingCursor
 {
-	TableScanDesc scan;
-	BlockNumber block; /* for which `roots` was read */
-	OffsetNumber roots[MaxHeapTuplesPerPage];
+	TableCursor table;
 	double nfailed;
-} TableCursor;
+} PassingCursor;
 
 /*
  * Returns the next row that passes, with the TID that indexes have for it even after HOT updates.
  * Sets *verdict, and *dist if it is not NULL. Returns false at the end. The cursor starts as zeros.
  */
 static bool
-next_passing_row(VectorScan *so, TableCursor *cursor, ItemPointerData *tid, RowVerdict *verdict,
+next_passing_row(VectorScan *so, PassingCursor *cursor, ItemPointerData *tid, RowVerdict *verdict,
 				 double *dist)
 {
-	TupleTableSlot *slot = so->table->slot;
-
-	if (cursor->scan == NULL)
-	{
-		Assert(so->heap.index != NULL && so->nodes.node != NULL);
-		cursor->scan = table_beginscan_strat(so->desc->heapRelation, so->desc->xs_snapshot, 0, NULL,
-											 true, false);
-		cursor->block = InvalidBlockNumber;
-	}
-	while (table_scan_getnextslot(cursor->scan, ForwardScanDirection, slot))
+	Assert(so->nodes.node != NULL);
+	while (internals_next_row(so, &cursor->table, so->table->slot, tid))
 	{
 		CHECK_FOR_INTERRUPTS();
 		so->counters.table_rows++;
 		*verdict = examine_row(so, FROM_TABLE, dist);
-		if (*verdict != ROW_PASSES && *verdict != ROW_IS_NULL && *verdict != ROW_IS_ZERO)
-		{
-			cursor->nfailed++;
-			continue;
-		}
-		if (ItemPointerGetBlockNumber(&slot->tts_tid) != cursor->block)
-		{
-			cursor->block = ItemPointerGetBlockNumber(&slot->tts_tid);
-			internals_read_roots(slot, cursor->roots);
-		}
-		ItemPointerSet(tid, cursor->block,
-					   cursor->roots[ItemPointerGetOffsetNumber(&slot->tts_tid) - 1]);
-		return true;
+		if (*verdict == ROW_PASSES || *verdict == ROW_IS_NULL || *verdict == ROW_IS_ZERO)
+			return true;
+		cursor->nfailed++;
 	}
-	ExecClearTuple(slot);
-	table_endscan(cursor->scan);
 	/* EXPLAIN ANALYZE counts each row once */
 	internals_count_removed(so, Max(cursor->nfailed - (double) so->results.nfailed, 0), 0);
 	return false;
@@ -693,7 +675,7 @@ void
 rows_sort_table(VectorScan *so, double after, int left_out)
 {
 	int marks = left_out_marks(so->nodes.order);
-	TableCursor cursor = {0};
+	PassingCursor cursor = {0};
 	ItemPointerData tid;
 	RowVerdict verdict;
 	double dist;
@@ -724,7 +706,7 @@ rows_sort_table(VectorScan *so, double after, int left_out)
 static bool
 collect_passing_rows(RowFilter *filter, IndexScanDesc desc, double most)
 {
-	TableCursor cursor = {0};
+	PassingCursor cursor = {0};
 	ItemPointerData tid;
 	RowVerdict verdict;
 

@@ -273,7 +273,7 @@ BEGIN
 	FOR line IN EXECUTE 'EXPLAIN (COSTS OFF) ' || query LOOP
 		plan := concat_ws(', ', plan, substring(line from
 			'HNSW Filtered Scan|Index Scan using chunks_v|Sort$|'
-			' InitPlan|Semi Join|Index Cond: \(doc_id = ANY'));
+			'(?<= )InitPlan|Semi Join|Index Cond: \(doc_id = ANY'));
 	END LOOP;
 	EXECUTE 'SELECT array_agg(d ORDER BY d) FROM (' || query || ') s' INTO found;
 	SET LOCAL hnswc.rewrite = off;

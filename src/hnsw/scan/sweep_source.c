@@ -127,9 +127,7 @@ sweep_begin(Sweep *sweep, VectorScan *so)
 		sweep->met = palloc(sizeof(VisitedSet));
 		visited_init(sweep->met);
 	}
-	/* a large index must not displace other pages, as in PostgreSQL's sequential scans */
-	sweep->strategy =
-		sweep->end > (BlockNumber) NBuffers / 4 ? GetAccessStrategy(BAS_BULKREAD) : NULL;
+	sweep->strategy = strategy_for_reading(sweep->end);
 	MemoryContextSwitchTo(old);
 }
 

@@ -9,6 +9,11 @@
 
 /* Number of candidates that a search looks for, per wanted row. */
 #define WIDTH_PER_ROW 1.15
+/*
+ * Candidates that are added to ef_search for each row that fails a filter. That keeps the recall
+ * within 0.01 of that without a filter.
+ */
+#define WIDTH_PER_FAILING_ROW 0.75
 
 /*
  * With coarse codes, a filter that 1 / r of the rows pass multiplies ef_search by r to this power.
@@ -33,8 +38,10 @@ search_cost(int m, double width, double rows)
 double
 search_width(double ef_search, double wanted, double selectivity)
 {
+	double failing = wanted / selectivity - wanted;
+
 	Assert(selectivity > 0 && selectivity <= 1);
-	return Max(ef_search, WIDTH_PER_ROW * wanted) + (wanted / selectivity - wanted);
+	return Max(ef_search + WIDTH_PER_FAILING_ROW * failing, WIDTH_PER_ROW * wanted + failing);
 }
 
 double
