@@ -279,11 +279,19 @@ leaves_for(const MaxSimSource *ivf, const VectorScan *so, double wanted, double 
 				pow(Max(wanted / EXPECTED_LIMIT, 1) / selectivity, LEAVES_EXPONENT));
 }
 
-/* Returns the number of passing rows that are re-ranked to find the best `wanted` of them. */
+/*
+ * Returns the number of passing rows that are re-ranked to find the best `wanted` of them.
+ *
+ * Estimates can miss a row even if all leaves are read. So the requested number of leaves counts
+ * also if the index has fewer. At least as many rows are re-ranked, so that users can ask for all.
+ */
 static double
 reranked_for(const MaxSimSource *ivf, const VectorScan *so, double wanted)
 {
-	return Max(RERANK_FACTOR * sqrt(leaves_for(ivf, so, EXPECTED_LIMIT, 1)) *
+	double requested = Max(so->settings.width, ivf_own_settings(&so->settings)->min_leaves);
+	double nleaves = Max(leaves_for(ivf, so, EXPECTED_LIMIT, 1), requested);
+
+	return Max(Max(RERANK_FACTOR * sqrt(nleaves), requested) *
 				   pow(Max(wanted / EXPECTED_LIMIT, 1), RERANK_EXPONENT),
 			   MIN_RERANKED * wanted);
 }

@@ -83,7 +83,7 @@ CREATE TABLE many AS SELECT a.i * 100 + b.i AS id,
 CREATE INDEX ON many USING ivfflat (tokens);
 ANALYZE many;
 SET LOCAL work_mem = '128kB';
-SET LOCAL hnswc.leaves = 1000;
+SET LOCAL hnswc.leaves = 100; -- all of them
 SELECT condition, size, c.* FROM (VALUES ('true', '10'), ('true', 'ALL'), ('id % 50 = 1', '150'),
 	('id % 50 = 1 AND random() < 2', '150')) v (condition, size),
 	compare(format('SELECT id FROM many WHERE %s ORDER BY max_sim(tokens, $1) DESC, id LIMIT %s',
@@ -94,6 +94,26 @@ DECLARE found CURSOR FOR SELECT id FROM many ORDER BY max_sim(tokens, text_of(20
 MOVE 10 FROM found;
 SELECT max(total_bytes) < 128 * 1024 AS fits FROM pg_backend_memory_contexts
 WHERE name ~ 'scan rows';
+ROLLBACK;
+
+-- More leaves than the index has still re-rank more rows, up to all rows. Codes cannot tell these
+-- rows apart, because they differ little in the direction of the query.
+BEGIN;
+CREATE TABLE alike AS SELECT i AS id, ARRAY[test_vector(i, 8) * '[1e-4,1,1,1,1,1,1,1]']::vector(8)[]
+	AS tokens FROM generate_series(1, 1000) i;
+CREATE INDEX alike_idx ON alike USING ivfflat (tokens);
+ANALYZE alike;
+\set query '$$SELECT \'{"[1,0,0,0,0,0,0,0]"}\'::vector[]$$'
+SELECT leaves, recall > lag(recall) OVER (ORDER BY leaves) AS finds_more, recall = 1 AS finds_all
+FROM hnsw_recall('alike_idx', k => 50, queries => :query, widths => '{10,100,1000}');
+-- also if the rows do not fit in memory
+SET LOCAL work_mem = '64kB';
+SELECT recall FROM hnsw_recall('alike_idx', queries => :query, widths => '{1000}');
+-- and for the number of leaves that a calibration has found
+ALTER INDEX alike_idx SET (calibration = '10:0.1,1000:0.99');
+SET LOCAL hnswc.recall = 0.99;
+SELECT * FROM compare('SELECT id FROM alike ORDER BY max_sim(tokens, $1) DESC LIMIT 10',
+	'{"[1,0,0,0,0,0,0,0]"}'::vector[]);
 ROLLBACK;
 
 -- The settings limit a scan.
