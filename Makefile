@@ -179,7 +179,7 @@ test:
 test-long:
 	@PG_CONFIG='$(PG_CONFIG)' COPT= test/run valgrind sql pinned clients python isolation examples
 	@PG_CONFIG='$(PG_CONFIG)' HNSWC_SCALE=$(or $(HNSWC_SCALE),5) \
-		HNSWC_SEED=$(or $(HNSWC_SEED),$$(date +%s)) test/run neon c fuzz tap
+		HNSWC_SEED=$(or $(HNSWC_SEED),$$(date +%s)) test/run neon avx512 c fuzz tap
 test-endurance:
 	@PG_CONFIG='$(PG_CONFIG)' test/tools/endurance $(MINUTES)
 coverage:

@@ -44,6 +44,11 @@
 #define VECTOR_SIZE 16
 #endif
 
+/* See test/c/avx512_emulation.h. */
+#if defined(KERNELS_EMULATED)
+#undef TARGET
+#endif
+
 #define PRAGMA(text) _Pragma(#text)
 #if defined(__clang__)
 #define TARGET_BEGIN(set) \

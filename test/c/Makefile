@@ -3,6 +3,7 @@
 #   make check          tests kernels and codes, for each instruction set of this CPU
 #   make check-asan     the same under AddressSanitizer and UBSan
 #   make check-neon     the NEON kernels, cross-compiled and run by qemu, if these are installed
+#   make check-avx512   the AVX-512 kernels, emulated by SIMDe, if this CPU has AVX2
 #   make bench          measures the time of each kernel
 CC = gcc
 CFLAGS = -O2 -g -Wall -Wextra -Werror
@@ -27,6 +28,17 @@ check-neon:
 		$(MAKE) check B=$B/neon CC=$(NEON_CC) VARIANT_CFLAGS=-static RUN=$(NEON_RUN) MODE=quick; \
 	else echo "ok NEON: skipped, $(NEON_CC) or $(NEON_RUN) is missing"; fi
 
+check-avx512:
+	@if $(CC) -march=native -dM -E - </dev/null | grep __AVX2__ >/dev/null; then \
+		$(MAKE) check B=$B/avx512 EMULATE_AVX512=1 MODE=quick; \
+	else echo "ok AVX-512: skipped, its emulation needs a CPU with AVX2"; fi
+
+ifdef EMULATE_AVX512
+$B/distance/distance.o: VARIANT_CFLAGS += '-D__builtin_cpu_supports(feature)=1'
+$B/distance/kernels_avx512.o: VARIANT_CFLAGS += -include avx512_emulation.h \
+	-mavx2 -mfma -mf16c -Wno-psabi -g0
+endif
+
 bench: $B/kernels_bench
 	$B/kernels_bench
 
@@ -41,4 +53,4 @@ $(TESTS:%=$B/%) $B/kernels_bench: $(OBJECTS)
 clean:
 	rm -rf $B
 
-.PHONY: check check-asan check-neon bench clean
+.PHONY: check check-asan check-neon check-avx512 bench clean

@@ -1,6 +1,6 @@
 /*
- * kernels_test.c: compares all kernels with sums in double or 64-bit integers, for each instruction
- * set of this CPU.
+ * kernels_test.c: compares all kernels with sums in double or 64-bit integers, or with the portable
+ * kernels, for each instruction set of this CPU.
  *
  * It tests all lengths from 0 to 300 and some large ones, at all alignments. The buffers end before
  * a protected page, so that reads beyond their end fail. With any argument ("quick") it tests fewer
@@ -729,6 +729,135 @@ test_panels_and_blocks(const DistanceKernels *k)
 	}
 }
 
+/* ---- comparisons with the portable kernels ---- */
+
+/* Multiples of 1 / 4 from -2 to 2: their sums and products are exact in any order. */
+static void
+fill_quarters(float *x, size_t n)
+{
+	for (size_t i = 0; i < n; i++)
+		x[i] = (float) (draw() % 17) / 4 - 2;
+}
+
+#define MOST_COMPARED 640
+
+/* The memory to which a kernel writes. */
+typedef struct Output
+{
+	double sums[6];
+	float numbers[2];
+	float x[MOST_COMPARED];
+	uint8_t bytes[MOST_COMPARED + DISTANCE_PADDING];
+} Output;
+
+/*
+ * Evaluates `call` with `each` as the kernels k and as the portable ones, and checks that both
+ * write the same bits to `out`. At the start, out->x is a copy of x_of.
+ */
+#define CHECK_SAME(k, n, call)                                                              \
+	do                                                                                      \
+	{                                                                                       \
+		Output outputs[2] = {0};                                                            \
+                                                                                            \
+		for (Output *out = outputs; out < outputs + 2; out++)                               \
+		{                                                                                   \
+			const DistanceKernels *each = out == outputs ? (k) : &distance_portable;        \
+                                                                                            \
+			memcpy(out->x, x_of, sizeof(out->x));                                           \
+			call;                                                                           \
+		}                                                                                   \
+		CHECK(memcmp(outputs, outputs + 1, sizeof(Output)) == 0, "%s n %zu", (k)->name, n); \
+	} while (0)
+
+static void
+compare_rotations(const DistanceKernels *k, size_t n)
+{
+	uint32_t *signs = place(0, n * sizeof(uint32_t), 0);
+
+	fill_floats(x_of, n);
+	fill_bytes(signs, n * sizeof(uint32_t));
+	CHECK_SAME(k, n, each->flip(out->x, signs, (int) (n % 32), n));
+	CHECK_SAME(k, n, each->butterfly(out->x, out->x + n / 2, n / 2));
+	if (n >= 16 && (n & (n - 1)) == 0)
+		CHECK_SAME(k, n, each->hadamard(out->x, n));
+}
+
+static void
+compare_levels(const DistanceKernels *k, size_t n)
+{
+	const Grid grid = {5, 7.5f, 0, 15};
+	float *v = place(0, n * sizeof(float), 0);
+	uint8_t *u = place(1, n, 0);
+
+	fill_floats(v, n);
+	CHECK_SAME(k, n, each->range(v, n, &out->numbers[0], &out->numbers[1]));
+	fill_quarters(v, n);
+	fill_quarters(y_of, n);
+	fill_bytes(u, n);
+	CHECK_SAME(k, n, each->residual(out->x, v, 3, y_of, 0.5, n, out->sums));
+	CHECK_SAME(k, n, each->grid_levels(v, &grid, n, out->bytes, out->numbers));
+	CHECK_SAME(k, n, each->line_levels(v, -1, 0.5f, 3, n, out->bytes, out->sums));
+	CHECK_SAME(k, n, each->line_values(u, -1, 0.5f, n, out->x));
+}
+
+/* Calls center(), and clears the padding, which depends on the size of a register. */
+static void
+center_code(const DistanceKernels *k, const uint8_t *code, int bits, size_t n, Output *out)
+{
+	out->sums[0] = k->center(code, (int8_t *) out->bytes, bits, n);
+	memset(out->bytes + n, 0, DISTANCE_PADDING);
+}
+
+static void
+compare_packing(const DistanceKernels *k, size_t n)
+{
+	for (int bits = 1; bits <= 8; bits *= 2)
+	{
+		uint8_t *code = place(0, n * (size_t) bits / 8, 0);
+		uint8_t *u = place(1, n, 0);
+
+		fill_bytes(code, n * (size_t) bits / 8);
+		distance_portable.unpack(code, u, bits, n);
+		CHECK_SAME(k, n, each->unpack(code, out->bytes, bits, n));
+		CHECK_SAME(k, n, each->pack(u, out->bytes, bits, n));
+		CHECK_SAME(k, n, center_code(each, code, bits, n, out));
+	}
+}
+
+/* Two panels of random codes with n dimensions. */
+static void
+compare_panels(const DistanceKernels *k, size_t n)
+{
+	size_t size = (n / 2 + 2 * sizeof(float)) * PANEL_WIDTH;
+	uint8_t *panels = place(0, 2 * size, 0);
+	int8_t *q = place(1, PANEL_QUERIES * n, 0);
+	PanelQuery queries[PANEL_QUERIES];
+
+	fill_bytes(panels, 2 * size);
+	for (size_t p = 0; p < 2; p++)
+		fill_quarters((float *) (panels + p * size + n / 2 * PANEL_WIDTH), 2 * PANEL_WIDTH);
+	for (size_t i = 0; i < PANEL_QUERIES * n; i++)
+		q[i] = (int8_t) ((int) (draw() % 31) - 15);
+	for (size_t i = 0; i < PANEL_QUERIES; i++)
+		queries[i] = (PanelQuery){q + i * n, (float) i + 1, (float) i - 3, (float) i + 5};
+	CHECK_SAME(k, n, each->panel_distances(queries, panels, 2, n / 2, out->x, 3 * PANEL_WIDTH));
+}
+
+static void
+compare_with_portable(const DistanceKernels *k)
+{
+	for (size_t n = 1; n <= MOST_COMPARED; n += n < 160 ? 1 : 16)
+	{
+		compare_rotations(k, n);
+		compare_levels(k, n);
+		if (n % 16 == 0)
+		{
+			compare_packing(k, n);
+			compare_panels(k, n);
+		}
+	}
+}
+
 /* ---- all tests ---- */
 
 static void
@@ -751,7 +880,6 @@ test_level(DistanceLevel level)
 
 	if (k == NULL)
 		return;
-	printf("# level %s\n", k->name);
 	CHECK(k->level == level, "%s", k->name);
 	for (size_t n = 0; n <= 300; n++)
 		for (size_t off = 0; off < 64; off += quick ? 61 : n < 100 ? 1 : 13)
@@ -765,6 +893,7 @@ test_level(DistanceLevel level)
 		test_hadamard(k, n);
 	test_halves(k);
 	test_panels_and_blocks(k);
+	compare_with_portable(k);
 }
 
 /* distance_init() chooses the highest supported level up to the requested one. */
@@ -785,6 +914,21 @@ test_choice(void)
 	CHECK(distance_kernels(DISTANCE_AUTO) == NULL, "auto is no level");
 }
 
+/* Prints the names of the instruction sets that this CPU has, or of those that it lacks. */
+static void
+print_levels(const char *title, bool supported)
+{
+	static const char *const names[] = {[DISTANCE_PORTABLE] = "portable",
+										[DISTANCE_NEON] = "neon",
+										[DISTANCE_AVX2] = "avx2",
+										[DISTANCE_AVX512] = "avx512"};
+
+	printf("%s", title);
+	for (int level = DISTANCE_PORTABLE; level <= DISTANCE_AVX512; level++)
+		if ((distance_kernels((DistanceLevel) level) != NULL) == supported)
+			printf(" %s", names[level]);
+}
+
 int
 main(int argc, char **argv)
 {
@@ -795,5 +939,8 @@ main(int argc, char **argv)
 	test_choice();
 	for (int level = DISTANCE_PORTABLE; level <= DISTANCE_AVX512; level++)
 		test_level((DistanceLevel) level);
+	print_levels("kernels run:", true);
+	print_levels("; not run:", false);
+	printf("\n");
 	return check_result("kernels");
 }
