@@ -303,7 +303,7 @@ decide_use(PlannerInfo *root, IndexPath *path)
 	path->indexorderbys = list_make1(distance);
 	use = path_use(root, path);
 	/* the marks do not reach parallel workers */
-	if (left_out_marks(distance) & (LEFT_OUT_NO_NULL | LEFT_OUT_NO_ZERO))
+	if (left_out_marks(distance) & (LEFT_OUT_NO_NULL | LEFT_OUT_NO_ZERO | LEFT_OUT_ADD_NULLS))
 		path->path.parallel_safe = false;
 	return use;
 }

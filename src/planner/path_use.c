@@ -6,8 +6,8 @@
  *
  *   - A query level with a LIMIT, or a cursor, takes the nearest rows and stops, so it may use the
  *     index. If fewer rows have a vector than the LIMIT asks for, the result is short. The
- *     documentation says so, and pgvector does the same. If the planner expects this, the path is a
- *     last resort.
+ *     documentation says so, and pgvector does the same. If the planner expects this, the scan
+ *     adds the rows without a vector, or else the path is a last resort.
  *   - For a level that sorts all its rows and does not stop, the path is a last resort. A sort is
  *     complete and cheaper.
  *   - Some steps look at more rows than the nearest ones: window functions that see later rows
@@ -38,6 +38,7 @@
 #include "planner/unindexed_rows.h"
 #include "query/chain.h"
 #include "query/expression.h"
+#include "query/left_out.h"
 #include "scan/strategy.h"
 
 /*
@@ -186,6 +187,19 @@ has_last_ties(const PlannerInfo *root, const IndexOptInfo *index)
 			 root->limit_tuples > 0 && 2 * root->limit_tuples <= index->tuples);
 }
 
+/*
+ * Returns true if a scan can add the rows without a vector after the others, and is worth that
+ * because many more rows may pass than the planner expects.
+ */
+static bool
+may_add_nulls(PlannerInfo *root, const IndexOptInfo *index, OpExpr *distance)
+{
+	return path_use_takes_few(root, index->rel) && index->rel->baserestrictinfo != NIL &&
+		   handler_vector_column(index) == 0 && index->indexkeys[0] > 0 && index->indpred == NIL &&
+		   !path_use_may_end_early(index, index->rel->tuples) &&
+		   unindexed_none(root, index, distance, false, true);
+}
+
 PathUse
 path_use(PlannerInfo *root, const IndexPath *path)
 {
@@ -204,11 +218,15 @@ path_use(PlannerInfo *root, const IndexPath *path)
 		 (!handler_kind(index)->has_high_recall || path_use_may_end_early(index, INT_MAX))) ||
 		!unindexed_none(root, index, distance, at_last || for_nulls, at_last))
 		return PATH_NEVER;
-	if (to_end && !handler_kind(index)->has_high_recall && !path_use_takes_few(root, index->rel))
+	if (at_all ||
+		(to_end && !handler_kind(index)->has_high_recall && !path_use_takes_few(root, index->rel)))
 		return PATH_LAST_RESORT;
-	return at_all || (to_end && !unindexed_none(root, index, distance, true, true))
-			   ? PATH_LAST_RESORT
-			   : PATH_FREE;
+	if (!to_end || unindexed_none(root, index, distance, true, true))
+		return PATH_FREE;
+	if (!may_add_nulls(root, index, distance))
+		return PATH_LAST_RESORT;
+	left_out_mark(distance, LEFT_OUT_ADD_NULLS);
+	return PATH_FREE;
 }
 
 /* Returns true if the first key of an order is computed from a distance. */

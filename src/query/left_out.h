@@ -27,6 +27,8 @@
 /* Below a score node: kinds of rows that may exist, but cannot pass the table's conditions. */
 #define LEFT_OUT_NULLS_FAIL 0x20
 #define LEFT_OUT_ZEROS_FAIL 0x40
+/* The plan replaces a sort of few rows. So a scan that ends returns those without a vector, too. */
+#define LEFT_OUT_ADD_NULLS 0x80
 
 /* Returns the marks of the distance that a path or a scan orders by. */
 static inline int

@@ -474,6 +474,10 @@ fill_output(VectorScan *so)
 		collect_rows(so, Max(running_fetched_rows(), (double) so->order.nreturned), ALL_ROWS);
 	else
 		collect_rows(so, 1, 1);
+	if (so->order.ended && so->nodes.order != NULL && so->nodes.score == NULL &&
+		(left_out_marks(so->nodes.order) & (LEFT_OUT_ADD_NULLS | LEFT_OUT_NO_NULL)) ==
+			LEFT_OUT_ADD_NULLS)
+		rows_add_nulls(so);
 	output_sort(&so->output);
 }
 

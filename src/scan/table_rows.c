@@ -702,6 +702,32 @@ rows_sort_table(VectorScan *so, double after, int left_out)
 	}
 }
 
+/* Adds the row in the reader's slot to the output, if it has no vector and passes. */
+static void
+add_if_null(VectorScan *so, RowOrigin origin, const ItemPointerData *tid)
+{
+	if (slot_attisnull(so->table->slot, so->desc->indexRelation->rd_index->indkey.values[0]) &&
+		examine_row(so, origin, NULL) == ROW_PASSES)
+		output_add(&so->output, tid, INFINITY, false);
+}
+
+void
+rows_add_nulls(VectorScan *so)
+{
+	ItemPointerData tid;
+
+	if (so->results.set != NULL)
+	{
+		for (RowCursor cursor = {0}; rowset_read(so->results.set, &cursor, &tid, 1) > 0;)
+			if (fetch_row(so, (RowPlace){NODE_NONE}, &tid))
+				add_if_null(so, FROM_SET, &tid);
+		ExecClearTuple(so->table->slot);
+	}
+	else if (table_can_be_read(so))
+		for (TableCursor cursor = {0}; internals_next_row(so, &cursor, so->table->slot, &tid);)
+			add_if_null(so, FROM_TABLE, &tid);
+}
+
 /* RowFilter.collect: reads the table. */
 static bool
 collect_passing_rows(RowFilter *filter, IndexScanDesc desc, double most)

@@ -62,7 +62,15 @@ FROM unnest(ARRAY[$$meta->>'lang' = 'en'$$, $$meta->>'lang' = 'en' AND meta->>'n
 	-- statistics say that hardly any row passes these, so rows without a vector may be needed
 	'id = 7', $$id = 7 AND meta->>'lang' = 'en'$$]) filter,
 	(VALUES ($$SELECT id FROM t WHERE %s ORDER BY v %s '[1,1]' LIMIT 10$$)) q (query);
-DROP TABLE t;
+-- Such a scan returns them after the others, as a sort does: from the table, or from its bitmap.
+CREATE VIEW few AS SELECT
+	ARRAY(SELECT id FROM t WHERE id < 4 ORDER BY v <-> '[1,1]' LIMIT 10) AS graph,
+	ARRAY(SELECT id FROM t WHERE id < 4 ORDER BY v <#> '[1,1]' LIMIT 10) AS lists,
+	ARRAY(SELECT id FROM t WHERE id < 4 AND meta->>'n' = '0' ORDER BY v <-> '[1,1]' LIMIT 10);
+SELECT *, index_of('TABLE few') FROM few;
+CREATE INDEX by_id ON t (id);
+SELECT *, index_of('TABLE few') FROM few;
+DROP TABLE t CASCADE;
 
 -- Returns the kinds of nodes that read or sort the rows of t, and the indexes of t.
 CREATE FUNCTION steps_of(query text) RETURNS text LANGUAGE plpgsql AS $$
