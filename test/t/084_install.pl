@@ -67,7 +67,10 @@ my (undef, $loaded, $errors) = $node->psql(
 	BEGIN; LOCK pg_am; PREPARE TRANSACTION 'lock';
 	SET lock_timeout = 1; LOAD 'hnswc'; RESET lock_timeout;
 	ROLLBACK PREPARED 'lock'; SELECT '[1]'::vector;}, on_error_stop => 0);
-like("$errors $loaded", qr/lock timeout \[1\]$/, 'the library loads after a canceled attempt');
+like(
+	"$errors $loaded",
+	qr/lock timeout(\nCONTEXT: .*)? \[1\]$/,
+	'the library loads after a canceled attempt');
 
 # The install script runs as superuser, in a schema where other users may have created objects.
 $node->safe_psql('postgres', 'CREATE DATABASE planted');
