@@ -193,4 +193,5 @@ toast_reader_close(ToastReader *toast)
 {
 	toast_close_indexes(toast->indexes, toast->nindexes, AccessShareLock);
 	table_close(toast->table, AccessShareLock);
+	pfree(toast);
 }

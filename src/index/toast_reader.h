@@ -35,7 +35,7 @@ extern void toast_reader_find(ToastReader *toast, ToastValue *values, int n);
  */
 extern struct varlena *toast_reader_read(ToastReader *toast, const ToastValue *value);
 
-/* Closes the TOAST table and releases its lock. */
+/* Closes the TOAST table, releases its lock, and frees the reader. */
 extern void toast_reader_close(ToastReader *toast);
 
 #endif /* HNSWC_TOAST_READER_H */

@@ -478,6 +478,7 @@ fill_output(VectorScan *so)
 		(left_out_marks(so->nodes.order) & (LEFT_OUT_ADD_NULLS | LEFT_OUT_NO_NULL)) ==
 			LEFT_OUT_ADD_NULLS)
 		rows_add_nulls(so);
+	rows_close_toast(so);
 	output_sort(&so->output);
 }
 

@@ -60,7 +60,7 @@ struct TableReader
 	bool predicate_is_prepared;
 	ExprState *predicate; /* of a partial index */
 	float *vector;
-	ToastedRows *toasted; /* NULL until a vector is in the TOAST table */
+	ToastedRows *toasted; /* NULL unless the TOAST table is open */
 };
 
 /* How the scan got to a row, which tells what is known about it. */
@@ -204,6 +204,19 @@ prepare_expressions(VectorScan *so)
 }
 
 void
+rows_close_toast(VectorScan *so)
+{
+	ToastedRows *rows = so->table->toasted;
+
+	if (rows == NULL)
+		return;
+	Assert(rows->n == 0);
+	toast_reader_close(rows->reader);
+	pfree(rows);
+	so->table->toasted = NULL;
+}
+
+void
 rows_close(VectorScan *so)
 {
 	ExecDropSingleTupleTableSlot(so->table->slot);
@@ -211,8 +224,6 @@ rows_close(VectorScan *so)
 		ReleaseBuffer(so->table->map_buffer);
 	if (so->table->node_context != NULL)
 		FreeExprContext(so->table->node_context, true);
-	if (so->table->toasted != NULL)
-		toast_reader_close(so->table->toasted->reader);
 	if (so->table->estate != NULL)
 		FreeExecutorState(so->table->estate);
 	pfree(so->table);

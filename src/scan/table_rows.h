@@ -53,6 +53,11 @@ extern bool rows_rerank_row(VectorScan *so, const ItemPointerData *tid);
 /* Frees the scan's TableReader. */
 extern void rows_close(VectorScan *so);
 /*
+ * Closes the TOAST table if it is open. Call it before a row is returned: the lock of an idle
+ * cursor would keep VACUUM from truncating that table, or conflict with recovery.
+ */
+extern void rows_close_toast(VectorScan *so);
+/*
  * Computes the distances of rows, and adds those that are visible to the snapshot to the results.
  */
 extern void rows_rerank_set(VectorScan *so, const RowSet *rows);
