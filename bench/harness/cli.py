@@ -39,7 +39,9 @@ def add_measurement(commands, name, function, text, libraries=False, sides=("hns
     parser = commands.add_parser(name, help=text, description=text, allow_abbrev=False)
     parser.set_defaults(function=function, libraries=libraries, sweep=None)
     option = parser.add_argument
-    option("set", help="name of a set in --data, a directory with base.fvecs, or an HDF5 file")
+    option("set", nargs="?", default=standard.FASHION,
+           help="name of a set in --data, a directory with base.fvecs, or an HDF5 file "
+                "(default: %(default)s)")
     option("sides", nargs="*", default=sides, metavar="side", help=SIDES_HELP)
     option("--all", metavar="WORDS", help="words for all sides that are in PostgreSQL")
     option("--conda", action="store_true", help="use conda-forge's PostgreSQL, as with pgvector")
@@ -72,6 +74,12 @@ def add_timing(parser, rounds=15, seconds=.2, recalls=RECALLS):
 def create_parser():
     parser = argparse.ArgumentParser("bench/run", description=__doc__)
     commands = parser.add_subparsers(dest="command", required=True, metavar="SUBCOMMAND")
+
+    summary = add_measurement(commands, "summary", "summary.measure", "the table of README.md",
+                              sides=("hnswc,label=hnswc hnsw", "hnswc,ivfflat",
+                                     "pgvector,label=pgvector hnsw"))
+    add_timing(summary, 7, .1, None)
+    summary.set_defaults(queries=300)
 
     option = add_timing(add_measurement(commands, "search", "search.measure",
                                         "QPS against recall, also with filters", libraries=True))
@@ -130,7 +138,8 @@ def create_parser():
                             "documents with many vectors; the set is gcide, or a file of texts",
                             sides=("hnswc,ivfflat",))
     add_timing(texts, 10, None, None)("--sweep", nargs="+", help="values of hnswc.leaves")
-    texts.set_defaults(type="halfvec", queries=100, sweep=["default", "10", "20", "40", "80"])
+    texts.set_defaults(set="gcide", type="halfvec", queries=100,
+                       sweep=["default", "10", "20", "40", "80"])
 
     both_indexes = ("hnswc", "hnswc,ivfflat")
     option = add_timing(add_measurement(commands, "rank", "rank.measure",

@@ -71,3 +71,14 @@ def scratch():
     path.chmod(0o755)
     atexit.register(shutil.rmtree, path, ignore_errors=True)
     return path
+
+
+def debian_package(name):
+    """Returns a directory with the files of a Debian package, which is downloaded once."""
+    files = cache("packages") / name
+    if not files.exists():
+        folder = scratch()
+        run("apt-get", "-o", "APT::Sandbox::User=root", "download", name, cwd=folder)
+        run("dpkg-deb", "-x", *folder.glob("*.deb"), folder / name)
+        (folder / name).rename(files)
+    return files

@@ -13,7 +13,7 @@ from pathlib import Path
 import numpy as np
 
 from . import sql
-from .common import MB, Failure, cache, digest, run, say, scratch
+from .common import MB, Failure, cache, debian_package, digest, say
 from .rounds import alternate, ratio
 
 DIMENSIONS = 128
@@ -25,9 +25,7 @@ ROUND_QUERIES = 10
 
 def dictionary_entries():
     """Returns the entries of Debian's package dict-gcide, without headwords and sources."""
-    folder = scratch()
-    run("apt-get", "-o", "APT::Sandbox::User=root", "download", "dict-gcide", cwd=folder)
-    run("dpkg-deb", "-x", *folder.glob("*.deb"), folder)
+    folder = debian_package("dict-gcide")
     with gzip.open(folder / "usr/share/dictd/gcide.dict.dz", "rt", encoding="utf-8",
                    errors="replace") as file:
         text = re.sub(r"\[[^\]]*\]", " ", file.read())

@@ -30,8 +30,8 @@ def generate(marker, document, figures):
         path = IMAGES / f"{options.pop('file')[0]}.svg"
         figures[path] = plots.PANELS[names[0]](results.find(names[1:]), **options)
         return f"![{plots.CAPTIONS[names[0]]}]({os.path.relpath(path, document.parent)})"
-    if view in ("summary", "source"):
-        return getattr(tables, view)(results.find(names))
+    if view == "source":
+        return tables.source(results.find(names))
     raise Failure(f"{document.name}: unknown view {view}")
 
 
@@ -75,7 +75,8 @@ def show(path):
     result = results.read(path)
     print(f"\n{result['data']['name']}\n\n{tables.source([result])}")
     for name in result["tables"]:
-        print(f"\n{name}:\n\n{tables.table([result], name)}")
+        across = ["side"] if name == "summary" else None
+        print(f"\n{name}:\n\n{tables.table([result], name, across=across)}")
         if name in plots.PANELS and (panels := plots.PANELS[name]([result])):
             results.UNSAVED.mkdir(exist_ok=True)
             plot = results.UNSAVED / f"{Path(path).stem}-{name}.svg"

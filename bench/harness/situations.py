@@ -141,16 +141,13 @@ def rows(cases, results):
                **({} if baseline is seconds else ratio(seconds, baseline))}
 
 
-def measure(data, sides, args):
-    if unknown := set(args.only or ()) - SITUATIONS.keys():
-        raise Failure(f"{', '.join(unknown)}: the situations are {', '.join(SITUATIONS)}")
-    conditions = [vectors.Filter.parse(text) for text in args.filter]
-    pairs = dict.fromkeys([("best", None), *((name, condition) for condition in conditions
-                                             for name in args.only or SITUATIONS)])
+def measure_pairs(data, sides, args, texts):
+    """Returns a row for each pair of a situation and a filter in `texts`, and for each side."""
+    pairs = [(name, vectors.Filter.parse(text)) for name, text in texts]
     with contextlib.ExitStack() as stack:
         servers = []
         for side in sides:
-            side.open(data, sorted({condition.column for condition in conditions if condition}))
+            side.open(data, sorted({condition.column for _, condition in pairs if condition}))
             side.prepare_searches()
             servers.append(start_servers(side, {name for name, _ in pairs}, stack))
         say("recall")
@@ -158,4 +155,12 @@ def measure(data, sides, args):
                  for name, condition in pairs for by_name in servers]
         results = alternate(cases, args.rounds, lambda case: case.time_round(args.count),
                             f"{args.rounds} rounds of {len(cases)} cases")
-    return {"situations": list(rows(cases, results))}
+    return list(rows(cases, results))
+
+
+def measure(data, sides, args):
+    if unknown := set(args.only or ()) - SITUATIONS.keys():
+        raise Failure(f"{', '.join(unknown)}: the situations are {', '.join(SITUATIONS)}")
+    pairs = dict.fromkeys([("best", "none"), *((name, text) for text in args.filter
+                                               for name in args.only or SITUATIONS)])
+    return {"situations": measure_pairs(data, sides, args, pairs)}

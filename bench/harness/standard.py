@@ -7,7 +7,7 @@ SIFT, FASHION, IMAGENET = "sift-200k-128", "fashion-mnist-784", "imagenet-1280"
 NOTES, DEBIAN = "notes-384", "debian-384"
 SHORT = "--rounds 7 --seconds 0.1"
 FILTERED = f"{SHORT} --queries 200 --recall 0.95"
-BOTH_SERVERS = "hnswc pgvector hnswc,untuned pgvector,untuned"
+ALL_INDEXES = "hnswc hnswc,ivfflat pgvector"
 SMALLER_CODES = "hnswc hnswc,bits=8 hnswc,bits=2 hnswc,rerank=half hnswc,bits=1,rerank=table"
 ALL_BITS = " ".join(f"hnswc,bits={bits}" for bits in (32, 8, 4, 2, 1))
 MILLION = f"{SIFT} hnswc hnswc,ivfflat --synthetic 1000000"
@@ -22,22 +22,23 @@ def builds_and_searches(name):
 
 
 STANDARD = {
-    "summary-build": f"build {FASHION} {BOTH_SERVERS} --rounds 1",
-    "summary-search": f"search {FASHION} {BOTH_SERVERS} {SHORT} --queries 500 --filter none 0.1",
-    "summary-changes": f"changes {FASHION} {BOTH_SERVERS} --inserts 1500 --delete 0",
+    "summary": "summary",
     **builds_and_searches(FASHION),
     **builds_and_searches(IMAGENET),
     **builds_and_searches(NOTES),
     **builds_and_searches(SIFT),
     "profile": f"profile {SIFT} hnswc hnswc,ivfflat --seconds 5",
-    "pinned": f"search {SIFT} hnswc hnswc,hnswc.optimistic_reads=off --seconds 0.1 --recall 0.95",
+    **{f"situations-{name}": f"situations {name} {ALL_INDEXES} --recall 0.98 --only pinned standby "
+                             "text 128MB queries-2-20 limit-100"
+       for name in (SIFT, DEBIAN, IMAGENET)},
+    "pgbench": f"pgbench {DEBIAN} {ALL_INDEXES} --seconds 2",
     "filter-fractions": f"search {SIFT} hnswc pgvector hnswc,ivfflat hnswc,ivfflat,included "
                         f"{FILTERED} --filter none 0.5 0.1 0.01 0.001",
     "filter-columns": f"search {DEBIAN} hnswc pgvector hnswc,ivfflat {FILTERED} --filter none "
                       "section=query section<>query maintainer=query installed_kb>=76510 "
                       "installed_kb<100",
     "filter-keys": f"search {DEBIAN} hnswc hnswc,keyed {FILTERED} --filter section=query",
-    "selectivity": f"selectivity {IMAGENET} hnswc hnswc,ivfflat pgvector",
+    "selectivity": f"selectivity {IMAGENET} {ALL_INDEXES}",
     "rank": f"rank {DEBIAN} --boost installed_kb --group maintainer --queries 100 --rounds 3",
     "changes": f"changes {NOTES} hnswc pgvector hnswc,ivfflat {SHORT} --inserts 2100",
     "probes": f"search {SIFT} hnswc pgvector --all ivfflat,lists=200 {SHORT} --queries 300 "
@@ -60,8 +61,19 @@ STANDARD = {
 TEN_MILLION = "--synthetic 10000000 --queries 500"
 HUNDRED_MILLION = (f"{SIFT} hnswc,ivfflat --synthetic 100000000 --queries 500 --type int8vec "
                    "--all maintenance_work_mem=4GB")
+WIDE = "--dimensions 768 --type halfvec --queries 100"
+IN_4GB = "memory=4GB,maintenance_work_mem=1GB,max_wal_size=1GB"
+WIDE_SETS = {
+    "1m": f"{IMAGENET} hnswc,ivfflat hnswc,ivfflat,bits=1 {WIDE} --synthetic 1000000 "
+          f"--all {IN_4GB}",
+    "10m": f"{IMAGENET} hnswc,ivfflat {WIDE} --synthetic 10000000 --all {IN_4GB}",
+}
 
 LARGE = {
+    **{f"768-{name}-{rows}": command for rows, words in WIDE_SETS.items() for name, command in (
+        ("build", f"build {words} --rounds 1"),
+        ("search", f"search {words} --recall 0.95 --rounds 9 --seconds 2"),
+        ("defaults", f"search {words} --sweep default --rounds 9 --seconds 2"))},
     "graph-build-10m": f"build {SIFT} hnswc --synthetic 10000000 --rounds 1",
     "graph-build-1m": f"build {SIFT} hnswc hnswc,maintenance_work_mem=64MB --synthetic 1000000 "
                       "--rounds 1",

@@ -6,6 +6,7 @@ from .common import Failure
 COLUMNS = {  # headings, in the order in which tables show them
     "set": "data set",
     "side": "",
+    "measure": "",
     "situation": "situation",
     "filter": "filter",
     "passing": "% of the rows pass",
@@ -52,18 +53,10 @@ COLUMNS = {  # headings, in the order in which tables show them
     "temporary_mb": "temporary files, MB",
     "autovacuums": "autovacuums",
     "cost": "cost",
+    "figure": "figure",
 }
-KEYS = ("set", "side", "situation", "filter", "passing", "query", "target", "generations",
-        "constant", "value", "part", "function", "clients")
-SUMMARY = (  # heading, table, column, and the values that select its rows
-    ("search at recall 0.95, QPS", "search", "qps", {"filter": "none", "target": .95}),
-    ("search at recall 0.99, QPS", "search", "qps", {"filter": "none", "target": .99}),
-    ("search with a filter that 10 % pass, recall 0.95, QPS", "search", "qps",
-     {"filter": "10 %", "target": .95}),
-    ("index build, seconds", "build", "build_s", {}),
-    ("inserts per second", "changes", "inserts", {}),
-    ("index size, MB", "build", "index_mb", {}),
-)
+KEYS = ("set", "side", "measure", "situation", "filter", "passing", "query", "target",
+        "generations", "constant", "value", "part", "function", "clients")
 
 
 def cell(column, value):
@@ -124,17 +117,6 @@ def table(results, name, columns=None, across=None, **selection):
     return markdown([COLUMNS[column] for column in keys] + values,
                     [[*line, *(cell(figure, cells.get((line, value))) for value in values)]
                      for line in unique(line for line, _ in cells)])
-
-
-def summary(results):
-    """Returns the main figures of a search, a build and a changes result, a column per side."""
-    sides = unique(side["side"] for result in results for side in result["sides"])
-    lines = []
-    for heading, name, column, wanted in SUMMARY:
-        rows = select(results, name, {c: [cell(c, value)] for c, value in wanted.items()})
-        figures = {row["side"]: row.get(column) for row in rows}
-        lines.append([heading, *(cell(column, figures.get(side)) for side in sides)])
-    return markdown(["", *sides], lines)
 
 
 def source(results):

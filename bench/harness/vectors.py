@@ -1,5 +1,6 @@
 """Data sets: reads vectors, streams their rows, and computes exact answers and recall."""
 import csv
+import gzip
 import functools
 import operator
 import re
@@ -12,7 +13,8 @@ import h5py
 import numpy as np
 
 from . import mixture
-from .common import Failure, cache, digest, progress, scratch
+from .common import Failure, cache, debian_package, digest, progress, scratch
+from .standard import FASHION
 
 COSINE_SETS = ("bible-1024", "debian-384", "imagenet-1280", "notes-384")
 HDF5_METRICS = {"euclidean": "l2", "angular": "cosine", "dot": "ip"}
@@ -177,8 +179,17 @@ def convert(base, queries, vector_type):
     return np.rint(base * scale), np.clip(np.rint(queries * scale), -128, 127)
 
 
+def fashion_mnist(part):
+    """Returns the images of a file of Debian's package. A header of 16 bytes precedes them."""
+    folder = debian_package("dataset-fashion-mnist") / "usr/share/datasets/fashion-mnist"
+    with gzip.open(folder / f"{part}-images-idx3-ubyte.gz") as file:
+        return np.frombuffer(file.read(), np.uint8, offset=16).reshape(-1, 784).astype(np.float32)
+
+
 def read_set(path):
     """Returns the rows, the queries, the metric or None, and the columns of rows and queries."""
+    if path.name == FASHION:
+        return fashion_mnist("train"), fashion_mnist("t10k"), "l2", {}, {}
     if path.is_file():
         with h5py.File(path) as file:
             base, queries = (np.asarray(file[name], np.float32) for name in ("train", "test"))
@@ -191,7 +202,7 @@ def open_set(args):
     """Returns the DataSet that the command's options describe."""
     path = Path(args.data or "") / args.set
     path = path if path.exists() else Path(args.set)
-    if not path.exists():
+    if not path.exists() and args.set != FASHION:
         raise Failure(f"there is no data set {args.set}: see --data")
     try:
         base, queries, metric, base_columns, query_columns = read_set(path)
