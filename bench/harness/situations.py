@@ -9,7 +9,6 @@ from .common import Failure, say
 from .rounds import alternate, interpolate, ratio
 
 DEFAULT_EF_SEARCH = 40  # pgvector returns no more rows than this, unless the setting is raised
-WARM_UP_PASSES = 2  # over all queries, so that their pages count as frequently used
 
 
 def start_standby(side):
@@ -18,7 +17,9 @@ def start_standby(side):
 
 
 def start_with_small_buffers(side):
+    """Adds more queries, because the pages of a few hundred would stay in the buffers."""
     side.restart({"shared_buffers": "128MB"})
+    side.db.load("queries", [side.data.queries, side.data.further_queries()])
 
 
 def start_without_statistics(side):
@@ -34,6 +35,7 @@ class Situation:
     settings: dict = field(default_factory=dict)  # of the session, if the side has them
     start: object = None  # starts a server on a copy of the side's cluster
     k: int = None  # default: that of the data set
+    warm_up: int = 1000  # queries, after which pages count as frequently used
     queries: range = None  # measure only these queries of a new connection
 
 
@@ -42,10 +44,10 @@ SITUATIONS = {
     "pinned": Situation(settings={"hnswc.optimistic_reads": "off"}),
     "standby": Situation(start=start_standby),
     "text": Situation(sql.search_with_distance, protocol="text"),
-    "128MB": Situation(start=start_with_small_buffers),
+    "128MB": Situation(start=start_with_small_buffers, warm_up=5000),
     "query-1": Situation(queries=range(1)),
     "queries-2-20": Situation(queries=range(1, 20)),
-    "limit-100": Situation(k=100),
+    "limit-100": Situation(k=100, warm_up=100),
     "generic": Situation(sql.search_with_parameters,
                          settings={"plan_cache_mode": "force_generic_plan"}),
     "unanalyzed": Situation(start=start_without_statistics),
@@ -64,10 +66,9 @@ class Case:
         self.target = None if name == "floor" else target
         self.worker = self.connect()
         self.points = self.find_points()
-        self.position = 0  # first query of the next round
         if not condition:
-            self.worker.latencies(self.points[-1].value,
-                                  WARM_UP_PASSES * len(self.data.queries.ids))
+            self.worker.latencies(self.points[-1].value, self.situation.warm_up)
+        self.position = len(self.data.queries.ids) + self.situation.warm_up  # of the next query
 
     def connect(self):
         settings = {name: value for name, value in self.situation.settings.items()
@@ -81,6 +82,7 @@ class Case:
         exact, k = self.data.exact_answers(self.condition), self.data.k
 
         def point_at(value):
+            self.worker.position = 0
             answers, latency = self.worker.answers(value, len(exact))
             return search.Point(self.side, self.filter, self.worker, value,
                                 vectors.recall(exact, answers, k), latency)
@@ -107,14 +109,14 @@ class Case:
         before = worker.backend_cpu_seconds()
         worker.latencies(value, count)
         seconds = worker.backend_cpu_seconds() - before
+        self.position = worker.position
         if queries:
             worker.close()
         return seconds / count
 
     def time_round(self, count):
-        """Returns the CPU seconds per query. In a round, all cases begin with the same query."""
+        """Returns the CPU seconds per query at the recall."""
         seconds = [self.time_value(point.value, count) for point in self.points]
-        self.position += count + int(search.WARM_UP * count)
         return interpolate([point.recall for point in self.points], seconds, self.recall)
 
 
