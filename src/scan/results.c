@@ -38,6 +38,7 @@ results_reset(ScanResults *results)
 	results->duplicates.list = NODE_NONE;
 	resetStringInfo(&results->returned);
 	results->set = results->done = NULL;
+	results->set_was_tested = false;
 }
 
 ScanResult *

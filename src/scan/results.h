@@ -61,6 +61,7 @@ typedef struct ScanResults
 	int64 nmasked;  /* those that failed before the search began to skip the rows outside `set` */
 	StringInfoData returned; /* TIDs of returned rows, needed if another source takes over */
 	const RowSet *set;       /* only rows of this set are returned; NULL: all */
+	bool set_was_tested;     /* the scan has tried to narrow `set` by the rest of the filter */
 	RowSet *done;            /* rows that are not returned again; NULL: none */
 } ScanResults;
 

@@ -28,6 +28,12 @@
 #define MAX_PLANNED_SET 0.3
 /* Factor by which a set or a search may exceed its estimate before the scan gives up on it. */
 #define TOLERANCE 2
+/*
+ * Rows for each row of the LIMIT: the least of a set that is narrowed, and the most that remain. If
+ * more pass, the scan soon finds enough of them by testing the nearest.
+ */
+#define MIN_ROWS_TO_NARROW 100
+#define MAX_NARROWED_ROWS 20
 
 /* The expected costs of a search. */
 typedef struct SearchCost
@@ -208,6 +214,32 @@ ranking_is_cheaper(const VectorScan *so)
 			rank < cost_to_search(so, scan_observed_selectivity(so, false)).search);
 }
 
+/*
+ * Removes the rows from the set that fail the rest of the filter, if nearly all do. Otherwise the
+ * scan would test them in the order of their distances, each on another page.
+ */
+static void
+narrow_set(VectorScan *so)
+{
+	double rows = (double) so->results.set->nrows;
+	double wanted = Max(so->order.page, EXPECTED_LIMIT);
+	double pages = Min(rows, so->desc->heapRelation->rd_rel->relpages);
+	SearchCost cost;
+	RowSet *passing;
+
+	if (so->filter->origin == SET_FROM_TABLE || so->nodes.node->qual == NULL ||
+		!rows_test_whole_filter(so) || so->cutoff != NULL || rows < MIN_ROWS_TO_NARROW * wanted)
+		return;
+	cost = cost_to_search(so, scan_observed_selectivity(so, false));
+	if (!ranking_is_cheaper(so) && cost_so_far(so) + cost.search + cost.tests <
+									   pages * COST_OF_TABLE_PAGE + rows * COST_OF_TABLE_ROW)
+		return;
+	so->results.set_was_tested = true;
+	passing = rows_narrow_set(so, MAX_NARROWED_ROWS * wanted);
+	if (passing != NULL)
+		so->results.set = passing;
+}
+
 bool
 scan_table_is_cheaper(const VectorScan *so)
 {
@@ -239,6 +271,8 @@ next_source(VectorScan *so)
 		return so->source;
 	if (so->filter != NULL && so->results.set == NULL)
 		collect_set(so);
+	if (so->results.set != NULL && !so->results.set_was_tested)
+		narrow_set(so);
 	if (ranking_is_cheaper(so))
 		return &so->exact;
 	/* a search that can find all rows applies the user's limits itself */

@@ -33,6 +33,8 @@
 
 /* Maximum number of vectors that are read from the TOAST table together. */
 #define TOAST_BATCH 32
+/* Rows that pass may be adjacent. So this fraction of them may come at the very start of a set. */
+#define EARLY_FRACTION 0.2
 
 /* Rows that have passed, and wait for their vectors. */
 typedef struct ToastedRows
@@ -599,6 +601,19 @@ rows_rerank_bounds(VectorScan *so)
 	rows_end_batch(so);
 }
 
+/* Reads up to RERANK_BATCH TIDs of a set, and starts to fetch their rows. Returns their number. */
+static int
+prefetch_from_set(VectorScan *so, const RowSet *rows, RowCursor *cursor, ItemPointerData *tids)
+{
+	int n = rowset_read(rows, cursor, tids, RERANK_BATCH);
+
+	for (int i = 0; i < n; i++)
+		internals_prefetch_row(so, &tids[i]);
+	for (int i = 0; i < n; i++)
+		internals_prefetch_tuple(so, &tids[i]);
+	return n;
+}
+
 void
 rows_rerank_set(VectorScan *so, const RowSet *rows)
 {
@@ -606,16 +621,33 @@ rows_rerank_set(VectorScan *so, const RowSet *rows)
 	ItemPointerData tids[RERANK_BATCH];
 	int n;
 
-	while ((n = rowset_read(rows, &cursor, tids, RERANK_BATCH)) > 0)
-	{
-		for (int i = 0; i < n; i++)
-			internals_prefetch_row(so, &tids[i]);
-		for (int i = 0; i < n; i++)
-			internals_prefetch_tuple(so, &tids[i]);
+	while ((n = prefetch_from_set(so, rows, &cursor, tids)) > 0)
 		for (int i = 0; i < n; i++)
 			rerank_row(so, FROM_SET, NODE_NONE, (RowPlace){NODE_NONE}, &tids[i]);
-	}
 	rows_end_batch(so);
+}
+
+RowSet *
+rows_narrow_set(VectorScan *so, double most)
+{
+	const RowSet *set = so->results.set;
+	RowSet *passing = rowset_create(so->scan_cxt);
+	RowCursor cursor = {0};
+	ItemPointerData tids[RERANK_BATCH];
+	double ntested = 0;
+
+	for (int n; (n = prefetch_from_set(so, set, &cursor, tids)) > 0; ntested += n)
+	{
+		if (passing->nrows > most * (EARLY_FRACTION + ntested / set->nrows))
+			return NULL;
+		for (int i = 0; i < n; i++)
+			if (fetch_row(so, (RowPlace){NODE_NONE}, &tids[i]) &&
+				examine_row(so, FROM_SET, NULL) == ROW_PASSES)
+				rowset_add(passing, &tids[i]);
+		ExecClearTuple(so->table->slot);
+		so->counters.table_rows += n;
+	}
+	return passing;
 }
 
 /* The rows of the table that pass. */

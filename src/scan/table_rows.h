@@ -33,6 +33,11 @@ extern bool rows_may_read_table(const VectorScan *so);
 extern void rows_sort_table(VectorScan *so, double after, int left_out);
 /* Adds the rows that pass but have no vector to the output. The vector is a column of the table. */
 extern void rows_add_nulls(VectorScan *so);
+/*
+ * Tests the rows of results.set in physical order, and returns those that pass. Gives up and
+ * returns NULL as soon as it expects more than `most` of them.
+ */
+extern RowSet *rows_narrow_set(VectorScan *so, double most);
 /* Re-ranks the rows of one element from the table and adds them to the results. */
 extern void rows_rerank_element(VectorScan *so, NodeId element, const ItemPointerData *heap_tid,
 								NodeId duplicates);

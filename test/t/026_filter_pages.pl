@@ -75,7 +75,8 @@ sub averages
 sub pages
 {
 	my ($settings, $condition) = @_;
-	return averages($settings, 'pages(search(c, q))', 6, map { $condition =~ s/N/$_/gr } @counts);
+	return averages($settings, 'pages(search(c, q))', 6,
+		map { $condition =~ s/\bN\b/$_/gr } @counts);
 }
 
 my @exact = pages($exact, 'known < N');
@@ -88,6 +89,7 @@ foreach my $kind ('hnsw', 'ivfflat')
 	foreach my $condition (
 		'known < N', 'too_many < N', 'too_few < N', 'missing < N',
 		'known < (SELECT N)',
+		'too_few < 11999 AND too_many < N',
 		'too_few < N OR too_few IS null')
 	{
 		my @pages = pages($adaptive, $condition);
@@ -98,6 +100,14 @@ foreach my $kind ('hnsw', 'ivfflat')
 				. "exact $exact[$_], search $searched[$_], no filter $unfiltered")
 			foreach 0 .. $#counts;
 	}
+
+	# Nearly all rows pass the condition that has an index, and hardly any the other one.
+	my ($alone, $both) = averages(
+		$adaptive, 'pages(search(c, q))',
+		6,
+		'known + 0 < 12',
+		'known + 0 < 12 AND place > 0');
+	cmp_ok($both, '<', 1.2 * $alone, "$kind: $both pages with a useless index, $alone without");
 
 	my @conditions = map { ("missing < $_", "place < $_") } 360, 1200, 3600;
 	my ($plain, @recall) = averages($adaptive, 'recall(c, q)', 40, 'true', @conditions);

@@ -69,8 +69,8 @@ extern void filtered_cost(PlannerInfo *root, const IndexPath *plain, Path *bitma
  * on the left, the list of the bitmap's conditions, and a list of guards. custom_private has the
  * index's OID, and custom_plans the plan of the bitmap.
  *
- * With optional conditions there are several bitmaps. The scan uses the first one whose guard is
- * true, or that has none. The list of conditions is then empty, and the filter has all of them.
+ * There may be several bitmaps. The scan can use those whose guard is true, or that have none. The
+ * list of conditions is then empty, and the filter has all of them.
  */
 extern const CustomScanMethods filtered_scan_methods;
 extern const CustomPathMethods filtered_path_methods;

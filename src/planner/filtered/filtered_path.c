@@ -17,6 +17,7 @@
 #include "postgres.h"
 
 #include "am/am.h"
+#include "catalog/pg_am_d.h"
 #include "index/column/catalog.h"
 #include "index/column/definition.h"
 #include "nodes/makefuncs.h"
@@ -29,6 +30,9 @@
 #include "planner/path.h"
 #include "planner/standard_paths.h"
 #include "query/expression.h"
+
+/* Maximum number of btrees without a guard. Each adds up to 10 % to the time of a search. */
+#define MAX_BTREES 3
 
 int hnsw_filtered_scan = FILTERED_SCAN_ON;
 
@@ -52,10 +56,10 @@ is_predicate_safe(const IndexOptInfo *index)
 
 /*
  * Returns copies of the table's indexes that support bitmap scans. The copies do not support plain
- * index scans, and can use the RestrictInfos of `more`, too.
+ * index scans, and can use the RestrictInfos of `more`, too, but not those of `used`.
  */
 static List *
-bitmap_indexes(const RelOptInfo *rel, const List *more)
+bitmap_indexes(const RelOptInfo *rel, const List *more, const List *used)
 {
 	List *indexes = NIL;
 	ListCell *cell;
@@ -70,7 +74,8 @@ bitmap_indexes(const RelOptInfo *rel, const List *more)
 
 			*copy = *info;
 			copy->amhasgettuple = false;
-			copy->indrestrictinfo = list_concat_copy(info->indrestrictinfo, more);
+			copy->indrestrictinfo =
+				list_concat(list_difference_ptr(info->indrestrictinfo, used), more);
 			indexes = lappend(indexes, copy);
 		}
 	}
@@ -79,10 +84,10 @@ bitmap_indexes(const RelOptInfo *rel, const List *more)
 
 /*
  * Returns the bitmap by which PostgreSQL would scan a table, or NULL if there is none. `condition`
- * is added to those of the table, unless it is NULL.
+ * is added to those of the table, unless it is NULL. The RestrictInfos of `used` are left out.
  */
 static BitmapChoice *
-find_bitmap(PlannerInfo *root, const RelOptInfo *rel, Expr *condition)
+find_bitmap(PlannerInfo *root, const RelOptInfo *rel, Expr *condition, const List *used)
 {
 	RelOptInfo copy = *rel;
 	List *more = NIL;
@@ -90,8 +95,8 @@ find_bitmap(PlannerInfo *root, const RelOptInfo *rel, Expr *condition)
 
 	foreach (cell, make_ands_implicit(condition))
 		more = lappend(more, make_simple_restrictinfo(root, lfirst(cell)));
-	copy.baserestrictinfo = list_concat_copy(rel->baserestrictinfo, more);
-	foreach (cell, standard_paths_of_indexes(root, &copy, bitmap_indexes(rel, more)))
+	copy.baserestrictinfo = list_concat(list_difference_ptr(rel->baserestrictinfo, used), more);
+	foreach (cell, standard_paths_of_indexes(root, &copy, bitmap_indexes(rel, more, used)))
 	{
 		Path *path = lfirst(cell);
 
@@ -117,11 +122,45 @@ compare_selectivities(const ListCell *a, const ListCell *b)
 	return (x > y) - (x < y);
 }
 
-/* Returns a table's BitmapChoices, the smallest first. Only the last one may have no guard. */
+/* Returns the IndexClauses of a bitmap if it is one scan of a btree, and otherwise NIL. */
+static List *
+btree_clauses(const BitmapChoice *bitmap)
+{
+	const IndexPath *path = bitmap != NULL ? (const IndexPath *) bitmap->path : NULL;
+
+	return path != NULL && IsA(path, IndexPath) && path->indexinfo->relam == BTREE_AM_OID
+			   ? path->indexclauses
+			   : NIL;
+}
+
+/*
+ * If a bitmap is a btree, returns btrees for the conditions that it leaves. One of them may have
+ * far fewer rows, whatever the planner expects.
+ */
+static List *
+other_btrees(PlannerInfo *root, const RelOptInfo *rel, BitmapChoice *bitmap)
+{
+	List *others = NIL;
+	List *used = NIL;
+	ListCell *cell;
+
+	while (btree_clauses(bitmap) != NIL &&
+		   list_length(others) + 1 < Min(list_length(rel->baserestrictinfo), MAX_BTREES))
+	{
+		foreach (cell, btree_clauses(bitmap))
+			used = lappend(used, lfirst_node(IndexClause, cell)->rinfo);
+		bitmap = find_bitmap(root, rel, NULL, used);
+		if (btree_clauses(bitmap) != NIL)
+			others = lappend(others, bitmap);
+	}
+	return others;
+}
+
+/* Returns a table's BitmapChoices, the smallest first. Those without a guard come last. */
 static List *
 find_bitmaps(PlannerInfo *root, const RelOptInfo *rel)
 {
-	BitmapChoice *always = find_bitmap(root, rel, NULL);
+	BitmapChoice *always = find_bitmap(root, rel, NULL, NIL);
 	List *bitmaps = always != NULL ? list_make1(always) : NIL;
 	ListCell *cell;
 
@@ -129,7 +168,7 @@ find_bitmaps(PlannerInfo *root, const RelOptInfo *rel)
 	{
 		Expr *guard = NULL;
 		Expr *condition = filtered_optional_condition(rel, lfirst(cell), &guard);
-		BitmapChoice *bitmap = condition != NULL ? find_bitmap(root, rel, condition) : NULL;
+		BitmapChoice *bitmap = condition != NULL ? find_bitmap(root, rel, condition, NIL) : NULL;
 
 		if (bitmap != NULL && (always == NULL || bitmap->selectivity < always->selectivity))
 		{
@@ -138,7 +177,7 @@ find_bitmaps(PlannerInfo *root, const RelOptInfo *rel)
 		}
 	}
 	list_sort(bitmaps, compare_selectivities);
-	return bitmaps;
+	return list_concat(bitmaps, other_btrees(root, rel, always));
 }
 
 /*
@@ -197,7 +236,7 @@ filtered_plan(PlannerInfo *root, RelOptInfo *rel, struct CustomPath *path, List 
 	scan->scan.plan.targetlist = tlist;
 	scan->scan.scanrelid = rel->relid;
 	scan->flags = path->flags;
-	if (guards != NIL)
+	if (guards != NIL || list_length(plans) > 1)
 		scan->scan.plan.qual = extract_actual_clauses(clauses, false);
 	else
 	{
@@ -231,6 +270,7 @@ add_filtered_path(PlannerInfo *root, RelOptInfo *rel, IndexPath *plain, const Li
 	CustomPath *path = makeNode(CustomPath);
 	PathUse use = path_use(root, plain);
 	List *guards = NIL;
+	const BitmapChoice *usual;
 	ListCell *cell;
 
 	Assert(list_length(plain->indexorderbys) == 1);
@@ -250,7 +290,8 @@ add_filtered_path(PlannerInfo *root, RelOptInfo *rel, IndexPath *plain, const Li
 	path->path.pathtarget = rel->reltarget;
 	path->path.rows = rel->rows;
 	path->path.pathkeys = plain->path.pathkeys;
-	filtered_cost(root, plain, ((BitmapChoice *) llast(bitmaps))->path, use, &path->path);
+	usual = list_nth(bitmaps, Min(list_length(guards), list_length(bitmaps) - 1));
+	filtered_cost(root, plain, usual->path, use, &path->path);
 	if (hnsw_filtered_scan == FILTERED_SCAN_FORCE)
 		path->path.startup_cost = path->path.total_cost = 0;
 	path->flags = CUSTOMPATH_SUPPORT_PROJECTION;

@@ -4,10 +4,10 @@
  *
  * The node scans one of this extension's indexes and gives the scan a RowFilter (scan/filter.h).
  * When the scan asks for it, the child node builds its bitmap, as for a bitmap heap scan, and the
- * bitmap is copied to a set of rows. A single btree is read directly instead. From then on the scan
- * returns only rows of that set. Before that, or if the bitmap is lossy, the scan checks the
- * bitmap's conditions on each row. As with an index scan, only rows that are visible to the
- * snapshot are returned, and the executor applies the rest of the filter.
+ * bitmap is copied to a set of rows. Btrees are read directly instead, and the one that ends first
+ * gives the set. From then on the scan returns only rows of that set. Before that, or if the bitmap
+ * is lossy, the scan checks the bitmap's conditions on each row. As with an index scan, only rows
+ * that are visible to the snapshot are returned, and the executor applies the rest of the filter.
  *
  * A rescan restarts the index scan. The bitmap is built again only if the child's parameters have
  * changed. Backward scans and mark/restore are not supported.
@@ -45,6 +45,18 @@
  */
 #define KEPT_MEMORY ((Size) 4 * 1024 * 1024)
 
+/* Number of rows that are read from a btree before it is the next one's turn. */
+#define ROWS_PER_TURN 128
+
+/* A child node, which has the plan of a bitmap. */
+typedef struct Child
+{
+	PlanState *plan;
+	bool is_usable;      /* with the present parameters */
+	RowSet *rows;        /* those that have been read */
+	IndexScanDesc btree; /* NULL until it is read directly */
+} Child;
+
 typedef struct FilteredScanState
 {
 	CustomScanState css; /* has to be the first field */
@@ -54,10 +66,11 @@ typedef struct FilteredScanState
 	IndexScanDesc scan; /* NULL until the first row is asked for */
 	bool started;       /* the scan has been started since the last rescan */
 	List *guards;       /* ExprStates, for the first children */
-	PlanState *child;   /* the bitmap for the present parameters, or NULL */
+	Child *children;
+	int nchildren;
+	Child *first; /* the first usable one, or NULL */
 	MemoryContext set_cxt;
-	RowFilter filter;    /* filter.rows is NULL until a scan starts with the present parameters */
-	IndexScanDesc btree; /* for SET_FROM_BTREE; NULL until it is read */
+	RowFilter filter; /* filter.rows is NULL until a scan starts with the present parameters */
 	/* Totals of all bitmaps, for EXPLAIN. */
 	double rows;
 	int64 lossy; /* blocks for which a bitmap does not have the individual rows */
@@ -180,6 +193,9 @@ filtered_begin(CustomScanState *css, EState *estate, int eflags)
 	init_slot(node, estate);
 	foreach (cell, plan->custom_plans)
 		css->custom_ps = lappend(css->custom_ps, ExecInitNode(lfirst(cell), estate, eflags));
+	node->children = palloc0(list_length(css->custom_ps) * sizeof(Child));
+	foreach (cell, css->custom_ps)
+		node->children[node->nchildren++].plan = lfirst(cell);
 	node->guards = ExecInitExprList(lthird(plan->custom_exprs), &css->ss.ps);
 	node->filter.conditions = ExecInitQual(conditions_of(plan), &css->ss.ps);
 	if (eflags & EXEC_FLAG_EXPLAIN_ONLY)
@@ -197,10 +213,11 @@ filtered_begin(CustomScanState *css, EState *estate, int eflags)
  * the end. Unlike the child's bitmap, this can pause, is never lossy, and needs no sort.
  */
 static bool
-read_btree(FilteredScanState *node, BitmapIndexScanState *child, double most)
+read_btree(FilteredScanState *node, Child *child, double most)
 {
-	PlanState *plan = &child->ss.ps;
-	RowSet *rows = node->filter.rows;
+	PlanState *plan = child->plan;
+	BitmapIndexScanState *keys = (BitmapIndexScanState *) plan;
+	RowSet *rows = child->rows;
 	int64 before = rows->nrows;
 	ItemPointer tid;
 
@@ -208,22 +225,41 @@ read_btree(FilteredScanState *node, BitmapIndexScanState *child, double most)
 	{
 		/* computes the keys */
 		ExecReScan(plan);
-		if (node->btree == NULL)
-			node->btree = INDEX_BEGINSCAN(&node->css.ss, child->biss_RelationDesc,
-										  plan->state->es_snapshot, child->biss_NumScanKeys, 0);
-		index_rescan(node->btree, child->biss_ScanKeys, child->biss_NumScanKeys, NULL, 0);
+		if (child->btree == NULL)
+			child->btree = INDEX_BEGINSCAN(&node->css.ss, keys->biss_RelationDesc,
+										   plan->state->es_snapshot, keys->biss_NumScanKeys, 0);
+		index_rescan(child->btree, keys->biss_ScanKeys, keys->biss_NumScanKeys, NULL, 0);
 	}
 	if (plan->instrument != NULL)
 		InstrStartNode(plan->instrument);
 	while (rows->nrows <= most &&
-		   (tid = index_getnext_tid(node->btree, ForwardScanDirection)) != NULL)
+		   (tid = index_getnext_tid(child->btree, ForwardScanDirection)) != NULL)
 		rowset_add(rows, tid);
 	if (plan->instrument != NULL)
 		InstrStopNode(plan->instrument, (double) (rows->nrows - before));
-	if (rows->nrows > most)
-		return false;
-	node->rows += (double) rows->nrows;
-	return true;
+	return rows->nrows <= most;
+}
+
+/*
+ * Reads the usable btrees in turn, each up to `most` rows. Returns true if one of them has ended.
+ */
+static bool
+read_btrees(FilteredScanState *node, double most)
+{
+	while (node->first->rows->nrows <= most)
+	{
+		double turn = Min(node->first->rows->nrows + ROWS_PER_TURN, most);
+
+		for (Child *child = node->first; child < node->children + node->nchildren; child++)
+			if (child->is_usable && is_btree_scan(child->plan) && read_btree(node, child, turn))
+			{
+				node->filter.rows = child->rows;
+				node->filter.expected = child->plan->plan->plan_rows;
+				node->rows += (double) child->rows->nrows;
+				return true;
+			}
+	}
+	return false;
 }
 
 /*
@@ -284,56 +320,64 @@ collect_rows(RowFilter *filter, IndexScanDesc scan, double most)
 
 	keep_memory();
 	if (filter->origin == SET_FROM_BTREE)
-		is_complete = read_btree(node, (BitmapIndexScanState *) node->child, most);
+		is_complete = read_btrees(node, most);
 	else
 	{
 		/* the scan may return to a child whose parameters have not changed */
 		if (node->guards != NIL)
-			ExecReScan(node->child);
-		read_bitmap(node, node->child);
+			ExecReScan(node->first->plan);
+		read_bitmap(node, node->first->plan);
 	}
 	MemoryContextSwitchTo(old);
 	return is_complete;
 }
 
-/* Returns the first child that has no guard, or whose guard is true. NULL if there is none. */
-static PlanState *
-choose_child(FilteredScanState *node)
+/* Evaluates the guards. Returns true if that changes which children are usable. */
+static bool
+test_guards(FilteredScanState *node)
 {
-	ListCell *cell;
+	bool changed = false;
 
-	foreach (cell, node->css.custom_ps)
+	for (int i = 0; i < node->nchildren; i++)
 	{
-		int i = foreach_current_index(cell);
 		bool isnull;
-
-		if (i == list_length(node->guards) ||
+		bool is_usable =
+			i >= list_length(node->guards) ||
 			(DatumGetBool(ExecEvalExprSwitchContext(list_nth(node->guards, i),
 													node->css.ss.ps.ps_ExprContext, &isnull)) &&
-			 !isnull))
-			return lfirst(cell);
+			 !isnull);
+
+		changed |= is_usable != node->children[i].is_usable;
+		node->children[i].is_usable = is_usable;
 	}
-	return NULL;
+	return changed;
 }
 
-/* Makes the filter collect its rows from a child, which may be NULL. */
+/* Empties the filter, and makes it collect its rows from the usable children. */
 static void
-use_child(FilteredScanState *node, PlanState *child)
+reset_filter(FilteredScanState *node)
 {
-	if (child == node->child)
-		return;
-	if (node->btree != NULL)
-		index_endscan(node->btree);
-	node->btree = NULL;
-	node->child = child;
+	PlanState *first;
+
+	MemoryContextReset(node->set_cxt);
+	node->first = NULL;
+	for (int i = node->nchildren - 1; i >= 0; i--)
+	{
+		node->children[i].rows = rowset_create(node->set_cxt);
+		if (node->children[i].is_usable)
+			node->first = &node->children[i];
+	}
+	node->filter.is_complete = false;
 	node->filter.rows = NULL;
 	node->filter.collect = NULL;
-	if (child == NULL)
+	if (node->first == NULL)
 		return;
+	first = node->first->plan;
+	node->filter.rows = node->first->rows;
 	node->filter.collect = collect_rows;
-	node->filter.origin = is_btree_scan(child) ? SET_FROM_BTREE : SET_FROM_BITMAP;
-	node->filter.expected = child->plan->plan_rows;
-	node->filter.collect_cost = child->plan->total_cost / Max(cpu_tuple_cost, DBL_MIN);
+	node->filter.origin = is_btree_scan(first) ? SET_FROM_BTREE : SET_FROM_BITMAP;
+	node->filter.expected = first->plan->plan_rows;
+	node->filter.collect_cost = first->plan->total_cost / Max(cpu_tuple_cost, DBL_MIN);
 }
 
 /* Starts or restarts the index scan, with the current value of the vector to search for. */
@@ -360,13 +404,8 @@ start_scan(FilteredScanState *node)
 	MemoryContextSwitchTo(old);
 	if (node->scan == NULL)
 		node->scan = INDEX_BEGINSCAN(&node->css.ss, node->index, estate->es_snapshot, 0, 1);
-	use_child(node, choose_child(node));
-	if (node->filter.rows == NULL)
-	{
-		MemoryContextReset(node->set_cxt);
-		node->filter.rows = rowset_create(node->set_cxt);
-		node->filter.is_complete = false;
-	}
+	if (test_guards(node) || node->filter.rows == NULL)
+		reset_filter(node);
 	scan_set_filter(node->scan, &node->filter);
 	index_rescan(node->scan, NULL, 0, &node->order, 1);
 	node->started = true;
@@ -406,8 +445,9 @@ filtered_end(CustomScanState *css)
 
 	if (css->ss.ss_ScanTupleSlot)
 		ExecClearTuple(css->ss.ss_ScanTupleSlot);
-	if (node->btree)
-		index_endscan(node->btree);
+	for (int i = 0; i < node->nchildren; i++)
+		if (node->children[i].btree != NULL)
+			index_endscan(node->children[i].btree);
 	foreach (cell, css->custom_ps)
 		ExecEndNode(lfirst(cell));
 	if (node->scan)
@@ -426,8 +466,9 @@ filtered_rescan(CustomScanState *css)
 		foreach (cell, css->custom_ps)
 			UpdateChangedParamSet(lfirst(cell), css->ss.ps.chgParam);
 	/* If the parameters are the same, the bitmap is as well, because the snapshot is. */
-	if (node->child != NULL && node->child->chgParam != NULL)
-		node->filter.rows = NULL;
+	for (int i = 0; i < node->nchildren; i++)
+		if (node->children[i].is_usable && node->children[i].plan->chgParam != NULL)
+			node->filter.rows = NULL;
 	node->started = false;
 	ExecScanReScan(&css->ss);
 }
