@@ -32,6 +32,17 @@ by_python() { # MODULE: the program cannot import the other driver
 	loaded loaded_by_python
 }
 
+by_readme() {
+	local readme=$examples/../README.md
+	query "CREATE SCHEMA readme"
+	export PGOPTIONS="${PGOPTIONS:-} -c search_path=readme,public"
+	query "$(grep -m1 '^CREATE TABLE items' "$readme")"
+	has "$(sed -n '/^```python/,/^```/{/^```/d; s/dbname=app//; p}' "$readme" | /usr/bin/python3)" \
+		'^\[\(1,\),'
+	same "$(query "SELECT count(*) FROM items")" 10000
+	query "DROP SCHEMA readme CASCADE"
+}
+
 by_node() {
 	cp "$examples/load.js" "$work/js/"
 	(cd "$work/js" && node load.js 5000)
@@ -47,6 +58,7 @@ fi
 for module in psycopg psycopg2; do
 	if /usr/bin/python3 -c "import $module" >/dev/null 2>&1; then
 		check "bulk loading: Python, $module" by_python "$module"
+		[ "$module" != psycopg ] || check "bulk loading: the README's example" by_readme
 	else
 		skipped "bulk loading: Python" "$module is missing"
 	fi
