@@ -59,11 +59,13 @@ $primary->safe_psql(
 		passing int[];
 	BEGIN
 		EXECUTE format('SELECT array_agg(id), array_agg(d) FROM (%s) s', sql) INTO ids, found;
+		-- a scan either leaves out the rows without a vector, or returns them as a sort does
 		EXECUTE format('WITH passing AS MATERIALIZED
-			(SELECT id, v %s test_vector(%s, 16) AS d FROM t WHERE (%s) IS TRUE AND v IS NOT NULL)
+			(SELECT id, v %s test_vector(%s, 16) AS d FROM t WHERE (%s) IS TRUE
+				AND (v IS NOT NULL OR %L))
 			SELECT array_agg(id), (SELECT array_agg(d ORDER BY d)
 				FROM (SELECT d FROM passing ORDER BY d LIMIT %s) s) FROM passing',
-			operator, -q, condition, k) INTO passing, wanted;
+			operator, -q, condition, array_position(found, NULL) > 0, k) INTO passing, wanted;
 		rows := coalesce(cardinality(ids), 0);
 		SELECT count(*) INTO missed FROM unnest(found) d
 			WHERE d > wanted[cardinality(wanted)] + 1e-6;
