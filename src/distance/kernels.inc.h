@@ -590,6 +590,8 @@ center(const uint8_t *code, int8_t *q, int bits, size_t n)
 			*(BytesAt *) (q + (size_t) k * width + j) = levels;
 			sums = add_pairs(sums, multiply_pairs((Bytes){0} + 1, levels));
 		}
+	/* dot() multiplies these by zero */
+	*(BytesAt *) (q + n) = (Bytes){0};
 	/* the lanes after the end of the code are -middle */
 	return sum_ints(sums) + (lanes - (int32_t) n) * middle;
 }
@@ -611,7 +613,7 @@ static inline void
 nearest_tile(const float *const *rows, size_t dims, const float *panels, size_t npanels,
 			 uint32_t *found)
 {
-	Floats best[TILE_ROWS][PANEL_PARTS];
+	Floats best[TILE_ROWS][PANEL_PARTS] = {0};
 	Ints best_panel[TILE_ROWS][PANEL_PARTS] = {0};
 	const Ints all_lanes = (Ints){0} - 1;
 

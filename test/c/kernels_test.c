@@ -800,14 +800,6 @@ compare_levels(const DistanceKernels *k, size_t n)
 	CHECK_SAME(k, n, each->line_values(u, -1, 0.5f, n, out->x));
 }
 
-/* Calls center(), and clears the padding, which depends on the size of a register. */
-static void
-center_code(const DistanceKernels *k, const uint8_t *code, int bits, size_t n, Output *out)
-{
-	out->sums[0] = k->center(code, (int8_t *) out->bytes, bits, n);
-	memset(out->bytes + n, 0, DISTANCE_PADDING);
-}
-
 static void
 compare_packing(const DistanceKernels *k, size_t n)
 {
@@ -820,7 +812,7 @@ compare_packing(const DistanceKernels *k, size_t n)
 		distance_portable.unpack(code, u, bits, n);
 		CHECK_SAME(k, n, each->unpack(code, out->bytes, bits, n));
 		CHECK_SAME(k, n, each->pack(u, out->bytes, bits, n));
-		CHECK_SAME(k, n, center_code(each, code, bits, n, out));
+		CHECK_SAME(k, n, out->sums[0] = each->center(code, (int8_t *) out->bytes, bits, n));
 	}
 }
 
