@@ -43,7 +43,7 @@ typedef struct SearchCost
 } SearchCost;
 
 /*
- * Returns the cost of searching until the LIMIT is met, and after that of the next step, if this
+ * Returns the cost of searching until the LIMIT is met, or of the next step once it is met. This
  * fraction of the search's rows passes. The OFFSET does not count, because it must not decide which
  * rows are found.
  */

@@ -22,7 +22,7 @@
 
 /* Maximum number of rows that are put in order together. The time grows with its square. */
 #define MAX_BATCH_ROWS 1024
-/* Weight of a row's distance in the greedy order, relative to that of the row written after it. */
+/* Weight of a row's distance in the greedy order, relative to the weight of the next row. */
 #define ORDER_DECAY 0.8f
 
 /* The positions of a row's values in its data, which begin with its code. */

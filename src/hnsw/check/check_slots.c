@@ -1,5 +1,5 @@
 /*
- * check_slots.c: checks the references between slots, while others write.
+ * check_slots.c: checks the references between slots, while other sessions write.
  *
  * Proved here:
  *
