@@ -1,5 +1,4 @@
 """Measures searches of several clients with pgbench, with and without inserts beside them."""
-import contextlib
 import itertools
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import replace
@@ -9,6 +8,7 @@ import numpy as np
 from . import sql, vectors
 from .common import CPUS, ROOT, Failure, run, scratch
 from .rounds import alternate, ratio
+from .writes import staged_copies
 
 WRITERS = 4  # clients that share the inserts
 RESERVE = 1.2  # pgbench starts transactions at random times, so it may exceed its rate
@@ -61,15 +61,8 @@ def measure_rate(sides, rate, args):
 def measure(data, sides, args):
     before, after = data.split(
         int(RESERVE * args.rate * args.seconds * args.rounds * len(args.clients)))
-    with contextlib.ExitStack() as stack:
-        copies = []
-        for side in sides:
-            side.open(before)
-            side.prepare_searches()
-            copies.append(stack.enter_context(side.fork(side.label)))
+    with staged_copies(sides, before, after) as copies:
         for side in copies:
-            side.restart()
-            side.db.load("staging", after.chunks(f"{side.label}: new rows", start=before.rows))
             side.db.prepare_pgbench(before.rows)
         rows = [row for rate in (0, args.rate) for row in measure_rate(copies, rate, args)]
         if any(side.db.count_items() == after.rows for side in copies):

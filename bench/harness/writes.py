@@ -59,11 +59,9 @@ def wal_per_insert(side, settings, first):
     return (side.db.wal_position() - start) / WAL_INSERTS / 1024
 
 
-def measure_changes(data, sides, args):
-    """Inserts, updates and deletes rows in copies of the clusters."""
-    per_round = max(1, args.inserts // args.rounds)
-    inserts = per_round * args.rounds
-    before, after = data.split(inserts + WAL_INSERTS * len(WAL_CASES))
+@contextlib.contextmanager
+def staged_copies(sides, before, after):
+    """Yields copies of the clusters of `before`. The other rows of `after` are in "staging"."""
     with contextlib.ExitStack() as stack:
         copies = []
         for side in sides:
@@ -73,6 +71,16 @@ def measure_changes(data, sides, args):
         for side in copies:
             side.restart()
             side.db.load("staging", after.chunks(f"{side.label}: new rows", start=before.rows))
+        yield copies
+
+
+def measure_changes(data, sides, args):
+    """Inserts, updates and deletes rows in copies of the clusters."""
+    per_round = max(1, args.inserts // args.rounds)
+    inserts = per_round * args.rounds
+    before, after = data.split(inserts + WAL_INSERTS * len(WAL_CASES))
+    with staged_copies(sides, before, after) as copies:
+        for side in copies:
             side.db.prewarm()
         speeds = rates(copies, sql.insert(data), per_round, args.rounds, "inserts")
         rows = [{"side": side.label, "inserts": speed} for side, speed in zip(copies, speeds)]
