@@ -36,7 +36,7 @@ BEGIN
 			USING ERRCODE = 'duplicate_object',
 			DETAIL = format('This database has pgvector, as the extension "%s", version %s.',
 				other.extname, other.extversion),
-			HINT = 'To turn it into one with hnswc, with all its tables in place, run '
-				'migrate/pgvector_to_hnswc.sql: see docs/MIGRATION.md.';
+			HINT = 'To use hnswc beside pgvector, run CREATE EXTENSION hnswc_pgvector. '
+				'To replace pgvector, see docs/MIGRATION.md.';
 	END IF;
 END $$;

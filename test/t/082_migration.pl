@@ -412,7 +412,7 @@ like(
 	qr/type "vector" already exists.*$has_pgvector.*HINT: .*MIGRATION\.md/s,
 	'CREATE EXTENSION hnswc gives a hint if the database has pgvector');
 $node->psql('p', 'CREATE SCHEMA other; CREATE EXTENSION hnswc SCHEMA other', stderr => \$stderr2);
-like($stderr2, qr/HINT: .*MIGRATION\.md/s, 'also in another schema');
+like($stderr2, qr/HINT: .*hnswc_pgvector.*MIGRATION\.md/s, 'also in another schema');
 
 # Both libraries in one session: the settings belong to the library that was loaded first, and the
 # other one works, too.
