@@ -106,6 +106,10 @@ END $$;
 SELECT * FROM ask_all();
 SELECT scan, n, is_right FROM ask('SELECT id FROM item '
 	'WHERE id NOT IN (SELECT id FROM item i ORDER BY i.v <-> target())');
+-- Forcing filtered scans loses no rows.
+SET hnswc.filtered_scan = force;
+SELECT n, is_right FROM ask('SELECT id FROM item WHERE id > 2000 ORDER BY v <-> target()');
+RESET hnswc.filtered_scan;
 -- All other plans are disabled: then rows without a vector may be missing, but only at the end of
 -- an order by distance.
 SET enable_seqscan = off;

@@ -292,7 +292,8 @@ add_filtered_path(PlannerInfo *root, RelOptInfo *rel, IndexPath *plain, const Li
 	path->path.pathkeys = plain->path.pathkeys;
 	usual = list_nth(bitmaps, Min(list_length(guards), list_length(bitmaps) - 1));
 	filtered_cost(root, plain, usual->path, use, &path->path);
-	if (hnsw_filtered_scan == FILTERED_SCAN_FORCE)
+	/* a last resort may lack rows that the query needs */
+	if (hnsw_filtered_scan == FILTERED_SCAN_FORCE && use == PATH_FREE)
 		path->path.startup_cost = path->path.total_cost = 0;
 	path->flags = CUSTOMPATH_SUPPORT_PROJECTION;
 	path->custom_private = list_make3(linitial(plain->indexorderbys), plain->indexinfo, guards);
