@@ -325,7 +325,9 @@ sub statements
 		INSERT INTO $kind SELECT i, $value FROM generate_series(1000, $inserted) i;
 		INSERT INTO $kind SELECT 2000 + n, $value
 			FROM (SELECT n, 9 AS i FROM generate_series(1, 40) n) s;
+		SET enable_indexscan = off; -- otherwise the planner reads the meta page
 		DELETE FROM $kind WHERE id >= 1000 OR id % 5 = 0;
+		RESET enable_indexscan;
 		VACUUM $kind;
 		SELECT count(*) FROM (SELECT id FROM $kind ORDER BY $order) s;
 		INSERT INTO $kind SELECT i, $value FROM generate_series(3000, 3060) i;
@@ -475,6 +477,10 @@ expect(
 		my ($bytes) = @_;
 		return word($bytes, meta_at('magic'), 0x64636261);
 	});
+expect(
+	'an invalid header of the meta page',
+	'XX001: invalid page in block 0 ',
+	sub { return word($_[0], 16, 0xFFFFFFFF); });
 expect('an empty file', "$corrupted 0", sub { return ''; });
 expect(
 	'a truncated file',
