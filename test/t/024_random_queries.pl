@@ -234,8 +234,9 @@ sub statements
 	my @rows = map { "($n, '$form', $_, run(\$q\$$runs[$_]\$q\$))" } keys @runs;
 	push @rows, "($n, 'plan', 0, run(\$q\$EXPLAIN (COSTS OFF) $runs[-1]\$q\$))" if $form eq 'index';
 	# Only custom plans fold `$1 + counted(0)` for a null, so all forms need one kind of plan.
+	my $plan = $query->{settings} =~ /force_generic_plan/ ? 'generic' : 'custom';
 	return join ";\n", $text =~ /secret|guard/ ? 'SET ROLE reader' : (),
-		$text =~ /counted/ ? 'SET plan_cache_mode = force_generic_plan' : (),
+		$text =~ /counted/ ? "SET plan_cache_mode = force_${plan}_plan" : (),
 		@parameters ? "PREPARE q(int) AS $text" : (),
 		'INSERT INTO answer VALUES ' . join(', ', @rows), 'RESET ROLE', 'RESET ALL',
 		'DEALLOCATE ALL', '';

@@ -303,6 +303,8 @@ sub statements
 		map { "SELECT count(*) FROM (SELECT id FROM $kind WHERE $_ ORDER BY $order LIMIT 10) s;" }
 			@filters);
 	my $inserted = is_ivfflat($kind) ? 1900 : 1060;
+	# The planner reads the meta page, unless index scans are off.
+	my $delete = "DELETE FROM $kind WHERE id >= 1000 OR id % 5 = 0;";
 	$first =~ s/TABLE/$kind/g;
 	return qq{
 		\\warn AT $kind
@@ -325,9 +327,11 @@ sub statements
 		INSERT INTO $kind SELECT i, $value FROM generate_series(1000, $inserted) i;
 		INSERT INTO $kind SELECT 2000 + n, $value
 			FROM (SELECT n, 9 AS i FROM generate_series(1, 40) n) s;
-		SET enable_indexscan = off; -- otherwise the planner reads the meta page
-		DELETE FROM $kind WHERE id >= 1000 OR id % 5 = 0;
-		RESET enable_indexscan;
+		$delete
+		SELECT :'SQLSTATE' = 'XX001' AS is_meta_page_invalid \\gset
+		\\if :is_meta_page_invalid
+		SET enable_indexscan = off; $delete RESET enable_indexscan;
+		\\endif
 		VACUUM $kind;
 		SELECT count(*) FROM (SELECT id FROM $kind ORDER BY $order) s;
 		INSERT INTO $kind SELECT i, $value FROM generate_series(3000, 3060) i;
