@@ -590,7 +590,7 @@ center(const uint8_t *code, int8_t *q, int bits, size_t n)
 			*(BytesAt *) (q + (size_t) k * width + j) = levels;
 			sums = add_pairs(sums, multiply_pairs((Bytes){0} + 1, levels));
 		}
-	/* dot() multiplies these by zero */
+	/* initialize the padding, which dot() reads and multiplies by zero */
 	*(BytesAt *) (q + n) = (Bytes){0};
 	/* the lanes after the end of the code are -middle */
 	return sum_ints(sums) + (lanes - (int32_t) n) * middle;

@@ -30,8 +30,9 @@ extern ToastReader *toast_reader_open(Relation heap, PageCache *cache, MemoryCon
 extern void toast_reader_find(ToastReader *toast, ToastValue *values, int n);
 
 /*
- * Returns a copy of a TOAST value, perhaps compressed, in the current context. Returns NULL if a
- * chunk is missing, or the TOAST table is not a heap. Holds no pin afterwards.
+ * Returns a copy of a value that toast_reader_find() has looked up, perhaps compressed, in the
+ * current context. Returns NULL if a chunk is missing, or the TOAST table is not a heap. Holds no
+ * pin afterwards.
  */
 extern struct varlena *toast_reader_read(ToastReader *toast, const ToastValue *value);
 

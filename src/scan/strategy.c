@@ -43,9 +43,9 @@ typedef struct SearchCost
 } SearchCost;
 
 /*
- * Returns the cost of searching until the LIMIT is met, or of the next step once it is met. This
- * fraction of the search's rows passes. The OFFSET does not count, because it must not decide which
- * rows are found.
+ * Returns the cost of searching until the LIMIT is met, or of the next step once it is met.
+ * `selectivity` is the fraction of the search's rows that pass. The OFFSET does not count, because
+ * it must not decide which rows are found.
  */
 static SearchCost
 cost_to_search(const VectorScan *so, double selectivity)

@@ -6,7 +6,7 @@
  * - A live node's links lead to nodes of its layer and of its key's graph.  These may be dead, if a
  *   VACUUM is running or was interrupted, but not free.
  * - The links of dead and free nodes are not maintained.  They lead to slots on pages of the right
- *   kind, so that a search that still stands on such a node can follow them.
+ *   kind, so that a search that has reached a dead or free node can follow them.
  * - A live node above layer 0 belongs to an element that is not free and has the same code.  It
  *   leads down to the same element's node one layer lower, and is the only node that leads there.
  * - A live element's lists of duplicates are in use, belong to it, and end.
