@@ -170,8 +170,15 @@ typedef uint32 BufferState;
 #define BUFFER_STATE(buffer) pg_atomic_read_u32(&(buffer)->state)
 #endif
 
-/* True if the tests were run with this version's buffer descriptors: see store/optimistic.h. */
+/*
+ * True if the tests were run with this version's buffer descriptors, and with this processor's
+ * order of memory accesses: see store/optimistic.h.
+ */
+#ifdef __x86_64__
 #define BUFFER_INTERNALS_ARE_TESTED (PG_VERSION_NUM < 200000)
+#else
+#define BUFFER_INTERNALS_ARE_TESTED false
+#endif
 
 /* True if this backend holds the exclusive content lock of a shared buffer. For assertions. */
 #if PG_VERSION_NUM >= 190000

@@ -71,6 +71,7 @@ page_reader_init(PageReader *reader, Relation index, PageCache *cache)
 	reader->optimistic = optimistic_reads && !RelationUsesLocalBuffers(index);
 	reader->strategy = NULL;
 	reader->run_start = reader->run_length = 0;
+	reader->nunvalidated = 0;
 	reader->first_xid = reader->lock ? U64FromFullTransactionId(ReadNextFullTransactionId()) : 0;
 	Assert(cache->nhints > 0 && (cache->nhints & (cache->nhints - 1)) == 0);
 }
@@ -262,6 +263,7 @@ reader_pin(PageReader *reader, BlockNumber block, PageKind kind)
 {
 	BlockHint *hint = reader_hint(reader, block);
 
+	Assert(reader->nunvalidated == 0);
 	if (hint->block == block && kind_matches(hint->kind, kind) && is_warm(reader, hint) &&
 		pin_by_hint(reader, hint))
 	{

@@ -48,6 +48,18 @@ may_be_replayed(const PageReader *reader, BufferDesc *buffer)
 }
 
 /*
+ * Sets the number of reads that wait for their validation, in builds with assertions. There must be
+ * none when reads are counted, a view is closed, or a page is pinned.
+ */
+static inline void
+set_unvalidated(PageReader *reader, int n)
+{
+#ifdef USE_ASSERT_CHECKING
+	reader->nunvalidated = n;
+#endif
+}
+
+/*
  * Starts an optimistic read. Returns the page, or NULL if the block has to be read with a pin: if
  * optimistic reads are not allowed, if it is not known to be in a buffer or to be of that kind, or
  * if its buffer is cooling or may be replayed.
@@ -75,6 +87,7 @@ read_begin(PageReader *reader, BlockNumber block, PageKind kind)
 		may_be_replayed(reader, buffer))
 		return NULL;
 	pg_read_barrier();
+	set_unvalidated(reader, reader->nunvalidated + 1);
 	return BufferGetPage(hint->buffer);
 }
 
@@ -90,6 +103,8 @@ read_validate(PageReader *reader, BlockNumber block)
 	BufferDesc *buffer = GetBufferDescriptor(hint->buffer - 1);
 
 	Assert(hint->block == block);
+	/* a view may be validated twice */
+	set_unvalidated(reader, Max(reader->nunvalidated - 1, 0));
 	pg_read_barrier();
 	return BUFFER_TAG_IS(&buffer->tag, &reader->cache->locator, block) &&
 		   !may_be_replayed(reader, buffer);
@@ -99,7 +114,7 @@ read_validate(PageReader *reader, BlockNumber block)
 static inline void
 read_count(const PageReader *reader, int n)
 {
-	Assert(n >= 0);
+	Assert(n >= 0 && reader->nunvalidated == 0);
 	pgBufferUsage.shared_blks_hit += n;
 	PGSTAT_COUNT_BUFFER_HITS(reader->index, n);
 }
@@ -120,8 +135,11 @@ typedef struct PageView
 static inline void
 view_close(PageReader *reader, PageView *view)
 {
+	Assert(reader->nunvalidated == 0);
 	if (view->pinned != InvalidBuffer)
 		reader_unpin(reader, view->pinned);
+	else if (view->page != NULL)
+		read_count(reader, 1);
 	*view = (PageView){0};
 }
 
@@ -142,12 +160,13 @@ static inline Page
 view_page(PageReader *reader, PageView *view, BlockNumber block, PageKind kind)
 {
 	if (view->page != NULL && view->block == block)
+	{
+		set_unvalidated(reader, view->pinned == InvalidBuffer);
 		return view->page;
+	}
 	view_close(reader, view);
 	*view = (PageView){read_begin(reader, block, kind), block, kind};
-	if (view->page != NULL)
-		read_count(reader, 1);
-	else
+	if (view->page == NULL)
 		view_pin(reader, view, block, kind);
 	return view->page;
 }

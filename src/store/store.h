@@ -89,6 +89,7 @@ typedef struct PageReader
 	uint64 first_xid;      /* during recovery: the next FullTransactionId when the reader started */
 	BlockNumber run_start; /* these two: the pages that read_ahead.c has yet to request */
 	uint32 run_length;
+	int nunvalidated; /* optimistic reads that wait for their validation; only for assertions */
 } PageReader;
 
 /* Initializes a reader without a strategy and without an opened index. */

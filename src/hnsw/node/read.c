@@ -149,6 +149,12 @@ nodes_estimate(PageReader *reader, const CodeQuery *query, int layer, const Node
 			codes[nread] = slot_code(slot);
 			read[nread++] = i;
 		}
+		else
+		{
+			/* a node must not be lost even if a validation misses, so only a pin may drop it */
+			(void) read_validate(reader, blocks[i]);
+			missed[nmissed++] = i;
+		}
 	}
 	if (nread > 0)
 		code_distances(query, codes, nread, dist, bounds ? bound : NULL);
@@ -286,7 +292,7 @@ copy_code(PageReader *reader, int layer, NodeId node, bool vector, char *to)
 		slot = page_slot(layout, page, node_slot(layout, node));
 		found = slot_is_on(slot, layer);
 		memcpy(to, slot_code(slot), layout->code_size);
-		if (found && read_validate(reader, block))
+		if (read_validate(reader, block) && found)
 		{
 			read_count(reader, 1);
 			return true;
