@@ -20,4 +20,4 @@ s/ivfflathandler/hnswc_ivf_handler/g
 
 # search_path has only pgvector's schema (see pgvector.sql), so our objects need qualified names.
 s/((CREATE|ON) FUNCTION|FUNCTION [1=]|HANDLER|CLASS|FAMILY) /&@extschema@./g
-s/<#> [(](LEFTARG = )?[{]type[}]/@extschema@.&/g
+s/<#> [(](LEFTARG = )?[{][$]type[}]/@extschema@.&/g

@@ -119,7 +119,8 @@ hnswc_loaded_as_vector(void)
 void
 hnswc_init(void)
 {
-	bool has_pgvector = this_library->follows_pgvector || database_has_pgvector();
+	/* pg_upgrade may load pgvector's library into a session that has preloaded ours */
+	bool has_pgvector = this_library->follows_pgvector || IsBinaryUpgrade || database_has_pgvector();
 
 	/*
 	 * After an error, PostgreSQL calls this function again, but a setting cannot be defined twice.

@@ -4,14 +4,18 @@
 #include "postgres.h"
 
 #include "library.h"
+#include "miscadmin.h"
+#include "tcop/pquery.h"
 
 const Library *this_library = NULL;
 
-void
+bool
 library_register(const Library *library)
 {
 	const char **loaded = (const char **) find_rendezvous_variable("hnswc library");
 
+	if (IsBinaryUpgrade && ActivePortal != NULL && ActivePortal->commandTag == CMDTAG_LOAD)
+		return false;
 	/* both would define the same settings and plan nodes; the same one is retried after errors */
 	if (*loaded != NULL && *loaded != library->name)
 		ereport(
@@ -22,4 +26,5 @@ library_register(const Library *library)
 					 *loaded)));
 	*loaded = library->name;
 	this_library = library;
+	return true;
 }

@@ -41,8 +41,12 @@ typedef struct Library
 
 extern const Library *this_library;
 
-/* Sets this_library. Raises an error if the other library is loaded in this process. */
-extern void library_register(const Library *library);
+/*
+ * Sets this_library. Raises an error if the other library is loaded in this process. Returns false
+ * if the library will not be used, and must not be initialized: pg_upgrade loads the libraries of
+ * all databases in one session, only to check that they exist.
+ */
+extern bool library_register(const Library *library);
 
 /* Does the work of _PG_init() that both libraries share (hnswc.c). Needs this_library. */
 extern void hnswc_init(void);

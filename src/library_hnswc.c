@@ -23,6 +23,6 @@ static const Library library = {
 void
 _PG_init(void)
 {
-	library_register(&library);
-	hnswc_init();
+	if (library_register(&library))
+		hnswc_init();
 }

@@ -194,7 +194,8 @@ static const Library library = {
 void
 _PG_init(void)
 {
-	library_register(&library);
+	if (!library_register(&library))
+		return;
 	load_pgvector();
 	for (int i = 0; i < lengthof(operands); i++)
 		operands[i] = MemoryContextAlloc(TopMemoryContext, VECTOR_SIZE(VECTOR_MAX_DIM) +

@@ -124,6 +124,20 @@ $exported{$_}++ foreach map { `nm -D --defined-only $_` =~ / ([a-z]\w+)$/gmi } k
 is(join(' ', grep { $exported{$_} > 1 } keys %exported),
 	'Pg_magic_func', 'no function of ours can take the place of one of pgvector');
 
+# The guides' statements choose our indexes, although pgvector's have the usual access methods.
+sql('CREATE DATABASE guides');
+sql(q{CREATE EXTENSION hnswc_pgvector CASCADE; CREATE TABLE other (v vector(2));
+	CREATE INDEX theirs ON other USING "hnsw" (v vector_l2_ops);
+	CREATE INDEX ours ON other USING hnswc (v vector_l2_ops)}, 'guides');
+foreach my $guide (qw(MONITORING UPGRADING))
+{
+	my $statements = join '', slurp_file("$root/docs/$guide.md") =~ /^ *```sql\n(.*?)^ *```/gms;
+	unlike(messages($statements =~ s/EXTENSION hnswc\b/$&_pgvector/gr, 'guides'),
+		qr/ERROR/, "the statements of $guide.md run");
+}
+is(sql(q{SELECT index FROM index_log WHERE index::text IN ('ours', 'theirs')}, 'guides'),
+	'ours', 'they log only our index');
+
 # 0.8.0 has the same objects as the later versions of 0.8.
 sql(q{UPDATE pg_extension SET extversion = '0.8.0' WHERE extname = 'vector' AND extversion ~ '^0.8';
 	ALTER EXTENSION vector UPDATE});
@@ -174,9 +188,14 @@ sql(q{CREATE EXTENSION vector; CREATE SCHEMA ours; CREATE DOMAIN ours.halfvec AS
 	CREATE OPERATOR ours.<=> (LEFTARG = vector, RIGHTARG = vector, FUNCTION = ours.f);
 	CREATE ROLE ordinary; ALTER DATABASE planted OWNER TO ordinary}, 'planted');
 plant_lookalikes($node, 'planted', glob "$root/sql/{pgvector,key_columns,max_sim}.sql");
-foreach my $schema (qw(public ours))
+like(
+	messages('SET ROLE ordinary; CREATE EXTENSION hnswc_pgvector', 'planted'),
+	qr/Must be superuser/,
+	'the owner of a database cannot create the extension');
+sql('CREATE SCHEMA "{type}"', 'planted');
+foreach my $schema (qw(public ours "{type}"))
 {
-	is( sql(qq{SET ROLE ordinary; SET search_path = pg_catalog; BEGIN;
+	is( sql(qq{SET search_path = pg_catalog; BEGIN;
 			CREATE EXTENSION hnswc_pgvector SCHEMA $schema; SHOW search_path; COMMIT;
 			SELECT string_agg(DISTINCT (pg_identify_object(classid, objid, 0)).schema, ' ')
 			FROM pg_depend JOIN pg_extension e ON e.oid = refobjid

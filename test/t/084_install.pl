@@ -1,4 +1,4 @@
-# CREATE EXTENSION: under both names, by the owner of a database, and in a schema where other users
+# CREATE EXTENSION: under both names, only by superusers, and in a schema where other users
 # have created objects.
 use strict;
 use warnings;
@@ -52,14 +52,14 @@ SKIP:
 
 my $schemas = q{SELECT DISTINCT pronamespace::regnamespace FROM pg_proc WHERE probin ~ 'hnswc'};
 $node->safe_psql('postgres', 'CREATE ROLE ordinary; CREATE DATABASE owned OWNER ordinary');
-is( $node->safe_psql(
-		'owned',
-		"SET ROLE ordinary; CREATE SCHEMA ext; CREATE EXTENSION hnswc SCHEMA ext; $schemas"),
-	'ext',
-	'the owner of a database installs the extension in another schema');
-is( $node->safe_psql('owned', "SET ROLE ordinary; DROP EXTENSION hnswc; DROP SCHEMA ext; $schemas"),
-	'',
-	'DROP EXTENSION removes all objects');
+like(
+	($node->psql('owned', "SET ROLE ordinary; CREATE EXTENSION $_"))[2],
+	qr/Must be superuser/,
+	"the owner of a database cannot create $_") foreach 'hnswc', $has_alias ? 'vector' : ();
+is($node->safe_psql('owned', "CREATE SCHEMA ext; CREATE EXTENSION hnswc SCHEMA ext; $schemas"),
+	'ext', 'the extension is installed in another schema');
+is($node->safe_psql('owned', "DROP EXTENSION hnswc; DROP SCHEMA ext; $schemas"),
+	'', 'DROP EXTENSION removes all objects');
 
 # Loading the library reads pg_am, so this lock lets it time out.
 my (undef, $loaded, $errors) = $node->psql(
