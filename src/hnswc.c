@@ -120,7 +120,8 @@ void
 hnswc_init(void)
 {
 	/* pg_upgrade may load pgvector's library into a session that has preloaded ours */
-	bool has_pgvector = this_library->follows_pgvector || IsBinaryUpgrade || database_has_pgvector();
+	bool has_pgvector =
+		this_library->follows_pgvector || IsBinaryUpgrade || database_has_pgvector();
 
 	/*
 	 * After an error, PostgreSQL calls this function again, but a setting cannot be defined twice.

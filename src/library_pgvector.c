@@ -9,17 +9,13 @@
 #include <math.h>
 
 #include "am/am.h"
-#include "commands/defrem.h"
 #include "compat.h"
 #include "index/column/element.h"
 #include "library.h"
-#include "optimizer/pathnode.h"
-#include "optimizer/plancat.h"
 #include "quantize/operator.h"
 #include "type/halfvec.h"
 #include "type/sparsevec.h"
 #include "type/vector.h"
-#include "utils/lsyscache.h"
 #include "utils/memutils.h"
 
 #define PGVECTOR "$libdir/vector"
@@ -34,7 +30,6 @@ extern Datum ivfflathandler(PG_FUNCTION_ARGS);
 static void *pgvector; /* handle of its library */
 static PGFunction operators[ELEMENT_SPARSEVEC + 1][METRICS];
 static Vector *operands[2]; /* buffers for the arguments of an operator */
-static REL_INFO_HOOK_TYPE previous_rel_info = NULL;
 
 /* Library.sql_function. pgvector's C names are the same as ours, but some lack "vector_". */
 static PGFunction
@@ -119,49 +114,6 @@ sparse_distance(Metric metric, const struct varlena *a, const struct varlena *b)
 			   : dist;
 }
 
-/* Returns the distance operator of an index's first column, if that is a vector. */
-static Oid
-first_operator(const IndexOptInfo *index)
-{
-	return get_opfamily_member(index->opfamily[0], index->opcintype[0], index->opcintype[0],
-							   HNSWC_DISTANCE_STRATEGY);
-}
-
-/* Returns true for an index of pgvector if one of ours has the same vector, distance and rows. */
-static bool
-is_replaced(const RelOptInfo *rel, const IndexOptInfo *index)
-{
-	ListCell *cell;
-
-	foreach (cell, index->amcanorderbyop ? rel->indexlist : NIL)
-	{
-		const IndexOptInfo *own = lfirst_node(IndexOptInfo, cell);
-
-		if (own != index && handler_owns_index(own) && equal(own->indpred, index->indpred) &&
-			equal(linitial(own->indextlist), linitial(index->indextlist)) &&
-			first_operator(own) == first_operator(index))
-			return index->relam == get_am_oid("hnsw", true) ||
-				   index->relam == get_am_oid("ivfflat", true);
-	}
-	return false;
-}
-
-/*
- * Hides replaced indexes from the planner. Their costs cannot be compared with ours, because they
- * are for searches with another recall, which may end before the LIMIT.
- */
-static void
-hide_replaced_indexes(REL_INFO_PARAMETERS)
-{
-	ListCell *cell;
-
-	foreach (cell, rel->indexlist)
-		if (is_replaced(rel, lfirst(cell)))
-			rel->indexlist = foreach_delete_current(rel->indexlist, cell);
-	if (previous_rel_info)
-		previous_rel_info(REL_INFO_ARGUMENTS);
-}
-
 /* Loads pgvector's library, and finds its distances. Raises an error if one is missing. */
 static void
 load_pgvector(void)
@@ -201,9 +153,6 @@ _PG_init(void)
 		operands[i] = MemoryContextAlloc(TopMemoryContext, VECTOR_SIZE(VECTOR_MAX_DIM) +
 															   HALFVEC_SIZE(HALFVEC_MAX_DIM));
 	code_other_operator = dense_distance;
-	/* this runs after the hook that hnswc_init() installs, which hides our unusable indexes */
-	previous_rel_info = REL_INFO_HOOK;
-	REL_INFO_HOOK = hide_replaced_indexes;
 	hnswc_init();
 }
 

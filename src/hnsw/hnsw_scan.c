@@ -162,7 +162,10 @@ queue_found(VectorScan *so, GraphSearch *search, uint64 target)
 	Candidate *out;
 	int n = 0;
 
-	beyond = beyond > 0 ? graph_search_runners_up(search, Min(beyond, MAX_RUNNERS_UP)) : 0;
+	if (target == PG_UINT64_MAX)
+		beyond = search->ndiscarded;
+	else
+		beyond = beyond > 0 ? graph_search_runners_up(search, Min(beyond, MAX_RUNNERS_UP)) : 0;
 	out = queue_reserve(&so->queue, search->npool + beyond);
 	for (int i = 0; i < search->npool + beyond; i++)
 	{
@@ -215,6 +218,9 @@ graph_advance(CandidateSource *source, VectorScan *so)
 	source->target = (uint64) aim.rank;
 	if (so->settings.iterative_scan == ITERATIVE_SCAN_OFF)
 		source->target = so->settings.width;
+	/* as with pgvector, all nodes that were visited before the limit can be returned */
+	else if (so->counters.nodes >= so->settings.max_scan_tuples)
+		source->target = PG_UINT64_MAX;
 	else if (aim.selectivity == 1 && graph->nbefore > 0)
 		source->target = (uint64) ((graph->nbefore + search->nlive) * DEEP_FRACTION);
 	else if (aim.selectivity == 1)

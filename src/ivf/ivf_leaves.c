@@ -45,5 +45,7 @@ ivf_max_leaves(const ScanSettings *settings, double nleaves, double before)
 		return before;
 	if (settings->iterative_scan == ITERATIVE_SCAN_OFF && first > 0)
 		return first;
+	if (!settings->reads_part)
+		return INFINITY;
 	return ceil(Max(leaves_of_probes(settings, own->max_probes, nleaves), first));
 }

@@ -198,7 +198,7 @@ can_replace_exact(PlannerInfo *root, const Path *scan)
 	const IndexOptInfo *index = filtered_path_index(scan, &distance);
 
 	if (exact == NULL ||
-		(IsA(scan, IndexPath) && path_use_may_end_early(index, index->rel->tuples)) ||
+		(IsA(scan, IndexPath) && path_use_may_end_early((const IndexPath *) scan)) ||
 		contain_volatile_functions((Node *) index->rel->baserestrictinfo))
 		return false;
 	if (exact->pathtype == T_SeqScan)

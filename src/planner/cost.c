@@ -45,6 +45,7 @@
 #include "planner/path_use.h"
 #include "planner/path.h"
 #include "planner/score/score_node.h"
+#include "planner/unindexed_rows.h"
 #include "query/left_out.h"
 #include "scan/scan.h"
 #include "scan/strategy.h"
@@ -302,8 +303,9 @@ decide_use(PlannerInfo *root, IndexPath *path)
 	*distance = *linitial_node(OpExpr, path->indexorderbys);
 	path->indexorderbys = list_make1(distance);
 	use = path_use(root, path);
+	unindexed_mark_excluded(root, path->indexinfo->rel, distance);
 	/* the marks do not reach parallel workers */
-	if (left_out_marks(distance) & (LEFT_OUT_NO_NULL | LEFT_OUT_NO_ZERO | LEFT_OUT_ADD_NULLS))
+	if (left_out_marks(distance) & (LEFT_OUT_NO_NULL | LEFT_OUT_NO_ZERO | LEFT_OUT_NO_LIMITS))
 		path->path.parallel_safe = false;
 	return use;
 }

@@ -64,8 +64,7 @@ is_guessed(Node *condition, void *root)
 
 		/* of all comparisons with an unknown value, only equality is estimated from statistics */
 		if (contain_var_clause(operand) ? !has_statistics(root, operand)
-										: get_oprrest(opno) != F_EQSEL &&
-											  !IsA(estimate_expression_value(root, operand), Const))
+										: get_oprrest(opno) != F_EQSEL && !IsA(operand, Const))
 			return true;
 	}
 	return false;

@@ -108,18 +108,6 @@ loses_join_order(PlannerInfo *root, const RelOptInfo *rel)
 	return false;
 }
 
-/* Returns true if the query is ordered by a distance for which the table has any vector index. */
-static bool
-is_searched(PlannerInfo *root, RelOptInfo *rel)
-{
-	ListCell *cell;
-
-	foreach (cell, rel->indexlist)
-		if (handler_owns_index(lfirst(cell)) && path_first_order(root, rel, lfirst(cell)) != NULL)
-			return true;
-	return false;
-}
-
 bool
 generic_plan_is_worse(PlannerInfo *root, RelOptInfo *rel)
 {
@@ -127,7 +115,7 @@ generic_plan_is_worse(PlannerInfo *root, RelOptInfo *rel)
 
 	if (root->glob->boundParams != NULL || root->query_pathkeys == NIL ||
 		(rel->baserestrictinfo == NIL && bms_membership(root->all_baserels) == BMS_SINGLETON) ||
-		!is_searched(root, rel))
+		!path_is_searched(root, rel))
 		return false;
 	foreach (cell, rel->baserestrictinfo)
 		if (loses_index(rel, (Node *) lfirst_node(RestrictInfo, cell)->clause))

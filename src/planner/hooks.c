@@ -27,6 +27,8 @@
 #include "planner/score/score_node.h"
 #include "planner/planner.h"
 #include "planner/rewrite/rewrite.h"
+#include "query/left_out.h"
+#include "query/plan_walker.h"
 #include "query/running_plan.h"
 #include "planner/shard/shard.h"
 #include "utils/guc.h"
@@ -48,12 +50,32 @@ static uint64 nsearchable = 0;
 /* True if generic_plan_is_worse() for a table of the statement that is being planned. */
 static bool needs_custom_plans = false;
 
+/*
+ * A PlanVisitor for a statement that was rewritten, and so may have been exact. Makes our scans
+ * ignore the user's limits. Sets *may_lose_rows if it finds a scan of pgvector's index.
+ */
+static void
+check_rewritten_scan(Plan **plan, void *may_lose_rows)
+{
+	const IndexScan *scan = (const IndexScan *) *plan;
+
+	if (!IsA(scan, IndexScan) || !expr_has_distance((Node *) scan->indexorderbyorig))
+		return;
+	if (handler_owns_oid(scan->indexid))
+		left_out_mark(linitial(scan->indexorderbyorig), LEFT_OUT_NO_LIMITS);
+	else
+		*(bool *) may_lose_rows = true;
+}
+
 static PlannedStmt *
 rewrite_and_plan(PLANNER_PARAMETERS)
 {
 	planner_hook_type plan = previous_planner ? previous_planner : standard_planner;
 	uint64 nsearchable_before = nsearchable;
 	PlannerGlobal *inlined;
+	Query *written;
+	bool is_rewritten;
+	bool may_lose_rows = false;
 	PlannedStmt *stmt;
 
 	if (!hnsw_rewrite)
@@ -61,10 +83,16 @@ rewrite_and_plan(PLANNER_PARAMETERS)
 	inlined = rewrite_inline_functions(parse);
 	if (inlined == NULL && !chain_in_query(parse))
 		return plan(PLANNER_ARGUMENTS(parse));
+	written = copyObject(parse);
 	rewrite_queries(parse, query_string, params);
+	is_rewritten = !equal(parse, written);
 	stmt = shard_plan(PLANNER_ARGUMENTS(parse), plan);
 	if (stmt == NULL)
 		stmt = plan(PLANNER_ARGUMENTS(parse));
+	if (is_rewritten)
+		plan_walk(stmt, check_rewritten_scan, &may_lose_rows);
+	if (may_lose_rows)
+		stmt = plan(PLANNER_ARGUMENTS(written));
 	if (inlined != NULL)
 	{
 		stmt->invalItems = list_concat(stmt->invalItems, inlined->invalItems);
@@ -103,11 +131,15 @@ set_rel_pathlist(PlannerInfo *root, RelOptInfo *rel, Index rti, RangeTblEntry *r
 			paths_add(root, rel);
 		}
 		filtered_paths_add(root, rel);
+		paths_test_predicates_first(root, rel);
 		adaptive_prefer_keys(root, rel);
 		adaptive_prefer_search(root, rel);
 		if (generic_plan_is_worse(root, rel))
 			needs_custom_plans = true;
 	}
+	if (this_library->follows_pgvector && root->query_pathkeys != NIL && rte->tablesample == NULL &&
+		!IS_DUMMY_REL(rel))
+		pgvector_choose_paths(root, rel);
 	if (enable_indexscan && hnsw_rewrite && rel->subroot != NULL && !IS_DUMMY_REL(rel))
 		score_add_to_subquery(root, rel);
 	path_use_foreign(root, rel);
@@ -168,9 +200,13 @@ describe_indexes(REL_INFO_PARAMETERS)
 			continue;
 		nsearchable++;
 		if (enable_indexscan && handler_is_outdated(root, index))
+		{
 			rel->indexlist = foreach_delete_current(rel->indexlist, cell);
-		else
-			key_index_describe(index);
+			continue;
+		}
+		key_index_describe(index);
+		if (this_library->follows_pgvector)
+			pgvector_hide_replaced(rel, index);
 	}
 	shard_describe_table(root, rel);
 	nsearchable += rel->fdwroutine != NULL && this_library->plans_foreign_tables;

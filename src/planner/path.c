@@ -27,6 +27,8 @@
  */
 #include "postgres.h"
 
+#include <float.h>
+
 #include "am/am.h"
 #include "catalog/pg_type.h"
 #include "index/column/catalog.h"
@@ -172,6 +174,9 @@ path_by_distance(PlannerInfo *root, RelOptInfo *rel, IndexOptInfo *info)
 
 	if (distance == NULL || !key_clauses(root, info, &clauses))
 		return NULL;
+	/* pgvector has no searches of arrays */
+	if (!type_is_array(exprType(linitial(distance->args))))
+		left_out_mark(distance, LEFT_OUT_NO_LIMITS);
 	return create_index_path(
 		root, info, clauses, list_make1(distance), list_make1_int(handler_vector_column(info)),
 		list_make1(linitial(root->query_pathkeys)), ForwardScanDirection, false, NULL, 1.0, false);
@@ -215,4 +220,34 @@ paths_add(PlannerInfo *root, RelOptInfo *rel)
 		if (path != NULL)
 			add_path(rel, (Path *) path);
 	}
+}
+
+bool
+path_is_searched(PlannerInfo *root, RelOptInfo *rel)
+{
+	ListCell *cell;
+
+	foreach (cell, root->query_pathkeys != NIL ? rel->indexlist : NIL)
+		if (handler_owns_index(lfirst(cell)) && path_first_order(root, rel, lfirst(cell)) != NULL)
+			return true;
+	return false;
+}
+
+void
+paths_test_predicates_first(PlannerInfo *root, RelOptInfo *rel)
+{
+	List *implied = NIL;
+	ListCell *index;
+	ListCell *cell;
+
+	foreach (index, rel->indexlist)
+		foreach (cell, lfirst_node(IndexOptInfo, index)->predOK ? rel->baserestrictinfo : NIL)
+			if (predicate_implied_by(list_make1(lfirst_node(RestrictInfo, cell)->clause),
+									 lfirst_node(IndexOptInfo, index)->indpred, false))
+				implied = list_append_unique_ptr(implied, lfirst(cell));
+	if (implied == NIL || !path_is_searched(root, rel))
+		return;
+	/* within each security level, PostgreSQL sorts the conditions by their cost */
+	foreach (cell, implied)
+		lfirst_node(RestrictInfo, cell)->eval_cost.per_tuple *= FLT_EPSILON;
 }

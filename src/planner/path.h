@@ -12,6 +12,16 @@
 /* Adds paths for this extension's indexes, in the order of the query, to a table's paths. */
 extern void paths_add(PlannerInfo *root, RelOptInfo *rel);
 
+/* Returns true if the query is ordered by a distance for which a table has any of our indexes. */
+extern bool path_is_searched(PlannerInfo *root, RelOptInfo *rel);
+
+/*
+ * Makes the scans of a searched table first test the conditions that the predicates of its partial
+ * indexes imply. A plan with such an index tests the others only for its rows, and they may raise
+ * errors for the rest.
+ */
+extern void paths_test_predicates_first(PlannerInfo *root, RelOptInfo *rel);
+
 /*
  * Returns a path for an index in the order of the query's first sort key, even if the planner has
  * made the same path. Returns NULL if the index does not have this order, or if its key columns are

@@ -5,9 +5,9 @@
  * all of them, path_use() decides:
  *
  *   - A query level with a LIMIT, or a cursor, takes the nearest rows and stops, so it may use the
- *     index. If fewer rows have a vector than the LIMIT asks for, the result is short. The
- *     documentation says so, and pgvector does the same. If the planner expects this, the scan
- *     adds the rows without a vector, or else the path is a last resort.
+ *     index. If fewer rows have a vector than the LIMIT asks for, a scan with a filter adds the
+ *     others. Without a filter the result is short, as with pgvector. If the planner expects a
+ *     short result, the path is a last resort.
  *   - For a level that sorts all its rows and does not stop, the path is a last resort. A sort is
  *     complete and cheaper.
  *   - Some steps look at more rows than the nearest ones: window functions that see later rows
@@ -113,8 +113,9 @@ windows_look_back(const Query *query)
 	return !expr_has_forward_window_function((Node *) query->targetList);
 }
 
-bool
-path_use_may_end_early(const IndexOptInfo *index, double rows)
+/* Returns true if the settings limit scans of an index with this number of rows. */
+static bool
+has_limits(const IndexOptInfo *index, double rows)
 {
 	/* the planner holds a lock */
 	Relation relation = index_open(index->indexoid, NoLock);
@@ -123,6 +124,13 @@ path_use_may_end_early(const IndexOptInfo *index, double rows)
 	index_close(relation, NoLock);
 	return settings.iterative_scan == ITERATIVE_SCAN_OFF || settings.max_scan_tuples < rows ||
 		   settings.reads_part;
+}
+
+bool
+path_use_may_end_early(const IndexPath *path)
+{
+	return !(left_out_marks(linitial(path->indexorderbys)) & LEFT_OUT_NO_LIMITS) &&
+		   has_limits(path->indexinfo, path->indexinfo->rel->tuples);
 }
 
 /* Returns true if a query level groups its rows. */
@@ -188,16 +196,17 @@ has_last_ties(const PlannerInfo *root, const IndexOptInfo *index)
 }
 
 /*
- * Returns true if a scan can add the rows without a vector after the others, and is worth that
- * because many more rows may pass than the planner expects.
+ * Returns true if a scan adds the rows without a vector after the others, and is worth that because
+ * many more rows may pass than the planner expects.
  */
 static bool
-may_add_nulls(PlannerInfo *root, const IndexOptInfo *index, OpExpr *distance)
+adds_unindexed_rows(PlannerInfo *root, const IndexPath *path)
 {
+	const IndexOptInfo *index = path->indexinfo;
+
 	return path_use_takes_few(root, index->rel) && index->rel->baserestrictinfo != NIL &&
-		   handler_vector_column(index) == 0 && index->indexkeys[0] > 0 && index->indpred == NIL &&
-		   !path_use_may_end_early(index, index->rel->tuples) &&
-		   unindexed_none(root, index, distance, false, true);
+		   handler_vector_column(index) == 0 && index->indpred == NIL &&
+		   path_may_read_rows(index) && !path_use_may_end_early(path);
 }
 
 PathUse
@@ -214,8 +223,7 @@ path_use(PlannerInfo *root, const IndexPath *path)
 	Assert(handler_owns_index(index));
 	if (!at_last && !for_nulls && !to_end)
 		return PATH_FREE;
-	if ((at_last &&
-		 (!handler_kind(index)->has_high_recall || path_use_may_end_early(index, INT_MAX))) ||
+	if ((at_last && (!handler_kind(index)->has_high_recall || has_limits(index, INT_MAX))) ||
 		!unindexed_none(root, index, distance, at_last || for_nulls, at_last))
 		return PATH_NEVER;
 	if (at_all ||
@@ -223,10 +231,7 @@ path_use(PlannerInfo *root, const IndexPath *path)
 		return PATH_LAST_RESORT;
 	if (!to_end || unindexed_none(root, index, distance, true, true))
 		return PATH_FREE;
-	if (!may_add_nulls(root, index, distance))
-		return PATH_LAST_RESORT;
-	left_out_mark(distance, LEFT_OUT_ADD_NULLS);
-	return PATH_FREE;
+	return adds_unindexed_rows(root, path) ? PATH_FREE : PATH_LAST_RESORT;
 }
 
 /* Returns true if the first key of an order is computed from a distance. */

@@ -24,8 +24,8 @@ extern PathUse path_use(PlannerInfo *root, const IndexPath *path);
 /* Returns true if a query level has a LIMIT that is small in relation to the rows of a table. */
 extern bool path_use_takes_few(const PlannerInfo *root, const RelOptInfo *table);
 
-/* Returns true if the settings may end a scan of an index with this number of rows early. */
-extern bool path_use_may_end_early(const IndexOptInfo *index, double rows);
+/* Returns true if the settings may end a scan before it has found all rows. */
+extern bool path_use_may_end_early(const IndexPath *path);
 
 /*
  * If the query level needs all rows, makes sure that no other server is asked to sort them by a

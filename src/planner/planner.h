@@ -21,6 +21,14 @@ extern void hooks_init(void);
  */
 extern void hooks_use_only(Oid index);
 
+/* pgvector_indexes.c */
+
+/* Keeps the planner from searching those of pgvector's indexes that one of ours replaces. */
+extern void pgvector_hide_replaced(const RelOptInfo *rel, const IndexOptInfo *own);
+
+/* Returns a table to pgvector's indexes if it needs them. Call it after our paths were added. */
+extern void pgvector_choose_paths(PlannerInfo *root, RelOptInfo *rel);
+
 /* unused_distance.c */
 
 /* Removes the computation of unused distances from a finished plan. */

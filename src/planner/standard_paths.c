@@ -30,8 +30,6 @@ standard_paths_recreate(PlannerInfo *root, RelOptInfo *rel)
 {
 	int workers = compute_parallel_worker(rel, rel->pages, -1, max_parallel_workers_per_gather);
 
-	/* joins would keep references to the old paths */
-	Assert(rel->cheapest_total_path == NULL);
 	rel->pathlist = NIL;
 	rel->partial_pathlist = NIL;
 	rel->ppilist = NIL; /* parameterized paths, whose row estimates are outdated */
@@ -40,4 +38,21 @@ standard_paths_recreate(PlannerInfo *root, RelOptInfo *rel)
 		add_partial_path(rel, create_seqscan_path(root, rel, NULL, workers));
 	create_index_paths(root, rel);
 	create_tidscan_paths(root, rel);
+}
+
+List *
+standard_paths_children(const PlannerInfo *root, const RelOptInfo *rel)
+{
+	List *children = NIL;
+	ListCell *cell;
+
+	foreach (cell, root->simple_rte_array[rel->relid]->inh ? root->append_rel_list : NIL)
+	{
+		const AppendRelInfo *append = lfirst_node(AppendRelInfo, cell);
+		RelOptInfo *child = root->simple_rel_array[append->child_relid];
+
+		if (append->parent_relid == rel->relid && child != NULL && !IS_DUMMY_REL(child))
+			children = lappend(children, child);
+	}
+	return children;
 }

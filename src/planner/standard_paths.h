@@ -20,4 +20,7 @@ extern List *standard_paths_of_indexes(PlannerInfo *root, const RelOptInfo *rel,
  */
 extern void standard_paths_recreate(PlannerInfo *root, RelOptInfo *rel);
 
+/* Returns the RelOptInfos of a table's children, except those that the planner has excluded. */
+extern List *standard_paths_children(const PlannerInfo *root, const RelOptInfo *rel);
+
 #endif /* HNSWC_STANDARD_PATHS_H */

@@ -157,6 +157,49 @@ expr_is_built_in(Node *stored)
 	return !find_user_code(stored, NULL);
 }
 
+static bool
+is_leaky_function(Oid function, void *unused)
+{
+	return !get_func_leakproof(function) && function != F_ARRAY_LENGTH && function != F_CARDINALITY;
+}
+
+static bool
+find_failure(Node *expr, void *results)
+{
+	if (expr == NULL)
+		return false;
+	switch (nodeTag(expr))
+	{
+		case T_Param:
+			return ((Param *) expr)->paramkind == PARAM_EXEC &&
+				   bms_is_member(((Param *) expr)->paramid, results);
+		case T_BooleanTest:
+		case T_BoolExpr:
+		case T_CoalesceExpr:
+		case T_Const:
+		case T_DistinctExpr:
+		case T_FuncExpr:
+		case T_List:
+		case T_NullIfExpr:
+		case T_NullTest:
+		case T_OpExpr:
+		case T_RelabelType:
+		case T_ScalarArrayOpExpr:
+		case T_SQLValueFunction:
+		case T_Var:
+			return check_functions_in_node(expr, is_leaky_function, NULL) ||
+				   expression_tree_walker(expr, find_failure, results);
+		default:
+			return true;
+	}
+}
+
+bool
+expr_may_fail(Node *expr, const Bitmapset *results)
+{
+	return find_failure(expr, (void *) results);
+}
+
 /*
  * Returns true if the result of a window function does not depend on rows after the current one and
  * its peers, or only on the next one.

@@ -26,6 +26,12 @@ extern bool expr_is_constant(Node *expr);
  */
 extern bool expr_is_built_in(Node *stored);
 /*
+ * Returns true unless evaluating an expression is known to raise no error. That is so if it has
+ * only columns, constants, parameters and leakproof functions. `results` has the numbers of the
+ * parameters that subqueries compute when they are first used; such parameters may fail.
+ */
+extern bool expr_may_fail(Node *expr, const Bitmapset *results);
+/*
  * Returns true if an expression has a window function that depends on later rows, such as ntile().
  */
 extern bool expr_has_forward_window_function(Node *expr);

@@ -24,11 +24,11 @@
 #define LEFT_OUT_NULLS_FIRST 0x04
 #define LEFT_OUT_ZEROS_FIRST 0x08
 #define LEFT_OUT_ANYWHERE 0x10
-/* Below a score node: kinds of rows that may exist, but cannot pass the table's conditions. */
+/* Kinds of rows that may exist, but cannot pass the table's conditions. */
 #define LEFT_OUT_NULLS_FAIL 0x20
 #define LEFT_OUT_ZEROS_FAIL 0x40
-/* The plan replaces a sort of few rows. So a scan that ends returns those without a vector, too. */
-#define LEFT_OUT_ADD_NULLS 0x80
+/* With pgvector the query would be exact, so pgvector's limits for scans do not apply. */
+#define LEFT_OUT_NO_LIMITS 0x80
 
 /* Returns the marks of the distance that a path or a scan orders by. */
 static inline int

@@ -14,6 +14,7 @@
 #include "nodes/extensible.h"
 #include "nodes/nodeFuncs.h"
 #include "query/expression.h"
+#include "query/left_out.h"
 #include "query/running_plan.h"
 #include "tcop/pquery.h"
 
@@ -181,13 +182,13 @@ running_nodes(IndexScanDesc scan, PlanState *filtered)
 {
 	ScanNodes found = look_up(scan, filtered);
 
-	if (found.node != NULL)
-		/*
-		 * a filtered scan has the distance as its first expression: see planner/filtered/filtered.h
-		 */
-		found.order = linitial_node(
-			OpExpr, filtered != NULL ? castNode(CustomScan, filtered->plan)->custom_exprs
-									 : castNode(IndexScan, found.node->plan)->indexorderbyorig);
+	if (found.node == NULL)
+		return found;
+	/* a filtered scan has the distance as its first expression: see planner/filtered/filtered.h */
+	found.order = linitial_node(
+		OpExpr, filtered != NULL ? castNode(CustomScan, filtered->plan)->custom_exprs
+								 : castNode(IndexScan, found.node->plan)->indexorderbyorig);
+	found.marks = left_out_marks(found.order);
 	return found;
 }
 

@@ -20,7 +20,6 @@ typedef enum ScanEnd
 	SCAN_END_UNKNOWN,      /* no scan has ended */
 	SCAN_END_ALL_ROWS,     /* all rows that pass the filter */
 	SCAN_END_INDEXED_ROWS, /* the same, except for nulls and zero vectors */
-	SCAN_END_EARLY,        /* a setting has ended a scan */
 } ScanEnd;
 
 /*
@@ -44,6 +43,7 @@ typedef struct ScanNodes
 {
 	PlanState *node;    /* an IndexScanState or a CustomScanState; NULL if it was not found */
 	OpExpr *order;      /* the distance that the node orders by, or NULL */
+	int marks;          /* of that distance: see left_out.h */
 	LimitState *limit;  /* the LIMIT that ends the scan, or NULL */
 	ScoreReader *score; /* the score node that ends the scan, or NULL */
 	bool is_direct;     /* each row is dropped or reaches `limit` before the next one is read */

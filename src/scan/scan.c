@@ -58,6 +58,7 @@ scan_create(IndexScanDesc desc, IndexState *state)
 	so->methods = state->shape.kind->scan;
 	so->search = so->methods->create(so);
 	so->exact = (CandidateSource){.advance = so->methods->add_all};
+	so->unordered = (CandidateSource){.advance = rows_add_unordered};
 	results_init(&so->results, so->scan_cxt, so->methods->read_duplicates, so);
 	MemoryContextSwitchTo(old);
 	return so;
@@ -163,7 +164,7 @@ scan_start(VectorScan *so)
 	output_init(&so->output, so->scan_cxt, scan_memory(so));
 	so->cutoff_dist = NAN;
 	so->cut_off = false;
-	so->exact.target = PG_UINT64_MAX;
+	so->exact.target = so->unordered.target = PG_UINT64_MAX;
 	so->nrows = Max(count_rows(so), 1);
 	if (so->quals != NULL)
 		included_quals_start(so->quals);
@@ -177,15 +178,14 @@ scan_start(VectorScan *so)
 	so->counters.has_query = query->given;
 	query->value = NULL;
 	so->order = start_order(so);
-	if (is_index_scan ? so->cutoff != NULL && so->nodes.limit == NULL : so->filter != NULL)
+	/* a bitmap, a score node, and a query for all rows within a distance have their own limits */
+	if ((so->nodes.marks & LEFT_OUT_NO_LIMITS) || (!is_index_scan && so->filter != NULL) ||
+		so->nodes.score != NULL || (so->cutoff != NULL && so->nodes.limit == NULL))
 	{
-		/*
-		 * A filtered scan ends after the rows of its bitmap, and a query for all rows within a
-		 * distance ends there, so they need no other limit.
-		 */
 		if (so->settings.iterative_scan == ITERATIVE_SCAN_OFF)
 			so->settings.iterative_scan = ITERATIVE_SCAN_STRICT;
 		so->settings.max_scan_tuples = INT_MAX;
+		so->settings.reads_part = false;
 	}
 	if (is_index_scan)
 		so->filter =
@@ -209,6 +209,7 @@ scan_reset(VectorScan *so)
 	so->counters.index = InvalidOid;
 	reset_source(so->search);
 	reset_source(&so->exact);
+	reset_source(&so->unordered);
 	MemoryContextReset(so->scan_cxt);
 }
 
@@ -343,10 +344,9 @@ finish_by_table(VectorScan *so, const ScanResult *nearest)
 	/* sources that return rows in exact order keep no list of them */
 	double after = so->source != so->search ? so->results.last_dist : -INFINITY;
 
-	if ((code_can_estimate(nearest->dist) && !scan_table_is_cheaper(so)) ||
+	if ((code_can_estimate(nearest->dist) && !scan_table_is_cheaper(so)) || !so->query.given ||
 		nearest->dist <= after || !rows_may_read_table(so))
 		return false;
-	Assert(so->query.given);
 	queue_reset(&so->queue);
 	results_leave_out_returned(&so->results);
 	read_table(so, after, 0);
@@ -359,8 +359,9 @@ next_row(VectorScan *so)
 {
 	const ItemPointerData *tid;
 
-	/* a row from the search may be found again by the exact source */
-	while ((tid = results_next_row(&so->results, so->source == so->search)) == NULL)
+	/* a row may be found again by a source that replaces the present one */
+	while ((tid = results_next_row(&so->results, so->source == so->search || !so->query.given)) ==
+		   NULL)
 	{
 		ScanResult *nearest = so->source != NULL ? find_result(so) : NULL;
 
@@ -386,22 +387,33 @@ next_row(VectorScan *so)
 	return tid;
 }
 
-/* Returns which rows a scan has found, after its search has ended. */
-static ScanEnd
-kind_of_end(const VectorScan *so)
+/* Returns the kinds of rows that the index has left out: LEFT_OUT_NO_NULL and LEFT_OUT_NO_ZERO. */
+static int
+unindexed_kinds(const VectorScan *so)
 {
-	const ScanSettings *settings = &so->settings;
-	int marks = left_out_marks(so->nodes.order);
+	return (so->state->flags & META_NO_NULL ? 0 : LEFT_OUT_NO_NULL) |
+		   (so->state->flags & META_NO_ZERO ? 0 : LEFT_OUT_NO_ZERO);
+}
 
-	/* invariant 2; the settings limit only the search */
-	if (!so->cut_off && so->source == so->search &&
-		(settings->iterative_scan == ITERATIVE_SCAN_OFF ||
-		 so->counters.nodes >= settings->max_scan_tuples || settings->reads_part))
-		return SCAN_END_EARLY;
-	return ((so->state->flags & META_NO_NULL) || (marks & LEFT_OUT_NULLS_FAIL)) &&
-				   ((so->state->flags & META_NO_ZERO) || (marks & LEFT_OUT_ZEROS_FAIL))
-			   ? SCAN_END_ALL_ROWS
-			   : SCAN_END_INDEXED_ROWS;
+/* Returns those of these kinds that may pass the filter. */
+static int
+missing_kinds(const VectorScan *so)
+{
+	return unindexed_kinds(so) & (so->nodes.marks & LEFT_OUT_NULLS_FAIL ? ~LEFT_OUT_NO_NULL : ~0) &
+		   (so->nodes.marks & LEFT_OUT_ZEROS_FAIL ? ~LEFT_OUT_NO_ZERO : ~0);
+}
+
+/* Handles the rows without a vector, after a scan has found all others. */
+static void
+finish_rows(VectorScan *so)
+{
+	int missing = missing_kinds(so);
+
+	if (so->nodes.score != NULL)
+		so->nodes.score->end =
+			Max(so->nodes.score->end, missing != 0 ? SCAN_END_INDEXED_ROWS : SCAN_END_ALL_ROWS);
+	else if (missing != 0 && so->cutoff == NULL)
+		rows_add_unindexed(so, missing);
 }
 
 /*
@@ -422,8 +434,8 @@ collect_rows(VectorScan *so, double wanted, double page)
 		/* a query for an earlier page would have returned the farther row already */
 		bool late = n >= page && dist < farthest;
 
-		if (tid == NULL && so->nodes.score != NULL)
-			so->nodes.score->end = Max(so->nodes.score->end, kind_of_end(so));
+		if (tid == NULL)
+			finish_rows(so);
 		order->ended = tid == NULL || (so->nodes.score != NULL && --so->nodes.score->budget < 0);
 		if (order->ended)
 			return;
@@ -439,30 +451,19 @@ collect_rows(VectorScan *so, double wanted, double page)
 	}
 }
 
-/*
- * Returns the kinds of rows that the index has left out, although the plan assumes there are none.
- */
-static int
-unexpected_rows(const VectorScan *so)
-{
-	int kinds = (so->state->flags & META_NO_NULL ? 0 : LEFT_OUT_NO_NULL) |
-				(so->state->flags & META_NO_ZERO ? 0 : LEFT_OUT_NO_ZERO);
-
-	return so->nodes.order != NULL ? left_out_marks(so->nodes.order) & kinds : 0;
-}
-
 /* Fills the output with the rows that the query is known to need, or else with a single one. */
 static void
 fill_output(VectorScan *so)
 {
 	bool is_first = so->source == NULL;
+	int unexpected = so->nodes.marks & unindexed_kinds(so); /* the plan assumes there are none */
 
 	output_reset(&so->output);
-	if (is_first && unexpected_rows(so) != 0)
+	if (is_first && unexpected != 0)
 	{
 		/* the next statement gets a new plan, even if its transaction has locked the table */
 		AcceptInvalidationMessages();
-		read_table(so, -INFINITY, unexpected_rows(so));
+		read_table(so, -INFINITY, unexpected);
 		so->order.ended = true;
 	}
 	else if (so->settings.iterative_scan == ITERATIVE_SCAN_RELAXED || !so->query.given)
@@ -474,10 +475,6 @@ fill_output(VectorScan *so)
 		collect_rows(so, Max(running_fetched_rows(), (double) so->order.nreturned), ALL_ROWS);
 	else
 		collect_rows(so, 1, 1);
-	if (so->order.ended && so->nodes.order != NULL && so->nodes.score == NULL &&
-		(left_out_marks(so->nodes.order) & (LEFT_OUT_ADD_NULLS | LEFT_OUT_NO_NULL)) ==
-			LEFT_OUT_ADD_NULLS)
-		rows_add_nulls(so);
 	rows_close_toast(so);
 	output_sort(&so->output);
 }

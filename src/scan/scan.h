@@ -160,8 +160,9 @@ struct VectorScan
 	double nrows;  /* estimated number of rows of the scan's keys, or of the index; at least 1 */
 	bool is_empty; /* the index has none of the scan's keys */
 	CandidateSource *search;
-	CandidateSource exact;   /* see ScanMethods.add_all */
-	CandidateSource *source; /* the present one; NULL before the first row */
+	CandidateSource exact;     /* see ScanMethods.add_all */
+	CandidateSource unordered; /* reads the set, if there is no query vector */
+	CandidateSource *source;   /* the present one; NULL before the first row */
 	CandidateQueue queue;
 	ScanResults results;
 	ScanOrder order;

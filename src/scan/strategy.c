@@ -264,13 +264,15 @@ next_source(VectorScan *so)
 {
 	if (so->is_empty || so->cut_off || (so->nodes.score != NULL && so->nodes.score->budget < 0))
 		return NULL;
-	if (!so->query.given)
-		return so->search->finds_all ? so->search : &so->exact;
 	/* the exact source has all rows that the scan may return */
-	if (so->source == &so->exact)
+	if (so->source == &so->exact && so->query.given)
 		return so->source;
 	if (so->filter != NULL && so->results.set == NULL)
 		collect_set(so);
+	if (!so->query.given && so->results.set != NULL)
+		return &so->unordered;
+	if (!so->query.given)
+		return so->search->finds_all ? so->search : &so->exact;
 	if (so->results.set != NULL && !so->results.set_was_tested)
 		narrow_set(so);
 	if (ranking_is_cheaper(so))

@@ -51,6 +51,7 @@ struct TableReader
 	bool tests_filter;         /* the filter may be evaluated twice for a row */
 	Buffer map_buffer;         /* pinned page of the visibility map */
 	ExprContext *node_context; /* for conditions of the plan node; NULL until it is needed */
+	RowCursor unordered;       /* position of rows_add_unordered() in the set */
 	/* The other fields are set by prepare_expressions(), which most scans do not need. */
 	EState *estate;
 	/*
@@ -697,7 +698,7 @@ table_can_be_read(const VectorScan *so)
 bool
 rows_may_read_table(const VectorScan *so)
 {
-	return so->query.given && so->settings.iterative_scan != ITERATIVE_SCAN_OFF &&
+	return so->settings.iterative_scan != ITERATIVE_SCAN_OFF &&
 		   so->settings.max_scan_tuples >=
 			   Max(so->desc->heapRelation->rd_rel->reltuples, so->nrows) &&
 		   !so->settings.reads_part && table_can_be_read(so);
@@ -717,7 +718,7 @@ raise_outdated_plan(const VectorScan *so)
 void
 rows_sort_table(VectorScan *so, double after, int left_out)
 {
-	int marks = left_out_marks(so->nodes.order);
+	int marks = so->nodes.marks;
 	PassingCursor cursor = {0};
 	ItemPointerData tid;
 	RowVerdict verdict;
@@ -745,17 +746,24 @@ rows_sort_table(VectorScan *so, double after, int left_out)
 	}
 }
 
-/* Adds the row in the reader's slot to the output, if it has no vector and passes. */
+/* Adds the row in the reader's slot to the output, if it is of one of these kinds and passes. */
 static void
-add_if_null(VectorScan *so, RowOrigin origin, const ItemPointerData *tid)
+add_if_unindexed(VectorScan *so, const ItemPointerData *tid, int kinds)
 {
-	if (slot_attisnull(so->table->slot, so->desc->indexRelation->rd_index->indkey.values[0]) &&
-		examine_row(so, origin, NULL) == ROW_PASSES)
-		output_add(&so->output, tid, INFINITY, false);
+	Relation index = so->desc->indexRelation;
+	AttrNumber column = index->rd_index->indkey.values[element_column(index)];
+	RowVerdict verdict;
+	double dist;
+
+	if (column > 0 && kinds == LEFT_OUT_NO_NULL && !slot_attisnull(so->table->slot, column))
+		return;
+	verdict = examine_row(so, FROM_TABLE, &dist);
+	if (verdict == ROW_IS_NULL || verdict == ROW_IS_ZERO)
+		output_add(&so->output, tid, verdict == ROW_IS_NULL ? INFINITY : DBL_MAX, false);
 }
 
 void
-rows_add_nulls(VectorScan *so)
+rows_add_unindexed(VectorScan *so, int kinds)
 {
 	ItemPointerData tid;
 
@@ -763,12 +771,27 @@ rows_add_nulls(VectorScan *so)
 	{
 		for (RowCursor cursor = {0}; rowset_read(so->results.set, &cursor, &tid, 1) > 0;)
 			if (fetch_row(so, (RowPlace){NODE_NONE}, &tid))
-				add_if_null(so, FROM_SET, &tid);
+				add_if_unindexed(so, &tid, kinds);
 		ExecClearTuple(so->table->slot);
 	}
-	else if (table_can_be_read(so))
+	/* the scan has read its whole index, so the table is not much more */
+	else if (so->state->shape.nkeys == 0 && rows_may_read_table(so) &&
+			 (so->filter != NULL || so->nodes.node->qual != NULL))
 		for (TableCursor cursor = {0}; internals_next_row(so, &cursor, so->table->slot, &tid);)
-			add_if_null(so, FROM_TABLE, &tid);
+			add_if_unindexed(so, &tid, kinds);
+}
+
+bool
+rows_add_unordered(CandidateSource *source, VectorScan *so)
+{
+	ItemPointerData tid;
+
+	if (!source->started)
+		so->table->unordered = (RowCursor){0};
+	if (rowset_read(so->results.set, &so->table->unordered, &tid, 1) == 0)
+		return false;
+	rerank_row(so, FROM_SET, NODE_NONE, (RowPlace){NODE_NONE}, &tid);
+	return true;
 }
 
 /* RowFilter.collect: reads the table. */

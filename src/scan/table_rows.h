@@ -31,8 +31,13 @@ extern bool rows_may_read_table(const VectorScan *so);
  * the order is not known.
  */
 extern void rows_sort_table(VectorScan *so, double after, int left_out);
-/* Adds the rows that pass but have no vector to the output. The vector is a column of the table. */
-extern void rows_add_nulls(VectorScan *so);
+/*
+ * If the scan has a filter, adds the rows to the output that pass it but are not in the index.
+ * `kinds` is like `left_out` above.
+ */
+extern void rows_add_unindexed(VectorScan *so, int kinds);
+/* CandidateSource.advance for a scan without a query vector: adds the next row of results.set. */
+extern bool rows_add_unordered(CandidateSource *source, VectorScan *so);
 /*
  * Tests the rows of results.set in physical order, and returns those that pass. Gives up and
  * returns NULL as soon as it expects more than `most` of them.

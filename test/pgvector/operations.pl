@@ -132,6 +132,8 @@ sql(q{CREATE EXTENSION hnswc_pgvector CASCADE; CREATE TABLE other (v vector(2));
 foreach my $guide (qw(MONITORING UPGRADING))
 {
 	my $statements = join '', slurp_file("$root/docs/$guide.md") =~ /^ *```sql\n(.*?)^ *```/gms;
+	$statements =~ s/CREATE EXTENSION hnswc;//;
+	$statements =~ s/method => 'ivfflat'/method => 'hnswc_ivf'/;
 	unlike(messages($statements =~ s/EXTENSION hnswc\b/$&_pgvector/gr, 'guides'),
 		qr/ERROR/, "the statements of $guide.md run");
 }

@@ -159,7 +159,7 @@ CREATE INDEX t_numeric ON t ((owner::numeric));
 ALTER TABLE t ENABLE ROW LEVEL SECURITY;
 CREATE POLICY visible ON t USING (kind > 0);
 SET ROLE pg_read_all_data;
-SELECT filter, steps_of(format($$SELECT id FROM t WHERE (SELECT false) OR %s
+SELECT filter, steps_of(format($$SELECT id FROM t WHERE current_user = 'admin' OR %s
 	ORDER BY v <-> '[1,1]' LIMIT 1$$, filter))
 FROM unnest(ARRAY['owner = 7', 'owner::numeric = 7']) filter;
 RESET ROLE;

@@ -54,8 +54,15 @@ extern bool filtered_gives_keys(const PlannerInfo *root, const RelOptInfo *table
  * Returns a condition that a restriction of a table implies if *guard is true, or NULL. The guard
  * has no columns. An index may evaluate the condition for any row.
  */
-extern Expr *filtered_optional_condition(const RelOptInfo *rel, const RestrictInfo *restriction,
-										 Expr **guard);
+extern Expr *filtered_optional_condition(const PlannerInfo *root, const RelOptInfo *rel,
+										 const RestrictInfo *restriction, Expr **guard);
+
+/*
+ * Returns the RestrictInfos of a table in which OR guards a value that may raise an error. A bitmap
+ * evaluates all values. So it may use these only if PostgreSQL has chosen a bitmap itself, and then
+ * the result is NIL.
+ */
+extern List *filtered_guarded_conditions(const PlannerInfo *root, const RelOptInfo *rel);
 
 /*
  * Sets the costs of a filtered scan (cost.c). `plain` is a path for the same index without the

@@ -8,6 +8,9 @@
  *
  * No index supports these forms. But a guard has the same value for all rows. If it is true when
  * a scan starts, all rows that pass are in the bitmap of the condition.
+ *
+ * The planner evaluates the condition's values for its estimate, and the scan evaluates the guard,
+ * although the query might skip both. So neither may be able to raise an error.
  */
 #include "postgres.h"
 
@@ -91,8 +94,32 @@ from_coalesce(OpExpr *clause, Expr **guard)
 	return NULL;
 }
 
+/* Returns true if a part of an expression that does not depend on the row may raise an error. */
+static bool
+has_failing_value(Node *expr, void *results)
+{
+	return contain_var_clause(expr) ? expression_tree_walker(expr, has_failing_value, results)
+									: expr_may_fail(expr, results);
+}
+
+/* Returns the numbers of the parameters that subqueries of a query and its outer ones compute. */
+static Bitmapset *
+subquery_results(const PlannerInfo *root)
+{
+	Bitmapset *results = NULL;
+	ListCell *plan;
+	ListCell *param;
+
+	for (; root != NULL; root = root->parent_root)
+		foreach (plan, root->init_plans)
+			foreach (param, lfirst_node(SubPlan, plan)->setParam)
+				results = bms_add_member(results, lfirst_int(param));
+	return results;
+}
+
 Expr *
-filtered_optional_condition(const RelOptInfo *rel, const RestrictInfo *restriction, Expr **guard)
+filtered_optional_condition(const PlannerInfo *root, const RelOptInfo *rel,
+							const RestrictInfo *restriction, Expr **guard)
 {
 	Expr *clause = restriction->clause;
 	Expr *condition = NULL;
@@ -103,9 +130,31 @@ filtered_optional_condition(const RelOptInfo *rel, const RestrictInfo *restricti
 		condition = from_case((CaseExpr *) clause, guard);
 	else if (IsA(clause, OpExpr))
 		condition = from_coalesce((OpExpr *) clause, guard);
+	if (condition == NULL ||
+		has_failing_value((Node *) list_make2(*guard, condition), subquery_results(root)))
+		return NULL;
 	/* an index evaluates the condition before all policies */
 	if (restriction->security_level > rel->baserestrict_min_security &&
 		contain_leaked_vars((Node *) condition))
 		return NULL;
 	return condition;
+}
+
+List *
+filtered_guarded_conditions(const PlannerInfo *root, const RelOptInfo *rel)
+{
+	List *guarded = NIL;
+	ListCell *cell;
+
+	foreach (cell, rel->pathlist)
+		if (IsA(lfirst(cell), BitmapHeapPath) && ((Path *) lfirst(cell))->param_info == NULL)
+			return NIL;
+	foreach (cell, rel->baserestrictinfo)
+	{
+		Node *clause = (Node *) lfirst_node(RestrictInfo, cell)->clause;
+
+		if (is_orclause(clause) && has_failing_value(clause, subquery_results(root)))
+			guarded = lappend(guarded, lfirst(cell));
+	}
+	return guarded;
 }

@@ -135,13 +135,12 @@ btree_clauses(const BitmapChoice *bitmap)
 
 /*
  * If a bitmap is a btree, returns btrees for the conditions that it leaves. One of them may have
- * far fewer rows, whatever the planner expects.
+ * far fewer rows, whatever the planner expects. The RestrictInfos of `used` are left out.
  */
 static List *
-other_btrees(PlannerInfo *root, const RelOptInfo *rel, BitmapChoice *bitmap)
+other_btrees(PlannerInfo *root, const RelOptInfo *rel, BitmapChoice *bitmap, List *used)
 {
 	List *others = NIL;
-	List *used = NIL;
 	ListCell *cell;
 
 	while (btree_clauses(bitmap) != NIL &&
@@ -160,15 +159,17 @@ other_btrees(PlannerInfo *root, const RelOptInfo *rel, BitmapChoice *bitmap)
 static List *
 find_bitmaps(PlannerInfo *root, const RelOptInfo *rel)
 {
-	BitmapChoice *always = find_bitmap(root, rel, NULL, NIL);
+	List *guarded = filtered_guarded_conditions(root, rel);
+	BitmapChoice *always = find_bitmap(root, rel, NULL, guarded);
 	List *bitmaps = always != NULL ? list_make1(always) : NIL;
 	ListCell *cell;
 
 	foreach (cell, rel->baserestrictinfo)
 	{
 		Expr *guard = NULL;
-		Expr *condition = filtered_optional_condition(rel, lfirst(cell), &guard);
-		BitmapChoice *bitmap = condition != NULL ? find_bitmap(root, rel, condition, NIL) : NULL;
+		Expr *condition = filtered_optional_condition(root, rel, lfirst(cell), &guard);
+		BitmapChoice *bitmap =
+			condition != NULL ? find_bitmap(root, rel, condition, guarded) : NULL;
 
 		if (bitmap != NULL && (always == NULL || bitmap->selectivity < always->selectivity))
 		{
@@ -177,7 +178,7 @@ find_bitmaps(PlannerInfo *root, const RelOptInfo *rel)
 		}
 	}
 	list_sort(bitmaps, compare_selectivities);
-	return list_concat(bitmaps, other_btrees(root, rel, always));
+	return list_concat(bitmaps, other_btrees(root, rel, always, guarded));
 }
 
 /*
@@ -230,19 +231,25 @@ filtered_plan(PlannerInfo *root, RelOptInfo *rel, struct CustomPath *path, List 
 {
 	CustomScan *scan = makeNode(CustomScan);
 	List *guards = lthird(path->custom_private);
+	int usual = list_length(guards); /* position of the first bitmap without a guard */
 	List *conditions = NIL;
 	ListCell *cell;
 
 	scan->scan.plan.targetlist = tlist;
 	scan->scan.scanrelid = rel->relid;
 	scan->flags = path->flags;
-	if (guards != NIL || list_length(plans) > 1)
-		scan->scan.plan.qual = extract_actual_clauses(clauses, false);
-	else
+	scan->scan.plan.qual = extract_actual_clauses(clauses, false);
+	/* the conditions of PostgreSQL's own bitmap come first, because they may guard the others */
+	if (usual < list_length(plans))
 	{
-		scan->scan.plan.qual = bitmap_plan(linitial(plans))->scan.plan.qual;
+		scan->scan.plan.qual = bitmap_plan(list_nth(plans, usual))->scan.plan.qual;
 		conditions =
-			bitmap_conditions(linitial_node(BitmapHeapPath, path->custom_paths)->bitmapqual);
+			bitmap_conditions(list_nth_node(BitmapHeapPath, path->custom_paths, usual)->bitmapqual);
+	}
+	if (list_length(plans) > 1)
+	{
+		scan->scan.plan.qual = list_concat(conditions, scan->scan.plan.qual);
+		conditions = NIL;
 	}
 	foreach (cell, plans)
 		scan->custom_plans = lappend(scan->custom_plans, outerPlan(bitmap_plan(lfirst(cell))));

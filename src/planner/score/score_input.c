@@ -102,6 +102,7 @@ add_table_paths(InputPlanning *planning, RelOptInfo *rel)
 		return false;
 	paths_add(root, rel);
 	filtered_paths_add(root, rel);
+	paths_test_predicates_first(root, rel);
 	adaptive_prefer_keys(root, rel);
 	foreach (cell, rel->pathlist)
 	{
@@ -110,8 +111,6 @@ add_table_paths(InputPlanning *planning, RelOptInfo *rel)
 			!unindexed_none(root, index, distance, marks & LEFT_OUT_NO_NULL,
 							marks & LEFT_OUT_NO_ZERO))
 			rel->pathlist = foreach_delete_current(rel->pathlist, cell);
-		else
-			unindexed_mark_excluded(root, rel, distance);
 	}
 	if (rel->pathlist != NIL)
 	{

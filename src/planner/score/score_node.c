@@ -312,7 +312,7 @@ read_row(ScoreState *node)
 	{
 		node->has_ended = true;
 		node->bound = score_bound_unindexed(node->score);
-		return node->reader.end == SCAN_END_ALL_ROWS || node->reader.end == SCAN_END_INDEXED_ROWS;
+		return node->reader.end != SCAN_END_UNKNOWN;
 	}
 	node->total_read++;
 	value = slot_getattr(slot, SCORE_DISTANCE_COLUMN, &isnull);

@@ -99,6 +99,10 @@ SELECT hnsw_calibrate('their_graph');
 SELECT hnsw_prewarm('their_lists');
 SELECT hnsw_estimate(10000, 128, method => 'hnsw');
 
+-- If ours cannot serve a query, that keeps pgvector's index.
+INSERT INTO items (id) VALUES (0);
+SELECT indexes ~ '^their' FROM search('v <=> q()', 'WHERE v <=> q() < 0.3 OR kind = 1 ORDER BY 1');
+
 DROP INDEX graph, their_lists;
 SELECT indexes FROM search('v <=> q()');
 DROP FUNCTION test_vector CASCADE;

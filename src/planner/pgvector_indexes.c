@@ -1,0 +1,173 @@
+/*
+ * pgvector_indexes.c: chooses between pgvector's indexes and ours, in a database that has both.
+ *
+ * Their costs cannot be compared, because pgvector's scans have another recall and may end before
+ * the LIMIT. So ours replaces an index for the same vector, distance and rows. But no query may get
+ * slower by that, or begin to use another index of pgvector. A table keeps the paths that it would
+ * have without our indexes if ours cannot serve the query, or if only some of its partitions would
+ * be searched by ours and others by pgvector's.
+ */
+#include "postgres.h"
+
+#include "am/am.h"
+#include "commands/defrem.h"
+#include "index/column/element.h"
+#include "optimizer/pathnode.h"
+#include "optimizer/paths.h"
+#include "planner/cost.h"
+#include "planner/filtered/filtered.h"
+#include "planner/planner.h"
+#include "planner/standard_paths.h"
+#include "utils/lsyscache.h"
+
+static bool
+is_of_pgvector(const IndexOptInfo *index)
+{
+	return !index->amhasgetbitmap && !handler_owns_index(index) &&
+		   (index->relam == get_am_oid("hnsw", true) ||
+			index->relam == get_am_oid("ivfflat", true));
+}
+
+/* Returns the distance operator of an index's first column, if that is a vector. */
+static Oid
+first_operator(const IndexOptInfo *index)
+{
+	return get_opfamily_member(index->opfamily[0], index->opcintype[0], index->opcintype[0],
+							   HNSWC_DISTANCE_STRATEGY);
+}
+
+void
+pgvector_hide_replaced(const RelOptInfo *rel, const IndexOptInfo *own)
+{
+	ListCell *cell;
+
+	foreach (cell, rel->indexlist)
+	{
+		IndexOptInfo *index = lfirst_node(IndexOptInfo, cell);
+
+		if (is_of_pgvector(index) && equal(own->indpred, index->indpred) &&
+			equal(linitial(own->indextlist), linitial(index->indextlist)) &&
+			first_operator(own) == first_operator(index))
+			index->amcanorderbyop = false;
+	}
+}
+
+/* Returns the indexes that a table would have without ours. None of them is hidden. */
+static List *
+other_indexes(const RelOptInfo *rel)
+{
+	List *indexes = NIL;
+	ListCell *cell;
+
+	foreach (cell, rel->indexlist)
+		if (!handler_owns_index(lfirst(cell)))
+		{
+			IndexOptInfo *copy = makeNode(IndexOptInfo);
+
+			*copy = *lfirst_node(IndexOptInfo, cell);
+			copy->amcanorderbyop |= is_of_pgvector(copy);
+			indexes = lappend(indexes, copy);
+		}
+	return indexes;
+}
+
+/* Returns the first of some paths that searches an index of pgvector, or NULL. */
+static Path *
+their_search(const List *paths)
+{
+	ListCell *cell;
+
+	foreach (cell, paths)
+		if (IsA(lfirst(cell), IndexPath) && lfirst_node(IndexPath, cell)->indexorderbys != NIL &&
+			is_of_pgvector(lfirst_node(IndexPath, cell)->indexinfo))
+			return lfirst(cell);
+	return NULL;
+}
+
+/* Returns the first of some paths that searches an index of ours and is no last resort, or NULL. */
+static Path *
+our_search(const List *paths)
+{
+	OpExpr *distance;
+	ListCell *cell;
+
+	foreach (cell, paths)
+		if (filtered_path_index(lfirst(cell), &distance) != NULL &&
+			((Path *) lfirst(cell))->startup_cost < LAST_RESORT_COST)
+			return lfirst(cell);
+	return NULL;
+}
+
+/* Returns true if `find` finds a search among the paths of a table or of one of its descendants. */
+static bool
+has_search(const PlannerInfo *root, const RelOptInfo *rel, Path *(*find)(const List *) )
+{
+	ListCell *cell;
+
+	foreach (cell, standard_paths_children(root, rel))
+		if (has_search(root, lfirst(cell), find))
+			return true;
+	return find(rel->pathlist) != NULL;
+}
+
+/* Gives a table and its descendants the paths that they would have without our indexes. */
+static void
+withdraw_searches(PlannerInfo *root, RelOptInfo *rel)
+{
+	List *children = standard_paths_children(root, rel);
+	List *indexes = rel->indexlist;
+	ListCell *cell;
+
+	foreach (cell, children)
+	{
+		withdraw_searches(root, lfirst(cell));
+		set_cheapest(lfirst(cell));
+	}
+	if (children != NIL)
+	{
+		rel->pathlist = rel->partial_pathlist = NIL;
+		add_paths_to_append_rel(root, rel, children);
+	}
+	else if (our_search(rel->pathlist) != NULL)
+	{
+		rel->indexlist = other_indexes(rel);
+		standard_paths_recreate(root, rel);
+		rel->indexlist = indexes;
+	}
+}
+
+/* Returns the search of a hidden index in the order of the query, or NULL. */
+static Path *
+hidden_search(PlannerInfo *root, const RelOptInfo *rel)
+{
+	ListCell *cell;
+
+	foreach (cell, rel->indexlist)
+		if (!lfirst_node(IndexOptInfo, cell)->amcanorderbyop && is_of_pgvector(lfirst(cell)))
+			return their_search(standard_paths_of_indexes(root, rel, other_indexes(rel)));
+	return NULL;
+}
+
+void
+pgvector_choose_paths(PlannerInfo *root, RelOptInfo *rel)
+{
+	Path *ours = our_search(rel->pathlist);
+	Path *theirs;
+
+	if (root->simple_rte_array[rel->relid]->inh && has_search(root, rel, our_search) &&
+		has_search(root, rel, their_search))
+		withdraw_searches(root, rel);
+	if (ours != NULL && !(IsA(ours, IndexPath) && path_use_may_end_early((IndexPath *) ours)))
+		return;
+	theirs = hidden_search(root, rel);
+	if (theirs == NULL)
+		return;
+	/* a scan that the user's limits may end is chosen only where pgvector's would be */
+	if (ours != NULL)
+	{
+		ours->startup_cost = theirs->startup_cost;
+		ours->total_cost = theirs->total_cost;
+		rel->pathlist = list_delete_ptr(rel->pathlist, ours);
+	}
+	add_path(rel, ours != NULL ? ours : theirs);
+}
