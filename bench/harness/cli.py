@@ -55,6 +55,8 @@ def add_measurement(commands, name, function, text, libraries=False, sides=("hns
     option("--type", choices=("vector", "halfvec", "int8vec"), default="vector")
     option("--metric", choices=("l2", "cosine", "ip"), help="default: that of the set")
     option("--queries", type=COUNT, default=1000, help="maximum number (default: %(default)s)")
+    option("--questions", action="store_true",
+           help=f"with {standard.MINILM}: the queries are questions, which are unlike the rows")
     option("-k", type=COUNT, default=10, help="LIMIT of the searches (default: %(default)s)")
     return parser
 

@@ -4,7 +4,7 @@ A search reuses the indexes that the build before it leaves.
 """
 
 SIFT, FASHION, IMAGENET = "sift-200k-128", "fashion-mnist-784", "imagenet-1280"
-NOTES, DEBIAN = "notes-384", "debian-384"
+NOTES, DEBIAN, MINILM = "notes-384", "debian-384", "minilm-384"
 SHORT = "--rounds 7 --seconds 0.1"
 FILTERED = f"{SHORT} --queries 200 --recall 0.95"
 ALL_INDEXES = "hnswc hnswc,ivfflat pgvector"

@@ -12,9 +12,9 @@ from typing import NamedTuple
 import h5py
 import numpy as np
 
-from . import mixture
+from . import minilm, mixture
 from .common import Failure, cache, debian_package, digest, progress, scratch
-from .standard import FASHION
+from .standard import FASHION, MINILM
 
 COSINE_SETS = ("bible-1024", "debian-384", "imagenet-1280", "notes-384")
 HDF5_METRICS = {"euclidean": "l2", "angular": "cosine", "dot": "ip"}
@@ -186,8 +186,12 @@ def fashion_mnist(part):
         return np.frombuffer(file.read(), np.uint8, offset=16).reshape(-1, 784).astype(np.float32)
 
 
-def read_set(path):
+def read_set(path, args):
     """Returns the rows, the queries, the metric or None, and the columns of rows and queries."""
+    if path.name == MINILM:
+        return *minilm.read(args.rows, args.questions), "cosine", {}, {}
+    if args.questions:
+        raise Failure(f"only {MINILM} has questions")
     if path.name == FASHION:
         return fashion_mnist("train"), fashion_mnist("t10k"), "l2", {}, {}
     if path.is_file():
@@ -202,10 +206,10 @@ def open_set(args):
     """Returns the DataSet that the command's options describe."""
     path = Path(args.data or "") / args.set
     path = path if path.exists() else Path(args.set)
-    if not path.exists() and args.set != FASHION:
+    if not path.exists() and args.set not in (FASHION, MINILM):
         raise Failure(f"there is no data set {args.set}: see --data")
     try:
-        base, queries, metric, base_columns, query_columns = read_set(path)
+        base, queries, metric, base_columns, query_columns = read_set(path, args)
     except (OSError, KeyError, ValueError) as error:
         raise Failure(f"cannot read the data set {args.set}: {error}") from None
     if base.ndim != 2 or base.shape[1:] != queries.shape[1:] or not (base.size and queries.size):
