@@ -381,12 +381,10 @@ typedef struct BitmapPages
 	Query *parse, const char *query_string, int cursor_options, ParamListInfo params, \
 		ExplainState *explain
 #define PLANNER_ARGUMENTS(query) query, query_string, cursor_options, params, explain
-#define PLAN_QUERY(query, text, params) planner(query, text, 0, params, NULL)
 #else
 #define PLANNER_PARAMETERS \
 	Query *parse, const char *query_string, int cursor_options, ParamListInfo params
 #define PLANNER_ARGUMENTS(query) query, query_string, cursor_options, params
-#define PLAN_QUERY(query, text, params) planner(query, text, 0, params)
 #endif
 
 /* The query of an SQL function in FROM, or NULL if it cannot be inlined. */
@@ -429,6 +427,13 @@ typedef struct BitmapPages
 #define PATH_INHERIT_DISABLED(path, child) ((void) (path))
 #endif
 
+/* The child of a path for DISTINCT. */
+#if PG_VERSION_NUM >= 190000
+#define UNIQUE_INPUT(path) (((const UniquePath *) (path))->subpath)
+#else
+#define UNIQUE_INPUT(path) (((const UpperUniquePath *) (path))->subpath)
+#endif
+
 /* A path that reads a subquery, without parameters. */
 #if PG_VERSION_NUM >= 160000
 #define CREATE_SUBQUERYSCAN_PATH(root, rel, path, pathkeys) \
@@ -462,15 +467,6 @@ typedef struct BitmapPages
 #else
 #define BUILD_EXPRESSION_PATHKEY(root, expr, opno, relids) \
 	build_expression_pathkey(root, expr, NULL, opno, relids, true)
-#endif
-
-/* The equalities between two joined relations that follow from equivalence classes. */
-#if PG_VERSION_NUM >= 160000
-#define JOIN_EQUALITIES(root, both, outer, inner) \
-	generate_join_implied_equalities(root, both, outer, inner, NULL)
-#else
-#define JOIN_EQUALITIES(root, both, outer, inner) \
-	generate_join_implied_equalities(root, both, outer, inner)
 #endif
 
 /* The planner's estimate of an array's elements, which uses statistics since 17. */

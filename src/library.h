@@ -27,6 +27,7 @@ typedef struct Library
 	bool plans_foreign_tables;  /* searches of foreign tables get our plans */
 	/* pgvector has defined hnsw.* and ivfflat.*, and those that are set apply to our indexes. */
 	bool follows_pgvector;
+	const char *pgvector_methods[KINDS]; /* then these are the names of its access methods */
 	/*
 	 * Returns the C function that SQL calls in place of ours with the name *symbol, and sets
 	 * *symbol to its name. Returns `own`, the address of ours, if there is no other.

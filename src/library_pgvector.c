@@ -139,6 +139,7 @@ static const Library library = {
 	.name = "hnswc_pgvector",
 	.methods = {[KIND_GRAPH] = "hnswc", [KIND_LISTS] = "hnswc_ivf"},
 	.follows_pgvector = true,
+	.pgvector_methods = {[KIND_GRAPH] = "hnsw", [KIND_LISTS] = "ivfflat"},
 	.sql_function = pgvector_function,
 	.sparse_distance = sparse_distance,
 };

@@ -136,6 +136,10 @@ def create_parser():
     add_timing(filtered, 3, None, (.95, .99))
     filtered.set_defaults(k=100, queries=50)
 
+    add_timing(add_measurement(commands, "joins", "joins.measure",
+                               "CPU time of searches that are filtered by other tables",
+                               sides=("hnswc", "pgvector")), 5, .05, None)
+
     texts = add_measurement(commands, "max-sim", "max_sim.measure",
                             "documents with many vectors; the set is gcide, or a file of texts",
                             sides=("hnswc,ivfflat",))

@@ -14,6 +14,16 @@ OPERATORS = {"l2": "<->", "cosine": "<=>", "ip": "<#>"}
 ELEMENTS = {"vector": ">f4", "halfvec": ">f2", "int8vec": "i1"}  # in the binary format
 COPY_HEADER = b"PGCOPY\n\xff\r\n\0" + bytes(8)
 COPY_TRAILER = b"\xff\xff"
+DOCUMENT = "JOIN documents d ON d.id = c.document"
+JOINS = {  # all select the same rows for the person $2
+    "join": f"{DOCUMENT} WHERE d.owner = $2",
+    "two-joins": f"{DOCUMENT} JOIN memberships m USING (team) WHERE m.person = $2",
+    "in": "WHERE c.document IN (SELECT document FROM grants WHERE person = $2)",
+    "not-exists": "WHERE NOT EXISTS (SELECT FROM bans WHERE document = c.document AND person = $2)",
+    "public-or": f"{DOCUMENT} WHERE d.public "
+                 "OR EXISTS (SELECT FROM grants WHERE document = d.id AND person = $2)",
+    "policy": DOCUMENT,
+}
 
 
 def binary_vectors(vectors, vector_type):
@@ -77,6 +87,13 @@ def search_with_distance(data, condition):
     distance = f"v {OPERATORS[data.metric]} $1"
     return parameters, statement.replace(distance, "distance").replace(
         "SELECT id", f"SELECT id, {distance}::{data.type} AS distance")
+
+
+def joined(data, form, person):
+    """The nearest rows that a person may see, by one of JOINS, with their distances."""
+    return (f"SELECT v, {person} FROM queries ORDER BY id",
+            f"SELECT c.id, v {OPERATORS[data.metric]} $1 AS distance FROM items c {JOINS[form]} "
+            f"ORDER BY distance LIMIT {data.k}")
 
 
 def primary_key_lookup(data, _condition):
@@ -198,6 +215,45 @@ class Database:
         for column in self.data.column_names:
             self.execute(f"CREATE INDEX IF NOT EXISTS items_{column} ON items ({column})"
                          if column in columns else f"DROP INDEX IF EXISTS items_{column}")
+
+    def create_documents(self):
+        """Makes the rows chunks of documents, ten for each. A document's `place`, from 0 to 1, is
+        the lower the farther it is from the first query. Keeps the 5 % of queries near that."""
+        distance = f"v {OPERATORS[self.data.metric]} (SELECT v FROM queries WHERE id = 0)"
+        self.execute(
+            f"DELETE FROM queries WHERE id NOT IN (SELECT id FROM queries ORDER BY {distance} "
+            f"LIMIT {max(len(self.data.queries.ids) // 20, 1)})",
+            "CREATE TABLE places AS SELECT id, dense_rank() OVER (ORDER BY hashint8(n), n)::int "
+            f"AS document, n * 10.0 / {self.data.rows} AS place FROM (SELECT id, (row_number() "
+            f"OVER (ORDER BY {distance} DESC, id) - 1) / 10 AS n FROM items) s",
+            "CREATE TABLE chunks AS SELECT id, document, repeat('x', 300) AS body, v "
+            "FROM items JOIN places USING (id) ORDER BY document, id",
+            "DROP TABLE items", "ALTER TABLE chunks RENAME TO items",
+            "ALTER TABLE items ADD PRIMARY KEY (id)", "CREATE INDEX ON items (document)")
+
+    def grant_documents(self, percents, far):
+        """Creates the tables of JOINS. Person i sees percents[i] of the documents: the farthest
+        that are left, or random ones. The rest belongs to many others."""
+        ends = np.rint(10 * np.cumsum(percents))  # of each person's teams, which are 1,000
+        owner = " ".join(f"WHEN team < {end} THEN {person}" for person, end in enumerate(ends))
+        order = "min(place)" if far else "hashint4(document)"
+        self.execute(
+            "DROP TABLE IF EXISTS documents, memberships, grants, bans",
+            f"CREATE TABLE documents AS SELECT *, CASE {owner} ELSE team END AS owner, "
+            "false AS public, md5(id::text) AS title FROM (SELECT document AS id, "
+            f"ntile(1000) OVER (ORDER BY {order}) - 1 AS team FROM places GROUP BY 1) s ORDER BY 1",
+            "CREATE TABLE memberships AS SELECT DISTINCT owner AS person, team FROM documents",
+            "CREATE TABLE grants AS SELECT owner AS person, id AS document FROM documents",
+            "CREATE TABLE bans AS SELECT person, id AS document FROM documents, "
+            f"generate_series(0, {len(percents) - 1}) person WHERE owner <> person",
+            "ALTER TABLE documents ADD PRIMARY KEY (id), ENABLE ROW LEVEL SECURITY",
+            "ALTER TABLE memberships ADD PRIMARY KEY (person, team)",
+            *(f"ALTER TABLE {table} ADD PRIMARY KEY (person, document)"
+              for table in ("grants", "bans")),
+            "CREATE INDEX ON documents (owner)", "CREATE INDEX ON documents (team)",
+            "CREATE POLICY member ON documents USING (team IN (SELECT team FROM memberships "
+            "WHERE person = current_setting('app.person')::int))",
+            "VACUUM ANALYZE", "CHECKPOINT")
 
     def delete_statistics(self):
         self.execute("DELETE FROM pg_statistic WHERE starelid = 'items'::regclass")

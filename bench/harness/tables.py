@@ -26,6 +26,7 @@ COLUMNS = {  # headings, in the order in which tables show them
     "latency_us": "µs per query",
     "cpu_us": "CPU µs per query",
     "times_best": "times the best situation",
+    "times_better": "without 2 ms: times the better plan",
     "exact_us": "µs of the exact plan",
     "p99_us": "p99 latency, µs",
     "real_value": "ef_search or leaves, real rows",

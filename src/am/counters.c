@@ -30,12 +30,14 @@ counters_init(void)
 const char *
 counters_strategy(const ScanCounters *counters)
 {
+	const char *set = counters->by_join ? "join" : counters->by_set ? "bitmap" : NULL;
+
 	if (!counters->has_query)
 		return "sweep";
-	if (counters->by_set && counters->rounds == 0)
-		return "bitmap";
-	if (counters->by_set || counters->by_table)
-		return psprintf("%s, %s", counters->search, counters->by_set ? "bitmap" : "table");
+	if (set != NULL && counters->rounds == 0)
+		return set;
+	if (set != NULL || counters->by_table)
+		return psprintf("%s, %s", counters->search, set != NULL ? set : "table");
 	return counters->swept > 0 ? psprintf("%s, sweep", counters->search) : counters->search;
 }
 

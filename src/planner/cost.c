@@ -11,7 +11,7 @@
  * startup to total cost. That corresponds to the rows that will be fetched. As a result:
  * - A LIMIT of a few rows costs about as much as the startup, less than reading a table of a
  *   thousand vectors.
- * - With a filter that keeps few rows a search becomes expensive; but see adaptive.c.
+ * - With a filter that keeps few rows a search becomes expensive; but see prefer_search.c.
  * - Ordering the whole table by the index costs more than a sort, which is also exact.
  *
  * A filtered scan can work in two ways. It can search the index and let the executor drop rows that
@@ -329,7 +329,6 @@ hnswcostestimate(PlannerInfo *root, IndexPath *path, double loop_count, Cost *in
 	PathUse use;
 	double visits;
 	double pages;
-	double reads;
 	double keys = key_count(root, path->indexinfo, path->indexclauses);
 	double selectivity;
 	double row_visits;
@@ -360,12 +359,11 @@ hnswcostestimate(PlannerInfo *root, IndexPath *path, double loop_count, Cost *in
 						model.reranked * model.first_rerank +
 						(use == PATH_LAST_RESORT ? LAST_RESORT_COST : 0);
 	model.rows *= keys;
-	reads = model.rows / default_selectivity_correction(root, path);
 	*indexTotalCost =
 		*indexStartupCost +
-		reads * (row_visits * (model.visit + model.page) +
-				 selectivity * (model.rerank + heap_page_cost(root, path->indexinfo)));
-	*indexSelectivity = generic.indexSelectivity * selectivity * Min(reads / model.rows, 1.0);
+		model.rows * (row_visits * (model.visit + model.page) +
+					  selectivity * (model.rerank + heap_page_cost(root, path->indexinfo)));
+	*indexSelectivity = generic.indexSelectivity * selectivity;
 	*indexPages = pages;
 	/* also false for NaN, with which the planner would choose any path */
 	Assert(*indexStartupCost <= *indexTotalCost);

@@ -9,16 +9,15 @@
  *     owner = coalesce($1, owner), CASE, data->>$1 = $2, or path LIKE $1. A generic plan can use
  *     only some of these, and only one at a time (filtered_optional.c).
  *   - A condition has to imply the predicate of a partial index.
- *   - If few rows of a joined table pass, the join has to begin with that table.
+ *
+ * With path LIKE $1 on 60,000 rows, of which 10 pass, the generic plan takes 23 ms instead of 0.1.
  */
 #include "postgres.h"
 
 #include "am/am.h"
 #include "nodes/nodeFuncs.h"
 #include "optimizer/optimizer.h"
-#include "planner/adaptive.h"
-#include "planner/filtered/filtered.h"
-#include "planner/path.h"
+#include "planner/prefer_search.h"
 #include "utils/lsyscache.h"
 
 /* Returns true if an expression has a parameter of the statement. */
@@ -89,36 +88,17 @@ loses_index(const RelOptInfo *rel, Node *condition)
 	return false;
 }
 
-/* Returns true if parameters select rows of a joined table, and the scan lacks their keys. */
-static bool
-loses_join_order(PlannerInfo *root, const RelOptInfo *rel)
+bool
+generic_plan_loses_index(const PlannerInfo *root)
 {
-	for (int i = 1; i < root->simple_rel_array_size; i++)
+	for (int i = 1; i < root->simple_rel_array_size && root->glob->boundParams == NULL; i++)
 	{
-		const RelOptInfo *table = root->simple_rel_array[i];
+		const RelOptInfo *rel = root->simple_rel_array[i];
 		ListCell *cell;
 
-		if (table == NULL || table == rel || table->reloptkind != RELOPT_BASEREL ||
-			bms_is_member(i, rel->top_parent_relids) || filtered_gives_keys(root, table))
-			continue;
-		foreach (cell, table->baserestrictinfo)
-			if (has_parameter((Node *) lfirst_node(RestrictInfo, cell)->clause, NULL))
+		foreach (cell, rel != NULL ? rel->baserestrictinfo : NIL)
+			if (loses_index(rel, (Node *) lfirst_node(RestrictInfo, cell)->clause))
 				return true;
 	}
 	return false;
-}
-
-bool
-generic_plan_is_worse(PlannerInfo *root, RelOptInfo *rel)
-{
-	ListCell *cell;
-
-	if (root->glob->boundParams != NULL || root->query_pathkeys == NIL ||
-		(rel->baserestrictinfo == NIL && bms_membership(root->all_baserels) == BMS_SINGLETON) ||
-		!path_is_searched(root, rel))
-		return false;
-	foreach (cell, rel->baserestrictinfo)
-		if (loses_index(rel, (Node *) lfirst_node(RestrictInfo, cell)->clause))
-			return true;
-	return loses_join_order(root, rel);
 }

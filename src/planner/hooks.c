@@ -3,8 +3,9 @@
  *
  * Each hook also calls the function that was installed before it.
  *
- * With hnswc.rewrite off, queries are planned as they are written. Only filtered scans are still
- * added to the planner's paths; they have a setting of their own, hnswc.filtered_scan.
+ * With hnswc.rewrite off, queries are planned as they are written, and no paths are added for other
+ * orders than the bare distance. hnswc.filtered_scan turns off filtered scans and join nodes. A
+ * search that can change its strategy is always preferred.
  */
 #include "postgres.h"
 
@@ -12,15 +13,16 @@
 #include "executor/executor.h"
 #include "library.h"
 #include "optimizer/cost.h"
+#include "optimizer/geqo.h"
 #include "optimizer/pathnode.h"
 #include "optimizer/paths.h"
 #include "optimizer/plancat.h"
 #include "optimizer/planner.h"
 #include "am/am.h"
 #include "nodes/nodeFuncs.h"
-#include "planner/adaptive.h"
-#include "planner/cost.h"
+#include "planner/prefer_search.h"
 #include "planner/filtered/filtered.h"
+#include "planner/join/join.h"
 #include "planner/key_paths.h"
 #include "planner/path.h"
 #include "planner/path_use.h"
@@ -30,6 +32,7 @@
 #include "query/left_out.h"
 #include "query/plan_walker.h"
 #include "query/running_plan.h"
+#include "planner/searches.h"
 #include "planner/shard/shard.h"
 #include "utils/guc.h"
 
@@ -38,6 +41,7 @@ static bool hnsw_rewrite = true;
 static planner_hook_type previous_planner = NULL;
 static set_rel_pathlist_hook_type previous_set_rel_pathlist = NULL;
 static set_join_pathlist_hook_type previous_set_join_pathlist = NULL;
+static join_search_hook_type previous_join_search = NULL;
 static create_upper_paths_hook_type previous_create_upper_paths = NULL;
 static REL_INFO_HOOK_TYPE previous_rel_info = NULL;
 
@@ -46,9 +50,6 @@ static Oid only_index = InvalidOid;
 
 /* Grows whenever the planner opens one of our indexes, or a foreign table that we may search. */
 static uint64 nsearchable = 0;
-
-/* True if generic_plan_is_worse() for a table of the statement that is being planned. */
-static bool needs_custom_plans = false;
 
 /*
  * A PlanVisitor for a statement that was rewritten, and so may have been exact. Makes our scans
@@ -84,7 +85,7 @@ rewrite_and_plan(PLANNER_PARAMETERS)
 	if (inlined == NULL && !chain_in_query(parse))
 		return plan(PLANNER_ARGUMENTS(parse));
 	written = copyObject(parse);
-	rewrite_queries(parse, query_string, params);
+	rewrite_queries(parse);
 	is_rewritten = !equal(parse, written);
 	stmt = shard_plan(PLANNER_ARGUMENTS(parse), plan);
 	if (stmt == NULL)
@@ -103,21 +104,6 @@ rewrite_and_plan(PLANNER_PARAMETERS)
 	return stmt;
 }
 
-static PlannedStmt *
-plan_query(PLANNER_PARAMETERS)
-{
-	bool of_outer_statement = needs_custom_plans;
-	PlannedStmt *stmt;
-
-	needs_custom_plans = false;
-	stmt = rewrite_and_plan(PLANNER_ARGUMENTS(parse));
-	/* The plan cache compares this cost. Paths and JIT compilation have been chosen already. */
-	if (needs_custom_plans)
-		stmt->planTree->total_cost += LAST_RESORT_COST;
-	needs_custom_plans = of_outer_statement;
-	return stmt;
-}
-
 static void
 set_rel_pathlist(PlannerInfo *root, RelOptInfo *rel, Index rti, RangeTblEntry *rte)
 {
@@ -126,16 +112,10 @@ set_rel_pathlist(PlannerInfo *root, RelOptInfo *rel, Index rti, RangeTblEntry *r
 		!IS_DUMMY_REL(rel))
 	{
 		if (hnsw_rewrite)
-		{
-			filtered_count_keys(root, rel);
 			paths_add(root, rel);
-		}
 		filtered_paths_add(root, rel);
 		paths_test_predicates_first(root, rel);
-		adaptive_prefer_keys(root, rel);
-		adaptive_prefer_search(root, rel);
-		if (generic_plan_is_worse(root, rel))
-			needs_custom_plans = true;
+		prefer_keys(root, rel);
 	}
 	if (this_library->follows_pgvector && root->query_pathkeys != NIL && rte->tablesample == NULL &&
 		!IS_DUMMY_REL(rel))
@@ -145,13 +125,31 @@ set_rel_pathlist(PlannerInfo *root, RelOptInfo *rel, Index rti, RangeTblEntry *r
 	path_use_foreign(root, rel);
 	if (previous_set_rel_pathlist)
 		previous_set_rel_pathlist(root, rel, rti, rte);
+	if (enable_indexscan)
+		prefer_note_search(root, rel);
+}
+
+static RelOptInfo *
+search_joins(PlannerInfo *root, int ntables, List *tables)
+{
+	RelOptInfo *join = previous_join_search ? previous_join_search(root, ntables, tables)
+					   : enable_geqo && ntables >= geqo_threshold
+						   ? geqo(root, ntables, tables)
+						   : standard_join_search(root, ntables, tables);
+
+	if (enable_indexscan && search_best_path(root, join) != NULL)
+	{
+		join_path_add(root, join);
+		prefer_note_search(root, join);
+		set_cheapest(join);
+	}
+	return join;
 }
 
 static void
 set_join_pathlist(PlannerInfo *root, RelOptInfo *join, RelOptInfo *outer, RelOptInfo *inner,
 				  JoinType type, JoinPathExtraData *extra)
 {
-	adaptive_prefer_search(root, join);
 	path_use_foreign(root, join);
 	if (previous_set_join_pathlist)
 		previous_set_join_pathlist(root, join, outer, inner, type, extra);
@@ -163,11 +161,13 @@ create_upper_paths(PlannerInfo *root, UpperRelationKind stage, RelOptInfo *input
 {
 	if (previous_create_upper_paths)
 		previous_create_upper_paths(root, stage, input, output, extra);
-	if (stage != UPPERREL_ORDERED)
-		return;
-	path_use_foreign(root, output);
-	if (enable_indexscan && hnsw_rewrite)
+	if (stage == UPPERREL_ORDERED)
+		path_use_foreign(root, output);
+	if (stage == UPPERREL_ORDERED && enable_indexscan && hnsw_rewrite)
 		score_add_to_order(root, output);
+	if (stage == UPPERREL_ORDERED || (stage == UPPERREL_WINDOW && root->parse->sortClause == NIL &&
+									  root->parse->distinctClause == NIL))
+		prefer_search(root, input, output);
 }
 
 void
@@ -244,9 +244,12 @@ hooks_init(void)
 	running_init();
 	filtered_init();
 	RegisterCustomScanMethods(&score_scan_methods);
+	RegisterCustomScanMethods(&join_scan_methods);
 	shard_init();
 	previous_planner = planner_hook;
-	planner_hook = plan_query;
+	planner_hook = rewrite_and_plan;
+	previous_join_search = join_search_hook;
+	join_search_hook = search_joins;
 	previous_set_rel_pathlist = set_rel_pathlist_hook;
 	set_rel_pathlist_hook = set_rel_pathlist;
 	previous_set_join_pathlist = set_join_pathlist_hook;

@@ -48,10 +48,4 @@ extern OpExpr *path_order(PlannerInfo *root, IndexOptInfo *index, const PathKey 
  */
 extern bool path_may_read_rows(const IndexOptInfo *index);
 
-/*
- * Returns how many times as many rows as the planner estimates are assumed to pass a path's filter,
- * because statistics are missing (default_selectivity.c). At least 1.
- */
-extern double default_selectivity_correction(PlannerInfo *root, const IndexPath *path);
-
 #endif /* HNSWC_PATH_H */

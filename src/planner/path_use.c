@@ -48,13 +48,12 @@
 #define MIN_ROWS_PER_RESULT 50
 
 bool
-path_use_takes_few(const PlannerInfo *root, const RelOptInfo *table)
+path_use_takes_few(const PlannerInfo *root, double rows)
 {
 	bool has_limit =
 		root->tuple_fraction >= 1 || (root->tuple_fraction > 0 && root->parse->limitCount != NULL);
 
-	return has_limit &&
-		   Max(root->tuple_fraction, EXPECTED_LIMIT) * MIN_ROWS_PER_RESULT <= table->tuples;
+	return has_limit && Max(root->tuple_fraction, EXPECTED_LIMIT) * MIN_ROWS_PER_RESULT <= rows;
 }
 
 /*
@@ -169,15 +168,11 @@ is_alone(const PlannerInfo *root, const IndexOptInfo *index)
  * true if tables are joined, since the number of rows is not known then.
  */
 static bool
-is_limit_met(PlannerInfo *root, const IndexPath *path)
+is_limit_met(PlannerInfo *root, const IndexOptInfo *index)
 {
-	const IndexOptInfo *index = path->indexinfo;
 	const RelOptInfo *rel = index->rel;
 	double passing =
-		rel->tuples > 0
-			? index->tuples *
-				  Min(rel->rows * default_selectivity_correction(root, path) / rel->tuples, 1.0)
-			: index->tuples;
+		rel->tuples > 0 ? index->tuples * Min(rel->rows / rel->tuples, 1.0) : index->tuples;
 
 	return !is_alone(root, index) || root->limit_tuples <= passing;
 }
@@ -204,7 +199,7 @@ adds_unindexed_rows(PlannerInfo *root, const IndexPath *path)
 {
 	const IndexOptInfo *index = path->indexinfo;
 
-	return path_use_takes_few(root, index->rel) && index->rel->baserestrictinfo != NIL &&
+	return path_use_takes_few(root, index->rel->tuples) && index->rel->baserestrictinfo != NIL &&
 		   handler_vector_column(index) == 0 && index->indpred == NIL &&
 		   path_may_read_rows(index) && !path_use_may_end_early(path);
 }
@@ -218,7 +213,7 @@ path_use(PlannerInfo *root, const IndexPath *path)
 	/* Missing rows can also change the result of these steps, even if a LIMIT stops the query. */
 	bool at_last = at_all || is_grouped(root) || has_last_ties(root, index);
 	bool for_nulls = unindexed_nulls_wanted(index, linitial(distance->args));
-	bool to_end = !is_stopped(root) || !is_limit_met(root, path);
+	bool to_end = !is_stopped(root) || !is_limit_met(root, index);
 
 	Assert(handler_owns_index(index));
 	if (!at_last && !for_nulls && !to_end)
@@ -226,8 +221,8 @@ path_use(PlannerInfo *root, const IndexPath *path)
 	if ((at_last && (!handler_kind(index)->has_high_recall || has_limits(index, INT_MAX))) ||
 		!unindexed_none(root, index, distance, at_last || for_nulls, at_last))
 		return PATH_NEVER;
-	if (at_all ||
-		(to_end && !handler_kind(index)->has_high_recall && !path_use_takes_few(root, index->rel)))
+	if (at_all || (to_end && !handler_kind(index)->has_high_recall &&
+				   !path_use_takes_few(root, index->rel->tuples)))
 		return PATH_LAST_RESORT;
 	if (!to_end || unindexed_none(root, index, distance, true, true))
 		return PATH_FREE;

@@ -22,7 +22,7 @@ typedef enum PathUse
 extern PathUse path_use(PlannerInfo *root, const IndexPath *path);
 
 /* Returns true if a query level has a LIMIT that is small in relation to the rows of a table. */
-extern bool path_use_takes_few(const PlannerInfo *root, const RelOptInfo *table);
+extern bool path_use_takes_few(const PlannerInfo *root, double rows);
 
 /* Returns true if the settings may end a scan before it has found all rows. */
 extern bool path_use_may_end_early(const IndexPath *path);

@@ -12,6 +12,7 @@
 #include "am/am.h"
 #include "commands/defrem.h"
 #include "index/column/element.h"
+#include "library.h"
 #include "optimizer/pathnode.h"
 #include "optimizer/paths.h"
 #include "planner/cost.h"
@@ -24,8 +25,8 @@ static bool
 is_of_pgvector(const IndexOptInfo *index)
 {
 	return !index->amhasgetbitmap && !handler_owns_index(index) &&
-		   (index->relam == get_am_oid("hnsw", true) ||
-			index->relam == get_am_oid("ivfflat", true));
+		   (index->relam == get_am_oid(this_library->pgvector_methods[KIND_GRAPH], true) ||
+			index->relam == get_am_oid(this_library->pgvector_methods[KIND_LISTS], true));
 }
 
 /* Returns the distance operator of an index's first column, if that is a vector. */

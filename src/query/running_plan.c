@@ -62,10 +62,10 @@ window_reads_all(const WindowAggState *window)
 }
 
 static bool
-is_score_node(const PlanState *node)
+is_custom_node(const PlanState *node, const char *name)
 {
 	return IsA(node, CustomScanState) &&
-		   strcmp(((const CustomScanState *) node)->methods->CustomName, SCORE_NODE_NAME) == 0;
+		   strcmp(((const CustomScanState *) node)->methods->CustomName, name) == 0;
 }
 
 /*
@@ -80,7 +80,9 @@ rows_read_by(const PlanState *node, const PlanState *child)
 
 	if (subplan != NULL)
 		return subplan->subLinkType == EXISTS_SUBLINK ? 1 : ALL_ROWS;
-	if (is_score_node(node))
+	if (is_custom_node(node, SCORE_NODE_NAME) ||
+		(is_custom_node(node, JOIN_NODE_NAME) &&
+		 child != linitial(((const CustomScanState *) node)->custom_ps)))
 		return ALL_ROWS;
 	switch (nodeTag(node))
 	{
@@ -115,7 +117,8 @@ pass_node(NodeLookup *lookup, PlanState *node)
 	bool is_join = IsA(node, NestLoopState);
 
 	found->rows = rows_read_by(node, child);
-	if (is_score_node(node) && child == linitial(((CustomScanState *) node)->custom_ps))
+	if (is_custom_node(node, SCORE_NODE_NAME) &&
+		child == linitial(((CustomScanState *) node)->custom_ps))
 	{
 		found->score = (ScoreReader *) node;
 		found->rows = found->score->rows;
@@ -125,6 +128,8 @@ pass_node(NodeLookup *lookup, PlanState *node)
 	lookup->child = found->rows > 0 || found->limit != NULL ? NULL : node;
 	if (lookup->child == NULL)
 		return;
+	if (found->join == NULL && is_custom_node(node, JOIN_NODE_NAME))
+		found->join = (struct JoinFilter *) node;
 	found->is_direct &= is_join || IsA(node, SubqueryScanState) || IsA(node, LockRowsState) ||
 						IsA(node, ResultState);
 	found->may_drop |= is_join || node->qual != NULL;

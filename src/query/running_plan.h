@@ -13,6 +13,7 @@
 #define ALL_ROWS 1.0e18
 
 #define SCORE_NODE_NAME "HNSW Rank"
+#define JOIN_NODE_NAME "Vector Join"
 
 /* The rows that scans have returned when they end. Of several scans, the greatest value counts. */
 typedef enum ScanEnd
@@ -41,14 +42,15 @@ typedef struct ScoreReader
 /* The plan node of a scan, and what reads its rows. The nodes outlive the scan. */
 typedef struct ScanNodes
 {
-	PlanState *node;    /* an IndexScanState or a CustomScanState; NULL if it was not found */
-	OpExpr *order;      /* the distance that the node orders by, or NULL */
-	int marks;          /* of that distance: see left_out.h */
-	LimitState *limit;  /* the LIMIT that ends the scan, or NULL */
-	ScoreReader *score; /* the score node that ends the scan, or NULL */
-	bool is_direct;     /* each row is dropped or reaches `limit` before the next one is read */
-	bool may_drop;      /* nodes between the scan and `limit`, such as joins, may drop rows */
-	double fraction;    /* expected fraction of the LIMIT's rows that come from this scan */
+	PlanState *node;         /* an IndexScanState or a CustomScanState; NULL if it was not found */
+	OpExpr *order;           /* the distance that the node orders by, or NULL */
+	int marks;               /* of that distance: see left_out.h */
+	LimitState *limit;       /* the LIMIT that ends the scan, or NULL */
+	ScoreReader *score;      /* the score node that ends the scan, or NULL */
+	struct JoinFilter *join; /* the join node that sorts the scan's rows, or NULL */
+	bool is_direct;  /* each row is dropped or reaches `limit` before the next one is read */
+	bool may_drop;   /* nodes between the scan and `limit`, such as joins, may drop rows */
+	double fraction; /* expected fraction of the LIMIT's rows that come from this scan */
 	double rows;     /* without a LIMIT: the number of rows that are read at least, or ALL_ROWS */
 	bool is_fetched; /* only the client ends the scan, and `rows` is what it fetches first */
 } ScanNodes;

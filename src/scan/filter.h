@@ -13,6 +13,7 @@
 #include "access/genam.h"
 #include "nodes/execnodes.h"
 #include "scan/rowset.h"
+#include "store/store.h"
 
 /* The origin of a set's rows. */
 typedef enum SetOrigin
@@ -34,9 +35,30 @@ typedef struct RowFilter
 	bool is_complete;      /* collect() has returned true */
 	ExprState *conditions; /* of a filtered scan: true for the rows of the set */
 	double expected;       /* number of rows, by the planner */
-	double collect_cost;   /* for that number, in nodes that a search visits */
+	double collect_cost;   /* for that number; for a table without the tests of its rows */
 	PlanState *node;       /* the node of a filtered scan; NULL for an index scan */
 } RowFilter;
+
+/* The part of a join node (planner/join) that the scans in its first child know. */
+typedef struct JoinFilter
+{
+	CustomScanState css;
+
+	/*
+	 * Lets the node go on to collect the rows that pass the joins. Returns those of a heap once it
+	 * has all of them, and NULL before. `next_step` is the cost of the search that would follow.
+	 */
+	const RowSet *(*take_turn)(struct JoinFilter *filter, PageReader *table, double next_step);
+	double selectivity; /* expected fraction of the table's rows that pass, by the planner */
+	bool has_passed;    /* a row has passed the joins; the next scan that is called clears this */
+	/* The scans add to these two. */
+	double nrows;   /* rows that were found, before any filter */
+	double work;    /* cost of the searches, and of the buffers that the joins have read */
+	double buffers; /* cost_of_buffers() when a scan last returned */
+} JoinFilter;
+
+/* Returns the cost of testing a row by a node's filter, without the buffers that this reads. */
+extern double filter_cost_of_row(const PlanState *node);
 
 /* Sets the filter of a scan, before its first row. The scan returns only rows that pass it. */
 extern void scan_set_filter(IndexScanDesc scan, RowFilter *filter);

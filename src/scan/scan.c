@@ -164,6 +164,7 @@ scan_start(VectorScan *so)
 	output_init(&so->output, so->scan_cxt, scan_memory(so));
 	so->cutoff_dist = NAN;
 	so->cut_off = false;
+	so->join = (ScanJoin){0};
 	so->exact.target = so->unordered.target = PG_UINT64_MAX;
 	so->nrows = Max(count_rows(so), 1);
 	if (so->quals != NULL)
@@ -178,9 +179,10 @@ scan_start(VectorScan *so)
 	so->counters.has_query = query->given;
 	query->value = NULL;
 	so->order = start_order(so);
-	/* a bitmap, a score node, and a query for all rows within a distance have their own limits */
+	/* our own plan nodes, and a query for all rows within a distance, need no other limit */
 	if ((so->nodes.marks & LEFT_OUT_NO_LIMITS) || (!is_index_scan && so->filter != NULL) ||
-		so->nodes.score != NULL || (so->cutoff != NULL && so->nodes.limit == NULL))
+		so->nodes.score != NULL || so->nodes.join != NULL ||
+		(so->cutoff != NULL && so->nodes.limit == NULL))
 	{
 		if (so->settings.iterative_scan == ITERATIVE_SCAN_OFF)
 			so->settings.iterative_scan = ITERATIVE_SCAN_STRICT;
@@ -439,7 +441,8 @@ collect_rows(VectorScan *so, double wanted, double page)
 		order->ended = tid == NULL || (so->nodes.score != NULL && --so->nodes.score->budget < 0);
 		if (order->ended)
 			return;
-		if (!so->results.last_is_tested && !rows_test(so, so->results.place, tid))
+		if (so->results.last_is_tested ? results_exclude(&so->results, tid)
+									   : !rows_test(so, so->results.place, tid))
 		{
 			results_note_failed(&so->results);
 			continue;
@@ -468,6 +471,8 @@ fill_output(VectorScan *so)
 	}
 	else if (so->settings.iterative_scan == ITERATIVE_SCAN_RELAXED || !so->query.given)
 		collect_rows(so, 1, 1);
+	else if (so->nodes.join != NULL)
+		collect_rows(so, is_first ? Min(so->order.first, EXPECTED_LIMIT) : 1, ALL_ROWS);
 	else if (is_first || so->nodes.score != NULL)
 		collect_rows(so, so->order.first, so->order.page);
 	else if (so->nodes.is_fetched)
@@ -500,13 +505,32 @@ note_last_row(VectorScan *so)
 	so->results.ndropped = so->results.nfailed + Max(order->nreturned - nused, 0);
 }
 
+/* Replaces note_last_row() below a join node, which sorts the rows itself. */
+static void
+note_joined_row(VectorScan *so)
+{
+	JoinFilter *join = so->nodes.join;
+	bool has_passed = join->has_passed;
+
+	if (so->order.nreturned == 0)
+		return;
+	join->work += cost_of_buffers() - join->buffers;
+	join->has_passed = false;
+	so->results.ndropped += !has_passed;
+	if (!has_passed)
+		scan_ask_join(so, 0);
+}
+
 bool
 scan_next_row(VectorScan *so)
 {
 	ScanOrder *order = &so->order;
 	OutputRow row;
 
-	note_last_row(so);
+	if (so->nodes.join != NULL)
+		note_joined_row(so);
+	else
+		note_last_row(so);
 	for (;;)
 	{
 		while (!output_next(&so->output, &row))
@@ -526,6 +550,8 @@ scan_next_row(VectorScan *so)
 	order->nreturned++;
 	so->desc->xs_heaptid = row.tid;
 	internals_pin_row(so, &row.tid);
+	if (so->nodes.join != NULL)
+		so->nodes.join->buffers = cost_of_buffers();
 	Assert(!page_lock_is_held()); /* invariant 4 */
 	return true;
 }

@@ -139,6 +139,14 @@ typedef struct ScanOrder
 	bool ended;  /* there are no more rows than those in the output */
 } ScanOrder;
 
+/* The state of a scan below a join node. */
+typedef struct ScanJoin
+{
+	double nrows; /* the amounts that the scan has added to the JoinFilter */
+	double work;
+	bool has_set; /* results.set is from the join node */
+} ScanJoin;
+
 typedef struct TableReader TableReader;
 
 struct VectorScan
@@ -166,6 +174,7 @@ struct VectorScan
 	CandidateQueue queue;
 	ScanResults results;
 	ScanOrder order;
+	ScanJoin join;
 	ScanOutput output;
 	TableReader *table;
 	PageReader heap; /* reads the table's pages; heap.index is the table, NULL if it is no heap */
@@ -239,6 +248,11 @@ scan_memory(const VectorScan *so)
 extern bool scan_table_is_cheaper(const VectorScan *so);
 /* Returns the cost of ranking all rows of the set; INFINITY if there is none. */
 extern double scan_cost_to_rank(const VectorScan *so);
+/*
+ * Below a join node: gives the node its turn, and takes its set if that is complete. `next_step` is
+ * the cost of the search that would follow.
+ */
+extern void scan_ask_join(VectorScan *so, double next_step);
 /* Asks the cheapest source for more candidates.  Returns false if the scan has no more rows. */
 extern bool scan_search(VectorScan *so);
 /* ScanMethods.add_all and cost_of_all for a kind that reads the rows of a set from the table. */

@@ -14,6 +14,7 @@ typedef struct ScanCounters
 	const char *search; /* ScanMethods.name */
 	bool by_table;      /* the scan read the table to find the rows that pass the filter */
 	bool by_set;        /* a filtered scan ranked all rows of its bitmap */
+	bool by_join;       /* a join node supplied the set of rows that pass */
 	bool has_query;     /* false: the query is NULL or a zero vector, so all distances are equal */
 	int width;          /* ScanSettings.width */
 	int used_width;     /* the width of the last search */

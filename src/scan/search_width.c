@@ -8,8 +8,6 @@
 #include "scan/scan.h"
 #include "scan/strategy.h"
 
-/* The planner's estimate counts at most as much as this number of tested rows. */
-#define MAX_ESTIMATE_WEIGHT 30
 /* An optimistic estimate assumes this number of further rows that pass. */
 #define OPTIMISM 2
 /* Results that a step looks for, relative to a round number such as 20: some are found too late. */
@@ -59,11 +57,15 @@ scan_planned_selectivity(const VectorScan *so)
 	const PlanState *node = so->nodes.node;
 	double passing;
 
+	if (so->join.has_set || (so->results.set != NULL && so->cutoff != NULL))
+		return Min(Max(so->results.set->nrows, 1) / so->nrows, 1);
 	/* with a filter on the distance, the nearest rows are those that pass */
 	if (node == NULL || so->cutoff != NULL)
 		return 1;
 	passing = so->nodes.is_direct ? outerPlanState(so->nodes.limit)->plan->plan_rows
 								  : node->plan->plan_rows;
+	if (so->nodes.join != NULL)
+		passing = Min(passing, so->nodes.join->selectivity * Max(scan_counted_rows(so), 1));
 	if (so->results.set != NULL)
 		return Min(
 			Min(passing / so->filter->expected, 1) * Max(so->results.set->nrows, 1) / so->nrows, 1);

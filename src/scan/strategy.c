@@ -17,11 +17,6 @@
 #include "scan/table_rows.h"
 
 /*
- * Even if a btree's rows seem too many, the scan spends this fraction of the cost of one search,
- * and of its failed tests, on reading them.
- */
-#define BTREE_FRACTION 0.1
-/*
  * A larger fraction of the rows is not collected before the first search. Without statistics, the
  * planner expects a third of them for any inequality.
  */
@@ -42,6 +37,15 @@ typedef struct SearchCost
 	double tests; /* of the rows that fail in the table, which a mask saves */
 } SearchCost;
 
+/* Returns the cost of a candidate that fails. A cutoff and joins get it only after re-ranking. */
+static double
+cost_of_test(const VectorScan *so)
+{
+	return (so->cutoff != NULL || so->nodes.join != NULL ? COST_OF_FETCHED_ROW
+														 : COST_OF_TESTED_ROW) +
+		   rows_filter_cost(so);
+}
+
 /*
  * Returns the cost of searching until the LIMIT is met, or of the next step once it is met.
  * `selectivity` is the fraction of the search's rows that pass. The OFFSET does not count, because
@@ -53,16 +57,14 @@ cost_to_search(const VectorScan *so, double selectivity)
 	double passed = (double) (so->counters.returned - so->results.ndropped);
 	double wanted = scan_next_step(so, passed, false);
 
-	/* a filter on the distance ends the scan before it drops many rows */
-	if (so->source != NULL && so->cutoff != NULL)
-		return (SearchCost){0};
-	if (so->nodes.is_direct && passed < so->order.page)
+	if ((so->nodes.is_direct || so->nodes.join != NULL) && so->cutoff == NULL &&
+		passed < so->order.page)
 		wanted = so->order.page;
 	wanted = Max(wanted - passed, 1);
 	return (SearchCost){
 		so->search->first_cost(so, wanted, selectivity * scan_masked_selectivity(so)) +
 			wanted * so->search->row_cost,
-		(wanted / selectivity - wanted) * (COST_OF_TESTED_ROW + so->search->row_cost)};
+		(wanted / selectivity - wanted) * (cost_of_test(so) + so->search->row_cost)};
 }
 
 /* Returns the cost of the search until now. */
@@ -70,7 +72,7 @@ static double
 cost_so_far(const VectorScan *so)
 {
 	return (double) so->counters.nodes * so->search->node_cost +
-		   (double) so->results.ndropped * COST_OF_TESTED_ROW;
+		   (double) so->results.ndropped * cost_of_test(so);
 }
 
 /*
@@ -137,7 +139,7 @@ btree_rows_to_read(const VectorScan *so)
 	double expected = so->source == NULL ? so->filter->expected : selectivity * so->nrows;
 	SearchCost unfiltered = cost_to_search(so, 1);
 	double tests = (double) so->results.ndropped * COST_OF_TESTED_ROW;
-	double least = BTREE_FRACTION * (unfiltered.search + tests) / COST_OF_BTREE_ROW;
+	double least = TRIAL_SHARE * (unfiltered.search + tests) / COST_OF_BTREE_ROW;
 
 	if (so->source == NULL)
 		useful = Min(useful, MAX_PLANNED_SET * so->nrows);
@@ -160,14 +162,20 @@ whole_set_pays(const VectorScan *so)
 	double rows = selectivity * so->nrows;
 	SearchCost cost = cost_to_search(so, selectivity);
 	double rank = so->methods->cost_of_all(so, rows);
-	double collect = by_table ? filter->collect_cost
+	double collect = by_table ? filter->collect_cost +
+									rows_filter_cost(so) *
+										Max(so->desc->heapRelation->rd_rel->reltuples, so->nrows)
 							  : Max(rows * COST_OF_BITMAP_ROW,
 									filter->collect_cost * Min(rows / filter->expected, 1));
 
-	if (by_table && so->results.ndropped == 0)
+	/* the set does not help against rows that joins drop */
+	if (by_table && 2 * so->results.nfailed <= so->results.ndropped)
 		return false;
 	if (so->source == NULL)
 		return collect < cost.search;
+	/* a filter on the distance may end the search at any time */
+	if (so->cutoff != NULL)
+		return collect + rank < cost_so_far(so);
 	return collect + Min(rank, cost.search) < Max(cost.search + cost.tests, cost_so_far(so));
 }
 
@@ -177,6 +185,40 @@ discard_found(VectorScan *so)
 {
 	queue_reset(&so->queue);
 	results_leave_out_returned(&so->results);
+}
+
+/* Makes the scan return only rows of a set from now on. */
+static void
+use_set(VectorScan *so, const RowSet *set)
+{
+	so->results.set = set;
+	if (so->source == &so->unordered || (so->source == so->search && so->search->masks))
+	{
+		discard_found(so);
+		so->results.nmasked = so->results.ndropped;
+		so->source->started = so->source->ended = false;
+	}
+}
+
+void
+scan_ask_join(VectorScan *so, double next_step)
+{
+	JoinFilter *join = so->nodes.join;
+	ScanJoin before = so->join;
+	const RowSet *set;
+
+	if (so->join.has_set)
+		return;
+	so->join.nrows = (double) so->counters.returned;
+	so->join.work = cost_so_far(so) + (double) so->counters.table_rows * cost_of_table_vector(so);
+	join->nrows += so->join.nrows - before.nrows;
+	join->work += so->join.work - before.work;
+	set = so->heap.index != NULL ? join->take_turn(join, &so->heap, next_step) : NULL;
+	if (set == NULL || !rows_may_read_table(so) ||
+		(so->results.set != NULL && so->results.set->nrows <= set->nrows))
+		return;
+	so->join.has_set = so->counters.by_join = so->results.set_was_tested = true;
+	use_set(so, set);
 }
 
 /* Collects the rows that pass the filter as far as that pays. Sets results.set if it has all. */
@@ -191,15 +233,9 @@ collect_set(VectorScan *so)
 		filter->is_complete = filter->collect(filter, so->desc, INFINITY);
 	if (!filter->is_complete)
 		return;
-	so->results.set = filter->rows;
 	so->counters.by_table = filter->origin == SET_FROM_TABLE;
 	so->counters.by_set = !so->counters.by_table;
-	if (so->search->masks && so->search->started)
-	{
-		discard_found(so);
-		so->results.nmasked = so->results.nfailed;
-		so->search->started = so->search->ended = false;
-	}
+	use_set(so, filter->rows);
 }
 
 /* Returns true if ranking all rows of the set is cheaper than searching with it as a mask. */
@@ -232,7 +268,7 @@ narrow_set(VectorScan *so)
 		return;
 	cost = cost_to_search(so, scan_observed_selectivity(so, false));
 	if (!ranking_is_cheaper(so) && cost_so_far(so) + cost.search + cost.tests <
-									   pages * COST_OF_TABLE_PAGE + rows * COST_OF_TABLE_ROW)
+									   pages * COST_OF_TABLE_PAGE + rows * rows_filter_cost(so))
 		return;
 	so->results.set_was_tested = true;
 	passing = rows_narrow_set(so, MAX_NARROWED_ROWS * wanted);
@@ -250,9 +286,10 @@ scan_table_is_cheaper(const VectorScan *so)
 	if (so->search->finds_all && so->source == so->search &&
 		!results_fit(so, (double) (so->results.ntaken + so->results.nrejected)))
 		return true;
-	return dropped * COST_OF_FETCHED_ROW >
-		   table->relpages * COST_OF_TABLE_PAGE +
-			   Max(table->reltuples, so->nrows) * cost_of_table_vector(so);
+	return so->nodes.join == NULL && so->cutoff == NULL &&
+		   dropped * COST_OF_FETCHED_ROW >
+			   table->relpages * COST_OF_TABLE_PAGE +
+				   Max(table->reltuples, so->nrows) * cost_of_table_vector(so);
 }
 
 /*
@@ -269,6 +306,13 @@ next_source(VectorScan *so)
 		return so->source;
 	if (so->filter != NULL && so->results.set == NULL)
 		collect_set(so);
+	if (so->nodes.join != NULL)
+	{
+		SearchCost step = cost_to_search(so, scan_observed_selectivity(so, true));
+
+		/* the step may end before half of its rows are tested */
+		scan_ask_join(so, Min(step.search + step.tests / 2, scan_cost_to_rank(so)));
+	}
 	if (!so->query.given && so->results.set != NULL)
 		return &so->unordered;
 	if (!so->query.given)

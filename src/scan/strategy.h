@@ -9,6 +9,8 @@
 
 #include "postgres.h"
 
+#include "executor/instrument.h"
+
 /* Cost of a search for each candidate that it looks for, with default options. */
 #define COST_PER_CANDIDATE 12.0
 /* Cost of a row's exact distance, if its vector is on a page of the table that is pinned. */
@@ -26,8 +28,24 @@
  */
 #define COST_OF_TABLE_PAGE 1.2
 #define COST_OF_TABLE_ROW 0.2
+/* Cost of a buffer that PostgreSQL reads for a lookup, with the work on it. */
+#define COST_OF_BUFFER 4.0
+
+/* Even if a set seems too large, this fraction of the search's cost is spent on collecting it. */
+#define TRIAL_SHARE 0.1
+/* The planner's estimate counts at most as much as this number of tested rows. */
+#define MAX_ESTIMATE_WEIGHT 30
 
 /* Number of rows that a query is expected to read if it has no LIMIT, or the LIMIT is not known. */
 #define EXPECTED_LIMIT 10
+
+/* Returns the cost of all buffers that this process has read. Only differences have a meaning. */
+static inline double
+cost_of_buffers(void)
+{
+	return COST_OF_BUFFER *
+		   (double) (pgBufferUsage.shared_blks_hit + pgBufferUsage.shared_blks_read +
+					 pgBufferUsage.local_blks_hit + pgBufferUsage.local_blks_read);
+}
 
 #endif /* HNSWC_STRATEGY_H */

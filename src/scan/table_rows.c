@@ -23,6 +23,7 @@
 #include "executor/executor.h"
 #include "cacheline.h"
 #include "nodes/nodeFuncs.h"
+#include "optimizer/cost.h"
 #include "optimizer/optimizer.h"
 #include "query/expression.h"
 #include "query/left_out.h"
@@ -35,6 +36,11 @@
 #define TOAST_BATCH 32
 /* Rows that pass may be adjacent. So this fraction of them may come at the very start of a set. */
 #define EARLY_FRACTION 0.2
+/*
+ * Maximum cost of a filter without its buffers, in simple operators: that of a user's function. The
+ * planner's costs of subqueries are far higher, because they assume reads from disk.
+ */
+#define MAX_FILTER_OPERATORS 100
 
 /* Rows that have passed, and wait for their vectors. */
 typedef struct ToastedRows
@@ -52,6 +58,9 @@ struct TableReader
 	Buffer map_buffer;         /* pinned page of the visibility map */
 	ExprContext *node_context; /* for conditions of the plan node; NULL until it is needed */
 	RowCursor unordered;       /* position of rows_add_unordered() in the set */
+	double ntests;             /* evaluations of the filter */
+	double test_cost;          /* filter_cost_of_row(); 0 until it is needed */
+	double buffer_cost;        /* of the buffers that all tests but the first have read */
 	/* The other fields are set by prepare_expressions(), which most scans do not need. */
 	EState *estate;
 	/*
@@ -322,6 +331,40 @@ node_accepts(VectorScan *so, ExprState *conditions)
 	return ExecQualAndReset(conditions, table->node_context);
 }
 
+/* Evaluates the plan node's filter, and notes its cost. The first test may also fill caches. */
+static bool
+filter_accepts(VectorScan *so)
+{
+	double before = cost_of_buffers();
+	bool passes = node_accepts(so, so->nodes.node->qual);
+
+	if (so->table->ntests++ > 0)
+		so->table->buffer_cost += cost_of_buffers() - before;
+	return passes;
+}
+
+double
+filter_cost_of_row(const PlanState *node)
+{
+	QualCost cost;
+
+	cost_qual_eval(&cost, node->plan->qual, NULL);
+	return COST_OF_TABLE_ROW *
+		   Min(Max(cost.per_tuple / Max(cpu_operator_cost, DBL_MIN), 1), MAX_FILTER_OPERATORS);
+}
+
+double
+rows_filter_cost(const VectorScan *so)
+{
+	TableReader *table = so->table;
+
+	if (so->nodes.node == NULL || so->nodes.node->qual == NULL)
+		return COST_OF_TABLE_ROW;
+	if (table->test_cost == 0)
+		table->test_cost = filter_cost_of_row(so->nodes.node);
+	return table->test_cost + table->buffer_cost / Max(table->ntests, 1);
+}
+
 /* Returns the plan's index conditions, or NULL if a row of this origin is known to pass them. */
 static ExprState *
 open_conditions(const VectorScan *so, RowOrigin origin)
@@ -372,7 +415,7 @@ examine_row(VectorScan *so, RowOrigin origin, double *dist)
 		return ROW_FAILS_PREDICATE;
 	if (!node_accepts(so, open_conditions(so, origin)))
 		return ROW_FAILS_CONDITIONS;
-	if ((table->tests_filter || needs_protection) && !node_accepts(so, so->nodes.node->qual))
+	if ((table->tests_filter || needs_protection) && !filter_accepts(so))
 		return ROW_FAILS_FILTER;
 	return dist != NULL ? compute_distance(so, origin, dist) : ROW_PASSES;
 }
@@ -776,7 +819,7 @@ rows_add_unindexed(VectorScan *so, int kinds)
 	}
 	/* the scan has read its whole index, so the table is not much more */
 	else if (so->state->shape.nkeys == 0 && rows_may_read_table(so) &&
-			 (so->filter != NULL || so->nodes.node->qual != NULL))
+			 (so->filter != NULL || so->nodes.join != NULL || so->nodes.node->qual != NULL))
 		for (TableCursor cursor = {0}; internals_next_row(so, &cursor, so->table->slot, &tid);)
 			add_if_unindexed(so, &tid, kinds);
 }
@@ -820,7 +863,6 @@ rows_create_filter(VectorScan *so)
 	filter->origin = SET_FROM_TABLE;
 	filter->rows = rowset_create(so->scan_cxt);
 	filter->expected = so->nodes.node->plan->plan_rows;
-	filter->collect_cost = RelationGetNumberOfBlocks(heap) * COST_OF_TABLE_PAGE +
-						   Max(heap->rd_rel->reltuples, so->nrows) * COST_OF_TABLE_ROW;
+	filter->collect_cost = RelationGetNumberOfBlocks(heap) * COST_OF_TABLE_PAGE;
 	return filter;
 }

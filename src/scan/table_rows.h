@@ -18,6 +18,8 @@ extern bool rows_have_conditions(const VectorScan *so);
  * Returns true if a row of the index is visible, and passes what the scan evaluates of the filter.
  */
 extern bool rows_test(VectorScan *so, RowPlace place, const ItemPointerData *tid);
+/* Returns the cost of evaluating the filter for a row, judging by the tests until now. */
+extern double rows_filter_cost(const VectorScan *so);
 /* Counts a candidate that has failed the filter before its exact distance was computed. */
 extern void rows_reject(VectorScan *so);
 /* Returns true if so->cutoff may end the scan at this row, because the row is not hidden. */

@@ -272,8 +272,7 @@ DECLARE
 BEGIN
 	FOR line IN EXECUTE 'EXPLAIN (COSTS OFF) ' || query LOOP
 		plan := concat_ws(', ', plan, substring(line from
-			'HNSW Filtered Scan|Index Scan using chunks_v|Sort$|'
-			'(?<= )InitPlan|Semi Join|Index Cond: \(doc_id = ANY'));
+			'Vector Join|Index Scan using chunks_v|(?<=^  ->  )Sort$'));
 	END LOOP;
 	EXECUTE 'SELECT array_agg(d ORDER BY d) FROM (' || query || ') s' INTO found;
 	SET LOCAL hnswc.rewrite = off;
@@ -293,25 +292,6 @@ SELECT * FROM keys('SELECT v <-> ''[500, 400, 300]'' AS d FROM chunks c
 	JOIN docs ON docs.id = c.doc_id WHERE owner = 5 ORDER BY v <-> ''[500, 400, 300]'' LIMIT 10');
 SELECT * FROM keys('SELECT v <-> ''[500, 400, 300]'' AS d FROM docs, chunks c WHERE owner IN (5, 6)
 	AND c.doc_id = docs.id AND c.id % 2 = 0 ORDER BY v <-> ''[500, 400, 300]'' LIMIT 10');
--- The planner expects as many rows as the keys have, with or without a join that implies the
--- condition. Rounded to hundreds.
-CREATE FUNCTION expected(query text) RETURNS numeric LANGUAGE plpgsql AS $$
-DECLARE
-	plan jsonb;
-BEGIN
-	EXECUTE 'EXPLAIN (FORMAT JSON) ' || query || ' ORDER BY v <-> ''[500, 400, 300]'' LIMIT 10'
-		INTO plan;
-	RETURN round(jsonb_path_query_first(plan,
-		'$[0].Plan.Plans[*] ? (!exists(@."Subplan Name"))."Plan Rows"')::numeric / 100);
-END $$;
-SELECT owners, expected(format('SELECT FROM chunks
-	WHERE doc_id IN (SELECT id FROM docs WHERE owner < %s)', owners)) AS by_in,
-	expected(format('SELECT FROM chunks c JOIN docs ON docs.id = c.doc_id WHERE owner < %s',
-		owners)) AS by_join,
-	expected(format('SELECT FROM chunks c JOIN docs ON docs.id = c.doc_id
-		WHERE doc_id = ANY (ARRAY(SELECT id FROM docs WHERE owner < %s))
-		AND kind = ''k1''', owners)) AS of_another_join
-	FROM (VALUES (1), (5), (20)) AS o (owners);
 -- keys from another row of the same table, of which the planner expects as many rows as of the
 -- searched one
 SELECT same, n FROM keys('SELECT c.v <-> ''[500, 400, 300]'' AS d FROM chunks c, chunks o
@@ -323,8 +303,7 @@ SELECT * FROM keys('SELECT v <-> ''[500, 400, 300]'' AS d FROM chunks WHERE doc_
 	(SELECT id FROM docs WHERE owner = -5) ORDER BY v <-> ''[500, 400, 300]'' LIMIT 10');
 SELECT * FROM keys('SELECT v <-> ''[500, 400, 300]'' AS d FROM chunks WHERE doc_id IN
 	(SELECT id::bigint FROM docs WHERE owner = 5) ORDER BY v <-> ''[500, 400, 300]'' LIMIT 10');
--- queries that are not rewritten: NOT IN, many keys, keys that depend on the row, volatile
--- functions, outer joins, OR
+-- NOT IN, many keys, keys that depend on the row, volatile functions, outer joins, OR
 SELECT * FROM keys('SELECT v <-> ''[500, 400, 300]'' AS d FROM chunks WHERE doc_id NOT IN
 	(SELECT id FROM docs WHERE owner = 5) ORDER BY v <-> ''[500, 400, 300]'' LIMIT 10');
 SELECT * FROM keys('SELECT v <-> ''[500, 400, 300]'' AS d FROM chunks WHERE doc_id IN

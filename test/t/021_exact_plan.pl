@@ -147,7 +147,7 @@ $node->safe_psql(
 is(ids($node, $by_index, "SELECT id FROM docs WHERE is_none(id) ORDER BY $distance LIMIT 10"),
 	'', 'a volatile filter that no row passes');
 is($node->safe_psql('postgres', q{SELECT last_value FROM calls}),
-	$rows - 12, 'a volatile function is called once for each row in the index');
+	$rows, 'a volatile function is called once for each row, also for those without a vector');
 
 # The exact plan can be interrupted.
 my ($status, $out, $error) = $node->psql(

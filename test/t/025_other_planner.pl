@@ -94,6 +94,7 @@ my @refused = (
 		SELECT (SELECT id FROM s, a ORDER BY a.v <-> s.v LIMIT 1)) FROM s o',
 	"SELECT (SELECT max(id) FROM s WHERE tenant = u.tenant) FROM $union $by_zero LIMIT 3",
 	"SELECT (SELECT id FROM $union WHERE tenant = o.tenant $by_zero LIMIT 1) FROM s o",
+	"SELECT id FROM s WHERE tenant IN (SELECT id FROM r WHERE id < 3) $by_zero LIMIT 3",
 	'SELECT n FROM s, near_s(v) n');
 # These forms are rewritten, but only if they can use an index.
 my @plain = (
@@ -101,7 +102,6 @@ my @plain = (
 	'SELECT s.id FROM r, s WHERE r.id = 1 ORDER BY s.v <-> r.v LIMIT 3',
 	'WITH a AS (SELECT avg(v) v FROM r) SELECT id FROM s, a ORDER BY a.v <-> s.v LIMIT 3',
 	"SELECT id FROM $union $by_zero LIMIT 3",
-	"SELECT id FROM s WHERE tenant IN (SELECT id FROM r WHERE id < 3) $by_zero LIMIT 3",
 	q{SELECT * FROM near_s('[0,0]')},
 	q{WITH c AS (TABLE s) SELECT id FROM c ORDER BY round(v <-> '[0,0]') LIMIT 3},
 	"SELECT rank() OVER ($by_zero) FROM s ORDER BY 1 LIMIT 3",

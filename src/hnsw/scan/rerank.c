@@ -121,12 +121,11 @@ rerank_candidates(VectorScan *so, const Candidate *candidates, int n)
 		if (scan_unmark(so, &refs[i].row.heap_tid))
 			ItemPointerSetInvalid(&refs[i].row.heap_tid);
 	}
-	/* a cutoff needs the distances of rows that fail */
-	if (so->cutoff == NULL)
-		test_rows(so, candidates, refs, n,
-				  !in_table && rows_have_conditions(so) &&
-					  scan_observed_selectivity(so, false) < TEST_FIRST_SELECTIVITY,
-				  tests);
+	/* a cutoff needs the distances of rows that fail in the table */
+	test_rows(so, candidates, refs, n,
+			  so->cutoff == NULL && !in_table && rows_have_conditions(so) &&
+				  scan_observed_selectivity(so, false) < TEST_FIRST_SELECTIVITY,
+			  tests);
 	for (int i = 0; i < n && in_table; i++)
 		if (refs[i].valid && ItemPointerIsValid(&refs[i].row.heap_tid))
 			internals_prefetch_row(so, &refs[i].row.heap_tid);

@@ -2,7 +2,6 @@
  * filtered.h: filtered scans, which return the rows of a bitmap in the order of a distance.
  *
  *	filtered_path.c      adds the paths and makes the plan
- *	filtered_keys.c      estimates the number of keys in a subquery's array
  *	filtered_optional.c  finds conditions that apply only for some parameters
  *	filtered_scan.c      the executor node
  */
@@ -38,17 +37,6 @@ extern void filtered_paths_add(PlannerInfo *root, RelOptInfo *rel);
  * *distance. Returns NULL for all other paths.
  */
 extern const IndexOptInfo *filtered_path_index(const Path *path, OpExpr **distance);
-
-/*
- * Corrects the planner's estimate for `column = ANY (ARRAY(subquery))`: the array has as many keys
- * as the subquery returns rows. Does so only if the query is in the order of one of this
- * extension's indexes. It creates the table's standard paths again, so call it before other paths
- * are added.
- */
-extern void filtered_count_keys(PlannerInfo *root, RelOptInfo *rel);
-
-/* Returns true if the query has such an array with the keys of a joined table. */
-extern bool filtered_gives_keys(const PlannerInfo *root, const RelOptInfo *table);
 
 /*
  * Returns a condition that a restriction of a table implies if *guard is true, or NULL. The guard

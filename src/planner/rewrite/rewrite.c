@@ -97,7 +97,7 @@ rewrite_query(Node *node, void *arg)
 {
 	Query *query = (Query *) node;
 	QueryLevel *outer = arg;
-	QueryLevel level = {query, outer->query != NULL ? outer : NULL, outer->text, outer->params};
+	QueryLevel level = {query, outer};
 
 	if (node == NULL)
 		return false;
@@ -110,15 +110,12 @@ rewrite_query(Node *node, void *arg)
 		order_by_unrounded(&level);
 		rewrite_limit_union(&level);
 		rewrite_one_row_table(&level);
-		rewrite_filter_by_keys(&level);
 	}
 	return query_tree_walker(query, rewrite_query, &level, 0);
 }
 
 void
-rewrite_queries(Query *parse, const char *text, ParamListInfo params)
+rewrite_queries(Query *parse)
 {
-	QueryLevel outside = {.text = text, .params = params};
-
-	(void) rewrite_query((Node *) parse, &outside);
+	(void) rewrite_query((Node *) parse, NULL);
 }

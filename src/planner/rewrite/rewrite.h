@@ -6,8 +6,7 @@
  *	rewrite_union.c    searches of a UNION ALL
  *	rewrite_window.c     window functions that number rows by distance
  *	rewrite_one_row.c  distances from a value in a table of one row
- *	rewrite_keys.c     conditions on other tables that select a few keys
- *	rewrite_join.c     for the previous two: joins, and subqueries for their tables
+ *	rewrite_join.c     for the previous file: joins, and subqueries for their tables
  *	rewrite_cte.c      finds WITH queries and subqueries, and tells whether they are correlated
  *	rewrite_index.c    whether a table has an index that a rewritten query can use
  */
@@ -16,7 +15,6 @@
 
 #include "postgres.h"
 
-#include "nodes/params.h"
 #include "nodes/parsenodes.h"
 #include "nodes/pathnodes.h"
 #include "nodes/primnodes.h"
@@ -26,17 +24,12 @@ typedef struct QueryLevel
 {
 	Query *query;
 	const struct QueryLevel *outer; /* NULL for the outermost */
-	const char *text;               /* of the statement */
-	ParamListInfo params; /* the values of the statement's parameters; NULL if not known */
 } QueryLevel;
 
 /* rewrite.c */
 
-/*
- * Rewrites a query that is about to be planned, and all queries inside it. `params` has the values
- * of the statement's parameters, or is NULL.
- */
-extern void rewrite_queries(Query *parse, const char *text, ParamListInfo params);
+/* Rewrites a query that is about to be planned, and all queries inside it. */
+extern void rewrite_queries(Query *parse);
 
 /* rewrite_cte.c */
 
@@ -99,14 +92,6 @@ extern void rewrite_limit_union(const QueryLevel *level);
  * its value.
  */
 extern void rewrite_one_row_table(const QueryLevel *level);
-
-/* rewrite_keys.c */
-
-/*
- * Adds conditions of the form column = ANY (ARRAY(subquery)) to a query that searches by distance,
- * if it selects rows by few keys from other tables.
- */
-extern void rewrite_filter_by_keys(const QueryLevel *level);
 
 /* rewrite_join.c */
 

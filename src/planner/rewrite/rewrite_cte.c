@@ -32,7 +32,7 @@ subquery_of(const QueryLevel *level, const RangeTblEntry *rte, QueryLevel *inner
 {
 	const CommonTableExpr *cte = cte_of(level, rte);
 
-	*inner = (QueryLevel){rte->subquery, level, level->text, level->params};
+	*inner = (QueryLevel){rte->subquery, level};
 	if (cte == NULL)
 		return rte->rtekind == RTE_SUBQUERY;
 	inner->query = castNode(Query, cte->ctequery);

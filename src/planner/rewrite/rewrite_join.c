@@ -1,8 +1,7 @@
 /*
  * rewrite_join.c: the joins of a query that is rewritten.
  *
- * rewrite_one_row.c and rewrite_keys.c replace what a query needs of one of its tables by a
- * subquery:
+ * rewrite_one_row.c replaces what a query needs of one of its tables by a subquery:
  *
  *	(SELECT expression FROM table WHERE the conditions on that table)
  *

@@ -3,7 +3,6 @@
  * "Scores and groups" in the README.
  *
  *	score_query.c       recognizes the queries
- *	score_repeatable.c  lists the inputs that may be read twice
  *	score_path.c        makes the node's path and plan
  *	score_input.c       makes its input, which is ordered by distance
  *	score_column.c      finds the values that a column can have
@@ -55,11 +54,6 @@ extern void score_add_to_order(PlannerInfo *root, RelOptInfo *ordered);
 
 /* Adds a score node to the paths of a subquery with groups, in the order of the outer query. */
 extern void score_add_to_subquery(PlannerInfo *root, RelOptInfo *rel);
-
-/* score_repeatable.c */
-
-/* Returns true if a query level whose tables have been planned may run twice, by two plans. */
-extern bool score_is_repeatable(const PlannerInfo *root);
 
 /* score_path.c */
 

@@ -18,6 +18,7 @@
 #include "optimizer/optimizer.h"
 #include "optimizer/tlist.h"
 #include "parser/parsetree.h"
+#include "planner/replan.h"
 #include "planner/score/score_node.h"
 #include "query/expression.h"
 #include "query/running_plan.h"
@@ -241,7 +242,7 @@ score_path(PlannerInfo *root, const ScoreQuery *ranking, Path *exact)
 	Path *best = NULL;
 	ListCell *cell;
 
-	if (!score_is_repeatable(root))
+	if (!repeatable_expressions(root) || !bms_is_empty(unrepeatable_tables(root)))
 		return NULL;
 	foreach (cell, unguarded_distances(score_for_one_row(score->expr)))
 	{

@@ -1,47 +1,40 @@
 /*
- * adaptive.c: prefers plans whose time depends little on the planner's estimates.
+ * prefer_search.c: prefers plans whose time depends little on the planner's estimates.
  *
  * The exact plan reads all rows that pass the filter and sorts them. It seems cheapest if few rows
  * are expected. But statistics may be missing or outdated, conditions may be correlated, and a
  * generic plan serves all values. If many rows pass, it can take 100 times as long as a search.
- * The opposite mistake is cheap: a scan that finds too few rows changes to the bitmap or the table
- * (scan/strategy.c). So such a scan is chosen for any estimate.
+ * The opposite mistake is cheap: a scan that finds too few rows changes to the bitmap, the table
+ * or the set of its joins (scan/strategy.c). So such a scan is chosen for any estimate.
  *
- * cost.c decides between the vector indexes. The costs of the best path are then limited here.
+ * cost.c decides between the vector indexes.
  */
 #include "postgres.h"
 
 #include "am/am.h"
+#include "jit/jit.h"
 #include "nodes/nodeFuncs.h"
 #include "optimizer/cost.h"
 #include "optimizer/optimizer.h"
 #include "optimizer/pathnode.h"
 #include "optimizer/paths.h"
-#include "planner/adaptive.h"
+#include "planner/prefer_search.h"
 #include "planner/cost.h"
 #include "planner/filtered/filtered.h"
+#include "planner/join/join.h"
 #include "planner/path.h"
+#include "planner/searches.h"
 #include "scan/strategy.h"
 #include "utils/selfuncs.h"
 
 /* Maximum cost of a scan that changes to the exact plan, relative to that plan. */
 #define MAX_TOTAL_FACTOR 2.0
-/*
- * Maximum startup cost of a preferred search, relative to the exact plan, and maximum fraction of
- * its rows that the LIMIT takes. It then costs 30 % of that plan, which beats two parallel workers.
- */
+/* Maximum cost of its first rows. The planner keeps the path for that. */
 #define FIRST_ROWS_FRACTION 0.1
-/* Minimum fraction of a scan's rows that joins have to keep. A scan cannot evaluate joins. */
-#define MIN_JOIN_SELECTIVITY 0.5
+/* Maximum number of rows that a partition without an index sorts below a preferred join node. */
+#define MAX_SORTED_ROWS 200
 /* Cost of a key's own graph, relative to the path that it has to beat. */
 #define PREFERRED_FACTOR 0.95
-
-/* Returns the number of rows that a search looks for. The LIMIT may be unknown. */
-static double
-wanted_rows(const PlannerInfo *root)
-{
-	return Max(root->tuple_fraction, EXPECTED_LIMIT);
-}
 
 /* Returns true if a path compares a key column with a value that is not known yet. */
 static bool
@@ -89,7 +82,7 @@ is_filter_narrower(PlannerInfo *root, const IndexPath *keyed)
  * another condition is selective and has an index.
  */
 void
-adaptive_prefer_keys(PlannerInfo *root, RelOptInfo *rel)
+prefer_keys(PlannerInfo *root, RelOptInfo *rel)
 {
 	ListCell *cell;
 
@@ -129,36 +122,6 @@ adaptive_prefer_keys(PlannerInfo *root, RelOptInfo *rel)
 	}
 }
 
-/* Returns the scan of a vector index that gives a path its order, or NULL. */
-static const Path *
-search_of(const Path *path)
-{
-	OpExpr *distance;
-
-	while (IsA(path, NestPath))
-		path = ((const JoinPath *) path)->outerjoinpath;
-	return filtered_path_index(path, &distance) != NULL ? path : NULL;
-}
-
-/* Returns the search that reaches the LIMIT at the lowest cost, or NULL. */
-static Path *
-best_search(const PlannerInfo *root, const RelOptInfo *rel)
-{
-	Path *best = NULL;
-	ListCell *cell;
-
-	foreach (cell, rel->pathlist)
-	{
-		Path *path = lfirst(cell);
-
-		if (path->param_info == NULL && path->pathkeys != NIL &&
-			path->startup_cost < LAST_RESORT_COST && search_of(path) != NULL &&
-			(best == NULL || path_cost_at_limit(root, path) < path_cost_at_limit(root, best)))
-			best = path;
-	}
-	return best;
-}
-
 /* Returns the cheapest path that is no search, or NULL. */
 static const Path *
 best_exact(const RelOptInfo *rel)
@@ -167,7 +130,7 @@ best_exact(const RelOptInfo *rel)
 
 	/* the list is sorted by total cost */
 	foreach (cell, rel->pathlist)
-		if (((Path *) lfirst(cell))->param_info == NULL && search_of(lfirst(cell)) == NULL)
+		if (((Path *) lfirst(cell))->param_info == NULL && search_table_rows(lfirst(cell)) == 0)
 			return lfirst(cell);
 	return NULL;
 }
@@ -191,17 +154,18 @@ is_unique_lookup(const IndexPath *path)
 
 /* Returns true if a scan can collect the rows that pass about as fast as the exact plan. */
 static bool
-can_replace_exact(PlannerInfo *root, const Path *scan)
+can_replace_exact(PlannerInfo *root, const Path *scan, bool in_join_node)
 {
 	const Path *exact = best_exact(scan->parent);
 	OpExpr *distance;
 	const IndexOptInfo *index = filtered_path_index(scan, &distance);
 
 	if (exact == NULL ||
-		(IsA(scan, IndexPath) && path_use_may_end_early((const IndexPath *) scan)) ||
+		(!in_join_node && IsA(scan, IndexPath) &&
+		 path_use_may_end_early((const IndexPath *) scan)) ||
 		contain_volatile_functions((Node *) index->rel->baserestrictinfo))
 		return false;
-	if (exact->pathtype == T_SeqScan)
+	if (exact->pathtype == T_SeqScan || in_join_node)
 		return true;
 	if (IsA(exact, IndexPath) ? is_unique_lookup((const IndexPath *) exact)
 							  : !IsA(exact, BitmapHeapPath))
@@ -210,57 +174,91 @@ can_replace_exact(PlannerInfo *root, const Path *scan)
 									 !is_filter_narrower(root, (const IndexPath *) scan));
 }
 
-/*
- * Returns true if the joins of a path keep most rows of its scan, and if joining the rows of the
- * LIMIT one by one costs less than reading the searched table.
- */
+/* Returns true if a search takes at most a few times as long as the exact plan, for any filter. */
 static bool
-are_joins_cheap(const PlannerInfo *root, const Path *path, const Path *scan)
+is_adaptive(PlannerInfo *root, const Path *path, bool in_join_node)
 {
-	const RelOptInfo *table = scan->parent;
+	OpExpr *distance;
+	ListCell *cell;
 
-	return path->parent->rows >= table->rows * MIN_JOIN_SELECTIVITY &&
-		   (path->total_cost - scan->total_cost) / scan->rows * wanted_rows(root) <=
-			   table->pages * seq_page_cost + table->tuples * cpu_tuple_cost;
+	if (filtered_path_index(path, &distance) != NULL)
+		return can_replace_exact(root, path, in_join_node);
+	if (search_table_rows(path) == 0)
+		return !in_join_node || path->rows <= MAX_SORTED_ROWS;
+	foreach (cell, search_inputs(path))
+		if (!is_adaptive(root, lfirst(cell), in_join_node || search_is_join_node(path)))
+			return false;
+	return in_join_node || join_keeps_rows(path);
 }
 
-/*
- * Makes the planner expect more rows of a path than the LIMIT takes, so that it does not sort them
- * all. The cost of an incremental sort depends on the rows of the table, or of its parent.
- */
-static void
-expect_more_rows(PlannerInfo *root, Path *path, RelOptInfo *table)
+/* Returns a relation that only this file uses. It has the noted search and the exact path. */
+static RelOptInfo *
+noted_paths(PlannerInfo *root)
 {
-	double rows = clamp_row_est(wanted_rows(root) / FIRST_ROWS_FRACTION);
-
-	if (IS_OTHER_REL(table))
-		table = find_base_rel(root, bms_singleton_member(table->top_parent_relids));
-	path->rows = Max(path->rows, rows);
-	path->parent->rows = Max(path->parent->rows, rows);
-	table->rows = Max(table->rows, rows);
+	return fetch_upper_rel(root, UPPERREL_ORDERED, root->all_baserels);
 }
 
 void
-adaptive_prefer_search(PlannerInfo *root, RelOptInfo *rel)
+prefer_note_search(PlannerInfo *root, RelOptInfo *rel)
 {
 	Relids tables = IS_OTHER_REL(rel) ? rel->top_parent_relids : rel->relids;
-	Path *path = bms_is_subset(root->all_baserels, tables) ? best_search(root, rel) : NULL;
-	const Path *scan;
-	const Path *exact;
+	Path *path = bms_is_subset(root->all_baserels, tables) ? search_best_path(root, rel) : NULL;
+	const Path *exact = path != NULL ? best_exact(rel) : NULL;
+	Path *costs;
 
-	if (path == NULL)
-		return;
-	scan = search_of(path);
 	/* without a filter and with a known LIMIT, nothing is uncertain */
-	if (scan->parent->baserestrictinfo == NIL && root->tuple_fraction >= 1)
+	if (exact == NULL ||
+		(IS_SIMPLE_REL(rel) && rel->baserestrictinfo == NIL && root->tuple_fraction >= 1) ||
+		!path_use_takes_few(root, search_table_rows(path)) || !is_adaptive(root, path, false))
 		return;
-	exact = best_exact(rel);
-	if (exact == NULL || !path_use_takes_few(root, scan->parent) ||
-		!are_joins_cheap(root, path, scan) || !can_replace_exact(root, scan))
-		return;
-	expect_more_rows(root, path, scan->parent);
 	path->startup_cost = Min(path->startup_cost, exact->total_cost * FIRST_ROWS_FRACTION);
 	path->total_cost = Min(path->total_cost, exact->total_cost * MAX_TOTAL_FACTOR);
-	rel->pathlist = list_delete_ptr(rel->pathlist, path);
-	add_path(rel, path);
+	if (IS_OTHER_REL(rel))
+		return;
+	/* the planner frees the exact path if a parallel one is cheaper */
+	costs = makeNode(Path);
+	costs->total_cost = exact->total_cost;
+	noted_paths(root)->pathlist = list_make2(path, costs);
+}
+
+/* Returns a search in the order of all sort keys, with the columns of `output`; or NULL. */
+static Path *
+sort_ties(PlannerInfo *root, Path *search, RelOptInfo *output)
+{
+	Path *path = (Path *) create_projection_path(root, search->parent, search,
+												 root->upper_targets[UPPERREL_WINDOW]);
+	int nsorted;
+
+	if (root->parse->hasTargetSRFs || root->parse->hasWindowFuncs || !enable_incremental_sort)
+		return NULL;
+	if (!pathkeys_count_contained_in(root->sort_pathkeys, path->pathkeys, &nsorted))
+		path = (Path *) create_incremental_sort_path(root, output, path, root->sort_pathkeys,
+													 nsorted, root->limit_tuples);
+	return (Path *) create_projection_path(root, output, path,
+										   root->upper_targets[UPPERREL_ORDERED]);
+}
+
+void
+prefer_search(PlannerInfo *root, const RelOptInfo *input, RelOptInfo *output)
+{
+	List *noted = bms_is_empty(root->all_baserels) ? NIL : noted_paths(root)->pathlist;
+	Path *path;
+	Cost most;
+
+	if (noted == NIL)
+		return;
+	path = search_best_path(root, output);
+	/* the planner has discarded the search if it expects to need all rows for the first one */
+	if (path == NULL && !IS_UPPER_REL(input))
+		path = sort_ties(root, linitial(noted), output);
+	if (path == NULL)
+		return;
+	output->pathlist = list_make1(path);
+	/* The cost still decides about JIT compilation, which takes longer than most searches. */
+	most = jit_above_cost > 0 ? jit_above_cost / 2 : LAST_RESORT_COST;
+	/* It also decides whether a generic plan is used. One that may read the table costs that. */
+	if (generic_plan_loses_index(root))
+		path->startup_cost = path->total_cost = ((Path *) lsecond(noted))->total_cost;
+	path->startup_cost = Min(path->startup_cost, most);
+	path->total_cost = Min(path->total_cost, most);
 }

@@ -1,0 +1,71 @@
+/*
+ * join.h: the join node, for searches that are filtered by other tables. See the README.
+ *
+ *	join_path.c  makes its path, and its two plans
+ *	join_node.c  the executor node, which sorts the rows of the first plan
+ *	join_set.c   runs the second plan, in turns with the search
+ */
+#ifndef HNSWC_JOIN_H
+#define HNSWC_JOIN_H
+
+#include "postgres.h"
+
+#include "nodes/extensible.h"
+#include "nodes/pathnodes.h"
+#include "scan/filter.h"
+
+/* join_path.c */
+
+/* Replaces the searches among the paths of a join by a join node, if it needs and allows one. */
+extern void join_path_add(PlannerInfo *root, RelOptInfo *join);
+
+/* Returns true if a path has no joins, or only nested loops that look up a partner for each row. */
+extern bool join_keeps_rows(const Path *path);
+
+/* join_node.c */
+
+/*
+ * The node's plan. custom_plans has the search with its joins, whose first column is the sort key,
+ * and the plan of the set, which returns ctid and tableoid. custom_private has the sort operator,
+ * whether nulls come first, and the number of rows of the searched table, all as OIDs.
+ */
+extern const CustomScanMethods join_scan_methods;
+
+/* join_set.c */
+
+/* The rows that pass the joins, as far as they have been collected. */
+typedef struct JoinSet
+{
+	PlanState *plan;
+	IndexScanDesc btree; /* if the last join is read directly: its scan, once it has started */
+	MemoryContext cxt;
+	bool has_key; /* `btree` has not reached its end */
+	List *tables; /* TableRows, for each partition that has rows */
+	bool is_complete;
+	double nrows;
+	double work; /* cost until now, in the unit of scan/strategy.h */
+} JoinSet;
+
+/* The progress of the search that a set competes with. */
+typedef struct SearchProgress
+{
+	double work;        /* cost until now, including the next step */
+	double remaining;   /* expected cost until the LIMIT is met */
+	double selectivity; /* expected fraction of the table's rows that pass */
+	bool is_observed;   /* false if that is only the planner's estimate */
+	double table_rows;
+} SearchProgress;
+
+/* Empties a set. The caller restarts its plan. */
+extern void join_set_reset(JoinSet *set);
+
+/* Continues to collect a set, for as long as the search's progress justifies. */
+extern void join_set_collect(JoinSet *set, const SearchProgress *search);
+
+/* Returns a complete set's rows of one table, by the TIDs that indexes have. Reads their pages. */
+extern const RowSet *join_set_rows(JoinSet *set, PageReader *table);
+
+/* Returns the cost of all rows that the nodes of a plan have returned or removed until now. */
+extern double join_cost_of_rows(PlanState *plan);
+
+#endif /* HNSWC_JOIN_H */

@@ -1,0 +1,258 @@
+/*
+ * join_node.c: the executor node above a search and its joins.
+ *
+ * The scans below it cannot tell in advance which rows the joins drop. So they return all that they
+ * find, and the node sorts those of the LIMIT, by the rules of "Order" in src/scan/README. It also
+ * adds up the work of the search, and gives the plan of the set its turns.
+ */
+#include "postgres.h"
+
+#include "commands/explain.h"
+#include "compat.h"
+#include "executor/executor.h"
+#include "miscadmin.h"
+#include "planner/join/join.h"
+#include "query/running_plan.h"
+#include "scan/strategy.h"
+#include "utils/memutils.h"
+#include "utils/sortsupport.h"
+#include "utils/tuplesort.h"
+#include "utils/tuplestore.h"
+
+/* Within a step of the search, the set gets a turn whenever the work has grown by this factor. */
+#define TURN_GROWTH 1.25
+
+typedef struct JoinNode
+{
+	JoinFilter filter; /* has to be the first field */
+	PlanState *input;
+	JoinSet set;
+	double next_turn;    /* the value of filter.work at which it is due */
+	double earlier_cost; /* join_cost_of_rows() of the input, before the present search */
+	double wanted;       /* number of rows that are sorted: LIMIT + OFFSET */
+	double npassed;      /* rows of the input */
+	bool has_ended;      /* the input has no more */
+	SortSupportData order;
+	NullableDatum last;     /* the greatest sort key of these rows; a float */
+	Tuplesortstate *first;  /* the sorted rows; NULL before the search */
+	TupleTableSlot *sorted; /* one of them */
+	/* Totals for EXPLAIN. */
+	int64 nsearches;
+	int64 nmasked; /* searches that had the complete set */
+} JoinNode;
+
+/* JoinFilter.take_turn */
+static const RowSet *
+take_turn(JoinFilter *filter, PageReader *table, double next_step)
+{
+	JoinNode *node = (JoinNode *) filter;
+
+	if (!node->set.is_complete && (next_step > 0 || filter->work >= node->next_turn))
+	{
+		double weight = Min(1 / filter->selectivity, MAX_ESTIMATE_WEIGHT);
+		double work = filter->work + join_cost_of_rows(node->input) - node->earlier_cost;
+		SearchProgress search = {
+			.work = work + next_step,
+			.selectivity =
+				(node->npassed + filter->selectivity * weight) / (filter->nrows + weight),
+			.is_observed = filter->nrows > 0,
+			.table_rows = lthird_oid(((CustomScan *) filter->css.ss.ps.plan)->custom_private),
+		};
+
+		search.remaining = Max(node->wanted - node->npassed, 1) / search.selectivity * search.work /
+						   (filter->nrows + MAX_ESTIMATE_WEIGHT);
+		join_set_collect(&node->set, &search);
+		node->nmasked += node->set.is_complete;
+		node->next_turn = filter->work * TURN_GROWTH;
+	}
+	return node->set.is_complete ? join_set_rows(&node->set, table) : NULL;
+}
+
+static void
+join_begin(CustomScanState *css, EState *estate, int eflags)
+{
+	JoinNode *node = (JoinNode *) css;
+	const CustomScan *plan = (const CustomScan *) css->ss.ps.plan;
+	int instrument = estate->es_instrument;
+
+	Assert(!(eflags & (EXEC_FLAG_BACKWARD | EXEC_FLAG_MARK)));
+	/* for join_cost_of_rows() */
+	estate->es_instrument |= INSTRUMENT_ROWS;
+	node->input = ExecInitNode(linitial(plan->custom_plans), estate, eflags);
+	node->set.plan = ExecInitNode(lsecond(plan->custom_plans), estate, eflags);
+	estate->es_instrument = instrument;
+	css->custom_ps = list_make2(node->input, node->set.plan);
+	node->set.cxt = AllocSetContextCreate(CurrentMemoryContext, "join set", ALLOCSET_DEFAULT_SIZES);
+	node->sorted =
+		ExecInitExtraTupleSlot(estate, ExecGetResultType(node->input), &TTSOpsMinimalTuple);
+	node->filter.take_turn = take_turn;
+	node->filter.selectivity = Min(plan->scan.plan.plan_rows / lthird_oid(plan->custom_private), 1);
+	node->order.ssup_cxt = CurrentMemoryContext;
+	node->order.ssup_attno = 1;
+	node->order.ssup_nulls_first = lsecond_oid(plan->custom_private);
+	PrepareSortSupportFromOrderingOp(linitial_oid(plan->custom_private), &node->order);
+}
+
+/* Returns the input's next row, or NULL. Sets *is_late if an earlier row belongs after it. */
+static TupleTableSlot *
+read_row(JoinNode *node, bool *is_late)
+{
+	TupleTableSlot *slot = node->has_ended ? NULL : ExecProcNode(node->input);
+	NullableDatum key;
+
+	node->has_ended = TupIsNull(slot);
+	if (node->has_ended)
+		return NULL;
+	key.value = slot_getattr(slot, 1, &key.isnull);
+	*is_late = node->npassed++ > 0 && ApplySortComparator(key.value, key.isnull, node->last.value,
+														  node->last.isnull, &node->order) < 0;
+	if (!*is_late)
+		node->last = key;
+	node->filter.has_passed = true;
+	return slot;
+}
+
+/* Sorts the wanted rows. After `limit` of them, late rows count only if there are no others. */
+static void
+sort_first_rows(JoinNode *node, double limit)
+{
+	Oid sortop = linitial_oid(((CustomScan *) node->filter.css.ss.ps.plan)->custom_private);
+	Tuplestorestate *late = NULL;
+	TupleTableSlot *slot;
+	bool is_late;
+
+	node->first = tuplesort_begin_heap(
+		ExecGetResultType(node->input), 1, &node->order.ssup_attno, &sortop,
+		&node->order.ssup_collation, &node->order.ssup_nulls_first, work_mem, NULL, TUPLESORT_NONE);
+	for (double n = 0; n < node->wanted && (slot = read_row(node, &is_late)) != NULL;)
+		if (n < limit || !is_late)
+		{
+			tuplesort_puttupleslot(node->first, slot);
+			n++;
+		}
+		else
+		{
+			if (late == NULL)
+				late = tuplestore_begin_heap(false, false, work_mem);
+			tuplestore_puttupleslot(late, slot);
+		}
+	if (late != NULL)
+	{
+		while (node->has_ended && tuplestore_gettupleslot(late, true, false, node->sorted))
+			tuplesort_puttupleslot(node->first, node->sorted);
+		tuplestore_end(late);
+	}
+	tuplesort_performsort(node->first);
+}
+
+static void
+start_search(JoinNode *node)
+{
+	ScanNodes above = running_nodes_above(&node->filter.css.ss.ps);
+	double limit = above.rows;
+
+	if (above.limit != NULL)
+		limit = above.limit->noCount ? ALL_ROWS : (double) above.limit->count;
+	node->wanted = limit + (above.limit != NULL ? (double) above.limit->offset : 0);
+	node->filter.work = node->filter.nrows = node->npassed = node->next_turn = 0;
+	node->filter.has_passed = node->has_ended = false;
+	node->earlier_cost = join_cost_of_rows(node->input);
+	node->nsearches++;
+	node->nmasked += node->set.is_complete;
+	sort_first_rows(node, limit);
+}
+
+static TupleTableSlot *
+join_exec(CustomScanState *css)
+{
+	JoinNode *node = (JoinNode *) css;
+	TupleTableSlot *slot = node->sorted;
+	ExprContext *context = css->ss.ps.ps_ExprContext;
+	bool is_late = true;
+
+	if (node->first == NULL)
+		start_search(node);
+	if (!tuplesort_gettupleslot(node->first, true, false, slot, NULL))
+		while (slot != NULL && is_late)
+			slot = read_row(node, &is_late);
+	if (slot == NULL)
+		return NULL;
+	ResetExprContext(context);
+	context->ecxt_scantuple = ExecCopySlot(css->ss.ss_ScanTupleSlot, slot);
+	return css->ss.ps.ps_ProjInfo != NULL ? ExecProject(css->ss.ps.ps_ProjInfo)
+										  : context->ecxt_scantuple;
+}
+
+static void
+end_search(JoinNode *node)
+{
+	ExecClearTuple(node->sorted);
+	if (node->first != NULL)
+		tuplesort_end(node->first);
+	node->first = NULL;
+}
+
+static void
+join_end(CustomScanState *css)
+{
+	JoinNode *node = (JoinNode *) css;
+
+	end_search(node);
+	if (node->set.btree != NULL)
+		index_endscan(node->set.btree);
+	ExecEndNode(node->input);
+	ExecEndNode(node->set.plan);
+}
+
+static void
+join_rescan(CustomScanState *css)
+{
+	JoinNode *node = (JoinNode *) css;
+
+	end_search(node);
+	UpdateChangedParamSet(node->input, css->ss.ps.chgParam);
+	UpdateChangedParamSet(node->set.plan, css->ss.ps.chgParam);
+	/* ExecProcNode() restarts a plan whose parameters have changed */
+	if (node->input->chgParam == NULL)
+		ExecReScan(node->input);
+	/* with the same parameters the set is the same, because the snapshot is */
+	if (node->set.plan->chgParam != NULL)
+		join_set_reset(&node->set);
+}
+
+static void
+join_explain(CustomScanState *css, List *ancestors, ExplainState *es)
+{
+	const JoinNode *node = (const JoinNode *) css;
+
+	if (!es->analyze || node->nsearches == 0)
+		return;
+	ExplainPropertyText("Join Strategy",
+						node->nmasked == 0                 ? "lookups"
+						: node->nmasked == node->nsearches ? "set"
+														   : "lookups, set",
+						es);
+}
+
+static const CustomExecMethods join_exec_methods = {
+	.CustomName = JOIN_NODE_NAME,
+	.BeginCustomScan = join_begin,
+	.ExecCustomScan = join_exec,
+	.EndCustomScan = join_end,
+	.ReScanCustomScan = join_rescan,
+	.ExplainCustomScan = join_explain,
+};
+
+static Node *
+join_create(CustomScan *plan)
+{
+	CustomScanState *css = (CustomScanState *) newNode(sizeof(JoinNode), T_CustomScanState);
+
+	css->methods = &join_exec_methods;
+	return (Node *) css;
+}
+
+const CustomScanMethods join_scan_methods = {
+	.CustomName = JOIN_NODE_NAME,
+	.CreateCustomScanState = join_create,
+};

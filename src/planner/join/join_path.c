@@ -1,0 +1,352 @@
+/*
+ * join_path.c: makes the path and the plan of a join node.
+ *
+ * One statement serves users who see all rows and users who see none, so no estimate is right. Each
+ * of the node's plans is made for the case in which it does the work: the search with its lookups
+ * for many rows that pass, and the plan of the set for few.
+ */
+#include "postgres.h"
+
+#include "access/stratnum.h"
+#include "access/sysattr.h"
+#include "catalog/pg_am_d.h"
+#include "catalog/pg_type.h"
+#include "compat.h"
+#include "nodes/makefuncs.h"
+#include "nodes/nodeFuncs.h"
+#include "optimizer/cost.h"
+#include "optimizer/optimizer.h"
+#include "optimizer/pathnode.h"
+#include "optimizer/paths.h"
+#include "optimizer/restrictinfo.h"
+#include "optimizer/tlist.h"
+#include "planner/filtered/filtered.h"
+#include "planner/join/join.h"
+#include "planner/replan.h"
+#include "planner/searches.h"
+#include "planner/standard_paths.h"
+#include "query/chain.h"
+#include "query/expression.h"
+#include "query/running_plan.h"
+#include "scan/strategy.h"
+#include "utils/lsyscache.h"
+
+/* Minimum fraction of its rows that a join without further conditions keeps, to be no filter. */
+#define MIN_KEPT_FRACTION 0.9
+/* Maximum number of rows of a table that is read again for each row, instead of a lookup. */
+#define MAX_RESCANNED_ROWS 100
+/*
+ * Factor for the cost of reading the whole searched table for the set. The set is needed if about
+ * 5 % of the rows pass, or fewer, but the planner may expect all of them.
+ */
+#define WHOLE_TABLE_FACTOR 20
+
+/* Returns true if a list of RestrictInfos has others than the ON clauses of outer joins. */
+static bool
+has_filter(const List *conditions)
+{
+	ListCell *cell;
+
+	foreach (cell, conditions)
+		if (lfirst_node(RestrictInfo, cell)->is_pushed_down)
+			return true;
+	return false;
+}
+
+bool
+join_keeps_rows(const Path *path)
+{
+	const JoinPath *join = (const JoinPath *) path;
+	const RelOptInfo *inner;
+
+	if (!IsA(path, NestPath))
+		return true;
+	inner = join->innerjoinpath->parent;
+	if (!join_keeps_rows(join->outerjoinpath) ||
+		(join->innerjoinpath->param_info == NULL &&
+		 Max(inner->tuples, inner->rows) > MAX_RESCANNED_ROWS))
+		return false;
+	if (join->jointype != JOIN_LEFT)
+		return join->jointype == JOIN_INNER && join->inner_unique &&
+			   inner->rtekind == RTE_RELATION && inner->baserestrictinfo == NIL &&
+			   !has_filter(inner->joininfo) &&
+			   path->rows >= MIN_KEPT_FRACTION * join->outerjoinpath->rows;
+	return !has_filter(join->joinrestrictinfo);
+}
+
+/* A PathMaker for a joined table, which assumes that all its rows pass its conditions. */
+static bool
+add_lookup_paths(Replan *replan, RelOptInfo *rel)
+{
+	rel->rows = Max(rel->rows, rel->tuples);
+	standard_paths_recreate(replan->root, rel);
+	return true;
+}
+
+/* Gives nested loops that were planned for a free search their true costs and rows. */
+static void
+add_search_costs(PlannerInfo *root, Path *path, const Path *search)
+{
+	for (; IsA(path, NestPath); path = ((JoinPath *) path)->outerjoinpath)
+	{
+		const RelOptInfo *estimate = find_join_rel(root, path->parent->relids);
+
+		path->startup_cost += search->startup_cost;
+		path->total_cost += search->total_cost;
+		if (estimate != NULL)
+			path->rows = estimate->rows;
+	}
+}
+
+/* Returns a path that joins the rows of a search with all other tables, in their order; or NULL. */
+static Path *
+lookup_path(PlannerInfo *root, Path *search, Relids unrepeatable)
+{
+	Replan replan = replan_begin(root);
+	RelOptInfo *table = search->parent;
+	Path costs = *search;
+	Path *path;
+	ListCell *cell;
+
+	replan.root->tuple_fraction = 0;
+	/* the planner ignores differences that are small in relation to the search's cost */
+	search->startup_cost = search->total_cost = 0;
+	replan_save(&replan, table);
+	table->pathlist = list_make1(search);
+	table->rows = Max(table->rows, table->tuples);
+	set_cheapest(table);
+	foreach (cell, root->initial_rels)
+	{
+		RelOptInfo *rel = lfirst(cell);
+
+		if (rel == table || rel->rtekind != RTE_RELATION || IS_DUMMY_REL(rel) ||
+			bms_is_member(rel->relid, unrepeatable))
+			continue;
+		(void) replan_table(&replan, rel, rel->reltarget, add_lookup_paths);
+	}
+	path = get_cheapest_path_for_pathkeys(replan_joins(&replan)->pathlist, search->pathkeys, NULL,
+										  TOTAL_COST, false);
+	replan_end(&replan);
+	*search = costs;
+	if (path == NULL || !IsA(path, NestPath))
+		return NULL;
+	add_search_costs(root, path, search);
+	return path;
+}
+
+/*
+ * Returns the RestrictInfos of the searched table that the plan of the set leaves out: limits of
+ * the distance, and the conditions that these might guard. Policies stay.
+ */
+static List *
+costly_conditions(const PlannerInfo *root, const RelOptInfo *rel)
+{
+	List *costly = NIL;
+	ListCell *cell;
+
+	foreach (cell, rel->baserestrictinfo)
+	{
+		RestrictInfo *condition = lfirst_node(RestrictInfo, cell);
+
+		if (condition->security_level >= root->qual_security_level && !condition->pseudoconstant &&
+			expr_may_fail((Node *) condition->clause, NULL))
+			costly = lappend(costly, condition);
+	}
+	return expr_has_distance((Node *) extract_actual_clauses(costly, false)) ? costly : NIL;
+}
+
+/* A PathMaker for the searched table, in the plan of the set. */
+static bool
+add_set_paths(Replan *replan, RelOptInfo *rel)
+{
+	/* a plan takes its conditions and columns from the RelOptInfo of its path */
+	RelOptInfo *copy = makeNode(RelOptInfo);
+	List *costly = costly_conditions(replan->root, rel);
+	List *unindexed = list_concat(filtered_guarded_conditions(replan->root, rel), costly);
+	Path *whole;
+	ListCell *cell;
+
+	*copy = *rel;
+	copy->baserestrictinfo = list_difference_ptr(rel->baserestrictinfo, unindexed);
+	copy->indexlist = NIL;
+	foreach (cell, rel->indexlist)
+	{
+		IndexOptInfo *index = makeNode(IndexOptInfo);
+
+		*index = *lfirst_node(IndexOptInfo, cell);
+		index->rel = copy;
+		index->indrestrictinfo = list_difference_ptr(index->indrestrictinfo, costly);
+		/* a merge join would read the whole index */
+		index->sortopfamily = NULL;
+		if (index->amhasgetbitmap)
+			copy->indexlist = lappend(copy->indexlist, index);
+		/* join_set.c reads a plain scan of a btree directly */
+		index->amhasgetbitmap = index->relam != BTREE_AM_OID || copy->baserestrictinfo != NIL ||
+								has_filter(rel->joininfo);
+	}
+	whole = create_seqscan_path(replan->root, copy, NULL, 0);
+	whole->total_cost *= WHOLE_TABLE_FACTOR;
+	add_path(copy, whole);
+	create_index_paths(replan->root, copy);
+	copy->baserestrictinfo = list_difference_ptr(rel->baserestrictinfo, costly);
+	rel->pathlist = copy->pathlist;
+	return true;
+}
+
+/* Returns the columns of a table that its joins need, and `result`, which is needed after them. */
+static PathTarget *
+set_columns(Replan *replan, RelOptInfo *rel, const List *result)
+{
+	PathTarget *target = create_empty_pathtarget();
+	Size size = (rel->max_attr - rel->min_attr + 1) * sizeof(Relids);
+	Relids output = bms_make_singleton(0);
+	ListCell *cell;
+
+	replan_save(replan, rel);
+	rel->attr_needed = memcpy(palloc(size), rel->attr_needed, size);
+	foreach (cell, rel->reltarget->exprs)
+	{
+		const Var *column = lfirst(cell);
+
+		if (!IsA(column, Var) ||
+			!bms_is_subset(rel->attr_needed[column->varattno - rel->min_attr], output))
+			add_new_column_to_pathtarget(target, lfirst(cell));
+	}
+	foreach (cell, result)
+	{
+		rel->attr_needed[lfirst_node(Var, cell)->varattno - rel->min_attr] = output;
+		add_new_column_to_pathtarget(target, lfirst(cell));
+	}
+	return set_pathtarget_cost_width(replan->root, target);
+}
+
+/*
+ * Returns a path for the addresses of a table's rows that pass the joins, without those of the
+ * tables `skipped`. Returns NULL if the others cannot be joined without them.
+ */
+static Path *
+set_path(PlannerInfo *root, RelOptInfo *table, Relids skipped)
+{
+	Replan replan = replan_begin(root);
+	PathTarget *result = create_empty_pathtarget();
+	Path *path = NULL;
+	ListCell *cell;
+
+	result->exprs =
+		list_make2(makeVar(table->relid, SelfItemPointerAttributeNumber, TIDOID, -1, InvalidOid, 0),
+				   makeVar(table->relid, TableOidAttributeNumber, OIDOID, -1, InvalidOid, 0));
+	replan.root->tuple_fraction = 0;
+	replan.root->query_pathkeys = NIL;
+	(void) replan_table(&replan, table, set_columns(&replan, table, result->exprs), add_set_paths);
+	(void) replan_joins(&replan);
+	foreach (cell, replan.root->join_rel_list)
+		if (bms_equal(bms_difference(root->all_baserels, lfirst_node(RelOptInfo, cell)->relids),
+					  skipped))
+			path = lfirst_node(RelOptInfo, cell)->cheapest_total_path;
+	replan_end(&replan);
+	if (path == NULL || path->param_info != NULL)
+		return NULL;
+	return (Path *) create_projection_path(root, path->parent, path, result);
+}
+
+/* Returns the tables that the outer joins of a path only fetch further columns from. */
+static Relids
+fetched_tables(const PlannerInfo *root, const Path *path)
+{
+	Relids fetched = NULL;
+
+	for (; IsA(path, NestPath); path = ((const JoinPath *) path)->outerjoinpath)
+	{
+		const JoinPath *join = (const JoinPath *) path;
+
+		if (join->jointype == JOIN_LEFT && !has_filter(join->joinrestrictinfo))
+			fetched = bms_union(fetched, join->innerjoinpath->parent->relids);
+	}
+	return bms_intersect(fetched, root->all_baserels);
+}
+
+static Plan *
+join_plan(PlannerInfo *root, RelOptInfo *rel, struct CustomPath *path, List *tlist, List *clauses,
+		  List *plans)
+{
+	CustomScan *scan = makeNode(CustomScan);
+
+	scan->scan.plan.targetlist = tlist;
+	scan->flags = path->flags;
+	scan->custom_plans = plans;
+	scan->custom_scan_tlist =
+		make_tlist_from_pathtarget(((Path *) linitial(path->custom_paths))->pathtarget);
+	scan->custom_private = path->custom_private;
+	scan->methods = &join_scan_methods;
+	return &scan->scan.plan;
+}
+
+static const CustomPathMethods join_path_methods = {
+	.CustomName = JOIN_NODE_NAME,
+	.PlanCustomPath = join_plan,
+};
+
+/* Returns a join node with these children. */
+static Path *
+make_path(PlannerInfo *root, RelOptInfo *join, const Path *search, Path *lookups, Path *set)
+{
+	CustomPath *path = makeNode(CustomPath);
+	PathKey *key = linitial_node(PathKey, search->pathkeys);
+	const EquivalenceMember *member = linitial(key->pk_eclass->ec_members);
+	PathTarget *columns = create_empty_pathtarget();
+	Oid sortop = get_opfamily_member(key->pk_opfamily, member->em_datatype, member->em_datatype,
+									 PATHKEY_IS_ASCENDING(key) ? BTLessStrategyNumber
+															   : BTGreaterStrategyNumber);
+
+	columns->exprs = lcons(member->em_expr, list_copy(join->reltarget->exprs));
+	lookups = (Path *) create_projection_path(root, join, lookups,
+											  set_pathtarget_cost_width(root, columns));
+	path->path.pathtype = T_CustomScan;
+	path->path.parent = join;
+	path->path.pathtarget = join->reltarget;
+	path->path.rows = join->rows;
+	path->path.pathkeys = list_make1(key);
+	path->path.startup_cost = search->startup_cost;
+	path->path.total_cost = lookups->total_cost;
+	path->flags = CUSTOMPATH_SUPPORT_PROJECTION;
+	path->custom_paths = list_make2(lookups, set);
+	path->custom_private =
+		list_make3_oid(sortop, key->pk_nulls_first, (Oid) Min(search_table_rows(search), OID_MAX));
+	path->methods = &join_path_methods;
+	return &path->path;
+}
+
+void
+join_path_add(PlannerInfo *root, RelOptInfo *join)
+{
+	Path *search = search_best_path(root, join);
+	Relids skipped;
+	Path *lookups;
+	Path *set;
+	ListCell *cell;
+
+	if (join_keeps_rows(search) || hnsw_filtered_scan == FILTERED_SCAN_OFF || !enable_nestloop ||
+		root->tuple_fraction <= 0 || !replan_can_join(root) || !repeatable_expressions(root))
+		return;
+	while (IsA(search, NestPath))
+		search = ((JoinPath *) search)->outerjoinpath;
+	skipped = unrepeatable_tables(root);
+	if (search->parent->rtekind != RTE_RELATION ||
+		(lookups = lookup_path(root, search, skipped)) == NULL)
+		return;
+	if (!join_keeps_rows(lookups))
+	{
+		if (!bms_is_subset(skipped, fetched_tables(root, lookups)) ||
+			(set = set_path(root, search->parent, skipped)) == NULL)
+			return;
+		lookups = make_path(root, join, search, lookups, set);
+	}
+	lookups->parent = join;
+	lookups->pathtarget = join->reltarget;
+	foreach (cell, join->pathlist)
+		if (search_table_rows(lfirst(cell)) > 0)
+			join->pathlist = foreach_delete_current(join->pathlist, cell);
+	add_path(join, lookups);
+	/* the planner would replace all paths of a partitioned join */
+	join->nparts = 0;
+}

@@ -1,0 +1,326 @@
+/*
+ * join_set.c: collects the rows of a searched table that pass its joins, in turns with the search.
+ *
+ * Work is counted in rows and buffers, not in time, so that a query always finds the same rows. The
+ * plan can pause only when it returns a row. So it does not start until the search has cost as much
+ * as its steps that may return none.
+ *
+ * Locks: a page of the table is share-locked to find the first versions of its rows.
+ */
+#include "postgres.h"
+
+#include "access/heapam.h"
+#include "catalog/pg_am_d.h"
+#include "compat.h"
+#include "executor/executor.h"
+#include "miscadmin.h"
+#include "nodes/nodeFuncs.h"
+#include "planner/join/join.h"
+#include "scan/strategy.h"
+#include "storage/bufmgr.h"
+#include "utils/memutils.h"
+#include "utils/rel.h"
+
+/*
+ * Work for a set that is expected to be cheaper than the search, relative to the work of that. It
+ * is less once the set has LARGE_SET of the table's rows, because the search may soon find some.
+ * `bench/run joins` shows the effects of these values.
+ */
+#define FAVORED_SHARE 1.5
+#define LARGE_SET_SHARE 0.5
+#define LARGE_SET 0.12
+/* Maximum expected cost that such a set may spend in addition: about half a millisecond. */
+#define HEAD_START 10000
+/* Cost of a row that a plan node returns or removes. */
+#define COST_OF_PLAN_ROW 0.7
+/* Expected cost of a row of the set, with its share of the joins: from a btree, or from a plan. */
+#define COST_OF_KEY_ROW 1.5
+#define COST_OF_JOINED_ROW 5.0
+/* Number of rows after which the work is counted. */
+#define ROWS_PER_COUNT 32
+
+typedef struct TableRows
+{
+	Oid table;
+	RowSet *rows;
+	bool has_roots; /* the TIDs are those of the rows' first versions */
+} TableRows;
+
+/* The parts of a plan that may run to their end before it returns another row. */
+typedef struct BlockingWork
+{
+	double selectivity; /* fraction of a table that an index scan is assumed to read */
+	double cost;
+	bool may_block; /* a node drops or stores rows */
+} BlockingWork;
+
+static bool
+count_rows(PlanState *node, void *total)
+{
+	if (node->instrument != NULL)
+		*(double *) total +=
+			node->instrument->ntuples + node->instrument->tuplecount + node->instrument->nfiltered1;
+	return planstate_tree_walker(node, count_rows, total);
+}
+
+double
+join_cost_of_rows(PlanState *plan)
+{
+	double rows = 0;
+
+	(void) count_rows(plan, &rows);
+	return rows * COST_OF_PLAN_ROW;
+}
+
+/* Returns true if a node may read many rows for each that it returns, or before the first one. */
+static bool
+may_block(const PlanState *node)
+{
+	if (IsA(node, NestLoopState) && (((const JoinState *) node)->joinqual != NULL ||
+									 ((const JoinState *) node)->jointype == JOIN_ANTI))
+		return true;
+	return node->qual != NULL || IsA(node, HashState) || IsA(node, AggState) ||
+		   IsA(node, SortState);
+}
+
+/* Adds the costs of a plan's scans to a BlockingWork. Lookups for single rows do not count. */
+static bool
+add_blocking_work(PlanState *node, void *arg)
+{
+	BlockingWork *work = arg;
+
+	work->may_block |= may_block(node);
+	if (IsA(node, NestLoopState) && ((NestLoop *) node->plan)->nestParams != NIL)
+	{
+		BlockingWork lookup = {0};
+
+		(void) add_blocking_work(innerPlanState(node), &lookup);
+		work->may_block |= lookup.may_block;
+		return add_blocking_work(outerPlanState(node), work);
+	}
+	if (IsA(node, SeqScanState) || IsA(node, IndexScanState) || IsA(node, IndexOnlyScanState) ||
+		IsA(node, BitmapHeapScanState))
+	{
+		const FormData_pg_class *table = ((ScanState *) node)->ss_currentRelation->rd_rel;
+		double rows = Max(table->reltuples, node->plan->plan_rows);
+
+		work->cost += (IsA(node, SeqScanState) ? 1 : work->selectivity) *
+					  (table->relpages * COST_OF_BUFFER +
+					   rows * (COST_OF_PLAN_ROW + filter_cost_of_row(node)));
+	}
+	return planstate_tree_walker(node, add_blocking_work, work);
+}
+
+static TableRows *
+rows_of(JoinSet *set, Oid table)
+{
+	MemoryContext old;
+	TableRows *found;
+	ListCell *cell;
+
+	foreach (cell, set->tables)
+		if (((TableRows *) lfirst(cell))->table == table)
+			return lfirst(cell);
+	old = MemoryContextSwitchTo(set->cxt);
+	found = palloc(sizeof(TableRows));
+	*found = (TableRows){table, rowset_create(set->cxt)};
+	set->tables = lcons(found, set->tables);
+	MemoryContextSwitchTo(old);
+	return found;
+}
+
+/* Adds up to ROWS_PER_COUNT further rows of the plan to a set. */
+static void
+read_rows(JoinSet *set)
+{
+	for (int i = 0; i < ROWS_PER_COUNT; i++)
+	{
+		TupleTableSlot *slot = ExecProcNode(set->plan);
+
+		set->is_complete = TupIsNull(slot);
+		if (set->is_complete)
+			return;
+		slot_getallattrs(slot);
+		/* the searched table is never on the nullable side of a join */
+		Assert(!slot->tts_isnull[0]);
+		rowset_add(rows_of(set, DatumGetObjectId(slot->tts_values[1]))->rows,
+				   (ItemPointer) DatumGetPointer(slot->tts_values[0]));
+		set->nrows++;
+	}
+}
+
+/* Returns true if a plan ends by looking up keys in a btree of the searched table, and no more. */
+static bool
+ends_with_btree(const PlanState *plan)
+{
+	const IndexScanState *inner = (const IndexScanState *) innerPlanState(plan);
+
+	return IsA(plan, NestLoopState) && !may_block(plan) && IsA(inner, IndexScanState) &&
+		   inner->ss.ps.qual == NULL && inner->ss.ps.subPlan == NIL &&
+		   inner->iss_RelationDesc->rd_rel->relam == BTREE_AM_OID &&
+		   castNode(Var, linitial_node(TargetEntry, plan->plan->targetlist)->expr)->varno ==
+			   INNER_VAR;
+}
+
+/* Starts the btree's scan for the next outer row, as a nested loop does. False if there is none. */
+static bool
+look_up_next_key(JoinSet *set)
+{
+	IndexScanState *inner = (IndexScanState *) innerPlanState(set->plan);
+	EState *estate = set->plan->state;
+	TupleTableSlot *outer = ExecProcNode(outerPlanState(set->plan));
+	ListCell *cell;
+
+	if (TupIsNull(outer))
+		return false;
+	foreach (cell, castNode(NestLoop, set->plan->plan)->nestParams)
+	{
+		const NestLoopParam *key = lfirst_node(NestLoopParam, cell);
+		ParamExecData *param = &estate->es_param_exec_vals[key->paramno];
+
+		param->value = slot_getattr(outer, key->paramval->varattno, &param->isnull);
+	}
+	/* computes the scan keys */
+	ExecReScan(&inner->ss.ps);
+	if (set->btree == NULL)
+		set->btree = INDEX_BEGINSCAN(&inner->ss, inner->iss_RelationDesc, estate->es_snapshot,
+									 inner->iss_NumScanKeys, 0);
+	index_rescan(set->btree, inner->iss_ScanKeys, inner->iss_NumScanKeys, NULL, 0);
+	return true;
+}
+
+/*
+ * Like read_rows(), if ends_with_btree(). The set may have dead rows, so the table is not read.
+ * That makes a search twice as fast if 1 % of the rows pass.
+ */
+static void
+read_btree(JoinSet *set)
+{
+	ScanState *inner = (ScanState *) innerPlanState(set->plan);
+	TableRows *found = rows_of(set, RelationGetRelid(inner->ss_currentRelation));
+	int n = 0;
+
+	if (set->plan->chgParam != NULL)
+		ExecReScan(set->plan);
+	InstrStartNode(set->plan->instrument);
+	for (int i = 0; i < ROWS_PER_COUNT; i++)
+	{
+		ItemPointer tid = set->has_key ? index_getnext_tid(set->btree, ForwardScanDirection) : NULL;
+
+		n += tid != NULL;
+		if (tid != NULL)
+			rowset_add(found->rows, tid);
+		else if (!(set->has_key = look_up_next_key(set)))
+			break;
+	}
+	InstrStopNode(set->plan->instrument, n);
+	InstrStartNode(inner->ps.instrument);
+	InstrStopNode(inner->ps.instrument, n);
+	found->has_roots = true;
+	set->is_complete = !set->has_key;
+	set->nrows += n;
+	set->work += n * COST_OF_BTREE_ROW;
+}
+
+/* Reads rows until the set is complete, or has cost more than the budget. */
+static void
+read_until(JoinSet *set, double budget)
+{
+	MemoryContext old = MemoryContextSwitchTo(set->plan->state->es_query_cxt);
+	bool by_btree = ends_with_btree(set->plan);
+	PlanState *counted = by_btree ? outerPlanState(set->plan) : set->plan;
+	double total = join_cost_of_rows(counted) + cost_of_buffers();
+
+	while (!set->is_complete && set->work < budget)
+	{
+		double before = total;
+
+		(by_btree ? read_btree : read_rows)(set);
+		total = join_cost_of_rows(counted) + cost_of_buffers();
+		set->work += total - before;
+	}
+	MemoryContextSwitchTo(old);
+}
+
+void
+join_set_collect(JoinSet *set, const SearchProgress *search)
+{
+	BlockingWork blocking = {search->is_observed ? search->selectivity : 1};
+	double row_cost = ends_with_btree(set->plan) ? COST_OF_KEY_ROW : COST_OF_JOINED_ROW;
+	double expected;
+	double budget;
+
+	(void) add_blocking_work(set->plan, &blocking);
+	if (!blocking.may_block)
+		blocking.cost = 0;
+	expected = blocking.cost + search->selectivity * search->table_rows * row_cost;
+	/* a plan that has exceeded the estimate is expected to take as long again */
+	if (Max(expected - set->work, set->work) > Max(search->remaining, search->work))
+		budget = TRIAL_SHARE * search->work;
+	else if (set->nrows > LARGE_SET * search->table_rows)
+		budget = LARGE_SET_SHARE * search->work;
+	else
+		budget = FAVORED_SHARE * search->work + Min(expected, HEAD_START);
+	if (budget > Max(set->work, blocking.cost))
+		read_until(set, budget);
+}
+
+/* Returns the TIDs that indexes have for visible rows, which differ after heap-only updates. */
+static RowSet *
+root_rows(PageReader *table, const RowSet *rows, MemoryContext cxt)
+{
+	RowSet *found = rowset_create(cxt);
+	OffsetNumber roots[MaxHeapTuplesPerPage];
+	RowCursor cursor = {0};
+	ItemPointerData tid;
+	bool has_row = rowset_read(rows, &cursor, &tid, 1) > 0;
+
+	while (has_row)
+	{
+		BlockNumber block = ItemPointerGetBlockNumber(&tid);
+		Buffer buffer = reader_pin(table, block, PAGE_ANY);
+		Page page = BufferGetPage(buffer);
+		bool has_roots = false;
+
+		CHECK_FOR_INTERRUPTS();
+		LockBuffer(buffer, BUFFER_LOCK_SHARE);
+		for (; has_row && ItemPointerGetBlockNumber(&tid) == block;
+			 has_row = rowset_read(rows, &cursor, &tid, 1) > 0)
+		{
+			if (HeapTupleHeaderIsHeapOnly(
+					(HeapTupleHeader) PageGetItem(page, PageGetItemId(page, tid.ip_posid))))
+			{
+				if (!has_roots)
+					heap_get_root_tuples(page, roots);
+				has_roots = true;
+				tid.ip_posid = roots[tid.ip_posid - 1];
+			}
+			if (ItemPointerIsValid(&tid))
+				rowset_add(found, &tid);
+		}
+		LockBuffer(buffer, BUFFER_LOCK_UNLOCK);
+		reader_unpin(table, buffer);
+	}
+	return found;
+}
+
+const RowSet *
+join_set_rows(JoinSet *set, PageReader *table)
+{
+	TableRows *found = rows_of(set, RelationGetRelid(table->index));
+
+	Assert(set->is_complete);
+	if (!found->has_roots)
+		found->rows = root_rows(table, found->rows, set->cxt);
+	found->has_roots = true;
+	/* the plan may have left out conditions of the table */
+	found->rows->recheck = true;
+	return found->rows;
+}
+
+void
+join_set_reset(JoinSet *set)
+{
+	MemoryContextReset(set->cxt);
+	*set = (JoinSet){set->plan, set->btree, set->cxt};
+}

@@ -1,0 +1,158 @@
+/*
+ * repeatable.c: the query levels that may have two plans, which can both run.
+ *
+ * Both plans have to see the same rows, and a second run must have no effect. This file lists the
+ * inputs that are known to be repeatable. Score nodes and join nodes read no others twice.
+ */
+#include "postgres.h"
+
+#include "nodes/nodeFuncs.h"
+#include "optimizer/optimizer.h"
+#include "planner/filtered/filtered.h"
+#include "planner/replan.h"
+
+static bool subquery_is_repeatable(const PlannerInfo *root, bool is_subplan);
+
+/* Returns true if a table's rows come from PostgreSQL's own scans, or from a filtered scan. */
+static bool
+has_known_scans(const RelOptInfo *rel)
+{
+	ListCell *cell;
+
+	foreach (cell, rel->pathlist)
+	{
+		const Path *path = lfirst(cell);
+
+		if (IsA(path, ProjectionPath))
+			path = ((const ProjectionPath *) path)->subpath;
+		if (IsA(path, CustomPath) && ((const CustomPath *) path)->methods != &filtered_path_methods)
+			return false;
+	}
+	return rel->fdwroutine == NULL;
+}
+
+/*
+ * Returns true if PostgreSQL can make two plans from the paths of a subquery in FROM, which share
+ * no parameters, and if its rows do not depend on the order in which it reads its tables.
+ */
+static bool
+can_have_two_plans(const RelOptInfo *rel)
+{
+	const PlannerInfo *root = rel->subroot;
+	const Query *query = root->parse;
+
+	return rel->subplan_params == NIL && root->init_plans == NIL && root->append_rel_list == NIL &&
+		   root->minmax_aggs == NIL && query->groupingSets == NIL && query->limitCount == NULL &&
+		   query->limitOffset == NULL && !query->hasDistinctOn && !query->hasWindowFuncs;
+}
+
+/* Returns true if an entry of FROM can be read twice. Its children are entries of their own. */
+static bool
+table_is_repeatable(const RelOptInfo *rel, const RangeTblEntry *rte, bool is_subplan)
+{
+	switch (rte->rtekind)
+	{
+		case RTE_RELATION:
+			return rte->tablesample == NULL && (rte->inh || has_known_scans(rel));
+		case RTE_SUBQUERY:
+			/* without a subroot, it is a UNION ALL that PostgreSQL has merged */
+			return rel->subroot == NULL || ((is_subplan || can_have_two_plans(rel)) &&
+											subquery_is_repeatable(rel->subroot, is_subplan));
+		case RTE_CTE:
+			/* the rows are stored; but all scans of a work table share one read position */
+			return !rte->self_reference;
+		case RTE_FUNCTION:
+		case RTE_VALUES:
+		case RTE_RESULT:
+			return true;
+		default:
+			return false;
+	}
+}
+
+static Relids
+find_unrepeatable_tables(const PlannerInfo *root, bool is_subplan)
+{
+	Relids found = NULL;
+
+	for (int i = 1; i < root->simple_rel_array_size; i++)
+	{
+		const RelOptInfo *rel = root->simple_rel_array[i];
+
+		if (rel != NULL && !table_is_repeatable(rel, root->simple_rte_array[i], is_subplan))
+			found = bms_union(found, IS_OTHER_REL(rel) ? rel->top_parent_relids : rel->relids);
+	}
+	return found;
+}
+
+Relids
+unrepeatable_tables(const PlannerInfo *root)
+{
+	/* the planner may have removed a join */
+	return bms_intersect(find_unrepeatable_tables(root, false), root->all_baserels);
+}
+
+/* Returns true if a query level may be restarted with other parameters. */
+static bool
+is_correlated(const PlannerInfo *root)
+{
+	while ((root = root->parent_root) != NULL)
+		if (root->plan_params != NIL || root->hasRecursion)
+			return true;
+	return false;
+}
+
+/* Returns true if a query may use values of outer queries. */
+static bool
+find_outer_value(Node *node, void *unused)
+{
+	if (node == NULL)
+		return false;
+	if (IsA(node, Query))
+		return query_tree_walker((Query *) node, find_outer_value, NULL, QTW_EXAMINE_RTES_BEFORE);
+	if (IsA(node, RangeTblEntry))
+		return ((RangeTblEntry *) node)->rtekind == RTE_CTE;
+	return (IsA(node, Param) && ((Param *) node)->paramkind == PARAM_EXEC) || IsA(node, SubPlan) ||
+		   (IsA(node, Var) && ((Var *) node)->varlevelsup > 0) ||
+		   expression_tree_walker(node, find_outer_value, NULL);
+}
+
+/* contain_volatile_functions() does not look into subqueries that have been planned. */
+static bool
+find_unrepeatable_subplan(Node *node, void *arg)
+{
+	const PlannerInfo *root = arg;
+
+	if (node != NULL && IsA(node, SubPlan))
+	{
+		const PlannerInfo *subroot =
+			list_nth(root->glob->subroots, ((SubPlan *) node)->plan_id - 1);
+
+		/* each plan has its own hash table, but only the first one would notice new parameters */
+		if (!subquery_is_repeatable(subroot, true) ||
+			(((SubPlan *) node)->useHashTable && is_correlated(root) &&
+			 find_outer_value((Node *) list_make2(subroot->parse, subroot->append_rel_list), NULL)))
+			return true;
+	}
+	return expression_tree_walker(node, find_unrepeatable_subplan, arg);
+}
+
+/* The initplans of the level that has two plans run only once, so they do not count. */
+bool
+repeatable_expressions(const PlannerInfo *root)
+{
+	return root->rowMarks == NIL && !contain_volatile_functions((Node *) root->parse) &&
+		   !query_tree_walker(root->parse, find_unrepeatable_subplan, (void *) root, 0) &&
+		   !find_unrepeatable_subplan((Node *) root->append_rel_list, (void *) root);
+}
+
+/*
+ * `is_subplan` tells that the subquery is inside an expression. Then it has a single plan, which
+ * both plans call.
+ */
+static bool
+subquery_is_repeatable(const PlannerInfo *root, bool is_subplan)
+{
+	return find_unrepeatable_tables(root, is_subplan) == NULL && repeatable_expressions(root) &&
+		   !find_unrepeatable_subplan((Node *) root->init_plans, (void *) root);
+}

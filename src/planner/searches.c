@@ -1,0 +1,77 @@
+/*
+ * searches.c: recognizes searches among the planner's paths; see searches.h.
+ */
+#include "postgres.h"
+
+#include "compat.h"
+#include "planner/cost.h"
+#include "planner/filtered/filtered.h"
+#include "planner/searches.h"
+#include "query/running_plan.h"
+
+bool
+search_is_join_node(const Path *path)
+{
+	return IsA(path, CustomPath) &&
+		   strcmp(((const CustomPath *) path)->methods->CustomName, JOIN_NODE_NAME) == 0;
+}
+
+List *
+search_inputs(const Path *path)
+{
+	if (search_is_join_node(path))
+		return list_make1(linitial(((const CustomPath *) path)->custom_paths));
+	if (path->pathtype == T_Unique && path->pathkeys != NIL)
+		return list_make1(UNIQUE_INPUT(path));
+	switch (nodeTag(path))
+	{
+		case T_AppendPath:
+			return ((const AppendPath *) path)->subpaths;
+		case T_IncrementalSortPath:
+			return list_make1(((const SortPath *) path)->subpath);
+		case T_MergeAppendPath:
+			return ((const MergeAppendPath *) path)->subpaths;
+		case T_NestPath:
+			return list_make1(((const JoinPath *) path)->outerjoinpath);
+		case T_ProjectionPath:
+			return list_make1(((const ProjectionPath *) path)->subpath);
+		case T_WindowAggPath:
+			return list_make1(((const WindowAggPath *) path)->subpath);
+		default:
+			return NIL;
+	}
+}
+
+double
+search_table_rows(const Path *path)
+{
+	OpExpr *distance;
+	const IndexOptInfo *index = filtered_path_index(path, &distance);
+	double rows = 0;
+	ListCell *cell;
+
+	if (path->pathkeys == NIL || path->param_info != NULL)
+		return 0;
+	if (index != NULL)
+		return Max(index->rel->tuples, 1);
+	foreach (cell, search_inputs(path))
+		rows += search_table_rows(lfirst(cell));
+	return rows;
+}
+
+Path *
+search_best_path(const PlannerInfo *root, const RelOptInfo *rel)
+{
+	Path *best = NULL;
+	ListCell *cell;
+
+	foreach (cell, rel->pathlist)
+	{
+		Path *path = lfirst(cell);
+
+		if (path->startup_cost < LAST_RESORT_COST && search_table_rows(path) > 0 &&
+			(best == NULL || path_cost_at_limit(root, path) < path_cost_at_limit(root, best)))
+			best = path;
+	}
+	return best;
+}

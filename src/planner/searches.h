@@ -1,0 +1,26 @@
+/*
+ * searches.h: recognizes paths that return the rows of a vector index, in its order.
+ */
+#ifndef HNSWC_SEARCHES_H
+#define HNSWC_SEARCHES_H
+
+#include "postgres.h"
+
+#include "nodes/pathnodes.h"
+
+/* Returns true if a path is that of a join node. */
+extern bool search_is_join_node(const Path *path);
+
+/* Returns the children whose order a path keeps, and whose rows it reads only as it needs them. */
+extern List *search_inputs(const Path *path);
+
+/*
+ * Returns the number of rows of the tables that a path searches, before any filter. Returns 0 if it
+ * does not return rows in the order of a search, as these are found.
+ */
+extern double search_table_rows(const Path *path);
+
+/* Returns the search of a relation that reaches the LIMIT at the lowest cost, or NULL. */
+extern Path *search_best_path(const PlannerInfo *root, const RelOptInfo *rel);
+
+#endif /* HNSWC_SEARCHES_H */

@@ -1,0 +1,105 @@
+# A search that is filtered by other tables fills its LIMIT with the nearest rows. It does at most
+# three times the work of the exact plan or of a forced search, counted in buffers and rows.
+use strict;
+use warnings;
+use FindBin;
+use lib $FindBin::RealBin;
+use HnswTest;
+use List::Util 'min';
+use Test::More;
+
+my $node = hnsw_node('joins', 'shared_buffers = 128MB', 'max_parallel_workers_per_gather = 0',
+	'hnswc.seed = 1');
+
+sub sql { return $node->safe_psql('postgres', $_[0]); }
+
+# The persons 0 to 4 see 0, 0.1, 1, 10 and 80 % of the rows. Person 5 sees the farthest 5 %.
+sql(q{CREATE TABLE chunks AS
+		SELECT id, ntile(2000) OVER (ORDER BY v <-> test_vector(0, 16) DESC) doc, v
+		FROM (SELECT id, test_vector(id, 16)::vector(16) v FROM generate_series(1, 20000) id) s;
+	CREATE TABLE docs AS SELECT id, false AS public, CASE WHEN id <= 100 THEN 5
+		WHEN id % 1000 = 501 THEN 1 WHEN id % 100 = 51 THEN 2 WHEN id % 10 = 5 THEN 3
+		WHEN id % 10 = 1 THEN id ELSE 4 END AS owner FROM generate_series(1, 2000) id;
+	CREATE TABLE grants AS SELECT owner AS person, id AS doc FROM docs;
+	ALTER TABLE docs ADD PRIMARY KEY (id), ENABLE ROW LEVEL SECURITY;
+	ALTER TABLE grants ADD PRIMARY KEY (person, doc);
+	CREATE POLICY own ON docs USING (owner = current_setting('app.person')::int);
+	CREATE INDEX ON docs (owner);
+	CREATE INDEX ON chunks (doc);
+	CREATE TABLE unindexed (LIKE chunks INCLUDING ALL);
+	CREATE TABLE parted (LIKE chunks INCLUDING ALL) PARTITION BY HASH (id);
+	CREATE TABLE even PARTITION OF parted FOR VALUES WITH (MODULUS 2, REMAINDER 0);
+	CREATE TABLE odd PARTITION OF parted FOR VALUES WITH (MODULUS 2, REMAINDER 1);
+	INSERT INTO unindexed TABLE chunks;
+	INSERT INTO parted TABLE chunks;
+	CREATE INDEX ON chunks USING hnsw (v vector_l2_ops);
+	CREATE INDEX ON parted USING ivfflat (v vector_l2_ops);
+	VACUUM ANALYZE;
+	CREATE FUNCTION may_read(doc int) RETURNS bool LANGUAGE plpgsql STABLE AS
+		'BEGIN RETURN EXISTS (SELECT FROM docs WHERE id = doc AND owner = 3); END';
+	CREATE FUNCTION run(query text, person int, OUT work int, OUT ids text, OUT strategy text)
+	LANGUAGE plpgsql AS $$
+	DECLARE
+		plan jsonb;
+	BEGIN
+		PERFORM set_config('app.person', person::text, true);
+		EXECUTE format('PREPARE s (vector, int) AS SELECT array_agg(id) FROM (%s) s', query);
+		query := format('EXECUTE s (%L, %s)', test_vector(0, 16), person);
+		EXECUTE query INTO ids;
+		EXECUTE 'EXPLAIN (ANALYZE, BUFFERS, TIMING off, FORMAT json) ' || query INTO plan;
+		DEALLOCATE s;
+		strategy := jsonb_path_query_first(plan, '$.**."Join Strategy"') #>> '{}';
+		SELECT max((n->'Shared Hit Blocks')::int) + sum((n->'Actual Loops')::int *
+			((n->'Actual Rows')::int + coalesce((n->'Rows Removed by Filter')::int, 0)))
+		INTO work FROM jsonb_path_query(plan, 'strict $.** ? (exists(@."Actual Loops"))') n;
+	END $$});
+
+# Returns the work, the ids and the strategy for each person.
+sub run
+{
+	my ($settings, $query, $persons) = @_;
+	return map { [ split /\|/, $_, -1 ] } split /\n/,
+		sql("$settings; SELECT r.* FROM generate_series($persons) p, run(\$\$$query\$\$, p) r");
+}
+
+my $join = 'JOIN docs d ON d.id = c.doc';
+my $granted = 'SELECT doc FROM grants WHERE person = $2';
+my $nearest = 'ORDER BY v <-> $1 LIMIT 10';
+my %forms = (
+	'one join' => "$join WHERE owner = \$2 $nearest",
+	'two joins' => "$join JOIN grants g USING (doc) WHERE person = \$2 AND NOT public $nearest",
+	IN => "WHERE doc IN ($granted) ORDER BY 1 - (v <-> \$1) DESC LIMIT 10",
+	UNION => "WHERE doc IN ($granted UNION SELECT id FROM docs WHERE public) $nearest",
+	'NOT EXISTS' => "WHERE NOT EXISTS (SELECT FROM docs WHERE id = doc AND owner <> \$2) $nearest",
+	OR => "$join WHERE public OR EXISTS ($granted AND doc = d.id) $nearest OFFSET 5",
+	threshold => "$join WHERE owner = \$2 AND v <-> \$1 < 99 ORDER BY v <-> \$1, c.id LIMIT 10",
+	policy => "$join $nearest");
+my $forced = 'SET hnswc.filtered_scan = off; SET enable_sort = off; SET enable_material = off';
+my $slack = 16000;    # about 2 ms
+
+foreach my $form (sort keys %forms)
+{
+	my $role = $form eq 'policy' ? 'SET ROLE pg_read_all_data' : '';
+	my @exact = run($role, "SELECT c.id FROM unindexed c $forms{$form}", '0, 5');
+	foreach my $table (qw(chunks parted))
+	{
+		my $query = "SELECT c.id FROM $table c $forms{$form}";
+		my @searched = (([ 'inf' ]) x 3, run("$role; $forced", $query, '3, 4'), ['inf']);
+		foreach my $plan (qw(custom generic))
+		{
+			my @found = run("$role; SET plan_cache_mode = force_${plan}_plan", $query, '0, 5');
+			my $name = "$form, $table, $plan plan";
+			cmp_ok($found[$_][0], '<=', 3 * min($exact[$_][0], $searched[$_][0]) + $slack,
+				"$name: work for person $_")
+				foreach 0 .. 5;
+			is_deeply([ map { $_->[1] } @found ], [ map { $_->[1] } @exact ], "$name: rows");
+			is($found[0][2], 'set', "$name: EXPLAIN shows the strategy");
+		}
+	}
+}
+
+my ($titles) = run('', "SELECT c.id FROM chunks c $join $nearest", '0, 0');
+is($titles->[2], '', 'a join that keeps all rows has no second plan');
+my ($costly) = run('', "SELECT id FROM chunks WHERE may_read(doc) ${nearest}0", '0, 0');
+cmp_ok($costly->[0], '<', 20000, 'a costly filter is not evaluated for all rows');
+done_testing();
