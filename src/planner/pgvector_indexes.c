@@ -155,9 +155,12 @@ pgvector_choose_paths(PlannerInfo *root, RelOptInfo *rel)
 	Path *ours = our_search(rel->pathlist);
 	Path *theirs;
 
-	if (root->simple_rte_array[rel->relid]->inh && has_search(root, rel, our_search) &&
-		has_search(root, rel, their_search))
-		withdraw_searches(root, rel);
+	if (root->simple_rte_array[rel->relid]->inh)
+	{
+		if (has_search(root, rel, our_search) && has_search(root, rel, their_search))
+			withdraw_searches(root, rel);
+		return;
+	}
 	if (ours != NULL && !(IsA(ours, IndexPath) && path_use_may_end_early((IndexPath *) ours)))
 		return;
 	theirs = hidden_search(root, rel);

@@ -6,6 +6,7 @@
  */
 #include "postgres.h"
 
+#include "executor/executor.h"
 #include "nodes/nodeFuncs.h"
 #include "optimizer/optimizer.h"
 #include "planner/filtered/filtered.h"
@@ -92,48 +93,16 @@ unrepeatable_tables(const PlannerInfo *root)
 	return bms_intersect(find_unrepeatable_tables(root, false), root->all_baserels);
 }
 
-/* Returns true if a query level may be restarted with other parameters. */
-static bool
-is_correlated(const PlannerInfo *root)
-{
-	while ((root = root->parent_root) != NULL)
-		if (root->plan_params != NIL || root->hasRecursion)
-			return true;
-	return false;
-}
-
-/* Returns true if a query may use values of outer queries. */
-static bool
-find_outer_value(Node *node, void *unused)
-{
-	if (node == NULL)
-		return false;
-	if (IsA(node, Query))
-		return query_tree_walker((Query *) node, find_outer_value, NULL, QTW_EXAMINE_RTES_BEFORE);
-	if (IsA(node, RangeTblEntry))
-		return ((RangeTblEntry *) node)->rtekind == RTE_CTE;
-	return (IsA(node, Param) && ((Param *) node)->paramkind == PARAM_EXEC) || IsA(node, SubPlan) ||
-		   (IsA(node, Var) && ((Var *) node)->varlevelsup > 0) ||
-		   expression_tree_walker(node, find_outer_value, NULL);
-}
-
 /* contain_volatile_functions() does not look into subqueries that have been planned. */
 static bool
 find_unrepeatable_subplan(Node *node, void *arg)
 {
 	const PlannerInfo *root = arg;
 
-	if (node != NULL && IsA(node, SubPlan))
-	{
-		const PlannerInfo *subroot =
-			list_nth(root->glob->subroots, ((SubPlan *) node)->plan_id - 1);
-
-		/* each plan has its own hash table, but only the first one would notice new parameters */
-		if (!subquery_is_repeatable(subroot, true) ||
-			(((SubPlan *) node)->useHashTable && is_correlated(root) &&
-			 find_outer_value((Node *) list_make2(subroot->parse, subroot->append_rel_list), NULL)))
-			return true;
-	}
+	if (node != NULL && IsA(node, SubPlan) &&
+		!subquery_is_repeatable(list_nth(root->glob->subroots, ((SubPlan *) node)->plan_id - 1),
+								true))
+		return true;
 	return expression_tree_walker(node, find_unrepeatable_subplan, arg);
 }
 
@@ -155,4 +124,35 @@ subquery_is_repeatable(const PlannerInfo *root, bool is_subplan)
 {
 	return find_unrepeatable_tables(root, is_subplan) == NULL && repeatable_expressions(root) &&
 		   !find_unrepeatable_subplan((Node *) root->init_plans, (void *) root);
+}
+
+static bool
+separate_subplans(PlanState *node, void *added)
+{
+	ListCell *cell;
+
+	foreach (cell, node->subPlan)
+	{
+		SubPlanState *use = lfirst_node(SubPlanState, cell);
+
+		if (!use->subplan->useHashTable || bms_is_empty(use->planstate->plan->extParam))
+			continue;
+		use->planstate = ExecInitNode(use->planstate->plan, node->state, 0);
+		*(List **) added = lappend(*(List **) added, use->planstate);
+	}
+	return planstate_tree_walker(node, separate_subplans, added);
+}
+
+List *
+repeatable_init_plans(CustomScanState *css, int eflags)
+{
+	List *added = NIL;
+	ListCell *cell;
+
+	foreach (cell, castNode(CustomScan, css->ss.ps.plan)->custom_plans)
+		css->custom_ps =
+			lappend(css->custom_ps, ExecInitNode(lfirst(cell), css->ss.ps.state, eflags));
+	if (!(eflags & EXEC_FLAG_EXPLAIN_ONLY))
+		(void) separate_subplans(&css->ss.ps, &added);
+	return list_concat(added, css->custom_ps);
 }

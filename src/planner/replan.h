@@ -6,6 +6,7 @@
 
 #include "postgres.h"
 
+#include "nodes/execnodes.h"
 #include "nodes/pathnodes.h"
 
 typedef struct Replan
@@ -47,5 +48,12 @@ extern bool repeatable_expressions(const PlannerInfo *root);
 
 /* Returns the base relations of a query level that two plans must not read. */
 extern Relids unrepeatable_tables(const PlannerInfo *root);
+
+/*
+ * Initializes the plans of a node, as css->custom_ps. Each use of a hashed subquery with parameters
+ * gets a state of its own, because only the first user of a state notices that they have changed.
+ * Returns all PlanStates that the node has to end.
+ */
+extern List *repeatable_init_plans(CustomScanState *css, int eflags);
 
 #endif /* HNSWC_REPLAN_H */

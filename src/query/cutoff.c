@@ -13,7 +13,8 @@
  * Such a condition is not leakproof. If it ended the scan at a row that row-level security hides,
  * the user could find that row's distance by bisection. The planner has sorted the filter by
  * security level. So if rows may be hidden, only the last of these conditions is used, and only for
- * rows that pass all conditions before it, which are called its guard.
+ * rows that pass all conditions before it, which are called its guard. The same holds if the
+ * limit may raise an error, which the guard might prevent.
  */
 #include "postgres.h"
 
@@ -106,6 +107,7 @@ cutoff_find(PlanState *node, const OpExpr *ordering, Oid index)
 	Cutoff *cutoff = NULL;
 	List *clauses = NIL;
 	int last = 0;
+	bool may_fail = false;
 	ListCell *cell;
 
 	foreach (cell, node->plan->qual)
@@ -116,11 +118,13 @@ cutoff_find(PlanState *node, const OpExpr *ordering, Oid index)
 			continue;
 		clauses = lappend(clauses, clause);
 		last = foreach_current_index(cell);
+		may_fail |= last > 0 && expr_may_fail(clause->bound.value, node->plan->allParam);
 	}
 	if (clauses != NIL)
 	{
 		cutoff = palloc(sizeof(Cutoff));
 		*cutoff = (Cutoff){node, clauses, hidden_rows_possible(index)};
+		cutoff->is_guarded |= may_fail;
 		if (cutoff->is_guarded)
 		{
 			cutoff->clauses = list_make1(llast(clauses));

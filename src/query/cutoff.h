@@ -22,7 +22,7 @@ typedef struct Cutoff Cutoff;
 extern Cutoff *cutoff_find(PlanState *node, const OpExpr *ordering, Oid index);
 
 /*
- * Returns true if rows may be hidden from the user. The limit may then be evaluated for, and
+ * Returns true if rows may be hidden, or the limit may fail. It may then be evaluated for, and
  * compared with, only rows that pass the conditions *guard, which is NULL if there are none.
  */
 extern bool cutoff_guard(const Cutoff *cutoff, ExprState **guard);

@@ -819,7 +819,7 @@ rows_add_unindexed(VectorScan *so, int kinds)
 	}
 	/* the scan has read its whole index, so the table is not much more */
 	else if (so->state->shape.nkeys == 0 && rows_may_read_table(so) &&
-			 (so->filter != NULL || so->nodes.join != NULL || so->nodes.node->qual != NULL))
+			 (so->filter != NULL || so->nodes.may_drop || so->nodes.node->qual != NULL))
 		for (TableCursor cursor = {0}; internals_next_row(so, &cursor, so->table->slot, &tid);)
 			add_if_unindexed(so, &tid, kinds);
 }

@@ -40,6 +40,14 @@ my $plans = join '', map { "EXPLAIN (VERBOSE) $_;" } map {
 } qw(items far spread);
 is(sql("LOAD 'hnswc_pgvector'; $plans"), sql($plans), 'plans of other tables do not change');
 
+is( sql(qq{LOAD 'hnswc_pgvector'; BEGIN;
+		CREATE TABLE parted (LIKE items INCLUDING INDEXES) PARTITION BY RANGE (id);
+		CREATE TABLE part PARTITION OF parted DEFAULT;
+		SELECT id FROM parted p JOIN items USING (id) WHERE id > 1
+		ORDER BY p.embedding <=> $q LIMIT 1}),
+	'',
+	'the indexes of a partitioned table itself get no paths');
+
 # Runs the README's statements while another session writes.
 my ($section) = slurp_file("$root/README.md") =~ /^(## Try it on your pgvector.*?)^## /ms;
 my ($trial) = $section =~ /^```sql pgvector\n(.*?)^```/ms;

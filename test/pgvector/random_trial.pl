@@ -46,7 +46,7 @@ sql(q{CREATE TABLE whole (id int PRIMARY KEY, doc int, topic int, kind text, val
 		RETURN SQLERRM;
 	END $$});
 
-# Returns a condition with a cast that fails if its guard is ignored.
+# Returns a condition with a cast that fails if its guard is ignored. The argument is a distance.
 sub guarded
 {
 	my $name = pick(qw(app.empty app.missing app.number));
@@ -60,6 +60,7 @@ sub guarded
 		"(doc >= 0 OR $value = 1)",
 		"(doc >= 0 OR id = $value)",
 		"doc = coalesce(CASE WHEN NOT $unset THEN $value END, doc)",
+		"topic < 0 AND $_[0] < $value",
 		"value::int < 5 AND lower(btrim(kind || ' ')) = 'number'");
 }
 
@@ -68,7 +69,7 @@ sub condition
 	my ($distance) = @_;
 	my $n = int rand 12;
 	return pick(
-		guarded(), guarded(), guarded(),
+		(map { guarded($distance) } 1 .. 3),
 		"doc = $n", "doc < 30 * $n", "topic = $n", "topic < $n", 'id < 3000',
 		"(current_setting('app.number') = '7' OR doc = $n) AND topic = $n",
 		"doc IN (SELECT key FROM docs WHERE owner <= $n)",
@@ -86,7 +87,7 @@ sub query
 	my $order = pick(
 		($distance) x 4, "$distance, id",
 		"1 - $distance DESC NULLS LAST", "round(${distance}::numeric, 6)",
-		"$distance * CASE WHEN ${\guarded()} THEN 0.9 ELSE 1 END");
+		"$distance * CASE WHEN ${\guarded($distance)} THEN 0.9 ELSE 1 END");
 	return pick(
 		("SELECT v FROM $table t $where ORDER BY $order LIMIT $limit") x 4,
 		"SELECT v FROM (SELECT v, row_number() OVER (ORDER BY $distance) n FROM $table t $where) s

@@ -68,4 +68,10 @@ extern const RowSet *join_set_rows(JoinSet *set, PageReader *table);
 /* Returns the cost of all rows that the nodes of a plan have returned or removed until now. */
 extern double join_cost_of_rows(PlanState *plan);
 
+/*
+ * Returns the expected cost of the steps of a plan that may run without returning a row. Index
+ * scans with conditions are assumed to read this fraction of their tables.
+ */
+extern double join_blocking_cost(PlanState *plan, double selectivity);
+
 #endif /* HNSWC_JOIN_H */

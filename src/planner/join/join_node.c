@@ -12,6 +12,7 @@
 #include "executor/executor.h"
 #include "miscadmin.h"
 #include "planner/join/join.h"
+#include "planner/replan.h"
 #include "query/running_plan.h"
 #include "scan/strategy.h"
 #include "utils/memutils.h"
@@ -25,6 +26,7 @@
 typedef struct JoinNode
 {
 	JoinFilter filter; /* has to be the first field */
+	List *plans;       /* see repeatable_init_plans() */
 	PlanState *input;
 	JoinSet set;
 	double next_turn;    /* the value of filter.work at which it is due */
@@ -59,6 +61,9 @@ take_turn(JoinFilter *filter, PageReader *table, double next_step)
 			.table_rows = lthird_oid(((CustomScan *) filter->css.ss.ps.plan)->custom_private),
 		};
 
+		/* the first row's lookups may have to read whole tables */
+		if (filter->nrows == 0 && node->nsearches == 1)
+			search.work += join_blocking_cost(node->input, 0);
 		search.remaining = Max(node->wanted - node->npassed, 1) / search.selectivity * search.work /
 						   (filter->nrows + MAX_ESTIMATE_WEIGHT);
 		join_set_collect(&node->set, &search);
@@ -78,10 +83,10 @@ join_begin(CustomScanState *css, EState *estate, int eflags)
 	Assert(!(eflags & (EXEC_FLAG_BACKWARD | EXEC_FLAG_MARK)));
 	/* for join_cost_of_rows() */
 	estate->es_instrument |= INSTRUMENT_ROWS;
-	node->input = ExecInitNode(linitial(plan->custom_plans), estate, eflags);
-	node->set.plan = ExecInitNode(lsecond(plan->custom_plans), estate, eflags);
+	node->plans = repeatable_init_plans(css, eflags);
 	estate->es_instrument = instrument;
-	css->custom_ps = list_make2(node->input, node->set.plan);
+	node->input = linitial(css->custom_ps);
+	node->set.plan = lsecond(css->custom_ps);
 	node->set.cxt = AllocSetContextCreate(CurrentMemoryContext, "join set", ALLOCSET_DEFAULT_SIZES);
 	node->sorted =
 		ExecInitExtraTupleSlot(estate, ExecGetResultType(node->input), &TTSOpsMinimalTuple);
@@ -196,12 +201,13 @@ static void
 join_end(CustomScanState *css)
 {
 	JoinNode *node = (JoinNode *) css;
+	ListCell *cell;
 
 	end_search(node);
 	if (node->set.btree != NULL)
 		index_endscan(node->set.btree);
-	ExecEndNode(node->input);
-	ExecEndNode(node->set.plan);
+	foreach (cell, node->plans)
+		ExecEndNode(lfirst(cell));
 }
 
 static void

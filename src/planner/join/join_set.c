@@ -83,6 +83,16 @@ may_block(const PlanState *node)
 		   IsA(node, SortState);
 }
 
+static bool
+reads_whole_table(const Plan *scan)
+{
+	if (IsA(scan, IndexScan))
+		return ((const IndexScan *) scan)->indexqual == NIL &&
+			   ((const IndexScan *) scan)->indexorderby == NIL;
+	return IsA(scan, IndexOnlyScan) ? ((const IndexOnlyScan *) scan)->indexqual == NIL
+									: IsA(scan, SeqScan);
+}
+
 /* Adds the costs of a plan's scans to a BlockingWork. Lookups for single rows do not count. */
 static bool
 add_blocking_work(PlanState *node, void *arg)
@@ -104,11 +114,20 @@ add_blocking_work(PlanState *node, void *arg)
 		const FormData_pg_class *table = ((ScanState *) node)->ss_currentRelation->rd_rel;
 		double rows = Max(table->reltuples, node->plan->plan_rows);
 
-		work->cost += (IsA(node, SeqScanState) ? 1 : work->selectivity) *
+		work->cost += (reads_whole_table(node->plan) ? 1 : work->selectivity) *
 					  (table->relpages * COST_OF_BUFFER +
 					   rows * (COST_OF_PLAN_ROW + filter_cost_of_row(node)));
 	}
 	return planstate_tree_walker(node, add_blocking_work, work);
+}
+
+double
+join_blocking_cost(PlanState *plan, double selectivity)
+{
+	BlockingWork work = {selectivity};
+
+	(void) add_blocking_work(plan, &work);
+	return work.may_block ? work.cost : 0;
 }
 
 static TableRows *
@@ -245,15 +264,12 @@ read_until(JoinSet *set, double budget)
 void
 join_set_collect(JoinSet *set, const SearchProgress *search)
 {
-	BlockingWork blocking = {search->is_observed ? search->selectivity : 1};
+	double blocking = join_blocking_cost(set->plan, search->is_observed ? search->selectivity : 1);
 	double row_cost = ends_with_btree(set->plan) ? COST_OF_KEY_ROW : COST_OF_JOINED_ROW;
 	double expected;
 	double budget;
 
-	(void) add_blocking_work(set->plan, &blocking);
-	if (!blocking.may_block)
-		blocking.cost = 0;
-	expected = blocking.cost + search->selectivity * search->table_rows * row_cost;
+	expected = blocking + search->selectivity * search->table_rows * row_cost;
 	/* a plan that has exceeded the estimate is expected to take as long again */
 	if (Max(expected - set->work, set->work) > Max(search->remaining, search->work))
 		budget = TRIAL_SHARE * search->work;
@@ -261,7 +277,7 @@ join_set_collect(JoinSet *set, const SearchProgress *search)
 		budget = LARGE_SET_SHARE * search->work;
 	else
 		budget = FAVORED_SHARE * search->work + Min(expected, HEAD_START);
-	if (budget > Max(set->work, blocking.cost))
+	if (budget > Max(set->work, blocking))
 		read_until(set, budget);
 }
 

@@ -23,6 +23,7 @@
 #include "lib/rbtree.h"
 #include "miscadmin.h"
 #include "nodes/nodeFuncs.h"
+#include "planner/replan.h"
 #include "planner/score/score_node.h"
 #include "query/running_plan.h"
 #include "query/score.h"
@@ -73,6 +74,7 @@ typedef struct RowStore
 typedef struct ScoreState
 {
 	ScoreReader reader; /* has to be the first field */
+	List *plans;        /* see repeatable_init_plans() */
 	Score *score;
 	List *operands; /* ExprStates */
 	RowOrder order;
@@ -487,11 +489,9 @@ score_begin(CustomScanState *css, EState *estate, int eflags)
 	ScoreState *node = (ScoreState *) css;
 	const CustomScan *plan = (const CustomScan *) css->ss.ps.plan;
 	const Const *score = private_of(node, SCORE_EXPRESSION);
-	ListCell *cell;
 
 	Assert(!(eflags & (EXEC_FLAG_BACKWARD | EXEC_FLAG_MARK)));
-	foreach (cell, plan->custom_plans)
-		css->custom_ps = lappend(css->custom_ps, ExecInitNode(lfirst(cell), estate, eflags));
+	node->plans = repeatable_init_plans(css, eflags);
 	node->score = (Score *) DatumGetPointer(datumCopy(score->constvalue, false, -1));
 	node->operands = ExecInitExprList(plan->custom_exprs, &css->ss.ps);
 	node->order = prepare_order(node, SCORE_ORDER);
@@ -507,7 +507,7 @@ score_end(CustomScanState *css)
 {
 	ListCell *cell;
 
-	foreach (cell, css->custom_ps)
+	foreach (cell, ((ScoreState *) css)->plans)
 		ExecEndNode(lfirst(cell));
 }
 
