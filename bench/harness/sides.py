@@ -15,7 +15,7 @@ from .worker import Worker, pin
 STEPS = (1, 2, 3, 4, 6, 8, 10, 15, 20, 30, 40, 60, 80, 120, 160, 240, 320, 480, 640, 1000)
 IVF_STEPS = (*STEPS, 1500, 2000, 3000)
 SETTINGS = {"hnsw": "hnsw.ef_search", "ivfflat": "hnswc.leaves", "btree": ""}
-FLAGS = {*SETTINGS, "untuned", "included", "keyed", "plain", "reuse"}
+FLAGS = {*SETTINGS, "untuned", "included", "keyed", "plain", "reuse", "grown"}
 RENAMED_METHODS = {("hnswc_pgvector", "hnsw"): "hnswc", ("hnswc_pgvector", "ivfflat"): "hnswc_ivf"}
 LOADING = {**server.TUNED, "wal_level": "minimal", "max_wal_senders": 0}
 
@@ -147,7 +147,8 @@ class Postgres(Side):
     def lock_cluster(self):
         """Returns the directory of a cluster that no other side or run uses. Prefers one that has
         the side's index."""
-        key = digest(self.data.key, self.installation.catalog_key, "plain" in self.flags)
+        key = digest(self.data.key, self.installation.catalog_key,
+                     sorted(self.flags & {"plain", "grown"}))
         parent = cache("clusters") / f"{self.data.source}-{self.data.rows}-{self.method}-{key}"
         with_index = [file.parent for file in parent.glob(f"*/{self.usable_markers}")]
         for directory in itertools.chain(with_index, (parent / str(n) for n in itertools.count())):
@@ -176,7 +177,8 @@ class Postgres(Side):
         for file in self.server.directory.glob("index-*"):
             file.unlink()
         self.db.drop_index()
-        times = self.timed(lambda: self.db.create_index(self.definition))
+        create = self.db.grow_index if "grown" in self.flags else self.db.create_index
+        times = self.timed(lambda: create(self.definition))
         self.db.checkpoint()
         (self.server.directory / self.index_marker).touch()
         return *times, self.db.index_bytes()

@@ -266,6 +266,13 @@ class Database:
     def create_index(self, definition):
         self.execute(f"CREATE INDEX items_v ON items USING {definition}")
 
+    def grow_index(self, definition):
+        """Creates the index on the emptied table, and inserts the rows again. Runs no VACUUM."""
+        with self.connection.transaction():
+            self.execute("CREATE TEMP TABLE saved ON COMMIT DROP AS TABLE items", "TRUNCATE items")
+            self.create_index(definition)
+            self.execute("INSERT INTO items TABLE saved")
+
     def drop_index(self):
         self.execute("DROP INDEX IF EXISTS items_v", "CHECKPOINT")
 

@@ -77,10 +77,12 @@ class DataSet:
     k: int  # rows that a search returns
     rows: int
     synthetic: bool  # whether the rows are drawn from a model of the real ones
+    questions: bool  # whether the queries are the set's questions
 
     @property
     def name(self):
-        return self.source + (f", {self.rows:,} synthetic rows" if self.synthetic else "")
+        return (self.source + (f", {self.rows:,} synthetic rows" if self.synthetic else "")
+                + (", questions" if self.questions else ""))
 
     @property
     def dimensions(self):
@@ -224,7 +226,8 @@ def open_set(args):
     name = path.name.removesuffix(".hdf5") + (f"-first-{args.dimensions}" if args.dimensions else "")
     return DataSet(name, base, base_columns, queries,
                    args.metric or metric, args.type, args.k,
-                   args.synthetic or args.rows or len(base), bool(args.synthetic))
+                   args.synthetic or args.rows or len(base), bool(args.synthetic),
+                   args.questions)
 
 
 def comparable(vectors, metric):

@@ -63,8 +63,9 @@ add_width(RecallSample *sample, int width)
 static void
 set_widths(RecallSample *sample, ArrayType *array)
 {
-	int most = kind_of(sample->target.index)->max_width;
-	ScanSettings settings = settings_of(sample->target.index);
+	Relation index = sample->target.index;
+	int most = kind_of(index)->max_width;
+	ScanSettings settings = settings_of(index);
 	const int *widths = default_widths;
 	int n = lengthof(default_widths);
 
@@ -86,7 +87,7 @@ set_widths(RecallSample *sample, ArrayType *array)
 		add_width(sample, widths[i]);
 	}
 	if (array == NULL)
-		add_width(sample, settings.width);
+		add_width(sample, settings.width > 0 ? kind_of(index)->width_in_use(index) : 0);
 }
 
 /* Opens the index, which is the first argument. `k` is the number of the argument k. */

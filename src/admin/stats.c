@@ -175,7 +175,8 @@ make_row(ResultRow *row, const IndexTarget *target, const IndexCounts *counts)
 	add_bytes(row, counts->other_pages);
 	row_add(row, BoolGetDatum(!(state->flags & META_NO_NULL)));
 	row_add(row, BoolGetDatum(!(state->flags & META_NO_ZERO)));
-	row_add_width(row, kind_of(target->index)->width_column, settings_of(target->index).width);
+	row_add_width(row, kind_of(target->index)->width_column,
+				  kind_of(target->index)->width_in_use(target->index));
 	add_reach(row, &state->reach);
 	row_add(row, Int64GetDatum((int64) state->tuples));
 	row_add(row, Float8GetDatum(counts->added));

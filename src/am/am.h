@@ -94,8 +94,6 @@ extern ScanSettings settings_of(Relation index);
 extern const struct config_enum_entry settings_iterative_scans[];
 
 struct config_generic;
-/* Returns true if an index's option is given, and the setting of the same name is not set. */
-extern bool settings_option_counts(double option, const struct config_generic *setting);
 /*
  * Returns the value of a setting that pgvector has defined, if someone has set it and this library
  * follows pgvector's settings. Otherwise returns `own`. *record caches the lookup, and is NULL

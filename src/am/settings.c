@@ -81,12 +81,6 @@ settings_check_ours(void)
 						errdetail("pgvector's library was loaded first.")));
 }
 
-bool
-settings_option_counts(double option, const struct config_generic *setting)
-{
-	return option != OPTION_NOT_GIVEN && (setting == NULL || setting->source == PGC_S_DEFAULT);
-}
-
 double
 settings_pgvector(const char *name, const struct config_generic **record, double own)
 {
@@ -129,8 +123,9 @@ int
 settings_calibrated_width(Relation index)
 {
 	const IndexOptions *options = options_of(index);
-	double recall =
-		settings_option_counts(options->recall, recall_record) ? options->recall : session_recall;
+	double recall = options->recall != OPTION_NOT_GIVEN && recall_record->source == PGC_S_DEFAULT
+						? options->recall
+						: session_recall;
 
 	if (recall == 0)
 		return 0;

@@ -12,9 +12,16 @@
 #include "cacheline.h"
 #include "hnsw/hnsw.h"
 #include "hnsw/node/node.h"
+#include "hnsw/vacuum/statistics.h"
 #include "index/column/index_row.h"
 #include "index/column/key_columns.h"
 #include "seed.h"
+
+/*
+ * With inner products, long vectors need upper nodes. Whether the first rows of an index are long
+ * is not known yet, so about this number of them get such nodes.
+ */
+#define FIRST_ROWS 400
 
 static void *
 encode(const Quantizer *quantizer, Size size, const float *vector)
@@ -25,6 +32,30 @@ encode(const Quantizer *quantizer, Size size, const float *vector)
 	return code;
 }
 
+/*
+ * Links an element with those that are nearest by L2. By inner products, short vectors would link
+ * only to long ones, and no search would reach them. The same codes serve both distances.
+ */
+static void
+link_by_l2(const PageStore *pages, const float *vector, NodeId node)
+{
+	IndexState *state = pages->reader.state;
+	PageStore *by_l2 = page_store_open(pages->reader.index, state, true);
+	GraphStore *store = &by_l2->store;
+	CodeSpec spec = state->shape.spec;
+	GraphProbe *probe;
+
+	spec.metric = METRIC_L2;
+	Assert(code_size(&spec) == graph_state(state)->layout.code_size);
+	by_l2->key = pages->key;
+	store->metric = code_metric(METRIC_L2);
+	store->quantizer = code_quantizer_init(cacheline_alloc(code_quantizer_size(&spec)), &spec,
+										   graph_state(state)->params);
+	store->vector_quantizer = NULL;
+	probe = graph_probe_create(store, spec.dims);
+	graph_probe_vector(probe, vector);
+	graph_reconnect(graph_insert_create(store, state->shape.ef_construction), probe, node, 0);
+}
 
 void
 graph_insert_row(Relation heap, Relation index, IndexState *state, const IndexRow *row)
@@ -35,8 +66,12 @@ graph_insert_row(Relation heap, Relation index, IndexState *state, const IndexRo
 	NewElement stored = {.heap_tid = row->tid};
 	GraphElement element = {.stored = &stored, .base = NODE_NONE};
 	KeyProbe key = {0};
+	double random = seed_row_fraction(&row->tid);
+	int layer = graph_random_layer(state->shape.m, state->shape.layers, random);
 	BlockNumber lock;
 
+	if (pages->store.metric->is_product && pages->store.size < FIRST_ROWS)
+		layer = Max(layer, state->shape.layers > 0 ? 1 : 2);
 	if (state->shape.nkeys > 0)
 		key_columns_probe(key_columns_open(index, state), index, row->values, row->isnull, &key);
 	element.code = stored.code =
@@ -49,8 +84,9 @@ graph_insert_row(Relation heap, Relation index, IndexState *state, const IndexRo
 	if (state->shape.nkeys > 0)
 		pages->key = key_make(&pages->reader, &key, true);
 	if (!row->is_unchanged || !graph_insert_duplicate(insert, &probe->query, &element))
-		graph_insert(insert, &probe->query, &element,
-					 graph_random_layer(state->shape.m, state->shape.layers,
-										seed_row_fraction(&stored.heap_tid)));
+		graph_insert(insert, &probe->query, &element, layer);
+	if (insert->is_short && element.base != NODE_NONE)
+		link_by_l2(pages, row->vector, element.base);
 	locks_end_insert(index, lock);
+	statistics_note_insert(index, state, random);
 }

@@ -27,7 +27,8 @@ typedef struct GraphOptions
 typedef struct GraphSettings
 {
 	bool adaptive_search;
-	int m; /* the option, for the planner */
+	int m;             /* the option, for the planner */
+	bool width_is_set; /* by the user; otherwise it grows with the rows */
 } GraphSettings;
 
 /* Returns the settings that only hnsw has. */
@@ -45,5 +46,8 @@ extern void graph_choose_shape(const IndexOptions *options, const ElementType *t
 							   IndexShape *shape);
 extern void graph_define_settings(bool with_pgvector_names);
 extern void graph_settings(Relation index, ScanSettings *settings);
+extern int graph_width_in_use(Relation index);
+/* Returns ef_search for a search of this number of rows. */
+extern int graph_width(const ScanSettings *settings, double rows);
 
 #endif /* HNSWC_HNSW_OPTIONS_H */

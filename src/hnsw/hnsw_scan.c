@@ -40,6 +40,11 @@
  * and rounding must not exclude them.
  */
 #define SLACK 1e-5f
+/*
+ * A search keeps at least its width divided by this, at any distance. So a wider search finds more,
+ * even if the reach was measured on other rows.
+ */
+#define LEAST_DIVISOR 2
 
 /*
  * Returns the limit by distance for a search of this width: the search may stop before it has found
@@ -67,8 +72,7 @@ bound_for(const VectorScan *so, const GraphQuery *query, int width, int rank)
 	if (octave > 0 && reach->octaves[0] > 0 && bound.reach >= 1)
 		bound.rank = rank;
 	/* binary distances are integers, so most rows may have the next greater distance */
-	if (metric->is_binary)
-		bound.least = width;
+	bound.least = metric->is_binary ? width : width / LEAST_DIVISOR;
 	return bound;
 }
 
@@ -319,24 +323,30 @@ graph_start(VectorScan *so)
 	if (query->given)
 		graph->by_code = code_query(graph_state(so->state)->quantizer, graph->code_memory,
 									query->vector, graph->scratch);
+	/* no vector of the common length is farther from the centroid */
+	if (query->given && graph->pages->store.metric->is_product)
+		code_query_favor_long(graph->by_code, 2 * so->state->reach.norm);
 	if (so->state->vector_quantizer == NULL)
 		query->by_vector = graph->by_code;
-	if (graph->keys.columns == NULL)
-		return;
-	graph->keys.n = key_find_all(graph->keys.columns, &graph->pages->reader, so->desc->keyData,
-								 so->desc->numberOfKeys, &graph->keys.graphs);
-	so->is_empty = graph->keys.n == 0;
-	so->nrows = 0;
-	for (int i = 0; i < graph->keys.n; i++)
-		so->nrows += graph->keys.graphs[i].count;
-	so->nrows = Max(so->nrows, 1);
+	if (graph->keys.columns != NULL)
+	{
+		graph->keys.n = key_find_all(graph->keys.columns, &graph->pages->reader, so->desc->keyData,
+									 so->desc->numberOfKeys, &graph->keys.graphs);
+		so->is_empty = graph->keys.n == 0;
+		so->nrows = 0;
+		for (int i = 0; i < graph->keys.n; i++)
+			so->nrows += graph->keys.graphs[i].count;
+		so->nrows = Max(so->nrows, 1);
+	}
+	so->settings.width = graph_width(&so->settings, so->nrows);
 }
 
 static double
 graph_planned_cost(const ScanSettings *settings, double rows, double selectivity)
 {
 	return search_cost(graph_own_settings(settings)->m,
-					   search_width(settings->width, EXPECTED_LIMIT, selectivity), rows);
+					   search_width(graph_width(settings, rows), EXPECTED_LIMIT, selectivity),
+					   rows);
 }
 
 const ScanMethods graph_scan_methods = {

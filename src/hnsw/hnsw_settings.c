@@ -5,10 +5,21 @@
 #include "postgres.h"
 
 #include <limits.h>
+#include <math.h>
 
+#include "compat.h"
 #include "hnsw/hnsw_options.h"
 
 #define HNSWC_MAX_SCAN_MEM_MULTIPLIER 1000.0
+
+/*
+ * Beyond SMALL_GRAPH rows, the default width grows as this power of their number, in steps and up
+ * to a limit. That keeps the recall of minilm-384 above 0.98, and above 0.95 for its questions.
+ */
+#define SMALL_GRAPH 25000
+#define WIDTH_EXPONENT 0.41
+#define WIDTH_STEP 10
+#define MAX_DEFAULT_WIDTH 200
 
 /* The values of the settings hnsw.*. If pgvector has defined these, they keep the defaults. */
 static ScanSettings session = {
@@ -36,7 +47,7 @@ graph_define_settings(bool with_pgvector_names)
 		return;
 	DefineCustomIntVariable("hnsw.ef_search", "Sets the number of candidates a search keeps.",
 							"With more candidates, a search finds more of the true nearest rows "
-							"and takes longer. If a query needs more rows, the search continues.",
+							"and takes longer. If it is not set, large indexes use up to 200.",
 							&session.width, HNSWC_DEFAULT_EF_SEARCH, 1, HNSWC_MAX_EF_SEARCH,
 							PGC_USERSET, GUC_EXPLAIN, NULL, NULL, NULL);
 	DefineCustomEnumVariable(
@@ -67,7 +78,6 @@ follow_pgvector(ScanSettings *s)
 	static const struct config_generic *width, *order, *tuples, *memory;
 
 	s->width = (int) settings_pgvector("hnsw.ef_search", &width, s->width);
-	s->width = Max(1, Min(s->width, HNSWC_MAX_EF_SEARCH));
 	s->iterative_scan = (int) settings_pgvector("hnsw.iterative_scan", &order, s->iterative_scan);
 	s->max_scan_tuples =
 		(int) settings_pgvector("hnsw.max_scan_tuples", &tuples, s->max_scan_tuples);
@@ -85,9 +95,32 @@ graph_settings(Relation index, ScanSettings *settings)
 	*settings = session;
 	*own = (GraphSettings){adaptive_search, options->m};
 	settings->own = own;
-	if (settings_option_counts(options->ef_search, ef_search_record))
+	if (ef_search_record == NULL || ef_search_record->source == PGC_S_DEFAULT)
 		settings->width = options->ef_search;
 	follow_pgvector(settings);
-	settings->width = Max(settings->width, calibrated);
+	own->width_is_set = settings->width != OPTION_NOT_GIVEN || calibrated > 0;
+	if (settings->width == OPTION_NOT_GIVEN)
+		settings->width = HNSWC_DEFAULT_EF_SEARCH;
+	settings->width = Max(Min(settings->width, HNSWC_MAX_EF_SEARCH), Max(calibrated, 1));
 	Assert(settings->width >= 1 && settings->width <= HNSWC_MAX_EF_SEARCH);
+}
+
+int
+graph_width(const ScanSettings *settings, double rows)
+{
+	double grown = HNSWC_DEFAULT_EF_SEARCH * pow(Max(rows / SMALL_GRAPH, 1), WIDTH_EXPONENT);
+
+	if (graph_own_settings(settings)->width_is_set)
+		return settings->width;
+	return (int) Min(grown, MAX_DEFAULT_WIDTH) / WIDTH_STEP * WIDTH_STEP;
+}
+
+int
+graph_width_in_use(Relation index)
+{
+	ScanSettings settings = settings_of(index);
+	const IndexState *state = state_get(index);
+
+	/* each key has its own width, so this is that of the small ones */
+	return graph_width(&settings, state->shape.nkeys > 0 ? 0 : state_estimate_rows(index, state));
 }

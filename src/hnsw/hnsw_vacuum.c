@@ -402,6 +402,7 @@ graph_vacuum(IndexVacuumInfo *info, IndexBulkDeleteResult *stats, IndexBulkDelet
 		AllocSetContextCreate(CurrentMemoryContext, "hnsw vacuum", ALLOCSET_DEFAULT_SIZES);
 	MemoryContext old = MemoryContextSwitchTo(cxt);
 	GraphVacuum vacuum = {info, stats, callback, callback_state};
+	double removed_before = stats->tuples_removed;
 	IndexStatistics statistics;
 
 	Assert(info->index->rd_rel->relkind == RELKIND_INDEX);
@@ -412,7 +413,8 @@ graph_vacuum(IndexVacuumInfo *info, IndexBulkDeleteResult *stats, IndexBulkDelet
 	if (hash_get_num_entries(vacuum.to_repair) > 0)
 		graph_vacuum_repair(&vacuum);
 	vacuum_free(&vacuum);
-	statistics_compute(info->index, stats->num_index_tuples, &statistics);
+	statistics_compute(info->index, stats->num_index_tuples, stats->tuples_removed - removed_before,
+					   &statistics);
 	metapage_set_statistics(info->index, &statistics);
 	stats->num_pages = RelationGetNumberOfBlocks(info->index);
 	stats->pages_free = stats->pages_deleted;

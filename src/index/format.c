@@ -35,6 +35,7 @@ ASSERT_OFFSET(MetaPage, tuples, 120);
 ASSERT_OFFSET(MetaPage, reach, 128);
 ASSERT_OFFSET(MetaPage, built_blocks, 144);
 ASSERT_OFFSET(MetaPage, map_roots, 148);
+ASSERT_OFFSET(MetaPage, replaced, 164);
 ASSERT_OFFSET(MetaPage, nkeys, 166);
 ASSERT_OFFSET(MetaPage, key_root, 168);
 ASSERT_OFFSET(MetaPage, kind, 172);

@@ -94,8 +94,8 @@ typedef struct MetaPage
 	 * does not exist yet. See hnsw/node/rowmap.c.
 	 */
 	BlockNumber map_roots[MAP_LEVELS];
-	uint16 unused;
-	uint16 nkeys; /* number of columns before the vector; never changes */
+	uint16 replaced; /* thousandths of the rows that were removed since `reach` was measured */
+	uint16 nkeys;    /* number of columns before the vector; never changes */
 	/* Root page of the tree of keys; 0: no key columns. Never changes. */
 	BlockNumber key_root;
 	uint32 kind;          /* IndexKind.id; never changes */

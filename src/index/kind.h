@@ -53,6 +53,8 @@ typedef struct IndexKind
 						 struct IndexShape *shape);
 	/* Sets *settings to those for searching an index now. Allocates in the current context. */
 	void (*settings)(Relation index, struct ScanSettings *settings);
+	/* Returns the width with which a search of the whole index starts now, also by default. */
+	int (*width_in_use)(Relation index);
 	/* The setting that ScanSettings.width comes from, and its maximum. */
 	const char *width_setting;
 	int max_width;

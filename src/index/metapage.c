@@ -37,7 +37,7 @@ metapage_set_statistics(Relation index, const IndexStatistics *statistics)
 	Buffer buffer = page_lock(index, HNSWC_META_BLOCK, PAGE_META, BUFFER_LOCK_EXCLUSIVE);
 	MetaPage *meta = page_meta(BufferGetPage(buffer));
 
-	if (meta->tuples != statistics->tuples ||
+	if (meta->tuples != statistics->tuples || meta->replaced != statistics->replaced ||
 		memcmp(&meta->reach, &statistics->reach, sizeof(meta->reach)) != 0)
 	{
 		PageEdit edit;
@@ -46,6 +46,7 @@ metapage_set_statistics(Relation index, const IndexStatistics *statistics)
 		edit_init(&edit, index, true);
 		page = edit_page(&edit, buffer);
 		edit_set(&edit, page, &meta->tuples, statistics->tuples);
+		edit_set(&edit, page, &meta->replaced, statistics->replaced);
 		edit_write(&edit, page, &meta->reach, &statistics->reach, sizeof(meta->reach));
 		edit_commit(&edit);
 		edit_free(&edit);

@@ -29,6 +29,7 @@ typedef struct IndexStatistics
 {
 	double tuples;
 	SearchReach reach;
+	uint16 replaced;
 } IndexStatistics;
 
 /* Writes the statistics to the meta page if they have changed. Takes the page's exclusive lock. */

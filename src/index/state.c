@@ -160,6 +160,7 @@ read_changing(Relation index, IndexState *state)
 	 */
 	state->tuples = meta->tuples;
 	state->reach = meta->reach;
+	state->replaced = meta->replaced;
 	state->built_blocks = meta->built_blocks;
 	state->flags = meta->flags;
 	memcpy(state->map_roots, meta->map_roots, sizeof(state->map_roots));
@@ -241,4 +242,15 @@ state_init(ShapeCheck shape_check)
 	ctl.entrysize = sizeof(StateEntry);
 	states = hash_create("hnsw index states", KEPT_STATES, &ctl, HASH_ELEM | HASH_BLOBS);
 	RegisterXactCallback(drop_states, NULL);
+}
+
+double
+state_estimate_rows(Relation index, const IndexState *state)
+{
+	double counted = Max(index->rd_rel->reltuples, state->tuples);
+	/* the cache knows the size as soon as a search has reached a new block */
+	double new_blocks = counted > 0 ? (double) state->cache.nblocks - index->rd_rel->relpages
+									: RelationGetNumberOfBlocks(index);
+
+	return Max(counted, new_blocks * BLCKSZ / state->row_size);
 }

@@ -39,6 +39,7 @@ typedef struct IndexState
 	 */
 	double tuples;
 	SearchReach reach;
+	uint16 replaced;
 	BlockNumber map_roots[MAP_LEVELS];
 	uint32 key_room; /* maximum size of the values of a row's key columns, in bytes */
 	uint32 row_size; /* approximate number of bytes that a row takes in the index */
@@ -85,4 +86,10 @@ reader_init(PageReader *reader, Relation index, IndexState *state)
 	page_reader_init(reader, index, &state->cache);
 	reader->state = state;
 }
+/*
+ * Returns the number of rows in the index, as VACUUM or ANALYZE has counted them. If there were
+ * none, or most have been added since, estimates it from the size of the file.
+ */
+extern double state_estimate_rows(Relation index, const IndexState *state);
+
 #endif /* HNSWC_STATE_H */

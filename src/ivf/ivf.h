@@ -35,6 +35,7 @@ extern void ivf_insert(Relation heap, Relation index, IndexState *state, const I
 /* ivf_scan.c */
 
 extern const ScanMethods ivf_scan_methods;
+extern int ivf_width_in_use(Relation index);
 
 /* ivf_vacuum.c */
 

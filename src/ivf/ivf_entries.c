@@ -212,17 +212,22 @@ ivf_write_entries(const IvfEntries *entries, const uint32 *members, uint32 n, co
 {
 	uint8 *image = palloc0(segment->layout->end);
 	SegmentHeader *header = (SegmentHeader *) image;
+	size_t dims = entries->store->ivf->dims;
 
 	*header = segment->header;
 	header->nwritten = n;
 	/* its children have lower ids */
 	header->stamp = entries->level > 0 ? header->id : 0;
-	memcpy(header + 1, centroid, entries->store->ivf->dims * sizeof(float));
+	memcpy(header + 1, centroid, dims * sizeof(float));
 	for (uint32 slot = 0; slot < n; slot++)
 	{
 		CHECK_FOR_INTERRUPTS();
 		put_entry(entries, members[slot], segment, slot, image);
 		ivf_slots_add(header->live, slot);
+		if (segment->format->quantizer.metric == METRIC_IP)
+			header->longest =
+				fmaxf(header->longest,
+					  (float) distance_length(entries->vectors + members[slot] * dims, dims));
 		if (entries->sources[members[slot]].is_killed)
 			ivf_slots_add(header->killed, slot);
 		if (ivf_entry_is_coarse(entries, members[slot]))

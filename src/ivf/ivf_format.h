@@ -52,10 +52,14 @@ typedef struct SegmentHeader
 	uint32 id;             /* of its list */
 	BlockNumber next;      /* next segment of the list, or 0. An inner list has only one */
 	BlockNumber next_free; /* next segment of a free list or of IvfMeta.pending, or 0 */
-	uint32 stamp;          /* inner list: IvfMeta.next_id when it last got new entries */
-	uint32 nwritten;       /* number of entries when the segment was written */
-	uint32 ninserted;      /* number of entries that were added later */
-	uint8 size_class;      /* never changes */
+	union
+	{
+		uint32 stamp;  /* inner list: IvfMeta.next_id when it last got new entries */
+		float longest; /* leaf for inner products: greatest length of its first rows; 0: unknown */
+	};
+	uint32 nwritten;  /* number of entries when the segment was written */
+	uint32 ninserted; /* number of entries that were added later */
+	uint8 size_class; /* never changes */
 	uint8 level;
 	uint16
 		ncoarse; /* leaves: the slots before this one may have coarse codes (quantize/recode.h) */

@@ -14,6 +14,7 @@
 
 #include "ivf/ivf.h"
 #include "ivf/ivf_partition.h"
+#include "ivf/ivf_product.h"
 #include "ivf/ivf_search.h"
 #include "ivf/ivf_split.h"
 #include "utils/memutils.h"
@@ -119,6 +120,8 @@ lock_nearest_leaf(IvfStore *store, const float *vector)
 	for (;;)
 	{
 		ivf_descend(search, 0, 1);
+		if (store->ivf->leaves.quantizer.metric == METRIC_IP && !store->ivf->shape->is_array)
+			ivf_product_place_row(search);
 		if (search->meta.root.block == 0)
 			return (ListRef){0};
 		if (search->nlists == 0 || search->lists[0].block == 0)

@@ -20,6 +20,7 @@
 #include "cacheline.h"
 #include "common/hashfn.h"
 #include "ivf/ivf.h"
+#include "ivf/ivf_product.h"
 #include "ivf/ivf_scan.h"
 #include "ivf/ivf_search.h"
 #include "quantize/metric.h"
@@ -28,6 +29,13 @@
 /* Without settings, a search begins with AUTO_FACTOR * nleaves^AUTO_EXPONENT leaves. */
 #define AUTO_FACTOR 5.0
 #define AUTO_EXPONENT 0.33
+/*
+ * Beyond SMALL_INDEX leaves, that is multiplied by this power of their ratio, up to a limit. It
+ * keeps the recall of minilm-384 above 0.97, and above 0.92 for its questions.
+ */
+#define SMALL_INDEX 128
+#define LARGE_EXPONENT 0.38
+#define MAX_LARGE_FACTOR 3
 /* It doubles them while the farther half has more than this fraction of the nearest rows. */
 #define AUTO_GAIN 0.08
 
@@ -94,7 +102,24 @@ automatic_leaves(double nleaves)
 static double
 first_leaves(const ScanSettings *settings, double nleaves)
 {
-	return ivf_first_leaves(settings, nleaves, automatic_leaves(nleaves));
+	double factor = Min(pow(Max(nleaves / SMALL_INDEX, 1), LARGE_EXPONENT), MAX_LARGE_FACTOR);
+
+	return ivf_first_leaves(settings, nleaves, factor * automatic_leaves(nleaves));
+}
+
+int
+ivf_width_in_use(Relation index)
+{
+	ScanSettings settings = settings_of(index);
+	IndexState *state = state_get(index);
+	IvfStore store;
+	IvfMeta meta;
+
+	if (settings.width > 0 || state->shape.is_array)
+		return settings.width;
+	ivf_store_init(&store, index, state, false);
+	ivf_read_meta(&store, &meta);
+	return (int) first_leaves(&settings, meta.nleaves);
 }
 
 /* Returns the factor for the leaves of a search for `wanted` rows, if this fraction passes. */
@@ -157,6 +182,8 @@ scan_leaves(IvfSource *ivf)
 	int n = 0;
 
 	ivf_descend(search, 0, ivf->nleaves < search->meta.nleaves ? ivf->nleaves : INFINITY);
+	if (search->query.metric == METRIC_IP && !search->has_all)
+		ivf_product_add_leaves(search);
 	for (int i = 0; i < search->nlists; i++)
 		if (visited_add(&ivf->read, search->lists[i].id))
 			search->lists[n++] = search->lists[i];

@@ -741,14 +741,20 @@ step_down(IvfSearch *search, int level, double wanted)
 	search->has_all &= search->nlists == inner->nentries;
 }
 
+void
+ivf_search_set_lists(IvfSearch *search, const ListRef *lists, int n)
+{
+	RESERVE(search, search->lists, search->batch->lists_size, Max(n, 1));
+	memcpy(search->lists, lists, n * sizeof(ListRef));
+	search->nlists = n;
+	search->inner.nhits = 0;
+}
+
 /* Makes one list the result of a descent. */
 static void
 start_at(IvfSearch *search, ListRef list)
 {
-	RESERVE(search, search->lists, search->batch->lists_size, 1);
-	search->lists[0] = list;
-	search->nlists = list.block != 0;
-	search->inner.nhits = 0;
+	ivf_search_set_lists(search, &list, list.block != 0);
 	search->has_all = true;
 }
 

@@ -131,4 +131,7 @@ extern void ivf_fetch_targets(IvfSearch *search, const IvfLevelSearch *level_sea
 extern int ivf_read_targets(IvfSearch *search, int level, const IvfHit *hits, int n, void *targets,
 							double *distances, bool *valid);
 
+/* Makes a copy of n lists the result of a descent. */
+extern void ivf_search_set_lists(IvfSearch *search, const ListRef *lists, int n);
+
 #endif /* HNSWC_IVF_SEARCH_H */

@@ -136,8 +136,16 @@ query_start(const Quantizer *quantizer, void *memory)
 {
 	CodeQuery *query = memory;
 
-	*query = (CodeQuery){.quantizer = quantizer, .data = (char *) memory + CODE_QUERY_HEADER};
+	*query = (CodeQuery){.quantizer = quantizer,
+						 .data = (char *) memory + CODE_QUERY_HEADER,
+						 .long_radius = INFINITY};
 	return query;
+}
+
+void
+code_query_favor_long(CodeQuery *query, float radius)
+{
+	query->long_radius = radius;
 }
 
 CodeQuery *
@@ -173,12 +181,12 @@ code_distances(const CodeQuery *query, const void *const *codes, int n, float *d
 	query->quantizer->family->distances(query, codes, n, dist, bound);
 }
 
-bool
-code_within_error(const CodeQuery *query, const void *code)
+CodeCloseness
+code_closeness(const CodeQuery *query, const void *code)
 {
 	const CodeFamily *family = query->quantizer->family;
 
-	return family->within_error != NULL && family->within_error(query, code);
+	return family->closeness != NULL ? family->closeness(query, code) : CODE_DISTINCT;
 }
 
 float

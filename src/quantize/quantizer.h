@@ -155,11 +155,31 @@ extern CodeQuery *code_query_from_code(const Quantizer *quantizer, void *memory,
 									   void *scratch);
 
 /*
- * Returns true if the estimated distance is within its own error, so that the code's vector may
- * equal the query's. Estimates do not put such codes in a meaningful order. Always returns false
- * for codes that hold the vector itself.
+ * For inner products: makes the estimates of vectors that are farther than `radius` from the
+ * centroid lower by most of their bounds. Their errors may exceed all differences between the other
+ * vectors, so a search would drop them by chance.
  */
-extern bool code_within_error(const CodeQuery *query, const void *code);
+extern void code_query_favor_long(CodeQuery *query, float radius);
+/* Returns the amount by which this lowers a code's estimate and its bound. */
+extern float code_favor(const CodeQuery *query, const void *code);
+
+/* How well estimates tell a code's vector from the query's. */
+typedef enum CodeCloseness
+{
+	CODE_DISTINCT,
+	CODE_WITHIN_ERROR,   /* the estimated distance is within its own error */
+	CODE_NEAR_DUPLICATE, /* not even codes of CODE_FINE_BITS order such vectors, for any query */
+} CodeCloseness;
+
+/* Compares a code with the query. Codes that hold the vector itself are always distinct. */
+extern CodeCloseness code_closeness(const CodeQuery *query, const void *code);
+
+/* Returns true if estimates do not put codes as near to the query as this in a meaningful order. */
+static inline bool
+code_within_error(const CodeQuery *query, const void *code)
+{
+	return code_closeness(query, code) != CODE_DISTINCT;
+}
 
 /*
  * Estimates the distances from the query to n codes. If `bound` is not NULL, the true distance is

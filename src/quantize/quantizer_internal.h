@@ -53,8 +53,8 @@ typedef struct CodeFamily
 	double (*exact_distance)(const CodeQuery *query, const void *code);
 	/* code_rounding(); NULL if codes do not hold the vector */
 	float (*rounding)(const CodeQuery *query, float estimate);
-	/* code_within_error(); NULL if it is always false */
-	bool (*within_error)(const CodeQuery *query, const void *code);
+	/* code_closeness(); NULL if it is always CODE_DISTINCT */
+	CodeCloseness (*closeness)(const CodeQuery *query, const void *code);
 } CodeFamily;
 
 extern const CodeFamily rabitq_family; /* rabitq.c */
@@ -87,8 +87,9 @@ struct CodeQuery
 	float offset;
 	double add;
 	float radius;
-	float error;   /* error factor of the code that the query was made from; 0 for a vector */
-	bool is_signs; /* the query was made from a code of 1 bit */
+	float error;       /* error factor of the code that the query was made from; 0 for a vector */
+	float long_radius; /* see code_query_favor_long() */
+	bool is_signs;     /* the query was made from a code of 1 bit */
 
 	float norm; /* for scalar.c: error factor, as `error` */
 	/* for exact.c */

@@ -44,10 +44,18 @@
 
 /* Standard deviations that make a bound hold with a probability of 0.999. */
 #define BOUND_DEVIATIONS 3.1
+/* Standard deviations by which code_query_favor_long() lowers an estimate. */
+#define FAVOR_DEVIATIONS 2.5
 /*
  * Maximum rounding error of float32 arithmetic, relative to the sum of the terms' absolute values.
  */
 #define BOUND_ROUNDING 1e-6
+/*
+ * Vectors are near-duplicates if they are at most this number of rounding errors apart. The error
+ * counts as no more than that of 4 bits, which is about FINE_ROUNDING times r.
+ */
+#define DUPLICATE_ERRORS 2.0
+#define FINE_ROUNDING 0.11
 
 /* Returns the index of a dimension's level among the unpacked levels of a code. */
 static inline size_t
@@ -321,6 +329,20 @@ product_error(const CodeQuery *query, const RabitqFactors *factors, double p)
 	return bound;
 }
 
+static inline double
+favor_of(const CodeQuery *query, const RabitqFactors *factors)
+{
+	if (!(factors->radius > query->long_radius))
+		return 0;
+	return FAVOR_DEVIATIONS * error_of(query->quantizer, factors) * query->radius;
+}
+
+float
+code_favor(const CodeQuery *query, const void *code)
+{
+	return query->quantizer->family == &rabitq_family ? (float) favor_of(query, code) : 0;
+}
+
 /*
  * Returns the bound of the estimated distance d, which was computed from the product of residuals
  * p.
@@ -335,7 +357,8 @@ distance_bound(const CodeQuery *query, const RabitqFactors *factors, double p, d
 		is_l2 ? radius * radius + other * other : fabs((double) factors->add) + fabs(query->add);
 	double error = fmin(product_error(query, factors, p), radius * other - p) * (is_l2 ? 2 : 1);
 
-	return code_compressed_bound(d, error + BOUND_ROUNDING * (terms + fabs(p)));
+	return code_compressed_bound(d, fmax(error - favor_of(query, factors), 0) +
+										BOUND_ROUNDING * (terms + fabs(p)));
 }
 
 static void
@@ -359,27 +382,31 @@ rabitq_distances(const CodeQuery *query, const void *const *codes, int n, float 
 				  : (double) factors.add + query->add - p;
 		if (is_l2 && d < 0)
 			d = 0;
+		d -= favor_of(query, &factors);
 		dist[i] = fabs(d) < CODE_LARGE ? (float) d : code_compressed(d);
 		if (bound != NULL)
 			bound[i] = distance_bound(query, &factors, p, d);
 	}
 }
 
-/*
- * Returns true if the estimated squared L2 distance between the residuals is at most its own error,
- * for all metrics.
- */
-static bool
-rabitq_within_error(const CodeQuery *query, const void *code)
+/* Compares the estimated squared L2 distance between the residuals with errors, for all metrics. */
+static CodeCloseness
+rabitq_closeness(const CodeQuery *query, const void *code)
 {
 	RabitqFactors factors;
+	double rounding; /* length of the code's rounding error */
+	double square;
 	double p;
 
 	memcpy(&factors, code, sizeof(factors));
 	p = residual_product(query, &factors, levels_product(query, code));
-	return (double) factors.radius * factors.radius + (double) query->radius * query->radius -
-			   2 * p <=
-		   2 * product_error(query, &factors, p);
+	square =
+		(double) factors.radius * factors.radius + (double) query->radius * query->radius - 2 * p;
+	rounding = fmin(error_of(query->quantizer, &factors) * sqrt((double) query->quantizer->padded),
+					FINE_ROUNDING * factors.radius);
+	if (square <= DUPLICATE_ERRORS * DUPLICATE_ERRORS * rounding * rounding)
+		return CODE_NEAR_DUPLICATE;
+	return square <= 2 * product_error(query, &factors, p) ? CODE_WITHIN_ERROR : CODE_DISTINCT;
 }
 
 const CodeFamily rabitq_family = {
@@ -388,5 +415,5 @@ const CodeFamily rabitq_family = {
 	.query = rabitq_query,
 	.query_code = rabitq_query_code,
 	.distances = rabitq_distances,
-	.within_error = rabitq_within_error,
+	.closeness = rabitq_closeness,
 };

@@ -235,13 +235,15 @@ scalar_query_code(CodeQuery *query, const void *code, void *scratch)
 	query->norm = line.norm;
 }
 
-static bool
-scalar_within_error(const CodeQuery *query, const void *code)
+static CodeCloseness
+scalar_closeness(const CodeQuery *query, const void *code)
 {
 	float bound;
 	float dist = scalar_distance(query, code, &bound);
 
-	return dist <= bound;
+	return dist > bound                                    ? CODE_DISTINCT
+		   : query->quantizer->spec.bits >= CODE_FINE_BITS ? CODE_NEAR_DUPLICATE
+														   : CODE_WITHIN_ERROR;
 }
 
 const CodeFamily scalar_family = {
@@ -250,5 +252,5 @@ const CodeFamily scalar_family = {
 	.query = scalar_query,
 	.query_code = scalar_query_code,
 	.distances = scalar_distances,
-	.within_error = scalar_within_error,
+	.closeness = scalar_closeness,
 };

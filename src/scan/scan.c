@@ -105,22 +105,6 @@ attach_to_plan(VectorScan *so)
 	MemoryContextSwitchTo(old);
 }
 
-/*
- * Returns the number of rows in the index, as VACUUM or ANALYZE has counted them. If there were
- * none, or most have been added since, estimates it from the size of the file.
- */
-static double
-count_rows(const VectorScan *so)
-{
-	Relation index = so->desc->indexRelation;
-	double counted = scan_counted_rows(so);
-	/* the cache knows the size as soon as a search has reached a new block */
-	double new_blocks = counted > 0 ? (double) so->state->cache.nblocks - index->rd_rel->relpages
-									: RelationGetNumberOfBlocks(index);
-
-	return Max(counted, new_blocks * BLCKSZ / so->state->row_size);
-}
-
 /* Returns the state of a scan's order before its first row. */
 static ScanOrder
 start_order(const VectorScan *so)
@@ -158,7 +142,6 @@ scan_start(VectorScan *so)
 	so->counters = (ScanCounters){
 		.index = RelationGetRelid(so->desc->indexRelation),
 		.search = so->methods->name,
-		.width = so->settings.width,
 	};
 	queue_init(&so->queue, so->scan_cxt, so->methods->read_bounds, so);
 	output_init(&so->output, so->scan_cxt, scan_memory(so));
@@ -166,7 +149,7 @@ scan_start(VectorScan *so)
 	so->cut_off = false;
 	so->join = (ScanJoin){0};
 	so->exact.target = so->unordered.target = PG_UINT64_MAX;
-	so->nrows = Max(count_rows(so), 1);
+	so->nrows = Max(state_estimate_rows(so->desc->indexRelation, so->state), 1);
 	if (so->quals != NULL)
 		included_quals_start(so->quals);
 	query->given = !(order->sk_flags & SK_ISNULL) &&
@@ -176,6 +159,7 @@ scan_start(VectorScan *so)
 		query->by_vector = code_query(so->state->vector_quantizer, query->vector_memory,
 									  query->vector, query->scratch);
 	so->methods->start(so);
+	so->counters.width = so->settings.width;
 	so->counters.has_query = query->given;
 	query->value = NULL;
 	so->order = start_order(so);

@@ -19,6 +19,7 @@
 
 #include "am/am.h"
 #include "hnsw/hnsw_check.h"
+#include "hnsw/hnsw_options.h"
 #include "miscadmin.h"
 #include "seed.h"
 
@@ -170,7 +171,7 @@ search_element(GraphCheck *check, NodeId node, const Slot *slot, PageKind kind)
 {
 	PageStore *pages = check->pages;
 	GraphSearch *search = check->search;
-	int ef = settings_of(check->common->index).width;
+	int ef = graph_width_in_use(check->common->index);
 	bool found = false;
 	float farthest = 0;
 

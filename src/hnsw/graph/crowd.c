@@ -71,9 +71,8 @@ graph_crowd_create(GraphStore *store)
 	return crowd;
 }
 
-/* Returns the length of a code's vector if distances are inner products, else 0. */
-static float
-crowd_length(GraphCrowd *crowd, const void *code)
+float
+graph_code_length(GraphCrowd *crowd, const void *code)
 {
 	const CodeQuery *own;
 
@@ -88,7 +87,7 @@ crowd_set_base(GraphCrowd *crowd, const void *code)
 {
 	crowd->base =
 		code_query_from_code(crowd->store->quantizer, crowd->base_memory, code, crowd->scratch);
-	crowd->base_length = crowd_length(crowd, code);
+	crowd->base_length = graph_code_length(crowd, code);
 }
 
 /* Converts the distance between the base and a vector of the given length to a squared distance. */
@@ -108,7 +107,8 @@ crowd_distance(GraphCrowd *crowd, const void *code)
 {
 	if (code == NULL)
 		return INFINITY;
-	return crowd_squared(crowd, code_distance(crowd->base, code, NULL), crowd_length(crowd, code));
+	return crowd_squared(crowd, code_distance(crowd->base, code, NULL),
+						 graph_code_length(crowd, code));
 }
 
 /* Returns the squared distance between the base and the entry point. */
@@ -140,6 +140,7 @@ graph_crowd_examine(GraphCrowd *crowd, const GraphSearch *search)
 	double middle;
 	double width;
 	float error;
+	float favor; /* about the same for all nodes of a crowd */
 
 	if (n < SAMPLES)
 		return effects;
@@ -157,15 +158,16 @@ graph_crowd_examine(GraphCrowd *crowd, const GraphSearch *search)
 			between = Min(between, Max(least, dist));
 			least = Min(least, dist);
 		}
-	nearest = crowd_squared(crowd, pool[0].dist, search->query.length);
-	first = crowd_squared(crowd, pool[n / (2 * SAMPLES)].dist, search->query.length);
-	middle = crowd_squared(crowd, pool[n / 2].dist, search->query.length);
+	favor = search->by_vectors ? 0 : code_favor(search->query.by_code, codes[SAMPLES / 2]);
+	nearest = crowd_squared(crowd, pool[0].dist + favor, search->query.length);
+	first = crowd_squared(crowd, pool[n / (2 * SAMPLES)].dist + favor, search->query.length);
+	middle = crowd_squared(crowd, pool[n / 2].dist + favor, search->query.length);
 	if (!(middle > 0 && between < MAX_WIDTH * middle))
 		return effects;
 	width = between / middle;
 	(void) code_distance(search->query.by_code, codes[SAMPLES / 2], &error);
 	effects.unordered =
-		width < TIGHT_WIDTH && pool[n - 1].dist - pool[n / (2 * SAMPLES)].dist < error;
+		width < TIGHT_WIDTH && pool[n - 1].dist - pool[n / (2 * SAMPLES)].dist < error + favor;
 	if ((width < LOOSE_WIDTH || middle - first < MAX_SPREAD * middle) &&
 		nearest > Max(MIN_REMOTENESS, REMOTENESS_PER_WIDTH * width) * crowd_entry_distance(crowd))
 		effects.detour_width = (float) Max(TIGHT_WIDTH, WIDTH_MARGIN * width);
@@ -198,7 +200,8 @@ graph_crowd_thin(GraphCrowd *crowd, const GraphSearch *search, Candidate *found,
 		for (int j = 0; j < first + i && *code != NULL; j++)
 		{
 			float dist =
-				Min(found[i].dist, j < first ? search->pool[j].dist : found[j - first].dist);
+				Min(found[i].dist, j < first ? search->pool[j].dist : found[j - first].dist) +
+				code_favor(search->query.by_code, *code);
 
 			if (crowd_distance(crowd, codes[j]) <
 				search->detour_width * crowd_squared(crowd, dist, search->query.length))

@@ -46,6 +46,13 @@
 
 /* Maximum number of nodes that a descent keeps on a layer. */
 #define GRAPH_MAX_BREADTH 16
+/*
+ * With inner products, a vector that is longer than its neighbors by this factor is among the best
+ * for queries that come nowhere near these. See "Inner products" in the README.
+ */
+#define GRAPH_LONG_FACTOR 1.3f
+/* A vector that is shorter than others by this factor can hardly compete with them for links. */
+#define GRAPH_SHORT_FACTOR 2
 /* Pool size of a detour, on all layers. Twice as many nodes find hardly more. */
 #define GRAPH_DETOUR_EF 8
 
@@ -283,6 +290,8 @@ typedef struct CrowdEffects
 
 /* Allocates working memory for the next two functions, in the current memory context. */
 extern GraphCrowd *graph_crowd_create(GraphStore *store);
+/* Returns the length of a code's vector if distances are inner products, else 0. */
+extern float graph_code_length(GraphCrowd *crowd, const void *code);
 /* Examines the pool of a search that has ended. There are no effects unless a crowd fills it. */
 extern CrowdEffects graph_crowd_examine(GraphCrowd *crowd, const GraphSearch *search);
 /*
@@ -371,7 +380,8 @@ typedef struct GraphInsert
 	int ef_construction;
 	NodeId links[GRAPH_MAX_LAYER + 1][GRAPH_MAX_M];
 	int nlinks[GRAPH_MAX_LAYER + 1];
-	bool lost; /* the last search started far from the nodes it found */
+	bool lost;     /* the last search started far from the nodes it found */
+	bool is_short; /* inner products: the last element has links to far longer vectors */
 } GraphInsert;
 
 /* Allocates working memory for inserts, in the current memory context. */

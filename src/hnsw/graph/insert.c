@@ -210,6 +210,23 @@ insert_add_far(GraphInsert *insert, int layer)
 		graph_search_add(search, far, n);
 }
 
+/* Returns the median length of three nodes in the nearer half of the pool. For inner products. */
+static float
+insert_usual_length(GraphSearch *search)
+{
+	float found[3];
+
+	for (int i = 0; i < lengthof(found); i++)
+	{
+		const void *code;
+
+		search->store->codes(search->store, search->layer,
+							 &search->pool[search->npool * (i + 1) / 6].node, 1, false, &code);
+		found[i] = code != NULL ? graph_code_length(search->crowd, code) : search->query.length;
+	}
+	return Max(Min(found[0], found[1]), Min(Max(found[0], found[1]), found[2]));
+}
+
 /*
  * Searches a layer and selects the new node's neighbors there. Sets insert->lost. On layer 0,
  * *absorbed is set as in insert_find_links().
@@ -240,6 +257,13 @@ insert_search_layer(GraphInsert *insert, const GraphQuery *query, const GraphEle
 		if (layer == 0 && element->base != NODE_NONE)
 			insert->lost |= insert_has_missed(search, element->base);
 		insert_keep_live(search, element->base);
+		if (insert->store->metric->is_product && search->npool > 0)
+		{
+			float usual = insert_usual_length(search);
+
+			insert->lost |= query->length > GRAPH_LONG_FACTOR * usual;
+			insert->is_short = GRAPH_SHORT_FACTOR * query->length < usual;
+		}
 		if (!is_narrow)
 			insert_add_far(insert, layer);
 		/* if all selected nodes were removed in the meantime, search again */

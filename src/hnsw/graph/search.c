@@ -34,8 +34,8 @@ StaticAssertDecl(GRAPH_MAX_LINKS <= ORDER_MAX_CANDIDATES, "a batch has an order"
  * which fewer than 2 * m nodes were visited. But never layer 1, which determines where the search
  * of layer 0 starts.
  *
- * For inner products twice as many nodes are kept, because few nodes link to short vectors and a
- * cluster of them is hard to reach.
+ * For inner products twice as many nodes are kept, on all layers. Few nodes link to short vectors,
+ * so a cluster of them is hard to reach, and the longest vectors are on the top layers.
  */
 #define MIN_BREADTH 3
 #define EF_PER_BREADTH 8
@@ -465,7 +465,9 @@ graph_search(GraphSearch *search, const GraphQuery *query, int layer, int ef,
 	for (int above = search->top; above > layer && search->nentries > 0; above--)
 	{
 		bool is_small = above == search->top || search->visited.count < 2 * search->store->m;
-		int kept = is_detour ? ef : above > 1 && is_small ? 1 : breadth;
+		int kept = is_detour                                                     ? ef
+				   : above > 1 && is_small && !search->store->metric->is_product ? 1
+																				 : breadth;
 
 		search_layer(search, above, kept);
 		search_step_down(search, kept);

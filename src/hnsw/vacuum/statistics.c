@@ -1,6 +1,6 @@
 /*
  * statistics.c: computes the statistics on an index's meta page: the number of rows, and how far
- * searches have to look. Called at the end of each build and each vacuum.
+ * searches have to look. Called at the end of each build and vacuum, and by a few inserts.
  *
  * Takes no locks itself, except those of the searches that it runs.
  */
@@ -17,6 +17,14 @@
  * change slowly, and repeated ones differ slightly anyway.
  */
 #define SIZE_STEP 1.5
+/* They are also repeated when this many thousandths of the rows have been removed. */
+#define MAX_REPLACED 250
+/*
+ * If an index grows without VACUUM beyond MIN_GROWN_ROWS, GROWTH_CHANCES in as many inserts as it
+ * has rows measure the reach. That takes about as long as 300 inserts.
+ */
+#define MIN_GROWN_ROWS 25000
+#define GROWTH_CHANCES 6
 
 /*
  * Minimum of sqrt(dimensions) * 2^bits for which distances that are estimated from codes are good
@@ -52,23 +60,50 @@ has_changed(const IndexState *state, double tuples)
 	return floor(log1p(tuples) / log(SIZE_STEP)) != floor(log1p(state->tuples) / log(SIZE_STEP));
 }
 
-void
-statistics_compute(Relation index, double tuples, IndexStatistics *statistics)
+/* Measures the reach, with as many searches as an index of this number of rows gets. */
+static void
+measure_reach(Relation index, double rows, SearchReach *reach)
 {
 	IndexState *state = state_get(index);
-	SearchReach *reach = &statistics->reach;
 	MemoryContext cxt =
 		AllocSetContextCreate(CurrentMemoryContext, "hnsw statistics", ALLOCSET_DEFAULT_SIZES);
 	MemoryContext old = MemoryContextSwitchTo(cxt);
-	PageStore *pages = page_store_open(index, state, true);
 
-	Assert(tuples >= 0);
-	statistics->tuples = tuples;
-	*reach = state->reach;
-	if (!reach_is_measurable(state))
-		memset(reach, 0, sizeof(*reach));
-	else if (!(reach->octaves[0] > 0) || has_changed(state, tuples))
-		graph_reach_measure(&pages->store, state->shape.spec.dims, tuples, reach);
+	*reach = (SearchReach){0};
+	if (reach_is_measurable(state))
+		graph_reach_measure(&page_store_open(index, state, true)->store, state->shape.spec.dims,
+							rows, reach);
 	MemoryContextSwitchTo(old);
 	MemoryContextDelete(cxt);
+}
+
+void
+statistics_compute(Relation index, double tuples, double removed, IndexStatistics *statistics)
+{
+	const IndexState *state = state_get(index);
+	double replaced = state->replaced + ceil(1000 * removed / Max(tuples + removed, 1));
+
+	Assert(tuples >= 0);
+	*statistics = (IndexStatistics){tuples, state->reach};
+	if (!(state->reach.octaves[0] > 0) || has_changed(state, tuples) || replaced >= MAX_REPLACED)
+		measure_reach(index, tuples, &statistics->reach);
+	else
+		statistics->replaced = (uint16) replaced;
+}
+
+void
+statistics_note_insert(Relation index, const IndexState *state, double random)
+{
+	IndexStatistics statistics;
+	double rows;
+
+	if (random * MIN_GROWN_ROWS >= GROWTH_CHANCES)
+		return;
+	rows = state_estimate_rows(index, state);
+	if (random * rows >= GROWTH_CHANCES || rows < Max(MIN_GROWN_ROWS, SIZE_STEP * state->tuples))
+		return;
+	measure_reach(index, 2 * MIN_GROWN_ROWS, &statistics.reach);
+	statistics.tuples = state_get(index)->tuples;
+	statistics.replaced = 0;
+	metapage_set_statistics(index, &statistics);
 }

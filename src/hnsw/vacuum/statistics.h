@@ -13,6 +13,13 @@
  * measured, which runs some searches, only if the number of rows has changed a lot since the last
  * measurement. The caller holds no page lock.
  */
-extern void statistics_compute(Relation index, double tuples, IndexStatistics *statistics);
+extern void statistics_compute(Relation index, double tuples, double removed,
+							   IndexStatistics *statistics);
+
+/*
+ * Measures the reach and writes it, if the index has outgrown its statistics and the new row's
+ * random number, from 0 to 1, chooses it for that. The caller holds no lock.
+ */
+extern void statistics_note_insert(Relation index, const IndexState *state, double random);
 
 #endif /* HNSWC_STATISTICS_H */

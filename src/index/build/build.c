@@ -328,7 +328,7 @@ build_index(Relation heap, Relation index, IndexInfo *info, IndexShape *shape,
 	if (build.methods->compute_statistics != NULL)
 	{
 		progress_phase(PHASE_MEASURE);
-		build.methods->compute_statistics(index, result->index_tuples, &statistics);
+		build.methods->compute_statistics(index, result->index_tuples, 0, &statistics);
 	}
 	progress_phase(PHASE_LOG);
 	log_pages(index, build.shared);

@@ -58,7 +58,8 @@ typedef struct BuildMethods
 	/* Completes the index in shared buffers. Only the leader calls it. */
 	void (*finish)(BuildProcess *process);
 	/* Computes the statistics, while workers write the WAL. NULL if the number of rows is all. */
-	void (*compute_statistics)(Relation index, double tuples, IndexStatistics *statistics);
+	void (*compute_statistics)(Relation index, double tuples, double removed,
+							   IndexStatistics *statistics);
 	/* Warns if the options do not suit the data, when the index is complete. May be NULL. */
 	void (*advise)(Relation heap, Relation index);
 } BuildMethods;

@@ -1,0 +1,126 @@
+# A wide search finds nearly all of the nearest rows: with each distance, whatever the lengths of
+# the vectors are, and however the index got its rows. The default width grows with the rows.
+use strict;
+use warnings;
+use FindBin;
+use lib $FindBin::RealBin;
+use HnswTest;
+use Test::More;
+
+my $node = hnsw_node('lives', 'shared_buffers = 128MB');
+my $rows = 4000;
+
+sub sql { return $node->safe_psql('postgres', $_[0]); }
+
+sql(qq{SELECT setseed(0.5);
+	CREATE FUNCTION times(v vector, factor float8) RETURNS vector
+		RETURN v * array_fill(factor, '{64}')::vector;
+	CREATE FUNCTION noise(dims int) RETURNS vector VOLATILE RETURN l2_normalize(ARRAY(
+		SELECT (random() - 0.5) * (j <= dims)::int FROM generate_series(1, 64) j)::vector);
+	CREATE TABLE source AS SELECT id, noise(24) AS v, noise(64) AS other
+		FROM generate_series(-49, $rows) id;
+	CREATE TABLE common AS SELECT noise(64) AS c;
+	CREATE UNLOGGED TABLE t (id int, v vector(64))});
+
+# Creates the tables of the rows, and of the queries with their tenth distances.
+sub prepare
+{
+	my ($vectors, $operator) = @_;
+	sql(qq{DROP TABLE IF EXISTS data, queries;
+		CREATE TABLE data AS SELECT id, v FROM ($vectors) s (id, v);
+		CREATE TABLE queries AS SELECT v AS q,
+			(SELECT v $operator d.v FROM data WHERE id > 0 ORDER BY 1 OFFSET 9 LIMIT 1) AS tenth
+		FROM data d WHERE id <= 0;
+		DELETE FROM data WHERE id <= 0});
+	return;
+}
+
+# Returns the recall of an index with one of these lives. The first rows may be the long ones.
+sub recall_after
+{
+	my ($life, $definition, $operator, $settings, $order) = @_;
+	$order //= $operator;
+	my $index = "CREATE INDEX i ON t USING $definition";
+	my $insert = 'INSERT INTO t SELECT * FROM data';
+	my %lives = (
+		built => "$insert; $index",
+		grown => "$index; $insert",
+		'first rows last' => "$insert WHERE id > 20; $index; $insert WHERE id <= 20",
+		replaced => "INSERT INTO t SELECT -1, times(other, 0.2) FROM source WHERE id > 0; $index;
+			$insert; DELETE FROM t WHERE id < 0; VACUUM t");
+	return sql(
+		qq{DROP INDEX IF EXISTS i; TRUNCATE t; $lives{$life}; SET enable_seqscan = off; $settings;
+		SELECT avg((d <= tenth)::int)::real
+		FROM queries, LATERAL (SELECT v $operator q AS d FROM t ORDER BY v $order q LIMIT 10) s});
+}
+
+my %operators = (l2 => '<->', ip => '<#>', cosine => '<=>', l1 => '<+>');
+my %vectors = (
+	unit => 'v',
+	'varying lengths' => 'times(v, exp(hashint4(id) % 100 / 50.0))',
+	'a few long' =>
+		'CASE WHEN id BETWEEN 1 AND 20 THEN times(other, 20) ELSE l2_normalize(v + c) END',
+	'a common direction' => 'l2_normalize(v + times(c, 7.5))');
+my $turn = 0;
+foreach my $metric (sort keys %operators)
+{
+	foreach my $kind (sort keys %vectors)
+	{
+		my @lives = ('built', 'grown', 'first rows last', 'replaced');
+		@lives = $lives[ $turn++ % 5 % 4 ] if $metric ne 'ip' && scaled(1) == 1;
+		prepare("SELECT id, $vectors{$kind} FROM source, common", $operators{$metric});
+		foreach my $life (@lives)
+		{
+			cmp_ok(
+				recall_after($life, "$_ (v vector_${metric}_ops)", $operators{$metric},
+					'SET hnsw.ef_search = 400; SET hnswc.leaves = 400'),
+				'>=', 0.99, "$_, $metric, $kind, $life")
+				foreach 'hnsw', $metric eq 'l1' ? () : 'ivfflat';
+		}
+	}
+}
+
+# With the default width, such an index is about as good as a new one.
+foreach my $case ([ 'unit', 'replaced' ], [ 'a common direction', 'grown' ])
+{
+	prepare("SELECT id, $vectors{$case->[0]} FROM source, common", '<=>');
+	my ($new, $old) =
+		map { recall_after($_, 'hnsw (v vector_cosine_ops)', '<=>', '') } 'built', $case->[1];
+	cmp_ok($old, '>=', $new - 0.03, "default width, @$case");
+}
+
+# ivfflat reads few of its leaves: narrow topics, and rows on the queries' subjects among them.
+my $cosine;
+foreach my $case ([ 1, 'built' ], [ 20, 'first rows last' ])
+{
+	prepare(
+		qq{SELECT id, CASE WHEN id BETWEEN 1 AND 20 THEN times(l2_normalize(c + other), $case->[0])
+			ELSE l2_normalize(c + times(noise(12), 2)) END FROM source, common WHERE id <= 200
+		UNION ALL SELECT 999, l2_normalize(c + times(other, 0.5) + times(noise(64), 0.3))
+			FROM source, common, generate_series(1, 200) WHERE id <= 100}, '<#>');
+	$cosine //= recall_after('built', 'ivfflat (v vector_cosine_ops)', '<#>', '', '<=>');
+	cmp_ok(recall_after($case->[1], 'ivfflat (v vector_ip_ops)', '<#>', ''),
+		'>=', $cosine - 0.02, "ivfflat with the default width, lengths up to $case->[0]");
+}
+
+# Returns ef_search by hnsw_last_scan() and by hnsw_stats().
+sub widths
+{
+	my ($settings, $rest, $index) = @_;
+	return sql(
+		qq{$settings; SET enable_seqscan = off; SELECT FROM large $rest '[1,2]' LIMIT 1;
+		SELECT (hnsw_last_scan()).ef_search, (hnsw_stats('$index')).ef_search}) =~ s/^\n//r;
+}
+my $add = 'INSERT INTO large SELECT %d, ARRAY[random(), random()] FROM generate_series(1, %d)';
+my $small = 'WITH (m = 4, ef_construction = 8)';
+sql(qq{CREATE UNLOGGED TABLE large (tenant int, v vector(2));
+	CREATE INDEX whole ON large USING hnsw (v vector_l2_ops) $small;
+	CREATE INDEX keyed ON large USING hnsw (tenant, v vector_l1_ops) $small;
+	${\sprintf($add, 1, 25000)}});
+is(widths('', 'ORDER BY v <->', 'whole'), '40|40', 'a small table has the width 40');
+sql(sprintf($add, 2, 45000));
+is(widths('', 'ORDER BY v <->', 'whole'), '60|60', 'it grows without VACUUM or ANALYZE');
+is(widths('SET hnsw.ef_search = 40', 'ORDER BY v <->', 'whole'), '40|40', 'unless it is set');
+is(widths('', 'WHERE tenant = 1 ORDER BY v <+>', 'keyed'), '40|40', 'a small tenant keeps it');
+is(widths('', 'WHERE tenant = 2 ORDER BY v <+>', 'keyed'), '50|40', 'a large one does not');
+done_testing();
