@@ -31,7 +31,9 @@ OBJS = $(patsubst %.c,%.o,$(filter-out src/alias/% src/library_pgvector.c, \
 # The install scripts consist of several parts.
 PARTS = $(patsubst %,sql/%.sql,preamble vector halfvec sparsevec int8vec bit hnsw key_columns \
 	ivfflat max_sim mmr index_functions unused_support)
-DATA_built = sql/built/hnswc--$(EXTVERSION).sql
+# $(call updates,NAME): the scripts that update from earlier releases, which have the same objects.
+updates = $(foreach v,0.2.0,sql/built/$(1)--$(v)--$(EXTVERSION).sql)
+DATA_built = sql/built/hnswc--$(EXTVERSION).sql $(call updates,hnswc)
 
 # The extension "vector" has the same objects. Its version is pgvector's 0.8, followed by that of
 # hnswc: 0.8.200 is 0.2.0.
@@ -40,9 +42,9 @@ VECTOR_VERSION := 0.8.$(shell echo $(EXTVERSION) | \
 VECTOR_COMMENT = hnswc under the name of pgvector: vector types and an HNSW index
 # $(call synonyms,VERSION,OTHERS): the update scripts that give a version other numbers.
 synonyms = $(foreach v,$(2),sql/built/vector--$(1)--$(v).sql sql/built/vector--$(v)--$(1).sql)
-# Migrations may name these. They mean 0.2.0 in later releases, too.
+# Migrations may name these. They mean the objects of 0.2.0, in later releases, too.
 PGVECTOR_VERSIONS = $(addprefix 0.7.,0 1 2 3 4) $(addprefix 0.8.,0 1 2 3 4 5 6 7) 1.0.0
-VECTOR_SYNONYMS = $(call synonyms,0.8.200,1.0.200 $(PGVECTOR_VERSIONS))
+VECTOR_SYNONYMS = $(call synonyms,$(VECTOR_VERSION),0.8.200 1.0.200 1.0.300 $(PGVECTOR_VERSIONS))
 VECTOR_FILES = sql/built/vector.control sql/built/vector--$(VECTOR_VERSION).sql $(VECTOR_SYNONYMS)
 VECTOR_LIBRARY = src/alias/vector$(DLSUFFIX)
 
@@ -81,9 +83,10 @@ endif
 # The install scripts, which psql refuses to run.
 $(DATA_built): SCRIPT_EXTENSION = hnswc
 $(VECTOR_FILES): SCRIPT_EXTENSION = vector
-$(DATA_built) sql/built/vector--$(VECTOR_VERSION).sql: $(PARTS)
+$(call updates,hnswc_pgvector): SCRIPT_EXTENSION = hnswc_pgvector
+sql/built/hnswc--$(EXTVERSION).sql sql/built/vector--$(VECTOR_VERSION).sql: $(PARTS)
 $(VECTOR_SYNONYMS): sql/same_objects.sql
-$(DATA_built) $(filter %.sql,$(VECTOR_FILES)): hnswc.control
+$(DATA_built) $(call updates,hnswc_pgvector) $(filter %.sql,$(VECTOR_FILES)): hnswc.control
 	@mkdir -p sql/built
 	{ printf '%s\n' '\echo Use "CREATE EXTENSION $(SCRIPT_EXTENSION)" to load this file. \quit' \
 		'-- hnswc $(EXTVERSION)'; for part in $(filter %.sql,$^); do echo; cat $$part; done; } \
@@ -123,7 +126,8 @@ uninstall-vector:
 BESIDE_OBJS = $(OBJS:src/library_hnswc.o=src/library_pgvector.o)
 BESIDE_LIBRARY = hnswc_pgvector$(DLSUFFIX)
 BESIDE_PARTS = $(patsubst %,sql/%.sql,hnsw key_columns ivfflat max_sim mmr index_functions)
-BESIDE_FILES = sql/built/hnswc_pgvector.control sql/built/hnswc_pgvector--$(EXTVERSION).sql
+BESIDE_FILES = sql/built/hnswc_pgvector.control sql/built/hnswc_pgvector--$(EXTVERSION).sql \
+	$(call updates,hnswc_pgvector)
 EXTRA_CLEAN += $(BESIDE_LIBRARY) $(BESIDE_FILES) src/library_pgvector.[od]
 -include src/library_pgvector.d
 .PHONY: install-beside

@@ -15,6 +15,7 @@
 
 static const IndexKind hnsw_kind = {
 	.id = KIND_GRAPH,
+	.copies_near_duplicates = true,
 	.define_options = graph_define_options,
 	.define_settings = graph_define_settings,
 	.options = hnswoptions,

@@ -8,7 +8,7 @@ NOTES, DEBIAN, MINILM = "notes-384", "debian-384", "minilm-384"
 SHORT = "--rounds 7 --seconds 0.1"
 FILTERED = f"{SHORT} --queries 200 --recall 0.95"
 ALL_INDEXES = "hnswc hnswc,ivfflat pgvector"
-SMALLER_CODES = "hnswc hnswc,bits=8 hnswc,bits=2 hnswc,rerank=half hnswc,bits=1,rerank=table"
+SMALLER_CODES = "hnswc hnswc,bits=8 hnswc,bits=2 hnswc,rerank=index hnswc,bits=1,rerank=table"
 ALL_BITS = " ".join(f"hnswc,bits={bits}" for bits in (32, 8, 4, 2, 1))
 MILLION = f"{SIFT} hnswc hnswc,ivfflat --synthetic 1000000"
 

@@ -78,7 +78,7 @@ choose_shape(const ElementType *type, int dims, const IndexOptions *options, Ind
 	shape->is_array = type->is_array;
 	shape->spec.metric = type->metric;
 	shape->spec.dims = type->sketch_dims > 0 ? type->sketch_dims : dims;
-	shape->kind->choose_shape(options, type, shape);
+	shape->kind->choose_shape(options, type, true, shape);
 }
 
 PG_FUNCTION_INFO_V1(hnsw_estimate);

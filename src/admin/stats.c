@@ -104,7 +104,7 @@ add_bytes(ResultRow *row, double pages)
 static void
 add_shape(ResultRow *row, const IndexTarget *target, const IndexState *state)
 {
-	static const char *const sources[] = {"index", "half", "table"};
+	static const char *const sources[] = {"index", "table"};
 	int bits = state->shape.spec.bits; /* negative: dimensions per bit */
 
 	row_add(row, Int32GetDatum(HNSWC_VERSION));

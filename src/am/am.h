@@ -148,8 +148,7 @@ extern int options_default_bits(const CodeSpec *spec);
 /* Raises an error for options that the type does not support. */
 extern void options_check_type(const IndexOptions *options, const struct ElementType *type);
 /* Returns the option `rerank`. If it is not given, returns `fallback`. */
-extern RerankSource options_choose_rerank(const IndexOptions *options,
-										  const struct ElementType *type, RerankSource fallback);
+extern RerankSource options_choose_rerank(const IndexOptions *options, RerankSource fallback);
 
 /*
  * Raises ERRCODE_INDEX_CORRUPTED unless a shape, read from the index's meta page, has the type,

@@ -32,8 +32,6 @@ hnswbuild(Relation heap, Relation index, IndexInfo *info)
 	error_context_stack = &context;
 	options_shape(index, &shape);
 	build_index(heap, index, info, &shape, result);
-	if (shape.kind->build->advise != NULL)
-		shape.kind->build->advise(heap, index);
 	error_context_stack = context.previous;
 	MemoryContextSwitchTo(old);
 	MemoryContextDelete(cxt);

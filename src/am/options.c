@@ -9,11 +9,14 @@
 #include "access/reloptions.h"
 #include "am/am.h"
 #include "catalog/pg_type.h"
-#include "index/column/catalog.h"
-#include "index/column/included_columns.h"
 #include "commands/defrem.h"
 #include "distance/half.h"
+#include "index/column/catalog.h"
+#include "index/column/included_columns.h"
+#include "nodes/nodeFuncs.h"
+#include "optimizer/optimizer.h"
 #include "quantize/metric.h"
+#include "query/expression.h"
 #include "utils/lsyscache.h"
 #include "utils/memutils.h"
 
@@ -22,7 +25,7 @@ static List *defaults = NIL;
 
 static relopt_enum_elt_def rerank_options[] = {
 	{"index", RERANK_INDEX},
-	{"half", RERANK_HALF},
+	{"half", RERANK_INDEX},
 	{"table", RERANK_TABLE},
 	{(const char *) NULL, 0},
 };
@@ -182,12 +185,22 @@ options_check_type(const IndexOptions *options, const ElementType *type)
 }
 
 RerankSource
-options_choose_rerank(const IndexOptions *options, const ElementType *type, RerankSource fallback)
+options_choose_rerank(const IndexOptions *options, RerankSource fallback)
 {
-	RerankSource rerank = options->rerank != OPTION_NOT_GIVEN ? options->rerank : fallback;
+	return options->rerank != OPTION_NOT_GIVEN ? options->rerank : fallback;
+}
 
-	/* exact bytes and bits are smaller than halves, and give the operator's distances */
-	return rerank == RERANK_HALF && type->width < sizeof(half) ? RERANK_INDEX : rerank;
+/* Returns true if an index's vector is a column, or cheap to compute from one that has a vector. */
+static bool
+is_table_cheap(Relation index)
+{
+	Node *element = (Node *) element_expression(index);
+	ListCell *cell;
+
+	foreach (cell, pull_var_clause(element, 0))
+		if (exprType(lfirst(cell)) < FirstNormalObjectId)
+			return false;
+	return expr_is_built_in(element);
 }
 
 void
@@ -199,5 +212,5 @@ options_shape(Relation index, IndexShape *shape)
 	type = element_type(index, 0);
 	catalog_check_opclass(index);
 	column_shape(index, type, column_dims(index, type), shape);
-	shape->kind->choose_shape(options_of(index), type, shape);
+	shape->kind->choose_shape(options_of(index), type, is_table_cheap(index), shape);
 }

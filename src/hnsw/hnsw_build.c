@@ -204,5 +204,4 @@ const BuildMethods graph_build_methods = {
 	.nsteps = GRAPH_STEPS,
 	.finish = graph_finish,
 	.compute_statistics = statistics_compute,
-	.advise = coarse_codes_warn,
 };

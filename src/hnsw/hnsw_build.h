@@ -62,7 +62,7 @@ static inline uint32
 graph_range_size(const PageLayout *layout)
 {
 	return RANGE_ELEMENTS *
-		   (1 + (uint32) (layout->slots_per_page * layout->vector_size / PAGE_STREAM_SIZE));
+		   (1 + (uint32) (layout->slots_per_page * usual_vector_size(layout) / PAGE_STREAM_SIZE));
 }
 
 /* hnsw_build.c */
@@ -111,10 +111,5 @@ extern void graph_select_links(GraphBuild *build, Shuffle *offers, Shuffle *chos
 extern void graph_insert_chosen(GraphBuild *build, Shuffle *chosen);
 /* Adds links to all elements that cannot be reached. Empties build->elements. */
 extern void graph_connect(GraphBuild *build);
-
-/* coarse_codes.c */
-
-/* Warns if a graph that has just been built has codes with which searches miss near rows. */
-extern void coarse_codes_warn(Relation heap, Relation index);
 
 #endif /* HNSWC_HNSW_BUILD_H */

@@ -17,7 +17,7 @@ graph_estimate(const IndexShape *shape, double rows, IndexEstimate *estimate)
 
 	shape_layout(shape, &layout);
 	Assert(layout.slots_per_page > 0);
-	run_pages = (double) layout.slots_per_page * layout.vector_size / PAGE_STREAM_SIZE;
+	run_pages = (double) layout.slots_per_page * usual_vector_size(&layout) / PAGE_STREAM_SIZE;
 	estimate->node_pages = ceil(rows / layout.slots_per_page);
 	estimate->vector_pages = ceil(estimate->node_pages * run_pages);
 	estimate->node_pages +=

@@ -125,4 +125,5 @@ shape_layout(const IndexShape *shape, PageLayout *layout)
 				 errmsg("a node with %d dimensions of %d bits and m = %d does not fit on a page",
 						shape->spec.dims, shape->spec.bits, shape->m),
 				 errhint("Use fewer bits or a smaller m.")));
+	layout->copies_all = shape->rerank == RERANK_INDEX;
 }

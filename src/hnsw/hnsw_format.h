@@ -178,6 +178,7 @@ typedef struct PageLayout
 	uint32 key_offset;   /* within a slot; 0: the index has no key columns */
 	uint32 code_size;
 	uint32 vector_size; /* 0: no vectors in the index */
+	bool copies_all;    /* all element pages have vectors, not only those of POOL_OF_COPIES */
 	uint32 duplicates_per_slot;
 	int m;
 } PageLayout;
@@ -396,5 +397,34 @@ extern uint32 page_extent(const PageLayout *layout, BlockNumber nblocks);
 
 /* Computes the layout of a graph's pages. Raises an error if a slot does not fit on a page. */
 extern void shape_layout(const IndexShape *shape, PageLayout *layout);
+
+/* Returns the bytes of the vector of an element that is no near-duplicate; 0 if it has none. */
+static inline uint32
+usual_vector_size(const PageLayout *layout)
+{
+	return layout->copies_all ? layout->vector_size : 0;
+}
+
+/* Returns true if the slots of a node page have vectors. */
+static inline bool
+page_has_vectors(const PageLayout *layout, const PageTail *tail)
+{
+	return tail->kind == PAGE_ELEMENT && layout->vector_size > 0 &&
+		   (layout->copies_all || tail->vector_block != InvalidBlockNumber);
+}
+
+/* Returns the pool that a node page belongs to; see POOL_OF_COPIES. */
+static inline int
+page_pool(const PageLayout *layout, const PageTail *tail)
+{
+	return !layout->copies_all && page_has_vectors(layout, tail) ? POOL_OF_COPIES : tail->kind;
+}
+
+/* Returns the kind of the pages of a pool. */
+static inline PageKind
+pool_kind(int pool)
+{
+	return pool == POOL_OF_COPIES ? PAGE_ELEMENT : (PageKind) pool;
+}
 
 #endif /* HNSWC_HNSW_FORMAT_H */

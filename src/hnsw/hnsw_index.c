@@ -19,8 +19,8 @@ graph_index_create(Relation index, ForkNumber fork, const IndexShape *shape, con
 	meta.slot_size = layout.slot_size;
 	meta.slot_start = layout.slot_start;
 	meta.slots_per_page = layout.slots_per_page;
-	for (int kind = 0; kind < PAGE_NODE_KINDS; kind++)
-		meta.fill_page[kind] = meta.free_head[kind] = meta.free_tail[kind] = InvalidBlockNumber;
+	for (int pool = 0; pool < SLOT_POOLS; pool++)
+		meta.fill_page[pool] = meta.free_head[pool] = meta.free_tail[pool] = InvalidBlockNumber;
 	if (shape->nkeys > 0)
 		meta.key_root = meta.params_block + pages_for(meta.params_size, PAGE_STREAM_SIZE);
 	metapage_create(index, fork, &meta, sizeof(meta), params);
@@ -49,7 +49,7 @@ graph_index_open(Relation index, IndexState *state, const MetaPage *meta)
 	META_CHECK_EQUAL(slots_per_page, layout->slots_per_page);
 	graph->key_root = meta->key_root;
 	state->key_room = meta->nkeys > 0 ? key_room(layout) : 0;
-	state->row_size = layout->slot_size + layout->vector_size;
+	state->row_size = layout->slot_size + usual_vector_size(layout);
 	graph->params = metapage_read_params(index, meta, code_params_size(spec));
 	graph->quantizer = state_make_quantizer(spec, graph->params);
 }

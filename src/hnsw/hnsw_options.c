@@ -124,15 +124,9 @@ choose_bits(const IndexOptions *options, IndexShape *shape)
 	spec->bits = fitting;
 }
 
-/* Returns the way to store exact vectors. Half-precision vectors lose nothing as halves. */
-static RerankSource
-exact_copies(const ElementType *type)
-{
-	return type->id == ELEMENT_HALFVEC ? RERANK_HALF : RERANK_INDEX;
-}
-
 void
-graph_choose_shape(const IndexOptions *options, const ElementType *type, IndexShape *shape)
+graph_choose_shape(const IndexOptions *options, const ElementType *type, bool is_table_cheap,
+				   IndexShape *shape)
 {
 	const GraphOptions *own = (const GraphOptions *) options;
 	bool is_binary = code_metric(shape->spec.metric)->is_binary;
@@ -162,7 +156,9 @@ graph_choose_shape(const IndexOptions *options, const ElementType *type, IndexSh
 		shape->spec.bits = 8;
 	if (type->in_table || shape->spec.bits == CODE_BITS_EXACT)
 		shape->rerank = RERANK_TABLE; /* an exact code needs no copy of the vector */
+	else if (is_table_cheap && shape_has_floats(shape) && shape->spec.bits >= CODE_FINE_BITS)
+		shape->rerank = options_choose_rerank(options, RERANK_TABLE);
 	else
-		shape->rerank = options_choose_rerank(options, type, exact_copies(type));
+		shape->rerank = options_choose_rerank(options, RERANK_INDEX);
 	Assert(code_size(&shape->spec) > 0 && shape->m >= GRAPH_MIN_M && shape->m <= GRAPH_MAX_M);
 }

@@ -43,7 +43,7 @@ graph_own_settings(const ScanSettings *settings)
 extern void graph_define_options(void);
 extern bytea *hnswoptions(Datum reloptions, bool validate);
 extern void graph_choose_shape(const IndexOptions *options, const ElementType *type,
-							   IndexShape *shape);
+							   bool is_table_cheap, IndexShape *shape);
 extern void graph_define_settings(bool with_pgvector_names);
 extern void graph_settings(Relation index, ScanSettings *settings);
 extern int graph_width_in_use(Relation index);

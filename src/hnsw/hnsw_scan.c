@@ -164,19 +164,24 @@ queue_found(VectorScan *so, GraphSearch *search, uint64 target)
 {
 	int beyond = count_beyond(so, search, target);
 	Candidate *out;
+	int end;
 	int n = 0;
 
 	if (target == PG_UINT64_MAX)
 		beyond = search->ndiscarded;
 	else
 		beyond = beyond > 0 ? graph_search_runners_up(search, Min(beyond, MAX_RUNNERS_UP)) : 0;
-	out = queue_reserve(&so->queue, search->npool + beyond);
-	for (int i = 0; i < search->npool + beyond; i++)
+	end = search->npool + (search->by_vectors ? search->ndiscarded : beyond);
+	out = queue_reserve(&so->queue, end);
+	for (int i = 0; i < end; i++)
 	{
 		Candidate *candidate =
 			i < search->npool ? &search->pool[i] : &search->discarded[i - search->npool];
 
 		if (candidate->flags & (CANDIDATE_DEAD | CANDIDATE_TAKEN))
+			continue;
+		/* among near-duplicates, only its error bound can exclude a node without a vector */
+		if (i >= search->npool + beyond && !(candidate->flags & CANDIDATE_ESTIMATED))
 			continue;
 		out[n++] = *candidate;
 		candidate->flags |= CANDIDATE_TAKEN;

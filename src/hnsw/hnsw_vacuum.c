@@ -176,7 +176,7 @@ skip_vectors(GraphVacuum *vacuum, BlockNumber block, const PageTail *tail)
 	const PageLayout *layout = vacuum->layout;
 	BlockNumber end;
 
-	if (layout->vector_size == 0 || tail->used == 0)
+	if (!page_has_vectors(layout, tail) || tail->used == 0)
 		return;
 	end = (BlockNumber) ((vector_position(layout, tail->vector_block, tail->vector_offset,
 										  layout->slots_per_page) +

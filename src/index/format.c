@@ -25,31 +25,31 @@ ASSERT_OFFSET(MetaPage, params_size, 44);
 ASSERT_OFFSET(MetaPage, params_block, 48);
 ASSERT_OFFSET(MetaPage, entry, 52);
 ASSERT_OFFSET(MetaPage, fill_page, 56);
-ASSERT_OFFSET(MetaPage, free_head, 72);
-ASSERT_OFFSET(MetaPage, free_tail, 88);
-ASSERT_OFFSET(MetaPage, vector_block, 104);
-ASSERT_OFFSET(MetaPage, vector_end, 108);
-ASSERT_OFFSET(MetaPage, vector_offset, 112);
-ASSERT_OFFSET(MetaPage, layers, 116);
-ASSERT_OFFSET(MetaPage, tuples, 120);
-ASSERT_OFFSET(MetaPage, reach, 128);
-ASSERT_OFFSET(MetaPage, built_blocks, 144);
-ASSERT_OFFSET(MetaPage, map_roots, 148);
-ASSERT_OFFSET(MetaPage, replaced, 164);
-ASSERT_OFFSET(MetaPage, nkeys, 166);
-ASSERT_OFFSET(MetaPage, key_root, 168);
-ASSERT_OFFSET(MetaPage, kind, 172);
-ASSERT_OFFSET(MetaPage, nincluded, 176);
-ASSERT_OFFSET(MetaPage, included_size, 178);
-ASSERT_OFFSET(MetaPage, included_types, 180);
+ASSERT_OFFSET(MetaPage, free_head, 76);
+ASSERT_OFFSET(MetaPage, free_tail, 96);
+ASSERT_OFFSET(MetaPage, element_slots, 116);
+ASSERT_OFFSET(MetaPage, vector_block, 120);
+ASSERT_OFFSET(MetaPage, vector_end, 124);
+ASSERT_OFFSET(MetaPage, vector_offset, 128);
+ASSERT_OFFSET(MetaPage, layers, 132);
+ASSERT_OFFSET(MetaPage, tuples, 136);
+ASSERT_OFFSET(MetaPage, reach, 144);
+ASSERT_OFFSET(MetaPage, built_blocks, 160);
+ASSERT_OFFSET(MetaPage, map_roots, 164);
+ASSERT_OFFSET(MetaPage, replaced, 180);
+ASSERT_OFFSET(MetaPage, nkeys, 182);
+ASSERT_OFFSET(MetaPage, key_root, 184);
+ASSERT_OFFSET(MetaPage, kind, 188);
+ASSERT_OFFSET(MetaPage, nincluded, 192);
+ASSERT_OFFSET(MetaPage, included_size, 194);
+ASSERT_OFFSET(MetaPage, included_types, 196);
 
 StaticAssertDecl(PAGE_ELEMENT == 0 && PAGE_UPPER == 1 && PAGE_DUPLICATE == 2 && PAGE_KEY == 3 &&
 					 PAGE_VECTOR == 4 && PAGE_PARAMS == 5 && PAGE_META == 6 && PAGE_MAP_LEAF == 7 &&
 					 PAGE_MAP_INNER == 8 && PAGE_KEY_ROOT == 9 && PAGE_SEGMENT == 10 &&
 					 PAGE_SEGMENT_REST == 11,
 				 "see docs/FORMAT.md: kinds of page");
-StaticAssertDecl(RERANK_INDEX == 0 && RERANK_HALF == 1 && RERANK_TABLE == 2,
-				 "see docs/FORMAT.md: rerank");
+StaticAssertDecl(RERANK_INDEX == 0 && RERANK_TABLE == 1, "see docs/FORMAT.md: rerank");
 StaticAssertDecl(METRIC_L2 == 0 && METRIC_IP == 1 && METRIC_COSINE == 2 && METRIC_L1 == 3 &&
 					 METRIC_HAMMING == 4 && METRIC_JACCARD == 5,
 				 "see docs/FORMAT.md: metrics");

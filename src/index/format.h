@@ -18,7 +18,7 @@
 #include "store/page.h"
 
 #define HNSWC_MAGIC 0x43574E48 /* "HNWC" */
-#define HNSWC_VERSION 5
+#define HNSWC_VERSION 6
 #define HNSWC_META_BLOCK 0
 
 /*
@@ -33,9 +33,8 @@
  */
 typedef enum RerankSource
 {
-	RERANK_INDEX, /* the index: float32 vectors on vector pages */
-	RERANK_HALF,  /* the index: half-precision vectors on vector pages */
-	RERANK_TABLE, /* the row of the table */
+	RERANK_INDEX, /* the index: copies of all vectors */
+	RERANK_TABLE, /* the row of the table; a graph has copies of near-duplicates */
 } RerankSource;
 
 /* Flags of the meta page. Each changes at most once between two builds. */
@@ -49,6 +48,13 @@ typedef enum RerankSource
  * Number of levels of the row map. Four levels are enough for 2,040^3 leaves and the largest table.
  */
 #define MAP_LEVELS 4
+
+/*
+ * Slots are allocated from one pool of pages for each PageKind of nodes. With RERANK_TABLE, a
+ * further pool has the element pages with vectors.
+ */
+#define POOL_OF_COPIES PAGE_NODE_KINDS
+#define SLOT_POOLS (POOL_OF_COPIES + 1)
 
 /* The contents of block 0. In ivfflat, the fields that describe nodes and the graph are zero. */
 typedef struct MetaPage
@@ -73,14 +79,15 @@ typedef struct MetaPage
 	BlockNumber params_block;
 	/* The fields from here on may change, unless their comments say otherwise. */
 	NodeId entry; /* entry point of the graph; read without a lock */
-	/* By PageKind: the page from which new slots are allocated, or InvalidBlockNumber. */
-	BlockNumber fill_page[PAGE_NODE_KINDS];
+	/* By pool: the page from which new slots are allocated, or InvalidBlockNumber. */
+	BlockNumber fill_page[SLOT_POOLS];
 	/*
-	 * By PageKind: the free list, which contains pages with free slots, in the order in which
+	 * By pool: the free list, which contains pages with free slots, in the order in which
 	 * vacuum has added them.
 	 */
-	BlockNumber free_head[PAGE_NODE_KINDS];
-	BlockNumber free_tail[PAGE_NODE_KINDS];
+	BlockNumber free_head[SLOT_POOLS];
+	BlockNumber free_tail[SLOT_POOLS];
+	uint32 element_slots;     /* number of slots on all element pages, used or not */
 	BlockNumber vector_block; /* where the next page's vectors will start */
 	BlockNumber vector_end;   /* end of the allocated vector pages: the first block after them */
 	uint32 vector_offset;

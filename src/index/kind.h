@@ -36,7 +36,8 @@ typedef enum PrewarmWhat
 
 typedef struct IndexKind
 {
-	uint32 id; /* a KindId (library.h); on the meta page */
+	uint32 id;                   /* a KindId (library.h); on the meta page */
+	bool copies_near_duplicates; /* it keeps these vectors even with RERANK_TABLE */
 
 	/* Options and settings */
 
@@ -47,10 +48,11 @@ typedef struct IndexKind
 	amoptions_function options;
 	/*
 	 * Fills in what the options decide in the shape of a new index. The type, metric, dimensions
-	 * and columns are there already. Raises an error if there can be no such index.
+	 * and columns are there already. `is_table_cheap`: a row's vector can be read from the table
+	 * without user code. Raises an error if there can be no such index.
 	 */
 	void (*choose_shape)(const struct IndexOptions *options, const struct ElementType *type,
-						 struct IndexShape *shape);
+						 bool is_table_cheap, struct IndexShape *shape);
 	/* Sets *settings to those for searching an index now. Allocates in the current context. */
 	void (*settings)(Relation index, struct ScanSettings *settings);
 	/* Returns the width with which a search of the whole index starts now, also by default. */

@@ -10,7 +10,7 @@ shape_rerank_spec(const IndexShape *shape)
 {
 	CodeSpec spec = shape->spec;
 
-	spec.bits = shape->rerank == RERANK_HALF ? CODE_BITS_HALF : CODE_BITS_EXACT;
+	spec.bits = spec.type == ELEMENT_HALFVEC ? CODE_BITS_HALF : CODE_BITS_EXACT;
 	return spec;
 }
 
@@ -18,7 +18,8 @@ uint32
 shape_vector_size(const IndexShape *shape)
 {
 	CodeSpec spec = shape_rerank_spec(shape);
+	bool has_copies = shape->rerank == RERANK_INDEX ||
+					  (shape->kind->copies_near_duplicates && shape_has_floats(shape));
 
-	return shape->spec.bits == CODE_BITS_EXACT || shape->rerank == RERANK_TABLE ? 0
-																				: code_size(&spec);
+	return has_copies && shape->spec.bits != CODE_BITS_EXACT ? code_size(&spec) : 0;
 }

@@ -28,7 +28,14 @@ typedef struct IndexShape
 /* Returns the spec of the vectors by which candidates are re-ranked. */
 extern CodeSpec shape_rerank_spec(const IndexShape *shape);
 
-/* Returns the bytes of a row's vector in the index, in addition to its code; 0 if there is none. */
+/* Returns true for the types vector and halfvec. */
+static inline bool
+shape_has_floats(const IndexShape *shape)
+{
+	return shape->spec.type == ELEMENT_VECTOR || shape->spec.type == ELEMENT_HALFVEC;
+}
+
+/* Returns the bytes of the copy of a vector; 0 if no row has one in addition to its code. */
 extern uint32 shape_vector_size(const IndexShape *shape);
 
 

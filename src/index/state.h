@@ -40,6 +40,7 @@ typedef struct IndexState
 	double tuples;
 	SearchReach reach;
 	uint16 replaced;
+	uint32 element_slots;
 	BlockNumber map_roots[MAP_LEVELS];
 	uint32 key_room; /* maximum size of the values of a row's key columns, in bytes */
 	uint32 row_size; /* approximate number of bytes that a row takes in the index */

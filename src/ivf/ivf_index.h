@@ -70,12 +70,11 @@ ivf_level(const IvfIndex *ivf, int level)
 	return level == 0 ? &ivf->leaves : &ivf->inner;
 }
 
-/* Returns true if the leaves have the vectors of their rows, without rounding. */
+/* Returns true if the leaves have the vectors of their rows. */
 static inline bool
 ivf_has_exact_vectors(const IvfIndex *ivf)
 {
-	return ivf->shape->rerank == RERANK_INDEX ||
-		   (ivf->shape->rerank == RERANK_HALF && ivf->shape->spec.type == ELEMENT_HALFVEC);
+	return ivf->shape->rerank == RERANK_INDEX;
 }
 
 /* Returns the smallest size class of a segment with this number of slots, at most IVF_MAX_SLOTS. */

@@ -39,7 +39,8 @@ ivfflatoptions(Datum reloptions, bool validate)
 }
 
 void
-ivf_choose_shape(const IndexOptions *options, const ElementType *type, IndexShape *shape)
+ivf_choose_shape(const IndexOptions *options, const ElementType *type, bool is_table_cheap,
+				 IndexShape *shape)
 {
 	bool is_binary = code_metric(type->metric)->is_binary;
 
@@ -59,5 +60,5 @@ ivf_choose_shape(const IndexOptions *options, const ElementType *type, IndexShap
 	else
 		shape->spec.bits = options_default_bits(&shape->spec);
 	/* a copy of a bit string is as small as its code */
-	shape->rerank = options_choose_rerank(options, type, is_binary ? RERANK_INDEX : RERANK_TABLE);
+	shape->rerank = options_choose_rerank(options, is_binary ? RERANK_INDEX : RERANK_TABLE);
 }

@@ -40,7 +40,7 @@ ivf_own_settings(const ScanSettings *settings)
 extern void ivf_define_options(void);
 extern bytea *ivfflatoptions(Datum reloptions, bool validate);
 extern void ivf_choose_shape(const IndexOptions *options, const ElementType *type,
-							 IndexShape *shape);
+							 bool is_table_cheap, IndexShape *shape);
 extern void ivf_define_settings(bool with_pgvector_names);
 extern void ivf_settings(Relation index, ScanSettings *settings);
 

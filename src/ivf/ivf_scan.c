@@ -196,14 +196,12 @@ add_result(IvfSource *ivf, VectorScan *so, const IvfHit *hit, const ItemPointerD
 		   double dist)
 {
 	const IvfQuery *query = &ivf->search->query;
-	bool is_bound = so->query.given && (query->by_vector == NULL || scan_vectors_are_rounded(so));
+	bool is_bound = so->query.given && query->by_vector == NULL;
 
 	if (!so->query.given)
 		dist = 0;
 	else if (query->by_vector == NULL)
 		dist = hit->lower > LEAST_PRODUCT ? hit->lower * query->unit : -INFINITY;
-	else if (is_bound)
-		dist = scan_least_dist(so, dist);
 	so->counters.reranked += !is_bound;
 	results_add(&so->results, NODE_NONE, dist, tid, NODE_NONE)->is_bound = is_bound;
 	if (hit->upper <= ivf->search->leaves.threshold && so->heap.index != NULL)

@@ -131,8 +131,9 @@ read_model(PlannerInfo *root, const IndexPath *path, ScanModel *model)
 	/* the user may have disabled index scans because the index is corrupted */
 	const IndexShape *shape = enable_indexscan ? &state_get(index)->shape : NULL;
 	double code_bytes = shape != NULL ? (double) code_size(&shape->spec) : 0;
+	/* a graph that has only the copies of near-duplicates is as fast as one with all */
 	bool reranks_in_table =
-		shape != NULL && shape->rerank == RERANK_TABLE && shape->spec.bits != CODE_BITS_EXACT;
+		shape != NULL && shape_vector_size(shape) == 0 && shape->spec.bits != CODE_BITS_EXACT;
 	double random_cost;
 	double cached;
 
@@ -286,8 +287,7 @@ has_exact_vectors(const IndexOptInfo *info)
 	const IndexShape *shape = &state_get(index)->shape;
 
 	index_close(index, NoLock);
-	return shape->spec.bits == CODE_BITS_EXACT || shape->rerank == RERANK_INDEX ||
-		   (shape->rerank == RERANK_HALF && shape->spec.type == ELEMENT_HALFVEC);
+	return shape->spec.bits == CODE_BITS_EXACT || shape->rerank == RERANK_INDEX;
 }
 
 /* Returns whether a path may be used. Gives it a copy of its distance, for query/left_out.h. */

@@ -129,8 +129,6 @@ typedef struct CodeComparison
 	const float *vector;
 	const void *expected; /* the code that code_encode() makes of the vector */
 	float *decoded;       /* room for dims floats */
-	/* true if `vector` was rounded to half precision, but the code was made from the original */
-	bool rough;
 } CodeComparison;
 
 /*

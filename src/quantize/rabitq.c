@@ -54,7 +54,7 @@
  * Vectors are near-duplicates if they are at most this number of rounding errors apart. The error
  * counts as no more than that of 4 bits, which is about FINE_ROUNDING times r.
  */
-#define DUPLICATE_ERRORS 2.0
+#define DUPLICATE_ERRORS 1.7
 #define FINE_ROUNDING 0.11
 
 /* Returns the index of a dimension's level among the unpacked levels of a code. */
@@ -365,6 +365,7 @@ static void
 rabitq_distances(const CodeQuery *query, const void *const *codes, int n, float *dist, float *bound)
 {
 	bool is_l2 = query->quantizer->spec.metric == METRIC_L2;
+	bool favors_long = query->long_radius < INFINITY;
 	double radius = query->radius;
 
 	/* a loop of its own, so that the CPU can overlap the calls */
@@ -382,7 +383,8 @@ rabitq_distances(const CodeQuery *query, const void *const *codes, int n, float 
 				  : (double) factors.add + query->add - p;
 		if (is_l2 && d < 0)
 			d = 0;
-		d -= favor_of(query, &factors);
+		if (favors_long)
+			d -= code_favor(query, codes[i]);
 		dist[i] = fabs(d) < CODE_LARGE ? (float) d : code_compressed(d);
 		if (bound != NULL)
 			bound[i] = distance_bound(query, &factors, p, d);

@@ -27,9 +27,6 @@
  */
 #define ERROR_TOLERANCE 0.03
 #define ESTIMATE_TOLERANCE 0.25
-/* Tolerances for vectors that were rounded to half precision, which may lead to another grid. */
-#define ROUGH_ERROR_TOLERANCE 0.25
-#define ROUGH_ESTIMATE_TOLERANCE 0.5
 /* Maximum relative difference between the scales of two equally good grids. */
 #define GRID_TOLERANCE 1.5
 /*
@@ -37,11 +34,6 @@
  * orders.
  */
 #define ROUNDING 1e-5
-/*
- * ROUNDING for vectors that were rounded to half precision, whose elements have a relative error of
- * 2^-11.
- */
-#define ROUGH_ROUNDING 1e-3
 /* Maximum error of a norm whose squares underflow in float32: sqrt(2^-149 * dimensions). */
 #define UNDERFLOW_ERROR 0x1p-65
 /*
@@ -149,8 +141,7 @@ rabitq_matches(const Quantizer *quantizer, const CodeComparison *comparison, con
 		return factors_agree(code, factors, tolerances, FACTORS);
 	step = STEP * factors[2] / root / (bits < 1 ? 1 : 1 << bits);
 	tolerances[1] = (Tolerance){GRID_TOLERANCE, 0};
-	tolerances[3] = (Tolerance){comparison->rough ? ROUGH_ESTIMATE_TOLERANCE : ESTIMATE_TOLERANCE,
-								(step + rounding) / root};
+	tolerances[3] = (Tolerance){ESTIMATE_TOLERANCE, (step + rounding) / root};
 	error = decoding_error(quantizer, comparison, comparison->expected, times, scratch);
 	if (bits == 1)
 	{
@@ -160,7 +151,7 @@ rabitq_matches(const Quantizer *quantizer, const CodeComparison *comparison, con
 	else
 		/* decoding drops the error in the padding, which another grid may have in the vector */
 		error = fmax(error, factors[2] * sin(atan(factors[3] * root / factors[2])));
-	error *= sqrt(1 + (comparison->rough ? ROUGH_ERROR_TOLERANCE : ERROR_TOLERANCE));
+	error *= sqrt(1 + ERROR_TOLERANCE);
 	/* the level of one dimension may differ */
 	return factors_agree(code, factors, tolerances, FACTORS) &&
 		   decoding_error(quantizer, comparison, code, times, scratch) <=
@@ -187,7 +178,7 @@ code_matches_vector(const Quantizer *quantizer, const CodeComparison *comparison
 		length = 1;
 	}
 	length += sqrt(quantizer->centroid_square);
-	rounding = (comparison->rough ? ROUGH_ROUNDING : ROUNDING) * length;
+	rounding = ROUNDING * length;
 	if (quantizer->family == &exact_family)
 	{
 		/* decoding does not use the inverse length, which precedes the elements */

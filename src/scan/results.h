@@ -32,7 +32,7 @@ typedef struct ScanResult
 	ItemPointerData heap_tid; /* invalid if the element's own row has been deleted */
 	NodeId element;           /* NODE_NONE if the row was found without its element */
 	NodeId duplicates;        /* first list of further rows with an equal vector, or NODE_NONE */
-	bool is_bound;            /* `dist` is a lower bound, from a code or a rounded vector */
+	bool is_bound;            /* `dist` is a lower bound, from a code */
 	bool is_tested;           /* the row is visible and has passed the filter */
 	uint32 nrejected; /* ScanResults.nrejected when it was added: these were probably nearer */
 } ScanResult;

@@ -225,9 +225,13 @@ static bool
 rerank_next(VectorScan *so)
 {
 	const Candidate *candidates;
-	int n =
-		queue_take(&so->queue, so->queue.next == 0 ? RERANK_BATCH : RERANK_NEXT_BATCH, &candidates);
+	int n = so->queue.next == 0 ? RERANK_BATCH : RERANK_NEXT_BATCH;
 
+	/* a row of the table that is read in vain costs more than a further batch */
+	if (scan_reranks_in_table(so) && so->results.nrejected == 0 &&
+		so->order.first <= EXPECTED_LIMIT)
+		n -= RERANK_TABLE_SAVING;
+	n = queue_take(&so->queue, n, &candidates);
 	so->counters.reranked += n;
 	if (n > 0)
 		so->methods->rerank(so, candidates, n);

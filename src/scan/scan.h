@@ -72,6 +72,8 @@ typedef struct CandidateSource
 /* Number of candidates that are re-ranked at a time: at first about enough for LIMIT 10. */
 #define RERANK_BATCH 16
 #define RERANK_NEXT_BATCH 8
+/* Both are less by this for a few rows that are read from the table. */
+#define RERANK_TABLE_SAVING 5
 
 /* The parts of a scan that depend on the kind of index. */
 typedef struct ScanMethods
@@ -207,19 +209,13 @@ extern bool scan_output_results(VectorScan *so);
 extern void scan_reset(VectorScan *so);
 /* Ends the scan of a scan descriptor.  Its memory may be kept for the next scan of the index. */
 extern void scan_close(VectorScan *so);
-/* Returns true if exact distances are computed from the rows of the table, not from the index. */
+/* Returns true if exact distances come from the table, except for rows that have a copy. */
 static inline bool
 scan_reranks_in_table(const VectorScan *so)
 {
 	return so->state->vector_quantizer != NULL && so->state->shape.rerank == RERANK_TABLE;
 }
 
-/* Returns true if the vectors in the index give only lower bounds; see scan_least_dist(). */
-static inline bool
-scan_vectors_are_rounded(const VectorScan *so)
-{
-	return so->state->shape.rerank == RERANK_HALF && so->type->id != ELEMENT_HALFVEC;
-}
 /*
  * Returns true if the scan skips killed rows, and marks further ones. A snapshot that was taken on
  * a standby may see them, also after a promotion.
@@ -296,7 +292,5 @@ extern double scan_observed_selectivity(const VectorScan *so, bool optimistic);
  * filter on the distance.  INFINITY means that there is no limit.
  */
 extern double scan_cutoff_dist(VectorScan *so);
-/* Returns the least distance that a row can have if its copy in half precision has this one. */
-extern double scan_least_dist(const VectorScan *so, double dist);
 
 #endif /* HNSWC_SCAN_H */

@@ -22,6 +22,7 @@
 #include "compat.h"
 #include "executor/executor.h"
 #include "cacheline.h"
+#include "library.h"
 #include "nodes/nodeFuncs.h"
 #include "optimizer/cost.h"
 #include "optimizer/optimizer.h"
@@ -31,6 +32,7 @@
 #include "scan/scan.h"
 #include "scan/strategy.h"
 #include "scan/table_rows.h"
+#include "type/toast_cache.h"
 
 /* Maximum number of vectors that are read from the TOAST table together. */
 #define TOAST_BATCH 32
@@ -72,6 +74,7 @@ struct TableReader
 	bool predicate_is_prepared;
 	ExprState *predicate; /* of a partial index */
 	float *vector;
+	bool caches_vectors;  /* the executor may compute distances, too */
 	ToastedRows *toasted; /* NULL unless the TOAST table is open */
 };
 
@@ -188,6 +191,18 @@ rows_open(VectorScan *so)
 	page_reader_init_table(&so->heap, heap, &so->state->heap_cache, so->state->cxt);
 }
 
+/* Returns true if a plan node, which may be NULL, returns or tests a column of its table. */
+static bool
+plan_uses_column(const PlanState *node, const Var *column)
+{
+	Bitmapset *used = NULL;
+
+	if (node != NULL)
+		pull_varattnos((Node *) list_make2(node->plan->targetlist, node->plan->qual),
+					   ((Scan *) node->plan)->scanrelid, &used);
+	return bms_is_member(column->varattno - FirstLowInvalidHeapAttributeNumber, used);
+}
+
 /* Prepares the index's expression, unless that has been done. */
 static void
 prepare_expressions(VectorScan *so)
@@ -206,6 +221,9 @@ prepare_expressions(VectorScan *so)
 	element = element_expression(index);
 	table->element = ExecPrepareExpr(element, table->estate);
 	table->element_has_user_code = !expr_is_built_in((Node *) element);
+	table->caches_vectors = IsA(element, Var) && !so->type->is_array &&
+							!this_library->follows_pgvector &&
+							plan_uses_column(so->nodes.node, (Var *) element);
 	table->vector = cacheline_alloc(so->state->shape.spec.dims * sizeof(float));
 	MemoryContextSwitchTo(old);
 	if (table->element_has_user_code && so->nodes.node == NULL)
@@ -231,6 +249,8 @@ rows_close_toast(VectorScan *so)
 void
 rows_close(VectorScan *so)
 {
+	if (so->table->caches_vectors)
+		toast_cache_reset();
 	ExecDropSingleTupleTableSlot(so->table->slot);
 	if (BufferIsValid(so->table->map_buffer))
 		ReleaseBuffer(so->table->map_buffer);
@@ -548,6 +568,8 @@ rows_end_batch(VectorScan *so)
 		double dist = so->type->distance(so->type, value, so->query.value);
 		ScanResult *result;
 
+		if (so->table->caches_vectors)
+			toast_cache_add((struct varlena *) rows->values[i].pointer, value);
 		pfree(value);
 		if (isnan(dist))
 			continue;

@@ -8,6 +8,7 @@
  */
 #include "operand.h"
 
+#include "type/toast_cache.h"
 #include "utils/datum.h"
 #include "utils/memutils.h"
 
@@ -33,8 +34,11 @@ operand_detoasted(FunctionCallInfo fcinfo, int n)
 {
 	struct varlena *stored = (struct varlena *) DatumGetPointer(PG_GETARG_DATUM(n));
 	FmgrInfo *call = fcinfo->flinfo;
+	const struct varlena *cached = toast_cache_find(stored);
 	Operand *operand;
 
+	if (cached != NULL)
+		return cached;
 	if (call == NULL || (VARATT_IS_EXTERNAL(stored) && !VARATT_IS_EXTERNAL_ONDISK(stored)))
 		return pg_detoast_datum(stored);
 	if (call->fn_extra == NULL)

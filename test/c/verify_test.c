@@ -23,9 +23,9 @@ typedef struct Case
 } Case;
 
 static bool
-is_of(Case *c, bool rough)
+is_of(Case *c)
 {
-	CodeComparison comparison = {c->vector, c->expected, c->decoded, rough};
+	CodeComparison comparison = {c->vector, c->expected, c->decoded};
 
 	return code_matches_vector(c->setup->quantizer, &comparison, c->code, c->setup->scratch);
 }
@@ -47,21 +47,8 @@ test_levels(Case *c, const char *name)
 		distance_init(levels[i]);
 		code_encode(c->setup->quantizer, c->vector, c->code, c->setup->scratch);
 		distance_init(DISTANCE_AUTO);
-		CHECK(is_of(c, false), "%s: the code of level %d", name, (int) levels[i]);
+		CHECK(is_of(c), "%s: the code of level %d", name, (int) levels[i]);
 	}
-}
-
-/* A vector that was rounded to half precision is accepted for the code of the original. */
-static void
-test_rough(Case *c, const char *name)
-{
-	int i;
-
-	code_encode(c->setup->quantizer, c->vector, c->code, c->setup->scratch);
-	for (i = 0; i < c->setup->spec.dims; i++)
-		c->vector[i] *= 1 + (float) ((random_unit() - 0.5) / 2048);
-	code_encode(c->setup->quantizer, c->vector, c->expected, c->setup->scratch);
-	CHECK(is_of(c, true), "%s: the code of a vector, against its halves", name);
 }
 
 static bool
@@ -95,7 +82,7 @@ test_corruption(Case *c, const char *name)
 		 */
 		if (c->metric != METRIC_L1 ||
 			(has_values(c) && (c->bits == 8 ? at : levels + at) < (size_t) c->setup->spec.dims))
-			CHECK(!is_of(c, false), "%s: the highest bit of byte %d", name, (int) at);
+			CHECK(!is_of(c), "%s: the highest bit of byte %d", name, (int) at);
 	}
 	for (i = 0; i < 4; i++)
 	{
@@ -103,15 +90,15 @@ test_corruption(Case *c, const char *name)
 		memcpy(&factor, (char *) c->code + 4 * i, sizeof(factor));
 		factor = factor * 4 + (factor < 0 ? -1000 : 1000);
 		memcpy((char *) c->code + 4 * i, &factor, sizeof(factor));
-		CHECK(!is_of(c, false), "%s: factor %d", name, i);
+		CHECK(!is_of(c), "%s: factor %d", name, i);
 		factor = NAN;
 		memcpy((char *) c->code + 4 * i, &factor, sizeof(factor));
-		CHECK(!is_of(c, false), "%s: factor %d that is no number", name, i);
+		CHECK(!is_of(c), "%s: factor %d that is no number", name, i);
 	}
 	/* another vector's code */
 	fill_for(c->metric, GAUSSIAN, c->decoded, 1, c->setup->spec.dims);
 	code_encode(c->setup->quantizer, c->decoded, c->code, c->setup->scratch);
-	CHECK(!is_of(c, false), "%s: the code of another vector", name);
+	CHECK(!is_of(c), "%s: the code of another vector", name);
 }
 
 static void
@@ -139,9 +126,6 @@ test_case(int dims, Metric metric, int bits, Kind kind)
 		test_levels(&c, name);
 		if (bits < CODE_BITS_HALF && dims >= 24)
 			test_corruption(&c, name);
-		fill_for(metric, kind, c.vector, 1, dims);
-		if (bits < CODE_BITS_HALF)
-			test_rough(&c, name);
 	}
 	setup_close(&setup);
 	free(c.vector);
@@ -160,8 +144,8 @@ fill_around(float *v, int n, int dims, double spread, double scale)
 }
 
 /*
- * A code is accepted for the half-precision copy of its vector, even if rounding changes the vector
- * by more than its distance from the centroid, or if sums of its elements overflow.
+ * The code of a halfvec is accepted for its copy, even near the centroid, or if sums of its
+ * elements overflow.
  */
 static void
 test_half_copy(int dims, Metric metric, int bits, double spread, double scale)
@@ -182,11 +166,14 @@ test_half_copy(int dims, Metric metric, int bits, double spread, double scale)
 	for (int i = 0; i < VECTORS; i++)
 	{
 		fill_around(c.vector, 1, dims, spread, scale);
-		code_encode(setup.quantizer, c.vector, c.code, setup.scratch);
-		code_encode(half.quantizer, c.vector, copy, half.scratch);
-		code_decode(half.quantizer, copy, c.vector, half.scratch);
-		code_encode(setup.quantizer, c.vector, c.expected, setup.scratch);
-		rejected += !is_of(&c, true);
+		/* the first round makes a halfvec, and the second its copy */
+		for (int round = 0; round < 2; round++)
+		{
+			code_encode(half.quantizer, c.vector, copy, half.scratch);
+			code_decode(half.quantizer, copy, c.vector, half.scratch);
+			code_encode(setup.quantizer, c.vector, round == 0 ? c.code : c.expected, setup.scratch);
+		}
+		rejected += !is_of(&c);
 	}
 	CHECK(rejected == 0, "%d dimensions, metric %d, %d bits, spread %g, scale %g: %d rejected",
 		  dims, (int) metric, bits, spread, scale, rejected);

@@ -8,9 +8,9 @@ query "CREATE TABLE items (id int, class int, v vector(4)) PARTITION BY LIST (cl
 	INSERT INTO items SELECT i, i % 3 + 1, ARRAY[i, 3 * i % 7, i % 11, 1]::vector
 		FROM generate_series(1, 600) i"
 
-nearest() { # CONDITION
+nearest() { # CONDITION; no two ids have the same distance
 	echo "SELECT string_agg(id::text, ' ')
-		FROM (SELECT id FROM items $1 ORDER BY v <-> '[100,1,1,1]' LIMIT 8) s"
+		FROM (SELECT id FROM items $1 ORDER BY v <-> '[100.13,1,1,1]' LIMIT 8) s"
 }
 
 agree() { # compares the index with an exact search

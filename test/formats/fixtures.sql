@@ -63,6 +63,10 @@ INSERT INTO fixtures VALUES
 		'ivfflat ((fixture_same(v)::int8vec(6)) int8vec_l2_ops) WITH (bits = 4, rerank = table)',
 		'<->', 'true', 'fixture_same(v)::int8vec(6)');
 
+-- Element pages with and without vectors: in two dimensions, many rows are near-duplicates.
+INSERT INTO fixtures VALUES
+	('hnsw_copies', 'vector(2)', 200, 'hnsw (v vector_l2_ops) WITH (m = 6, bits = 4)', '<->');
+
 CREATE FUNCTION fixture_create_table(f fixtures) RETURNS void LANGUAGE plpgsql AS $$
 BEGIN
 	EXECUTE format('CREATE TABLE %I (id int, tenant smallint, tag text, v %s)', f.name, f.type);

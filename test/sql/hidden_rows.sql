@@ -50,7 +50,7 @@ SET enable_sort = off;
 SELECT kind, predicate, searches(kind || predicate, 'v') AS on_column,
 	searches(kind || predicate, '(guard(body, v)::vector(2))') AS on_expression
 FROM unnest(ARRAY['hnsw (%s vector_l2_ops)',
-	'hnsw (%s vector_l2_ops) WITH (bits = 4, rerank = half)',
+	'hnsw (%s vector_l2_ops) WITH (bits = 4, rerank = table)',
 	'ivfflat (%s) WITH (bits = 4, lists = 10)']) kind,
 	unnest(ARRAY['', ' WHERE published', ' WHERE guard(body, true)']) predicate;
 

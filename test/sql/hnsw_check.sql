@@ -52,7 +52,7 @@ DECLARE
 	checked record;
 BEGIN
 	FOREACH bits IN ARRAY ARRAY[1, 2, 4, 8, 32] LOOP
-		FOREACH rerank IN ARRAY ARRAY['index', 'half', 'table'] LOOP
+		FOREACH rerank IN ARRAY ARRAY['index', 'table'] LOOP
 			EXECUTE format('CREATE INDEX any_idx ON t USING hnsw (v vector_cosine_ops)
 				WITH (bits = %s, rerank = %s, m = 5, ef_construction = 10)', bits, rerank);
 			SELECT * INTO checked FROM hnsw_check('any_idx', true);
@@ -153,6 +153,6 @@ DROP ROLE regress_hnsw_owner, regress_hnsw_other;
 -- The half-precision copies of these vectors equal their centroid.
 CREATE TABLE near_centroid (v vector(3));
 INSERT INTO near_centroid VALUES ('[1,2.0001,3]'), ('[1,1.9999,3]');
-CREATE INDEX near_centroid_idx ON near_centroid USING hnsw (v vector_l2_ops) WITH (rerank = half);
+CREATE INDEX near_centroid_idx ON near_centroid USING hnsw (v vector_l2_ops) WITH (rerank = index);
 SELECT elements FROM hnsw_check('near_centroid_idx');
 DROP TABLE near_centroid;

@@ -31,17 +31,17 @@ END $$;
 SET enable_seqscan = off;
 SELECT width, confused(width, '') FROM unnest(ARRAY[.1, 1, 3]) width;
 SELECT options, confused(.3, options)
-	FROM unnest(ARRAY['WITH (bits = 1)', 'WITH (bits = 8)', 'WITH (rerank = half)']) options;
+	FROM unnest(ARRAY['WITH (bits = 1)', 'WITH (bits = 8)', 'WITH (rerank = index)']) options;
 
--- An index without vectors cannot tell the rows apart, and its build says so.
+-- Only the rows that codes cannot tell apart get copies of their vectors.
 CREATE TABLE clustered (width float8, v vector(64));
 INSERT INTO clustered
 	SELECT width, (SELECT array_agg(x + width * random()) FROM unnest(centers.x) x)
 	FROM unnest(ARRAY[1, 100]) width, generate_series(1, 600) i JOIN centers ON c = i % 2;
-CREATE INDEX tight ON clustered USING hnsw (v vector_l2_ops) WITH (rerank = table) WHERE width = 1;
-CREATE INDEX wide ON clustered USING hnsw (v vector_l2_ops) WITH (rerank = table) WHERE width > 1;
-ALTER INDEX tight SET (bits = 32);
-REINDEX INDEX tight;
+CREATE INDEX tight ON clustered USING hnsw (v vector_l2_ops) WHERE width = 1;
+CREATE INDEX wide ON clustered USING hnsw (v vector_l2_ops) WHERE width > 1;
+SELECT i, rerank, vector_bytes >= 600 * 256 AS has_all, vector_bytes = 0 AS has_none
+	FROM unnest('{tight,wide}'::regclass[]) i, hnsw_stats(i, true);
 DROP TABLE clustered;
 DROP FUNCTION confused;
 DROP TABLE centers;

@@ -97,10 +97,10 @@ END $$;
 SELECT class, options, test_class(col, op, class, options) FROM (VALUES
 	('v', '<#>', 'vector_ip_ops', ''), ('v', '<=>', 'vector_cosine_ops', ''),
 	('v', '<+>', 'vector_l1_ops', ''),
-	('v', '<->', 'vector_l2_ops', 'WITH (rerank = half)'),
-	('v', '<=>', 'vector_cosine_ops', 'WITH (rerank = half)'),
-	('v', '<+>', 'vector_l1_ops', 'WITH (rerank = half)'),
-	('v', '<#>', 'vector_ip_ops', 'WITH (rerank = half)'),
+	('v', '<->', 'vector_l2_ops', 'WITH (rerank = index)'),
+	('v', '<=>', 'vector_cosine_ops', 'WITH (rerank = index)'),
+	('v', '<+>', 'vector_l1_ops', 'WITH (rerank = index)'),
+	('v', '<#>', 'vector_ip_ops', 'WITH (rerank = index)'),
 	('v', '<->', 'vector_l2_ops', 'WITH (rerank = table)'),
 	('v', '<->', 'vector_l2_ops', 'WITH (bits = 32)'),
 	('h', '<->', 'halfvec_l2_ops', ''), ('h', '<#>', 'halfvec_ip_ops', ''),
@@ -115,7 +115,7 @@ SELECT class, options, test_class(col, op, class, options) FROM (VALUES
 -- inner products of vectors with equal norms, in half precision
 CREATE TABLE unit (id int, v vector(32));
 INSERT INTO unit SELECT id, l2_normalize(v) FROM t;
-CREATE INDEX unit_idx ON unit USING hnsw (v vector_ip_ops) WITH (rerank = half);
+CREATE INDEX unit_idx ON unit USING hnsw (v vector_ip_ops) WITH (rerank = index);
 SET enable_seqscan = off;
 CREATE FUNCTION explain(statement text) RETURNS json LANGUAGE plpgsql AS $$
 DECLARE

@@ -409,7 +409,7 @@ SELECT exact('(h halfvec_cosine_ops)', 'h <=>', '''[1,2,3,4]'''),
 	exact('(s sparsevec_l2_ops)', 's <->', '''{1:1,45:2}/50'''),
 	exact('(h halfvec_l2_ops)', 'h <->', '''[1,2,3,4]'''),
 	exact('((h::vector(4)) vector_l2_ops) WITH (bits = 32)', 'h::vector(4) <->', '''[1,2,3,4]''');
-SELECT exact('(h halfvec_l2_ops) WITH (rerank = half)', 'h <->', '''[1,2,3,4]'''),
+SELECT exact('(h halfvec_l2_ops) WITH (rerank = index)', 'h <->', '''[1,2,3,4]'''),
 	exact('(h halfvec_l2_ops) WHERE id % 2 = 0', 'h <->', '''[1,2,3,4]'''),
 	exact('(s sparsevec_ip_ops)', 's <#>', '''{1:1,45:2}/50''');
 SELECT exact('(i int8vec_l2_ops)', 'i <->', '''[1,2,3,4]'''),

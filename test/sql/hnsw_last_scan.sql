@@ -7,7 +7,7 @@ SELECT index IS NULL AND nodes IS NULL AS none FROM hnsw_last_scan();
 CREATE TABLE t (id int, v vector(32));
 INSERT INTO t SELECT i, test_vector(i, 32) FROM generate_series(1, 2000) i;
 INSERT INTO t VALUES (0, NULL);
-CREATE INDEX t_idx ON t USING hnsw (v vector_l2_ops);
+CREATE INDEX t_idx ON t USING hnsw (v vector_l2_ops) WITH (rerank = index);
 ANALYZE t;
 SET enable_seqscan = off;
 SET enable_sort = off;
@@ -62,7 +62,7 @@ DROP TABLE sparse;
 -- An index that was created on an empty table, before VACUUM or ANALYZE has counted the rows: the
 -- scan knows that it would take long to read all elements.
 CREATE TABLE grown (id int, a int, v vector(3)) WITH (autovacuum_enabled = off);
-CREATE INDEX grown_idx ON grown USING hnsw (v vector_l2_ops);
+CREATE INDEX grown_idx ON grown USING hnsw (v vector_l2_ops) WITH (rerank = index);
 INSERT INTO grown SELECT i, i % 3, test_vector(i, 3) FROM generate_series(1, 10000) i;
 SELECT count(*) FROM (SELECT id FROM grown ORDER BY v <-> test_vector(-1, 3) LIMIT 50) s;
 SELECT strategy, swept, table_rows FROM hnsw_last_scan();

@@ -98,8 +98,10 @@ CREATE INDEX many_lists ON many USING ivfflat (v vector_l2_ops) WITH (lists = 10
 CREATE INDEX many_kept ON many USING ivfflat (v vector_l2_ops) WITH (lists = 40, rerank = half);
 SELECT i, e.bytes / pg_relation_size(i)::float8 BETWEEN 0.8 AND 1.1 AS bytes,
 	e.node_bytes / (s.node_bytes + s.upper_bytes)::float8 BETWEEN 0.8 AND 1.1 AS node_bytes,
-	e.vector_bytes = s.vector_bytes OR e.vector_bytes / s.vector_bytes::float8 BETWEEN 0.9
-		AND 1.1 AS vector_bytes FROM (VALUES
+	-- an estimate does not know of near-duplicates
+	CASE e.vector_bytes WHEN 0 THEN s.vector_bytes < 0.1 * s.bytes
+		ELSE e.vector_bytes / s.vector_bytes::float8 BETWEEN 0.9 AND 1.1 END
+		AS vector_bytes FROM (VALUES
 	('many_idx'::regclass, 32, 'vector_l2_ops', '{}'::text[]),
 	('many_bit', 32, 'vector_l2_ops', '{bits=1,rerank=table,m=32}'),
 	('many_exact', 32, 'vector_ip_ops', '{bits=32}'),

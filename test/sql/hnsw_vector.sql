@@ -60,7 +60,7 @@ DECLARE
 	inserted numeric;
 BEGIN
 	FOREACH bits IN ARRAY ARRAY[1, 2, 4, 8, 32] LOOP
-		FOREACH rerank IN ARRAY ARRAY['index', 'half', 'table'] LOOP
+		FOREACH rerank IN ARRAY ARRAY['index', 'table'] LOOP
 			EXECUTE format('CREATE INDEX t_idx ON t USING hnsw (v vector_l2_ops)
 				WITH (bits = %s, rerank = %s)', bits, rerank);
 			PERFORM set_config('hnsw.ef_search', '200', true);

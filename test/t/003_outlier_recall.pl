@@ -35,7 +35,7 @@ my @kinds = (
 	[ '1e7 in one dimension', 'test_one(i, 1e7) + v' ],);
 my @options = (
 	'bits = 1', 'bits = 2', 'bits = 4', 'bits = 8', 'bits = 32',
-	'bits = 4, rerank = half',
+	'bits = 4, rerank = index',
 	'bits = 8, rerank = table');
 my @ways = ('serial build', 'parallel build', 'inserted later', 'into an empty index');
 

@@ -54,7 +54,7 @@ my %values = (
 	int8vec => 'test_vector(i, 72) * array_fill(30, ARRAY[72])::vector');
 my @options = map {
 	my $bits = $_;
-	map { "bits = $bits, rerank = $_" } qw(table index half)
+	map { "bits = $bits, rerank = $_" } qw(table index)
 } qw(0.25 0.5 1 2 4 8);
 my $turn = 0;
 
@@ -74,7 +74,7 @@ foreach my $type (sort keys %values)
 }
 make_source('bit(72)', 1300, 'binary_quantize(test_vector(i, 72))');
 try_index("bit, $_", 'bit_hamming_ops', "WITH ($_)", 450)
-	foreach 'lists = 1', 'rerank = index', 'rerank = half', 'rerank = table';
+	foreach 'lists = 1', 'rerank = index', 'rerank = table';
 
 ### Dimensions
 
@@ -94,7 +94,7 @@ foreach my $case (
 	[ 1, 'ip', 'bits = 0.25' ],
 	[ 2, 'cosine', 'bits = 1' ],
 	[ 33, 'l2', 'bits = 0.5' ],
-	[ 2049, 'ip', 'bits = 2, rerank = half' ])
+	[ 2049, 'ip', 'bits = 2, rerank = index' ])
 {
 	my ($dims, $metric, $with) = @$case;
 	make_source("vector($dims)", 700, "wide_vector(i, $dims)");

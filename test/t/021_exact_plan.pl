@@ -234,7 +234,7 @@ $node->safe_psql(
 	CREATE TABLE parts_0 PARTITION OF parts FOR VALUES WITH (MODULUS 2, REMAINDER 0);
 	CREATE TABLE parts_1 PARTITION OF parts FOR VALUES WITH (MODULUS 2, REMAINDER 1);
 	INSERT INTO parts SELECT * FROM docs;
-	CREATE INDEX ON parts USING hnsw (v vector_l2_ops) WITH (rerank = half);
+	CREATE INDEX ON parts USING hnsw (v vector_l2_ops);
 	CREATE TABLE in_table AS SELECT * FROM docs;
 	CREATE INDEX ON in_table USING hnsw (v vector_l2_ops) WITH (rerank = table);
 	CREATE TABLE exactly AS SELECT * FROM docs;

@@ -208,7 +208,8 @@ $node->safe_psql(
 	'postgres', qq{
 	DROP INDEX w_idx;
 	TRUNCATE w;
-	CREATE INDEX w_idx ON w USING ivfflat (((v || v)::vector(64))) WITH (bits = 8, rerank = half);
+	CREATE INDEX w_idx ON w USING ivfflat (((v || v || v || v || v || v)::vector(192)))
+		WITH (bits = 8);
 	DO 'BEGIN
 		FOR i IN 1 .. 20000 LOOP
 			EXIT WHEN pg_relation_size(''w_idx'') > $limit - 300000;

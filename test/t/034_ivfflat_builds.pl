@@ -171,7 +171,7 @@ foreach my $case ([ 'different', 'id', '' ],
 		(test_point(coalesce($id, 1)) || array_fill(0, '{254}')::vector)::vector(256) AS v
 		FROM generate_series(1, 20000) id});
 	my ($failed, $said, $private) =
-		watch_sql($node, "SET maintenance_work_mem = '1MB'; $create (v) WITH (rerank = half)");
+		watch_sql($node, "SET maintenance_work_mem = '1MB'; $create (v) WITH (rerank = index)");
 	is($said, '', "1 MB, $name: the index is built");
 	# a process has about 8 MB before the build
 	cmp_ok($private, '<', 10 * 1024 * 1024, "1 MB, $name: memory of the process");

@@ -19,7 +19,7 @@ my $all_once = '0 missed, 0 too many, 0 twice';
 foreach my $case (
 	[ 'l2', '<->', '', 'a fifth', 'hashint4(id) % 5 = 0' ],
 	[ 'l2', '<->', 'WITH (bits = 1)', 'half', 'hashint4(id) % 2 = 0' ],
-	[ 'cosine', '<=>', 'WITH (rerank = half)', 'nine of ten', 'hashint4(id) % 10 <> 0' ],
+	[ 'cosine', '<=>', 'WITH (rerank = index)', 'nine of ten', 'hashint4(id) % 10 <> 0' ],
 	[ 'l2', '<->', '', 'all but one of a hundred', 'hashint4(id) % 100 <> 0' ],
 	[ 'l1', '<+>', 'WITH (m = 8, rerank = table)', 'a fifth', 'hashint4(id) % 5 = 0' ],
 	[

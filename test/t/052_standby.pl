@@ -20,7 +20,7 @@ $primary->safe_psql(
 	CREATE TABLE t (id int, v vector(32));
 	INSERT INTO t SELECT i, test_vector(i, 32) FROM generate_series(1, 3000) i;
 	CREATE INDEX l2_idx ON t USING hnsw (v vector_l2_ops);
-	CREATE INDEX cosine_idx ON t USING hnsw (v vector_cosine_ops) WITH (bits = 2, rerank = half);
+	CREATE INDEX cosine_idx ON t USING hnsw (v vector_cosine_ops) WITH (bits = 2, rerank = index);
 	CREATE INDEX ip_idx ON t USING ivfflat (v vector_ip_ops) WITH (lists = 10);
 });
 
@@ -50,7 +50,7 @@ $primary->safe_psql(
 	INSERT INTO wide SELECT i, test_vector(i, 512) FROM generate_series(1, 2000) i;
 	SET maintenance_work_mem = '128MB';
 	SET min_parallel_table_scan_size = 0;
-	CREATE INDEX wide_idx ON wide USING hnsw (v vector_l2_ops);
+	CREATE INDEX wide_idx ON wide USING hnsw (v vector_l2_ops) WITH (rerank = index);
 });
 cmp_ok($primary->safe_psql('postgres', q{SELECT pg_relation_size('wide_idx') / 8192}),
 	'>', 2 * 256, 'several processes write WAL');

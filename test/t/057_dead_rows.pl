@@ -28,9 +28,9 @@ sub catch_up { return $primary->wait_for_catchup($standby, 'replay', $primary->l
 
 # Each table has one of these indexes.
 my %indexes = (
-	graph => 'hnsw (v vector_l2_ops)',
+	graph => 'hnsw (v vector_l2_ops) WITH (rerank = index)',
 	graph_table => 'hnsw (v vector_l2_ops) WITH (rerank = table)',
-	graph_half => 'hnsw (v vector_l2_ops) WITH (rerank = half)',
+	graph_exact => 'hnsw (v vector_l2_ops) WITH (bits = 32)',
 	lists => 'ivfflat (v)',
 	lists_index => 'ivfflat (v) WITH (rerank = index)');
 my @tables = sort keys %indexes;

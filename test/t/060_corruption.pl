@@ -36,10 +36,14 @@ my %ivfflat = (method => 'ivfflat');
 my %kinds = (
 	l2 => { options => '' },
 	few_links => { %cosine, options => 'm = 2, bits = 1, rerank = table, ef_construction = 8' },
-	half_copy => {
+	copies => {
 		opclass => 'vector_ip_ops',
 		operator => '<#>',
-		options => 'm = 4, bits = 4, rerank = half, ef_construction = 16'
+		options => 'm = 4, bits = 4, rerank = index, ef_construction = 16'
+	},
+	near_duplicates => {
+		value => 'test_vector(i % 2 * i, 24)'
+			. ' + test_vector(i, 24) * array_fill(1e-3, ARRAY[24])::vector'
 	},
 	exact => { options => 'm = 4, bits = 32, ef_construction = 16' },
 	l1 => { opclass => 'vector_l1_ops', operator => '<+>' },
@@ -62,7 +66,7 @@ my %kinds = (
 	bits => { %bit, opclass => 'bit_hamming_ops', operator => '<~>' },
 	jaccard => { %bit, opclass => 'bit_jaccard_ops', operator => '<%>' },
 	lists => { %ivfflat, options => '' },
-	lists_copy => { %ivfflat, %cosine, options => 'bits = 2, rerank = half' },
+	lists_copy => { %ivfflat, %cosine, options => 'bits = 2, rerank = index' },
 	lists_product => {
 		%ivfflat,
 		opclass => 'vector_ip_ops',
@@ -88,7 +92,7 @@ $_ = { %defaults, %$_ } foreach values %kinds;
 my @kinds = sort keys %kinds;
 # more indexes of one kind, for specific changes
 my @cases = map { "case$_" } 1 .. 16;
-$kinds{$_} = $kinds{l1} foreach @cases;
+$kinds{$_} = { %{ $kinds{l1} }, options => "$defaults{options}, rerank = index" } foreach @cases;
 
 # Data checksums, the default since PostgreSQL 18, would report the corruption first, so they are
 # off.
@@ -163,12 +167,12 @@ my %meta = (
 	params_block => 48,
 	entry => 52,
 	fill_page => 56,
-	free_head => 72,
-	free_tail => 88,
-	vector_block => 104,
-	vector_end => 108,
-	vector_offset => 112,
-	root => 184);
+	free_head => 76,
+	free_tail => 96,
+	vector_block => 120,
+	vector_end => 124,
+	vector_offset => 128,
+	root => 200);
 my %tail = (
 	next_page => 8,
 	vector_block => 12,

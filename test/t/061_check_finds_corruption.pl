@@ -668,18 +668,19 @@ $server->safe_psql(
 	INSERT INTO t SELECT i, test_vector(i, 16) FROM generate_series(1, 400) i;
 	INSERT INTO t SELECT 1000 + i, test_vector(i % 4, 16) FROM generate_series(1, 400) i;
 	INSERT INTO t VALUES (2001, NULL), (2003, array_fill(0, ARRAY[16])::vector)});
-my $options = 'm = 4, ef_construction = 16';
+my $options = 'm = 4, ef_construction = 16, rerank = index';
 $server->safe_psql(
 	'postgres',
 	join(';',
 		map { "CREATE INDEX $_ ON t USING hnsw $columns{$_} WITH ($options)" } sort keys %columns));
+$server->safe_psql('postgres', 'CREATE INDEX small_idx ON t USING hnsw (v vector_l2_ops)');
 $server->safe_psql('postgres', 'DELETE FROM t WHERE id % 10 = 0 OR id BETWEEN 1301 AND 1380');
 $server->safe_psql('postgres', 'VACUUM t');
 my ($block, $offset) =
 	$server->safe_psql('postgres', 'SELECT ctid FROM t WHERE id = 2001') =~ /\((\d+),(\d+)\)/;
 my $null_row = pack('SSS', 0, $block, $offset);
 my %paths;
-foreach my $index (keys %columns)
+foreach my $index (keys %columns, 'small_idx')
 {
 	my $path = $server->safe_psql('postgres', "SELECT pg_relation_filepath('$index')");
 	$paths{$index} = $server->data_dir . "/$path";
@@ -724,6 +725,13 @@ corrupt(
 	'the file of another index',
 	sub { $file->{bytes} = slurp_file($paths{cosine_idx}) });
 corrupt('zero_idx', 'zero vectors', sub { $file->meta('left_out', $file->meta('left_out') | 2) });
+my $pool_of_copies = 4;
+corrupt(
+	'small_idx',
+	'a page in the wrong pool',
+	sub {
+		$file->meta_of_kind('fill_page', $pool_of_copies, listed_page($ELEMENT));
+	});
 $server->start;
 
 expect_error("corrupted_$_", 'true', $cases[$_]{name}, $cases[$_]{error}) foreach 0 .. $#cases;
@@ -733,6 +741,10 @@ expect_error(
 	'block 0: Field "metric" is 2, but the definition of the index requires 0.');
 expect_error('zero_idx', 'true', 'zero vectors',
 	'block 0: The table has zero vectors, but the meta page says that it has none.');
+expect_error(
+	'small_idx', 'false',
+	'a page in the wrong pool',
+	'block 0: The fill page of kind "element" is BLOCK, which has no vectors.');
 
 # REINDEX repairs the corruption.
 $server->safe_psql('postgres', 'REINDEX INDEX corrupted_0');

@@ -139,7 +139,7 @@ is( $node->safe_psql(
 is( $node->safe_psql(
 		'postgres', qq{
 	DROP INDEX t_idx;
-	CREATE INDEX t_idx ON t USING hnsw (v vector_l2_ops)
+	CREATE INDEX t_idx ON t USING hnsw (v vector_l2_ops) WITH (rerank = index)
 		WHERE lower(repeat('a', 1000) || id::text) LIKE 'a%';
 	$by_index
 	BEGIN;

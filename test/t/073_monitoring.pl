@@ -21,7 +21,8 @@ $node->safe_psql(
 	CREATE TABLE t (id int, v vector(96));
 	INSERT INTO t SELECT i, test_vector(i, 96) FROM generate_series(1, 3000) i;
 	INSERT INTO t SELECT i, test_vector(i % 10, 96) FROM generate_series(1, 100) i;
-	CREATE INDEX t_idx ON t USING hnsw (v vector_l2_ops) WITH (m = 8, ef_construction = 32);
+	CREATE INDEX t_idx ON t USING hnsw (v vector_l2_ops)
+		WITH (m = 8, ef_construction = 32, rerank = index);
 	ANALYZE t;
 });
 my $search =

@@ -145,8 +145,8 @@ compare_vectors(Partitioner *p, NodeId node, float *dist)
 
 	if (columns->vectors[0] == NULL)
 		columns->pages->store.codes(&columns->pages->store, 0, columns->nodes, columns->prepared.n,
-									true, columns->vectors);
-	store->codes(store, 0, &node, 1, true, &vector);
+									NODE_VECTOR, columns->vectors);
+	store->codes(store, 0, &node, 1, NODE_VECTOR, &vector);
 	code_distances(
 		code_query_from_code(store->vector_quantizer, p->vector_query_memory, vector, p->scratch),
 		columns->vectors, columns->prepared.n, dist, NULL);
@@ -170,6 +170,7 @@ static void
 find_nearest(Partitioner *p, NodeId node, const CodeQuery *query, float *dist, int self, int k,
 			 uint32 *found)
 {
+	GraphStore *store = &p->build->pages->store;
 	int rank = Min(p->columns.prepared.n - (self >= 0), MOST_CONFUSED);
 
 	for (bool by_vectors = false;; by_vectors = true)
@@ -179,7 +180,7 @@ find_nearest(Partitioner *p, NodeId node, const CodeQuery *query, float *dist, i
 		distance->least(dist, p->columns.prepared.width, k, found);
 		if (by_vectors || p->vector_query_memory == NULL ||
 			!code_within_error(query, p->columns.codes[found[Min(k, rank) - 1]]) ||
-			(k < rank && !is_confused(p, query, dist, rank)))
+			(k < rank && !is_confused(p, query, dist, rank)) || !store->has_vector(store, 0, node))
 			return;
 		compare_vectors(p, node, dist);
 	}

@@ -165,12 +165,13 @@ remember_element(GraphBuild *build, NodeId node)
  * vectors are equal.
  */
 static NodeId
-write_row(GraphBuild *build, const RowBatch *batch, const char *data, NodeId previous)
+write_row(GraphBuild *build, const RowBatch *batch, const char *data, NodeId previous,
+		  bool is_near_duplicate)
 {
 	const RowFormat *format = &build->rows->format;
 	GraphStore *store = &build->pages->store;
 	NewElement stored = {.code = data, .vector = data + format->vector};
-	GraphElement element = {stored.code, stored.vector, &stored, NODE_NONE};
+	GraphElement element = {stored.code, stored.vector, &stored, NODE_NONE, is_near_duplicate};
 	NodeId node;
 	PartRow *row;
 
@@ -229,20 +230,43 @@ order_runs(GraphBuild *build, const RowBatch *batch, int *order)
 	return nruns;
 }
 
+/*
+ * Returns true if a run has GRAPH_MIN_GROUP near-duplicates, or that many further rows itself. In
+ * the greedy order, near-duplicates follow each other.
+ */
+static bool
+is_in_group(GraphBuild *build, const RowBatch *batch, const int *order, int nruns, int run)
+{
+	GraphRows *rows = build->rows;
+	const char *codes = batch->rows + rows->format.build_code;
+	const CodeQuery *query = code_query_from_code(
+		build->quantizer, rows->query_memory, codes + order[run] * batch->row_size, rows->scratch);
+	int further = order[run] + GRAPH_MIN_GROUP;
+	int ngroup = 0;
+
+	for (int i = Max(run - 2 * GRAPH_MIN_GROUP, 0); i < Min(run + 2 * GRAPH_MIN_GROUP, nruns); i++)
+		ngroup += i != run &&
+				  code_closeness(query, codes + order[i] * batch->row_size) == CODE_NEAR_DUPLICATE;
+	return ngroup >= GRAPH_MIN_GROUP ||
+		   (further < batch->n && batch->keys[further] == batch->keys[order[run]]);
+}
+
 /* Writes the rows of a batch. Returns the element of its last row. */
 static NodeId
 write_batch(GraphBuild *build, const RowBatch *batch)
 {
 	int order[MAX_BATCH_ROWS];
+	int nruns = order_runs(build, batch, order);
 	NodeId last = NODE_NONE;
 
-	for (int run = order_runs(build, batch, order); run-- > 0;)
+	for (int run = nruns; run-- > 0;)
 	{
 		NodeId node = NODE_NONE;
 		int i = order[run];
+		bool in_group = is_in_group(build, batch, order, nruns, run);
 
 		for (; i < batch->n && batch->keys[i] == batch->keys[order[run]]; i++)
-			node = write_row(build, batch, batch->rows + i * batch->row_size, node);
+			node = write_row(build, batch, batch->rows + i * batch->row_size, node, in_group);
 		if (i == batch->n)
 			last = node;
 	}
@@ -253,13 +277,12 @@ void
 graph_rows_write(GraphBuild *build, RowSort *sort, Shuffle *graphs)
 {
 	Size size = build->rows->format.size;
-	RowBatch batch = {.row_size = MAXALIGN(size), .capacity = 1, .graphs = graphs};
+	RowBatch batch = {.row_size = MAXALIGN(size), .graphs = graphs};
 	int64 key;
 	const char *data = row_sort_next(sort, &key);
 
-	/* an index with one cluster has so few pages that their order does not matter */
-	if (build->rows->finder->clusters->nclusters > 1)
-		batch.capacity = (int) Min(build->memory / 8 / batch.row_size + 1, MAX_BATCH_ROWS);
+	batch.capacity =
+		(int) Min(build->memory / 8 / batch.row_size + 2 * GRAPH_MIN_GROUP, MAX_BATCH_ROWS);
 	batch.rows = cacheline_alloc(batch.capacity * batch.row_size);
 	while (data != NULL)
 	{
@@ -277,7 +300,7 @@ graph_rows_write(GraphBuild *build, RowSort *sort, Shuffle *graphs)
 		last = write_batch(build, &batch);
 		/* the rest of a run that did not fit */
 		for (; data != NULL && key == batch.keys[batch.n - 1]; data = row_sort_next(sort, &key))
-			last = write_row(build, &batch, data, last);
+			last = write_row(build, &batch, data, last, true);
 	}
 	row_sort_end(sort);
 }

@@ -59,14 +59,12 @@ static bool
 is_code(GraphCheck *check, const Quantizer *quantizer, const void *code)
 {
 	CodeBuffers *codes = &check->codes;
-	/* a stored half-precision vector differs from the encoded one by up to 2^-11 of each value */
-	bool rough = check->common->state->shape.rerank == RERANK_HALF;
 
 	Assert(code != codes->code);
 	code_encode(quantizer, codes->vector, codes->code, codes->scratch);
 	return code_matches_vector(quantizer,
-							   &(CodeComparison){codes->vector, codes->code, codes->decoded, rough},
-							   code, codes->scratch);
+							   &(CodeComparison){codes->vector, codes->code, codes->decoded}, code,
+							   codes->scratch);
 }
 
 void
@@ -74,7 +72,7 @@ check_code(GraphCheck *check, NodeId node, const Slot *slot, const PageTail *tai
 {
 	CodeBuffers *codes = &check->codes;
 
-	if (check->layout->vector_size == 0)
+	if (!page_has_vectors(check->layout, tail))
 		return;
 	read_stored(check, tail, node_slot(check->layout, node));
 	code_decode(check->common->state->vector_quantizer, codes->stored, codes->vector,
@@ -90,7 +88,7 @@ bool
 check_has_vector(GraphCheck *check, const SlotCopy *element)
 {
 	Assert(element->problem == NULL);
-	if (check->layout->vector_size == 0)
+	if (!page_has_vectors(check->layout, &element->tail))
 		return is_code(check, graph_state(check->common->state)->quantizer,
 					   slot_code(element->slot));
 	read_stored(check, &element->tail, node_slot(check->layout, element->node));

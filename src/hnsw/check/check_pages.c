@@ -216,7 +216,7 @@ static void
 verify_run(GraphCheck *check, BlockNumber block, const PageTail *tail)
 {
 	uint64 start = (uint64) tail->vector_block * PAGE_STREAM_SIZE + tail->vector_offset;
-	bool has_vectors = tail->kind == PAGE_ELEMENT && check->layout->vector_size > 0;
+	bool has_vectors = page_has_vectors(check->layout, tail);
 
 	if (tail->vector_block == InvalidBlockNumber && tail->vector_offset == 0 &&
 		(!has_vectors || tail->used == 0))

@@ -24,11 +24,11 @@
 #include "miscadmin.h"
 
 /*
- * Copies the current tail of a page.  Returns NULL if the index has such a page of this kind, and
+ * Copies the current tail of a page.  Returns NULL if the index has such a page in this pool, and
  * otherwise the reason, as a clause that follows the block number in a message.
  */
 static const char *
-read_tail(GraphCheck *check, BlockNumber block, PageKind kind, PageTail *tail)
+read_tail(GraphCheck *check, BlockNumber block, int pool, PageTail *tail)
 {
 	BlockNumber nblocks = RelationGetNumberOfBlocks(check->common->index);
 	Buffer buffer;
@@ -42,27 +42,29 @@ read_tail(GraphCheck *check, BlockNumber block, PageKind kind, PageTail *tail)
 	page_unlock(buffer);
 	if (tail->page_id != HNSWC_PAGE_ID)
 		return "which is not initialized";
-	if (tail->kind != kind)
+	if (tail->kind != pool_kind(pool))
 		return psprintf("which is of kind \"%s\"", page_kind_name(tail->kind));
+	if (page_pool(check->layout, tail) != pool)
+		return pool == POOL_OF_COPIES ? "which has no vectors" : "which has vectors";
 	return NULL;
 }
 
 /*
- * Follows the free list of a kind, starting from a copy of the meta page.  Returns the first
+ * Follows the free list of a pool, starting from a copy of the meta page.  Returns the first
  * problem, as the predicate of a sentence about the list, or NULL.
  */
 static const char *
-free_list_problem(GraphCheck *check, PageKind kind, const MetaPage *meta)
+free_list_problem(GraphCheck *check, int pool, const MetaPage *meta)
 {
 	BlockNumber nblocks = RelationGetNumberOfBlocks(check->common->index);
 	uint8 *on = palloc_extended(nblocks, MCXT_ALLOC_HUGE | MCXT_ALLOC_ZERO);
 	BlockNumber last = InvalidBlockNumber;
 	PageTail tail;
 
-	for (BlockNumber block = meta->free_head[kind]; block != InvalidBlockNumber;
+	for (BlockNumber block = meta->free_head[pool]; block != InvalidBlockNumber;
 		 block = tail.next_page)
 	{
-		const char *problem = read_tail(check, block, kind, &tail);
+		const char *problem = read_tail(check, block, pool, &tail);
 
 		if (problem != NULL)
 			return psprintf("leads to block %u, %s", block, problem);
@@ -73,21 +75,21 @@ free_list_problem(GraphCheck *check, PageKind kind, const MetaPage *meta)
 			return psprintf("returns to block %u instead of ending", block);
 		last = block;
 	}
-	if (last != meta->free_tail[kind])
+	if (last != meta->free_tail[pool])
 		return psprintf("ends at block %u, but field \"free_tail\" is %u", last,
-						meta->free_tail[kind]);
+						meta->free_tail[pool]);
 	for (BlockNumber block = 0; block < check->common->nblocks; block++)
-		if (check->kinds[block] == kind && (check->flags[block] & PAGE_ON_FREE_LIST) &&
-			!on[block] && read_tail(check, block, kind, &tail) == NULL &&
+		if (check->kinds[block] == pool_kind(pool) && (check->flags[block] & PAGE_ON_FREE_LIST) &&
+			!on[block] && read_tail(check, block, pool, &tail) == NULL &&
 			(tail.flags & PAGE_ON_FREE_LIST))
 			return psprintf("does not contain block %u, whose free list flag is set", block);
 	pfree(on);
 	return NULL;
 }
 
-/* Checks the free list of a kind, and the page to which new slots are added. */
+/* Checks the free list of a pool, and the page to which new slots are added. */
 static void
-check_free_space(GraphCheck *check, PageKind kind)
+check_free_space(GraphCheck *check, int pool)
 {
 	MetaPage meta;
 	PageTail tail;
@@ -95,20 +97,20 @@ check_free_space(GraphCheck *check, PageKind kind)
 	const char *problem;
 
 	check_read_meta(check->common, &meta);
-	if (meta.fill_page[kind] != InvalidBlockNumber &&
-		(problem = read_tail(check, meta.fill_page[kind], kind, &tail)) != NULL)
+	if (meta.fill_page[pool] != InvalidBlockNumber &&
+		(problem = read_tail(check, meta.fill_page[pool], pool, &tail)) != NULL)
 		page_corrupted(check->common->index, HNSWC_META_BLOCK,
-					   "The fill page of kind \"%s\" is block %u, %s.", page_kind_name(kind),
-					   meta.fill_page[kind], problem);
-	if (free_list_problem(check, kind, &meta) == NULL)
+					   "The fill page of kind \"%s\" is block %u, %s.",
+					   page_kind_name(pool_kind(pool)), meta.fill_page[pool], problem);
+	if (free_list_problem(check, pool, &meta) == NULL)
 		return;
 	buffer =
 		reader_lock_page(&check->common->reader, HNSWC_META_BLOCK, PAGE_META, BUFFER_LOCK_SHARE);
-	problem = free_list_problem(check, kind, page_meta(BufferGetPage(buffer)));
+	problem = free_list_problem(check, pool, page_meta(BufferGetPage(buffer)));
 	page_unlock(buffer);
 	if (problem != NULL)
 		page_corrupted(check->common->index, HNSWC_META_BLOCK, "The free list of kind \"%s\" %s.",
-					   page_kind_name(kind), problem);
+					   page_kind_name(pool_kind(pool)), problem);
 }
 
 /* Checks that a statistic on the meta page is finite and at least `min`. */
@@ -157,6 +159,6 @@ void
 check_space(GraphCheck *check)
 {
 	check_meta(check);
-	for (int kind = 0; kind < PAGE_NODE_KINDS; kind++)
-		check_free_space(check, kind);
+	for (int pool = 0; pool < SLOT_POOLS; pool++)
+		check_free_space(check, pool);
 }

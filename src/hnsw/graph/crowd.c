@@ -121,7 +121,7 @@ crowd_entry_distance(GraphCrowd *crowd)
 	NodeId entry = store->entry(store, &top);
 
 	if (entry != NODE_NONE)
-		store->codes(store, top, &entry, 1, false, &code);
+		store->codes(store, top, &entry, 1, NODE_CODE, &code);
 	return crowd_distance(crowd, code);
 }
 
@@ -146,7 +146,7 @@ graph_crowd_examine(GraphCrowd *crowd, const GraphSearch *search)
 		return effects;
 	for (int i = 0; i < SAMPLES; i++)
 		nodes[i] = pool[(int64) n * (2 * i + 1) / (2 * SAMPLES)].node;
-	crowd->store->codes(crowd->store, search->layer, nodes, SAMPLES, false, codes);
+	crowd->store->codes(crowd->store, search->layer, nodes, SAMPLES, NODE_CODE, codes);
 	if (codes[SAMPLES / 2] == NULL)
 		return effects;
 	crowd_set_base(crowd, codes[SAMPLES / 2]);
@@ -187,7 +187,7 @@ graph_crowd_thin(GraphCrowd *crowd, const GraphSearch *search, Candidate *found,
 	candidates_sort(found, nfound);
 	for (int i = 0; i < nfound; i++)
 		nodes[first + i] = found[i].node;
-	crowd->store->codes(crowd->store, search->layer, nodes, first + nfound, false, codes);
+	crowd->store->codes(crowd->store, search->layer, nodes, first + nfound, NODE_CODE, codes);
 	for (int i = 0; i < nfound; i++)
 	{
 		const void **code = &codes[first + i];

@@ -53,10 +53,24 @@
 #define GRAPH_LONG_FACTOR 1.3f
 /* A vector that is shorter than others by this factor can hardly compete with them for links. */
 #define GRAPH_SHORT_FACTOR 2
+/*
+ * An element's vector is kept if it has this number of near-duplicates. Smaller groups fit into any
+ * pool, and scans read them from the table.
+ */
+#define GRAPH_MIN_GROUP 4
 /* Pool size of a detour, on all layers. Twice as many nodes find hardly more. */
 #define GRAPH_DETOUR_EF 8
 
-#define CANDIDATE_TAKEN 0x0004 /* for callers that continue a search: it has been used */
+/* The value of a node that GraphStore.codes returns. */
+typedef enum NodeValue
+{
+	NODE_CODE,
+	NODE_COPY,   /* its vector, or NULL if the store has none for it */
+	NODE_VECTOR, /* its vector, or else its decoded code in the same format */
+} NodeValue;
+
+#define CANDIDATE_ESTIMATED 0x0008 /* in a search by vectors: the node has none */
+#define CANDIDATE_TAKEN 0x0004     /* for callers that continue a search: it has been used */
 
 /* Stays a neighbor even if the selection would reject it. */
 #define CANDIDATE_KEPT 0x0040
@@ -82,8 +96,9 @@ typedef struct GraphElement
 	const void *code;   /* made by the store's quantizer; searches estimate distances from it */
 	const void *vector; /* made by its vector_quantizer, if it has one */
 	const struct NewElement
-		*stored; /* the values that the store keeps; the graph does not use them */
-	NodeId base; /* its node on layer 0; NODE_NONE if not created yet */
+		*stored;            /* the values that the store keeps; the graph does not use them */
+	NodeId base;            /* its node on layer 0; NODE_NONE if not created yet */
+	bool is_near_duplicate; /* of several others, so that the store has to keep its vector */
 } GraphElement;
 
 /*
@@ -120,12 +135,14 @@ struct GraphStore
 	 */
 	int (*neighbors)(GraphStore *store, NodeId node, int layer, int generation, NodeId *out);
 	/*
-	 * Sets codes[i] to the code of nodes[i], or to its vector if `vectors` is set; NULL if the node
+	 * Sets codes[i] to the code or the vector of nodes[i]; NULL if the node
 	 * is no longer on the layer. The pointers are valid until the next call. Codes
 	 * may be read without a lock, so they only serve for estimates.
 	 */
-	void (*codes)(GraphStore *store, int layer, const NodeId *nodes, int n, bool vectors,
+	void (*codes)(GraphStore *store, int layer, const NodeId *nodes, int n, NodeValue value,
 				  const void **codes);
+	/* Returns true if the store has a node's vector. The results of codes() stay valid. */
+	bool (*has_vector)(GraphStore *store, int layer, NodeId node);
 	/* Returns the same element's node one layer lower; NODE_NONE if it no longer exists. */
 	NodeId (*down)(GraphStore *store, NodeId node, int layer);
 

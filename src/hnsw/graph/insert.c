@@ -221,7 +221,7 @@ insert_usual_length(GraphSearch *search)
 		const void *code;
 
 		search->store->codes(search->store, search->layer,
-							 &search->pool[search->npool * (i + 1) / 6].node, 1, false, &code);
+							 &search->pool[search->npool * (i + 1) / 6].node, 1, NODE_CODE, &code);
 		found[i] = code != NULL ? graph_code_length(search->crowd, code) : search->query.length;
 	}
 	return Max(Min(found[0], found[1]), Min(Max(found[0], found[1]), found[2]));
@@ -315,6 +315,30 @@ insert_find_links(GraphInsert *insert, const GraphQuery *query, const GraphEleme
 		Assert(*layer <= GRAPH_MAX_LAYER);
 	} while (raise);
 	return insert->nlinks[0] > 0;
+}
+
+/*
+ * Returns true if the pool of layer 0 begins with GRAPH_MIN_GROUP near-duplicates of a new element,
+ * or with an equal code that has not absorbed it.
+ */
+static bool
+insert_is_near_duplicate(const GraphSearch *search, const GraphElement *element)
+{
+	const CodeQuery *query = search->query.by_code;
+	float own = code_distance(query, element->code, NULL);
+	/* with inner products, longer vectors may come first */
+	int most = search->store->metric->is_product ? 4 * GRAPH_MIN_GROUP : GRAPH_MIN_GROUP + 1;
+	int ngroup = 0;
+
+	for (int i = 0; i < Min(search->npool, most) && ngroup < GRAPH_MIN_GROUP; i++)
+	{
+		const void *code;
+
+		search->store->codes(search->store, 0, &search->pool[i].node, 1, NODE_CODE, &code);
+		if (code != NULL && code_closeness(query, code) == CODE_NEAR_DUPLICATE)
+			ngroup += code_distance(query, code, NULL) == own ? GRAPH_MIN_GROUP : 1;
+	}
+	return ngroup >= GRAPH_MIN_GROUP;
 }
 
 /* A neighbor list to which the node `created` is being added. */
@@ -482,6 +506,8 @@ graph_insert(GraphInsert *insert, const GraphQuery *query, GraphElement *element
 	Assert(layer >= 0 && layer <= GRAPH_MAX_LAYER);
 	if (absorbed)
 		return;
+	element->is_near_duplicate =
+		found && !exists && insert_is_near_duplicate(insert->search, element);
 	for (int on = exists; on <= layer; on++)
 	{
 		created[on] = store->create(store, element, on, on == 0 ? NODE_NONE : created[on - 1],

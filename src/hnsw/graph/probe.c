@@ -43,11 +43,15 @@ bool
 graph_probe_node(GraphProbe *probe, NodeId node, int layer)
 {
 	GraphStore *store = probe->store;
-	bool by_vector = store->vector_quantizer != NULL;
-	const void *code;
+	const void *code = NULL;
+	bool by_vector;
 
 	Assert(node != NODE_NONE);
-	store->codes(store, layer, &node, 1, by_vector, &code);
+	if (store->vector_quantizer != NULL)
+		store->codes(store, layer, &node, 1, NODE_COPY, &code);
+	by_vector = code != NULL;
+	if (!by_vector)
+		store->codes(store, layer, &node, 1, NODE_CODE, &code);
 	if (code == NULL)
 		return false;
 	code_decode(by_vector ? store->vector_quantizer : store->quantizer, code, probe->vector,

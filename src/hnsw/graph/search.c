@@ -143,7 +143,6 @@ search_visit(GraphSearch *search, const NodeId *nodes, int n)
 	Candidate *found = search->found;
 	NodeId still[GRAPH_MAX_LINKS];
 	const void *vectors[GRAPH_MAX_LINKS];
-	int nfound = 0;
 
 	n = store->visit(store, search->query.by_code, search->layer, nodes, n, found);
 	search->nvisited += n;
@@ -151,14 +150,13 @@ search_visit(GraphSearch *search, const NodeId *nodes, int n)
 		return n;
 	for (int i = 0; i < n; i++)
 		still[i] = found[i].node;
-	store->codes(store, search->layer, still, n, true, vectors);
+	store->codes(store, search->layer, still, n, NODE_COPY, vectors);
 	for (int i = 0; i < n; i++)
 		if (vectors[i] != NULL)
-		{
-			found[nfound] = found[i];
-			found[nfound++].dist = code_distance(search->query.by_vector, vectors[i], NULL);
-		}
-	return nfound;
+			found[i].dist = code_distance(search->query.by_vector, vectors[i], NULL);
+		else
+			found[i].flags |= CANDIDATE_ESTIMATED;
+	return n;
 }
 
 /* Returns the number of candidates, of n sorted ones, that are no farther than dist. */
@@ -318,13 +316,17 @@ static bool
 search_needs_vectors(const GraphSearch *search)
 {
 	GraphStore *store = search->store;
+	NodeId middle;
 	const void *code;
+	CodeCloseness closeness;
 
 	if (!search_can_use_vectors(search))
 		return false;
-	store->codes(store, search->layer, &search->pool[(search->npool - 1) / 2].node, 1, false,
-				 &code);
-	return code != NULL && code_within_error(search->query.by_code, code);
+	middle = search->pool[(search->npool - 1) / 2].node;
+	store->codes(store, search->layer, &middle, 1, NODE_CODE, &code);
+	closeness = code != NULL ? code_closeness(search->query.by_code, code) : CODE_DISTINCT;
+	return closeness == CODE_NEAR_DUPLICATE ||
+		   (closeness == CODE_WITHIN_ERROR && store->has_vector(store, search->layer, middle));
 }
 
 /*

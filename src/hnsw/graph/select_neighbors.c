@@ -240,7 +240,8 @@ select_look_up(GraphSelect *select, int layer, Candidate *candidates, int n)
 	Assert(n <= select->size);
 	for (int i = 0; i < n; i++)
 		select->nodes[i] = candidates[i].node;
-	select->store->codes(select->store, layer, select->nodes, n, select->by_vectors, select->codes);
+	select->store->codes(select->store, layer, select->nodes, n,
+						 select->by_vectors ? NODE_VECTOR : NODE_CODE, select->codes);
 	for (int i = 0; i < n; i++)
 	{
 		candidates[nfound] = candidates[i];
@@ -268,12 +269,21 @@ select_sort_by_distance(GraphSelect *select, const CodeQuery *base, Candidate *c
 		select->codes[i] = select->found_codes[candidates[i].generation];
 }
 
-/* Returns true if vectors have to be used: codes do not tell the nearest from the base. */
+/*
+ * Returns true if vectors have to be used: codes do not tell the nearest of n candidates from the
+ * base, and the store has a vector of one of these.
+ */
 static bool
-select_needs_vectors(const GraphSelect *select, const CodeQuery *base, int n)
+select_needs_vectors(const GraphSelect *select, const CodeQuery *base, int layer,
+					 const Candidate *candidates, int n)
 {
-	return n > 0 && !select->by_vectors && select->store->vector_quantizer != NULL &&
-		   code_within_error(base, select->codes[Min(n, TOLD_RANK) - 1]);
+	if (select->by_vectors || select->store->vector_quantizer == NULL)
+		return false;
+	for (int i = Min(n, TOLD_RANK) - 1;
+		 i >= 0 && i < n && code_within_error(base, select->codes[i]); i++)
+		if (select->store->has_vector(select->store, layer, candidates[i].node))
+			return true;
+	return false;
 }
 
 int
@@ -284,7 +294,7 @@ graph_select(GraphSelect *select, int layer, Candidate *candidates, int n, const
 
 	select->by_vectors = by_vectors;
 	n = select_look_up(select, layer, candidates, n);
-	if (select_needs_vectors(select, query->by_code, n))
+	if (select_needs_vectors(select, query->by_code, layer, candidates, n))
 	{
 		select->by_vectors = true;
 		n = select_look_up(select, layer, candidates, n);
@@ -300,7 +310,8 @@ select_base(GraphSelect *select, const SelectAround *around)
 	GraphStore *store = select->store;
 	const void *code;
 
-	store->codes(store, around->layer, &around->base, 1, select->by_vectors, &code);
+	store->codes(store, around->layer, &around->base, 1,
+				 select->by_vectors ? NODE_VECTOR : NODE_CODE, &code);
 	if (code == NULL)
 		return NULL;
 	return code_query_from_code(select_quantizer(select), select->query_memory, code,
@@ -329,7 +340,7 @@ graph_select_around(GraphSelect *select, const SelectAround *around, NodeId *cho
 			return -1;
 		n = select_look_up(select, around->layer, candidates, n);
 		select_sort_by_distance(select, base, candidates, n);
-		if (!select_needs_vectors(select, base, n))
+		if (!select_needs_vectors(select, base, around->layer, candidates, n))
 			break;
 		select->by_vectors = true;
 	}

@@ -1,14 +1,15 @@
 /*
  * alloc.c: allocates and frees slots and vector space.
  *
- * New slots of a kind are allocated on its fill page, whose number is on the meta page: first freed
+ * New slots of a pool are allocated on its fill page, whose number is on the meta page: first freed
  * slots that may be reused, then slots that were never used. When the fill page is full, the next
- * one is the first page of the kind's free list, if its slots may be reused already, or else a new
+ * one is the first page of the pool's free list, if its slots may be reused already, or else a new
  * page. So the meta page is locked once per page, not once per slot. The free list contains the
  * pages on which vacuum has freed slots, the oldest first.
  *
  * Vector space belongs to slots: a new element page gets a run of the vector stream, which has room
  * for the vectors of all its slots. Vector pages are allocated in extents of consecutive blocks.
+ * If the index has only the vectors of near-duplicates, only pages of POOL_OF_COPIES get a run.
  *
  * The file grows under the exclusive lock of the meta page, one block at a time. The edit that
  * initializes a block also records it on the meta page. So if an extension fails, for example
@@ -123,9 +124,7 @@ alloc_take_slot(PageReader *reader, PageEdit *edit, PageKind kind, BlockNumber b
 		edit_set(edit, place->page, &((PageHeader) page)->pd_lower,
 				 layout->slot_start + (place->slot + 1) * layout->slot_size);
 	}
-	if (kind == PAGE_ELEMENT && layout->vector_size > 0)
-		place->vector =
-			vector_position(layout, tail->vector_block, tail->vector_offset, place->slot);
+	place->vector = element_vector(layout, page, place->node);
 	return true;
 }
 
@@ -189,21 +188,21 @@ extend_stream(PageReader *reader, Buffer meta_buffer, uint64 size, bool wal)
 }
 
 /*
- * Makes the first page of a kind's free list the fill page, if its slots may be reused already.
+ * Makes the first page of a pool's free list the fill page, if its slots may be reused already.
  * Returns false otherwise. The meta page is locked exclusively.
  */
 static bool
-pop_free_page(PageReader *reader, PageKind kind, Buffer meta_buffer, bool wal)
+pop_free_page(PageReader *reader, int pool, Buffer meta_buffer, bool wal)
 {
 	MetaPage *meta = page_meta(BufferGetPage(meta_buffer));
-	BlockNumber block = meta->free_head[kind];
+	BlockNumber block = meta->free_head[pool];
 	Buffer buffer;
 	PageTail *tail;
 	bool old_enough;
 
 	if (block == InvalidBlockNumber)
 		return false;
-	buffer = reader_lock_page(reader, block, kind, BUFFER_LOCK_EXCLUSIVE);
+	buffer = reader_lock_page(reader, block, pool_kind(pool), BUFFER_LOCK_EXCLUSIVE);
 	tail = page_tail(BufferGetPage(buffer));
 	if (!(tail->flags & PAGE_ON_FREE_LIST))
 		page_corrupted(reader->index, block,
@@ -218,10 +217,10 @@ pop_free_page(PageReader *reader, PageKind kind, Buffer meta_buffer, bool wal)
 		edit_init(&edit, reader->index, wal);
 		m = edit_page(&edit, meta_buffer);
 		n = edit_page(&edit, buffer);
-		edit_set(&edit, m, &meta->free_head[kind], tail->next_page);
+		edit_set(&edit, m, &meta->free_head[pool], tail->next_page);
 		if (tail->next_page == InvalidBlockNumber)
-			edit_set(&edit, m, &meta->free_tail[kind], InvalidBlockNumber);
-		edit_set(&edit, m, &meta->fill_page[kind], block);
+			edit_set(&edit, m, &meta->free_tail[pool], InvalidBlockNumber);
+		edit_set(&edit, m, &meta->fill_page[pool], block);
 		/* a corrupted list that contains a cycle ends here, too */
 		edit_set(&edit, n, &tail->next_page, InvalidBlockNumber);
 		edit_set(&edit, n, &tail->flags, tail->flags & ~PAGE_ON_FREE_LIST);
@@ -258,11 +257,12 @@ alloc_block(PageReader *reader)
  * page is locked.
  */
 static void
-alloc_add_page(PageReader *reader, PageKind kind, Buffer meta_buffer, bool wal)
+alloc_add_page(PageReader *reader, int pool, Buffer meta_buffer, bool wal)
 {
 	const PageLayout *layout = reader_layout(reader);
 	MetaPage *meta = page_meta(BufferGetPage(meta_buffer));
-	uint32 run = kind == PAGE_ELEMENT ? layout->slots_per_page * layout->vector_size : 0;
+	bool has_vectors = pool == (layout->copies_all ? PAGE_ELEMENT : POOL_OF_COPIES);
+	uint32 run = has_vectors ? layout->slots_per_page * layout->vector_size : 0;
 	Buffer buffer = alloc_block(reader);
 	BlockNumber block = BufferGetBlockNumber(buffer);
 	PageTail *tail;
@@ -279,7 +279,7 @@ alloc_add_page(PageReader *reader, PageKind kind, Buffer meta_buffer, bool wal)
 		extend_stream(reader, meta_buffer, run, wal);
 	edit_init(&edit, reader->index, wal);
 	m = edit_page(&edit, meta_buffer);
-	n = edit_fresh_page(&edit, buffer, kind);
+	n = edit_fresh_page(&edit, buffer, pool_kind(pool));
 	tail = page_tail(BufferGetPage(buffer));
 	if (run > 0)
 	{
@@ -291,50 +291,46 @@ alloc_add_page(PageReader *reader, PageKind kind, Buffer meta_buffer, bool wal)
 		edit_set(&edit, m, &meta->vector_block, (BlockNumber) (next / PAGE_STREAM_SIZE));
 		edit_set(&edit, m, &meta->vector_offset, next % PAGE_STREAM_SIZE);
 	}
-	edit_set(&edit, m, &meta->fill_page[kind], block);
+	if (pool_kind(pool) == PAGE_ELEMENT)
+		edit_set(&edit, m, &meta->element_slots, meta->element_slots + layout->slots_per_page);
+	edit_set(&edit, m, &meta->fill_page[pool], block);
 	edit_commit(&edit);
 	edit_free(&edit);
 	page_unlock(buffer);
 }
 
-void
-alloc_next_page(PageReader *reader, PageKind kind, Buffer meta_buffer, bool wal)
-{
-	if (!pop_free_page(reader, kind, meta_buffer, wal))
-		alloc_add_page(reader, kind, meta_buffer, wal);
-}
-
 /*
- * Replaces the fill page `full` of a kind, unless another backend has done so. Returns the new one.
+ * Replaces the fill page `full` of a pool, unless another backend has done so. Returns the new one.
  * Locks the meta page.
  */
 static BlockNumber
-next_fill_page(PageReader *reader, PageKind kind, BlockNumber full, bool wal)
+next_fill_page(PageReader *reader, int pool, BlockNumber full, bool wal)
 {
 	Buffer meta_buffer = alloc_lock_meta(reader);
 	MetaPage *meta = page_meta(BufferGetPage(meta_buffer));
 	BlockNumber fill;
 
-	if (meta->fill_page[kind] == full)
-		alloc_next_page(reader, kind, meta_buffer, wal);
-	fill = meta->fill_page[kind];
+	if (meta->fill_page[pool] == full && !pop_free_page(reader, pool, meta_buffer, wal))
+		alloc_add_page(reader, pool, meta_buffer, wal);
+	fill = meta->fill_page[pool];
 	page_unlock(meta_buffer);
 	return fill;
 }
 
 void
-alloc_slot(PageReader *reader, PageEdit *edit, PageKind kind, SlotPlace *place)
+alloc_slot(PageReader *reader, PageEdit *edit, int pool, SlotPlace *place)
 {
 	Buffer meta_buffer = reader_pin(reader, HNSWC_META_BLOCK, PAGE_META);
 	BlockNumber fill =
-		*(volatile BlockNumber *) &page_meta(BufferGetPage(meta_buffer))->fill_page[kind];
+		*(volatile BlockNumber *) &page_meta(BufferGetPage(meta_buffer))->fill_page[pool];
 
 	reader_unpin(reader, meta_buffer);
-	Assert(kind < PAGE_NODE_KINDS && !reader->lock && !page_lock_is_held());
-	while (fill == InvalidBlockNumber || !alloc_take_slot(reader, edit, kind, fill, place))
+	Assert(pool < SLOT_POOLS && !reader->lock && !page_lock_is_held());
+	while (fill == InvalidBlockNumber ||
+		   !alloc_take_slot(reader, edit, pool_kind(pool), fill, place))
 	{
 		CHECK_FOR_INTERRUPTS();
-		fill = next_fill_page(reader, kind, fill, edit->wal);
+		fill = next_fill_page(reader, pool, fill, edit->wal);
 	}
 }
 
@@ -353,11 +349,12 @@ alloc_list_page(PageReader *reader, BlockNumber block, PageKind kind)
 	tail = page_tail(BufferGetPage(buffer));
 	if (tail->nfree > 0 && !(tail->flags & PAGE_ON_FREE_LIST))
 	{
+		int pool = page_pool(reader_layout(reader), tail);
 		PageEdit edit;
 		int m;
 		int n;
 
-		if (meta->free_tail[kind] == block)
+		if (meta->free_tail[pool] == block)
 			page_corrupted(
 				reader->index, block,
 				"The page is the tail of a free list, but its free list flag is not set.");
@@ -366,17 +363,17 @@ alloc_list_page(PageReader *reader, BlockNumber block, PageKind kind)
 		n = edit_page(&edit, buffer);
 		edit_set(&edit, n, &tail->flags, tail->flags | PAGE_ON_FREE_LIST);
 		edit_set(&edit, n, &tail->next_page, InvalidBlockNumber);
-		if (meta->free_tail[kind] == InvalidBlockNumber)
-			edit_set(&edit, m, &meta->free_head[kind], block);
+		if (meta->free_tail[pool] == InvalidBlockNumber)
+			edit_set(&edit, m, &meta->free_head[pool], block);
 		else
 		{
 			PageTail *last_tail;
 
-			last = reader_lock_page(reader, meta->free_tail[kind], kind, BUFFER_LOCK_EXCLUSIVE);
+			last = reader_lock_page(reader, meta->free_tail[pool], kind, BUFFER_LOCK_EXCLUSIVE);
 			last_tail = page_tail(BufferGetPage(last));
 			edit_set(&edit, edit_page(&edit, last), &last_tail->next_page, block);
 		}
-		edit_set(&edit, m, &meta->free_tail[kind], block);
+		edit_set(&edit, m, &meta->free_tail[pool], block);
 		edit_commit(&edit);
 		edit_free(&edit);
 	}

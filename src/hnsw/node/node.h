@@ -50,11 +50,11 @@ typedef struct SlotPlace
 } SlotPlace;
 
 /*
- * Allocates a slot on a page of the given kind: locks the page and adds the bookkeeping to `edit`.
+ * Allocates a slot on a page of the given pool: locks the page and adds the bookkeeping to `edit`.
  * The caller adds the contents of the slot, commits the edit and releases place->buffer. The caller
  * holds no page lock.
  */
-extern void alloc_slot(PageReader *reader, PageEdit *edit, PageKind kind, SlotPlace *place);
+extern void alloc_slot(PageReader *reader, PageEdit *edit, int pool, SlotPlace *place);
 
 /*
  * Frees the dead slots and empty lists of duplicates on a page. Returns the number of slots that
@@ -84,12 +84,6 @@ extern Buffer alloc_block(PageReader *reader);
  * page lock.
  */
 extern Buffer alloc_lock_meta(PageReader *reader);
-/*
- * Provides a page from which new slots of its kind are allocated (MetaPage.fill_page): the first
- * one of the free list, if its slots may be reused, or a new one. The caller holds the exclusive
- * lock of the meta page, and of no other page.
- */
-extern void alloc_next_page(PageReader *reader, PageKind kind, Buffer meta_buffer, bool wal);
 
 /* vectors.c */
 
@@ -103,12 +97,15 @@ vector_position(const PageLayout *layout, BlockNumber run_block, uint32 run_offs
 	Assert(slot <= layout->slots_per_page);
 	return (uint64) run_block * PAGE_STREAM_SIZE + run_offset + (uint64) slot * layout->vector_size;
 }
-/* Returns the position of an element's vector. `page` is the element's page. */
+/* Returns the position of an element's vector, or NO_VECTOR. */
+#define NO_VECTOR PG_UINT64_MAX
 static inline uint64
 element_vector(const PageLayout *layout, Page page, NodeId element)
 {
 	const PageTail *tail = page_tail(page);
 
+	if (!page_has_vectors(layout, tail))
+		return NO_VECTOR;
 	return vector_position(layout, tail->vector_block, tail->vector_offset,
 						   node_slot(layout, element));
 }
@@ -155,6 +152,8 @@ typedef struct PageStore
 	char *copies; /* buffer for the results of codes() */
 	Size copies_size;
 	pg_prng_state random; /* for GraphStore.random */
+	float *decoded;       /* these two are for vectors that are made from codes; NULL until then */
+	void *scratch;
 } PageStore;
 
 /* Sets the members of a GraphStore that only read. For page_store_open(). */
@@ -368,5 +367,11 @@ typedef struct KeyCursor
  * canceled because of a conflict with recovery.
  */
 extern Buffer key_next_element(PageReader *reader, KeyCursor *cursor, NodeId *element, Slot **slot);
+
+/*
+ * Maximum number of duplicates of an element without a vector. Equal codes do not prove equal
+ * vectors, so a scan reads all its rows from the table.
+ */
+#define MAX_UNCOPIED_ROWS 32
 
 #endif /* HNSWC_NODE_H */

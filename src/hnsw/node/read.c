@@ -273,7 +273,7 @@ page_store_entry(GraphStore *store, int *layer)
 
 /*
  * Copies a node's code, or its vector if `vector` is set. Returns false if the node is not on the
- * layer any more.
+ * layer any more, or has no vector. To find out only that, `to` may be NULL for a vector.
  */
 static bool
 copy_code(PageReader *reader, int layer, NodeId node, bool vector, char *to)
@@ -311,16 +311,47 @@ copy_code(PageReader *reader, int layer, NodeId node, bool vector, char *to)
 		return found;
 	if (layer > 0)
 		return copy_code(reader, 0, base, true, to);
-	vector_read(reader, position, to);
+	if (position != NO_VECTOR && to != NULL)
+		vector_read(reader, position, to);
+	return position != NO_VECTOR;
+}
+
+static bool
+page_store_has_vector(GraphStore *store, int layer, NodeId node)
+{
+	return copy_code(&((PageStore *) store)->reader, layer, node, true, NULL);
+}
+
+/* Like copy_code() for a vector, but decodes the node's code. */
+static bool
+decode_vector(PageStore *pages, int layer, NodeId node, char *to)
+{
+	const GraphStore *store = &pages->store;
+	PGAlignedBlock code;
+
+	if (!copy_code(&pages->reader, layer, node, false, code.data))
+		return false;
+	if (pages->decoded == NULL)
+	{
+		MemoryContext old = MemoryContextSwitchTo(GetMemoryChunkContext(pages));
+
+		pages->decoded = cacheline_alloc(pages->reader.state->shape.spec.dims * sizeof(float));
+		pages->scratch = cacheline_alloc(
+			Max(code_scratch_size(store->quantizer), code_scratch_size(store->vector_quantizer)));
+		MemoryContextSwitchTo(old);
+	}
+	code_decode(store->quantizer, code.data, pages->decoded, pages->scratch);
+	code_encode(store->vector_quantizer, pages->decoded, to, pages->scratch);
 	return true;
 }
 
 static void
-page_store_codes(GraphStore *store, int layer, const NodeId *nodes, int n, bool vectors,
+page_store_codes(GraphStore *store, int layer, const NodeId *nodes, int n, NodeValue value,
 				 const void **codes)
 {
 	PageStore *pages = (PageStore *) store;
 	const PageLayout *layout = reader_layout(&pages->reader);
+	bool vectors = value != NODE_CODE;
 	Size size = vectors ? layout->vector_size : layout->code_size;
 
 	Assert(size > 0 && !page_lock_is_held());
@@ -336,7 +367,10 @@ page_store_codes(GraphStore *store, int layer, const NodeId *nodes, int n, bool 
 	{
 		char *copy = pages->copies + i * size;
 
-		codes[i] = copy_code(&pages->reader, layer, nodes[i], vectors, copy) ? copy : NULL;
+		codes[i] = copy_code(&pages->reader, layer, nodes[i], vectors, copy) ||
+						   (value == NODE_VECTOR && decode_vector(pages, layer, nodes[i], copy))
+					   ? copy
+					   : NULL;
 	}
 }
 
@@ -413,6 +447,7 @@ page_store_set_readers(GraphStore *store)
 	store->fetch_links = page_store_fetch_links;
 	store->neighbors = page_store_neighbors;
 	store->codes = page_store_codes;
+	store->has_vector = page_store_has_vector;
 	store->down = page_store_down;
 	store->entry = page_store_entry;
 	store->random = page_store_random;

@@ -70,11 +70,12 @@ vectors_rerank(PageReader *reader, const CodeQuery *query, ElementRef *elements,
 {
 	uint32 size = reader_layout(reader)->vector_size;
 
-	Assert(size > 0 && !page_lock_is_held());
+	Assert(!page_lock_is_held());
 	/* start reading all vectors, from disk and into the CPU's cache */
 	for (int i = 0; i < n; i++)
 	{
-		uint64 end = elements[i].valid ? elements[i].vector + size : 0;
+		uint64 end =
+			elements[i].valid && elements[i].vector != NO_VECTOR ? elements[i].vector + size : 0;
 		uint32 part;
 
 		for (uint64 position = elements[i].vector; position < end; position += part)
@@ -88,7 +89,7 @@ vectors_rerank(PageReader *reader, const CodeQuery *query, ElementRef *elements,
 	}
 	for (int i = 0; i < n; i++)
 	{
-		if (!elements[i].valid)
+		if (!elements[i].valid || elements[i].vector == NO_VECTOR)
 			continue;
 		vector_read(reader, elements[i].vector, scratch);
 		elements[i].dist = code_exact_distance(query, scratch);

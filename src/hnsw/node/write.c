@@ -89,6 +89,8 @@ page_store_create(GraphStore *store, const GraphElement *element, int layer, Nod
 {
 	PageStore *pages = (PageStore *) store;
 	PageReader *reader = &pages->reader;
+	bool needs_copy = layer == 0 && element->is_near_duplicate &&
+					  reader_layout(reader)->vector_size > usual_vector_size(reader_layout(reader));
 	PageEdit edit;
 	SlotPlace place;
 	Buffer key_buffer;
@@ -98,8 +100,8 @@ page_store_create(GraphStore *store, const GraphElement *element, int layer, Nod
 	Assert((layer == 0) == (element->base == NODE_NONE));
 	Assert((reader->state->shape.nkeys > 0) == (pages->key != NODE_NONE));
 	edit_init(&edit, reader->index, pages->wal);
-	alloc_slot(reader, &edit, layer_kind(layer), &place);
-	if (layer == 0 && reader_layout(reader)->vector_size > 0)
+	alloc_slot(reader, &edit, needs_copy ? POOL_OF_COPIES : layer_kind(layer), &place);
+	if (place.vector != NO_VECTOR)
 		vector_write(reader, place.vector, element->stored->vector, pages->wal);
 	write_slot(pages, &edit, &place, element, layer, below, links, n);
 	key_buffer = write_key(pages, &edit, &place, layer);
@@ -189,7 +191,22 @@ page_store_relink(GraphStore *store, NodeId node, int layer, const NodeId *expec
 	return done;
 }
 
-/* Returns true if a node is live and its code and vector equal those of a new element. */
+/* Returns true if an element has fewer than MAX_UNCOPIED_ROWS duplicates. */
+static bool
+has_few_rows(PageReader *reader, DuplicateCursor cursor)
+{
+	ItemPointerData tids[BLCKSZ / sizeof(ItemPointerData)];
+	int n = 0;
+
+	while (cursor.list != NODE_NONE && n < MAX_UNCOPIED_ROWS)
+		n += duplicates_next(reader, &cursor, tids);
+	return n < MAX_UNCOPIED_ROWS;
+}
+
+/*
+ * Returns true if a node is live and its code and vector equal those of a new element. If it has no
+ * vector, it must not have many rows.
+ */
 static bool
 element_equals(PageStore *pages, const GraphElement *element, NodeId node, int generation)
 {
@@ -198,12 +215,16 @@ element_equals(PageStore *pages, const GraphElement *element, NodeId node, int g
 	Buffer buffer = node_pin(&pages->reader, node, PAGE_ELEMENT, &slot);
 	bool equal = slot->generation == generation && slot_is_live(slot) &&
 				 memcmp(slot_code(slot), element->code, layout->code_size) == 0;
+	DuplicateCursor duplicates = {node, slot->next};
+	bool has_vector = page_has_vectors(layout, page_tail(BufferGetPage(buffer)));
 	const void *vector;
 
 	reader_unpin(&pages->reader, buffer);
 	if (!equal || layout->vector_size == 0)
 		return equal;
-	pages->store.codes(&pages->store, 0, &node, 1, true, &vector);
+	if (!has_vector)
+		return has_few_rows(&pages->reader, duplicates);
+	pages->store.codes(&pages->store, 0, &node, 1, NODE_VECTOR, &vector);
 	return vector != NULL && memcmp(vector, element->stored->vector, layout->vector_size) == 0;
 }
 
@@ -232,7 +253,7 @@ page_store_open(Relation index, IndexState *state, bool wal)
 	pages->store.vector_quantizer =
 		graph_state(state)->layout.vector_size > 0 ? state->vector_quantizer : NULL;
 	pages->store.m = state->shape.m;
-	pages->store.size = (double) pages->reader.cache->nblocks * BLCKSZ / state->row_size;
+	pages->store.size = state->element_slots;
 	pages->store.metric = code_metric(state->shape.spec.metric);
 	page_store_set_readers(&pages->store);
 	pages->store.set_entry = page_store_set_entry;

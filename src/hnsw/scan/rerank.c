@@ -2,9 +2,8 @@
  * rerank.c: re-ranking, which computes the exact distances of the nearest candidates.
  *
  * First the candidates' elements are looked up, then their vectors: in the index's vector pages or,
- * with rerank = table, in the rows of the table (table_rows.c). If the codes in the nodes are the
- * vectors, they give the distance. Copies in half precision give a lower bound, and the nearest of
- * their rows are read from the table.
+ * if they have no copy, in the rows of the table (table_rows.c). If the codes in the nodes are the
+ * vectors, they give the distance.
  *
  * The exact distance is what the operator returns for the row, bit for bit (for L2 its square). So
  * rows come in the order that the operator gives them.
@@ -104,7 +103,6 @@ rerank_candidates(VectorScan *so, const Candidate *candidates, int n)
 {
 	GraphSource *graph = graph_source(so);
 	bool has_vectors = so->query.given && so->state->vector_quantizer != NULL;
-	bool is_rounded = has_vectors && scan_vectors_are_rounded(so);
 	bool in_table = has_vectors && scan_reranks_in_table(so);
 	ElementRef refs[RERANK_BATCH];
 	EarlyTest tests[RERANK_BATCH] = {NOT_TESTED};
@@ -123,13 +121,16 @@ rerank_candidates(VectorScan *so, const Candidate *candidates, int n)
 	}
 	/* a cutoff needs the distances of rows that fail in the table */
 	test_rows(so, candidates, refs, n,
-			  so->cutoff == NULL && !in_table && rows_have_conditions(so) &&
+			  so->cutoff == NULL && rows_have_conditions(so) &&
 				  scan_observed_selectivity(so, false) < TEST_FIRST_SELECTIVITY,
 			  tests);
 	for (int i = 0; i < n && in_table; i++)
 		if (refs[i].valid && ItemPointerIsValid(&refs[i].row.heap_tid))
 			internals_prefetch_row(so, &refs[i].row.heap_tid);
-	if (has_vectors && !in_table)
+	for (int i = 0; i < n && in_table; i++)
+		if (refs[i].valid && ItemPointerIsValid(&refs[i].row.heap_tid))
+			internals_prefetch_tuple(so, &refs[i].row.heap_tid);
+	if (has_vectors)
 		vectors_rerank(&graph->pages->reader, so->query.by_vector, refs, n, graph->vector_copy);
 	for (int i = 0; i < n; i++)
 		if (tests[i] == REJECTED)
@@ -137,16 +138,14 @@ rerank_candidates(VectorScan *so, const Candidate *candidates, int n)
 			rows_reject(so);
 			so->counters.reranked--;
 		}
-		else if (refs[i].valid && in_table)
+		else if (refs[i].valid && in_table && refs[i].vector == NO_VECTOR)
 			rows_rerank_element(so, candidates[i].node, &refs[i].row.heap_tid,
 								refs[i].row.duplicates);
 		else if (refs[i].valid)
 		{
-			double dist = is_rounded ? scan_least_dist(so, refs[i].dist) : refs[i].dist;
-			ScanResult *result = results_add(&so->results, candidates[i].node, dist,
+			ScanResult *result = results_add(&so->results, candidates[i].node, refs[i].dist,
 											 &refs[i].row.heap_tid, refs[i].row.duplicates);
 
-			result->is_bound = is_rounded;
 			result->is_tested = tests[i] == PASSED;
 			if (ItemPointerIsValid(&result->heap_tid) && is_row_expected(so, &candidates[i]))
 				internals_prefetch_row(so, &result->heap_tid);

@@ -50,7 +50,7 @@ static bool
 reach_is_measurable(const IndexState *state)
 {
 	return codes_are_fine(&state->shape.spec) &&
-		   (state->shape.spec.bits >= CODE_FINE_BITS || graph_state(state)->layout.vector_size > 0);
+		   (state->shape.spec.bits >= CODE_FINE_BITS || graph_state(state)->layout.copies_all);
 }
 
 /* Returns true if the number of rows has passed a power of SIZE_STEP since the last VACUUM. */

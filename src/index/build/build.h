@@ -60,8 +60,6 @@ typedef struct BuildMethods
 	/* Computes the statistics, while workers write the WAL. NULL if the number of rows is all. */
 	void (*compute_statistics)(Relation index, double tuples, double removed,
 							   IndexStatistics *statistics);
-	/* Warns if the options do not suit the data, when the index is complete. May be NULL. */
-	void (*advise)(Relation heap, Relation index);
 } BuildMethods;
 
 /* build.c */
