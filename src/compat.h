@@ -19,6 +19,9 @@
 #if PG_VERSION_NUM < 150000
 #error "hnswc needs PostgreSQL 15 or later"
 #endif
+#if SIZEOF_VOID_P < 8 || defined(WIN32)
+#error "hnswc needs a 64-bit system other than Windows"
+#endif
 
 #if PG_VERSION_NUM >= 160000
 #include "access/sysattr.h"

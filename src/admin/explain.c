@@ -22,7 +22,7 @@ explain_text(const IndexKind *kind, const ScanCounters *counters, ExplainState *
 					 " returned=" INT64_FORMAT " kept back=" INT64_FORMAT " swept=" INT64_FORMAT
 					 " table rows=" INT64_FORMAT "\n",
 					 counters_strategy(counters), kind->used_width_column, counters->used_width,
-					 counters->rounds, counters->nodes, counters->reranked, counters->returned,
+					 counters->rounds, counters->nodes, counters->reranked, counters->examined,
 					 counters->kept_back, counters->swept, counters->table_rows);
 }
 
@@ -34,7 +34,7 @@ explain_properties(const IndexKind *kind, const ScanCounters *counters, ExplainS
 	ExplainPropertyInteger("HNSW Rounds", NULL, counters->rounds, es);
 	ExplainPropertyInteger("HNSW Nodes", NULL, counters->nodes, es);
 	ExplainPropertyInteger("HNSW Re-ranked", NULL, counters->reranked, es);
-	ExplainPropertyInteger("HNSW Returned", NULL, counters->returned, es);
+	ExplainPropertyInteger("HNSW Returned", NULL, counters->examined, es);
 	ExplainPropertyInteger("HNSW Kept Back", NULL, counters->kept_back, es);
 	ExplainPropertyInteger("HNSW Swept", NULL, counters->swept, es);
 	ExplainPropertyInteger("HNSW Table Rows", NULL, counters->table_rows, es);

@@ -37,7 +37,7 @@ hnsw_last_scan(PG_FUNCTION_ARGS)
 	row_add(&row, Int32GetDatum(counters->rounds));
 	row_add(&row, Int64GetDatum(counters->nodes));
 	row_add(&row, Int64GetDatum(counters->reranked));
-	row_add(&row, Int64GetDatum(counters->returned));
+	row_add(&row, Int64GetDatum(counters->examined));
 	row_add(&row, Int64GetDatum(counters->kept_back));
 	row_add(&row, Int64GetDatum(counters->swept));
 	row_add(&row, Int64GetDatum(counters->table_rows));

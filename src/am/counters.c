@@ -55,7 +55,7 @@ log_scan(Relation index, const ScanCounters *counters)
 							", read: " INT64_FORMAT,
 							counters_strategy(counters), kind->width_column, counters->width,
 							kind->used_width_column, counters->used_width, counters->rounds,
-							counters->nodes, counters->reranked, counters->returned,
+							counters->nodes, counters->reranked, counters->examined,
 							counters->kept_back, counters->swept, counters->table_rows,
 							counters->blocks_hit, counters->blocks_read)));
 }
@@ -68,7 +68,7 @@ counters_add(ScanCounters *totals, const ScanCounters *counters)
 	sums.rounds += totals->rounds;
 	sums.nodes += totals->nodes;
 	sums.reranked += totals->reranked;
-	sums.returned += totals->returned;
+	sums.examined += totals->examined;
 	sums.kept_back += totals->kept_back;
 	sums.swept += totals->swept;
 	sums.table_rows += totals->table_rows;

@@ -40,7 +40,7 @@ static void
 link_by_l2(const PageStore *pages, const float *vector, NodeId node)
 {
 	IndexState *state = pages->reader.state;
-	PageStore *by_l2 = page_store_open(pages->reader.index, state, true);
+	PageStore *by_l2 = page_store_open(pages->reader.rel, state, true);
 	GraphStore *store = &by_l2->store;
 	CodeSpec spec = state->shape.spec;
 	GraphProbe *probe;

@@ -28,7 +28,7 @@ is_wanted(PrewarmWhat what, Page page)
 BlockNumber
 graph_prewarm(PageReader *reader, PrewarmWhat what)
 {
-	BlockNumber nblocks = RelationGetNumberOfBlocks(reader->index);
+	BlockNumber nblocks = RelationGetNumberOfBlocks(reader->rel);
 	BufferAccessStrategy ring = GetAccessStrategy(BAS_BULKREAD);
 	BlockNumber nwanted = 0;
 

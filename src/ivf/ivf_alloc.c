@@ -33,7 +33,7 @@ ivf_new_id(IvfStore *store)
 	Buffer buffer = ivf_lock_meta(store, &meta);
 	uint32 id = Max(meta->next_id, 1);
 
-	edit_field(store->reader.index, buffer, &meta->next_id, id + 1, store->wal);
+	edit_field(store->reader.rel, buffer, &meta->next_id, id + 1, store->wal);
 	page_unlock(buffer);
 	return id;
 }
@@ -65,7 +65,7 @@ find_free_class(const IvfMeta *meta, const IvfLevel *format, int wanted, bool ma
 static void
 append_segment(IvfStore *store, Buffer meta_buffer, int size_class)
 {
-	Relation index = store->reader.index;
+	Relation index = store->reader.rel;
 	IvfMeta *meta = ivf_meta(BufferGetPage(meta_buffer));
 	BlockNumber nblocks = RelationGetNumberOfBlocks(index);
 	BlockNumber first = meta->end;
@@ -118,11 +118,11 @@ take_free(IvfStore *store, Buffer meta_buffer, SegmentHeader header, BlockNumber
 	PageEdit edit;
 
 	if (target->size_class != header.size_class)
-		page_corrupted(store->reader.index, block, "A free segment has size class %d, expected %d.",
+		page_corrupted(store->reader.rel, block, "A free segment has size class %d, expected %d.",
 					   target->size_class, header.size_class);
 	header.next = before != NULL ? before->next : header.next;
 	header.next_free = before != NULL ? 0 : meta->pending;
-	edit_init(&edit, store->reader.index, store->wal);
+	edit_init(&edit, store->reader.rel, store->wal);
 	edit_page(&edit, buffer);
 	/* readers of the former list must see the new id before any other change */
 	edit_set(&edit, 0, &target->id, header.id);
@@ -176,10 +176,10 @@ free_first_pending(IvfStore *store)
 		PageEdit edit;
 
 		if (header->size_class >= IVF_CLASSES)
-			page_corrupted(store->reader.index, block,
+			page_corrupted(store->reader.rel, block,
 						   "The segment has size class %d, expected less than %d.",
 						   header->size_class, IVF_CLASSES);
-		edit_init(&edit, store->reader.index, store->wal);
+		edit_init(&edit, store->reader.rel, store->wal);
 		edit_page(&edit, meta_buffer);
 		edit_set(&edit, 0, &meta->pending, header->next_free);
 		edit_set(&edit, 0, &meta->free[header->size_class], block);
@@ -200,7 +200,7 @@ ivf_free_pending(IvfStore *store)
 	{
 		CHECK_FOR_INTERRUPTS();
 		if (n > store->reader.cache->nblocks)
-			page_corrupted(store->reader.index, HNSWC_META_BLOCK,
+			page_corrupted(store->reader.rel, HNSWC_META_BLOCK,
 						   "The pending segments form a cycle.");
 	}
 }

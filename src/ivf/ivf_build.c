@@ -167,7 +167,7 @@ set_temporary_root(IvfStore *store, ListRef root)
 	IvfMeta *meta;
 	Buffer buffer = ivf_lock_meta(store, &meta);
 
-	edit_field(store->reader.index, buffer, &meta->root, root, false);
+	edit_field(store->reader.rel, buffer, &meta->root, root, false);
 	page_unlock(buffer);
 }
 
@@ -367,7 +367,7 @@ static void
 write_tree(IvfBuild *build)
 {
 	IvfStore *store = &build->store;
-	IvfEntries *rows = ivf_entries_create(store, 0, included_columns_open(store->reader.index, 0));
+	IvfEntries *rows = ivf_entries_create(store, 0, included_columns_open(store->reader.rel, 0));
 	IvfEntries *leaves = ivf_entries_create(store, 1, NULL);
 	IvfEntries *parents = ivf_entries_create(store, 2, NULL);
 	uint32 max_leaves = Min(ivf_entries_fitting(store->ivf, memory_part(0.25)), MAX_PENDING_LEAVES);

@@ -187,7 +187,7 @@ check_children(ListCheck *lists, const Segment *list, const ListRef *children)
 		ivf_read_centroid(store, child.ref.block, lists->vector);
 		if (!has_code(lists, list, slot) && ivf_segment_is_valid(store, child.ref, NULL) &&
 			ivf_segment_is_valid(store, list->ref, &stamp) && stamp == list->header.stamp)
-			page_corrupted(store->reader.index, list->ref.block,
+			page_corrupted(store->reader.rel, list->ref.block,
 						   "The code in slot %u is not that of the centroid at block %u.", slot,
 						   child.ref.block);
 	}
@@ -206,7 +206,7 @@ note_rows(ListCheck *lists, const Segment *segment)
 		return false;
 	if (ivf_count_live(&segment->header) > 0 &&
 		memcmp(lists->vector, lists->centroid, store->ivf->dims * sizeof(float)) != 0)
-		page_corrupted(store->reader.index, segment->ref.block,
+		page_corrupted(store->reader.rel, segment->ref.block,
 					   "The centroid differs from that of the first segment of list %u.",
 					   segment->ref.id);
 	for (uint32 slot = 0; slot < segment->layout->capacity; slot++)

@@ -282,7 +282,7 @@ get_entry(IvfEntries *entries, const Segment *segment, uint32 slot, uint8 *image
 							 slot % BLOCK_ROWS, data);
 	memcpy(data + format->included_size, image + ranges.vector.offset, format->vector_size);
 	if (!get_vector(entries, i, segment, slot, image, centroid))
-		page_corrupted(entries->store->reader.index, segment->ref.block,
+		page_corrupted(entries->store->reader.rel, segment->ref.block,
 					   "The vector of the entry in slot %u is not finite.", slot);
 }
 

@@ -30,14 +30,14 @@ insert_first(IvfStore *store, const IvfEntries *entry)
 {
 	IvfMeta meta;
 
-	(void) locks_acquire_list(store->reader.index, MAINTENANCE_LOCK, true);
+	(void) locks_acquire_list(store->reader.rel, MAINTENANCE_LOCK, true);
 	ivf_read_meta(store, &meta);
 	if (meta.root.block == 0)
 	{
 		ivf_free_pending(store);
 		ivf_set_root(store, ivf_partition(entry, 1, NULL, 0, IVF_MAX_NEW_LISTS).lists[0], 1);
 	}
-	locks_release_list(store->reader.index, MAINTENANCE_LOCK);
+	locks_release_list(store->reader.rel, MAINTENANCE_LOCK);
 	return meta.root.block == 0;
 }
 
@@ -64,7 +64,7 @@ publish_slot(IvfStore *store, BlockNumber block, uint32 slot)
 	uint32 *killed = &header->killed[slot / BLOCK_ROWS];
 	PageEdit edit;
 
-	edit_init(&edit, store->reader.index, store->wal);
+	edit_init(&edit, store->reader.rel, store->wal);
 	edit_page(&edit, buffer);
 	edit_set(&edit, 0, killed, *killed & ~(1U << slot % BLOCK_ROWS));
 	edit_set(&edit, 0, word, *word | 1U << slot % BLOCK_ROWS);
@@ -125,14 +125,14 @@ lock_nearest_leaf(IvfStore *store, const float *vector)
 		if (search->meta.root.block == 0)
 			return (ListRef){0};
 		if (search->nlists == 0 || search->lists[0].block == 0)
-			page_corrupted(store->reader.index, search->meta.root.block,
+			page_corrupted(store->reader.rel, search->meta.root.block,
 						   "The descent from this root reaches no leaf.");
-		(void) locks_acquire_list(store->reader.index, search->lists[0].block, true);
+		(void) locks_acquire_list(store->reader.rel, search->lists[0].block, true);
 		/* a leaf that has been replaced looks as before, until its segment is reused */
 		ivf_read_meta(store, &meta);
 		if (meta.nreplaced == search->meta.nreplaced)
 			return search->lists[0];
-		locks_release_list(store->reader.index, search->lists[0].block);
+		locks_release_list(store->reader.rel, search->lists[0].block);
 	}
 }
 

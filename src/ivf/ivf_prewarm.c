@@ -34,7 +34,7 @@ ivf_prewarm(PageReader *reader, PrewarmWhat what)
 	IvfStore store;
 	IvfWalk walk;
 
-	ivf_store_init(&store, reader->index, reader->state, false);
+	ivf_store_init(&store, reader->rel, reader->state, false);
 	nwanted = prewarm_blocks(reader, store.ivf->first_block);
 	ivf_walk_init(&walk, &store, read_list, &nwanted);
 	walk.min_level = what == PREWARM_UPPER;

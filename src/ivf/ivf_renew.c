@@ -45,8 +45,7 @@ void
 ivf_renew_entries(Relation heap, IvfEntries *entries)
 {
 	IvfStore *store = entries->store;
-	VectorReader *table =
-		vector_reader_open(heap, store->reader.index, store->ivf->shape->spec.dims);
+	VectorReader *table = vector_reader_open(heap, store->reader.rel, store->ivf->shape->spec.dims);
 	WantedRow *wanted = palloc_extended(entries->n * sizeof(WantedRow), MCXT_ALLOC_HUGE);
 	uint32 n = 0;
 

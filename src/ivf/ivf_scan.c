@@ -204,8 +204,8 @@ add_result(IvfSource *ivf, VectorScan *so, const IvfHit *hit, const ItemPointerD
 		dist = hit->lower > LEAST_PRODUCT ? hit->lower * query->unit : -INFINITY;
 	so->counters.reranked += !is_bound;
 	results_add(&so->results, NODE_NONE, dist, tid, NODE_NONE)->is_bound = is_bound;
-	if (hit->upper <= ivf->search->leaves.threshold && so->heap.index != NULL)
-		reader_request(&so->heap, ItemPointerGetBlockNumber(tid));
+	if (hit->upper <= ivf->search->leaves.threshold && so->table_pages.rel != NULL)
+		reader_request(&so->table_pages, ItemPointerGetBlockNumber(tid));
 }
 
 /* Adds the rows of the hits to the results, except those that have been added before. */

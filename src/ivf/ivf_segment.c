@@ -26,7 +26,7 @@ ivf_read_meta(IvfStore *store, IvfMeta *meta)
 
 	*meta = *ivf_meta(BufferGetPage(buffer));
 	page_unlock(buffer);
-	page_check_field(store->reader.index, HNSWC_META_BLOCK, "nleaves", meta->nleaves, 0, meta->end);
+	page_check_field(store->reader.rel, HNSWC_META_BLOCK, "nleaves", meta->nleaves, 0, meta->end);
 }
 
 /* Copies a part of a page: optimistically if that is allowed and succeeds, or under its lock. */
@@ -104,7 +104,7 @@ ivf_segment_is_valid(IvfStore *store, ListRef ref, uint32 *stamp)
 static void
 check_header(IvfStore *store, BlockNumber block, const SegmentHeader *header, int level)
 {
-	Relation index = store->reader.index;
+	Relation index = store->reader.rel;
 	uint32 capacity;
 	uint32 beyond = 0;
 
@@ -131,7 +131,7 @@ ivf_segment_open(IvfStore *store, ListRef ref, int level, Segment *segment)
 	SegmentHeader *header = &segment->header;
 
 	if (unlikely(ref.id == 0))
-		page_corrupted(store->reader.index, ref.block, "A reference to the segment has the id 0.");
+		page_corrupted(store->reader.rel, ref.block, "A reference to the segment has the id 0.");
 	/* an inner list gets and loses several entries at once, so its header is read under the lock */
 	copy_part(&store->reader, ivf_first_part(ref.block, 0, sizeof(*header)), header,
 			  level == 0 ? READ_CHECKED : READ_LOCKED);
@@ -151,7 +151,7 @@ ivf_raise_wrong_id(IvfStore *store, ListRef ref)
 
 	while (ivf_cursor_next(&cursor))
 		continue;
-	page_corrupted(store->reader.index, cursor.is_replaced ? cursor.next.block : ref.block,
+	page_corrupted(store->reader.rel, cursor.is_replaced ? cursor.next.block : ref.block,
 				   "The segment belongs to list %u, expected %u.", cursor.segment.header.id,
 				   ref.id);
 }
@@ -168,7 +168,7 @@ ListRef
 ivf_segment_next(IvfStore *store, const Segment *segment, uint32 count)
 {
 	if (count > store->reader.cache->nblocks)
-		page_corrupted(store->reader.index, segment->ref.block,
+		page_corrupted(store->reader.rel, segment->ref.block,
 					   "The segments of list %u form a cycle.", segment->ref.id);
 	return (ListRef){segment->header.next, segment->ref.id};
 }
@@ -253,7 +253,7 @@ ivf_segment_write(IvfStore *store, BlockNumber block, uint32 offset, uint32 size
 		PageHeader page = (PageHeader) BufferGetPage(buffer);
 		PageEdit edit;
 
-		edit_init(&edit, store->reader.index, store->wal);
+		edit_init(&edit, store->reader.rel, store->wal);
 		edit_page(&edit, buffer);
 		if (edit.wal)
 			edit_differences(&edit, (char *) page + part.offset, (const char *) from + done,
@@ -287,7 +287,7 @@ ivf_kill_row(IvfStore *store, ListRef segment, int size_class, uint32 slot, cons
 	if (header->id == segment.id && ivf_slot_is_live(header, slot) &&
 		!ivf_slot_is_killed(header, slot) &&
 		dead_row_is_at(row, (ItemPointerData *) (BufferGetPage(targets) + part.offset)))
-		edit_field(store->reader.index, buffer, word, *word | 1U << slot % BLOCK_ROWS, true);
+		edit_field(store->reader.rel, buffer, word, *word | 1U << slot % BLOCK_ROWS, true);
 	page_unlock(buffer);
 	reader_unpin(&store->reader, targets);
 }

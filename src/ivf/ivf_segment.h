@@ -117,7 +117,7 @@ ivf_check_tid(IvfStore *store, BlockNumber block, const ItemPointerData *tid)
 	OffsetNumber offset = ItemPointerGetOffsetNumberNoCheck(tid);
 
 	if (unlikely(!OffsetNumberIsValid(offset)))
-		page_corrupted(store->reader.index, block, "A row has offset %u, expected 1 to %u.", offset,
+		page_corrupted(store->reader.rel, block, "A row has offset %u, expected 1 to %u.", offset,
 					   MaxOffsetNumber);
 }
 

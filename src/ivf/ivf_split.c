@@ -122,7 +122,7 @@ begin_replacement(IvfStore *store, ListRef list, int level)
 		.search = ivf_search_create(store),
 		.level = level,
 		.fitting = ivf_entries_fitting(store->ivf, maintenance_memory()),
-		.batch = ivf_entries_create(store, level, included_columns_open(store->reader.index, 0)),
+		.batch = ivf_entries_create(store, level, included_columns_open(store->reader.rel, 0)),
 	};
 
 	add_old_list(&change, list, 0);
@@ -348,7 +348,7 @@ exchange(IvfStore *store, const Segment *parent, ListRef root, BlockNumber old, 
 	SegmentHeader *header;
 	PageEdit edit;
 
-	edit_init(&edit, store->reader.index, store->wal);
+	edit_init(&edit, store->reader.rel, store->wal);
 	edit_page(&edit, meta_buffer);
 	edit_set(&edit, 0, &meta->pending, old);
 	edit_set(&edit, 0, &meta->nreplaced, meta->nreplaced + 1);
@@ -429,7 +429,7 @@ exchange_lists(Replacement change, const IvfPartition *partition)
 static IvfPartition
 finish_replacement(Replacement *change)
 {
-	Relation index = change->store->reader.index;
+	Relation index = change->store->reader.rel;
 	IvfPartition partition = {0};
 
 	ivf_free_pending(change->store);
@@ -473,7 +473,7 @@ ivf_split_if_long(IvfStore *store, ListRef leaf, const ListCounts *counts)
 	Replacement change;
 
 	if (counts->nlive <= Max(IVF_SPLIT_ROWS, RETRY_GROWTH * counts->split_tried) ||
-		!locks_acquire_list(store->reader.index, MAINTENANCE_LOCK, false))
+		!locks_acquire_list(store->reader.rel, MAINTENANCE_LOCK, false))
 		return;
 	ivf_segment_write(store, leaf.block, offsetof(SegmentHeader, split_tried),
 					  sizeof(counts->nlive), &counts->nlive);
@@ -483,7 +483,7 @@ ivf_split_if_long(IvfStore *store, ListRef leaf, const ListCounts *counts)
 		read_first_batch(&change);
 		(void) finish_replacement(&change);
 	}
-	locks_release_list(store->reader.index, MAINTENANCE_LOCK);
+	locks_release_list(store->reader.rel, MAINTENANCE_LOCK);
 }
 
 /*
@@ -493,7 +493,7 @@ ivf_split_if_long(IvfStore *store, ListRef leaf, const ListCounts *counts)
 static bool
 read_exact_vectors(Replacement *change, Relation heap)
 {
-	Relation index = change->store->reader.index;
+	Relation index = change->store->reader.rel;
 
 	locks_release_list(index, MAINTENANCE_LOCK);
 	ivf_renew_entries(heap, change->batch);
@@ -566,9 +566,9 @@ ivf_replace_list(IvfStore *store, Relation heap, ListRef list)
 	List *copy = NIL;
 	ListCell *cell;
 
-	(void) locks_acquire_list(store->reader.index, MAINTENANCE_LOCK, true);
+	(void) locks_acquire_list(store->reader.rel, MAINTENANCE_LOCK, true);
 	due = replace_if_due(store, heap, list);
-	locks_release_list(store->reader.index, MAINTENANCE_LOCK);
+	locks_release_list(store->reader.rel, MAINTENANCE_LOCK);
 	MemoryContextSwitchTo(old);
 	foreach (cell, due)
 		copy = ivf_append_ref(copy, *(const ListRef *) lfirst(cell));

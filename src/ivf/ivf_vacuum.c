@@ -42,7 +42,7 @@ clear_slots(IvfStore *store, ListRef ref, const uint32 *dead)
 	for (int b = 0; b < IVF_MAX_BLOCKS; b++)
 		live[b] = header->live[b] & ~dead[b];
 	if (valid)
-		edit_alone(store->reader.index, buffer, header->live, live, sizeof(live), true);
+		edit_alone(store->reader.rel, buffer, header->live, live, sizeof(live), true);
 	page_unlock(buffer);
 	return valid;
 }
@@ -99,7 +99,7 @@ open_store(IvfStore *store, IndexVacuumInfo *info)
 static void
 walk_without_splits(IvfWalk *walk)
 {
-	Relation index = walk->store->reader.index;
+	Relation index = walk->store->reader.rel;
 
 	(void) locks_acquire_list(index, MAINTENANCE_LOCK, true);
 	ivf_walk(walk);
@@ -209,7 +209,7 @@ try_to_replace_lists(Cleanup *cleanup)
 		ReThrowError(error);
 	ereport(WARNING, (errcode(error->sqlerrcode),
 					  errmsg("could not reorganize index \"%s\": %s",
-							 RelationGetRelationName(cleanup->store.reader.index), error->message),
+							 RelationGetRelationName(cleanup->store.reader.rel), error->message),
 					  errdetail("The index stays valid, and the next VACUUM tries again.")));
 }
 

@@ -12,7 +12,7 @@
 /* A number of rows that stands for all. */
 #define ALL_ROWS 1.0e18
 
-#define SCORE_NODE_NAME "HNSW Rank"
+#define SCORE_NODE_NAME "Vector Score"
 #define JOIN_NODE_NAME "Vector Join"
 
 /* The rows that scans have returned when they end. Of several scans, the greatest value counts. */

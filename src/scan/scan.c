@@ -111,13 +111,13 @@ start_order(const VectorScan *so)
 {
 	const LimitState *limit = so->nodes.limit;
 	double fraction = Min(PARTITION_RESERVE * so->nodes.fraction, 1);
-	ScanOrder order = {.page = so->nodes.rows, .floor = -INFINITY, .last_dist = -INFINITY};
+	ScanOrder order = {.limit = so->nodes.rows, .floor = -INFINITY, .last_dist = -INFINITY};
 
 	if (limit != NULL)
-		order.page = limit->noCount ? ALL_ROWS : (double) limit->count;
-	if (order.page > EXPECTED_LIMIT && order.page < ALL_ROWS)
-		order.page = Max(ceil(order.page * fraction), EXPECTED_LIMIT);
-	order.first = order.page = Max(order.page, 1);
+		order.limit = limit->noCount ? ALL_ROWS : (double) limit->count;
+	if (order.limit > EXPECTED_LIMIT && order.limit < ALL_ROWS)
+		order.limit = Max(ceil(order.limit * fraction), EXPECTED_LIMIT);
+	order.first = order.limit = Max(order.limit, 1);
 	/* the rows of earlier pages are known only if the scan sees all that drops rows */
 	if (limit != NULL && !so->nodes.may_drop && rows_test_whole_filter(so))
 		order.first += ceil((double) limit->offset * fraction);
@@ -146,7 +146,7 @@ scan_start(VectorScan *so)
 	queue_init(&so->queue, so->scan_cxt, so->methods->read_bounds, so);
 	output_init(&so->output, so->scan_cxt, scan_memory(so));
 	so->cutoff_dist = NAN;
-	so->cut_off = false;
+	so->is_stopped = false;
 	so->join = (ScanJoin){0};
 	so->exact.target = so->unordered.target = PG_UINT64_MAX;
 	so->nrows = Max(state_estimate_rows(so->desc->indexRelation, so->state), 1);
@@ -273,15 +273,15 @@ take_result(VectorScan *so)
 	if (results_take(&so->results))
 		return;
 	/* an element without rows has taken a place in the search, so the next one is wider */
-	so->counters.returned++;
+	so->counters.examined++;
 	results_note_failed(&so->results);
 }
 
 /* Returns true if a result, and so all after it, are too far to pass the filter. */
 static bool
-is_cut_off(VectorScan *so, const ScanResult *nearest)
+is_beyond_cutoff(VectorScan *so, const ScanResult *nearest)
 {
-	if (!rows_may_cut_off(so, &nearest->heap_tid))
+	if (!rows_may_use_cutoff(so, &nearest->heap_tid))
 		return false;
 	/* the filter's limit is evaluated only if there is a row, as in the executor */
 	if (isnan(so->cutoff_dist))
@@ -305,7 +305,7 @@ read_table(VectorScan *so, double after, int left_out)
 bool
 scan_output_results(VectorScan *so)
 {
-	so->cut_off = true;
+	so->is_stopped = true;
 	if (so->nodes.score != NULL)
 	{
 		so->nodes.score->budget = -1;
@@ -363,17 +363,17 @@ next_row(VectorScan *so)
 		}
 		else if (finish_by_table(so, nearest))
 			return NULL;
-		else if (so->cutoff == NULL || !so->query.given || !is_cut_off(so, nearest))
+		else if (so->cutoff == NULL || !so->query.given || !is_beyond_cutoff(so, nearest))
 			take_result(so);
 		else
 		{
 			queue_reset(&so->queue);
 			results_forget(&so->results);
 			so->source->target = 0;
-			so->cut_off = true;
+			so->is_stopped = true;
 		}
 	}
-	so->counters.returned++;
+	so->counters.examined++;
 	return tid;
 }
 
@@ -462,7 +462,7 @@ fill_output(VectorScan *so)
 	else if (so->nodes.join != NULL)
 		collect_rows(so, is_first ? Min(so->order.first, EXPECTED_LIMIT) : 1, ALL_ROWS);
 	else if (is_first || so->nodes.score != NULL)
-		collect_rows(so, so->order.first, so->order.page);
+		collect_rows(so, so->order.first, so->order.limit);
 	else if (so->nodes.is_fetched)
 		/* a cursor that has read many rows is likely to read as many again */
 		collect_rows(so, Max(running_fetched_rows(), (double) so->order.nreturned), ALL_ROWS);

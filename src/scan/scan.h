@@ -132,7 +132,7 @@ typedef struct ScanQuery
 /* Keeps the returned rows in order: see "Order" in the README. */
 typedef struct ScanOrder
 {
-	double page;      /* number of rows that may be found in any order: the LIMIT */
+	double limit;     /* number of rows that may be found in any order: the LIMIT */
 	double first;     /* number of rows that are collected before one is returned: LIMIT + OFFSET */
 	double floor;     /* distance of the last row that the query has used; nearer rows are late */
 	double last_dist; /* of the last row returned */
@@ -164,7 +164,7 @@ struct VectorScan
 	ScanNodes nodes;      /* of the plan that is running */
 	Cutoff *cutoff;       /* filter on the distance, or NULL */
 	double cutoff_dist;   /* no row beyond this passes `cutoff`; NAN until it is evaluated */
-	bool cut_off;         /* all further rows are beyond cutoff_dist, or in the output */
+	bool is_stopped;      /* no source is read: the rest is beyond cutoff_dist or in the output */
 	IncludedQuals *quals; /* conditions on included columns, or NULL */
 	RowFilter *filter;    /* the set of rows that pass, or NULL if it cannot be collected */
 	double nrows;  /* estimated number of rows of the scan's keys, or of the index; at least 1 */
@@ -179,7 +179,7 @@ struct VectorScan
 	ScanJoin join;
 	ScanOutput output;
 	TableReader *table;
-	PageReader heap; /* reads the table's pages; heap.index is the table, NULL if it is no heap */
+	PageReader table_pages; /* its `rel` is NULL if the table is not a heap */
 	ScanCounters counters;
 	ScanCounters totals; /* of earlier scans by the same descriptor */
 };
@@ -261,13 +261,13 @@ extern double scan_cost_of_set(const VectorScan *so, double rows);
  * Returns the total number of rows that the next step of a search looks for, if `passed` have been
  * found: 10, then the LIMIT, then the next of 20, 50, 100, 200 and so on, and a reserve.
  */
-extern double scan_next_step(const VectorScan *so, double passed, bool whole_page);
+extern double scan_next_step(const VectorScan *so, double passed, bool whole_limit);
 /*
- * Returns what the next step of a source looks for. If `whole_page` is set, the first step looks
+ * Returns what the next step of a source looks for. If `whole_limit` is set, the first step looks
  * for the LIMIT at once, unless many rows are expected to fail.
  */
 extern SearchAim scan_next_aim(const VectorScan *so, const CandidateSource *source,
-							   bool whole_page);
+							   bool whole_limit);
 
 /*
  * Returns the fraction of the index's rows that are expected to reach the LIMIT: by the planner,

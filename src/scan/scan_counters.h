@@ -21,7 +21,7 @@ typedef struct ScanCounters
 	int rounds;         /* searches, including continued ones */
 	int64 nodes;        /* visited by searches, of all layers */
 	int64 reranked;     /* candidates whose exact distance was computed */
-	int64 returned;     /* rows taken from the index, before the filter */
+	int64 examined;     /* rows taken from the index, whether they pass the filter or not */
 	int64 kept_back;    /* rows found too late for their place in the order */
 	int64 swept;        /* elements read in physical order because searches found too few rows */
 	int64 table_rows;   /* rows that the scan itself read from the table */

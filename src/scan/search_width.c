@@ -28,21 +28,21 @@
 #define MIN_TRUSTED 0.07
 #define TRIAL_SELECTIVITY 0.3
 /* If fewer rows are expected to pass, the first search is a small one even for a large LIMIT. */
-#define MIN_FOR_WHOLE_PAGE 0.4
+#define MIN_FOR_WHOLE_LIMIT 0.4
 
 double
-scan_next_step(const VectorScan *so, double passed, bool whole_page)
+scan_next_step(const VectorScan *so, double passed, bool whole_limit)
 {
 	static const int digits[] = {1, 2, 5};
-	double page = Min(so->order.page, MAX_SECOND_STEP);
+	double limit = Min(so->order.limit, MAX_SECOND_STEP);
 
 	/*
 	 * The first rows show how many pass, before a wide search depends on that. A filter on the
 	 * distance may end the scan long before the LIMIT.
 	 */
-	if (page > EXPECTED_LIMIT && passed < page && (whole_page || passed >= EXPECTED_LIMIT / 2) &&
+	if (limit > EXPECTED_LIMIT && passed < limit && (whole_limit || passed >= EXPECTED_LIMIT / 2) &&
 		so->cutoff == NULL)
-		return page * STEP_RESERVE;
+		return limit * STEP_RESERVE;
 	if (passed < 10)
 		return 10;
 	for (double unit = 10;; unit *= 10)
@@ -100,8 +100,8 @@ scan_masked_selectivity(const VectorScan *so)
 double
 scan_observed_selectivity(const VectorScan *so, bool optimistic)
 {
-	double seen = (double) (so->counters.returned - so->results.nmasked);
-	double passed = (double) (so->counters.returned - so->results.ndropped);
+	double seen = (double) (so->counters.examined - so->results.nmasked);
+	double passed = (double) (so->counters.examined - so->results.ndropped);
 	double prior = Min(scan_planned_selectivity(so) / scan_masked_selectivity(so), 1);
 	double weight = so->results.set != NULL ? 1 / prior : Min(1 / prior, MAX_ESTIMATE_WEIGHT);
 
@@ -114,16 +114,16 @@ scan_observed_selectivity(const VectorScan *so, bool optimistic)
 }
 
 SearchAim
-scan_next_aim(const VectorScan *so, const CandidateSource *source, bool whole_page)
+scan_next_aim(const VectorScan *so, const CandidateSource *source, bool whole_limit)
 {
 	double selectivity = scan_observed_selectivity(so, true);
-	double passed = (double) (so->counters.returned - so->results.ndropped);
+	double passed = (double) (so->counters.examined - so->results.ndropped);
 	SearchAim aim;
 
 	/* a result may have several rows */
 	if (source->started)
 		passed = Min(passed, (double) (so->results.ntaken + so->results.nrejected) * selectivity);
-	aim.wanted = scan_next_step(so, passed, whole_page && selectivity >= MIN_FOR_WHOLE_PAGE);
+	aim.wanted = scan_next_step(so, passed, whole_limit && selectivity >= MIN_FOR_WHOLE_LIMIT);
 	aim.rank = aim.wanted / selectivity;
 	if (source->started)
 		/* a search for no more than the one before would find nothing new */

@@ -54,12 +54,12 @@ cost_of_test(const VectorScan *so)
 static SearchCost
 cost_to_search(const VectorScan *so, double selectivity)
 {
-	double passed = (double) (so->counters.returned - so->results.ndropped);
+	double passed = (double) (so->counters.examined - so->results.ndropped);
 	double wanted = scan_next_step(so, passed, false);
 
 	if ((so->nodes.is_direct || so->nodes.join != NULL) && so->cutoff == NULL &&
-		passed < so->order.page)
-		wanted = so->order.page;
+		passed < so->order.limit)
+		wanted = so->order.limit;
 	wanted = Max(wanted - passed, 1);
 	return (SearchCost){
 		so->search->first_cost(so, wanted, selectivity * scan_masked_selectivity(so)) +
@@ -209,11 +209,11 @@ scan_ask_join(VectorScan *so, double next_step)
 
 	if (so->join.has_set)
 		return;
-	so->join.nrows = (double) so->counters.returned;
+	so->join.nrows = (double) so->counters.examined;
 	so->join.work = cost_so_far(so) + (double) so->counters.table_rows * cost_of_table_vector(so);
 	join->nrows += so->join.nrows - before.nrows;
 	join->work += so->join.work - before.work;
-	set = so->heap.index != NULL ? join->take_turn(join, &so->heap, next_step) : NULL;
+	set = so->table_pages.rel != NULL ? join->take_turn(join, &so->table_pages, next_step) : NULL;
 	if (set == NULL || !rows_may_read_table(so) ||
 		(so->results.set != NULL && so->results.set->nrows <= set->nrows))
 		return;
@@ -258,7 +258,7 @@ static void
 narrow_set(VectorScan *so)
 {
 	double rows = (double) so->results.set->nrows;
-	double wanted = Max(so->order.page, EXPECTED_LIMIT);
+	double wanted = Max(so->order.limit, EXPECTED_LIMIT);
 	double pages = Min(rows, so->desc->heapRelation->rd_rel->relpages);
 	SearchCost cost;
 	RowSet *passing;
@@ -299,7 +299,7 @@ scan_table_is_cheaper(const VectorScan *so)
 static CandidateSource *
 next_source(VectorScan *so)
 {
-	if (so->is_empty || so->cut_off || (so->nodes.score != NULL && so->nodes.score->budget < 0))
+	if (so->is_empty || so->is_stopped || (so->nodes.score != NULL && so->nodes.score->budget < 0))
 		return NULL;
 	/* the exact source has all rows that the scan may return */
 	if (so->source == &so->exact && so->query.given)

@@ -188,7 +188,7 @@ rows_open(VectorScan *so)
 	so->table = palloc0(sizeof(TableReader));
 	so->table->slot = table_slot_create(heap, NULL);
 	so->table->tests_filter = so->nodes.node != NULL && is_repeatable(so->nodes.node);
-	page_reader_init_table(&so->heap, heap, &so->state->heap_cache, so->state->cxt);
+	page_reader_init_table(&so->table_pages, heap, &so->state->heap_cache, so->state->cxt);
 }
 
 /* Returns true if a plan node, which may be NULL, returns or tests a column of its table. */
@@ -491,8 +491,9 @@ rows_test_whole_filter(const VectorScan *so)
 static bool
 is_on_visible_page(VectorScan *so, const ItemPointerData *tid)
 {
-	return so->heap.index != NULL &&
-		   VM_ALL_VISIBLE(so->heap.index, ItemPointerGetBlockNumber(tid), &so->table->map_buffer);
+	return so->table_pages.rel != NULL &&
+		   VM_ALL_VISIBLE(so->table_pages.rel, ItemPointerGetBlockNumber(tid),
+						  &so->table->map_buffer);
 }
 
 bool
@@ -524,14 +525,14 @@ void
 rows_reject(VectorScan *so)
 {
 	so->results.nrejected++;
-	so->counters.returned++;
+	so->counters.examined++;
 	results_note_failed(&so->results);
 	if (so->nodes.score != NULL && so->source == so->search)
 		so->nodes.score->budget--;
 }
 
 bool
-rows_may_cut_off(VectorScan *so, const ItemPointerData *tid)
+rows_may_use_cutoff(VectorScan *so, const ItemPointerData *tid)
 {
 	ExprState *guard;
 	bool may;
@@ -755,7 +756,7 @@ table_can_be_read(const VectorScan *so)
 {
 	Relation index = so->desc->indexRelation;
 
-	return so->heap.index != NULL && so->nodes.node != NULL &&
+	return so->table_pages.rel != NULL && so->nodes.node != NULL &&
 		   expr_is_built_in((Node *) definition_predicate(RelationGetRelid(index))) &&
 		   (so->table->tests_filter || expr_is_built_in((Node *) element_expression(index)));
 }

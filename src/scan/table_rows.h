@@ -8,7 +8,7 @@
 
 #include "scan/scan.h"
 
-/* Prepares so->heap and so->table, in the current memory context. */
+/* Prepares so->table_pages and so->table, in the current memory context. */
 extern void rows_open(VectorScan *so);
 /* Returns true if the scan evaluates the whole filter of its plan node, which is not volatile. */
 extern bool rows_test_whole_filter(const VectorScan *so);
@@ -23,7 +23,7 @@ extern double rows_filter_cost(const VectorScan *so);
 /* Counts a candidate that has failed the filter before its exact distance was computed. */
 extern void rows_reject(VectorScan *so);
 /* Returns true if so->cutoff may end the scan at this row, because the row is not hidden. */
-extern bool rows_may_cut_off(VectorScan *so, const ItemPointerData *tid);
+extern bool rows_may_use_cutoff(VectorScan *so, const ItemPointerData *tid);
 /* Returns true if the scan can read all rows of the table, and the user's limits allow it. */
 extern bool rows_may_read_table(const VectorScan *so);
 /*

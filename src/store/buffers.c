@@ -64,7 +64,7 @@ buffers_init(void)
 void
 page_reader_init(PageReader *reader, Relation index, PageCache *cache)
 {
-	reader->index = index;
+	reader->rel = index;
 	reader->cache = cache;
 	reader->state = NULL;
 	reader->lock = RecoveryInProgress();
@@ -79,7 +79,7 @@ page_reader_init(PageReader *reader, Relation index, PageCache *cache)
 void
 page_reader_init_table(PageReader *reader, Relation table, PageCache *cache, MemoryContext cxt)
 {
-	reader->index = NULL;
+	reader->rel = NULL;
 	if (table->rd_tableam != GetHeapamTableAmRoutine())
 		return;
 	if (cache->nhints == 0)
@@ -199,8 +199,8 @@ reader_check_block(PageReader *reader, BlockNumber block)
 {
 	if (block >= reader->cache->nblocks)
 	{
-		reader->cache->nblocks = RelationGetNumberOfBlocks(reader->index);
-		check_block(reader->index, block, reader->cache->nblocks);
+		reader->cache->nblocks = RelationGetNumberOfBlocks(reader->rel);
+		check_block(reader->rel, block, reader->cache->nblocks);
 	}
 }
 
@@ -228,11 +228,11 @@ reader_pin_slowly(PageReader *reader, BlockNumber block, PageKind kind)
 	reader_check_block(reader, block);
 	reader_send_requests(reader);
 	timer = read_timer_start();
-	buffer = ReadBuffer(reader->index, block);
+	buffer = ReadBuffer(reader->rel, block);
 	read_timer_stop(timer, reader->cache);
 	if (reader->lock)
 		LockBuffer(buffer, BUFFER_LOCK_SHARE);
-	page_check(reader->index, block, BufferGetPage(buffer), kind);
+	page_check(reader->rel, block, BufferGetPage(buffer), kind);
 	reader_remember(reader, buffer, page_tail(BufferGetPage(buffer))->kind);
 	return buffer;
 }
@@ -245,7 +245,7 @@ pin_by_hint(PageReader *reader, const BlockHint *hint)
 {
 	if (!ReadRecentBuffer(reader->cache->locator, MAIN_FORKNUM, hint->block, hint->buffer))
 		return false;
-	PGSTAT_COUNT_BUFFER_HITS(reader->index, 1);
+	PGSTAT_COUNT_BUFFER_HITS(reader->rel, 1);
 	if (reader->lock)
 		LockBuffer(hint->buffer, BUFFER_LOCK_SHARE);
 	return true;
@@ -284,7 +284,7 @@ reader_pin_any(PageReader *reader, BlockNumber block, BufferAccessStrategy strat
 		pin_by_hint(reader, hint))
 		return hint->buffer;
 	reader_check_block(reader, block);
-	buffer = ReadBufferExtended(reader->index, MAIN_FORKNUM, block, RBM_NORMAL, strategy);
+	buffer = ReadBufferExtended(reader->rel, MAIN_FORKNUM, block, RBM_NORMAL, strategy);
 	if (reader->lock)
 		LockBuffer(buffer, BUFFER_LOCK_SHARE);
 	reader_remember(reader, buffer, PAGE_ANY);
@@ -368,8 +368,8 @@ read_and_lock(PageReader *reader, BlockNumber block, PageKind kind, int mode)
 	Buffer buffer;
 
 	reader_check_block(reader, block);
-	buffer = ReadBufferExtended(reader->index, MAIN_FORKNUM, block, RBM_NORMAL, reader->strategy);
-	lock_kind(reader->index, buffer, kind, mode);
+	buffer = ReadBufferExtended(reader->rel, MAIN_FORKNUM, block, RBM_NORMAL, reader->strategy);
+	lock_kind(reader->rel, buffer, kind, mode);
 	return buffer;
 }
 
@@ -385,7 +385,7 @@ reader_lock_page(PageReader *reader, BlockNumber block, PageKind kind, int mode)
 
 		/* during recovery, the pin comes with the share lock */
 		if (!reader->lock)
-			page_lock_pinned(reader->index, buffer, mode);
+			page_lock_pinned(reader->rel, buffer, mode);
 		return buffer;
 	}
 	return read_and_lock(reader, block, kind, mode);

@@ -116,7 +116,7 @@ read_count(const PageReader *reader, int n)
 {
 	Assert(n >= 0 && reader->nunvalidated == 0);
 	pgBufferUsage.shared_blks_hit += n;
-	PGSTAT_COUNT_BUFFER_HITS(reader->index, n);
+	PGSTAT_COUNT_BUFFER_HITS(reader->rel, n);
 }
 
 /*

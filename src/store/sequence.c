@@ -28,7 +28,7 @@ next_block_of_sequence(ReadStream *stream, void *arg, void *per_buffer)
 void
 page_sequence_begin(PageSequence *sequence, PageReader *reader)
 {
-	BlockNumber nblocks = RelationGetNumberOfBlocks(reader->index);
+	BlockNumber nblocks = RelationGetNumberOfBlocks(reader->rel);
 
 	Assert(!reader->lock);
 	*sequence = (PageSequence){reader, 0, nblocks, strategy_for_reading(nblocks)};
@@ -36,7 +36,7 @@ page_sequence_begin(PageSequence *sequence, PageReader *reader)
 	/* hints are twice as fast, but only for pages in shared buffers */
 	if (nblocks > (BlockNumber) NBuffers)
 		sequence->stream =
-			read_stream_begin_relation(READ_STREAM_SEQUENTIAL, sequence->strategy, reader->index,
+			read_stream_begin_relation(READ_STREAM_SEQUENTIAL, sequence->strategy, reader->rel,
 									   MAIN_FORKNUM, next_block_of_sequence, sequence, 0);
 #endif
 }

@@ -80,7 +80,7 @@ extern void buffers_init(void);
  */
 typedef struct PageReader
 {
-	Relation index;
+	Relation rel; /* an index, or a table */
 	PageCache *cache;
 	struct IndexState *state;      /* the opened index, see hnsw/node/node.h; NULL if not needed */
 	bool lock;                     /* take the share lock with each pin: during recovery */
@@ -96,7 +96,7 @@ typedef struct PageReader
 extern void page_reader_init(PageReader *reader, Relation index, PageCache *cache);
 /*
  * Initializes a reader for a table, and its cache in `cxt` if that is still zeros. Sets
- * reader->index to NULL if the table is not a heap. Its pins come without a lock, also during
+ * reader->rel to NULL if the table is not a heap. Its pins come without a lock, also during
  * recovery.
  */
 extern void page_reader_init_table(PageReader *reader, Relation table, PageCache *cache,

@@ -5,7 +5,7 @@ by_retrieve() {
 	output=$(/usr/bin/python3 "$clients/../../examples/retrieve.py" 'how do I make coffee')
 	# not the other tenant's document, a second chunk of one, or the old edition
 	same "$(sed -n '1,3s/:.*//p' <<<"$output" | sort | paste -sd,)" 'Coffee,Cold brew,Espresso'
-	has "$output" 'HNSW Rank'
+	has "$output" 'Vector Score'
 	has "$output" 'Index Cond: \(tenant_id = '
 }
 

@@ -16,7 +16,7 @@ setup
 		FOR line IN EXECUTE 'EXPLAIN SELECT id FROM items WHERE g = 3 ORDER BY v <-> $1 LIMIT 60'
 			USING query LOOP
 			plan := coalesce(plan,
-				substring(line FROM 'HNSW Filtered Scan|Index Scan using items_v'));
+				substring(line FROM 'Filtered Vector Scan|Index Scan using items_v'));
 		END LOOP;
 		SELECT array_agg(d) INTO found
 			FROM (SELECT v <-> query AS d FROM items WHERE g = 3 ORDER BY v <-> query LIMIT 60) s;

@@ -36,7 +36,8 @@ DECLARE
 		query, condition, query, rows);
 BEGIN
 	FOR line IN EXECUTE 'EXPLAIN ' || sql LOOP
-		plan := coalesce(substring(line from 'HNSW Filtered Scan|Index Scan using t_v|Sort'), plan);
+		plan := coalesce(substring(line from 'Filtered Vector Scan|Index Scan using t_v|Sort'),
+			plan);
 		EXIT WHEN plan <> 'none';
 	END LOOP;
 	EXECUTE format('SELECT array_agg(d ORDER BY d), count(DISTINCT id) FROM (%s) s', sql)
@@ -69,7 +70,7 @@ BEGIN
 		SELECT id FROM t WHERE %s
 		ORDER BY v <-> ''[500, 500, 500]'' LIMIT 100', condition) INTO plan;
 	plan := plan->0->'Plan'->'Plans'->0;
-	RETURN CASE WHEN plan->>'Custom Plan Provider' = 'HNSW Filtered Scan'
+	RETURN CASE WHEN plan->>'Custom Plan Provider' = 'Filtered Vector Scan'
 		THEN (plan->>'Rows Removed by Filter')::int END;
 END $$;
 SELECT removed('g = 8 AND v <-> ''[500, 500, 500]'' < 100') AS cut_off,
@@ -117,7 +118,7 @@ DECLARE
 BEGIN
 	EXECUTE 'EXPLAIN (ANALYZE, TIMING OFF, SUMMARY OFF, FORMAT JSON) ' || query INTO plan;
 	plan := jsonb_path_query_first(plan::jsonb,
-		'$.**?(@."Custom Plan Provider" == "HNSW Filtered Scan")');
+		'$.**?(@."Custom Plan Provider" == "Filtered Vector Scan")');
 	RETURN QUERY SELECT plan->>'Strategy', (plan->>'Lossy Heap Blocks')::int > 0,
 		(plan->>'Rows Removed by Index Recheck')::int > 0;
 END $$;

@@ -30,7 +30,7 @@ DECLARE
 	line text;
 BEGIN
 	FOR line IN EXECUTE 'EXPLAIN ' || query LOOP
-		IF line ~ 'Index Scan|HNSW Rank' THEN
+		IF line ~ 'Index Scan|Vector Score' THEN
 			RETURN line ~ 'Index Scan';
 		END IF;
 	END LOOP;

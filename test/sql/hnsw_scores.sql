@@ -22,7 +22,8 @@ CREATE FUNCTION q() RETURNS vector LANGUAGE sql IMMUTABLE AS 'SELECT test_vector
 CREATE FUNCTION rank_node(query text, OUT node jsonb) LANGUAGE plpgsql AS $$
 BEGIN
 	EXECUTE 'EXPLAIN (ANALYZE, TIMING off, FORMAT json) ' || query INTO node;
-	node := jsonb_path_query_first(node, 'strict $.** ? (@."Custom Plan Provider" == "HNSW Rank")');
+	node := jsonb_path_query_first(node,
+		'strict $.** ? (@."Custom Plan Provider" == "Vector Score")');
 END $$;
 -- Tells how a query was answered, and whether it has the same rows as without an index.
 CREATE FUNCTION ask(query text) RETURNS text LANGUAGE plpgsql AS $$

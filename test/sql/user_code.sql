@@ -94,7 +94,7 @@ BEGIN
 	EXECUTE format('EXPLAIN (FORMAT json) SELECT FROM notes WHERE %s AND id < 9
 		ORDER BY v <-> ''[0,0]'' LIMIT 1', predicate) INTO plan;
 	DROP INDEX notes_idx;
-	RETURN plan::text ~ 'Filtered Scan';
+	RETURN plan::text ~ 'Filtered Vector Scan';
 END $$;
 CREATE EXTENSION hstore;
 CREATE DOMAIN word AS text CHECK (size(VALUE) > 0);

@@ -55,7 +55,7 @@ $primary->safe_psql(
 	BEGIN
 		filtered := false;
 		FOR line IN EXECUTE 'EXPLAIN ' || sql LOOP
-			filtered := filtered OR line ~ 'HNSW Filtered Scan';
+			filtered := filtered OR line ~ 'Filtered Vector Scan';
 		END LOOP;
 		EXECUTE format('SELECT array_agg(id), array_agg(d) FROM (%s) s', sql) INTO ids, found;
 		SELECT strategy = 'bitmap' INTO measured FROM hnsw_last_scan();

@@ -658,7 +658,8 @@ sub check_server
 	is( $node->safe_psql(
 			'postgres',
 			'SET hnswc.filtered_scan = force;'
-				. join('', map { "SELECT is_exact AND plan ~ 'Filtered Scan' FROM $_;" } @filtered)
+				. join('',
+				map { "SELECT is_exact AND plan ~ 'Filtered Vector Scan' FROM $_;" } @filtered)
 		),
 		join("\n", ('t') x @filtered),
 		"$name has exact filtered scans");

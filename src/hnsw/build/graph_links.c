@@ -103,7 +103,7 @@ graph_select_links(GraphBuild *build, Shuffle *offers, Shuffle *chosen)
 	GraphStore *store = &build->pages->store;
 	Selection selection = {store, graph_select_create(store, MAX_CANDIDATES)};
 	Shuffle *candidates = shuffle_create(sizeof(NodeId), build->memory / 4);
-	BlockNumber nblocks = RelationGetNumberOfBlocks(build->pages->reader.index);
+	BlockNumber nblocks = RelationGetNumberOfBlocks(build->pages->reader.rel);
 	uint32 nranges = node_address(layout, nblocks, 0) / graph_range_size(layout) + 1;
 	uint32 range;
 

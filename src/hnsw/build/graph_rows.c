@@ -96,7 +96,7 @@ graph_rows_create(GraphBuild *build, const Clusters *clusters)
 	rows->scratch = cacheline_alloc(code_scratch_size(build->quantizer));
 	rows->query_memory = cacheline_alloc(code_query_size(build->quantizer));
 	rows->finder = cluster_finder_create(clusters);
-	rows->key_columns = key_columns_open(build->pages->reader.index, state);
+	rows->key_columns = key_columns_open(build->pages->reader.rel, state);
 	rows->key_cxt =
 		AllocSetContextCreate(CurrentMemoryContext, "hnsw build key", ALLOCSET_DEFAULT_SIZES);
 	return rows;
@@ -112,7 +112,7 @@ make_key(GraphBuild *build, const IndexRow *row)
 	KeyProbe probe = {0};
 	NodeId key;
 
-	key_columns_probe(rows->key_columns, reader->index, row->values, row->isnull, &probe);
+	key_columns_probe(rows->key_columns, reader->rel, row->values, row->isnull, &probe);
 	key = key_make(reader, &probe, false);
 	MemoryContextSwitchTo(old);
 	MemoryContextReset(rows->key_cxt);

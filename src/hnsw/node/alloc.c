@@ -137,9 +137,9 @@ alloc_lock_meta(PageReader *reader)
 	Assert(!page_lock_is_held());
 	buffer = reader_lock_page(reader, HNSWC_META_BLOCK, PAGE_META, BUFFER_LOCK_EXCLUSIVE);
 	meta = page_meta(BufferGetPage(buffer));
-	page_check_field(reader->index, HNSWC_META_BLOCK, "vector_block", meta->vector_block, 0,
+	page_check_field(reader->rel, HNSWC_META_BLOCK, "vector_block", meta->vector_block, 0,
 					 meta->vector_end);
-	page_check_field(reader->index, HNSWC_META_BLOCK, "vector_offset", meta->vector_offset, 0,
+	page_check_field(reader->rel, HNSWC_META_BLOCK, "vector_offset", meta->vector_offset, 0,
 					 PAGE_STREAM_SIZE - 1);
 	return buffer;
 }
@@ -165,12 +165,12 @@ extend_stream(PageReader *reader, Buffer meta_buffer, uint64 size, bool wal)
 
 	for (uint32 i = 0; i < pages; i++)
 	{
-		Buffer buffer = page_append(reader->index, MAIN_FORKNUM);
+		Buffer buffer = page_append(reader->rel, MAIN_FORKNUM);
 		BlockNumber block = BufferGetBlockNumber(buffer);
 		PageEdit edit;
 		int m;
 
-		edit_init(&edit, reader->index, wal);
+		edit_init(&edit, reader->rel, wal);
 		m = edit_page(&edit, meta_buffer);
 		edit_fresh_page(&edit, buffer, PAGE_VECTOR);
 		/* start a new extent if the block does not follow the previous vector page */
@@ -205,7 +205,7 @@ pop_free_page(PageReader *reader, int pool, Buffer meta_buffer, bool wal)
 	buffer = reader_lock_page(reader, block, pool_kind(pool), BUFFER_LOCK_EXCLUSIVE);
 	tail = page_tail(BufferGetPage(buffer));
 	if (!(tail->flags & PAGE_ON_FREE_LIST))
-		page_corrupted(reader->index, block,
+		page_corrupted(reader->rel, block,
 					   "The page is the head of a free list, but its free list flag is not set.");
 	old_enough = alloc_may_reuse(reader->state, tail->free_xid);
 	if (old_enough)
@@ -214,7 +214,7 @@ pop_free_page(PageReader *reader, int pool, Buffer meta_buffer, bool wal)
 		int m;
 		int n;
 
-		edit_init(&edit, reader->index, wal);
+		edit_init(&edit, reader->rel, wal);
 		m = edit_page(&edit, meta_buffer);
 		n = edit_page(&edit, buffer);
 		edit_set(&edit, m, &meta->free_head[pool], tail->next_page);
@@ -234,7 +234,7 @@ pop_free_page(PageReader *reader, int pool, Buffer meta_buffer, bool wal)
 Buffer
 alloc_block(PageReader *reader)
 {
-	BlockNumber nblocks = RelationGetNumberOfBlocks(reader->index);
+	BlockNumber nblocks = RelationGetNumberOfBlocks(reader->rel);
 
 	if (nblocks > HNSWC_META_BLOCK + 1)
 	{
@@ -247,9 +247,9 @@ alloc_block(PageReader *reader)
 	if (nblocks > page_max_block(reader_layout(reader)))
 		ereport(ERROR, (errcode(ERRCODE_PROGRAM_LIMIT_EXCEEDED),
 						errmsg("index \"%s\" has reached its maximum size",
-							   RelationGetRelationName(reader->index)),
+							   RelationGetRelationName(reader->rel)),
 						errhint("Partition the table.")));
-	return page_append(reader->index, MAIN_FORKNUM);
+	return page_append(reader->rel, MAIN_FORKNUM);
 }
 
 /*
@@ -277,7 +277,7 @@ alloc_add_page(PageReader *reader, int pool, Buffer meta_buffer, bool wal)
 	 */
 	if (run > 0)
 		extend_stream(reader, meta_buffer, run, wal);
-	edit_init(&edit, reader->index, wal);
+	edit_init(&edit, reader->rel, wal);
 	m = edit_page(&edit, meta_buffer);
 	n = edit_fresh_page(&edit, buffer, pool_kind(pool));
 	tail = page_tail(BufferGetPage(buffer));
@@ -356,9 +356,9 @@ alloc_list_page(PageReader *reader, BlockNumber block, PageKind kind)
 
 		if (meta->free_tail[pool] == block)
 			page_corrupted(
-				reader->index, block,
+				reader->rel, block,
 				"The page is the tail of a free list, but its free list flag is not set.");
-		edit_init(&edit, reader->index, true);
+		edit_init(&edit, reader->rel, true);
 		m = edit_page(&edit, meta_buffer);
 		n = edit_page(&edit, buffer);
 		edit_set(&edit, n, &tail->flags, tail->flags | PAGE_ON_FREE_LIST);
@@ -405,7 +405,7 @@ alloc_free_slots(PageReader *reader, BlockNumber block, PageKind kind, FullTrans
 	int nfree = tail->nfree;
 	PageEdit edit;
 
-	edit_init(&edit, reader->index, true);
+	edit_init(&edit, reader->rel, true);
 	edit_page(&edit, buffer);
 	for (uint32 i = 0; i < used; i++)
 	{

@@ -47,7 +47,7 @@ first_list_add(PageReader *reader, NodeId owner, NodeId list, const NewElement *
 	{
 		PageEdit edit;
 
-		edit_init(&edit, reader->index, wal);
+		edit_init(&edit, reader->rel, wal);
 		edit_page(&edit, buffer);
 		edit_write(&edit, 0, &slot->tids[slot->count], &row->heap_tid, sizeof(row->heap_tid));
 		edit_set(&edit, 0, &slot->count, slot->count + 1);
@@ -67,7 +67,7 @@ new_list(PageReader *reader, NodeId owner, NodeId next, const NewElement *row, b
 	SlotPlace place;
 	DuplicateSlot head = {0};
 
-	edit_init(&edit, reader->index, wal);
+	edit_init(&edit, reader->rel, wal);
 	alloc_slot(reader, &edit, PAGE_DUPLICATE, &place);
 	head.owner = owner;
 	head.count = 1;
@@ -95,9 +95,9 @@ change_new_list(PageReader *reader, NodeId list, NodeId next, uint16 count, bool
 		node_lock_slot(reader, list, PAGE_DUPLICATE, BUFFER_LOCK_EXCLUSIVE, (Slot **) &slot);
 
 	Assert(slot->state == SLOT_LIVE && slot->count == 1);
-	edit_field(reader->index, buffer, &slot->next, next, wal);
+	edit_field(reader->rel, buffer, &slot->next, next, wal);
 	if (count != slot->count)
-		edit_field(reader->index, buffer, &slot->count, count, wal);
+		edit_field(reader->rel, buffer, &slot->count, count, wal);
 	page_unlock(buffer);
 }
 
@@ -122,7 +122,7 @@ try_add(PageReader *reader, NodeId element, int generation, const NewElement *ro
 		result = first_list_add(reader, element, slot->next, row, wal) ? 1 : 0;
 	else if (slot->next == *first)
 	{
-		edit_field(reader->index, buffer, &slot->next, list, wal);
+		edit_field(reader->rel, buffer, &slot->next, list, wal);
 		result = 1;
 	}
 	*first = slot->next;
@@ -168,7 +168,7 @@ duplicates_promote(PageReader *reader, Buffer buffer, Slot *shell, Buffer list_b
 	head.slot.u.heap_tid = list->tids[0];
 	head.slot.state = SLOT_LIVE;
 	head.slot.next = NODE_NONE;
-	edit_init(&edit, reader->index, true);
+	edit_init(&edit, reader->rel, true);
 	edit_page(&edit, buffer);
 	edit_set(&edit, 0, &target->words[0], head.words[0]);
 	/* last, one store makes the own row valid and removes the list: see row_read() */

@@ -145,7 +145,7 @@ create_key(PageReader *reader, const KeyProbe *probe, bool wal)
 	KeySlot head = {.size = (uint16) probe->size, .state = SLOT_LIVE};
 
 	Assert(probe->size <= key_room(reader_layout(reader)));
-	edit_init(&edit, reader->index, wal);
+	edit_init(&edit, reader->rel, wal);
 	alloc_slot(reader, &edit, PAGE_KEY, &place);
 	head.generation = place.generation;
 	edit_write(&edit, place.page, place.target, &head, sizeof(head));
@@ -168,7 +168,7 @@ path_extend(PageReader *reader, KeyPath *path, NodeId key, bool wal)
 
 	path->next = *word;
 	if (path->next == NODE_NONE)
-		edit_field(reader->index, buffer, word, key, wal);
+		edit_field(reader->rel, buffer, word, key, wal);
 	page_unlock(buffer);
 	return path->next == NODE_NONE;
 }
@@ -215,7 +215,7 @@ key_replace(PageReader *reader, NodeId key, Size field, uint32 expected, uint32 
 	bool same = *word == expected;
 
 	if (same && value != expected)
-		edit_field(reader->index, buffer, word, value, wal);
+		edit_field(reader->rel, buffer, word, value, wal);
 	page_unlock(buffer);
 	return same;
 }
@@ -290,7 +290,7 @@ key_find_all(KeyColumns *columns, PageReader *reader, ScanKey keys, int nkeys, K
 	FoundKeys found = {reader, .size = 16};
 
 	found.refs = palloc(found.size * sizeof(KeyRef));
-	key_columns_each(columns, reader->index, keys, nkeys, add_if_found, &found);
+	key_columns_each(columns, reader->rel, keys, nkeys, add_if_found, &found);
 	qsort(found.refs, found.n, sizeof(KeyRef), compare_refs);
 	*refs = found.refs;
 	return found.n;

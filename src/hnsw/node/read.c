@@ -384,7 +384,7 @@ page_store_random(GraphStore *store)
 	PageStore *pages = (PageStore *) store;
 	PageReader *reader = &pages->reader;
 	const PageLayout *layout = reader_layout(reader);
-	BlockNumber nblocks = RelationGetNumberOfBlocks(reader->index);
+	BlockNumber nblocks = RelationGetNumberOfBlocks(reader->rel);
 	NodeId found = NODE_NONE;
 
 	for (int i = 0; i < RANDOM_TRIES && found == NODE_NONE; i++)

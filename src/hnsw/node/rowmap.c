@@ -89,7 +89,7 @@ add_page(PageReader *reader, Buffer meta_buffer, BlockNumber parent, uint32 word
 	Buffer parent_buffer = InvalidBuffer;
 	PageEdit edit;
 
-	edit_init(&edit, reader->index, wal);
+	edit_init(&edit, reader->rel, wal);
 	edit_fresh_page(&edit, buffer, map_kind(level));
 	if (parent == 0)
 		edit_set(&edit, edit_page(&edit, meta_buffer), &meta->map_roots[level], block);
@@ -155,7 +155,7 @@ rowmap_set(PageReader *reader, const ItemPointerData *tid, NodeId node, bool wal
 		page_unlock(meta_buffer);
 	}
 	buffer = reader_lock_page(reader, block, PAGE_MAP_LEAF, BUFFER_LOCK_EXCLUSIVE);
-	edit_field(reader->index, buffer, &map_words(BufferGetPage(buffer))[map_word(tid)], node, wal);
+	edit_field(reader->rel, buffer, &map_words(BufferGetPage(buffer))[map_word(tid)], node, wal);
 	page_unlock(buffer);
 }
 

@@ -27,7 +27,7 @@ node_corrupted(const PageReader *reader, NodeId node, const char *format, ...)
 	va_end(args);
 	ereport(ERROR, (errcode(ERRCODE_INDEX_CORRUPTED),
 					errmsg("index \"%s\" is corrupted at block %u, slot %u",
-						   RelationGetRelationName(reader->index),
+						   RelationGetRelationName(reader->rel),
 						   NODE_FORMAT_ARGS(reader_layout(reader), node)),
 					errdetail_internal("%s", detail), errhint("REINDEX the index.")));
 }
@@ -40,11 +40,11 @@ page_used(PageReader *reader, BlockNumber block, Page page)
 	uint32 end = layout->slot_start + tail->used * layout->slot_size;
 
 	Assert(tail->kind < PAGE_NODE_KINDS);
-	page_check_field(reader->index, block, "used", tail->used, 0, layout->slots_per_page);
-	page_check_field(reader->index, block, "nfree", tail->nfree, 0, tail->used);
+	page_check_field(reader->rel, block, "used", tail->used, 0, layout->slots_per_page);
+	page_check_field(reader->rel, block, "nfree", tail->nfree, 0, tail->used);
 	/* full-page images leave out the bytes after pd_lower */
 	if (tail->used > 0 && ((PageHeader) page)->pd_lower != end)
-		page_corrupted(reader->index, block,
+		page_corrupted(reader->rel, block,
 					   "Field \"pd_lower\" is %u, but the %u used slots end at byte %u.",
 					   ((PageHeader) page)->pd_lower, tail->used, end);
 	return tail->used;
@@ -60,11 +60,11 @@ chain_broken(PageReader *reader, BlockNumber block, const char *format, ...)
 	vsnprintf(detail, sizeof(detail), format, args);
 	va_end(args);
 	if (!RecoveryInProgress())
-		page_corrupted(reader->index, block, "%s", detail);
+		page_corrupted(reader->rel, block, "%s", detail);
 	ereport(ERROR, (errcode(ERRCODE_T_R_SERIALIZATION_FAILURE),
 					errmsg("canceling statement due to conflict with recovery"),
 					errdetail("Rows of index \"%s\" that the query was reading have been replaced.",
-							  RelationGetRelationName(reader->index))));
+							  RelationGetRelationName(reader->rel))));
 }
 
 void

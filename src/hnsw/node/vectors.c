@@ -31,7 +31,7 @@ vector_write(PageReader *reader, uint64 position, const void *data, bool wal)
 		uint32 size = Min(end - position, PAGE_STREAM_START + PAGE_STREAM_SIZE - offset);
 		PageEdit edit;
 
-		edit_init(&edit, reader->index, wal);
+		edit_init(&edit, reader->rel, wal);
 		edit_page(&edit, buffer);
 		edit_write(&edit, 0, (char *) page + offset, from, size);
 		if (((PageHeader) page)->pd_lower < offset + size)

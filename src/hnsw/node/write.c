@@ -26,7 +26,7 @@ page_store_set_entry(GraphStore *store, NodeId expected, NodeId node, int layer)
 	meta = page_meta(BufferGetPage(buffer));
 	set = meta->entry == expected;
 	if (set)
-		edit_field(pages->reader.index, buffer, &meta->entry, node, pages->wal);
+		edit_field(pages->reader.rel, buffer, &meta->entry, node, pages->wal);
 	page_unlock(buffer);
 	return set;
 }
@@ -99,7 +99,7 @@ page_store_create(GraphStore *store, const GraphElement *element, int layer, Nod
 	Assert((layer == 0) == (below == NODE_NONE));
 	Assert((layer == 0) == (element->base == NODE_NONE));
 	Assert((reader->state->shape.nkeys > 0) == (pages->key != NODE_NONE));
-	edit_init(&edit, reader->index, pages->wal);
+	edit_init(&edit, reader->rel, pages->wal);
 	alloc_slot(reader, &edit, needs_copy ? POOL_OF_COPIES : layer_kind(layer), &place);
 	if (place.vector != NO_VECTOR)
 		vector_write(reader, place.vector, element->stored->vector, pages->wal);
@@ -168,7 +168,7 @@ page_store_relink(GraphStore *store, NodeId node, int layer, const NodeId *expec
 
 	Assert(nwanted <= capacity && nexpected <= capacity && !pages->reader.lock &&
 		   !page_lock_is_held());
-	page_lock_pinned(pages->reader.index, buffer, BUFFER_LOCK_EXCLUSIVE);
+	page_lock_pinned(pages->reader.rel, buffer, BUFFER_LOCK_EXCLUSIVE);
 	if (slot_is_on(slot, layer))
 	{
 		NodeId *links = slot_links(layout, slot);
@@ -179,7 +179,7 @@ page_store_relink(GraphStore *store, NodeId node, int layer, const NodeId *expec
 		{
 			PageEdit edit;
 
-			edit_init(&edit, pages->reader.index, pages->wal);
+			edit_init(&edit, pages->reader.rel, pages->wal);
 			edit_page(&edit, buffer);
 			edit_links(&edit, links, wanted, nwanted, nexpected);
 			if (edit.pages[0].ndelta > 0)

@@ -262,7 +262,7 @@ filtered_plan(PlannerInfo *root, RelOptInfo *rel, struct CustomPath *path, List 
 }
 
 const CustomPathMethods filtered_path_methods = {
-	.CustomName = "HNSW Filtered Scan",
+	.CustomName = "Filtered Vector Scan",
 	.PlanCustomPath = filtered_plan,
 };
 

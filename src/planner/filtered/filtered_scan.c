@@ -39,12 +39,6 @@
 #include "utils/rel.h"
 #include "utils/ruleutils.h"
 
-/*
- * Size of the block that keep_memory() allocates and frees, in bytes. glibc then keeps up to twice
- * as much free memory. A bitmap of several thousand pages takes one to two MB.
- */
-#define KEPT_MEMORY ((Size) 4 * 1024 * 1024)
-
 /* Number of rows that are read from a btree before it is the next one's turn. */
 #define ROWS_PER_TURN 128
 
@@ -85,12 +79,12 @@ static void filtered_explain(CustomScanState *css, List *ancestors, ExplainState
 static bool collect_rows(RowFilter *filter, IndexScanDesc scan, double most);
 
 const CustomScanMethods filtered_scan_methods = {
-	.CustomName = "HNSW Filtered Scan",
+	.CustomName = "Filtered Vector Scan",
 	.CreateCustomScanState = filtered_create,
 };
 
 static const CustomExecMethods filtered_exec_methods = {
-	.CustomName = "HNSW Filtered Scan",
+	.CustomName = "Filtered Vector Scan",
 	.BeginCustomScan = filtered_begin,
 	.ExecCustomScan = filtered_exec,
 	.EndCustomScan = filtered_end,
@@ -262,22 +256,6 @@ read_btrees(FilteredScanState *node, double most)
 	return false;
 }
 
-/*
- * Makes the C library keep memory that is freed, once per session. By default glibc returns free
- * memory to the system early. Then each query's bitmap would be built in new pages, which the
- * system has to clear first; that took half of a scan's time. After a large block has been freed,
- * glibc keeps up to twice its size.
- */
-static void
-keep_memory(void)
-{
-	static bool done = false;
-
-	if (!done)
-		pfree(palloc(KEPT_MEMORY));
-	done = true;
-}
-
 /* Lets the child build its bitmap, and copies that to the set. */
 static void
 read_bitmap(FilteredScanState *node, PlanState *child)
@@ -318,7 +296,6 @@ collect_rows(RowFilter *filter, IndexScanDesc scan, double most)
 	MemoryContext old = MemoryContextSwitchTo(node->css.ss.ps.state->es_query_cxt);
 	bool is_complete = true;
 
-	keep_memory();
 	if (filter->origin == SET_FROM_BTREE)
 		is_complete = read_btrees(node, most);
 	else

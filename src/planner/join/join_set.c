@@ -323,7 +323,7 @@ root_rows(PageReader *table, const RowSet *rows, MemoryContext cxt)
 const RowSet *
 join_set_rows(JoinSet *set, PageReader *table)
 {
-	TableRows *found = rows_of(set, RelationGetRelid(table->index));
+	TableRows *found = rows_of(set, RelationGetRelid(table->rel));
 
 	Assert(set->is_complete);
 	if (!found->has_roots)

@@ -50,9 +50,12 @@ static bool
 is_shard_scan(const Plan *plan, List *rtable)
 {
 	const ForeignScan *scan = (const ForeignScan *) plan;
+	const RangeTblEntry *table;
 
-	return IsA(plan, ForeignScan) && scan->scan.scanrelid == 0 &&
-		   SHARD_IS_MARKED(rt_fetch(bms_next_member(scan->fs_relids, -1), rtable));
+	if (!IsA(plan, ForeignScan) || scan->scan.scanrelid != 0)
+		return false;
+	table = rt_fetch(bms_next_member(scan->fs_relids, -1), rtable);
+	return table->alias == NULL && strcmp(table->eref->aliasname, SHARD_TABLE_NAME) == 0;
 }
 
 static void

@@ -38,11 +38,10 @@
 #define SHARD_QUERY_ID 0x73686172
 
 /*
- * Marks a partition's table in its subquery. The mark is still there in the finished plan. It uses
- * the field for the name of a WITH query, which PostgreSQL neither sets nor reads for a table.
+ * The name of a partition's table in its subquery, which the finished plan still has. PostgreSQL
+ * names its own generated entries in this way. Unlike a user's alias, it is only in `eref`.
  */
-#define SHARD_MARK(rte) ((rte)->ctename = pstrdup("shard"))
-#define SHARD_IS_MARKED(rte) ((rte)->rtekind == RTE_RELATION && (rte)->ctename != NULL)
+#define SHARD_TABLE_NAME "*SHARD*"
 
 /* A partition that a query needs. */
 typedef struct ShardTable

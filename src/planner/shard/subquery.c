@@ -316,8 +316,7 @@ table_entry(Query *query, const Shards *shards, const ShardTable *table)
 	rte->relkind = table->relkind;
 	rte->rellockmode = AccessShareLock;
 	rte->inFromCl = true;
-	rte->eref = makeAlias("shard", copyObject(table->columns));
-	SHARD_MARK(rte);
+	rte->eref = makeAlias(SHARD_TABLE_NAME, copyObject(table->columns));
 	SET_CHECKED_USER(query, rte,
 					 CHECKED_USER(shards->query, rt_fetch(shards->table, shards->query->rtable)));
 	return rte;
