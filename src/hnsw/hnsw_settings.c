@@ -121,6 +121,6 @@ graph_width_in_use(Relation index)
 	ScanSettings settings = settings_of(index);
 	const IndexState *state = state_get(index);
 
-	/* each key has its own width, so this is that of the small ones */
+	/* each key has its own width; report the width of keys with few rows */
 	return graph_width(&settings, state->shape.nkeys > 0 ? 0 : state_estimate_rows(index, state));
 }

@@ -8,7 +8,7 @@
 
 #include "nodes/pathnodes.h"
 
-/* Returns true if a path is that of a join node. */
+/* Returns true for the path of a join node. */
 extern bool search_is_join_node(const Path *path);
 
 /* Returns the children whose order a path keeps, and whose rows it reads only as it needs them. */

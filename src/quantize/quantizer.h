@@ -161,7 +161,7 @@ extern void code_query_favor_long(CodeQuery *query, float radius);
 /* Returns the amount by which this lowers a code's estimate and its bound. */
 extern float code_favor(const CodeQuery *query, const void *code);
 
-/* How well estimates tell a code's vector from the query's. */
+/* Closeness of a code's vector to the query, relative to the error of estimates. */
 typedef enum CodeCloseness
 {
 	CODE_DISTINCT,

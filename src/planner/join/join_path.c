@@ -220,6 +220,15 @@ set_columns(Replan *replan, RelOptInfo *rel, const List *result)
 	return set_pathtarget_cost_width(replan->root, target);
 }
 
+static void
+set_parent(List *paths, RelOptInfo *parent)
+{
+	ListCell *cell;
+
+	foreach (cell, paths)
+		((Path *) lfirst(cell))->parent = parent;
+}
+
 /*
  * Returns a path for the addresses of a table's rows that pass the joins, without those of the
  * tables `skipped`. Returns NULL if the others cannot be joined without them.
@@ -229,6 +238,7 @@ set_path(PlannerInfo *root, RelOptInfo *table, Relids skipped)
 {
 	Replan replan = replan_begin(root);
 	PathTarget *result = create_empty_pathtarget();
+	RelOptInfo *copy;
 	Path *path = NULL;
 	ListCell *cell;
 
@@ -238,7 +248,11 @@ set_path(PlannerInfo *root, RelOptInfo *table, Relids skipped)
 	replan.root->tuple_fraction = 0;
 	replan.root->query_pathkeys = NIL;
 	(void) replan_table(&replan, table, set_columns(&replan, table, result->exprs), add_set_paths);
+	/* the planner joins only paths that belong to the table's own RelOptInfo */
+	copy = table->cheapest_total_path->parent;
+	set_parent(table->pathlist, table);
 	(void) replan_joins(&replan);
+	set_parent(table->pathlist, copy);
 	foreach (cell, replan.root->join_rel_list)
 		if (bms_equal(bms_difference(root->all_baserels, lfirst_node(RelOptInfo, cell)->relids),
 					  skipped))
