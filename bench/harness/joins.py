@@ -54,7 +54,7 @@ def measure_user(data, sides, exact, args, user):
             workers.values(), args.rounds, lambda worker: cpu_seconds(worker, count, args.seconds),
             f"{PERCENTS[user]} %, {form}, {plan} plan")]
         for label, seconds in zip(workers, times):
-            yield {"side": label, "query": f"{form}, {plan}", "passing": PERCENTS[user],
+            yield {"side": label, "query": f"{form}/{plan}", "passing": PERCENTS[user],
                    "recall": recalls.get(label), "cpu_us": 1e6 * seconds,
                    "times_better": max(seconds - SLACK, 0) / min(times[-2:])}
         for side in (exact, *sides):

@@ -39,6 +39,7 @@ STANDARD = {
                       "installed_kb<100",
     "filter-keys": f"search {DEBIAN} hnswc hnswc,keyed {FILTERED} --filter section=query",
     "selectivity": f"selectivity {IMAGENET} {ALL_INDEXES}",
+    "joins": f"joins {FASHION} {ALL_INDEXES} --queries 20 --rounds 3 --seconds 0.02",
     "rank": f"rank {DEBIAN} --boost installed_kb --group maintainer --queries 100 --rounds 3",
     "changes": f"changes {NOTES} hnswc pgvector hnswc,ivfflat {SHORT} --inserts 2100",
     "probes": f"search {SIFT} hnswc pgvector --all ivfflat,lists=200 {SHORT} --queries 300 "
