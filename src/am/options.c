@@ -33,9 +33,7 @@ static relopt_enum_elt_def rerank_options[] = {
 int
 options_default_bits(const CodeSpec *spec)
 {
-	int bits = code_metric(spec->metric)->default_bits;
-
-	return bits < 8 && spec->dims < CODE_FEW_DIMS ? 8 : bits;
+	return Max(code_metric(spec->metric)->default_bits, CODE_FINE_BITS_FOR(spec->dims));
 }
 
 void

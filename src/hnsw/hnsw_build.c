@@ -121,7 +121,7 @@ graph_begin_rows(BuildProcess *process)
 	IndexState *state = state_get(process->index);
 	CodeSpec spec = build_spec(&state->shape.spec);
 	Size row_size = offsetof(PartRow, code) + code_size(&spec);
-	Size sizes[] = {row_size, row_size, sizeof(Offer), sizeof(NodeId)};
+	Size sizes[] = {row_size, row_size, sizeof(Offer), sizeof(Chosen)};
 
 	build->state = state;
 	build->pages = page_store_open(process->index, state, false);

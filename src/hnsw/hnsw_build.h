@@ -19,7 +19,7 @@ typedef enum GraphStep
 	STEP_WRITE,   /* for each graph, the PartRows of its elements */
 	STEP_SPLIT,   /* for each part, the PartRows of its elements */
 	STEP_COMPARE, /* for each range of elements, their Offers */
-	STEP_SELECT,  /* for each layer and range of elements, the NodeIds to be inserted */
+	STEP_SELECT,  /* for each layer and range of elements, those that are Chosen */
 	STEP_INSERT,
 } GraphStep;
 
@@ -39,6 +39,14 @@ typedef struct Offer
 	NodeId node;
 	NodeId candidate;
 } Offer;
+
+/* An element that needs a search of the graph. */
+typedef struct Chosen
+{
+	NodeId node;
+	bool is_inserted;
+	bool is_short; /* it gets links by L2 */
+} Chosen;
 
 /* The state of one process of a build. */
 typedef struct GraphBuild

@@ -32,31 +32,6 @@ encode(const Quantizer *quantizer, Size size, const float *vector)
 	return code;
 }
 
-/*
- * Links an element with those that are nearest by L2. By inner products, short vectors would link
- * only to long ones, and no search would reach them. The same codes serve both distances.
- */
-static void
-link_by_l2(const PageStore *pages, const float *vector, NodeId node)
-{
-	IndexState *state = pages->reader.state;
-	PageStore *by_l2 = page_store_open(pages->reader.rel, state, true);
-	GraphStore *store = &by_l2->store;
-	CodeSpec spec = state->shape.spec;
-	GraphProbe *probe;
-
-	spec.metric = METRIC_L2;
-	Assert(code_size(&spec) == graph_state(state)->layout.code_size);
-	by_l2->key = pages->key;
-	store->metric = code_metric(METRIC_L2);
-	store->quantizer = code_quantizer_init(cacheline_alloc(code_quantizer_size(&spec)), &spec,
-										   graph_state(state)->params);
-	store->vector_quantizer = NULL;
-	probe = graph_probe_create(store, spec.dims);
-	graph_probe_vector(probe, vector);
-	graph_reconnect(graph_insert_create(store, state->shape.ef_construction), probe, node, 0);
-}
-
 void
 graph_insert_row(Relation heap, Relation index, IndexState *state, const IndexRow *row)
 {
@@ -86,7 +61,7 @@ graph_insert_row(Relation heap, Relation index, IndexState *state, const IndexRo
 	if (!row->is_unchanged || !graph_insert_duplicate(insert, &probe->query, &element))
 		graph_insert(insert, &probe->query, &element, layer);
 	if (insert->is_short && element.base != NODE_NONE)
-		link_by_l2(pages, row->vector, element.base);
+		l2_links_add(pages, row->vector, element.base);
 	locks_end_insert(index, lock);
 	statistics_note_insert(index, state, random);
 }

@@ -144,15 +144,20 @@ static int
 count_beyond(const VectorScan *so, const GraphSearch *search, uint64 target)
 {
 	int bits = so->state->shape.spec.bits;
+	int beyond;
 
 	if (so->type->sketch_dims > 0)
 		return 64 + search->ef;
 	if (so->state->vector_quantizer == NULL)
 		return 0;
+	beyond = code_widths[bits].runners_up;
 	/* with coarse codes, near rows may be beyond the pool even if few are returned */
 	if (bits < CODE_FINE_BITS)
-		return code_widths[bits].runners_up + search->ef / 8;
-	return (int) Min(target, search->npool) - search->npool + code_widths[bits].runners_up;
+		return beyond + search->ef / 8;
+	/* nodes without a vector may have displaced nearer ones */
+	for (int i = 0; i < search->npool && search->by_vectors; i++)
+		beyond += (search->pool[i].flags & CANDIDATE_ESTIMATED) != 0;
+	return beyond + (int) Min(target, search->npool) - search->npool;
 }
 
 /*
@@ -325,12 +330,11 @@ graph_start(VectorScan *so)
 	ScanQuery *query = &so->query;
 
 	reader_init(&graph->pages->reader, so->desc->indexRelation, so->state);
+	/* no vector of the common length is farther from the centroid than twice that */
 	if (query->given)
-		graph->by_code = code_query(graph_state(so->state)->quantizer, graph->code_memory,
-									query->vector, graph->scratch);
-	/* no vector of the common length is farther from the centroid */
-	if (query->given && graph->pages->store.metric->is_product)
-		code_query_favor_long(graph->by_code, 2 * so->state->reach.norm);
+		graph->by_code =
+			code_search_query(graph_state(so->state)->quantizer, graph->code_memory, query->vector,
+							  2 * so->state->reach.norm, graph->scratch);
 	if (so->state->vector_quantizer == NULL)
 		query->by_vector = graph->by_code;
 	if (graph->keys.columns != NULL)

@@ -78,8 +78,8 @@ ivf_index_create(const IndexShape *shape, const IvfParams *params)
 	ivf->leaves.vector_size = shape_vector_size(shape);
 	compute_layouts(&ivf->leaves);
 	/* a row belongs to the nearest centroid by L2, whatever the index's metric is */
-	ivf->inner.quantizer = fastscan_quantizer(
-		spec->dims, ivf->dims, spec->dims < CODE_FEW_DIMS ? 8 : CODE_FINE_BITS, METRIC_L2, NULL);
+	ivf->inner.quantizer =
+		fastscan_quantizer(spec->dims, ivf->dims, CODE_FINE_BITS_FOR(spec->dims), METRIC_L2, NULL);
 	ivf->inner.target_size = sizeof(ListRef);
 	compute_layouts(&ivf->inner);
 	ivf->first_block = HNSWC_META_BLOCK + 1 + pages_for(ivf_params_size(shape), PAGE_STREAM_SIZE);

@@ -138,14 +138,21 @@ query_start(const Quantizer *quantizer, void *memory)
 
 	*query = (CodeQuery){.quantizer = quantizer,
 						 .data = (char *) memory + CODE_QUERY_HEADER,
-						 .long_radius = INFINITY};
+						 .long_radius = INFINITY,
+						 .unit = 1};
 	return query;
 }
 
-void
-code_query_favor_long(CodeQuery *query, float radius)
+CodeQuery *
+code_search_query(const Quantizer *quantizer, void *memory, const float *vector, float long_radius,
+				  void *scratch)
 {
-	query->long_radius = radius;
+	CodeQuery *query = query_start(quantizer, memory);
+
+	if (quantizer->spec.metric == METRIC_IP)
+		query->long_radius = long_radius;
+	quantizer->family->query(query, vector, scratch);
+	return query;
 }
 
 CodeQuery *
@@ -185,8 +192,13 @@ CodeCloseness
 code_closeness(const CodeQuery *query, const void *code)
 {
 	const CodeFamily *family = query->quantizer->family;
+	CodeCloseness closeness = {0};
 
-	return family->closeness != NULL ? family->closeness(query, code) : CODE_DISTINCT;
+	if (family->closeness != NULL)
+		closeness = family->closeness(query, code);
+	if (query->quantizer->spec.bits >= CODE_FINE_BITS)
+		closeness.is_near_duplicate |= closeness.is_within_error;
+	return closeness;
 }
 
 float

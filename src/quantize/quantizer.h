@@ -51,6 +51,8 @@
  * bounds are widened then, and codes have more bits by default.
  */
 #define CODE_FEW_DIMS 64
+/* Bits per dimension whose estimates are as good as those of CODE_FINE_BITS in many dimensions. */
+#define CODE_FINE_BITS_FOR(dims) ((dims) < CODE_FEW_DIMS ? 8 : CODE_FINE_BITS)
 
 /* The types of vectors. Stored in the meta page of an index: only append to this list. */
 typedef enum ElementTypeId
@@ -153,31 +155,26 @@ extern CodeQuery *code_query_from_code(const Quantizer *quantizer, void *memory,
 									   void *scratch);
 
 /*
- * For inner products: makes the estimates of vectors that are farther than `radius` from the
- * centroid lower by most of their bounds. Their errors may exceed all differences between the other
- * vectors, so a search would drop them by chance.
+ * Like code_query(), for the search of a user. With inner products it differs in two ways:
+ * - Errors stay small if the query is much shorter or longer than the vectors.
+ * - Estimates of vectors that are farther than `long_radius` from the centroid are lower by most of
+ *   their bounds. Their errors may exceed all differences between the other vectors, so a search
+ *   would drop them by chance.
  */
-extern void code_query_favor_long(CodeQuery *query, float radius);
-/* Returns the amount by which this lowers a code's estimate and its bound. */
+extern CodeQuery *code_search_query(const Quantizer *quantizer, void *memory, const float *vector,
+									float long_radius, void *scratch);
+/* Returns the amount by which that lowers a code's estimate and its bound. */
 extern float code_favor(const CodeQuery *query, const void *code);
 
 /* Closeness of a code's vector to the query, relative to the error of estimates. */
-typedef enum CodeCloseness
+typedef struct CodeCloseness
 {
-	CODE_DISTINCT,
-	CODE_WITHIN_ERROR,   /* the estimated distance is within its own error */
-	CODE_NEAR_DUPLICATE, /* not even codes of CODE_FINE_BITS order such vectors, for any query */
+	bool is_within_error;   /* the order of estimates that are this small means nothing */
+	bool is_near_duplicate; /* for some queries, not even codes of CODE_FINE_BITS order the two */
 } CodeCloseness;
 
-/* Compares a code with the query. Codes that hold the vector itself are always distinct. */
+/* Compares a code with the query. Codes that hold the vector itself are never close. */
 extern CodeCloseness code_closeness(const CodeQuery *query, const void *code);
-
-/* Returns true if estimates do not put codes as near to the query as this in a meaningful order. */
-static inline bool
-code_within_error(const CodeQuery *query, const void *code)
-{
-	return code_closeness(query, code) != CODE_DISTINCT;
-}
 
 /*
  * Estimates the distances from the query to n codes. If `bound` is not NULL, the true distance is

@@ -43,7 +43,7 @@ typedef struct CodeFamily
 	void (*encode)(const Quantizer *quantizer, const float *vector, void *code, void *scratch);
 	void (*decode)(const Quantizer *quantizer, const void *code, float *vector, void *scratch);
 	/*
-	 * Fill in a query, whose fields are 0 except `quantizer` and `data`, from a vector or a code.
+	 * Fill in a query, whose fields have their defaults, from a vector or a code.
 	 */
 	void (*query)(CodeQuery *query, const float *vector, void *scratch);
 	void (*query_code)(CodeQuery *query, const void *code, void *scratch);
@@ -53,7 +53,7 @@ typedef struct CodeFamily
 	double (*exact_distance)(const CodeQuery *query, const void *code);
 	/* code_rounding(); NULL if codes do not hold the vector */
 	float (*rounding)(const CodeQuery *query, float estimate);
-	/* code_closeness(); NULL if it is always CODE_DISTINCT */
+	/* code_closeness(); NULL if codes are never close */
 	CodeCloseness (*closeness)(const CodeQuery *query, const void *code);
 } CodeFamily;
 
@@ -88,7 +88,8 @@ struct CodeQuery
 	double add;
 	float radius;
 	float error;       /* error factor of the code that the query was made from; 0 for a vector */
-	float long_radius; /* see code_query_favor_long() */
+	float long_radius; /* see code_search_query() */
+	double unit;       /* the vector is divided by this, and estimates are multiplied */
 	bool is_signs;     /* the query was made from a code of 1 bit */
 
 	float norm; /* for scalar.c: error factor, as `error` */

@@ -44,8 +44,12 @@
 
 /* Standard deviations that make a bound hold with a probability of 0.999. */
 #define BOUND_DEVIATIONS 3.1
-/* Standard deviations by which code_query_favor_long() lowers an estimate. */
+/* Standard deviations by which code_search_query() lowers an estimate. */
 #define FAVOR_DEVIATIONS 2.5
+/* A query is scaled if that makes its errors smaller by this factor. */
+#define MIN_SCALING_GAIN 1.5
+/* Maximum length of a scaled query, relative to the centroid. */
+#define MAX_SCALED_LENGTH 10
 /*
  * Maximum rounding error of float32 arithmetic, relative to the sum of the terms' absolute values.
  */
@@ -56,6 +60,8 @@
  */
 #define DUPLICATE_ERRORS 1.7
 #define FINE_ROUNDING 0.11
+/* With fewer dimensions, errors cancel each other less, so near-duplicates may be farther apart. */
+#define DUPLICATE_DIMS 128.0
 
 /* Returns the index of a dimension's level among the unpacked levels of a code. */
 static inline size_t
@@ -104,15 +110,16 @@ rabitq_round(const float *x, int bits, int ntrials, size_t n, uint8_t *u, float 
 
 /*
  * Computes the factors of a vector's code and its levels, one in each byte of u. `bits` may differ
- * from the quantizer's. x is scratch memory for the padded dimensions.
+ * from the quantizer's. The vector is multiplied by `times`. x is scratch memory for the padded
+ * dimensions.
  */
 static RabitqFactors
-quantize(const Quantizer *quantizer, const float *vector, int bits, float *x, uint8_t *u)
+quantize(const Quantizer *quantizer, const float *vector, double times, int bits, float *x,
+		 uint8_t *u)
 {
 	size_t dims = (size_t) quantizer->spec.dims;
 	size_t n = quantizer->padded;
 	RabitqFactors factors = {0};
-	double times = 1;
 	double sums[2];
 	float products[2];
 	double length;
@@ -157,7 +164,7 @@ rabitq_encode(const Quantizer *quantizer, const float *vector, void *code, void 
 	size_t n = quantizer->padded;
 	float *x = scratch;
 	uint8_t *u = (uint8_t *) (x + n);
-	RabitqFactors factors = quantize(quantizer, vector, quantizer->spec.bits, x, u);
+	RabitqFactors factors = quantize(quantizer, vector, 1, quantizer->spec.bits, x, u);
 
 	if (quantizer->spec.bits == 1)
 	{
@@ -237,13 +244,40 @@ query_levels(CodeQuery *query, const RabitqFactors *factors, double error, const
 	query->offset = -code_widths[quantizer->spec.bits].center * (float) sum * query->scale;
 }
 
+/*
+ * Errors grow with the query's distance from the centroid, but inner products have the same order
+ * for each positive multiple of the query. Returns the divisor with which errors are least.
+ */
+static double
+best_unit(const Quantizer *quantizer, const float *vector, float *x)
+{
+	size_t dims = (size_t) quantizer->spec.dims;
+	double square = quantizer->centroid_square;
+	double length = distance_length(vector, dims);
+	double sums[2];
+	double product;
+	double unit;
+	double scaled;
+
+	if (!(square > 0 && length > 0))
+		return 1;
+	distance->residual(x, vector, 1, quantizer->centroid, 1, dims, sums);
+	product = sums[1] + square;
+	unit = fmax(product / square, length / sqrt(square) / MAX_SCALED_LENGTH);
+	scaled = length * length - 2 * unit * product + unit * unit * square;
+	return MIN_SCALING_GAIN * MIN_SCALING_GAIN * scaled < sums[0] ? unit : 1;
+}
+
 static void
 rabitq_query(CodeQuery *query, const float *vector, void *scratch)
 {
 	float *x = scratch;
 	uint8_t *u = (uint8_t *) (x + query->quantizer->padded);
-	RabitqFactors factors = quantize(query->quantizer, vector, 8, x, u);
+	RabitqFactors factors;
 
+	if (query->long_radius < INFINITY)
+		query->unit = best_unit(query->quantizer, vector, x);
+	factors = quantize(query->quantizer, vector, 1 / query->unit, 8, x, u);
 	query_levels(query, &factors, factors.error, u, 8);
 }
 
@@ -329,18 +363,28 @@ product_error(const CodeQuery *query, const RabitqFactors *factors, double p)
 	return bound;
 }
 
+/* As in product_error(), only the part of the query at a right angle to the vector counts. */
 static inline double
-favor_of(const CodeQuery *query, const RabitqFactors *factors)
+favor_of(const CodeQuery *query, const RabitqFactors *factors, double p)
 {
+	double along;
+
 	if (!(factors->radius > query->long_radius))
 		return 0;
-	return FAVOR_DEVIATIONS * error_of(query->quantizer, factors) * query->radius;
+	along = p / factors->radius;
+	return FAVOR_DEVIATIONS * error_of(query->quantizer, factors) *
+		   sqrt(fmax((double) query->radius * query->radius - along * along, 0));
 }
 
 float
 code_favor(const CodeQuery *query, const void *code)
 {
-	return query->quantizer->family == &rabitq_family ? (float) favor_of(query, code) : 0;
+	double p;
+
+	if (query->quantizer->family != &rabitq_family || !(query->long_radius < INFINITY))
+		return 0;
+	p = residual_product(query, code, levels_product(query, code));
+	return code_clamp(query->unit * favor_of(query, code, p));
 }
 
 /*
@@ -357,15 +401,15 @@ distance_bound(const CodeQuery *query, const RabitqFactors *factors, double p, d
 		is_l2 ? radius * radius + other * other : fabs((double) factors->add) + fabs(query->add);
 	double error = fmin(product_error(query, factors, p), radius * other - p) * (is_l2 ? 2 : 1);
 
-	return code_compressed_bound(d, fmax(error - favor_of(query, factors), 0) +
-										BOUND_ROUNDING * (terms + fabs(p)));
+	return code_compressed_bound(d, query->unit * (fmax(error - favor_of(query, factors, p), 0) +
+												   BOUND_ROUNDING * (terms + fabs(p))));
 }
 
 static void
 rabitq_distances(const CodeQuery *query, const void *const *codes, int n, float *dist, float *bound)
 {
 	bool is_l2 = query->quantizer->spec.metric == METRIC_L2;
-	bool favors_long = query->long_radius < INFINITY;
+	bool is_search = query->long_radius < INFINITY;
 	double radius = query->radius;
 
 	/* a loop of its own, so that the CPU can overlap the calls */
@@ -383,8 +427,8 @@ rabitq_distances(const CodeQuery *query, const void *const *codes, int n, float 
 				  : (double) factors.add + query->add - p;
 		if (is_l2 && d < 0)
 			d = 0;
-		if (favors_long)
-			d -= code_favor(query, codes[i]);
+		if (is_search)
+			d = query->unit * (d - favor_of(query, &factors, p));
 		dist[i] = fabs(d) < CODE_LARGE ? (float) d : code_compressed(d);
 		if (bound != NULL)
 			bound[i] = distance_bound(query, &factors, p, d);
@@ -406,9 +450,11 @@ rabitq_closeness(const CodeQuery *query, const void *code)
 		(double) factors.radius * factors.radius + (double) query->radius * query->radius - 2 * p;
 	rounding = fmin(error_of(query->quantizer, &factors) * sqrt((double) query->quantizer->padded),
 					FINE_ROUNDING * factors.radius);
-	if (square <= DUPLICATE_ERRORS * DUPLICATE_ERRORS * rounding * rounding)
-		return CODE_NEAR_DUPLICATE;
-	return square <= 2 * product_error(query, &factors, p) ? CODE_WITHIN_ERROR : CODE_DISTINCT;
+	return (CodeCloseness){
+		.is_within_error = square <= 2 * product_error(query, &factors, p),
+		.is_near_duplicate = square <= DUPLICATE_ERRORS * DUPLICATE_ERRORS * rounding * rounding *
+										   fmax(DUPLICATE_DIMS / query->quantizer->spec.dims, 1),
+	};
 }
 
 const CodeFamily rabitq_family = {

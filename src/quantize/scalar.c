@@ -241,9 +241,7 @@ scalar_closeness(const CodeQuery *query, const void *code)
 	float bound;
 	float dist = scalar_distance(query, code, &bound);
 
-	return dist > bound                                    ? CODE_DISTINCT
-		   : query->quantizer->spec.bits >= CODE_FINE_BITS ? CODE_NEAR_DUPLICATE
-														   : CODE_WITHIN_ERROR;
+	return (CodeCloseness){.is_within_error = dist <= bound};
 }
 
 const CodeFamily scalar_family = {

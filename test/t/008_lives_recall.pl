@@ -61,14 +61,21 @@ my %vectors = (
 	'a few long' =>
 		'CASE WHEN id BETWEEN 1 AND 20 THEN times(other, 20) ELSE l2_normalize(v + c) END',
 	'a common direction' => 'l2_normalize(v + times(c, 7.5))');
+# Queries that are unlike the rows. The best rows for opposite ones are the shortest.
+my %queries = (
+	'short queries' => 'times(v + c, CASE WHEN id > 0 THEN 1000 ELSE 1 END)',
+	'opposite queries' =>
+		'times(v + c + c, CASE WHEN id > 0 THEN exp(hashint4(id) % 100 / 50.0) ELSE -1 END)');
 my $turn = 0;
 foreach my $metric (sort keys %operators)
 {
-	foreach my $kind (sort keys %vectors)
+	my %kinds = (%vectors, $metric eq 'ip' ? %queries : ());
+	foreach my $kind (sort keys %kinds)
 	{
 		my @lives = ('built', 'grown', 'first rows last', 'replaced');
 		@lives = $lives[ $turn++ % 5 % 4 ] if $metric ne 'ip' && scaled(1) == 1;
-		prepare("SELECT id, $vectors{$kind} FROM source, common", $operators{$metric});
+		@lives = 'built' if $queries{$kind} && scaled(1) == 1;
+		prepare("SELECT id, $kinds{$kind} FROM source, common", $operators{$metric});
 		foreach my $life (@lives)
 		{
 			cmp_ok(
@@ -81,11 +88,17 @@ foreach my $metric (sort keys %operators)
 }
 
 # With the default width, such an index is about as good as a new one.
-foreach my $case ([ 'unit', 'replaced' ], [ 'a common direction', 'grown' ])
+$vectors{'copies of some rows'} = 'l2_normalize(v + times(c, 6))';
+foreach my $case (
+	[ 'unit', 'replaced', 'cosine' ],
+	[ 'a common direction', 'grown', 'cosine' ],
+	[ 'copies of some rows', 'grown', 'ip' ])
 {
-	prepare("SELECT id, $vectors{$case->[0]} FROM source, common", '<=>');
+	my ($kind, $life, $metric) = @$case;
+	prepare("SELECT id, $vectors{$kind} FROM source, common", $operators{$metric});
 	my ($new, $old) =
-		map { recall_after($_, 'hnsw (v vector_cosine_ops)', '<=>', '') } 'built', $case->[1];
+		map { recall_after($_, "hnsw (v vector_${metric}_ops)", $operators{$metric}, '') } 'built',
+		$life;
 	cmp_ok($old, '>=', $new - 0.03, "default width, @$case");
 }
 

@@ -48,6 +48,14 @@ cmp_ok(
 		SELECT table_rows FROM hnsw_last_scan()"),
 	'<', 100, 'equal rows are not all read from the table') foreach '', 'REINDEX INDEX t_v';
 
+# An index that was created empty has no centroid. Far from the origin its codes are too coarse.
+sql(q{DROP TABLE t; CREATE UNLOGGED TABLE t (id int, v vector(16));
+	CREATE INDEX t_v ON t USING hnsw (v vector_l2_ops); SELECT setseed(0.5);
+	INSERT INTO t SELECT id, noise(1, 16) + array_fill(25, '{16}')::vector
+		FROM generate_series(1, 4000) id});
+cmp_ok(sql(q{SELECT recall FROM hnsw_recall('t_v', widths => '{40}')}),
+	'>=', 0.98, 'rows of few dimensions get copies, too');
+
 sql(q{CREATE TABLE wide AS SELECT id, noise(1, 1000)::vector(1000) AS v
 		FROM generate_series(1, 300) id;
 	CREATE INDEX ON wide USING hnsw (v vector_cosine_ops)});

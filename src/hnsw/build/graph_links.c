@@ -46,6 +46,7 @@ typedef struct Selection
 {
 	GraphStore *store;
 	GraphSelect *select;
+	GraphCrowd *crowd;
 	VisitedSet seen;
 	NodeId nodes[MAX_CANDIDATES];
 } Selection;
@@ -96,12 +97,25 @@ link_element(Selection *selection, NodeId node, Shuffle *candidates)
 			selection->seen.count > HUB_FACTOR * GRAPH_CAPACITY(selection->store->m, 0));
 }
 
+/* Returns true if an element is much shorter than the neighbors that have just been selected. */
+static bool
+is_short(Selection *selection, NodeId node)
+{
+	Candidate own = {.node = node};
+	int n = Min(selection->seen.count - 1, selection->store->m);
+
+	return selection->store->metric->is_product && n > 0 &&
+		   GRAPH_LONG_FACTOR * graph_usual_length(selection->crowd, 0, &own, 1, 0) <
+			   graph_usual_length(selection->crowd, 0, selection->select->candidates, n, 0);
+}
+
 void
 graph_select_links(GraphBuild *build, Shuffle *offers, Shuffle *chosen)
 {
 	const PageLayout *layout = &graph_state(build->state)->layout;
 	GraphStore *store = &build->pages->store;
-	Selection selection = {store, graph_select_create(store, MAX_CANDIDATES)};
+	Selection selection = {store, graph_select_create(store, MAX_CANDIDATES),
+						   graph_crowd_create(store)};
 	Shuffle *candidates = shuffle_create(sizeof(NodeId), build->memory / 4);
 	BlockNumber nblocks = RelationGetNumberOfBlocks(build->pages->reader.rel);
 	uint32 nranges = node_address(layout, nblocks, 0) / graph_range_size(layout) + 1;
@@ -123,9 +137,12 @@ graph_select_links(GraphBuild *build, Shuffle *offers, Shuffle *chosen)
 		while (shuffle_next_bucket(candidates, &node) > 0)
 		{
 			int layer = element_layer(build, node, ORDERED_LAYERS);
+			Chosen element = {node, link_element(&selection, node, candidates) || layer > 0};
 
-			if (link_element(&selection, node, candidates) || layer > 0)
-				*(NodeId *) shuffle_add(chosen, (ORDERED_LAYERS - layer) * nranges + range) = node;
+			element.is_short = is_short(&selection, node);
+			if (element.is_inserted || element.is_short)
+				*(Chosen *) shuffle_add(chosen, (ORDERED_LAYERS - layer) * nranges + range) =
+					element;
 		}
 		shuffle_reset(candidates);
 	}
@@ -158,17 +175,20 @@ graph_insert_chosen(GraphBuild *build, Shuffle *chosen)
 	GraphInsert *insert = graph_insert_create(store, shape->ef_construction);
 	GraphProbe *probe = graph_probe_create(store, shape->spec.dims);
 	void *code = cacheline_alloc(graph_state(build->state)->layout.code_size);
-	NodeId node;
+	Chosen next;
 
 	graph_select_use_matrices(insert->select);
 	while (shuffle_next_bucket(chosen, NULL) > 0)
-		while (shuffle_read(chosen, &node, 1) > 0)
+		while (shuffle_read(chosen, &next, 1) > 0)
 		{
-			GraphElement element = {.code = code, .base = node};
+			GraphElement element = {.code = code, .base = next.node};
 
-			probe_element(build, probe, node, code);
-			graph_insert(insert, &probe->query, &element,
-						 element_layer(build, node, shape->layers));
+			probe_element(build, probe, next.node, code);
+			if (next.is_inserted)
+				graph_insert(insert, &probe->query, &element,
+							 element_layer(build, next.node, shape->layers));
+			if (next.is_short)
+				l2_links_add(build->pages, probe->vector, next.node);
 		}
 }
 

@@ -159,7 +159,7 @@ is_confused(Partitioner *p, const CodeQuery *query, float *dist, int rank)
 	uint32 found[MOST_CONFUSED];
 
 	distance->least(dist, p->columns.prepared.width, rank, found);
-	return code_within_error(query, p->columns.codes[found[rank - 1]]);
+	return code_closeness(query, p->columns.codes[found[rank - 1]]).is_within_error;
 }
 
 /*
@@ -179,7 +179,7 @@ find_nearest(Partitioner *p, NodeId node, const CodeQuery *query, float *dist, i
 			dist[self] = FLT_MAX;
 		distance->least(dist, p->columns.prepared.width, k, found);
 		if (by_vectors || p->vector_query_memory == NULL ||
-			!code_within_error(query, p->columns.codes[found[Min(k, rank) - 1]]) ||
+			!code_closeness(query, p->columns.codes[found[Min(k, rank) - 1]]).is_within_error ||
 			(k < rank && !is_confused(p, query, dist, rank)) || !store->has_vector(store, 0, node))
 			return;
 		compare_vectors(p, node, dist);

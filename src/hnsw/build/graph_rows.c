@@ -62,7 +62,8 @@ build_spec(const CodeSpec *stored)
 {
 	CodeSpec spec = *stored;
 
-	spec.bits = Max(spec.bits, CODE_FINE_BITS);
+	if (spec.bits < CODE_FINE_BITS)
+		spec.bits = CODE_FINE_BITS_FOR(spec.dims);
 	return spec;
 }
 
@@ -245,8 +246,8 @@ is_in_group(GraphBuild *build, const RowBatch *batch, const int *order, int nrun
 	int ngroup = 0;
 
 	for (int i = Max(run - 2 * GRAPH_MIN_GROUP, 0); i < Min(run + 2 * GRAPH_MIN_GROUP, nruns); i++)
-		ngroup += i != run &&
-				  code_closeness(query, codes + order[i] * batch->row_size) == CODE_NEAR_DUPLICATE;
+		ngroup +=
+			i != run && code_closeness(query, codes + order[i] * batch->row_size).is_near_duplicate;
 	return ngroup >= GRAPH_MIN_GROUP ||
 		   (further < batch->n && batch->keys[further] == batch->keys[order[run]]);
 }

@@ -38,6 +38,12 @@
 #define TIGHT_WIDTH 0.5
 #define WIDTH_MARGIN 1.1
 /*
+ * If the query is a near-duplicate of the pool's nodes, codes order them unless their estimates
+ * differ by less than this fraction of the error bound. For vectors with a mean similarity of 0.99,
+ * 0.6 lost 0.04 of the recall, and 1 doubled the time of inserts.
+ */
+#define INSIDE_ERRORS 0.8
+/*
  * A search has reached the query's own region if the query is much nearer to the crowd than the
  * entry point is, which is a random node. So a detour is made only if the ratio of these two
  * distances exceeds MIN_REMOTENESS, and REMOTENESS_PER_WIDTH times the width. For a crowd in the
@@ -80,6 +86,22 @@ graph_code_length(GraphCrowd *crowd, const void *code)
 		return 0;
 	own = code_query_from_code(crowd->store->quantizer, crowd->other_memory, code, crowd->scratch);
 	return sqrtf(-code_distance(own, code, NULL));
+}
+
+float
+graph_usual_length(GraphCrowd *crowd, int layer, const Candidate *candidates, int n, float fallback)
+{
+	float found[3];
+
+	for (int i = 0; i < lengthof(found); i++)
+	{
+		const void *code;
+
+		crowd->store->codes(crowd->store, layer, &candidates[n * (i + 1) / 6].node, 1, NODE_CODE,
+							&code);
+		found[i] = code != NULL ? graph_code_length(crowd, code) : fallback;
+	}
+	return Max(Min(found[0], found[1]), Min(Max(found[0], found[1]), found[2]));
 }
 
 static void
@@ -139,6 +161,7 @@ graph_crowd_examine(GraphCrowd *crowd, const GraphSearch *search)
 	double first;
 	double middle;
 	double width;
+	float spread;
 	float error;
 	float favor; /* about the same for all nodes of a crowd */
 
@@ -162,13 +185,14 @@ graph_crowd_examine(GraphCrowd *crowd, const GraphSearch *search)
 	nearest = crowd_squared(crowd, pool[0].dist + favor, search->query.length);
 	first = crowd_squared(crowd, pool[n / (2 * SAMPLES)].dist + favor, search->query.length);
 	middle = crowd_squared(crowd, pool[n / 2].dist + favor, search->query.length);
-	if (!(middle > 0 && between < MAX_WIDTH * middle))
-		return effects;
-	width = between / middle;
+	width = middle > 0 ? between / middle : INFINITY;
 	(void) code_distance(search->query.by_code, codes[SAMPLES / 2], &error);
+	spread = pool[n - 1].dist - pool[n / (2 * SAMPLES)].dist - favor;
 	effects.unordered =
-		width < TIGHT_WIDTH && pool[n - 1].dist - pool[n / (2 * SAMPLES)].dist < error + favor;
-	if ((width < LOOSE_WIDTH || middle - first < MAX_SPREAD * middle) &&
+		(spread < error && width < TIGHT_WIDTH) ||
+		(spread < INSIDE_ERRORS * error &&
+		 code_closeness(search->query.by_code, codes[SAMPLES / 2]).is_near_duplicate);
+	if (width < MAX_WIDTH && (width < LOOSE_WIDTH || middle - first < MAX_SPREAD * middle) &&
 		nearest > Max(MIN_REMOTENESS, REMOTENESS_PER_WIDTH * width) * crowd_entry_distance(crowd))
 		effects.detour_width = (float) Max(TIGHT_WIDTH, WIDTH_MARGIN * width);
 	return effects;

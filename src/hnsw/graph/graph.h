@@ -48,11 +48,10 @@
 #define GRAPH_MAX_BREADTH 16
 /*
  * With inner products, a vector that is longer than its neighbors by this factor is among the best
- * for queries that come nowhere near these. See "Inner products" in the README.
+ * for queries that come nowhere near these. One that is shorter by it can hardly compete with them
+ * for links. See "Inner products" in the README.
  */
 #define GRAPH_LONG_FACTOR 1.3f
-/* A vector that is shorter than others by this factor can hardly compete with them for links. */
-#define GRAPH_SHORT_FACTOR 2
 /*
  * An element's vector is kept if it has this number of near-duplicates. Smaller groups fit into any
  * pool, and scans read them from the table.
@@ -305,10 +304,16 @@ typedef struct CrowdEffects
 	bool unordered; /* the errors of its estimates exceed their differences */
 } CrowdEffects;
 
-/* Allocates working memory for the next two functions, in the current memory context. */
+/* Allocates working memory for the next functions, in the current memory context. */
 extern GraphCrowd *graph_crowd_create(GraphStore *store);
 /* Returns the length of a code's vector if distances are inner products, else 0. */
 extern float graph_code_length(GraphCrowd *crowd, const void *code);
+/*
+ * Returns the median length of three nodes from the first half of n candidates; `fallback` if they
+ * are no longer on the layer. For inner products.
+ */
+extern float graph_usual_length(GraphCrowd *crowd, int layer, const Candidate *candidates, int n,
+								float fallback);
 /* Examines the pool of a search that has ended. There are no effects unless a crowd fills it. */
 extern CrowdEffects graph_crowd_examine(GraphCrowd *crowd, const GraphSearch *search);
 /*

@@ -210,23 +210,6 @@ insert_add_far(GraphInsert *insert, int layer)
 		graph_search_add(search, far, n);
 }
 
-/* Returns the median length of three nodes in the nearer half of the pool. For inner products. */
-static float
-insert_usual_length(GraphSearch *search)
-{
-	float found[3];
-
-	for (int i = 0; i < lengthof(found); i++)
-	{
-		const void *code;
-
-		search->store->codes(search->store, search->layer,
-							 &search->pool[search->npool * (i + 1) / 6].node, 1, NODE_CODE, &code);
-		found[i] = code != NULL ? graph_code_length(search->crowd, code) : search->query.length;
-	}
-	return Max(Min(found[0], found[1]), Min(Max(found[0], found[1]), found[2]));
-}
-
 /*
  * Searches a layer and selects the new node's neighbors there. Sets insert->lost. On layer 0,
  * *absorbed is set as in insert_find_links().
@@ -259,10 +242,11 @@ insert_search_layer(GraphInsert *insert, const GraphQuery *query, const GraphEle
 		insert_keep_live(search, element->base);
 		if (insert->store->metric->is_product && search->npool > 0)
 		{
-			float usual = insert_usual_length(search);
+			float usual = graph_usual_length(search->crowd, layer, search->pool, search->npool,
+											 query->length);
 
 			insert->lost |= query->length > GRAPH_LONG_FACTOR * usual;
-			insert->is_short = GRAPH_SHORT_FACTOR * query->length < usual;
+			insert->is_short = GRAPH_LONG_FACTOR * query->length < usual;
 		}
 		if (!is_narrow)
 			insert_add_far(insert, layer);
@@ -335,7 +319,7 @@ insert_is_near_duplicate(const GraphSearch *search, const GraphElement *element)
 		const void *code;
 
 		search->store->codes(search->store, 0, &search->pool[i].node, 1, NODE_CODE, &code);
-		if (code != NULL && code_closeness(query, code) == CODE_NEAR_DUPLICATE)
+		if (code != NULL && code_closeness(query, code).is_near_duplicate)
 			ngroup += code_distance(query, code, NULL) == own ? GRAPH_MIN_GROUP : 1;
 	}
 	return ngroup >= GRAPH_MIN_GROUP;

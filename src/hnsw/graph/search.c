@@ -324,9 +324,11 @@ search_needs_vectors(const GraphSearch *search)
 		return false;
 	middle = search->pool[(search->npool - 1) / 2].node;
 	store->codes(store, search->layer, &middle, 1, NODE_CODE, &code);
-	closeness = code != NULL ? code_closeness(search->query.by_code, code) : CODE_DISTINCT;
-	return closeness == CODE_NEAR_DUPLICATE ||
-		   (closeness == CODE_WITHIN_ERROR && store->has_vector(store, search->layer, middle));
+	if (code == NULL)
+		return false;
+	closeness = code_closeness(search->query.by_code, code);
+	return closeness.is_within_error &&
+		   (closeness.is_near_duplicate || store->has_vector(store, search->layer, middle));
 }
 
 /*

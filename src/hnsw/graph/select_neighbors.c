@@ -280,7 +280,7 @@ select_needs_vectors(const GraphSelect *select, const CodeQuery *base, int layer
 	if (select->by_vectors || select->store->vector_quantizer == NULL)
 		return false;
 	for (int i = Min(n, TOLD_RANK) - 1;
-		 i >= 0 && i < n && code_within_error(base, select->codes[i]); i++)
+		 i >= 0 && i < n && code_closeness(base, select->codes[i]).is_within_error; i++)
 		if (select->store->has_vector(select->store, layer, candidates[i].node))
 			return true;
 	return false;

@@ -6,6 +6,7 @@
  *   vectors.c           vector stream
  *   read.c              GraphStore on pages: reads nodes and estimates their distances
  *   write.c             GraphStore on pages: changes the graph
+ *   l2_links.c          links by L2 in a graph of inner products
  *   duplicates.c        lists of rows with equal vectors
  *   kill.c              marks rows that scans have found dead
  *   rowmap.c            row map: from a row of the table to its node
@@ -154,6 +155,7 @@ typedef struct PageStore
 	pg_prng_state random; /* for GraphStore.random */
 	float *decoded;       /* these two are for vectors that are made from codes; NULL until then */
 	void *scratch;
+	struct L2Links *l2_links; /* NULL until l2_links_add() needs it */
 } PageStore;
 
 /* Sets the members of a GraphStore that only read. For page_store_open(). */
@@ -190,6 +192,12 @@ extern void vectors_rerank(PageReader *reader, const CodeQuery *query, ElementRe
 
 /* Returns a new store for the graph of an opened index, allocated in the current context. */
 extern PageStore *page_store_open(Relation index, IndexState *state, bool wal);
+
+/* l2_links.c */
+
+/* Adds links between an element of the current graph and its nearest ones by L2. */
+extern void l2_links_add(PageStore *pages, const float *vector, NodeId node);
+
 /* duplicates.c */
 
 /*
