@@ -57,6 +57,7 @@ def add_measurement(commands, name, function, text, libraries=False, sides=("hns
     option("--queries", type=COUNT, default=1000, help="maximum number (default: %(default)s)")
     option("--questions", action="store_true",
            help=f"with {standard.MINILM}: the queries are questions, which are unlike the rows")
+    option("--distance", action="store_true", help="searches return the distance, too")
     option("-k", type=COUNT, default=10, help="LIMIT of the searches (default: %(default)s)")
     return parser
 
@@ -81,7 +82,7 @@ def create_parser():
                               sides=("hnswc,label=hnswc hnsw", "hnswc,ivfflat",
                                      "pgvector,label=pgvector hnsw"))
     add_timing(summary, 7, .1, None)
-    summary.set_defaults(queries=300)
+    summary.set_defaults(set=standard.MINILM, queries=500, distance=True)
 
     option = add_timing(add_measurement(commands, "search", "search.measure",
                                         "QPS against recall, also with filters", libraries=True))
@@ -136,9 +137,11 @@ def create_parser():
     add_timing(filtered, 3, None, (.95, .99))
     filtered.set_defaults(k=100, queries=50)
 
-    add_timing(add_measurement(commands, "joins", "joins.measure",
-                               "CPU time of searches that are filtered by other tables",
-                               sides=("hnswc", "pgvector")), 5, .05, None)
+    joined = add_measurement(commands, "joins", "joins.measure",
+                             "CPU time of searches that are filtered by other tables",
+                             sides=("hnswc", "pgvector"))
+    add_timing(joined, 3, .05, None)
+    joined.set_defaults(queries=10)
 
     texts = add_measurement(commands, "max-sim", "max_sim.measure",
                             "documents with many vectors; the set is gcide, or a file of texts",

@@ -1,15 +1,27 @@
 """Measures searches that are filtered by other tables, for users who see few or many rows."""
+import argparse
 import contextlib
 import itertools
+from dataclasses import replace
 
 import numpy as np
 
 from . import sql, vectors
-from .rounds import alternate
+from .rounds import alternate, ratio
 
 PERCENTS = (0, .1, 1, 10, 80)  # of the rows that the users with the numbers from 0 see
 FORCED = {"hnswc.filtered_scan": "off", "enable_sort": "off", "enable_material": "off"}
 SLACK = .002  # seconds that a search may take in addition, in the column `times_better`
+PLANS = {plan: {"plan_cache_mode": f"force_{plan}_plan"} for plan in ("custom", "generic")}
+
+
+def open_set(args):
+    """Takes the queries that are nearest to the first one, so that some rows are far from all."""
+    data = vectors.open_set(argparse.Namespace(**vars(args) | {"queries": 20 * args.queries}))
+    queries = data.queries.vectors
+    near = np.argsort(vectors.distances(queries[:1], queries, data.metric)[0])[:args.queries]
+    return replace(data, real_queries=vectors.numbered(queries[near], 0, {
+        name: column[near] for name, column in data.real_queries.columns.items() if name != "part"}))
 
 
 def cpu_seconds(worker, count, seconds):
@@ -37,12 +49,12 @@ def prepare(data, sides, stack):
 
 def measure_user(data, sides, exact, args, user):
     """Yields the rows of the table for one user."""
-    count = exact.db.value("SELECT count(*) FROM queries")
+    count = len(data.queries.ids)
     found = exact.client(*sql.joined(data, "join", user)).answers("default", count)[0]
     correct = [np.array(ids, int) for ids in found]
-    for form, plan in itertools.product(sql.JOINS, ("custom", "generic")):
+    for form, plan in itertools.product(sql.JOINS, PLANS):
         statement = sql.joined(data, form, user)
-        settings = {"plan_cache_mode": f"force_{plan}_plan", "app.person": user,
+        settings = {**PLANS[plan], "app.person": user,
                     **({"role": "pg_read_all_data"} if form == "policy" else {})}
         workers = {side.label: side.client(*statement, settings | side.filter_settings(True))
                    for side in sides}
@@ -61,20 +73,29 @@ def measure_user(data, sides, exact, args, user):
             side.stop_workers()
 
 
+def measure_unfiltered(data, sides, exact, args):
+    """Yields the rows of the table for the queries that drop no row."""
+    count = len(data.queries.ids)
+    correct = exact.client(*sql.search(data)).answers("default", count)[0]
+    for form, plan in itertools.product(sql.UNFILTERED, PLANS):
+        workers = [side.client(*sql.joined(data, form, 0), PLANS[plan]) for side in sides]
+        found = [worker.answers("default", count)[0] for worker in workers]
+        times = alternate(workers, 10 * args.rounds, lambda w: cpu_seconds(w, 10 * count, 1), form)
+        for side, answers, seconds in zip(sides, found, times):
+            yield {"side": side.label, "query": f"{form}/{plan}",
+                   "recall": vectors.recall(map(np.array, correct), answers, data.k),
+                   "cpu_us": 1e6 * np.median(seconds), **ratio(seconds, times[0])}
+
+
 def measure(data, sides, args):
     rows = []
     with contextlib.ExitStack() as stack:
         sides, exact = prepare(data, sides, stack)
-        count = exact.db.value("SELECT count(*) FROM queries")
-        correct, *found = (side.client(*sql.search(data)).answers("default", count)[0]
-                           for side in (exact, *sides))
-        unfiltered = [{"side": side.label,
-                       "recall": vectors.recall(map(np.array, correct), answers, data.k)}
-                      for side, answers in zip(sides, found)]
         for place in ("anywhere", "far"):
             for side in (exact, *sides):
                 side.db.grant_documents(PERCENTS, place == "far")
             for user in range(place == "far", len(PERCENTS)):
                 rows += [{"situation": place, **row}
                          for row in measure_user(data, sides, exact, args, user)]
+        unfiltered = list(measure_unfiltered(data, sides, exact, args))
     return {"unfiltered": unfiltered, "joins": rows}

@@ -27,6 +27,11 @@ def start_without_statistics(side):
     side.db.delete_statistics()
 
 
+def start_with_permissions(side):
+    side.restart()
+    side.db.create_permissions()
+
+
 @dataclass
 class Situation:
     """The defaults are the best situation. ../README.md describes the others."""
@@ -51,6 +56,7 @@ SITUATIONS = {
     "generic": Situation(sql.search_with_parameters,
                          settings={"plan_cache_mode": "force_generic_plan"}),
     "unanalyzed": Situation(start=start_without_statistics),
+    "join": Situation(sql.search_by_permissions, start=start_with_permissions),
     "floor": Situation(sql.primary_key_lookup),
 }
 

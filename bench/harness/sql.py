@@ -4,11 +4,13 @@ The vectors are in the table `items`, and the queries in `queries`. Both have th
 and the integer columns of the data set.
 """
 import struct
+from dataclasses import replace
 
 import numpy as np
 import psycopg
 
 from .common import say
+from .vectors import PARTS
 
 OPERATORS = {"l2": "<->", "cosine": "<=>", "ip": "<#>"}
 ELEMENTS = {"vector": ">f4", "halfvec": ">f2", "int8vec": "i1"}  # in the binary format
@@ -24,6 +26,7 @@ JOINS = {  # all select the same rows for the person $2
                  "OR EXISTS (SELECT FROM grants WHERE document = d.id AND person = $2)",
     "policy": DOCUMENT,
 }
+UNFILTERED = {"no-join": "", "keeps-all": DOCUMENT}
 
 
 def binary_vectors(vectors, vector_type):
@@ -62,15 +65,21 @@ def index_definition(data, method, options, keys, included):
 
 # Each function below returns the query for the parameters and the statement, for client.c.
 
+def nearest(data, rest):
+    """Returns the statement for the nearest rows. `rest` has its joins and conditions."""
+    distance = f"v {OPERATORS[data.metric]} $1::{data.type}"
+    column, key = (f", {distance} AS distance", "distance") if data.with_distance else ("", distance)
+    return f"SELECT c.id{column} FROM items c {rest} ORDER BY {key} LIMIT {data.k}"
+
+
 def search(data, condition=None):
     """The nearest rows that pass a Filter."""
     parameters, where = "v", ""
     if condition:
         value = "$2" if condition.value is None else condition.value
         parameters += f", {condition.column}" if condition.value is None else ""
-        where = f"WHERE {condition.column} {condition.operator} {value} "
-    return (f"SELECT {parameters} FROM queries ORDER BY id",
-            f"SELECT id FROM items {where}ORDER BY v {OPERATORS[data.metric]} $1 LIMIT {data.k}")
+        where = f"WHERE {condition.column} {condition.operator} {value}"
+    return f"SELECT {parameters} FROM queries ORDER BY id", nearest(data, where)
 
 
 def search_with_parameters(data, condition):
@@ -83,17 +92,19 @@ def search_with_parameters(data, condition):
 
 def search_with_distance(data, condition):
     """The same as ORMs write it, with the distance as a column."""
-    parameters, statement = search(data, condition)
-    distance = f"v {OPERATORS[data.metric]} $1"
-    return parameters, statement.replace(distance, "distance").replace(
-        "SELECT id", f"SELECT id, {distance}::{data.type} AS distance")
+    return search(replace(data, with_distance=True), condition)
+
+
+def search_by_permissions(data, condition):
+    """The same rows, selected by a join. The Filter is a fraction, of whole percents."""
+    return (f"SELECT v, {condition.value if condition else PARTS} FROM queries ORDER BY id",
+            nearest(data, "JOIN permissions USING (part) WHERE person = $2"))
 
 
 def joined(data, form, person):
-    """The nearest rows that a person may see, by one of JOINS, with their distances."""
+    """The nearest rows that a person may see, by one of JOINS or UNFILTERED, with their distances."""
     return (f"SELECT v, {person} FROM queries ORDER BY id",
-            f"SELECT c.id, v {OPERATORS[data.metric]} $1 AS distance FROM items c {JOINS[form]} "
-            f"ORDER BY distance LIMIT {data.k}")
+            nearest(replace(data, with_distance=True), (JOINS | UNFILTERED)[form]))
 
 
 def primary_key_lookup(data, _condition):
@@ -218,11 +229,9 @@ class Database:
 
     def create_documents(self):
         """Makes the rows chunks of documents, ten for each. A document's `place`, from 0 to 1, is
-        the lower the farther it is from the first query. Keeps the 5 % of queries near that."""
+        the lower the farther it is from the first query."""
         distance = f"v {OPERATORS[self.data.metric]} (SELECT v FROM queries WHERE id = 0)"
         self.execute(
-            f"DELETE FROM queries WHERE id NOT IN (SELECT id FROM queries ORDER BY {distance} "
-            f"LIMIT {max(len(self.data.queries.ids) // 20, 1)})",
             "CREATE TABLE places AS SELECT id, dense_rank() OVER (ORDER BY hashint8(n), n)::int "
             f"AS document, n * 10.0 / {self.data.rows} AS place FROM (SELECT id, (row_number() "
             f"OVER (ORDER BY {distance} DESC, id) - 1) / 10 AS n FROM items) s",
@@ -254,6 +263,13 @@ class Database:
             "CREATE POLICY member ON documents USING (team IN (SELECT team FROM memberships "
             "WHERE person = current_setting('app.person')::int))",
             "VACUUM ANALYZE", "CHECKPOINT")
+
+    def create_permissions(self):
+        """Lets person n see the rows whose `part` is less than n, for each whole percent."""
+        self.execute(f"CREATE TABLE permissions AS SELECT person, generate_series(0, person - 1) "
+                     f"AS part FROM generate_series(0, {PARTS}, {PARTS // 100}) person",
+                     "ALTER TABLE permissions ADD PRIMARY KEY (person, part)",
+                     "VACUUM ANALYZE permissions")
 
     def delete_statistics(self):
         self.execute("DELETE FROM pg_statistic WHERE starelid = 'items'::regclass")

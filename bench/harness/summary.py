@@ -8,10 +8,8 @@ RECALL = .99
 SEARCHES = {  # heading: situation and filter
     f"search at recall {RECALL}": ("best", "none"),
     "… if 10 % pass a filter": ("best", "0.1"),
-    "… if 1 % pass a filter": ("best", "0.01"),
-    "… on a standby": ("standby", "none"),
+    "… if 1 % pass a join": ("join", "0.01"),
     "… as ORMs send it": ("text", "none"),
-    "… with LIMIT 100": ("limit-100", "none"),
 }
 
 
@@ -38,9 +36,9 @@ def measure(data, sides, args):
     (defaults,) = searches([("128MB", "none")], None)
     changes = run(writes.measure_changes, inserts=1000, delete=0)["changes"]
     return {"points": points, "summary": [
-        *table,
         *figures("search with default settings, CPU µs", defaults, lambda row: row["cpu_us"]),
         *figures("… its recall, %", defaults, lambda row: 100 * row["recall"]),
+        *table,
         *figures("insert, µs", changes, lambda row: 1e6 / row["inserts"]),
         *figures("index build, seconds", builds, lambda row: row["build_s"]),
         *figures("index size, MB", builds, lambda row: row["index_mb"])]}

@@ -78,6 +78,7 @@ class DataSet:
     rows: int
     synthetic: bool  # whether the rows are drawn from a model of the real ones
     questions: bool  # whether the queries are the set's questions
+    with_distance: bool = False  # whether searches return the distance, too
 
     @property
     def name(self):
@@ -227,7 +228,7 @@ def open_set(args):
     return DataSet(name, base, base_columns, queries,
                    args.metric or metric, args.type, args.k,
                    args.synthetic or args.rows or len(base), bool(args.synthetic),
-                   args.questions)
+                   args.questions, args.distance)
 
 
 def comparable(vectors, metric):
