@@ -24,6 +24,7 @@
 #include "planner/join/join.h"
 #include "planner/path.h"
 #include "planner/searches.h"
+#include "query/expression.h"
 #include "scan/strategy.h"
 #include "utils/selfuncs.h"
 
@@ -33,7 +34,12 @@
 #define FIRST_ROWS_FRACTION 0.1
 /* Maximum number of rows that a partition without an index sorts below a preferred join node. */
 #define MAX_SORTED_ROWS 200
-/* Cost of a key's own graph, relative to the path that it has to beat. */
+/*
+ * A threshold on the distance usually ends a search long before the LIMIT. So that may be larger by
+ * this factor, with which a search that does reach it takes about twice as long as a sort.
+ */
+#define THRESHOLD_FACTOR 5
+/* Cost of a key's own graph or of a score node, relative to the path that it has to beat. */
 #define PREFERRED_FACTOR 0.95
 
 /* Returns true if a path compares a key column with a value that is not known yet. */
@@ -160,12 +166,13 @@ can_replace_exact(PlannerInfo *root, const Path *scan, bool in_join_node)
 	OpExpr *distance;
 	const IndexOptInfo *index = filtered_path_index(scan, &distance);
 
+	if (in_join_node)
+		return true;
 	if (exact == NULL ||
-		(!in_join_node && IsA(scan, IndexPath) &&
-		 path_use_may_end_early((const IndexPath *) scan)) ||
+		(IsA(scan, IndexPath) && path_use_may_end_early((const IndexPath *) scan)) ||
 		contain_volatile_functions((Node *) index->rel->baserestrictinfo))
 		return false;
-	if (exact->pathtype == T_SeqScan || in_join_node)
+	if (exact->pathtype == T_SeqScan)
 		return true;
 	if (IsA(exact, IndexPath) ? is_unique_lookup((const IndexPath *) exact)
 							  : !IsA(exact, BitmapHeapPath))
@@ -191,6 +198,16 @@ is_adaptive(PlannerInfo *root, const Path *path, bool in_join_node)
 	return in_join_node || join_keeps_rows(path);
 }
 
+/* Returns true if a search is chosen whatever the estimates are. */
+static bool
+is_preferred(PlannerInfo *root, const Path *search)
+{
+	double factor = expr_has_distance((Node *) root->parse->jointree) ? THRESHOLD_FACTOR : 1;
+
+	return path_use_takes_few(root, factor * search_table_rows(search)) &&
+		   is_adaptive(root, search, false);
+}
+
 /* Returns a relation that only this file uses. It has the noted search and the exact path. */
 static RelOptInfo *
 noted_paths(PlannerInfo *root)
@@ -209,7 +226,7 @@ prefer_note_search(PlannerInfo *root, RelOptInfo *rel)
 	/* without a filter and with a known LIMIT, nothing is uncertain */
 	if (exact == NULL ||
 		(IS_SIMPLE_REL(rel) && rel->baserestrictinfo == NIL && root->tuple_fraction >= 1) ||
-		!path_use_takes_few(root, search_table_rows(path)) || !is_adaptive(root, path, false))
+		!is_preferred(root, path))
 		return;
 	path->startup_cost = Min(path->startup_cost, exact->total_cost * FIRST_ROWS_FRACTION);
 	path->total_cost = Min(path->total_cost, exact->total_cost * MAX_TOTAL_FACTOR);
@@ -219,6 +236,15 @@ prefer_note_search(PlannerInfo *root, RelOptInfo *rel)
 	costs = makeNode(Path);
 	costs->total_cost = exact->total_cost;
 	noted_paths(root)->pathlist = list_make2(path, costs);
+}
+
+void
+prefer_score(PlannerInfo *root, Path *score, const Path *input, const Path *exact)
+{
+	if (!is_adaptive(root, input, false))
+		return;
+	score->startup_cost = Min(score->startup_cost, PREFERRED_FACTOR * exact->startup_cost);
+	score->total_cost = score->startup_cost;
 }
 
 /* Returns a search in the order of all sort keys, with the columns of `output`; or NULL. */

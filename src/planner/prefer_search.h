@@ -22,6 +22,9 @@ extern void prefer_keys(PlannerInfo *root, RelOptInfo *rel);
  */
 extern void prefer_note_search(PlannerInfo *root, RelOptInfo *rel);
 
+/* Makes a score node cheaper than its exact plan if its input is such a search. */
+extern void prefer_score(PlannerInfo *root, Path *score, const Path *input, const Path *exact);
+
 /*
  * Makes such a search the only path of the last step that sorts a query level's rows, whatever
  * number of rows the planner expects. `input` is the step before.

@@ -129,7 +129,10 @@ pass_node(NodeLookup *lookup, PlanState *node)
 	if (lookup->child == NULL)
 		return;
 	if (found->join == NULL && is_custom_node(node, JOIN_NODE_NAME))
+	{
 		found->join = (struct JoinFilter *) node;
+		found->feeds_join = found->is_direct;
+	}
 	found->is_direct &= is_join || IsA(node, SubqueryScanState) || IsA(node, LockRowsState) ||
 						IsA(node, ResultState);
 	found->may_drop |= is_join || node->qual != NULL;

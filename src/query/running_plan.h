@@ -49,6 +49,7 @@ typedef struct ScanNodes
 	ScoreReader *score;      /* the score node that ends the scan, or NULL */
 	struct JoinFilter *join; /* the join node that sorts the scan's rows, or NULL */
 	bool is_direct;  /* each row is dropped or reaches `limit` before the next one is read */
+	bool feeds_join; /* the same for `join` */
 	bool may_drop;   /* nodes between the scan and `limit`, such as joins, may drop rows */
 	double fraction; /* expected fraction of the LIMIT's rows that come from this scan */
 	double rows;     /* without a LIMIT: the number of rows that are read at least, or ALL_ROWS */

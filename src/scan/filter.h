@@ -51,8 +51,11 @@ typedef struct JoinFilter
 	const RowSet *(*take_turn)(struct JoinFilter *filter, PageReader *table, double next_step);
 	double selectivity; /* expected fraction of the table's rows that pass, by the planner */
 	bool has_passed;    /* a row has passed the joins; the next scan that is called clears this */
+	bool allows_trials; /* the node discards the rows for which `is_trial` is set */
+	bool is_trial;      /* the scan's last row is only being tested, and may come again */
+	bool has_cutoff;    /* a filter on the distance may end the scans at any time */
 	/* The scans add to these two. */
-	double nrows;   /* rows that were found, before any filter */
+	double nrows;   /* rows that have been tested by the filter or the joins */
 	double work;    /* cost of the searches, and of the buffers that the joins have read */
 	double buffers; /* cost_of_buffers() when a scan last returned */
 } JoinFilter;

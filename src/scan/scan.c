@@ -240,7 +240,7 @@ rerank_next(VectorScan *so)
 
 /*
  * Re-ranks candidates until the nearest result is certain, and returns it. Returns NULL if the
- * source has to search for more first.
+ * source has to search for more first, or if it has set so->join.trial.
  */
 static ScanResult *
 find_result(VectorScan *so)
@@ -254,14 +254,17 @@ find_result(VectorScan *so)
 		{
 			if (!rerank_next(so))
 				return NULL;
-			continue;
 		}
-		if (nearest->dist > so->source->horizon ||
-			so->results.ntaken + nearest->nrejected >= so->source->target)
+		else if (nearest->dist > so->source->horizon ||
+				 so->results.ntaken + nearest->nrejected >= so->source->target)
 			return NULL;
-		if (!nearest->is_bound)
+		else if (!nearest->is_bound)
 			return nearest;
-		rows_rerank_bounds(so);
+		else
+			rows_rerank_bounds(so);
+		if (scan_trials_pay(so) && (so->join.trial = rows_next_trial(so)) != NULL)
+			return NULL;
+		rows_end_batch(so);
 	}
 	return NULL;
 }
@@ -343,7 +346,7 @@ finish_by_table(VectorScan *so, const ScanResult *nearest)
 	return true;
 }
 
-/* Returns the next row, whose distance is results.last_dist, or NULL if the search has ended. */
+/* Returns the next row, whose distance is results.last_dist, or NULL at the end or for a trial. */
 static const ItemPointerData *
 next_row(VectorScan *so)
 {
@@ -358,7 +361,7 @@ next_row(VectorScan *so)
 		CHECK_FOR_INTERRUPTS();
 		if (nearest == NULL)
 		{
-			if (!scan_search(so))
+			if (so->join.trial != NULL || !scan_search(so))
 				return NULL;
 		}
 		else if (finish_by_table(so, nearest))
@@ -424,6 +427,8 @@ collect_rows(VectorScan *so, double wanted, double page)
 		/* a query for an earlier page would have returned the farther row already */
 		bool late = n >= page && dist < farthest;
 
+		if (so->join.trial != NULL)
+			return;
 		if (tid == NULL)
 			finish_rows(so);
 		order->ended = tid == NULL || (so->nodes.score != NULL && --so->nodes.score->budget < 0);
@@ -459,7 +464,7 @@ fill_output(VectorScan *so)
 	}
 	else if (so->settings.iterative_scan == ITERATIVE_SCAN_RELAXED || !so->query.given)
 		collect_rows(so, 1, 1);
-	else if (so->nodes.join != NULL)
+	else if (so->nodes.join != NULL && so->nodes.score == NULL)
 		collect_rows(so, is_first ? Min(so->order.first, EXPECTED_LIMIT) : 1, ALL_ROWS);
 	else if (is_first || so->nodes.score != NULL)
 		collect_rows(so, so->order.first, so->order.limit);
@@ -468,7 +473,8 @@ fill_output(VectorScan *so)
 		collect_rows(so, Max(running_fetched_rows(), (double) so->order.nreturned), ALL_ROWS);
 	else
 		collect_rows(so, 1, 1);
-	rows_close_toast(so);
+	if (so->join.trial == NULL)
+		rows_close_toast(so);
 	output_sort(&so->output);
 }
 
@@ -505,8 +511,33 @@ note_joined_row(VectorScan *so)
 	join->work += cost_of_buffers() - join->buffers;
 	join->has_passed = false;
 	so->results.ndropped += !has_passed;
+	if (so->join.trial != NULL)
+	{
+		if (!has_passed)
+			rows_drop_trial(so);
+		so->join.nunread += !has_passed;
+		if ((so->join.trial = rows_next_trial(so)) != NULL)
+			return;
+		/* a set may restart the search, so no row may be waiting */
+		rows_end_batch(so);
+	}
 	if (!has_passed)
 		scan_ask_join(so, 0);
+}
+
+/* Makes a row the scan's present one. */
+static bool
+return_row(VectorScan *so, const ItemPointerData *tid)
+{
+	so->desc->xs_heaptid = *tid;
+	internals_pin_row(so, tid);
+	if (so->nodes.join != NULL)
+	{
+		so->nodes.join->buffers = cost_of_buffers();
+		so->nodes.join->is_trial = so->join.trial != NULL;
+	}
+	Assert(!page_lock_is_held()); /* invariant 4 */
+	return true;
 }
 
 bool
@@ -523,6 +554,8 @@ scan_next_row(VectorScan *so)
 	{
 		while (!output_next(&so->output, &row))
 		{
+			if (so->join.trial != NULL)
+				return return_row(so, so->join.trial);
 			if (order->ended)
 				return false;
 			fill_output(so);
@@ -536,10 +569,5 @@ scan_next_row(VectorScan *so)
 	Assert(row.dist >= order->floor && ItemPointerIsValid(&row.tid));
 	order->last_dist = row.dist;
 	order->nreturned++;
-	so->desc->xs_heaptid = row.tid;
-	internals_pin_row(so, &row.tid);
-	if (so->nodes.join != NULL)
-		so->nodes.join->buffers = cost_of_buffers();
-	Assert(!page_lock_is_held()); /* invariant 4 */
-	return true;
+	return return_row(so, &row.tid);
 }

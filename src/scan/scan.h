@@ -94,7 +94,7 @@ typedef struct ScanMethods
 
 	/*
 	 * Only for sources that add to the queue. rerank() adds n candidates, at most RERANK_BATCH, to
-	 * the results.
+	 * the results, or leaves them to rows_end_batch().
 	 */
 	void (*rerank)(VectorScan *so, const Candidate *candidates, int n);
 	BoundReader read_bounds; /* its argument is the scan */
@@ -147,6 +147,9 @@ typedef struct ScanJoin
 	double nrows; /* the amounts that the scan has added to the JoinFilter */
 	double work;
 	bool has_set; /* results.set is from the join node */
+	const ItemPointerData
+		*trial;     /* the row that the joins test before its vector is read; or NULL */
+	double nunread; /* number of such rows that have failed */
 } ScanJoin;
 
 typedef struct TableReader TableReader;
@@ -249,6 +252,8 @@ extern double scan_cost_to_rank(const VectorScan *so);
  * the cost of the search that would follow.
  */
 extern void scan_ask_join(VectorScan *so, double next_step);
+/* Returns true if the joins should test rows before their vectors are read from a TOAST table. */
+extern bool scan_trials_pay(const VectorScan *so);
 /* Asks the cheapest source for more candidates.  Returns false if the scan has no more rows. */
 extern bool scan_search(VectorScan *so);
 /* ScanMethods.add_all and cost_of_all for a kind that reads the rows of a set from the table. */

@@ -29,6 +29,8 @@
  */
 #define MIN_ROWS_TO_NARROW 100
 #define MAX_NARROWED_ROWS 20
+/* A row that passes its trial is joined and read twice. So trials pay below this selectivity. */
+#define MAX_TRIAL_SELECTIVITY 0.25
 
 /* The expected costs of a search. */
 typedef struct SearchCost
@@ -209,8 +211,11 @@ scan_ask_join(VectorScan *so, double next_step)
 
 	if (so->join.has_set)
 		return;
-	so->join.nrows = (double) so->counters.examined;
-	so->join.work = cost_so_far(so) + (double) so->counters.table_rows * cost_of_table_vector(so);
+	/* the rows that wait in the output have not been joined yet */
+	so->join.nrows = (double) (so->results.nfailed + so->order.nreturned) + so->join.nunread;
+	so->join.work = cost_so_far(so) + ((double) so->counters.table_rows - so->join.nunread) *
+										  cost_of_table_vector(so);
+	join->has_cutoff = so->cutoff != NULL;
 	join->nrows += so->join.nrows - before.nrows;
 	join->work += so->join.work - before.work;
 	set = so->table_pages.rel != NULL ? join->take_turn(join, &so->table_pages, next_step) : NULL;
@@ -219,6 +224,14 @@ scan_ask_join(VectorScan *so, double next_step)
 		return;
 	so->join.has_set = so->counters.by_join = so->results.set_was_tested = true;
 	use_set(so, set);
+}
+
+bool
+scan_trials_pay(const VectorScan *so)
+{
+	return so->nodes.feeds_join && so->nodes.join->allows_trials && so->order.nreturned > 0 &&
+		   !so->join.has_set && so->cutoff == NULL &&
+		   scan_observed_selectivity(so, false) < MAX_TRIAL_SELECTIVITY;
 }
 
 /* Collects the rows that pass the filter as far as that pays. Sets results.set if it has all. */

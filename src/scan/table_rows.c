@@ -49,6 +49,7 @@ typedef struct ToastedRows
 {
 	ToastReader *reader;
 	int n;
+	int ntried; /* these have been given to the joins; see rows_next_trial() */
 	ToastValue values[TOAST_BATCH];
 	ScanResult results[TOAST_BATCH]; /* without their distances */
 } ToastedRows;
@@ -579,10 +580,34 @@ rows_end_batch(VectorScan *so)
 		result->nrejected = row->nrejected;
 		nadded++;
 	}
-	rows->n = 0;
+	rows->n = rows->ntried = 0;
 	MemoryContextSwitchTo(old);
 	ResetPerTupleExprContext(so->table->estate);
 	return nadded;
+}
+
+const ItemPointerData *
+rows_next_trial(VectorScan *so)
+{
+	ToastedRows *rows = so->table->toasted;
+
+	if (rows == NULL || rows->ntried == rows->n)
+		return NULL;
+	rows->results[rows->ntried].nrejected = (uint32) so->results.nrejected;
+	return &rows->results[rows->ntried++].heap_tid;
+}
+
+void
+rows_drop_trial(VectorScan *so)
+{
+	ToastedRows *rows = so->table->toasted;
+	int at = --rows->ntried;
+
+	rows->n--;
+	memmove(&rows->values[at], &rows->values[at + 1], (rows->n - at) * sizeof(ToastValue));
+	memmove(&rows->results[at], &rows->results[at + 1], (rows->n - at) * sizeof(ScanResult));
+	so->results.nrejected++;
+	so->counters.examined++;
 }
 
 /*
@@ -665,7 +690,6 @@ rows_rerank_bounds(VectorScan *so)
 			internals_prefetch_tuple(so, &bounds[i].heap_tid);
 	for (int i = 0; i < n; i++)
 		rows_rerank_element(so, bounds[i].element, &bounds[i].heap_tid, bounds[i].duplicates);
-	rows_end_batch(so);
 }
 
 /* Reads up to RERANK_BATCH TIDs of a set, and starts to fetch their rows. Returns their number. */

@@ -54,10 +54,14 @@ extern void rows_rerank_element(VectorScan *so, NodeId element, const ItemPointe
  * TOAST table, and adds their rows to the results. Returns the number of these.
  */
 extern int rows_end_batch(VectorScan *so);
+/* Returns the next of the rows that wait for rows_end_batch(); NULL after the last. */
+extern const ItemPointerData *rows_next_trial(VectorScan *so);
+/* Rejects the row that rows_next_trial() has just returned, so that its vector is not read. */
+extern void rows_drop_trial(VectorScan *so);
 
 /*
  * Replaces the nearest result, which is a bound, by its exact distance. If vectors are in the TOAST
- * table, it does so for further results that the query is sure to need.
+ * table, it does so for further results that the query is sure to need. Call rows_end_batch() next.
  */
 extern void rows_rerank_bounds(VectorScan *so);
 /* Re-ranks a row that the index has. Returns true if it has been added to the results. */

@@ -73,6 +73,9 @@ my %forms = (
 	'NOT EXISTS' => "WHERE NOT EXISTS (SELECT FROM docs WHERE id = doc AND owner <> \$2) $nearest",
 	OR => "$join WHERE public OR EXISTS ($granted AND doc = d.id) $nearest OFFSET 5",
 	threshold => "$join WHERE owner = \$2 AND v <-> \$1 < 99 ORDER BY v <-> \$1, c.id LIMIT 10",
+	'threshold with a large LIMIT' =>
+		"WHERE doc IN ($granted) AND v <-> \$1 < 1.9 ORDER BY v <-> \$1 LIMIT 1000",
+	score => "$join WHERE owner = \$2 ORDER BY (v <-> \$1) + (c.id % 2 = 0)::int * 0.01 LIMIT 10",
 	policy => "$join $nearest");
 my $forced = 'SET hnswc.filtered_scan = off; SET enable_sort = off; SET enable_material = off';
 my $slack = 16000;    # about 2 ms
@@ -100,6 +103,21 @@ foreach my $form (sort keys %forms)
 
 my ($titles) = run('', "SELECT c.id FROM chunks c $join $nearest", '0, 0');
 is($titles->[2], '', 'a join that keeps all rows has no second plan');
+
+# Rows that a join drops are not read from the TOAST table. This set is too costly to collect.
+sql(q{CREATE TABLE wide AS SELECT id, doc, (v || array_fill(0.5, '{600}')::vector)::vector(616) AS v
+		FROM chunks WHERE id % 5 = 0;
+	CREATE INDEX ON wide USING hnsw (v vector_l2_ops);
+	CREATE UNIQUE INDEX ON unindexed (id);
+	ANALYZE wide});
+my ($without, $with) = map {
+	sql("BEGIN; SELECT FROM wide c $_
+			ORDER BY v <-> (test_vector(7, 16) || array_fill(0.5, '{600}')::vector) LIMIT 10;
+		SELECT pg_stat_get_xact_blocks_fetched(reltoastrelid) FROM pg_class WHERE relname = 'wide'"
+	) =~ /(\d+)\z/
+} '', 'JOIN (SELECT id FROM unindexed WHERE id % 7 = 3) s USING (id)';
+cmp_ok($with, '<', 3.5 * $without, "TOAST pages: $with with a join, $without without");
+
 my ($costly) = run('', "SELECT id FROM chunks WHERE may_read(doc) ${nearest}0", '0, 0');
 cmp_ok($costly->[0], '<', 20000, 'a costly filter is not evaluated for all rows');
 done_testing();

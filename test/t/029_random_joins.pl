@@ -14,13 +14,16 @@ my $node = hnsw_node('random_joins', 'shared_buffers = 64MB', 'hnsw.ef_search = 
 sub sql { return $node->safe_psql('postgres', $_[0]); }
 sub pick { return $_[ rand @_ ]; }
 
-# Only the tables of the schema `indexed` have vector indexes.
+# Only the tables of the schema `indexed` have vector indexes. `pad` moves some vectors to TOAST.
 sql(qq{CREATE SCHEMA $_; SET search_path = $_, public;
 	CREATE TABLE graph WITH (fillfactor = 70) AS SELECT id, id / 10 AS doc, id % 7 AS kind, 0 AS n,
-		test_vector(id, 6)::vector(6) AS v FROM generate_series(1, 3000) id;
+		test_vector(id, 6)::vector(6) AS v, '' AS pad FROM generate_series(1, 3000) id;
+	ALTER TABLE graph ALTER pad SET STORAGE PLAIN;
+	UPDATE graph SET pad = repeat('x', 2100) WHERE id % 3 > 0;
 	CREATE INDEX ON graph (doc);
 	CREATE INDEX ON graph (kind);
-	CREATE TABLE lists WITH (fillfactor = 70) AS TABLE graph;
+	CREATE TABLE lists (LIKE graph INCLUDING STORAGE) WITH (fillfactor = 70);
+	INSERT INTO lists TABLE graph;
 	CREATE TABLE parted (LIKE graph INCLUDING ALL) PARTITION BY RANGE (doc);
 	CREATE TABLE early PARTITION OF parted FOR VALUES FROM (0) TO (100) WITH (fillfactor = 70);
 	CREATE TABLE late PARTITION OF parted FOR VALUES FROM (100) TO (295);
@@ -109,9 +112,12 @@ sub search
 	my ($filter, $vector) = @_;
 	my $distance = "(c.v <-> test_vector($vector, 6))";
 	my $condition = pick('true', 'true', 'c.kind = 2', 'c.n = 1', "$distance < 1.5");
-	my $order = pick($distance, "$distance, c.id", "1 - $distance DESC");
-	return "SELECT c.id, c.n FROM ${\pick(qw(graph lists parted))} c $filter AND $condition
-		ORDER BY $order LIMIT ${\pick(1, 5, 10, 25)} OFFSET ${\pick(0, 0, 7)}";
+	my $order = pick($distance, "$distance, c.id", "1 - $distance DESC",
+		"$distance + CASE c.n WHEN 1 THEN 0.05 ELSE 0 END");
+	my $from = "FROM ${\pick(qw(graph lists parted))} c $filter AND $condition";
+	my $limit = "LIMIT ${\pick(1, 5, 10, 25)} OFFSET ${\pick(0, 0, 7)}";
+	return "SELECT c.doc $from GROUP BY 1 ORDER BY min$distance $limit" if rand() < 0.15;
+	return "SELECT c.id, c.n $from ORDER BY $order $limit";
 }
 
 # Returns the columns `query` and `is_cursor`.
@@ -124,7 +130,7 @@ sub query
 		($search) x 3,
 		sprintf($each, search(filter('p'), $vector)),
 		sprintf($each, search(filter($person), 'p')),
-		"$search FOR UPDATE OF c",
+		$search =~ /GROUP BY/ ? () : "$search FOR UPDATE OF c",
 		search("JOIN once($person) k ON k = c.doc % 100 WHERE true", $vector));
 	return ($query, $query eq $search ? pick(qw(true false)) : 'false');
 }

@@ -150,7 +150,6 @@ rerank_candidates(VectorScan *so, const Candidate *candidates, int n)
 			if (ItemPointerIsValid(&result->heap_tid) && is_row_expected(so, &candidates[i]))
 				internals_prefetch_row(so, &result->heap_tid);
 		}
-	rows_end_batch(so);
 }
 
 void

@@ -33,6 +33,8 @@ typedef struct JoinNode
 	double earlier_cost; /* join_cost_of_rows() of the input, before the present search */
 	double wanted;       /* number of rows that are sorted: LIMIT + OFFSET */
 	double npassed;      /* rows of the input */
+	bool is_started;     /* a row has been asked for since the last rescan */
+	bool is_scored;      /* a score node reads the rows, and sorts them itself */
 	bool has_ended;      /* the input has no more */
 	SortSupportData order;
 	NullableDatum last;     /* the greatest sort key of these rows; a float */
@@ -51,6 +53,7 @@ take_turn(JoinFilter *filter, PageReader *table, double next_step)
 
 	if (!node->set.is_complete && (next_step > 0 || filter->work >= node->next_turn))
 	{
+		double missing = filter->has_cutoff ? 1 : Max(node->wanted - node->npassed, 1);
 		double weight = Min(1 / filter->selectivity, MAX_ESTIMATE_WEIGHT);
 		double work = filter->work + join_cost_of_rows(node->input) - node->earlier_cost;
 		SearchProgress search = {
@@ -64,8 +67,8 @@ take_turn(JoinFilter *filter, PageReader *table, double next_step)
 		/* the first row's lookups may have to read whole tables */
 		if (filter->nrows == 0 && node->nsearches == 1)
 			search.work += join_blocking_cost(node->input, 0);
-		search.remaining = Max(node->wanted - node->npassed, 1) / search.selectivity * search.work /
-						   (filter->nrows + MAX_ESTIMATE_WEIGHT);
+		search.remaining =
+			missing / search.selectivity * search.work / (filter->nrows + MAX_ESTIMATE_WEIGHT);
 		join_set_collect(&node->set, &search);
 		node->nmasked += node->set.is_complete;
 		node->next_turn = filter->work * TURN_GROWTH;
@@ -105,6 +108,8 @@ read_row(JoinNode *node, bool *is_late)
 	TupleTableSlot *slot = node->has_ended ? NULL : ExecProcNode(node->input);
 	NullableDatum key;
 
+	for (; !TupIsNull(slot) && node->filter.is_trial; slot = ExecProcNode(node->input))
+		node->filter.has_passed = true;
 	node->has_ended = TupIsNull(slot);
 	if (node->has_ended)
 		return NULL;
@@ -164,7 +169,14 @@ start_search(JoinNode *node)
 	node->earlier_cost = join_cost_of_rows(node->input);
 	node->nsearches++;
 	node->nmasked += node->set.is_complete;
+	node->is_started = true;
+	node->is_scored = above.score != NULL;
+	if (node->is_scored)
+		return;
+	/* during trials the scan has a TOAST table open, which an idle cursor must not */
+	node->filter.allows_trials = true;
 	sort_first_rows(node, limit);
+	node->filter.allows_trials = false;
 }
 
 static TupleTableSlot *
@@ -175,9 +187,11 @@ join_exec(CustomScanState *css)
 	ExprContext *context = css->ss.ps.ps_ExprContext;
 	bool is_late = true;
 
-	if (node->first == NULL)
+	if (!node->is_started)
 		start_search(node);
-	if (!tuplesort_gettupleslot(node->first, true, false, slot, NULL))
+	if (node->is_scored)
+		slot = read_row(node, &is_late);
+	else if (!tuplesort_gettupleslot(node->first, true, false, slot, NULL))
 		while (slot != NULL && is_late)
 			slot = read_row(node, &is_late);
 	if (slot == NULL)
@@ -195,6 +209,7 @@ end_search(JoinNode *node)
 	if (node->first != NULL)
 		tuplesort_end(node->first);
 	node->first = NULL;
+	node->is_started = false;
 }
 
 static void

@@ -19,9 +19,11 @@
 #include "parser/parsetree.h"
 #include "planner/prefer_search.h"
 #include "planner/filtered/filtered.h"
+#include "planner/join/join.h"
 #include "planner/path.h"
 #include "planner/replan.h"
 #include "planner/score/score_node.h"
+#include "planner/searches.h"
 #include "planner/standard_paths.h"
 #include "planner/unindexed_rows.h"
 #include "query/chain.h"
@@ -151,6 +153,7 @@ plan_input(InputPlanning *planning, RelOptInfo *rel, const PathTarget *target)
 	bool is_alone = bms_equal(rel->relids, root->all_baserels);
 	PathTarget *columns = create_empty_pathtarget();
 	Path *scan;
+	RelOptInfo *all;
 	Path *join;
 
 	/* if the table is alone, the planner has replaced its columns by the query's expressions */
@@ -164,7 +167,12 @@ plan_input(InputPlanning *planning, RelOptInfo *rel, const PathTarget *target)
 	scan = cheapest_ordered(root, rel);
 	if (scan == NULL || is_alone)
 		return scan;
-	join = cheapest_ordered(root, replan_joins(&planning->replan));
+	all = replan_joins(&planning->replan);
+	if (search_best_path(root, all) != NULL)
+		join_path_add(root, all);
+	join = search_best_path(root, all);
+	if (join == NULL)
+		join = cheapest_ordered(root, all);
 	if (join != NULL)
 		planning->budget = score_join_budget(planning->budget, scan, join);
 	return join;

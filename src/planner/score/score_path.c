@@ -18,6 +18,7 @@
 #include "optimizer/optimizer.h"
 #include "optimizer/tlist.h"
 #include "parser/parsetree.h"
+#include "planner/prefer_search.h"
 #include "planner/replan.h"
 #include "planner/score/score_node.h"
 #include "query/expression.h"
@@ -231,6 +232,7 @@ path_for_distance(PlannerInfo *root, const ScoreQuery *ranking, Path *exact, Nod
 										makeInteger((int) Min(budget, INT_MAX))));
 	Assert(intVal(list_nth(private, SCORE_EXACT_COLUMN)) > 0);
 	path = make_path(ordered, input.rows, exact);
+	prefer_score(root, &path->path, ordered, exact);
 	path->custom_private = list_make3(columns, operands, private);
 	return &path->path;
 }
