@@ -188,15 +188,15 @@ options_choose_rerank(const IndexOptions *options, RerankSource fallback)
 	return options->rerank != OPTION_NOT_GIVEN ? options->rerank : fallback;
 }
 
-/* Returns true if an index's vector is a column, or cheap to compute from one that has a vector. */
+/* Returns true if an index's vector is a column, or cheap to compute from a vector of its size. */
 static bool
-is_table_cheap(Relation index)
+is_table_cheap(Relation index, int dims)
 {
 	Node *element = (Node *) element_expression(index);
 	ListCell *cell;
 
 	foreach (cell, pull_var_clause(element, 0))
-		if (exprType(lfirst(cell)) < FirstNormalObjectId)
+		if (exprType(lfirst(cell)) < FirstNormalObjectId || exprTypmod(lfirst(cell)) > dims)
 			return false;
 	return expr_is_built_in(element);
 }
@@ -210,5 +210,6 @@ options_shape(Relation index, IndexShape *shape)
 	type = element_type(index, 0);
 	catalog_check_opclass(index);
 	column_shape(index, type, column_dims(index, type), shape);
-	shape->kind->choose_shape(options_of(index), type, is_table_cheap(index), shape);
+	shape->kind->choose_shape(options_of(index), type, is_table_cheap(index, shape->spec.dims),
+							  shape);
 }

@@ -54,9 +54,15 @@ Datum
 vector_to_halfvec(PG_FUNCTION_ARGS)
 {
 	Vector *v = PG_GETARG_VECTOR_P(0);
+	HalfVector *result;
 
 	dense_check_expected(PG_GETARG_INT32(1), v->dim);
-	PG_RETURN_POINTER(halfvec_from_floats(v->x, v->dim));
+	/* no element exceeds the length, so most vectors need no check of each */
+	if (!(distance_length(v->x, v->dim) < HALFVEC_LIMIT / 2))
+		PG_RETURN_POINTER(halfvec_from_floats(v->x, v->dim));
+	result = halfvec_new(v->dim);
+	distance->half_from_f32(result->x, v->x, 1.0f, v->dim);
+	PG_RETURN_POINTER(result);
 }
 
 /* halfvec_to_vector(halfvec, typmod, explicit): converts each element exactly. */

@@ -20,6 +20,7 @@ my %defaults = (
 	'v vector' => 'table',
 	'h halfvec' => 'table',
 	'(v::halfvec(64)) halfvec' => 'table',
+	'(subvector(v, 1, 8)::vector(8)) vector' => 'index',
 	'(a::vector(64)) vector' => 'index',
 	'(own(v)::vector(64)) vector' => 'index');
 is( sql("BEGIN; CREATE INDEX i ON kinds USING hnsw (${_}_l2_ops);
@@ -55,6 +56,18 @@ sql(q{DROP TABLE t; CREATE UNLOGGED TABLE t (id int, v vector(16));
 		FROM generate_series(1, 4000) id});
 cmp_ok(sql(q{SELECT recall FROM hnsw_recall('t_v', widths => '{40}')}),
 	'>=', 0.98, 'rows of few dimensions get copies, too');
+
+# Groups of four near-duplicates get no copies, but their rows still link to each other.
+sql(q{DROP TABLE t; SELECT setseed(0.5);
+	CREATE TABLE texts AS SELECT noise(1, 128) AS v FROM generate_series(1, 1000);
+	CREATE TABLE t AS SELECT (v + noise(0.01, 128))::vector(128) AS v
+		FROM texts, generate_series(1, 4);
+	CREATE INDEX t_v ON t USING hnsw (v vector_cosine_ops);
+	CREATE INDEX copies ON t USING hnsw (v vector_cosine_ops) WITH (rerank = index)});
+my ($without, $with) = map {
+	sql("SELECT recall FROM hnsw_recall('$_', 10, 1000, 'TABLE texts', '{40}')")
+} qw(t_v copies);
+cmp_ok($without, '>', $with - 0.02, "small groups: recall $without, with copies $with");
 
 sql(q{CREATE TABLE wide AS SELECT id, noise(1, 1000)::vector(1000) AS v
 		FROM generate_series(1, 300) id;

@@ -184,12 +184,29 @@ select_far(GraphSelect *select, const Candidate *candidates, int next, int n, in
 }
 
 /*
+ * Returns the number of near-duplicates of the base that are chosen without a test. A small group
+ * has no vectors, and its codes would reject each other at random.
+ */
+static int
+count_untested(const GraphSelect *select, const CodeQuery *base, int most)
+{
+	int n = 0;
+
+	while (!select->by_vectors && n < Min(most, GRAPH_MIN_GROUP) &&
+		   code_closeness(base, select->codes[n]).is_near_duplicate)
+		n++;
+	return n;
+}
+
+/*
  * Selects neighbors from n sorted candidates, whose codes are select->codes. Candidates to be kept
  * are chosen first.
  */
 static int
-select_from(GraphSelect *select, const Candidate *candidates, int n, int limit, NodeId *chosen)
+select_from(GraphSelect *select, const CodeQuery *base, const Candidate *candidates, int n,
+			int limit, NodeId *chosen)
 {
+	int nuntested = count_untested(select, base, Min(n, limit / 2));
 	int nchosen = 0;
 	int nrejected = 0;
 	int nkept;
@@ -208,7 +225,7 @@ select_from(GraphSelect *select, const Candidate *candidates, int n, int limit, 
 		if (candidates[i].flags & CANDIDATE_KEPT)
 			continue;
 		if (!passes(select, candidates[i].dist, select->codes[i],
-					matrix != NULL ? matrix_row(select, i) : NULL, nchosen))
+					matrix != NULL ? matrix_row(select, i) : NULL, i < nuntested ? 0 : nchosen))
 		{
 			select->rejected[nrejected++] = candidates[i].node;
 			continue;
@@ -300,7 +317,7 @@ graph_select(GraphSelect *select, int layer, Candidate *candidates, int n, const
 		n = select_look_up(select, layer, candidates, n);
 		select_sort_by_distance(select, query->by_vector, candidates, n);
 	}
-	return select_from(select, candidates, n, limit, chosen);
+	return select_from(select, query->by_code, candidates, n, limit, chosen);
 }
 
 /* Makes the base a query; NULL if it is not on the layer any more. */
@@ -344,5 +361,5 @@ graph_select_around(GraphSelect *select, const SelectAround *around, NodeId *cho
 			break;
 		select->by_vectors = true;
 	}
-	return select_from(select, candidates, n, around->limit, chosen);
+	return select_from(select, base, candidates, n, around->limit, chosen);
 }
