@@ -34,8 +34,8 @@
  * keeps the recall of minilm-384 above 0.97, and above 0.92 for its questions.
  */
 #define SMALL_INDEX 128
-#define LARGE_EXPONENT 0.38
-#define MAX_LARGE_FACTOR 3
+#define LARGE_EXPONENT 0.48
+#define MAX_LARGE_FACTOR 3.5
 /* It doubles them while the farther half has more than this fraction of the nearest rows. */
 #define AUTO_GAIN 0.08
 
