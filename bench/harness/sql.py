@@ -358,7 +358,7 @@ class Database:
         return np.mean(nodes)
 
     def rank_counters(self, parameters, statement, count):
-        """Runs `count` queries. Returns for each the rows that its rank node has read, and how
+        """Runs `count` queries. Returns for each the rows that its score node has read, and how
         often it has run the exact plan. A plan without such a node counts as exact."""
         def counters(plan):
             if "Rows Read" in plan:

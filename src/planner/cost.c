@@ -434,7 +434,7 @@ score_may_use(const Path *path)
  * pages as if they were read from disk. So the costs are those of scan/strategy.h.
  */
 double
-score_budget(PlannerInfo *root, const IndexOptInfo *info)
+score_budget(PlannerInfo *root, const IndexOptInfo *info, bool is_filtered_scan)
 {
 	const RelOptInfo *rel = info->rel;
 	Relation index = index_open(info->indexoid, NoLock);
@@ -447,9 +447,10 @@ score_budget(PlannerInfo *root, const IndexOptInfo *info)
 
 	index_close(index, NoLock);
 	/* a plan that costs less than the table's pages finds its rows by another index */
-	if (rel->cheapest_total_path->total_cost < rel->pages * seq_page_cost)
+	if (!is_filtered_scan && rel->cheapest_total_path->total_cost < rel->pages * seq_page_cost)
 		exact = Min(exact, rel->rows * COST_OF_FETCHED_ROW);
-	exact += rel->rows * (COST_OF_SET_ROW + toast);
+	/* a filtered scan reads no more than its bitmap's rows, so no estimate has to limit it */
+	exact += (is_filtered_scan ? rel->tuples : rel->rows) * (COST_OF_SET_ROW + toast);
 	return SCORE_BUDGET_FRACTION * exact / (COST_OF_SCORED_ROW + toast);
 }
 

@@ -22,11 +22,11 @@ extern void prefer_keys(PlannerInfo *root, RelOptInfo *rel);
  */
 extern void prefer_note_search(PlannerInfo *root, RelOptInfo *rel);
 
-/* Makes a score node cheaper than its exact plan if its input is such a search. */
+/* Makes a score node cheaper than its exact plan if its input can change its strategy. */
 extern void prefer_score(PlannerInfo *root, Path *score, const Path *input, const Path *exact);
 
 /*
- * Makes such a search the only path of the last step that sorts a query level's rows, whatever
+ * Makes the noted search the only path of the last step that sorts a query level's rows, whatever
  * number of rows the planner expects. `input` is the step before.
  */
 extern void prefer_search(PlannerInfo *root, const RelOptInfo *input, RelOptInfo *output);

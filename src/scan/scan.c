@@ -30,6 +30,22 @@
  * A partition sorts this multiple of its expected part of the LIMIT, as it may have more near rows.
  */
 #define PARTITION_RESERVE 4
+/* Bytes that keep_freed_memory() allocates: more than the executor needs for a usual search. */
+#define KEPT_MEMORY (4 * 1024 * 1024)
+
+/*
+ * glibc returns free memory to the system early, unless a large block has been freed before. Each
+ * query may then have dozens of page faults. They took 30 % of a search that joins its ten rows.
+ */
+static void
+keep_freed_memory(void)
+{
+	static bool is_done = false;
+
+	if (!is_done)
+		pfree(palloc(KEPT_MEMORY));
+	is_done = true;
+}
 
 /*
  * Allocates a scan of an index, which can be used for several scan descriptors in turn. Its
@@ -43,6 +59,7 @@ scan_create(IndexScanDesc desc, IndexState *state)
 	MemoryContext old = MemoryContextSwitchTo(cxt);
 	VectorScan *so = palloc0(sizeof(VectorScan));
 
+	keep_freed_memory();
 	so->cxt = cxt;
 	so->scan_cxt =
 		AllocSetContextCreate(cxt, "hnsw scan rows", 0, FIRST_BLOCK_SIZE, ALLOCSET_DEFAULT_MAXSIZE);

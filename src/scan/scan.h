@@ -146,10 +146,9 @@ typedef struct ScanJoin
 {
 	double nrows; /* the amounts that the scan has added to the JoinFilter */
 	double work;
-	bool has_set; /* results.set is from the join node */
-	const ItemPointerData
-		*trial;     /* the row that the joins test before its vector is read; or NULL */
-	double nunread; /* number of such rows that have failed */
+	bool has_set;                 /* results.set is from the join node */
+	const ItemPointerData *trial; /* the joins test this row before its vector is read; or NULL */
+	double nunread;               /* number of such rows that have failed */
 } ScanJoin;
 
 typedef struct TableReader TableReader;

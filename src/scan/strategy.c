@@ -153,9 +153,9 @@ btree_rows_to_read(const VectorScan *so)
 	return Max(least, TOLERANCE * useful);
 }
 
-/* Returns true if a set that can only be collected as a whole is worth its cost. */
+/* Returns true if a set that can only be collected as a whole is worth its cost, *collect. */
 static bool
-whole_set_pays(const VectorScan *so)
+whole_set_pays(const VectorScan *so, double *collect)
 {
 	const RowFilter *filter = so->filter;
 	bool by_table = filter->origin == SET_FROM_TABLE;
@@ -164,21 +164,21 @@ whole_set_pays(const VectorScan *so)
 	double rows = selectivity * so->nrows;
 	SearchCost cost = cost_to_search(so, selectivity);
 	double rank = so->methods->cost_of_all(so, rows);
-	double collect = by_table ? filter->collect_cost +
-									rows_filter_cost(so) *
-										Max(so->desc->heapRelation->rd_rel->reltuples, so->nrows)
-							  : Max(rows * COST_OF_BITMAP_ROW,
-									filter->collect_cost * Min(rows / filter->expected, 1));
 
+	*collect = by_table ? filter->collect_cost +
+							  rows_filter_cost(so) *
+								  Max(so->desc->heapRelation->rd_rel->reltuples, so->nrows)
+						: Max(rows * COST_OF_BITMAP_ROW,
+							  filter->collect_cost * Min(rows / filter->expected, 1));
 	/* the set does not help against rows that joins drop */
 	if (by_table && 2 * so->results.nfailed <= so->results.ndropped)
 		return false;
 	if (so->source == NULL)
-		return collect < cost.search;
+		return *collect < cost.search;
 	/* a filter on the distance may end the search at any time */
 	if (so->cutoff != NULL)
-		return collect + rank < cost_so_far(so);
-	return collect + Min(rank, cost.search) < Max(cost.search + cost.tests, cost_so_far(so));
+		return *collect + rank < cost_so_far(so);
+	return *collect + Min(rank, cost.search) < Max(cost.search + cost.tests, cost_so_far(so));
 }
 
 /* Discards what the present source has found, except for the rows that have been returned. */
@@ -213,7 +213,7 @@ scan_ask_join(VectorScan *so, double next_step)
 		return;
 	/* the rows that wait in the output have not been joined yet */
 	so->join.nrows = (double) (so->results.nfailed + so->order.nreturned) + so->join.nunread;
-	so->join.work = cost_so_far(so) + ((double) so->counters.table_rows - so->join.nunread) *
+	so->join.work = cost_so_far(so) + ((double) so->counters.table_vectors - so->join.nunread) *
 										  cost_of_table_vector(so);
 	join->has_cutoff = so->cutoff != NULL;
 	join->nrows += so->join.nrows - before.nrows;
@@ -239,11 +239,19 @@ static void
 collect_set(VectorScan *so)
 {
 	RowFilter *filter = so->filter;
+	double cost;
 
 	if (!filter->is_complete && filter->origin == SET_FROM_BTREE)
 		filter->is_complete = filter->collect(filter, so->desc, btree_rows_to_read(so));
-	else if (!filter->is_complete && whole_set_pays(so))
+	else if (!filter->is_complete && whole_set_pays(so, &cost))
+	{
+		/* the set of the joins may be cheaper, and has passed the filter, too */
+		if (so->nodes.join != NULL)
+			scan_ask_join(so, cost);
+		if (so->join.has_set)
+			return;
 		filter->is_complete = filter->collect(filter, so->desc, INFINITY);
+	}
 	if (!filter->is_complete)
 		return;
 	so->counters.by_table = filter->origin == SET_FROM_TABLE;

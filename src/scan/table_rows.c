@@ -295,6 +295,7 @@ compute_distance(VectorScan *so, RowOrigin origin, double *dist)
 	Datum value;
 	bool isnull;
 
+	so->counters.table_vectors++;
 	if (so->query.value == NULL && so->query.given)
 		so->query.value = PG_DETOAST_DATUM(so->desc->orderByData[0].sk_argument);
 	MemoryContextSwitchTo(GetPerTupleMemoryContext(table->estate));

@@ -24,7 +24,7 @@ CREATE FUNCTION target() RETURNS vector LANGUAGE sql STABLE COST 0.0001
 CREATE FUNCTION target_bits() RETURNS bit LANGUAGE sql STABLE COST 0.0001
 	AS $$ SELECT small FROM target LIMIT 1 $$;
 
--- Returns true if an index scan delivers the order by itself. A rank node sorts the rows again.
+-- Returns true if an index scan delivers the order by itself. A score node sorts the rows again.
 CREATE FUNCTION by_index(query text) RETURNS boolean LANGUAGE plpgsql AS $$
 DECLARE
 	line text;

@@ -18,7 +18,7 @@ CREATE INDEX chunk_cosine ON chunk USING hnsw (v vector_cosine_ops);
 VACUUM ANALYZE doc, chunk;
 CREATE FUNCTION q() RETURNS vector LANGUAGE sql IMMUTABLE AS 'SELECT test_vector(-1, 16)';
 
--- Runs a query, and returns what EXPLAIN tells about its rank node.
+-- Runs a query, and returns what EXPLAIN tells about its score node.
 CREATE FUNCTION rank_node(query text, OUT node jsonb) LANGUAGE plpgsql AS $$
 BEGIN
 	EXECUTE 'EXPLAIN (ANALYZE, TIMING off, FORMAT json) ' || query INTO node;

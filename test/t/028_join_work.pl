@@ -104,6 +104,33 @@ foreach my $form (sort keys %forms)
 my ($titles) = run('', "SELECT c.id FROM chunks c $join $nearest", '0, 0');
 is($titles->[2], '', 'a join that keeps all rows has no second plan');
 
+# Neither plan does needless work. Each case has a person, a limit and a query.
+sql(q{CREATE TABLE lists AS SELECT owner, array_agg(id) AS ids FROM docs GROUP BY 1;
+	CREATE TABLE notes AS SELECT id AS about, n FROM docs, generate_series(1, 20) n ORDER BY 1;
+	CREATE INDEX ON notes (about);
+	CREATE INDEX ON chunks ((id % 500));
+	ANALYZE lists, notes});
+my $readable = "WHERE doc IN ($granted) $nearest";
+my %cases = (
+	'a rare condition' => [ 4, 38000, "$join WHERE owner = \$2 AND c.id % 400 = 1 $nearest" ],
+	'an outer join' => [ 5, 10000, "LEFT JOIN notes ON about = doc $readable" ],
+	'long lookups' => [ 5, 10000, "JOIN notes ON about = c.id / 10 AND n < 3 $readable" ],
+	'a score' => [ 4, 25000, $forms{score} =~ s/WHERE/WHERE doc BETWEEN \$2 AND \$2 + 9999 AND/r ]);
+foreach my $name (sort keys %cases)
+{
+	my ($person, $most, $rest) = @{ $cases{$name} };
+	my ($found) = run('SET plan_cache_mode = force_generic_plan',
+		"SELECT c.id FROM chunks c $rest", "$person, $person");
+	cmp_ok($found->[0], '<', $most, "work with $name: $found->[0]");
+}
+like(
+	sql("EXPLAIN (COSTS off) SELECT c.id FROM chunks c $_
+		ORDER BY v <-> test_vector(0, 16) LIMIT 10"),
+	qr/^ {14}->  Index Scan using chunks_(doc|expr)_idx/m,
+	"the set comes directly from a btree: $_")
+	foreach 'JOIN lists ON c.id % 500 = ANY (ids) WHERE owner = 4',
+	'JOIN notes ON about = doc WHERE n = 1';
+
 # Rows that a join drops are not read from the TOAST table. This set is too costly to collect.
 sql(q{CREATE TABLE wide AS SELECT id, doc, (v || array_fill(0.5, '{600}')::vector)::vector(616) AS v
 		FROM chunks WHERE id % 5 = 0;

@@ -97,6 +97,9 @@ sub filter
 		"$join LEFT JOIN ($granted) g ON g.doc = d.id WHERE (public OR g.doc IS NOT NULL)",
 		"$join LEFT JOIN LATERAL (SELECT FROM grants WHERE doc = d.id LIMIT 1) l ON true
 			WHERE owner = $person",
+		"$join LEFT JOIN grants g ON g.doc = d.id AND person = 5 WHERE owner = $person",
+		"$join JOIN graph o ON o.doc = c.doc + 1 AND o.id % 20 = 1 WHERE owner = $person",
+		"JOIN docs d ON c.doc = ANY (ARRAY[d.id, d.id + 50]) WHERE owner = $person",
 		"LEFT $join AND owner > $person WHERE d.id IS NULL",
 		"JOIN graph o ON o.id = c.id + 1 WHERE o.doc < 3 * $person",
 		"WHERE doc IN ($granted)",
@@ -123,7 +126,8 @@ sub search
 # Returns the columns `query` and `is_cursor`.
 sub query
 {
-	my ($person, $vector) = (int(rand 7), int(rand 1000));
+	# the persons 0 to 2 see so few rows that they need the set
+	my ($person, $vector) = (pick(0 .. 6, 0 .. 2), int(rand 1000));
 	my $search = search(filter($person), $vector);
 	my $each = 'SELECT s.* FROM unnest(ARRAY[1, 5, 0, 6, 2]) p, LATERAL (%s) s';
 	my $query = pick(
@@ -147,6 +151,6 @@ my ($sets, $lookups) = split /\|/, sql(
 	q{SELECT count(*) FILTER (WHERE plan ~ 'Strategy: set'),
 		count(*) FILTER (WHERE plan ~ 'Strategy: lookups')
 	FROM (TABLE cases LIMIT 200) c, answer(c, 'indexed', 'EXPLAIN (ANALYZE, TIMING off) ') plan});
-cmp_ok($sets, '>', 50, 'many use the set');
+cmp_ok($sets, '>', 50, "many use the set: $sets");
 cmp_ok($lookups, '>', 5, 'some need only lookups');
 done_testing();

@@ -65,7 +65,7 @@ extern void join_set_collect(JoinSet *set, const SearchProgress *search);
 /* Returns a complete set's rows of one table, by the TIDs that indexes have. Reads their pages. */
 extern const RowSet *join_set_rows(JoinSet *set, PageReader *table);
 
-/* Returns the cost of all rows that the nodes of a plan have returned or removed until now. */
+/* Returns the cost of all rows that the nodes of a plan, except searches, have read until now. */
 extern double join_cost_of_rows(PlanState *plan);
 
 /*

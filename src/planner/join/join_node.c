@@ -33,6 +33,7 @@ typedef struct JoinNode
 	double earlier_cost; /* join_cost_of_rows() of the input, before the present search */
 	double wanted;       /* number of rows that are sorted: LIMIT + OFFSET */
 	double npassed;      /* rows of the input */
+	double nwaiting;     /* rows that have passed their trial, and have not come again yet */
 	bool is_started;     /* a row has been asked for since the last rescan */
 	bool is_scored;      /* a score node reads the rows, and sorts them itself */
 	bool has_ended;      /* the input has no more */
@@ -53,13 +54,14 @@ take_turn(JoinFilter *filter, PageReader *table, double next_step)
 
 	if (!node->set.is_complete && (next_step > 0 || filter->work >= node->next_turn))
 	{
-		double missing = filter->has_cutoff ? 1 : Max(node->wanted - node->npassed, 1);
+		double passed = node->npassed + node->nwaiting;
+		double missing = filter->has_cutoff ? 1 : Max(node->wanted - passed, 1);
 		double weight = Min(1 / filter->selectivity, MAX_ESTIMATE_WEIGHT);
 		double work = filter->work + join_cost_of_rows(node->input) - node->earlier_cost;
 		SearchProgress search = {
 			.work = work + next_step,
 			.selectivity =
-				(node->npassed + filter->selectivity * weight) / (filter->nrows + weight),
+				(passed + filter->selectivity * weight) / (filter->nrows + node->nwaiting + weight),
 			.is_observed = filter->nrows > 0,
 			.table_rows = lthird_oid(((CustomScan *) filter->css.ss.ps.plan)->custom_private),
 		};
@@ -67,8 +69,9 @@ take_turn(JoinFilter *filter, PageReader *table, double next_step)
 		/* the first row's lookups may have to read whole tables */
 		if (filter->nrows == 0 && node->nsearches == 1)
 			search.work += join_blocking_cost(node->input, 0);
-		search.remaining =
-			missing / search.selectivity * search.work / (filter->nrows + MAX_ESTIMATE_WEIGHT);
+		search.remaining = missing / search.selectivity *
+						   (search.is_observed ? work : search.work) /
+						   (filter->nrows + MAX_ESTIMATE_WEIGHT);
 		join_set_collect(&node->set, &search);
 		node->nmasked += node->set.is_complete;
 		node->next_turn = filter->work * TURN_GROWTH;
@@ -109,7 +112,11 @@ read_row(JoinNode *node, bool *is_late)
 	NullableDatum key;
 
 	for (; !TupIsNull(slot) && node->filter.is_trial; slot = ExecProcNode(node->input))
+	{
 		node->filter.has_passed = true;
+		node->nwaiting++;
+	}
+	node->nwaiting = Max(node->nwaiting - 1, 0);
 	node->has_ended = TupIsNull(slot);
 	if (node->has_ended)
 		return NULL;
@@ -164,7 +171,7 @@ start_search(JoinNode *node)
 	if (above.limit != NULL)
 		limit = above.limit->noCount ? ALL_ROWS : (double) above.limit->count;
 	node->wanted = limit + (above.limit != NULL ? (double) above.limit->offset : 0);
-	node->filter.work = node->filter.nrows = node->npassed = node->next_turn = 0;
+	node->filter.work = node->filter.nrows = node->npassed = node->nwaiting = node->next_turn = 0;
 	node->filter.has_passed = node->has_ended = false;
 	node->earlier_cost = join_cost_of_rows(node->input);
 	node->nsearches++;

@@ -35,6 +35,10 @@
 #define MIN_KEPT_FRACTION 0.9
 /* Maximum number of rows of a table that is read again for each row, instead of a lookup. */
 #define MAX_RESCANNED_ROWS 100
+/* Cost that is added if a larger table has no lookup. It exceeds that of a million lookups. */
+#define NO_LOOKUP_COST 1.0e8
+/* A lookup that reads this number of rows takes longer than a search needs for a further row. */
+#define LONG_LOOKUP_ROWS 10
 /*
  * Factor for the cost of reading the whole searched table for the set. The set is needed if about
  * 5 % of the rows pass, or fewer, but the planner may expect all of them.
@@ -74,12 +78,23 @@ join_keeps_rows(const Path *path)
 	return !has_filter(join->joinrestrictinfo);
 }
 
-/* A PathMaker for a joined table, which assumes that all its rows pass its conditions. */
+/*
+ * A PathMaker for a joined table. Any number of its rows may pass, so it is read as a whole only if
+ * it has no lookup. Its estimate still decides the order of the joins.
+ */
 static bool
 add_lookup_paths(Replan *replan, RelOptInfo *rel)
 {
-	rel->rows = Max(rel->rows, rel->tuples);
+	ListCell *cell;
+
 	standard_paths_recreate(replan->root, rel);
+	foreach (cell, rel->tuples > MAX_RESCANNED_ROWS ? rel->pathlist : NIL)
+	{
+		Path *path = lfirst(cell);
+
+		if (path->param_info == NULL)
+			path->total_cost += NO_LOOKUP_COST;
+	}
 	return true;
 }
 
@@ -155,6 +170,19 @@ costly_conditions(const PlannerInfo *root, const RelOptInfo *rel)
 	return expr_has_distance((Node *) extract_actual_clauses(costly, false)) ? costly : NIL;
 }
 
+/* Replaces a bitmap scan of one btree by a plain scan, which can pause after any row. */
+static Path *
+without_bitmap(Path *path)
+{
+	Path *bitmap = IsA(path, BitmapHeapPath) ? ((BitmapHeapPath *) path)->bitmapqual : NULL;
+
+	if (bitmap == NULL || !IsA(bitmap, IndexPath) ||
+		((IndexPath *) bitmap)->indexinfo->relam != BTREE_AM_OID)
+		return path;
+	bitmap->total_cost = Min(bitmap->total_cost, path->total_cost);
+	return bitmap;
+}
+
 /* A PathMaker for the searched table, in the plan of the set. */
 static bool
 add_set_paths(Replan *replan, RelOptInfo *rel)
@@ -180,16 +208,14 @@ add_set_paths(Replan *replan, RelOptInfo *rel)
 		index->sortopfamily = NULL;
 		if (index->amhasgetbitmap)
 			copy->indexlist = lappend(copy->indexlist, index);
-		/* join_set.c reads a plain scan of a btree directly */
-		index->amhasgetbitmap = index->relam != BTREE_AM_OID || copy->baserestrictinfo != NIL ||
-								has_filter(rel->joininfo);
 	}
 	whole = create_seqscan_path(replan->root, copy, NULL, 0);
 	whole->total_cost *= WHOLE_TABLE_FACTOR;
 	add_path(copy, whole);
 	create_index_paths(replan->root, copy);
 	copy->baserestrictinfo = list_difference_ptr(rel->baserestrictinfo, costly);
-	rel->pathlist = copy->pathlist;
+	foreach (cell, copy->pathlist)
+		rel->pathlist = lappend(rel->pathlist, without_bitmap(lfirst(cell)));
 	return true;
 }
 
@@ -230,16 +256,38 @@ set_parent(List *paths, RelOptInfo *parent)
 }
 
 /*
- * Returns a path for the addresses of a table's rows that pass the joins, without those of the
- * tables `skipped`. Returns NULL if the others cannot be joined without them.
+ * Removes the last joins of a set's path if they make a long lookup for each row. The search makes
+ * these lookups, too, but only for the rows that it needs.
  */
 static Path *
-set_path(PlannerInfo *root, RelOptInfo *table, Relids skipped)
+without_long_lookups(Path *path, const RelOptInfo *table)
+{
+	while (IsA(path, NestPath))
+	{
+		Path *outer = ((JoinPath *) path)->outerjoinpath;
+		const IndexPath *inner = (const IndexPath *) ((JoinPath *) path)->innerjoinpath;
+
+		if (!IS_JOIN_REL(outer->parent) || !bms_is_member(table->relid, outer->parent->relids) ||
+			!IsA(inner, IndexPath) || inner->path.param_info == NULL ||
+			inner->indexselectivity * inner->path.parent->tuples < LONG_LOOKUP_ROWS)
+			break;
+		path = outer;
+	}
+	return path;
+}
+
+/*
+ * Returns a path for the addresses of a table's rows that pass the joins. It leaves out the tables
+ * `skipped`, and as many of the tables `fetched` as it can. Returns NULL if there is none.
+ */
+static Path *
+set_path(PlannerInfo *root, RelOptInfo *table, Relids skipped, Relids fetched)
 {
 	Replan replan = replan_begin(root);
 	PathTarget *result = create_empty_pathtarget();
 	RelOptInfo *copy;
 	Path *path = NULL;
+	Path **inner;
 	ListCell *cell;
 
 	result->exprs =
@@ -253,13 +301,23 @@ set_path(PlannerInfo *root, RelOptInfo *table, Relids skipped)
 	set_parent(table->pathlist, table);
 	(void) replan_joins(&replan);
 	set_parent(table->pathlist, copy);
+	/* joins of fewer tables come first */
 	foreach (cell, replan.root->join_rel_list)
-		if (bms_equal(bms_difference(root->all_baserels, lfirst_node(RelOptInfo, cell)->relids),
-					  skipped))
-			path = lfirst_node(RelOptInfo, cell)->cheapest_total_path;
+	{
+		const RelOptInfo *join = lfirst(cell);
+		Relids missing = bms_difference(root->all_baserels, join->relids);
+
+		if (path == NULL && bms_is_subset(skipped, missing) && bms_is_subset(missing, fetched))
+			path = join->cheapest_total_path;
+	}
 	replan_end(&replan);
 	if (path == NULL || path->param_info != NULL)
 		return NULL;
+	path = without_long_lookups(path, table);
+	/* keys of the searched table hardly repeat, and join_set.c reads a bare btree much faster */
+	inner = IsA(path, NestPath) ? &((JoinPath *) path)->innerjoinpath : NULL;
+	if (inner != NULL && IsA(*inner, MemoizePath) && (*inner)->parent == table)
+		*inner = ((MemoizePath *) *inner)->subpath;
 	return (Path *) create_projection_path(root, path->parent, path, result);
 }
 
@@ -350,8 +408,7 @@ join_path_add(PlannerInfo *root, RelOptInfo *join)
 		return;
 	if (!join_keeps_rows(lookups))
 	{
-		if (!bms_is_subset(skipped, fetched_tables(root, lookups)) ||
-			(set = set_path(root, search->parent, skipped)) == NULL)
+		if ((set = set_path(root, search->parent, skipped, fetched_tables(root, lookups))) == NULL)
 			return;
 		lookups = make_path(root, join, search, lookups, set);
 	}

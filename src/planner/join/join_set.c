@@ -29,14 +29,16 @@
 #define FAVORED_SHARE 1.5
 #define LARGE_SET_SHARE 0.5
 #define LARGE_SET 0.12
-/* Maximum expected cost that such a set may spend in addition: about half a millisecond. */
+/* Maximum expected cost that the cheaper set may spend in addition: about 0.5 ms. */
 #define HEAD_START 10000
+/* Fraction of the search's remaining cost that a set saves. The scan still searches or ranks. */
+#define SAVED_SHARE 0.4
 /* Cost of a row that a plan node returns or removes. */
 #define COST_OF_PLAN_ROW 0.7
 /* Expected cost of a row of the set, with its share of the joins: from a btree, or from a plan. */
 #define COST_OF_KEY_ROW 1.5
 #define COST_OF_JOINED_ROW 5.0
-/* Number of rows after which the work is counted. */
+/* Number of rows or of buffers after which the work is counted. */
 #define ROWS_PER_COUNT 32
 
 typedef struct TableRows
@@ -54,22 +56,34 @@ typedef struct BlockingWork
 	bool may_block; /* a node drops or stores rows */
 } BlockingWork;
 
+/* Returns true if a node is a search, which counts its own work. */
 static bool
-count_rows(PlanState *node, void *total)
+is_search(const Plan *plan)
 {
+	return IsA(plan, IndexScan) ? ((const IndexScan *) plan)->indexorderby != NIL
+								: IsA(plan, CustomScan);
+}
+
+static bool
+add_cost_of_rows(PlanState *node, void *total)
+{
+	if (is_search(node->plan))
+		return false;
 	if (node->instrument != NULL)
 		*(double *) total +=
-			node->instrument->ntuples + node->instrument->tuplecount + node->instrument->nfiltered1;
-	return planstate_tree_walker(node, count_rows, total);
+			(node->instrument->ntuples + node->instrument->tuplecount +
+			 node->instrument->nfiltered1) *
+			(COST_OF_PLAN_ROW + (node->qual != NULL ? filter_cost_of_row(node) : 0));
+	return planstate_tree_walker(node, add_cost_of_rows, total);
 }
 
 double
 join_cost_of_rows(PlanState *plan)
 {
-	double rows = 0;
+	double cost = 0;
 
-	(void) count_rows(plan, &rows);
-	return rows * COST_OF_PLAN_ROW;
+	(void) add_cost_of_rows(plan, &cost);
+	return cost;
 }
 
 /* Returns true if a node may read many rows for each that it returns, or before the first one. */
@@ -87,8 +101,7 @@ static bool
 reads_whole_table(const Plan *scan)
 {
 	if (IsA(scan, IndexScan))
-		return ((const IndexScan *) scan)->indexqual == NIL &&
-			   ((const IndexScan *) scan)->indexorderby == NIL;
+		return ((const IndexScan *) scan)->indexqual == NIL && !is_search(scan);
 	return IsA(scan, IndexOnlyScan) ? ((const IndexOnlyScan *) scan)->indexqual == NIL
 									: IsA(scan, SeqScan);
 }
@@ -152,7 +165,9 @@ rows_of(JoinSet *set, Oid table)
 static void
 read_rows(JoinSet *set)
 {
-	for (int i = 0; i < ROWS_PER_COUNT; i++)
+	double end = cost_of_buffers() + ROWS_PER_COUNT * COST_OF_BUFFER;
+
+	for (int i = 0; i < ROWS_PER_COUNT && cost_of_buffers() < end; i++)
 	{
 		TupleTableSlot *slot = ExecProcNode(set->plan);
 
@@ -266,12 +281,11 @@ join_set_collect(JoinSet *set, const SearchProgress *search)
 {
 	double blocking = join_blocking_cost(set->plan, search->is_observed ? search->selectivity : 1);
 	double row_cost = ends_with_btree(set->plan) ? COST_OF_KEY_ROW : COST_OF_JOINED_ROW;
-	double expected;
+	double expected = blocking + search->selectivity * search->table_rows * row_cost;
 	double budget;
 
-	expected = blocking + search->selectivity * search->table_rows * row_cost;
 	/* a plan that has exceeded the estimate is expected to take as long again */
-	if (Max(expected - set->work, set->work) > Max(search->remaining, search->work))
+	if (Max(expected - set->work, set->work) > Max(SAVED_SHARE * search->remaining, search->work))
 		budget = TRIAL_SHARE * search->work;
 	else if (set->nrows > LARGE_SET * search->table_rows)
 		budget = LARGE_SET_SHARE * search->work;

@@ -109,7 +109,7 @@ add_table_paths(Replan *replan, RelOptInfo *rel)
 	}
 	if (rel->pathlist != NIL)
 	{
-		planning->budget += score_budget(root, index);
+		planning->budget += score_budget(root, index, IsA(linitial(rel->pathlist), CustomPath));
 		return true;
 	}
 	/* a partition without an index is sorted; nothing is known about its nulls and zero vectors */
@@ -173,7 +173,8 @@ plan_input(InputPlanning *planning, RelOptInfo *rel, const PathTarget *target)
 	join = search_best_path(root, all);
 	if (join == NULL)
 		join = cheapest_ordered(root, all);
-	if (join != NULL)
+	/* a join node limits the rows that it drops by itself */
+	if (join != NULL && !search_is_join_node(join))
 		planning->budget = score_join_budget(planning->budget, scan, join);
 	return join;
 }

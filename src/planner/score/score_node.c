@@ -497,7 +497,7 @@ score_begin(CustomScanState *css, EState *estate, int eflags)
 	node->order = prepare_order(node, SCORE_ORDER);
 	node->group = prepare_order(node, SCORE_GROUP);
 	node->within = prepare_order(node, SCORE_WITHIN);
-	node->rows.cxt = AllocSetContextCreate(CurrentMemoryContext, "hnsw rank", 0,
+	node->rows.cxt = AllocSetContextCreate(CurrentMemoryContext, "hnsw score", 0,
 										   ALLOCSET_DEFAULT_INITSIZE, MAX_BLOCK_SIZE);
 	node->bound = NAN;
 }

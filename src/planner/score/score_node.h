@@ -92,9 +92,9 @@ extern bool score_may_use(const Path *path);
 
 /*
  * Returns the number of rows that a scan of an index can read in less time than it takes to compute
- * the distances of all rows of its table that pass the filter.
+ * the distances of all rows of its table that pass the filter. For a filtered scan, all may pass.
  */
-extern double score_budget(PlannerInfo *root, const IndexOptInfo *index);
+extern double score_budget(PlannerInfo *root, const IndexOptInfo *index, bool is_filtered_scan);
 
 /* Returns the part of a budget that remains if the rows of `scan` are joined, as in `join`. */
 extern double score_join_budget(double budget, const Path *scan, const Path *join);
