@@ -136,4 +136,9 @@ is(widths('', 'ORDER BY v <->', 'whole'), '60|60', 'it grows without VACUUM or A
 is(widths('SET hnsw.ef_search = 40', 'ORDER BY v <->', 'whole'), '40|40', 'unless it is set');
 is(widths('', 'WHERE tenant = 1 ORDER BY v <+>', 'keyed'), '40|40', 'a small tenant keeps it');
 is(widths('', 'WHERE tenant = 2 ORDER BY v <+>', 'keyed'), '50|40', 'a large one does not');
+my ($default, $set) = map {
+	sql("$_; SELECT FROM large WHERE random() < 2 ORDER BY v <-> '[1,2]' LIMIT 1;
+		SELECT ef FROM hnsw_last_scan()") =~ /(\d+)/
+} '', 'SET hnsw.ef_search = 60';
+cmp_ok($default, '>', $set, 'a filter widens the default search of a large table further');
 done_testing();

@@ -5,6 +5,7 @@
 
 #include <math.h>
 
+#include "hnsw/hnsw_options.h"
 #include "hnsw/hnsw_scan.h"
 
 /* Number of candidates that a search looks for, per wanted row. */
@@ -19,6 +20,12 @@
  * With coarse codes, a filter that 1 / r of the rows pass multiplies ef_search by r to this power.
  */
 #define COARSE_EXPONENT 0.9
+
+/*
+ * The same power for the part by which the default width has grown with the rows. Without it, a
+ * filter lowered the recall of a million rows by up to 0.04.
+ */
+#define GROWN_EXPONENT 0.4
 
 /* Maximum factor for ef_search if the rows that pass are far from the query. */
 #define MAX_FAR_FACTOR 3
@@ -63,5 +70,8 @@ scan_width(const VectorScan *so, double wanted, double selectivity)
 	 */
 	if (so->state->shape.spec.bits < CODE_FINE_BITS)
 		ef_search /= pow(selectivity, COARSE_EXPONENT);
+	else if (!graph_own_settings(&so->settings)->width_is_set)
+		ef_search += (so->settings.width - HNSWC_DEFAULT_EF_SEARCH) *
+					 (pow(selectivity, -GROWN_EXPONENT) - 1);
 	return search_width(ef_search, wanted, selectivity);
 }
