@@ -130,6 +130,11 @@ like(
 	"the set comes directly from a btree: $_")
 	foreach 'JOIN lists ON c.id % 500 = ANY (ids) WHERE owner = 4',
 	'JOIN notes ON about = doc WHERE n = 1';
+unlike(
+	sql("EXPLAIN SELECT FROM chunks c $join JOIN grants g ON g.doc = owner
+		WHERE person = (SELECT 0) ORDER BY v <-> test_vector(0, 16) LIMIT 10"),
+	qr/Seq Scan|Merge Join/,
+	'the set prefers lookups, which can pause');
 
 # Rows that a join drops are not read from the TOAST table. This set is too costly to collect.
 sql(q{CREATE TABLE wide AS SELECT id, doc, (v || array_fill(0.5, '{600}')::vector)::vector(616) AS v

@@ -44,6 +44,8 @@
  * 5 % of the rows pass, or fewer, but the planner may expect all of them.
  */
 #define WHOLE_TABLE_FACTOR 20
+/* The same for joined tables, whose lookups can pause. A power of two, so that it can be undone. */
+#define WHOLE_JOINED_FACTOR 4.0
 
 /* Returns true if a list of RestrictInfos has others than the ON clauses of outer joins. */
 static bool
@@ -255,6 +257,25 @@ set_parent(List *paths, RelOptInfo *parent)
 		((Path *) lfirst(cell))->parent = parent;
 }
 
+/* Multiplies the costs of the scans that return all rows of a table, except the searched one. */
+static void
+scale_whole_scans(const PlannerInfo *root, const RelOptInfo *searched, double factor)
+{
+	ListCell *table;
+	ListCell *cell;
+
+	foreach (table, root->initial_rels)
+		foreach (cell, lfirst_node(RelOptInfo, table)->pathlist)
+		{
+			Path *path = lfirst(cell);
+
+			if (path->parent != searched && path->parent->baserestrictinfo == NIL &&
+				(path->pathtype == T_SeqScan ||
+				 (IsA(path, IndexPath) && ((IndexPath *) path)->indexclauses == NIL)))
+				path->total_cost *= factor;
+		}
+}
+
 /*
  * Removes the last joins of a set's path if they make a long lookup for each row. The search makes
  * these lookups, too, but only for the rows that it needs.
@@ -299,7 +320,9 @@ set_path(PlannerInfo *root, RelOptInfo *table, Relids skipped, Relids fetched)
 	/* the planner joins only paths that belong to the table's own RelOptInfo */
 	copy = table->cheapest_total_path->parent;
 	set_parent(table->pathlist, table);
+	scale_whole_scans(root, table, WHOLE_JOINED_FACTOR);
 	(void) replan_joins(&replan);
+	scale_whole_scans(root, table, 1 / WHOLE_JOINED_FACTOR);
 	set_parent(table->pathlist, copy);
 	/* joins of fewer tables come first */
 	foreach (cell, replan.root->join_rel_list)

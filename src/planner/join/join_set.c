@@ -126,10 +126,11 @@ add_blocking_work(PlanState *node, void *arg)
 	{
 		const FormData_pg_class *table = ((ScanState *) node)->ss_currentRelation->rd_rel;
 		double rows = Max(table->reltuples, node->plan->plan_rows);
+		double returned = IsA(node, SeqScanState) ? node->plan->plan_rows : rows;
 
 		work->cost += (reads_whole_table(node->plan) ? 1 : work->selectivity) *
-					  (table->relpages * COST_OF_BUFFER +
-					   rows * (COST_OF_PLAN_ROW + filter_cost_of_row(node)));
+					  (table->relpages * COST_OF_BUFFER + rows * filter_cost_of_row(node) +
+					   returned * COST_OF_PLAN_ROW);
 	}
 	return planstate_tree_walker(node, add_blocking_work, work);
 }
