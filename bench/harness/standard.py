@@ -4,34 +4,43 @@ A search reuses the indexes that the build before it leaves.
 """
 
 SIFT, FASHION, IMAGENET = "sift-200k-128", "fashion-mnist-784", "imagenet-1280"
-NOTES, DEBIAN, MINILM = "notes-384", "debian-384", "minilm-384"
+NOTES, DEBIAN, MINILM, BIBLE = "notes-384", "debian-384", "minilm-384", "bible-1024"
 SHORT = "--rounds 7 --seconds 0.1"
 FILTERED = f"{SHORT} --queries 200 --recall 0.95"
 ALL_INDEXES = "hnswc hnswc,ivfflat pgvector"
 SMALLER_CODES = "hnswc hnswc,bits=8 hnswc,bits=2 hnswc,rerank=index hnswc,bits=1,rerank=table"
+GROWN = "hnswc,grown hnswc,ivfflat,grown"
 ALL_BITS = " ".join(f"hnswc,bits={bits}" for bits in (32, 8, 4, 2, 1))
 MILLION = f"{SIFT} hnswc hnswc,ivfflat --synthetic 1000000"
 
 
-def builds_and_searches(name):
-    return {f"build-{name}": f"build {name} hnswc pgvector hnswlib hnswc,ivfflat --rounds 1",
-            f"search-{name}": f"search {name} hnswc pgvector hnswlib hnswc,ivfflat hnswc,btree "
-                              f"{SHORT} --recall 0.9 0.95 0.99 0.999",
-            f"defaults-{name}": f"search {name} hnswc pgvector hnswc,ivfflat {SHORT} "
+def searches(name, grown=""):
+    return {f"search-{name}": f"search {name} {ALL_INDEXES} hnswlib --distance {SHORT} "
+                              "--recall 0.9 0.99 0.999",
+            f"defaults-{name}": f"search {name} {ALL_INDEXES} {grown} --distance {SHORT} "
                                 "--sweep default"}
+
+
+def builds_and_searches(name, grown=""):
+    return {f"build-{name}": f"build {name} {ALL_INDEXES} hnswlib --rounds 1",
+            **searches(name, grown)}
 
 
 STANDARD = {
     "summary": "summary",
+    **searches(MINILM, GROWN),
+    f"defaults-{MINILM}-questions": f"search {MINILM} {ALL_INDEXES} {GROWN} --questions --distance "
+                                    f"{SHORT} --sweep default",
     **builds_and_searches(FASHION),
-    **builds_and_searches(IMAGENET),
-    **builds_and_searches(NOTES),
-    **builds_and_searches(SIFT),
-    "profile": f"profile {SIFT} hnswc hnswc,ivfflat --seconds 5",
+    **builds_and_searches(IMAGENET, GROWN),
+    **builds_and_searches(NOTES, GROWN),
+    **builds_and_searches(SIFT, GROWN),
+    **searches(DEBIAN),
+    **searches(BIBLE),
     **{f"situations-{name}": f"situations {name} {ALL_INDEXES} --recall 0.98 --only pinned standby "
                              "text 128MB queries-2-20 limit-100"
-       for name in (SIFT, DEBIAN, IMAGENET)},
-    "pgbench": f"pgbench {DEBIAN} {ALL_INDEXES} --seconds 2",
+       for name in (DEBIAN, IMAGENET)},
+    "pgbench": f"pgbench {DEBIAN} {ALL_INDEXES} --seconds 2 --clients 1 8",
     "filter-fractions": f"search {SIFT} hnswc pgvector hnswc,ivfflat hnswc,ivfflat,included "
                         f"{FILTERED} --filter none 0.5 0.1 0.01 0.001",
     "filter-columns": f"search {DEBIAN} hnswc pgvector hnswc,ivfflat {FILTERED} --filter none "
@@ -39,7 +48,7 @@ STANDARD = {
                       "installed_kb<100",
     "filter-keys": f"search {DEBIAN} hnswc hnswc,keyed {FILTERED} --filter section=query",
     "selectivity": f"selectivity {IMAGENET} {ALL_INDEXES}",
-    "joins": f"joins {FASHION} {ALL_INDEXES} --queries 20 --rounds 3 --seconds 0.02",
+    "joins": f"joins {FASHION} {ALL_INDEXES} --seconds 0.02",
     "rank": f"rank {DEBIAN} --boost installed_kb --group maintainer --queries 100 --rounds 3",
     "changes": f"changes {NOTES} hnswc pgvector hnswc,ivfflat {SHORT} --inserts 2100",
     "probes": f"search {SIFT} hnswc pgvector --all ivfflat,lists=200 {SHORT} --queries 300 "
@@ -62,26 +71,19 @@ STANDARD = {
 TEN_MILLION = "--synthetic 10000000 --queries 500"
 HUNDRED_MILLION = (f"{SIFT} hnswc,ivfflat --synthetic 100000000 --queries 500 --type int8vec "
                    "--all maintenance_work_mem=4GB")
-WIDE = "--dimensions 768 --type halfvec --queries 100"
-IN_4GB = "memory=4GB,maintenance_work_mem=1GB,max_wal_size=1GB"
-WIDE_SETS = {
-    "1m": f"{IMAGENET} hnswc,ivfflat hnswc,ivfflat,bits=1 {WIDE} --synthetic 1000000 "
-          f"--all {IN_4GB}",
-    "10m": f"{IMAGENET} hnswc,ivfflat {WIDE} --synthetic 10000000 --all {IN_4GB}",
-}
+WIDE = ("--dimensions 768 --type halfvec --synthetic 10000000 --queries 100 "
+        "--all memory=8GB,maintenance_work_mem=2GB,max_wal_size=1GB")
 
 LARGE = {
-    **{f"768-{name}-{rows}": command for rows, words in WIDE_SETS.items() for name, command in (
-        ("build", f"build {words} --rounds 1"),
-        ("search", f"search {words} --recall 0.95 --rounds 9 --seconds 2"),
-        ("defaults", f"search {words} --sweep default --rounds 9 --seconds 2"))},
-    "graph-build-10m": f"build {SIFT} hnswc --synthetic 10000000 --rounds 1",
+    # one after the other, because the graph's temporary files need the space of the second table
+    "768-build-hnsw": f"build {IMAGENET} hnswc {WIDE} --rounds 1",
+    "768-build-ivfflat": f"build {IMAGENET} hnswc,ivfflat {WIDE} --rounds 1",
+    **{f"768-{name}": f"search {IMAGENET} hnswc hnswc,ivfflat {WIDE} {aim} --rounds 9 --seconds 2"
+       for name, aim in (("search", "--recall 0.95"), ("defaults", "--sweep default"))},
     "graph-build-1m": f"build {SIFT} hnswc hnswc,maintenance_work_mem=64MB --synthetic 1000000 "
                       "--rounds 1",
     "wide-search": f"search {IMAGENET} faiss hnswc,ivfflat hnswc,ivfflat,bits=0.5 "
                    "--synthetic 250000 --seconds 0.1 --queries 300 --recall 0.9 0.95",
-    "million-rank": f"rank {DEBIAN} --synthetic 1000000 --queries 40 --rounds 3 "
-                    "--weights 0.02 0.1 0.2 0.38 0.9",
     "drift": f"life {SIFT} hnswc,ivfflat --synthetic 1050000 --turnovers 20 --drift --pace 0 "
              "--recall 0.95",
     "10m-build": f"build {SIFT} hnswc,ivfflat {TEN_MILLION} --rounds 1",
