@@ -18,9 +18,9 @@ explain_text(const IndexKind *kind, const ScanCounters *counters, ExplainState *
 {
 	ExplainIndentText(es);
 	appendStringInfo(es->str,
-					 "HNSW: %s  %s=%d rounds=%d nodes=" INT64_FORMAT " re-ranked=" INT64_FORMAT
-					 " returned=" INT64_FORMAT " kept back=" INT64_FORMAT " swept=" INT64_FORMAT
-					 " table rows=" INT64_FORMAT "\n",
+					 "Vector Search: %s  %s=%d rounds=%d nodes=" INT64_FORMAT
+					 " re-ranked=" INT64_FORMAT " returned=" INT64_FORMAT " kept back=" INT64_FORMAT
+					 " swept=" INT64_FORMAT " table rows=" INT64_FORMAT "\n",
 					 counters_strategy(counters), kind->used_width_column, counters->used_width,
 					 counters->rounds, counters->nodes, counters->reranked, counters->examined,
 					 counters->kept_back, counters->swept, counters->table_rows);
@@ -29,15 +29,15 @@ explain_text(const IndexKind *kind, const ScanCounters *counters, ExplainState *
 static void
 explain_properties(const IndexKind *kind, const ScanCounters *counters, ExplainState *es)
 {
-	ExplainPropertyText("HNSW Strategy", counters_strategy(counters), es);
+	ExplainPropertyText("Strategy", counters_strategy(counters), es);
 	ExplainPropertyInteger(kind->used_width_label, NULL, counters->used_width, es);
-	ExplainPropertyInteger("HNSW Rounds", NULL, counters->rounds, es);
-	ExplainPropertyInteger("HNSW Nodes", NULL, counters->nodes, es);
-	ExplainPropertyInteger("HNSW Re-ranked", NULL, counters->reranked, es);
-	ExplainPropertyInteger("HNSW Returned", NULL, counters->examined, es);
-	ExplainPropertyInteger("HNSW Kept Back", NULL, counters->kept_back, es);
-	ExplainPropertyInteger("HNSW Swept", NULL, counters->swept, es);
-	ExplainPropertyInteger("HNSW Table Rows", NULL, counters->table_rows, es);
+	ExplainPropertyInteger("Rounds", NULL, counters->rounds, es);
+	ExplainPropertyInteger("Nodes Visited", NULL, counters->nodes, es);
+	ExplainPropertyInteger("Rows Reranked", NULL, counters->reranked, es);
+	ExplainPropertyInteger("Rows Returned", NULL, counters->examined, es);
+	ExplainPropertyInteger("Rows Kept Back", NULL, counters->kept_back, es);
+	ExplainPropertyInteger("Rows Swept", NULL, counters->swept, es);
+	ExplainPropertyInteger("Rows Read from Table", NULL, counters->table_rows, es);
 }
 
 static void

@@ -63,7 +63,7 @@ typedef struct IndexKind
 	/* Names in results and logs: of that setting, and of the width that a scan has used. */
 	const char *width_column;
 	const char *used_width_column;
-	const char *used_width_label; /* in EXPLAIN's formats other than text */
+	const char *used_width_label; /* as a property in EXPLAIN */
 
 	/* Reading and writing */
 

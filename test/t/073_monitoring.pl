@@ -69,29 +69,29 @@ SKIP:
 	my $counters = qr/nodes=\d+ re-ranked=\d+ returned=10 kept back=0 swept=0 table rows=0/;
 	like(
 		$plan,
-		qr/Order By:.*\n(?:.*\n)*? +HNSW: graph  ef=40 rounds=5 $counters\n/,
+		qr/Order By:.*\n(?:.*\n)*? +Vector Search: graph  ef=40 rounds=5 $counters\n/,
 		'EXPLAIN prints a line in text format');
 	$plan = $node->safe_psql('postgres',
 		"SET enable_seqscan = off; EXPLAIN (ANALYZE, COSTS OFF, FORMAT json) $nested");
 	like(
 		$plan,
-		qr/"HNSW Strategy": "graph",\s+"HNSW Ef": 40,\s+"HNSW Rounds": 5,/,
+		qr/"Strategy": "graph",\s+"Ef Search": 40,\s+"Rounds": 5,/,
 		'EXPLAIN prints properties in JSON format');
 	$plan = $node->safe_psql('postgres', "SET enable_seqscan = off; EXPLAIN (COSTS OFF) $nested");
-	unlike($plan, qr/HNSW/, 'EXPLAIN without ANALYZE prints no counters');
+	unlike($plan, qr/Vector Search/, 'EXPLAIN without ANALYZE prints no counters');
 	$plan = $node->safe_psql(
 		'postgres',
 		'SET enable_seqscan = off;
 			EXPLAIN (ANALYZE, COSTS OFF) SELECT * FROM pg_class WHERE oid = 1'
 	);
-	unlike($plan, qr/HNSW/, 'EXPLAIN prints no counters for other indexes');
+	unlike($plan, qr/Vector Search/, 'EXPLAIN prints no counters for other indexes');
 	$plan = $node->safe_psql(
 		'postgres',
 		"SET enable_seqscan = off;
 			EXPLAIN (ANALYZE, COSTS OFF) SELECT count(*) FROM generate_series(1, 0) i,
 			LATERAL (SELECT id FROM t ORDER BY v <-> test_vector(-i, 96) LIMIT 2) s"
 	);
-	unlike($plan, qr/HNSW/, 'EXPLAIN prints no counters for a scan that did not run');
+	unlike($plan, qr/Vector Search/, 'EXPLAIN prints no counters for a scan that did not run');
 	$plan = $node->safe_psql(
 		'postgres', "SET enable_seqscan = off; BEGIN;
 		DECLARE c CURSOR FOR SELECT id FROM t ORDER BY v <-> test_vector(-1, 96); FETCH 3 FROM c;
