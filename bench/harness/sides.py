@@ -75,7 +75,13 @@ class Postgres(Side):
     def describe(self):
         return {"side": self.label, "engine": self.engine.partition("@")[0],
                 "version": self.installation.version, "postgres": self.installation.postgres,
-                "settings": self.settings}
+                "settings": self.settings | self.limited_settings}
+
+    @property
+    def limited_settings(self):
+        """The settings that replace the side's own under its memory limit."""
+        return ({"shared_buffers": f"{self.memory_limit // 4 // MB}MB", "huge_pages": "off"}
+                if self.memory_limit else {})
 
     def restart(self, settings=None, memory_limit=None):
         """Starts the server with the side's settings, and these in addition."""
@@ -192,8 +198,7 @@ class Postgres(Side):
 
     def limit_memory(self):
         if self.memory_limit:
-            self.restart({"shared_buffers": f"{self.memory_limit // 4 // MB}MB",
-                          "huge_pages": "off"}, self.memory_limit)
+            self.restart(self.limited_settings, self.memory_limit)
 
     @property
     def swept_setting(self):
