@@ -10,8 +10,7 @@ CREATE TABLE items (id bigint NOT NULL, title text, v vector(128)) PARTITION BY 
 SELECT format($server$
 CREATE SERVER shard%1$s FOREIGN DATA WRAPPER postgres_fdw OPTIONS (
 	host '%2$s/shard%1$s,%2$s/standby%1$s', port '5432,5432', target_session_attrs 'read-write',
-	dbname 'postgres', connect_timeout '2', extensions 'hnswc', async_capable 'true', parallel_commit 'true', batch_size '100',
-	options '-c hnsw.ef_search=40');
+	dbname 'postgres', connect_timeout '2', extensions 'hnswc', async_capable 'true', parallel_commit 'true', batch_size '100');
 CREATE USER MAPPING FOR CURRENT_USER SERVER shard%1$s;
 $server$, i, :'base') FROM generate_series(1, :shards + 1) i \gexec
 

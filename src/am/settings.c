@@ -7,7 +7,8 @@
  * the setting's default.
  *
  * A recall that is asked for, by the setting hnswc.recall or the index's option, raises the width
- * to the value with which hnsw_calibrate() has found that recall. It never lowers it.
+ * to the value with which hnsw_calibrate() has found that recall. It never lowers a width that is
+ * set. The default width of a graph then does not grow with its rows.
  *
  * PostgreSQL reloads a relation's options after ALTER INDEX, so they apply to the next scan.
  */

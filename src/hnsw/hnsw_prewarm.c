@@ -3,8 +3,7 @@
  *
  * The kind of a page is only known after reading it. So the whole file is read in
  * physical order through a small ring of buffers (BAS_BULKREAD), and each page that is to stay in
- * memory is read again without the ring. In this way vectors, which are most of the file, do not
- * displace other pages.
+ * memory is read again without the ring. In this way copies of vectors displace no other pages.
  */
 #include "postgres.h"
 

@@ -4,8 +4,8 @@
  * Each hook also calls the function that was installed before it.
  *
  * With hnswc.rewrite off, queries are planned as they are written, and no paths are added for other
- * orders than the bare distance. hnswc.filtered_scan turns off filtered scans and join nodes. A
- * search that can change its strategy is always preferred.
+ * orders than the bare distance. hnswc.filtered_scan turns off filtered scans and join nodes.
+ * Neither setting turns off prefer_search.c, which chooses a search over the exact plan.
  */
 #include "postgres.h"
 
