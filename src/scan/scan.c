@@ -246,7 +246,7 @@ rerank_next(VectorScan *so)
 
 	/* a row of the table that is read in vain costs more than a further batch */
 	if (scan_reranks_in_table(so) && so->results.nrejected == 0 &&
-		so->order.first <= EXPECTED_LIMIT)
+		so->order.limit <= EXPECTED_LIMIT)
 		n -= RERANK_TABLE_SAVING;
 	n = queue_take(&so->queue, n, &candidates);
 	so->counters.reranked += n;

@@ -133,7 +133,7 @@ typedef struct ScanQuery
 typedef struct ScanOrder
 {
 	double limit;     /* number of rows that may be found in any order: the LIMIT */
-	double first;     /* number of rows that are collected before one is returned: LIMIT + OFFSET */
+	double first;     /* LIMIT + OFFSET: the rows to collect. The search must not depend on it */
 	double floor;     /* distance of the last row that the query has used; nearer rows are late */
 	double last_dist; /* of the last row returned */
 	int64 nreturned;

@@ -175,6 +175,51 @@ is( $node->safe_psql(
 	'0 pages, 0 limits, 0 twice',
 	'a filter in a poor index');
 
+# Nor may the OFFSET decide how many candidates are re-ranked at a time, or when a join collects its
+# set. Both change the moment at which the scan ranks all rows that pass.
+$node->safe_psql(
+	'postgres', q{
+	CREATE FUNCTION noise(i int) RETURNS vector(24) LANGUAGE sql IMMUTABLE RETURN
+		(SELECT array_agg((hashint4(i * 100 + j) / 2 ^ 31)::real ORDER BY j)::vector
+			FROM generate_series(1, 24) j);
+	CREATE TABLE filed AS SELECT id, width_bucket((v::real[])[1], -1, 1, 500) AS folder, v
+		FROM generate_series(1, 10000) id, CAST(noise(id) AS vector(24)) v;
+	CREATE INDEX ON filed USING hnsw (v vector_l2_ops)
+		WITH (m = 5, ef_construction = 20, rerank = 'table');
+	CREATE INDEX ON filed (folder);
+	CREATE TABLE readers (person int, folder int, PRIMARY KEY (person, folder));
+	INSERT INTO readers SELECT p, f FROM generate_series(1, 20) p, generate_series(0, 499, p) f;
+	ANALYZE filed, readers;
+});
+foreach (
+	[ 'Filtered Vector Scan', 'WHERE folder = ANY (ARRAY(SELECT folder FROM readers WHERE %s))' ],
+	[ 'Vector Join', 'JOIN readers USING (folder) WHERE %s' ])
+{
+	my ($plan_node, $filter) = @$_;
+
+	foreach my $person (5, 10)
+	{
+		my $from = 'FROM filed ' . sprintf($filter, "person = $person");
+
+		like(
+			$node->safe_psql(
+				'postgres',
+				"SET enable_sort = off; EXPLAIN SELECT id $from ORDER BY v <-> noise(0) LIMIT 10"),
+			qr/$plan_node/,
+			"$plan_node, 1 row in $person: the plan");
+		is( $node->safe_psql(
+				'postgres', qq{
+			SET enable_sort = off;
+			SET hnsw.ef_search = 20;
+			SELECT count(*) - count(DISTINCT (number, id))
+			FROM generate_series(1, 100) number, generate_series(0, 40, 10) first,
+				unnest(part('SELECT id $from ORDER BY v <-> \$1', noise(-number), first, 10)) id
+		}),
+			0,
+			"$plan_node, 1 row in $person: no row is on two pages");
+	}
+}
+
 # The quality does not depend on the LIMIT: each finds about the same share of the nearest rows.
 foreach my $limit (10, 40, 100, 400)
 {

@@ -31,7 +31,7 @@ typedef struct JoinNode
 	JoinSet set;
 	double next_turn;    /* the value of filter.work at which it is due */
 	double earlier_cost; /* join_cost_of_rows() of the input, before the present search */
-	double wanted;       /* number of rows that are sorted: LIMIT + OFFSET */
+	double limit;        /* the LIMIT. The OFFSET must not decide when the set is complete */
 	double npassed;      /* rows of the input */
 	double nwaiting;     /* rows that have passed their trial, and have not come again yet */
 	bool is_started;     /* a row has been asked for since the last rescan */
@@ -55,7 +55,7 @@ take_turn(JoinFilter *filter, PageReader *table, double next_step)
 	if (!node->set.is_complete && (next_step > 0 || filter->work >= node->next_turn))
 	{
 		double passed = node->npassed + node->nwaiting;
-		double missing = filter->has_cutoff ? 1 : Max(node->wanted - passed, 1);
+		double missing = filter->has_cutoff ? 1 : Max(node->limit - passed, 1);
 		double weight = Min(1 / filter->selectivity, MAX_ESTIMATE_WEIGHT);
 		double work = filter->work + join_cost_of_rows(node->input) - node->earlier_cost;
 		SearchProgress search = {
@@ -129,9 +129,9 @@ read_row(JoinNode *node, bool *is_late)
 	return slot;
 }
 
-/* Sorts the wanted rows. After `limit` of them, late rows count only if there are no others. */
+/* Sorts the wanted rows. After the LIMIT, late rows count only if there are no others. */
 static void
-sort_first_rows(JoinNode *node, double limit)
+sort_first_rows(JoinNode *node, double wanted)
 {
 	Oid sortop = linitial_oid(((CustomScan *) node->filter.css.ss.ps.plan)->custom_private);
 	Tuplestorestate *late = NULL;
@@ -141,8 +141,8 @@ sort_first_rows(JoinNode *node, double limit)
 	node->first = tuplesort_begin_heap(
 		ExecGetResultType(node->input), 1, &node->order.ssup_attno, &sortop,
 		&node->order.ssup_collation, &node->order.ssup_nulls_first, work_mem, NULL, TUPLESORT_NONE);
-	for (double n = 0; n < node->wanted && (slot = read_row(node, &is_late)) != NULL;)
-		if (n < limit || !is_late)
+	for (double n = 0; n < wanted && (slot = read_row(node, &is_late)) != NULL;)
+		if (n < node->limit || !is_late)
 		{
 			tuplesort_puttupleslot(node->first, slot);
 			n++;
@@ -166,11 +166,10 @@ static void
 start_search(JoinNode *node)
 {
 	ScanNodes above = running_nodes_above(&node->filter.css.ss.ps);
-	double limit = above.rows;
 
+	node->limit = above.rows;
 	if (above.limit != NULL)
-		limit = above.limit->noCount ? ALL_ROWS : (double) above.limit->count;
-	node->wanted = limit + (above.limit != NULL ? (double) above.limit->offset : 0);
+		node->limit = above.limit->noCount ? ALL_ROWS : (double) above.limit->count;
 	node->filter.work = node->filter.nrows = node->npassed = node->nwaiting = node->next_turn = 0;
 	node->filter.has_passed = node->has_ended = false;
 	node->earlier_cost = join_cost_of_rows(node->input);
@@ -182,7 +181,7 @@ start_search(JoinNode *node)
 		return;
 	/* during trials the scan has a TOAST table open, which an idle cursor must not */
 	node->filter.allows_trials = true;
-	sort_first_rows(node, limit);
+	sort_first_rows(node, node->limit + (above.limit != NULL ? (double) above.limit->offset : 0));
 	node->filter.allows_trials = false;
 }
 
