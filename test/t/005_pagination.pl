@@ -158,9 +158,10 @@ foreach my $statement (map { $_->[1] } @statements[ 0, 4 ])
 # so the OFFSET must not decide when that happens.
 $node->safe_psql(
 	'postgres', q{
-	CREATE TABLE wide AS SELECT i AS id, repeat('x', 1800) AS filler,
-		(SELECT array_agg((hashint4(i * 100 + j) / 2 ^ 31)::real ORDER BY j)::vector(24) AS v
-			FROM generate_series(1, 24) j)
+	CREATE FUNCTION noise(i int) RETURNS vector(24) LANGUAGE sql IMMUTABLE RETURN
+		(SELECT array_agg((hashint4(i * 100 + j) / 2 ^ 31)::real ORDER BY j)::vector
+			FROM generate_series(1, 24) j);
+	CREATE TABLE wide AS SELECT i AS id, repeat('x', 1800) AS filler, noise(i)::vector(24) AS v
 		FROM generate_series(1, 6000) i;
 	CREATE INDEX ON wide USING hnsw (v vector_l2_ops) WITH (m = 5, ef_construction = 20);
 	CREATE INDEX ON wide (id);
@@ -179,9 +180,6 @@ is( $node->safe_psql(
 # set. Both change the moment at which the scan ranks all rows that pass.
 $node->safe_psql(
 	'postgres', q{
-	CREATE FUNCTION noise(i int) RETURNS vector(24) LANGUAGE sql IMMUTABLE RETURN
-		(SELECT array_agg((hashint4(i * 100 + j) / 2 ^ 31)::real ORDER BY j)::vector
-			FROM generate_series(1, 24) j);
 	CREATE TABLE filed AS SELECT id, width_bucket((v::real[])[1], -1, 1, 500) AS folder, v
 		FROM generate_series(1, 10000) id, CAST(noise(id) AS vector(24)) v;
 	CREATE INDEX ON filed USING hnsw (v vector_l2_ops)
