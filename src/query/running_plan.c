@@ -207,6 +207,20 @@ running_nodes_above(PlanState *node)
 }
 
 double
+running_limit(const ScanNodes *nodes)
+{
+	if (nodes->limit == NULL)
+		return nodes->rows;
+	return nodes->limit->noCount ? ALL_ROWS : (double) nodes->limit->count;
+}
+
+double
+running_offset(const ScanNodes *nodes)
+{
+	return nodes->limit != NULL ? (double) nodes->limit->offset : 0;
+}
+
+double
 running_fetched_rows(void)
 {
 	return running.rows;

@@ -68,6 +68,12 @@ extern ScanNodes running_nodes(IndexScanDesc scan, PlanState *filtered);
 /* Returns what reads the rows of any node of the running query. `order` is not set. */
 extern ScanNodes running_nodes_above(PlanState *node);
 
+/* Returns the count of a scan's LIMIT; without a LIMIT, nodes->rows. */
+extern double running_limit(const ScanNodes *nodes);
+
+/* Returns the OFFSET of that LIMIT, or 0. */
+extern double running_offset(const ScanNodes *nodes);
+
 /* Returns the number of rows that a cursor is fetching now; ALL_ROWS for other queries. */
 extern double running_fetched_rows(void);
 

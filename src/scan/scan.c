@@ -126,18 +126,16 @@ attach_to_plan(VectorScan *so)
 static ScanOrder
 start_order(const VectorScan *so)
 {
-	const LimitState *limit = so->nodes.limit;
 	double fraction = Min(PARTITION_RESERVE * so->nodes.fraction, 1);
-	ScanOrder order = {.limit = so->nodes.rows, .floor = -INFINITY, .last_dist = -INFINITY};
+	ScanOrder order = {.floor = -INFINITY, .last_dist = -INFINITY};
 
-	if (limit != NULL)
-		order.limit = limit->noCount ? ALL_ROWS : (double) limit->count;
+	order.limit = running_limit(&so->nodes);
 	if (order.limit > EXPECTED_LIMIT && order.limit < ALL_ROWS)
 		order.limit = Max(ceil(order.limit * fraction), EXPECTED_LIMIT);
 	order.first = order.limit = Max(order.limit, 1);
 	/* the rows of earlier pages are known only if the scan sees all that drops rows */
-	if (limit != NULL && !so->nodes.may_drop && rows_test_whole_filter(so))
-		order.first += ceil((double) limit->offset * fraction);
+	if (!so->nodes.may_drop && rows_test_whole_filter(so))
+		order.first += ceil(running_offset(&so->nodes) * fraction);
 	return order;
 }
 

@@ -167,9 +167,7 @@ start_search(JoinNode *node)
 {
 	ScanNodes above = running_nodes_above(&node->filter.css.ss.ps);
 
-	node->limit = above.rows;
-	if (above.limit != NULL)
-		node->limit = above.limit->noCount ? ALL_ROWS : (double) above.limit->count;
+	node->limit = running_limit(&above);
 	node->filter.work = node->filter.nrows = node->npassed = node->nwaiting = node->next_turn = 0;
 	node->filter.has_passed = node->has_ended = false;
 	node->earlier_cost = join_cost_of_rows(node->input);
@@ -181,7 +179,7 @@ start_search(JoinNode *node)
 		return;
 	/* during trials the scan has a TOAST table open, which an idle cursor must not */
 	node->filter.allows_trials = true;
-	sort_first_rows(node, node->limit + (above.limit != NULL ? (double) above.limit->offset : 0));
+	sort_first_rows(node, node->limit + running_offset(&above));
 	node->filter.allows_trials = false;
 }
 

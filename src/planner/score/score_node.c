@@ -374,14 +374,11 @@ static double
 start(ScoreState *node)
 {
 	ScanNodes above = running_nodes_above(&node->reader.css.ss.ps);
-	const LimitState *limit = above.limit;
-	double wanted = above.rows;
-	bool is_all;
+	double wanted = running_limit(&above) + running_offset(&above);
+	bool is_all =
+		above.is_direct && !above.may_drop && above.limit->limitOption == LIMIT_OPTION_COUNT;
 	ListCell *cell;
 
-	if (limit != NULL)
-		wanted = limit->noCount ? ALL_ROWS : (double) limit->count + (double) limit->offset;
-	is_all = above.is_direct && !above.may_drop && limit->limitOption == LIMIT_OPTION_COUNT;
 	ExecSetTupleBound(is_all && wanted < ALL_ROWS ? (int64) wanted : -1, exact_of(node));
 	/*
 	 * A Sort has to know its new bound when it is rescanned. If parameters have changed, the
