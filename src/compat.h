@@ -446,6 +446,13 @@ typedef struct BitmapPages
 	create_subqueryscan_path(root, rel, path, pathkeys, NULL)
 #endif
 
+/* The plan_name of a WITH query. Since 19, EXPLAIN adds the word. */
+#if PG_VERSION_NUM >= 190000
+#define CTE_PLAN_NAME(name) (name)
+#else
+#define CTE_PLAN_NAME(name) psprintf("CTE %s", name)
+#endif
+
 /* Iterates over the members of an equivalence class that belong to a relation or its children. */
 #if PG_VERSION_NUM >= 180000
 #define MEMBER_ITERATOR EquivalenceMemberIterator

@@ -2,15 +2,25 @@
  * repeatable.c: the query levels that may have two plans, which can both run.
  *
  * Both plans have to see the same rows, and a second run must have no effect. This file lists the
- * inputs that are known to be repeatable. Score nodes and join nodes read no others twice.
+ * inputs that are known to be repeatable. Score nodes and join nodes read no others twice. A
+ * subquery becomes repeatable if it runs once and its rows are stored, like those of a WITH query.
  */
 #include "postgres.h"
 
+#include "catalog/pg_type.h"
+#include "compat.h"
 #include "executor/executor.h"
+#include "nodes/makefuncs.h"
 #include "nodes/nodeFuncs.h"
+#include "optimizer/cost.h"
 #include "optimizer/optimizer.h"
+#include "optimizer/pathnode.h"
+#include "optimizer/planmain.h"
+#include "optimizer/subselect.h"
+#include "optimizer/tlist.h"
 #include "planner/filtered/filtered.h"
 #include "planner/replan.h"
+#include "planner/rewrite/rewrite.h"
 
 static bool subquery_is_repeatable(const PlannerInfo *root, bool is_subplan);
 
@@ -47,6 +57,16 @@ can_have_two_plans(const RelOptInfo *rel)
 		   query->limitOffset == NULL && !query->hasDistinctOn && !query->hasWindowFuncs;
 }
 
+/* Returns true if a subquery's path reads its stored rows. These are no part of its own FROM. */
+static bool
+is_stored(const RelOptInfo *rel)
+{
+	const SubqueryScanPath *path = linitial(rel->pathlist);
+
+	return IsA(path, SubqueryScanPath) && path->subpath->pathtype == T_CteScan &&
+		   !bms_is_member(path->subpath->parent->relid, rel->subroot->all_baserels);
+}
+
 /* Returns true if an entry of FROM can be read twice. Its children are entries of their own. */
 static bool
 table_is_repeatable(const RelOptInfo *rel, const RangeTblEntry *rte, bool is_subplan)
@@ -57,8 +77,9 @@ table_is_repeatable(const RelOptInfo *rel, const RangeTblEntry *rte, bool is_sub
 			return rte->tablesample == NULL && (rte->inh || has_known_scans(rel));
 		case RTE_SUBQUERY:
 			/* without a subroot, it is a UNION ALL that PostgreSQL has merged */
-			return rel->subroot == NULL || ((is_subplan || can_have_two_plans(rel)) &&
-											subquery_is_repeatable(rel->subroot, is_subplan));
+			return rel->subroot == NULL || is_stored(rel) ||
+				   ((is_subplan || can_have_two_plans(rel)) &&
+					subquery_is_repeatable(rel->subroot, is_subplan));
 		case RTE_CTE:
 			/* the rows are stored; but all scans of a work table share one read position */
 			return !rte->self_reference;
@@ -124,6 +145,84 @@ subquery_is_repeatable(const PlannerInfo *root, bool is_subplan)
 {
 	return find_unrepeatable_tables(root, is_subplan) == NULL && repeatable_expressions(root) &&
 		   !find_unrepeatable_subplan((Node *) root->init_plans, (void *) root);
+}
+
+/* Makes a plan of a subquery a WITH query of its parent, as SS_process_ctes(). Returns its name. */
+static char *
+add_with_query(PlannerInfo *subroot, Plan *plan)
+{
+	PlannerInfo *root = subroot->parent_root;
+	PlannerInfo *copy = makeNode(PlannerInfo);
+	CommonTableExpr *cte = makeNode(CommonTableExpr);
+	SubPlan *subplan;
+
+	cte->ctename = psprintf("stored %d", list_length(root->glob->subplans) + 1);
+	while (cte_named(root->parse, cte->ctename) != NULL)
+		cte->ctename = psprintf("%s'", cte->ctename);
+	*copy = *subroot;
+	SS_make_initplan_from_plan(root, copy, plan,
+							   SS_make_initplan_output_param(root, INTERNALOID, -1, InvalidOid));
+	subplan = llast(root->init_plans);
+	subplan->subLinkType = CTE_SUBLINK;
+	subplan->plan_name = CTE_PLAN_NAME(cte->ctename);
+	root->parse->cteList = lappend(root->parse->cteList, cte);
+	root->cte_plan_ids = lappend_int(root->cte_plan_ids, subplan->plan_id);
+	/* these belong to the plan, and would be added to each scan of its rows as well */
+	subroot->init_plans = subroot->append_rel_list = subroot->rowMarks = NIL;
+	return cte->ctename;
+}
+
+/*
+ * Returns a path of a subquery that reads its stored rows. The rest of the subquery stays, because
+ * the planner and other extensions look there for the origin of its columns.
+ */
+static Path *
+stored_rows_path(PlannerInfo *subroot)
+{
+	Plan *plan =
+		create_plan(subroot, fetch_upper_rel(subroot, UPPERREL_FINAL, NULL)->cheapest_total_path);
+	RangeTblEntry *rte = makeNode(RangeTblEntry);
+	RelOptInfo *rel = makeNode(RelOptInfo);
+	Path *path = makeNode(Path);
+	ListCell *cell;
+
+	rel->rtekind = rte->rtekind = RTE_CTE;
+	rte->ctelevelsup = 1;
+	rte->eref = makeNode(Alias);
+	subroot->parse->rtable = lappend(subroot->parse->rtable, rte);
+	rel->relid = list_length(subroot->parse->rtable);
+	expand_planner_arrays(subroot, 1);
+	subroot->simple_rte_array[rel->relid] = rte;
+	rte->ctename = rte->eref->aliasname = add_with_query(subroot, plan);
+	rel->rows = rel->tuples = plan->plan_rows;
+	rel->reltarget = create_empty_pathtarget();
+	rel->reltarget->width = plan->plan_width;
+	foreach (cell, plan->targetlist)
+	{
+		TargetEntry *column = lfirst_node(TargetEntry, cell);
+
+		add_column_to_pathtarget(rel->reltarget,
+								 (Expr *) makeVarFromTargetEntry(rel->relid, column), 0);
+		rte->eref->colnames =
+			lappend(rte->eref->colnames,
+					makeString(column->resname != NULL ? column->resname : "?column?"));
+	}
+	path->pathtype = T_CteScan;
+	path->parent = rel;
+	path->pathtarget = rel->reltarget;
+	cost_ctescan(path, subroot, rel, NULL);
+	return path;
+}
+
+void
+repeatable_store(PlannerInfo *root, RelOptInfo *rel)
+{
+	if (!bms_is_empty(rel->lateral_relids) ||
+		table_is_repeatable(rel, root->simple_rte_array[rel->relid], false))
+		return;
+	rel->pathlist =
+		list_make1(CREATE_SUBQUERYSCAN_PATH(root, rel, stored_rows_path(rel->subroot), NIL));
+	rel->partial_pathlist = NIL;
 }
 
 static bool

@@ -50,6 +50,12 @@ extern bool repeatable_expressions(const PlannerInfo *root);
 extern Relids unrepeatable_tables(const PlannerInfo *root);
 
 /*
+ * Replaces the paths of a subquery in FROM that two plans must not read. The new path runs it once,
+ * and stores its rows. A LATERAL subquery is not changed.
+ */
+extern void repeatable_store(PlannerInfo *root, RelOptInfo *rel);
+
+/*
  * Initializes the plans of a node, as css->custom_ps. Each use of a hashed subquery with parameters
  * gets a state of its own, because only the first user of a state notices that they have changed.
  * Returns all PlanStates that the node has to end.

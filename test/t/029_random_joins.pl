@@ -106,6 +106,14 @@ sub filter
 		"WHERE doc IN ($granted UNION SELECT id FROM docs WHERE public)",
 		"WHERE doc IN ($granted UNION ALL SELECT id FROM docs WHERE public)",
 		"WHERE doc IN (SELECT id FROM docs JOIN grants ON doc = id WHERE person = $person)",
+		"WHERE doc IN ($granted ORDER BY doc DESC LIMIT 40)",
+		"WHERE doc IN (SELECT 299 UNION ALL ($granted ORDER BY doc OFFSET 1))",
+		"WHERE doc IN (SELECT doc FROM parted WHERE id < 90 * (SELECT $person) GROUP BY 1)",
+		"WHERE doc IN (SELECT doc FROM lists ORDER BY v <-> test_vector($person, 6) LIMIT 9)",
+		"JOIN (SELECT DISTINCT ON (doc) * FROM grants ORDER BY doc, -person) g USING (doc)
+			WHERE person = $person",
+		"JOIN docs d ON d.id = c.doc + 0 WHERE owner = $person + 1 AND owner <> 2",
+		"$join JOIN grants g ON g.doc = c.kind AND person > $person WHERE owner > 3",
 		"WHERE doc IN (SELECT unnest(ARRAY[1, 120, $person]))",
 		"WHERE NOT EXISTS (SELECT FROM docs WHERE id = doc AND owner <> $person)");
 }

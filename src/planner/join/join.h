@@ -16,6 +16,9 @@
 
 /* join_path.c */
 
+/* Makes a subquery in FROM repeatable, if it is joined with a searched table. */
+extern void join_path_prepare_subquery(PlannerInfo *root, RelOptInfo *subquery);
+
 /* Replaces the searches among the paths of a join by a join node, if it needs and allows one. */
 extern void join_path_add(PlannerInfo *root, RelOptInfo *join);
 

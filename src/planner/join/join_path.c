@@ -22,6 +22,7 @@
 #include "optimizer/tlist.h"
 #include "planner/filtered/filtered.h"
 #include "planner/join/join.h"
+#include "planner/path.h"
 #include "planner/replan.h"
 #include "planner/searches.h"
 #include "planner/standard_paths.h"
@@ -411,6 +412,32 @@ make_path(PlannerInfo *root, RelOptInfo *join, const Path *search, Path *lookups
 	return &path->path;
 }
 
+static bool
+allows_join_node(const PlannerInfo *root)
+{
+	return hnsw_filtered_scan != FILTERED_SCAN_OFF && enable_nestloop && root->tuple_fraction > 0 &&
+		   repeatable_expressions(root);
+}
+
+static Relids
+top_relids(const RelOptInfo *rel)
+{
+	return IS_OTHER_REL(rel) ? rel->top_parent_relids : rel->relids;
+}
+
+void
+join_path_prepare_subquery(PlannerInfo *root, RelOptInfo *subquery)
+{
+	for (int i = 1; i < root->simple_rel_array_size; i++)
+	{
+		RelOptInfo *rel = root->simple_rel_array[i];
+
+		if (rel != NULL && !bms_equal(top_relids(rel), top_relids(subquery)) &&
+			path_is_searched(root, rel) && allows_join_node(root))
+			repeatable_store(root, subquery);
+	}
+}
+
 void
 join_path_add(PlannerInfo *root, RelOptInfo *join)
 {
@@ -420,8 +447,7 @@ join_path_add(PlannerInfo *root, RelOptInfo *join)
 	Path *set;
 	ListCell *cell;
 
-	if (join_keeps_rows(search) || hnsw_filtered_scan == FILTERED_SCAN_OFF || !enable_nestloop ||
-		root->tuple_fraction <= 0 || !replan_can_join(root) || !repeatable_expressions(root))
+	if (join_keeps_rows(search) || !replan_can_join(root) || !allows_join_node(root))
 		return;
 	while (IsA(search, NestPath))
 		search = ((JoinPath *) search)->outerjoinpath;
