@@ -70,6 +70,9 @@ my %forms = (
 	'two joins' => "$join JOIN grants g USING (doc) WHERE person = \$2 AND NOT public $nearest",
 	IN => "WHERE doc IN ($granted) ORDER BY 1 - (v <-> \$1) DESC LIMIT 10",
 	UNION => "WHERE doc IN ($granted UNION SELECT id FROM docs WHERE public) $nearest",
+	'a subquery with a LIMIT' => "WHERE doc IN ($granted ORDER BY doc LIMIT 1500) $nearest",
+	'DISTINCT ON' => "JOIN (SELECT DISTINCT ON (doc) doc FROM grants WHERE person = (SELECT \$2)) g
+		USING (doc) $nearest",
 	'NOT EXISTS' => "WHERE NOT EXISTS (SELECT FROM docs WHERE id = doc AND owner <> \$2) $nearest",
 	OR => "$join WHERE public OR EXISTS ($granted AND doc = d.id) $nearest OFFSET 5",
 	threshold => "$join WHERE owner = \$2 AND v <-> \$1 < 99 ORDER BY v <-> \$1, c.id LIMIT 10",
@@ -111,7 +114,13 @@ sql(q{CREATE TABLE lists AS SELECT owner, array_agg(id) AS ids FROM docs GROUP B
 	CREATE INDEX ON chunks ((id % 500));
 	ANALYZE lists, notes});
 my $readable = "WHERE doc IN ($granted) $nearest";
+my $unindexed = 'JOIN docs d ON d.id = c.doc + 0';
 my %cases = (
+	'no rows and no index' => [ 0, 1000, "$unindexed WHERE owner = \$2 $nearest" ],
+	'no rows in a second table' =>
+		[ 0, 1000, "$unindexed JOIN grants g ON g.doc = d.id WHERE person = \$2 $nearest" ],
+	'many keys without an index' =>
+		[ 4, 50000, "WHERE doc IN ($granted UNION SELECT 0) ${nearest}0" ],
 	'a rare condition' => [ 4, 38000, "$join WHERE owner = \$2 AND c.id % 400 = 1 $nearest" ],
 	'an outer join' => [ 5, 10000, "LEFT JOIN notes ON about = doc $readable" ],
 	'long lookups' => [ 5, 10000, "JOIN notes ON about = c.id / 10 AND n < 3 $readable" ],

@@ -2,6 +2,7 @@
  * join.h: the join node, for searches that are filtered by other tables. See the README.
  *
  *	join_path.c  makes its path, and its two plans
+ *	join_hash.c  makes lookups in rows that have no index
  *	join_node.c  the executor node, which sorts the rows of the first plan
  *	join_set.c   runs the second plan, in turns with the search
  */
@@ -25,12 +26,21 @@ extern void join_path_add(PlannerInfo *root, RelOptInfo *join);
 /* Returns true if a path has no joins, or only nested loops that look up a partner for each row. */
 extern bool join_keeps_rows(const Path *path);
 
+/* join_hash.c */
+
+/* Changes the nested loops of a search that read their whole inner side, so that they hash it. */
+extern void join_hash_lookups(PlannerInfo *root, Plan *plan);
+
+/* Returns true for the inner side of such a loop. */
+extern bool join_is_hashed_lookup(const Plan *inner);
+
 /* join_node.c */
 
 /*
  * The node's plan. custom_plans has the search with its joins, whose first column is the sort key,
- * and the plan of the set, which returns ctid and tableoid. custom_private has the sort operator,
- * whether nulls come first, and the number of rows of the searched table, all as OIDs.
+ * the plan of the set, which returns ctid and tableoid, and the required inputs: if one of these
+ * has no row, the set is empty. custom_private has the sort operator, whether nulls come first, and
+ * the number of rows of the searched table, all as OIDs.
  */
 extern const CustomScanMethods join_scan_methods;
 
@@ -42,8 +52,9 @@ typedef struct JoinSet
 	PlanState *plan;
 	IndexScanDesc btree; /* if the last join is read directly: its scan, once it has started */
 	MemoryContext cxt;
-	bool has_key; /* `btree` has not reached its end */
-	List *tables; /* TableRows, for each partition that has rows */
+	List *required; /* the required inputs that have not been run yet */
+	bool has_key;   /* `btree` has not reached its end */
+	List *tables;   /* TableRows, for each partition that has rows */
 	bool is_complete;
 	double nrows;
 	double work; /* cost until now, in the unit of scan/strategy.h */
@@ -57,10 +68,11 @@ typedef struct SearchProgress
 	double selectivity; /* expected fraction of the table's rows that pass */
 	bool is_observed;   /* false if that is only the planner's estimate */
 	double table_rows;
+	bool has_rows; /* a row has passed */
 } SearchProgress;
 
-/* Empties a set. The caller restarts its plan. */
-extern void join_set_reset(JoinSet *set);
+/* Empties a set. The caller restarts its plan, and these required inputs. */
+extern void join_set_reset(JoinSet *set, const List *required);
 
 /* Continues to collect a set, for as long as the search's progress justifies. */
 extern void join_set_collect(JoinSet *set, const SearchProgress *search);

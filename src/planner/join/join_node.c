@@ -29,6 +29,7 @@ typedef struct JoinNode
 	List *plans;       /* see repeatable_init_plans() */
 	PlanState *input;
 	JoinSet set;
+	List *required;      /* the set's required inputs */
 	double next_turn;    /* the value of filter.work at which it is due */
 	double earlier_cost; /* join_cost_of_rows() of the input, before the present search */
 	double limit;        /* the LIMIT. The OFFSET must not decide when the set is complete */
@@ -64,6 +65,7 @@ take_turn(JoinFilter *filter, PageReader *table, double next_step)
 				(passed + filter->selectivity * weight) / (filter->nrows + node->nwaiting + weight),
 			.is_observed = filter->nrows > 0,
 			.table_rows = lthird_oid(((CustomScan *) filter->css.ss.ps.plan)->custom_private),
+			.has_rows = passed > 0,
 		};
 
 		/* the first row's lookups may have to read whole tables */
@@ -94,6 +96,8 @@ join_begin(CustomScanState *css, EState *estate, int eflags)
 	node->input = linitial(css->custom_ps);
 	node->set.plan = lsecond(css->custom_ps);
 	node->set.cxt = AllocSetContextCreate(CurrentMemoryContext, "join set", ALLOCSET_DEFAULT_SIZES);
+	node->required = list_copy_tail(css->custom_ps, 2);
+	join_set_reset(&node->set, node->required);
 	node->sorted =
 		ExecInitExtraTupleSlot(estate, ExecGetResultType(node->input), &TTSOpsMinimalTuple);
 	node->filter.take_turn = take_turn;
@@ -233,16 +237,24 @@ static void
 join_rescan(CustomScanState *css)
 {
 	JoinNode *node = (JoinNode *) css;
+	bool keeps_set = true;
+	ListCell *cell;
 
 	end_search(node);
-	UpdateChangedParamSet(node->input, css->ss.ps.chgParam);
-	UpdateChangedParamSet(node->set.plan, css->ss.ps.chgParam);
-	/* ExecProcNode() restarts a plan whose parameters have changed */
-	if (node->input->chgParam == NULL)
-		ExecReScan(node->input);
 	/* with the same parameters the set is the same, because the snapshot is */
-	if (node->set.plan->chgParam != NULL)
-		join_set_reset(&node->set);
+	for_each_from(cell, css->custom_ps, 1) keeps_set &=
+		!bms_overlap(css->ss.ps.chgParam, ((PlanState *) lfirst(cell))->plan->allParam);
+	if (!keeps_set)
+		join_set_reset(&node->set, node->required);
+	foreach (cell, css->custom_ps)
+	{
+		PlanState *child = lfirst(cell);
+
+		UpdateChangedParamSet(child, css->ss.ps.chgParam);
+		/* ExecProcNode() restarts a plan whose parameters have changed */
+		if (child->chgParam == NULL && (child == node->input || !keeps_set))
+			ExecReScan(child);
+	}
 }
 
 static void

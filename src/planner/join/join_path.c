@@ -299,16 +299,49 @@ without_long_lookups(Path *path, const RelOptInfo *table)
 }
 
 /*
- * Returns a path for the addresses of a table's rows that pass the joins. It leaves out the tables
- * `skipped`, and as many of the tables `fetched` as it can. Returns NULL if there is none.
+ * Returns paths for the groups of joined tables without whose rows the set is empty. The plan of
+ * the set may read the whole searched table to find that out, unless it starts with such a group.
  */
-static Path *
-set_path(PlannerInfo *root, RelOptInfo *table, Relids skipped, Relids fetched)
+static List *
+required_inputs(const PlannerInfo *root, const RelOptInfo *table, const Path *set, Relids skipped)
+{
+	List *rels = list_concat_copy(root->initial_rels, root->join_rel_list);
+	Relids excluded = bms_union(table->relids, skipped);
+	List *inputs = NIL;
+	ListCell *cell;
+
+	while (IsA(set, NestPath))
+		set = ((const JoinPath *) set)->outerjoinpath;
+	foreach (cell, root->join_info_list)
+		if (lfirst_node(SpecialJoinInfo, cell)->jointype != JOIN_SEMI)
+			excluded = bms_union(excluded, lfirst_node(SpecialJoinInfo, cell)->syn_righthand);
+	/* joins of more tables come later */
+	for (int i = list_length(rels) - 1; i >= 0; i--)
+	{
+		const RelOptInfo *rel = list_nth(rels, i);
+
+		if (bms_overlap(rel->relids, excluded) || rel->cheapest_total_path->param_info != NULL)
+			continue;
+		excluded = bms_union(excluded, rel->relids);
+		if (!bms_is_subset(set->parent->relids, rel->relids))
+			inputs = lappend(inputs, rel->cheapest_total_path);
+	}
+	return inputs;
+}
+
+/*
+ * Returns a path for the addresses of a table's rows that pass the joins, followed by its required
+ * inputs. It leaves out the tables `skipped`, and as many of the tables `fetched` as it can.
+ * Returns NIL if there is none.
+ */
+static List *
+set_paths(PlannerInfo *root, RelOptInfo *table, Relids skipped, Relids fetched)
 {
 	Replan replan = replan_begin(root);
 	PathTarget *result = create_empty_pathtarget();
 	RelOptInfo *copy;
 	Path *path = NULL;
+	List *required;
 	Path **inner;
 	ListCell *cell;
 
@@ -336,13 +369,14 @@ set_path(PlannerInfo *root, RelOptInfo *table, Relids skipped, Relids fetched)
 	}
 	replan_end(&replan);
 	if (path == NULL || path->param_info != NULL)
-		return NULL;
+		return NIL;
+	required = required_inputs(replan.root, table, path, skipped);
 	path = without_long_lookups(path, table);
 	/* keys of the searched table hardly repeat, and join_set.c reads a bare btree much faster */
 	inner = IsA(path, NestPath) ? &((JoinPath *) path)->innerjoinpath : NULL;
 	if (inner != NULL && IsA(*inner, MemoizePath) && (*inner)->parent == table)
 		*inner = ((MemoizePath *) *inner)->subpath;
-	return (Path *) create_projection_path(root, path->parent, path, result);
+	return lcons(create_projection_path(root, path->parent, path, result), required);
 }
 
 /* Returns the tables that the outer joins of a path only fetch further columns from. */
@@ -367,6 +401,7 @@ join_plan(PlannerInfo *root, RelOptInfo *rel, struct CustomPath *path, List *tli
 {
 	CustomScan *scan = makeNode(CustomScan);
 
+	join_hash_lookups(root, linitial(plans));
 	scan->scan.plan.targetlist = tlist;
 	scan->flags = path->flags;
 	scan->custom_plans = plans;
@@ -384,7 +419,7 @@ static const CustomPathMethods join_path_methods = {
 
 /* Returns a join node with these children. */
 static Path *
-make_path(PlannerInfo *root, RelOptInfo *join, const Path *search, Path *lookups, Path *set)
+make_path(PlannerInfo *root, RelOptInfo *join, const Path *search, Path *lookups, List *set)
 {
 	CustomPath *path = makeNode(CustomPath);
 	PathKey *key = linitial_node(PathKey, search->pathkeys);
@@ -405,7 +440,7 @@ make_path(PlannerInfo *root, RelOptInfo *join, const Path *search, Path *lookups
 	path->path.startup_cost = search->startup_cost;
 	path->path.total_cost = lookups->total_cost;
 	path->flags = CUSTOMPATH_SUPPORT_PROJECTION;
-	path->custom_paths = list_make2(lookups, set);
+	path->custom_paths = lcons(lookups, set);
 	path->custom_private =
 		list_make3_oid(sortop, key->pk_nulls_first, (Oid) Min(search_table_rows(search), OID_MAX));
 	path->methods = &join_path_methods;
@@ -444,7 +479,7 @@ join_path_add(PlannerInfo *root, RelOptInfo *join)
 	Path *search = search_best_path(root, join);
 	Relids skipped;
 	Path *lookups;
-	Path *set;
+	List *set;
 	ListCell *cell;
 
 	if (join_keeps_rows(search) || !replan_can_join(root) || !allows_join_node(root))
@@ -457,7 +492,7 @@ join_path_add(PlannerInfo *root, RelOptInfo *join)
 		return;
 	if (!join_keeps_rows(lookups))
 	{
-		if ((set = set_path(root, search->parent, skipped, fetched_tables(root, lookups))) == NULL)
+		if ((set = set_paths(root, search->parent, skipped, fetched_tables(root, lookups))) == NIL)
 			return;
 		lookups = make_path(root, join, search, lookups, set);
 	}

@@ -113,7 +113,8 @@ add_blocking_work(PlanState *node, void *arg)
 	BlockingWork *work = arg;
 
 	work->may_block |= may_block(node);
-	if (IsA(node, NestLoopState) && ((NestLoop *) node->plan)->nestParams != NIL)
+	if (IsA(node, NestLoopState) && ((NestLoop *) node->plan)->nestParams != NIL &&
+		!join_is_hashed_lookup(innerPlan(node->plan)))
 	{
 		BlockingWork lookup = {0};
 
@@ -135,12 +136,20 @@ add_blocking_work(PlanState *node, void *arg)
 	return planstate_tree_walker(node, add_blocking_work, work);
 }
 
-double
-join_blocking_cost(PlanState *plan, double selectivity)
+static BlockingWork
+blocking_work(PlanState *plan, double selectivity)
 {
 	BlockingWork work = {selectivity};
 
 	(void) add_blocking_work(plan, &work);
+	return work;
+}
+
+double
+join_blocking_cost(PlanState *plan, double selectivity)
+{
+	BlockingWork work = blocking_work(plan, selectivity);
+
 	return work.may_block ? work.cost : 0;
 }
 
@@ -277,13 +286,36 @@ read_until(JoinSet *set, double budget)
 	MemoryContextSwitchTo(old);
 }
 
+/* Reads a row of each required input that costs at most `budget`. Without one, the set is empty. */
+static void
+check_required_inputs(JoinSet *set, double selectivity, double budget)
+{
+	MemoryContext old = MemoryContextSwitchTo(set->plan->state->es_query_cxt);
+	ListCell *cell;
+
+	foreach (cell, set->required)
+	{
+		PlanState *input = lfirst(cell);
+		TupleTableSlot *slot;
+
+		if (join_blocking_cost(input, selectivity) > budget)
+			continue;
+		slot = ExecProcNode(input);
+		set->is_complete |= TupIsNull(slot);
+		set->required = foreach_delete_current(set->required, cell);
+	}
+	MemoryContextSwitchTo(old);
+}
+
 void
 join_set_collect(JoinSet *set, const SearchProgress *search)
 {
-	double blocking = join_blocking_cost(set->plan, search->is_observed ? search->selectivity : 1);
+	BlockingWork scans = blocking_work(set->plan, search->is_observed ? search->selectivity : 1);
+	double blocking = scans.may_block ? scans.cost : 0;
 	double row_cost = ends_with_btree(set->plan) ? COST_OF_KEY_ROW : COST_OF_JOINED_ROW;
 	double expected = blocking + search->selectivity * search->table_rows * row_cost;
 	double budget;
+	bool has_turn;
 
 	/* a plan that has exceeded the estimate is expected to take as long again */
 	if (Max(expected - set->work, set->work) > Max(SAVED_SHARE * search->remaining, search->work))
@@ -292,7 +324,11 @@ join_set_collect(JoinSet *set, const SearchProgress *search)
 		budget = LARGE_SET_SHARE * search->work;
 	else
 		budget = FAVORED_SHARE * search->work + Min(expected, HEAD_START);
-	if (budget > Max(set->work, blocking))
+	has_turn = budget > Max(set->work, blocking);
+	/* an empty input ends the search, and saves the scans of a plan that is about to run */
+	if (!search->has_rows)
+		check_required_inputs(set, scans.selectivity, search->work + (has_turn ? scans.cost : 0));
+	if (has_turn)
 		read_until(set, budget);
 }
 
@@ -350,8 +386,11 @@ join_set_rows(JoinSet *set, PageReader *table)
 }
 
 void
-join_set_reset(JoinSet *set)
+join_set_reset(JoinSet *set, const List *required)
 {
+	MemoryContext old = MemoryContextSwitchTo(set->cxt);
+
 	MemoryContextReset(set->cxt);
-	*set = (JoinSet){set->plan, set->btree, set->cxt};
+	*set = (JoinSet){set->plan, set->btree, set->cxt, list_copy(required)};
+	MemoryContextSwitchTo(old);
 }
