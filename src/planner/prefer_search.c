@@ -128,19 +128,6 @@ prefer_keys(PlannerInfo *root, RelOptInfo *rel)
 	}
 }
 
-/* Returns the cheapest path that is no search, or NULL. */
-static const Path *
-best_exact(const RelOptInfo *rel)
-{
-	ListCell *cell;
-
-	/* the list is sorted by total cost */
-	foreach (cell, rel->pathlist)
-		if (((Path *) lfirst(cell))->param_info == NULL && search_table_rows(lfirst(cell)) == 0)
-			return lfirst(cell);
-	return NULL;
-}
-
 /* Returns true if a path looks up one value in a unique index. */
 static bool
 is_unique_lookup(const IndexPath *path)
@@ -162,7 +149,7 @@ is_unique_lookup(const IndexPath *path)
 static bool
 can_replace_exact(PlannerInfo *root, const Path *scan, bool in_join_node)
 {
-	const Path *exact = best_exact(scan->parent);
+	const Path *exact = search_exact_path(scan->parent);
 	OpExpr *distance;
 	const IndexOptInfo *index = filtered_path_index(scan, &distance);
 
@@ -220,7 +207,7 @@ prefer_note_search(PlannerInfo *root, RelOptInfo *rel)
 {
 	Relids tables = IS_OTHER_REL(rel) ? rel->top_parent_relids : rel->relids;
 	Path *path = bms_is_subset(root->all_baserels, tables) ? search_best_path(root, rel) : NULL;
-	const Path *exact = path != NULL ? best_exact(rel) : NULL;
+	const Path *exact = path != NULL ? search_exact_path(rel) : NULL;
 	Path *costs;
 
 	/* without a filter and with a known LIMIT, nothing is uncertain */

@@ -12,7 +12,6 @@
 #include "executor/executor.h"
 #include "nodes/makefuncs.h"
 #include "nodes/nodeFuncs.h"
-#include "optimizer/cost.h"
 #include "optimizer/optimizer.h"
 #include "optimizer/pathnode.h"
 #include "optimizer/planmain.h"
@@ -164,6 +163,8 @@ add_with_query(PlannerInfo *subroot, Plan *plan)
 							   SS_make_initplan_output_param(root, INTERNALOID, -1, InvalidOid));
 	subplan = llast(root->init_plans);
 	subplan->subLinkType = CTE_SUBLINK;
+	/* the scans have the costs, because they may stop early */
+	subplan->startup_cost = 0;
 	subplan->plan_name = CTE_PLAN_NAME(cte->ctename);
 	root->parse->cteList = lappend(root->parse->cteList, cte);
 	root->cte_plan_ids = lappend_int(root->cte_plan_ids, subplan->plan_id);
@@ -177,10 +178,9 @@ add_with_query(PlannerInfo *subroot, Plan *plan)
  * the planner and other extensions look there for the origin of its columns.
  */
 static Path *
-stored_rows_path(PlannerInfo *subroot)
+stored_rows_path(PlannerInfo *subroot, Path *rows)
 {
-	Plan *plan =
-		create_plan(subroot, fetch_upper_rel(subroot, UPPERREL_FINAL, NULL)->cheapest_total_path);
+	Plan *plan = create_plan(subroot, rows);
 	RangeTblEntry *rte = makeNode(RangeTblEntry);
 	RelOptInfo *rel = makeNode(RelOptInfo);
 	Path *path = makeNode(Path);
@@ -194,7 +194,6 @@ stored_rows_path(PlannerInfo *subroot)
 	expand_planner_arrays(subroot, 1);
 	subroot->simple_rte_array[rel->relid] = rte;
 	rte->ctename = rte->eref->aliasname = add_with_query(subroot, plan);
-	rel->rows = rel->tuples = plan->plan_rows;
 	rel->reltarget = create_empty_pathtarget();
 	rel->reltarget->width = plan->plan_width;
 	foreach (cell, plan->targetlist)
@@ -210,18 +209,24 @@ stored_rows_path(PlannerInfo *subroot)
 	path->pathtype = T_CteScan;
 	path->parent = rel;
 	path->pathtarget = rel->reltarget;
-	cost_ctescan(path, subroot, rel, NULL);
+	path->rows = rows->rows;
+	path->startup_cost = rows->startup_cost;
+	path->total_cost = rows->total_cost;
 	return path;
 }
 
 void
 repeatable_store(PlannerInfo *root, RelOptInfo *rel)
 {
-	if (!bms_is_empty(rel->lateral_relids) ||
+	/* the list is sorted by total cost */
+	SubqueryScanPath *path = linitial(rel->pathlist);
+
+	if (!IsA(path, SubqueryScanPath) || !bms_is_empty(rel->lateral_relids) ||
 		table_is_repeatable(rel, root->simple_rte_array[rel->relid], false))
 		return;
-	rel->pathlist =
-		list_make1(CREATE_SUBQUERYSCAN_PATH(root, rel, stored_rows_path(rel->subroot), NIL));
+	path->subpath = stored_rows_path(rel->subroot, path->subpath);
+	path->path.parallel_safe = false;
+	rel->pathlist = list_make1(path);
 	rel->partial_pathlist = NIL;
 }
 

@@ -75,3 +75,15 @@ search_best_path(const PlannerInfo *root, const RelOptInfo *rel)
 	}
 	return best;
 }
+
+const Path *
+search_exact_path(const RelOptInfo *rel)
+{
+	ListCell *cell;
+
+	/* the list is sorted by total cost */
+	foreach (cell, rel->pathlist)
+		if (((Path *) lfirst(cell))->param_info == NULL && search_table_rows(lfirst(cell)) == 0)
+			return lfirst(cell);
+	return NULL;
+}

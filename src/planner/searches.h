@@ -23,4 +23,7 @@ extern double search_table_rows(const Path *path);
 /* Returns the search of a relation that reaches the LIMIT at the lowest cost, or NULL. */
 extern Path *search_best_path(const PlannerInfo *root, const RelOptInfo *rel);
 
+/* Returns the cheapest path that is no search, or NULL. */
+extern const Path *search_exact_path(const RelOptInfo *rel);
+
 #endif /* HNSWC_SEARCHES_H */

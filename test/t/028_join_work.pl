@@ -119,6 +119,17 @@ my %cases = (
 	'no rows and no index' => [ 0, 1000, "$unindexed WHERE owner = \$2 $nearest" ],
 	'no rows in a second table' =>
 		[ 0, 1000, "$unindexed JOIN grants g ON g.doc = d.id WHERE person = \$2 $nearest" ],
+	'no rows and no equality' =>
+		[ 0, 200, "JOIN grants g ON g.doc % 7 < c.doc % 5 WHERE person = \$2 $nearest" ],
+	'no rows and a costly subquery' => [
+		0, 1000, "JOIN (SELECT n, count(*) FROM notes GROUP BY 1) s ON n = c.id % 20 $readable"
+	],
+	'the first rows of a long subquery' => [
+		0, 5000, "JOIN (SELECT about FROM notes ORDER BY 1 LIMIT 50000) s ON about = doc
+			WHERE doc < 3 $nearest"
+	],
+	'too many keys to hash' =>
+		[ 0, 500000, "JOIN (SELECT generate_series(1, 200000) id) s USING (id) ${nearest}0" ],
 	'many keys without an index' =>
 		[ 4, 50000, "WHERE doc IN ($granted UNION SELECT 0) ${nearest}0" ],
 	'a rare condition' => [ 4, 38000, "$join WHERE owner = \$2 AND c.id % 400 = 1 $nearest" ],

@@ -20,13 +20,19 @@
 /* Makes a subquery in FROM repeatable, if it is joined with a searched table. */
 extern void join_path_prepare_subquery(PlannerInfo *root, RelOptInfo *subquery);
 
-/* Replaces the searches among the paths of a join by a join node, if it needs and allows one. */
+/*
+ * Replaces the searches among the paths of a join by a join node, if it needs and allows one.
+ * Removes them if their lookups alone would cost more than the exact plan.
+ */
 extern void join_path_add(PlannerInfo *root, RelOptInfo *join);
 
 /* Returns true if a path has no joins, or only nested loops that look up a partner for each row. */
 extern bool join_keeps_rows(const Path *path);
 
 /* join_hash.c */
+
+/* Returns true if rows of this width, in bytes, fit into the memory of a hash table. */
+extern bool join_can_hash(double rows, int width);
 
 /* Changes the nested loops of a search that read their whole inner side, so that they hash it. */
 extern void join_hash_lookups(PlannerInfo *root, Plan *plan);

@@ -20,6 +20,12 @@
 /* Bytes that a hash table needs for a row, besides its columns. */
 #define HASHED_ROW_OVERHEAD 48
 
+bool
+join_can_hash(double rows, int width)
+{
+	return rows * (width + HASHED_ROW_OVERHEAD) <= (double) get_hash_memory_limit();
+}
+
 /* Returns true if an expression has columns, and a plan returns all of them. */
 static bool
 is_computed_from(Node *expr, const Plan *plan)
@@ -80,8 +86,7 @@ hash_inner_side(PlannerInfo *root, NestLoop *loop)
 	List *outer_params = root->curOuterParams;
 	ListCell *cell;
 
-	if (rows->plan_rows * (rows->plan_width + HASHED_ROW_OVERHEAD) >
-		(double) get_hash_memory_limit())
+	if (!join_can_hash(rows->plan_rows, rows->plan_width))
 		return;
 	root->curOuterParams = NIL;
 	foreach (cell, loop->join.joinqual)

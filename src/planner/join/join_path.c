@@ -38,6 +38,8 @@
 #define MAX_RESCANNED_ROWS 100
 /* Cost that is added if a larger table has no lookup. It exceeds that of a million lookups. */
 #define NO_LOOKUP_COST 1.0e8
+/* Cost, for each result, of a joined row that is neither indexed nor hashed, but in a file. */
+#define REREAD_ROW_COST (4 * cpu_tuple_cost)
 /* A lookup that reads this number of rows takes longer than a search needs for a further row. */
 #define LONG_LOOKUP_ROWS 10
 /*
@@ -150,6 +152,27 @@ lookup_path(PlannerInfo *root, Path *search, Relids unrepeatable)
 		return NULL;
 	add_search_costs(root, path, search);
 	return path;
+}
+
+/* Returns true if the lookups in joined rows without an index cost more than the exact plan. */
+static bool
+lookups_cost_more(const PlannerInfo *root, const Path *path, const Path *exact)
+{
+	Cost cost = 0;
+
+	for (; IsA(path, NestPath); path = ((const JoinPath *) path)->outerjoinpath)
+	{
+		const Path *inner = ((const JoinPath *) path)->innerjoinpath;
+
+		if (inner->param_info != NULL)
+			continue;
+		/* a merge join may need only a subquery's first rows, even if the planner expects all */
+		if (inner->parent->rtekind == RTE_SUBQUERY && IsA(exact, MergePath))
+			cost += 2 * inner->parent->cheapest_total_path->total_cost;
+		if (!join_can_hash(inner->rows, inner->pathtarget->width))
+			cost += Max(root->tuple_fraction, EXPECTED_LIMIT) * inner->rows * REREAD_ROW_COST;
+	}
+	return cost > exact->total_cost;
 }
 
 /*
@@ -300,7 +323,7 @@ without_long_lookups(Path *path, const RelOptInfo *table)
 
 /*
  * Returns paths for the groups of joined tables without whose rows the set is empty. The plan of
- * the set may read the whole searched table to find that out, unless it starts with such a group.
+ * the set may read the whole searched table to find that out, unless it only looks up their keys.
  */
 static List *
 required_inputs(const PlannerInfo *root, const RelOptInfo *table, const Path *set, Relids skipped)
@@ -310,7 +333,7 @@ required_inputs(const PlannerInfo *root, const RelOptInfo *table, const Path *se
 	List *inputs = NIL;
 	ListCell *cell;
 
-	while (IsA(set, NestPath))
+	while (IsA(set, NestPath) && ((const JoinPath *) set)->joinrestrictinfo == NIL)
 		set = ((const JoinPath *) set)->outerjoinpath;
 	foreach (cell, root->join_info_list)
 		if (lfirst_node(SpecialJoinInfo, cell)->jointype != JOIN_SEMI)
@@ -473,14 +496,26 @@ join_path_prepare_subquery(PlannerInfo *root, RelOptInfo *subquery)
 	}
 }
 
+static void
+remove_searches(RelOptInfo *join)
+{
+	ListCell *cell;
+
+	foreach (cell, join->pathlist)
+		if (search_table_rows(lfirst(cell)) > 0)
+			join->pathlist = foreach_delete_current(join->pathlist, cell);
+	/* the planner would replace all paths of a partitioned join */
+	join->nparts = 0;
+}
+
 void
 join_path_add(PlannerInfo *root, RelOptInfo *join)
 {
 	Path *search = search_best_path(root, join);
+	const Path *exact = search_exact_path(join);
 	Relids skipped;
 	Path *lookups;
 	List *set;
-	ListCell *cell;
 
 	if (join_keeps_rows(search) || !replan_can_join(root) || !allows_join_node(root))
 		return;
@@ -490,6 +525,11 @@ join_path_add(PlannerInfo *root, RelOptInfo *join)
 	if (search->parent->rtekind != RTE_RELATION ||
 		(lookups = lookup_path(root, search, skipped)) == NULL)
 		return;
+	if (exact != NULL && lookups_cost_more(root, lookups, exact))
+	{
+		remove_searches(join);
+		return;
+	}
 	if (!join_keeps_rows(lookups))
 	{
 		if ((set = set_paths(root, search->parent, skipped, fetched_tables(root, lookups))) == NIL)
@@ -498,10 +538,6 @@ join_path_add(PlannerInfo *root, RelOptInfo *join)
 	}
 	lookups->parent = join;
 	lookups->pathtarget = join->reltarget;
-	foreach (cell, join->pathlist)
-		if (search_table_rows(lfirst(cell)) > 0)
-			join->pathlist = foreach_delete_current(join->pathlist, cell);
+	remove_searches(join);
 	add_path(join, lookups);
-	/* the planner would replace all paths of a partitioned join */
-	join->nparts = 0;
 }

@@ -122,6 +122,13 @@ add_blocking_work(PlanState *node, void *arg)
 		work->may_block |= lookup.may_block;
 		return add_blocking_work(outerPlanState(node), work);
 	}
+	if (IsA(node, CteScanState) && !((CteScanState *) node)->leader->eof_cte)
+	{
+		double cost = join_blocking_cost(((CteScanState *) node)->cteplanstate, 0);
+
+		work->cost += cost;
+		work->may_block |= cost > 0;
+	}
 	if (IsA(node, SeqScanState) || IsA(node, IndexScanState) || IsA(node, IndexOnlyScanState) ||
 		IsA(node, BitmapHeapScanState))
 	{
@@ -298,10 +305,10 @@ check_required_inputs(JoinSet *set, double selectivity, double budget)
 		PlanState *input = lfirst(cell);
 		TupleTableSlot *slot;
 
-		if (join_blocking_cost(input, selectivity) > budget)
+		if (set->is_complete || join_blocking_cost(input, selectivity) > budget)
 			continue;
 		slot = ExecProcNode(input);
-		set->is_complete |= TupIsNull(slot);
+		set->is_complete = TupIsNull(slot);
 		set->required = foreach_delete_current(set->required, cell);
 	}
 	MemoryContextSwitchTo(old);
@@ -310,12 +317,11 @@ check_required_inputs(JoinSet *set, double selectivity, double budget)
 void
 join_set_collect(JoinSet *set, const SearchProgress *search)
 {
-	BlockingWork scans = blocking_work(set->plan, search->is_observed ? search->selectivity : 1);
-	double blocking = scans.may_block ? scans.cost : 0;
+	double selectivity = search->is_observed ? search->selectivity : 1;
+	double blocking = join_blocking_cost(set->plan, selectivity);
 	double row_cost = ends_with_btree(set->plan) ? COST_OF_KEY_ROW : COST_OF_JOINED_ROW;
 	double expected = blocking + search->selectivity * search->table_rows * row_cost;
 	double budget;
-	bool has_turn;
 
 	/* a plan that has exceeded the estimate is expected to take as long again */
 	if (Max(expected - set->work, set->work) > Max(SAVED_SHARE * search->remaining, search->work))
@@ -324,12 +330,16 @@ join_set_collect(JoinSet *set, const SearchProgress *search)
 		budget = LARGE_SET_SHARE * search->work;
 	else
 		budget = FAVORED_SHARE * search->work + Min(expected, HEAD_START);
-	has_turn = budget > Max(set->work, blocking);
-	/* an empty input ends the search, and saves the scans of a plan that is about to run */
-	if (!search->has_rows)
-		check_required_inputs(set, scans.selectivity, search->work + (has_turn ? scans.cost : 0));
-	if (has_turn)
+	if (budget > Max(set->work, blocking))
+	{
+		/* an input is worth it if the plan's other scans of whole tables cost as much */
+		if (!search->has_rows && set->required != NIL)
+			check_required_inputs(set, 0, blocking_work(set->plan, 0).cost / 2);
 		read_until(set, budget);
+	}
+	/* others wait until the search has cost as much, unless they cannot block */
+	if (!search->has_rows)
+		check_required_inputs(set, selectivity, search->is_observed ? search->work : 0);
 }
 
 /* Returns the TIDs that indexes have for visible rows, which differ after heap-only updates. */
