@@ -37,7 +37,7 @@ extern bool join_can_hash(double rows, int width);
 /* Changes the nested loops of a search that read their whole inner side, so that they hash it. */
 extern void join_hash_lookups(PlannerInfo *root, Plan *plan);
 
-/* Returns true for the inner side of such a loop. */
+/* Returns true for the hash join that join_hash_lookups() puts below a nested loop. */
 extern bool join_is_hashed_lookup(const Plan *inner);
 
 /* join_node.c */
