@@ -54,6 +54,7 @@ typedef struct BlockingWork
 	double selectivity; /* fraction of a table that an index scan is assumed to read */
 	double cost;
 	bool may_block; /* a node drops or stores rows */
+	bool in_cte;    /* the plan is that of a WITH query */
 } BlockingWork;
 
 /* Returns true if a node is a search, which counts its own work. */
@@ -116,18 +117,20 @@ add_blocking_work(PlanState *node, void *arg)
 	if (IsA(node, NestLoopState) && ((NestLoop *) node->plan)->nestParams != NIL &&
 		!join_is_hashed_lookup(innerPlan(node->plan)))
 	{
-		BlockingWork lookup = {0};
+		BlockingWork lookup = {.in_cte = work->in_cte};
 
 		(void) add_blocking_work(innerPlanState(node), &lookup);
 		work->may_block |= lookup.may_block;
 		return add_blocking_work(outerPlanState(node), work);
 	}
-	if (IsA(node, CteScanState) && !((CteScanState *) node)->leader->eof_cte)
+	/* WITH queries may each read the next one twice, so following all of them takes too long */
+	if (IsA(node, CteScanState) && !work->in_cte && !((CteScanState *) node)->leader->eof_cte)
 	{
-		double cost = join_blocking_cost(((CteScanState *) node)->cteplanstate, 0);
+		BlockingWork stored = {.in_cte = true};
 
-		work->cost += cost;
-		work->may_block |= cost > 0;
+		(void) add_blocking_work(((CteScanState *) node)->cteplanstate, &stored);
+		work->cost += stored.may_block ? stored.cost : 0;
+		work->may_block |= stored.may_block && stored.cost > 0;
 	}
 	if (IsA(node, SeqScanState) || IsA(node, IndexScanState) || IsA(node, IndexOnlyScanState) ||
 		IsA(node, BitmapHeapScanState))
