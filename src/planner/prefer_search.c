@@ -205,7 +205,7 @@ noted_paths(PlannerInfo *root)
 void
 prefer_note_search(PlannerInfo *root, RelOptInfo *rel)
 {
-	Relids tables = IS_OTHER_REL(rel) ? rel->top_parent_relids : rel->relids;
+	Relids tables = top_relids(rel);
 	Path *path = bms_is_subset(root->all_baserels, tables) ? search_best_path(root, rel) : NULL;
 	const Path *exact = path != NULL ? search_exact_path(rel) : NULL;
 	Path *costs;

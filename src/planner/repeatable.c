@@ -20,6 +20,7 @@
 #include "planner/filtered/filtered.h"
 #include "planner/replan.h"
 #include "planner/rewrite/rewrite.h"
+#include "planner/searches.h"
 
 static bool subquery_is_repeatable(const PlannerInfo *root, bool is_subplan);
 
@@ -101,7 +102,7 @@ find_unrepeatable_tables(const PlannerInfo *root, bool is_subplan)
 		const RelOptInfo *rel = root->simple_rel_array[i];
 
 		if (rel != NULL && !table_is_repeatable(rel, root->simple_rte_array[i], is_subplan))
-			found = bms_union(found, IS_OTHER_REL(rel) ? rel->top_parent_relids : rel->relids);
+			found = bms_union(found, top_relids(rel));
 	}
 	return found;
 }

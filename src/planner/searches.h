@@ -8,6 +8,13 @@
 
 #include "nodes/pathnodes.h"
 
+/* Returns the entries of FROM that a relation belongs to. For a partition, that is its parent. */
+static inline Relids
+top_relids(const RelOptInfo *rel)
+{
+	return IS_OTHER_REL(rel) ? rel->top_parent_relids : rel->relids;
+}
+
 /* Returns true for the path of a join node. */
 extern bool search_is_join_node(const Path *path);
 

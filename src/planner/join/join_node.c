@@ -242,8 +242,13 @@ join_rescan(CustomScanState *css)
 
 	end_search(node);
 	/* with the same parameters the set is the same, because the snapshot is */
-	for_each_from(cell, css->custom_ps, 1) keeps_set &=
-		!bms_overlap(css->ss.ps.chgParam, ((PlanState *) lfirst(cell))->plan->allParam);
+	foreach (cell, css->custom_ps)
+	{
+		const PlanState *child = lfirst(cell);
+
+		if (child != node->input && bms_overlap(css->ss.ps.chgParam, child->plan->allParam))
+			keeps_set = false;
+	}
 	if (!keeps_set)
 		join_set_reset(&node->set, node->required);
 	foreach (cell, css->custom_ps)

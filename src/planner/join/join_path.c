@@ -477,12 +477,6 @@ allows_join_node(const PlannerInfo *root)
 		   repeatable_expressions(root);
 }
 
-static Relids
-top_relids(const RelOptInfo *rel)
-{
-	return IS_OTHER_REL(rel) ? rel->top_parent_relids : rel->relids;
-}
-
 void
 join_path_prepare_subquery(PlannerInfo *root, RelOptInfo *subquery)
 {
@@ -490,9 +484,12 @@ join_path_prepare_subquery(PlannerInfo *root, RelOptInfo *subquery)
 	{
 		RelOptInfo *rel = root->simple_rel_array[i];
 
-		if (rel != NULL && !bms_equal(top_relids(rel), top_relids(subquery)) &&
-			path_is_searched(root, rel) && allows_join_node(root))
+		if (rel == NULL || bms_equal(top_relids(rel), top_relids(subquery)) ||
+			!path_is_searched(root, rel))
+			continue;
+		if (allows_join_node(root))
 			repeatable_store(root, subquery);
+		return;
 	}
 }
 

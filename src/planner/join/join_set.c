@@ -54,7 +54,7 @@ typedef struct BlockingWork
 	double selectivity; /* fraction of a table that an index scan is assumed to read */
 	double cost;
 	bool may_block; /* a node drops or stores rows */
-	bool in_cte;    /* the plan is that of a WITH query */
+	bool in_cte;    /* the walk has entered the plan of a WITH query */
 } BlockingWork;
 
 /* Returns true if a node is a search, which counts its own work. */
@@ -335,12 +335,12 @@ join_set_collect(JoinSet *set, const SearchProgress *search)
 		budget = FAVORED_SHARE * search->work + Min(expected, HEAD_START);
 	if (budget > Max(set->work, blocking))
 	{
-		/* an input is worth it if the plan's other scans of whole tables cost as much */
+		/* first check the inputs that cost at most half of the plan's scans of whole tables */
 		if (!search->has_rows && set->required != NIL)
 			check_required_inputs(set, 0, blocking_work(set->plan, 0).cost / 2);
 		read_until(set, budget);
 	}
-	/* others wait until the search has cost as much, unless they cannot block */
+	/* an input that may block is checked only when the search has cost as much */
 	if (!search->has_rows)
 		check_required_inputs(set, selectivity, search->is_observed ? search->work : 0);
 }
