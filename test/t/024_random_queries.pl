@@ -233,10 +233,11 @@ sub statements
 	my @runs = @parameters ? map { "EXECUTE q($_)" } @parameters : $text;
 	my @rows = map { "($n, '$form', $_, run(\$q\$$runs[$_]\$q\$))" } keys @runs;
 	push @rows, "($n, 'plan', 0, run(\$q\$EXPLAIN (COSTS OFF) $runs[-1]\$q\$))" if $form eq 'index';
-	# Only custom plans fold `$1 + counted(0)` for a null, so all forms need one kind of plan.
+	# All forms need one kind of plan if their answers depend on it: only custom plans fold
+	# `$1 + counted(0)` for a null, and the fault that the form "own" shows may be in only one kind.
 	my $plan = $query->{settings} =~ /force_generic_plan/ ? 'generic' : 'custom';
 	return join ";\n", $text =~ /secret|guard/ ? 'SET ROLE reader' : (),
-		$text =~ /counted/ ? "SET plan_cache_mode = force_${plan}_plan" : (),
+		$text =~ /counted/ || $query->{has_own} ? "SET plan_cache_mode = force_${plan}_plan" : (),
 		@parameters ? "PREPARE q(int) AS $text" : (),
 		'INSERT INTO answer VALUES ' . join(', ', @rows), 'RESET ROLE', 'RESET ALL',
 		'DEALLOCATE ALL', '';
@@ -260,18 +261,19 @@ sub run_batch
 		# the sixth run may make a generic plan, and the seventh reuses it
 		$query->{parameters} = [ $prepared ? map { 1 + $random->below(20) } 1 .. 7 : () ];
 		$query->{settings} = settings();
+		# PostgreSQL 15's own partitionwise join can fail or be wrong if a sort key has columns of
+		# several tables. The form "own" shows when that happens.
+		$query->{has_own} = "$query->{settings} $query->{text}" =~
+			/wise_join = on.*JOIN part.*ORDER BY.*\(other/s;
 		$scripts[ $n % @sessions ] .=
 			  "$query->{settings}\n"
 			. statements($n, $query, 'index')
 			. "SET enable_indexscan = off;\n"
 			. statements($n, $query, 'table')
 			. statements($n, $query, 'hidden');
-		# PostgreSQL 15's own partitionwise join can be wrong if a sort key has columns of several
-		# tables. The form "own" shows when that happens.
 		$scripts[ $n % @sessions ] .=
 			"$query->{settings} SET hnswc.rewrite = off;\n" . statements($n, $query, 'own')
-			if "$query->{settings} $query->{text}" =~
-			/wise_join = on.*JOIN part.*ORDER BY.*\(other/s;
+			if $query->{has_own};
 	}
 	foreach my $options (@sessions)
 	{
