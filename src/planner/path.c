@@ -93,20 +93,6 @@ path_may_read_rows(const IndexOptInfo *index)
 	return is_built_in || !contain_volatile_functions((Node *) index->rel->baserestrictinfo);
 }
 
-/* Returns true if all rows that may be missing from an index come last in the order. */
-static bool
-is_complete(PlannerInfo *root, const IndexOptInfo *info, OpExpr *distance, const Shape *shape,
-			bool nulls_first)
-{
-	bool needs_nulls =
-		shape->nulls == NULLS_ANYWHERE || (shape->nulls == NULLS_STAY && nulls_first);
-
-	left_out_mark(distance, (nulls_first ? LEFT_OUT_NULLS_FIRST : 0) |
-								(shape->decreasing ? LEFT_OUT_ZEROS_FIRST : 0) |
-								(shape->nulls != NULLS_STAY ? LEFT_OUT_ANYWHERE : 0));
-	return unindexed_none(root, info, distance, needs_nulls, shape->decreasing);
-}
-
 /*
  * Returns true if the query has one sort key and a LIMIT, and only sorting happens before the
  * LIMIT.
@@ -119,6 +105,25 @@ takes_first(const PlannerInfo *root)
 	return list_length(root->query_pathkeys) == 1 && list_length(root->sort_pathkeys) == 1 &&
 		   query->limitCount != NULL && query->limitOption == LIMIT_OPTION_COUNT &&
 		   !query->hasWindowFuncs && query->distinctClause == NIL && query->groupClause == NIL;
+}
+
+/* Returns true if all rows that may be missing from an index come last in the order. */
+static bool
+is_complete(PlannerInfo *root, const IndexOptInfo *info, OpExpr *distance, const Shape *shape,
+			bool nulls_first)
+{
+	left_out_mark(distance, (nulls_first ? LEFT_OUT_NULLS_FIRST : 0) |
+								(shape->decreasing ? LEFT_OUT_ZEROS_FIRST : 0) |
+								(shape->nulls != NULLS_STAY ? LEFT_OUT_ANYWHERE : 0));
+	if (shape->nulls == NULLS_STAY)
+		return unindexed_none(root, info, distance, nulls_first, shape->decreasing);
+
+	/*
+	 * Nulls that come last may have the same value as other rows, and a further sort key may put
+	 * them first among these. least() also replaces the NaN of a zero vector.
+	 */
+	return unindexed_none(root, info, distance,
+						  shape->nulls == NULLS_ANYWHERE || !takes_first(root), true);
 }
 
 OpExpr *

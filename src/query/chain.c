@@ -192,10 +192,7 @@ chain_operand(Oid type, Datum value)
 {
 	ValueRange range = interval_of_value(type, value, false);
 
-	if (range.least < range.greatest)
-		return NAN;
-	/* NaN sorts after all numbers */
-	return range.has_nan ? INFINITY : range.least;
+	return range.least == range.greatest ? range.least : NAN;
 }
 
 void

@@ -115,8 +115,8 @@ extern bool expr_has_distance(Node *expr);
 extern bool chain_in_query(Query *query);
 
 /*
- * Returns an operand's value as a float8, with INFINITY for NaN. Returns NaN, which stands for an
- * unknown value, if the type is not a number.
+ * Returns an operand's value as a float8. Returns NaN, which stands for an unknown value, if it is
+ * not a number.
  */
 extern double chain_operand(Oid type, Datum value);
 

@@ -155,16 +155,15 @@ replaces_null(const Step *step)
 }
 
 /*
- * Evaluates a chain's operands, which become NaN if they are null. Returns false if a null makes
- * the value the same for all rows.
+ * Evaluates a chain's operands, which become NaN if they are null. Returns false if a null or a NaN
+ * may make the value the same for all rows. Then *isnull tells which.
  */
 static bool
-evaluate_operands(const Cutoff *cutoff, const CutoffClause *clause, double *operands)
+evaluate_operands(const Cutoff *cutoff, const CutoffClause *clause, double *operands, bool *isnull)
 {
 	for (int i = 0; i < clause->bound.chain.nsteps; i++)
 	{
 		const Step *step = &clause->bound.chain.steps[i];
-		bool isnull;
 		Datum value;
 
 		operands[i] = NAN;
@@ -172,10 +171,10 @@ evaluate_operands(const Cutoff *cutoff, const CutoffClause *clause, double *oper
 		if (step->operand == NULL || (step->kind == STEP_COALESCE && !IsA(step->operand, Const)))
 			continue;
 		Assert(clause->operands[i] != NULL);
-		value = evaluate(cutoff, clause->operands[i], &isnull);
-		if (!isnull)
+		value = evaluate(cutoff, clause->operands[i], isnull);
+		if (!*isnull)
 			operands[i] = chain_operand(exprType(step->operand), value);
-		else if (!replaces_null(step))
+		if (*isnull ? !replaces_null(step) : isnan(operands[i]))
 			return false;
 	}
 	return true;
@@ -212,8 +211,8 @@ clause_distance(const Cutoff *cutoff, const CutoffClause *clause, Datum query)
 	/* No row passes a comparison with null. */
 	if (isnull)
 		return -INFINITY;
-	if (!evaluate_operands(cutoff, clause, operands))
-		return distance_for_null(&clause->bound.chain);
+	if (!evaluate_operands(cutoff, clause, operands, &isnull))
+		return isnull ? distance_for_null(&clause->bound.chain) : INFINITY;
 	return chain_farthest(&clause->bound.chain, operands, clause->bound.is_less,
 						  chain_operand(exprType(clause->bound.value), value));
 }

@@ -33,3 +33,40 @@ TABLE rows_without;
 TABLE query_without;
 DROP FUNCTION search CASCADE;
 DROP TABLE t;
+
+-- greatest(), least() and coalesce() give rows without a vector a value, anywhere in the order.
+-- The expected rows come from the same order by a stored distance.
+CREATE TABLE t AS SELECT id, with_null, with_zero, with_null <=> '[0,1]' AS with_null_stored,
+		with_zero <=> '[0,1]' AS with_zero_stored
+	FROM generate_series(0, 600) id,
+		CAST(nullif(ARRAY[id, 100], ARRAY[0, 100]) AS vector(2)) with_null,
+		CAST(coalesce(with_null, '[0,0]') AS vector(2)) with_zero;
+CREATE INDEX ON t USING hnsw (with_null vector_cosine_ops) WITH (bits = 32);
+CREATE INDEX ON t USING hnsw (with_zero vector_cosine_ops) WITH (bits = 32);
+ANALYZE t;
+CREATE FUNCTION answer(query text) RETURNS SETOF text LANGUAGE plpgsql AS $$
+BEGIN
+	RETURN QUERY EXECUTE query;
+END $$;
+SET seq_page_cost = 1000;
+WITH query AS (
+	SELECT format('SELECT (%1$s%2$s)::text FROM t WHERE %3$s ORDER BY %1$s %4$s%2$s LIMIT 4',
+		format('%s%s(%s#, %s)', outside, step, inside, operand), ties, filter, direction) AS form,
+		format('(%s <=> ''[0,1]'')', name) AS distance, name || '_stored' AS stored
+	FROM unnest('{"",-}'::text[]) outside, unnest('{"",-}'::text[]) inside,
+		unnest('{greatest,least,coalesce}'::text[]) step,
+		unnest('{-3,-0.0003,0.0003,3,''NaN''}'::text[]) operand,
+		unnest('{ASC,DESC}'::text[]) direction,
+		unnest('{"",", id"}'::text[]) ties, unnest('{true,# IS NOT NULL}'::text[]) filter,
+		unnest('{with_null,with_zero}'::text[]) name),
+result AS (
+	SELECT replace(form, '#', distance) AS query, replace(form, '#', stored) AS expected FROM query)
+SELECT bool_or(ARRAY(SELECT answer('EXPLAIN ' || query))::text ~ 'Order By'),
+	array_agg(query) FILTER (WHERE ARRAY(SELECT answer(query)) <> ARRAY(SELECT answer(expected)))
+	FROM result;
+-- NaN is greater than all numbers, also after a negation.
+SELECT ARRAY(SELECT id FROM t WHERE id > 300 AND -greatest(with_zero <=> '[0,1]', 'NaN') > 0
+	ORDER BY with_zero <=> '[0,1]' LIMIT 4);
+RESET seq_page_cost;
+DROP FUNCTION answer;
+DROP TABLE t;
