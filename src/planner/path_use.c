@@ -17,6 +17,8 @@
  *     them, but a last resort if they look at all rows.
  *   - A filter on the vector that nulls pass (v IS NULL, (v <-> $1 < 1) IS NOT FALSE) asks for rows
  *     that are not in the index. The path is never used for it.
+ *   - On the nullable side of an outer join or an anti join, a missing row would leave its partner
+ *     unmatched. The join does not keep the order either. The path is never used there.
  *
  * A scan may also end before it has returned all rows of the index, depending on the settings. The
  * steps that look at more rows then never get the path.
@@ -35,6 +37,7 @@
 #include "optimizer/tlist.h"
 #include "planner/path.h"
 #include "planner/path_use.h"
+#include "planner/searches.h"
 #include "planner/unindexed_rows.h"
 #include "query/chain.h"
 #include "query/expression.h"
@@ -155,6 +158,25 @@ looks_at_all(const PlannerInfo *root)
 		   (query->hasWindowFuncs && !windows_look_back(query));
 }
 
+/* Returns true if a table or a join is, or may become, the nullable side of a later join. */
+static bool
+is_nullable_side(const PlannerInfo *root, const RelOptInfo *rel)
+{
+	Relids tables = top_relids(rel);
+	ListCell *cell;
+
+	foreach (cell, root->join_info_list)
+	{
+		const SpecialJoinInfo *join = lfirst_node(SpecialJoinInfo, cell);
+
+		if (!bms_is_subset(bms_union(join->min_lefthand, join->min_righthand), tables) &&
+			(bms_overlap(join->syn_righthand, tables) ||
+			 (join->jointype == JOIN_FULL && bms_overlap(join->syn_lefthand, tables))))
+			return true;
+	}
+	return false;
+}
+
 /* Returns true if the index's table is the only one that a query level reads. */
 static bool
 is_alone(const PlannerInfo *root, const IndexOptInfo *index)
@@ -216,6 +238,8 @@ path_use(PlannerInfo *root, const IndexPath *path)
 	bool to_end = !is_stopped(root) || !is_limit_met(root, index);
 
 	Assert(handler_owns_index(index));
+	if (is_nullable_side(root, index->rel))
+		return PATH_NEVER;
 	if (!at_last && !for_nulls && !to_end)
 		return PATH_FREE;
 	if ((at_last && (!handler_kind(index)->has_high_recall || has_limits(index, INT_MAX))) ||
@@ -249,7 +273,7 @@ path_use_foreign(const PlannerInfo *root, RelOptInfo *rel)
 	ListCell *cell;
 
 	if (rel->fdwroutine == NULL || !this_library->plans_foreign_tables ||
-		(is_stopped(root) && !looks_at_all(root)))
+		(is_stopped(root) && !looks_at_all(root) && !is_nullable_side(root, rel)))
 		return;
 	if (IS_UPPER_REL(rel))
 	{

@@ -118,6 +118,9 @@ chain_shape(const Chain *chain, const double *operands, Shape *shape)
 			shape->least = fmin(shape->least, c);
 			shape->greatest = fmax(shape->greatest, c);
 		}
+		/* if the query is a zero vector, all distances are NaN, which is greater than c */
+		if (shape->nulls == NULLS_LAST && metric->is_angular && !shape->decreasing)
+			shape->nulls = NULLS_ANYWHERE;
 	}
 	return true;
 }

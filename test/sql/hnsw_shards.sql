@@ -224,6 +224,10 @@ SELECT count(*) AS all_rows, count(v) AS with_vector FROM remote1;
 TABLE all_counts;
 ALTER SERVER shards1 OPTIONS (ADD use_remote_estimate 'true');
 TABLE all_counts;
+-- At this cost the planner prefers a sorted foreign scan even if it has no use for the order.
+ALTER SERVER shards1 OPTIONS (ADD fdw_startup_cost '1e13');
+SELECT r.id AS unmatched FROM remote1 r LEFT JOIN shard1 s ON s.id - r.id = 0 WHERE s.id IS NULL
+	ORDER BY s.v <-> '[1,-1,0.5]' LIMIT 5;
 ROLLBACK;
 
 -- parameters

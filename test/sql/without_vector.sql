@@ -67,6 +67,15 @@ SELECT bool_or(ARRAY(SELECT answer('EXPLAIN ' || query))::text ~ 'Order By'),
 -- NaN is greater than all numbers, also after a negation.
 SELECT ARRAY(SELECT id FROM t WHERE id > 300 AND -greatest(with_zero <=> '[0,1]', 'NaN') > 0
 	ORDER BY with_zero <=> '[0,1]' LIMIT 4);
+-- For a zero vector as the query, only the null has a value that is not NaN.
+SELECT id FROM t ORDER BY coalesce(with_null <=> '[0,0]', 3) LIMIT 1;
+-- A row without a vector still matches its partner in an outer join.
+CREATE TABLE partner AS SELECT generate_series(0, 601) AS id;
+ANALYZE partner;
+SELECT ARRAY(SELECT answer(format('SELECT partner.id::text FROM %s USING (id) WHERE %s IS NULL
+		ORDER BY %s <=> ''[0,1]'' LIMIT 4', tables, unmatched, name)))
+	FROM unnest('{partner LEFT JOIN t,partner FULL JOIN t,t FULL JOIN partner}'::text[]) tables,
+		unnest('{t.id,t.ctid}'::text[]) unmatched, unnest('{with_null,with_zero}'::text[]) name;
 RESET seq_page_cost;
 DROP FUNCTION answer;
-DROP TABLE t;
+DROP TABLE t, partner;
