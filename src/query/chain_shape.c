@@ -42,6 +42,18 @@ is_monotonic(const Step *step, double c, double least)
 }
 
 /*
+ * Returns true if a monotonic step reverses the order. Its results do not tell: those of 1e20 - x
+ * are all equal as float8, but not as numeric.
+ */
+static bool
+reverses(const Step *step, double c)
+{
+	if (step->kind == STEP_MULTIPLY || step->kind == STEP_DIVIDE || step->kind == STEP_POWER)
+		return (c < 0) != (step->kind == STEP_DIVIDE && step->swapped);
+	return step->kind == STEP_NEGATE || (step->kind == STEP_SUBTRACT && step->swapped);
+}
+
+/*
  * Returns the result of a monotonic step for the input x, without rounding. Negative inputs of
  * steps that need positive ones are rounding errors, and count as 0.
  */
@@ -57,13 +69,12 @@ step_result(const Step *step, double c, double x)
 static void
 follow_limits(const Step *step, double c, Shape *shape)
 {
-	/* the direction of a sum, greatest() or least() does not depend on c */
+	/* the limits for an unknown c are replaced below */
 	double any = isnan(c) ? 0 : c;
 	double first = step_result(step, any, shape->least);
 	double last = step_result(step, any, shape->greatest);
 
-	if (first > last)
-		shape->decreasing = !shape->decreasing;
+	shape->decreasing ^= reverses(step, c);
 	shape->least = Min(first, last);
 	shape->greatest = Max(first, last);
 	if (step->kind == STEP_COALESCE)

@@ -99,6 +99,8 @@ SELECT orders, by_index('SELECT id FROM item ORDER BY ' || orders || ' LIMIT 5')
 -- greatest() replaces null by a number for which the division is not monotonic: these come first
 SELECT maybe IS NULL AS is_null FROM item
 ORDER BY 1 / (1 + greatest(-2, exp(-(maybe <-> target()) / 50))) LIMIT 1;
+-- as float8, all these values would be equal; the farthest row comes first
+SELECT id = 77 AS is_nearest FROM item ORDER BY 1e20 - (v <=> target())::numeric LIMIT 1;
 -- descending order, and expressions without an order by distance
 EXPLAIN (COSTS OFF) SELECT id FROM item ORDER BY 1 - (v <=> target()) LIMIT 5;
 EXPLAIN (COSTS OFF) SELECT id FROM item ORDER BY (v <=> target()) + 1 DESC LIMIT 5;
