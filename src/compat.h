@@ -446,20 +446,6 @@ typedef struct BitmapPages
 	create_subqueryscan_path(root, rel, path, pathkeys, NULL)
 #endif
 
-/* The plan_name of a WITH query. Since 19, EXPLAIN adds the word. */
-#if PG_VERSION_NUM >= 190000
-#define CTE_PLAN_NAME(name) (name)
-#else
-#define CTE_PLAN_NAME(name) psprintf("CTE %s", name)
-#endif
-
-/* Tells EXPLAIN that a Result node has no input on purpose. */
-#if PG_VERSION_NUM >= 190000
-#define RESULT_IS_ONE_ROW(result) ((result)->result_type = RESULT_TYPE_SCAN)
-#else
-#define RESULT_IS_ONE_ROW(result) ((void) (result))
-#endif
-
 /* Iterates over the members of an equivalence class that belong to a relation or its children. */
 #if PG_VERSION_NUM >= 180000
 #define MEMBER_ITERATOR EquivalenceMemberIterator

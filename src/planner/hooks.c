@@ -122,8 +122,6 @@ set_rel_pathlist(PlannerInfo *root, RelOptInfo *rel, Index rti, RangeTblEntry *r
 		pgvector_choose_paths(root, rel);
 	if (enable_indexscan && hnsw_rewrite && rel->subroot != NULL && !IS_DUMMY_REL(rel))
 		score_add_to_subquery(root, rel);
-	if (enable_indexscan && rel->subroot != NULL && !IS_DUMMY_REL(rel))
-		join_path_prepare_subquery(root, rel);
 	path_use_foreign(root, rel);
 	if (previous_set_rel_pathlist)
 		previous_set_rel_pathlist(root, rel, rti, rte);

@@ -227,8 +227,9 @@ paths_add(PlannerInfo *root, RelOptInfo *rel)
 	}
 }
 
-bool
-path_is_searched(PlannerInfo *root, RelOptInfo *rel)
+/* Returns true if a table has a vector index for the query's order. */
+static bool
+is_searched(PlannerInfo *root, RelOptInfo *rel)
 {
 	ListCell *cell;
 
@@ -250,7 +251,7 @@ paths_test_predicates_first(PlannerInfo *root, RelOptInfo *rel)
 			if (predicate_implied_by(list_make1(lfirst_node(RestrictInfo, cell)->clause),
 									 lfirst_node(IndexOptInfo, index)->indpred, false))
 				implied = list_append_unique_ptr(implied, lfirst(cell));
-	if (implied == NIL || !path_is_searched(root, rel))
+	if (implied == NIL || !is_searched(root, rel))
 		return;
 	/* within each security level, PostgreSQL sorts the conditions by their cost */
 	foreach (cell, implied)

@@ -12,9 +12,6 @@
 /* Adds paths for this extension's indexes, in the order of the query, to a table's paths. */
 extern void paths_add(PlannerInfo *root, RelOptInfo *rel);
 
-/* Returns true if the query is ordered by a distance for which a table has any of our indexes. */
-extern bool path_is_searched(PlannerInfo *root, RelOptInfo *rel);
-
 /*
  * Makes the scans of a searched table first test the conditions that the predicates of its partial
  * indexes imply. A plan with such an index tests the others only for its rows, and they may raise

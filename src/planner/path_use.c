@@ -158,9 +158,8 @@ looks_at_all(const PlannerInfo *root)
 		   (query->hasWindowFuncs && !windows_look_back(query));
 }
 
-/* Returns true if a table or a join is, or may become, the nullable side of a later join. */
-static bool
-is_nullable_side(const PlannerInfo *root, const RelOptInfo *rel)
+bool
+path_use_is_nullable_side(const PlannerInfo *root, const RelOptInfo *rel)
 {
 	Relids tables = top_relids(rel);
 	ListCell *cell;
@@ -238,7 +237,7 @@ path_use(PlannerInfo *root, const IndexPath *path)
 	bool to_end = !is_stopped(root) || !is_limit_met(root, index);
 
 	Assert(handler_owns_index(index));
-	if (is_nullable_side(root, index->rel))
+	if (path_use_is_nullable_side(root, index->rel))
 		return PATH_NEVER;
 	if (!at_last && !for_nulls && !to_end)
 		return PATH_FREE;
@@ -273,7 +272,7 @@ path_use_foreign(const PlannerInfo *root, RelOptInfo *rel)
 	ListCell *cell;
 
 	if (rel->fdwroutine == NULL || !this_library->plans_foreign_tables ||
-		(is_stopped(root) && !looks_at_all(root) && !is_nullable_side(root, rel)))
+		(is_stopped(root) && !looks_at_all(root) && !path_use_is_nullable_side(root, rel)))
 		return;
 	if (IS_UPPER_REL(rel))
 	{

@@ -33,4 +33,7 @@ extern bool path_use_may_end_early(const IndexPath *path);
  */
 extern void path_use_foreign(const PlannerInfo *root, RelOptInfo *rel);
 
+/* Returns true if a table or a join is, or may become, the nullable side of a later join. */
+extern bool path_use_is_nullable_side(const PlannerInfo *root, const RelOptInfo *rel);
+
 #endif /* HNSWC_PATH_USE_H */

@@ -24,6 +24,7 @@
 #include "planner/join/join.h"
 #include "planner/path.h"
 #include "planner/searches.h"
+#include "planner/standard_paths.h"
 #include "query/expression.h"
 #include "scan/strategy.h"
 #include "utils/selfuncs.h"
@@ -128,23 +129,6 @@ prefer_keys(PlannerInfo *root, RelOptInfo *rel)
 	}
 }
 
-/* Returns true if a path looks up one value in a unique index. */
-static bool
-is_unique_lookup(const IndexPath *path)
-{
-	Bitmapset *fixed = NULL;
-	ListCell *cell;
-
-	foreach (cell, path->indexclauses)
-	{
-		const IndexClause *clause = lfirst_node(IndexClause, cell);
-
-		if (clause->rinfo->mergeopfamilies != NIL)
-			fixed = bms_add_member(fixed, clause->indexcol);
-	}
-	return path->indexinfo->unique && bms_num_members(fixed) == path->indexinfo->nkeycolumns;
-}
-
 /* Returns true if a scan can collect the rows that pass about as fast as the exact plan. */
 static bool
 can_replace_exact(PlannerInfo *root, const Path *scan, bool in_join_node)
@@ -161,8 +145,7 @@ can_replace_exact(PlannerInfo *root, const Path *scan, bool in_join_node)
 		return false;
 	if (exact->pathtype == T_SeqScan)
 		return true;
-	if (IsA(exact, IndexPath) ? is_unique_lookup((const IndexPath *) exact)
-							  : !IsA(exact, BitmapHeapPath))
+	if (IsA(exact, IndexPath) ? path_is_unique_lookup(exact) : !IsA(exact, BitmapHeapPath))
 		return false;
 	return IsA(scan, CustomPath) || (handler_vector_column(index) > 0 &&
 									 !is_filter_narrower(root, (const IndexPath *) scan));

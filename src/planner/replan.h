@@ -6,7 +6,6 @@
 
 #include "postgres.h"
 
-#include "nodes/execnodes.h"
 #include "nodes/pathnodes.h"
 
 typedef struct Replan
@@ -44,22 +43,16 @@ extern void replan_end(Replan *replan);
 /* repeatable.c */
 
 /* Returns true if the expressions of a query level may be evaluated by two plans. */
-extern bool repeatable_expressions(const PlannerInfo *root);
+extern bool repeatable_expressions(PlannerInfo *root);
+
+/*
+ * For a level with repeatable_expressions(): returns false if a hashed subquery depends on values
+ * of an outer query. Each plan would have its own hash table, and only the first plan that runs
+ * would notice a new value.
+ */
+extern bool repeatable_hashed_subqueries(PlannerInfo *root);
 
 /* Returns the base relations of a query level that two plans must not read. */
-extern Relids unrepeatable_tables(const PlannerInfo *root);
-
-/*
- * Replaces the paths of a subquery in FROM that two plans must not read. The new path runs it once,
- * and stores its rows. A LATERAL subquery is not changed.
- */
-extern void repeatable_store(PlannerInfo *root, RelOptInfo *rel);
-
-/*
- * Initializes the plans of a node, as css->custom_ps. Each use of a hashed subquery with parameters
- * gets a state of its own, because only the first user of a state notices that they have changed.
- * Returns all PlanStates that the node has to end.
- */
-extern List *repeatable_init_plans(CustomScanState *css, int eflags);
+extern Relids unrepeatable_tables(PlannerInfo *root);
 
 #endif /* HNSWC_REPLAN_H */

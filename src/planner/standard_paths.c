@@ -56,3 +56,18 @@ standard_paths_children(const PlannerInfo *root, const RelOptInfo *rel)
 	}
 	return children;
 }
+
+bool
+path_is_unique_lookup(const Path *path)
+{
+	const IndexPath *scan = (const IndexPath *) path;
+	Bitmapset *fixed = NULL;
+	ListCell *cell;
+
+	if (!IsA(path, IndexPath) || !scan->indexinfo->unique)
+		return false;
+	foreach (cell, scan->indexclauses)
+		if (lfirst_node(IndexClause, cell)->rinfo->mergeopfamilies != NIL)
+			fixed = bms_add_member(fixed, lfirst_node(IndexClause, cell)->indexcol);
+	return bms_num_members(fixed) == scan->indexinfo->nkeycolumns;
+}

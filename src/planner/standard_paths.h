@@ -23,4 +23,7 @@ extern void standard_paths_recreate(PlannerInfo *root, RelOptInfo *rel);
 /* Returns the RelOptInfos of a table's children, except those that the planner has excluded. */
 extern List *standard_paths_children(const PlannerInfo *root, const RelOptInfo *rel);
 
+/* Returns true if a path looks up one value in a unique index. */
+extern bool path_is_unique_lookup(const Path *path);
+
 #endif /* HNSWC_STANDARD_PATHS_H */

@@ -39,22 +39,20 @@ are_nulls_excluded(const RelOptInfo *rel, const void *expr)
 	return predicate_implied_by(list_make1(test), rel->baserestrictinfo, false);
 }
 
-/* Returns true if an expression is a column that is declared NOT NULL. */
-static bool
-is_not_null(PlannerInfo *root, const RelOptInfo *rel, const Node *expr)
+bool
+unindexed_is_not_null(PlannerInfo *root, const RelOptInfo *rel, AttrNumber column)
 {
-	const Var *column = (const Var *) expr;
 	const RangeTblEntry *rte = planner_rt_fetch(rel->relid, root);
 	Relation table;
 	bool yes;
 
 	/* the children of a table that is not partitioned need not have its constraint */
-	if (!IsA(expr, Var) || column->varattno < 1 || column->varattno > rel->max_attr ||
+	if (column < 1 || column > rel->max_attr ||
 		(rte->inh && rte->relkind != RELKIND_PARTITIONED_TABLE))
 		return false;
 	/* the planner holds a lock */
 	table = table_open(rte->relid, NoLock);
-	yes = IS_NOT_NULL_COLUMN(rel, table, column->varattno);
+	yes = IS_NOT_NULL_COLUMN(rel, table, column);
 	table_close(table, NoLock);
 	return yes;
 }
@@ -62,7 +60,8 @@ is_not_null(PlannerInfo *root, const RelOptInfo *rel, const Node *expr)
 bool
 unindexed_may_be_null(PlannerInfo *root, const RelOptInfo *rel, const Node *expr)
 {
-	return !are_nulls_excluded(rel, expr) && !is_not_null(root, rel, expr);
+	return !are_nulls_excluded(rel, expr) &&
+		   !(IsA(expr, Var) && unindexed_is_not_null(root, rel, ((const Var *) expr)->varattno));
 }
 
 bool

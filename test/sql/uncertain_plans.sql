@@ -90,7 +90,7 @@ INSERT INTO docs SELECT i, 'doc' || i, i % 200 FROM generate_series(0, 999) i;
 CREATE TABLE t AS SELECT i AS id, i % 300 AS owner, i % 100 AS kind, i % 1000 AS doc,
 	('doc' || i % 1000)::varchar COLLATE "C" AS path, ('doc' || i % 1000)::varchar AS name,
 	repeat('x', 300) AS body, ARRAY[i % 71, i / 71]::vector(2) AS v FROM generate_series(1, 6000) i;
-ALTER TABLE t ADD FOREIGN KEY (doc) REFERENCES docs;
+ALTER TABLE t ADD FOREIGN KEY (doc) REFERENCES docs, ALTER doc SET NOT NULL;
 CREATE UNIQUE INDEX t_id ON t (id);
 CREATE INDEX t_owner ON t (owner);
 CREATE INDEX t_doc ON t (doc);

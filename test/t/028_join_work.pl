@@ -70,9 +70,6 @@ my %forms = (
 	'two joins' => "$join JOIN grants g USING (doc) WHERE person = \$2 AND NOT public $nearest",
 	IN => "WHERE doc IN ($granted) ORDER BY 1 - (v <-> \$1) DESC LIMIT 10",
 	UNION => "WHERE doc IN ($granted UNION SELECT id FROM docs WHERE public) $nearest",
-	'a subquery with a LIMIT' => "WHERE doc IN ($granted ORDER BY doc LIMIT 1500) $nearest",
-	'DISTINCT ON' => "JOIN (SELECT DISTINCT ON (doc) doc FROM grants WHERE person = (SELECT \$2)) g
-		USING (doc) $nearest",
 	'NOT EXISTS' => "WHERE NOT EXISTS (SELECT FROM docs WHERE id = doc AND owner <> \$2) $nearest",
 	OR => "$join WHERE public OR EXISTS ($granted AND doc = d.id) $nearest OFFSET 5",
 	threshold => "$join WHERE owner = \$2 AND v <-> \$1 < 99 ORDER BY v <-> \$1, c.id LIMIT 10",
@@ -104,15 +101,51 @@ foreach my $form (sort keys %forms)
 	}
 }
 
-my ($titles) = run('', "SELECT c.id FROM chunks c $join $nearest", '0, 0');
-is($titles->[2], '', 'a join that keeps all rows has no second plan');
+# These forms get the exact plan, or a materialized input. They do at most three times the work of
+# the same table without a vector index.
+my %unindexed_forms = (
+	'a subquery with a LIMIT' => "WHERE doc IN ($granted ORDER BY doc LIMIT 1500) $nearest",
+	'DISTINCT ON' => "JOIN (SELECT DISTINCT ON (doc) doc FROM grants WHERE person = (SELECT \$2)) g
+		USING (doc) $nearest",
+	'max()' => "WHERE doc IN (SELECT max(doc) FROM grants WHERE person = \$2) $nearest",
+	'many keys without an index' => "WHERE doc IN ($granted UNION SELECT 0) ${nearest}0",
+	'an array' => "WHERE doc IN (SELECT unnest(docs_of(\$2))) $nearest",
+	groups => "JOIN ($granted GROUP BY doc HAVING count(*) > 0) g USING (doc) $nearest");
+sql(q{CREATE FUNCTION docs_of(int) RETURNS int[] LANGUAGE sql STABLE AS
+	'SELECT array_agg(doc) FROM grants WHERE person = $1'});
+foreach my $form (sort keys %unindexed_forms)
+{
+	foreach (glob '{chunks,parted}:{custom,generic}')
+	{
+		my ($table, $plan) = split /:/;
+		my $query = "SELECT c.id FROM $table c $unindexed_forms{$form}";
+		my $mode = "SET plan_cache_mode = force_${plan}_plan";
+		my @exact = run("$mode; BEGIN; DROP INDEX ${table}_v_idx", $query, '0, 5');
+		my @found = run($mode, $query, '0, 5');
+		my $name = "$form, $table, $plan plan";
+		cmp_ok($found[$_][0], '<=', 3 * $exact[$_][0] + $slack, "$name: work for person $_")
+			foreach 0 .. 5;
+		is_deeply([ map { $_->[1] } @found ], [ map { $_->[1] } @exact ], "$name: rows");
+	}
+}
+
+my $key = 'BEGIN; ALTER TABLE chunks ADD FOREIGN KEY (doc) REFERENCES docs';
+is_deeply(
+	[
+		map { (run($_, "SELECT c.id FROM chunks c $join $nearest", '0, 0'))[0][2] } '',
+		$key, "$key, ALTER doc SET NOT NULL"
+	],
+	[ 'lookups', 'lookups', '' ],
+	'only a join by a NOT NULL foreign key has no second plan');
 
 # Neither plan does needless work. Each case has a person, a limit and a query.
 sql(q{CREATE TABLE lists AS SELECT owner, array_agg(id) AS ids FROM docs GROUP BY 1;
 	CREATE TABLE notes AS SELECT id AS about, n FROM docs, generate_series(1, 20) n ORDER BY 1;
 	CREATE INDEX ON notes (about);
 	CREATE INDEX ON chunks ((id % 500));
-	ANALYZE lists, notes});
+	CREATE TABLE archived (id int PRIMARY KEY);
+	INSERT INTO archived SELECT generate_series(-1996, 3);
+	ANALYZE lists, notes, archived});
 my $readable = "WHERE doc IN ($granted) $nearest";
 my $unindexed = 'JOIN docs d ON d.id = c.doc + 0';
 my %cases = (
@@ -130,8 +163,7 @@ my %cases = (
 	],
 	'too many keys to hash' =>
 		[ 0, 500000, "JOIN (SELECT generate_series(1, 200000) id) s USING (id) ${nearest}0" ],
-	'many keys without an index' =>
-		[ 4, 50000, "WHERE doc IN ($granted UNION SELECT 0) ${nearest}0" ],
+	'a unique key that few rows have' => [ 0, 20000, "JOIN archived a ON a.id = doc $nearest" ],
 	'a rare condition' => [ 4, 38000, "$join WHERE owner = \$2 AND c.id % 400 = 1 $nearest" ],
 	'an outer join' => [ 5, 10000, "LEFT JOIN notes ON about = doc $readable" ],
 	'long lookups' => [ 5, 10000, "JOIN notes ON about = c.id / 10 AND n < 3 $readable" ],

@@ -2,7 +2,6 @@
  * join.h: the join node, for searches that are filtered by other tables. See the README.
  *
  *	join_path.c  makes its path, and its two plans
- *	join_hash.c  makes lookups in rows that have no index
  *	join_node.c  the executor node, which sorts the rows of the first plan
  *	join_set.c   runs the second plan, in turns with the search
  */
@@ -15,30 +14,20 @@
 #include "nodes/pathnodes.h"
 #include "scan/filter.h"
 
-/* join_path.c */
+/* A pre-filter saves nothing if the joins keep at least this fraction of the rows. */
+#define MIN_KEPT_FRACTION 0.9
 
-/* Makes a subquery in FROM repeatable, if it is joined with a searched table. */
-extern void join_path_prepare_subquery(PlannerInfo *root, RelOptInfo *subquery);
+/* join_path.c */
 
 /*
  * Replaces the searches among the paths of a join by a join node, if it needs and allows one.
- * Removes them if their lookups alone would cost more than the exact plan.
+ * Removes them, which leaves the exact plan, if a subquery rules out the join node or if the
+ * lookups alone would cost more than that plan.
  */
 extern void join_path_add(PlannerInfo *root, RelOptInfo *join);
 
 /* Returns true if a path has no joins, or only nested loops that look up a partner for each row. */
 extern bool join_keeps_rows(const Path *path);
-
-/* join_hash.c */
-
-/* Returns true if rows of this width, in bytes, fit into the memory of a hash table. */
-extern bool join_can_hash(double rows, int width);
-
-/* Changes the nested loops of a search that read their whole inner side, so that they hash it. */
-extern void join_hash_lookups(PlannerInfo *root, Plan *plan);
-
-/* Returns true for the hash join that join_hash_lookups() puts below a nested loop. */
-extern bool join_is_hashed_lookup(const Plan *inner);
 
 /* join_node.c */
 

@@ -12,7 +12,6 @@
 #include "executor/executor.h"
 #include "miscadmin.h"
 #include "planner/join/join.h"
-#include "planner/replan.h"
 #include "query/running_plan.h"
 #include "scan/strategy.h"
 #include "utils/memutils.h"
@@ -26,7 +25,6 @@
 typedef struct JoinNode
 {
 	JoinFilter filter; /* has to be the first field */
-	List *plans;       /* see repeatable_init_plans() */
 	PlanState *input;
 	JoinSet set;
 	List *required;      /* the set's required inputs */
@@ -68,6 +66,10 @@ take_turn(JoinFilter *filter, PageReader *table, double next_step)
 			.has_rows = passed > 0,
 		};
 
+		/* an estimate of several partners for each row does not tell how many rows have none */
+		if (search.selectivity >= MIN_KEPT_FRACTION &&
+			filter->css.ss.ps.plan->plan_rows <= search.table_rows)
+			return NULL;
 		/* the first row's lookups may have to read whole tables */
 		if (filter->nrows == 0 && node->nsearches == 1)
 			search.work += join_blocking_cost(node->input, 0);
@@ -87,11 +89,13 @@ join_begin(CustomScanState *css, EState *estate, int eflags)
 	JoinNode *node = (JoinNode *) css;
 	const CustomScan *plan = (const CustomScan *) css->ss.ps.plan;
 	int instrument = estate->es_instrument;
+	ListCell *cell;
 
 	Assert(!(eflags & (EXEC_FLAG_BACKWARD | EXEC_FLAG_MARK)));
 	/* for join_cost_of_rows() */
 	estate->es_instrument |= INSTRUMENT_ROWS;
-	node->plans = repeatable_init_plans(css, eflags);
+	foreach (cell, plan->custom_plans)
+		css->custom_ps = lappend(css->custom_ps, ExecInitNode(lfirst(cell), estate, eflags));
 	estate->es_instrument = instrument;
 	node->input = linitial(css->custom_ps);
 	node->set.plan = lsecond(css->custom_ps);
@@ -229,7 +233,7 @@ join_end(CustomScanState *css)
 	end_search(node);
 	if (node->set.btree != NULL)
 		index_endscan(node->set.btree);
-	foreach (cell, node->plans)
+	foreach (cell, css->custom_ps)
 		ExecEndNode(lfirst(cell));
 }
 

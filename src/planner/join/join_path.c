@@ -12,6 +12,7 @@
 #include "catalog/pg_am_d.h"
 #include "catalog/pg_type.h"
 #include "compat.h"
+#include "executor/executor.h"
 #include "nodes/makefuncs.h"
 #include "nodes/nodeFuncs.h"
 #include "optimizer/cost.h"
@@ -22,24 +23,24 @@
 #include "optimizer/tlist.h"
 #include "planner/filtered/filtered.h"
 #include "planner/join/join.h"
-#include "planner/path.h"
 #include "planner/replan.h"
 #include "planner/searches.h"
 #include "planner/standard_paths.h"
+#include "planner/unindexed_rows.h"
 #include "query/chain.h"
 #include "query/expression.h"
 #include "query/running_plan.h"
 #include "scan/strategy.h"
 #include "utils/lsyscache.h"
 
-/* Minimum fraction of its rows that a join without further conditions keeps, to be no filter. */
-#define MIN_KEPT_FRACTION 0.9
 /* Maximum number of rows of a table that is read again for each row, instead of a lookup. */
 #define MAX_RESCANNED_ROWS 100
-/* Cost that is added if a larger table has no lookup. It exceeds that of a million lookups. */
-#define NO_LOOKUP_COST 1.0e8
-/* Cost, for each result, of a joined row that is neither indexed nor hashed, but in a file. */
-#define REREAD_ROW_COST (4 * cpu_tuple_cost)
+/* Maximum cost of a cheap lookup: about 0.1 ms. One by a primary key costs 0.3 to 8.5. */
+#define MAX_LOOKUP_COST (2000 * cpu_tuple_cost)
+/* Maximum cost of a lookup in a unique index, relative to another lookup that it replaces. */
+#define UNIQUE_LOOKUP_FACTOR 2
+/* Cost of computing and sorting the distance of a row in the exact plan: about 0.5 microseconds. */
+#define SORTED_ROW_COST (10 * cpu_tuple_cost)
 /* A lookup that reads this number of rows takes longer than a search needs for a further row. */
 #define LONG_LOOKUP_ROWS 10
 /*
@@ -83,48 +84,140 @@ join_keeps_rows(const Path *path)
 	return !has_filter(join->joinrestrictinfo);
 }
 
+/* Returns true if each row of the outer side references the inner one by a foreign key. */
+static bool
+follows_foreign_key(PlannerInfo *root, const JoinPath *join)
+{
+	ListCell *cell;
+
+	foreach (cell, root->fkey_list)
+	{
+		const ForeignKeyOptInfo *key = lfirst_node(ForeignKeyOptInfo, cell);
+		bool follows = key->ref_relid == join->innerjoinpath->parent->relid &&
+					   bms_is_member(key->con_relid, join->outerjoinpath->parent->relids);
+
+		for (int i = 0; follows && i < key->nkeys; i++)
+			follows =
+				unindexed_is_not_null(root, find_base_rel(root, key->con_relid), key->conkey[i]);
+		if (follows)
+			return true;
+	}
+	return false;
+}
+
+/* Returns true if the joins of a search may drop rows, whatever the planner expects. */
+static bool
+joins_filter(PlannerInfo *root, const Path *path)
+{
+	for (const JoinPath *join = (const JoinPath *) path; IsA(join, NestPath);
+		 join = (const JoinPath *) join->outerjoinpath)
+		if (join->jointype != JOIN_LEFT && !follows_foreign_key(root, join))
+			return true;
+	return !join_keeps_rows(path);
+}
+
 /*
- * A PathMaker for a joined table. Any number of its rows may pass, so it is read as a whole only if
- * it has no lookup. Its estimate still decides the order of the joins.
+ * A PathMaker for a joined table. Among lookups of similar cost it keeps the one in a unique index,
+ * which reads one row even if the estimates are wrong.
  */
 static bool
 add_lookup_paths(Replan *replan, RelOptInfo *rel)
 {
+	RelOptInfo unique = *rel;
 	ListCell *cell;
+	ListCell *other;
 
 	standard_paths_recreate(replan->root, rel);
-	foreach (cell, rel->tuples > MAX_RESCANNED_ROWS ? rel->pathlist : NIL)
-	{
-		Path *path = lfirst(cell);
+	unique.indexlist = NIL;
+	foreach (cell, rel->indexlist)
+		if (lfirst_node(IndexOptInfo, cell)->unique && list_length(rel->indexlist) > 1)
+			unique.indexlist = lappend(unique.indexlist, lfirst(cell));
+	create_index_paths(replan->root, &unique);
+	foreach (cell, unique.pathlist)
+		foreach (other, path_is_unique_lookup(lfirst(cell)) ? rel->pathlist : NIL)
+		{
+			Path *lookup = lfirst(cell);
+			const Path *chosen = lfirst(other);
 
-		if (path->param_info == NULL)
-			path->total_cost += NO_LOOKUP_COST;
-	}
+			if (lookup->param_info != NULL && lookup->param_info == chosen->param_info &&
+				lookup->total_cost <= UNIQUE_LOOKUP_FACTOR * chosen->total_cost)
+				lfirst(other) = lookup;
+		}
 	return true;
 }
 
-/* Gives nested loops that were planned for a free search their true costs and rows. */
-static void
-add_search_costs(PlannerInfo *root, Path *path, const Path *search)
+/* Returns true if a relation is a table that is cheap to read again for each row. */
+static bool
+is_small_table(const RelOptInfo *rel)
 {
-	for (; IsA(path, NestPath); path = ((JoinPath *) path)->outerjoinpath)
-	{
-		const RelOptInfo *estimate = find_join_rel(root, path->parent->relids);
-
-		path->startup_cost += search->startup_cost;
-		path->total_cost += search->total_cost;
-		if (estimate != NULL)
-			path->rows = estimate->rows;
-	}
+	return rel->rtekind == RTE_RELATION && rel->part_scheme == NULL &&
+		   rel->tuples <= MAX_RESCANNED_ROWS;
 }
 
-/* Returns a path that joins the rows of a search with all other tables, in their order; or NULL. */
+/* Returns the cost of joining one more outer row in a nested loop. */
+static Cost
+lookup_cost(PlannerInfo *root, const JoinPath *join)
+{
+	const Path *inner = join->innerjoinpath;
+	bool is_stored = inner->param_info == NULL && ExecMaterializesOutput(inner->pathtype);
+	QualCost conditions;
+
+	cost_qual_eval(&conditions, join->joinrestrictinfo, root);
+	return (is_stored ? inner->rows * cpu_operator_cost : inner->total_cost) +
+		   inner->rows * (cpu_tuple_cost + conditions.per_tuple);
+}
+
+/* Subtracts `penalty` from the costs of a path, once for each of `scans` in it. Returns the sum. */
+static Cost
+remove_penalty(Path *path, const List *scans, Cost penalty)
+{
+	Cost sum = 0;
+
+	if (list_member_ptr(scans, path))
+		sum = penalty;
+	else if (IsA(path, NestPath) || IsA(path, HashPath) || IsA(path, MergePath))
+		sum = remove_penalty(((JoinPath *) path)->outerjoinpath, scans, penalty) +
+			  remove_penalty(((JoinPath *) path)->innerjoinpath, scans, penalty);
+	else if (IsA(path, MaterialPath))
+		sum = remove_penalty(((MaterialPath *) path)->subpath, scans, penalty);
+	else if (IsA(path, UniquePath))
+		sum = remove_penalty(((UniquePath *) path)->subpath, scans, penalty);
+	path->startup_cost = Max(path->startup_cost - sum, 0);
+	path->total_cost = Max(path->total_cost - sum, 0);
+	return sum;
+}
+
+/* Gives the nested loops of lookup_path() the planner's own row estimates, and costs for these. */
+static void
+set_loop_costs(PlannerInfo *root, Path *path)
+{
+	const JoinPath *join = (const JoinPath *) path;
+	const RelOptInfo *estimate = find_join_rel(root, path->parent->relids);
+
+	if (!IsA(path, NestPath))
+		return;
+	set_loop_costs(root, join->outerjoinpath);
+	path->rows = estimate != NULL ? estimate->rows : path->rows;
+	path->startup_cost = join->outerjoinpath->startup_cost + join->innerjoinpath->startup_cost;
+	path->total_cost = join->outerjoinpath->total_cost + join->innerjoinpath->total_cost +
+					   join->outerjoinpath->rows * lookup_cost(root, join);
+}
+
+/*
+ * Returns a path that joins the rows of a search with all other tables, in their order; or NULL.
+ *
+ * Any number of a joined table's rows may pass its conditions. So while the joins are planned,
+ * reading it without a lookup has a penalty of MAX_LOOKUP_COST for each row of the search. The
+ * planner then materializes only inputs that have no cheap lookup.
+ */
 static Path *
 lookup_path(PlannerInfo *root, Path *search, Relids unrepeatable)
 {
 	Replan replan = replan_begin(root);
 	RelOptInfo *table = search->parent;
-	Path costs = *search;
+	Path estimates = *search;
+	Cost penalty = search_table_rows(search) * MAX_LOOKUP_COST;
+	List *scans = NIL;
 	Path *path;
 	ListCell *cell;
 
@@ -133,51 +226,88 @@ lookup_path(PlannerInfo *root, Path *search, Relids unrepeatable)
 	search->startup_cost = search->total_cost = 0;
 	replan_save(&replan, table);
 	table->pathlist = list_make1(search);
-	table->rows = Max(table->rows, table->tuples);
+	table->rows = search->rows = search_table_rows(search);
 	set_cheapest(table);
 	foreach (cell, root->initial_rels)
 	{
 		RelOptInfo *rel = lfirst(cell);
+		ListCell *scan;
 
 		if (rel == table || rel->rtekind != RTE_RELATION || IS_DUMMY_REL(rel) ||
 			bms_is_member(rel->relid, unrepeatable))
 			continue;
 		(void) replan_table(&replan, rel, rel->reltarget, add_lookup_paths);
+		foreach (scan, is_small_table(rel) ? NIL : rel->pathlist)
+		{
+			if ((path = lfirst(scan))->param_info != NULL)
+				continue;
+			path->startup_cost += penalty;
+			path->total_cost += penalty;
+			scans = lappend(scans, path);
+		}
 	}
 	path = get_cheapest_path_for_pathkeys(replan_joins(&replan)->pathlist, search->pathkeys, NULL,
 										  TOTAL_COST, false);
 	replan_end(&replan);
-	*search = costs;
-	if (path == NULL || !IsA(path, NestPath))
+	*search = estimates;
+	if (path == NULL || search_table_rows(path) == 0)
 		return NULL;
-	add_search_costs(root, path, search);
+	(void) remove_penalty(path, scans, penalty);
+	set_loop_costs(root, path);
 	return path;
 }
 
-/* Returns true if the lookups in joined rows without an index cost more than the exact plan. */
+/*
+ * Returns true if joining only the rows of the LIMIT costs more than the exact plan, counting the
+ * inputs without a cheap lookup. Both costs grow with the rows of a materialized input, so a wrong
+ * estimate matters little. A sequential scan is the exception: all of its rows are assumed to pass.
+ */
 static bool
-lookups_cost_more(const PlannerInfo *root, const Path *path, const Path *exact)
+lookups_cost_more(PlannerInfo *root, const Path *path, const Path *exact)
 {
+	double sorted_rows = exact->rows;
 	Cost cost = 0;
 
 	for (; IsA(path, NestPath); path = ((const JoinPath *) path)->outerjoinpath)
 	{
 		const Path *inner = ((const JoinPath *) path)->innerjoinpath;
+		Cost lookup = lookup_cost(root, (const JoinPath *) path);
+		double factor = 1;
 
-		if (inner->param_info != NULL)
+		if (is_small_table(inner->parent) || !bms_is_empty(inner->parent->lateral_relids))
 			continue;
-		/* a merge join may need only a subquery's first rows, even if the planner expects all */
-		if (inner->parent->rtekind == RTE_SUBQUERY && IsA(exact, MergePath))
-			cost += 2 * inner->parent->cheapest_total_path->total_cost;
-		if (!join_can_hash(inner->rows, inner->pathtarget->width))
-			cost += Max(root->tuple_fraction, EXPECTED_LIMIT) * inner->rows * REREAD_ROW_COST;
+		if (IsA(inner, MaterialPath) &&
+			((const MaterialPath *) inner)->subpath->pathtype == T_SeqScan)
+			factor = inner->parent->tuples / inner->rows;
+		/* without statistics, the planner's number of joined rows does not grow with the input */
+		sorted_rows = Max(sorted_rows, inner->rows) * factor;
+		if (inner->param_info == NULL || lookup > inner->rows * MAX_LOOKUP_COST)
+			cost += Max(root->tuple_fraction, EXPECTED_LIMIT) * lookup * factor;
 	}
-	return cost > exact->total_cost;
+	return cost > exact->total_cost + Min(sorted_rows, search_table_rows(path)) * SORTED_ROW_COST;
+}
+
+/* Returns true if the joins evaluate an expression of a table's columns that may raise an error. */
+static bool
+joins_may_fail(const PlannerInfo *root, const RelOptInfo *rel)
+{
+	List *exprs = extract_actual_clauses(rel->joininfo, false);
+	ListCell *class;
+	ListCell *cell;
+
+	foreach (class, root->eq_classes)
+		foreach (cell, lfirst_node(EquivalenceClass, class)->ec_sources)
+			if (lfirst_node(RestrictInfo, cell)->can_join &&
+				bms_overlap(lfirst_node(RestrictInfo, cell)->clause_relids, top_relids(rel)))
+				exprs = lappend(exprs, lfirst_node(RestrictInfo, cell)->clause);
+	return root->placeholder_list != NIL || !bms_is_empty(rel->lateral_referencers) ||
+		   expr_may_fail((Node *) exprs, NULL);
 }
 
 /*
  * Returns the RestrictInfos of the searched table that the plan of the set leaves out: limits of
- * the distance, and the conditions that these might guard. Policies stay.
+ * the distance, and the conditions that these might guard. Policies stay. All conditions stay if
+ * they might guard an expression in the joins against an error.
  */
 static List *
 costly_conditions(const PlannerInfo *root, const RelOptInfo *rel)
@@ -193,7 +323,10 @@ costly_conditions(const PlannerInfo *root, const RelOptInfo *rel)
 			expr_may_fail((Node *) condition->clause, NULL))
 			costly = lappend(costly, condition);
 	}
-	return expr_has_distance((Node *) extract_actual_clauses(costly, false)) ? costly : NIL;
+	if (!expr_has_distance((Node *) extract_actual_clauses(costly, false)) ||
+		joins_may_fail(root, rel))
+		return NIL;
+	return costly;
 }
 
 /* Replaces a bitmap scan of one btree by a plain scan, which can pause after any row. */
@@ -424,7 +557,6 @@ join_plan(PlannerInfo *root, RelOptInfo *rel, struct CustomPath *path, List *tli
 {
 	CustomScan *scan = makeNode(CustomScan);
 
-	join_hash_lookups(root, linitial(plans));
 	scan->scan.plan.targetlist = tlist;
 	scan->flags = path->flags;
 	scan->custom_plans = plans;
@@ -446,12 +578,17 @@ make_path(PlannerInfo *root, RelOptInfo *join, const Path *search, Path *lookups
 {
 	CustomPath *path = makeNode(CustomPath);
 	PathKey *key = linitial_node(PathKey, search->pathkeys);
-	const EquivalenceMember *member = linitial(key->pk_eclass->ec_members);
+	/* a join's condition may equate the distance with a column that the query does not return */
+	const EquivalenceMember *member = find_computable_ec_member(
+		root, key->pk_eclass, join->reltarget->exprs, join->relids, false);
 	PathTarget *columns = create_empty_pathtarget();
-	Oid sortop = get_opfamily_member(key->pk_opfamily, member->em_datatype, member->em_datatype,
-									 PATHKEY_IS_ASCENDING(key) ? BTLessStrategyNumber
-															   : BTGreaterStrategyNumber);
+	Oid sortop;
 
+	if (member == NULL)
+		elog(ERROR, "could not compute the sort key of a join node");
+	sortop = get_opfamily_member(key->pk_opfamily, member->em_datatype, member->em_datatype,
+								 PATHKEY_IS_ASCENDING(key) ? BTLessStrategyNumber
+														   : BTGreaterStrategyNumber);
 	columns->exprs = lcons(member->em_expr, list_copy(join->reltarget->exprs));
 	lookups = (Path *) create_projection_path(root, join, lookups,
 											  set_pathtarget_cost_width(root, columns));
@@ -470,27 +607,15 @@ make_path(PlannerInfo *root, RelOptInfo *join, const Path *search, Path *lookups
 	return &path->path;
 }
 
+/* Returns true if one of these entries of FROM is a subquery that is not LATERAL. */
 static bool
-allows_join_node(const PlannerInfo *root)
+has_plain_subquery(PlannerInfo *root, Relids tables)
 {
-	return hnsw_filtered_scan != FILTERED_SCAN_OFF && enable_nestloop && root->tuple_fraction > 0 &&
-		   repeatable_expressions(root);
-}
-
-void
-join_path_prepare_subquery(PlannerInfo *root, RelOptInfo *subquery)
-{
-	for (int i = 1; i < root->simple_rel_array_size; i++)
-	{
-		RelOptInfo *rel = root->simple_rel_array[i];
-
-		if (rel == NULL || bms_equal(top_relids(rel), top_relids(subquery)) ||
-			!path_is_searched(root, rel))
-			continue;
-		if (allows_join_node(root))
-			repeatable_store(root, subquery);
-		return;
-	}
+	for (int i = -1; (i = bms_next_member(tables, i)) >= 0;)
+		if (find_base_rel(root, i)->rtekind == RTE_SUBQUERY &&
+			bms_is_empty(find_base_rel(root, i)->lateral_relids))
+			return true;
+	return false;
 }
 
 static void
@@ -508,30 +633,35 @@ remove_searches(RelOptInfo *join)
 void
 join_path_add(PlannerInfo *root, RelOptInfo *join)
 {
-	Path *search = search_best_path(root, join);
+	Path *lookups = search_best_path(root, join);
+	Path *search = lookups;
 	const Path *exact = search_exact_path(join);
 	Relids skipped;
-	Path *lookups;
-	List *set;
 
-	if (join_keeps_rows(search) || !replan_can_join(root) || !allows_join_node(root))
-		return;
 	while (IsA(search, NestPath))
 		search = ((JoinPath *) search)->outerjoinpath;
-	skipped = unrepeatable_tables(root);
-	if (search->parent->rtekind != RTE_RELATION ||
-		(lookups = lookup_path(root, search, skipped)) == NULL)
+	if (hnsw_filtered_scan == FILTERED_SCAN_OFF || !enable_nestloop || root->tuple_fraction <= 0 ||
+		search->parent->rtekind != RTE_RELATION || !joins_filter(root, lookups) ||
+		!replan_can_join(root) || !repeatable_expressions(root))
 		return;
-	if (exact != NULL && lookups_cost_more(root, lookups, exact))
+	skipped = unrepeatable_tables(root);
+	if (!join_keeps_rows(lookups) && (lookups = lookup_path(root, search, skipped)) == NULL)
+		return;
+	if (exact != NULL && !join_keeps_rows(lookups) &&
+		(!repeatable_hashed_subqueries(root) || lookups_cost_more(root, lookups, exact) ||
+		 has_plain_subquery(root, bms_difference(skipped, fetched_tables(root, lookups)))))
 	{
 		remove_searches(join);
 		return;
 	}
-	if (!join_keeps_rows(lookups))
+	if (joins_filter(root, lookups) && repeatable_hashed_subqueries(root))
 	{
-		if ((set = set_paths(root, search->parent, skipped, fetched_tables(root, lookups))) == NIL)
+		List *set = set_paths(root, search->parent, skipped, fetched_tables(root, lookups));
+
+		if (set != NIL)
+			lookups = make_path(root, join, search, lookups, set);
+		else if (!join_keeps_rows(lookups))
 			return;
-		lookups = make_path(root, join, search, lookups, set);
 	}
 	lookups->parent = join;
 	lookups->pathtarget = join->reltarget;

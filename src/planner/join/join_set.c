@@ -114,8 +114,7 @@ add_blocking_work(PlanState *node, void *arg)
 	BlockingWork *work = arg;
 
 	work->may_block |= may_block(node);
-	if (IsA(node, NestLoopState) && ((NestLoop *) node->plan)->nestParams != NIL &&
-		!join_is_hashed_lookup(innerPlan(node->plan)))
+	if (IsA(node, NestLoopState) && ((NestLoop *) node->plan)->nestParams != NIL)
 	{
 		BlockingWork lookup = {.in_cte = work->in_cte};
 

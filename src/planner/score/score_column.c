@@ -15,6 +15,7 @@
 #include "optimizer/restrictinfo.h"
 #include "parser/parsetree.h"
 #include "planner/score/score_node.h"
+#include "planner/path_use.h"
 #include "planner/unindexed_rows.h"
 #include "query/comparison.h"
 #include "query/expression.h"
@@ -80,22 +81,6 @@ apply_condition(ValueRange *range, Var *column, Node *condition)
 	}
 }
 
-/* Returns true if an outer join may replace the rows of a table by nulls. */
-static bool
-is_nullable(const PlannerInfo *root, const RelOptInfo *rel)
-{
-	ListCell *cell;
-
-	foreach (cell, root->join_info_list)
-	{
-		const SpecialJoinInfo *join = lfirst(cell);
-
-		if (join->jointype == JOIN_FULL || bms_is_member(rel->relid, join->syn_righthand))
-			return true;
-	}
-	return false;
-}
-
 ValueRange
 score_column_range(const Var *joined, void *arg)
 {
@@ -113,6 +98,7 @@ score_column_range(const Var *joined, void *arg)
 		apply_condition(&range, column, lfirst(cell));
 	if (range.least > range.greatest)
 		range = (ValueRange){INFINITY, -INFINITY, range.has_nan};
-	range.has_null = is_nullable(root, rel) || unindexed_may_be_null(root, rel, (Node *) column);
+	range.has_null =
+		path_use_is_nullable_side(root, rel) || unindexed_may_be_null(root, rel, (Node *) column);
 	return range;
 }

@@ -23,7 +23,6 @@
 #include "lib/rbtree.h"
 #include "miscadmin.h"
 #include "nodes/nodeFuncs.h"
-#include "planner/replan.h"
 #include "planner/score/score_node.h"
 #include "query/running_plan.h"
 #include "query/score.h"
@@ -74,7 +73,6 @@ typedef struct RowStore
 typedef struct ScoreState
 {
 	ScoreReader reader; /* has to be the first field */
-	List *plans;        /* see repeatable_init_plans() */
 	Score *score;
 	List *operands; /* ExprStates */
 	RowOrder order;
@@ -486,9 +484,11 @@ score_begin(CustomScanState *css, EState *estate, int eflags)
 	ScoreState *node = (ScoreState *) css;
 	const CustomScan *plan = (const CustomScan *) css->ss.ps.plan;
 	const Const *score = private_of(node, SCORE_EXPRESSION);
+	ListCell *cell;
 
 	Assert(!(eflags & (EXEC_FLAG_BACKWARD | EXEC_FLAG_MARK)));
-	node->plans = repeatable_init_plans(css, eflags);
+	foreach (cell, plan->custom_plans)
+		css->custom_ps = lappend(css->custom_ps, ExecInitNode(lfirst(cell), estate, eflags));
 	node->score = (Score *) DatumGetPointer(datumCopy(score->constvalue, false, -1));
 	node->operands = ExecInitExprList(plan->custom_exprs, &css->ss.ps);
 	node->order = prepare_order(node, SCORE_ORDER);
@@ -504,7 +504,7 @@ score_end(CustomScanState *css)
 {
 	ListCell *cell;
 
-	foreach (cell, ((ScoreState *) css)->plans)
+	foreach (cell, css->custom_ps)
 		ExecEndNode(lfirst(cell));
 }
 
