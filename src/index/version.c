@@ -11,8 +11,9 @@
  * abandoned: changes of its table raise an error instead.
  *
  * All format versions start with the same fields: magic, version and uid (MetaPage). In an
- * abandoned index, version is 0, and uid is 0, too, so that sessions that have the index open
- * notice the change.
+ * abandoned index, magic is ABANDONED_MAGIC, and version and uid are 0. A session that has the
+ * index open notices the new uid, and reads the meta page again. Releases up to 0.3.0 then check
+ * only the magic number. Their own mark has HNSWC_MAGIC and version 0.
  *
  * Locks: the lock of the meta page, shared to read and exclusive to mark.
  */
@@ -24,28 +25,40 @@
 
 /* The first word of a meta page that pgvector wrote. */
 #define PGVECTOR_MAGIC 0xA953A953
+#define ABANDONED_MAGIC 0x58574E48 /* "HNWX" */
 #define ABANDONED_VERSION 0
 
-uint32
-version_of(Relation index)
+/* Like version_of(), but always reads the meta page. rd_amcache is set if the version is right. */
+static uint32
+read_version(Relation index)
 {
 	uint32 version = HNSWC_VERSION;
+	uint32 magic;
 	Buffer buffer;
 	Page page;
 
-	/* rd_amcache is set if the version was found to be right before, and it cannot change */
-	if (index->rd_amcache != NULL || RelationGetNumberOfBlocks(index) == 0)
+	if (index->rd_amcache != NULL)
+		pfree(index->rd_amcache);
+	index->rd_amcache = NULL;
+	if (RelationGetNumberOfBlocks(index) == 0)
 		return HNSWC_VERSION;
 	buffer = page_lock(index, HNSWC_META_BLOCK, PAGE_ANY, BUFFER_LOCK_SHARE);
 	page = BufferGetPage(buffer);
-	if (!PageIsNew(page) && page_meta(page)->magic == PGVECTOR_MAGIC)
+	magic = PageIsNew(page) ? 0 : page_meta(page)->magic;
+	if (magic == PGVECTOR_MAGIC || magic == ABANDONED_MAGIC)
 		version = ABANDONED_VERSION;
-	else if (!PageIsNew(page) && page_meta(page)->magic == HNSWC_MAGIC)
+	else if (magic == HNSWC_MAGIC)
 		version = page_meta(page)->version;
 	page_unlock(buffer);
 	if (version == HNSWC_VERSION)
 		index->rd_amcache = MemoryContextAlloc(index->rd_indexcxt, 1);
 	return version;
+}
+
+uint32
+version_of(Relation index)
+{
+	return index->rd_amcache != NULL ? HNSWC_VERSION : read_version(index);
 }
 
 /* Adds the hint to a message about an index of this format version. */
@@ -61,7 +74,7 @@ errhint_version(uint32 version)
 void
 version_check(Relation index)
 {
-	uint32 version = version_of(index);
+	uint32 version = read_version(index);
 
 	if (version == HNSWC_VERSION)
 		return;
@@ -90,23 +103,23 @@ version_warn_unused(Relation index)
 bool
 version_abandon_if_old(Relation index)
 {
+	uint32 version = version_of(index);
 	Buffer buffer;
 	PageEdit edit;
 	MetaPage *meta;
 	int page;
 
-	if (version_of(index) >= HNSWC_VERSION)
-	{
-		version_check(index);
+	if (version == HNSWC_VERSION)
 		return false;
-	}
+	if (version > HNSWC_VERSION)
+		version_check(index);
 	buffer = page_lock(index, HNSWC_META_BLOCK, PAGE_ANY, BUFFER_LOCK_EXCLUSIVE);
 	meta = page_meta(BufferGetPage(buffer));
-	if (meta->magic != HNSWC_MAGIC || meta->version != ABANDONED_VERSION)
+	if (meta->magic != ABANDONED_MAGIC)
 	{
 		edit_init(&edit, index, true);
 		page = edit_page(&edit, buffer);
-		edit_set(&edit, page, &meta->magic, HNSWC_MAGIC);
+		edit_set(&edit, page, &meta->magic, ABANDONED_MAGIC);
 		edit_set(&edit, page, &meta->version, ABANDONED_VERSION);
 		edit_set(&edit, page, &meta->uid, 0);
 		edit_commit(&edit);

@@ -11,10 +11,11 @@
 /*
  * Returns the format version of an index's file, or 0 if the index was abandoned or built by
  * pgvector. If it is not HNSWC_VERSION, the index must be rebuilt before it can be used. Does not
- * report corruption.
+ * report corruption. HNSWC_VERSION is cached: if a newer library abandons the index later, the
+ * result changes only after state_get() has noticed that and raised an error.
  */
 extern uint32 version_of(Relation index);
-/* Raises an error if the index has another format version than this library. */
+/* Reads the meta page, and raises an error if it has another format version than this library. */
 extern void version_check(Relation index);
 /* Warns that an index is not in use. It must have another format version than this library. */
 extern void version_warn_unused(Relation index);

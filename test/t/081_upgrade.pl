@@ -131,6 +131,8 @@ $node->start;
 foreach my $table (@older)
 {
 	is(stats($table), '0|t|t', "$table: the mark is still there after a crash");
+	is(substr(slurp_file(path_of("${table}_idx")), 24, 4),
+		'HNWX', "$table: it changes the magic number, which releases up to 0.3.0 check again");
 	is( messages(
 			"REINDEX INDEX CONCURRENTLY ${table}_idx; SELECT hnsw_check('${table}_idx', true)"),
 		'',
@@ -146,6 +148,35 @@ foreach my $table (@newer)
 		foreach "INSERT INTO $table VALUES (52, '[1,1,1]')", "VACUUM $table";
 	like(messages(search($table)), qr/^WARNING: .*HINT:  Connect again/s, "$table: searches warn");
 	is(stats($table), '999|t|t', "$table: an index of a newer format is not changed");
+}
+
+# A session has used an index before another release abandons it. The index is temporary, so that
+# reading a larger table evicts its meta page. The mark of 0.3.0 keeps the magic number.
+foreach my $magic (qw(HNWX HNWC))
+{
+	my $mark = $node->basedir . "/$magic";
+	append_to_file($mark, $magic . "\0" x 12);
+	my $insert = "INSERT INTO used VALUES (51, '[21,10,1]')";
+	foreach my $kind (qw(hnsw ivfflat))
+	{
+		foreach my $statement (search('used'), 'EXECUTE prepared', $insert, 'VACUUM used')
+		{
+			my (undef, $rows, $messages) = $node->psql(
+				'postgres', qq{SET temp_buffers = 100; SET enable_seqscan = off;
+				CREATE TEMP TABLE used AS SELECT * FROM ${kind}_999;
+				CREATE INDEX used_idx ON used USING $kind (v vector_l2_ops);
+				PREPARE prepared AS ${\search('used')}; EXECUTE prepared;
+				CREATE TEMP TABLE filler WITH (fillfactor = 10) AS SELECT generate_series(1, 20000);
+				SELECT 'dd if=$mark bs=1 seek=24 conv=notrunc of='
+					|| pg_relation_filepath('used_idx') AS command \\gset
+				COPY (SELECT WHERE false) TO PROGRAM :'command';
+				$statement; $insert; ${\search('used')}}, on_error_stop => 0);
+			like(
+				"$messages\n$rows",
+				qr/ERROR: .* by another release.*WARNING: .* not in use.*\n22\n20\n51\n18$/s,
+				"$kind, $magic: $statement raises an error, and then the index is ignored");
+		}
+	}
 }
 $node->stop;
 
