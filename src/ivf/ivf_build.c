@@ -25,6 +25,7 @@
 #include "ivf/ivf.h"
 #include "ivf/ivf_options.h"
 #include "ivf/ivf_partition.h"
+#include "ivf/ivf_product.h"
 #include "ivf/ivf_renew.h"
 #include "ivf/ivf_search.h"
 #include "ivf/ivf_split.h"
@@ -56,10 +57,16 @@
 #define ORDINARY_LENGTH 0x1p20
 /* A table with fewer vectors is expected to get most of them after the build. */
 #define NEARLY_EMPTY 4096
+/*
+ * The long rows of this number of cells go to the first of them, so that they share origin leaves.
+ * Otherwise each cell would have a nearly empty one, which all searches have to read.
+ */
+#define LONG_ROW_CELLS 64
 
 typedef struct IvfShared
 {
 	uint32 ncells;
+	double length_limit; /* see ivf_product_sample_limit() */
 	pg_atomic_uint64 cell_rows[FLEXIBLE_ARRAY_MEMBER];
 } IvfShared;
 
@@ -130,9 +137,9 @@ train_codebooks(const IvfIndex *ivf, BuildSample *sample, const KMeans *cells, f
 							   codebooks);
 }
 
-/* Completes the sample, and computes the parameters and the cells from it. */
+/* Completes the sample, and computes the parameters, the cells and *length_limit from it. */
 static KMeans
-train(const IndexShape *shape, BuildSample *sample, IvfParams *params)
+train(const IndexShape *shape, BuildSample *sample, IvfParams *params, double *length_limit)
 {
 	pg_prng_state random = seed_generator(0);
 	const IvfIndex *ivf = ivf_index_create(shape, NULL);
@@ -147,11 +154,13 @@ train(const IndexShape *shape, BuildSample *sample, IvfParams *params)
 	params->scale = choose_scale(sample);
 	if (shape->spec.bits < 0)
 		pq_default(params->codebooks, ivf->dims, ivf->leaves.quantizer.group_dims);
+	*length_limit = INFINITY;
 	if (sample->n == 0)
 		return (KMeans){0};
 	ivf = ivf_index_create(shape, params);
 	for (size_t i = sample->n; i-- > 0;)
 		ivf_transform(ivf, sample->vectors + i * sample->dims, sample->vectors + i * ivf->dims);
+	*length_limit = ivf_product_sample_limit(ivf, sample->vectors, sample->n);
 	ncells = (uint32) Max(Min(wanted, sample->n / MIN_SAMPLE_PER_CELL), 1);
 	cells = kmeans_train(sample->vectors, sample->n, ivf->dims, ncells / IVF_LIST_ROWS + 1, ncells,
 						 CELL_ROUNDS);
@@ -207,7 +216,8 @@ ivf_prepare(Relation heap, Relation index, IndexInfo *info, IndexShape *shape, B
 					 Min(memory_part(0.5) / row_size, MAX_CELLS * SAMPLE_PER_CELL));
 	MemoryContext old = MemoryContextSwitchTo(sample->cxt);
 	IvfParams *params = palloc0(ivf_params_size(shape));
-	KMeans cells = train(shape, sample, params);
+	double length_limit;
+	KMeans cells = train(shape, sample, params, &length_limit);
 	uint32 ncells = cells.ngroups > 0 ? cells.first[cells.ngroups] : 1;
 	struct
 	{
@@ -230,7 +240,8 @@ ivf_prepare(Relation heap, Relation index, IndexInfo *info, IndexShape *shape, B
 		*plan = (BuildPlan){
 			.rows = sample_table_rows(sample),
 			.shared_size = offsetof(IvfShared, cell_rows) + ncells * sizeof(pg_atomic_uint64),
-			.own = memcpy(palloc(sizeof(ncells)), &ncells, sizeof(ncells)),
+			.own = memcpy(palloc(sizeof(IvfShared)), &(IvfShared){ncells, length_limit},
+						  sizeof(IvfShared)),
 		};
 	MemoryContextDelete(sample->cxt);
 }
@@ -240,7 +251,7 @@ ivf_init_shared(BuildProcess *process, const BuildPlan *plan)
 {
 	IvfShared *shared = process->shared;
 
-	shared->ncells = *(const uint32 *) plan->own;
+	*shared = *(const IvfShared *) plan->own;
 	for (uint32 cell = 0; cell < shared->ncells; cell++)
 		pg_atomic_init_u64(&shared->cell_rows[cell], 0);
 }
@@ -291,6 +302,8 @@ add_vector(IvfBuild *build, RowTarget row, const float *vector, const char *incl
 		ivf_search_start(build->search, &(IvfQuery){build->vector, METRIC_L2});
 		ivf_descend(build->search, 0, 1);
 		cell = build->search->lists[0].block - 1;
+		if (distance_length(build->vector, build->store.ivf->dims) > build->shared->length_limit)
+			cell -= cell % LONG_ROW_CELLS;
 	}
 	pg_atomic_fetch_add_u64(&build->shared->cell_rows[cell], 1);
 	memcpy(build->data, &row, format->target_size);
@@ -345,7 +358,8 @@ write_cell(IvfBuild *build, IvfEntries *rows, uint64 total)
 	{
 		read_rows(build, rows, left / ((left + fitting - 1) / fitting));
 		if (left == total)
-			partition = ivf_partition(rows, (double) total, NULL, 0, IVF_ANY_NUMBER);
+			partition = ivf_partition(rows, (double) total, NULL, 0, IVF_ANY_NUMBER,
+									  build->shared->length_limit);
 		else
 			ivf_partition_add(&partition, rows);
 	}
@@ -356,7 +370,7 @@ write_cell(IvfBuild *build, IvfEntries *rows, uint64 total)
 static void
 write_parents(IvfEntries *leaves, IvfEntries *parents)
 {
-	IvfPartition partition = ivf_partition(leaves, leaves->n, NULL, 0, IVF_ANY_NUMBER);
+	IvfPartition partition = ivf_partition(leaves, leaves->n, NULL, 0, IVF_ANY_NUMBER, INFINITY);
 
 	ivf_entries_add_partition(parents, &partition);
 	leaves->n = 0;

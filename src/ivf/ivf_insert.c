@@ -12,6 +12,8 @@
  */
 #include "postgres.h"
 
+#include <math.h>
+
 #include "ivf/ivf.h"
 #include "ivf/ivf_partition.h"
 #include "ivf/ivf_product.h"
@@ -35,7 +37,8 @@ insert_first(IvfStore *store, const IvfEntries *entry)
 	if (meta.root.block == 0)
 	{
 		ivf_free_pending(store);
-		ivf_set_root(store, ivf_partition(entry, 1, NULL, 0, IVF_MAX_NEW_LISTS).lists[0], 1);
+		ivf_set_root(store, ivf_partition(entry, 1, NULL, 0, IVF_MAX_NEW_LISTS, INFINITY).lists[0],
+					 1);
 	}
 	locks_release_list(store->reader.rel, MAINTENANCE_LOCK);
 	return meta.root.block == 0;
@@ -120,8 +123,7 @@ lock_nearest_leaf(IvfStore *store, const float *vector)
 	for (;;)
 	{
 		ivf_descend(search, 0, 1);
-		if (store->ivf->leaves.quantizer.metric == METRIC_IP && !store->ivf->shape->is_array)
-			ivf_product_place_row(search);
+		ivf_product_place_row(search);
 		if (search->meta.root.block == 0)
 			return (ListRef){0};
 		if (search->nlists == 0 || search->lists[0].block == 0)

@@ -30,6 +30,9 @@
 /* Number of times that outliers are looked for. The farthest ones hide others. */
 #define OUTLIER_ROUNDS 3
 
+/* A centroid represents a long row up to this squared distance, relative to its squared length. */
+#define REPRESENTED 0.5
+
 double
 ivf_entry_memory(const IvfIndex *ivf)
 {
@@ -164,15 +167,24 @@ add_cluster(Clustering *clusters)
 	return clusters->k++;
 }
 
+/* Returns a new array with the number of entries of each cluster. */
+static uint32 *
+count_members(const Clustering *clusters)
+{
+	uint32 *counts = palloc0(clusters->k * sizeof(uint32));
+
+	for (uint32 i = 0; i < clusters->entries->n; i++)
+		counts[clusters->owners[i]]++;
+	return counts;
+}
+
 /* Returns the cluster with the most entries, and sets *count to their number. */
 static uint32
 largest_cluster(const Clustering *clusters, uint32 *count)
 {
-	uint32 *counts = palloc0(clusters->k * sizeof(uint32));
+	uint32 *counts = count_members(clusters);
 	uint32 largest = 0;
 
-	for (uint32 i = 0; i < clusters->entries->n; i++)
-		counts[clusters->owners[i]]++;
 	for (uint32 c = 1; c < clusters->k; c++)
 		largest = counts[c] > counts[largest] ? c : largest;
 	*count = counts[largest];
@@ -278,9 +290,69 @@ find_clusters(Clustering *clusters, double total, const float *seeds, uint32 nse
 		split_cluster(clusters, largest);
 }
 
+/*
+ * Returns true if entry i is a long row that searches would not find by the centroid of its owner.
+ * The centroid of a tiny list is near its rows in any case, so that does not count.
+ */
+static bool
+needs_origin_leaf(const IvfPartition *partition, const IvfEntries *entries, uint32 i, uint32 owner,
+				  bool is_tiny)
+{
+	double length;
+
+	if (isinf(partition->length_limit))
+		return false;
+	length = distance_length(ivf_entry_vector(entries, i), entries->store->ivf->dims);
+	return length > partition->length_limit &&
+		   (is_tiny ||
+			distance_from(entries, i, partition->centroids, owner) > REPRESENTED * length * length);
+}
+
+/*
+ * Returns the origin leaf for another row, and adds one if the last is full. If no list can be
+ * added, returns the full one, or `owner` if there is none.
+ */
+static uint32
+origin_leaf(IvfPartition *partition, size_t dims, uint32 owner)
+{
+	uint32 k = partition->k;
+
+	if (k < partition->most && (k == partition->nclusters || partition->room[k - 1] < 1))
+	{
+		partition->centroids = repalloc_huge(partition->centroids, (k + 1) * dims * sizeof(float));
+		partition->lists = repalloc(partition->lists, (k + 1) * sizeof(ListRef));
+		partition->room = repalloc(partition->room, (k + 1) * sizeof(double));
+		memset(partition->centroids + k * dims, 0, dims * sizeof(float));
+		partition->lists[k] = (ListRef){0};
+		partition->room[k] = LONG_LIST;
+		partition->k++;
+	}
+	return partition->k > partition->nclusters ? partition->k - 1 : owner;
+}
+
+/* Moves long rows to origin leaves. `counts` has the number of entries of each cluster. */
+static void
+separate_long_rows(IvfPartition *partition, const IvfEntries *entries, const uint32 *counts,
+				   uint32 *owners)
+{
+	size_t dims = entries->store->ivf->dims;
+
+	for (uint32 i = 0; i < entries->n; i++)
+		if (needs_origin_leaf(partition, entries, i, owners[i], counts[owners[i]] < BLOCK_ROWS))
+		{
+			owners[i] = origin_leaf(partition, dims, owners[i]);
+			partition->room[owners[i]]--;
+		}
+	if (partition->k == partition->nclusters)
+		return;
+	kmeans_move(entries->vectors, entries->n, dims, partition->centroids, partition->k, owners);
+	memset(partition->centroids + partition->nclusters * dims, 0,
+		   (partition->k - partition->nclusters) * dims * sizeof(float));
+}
+
 IvfPartition
 ivf_partition(const IvfEntries *entries, double total, const float *seeds, uint32 nseeds,
-			  uint32 most)
+			  uint32 most, double length_limit)
 {
 	Clustering clusters = {
 		.entries = entries,
@@ -289,16 +361,25 @@ ivf_partition(const IvfEntries *entries, double total, const float *seeds, uint3
 		.members = palloc(entries->n * sizeof(uint32)),
 	};
 	IvfPartition partition;
+	uint32 *counts;
 
 	Assert(entries->n > 0 && total >= entries->n);
 	find_clusters(&clusters, total, seeds, nseeds, most);
-	partition =
-		(IvfPartition){clusters.k, clusters.centroids, palloc0(clusters.k * sizeof(ListRef)),
-					   palloc0(clusters.k * sizeof(double))};
-	for (uint32 i = 0; i < entries->n; i++)
-		partition.room[clusters.owners[i]]++;
-	for (double *room = partition.room; room < partition.room + partition.k; room++)
-		*room = Max(SAMPLE_RESERVE * *room * total / entries->n, IVF_SPLIT_ROWS) - *room;
+	partition = (IvfPartition){
+		.k = clusters.k,
+		.centroids = clusters.centroids,
+		.lists = palloc0(clusters.k * sizeof(ListRef)),
+		.room = palloc(clusters.k * sizeof(double)),
+		.nclusters = clusters.k,
+		.most = most,
+		.length_limit = length_limit,
+	};
+	counts = count_members(&clusters);
+	for (uint32 c = 0; c < clusters.k; c++)
+		partition.room[c] =
+			Max(SAMPLE_RESERVE * counts[c] * total / entries->n, IVF_SPLIT_ROWS) - counts[c];
+	separate_long_rows(&partition, entries, counts, clusters.owners);
+	pfree(counts);
 	write_lists(&partition, entries, clusters.owners);
 	pfree(clusters.members);
 	pfree(clusters.owners);
@@ -312,7 +393,7 @@ nearest_with_room(const IvfPartition *partition, const IvfEntries *entries, uint
 	float least = INFINITY;
 
 	CHECK_FOR_INTERRUPTS();
-	for (uint32 c = 0; c < partition->k && least > 0; c++)
+	for (uint32 c = 0; c < partition->nclusters && least > 0; c++)
 	{
 		float dist =
 			partition->room[c] >= 1 ? distance_from(entries, i, partition->centroids, c) : INFINITY;
@@ -333,10 +414,13 @@ ivf_partition_add(IvfPartition *partition, const IvfEntries *entries)
 
 	Assert(entries->level == 0);
 	kmeans_assign(entries->vectors, entries->n, entries->store->ivf->dims, partition->centroids,
-				  partition->k, owners);
+				  partition->nclusters, owners);
 	for (uint32 i = 0; i < entries->n; i++)
 	{
-		if (partition->room[owners[i]] < 1)
+		if (needs_origin_leaf(partition, entries, i, owners[i],
+							  partition->lists[owners[i]].block == 0))
+			owners[i] = origin_leaf(partition, entries->store->ivf->dims, owners[i]);
+		else if (partition->room[owners[i]] < 1)
 			owners[i] = nearest_with_room(partition, entries, i, owners[i]);
 		partition->room[owners[i]]--;
 	}
@@ -351,7 +435,8 @@ ivf_write_root(IvfEntries *entries)
 
 	while (entries->n > 1)
 	{
-		IvfPartition partition = ivf_partition(entries, entries->n, NULL, 0, IVF_ANY_NUMBER);
+		IvfPartition partition =
+			ivf_partition(entries, entries->n, NULL, 0, IVF_ANY_NUMBER, INFINITY);
 		IvfEntries *above = ivf_entries_create(entries->store, entries->level + 1, NULL);
 
 		if (entries->level > IVF_MAX_LEVEL)

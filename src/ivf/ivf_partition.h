@@ -27,8 +27,11 @@ typedef struct IvfPartition
 {
 	uint32 k;
 	float *centroids;
-	ListRef *lists; /* block 0: the list has no entries, and does not exist */
-	double *room;   /* number of entries that each list can get until it is full */
+	ListRef *lists;      /* block 0: the list has no entries, and does not exist */
+	double *room;        /* number of entries that each list can get until it is full */
+	uint32 nclusters;    /* lists that k-means has found; those after them are origin leaves */
+	uint32 most;         /* maximum of k */
+	double length_limit; /* longer rows may need an origin leaf */
 } IvfPartition;
 
 /* Appends the entries that lead to the lists of a partition. */
@@ -46,10 +49,11 @@ extern uint32 ivf_entries_fitting(const IvfIndex *ivf, double bytes);
  * Writes the entries to at most `most` new lists, whose centroids are found by k-means. They are a
  * sample of `total` entries; the others are passed to ivf_partition_add() later. k-means starts
  * with the `nseeds` centroids in `seeds`, as far as it needs them, or with some of the entries if
- * there are none. The result is allocated in the current context.
+ * there are none. Rows longer than `length_limit` may go to origin leaves ("Long rows" in the
+ * README). The result is allocated in the current context.
  */
 extern IvfPartition ivf_partition(const IvfEntries *entries, double total, const float *seeds,
-								  uint32 nseeds, uint32 most);
+								  uint32 nseeds, uint32 most, double length_limit);
 
 /*
  * Adds each entry to the nearest list of a partition that is not full. Without that limit, equal

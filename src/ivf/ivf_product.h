@@ -6,6 +6,7 @@
 
 #include "postgres.h"
 
+#include "ivf/ivf_entries.h"
 #include "ivf/ivf_search.h"
 
 /*
@@ -16,5 +17,14 @@ extern void ivf_product_add_leaves(IvfSearch *search);
 
 /* Call it after the descent for a new row. Replaces its leaf if the row is too long for that. */
 extern void ivf_product_place_row(IvfSearch *search);
+
+/*
+ * Returns the length beyond which a row is long, judging by a sample of n transformed vectors.
+ * Returns infinity if no row is long, as with other distances.
+ */
+extern double ivf_product_sample_limit(const IvfIndex *ivf, const float *vectors, uint32 n);
+
+/* Like ivf_product_sample_limit(), but for a split: judges by the leaves around a centroid. */
+extern double ivf_product_split_limit(const IvfEntries *entries, const float *centroid);
 
 #endif /* HNSWC_IVF_PRODUCT_H */

@@ -18,6 +18,7 @@
 #include <math.h>
 
 #include "ivf/ivf_partition.h"
+#include "ivf/ivf_product.h"
 #include "ivf/ivf_search.h"
 #include "ivf/ivf_split.h"
 #include "ivf/ivf_renew.h"
@@ -299,7 +300,8 @@ partition_batch(const Replacement *change)
 		memcpy(seeds + i * dims, change->old[(i + 1) % change->nold].centroid,
 			   dims * sizeof(float));
 	return ivf_partition(change->batch, (double) change->batch->n + change->nunread, seeds,
-						 change->nold, IVF_MAX_NEW_LISTS);
+						 change->nold, IVF_MAX_NEW_LISTS,
+						 ivf_product_split_limit(change->batch, change->old[0].centroid));
 }
 
 /* Writes the batch, and then all entries that have not been read, to the new lists. */

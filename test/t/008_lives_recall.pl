@@ -35,11 +35,21 @@ sub prepare
 	return;
 }
 
+# Runs statements, and returns the recall of the table's index.
+sub recall_now
+{
+	my ($operator, $statements, $order) = @_;
+	$order //= $operator;
+	return sql(
+		qq{$statements; SET enable_seqscan = off;
+		SELECT avg((d <= tenth)::int)::real
+		FROM queries, LATERAL (SELECT v $operator q AS d FROM t ORDER BY v $order q LIMIT 10) s});
+}
+
 # Returns the recall of an index with one of these lives. The first rows may be the long ones.
 sub recall_after
 {
 	my ($life, $definition, $operator, $settings, $order) = @_;
-	$order //= $operator;
 	my $index = "CREATE INDEX i ON t USING $definition";
 	my $insert = 'INSERT INTO t SELECT * FROM data';
 	my %lives = (
@@ -48,10 +58,8 @@ sub recall_after
 		'first rows last' => "$insert WHERE id > 20; $index; $insert WHERE id <= 20",
 		replaced => "INSERT INTO t SELECT -1, times(other, 0.2) FROM source WHERE id > 0; $index;
 			$insert; DELETE FROM t WHERE id < 0; VACUUM t");
-	return sql(
-		qq{DROP INDEX IF EXISTS i; TRUNCATE t; $lives{$life}; SET enable_seqscan = off; $settings;
-		SELECT avg((d <= tenth)::int)::real
-		FROM queries, LATERAL (SELECT v $operator q AS d FROM t ORDER BY v $order q LIMIT 10) s});
+	return recall_now($operator, "DROP INDEX IF EXISTS i; TRUNCATE t; $lives{$life}; $settings",
+		$order);
 }
 
 my %operators = (l2 => '<->', ip => '<#>', cosine => '<=>', l1 => '<+>');
@@ -79,10 +87,11 @@ foreach my $metric (sort keys %operators)
 		foreach my $life (@lives)
 		{
 			cmp_ok(
-				recall_after($life, "$_ (v vector_${metric}_ops)", $operators{$metric},
-					'SET hnsw.ef_search = 400; SET hnswc.leaves = 400'),
-				'>=', 0.99, "$_, $metric, $kind, $life")
-				foreach 'hnsw', $metric eq 'l1' ? () : 'ivfflat';
+				recall_after(
+					$life, "$_ (v vector_${metric}_ops)",
+					$operators{$metric}, 'SET hnsw.ef_search = 400; SET hnswc.leaves = 400'),
+				'>=', 0.99,
+				"$_, $metric, $kind, $life") foreach 'hnsw', $metric eq 'l1' ? () : 'ivfflat';
 		}
 	}
 }
@@ -112,8 +121,30 @@ foreach my $case ([ 1, 'built' ], [ 20, 'first rows last' ])
 		UNION ALL SELECT 999, l2_normalize(c + times(other, 0.5) + times(noise(64), 0.3))
 			FROM source, common, generate_series(1, 200) WHERE id <= 100}, '<#>');
 	$cosine //= recall_after('built', 'ivfflat (v vector_cosine_ops)', '<#>', '', '<=>');
-	cmp_ok(recall_after($case->[1], 'ivfflat (v vector_ip_ops)', '<#>', ''),
-		'>=', $cosine - 0.02, "ivfflat with the default width, lengths up to $case->[0]");
+	cmp_ok(
+		recall_after($case->[1], 'ivfflat (v vector_ip_ops)', '<#>', ''),
+		'>=',
+		$cosine - 0.02,
+		"ivfflat with the default width, lengths up to $case->[0]");
+}
+
+# Long rows in all directions are the best results, but no centroid predicts their products.
+foreach my $case ([ 200, 8 ], [ 20, 12 ])
+{
+	my ($every, $leaves) = @$case;
+	prepare(
+		qq{SELECT i, CASE WHEN i > 0 AND i % $every = 0 THEN times(noise(64), 20)
+			ELSE l2_normalize(c + other + times(noise(64), 0.7)) END
+		FROM generate_series(-49, 16000) i JOIN source ON id = i % 199, common ORDER BY i}, '<#>');
+	my $index = 'ivfflat (v vector_ip_ops)';
+	my $width = "SET hnswc.leaves = $leaves";
+	cmp_ok(recall_after('grown', $index, '<#>', $width), '>=', 0.95, "1 of $every rows is long");
+	foreach my $step ('VACUUM t', 'REINDEX INDEX i',
+		"SET maintenance_work_mem = '1MB'; REINDEX INDEX i")
+	{
+		cmp_ok(recall_now('<#>', "$step; $width"), '>=', 0.95, "1 of $every rows is long: $step");
+		sql(q{SELECT hnsw_check('i', heapallindexed => true)});
+	}
 }
 
 # Returns ef_search by hnsw_last_scan() and by hnsw_stats().
