@@ -251,9 +251,16 @@ paths_test_predicates_first(PlannerInfo *root, RelOptInfo *rel)
 			if (predicate_implied_by(list_make1(lfirst_node(RestrictInfo, cell)->clause),
 									 lfirst_node(IndexOptInfo, index)->indpred, false))
 				implied = list_append_unique_ptr(implied, lfirst(cell));
-	if (implied == NIL || !is_searched(root, rel))
-		return;
+	if (implied != NIL && is_searched(root, rel))
+		paths_test_first(implied);
+}
+
+void
+paths_test_first(List *conditions)
+{
+	ListCell *cell;
+
 	/* within each security level, PostgreSQL sorts the conditions by their cost */
-	foreach (cell, implied)
+	foreach (cell, conditions)
 		lfirst_node(RestrictInfo, cell)->eval_cost.per_tuple *= FLT_EPSILON;
 }

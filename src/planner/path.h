@@ -45,4 +45,7 @@ extern OpExpr *path_order(PlannerInfo *root, IndexOptInfo *index, const PathKey 
  */
 extern bool path_may_read_rows(const IndexOptInfo *index);
 
+/* Makes scans test these RestrictInfos before the others of the same security level. */
+extern void paths_test_first(List *conditions);
+
 #endif /* HNSWC_PATH_H */

@@ -63,6 +63,11 @@ SELECT outcome(format($$SELECT c.id FROM chunks c JOIN documents d ON %s
 FROM unnest(ARRAY[$$d.id = (c.meta->>'source')::int$$,
 	$$d.id = c.document AND d.id >= (c.meta->>'source')::int$$]) condition;
 
+-- So do the conditions on a joined table, even if they cost more than the cast.
+SELECT outcome($$SELECT c.id FROM chunks c JOIN chunks other
+	ON other.id = c.document AND (other.meta->>'source')::int <= c.id
+	WHERE other.meta->>'kind' = ANY (ARRAY(SELECT '0')) ORDER BY c.v <-> '[1,1]' LIMIT 10$$);
+
 -- The distance equals a column that the query does not return.
 SELECT outcome(format($$SELECT c.id FROM chunks c JOIN documents d ON d.id = c.document
 	JOIN members m ON m.person = d.id %% 300

@@ -23,6 +23,7 @@
 #include "optimizer/tlist.h"
 #include "planner/filtered/filtered.h"
 #include "planner/join/join.h"
+#include "planner/path.h"
 #include "planner/replan.h"
 #include "planner/searches.h"
 #include "planner/standard_paths.h"
@@ -302,6 +303,22 @@ joins_may_fail(const PlannerInfo *root, const RelOptInfo *rel)
 				exprs = lappend(exprs, lfirst_node(RestrictInfo, cell)->clause);
 	return root->placeholder_list != NIL || !bms_is_empty(rel->lateral_referencers) ||
 		   expr_may_fail((Node *) exprs, NULL);
+}
+
+/*
+ * Makes lookups test a table's own conditions before those of the joins, which they may guard. The
+ * exact plan does so if it has a hash join.
+ */
+static void
+test_own_conditions_first(const PlannerInfo *root)
+{
+	for (int i = 1; i < root->simple_rel_array_size; i++)
+	{
+		const RelOptInfo *rel = root->simple_rel_array[i];
+
+		if (rel != NULL && rel->baserestrictinfo != NIL && joins_may_fail(root, rel))
+			paths_test_first(rel->baserestrictinfo);
+	}
 }
 
 /*
@@ -663,6 +680,7 @@ join_path_add(PlannerInfo *root, RelOptInfo *join)
 		else if (!join_keeps_rows(lookups))
 			return;
 	}
+	test_own_conditions_first(root);
 	lookups->parent = join;
 	lookups->pathtarget = join->reltarget;
 	remove_searches(join);
