@@ -36,6 +36,9 @@
 #include "planner/shard/shard.h"
 #include "utils/guc.h"
 
+/* Rows that joins are planned for if the LIMIT is unknown: as many as a re-ranker fetches. */
+#define LARGE_LIMIT 100
+
 static bool hnsw_rewrite = true;
 
 static planner_hook_type previous_planner = NULL;
@@ -139,7 +142,7 @@ search_joins(PlannerInfo *root, int ntables, List *tables)
 
 	if (enable_indexscan && search_best_path(root, join) != NULL)
 	{
-		join_path_add(root, join);
+		join_path_add(root, join, root->tuple_fraction >= 1 ? root->tuple_fraction : LARGE_LIMIT);
 		prefer_note_search(root, join);
 		set_cheapest(join);
 	}

@@ -78,6 +78,14 @@ FROM unnest(ARRAY[$$c.v <-> '[1,0]'$$, 'd.radius']) key;
 SELECT outcome($$SELECT c.id FROM chunks c JOIN documents d ON d.id::text = c.meta->>'source'
 	WHERE d.meta->>'lang' = '1' ORDER BY v <-> '[1,1]' LIMIT 50$$);
 
+-- A join that reads all of its input for each result pays only if the LIMIT is known to be small.
+SELECT outcome(format($$SELECT id FROM chunks JOIN grants USING (document)
+	ORDER BY v <-> '[1,1]' LIMIT %s$$, count)) FROM unnest('{10, 500, (SELECT 500)}'::text[]) count;
+
+-- A large subquery is hashed only once, so it does not make lookups expensive.
+SELECT outcome($$SELECT c.id FROM chunks c JOIN documents d ON d.id = c.document
+	WHERE is_public OR d.id IN (SELECT document FROM shares) ORDER BY v <-> '[1,1]' LIMIT 100$$);
+
 -- A lookup by the second column of a btree would read all of it.
 SELECT (plan->'Shared Hit Blocks')::int < 180 FROM plan_of($$SELECT c.id FROM chunks c
 	JOIN shares USING (document) JOIN members USING (team) WHERE person = 2

@@ -22,9 +22,9 @@
 /*
  * Replaces the searches among the paths of a join by a join node, if it needs and allows one.
  * Removes them, which leaves the exact plan, if a subquery rules out the join node or if the
- * lookups alone would cost more than that plan.
+ * lookups for `rows` results alone would cost more than that plan.
  */
-extern void join_path_add(PlannerInfo *root, RelOptInfo *join);
+extern void join_path_add(PlannerInfo *root, RelOptInfo *join, double rows);
 
 /* Returns true if a path has no joins, or only nested loops that look up a partner for each row. */
 extern bool join_keeps_rows(const Path *path);

@@ -168,6 +168,24 @@ lookup_cost(PlannerInfo *root, const JoinPath *join)
 		   inner->rows * (cpu_tuple_cost + conditions.per_tuple);
 }
 
+/*
+ * Reduces the cost of a parameterized path to that of finding its rows in one table. Its conditions
+ * cost no less without a lookup, and the executor usually prunes all partitions but one.
+ */
+static void
+keep_access_cost(PlannerInfo *root, Path *lookup)
+{
+	QualCost conditions;
+
+	cost_qual_eval(
+		&conditions,
+		list_concat_copy(lookup->parent->baserestrictinfo, lookup->param_info->ppi_clauses), root);
+	if (IsA(lookup, AppendPath))
+		lookup->total_cost /= Max(list_length(((AppendPath *) lookup)->subpaths), 1);
+	lookup->total_cost = Max(lookup->total_cost - conditions.startup - conditions.per_tuple, 0);
+	lookup->startup_cost = Min(lookup->startup_cost, lookup->total_cost);
+}
+
 /* Subtracts `penalty` from the costs of a path, once for each of `scans` in it. Returns the sum. */
 static Cost
 remove_penalty(Path *path, const List *scans, Cost penalty)
@@ -241,7 +259,10 @@ lookup_path(PlannerInfo *root, Path *search, Relids unrepeatable)
 		foreach (scan, is_small_table(rel) ? NIL : rel->pathlist)
 		{
 			if ((path = lfirst(scan))->param_info != NULL)
+			{
+				keep_access_cost(root, path);
 				continue;
+			}
 			path->startup_cost += penalty;
 			path->total_cost += penalty;
 			scans = lappend(scans, path);
@@ -259,12 +280,12 @@ lookup_path(PlannerInfo *root, Path *search, Relids unrepeatable)
 }
 
 /*
- * Returns true if joining only the rows of the LIMIT costs more than the exact plan, counting the
+ * Returns true if joining `rows` rows of the search costs more than the exact plan, counting the
  * inputs without a cheap lookup. Both costs grow with the rows of a materialized input, so a wrong
  * estimate matters little. A sequential scan is the exception: all of its rows are assumed to pass.
  */
 static bool
-lookups_cost_more(PlannerInfo *root, const Path *path, const Path *exact)
+lookups_cost_more(PlannerInfo *root, const Path *path, double rows, const Path *exact)
 {
 	double sorted_rows = exact->rows;
 	Cost cost = 0;
@@ -277,13 +298,16 @@ lookups_cost_more(PlannerInfo *root, const Path *path, const Path *exact)
 
 		if (is_small_table(inner->parent) || !bms_is_empty(inner->parent->lateral_relids))
 			continue;
+		if (IS_JOIN_REL(inner->parent) && inner->param_info == NULL &&
+			inner->total_cost > exact->total_cost)
+			return true;
 		if (IsA(inner, MaterialPath) &&
 			((const MaterialPath *) inner)->subpath->pathtype == T_SeqScan)
 			factor = inner->parent->tuples / inner->rows;
 		/* without statistics, the planner's number of joined rows does not grow with the input */
 		sorted_rows = Max(sorted_rows, inner->rows) * factor;
 		if (inner->param_info == NULL || lookup > inner->rows * MAX_LOOKUP_COST)
-			cost += Max(root->tuple_fraction, EXPECTED_LIMIT) * lookup * factor;
+			cost += Max(rows, EXPECTED_LIMIT) * lookup * factor;
 	}
 	return cost > exact->total_cost + Min(sorted_rows, search_table_rows(path)) * SORTED_ROW_COST;
 }
@@ -648,7 +672,7 @@ remove_searches(RelOptInfo *join)
 }
 
 void
-join_path_add(PlannerInfo *root, RelOptInfo *join)
+join_path_add(PlannerInfo *root, RelOptInfo *join, double rows)
 {
 	Path *lookups = search_best_path(root, join);
 	Path *search = lookups;
@@ -665,7 +689,7 @@ join_path_add(PlannerInfo *root, RelOptInfo *join)
 	if (!join_keeps_rows(lookups) && (lookups = lookup_path(root, search, skipped)) == NULL)
 		return;
 	if (exact != NULL && !join_keeps_rows(lookups) &&
-		(!repeatable_hashed_subqueries(root) || lookups_cost_more(root, lookups, exact) ||
+		(!repeatable_hashed_subqueries(root) || lookups_cost_more(root, lookups, rows, exact) ||
 		 has_plain_subquery(root, bms_difference(skipped, fetched_tables(root, lookups)))))
 	{
 		remove_searches(join);

@@ -169,7 +169,7 @@ plan_input(InputPlanning *planning, RelOptInfo *rel, const PathTarget *target)
 		return scan;
 	all = replan_joins(&planning->replan);
 	if (search_best_path(root, all) != NULL)
-		join_path_add(root, all);
+		join_path_add(root, all, planning->budget);
 	join = search_best_path(root, all);
 	if (join == NULL)
 		join = cheapest_ordered(root, all);
