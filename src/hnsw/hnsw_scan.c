@@ -141,7 +141,7 @@ continue_search(VectorScan *so, GraphSource *graph, const SearchAim *aim)
  * rows to be returned.
  */
 static int
-count_beyond(const VectorScan *so, const GraphSearch *search, uint64 target)
+count_beyond(const VectorScan *so, const GraphSearch *search, const SearchAim *aim, uint64 target)
 {
 	int bits = so->state->shape.spec.bits;
 	int beyond;
@@ -154,6 +154,12 @@ count_beyond(const VectorScan *so, const GraphSearch *search, uint64 target)
 	/* with coarse codes, near rows may be beyond the pool even if few are returned */
 	if (bits < CODE_FINE_BITS)
 		return beyond + search->ef / 8;
+	/*
+	 * Distances lie closer together at higher ranks, so the same error moves a row by more places.
+	 * One more candidate for each row had the same recall as three, with a mean similarity of 0.94.
+	 * The queue re-ranks only those that their error bounds cannot exclude.
+	 */
+	beyond += (int) Min(scan_extra_rows(so, aim->wanted) / aim->selectivity, MAX_POOL);
 	/* nodes without a vector may have displaced nearer ones */
 	for (int i = 0; i < search->npool && search->by_vectors; i++)
 		beyond += (search->pool[i].flags & CANDIDATE_ESTIMATED) != 0;
@@ -165,9 +171,9 @@ count_beyond(const VectorScan *so, const GraphSearch *search, uint64 target)
  * those that have been queued before.
  */
 static void
-queue_found(VectorScan *so, GraphSearch *search, uint64 target)
+queue_found(VectorScan *so, GraphSearch *search, const SearchAim *aim, uint64 target)
 {
-	int beyond = count_beyond(so, search, target);
+	int beyond = count_beyond(so, search, aim, target);
 	Candidate *out;
 	int end;
 	int n = 0;
@@ -224,7 +230,7 @@ graph_advance(CandidateSource *source, VectorScan *so)
 		   (missing = scan_width(so, aim.wanted, aim.selectivity) - (double) graph->nbefore -
 					  MAX_POOL) > 0)
 	{
-		queue_found(so, search, (uint64) aim.rank);
+		queue_found(so, search, &aim, (uint64) aim.rank);
 		refill_pool(graph, (int) Min(ceil(missing), MAX_POOL));
 	}
 	so->counters.rounds++;
@@ -237,9 +243,11 @@ graph_advance(CandidateSource *source, VectorScan *so)
 		source->target = PG_UINT64_MAX;
 	else if (aim.selectivity == 1 && graph->nbefore > 0)
 		source->target = (uint64) ((graph->nbefore + search->nlive) * DEEP_FRACTION);
-	else if (aim.selectivity == 1)
+	/* a result is never replaced, so further rows of the LIMIT wait for the step meant for them */
+	else if (aim.selectivity == 1 &&
+			 scan_extra_rows(so, aim.wanted) == scan_extra_rows(so, ALL_ROWS))
 		source->target = Max(source->target, (uint64) (search->nlive * COMPLETE_FRACTION));
-	queue_found(so, search, source->target);
+	queue_found(so, search, &aim, source->target);
 	return true;
 }
 

@@ -84,6 +84,9 @@ extern double search_cost(int m, double width, double rows);
  */
 extern double search_width(double ef_search, double wanted, double selectivity);
 
+/* Returns how many of `wanted` rows are within the query's LIMIT, but beyond EXPECTED_LIMIT + 1. */
+extern double scan_extra_rows(const VectorScan *so, double wanted);
+
 /*
  * Returns the width of a search of the graph for `wanted` rows if this fraction of the rows near
  * the query passes the filter; see search_width().

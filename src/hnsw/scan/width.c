@@ -27,6 +27,12 @@
  */
 #define GROWN_EXPONENT 0.4
 
+/*
+ * The default width is meant for EXPECTED_LIMIT rows. For r times as many, it is multiplied by r to
+ * this power. That halves the rows that LIMIT 100 misses in sift-200k-128.
+ */
+#define LIMIT_EXPONENT 0.3
+
 /* Maximum factor for ef_search if the rows that pass are far from the query. */
 #define MAX_FAR_FACTOR 3
 
@@ -52,10 +58,23 @@ search_width(double ef_search, double wanted, double selectivity)
 }
 
 double
+scan_extra_rows(const VectorScan *so, double wanted)
+{
+	/* a score node asks for more rows than its query returns, and has its own minimum width */
+	if (so->nodes.score != NULL)
+		return 0;
+	/* a search for the ten neighbors of a row, as in hnsw_recall(), also finds that row */
+	return Max(Min(wanted, so->order.limit) - (EXPECTED_LIMIT + 1), 0);
+}
+
+double
 scan_width(const VectorScan *so, double wanted, double selectivity)
 {
 	double ef_search = so->settings.width;
+	bool is_default = !graph_own_settings(&so->settings)->width_is_set;
 
+	if (is_default)
+		ef_search *= pow(1 + scan_extra_rows(so, wanted) / EXPECTED_LIMIT, LIMIT_EXPONENT);
 	/* in a large graph, the default width misses too many of the rows with the best scores */
 	if (so->nodes.score != NULL)
 		ef_search = Max(ef_search, (int) Min(sqrt(so->nrows) / 2, MAX_SCORE_WIDTH));
@@ -70,7 +89,7 @@ scan_width(const VectorScan *so, double wanted, double selectivity)
 	 */
 	if (so->state->shape.spec.bits < CODE_FINE_BITS)
 		ef_search /= pow(selectivity, COARSE_EXPONENT);
-	else if (!graph_own_settings(&so->settings)->width_is_set)
+	else if (is_default)
 		ef_search += (so->settings.width - HNSWC_DEFAULT_EF_SEARCH) *
 					 (pow(selectivity, -GROWN_EXPONENT) - 1);
 	return search_width(ef_search, wanted, selectivity);
