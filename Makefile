@@ -31,8 +31,9 @@ OBJS = $(patsubst %.c,%.o,$(filter-out src/alias/% src/library_pgvector.c, \
 # The install scripts consist of several parts.
 PARTS = $(patsubst %,sql/%.sql,preamble vector halfvec sparsevec int8vec bit hnsw key_columns \
 	ivfflat max_sim mmr index_functions unused_support)
-# $(call updates,NAME): the scripts that update from earlier releases, which have the same objects.
-updates = $(foreach v,0.2.0,sql/built/$(1)--$(v)--$(EXTVERSION).sql)
+# $(call updates,NAME): the scripts that update from earlier releases.
+updates = $(foreach v,0.2.0 0.3.0,sql/built/$(1)--$(v)--$(EXTVERSION).sql)
+UPDATE_PARTS = $(patsubst %,sql/%.sql,update_begin index_functions update_end)
 DATA_built = sql/built/hnswc--$(EXTVERSION).sql $(call updates,hnswc)
 
 # The extension "vector" has the same objects. Its version is pgvector's 0.8, followed by that of
@@ -42,9 +43,11 @@ VECTOR_VERSION := 0.8.$(shell echo $(EXTVERSION) | \
 VECTOR_COMMENT = hnswc under the name of pgvector: vector types and an HNSW index
 # $(call synonyms,VERSION,OTHERS): the update scripts that give a version other numbers.
 synonyms = $(foreach v,$(2),sql/built/vector--$(1)--$(v).sql sql/built/vector--$(v)--$(1).sql)
-# Migrations may name these. They mean the objects of 0.2.0, in later releases, too.
+# Migrations may name these. They install the current objects.
 PGVECTOR_VERSIONS = $(addprefix 0.7.,0 1 2 3 4) $(addprefix 0.8.,0 1 2 3 4 5 6 7) 1.0.0
-VECTOR_SYNONYMS = $(call synonyms,$(VECTOR_VERSION),0.8.200 1.0.200 1.0.300 $(PGVECTOR_VERSIONS))
+# With these numbers, a database may have the objects of an earlier release.
+VECTOR_EARLIER = 0.8.200 1.0.200 0.8.300 1.0.300 $(PGVECTOR_VERSIONS)
+VECTOR_SYNONYMS = $(call synonyms,$(VECTOR_VERSION),$(VECTOR_VERSION:0.8.%=1.0.%) $(VECTOR_EARLIER))
 VECTOR_FILES = sql/built/vector.control sql/built/vector--$(VECTOR_VERSION).sql $(VECTOR_SYNONYMS)
 VECTOR_LIBRARY = src/alias/vector$(DLSUFFIX)
 
@@ -83,10 +86,11 @@ endif
 # The install scripts, which psql refuses to run.
 $(DATA_built): SCRIPT_EXTENSION = hnswc
 $(VECTOR_FILES): SCRIPT_EXTENSION = vector
-$(call updates,hnswc_pgvector): SCRIPT_EXTENSION = hnswc_pgvector
 sql/built/hnswc--$(EXTVERSION).sql sql/built/vector--$(VECTOR_VERSION).sql: $(PARTS)
-$(VECTOR_SYNONYMS): sql/same_objects.sql
-$(DATA_built) $(call updates,hnswc_pgvector) $(filter %.sql,$(VECTOR_FILES)): hnswc.control
+$(VECTOR_SYNONYMS): sql/not_pgvector.sql
+$(call updates,hnswc) $(VECTOR_EARLIER:%=sql/built/vector--%--$(VECTOR_VERSION).sql): \
+	$(UPDATE_PARTS)
+$(DATA_built) $(filter %.sql,$(VECTOR_FILES)): hnswc.control
 	@mkdir -p sql/built
 	{ printf '%s\n' '\echo Use "CREATE EXTENSION $(SCRIPT_EXTENSION)" to load this file. \quit' \
 		'-- hnswc $(EXTVERSION)'; for part in $(filter %.sql,$^); do echo; cat $$part; done; } \
@@ -138,9 +142,12 @@ endif
 $(shlib): src/library_hnswc.map
 $(BESIDE_LIBRARY): $(BESIDE_OBJS) src/library_pgvector.map
 	$(LINK.shared) -o $@ $(BESIDE_OBJS) $(LDFLAGS) $(LDFLAGS_SL) $(SHLIB_LINK)
-sql/built/hnswc_pgvector--$(EXTVERSION).sql: sql/pgvector.sql sql/pgvector.sed $(BESIDE_PARTS)
+sql/built/hnswc_pgvector--$(EXTVERSION).sql: $(BESIDE_PARTS)
+$(call updates,hnswc_pgvector): $(UPDATE_PARTS)
+$(filter %.sql,$(BESIDE_FILES)): sql/pgvector.sql sql/pgvector.sed
 	@mkdir -p sql/built
-	{ cat $<; grep -hv '^--' $(BESIDE_PARTS) | sed -E -f sql/pgvector.sed; } >$@.tmp && mv $@.tmp $@
+	{ cat $<; grep -hv '^--' $(filter-out sql/pgvector.%,$^) | sed -E -f sql/pgvector.sed; } \
+		>$@.tmp && mv $@.tmp $@
 sql/built/hnswc_pgvector.control: hnswc.control
 	@mkdir -p sql/built
 	sed "s|/hnswc|&_pgvector|; s/^relocatable = .*/requires = 'vector'/; \

@@ -11,19 +11,19 @@ COMMENT ON FUNCTION hnsw_check(regclass, boolean, integer) IS 'checks an hnsw in
 
 CREATE FUNCTION hnsw_last_scan(OUT index regclass, OUT strategy text, OUT ef_search integer, OUT leaves integer,
 	OUT ef integer, OUT leaves_read integer,
-	OUT rounds integer, OUT nodes bigint, OUT reranked bigint, OUT returned bigint, OUT kept_back bigint,
-	OUT swept bigint, OUT table_rows bigint, OUT blocks_hit bigint, OUT blocks_read bigint,
+	OUT rounds integer, OUT nodes bigint, OUT reranked bigint, OUT returned bigint, OUT out_of_order bigint,
+	OUT full_scan_rows bigint, OUT table_rows bigint, OUT blocks_hit bigint, OUT blocks_read bigint,
 	OUT milliseconds double precision)
 	AS 'MODULE_PATHNAME' LANGUAGE C VOLATILE PARALLEL RESTRICTED;
 
 COMMENT ON FUNCTION hnsw_last_scan() IS 'counters of the session''s last scan of an hnsw index';
 
 CREATE FUNCTION hnsw_recall(index regclass, k integer DEFAULT 10, sample integer DEFAULT 100, queries text DEFAULT NULL,
-	widths integer[] DEFAULT NULL, OUT ef_search integer, OUT leaves integer, OUT recall double precision, OUT mean_us double precision,
+	beam_widths integer[] DEFAULT NULL, OUT ef_search integer, OUT leaves integer, OUT recall double precision, OUT mean_us double precision,
 	OUT p99_us double precision, OUT nodes double precision)
 	RETURNS SETOF record AS 'MODULE_PATHNAME' LANGUAGE C VOLATILE PARALLEL UNSAFE;
 
-CREATE FUNCTION hnsw_recall(index regclass, queries anyarray, k integer DEFAULT 10, widths integer[] DEFAULT NULL,
+CREATE FUNCTION hnsw_recall(index regclass, queries anyarray, k integer DEFAULT 10, beam_widths integer[] DEFAULT NULL,
 	OUT ef_search integer, OUT leaves integer, OUT recall double precision, OUT mean_us double precision, OUT p99_us double precision,
 	OUT nodes double precision)
 	RETURNS SETOF record AS 'MODULE_PATHNAME', 'hnsw_recall_array' LANGUAGE C VOLATILE PARALLEL UNSAFE;
@@ -46,9 +46,9 @@ CREATE FUNCTION hnsw_stats(index regclass, exact boolean DEFAULT false,
 	OUT bits real, OUT rerank text, OUT estimated boolean, OUT index_rows bigint, OUT elements bigint, OUT dead bigint, OUT free bigint,
 	OUT nodes bigint[], OUT links double precision[], OUT bytes bigint, OUT node_bytes bigint, OUT upper_bytes bigint,
 	OUT vector_bytes bigint, OUT duplicate_bytes bigint, OUT other_bytes bigint, OUT lacks_nulls boolean,
-	OUT lacks_zeros boolean, OUT ef_search integer, OUT leaves integer, OUT reach double precision[],
+	OUT lacks_zeros boolean, OUT ef_search integer, OUT leaves integer, OUT termination_ratios double precision[],
 	OUT measured_rows bigint, OUT added double precision, OUT drift double precision,
-	OUT coarse double precision, OUT reindex boolean)
+	OUT requantized double precision, OUT reindex boolean)
 	AS 'MODULE_PATHNAME' LANGUAGE C VOLATILE STRICT PARALLEL RESTRICTED;
 
 COMMENT ON FUNCTION hnsw_stats(regclass, boolean) IS

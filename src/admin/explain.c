@@ -19,8 +19,9 @@ explain_text(const IndexKind *kind, const ScanCounters *counters, ExplainState *
 	ExplainIndentText(es);
 	appendStringInfo(es->str,
 					 "Vector Search: %s  %s=%d rounds=%d nodes=" INT64_FORMAT
-					 " re-ranked=" INT64_FORMAT " returned=" INT64_FORMAT " kept back=" INT64_FORMAT
-					 " swept=" INT64_FORMAT " table rows=" INT64_FORMAT "\n",
+					 " re-ranked=" INT64_FORMAT " returned=" INT64_FORMAT
+					 " out of order=" INT64_FORMAT " full scan rows=" INT64_FORMAT
+					 " table rows=" INT64_FORMAT "\n",
 					 counters_strategy(counters), kind->used_width_column, counters->used_width,
 					 counters->rounds, counters->nodes, counters->reranked, counters->examined,
 					 counters->kept_back, counters->swept, counters->table_rows);
@@ -35,8 +36,8 @@ explain_properties(const IndexKind *kind, const ScanCounters *counters, ExplainS
 	ExplainPropertyInteger("Nodes Visited", NULL, counters->nodes, es);
 	ExplainPropertyInteger("Rows Reranked", NULL, counters->reranked, es);
 	ExplainPropertyInteger("Rows Returned", NULL, counters->examined, es);
-	ExplainPropertyInteger("Rows Kept Back", NULL, counters->kept_back, es);
-	ExplainPropertyInteger("Rows Swept", NULL, counters->swept, es);
+	ExplainPropertyInteger("Rows Out of Order", NULL, counters->kept_back, es);
+	ExplainPropertyInteger("Full Scan Rows", NULL, counters->swept, es);
 	ExplainPropertyInteger("Rows Read from Table", NULL, counters->table_rows, es);
 }
 

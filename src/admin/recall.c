@@ -73,7 +73,7 @@ set_widths(RecallSample *sample, ArrayType *array)
 	{
 		if (ARR_NDIM(array) > 1 || array_contains_nulls(array))
 			ereport(ERROR, (errcode(ERRCODE_ARRAY_SUBSCRIPT_ERROR),
-							errmsg("widths must be a one-dimensional array without nulls")));
+							errmsg("beam_widths must be a one-dimensional array without nulls")));
 		widths = (const int *) ARR_DATA_PTR(array);
 		n = ArrayGetNItems(ARR_NDIM(array), ARR_DIMS(array));
 	}
@@ -83,7 +83,7 @@ set_widths(RecallSample *sample, ArrayType *array)
 		/* the present width of ivfflat may be 0, for automatic */
 		if ((widths[i] < 1 && widths[i] != settings.width) || widths[i] > most)
 			ereport(ERROR, (errcode(ERRCODE_INVALID_PARAMETER_VALUE),
-							errmsg("widths must be from 1 to %d, not %d", most, widths[i])));
+							errmsg("beam_widths must be from 1 to %d, not %d", most, widths[i])));
 		add_width(sample, widths[i]);
 	}
 	if (array == NULL)

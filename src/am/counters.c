@@ -33,12 +33,13 @@ counters_strategy(const ScanCounters *counters)
 	const char *set = counters->by_join ? "join" : counters->by_set ? "bitmap" : NULL;
 
 	if (!counters->has_query)
-		return "sweep";
+		return "full index scan";
 	if (set != NULL && counters->rounds == 0)
 		return set;
 	if (set != NULL || counters->by_table)
 		return psprintf("%s, %s", counters->search, set != NULL ? set : "table");
-	return counters->swept > 0 ? psprintf("%s, sweep", counters->search) : counters->search;
+	return counters->swept > 0 ? psprintf("%s, full index scan", counters->search)
+							   : counters->search;
 }
 
 static void
@@ -50,7 +51,7 @@ log_scan(Relation index, const ScanCounters *counters)
 						 counters->milliseconds),
 				  errdetail("strategy: %s; %s: %d, %s: %d, rounds: %d; nodes: " INT64_FORMAT
 							", re-ranked: " INT64_FORMAT ", returned: " INT64_FORMAT
-							", kept back: " INT64_FORMAT ", swept: " INT64_FORMAT
+							", out of order: " INT64_FORMAT ", full scan rows: " INT64_FORMAT
 							", table rows: " INT64_FORMAT "; blocks hit: " INT64_FORMAT
 							", read: " INT64_FORMAT,
 							counters_strategy(counters), kind->width_column, counters->width,

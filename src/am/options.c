@@ -47,10 +47,9 @@ options_add_common(relopt_kind kind, relopt_enum_elt_def *bits, const char *vali
 	/* ALTER INDEX takes a lock that lets searches and writes go on */
 	add_real_reloption(kind, "recall", "Fraction of the nearest rows that searches should find",
 					   OPTION_NOT_GIVEN, 0.0, HNSWC_MAX_RECALL, ShareUpdateExclusiveLock);
-	add_string_reloption(
-		kind, "calibration",
-		"The recall that hnsw_calibrate() has measured for some widths of a search", NULL,
-		calibration_check, ShareUpdateExclusiveLock);
+	add_string_reloption(kind, "calibration",
+						 "The recall that hnsw_calibrate() has measured for some beam widths", NULL,
+						 calibration_check, ShareUpdateExclusiveLock);
 }
 
 void

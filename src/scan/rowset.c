@@ -26,7 +26,7 @@ grow(void *array, uint32 *size, uint64 n, Size item_size)
 	if (n <= *size)
 		return array;
 	if (n > PG_INT32_MAX)
-		elog(ERROR, "too many rows in a set");
+		elog(ERROR, "too many rows in a TID set");
 	*size = pg_nextpower2_32((uint32) n);
 	array = repalloc_huge(array, *size * item_size);
 	memset((char *) array + before, 0, *size * item_size - before);
@@ -67,7 +67,7 @@ rowset_add(RowSet *set, const ItemPointerData *tid)
 	uint64 position;
 
 	if (!ItemPointerIsValid(tid))
-		elog(ERROR, "invalid TID for a set of rows");
+		elog(ERROR, "invalid TID for a TID set");
 	while (unlikely((position = rowset_position(set, tid)) == 0))
 		widen_range(set, tid);
 	set_bit(set->words, position);

@@ -26,12 +26,13 @@ SELECT strategy, ef < 100 AS narrow FROM hnsw_last_scan();
 TRUNCATE huge;
 INSERT INTO huge SELECT i, a_row(i) FROM generate_series(1, 300) i;
 VACUUM huge;
-CREATE TABLE measured AS SELECT reach FROM hnsw_stats('huge_idx');
+CREATE TABLE measured AS SELECT termination_ratios FROM hnsw_stats('huge_idx');
 INSERT INTO huge SELECT i, a_row(i) FROM generate_series(301, 400) i;
 VACUUM huge;
 INSERT INTO huge SELECT i, a_row(i) FROM generate_series(401, 550) i;
 VACUUM huge;
-SELECT s.reach <> m.reach AS measured_again FROM hnsw_stats('huge_idx') s, measured m;
+SELECT s.termination_ratios <> m.termination_ratios AS measured_again
+	FROM hnsw_stats('huge_idx') s, measured m;
 
 DROP TABLE huge, tiny, measured;
 DROP FUNCTION a_row;

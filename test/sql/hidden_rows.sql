@@ -113,7 +113,7 @@ SELECT bound, removed('9', bound) AS hidden, removed('1, 9', bound) AS both
 SELECT removed('9', 'fail()');
 -- the counters would tell how many hidden rows a scan has passed
 SELECT index, strategy, nodes, returned, blocks_hit FROM hnsw_last_scan();
-SELECT recall, nodes FROM hnsw_recall('notes_idx', sample => 1, widths => '{40}');
+SELECT recall, nodes FROM hnsw_recall('notes_idx', sample => 1, beam_widths => '{40}');
 RESET ROLE;
 -- a policy on the key column keeps the scan out of other graphs
 ALTER POLICY p ON notes USING (tenant = ANY (ARRAY(SELECT generate_series(1, 2))));

@@ -189,10 +189,11 @@ SELECT elements, lacks_nulls FROM hnsw_stats('keys_both', true);
 
 -- hnsw_recall() compares with rows that have the same key, which may contain nulls
 
-SELECT recall FROM hnsw_recall('keys_both', sample => 200, widths => '{200}');
-SELECT recall FROM hnsw_recall('keys_both', widths => '{200}', queries => $$SELECT kind, 2, true, v
+SELECT recall FROM hnsw_recall('keys_both', sample => 200, beam_widths => '{200}');
+SELECT recall FROM hnsw_recall('keys_both', beam_widths => '{200}',
+	queries => $$SELECT kind, 2, true, v
 	FROM keys WHERE id < 50$$);
-SELECT recall IS NULL AS none FROM hnsw_recall('keys_both', widths => '{200}',
+SELECT recall IS NULL AS none FROM hnsw_recall('keys_both', beam_widths => '{200}',
 	queries => $$SELECT text 'z', 2, true, v FROM keys LIMIT 5$$);
 
 -- a boolean column as a condition

@@ -12,11 +12,12 @@ ANALYZE t;
 SET enable_seqscan = off;
 SET enable_sort = off;
 
--- a search for a few rows: one round, no sweep, and no time because logging is off
+-- a search for a few rows: one round, no full index scan, and no time because logging is off
 SELECT count(*) FROM (SELECT id FROM t ORDER BY v <-> test_vector(-1, 32) LIMIT 10) s;
 SELECT index, strategy, ef_search, ef, rounds, nodes BETWEEN 40 AND 2000 AS nodes,
 	reranked BETWEEN 10 AND 200 AS reranked,
-	returned, kept_back, swept, table_rows, blocks_hit > 0 AS blocks_hit, blocks_read, milliseconds
+	returned, out_of_order, full_scan_rows, table_rows, blocks_hit > 0 AS blocks_hit, blocks_read,
+	milliseconds
 		FROM hnsw_last_scan();
 -- a query that does not use the index does not change the counters
 SELECT returned FROM hnsw_last_scan();
@@ -42,7 +43,8 @@ SELECT count(*) FROM (SELECT id FROM t ORDER BY v <-> test_vector(-1, 32) LIMIT 
 SELECT ef_search, ef >= 100 AS ef, returned FROM hnsw_last_scan();
 -- a zero vector with cosine: all distances are equal, and the elements are read in physical order
 SELECT count(*) FROM (SELECT id FROM t ORDER BY v <-> (SELECT NULL::vector) LIMIT 10) s;
-SELECT strategy, ef_search, rounds, nodes, swept > 0 AS swept, returned FROM hnsw_last_scan();
+SELECT strategy, ef_search, rounds, nodes, full_scan_rows > 0 AS full_scan_rows, returned
+	FROM hnsw_last_scan();
 -- rows that are measured in the table are counted
 CREATE INDEX t_table ON t USING hnsw (v vector_l2_ops) WITH (rerank = 'table');
 DROP INDEX t_idx;
@@ -65,10 +67,10 @@ CREATE TABLE grown (id int, a int, v vector(3)) WITH (autovacuum_enabled = off);
 CREATE INDEX grown_idx ON grown USING hnsw (v vector_l2_ops) WITH (rerank = index);
 INSERT INTO grown SELECT i, i % 3, test_vector(i, 3) FROM generate_series(1, 10000) i;
 SELECT count(*) FROM (SELECT id FROM grown ORDER BY v <-> test_vector(-1, 3) LIMIT 50) s;
-SELECT strategy, swept, table_rows FROM hnsw_last_scan();
+SELECT strategy, full_scan_rows, table_rows FROM hnsw_last_scan();
 SELECT count(*)
 	FROM (SELECT id FROM grown WHERE a = 1 ORDER BY v <-> test_vector(-1, 3) LIMIT 10) s;
-SELECT strategy, swept, table_rows FROM hnsw_last_scan();
+SELECT strategy, full_scan_rows, table_rows FROM hnsw_last_scan();
 DROP TABLE grown;
 
 -- the time is measured if slow scans are logged

@@ -78,7 +78,7 @@ SELECT dims FROM hnsw_stats('of_domain_idx');
 SET enable_seqscan = off;
 SELECT v FROM of_domain ORDER BY v <-> '[3,3,2]' LIMIT 1;
 RESET enable_seqscan;
-SELECT recall FROM hnsw_recall('of_domain_idx', widths => '{40}');
+SELECT recall FROM hnsw_recall('of_domain_idx', beam_widths => '{40}');
 DROP TABLE of_domain;
 DROP DOMAIN embedding;
 -- more bits than a code can have; a column whose values contradict its declaration

@@ -53,7 +53,7 @@ END $$;
 -- vectors in an array, and of a query
 SELECT array_agg(test_vector(-i, 32)) AS questions FROM generate_series(1, 40) i \gset
 CREATE TEMP TABLE measured AS SELECT *
-	FROM hnsw_recall('"A b"."I y"', :'questions'::vector[], widths => '{40,5,5,200}');
+	FROM hnsw_recall('"A b"."I y"', :'questions'::vector[], beam_widths => '{40,5,5,200}');
 SELECT ef_search, ef_search = 5 AND recall < 1 AS misses,
 	mean_us > 0 AND p99_us >= mean_us AS times, nodes > ef_search AS nodes FROM measured;
 SELECT bool_and(a.recall <= b.recall AND a.nodes < b.nodes) AS more_with_more
@@ -63,15 +63,16 @@ SELECT recall('"A b"."T x"', 'my v', '<->', 10, false,
 	'SELECT test_vector(-i, 32) v FROM generate_series(1, 40) i') = recall AS same
 	FROM measured WHERE ef_search = 5;
 RESET hnsw.ef_search;
-SELECT r.recall = m.recall AS same FROM measured m JOIN hnsw_recall('"A b"."I y"', widths => '{5}',
+SELECT r.recall = m.recall AS same FROM measured m
+	JOIN hnsw_recall('"A b"."I y"', beam_widths => '{5}',
 	queries => 'SELECT test_vector(-i, 32) FROM generate_series(1, 40) i') r USING (ef_search);
 -- all rows as queries; duplicates of a query are results
 SELECT r.recall = recall('"A b"."T x"', 'my v', '<->', 10, true,
 	'SELECT "my v" v FROM "A b"."T x" WHERE "my v" IS NOT NULL') AS same
-	FROM hnsw_recall('"A b"."I y"', sample => 100000, widths => '{40}') r;
+	FROM hnsw_recall('"A b"."I y"', sample => 100000, beam_widths => '{40}') r;
 SELECT r.recall = recall('"A b"."T x"', 'my v', '<->', 1, true,
 	'SELECT "my v" v FROM "A b"."T x" WHERE "my v" IS NOT NULL') AS same
-	FROM hnsw_recall('"A b"."I y"', k => 1, sample => 100000, widths => '{40}') r;
+	FROM hnsw_recall('"A b"."I y"', k => 1, sample => 100000, beam_widths => '{40}') r;
 -- the default values of ef_search
 ALTER INDEX "A b"."I y" SET (ef_search = 33);
 SELECT array_agg(ef_search) FROM hnsw_recall('"A b"."I y"', sample => 5);
@@ -79,7 +80,7 @@ SELECT array_agg(ef_search) FROM hnsw_recall('"A b"."I y"', sample => 5);
 -- the settings and the last scan of the session do not change
 SET enable_seqscan = off;
 SELECT count(*) FROM (SELECT id FROM "A b"."T x" ORDER BY "my v" <-> test_vector(-1, 32) LIMIT 3) s;
-SELECT count(*) FROM hnsw_recall('"A b"."I y"', sample => 5, widths => '{7}');
+SELECT count(*) FROM hnsw_recall('"A b"."I y"', sample => 5, beam_widths => '{7}');
 SELECT returned, ef_search FROM hnsw_last_scan();
 SHOW hnsw.ef_search;
 SHOW enable_seqscan;
@@ -106,10 +107,10 @@ CREATE INDEX t_expression ON t USING hnsw ((subvector(v, 1, 8)::vector(8)) vecto
 ANALYZE t;
 SELECT i, recall FROM
 	unnest('{t_cosine,t_ip,t_l1,t_bytes,t_hamming,t_sparse,t_part,t_expression}'::regclass[]) i,
-	hnsw_recall(i, sample => 50, widths => '{400}');
+	hnsw_recall(i, sample => 50, beam_widths => '{400}');
 SELECT count(*) FROM hnsw_recall('t_cosine', ARRAY[]::vector[]);
 SELECT ef_search, recall
-	FROM hnsw_recall('t_part', ARRAY[NULL, test_vector(1, 16)], widths => '{400}');
+	FROM hnsw_recall('t_part', ARRAY[NULL, test_vector(1, 16)], beam_widths => '{400}');
 
 -- Users without SELECT on the table get an error. With row-level security, queries see the user's
 -- rows.
@@ -126,7 +127,7 @@ UPDATE "A b"."T x" SET owner = 'hnsw_recall_user' WHERE id % 50 = 0;
 ALTER TABLE "A b"."T x" ENABLE ROW LEVEL SECURITY;
 CREATE POLICY own ON "A b"."T x" USING (owner = current_user);
 SET ROLE hnsw_recall_user;
-SELECT recall FROM hnsw_recall('"A b"."I y"', k => 1000, sample => 100, widths => '{1000}');
+SELECT recall FROM hnsw_recall('"A b"."I y"', k => 1000, sample => 100, beam_widths => '{1000}');
 SELECT count(*) FROM hnsw_recall('"A b"."I y"',
 	queries => 'SELECT "my v" FROM "A b"."T x" WHERE id > 0', sample => 1);
 RESET ROLE;
@@ -155,14 +156,14 @@ SELECT * FROM hnsw_recall(NULL);
 SELECT * FROM hnsw_recall('t_ip', k => 0);
 SELECT * FROM hnsw_recall('t_ip', k => NULL);
 SELECT * FROM hnsw_recall('t_ip', sample => 0);
-SELECT * FROM hnsw_recall('t_ip', widths => '{10,0}');
-SELECT * FROM hnsw_recall('t_ip', widths => '{10,NULL}');
+SELECT * FROM hnsw_recall('t_ip', beam_widths => '{10,0}');
+SELECT * FROM hnsw_recall('t_ip', beam_widths => '{10,NULL}');
 SELECT * FROM hnsw_recall('t_ip', ARRAY['[1]'::halfvec]);
 SELECT * FROM hnsw_recall('t_ip', ARRAY['[1]'::vector]);
 SELECT * FROM hnsw_recall('t_ip', queries => 'SELECT h FROM t');
 SELECT * FROM hnsw_recall('t_ip', queries => 'SELECT v, id FROM t');
 SELECT * FROM hnsw_recall('t_ip', queries => 'DELETE FROM t RETURNING v');
 SELECT * FROM hnsw_recall('t_ip', queries => 'no query');
-SELECT count(*) FROM hnsw_recall('t_ip', widths => '{}');
+SELECT count(*) FROM hnsw_recall('t_ip', beam_widths => '{}');
 DROP TABLE t, p;
 DROP FUNCTION test_vector, recall;

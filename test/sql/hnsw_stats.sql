@@ -22,7 +22,8 @@ SELECT e.* IS NOT DISTINCT FROM s.* AS same FROM
 		FROM hnsw_stats('t_idx')) s;
 SELECT nodes[1] = elements AS layer_0, nodes[2] BETWEEN 80 AND 280 AS layer_1,
 	links[1] BETWEEN 4 AND 16 AS links_0, links[2] BETWEEN 2 AND 8 AS links_1,
-	cardinality(nodes) = cardinality(links) AS layers, cardinality(reach) AS reach, measured_rows
+	cardinality(nodes) = cardinality(links) AS layers,
+	cardinality(termination_ratios) AS termination_ratios, measured_rows
 		FROM hnsw_stats('t_idx', true);
 SELECT bytes = pg_relation_size('t_idx') AS bytes,
 	node_bytes + upper_bytes + vector_bytes + duplicate_bytes + other_bytes = bytes AS sum,
@@ -55,10 +56,12 @@ INSERT INTO far SELECT test_vector(i, 64) + array_fill(20, ARRAY[64])::vector
 SELECT array_agg(test_vector(-i, 64) + array_fill(20, ARRAY[64])::vector) AS questions
 	FROM generate_series(1, 20) i \gset
 SELECT round(drift::numeric, 1) AS drift, reindex FROM hnsw_stats('far_idx');
-SELECT recall > 0.8 AS found FROM hnsw_recall('far_idx', :'questions'::vector[], widths => '{10}');
+SELECT recall > 0.8 AS found
+	FROM hnsw_recall('far_idx', :'questions'::vector[], beam_widths => '{10}');
 REINDEX INDEX far_idx;
 SELECT round(drift::numeric, 1) AS drift, reindex FROM hnsw_stats('far_idx');
-SELECT recall > 0.95 AS high FROM hnsw_recall('far_idx', :'questions'::vector[], widths => '{40}');
+SELECT recall > 0.95 AS high
+	FROM hnsw_recall('far_idx', :'questions'::vector[], beam_widths => '{40}');
 -- L1 and bit strings have no centroid
 CREATE INDEX far_l1 ON far USING hnsw (v vector_l1_ops);
 CREATE INDEX far_bit ON far USING hnsw ((binary_quantize(v)::bit(64)) bit_hamming_ops);

@@ -26,7 +26,7 @@ CREATE TEMP TABLE measured AS SELECT * FROM hnsw_calibrate('t_idx', 'SELECT v FR
 SELECT array_agg(ef_search) AS widths, bool_and(mean_us > 0 AND nodes > 0) AS measured
 	FROM measured;
 SELECT bool_and(m.recall = r.recall) AS same FROM measured m JOIN hnsw_recall('t_idx',
-	queries => 'SELECT v FROM asked', widths => '{10,80,320}') r USING (ef_search);
+	queries => 'SELECT v FROM asked', beam_widths => '{10,80,320}') r USING (ef_search);
 CREATE FUNCTION calibration(index regclass) RETURNS text LANGUAGE sql AS $$
 	SELECT option_value FROM pg_class, pg_options_to_table(reloptions)
 		WHERE oid = index AND option_name = 'calibration'
@@ -38,7 +38,7 @@ SET hnsw.ef_search = 10;
 ALTER INDEX t_idx SET (recall = 0.98);
 SELECT r.ef_search > 10 AS more, r.recall > 0.97 AS found FROM hnsw_stats('t_idx') s,
 	hnsw_recall('t_idx', queries => 'SELECT test_vector(-i, 16) FROM generate_series(101, 200) i',
-		widths => ARRAY[s.ef_search]) r;
+		beam_widths => ARRAY[s.ef_search]) r;
 ALTER INDEX t_idx RESET (recall);
 RESET hnsw.ef_search;
 -- calibration with rows of the table, for another LIMIT

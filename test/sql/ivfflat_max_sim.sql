@@ -105,10 +105,10 @@ CREATE INDEX alike_idx ON alike USING ivfflat (tokens);
 ANALYZE alike;
 \set query '$$SELECT \'{"[1,0,0,0,0,0,0,0]"}\'::vector[]$$'
 SELECT leaves, recall > lag(recall) OVER (ORDER BY leaves) AS finds_more, recall = 1 AS finds_all
-FROM hnsw_recall('alike_idx', k => 50, queries => :query, widths => '{10,100,1000}');
+FROM hnsw_recall('alike_idx', k => 50, queries => :query, beam_widths => '{10,100,1000}');
 -- also if the rows do not fit in memory
 SET LOCAL work_mem = '64kB';
-SELECT recall FROM hnsw_recall('alike_idx', queries => :query, widths => '{1000}');
+SELECT recall FROM hnsw_recall('alike_idx', queries => :query, beam_widths => '{1000}');
 -- and for the number of leaves that a calibration has found
 ALTER INDEX alike_idx SET (calibration = '10:0.1,1000:0.99');
 SET LOCAL hnswc.recall = 0.99;
@@ -126,7 +126,7 @@ SET ivfflat.iterative_scan = relaxed_order;
 EXECUTE every (text_of(2001));
 RESET ivfflat.iterative_scan;
 RESET hnswc.leaves;
-SELECT recall FROM hnsw_recall('page_idx', sample => 5, widths => '{100}');
+SELECT recall FROM hnsw_recall('page_idx', sample => 5, beam_widths => '{100}');
 
 -- errors are those of the exact query
 EXECUTE best ('{}');

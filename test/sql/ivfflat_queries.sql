@@ -135,10 +135,11 @@ CREATE FUNCTION recall() RETURNS numeric LANGUAGE sql AS $$
 		LATERAL (SELECT id FROM t ORDER BY t.v <-> q.v LIMIT 10) s
 $$;
 SELECT leaves, recall BETWEEN 0.1 AND 0.6 AS low, recall > 0.99 AS high,
-	nodes < 2000 AS few FROM hnsw_recall('t_idx', queries => 'TABLE asked', widths => '{2,1000}');
+	nodes < 2000 AS few
+	FROM hnsw_recall('t_idx', queries => 'TABLE asked', beam_widths => '{2,1000}');
 -- the width that hnsw_stats() reports can be measured
 SELECT r.leaves
-	FROM hnsw_stats('t_idx') s, hnsw_recall('t_idx', sample => 5, widths => ARRAY[s.leaves]) r;
+	FROM hnsw_stats('t_idx') s, hnsw_recall('t_idx', sample => 5, beam_widths => ARRAY[s.leaves]) r;
 SET hnswc.leaves = 2;
 SELECT recall() < 0.6 AS low;
 SELECT count(*) > 5 AS widths, max(recall) > 0.99 AS high

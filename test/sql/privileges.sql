@@ -37,18 +37,18 @@ END $$;
 -- a reader does not become the owner
 SET search_path = planted, pg_catalog, public;
 SET test.role = regress_reader;
-SELECT recall FROM hnsw_recall('owned.by_function', sample => 5, widths => '{400}');
+SELECT recall FROM hnsw_recall('owned.by_function', sample => 5, beam_widths => '{400}');
 
 -- a superuser runs the owner's functions as the owner, without the session's search_path
 RESET ROLE;
 SET test.role = regress_owner;
-SELECT recall FROM hnsw_recall('owned.by_function', sample => 5, widths => '{400}');
+SELECT recall FROM hnsw_recall('owned.by_function', sample => 5, beam_widths => '{400}');
 SELECT max(recall) FROM hnsw_calibrate('owned.by_function', sample => 20);
 SELECT heap_rows FROM hnsw_check('owned.by_function', true);
 
 -- so does the owner
 SET ROLE regress_owner;
-SELECT recall FROM hnsw_recall('owned.by_function', sample => 5, widths => '{400}');
+SELECT recall FROM hnsw_recall('owned.by_function', sample => 5, beam_widths => '{400}');
 SELECT heap_rows FROM hnsw_check('owned.by_function', true);
 RESET ROLE;
 
@@ -70,7 +70,7 @@ CREATE FUNCTION planted.distance(owned.embedding, vector) RETURNS float8 LANGUAG
 	BEGIN RAISE 'planted operator'; END $$;
 CREATE OPERATOR public.<-> (LEFTARG = owned.embedding, RIGHTARG = vector,
 	FUNCTION = planted.distance);
-SELECT recall FROM hnsw_recall('owned.by_domain', sample => 5, widths => '{400}');
+SELECT recall FROM hnsw_recall('owned.by_domain', sample => 5, beam_widths => '{400}');
 
 -- a function that is declared IMMUTABLE may return another value, or null, at each call
 CREATE FUNCTION owned.unsteady(n int) RETURNS vector LANGUAGE plpgsql IMMUTABLE AS $$
@@ -78,8 +78,8 @@ CREATE FUNCTION owned.unsteady(n int) RETURNS vector LANGUAGE plpgsql IMMUTABLE 
 CREATE INDEX unsteady_graph ON owned.t USING hnsw ((owned.unsteady(n)::vector(2)) vector_l2_ops);
 CREATE INDEX unsteady_lists ON owned.t USING ivfflat ((owned.unsteady(n)::vector(2)) vector_l2_ops)
 	WITH (lists = 3);
-SELECT count(*) FROM hnsw_recall('owned.unsteady_graph', widths => '{40}');
-SELECT count(*) FROM hnsw_recall('owned.unsteady_lists', widths => '{2}');
+SELECT count(*) FROM hnsw_recall('owned.unsteady_graph', beam_widths => '{40}');
+SELECT count(*) FROM hnsw_recall('owned.unsteady_lists', beam_widths => '{2}');
 
 DROP SCHEMA owned, planted CASCADE;
 DROP FUNCTION checked;

@@ -54,7 +54,7 @@ sql(q{DROP TABLE t; CREATE UNLOGGED TABLE t (id int, v vector(16));
 	CREATE INDEX t_v ON t USING hnsw (v vector_l2_ops); SELECT setseed(0.5);
 	INSERT INTO t SELECT id, noise(1, 16) + array_fill(25, '{16}')::vector
 		FROM generate_series(1, 4000) id});
-cmp_ok(sql(q{SELECT recall FROM hnsw_recall('t_v', widths => '{40}')}),
+cmp_ok(sql(q{SELECT recall FROM hnsw_recall('t_v', beam_widths => '{40}')}),
 	'>=', 0.98, 'rows of few dimensions get copies, too');
 
 # Groups of four near-duplicates get no copies, but their rows still link to each other.

@@ -96,7 +96,7 @@ foreach my $form (sort keys %forms)
 				"$name: work for person $_")
 				foreach 0 .. 5;
 			is_deeply([ map { $_->[1] } @found ], [ map { $_->[1] } @exact ], "$name: rows");
-			is($found[0][2], 'set', "$name: EXPLAIN shows the strategy");
+			is($found[0][2], 'TID set', "$name: EXPLAIN shows the strategy");
 		}
 	}
 }

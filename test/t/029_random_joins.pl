@@ -160,7 +160,7 @@ is( sql(q{SELECT * FROM cases c, answer(c, 'indexed') found, answer(c, 'plain') 
 	'',
 	'all queries return the exact rows');
 my ($sets, $lookups) = split /\|/, sql(
-	q{SELECT count(*) FILTER (WHERE plan ~ 'Strategy: set'),
+	q{SELECT count(*) FILTER (WHERE plan ~ 'Strategy: TID set'),
 		count(*) FILTER (WHERE plan ~ 'Strategy: lookups')
 	FROM (SELECT * FROM cases WHERE query !~ 'exact' LIMIT 200) c,
 		answer(c, 'indexed', 'EXPLAIN (ANALYZE, TIMING off) ') plan});

@@ -114,7 +114,7 @@ foreach my $case (
 		"$name: the values are stored so");
 	sql("DELETE FROM t WHERE id % 10 = 0; $insert WHERE id BETWEEN 201 AND 600");
 	cmp_ok(leaves_of($node, 't'), '>', 1, "$name: the leaf is split");
-	is(sql(q{VACUUM t; SELECT coarse FROM hnsw_stats('t_idx')}), 0, "$name: it is renewed");
+	is(sql(q{VACUUM t; SELECT requantized FROM hnsw_stats('t_idx')}), 0, "$name: it is renewed");
 	is_sound($node, 't', $name, queries => 3);
 	sql('DROP TABLE t');
 }

@@ -57,14 +57,14 @@ foreach my $case (
 	my ($element, $is_built_in, $opclass) = @$case;
 	create(64, "(($element) ${\($opclass // '')})");
 	is(table_pages_read($fill), $without_index, "$element: inserts read no other rows");
-	is(stats('nodes[2] >= 4, coarse > 0.5'), 't|t', "$element: they split leaves");
+	is(stats('nodes[2] >= 4, requantized > 0.5'), 't|t', "$element: they split leaves");
 	sql(q{SELECT hnsw_check('t_idx', true), setval('calls', 1)});
 
 	# autovacuum has this search_path
 	is(messages(q{SET search_path = ''; VACUUM FREEZE public.t}), '', "$element: VACUUM ends");
 	is(sql(q{SELECT age(relfrozenxid), last_value FROM pg_class, calls WHERE relname = 't'}),
 		'0|1', "$element: it freezes the table, and calls no function of a user");
-	is($is_built_in ? stats('coarse = 0') : stats('coarse > 0.5 AND reindex'),
+	is($is_built_in ? stats('requantized = 0') : stats('requantized > 0.5 AND reindex'),
 		't', "$element: it renews the codes, or hnsw_stats() advises a REINDEX");
 	is( stats('free'),
 		sql(q{SELECT free FROM hnsw_check('t_idx', true)}),
@@ -73,7 +73,7 @@ foreach my $case (
 
 create(64, '(v) WITH (bits = 1, rerank = index)');
 sql($fill);
-is(stats('nodes[2] >= 4, coarse'), 't|0', 'a split uses the exact vectors in the index');
+is(stats('nodes[2] >= 4, requantized'), 't|0', 'a split uses the exact vectors in the index');
 
 ### Coarse codes
 
@@ -96,7 +96,7 @@ foreach
 
 create(64, '((inlined(v)::vector(64)))');
 sql("$fill LIMIT 513");
-is(stats('nodes[2] > 1, coarse > 0.99'), 't|t', 'the codes of a leaf that was just split');
+is(stats('nodes[2] > 1, requantized > 0.99'), 't|t', 'the codes of a leaf that was just split');
 my $seventh = sql('SELECT v FROM t WHERE id = 7');
 sql(qq{CREATE OR REPLACE FUNCTION inlined(v vector) RETURNS vector LANGUAGE sql IMMUTABLE
 	RETURN CASE WHEN v = '$seventh' THEN v + v ELSE v END});
@@ -111,7 +111,7 @@ sql(q{CREATE TABLE texts (v vector(64)[]); CREATE INDEX texts_idx ON texts USING
 		FROM generate_series(1, 64) j)::vector))
 	FROM generate_series(0, 7999) i JOIN source ON id = i / 2000 + 1
 	GROUP BY i / 4 ORDER BY i / 4});
-cmp_ok(sql(q{SELECT recall FROM hnsw_recall('texts_idx', sample => 20, widths => '{20}')}),
+cmp_ok(sql(q{SELECT recall FROM hnsw_recall('texts_idx', sample => 20, beam_widths => '{20}')}),
 	'>=', 0.95, 'arrays: the recall of an index that inserts have filled');
 
 ### A split that is canceled

@@ -40,7 +40,7 @@ sub is_sound
 		0,
 		"$name: the index has each vector once");
 	cmp_ok(
-		sql(q{SELECT recall FROM hnsw_recall('t_idx', widths => '{20}',
+		sql(q{SELECT recall FROM hnsw_recall('t_idx', beam_widths => '{20}',
 			queries => 'SELECT text_of(i) FROM generate_series(100001, 100020) i')}),
 		'>=',
 		0.97,

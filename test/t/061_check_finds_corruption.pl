@@ -572,9 +572,9 @@ add_case(
 	'block 0: Field "tuples" is -1, but must be finite and at least 0.',
 	sub { $file->meta('tuples', -1) });
 add_case(
-	'reach',
-	'block 0: Field "reach" is NaN, but must be finite and at least 0.',
-	sub { $file->meta('reach', 'nan') });
+	'termination_ratios',
+	'block 0: Field "termination_ratios" is NaN, but must be finite and at least 0.',
+	sub { $file->meta('termination_ratios', 'nan') });
 
 ### The entry point
 

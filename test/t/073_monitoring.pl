@@ -42,7 +42,7 @@ my $message = qr/scan of index "t_idx" took [\d.]+ ms/;
 my $detail = join('; ',
 	'strategy: graph',
 	'ef_search: 40, ef: 40, rounds: 1',
-	'nodes: \d+, re-ranked: \d+, returned: 10, kept back: 0, swept: 0, table rows: 0',
+	'nodes: \d+, re-ranked: \d+, returned: 10, out of order: 0, full scan rows: 0, table rows: 0',
 	'blocks hit: \d+, read: \d+');
 like(
 	slurp_file($node->logfile, $at),
@@ -66,7 +66,8 @@ SKIP:
 			LATERAL (SELECT id FROM t ORDER BY v <-> test_vector(-i, 96) LIMIT 2) s";
 	my $plan = $node->safe_psql('postgres',
 		"SET enable_seqscan = off; EXPLAIN (ANALYZE, COSTS OFF) $nested");
-	my $counters = qr/nodes=\d+ re-ranked=\d+ returned=10 kept back=0 swept=0 table rows=0/;
+	my $counters =
+		qr/nodes=\d+ re-ranked=\d+ returned=10 out of order=0 full scan rows=0 table rows=0/;
 	like(
 		$plan,
 		qr/Order By:.*\n(?:.*\n)*? +Vector Search: graph  ef=40 rounds=5 $counters\n/,

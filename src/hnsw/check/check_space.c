@@ -140,7 +140,7 @@ check_meta(GraphCheck *check)
 	verify_statistic(check, "tuples", meta.tuples, 0);
 	verify_statistic(check, "norm", meta.reach.norm, 0);
 	for (int i = 0; i < REACH_OCTAVES; i++)
-		verify_statistic(check, "reach", meta.reach.octaves[i],
+		verify_statistic(check, "termination_ratios", meta.reach.octaves[i],
 						 i > 0 ? meta.reach.octaves[i - 1] : 0);
 	page_check_field(index, HNSWC_META_BLOCK, "vector_offset", meta.vector_offset, 0,
 					 PAGE_STREAM_SIZE - 1);

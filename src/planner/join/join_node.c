@@ -99,7 +99,8 @@ join_begin(CustomScanState *css, EState *estate, int eflags)
 	estate->es_instrument = instrument;
 	node->input = linitial(css->custom_ps);
 	node->set.plan = lsecond(css->custom_ps);
-	node->set.cxt = AllocSetContextCreate(CurrentMemoryContext, "join set", ALLOCSET_DEFAULT_SIZES);
+	node->set.cxt =
+		AllocSetContextCreate(CurrentMemoryContext, "join TID set", ALLOCSET_DEFAULT_SIZES);
 	node->required = list_copy_tail(css->custom_ps, 2);
 	join_set_reset(&node->set, node->required);
 	node->sorted =
@@ -275,8 +276,8 @@ join_explain(CustomScanState *css, List *ancestors, ExplainState *es)
 		return;
 	ExplainPropertyText("Join Strategy",
 						node->nmasked == 0                 ? "lookups"
-						: node->nmasked == node->nsearches ? "set"
-														   : "lookups, set",
+						: node->nmasked == node->nsearches ? "TID set"
+														   : "lookups, TID set",
 						es);
 }
 

@@ -87,7 +87,7 @@ RESET hnsw.ef_search;
 -- the functions for administrators
 SELECT i, (hnsw_check(i, true)).heap_rows, (hnsw_stats(i, true)).index_rows, hnsw_prewarm(i) > 0,
 	(SELECT max(recall) > 0.95 AND max(nodes) > min(nodes)
-		FROM hnsw_recall(i, sample => 10, widths => '{2,100}'))
+		FROM hnsw_recall(i, sample => 10, beam_widths => '{2,100}'))
 FROM unnest('{graph,lists,prefix}'::regclass[]) i;
 SELECT max(recall) FROM hnsw_calibrate('graph', sample => 20);
 SELECT (hnsw_estimate(10000, 128)).bytes > (hnsw_estimate(10000, 128, method => 'hnswc_ivf')).bytes;

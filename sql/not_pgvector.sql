@@ -1,6 +1,5 @@
--- Updates the extension "vector" between two version numbers that have the same objects.
---
--- A database that pgvector has created has one of these numbers, too, but other objects.
+-- The start of each update script of the extension "vector". Raises an error if pgvector has
+-- created the extension: it then has one of our version numbers, but other objects.
 DO $$
 DECLARE
 	path pg_catalog.text := pg_catalog.current_setting('search_path');
