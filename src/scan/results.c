@@ -5,7 +5,6 @@
 
 #include <math.h>
 
-#include "nodes/pg_list.h"
 #include "scan/results.h"
 
 static int
@@ -69,6 +68,36 @@ results_remove(ScanResults *results)
 	return copy;
 }
 
+void
+results_hold(ScanResults *results)
+{
+	MemoryContext old = MemoryContextSwitchTo(results->cxt);
+
+	results->held = lappend(results->held, pairingheap_remove_first(results->heap));
+	results->ntaken++;
+	MemoryContextSwitchTo(old);
+}
+
+void
+results_release(ScanResults *results)
+{
+	ListCell *cell;
+
+	foreach (cell, results->held)
+		pairingheap_add(results->heap, lfirst(cell));
+	results->ntaken -= list_length(results->held);
+	list_free(results->held);
+	results->held = NIL;
+}
+
+void
+results_skip(ScanResults *results)
+{
+	(void) results_remove(results);
+	results->ntaken++;
+	results_note_failed(results);
+}
+
 int
 results_remove_bounds(ScanResults *results, int n, ScanResult *bounds)
 {
@@ -91,6 +120,7 @@ void
 results_forget(ScanResults *results)
 {
 	pairingheap_reset(results->heap);
+	results->held = NIL;
 }
 
 void

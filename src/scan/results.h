@@ -9,6 +9,7 @@
 #include "index/entry.h"
 #include "lib/pairingheap.h"
 #include "lib/stringinfo.h"
+#include "nodes/pg_list.h"
 #include "scan/rowset.h"
 
 /* The place in the index from which a row's TID was read. */
@@ -43,6 +44,7 @@ typedef struct ScanResults
 	DuplicateReader read_duplicates;
 	void *arg;           /* for read_duplicates */
 	pairingheap *heap;   /* ScanResult, nearest first */
+	List *held;          /* ScanResult: see results_hold() */
 	uint64 ntaken;       /* results taken from `heap` since the scan started */
 	double last_dist;    /* of the last result taken */
 	uint64 nrejected;    /* candidates that have failed the filter before they became results */
@@ -88,6 +90,15 @@ results_nearest(const ScanResults *results)
 /* Removes the nearest result, and returns it. */
 extern ScanResult results_remove(ScanResults *results);
 
+/* Sets the nearest result aside. It counts as taken until results_release(). */
+extern void results_hold(ScanResults *results);
+
+/* Puts the held results back. */
+extern void results_release(ScanResults *results);
+
+/* Takes the nearest result, and counts it as a row that has failed. */
+extern void results_skip(ScanResults *results);
+
 /* Moves those of the n nearest results that are bounds to an array. Returns their number. */
 extern int results_remove_bounds(ScanResults *results, int n, ScanResult *bounds);
 
@@ -115,7 +126,7 @@ results_note_failed(ScanResults *results)
 	results->ndropped++;
 }
 
-/* Discards the results that have not been taken. */
+/* Discards the results that are held or have not been taken. */
 extern void results_forget(ScanResults *results);
 
 /* Discards all results.  From now on, rows that have been returned are not returned again. */

@@ -122,6 +122,18 @@ attach_to_plan(VectorScan *so)
 	MemoryContextSwitchTo(old);
 }
 
+/*
+ * Returns true if the scan reads vectors from the table, has lower bounds of their distances, and
+ * needs the exact ones only to order the rows for a LIMIT.
+ */
+static bool
+can_defer_vectors(const VectorScan *so)
+{
+	return so->query.given && scan_reranks_in_table(so) && !so->type->is_array &&
+		   so->type->sketch_dims == 0 && so->nodes.limit != NULL && so->nodes.join == NULL &&
+		   so->cutoff == NULL;
+}
+
 /* Returns the state of a scan's order before its first row. */
 static ScanOrder
 start_order(const VectorScan *so)
@@ -136,6 +148,8 @@ start_order(const VectorScan *so)
 	/* the rows of earlier pages are known only if the scan sees all that drops rows */
 	if (!so->nodes.may_drop && rows_test_whole_filter(so))
 		order.first += ceil(running_offset(&so->nodes) * fraction);
+	order.is_lazy = fraction < 1 && order.limit * sizeof(ScanResult) <= scan_memory(so) &&
+					so->settings.iterative_scan == ITERATIVE_SCAN_STRICT && can_defer_vectors(so);
 	return order;
 }
 
@@ -255,10 +269,11 @@ rerank_next(VectorScan *so)
 
 /*
  * Re-ranks candidates until the nearest result is certain, and returns it. Returns NULL if the
- * source has to search for more first, or if it has set so->join.trial.
+ * source has to search for more first, or if it has set so->join.trial. With `allow_bound`, the
+ * result may have only a lower bound of its distance.
  */
 static ScanResult *
-find_result(VectorScan *so)
+find_result(VectorScan *so, bool allow_bound)
 {
 	while (so->results.ntaken < so->source->target)
 	{
@@ -273,7 +288,7 @@ find_result(VectorScan *so)
 		else if (nearest->dist > so->source->horizon ||
 				 so->results.ntaken + nearest->nrejected >= so->source->target)
 			return NULL;
-		else if (!nearest->is_bound)
+		else if (!nearest->is_bound || allow_bound)
 			return nearest;
 		else
 			rows_rerank_bounds(so);
@@ -371,7 +386,7 @@ next_row(VectorScan *so)
 	while ((tid = results_next_row(&so->results, so->source == so->search || !so->query.given)) ==
 		   NULL)
 	{
-		ScanResult *nearest = so->source != NULL ? find_result(so) : NULL;
+		ScanResult *nearest = so->source != NULL ? find_result(so, false) : NULL;
 
 		CHECK_FOR_INTERRUPTS();
 		if (nearest == NULL)
@@ -462,6 +477,46 @@ collect_rows(VectorScan *so, double wanted, double page)
 	}
 }
 
+/*
+ * Searches until order.limit results are visible and pass the filter, without reading their
+ * vectors. They remain in the results. Returns false if it finds fewer.
+ */
+static bool
+search_ahead(VectorScan *so)
+{
+	ScanResults *results = &so->results;
+	bool found;
+
+	while (list_length(results->held) < so->order.limit && !scan_table_is_cheaper(so))
+	{
+		ScanResult *nearest = so->source != NULL ? find_result(so, true) : NULL;
+		int nheld = list_length(results->held);
+
+		CHECK_FOR_INTERRUPTS();
+		if (nearest == NULL)
+		{
+			found = scan_search(so);
+			/* a new source discards the held results, and finds them again */
+			so->counters.examined -= nheld - list_length(results->held);
+			if (!found)
+				break;
+			continue;
+		}
+		if (ItemPointerIsValid(&nearest->heap_tid) &&
+			(nearest->is_tested || rows_test(so, (RowPlace){nearest->element}, &nearest->heap_tid)))
+			results_hold(results);
+		else if (nearest->duplicates == NODE_NONE)
+			results_skip(results);
+		else
+			break;
+		so->counters.examined++;
+	}
+	found = list_length(results->held) >= so->order.limit;
+	so->counters.examined -= list_length(results->held);
+	results_release(results);
+	return found;
+}
+
 /* Fills the output with the rows that the query is known to need, or else with a single one. */
 static void
 fill_output(VectorScan *so)
@@ -481,6 +536,9 @@ fill_output(VectorScan *so)
 		collect_rows(so, 1, 1);
 	else if (so->nodes.join != NULL && so->nodes.score == NULL)
 		collect_rows(so, is_first ? Min(so->order.first, EXPECTED_LIMIT) : 1, ALL_ROWS);
+	else if (is_first && so->order.is_lazy && search_ahead(so))
+		/* a later page may need late rows to meet the LIMIT, so it collects all its rows */
+		collect_rows(so, so->order.first > so->order.limit ? so->order.first : 1, 1);
 	else if (is_first || so->nodes.score != NULL)
 		collect_rows(so, so->order.first, so->order.limit);
 	else if (so->nodes.is_fetched)

@@ -137,9 +137,16 @@ typedef struct ScanOrder
 	double floor;     /* distance of the last row that the query has used; nearer rows are late */
 	double last_dist; /* of the last row returned */
 	int64 nreturned;
-	int64 nused; /* rows that had reached the LIMIT when the last row was returned */
-	bool ended;  /* there are no more rows than those in the output */
+	int64 nused;  /* rows that had reached the LIMIT when the last row was returned */
+	bool ended;   /* there are no more rows than those in the output */
+	bool is_lazy; /* vectors are read on demand: see "Partitions" in the README */
 } ScanOrder;
+
+/*
+ * A lazy scan widens error bounds by this fraction, because a row that is nearer than its bound may
+ * be late. Without it, searches for 100 rows lost up to one row in 3,000.
+ */
+#define LAZY_BOUND_MARGIN 0.5f
 
 /* The state of a scan below a join node. */
 typedef struct ScanJoin

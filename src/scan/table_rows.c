@@ -679,7 +679,7 @@ rows_rerank_element(VectorScan *so, NodeId element, const ItemPointerData *heap_
 void
 rows_rerank_bounds(VectorScan *so)
 {
-	double needed = so->order.limit - (double) so->results.ntaken;
+	double needed = so->order.is_lazy ? 1 : so->order.limit - (double) so->results.ntaken;
 	ScanResult bounds[TOAST_BATCH];
 	int n = results_remove_bounds(&so->results, (int) Max(Min(needed, TOAST_BATCH), 1), bounds);
 

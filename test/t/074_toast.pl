@@ -45,6 +45,35 @@ is( $node->safe_psql(
 	0,
 	'an idle cursor has no lock on the TOAST table');
 
+# Each of the partitions needs the vector of its nearest row, and few others.
+$node->safe_psql(
+	'postgres', join ';',
+	'CREATE TABLE parts (id int, v vector(600)) PARTITION BY HASH (id)',
+	(   map { "CREATE TABLE part$_ PARTITION OF parts FOR VALUES WITH (MODULUS 8, REMAINDER $_)" }
+			0 .. 7),
+	q{INSERT INTO parts SELECT i, test_vector(i, 4) || array_fill(0, '{596}')::vector
+		FROM generate_series(1, 800) i; ANALYZE parts});
+my $to_part = q{v <-> (test_vector(-1, 4) || array_fill(0, '{596}')::vector)};
+foreach my $index ('hnsw (v vector_l2_ops) WITH (rerank = table)', 'ivfflat (v vector_l2_ops)')
+{
+	$node->safe_psql('postgres', "CREATE INDEX parts_v ON parts USING $index");
+	my $fetched = $node->safe_psql(
+		'postgres', "$indexed; BEGIN;
+		CREATE TEMPORARY TABLE found AS SELECT $to_part FROM parts ORDER BY 1 LIMIT 10;
+		SELECT sum(pg_stat_get_xact_numscans(indexrelid))
+		FROM pg_index JOIN pg_class ON indrelid = reltoastrelid WHERE relispartition; COMMIT");
+	ok($fetched >= 10 && $fetched <= 2 * (10 + 8), "$index: partitions fetch $fetched vectors");
+	foreach my $filter ('true', 'id % 3 = 0', 'id <= 30', q{tableoid = 'part0'::regclass})
+	{
+		my $query = "SELECT id FROM parts WHERE $filter ORDER BY $to_part";
+		is( $node->safe_psql(
+				'postgres', join ';', $indexed, map { "$query LIMIT 10 OFFSET $_" } 0, 10, 20),
+			$node->safe_psql('postgres', "SET enable_indexscan = off; $query LIMIT 30"),
+			"$index: pagination of partitions where $filter");
+	}
+	$node->safe_psql('postgres', 'DROP INDEX parts_v');
+}
+
 SKIP:
 {
 	skip 'pg_surgery is not installed',

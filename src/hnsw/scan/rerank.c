@@ -98,6 +98,27 @@ test_rows(VectorScan *so, const Candidate *candidates, ElementRef *refs, int n, 
 		refs[i].valid &= tests[i] != REJECTED;
 }
 
+/* Re-ranks an element from the table. A lazy scan only adds a lower bound, if it has one. */
+static void
+rerank_in_table(VectorScan *so, Candidate candidate, const NodeRow *row, EarlyTest test)
+{
+	candidate.bound = INFINITY;
+	if (so->order.is_lazy)
+		rerank_read_bounds(so, &candidate, 1);
+	candidate.bound *= 1 + LAZY_BOUND_MARGIN;
+	if (code_can_estimate(candidate.dist - candidate.bound))
+	{
+		ScanResult *result =
+			results_add(&so->results, candidate.node, candidate.dist - candidate.bound,
+						&row->heap_tid, row->duplicates);
+
+		result->is_bound = true;
+		result->is_tested = test == PASSED;
+	}
+	else
+		rows_rerank_element(so, candidate.node, &row->heap_tid, row->duplicates);
+}
+
 void
 rerank_candidates(VectorScan *so, const Candidate *candidates, int n)
 {
@@ -124,10 +145,10 @@ rerank_candidates(VectorScan *so, const Candidate *candidates, int n)
 			  so->cutoff == NULL && rows_have_conditions(so) &&
 				  scan_observed_selectivity(so, false) < TEST_FIRST_SELECTIVITY,
 			  tests);
-	for (int i = 0; i < n && in_table; i++)
+	for (int i = 0; i < n && in_table && !so->order.is_lazy; i++)
 		if (refs[i].valid && ItemPointerIsValid(&refs[i].row.heap_tid))
 			internals_prefetch_row(so, &refs[i].row.heap_tid);
-	for (int i = 0; i < n && in_table; i++)
+	for (int i = 0; i < n && in_table && !so->order.is_lazy; i++)
 		if (refs[i].valid && ItemPointerIsValid(&refs[i].row.heap_tid))
 			internals_prefetch_tuple(so, &refs[i].row.heap_tid);
 	if (has_vectors)
@@ -139,8 +160,7 @@ rerank_candidates(VectorScan *so, const Candidate *candidates, int n)
 			so->counters.reranked--;
 		}
 		else if (refs[i].valid && in_table && refs[i].vector == NO_VECTOR)
-			rows_rerank_element(so, candidates[i].node, &refs[i].row.heap_tid,
-								refs[i].row.duplicates);
+			rerank_in_table(so, candidates[i], &refs[i].row, tests[i]);
 		else if (refs[i].valid)
 		{
 			ScanResult *result = results_add(&so->results, candidates[i].node, refs[i].dist,
