@@ -138,6 +138,11 @@ struct ElementType;
 /* Adds the options that all kinds have. */
 extern void options_add_common(relopt_kind kind, relopt_enum_elt_def *bits, const char *valid_bits);
 /*
+ * Raises an error that names the alternative if an option has a value that only earlier releases
+ * accept. Call it only to validate new options: an existing index must still open.
+ */
+extern void options_reject_removed(Datum reloptions);
+/*
  * Returns the default of `bits`. Fewer bits make smaller nodes, but a search has to take the same
  * way as with exact distances. From about 64 dimensions on, 4 bits are enough. With fewer
  * dimensions the error of a code is larger and there are fewer bytes to save, so the default is 8.

@@ -25,7 +25,6 @@ static List *defaults = NIL;
 
 static relopt_enum_elt_def rerank_options[] = {
 	{"index", RERANK_INDEX},
-	{"half", RERANK_INDEX},
 	{"table", RERANK_TABLE},
 	{(const char *) NULL, 0},
 };
@@ -42,7 +41,7 @@ options_add_common(relopt_kind kind, relopt_enum_elt_def *bits, const char *vali
 	add_enum_reloption(kind, "bits", "Bits per dimension of the codes in the index", bits,
 					   OPTION_NOT_GIVEN, valid_bits, AccessExclusiveLock);
 	add_enum_reloption(kind, "rerank", "Source of the vectors for exact distances", rerank_options,
-					   OPTION_NOT_GIVEN, "Valid values are \"index\", \"half\", and \"table\".",
+					   OPTION_NOT_GIVEN, "Valid values are \"index\" and \"table\".",
 					   AccessExclusiveLock);
 	/* ALTER INDEX takes a lock that lets searches and writes go on */
 	add_real_reloption(kind, "recall", "Fraction of the nearest rows that searches should find",
@@ -50,6 +49,24 @@ options_add_common(relopt_kind kind, relopt_enum_elt_def *bits, const char *vali
 	add_string_reloption(kind, "calibration",
 						 "The recall that hnsw_calibrate() has measured for some beam widths", NULL,
 						 calibration_check, ShareUpdateExclusiveLock);
+}
+
+void
+options_reject_removed(Datum reloptions)
+{
+	List *options = untransformRelOptions(reloptions);
+	ListCell *cell;
+
+	foreach (cell, options)
+	{
+		DefElem *option = lfirst(cell);
+
+		if (strcmp(option->defname, "rerank") == 0 &&
+			pg_strcasecmp(defGetString(option), "half") == 0)
+			ereport(ERROR, (errcode(ERRCODE_INVALID_PARAMETER_VALUE),
+							errmsg("rerank = half is no longer supported"),
+							errhint("Use rerank = index.")));
+	}
 }
 
 void

@@ -47,6 +47,8 @@ hnswoptions(Datum reloptions, bool validate)
 		{"ef_search", RELOPT_TYPE_INT, offsetof(GraphOptions, ef_search)},
 	};
 
+	if (validate)
+		options_reject_removed(reloptions);
 	return (bytea *) build_reloptions(reloptions, validate, hnsw_relopt_kind, sizeof(GraphOptions),
 									  table, lengthof(table));
 }

@@ -2,9 +2,8 @@
  * cutoff_margin.c: the distance at which a filter such as "distance < 0.5" ends a scan.
  *
  * The filter compares the value that the operator returns (query/cutoff.h).  The scan's distances
- * may differ from it: they are summed in another order, or
- * squared. So a margin is added to the filter's limit. Distances from copies in half precision
- * get a margin, too.
+ * may differ from it: they are summed in another order, or squared. So a margin is added to the
+ * filter's limit.
  */
 #include "postgres.h"
 

@@ -8,7 +8,7 @@ query "CREATE TABLE items (id int PRIMARY KEY, v vector(8), h halfvec(8),
 	CREATE UNIQUE INDEX ON items (h);
 	CREATE INDEX ON items USING hnsw ((v::halfvec(8)) halfvec_l2_ops) WHERE id > 5;
 	CREATE INDEX ON items USING hnsw (v vector_l2_ops)
-		WITH (m = 5, ef_construction = 33, bits = 8, rerank = half);
+		WITH (m = 5, ef_construction = 33, bits = 8, rerank = index);
 	CREATE INDEX ON items USING hnsw (id, (v::halfvec(8)) halfvec_cosine_ops);
 	CREATE VIEW nearest AS SELECT id, v <-> '[1,1,1,1,1,1,1,1]' AS far
 		FROM items ORDER BY far LIMIT 3;

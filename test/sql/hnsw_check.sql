@@ -150,7 +150,7 @@ DROP TABLE expressions, empty, t, temporary, unlogged, parts CASCADE;
 DROP FUNCTION who, test_vector;
 DROP ROLE regress_hnsw_owner, regress_hnsw_other;
 
--- The half-precision copies of these vectors equal their centroid.
+-- These vectors are very near to their centroid.
 CREATE TABLE near_centroid (v vector(3));
 INSERT INTO near_centroid VALUES ('[1,2.0001,3]'), ('[1,1.9999,3]');
 CREATE INDEX near_centroid_idx ON near_centroid USING hnsw (v vector_l2_ops) WITH (rerank = index);

@@ -82,7 +82,7 @@ SELECT filter, test_filter('v', '<->', filter) FROM unnest(ARRAY[
 	'# > $ AND # < 1.1 * $']) filter;
 DROP INDEX t_idx;
 
--- all operator classes, and half-precision copies
+-- all operator classes, and copies of the vectors in the index
 CREATE FUNCTION test_class(col text, op text, class text, options text) RETURNS text
 LANGUAGE plpgsql AS $$
 DECLARE
@@ -112,7 +112,7 @@ SELECT class, options, test_class(col, op, class, options) FROM (VALUES
 	('s', '<=>', 'sparsevec_cosine_ops', ''),
 	('s', '<+>', 'sparsevec_l1_ops', '')) classes (col, op, class, options);
 
--- inner products of vectors with equal norms, in half precision
+-- inner products of vectors with equal norms, from copies in the index
 CREATE TABLE unit (id int, v vector(32));
 INSERT INTO unit SELECT id, l2_normalize(v) FROM t;
 CREATE INDEX unit_idx ON unit USING hnsw (v vector_ip_ops) WITH (rerank = index);

@@ -12,13 +12,28 @@ CREATE INDEX ON t USING hnsw (v vector_l2_ops) WITH (bits = 3);
 CREATE INDEX ON t USING hnsw (v vector_l2_ops) WITH (rerank = elsewhere);
 CREATE INDEX ON t USING hnsw (v vector_l2_ops) WITH (lists = 100);
 CREATE INDEX t_idx ON t USING hnsw (v vector_l2_ops)
-	WITH (m = 100, ef_construction = 1000, bits = 1, rerank = half);
+	WITH (m = 100, ef_construction = 1000, bits = 1, rerank = index);
 \d t
 ALTER INDEX t_idx SET (m = 8);
 REINDEX INDEX t_idx;
 SELECT v FROM t ORDER BY v <-> '[1,2,3]';
 ALTER INDEX t_idx SET (ef_construction = 4);
 REINDEX INDEX t_idx;
+DROP TABLE t;
+
+-- rerank = half is refused, but an index that has it from an earlier release stays usable
+CREATE TABLE t (v vector(3));
+CREATE INDEX ON t USING hnsw (v vector_l2_ops) WITH (rerank = half);
+CREATE INDEX ON t USING ivfflat (v vector_l2_ops) WITH (rerank = 'HALF');
+CREATE INDEX t_idx ON t USING hnsw (v vector_l2_ops) WITH (rerank = index);
+UPDATE pg_class SET reloptions = '{rerank=half}' WHERE oid = 't_idx'::regclass;
+INSERT INTO t VALUES ('[1,2,3]'), ('[4,5,6]');
+DELETE FROM t WHERE v = '[4,5,6]';
+VACUUM t;
+SELECT rerank, heap_rows FROM hnsw_stats('t_idx'), hnsw_check('t_idx', heapallindexed => true);
+REINDEX INDEX CONCURRENTLY t_idx;
+SELECT rerank FROM hnsw_stats('t_idx');
+ALTER INDEX t_idx SET (rerank = index);
 DROP TABLE t;
 
 -- a flat graph has entry points on layer 1, and no layer above; with m = 2 a third of the nodes of
@@ -60,7 +75,7 @@ RESET hnswc.simd_level;
 
 -- options without effect raise a notice
 CREATE TABLE t (v vector(3), b bit(4), s sparsevec(4), plain vector);
-CREATE INDEX ON t USING hnsw (v vector_l2_ops) WITH (bits = 32, rerank = half);
+CREATE INDEX ON t USING hnsw (v vector_l2_ops) WITH (bits = 32, rerank = index);
 CREATE INDEX ON t USING hnsw (b bit_hamming_ops) WITH (rerank = index);
 CREATE INDEX ON t USING hnsw (v vector_l2_ops) WITH (bits = 32, rerank = table);
 CREATE INDEX ON t USING hnsw (v vector_l2_ops) WITH (bits = 32);

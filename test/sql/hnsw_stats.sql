@@ -8,7 +8,7 @@ CREATE TABLE t (id int, v vector(64));
 INSERT INTO t SELECT i, test_vector(i % 100, 64) FROM generate_series(1, 1000) i;
 INSERT INTO t SELECT i, test_vector(i, 64) FROM generate_series(1001, 2900) i;
 CREATE INDEX t_idx ON t USING hnsw (v vector_l2_ops)
-	WITH (m = 8, ef_construction = 32, bits = 8, rerank = half);
+	WITH (m = 8, ef_construction = 32, bits = 8, rerank = index);
 ALTER INDEX t_idx SET (m = 12, ef_search = 77);
 
 -- options that shaped the index are shown as they were when it was built
@@ -98,7 +98,7 @@ CREATE INDEX many_bit ON many USING hnsw (v vector_l2_ops)
 CREATE INDEX many_exact ON many USING hnsw (v vector_ip_ops) WITH (bits = 32);
 CREATE INDEX many_sparse ON many USING hnsw (s sparsevec_l2_ops) WITH (bits = 4);
 CREATE INDEX many_lists ON many USING ivfflat (v vector_l2_ops) WITH (lists = 10);
-CREATE INDEX many_kept ON many USING ivfflat (v vector_l2_ops) WITH (lists = 40, rerank = half);
+CREATE INDEX many_kept ON many USING ivfflat (v vector_l2_ops) WITH (lists = 40, rerank = index);
 SELECT i, e.bytes / pg_relation_size(i)::float8 BETWEEN 0.8 AND 1.1 AS bytes,
 	e.node_bytes / (s.node_bytes + s.upper_bytes)::float8 BETWEEN 0.8 AND 1.1 AS node_bytes,
 	-- an estimate does not know of near-duplicates
@@ -110,7 +110,7 @@ SELECT i, e.bytes / pg_relation_size(i)::float8 BETWEEN 0.8 AND 1.1 AS bytes,
 	('many_exact', 32, 'vector_ip_ops', '{bits=32}'),
 	('many_sparse', 100, 'sparsevec_l2_ops', '{bits=4}'),
 	('many_lists', 32, 'vector_l2_ops', '{}'),
-	('many_kept', 32, 'vector_l2_ops', '{rerank=half}')) c (i, dims, class, options),
+	('many_kept', 32, 'vector_l2_ops', '{rerank=index}')) c (i, dims, class, options),
 	hnsw_stats(i, true) s, hnsw_estimate(8000, c.dims, class, options,
 		(SELECT amname FROM pg_am a JOIN pg_class r ON a.oid = relam WHERE r.oid = i)) e;
 SELECT * FROM hnsw_estimate(0, 3);

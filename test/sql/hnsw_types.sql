@@ -110,7 +110,7 @@ CREATE TABLE close (v int8vec(1000));
 INSERT INTO close SELECT (array_fill(127, ARRAY[900]) || array_fill(1, ARRAY[i])
 	|| array_fill(0, ARRAY[100 - i]))::int8vec
 	FROM generate_series(1, 99) i ORDER BY hashint4(i);
-CREATE INDEX ON close USING hnsw (v int8vec_l2_ops) WITH (bits = 4, rerank = half);
+CREATE INDEX ON close USING hnsw (v int8vec_l2_ops) WITH (bits = 4, rerank = index);
 SELECT count(*), count(*) FILTER (WHERE d < before) AS disordered
 	FROM (SELECT d, lag(d) OVER () AS before FROM (
 	SELECT v <-> query AS d FROM close,

@@ -171,7 +171,7 @@ DROP TABLE t;
 CREATE UNLOGGED TABLE u (v vector(3));
 INSERT INTO u SELECT ARRAY[i, 1, 1]::vector FROM generate_series(1, 100) i;
 CREATE INDEX ON u USING ivfflat (v vector_ip_ops)
-	WITH (lists = 3, bits = 8, rerank = half);
+	WITH (lists = 3, bits = 8, rerank = index);
 SET enable_seqscan = off;
 SET ivfflat.probes = 10;
 SELECT v FROM u ORDER BY v <#> '[1,0,0]' LIMIT 2;

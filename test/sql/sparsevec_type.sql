@@ -114,7 +114,7 @@ SELECT test_class('<=>', 'sparsevec_cosine_ops');
 SET hnsw.ef_search = 500;
 SELECT test_class('<+>', 'sparsevec_l1_ops');
 RESET hnsw.ef_search;
-CREATE INDEX s_idx ON s USING hnsw (v sparsevec_l2_ops) WITH (rerank = half);
+CREATE INDEX s_idx ON s USING hnsw (v sparsevec_l2_ops) WITH (rerank = index);
 CREATE INDEX s_idx ON s USING hnsw (v sparsevec_l2_ops);
 SET enable_seqscan = off;
 SELECT id FROM s ORDER BY v <-> document(17) LIMIT 1;

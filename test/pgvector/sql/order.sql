@@ -43,7 +43,7 @@ END $$;
 SELECT method, class, count(*) AS indexes,
 	string_agg(coalesce(options, 'default'), ', ') FILTER (WHERE NOT is_sorted(c, options, 70))
 		AS unsorted
-FROM classes c, unnest('{NULL,rerank=half,rerank=table,rerank=index,bits=32}'::text[]) options
+FROM classes c, unnest('{NULL,rerank=table,rerank=index,bits=32}'::text[]) options
 WHERE options IS NULL OR type IN ('vector', 'halfvec') AND (method = 'hnswc' OR options ~ 'rerank')
 GROUP BY 1, 2 ORDER BY 1, 2;
 
