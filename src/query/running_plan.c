@@ -130,7 +130,7 @@ pass_node(NodeLookup *lookup, PlanState *node)
 		return;
 	if (found->join == NULL && is_custom_node(node, JOIN_NODE_NAME))
 	{
-		found->join = (struct JoinFilter *) node;
+		found->join = (JoinFilter *) node;
 		found->feeds_join = found->is_direct;
 	}
 	found->is_direct &= is_join || IsA(node, SubqueryScanState) || IsA(node, LockRowsState) ||

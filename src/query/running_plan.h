@@ -8,6 +8,7 @@
 
 #include "access/genam.h"
 #include "nodes/execnodes.h"
+#include "query/parent_nodes.h"
 
 /* A number of rows that stands for all. */
 #define ALL_ROWS 1.0e18
@@ -15,43 +16,19 @@
 #define SCORE_NODE_NAME "Vector Score"
 #define JOIN_NODE_NAME "Vector Join"
 
-/* The rows that scans have returned when they end. Of several scans, the greatest value counts. */
-typedef enum ScanEnd
-{
-	SCAN_END_UNKNOWN,      /* no scan has ended */
-	SCAN_END_ALL_ROWS,     /* all rows that pass the filter */
-	SCAN_END_INDEXED_ROWS, /* the same, except for nulls and zero vectors */
-} ScanEnd;
-
-/*
- * The part of a score node (planner/score/score_node.c) that the scans in its first child know. The
- * node sorts their rows again, so they also return late rows.
- */
-typedef struct ScoreReader
-{
-	CustomScanState css;
-	double rows; /* number of rows that the scans should sort at a time */
-	/*
-	 * Number of rows that the scans may still take, including those that filters and joins drop. If
-	 * it is negative, the scans end, and the node runs its exact plan.
-	 */
-	double budget;
-	ScanEnd end;
-} ScoreReader;
-
 /* The plan node of a scan, and what reads its rows. The nodes outlive the scan. */
 typedef struct ScanNodes
 {
-	PlanState *node;         /* an IndexScanState or a CustomScanState; NULL if it was not found */
-	OpExpr *order;           /* the distance that the node orders by, or NULL */
-	int marks;               /* of that distance: see left_out.h */
-	LimitState *limit;       /* the LIMIT that ends the scan, or NULL */
-	ScoreReader *score;      /* the score node that ends the scan, or NULL */
-	struct JoinFilter *join; /* the join node that sorts the scan's rows, or NULL */
-	bool is_direct;  /* each row is dropped or reaches `limit` before the next one is read */
-	bool feeds_join; /* the same for `join` */
-	bool may_drop;   /* nodes between the scan and `limit`, such as joins, may drop rows */
-	double fraction; /* expected fraction of the LIMIT's rows that come from this scan */
+	PlanState *node;    /* an IndexScanState or a CustomScanState; NULL if it was not found */
+	OpExpr *order;      /* the distance that the node orders by, or NULL */
+	int marks;          /* of that distance: see left_out.h */
+	LimitState *limit;  /* the LIMIT that ends the scan, or NULL */
+	ScoreReader *score; /* the score node that ends the scan, or NULL */
+	JoinFilter *join;   /* the join node that sorts the scan's rows, or NULL */
+	bool is_direct;     /* each row is dropped or reaches `limit` before the next one is read */
+	bool feeds_join;    /* the same for `join` */
+	bool may_drop;      /* nodes between the scan and `limit`, such as joins, may drop rows */
+	double fraction;    /* expected fraction of the LIMIT's rows that come from this scan */
 	double rows;     /* without a LIMIT: the number of rows that are read at least, or ALL_ROWS */
 	bool is_fetched; /* only the client ends the scan, and `rows` is what it fetches first */
 } ScanNodes;

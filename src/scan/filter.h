@@ -13,7 +13,6 @@
 #include "access/genam.h"
 #include "nodes/execnodes.h"
 #include "scan/rowset.h"
-#include "store/store.h"
 
 /* The origin of a set's rows. */
 typedef enum SetOrigin
@@ -23,42 +22,22 @@ typedef enum SetOrigin
 	SET_FROM_TABLE,
 } SetOrigin;
 
+/* Only the provider of collect() writes this struct: a filtered scan, or table_scan.c. */
 typedef struct RowFilter
 {
 	/*
-	 * Adds the rows that pass to `rows`. Returns true if that has all of them. SET_FROM_BTREE
-	 * pauses and returns false as soon as it has more than `most`.
+	 * Adds the rows that pass to `rows`, and sets is_complete if that has all of them.
+	 * SET_FROM_BTREE pauses as soon as it has more than `most`.
 	 */
-	bool (*collect)(struct RowFilter *filter, IndexScanDesc scan, double most);
+	void (*collect)(struct RowFilter *filter, IndexScanDesc scan, double most);
 	SetOrigin origin;
 	RowSet *rows;          /* kept when the scan is repeated */
-	bool is_complete;      /* collect() has returned true */
+	bool is_complete;      /* `rows` has all rows that pass */
 	ExprState *conditions; /* of a filtered scan: true for the rows of the set */
 	double expected;       /* number of rows, by the planner */
 	double collect_cost;   /* for that number; for a table without the tests of its rows */
 	PlanState *node;       /* the node of a filtered scan; NULL for an index scan */
 } RowFilter;
-
-/* The part of a join node (planner/join) that the scans in its first child know. */
-typedef struct JoinFilter
-{
-	CustomScanState css;
-
-	/*
-	 * Lets the node go on to collect the rows that pass the joins. Returns those of a heap once it
-	 * has all of them, and NULL before. `next_step` is the cost of the search that would follow.
-	 */
-	const RowSet *(*take_turn)(struct JoinFilter *filter, PageReader *table, double next_step);
-	double selectivity; /* expected fraction of the table's rows that pass, by the planner */
-	bool has_passed;    /* a row has passed the joins; the next scan that is called clears this */
-	bool allows_trials; /* the node discards the rows for which `is_trial` is set */
-	bool is_trial;      /* the scan's last row is only being tested, and may come again */
-	bool has_cutoff;    /* a filter on the distance may end the scans at any time */
-	/* The scans add to these two. */
-	double nrows;   /* rows that have been tested by the filter or the joins */
-	double work;    /* cost of the searches, and of the buffers that the joins have read */
-	double buffers; /* cost_of_buffers() when a scan last returned */
-} JoinFilter;
 
 /* Returns the cost of testing a row by a node's filter, without the buffers that this reads. */
 extern double filter_cost_of_row(const PlanState *node);

@@ -330,7 +330,7 @@ static void
 read_table(VectorScan *so, double after, int left_out)
 {
 	if (so->nodes.score != NULL)
-		so->nodes.score->budget = -1;
+		(void) so->nodes.score->charge(so->nodes.score, INFINITY);
 	else
 		rows_sort_table(so, after, left_out);
 }
@@ -341,7 +341,7 @@ scan_output_results(VectorScan *so)
 	so->is_stopped = true;
 	if (so->nodes.score != NULL)
 	{
-		so->nodes.score->budget = -1;
+		(void) so->nodes.score->charge(so->nodes.score, INFINITY);
 		return false;
 	}
 	while (!pairingheap_is_empty(so->results.heap))
@@ -433,8 +433,8 @@ finish_rows(VectorScan *so)
 	int missing = missing_kinds(so);
 
 	if (so->nodes.score != NULL)
-		so->nodes.score->end =
-			Max(so->nodes.score->end, missing != 0 ? SCAN_END_INDEXED_ROWS : SCAN_END_ALL_ROWS);
+		so->nodes.score->note_end(so->nodes.score,
+								  missing != 0 ? SCAN_END_INDEXED_ROWS : SCAN_END_ALL_ROWS);
 	else if (missing != 0 && so->cutoff == NULL)
 		rows_add_unindexed(so, missing);
 }
@@ -461,7 +461,8 @@ collect_rows(VectorScan *so, double wanted, double page)
 			return;
 		if (tid == NULL)
 			finish_rows(so);
-		order->ended = tid == NULL || (so->nodes.score != NULL && --so->nodes.score->budget < 0);
+		order->ended = tid == NULL ||
+					   (so->nodes.score != NULL && !so->nodes.score->charge(so->nodes.score, 1));
 		if (order->ended)
 			return;
 		if (so->results.last_is_tested ? results_exclude(&so->results, tid)
@@ -576,13 +577,11 @@ note_last_row(VectorScan *so)
 static void
 note_joined_row(VectorScan *so)
 {
-	JoinFilter *join = so->nodes.join;
-	bool has_passed = join->has_passed;
+	bool has_passed;
 
 	if (so->order.nreturned == 0)
 		return;
-	join->work += cost_of_buffers() - join->buffers;
-	join->has_passed = false;
+	has_passed = so->nodes.join->end_row(so->nodes.join);
 	so->results.ndropped += !has_passed;
 	if (so->join.trial != NULL)
 	{
@@ -605,10 +604,7 @@ return_row(VectorScan *so, const ItemPointerData *tid)
 	so->desc->xs_heaptid = *tid;
 	internals_pin_row(so, tid);
 	if (so->nodes.join != NULL)
-	{
-		so->nodes.join->buffers = cost_of_buffers();
-		so->nodes.join->is_trial = so->join.trial != NULL;
-	}
+		so->nodes.join->begin_row(so->nodes.join, so->join.trial != NULL);
 	Assert(!page_lock_is_held()); /* invariant 4 */
 	return true;
 }

@@ -151,7 +151,7 @@ typedef struct ScanOrder
 /* The state of a scan below a join node. */
 typedef struct ScanJoin
 {
-	double nrows; /* the amounts that the scan has added to the JoinFilter */
+	double nrows; /* the amounts that the scan has reported to the join node */
 	double work;
 	bool has_set;                 /* results.set is from the join node */
 	const ItemPointerData *trial; /* the joins test this row before its vector is read; or NULL */

@@ -215,10 +215,10 @@ scan_ask_join(VectorScan *so, double next_step)
 	so->join.nrows = (double) (so->results.nfailed + so->order.nreturned) + so->join.nunread;
 	so->join.work = cost_so_far(so) + ((double) so->counters.table_vectors - so->join.nunread) *
 										  cost_of_table_vector(so);
-	join->has_cutoff = so->cutoff != NULL;
-	join->nrows += so->join.nrows - before.nrows;
-	join->work += so->join.work - before.work;
-	set = so->table_pages.rel != NULL ? join->take_turn(join, &so->table_pages, next_step) : NULL;
+	set = join->report(join,
+					   (ScanReport){so->join.nrows - before.nrows, so->join.work - before.work,
+									next_step, so->cutoff != NULL},
+					   &so->table_pages);
 	if (set == NULL || !rows_may_read_table(so) ||
 		(so->results.set != NULL && so->results.set->nrows <= set->nrows))
 		return;
@@ -242,7 +242,7 @@ collect_set(VectorScan *so)
 	double cost;
 
 	if (!filter->is_complete && filter->origin == SET_FROM_BTREE)
-		filter->is_complete = filter->collect(filter, so->desc, btree_rows_to_read(so));
+		filter->collect(filter, so->desc, btree_rows_to_read(so));
 	else if (!filter->is_complete && whole_set_pays(so, &cost))
 	{
 		/* the set of the joins may be cheaper, and has passed the filter, too */
@@ -250,7 +250,7 @@ collect_set(VectorScan *so)
 			scan_ask_join(so, cost);
 		if (so->join.has_set)
 			return;
-		filter->is_complete = filter->collect(filter, so->desc, INFINITY);
+		filter->collect(filter, so->desc, INFINITY);
 	}
 	if (!filter->is_complete)
 		return;
@@ -320,7 +320,8 @@ scan_table_is_cheaper(const VectorScan *so)
 static CandidateSource *
 next_source(VectorScan *so)
 {
-	if (so->is_empty || so->is_stopped || (so->nodes.score != NULL && so->nodes.score->budget < 0))
+	if (so->is_empty || so->is_stopped ||
+		(so->nodes.score != NULL && !so->nodes.score->charge(so->nodes.score, 0)))
 		return NULL;
 	/* the exact source has all rows that the scan may return */
 	if (so->source == &so->exact && so->query.given)

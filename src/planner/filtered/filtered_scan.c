@@ -76,7 +76,7 @@ static TupleTableSlot *filtered_exec(CustomScanState *css);
 static void filtered_end(CustomScanState *css);
 static void filtered_rescan(CustomScanState *css);
 static void filtered_explain(CustomScanState *css, List *ancestors, ExplainState *es);
-static bool collect_rows(RowFilter *filter, IndexScanDesc scan, double most);
+static void collect_rows(RowFilter *filter, IndexScanDesc scan, double most);
 
 const CustomScanMethods filtered_scan_methods = {
 	.CustomName = "Filtered Vector Scan",
@@ -289,7 +289,7 @@ read_bitmap(FilteredScanState *node, PlanState *child)
 }
 
 /* RowFilter.collect */
-static bool
+static void
 collect_rows(RowFilter *filter, IndexScanDesc scan, double most)
 {
 	FilteredScanState *node = (FilteredScanState *) filter->node;
@@ -306,7 +306,7 @@ collect_rows(RowFilter *filter, IndexScanDesc scan, double most)
 		read_bitmap(node, node->first->plan);
 	}
 	MemoryContextSwitchTo(old);
-	return is_complete;
+	filter->is_complete = is_complete;
 }
 
 /* Evaluates the guards. Returns true if that changes which children are usable. */

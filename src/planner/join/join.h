@@ -13,6 +13,7 @@
 #include "nodes/extensible.h"
 #include "nodes/pathnodes.h"
 #include "scan/filter.h"
+#include "store/store.h"
 
 /* A pre-filter saves nothing if the joins keep at least this fraction of the rows. */
 #define MIN_KEPT_FRACTION 0.9

@@ -22,20 +22,37 @@
 /* Within a step of the search, the set gets a turn whenever the work has grown by this factor. */
 #define TURN_GROWTH 1.25
 
+/* The counts of one search. A rescan starts them at zero. */
+typedef struct JoinCounts
+{
+	double ntested;      /* rows that the scans' filters or the joins have tested */
+	double npassed;      /* rows that have come out of the joins */
+	double nwaiting;     /* rows that have passed their trial, and have not come again yet */
+	double work;         /* cost of the scans, and of the buffers that the joins have read */
+	double next_turn;    /* the value of `work` at which the set gets its next turn */
+	double earlier_cost; /* join_cost_of_rows() of the input, before this search */
+} JoinCounts;
+
+/* The row that a scan has returned last, on its way through the joins. */
+typedef struct JoinedRow
+{
+	double buffers; /* cost_of_buffers() before the joins */
+	bool is_trial;  /* see JoinFilter.begin_row */
+	bool has_passed;
+} JoinedRow;
+
 typedef struct JoinNode
 {
 	JoinFilter filter; /* has to be the first field */
 	PlanState *input;
 	JoinSet set;
-	List *required;      /* the set's required inputs */
-	double next_turn;    /* the value of filter.work at which it is due */
-	double earlier_cost; /* join_cost_of_rows() of the input, before the present search */
-	double limit;        /* the LIMIT. The OFFSET must not decide when the set is complete */
-	double npassed;      /* rows of the input */
-	double nwaiting;     /* rows that have passed their trial, and have not come again yet */
-	bool is_started;     /* a row has been asked for since the last rescan */
-	bool is_scored;      /* a score node reads the rows, and sorts them itself */
-	bool has_ended;      /* the input has no more */
+	List *required; /* the set's required inputs */
+	JoinCounts counts;
+	JoinedRow row;
+	double limit;    /* the LIMIT. The OFFSET must not decide when the set is complete */
+	bool is_started; /* a row has been asked for since the last rescan */
+	bool is_scored;  /* a score node reads the rows, and sorts them itself */
+	bool has_ended;  /* the input has no more */
 	SortSupportData order;
 	NullableDatum last;     /* the greatest sort key of these rows; a float */
 	Tuplesortstate *first;  /* the sorted rows; NULL before the search */
@@ -45,41 +62,71 @@ typedef struct JoinNode
 	int64 nmasked; /* searches that had the complete set */
 } JoinNode;
 
-/* JoinFilter.take_turn */
+/* Implements JoinFilter.begin_row. */
+static void
+begin_row(JoinFilter *filter, bool is_trial)
+{
+	((JoinNode *) filter)->row = (JoinedRow){cost_of_buffers(), is_trial};
+}
+
+/* Implements JoinFilter.end_row. */
+static bool
+end_row(JoinFilter *filter)
+{
+	JoinNode *node = (JoinNode *) filter;
+	bool has_passed = node->row.has_passed;
+
+	node->counts.work += cost_of_buffers() - node->row.buffers;
+	node->row.has_passed = false;
+	return has_passed;
+}
+
+/* Estimates the remaining cost of the search, and collects the set as far as that justifies. */
+static void
+take_turn(JoinNode *node, ScanReport report)
+{
+	const CustomScan *plan = (const CustomScan *) node->filter.css.ss.ps.plan;
+	JoinCounts *counts = &node->counts;
+	double passed = counts->npassed + counts->nwaiting;
+	double missing = report.has_cutoff ? 1 : Max(node->limit - passed, 1);
+	double weight = Min(1 / node->filter.selectivity, MAX_ESTIMATE_WEIGHT);
+	double work = counts->work + join_cost_of_rows(node->input) - counts->earlier_cost;
+	SearchProgress search = {
+		.work = work + report.next_step,
+		.selectivity = (passed + node->filter.selectivity * weight) /
+					   (counts->ntested + counts->nwaiting + weight),
+		.is_observed = counts->ntested > 0,
+		.table_rows = lthird_oid(plan->custom_private),
+		.has_rows = passed > 0,
+	};
+
+	/* an estimate of several partners for each row does not tell how many rows have none */
+	if (search.selectivity >= MIN_KEPT_FRACTION && plan->scan.plan.plan_rows <= search.table_rows)
+		return;
+	/* the first row's lookups may have to read whole tables */
+	if (counts->ntested == 0 && node->nsearches == 1)
+		search.work += join_blocking_cost(node->input, 0);
+	search.remaining = missing / search.selectivity * (search.is_observed ? work : search.work) /
+					   (counts->ntested + MAX_ESTIMATE_WEIGHT);
+	join_set_collect(&node->set, &search);
+	node->nmasked += node->set.is_complete;
+	counts->next_turn = counts->work * TURN_GROWTH;
+}
+
+/* Implements JoinFilter.report. */
 static const RowSet *
-take_turn(JoinFilter *filter, PageReader *table, double next_step)
+receive_report(JoinFilter *filter, ScanReport report, PageReader *table)
 {
 	JoinNode *node = (JoinNode *) filter;
 
-	if (!node->set.is_complete && (next_step > 0 || filter->work >= node->next_turn))
-	{
-		double passed = node->npassed + node->nwaiting;
-		double missing = filter->has_cutoff ? 1 : Max(node->limit - passed, 1);
-		double weight = Min(1 / filter->selectivity, MAX_ESTIMATE_WEIGHT);
-		double work = filter->work + join_cost_of_rows(node->input) - node->earlier_cost;
-		SearchProgress search = {
-			.work = work + next_step,
-			.selectivity =
-				(passed + filter->selectivity * weight) / (filter->nrows + node->nwaiting + weight),
-			.is_observed = filter->nrows > 0,
-			.table_rows = lthird_oid(((CustomScan *) filter->css.ss.ps.plan)->custom_private),
-			.has_rows = passed > 0,
-		};
-
-		/* an estimate of several partners for each row does not tell how many rows have none */
-		if (search.selectivity >= MIN_KEPT_FRACTION &&
-			filter->css.ss.ps.plan->plan_rows <= search.table_rows)
-			return NULL;
-		/* the first row's lookups may have to read whole tables */
-		if (filter->nrows == 0 && node->nsearches == 1)
-			search.work += join_blocking_cost(node->input, 0);
-		search.remaining = missing / search.selectivity *
-						   (search.is_observed ? work : search.work) /
-						   (filter->nrows + MAX_ESTIMATE_WEIGHT);
-		join_set_collect(&node->set, &search);
-		node->nmasked += node->set.is_complete;
-		node->next_turn = filter->work * TURN_GROWTH;
-	}
+	node->counts.ntested += report.nrows;
+	node->counts.work += report.work;
+	/* only the scan of a heap table can use a set */
+	if (table->rel == NULL)
+		return NULL;
+	if (!node->set.is_complete &&
+		(report.next_step > 0 || node->counts.work >= node->counts.next_turn))
+		take_turn(node, report);
 	return node->set.is_complete ? join_set_rows(&node->set, table) : NULL;
 }
 
@@ -105,7 +152,9 @@ join_begin(CustomScanState *css, EState *estate, int eflags)
 	join_set_reset(&node->set, node->required);
 	node->sorted =
 		ExecInitExtraTupleSlot(estate, ExecGetResultType(node->input), &TTSOpsMinimalTuple);
-	node->filter.take_turn = take_turn;
+	node->filter.begin_row = begin_row;
+	node->filter.end_row = end_row;
+	node->filter.report = receive_report;
 	node->filter.selectivity = Min(plan->scan.plan.plan_rows / lthird_oid(plan->custom_private), 1);
 	node->order.ssup_cxt = CurrentMemoryContext;
 	node->order.ssup_attno = 1;
@@ -120,21 +169,22 @@ read_row(JoinNode *node, bool *is_late)
 	TupleTableSlot *slot = node->has_ended ? NULL : ExecProcNode(node->input);
 	NullableDatum key;
 
-	for (; !TupIsNull(slot) && node->filter.is_trial; slot = ExecProcNode(node->input))
+	for (; !TupIsNull(slot) && node->row.is_trial; slot = ExecProcNode(node->input))
 	{
-		node->filter.has_passed = true;
-		node->nwaiting++;
+		node->row.has_passed = true;
+		node->counts.nwaiting++;
 	}
-	node->nwaiting = Max(node->nwaiting - 1, 0);
+	node->counts.nwaiting = Max(node->counts.nwaiting - 1, 0);
 	node->has_ended = TupIsNull(slot);
 	if (node->has_ended)
 		return NULL;
 	key.value = slot_getattr(slot, 1, &key.isnull);
-	*is_late = node->npassed++ > 0 && ApplySortComparator(key.value, key.isnull, node->last.value,
+	*is_late =
+		node->counts.npassed++ > 0 && ApplySortComparator(key.value, key.isnull, node->last.value,
 														  node->last.isnull, &node->order) < 0;
 	if (!*is_late)
 		node->last = key;
-	node->filter.has_passed = true;
+	node->row.has_passed = true;
 	return slot;
 }
 
@@ -177,9 +227,8 @@ start_search(JoinNode *node)
 	ScanNodes above = running_nodes_above(&node->filter.css.ss.ps);
 
 	node->limit = running_limit(&above);
-	node->filter.work = node->filter.nrows = node->npassed = node->nwaiting = node->next_turn = 0;
-	node->filter.has_passed = node->has_ended = false;
-	node->earlier_cost = join_cost_of_rows(node->input);
+	node->counts = (JoinCounts){.earlier_cost = join_cost_of_rows(node->input)};
+	node->has_ended = false;
 	node->nsearches++;
 	node->nmasked += node->set.is_complete;
 	node->is_started = true;

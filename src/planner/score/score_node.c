@@ -73,6 +73,8 @@ typedef struct RowStore
 typedef struct ScoreState
 {
 	ScoreReader reader; /* has to be the first field */
+	double budget;      /* rows that the scans may still take; see ScoreReader.charge */
+	ScanEnd end;        /* the greatest value that a scan has passed to ScoreReader.note_end */
 	Score *score;
 	List *operands; /* ExprStates */
 	RowOrder order;
@@ -249,7 +251,7 @@ add_row(ScoreState *node, TupleTableSlot *slot, double key)
 static bool
 has_all_rows(const ScoreState *node)
 {
-	return node->has_ended && node->reader.end == SCAN_END_ALL_ROWS && isnan(node->rows.cutoff);
+	return node->has_ended && node->end == SCAN_END_ALL_ROWS && isnan(node->rows.cutoff);
 }
 
 /* Moves the waiting rows to `ready` that come before all rows that the node does not have. */
@@ -306,13 +308,13 @@ read_row(ScoreState *node)
 	double distance;
 	bool is_bounded;
 
-	if (node->reader.budget < 0)
+	if (node->budget < 0)
 		return false;
 	if (TupIsNull(slot))
 	{
 		node->has_ended = true;
 		node->bound = score_bound_unindexed(node->score);
-		return node->reader.end != SCAN_END_UNKNOWN;
+		return node->end != SCAN_END_UNKNOWN;
 	}
 	node->total_read++;
 	value = slot_getattr(slot, SCORE_DISTANCE_COLUMN, &isnull);
@@ -388,8 +390,8 @@ start(ScoreState *node)
 	wanted = Max(wanted, 1);
 	reset_rows(node);
 	node->reader.rows = wanted * SORTED_PER_ROW;
-	node->reader.budget = intVal(private_of(node, SCORE_BUDGET));
-	node->reader.end = SCAN_END_UNKNOWN;
+	node->budget = intVal(private_of(node, SCORE_BUDGET));
+	node->end = SCAN_END_UNKNOWN;
 	node->started = node->has_run = true;
 	node->is_exact = node->has_ended = false;
 	node->nread = 0;
@@ -478,6 +480,25 @@ prepare_order(const ScoreState *node, ScorePrivate element)
 	return order;
 }
 
+/* Implements ScoreReader.charge. */
+static bool
+charge(ScoreReader *reader, double rows)
+{
+	ScoreState *node = (ScoreState *) reader;
+
+	node->budget -= rows;
+	return node->budget >= 0;
+}
+
+/* Implements ScoreReader.note_end. */
+static void
+note_end(ScoreReader *reader, ScanEnd end)
+{
+	ScoreState *node = (ScoreState *) reader;
+
+	node->end = Max(node->end, end);
+}
+
 static void
 score_begin(CustomScanState *css, EState *estate, int eflags)
 {
@@ -489,6 +510,8 @@ score_begin(CustomScanState *css, EState *estate, int eflags)
 	Assert(!(eflags & (EXEC_FLAG_BACKWARD | EXEC_FLAG_MARK)));
 	foreach (cell, plan->custom_plans)
 		css->custom_ps = lappend(css->custom_ps, ExecInitNode(lfirst(cell), estate, eflags));
+	node->reader.charge = charge;
+	node->reader.note_end = note_end;
 	node->score = (Score *) DatumGetPointer(datumCopy(score->constvalue, false, -1));
 	node->operands = ExecInitExprList(plan->custom_exprs, &css->ss.ps);
 	node->order = prepare_order(node, SCORE_ORDER);

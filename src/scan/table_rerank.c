@@ -1,0 +1,263 @@
+/*
+ * table_rerank.c: re-ranks candidates and sets of rows by their exact vectors in the table.
+ *
+ * Vectors in a TOAST table are read in batches, so that their pages can be requested together.
+ */
+#include "postgres.h"
+
+#include <math.h>
+
+#include "compat.h"
+#include "executor/executor.h"
+#include "scan/executor_internals.h"
+#include "scan/table_reader.h"
+#include "type/toast_cache.h"
+
+/* Maximum number of vectors that are read from the TOAST table together. */
+#define TOAST_BATCH 32
+/* Rows that pass may be adjacent. So this fraction of them may come at the very start of a set. */
+#define EARLY_FRACTION 0.2
+
+/* Rows that have passed, and wait for their vectors. */
+typedef struct ToastedRows
+{
+	ToastReader *reader;
+	int n;
+	int ntried; /* these have been given to the joins; see rows_next_trial() */
+	ToastValue values[TOAST_BATCH];
+	ScanResult results[TOAST_BATCH]; /* without their distances */
+} ToastedRows;
+
+void
+rows_close_toast(VectorScan *so)
+{
+	ToastedRows *rows = so->table->toasted;
+
+	if (rows == NULL)
+		return;
+	Assert(rows->n == 0);
+	toast_reader_close(rows->reader);
+	pfree(rows);
+	so->table->toasted = NULL;
+}
+
+/* Adds the row that was examined last to the batch, and reads the batch if it is full. */
+static void
+add_toasted(VectorScan *so, ScanResult row)
+{
+	TableReader *table = so->table;
+
+	if (table->toasted == NULL)
+	{
+		MemoryContext old = MemoryContextSwitchTo(table->estate->es_query_cxt);
+
+		table->toasted = palloc0(sizeof(ToastedRows));
+		table->toasted->reader =
+			toast_reader_open(so->desc->heapRelation, &so->state->toast_cache, so->state->cxt);
+		MemoryContextSwitchTo(old);
+	}
+	table->toasted->values[table->toasted->n] = table->toast_value;
+	table->toasted->results[table->toasted->n++] = row;
+	if (table->toasted->n == TOAST_BATCH)
+		rows_end_batch(so);
+}
+
+int
+rows_end_batch(VectorScan *so)
+{
+	ToastedRows *rows = so->table->toasted;
+	MemoryContext old;
+	int nadded = 0;
+
+	if (rows == NULL || rows->n == 0)
+		return 0;
+	old = MemoryContextSwitchTo(GetPerTupleMemoryContext(so->table->estate));
+	toast_reader_find(rows->reader, rows->values, rows->n);
+	for (int i = 0; i < rows->n; i++)
+	{
+		const ScanResult *row = &rows->results[i];
+		struct varlena *stored = toast_reader_read(rows->reader, &rows->values[i]);
+		/* PostgreSQL raises the error for a missing chunk */
+		struct varlena *value =
+			pg_detoast_datum(stored != NULL ? stored : (struct varlena *) rows->values[i].pointer);
+		double dist = so->type->distance(so->type, value, so->query.value);
+		ScanResult *result;
+
+		if (so->table->caches_vectors)
+			toast_cache_add((struct varlena *) rows->values[i].pointer, value);
+		pfree(value);
+		if (isnan(dist))
+			continue;
+		result = results_add(&so->results, row->element, dist, &row->heap_tid, NODE_NONE);
+		result->is_tested = so->cutoff == NULL;
+		result->nrejected = row->nrejected;
+		nadded++;
+	}
+	rows->n = rows->ntried = 0;
+	MemoryContextSwitchTo(old);
+	ResetPerTupleExprContext(so->table->estate);
+	return nadded;
+}
+
+const ItemPointerData *
+rows_next_trial(VectorScan *so)
+{
+	ToastedRows *rows = so->table->toasted;
+
+	if (rows == NULL || rows->ntried == rows->n)
+		return NULL;
+	rows->results[rows->ntried].nrejected = (uint32) so->results.nrejected;
+	return &rows->results[rows->ntried++].heap_tid;
+}
+
+void
+rows_drop_trial(VectorScan *so)
+{
+	ToastedRows *rows = so->table->toasted;
+	int at = --rows->ntried;
+
+	rows->n--;
+	memmove(&rows->values[at], &rows->values[at + 1], (rows->n - at) * sizeof(ToastValue));
+	memmove(&rows->results[at], &rows->results[at + 1], (rows->n - at) * sizeof(ScanResult));
+	so->results.nrejected++;
+	so->counters.examined++;
+}
+
+/*
+ * Re-ranks a row and adds it to the results or to the batch, if the snapshot sees it. Returns true
+ * if it was added to the results.
+ */
+static bool
+rerank_row(VectorScan *so, RowOrigin origin, NodeId element, RowPlace place,
+		   const ItemPointerData *tid)
+{
+	RowVerdict verdict;
+	double dist;
+
+	/* the rows of an element may be in the set only in part */
+	if (results_exclude(&so->results, tid))
+		return false;
+	so->counters.table_rows++;
+	if (!rows_fetch(so, place, tid))
+		return false;
+	verdict = rows_examine(so, origin, &dist);
+	ExecClearTuple(so->table->slot);
+	if (verdict == ROW_PASSES)
+		results_add(&so->results, element, dist, tid, NODE_NONE)->is_tested = so->cutoff == NULL;
+	else if (verdict == ROW_IS_TOASTED)
+		add_toasted(so, (ScanResult){.element = element,
+									 .heap_tid = *tid,
+									 .nrejected = (uint32) so->results.nrejected});
+	else if (verdict == ROW_FAILS_CONDITIONS || verdict == ROW_FAILS_FILTER)
+	{
+		rows_reject(so);
+		if (origin == FROM_INDEX)
+			internals_count_removed(so, verdict == ROW_FAILS_FILTER, verdict != ROW_FAILS_FILTER);
+	}
+	return verdict == ROW_PASSES;
+}
+
+bool
+rows_rerank_row(VectorScan *so, const ItemPointerData *tid)
+{
+	return rerank_row(so, FROM_INDEX, NODE_NONE, (RowPlace){NODE_NONE}, tid) ||
+		   rows_end_batch(so) > 0;
+}
+
+void
+rows_rerank_element(VectorScan *so, NodeId element, const ItemPointerData *heap_tid,
+					NodeId duplicates)
+{
+	DuplicateCursor cursor = {element, duplicates};
+
+	if (ItemPointerIsValid(heap_tid))
+		rerank_row(so, FROM_INDEX, element, (RowPlace){element}, heap_tid);
+	while (cursor.list != NODE_NONE)
+	{
+		RowPlace place = {cursor.list, true};
+		const ItemPointerData *tids;
+		int nrows = so->methods->read_duplicates(so, &cursor, &tids);
+
+		for (int k = 0; k < nrows; k++)
+			rerank_row(so, FROM_INDEX, element, place, &tids[k]);
+	}
+}
+
+void
+rows_rerank_bounds(VectorScan *so)
+{
+	double needed = so->order.is_lazy ? 1 : so->order.limit - (double) so->results.ntaken;
+	ScanResult bounds[TOAST_BATCH];
+	int n = results_remove_bounds(&so->results, (int) Max(Min(needed, TOAST_BATCH), 1), bounds);
+
+	for (int i = 0; i < n; i++)
+		if (ItemPointerIsValid(&bounds[i].heap_tid))
+			internals_prefetch_row(so, &bounds[i].heap_tid);
+	for (int i = 0; i < n; i++)
+		if (ItemPointerIsValid(&bounds[i].heap_tid))
+			internals_prefetch_tuple(so, &bounds[i].heap_tid);
+	for (int i = 0; i < n; i++)
+		rows_rerank_element(so, bounds[i].element, &bounds[i].heap_tid, bounds[i].duplicates);
+}
+
+/* Reads up to RERANK_BATCH TIDs of a set, and starts to fetch their rows. Returns their number. */
+static int
+prefetch_from_set(VectorScan *so, const RowSet *rows, RowCursor *cursor, ItemPointerData *tids)
+{
+	int n = rowset_read(rows, cursor, tids, RERANK_BATCH);
+
+	for (int i = 0; i < n; i++)
+		internals_prefetch_row(so, &tids[i]);
+	for (int i = 0; i < n; i++)
+		internals_prefetch_tuple(so, &tids[i]);
+	return n;
+}
+
+void
+rows_rerank_set(VectorScan *so, const RowSet *rows)
+{
+	RowCursor cursor = {0};
+	ItemPointerData tids[RERANK_BATCH];
+	int n;
+
+	while ((n = prefetch_from_set(so, rows, &cursor, tids)) > 0)
+		for (int i = 0; i < n; i++)
+			rerank_row(so, FROM_SET, NODE_NONE, (RowPlace){NODE_NONE}, &tids[i]);
+	rows_end_batch(so);
+}
+
+RowSet *
+rows_narrow_set(VectorScan *so, double most)
+{
+	const RowSet *set = so->results.set;
+	RowSet *passing = rowset_create(so->scan_cxt);
+	RowCursor cursor = {0};
+	ItemPointerData tids[RERANK_BATCH];
+	double ntested = 0;
+
+	for (int n; (n = prefetch_from_set(so, set, &cursor, tids)) > 0; ntested += n)
+	{
+		if (passing->nrows > most * (EARLY_FRACTION + ntested / set->nrows))
+			return NULL;
+		for (int i = 0; i < n; i++)
+			if (rows_fetch(so, (RowPlace){NODE_NONE}, &tids[i]) &&
+				rows_examine(so, FROM_SET, NULL) == ROW_PASSES)
+				rowset_add(passing, &tids[i]);
+		ExecClearTuple(so->table->slot);
+		so->counters.table_rows += n;
+	}
+	return passing;
+}
+
+bool
+rows_add_unordered(CandidateSource *source, VectorScan *so)
+{
+	ItemPointerData tid;
+
+	if (!source->started)
+		so->table->unordered = (RowCursor){0};
+	if (rowset_read(so->results.set, &so->table->unordered, &tid, 1) == 0)
+		return false;
+	rerank_row(so, FROM_SET, NODE_NONE, (RowPlace){NODE_NONE}, &tid);
+	return true;
+}

@@ -1,0 +1,176 @@
+/*
+ * table_scan.c: reads the whole table for an index scan: to collect the rows that pass the filter,
+ * to sort them by distance, or to find the rows that the index leaves out.
+ */
+#include "postgres.h"
+
+#include <float.h>
+#include <math.h>
+
+#include "compat.h"
+#include "index/column/definition.h"
+#include "query/expression.h"
+#include "query/left_out.h"
+#include "scan/executor_internals.h"
+#include "scan/strategy.h"
+#include "scan/table_reader.h"
+
+/* The rows of the table that pass. */
+typedef struct PassingCursor
+{
+	TableCursor table;
+	double nfailed;
+} PassingCursor;
+
+/*
+ * Returns the next row that passes, with the TID that indexes have for it even after HOT updates.
+ * Sets *verdict, and *dist if it is not NULL. Returns false at the end. The cursor starts as zeros.
+ */
+static bool
+next_passing_row(VectorScan *so, PassingCursor *cursor, ItemPointerData *tid, RowVerdict *verdict,
+				 double *dist)
+{
+	Assert(so->nodes.node != NULL);
+	while (internals_next_row(so, &cursor->table, so->table->slot, tid))
+	{
+		CHECK_FOR_INTERRUPTS();
+		so->counters.table_rows++;
+		*verdict = rows_examine(so, FROM_TABLE, dist);
+		if (*verdict == ROW_PASSES || *verdict == ROW_IS_NULL || *verdict == ROW_IS_ZERO)
+			return true;
+		cursor->nfailed++;
+	}
+	/* EXPLAIN ANALYZE counts each row once */
+	internals_count_removed(so, Max(cursor->nfailed - (double) so->results.nfailed, 0), 0);
+	return false;
+}
+
+/*
+ * Returns true if the scan can read all rows of the table. User code in the index's predicate would
+ * see rows that a policy hides. User code in its expression needs a filter that can come first.
+ */
+static bool
+table_can_be_read(const VectorScan *so)
+{
+	Relation index = so->desc->indexRelation;
+
+	return so->table_pages.rel != NULL && so->nodes.node != NULL &&
+		   expr_is_built_in((Node *) definition_predicate(RelationGetRelid(index))) &&
+		   (so->table->tests_filter || expr_is_built_in((Node *) element_expression(index)));
+}
+
+bool
+rows_may_read_table(const VectorScan *so)
+{
+	return so->settings.iterative_scan != ITERATIVE_SCAN_OFF &&
+		   so->settings.max_scan_tuples >=
+			   Max(so->desc->heapRelation->rd_rel->reltuples, so->nrows) &&
+		   !so->settings.reads_part && table_can_be_read(so);
+}
+
+pg_noreturn static void
+raise_outdated_plan(const VectorScan *so)
+{
+	ereport(ERROR, (errcode(ERRCODE_T_R_SERIALIZATION_FAILURE),
+					errmsg("could not serialize access due to a concurrent insert"),
+					errdetail("The table got its first row that index \"%s\" leaves out after the "
+							  "query was planned.",
+							  RelationGetRelationName(so->desc->indexRelation)),
+					errhint("The transaction might succeed if retried.")));
+}
+
+void
+rows_sort_table(VectorScan *so, double after, int left_out)
+{
+	int marks = so->nodes.marks;
+	PassingCursor cursor = {0};
+	ItemPointerData tid;
+	RowVerdict verdict;
+	double dist;
+
+	if (left_out != 0 && !table_can_be_read(so))
+		raise_outdated_plan(so);
+	so->counters.by_table = true;
+	while (next_passing_row(so, &cursor, &tid, &verdict, &dist))
+	{
+		if (verdict == ROW_PASSES)
+		{
+			if (dist > after && (so->results.done == NULL || !rowset_has(so->results.done, &tid)))
+				output_add(&so->output, &tid, dist, false);
+		}
+		else if (!(left_out & (verdict == ROW_IS_NULL ? LEFT_OUT_NO_NULL : LEFT_OUT_NO_ZERO)))
+			continue;
+		else if (marks & LEFT_OUT_ANYWHERE)
+			raise_outdated_plan(so);
+		else if (verdict == ROW_IS_NULL)
+			output_add(&so->output, &tid, marks & LEFT_OUT_NULLS_FIRST ? -INFINITY : INFINITY,
+					   false);
+		else
+			output_add(&so->output, &tid, marks & LEFT_OUT_ZEROS_FIRST ? -DBL_MAX : DBL_MAX, false);
+	}
+}
+
+/* Adds the row in the reader's slot to the output, if it is of one of these kinds and passes. */
+static void
+add_if_unindexed(VectorScan *so, const ItemPointerData *tid, int kinds)
+{
+	Relation index = so->desc->indexRelation;
+	AttrNumber column = index->rd_index->indkey.values[element_column(index)];
+	RowVerdict verdict;
+	double dist;
+
+	if (column > 0 && kinds == LEFT_OUT_NO_NULL && !slot_attisnull(so->table->slot, column))
+		return;
+	verdict = rows_examine(so, FROM_TABLE, &dist);
+	if (verdict == ROW_IS_NULL || verdict == ROW_IS_ZERO)
+		output_add(&so->output, tid, verdict == ROW_IS_NULL ? INFINITY : DBL_MAX, false);
+}
+
+void
+rows_add_unindexed(VectorScan *so, int kinds)
+{
+	ItemPointerData tid;
+
+	if (so->results.set != NULL)
+	{
+		for (RowCursor cursor = {0}; rowset_read(so->results.set, &cursor, &tid, 1) > 0;)
+			if (rows_fetch(so, (RowPlace){NODE_NONE}, &tid))
+				add_if_unindexed(so, &tid, kinds);
+		ExecClearTuple(so->table->slot);
+	}
+	/* the scan has read its whole index, so the table is not much more */
+	else if (so->state->shape.nkeys == 0 && rows_may_read_table(so) &&
+			 (so->filter != NULL || so->nodes.may_drop || so->nodes.node->qual != NULL))
+		for (TableCursor cursor = {0}; internals_next_row(so, &cursor, so->table->slot, &tid);)
+			add_if_unindexed(so, &tid, kinds);
+}
+
+/* RowFilter.collect: reads the table. */
+static void
+collect_passing_rows(RowFilter *filter, IndexScanDesc desc, double most)
+{
+	PassingCursor cursor = {0};
+	ItemPointerData tid;
+	RowVerdict verdict;
+
+	while (next_passing_row(desc->opaque, &cursor, &tid, &verdict, NULL))
+		rowset_add(filter->rows, &tid);
+	filter->is_complete = true;
+}
+
+RowFilter *
+rows_create_filter(VectorScan *so)
+{
+	Relation heap = so->desc->heapRelation;
+	RowFilter *filter;
+
+	if (!so->table->tests_filter || !rows_may_read_table(so))
+		return NULL;
+	filter = MemoryContextAllocZero(so->scan_cxt, sizeof(RowFilter));
+	filter->collect = collect_passing_rows;
+	filter->origin = SET_FROM_TABLE;
+	filter->rows = rowset_create(so->scan_cxt);
+	filter->expected = so->nodes.node->plan->plan_rows;
+	filter->collect_cost = RelationGetNumberOfBlocks(heap) * COST_OF_TABLE_PAGE;
+	return filter;
+}
