@@ -144,6 +144,6 @@ hnswc_init(void)
 	MarkGUCPrefixReserved("hnswc");
 	kinds_register(kinds_all);
 	options_init(kinds_all);
-	state_init(options_check_shape);
+	state_init(options_check_params);
 	RESUME_INTERRUPTS();
 }

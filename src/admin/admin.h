@@ -34,7 +34,7 @@ extern void row_add(ResultRow *row, Datum value);
 /* Adds a null as the next column. */
 extern void row_add_null(ResultRow *row);
 /* Adds a column for each kind of index. The one with this name gets the width, the others null. */
-extern void row_add_width(ResultRow *row, const char *name, int width);
+extern void row_add_beam_width(ResultRow *row, const char *name, int beam_width);
 /* Returns the row. Raises an error unless all columns have been added. */
 extern Datum row_finish(ResultRow *row);
 
@@ -113,10 +113,10 @@ typedef struct IndexCounts
 	double rows;
 	double elements;
 	double dead;
-	double free;   /* slots that can be reused */
-	double added;  /* fraction of the elements that were inserted after the build */
-	double drift;  /* NAN if it does not apply */
-	double coarse; /* fraction of the codes that were not made from exact vectors */
+	double free;        /* slots that can be reused */
+	double added;       /* fraction of the elements that were inserted after the build */
+	double drift;       /* NAN if it does not apply */
+	double requantized; /* fraction of the codes that were not made from exact vectors */
 	bool needs_reindex;
 	/* By layer or level. In ivfflat, the entries of lists are nodes, and their children links. */
 	double nodes[STATS_MAX_LAYER + 1];
@@ -156,8 +156,8 @@ extern void admin_explain_init(void);
 /* The result of all searches with one width. */
 typedef struct RecallRow
 {
-	int width;     /* ef_search, or leaves of ivfflat */
-	double recall; /* NAN if no query has a nearest row */
+	int beam_width; /* ef_search, or leaves of ivfflat */
+	double recall;  /* NAN if no query has a nearest row */
 	double mean_us;
 	double p99_us;
 	double nodes;

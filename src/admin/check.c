@@ -89,7 +89,7 @@ run_check(IndexCheck *check, const IndexTarget *target)
 
 	target_assume_owner(target, &user);
 	begin_check(check);
-	check->state->shape.kind->check(check);
+	check->state->params.kind->check(check);
 	UnregisterSnapshot(check->snapshot);
 	FreeAccessStrategy(check->reader.strategy);
 	target_resume_user(&user);

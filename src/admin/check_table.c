@@ -93,7 +93,7 @@ find_row(Relation index, ItemPointer tid, Datum *values, bool *isnull, bool aliv
 void
 check_table(IndexCheck *check, RowVerifier verify, void *arg)
 {
-	HeapScan heap = {check, verify, arg, row_values_create(check->index, &check->state->shape)};
+	HeapScan heap = {check, verify, arg, row_values_create(check->index, &check->state->params)};
 	IndexInfo *info = BuildIndexInfo(check->index);
 	TableScanDesc scan;
 	MetaPage meta;

@@ -67,18 +67,18 @@ find_class(const char *am, text *name, Oid function)
 }
 
 static void
-choose_shape(const ElementType *type, int dims, const IndexOptions *options, IndexShape *shape)
+choose_params(const ElementType *type, int dims, const IndexOptions *options, IndexParams *params)
 {
 	if (dims < 1 || dims > type->max_dims)
 		ereport(ERROR,
 				(errcode(ERRCODE_INVALID_PARAMETER_VALUE),
 				 errmsg("%s must be from 1 to %d, not %d", type->dims_name, type->max_dims, dims)));
 	type = element_type_of(type, dims);
-	shape->spec.type = type->id;
-	shape->is_array = type->is_array;
-	shape->spec.metric = type->metric;
-	shape->spec.dims = type->sketch_dims > 0 ? type->sketch_dims : dims;
-	shape->kind->choose_shape(options, type, true, shape);
+	params->spec.type = type->id;
+	params->is_array = type->is_array;
+	params->spec.metric = type->metric;
+	params->spec.dims = type->sketch_dims > 0 ? type->sketch_dims : dims;
+	params->kind->choose_params(options, type, true, params);
 }
 
 PG_FUNCTION_INFO_V1(hnsw_estimate);
@@ -90,7 +90,7 @@ hnsw_estimate(PG_FUNCTION_ARGS)
 	Datum options = PG_GETARG_DATUM(3);
 	const IndexKind *kind = find_kind(text_to_cstring(PG_GETARG_TEXT_PP(4)));
 	const IndexOptions *parsed;
-	IndexShape shape = {kind};
+	IndexParams params = {kind};
 	IndexEstimate estimate;
 	ResultRow row;
 	double all;
@@ -101,10 +101,10 @@ hnsw_estimate(PG_FUNCTION_ARGS)
 						errmsg("number of rows must be from 0 to %u, not " INT64_FORMAT,
 							   PG_UINT32_MAX, rows)));
 	parsed = (const IndexOptions *) kind->options(options, true);
-	choose_shape(
+	choose_params(
 		find_class(this_library->methods[kind->id], PG_GETARG_TEXT_PP(2), fcinfo->flinfo->fn_oid),
-		PG_GETARG_INT32(1), parsed, &shape);
-	kind->estimate(&shape, (double) rows, &estimate);
+		PG_GETARG_INT32(1), parsed, &params);
+	kind->estimate(&params, (double) rows, &estimate);
 	estimate.build_bytes += BUILD_OVERHEAD_BYTES;
 	all = estimate.node_pages + estimate.vector_pages + estimate.other_pages;
 	row_add(&row, Int64GetDatum((int64) estimate.node_pages * BLCKSZ));

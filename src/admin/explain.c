@@ -17,27 +17,27 @@ static void
 explain_text(const IndexKind *kind, const ScanCounters *counters, ExplainState *es)
 {
 	ExplainIndentText(es);
-	appendStringInfo(es->str,
-					 "Vector Search: %s  %s=%d rounds=%d nodes=" INT64_FORMAT
-					 " re-ranked=" INT64_FORMAT " returned=" INT64_FORMAT
-					 " out of order=" INT64_FORMAT " full scan rows=" INT64_FORMAT
-					 " table rows=" INT64_FORMAT "\n",
-					 counters_strategy(counters), kind->used_width_column, counters->used_width,
-					 counters->rounds, counters->nodes, counters->reranked, counters->examined,
-					 counters->kept_back, counters->swept, counters->table_rows);
+	appendStringInfo(
+		es->str,
+		"Vector Search: %s  %s=%d rounds=%d nodes=" INT64_FORMAT " re-ranked=" INT64_FORMAT
+		" returned=" INT64_FORMAT " out of order=" INT64_FORMAT " full scan rows=" INT64_FORMAT
+		" table rows=" INT64_FORMAT "\n",
+		counters_strategy(counters), kind->used_beam_width_column, counters->used_beam_width,
+		counters->rounds, counters->nodes, counters->reranked, counters->examined,
+		counters->out_of_order, counters->full_scan_rows, counters->table_rows);
 }
 
 static void
 explain_properties(const IndexKind *kind, const ScanCounters *counters, ExplainState *es)
 {
 	ExplainPropertyText("Strategy", counters_strategy(counters), es);
-	ExplainPropertyInteger(kind->used_width_label, NULL, counters->used_width, es);
+	ExplainPropertyInteger(kind->used_beam_width_label, NULL, counters->used_beam_width, es);
 	ExplainPropertyInteger("Rounds", NULL, counters->rounds, es);
 	ExplainPropertyInteger("Nodes Visited", NULL, counters->nodes, es);
 	ExplainPropertyInteger("Rows Reranked", NULL, counters->reranked, es);
 	ExplainPropertyInteger("Rows Returned", NULL, counters->examined, es);
-	ExplainPropertyInteger("Rows Out of Order", NULL, counters->kept_back, es);
-	ExplainPropertyInteger("Full Scan Rows", NULL, counters->swept, es);
+	ExplainPropertyInteger("Rows Out of Order", NULL, counters->out_of_order, es);
+	ExplainPropertyInteger("Full Scan Rows", NULL, counters->full_scan_rows, es);
 	ExplainPropertyInteger("Rows Read from Table", NULL, counters->table_rows, es);
 }
 

@@ -32,14 +32,14 @@ hnsw_last_scan(PG_FUNCTION_ARGS)
 		return row_finish(&row);
 	}
 	row_add(&row, CStringGetTextDatum(counters_strategy(counters)));
-	row_add_width(&row, last_scan_kind->width_column, counters->width);
-	row_add_width(&row, last_scan_kind->used_width_column, counters->used_width);
+	row_add_beam_width(&row, last_scan_kind->beam_width_column, counters->beam_width);
+	row_add_beam_width(&row, last_scan_kind->used_beam_width_column, counters->used_beam_width);
 	row_add(&row, Int32GetDatum(counters->rounds));
 	row_add(&row, Int64GetDatum(counters->nodes));
 	row_add(&row, Int64GetDatum(counters->reranked));
 	row_add(&row, Int64GetDatum(counters->examined));
-	row_add(&row, Int64GetDatum(counters->kept_back));
-	row_add(&row, Int64GetDatum(counters->swept));
+	row_add(&row, Int64GetDatum(counters->out_of_order));
+	row_add(&row, Int64GetDatum(counters->full_scan_rows));
 	row_add(&row, Int64GetDatum(counters->table_rows));
 	row_add(&row, Int64GetDatum(counters->blocks_hit));
 	row_add(&row, Int64GetDatum(counters->blocks_read));

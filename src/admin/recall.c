@@ -24,11 +24,11 @@
 #define MIN_CALIBRATION_QUERIES 20
 
 /* Widths that hnsw_recall() measures by default, in addition to the one in use. */
-static const int default_widths[] = {20, 40, 80, 160, 320};
+static const int default_beam_widths[] = {20, 40, 80, 160, 320};
 
 /* Widths that hnsw_calibrate() measures. */
-static const int calibration_widths[] = {
-	10, 20, 30, 40, 60, 80, 120, 160, 240, 320, 480, 640, CALIBRATION_MAX_WIDTH};
+static const int calibration_beam_widths[] = {
+	10, 20, 30, 40, 60, 80, 120, 160, 240, 320, 480, 640, CALIBRATION_MAX_BEAM_WIDTH};
 
 /* Returns an integer argument, which must be from 1 to `most`. */
 static int
@@ -46,48 +46,50 @@ read_argument(FunctionCallInfo fcinfo, int argument, const char *name, int most)
 
 /* Adds a width, keeping the widths sorted and different. */
 static void
-add_width(RecallSample *sample, int width)
+add_beam_width(RecallSample *sample, int beam_width)
 {
 	int place = sample->nrows;
 
-	while (place > 0 && sample->rows[place - 1].width > width)
+	while (place > 0 && sample->rows[place - 1].beam_width > beam_width)
 		place--;
-	if (place > 0 && sample->rows[place - 1].width == width)
+	if (place > 0 && sample->rows[place - 1].beam_width == beam_width)
 		return;
 	memmove(&sample->rows[place + 1], &sample->rows[place],
 			(sample->nrows++ - place) * sizeof(RecallRow));
-	sample->rows[place].width = width;
+	sample->rows[place].beam_width = beam_width;
 }
 
 /* Sets the widths to those of an array, or to the default ones if it is NULL. */
 static void
-set_widths(RecallSample *sample, ArrayType *array)
+set_beam_widths(RecallSample *sample, ArrayType *array)
 {
 	Relation index = sample->target.index;
-	int most = kind_of(index)->max_width;
+	int most = kind_of(index)->max_beam_width;
 	ScanSettings settings = settings_of(index);
-	const int *widths = default_widths;
-	int n = lengthof(default_widths);
+	const int *beam_widths = default_beam_widths;
+	int n = lengthof(default_beam_widths);
 
 	if (array != NULL)
 	{
 		if (ARR_NDIM(array) > 1 || array_contains_nulls(array))
 			ereport(ERROR, (errcode(ERRCODE_ARRAY_SUBSCRIPT_ERROR),
 							errmsg("beam_widths must be a one-dimensional array without nulls")));
-		widths = (const int *) ARR_DATA_PTR(array);
+		beam_widths = (const int *) ARR_DATA_PTR(array);
 		n = ArrayGetNItems(ARR_NDIM(array), ARR_DIMS(array));
 	}
 	sample->rows = palloc((n + 1) * sizeof(RecallRow));
 	for (int i = 0; i < n; i++)
 	{
 		/* the present width of ivfflat may be 0, for automatic */
-		if ((widths[i] < 1 && widths[i] != settings.width) || widths[i] > most)
-			ereport(ERROR, (errcode(ERRCODE_INVALID_PARAMETER_VALUE),
-							errmsg("beam_widths must be from 1 to %d, not %d", most, widths[i])));
-		add_width(sample, widths[i]);
+		if ((beam_widths[i] < 1 && beam_widths[i] != settings.beam_width) || beam_widths[i] > most)
+			ereport(ERROR,
+					(errcode(ERRCODE_INVALID_PARAMETER_VALUE),
+					 errmsg("beam_widths must be from 1 to %d, not %d", most, beam_widths[i])));
+		add_beam_width(sample, beam_widths[i]);
 	}
 	if (array == NULL)
-		add_width(sample, settings.width > 0 ? kind_of(index)->width_in_use(index) : 0);
+		add_beam_width(sample,
+					   settings.beam_width > 0 ? kind_of(index)->beam_width_in_use(index) : 0);
 }
 
 /* Opens the index, which is the first argument. `k` is the number of the argument k. */
@@ -125,7 +127,7 @@ run(RecallSample *sample, FunctionCallInfo fcinfo)
 		const RecallRow *row = &sample->rows[i];
 		ResultRow out = {result->setDesc};
 
-		row_add_width(&out, kind_of(sample->target.index)->width_column, row->width);
+		row_add_beam_width(&out, kind_of(sample->target.index)->beam_width_column, row->beam_width);
 		add_number(&out, row->recall);
 		add_number(&out, row->mean_us);
 		add_number(&out, row->p99_us);
@@ -146,7 +148,7 @@ store_calibration(const RecallSample *sample, Oid index)
 					 quote_qualified_identifier(get_namespace_name(get_rel_namespace(index)),
 												get_rel_name(index)));
 	for (int i = 0; i < sample->nrows; i++)
-		appendStringInfo(&command, "%s%d:%.4g", i > 0 ? "," : "", sample->rows[i].width,
+		appendStringInfo(&command, "%s%d:%.4g", i > 0 ? "," : "", sample->rows[i].beam_width,
 						 sample->rows[i].recall);
 	appendStringInfoString(&command, "')");
 	SPI_connect();
@@ -172,7 +174,7 @@ hnsw_recall(PG_FUNCTION_ARGS)
 	if (PG_ARGISNULL(0))
 		PG_RETURN_NULL();
 	begin(&sample, fcinfo, 1);
-	set_widths(&sample, PG_ARGISNULL(4) ? NULL : PG_GETARG_ARRAYTYPE_P(4));
+	set_beam_widths(&sample, PG_ARGISNULL(4) ? NULL : PG_GETARG_ARRAYTYPE_P(4));
 	sample.max_queries = read_argument(fcinfo, 2, "sample", MAX_SAMPLE);
 	sample.queries = sample.are_rows ? NULL : text_to_cstring(PG_GETARG_TEXT_PP(3));
 	run(&sample, fcinfo);
@@ -189,7 +191,7 @@ hnsw_recall_array(PG_FUNCTION_ARGS)
 	if (PG_ARGISNULL(0) || PG_ARGISNULL(1))
 		PG_RETURN_NULL();
 	begin(&sample, fcinfo, 2);
-	set_widths(&sample, PG_ARGISNULL(3) ? NULL : PG_GETARG_ARRAYTYPE_P(3));
+	set_beam_widths(&sample, PG_ARGISNULL(3) ? NULL : PG_GETARG_ARRAYTYPE_P(3));
 	sample.array = PG_GETARG_ARRAYTYPE_P(1);
 	sample.max_queries = ArrayGetNItems(ARR_NDIM(sample.array), ARR_DIMS(sample.array));
 	run(&sample, fcinfo);
@@ -217,9 +219,9 @@ hnsw_calibrate(PG_FUNCTION_ARGS)
 	name = pstrdup(RelationGetRelationName(sample.target.index));
 	if (!sample.target.is_owner)
 		aclcheck_error(ACLCHECK_NOT_OWNER, OBJECT_INDEX, name);
-	sample.rows = palloc((lengthof(calibration_widths) + 1) * sizeof(RecallRow));
-	for (int i = 0; i < lengthof(calibration_widths); i++)
-		add_width(&sample, calibration_widths[i]);
+	sample.rows = palloc((lengthof(calibration_beam_widths) + 1) * sizeof(RecallRow));
+	for (int i = 0; i < lengthof(calibration_beam_widths); i++)
+		add_beam_width(&sample, calibration_beam_widths[i]);
 	/* closes the index, because ALTER INDEX refuses one that the session has open */
 	run(&sample, fcinfo);
 	if (sample.n < MIN_CALIBRATION_QUERIES)

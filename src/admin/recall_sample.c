@@ -310,7 +310,7 @@ to_tenths(double value)
 
 /* Searches for all queries with one width. */
 static void
-measure_width(RecallState *state, RecallRow *row)
+measure_beam_width(RecallState *state, RecallRow *row)
 {
 	int n = state->sample->n;
 	double *times = palloc(n * sizeof(double));
@@ -319,7 +319,7 @@ measure_width(RecallState *state, RecallRow *row)
 	int64 right = 0;
 	int64 wanted = 0;
 
-	set_option(kind_of(state->index)->width_setting, psprintf("%d", row->width));
+	set_option(kind_of(state->index)->beam_width_setting, psprintf("%d", row->beam_width));
 	for (int q = 0; q < n; q++)
 	{
 		const NearestRows *exact = &state->queries[q].exact;
@@ -342,7 +342,7 @@ measure_width(RecallState *state, RecallRow *row)
 
 /* Searches with all widths.  The planner is made to use this index only. */
 static void
-measure_widths(RecallState *state)
+measure_beam_widths(RecallState *state)
 {
 	RecallSample *sample = state->sample;
 	ScanCounters saved_scan = last_scan;
@@ -355,9 +355,9 @@ measure_widths(RecallState *state)
 	{
 		hooks_use_only(RelationGetRelid(state->index));
 		/* the largest is measured twice, so that the pages are in memory when times count */
-		measure_width(state, &sample->rows[sample->nrows - 1]);
+		measure_beam_width(state, &sample->rows[sample->nrows - 1]);
 		for (int i = sample->nrows - 1; i >= 0; i--)
-			measure_width(state, &sample->rows[i]);
+			measure_beam_width(state, &sample->rows[i]);
 	}
 	PG_FINALLY();
 	{
@@ -388,7 +388,7 @@ recall_measure(RecallSample *sample)
 	set_option("enable_indexscan", "off");
 	find_exact(&state);
 	if (sample->n > 0 && sample->nrows > 0)
-		measure_widths(&state);
+		measure_beam_widths(&state);
 	target_resume_user(&saved_user);
 	SPI_finish();
 }

@@ -10,7 +10,7 @@
 #include "library.h"
 
 /* Number of columns that sql/index_functions.sql has for a width: one for each kind of index. */
-#define WIDTH_COLUMNS 2
+#define BEAM_WIDTH_COLUMNS 2
 
 void
 row_begin(ResultRow *row, FunctionCallInfo fcinfo)
@@ -38,12 +38,12 @@ row_add_null(ResultRow *row)
 }
 
 void
-row_add_width(ResultRow *row, const char *name, int width)
+row_add_beam_width(ResultRow *row, const char *name, int beam_width)
 {
-	for (int i = 0; i < WIDTH_COLUMNS; i++)
+	for (int i = 0; i < BEAM_WIDTH_COLUMNS; i++)
 		if (row->n < row->desc->natts &&
 			strcmp(NameStr(TupleDescAttr(row->desc, row->n)->attname), name) == 0)
-			row_add(row, Int32GetDatum(width));
+			row_add(row, Int32GetDatum(beam_width));
 		else
 			row_add_null(row);
 }

@@ -28,7 +28,7 @@ lost_flags(const IndexTarget *target)
 {
 	const IndexState *state = state_get(target->index);
 	int column = target->index->rd_index->indkey.values[element_column(target->index)];
-	uint16 needed = code_metric(state->shape.spec.metric)->is_angular ? META_NO_ZERO : 0;
+	uint16 needed = code_metric(state->params.spec.metric)->is_angular ? META_NO_ZERO : 0;
 
 	if (column == 0 || !TupleDescAttr(RelationGetDescr(target->table), column - 1)->attnotnull)
 		needed |= META_NO_NULL;
@@ -44,7 +44,7 @@ static bool
 reindex_restores_flag(const IndexTarget *target)
 {
 	uint16 lost = lost_flags(target);
-	int dims = state_get(target->index)->shape.spec.dims;
+	int dims = state_get(target->index)->params.spec.dims;
 	const ElementType *type = element_type(target->index, dims);
 	Expr *expression = element_expression(target->index);
 	List *predicate = definition_predicate(RelationGetRelid(target->index));
@@ -102,18 +102,18 @@ add_bytes(ResultRow *row, double pages)
 }
 
 static void
-add_shape(ResultRow *row, const IndexTarget *target, const IndexState *state)
+add_params(ResultRow *row, const IndexTarget *target, const IndexState *state)
 {
 	static const char *const sources[] = {"index", "table"};
-	int bits = state->shape.spec.bits; /* negative: dimensions per bit */
+	int bits = state->params.spec.bits; /* negative: dimensions per bit */
 
 	row_add(row, Int32GetDatum(HNSWC_VERSION));
 	row_add(row, CStringGetTextDatum(target->type->type_name));
-	row_add(row, Int32GetDatum(state->shape.spec.dims));
-	row_add(row, Int32GetDatum(state->shape.m));
-	row_add(row, Int32GetDatum(state->shape.ef_construction));
+	row_add(row, Int32GetDatum(state->params.spec.dims));
+	row_add(row, Int32GetDatum(state->params.m));
+	row_add(row, Int32GetDatum(state->params.ef_construction));
 	row_add(row, Float4GetDatum(bits < 0 ? -1.0f / (float) bits : (float) bits));
-	row_add(row, CStringGetTextDatum(sources[state->shape.rerank]));
+	row_add(row, CStringGetTextDatum(sources[state->params.rerank]));
 }
 
 /* Adds arrays with the number of nodes and of their mean links, from layer 0 up. */
@@ -140,19 +140,20 @@ add_layers(ResultRow *row, const IndexCounts *counts)
 }
 
 static void
-add_reach(ResultRow *row, const SearchReach *reach)
+add_termination_ratios(ResultRow *row, const TerminationStats *termination)
 {
-	Datum octaves[REACH_OCTAVES];
+	Datum octaves[TERMINATION_OCTAVES];
 
-	if (!(reach->octaves[0] > 0))
+	if (!(termination->octaves[0] > 0))
 	{
 		row_add_null(row);
 		return;
 	}
-	for (int i = 0; i < REACH_OCTAVES; i++)
-		octaves[i] = Float8GetDatum(exp2(reach->octaves[i]));
-	row_add(row, PointerGetDatum(construct_array(octaves, REACH_OCTAVES, FLOAT8OID, sizeof(float8),
-												 FLOAT8PASSBYVAL, TYPALIGN_DOUBLE)));
+	for (int i = 0; i < TERMINATION_OCTAVES; i++)
+		octaves[i] = Float8GetDatum(exp2(termination->octaves[i]));
+	row_add(row,
+			PointerGetDatum(construct_array(octaves, TERMINATION_OCTAVES, FLOAT8OID, sizeof(float8),
+											FLOAT8PASSBYVAL, TYPALIGN_DOUBLE)));
 }
 
 static Datum
@@ -160,7 +161,7 @@ make_row(ResultRow *row, const IndexTarget *target, const IndexCounts *counts)
 {
 	const IndexState *state = state_get(target->index);
 
-	add_shape(row, target, state);
+	add_params(row, target, state);
 	row_add(row, BoolGetDatum(counts->sampled));
 	add_count(row, counts->rows);
 	add_count(row, counts->elements);
@@ -175,16 +176,16 @@ make_row(ResultRow *row, const IndexTarget *target, const IndexCounts *counts)
 	add_bytes(row, counts->other_pages);
 	row_add(row, BoolGetDatum(!(state->flags & META_NO_NULL)));
 	row_add(row, BoolGetDatum(!(state->flags & META_NO_ZERO)));
-	row_add_width(row, kind_of(target->index)->width_column,
-				  kind_of(target->index)->width_in_use(target->index));
-	add_reach(row, &state->reach);
+	row_add_beam_width(row, kind_of(target->index)->beam_width_column,
+					   kind_of(target->index)->beam_width_in_use(target->index));
+	add_termination_ratios(row, &state->termination);
 	row_add(row, Int64GetDatum((int64) state->tuples));
 	row_add(row, Float8GetDatum(counts->added));
 	if (isnan(counts->drift))
 		row_add_null(row);
 	else
 		row_add(row, Float8GetDatum(counts->drift));
-	row_add(row, Float8GetDatum(counts->coarse));
+	row_add(row, Float8GetDatum(counts->requantized));
 	row_add(row, BoolGetDatum(counts->needs_reindex));
 	return row_finish(row);
 }

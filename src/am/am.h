@@ -104,12 +104,12 @@ extern double settings_pgvector(const char *name, const struct config_generic **
  * Returns the width that gives the recall which is asked for; 0 if there is none, or no
  * calibration.
  */
-extern int settings_calibrated_width(Relation index);
+extern int settings_calibrated_beam_width(Relation index);
 
 /* calibration.c */
 
-/* Greatest width that hnsw_calibrate() measures. No IndexKind.max_width is less. */
-#define CALIBRATION_MAX_WIDTH 1000
+/* Greatest width that hnsw_calibrate() measures. No IndexKind.max_beam_width is less. */
+#define CALIBRATION_MAX_BEAM_WIDTH 1000
 
 /* Raises an error unless this is a valid value of the option "calibration", or NULL. */
 extern void calibration_check(const char *calibration);
@@ -118,7 +118,7 @@ extern void calibration_check(const char *calibration);
  * Returns the smallest width with which hnsw_calibrate() has measured the recall, or the
  * largest that it has measured if none is enough.
  */
-extern int calibration_width(const char *calibration, double recall);
+extern int calibration_beam_width(const char *calibration, double recall);
 
 /* options.c */
 
@@ -132,7 +132,7 @@ extern int options_bits(const IndexOptions *options, const CodeSpec *spec);
  * Writes the shape of a new index, which follows from its options, operator class and columns.
  * Raises an error if there can be no such index.
  */
-extern void options_shape(Relation index, IndexShape *shape);
+extern void options_params(Relation index, IndexParams *params);
 struct ElementType;
 
 /* Adds the options that all kinds have. */
@@ -159,7 +159,7 @@ extern RerankSource options_choose_rerank(const IndexOptions *options, RerankSou
  * Raises ERRCODE_INDEX_CORRUPTED unless a shape, read from the index's meta page, has the type,
  * metric, dimensions and columns of the index. What options decide may differ.
  */
-extern void options_check_shape(Relation index, const IndexShape *shape);
+extern void options_check_params(Relation index, const IndexParams *params);
 
 /* am_build.c */
 

@@ -25,13 +25,13 @@ hnswbuild(Relation heap, Relation index, IndexInfo *info)
 		AllocSetContextCreate(CurrentMemoryContext, "hnsw build", ALLOCSET_DEFAULT_SIZES);
 	MemoryContext old = MemoryContextSwitchTo(cxt);
 	ErrorContextCallback context = {error_context_stack, add_context, index};
-	IndexShape shape;
+	IndexParams params;
 
 	if (RelationGetNumberOfBlocks(index) != 0)
 		elog(ERROR, "index \"%s\" already contains data", RelationGetRelationName(index));
 	error_context_stack = &context;
-	options_shape(index, &shape);
-	build_index(heap, index, info, &shape, result);
+	options_params(index, &params);
+	build_index(heap, index, info, &params, result);
 	error_context_stack = context.previous;
 	MemoryContextSwitchTo(old);
 	MemoryContextDelete(cxt);
@@ -43,9 +43,9 @@ hnswbuildempty(Relation index)
 {
 	/* CREATE INDEX has locked the table */
 	Relation heap = table_open(index->rd_index->indrelid, NoLock);
-	IndexShape shape;
+	IndexParams params;
 
-	options_shape(index, &shape);
-	shape.kind->build->prepare(heap, index, NULL, &shape, NULL);
+	options_params(index, &params);
+	params.kind->build->prepare(heap, index, NULL, &params, NULL);
 	table_close(heap, NoLock);
 }

@@ -73,7 +73,7 @@ hnswinsert(Relation index, Datum *values, bool *isnull, ItemPointer heap_tid, Re
 	state = state_get(index);
 	cxt = AllocSetContextCreate(CurrentMemoryContext, "hnsw insert", ALLOCSET_DEFAULT_SIZES);
 	old = MemoryContextSwitchTo(cxt);
-	row = row_values_create(index, &state->shape);
+	row = row_values_create(index, &state->params);
 	left_out = row_values_read(row, heap_tid, values, isnull);
 	row->is_unchanged = indexUnchanged;
 	if (left_out != 0)
@@ -81,10 +81,10 @@ hnswinsert(Relation index, Datum *values, bool *isnull, ItemPointer heap_tid, Re
 	else
 	{
 		/* ALTER TABLE keeps the index's file, and may later restore the column's type */
-		if (row->columns != NULL && row->columns->types != state->shape.included_types &&
+		if (row->columns != NULL && row->columns->types != state->params.included_types &&
 			!(state->flags & META_MIXED_HASHES))
 			metapage_set_flag(index, state, META_MIXED_HASHES, true, true);
-		state->shape.kind->insert(heap, index, state, row);
+		state->params.kind->insert(heap, index, state, row);
 	}
 	MemoryContextSwitchTo(old);
 	MemoryContextDelete(cxt);

@@ -10,14 +10,14 @@
 
 /*
  * Reads the next "width:recall" of a calibration and advances the pointer. At the end it
- * returns false and leaves *width as it is.
+ * returns false and leaves *beam_width as it is.
  */
 static bool
-next_pair(const char **calibration, int *width, double *recall)
+next_pair(const char **calibration, int *beam_width, double *recall)
 {
 	int length = 0;
 
-	if (sscanf(*calibration, "%d:%lf%n", width, recall, &length) != 2)
+	if (sscanf(*calibration, "%d:%lf%n", beam_width, recall, &length) != 2)
 		return false;
 	*calibration += length;
 	if (**calibration == ',')
@@ -29,28 +29,28 @@ void
 calibration_check(const char *calibration)
 {
 	int before = 0;
-	int width = 0;
+	int beam_width = 0;
 	double recall;
 
 	if (calibration == NULL)
 		return;
-	while (next_pair(&calibration, &width, &recall) && width > before &&
-		   width <= CALIBRATION_MAX_WIDTH)
-		before = width;
-	if (*calibration != '\0' || before == 0 || width != before)
+	while (next_pair(&calibration, &beam_width, &recall) && beam_width > before &&
+		   beam_width <= CALIBRATION_MAX_BEAM_WIDTH)
+		before = beam_width;
+	if (*calibration != '\0' || before == 0 || beam_width != before)
 		ereport(ERROR, (errcode(ERRCODE_INVALID_PARAMETER_VALUE),
 						errmsg("invalid value for option \"calibration\""),
 						errhint("It is written by hnsw_calibrate().")));
 }
 
 int
-calibration_width(const char *calibration, double recall)
+calibration_beam_width(const char *calibration, double recall)
 {
 	double measured;
-	int width = 0;
+	int beam_width = 0;
 
-	while (next_pair(&calibration, &width, &measured) && measured < recall)
+	while (next_pair(&calibration, &beam_width, &measured) && measured < recall)
 		;
-	Assert(width >= 1 && width <= CALIBRATION_MAX_WIDTH);
-	return width;
+	Assert(beam_width >= 1 && beam_width <= CALIBRATION_MAX_BEAM_WIDTH);
+	return beam_width;
 }

@@ -30,7 +30,7 @@ counters_init(void)
 const char *
 counters_strategy(const ScanCounters *counters)
 {
-	const char *set = counters->by_join ? "join" : counters->by_set ? "bitmap" : NULL;
+	const char *set = counters->by_join ? "join" : counters->by_bitmap ? "bitmap" : NULL;
 
 	if (!counters->has_query)
 		return "full index scan";
@@ -38,8 +38,8 @@ counters_strategy(const ScanCounters *counters)
 		return set;
 	if (set != NULL || counters->by_table)
 		return psprintf("%s, %s", counters->search, set != NULL ? set : "table");
-	return counters->swept > 0 ? psprintf("%s, full index scan", counters->search)
-							   : counters->search;
+	return counters->full_scan_rows > 0 ? psprintf("%s, full index scan", counters->search)
+										: counters->search;
 }
 
 static void
@@ -47,18 +47,19 @@ log_scan(Relation index, const ScanCounters *counters)
 {
 	const IndexKind *kind = kind_of(index);
 
-	ereport(LOG, (errmsg("scan of index \"%s\" took %.3f ms", RelationGetRelationName(index),
-						 counters->milliseconds),
-				  errdetail("strategy: %s; %s: %d, %s: %d, rounds: %d; nodes: " INT64_FORMAT
-							", re-ranked: " INT64_FORMAT ", returned: " INT64_FORMAT
-							", out of order: " INT64_FORMAT ", full scan rows: " INT64_FORMAT
-							", table rows: " INT64_FORMAT "; blocks hit: " INT64_FORMAT
-							", read: " INT64_FORMAT,
-							counters_strategy(counters), kind->width_column, counters->width,
-							kind->used_width_column, counters->used_width, counters->rounds,
-							counters->nodes, counters->reranked, counters->examined,
-							counters->kept_back, counters->swept, counters->table_rows,
-							counters->blocks_hit, counters->blocks_read)));
+	ereport(LOG,
+			(errmsg("scan of index \"%s\" took %.3f ms", RelationGetRelationName(index),
+					counters->milliseconds),
+			 errdetail("strategy: %s; %s: %d, %s: %d, rounds: %d; nodes: " INT64_FORMAT
+					   ", re-ranked: " INT64_FORMAT ", returned: " INT64_FORMAT
+					   ", out of order: " INT64_FORMAT ", full scan rows: " INT64_FORMAT
+					   ", table rows: " INT64_FORMAT "; blocks hit: " INT64_FORMAT
+					   ", read: " INT64_FORMAT,
+					   counters_strategy(counters), kind->beam_width_column, counters->beam_width,
+					   kind->used_beam_width_column, counters->used_beam_width, counters->rounds,
+					   counters->nodes, counters->reranked, counters->examined,
+					   counters->out_of_order, counters->full_scan_rows, counters->table_rows,
+					   counters->blocks_hit, counters->blocks_read)));
 }
 
 void
@@ -70,8 +71,8 @@ counters_add(ScanCounters *totals, const ScanCounters *counters)
 	sums.nodes += totals->nodes;
 	sums.reranked += totals->reranked;
 	sums.examined += totals->examined;
-	sums.kept_back += totals->kept_back;
-	sums.swept += totals->swept;
+	sums.out_of_order += totals->out_of_order;
+	sums.full_scan_rows += totals->full_scan_rows;
 	sums.table_rows += totals->table_rows;
 	*totals = sums;
 }

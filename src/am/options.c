@@ -134,22 +134,22 @@ column_dims(Relation index, const ElementType *type)
  * dimensions of the vector column.
  */
 static void
-column_shape(Relation index, const ElementType *type, int dims, IndexShape *shape)
+column_params(Relation index, const ElementType *type, int dims, IndexParams *params)
 {
 	IncludedColumns *included;
 
-	memset(shape, 0, sizeof(*shape));
-	shape->spec.type = type->id;
-	shape->is_array = type->is_array;
-	shape->kind = kind_of(index);
-	shape->nkeys = element_column(index);
-	included = included_columns_open(index, shape->nkeys);
-	shape->nincluded = included->n;
-	shape->included_size = included->size;
-	shape->included_types = included->types;
+	memset(params, 0, sizeof(*params));
+	params->spec.type = type->id;
+	params->is_array = type->is_array;
+	params->kind = kind_of(index);
+	params->nkeys = element_column(index);
+	included = included_columns_open(index, params->nkeys);
+	params->nincluded = included->n;
+	params->included_size = included->size;
+	params->included_types = included->types;
 	pfree(included);
-	shape->spec.metric = type->metric;
-	shape->spec.dims = type->sketch_dims > 0 ? type->sketch_dims : dims;
+	params->spec.metric = type->metric;
+	params->spec.dims = type->sketch_dims > 0 ? type->sketch_dims : dims;
 }
 
 /* Raises an error if a field of the meta page differs from what the index's columns require. */
@@ -163,22 +163,22 @@ check_defined(Relation index, const char *name, int found, int defined)
 }
 
 void
-options_check_shape(Relation index, const IndexShape *shape)
+options_check_params(Relation index, const IndexParams *params)
 {
 	int dims = element_typmod(index);
-	IndexShape column;
+	IndexParams column;
 
 	/* ALTER TABLE may have removed the declared number of dimensions, and kept the index */
 	if (dims < 0)
-		dims = shape->spec.dims;
-	column_shape(index, element_type(index, shape->spec.dims), dims, &column);
-	check_defined(index, "type", shape->spec.type + shape->is_array * META_TYPE_ARRAY,
+		dims = params->spec.dims;
+	column_params(index, element_type(index, params->spec.dims), dims, &column);
+	check_defined(index, "type", params->spec.type + params->is_array * META_TYPE_ARRAY,
 				  column.spec.type + column.is_array * META_TYPE_ARRAY);
-	check_defined(index, "metric", shape->spec.metric, column.spec.metric);
-	check_defined(index, "dims", shape->spec.dims, column.spec.dims);
-	check_defined(index, "nkeys", shape->nkeys, column.nkeys);
-	check_defined(index, "nincluded", shape->nincluded, column.nincluded);
-	check_defined(index, "included_size", shape->included_size, column.included_size);
+	check_defined(index, "metric", params->spec.metric, column.spec.metric);
+	check_defined(index, "dims", params->spec.dims, column.spec.dims);
+	check_defined(index, "nkeys", params->nkeys, column.nkeys);
+	check_defined(index, "nincluded", params->nincluded, column.nincluded);
+	check_defined(index, "included_size", params->included_size, column.included_size);
 }
 
 void
@@ -218,14 +218,14 @@ is_table_cheap(Relation index, int dims)
 }
 
 void
-options_shape(Relation index, IndexShape *shape)
+options_params(Relation index, IndexParams *params)
 {
 	const ElementType *type;
 
 	element_check_columns(index);
 	type = element_type(index, 0);
 	catalog_check_opclass(index);
-	column_shape(index, type, column_dims(index, type), shape);
-	shape->kind->choose_shape(options_of(index), type, is_table_cheap(index, shape->spec.dims),
-							  shape);
+	column_params(index, type, column_dims(index, type), params);
+	params->kind->choose_params(options_of(index), type, is_table_cheap(index, params->spec.dims),
+								params);
 }

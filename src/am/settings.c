@@ -121,7 +121,7 @@ warn_uncalibrated(Relation index)
 }
 
 int
-settings_calibrated_width(Relation index)
+settings_calibrated_beam_width(Relation index)
 {
 	const IndexOptions *options = options_of(index);
 	double recall = options->recall != OPTION_NOT_GIVEN && recall_record->source == PGC_S_DEFAULT
@@ -131,7 +131,7 @@ settings_calibrated_width(Relation index)
 	if (recall == 0)
 		return 0;
 	if (options->calibration != 0)
-		return calibration_width((const char *) options + options->calibration, recall);
+		return calibration_beam_width((const char *) options + options->calibration, recall);
 	warn_uncalibrated(index);
 	return 0;
 }

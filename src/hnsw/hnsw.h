@@ -17,7 +17,7 @@ extern const BuildMethods graph_build_methods;
 
 extern void graph_check(struct IndexCheck *check);
 extern void graph_count(Relation index, bool exact, struct IndexCounts *counts);
-extern void graph_estimate(const IndexShape *shape, double rows, struct IndexEstimate *estimate);
+extern void graph_estimate(const IndexParams *params, double rows, struct IndexEstimate *estimate);
 extern BlockNumber graph_prewarm(PageReader *reader, PrewarmWhat what);
 
 /* hnsw_insert.c */

@@ -47,20 +47,20 @@ count_clusters(double rows, const PageLayout *layout)
 }
 
 double
-graph_build_memory(const IndexShape *shape, double rows)
+graph_build_memory(const IndexParams *params, double rows)
 {
 	PageLayout layout;
 
-	shape_layout(shape, &layout);
+	params_layout(params, &layout);
 	return (double) SAMPLE_MEMORY_DIVISOR * CLUSTER_SAMPLE_ROWS * count_clusters(rows, &layout) *
-		   shape->spec.dims * sizeof(float);
+		   params->spec.dims * sizeof(float);
 }
 
 /* Returns the clusters by which rows are placed on pages, allocated in the current context. */
 static Clusters *
 train_clusters(const BuildSample *sample, const IndexState *state)
 {
-	CodeSpec spec = build_spec(&state->shape.spec);
+	CodeSpec spec = build_spec(&state->params.spec);
 	MemoryContext old = MemoryContextSwitchTo(sample->cxt);
 	Clusters *clusters = clusters_train(
 		build_quantizer(state), &spec, sample->vectors, sample->n,
@@ -81,21 +81,21 @@ make_plan(Relation index, const BuildSample *sample, BuildPlan *plan)
 }
 
 static void
-graph_prepare(Relation heap, Relation index, IndexInfo *info, IndexShape *shape, BuildPlan *plan)
+graph_prepare(Relation heap, Relation index, IndexInfo *info, IndexParams *params, BuildPlan *plan)
 {
-	Size row_size = shape->spec.dims * sizeof(float);
+	Size row_size = params->spec.dims * sizeof(float);
 	double fitting = maintenance_work_mem * 1024.0 / SAMPLE_MEMORY_DIVISOR / row_size;
-	BuildSample *sample = sample_begin(heap, index, info, shape->spec.dims, row_size,
+	BuildSample *sample = sample_begin(heap, index, info, params->spec.dims, row_size,
 									   Min(fitting, MAX_CLUSTERS * CLUSTER_SAMPLE_ROWS));
-	void *params = cacheline_alloc(code_params_size(&shape->spec));
+	void *code_params = cacheline_alloc(code_params_size(&params->spec));
 	pg_prng_state random = seed_generator(0);
 	PageLayout layout;
 
-	shape_layout(shape, &layout);
+	params_layout(params, &layout);
 	sample_extend(sample, count_clusters(sample_table_rows(sample), &layout) * CLUSTER_SAMPLE_ROWS);
 	sample_remove_outliers(sample);
-	code_train(&shape->spec, pg_prng_uint64(&random), sample->vectors, sample->n, params);
-	graph_index_create(index, plan != NULL ? MAIN_FORKNUM : INIT_FORKNUM, shape, params);
+	code_train(&params->spec, pg_prng_uint64(&random), sample->vectors, sample->n, code_params);
+	graph_index_create(index, plan != NULL ? MAIN_FORKNUM : INIT_FORKNUM, params, code_params);
 	if (plan != NULL)
 		make_plan(index, sample, plan);
 	MemoryContextDelete(sample->cxt);
@@ -119,9 +119,9 @@ graph_begin_rows(BuildProcess *process)
 	GraphShared *shared = process->shared;
 	GraphBuild *build = process->own = palloc0(sizeof(GraphBuild));
 	IndexState *state = state_get(process->index);
-	CodeSpec spec = build_spec(&state->shape.spec);
+	CodeSpec spec = build_spec(&state->params.spec);
 	Size row_size = offsetof(PartRow, code) + code_size(&spec);
-	Size sizes[] = {row_size, row_size, sizeof(Offer), sizeof(Chosen)};
+	Size sizes[] = {row_size, row_size, sizeof(CandidateEdge), sizeof(Chosen)};
 
 	build->state = state;
 	build->pages = page_store_open(process->index, state, false);

@@ -34,11 +34,11 @@ typedef struct PartRow
 } PartRow;
 
 /* A candidate for the neighbors of an element. An element may be offered to itself. */
-typedef struct Offer
+typedef struct CandidateEdge
 {
 	NodeId node;
 	NodeId candidate;
-} Offer;
+} CandidateEdge;
 
 /* An element that needs a search of the graph. */
 typedef struct Chosen
@@ -80,7 +80,7 @@ graph_range_size(const PageLayout *layout)
  * Returns the bytes of maintenance_work_mem with which a build reads as large a sample as it can
  * use.
  */
-extern double graph_build_memory(const IndexShape *shape, double rows);
+extern double graph_build_memory(const IndexParams *params, double rows);
 
 /* graph_rows.c */
 
@@ -109,12 +109,12 @@ extern void graph_rows_write(GraphBuild *build, RowSort *sort, Shuffle *graphs);
 /* STEP_SPLIT: divides each graph into overlapping parts. */
 extern void graph_split_graphs(GraphBuild *build, Shuffle *graphs, Shuffle *parts);
 /* STEP_COMPARE: divides each part into leaves, and offers near elements of a leaf to each other. */
-extern void graph_compare_parts(GraphBuild *build, Shuffle *parts, Shuffle *offers);
+extern void graph_compare_parts(GraphBuild *build, Shuffle *parts, Shuffle *edges);
 
 /* graph_links.c */
 
 /* STEP_SELECT: writes the links of each element, and chooses the elements to be inserted. */
-extern void graph_select_links(GraphBuild *build, Shuffle *offers, Shuffle *chosen);
+extern void graph_select_links(GraphBuild *build, Shuffle *edges, Shuffle *chosen);
 /* STEP_INSERT: gives the chosen elements their upper nodes and further links. */
 extern void graph_insert_chosen(GraphBuild *build, Shuffle *chosen);
 /* Adds links to all elements that cannot be reached. Empties build->elements. */

@@ -37,7 +37,7 @@ void
 graph_check(IndexCheck *common)
 {
 	GraphCheck *check = &(GraphCheck){common};
-	const IndexShape *shape = &common->state->shape;
+	const IndexParams *params = &common->state->params;
 
 	allocate(check);
 	check_pages(check);
@@ -45,9 +45,9 @@ graph_check(IndexCheck *common)
 	check->entry_layer = check->key_columns == NULL ? check_entry(check, NODE_NONE) : -1;
 	check_keys(check);
 	check_references(check);
-	check_reach(check);
+	check_reachability(check);
 	check_rows(check);
 	common->counts.expected_upper_nodes =
-		common->counts.elements * graph_upper_fraction(shape->m, shape->layers);
+		common->counts.elements * graph_upper_fraction(params->m, params->layers);
 	ExecDropSingleTupleTableSlot(check->heap_row);
 }

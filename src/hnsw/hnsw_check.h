@@ -176,7 +176,7 @@ extern bool check_has_vector(GraphCheck *check, const SlotCopy *element);
 /* Checks the meta page and the free lists. */
 extern void check_space(GraphCheck *check);
 
-/* check_reach.c */
+/* check_reachability.c */
 
 /*
  * Checks the entry point of a key's graph, or of the index's only graph if `key` is NODE_NONE.
@@ -189,7 +189,7 @@ extern void check_entry_layer(GraphCheck *check, NodeId node, const Slot *slot);
  * Counts the elements to which no links lead from an entry point.  Searches for
  * check->common->searches random elements by their own vectors, and counts those found.
  */
-extern void check_reach(GraphCheck *check);
+extern void check_reachability(GraphCheck *check);
 
 /* check_keys.c: all functions do nothing, or return true, if the index has no key columns */
 

@@ -116,14 +116,14 @@ page_layout_init(PageLayout *layout, uint32 code_size, uint32 vector_size, int m
 }
 
 void
-shape_layout(const IndexShape *shape, PageLayout *layout)
+params_layout(const IndexParams *params, PageLayout *layout)
 {
-	if (!page_layout_init(layout, code_size(&shape->spec), shape_vector_size(shape), shape->m,
-						  shape->nkeys > 0))
+	if (!page_layout_init(layout, code_size(&params->spec), params_vector_size(params), params->m,
+						  params->nkeys > 0))
 		ereport(ERROR,
 				(errcode(ERRCODE_PROGRAM_LIMIT_EXCEEDED),
 				 errmsg("a node with %d dimensions of %d bits and m = %d does not fit on a page",
-						shape->spec.dims, shape->spec.bits, shape->m),
+						params->spec.dims, params->spec.bits, params->m),
 				 errhint("Use fewer bits or a smaller m.")));
-	layout->copies_all = shape->rerank == RERANK_INDEX;
+	layout->copies_all = params->rerank == RERANK_INDEX;
 }

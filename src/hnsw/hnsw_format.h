@@ -36,7 +36,7 @@
 #include "postgres.h"
 
 #include "hnsw/graph/graph.h"
-#include "index/shape.h"
+#include "index/params.h"
 
 /* The states of a slot on a node page. */
 typedef enum SlotState
@@ -178,7 +178,7 @@ typedef struct PageLayout
 	uint32 key_offset;   /* within a slot; 0: the index has no key columns */
 	uint32 code_size;
 	uint32 vector_size; /* 0: no vectors in the index */
-	bool copies_all;    /* all element pages have vectors, not only those of POOL_OF_COPIES */
+	bool copies_all;    /* all element pages have vectors, not only those of SLOT_CLASS_OF_COPIES */
 	uint32 duplicates_per_slot;
 	int m;
 } PageLayout;
@@ -396,7 +396,7 @@ key_child(uint64 hash, int depth)
 extern uint32 page_extent(const PageLayout *layout, BlockNumber nblocks);
 
 /* Computes the layout of a graph's pages. Raises an error if a slot does not fit on a page. */
-extern void shape_layout(const IndexShape *shape, PageLayout *layout);
+extern void params_layout(const IndexParams *params, PageLayout *layout);
 
 /* Returns the bytes of the vector of an element that is no near-duplicate; 0 if it has none. */
 static inline uint32
@@ -413,18 +413,19 @@ page_has_vectors(const PageLayout *layout, const PageTail *tail)
 		   (layout->copies_all || tail->vector_block != InvalidBlockNumber);
 }
 
-/* Returns the pool that a node page belongs to; see POOL_OF_COPIES. */
+/* Returns the pool that a node page belongs to; see SLOT_CLASS_OF_COPIES. */
 static inline int
-page_pool(const PageLayout *layout, const PageTail *tail)
+page_slot_class(const PageLayout *layout, const PageTail *tail)
 {
-	return !layout->copies_all && page_has_vectors(layout, tail) ? POOL_OF_COPIES : tail->kind;
+	return !layout->copies_all && page_has_vectors(layout, tail) ? SLOT_CLASS_OF_COPIES
+																 : tail->kind;
 }
 
 /* Returns the kind of the pages of a pool. */
 static inline PageKind
-pool_kind(int pool)
+slot_class_kind(int slot_class)
 {
-	return pool == POOL_OF_COPIES ? PAGE_ELEMENT : (PageKind) pool;
+	return slot_class == SLOT_CLASS_OF_COPIES ? PAGE_ELEMENT : (PageKind) slot_class;
 }
 
 #endif /* HNSWC_HNSW_FORMAT_H */

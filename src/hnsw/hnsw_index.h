@@ -14,7 +14,7 @@ typedef struct GraphState
 {
 	IndexState common;
 	PageLayout layout;
-	void *params;
+	void *code_params;
 	Quantizer *quantizer; /* for the codes in the nodes */
 	BlockNumber key_root; /* 0: the index has no key columns */
 } GraphState;
@@ -23,7 +23,7 @@ typedef struct GraphState
 static inline GraphState *
 graph_state(const IndexState *state)
 {
-	Assert(state->shape.kind->state_size == sizeof(GraphState));
+	Assert(state->params.kind->state_size == sizeof(GraphState));
 	return (GraphState *) state;
 }
 
@@ -34,9 +34,11 @@ reader_layout(const PageReader *reader)
 	return &graph_state(reader->state)->layout;
 }
 
-/* Writes the pages of an index without rows to an empty fork. `params` are those of the codes. */
-extern void graph_index_create(Relation index, ForkNumber fork, const IndexShape *shape,
-							   const void *params);
+/*
+ * Writes the pages of an index without rows to an empty fork. `code_params` are those of the codes.
+ */
+extern void graph_index_create(Relation index, ForkNumber fork, const IndexParams *params,
+							   const void *code_params);
 
 /* IndexKind.open */
 extern void graph_index_open(Relation index, IndexState *state, const MetaPage *meta);

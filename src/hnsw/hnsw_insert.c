@@ -36,18 +36,18 @@ void
 graph_insert_row(Relation heap, Relation index, IndexState *state, const IndexRow *row)
 {
 	PageStore *pages = page_store_open(index, state, true);
-	GraphInsert *insert = graph_insert_create(&pages->store, state->shape.ef_construction);
-	GraphProbe *probe = graph_probe_create(&pages->store, state->shape.spec.dims);
+	GraphInsert *insert = graph_insert_create(&pages->store, state->params.ef_construction);
+	GraphProbe *probe = graph_probe_create(&pages->store, state->params.spec.dims);
 	NewElement stored = {.heap_tid = row->tid};
 	GraphElement element = {.stored = &stored, .base = NODE_NONE};
 	KeyProbe key = {0};
 	double random = seed_row_fraction(&row->tid);
-	int layer = graph_random_layer(state->shape.m, state->shape.layers, random);
+	int layer = graph_random_layer(state->params.m, state->params.layers, random);
 	BlockNumber lock;
 
 	if (pages->store.metric->is_product && pages->store.size < FIRST_ROWS)
-		layer = Max(layer, state->shape.layers > 0 ? 1 : 2);
-	if (state->shape.nkeys > 0)
+		layer = Max(layer, state->params.layers > 0 ? 1 : 2);
+	if (state->params.nkeys > 0)
 		key_columns_probe(key_columns_open(index, state), index, row->values, row->isnull, &key);
 	element.code = stored.code =
 		encode(graph_state(state)->quantizer, graph_state(state)->layout.code_size, row->vector);
@@ -56,7 +56,7 @@ graph_insert_row(Relation heap, Relation index, IndexState *state, const IndexRo
 			encode(state->vector_quantizer, graph_state(state)->layout.vector_size, row->vector);
 	graph_probe_vector(probe, row->vector);
 	lock = locks_begin_insert(index);
-	if (state->shape.nkeys > 0)
+	if (state->params.nkeys > 0)
 		pages->key = key_make(&pages->reader, &key, true);
 	if (!row->is_unchanged || !graph_insert_duplicate(insert, &probe->query, &element))
 		graph_insert(insert, &probe->query, &element, layer);

@@ -65,14 +65,14 @@ bits_name(int bits)
 }
 
 static bool
-code_fits(const IndexShape *shape, int bits, int m)
+code_fits(const IndexParams *params, int bits, int m)
 {
-	CodeSpec narrower = shape->spec;
+	CodeSpec narrower = params->spec;
 	PageLayout layout;
 
 	narrower.bits = bits;
 	return code_size(&narrower) > 0 &&
-		   page_layout_init(&layout, code_size(&narrower), 0, m, shape->nkeys > 0);
+		   page_layout_init(&layout, code_size(&narrower), 0, m, params->nkeys > 0);
 }
 
 /*
@@ -80,14 +80,14 @@ code_fits(const IndexShape *shape, int bits, int m)
  * does.
  */
 static int
-widest_bits(const IndexShape *shape, int max_bits, int m)
+widest_bits(const IndexParams *params, int max_bits, int m)
 {
 	/* the last entry only ends the array */
 	for (int i = lengthof(graph_bits) - 2; i >= 0; i--)
 	{
 		int bits = graph_bits[i].symbol_val;
 
-		if (bits <= max_bits && code_fits(shape, bits, m))
+		if (bits <= max_bits && code_fits(params, bits, m))
 			return bits;
 	}
 	return 0;
@@ -95,10 +95,10 @@ widest_bits(const IndexShape *shape, int max_bits, int m)
 
 /* Returns the largest m, up to the given one, with which the nodes of bit strings fit a page. */
 static int
-widest_m(const IndexShape *shape, int m)
+widest_m(const IndexParams *params, int m)
 {
-	Assert(code_metric(shape->spec.metric)->is_binary);
-	while (m > GRAPH_MIN_M && !code_fits(shape, CODE_BITS_EXACT, m))
+	Assert(code_metric(params->spec.metric)->is_binary);
+	while (m > GRAPH_MIN_M && !code_fits(params, CODE_BITS_EXACT, m))
 		m--;
 	return m;
 }
@@ -108,12 +108,12 @@ widest_m(const IndexShape *shape, int m)
  * that the user has given is an error.
  */
 static void
-choose_bits(const IndexOptions *options, IndexShape *shape)
+choose_bits(const IndexOptions *options, IndexParams *params)
 {
-	CodeSpec *spec = &shape->spec;
-	int m = shape->m;
+	CodeSpec *spec = &params->spec;
+	int m = params->m;
 	int wanted = options_bits(options, spec);
-	int fitting = widest_bits(shape, wanted, m);
+	int fitting = widest_bits(params, wanted, m);
 	bool given = options->bits != OPTION_NOT_GIVEN;
 
 	if (fitting == 0 || (given && fitting != wanted))
@@ -127,40 +127,40 @@ choose_bits(const IndexOptions *options, IndexShape *shape)
 }
 
 void
-graph_choose_shape(const IndexOptions *options, const ElementType *type, bool is_table_cheap,
-				   IndexShape *shape)
+graph_choose_params(const IndexOptions *options, const ElementType *type, bool is_table_cheap,
+					IndexParams *params)
 {
 	const GraphOptions *own = (const GraphOptions *) options;
-	bool is_binary = code_metric(shape->spec.metric)->is_binary;
+	bool is_binary = code_metric(params->spec.metric)->is_binary;
 
 	/* a superuser may have created the operator class */
 	if (type->is_array)
 		ereport(ERROR, (errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
 						errmsg("hnsw does not support arrays of vectors"),
 						errhint("Use an %s index.", this_library->methods[KIND_LISTS])));
-	shape->m = is_binary ? widest_m(shape, own->m) : own->m;
-	shape->ef_construction = own->ef_construction;
-	shape->layers = own->layers;
+	params->m = is_binary ? widest_m(params, own->m) : own->m;
+	params->ef_construction = own->ef_construction;
+	params->layers = own->layers;
 	if (own->ef_construction < 2 * own->m)
 		ereport(ERROR, (errcode(ERRCODE_INVALID_PARAMETER_VALUE),
 						errmsg("ef_construction must be greater than or equal to 2 * m")));
 	options_check_type(options, type);
-	choose_bits(options, shape);
-	if (shape->spec.bits == CODE_BITS_EXACT && options->rerank != OPTION_NOT_GIVEN &&
+	choose_bits(options, params);
+	if (params->spec.bits == CODE_BITS_EXACT && options->rerank != OPTION_NOT_GIVEN &&
 		options->rerank != RERANK_TABLE)
 		ereport(WARNING,
 				(errmsg("option \"rerank\" has no effect if nodes contain the exact values"),
 				 is_binary
 					 ? errhint("Leave out the option \"rerank\": bit strings are not quantized.")
 					 : errhint("Leave out the option \"rerank\", or use bits = 8 or fewer.")));
-	if (type->in_table && shape->spec.bits == CODE_BITS_EXACT)
+	if (type->in_table && params->spec.bits == CODE_BITS_EXACT)
 		/* exact codes are of no use for a sketch, nor where the operator computes in double */
-		shape->spec.bits = 8;
-	if (type->in_table || shape->spec.bits == CODE_BITS_EXACT)
-		shape->rerank = RERANK_TABLE; /* an exact code needs no copy of the vector */
-	else if (is_table_cheap && shape_has_floats(shape) && shape->spec.bits >= CODE_FINE_BITS)
-		shape->rerank = options_choose_rerank(options, RERANK_TABLE);
+		params->spec.bits = 8;
+	if (type->in_table || params->spec.bits == CODE_BITS_EXACT)
+		params->rerank = RERANK_TABLE; /* an exact code needs no copy of the vector */
+	else if (is_table_cheap && params_has_floats(params) && params->spec.bits >= CODE_FINE_BITS)
+		params->rerank = options_choose_rerank(options, RERANK_TABLE);
 	else
-		shape->rerank = options_choose_rerank(options, RERANK_INDEX);
-	Assert(code_size(&shape->spec) > 0 && shape->m >= GRAPH_MIN_M && shape->m <= GRAPH_MAX_M);
+		params->rerank = options_choose_rerank(options, RERANK_INDEX);
+	Assert(code_size(&params->spec) > 0 && params->m >= GRAPH_MIN_M && params->m <= GRAPH_MAX_M);
 }

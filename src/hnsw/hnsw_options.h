@@ -27,8 +27,8 @@ typedef struct GraphOptions
 typedef struct GraphSettings
 {
 	bool adaptive_search;
-	int m;             /* the option, for the planner */
-	bool width_is_set; /* by the user; otherwise it grows with the rows */
+	int m;                 /* the option, for the planner */
+	bool ef_search_is_set; /* by the user; otherwise it grows with the rows */
 } GraphSettings;
 
 /* Returns the settings that only hnsw has. */
@@ -42,12 +42,12 @@ graph_own_settings(const ScanSettings *settings)
 
 extern void graph_define_options(void);
 extern bytea *hnswoptions(Datum reloptions, bool validate);
-extern void graph_choose_shape(const IndexOptions *options, const ElementType *type,
-							   bool is_table_cheap, IndexShape *shape);
+extern void graph_choose_params(const IndexOptions *options, const ElementType *type,
+								bool is_table_cheap, IndexParams *params);
 extern void graph_define_settings(bool with_pgvector_names);
 extern void graph_settings(Relation index, ScanSettings *settings);
-extern int graph_width_in_use(Relation index);
+extern int graph_ef_search_in_use(Relation index);
 /* Returns ef_search for a search of this number of rows. */
-extern int graph_width(const ScanSettings *settings, double rows);
+extern int graph_ef_search(const ScanSettings *settings, double rows);
 
 #endif /* HNSWC_HNSW_OPTIONS_H */

@@ -3,7 +3,7 @@
  *
  * The first step looks for 10 rows, the second for the LIMIT, the next ones for 20, 50, 100 and so
  * on. Each continues the search of the previous one. If a filter drops rows, a step looks for more
- * rows and uses a wider search (search_width()).
+ * rows and uses a wider search (search_beam_width()).
  *
  * An index with key columns has a graph for each key. These graphs are searched one after the
  * other, and the results are merged.
@@ -20,11 +20,11 @@
 #include "hnsw/hnsw_options.h"
 #include "hnsw/hnsw_scan.h"
 #include "quantize/metric.h"
-#include "quantize/width.h"
+#include "quantize/bits.h"
 #include "distance/distance.h"
 
 /* Maximum number of candidates in the pool.  A wider search empties the pool and refills it. */
-#define MAX_POOL 2000
+#define MAX_CANDIDATE_LIST 2000
 /* Fraction of the pool, nearest first, in which the search has missed hardly any candidate. */
 #define COMPLETE_FRACTION 0.7
 /* Fraction of its candidates that a search may return after it has refilled its pool. */
@@ -48,31 +48,31 @@
 
 /*
  * Returns the limit by distance for a search of this width: the search may stop before it has found
- * `width` candidates if the others are much farther than the `rank`-th nearest one. On average it
- * then expands `width` nodes. bound.rank is 0 if there is no limit, for example because
+ * `beam_width` candidates if the others are much farther than the `rank`-th nearest one. On average
+ * it then expands `beam_width` nodes. bound.rank is 0 if there is no limit, for example because
  * hnswc.adaptive_search is off, or the index has no measured reach.
  */
 static GraphBound
-bound_for(const VectorScan *so, const GraphQuery *query, int width, int rank)
+bound_for(const VectorScan *so, const GraphQuery *query, int beam_width, int rank)
 {
-	const SearchReach *reach = &so->state->reach;
-	const MetricProperties *metric = code_metric(so->state->shape.spec.metric);
-	float octave = log2f((float) width / rank);
-	int at = Min((int) Max(octave, 0.0f), REACH_OCTAVES - 1);
-	float below = at > 0 ? reach->octaves[at - 1] : 0;
+	const TerminationStats *termination = &so->state->termination;
+	const MetricProperties *metric = code_metric(so->state->params.spec.metric);
+	float octave = log2f((float) beam_width / rank);
+	int at = Min((int) Max(octave, 0.0f), TERMINATION_OCTAVES - 1);
+	float below = at > 0 ? termination->octaves[at - 1] : 0;
 	GraphBound bound = {0};
 
 	if (!graph_own_settings(&so->settings)->adaptive_search ||
 		so->settings.iterative_scan == ITERATIVE_SCAN_OFF)
 		return bound;
 	if (metric->is_product)
-		bound.base = -reach->norm * query->length;
-	bound.reach = (1 + SLACK) * exp2f(below + (octave - at) * (reach->octaves[at] - below));
+		bound.base = -termination->norm * query->length;
+	bound.ratio = (1 + SLACK) * exp2f(below + (octave - at) * (termination->octaves[at] - below));
 	/* the values come from a page of the index, which may be corrupted */
-	if (octave > 0 && reach->octaves[0] > 0 && bound.reach >= 1)
+	if (octave > 0 && termination->octaves[0] > 0 && bound.ratio >= 1)
 		bound.rank = rank;
 	/* binary distances are integers, so most rows may have the next greater distance */
-	bound.least = metric->is_binary ? width : width / LEAST_DIVISOR;
+	bound.least = metric->is_binary ? beam_width : beam_width / LEAST_DIVISOR;
 	return bound;
 }
 
@@ -85,19 +85,19 @@ begin_search(VectorScan *so, GraphSearch *search, const SearchAim *aim)
 	bool limited = false;
 	GraphQuery query = {graph->by_code,
 						graph->pages->store.vector_quantizer != NULL ? so->query.by_vector : NULL,
-						(float) distance_length(so->query.vector, so->state->shape.spec.dims)};
-	int width;
+						(float) distance_length(so->query.vector, so->state->params.spec.dims)};
+	int beam_width;
 	GraphBound bound;
 
-	search->visit_limit = (int64) Max(limit, so->settings.width);
-	search->npool = search->nlive = 0;
-	so->counters.used_width = width =
-		(int) Min(scan_width(so, aim->wanted, aim->selectivity), MAX_POOL);
-	bound = bound_for(so, &query, width, (int) aim->rank);
+	search->visit_limit = (int64) Max(limit, so->settings.beam_width);
+	search->ncandidates = search->nlive = 0;
+	so->counters.used_beam_width = beam_width =
+		(int) Min(scan_beam_width(so, aim->wanted, aim->selectivity), MAX_CANDIDATE_LIST);
+	bound = bound_for(so, &query, beam_width, (int) aim->rank);
 	for (int i = 0; i < graph->keys.n; i++)
 	{
 		graph->pages->key = graph->keys.graphs[i].key;
-		(void) graph_search(search, &query, 0, width, &bound);
+		(void) graph_search(search, &query, 0, beam_width, &bound);
 		limited |= search->limited;
 		if (graph->keys.n > 1)
 			graph_search_set_aside(search);
@@ -114,25 +114,26 @@ can_continue(const GraphSearch *search)
 	return !search->limited && search->ndiscarded > 0;
 }
 
-/* Searches for the next `width` candidates. The present ones have been queued. */
+/* Searches for the next `beam_width` candidates. The present ones have been queued. */
 static void
-refill_pool(GraphSource *graph, int width)
+refill_candidates(GraphSource *graph, int beam_width)
 {
 	graph->nbefore += graph->search->nlive;
-	graph->search->npool = graph->search->nlive = 0;
-	graph_search_continue(graph->search, width);
+	graph->search->ncandidates = graph->search->nlive = 0;
+	graph_search_continue(graph->search, beam_width);
 }
 
 /* Continues a search for more results. */
 static void
 continue_search(VectorScan *so, GraphSource *graph, const SearchAim *aim)
 {
-	if (graph->nbefore > 0 || aim->rank > MAX_POOL)
-		refill_pool(graph, MAX_POOL);
+	if (graph->nbefore > 0 || aim->rank > MAX_CANDIDATE_LIST)
+		refill_candidates(graph, MAX_CANDIDATE_LIST);
 	else
-		graph_search_continue(graph->search,
-							  (int) Min(scan_width(so, aim->wanted, aim->selectivity), MAX_POOL));
-	so->counters.used_width = graph->search->ef;
+		graph_search_continue(
+			graph->search,
+			(int) Min(scan_beam_width(so, aim->wanted, aim->selectivity), MAX_CANDIDATE_LIST));
+	so->counters.used_beam_width = graph->search->ef;
 }
 
 /*
@@ -143,14 +144,14 @@ continue_search(VectorScan *so, GraphSource *graph, const SearchAim *aim)
 static int
 count_beyond(const VectorScan *so, const GraphSearch *search, const SearchAim *aim, uint64 target)
 {
-	int bits = so->state->shape.spec.bits;
+	int bits = so->state->params.spec.bits;
 	int beyond;
 
 	if (so->type->sketch_dims > 0)
 		return 64 + search->ef;
 	if (so->state->vector_quantizer == NULL)
 		return 0;
-	beyond = code_widths[bits].runners_up;
+	beyond = bits_properties[bits].runners_up;
 	/* with coarse codes, near rows may be beyond the pool even if few are returned */
 	if (bits < CODE_FINE_BITS)
 		return beyond + search->ef / 8;
@@ -159,11 +160,11 @@ count_beyond(const VectorScan *so, const GraphSearch *search, const SearchAim *a
 	 * One more candidate for each row had the same recall as three, with a mean similarity of 0.94.
 	 * The queue re-ranks only those that their error bounds cannot exclude.
 	 */
-	beyond += (int) Min(scan_extra_rows(so, aim->wanted) / aim->selectivity, MAX_POOL);
+	beyond += (int) Min(scan_extra_rows(so, aim->wanted) / aim->selectivity, MAX_CANDIDATE_LIST);
 	/* nodes without a vector may have displaced nearer ones */
-	for (int i = 0; i < search->npool && search->by_vectors; i++)
-		beyond += (search->pool[i].flags & CANDIDATE_ESTIMATED) != 0;
-	return beyond + (int) Min(target, search->npool) - search->npool;
+	for (int i = 0; i < search->ncandidates && search->by_vectors; i++)
+		beyond += (search->candidates[i].flags & CANDIDATE_ESTIMATED) != 0;
+	return beyond + (int) Min(target, search->ncandidates) - search->ncandidates;
 }
 
 /*
@@ -182,17 +183,18 @@ queue_found(VectorScan *so, GraphSearch *search, const SearchAim *aim, uint64 ta
 		beyond = search->ndiscarded;
 	else
 		beyond = beyond > 0 ? graph_search_runners_up(search, Min(beyond, MAX_RUNNERS_UP)) : 0;
-	end = search->npool + (search->by_vectors ? search->ndiscarded : beyond);
+	end = search->ncandidates + (search->by_vectors ? search->ndiscarded : beyond);
 	out = queue_reserve(&so->queue, end);
 	for (int i = 0; i < end; i++)
 	{
-		Candidate *candidate =
-			i < search->npool ? &search->pool[i] : &search->discarded[i - search->npool];
+		Candidate *candidate = i < search->ncandidates
+								   ? &search->candidates[i]
+								   : &search->discarded[i - search->ncandidates];
 
 		if (candidate->flags & (CANDIDATE_DEAD | CANDIDATE_TAKEN))
 			continue;
 		/* among near-duplicates, only its error bound can exclude a node without a vector */
-		if (i >= search->npool + beyond && !(candidate->flags & CANDIDATE_ESTIMATED))
+		if (i >= search->ncandidates + beyond && !(candidate->flags & CANDIDATE_ESTIMATED))
 			continue;
 		out[n++] = *candidate;
 		candidate->flags |= CANDIDATE_TAKEN;
@@ -227,17 +229,17 @@ graph_advance(CandidateSource *source, VectorScan *so)
 	 */
 	while (aim.selectivity < 1 && can_continue(search) &&
 		   so->counters.nodes + search->nvisited - visited < so->nrows * COST_OF_LISTED_ROW &&
-		   (missing = scan_width(so, aim.wanted, aim.selectivity) - (double) graph->nbefore -
-					  MAX_POOL) > 0)
+		   (missing = scan_beam_width(so, aim.wanted, aim.selectivity) - (double) graph->nbefore -
+					  MAX_CANDIDATE_LIST) > 0)
 	{
 		queue_found(so, search, &aim, (uint64) aim.rank);
-		refill_pool(graph, (int) Min(ceil(missing), MAX_POOL));
+		refill_candidates(graph, (int) Min(ceil(missing), MAX_CANDIDATE_LIST));
 	}
 	so->counters.rounds++;
 	so->counters.nodes += search->nvisited - visited;
 	source->target = (uint64) aim.rank;
 	if (so->settings.iterative_scan == ITERATIVE_SCAN_OFF)
-		source->target = so->settings.width;
+		source->target = so->settings.beam_width;
 	/* as with pgvector, all nodes that were visited before the limit can be returned */
 	else if (so->counters.nodes >= so->settings.max_scan_tuples)
 		source->target = PG_UINT64_MAX;
@@ -262,11 +264,11 @@ graph_kill_row(VectorScan *so, RowPlace place, const DeadRow *row)
 static double
 graph_first_cost(const VectorScan *so, double wanted, double selectivity)
 {
-	return search_cost(so->state->shape.m, scan_width(so, wanted, selectivity), so->nrows);
+	return search_cost(so->state->params.m, scan_beam_width(so, wanted, selectivity), so->nrows);
 }
 
 static double
-cost_of_sweep(const VectorScan *so)
+cost_of_full_scan(const VectorScan *so)
 {
 	/* the vectors' pages lie between those of the elements, so a sweep reads them as well */
 	double pages = so->nrows * so->state->row_size / BLCKSZ;
@@ -276,32 +278,32 @@ cost_of_sweep(const VectorScan *so)
 
 /* Returns true if the rows of a set are so few that looking them up is better than a sweep. */
 static bool
-is_small_set(const VectorScan *so, double rows)
+is_small_tid_set(const VectorScan *so, double rows)
 {
 	return rows * sizeof(Candidate) <= scan_memory(so) &&
-		   rows * COST_OF_MAPPED_ROW <= cost_of_sweep(so);
+		   rows * COST_OF_MAPPED_ROW <= cost_of_full_scan(so);
 }
 
 static bool
 graph_add_all(CandidateSource *source, VectorScan *so)
 {
-	Sweep *sweep = &graph_source(so)->sweep;
+	FullScan *full_scan = &graph_source(so)->full_scan;
 
 	if (source->started)
-		return !so->query.given && sweep_advance(sweep, so);
-	if (so->results.set != NULL && is_small_set(so, so->results.set->nrows))
+		return !so->query.given && full_scan_advance(full_scan, so);
+	if (so->results.tid_set != NULL && is_small_tid_set(so, so->results.tid_set->nrows))
 	{
-		lookup_set(so);
+		lookup_tid_set(so);
 		return true;
 	}
-	sweep_begin(sweep, so);
-	return sweep_advance(sweep, so);
+	full_scan_begin(full_scan, so);
+	return full_scan_advance(full_scan, so);
 }
 
 static double
 graph_cost_of_all(const VectorScan *so, double rows)
 {
-	double cost = Min(rows * COST_OF_MAPPED_ROW, cost_of_sweep(so));
+	double cost = Min(rows * COST_OF_MAPPED_ROW, cost_of_full_scan(so));
 
 	/* sketches do not tell which rows are nearest, so all are read from the table */
 	return so->type->sketch_dims > 0 ? cost + rows * COST_OF_FETCHED_ROW : cost;
@@ -342,7 +344,7 @@ graph_start(VectorScan *so)
 	if (query->given)
 		graph->by_code =
 			code_search_query(graph_state(so->state)->quantizer, graph->code_memory, query->vector,
-							  2 * so->state->reach.norm, graph->scratch);
+							  2 * so->state->termination.norm, graph->scratch);
 	if (so->state->vector_quantizer == NULL)
 		query->by_vector = graph->by_code;
 	if (graph->keys.columns != NULL)
@@ -355,15 +357,15 @@ graph_start(VectorScan *so)
 			so->nrows += graph->keys.graphs[i].count;
 		so->nrows = Max(so->nrows, 1);
 	}
-	so->settings.width = graph_width(&so->settings, so->nrows);
+	so->settings.beam_width = graph_ef_search(&so->settings, so->nrows);
 }
 
 static double
 graph_planned_cost(const ScanSettings *settings, double rows, double selectivity)
 {
-	return search_cost(graph_own_settings(settings)->m,
-					   search_width(graph_width(settings, rows), EXPECTED_LIMIT, selectivity),
-					   rows);
+	return search_cost(
+		graph_own_settings(settings)->m,
+		search_beam_width(graph_ef_search(settings, rows), EXPECTED_LIMIT, selectivity), rows);
 }
 
 const ScanMethods graph_scan_methods = {

@@ -29,7 +29,7 @@ typedef struct ScanGraphs
 } ScanGraphs;
 
 /* The position of a sweep. */
-typedef struct Sweep
+typedef struct FullScan
 {
 	BlockNumber next; /* to read */
 	BlockNumber end;
@@ -38,7 +38,7 @@ typedef struct Sweep
 	KeyCursor elements;
 	int next_key;
 	VisitedSet *met; /* during recovery, since an element of a key may be read twice */
-} Sweep;
+} FullScan;
 
 typedef struct GraphSource
 {
@@ -47,7 +47,7 @@ typedef struct GraphSource
 	ScanGraphs keys;
 	GraphSearch *search;
 	uint64 nbefore; /* candidates that left the pool when it was emptied */
-	Sweep sweep;
+	FullScan full_scan;
 	CodeQuery *by_code; /* the query, prepared for the codes in nodes */
 	void *code_memory;  /* of by_code */
 	void *scratch;
@@ -72,26 +72,26 @@ scan_unmark(const VectorScan *so, ItemPointerData *tid)
 	return is_killed && scan_skips_killed(so);
 }
 
-/* width.c */
+/* beam_width.c */
 
-/* Returns the cost of a search for `width` candidates in a graph with `rows` elements. */
-extern double search_cost(int m, double width, double rows);
+/* Returns the cost of a search for `beam_width` candidates in a graph with `rows` elements. */
+extern double search_cost(int m, double beam_width, double rows);
 
 /*
  * Returns the width of a search for `wanted` rows, if this fraction of the rows near the query
  * passes a filter: the width without the filter, and one more for each row that fails. So the
  * search goes as far beyond its last row as without the filter.
  */
-extern double search_width(double ef_search, double wanted, double selectivity);
+extern double search_beam_width(double ef_search, double wanted, double selectivity);
 
 /* Returns how many of `wanted` rows are within the query's LIMIT, but beyond EXPECTED_LIMIT + 1. */
 extern double scan_extra_rows(const VectorScan *so, double wanted);
 
 /*
  * Returns the width of a search of the graph for `wanted` rows if this fraction of the rows near
- * the query passes the filter; see search_width().
+ * the query passes the filter; see search_beam_width().
  */
-extern double scan_width(const VectorScan *so, double wanted, double selectivity);
+extern double scan_beam_width(const VectorScan *so, double wanted, double selectivity);
 
 /* rerank.c: see ScanMethods */
 
@@ -101,17 +101,19 @@ extern int rerank_read_duplicates(void *arg, DuplicateCursor *cursor, const Item
 
 /* row_source.c */
 
-/* Adds the rows of so->results.set to the queue, or to the results if the row map lacks them. */
-extern void lookup_set(VectorScan *so);
+/*
+ * Adds the rows of so->results.tid_set to the queue, or to the results if the row map lacks them.
+ */
+extern void lookup_tid_set(VectorScan *so);
 
-/* sweep_source.c */
+/* full_scan.c */
 
 /* Goes back to the start of the index. */
-extern void sweep_begin(Sweep *sweep, VectorScan *so);
+extern void full_scan_begin(FullScan *full_scan, VectorScan *so);
 /*
  * Queues all elements. If the scan has no query vector, queues only the next few, and returns false
  * at the end.
  */
-extern bool sweep_advance(Sweep *sweep, VectorScan *so);
+extern bool full_scan_advance(FullScan *full_scan, VectorScan *so);
 
 #endif /* HNSWC_HNSW_SCAN_H */

@@ -17,13 +17,13 @@
  * to a limit. That keeps the recall of minilm-384 above 0.98, and above 0.95 for its questions.
  */
 #define SMALL_GRAPH 25000
-#define WIDTH_EXPONENT 0.41
-#define WIDTH_STEP 10
-#define MAX_DEFAULT_WIDTH 200
+#define EF_SEARCH_EXPONENT 0.41
+#define EF_SEARCH_STEP 10
+#define MAX_DEFAULT_EF_SEARCH 200
 
 /* The values of the settings hnsw.*. If pgvector has defined these, they keep the defaults. */
 static ScanSettings session = {
-	.width = HNSWC_DEFAULT_EF_SEARCH,
+	.beam_width = HNSWC_DEFAULT_EF_SEARCH,
 	.iterative_scan = ITERATIVE_SCAN_STRICT,
 	.max_scan_tuples = INT_MAX,
 	.scan_mem_multiplier = 1.0,
@@ -48,7 +48,7 @@ graph_define_settings(bool with_pgvector_names)
 	DefineCustomIntVariable("hnsw.ef_search", "Sets the number of candidates a search keeps.",
 							"With more candidates, a search finds more of the true nearest rows "
 							"and takes longer. If it is not set, large indexes use up to 200.",
-							&session.width, HNSWC_DEFAULT_EF_SEARCH, 1, HNSWC_MAX_EF_SEARCH,
+							&session.beam_width, HNSWC_DEFAULT_EF_SEARCH, 1, HNSWC_MAX_EF_SEARCH,
 							PGC_USERSET, GUC_EXPLAIN, NULL, NULL, NULL);
 	DefineCustomEnumVariable(
 		"hnsw.iterative_scan",
@@ -75,9 +75,9 @@ graph_define_settings(bool with_pgvector_names)
 static void
 follow_pgvector(ScanSettings *s)
 {
-	static const struct config_generic *width, *order, *tuples, *memory;
+	static const struct config_generic *beam_width, *order, *tuples, *memory;
 
-	s->width = (int) settings_pgvector("hnsw.ef_search", &width, s->width);
+	s->beam_width = (int) settings_pgvector("hnsw.ef_search", &beam_width, s->beam_width);
 	s->iterative_scan = (int) settings_pgvector("hnsw.iterative_scan", &order, s->iterative_scan);
 	s->max_scan_tuples =
 		(int) settings_pgvector("hnsw.max_scan_tuples", &tuples, s->max_scan_tuples);
@@ -90,37 +90,38 @@ graph_settings(Relation index, ScanSettings *settings)
 {
 	const GraphOptions *options = (const GraphOptions *) options_of(index);
 	GraphSettings *own = palloc(sizeof(GraphSettings));
-	int calibrated = settings_calibrated_width(index);
+	int calibrated = settings_calibrated_beam_width(index);
 
 	*settings = session;
 	*own = (GraphSettings){adaptive_search, options->m};
 	settings->own = own;
 	if (ef_search_record == NULL || ef_search_record->source == PGC_S_DEFAULT)
-		settings->width = options->ef_search;
+		settings->beam_width = options->ef_search;
 	follow_pgvector(settings);
-	own->width_is_set = settings->width != OPTION_NOT_GIVEN || calibrated > 0;
-	if (settings->width == OPTION_NOT_GIVEN)
-		settings->width = HNSWC_DEFAULT_EF_SEARCH;
-	settings->width = Max(Min(settings->width, HNSWC_MAX_EF_SEARCH), Max(calibrated, 1));
-	Assert(settings->width >= 1 && settings->width <= HNSWC_MAX_EF_SEARCH);
+	own->ef_search_is_set = settings->beam_width != OPTION_NOT_GIVEN || calibrated > 0;
+	if (settings->beam_width == OPTION_NOT_GIVEN)
+		settings->beam_width = HNSWC_DEFAULT_EF_SEARCH;
+	settings->beam_width = Max(Min(settings->beam_width, HNSWC_MAX_EF_SEARCH), Max(calibrated, 1));
+	Assert(settings->beam_width >= 1 && settings->beam_width <= HNSWC_MAX_EF_SEARCH);
 }
 
 int
-graph_width(const ScanSettings *settings, double rows)
+graph_ef_search(const ScanSettings *settings, double rows)
 {
-	double grown = HNSWC_DEFAULT_EF_SEARCH * pow(Max(rows / SMALL_GRAPH, 1), WIDTH_EXPONENT);
+	double grown = HNSWC_DEFAULT_EF_SEARCH * pow(Max(rows / SMALL_GRAPH, 1), EF_SEARCH_EXPONENT);
 
-	if (graph_own_settings(settings)->width_is_set)
-		return settings->width;
-	return (int) Min(grown, MAX_DEFAULT_WIDTH) / WIDTH_STEP * WIDTH_STEP;
+	if (graph_own_settings(settings)->ef_search_is_set)
+		return settings->beam_width;
+	return (int) Min(grown, MAX_DEFAULT_EF_SEARCH) / EF_SEARCH_STEP * EF_SEARCH_STEP;
 }
 
 int
-graph_width_in_use(Relation index)
+graph_ef_search_in_use(Relation index)
 {
 	ScanSettings settings = settings_of(index);
 	const IndexState *state = state_get(index);
 
 	/* each key has its own width; report the width of keys with few rows */
-	return graph_width(&settings, state->shape.nkeys > 0 ? 0 : state_estimate_rows(index, state));
+	return graph_ef_search(&settings,
+						   state->params.nkeys > 0 ? 0 : state_estimate_rows(index, state));
 }

@@ -86,12 +86,12 @@ typedef struct Stats
 static void
 drift_init(Drift *drift, const IndexState *state)
 {
-	const CodeSpec *spec = &state->shape.spec;
+	const CodeSpec *spec = &state->params.spec;
 
 	if (!code_metric(spec->metric)->has_centroid)
 		return;
 	drift->centroid = palloc(spec->dims * sizeof(float));
-	code_params_centroid(spec, graph_state(state)->params, drift->centroid);
+	code_params_centroid(spec, graph_state(state)->code_params, drift->centroid);
 	drift->difference = palloc0(spec->dims * sizeof(double));
 	drift->vector = cacheline_alloc(spec->dims * sizeof(float));
 	drift->scratch = cacheline_alloc(code_scratch_size(graph_state(state)->quantizer));
@@ -104,7 +104,7 @@ drift_add(Stats *stats, const void *code)
 	double square = 0;
 
 	code_decode(graph_state(stats->state)->quantizer, code, drift->vector, drift->scratch);
-	for (int d = 0; d < stats->state->shape.spec.dims; d++)
+	for (int d = 0; d < stats->state->params.spec.dims; d++)
 	{
 		double difference = drift->vector[d] - drift->centroid[d];
 
@@ -123,7 +123,7 @@ drift_result(const Stats *stats)
 
 	if (drift->centroid == NULL || stats->counts.elements == 0)
 		return NAN;
-	for (int d = 0; d < stats->state->shape.spec.dims; d++)
+	for (int d = 0; d < stats->state->params.spec.dims; d++)
 		square += drift->difference[d] * drift->difference[d];
 	return drift->distance > 0 ? sqrt(square) / drift->distance : 0;
 }

@@ -33,7 +33,7 @@ ASSERT_OFFSET(MetaPage, vector_end, 124);
 ASSERT_OFFSET(MetaPage, vector_offset, 128);
 ASSERT_OFFSET(MetaPage, layers, 132);
 ASSERT_OFFSET(MetaPage, tuples, 136);
-ASSERT_OFFSET(MetaPage, reach, 144);
+ASSERT_OFFSET(MetaPage, termination, 144);
 ASSERT_OFFSET(MetaPage, built_blocks, 160);
 ASSERT_OFFSET(MetaPage, map_roots, 164);
 ASSERT_OFFSET(MetaPage, replaced, 180);

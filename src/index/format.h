@@ -10,7 +10,7 @@
 #include "postgres.h"
 
 #include "index/entry.h"
-#include "index/reach.h"
+#include "index/early_termination.h"
 #include "quantize/quantizer.h"
 #include "storage/block.h"
 #include "storage/bufpage.h"
@@ -53,8 +53,8 @@ typedef enum RerankSource
  * Slots are allocated from one pool of pages for each PageKind of nodes. With RERANK_TABLE, a
  * further pool has the element pages with vectors.
  */
-#define POOL_OF_COPIES PAGE_NODE_KINDS
-#define SLOT_POOLS (POOL_OF_COPIES + 1)
+#define SLOT_CLASS_OF_COPIES PAGE_NODE_KINDS
+#define SLOT_CLASSES (SLOT_CLASS_OF_COPIES + 1)
 
 /* The contents of block 0. In ivfflat, the fields that describe nodes and the graph are zero. */
 typedef struct MetaPage
@@ -80,20 +80,20 @@ typedef struct MetaPage
 	/* The fields from here on may change, unless their comments say otherwise. */
 	NodeId entry; /* entry point of the graph; read without a lock */
 	/* By pool: the page from which new slots are allocated, or InvalidBlockNumber. */
-	BlockNumber fill_page[SLOT_POOLS];
+	BlockNumber fill_page[SLOT_CLASSES];
 	/*
 	 * By pool: the free list, which contains pages with free slots, in the order in which
 	 * vacuum has added them.
 	 */
-	BlockNumber free_head[SLOT_POOLS];
-	BlockNumber free_tail[SLOT_POOLS];
+	BlockNumber free_head[SLOT_CLASSES];
+	BlockNumber free_tail[SLOT_CLASSES];
 	uint32 element_slots;     /* number of slots on all element pages, used or not */
 	BlockNumber vector_block; /* where the next page's vectors will start */
 	BlockNumber vector_end;   /* end of the allocated vector pages: the first block after them */
 	uint32 vector_offset;
-	uint32 layers;     /* 1: a flat graph, see graph_random_layer(). Never changes */
-	double tuples;     /* number of indexed rows after the last build or vacuum */
-	SearchReach reach; /* how far searches have to look, see hnsw/vacuum/statistics.c */
+	uint32 layers;                /* 1: a flat graph, see graph_random_layer(). Never changes */
+	double tuples;                /* number of indexed rows after the last build or vacuum */
+	TerminationStats termination; /* how far searches have to look, see hnsw/vacuum/statistics.c */
 	/* Size of the file after the build. Elements on later blocks were inserted. */
 	BlockNumber built_blocks;
 	/*
@@ -101,8 +101,9 @@ typedef struct MetaPage
 	 * does not exist yet. See hnsw/node/rowmap.c.
 	 */
 	BlockNumber map_roots[MAP_LEVELS];
-	uint16 replaced; /* thousandths of the rows that were removed since `reach` was measured */
-	uint16 nkeys;    /* number of columns before the vector; never changes */
+	uint16
+		replaced; /* thousandths of the rows that were removed since `termination` was measured */
+	uint16 nkeys; /* number of columns before the vector; never changes */
 	/* Root page of the tree of keys; 0: no key columns. Never changes. */
 	BlockNumber key_root;
 	uint32 kind;          /* IndexKind.id; never changes */
@@ -119,7 +120,7 @@ typedef struct MetaPage
 #define META_TYPE_ARRAY 0x80
 
 StaticAssertDecl(offsetof(MetaPage, built_blocks) ==
-						 offsetof(MetaPage, reach) + sizeof(SearchReach) &&
+						 offsetof(MetaPage, termination) + sizeof(TerminationStats) &&
 					 sizeof(MetaPage) == offsetof(MetaPage, built_blocks) + 40,
 				 "MetaPage is part of the on-disk format");
 

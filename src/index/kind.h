@@ -20,7 +20,7 @@ struct IndexOptions;
 struct IndexCounts;
 struct IndexEstimate;
 struct IndexRow;
-struct IndexShape;
+struct IndexParams;
 struct IndexState;
 struct PageReader;
 struct ScanMethods;
@@ -51,19 +51,19 @@ typedef struct IndexKind
 	 * and columns are there already. `is_table_cheap`: a row's vector can be read from the table
 	 * without user code. Raises an error if there can be no such index.
 	 */
-	void (*choose_shape)(const struct IndexOptions *options, const struct ElementType *type,
-						 bool is_table_cheap, struct IndexShape *shape);
+	void (*choose_params)(const struct IndexOptions *options, const struct ElementType *type,
+						  bool is_table_cheap, struct IndexParams *params);
 	/* Sets *settings to those for searching an index now. Allocates in the current context. */
 	void (*settings)(Relation index, struct ScanSettings *settings);
 	/* Returns the width with which a search of the whole index starts now, also by default. */
-	int (*width_in_use)(Relation index);
-	/* The setting that ScanSettings.width comes from, and its maximum. */
-	const char *width_setting;
-	int max_width;
+	int (*beam_width_in_use)(Relation index);
+	/* The setting that ScanSettings.beam_width comes from, and its maximum. */
+	const char *beam_width_setting;
+	int max_beam_width;
 	/* Names in results and logs: of that setting, and of the width that a scan has used. */
-	const char *width_column;
-	const char *used_width_column;
-	const char *used_width_label; /* as a property in EXPLAIN */
+	const char *beam_width_column;
+	const char *used_beam_width_column;
+	const char *used_beam_width_label; /* as a property in EXPLAIN */
 
 	/* Reading and writing */
 
@@ -94,7 +94,7 @@ typedef struct IndexKind
 	/* Fills *counts for hnsw_stats(). Unless `exact` is set, it may read only a sample. */
 	void (*count)(Relation index, bool exact, struct IndexCounts *counts);
 	/* Fills *estimate for an index with this shape and number of rows. */
-	void (*estimate)(const struct IndexShape *shape, double rows, struct IndexEstimate *estimate);
+	void (*estimate)(const struct IndexParams *params, double rows, struct IndexEstimate *estimate);
 	/* Reads pages into shared buffers, and returns their number. Not for PREWARM_ALL. */
 	BlockNumber (*prewarm)(struct PageReader *reader, PrewarmWhat what);
 	/* Does the work of hnsw_check(). */

@@ -38,7 +38,7 @@ metapage_set_statistics(Relation index, const IndexStatistics *statistics)
 	MetaPage *meta = page_meta(BufferGetPage(buffer));
 
 	if (meta->tuples != statistics->tuples || meta->replaced != statistics->replaced ||
-		memcmp(&meta->reach, &statistics->reach, sizeof(meta->reach)) != 0)
+		memcmp(&meta->termination, &statistics->termination, sizeof(meta->termination)) != 0)
 	{
 		PageEdit edit;
 		int page;
@@ -47,7 +47,8 @@ metapage_set_statistics(Relation index, const IndexStatistics *statistics)
 		page = edit_page(&edit, buffer);
 		edit_set(&edit, page, &meta->tuples, statistics->tuples);
 		edit_set(&edit, page, &meta->replaced, statistics->replaced);
-		edit_write(&edit, page, &meta->reach, &statistics->reach, sizeof(meta->reach));
+		edit_write(&edit, page, &meta->termination, &statistics->termination,
+				   sizeof(meta->termination));
 		edit_commit(&edit);
 		edit_free(&edit);
 	}
@@ -78,7 +79,7 @@ metapage_set_flag(Relation index, IndexState *state, uint16 flag, bool value, bo
 }
 
 void
-metapage_init(MetaPage *meta, const IndexShape *shape, Size params_size)
+metapage_init(MetaPage *meta, const IndexParams *params, Size params_size)
 {
 	memset(meta, 0, sizeof(*meta));
 	meta->magic = HNSWC_MAGIC;
@@ -86,23 +87,23 @@ metapage_init(MetaPage *meta, const IndexShape *shape, Size params_size)
 	if (!pg_strong_random(&meta->uid, sizeof(meta->uid)))
 		ereport(ERROR,
 				(errcode(ERRCODE_INTERNAL_ERROR), errmsg("could not generate a random number")));
-	meta->kind = shape->kind->id;
-	meta->dims = shape->spec.dims;
-	meta->type = shape->spec.type | (shape->is_array ? META_TYPE_ARRAY : 0);
-	meta->metric = shape->spec.metric;
-	meta->bits = shape->spec.bits;
-	meta->rerank = shape->rerank;
-	meta->vector_size = shape_vector_size(shape);
+	meta->kind = params->kind->id;
+	meta->dims = params->spec.dims;
+	meta->type = params->spec.type | (params->is_array ? META_TYPE_ARRAY : 0);
+	meta->metric = params->spec.metric;
+	meta->bits = params->spec.bits;
+	meta->rerank = params->rerank;
+	meta->vector_size = params_vector_size(params);
 	meta->flags = META_NO_NULL | META_NO_ZERO;
 	meta->params_size = params_size;
 	meta->params_block = HNSWC_META_BLOCK + 1;
-	meta->m = shape->m;
-	meta->ef_construction = shape->ef_construction;
-	meta->layers = shape->layers;
-	meta->nkeys = shape->nkeys;
-	meta->nincluded = shape->nincluded;
-	meta->included_size = shape->included_size;
-	meta->included_types = shape->included_types;
+	meta->m = params->m;
+	meta->ef_construction = params->ef_construction;
+	meta->layers = params->layers;
+	meta->nkeys = params->nkeys;
+	meta->nincluded = params->nincluded;
+	meta->included_size = params->included_size;
+	meta->included_types = params->included_types;
 }
 
 void
@@ -127,19 +128,19 @@ metapage_append(Relation index, ForkNumber fork, PageKind kind, const void *data
 
 void
 metapage_create(Relation index, ForkNumber fork, const MetaPage *meta, Size size,
-				const void *params)
+				const void *code_params)
 {
 	Assert(RelationGetNumberOfBlocksInFork(index, fork) == 0);
 	metapage_append(index, fork, PAGE_META, meta, size);
 	for (Size done = 0; done < meta->params_size; done += PAGE_STREAM_SIZE)
-		metapage_append(index, fork, PAGE_PARAMS, (const char *) params + done,
+		metapage_append(index, fork, PAGE_PARAMS, (const char *) code_params + done,
 						Min(meta->params_size - done, PAGE_STREAM_SIZE));
 }
 
 void *
 metapage_read_params(Relation index, const MetaPage *meta, Size size)
 {
-	char *params = cacheline_alloc(size);
+	char *code_params = cacheline_alloc(size);
 	BlockNumber block = meta->params_block;
 
 	META_CHECK_EQUAL(params_size, size);
@@ -147,11 +148,11 @@ metapage_read_params(Relation index, const MetaPage *meta, Size size)
 	{
 		Buffer buffer = page_lock(index, block++, PAGE_PARAMS, BUFFER_LOCK_SHARE);
 
-		memcpy(params + done, (char *) BufferGetPage(buffer) + PAGE_STREAM_START,
+		memcpy(code_params + done, (char *) BufferGetPage(buffer) + PAGE_STREAM_START,
 			   Min(size - done, PAGE_STREAM_SIZE));
 		page_unlock(buffer);
 	}
-	return params;
+	return code_params;
 }
 
 void

@@ -9,14 +9,14 @@
 #include "index/state.h"
 
 /* Sets the fields that follow from the shape of a new index, and all others to zero. */
-extern void metapage_init(MetaPage *meta, const IndexShape *shape, Size params_size);
+extern void metapage_init(MetaPage *meta, const IndexParams *params, Size params_size);
 
 /*
  * Creates the meta page and the parameter pages in an empty fork. `meta` has `size` bytes, because
  * a kind may add fields. Only pages of the init fork are logged.
  */
 extern void metapage_create(Relation index, ForkNumber fork, const MetaPage *meta, Size size,
-							const void *params);
+							const void *code_params);
 
 /* Appends a further page as metapage_create() does. It begins with `size` bytes of data. */
 extern void metapage_append(Relation index, ForkNumber fork, PageKind kind, const void *data,
@@ -28,7 +28,7 @@ extern void metapage_read(Relation index, MetaPage *meta);
 typedef struct IndexStatistics
 {
 	double tuples;
-	SearchReach reach;
+	TerminationStats termination;
 	uint16 replaced;
 } IndexStatistics;
 

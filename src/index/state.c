@@ -39,12 +39,12 @@ static HTAB *states = NULL;
 static IndexState *retired = NULL;
 static uint64 use_counter = 0;
 /* See state_init(). */
-static ShapeCheck check_shape;
+static ParamsCheck check_params;
 
 Quantizer *
-state_make_quantizer(const CodeSpec *spec, const void *params)
+state_make_quantizer(const CodeSpec *spec, const void *code_params)
 {
-	return code_quantizer_init(cacheline_alloc(code_quantizer_size(spec)), spec, params);
+	return code_quantizer_init(cacheline_alloc(code_quantizer_size(spec)), spec, code_params);
 }
 
 void
@@ -55,33 +55,33 @@ state_raise_no_quantizer(Relation index, const MetaPage *meta)
 				   meta->type, meta->metric, meta->dims, meta->bits);
 }
 
-/* Fills in *shape from the meta page. Raises an error if its values are impossible. */
+/* Fills in *params from the meta page. Raises an error if its values are impossible. */
 static void
-meta_shape(Relation index, const MetaPage *meta, IndexShape *shape)
+meta_params(Relation index, const MetaPage *meta, IndexParams *params)
 {
 	CodeSpec exact;
 
-	memset(shape, 0, sizeof(*shape));
-	shape->kind = kind_of(index);
-	shape->spec.dims = meta->dims;
-	shape->spec.metric = meta->metric;
-	shape->spec.bits = meta->bits;
-	shape->spec.type = meta->type & ~META_TYPE_ARRAY;
-	shape->is_array = (meta->type & META_TYPE_ARRAY) != 0;
-	shape->rerank = meta->rerank;
-	shape->m = meta->m;
-	shape->ef_construction = meta->ef_construction;
-	shape->layers = meta->layers;
-	shape->nkeys = meta->nkeys;
-	shape->nincluded = meta->nincluded;
-	shape->included_size = meta->included_size;
-	shape->included_types = meta->included_types;
-	META_CHECK_EQUAL(kind, shape->kind->id);
+	memset(params, 0, sizeof(*params));
+	params->kind = kind_of(index);
+	params->spec.dims = meta->dims;
+	params->spec.metric = meta->metric;
+	params->spec.bits = meta->bits;
+	params->spec.type = meta->type & ~META_TYPE_ARRAY;
+	params->is_array = (meta->type & META_TYPE_ARRAY) != 0;
+	params->rerank = meta->rerank;
+	params->m = meta->m;
+	params->ef_construction = meta->ef_construction;
+	params->layers = meta->layers;
+	params->nkeys = meta->nkeys;
+	params->nincluded = meta->nincluded;
+	params->included_size = meta->included_size;
+	params->included_types = meta->included_types;
+	META_CHECK_EQUAL(kind, params->kind->id);
 	META_CHECK_RANGE(metric, 0, METRICS - 1);
 	META_CHECK_PAIR(nincluded, included_size);
 	META_CHECK_RANGE(included_size, 0, index->rd_indam->amcaninclude ? INCLUDED_MAX_SIZE : 0);
 	META_CHECK_RANGE(rerank, 0, RERANK_TABLE);
-	exact = shape_rerank_spec(shape);
+	exact = params_rerank_spec(params);
 	if (code_size(&exact) == 0)
 		state_raise_no_quantizer(index, meta);
 }
@@ -111,24 +111,24 @@ find_horizon(Relation index)
 static IndexState *
 state_create(Relation index, const MetaPage *meta)
 {
-	IndexShape shape;
+	IndexParams params;
 	IndexState *state;
 	MemoryContext cxt;
 	MemoryContext old;
 
-	meta_shape(index, meta, &shape);
+	meta_params(index, meta, &params);
 	cxt = AllocSetContextCreate(CurrentMemoryContext, "hnsw index state", ALLOCSET_SMALL_SIZES);
 	old = MemoryContextSwitchTo(cxt);
-	state = palloc0(shape.kind->state_size);
+	state = palloc0(params.kind->state_size);
 	state->cxt = cxt;
 	state->uid = meta->uid;
-	state->shape = shape;
-	check_shape(index, &shape);
-	shape.kind->open(index, state, meta);
-	META_CHECK_EQUAL(vector_size, shape_vector_size(&shape));
-	if (shape.spec.bits != CODE_BITS_EXACT)
+	state->params = params;
+	check_params(index, &params);
+	params.kind->open(index, state, meta);
+	META_CHECK_EQUAL(vector_size, params_vector_size(&params));
+	if (params.spec.bits != CODE_BITS_EXACT)
 	{
-		CodeSpec vector_spec = shape_rerank_spec(&shape);
+		CodeSpec vector_spec = params_rerank_spec(&params);
 
 		state->vector_quantizer = state_make_quantizer(&vector_spec, NULL);
 	}
@@ -159,7 +159,7 @@ read_changing(Relation index, IndexState *state)
 	 * harmless
 	 */
 	state->tuples = meta->tuples;
-	state->reach = meta->reach;
+	state->termination = meta->termination;
 	state->replaced = meta->replaced;
 	state->element_slots = meta->element_slots;
 	state->built_blocks = meta->built_blocks;
@@ -234,11 +234,11 @@ drop_states(XactEvent event, void *arg)
 }
 
 void
-state_init(ShapeCheck shape_check)
+state_init(ParamsCheck params_check)
 {
 	HASHCTL ctl = {0};
 
-	check_shape = shape_check;
+	check_params = params_check;
 	ctl.keysize = sizeof(RelLocator);
 	ctl.entrysize = sizeof(StateEntry);
 	states = hash_create("hnsw index states", KEPT_STATES, &ctl, HASH_ELEM | HASH_BLOBS);

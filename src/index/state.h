@@ -8,7 +8,7 @@
 
 #include "access/genam.h"
 #include "compat.h"
-#include "index/shape.h"
+#include "index/params.h"
 #include "store/store.h"
 #include "utils/rel.h"
 
@@ -24,7 +24,7 @@ typedef struct IndexState
 	PageCache heap_cache;  /* of the table; empty until the index is scanned */
 	PageCache toast_cache; /* likewise for its TOAST table */
 	uint64 uid;
-	IndexShape shape;
+	IndexParams params;
 	/*
 	 * For the vectors that are re-ranked, which are exact or half precision and come from the index
 	 * or the table. NULL if the nodes contain exact vectors.
@@ -38,7 +38,7 @@ typedef struct IndexState
 	 * from the meta page, as of the last call of state_get(); so are reach, map_roots, flags
 	 */
 	double tuples;
-	SearchReach reach;
+	TerminationStats termination;
 	uint16 replaced;
 	uint32 element_slots;
 	BlockNumber map_roots[MAP_LEVELS];
@@ -66,8 +66,8 @@ typedef struct IndexState
  */
 extern IndexState *state_get(Relation index);
 
-/* Returns a new quantizer, allocated in the current context. Exact ones need no `params`. */
-extern Quantizer *state_make_quantizer(const CodeSpec *spec, const void *params);
+/* Returns a new quantizer, allocated in the current context. Exact ones need no `code_params`. */
+extern Quantizer *state_make_quantizer(const CodeSpec *spec, const void *code_params);
 
 /* Raises ERRCODE_INDEX_CORRUPTED for a meta page whose codes cannot exist. */
 pg_noreturn extern void state_raise_no_quantizer(Relation index, const MetaPage *meta);
@@ -75,10 +75,12 @@ pg_noreturn extern void state_raise_no_quantizer(Relation index, const MetaPage 
 /*
  * Raises ERRCODE_INDEX_CORRUPTED if a shape from the meta page does not match the index's columns.
  */
-typedef void (*ShapeCheck)(Relation index, const IndexShape *shape);
+typedef void (*ParamsCheck)(Relation index, const IndexParams *params);
 
-/* Initializes the cache of states, once per backend. `shape_check` is called for each new state. */
-extern void state_init(ShapeCheck shape_check);
+/*
+ * Initializes the cache of states, once per backend. `params_check` is called for each new state.
+ */
+extern void state_init(ParamsCheck params_check);
 
 /* Initializes a reader for the pages of an opened index. */
 static inline void

@@ -24,7 +24,7 @@ extern double ivf_build_memory(const IvfIndex *ivf, double rows);
 
 extern void ivf_check(struct IndexCheck *check);
 extern void ivf_count(Relation index, bool exact, struct IndexCounts *counts);
-extern void ivf_estimate(const IndexShape *shape, double rows, struct IndexEstimate *estimate);
+extern void ivf_estimate(const IndexParams *params, double rows, struct IndexEstimate *estimate);
 extern BlockNumber ivf_prewarm(PageReader *reader, PrewarmWhat what);
 
 /* ivf_insert.c */
@@ -35,7 +35,7 @@ extern void ivf_insert(Relation heap, Relation index, IndexState *state, const I
 /* ivf_scan.c */
 
 extern const ScanMethods ivf_scan_methods;
-extern int ivf_width_in_use(Relation index);
+extern int ivf_leaves_in_use(Relation index);
 
 /* ivf_vacuum.c */
 

@@ -139,10 +139,10 @@ train_codebooks(const IvfIndex *ivf, BuildSample *sample, const KMeans *cells, f
 
 /* Completes the sample, and computes the parameters, the cells and *length_limit from it. */
 static KMeans
-train(const IndexShape *shape, BuildSample *sample, IvfParams *params, double *length_limit)
+train(const IndexParams *params, BuildSample *sample, IvfParams *code_params, double *length_limit)
 {
 	pg_prng_state random = seed_generator(0);
-	const IvfIndex *ivf = ivf_index_create(shape, NULL);
+	const IvfIndex *ivf = ivf_index_create(params, NULL);
 	double cell_rows = Min(CELL_ROWS, ivf_entries_fitting(ivf, memory_part(0.25)) / 2);
 	double wanted = Min(ceil(sample_table_vectors(sample) / cell_rows), MAX_CELLS);
 	uint32 ncells;
@@ -150,22 +150,22 @@ train(const IndexShape *shape, BuildSample *sample, IvfParams *params, double *l
 
 	sample_extend(sample, Max(wanted * SAMPLE_PER_CELL, CODEBOOK_ROWS));
 	sample_remove_outliers(sample);
-	params->seed = pg_prng_uint64(&random);
-	params->scale = choose_scale(sample);
-	if (shape->spec.bits < 0)
-		pq_default(params->codebooks, ivf->dims, ivf->leaves.quantizer.group_dims);
+	code_params->seed = pg_prng_uint64(&random);
+	code_params->scale = choose_scale(sample);
+	if (params->spec.bits < 0)
+		pq_default(code_params->codebooks, ivf->dims, ivf->leaves.quantizer.group_dims);
 	*length_limit = INFINITY;
 	if (sample->n == 0)
 		return (KMeans){0};
-	ivf = ivf_index_create(shape, params);
+	ivf = ivf_index_create(params, code_params);
 	for (size_t i = sample->n; i-- > 0;)
 		ivf_transform(ivf, sample->vectors + i * sample->dims, sample->vectors + i * ivf->dims);
 	*length_limit = ivf_product_sample_limit(ivf, sample->vectors, sample->n);
 	ncells = (uint32) Max(Min(wanted, sample->n / MIN_SAMPLE_PER_CELL), 1);
 	cells = kmeans_train(sample->vectors, sample->n, ivf->dims, ncells / IVF_LIST_ROWS + 1, ncells,
 						 CELL_ROUNDS);
-	if (shape->spec.bits < 0)
-		train_codebooks(ivf, sample, &cells, params->codebooks);
+	if (params->spec.bits < 0)
+		train_codebooks(ivf, sample, &cells, code_params->codebooks);
 	return cells;
 }
 
@@ -201,23 +201,23 @@ write_cells(Relation index, const float *centroids, uint32 ncells)
  * coarse if inserts fill the index, and they stay so if VACUUM cannot renew them.
  */
 static bool
-needs_finer_codes(Relation index, const IndexShape *shape, const BuildSample *sample)
+needs_finer_codes(Relation index, const IndexParams *params, const BuildSample *sample)
 {
-	return shape->is_array && options_of(index)->bits == OPTION_NOT_GIVEN &&
+	return params->is_array && options_of(index)->bits == OPTION_NOT_GIVEN &&
 		   (sample_table_vectors(sample) < NEARLY_EMPTY || !ivf_can_renew(index));
 }
 
 static void
-ivf_prepare(Relation heap, Relation index, IndexInfo *info, IndexShape *shape, BuildPlan *plan)
+ivf_prepare(Relation heap, Relation index, IndexInfo *info, IndexParams *params, BuildPlan *plan)
 {
-	Size row_size = fastscan_padded(shape->spec.dims, shape->spec.bits) * sizeof(float);
+	Size row_size = fastscan_padded(params->spec.dims, params->spec.bits) * sizeof(float);
 	BuildSample *sample =
-		sample_begin(heap, index, info, shape->spec.dims, row_size,
+		sample_begin(heap, index, info, params->spec.dims, row_size,
 					 Min(memory_part(0.5) / row_size, MAX_CELLS * SAMPLE_PER_CELL));
 	MemoryContext old = MemoryContextSwitchTo(sample->cxt);
-	IvfParams *params = palloc0(ivf_params_size(shape));
+	IvfParams *code_params = palloc0(ivf_params_size(params));
 	double length_limit;
-	KMeans cells = train(shape, sample, params, &length_limit);
+	KMeans cells = train(params, sample, code_params, &length_limit);
 	uint32 ncells = cells.ngroups > 0 ? cells.first[cells.ngroups] : 1;
 	struct
 	{
@@ -226,13 +226,13 @@ ivf_prepare(Relation heap, Relation index, IndexInfo *info, IndexShape *shape, B
 	} meta;
 
 	/* the padding and the parameters are the same for 1 to 8 bits */
-	if (needs_finer_codes(index, shape, sample))
-		shape->spec.bits = options_default_bits(&shape->spec);
+	if (needs_finer_codes(index, params, sample))
+		params->spec.bits = options_default_bits(&params->spec);
 	memset(&meta, 0, sizeof(meta));
-	metapage_init(&meta.common, shape, ivf_params_size(shape));
+	metapage_init(&meta.common, params, ivf_params_size(params));
 	meta.own.end = meta.common.params_block + pages_for(meta.common.params_size, PAGE_STREAM_SIZE);
 	metapage_create(index, plan != NULL ? MAIN_FORKNUM : INIT_FORKNUM, &meta.common, sizeof(meta),
-					params);
+					code_params);
 	if (ncells > 1)
 		write_cells(index, cells.centroids, ncells);
 	MemoryContextSwitchTo(old);
@@ -261,7 +261,7 @@ ivf_begin_rows(BuildProcess *process)
 {
 	IvfBuild *build = process->own = palloc0(sizeof(IvfBuild));
 	IndexState *state = state_get(process->index);
-	CodeSpec spec = state->shape.spec;
+	CodeSpec spec = state->params.spec;
 
 	ivf_store_init(&build->store, process->index, state, false);
 	build->shared = process->shared;
@@ -273,7 +273,7 @@ ivf_begin_rows(BuildProcess *process)
 	build->scratch = palloc(code_scratch_size(build->exact));
 	build->sort = process->sort;
 	build->data_size =
-		ivf_state(state)->ivf->leaves.target_size + state->shape.included_size + code_size(&spec);
+		ivf_state(state)->ivf->leaves.target_size + state->params.included_size + code_size(&spec);
 	build->data = palloc(build->data_size);
 }
 

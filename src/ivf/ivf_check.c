@@ -37,7 +37,7 @@
  */
 #define VECTOR_TOLERANCE 1e-5
 /* The errors of several encodings add up at random. This is the limit, relative to the mean. */
-#define COARSE_TOLERANCE 1.7
+#define REQUANTIZED_TOLERANCE 1.7
 
 typedef struct ListCheck
 {
@@ -135,7 +135,7 @@ is_within_error(ListCheck *lists, const FastScanQuantizer *quantizer, FastScanCo
 	if (!recode_decode(quantizer, code, lists->centroid, lists->decoded, &error, lists->scratch))
 		return false;
 	distance->residual(lists->scratch, lists->decoded, 1, lists->vector, 1, dims, sums);
-	limit = pow(COARSE_TOLERANCE * error.deviation * sqrt((double) dims) +
+	limit = pow(REQUANTIZED_TOLERANCE * error.deviation * sqrt((double) dims) +
 					VECTOR_TOLERANCE * distance_length(lists->vector, dims) + FLT_MIN,
 				2);
 	return sums[0] <= limit && fabs(error.excess) <= limit + FLT_MIN;
@@ -143,7 +143,7 @@ is_within_error(ListCheck *lists, const FastScanQuantizer *quantizer, FastScanCo
 
 /* Like has_code(), for a slot whose code may be coarse. */
 static bool
-has_coarse_code(ListCheck *lists, const Segment *segment, uint32 slot)
+has_requantized_code(ListCheck *lists, const Segment *segment, uint32 slot)
 {
 	const FastScanQuantizer *quantizer = &segment->format->quantizer;
 	FastScanCode code = {lists->image, slot % BLOCK_ROWS};
@@ -371,7 +371,8 @@ find_difference(ListCheck *lists, const Segment *segment, const IndexedRow *row,
 
 	ivf_read_centroid(&lists->store, segment->ref.block, lists->centroid);
 	ivf_transform(lists->store.ivf, vector, lists->vector);
-	if (!(slot < segment->header.ncoarse ? has_coarse_code : has_code)(lists, segment, slot))
+	if (!(slot < segment->header.nrequantized ? has_requantized_code : has_code)(lists, segment,
+																				 slot))
 		return "code";
 	if (format->vector_size > 0)
 	{

@@ -230,8 +230,8 @@ ivf_write_entries(const IvfEntries *entries, const uint32 *members, uint32 n, co
 					  (float) distance_length(entries->vectors + members[slot] * dims, dims));
 		if (entries->sources[members[slot]].is_killed)
 			ivf_slots_add(header->killed, slot);
-		if (ivf_entry_is_coarse(entries, members[slot]))
-			header->ncoarse = (uint16) (slot + 1);
+		if (ivf_entry_is_requantized(entries, members[slot]))
+			header->nrequantized = (uint16) (slot + 1);
 	}
 	ivf_segment_write(entries->store, segment->ref.block, 0, segment->layout->end, image);
 	pfree(image);

@@ -69,7 +69,7 @@ ivf_entry_vector(const IvfEntries *entries, uint32 i)
 
 /* Returns true if the vector of entry i is not exact, so that its next code is coarse. */
 static inline bool
-ivf_entry_is_coarse(const IvfEntries *entries, uint32 i)
+ivf_entry_is_requantized(const IvfEntries *entries, uint32 i)
 {
 	return entries->sources[i].error.deviation != 0;
 }

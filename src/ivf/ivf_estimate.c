@@ -14,9 +14,9 @@
 
 /* The leaves of a new index have between a half and one and a half times the average rows. */
 void
-ivf_estimate(const IndexShape *shape, double rows, IndexEstimate *estimate)
+ivf_estimate(const IndexParams *params, double rows, IndexEstimate *estimate)
 {
-	const IvfIndex *ivf = ivf_index_create(shape, NULL);
+	const IvfIndex *ivf = ivf_index_create(params, NULL);
 	double nleaves = rows > 0 ? Max(rint(LEAVES_EXCESS * rows / IVF_LIST_ROWS), 1) : 0;
 	double nparents = nleaves > 1 ? ceil(nleaves / IVF_LIST_ROWS) : 0;
 	double pages = 0;

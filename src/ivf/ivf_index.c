@@ -19,9 +19,9 @@ ASSERT_OFFSET(IvfMeta, free, 28);
 ASSERT_OFFSET(IvfParams, codebooks, 16);
 
 Size
-ivf_params_size(const IndexShape *shape)
+ivf_params_size(const IndexParams *params)
 {
-	const CodeSpec *spec = &shape->spec;
+	const CodeSpec *spec = &params->spec;
 	FastScanQuantizer quantizer = fastscan_quantizer(
 		spec->dims, fastscan_padded(spec->dims, spec->bits), spec->bits, METRIC_L2, NULL);
 
@@ -63,47 +63,48 @@ compute_layouts(IvfLevel *level)
 }
 
 IvfIndex *
-ivf_index_create(const IndexShape *shape, const IvfParams *params)
+ivf_index_create(const IndexParams *params, const IvfParams *code_params)
 {
-	const CodeSpec *spec = &shape->spec;
+	const CodeSpec *spec = &params->spec;
 	IvfIndex *ivf = palloc0(sizeof(IvfIndex));
 	Metric metric = code_metric(spec->metric)->is_product ? METRIC_IP : METRIC_L2;
 
-	ivf->shape = shape;
+	ivf->params = params;
 	ivf->dims = fastscan_padded(spec->dims, spec->bits);
 	ivf->leaves.quantizer = fastscan_quantizer(spec->dims, ivf->dims, spec->bits, metric,
-											   params != NULL ? params->codebooks : NULL);
-	ivf->leaves.included_size = shape->included_size;
-	ivf->leaves.target_size = shape->is_array ? sizeof(RowTarget) : sizeof(ItemPointerData);
-	ivf->leaves.vector_size = shape_vector_size(shape);
+											   code_params != NULL ? code_params->codebooks : NULL);
+	ivf->leaves.included_size = params->included_size;
+	ivf->leaves.target_size = params->is_array ? sizeof(RowTarget) : sizeof(ItemPointerData);
+	ivf->leaves.vector_size = params_vector_size(params);
 	compute_layouts(&ivf->leaves);
 	/* a row belongs to the nearest centroid by L2, whatever the index's metric is */
 	ivf->inner.quantizer =
 		fastscan_quantizer(spec->dims, ivf->dims, CODE_FINE_BITS_FOR(spec->dims), METRIC_L2, NULL);
 	ivf->inner.target_size = sizeof(ListRef);
 	compute_layouts(&ivf->inner);
-	ivf->first_block = HNSWC_META_BLOCK + 1 + pages_for(ivf_params_size(shape), PAGE_STREAM_SIZE);
-	if (params == NULL)
+	ivf->first_block = HNSWC_META_BLOCK + 1 + pages_for(ivf_params_size(params), PAGE_STREAM_SIZE);
+	if (code_params == NULL)
 		return ivf;
-	ivf->scale = params->scale;
+	ivf->scale = code_params->scale;
 	ivf->signs = palloc(ivf->dims * sizeof(uint32));
-	rotation_signs(params->seed, ivf->signs, ivf->dims);
+	rotation_signs(code_params->seed, ivf->signs, ivf->dims);
 	return ivf;
 }
 
 void
 ivf_open(Relation index, IndexState *state, const MetaPage *meta)
 {
-	const CodeSpec *spec = &state->shape.spec;
-	const IvfParams *params;
+	const CodeSpec *spec = &state->params.spec;
+	const IvfParams *code_params;
 
 	if (!fastscan_has_bits(spec->bits))
 		state_raise_no_quantizer(index, meta);
-	params = metapage_read_params(index, meta, ivf_params_size(&state->shape));
-	if (!(params->scale > 0x1p-200 && params->scale < 0x1p200))
+	code_params = metapage_read_params(index, meta, ivf_params_size(&state->params));
+	if (!(code_params->scale > 0x1p-200 && code_params->scale < 0x1p200))
 		page_corrupted(index, HNSWC_META_BLOCK + 1,
-					   "The scale of the vectors is %g, expected 2^-200 to 2^200.", params->scale);
-	ivf_state(state)->ivf = ivf_index_create(&state->shape, params);
+					   "The scale of the vectors is %g, expected 2^-200 to 2^200.",
+					   code_params->scale);
+	ivf_state(state)->ivf = ivf_index_create(&state->params, code_params);
 	state->row_size = ivf_state(state)->ivf->leaves.layouts[IVF_CLASSES - 1].end / IVF_MAX_SLOTS;
 }
 
@@ -129,7 +130,7 @@ ivf_part_size(const IvfIndex *ivf)
 static void
 rotate(const IvfIndex *ivf, const float *vector, double factor, float *rotated)
 {
-	size_t dims = ivf->shape->spec.dims;
+	size_t dims = ivf->params->spec.dims;
 
 	if (factor == 1)
 		memmove(rotated, vector, dims * sizeof(float));
@@ -144,8 +145,8 @@ rotate(const IvfIndex *ivf, const float *vector, double factor, float *rotated)
 void
 ivf_transform(const IvfIndex *ivf, const float *vector, float *transformed)
 {
-	double length = distance_length(vector, ivf->shape->spec.dims);
-	bool is_angular = code_metric(ivf->shape->spec.metric)->is_angular;
+	double length = distance_length(vector, ivf->params->spec.dims);
+	bool is_angular = code_metric(ivf->params->spec.metric)->is_angular;
 
 	rotate(ivf, vector, is_angular ? 1 / length : Min(ivf->scale, FASTSCAN_LONGEST / length),
 		   transformed);
@@ -154,7 +155,7 @@ ivf_transform(const IvfIndex *ivf, const float *vector, float *transformed)
 double
 ivf_transform_query(const IvfIndex *ivf, const float *vector, float *transformed)
 {
-	const MetricProperties *metric = code_metric(ivf->shape->spec.metric);
+	const MetricProperties *metric = code_metric(ivf->params->spec.metric);
 	double length;
 
 	if (!metric->is_product)
@@ -163,7 +164,7 @@ ivf_transform_query(const IvfIndex *ivf, const float *vector, float *transformed
 		return metric->is_angular ? 0.5 : 1 / (ivf->scale * ivf->scale);
 	}
 	/* the order of inner products does not depend on the query's length */
-	length = distance_length(vector, ivf->shape->spec.dims);
+	length = distance_length(vector, ivf->params->spec.dims);
 	length = length > 0 ? length : 1;
 	rotate(ivf, vector, 1 / length, transformed);
 	return length / ivf->scale;

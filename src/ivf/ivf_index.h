@@ -27,7 +27,7 @@ typedef struct IvfLevel
 
 typedef struct IvfIndex
 {
-	const IndexShape *shape;
+	const IndexParams *params;
 	size_t dims; /* padded */
 	double scale;
 	uint32 *signs; /* of the rotation */
@@ -47,18 +47,18 @@ typedef struct IvfState
 static inline IvfState *
 ivf_state(const IndexState *state)
 {
-	Assert(state->shape.kind->state_size == sizeof(IvfState));
+	Assert(state->params.kind->state_size == sizeof(IvfState));
 	return (IvfState *) state;
 }
 
 /* Returns the size of IvfParams for an index, in bytes. */
-extern Size ivf_params_size(const IndexShape *shape);
+extern Size ivf_params_size(const IndexParams *params);
 
 /*
  * Returns a new IvfIndex, allocated in the current context. It refers to its arguments. Without
- * `params`, it can only be asked for sizes.
+ * `code_params`, it can only be asked for sizes.
  */
-extern IvfIndex *ivf_index_create(const IndexShape *shape, const IvfParams *params);
+extern IvfIndex *ivf_index_create(const IndexParams *params, const IvfParams *code_params);
 
 /* IndexKind.open */
 extern void ivf_open(Relation index, IndexState *state, const MetaPage *meta);
@@ -74,7 +74,7 @@ ivf_level(const IvfIndex *ivf, int level)
 static inline bool
 ivf_has_exact_vectors(const IvfIndex *ivf)
 {
-	return ivf->shape->rerank == RERANK_INDEX;
+	return ivf->params->rerank == RERANK_INDEX;
 }
 
 /* Returns the smallest size class of a segment with this number of slots, at most IVF_MAX_SLOTS. */

@@ -28,9 +28,9 @@ double
 ivf_first_leaves(const ScanSettings *settings, double nleaves, double automatic)
 {
 	const IvfSettings *own = ivf_own_settings(settings);
-	double leaves = settings->width > 0 ? settings->width
-					: own->probes > 0   ? leaves_of_probes(settings, own->probes, nleaves)
-										: automatic;
+	double leaves = settings->beam_width > 0 ? settings->beam_width
+					: own->probes > 0        ? leaves_of_probes(settings, own->probes, nleaves)
+											 : automatic;
 
 	return ceil(Min(Max(leaves, own->min_leaves), nleaves));
 }

@@ -181,7 +181,7 @@ search_vector(MaxSimSource *ivf, VectorScan *so, int number)
 		scan_leaves(ivf, limits, ivf->weights[number]);
 	} while (search->changed);
 	so->counters.nodes += search->nestimates;
-	so->counters.used_width = (int) ivf->read.count;
+	so->counters.used_beam_width = (int) ivf->read.count;
 	return has_all;
 }
 
@@ -288,7 +288,7 @@ leaves_for(const MaxSimSource *ivf, const VectorScan *so, double wanted, double 
 static double
 reranked_for(const MaxSimSource *ivf, const VectorScan *so, double wanted)
 {
-	double requested = Max(so->settings.width, ivf_own_settings(&so->settings)->min_leaves);
+	double requested = Max(so->settings.beam_width, ivf_own_settings(&so->settings)->min_leaves);
 	double nleaves = Max(leaves_for(ivf, so, EXPECTED_LIMIT, 1), requested);
 
 	return Max(Max(RERANK_FACTOR * sqrt(nleaves), requested) *
@@ -354,7 +354,7 @@ read_query(MaxSimSource *ivf, const VectorScan *so)
 {
 	const IvfIndex *index = ivf->store.ivf;
 	VectorArray query = vector_array_open(PG_DETOAST_DATUM(so->desc->orderByData[0].sk_argument),
-										  so->type->id, "query", index->shape->spec.dims);
+										  so->type->id, "query", index->params->spec.dims);
 	double *units = palloc(query.count * sizeof(double));
 	double greatest = 0;
 

@@ -41,8 +41,8 @@ ivfflatoptions(Datum reloptions, bool validate)
 }
 
 void
-ivf_choose_shape(const IndexOptions *options, const ElementType *type, bool is_table_cheap,
-				 IndexShape *shape)
+ivf_choose_params(const IndexOptions *options, const ElementType *type, bool is_table_cheap,
+				  IndexParams *params)
 {
 	bool is_binary = code_metric(type->metric)->is_binary;
 
@@ -55,12 +55,12 @@ ivf_choose_shape(const IndexOptions *options, const ElementType *type, bool is_t
 				 errhint("Use an %s index.", this_library->methods[KIND_GRAPH])));
 	options_check_type(options, type);
 	if (options->bits != OPTION_NOT_GIVEN)
-		shape->spec.bits = options->bits;
+		params->spec.bits = options->bits;
 	/* max_sim() is estimated from only some of a row's vectors, so finer codes would not help */
-	else if (is_binary || (type->is_array && shape->spec.dims >= CODE_FEW_DIMS))
-		shape->spec.bits = 1;
+	else if (is_binary || (type->is_array && params->spec.dims >= CODE_FEW_DIMS))
+		params->spec.bits = 1;
 	else
-		shape->spec.bits = options_default_bits(&shape->spec);
+		params->spec.bits = options_default_bits(&params->spec);
 	/* a copy of a bit string is as small as its code */
-	shape->rerank = options_choose_rerank(options, is_binary ? RERANK_INDEX : RERANK_TABLE);
+	params->rerank = options_choose_rerank(options, is_binary ? RERANK_INDEX : RERANK_TABLE);
 }

@@ -39,8 +39,8 @@ ivf_own_settings(const ScanSettings *settings)
 
 extern void ivf_define_options(void);
 extern bytea *ivfflatoptions(Datum reloptions, bool validate);
-extern void ivf_choose_shape(const IndexOptions *options, const ElementType *type,
-							 bool is_table_cheap, IndexShape *shape);
+extern void ivf_choose_params(const IndexOptions *options, const ElementType *type,
+							  bool is_table_cheap, IndexParams *params);
 extern void ivf_define_settings(bool with_pgvector_names);
 extern void ivf_settings(Relation index, ScanSettings *settings);
 

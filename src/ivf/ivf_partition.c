@@ -97,16 +97,16 @@ find_members(const uint32 *owners, uint32 n, uint32 c, uint32 *members)
 
 /* Moves the numbers of coarse entries to the start of `members`. */
 static void
-put_coarse_first(const IvfEntries *entries, uint32 *members, uint32 n)
+put_requantized_first(const IvfEntries *entries, uint32 *members, uint32 n)
 {
-	for (uint32 i = 0, ncoarse = 0; i < n; i++)
+	for (uint32 i = 0, nrequantized = 0; i < n; i++)
 	{
 		uint32 member = members[i];
 
-		if (!ivf_entry_is_coarse(entries, member))
+		if (!ivf_entry_is_requantized(entries, member))
 			continue;
-		members[i] = members[ncoarse];
-		members[ncoarse++] = member;
+		members[i] = members[nrequantized];
+		members[nrequantized++] = member;
 	}
 }
 
@@ -121,7 +121,7 @@ write_lists(IvfPartition *partition, const IvfEntries *entries, const uint32 *ow
 		uint32 n = find_members(owners, entries->n, c, members);
 
 		CHECK_FOR_INTERRUPTS();
-		put_coarse_first(entries, members, n);
+		put_requantized_first(entries, members, n);
 		for (uint32 done = 0; done < n;)
 			done += write_segment(entries, members + done, n - done,
 								  partition->centroids + c * entries->store->ivf->dims,

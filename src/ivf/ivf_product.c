@@ -37,7 +37,7 @@
 static bool
 separates_long_rows(const IvfIndex *ivf)
 {
-	return ivf->leaves.quantizer.metric == METRIC_IP && !ivf->shape->is_array;
+	return ivf->leaves.quantizer.metric == METRIC_IP && !ivf->params->is_array;
 }
 
 /* Returns SegmentHeader.longest of a leaf; 0 if it is unknown, or if the leaf has been replaced. */

@@ -45,12 +45,13 @@ void
 ivf_renew_entries(Relation heap, IvfEntries *entries)
 {
 	IvfStore *store = entries->store;
-	VectorReader *table = vector_reader_open(heap, store->reader.rel, store->ivf->shape->spec.dims);
+	VectorReader *table =
+		vector_reader_open(heap, store->reader.rel, store->ivf->params->spec.dims);
 	WantedRow *wanted = palloc_extended(entries->n * sizeof(WantedRow), MCXT_ALLOC_HUGE);
 	uint32 n = 0;
 
 	for (uint32 i = 0; i < entries->n; i++)
-		if (ivf_entry_is_coarse(entries, i) && !entries->sources[i].is_killed)
+		if (ivf_entry_is_requantized(entries, i) && !entries->sources[i].is_killed)
 			wanted[n++] = (WantedRow){ivf_entry_row(entries, i), i};
 	qsort(wanted, n, sizeof(WantedRow), compare_tids);
 	for (uint32 i = 0, ahead = 0; i < n; i++)

@@ -108,15 +108,15 @@ first_leaves(const ScanSettings *settings, double nleaves)
 }
 
 int
-ivf_width_in_use(Relation index)
+ivf_leaves_in_use(Relation index)
 {
 	ScanSettings settings = settings_of(index);
 	IndexState *state = state_get(index);
 	IvfStore store;
 	IvfMeta meta;
 
-	if (settings.width > 0 || state->shape.is_array)
-		return settings.width;
+	if (settings.beam_width > 0 || state->params.is_array)
+		return settings.beam_width;
 	ivf_store_init(&store, index, state, false);
 	ivf_read_meta(&store, &meta);
 	return (int) first_leaves(&settings, meta.nleaves);
@@ -138,7 +138,7 @@ leaves_factor(double wanted, double selectivity)
 static double
 leaves_for(const IvfSource *ivf, const VectorScan *so, const SearchAim *aim, double tested)
 {
-	double average = Max(scan_masked_selectivity(so), tested);
+	double average = Max(scan_inline_selectivity(so), tested);
 
 	return first_leaves(&so->settings, ivf->search->meta.nleaves) * sqrt(average / tested) *
 		   leaves_factor(aim->wanted, aim->selectivity * average);
@@ -166,7 +166,7 @@ more_leaves(const IvfSource *ivf, const VectorScan *so, const SearchAim *aim)
 	const IvfLevelSearch *leaves = &ivf->search->leaves;
 	double needed = 0;
 
-	if (so->quals != NULL || so->results.set != NULL)
+	if (so->quals != NULL || so->results.tid_set != NULL)
 		needed = leaves_for(ivf, so, aim, (leaves->npassing + 1.0) / (leaves->nentries + 1.0));
 	if (leaves->npassing < aim->rank ||
 		(ivf_leaves_are_automatic(&so->settings) && is_gaining(ivf->search)))
@@ -272,7 +272,7 @@ search_leaves(IvfSource *ivf, VectorScan *so, const SearchAim *aim, double most)
 	do
 	{
 		if (Min(more, search->meta.nleaves) - ivf->nleaves >
-			scan_cost_to_rank(so) / COST_OF_FULL_LEAF)
+			scan_prefilter_cost(so) / COST_OF_FULL_LEAF)
 			return false;
 		ivf->nleaves = more;
 		scan_leaves(ivf);
@@ -325,7 +325,7 @@ ivf_advance(CandidateSource *source, VectorScan *so)
 	{
 		ivf->seen = seen_create(so->scan_cxt, (uint32) (4 * aim.rank), NULL);
 		ivf->nleaves = 0;
-		ivf->search->query.mask = so->results.set;
+		ivf->search->query.inline_filter = so->results.tid_set;
 	}
 	most = ivf_max_leaves(&so->settings, ivf->search->meta.nleaves, ivf->nleaves);
 	ivf->nleaves = ceil(Min(Max(leaves_for(ivf, so, &aim, 1), least), most));
@@ -340,7 +340,7 @@ ivf_advance(CandidateSource *source, VectorScan *so)
 
 	source->target = ivf->complete ? PG_UINT64_MAX : (uint64) (ROWS_RESERVE * aim.rank);
 	so->counters.rounds++;
-	so->counters.used_width = (int) ivf->read.count;
+	so->counters.used_beam_width = (int) ivf->read.count;
 	so->counters.nodes = ivf->search->nestimates;
 	return found;
 }
@@ -388,7 +388,7 @@ create_search(VectorScan *so)
 		.first_cost = ivf_first_cost,
 		.node_cost = COST_OF_SCANNED_CODE,
 		.row_cost = COST_OF_REFINED_ROW,
-		.masks = true,
+		.filters_inline = true,
 	};
 	ivf_store_init(&ivf->store, so->desc->indexRelation, so->state, false);
 	ivf->search = ivf_search_create(&ivf->store);
@@ -419,8 +419,8 @@ const ScanMethods ivf_scan_methods = {
 	.name = "lists",
 	.create = ivf_create_source,
 	.start = ivf_start,
-	.add_all = scan_add_set,
-	.cost_of_all = scan_cost_of_set,
+	.add_all = scan_add_tid_set,
+	.cost_of_all = scan_cost_of_tid_set,
 	.planned_cost = ivf_planned_cost,
 	.rejected_cost = COST_OF_SCANNED_CODE,
 };

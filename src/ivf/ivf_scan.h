@@ -32,7 +32,7 @@
 static inline bool
 ivf_leaves_are_automatic(const ScanSettings *settings)
 {
-	return settings->width == 0 && ivf_own_settings(settings)->probes == 0;
+	return settings->beam_width == 0 && ivf_own_settings(settings)->probes == 0;
 }
 
 /*

@@ -213,7 +213,7 @@ fetch_first(IvfSearch *search, const BatchSegment *item, uint32 requested)
 	if (has_quals(search, segment))
 		ivf_segment_fetch(search->store, segment->ref.block, segment->layout->included, size, size);
 	size = Min(item->nblocks * BLOCK_ROWS, segment->layout->capacity) * sizeof(ItemPointerData);
-	if (search->query.mask != NULL && segment->header.level == 0)
+	if (search->query.inline_filter != NULL && segment->header.level == 0)
 		ivf_segment_fetch(search->store, segment->ref.block, segment->layout->targets, size, size);
 }
 
@@ -307,10 +307,10 @@ apply_quals(IvfSearch *search, PageView *view, BatchSegment *item)
  * may be read in part, but its row is not visible to the scan.
  */
 static void
-apply_mask(IvfSearch *search, BatchSegment *item)
+apply_inline_filter(IvfSearch *search, BatchSegment *item)
 {
 	Segment *segment = &item->segment;
-	const RowSet mask = *search->query.mask;
+	const TidSet inline_filter = *search->query.inline_filter;
 	const ItemPointerData *tids = (const ItemPointerData *) search->batch->copy;
 	uint32 n = Min(item->nblocks * BLOCK_ROWS, segment->layout->capacity);
 
@@ -322,7 +322,7 @@ apply_mask(IvfSearch *search, BatchSegment *item)
 		uint32 passing = 0;
 
 		for (uint32 end = Min((b + 1) * BLOCK_ROWS, n); end > b * BLOCK_ROWS; end--)
-			passing = 2 * passing + rowset_has(&mask, &tids[end - 1]);
+			passing = 2 * passing + tidset_has(&inline_filter, &tids[end - 1]);
 		segment->header.live[b] &= passing;
 	}
 }
@@ -361,7 +361,7 @@ bound_of(const BatchSegment *item, uint32 slot, float deviations, float estimate
 	const Segment *segment = &item->segment;
 
 	return item->list->rounding +
-		   (slot < segment->header.ncoarse
+		   (slot < segment->header.nrequantized
 				? recode_bound(&segment->format->quantizer, &item->list->query, deviations,
 							   estimate, error)
 				: deviations * item->list->query.weight * error);
@@ -402,14 +402,14 @@ scan_segment(IvfSearch *search, PageView *view, IvfLevelSearch *level_search, Ba
 	IvfBatch *batch = search->batch;
 	const Segment *segment = &item->segment;
 	const FastScanQuantizer *quantizer = &segment->format->quantizer;
-	BlockQuery coarse = {0};
+	BlockQuery requantized = {0};
 
-	if (segment->header.ncoarse > 0)
-		coarse = recode_block_query(quantizer, &item->list->query, level_search->deviations);
+	if (segment->header.nrequantized > 0)
+		requantized = recode_block_query(quantizer, &item->list->query, level_search->deviations);
 	for (uint32 b = 0; b < item->nblocks; b++)
 	{
 		const BlockQuery *query =
-			b * BLOCK_ROWS < segment->header.ncoarse ? &coarse : &item->list->query.block;
+			b * BLOCK_ROWS < segment->header.nrequantized ? &requantized : &item->list->query.block;
 		BlockEstimates estimates;
 		uint32 found;
 
@@ -607,8 +607,9 @@ scan_batch(IvfSearch *search, IvfLevelSearch *level_search)
 	int first = level_search->nhits;
 	PageView view = {0};
 
-	for (int s = 0; s < batch->n && search->query.mask != NULL && level_search->level == 0; s++)
-		apply_mask(search, batch->segments[s]);
+	for (int s = 0; s < batch->n && search->query.inline_filter != NULL && level_search->level == 0;
+		 s++)
+		apply_inline_filter(search, batch->segments[s]);
 	for (int s = 0; s < batch->n; s++)
 		if (has_quals(search, &batch->segments[s]->segment))
 			apply_quals(search, &view, batch->segments[s]);

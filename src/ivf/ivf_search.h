@@ -10,7 +10,7 @@
 
 #include "postgres.h"
 
-#include "scan/rowset.h"
+#include "scan/tidset.h"
 #include "scan/visited.h"
 #include "ivf/ivf_segment.h"
 #include "query/included_quals.h"
@@ -43,11 +43,11 @@ typedef struct IvfQuery
 	const float *vector; /* transformed */
 	Metric metric;       /* METRIC_L2 or METRIC_IP */
 	/* The other fields are for leaves only. */
-	const IncludedQuals *quals; /* NULL: all rows are wanted */
-	const CodeQuery *by_vector; /* for the vectors in the index; NULL: they are not read */
-	double unit;                /* result of ivf_transform_query() */
-	bool skips_killed;          /* rows that are marked as killed are not wanted */
-	const RowSet *mask;         /* only these rows are wanted; NULL: all */
+	const IncludedQuals *quals;  /* NULL: all rows are wanted */
+	const CodeQuery *by_vector;  /* for the vectors in the index; NULL: they are not read */
+	double unit;                 /* result of ivf_transform_query() */
+	bool skips_killed;           /* rows that are marked as killed are not wanted */
+	const TidSet *inline_filter; /* only these rows are wanted; NULL: all */
 } IvfQuery;
 
 typedef struct IvfBatch IvfBatch;

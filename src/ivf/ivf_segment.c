@@ -121,7 +121,7 @@ check_header(IvfStore *store, BlockNumber block, const SegmentHeader *header, in
 	capacity = ivf_level(store->ivf, header->level)->layouts[header->size_class].capacity;
 	for (uint32 b = capacity / BLOCK_ROWS; b < IVF_MAX_BLOCKS; b++)
 		beyond |= header->live[b] >> (b == capacity / BLOCK_ROWS ? capacity % BLOCK_ROWS : 0);
-	if (beyond != 0 || capacity == 0 || header->ncoarse > capacity)
+	if (beyond != 0 || capacity == 0 || header->nrequantized > capacity)
 		page_corrupted(index, block, "The segment has entries beyond its %u slots.", capacity);
 }
 
@@ -196,10 +196,10 @@ ivf_count_segment(ListCounts *counts, const Segment *segment)
 	counts->nwritten += segment->header.nwritten;
 	counts->ninserted += segment->header.ninserted;
 	counts->split_tried += segment->header.split_tried;
-	for (uint32 slot = 0; slot < segment->header.ncoarse; slot += BLOCK_ROWS)
-		counts->ncoarse +=
+	for (uint32 slot = 0; slot < segment->header.nrequantized; slot += BLOCK_ROWS)
+		counts->nrequantized +=
 			pg_popcount32(segment->header.live[slot / BLOCK_ROWS]
-						  << (BLOCK_ROWS - Min(segment->header.ncoarse - slot, BLOCK_ROWS)));
+						  << (BLOCK_ROWS - Min(segment->header.nrequantized - slot, BLOCK_ROWS)));
 	counts->npages += ivf_class_pages(segment->header.size_class);
 }
 

@@ -170,7 +170,7 @@ typedef struct ListCounts
 	uint32 capacity;
 	uint32 nwritten;
 	uint32 ninserted;
-	uint32 ncoarse; /* entries in the slots before SegmentHeader.ncoarse */
+	uint32 nrequantized; /* entries in the slots before SegmentHeader.nrequantized */
 	uint32 split_tried;
 	uint32 npages;
 } ListCounts;

@@ -22,7 +22,7 @@ ivf_define_settings(bool with_pgvector_names)
 		"hnswc.leaves", "Sets the number of leaves that a search for ten rows reads.",
 		"A leaf has about 256 rows. With more leaves, a search finds more of the true nearest rows "
 		"and takes longer. With 0, ivfflat.probes decides.",
-		&session.width, 0, 0, IVFFLAT_MAX_LEAVES, PGC_USERSET, GUC_EXPLAIN, NULL, NULL, NULL);
+		&session.beam_width, 0, 0, IVFFLAT_MAX_LEAVES, PGC_USERSET, GUC_EXPLAIN, NULL, NULL, NULL);
 	if (!with_pgvector_names)
 		return;
 	DefineCustomIntVariable(
@@ -63,7 +63,7 @@ ivf_settings(Relation index, ScanSettings *settings)
 
 	*own = own_session;
 	own->lists = ((const IvfOptions *) options_of(index))->lists;
-	own->min_leaves = settings_calibrated_width(index);
+	own->min_leaves = settings_calibrated_beam_width(index);
 	*settings = session;
 	follow_pgvector(settings, own);
 	settings->reads_part = own->max_probes < own->lists;

@@ -45,7 +45,7 @@
 #define TURNOVER 2
 
 /* A leaf is renewed if more than this fraction of its codes is coarse, as after any split. */
-#define COARSE_FRACTION 0.25
+#define REQUANTIZED_FRACTION 0.25
 
 /* After a split has failed, as by a timeout, inserts let the leaf grow by this factor first. */
 #define RETRY_GROWTH 1.25
@@ -87,7 +87,7 @@ has_changed(const ListCounts *counts, bool reads_table)
 		   (counts->nlive < SHORT_LIST &&
 			2 * counts->nlive < counts->nwritten + counts->ninserted) ||
 		   counts->ninserted > TURNOVER * Max(counts->nlive, IVF_LIST_ROWS) ||
-		   (reads_table && counts->ncoarse > COARSE_FRACTION * counts->nlive);
+		   (reads_table && counts->nrequantized > REQUANTIZED_FRACTION * counts->nlive);
 }
 
 bool

@@ -20,7 +20,7 @@
 #define SAMPLE_LEAVES 1000
 
 /* Fraction of coarse codes above which a REINDEX is advised, if VACUUM cannot renew them. */
-#define REINDEX_COARSE 0.5
+#define REINDEX_REQUANTIZED 0.5
 
 StaticAssertDecl(IVF_MAX_LEVEL < STATS_MAX_LAYER, "IndexCounts has room for all levels");
 
@@ -35,7 +35,7 @@ typedef struct ListStats
 	double capacity;
 	double nwritten;
 	double ninserted;
-	double ncoarse;
+	double nrequantized;
 	double npages;
 } ListStats;
 
@@ -51,7 +51,7 @@ count_leaf(IvfStore *store, ListStats *stats, ListRef leaf)
 	stats->capacity += list.capacity;
 	stats->nwritten += list.nwritten;
 	stats->ninserted += list.ninserted;
-	stats->ncoarse += list.ncoarse;
+	stats->nrequantized += list.nrequantized;
 	stats->npages += list.npages;
 }
 
@@ -97,12 +97,12 @@ ivf_count(Relation index, bool exact, IndexCounts *counts)
 	counts->free = factor * (stats.capacity - stats.nlive);
 	counts->added = stats.ninserted / Max(stats.nwritten + stats.ninserted, 1);
 	counts->drift = NAN;
-	counts->coarse = stats.ncoarse / Max(stats.nlive, 1);
+	counts->requantized = stats.nrequantized / Max(stats.nlive, 1);
 	counts->vector_pages =
 		rint(factor * stats.capacity * store.ivf->leaves.vector_size / PAGE_STREAM_SIZE);
 	counts->node_pages = factor * stats.npages - counts->vector_pages;
 	counts->other_pages = Max(nblocks - factor * stats.npages - counts->upper_pages, 0);
 	/* VACUUM merges short leaves, but the file keeps their segments */
 	counts->needs_reindex = counts->other_pages - store.ivf->first_block > REINDEX_FREE * nblocks;
-	counts->needs_reindex |= counts->coarse > REINDEX_COARSE && !ivf_can_renew(index);
+	counts->needs_reindex |= counts->requantized > REINDEX_REQUANTIZED && !ivf_can_renew(index);
 }

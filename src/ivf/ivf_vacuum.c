@@ -140,7 +140,7 @@ count_rows(IvfStore *store, const Segment *segment)
 	RowTarget rows[IVF_MAX_SLOTS];
 	uint32 count = 0;
 
-	if (!store->ivf->shape->is_array)
+	if (!store->ivf->params->is_array)
 		return ivf_count_live(&segment->header);
 	ivf_read_rows(store, segment, rows);
 	for (uint32 slot = 0; slot < segment->layout->capacity; slot++)

@@ -129,11 +129,11 @@ read_model(PlannerInfo *root, const IndexPath *path, ScanModel *model)
 	Relation index = index_open(info->indexoid, NoLock);
 	const ElementType *type = element_type(index, 0);
 	/* the user may have disabled index scans because the index is corrupted */
-	const IndexShape *shape = enable_indexscan ? &state_get(index)->shape : NULL;
-	double code_bytes = shape != NULL ? (double) code_size(&shape->spec) : 0;
+	const IndexParams *params = enable_indexscan ? &state_get(index)->params : NULL;
+	double code_bytes = params != NULL ? (double) code_size(&params->spec) : 0;
 	/* a graph that has only the copies of near-duplicates is as fast as one with all */
 	bool reranks_in_table =
-		shape != NULL && shape_vector_size(shape) == 0 && shape->spec.bits != CODE_BITS_EXACT;
+		params != NULL && params_vector_size(params) == 0 && params->spec.bits != CODE_BITS_EXACT;
 	double random_cost;
 	double cached;
 
@@ -141,7 +141,7 @@ read_model(PlannerInfo *root, const IndexPath *path, ScanModel *model)
 	model->pages = Max(info->pages, 1);
 	model->methods = kind_of(index)->scan;
 	model->settings = settings_of(index);
-	model->reranked = Max(model->settings.width, EXPECTED_LIMIT);
+	model->reranked = Max(model->settings.beam_width, EXPECTED_LIMIT);
 	index_close(index, NoLock);
 	model->prepare = cpu_operator_cost * PREPARE_OPERATORS +
 					 index_other_operands_eval_cost(root, path->indexorderbys);
@@ -284,10 +284,10 @@ static bool
 has_exact_vectors(const IndexOptInfo *info)
 {
 	Relation index = index_open(info->indexoid, NoLock);
-	const IndexShape *shape = &state_get(index)->shape;
+	const IndexParams *params = &state_get(index)->params;
 
 	index_close(index, NoLock);
-	return shape->spec.bits == CODE_BITS_EXACT || shape->rerank == RERANK_INDEX;
+	return params->spec.bits == CODE_BITS_EXACT || params->rerank == RERANK_INDEX;
 }
 
 /* Returns whether a path may be used. Gives it a copy of its distance, for query/left_out.h. */
@@ -385,10 +385,10 @@ bitmap_cost(PlannerInfo *root, const IndexPath *plain, Path *bitmap, Path *path)
 	rows = clamp_row_est(selectivity * rel->tuples);
 	path->startup_cost = cost + model.prepare +
 						 index_pages_fetched(rows, model.pages, model.pages, root) * model.page +
-						 rows * COST_OF_SET_ROW * model.visit +
+						 rows * COST_OF_EXACT_DISTANCE * model.visit +
 						 Min(rows, model.reranked) * model.first_rerank;
 	/* some kinds read all rows of a set from the table */
-	if (model.methods->add_all == scan_add_set)
+	if (model.methods->add_all == scan_add_tid_set)
 		path->startup_cost += rows * COST_OF_TESTED_ROW * (model.visit + model.page);
 	get_tablespace_page_costs(rel->reltablespace, &random_cost, NULL);
 	path->total_cost = path->startup_cost + rel->baserestrictcost.startup +
@@ -438,8 +438,8 @@ score_budget(PlannerInfo *root, const IndexOptInfo *info, bool is_filtered_scan)
 {
 	const RelOptInfo *rel = info->rel;
 	Relation index = index_open(info->indexoid, NoLock);
-	int dims = state_get(index)->shape.spec.dims;
-	bool is_toasted = dims * element_type(index, dims)->width > TOAST_TUPLE_THRESHOLD &&
+	int dims = state_get(index)->params.spec.dims;
+	bool is_toasted = dims * element_type(index, dims)->element_size > TOAST_TUPLE_THRESHOLD &&
 					  !are_vectors_inline(root, info);
 	double toast = is_toasted ? COST_OF_FETCHED_ROW : 0;
 	double exact =
@@ -450,7 +450,7 @@ score_budget(PlannerInfo *root, const IndexOptInfo *info, bool is_filtered_scan)
 	if (!is_filtered_scan && rel->cheapest_total_path->total_cost < rel->pages * seq_page_cost)
 		exact = Min(exact, rel->rows * COST_OF_FETCHED_ROW);
 	/* a filtered scan reads no more than its bitmap's rows, so no estimate has to limit it */
-	exact += (is_filtered_scan ? rel->tuples : rel->rows) * (COST_OF_SET_ROW + toast);
+	exact += (is_filtered_scan ? rel->tuples : rel->rows) * (COST_OF_EXACT_DISTANCE + toast);
 	return SCORE_BUDGET_FRACTION * exact / (COST_OF_SCORED_ROW + toast);
 }
 

@@ -109,21 +109,21 @@ takes_first(const PlannerInfo *root)
 
 /* Returns true if all rows that may be missing from an index come last in the order. */
 static bool
-is_complete(PlannerInfo *root, const IndexOptInfo *info, OpExpr *distance, const Shape *shape,
-			bool nulls_first)
+is_complete(PlannerInfo *root, const IndexOptInfo *info, OpExpr *distance,
+			const Monotonicity *monotonicity, bool nulls_first)
 {
 	left_out_mark(distance, (nulls_first ? LEFT_OUT_NULLS_FIRST : 0) |
-								(shape->decreasing ? LEFT_OUT_ZEROS_FIRST : 0) |
-								(shape->nulls != NULLS_STAY ? LEFT_OUT_ANYWHERE : 0));
-	if (shape->nulls == NULLS_STAY)
-		return unindexed_none(root, info, distance, nulls_first, shape->decreasing);
+								(monotonicity->decreasing ? LEFT_OUT_ZEROS_FIRST : 0) |
+								(monotonicity->nulls != NULLS_STAY ? LEFT_OUT_ANYWHERE : 0));
+	if (monotonicity->nulls == NULLS_STAY)
+		return unindexed_none(root, info, distance, nulls_first, monotonicity->decreasing);
 
 	/*
 	 * Nulls that come last may have the same value as other rows, and a further sort key may put
 	 * them first among these. least() also replaces the NaN of a zero vector.
 	 */
 	return unindexed_none(root, info, distance,
-						  shape->nulls == NULLS_ANYWHERE || !takes_first(root), true);
+						  monotonicity->nulls == NULLS_ANYWHERE || !takes_first(root), true);
 }
 
 OpExpr *
@@ -131,7 +131,7 @@ path_order(PlannerInfo *root, IndexOptInfo *info, const PathKey *key, Node *expr
 {
 	double operands[CHAIN_MAX_STEPS];
 	Chain chain;
-	Shape shape;
+	Monotonicity monotonicity;
 	OpExpr *distance;
 
 	if (!chain_find(expr, &chain))
@@ -142,10 +142,11 @@ path_order(PlannerInfo *root, IndexOptInfo *info, const PathKey *key, Node *expr
 		key->pk_opfamily != expr_default_order((Node *) distance))
 		return NULL;
 	chain_constants(&chain, operands);
-	if (!chain_shape(&chain, operands, &shape) || shape.decreasing == PATHKEY_IS_ASCENDING(key))
+	if (!chain_monotonicity(&chain, operands, &monotonicity) ||
+		monotonicity.decreasing == PATHKEY_IS_ASCENDING(key))
 		return NULL;
-	if ((shape.coarse && !takes_first(root)) ||
-		!is_complete(root, info, distance, &shape, key->pk_nulls_first))
+	if ((monotonicity.has_many_ties && !takes_first(root)) ||
+		!is_complete(root, info, distance, &monotonicity, key->pk_nulls_first))
 		return NULL;
 	return distance;
 }

@@ -82,7 +82,7 @@ unindexed_none(PlannerInfo *root, const IndexOptInfo *index, OpExpr *distance, b
 	state = state_get(relation);
 	index_close(relation, NoLock);
 	nulls = nulls && unindexed_may_be_null(root, index->rel, element);
-	zeros = zeros && code_metric(state->shape.spec.metric)->is_angular;
+	zeros = zeros && code_metric(state->params.spec.metric)->is_angular;
 	if ((nulls && !(state->flags & META_NO_NULL)) || (zeros && !(state->flags & META_NO_ZERO)))
 		return false;
 	left_out_mark(distance, (nulls ? LEFT_OUT_NO_NULL : 0) | (zeros ? LEFT_OUT_NO_ZERO : 0));

@@ -11,7 +11,7 @@
 #include "quantize/fastscan_internal.h"
 #include "quantize/pq.h"
 #include "quantize/rabitq.h"
-#include "quantize/width.h"
+#include "quantize/bits.h"
 
 /* The 16 combinations of four signs, as a panel. Bit d of a codeword's number is dimension d. */
 static const float sign_codebook[4][PANEL_WIDTH] = {
@@ -100,7 +100,7 @@ extract_bits(const uint8_t *levels, int first, int width, size_t n, uint8_t *par
  */
 static void
 encode_levels(const FastScanQuantizer *quantizer, const float *direction, double length,
-			  int ntrials, Scratch memory, uint8_t *further, float sums[2])
+			  int nscales, Scratch memory, uint8_t *further, float sums[2])
 {
 	uint8_t *bytes = memory.bytes;
 	size_t n = quantizer->dims;
@@ -109,7 +109,7 @@ encode_levels(const FastScanQuantizer *quantizer, const float *direction, double
 	Factors factors;
 
 	if (length > 0)
-		rabitq_round(direction, quantizer->bits, ntrials, n, bytes, sums);
+		rabitq_round(direction, quantizer->bits, nscales, n, bytes, sums);
 	else
 		memset(bytes, 0, n);
 	factors = make_factors(quantizer, length, sums);
@@ -150,7 +150,7 @@ fastscan_residual(const FastScanQuantizer *quantizer, const float *vector, const
 
 Factors
 fastscan_round(const FastScanQuantizer *quantizer, const float *direction, double length,
-			   int ntrials, FastScanCode code, void *scratch)
+			   int nscales, FastScanCode code, void *scratch)
 {
 	Scratch memory = divide_scratch(quantizer, scratch);
 	float sums[2] = {0, 0};
@@ -159,7 +159,7 @@ fastscan_round(const FastScanQuantizer *quantizer, const float *direction, doubl
 		pq_encode(quantizer->codebooks, quantizer->dims, quantizer->group_dims, direction,
 				  memory.products, memory.bytes, sums);
 	else
-		encode_levels(quantizer, direction, length, ntrials, memory, code.further, sums);
+		encode_levels(quantizer, direction, length, nscales, memory, code.further, sums);
 	for (size_t j = 0, size = quantizer->code_size; j < size; j += 4)
 	{
 		const uint8_t *codewords = memory.bytes + 2 * j;
@@ -180,7 +180,7 @@ fastscan_encode(const FastScanQuantizer *quantizer, const float *vector, const f
 	double length = fastscan_residual(quantizer, vector, centroid, direction, &add);
 
 	put_block_factors(quantizer, code, add,
-					  fastscan_round(quantizer, direction, length, WIDTH_TRIALS, code, scratch),
+					  fastscan_round(quantizer, direction, length, GRID_SCALES, code, scratch),
 					  length);
 }
 
@@ -270,9 +270,9 @@ fastscan_refine(const FastScanQuantizer *quantizer, const FastScanQuery *query, 
 				 (1 << (width - 1));
 	memcpy(&factors, further, sizeof(factors));
 	*error = factors.error;
-	return known - factors.scale *
-					   (sign_weight * product +
-						query->level_step *
-							((float) lower + (sign_weight - code_widths[quantizer->bits].center) *
-												 query->level_sum));
+	return known - factors.scale * (sign_weight * product +
+									query->level_step *
+										((float) lower +
+										 (sign_weight - bits_properties[quantizer->bits].center) *
+											 query->level_sum));
 }

@@ -88,9 +88,9 @@ extern double fastscan_residual(const FastScanQuantizer *quantizer, const float 
 
 /*
  * Writes the code of a residual, except for its numbers in the block, and returns the factors for
- * these. `ntrials` is for rabitq_round(). `direction` may be at the start of `scratch`.
+ * these. `nscales` is for rabitq_round(). `direction` may be at the start of `scratch`.
  */
 extern Factors fastscan_round(const FastScanQuantizer *quantizer, const float *direction,
-							  double length, int ntrials, FastScanCode code, void *scratch);
+							  double length, int nscales, FastScanCode code, void *scratch);
 
 #endif /* HNSWC_FASTSCAN_INTERNAL_H */

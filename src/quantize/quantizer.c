@@ -10,7 +10,7 @@
 #include "quantize/metric.h"
 #include "quantize/quantizer_internal.h"
 #include "quantize/rotation.h"
-#include "quantize/width.h"
+#include "quantize/bits.h"
 
 static const CodeFamily *
 spec_family(const CodeSpec *spec)
@@ -34,7 +34,8 @@ code_size(const CodeSpec *spec)
 		return code_head_size(spec) + CODE_ROUND_UP(dims, 4);
 	if (spec->bits != CODE_BITS_HALF && spec->bits != CODE_BITS_EXACT)
 	{
-		if (spec->bits < 1 || spec->bits > CODE_MAX_PACKED || code_widths[spec->bits].center == 0)
+		if (spec->bits < 1 || spec->bits > CODE_MAX_PACKED ||
+			bits_properties[spec->bits].center == 0)
 			return 0;
 		/* L1 codes of 8 bits are not padded */
 		if (spec->metric != METRIC_L1 || spec->bits < 8)

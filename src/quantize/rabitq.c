@@ -37,7 +37,7 @@
 #include "quantize/quantizer_internal.h"
 #include "quantize/rabitq.h"
 #include "quantize/rotation.h"
-#include "quantize/width.h"
+#include "quantize/bits.h"
 
 /* Greatest r. Longer residuals are shortened to it, so that products stay within float32. */
 #define LONGEST 0x1p100
@@ -77,12 +77,13 @@ level_index(const Quantizer *quantizer, size_t i)
  * or at the greatest absolute value.
  */
 void
-rabitq_round(const float *x, int bits, int ntrials, size_t n, uint8_t *u, float sums[2])
+rabitq_round(const float *x, int bits, int nscales, size_t n, uint8_t *u, float sums[2])
 {
-	const CodeWidth *width = &code_widths[bits];
-	Grid grid = {
-		.center = width->center, .low = bits == 8 ? 1 : 0, .high = (float) code_top(bits) + 0.5f};
-	float clip = width->clip > 0 ? width->clip / sqrtf((float) n) : INFINITY;
+	const BitsProperties *properties = &bits_properties[bits];
+	Grid grid = {.center = properties->center,
+				 .low = bits == 8 ? 1 : 0,
+				 .high = (float) code_top(bits) + 0.5f};
+	float clip = properties->clip > 0 ? properties->clip / sqrtf((float) n) : INFINITY;
 	float best_scale = 0;
 	float best = -1;
 	float min;
@@ -91,9 +92,9 @@ rabitq_round(const float *x, int bits, int ntrials, size_t n, uint8_t *u, float 
 
 	distance->range(x, n, &min, &max);
 	end = fminf(clip, fmaxf(max, -min));
-	for (int i = 0; i < ntrials && width->trials[i] > 0; i++)
+	for (int i = 0; i < nscales && properties->scales[i] > 0; i++)
 	{
-		grid.scale = width->trials[i] * (grid.high - grid.center) / end;
+		grid.scale = properties->scales[i] * (grid.high - grid.center) / end;
 		distance->grid_levels(x, &grid, n, u, sums);
 		if (sums[1] * sums[1] > best * sums[0])
 		{
@@ -137,14 +138,14 @@ quantize(const Quantizer *quantizer, const float *vector, double times, int bits
 	factors.add = code_clamp(quantizer->spec.metric == METRIC_L2 ? radius * radius : -sums[1]);
 	if (length <= 0)
 	{
-		memset(u, (int) code_widths[bits].center, n);
+		memset(u, (int) bits_properties[bits].center, n);
 		return factors;
 	}
 
 	distance->residual(x, vector, times, quantizer->centroid, 1 / length, dims, sums);
 	memset(x + dims, 0, (n - dims) * sizeof(float));
 	rotation_apply(quantizer->signs, x, n);
-	rabitq_round(x, bits, bits == quantizer->spec.bits ? WIDTH_TRIALS : 1, n, u, products);
+	rabitq_round(x, bits, bits == quantizer->spec.bits ? GRID_SCALES : 1, n, u, products);
 	factors.rescale = (float) (radius / products[1]);
 	/* 1 / f^2 - 1 */
 	sums[0] = products[0] / ((double) products[1] * products[1]) - 1;
@@ -191,7 +192,7 @@ rabitq_decode(const Quantizer *quantizer, const void *code, float *vector, void 
 	distance->unpack((const uint8_t *) code + sizeof(factors), u, quantizer->spec.bits, n);
 	for (size_t i = 0; i < n; i++)
 	{
-		x[i] = (float) u[level_index(quantizer, i)] - code_widths[quantizer->spec.bits].center;
+		x[i] = (float) u[level_index(quantizer, i)] - bits_properties[quantizer->spec.bits].center;
 		square += x[i] * x[i];
 	}
 	rotation_undo(quantizer->signs, x, n);
@@ -241,7 +242,7 @@ query_levels(CodeQuery *query, const RabitqFactors *factors, double error, const
 	query->scale = bits == 1   ? 2.0f / (float) quantizer->padded
 				   : bits == 8 ? factors->rescale
 							   : 0.5f * factors->rescale;
-	query->offset = -code_widths[quantizer->spec.bits].center * (float) sum * query->scale;
+	query->offset = -bits_properties[quantizer->spec.bits].center * (float) sum * query->scale;
 }
 
 /*

@@ -11,13 +11,13 @@
 
 #include "quantize/recode.h"
 #include "quantize/fastscan_internal.h"
-#include "quantize/width.h"
+#include "quantize/bits.h"
 
 /* Error in the direction of the shift that counts as random, in standard deviations. */
 #define RANDOM_BIAS 1.5
 
 /* Maximum number of encodings of a vector. With 4 bits, the first one is usually kept. */
-#define MAX_TRIALS 12
+#define MAX_ATTEMPTS 12
 
 /* Maximum length of a decoded vector. Without a limit, errors could grow until they overflow. */
 #define LONGEST_DECODED (1.5 * FASTSCAN_LONGEST)
@@ -109,7 +109,7 @@ decode_direction(const FastScanQuantizer *quantizer, FastScanCode code, float *x
 						 n);
 		append_bits(levels, part, width, n);
 	}
-	distance->line_values(levels, -code_widths[quantizer->bits].center, 1, n, x);
+	distance->line_values(levels, -bits_properties[quantizer->bits].center, 1, n, x);
 }
 
 bool
@@ -206,14 +206,14 @@ round_without_bias(const Recoding *recoding, FastScanCode code)
 	double too_little = 0;
 	double too_much = 0;
 
-	for (int trial = 1;; trial++)
+	for (int attempt = 1;; attempt++)
 	{
 		Factors factors;
 		double bias;
 
 		round_moved(recoding, move, code);
 		factors = fit_code(recoding, code, &bias);
-		if (bias == 0 || trial == MAX_TRIALS)
+		if (bias == 0 || attempt == MAX_ATTEMPTS)
 			return factors;
 		if (bias * move > 0)
 			too_little = move;

@@ -21,7 +21,7 @@
 #include <string.h>
 
 #include "quantize/quantizer_internal.h"
-#include "quantize/width.h"
+#include "quantize/bits.h"
 
 typedef struct ScalarFactors
 {
@@ -53,26 +53,26 @@ _Static_assert(sizeof(ScalarFactors) == CODE_FACTORS_SIZE, "factors are 16 bytes
 static void
 line_start(const float *v, size_t n, int bits, uint8_t *u, float *lo, float *step)
 {
-	const CodeWidth *width = &code_widths[bits];
+	const BitsProperties *properties = &bits_properties[bits];
 	float top = (float) code_top(bits);
 	float min;
 	float max;
 	double sums[6];
 
 	distance->range(v, n, &min, &max);
-	if (width->line_reach > 0)
+	if (properties->line_extent > 0)
 	{
 		float mean;
-		float reach;
+		float extent;
 
 		distance->line_levels(v, 0, 0, 0, n, u, sums);
 		mean = (float) (sums[2] / (double) n);
 		distance->line_levels(v, mean, 0, 0, n, u, sums);
-		reach = (float) sqrt(sums[5] / (double) n) * width->line_reach;
-		if (isfinite(reach))
+		extent = (float) sqrt(sums[5] / (double) n) * properties->line_extent;
+		if (isfinite(extent))
 		{
-			min = mean - reach > min ? mean - reach : min;
-			max = mean + reach < max ? mean + reach : max;
+			min = mean - extent > min ? mean - extent : min;
+			max = mean + extent < max ? mean + extent : max;
 		}
 	}
 	*lo = min;
@@ -83,7 +83,7 @@ line_start(const float *v, size_t n, int bits, uint8_t *u, float *lo, float *ste
 static ScalarFactors
 line_fit(const float *v, size_t n, int bits, uint8_t *u)
 {
-	int rounds = code_widths[bits].line_rounds;
+	int rounds = bits_properties[bits].line_rounds;
 	float top = (float) code_top(bits);
 	size_t zeros = 0;
 	ScalarFactors line;

@@ -6,8 +6,8 @@
  *
  * A chain is a call of one of this extension's distance or similarity functions, and the steps that
  * compute a value from its result. All parts of the library that look for distances in queries use
- * chain_find(). A step is monotonic, at least for some operands: chain_shape() tells whether the
- * whole chain is, and where its order puts rows whose distance is null.
+ * chain_find(). A step is monotonic, at least for some operands: chain_monotonicity() tells whether
+ * the whole chain is, and where its order puts rows whose distance is null.
  *
  * The steps are PostgreSQL's own operators and functions:
  *   - sums, differences, products and quotients with an operand that is the same for all rows, and
@@ -74,14 +74,14 @@ typedef enum NullPlace
 } NullPlace;
 
 /* The relation between a chain's value and its distance. */
-typedef struct Shape
+typedef struct Monotonicity
 {
-	bool decreasing; /* the value falls when the distance grows; if false, it grows */
-	bool coarse;     /* many of the nearest rows may have the same value */
+	bool decreasing;    /* the value falls when the distance grows; if false, it grows */
+	bool has_many_ties; /* many of the nearest rows may have the same value */
 	NullPlace nulls;
 	double least; /* limits of the value, inclusive */
 	double greatest;
-} Shape;
+} Monotonicity;
 
 /*
  * Returns true and fills *call if an expression is a call of one of the extension's distance or
@@ -105,7 +105,7 @@ extern bool same_distance(const DistanceCall *a, const DistanceCall *b);
 /*
  * Splits an expression into a distance and the steps applied to it. Returns false if it has another
  * form, or more than CHAIN_MAX_STEPS steps. Whether the steps keep the order depends on their
- * operands: see chain_shape().
+ * operands: see chain_monotonicity().
  */
 extern bool chain_find(Node *expr, Chain *chain);
 
@@ -127,14 +127,15 @@ extern double chain_operand(Oid type, Datum value);
 extern void chain_constants(const Chain *chain, double *operands);
 
 /*
- * Returns true and fills *shape if a chain's value is a monotonic function of the distance.
+ * Returns true and fills *monotonicity if a chain's value is a monotonic function of the distance.
  * Different distances may have the same value after rounding. exp(), ln() and power() are assumed
  * to be monotonic in spite of their rounding errors.
  *
  * operands[] is as chain_constants() fills it. A step whose operand is NaN is accepted only if it
  * is monotonic for every operand.
  */
-extern bool chain_shape(const Chain *chain, const double *operands, Shape *shape);
+extern bool chain_monotonicity(const Chain *chain, const double *operands,
+							   Monotonicity *monotonicity);
 
 /*
  * Returns the greatest distance of the rows whose value is at most `bound` (is_less), or at least

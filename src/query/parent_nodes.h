@@ -12,7 +12,7 @@
 #include "nodes/execnodes.h"
 
 struct PageReader;
-struct RowSet;
+struct TidSet;
 
 /* The rows that scans have returned when they end. Of several scans, the greatest value counts. */
 typedef enum ScanEnd
@@ -51,11 +51,11 @@ typedef struct ScanReport
 typedef struct JoinFilter
 {
 	CustomScanState css;
-	double selectivity; /* expected fraction of the table's rows that pass, by the planner */
-	bool allows_trials; /* a scan may return a row only to learn whether it passes the joins */
+	double selectivity;    /* expected fraction of the table's rows that pass, by the planner */
+	bool allows_prechecks; /* a scan may return a row only to learn whether it passes the joins */
 
-	/* Called before a scan returns a row. The node discards the row if `is_trial` is set. */
-	void (*begin_row)(struct JoinFilter *join, bool is_trial);
+	/* Called before a scan returns a row. The node discards the row if `is_precheck` is set. */
+	void (*begin_row)(struct JoinFilter *join, bool is_precheck);
 	/* Called when the scan is asked for its next row. Returns true if the last one has passed. */
 	bool (*end_row)(struct JoinFilter *join);
 
@@ -63,7 +63,7 @@ typedef struct JoinFilter
 	 * Lets the node collect the TIDs of the rows that pass the joins, for as long as the reported
 	 * work justifies. Returns the TIDs in `table` once the node has all of them, and NULL before.
 	 */
-	const struct RowSet *(*report)(struct JoinFilter *join, ScanReport report,
+	const struct TidSet *(*report)(struct JoinFilter *join, ScanReport report,
 								   struct PageReader *table);
 } JoinFilter;
 

@@ -12,26 +12,26 @@
 
 #include "access/genam.h"
 #include "nodes/execnodes.h"
-#include "scan/rowset.h"
+#include "scan/tidset.h"
 
 /* The origin of a set's rows. */
-typedef enum SetOrigin
+typedef enum TidSetOrigin
 {
-	SET_FROM_BTREE,  /* one scan of a btree, which can pause after any row */
-	SET_FROM_BITMAP, /* a bitmap of any indexes */
-	SET_FROM_TABLE,
-} SetOrigin;
+	TIDS_FROM_BTREE,  /* one scan of a btree, which can pause after any row */
+	TIDS_FROM_BITMAP, /* a bitmap of any indexes */
+	TIDS_FROM_TABLE,
+} TidSetOrigin;
 
 /* Only the provider of collect() writes this struct: a filtered scan, or table_scan.c. */
 typedef struct RowFilter
 {
 	/*
 	 * Adds the rows that pass to `rows`, and sets is_complete if that has all of them.
-	 * SET_FROM_BTREE pauses as soon as it has more than `most`.
+	 * TIDS_FROM_BTREE pauses as soon as it has more than `most`.
 	 */
 	void (*collect)(struct RowFilter *filter, IndexScanDesc scan, double most);
-	SetOrigin origin;
-	RowSet *rows;          /* kept when the scan is repeated */
+	TidSetOrigin origin;
+	TidSet *rows;          /* kept when the scan is repeated */
 	bool is_complete;      /* `rows` has all rows that pass */
 	ExprState *conditions; /* of a filtered scan: true for the rows of the set */
 	double expected;       /* number of rows, by the planner */

@@ -66,7 +66,7 @@ spill_rows(ScanOutput *output)
 	for (const OutputRow *row = output->rows; row < output->rows + output->n; row++)
 	{
 		Datum values[] = {Float8GetDatum(row->dist), Int64GetDatum(row->number),
-						  PointerGetDatum(&row->tid), BoolGetDatum(row->late)};
+						  PointerGetDatum(&row->tid), BoolGetDatum(row->out_of_order)};
 
 		ExecClearTuple(slot);
 		memcpy(slot->tts_values, values, sizeof(values));
@@ -77,7 +77,7 @@ spill_rows(ScanOutput *output)
 }
 
 void
-output_add(ScanOutput *output, const ItemPointerData *tid, double dist, bool late)
+output_add(ScanOutput *output, const ItemPointerData *tid, double dist, bool out_of_order)
 {
 	Size doubled = 2 * output->size * sizeof(OutputRow);
 
@@ -98,7 +98,7 @@ output_add(ScanOutput *output, const ItemPointerData *tid, double dist, bool lat
 			begin_spill(output);
 		spill_rows(output);
 	}
-	output->rows[output->n++] = (OutputRow){dist, output->nadded++, *tid, late};
+	output->rows[output->n++] = (OutputRow){dist, output->nadded++, *tid, out_of_order};
 }
 
 static int

@@ -14,7 +14,7 @@ typedef struct OutputRow
 	double dist;
 	int64 number; /* orders rows of equal distance */
 	ItemPointerData tid;
-	bool late; /* found after a farther row of an earlier page */
+	bool out_of_order; /* found after a farther row of an earlier page */
 } OutputRow;
 
 typedef struct ScanOutput
@@ -35,7 +35,8 @@ extern void output_init(ScanOutput *output, MemoryContext cxt, double memory);
 /* Removes all rows. */
 extern void output_reset(ScanOutput *output);
 /* Adds a row. Not allowed between output_sort() and output_reset(). */
-extern void output_add(ScanOutput *output, const ItemPointerData *tid, double dist, bool late);
+extern void output_add(ScanOutput *output, const ItemPointerData *tid, double dist,
+					   bool out_of_order);
 /* Sorts the rows by distance. Equally far ones stay in the order in which they were added. */
 extern void output_sort(ScanOutput *output);
 /* Returns the next of the sorted rows in *row. Returns false at the end. */

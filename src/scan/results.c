@@ -32,12 +32,12 @@ results_reset(ScanResults *results)
 	results_forget(results);
 	results->last_dist = -INFINITY;
 	results->ntaken = results->nrejected = 0;
-	results->nfailed = results->ndropped = results->nmasked = 0;
+	results->nfailed = results->ndropped = results->ndropped_before_inline = 0;
 	results->ntids = results->next_tid = 0;
 	results->duplicates.list = NODE_NONE;
 	resetStringInfo(&results->returned);
-	results->set = results->done = NULL;
-	results->set_was_tested = false;
+	results->tid_set = results->done = NULL;
+	results->tid_set_was_tested = false;
 }
 
 ScanResult *
@@ -130,9 +130,9 @@ results_leave_out_returned(ScanResults *results)
 	results_forget(results);
 	results->last_dist = -INFINITY;
 	results->ntaken = results->nrejected = 0;
-	results->done = rowset_create(results->cxt);
+	results->done = tidset_create(results->cxt);
 	for (int at = 0; at < results->returned.len; at += sizeof(ItemPointerData))
-		rowset_add(results->done, (ItemPointerData *) (results->returned.data + at));
+		tidset_add(results->done, (ItemPointerData *) (results->returned.data + at));
 }
 
 bool
@@ -173,7 +173,7 @@ results_next_row(ScanResults *results, bool remember)
 			continue;
 		}
 		tid = &results->tids[results->next_tid++];
-		if (results->done != NULL && rowset_has(results->done, tid))
+		if (results->done != NULL && tidset_has(results->done, tid))
 			continue;
 		if (remember)
 			appendBinaryStringInfo(&results->returned, (const char *) tid, sizeof(ItemPointerData));

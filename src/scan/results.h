@@ -10,7 +10,7 @@
 #include "lib/pairingheap.h"
 #include "lib/stringinfo.h"
 #include "nodes/pg_list.h"
-#include "scan/rowset.h"
+#include "scan/tidset.h"
 
 /* The place in the index from which a row's TID was read. */
 typedef struct RowPlace
@@ -60,11 +60,13 @@ typedef struct ScanResults
 
 	int64 nfailed;  /* rows that were not visible or did not pass the filter */
 	int64 ndropped; /* these, and the rows that nodes above the scan have dropped */
-	int64 nmasked;  /* those that failed before the search began to skip the rows outside `set` */
+	int64
+		/* those that failed before the search began to skip the rows outside `tid_set` */
+		ndropped_before_inline;
 	StringInfoData returned; /* TIDs of returned rows, needed if another source takes over */
-	const RowSet *set;       /* only rows of this set are returned; NULL: all */
-	bool set_was_tested;     /* the scan has tried to narrow `set` by the rest of the filter */
-	RowSet *done;            /* rows that are not returned again; NULL: none */
+	const TidSet *tid_set;   /* only rows of this set are returned; NULL: all */
+	bool tid_set_was_tested; /* the scan has tried to narrow `tid_set` by the rest of the filter */
+	TidSet *done;            /* rows that are not returned again; NULL: none */
 } ScanResults;
 
 /* Initializes *results in the current context. Each result will be allocated in `cxt`. */
@@ -115,7 +117,7 @@ extern const ItemPointerData *results_next_row(ScanResults *results, bool rememb
 static inline bool
 results_exclude(const ScanResults *results, const ItemPointerData *tid)
 {
-	return results->set != NULL && !rowset_has(results->set, tid);
+	return results->tid_set != NULL && !tidset_has(results->tid_set, tid);
 }
 
 /* Counts a row that is not visible or does not pass the filter. */

@@ -64,15 +64,15 @@ scan_create(IndexScanDesc desc, IndexState *state)
 	so->scan_cxt =
 		AllocSetContextCreate(cxt, "hnsw scan rows", 0, FIRST_BLOCK_SIZE, ALLOCSET_DEFAULT_MAXSIZE);
 	so->state = state;
-	so->type = element_type(desc->indexRelation, state->shape.spec.dims);
+	so->type = element_type(desc->indexRelation, state->params.spec.dims);
 	so->desc = desc;
-	so->query.vector = cacheline_alloc(state->shape.spec.dims * sizeof(float));
+	so->query.vector = cacheline_alloc(state->params.spec.dims * sizeof(float));
 	if (state->vector_quantizer)
 	{
 		so->query.vector_memory = cacheline_alloc(code_query_size(state->vector_quantizer));
 		so->query.scratch = cacheline_alloc(code_scratch_size(state->vector_quantizer));
 	}
-	so->methods = state->shape.kind->scan;
+	so->methods = state->params.kind->scan;
 	so->search = so->methods->create(so);
 	so->exact = (CandidateSource){.advance = so->methods->add_all};
 	so->unordered = (CandidateSource){.advance = rows_add_unordered};
@@ -167,7 +167,7 @@ scan_start(VectorScan *so)
 	/* a filtered scan may have no bitmap for its present parameters */
 	is_index_scan = so->nodes.node != NULL &&
 					(IsA(so->nodes.node, IndexScanState) || so->filter->collect == NULL);
-	so->state->shape.kind->settings(so->desc->indexRelation, &so->settings);
+	so->state->params.kind->settings(so->desc->indexRelation, &so->settings);
 	so->counters = (ScanCounters){
 		.index = RelationGetRelid(so->desc->indexRelation),
 		.search = so->methods->name,
@@ -182,13 +182,13 @@ scan_start(VectorScan *so)
 	if (so->quals != NULL)
 		included_quals_start(so->quals);
 	query->given = !(order->sk_flags & SK_ISNULL) &&
-				   (so->type->is_array || element_read(so->type, so->state->shape.spec.dims,
+				   (so->type->is_array || element_read(so->type, so->state->params.spec.dims,
 													   order->sk_argument, query->vector));
 	if (query->given && !so->type->is_array && so->state->vector_quantizer != NULL)
 		query->by_vector = code_query(so->state->vector_quantizer, query->vector_memory,
 									  query->vector, query->scratch);
 	so->methods->start(so);
-	so->counters.width = so->settings.width;
+	so->counters.beam_width = so->settings.beam_width;
 	so->counters.has_query = query->given;
 	query->value = NULL;
 	so->order = start_order(so);
@@ -269,7 +269,7 @@ rerank_next(VectorScan *so)
 
 /*
  * Re-ranks candidates until the nearest result is certain, and returns it. Returns NULL if the
- * source has to search for more first, or if it has set so->join.trial. With `allow_bound`, the
+ * source has to search for more first, or if it has set so->join.precheck. With `allow_bound`, the
  * result may have only a lower bound of its distance.
  */
 static ScanResult *
@@ -292,7 +292,7 @@ find_result(VectorScan *so, bool allow_bound)
 			return nearest;
 		else
 			rows_rerank_bounds(so);
-		if (scan_trials_pay(so) && (so->join.trial = rows_next_trial(so)) != NULL)
+		if (scan_prechecks_pay(so) && (so->join.precheck = rows_next_precheck(so)) != NULL)
 			return NULL;
 		rows_end_batch(so);
 	}
@@ -391,7 +391,7 @@ next_row(VectorScan *so)
 		CHECK_FOR_INTERRUPTS();
 		if (nearest == NULL)
 		{
-			if (so->join.trial != NULL || !scan_search(so))
+			if (so->join.precheck != NULL || !scan_search(so))
 				return NULL;
 		}
 		else if (finish_by_table(so, nearest))
@@ -455,9 +455,9 @@ collect_rows(VectorScan *so, double wanted, double page)
 		const ItemPointerData *tid = next_row(so);
 		double dist = so->results.last_dist;
 		/* a query for an earlier page would have returned the farther row already */
-		bool late = n >= page && dist < farthest;
+		bool out_of_order = n >= page && dist < farthest;
 
-		if (so->join.trial != NULL)
+		if (so->join.precheck != NULL)
 			return;
 		if (tid == NULL)
 			finish_rows(so);
@@ -472,9 +472,9 @@ collect_rows(VectorScan *so, double wanted, double page)
 			continue;
 		}
 		internals_prefetch_tuple(so, tid);
-		output_add(&so->output, tid, dist, late);
+		output_add(&so->output, tid, dist, out_of_order);
 		farthest = Max(farthest, dist);
-		n += !late;
+		n += !out_of_order;
 	}
 }
 
@@ -547,7 +547,7 @@ fill_output(VectorScan *so)
 		collect_rows(so, Max(running_fetched_rows(), (double) so->order.nreturned), ALL_ROWS);
 	else
 		collect_rows(so, 1, 1);
-	if (so->join.trial == NULL)
+	if (so->join.precheck == NULL)
 		rows_close_toast(so);
 	output_sort(&so->output);
 }
@@ -583,12 +583,12 @@ note_joined_row(VectorScan *so)
 		return;
 	has_passed = so->nodes.join->end_row(so->nodes.join);
 	so->results.ndropped += !has_passed;
-	if (so->join.trial != NULL)
+	if (so->join.precheck != NULL)
 	{
 		if (!has_passed)
-			rows_drop_trial(so);
+			rows_drop_prechecked(so);
 		so->join.nunread += !has_passed;
-		if ((so->join.trial = rows_next_trial(so)) != NULL)
+		if ((so->join.precheck = rows_next_precheck(so)) != NULL)
 			return;
 		/* a set may restart the search, so no row may be waiting */
 		rows_end_batch(so);
@@ -604,7 +604,7 @@ return_row(VectorScan *so, const ItemPointerData *tid)
 	so->desc->xs_heaptid = *tid;
 	internals_pin_row(so, tid);
 	if (so->nodes.join != NULL)
-		so->nodes.join->begin_row(so->nodes.join, so->join.trial != NULL);
+		so->nodes.join->begin_row(so->nodes.join, so->join.precheck != NULL);
 	Assert(!page_lock_is_held()); /* invariant 4 */
 	return true;
 }
@@ -623,16 +623,16 @@ scan_next_row(VectorScan *so)
 	{
 		while (!output_next(&so->output, &row))
 		{
-			if (so->join.trial != NULL)
-				return return_row(so, so->join.trial);
+			if (so->join.precheck != NULL)
+				return return_row(so, so->join.precheck);
 			if (order->ended)
 				return false;
 			fill_output(so);
 		}
 		/* if the scan has no other rows, late ones are needed to meet the LIMIT */
-		if (row.dist >= order->floor && (!row.late || order->ended))
+		if (row.dist >= order->floor && (!row.out_of_order || order->ended))
 			break;
-		so->counters.kept_back++;
+		so->counters.out_of_order++;
 	}
 	/* invariant 1; the floor stays at -INFINITY in relaxed order */
 	Assert(row.dist >= order->floor && ItemPointerIsValid(&row.tid));

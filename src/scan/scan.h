@@ -51,7 +51,7 @@ typedef struct CandidateSource
 	 */
 	bool finds_all;
 	/* The search skips rows outside the set, so they never become candidates. */
-	bool masks;
+	bool filters_inline;
 
 	/*
 	 * Marks a row as killed, if the scan has found it in the index and it is still there. Only for
@@ -85,8 +85,8 @@ typedef struct ScanMethods
 	void (*start)(VectorScan *so);
 
 	/*
-	 * advance() of the exact source. It adds at least the rows of so->results.set. If there is no
-	 * set, which happens only without CandidateSource.finds_all, it adds all rows.
+	 * advance() of the exact source. It adds at least the rows of so->results.tid_set. If there is
+	 * no set, which happens only without CandidateSource.finds_all, it adds all rows.
 	 */
 	bool (*add_all)(CandidateSource *source, VectorScan *so);
 	/* Returns its cost for this number of rows. With finds_all, INFINITY rules it out. */
@@ -153,9 +153,10 @@ typedef struct ScanJoin
 {
 	double nrows; /* the amounts that the scan has reported to the join node */
 	double work;
-	bool has_set;                 /* results.set is from the join node */
-	const ItemPointerData *trial; /* the joins test this row before its vector is read; or NULL */
-	double nunread;               /* number of such rows that have failed */
+	bool has_tid_set; /* results.tid_set is from the join node */
+	const ItemPointerData
+		*precheck;  /* the joins test this row before its vector is read; or NULL */
+	double nunread; /* number of such rows that have failed */
 } ScanJoin;
 
 typedef struct TableReader TableReader;
@@ -222,7 +223,7 @@ extern void scan_close(VectorScan *so);
 static inline bool
 scan_reranks_in_table(const VectorScan *so)
 {
-	return so->state->vector_quantizer != NULL && so->state->shape.rerank == RERANK_TABLE;
+	return so->state->vector_quantizer != NULL && so->state->params.rerank == RERANK_TABLE;
 }
 
 /*
@@ -252,21 +253,21 @@ scan_memory(const VectorScan *so)
 /* Returns true if joins have dropped so many rows that sorting the table's rows is cheaper. */
 extern bool scan_table_is_cheaper(const VectorScan *so);
 /* Returns the cost of ranking all rows of the set; INFINITY if there is none. */
-extern double scan_cost_to_rank(const VectorScan *so);
+extern double scan_prefilter_cost(const VectorScan *so);
 /*
  * Below a join node: gives the node its turn, and takes its set if that is complete. `next_step` is
  * the cost of the search that would follow.
  */
 extern void scan_ask_join(VectorScan *so, double next_step);
 /* Returns true if the joins should test rows before their vectors are read from a TOAST table. */
-extern bool scan_trials_pay(const VectorScan *so);
+extern bool scan_prechecks_pay(const VectorScan *so);
 /* Asks the cheapest source for more candidates.  Returns false if the scan has no more rows. */
 extern bool scan_search(VectorScan *so);
 /* ScanMethods.add_all and cost_of_all for a kind that reads the rows of a set from the table. */
-extern bool scan_add_set(CandidateSource *source, VectorScan *so);
-extern double scan_cost_of_set(const VectorScan *so, double rows);
+extern bool scan_add_tid_set(CandidateSource *source, VectorScan *so);
+extern double scan_cost_of_tid_set(const VectorScan *so, double rows);
 
-/* search_width.c */
+/* search_steps.c */
 
 /*
  * Returns the total number of rows that the next step of a search looks for, if `passed` have been
@@ -288,7 +289,7 @@ extern double scan_planned_selectivity(const VectorScan *so);
 /* Returns the fraction that the first search assumes, because the planner may be wrong. */
 extern double scan_first_selectivity(const VectorScan *so);
 /* Returns the expected fraction of the rows that the search does not skip by itself. */
-extern double scan_masked_selectivity(const VectorScan *so);
+extern double scan_inline_selectivity(const VectorScan *so);
 
 /*
  * Returns the fraction of the search's rows that pass the filter. If few have passed, it is

@@ -17,7 +17,7 @@ typedef enum IterativeScan
 /* The settings that apply to a scan. */
 typedef struct ScanSettings
 {
-	int width;          /* the value of IndexKind.width_setting; 0: automatic */
+	int beam_width;     /* the value of IndexKind.beam_width_setting; 0: automatic */
 	int iterative_scan; /* IterativeScan */
 	int max_scan_tuples;
 	double scan_mem_multiplier;

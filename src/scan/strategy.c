@@ -20,7 +20,7 @@
  * A larger fraction of the rows is not collected before the first search. Without statistics, the
  * planner expects a third of them for any inequality.
  */
-#define MAX_PLANNED_SET 0.3
+#define MAX_PLANNED_TID_SET 0.3
 /* Factor by which a set or a search may exceed its estimate before the scan gives up on it. */
 #define TOLERANCE 2
 /*
@@ -30,7 +30,7 @@
 #define MIN_ROWS_TO_NARROW 100
 #define MAX_NARROWED_ROWS 20
 /* A row that passes its trial is joined and read twice. So trials pay below this selectivity. */
-#define MAX_TRIAL_SELECTIVITY 0.25
+#define MAX_PRECHECK_SELECTIVITY 0.25
 
 /* The expected costs of a search. */
 typedef struct SearchCost
@@ -64,7 +64,7 @@ cost_to_search(const VectorScan *so, double selectivity)
 		wanted = so->order.limit;
 	wanted = Max(wanted - passed, 1);
 	return (SearchCost){
-		so->search->first_cost(so, wanted, selectivity * scan_masked_selectivity(so)) +
+		so->search->first_cost(so, wanted, selectivity * scan_inline_selectivity(so)) +
 			wanted * so->search->row_cost,
 		(wanted / selectivity - wanted) * (cost_of_test(so) + so->search->row_cost)};
 }
@@ -84,12 +84,12 @@ static double
 cost_of_table_vector(const VectorScan *so)
 {
 	const FormData_pg_class *table = so->desc->heapRelation->rd_rel;
-	double size = so->state->shape.spec.dims * so->type->width;
+	double size = so->state->params.spec.dims * so->type->element_size;
 	/* with STORAGE PLAIN, the table is large enough for its vectors */
 	bool is_toasted =
 		size > TOAST_TUPLE_THRESHOLD && (double) table->relpages * BLCKSZ < size * so->nrows;
 
-	return (is_toasted ? COST_OF_FETCHED_ROW : COST_OF_SET_ROW) + so->search->distance_cost;
+	return (is_toasted ? COST_OF_FETCHED_ROW : COST_OF_EXACT_DISTANCE) + so->search->distance_cost;
 }
 
 /* Returns true if the scan's memory is enough for this number of results. */
@@ -100,33 +100,33 @@ results_fit(const VectorScan *so, double rows)
 }
 
 double
-scan_cost_of_set(const VectorScan *so, double rows)
+scan_cost_of_tid_set(const VectorScan *so, double rows)
 {
 	return results_fit(so, rows) ? rows * (COST_OF_TABLE_PAGE + cost_of_table_vector(so))
 								 : INFINITY;
 }
 
 bool
-scan_add_set(CandidateSource *source, VectorScan *so)
+scan_add_tid_set(CandidateSource *source, VectorScan *so)
 {
-	Assert(so->results.set != NULL && so->query.given);
+	Assert(so->results.tid_set != NULL && so->query.given);
 	if (source->started)
 		return false;
-	rows_rerank_set(so, so->results.set);
+	rows_rerank_tid_set(so, so->results.tid_set);
 	return true;
 }
 
 double
-scan_cost_to_rank(const VectorScan *so)
+scan_prefilter_cost(const VectorScan *so)
 {
-	const RowSet *set = so->results.set;
+	const TidSet *tid_set = so->results.tid_set;
 
-	return set != NULL ? so->methods->cost_of_all(so, (double) set->nrows) : INFINITY;
+	return tid_set != NULL ? so->methods->cost_of_all(so, (double) tid_set->nrows) : INFINITY;
 }
 
 /* Returns the size of the largest set that makes a search cheaper, as a mask or by replacing it. */
 static double
-largest_useful_set(const VectorScan *so, SearchCost cost, double row_cost)
+largest_useful_tid_set(const VectorScan *so, SearchCost cost, double row_cost)
 {
 	return Max(cost.tests / row_cost,
 			   (cost.search + cost.tests) / (row_cost + so->methods->cost_of_all(so, 1)));
@@ -137,14 +137,14 @@ static double
 btree_rows_to_read(const VectorScan *so)
 {
 	double selectivity = scan_observed_selectivity(so, false);
-	double useful = largest_useful_set(so, cost_to_search(so, selectivity), COST_OF_BTREE_ROW);
+	double useful = largest_useful_tid_set(so, cost_to_search(so, selectivity), COST_OF_BTREE_ROW);
 	double expected = so->source == NULL ? so->filter->expected : selectivity * so->nrows;
 	SearchCost unfiltered = cost_to_search(so, 1);
 	double tests = (double) so->results.ndropped * COST_OF_TESTED_ROW;
-	double least = TRIAL_SHARE * (unfiltered.search + tests) / COST_OF_BTREE_ROW;
+	double least = MIN_TID_SET_SHARE * (unfiltered.search + tests) / COST_OF_BTREE_ROW;
 
 	if (so->source == NULL)
-		useful = Min(useful, MAX_PLANNED_SET * so->nrows);
+		useful = Min(useful, MAX_PLANNED_TID_SET * so->nrows);
 	if (Max(expected, so->filter->rows->nrows) > useful)
 		return least;
 	/* a wrong estimate of the planner must cost little */
@@ -155,15 +155,15 @@ btree_rows_to_read(const VectorScan *so)
 
 /* Returns true if a set that can only be collected as a whole is worth its cost, *collect. */
 static bool
-whole_set_pays(const VectorScan *so, double *collect)
+whole_tid_set_pays(const VectorScan *so, double *collect)
 {
 	const RowFilter *filter = so->filter;
-	bool by_table = filter->origin == SET_FROM_TABLE;
+	bool by_table = filter->origin == TIDS_FROM_TABLE;
 	/* before the first search, any number of rows may pass */
 	double selectivity = so->source == NULL ? 1 : scan_observed_selectivity(so, by_table);
 	double rows = selectivity * so->nrows;
 	SearchCost cost = cost_to_search(so, selectivity);
-	double rank = so->methods->cost_of_all(so, rows);
+	double prefilter = so->methods->cost_of_all(so, rows);
 
 	*collect = by_table ? filter->collect_cost +
 							  rows_filter_cost(so) *
@@ -177,8 +177,8 @@ whole_set_pays(const VectorScan *so, double *collect)
 		return *collect < cost.search;
 	/* a filter on the distance may end the search at any time */
 	if (so->cutoff != NULL)
-		return *collect + rank < cost_so_far(so);
-	return *collect + Min(rank, cost.search) < Max(cost.search + cost.tests, cost_so_far(so));
+		return *collect + prefilter < cost_so_far(so);
+	return *collect + Min(prefilter, cost.search) < Max(cost.search + cost.tests, cost_so_far(so));
 }
 
 /* Discards what the present source has found, except for the rows that have been returned. */
@@ -191,13 +191,13 @@ discard_found(VectorScan *so)
 
 /* Makes the scan return only rows of a set from now on. */
 static void
-use_set(VectorScan *so, const RowSet *set)
+use_tid_set(VectorScan *so, const TidSet *tid_set)
 {
-	so->results.set = set;
-	if (so->source == &so->unordered || (so->source == so->search && so->search->masks))
+	so->results.tid_set = tid_set;
+	if (so->source == &so->unordered || (so->source == so->search && so->search->filters_inline))
 	{
 		discard_found(so);
-		so->results.nmasked = so->results.ndropped;
+		so->results.ndropped_before_inline = so->results.ndropped;
 		so->source->started = so->source->ended = false;
 	}
 }
@@ -207,68 +207,70 @@ scan_ask_join(VectorScan *so, double next_step)
 {
 	JoinFilter *join = so->nodes.join;
 	ScanJoin before = so->join;
-	const RowSet *set;
+	const TidSet *tid_set;
 
-	if (so->join.has_set)
+	if (so->join.has_tid_set)
 		return;
 	/* the rows that wait in the output have not been joined yet */
 	so->join.nrows = (double) (so->results.nfailed + so->order.nreturned) + so->join.nunread;
 	so->join.work = cost_so_far(so) + ((double) so->counters.table_vectors - so->join.nunread) *
 										  cost_of_table_vector(so);
-	set = join->report(join,
-					   (ScanReport){so->join.nrows - before.nrows, so->join.work - before.work,
-									next_step, so->cutoff != NULL},
-					   &so->table_pages);
-	if (set == NULL || !rows_may_read_table(so) ||
-		(so->results.set != NULL && so->results.set->nrows <= set->nrows))
+	tid_set = join->report(join,
+						   (ScanReport){so->join.nrows - before.nrows, so->join.work - before.work,
+										next_step, so->cutoff != NULL},
+						   &so->table_pages);
+	if (tid_set == NULL || !rows_may_read_table(so) ||
+		(so->results.tid_set != NULL && so->results.tid_set->nrows <= tid_set->nrows))
 		return;
-	so->join.has_set = so->counters.by_join = so->results.set_was_tested = true;
-	use_set(so, set);
+	so->join.has_tid_set = so->counters.by_join = so->results.tid_set_was_tested = true;
+	use_tid_set(so, tid_set);
 }
 
 bool
-scan_trials_pay(const VectorScan *so)
+scan_prechecks_pay(const VectorScan *so)
 {
-	return so->nodes.feeds_join && so->nodes.join->allows_trials && so->order.nreturned > 0 &&
-		   !so->join.has_set && so->cutoff == NULL &&
-		   scan_observed_selectivity(so, false) < MAX_TRIAL_SELECTIVITY;
+	return so->nodes.feeds_join && so->nodes.join->allows_prechecks && so->order.nreturned > 0 &&
+		   !so->join.has_tid_set && so->cutoff == NULL &&
+		   scan_observed_selectivity(so, false) < MAX_PRECHECK_SELECTIVITY;
 }
 
-/* Collects the rows that pass the filter as far as that pays. Sets results.set if it has all. */
+/*
+ * Collects the rows that pass the filter as far as that pays. Sets results.tid_set if it has all.
+ */
 static void
-collect_set(VectorScan *so)
+collect_tid_set(VectorScan *so)
 {
 	RowFilter *filter = so->filter;
 	double cost;
 
-	if (!filter->is_complete && filter->origin == SET_FROM_BTREE)
+	if (!filter->is_complete && filter->origin == TIDS_FROM_BTREE)
 		filter->collect(filter, so->desc, btree_rows_to_read(so));
-	else if (!filter->is_complete && whole_set_pays(so, &cost))
+	else if (!filter->is_complete && whole_tid_set_pays(so, &cost))
 	{
 		/* the set of the joins may be cheaper, and has passed the filter, too */
 		if (so->nodes.join != NULL)
 			scan_ask_join(so, cost);
-		if (so->join.has_set)
+		if (so->join.has_tid_set)
 			return;
 		filter->collect(filter, so->desc, INFINITY);
 	}
 	if (!filter->is_complete)
 		return;
-	so->counters.by_table = filter->origin == SET_FROM_TABLE;
-	so->counters.by_set = !so->counters.by_table;
-	use_set(so, filter->rows);
+	so->counters.by_table = filter->origin == TIDS_FROM_TABLE;
+	so->counters.by_bitmap = !so->counters.by_table;
+	use_tid_set(so, filter->rows);
 }
 
 /* Returns true if ranking all rows of the set is cheaper than searching with it as a mask. */
 static bool
-ranking_is_cheaper(const VectorScan *so)
+prefilter_is_cheaper(const VectorScan *so)
 {
-	double rank = scan_cost_to_rank(so);
+	double prefilter = scan_prefilter_cost(so);
 
-	return !isinf(rank) &&
+	return !isinf(prefilter) &&
 		   (so->search->ended ||
-			TOLERANCE * rank < (double) so->counters.nodes * so->search->node_cost ||
-			rank < cost_to_search(so, scan_observed_selectivity(so, false)).search);
+			TOLERANCE * prefilter < (double) so->counters.nodes * so->search->node_cost ||
+			prefilter < cost_to_search(so, scan_observed_selectivity(so, false)).search);
 }
 
 /*
@@ -276,25 +278,25 @@ ranking_is_cheaper(const VectorScan *so)
  * scan would test them in the order of their distances, each on another page.
  */
 static void
-narrow_set(VectorScan *so)
+narrow_tid_set(VectorScan *so)
 {
-	double rows = (double) so->results.set->nrows;
+	double rows = (double) so->results.tid_set->nrows;
 	double wanted = Max(so->order.limit, EXPECTED_LIMIT);
 	double pages = Min(rows, so->desc->heapRelation->rd_rel->relpages);
 	SearchCost cost;
-	RowSet *passing;
+	TidSet *passing;
 
-	if (so->filter->origin == SET_FROM_TABLE || so->nodes.node->qual == NULL ||
+	if (so->filter->origin == TIDS_FROM_TABLE || so->nodes.node->qual == NULL ||
 		!rows_test_whole_filter(so) || so->cutoff != NULL || rows < MIN_ROWS_TO_NARROW * wanted)
 		return;
 	cost = cost_to_search(so, scan_observed_selectivity(so, false));
-	if (!ranking_is_cheaper(so) && cost_so_far(so) + cost.search + cost.tests <
-									   pages * COST_OF_TABLE_PAGE + rows * rows_filter_cost(so))
+	if (!prefilter_is_cheaper(so) && cost_so_far(so) + cost.search + cost.tests <
+										 pages * COST_OF_TABLE_PAGE + rows * rows_filter_cost(so))
 		return;
-	so->results.set_was_tested = true;
-	passing = rows_narrow_set(so, MAX_NARROWED_ROWS * wanted);
+	so->results.tid_set_was_tested = true;
+	passing = rows_narrow_tid_set(so, MAX_NARROWED_ROWS * wanted);
 	if (passing != NULL)
-		so->results.set = passing;
+		so->results.tid_set = passing;
 }
 
 bool
@@ -326,22 +328,22 @@ next_source(VectorScan *so)
 	/* the exact source has all rows that the scan may return */
 	if (so->source == &so->exact && so->query.given)
 		return so->source;
-	if (so->filter != NULL && so->results.set == NULL)
-		collect_set(so);
+	if (so->filter != NULL && so->results.tid_set == NULL)
+		collect_tid_set(so);
 	if (so->nodes.join != NULL)
 	{
 		SearchCost step = cost_to_search(so, scan_observed_selectivity(so, true));
 
 		/* the step may end before half of its rows are tested */
-		scan_ask_join(so, Min(step.search + step.tests / 2, scan_cost_to_rank(so)));
+		scan_ask_join(so, Min(step.search + step.tests / 2, scan_prefilter_cost(so)));
 	}
-	if (!so->query.given && so->results.set != NULL)
+	if (!so->query.given && so->results.tid_set != NULL)
 		return &so->unordered;
 	if (!so->query.given)
 		return so->search->finds_all ? so->search : &so->exact;
-	if (so->results.set != NULL && !so->results.set_was_tested)
-		narrow_set(so);
-	if (ranking_is_cheaper(so))
+	if (so->results.tid_set != NULL && !so->results.tid_set_was_tested)
+		narrow_tid_set(so);
+	if (prefilter_is_cheaper(so))
 		return &so->exact;
 	/* a search that can find all rows applies the user's limits itself */
 	if (so->source == NULL || so->search->finds_all)

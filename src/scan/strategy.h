@@ -14,7 +14,7 @@
 /* Cost of a search for each candidate that it looks for, with default options. */
 #define COST_PER_CANDIDATE 12.0
 /* Cost of a row's exact distance, if its vector is on a page of the table that is pinned. */
-#define COST_OF_SET_ROW 3.0
+#define COST_OF_EXACT_DISTANCE 3.0
 /* Costs of adding a row to a set: directly from a btree, and by way of a bitmap. */
 #define COST_OF_BTREE_ROW 0.1
 #define COST_OF_BITMAP_ROW 0.7
@@ -32,7 +32,7 @@
 #define COST_OF_BUFFER 4.0
 
 /* Even if a set seems too large, this fraction of the search's cost is spent on collecting it. */
-#define TRIAL_SHARE 0.1
+#define MIN_TID_SET_SHARE 0.1
 /* The planner's estimate counts at most as much as this number of tested rows. */
 #define MAX_ESTIMATE_WEIGHT 30
 

@@ -15,7 +15,7 @@ struct TableReader
 	bool tests_filter;         /* the filter may be evaluated twice for a row */
 	Buffer map_buffer;         /* pinned page of the visibility map */
 	ExprContext *node_context; /* for conditions of the plan node; NULL until it is needed */
-	RowCursor unordered;       /* position of rows_add_unordered() in the set */
+	TidCursor unordered;       /* position of rows_add_unordered() in the set */
 	double ntests;             /* evaluations of the filter */
 	double test_cost;          /* filter_cost_of_row(); 0 until it is needed */
 	double buffer_cost;        /* of the buffers that all tests but the first have read */
@@ -38,8 +38,8 @@ struct TableReader
 /* How the scan got to a row, which tells what is known about it. */
 typedef enum RowOrigin
 {
-	FROM_INDEX, /* it passes the index's predicate and has one of the scan's keys */
-	FROM_SET,   /* it is in results.set */
+	FROM_INDEX,   /* it passes the index's predicate and has one of the scan's keys */
+	FROM_TID_SET, /* it is in results.tid_set */
 	FROM_TABLE,
 } RowOrigin;
 

@@ -23,7 +23,7 @@ typedef struct ToastedRows
 {
 	ToastReader *reader;
 	int n;
-	int ntried; /* these have been given to the joins; see rows_next_trial() */
+	int nprechecked; /* these have been given to the joins; see rows_next_precheck() */
 	ToastValue values[TOAST_BATCH];
 	ScanResult results[TOAST_BATCH]; /* without their distances */
 } ToastedRows;
@@ -93,28 +93,28 @@ rows_end_batch(VectorScan *so)
 		result->nrejected = row->nrejected;
 		nadded++;
 	}
-	rows->n = rows->ntried = 0;
+	rows->n = rows->nprechecked = 0;
 	MemoryContextSwitchTo(old);
 	ResetPerTupleExprContext(so->table->estate);
 	return nadded;
 }
 
 const ItemPointerData *
-rows_next_trial(VectorScan *so)
+rows_next_precheck(VectorScan *so)
 {
 	ToastedRows *rows = so->table->toasted;
 
-	if (rows == NULL || rows->ntried == rows->n)
+	if (rows == NULL || rows->nprechecked == rows->n)
 		return NULL;
-	rows->results[rows->ntried].nrejected = (uint32) so->results.nrejected;
-	return &rows->results[rows->ntried++].heap_tid;
+	rows->results[rows->nprechecked].nrejected = (uint32) so->results.nrejected;
+	return &rows->results[rows->nprechecked++].heap_tid;
 }
 
 void
-rows_drop_trial(VectorScan *so)
+rows_drop_prechecked(VectorScan *so)
 {
 	ToastedRows *rows = so->table->toasted;
-	int at = --rows->ntried;
+	int at = --rows->nprechecked;
 
 	rows->n--;
 	memmove(&rows->values[at], &rows->values[at + 1], (rows->n - at) * sizeof(ToastValue));
@@ -202,9 +202,9 @@ rows_rerank_bounds(VectorScan *so)
 
 /* Reads up to RERANK_BATCH TIDs of a set, and starts to fetch their rows. Returns their number. */
 static int
-prefetch_from_set(VectorScan *so, const RowSet *rows, RowCursor *cursor, ItemPointerData *tids)
+prefetch_from_tid_set(VectorScan *so, const TidSet *rows, TidCursor *cursor, ItemPointerData *tids)
 {
-	int n = rowset_read(rows, cursor, tids, RERANK_BATCH);
+	int n = tidset_read(rows, cursor, tids, RERANK_BATCH);
 
 	for (int i = 0; i < n; i++)
 		internals_prefetch_row(so, &tids[i]);
@@ -214,35 +214,35 @@ prefetch_from_set(VectorScan *so, const RowSet *rows, RowCursor *cursor, ItemPoi
 }
 
 void
-rows_rerank_set(VectorScan *so, const RowSet *rows)
+rows_rerank_tid_set(VectorScan *so, const TidSet *rows)
 {
-	RowCursor cursor = {0};
+	TidCursor cursor = {0};
 	ItemPointerData tids[RERANK_BATCH];
 	int n;
 
-	while ((n = prefetch_from_set(so, rows, &cursor, tids)) > 0)
+	while ((n = prefetch_from_tid_set(so, rows, &cursor, tids)) > 0)
 		for (int i = 0; i < n; i++)
-			rerank_row(so, FROM_SET, NODE_NONE, (RowPlace){NODE_NONE}, &tids[i]);
+			rerank_row(so, FROM_TID_SET, NODE_NONE, (RowPlace){NODE_NONE}, &tids[i]);
 	rows_end_batch(so);
 }
 
-RowSet *
-rows_narrow_set(VectorScan *so, double most)
+TidSet *
+rows_narrow_tid_set(VectorScan *so, double most)
 {
-	const RowSet *set = so->results.set;
-	RowSet *passing = rowset_create(so->scan_cxt);
-	RowCursor cursor = {0};
+	const TidSet *tid_set = so->results.tid_set;
+	TidSet *passing = tidset_create(so->scan_cxt);
+	TidCursor cursor = {0};
 	ItemPointerData tids[RERANK_BATCH];
 	double ntested = 0;
 
-	for (int n; (n = prefetch_from_set(so, set, &cursor, tids)) > 0; ntested += n)
+	for (int n; (n = prefetch_from_tid_set(so, tid_set, &cursor, tids)) > 0; ntested += n)
 	{
-		if (passing->nrows > most * (EARLY_FRACTION + ntested / set->nrows))
+		if (passing->nrows > most * (EARLY_FRACTION + ntested / tid_set->nrows))
 			return NULL;
 		for (int i = 0; i < n; i++)
 			if (rows_fetch(so, (RowPlace){NODE_NONE}, &tids[i]) &&
-				rows_examine(so, FROM_SET, NULL) == ROW_PASSES)
-				rowset_add(passing, &tids[i]);
+				rows_examine(so, FROM_TID_SET, NULL) == ROW_PASSES)
+				tidset_add(passing, &tids[i]);
 		ExecClearTuple(so->table->slot);
 		so->counters.table_rows += n;
 	}
@@ -255,9 +255,9 @@ rows_add_unordered(CandidateSource *source, VectorScan *so)
 	ItemPointerData tid;
 
 	if (!source->started)
-		so->table->unordered = (RowCursor){0};
-	if (rowset_read(so->results.set, &so->table->unordered, &tid, 1) == 0)
+		so->table->unordered = (TidCursor){0};
+	if (tidset_read(so->results.tid_set, &so->table->unordered, &tid, 1) == 0)
 		return false;
-	rerank_row(so, FROM_SET, NODE_NONE, (RowPlace){NODE_NONE}, &tid);
+	rerank_row(so, FROM_TID_SET, NODE_NONE, (RowPlace){NODE_NONE}, &tid);
 	return true;
 }

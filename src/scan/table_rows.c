@@ -80,7 +80,7 @@ prepare_expressions(VectorScan *so)
 	table->caches_vectors = IsA(element, Var) && !so->type->is_array &&
 							!this_library->follows_pgvector &&
 							plan_uses_column(so->nodes.node, (Var *) element);
-	table->vector = cacheline_alloc(so->state->shape.spec.dims * sizeof(float));
+	table->vector = cacheline_alloc(so->state->params.spec.dims * sizeof(float));
 	MemoryContextSwitchTo(old);
 	if (table->element_has_user_code && so->nodes.node == NULL)
 		ereport(ERROR, (errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
@@ -135,7 +135,7 @@ compute_distance(VectorScan *so, RowOrigin origin, double *dist)
 	}
 	else if (so->query.given)
 		*dist = so->type->distance(so->type, PG_DETOAST_DATUM(value), so->query.value);
-	else if (element_open(so->type, so->state->shape.spec.dims, value, table->vector).n == 0)
+	else if (element_open(so->type, so->state->params.spec.dims, value, table->vector).n == 0)
 		verdict = ROW_IS_ZERO;
 	MemoryContextSwitchTo(old);
 	ResetPerTupleExprContext(table->estate);
@@ -215,14 +215,16 @@ static ExprState *
 open_conditions(const VectorScan *so, RowOrigin origin)
 {
 	const PlanState *node = so->nodes.node;
-	const RowSet *set = so->results.set;
+	const TidSet *tid_set = so->results.tid_set;
 
-	if (node == NULL || (origin == FROM_SET && !set->recheck))
+	if (node == NULL || (origin == FROM_TID_SET && !tid_set->recheck))
 		return NULL;
 	if (!IsA(node, IndexScanState) && so->filter == NULL)
 		return NULL;
 	if (!IsA(node, IndexScanState))
-		return origin == FROM_INDEX && set != NULL && !set->recheck ? NULL : so->filter->conditions;
+		return origin == FROM_INDEX && tid_set != NULL && !tid_set->recheck
+				   ? NULL
+				   : so->filter->conditions;
 	return origin == FROM_INDEX ? NULL : ((const IndexScanState *) node)->indexqualorig;
 }
 
@@ -234,7 +236,7 @@ rows_examine(VectorScan *so, RowOrigin origin, double *dist)
 
 	/* invariant 3: nothing is evaluated on a row that is not visible, or under a page lock */
 	Assert(!TTS_EMPTY(table->slot) && !page_lock_is_held());
-	Assert(origin != FROM_SET || so->results.set != NULL);
+	Assert(origin != FROM_TID_SET || so->results.tid_set != NULL);
 	if (origin != FROM_INDEX || dist != NULL)
 		prepare_expressions(so);
 	needs_protection = dist != NULL && table->element_has_user_code;

@@ -42,9 +42,9 @@ extern void rows_close_toast(VectorScan *so);
  */
 extern int rows_end_batch(VectorScan *so);
 /* Returns the next of the rows that wait for rows_end_batch(); NULL after the last. */
-extern const ItemPointerData *rows_next_trial(VectorScan *so);
-/* Rejects the row that rows_next_trial() has just returned, so that its vector is not read. */
-extern void rows_drop_trial(VectorScan *so);
+extern const ItemPointerData *rows_next_precheck(VectorScan *so);
+/* Rejects the row that rows_next_precheck() has just returned, so that its vector is not read. */
+extern void rows_drop_prechecked(VectorScan *so);
 /* Re-ranks a row that the index has. Returns true if it has been added to the results. */
 extern bool rows_rerank_row(VectorScan *so, const ItemPointerData *tid);
 /* Re-ranks the rows of one element from the table and adds them to the results. */
@@ -58,13 +58,15 @@ extern void rows_rerank_bounds(VectorScan *so);
 /*
  * Computes the distances of rows, and adds those that are visible to the snapshot to the results.
  */
-extern void rows_rerank_set(VectorScan *so, const RowSet *rows);
+extern void rows_rerank_tid_set(VectorScan *so, const TidSet *rows);
 /*
- * Tests the rows of results.set in physical order, and returns those that pass. Gives up and
+ * Tests the rows of results.tid_set in physical order, and returns those that pass. Gives up and
  * returns NULL as soon as it expects more than `most` of them.
  */
-extern RowSet *rows_narrow_set(VectorScan *so, double most);
-/* CandidateSource.advance for a scan without a query vector: adds the next row of results.set. */
+extern TidSet *rows_narrow_tid_set(VectorScan *so, double most);
+/*
+ * CandidateSource.advance for a scan without a query vector: adds the next row of results.tid_set.
+ */
 extern bool rows_add_unordered(CandidateSource *source, VectorScan *so);
 
 /* table_scan.c */

@@ -95,7 +95,7 @@ rows_sort_table(VectorScan *so, double after, int left_out)
 	{
 		if (verdict == ROW_PASSES)
 		{
-			if (dist > after && (so->results.done == NULL || !rowset_has(so->results.done, &tid)))
+			if (dist > after && (so->results.done == NULL || !tidset_has(so->results.done, &tid)))
 				output_add(&so->output, &tid, dist, false);
 		}
 		else if (!(left_out & (verdict == ROW_IS_NULL ? LEFT_OUT_NO_NULL : LEFT_OUT_NO_ZERO)))
@@ -131,15 +131,15 @@ rows_add_unindexed(VectorScan *so, int kinds)
 {
 	ItemPointerData tid;
 
-	if (so->results.set != NULL)
+	if (so->results.tid_set != NULL)
 	{
-		for (RowCursor cursor = {0}; rowset_read(so->results.set, &cursor, &tid, 1) > 0;)
+		for (TidCursor cursor = {0}; tidset_read(so->results.tid_set, &cursor, &tid, 1) > 0;)
 			if (rows_fetch(so, (RowPlace){NODE_NONE}, &tid))
 				add_if_unindexed(so, &tid, kinds);
 		ExecClearTuple(so->table->slot);
 	}
 	/* the scan has read its whole index, so the table is not much more */
-	else if (so->state->shape.nkeys == 0 && rows_may_read_table(so) &&
+	else if (so->state->params.nkeys == 0 && rows_may_read_table(so) &&
 			 (so->filter != NULL || so->nodes.may_drop || so->nodes.node->qual != NULL))
 		for (TableCursor cursor = {0}; internals_next_row(so, &cursor, so->table->slot, &tid);)
 			add_if_unindexed(so, &tid, kinds);
@@ -154,7 +154,7 @@ collect_passing_rows(RowFilter *filter, IndexScanDesc desc, double most)
 	RowVerdict verdict;
 
 	while (next_passing_row(desc->opaque, &cursor, &tid, &verdict, NULL))
-		rowset_add(filter->rows, &tid);
+		tidset_add(filter->rows, &tid);
 	filter->is_complete = true;
 }
 
@@ -168,8 +168,8 @@ rows_create_filter(VectorScan *so)
 		return NULL;
 	filter = MemoryContextAllocZero(so->scan_cxt, sizeof(RowFilter));
 	filter->collect = collect_passing_rows;
-	filter->origin = SET_FROM_TABLE;
-	filter->rows = rowset_create(so->scan_cxt);
+	filter->origin = TIDS_FROM_TABLE;
+	filter->rows = tidset_create(so->scan_cxt);
 	filter->expected = so->nodes.node->plan->plan_rows;
 	filter->collect_cost = RelationGetNumberOfBlocks(heap) * COST_OF_TABLE_PAGE;
 	return filter;

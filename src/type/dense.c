@@ -150,31 +150,32 @@ dense_parse(const DenseType *type, const char *text, float *x)
 
 /* Copies numbers of 1, 2 or 4 bytes, changed between machine and network byte order. */
 static void
-copy_swapped(void *to, const void *from, int n, Size width)
+copy_swapped(void *to, const void *from, int n, Size element_size)
 {
-	Assert(width == sizeof(uint8) || width == sizeof(uint16) || width == sizeof(uint32));
-	memcpy(to, from, n * width);
-	if (width == sizeof(uint16))
+	Assert(element_size == sizeof(uint8) || element_size == sizeof(uint16) ||
+		   element_size == sizeof(uint32));
+	memcpy(to, from, n * element_size);
+	if (element_size == sizeof(uint16))
 		for (int i = 0; i < n; i++)
 			((uint16 *) to)[i] = pg_ntoh16(((uint16 *) to)[i]);
-	if (width == sizeof(uint32))
+	if (element_size == sizeof(uint32))
 		for (int i = 0; i < n; i++)
 			((uint32 *) to)[i] = pg_ntoh32(((uint32 *) to)[i]);
 }
 
 void
-dense_receive(StringInfo message, void *x, int n, Size width)
+dense_receive(StringInfo message, void *x, int n, Size element_size)
 {
-	copy_swapped(x, pq_getmsgbytes(message, (int) (n * width)), n, width);
+	copy_swapped(x, pq_getmsgbytes(message, (int) (n * element_size)), n, element_size);
 }
 
 void
-dense_send(StringInfo message, const void *x, int n, Size width)
+dense_send(StringInfo message, const void *x, int n, Size element_size)
 {
-	void *swapped = palloc(n * width);
+	void *swapped = palloc(n * element_size);
 
-	copy_swapped(swapped, x, n, width);
-	pq_sendbytes(message, swapped, (int) (n * width));
+	copy_swapped(swapped, x, n, element_size);
+	pq_sendbytes(message, swapped, (int) (n * element_size));
 	pfree(swapped);
 }
 
@@ -198,9 +199,9 @@ dense_check_array(ArrayType *array)
 }
 
 ArrayType *
-dense_array_new(Oid type, Size width, int n)
+dense_array_new(Oid type, Size element_size, int n)
 {
-	Size size = ARR_OVERHEAD_NONULLS(1) + width * n;
+	Size size = ARR_OVERHEAD_NONULLS(1) + element_size * n;
 	ArrayType *array = (ArrayType *) palloc0(size);
 
 	SET_VARSIZE(array, size);

@@ -120,11 +120,11 @@ extern const char *dense_parse_number(const DenseType *type, const char *text, c
 extern int dense_parse(const DenseType *type, const char *text, float *x);
 
 /*
- * Read from and append to a binary message n numbers of `width` bytes, 1, 2 or 4, in network
+ * Read from and append to a binary message n numbers of `element_size` bytes, 1, 2 or 4, in network
  * byte order. Reading raises an error if the message is too short.
  */
-extern void dense_receive(StringInfo message, void *x, int n, Size width);
-extern void dense_send(StringInfo message, const void *x, int n, Size width);
+extern void dense_receive(StringInfo message, void *x, int n, Size element_size);
+extern void dense_send(StringInfo message, const void *x, int n, Size element_size);
 
 /* Raises an error if the reserved field of a binary message is not zero. */
 extern void dense_check_unused(int unused);
@@ -135,8 +135,8 @@ extern void dense_check_unused(int unused);
  */
 extern int dense_check_array(ArrayType *array);
 
-/* Returns a new array of n zeros, each with `width` bytes. */
-extern ArrayType *dense_array_new(Oid type, Size width, int n);
+/* Returns a new array of n zeros, each with `element_size` bytes. */
+extern ArrayType *dense_array_new(Oid type, Size element_size, int n);
 
 /*
  * Copies the n elements of an array of int2, int4, float4, float8 or numeric to floats.

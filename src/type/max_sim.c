@@ -29,7 +29,7 @@ typedef struct Form
 	const DenseType *type;
 	const char *input_name;
 	PGFunction input;
-	Size width; /* bytes per dimension */
+	Size element_size; /* bytes per dimension */
 } Form;
 
 extern Datum vector_in(PG_FUNCTION_ARGS);
@@ -78,9 +78,9 @@ element_dim(const Form *form, const char *at, Size left)
 		value_corrupted(form->type->name,
 						"An array element has %zu bytes, but the array has only %zu more.", size,
 						left);
-	dim = stored_dense_dim(at + VARHDRSZ, size - VARHDRSZ, form->width, form->type->max_dim);
+	dim = stored_dense_dim(at + VARHDRSZ, size - VARHDRSZ, form->element_size, form->type->max_dim);
 	if (dim == 0)
-		value_dense_corrupted(form->type->name, at + VARHDRSZ, size - VARHDRSZ, form->width,
+		value_dense_corrupted(form->type->name, at + VARHDRSZ, size - VARHDRSZ, form->element_size,
 							  form->type->max_dim);
 	return dim;
 }

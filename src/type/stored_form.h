@@ -41,18 +41,20 @@ stored_number(const void *bytes, size_t offset)
 }
 
 /*
- * Returns the number of dimensions of a dense vector with elements of `width` bytes, or 0 if the
- * value is not valid.
+ * Returns the number of dimensions of a dense vector with elements of `element_size` bytes, or 0 if
+ * the value is not valid.
  */
 static inline int
-stored_dense_dim(const void *bytes, size_t size, size_t width, int max_dim)
+stored_dense_dim(const void *bytes, size_t size, size_t element_size, int max_dim)
 {
 	int16_t dim;
 
 	if (size < STORED_DENSE_HEAD)
 		return 0;
 	memcpy(&dim, bytes, sizeof(dim));
-	return dim >= 1 && dim <= max_dim && size == STORED_DENSE_HEAD + (size_t) dim * width ? dim : 0;
+	return dim >= 1 && dim <= max_dim && size == STORED_DENSE_HEAD + (size_t) dim * element_size
+			   ? dim
+			   : 0;
 }
 
 /*

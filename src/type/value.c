@@ -38,7 +38,8 @@ check_count(const char *type, const char *what, int found, int min, int max)
 }
 
 void
-value_dense_corrupted(const char *type, const void *bytes, Size size, Size width, int max_dim)
+value_dense_corrupted(const char *type, const void *bytes, Size size, Size element_size,
+					  int max_dim)
 {
 	int16 dim;
 
@@ -46,7 +47,7 @@ value_dense_corrupted(const char *type, const void *bytes, Size size, Size width
 	memcpy(&dim, bytes, sizeof(dim));
 	check_count(type, "dimensions", dim, 1, max_dim);
 	value_corrupted(type, "The value has %zu bytes, but must have %zu for %d dimensions.", size,
-					STORED_DENSE_HEAD + dim * width, dim);
+					STORED_DENSE_HEAD + dim * element_size, dim);
 }
 
 void

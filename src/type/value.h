@@ -27,7 +27,7 @@ pg_noreturn extern void value_corrupted(const char *type, const char *format, ..
  * `size` do not include the varlena header. Only the value's own header is read from `bytes`.
  */
 pg_noreturn extern void value_dense_corrupted(const char *type, const void *bytes, Size size,
-											  Size width, int max_dim);
+											  Size element_size, int max_dim);
 pg_noreturn extern void value_sparse_corrupted(const void *bytes, Size size, int max_dim,
 											   int max_nnz);
 pg_noreturn extern void value_bit_corrupted(const void *bytes, Size size);
@@ -41,17 +41,18 @@ pg_noreturn extern void value_indices_corrupted(const int32 *indices, int nnz, i
 pg_noreturn extern void value_not_finite(const char *type);
 
 /*
- * Detoasts a dense vector with elements of `width` bytes. Raises an error if it is corrupted. The
- * result is a copy only if the value was compressed, out of line, or had a one-byte header.
+ * Detoasts a dense vector with elements of `element_size` bytes. Raises an error if it is
+ * corrupted. The result is a copy only if the value was compressed, out of line, or had a one-byte
+ * header.
  */
 static inline void *
-value_dense(Datum datum, const char *type, Size width, int max_dim)
+value_dense(Datum datum, const char *type, Size element_size, int max_dim)
 {
 	struct varlena *value = PG_DETOAST_DATUM(datum);
 	Size size = VARSIZE(value) - VARHDRSZ;
 
-	if (unlikely(stored_dense_dim(VARDATA(value), size, width, max_dim) == 0))
-		value_dense_corrupted(type, VARDATA(value), size, width, max_dim);
+	if (unlikely(stored_dense_dim(VARDATA(value), size, element_size, max_dim) == 0))
+		value_dense_corrupted(type, VARDATA(value), size, element_size, max_dim);
 	return value;
 }
 

@@ -39,14 +39,14 @@ element_number(NodeId node)
 static int
 element_layer(const GraphBuild *build, NodeId node, int layers)
 {
-	return graph_random_layer(build->state->shape.m, layers, element_number(node) * 0x1p-32);
+	return graph_random_layer(build->state->params.m, layers, element_number(node) * 0x1p-32);
 }
 
 typedef struct Selection
 {
 	GraphStore *store;
 	GraphSelect *select;
-	GraphCrowd *crowd;
+	ClusterDetector *detector;
 	VisitedSet seen;
 	NodeId nodes[MAX_CANDIDATES];
 } Selection;
@@ -105,17 +105,17 @@ is_short(Selection *selection, NodeId node)
 	int n = Min(selection->seen.count - 1, selection->store->m);
 
 	return selection->store->metric->is_product && n > 0 &&
-		   GRAPH_LONG_FACTOR * graph_usual_length(selection->crowd, 0, &own, 1, 0) <
-			   graph_usual_length(selection->crowd, 0, selection->select->candidates, n, 0);
+		   GRAPH_LONG_FACTOR * graph_usual_length(selection->detector, 0, &own, 1, 0) <
+			   graph_usual_length(selection->detector, 0, selection->select->candidates, n, 0);
 }
 
 void
-graph_select_links(GraphBuild *build, Shuffle *offers, Shuffle *chosen)
+graph_select_links(GraphBuild *build, Shuffle *edges, Shuffle *chosen)
 {
 	const PageLayout *layout = &graph_state(build->state)->layout;
 	GraphStore *store = &build->pages->store;
 	Selection selection = {store, graph_select_create(store, MAX_CANDIDATES),
-						   graph_crowd_create(store)};
+						   graph_detector_create(store)};
 	Shuffle *candidates = shuffle_create(sizeof(NodeId), build->memory / 4);
 	BlockNumber nblocks = RelationGetNumberOfBlocks(build->pages->reader.rel);
 	uint32 nranges = node_address(layout, nblocks, 0) / graph_range_size(layout) + 1;
@@ -123,13 +123,13 @@ graph_select_links(GraphBuild *build, Shuffle *offers, Shuffle *chosen)
 
 	graph_select_use_matrices(selection.select);
 	visited_init(&selection.seen);
-	while (shuffle_next_bucket(offers, &range) > 0)
+	while (shuffle_next_bucket(edges, &range) > 0)
 	{
-		Offer chunk[CHUNK];
+		CandidateEdge chunk[CHUNK];
 		NodeId node;
 		int n;
 
-		while ((n = shuffle_read(offers, chunk, CHUNK)) > 0)
+		while ((n = shuffle_read(edges, chunk, CHUNK)) > 0)
 			for (int i = 0; i < n; i++)
 				*(NodeId *) shuffle_add(candidates, chunk[i].node) = chunk[i].candidate;
 		shuffle_end_writing(candidates);
@@ -170,10 +170,10 @@ probe_element(GraphBuild *build, GraphProbe *probe, NodeId node, void *code)
 void
 graph_insert_chosen(GraphBuild *build, Shuffle *chosen)
 {
-	const IndexShape *shape = &build->state->shape;
+	const IndexParams *params = &build->state->params;
 	GraphStore *store = &build->pages->store;
-	GraphInsert *insert = graph_insert_create(store, shape->ef_construction);
-	GraphProbe *probe = graph_probe_create(store, shape->spec.dims);
+	GraphInsert *insert = graph_insert_create(store, params->ef_construction);
+	GraphProbe *probe = graph_probe_create(store, params->spec.dims);
 	void *code = cacheline_alloc(graph_state(build->state)->layout.code_size);
 	Chosen next;
 
@@ -186,7 +186,7 @@ graph_insert_chosen(GraphBuild *build, Shuffle *chosen)
 			probe_element(build, probe, next.node, code);
 			if (next.is_inserted)
 				graph_insert(insert, &probe->query, &element,
-							 element_layer(build, next.node, shape->layers));
+							 element_layer(build, next.node, params->layers));
 			if (next.is_short)
 				l2_links_add(build->pages, probe->vector, next.node);
 		}
@@ -249,8 +249,8 @@ void
 graph_connect(GraphBuild *build)
 {
 	GraphStore *store = &build->pages->store;
-	GraphInsert *insert = graph_insert_create(store, build->state->shape.ef_construction);
-	GraphProbe *probe = graph_probe_create(store, build->state->shape.spec.dims);
+	GraphInsert *insert = graph_insert_create(store, build->state->params.ef_construction);
+	GraphProbe *probe = graph_probe_create(store, build->state->params.spec.dims);
 	Traversal traversal = traversal_begin(&build->elements, element_links, store);
 	NodeId node;
 

@@ -65,9 +65,9 @@ typedef struct Partitioner
 	void *scratch;
 	float *dist;                  /* from a tile, or from all rows of a leaf, to the columns */
 	Shuffle *subparts[MAX_DEPTH]; /* the result of a split, by its depth */
-	Shuffle *offers;
+	Shuffle *edges;
 	uint32 range_size;
-	uint64 offered[LEAF_ROWS][LEAF_ROWS / 64]; /* pairs of rows of the leaf */
+	uint64 has_edge[LEAF_ROWS][LEAF_ROWS / 64]; /* pairs of rows of the leaf */
 } Partitioner;
 
 static Partitioner *
@@ -187,23 +187,24 @@ find_nearest(Partitioner *p, NodeId node, const CodeQuery *query, float *dist, i
 }
 
 static void
-offer(Partitioner *p, NodeId node, NodeId candidate)
+add_edge(Partitioner *p, NodeId node, NodeId candidate)
 {
-	*(Offer *) shuffle_add(p->offers, node / p->range_size) = (Offer){node, candidate};
+	*(CandidateEdge *) shuffle_add(p->edges, node / p->range_size) =
+		(CandidateEdge){node, candidate};
 }
 
 /* Offers two rows of a leaf to each other, unless that has been done. */
 static void
-offer_pair(Partitioner *p, uint32 a, uint32 b)
+add_edge_pair(Partitioner *p, uint32 a, uint32 b)
 {
-	uint64 *word = &p->offered[Min(a, b)][Max(a, b) / 64];
+	uint64 *word = &p->has_edge[Min(a, b)][Max(a, b) / 64];
 	uint64 bit = UINT64CONST(1) << Max(a, b) % 64;
 
 	if (*word & bit)
 		return;
 	*word |= bit;
-	offer(p, p->columns.nodes[a], p->columns.nodes[b]);
-	offer(p, p->columns.nodes[b], p->columns.nodes[a]);
+	add_edge(p, p->columns.nodes[a], p->columns.nodes[b]);
+	add_edge(p, p->columns.nodes[b], p->columns.nodes[a]);
 }
 
 /* Copies the distances of the n rows from `first` on to the rows before them. */
@@ -226,13 +227,13 @@ static void
 compare_leaf(Partitioner *p, int n)
 {
 	char *rows = p->columns.rows;
-	int nearest = Max(p->build->state->shape.ef_construction / EF_PER_NEAREST, MIN_NEAREST);
+	int nearest = Max(p->build->state->params.ef_construction / EF_PER_NEAREST, MIN_NEAREST);
 	uint32 found[LEAF_ROWS];
 	int width;
 
 	prepare_columns(p, n);
 	width = p->columns.prepared.width;
-	memset(p->offered, 0, n * sizeof(p->offered[0]));
+	memset(p->has_edge, 0, n * sizeof(p->has_edge[0]));
 	for (int i = n - 1; i >= 0 && n > 1; i--)
 	{
 		int k = Min(row_at(p, rows, i)->is_home ? HOME_FACTOR * nearest : nearest, n - 1);
@@ -247,12 +248,12 @@ compare_leaf(Partitioner *p, int n)
 		find_nearest(p, p->columns.nodes[i], p->queries[i - first], p->dist + i * width, i, k,
 					 found);
 		for (int j = 0; j < k; j++)
-			offer_pair(p, i, found[j]);
+			add_edge_pair(p, i, found[j]);
 	}
 	distance->spanning_tree(p->dist, n, width, found);
 	/* the first row is its own parent, so a single row gets an offer, too */
 	for (int i = 0; i < n; i++)
-		offer_pair(p, i, found[i]);
+		add_edge_pair(p, i, found[i]);
 }
 
 /* Makes `wanted` random rows of the current bucket the columns (Knuth's algorithm 3.4.2 S). */
@@ -372,10 +373,10 @@ compare_parts(Partitioner *p, Shuffle *parts, uint64 parent_rows, int depth)
 }
 
 void
-graph_compare_parts(GraphBuild *build, Shuffle *parts, Shuffle *offers)
+graph_compare_parts(GraphBuild *build, Shuffle *parts, Shuffle *edges)
 {
 	Partitioner *p = partitioner_create(build);
 
-	p->offers = offers;
+	p->edges = edges;
 	compare_parts(p, parts, 0, 1);
 }

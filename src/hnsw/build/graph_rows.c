@@ -70,12 +70,12 @@ build_spec(const CodeSpec *stored)
 const Quantizer *
 build_quantizer(const IndexState *state)
 {
-	CodeSpec spec = build_spec(&state->shape.spec);
+	CodeSpec spec = build_spec(&state->params.spec);
 
-	if (spec.bits == state->shape.spec.bits)
+	if (spec.bits == state->params.spec.bits)
 		return graph_state(state)->quantizer;
 	return code_quantizer_init(cacheline_alloc(code_quantizer_size(&spec)), &spec,
-							   graph_state(state)->params);
+							   graph_state(state)->code_params);
 }
 
 GraphRows *

@@ -21,8 +21,8 @@ check_codes_begin(GraphCheck *check)
 	if (state->vector_quantizer)
 		scratch = Max(scratch, code_scratch_size(state->vector_quantizer));
 	check->codes.scratch = cacheline_alloc(scratch);
-	check->codes.vector = cacheline_alloc(state->shape.spec.dims * sizeof(float));
-	check->codes.decoded = cacheline_alloc(state->shape.spec.dims * sizeof(float));
+	check->codes.vector = cacheline_alloc(state->params.spec.dims * sizeof(float));
+	check->codes.decoded = cacheline_alloc(state->params.spec.dims * sizeof(float));
 	check->codes.code = cacheline_alloc(Max(layout->code_size, layout->vector_size));
 	check->codes.stored = cacheline_alloc(Max(layout->vector_size, 1));
 }

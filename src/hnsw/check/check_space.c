@@ -28,7 +28,7 @@
  * otherwise the reason, as a clause that follows the block number in a message.
  */
 static const char *
-read_tail(GraphCheck *check, BlockNumber block, int pool, PageTail *tail)
+read_tail(GraphCheck *check, BlockNumber block, int slot_class, PageTail *tail)
 {
 	BlockNumber nblocks = RelationGetNumberOfBlocks(check->common->index);
 	Buffer buffer;
@@ -42,10 +42,10 @@ read_tail(GraphCheck *check, BlockNumber block, int pool, PageTail *tail)
 	page_unlock(buffer);
 	if (tail->page_id != HNSWC_PAGE_ID)
 		return "which is not initialized";
-	if (tail->kind != pool_kind(pool))
+	if (tail->kind != slot_class_kind(slot_class))
 		return psprintf("which is of kind \"%s\"", page_kind_name(tail->kind));
-	if (page_pool(check->layout, tail) != pool)
-		return pool == POOL_OF_COPIES ? "which has no vectors" : "which has vectors";
+	if (page_slot_class(check->layout, tail) != slot_class)
+		return slot_class == SLOT_CLASS_OF_COPIES ? "which has no vectors" : "which has vectors";
 	return NULL;
 }
 
@@ -54,17 +54,17 @@ read_tail(GraphCheck *check, BlockNumber block, int pool, PageTail *tail)
  * problem, as the predicate of a sentence about the list, or NULL.
  */
 static const char *
-free_list_problem(GraphCheck *check, int pool, const MetaPage *meta)
+free_list_problem(GraphCheck *check, int slot_class, const MetaPage *meta)
 {
 	BlockNumber nblocks = RelationGetNumberOfBlocks(check->common->index);
 	uint8 *on = palloc_extended(nblocks, MCXT_ALLOC_HUGE | MCXT_ALLOC_ZERO);
 	BlockNumber last = InvalidBlockNumber;
 	PageTail tail;
 
-	for (BlockNumber block = meta->free_head[pool]; block != InvalidBlockNumber;
+	for (BlockNumber block = meta->free_head[slot_class]; block != InvalidBlockNumber;
 		 block = tail.next_page)
 	{
-		const char *problem = read_tail(check, block, pool, &tail);
+		const char *problem = read_tail(check, block, slot_class, &tail);
 
 		if (problem != NULL)
 			return psprintf("leads to block %u, %s", block, problem);
@@ -75,13 +75,13 @@ free_list_problem(GraphCheck *check, int pool, const MetaPage *meta)
 			return psprintf("returns to block %u instead of ending", block);
 		last = block;
 	}
-	if (last != meta->free_tail[pool])
+	if (last != meta->free_tail[slot_class])
 		return psprintf("ends at block %u, but field \"free_tail\" is %u", last,
-						meta->free_tail[pool]);
+						meta->free_tail[slot_class]);
 	for (BlockNumber block = 0; block < check->common->nblocks; block++)
-		if (check->kinds[block] == pool_kind(pool) && (check->flags[block] & PAGE_ON_FREE_LIST) &&
-			!on[block] && read_tail(check, block, pool, &tail) == NULL &&
-			(tail.flags & PAGE_ON_FREE_LIST))
+		if (check->kinds[block] == slot_class_kind(slot_class) &&
+			(check->flags[block] & PAGE_ON_FREE_LIST) && !on[block] &&
+			read_tail(check, block, slot_class, &tail) == NULL && (tail.flags & PAGE_ON_FREE_LIST))
 			return psprintf("does not contain block %u, whose free list flag is set", block);
 	pfree(on);
 	return NULL;
@@ -89,7 +89,7 @@ free_list_problem(GraphCheck *check, int pool, const MetaPage *meta)
 
 /* Checks the free list of a pool, and the page to which new slots are added. */
 static void
-check_free_space(GraphCheck *check, int pool)
+check_free_space(GraphCheck *check, int slot_class)
 {
 	MetaPage meta;
 	PageTail tail;
@@ -97,20 +97,20 @@ check_free_space(GraphCheck *check, int pool)
 	const char *problem;
 
 	check_read_meta(check->common, &meta);
-	if (meta.fill_page[pool] != InvalidBlockNumber &&
-		(problem = read_tail(check, meta.fill_page[pool], pool, &tail)) != NULL)
-		page_corrupted(check->common->index, HNSWC_META_BLOCK,
-					   "The fill page of kind \"%s\" is block %u, %s.",
-					   page_kind_name(pool_kind(pool)), meta.fill_page[pool], problem);
-	if (free_list_problem(check, pool, &meta) == NULL)
+	if (meta.fill_page[slot_class] != InvalidBlockNumber &&
+		(problem = read_tail(check, meta.fill_page[slot_class], slot_class, &tail)) != NULL)
+		page_corrupted(
+			check->common->index, HNSWC_META_BLOCK, "The fill page of kind \"%s\" is block %u, %s.",
+			page_kind_name(slot_class_kind(slot_class)), meta.fill_page[slot_class], problem);
+	if (free_list_problem(check, slot_class, &meta) == NULL)
 		return;
 	buffer =
 		reader_lock_page(&check->common->reader, HNSWC_META_BLOCK, PAGE_META, BUFFER_LOCK_SHARE);
-	problem = free_list_problem(check, pool, page_meta(BufferGetPage(buffer)));
+	problem = free_list_problem(check, slot_class, page_meta(BufferGetPage(buffer)));
 	page_unlock(buffer);
 	if (problem != NULL)
 		page_corrupted(check->common->index, HNSWC_META_BLOCK, "The free list of kind \"%s\" %s.",
-					   page_kind_name(pool_kind(pool)), problem);
+					   page_kind_name(slot_class_kind(slot_class)), problem);
 }
 
 /* Checks that a statistic on the meta page is finite and at least `min`. */
@@ -138,10 +138,10 @@ check_meta(GraphCheck *check)
 					   "Field \"entry\" is %u, but must be 0 in an index with key columns.",
 					   meta.entry);
 	verify_statistic(check, "tuples", meta.tuples, 0);
-	verify_statistic(check, "norm", meta.reach.norm, 0);
-	for (int i = 0; i < REACH_OCTAVES; i++)
-		verify_statistic(check, "termination_ratios", meta.reach.octaves[i],
-						 i > 0 ? meta.reach.octaves[i - 1] : 0);
+	verify_statistic(check, "norm", meta.termination.norm, 0);
+	for (int i = 0; i < TERMINATION_OCTAVES; i++)
+		verify_statistic(check, "termination_ratios", meta.termination.octaves[i],
+						 i > 0 ? meta.termination.octaves[i - 1] : 0);
 	page_check_field(index, HNSWC_META_BLOCK, "vector_offset", meta.vector_offset, 0,
 					 PAGE_STREAM_SIZE - 1);
 	page_check_field(index, HNSWC_META_BLOCK, "vector_end", meta.vector_end, meta.vector_block,
@@ -159,6 +159,6 @@ void
 check_space(GraphCheck *check)
 {
 	check_meta(check);
-	for (int pool = 0; pool < SLOT_POOLS; pool++)
-		check_free_space(check, pool);
+	for (int slot_class = 0; slot_class < SLOT_CLASSES; slot_class++)
+		check_free_space(check, slot_class);
 }

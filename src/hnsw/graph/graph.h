@@ -21,7 +21,7 @@
 
 #include "postgres.h"
 
-#include "index/reach.h"
+#include "index/early_termination.h"
 #include "scan/candidates.h"
 #include "scan/visited.h"
 #include "quantize/metric.h"
@@ -78,7 +78,7 @@ typedef enum NodeValue
 #define GENERATION_ANY (-1)
 
 typedef struct GraphStore GraphStore;
-typedef struct GraphCrowd GraphCrowd;
+typedef struct ClusterDetector ClusterDetector;
 
 /* A vector that is searched for. */
 typedef struct GraphQuery
@@ -185,14 +185,14 @@ graph_new_links(const GraphStore *store, int layer)
 }
 
 /*
- * Bounds a pool by distance: nodes farther than `reach` times the distance of the rank-th nearest
+ * Bounds a pool by distance: nodes farther than `ratio` times the distance of the rank-th nearest
  * are discarded. Distances are counted from `base`, the distance between equal vectors.
  */
 typedef struct GraphBound
 {
 	int rank;  /* 0: the pool is not bounded */
 	int least; /* this number of nearest nodes stays in the pool at any distance; may be 0 */
-	float reach;
+	float ratio;
 	float base;
 } GraphBound;
 
@@ -214,9 +214,9 @@ typedef struct GraphSearch
 	float goal;
 
 	VisitedSet visited;
-	Candidate *pool; /* sorted by dist */
-	int npool;
-	int pool_size;
+	Candidate *candidates; /* sorted by dist */
+	int ncandidates;
+	int candidates_size;
 	int nlive; /* those that are not dead: at most ef */
 	int cursor;
 	/* no candidate from this distance on can enter the pool; NAN if all can */
@@ -239,9 +239,9 @@ typedef struct GraphSearch
 	NodeId batches[2][GRAPH_MAX_LINKS];
 	Candidate found[GRAPH_MAX_LINKS];
 
-	GraphCrowd *crowd;
-	/* of a detour: the width up to which a crowd counts as one node (crowd.c); else 0 */
-	float detour_width;
+	ClusterDetector *detector;
+	/* of a detour: the width up to which a crowd counts as one node (near_duplicates.c); else 0 */
+	float detour_diameter;
 	struct GraphSearch *detour; /* makes the detours of this search; NULL until the first one */
 } GraphSearch;
 
@@ -255,7 +255,7 @@ typedef struct GraphSearch
  * Maximum size of a pool that is bounded by distance, as a multiple of the ef that the bound was
  * computed for.
  */
-#define GRAPH_REACH_MAX_FACTOR 3
+#define GRAPH_MAX_EF_FACTOR 3
 
 /* search.c */
 /*
@@ -269,14 +269,14 @@ extern GraphSearch *graph_search_create(GraphStore *store, bool keep);
  * the search. Returns false, with an empty pool, if the graph has no such layer.
  *
  * With a bound that is not NULL and whose rank is not 0, the pool holds the nodes within the bound,
- * at most GRAPH_REACH_MAX_FACTOR * ef live ones; `ef` is the value that the bound was computed for.
+ * at most GRAPH_MAX_EF_FACTOR * ef live ones; `ef` is the value that the bound was computed for.
  */
 extern bool graph_search(GraphSearch *search, const GraphQuery *query, int layer, int ef,
 						 const GraphBound *bound);
 /*
  * Continues a search until the pool holds the ef nearest nodes, without a bound. Discarded nodes
- * return to the pool. The caller may have emptied it before (npool and nlive); its nodes do not
- * return. If the limit is reached, no further nodes are visited. Requires `keep`.
+ * return to the pool. The caller may have emptied it before (ncandidates and nlive); its nodes do
+ * not return. If the limit is reached, no further nodes are visited. Requires `keep`.
  */
 extern void graph_search_continue(GraphSearch *search, int ef);
 /*
@@ -294,43 +294,44 @@ extern void graph_search_unite(GraphSearch *search);
 /* Visits n nodes of the search's layer and adds the live ones to its pool, at any distance. */
 extern void graph_search_add(GraphSearch *search, NodeId *nodes, int n);
 
-/* crowd.c */
+/* near_duplicates.c */
 
 /* The effects of a crowd on the result of a search. */
-typedef struct CrowdEffects
+typedef struct ClusterEffects
 {
-	/* if it may have kept the search from nearer nodes, GraphSearch.detour_width; else 0 */
-	float detour_width;
+	/* if it may have kept the search from nearer nodes, GraphSearch.detour_diameter; else 0 */
+	float detour_diameter;
 	bool unordered; /* the errors of its estimates exceed their differences */
-} CrowdEffects;
+} ClusterEffects;
 
 /* Allocates working memory for the next functions, in the current memory context. */
-extern GraphCrowd *graph_crowd_create(GraphStore *store);
+extern ClusterDetector *graph_detector_create(GraphStore *store);
 /* Returns the length of a code's vector if distances are inner products, else 0. */
-extern float graph_code_length(GraphCrowd *crowd, const void *code);
+extern float graph_code_length(ClusterDetector *detector, const void *code);
 /*
  * Returns the median length of three nodes from the first half of n candidates; `fallback` if they
  * are no longer on the layer. For inner products.
  */
-extern float graph_usual_length(GraphCrowd *crowd, int layer, const Candidate *candidates, int n,
-								float fallback);
+extern float graph_usual_length(ClusterDetector *detector, int layer, const Candidate *candidates,
+								int n, float fallback);
 /* Examines the pool of a search that has ended. There are no effects unless a crowd fills it. */
-extern CrowdEffects graph_crowd_examine(GraphCrowd *crowd, const GraphSearch *search);
+extern ClusterEffects graph_detect_cluster(ClusterDetector *detector, const GraphSearch *search);
 /*
  * Prepares nodes that a detour has found for its pool, and may reorder them. A node whose crowd has
  * a member there already gets an infinite distance: it is expanded only if the pool has room left.
  */
-extern void graph_crowd_thin(GraphCrowd *crowd, const GraphSearch *search, Candidate *found,
-							 int nfound);
+extern void graph_thin_clusters(ClusterDetector *detector, const GraphSearch *search,
+								Candidate *found, int nfound);
 
-/* reach.c */
+/* early_termination.c */
 
 /*
  * Measures reach by searches for random elements. `elements` is the approximate number of elements
- * in the graph and determines the number of searches. All of *reach is 0 if the graph is too small,
- * or if distances are inner products of vectors that differ in length.
+ * in the graph and determines the number of searches. All of *termination is 0 if the graph is too
+ * small, or if distances are inner products of vectors that differ in length.
  */
-extern void graph_reach_measure(GraphStore *store, int dims, double elements, SearchReach *reach);
+extern void graph_termination_measure(GraphStore *store, int dims, double elements,
+									  TerminationStats *termination);
 
 /* select_neighbors.c */
 

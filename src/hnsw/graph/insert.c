@@ -70,11 +70,11 @@ insert_keep_live(GraphSearch *search, NodeId but)
 {
 	int n = 0;
 
-	Assert(search->npool <= search->pool_size);
-	for (int i = 0; i < search->npool; i++)
-		if (!(search->pool[i].flags & CANDIDATE_DEAD) && search->pool[i].node != but)
-			search->pool[n++] = search->pool[i];
-	search->npool = n;
+	Assert(search->ncandidates <= search->candidates_size);
+	for (int i = 0; i < search->ncandidates; i++)
+		if (!(search->candidates[i].flags & CANDIDATE_DEAD) && search->candidates[i].node != but)
+			search->candidates[n++] = search->candidates[i];
+	search->ncandidates = n;
 }
 
 /* Selects neighbors from the search's pool into insert->links[layer]. Returns their number. */
@@ -84,8 +84,8 @@ insert_select(GraphInsert *insert, int layer)
 	GraphStore *store = insert->store;
 	GraphSearch *search = insert->search;
 	NodeId *links = insert->links[layer];
-	int n = graph_select(insert->select, layer, search->pool, search->npool, &search->query,
-						 search->by_vectors, links);
+	int n = graph_select(insert->select, layer, search->candidates, search->ncandidates,
+						 &search->query, search->by_vectors, links);
 
 	insert->nlinks[layer] = store->confirm(store, layer, links, n);
 	Assert(insert->nlinks[layer] <= n && n <= graph_new_links(store, layer));
@@ -103,11 +103,11 @@ insert_is_covered(const GraphSearch *search, int rank, float factor)
 	float nearest;
 	float spread;
 
-	Assert(search->npool <= search->pool_size);
-	if (search->npool < search->ef)
+	Assert(search->ncandidates <= search->candidates_size);
+	if (search->ncandidates < search->ef)
 		return true;
-	nearest = search->pool[0].dist;
-	spread = search->pool[Min(rank, search->npool) - 1].dist - nearest;
+	nearest = search->candidates[0].dist;
+	spread = search->candidates[Min(rank, search->ncandidates) - 1].dist - nearest;
 	/*
 	 * If all entries were removed, nearest_entry is infinite. The spread is 0 if all nodes found
 	 * are equally far.
@@ -128,9 +128,9 @@ insert_absorbed(GraphInsert *insert, const GraphQuery *query, const GraphElement
 	float own = search->by_vectors ? code_distance(query->by_vector, element->vector, NULL)
 								   : code_distance(query->by_code, element->code, NULL);
 
-	for (int i = 0; i < search->npool; i++)
+	for (int i = 0; i < search->ncandidates; i++)
 	{
-		Candidate *candidate = &search->pool[i];
+		Candidate *candidate = &search->candidates[i];
 
 		if (candidate->dist == own &&
 			store->absorb(store, element, candidate->node, candidate->generation))
@@ -171,8 +171,8 @@ graph_insert_duplicate(GraphInsert *insert, const GraphQuery *query, const Graph
 static bool
 insert_has_found(const GraphSearch *search, NodeId node)
 {
-	for (int i = 0; i < search->npool; i++)
-		if (search->pool[i].node == node)
+	for (int i = 0; i < search->ncandidates; i++)
+		if (search->candidates[i].node == node)
 			return true;
 	return false;
 }
@@ -240,10 +240,10 @@ insert_search_layer(GraphInsert *insert, const GraphQuery *query, const GraphEle
 		if (layer == 0 && element->base != NODE_NONE)
 			insert->lost |= insert_has_missed(search, element->base);
 		insert_keep_live(search, element->base);
-		if (insert->store->metric->is_product && search->npool > 0)
+		if (insert->store->metric->is_product && search->ncandidates > 0)
 		{
-			float usual = graph_usual_length(search->crowd, layer, search->pool, search->npool,
-											 query->length);
+			float usual = graph_usual_length(search->detector, layer, search->candidates,
+											 search->ncandidates, query->length);
 
 			insert->lost |= query->length > GRAPH_LONG_FACTOR * usual;
 			insert->is_short = GRAPH_LONG_FACTOR * query->length < usual;
@@ -251,7 +251,7 @@ insert_search_layer(GraphInsert *insert, const GraphQuery *query, const GraphEle
 		if (!is_narrow)
 			insert_add_far(insert, layer);
 		/* if all selected nodes were removed in the meantime, search again */
-	} while (search->npool > 0 && insert_select(insert, layer) == 0);
+	} while (search->ncandidates > 0 && insert_select(insert, layer) == 0);
 }
 
 /*
@@ -265,7 +265,7 @@ insert_needs_layer(const GraphInsert *insert, int layer)
 	const GraphSearch *search = insert->search;
 
 	if (search->top == 0)
-		return layer == 0 && search->npool >= insert->store->m;
+		return layer == 0 && search->ncandidates >= insert->store->m;
 	return layer < search->top && insert->lost;
 }
 
@@ -314,11 +314,11 @@ insert_is_near_duplicate(const GraphSearch *search, const GraphElement *element)
 	int most = search->store->metric->is_product ? 4 * GRAPH_MIN_GROUP : GRAPH_MIN_GROUP + 1;
 	int ngroup = 0;
 
-	for (int i = 0; i < Min(search->npool, most) && ngroup < GRAPH_MIN_GROUP; i++)
+	for (int i = 0; i < Min(search->ncandidates, most) && ngroup < GRAPH_MIN_GROUP; i++)
 	{
 		const void *code;
 
-		search->store->codes(search->store, 0, &search->pool[i].node, 1, NODE_CODE, &code);
+		search->store->codes(search->store, 0, &search->candidates[i].node, 1, NODE_CODE, &code);
 		if (code != NULL && code_closeness(query, code).is_near_duplicate)
 			ngroup += code_distance(query, code, NULL) == own ? GRAPH_MIN_GROUP : 1;
 	}

@@ -10,8 +10,9 @@
  * Dead nodes take part in the search, since they may be the only connection to live ones, but they
  * do not count towards ef.
  *
- * If the pool is bounded by distance (reach.c), nodes beyond the bound are discarded and all others
- * are expanded. Invariant: a discarded node is never nearer than a node that stays in the pool.
+ * If the pool is bounded by distance (early_termination.c), nodes beyond the bound are discarded
+ * and all others are expanded. Invariant: a discarded node is never nearer than a node that stays
+ * in the pool.
  */
 #include "postgres.h"
 
@@ -54,10 +55,10 @@ graph_search_create(GraphStore *store, bool keep)
 	search->keep = keep;
 	search->goal = NAN;
 	visited_init(&search->visited);
-	search->pool_size = search->discarded_size = FIRST_SIZE;
-	search->pool = palloc(FIRST_SIZE * sizeof(Candidate));
+	search->candidates_size = search->discarded_size = FIRST_SIZE;
+	search->candidates = palloc(FIRST_SIZE * sizeof(Candidate));
 	search->discarded = palloc(FIRST_SIZE * sizeof(Candidate));
-	search->crowd = graph_crowd_create(store);
+	search->detector = graph_detector_create(store);
 	return search;
 }
 
@@ -67,13 +68,14 @@ graph_search_create(GraphStore *store, bool keep)
 static inline void
 search_reserve(GraphSearch *search, int n)
 {
-	int pool = search->npool + n;
-	int discarded = search->ndiscarded + pool;
+	int candidates = search->ncandidates + n;
+	int discarded = search->ndiscarded + candidates;
 
-	if (unlikely(pool > search->pool_size))
+	if (unlikely(candidates > search->candidates_size))
 	{
-		search->pool_size = Max(2 * search->pool_size, pool);
-		search->pool = repalloc_huge(search->pool, (Size) search->pool_size * sizeof(Candidate));
+		search->candidates_size = Max(2 * search->candidates_size, candidates);
+		search->candidates =
+			repalloc_huge(search->candidates, (Size) search->candidates_size * sizeof(Candidate));
 	}
 	if (unlikely(discarded > search->discarded_size))
 	{
@@ -93,10 +95,10 @@ search_rank_dist(const GraphSearch *search, int rank)
 	int at = rank - 1;
 
 	Assert(rank > 0 && rank <= search->nlive);
-	if (search->nlive < search->npool)
+	if (search->nlive < search->ncandidates)
 		for (at = -1; rank > 0;)
-			rank -= !(search->pool[++at].flags & CANDIDATE_DEAD);
-	return search->pool[at].dist;
+			rank -= !(search->candidates[++at].flags & CANDIDATE_DEAD);
+	return search->candidates[at].dist;
 }
 
 /*
@@ -114,20 +116,20 @@ search_trim(GraphSearch *search)
 		float dist = search_rank_dist(search, bound->rank);
 
 		/* an estimated distance may be less than the base */
-		farthest = Max(dist, bound->base + bound->reach * (dist - bound->base));
+		farthest = Max(dist, bound->base + bound->ratio * (dist - bound->base));
 		if (bound->least > 0)
 			farthest = Max(farthest, search_rank_dist(search, bound->least));
 	}
-	while (search->npool > 0 &&
-		   (search->nlive > search->ef || search->pool[search->npool - 1].dist > farthest))
+	while (search->ncandidates > 0 && (search->nlive > search->ef ||
+									   search->candidates[search->ncandidates - 1].dist > farthest))
 	{
-		Candidate *last = &search->pool[--search->npool];
+		Candidate *last = &search->candidates[--search->ncandidates];
 
 		search->nlive -= !(last->flags & CANDIDATE_DEAD);
 		search->discarded[search->ndiscarded++] = *last;
 	}
 	if (search->nlive == search->ef)
-		search->limit = search->pool[search->npool - 1].dist;
+		search->limit = search->candidates[search->ncandidates - 1].dist;
 	else
 		search->limit = isinf(farthest) ? NAN : farthest;
 }
@@ -181,9 +183,9 @@ static void
 search_visit_batch(GraphSearch *search, const NodeId *nodes, int n)
 {
 	Candidate *found = search->found;
-	Candidate *pool;
+	Candidate *candidates;
 	int nfound = search_visit(search, nodes, n);
-	int end = search->npool;
+	int end = search->ncandidates;
 	int nnear = 0;
 	int order[GRAPH_MAX_LINKS];
 	int rank[GRAPH_MAX_LINKS];
@@ -205,26 +207,27 @@ search_visit_batch(GraphSearch *search, const NodeId *nodes, int n)
 	}
 	if (nnear == 0)
 		return;
-	if (unlikely(search->detour_width > 0))
-		graph_crowd_thin(search->crowd, search, found, nnear);
-	pool = search->pool;
+	if (unlikely(search->detour_diameter > 0))
+		graph_thin_clusters(search->detector, search, found, nnear);
+	candidates = search->candidates;
 	/* one of them may be expanded next */
 	for (int i = 0; i < nnear; i++)
 		search->store->fetch_links(search->store, found[i].node, search->layer);
 	candidates_order(found, nnear, order);
 	for (int i = 0; i < nnear; i++)
-		rank[i] = candidates_within(pool, end, found[order[i]].dist);
+		rank[i] = candidates_within(candidates, end, found[order[i]].dist);
 	/* merge from the end, so that each candidate of the pool moves only once */
 	for (int i = nnear - 1; i >= 0; i--)
 	{
 		const Candidate *candidate = &found[order[i]];
 
-		memmove(&pool[rank[i] + i + 1], &pool[rank[i]], (end - rank[i]) * sizeof(Candidate));
-		pool[rank[i] + i] = *candidate;
+		memmove(&candidates[rank[i] + i + 1], &candidates[rank[i]],
+				(end - rank[i]) * sizeof(Candidate));
+		candidates[rank[i] + i] = *candidate;
 		search->nlive += !(candidate->flags & CANDIDATE_DEAD);
 		end = rank[i];
 	}
-	search->npool += nnear;
+	search->ncandidates += nnear;
 	search->cursor = Min(search->cursor, end);
 	search_trim(search);
 }
@@ -240,9 +243,9 @@ search_next_batch(GraphSearch *search, NodeId *batch)
 	int nbatch = 0;
 
 	search->limited = search->visit_limit > 0 && search->visited.count >= search->visit_limit;
-	while (nbatch == 0 && search->cursor < search->npool && !search->limited)
+	while (nbatch == 0 && search->cursor < search->ncandidates && !search->limited)
 	{
-		Candidate *candidate = &search->pool[search->cursor++];
+		Candidate *candidate = &search->candidates[search->cursor++];
 
 		if (candidate->flags & CANDIDATE_EXPANDED)
 			continue;
@@ -263,9 +266,9 @@ search_has_goal(const GraphSearch *search)
 
 	if (likely(isnan(search->goal)) || search->layer > 0 || search->by_vectors)
 		return false;
-	n = candidates_within(search->pool, search->npool, search->goal);
-	return n > 0 && search->pool[n - 1].dist == search->goal &&
-		   !(search->pool[n - 1].flags & CANDIDATE_DEAD);
+	n = candidates_within(search->candidates, search->ncandidates, search->goal);
+	return n > 0 && search->candidates[n - 1].dist == search->goal &&
+		   !(search->candidates[n - 1].flags & CANDIDATE_DEAD);
 }
 
 /*
@@ -304,7 +307,7 @@ search_run(GraphSearch *search)
 static bool
 search_can_use_vectors(const GraphSearch *search)
 {
-	return !search->by_vectors && search->query.by_vector != NULL && search->npool > 0 &&
+	return !search->by_vectors && search->query.by_vector != NULL && search->ncandidates > 0 &&
 		   !search->limited;
 }
 
@@ -322,7 +325,7 @@ search_needs_vectors(const GraphSearch *search)
 
 	if (!search_can_use_vectors(search))
 		return false;
-	middle = search->pool[(search->npool - 1) / 2].node;
+	middle = search->candidates[(search->ncandidates - 1) / 2].node;
 	store->codes(store, search->layer, &middle, 1, NODE_CODE, &code);
 	if (code == NULL)
 		return false;
@@ -345,10 +348,10 @@ search_layer(GraphSearch *search, int layer, int ef)
 	int n;
 
 	search->layer = layer;
-	search->ef = search->bound.rank > 0 ? GRAPH_REACH_MAX_FACTOR * ef : ef;
+	search->ef = search->bound.rank > 0 ? GRAPH_MAX_EF_FACTOR * ef : ef;
 	for (;;)
 	{
-		search->npool = search->nlive = search->cursor = 0;
+		search->ncandidates = search->nlive = search->cursor = 0;
 		search->ndiscarded = search->nearlier;
 		search->limit = NAN;
 		search->limited = false;
@@ -377,9 +380,9 @@ search_step_down(GraphSearch *search, int breadth)
 	int top;
 
 	search->nentries = 0;
-	for (int i = 0; i < breadth && i < search->npool; i++)
+	for (int i = 0; i < breadth && i < search->ncandidates; i++)
 	{
-		NodeId below = store->down(store, search->pool[i].node, search->layer);
+		NodeId below = store->down(store, search->candidates[i].node, search->layer);
 
 		search->entries[search->nentries] = below;
 		search->nentries += below != NODE_NONE;
@@ -400,7 +403,7 @@ search_step_down(GraphSearch *search, int breadth)
  * search from the nodes that were found.
  */
 static void
-search_detour(GraphSearch *search, float width)
+search_detour(GraphSearch *search, float diameter)
 {
 	GraphQuery query = {search->query.by_code, NULL, search->query.length};
 	GraphSearch *detour = search->detour;
@@ -414,15 +417,15 @@ search_detour(GraphSearch *search, float width)
 		detour = search->detour = graph_search_create(search->store, false);
 		MemoryContextSwitchTo(old);
 	}
-	detour->detour_width = width;
+	detour->detour_diameter = diameter;
 	detour->visit_limit = search->visit_limit;
 	detour->nvisited = 0;
 	(void) graph_search(detour, &query, search->layer, GRAPH_DETOUR_EF, NULL);
 	search->nvisited += detour->nvisited;
 	search->nearest_entry = Min(search->nearest_entry, detour->nearest_entry);
-	for (int i = 0; i < detour->npool; i++)
-		batch[i] = detour->pool[i].node;
-	n = visited_add_new(&search->visited, batch, detour->npool);
+	for (int i = 0; i < detour->ncandidates; i++)
+		batch[i] = detour->candidates[i].node;
+	n = visited_add_new(&search->visited, batch, detour->ncandidates);
 	search->store->fetch(search->store, batch, n);
 	search_visit_batch(search, batch, n);
 	search_run(search);
@@ -430,22 +433,22 @@ search_detour(GraphSearch *search, float width)
 
 /* Improves the result of search_layer() if a crowd fills the pool. */
 static void
-search_resolve_crowd(GraphSearch *search, int ef)
+search_resolve_cluster(GraphSearch *search, int ef)
 {
-	CrowdEffects effects = graph_crowd_examine(search->crowd, search);
+	ClusterEffects effects = graph_detect_cluster(search->detector, search);
 
-	if (effects.detour_width > 0)
+	if (effects.detour_diameter > 0)
 	{
-		search_detour(search, effects.detour_width);
-		effects = graph_crowd_examine(search->crowd, search);
+		search_detour(search, effects.detour_diameter);
+		effects = graph_detect_cluster(search->detector, search);
 	}
 	if (effects.unordered && search_can_use_vectors(search))
 	{
 		float nearest_entry = search->nearest_entry;
 
-		search->nentries = Min(search->npool, GRAPH_MAX_BREADTH);
+		search->nentries = Min(search->ncandidates, GRAPH_MAX_BREADTH);
 		for (int i = 0; i < search->nentries; i++)
-			search->entries[i] = search->pool[i].node;
+			search->entries[i] = search->candidates[i].node;
 		search->by_vectors = true;
 		search_layer(search, search->layer, ef);
 		search->nearest_entry = nearest_entry;
@@ -456,7 +459,7 @@ bool
 graph_search(GraphSearch *search, const GraphQuery *query, int layer, int ef,
 			 const GraphBound *bound)
 {
-	bool is_detour = search->detour_width > 0;
+	bool is_detour = search->detour_diameter > 0;
 	int breadth = ef / (search->store->metric->fill ? EF_PER_BREADTH / 2 : EF_PER_BREADTH);
 
 	Assert(ef > 0 && layer >= 0);
@@ -481,7 +484,7 @@ graph_search(GraphSearch *search, const GraphQuery *query, int layer, int ef,
 	search_layer(search, layer, ef);
 	/* if this graph's search has changed to vectors, it has found the query's own cluster */
 	if (!is_detour && !search->limited && (!search->by_vectors || search->nearlier > 0))
-		search_resolve_crowd(search, ef);
+		search_resolve_cluster(search, ef);
 	return search->nentries > 0;
 }
 
@@ -503,12 +506,12 @@ search_refill(GraphSearch *search)
 		int n = graph_search_runners_up(search, search->ef - search->nlive);
 
 		search_reserve(search, n);
-		Assert(search->npool == 0 ||
-			   search->pool[search->npool - 1].dist <= search->discarded[0].dist);
+		Assert(search->ncandidates == 0 ||
+			   search->candidates[search->ncandidates - 1].dist <= search->discarded[0].dist);
 		for (int i = 0; i < n; i++)
 			search->nlive += !(search->discarded[i].flags & CANDIDATE_DEAD);
-		memcpy(&search->pool[search->npool], search->discarded, n * sizeof(Candidate));
-		search->npool += n;
+		memcpy(&search->candidates[search->ncandidates], search->discarded, n * sizeof(Candidate));
+		search->ncandidates += n;
 		search->ndiscarded -= n;
 		memmove(search->discarded, search->discarded + n, search->ndiscarded * sizeof(Candidate));
 	}
@@ -532,9 +535,10 @@ graph_search_set_aside(GraphSearch *search)
 {
 	Assert(search->keep);
 	search_reserve(search, 0);
-	memcpy(&search->discarded[search->ndiscarded], search->pool, search->npool * sizeof(Candidate));
-	search->nearlier = search->ndiscarded += search->npool;
-	search->npool = search->nlive = 0;
+	memcpy(&search->discarded[search->ndiscarded], search->candidates,
+		   search->ncandidates * sizeof(Candidate));
+	search->nearlier = search->ndiscarded += search->ncandidates;
+	search->ncandidates = search->nlive = 0;
 }
 
 void
@@ -545,7 +549,7 @@ graph_search_unite(GraphSearch *search)
 		visited_add(&search->visited, search->discarded[i].node);
 	search->nearlier = 0;
 	search_refill(search);
-	search->cursor = search->npool;
+	search->cursor = search->ncandidates;
 }
 
 void
@@ -556,6 +560,6 @@ graph_search_add(GraphSearch *search, NodeId *nodes, int n)
 	search_reserve(search, n);
 	for (int i = 0; i < n; i++)
 		if (!(search->found[i].flags & CANDIDATE_DEAD))
-			search->pool[search->npool++] = search->found[i];
-	candidates_sort(search->pool, search->npool);
+			search->candidates[search->ncandidates++] = search->found[i];
+	candidates_sort(search->candidates, search->ncandidates);
 }

@@ -9,7 +9,8 @@
  *
  * Vector space belongs to slots: a new element page gets a run of the vector stream, which has room
  * for the vectors of all its slots. Vector pages are allocated in extents of consecutive blocks.
- * If the index has only the vectors of near-duplicates, only pages of POOL_OF_COPIES get a run.
+ * If the index has only the vectors of near-duplicates, only pages of SLOT_CLASS_OF_COPIES get a
+ * run.
  *
  * The file grows under the exclusive lock of the meta page, one block at a time. The edit that
  * initializes a block also records it on the meta page. So if an extension fails, for example
@@ -192,17 +193,17 @@ extend_stream(PageReader *reader, Buffer meta_buffer, uint64 size, bool wal)
  * Returns false otherwise. The meta page is locked exclusively.
  */
 static bool
-pop_free_page(PageReader *reader, int pool, Buffer meta_buffer, bool wal)
+pop_free_page(PageReader *reader, int slot_class, Buffer meta_buffer, bool wal)
 {
 	MetaPage *meta = page_meta(BufferGetPage(meta_buffer));
-	BlockNumber block = meta->free_head[pool];
+	BlockNumber block = meta->free_head[slot_class];
 	Buffer buffer;
 	PageTail *tail;
 	bool old_enough;
 
 	if (block == InvalidBlockNumber)
 		return false;
-	buffer = reader_lock_page(reader, block, pool_kind(pool), BUFFER_LOCK_EXCLUSIVE);
+	buffer = reader_lock_page(reader, block, slot_class_kind(slot_class), BUFFER_LOCK_EXCLUSIVE);
 	tail = page_tail(BufferGetPage(buffer));
 	if (!(tail->flags & PAGE_ON_FREE_LIST))
 		page_corrupted(reader->rel, block,
@@ -217,10 +218,10 @@ pop_free_page(PageReader *reader, int pool, Buffer meta_buffer, bool wal)
 		edit_init(&edit, reader->rel, wal);
 		m = edit_page(&edit, meta_buffer);
 		n = edit_page(&edit, buffer);
-		edit_set(&edit, m, &meta->free_head[pool], tail->next_page);
+		edit_set(&edit, m, &meta->free_head[slot_class], tail->next_page);
 		if (tail->next_page == InvalidBlockNumber)
-			edit_set(&edit, m, &meta->free_tail[pool], InvalidBlockNumber);
-		edit_set(&edit, m, &meta->fill_page[pool], block);
+			edit_set(&edit, m, &meta->free_tail[slot_class], InvalidBlockNumber);
+		edit_set(&edit, m, &meta->fill_page[slot_class], block);
 		/* a corrupted list that contains a cycle ends here, too */
 		edit_set(&edit, n, &tail->next_page, InvalidBlockNumber);
 		edit_set(&edit, n, &tail->flags, tail->flags & ~PAGE_ON_FREE_LIST);
@@ -257,11 +258,11 @@ alloc_block(PageReader *reader)
  * page is locked.
  */
 static void
-alloc_add_page(PageReader *reader, int pool, Buffer meta_buffer, bool wal)
+alloc_add_page(PageReader *reader, int slot_class, Buffer meta_buffer, bool wal)
 {
 	const PageLayout *layout = reader_layout(reader);
 	MetaPage *meta = page_meta(BufferGetPage(meta_buffer));
-	bool has_vectors = pool == (layout->copies_all ? PAGE_ELEMENT : POOL_OF_COPIES);
+	bool has_vectors = slot_class == (layout->copies_all ? PAGE_ELEMENT : SLOT_CLASS_OF_COPIES);
 	uint32 run = has_vectors ? layout->slots_per_page * layout->vector_size : 0;
 	Buffer buffer = alloc_block(reader);
 	BlockNumber block = BufferGetBlockNumber(buffer);
@@ -279,7 +280,7 @@ alloc_add_page(PageReader *reader, int pool, Buffer meta_buffer, bool wal)
 		extend_stream(reader, meta_buffer, run, wal);
 	edit_init(&edit, reader->rel, wal);
 	m = edit_page(&edit, meta_buffer);
-	n = edit_fresh_page(&edit, buffer, pool_kind(pool));
+	n = edit_fresh_page(&edit, buffer, slot_class_kind(slot_class));
 	tail = page_tail(BufferGetPage(buffer));
 	if (run > 0)
 	{
@@ -291,9 +292,9 @@ alloc_add_page(PageReader *reader, int pool, Buffer meta_buffer, bool wal)
 		edit_set(&edit, m, &meta->vector_block, (BlockNumber) (next / PAGE_STREAM_SIZE));
 		edit_set(&edit, m, &meta->vector_offset, next % PAGE_STREAM_SIZE);
 	}
-	if (pool_kind(pool) == PAGE_ELEMENT)
+	if (slot_class_kind(slot_class) == PAGE_ELEMENT)
 		edit_set(&edit, m, &meta->element_slots, meta->element_slots + layout->slots_per_page);
-	edit_set(&edit, m, &meta->fill_page[pool], block);
+	edit_set(&edit, m, &meta->fill_page[slot_class], block);
 	edit_commit(&edit);
 	edit_free(&edit);
 	page_unlock(buffer);
@@ -304,33 +305,33 @@ alloc_add_page(PageReader *reader, int pool, Buffer meta_buffer, bool wal)
  * Locks the meta page.
  */
 static BlockNumber
-next_fill_page(PageReader *reader, int pool, BlockNumber full, bool wal)
+next_fill_page(PageReader *reader, int slot_class, BlockNumber full, bool wal)
 {
 	Buffer meta_buffer = alloc_lock_meta(reader);
 	MetaPage *meta = page_meta(BufferGetPage(meta_buffer));
 	BlockNumber fill;
 
-	if (meta->fill_page[pool] == full && !pop_free_page(reader, pool, meta_buffer, wal))
-		alloc_add_page(reader, pool, meta_buffer, wal);
-	fill = meta->fill_page[pool];
+	if (meta->fill_page[slot_class] == full && !pop_free_page(reader, slot_class, meta_buffer, wal))
+		alloc_add_page(reader, slot_class, meta_buffer, wal);
+	fill = meta->fill_page[slot_class];
 	page_unlock(meta_buffer);
 	return fill;
 }
 
 void
-alloc_slot(PageReader *reader, PageEdit *edit, int pool, SlotPlace *place)
+alloc_slot(PageReader *reader, PageEdit *edit, int slot_class, SlotPlace *place)
 {
 	Buffer meta_buffer = reader_pin(reader, HNSWC_META_BLOCK, PAGE_META);
 	BlockNumber fill =
-		*(volatile BlockNumber *) &page_meta(BufferGetPage(meta_buffer))->fill_page[pool];
+		*(volatile BlockNumber *) &page_meta(BufferGetPage(meta_buffer))->fill_page[slot_class];
 
 	reader_unpin(reader, meta_buffer);
-	Assert(pool < SLOT_POOLS && !reader->lock && !page_lock_is_held());
+	Assert(slot_class < SLOT_CLASSES && !reader->lock && !page_lock_is_held());
 	while (fill == InvalidBlockNumber ||
-		   !alloc_take_slot(reader, edit, pool_kind(pool), fill, place))
+		   !alloc_take_slot(reader, edit, slot_class_kind(slot_class), fill, place))
 	{
 		CHECK_FOR_INTERRUPTS();
-		fill = next_fill_page(reader, pool, fill, edit->wal);
+		fill = next_fill_page(reader, slot_class, fill, edit->wal);
 	}
 }
 
@@ -349,12 +350,12 @@ alloc_list_page(PageReader *reader, BlockNumber block, PageKind kind)
 	tail = page_tail(BufferGetPage(buffer));
 	if (tail->nfree > 0 && !(tail->flags & PAGE_ON_FREE_LIST))
 	{
-		int pool = page_pool(reader_layout(reader), tail);
+		int slot_class = page_slot_class(reader_layout(reader), tail);
 		PageEdit edit;
 		int m;
 		int n;
 
-		if (meta->free_tail[pool] == block)
+		if (meta->free_tail[slot_class] == block)
 			page_corrupted(
 				reader->rel, block,
 				"The page is the tail of a free list, but its free list flag is not set.");
@@ -363,17 +364,18 @@ alloc_list_page(PageReader *reader, BlockNumber block, PageKind kind)
 		n = edit_page(&edit, buffer);
 		edit_set(&edit, n, &tail->flags, tail->flags | PAGE_ON_FREE_LIST);
 		edit_set(&edit, n, &tail->next_page, InvalidBlockNumber);
-		if (meta->free_tail[pool] == InvalidBlockNumber)
-			edit_set(&edit, m, &meta->free_head[pool], block);
+		if (meta->free_tail[slot_class] == InvalidBlockNumber)
+			edit_set(&edit, m, &meta->free_head[slot_class], block);
 		else
 		{
 			PageTail *last_tail;
 
-			last = reader_lock_page(reader, meta->free_tail[pool], kind, BUFFER_LOCK_EXCLUSIVE);
+			last =
+				reader_lock_page(reader, meta->free_tail[slot_class], kind, BUFFER_LOCK_EXCLUSIVE);
 			last_tail = page_tail(BufferGetPage(last));
 			edit_set(&edit, edit_page(&edit, last), &last_tail->next_page, block);
 		}
-		edit_set(&edit, m, &meta->free_tail[pool], block);
+		edit_set(&edit, m, &meta->free_tail[slot_class], block);
 		edit_commit(&edit);
 		edit_free(&edit);
 	}

@@ -80,7 +80,7 @@ path_start(PageReader *reader, uint64 hash, KeyPath *path)
 	NodeId *word;
 	Buffer buffer;
 
-	Assert(reader->state->shape.nkeys > 0 && !page_lock_is_held());
+	Assert(reader->state->params.nkeys > 0 && !page_lock_is_held());
 	*path = (KeyPath){.at = NODE_NONE, .word = (int) key_root_word(hash)};
 	buffer = lock_word(reader, path, BUFFER_LOCK_SHARE, &word);
 	path->next = *word;

@@ -30,7 +30,7 @@ l2_links_create(const PageStore *pages)
 {
 	IndexState *state = pages->reader.state;
 	struct L2Links *links = palloc(sizeof(struct L2Links));
-	CodeSpec spec = state->shape.spec;
+	CodeSpec spec = state->params.spec;
 	GraphStore *store;
 
 	spec.metric = METRIC_L2;
@@ -39,7 +39,7 @@ l2_links_create(const PageStore *pages)
 	store = &links->pages->store;
 	store->metric = code_metric(METRIC_L2);
 	store->quantizer = code_quantizer_init(cacheline_alloc(code_quantizer_size(&spec)), &spec,
-										   graph_state(state)->params);
+										   graph_state(state)->code_params);
 	store->vector_quantizer = NULL;
 	links->probe = graph_probe_create(store, spec.dims);
 	links->insert = graph_insert_create(store, L2_LINKS_EF);

@@ -55,7 +55,7 @@ typedef struct SlotPlace
  * The caller adds the contents of the slot, commits the edit and releases place->buffer. The caller
  * holds no page lock.
  */
-extern void alloc_slot(PageReader *reader, PageEdit *edit, int pool, SlotPlace *place);
+extern void alloc_slot(PageReader *reader, PageEdit *edit, int slot_class, SlotPlace *place);
 
 /*
  * Frees the dead slots and empty lists of duplicates on a page. Returns the number of slots that

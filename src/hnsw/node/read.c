@@ -251,7 +251,7 @@ page_store_entry(GraphStore *store, int *layer)
 	Slot *slot;
 
 	*layer = -1;
-	if (reader->state->shape.nkeys == 0)
+	if (reader->state->params.nkeys == 0)
 	{
 		buffer = reader_pin(reader, HNSWC_META_BLOCK, PAGE_META);
 		entry = *(volatile NodeId *) &page_meta(BufferGetPage(buffer))->entry;
@@ -335,7 +335,7 @@ decode_vector(PageStore *pages, int layer, NodeId node, char *to)
 	{
 		MemoryContext old = MemoryContextSwitchTo(GetMemoryChunkContext(pages));
 
-		pages->decoded = cacheline_alloc(pages->reader.state->shape.spec.dims * sizeof(float));
+		pages->decoded = cacheline_alloc(pages->reader.state->params.spec.dims * sizeof(float));
 		pages->scratch = cacheline_alloc(
 			Max(code_scratch_size(store->quantizer), code_scratch_size(store->vector_quantizer)));
 		MemoryContextSwitchTo(old);

@@ -19,7 +19,7 @@ page_store_set_entry(GraphStore *store, NodeId expected, NodeId node, int layer)
 	MetaPage *meta;
 	bool set;
 
-	if (pages->reader.state->shape.nkeys > 0)
+	if (pages->reader.state->params.nkeys > 0)
 		return key_replace(&pages->reader, pages->key, offsetof(KeySlot, entry), expected, node,
 						   pages->wal);
 	buffer = reader_lock_page(&pages->reader, HNSWC_META_BLOCK, PAGE_META, BUFFER_LOCK_EXCLUSIVE);
@@ -98,9 +98,9 @@ page_store_create(GraphStore *store, const GraphElement *element, int layer, Nod
 	Assert(layer >= 0 && layer <= GRAPH_MAX_LAYER && n <= GRAPH_CAPACITY(store->m, layer));
 	Assert((layer == 0) == (below == NODE_NONE));
 	Assert((layer == 0) == (element->base == NODE_NONE));
-	Assert((reader->state->shape.nkeys > 0) == (pages->key != NODE_NONE));
+	Assert((reader->state->params.nkeys > 0) == (pages->key != NODE_NONE));
 	edit_init(&edit, reader->rel, pages->wal);
-	alloc_slot(reader, &edit, needs_copy ? POOL_OF_COPIES : layer_kind(layer), &place);
+	alloc_slot(reader, &edit, needs_copy ? SLOT_CLASS_OF_COPIES : layer_kind(layer), &place);
 	if (place.vector != NO_VECTOR)
 		vector_write(reader, place.vector, element->stored->vector, pages->wal);
 	write_slot(pages, &edit, &place, element, layer, below, links, n);
@@ -252,9 +252,9 @@ page_store_open(Relation index, IndexState *state, bool wal)
 	pages->store.quantizer = graph_state(state)->quantizer;
 	pages->store.vector_quantizer =
 		graph_state(state)->layout.vector_size > 0 ? state->vector_quantizer : NULL;
-	pages->store.m = state->shape.m;
+	pages->store.m = state->params.m;
 	pages->store.size = state->element_slots;
-	pages->store.metric = code_metric(state->shape.spec.metric);
+	pages->store.metric = code_metric(state->params.spec.metric);
 	page_store_set_readers(&pages->store);
 	pages->store.set_entry = page_store_set_entry;
 	pages->store.create = page_store_create;

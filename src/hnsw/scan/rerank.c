@@ -134,7 +134,7 @@ rerank_candidates(VectorScan *so, const Candidate *candidates, int n)
 	for (int i = 0; i < n; i++)
 	{
 		/* a row of another key is never returned, wherever a link has led */
-		if (so->state->shape.nkeys > 0 && !is_key_wanted(so, refs[i].key))
+		if (so->state->params.nkeys > 0 && !is_key_wanted(so, refs[i].key))
 			refs[i].valid = false;
 		/* the element may have duplicates that pass */
 		if (scan_unmark(so, &refs[i].row.heap_tid))

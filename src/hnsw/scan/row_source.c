@@ -33,18 +33,18 @@ typedef struct SharedElement
 	ItemPointerData own_tid;
 } SharedElement;
 
-typedef struct SetScan
+typedef struct TidSetScan
 {
 	VectorScan *so;
 	StringInfoData shared; /* SharedElement */
-	RowSet *missing;       /* rows for which no element is known to have them */
-} SetScan;
+	TidSet *missing;       /* rows for which no element is known to have them */
+} TidSetScan;
 
 /* Estimates the distances of a batch that has been fetched. */
 static void
-estimate_batch(SetScan *set, RowBatch *batch)
+estimate_batch(TidSetScan *tid_set, RowBatch *batch)
 {
-	VectorScan *so = set->so;
+	VectorScan *so = tid_set->so;
 	GraphSource *graph = graph_source(so);
 	Candidate *out = queue_reserve(&so->queue, batch->n);
 	int nout = 0;
@@ -64,12 +64,12 @@ estimate_batch(SetScan *set, RowBatch *batch)
 		{
 			SharedElement element = {found[i], rows[i].duplicates, rows[i].heap_tid};
 
-			appendBinaryStringInfo(&set->shared, (const char *) &element, sizeof(element));
+			appendBinaryStringInfo(&tid_set->shared, (const char *) &element, sizeof(element));
 		}
 		else if (is_own && !is_killed)
 			out[nout++] = found[i];
 		if (!is_own)
-			rowset_add(set->missing, &batch->tids[i]);
+			tidset_add(tid_set->missing, &batch->tids[i]);
 	}
 	queue_added(&so->queue, nout);
 	so->counters.nodes += batch->n;
@@ -77,15 +77,15 @@ estimate_batch(SetScan *set, RowBatch *batch)
 
 /* Finds the elements of a batch of rows, and starts to fetch them. Removes the rows without one. */
 static void
-fetch_batch(SetScan *set, MapCursor *map, RowBatch *batch)
+fetch_batch(TidSetScan *tid_set, MapCursor *map, RowBatch *batch)
 {
-	PageStore *pages = graph_source(set->so)->pages;
+	PageStore *pages = graph_source(tid_set->so)->pages;
 	int n = 0;
 
 	rowmap_find(&pages->reader, map, batch->tids, batch->n, batch->nodes);
 	for (int i = 0; i < batch->n; i++)
 		if (batch->nodes[i] == NODE_NONE)
-			rowset_add(set->missing, &batch->tids[i]);
+			tidset_add(tid_set->missing, &batch->tids[i]);
 		else
 		{
 			batch->nodes[n] = batch->nodes[i];
@@ -97,17 +97,17 @@ fetch_batch(SetScan *set, MapCursor *map, RowBatch *batch)
 
 /* Looks up and estimates all rows of the set. */
 static void
-estimate_set(SetScan *set, const RowSet *rows)
+estimate_tid_set(TidSetScan *tid_set, const TidSet *rows)
 {
 	MapCursor map = {0};
-	RowCursor cursor = {0};
+	TidCursor cursor = {0};
 	RowBatch batch;
 
-	while ((batch.n = rowset_read(rows, &cursor, batch.tids, BATCH)) > 0)
+	while ((batch.n = tidset_read(rows, &cursor, batch.tids, BATCH)) > 0)
 	{
 		CHECK_FOR_INTERRUPTS();
-		fetch_batch(set, &map, &batch);
-		estimate_batch(set, &batch);
+		fetch_batch(tid_set, &map, &batch);
+		estimate_batch(tid_set, &batch);
 	}
 }
 
@@ -122,12 +122,12 @@ shared_compare(const void *a, const void *b)
 
 /* Adds each element with duplicates once to the candidates, and removes its rows from `missing`. */
 static void
-add_shared(SetScan *set)
+add_shared(TidSetScan *tid_set)
 {
-	VectorScan *so = set->so;
+	VectorScan *so = tid_set->so;
 	GraphSource *graph = graph_source(so);
-	SharedElement *shared = (SharedElement *) set->shared.data;
-	int n = set->shared.len / (int) sizeof(SharedElement);
+	SharedElement *shared = (SharedElement *) tid_set->shared.data;
+	int n = tid_set->shared.len / (int) sizeof(SharedElement);
 
 	qsort(shared, n, sizeof(SharedElement), shared_compare);
 	/* an element that was read for several rows may have had duplicates only some of the times */
@@ -144,7 +144,7 @@ add_shared(SetScan *set)
 		*queue_reserve(&so->queue, 1) = shared[i].candidate;
 		queue_added(&so->queue, 1);
 		if (ItemPointerIsValid(&shared[i].own_tid))
-			rowset_remove(set->missing, &shared[i].own_tid);
+			tidset_remove(tid_set->missing, &shared[i].own_tid);
 		while (cursor.list != NODE_NONE)
 		{
 			int nrows = duplicates_next(&graph->pages->reader, &cursor, graph->tids);
@@ -153,26 +153,26 @@ add_shared(SetScan *set)
 			{
 				ItemPointerData tid = tid_unmarked(&graph->tids[k]);
 
-				rowset_remove(set->missing, &tid);
+				tidset_remove(tid_set->missing, &tid);
 			}
 		}
 	}
 }
 
 void
-lookup_set(VectorScan *so)
+lookup_tid_set(VectorScan *so)
 {
 	MemoryContext old;
-	SetScan *set;
+	TidSetScan *tid_set;
 
-	Assert(so->results.set != NULL && so->query.given);
+	Assert(so->results.tid_set != NULL && so->query.given);
 	old = MemoryContextSwitchTo(so->scan_cxt);
-	set = palloc0(sizeof(SetScan));
-	set->so = so;
-	initStringInfo(&set->shared);
-	set->missing = rowset_create(so->scan_cxt);
-	estimate_set(set, so->results.set);
-	add_shared(set);
-	rows_rerank_set(so, set->missing);
+	tid_set = palloc0(sizeof(TidSetScan));
+	tid_set->so = so;
+	initStringInfo(&tid_set->shared);
+	tid_set->missing = tidset_create(so->scan_cxt);
+	estimate_tid_set(tid_set, so->results.tid_set);
+	add_shared(tid_set);
+	rows_rerank_tid_set(so, tid_set->missing);
 	MemoryContextSwitchTo(old);
 }

@@ -50,7 +50,7 @@ typedef struct Repairer
  * may have been the only link to some node. So the passes are repeated until all nodes are
  * reachable, but not for ever, because concurrent inserts change links, too.
  */
-#define REACH_PASSES 3
+#define REACHABILITY_PASSES 3
 
 /* GraphDeadTest of this run. */
 static bool
@@ -323,12 +323,12 @@ void
 graph_vacuum_repair(GraphVacuum *vacuum)
 {
 	GraphStore *store = &vacuum->pages->store;
-	const IndexShape *shape = &vacuum->reader->state->shape;
+	const IndexParams *params = &vacuum->reader->state->params;
 	Repairer repairer = {
 		.vacuum = vacuum,
 		.repair = graph_repair_create(store, is_dead, vacuum),
-		.insert = graph_insert_create(store, shape->ef_construction),
-		.probe = graph_probe_create(store, shape->spec.dims),
+		.insert = graph_insert_create(store, params->ef_construction),
+		.probe = graph_probe_create(store, params->spec.dims),
 	};
 	HASH_SEQ_STATUS seq;
 	GraphToRepair *graph;
@@ -346,6 +346,6 @@ graph_vacuum_repair(GraphVacuum *vacuum)
 		VACUUM_DELAY_POINT();
 		(void) connect_node(&repairer, node);
 	}
-	for (int pass = 0; pass < REACH_PASSES && connect_unreached(&repairer); pass++)
+	for (int pass = 0; pass < REACHABILITY_PASSES && connect_unreached(&repairer); pass++)
 		CHECK_FOR_INTERRUPTS();
 }

@@ -32,13 +32,13 @@
  * dimensions and with each bit. In measurements, 1 bit was too coarse for 32 and 128 dimensions and
  * good from 384 on; 2 bits were too coarse for 32 and good for 128.
  */
-#define COARSEST 32
+#define MIN_CODE_PRECISION 32
 
 /* Returns true if codes are precise enough to limit a search by distance. */
 static bool
 codes_are_fine(const CodeSpec *spec)
 {
-	return sqrt(spec->dims) * exp2(spec->bits) >= COARSEST;
+	return sqrt(spec->dims) * exp2(spec->bits) >= MIN_CODE_PRECISION;
 }
 
 /*
@@ -47,10 +47,10 @@ codes_are_fine(const CodeSpec *spec)
  * index has the vectors.
  */
 static bool
-reach_is_measurable(const IndexState *state)
+termination_is_measurable(const IndexState *state)
 {
-	return codes_are_fine(&state->shape.spec) &&
-		   (state->shape.spec.bits >= CODE_FINE_BITS || graph_state(state)->layout.copies_all);
+	return codes_are_fine(&state->params.spec) &&
+		   (state->params.spec.bits >= CODE_FINE_BITS || graph_state(state)->layout.copies_all);
 }
 
 /* Returns true if the number of rows has passed a power of SIZE_STEP since the last VACUUM. */
@@ -62,17 +62,17 @@ has_changed(const IndexState *state, double tuples)
 
 /* Measures the reach, with as many searches as an index of this number of rows gets. */
 static void
-measure_reach(Relation index, double rows, SearchReach *reach)
+measure_termination(Relation index, double rows, TerminationStats *termination)
 {
 	IndexState *state = state_get(index);
 	MemoryContext cxt =
 		AllocSetContextCreate(CurrentMemoryContext, "hnsw statistics", ALLOCSET_DEFAULT_SIZES);
 	MemoryContext old = MemoryContextSwitchTo(cxt);
 
-	*reach = (SearchReach){0};
-	if (reach_is_measurable(state))
-		graph_reach_measure(&page_store_open(index, state, true)->store, state->shape.spec.dims,
-							rows, reach);
+	*termination = (TerminationStats){0};
+	if (termination_is_measurable(state))
+		graph_termination_measure(&page_store_open(index, state, true)->store,
+								  state->params.spec.dims, rows, termination);
 	MemoryContextSwitchTo(old);
 	MemoryContextDelete(cxt);
 }
@@ -84,9 +84,10 @@ statistics_compute(Relation index, double tuples, double removed, IndexStatistic
 	double replaced = state->replaced + ceil(1000 * removed / Max(tuples + removed, 1));
 
 	Assert(tuples >= 0);
-	*statistics = (IndexStatistics){tuples, state->reach};
-	if (!(state->reach.octaves[0] > 0) || has_changed(state, tuples) || replaced >= MAX_REPLACED)
-		measure_reach(index, tuples, &statistics->reach);
+	*statistics = (IndexStatistics){tuples, state->termination};
+	if (!(state->termination.octaves[0] > 0) || has_changed(state, tuples) ||
+		replaced >= MAX_REPLACED)
+		measure_termination(index, tuples, &statistics->termination);
 	else
 		statistics->replaced = (uint16) replaced;
 }
@@ -102,7 +103,7 @@ statistics_note_insert(Relation index, const IndexState *state, double random)
 	rows = state_estimate_rows(index, state);
 	if (random * rows >= GROWTH_CHANCES || rows < Max(MIN_GROWN_ROWS, SIZE_STEP * state->tuples))
 		return;
-	measure_reach(index, 2 * MIN_GROWN_ROWS, &statistics.reach);
+	measure_termination(index, 2 * MIN_GROWN_ROWS, &statistics.termination);
 	statistics.tuples = state_get(index)->tuples;
 	statistics.replaced = 0;
 	metapage_set_statistics(index, &statistics);

@@ -127,7 +127,7 @@ scan_table(Build *build)
 	double heap_tuples;
 
 	build->state = state_get(process->index);
-	build->row = row_values_create(process->index, &build->state->shape);
+	build->row = row_values_create(process->index, &build->state->params);
 	build->row_cxt =
 		AllocSetContextCreate(CurrentMemoryContext, "hnsw build row", ALLOCSET_DEFAULT_SIZES);
 	build->methods->begin_rows(process);
@@ -298,15 +298,15 @@ start_workers(Build *build, int nworkers, const BuildPlan *plan)
 }
 
 void
-build_index(Relation heap, Relation index, IndexInfo *info, IndexShape *shape,
+build_index(Relation heap, Relation index, IndexInfo *info, IndexParams *params,
 			IndexBuildResult *result)
 {
-	Build build = {{heap, index, .is_leader = true}, shape->kind->build, info};
+	Build build = {{heap, index, .is_leader = true}, params->kind->build, info};
 	IndexStatistics statistics = {0};
 	BuildPlan plan = {0};
 
 	progress_phase(PHASE_TRAIN);
-	build.methods->prepare(heap, index, info, shape, &plan);
+	build.methods->prepare(heap, index, info, params, &plan);
 	progress_phase(PHASE_SORT);
 	progress_expect(plan.rows);
 	if (!start_workers(&build, build_workers(heap, index, info), &plan))

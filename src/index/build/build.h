@@ -42,7 +42,7 @@ typedef struct BuildMethods
 	 * Learns from a sample of the table, and writes the pages of an index without rows. If `plan`
 	 * is NULL, reads no rows and writes the init fork.
 	 */
-	void (*prepare)(Relation heap, Relation index, IndexInfo *info, IndexShape *shape,
+	void (*prepare)(Relation heap, Relation index, IndexInfo *info, IndexParams *params,
 					BuildPlan *plan);
 	/* Initializes process->shared, in the leader. */
 	void (*init_shared)(BuildProcess *process, const BuildPlan *plan);
@@ -68,7 +68,7 @@ typedef struct BuildMethods
  * Builds an index with this shape in its empty file, and logs it. May start parallel workers.
  * Allocates in the current context.
  */
-extern void build_index(Relation heap, Relation index, IndexInfo *info, IndexShape *shape,
+extern void build_index(Relation heap, Relation index, IndexInfo *info, IndexParams *params,
 						IndexBuildResult *result);
 
 /* Entry point of the build's parallel workers. */

@@ -53,10 +53,11 @@ static int
 dense_dims(const ElementType *type, const struct varlena *value)
 {
 	Size size = VARSIZE(value) - VARHDRSZ;
-	int dims = stored_dense_dim(VARDATA(value), size, type->width, type->max_dims);
+	int dims = stored_dense_dim(VARDATA(value), size, type->element_size, type->max_dims);
 
 	if (dims == 0)
-		value_dense_corrupted(type->type_name, VARDATA(value), size, type->width, type->max_dims);
+		value_dense_corrupted(type->type_name, VARDATA(value), size, type->element_size,
+							  type->max_dims);
 	return dims;
 }
 
@@ -259,9 +260,12 @@ extern Datum max_sim(PG_FUNCTION_ARGS);
 					.max_dims = CODE_MAX_BINARY_DIMS, .dims = bit_dims, .elements = bit_floats, \
 					.distance = bit_distance)
 
-DENSE_CLASSES(vector, .id = ELEMENT_VECTOR, .max_dims = VECTOR_MAX_DIM, .width = sizeof(float))
-DENSE_CLASSES(halfvec, .id = ELEMENT_HALFVEC, .max_dims = HALFVEC_MAX_DIM, .width = sizeof(half))
-DENSE_CLASSES(int8vec, .id = ELEMENT_INT8VEC, .max_dims = INT8VEC_MAX_DIM, .width = sizeof(int8))
+DENSE_CLASSES(vector, .id = ELEMENT_VECTOR, .max_dims = VECTOR_MAX_DIM,
+			  .element_size = sizeof(float))
+DENSE_CLASSES(halfvec, .id = ELEMENT_HALFVEC, .max_dims = HALFVEC_MAX_DIM,
+			  .element_size = sizeof(half))
+DENSE_CLASSES(int8vec, .id = ELEMENT_INT8VEC, .max_dims = INT8VEC_MAX_DIM,
+			  .element_size = sizeof(int8))
 
 #define VIEWS sparsevec_view((const SparseVector *) a), sparsevec_view((const SparseVector *) b)
 extern Datum sparsevec_inner_product(PG_FUNCTION_ARGS);

@@ -45,9 +45,9 @@ typedef struct ElementType
 	const char *type_name; /* "vector" */
 	const char *dims_name; /* as in error messages */
 	int max_dims;
-	int width;       /* bytes of an element in the table; 0 for bit strings and sparse vectors */
-	bool is_squared; /* the index orders rows by the square of the operator's result */
-	bool in_table;   /* the index does not store the vectors; the table is read for distances */
+	int element_size; /* bytes of an element in the table; 0 for bit strings and sparse vectors */
+	bool is_squared;  /* the index orders rows by the square of the operator's result */
+	bool in_table;    /* the index does not store the vectors; the table is read for distances */
 	/*
 	 * A value is an array of vectors of this type, and the distance is the negative of max_sim().
 	 * Its operands cannot be exchanged. `dims` and `elements` are NULL.

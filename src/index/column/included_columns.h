@@ -48,7 +48,8 @@ typedef struct IncludedColumns
 	int size;  /* bytes in a node, including the null flags */
 	/*
 	 * Identifies the types whose hash functions are used; 0: none are used. If it differs from
-	 * IndexShape.included_types, a column's type was changed, but PostgreSQL kept the index's file.
+	 * IndexParams.included_types, a column's type was changed, but PostgreSQL kept the index's
+	 * file.
 	 */
 	uint32 types;
 	IncludedColumn columns[INDEX_MAX_KEYS];
@@ -81,7 +82,7 @@ extern void included_columns_get(const IncludedColumns *columns, const char *blo
 static inline bool
 included_columns_are_current(const IncludedColumns *columns, const IndexState *state)
 {
-	return columns->types == state->shape.included_types && !(state->flags & META_MIXED_HASHES);
+	return columns->types == state->params.included_types && !(state->flags & META_MIXED_HASHES);
 }
 
 /* Returns true if column number `column`, counted from the first included one, is null. */

@@ -7,14 +7,14 @@
 #include "index/column/index_row.h"
 
 IndexRow *
-row_values_create(Relation index, const IndexShape *shape)
+row_values_create(Relation index, const IndexParams *params)
 {
 	IndexRow *row = palloc0(sizeof(IndexRow));
 
-	row->dims = shape->spec.dims;
+	row->dims = params->spec.dims;
 	row->type = element_type(index, row->dims);
-	row->column = shape->nkeys;
-	row->columns = shape->nincluded > 0 ? included_columns_open(index, row->column) : NULL;
+	row->column = params->nkeys;
+	row->columns = params->nincluded > 0 ? included_columns_open(index, row->column) : NULL;
 	row->vector = cacheline_alloc(row->dims * sizeof(float));
 	return row;
 }

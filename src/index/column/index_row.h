@@ -27,7 +27,7 @@ typedef struct IndexRow
 } IndexRow;
 
 /* Allocates the memory for reading the rows of an index, in the current context. */
-extern IndexRow *row_values_create(Relation index, const IndexShape *shape);
+extern IndexRow *row_values_create(Relation index, const IndexParams *params);
 
 /*
  * Reads a row from the values of the index's columns. Returns 0, or the flag of the meta page that

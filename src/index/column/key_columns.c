@@ -51,10 +51,10 @@ key_columns_open(Relation index, const IndexState *state)
 {
 	KeyColumns *columns;
 
-	if (state->shape.nkeys == 0)
+	if (state->params.nkeys == 0)
 		return NULL;
 	columns = palloc0(sizeof(KeyColumns));
-	columns->n = state->shape.nkeys;
+	columns->n = state->params.nkeys;
 	columns->room = state->key_room;
 	columns->stored = palloc(columns->room);
 	for (int i = 0; i < columns->n; i++)

@@ -47,7 +47,7 @@ typedef struct Child
 {
 	PlanState *plan;
 	bool is_usable;      /* with the present parameters */
-	RowSet *rows;        /* those that have been read */
+	TidSet *rows;        /* those that have been read */
 	IndexScanDesc btree; /* NULL until it is read directly */
 } Child;
 
@@ -63,7 +63,7 @@ typedef struct FilteredScanState
 	Child *children;
 	int nchildren;
 	Child *first; /* the first usable one, or NULL */
-	MemoryContext set_cxt;
+	MemoryContext tid_set_cxt;
 	RowFilter filter; /* filter.rows is NULL until a scan starts with the present parameters */
 	/* Totals of all bitmaps, for EXPLAIN. */
 	double rows;
@@ -198,7 +198,7 @@ filtered_begin(CustomScanState *css, EState *estate, int eflags)
 		index_open(index_of(plan), exec_rt_fetch(plan->scan.scanrelid, estate)->rellockmode);
 	init_order(node);
 	node->filter.node = &css->ss.ps;
-	node->set_cxt =
+	node->tid_set_cxt =
 		AllocSetContextCreate(CurrentMemoryContext, "hnsw filtered scan", ALLOCSET_DEFAULT_SIZES);
 }
 
@@ -211,7 +211,7 @@ read_btree(FilteredScanState *node, Child *child, double most)
 {
 	PlanState *plan = child->plan;
 	BitmapIndexScanState *keys = (BitmapIndexScanState *) plan;
-	RowSet *rows = child->rows;
+	TidSet *rows = child->rows;
 	int64 before = rows->nrows;
 	ItemPointer tid;
 
@@ -228,7 +228,7 @@ read_btree(FilteredScanState *node, Child *child, double most)
 		InstrStartNode(plan->instrument);
 	while (rows->nrows <= most &&
 		   (tid = index_getnext_tid(child->btree, ForwardScanDirection)) != NULL)
-		rowset_add(rows, tid);
+		tidset_add(rows, tid);
 	if (plan->instrument != NULL)
 		InstrStopNode(plan->instrument, (double) (rows->nrows - before));
 	return rows->nrows <= most;
@@ -277,7 +277,7 @@ read_bitmap(FilteredScanState *node, PlanState *child)
 			ItemPointerData tid;
 
 			ItemPointerSet(&tid, BITMAP_BLOCK(&pages), is_lossy ? i + 1 : offsets[i]);
-			rowset_add(node->filter.rows, &tid);
+			tidset_add(node->filter.rows, &tid);
 		}
 		node->filter.rows->recheck |= is_lossy || BITMAP_RECHECK(&pages);
 		node->lossy += is_lossy;
@@ -296,7 +296,7 @@ collect_rows(RowFilter *filter, IndexScanDesc scan, double most)
 	MemoryContext old = MemoryContextSwitchTo(node->css.ss.ps.state->es_query_cxt);
 	bool is_complete = true;
 
-	if (filter->origin == SET_FROM_BTREE)
+	if (filter->origin == TIDS_FROM_BTREE)
 		is_complete = read_btrees(node, most);
 	else
 	{
@@ -336,11 +336,11 @@ reset_filter(FilteredScanState *node)
 {
 	PlanState *first;
 
-	MemoryContextReset(node->set_cxt);
+	MemoryContextReset(node->tid_set_cxt);
 	node->first = NULL;
 	for (int i = node->nchildren - 1; i >= 0; i--)
 	{
-		node->children[i].rows = rowset_create(node->set_cxt);
+		node->children[i].rows = tidset_create(node->tid_set_cxt);
 		if (node->children[i].is_usable)
 			node->first = &node->children[i];
 	}
@@ -352,7 +352,7 @@ reset_filter(FilteredScanState *node)
 	first = node->first->plan;
 	node->filter.rows = node->first->rows;
 	node->filter.collect = collect_rows;
-	node->filter.origin = is_btree_scan(first) ? SET_FROM_BTREE : SET_FROM_BITMAP;
+	node->filter.origin = is_btree_scan(first) ? TIDS_FROM_BTREE : TIDS_FROM_BITMAP;
 	node->filter.expected = first->plan->plan_rows;
 	node->filter.collect_cost = first->plan->total_cost / Max(cpu_tuple_cost, DBL_MIN);
 }
@@ -478,8 +478,8 @@ filtered_explain(CustomScanState *css, List *ancestors, ExplainState *es)
 		return;
 	ExplainPropertyText("Strategy", counters_strategy(&counters), es);
 	if (counters.rounds > 0 || es->format != EXPLAIN_FORMAT_TEXT)
-		ExplainPropertyInteger(kind_of(node->index)->used_width_label, NULL, counters.used_width,
-							   es);
+		ExplainPropertyInteger(kind_of(node->index)->used_beam_width_label, NULL,
+							   counters.used_beam_width, es);
 	ExplainPropertyFloat("Bitmap Rows", NULL, node->rows, 0, es);
 	if (node->lossy > 0 || es->format != EXPLAIN_FORMAT_TEXT)
 		ExplainPropertyInteger("Lossy Heap Blocks", NULL, node->lossy, es);

@@ -2,8 +2,9 @@
  * join.h: the join node, for searches that are filtered by other tables. See the README.
  *
  *	join_path.c  makes its path, and its two plans
+ *	join_lookups.c plans the lookups of the first plan
  *	join_node.c  the executor node, which sorts the rows of the first plan
- *	join_set.c   runs the second plan, in turns with the search
+ *	join_prefilter.c   runs the second plan, in turns with the search
  */
 #ifndef HNSWC_JOIN_H
 #define HNSWC_JOIN_H
@@ -15,6 +16,8 @@
 #include "scan/filter.h"
 #include "store/store.h"
 
+/* Maximum number of rows of a table that is read again for each row, instead of a lookup. */
+#define MAX_RESCANNED_ROWS 100
 /* A pre-filter saves nothing if the joins keep at least this fraction of the rows. */
 #define MIN_KEPT_FRACTION 0.9
 
@@ -30,6 +33,25 @@ extern void join_path_add(PlannerInfo *root, RelOptInfo *join, double rows);
 /* Returns true if a path has no joins, or only nested loops that look up a partner for each row. */
 extern bool join_keeps_rows(const Path *path);
 
+/* join_lookups.c */
+
+/*
+ * Returns a path that joins the rows of a search with all other tables, in their order; or NULL.
+ *
+ * Any number of a joined table's rows may pass its conditions. So while the joins are planned,
+ * reading it without a lookup has a penalty of MAX_LOOKUP_COST for each row of the search. The
+ * planner then materializes only inputs that have no cheap lookup.
+ */
+extern Path *join_lookup_path(PlannerInfo *root, Path *search, Relids unrepeatable);
+
+/*
+ * Returns true if joining `rows` rows of the search costs more than the exact plan, counting the
+ * inputs without a cheap lookup. Both costs grow with the rows of a materialized input, so a wrong
+ * estimate matters little. A sequential scan is the exception: all of its rows are assumed to pass.
+ */
+extern bool join_lookups_cost_more(PlannerInfo *root, const Path *path, double rows,
+								   const Path *exact);
+
 /* join_node.c */
 
 /*
@@ -40,10 +62,10 @@ extern bool join_keeps_rows(const Path *path);
  */
 extern const CustomScanMethods join_scan_methods;
 
-/* join_set.c */
+/* join_prefilter.c */
 
 /* The rows that pass the joins, as far as they have been collected. */
-typedef struct JoinSet
+typedef struct Prefilter
 {
 	PlanState *plan;
 	IndexScanDesc btree; /* if the last join is read directly: its scan, once it has started */
@@ -54,7 +76,7 @@ typedef struct JoinSet
 	bool is_complete;
 	double nrows;
 	double work; /* cost until now, in the unit of scan/strategy.h */
-} JoinSet;
+} Prefilter;
 
 /* The progress of the search that a set competes with. */
 typedef struct SearchProgress
@@ -68,13 +90,13 @@ typedef struct SearchProgress
 } SearchProgress;
 
 /* Empties a set. The caller restarts its plan, and these required inputs. */
-extern void join_set_reset(JoinSet *set, const List *required);
+extern void join_prefilter_reset(Prefilter *prefilter, const List *required);
 
 /* Continues to collect a set, for as long as the search's progress justifies. */
-extern void join_set_collect(JoinSet *set, const SearchProgress *search);
+extern void join_prefilter_run(Prefilter *prefilter, const SearchProgress *search);
 
 /* Returns a complete set's rows of one table, by the TIDs that indexes have. Reads their pages. */
-extern const RowSet *join_set_rows(JoinSet *set, PageReader *table);
+extern const TidSet *join_prefilter_tids(Prefilter *prefilter, PageReader *table);
 
 /* Returns the cost of all rows that the nodes of a plan, except searches, have read until now. */
 extern double join_cost_of_rows(PlanState *plan);

@@ -36,8 +36,8 @@ typedef struct JoinCounts
 /* The row that a scan has returned last, on its way through the joins. */
 typedef struct JoinedRow
 {
-	double buffers; /* cost_of_buffers() before the joins */
-	bool is_trial;  /* see JoinFilter.begin_row */
+	double buffers;   /* cost_of_buffers() before the joins */
+	bool is_precheck; /* see JoinFilter.begin_row */
 	bool has_passed;
 } JoinedRow;
 
@@ -45,7 +45,7 @@ typedef struct JoinNode
 {
 	JoinFilter filter; /* has to be the first field */
 	PlanState *input;
-	JoinSet set;
+	Prefilter prefilter;
 	List *required; /* the set's required inputs */
 	JoinCounts counts;
 	JoinedRow row;
@@ -59,14 +59,14 @@ typedef struct JoinNode
 	TupleTableSlot *sorted; /* one of them */
 	/* Totals for EXPLAIN. */
 	int64 nsearches;
-	int64 nmasked; /* searches that had the complete set */
+	int64 nprefiltered; /* searches that had the complete set */
 } JoinNode;
 
 /* Implements JoinFilter.begin_row. */
 static void
-begin_row(JoinFilter *filter, bool is_trial)
+begin_row(JoinFilter *filter, bool is_precheck)
 {
-	((JoinNode *) filter)->row = (JoinedRow){cost_of_buffers(), is_trial};
+	((JoinNode *) filter)->row = (JoinedRow){cost_of_buffers(), is_precheck};
 }
 
 /* Implements JoinFilter.end_row. */
@@ -108,13 +108,13 @@ take_turn(JoinNode *node, ScanReport report)
 		search.work += join_blocking_cost(node->input, 0);
 	search.remaining = missing / search.selectivity * (search.is_observed ? work : search.work) /
 					   (counts->ntested + MAX_ESTIMATE_WEIGHT);
-	join_set_collect(&node->set, &search);
-	node->nmasked += node->set.is_complete;
+	join_prefilter_run(&node->prefilter, &search);
+	node->nprefiltered += node->prefilter.is_complete;
 	counts->next_turn = counts->work * TURN_GROWTH;
 }
 
 /* Implements JoinFilter.report. */
-static const RowSet *
+static const TidSet *
 receive_report(JoinFilter *filter, ScanReport report, PageReader *table)
 {
 	JoinNode *node = (JoinNode *) filter;
@@ -124,10 +124,10 @@ receive_report(JoinFilter *filter, ScanReport report, PageReader *table)
 	/* only the scan of a heap table can use a set */
 	if (table->rel == NULL)
 		return NULL;
-	if (!node->set.is_complete &&
+	if (!node->prefilter.is_complete &&
 		(report.next_step > 0 || node->counts.work >= node->counts.next_turn))
 		take_turn(node, report);
-	return node->set.is_complete ? join_set_rows(&node->set, table) : NULL;
+	return node->prefilter.is_complete ? join_prefilter_tids(&node->prefilter, table) : NULL;
 }
 
 static void
@@ -145,11 +145,11 @@ join_begin(CustomScanState *css, EState *estate, int eflags)
 		css->custom_ps = lappend(css->custom_ps, ExecInitNode(lfirst(cell), estate, eflags));
 	estate->es_instrument = instrument;
 	node->input = linitial(css->custom_ps);
-	node->set.plan = lsecond(css->custom_ps);
-	node->set.cxt =
+	node->prefilter.plan = lsecond(css->custom_ps);
+	node->prefilter.cxt =
 		AllocSetContextCreate(CurrentMemoryContext, "join TID set", ALLOCSET_DEFAULT_SIZES);
 	node->required = list_copy_tail(css->custom_ps, 2);
-	join_set_reset(&node->set, node->required);
+	join_prefilter_reset(&node->prefilter, node->required);
 	node->sorted =
 		ExecInitExtraTupleSlot(estate, ExecGetResultType(node->input), &TTSOpsMinimalTuple);
 	node->filter.begin_row = begin_row;
@@ -162,14 +162,16 @@ join_begin(CustomScanState *css, EState *estate, int eflags)
 	PrepareSortSupportFromOrderingOp(linitial_oid(plan->custom_private), &node->order);
 }
 
-/* Returns the input's next row, or NULL. Sets *is_late if an earlier row belongs after it. */
+/*
+ * Returns the input's next row, or NULL. Sets *is_out_of_order if an earlier row belongs after it.
+ */
 static TupleTableSlot *
-read_row(JoinNode *node, bool *is_late)
+read_row(JoinNode *node, bool *is_out_of_order)
 {
 	TupleTableSlot *slot = node->has_ended ? NULL : ExecProcNode(node->input);
 	NullableDatum key;
 
-	for (; !TupIsNull(slot) && node->row.is_trial; slot = ExecProcNode(node->input))
+	for (; !TupIsNull(slot) && node->row.is_precheck; slot = ExecProcNode(node->input))
 	{
 		node->row.has_passed = true;
 		node->counts.nwaiting++;
@@ -179,10 +181,10 @@ read_row(JoinNode *node, bool *is_late)
 	if (node->has_ended)
 		return NULL;
 	key.value = slot_getattr(slot, 1, &key.isnull);
-	*is_late =
+	*is_out_of_order =
 		node->counts.npassed++ > 0 && ApplySortComparator(key.value, key.isnull, node->last.value,
 														  node->last.isnull, &node->order) < 0;
-	if (!*is_late)
+	if (!*is_out_of_order)
 		node->last = key;
 	node->row.has_passed = true;
 	return slot;
@@ -193,30 +195,30 @@ static void
 sort_first_rows(JoinNode *node, double wanted)
 {
 	Oid sortop = linitial_oid(((CustomScan *) node->filter.css.ss.ps.plan)->custom_private);
-	Tuplestorestate *late = NULL;
+	Tuplestorestate *out_of_order = NULL;
 	TupleTableSlot *slot;
-	bool is_late;
+	bool is_out_of_order;
 
 	node->first = tuplesort_begin_heap(
 		ExecGetResultType(node->input), 1, &node->order.ssup_attno, &sortop,
 		&node->order.ssup_collation, &node->order.ssup_nulls_first, work_mem, NULL, TUPLESORT_NONE);
-	for (double n = 0; n < wanted && (slot = read_row(node, &is_late)) != NULL;)
-		if (n < node->limit || !is_late)
+	for (double n = 0; n < wanted && (slot = read_row(node, &is_out_of_order)) != NULL;)
+		if (n < node->limit || !is_out_of_order)
 		{
 			tuplesort_puttupleslot(node->first, slot);
 			n++;
 		}
 		else
 		{
-			if (late == NULL)
-				late = tuplestore_begin_heap(false, false, work_mem);
-			tuplestore_puttupleslot(late, slot);
+			if (out_of_order == NULL)
+				out_of_order = tuplestore_begin_heap(false, false, work_mem);
+			tuplestore_puttupleslot(out_of_order, slot);
 		}
-	if (late != NULL)
+	if (out_of_order != NULL)
 	{
-		while (node->has_ended && tuplestore_gettupleslot(late, true, false, node->sorted))
+		while (node->has_ended && tuplestore_gettupleslot(out_of_order, true, false, node->sorted))
 			tuplesort_puttupleslot(node->first, node->sorted);
-		tuplestore_end(late);
+		tuplestore_end(out_of_order);
 	}
 	tuplesort_performsort(node->first);
 }
@@ -230,15 +232,15 @@ start_search(JoinNode *node)
 	node->counts = (JoinCounts){.earlier_cost = join_cost_of_rows(node->input)};
 	node->has_ended = false;
 	node->nsearches++;
-	node->nmasked += node->set.is_complete;
+	node->nprefiltered += node->prefilter.is_complete;
 	node->is_started = true;
 	node->is_scored = above.score != NULL;
 	if (node->is_scored)
 		return;
 	/* during trials the scan has a TOAST table open, which an idle cursor must not */
-	node->filter.allows_trials = true;
+	node->filter.allows_prechecks = true;
 	sort_first_rows(node, node->limit + running_offset(&above));
-	node->filter.allows_trials = false;
+	node->filter.allows_prechecks = false;
 }
 
 static TupleTableSlot *
@@ -247,15 +249,15 @@ join_exec(CustomScanState *css)
 	JoinNode *node = (JoinNode *) css;
 	TupleTableSlot *slot = node->sorted;
 	ExprContext *context = css->ss.ps.ps_ExprContext;
-	bool is_late = true;
+	bool is_out_of_order = true;
 
 	if (!node->is_started)
 		start_search(node);
 	if (node->is_scored)
-		slot = read_row(node, &is_late);
+		slot = read_row(node, &is_out_of_order);
 	else if (!tuplesort_gettupleslot(node->first, true, false, slot, NULL))
-		while (slot != NULL && is_late)
-			slot = read_row(node, &is_late);
+		while (slot != NULL && is_out_of_order)
+			slot = read_row(node, &is_out_of_order);
 	if (slot == NULL)
 		return NULL;
 	ResetExprContext(context);
@@ -281,8 +283,8 @@ join_end(CustomScanState *css)
 	ListCell *cell;
 
 	end_search(node);
-	if (node->set.btree != NULL)
-		index_endscan(node->set.btree);
+	if (node->prefilter.btree != NULL)
+		index_endscan(node->prefilter.btree);
 	foreach (cell, css->custom_ps)
 		ExecEndNode(lfirst(cell));
 }
@@ -291,7 +293,7 @@ static void
 join_rescan(CustomScanState *css)
 {
 	JoinNode *node = (JoinNode *) css;
-	bool keeps_set = true;
+	bool keeps_tid_set = true;
 	ListCell *cell;
 
 	end_search(node);
@@ -301,17 +303,17 @@ join_rescan(CustomScanState *css)
 		const PlanState *child = lfirst(cell);
 
 		if (child != node->input && bms_overlap(css->ss.ps.chgParam, child->plan->allParam))
-			keeps_set = false;
+			keeps_tid_set = false;
 	}
-	if (!keeps_set)
-		join_set_reset(&node->set, node->required);
+	if (!keeps_tid_set)
+		join_prefilter_reset(&node->prefilter, node->required);
 	foreach (cell, css->custom_ps)
 	{
 		PlanState *child = lfirst(cell);
 
 		UpdateChangedParamSet(child, css->ss.ps.chgParam);
 		/* ExecProcNode() restarts a plan whose parameters have changed */
-		if (child->chgParam == NULL && (child == node->input || !keeps_set))
+		if (child->chgParam == NULL && (child == node->input || !keeps_tid_set))
 			ExecReScan(child);
 	}
 }
@@ -324,9 +326,9 @@ join_explain(CustomScanState *css, List *ancestors, ExplainState *es)
 	if (!es->analyze || node->nsearches == 0)
 		return;
 	ExplainPropertyText("Join Strategy",
-						node->nmasked == 0                 ? "lookups"
-						: node->nmasked == node->nsearches ? "TID set"
-														   : "lookups, TID set",
+						node->nprefiltered == 0                 ? "lookups"
+						: node->nprefiltered == node->nsearches ? "TID set"
+																: "lookups, TID set",
 						es);
 }
 

@@ -12,7 +12,6 @@
 #include "catalog/pg_am_d.h"
 #include "catalog/pg_type.h"
 #include "compat.h"
-#include "executor/executor.h"
 #include "nodes/makefuncs.h"
 #include "nodes/nodeFuncs.h"
 #include "optimizer/cost.h"
@@ -26,22 +25,12 @@
 #include "planner/path.h"
 #include "planner/replan.h"
 #include "planner/searches.h"
-#include "planner/standard_paths.h"
 #include "planner/unindexed_rows.h"
 #include "query/chain.h"
 #include "query/expression.h"
 #include "query/running_plan.h"
-#include "scan/strategy.h"
 #include "utils/lsyscache.h"
 
-/* Maximum number of rows of a table that is read again for each row, instead of a lookup. */
-#define MAX_RESCANNED_ROWS 100
-/* Maximum cost of a cheap lookup: about 0.1 ms. One by a primary key costs 0.3 to 8.5. */
-#define MAX_LOOKUP_COST (2000 * cpu_tuple_cost)
-/* Maximum cost of a lookup in a unique index, relative to another lookup that it replaces. */
-#define UNIQUE_LOOKUP_FACTOR 2
-/* Cost of computing and sorting the distance of a row in the exact plan: about 0.5 microseconds. */
-#define SORTED_ROW_COST (10 * cpu_tuple_cost)
 /* A lookup that reads this number of rows takes longer than a search needs for a further row. */
 #define LONG_LOOKUP_ROWS 10
 /*
@@ -117,201 +106,6 @@ joins_filter(PlannerInfo *root, const Path *path)
 	return !join_keeps_rows(path);
 }
 
-/*
- * A PathMaker for a joined table. Among lookups of similar cost it keeps the one in a unique index,
- * which reads one row even if the estimates are wrong.
- */
-static bool
-add_lookup_paths(Replan *replan, RelOptInfo *rel)
-{
-	RelOptInfo unique = *rel;
-	ListCell *cell;
-	ListCell *other;
-
-	standard_paths_recreate(replan->root, rel);
-	unique.indexlist = NIL;
-	foreach (cell, rel->indexlist)
-		if (lfirst_node(IndexOptInfo, cell)->unique && list_length(rel->indexlist) > 1)
-			unique.indexlist = lappend(unique.indexlist, lfirst(cell));
-	create_index_paths(replan->root, &unique);
-	foreach (cell, unique.pathlist)
-		foreach (other, path_is_unique_lookup(lfirst(cell)) ? rel->pathlist : NIL)
-		{
-			Path *lookup = lfirst(cell);
-			const Path *chosen = lfirst(other);
-
-			if (lookup->param_info != NULL && lookup->param_info == chosen->param_info &&
-				lookup->total_cost <= UNIQUE_LOOKUP_FACTOR * chosen->total_cost)
-				lfirst(other) = lookup;
-		}
-	return true;
-}
-
-/* Returns true if a relation is a table that is cheap to read again for each row. */
-static bool
-is_small_table(const RelOptInfo *rel)
-{
-	return rel->rtekind == RTE_RELATION && rel->part_scheme == NULL &&
-		   rel->tuples <= MAX_RESCANNED_ROWS;
-}
-
-/* Returns the cost of joining one more outer row in a nested loop. */
-static Cost
-lookup_cost(PlannerInfo *root, const JoinPath *join)
-{
-	const Path *inner = join->innerjoinpath;
-	bool is_stored = inner->param_info == NULL && ExecMaterializesOutput(inner->pathtype);
-	QualCost conditions;
-
-	cost_qual_eval(&conditions, join->joinrestrictinfo, root);
-	return (is_stored ? inner->rows * cpu_operator_cost : inner->total_cost) +
-		   inner->rows * (cpu_tuple_cost + conditions.per_tuple);
-}
-
-/*
- * Reduces the cost of a parameterized path to that of finding its rows in one table. Its conditions
- * cost no less without a lookup, and the executor usually prunes all partitions but one.
- */
-static void
-keep_access_cost(PlannerInfo *root, Path *lookup)
-{
-	QualCost conditions;
-
-	cost_qual_eval(
-		&conditions,
-		list_concat_copy(lookup->parent->baserestrictinfo, lookup->param_info->ppi_clauses), root);
-	if (IsA(lookup, AppendPath))
-		lookup->total_cost /= Max(list_length(((AppendPath *) lookup)->subpaths), 1);
-	lookup->total_cost = Max(lookup->total_cost - conditions.startup - conditions.per_tuple, 0);
-	lookup->startup_cost = Min(lookup->startup_cost, lookup->total_cost);
-}
-
-/* Subtracts `penalty` from the costs of a path, once for each of `scans` in it. Returns the sum. */
-static Cost
-remove_penalty(Path *path, const List *scans, Cost penalty)
-{
-	Cost sum = 0;
-
-	if (list_member_ptr(scans, path))
-		sum = penalty;
-	else if (IsA(path, NestPath) || IsA(path, HashPath) || IsA(path, MergePath))
-		sum = remove_penalty(((JoinPath *) path)->outerjoinpath, scans, penalty) +
-			  remove_penalty(((JoinPath *) path)->innerjoinpath, scans, penalty);
-	else if (IsA(path, MaterialPath))
-		sum = remove_penalty(((MaterialPath *) path)->subpath, scans, penalty);
-	else if (IsA(path, UniquePath))
-		sum = remove_penalty(((UniquePath *) path)->subpath, scans, penalty);
-	path->startup_cost = Max(path->startup_cost - sum, 0);
-	path->total_cost = Max(path->total_cost - sum, 0);
-	return sum;
-}
-
-/* Gives the nested loops of lookup_path() the planner's own row estimates, and costs for these. */
-static void
-set_loop_costs(PlannerInfo *root, Path *path)
-{
-	const JoinPath *join = (const JoinPath *) path;
-	const RelOptInfo *estimate = find_join_rel(root, path->parent->relids);
-
-	if (!IsA(path, NestPath))
-		return;
-	set_loop_costs(root, join->outerjoinpath);
-	path->rows = estimate != NULL ? estimate->rows : path->rows;
-	path->startup_cost = join->outerjoinpath->startup_cost + join->innerjoinpath->startup_cost;
-	path->total_cost = join->outerjoinpath->total_cost + join->innerjoinpath->total_cost +
-					   join->outerjoinpath->rows * lookup_cost(root, join);
-}
-
-/*
- * Returns a path that joins the rows of a search with all other tables, in their order; or NULL.
- *
- * Any number of a joined table's rows may pass its conditions. So while the joins are planned,
- * reading it without a lookup has a penalty of MAX_LOOKUP_COST for each row of the search. The
- * planner then materializes only inputs that have no cheap lookup.
- */
-static Path *
-lookup_path(PlannerInfo *root, Path *search, Relids unrepeatable)
-{
-	Replan replan = replan_begin(root);
-	RelOptInfo *table = search->parent;
-	Path estimates = *search;
-	Cost penalty = search_table_rows(search) * MAX_LOOKUP_COST;
-	List *scans = NIL;
-	Path *path;
-	ListCell *cell;
-
-	replan.root->tuple_fraction = 0;
-	/* the planner ignores differences that are small in relation to the search's cost */
-	search->startup_cost = search->total_cost = 0;
-	replan_save(&replan, table);
-	table->pathlist = list_make1(search);
-	table->rows = search->rows = search_table_rows(search);
-	set_cheapest(table);
-	foreach (cell, root->initial_rels)
-	{
-		RelOptInfo *rel = lfirst(cell);
-		ListCell *scan;
-
-		if (rel == table || rel->rtekind != RTE_RELATION || IS_DUMMY_REL(rel) ||
-			bms_is_member(rel->relid, unrepeatable))
-			continue;
-		(void) replan_table(&replan, rel, rel->reltarget, add_lookup_paths);
-		foreach (scan, is_small_table(rel) ? NIL : rel->pathlist)
-		{
-			if ((path = lfirst(scan))->param_info != NULL)
-			{
-				keep_access_cost(root, path);
-				continue;
-			}
-			path->startup_cost += penalty;
-			path->total_cost += penalty;
-			scans = lappend(scans, path);
-		}
-	}
-	path = get_cheapest_path_for_pathkeys(replan_joins(&replan)->pathlist, search->pathkeys, NULL,
-										  TOTAL_COST, false);
-	replan_end(&replan);
-	*search = estimates;
-	if (path == NULL || search_table_rows(path) == 0)
-		return NULL;
-	(void) remove_penalty(path, scans, penalty);
-	set_loop_costs(root, path);
-	return path;
-}
-
-/*
- * Returns true if joining `rows` rows of the search costs more than the exact plan, counting the
- * inputs without a cheap lookup. Both costs grow with the rows of a materialized input, so a wrong
- * estimate matters little. A sequential scan is the exception: all of its rows are assumed to pass.
- */
-static bool
-lookups_cost_more(PlannerInfo *root, const Path *path, double rows, const Path *exact)
-{
-	double sorted_rows = exact->rows;
-	Cost cost = 0;
-
-	for (; IsA(path, NestPath); path = ((const JoinPath *) path)->outerjoinpath)
-	{
-		const Path *inner = ((const JoinPath *) path)->innerjoinpath;
-		Cost lookup = lookup_cost(root, (const JoinPath *) path);
-		double factor = 1;
-
-		if (is_small_table(inner->parent) || !bms_is_empty(inner->parent->lateral_relids))
-			continue;
-		if (IS_JOIN_REL(inner->parent) && inner->param_info == NULL &&
-			inner->total_cost > exact->total_cost)
-			return true;
-		if (IsA(inner, MaterialPath) &&
-			((const MaterialPath *) inner)->subpath->pathtype == T_SeqScan)
-			factor = inner->parent->tuples / inner->rows;
-		/* without statistics, the planner's number of joined rows does not grow with the input */
-		sorted_rows = Max(sorted_rows, inner->rows) * factor;
-		if (inner->param_info == NULL || lookup > inner->rows * MAX_LOOKUP_COST)
-			cost += Max(rows, EXPECTED_LIMIT) * lookup * factor;
-	}
-	return cost > exact->total_cost + Min(sorted_rows, search_table_rows(path)) * SORTED_ROW_COST;
-}
-
 /* Returns true if the joins evaluate an expression of a table's columns that may raise an error. */
 static bool
 joins_may_fail(const PlannerInfo *root, const RelOptInfo *rel)
@@ -385,7 +179,7 @@ without_bitmap(Path *path)
 
 /* A PathMaker for the searched table, in the plan of the set. */
 static bool
-add_set_paths(Replan *replan, RelOptInfo *rel)
+add_prefilter_paths(Replan *replan, RelOptInfo *rel)
 {
 	/* a plan takes its conditions and columns from the RelOptInfo of its path */
 	RelOptInfo *copy = makeNode(RelOptInfo);
@@ -421,7 +215,7 @@ add_set_paths(Replan *replan, RelOptInfo *rel)
 
 /* Returns the columns of a table that its joins need, and `result`, which is needed after them. */
 static PathTarget *
-set_columns(Replan *replan, RelOptInfo *rel, const List *result)
+prefilter_columns(Replan *replan, RelOptInfo *rel, const List *result)
 {
 	PathTarget *target = create_empty_pathtarget();
 	Size size = (rel->max_attr - rel->min_attr + 1) * sizeof(Relids);
@@ -500,15 +294,16 @@ without_long_lookups(Path *path, const RelOptInfo *table)
  * the set may read the whole searched table to find that out, unless it only looks up their keys.
  */
 static List *
-required_inputs(const PlannerInfo *root, const RelOptInfo *table, const Path *set, Relids skipped)
+required_inputs(const PlannerInfo *root, const RelOptInfo *table, const Path *prefilter,
+				Relids skipped)
 {
 	List *rels = list_concat_copy(root->initial_rels, root->join_rel_list);
 	Relids excluded = bms_union(table->relids, skipped);
 	List *inputs = NIL;
 	ListCell *cell;
 
-	while (IsA(set, NestPath) && ((const JoinPath *) set)->joinrestrictinfo == NIL)
-		set = ((const JoinPath *) set)->outerjoinpath;
+	while (IsA(prefilter, NestPath) && ((const JoinPath *) prefilter)->joinrestrictinfo == NIL)
+		prefilter = ((const JoinPath *) prefilter)->outerjoinpath;
 	foreach (cell, root->join_info_list)
 		if (lfirst_node(SpecialJoinInfo, cell)->jointype != JOIN_SEMI)
 			excluded = bms_union(excluded, lfirst_node(SpecialJoinInfo, cell)->syn_righthand);
@@ -520,7 +315,7 @@ required_inputs(const PlannerInfo *root, const RelOptInfo *table, const Path *se
 		if (bms_overlap(rel->relids, excluded) || rel->cheapest_total_path->param_info != NULL)
 			continue;
 		excluded = bms_union(excluded, rel->relids);
-		if (!bms_is_subset(set->parent->relids, rel->relids))
+		if (!bms_is_subset(prefilter->parent->relids, rel->relids))
 			inputs = lappend(inputs, rel->cheapest_total_path);
 	}
 	return inputs;
@@ -532,7 +327,7 @@ required_inputs(const PlannerInfo *root, const RelOptInfo *table, const Path *se
  * Returns NIL if there is none.
  */
 static List *
-set_paths(PlannerInfo *root, RelOptInfo *table, Relids skipped, Relids fetched)
+prefilter_paths(PlannerInfo *root, RelOptInfo *table, Relids skipped, Relids fetched)
 {
 	Replan replan = replan_begin(root);
 	PathTarget *result = create_empty_pathtarget();
@@ -547,7 +342,8 @@ set_paths(PlannerInfo *root, RelOptInfo *table, Relids skipped, Relids fetched)
 				   makeVar(table->relid, TableOidAttributeNumber, OIDOID, -1, InvalidOid, 0));
 	replan.root->tuple_fraction = 0;
 	replan.root->query_pathkeys = NIL;
-	(void) replan_table(&replan, table, set_columns(&replan, table, result->exprs), add_set_paths);
+	(void) replan_table(&replan, table, prefilter_columns(&replan, table, result->exprs),
+						add_prefilter_paths);
 	/* the planner joins only paths that belong to the table's own RelOptInfo */
 	copy = table->cheapest_total_path->parent;
 	set_parent(table->pathlist, table);
@@ -569,7 +365,9 @@ set_paths(PlannerInfo *root, RelOptInfo *table, Relids skipped, Relids fetched)
 		return NIL;
 	required = required_inputs(replan.root, table, path, skipped);
 	path = without_long_lookups(path, table);
-	/* keys of the searched table hardly repeat, and join_set.c reads a bare btree much faster */
+	/*
+	 * keys of the searched table hardly repeat, and join_prefilter.c reads a bare btree much faster
+	 */
 	inner = IsA(path, NestPath) ? &((JoinPath *) path)->innerjoinpath : NULL;
 	if (inner != NULL && IsA(*inner, MemoizePath) && (*inner)->parent == table)
 		*inner = ((MemoizePath *) *inner)->subpath;
@@ -615,7 +413,7 @@ static const CustomPathMethods join_path_methods = {
 
 /* Returns a join node with these children. */
 static Path *
-make_path(PlannerInfo *root, RelOptInfo *join, const Path *search, Path *lookups, List *set)
+make_path(PlannerInfo *root, RelOptInfo *join, const Path *search, Path *lookups, List *prefilter)
 {
 	CustomPath *path = makeNode(CustomPath);
 	PathKey *key = linitial_node(PathKey, search->pathkeys);
@@ -641,7 +439,7 @@ make_path(PlannerInfo *root, RelOptInfo *join, const Path *search, Path *lookups
 	path->path.startup_cost = search->startup_cost;
 	path->path.total_cost = lookups->total_cost;
 	path->flags = CUSTOMPATH_SUPPORT_PROJECTION;
-	path->custom_paths = lcons(lookups, set);
+	path->custom_paths = lcons(lookups, prefilter);
 	path->custom_private =
 		list_make3_oid(sortop, key->pk_nulls_first, (Oid) Min(search_table_rows(search), OID_MAX));
 	path->methods = &join_path_methods;
@@ -686,10 +484,11 @@ join_path_add(PlannerInfo *root, RelOptInfo *join, double rows)
 		!replan_can_join(root) || !repeatable_expressions(root))
 		return;
 	skipped = unrepeatable_tables(root);
-	if (!join_keeps_rows(lookups) && (lookups = lookup_path(root, search, skipped)) == NULL)
+	if (!join_keeps_rows(lookups) && (lookups = join_lookup_path(root, search, skipped)) == NULL)
 		return;
 	if (exact != NULL && !join_keeps_rows(lookups) &&
-		(!repeatable_hashed_subqueries(root) || lookups_cost_more(root, lookups, rows, exact) ||
+		(!repeatable_hashed_subqueries(root) ||
+		 join_lookups_cost_more(root, lookups, rows, exact) ||
 		 has_plain_subquery(root, bms_difference(skipped, fetched_tables(root, lookups)))))
 	{
 		remove_searches(join);
@@ -697,10 +496,11 @@ join_path_add(PlannerInfo *root, RelOptInfo *join, double rows)
 	}
 	if (joins_filter(root, lookups) && repeatable_hashed_subqueries(root))
 	{
-		List *set = set_paths(root, search->parent, skipped, fetched_tables(root, lookups));
+		List *prefilter =
+			prefilter_paths(root, search->parent, skipped, fetched_tables(root, lookups));
 
-		if (set != NIL)
-			lookups = make_path(root, join, search, lookups, set);
+		if (prefilter != NIL)
+			lookups = make_path(root, join, search, lookups, prefilter);
 		else if (!join_keeps_rows(lookups))
 			return;
 	}

@@ -49,8 +49,8 @@ unrounded(Chain *chain)
 {
 	double operands[CHAIN_MAX_STEPS];
 	Chain inner = *chain;
-	Shape shape;
-	Shape inner_shape;
+	Monotonicity monotonicity;
+	Monotonicity inner_monotonicity;
 	int innermost = chain->nsteps - 1;
 
 	while (innermost >= 0 && !is_rounding(&chain->steps[innermost]))
@@ -60,9 +60,10 @@ unrounded(Chain *chain)
 	inner.nsteps = chain->nsteps - innermost - 1;
 	memmove(inner.steps, &chain->steps[innermost + 1], inner.nsteps * sizeof(Step));
 	chain_constants(chain, operands);
-	if (!chain_shape(chain, operands, &shape) ||
-		!chain_shape(&inner, &operands[innermost + 1], &inner_shape) || shape.nulls != NULLS_STAY ||
-		shape.decreasing != inner_shape.decreasing)
+	if (!chain_monotonicity(chain, operands, &monotonicity) ||
+		!chain_monotonicity(&inner, &operands[innermost + 1], &inner_monotonicity) ||
+		monotonicity.nulls != NULLS_STAY ||
+		monotonicity.decreasing != inner_monotonicity.decreasing)
 		return NULL;
 	Assert(chain->steps[innermost].source != NULL);
 	return chain->steps[innermost].source;

@@ -114,7 +114,7 @@ orders_agree(const ScoreKey *score, const ScoreKey *best)
 	double operands[CHAIN_MAX_STEPS];
 	DistanceCall call;
 	Chain chain;
-	Shape shape;
+	Monotonicity monotonicity;
 
 	/* if nulls come first in the result, the node requires that there are none */
 	if (!is_score(best) || (best->nulls_first && !score->nulls_first))
@@ -125,8 +125,9 @@ orders_agree(const ScoreKey *score, const ScoreKey *best)
 		!chain_find(score_for_one_row(score->expr), &chain) || !same_distance(&call, &chain.call))
 		return false;
 	chain_constants(&chain, operands);
-	return chain_shape(&chain, operands, &shape) && shape.nulls == NULLS_STAY &&
-		   shape.decreasing == expr_sorts_descending(score->expr, score->sortop) &&
+	return chain_monotonicity(&chain, operands, &monotonicity) &&
+		   monotonicity.nulls == NULLS_STAY &&
+		   monotonicity.decreasing == expr_sorts_descending(score->expr, score->sortop) &&
 		   (call.function.role == FUNCTION_SIMILARITY) ==
 			   expr_sorts_descending(best->expr, best->sortop);
 }

@@ -1,5 +1,5 @@
 /*
- * width.c: the number of candidates that a search of a graph looks for, and its cost.
+ * beam_width.c: the number of candidates that a search of a graph looks for, and its cost.
  */
 #include "postgres.h"
 
@@ -9,17 +9,17 @@
 #include "hnsw/hnsw_scan.h"
 
 /* Number of candidates that a search looks for, per wanted row. */
-#define WIDTH_PER_ROW 1.15
+#define EF_PER_ROW 1.15
 /*
  * Candidates that are added to ef_search for each row that fails a filter. That keeps the recall
  * within 0.01 of that without a filter.
  */
-#define WIDTH_PER_FAILING_ROW 0.75
+#define EF_PER_FAILING_ROW 0.75
 
 /*
  * With coarse codes, a filter that 1 / r of the rows pass multiplies ef_search by r to this power.
  */
-#define COARSE_EXPONENT 0.9
+#define LOW_PRECISION_EXPONENT 0.9
 
 /*
  * The same power for the part by which the default width has grown with the rows. Without it, a
@@ -37,24 +37,24 @@
 #define MAX_FAR_FACTOR 3
 
 /* Below a score node, ef_search is at least half the square root of the rows, up to this. */
-#define MAX_SCORE_WIDTH 500
+#define MAX_SCORE_EF_SEARCH 500
 
 double
-search_cost(int m, double width, double rows)
+search_cost(int m, double beam_width, double rows)
 {
-	double visits = (COST_OF_SEARCH + COST_PER_CANDIDATE * width) * m / 16;
+	double visits = (COST_OF_SEARCH + COST_PER_CANDIDATE * beam_width) * m / 16;
 
 	/* in a small graph, most neighbors have been visited before */
 	return visits * rows / (visits + rows);
 }
 
 double
-search_width(double ef_search, double wanted, double selectivity)
+search_beam_width(double ef_search, double wanted, double selectivity)
 {
 	double failing = wanted / selectivity - wanted;
 
 	Assert(selectivity > 0 && selectivity <= 1);
-	return Max(ef_search + WIDTH_PER_FAILING_ROW * failing, WIDTH_PER_ROW * wanted + failing);
+	return Max(ef_search + EF_PER_FAILING_ROW * failing, EF_PER_ROW * wanted + failing);
 }
 
 double
@@ -68,16 +68,16 @@ scan_extra_rows(const VectorScan *so, double wanted)
 }
 
 double
-scan_width(const VectorScan *so, double wanted, double selectivity)
+scan_beam_width(const VectorScan *so, double wanted, double selectivity)
 {
-	double ef_search = so->settings.width;
-	bool is_default = !graph_own_settings(&so->settings)->width_is_set;
+	double ef_search = so->settings.beam_width;
+	bool is_default = !graph_own_settings(&so->settings)->ef_search_is_set;
 
 	if (is_default)
 		ef_search *= pow(1 + scan_extra_rows(so, wanted) / EXPECTED_LIMIT, LIMIT_EXPONENT);
 	/* in a large graph, the default width misses too many of the rows with the best scores */
 	if (so->nodes.score != NULL)
-		ef_search = Max(ef_search, (int) Min(sqrt(so->nrows) / 2, MAX_SCORE_WIDTH));
+		ef_search = Max(ef_search, (int) Min(sqrt(so->nrows) / 2, MAX_SCORE_EF_SEARCH));
 	/*
 	 * if fewer rows pass here than on average, they lie at the edge of the search, where it misses
 	 * most
@@ -87,10 +87,10 @@ scan_width(const VectorScan *so, double wanted, double selectivity)
 	 * A wide search misses fewer nodes of the graph, but the errors of coarse codes remain. So the
 	 * width has to grow faster with the number of rows that do not pass.
 	 */
-	if (so->state->shape.spec.bits < CODE_FINE_BITS)
-		ef_search /= pow(selectivity, COARSE_EXPONENT);
+	if (so->state->params.spec.bits < CODE_FINE_BITS)
+		ef_search /= pow(selectivity, LOW_PRECISION_EXPONENT);
 	else if (is_default)
-		ef_search += (so->settings.width - HNSWC_DEFAULT_EF_SEARCH) *
+		ef_search += (so->settings.beam_width - HNSWC_DEFAULT_EF_SEARCH) *
 					 (pow(selectivity, -GROWN_EXPONENT) - 1);
-	return search_width(ef_search, wanted, selectivity);
+	return search_beam_width(ef_search, wanted, selectivity);
 }

@@ -1,5 +1,5 @@
 /*
- * check_reach.c: checks the entry points, and counts the elements that searches cannot find.
+ * check_reachability.c: checks the entry points, and counts the elements that searches cannot find.
  *
  * Proved here: an entry point exists, is not free, and is on the highest layer that has a node of
  * an element with a row that the check's snapshot sees.
@@ -171,7 +171,7 @@ search_element(GraphCheck *check, NodeId node, const Slot *slot, PageKind kind)
 {
 	PageStore *pages = check->pages;
 	GraphSearch *search = check->search;
-	int ef = graph_width_in_use(check->common->index);
+	int ef = graph_ef_search_in_use(check->common->index);
 	bool found = false;
 	float farthest = 0;
 
@@ -181,11 +181,11 @@ search_element(GraphCheck *check, NodeId node, const Slot *slot, PageKind kind)
 	if (!slot_is_live(slot) || !graph_probe_node(check->probe, node, 0))
 		return;
 	(void) graph_search(search, &check->probe->query, 0, ef, NULL);
-	for (int i = 0; i < search->npool; i++)
+	for (int i = 0; i < search->ncandidates; i++)
 	{
-		found |= search->pool[i].node == node;
-		if (!(search->pool[i].flags & CANDIDATE_DEAD))
-			farthest = search->pool[i].dist;
+		found |= search->candidates[i].node == node;
+		if (!(search->candidates[i].flags & CANDIDATE_DEAD))
+			farthest = search->candidates[i].dist;
 	}
 	found |= search->nlive >= ef &&
 			 code_distance(check->probe->query.by_code, slot_code((Slot *) slot), NULL) >= farthest;
@@ -197,7 +197,7 @@ search_element(GraphCheck *check, NodeId node, const Slot *slot, PageKind kind)
 }
 
 void
-check_reach(GraphCheck *check)
+check_reachability(GraphCheck *check)
 {
 	do
 	{
@@ -210,7 +210,7 @@ check_reach(GraphCheck *check)
 		return;
 	check->pages = page_store_open(check->common->index, check->common->state, false);
 	check->search = graph_search_create(&check->pages->store, false);
-	check->probe = graph_probe_create(&check->pages->store, check->common->state->shape.spec.dims);
+	check->probe = graph_probe_create(&check->pages->store, check->common->state->params.spec.dims);
 	choose_elements(check);
 	check_each_slot(check, 1 << PAGE_ELEMENT, MARK_CHOSEN, MARK_CHOSEN, search_element);
 }

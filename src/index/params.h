@@ -1,15 +1,15 @@
 /*
- * shape.h: the properties of an index that are chosen when it is built.
+ * params.h: the properties of an index that are chosen when it is built.
  */
-#ifndef HNSWC_SHAPE_H
-#define HNSWC_SHAPE_H
+#ifndef HNSWC_PARAMS_H
+#define HNSWC_PARAMS_H
 
 #include "postgres.h"
 
 #include "index/kind.h"
 
 /* The properties of an index that are chosen when it is built and never change. */
-typedef struct IndexShape
+typedef struct IndexParams
 {
 	const IndexKind *kind;
 	CodeSpec spec;
@@ -23,20 +23,20 @@ typedef struct IndexShape
 	int included_size; /* bytes that their values take in a node */
 	/* Identifies the types whose hash functions were used, see IncludedColumns.types. */
 	uint32 included_types;
-} IndexShape;
+} IndexParams;
 
 /* Returns the spec of the vectors by which candidates are re-ranked. */
-extern CodeSpec shape_rerank_spec(const IndexShape *shape);
+extern CodeSpec params_rerank_spec(const IndexParams *params);
 
 /* Returns true for the types vector and halfvec. */
 static inline bool
-shape_has_floats(const IndexShape *shape)
+params_has_floats(const IndexParams *params)
 {
-	return shape->spec.type == ELEMENT_VECTOR || shape->spec.type == ELEMENT_HALFVEC;
+	return params->spec.type == ELEMENT_VECTOR || params->spec.type == ELEMENT_HALFVEC;
 }
 
 /* Returns the bytes of the copy of a vector; 0 if no row has one in addition to its code. */
-extern uint32 shape_vector_size(const IndexShape *shape);
+extern uint32 params_vector_size(const IndexParams *params);
 
 
-#endif /* HNSWC_SHAPE_H */
+#endif /* HNSWC_PARAMS_H */

@@ -1,9 +1,9 @@
 /*
- * reach.c: measures how far beyond the nearest nodes a search has to look.
+ * early_termination.c: measures how far beyond the nearest nodes a search has to look.
  *
  * A pool of fixed size treats all queries alike. If the nearest nodes stand out from the rest, the
  * search could end much earlier; if all distances are similar, it ends too early. So a search is
- * bounded by distance: it ends when the nearest candidate left is farther than `reach` times the
+ * bounded by distance: it ends when the nearest candidate left is farther than `ratio` times the
  * rank-th nearest found (Al-Jazzazi, Diwan, Gou, Musco, Musco and Suel, "Distance Adaptive Beam
  * Search for Provably Accurate Graph-Based Nearest Neighbor Search", 2025).
  *
@@ -30,10 +30,10 @@
 #define MAX_SAMPLES 512
 /* Maximum number of random elements per sample, since some may give none. */
 #define TRIES 2
-#define REACH_RANK 10
-#define WIDEST_EF (REACH_RANK << REACH_OCTAVES)
+#define TERMINATION_RANK 10
+#define WIDEST_EF (TERMINATION_RANK << TERMINATION_OCTAVES)
 /* Number of distances stored per sample: the element's nearest neighbors, without itself. */
-#define SAMPLE_SIZE (GRAPH_REACH_MAX_FACTOR * WIDEST_EF)
+#define SAMPLE_SIZE (GRAPH_MAX_EF_FACTOR * WIDEST_EF)
 /*
  * Maximum increase of log2(reach) per octave. Distances that grow faster are caused by duplicates.
  */
@@ -45,33 +45,33 @@
  */
 #define NORM_SPREAD 0.05f
 
-typedef struct ReachSample
+typedef struct TerminationSample
 {
 	float norm; /* length of the element's vector */
 	int n;
 	float dist[SAMPLE_SIZE]; /* nearest first */
-} ReachSample;
+} TerminationSample;
 
 /* State of a measurement. */
-typedef struct ReachMeasurement
+typedef struct TerminationMeasurement
 {
 	GraphStore *store;
 	int dims;
 	GraphSearch *search;
 	GraphProbe *probe;
-	ReachSample *samples;
+	TerminationSample *samples;
 	int nsamples;
-} ReachMeasurement;
+} TerminationMeasurement;
 
 /*
  * Adds a sample: the distances from a random element to its nearest neighbors. Adds none if no
  * element is found, or if the search finds too few nodes.
  */
 static void
-take_sample(ReachMeasurement *measure)
+take_sample(TerminationMeasurement *measure)
 {
 	GraphSearch *search = measure->search;
-	ReachSample *sample = &measure->samples[measure->nsamples];
+	TerminationSample *sample = &measure->samples[measure->nsamples];
 	NodeId node = measure->store->random(measure->store);
 
 	if (node == NODE_NONE || !graph_probe_node(measure->probe, node, 0))
@@ -81,9 +81,9 @@ take_sample(ReachMeasurement *measure)
 		sample->norm = (float) distance_length(measure->probe->vector, measure->dims);
 	(void) graph_search(search, &measure->probe->query, 0, SAMPLE_SIZE + 1, NULL);
 	sample->n = 0;
-	for (int i = 0; i < search->npool && sample->n < SAMPLE_SIZE; i++)
-		if (search->pool[i].node != node && !(search->pool[i].flags & CANDIDATE_DEAD))
-			sample->dist[sample->n++] = search->pool[i].dist;
+	for (int i = 0; i < search->ncandidates && sample->n < SAMPLE_SIZE; i++)
+		if (search->candidates[i].node != node && !(search->candidates[i].flags & CANDIDATE_DEAD))
+			sample->dist[sample->n++] = search->candidates[i].dist;
 	/* with fewer neighbors the search has found the whole graph */
 	if (sample->n >= WIDEST_EF)
 		measure->nsamples++;
@@ -95,7 +95,7 @@ take_sample(ReachMeasurement *measure)
  * Returns 0 if they differ in length, or are so long that their estimates are compressed.
  */
 static float
-shift_samples(ReachMeasurement *measure)
+shift_samples(TerminationMeasurement *measure)
 {
 	float min = INFINITY;
 	float max = 0;
@@ -120,11 +120,11 @@ shift_samples(ReachMeasurement *measure)
  * reach.
  */
 static int
-expanded_within(const ReachSample *sample, float reach, int limit)
+expanded_within(const TerminationSample *sample, float ratio, int limit)
 {
-	float nearest = sample->dist[REACH_RANK - 1];
-	float farthest = Max(nearest, reach * nearest);
-	int n = REACH_RANK;
+	float nearest = sample->dist[TERMINATION_RANK - 1];
+	float farthest = Max(nearest, ratio * nearest);
+	int n = TERMINATION_RANK;
 
 	limit = Min(limit, sample->n);
 	while (n < limit && sample->dist[n] <= farthest)
@@ -137,7 +137,7 @@ expanded_within(const ReachSample *sample, float reach, int limit)
  * min and min + STEEPEST.
  */
 static float
-reach_for(const ReachMeasurement *measure, int ef, float min)
+ratio_for(const TerminationMeasurement *measure, int ef, float min)
 {
 	float below = min;
 	float above = min + STEEPEST;
@@ -149,7 +149,7 @@ reach_for(const ReachMeasurement *measure, int ef, float min)
 
 		for (int s = 0; s < measure->nsamples; s++)
 			expanded +=
-				expanded_within(&measure->samples[s], exp2f(middle), GRAPH_REACH_MAX_FACTOR * ef);
+				expanded_within(&measure->samples[s], exp2f(middle), GRAPH_MAX_EF_FACTOR * ef);
 		if (expanded < (int64) ef * measure->nsamples)
 			below = middle;
 		else
@@ -159,29 +159,30 @@ reach_for(const ReachMeasurement *measure, int ef, float min)
 }
 
 void
-graph_reach_measure(GraphStore *store, int dims, double elements, SearchReach *reach)
+graph_termination_measure(GraphStore *store, int dims, double elements,
+						  TerminationStats *termination)
 {
 	int wanted = (int) Max(MIN_SAMPLES, Min(MAX_SAMPLES, elements / ELEMENTS_PER_SAMPLE));
-	ReachMeasurement measure = {.store = store, .dims = dims};
+	TerminationMeasurement measure = {.store = store, .dims = dims};
 	float min = 0;
 
 	measure.search = graph_search_create(store, false);
 	measure.probe = graph_probe_create(store, dims);
-	measure.samples = palloc(wanted * sizeof(ReachSample));
+	measure.samples = palloc(wanted * sizeof(TerminationSample));
 	for (int i = 0; i < TRIES * wanted && measure.nsamples < wanted; i++)
 	{
 		CHECK_FOR_INTERRUPTS();
 		take_sample(&measure);
 	}
-	memset(reach, 0, sizeof(*reach));
+	memset(termination, 0, sizeof(*termination));
 	if (measure.nsamples < wanted)
 		return;
 	if (store->metric->is_product)
 	{
-		reach->norm = shift_samples(&measure);
-		if (reach->norm == 0)
+		termination->norm = shift_samples(&measure);
+		if (termination->norm == 0)
 			return;
 	}
-	for (int i = 0; i < REACH_OCTAVES; i++)
-		min = reach->octaves[i] = reach_for(&measure, REACH_RANK << (i + 1), min);
+	for (int i = 0; i < TERMINATION_OCTAVES; i++)
+		min = termination->octaves[i] = ratio_for(&measure, TERMINATION_RANK << (i + 1), min);
 }

@@ -1,5 +1,6 @@
 /*
- * join_set.c: collects the rows of a searched table that pass its joins, in turns with the search.
+ * join_prefilter.c: collects the rows of a searched table that pass its joins, in turns with the
+ * search.
  *
  * Work is counted in rows and buffers, not in time, so that a query always finds the same rows. The
  * plan can pause only when it returns a row. So it does not start until the search has cost as much
@@ -23,12 +24,12 @@
 
 /*
  * Work for a set that is expected to be cheaper than the search, relative to the work of that. It
- * is less once the set has LARGE_SET of the table's rows, because the search may soon find some.
- * `bench/run joins` shows the effects of these values.
+ * is less once the set has LARGE_TID_SET of the table's rows, because the search may soon find
+ * some. `bench/run joins` shows the effects of these values.
  */
 #define FAVORED_SHARE 1.5
-#define LARGE_SET_SHARE 0.5
-#define LARGE_SET 0.12
+#define LARGE_TID_SET_SHARE 0.5
+#define LARGE_TID_SET 0.12
 /* Maximum expected cost that the cheaper set may spend in addition: about 0.5 ms. */
 #define HEAD_START 10000
 /* Fraction of the search's remaining cost that a set saves. The scan still searches or ranks. */
@@ -44,8 +45,8 @@
 typedef struct TableRows
 {
 	Oid table;
-	RowSet *rows;
-	bool has_roots; /* the TIDs are those of the rows' first versions */
+	TidSet *rows;
+	bool has_hot_roots; /* the TIDs are those of the rows' first versions */
 } TableRows;
 
 /* The parts of a plan that may run to their end before it returns another row. */
@@ -163,42 +164,42 @@ join_blocking_cost(PlanState *plan, double selectivity)
 }
 
 static TableRows *
-rows_of(JoinSet *set, Oid table)
+rows_of(Prefilter *prefilter, Oid table)
 {
 	MemoryContext old;
 	TableRows *found;
 	ListCell *cell;
 
-	foreach (cell, set->tables)
+	foreach (cell, prefilter->tables)
 		if (((TableRows *) lfirst(cell))->table == table)
 			return lfirst(cell);
-	old = MemoryContextSwitchTo(set->cxt);
+	old = MemoryContextSwitchTo(prefilter->cxt);
 	found = palloc(sizeof(TableRows));
-	*found = (TableRows){table, rowset_create(set->cxt)};
-	set->tables = lcons(found, set->tables);
+	*found = (TableRows){table, tidset_create(prefilter->cxt)};
+	prefilter->tables = lcons(found, prefilter->tables);
 	MemoryContextSwitchTo(old);
 	return found;
 }
 
 /* Adds up to ROWS_PER_COUNT further rows of the plan to a set. */
 static void
-read_rows(JoinSet *set)
+read_rows(Prefilter *prefilter)
 {
 	double end = cost_of_buffers() + ROWS_PER_COUNT * COST_OF_BUFFER;
 
 	for (int i = 0; i < ROWS_PER_COUNT && cost_of_buffers() < end; i++)
 	{
-		TupleTableSlot *slot = ExecProcNode(set->plan);
+		TupleTableSlot *slot = ExecProcNode(prefilter->plan);
 
-		set->is_complete = TupIsNull(slot);
-		if (set->is_complete)
+		prefilter->is_complete = TupIsNull(slot);
+		if (prefilter->is_complete)
 			return;
 		slot_getallattrs(slot);
 		/* the searched table is never on the nullable side of a join */
 		Assert(!slot->tts_isnull[0]);
-		rowset_add(rows_of(set, DatumGetObjectId(slot->tts_values[1]))->rows,
+		tidset_add(rows_of(prefilter, DatumGetObjectId(slot->tts_values[1]))->rows,
 				   (ItemPointer) DatumGetPointer(slot->tts_values[0]));
-		set->nrows++;
+		prefilter->nrows++;
 	}
 }
 
@@ -217,16 +218,16 @@ ends_with_btree(const PlanState *plan)
 
 /* Starts the btree's scan for the next outer row, as a nested loop does. False if there is none. */
 static bool
-look_up_next_key(JoinSet *set)
+look_up_next_key(Prefilter *prefilter)
 {
-	IndexScanState *inner = (IndexScanState *) innerPlanState(set->plan);
-	EState *estate = set->plan->state;
-	TupleTableSlot *outer = ExecProcNode(outerPlanState(set->plan));
+	IndexScanState *inner = (IndexScanState *) innerPlanState(prefilter->plan);
+	EState *estate = prefilter->plan->state;
+	TupleTableSlot *outer = ExecProcNode(outerPlanState(prefilter->plan));
 	ListCell *cell;
 
 	if (TupIsNull(outer))
 		return false;
-	foreach (cell, castNode(NestLoop, set->plan->plan)->nestParams)
+	foreach (cell, castNode(NestLoop, prefilter->plan->plan)->nestParams)
 	{
 		const NestLoopParam *key = lfirst_node(NestLoopParam, cell);
 		ParamExecData *param = &estate->es_param_exec_vals[key->paramno];
@@ -235,10 +236,10 @@ look_up_next_key(JoinSet *set)
 	}
 	/* computes the scan keys */
 	ExecReScan(&inner->ss.ps);
-	if (set->btree == NULL)
-		set->btree = INDEX_BEGINSCAN(&inner->ss, inner->iss_RelationDesc, estate->es_snapshot,
-									 inner->iss_NumScanKeys, 0);
-	index_rescan(set->btree, inner->iss_ScanKeys, inner->iss_NumScanKeys, NULL, 0);
+	if (prefilter->btree == NULL)
+		prefilter->btree = INDEX_BEGINSCAN(&inner->ss, inner->iss_RelationDesc, estate->es_snapshot,
+										   inner->iss_NumScanKeys, 0);
+	index_rescan(prefilter->btree, inner->iss_ScanKeys, inner->iss_NumScanKeys, NULL, 0);
 	return true;
 }
 
@@ -247,135 +248,137 @@ look_up_next_key(JoinSet *set)
  * That makes a search twice as fast if 1 % of the rows pass.
  */
 static void
-read_btree(JoinSet *set)
+read_btree(Prefilter *prefilter)
 {
-	ScanState *inner = (ScanState *) innerPlanState(set->plan);
-	TableRows *found = rows_of(set, RelationGetRelid(inner->ss_currentRelation));
+	ScanState *inner = (ScanState *) innerPlanState(prefilter->plan);
+	TableRows *found = rows_of(prefilter, RelationGetRelid(inner->ss_currentRelation));
 	int n = 0;
 
-	if (set->plan->chgParam != NULL)
-		ExecReScan(set->plan);
-	InstrStartNode(set->plan->instrument);
+	if (prefilter->plan->chgParam != NULL)
+		ExecReScan(prefilter->plan);
+	InstrStartNode(prefilter->plan->instrument);
 	for (int i = 0; i < ROWS_PER_COUNT; i++)
 	{
-		ItemPointer tid = set->has_key ? index_getnext_tid(set->btree, ForwardScanDirection) : NULL;
+		ItemPointer tid =
+			prefilter->has_key ? index_getnext_tid(prefilter->btree, ForwardScanDirection) : NULL;
 
 		n += tid != NULL;
 		if (tid != NULL)
-			rowset_add(found->rows, tid);
-		else if (!(set->has_key = look_up_next_key(set)))
+			tidset_add(found->rows, tid);
+		else if (!(prefilter->has_key = look_up_next_key(prefilter)))
 			break;
 	}
-	InstrStopNode(set->plan->instrument, n);
+	InstrStopNode(prefilter->plan->instrument, n);
 	InstrStartNode(inner->ps.instrument);
 	InstrStopNode(inner->ps.instrument, n);
-	found->has_roots = true;
-	set->is_complete = !set->has_key;
-	set->nrows += n;
-	set->work += n * COST_OF_BTREE_ROW;
+	found->has_hot_roots = true;
+	prefilter->is_complete = !prefilter->has_key;
+	prefilter->nrows += n;
+	prefilter->work += n * COST_OF_BTREE_ROW;
 }
 
 /* Reads rows until the set is complete, or has cost more than the budget. */
 static void
-read_until(JoinSet *set, double budget)
+read_until(Prefilter *prefilter, double budget)
 {
-	MemoryContext old = MemoryContextSwitchTo(set->plan->state->es_query_cxt);
-	bool by_btree = ends_with_btree(set->plan);
-	PlanState *counted = by_btree ? outerPlanState(set->plan) : set->plan;
+	MemoryContext old = MemoryContextSwitchTo(prefilter->plan->state->es_query_cxt);
+	bool by_btree = ends_with_btree(prefilter->plan);
+	PlanState *counted = by_btree ? outerPlanState(prefilter->plan) : prefilter->plan;
 	double total = join_cost_of_rows(counted) + cost_of_buffers();
 
-	while (!set->is_complete && set->work < budget)
+	while (!prefilter->is_complete && prefilter->work < budget)
 	{
 		double before = total;
 
-		(by_btree ? read_btree : read_rows)(set);
+		(by_btree ? read_btree : read_rows)(prefilter);
 		total = join_cost_of_rows(counted) + cost_of_buffers();
-		set->work += total - before;
+		prefilter->work += total - before;
 	}
 	MemoryContextSwitchTo(old);
 }
 
 /* Reads a row of each required input that costs at most `budget`. Without one, the set is empty. */
 static void
-check_required_inputs(JoinSet *set, double selectivity, double budget)
+check_required_inputs(Prefilter *prefilter, double selectivity, double budget)
 {
-	MemoryContext old = MemoryContextSwitchTo(set->plan->state->es_query_cxt);
+	MemoryContext old = MemoryContextSwitchTo(prefilter->plan->state->es_query_cxt);
 	ListCell *cell;
 
-	foreach (cell, set->required)
+	foreach (cell, prefilter->required)
 	{
 		PlanState *input = lfirst(cell);
 		TupleTableSlot *slot;
 
-		if (set->is_complete || join_blocking_cost(input, selectivity) > budget)
+		if (prefilter->is_complete || join_blocking_cost(input, selectivity) > budget)
 			continue;
 		slot = ExecProcNode(input);
-		set->is_complete = TupIsNull(slot);
-		set->required = foreach_delete_current(set->required, cell);
+		prefilter->is_complete = TupIsNull(slot);
+		prefilter->required = foreach_delete_current(prefilter->required, cell);
 	}
 	MemoryContextSwitchTo(old);
 }
 
 void
-join_set_collect(JoinSet *set, const SearchProgress *search)
+join_prefilter_run(Prefilter *prefilter, const SearchProgress *search)
 {
 	double selectivity = search->is_observed ? search->selectivity : 1;
-	double blocking = join_blocking_cost(set->plan, selectivity);
-	double row_cost = ends_with_btree(set->plan) ? COST_OF_KEY_ROW : COST_OF_JOINED_ROW;
+	double blocking = join_blocking_cost(prefilter->plan, selectivity);
+	double row_cost = ends_with_btree(prefilter->plan) ? COST_OF_KEY_ROW : COST_OF_JOINED_ROW;
 	double expected = blocking + search->selectivity * search->table_rows * row_cost;
 	double budget;
 
 	/* a plan that has exceeded the estimate is expected to take as long again */
-	if (Max(expected - set->work, set->work) > Max(SAVED_SHARE * search->remaining, search->work))
-		budget = TRIAL_SHARE * search->work;
-	else if (set->nrows > LARGE_SET * search->table_rows)
-		budget = LARGE_SET_SHARE * search->work;
+	if (Max(expected - prefilter->work, prefilter->work) >
+		Max(SAVED_SHARE * search->remaining, search->work))
+		budget = MIN_TID_SET_SHARE * search->work;
+	else if (prefilter->nrows > LARGE_TID_SET * search->table_rows)
+		budget = LARGE_TID_SET_SHARE * search->work;
 	else
 		budget = FAVORED_SHARE * search->work + Min(expected, HEAD_START);
-	if (budget > Max(set->work, blocking))
+	if (budget > Max(prefilter->work, blocking))
 	{
 		/* first check the inputs that cost at most half of the plan's scans of whole tables */
-		if (!search->has_rows && set->required != NIL)
-			check_required_inputs(set, 0, blocking_work(set->plan, 0).cost / 2);
-		read_until(set, budget);
+		if (!search->has_rows && prefilter->required != NIL)
+			check_required_inputs(prefilter, 0, blocking_work(prefilter->plan, 0).cost / 2);
+		read_until(prefilter, budget);
 	}
 	/* an input that may block is checked only when the search has cost as much */
 	if (!search->has_rows)
-		check_required_inputs(set, selectivity, search->is_observed ? search->work : 0);
+		check_required_inputs(prefilter, selectivity, search->is_observed ? search->work : 0);
 }
 
 /* Returns the TIDs that indexes have for visible rows, which differ after heap-only updates. */
-static RowSet *
-root_rows(PageReader *table, const RowSet *rows, MemoryContext cxt)
+static TidSet *
+hot_root_tids(PageReader *table, const TidSet *rows, MemoryContext cxt)
 {
-	RowSet *found = rowset_create(cxt);
+	TidSet *found = tidset_create(cxt);
 	OffsetNumber roots[MaxHeapTuplesPerPage];
-	RowCursor cursor = {0};
+	TidCursor cursor = {0};
 	ItemPointerData tid;
-	bool has_row = rowset_read(rows, &cursor, &tid, 1) > 0;
+	bool has_row = tidset_read(rows, &cursor, &tid, 1) > 0;
 
 	while (has_row)
 	{
 		BlockNumber block = ItemPointerGetBlockNumber(&tid);
 		Buffer buffer = reader_pin(table, block, PAGE_ANY);
 		Page page = BufferGetPage(buffer);
-		bool has_roots = false;
+		bool has_hot_roots = false;
 
 		CHECK_FOR_INTERRUPTS();
 		LockBuffer(buffer, BUFFER_LOCK_SHARE);
 		for (; has_row && ItemPointerGetBlockNumber(&tid) == block;
-			 has_row = rowset_read(rows, &cursor, &tid, 1) > 0)
+			 has_row = tidset_read(rows, &cursor, &tid, 1) > 0)
 		{
 			if (HeapTupleHeaderIsHeapOnly(
 					(HeapTupleHeader) PageGetItem(page, PageGetItemId(page, tid.ip_posid))))
 			{
-				if (!has_roots)
+				if (!has_hot_roots)
 					heap_get_root_tuples(page, roots);
-				has_roots = true;
+				has_hot_roots = true;
 				tid.ip_posid = roots[tid.ip_posid - 1];
 			}
 			if (ItemPointerIsValid(&tid))
-				rowset_add(found, &tid);
+				tidset_add(found, &tid);
 		}
 		LockBuffer(buffer, BUFFER_LOCK_UNLOCK);
 		reader_unpin(table, buffer);
@@ -383,26 +386,27 @@ root_rows(PageReader *table, const RowSet *rows, MemoryContext cxt)
 	return found;
 }
 
-const RowSet *
-join_set_rows(JoinSet *set, PageReader *table)
+const TidSet *
+join_prefilter_tids(Prefilter *prefilter, PageReader *table)
 {
-	TableRows *found = rows_of(set, RelationGetRelid(table->rel));
+	TableRows *found = rows_of(prefilter, RelationGetRelid(table->rel));
 
-	Assert(set->is_complete);
-	if (!found->has_roots)
-		found->rows = root_rows(table, found->rows, set->cxt);
-	found->has_roots = true;
+	Assert(prefilter->is_complete);
+	if (!found->has_hot_roots)
+		found->rows = hot_root_tids(table, found->rows, prefilter->cxt);
+	found->has_hot_roots = true;
 	/* the plan may have left out conditions of the table */
 	found->rows->recheck = true;
 	return found->rows;
 }
 
 void
-join_set_reset(JoinSet *set, const List *required)
+join_prefilter_reset(Prefilter *prefilter, const List *required)
 {
-	MemoryContext old = MemoryContextSwitchTo(set->cxt);
+	MemoryContext old = MemoryContextSwitchTo(prefilter->cxt);
 
-	MemoryContextReset(set->cxt);
-	*set = (JoinSet){set->plan, set->btree, set->cxt, list_copy(required)};
+	MemoryContextReset(prefilter->cxt);
+	*prefilter =
+		(Prefilter){prefilter->plan, prefilter->btree, prefilter->cxt, list_copy(required)};
 	MemoryContextSwitchTo(old);
 }

@@ -1,10 +1,10 @@
 /*
- * chain_shape.c: the relation between a chain's value and its distance; see chain.h.
+ * chain_monotonicity.c: the relation between a chain's value and its distance; see chain.h.
  *
  * A step that is monotonic on an interval maps its ends to the ends of the interval of its results.
- * chain_shape() follows the steps in this way, from all distances that the metric has to all values
- * of the chain. The limits decide whether a step is monotonic: c / x is for x > 0, but not if x may
- * be 0. Rounding is monotonic, so a step with rounding is as well.
+ * chain_monotonicity() follows the steps in this way, from all distances that the metric has to all
+ * values of the chain. The limits decide whether a step is monotonic: c / x is for x > 0, but not
+ * if x may be 0. Rounding is monotonic, so a step with rounding is as well.
  *
  * chain_farthest() computes the value for single distances, to find by bisection where a condition
  * on the value ceases to be true.
@@ -65,73 +65,76 @@ step_result(const Step *step, double c, double x)
 	return step_compute(step->kind, x, c);
 }
 
-/* Sets the limits of *shape to those of a step's results. */
+/* Sets the limits of *monotonicity to those of a step's results. */
 static void
-follow_limits(const Step *step, double c, Shape *shape)
+follow_limits(const Step *step, double c, Monotonicity *monotonicity)
 {
 	/* the limits for an unknown c are replaced below */
 	double any = isnan(c) ? 0 : c;
-	double first = step_result(step, any, shape->least);
-	double last = step_result(step, any, shape->greatest);
+	double first = step_result(step, any, monotonicity->least);
+	double last = step_result(step, any, monotonicity->greatest);
 
-	shape->decreasing ^= reverses(step, c);
-	shape->least = Min(first, last);
-	shape->greatest = Max(first, last);
+	monotonicity->decreasing ^= reverses(step, c);
+	monotonicity->least = Min(first, last);
+	monotonicity->greatest = Max(first, last);
 	if (step->kind == STEP_COALESCE)
 	{
-		shape->least = fmin(shape->least, c);
-		shape->greatest = fmax(shape->greatest, c);
+		monotonicity->least = fmin(monotonicity->least, c);
+		monotonicity->greatest = fmax(monotonicity->greatest, c);
 	}
 	else if (step->kind == STEP_ROUND || (step->operand != NULL && isnan(c)))
 	{
-		shape->least = step->kind == STEP_ROUND && shape->least >= 0 ? 0 : -INFINITY;
-		shape->greatest = INFINITY;
+		monotonicity->least = step->kind == STEP_ROUND && monotonicity->least >= 0 ? 0 : -INFINITY;
+		monotonicity->greatest = INFINITY;
 	}
 	else if (step->type == FLOAT4OID)
 	{
-		shape->least = (float) shape->least;
-		shape->greatest = (float) shape->greatest;
+		monotonicity->least = (float) monotonicity->least;
+		monotonicity->greatest = (float) monotonicity->greatest;
 	}
 }
 
 bool
-chain_shape(const Chain *chain, const double *operands, Shape *shape)
+chain_monotonicity(const Chain *chain, const double *operands, Monotonicity *monotonicity)
 {
 	const MetricProperties *metric = code_metric(chain->call.function.element->metric);
 
-	*shape = (Shape){.least = metric->least, .greatest = metric->greatest, .nulls = NULLS_STAY};
+	*monotonicity =
+		(Monotonicity){.least = metric->least, .greatest = metric->greatest, .nulls = NULLS_STAY};
 	for (int i = chain->nsteps - 1; i >= 0; i--)
 	{
 		const Step *step = &chain->steps[i];
 		double c = operands[i];
-		double nearest = shape->decreasing ? shape->greatest : shape->least;
+		double nearest = monotonicity->decreasing ? monotonicity->greatest : monotonicity->least;
 
-		if (!is_monotonic(step, c, shape->least))
+		if (!is_monotonic(step, c, monotonicity->least))
 			return false;
-		follow_limits(step, c, shape);
-		Assert(shape->least <= shape->greatest);
+		follow_limits(step, c, monotonicity);
+		Assert(monotonicity->least <= monotonicity->greatest);
 		/*
 		 * greatest() and least() give many rows the same value; check whether these are the nearest
 		 * rows
 		 */
 		if (step->kind == STEP_ROUND ||
-			(step->kind == STEP_GREATEST && !shape->decreasing && !(c <= nearest)) ||
-			(step->kind == STEP_LEAST && shape->decreasing && !(c >= nearest)))
-			shape->coarse = true;
+			(step->kind == STEP_GREATEST && !monotonicity->decreasing && !(c <= nearest)) ||
+			(step->kind == STEP_LEAST && monotonicity->decreasing && !(c >= nearest)))
+			monotonicity->has_many_ties = true;
 		/* these replace null by c, which may be unknown */
-		if (shape->nulls == NULLS_STAY && (step->kind == STEP_GREATEST ||
-										   step->kind == STEP_LEAST || step->kind == STEP_COALESCE))
+		if (monotonicity->nulls == NULLS_STAY &&
+			(step->kind == STEP_GREATEST || step->kind == STEP_LEAST ||
+			 step->kind == STEP_COALESCE))
 		{
-			shape->nulls = (shape->decreasing ? c <= shape->least : c >= shape->greatest)
-							   ? NULLS_LAST
-							   : NULLS_ANYWHERE;
+			monotonicity->nulls =
+				(monotonicity->decreasing ? c <= monotonicity->least : c >= monotonicity->greatest)
+					? NULLS_LAST
+					: NULLS_ANYWHERE;
 			/* the following steps have to be monotonic for c, too */
-			shape->least = fmin(shape->least, c);
-			shape->greatest = fmax(shape->greatest, c);
+			monotonicity->least = fmin(monotonicity->least, c);
+			monotonicity->greatest = fmax(monotonicity->greatest, c);
 		}
 		/* if the query is a zero vector, all distances are NaN, which is greater than c */
-		if (shape->nulls == NULLS_LAST && metric->is_angular && !shape->decreasing)
-			shape->nulls = NULLS_ANYWHERE;
+		if (monotonicity->nulls == NULLS_LAST && metric->is_angular && !monotonicity->decreasing)
+			monotonicity->nulls = NULLS_ANYWHERE;
 	}
 	return true;
 }
@@ -212,11 +215,11 @@ double
 chain_farthest(const Chain *chain, const double *operands, bool is_less, double bound)
 {
 	const MetricProperties *metric = code_metric(chain->call.function.element->metric);
-	Shape shape;
+	Monotonicity monotonicity;
 	int64 near;
 	int64 far;
 
-	if (isnan(bound) || !chain_shape(chain, operands, &shape) ||
+	if (isnan(bound) || !chain_monotonicity(chain, operands, &monotonicity) ||
 		may_pass(chain, operands, is_less, bound, metric->greatest))
 		return INFINITY;
 	if (!may_pass(chain, operands, is_less, bound, metric->least))

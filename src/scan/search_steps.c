@@ -1,5 +1,5 @@
 /*
- * search_width.c: how many rows each step of a search looks for, given the LIMIT and the filter.
+ * search_steps.c: how many rows each step of a search looks for, given the LIMIT and the filter.
  */
 #include "postgres.h"
 
@@ -22,11 +22,11 @@
 #define MIN_FILTERED_GROWTH 1.2
 /*
  * If the planner expects fewer rows to pass than MIN_TRUSTED, a wrong estimate would be expensive.
- * Then the first search assumes TRIAL_SELECTIVITY, with which it is about as wide as without a
+ * Then the first search assumes ASSUMED_SELECTIVITY, with which it is about as wide as without a
  * filter.
  */
 #define MIN_TRUSTED 0.07
-#define TRIAL_SELECTIVITY 0.3
+#define ASSUMED_SELECTIVITY 0.3
 /* If fewer rows are expected to pass, the first search is a small one even for a large LIMIT. */
 #define MIN_FOR_WHOLE_LIMIT 0.4
 
@@ -57,8 +57,8 @@ scan_planned_selectivity(const VectorScan *so)
 	const PlanState *node = so->nodes.node;
 	double passing;
 
-	if (so->join.has_set || (so->results.set != NULL && so->cutoff != NULL))
-		return Min(Max(so->results.set->nrows, 1) / so->nrows, 1);
+	if (so->join.has_tid_set || (so->results.tid_set != NULL && so->cutoff != NULL))
+		return Min(Max(so->results.tid_set->nrows, 1) / so->nrows, 1);
 	/* with a filter on the distance, the nearest rows are those that pass */
 	if (node == NULL || so->cutoff != NULL)
 		return 1;
@@ -66,11 +66,12 @@ scan_planned_selectivity(const VectorScan *so)
 								  : node->plan->plan_rows;
 	if (so->nodes.join != NULL)
 		passing = Min(passing, so->nodes.join->selectivity * Max(scan_counted_rows(so), 1));
-	if (so->results.set != NULL)
-		return Min(
-			Min(passing / so->filter->expected, 1) * Max(so->results.set->nrows, 1) / so->nrows, 1);
+	if (so->results.tid_set != NULL)
+		return Min(Min(passing / so->filter->expected, 1) * Max(so->results.tid_set->nrows, 1) /
+					   so->nrows,
+				   1);
 	/* if the last count is outdated, so is the planner's estimate */
-	if (so->state->shape.nkeys == 0 && scan_counted_rows(so) >= 1)
+	if (so->state->params.nkeys == 0 && scan_counted_rows(so) >= 1)
 		return Min(passing / scan_counted_rows(so), 1);
 	return Min(passing / so->nrows, 1);
 }
@@ -78,7 +79,7 @@ scan_planned_selectivity(const VectorScan *so)
 static double
 trusted(double selectivity)
 {
-	return selectivity < MIN_TRUSTED ? TRIAL_SELECTIVITY : selectivity;
+	return selectivity < MIN_TRUSTED ? ASSUMED_SELECTIVITY : selectivity;
 }
 
 double
@@ -88,22 +89,22 @@ scan_first_selectivity(const VectorScan *so)
 }
 
 double
-scan_masked_selectivity(const VectorScan *so)
+scan_inline_selectivity(const VectorScan *so)
 {
 	if (so->quals != NULL)
 		return scan_planned_selectivity(so);
-	if (so->results.set != NULL && so->search->masks)
-		return Min(Max(so->results.set->nrows, 1) / so->nrows, 1);
+	if (so->results.tid_set != NULL && so->search->filters_inline)
+		return Min(Max(so->results.tid_set->nrows, 1) / so->nrows, 1);
 	return 1;
 }
 
 double
 scan_observed_selectivity(const VectorScan *so, bool optimistic)
 {
-	double seen = (double) (so->counters.examined - so->results.nmasked);
+	double seen = (double) (so->counters.examined - so->results.ndropped_before_inline);
 	double passed = (double) (so->counters.examined - so->results.ndropped);
-	double prior = Min(scan_planned_selectivity(so) / scan_masked_selectivity(so), 1);
-	double weight = so->results.set != NULL ? 1 / prior : Min(1 / prior, MAX_ESTIMATE_WEIGHT);
+	double prior = Min(scan_planned_selectivity(so) / scan_inline_selectivity(so), 1);
+	double weight = so->results.tid_set != NULL ? 1 / prior : Min(1 / prior, MAX_ESTIMATE_WEIGHT);
 
 	if (optimistic)
 	{

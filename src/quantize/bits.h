@@ -1,18 +1,18 @@
 /*
- * width.h: the properties of codes that depend on the number of bits a dimension.
+ * bits.h: the properties of codes that depend on the number of bits a dimension.
  *
- * To add a width, add a row to the table in width.c, a value of the index option `bits`, and a
+ * To add a width, add a row to the table in bits.c, a value of the index option `bits`, and a
  * kernel that multiplies codes of that width.
  */
-#ifndef HNSWC_WIDTH_H
-#define HNSWC_WIDTH_H
+#ifndef HNSWC_BITS_H
+#define HNSWC_BITS_H
 
 /* Number of scales among which the grid of a RaBitQ code is chosen. */
-#define WIDTH_TRIALS 7
+#define GRID_SCALES 7
 /* Greatest number of bits of a quantized dimension. */
 #define CODE_MAX_PACKED 8
 
-typedef struct CodeWidth
+typedef struct BitsProperties
 {
 	/*
 	 * RaBitQ codes (rabitq.c): a level u represents u - center. With 8 bits, level 0 is not used.
@@ -22,12 +22,12 @@ typedef struct CodeWidth
 	/* The end of the grid in standard deviations. If it is 0, at the greatest absolute value. */
 	float clip;
 	/* Scales to try, relative to that grid, up to the first 0. The first is best on average. */
-	float trials[WIDTH_TRIALS];
+	float scales[GRID_SCALES];
 	/*
 	 * Scalar codes (scalar.c): the distance of the line's ends from the mean, in standard
 	 * deviations. If it is 0, the line goes from the least to the greatest element.
 	 */
-	float line_reach;
+	float line_extent;
 	int line_rounds; /* number of rounds of Lloyd's iteration */
 	/*
 	 * Number of candidates that a search of a graph queues in addition to the rows that it may
@@ -35,9 +35,9 @@ typedef struct CodeWidth
 	 * down their order a true neighbor may be.
 	 */
 	int runners_up;
-} CodeWidth;
+} BitsProperties;
 
 /* By the number of bits. If there are no codes with that number, all fields are 0. */
-extern const CodeWidth code_widths[CODE_MAX_PACKED + 1];
+extern const BitsProperties bits_properties[CODE_MAX_PACKED + 1];
 
-#endif /* HNSWC_WIDTH_H */
+#endif /* HNSWC_BITS_H */

@@ -1,5 +1,5 @@
 /*
- * sweep_source.c: reads all elements of the index in physical order, and queues them by their
+ * full_scan.c: reads all elements of the index in physical order, and queues them by their
  * estimated distances. In an index with key columns, it reads only the elements of the scan's keys.
  *
  * A scan does this if its search cannot find more rows: nodes may be unreachable, memory is
@@ -58,19 +58,19 @@ read_page(const VectorScan *so, BlockNumber block, Page page, Candidate *out)
 
 /* Reads the next page that has candidates; returns how many there are. */
 static int
-read_pages(Sweep *sweep, VectorScan *so, Candidate *out)
+read_pages(FullScan *full_scan, VectorScan *so, Candidate *out)
 {
 	PageReader *reader = &graph_source(so)->pages->reader;
 	int n = 0;
 
-	while (n == 0 && sweep->next < sweep->end)
+	while (n == 0 && full_scan->next < full_scan->end)
 	{
-		BlockNumber block = sweep->next++;
+		BlockNumber block = full_scan->next++;
 		Buffer buffer;
 		Page page;
 
 		CHECK_FOR_INTERRUPTS();
-		buffer = reader_pin_any(reader, block, sweep->strategy);
+		buffer = reader_pin_any(reader, block, full_scan->strategy);
 		page = BufferGetPage(buffer);
 		if (!PageIsNew(page) && page_tail(page)->page_id == HNSWC_PAGE_ID &&
 			page_tail(page)->kind == PAGE_ELEMENT)
@@ -82,7 +82,7 @@ read_pages(Sweep *sweep, VectorScan *so, Candidate *out)
 
 /* Reads the next elements of the scan's keys, at most as many as fit a page. */
 static int
-read_keys(Sweep *sweep, VectorScan *so, Candidate *out)
+read_keys(FullScan *full_scan, VectorScan *so, Candidate *out)
 {
 	GraphSource *graph = graph_source(so);
 	PageReader *reader = &graph->pages->reader;
@@ -95,17 +95,17 @@ read_keys(Sweep *sweep, VectorScan *so, Candidate *out)
 		Slot *slot;
 		Buffer buffer;
 
-		while (sweep->elements.next == NODE_NONE && sweep->next_key < graph->keys.n)
+		while (full_scan->elements.next == NODE_NONE && full_scan->next_key < graph->keys.n)
 		{
-			const KeyRef *key = &graph->keys.graphs[sweep->next_key++];
+			const KeyRef *key = &graph->keys.graphs[full_scan->next_key++];
 
-			sweep->elements = (KeyCursor){.key = key->key, .next = key->newest};
+			full_scan->elements = (KeyCursor){.key = key->key, .next = key->newest};
 		}
-		buffer = key_next_element(reader, &sweep->elements, &node, &slot);
+		buffer = key_next_element(reader, &full_scan->elements, &node, &slot);
 		if (!BufferIsValid(buffer))
 			break;
 		if (read_slot(so, node, slot, out + n) &&
-			(sweep->met == NULL || visited_add(sweep->met, node)))
+			(full_scan->met == NULL || visited_add(full_scan->met, node)))
 			n++;
 		reader_unpin(reader, buffer);
 	}
@@ -113,26 +113,26 @@ read_keys(Sweep *sweep, VectorScan *so, Candidate *out)
 }
 
 void
-sweep_begin(Sweep *sweep, VectorScan *so)
+full_scan_begin(FullScan *full_scan, VectorScan *so)
 {
 	MemoryContext old = MemoryContextSwitchTo(so->scan_cxt);
 
-	sweep->next = HNSWC_META_BLOCK + 1;
-	sweep->end = RelationGetNumberOfBlocks(so->desc->indexRelation);
-	sweep->elements.next = NODE_NONE;
-	sweep->next_key = 0;
-	sweep->met = NULL;
-	if (graph_source(so)->pages->reader.lock && so->state->shape.nkeys > 0)
+	full_scan->next = HNSWC_META_BLOCK + 1;
+	full_scan->end = RelationGetNumberOfBlocks(so->desc->indexRelation);
+	full_scan->elements.next = NODE_NONE;
+	full_scan->next_key = 0;
+	full_scan->met = NULL;
+	if (graph_source(so)->pages->reader.lock && so->state->params.nkeys > 0)
 	{
-		sweep->met = palloc(sizeof(VisitedSet));
-		visited_init(sweep->met);
+		full_scan->met = palloc(sizeof(VisitedSet));
+		visited_init(full_scan->met);
 	}
-	sweep->strategy = strategy_for_reading(sweep->end);
+	full_scan->strategy = strategy_for_reading(full_scan->end);
 	MemoryContextSwitchTo(old);
 }
 
 bool
-sweep_advance(Sweep *sweep, VectorScan *so)
+full_scan_advance(FullScan *full_scan, VectorScan *so)
 {
 	int n;
 
@@ -140,10 +140,11 @@ sweep_advance(Sweep *sweep, VectorScan *so)
 	{
 		Candidate *out = queue_reserve(&so->queue, graph_state(so->state)->layout.slots_per_page);
 
-		n = so->state->shape.nkeys > 0 ? read_keys(sweep, so, out) : read_pages(sweep, so, out);
+		n = so->state->params.nkeys > 0 ? read_keys(full_scan, so, out)
+										: read_pages(full_scan, so, out);
 		queue_added(&so->queue, n);
 		queue_limit_memory(&so->queue, scan_memory(so), n == 0);
-		so->counters.swept += n;
+		so->counters.full_scan_rows += n;
 	} while (n > 0 && so->query.given);
 	return n > 0 || so->query.given;
 }

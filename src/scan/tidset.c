@@ -1,18 +1,18 @@
 /*
- * rowset.c: a set of table rows; see rowset.h.
+ * tidset.c: a set of table rows; see tidset.h.
  */
 #include "postgres.h"
 
 #include "port/pg_bitutils.h"
-#include "scan/rowset.h"
+#include "scan/tidset.h"
 
-RowSet *
-rowset_create(MemoryContext cxt)
+TidSet *
+tidset_create(MemoryContext cxt)
 {
-	RowSet *set = MemoryContextAllocZero(cxt, sizeof(RowSet));
+	TidSet *set = MemoryContextAllocZero(cxt, sizeof(TidSet));
 
 	set->nranges = set->nwords = set->size = 1;
-	set->ranges = MemoryContextAllocZero(cxt, sizeof(RowRange));
+	set->ranges = MemoryContextAllocZero(cxt, sizeof(TidSetRange));
 	set->words = MemoryContextAllocZero(cxt, sizeof(uint64));
 	return set;
 }
@@ -41,34 +41,37 @@ set_bit(uint64 *words, uint64 position)
 
 /* Gives a row's range a bitmap that is wide enough for it, and copies the previous one. */
 static pg_noinline void
-widen_range(RowSet *set, const ItemPointerData *tid)
+widen_range(TidSet *set, const ItemPointerData *tid)
 {
-	uint32 number = ItemPointerGetBlockNumber(tid) / ROWSET_RANGE_BLOCKS;
-	RowRange old;
+	uint32 number = ItemPointerGetBlockNumber(tid) / TIDSET_RANGE_BLOCKS;
+	TidSetRange old;
 
-	set->width = Max(set->width, pg_nextpower2_32(ItemPointerGetOffsetNumber(tid)));
-	set->ranges = grow(set->ranges, &set->nranges, number + 2, sizeof(RowRange));
-	set->words = grow(set->words, &set->size, (uint64) set->nwords + set->width, sizeof(uint64));
+	set->bits_per_block =
+		Max(set->bits_per_block, pg_nextpower2_32(ItemPointerGetOffsetNumber(tid)));
+	set->ranges = grow(set->ranges, &set->nranges, number + 2, sizeof(TidSetRange));
+	set->words =
+		grow(set->words, &set->size, (uint64) set->nwords + set->bits_per_block, sizeof(uint64));
 	old = set->ranges[number];
-	for (uint32 i = 0; i < old.width; i++)
+	for (uint32 i = 0; i < old.bits_per_block; i++)
 		for (uint64 left = set->words[old.first + i]; left != 0; left &= left - 1)
 		{
 			uint32 bit = i * 64 + pg_rightmost_one_pos64(left);
 
-			set_bit(set->words + set->nwords, bit / old.width * set->width + bit % old.width);
+			set_bit(set->words + set->nwords,
+					bit / old.bits_per_block * set->bits_per_block + bit % old.bits_per_block);
 		}
-	set->ranges[number] = (RowRange){set->nwords, set->width};
-	set->nwords += set->width;
+	set->ranges[number] = (TidSetRange){set->nwords, set->bits_per_block};
+	set->nwords += set->bits_per_block;
 }
 
 void
-rowset_add(RowSet *set, const ItemPointerData *tid)
+tidset_add(TidSet *set, const ItemPointerData *tid)
 {
 	uint64 position;
 
 	if (!ItemPointerIsValid(tid))
 		elog(ERROR, "invalid TID for a TID set");
-	while (unlikely((position = rowset_position(set, tid)) == 0))
+	while (unlikely((position = tidset_position(set, tid)) == 0))
 		widen_range(set, tid);
 	set_bit(set->words, position);
 	set->nrows++;
@@ -76,14 +79,14 @@ rowset_add(RowSet *set, const ItemPointerData *tid)
 
 /* Finds the next row. Returns false at the end. */
 static inline bool
-next_row(const RowSet *set, RowCursor *cursor, ItemPointerData *tid)
+next_row(const TidSet *set, TidCursor *cursor, ItemPointerData *tid)
 {
-	const RowRange *range = &set->ranges[cursor->range];
+	const TidSetRange *range = &set->ranges[cursor->range];
 	uint32 bit;
 
 	while (cursor->left == 0)
 	{
-		if (cursor->next < range->width)
+		if (cursor->next < range->bits_per_block)
 			cursor->left = set->words[range->first + cursor->next++];
 		else if (cursor->range == set->nranges - 1)
 			return false;
@@ -94,15 +97,16 @@ next_row(const RowSet *set, RowCursor *cursor, ItemPointerData *tid)
 		}
 	}
 	bit = (cursor->next - 1) * 64 + pg_rightmost_one_pos64(cursor->left);
-	ItemPointerSet(
-		tid, cursor->range * ROWSET_RANGE_BLOCKS + (bit >> pg_rightmost_one_pos32(range->width)),
-		(bit & (range->width - 1)) + 1);
+	ItemPointerSet(tid,
+				   cursor->range * TIDSET_RANGE_BLOCKS +
+					   (bit >> pg_rightmost_one_pos32(range->bits_per_block)),
+				   (bit & (range->bits_per_block - 1)) + 1);
 	cursor->left &= cursor->left - 1;
 	return true;
 }
 
 int
-rowset_read(const RowSet *set, RowCursor *cursor, ItemPointerData *tids, int most)
+tidset_read(const TidSet *set, TidCursor *cursor, ItemPointerData *tids, int most)
 {
 	int n = 0;
 
@@ -112,9 +116,9 @@ rowset_read(const RowSet *set, RowCursor *cursor, ItemPointerData *tids, int mos
 }
 
 void
-rowset_remove(RowSet *set, const ItemPointerData *tid)
+tidset_remove(TidSet *set, const ItemPointerData *tid)
 {
-	uint64 position = rowset_position(set, tid);
+	uint64 position = tidset_position(set, tid);
 
 	set->words[position / 64] &= ~(UINT64CONST(1) << position % 64);
 }
