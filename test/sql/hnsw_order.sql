@@ -157,6 +157,7 @@ EXPLAIN (COSTS OFF) SELECT id, 1 - (v <=> target()) AS similarity FROM part
 	ORDER BY similarity DESC LIMIT 10;
 CREATE TABLE kind (id int PRIMARY KEY, name text);
 INSERT INTO kind SELECT i, 'kind ' || i FROM generate_series(0, 99) i;
+ALTER TABLE item ADD FOREIGN KEY (kind) REFERENCES kind, ALTER kind SET NOT NULL;
 ANALYZE kind;
 SET enable_hashjoin = off;
 SET enable_mergejoin = off;

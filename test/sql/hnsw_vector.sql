@@ -181,6 +181,8 @@ SELECT id FROM t ORDER BY v <-> test_vector(9, 24) LIMIT 1 FOR UPDATE;
 -- also for joins that keep the order
 CREATE TABLE parent (id int PRIMARY KEY, name text);
 INSERT INTO parent SELECT i, 'parent ' || i FROM generate_series(1, 2000) i;
+INSERT INTO parent VALUES (-1, 'no vector');
+ALTER TABLE t ADD CONSTRAINT has_parent FOREIGN KEY (id) REFERENCES parent, ALTER id SET NOT NULL;
 ANALYZE parent;
 SET enable_hashjoin = off;
 SET enable_mergejoin = off;
@@ -204,6 +206,7 @@ RESET enable_hashjoin;
 RESET enable_mergejoin;
 RESET enable_material;
 RESET enable_memoize;
+ALTER TABLE t DROP CONSTRAINT has_parent;
 DROP TABLE parent;
 
 -- updates and deletes
