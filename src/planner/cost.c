@@ -14,10 +14,11 @@
  * - With a filter that keeps few rows a search becomes expensive; but see prefer_search.c.
  * - Ordering the whole table by the index costs more than a sort, which is also exact.
  *
- * A filtered scan can work in two ways. It can search the index and let the executor drop rows that
- * do not pass the filter, or it can build the bitmap first and compute the distances of the rows in
- * it. When the scan runs, scan/strategy.c chooses the cheaper way, so the estimate is the lower of
- * the two costs.
+ * A filtered scan (a vector index combined with a bitmap of other indexes) can work in two ways. It
+ * can search the index and let the executor drop rows that do not pass the filter (post-filter), or
+ * it can build the bitmap first and compute the distances of the bitmap's rows (pre-filter). When
+ * the scan runs, scan/strategy.c chooses the cheaper way, so the estimate is the lower of the two
+ * costs.
  */
 #include "postgres.h"
 
@@ -55,12 +56,12 @@
 
 /*
  * Cost of preparing the query and opening the index, about 10 us, in units of cpu_operator_cost.
- * Because of it, very small tables are read sequentially.
+ * This fixed cost is the reason why very small tables are read sequentially.
  */
 #define PREPARE_OPERATORS 400
 /*
- * Number of bytes of a code that are compared in the time that cpu_operator_cost stands for (25
- * ns).
+ * Number of bytes of a quantized vector that are compared with the query vector in the time that
+ * cpu_operator_cost stands for (25 ns).
  */
 #define BYTES_PER_OPERATOR 256
 /*
@@ -68,13 +69,19 @@
  * in units of cpu_tuple_cost.
  */
 #define RERANK_TUPLES 4
-/* Typical number of rows that a search for ten reads from the table, for exact distances. */
+/*
+ * Typical number of rows that a search with LIMIT 10 fetches from the table for re-ranking, if the
+ * index has only quantized vectors.
+ */
 #define TABLE_RERANKED 25
-/* Typical number of rows for which a search of arrays computes max_sim(); see ivf_max_sim.c. */
+/*
+ * Typical number of rows for which a multi-vector search (a column of vector arrays) computes the
+ * exact max_sim(); see ivf_max_sim.c.
+ */
 #define MAX_SIM_RERANKED 100
 /*
  * Cost of a cached page, relative to a page that is read at random. A cached page only has to be
- * pinned, and the cost of visiting a node already includes most of that.
+ * pinned, and the cost of visiting a graph node (ScanModel.visit) already includes most of the pin.
  */
 #define CACHED_PAGE_FACTOR 0.005
 /*
@@ -88,13 +95,20 @@
  */
 #define REFUSED_COST 1.0e30
 
-/* Cost of a page in PostgreSQL's sequential scan, which looks up the buffer of each. */
+/*
+ * Cost of a page in PostgreSQL's sequential scan, including the buffer lookup. The unit is that of
+ * scan/strategy.h: one visited graph node.
+ */
 #define COST_OF_SEQ_SCAN_PAGE 2.5
-/* Cost of a row that a score node reads, in the unit of scan/strategy.h. */
+/*
+ * Cost of finding and fetching one input row of a score node (the plan node for ORDER BY a score of
+ * a distance and other columns), in visited graph nodes as in scan/strategy.h.
+ */
 #define COST_OF_SCORED_ROW (COST_PER_CANDIDATE + COST_OF_FETCHED_ROW)
 /*
- * Fraction of the exact plan's cost that a score node may spend before it runs that plan. With 0.5,
- * a query that used it up took 1.65 times as long as the exact plan (`bench/run rank debian-384`).
+ * Budget of a score node's index search, as a fraction of the cost of the exact plan, which scores
+ * and sorts all rows. When the budget is used up, the node falls back to the exact plan. With 0.5,
+ * a query that fell back took 1.65 times as long as the exact plan (`bench/run scores debian-384`).
  * This value leaves more room for errors of the estimates.
  */
 #define SCORE_BUDGET_FRACTION 0.3
@@ -106,11 +120,11 @@ typedef struct ScanModel
 	BlockNumber pages;
 	const ScanMethods *methods;
 	ScanSettings settings;
-	double reranked;   /* number of exact distances before the first row */
+	double reranked;   /* number of candidates that are re-ranked before the first row */
 	Cost prepare;      /* of opening the index and preparing the query */
-	Cost visit;        /* of computing one estimated distance */
+	Cost visit;        /* of estimating one distance from a quantized vector */
 	Cost rerank;       /* of computing one exact distance */
-	Cost first_rerank; /* the same for a row that is not returned, with reading it */
+	Cost first_rerank; /* of re-ranking one of `reranked`, including any fetch from the table */
 	Cost page;         /* of reading a page of the index, part of which is cached */
 } ScanModel;
 
@@ -131,7 +145,10 @@ read_model(PlannerInfo *root, const IndexPath *path, ScanModel *model)
 	/* the user may have disabled index scans because the index is corrupted */
 	const IndexParams *params = enable_indexscan ? &state_get(index)->params : NULL;
 	double code_bytes = params != NULL ? (double) code_size(&params->spec) : 0;
-	/* a graph that has only the copies of near-duplicates is as fast as one with all */
+	/*
+	 * An hnsw index that stores full vectors only for near-duplicates is as fast as one that stores
+	 * them for all rows. So table fetches are charged only if the index can store none.
+	 */
 	bool reranks_in_table =
 		params != NULL && params_vector_size(params) == 0 && params->spec.bits != CODE_BITS_EXACT;
 	double random_cost;
@@ -213,7 +230,8 @@ are_vectors_inline(const PlannerInfo *root, const IndexOptInfo *info)
 }
 
 /*
- * Returns the cost of a row's table page that the planner does not charge itself.
+ * Returns an extra cost for each row of a vector index scan, because the planner charges too little
+ * for fetching the row's heap page.
  *
  * The planner computes the cost of the pages of all rows, and charges the fraction of rows that
  * will be fetched. That assumes that the first rows share their pages with later ones, which is
@@ -290,7 +308,11 @@ has_exact_vectors(const IndexOptInfo *info)
 	return params->spec.bits == CODE_BITS_EXACT || params->rerank == RERANK_INDEX;
 }
 
-/* Returns whether a path may be used. Gives it a copy of its distance, for query/left_out.h. */
+/*
+ * Decides whether an ordered index path is usable, a last resort, or forbidden. Also gives the path
+ * a private copy of its ORDER BY operator, because flags for the scan (LEFT_OUT_* in
+ * query/left_out.h) are stored in that node, and must not affect other paths.
+ */
 static PathUse
 decide_use(PlannerInfo *root, IndexPath *path)
 {
@@ -304,7 +326,10 @@ decide_use(PlannerInfo *root, IndexPath *path)
 	path->indexorderbys = list_make1(distance);
 	use = path_use(root, path);
 	unindexed_mark_excluded(root, path->indexinfo->rel, distance);
-	/* the marks do not reach parallel workers */
+	/*
+	 * The scan needs these flags, but a parallel worker would not get them: they are stored in the
+	 * operator's `location`, which is lost when the plan is serialized.
+	 */
 	if (left_out_marks(distance) & (LEFT_OUT_NO_NULL | LEFT_OUT_NO_ZERO | LEFT_OUT_NO_LIMITS))
 		path->path.parallel_safe = false;
 	return use;
@@ -338,7 +363,7 @@ hnswcostestimate(PlannerInfo *root, IndexPath *path, double loop_count, Cost *in
 	use = keys > 0 ? decide_use(root, path) : PATH_NEVER;
 	if (use == PATH_NEVER)
 	{
-		/* the index can only return rows in the order of the distance */
+		/* the path has no usable distance order or key conditions, or would lose needed rows */
 		*indexSelectivity = 0.0;
 		*indexPages = 0.0;
 		refuse(path, indexStartupCost, indexTotalCost);
@@ -347,7 +372,7 @@ hnswcostestimate(PlannerInfo *root, IndexPath *path, double loop_count, Cost *in
 	genericcostestimate(root, path, loop_count, &generic);
 	read_model(root, path, &model);
 	if (handler_vector_column(path->indexinfo) > 0)
-		/* all keys are assumed to have the same number of rows */
+		/* each value of the key columns has its own graph; assume that all have one size */
 		model.rows = Max(generic.indexSelectivity * path->indexinfo->rel->tuples / keys, 1.0);
 	selectivity = included_selectivity(root, path->indexinfo);
 	row_visits =
@@ -365,11 +390,14 @@ hnswcostestimate(PlannerInfo *root, IndexPath *path, double loop_count, Cost *in
 					  selectivity * (model.rerank + heap_page_cost(root, path->indexinfo)));
 	*indexSelectivity = generic.indexSelectivity * selectivity;
 	*indexPages = pages;
-	/* also false for NaN, with which the planner would choose any path */
+	/* this also catches a NaN cost, with which the planner would choose an arbitrary path */
 	Assert(*indexStartupCost <= *indexTotalCost);
 }
 
-/* Sets a path's costs to those of a scan that builds the bitmap first. */
+/*
+ * Sets the costs of the filtered scan `path` for the pre-filter strategy: build `bitmap` first,
+ * then compute the distance of each of its rows. `plain` is an ordinary scan of the vector index.
+ */
 static void
 bitmap_cost(PlannerInfo *root, const IndexPath *plain, Path *bitmap, Path *path)
 {
@@ -387,7 +415,7 @@ bitmap_cost(PlannerInfo *root, const IndexPath *plain, Path *bitmap, Path *path)
 						 index_pages_fetched(rows, model.pages, model.pages, root) * model.page +
 						 rows * COST_OF_EXACT_DISTANCE * model.visit +
 						 Min(rows, model.reranked) * model.first_rerank;
-	/* some kinds read all rows of a set from the table */
+	/* an index with this callback fetches every row of the TID set from the table */
 	if (model.methods->add_all == scan_add_tid_set)
 		path->startup_cost += rows * COST_OF_TESTED_ROW * (model.visit + model.page);
 	get_tablespace_page_costs(rel->reltablespace, &random_cost, NULL);
@@ -430,8 +458,9 @@ score_may_use(const Path *path)
 }
 
 /*
- * The planner's own costs are not suitable here: they leave out the TOAST table, and count cached
- * pages as if they were read from disk. So the costs are those of scan/strategy.h.
+ * Computes how many rows a score node may read from the index before it falls back to the exact
+ * plan, which scores and sorts all rows. Uses the costs of scan/strategy.h, because the planner's
+ * own leave out the TOAST table, and count cached pages as if they were read from disk.
  */
 double
 score_budget(PlannerInfo *root, const IndexOptInfo *info, bool is_filtered_scan)
@@ -446,10 +475,13 @@ score_budget(PlannerInfo *root, const IndexOptInfo *info, bool is_filtered_scan)
 		rel->pages * seq_page_cost * COST_OF_SEQ_SCAN_PAGE + rel->tuples * COST_OF_TABLE_ROW;
 
 	index_close(index, NoLock);
-	/* a plan that costs less than the table's pages finds its rows by another index */
+	/* a path that is cheaper than reading all heap pages must find its rows by another index */
 	if (!is_filtered_scan && rel->cheapest_total_path->total_cost < rel->pages * seq_page_cost)
 		exact = Min(exact, rel->rows * COST_OF_FETCHED_ROW);
-	/* a filtered scan reads no more than its bitmap's rows, so no estimate has to limit it */
+	/*
+	 * Add the distances that the exact plan computes. For a filtered scan, assume that all rows
+	 * pass: it never reads more than its bitmap's rows, so a generous budget is harmless.
+	 */
 	exact += (is_filtered_scan ? rel->tuples : rel->rows) * (COST_OF_EXACT_DISTANCE + toast);
 	return SCORE_BUDGET_FRACTION * exact / (COST_OF_SCORED_ROW + toast);
 }

@@ -3,11 +3,12 @@
  *
  * After five executions of a prepared statement, PostgreSQL changes to a generic plan if that seems
  * cheaper. For a search it often does, because default estimates let many rows pass. This is
- * harmless if the scan can still change to a bitmap. But some plans need the parameters' values:
+ * harmless if the running scan can still switch to pre-filtering by another index. But some plans
+ * need the parameters' values:
  *
- *   - An index supports a condition only after it is simplified: $1 IS NULL OR owner = $1,
- *     owner = coalesce($1, owner), CASE, data->>$1 = $2, or path LIKE $1. A generic plan can use
- *     only some of these, and only one at a time (filtered_optional.c).
+ *   - An index supports a condition only after it is simplified: $1 IS NULL OR owner = $1, owner =
+ *     coalesce($1, owner), CASE, data->>$1 = $2, or path LIKE $1. A generic plan can use only some
+ *     of these, and only one at a time (filtered_optional.c).
  *   - A condition has to imply the predicate of a partial index.
  *
  * With path LIKE $1 on 60,000 rows, of which 10 pass, the generic plan takes 23 ms instead of 0.1.
@@ -20,7 +21,7 @@
 #include "planner/prefer_search.h"
 #include "utils/lsyscache.h"
 
-/* Returns true if an expression has a parameter of the statement. */
+/* Returns true if an expression contains a parameter of the statement, such as $1. */
 static bool
 has_parameter(Node *node, void *unused)
 {
@@ -53,7 +54,10 @@ needs_values(Node *condition, void *unused)
 	return false;
 }
 
-/* Returns true if an index has one of the columns, not counting the vector of a vector index. */
+/*
+ * Returns true if an index covers one of `columns` (from pull_varattnos()), not counting the vector
+ * of a vector index.
+ */
 static bool
 has_column(const IndexOptInfo *index, const Bitmapset *columns)
 {

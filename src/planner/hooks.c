@@ -36,7 +36,10 @@
 #include "planner/shard/shard.h"
 #include "utils/guc.h"
 
-/* Rows that joins are planned for if the LIMIT is unknown: as many as a re-ranker fetches. */
+/*
+ * Number of result rows for which the joins of a search are planned if the LIMIT is unknown: about
+ * as many as an application fetches for a re-ranking model.
+ */
 #define LARGE_LIMIT 100
 
 static bool hnsw_rewrite = true;
@@ -48,15 +51,20 @@ static join_search_hook_type previous_join_search = NULL;
 static create_upper_paths_hook_type previous_create_upper_paths = NULL;
 static REL_INFO_HOOK_TYPE previous_rel_info = NULL;
 
-/* The only index that the planner may use for its table; InvalidOid if it may use all. */
+/* Set by hooks_use_only(): an index that hides all others of its table; or InvalidOid. */
 static Oid only_index = InvalidOid;
 
-/* Grows whenever the planner opens one of our indexes, or a foreign table that we may search. */
+/*
+ * Counts how often the planner has opened one of our indexes, or a foreign table that we may
+ * search. If planning a statement leaves it unchanged, unused_distance_remove() is skipped.
+ */
 static uint64 nsearchable = 0;
 
 /*
- * A PlanVisitor for a statement that was rewritten, and so may have been exact. Makes our scans
- * ignore the user's limits. Sets *may_lose_rows if it finds a scan of pgvector's index.
+ * A PlanVisitor for a statement that rewrite_queries() has changed. As written, the statement may
+ * have been answered by a sort, and the rewrite must not shorten its result. So our index scans are
+ * told to ignore settings such as hnsw.max_scan_tuples. pgvector's scans cannot be told that: for
+ * them *may_lose_rows is set, and the caller plans the original statement instead.
  */
 static void
 check_rewritten_scan(Plan **plan, void *may_lose_rows)
@@ -71,6 +79,7 @@ check_rewritten_scan(Plan **plan, void *may_lose_rows)
 		*(bool *) may_lose_rows = true;
 }
 
+/* The planner_hook: rewrites a statement with distances so that it can use indexes; plans it. */
 static PlannedStmt *
 rewrite_and_plan(PLANNER_PARAMETERS)
 {
@@ -132,6 +141,7 @@ set_rel_pathlist(PlannerInfo *root, RelOptInfo *rel, Index rti, RangeTblEntry *r
 		prefer_note_search(root, rel);
 }
 
+/* The join_search_hook: after the usual join search, replans the joins of a vector search. */
 static RelOptInfo *
 search_joins(PlannerInfo *root, int ntables, List *tables)
 {
@@ -179,6 +189,7 @@ hooks_use_only(Oid index)
 	only_index = index;
 }
 
+/* Adjusts a table's list of indexes after the planner has read it from the catalogs. */
 static void
 describe_indexes(REL_INFO_PARAMETERS)
 {

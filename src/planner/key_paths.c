@@ -1,18 +1,19 @@
 /*
  * key_paths.c: paths for indexes with key columns.
  *
- * An index with key columns has one graph for each combination of their values. A scan has to know
- * which graphs to search, so the query has to fix every key column: by =, = ANY (array), IS NULL,
- * or by a boolean column itself. The planner finds these conditions, also for the inner side of
- * nested loops. Because of the access method's flags it makes no path without a condition on the
- * first column. hnswcostestimate() rejects paths without a condition on one of the others.
- * Some flags of the access method are right only for indexes with key columns. key_index_describe()
- * sets them for each of these indexes.
+ * Key columns are the index columns before the vector, such as tenant in (tenant, embedding). The
+ * index has one graph for each combination of their values. A scan has to know which graphs to
+ * search, so the query has to fix every key column: by =, = ANY (array), IS NULL, or by a boolean
+ * column itself. The planner finds these conditions, also for the inner side of nested loops.
+ * Because amoptionalkey is false, it makes no path without a condition on the first column.
+ * hnswcostestimate() rejects paths without a condition on one of the others. Some flags of the
+ * access method are right only for indexes with key columns. key_index_describe() sets them for
+ * each of these indexes.
  *
  * key_clauses() gets the conditions for the paths that this extension adds. It lets the planner
- * make paths for a copy of the index, whose cost estimate notes the conditions. Before PostgreSQL
- * 17 such paths are also needed for = ANY on a column after the first: the planner does not regard
- * its own paths with this condition as ordered.
+ * make paths for a copy of the index, whose amcostestimate callback records the conditions. Before
+ * PostgreSQL 17 such paths are also needed for = ANY on a column after the first: the planner does
+ * not regard its own paths with this condition as ordered.
  */
 #include "postgres.h"
 
@@ -35,27 +36,37 @@ key_index_describe(IndexOptInfo *index)
 		return;
 	index->amoptionalkey = false;
 	index->amsearchnulls = true;
-	/* the planner finds boolean columns by themselves only for families that it knows */
+	/*
+	 * The planner turns a bare boolean column (WHERE active) into an index condition only for
+	 * operator families that it knows to be boolean. So show it a built-in one.
+	 */
 	for (int i = 0; i < vector; i++)
 		if (index->opcintype[i] == BOOLOID)
 			index->opfamily[i] = BOOL_HASH_FAM_OID;
 }
 
-/* A copy of an index, and the conditions of the path that has most of them. */
+/*
+ * State of key_clauses(): a copy of an index for which PostgreSQL builds throwaway paths, and the
+ * longest list of IndexClauses that one of these paths had.
+ */
 typedef struct ClauseFinder
 {
-	IndexOptInfo index; /* has to be the first field */
+	IndexOptInfo index; /* first field, so that note_clauses() can cast a path's indexinfo */
 	List *clauses;
 } ClauseFinder;
 
-/* The cost estimate of the copy. Paths with a join condition are for the inner side of joins. */
+/*
+ * The amcostestimate callback of ClauseFinder.index. Estimates nothing, but records the longest
+ * list of index conditions. Ignores parameterized paths, whose conditions hold only on the inner
+ * side of a nested loop.
+ */
 static void
 note_clauses(PlannerInfo *root, IndexPath *path, double loop_count, Cost *startup, Cost *total,
 			 Selectivity *selectivity, double *correlation, double *pages)
 {
 	ClauseFinder *finder = (ClauseFinder *) path->indexinfo;
 
-	/* only the copy has a ClauseFinder around it */
+	/* the cast is valid only for the copy made by key_clauses(), not for the real index */
 	Assert(!handler_owns_index(path->indexinfo));
 	if (path->path.param_info == NULL &&
 		list_length(path->indexclauses) > list_length(finder->clauses))

@@ -50,8 +50,8 @@
 /*
  * Converts a call of a distance function to the index's operator, with the indexed expression on
  * the left. Returns NULL if the call is another distance, or if it is not between the indexed
- * expression and an expression without columns of the same table. The latter may have columns of
- * other tables.
+ * expression and an expression without columns of the same table. That second argument, the query
+ * vector, may have columns of other tables.
  */
 static OpExpr *
 path_distance(const DistanceCall *call, IndexOptInfo *info)
@@ -107,7 +107,12 @@ takes_first(const PlannerInfo *root)
 		   !query->hasWindowFuncs && query->distinctClause == NIL && query->groupClause == NIL;
 }
 
-/* Returns true if all rows that may be missing from an index come last in the order. */
+/*
+ * Returns true if the rows that an index leaves out (nulls, and zero vectors for cosine) either do
+ * not exist or come last in the sort key's order, so that the first rows of a scan are right.
+ * Stores their position in that order as LEFT_OUT_* flags in `distance`, for a scan that has to add
+ * them.
+ */
 static bool
 is_complete(PlannerInfo *root, const IndexOptInfo *info, OpExpr *distance,
 			const Monotonicity *monotonicity, bool nulls_first)
@@ -119,8 +124,10 @@ is_complete(PlannerInfo *root, const IndexOptInfo *info, OpExpr *distance,
 		return unindexed_none(root, info, distance, nulls_first, monotonicity->decreasing);
 
 	/*
-	 * Nulls that come last may have the same value as other rows, and a further sort key may put
-	 * them first among these. least() also replaces the NaN of a zero vector.
+	 * Here the sort key replaces a null distance by a number, as coalesce() and least() do. Even if
+	 * that number sorts last, it may tie with indexed rows, and a second sort key may then put the
+	 * row without a vector first. Zero vectors must not exist at all: least() also replaces their
+	 * NaN.
 	 */
 	return unindexed_none(root, info, distance,
 						  monotonicity->nulls == NULLS_ANYWHERE || !takes_first(root), true);
@@ -180,7 +187,11 @@ path_by_distance(PlannerInfo *root, RelOptInfo *rel, IndexOptInfo *info)
 
 	if (distance == NULL || !key_clauses(root, info, &clauses))
 		return NULL;
-	/* pgvector has no searches of arrays */
+	/*
+	 * With pgvector, a query that needs this added path would be sorted exactly. So tell the scan
+	 * to ignore settings such as hnsw.max_scan_tuples, which could lose rows. Arrays of vectors
+	 * keep the limits, because pgvector has no such queries to be compatible with.
+	 */
 	if (!type_is_array(exprType(linitial(distance->args))))
 		left_out_mark(distance, LEFT_OUT_NO_LIMITS);
 	return create_index_path(
@@ -189,8 +200,9 @@ path_by_distance(PlannerInfo *root, RelOptInfo *rel, IndexOptInfo *info)
 }
 
 /*
- * Returns true if the planner itself has made a path in the order of an index that can be used. It
- * also makes paths in the order of several distances, which an index cannot return.
+ * Returns true if the planner itself has made a usable ordered path for the index `info`. Its paths
+ * that order by several distances, or leave a key column open, do not count: the index cannot run
+ * them.
  */
 static bool
 has_ordered_path(PlannerInfo *root, const RelOptInfo *rel, const IndexOptInfo *info)
@@ -261,7 +273,7 @@ paths_test_first(List *conditions)
 {
 	ListCell *cell;
 
-	/* within each security level, PostgreSQL sorts the conditions by their cost */
+	/* PostgreSQL tests the cheapest conditions of a security level first, so shrink the costs */
 	foreach (cell, conditions)
 		lfirst_node(RestrictInfo, cell)->eval_cost.per_tuple *= FLT_EPSILON;
 }

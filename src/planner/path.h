@@ -13,35 +13,37 @@
 extern void paths_add(PlannerInfo *root, RelOptInfo *rel);
 
 /*
- * Makes the scans of a searched table first test the conditions that the predicates of its partial
- * indexes imply. A plan with such an index tests the others only for its rows, and they may raise
- * errors for the rest.
+ * If a table has a vector index for the query's order, makes its scans first test the conditions
+ * that the predicate of a usable partial index implies. A plan with the partial index evaluates the
+ * other conditions only for rows that satisfy the predicate. They may raise errors for other rows,
+ * which must not happen just because a vector search was chosen instead.
  */
 extern void paths_test_predicates_first(PlannerInfo *root, RelOptInfo *rel);
 
 /*
  * Returns a path for an index in the order of the query's first sort key, even if the planner has
- * made the same path. Returns NULL if the index does not have this order, or if its key columns are
- * not fixed.
+ * made the same path. Returns NULL if the index does not have this order, or if the query lacks an
+ * equality condition for a key column (a column before the vector).
  */
 extern IndexPath *path_by_distance(PlannerInfo *root, RelOptInfo *rel, IndexOptInfo *index);
 
 /*
- * Returns the distance by which an index can return its rows in the order of the query's first sort
- * key, or NULL.
+ * Returns the ORDER BY operator (indexed expression <op> query vector) with which an index returns
+ * its rows in the order of the query's first sort key. Returns NULL if there is none.
  */
 extern OpExpr *path_first_order(PlannerInfo *root, RelOptInfo *rel, IndexOptInfo *info);
 
 /*
- * Returns the distance by which an index can return its rows in the order of a sort key, whose
- * expression is `expr`. Returns NULL if the index does not have this order.
+ * Returns the ORDER BY operator (indexed expression <op> query vector) with which an index returns
+ * its rows in the order of a sort key, whose expression is `expr`. Returns NULL if the index does
+ * not have this order.
  */
 extern OpExpr *path_order(PlannerInfo *root, IndexOptInfo *index, const PathKey *key, Node *expr);
 
 /*
  * Returns true if a scan of an index may compute distances from rows of the table. User code in the
  * indexed expression may see only rows that pass the filter, so the scan has to evaluate the
- * filter, too. That is not possible if it is volatile.
+ * filter, too. So the result is false if the expression has user code and the filter is volatile.
  */
 extern bool path_may_read_rows(const IndexOptInfo *index);
 

@@ -1,8 +1,8 @@
 /*
  * path_use.c: which queries may use an ordered path, although its index may lack rows.
  *
- * The planner assumes that an ordered path returns all rows of the table. If an index may not have
- * all of them, path_use() decides:
+ * The planner assumes that an ordered path returns all rows of the table. But a vector index leaves
+ * out nulls and, for cosine, zero vectors. If such rows may exist, path_use() decides:
  *
  *   - A query level with a LIMIT, or a cursor, takes the nearest rows and stops, so it may use the
  *     index. If fewer rows have a vector than the LIMIT asks for, a scan with a filter adds the
@@ -10,7 +10,7 @@
  *     short result, the path is a last resort.
  *   - For a level that sorts all its rows and does not stop, the path is a last resort. A sort is
  *     complete and cheaper.
- *   - Some steps look at more rows than the nearest ones: window functions that see later rows
+ *   - Some operations look at more rows than the nearest ones: window functions that see later rows
  *     (count(*) OVER (), ntile), WITH TIES, DISTINCT and grouping. Missing rows would make their
  *     results wrong even for the rows that are there. They never get the path, unless they look
  *     only at earlier rows and a LIMIT stops them. If no row is missing, the path is correct for
@@ -21,10 +21,10 @@
  *     unmatched. The join does not keep the order either. The path is never used there.
  *
  * A scan may also end before it has returned all rows of the index, depending on the settings. The
- * steps that look at more rows then never get the path.
+ * operations that look at more than the nearest rows then never get the path.
  *
- * postgres_fdw sends each query as a cursor, so the other server assumes that it stops. Only this
- * server knows whether it does: see path_use_foreign().
+ * postgres_fdw sends each query as a cursor, so the other server assumes that the query stops
+ * early. Only this server knows whether that is true: see path_use_foreign().
  */
 #include "postgres.h"
 
@@ -45,8 +45,9 @@
 #include "scan/strategy.h"
 
 /*
- * Minimum number of a table's rows for each row of the LIMIT. Sorting all rows of a smaller table
- * costs at most about two searches, by the costs of scan/strategy.h.
+ * A LIMIT counts as small if the table has at least this number of rows for each row of the LIMIT.
+ * Sorting all rows of a smaller table costs at most about two searches, by the costs of
+ * scan/strategy.h.
  */
 #define MIN_ROWS_PER_RESULT 50
 
@@ -68,7 +69,10 @@ is_stopped(const PlannerInfo *root)
 {
 	if (root->tuple_fraction <= 0)
 		return false;
-	/* A tuple_fraction below 1 does not mean that a subquery in an expression stops early. */
+	/*
+	 * A fraction below 1 may be only the planner's guess for a subquery in an expression. Trust it
+	 * if it comes from a LIMIT, from a cursor at the top level, or unchanged from the outer query.
+	 */
 	return root->parse->limitCount != NULL || root->query_level == 1 || root->tuple_fraction >= 1 ||
 		   (root->parent_root != NULL && root->tuple_fraction == root->parent_root->tuple_fraction);
 }
@@ -115,11 +119,14 @@ windows_look_back(const Query *query)
 	return !expr_has_forward_window_function((Node *) query->targetList);
 }
 
-/* Returns true if the settings limit scans of an index with this number of rows. */
+/*
+ * Returns true if a setting may end a scan of the index before it has returned `rows` rows:
+ * iterative_scan = off, max_scan_tuples, or ivfflat.max_probes.
+ */
 static bool
 has_limits(const IndexOptInfo *index, double rows)
 {
-	/* the planner holds a lock */
+	/* the planner already holds a lock on the index */
 	Relation relation = index_open(index->indexoid, NoLock);
 	ScanSettings settings = settings_of(relation);
 
@@ -145,7 +152,10 @@ is_grouped(const PlannerInfo *root)
 		   root->hasHavingQual;
 }
 
-/* Returns true if a step of the query level looks at more rows than the first ones. */
+/*
+ * Returns true if grouping, DISTINCT or a window function makes the result of a query level depend
+ * on all input rows, not only on the nearest ones.
+ */
 static bool
 looks_at_all(const PlannerInfo *root)
 {
@@ -199,9 +209,10 @@ is_limit_met(PlannerInfo *root, const IndexOptInfo *index)
 }
 
 /*
- * Returns true if LIMIT ... WITH TIES may need rows that are missing from the index. That is
- * impossible if there is no filter and the index has many more rows than the LIMIT. The factor of 2
- * allows for an old row count.
+ * Returns true if LIMIT ... WITH TIES may need rows that are missing from the index. Their
+ * distances are all null or NaN, so they tie if the LIMIT extends to them. That is impossible if
+ * there is no filter and the index has many more rows than the LIMIT. The factor of 2 allows for an
+ * outdated row count.
  */
 static bool
 has_last_ties(const PlannerInfo *root, const IndexOptInfo *index)
@@ -212,8 +223,9 @@ has_last_ties(const PlannerInfo *root, const IndexOptInfo *index)
 }
 
 /*
- * Returns true if a scan adds the rows without a vector after the others, and is worth that because
- * many more rows may pass than the planner expects.
+ * Returns true if the path's scan, when the index runs out of rows, can fetch those without a
+ * vector from the table, so that the result is complete. Also requires a filter and a small LIMIT:
+ * only then is the search worth trying, because many more rows may pass than the planner expects.
  */
 static bool
 adds_unindexed_rows(PlannerInfo *root, const IndexPath *path)
@@ -231,7 +243,7 @@ path_use(PlannerInfo *root, const IndexPath *path)
 	const IndexOptInfo *index = path->indexinfo;
 	OpExpr *distance = linitial_node(OpExpr, path->indexorderbys);
 	bool at_all = looks_at_all(root);
-	/* Missing rows can also change the result of these steps, even if a LIMIT stops the query. */
+	/* rows that the index lacks can change groups and WITH TIES even if a LIMIT stops the query */
 	bool at_last = at_all || is_grouped(root) || has_last_ties(root, index);
 	bool for_nulls = unindexed_nulls_wanted(index, linitial(distance->args));
 	bool to_end = !is_stopped(root) || !is_limit_met(root, index);
@@ -276,7 +288,10 @@ path_use_foreign(const PlannerInfo *root, RelOptInfo *rel)
 		return;
 	if (IS_UPPER_REL(rel))
 	{
-		/* With an OFFSET, the next step would send the order by a path of its own. */
+		/*
+		 * Hide the FDW from the planning of LIMIT and OFFSET. With an OFFSET, it would add a new
+		 * path there that sends the ORDER BY to the remote server.
+		 */
 		if (starts_with_distance(root->sort_pathkeys))
 			rel->fdwroutine = NULL;
 		return;
@@ -285,7 +300,10 @@ path_use_foreign(const PlannerInfo *root, RelOptInfo *rel)
 	{
 		Path *path = lfirst(cell);
 
-		/* The path cannot be removed, because it may have replaced the one without an order. */
+		/*
+		 * Declare the path unordered, which forces a local sort. It cannot be removed instead,
+		 * because add_path() may have discarded the unordered foreign path in its favor.
+		 */
 		if (IsA(path, ForeignPath) && starts_with_distance(path->pathkeys))
 			path->pathkeys = NIL;
 	}

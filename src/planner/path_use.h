@@ -8,6 +8,7 @@
 
 #include "nodes/pathnodes.h"
 
+/* Tells if a query may use an ordered path of a vector index, which may not return all rows. */
 typedef enum PathUse
 {
 	PATH_FREE,        /* the path may be used at its normal cost */
@@ -16,20 +17,26 @@ typedef enum PathUse
 } PathUse;
 
 /*
- * Returns whether an ordered path may be used, which depends on whether it returns all rows that
- * the query level needs. May mark the path's distance: see query/left_out.h.
+ * Decides whether an ordered path may be used, which depends on whether it returns all rows that
+ * the query level needs. If the answer relies on the table currently having no null or zero
+ * vectors, sets LEFT_OUT_NO_NULL or LEFT_OUT_NO_ZERO in the path's ORDER BY operator, so that the
+ * scan checks this assumption again (query/left_out.h).
  */
 extern PathUse path_use(PlannerInfo *root, const IndexPath *path);
 
 /* Returns true if a query level has a LIMIT that is small in relation to the rows of a table. */
 extern bool path_use_takes_few(const PlannerInfo *root, double rows);
 
-/* Returns true if the settings may end a scan before it has found all rows. */
+/*
+ * Returns true if settings such as hnsw.max_scan_tuples or iterative_scan = off may end the path's
+ * scan before it has found all rows.
+ */
 extern bool path_use_may_end_early(const IndexPath *path);
 
 /*
- * If the query level needs all rows, makes sure that no other server is asked to sort them by a
- * distance. Call it after the paths of a table, a join or ORDER BY have been added.
+ * If the query level needs all rows, makes sure that no foreign server is asked to sort them by a
+ * distance, because it might use an approximate index scan and lose rows. Call it after the paths
+ * of a table, a join or ORDER BY have been added.
  */
 extern void path_use_foreign(const PlannerInfo *root, RelOptInfo *rel);
 

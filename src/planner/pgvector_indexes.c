@@ -2,10 +2,10 @@
  * pgvector_indexes.c: chooses between pgvector's indexes and ours, in a database that has both.
  *
  * Their costs cannot be compared, because pgvector's scans have another recall and may end before
- * the LIMIT. So ours replaces an index for the same vector, distance and rows. But no query may get
- * slower by that, or begin to use another index of pgvector. A table keeps the paths that it would
- * have without our indexes if ours cannot serve the query, or if only some of its partitions would
- * be searched by ours and others by pgvector's.
+ * the LIMIT. So our index replaces ("hides") a pgvector index with the same column, distance
+ * operator and predicate. But no query may get slower by that, or begin to use another index of
+ * pgvector. A table keeps the paths that it would have without our indexes if ours cannot serve the
+ * query, or if only some of its partitions would be searched by ours and others by pgvector's.
  */
 #include "postgres.h"
 
@@ -29,7 +29,7 @@ is_of_pgvector(const IndexOptInfo *index)
 			index->relam == get_am_oid(this_library->pgvector_methods[KIND_LISTS], true));
 }
 
-/* Returns the distance operator of an index's first column, if that is a vector. */
+/* Returns the distance operator of an index's first column, if that column is a vector. */
 static Oid
 first_operator(const IndexOptInfo *index)
 {
@@ -53,7 +53,10 @@ pgvector_hide_replaced(const RelOptInfo *rel, const IndexOptInfo *own)
 	}
 }
 
-/* Returns the indexes that a table would have without ours. None of them is hidden. */
+/*
+ * Returns copies of a table's IndexOptInfos, without this extension's indexes. In the copies, the
+ * pgvector indexes that pgvector_hide_replaced() has disabled support ORDER BY again.
+ */
 static List *
 other_indexes(const RelOptInfo *rel)
 {
@@ -72,7 +75,7 @@ other_indexes(const RelOptInfo *rel)
 	return indexes;
 }
 
-/* Returns the first of some paths that searches an index of pgvector, or NULL. */
+/* Returns the first path in `paths` that is an ordered scan of a pgvector index, or NULL. */
 static Path *
 their_search(const List *paths)
 {
@@ -85,7 +88,10 @@ their_search(const List *paths)
 	return NULL;
 }
 
-/* Returns the first of some paths that searches an index of ours and is no last resort, or NULL. */
+/*
+ * Returns the first path in `paths` that is an ordered scan of one of this extension's indexes and
+ * does not have the penalty LAST_RESORT_COST. Returns NULL if there is none.
+ */
 static Path *
 our_search(const List *paths)
 {
@@ -137,7 +143,10 @@ withdraw_searches(PlannerInfo *root, RelOptInfo *rel)
 	}
 }
 
-/* Returns the search of a hidden index in the order of the query, or NULL. */
+/*
+ * If pgvector_hide_replaced() has disabled a pgvector index of the table, returns the ordered
+ * pgvector path that the planner would have made without our indexes. Otherwise returns NULL.
+ */
 static Path *
 hidden_search(PlannerInfo *root, const RelOptInfo *rel)
 {
@@ -166,7 +175,10 @@ pgvector_choose_paths(PlannerInfo *root, RelOptInfo *rel)
 	theirs = hidden_search(root, rel);
 	if (theirs == NULL)
 		return;
-	/* a scan that the user's limits may end is chosen only where pgvector's would be */
+	/*
+	 * If we have a path here, settings such as hnsw.max_scan_tuples may cut its result short. Give
+	 * it the costs of pgvector's path, so that it wins only in queries that pgvector's would win.
+	 */
 	if (ours != NULL)
 	{
 		ours->startup_cost = theirs->startup_cost;

@@ -17,16 +17,23 @@ extern void hooks_init(void);
 
 /*
  * Makes the planner ignore all other indexes of the table that has this index, until it is called
- * with InvalidOid. That is also needed after an error.
+ * with InvalidOid. The caller has to make that call after an error, too. Used to measure the recall
+ * of one particular index.
  */
 extern void hooks_use_only(Oid index);
 
 /* pgvector_indexes.c */
 
-/* Keeps the planner from searching those of pgvector's indexes that one of ours replaces. */
+/*
+ * Disables ordered scans of the table's pgvector indexes that have the same first column, distance
+ * operator and predicate as `own`, an index of this extension that replaces them.
+ */
 extern void pgvector_hide_replaced(const RelOptInfo *rel, const IndexOptInfo *own);
 
-/* Returns a table to pgvector's indexes if it needs them. Call it after our paths were added. */
+/*
+ * Restores the paths of pgvector's indexes if ours cannot serve the query, or if the partitions of
+ * a table would use a mix of both. Call it after this extension's paths have been added.
+ */
 extern void pgvector_choose_paths(PlannerInfo *root, RelOptInfo *rel);
 
 /* unused_distance.c */

@@ -3,9 +3,10 @@
  *
  * The exact plan reads all rows that pass the filter and sorts them. It seems cheapest if few rows
  * are expected. But statistics may be missing or outdated, conditions may be correlated, and a
- * generic plan serves all values. If many rows pass, it can take 100 times as long as a search.
- * The opposite mistake is cheap: a scan that finds too few rows changes to the bitmap, the table
- * or the set of its joins (scan/strategy.c). So such a scan is chosen for any estimate.
+ * generic plan serves all values. If many rows pass, it can take 100 times as long as a search. The
+ * opposite mistake is cheap: a scan that finds too few rows switches to pre-filtering, with a TID
+ * set from another index, from the table or from the joins (scan/strategy.c). So a scan that can
+ * switch is chosen for any estimate.
  *
  * cost.c decides between the vector indexes.
  */
@@ -29,21 +30,37 @@
 #include "scan/strategy.h"
 #include "utils/selfuncs.h"
 
-/* Maximum cost of a scan that changes to the exact plan, relative to that plan. */
+/*
+ * Cap on the total cost of a search that can switch to pre-filtering while it runs, relative to the
+ * total cost of the exact path, which reads all rows that pass the filter.
+ */
 #define MAX_TOTAL_FACTOR 2.0
-/* Maximum cost of its first rows. The planner keeps the path for that. */
+/*
+ * Cap on the startup cost of a preferred search, relative to the total cost of the best path
+ * without a vector index. The low startup cost keeps add_path() from discarding the search.
+ */
 #define FIRST_ROWS_FRACTION 0.1
-/* Maximum number of rows that a partition without an index sorts below a preferred join node. */
+/*
+ * A partition that is not searched by a vector index has to be sorted. If it is expected to return
+ * more than this number of rows, a search with joins is no longer preferred regardless of its cost.
+ */
 #define MAX_SORTED_ROWS 200
 /*
- * A threshold on the distance usually ends a search long before the LIMIT. So that may be larger by
- * this factor, with which a search that does reach it takes about twice as long as a sort.
+ * A search is preferred only if its LIMIT is small for the table. A threshold in WHERE (v <-> $1 <
+ * 0.3) usually ends the search long before the LIMIT, so the LIMIT may then be larger by this
+ * factor. A search that does fill the larger LIMIT takes about twice as long as a sort.
  */
 #define THRESHOLD_FACTOR 5
-/* Cost of a key's own graph or of a score node, relative to the path that it has to beat. */
+/*
+ * prefer_keys() and prefer_score() make a path win by lowering its cost to this fraction of the
+ * competing path's cost.
+ */
 #define PREFERRED_FACTOR 0.95
 
-/* Returns true if a path compares a key column with a value that is not known yet. */
+/*
+ * Returns true if an index condition compares a key column (a column before the vector) with a
+ * value that is unknown at planning time, such as a parameter.
+ */
 static bool
 has_unknown_key(const IndexPath *path)
 {
@@ -62,9 +79,10 @@ has_unknown_key(const IndexPath *path)
 }
 
 /*
- * Returns true if another index is better than a key's own graph, even for the largest key. If a
- * fraction s of the table's n rows pass the other conditions, that index reads at most s * n rows,
- * and the graph LIMIT / s.
+ * Returns true if an ordinary index on the query's other conditions beats `keyed`, which searches
+ * the graph for one value of the key columns, even for the most frequent value. If a fraction s of
+ * the table's n rows pass the other conditions, the ordinary index reads at most s * n rows, and
+ * the graph search LIMIT / s.
  */
 static bool
 is_filter_narrower(PlannerInfo *root, const IndexPath *keyed)
@@ -83,9 +101,10 @@ is_filter_narrower(PlannerInfo *root, const IndexPath *keyed)
 }
 
 /*
- * A plan for an unknown key is made for a key of average size, and then used for the largest one,
- * too. The time of all other plans grows in proportion to the key's rows. The key's own graph is
- * hardly slower than they are even for few rows, so it gets a lower cost than all of them, unless
+ * With a condition such as tenant = $1 on a key column, the plan is made for a tenant of average
+ * size, and then used for the largest one, too. An index with that key column has a graph for each
+ * tenant. Searching it is hardly slower than other plans even for few rows, while their time grows
+ * in proportion to the tenant's rows. So its path gets a lower cost than all of them, unless
  * another condition is selective and has an index.
  */
 void
@@ -129,7 +148,11 @@ prefer_keys(PlannerInfo *root, RelOptInfo *rel)
 	}
 }
 
-/* Returns true if a scan can collect the rows that pass about as fast as the exact plan. */
+/*
+ * Returns true if a vector scan that switches to pre-filtering can collect the rows that pass the
+ * filter about as fast as the best path without a vector index. `in_join_node` says that the scan
+ * is below a join node, whose pre-filter subplan collects the rows for it.
+ */
 static bool
 can_replace_exact(PlannerInfo *root, const Path *scan, bool in_join_node)
 {
@@ -151,7 +174,11 @@ can_replace_exact(PlannerInfo *root, const Path *scan, bool in_join_node)
 									 !is_filter_narrower(root, (const IndexPath *) scan));
 }
 
-/* Returns true if a search takes at most a few times as long as the exact plan, for any filter. */
+/*
+ * Returns true if a search takes at most a few times as long as the exact plan (filter all rows,
+ * then sort) for any selectivity, because all its scans can switch to pre-filtering. `in_join_node`
+ * says that `path` is below a join node, which can pre-filter by the joins.
+ */
 static bool
 is_adaptive(PlannerInfo *root, const Path *path, bool in_join_node)
 {
@@ -168,7 +195,10 @@ is_adaptive(PlannerInfo *root, const Path *path, bool in_join_node)
 	return in_join_node || join_keeps_rows(path);
 }
 
-/* Returns true if a search is chosen whatever the estimates are. */
+/*
+ * Returns true if a search should be chosen whatever the row estimates are: its LIMIT is small for
+ * the table, and it stays fast if few rows pass the filter.
+ */
 static bool
 is_preferred(PlannerInfo *root, const Path *search)
 {
@@ -178,7 +208,11 @@ is_preferred(PlannerInfo *root, const Path *search)
 		   is_adaptive(root, search, false);
 }
 
-/* Returns a relation that only this file uses. It has the noted search and the exact path. */
+/*
+ * Returns a private upper relation, by which prefer_note_search() passes data to prefer_search().
+ * Its pathlist is NIL, or has the preferred search and a dummy path with the total cost of the best
+ * path without a vector index.
+ */
 static RelOptInfo *
 noted_paths(PlannerInfo *root)
 {
@@ -193,7 +227,7 @@ prefer_note_search(PlannerInfo *root, RelOptInfo *rel)
 	const Path *exact = path != NULL ? search_exact_path(rel) : NULL;
 	Path *costs;
 
-	/* without a filter and with a known LIMIT, nothing is uncertain */
+	/* without a filter and with a known LIMIT, the estimates are reliable, so let costs decide */
 	if (exact == NULL ||
 		(IS_SIMPLE_REL(rel) && rel->baserestrictinfo == NIL && root->tuple_fraction >= 1) ||
 		!is_preferred(root, path))
@@ -202,7 +236,7 @@ prefer_note_search(PlannerInfo *root, RelOptInfo *rel)
 	path->total_cost = Min(path->total_cost, exact->total_cost * MAX_TOTAL_FACTOR);
 	if (IS_OTHER_REL(rel))
 		return;
-	/* the planner frees the exact path if a parallel one is cheaper */
+	/* save only the cost of `exact`: the planner frees that path if a parallel one is cheaper */
 	costs = makeNode(Path);
 	costs->total_cost = exact->total_cost;
 	noted_paths(root)->pathlist = list_make2(path, costs);
@@ -217,7 +251,11 @@ prefer_score(PlannerInfo *root, Path *score, const Path *input, const Path *exac
 	score->total_cost = score->startup_cost;
 }
 
-/* Returns a search in the order of all sort keys, with the columns of `output`; or NULL. */
+/*
+ * Returns a path that projects `search` to the columns of `output`, with an incremental sort if
+ * further sort keys follow the distance. Returns NULL if the query has set-returning or window
+ * functions, or if incremental sorts are disabled.
+ */
 static Path *
 sort_ties(PlannerInfo *root, Path *search, RelOptInfo *output)
 {
@@ -244,15 +282,24 @@ prefer_search(PlannerInfo *root, const RelOptInfo *input, RelOptInfo *output)
 	if (noted == NIL)
 		return;
 	path = search_best_path(root, output);
-	/* the planner has discarded the search if it expects to need all rows for the first one */
+	/*
+	 * The planner discards the search if it expects an incremental sort to read all rows before it
+	 * returns the first. Rebuild the path from the search that prefer_note_search() saved.
+	 */
 	if (path == NULL && !IS_UPPER_REL(input))
 		path = sort_ties(root, linitial(noted), output);
 	if (path == NULL)
 		return;
 	output->pathlist = list_make1(path);
-	/* The cost still decides about JIT compilation, which takes longer than most searches. */
+	/*
+	 * No other path is left, but the cost still decides about JIT compilation, which takes longer
+	 * than most searches. So keep the cost below jit_above_cost.
+	 */
 	most = jit_above_cost > 0 ? jit_above_cost / 2 : LAST_RESORT_COST;
-	/* It also decides whether a generic plan is used. One that may read the table costs that. */
+	/*
+	 * The plan cache chooses between generic and custom plans by cost. A generic plan that cannot
+	 * use an index for the filter may have to read the table, so charge it the exact path's cost.
+	 */
 	if (generic_plan_loses_index(root))
 		path->startup_cost = path->total_cost = ((Path *) lsecond(noted))->total_cost;
 	path->startup_cost = Min(path->startup_cost, most);

@@ -11,29 +11,39 @@
 /* prefer_search.c */
 
 /*
- * Makes sure that an index with key columns is used if the key is a parameter. Call it after all
- * other paths of the table have been added.
+ * Makes sure that an index with key columns, such as (tenant, embedding), is used if the key's
+ * value is unknown at planning time (tenant = $1), by lowering the cost of its path. Call it after
+ * all other paths of the table have been added.
  */
 extern void prefer_keys(PlannerInfo *root, RelOptInfo *rel);
 
 /*
- * If the best search of a table or a join can change its strategy, limits its costs by those of the
- * exact plan, and notes it for prefer_search(). Call it after the paths have been added.
+ * If the best vector search of a table or a join has a small LIMIT and can switch to pre-filtering
+ * while it runs, caps its costs relative to the best path without a vector index, and saves it for
+ * prefer_search(). Call it after the paths of `rel` have been added.
  */
 extern void prefer_note_search(PlannerInfo *root, RelOptInfo *rel);
 
-/* Makes a score node cheaper than its exact plan if its input can change its strategy. */
+/*
+ * Makes `score`, the path of a score node (score/score_node.h), cheaper than `exact`, which scores
+ * and sorts all rows. Does so only if the node's vector search `input` can switch to pre-filtering,
+ * because wrong row estimates then do little harm.
+ */
 extern void prefer_score(PlannerInfo *root, Path *score, const Path *input, const Path *exact);
 
 /*
- * Makes the noted search the only path of the last step that sorts a query level's rows, whatever
- * number of rows the planner expects. `input` is the step before.
+ * If prefer_note_search() has saved a vector search for this query level, makes the search the only
+ * path of `output`, whatever number of rows the planner expects. `output` is the last upper
+ * relation that sorts the rows (ORDER BY, or a window), and `input` is the relation that it reads.
  */
 extern void prefer_search(PlannerInfo *root, const RelOptInfo *input, RelOptInfo *output);
 
 /* generic_plan.c */
 
-/* Returns true if a generic plan is being made, which may lack an index that custom plans have. */
+/*
+ * Returns true if a generic plan is being made, and it may be unable to use an index that custom
+ * plans can use because they know the parameters' values.
+ */
 extern bool generic_plan_loses_index(const PlannerInfo *root);
 
 #endif /* HNSWC_PREFER_SEARCH_H */

@@ -1,8 +1,10 @@
 /*
- * repeatable.c: the query levels that may have two plans, which can both run.
+ * repeatable.c: decides whether a query level may be planned and run twice in one execution.
  *
- * Both plans have to see the same rows, and a second run must have no effect. This file lists the
- * inputs that are known to be repeatable. Score nodes and join nodes read no others twice.
+ * A join node runs a pre-filter subplan beside its search, and a score node may run the exact plan
+ * after its search. The two plans of a node have to see the same rows, and the extra run must have
+ * no side effects. This file lists the inputs that are known to be "repeatable" in this sense. No
+ * others are read twice.
  */
 #include "postgres.h"
 
@@ -14,13 +16,14 @@
 #include "planner/replan.h"
 #include "planner/searches.h"
 
-/* The position of a walk through a query level and its subqueries. */
+/* State of a walk that checks whether a query level and its subqueries can safely run twice. */
 typedef struct LevelWalk
 {
-	PlannerInfo *root;       /* the level that is being examined */
-	Bitmapset *outer_params; /* the parameters that hashed subqueries must not use */
-	bool in_subplan;         /* inside an expression's subquery, whose one plan both plans call */
-	bool in_hashed;          /* that subquery is hashed */
+	PlannerInfo *root; /* the level that is being examined */
+	/* PARAM_EXEC ids of outer queries; hashed SubPlans must not use them */
+	Bitmapset *outer_params;
+	bool in_subplan; /* inside a SubPlan, which may run twice but is planned only once */
+	bool in_hashed;  /* the outermost enclosing SubPlan keeps its result in a hash table */
 } LevelWalk;
 
 static bool subquery_is_repeatable(PlannerInfo *subroot, LevelWalk walk);
@@ -54,11 +57,11 @@ can_have_two_plans(const RelOptInfo *rel)
 	const Query *query = root->parse;
 	ListCell *cell;
 
-	/* min() and max() by an index become initplans only when the plan is made */
+	/* min() and max() by an index add initplans later, so the test of init_plans misses them */
 	foreach (cell, fetch_upper_rel(root, UPPERREL_GROUP_AGG, NULL)->pathlist)
 		if (IsA(lfirst(cell), MinMaxAggPath))
 			return false;
-	/* each plan deletes the alternative subplans that it has not chosen */
+	/* each plan deletes the AlternativeSubPlan choices that it rejects; the other may need them */
 	if (root->hasAlternativeSubPlans && list_length(rel->pathlist) > 1)
 		return false;
 	return rel->subplan_params == NIL && root->init_plans == NIL && root->append_rel_list == NIL &&
@@ -66,7 +69,10 @@ can_have_two_plans(const RelOptInfo *rel)
 		   !query->hasDistinctOn && !query->hasWindowFuncs;
 }
 
-/* Returns true if an entry of FROM can be read twice. Its children are entries of their own. */
+/*
+ * Returns true if an entry of FROM can be read twice, with the same rows and without side effects.
+ * Partitions and other children are not examined: the caller passes them separately.
+ */
 static bool
 table_is_repeatable(const RelOptInfo *rel, const RangeTblEntry *rte, LevelWalk walk)
 {
@@ -75,13 +81,14 @@ table_is_repeatable(const RelOptInfo *rel, const RangeTblEntry *rte, LevelWalk w
 		case RTE_RELATION:
 			return rte->tablesample == NULL && (rte->inh || has_known_scans(rel));
 		case RTE_SUBQUERY:
-			/* without a subroot, it is a UNION ALL that PostgreSQL has merged */
+			/* without a subroot, it is a UNION ALL that PostgreSQL has flattened into an Append */
 			return rel->subroot == NULL || ((walk.in_subplan || can_have_two_plans(rel)) &&
 											subquery_is_repeatable(rel->subroot, walk));
 		case RTE_CTE:
 			/*
-			 * The rows are stored. But all scans of a work table share one read position, and the
-			 * WITH query may use outer values.
+			 * A CTE's rows are stored, so they can be read twice. There are two exceptions. All
+			 * scans of a recursive query's work table share one read position. And a CTE may use
+			 * values of an outer query, which is not allowed inside a hashed SubPlan.
 			 */
 			return !rte->self_reference && !(walk.in_hashed && walk.outer_params != NULL);
 		case RTE_FUNCTION:
@@ -93,6 +100,7 @@ table_is_repeatable(const RelOptInfo *rel, const RangeTblEntry *rte, LevelWalk w
 	}
 }
 
+/* Returns the entries of FROM in walk.root that cannot safely be read twice. */
 static Relids
 find_unrepeatable_tables(LevelWalk walk)
 {
@@ -108,7 +116,11 @@ find_unrepeatable_tables(LevelWalk walk)
 	return found;
 }
 
-/* A tree walker that enters planned subqueries, which contain_volatile_functions() does not. */
+/*
+ * A tree walker with a LevelWalk. Returns true if an expression has a SubPlan that cannot safely
+ * run twice, or a hashed SubPlan that uses a parameter of an outer query. It is needed because
+ * contain_volatile_functions() does not look into planned subqueries.
+ */
 static bool
 find_unrepeatable(Node *node, void *arg)
 {
@@ -129,7 +141,12 @@ find_unrepeatable(Node *node, void *arg)
 	return expression_tree_walker(node, find_unrepeatable, arg);
 }
 
-/* Does not examine initplans: those of the level that has two plans run only once. */
+/*
+ * Returns true if the expressions of walk.root can safely be evaluated twice: there are no row
+ * locks or volatile functions, in SubPlans either. Does not examine the level's initplans, which
+ * run only once even if the level has two plans. subquery_is_repeatable() checks those of
+ * subqueries.
+ */
 static bool
 expressions_are_repeatable(LevelWalk walk)
 {
@@ -180,7 +197,7 @@ repeatable_hashed_subqueries(PlannerInfo *root)
 Relids
 unrepeatable_tables(PlannerInfo *root)
 {
-	/* the planner may have removed a join */
+	/* ignore tables that the planner's join removal has taken out of the query */
 	return bms_intersect(find_unrepeatable_tables((LevelWalk){root, outer_params(root)}),
 						 root->all_baserels);
 }

@@ -1,8 +1,9 @@
 /*
  * replan.c: plans the tables and joins of a query level once more; see replan.h.
  *
- * The planner finds tables by their numbers, so their RelOptInfos are changed in place, and are
- * restored afterwards. Joins belong to a copy of the query level.
+ * The planner finds tables by their range table indexes, so their RelOptInfos are changed in place,
+ * and are restored afterwards. New join relations go into a copy of the PlannerInfo, so the
+ * original joins stay as they are.
  */
 #include "postgres.h"
 
@@ -30,7 +31,7 @@ replan_save(Replan *replan, const RelOptInfo *rel)
 	RelOptInfo *saved = makeNode(RelOptInfo);
 
 	*saved = *rel;
-	/* the first copy is put back last */
+	/* prepend: if a table is saved twice, replan_end() has to restore the oldest state last */
 	replan->saved = lcons(saved, replan->saved);
 }
 
@@ -83,8 +84,8 @@ replan_joins(Replan *replan)
 		replan_save(replan, lfirst(cell));
 		lfirst_node(RelOptInfo, cell)->consider_parallel = false;
 		/*
-		 * In a parameterized join of partitions, PostgreSQL 15 makes the wrong condition key = key
-		 * from a sort key that has columns of several tables.
+		 * Avoid partitionwise joins. In a parameterized join of partitions, PostgreSQL 15 makes the
+		 * wrong condition key = key from a sort key that has columns of several tables.
 		 */
 		lfirst_node(RelOptInfo, cell)->consider_partitionwise_join = false;
 	}

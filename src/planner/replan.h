@@ -1,5 +1,6 @@
 /*
- * replan.h: plans the tables and joins of a query level once more, for a node with two plans.
+ * replan.h: plans the tables and joins of a query level once more, for join nodes and score nodes,
+ * whose children are two different plans for the same tables.
  */
 #ifndef HNSWC_REPLAN_H
 #define HNSWC_REPLAN_H
@@ -10,49 +11,70 @@
 
 typedef struct Replan
 {
-	PlannerInfo *root; /* a copy of the query level, which the caller may change */
-	List *saved;       /* copies of the RelOptInfos, from before they were changed */
+	PlannerInfo *root; /* a copy of the level's PlannerInfo, which the caller may change */
+	List *saved;       /* the original contents of changed RelOptInfos, for replan_end() */
 } Replan;
 
-/* Adds paths to a table that has neither paths nor children. Returns false if that fails. */
+/*
+ * Callback of replan_table(): adds paths to a plain table or leaf partition, whose pathlist has
+ * been emptied. Returns false if it cannot make a path.
+ */
 typedef bool (*PathMaker)(Replan *replan, RelOptInfo *rel);
 
 /* replan.c */
 
-/* Starts to plan a query level whose tables and joins have been planned. */
+/*
+ * Starts planning a query level again, after PostgreSQL has planned its tables and joins. The
+ * caller has to call replan_end().
+ */
 extern Replan replan_begin(const PlannerInfo *root);
 
-/* Allows the caller to change the fields of a table, until replan_end(). */
+/* Saves a table's RelOptInfo, so that the caller may change it. replan_end() restores it. */
 extern void replan_save(Replan *replan, const RelOptInfo *rel);
 
 /*
- * Replaces the paths of a table and its descendants by paths for the columns of `target`. Returns
- * false if `make` does.
+ * Replaces the paths of a table and its descendants by paths for the columns of `target`. `make`
+ * creates the paths of each table without children. Returns false if a call of `make` fails.
  */
 extern bool replan_table(Replan *replan, RelOptInfo *rel, PathTarget *target, PathMaker make);
 
-/* Returns true if the planner has joined all tables of a query level in one exhaustive search. */
+/*
+ * Returns true if replan_joins() can be used: the planner has joined all tables of the query level
+ * in one exhaustive search, not in parts (join_collapse_limit) or by GEQO.
+ */
 extern bool replan_can_join(const PlannerInfo *root);
 
-/* Returns the join of all tables. The smaller joins are in replan->root->join_rel_list. */
+/*
+ * Runs the join search again with the tables' current paths, and returns the join of all tables.
+ * The smaller joins are in replan->root->join_rel_list.
+ */
 extern RelOptInfo *replan_joins(Replan *replan);
 
-/* Gives the tables their own paths back. The new paths stay valid. */
+/* Restores all saved RelOptInfos, with their original paths. The new paths stay valid. */
 extern void replan_end(Replan *replan);
 
 /* repeatable.c */
 
-/* Returns true if the expressions of a query level may be evaluated by two plans. */
+/*
+ * Returns true if two plans of a query level may both evaluate its expressions in one execution:
+ * neither the level nor its SubPlans have volatile functions or row locks, and the SubPlans read
+ * only inputs that give the same rows each time.
+ */
 extern bool repeatable_expressions(PlannerInfo *root);
 
 /*
- * For a level with repeatable_expressions(): returns false if a hashed subquery depends on values
- * of an outer query. Each plan would have its own hash table, and only the first plan that runs
- * would notice a new value.
+ * A further check for a query level that is to have two plans, and has passed
+ * repeatable_expressions(). Returns false if a hashed subquery depends on values of an outer query.
+ * Each plan would have its own hash table, and only the first plan that runs would notice a new
+ * value.
  */
 extern bool repeatable_hashed_subqueries(PlannerInfo *root);
 
-/* Returns the base relations of a query level that two plans must not read. */
+/*
+ * Returns the base relations of a query level that must not be read by two plans in one execution,
+ * because they might return other rows or have side effects: foreign tables and TABLESAMPLE, for
+ * example.
+ */
 extern Relids unrepeatable_tables(PlannerInfo *root);
 
 #endif /* HNSWC_REPLAN_H */

@@ -81,7 +81,7 @@ search_exact_path(const RelOptInfo *rel)
 {
 	ListCell *cell;
 
-	/* the list is sorted by total cost */
+	/* add_path() keeps the pathlist sorted by total cost, so the first match is the cheapest */
 	foreach (cell, rel->pathlist)
 		if (((Path *) lfirst(cell))->param_info == NULL && search_table_rows(lfirst(cell)) == 0)
 			return lfirst(cell);

@@ -1,5 +1,6 @@
 /*
- * searches.h: recognizes paths that return the rows of a vector index, in its order.
+ * searches.h: recognizes paths that return the rows of a vector index, in its order. Such a path,
+ * including any joins and other nodes above the scan that keep the order, is called a search.
  */
 #ifndef HNSWC_SEARCHES_H
 #define HNSWC_SEARCHES_H
@@ -8,29 +9,39 @@
 
 #include "nodes/pathnodes.h"
 
-/* Returns the entries of FROM that a relation belongs to. For a partition, that is its parent. */
+/*
+ * Returns the entries of FROM that a relation belongs to. For a partition, that is its topmost
+ * parent.
+ */
 static inline Relids
 top_relids(const RelOptInfo *rel)
 {
 	return IS_OTHER_REL(rel) ? rel->top_parent_relids : rel->relids;
 }
 
-/* Returns true for the path of a join node. */
+/* Returns true for the path of a join node ("Vector Join" in EXPLAIN; see join/join.h). */
 extern bool search_is_join_node(const Path *path);
 
-/* Returns the children whose order a path keeps, and whose rows it reads only as it needs them. */
+/*
+ * Returns the child paths whose order `path` keeps and which it reads only on demand, such as the
+ * outer side of a nested loop. A LIMIT above `path` also stops a vector scan in these children.
+ */
 extern List *search_inputs(const Path *path);
 
 /*
- * Returns the number of rows of the tables that a path searches, before any filter. Returns 0 if it
- * does not return rows in the order of a search, as these are found.
+ * Returns the total number of rows, before any filter, of the tables whose vector indexes give a
+ * path its order. Returns 0 if the path is parameterized or does not stream rows from a vector
+ * index, so this also tests whether a path is a vector search.
  */
 extern double search_table_rows(const Path *path);
 
-/* Returns the search of a relation that reaches the LIMIT at the lowest cost, or NULL. */
+/*
+ * Returns the vector search among a relation's paths that fills the LIMIT at the lowest cost, or
+ * NULL. Ignores paths with the penalty LAST_RESORT_COST.
+ */
 extern Path *search_best_path(const PlannerInfo *root, const RelOptInfo *rel);
 
-/* Returns the cheapest path that is no search, or NULL. */
+/* Returns a relation's cheapest unparameterized path that is not a vector search, or NULL. */
 extern const Path *search_exact_path(const RelOptInfo *rel);
 
 #endif /* HNSWC_SEARCHES_H */

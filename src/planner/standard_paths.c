@@ -32,7 +32,7 @@ standard_paths_recreate(PlannerInfo *root, RelOptInfo *rel)
 
 	rel->pathlist = NIL;
 	rel->partial_pathlist = NIL;
-	rel->ppilist = NIL; /* parameterized paths, whose row estimates are outdated */
+	rel->ppilist = NIL; /* the cached row estimates of parameterized paths may be outdated */
 	add_path(rel, create_seqscan_path(root, rel, rel->lateral_relids, 0));
 	if (rel->consider_parallel && rel->lateral_relids == NULL && workers > 0)
 		add_partial_path(rel, create_seqscan_path(root, rel, NULL, workers));

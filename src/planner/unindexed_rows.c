@@ -46,11 +46,11 @@ unindexed_is_not_null(PlannerInfo *root, const RelOptInfo *rel, AttrNumber colum
 	Relation table;
 	bool yes;
 
-	/* the children of a table that is not partitioned need not have its constraint */
+	/* with plain inheritance, a child table need not have its parent's NOT NULL constraint */
 	if (column < 1 || column > rel->max_attr ||
 		(rte->inh && rte->relkind != RELKIND_PARTITIONED_TABLE))
 		return false;
-	/* the planner holds a lock */
+	/* the planner already holds a lock on the table */
 	table = table_open(rte->relid, NoLock);
 	yes = IS_NOT_NULL_COLUMN(rel, table, column);
 	table_close(table, NoLock);
@@ -89,7 +89,10 @@ unindexed_none(PlannerInfo *root, const IndexOptInfo *index, OpExpr *distance, b
 	return true;
 }
 
-/* Returns true if a condition is an upper limit of a distance, and false if that is NaN. */
+/*
+ * Returns true if `condition` is an upper bound on the distance `call` that a NaN distance cannot
+ * pass. Such a condition rejects zero vectors, whose cosine distance is NaN.
+ */
 static bool
 excludes_nan(Node *condition, const DistanceCall *call)
 {
@@ -100,7 +103,10 @@ excludes_nan(Node *condition, const DistanceCall *call)
 	if (!bound_find(condition, &bound) || !bound.is_less || bound.chain.nsteps > 0 ||
 		!same_distance(&bound.chain.call, call))
 		return false;
-	/* NaN is greater than all numbers, and equal to itself */
+	/*
+	 * In PostgreSQL, NaN is greater than all numbers, and equal to itself. So it fails every strict
+	 * upper bound, but is sure to fail <= only if the bound is known not to be NaN.
+	 */
 	limit = expr_literal_number(bound.value);
 	strategy =
 		get_op_opfamily_strategy(((OpExpr *) condition)->opno, expr_default_order(bound.value));

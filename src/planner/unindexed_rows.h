@@ -17,20 +17,26 @@
 extern bool unindexed_may_be_null(PlannerInfo *root, const RelOptInfo *rel, const Node *expr);
 
 /*
- * Returns true if an index lacks no row that passes the table's filter and has a null (`nulls`) or
- * a zero vector (`zeros`). `distance` is what a path orders by. If the result depends on the
- * index's meta page, it is marked: see query/left_out.h. The planner has to hold a lock on the
- * index.
+ * Returns true if no row that passes the table's filter is missing from an index because its vector
+ * is null (checked if `nulls`) or zero (checked if `zeros`). If only the index's meta page proves
+ * this, a later insert can make it false. LEFT_OUT_NO_NULL or LEFT_OUT_NO_ZERO is then set in
+ * `distance`, the path's ORDER BY operator, so that the scan checks again (query/left_out.h). The
+ * planner has to hold a lock on the index.
  */
 extern bool unindexed_none(PlannerInfo *root, const IndexOptInfo *index, OpExpr *distance,
 						   bool nulls, bool zeros);
 
-/* Marks a path's distance with the kinds of unindexed rows that its table's conditions exclude. */
+/*
+ * Sets LEFT_OUT_NULLS_FAIL or LEFT_OUT_ZEROS_FAIL in `distance`, a path's ORDER BY operator, if the
+ * table's conditions or constraints exclude null or zero vectors. The scan then need not look in
+ * the table for such rows, which the index lacks.
+ */
 extern void unindexed_mark_excluded(PlannerInfo *root, const RelOptInfo *rel, OpExpr *distance);
 
 /*
  * Returns true if the table's conditions refer to the indexed expression `element`, or to a column
- * that it is computed from, but may be true if that is null.
+ * that it is computed from, but may be true if the expression or column is null (v IS NULL). The
+ * query then asks for rows that the index lacks.
  */
 extern bool unindexed_nulls_wanted(const IndexOptInfo *index, Node *element);
 

@@ -36,6 +36,7 @@ computed_entry(const Plan *plan, TargetEntry *entry)
 	return entry;
 }
 
+/* A PlanVisitor: in the input of a Limit, replaces resjunk columns with a distance by NULL. */
 static void
 drop_below_limit(Plan **plan, void *arg)
 {

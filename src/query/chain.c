@@ -55,14 +55,16 @@ digits_of_typmod(Node *typmod)
 	if (!IsA(typmod, Const) || constant->constisnull)
 		return NULL;
 	digits = ((DatumGetInt32(constant->constvalue) - VARHDRSZ) & 0x7ff);
-	/* the scale is a signed number of 11 bits */
+	/* The scale is the typmod's lowest 11 bits, and may be negative: extend its sign. */
 	digits = (digits ^ 1024) - 1024;
 	return (Node *) makeConst(INT4OID, -1, InvalidOid, sizeof(int32), Int32GetDatum(digits), false,
 							  true);
 }
 
 /*
- * Fills *step from a function call. Returns the step's input x, or NULL if the call is not a step.
+ * Fills *step if a function call is a step of a chain: an order-preserving operation on an input x,
+ * whose other argument, if any, is the same for all rows. Returns the expression x, or NULL if the
+ * call is not a step.
  */
 static Node *
 find_function_step(Oid function, List *args, Step *step)
@@ -90,8 +92,8 @@ find_function_step(Oid function, List *args, Step *step)
 }
 
 /*
- * Fills *step from greatest() or least() with an input x and an operand c, in any order. Returns x,
- * or NULL if the arguments are others.
+ * Fills *step from greatest() or least() of two arguments in any order: an input x that depends on
+ * the row, and an operand c that does not. Returns x, or NULL for any other argument list.
  */
 static Node *
 find_minmax_step(MinMaxExpr *expr, Step *step)
@@ -106,11 +108,14 @@ find_minmax_step(MinMaxExpr *expr, Step *step)
 	return expr_is_fixed(first) ? second : first;
 }
 
-/* Fills *step from coalesce(x, c). Returns x, or NULL if the arguments are others. */
+/*
+ * Fills *step from coalesce(x, c), where c is the same for all rows. Returns x, or NULL for any
+ * other argument list.
+ */
 static Node *
 find_coalesce_step(CoalesceExpr *expr, Step *step)
 {
-	/* coalesce(x, NULL), which the planner has simplified */
+	/* The planner simplifies coalesce(x, NULL) to coalesce(x), which returns x like a cast. */
 	if (list_length(expr->args) == 1)
 		step->kind = STEP_CAST;
 	else if (list_length(expr->args) == 2 && expr_is_fixed(lsecond(expr->args)))
@@ -122,8 +127,8 @@ find_coalesce_step(CoalesceExpr *expr, Step *step)
 }
 
 /*
- * Fills *step from the outermost operation of an expression. Returns the step's input x, or NULL if
- * the operation is not a step.
+ * Fills *step from the outermost operation of an expression, such as the subtraction in 1 - x.
+ * Returns the operation's input x, or NULL if chain.h does not list the operation as a step.
  */
 static Node *
 find_step(Node *expr, Step *step)
@@ -149,7 +154,10 @@ chain_find(Node *expr, Chain *chain)
 	chain->nsteps = 0;
 	while (expr != NULL && !distance_call(expr, &chain->call))
 	{
-		/* Keep one step free: a similarity adds its negation below. */
+		/*
+		 * Keep one element of steps[] free. A similarity is represented as a negated distance, so
+		 * it needs one more step after this loop.
+		 */
 		if (chain->nsteps == CHAIN_MAX_STEPS - 1)
 			return false;
 		expr = find_step(expr, &chain->steps[chain->nsteps]);

@@ -36,14 +36,18 @@ typedef struct DistanceCall
 	Oid collation;
 } DistanceCall;
 
-/* An operation on an input x, and on an operand c that is the same for all rows. */
+/*
+ * One operation of a chain (an expression that computes a value from a distance). Its input x is
+ * the distance or the result of another step. Its operand c is the same for all rows, like the 1 in
+ * 1 - x.
+ */
 typedef struct Step
 {
 	StepKind kind;
 	Node *source;   /* the expression that computes x */
-	Node *operand;  /* c; NULL for steps that have none */
-	Oid type;       /* of the result: float8, float4 or numeric */
-	bool swapped;   /* c is the first argument, as in c - x */
+	Node *operand;  /* the argument c that is the same for all rows; NULL if there is none */
+	Oid type;       /* type of the result: float8, float4 or numeric */
+	bool swapped;   /* the operand c is the first argument, as in c - x */
 	bool truncates; /* STEP_ROUND: towards zero, not to the nearest number */
 } Step;
 
@@ -51,7 +55,7 @@ typedef struct Step
 
 typedef struct Chain
 {
-	Step steps[CHAIN_MAX_STEPS]; /* from the outermost operation to the one on the distance */
+	Step steps[CHAIN_MAX_STEPS]; /* the operations applied to the distance, outermost first */
 	int nsteps;
 	DistanceCall call;
 } Chain;
@@ -60,26 +64,29 @@ typedef struct Chain
 typedef struct Bound
 {
 	Chain chain;
-	bool is_less; /* true for < and <=, false for > and >= */
-	Node *value;  /* float8, float4 or numeric; may depend on columns */
+	bool is_less; /* true for chain < or <= value, false for chain > or >= value */
+	Node *value;  /* the other side: float8, float4 or numeric; may depend on columns */
 } Bound;
 
-/* Position, in the order of a chain's value, of the rows whose distance is null. */
+/*
+ * Position of the rows whose distance is null, if rows are sorted nearest first by a value computed
+ * from the distance. coalesce(), greatest() and least() give such rows a number.
+ */
 typedef enum NullPlace
 {
-	NULLS_STAY, /* the value is null as well, so NULLS FIRST or LAST decides */
-	NULLS_LAST, /* no row with a distance comes after them */
-	/* unknown */
+	NULLS_STAY, /* the computed value is null too, so NULLS FIRST or LAST decides */
+	NULLS_LAST, /* null becomes a number that no row with a distance sorts after */
+	/* null becomes a number that may sort before rows with a distance */
 	NULLS_ANYWHERE,
 } NullPlace;
 
-/* The relation between a chain's value and its distance. */
+/* Describes how the value of a chain, such as 1 - (v <=> $1), changes with the distance in it. */
 typedef struct Monotonicity
 {
 	bool decreasing;    /* the value falls when the distance grows; if false, it grows */
-	bool has_many_ties; /* many of the nearest rows may have the same value */
+	bool has_many_ties; /* many of the nearest rows may have equal values, as after round() */
 	NullPlace nulls;
-	double least; /* limits of the value, inclusive */
+	double least; /* the chain's value is between least and greatest, inclusive */
 	double greatest;
 } Monotonicity;
 
@@ -89,7 +96,7 @@ typedef struct Monotonicity
  */
 extern bool distance_call(Node *expr, DistanceCall *call);
 
-/* Returns true if the arguments of a call can be exchanged. Those of max_sim() cannot. */
+/* Returns true if a distance is symmetric in its arguments. max_sim() of arrays is not. */
 static inline bool
 distance_commutes(const DistanceCall *call)
 {
@@ -103,9 +110,9 @@ distance_commutes(const DistanceCall *call)
 extern bool same_distance(const DistanceCall *a, const DistanceCall *b);
 
 /*
- * Splits an expression into a distance and the steps applied to it. Returns false if it has another
- * form, or more than CHAIN_MAX_STEPS steps. Whether the steps keep the order depends on their
- * operands: see chain_monotonicity().
+ * Splits an expression such as 1 - (v <=> $1) into a distance and the operations (steps) applied to
+ * it. Returns false if the expression has another form, or CHAIN_MAX_STEPS or more operations. Use
+ * chain_monotonicity() to check that the steps keep the distance's order.
  */
 extern bool chain_find(Node *expr, Chain *chain);
 
@@ -115,42 +122,47 @@ extern bool expr_has_distance(Node *expr);
 extern bool chain_in_query(Query *query);
 
 /*
- * Returns an operand's value as a float8. Returns NaN, which stands for an unknown value, if it is
- * not a number.
+ * Converts a non-null SQL number, such as the 2 in 2 * distance, to a float8. Returns NaN, which
+ * stands for an unknown value, if `type` is not an integer, float or numeric type.
  */
 extern double chain_operand(Oid type, Datum value);
 
 /*
- * Sets operands[i], of CHAIN_MAX_STEPS elements, to the value of step i's operand if that is a
- * constant. Sets it to NaN if the operand is missing, null or not a constant.
+ * Finds the operands of a chain that are known at plan time, such as the 1 in 1 - distance. Sets
+ * operands[i] to the operand of chain->steps[i], or to NaN if that operand is missing, null or not
+ * a constant. The array needs CHAIN_MAX_STEPS elements.
  */
 extern void chain_constants(const Chain *chain, double *operands);
 
 /*
- * Returns true and fills *monotonicity if a chain's value is a monotonic function of the distance.
- * Different distances may have the same value after rounding. exp(), ln() and power() are assumed
- * to be monotonic in spite of their rounding errors.
+ * Returns true and fills *monotonicity if the value of a chain, such as 1 - (v <=> $1), is a
+ * monotonic function of the distance. Different distances may have the same value after rounding.
+ * exp(), ln() and power() are assumed to be monotonic in spite of their rounding errors.
  *
- * operands[] is as chain_constants() fills it. A step whose operand is NaN is accepted only if it
- * is monotonic for every operand.
+ * operands[i] is the row-independent argument of chain->steps[i], or NaN if it is unknown: see
+ * chain_constants(). A step with an unknown operand is accepted only if it is monotonic for every
+ * operand.
  */
 extern bool chain_monotonicity(const Chain *chain, const double *operands,
 							   Monotonicity *monotonicity);
 
 /*
- * Returns the greatest distance of the rows whose value is at most `bound` (is_less), or at least
- * `bound`. Returns INFINITY if the condition does not limit the distance, and -INFINITY if no row
- * passes it. The result includes a margin for rounding errors: it may be too great, never too
- * small. All operands have to be known. NaN stands for null, which only greatest(), least() and
- * coalesce() may have.
+ * Converts a threshold on a chain's value to a threshold on its distance: 1 - distance >= 0.8 gives
+ * about 0.2. Returns the greatest distance at which the value is at most `bound` (if is_less) or at
+ * least `bound` (otherwise). Returns INFINITY if the condition does not limit the distance, and
+ * -INFINITY if no row passes it. The result includes a margin for rounding errors: it may be too
+ * great, never too small.
+ *
+ * operands[i] is the row-independent argument of chain->steps[i], and has to be known. Here NaN
+ * stands for null, which only greatest(), least() and coalesce() may have.
  */
 extern double chain_farthest(const Chain *chain, const double *operands, bool is_less,
 							 double bound);
 
 /*
- * Returns true and fills *bound if a condition compares a value computed from a distance with
- * another one. If both sides are computed from a distance, the left one becomes the chain. The
- * caller has to check which tables the two sides depend on.
+ * Returns true and fills *bound if a condition compares a value computed from a distance with any
+ * other number, as in 1 - (v <=> $1) > 0.8. If both sides are computed from a distance, the left
+ * one becomes bound->chain. The caller has to check which tables the two sides depend on.
  */
 extern bool bound_find(Node *condition, Bound *bound);
 

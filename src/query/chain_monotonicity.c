@@ -1,10 +1,11 @@
 /*
  * chain_monotonicity.c: the relation between a chain's value and its distance; see chain.h.
  *
- * A step that is monotonic on an interval maps its ends to the ends of the interval of its results.
+ * A chain applies operations (steps) to a distance, as in 1 / (1 + (v <-> $1)). A step that is
+ * monotonic on an interval maps the interval's ends to the ends of the interval of its results.
  * chain_monotonicity() follows the steps in this way, from all distances that the metric has to all
- * values of the chain. The limits decide whether a step is monotonic: c / x is for x > 0, but not
- * if x may be 0. Rounding is monotonic, so a step with rounding is as well.
+ * values of the chain. The ends of its input interval decide whether a step is monotonic: c / x is
+ * for x > 0, but not if x may be 0. Rounding is monotonic, so a step with rounding is as well.
  *
  * chain_farthest() computes the value for single distances, to find by bisection where a condition
  * on the value ceases to be true.
@@ -18,7 +19,10 @@
 #include "quantize/metric.h"
 #include "query/chain.h"
 
-/* Returns true if a step with the operand c is monotonic for inputs of at least `least`. */
+/*
+ * Returns true if an operation such as x * c is monotonic in x for all x >= `least`. c is NaN if
+ * its value is unknown or the operation has no second argument.
+ */
 static bool
 is_monotonic(const Step *step, double c, double least)
 {
@@ -28,7 +32,7 @@ is_monotonic(const Step *step, double c, double least)
 		case STEP_SUBTRACT:
 			return !isinf(c);
 		case STEP_MULTIPLY:
-			/* the sign of c decides the direction, so c has to be known */
+			/* The sign of c decides whether x * c grows or falls, so c has to be known. */
 			return isfinite(c) && c != 0;
 		case STEP_DIVIDE:
 			return isfinite(c) && c != 0 && (!step->swapped || least > 0);
@@ -42,8 +46,9 @@ is_monotonic(const Step *step, double c, double least)
 }
 
 /*
- * Returns true if a monotonic step reverses the order. Its results do not tell: those of 1e20 - x
- * are all equal as float8, but not as numeric.
+ * Returns true if the result of a monotonic operation on x and c falls when x grows. Comparing two
+ * results would not be reliable: 1e20 - x is the same for all small x as float8, but not as
+ * numeric.
  */
 static bool
 reverses(const Step *step, double c)
@@ -54,8 +59,9 @@ reverses(const Step *step, double c)
 }
 
 /*
- * Returns the result of a monotonic step for the input x, without rounding. Negative inputs of
- * steps that need positive ones are rounding errors, and count as 0.
+ * Returns the result of a monotonic operation for the input x and the other argument c, without
+ * rounding. If the operation needs a positive input, as sqrt(x) and c / x do, a negative x is taken
+ * for a rounding error and counts as 0.
  */
 static double
 step_result(const Step *step, double c, double x)
@@ -65,11 +71,14 @@ step_result(const Step *step, double c, double x)
 	return step_compute(step->kind, x, c);
 }
 
-/* Sets the limits of *monotonicity to those of a step's results. */
+/*
+ * Advances *monotonicity over one operation of a chain: replaces the range and direction of the
+ * operation's input by those of its result. c is the operation's other argument, or NaN if unknown.
+ */
 static void
 follow_limits(const Step *step, double c, Monotonicity *monotonicity)
 {
-	/* the limits for an unknown c are replaced below */
+	/* Use 0 in place of an unknown c (NaN). The resulting range is widened below. */
 	double any = isnan(c) ? 0 : c;
 	double first = step_result(step, any, monotonicity->least);
 	double last = step_result(step, any, monotonicity->greatest);
@@ -112,14 +121,18 @@ chain_monotonicity(const Chain *chain, const double *operands, Monotonicity *mon
 		follow_limits(step, c, monotonicity);
 		Assert(monotonicity->least <= monotonicity->greatest);
 		/*
-		 * greatest() and least() give many rows the same value; check whether these are the nearest
-		 * rows
+		 * Check whether the nearest rows may tie. Rounding causes ties everywhere. greatest(x, c)
+		 * and least(x, c) do among the rows that they clamp to c. The comparisons are negated so
+		 * that an unknown c (NaN) counts as clamping.
 		 */
 		if (step->kind == STEP_ROUND ||
 			(step->kind == STEP_GREATEST && !monotonicity->decreasing && !(c <= nearest)) ||
 			(step->kind == STEP_LEAST && monotonicity->decreasing && !(c >= nearest)))
 			monotonicity->has_many_ties = true;
-		/* these replace null by c, which may be unknown */
+		/*
+		 * greatest(), least() and coalesce() give the value c to rows with a null distance. These
+		 * rows sort last only if c is known to be at the far end of the value's range.
+		 */
 		if (monotonicity->nulls == NULLS_STAY &&
 			(step->kind == STEP_GREATEST || step->kind == STEP_LEAST ||
 			 step->kind == STEP_COALESCE))
@@ -128,18 +141,21 @@ chain_monotonicity(const Chain *chain, const double *operands, Monotonicity *mon
 				(monotonicity->decreasing ? c <= monotonicity->least : c >= monotonicity->greatest)
 					? NULLS_LAST
 					: NULLS_ANYWHERE;
-			/* the following steps have to be monotonic for c, too */
+			/* c is now a possible result, so the outer operations must be monotonic for c, too. */
 			monotonicity->least = fmin(monotonicity->least, c);
 			monotonicity->greatest = fmax(monotonicity->greatest, c);
 		}
-		/* if the query is a zero vector, all distances are NaN, which is greater than c */
+		/*
+		 * Cosine distances from a zero query vector are all NaN. NaN sorts after the number that
+		 * has replaced null, so in ascending order the null rows may not be last.
+		 */
 		if (monotonicity->nulls == NULLS_LAST && metric->is_angular && !monotonicity->decreasing)
 			monotonicity->nulls = NULLS_ANYWHERE;
 	}
 	return true;
 }
 
-/* Returns the maximum rounding error of a step's result. */
+/* Returns the maximum absolute rounding error of an operation that has computed `result`. */
 static double
 step_error(const Step *step, double result)
 {
@@ -163,8 +179,9 @@ greatest_rounded(const Step *step, double c, double x)
 }
 
 /*
- * Returns true if a row at this distance may have a value of at most `bound` (is_less), or at least
- * `bound`.
+ * Returns true if, for a row at `distance`, the chain's expression may be at most `bound` (if
+ * is_less) or at least `bound` (otherwise). Computes with an interval, to cover the rounding errors
+ * that the executor may make.
  */
 static bool
 may_pass(const Chain *chain, const double *operands, bool is_less, double bound, double distance)
@@ -191,7 +208,10 @@ may_pass(const Chain *chain, const double *operands, bool is_less, double bound,
 	return is_less ? least <= bound : greatest >= bound;
 }
 
-/* Returns the position of a number in the order of all float8 values; 0 for 0. */
+/*
+ * Returns the position of a number in the order of all float8 values; 0 for 0. Adjacent values have
+ * adjacent positions, so a bisection over positions ends within 64 iterations.
+ */
 static int64
 position_of(double value)
 {
@@ -228,7 +248,7 @@ chain_farthest(const Chain *chain, const double *operands, bool is_less, double 
 	far = position_of(metric->greatest);
 	while (near + 1 < far)
 	{
-		/* the mean, without an overflow */
+		/* The mean of near and far, computed without their sum, which could overflow. */
 		int64 middle = (near & far) + ((near ^ far) >> 1);
 
 		if (may_pass(chain, operands, is_less, bound, value_at(middle)))

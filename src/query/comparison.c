@@ -55,8 +55,9 @@ comparison_find(Node *condition, IsColumn is_column, void *arg, Comparison *comp
 		return is_column(comparison->column, arg);
 	}
 	/*
-	 * A boolean column, or an indexed boolean expression, by itself. The latter may start with an
-	 * operator or with NOT.
+	 * The remaining forms are `column` and `NOT column` for a boolean column. Test the whole
+	 * condition first: the caller's "column" may be an indexed expression that itself starts with
+	 * an operator or with NOT.
 	 */
 	comparison->column = condition;
 	comparison->opno = BooleanEqualOperator;

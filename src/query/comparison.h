@@ -12,7 +12,7 @@
 typedef struct Comparison
 {
 	Node *column;
-	Oid opno; /* with the column as its left argument, however the condition is written */
+	Oid opno; /* the operator; commuted if necessary, so that the column is on its left */
 	Oid collation;
 	Node *value;
 	bool is_array;  /* the operator compares the column with the elements of an array */

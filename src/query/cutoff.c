@@ -4,7 +4,8 @@
  * A scan for WHERE v <-> $1 < 0.5 ORDER BY v <-> $1 LIMIT 10 returns the nearest rows first, so no
  * row passes the filter after the first one that is too far. The executor does not know this. If
  * fewer than ten rows are near enough, it would read the whole index and drop every row. So this
- * file finds the conditions in the filter that limit the distance, and the scan ends at the limit.
+ * file finds the conditions in the filter that limit the distance, and the scan ends at that limit,
+ * called the cutoff.
  *
  * The conditions compare the distance of ORDER BY, or a value computed from it (chain.h), with an
  * expression that does not depend on the row: 1 - (v <=> $1) > 0.8, or 1 / (1 + (v <-> $1)) >= 0.5.
@@ -12,9 +13,10 @@
  *
  * Such a condition is not leakproof. If it ended the scan at a row that row-level security hides,
  * the user could find that row's distance by bisection. The planner has sorted the filter by
- * security level. So if rows may be hidden, only the last of these conditions is used, and only for
- * rows that pass all conditions before it, which are called its guard. The same holds if the
- * limit may raise an error, which the guard might prevent.
+ * security level. So if rows may be hidden, only the last condition on the distance is used, and
+ * only for rows that pass all conditions before it, which are called its guard. A guard is also
+ * used if evaluating the threshold may raise an error, because the executor would evaluate it only
+ * for rows that pass the earlier conditions.
  */
 #include "postgres.h"
 
@@ -31,15 +33,20 @@
 #include "query/hidden_rows.h"
 #include "utils/datum.h"
 
-/* A condition that limits the distance, and the expressions to evaluate for the limit. */
+/*
+ * A condition that limits the distance, such as 1 - (v <=> $1) > $2, with its row-independent parts
+ * prepared for evaluation.
+ */
 typedef struct CutoffClause
 {
 	Bound bound;
-	ExprState *value;                     /* of bound.value */
-	ExprState *operands[CHAIN_MAX_STEPS]; /* of the chain's steps */
+	ExprState *value; /* computes the threshold, bound.value */
+	/* For each operation on the distance, its other argument (the 1 in 1 - x), or NULL. */
+	ExprState *operands[CHAIN_MAX_STEPS];
 	/*
-	 * The condition's query vector, if its expression differs from that of ORDER BY.
-	 * If the values differ as well, the condition is ignored.
+	 * Computes the condition's query vector; NULL if ORDER BY has the same expression. If the two
+	 * vectors turn out to differ, the condition says nothing about the scan's distance and is
+	 * ignored.
 	 */
 	ExprState *query;
 } CutoffClause;
@@ -49,13 +56,14 @@ struct Cutoff
 	PlanState *node;
 	List *clauses;
 	bool is_guarded;
-	ExprState *guard; /* NULL if there is no condition before the clause */
+	/* If is_guarded: the filter's conditions before the one in `clauses`, or NULL. */
+	ExprState *guard;
 };
 
 /*
  * Returns true if a clause's distance is the one that the scan orders by. If their query vectors
- * are different expressions, sets clause->query, so that their values are compared
- * when the scan starts.
+ * are different expressions, sets clause->query, so that clause_distance() can compare their values
+ * at run time.
  */
 static bool
 match_call(CutoffClause *clause, const OpExpr *ordering, PlanState *parent)
@@ -68,7 +76,7 @@ match_call(CutoffClause *clause, const OpExpr *ordering, PlanState *parent)
 		order.function.element != call->function.element ||
 		order.function.type != call->function.type)
 		return false;
-	/* In the scan's own order the planner has put the indexed expression on the left. */
+	/* In an index scan's ORDER BY operator, the planner puts the indexed expression on the left. */
 	if (equal(call->left, order.left))
 		other = call->right;
 	else if (distance_commutes(call) && equal(call->right, order.left))
@@ -83,7 +91,11 @@ match_call(CutoffClause *clause, const OpExpr *ordering, PlanState *parent)
 	return true;
 }
 
-/* Returns a clause of a filter as a limit of the distance, or NULL if it is not one. */
+/*
+ * Prepares a condition of a filter for evaluation, if it compares the scan's distance (`ordering`),
+ * or a value computed from that distance, with a threshold that is the same for all rows. Otherwise
+ * returns NULL.
+ */
 static CutoffClause *
 match_clause(Node *expr, const OpExpr *ordering, PlanState *parent)
 {
@@ -155,8 +167,9 @@ replaces_null(const Step *step)
 }
 
 /*
- * Evaluates a chain's operands, which become NaN if they are null. Returns false if a null or a NaN
- * may make the value the same for all rows. Then *isnull tells which.
+ * Evaluates the row-independent arguments of the operations on a clause's distance, such as $2 in
+ * $2 * distance, into operands[]. A null is stored as NaN. Returns false if an argument is NaN, or
+ * is a null that makes its operation's result null; *isnull then tells which of the two.
  */
 static bool
 evaluate_operands(const Cutoff *cutoff, const CutoffClause *clause, double *operands, bool *isnull)
@@ -167,7 +180,10 @@ evaluate_operands(const Cutoff *cutoff, const CutoffClause *clause, double *oper
 		Datum value;
 
 		operands[i] = NAN;
-		/* coalesce() does not evaluate its operand for rows that have a distance */
+		/*
+		 * Skip the c of coalesce(x, c) unless it is a constant. The executor does not evaluate c
+		 * for rows that have a distance, so c must not raise an error here.
+		 */
 		if (step->operand == NULL || (step->kind == STEP_COALESCE && !IsA(step->operand, Const)))
 			continue;
 		Assert(clause->operands[i] != NULL);
@@ -180,7 +196,11 @@ evaluate_operands(const Cutoff *cutoff, const CutoffClause *clause, double *oper
 	return true;
 }
 
-/* Returns the greatest distance at which a row can pass a clause in which a null is computed. */
+/*
+ * Returns the greatest distance at which a row can pass a comparison of `chain`, if the query
+ * vector or another argument in the chain is null. No row passes (-INFINITY), unless coalesce(),
+ * greatest() or least() may turn the null into a number: then no limit is known (INFINITY).
+ */
 static double
 distance_for_null(const Chain *chain)
 {
@@ -190,7 +210,10 @@ distance_for_null(const Chain *chain)
 	return -INFINITY;
 }
 
-/* Returns the greatest distance at which a row can pass a clause. */
+/*
+ * Returns the greatest distance from the vector `query` at which a row can pass a clause: INFINITY
+ * if the clause sets no limit, and -INFINITY if no row passes.
+ */
 static double
 clause_distance(const Cutoff *cutoff, const CutoffClause *clause, Datum query)
 {

@@ -16,14 +16,16 @@ typedef struct Cutoff Cutoff;
 
 /*
  * Finds the conditions that limit the distance in the filter of an index scan (IndexScanState) or a
- * filtered scan (CustomScanState) of `index` that orders by `ordering`. Returns NULL if there are
- * none.
+ * filtered scan (the CustomScanState that combines a vector index with a bitmap). The node scans
+ * `index` in the order of the distance `ordering`. Returns NULL if there is no such condition.
  */
 extern Cutoff *cutoff_find(PlanState *node, const OpExpr *ordering, Oid index);
 
 /*
- * Returns true if rows may be hidden, or the limit may fail. It may then be evaluated for, and
- * compared with, only rows that pass the conditions *guard, which is NULL if there are none.
+ * Returns true if the distance limit may be computed for, and applied to, only rows that pass
+ * *guard: the conditions that precede the limit in the filter, or NULL if none does. This is
+ * required if ending the scan could reveal the distance of a row that the user must not see, or if
+ * computing the limit could raise an error that those conditions prevent.
  */
 extern bool cutoff_guard(const Cutoff *cutoff, ExprState **guard);
 

@@ -47,16 +47,18 @@ expr_is_constant(Node *expr)
 static bool find_user_code(Node *expr, void *arg);
 
 /*
- * Returns true if a call of a function may run user code. PostgreSQL's functions that run queries,
- * casts or the constraints of domains are not immutable: query_to_xml(), to_json(), array_in().
- * Neither are those of its SQL functions whose bodies are parsed when they are called.
+ * Returns true if a call of a function may run user code: anything but immutable functions of
+ * PostgreSQL and of C libraries. Requiring immutability also excludes the built-in functions that
+ * run queries, casts or domain constraints (query_to_xml(), to_json(), array_in()), and the
+ * built-in SQL functions whose bodies are parsed at each call.
  */
 static bool
 is_user_function(Oid function, void *arg)
 {
 	HeapTuple tuple = SearchSysCache1(PROCOID, ObjectIdGetDatum(function));
 	Form_pg_proc form;
-	Datum defaults; /* of the arguments; a stored call does not have them */
+	/* Default arguments are checked here, because a call stored in the catalog omits them. */
+	Datum defaults;
 	bool isnull;
 	bool result;
 
@@ -73,8 +75,9 @@ is_user_function(Oid function, void *arg)
 }
 
 /*
- * Returns true if an operator may be replaced by user code. The planner turns NOT (a = b) into a
- * call of the negator, which the operator's owner can add at any time.
+ * Returns true if an operator may run code that a non-superuser wrote. Its negators count too: the
+ * planner turns NOT (a = b) into a call of the negator, which the operator's owner can add at any
+ * time.
  */
 static bool
 is_user_operator(Oid opno)
@@ -100,13 +103,19 @@ is_user_operator(Oid opno)
 	return result;
 }
 
-/* Returns true if a node may run user code by other means than its functions and arguments. */
+/*
+ * Returns true if an expression node may indirectly run code that a non-superuser wrote, such as a
+ * domain constraint or a negator. The caller checks the node's own functions and arguments.
+ */
 static bool
 is_user_node(Node *expr)
 {
 	switch (nodeTag(expr))
 	{
-		/* a function that makes a row checks its domains, as hstore's populate_record() does */
+		/*
+		 * A function that returns a row may run the constraints of domain-typed fields, as hstore's
+		 * populate_record() does.
+		 */
 		case T_FuncExpr:
 			return type_is_rowtype(exprType(expr));
 		case T_OpExpr:
@@ -138,7 +147,11 @@ is_user_node(Node *expr)
 		case T_SubscriptingRef:
 		case T_Var:
 			return false;
-		default: /* such as a cast to a domain, whose owner can add constraints at any time */
+		/*
+		 * Distrust all other nodes. An example is a cast to a domain, whose owner can add
+		 * constraints at any time.
+		 */
+		default:
 			return true;
 	}
 }
@@ -201,8 +214,8 @@ expr_may_fail(Node *expr, const Bitmapset *results)
 }
 
 /*
- * Returns true if the result of a window function does not depend on rows after the current one and
- * its peers, or only on the next one.
+ * Returns true if a window function does not have to read far ahead: it needs no rows after the
+ * current row's peers, or only the next row, as lead(x) does. The window's frame is not considered.
  */
 static bool
 function_looks_back(const WindowFunc *function)
@@ -215,7 +228,8 @@ function_looks_back(const WindowFunc *function)
 		case F_LEAD_ANYELEMENT_INT4:
 		case F_LEAD_ANYCOMPATIBLE_INT4_ANYCOMPATIBLE:
 			return false;
-		default: /* functions of extensions are not known */
+		/* Assume that the window functions of extensions read ahead, except for aggregates. */
+		default:
 			return function->winagg || function->winfnoid < FirstNormalObjectId;
 	}
 }

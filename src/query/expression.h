@@ -18,17 +18,18 @@ extern bool expr_is_constant(Node *expr);
 /*
  * Returns true if planning and evaluating an expression runs only immutable functions of PostgreSQL
  * and of C libraries, which only a superuser can install. Everything else is user code, and may run
- * only where PostgreSQL would run it (SECURITY.md). NULL is built in.
+ * only where PostgreSQL would run it (SECURITY.md). Returns true for NULL.
  *
- * Pass the tree that is stored in the catalog: element_expression(), definition_predicate(). In
- * those of the planner and the relation cache, SQL functions have been inlined under a search_path
+ * Pass the tree that is stored in the catalog: element_expression(), definition_predicate(). In the
+ * trees of the planner and the relation cache, SQL functions have been inlined under a search_path
  * that the session's user chose.
  */
 extern bool expr_is_built_in(Node *stored);
 /*
- * Returns true unless evaluating an expression is known to raise no error. That is so if it has
- * only columns, constants, parameters and leakproof functions. `results` has the numbers of the
- * parameters that subqueries compute when they are first used; such parameters may fail.
+ * Returns true unless evaluating an expression is known to raise no error. An expression is safe if
+ * it has only columns, constants, parameters and leakproof functions. `results` has the IDs of
+ * PARAM_EXEC parameters that count as unsafe, because their first use may run a subquery (an
+ * InitPlan).
  */
 extern bool expr_may_fail(Node *expr, const Bitmapset *results);
 /*
@@ -45,7 +46,7 @@ extern const Const *expr_literal_number(const Node *expr);
  * InvalidOid if the type has none.
  */
 extern Oid expr_default_order(Node *expr);
-/* Returns true if a sort operator is that of ORDER BY expr DESC. */
+/* Returns true if `sortop` is the operator that ORDER BY expr DESC uses. */
 extern bool expr_sorts_descending(Node *expr, Oid sortop);
 /*
  * Returns the function that an expression calls, and its arguments in *args. Returns InvalidOid for
@@ -54,7 +55,10 @@ extern bool expr_sorts_descending(Node *expr, Oid sortop);
 extern Oid expr_function(Node *expr, List **args);
 /* Returns a constant of type int8. */
 extern Node *expr_int8(int64 value);
-/* Returns greatest(value, limit) or least(value, limit), of type int8. A null value is ignored. */
+/*
+ * Builds the int8 expression greatest(value, limit) or least(value, limit). As usual in SQL, it
+ * yields `limit` if `value` is null.
+ */
 extern Node *expr_minmax(MinMaxOp op, Node *value, int64 limit);
 
 /* Returns the expression `a + b`, or `+ b` if a is NULL. */

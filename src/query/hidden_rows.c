@@ -1,8 +1,8 @@
 /*
  * hidden_rows.c: whether a table may have rows that the current user must not see.
  *
- * A finished plan does not tell which of its conditions protect rows. So this file asks what the
- * user could read anyway.
+ * A finished plan does not tell which of its conditions come from a policy or a security barrier
+ * view. So this file checks whether the user could read all rows by querying the table directly.
  */
 #include "postgres.h"
 

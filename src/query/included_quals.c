@@ -1,10 +1,11 @@
 /*
  * included_quals.c: converts the filter of a scan to quals on an index's included columns.
  *
- * The index evaluates quals for rows that the executor might never have looked at, such as rows
- * hidden by row-level security. So a qual must not call a function with a row's value, which could
- * leak it: quals compare integers only. The values that columns are compared with are evaluated
- * once per scan, as for other index conditions.
+ * A qual (IncludedQual) is a condition in the form that the index evaluates. The index does so for
+ * rows that the executor might never have looked at, such as rows hidden by row-level security. So
+ * a qual must not call a function with a row's value, which could leak it: quals compare integers
+ * only. The values that columns are compared with are evaluated once per scan, as for other index
+ * conditions.
  *
  * Columns that are stored as a hash, and UUIDs, of which the first 8 bytes are compared, support
  * only equality.
@@ -34,8 +35,8 @@
 typedef struct Included
 {
 	const IncludedColumns *columns;
-	Index relid;               /* the number of the index's table in the query */
-	const AttrNumber *numbers; /* their numbers in the table; points into the open index */
+	Index relid;               /* range table index of the indexed table */
+	const AttrNumber *numbers; /* the columns' attnums in the table; points into the relcache */
 } Included;
 
 static Node *
@@ -46,7 +47,10 @@ strip_relabels(Node *node)
 	return node;
 }
 
-/* Finds an index's included columns, for a query in which its table has the number relid. */
+/*
+ * Finds an index's included columns, for a query in which its table has the range table index
+ * relid.
+ */
 static Included
 included_open(Relation index, Index relid)
 {
@@ -55,7 +59,7 @@ included_open(Relation index, Index relid)
 	return (Included){columns, relid, &index->rd_index->indkey.values[columns->first]};
 }
 
-/* Returns the index of the included column that an expression is, or -1. */
+/* Returns the position of `expr` among the included columns, from 0, or -1 if it is not one. */
 static int
 column_of(const Included *included, Node *expr)
 {
@@ -75,7 +79,10 @@ is_included(Node *expr, void *included)
 	return column_of(included, expr) >= 0;
 }
 
-/* Returns the stored form of a type's values, or INCLUDED_NONE if quals do not support it. */
+/*
+ * Returns the format in which the index reads an included column of this type, or INCLUDED_NONE if
+ * it cannot compare the type's values as integers.
+ */
 static IncludedKind
 included_kind(Oid type)
 {
@@ -94,7 +101,7 @@ included_kind(Oid type)
 		case TIMESTAMPOID:
 		case TIMESTAMPTZOID:
 		case CASHOID:
-		case UUIDOID: /* the first 8 bytes */
+		case UUIDOID: /* only the first 8 bytes of a UUID are compared */
 			return INCLUDED_INT8;
 		case OIDOID:
 			return INCLUDED_UINT4;
@@ -108,8 +115,8 @@ included_kind(Oid type)
 }
 
 /*
- * Returns true if the integers that included_number() returns for two types can be compared with
- * each other.
+ * Returns true if a column and a value of these two types can be compared after both have been
+ * converted to integers, by included_number() and value_number().
  */
 static bool
 are_comparable(Oid column, Oid value)
@@ -124,9 +131,10 @@ are_comparable(Oid column, Oid value)
 }
 
 /*
- * Fills a qual that compares a stored hash with the hash of the value. Returns false if equal
- * values may have different hashes. With a collation that treats different strings as equal, that
- * is so unless the hash was computed with the same collation.
+ * Fills *qual for an included column of which the index stores only a hash, so that column = value
+ * is tested by comparing hashes. Returns false for other operators, and if equal values may have
+ * different hashes: if the value's type has another hash function, or the comparison has a
+ * nondeterministic collation other than the column's.
  */
 static bool
 fill_by_hash(const IncludedColumn *column, const Comparison *comparison, IncludedQual *qual)
@@ -148,8 +156,8 @@ fill_by_hash(const IncludedColumn *column, const Comparison *comparison, Include
 }
 
 /*
- * Fills a qual for a column whose values are stored themselves. Returns false if the operator
- * is not supported.
+ * Fills *qual for an included column of which the index stores the value, not a hash. Returns false
+ * if the index cannot evaluate the operator for these types.
  */
 static bool
 fill_by_value(const IncludedColumn *column, const Comparison *comparison, IncludedQual *qual)
@@ -168,7 +176,7 @@ fill_by_value(const IncludedColumn *column, const Comparison *comparison, Includ
 	qual->strategy = get_op_opfamily_strategy(comparison->opno, family);
 	if (qual->strategy != InvalidStrategy)
 		return !only_equality || qual->strategy == BTEqualStrategyNumber;
-	/* column <> value */
+	/* Not a btree operator. It may be <>, which is recognized by having = as its negator. */
 	qual->negated = true;
 	qual->strategy = get_op_opfamily_strategy(get_negator(comparison->opno), family);
 	return !only_equality && qual->strategy == BTEqualStrategyNumber;
@@ -212,7 +220,10 @@ find_qual(Included *included, Node *condition, IncludedQual *qual)
 	if (!is_null_test)
 		return fill_comparison(included, &comparison, qual);
 	qual->null_passes = ((NullTest *) condition)->nulltesttype == IS_NULL;
-	/* IS NOT NULL: every number passes. Read one byte, which every stored value has. */
+	/*
+	 * For IS NOT NULL, let the range contain all integers, so that only the null flag decides. The
+	 * value is read as one byte, which is safe for a column of any type.
+	 */
 	qual->kind = INCLUDED_BYTE;
 	qual->first = PG_INT64_MIN;
 	qual->last = PG_INT64_MAX;
@@ -228,7 +239,10 @@ included_quals_condition(Relation index, Index relid, Node *condition)
 	return find_qual(&included, condition, &qual);
 }
 
-/* Returns the quals for a node's filter, or NULL if none of its conditions is supported. */
+/*
+ * Converts those of a scan node's `conditions` that the index can evaluate on its included columns.
+ * Returns NULL if there are none.
+ */
 static IncludedQuals *
 find_quals(PlanState *node, List *conditions, Included *included)
 {
@@ -262,14 +276,17 @@ included_quals_find(PlanState *node, Relation index, const IndexState *state)
 		return NULL;
 	old = MemoryContextSwitchTo(node->state->es_query_cxt);
 	conditions = node->plan->qual;
-	/* a filtered scan has the conditions of its bitmap apart */
+	/*
+	 * A filtered scan (a vector index combined with a bitmap of other indexes) keeps the bitmap's
+	 * conditions in custom_exprs, not in the plan's qual.
+	 */
 	if (IsA(node, CustomScanState))
 		conditions =
 			list_concat_copy(lsecond(((CustomScan *) node->plan)->custom_exprs), conditions);
 	included = included_open(index, ((Scan *) node->plan)->scanrelid);
 	/*
 	 * A column may have been changed to a type with another hash function since the index was
-	 * built.
+	 * built. The stored hashes are then useless, and only the executor filters.
 	 */
 	if (conditions != NIL && included_columns_are_current(included.columns, state))
 		quals = find_quals(node, conditions, &included);
@@ -286,7 +303,10 @@ compare_numbers(const void *a, const void *b)
 	return (x > y) - (x < y);
 }
 
-/* Converts a value that a column is compared with to an integer. */
+/*
+ * Converts the value in `column operator value` to an integer that can be compared with
+ * included_number() of the stored column. For a hashed column, this is the value's hash.
+ */
 static int64
 value_number(const IncludedQual *qual, Datum value)
 {
@@ -298,7 +318,10 @@ value_number(const IncludedQual *qual, Datum value)
 	{
 		int64 time = 0;
 
-		/* A date outside the range of timestamps is converted to infinity, but sorts before it. */
+		/*
+		 * A finite date outside the range of timestamps is converted to +/-infinity. Move it
+		 * inwards by one, because it must not equal an infinite timestamp.
+		 */
 		if (!DATE_TO_TIMESTAMP(DatumGetDateADT(value), qual->column_type == TIMESTAMPTZOID, &time))
 			time += time > 0 ? -1 : 1;
 		return time;
@@ -309,7 +332,10 @@ value_number(const IncludedQual *qual, Datum value)
 	return included_number(qual->value_kind, bytes);
 }
 
-/* Makes a qual pass the elements of an array: column = ANY (array). */
+/*
+ * Prepares a qual for column = ANY (array): stores the array's non-null elements as a sorted list
+ * of integers, and sets the qual's range to span that list.
+ */
 static void
 set_numbers(IncludedQual *qual, Datum value)
 {
@@ -344,7 +370,10 @@ set_range(IncludedQual *qual, int64 number)
 {
 	Assert(qual->strategy >= BTLessStrategyNumber && qual->strategy <= BTGreaterStrategyNumber);
 	Assert(!qual->negated || qual->strategy == BTEqualStrategyNumber);
-	/* No integer is less than the smallest one: leave the range empty. */
+	/*
+	 * Nothing passes < PG_INT64_MIN or > PG_INT64_MAX, and the limits below would overflow. Keep
+	 * the empty range that the caller has set.
+	 */
 	if ((qual->strategy == BTLessStrategyNumber && number == PG_INT64_MIN) ||
 		(qual->strategy == BTGreaterStrategyNumber && number == PG_INT64_MAX))
 		return;
@@ -396,7 +425,10 @@ gather_bits(const void *bytes, int bit)
 	{
 		uint64 word;
 
-		/* the product gathers the lowest bits of all bytes in its highest byte */
+		/*
+		 * Move the wanted bit of 8 bytes to the lowest bit of each. The multiplication then gathers
+		 * these 8 bits in the product's highest byte.
+		 */
 		memcpy(&word, (const char *) bytes + i, sizeof(word));
 		word = pg_hton64(word) >> bit & UINT64CONST(0x0101010101010101);
 		bits |= (uint32) (word * UINT64CONST(0x8040201008040201) >> 56) << i;
@@ -405,8 +437,10 @@ gather_bits(const void *bytes, int bit)
 }
 
 /*
- * Returns the rows of a block whose values, `size` bytes each, are in the range and in the list.
- * Values of this kind are numbers from `min` to `max`.
+ * Tests one included column of BLOCK_ROWS rows. `values` has `size` bytes for each row, which
+ * convert to integers from `min` to `max`. Returns the bitmask `rows` without the rows whose
+ * integer is outside the qual's range, or is missing from qual->numbers if that list exists. The
+ * caller handles nulls and negation.
  */
 static pg_attribute_always_inline uint32
 find_in_block(const IncludedQual *qual, IncludedKind kind, int size, int64 min, int64 max,
@@ -423,7 +457,7 @@ find_in_block(const IncludedQual *qual, IncludedKind kind, int size, int64 min, 
 	{
 		uint64 above = (uint64) included_number(kind, values + i * size) - (uint64) first;
 
-		/* all processors have vector instructions for comparing 32 bits */
+		/* Compare 32 bits if the values fit: more processors have SIMD for that than for 64. */
 		in_range[i] = max <= PG_UINT32_MAX ? (uint32) above <= (uint32) span : above <= span;
 	}
 	rows &= gather_bits(in_range, 0);
@@ -437,7 +471,10 @@ find_in_block(const IncludedQual *qual, IncludedKind kind, int size, int64 min, 
 	return rows;
 }
 
-/* Calls find_in_block(), so that there is a loop for each kind. */
+/*
+ * Calls find_in_block() with constant arguments, so that the compiler generates a specialized loop
+ * for each storage format.
+ */
 static uint32
 find_by_kind(const IncludedQual *qual, const char *values, uint32 rows)
 {
@@ -472,7 +509,7 @@ included_quals_pass_block(const IncludedQuals *quals, const char *block, uint32 
 	{
 		uint32 nulls;
 
-		/* IS NULL and IS NOT NULL have no value */
+		/* IS [NOT] NULL has no value to compare with, and needs only the null flags below. */
 		if (qual->value != NULL)
 		{
 			uint32 found = find_by_kind(qual, block + BLOCK_ROWS * qual->offset, rows);

@@ -1,7 +1,7 @@
 /*
  * included_quals.h: evaluates conditions on an index's included columns within the index.
  *
- * An index on (embedding, created_at) stores created_at in its nodes
+ * An index on (embedding, created_at) stores created_at beside each vector
  * (index/column/included_columns.h), so a search can drop a row without reading it from the table.
  * The index evaluates those parts of a scan's filter that compare an included column with a value
  * by =, <>, <, <=, >, >=, IN or = ANY, as well as IS [NOT] NULL and boolean columns. The executor
@@ -27,8 +27,8 @@
  */
 typedef enum IncludedKind
 {
-	INCLUDED_NONE, /* quals do not support the type */
-	INCLUDED_BYTE, /* unsigned */
+	INCLUDED_NONE, /* the index cannot compare values of this type */
+	INCLUDED_BYTE, /* an unsigned byte: boolean and "char" */
 	INCLUDED_INT2,
 	INCLUDED_INT4,
 	INCLUDED_INT8,
@@ -40,29 +40,32 @@ typedef enum IncludedKind
 typedef struct IncludedQual
 {
 	int column;    /* index among the included columns, from 0 */
-	uint16 offset; /* of the column's value, in bytes from the start of the row's included values */
+	uint16 offset; /* position of the column's value among a row's included values, in bytes */
 	IncludedKind kind;
 	bool null_passes; /* the qual is IS NULL: only null passes */
-	/* Range of the integers that pass, inclusive. If `negated`, all others pass. */
+	/*
+	 * A row passes if its column, converted to an integer, is between `first` and `last`,
+	 * inclusive. If `negated` (for <>), it passes if the integer is outside this range.
+	 */
 	int64 first;
 	int64 last;
-	int64 *numbers; /* sorted; if not NULL, only these numbers of the range pass */
+	int64 *numbers; /* for = ANY (array): the n integers that pass, sorted; otherwise NULL */
 	int n;
 	bool negated;
 
 	/*
-	 * The expression that included_quals_start() computes the range or list from. NULL for IS [NOT]
-	 * NULL, whose range never changes.
+	 * The right side of `column operator value`, from which included_quals_start() computes
+	 * `first`, `last` and `numbers`. NULL for IS [NOT] NULL.
 	 */
 	Expr *value;
 	ExprState *state;
 	int strategy; /* btree strategy number of `column operator value` */
 	bool is_array;
 	Oid column_type;
-	Oid value_type; /* of the array's elements if is_array */
+	Oid value_type; /* type of `value`, or of its elements if is_array */
 	IncludedKind value_kind;
 	FmgrInfo *hash; /* the column's hash function; NULL if the index stores the value itself */
-	Oid collation;  /* of the hash */
+	Oid collation;  /* collation to call `hash` with */
 } IncludedQual;
 
 typedef struct IncludedQuals
@@ -73,9 +76,9 @@ typedef struct IncludedQuals
 } IncludedQuals;
 
 /*
- * Returns the quals for the filter of an index scan's node. Returns NULL if there are none, if
- * `node` is NULL or another kind of node, and if the included columns' types have changed since the
- * index was built. The result is allocated for as long as the query runs.
+ * Returns the conditions in a scan node's filter that the index can evaluate on its included
+ * columns. Returns NULL if there are none, if `node` is NULL, or if a column's hash function has
+ * changed since the index was built. The result is allocated for as long as the query runs.
  */
 extern IncludedQuals *included_quals_find(PlanState *node, Relation index, const IndexState *state);
 
@@ -87,7 +90,7 @@ extern void included_quals_start(IncludedQuals *quals);
 
 /*
  * Returns true if scans of the index would evaluate a condition within the index. relid is the
- * table's number in the condition's query. The caller holds a lock on the table.
+ * table's range table index in the condition's query. The caller holds a lock on the table.
  */
 extern bool included_quals_condition(Relation index, Index relid, Node *condition);
 
@@ -148,12 +151,12 @@ included_number(IncludedKind kind, const char *from)
 	pg_unreachable();
 }
 
-/* Returns true if a number is in qual->numbers, which must not be NULL. */
+/* Returns true if `number` is in the list of an = ANY condition. qual->numbers must be set. */
 extern bool included_qual_has(const IncludedQual *qual, int64 number);
 
 /*
- * Returns true if a row passes all quals. `values` are its included values, in the form in which
- * index nodes store them.
+ * Returns true if a row passes all conditions on included columns. `values` has the row's null
+ * flags and included values as the index stores them (index/column/included_columns.h).
  */
 static inline bool
 included_quals_pass(const IncludedQuals *quals, const char *values)
@@ -178,8 +181,9 @@ included_quals_pass(const IncludedQuals *quals, const char *values)
 }
 
 /*
- * Returns those of the bits of `rows` whose rows pass all quals. `block` has the included values of
- * BLOCK_ROWS rows (index/column/included_columns.h).
+ * Tests BLOCK_ROWS rows at once, whose included values are stored column by column in `block`
+ * (index/column/included_columns.h). Bit i of `rows` selects row i. Returns the bitmask of the
+ * selected rows that pass all quals.
  */
 extern uint32 included_quals_pass_block(const IncludedQuals *quals, const char *block, uint32 rows);
 

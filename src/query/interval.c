@@ -78,7 +78,10 @@ interval_union(ValueRange a, ValueRange b)
 						a.has_null || b.has_null};
 }
 
-/* Returns the results of an arithmetic step for the numbers in two ranges, which both have some. */
+/*
+ * Returns the range of an arithmetic operation's results for arguments in the ranges a and b. Each
+ * range must contain a number. The caller handles null and NaN arguments.
+ */
 static ValueRange
 compute_numbers(StepKind kind, ValueRange a, ValueRange b)
 {
@@ -87,7 +90,10 @@ compute_numbers(StepKind kind, ValueRange a, ValueRange b)
 	if ((kind == STEP_DIVIDE && b.least < 0 && b.greatest > 0) ||
 		(kind == STEP_POWER && a.least < 0))
 		return (ValueRange){-INFINITY, INFINITY, .has_nan = true};
-	/* a limit of 0 stands for the smallest divisors, so it needs their sign */
+	/*
+	 * If the divisor's range ends at 0, give that zero the sign of the other divisors, so that
+	 * dividing by it yields the infinity that their quotients approach.
+	 */
 	if (kind == STEP_DIVIDE && b.least == 0)
 		b.least = 0.0;
 	if (kind == STEP_DIVIDE && b.greatest == 0)
@@ -103,7 +109,10 @@ compute_numbers(StepKind kind, ValueRange a, ValueRange b)
 	return result;
 }
 
-/* Returns the results of an arithmetic step, which is null if an argument is. */
+/*
+ * Returns the range of an arithmetic operation's results, including the null or NaN that follows
+ * from a null or NaN argument.
+ */
 static ValueRange
 arithmetic(StepKind kind, ValueRange a, ValueRange b)
 {
@@ -113,7 +122,7 @@ arithmetic(StepKind kind, ValueRange a, ValueRange b)
 	if ((a.has_nan && (b.has_nan || has_numbers(b))) || (b.has_nan && has_numbers(a)))
 	{
 		result.has_nan = true;
-		/* power(NaN, 0) and power(1, NaN) */
+		/* power(NaN, 0) and power(1, NaN) are 1, not NaN. */
 		if (kind == STEP_POWER)
 			include(&result, 1);
 	}

@@ -13,7 +13,10 @@
 
 #include "query/step.h"
 
-/* A set of values. It has no numbers if least > greatest. The limits may be infinite. */
+/*
+ * The values that an SQL expression may have: the numbers from `least` to `greatest`, and possibly
+ * NaN and null. There are no numbers if least > greatest. The limits may be infinite.
+ */
 typedef struct ValueRange
 {
 	double least;
@@ -30,16 +33,17 @@ extern ValueRange interval_of_type(Oid type);
 /* Returns the range of one value. For a type that is not a number, returns all values. */
 extern ValueRange interval_of_value(Oid type, Datum value, bool isnull);
 
-/* Returns the range that contains two others. */
+/* Returns the smallest range that contains the ranges a and b. */
 extern ValueRange interval_union(ValueRange a, ValueRange b);
 
 /*
- * Returns the results of a step, without rounding errors. `b` is the second argument, or equals `a`
- * if the step has only one. STEP_ROUND is not supported.
+ * Returns the range of an operation's results for arguments in the ranges a and b, without a margin
+ * for rounding errors. For an operation with one argument, pass its range as both. STEP_ROUND is
+ * not supported.
  */
 extern ValueRange interval_step(StepKind kind, ValueRange a, ValueRange b);
 
-/* Returns a range with a margin for a relative rounding error. */
+/* Returns `a` with both limits moved outwards by the fraction `error`, to cover rounding. */
 extern ValueRange interval_widen(ValueRange a, double error);
 
 #endif /* HNSWC_INTERVAL_H */

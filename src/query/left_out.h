@@ -6,9 +6,10 @@
  * statement may have got its plan before that and its snapshot after it. So the scan compares the
  * meta page with what the planner saw, and reads the table if they differ.
  *
- * An index scan's plan node has no field for an access method. The marks are kept in the `location`
- * of the path's own copy of the distance operator, as a negative number, which PostgreSQL copies
- * to the plan and otherwise treats as "unknown".
+ * An index scan's plan node has no field for an access method. So the planner's assumptions are
+ * passed as marks (the LEFT_OUT_* flags). They are kept in the `location` of the path's own copy of
+ * the distance operator, as a negative number, which PostgreSQL copies to the plan and otherwise
+ * treats as "unknown".
  */
 #ifndef HNSWC_LEFT_OUT_H
 #define HNSWC_LEFT_OUT_H
@@ -17,27 +18,40 @@
 
 #include "nodes/primnodes.h"
 
-/* Kinds of rows that the plan assumes not to exist. */
+/*
+ * The plan is correct only if the table has no null vectors, or no zero vectors, respectively. The
+ * index leaves such rows out.
+ */
 #define LEFT_OUT_NO_NULL 0x01
 #define LEFT_OUT_NO_ZERO 0x02
-/* Position of these rows in the plan's order. Without these marks they come last. */
+/*
+ * Position in the query's order of rows with a null or zero vector, in case the scan finds some
+ * although the plan assumed none. By default they come last. LEFT_OUT_ANYWHERE means that the
+ * position is unknown, so the scan raises an error.
+ */
 #define LEFT_OUT_NULLS_FIRST 0x04
 #define LEFT_OUT_ZEROS_FIRST 0x08
 #define LEFT_OUT_ANYWHERE 0x10
-/* Kinds of rows that may exist, but cannot pass the table's conditions. */
+/* Rows with a null or zero vector may exist, but the query's conditions reject them. */
 #define LEFT_OUT_NULLS_FAIL 0x20
 #define LEFT_OUT_ZEROS_FAIL 0x40
-/* With pgvector the query would be exact, so pgvector's limits for scans do not apply. */
+/*
+ * The scan ignores settings that end it early, such as hnsw.max_scan_tuples, because pgvector would
+ * answer this query exactly, without its index.
+ */
 #define LEFT_OUT_NO_LIMITS 0x80
 
-/* Returns the marks of the distance that a path or a scan orders by. */
+/* Returns the LEFT_OUT_* flags that the planner has stored in a scan's ORDER BY operator. */
 static inline int
 left_out_marks(const OpExpr *distance)
 {
 	return Max(-1 - distance->location, 0);
 }
 
-/* Adds marks to a distance that belongs to a single path. */
+/*
+ * Stores more LEFT_OUT_* flags in an ORDER BY operator, for the scan to read at run time. The
+ * operator is changed in place, so it must not be shared with another path.
+ */
 static inline void
 left_out_mark(OpExpr *distance, int marks)
 {

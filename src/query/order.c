@@ -1,5 +1,5 @@
 /*
- * order.c: what a query reads and sorts, before it is planned; see order.h.
+ * order.c: inspects and edits FROM, ORDER BY and LIMIT of a Query before planning; see order.h.
  */
 #include "postgres.h"
 
@@ -15,9 +15,13 @@
 #include "query/order.h"
 #include "utils/lsyscache.h"
 
-/* Limit for LIMIT and OFFSET, so that their sum does not overflow an int8. */
+/* LIMIT and OFFSET are each clamped to this value, so that their sum does not overflow an int8. */
 #define MAX_ROWS (INT64CONST(1) << 61)
-/* Maximum levels of ORDER BY with a LIMIT in a rewritten query: enough to re-rank twice. */
+/*
+ * Maximum nesting of ORDER BY ... LIMIT in a query that is rewritten to use an index. The work of
+ * rewriting grows exponentially with the nesting. Three levels allow a search that is re-ranked
+ * twice.
+ */
 #define MAX_ORDER_LEVELS 3
 
 bool
@@ -39,7 +43,10 @@ order_only_table(const Query *query)
 	return from != NULL && IsA(from, RangeTblRef) ? ((const RangeTblRef *) from)->rtindex : 0;
 }
 
-/* `wanted` is a Var that names the table, as the query that `node` belongs to refers to it. */
+/*
+ * Tree walker that returns true if `node` has a whole-row reference to a table. `wanted` is a Var
+ * with that table's varno and varlevelsup, as seen from the query level of `node`.
+ */
 static bool
 find_whole_row(Node *node, void *wanted)
 {
@@ -150,7 +157,10 @@ order_replace_key(Query *query, Node *expr)
 	Oid *sortop = &first->sortop;
 
 	Assert(strategy_of(query, first) != InvalidStrategy);
-	/* A hidden entry is used for this sort key only, so it can be replaced. */
+	/*
+	 * A resjunk entry serves only this sort key, so it can be overwritten. An output column has to
+	 * stay, and the sort key gets another entry.
+	 */
 	if (entry->resjunk)
 		entry->expr = (Expr *) expr;
 	else

@@ -1,5 +1,5 @@
 /*
- * order.h: what a query reads and sorts, before it is planned.
+ * order.h: inspects and edits FROM, ORDER BY and LIMIT of a Query before planning.
  */
 #ifndef HNSWC_ORDER_H
 #define HNSWC_ORDER_H
@@ -14,12 +14,13 @@
  */
 extern bool order_is_plain(const Query *query);
 
-/* Returns the number of the only table of a query's FROM, or 0 if FROM is anything else. */
+/* Returns the range table index of the only item in FROM; 0 if FROM is empty or has a join. */
 extern Index order_only_table(const Query *query);
 
 /*
- * Returns true if a query, or a subquery in it, uses a row of one of its tables as a single value.
- * A rewrite cannot replace such a reference: ROW(...) has neither the type nor the column names.
+ * Returns true if a query, or a subquery in it, has a whole-row reference to the range table entry
+ * `table`. A query rewrite cannot replace that reference by ROW(...), which has neither the table's
+ * row type nor its column names.
  */
 extern bool order_uses_whole_row(Query *query, Index table);
 
@@ -29,15 +30,16 @@ extern bool order_uses_whole_row(Query *query, Index table);
 extern List *order_conjuncts(Node *condition);
 
 /*
- * Returns the first expression of ORDER BY of a query with a LIMIT. Returns NULL if the query is
- * not plain, if it has window functions, and if the expression is not sorted by its type's default
- * operators.
+ * Returns the first expression of ORDER BY of a query with a LIMIT. Returns NULL if the query fails
+ * order_is_plain() (it has grouping or DISTINCT, for example), if it has window functions, and if
+ * the expression is not sorted by its type's default operators.
  */
 extern Node *order_first_key(const Query *query);
 
 /*
- * Returns true if a query has too many nested levels of ORDER BY with a LIMIT to be rewritten.
- * Rewrites copy subqueries or plan them in advance, so their work grows exponentially with these.
+ * Returns true if a query has too many nested levels of ORDER BY with a LIMIT to be rewritten to
+ * use an index. Rewrites copy subqueries or plan them in advance, so their work grows exponentially
+ * with the number of levels.
  */
 extern bool order_is_too_deep(Query *query);
 
@@ -48,16 +50,19 @@ extern bool order_is_too_deep(Query *query);
 extern void order_replace_key(Query *query, Node *expr);
 
 /*
- * Returns the entry of the query's target list that computes an expression. Adds a hidden one if
+ * Returns the entry of the query's target list that computes an expression. Adds a resjunk entry if
  * there is none.
  */
 extern TargetEntry *order_target_entry(Query *query, Node *expr);
 /*
- * Returns LIMIT + OFFSET of a query that has a LIMIT. A null LIMIT means all rows, and a null
- * OFFSET means none. For a negative number, the query itself raises the error.
+ * Returns an expression for LIMIT + OFFSET of a query that has a LIMIT. A null LIMIT means all
+ * rows, and a null OFFSET means none. For a negative number, the query itself raises the error.
  */
 extern Node *order_limit_with_offset(const Query *query);
-/* Returns true if a query only selects columns and rows from one table. */
+/*
+ * Returns true if a query is just SELECT ... FROM one item [WHERE ...], without sorting, grouping,
+ * LIMIT, WITH or volatile output columns.
+ */
 extern bool order_is_selection(const Query *query);
 
 #endif /* HNSWC_ORDER_H */

@@ -1,8 +1,10 @@
 /*
  * parent_nodes.h: the interface between an index scan and a score node or join node above it.
  *
- * Each struct is the first field of the node's executor state, and only the node writes it. A scan
- * reads the fields and calls the functions. A node has one scan for each partition.
+ * Both nodes are custom scans. A score node sorts by an expression of a distance and other columns.
+ * A join node is above a search whose rows are filtered by joins. ScoreReader or JoinFilter is the
+ * first field of the node's executor state, and only the node writes it. A scan reads the fields
+ * and calls the functions. A node has one scan for each partition.
  */
 #ifndef HNSWC_PARENT_NODES_H
 #define HNSWC_PARENT_NODES_H
@@ -14,54 +16,80 @@
 struct PageReader;
 struct TidSet;
 
-/* The rows that scans have returned when they end. Of several scans, the greatest value counts. */
+/*
+ * Tells which rows an index scan had returned when it ran out of rows. For the scans of several
+ * partitions, the greatest value applies to the whole table.
+ */
 typedef enum ScanEnd
 {
-	SCAN_END_UNKNOWN,      /* no scan has ended */
+	SCAN_END_UNKNOWN,      /* no scan has reported its end */
 	SCAN_END_ALL_ROWS,     /* all rows that pass the filter */
-	SCAN_END_INDEXED_ROWS, /* the same, except for nulls and zero vectors */
+	SCAN_END_INDEXED_ROWS, /* all rows that pass the filter, except null and zero vectors */
 } ScanEnd;
 
-/* A score node (planner/score). It sorts all rows, so scans may return them out of order. */
+/*
+ * The part of a score node that the index scans below it use. The node (planner/score) sorts their
+ * rows by an expression of the distance and other columns, so they may return out-of-order rows.
+ */
 typedef struct ScoreReader
 {
 	CustomScanState css;
-	double rows; /* number of rows that a scan should sort at a time */
+	double rows; /* number of rows that a scan should find and sort at a time, as for a LIMIT */
 
 	/*
-	 * Charges rows to the node's budget, including rows that filters and joins drop. Returns false
-	 * if the budget is exceeded: the scan then has to end, and the node runs its exact plan. Pass 0
-	 * to ask, and INFINITY to give up.
+	 * Subtracts `rows` from the number of rows that the node's scans may still read (the budget).
+	 * Rows that filters and joins drop count too. Returns false if the budget is exceeded: the scan
+	 * then has to end, and the node runs its exact plan, which uses no vector index. Pass 0 to test
+	 * the budget, and INFINITY to force the exact plan.
 	 */
 	bool (*charge)(struct ScoreReader *score, double rows);
-	/* Tells the node that a scan has no more rows. */
+	/* Tells the node that a scan has no more rows, and whether it has left any out. */
 	void (*note_end)(struct ScoreReader *score, ScanEnd end);
 } ScoreReader;
 
-/* The progress of one scan since its last report. Costs have the unit of scan/strategy.h. */
+/*
+ * The work of an index scan since its last call of JoinFilter.report. The join node above the scan
+ * uses it to decide how long to run its pre-filter subplan. The unit of costs is a visit of one
+ * graph node (scan/strategy.h).
+ */
 typedef struct ScanReport
 {
-	double nrows;     /* rows that the scan's filter or the joins have tested */
-	double work;      /* cost of finding these rows */
-	double next_step; /* cost of the search step that would follow; 0 within a step */
-	bool has_cutoff;  /* a threshold on the distance may end the scan at any time */
+	double nrows; /* rows that the scan's filter or the joins have tested */
+	double work;  /* cost of finding the `nrows` rows */
+	/* Cost of searching the index for the next batch of rows; 0 in the middle of a batch. */
+	double next_step;
+	bool has_cutoff; /* a threshold on the distance may end the scan at any time */
 } ScanReport;
 
-/* A join node (planner/join). It tells its scans which of their rows pass the joins. */
+/*
+ * The part of a join node that the index scans below it use. The node (planner/join) is above the
+ * joins that filter a search, and tells the scans which of their rows pass these joins.
+ */
 typedef struct JoinFilter
 {
 	CustomScanState css;
-	double selectivity;    /* expected fraction of the table's rows that pass, by the planner */
-	bool allows_prechecks; /* a scan may return a row only to learn whether it passes the joins */
+	double selectivity; /* planner's estimate of the fraction of rows that pass the joins */
+	/*
+	 * A scan may return a row before reading its vector, only to learn whether the row passes the
+	 * joins (a precheck).
+	 */
+	bool allows_prechecks;
 
-	/* Called before a scan returns a row. The node discards the row if `is_precheck` is set. */
+	/*
+	 * Called before a scan returns a row. If `is_precheck` is set, the row is only being tested
+	 * against the joins, and the node does not output it.
+	 */
 	void (*begin_row)(struct JoinFilter *join, bool is_precheck);
-	/* Called when the scan is asked for its next row. Returns true if the last one has passed. */
+	/*
+	 * Called when the scan is asked for its next row. Returns true if the scan's previous row has
+	 * passed the joins.
+	 */
 	bool (*end_row)(struct JoinFilter *join);
 
 	/*
-	 * Lets the node collect the TIDs of the rows that pass the joins, for as long as the reported
-	 * work justifies. Returns the TIDs in `table` once the node has all of them, and NULL before.
+	 * Lets the node run its pre-filter subplan, which collects the TIDs of the rows that pass the
+	 * joins, for as long as the scan's reported work justifies. Returns the TID set for `table`
+	 * once the subplan has finished, and NULL before.
 	 */
 	const struct TidSet *(*report)(struct JoinFilter *join, ScanReport report,
 								   struct PageReader *table);

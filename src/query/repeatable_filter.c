@@ -9,14 +9,14 @@
 #include "query/repeatable_filter.h"
 
 /*
- * Returns true if a plan of a subquery in a filter has volatile functions, or a node that is not
- * known to be repeatable.
+ * Returns true if the plan of a subquery in a filter may give another result when run again: it has
+ * volatile functions, or a kind of node that is not listed here as safe.
  */
 static bool
 is_volatile_plan(PlanState *node, void *arg)
 {
 	const Plan *plan = node->plan;
-	void *more = NULL; /* other expressions of the node that may be volatile */
+	void *more = NULL; /* the node's expressions besides its target list and qual */
 
 	switch (nodeTag(plan))
 	{

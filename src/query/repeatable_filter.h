@@ -8,7 +8,10 @@
 
 #include "nodes/execnodes.h"
 
-/* Returns true if a filter may be evaluated twice for a row: it has no volatile functions. */
+/*
+ * Returns true if a node's filter may be evaluated twice for a row, by the index scan and then by
+ * the executor: neither the filter nor its subqueries have volatile functions.
+ */
 extern bool repeatable_filter(const PlanState *node);
 
 #endif /* HNSWC_REPEATABLE_FILTER_H */

@@ -4,8 +4,8 @@
  * PostgreSQL tells an access method the order that a scan has to return, and nothing else. A search
  * performs better if it also knows the LIMIT, and how many rows pass filters and joins. So a hook
  * remembers the query that is running, and running_nodes() searches its plan for the scan and for
- * the LIMIT above it. The scan sorts that many rows before it returns the first. It still returns
- * more rows if the executor asks for them.
+ * the LIMIT above it. The scan sorts as many rows as the LIMIT needs before it returns the first.
+ * It still returns more rows if the executor asks for them.
  */
 #include "postgres.h"
 
@@ -22,10 +22,10 @@
 typedef struct RunningQuery
 {
 	QueryDesc *query;
-	double rows; /* that a cursor fetches; ALL_ROWS for other queries */
+	double rows; /* row count of a cursor's current FETCH; ALL_ROWS for other queries */
 } RunningQuery;
 
-/* The innermost one: a query can call functions that run other queries. */
+/* The innermost running query. Queries nest if one calls a function that runs another. */
 static RunningQuery running;
 static ExecutorRun_hook_type previous_executor_run = NULL;
 static ExecutorFinish_hook_type previous_executor_finish = NULL;
@@ -34,10 +34,14 @@ typedef struct NodeLookup
 {
 	IndexScanDesc scan;
 	ScanNodes found;
-	PlanState *child; /* the highest node so far that returns the scan's rows; NULL when done */
+	/*
+	 * While walking up from the scan: the last node passed. NULL once a node has been found that
+	 * decides how many rows are read, such as a Limit or Sort.
+	 */
+	PlanState *child;
 } NodeLookup;
 
-/* Returns the subquery in an expression of `node` whose plan is `child`, or NULL. */
+/* Returns the SubPlan or InitPlan of `node` whose plan is `child`, or NULL if there is none. */
 static const SubPlan *
 find_subplan(const PlanState *node, const PlanState *child)
 {
@@ -69,8 +73,9 @@ is_custom_node(const PlanState *node, const char *name)
 }
 
 /*
- * Returns the number of a child's rows that a node reads at least, whatever is above the node.
- * Returns 0 if that depends on the nodes above.
+ * Returns the minimum number of rows that `node` reads from `child`, regardless of a LIMIT above:
+ * ALL_ROWS for a Sort, for example, and 1 for EXISTS. Returns 0 if the node reads rows on demand,
+ * so that the nodes above it decide.
  */
 static double
 rows_read_by(const PlanState *node, const PlanState *child)
@@ -108,7 +113,11 @@ rows_read_by(const PlanState *node, const PlanState *child)
 	}
 }
 
-/* Notes what a node above the scan does with the rows of lookup->child. */
+/*
+ * Moves one level up from a scan, from lookup->child to its parent `node`, and records in
+ * lookup->found whether that node limits or drops the scan's rows. Sets lookup->child to NULL if
+ * the node decides how many rows are read, because higher nodes then do not matter.
+ */
 static void
 pass_node(NodeLookup *lookup, PlanState *node)
 {
@@ -140,7 +149,7 @@ pass_node(NodeLookup *lookup, PlanState *node)
 		found->fraction *= Min(child->plan->plan_rows / Max(node->plan->plan_rows, 1), 1);
 }
 
-/* Returns the copy of its plan by which a node checks a concurrently updated row, or NULL. */
+/* Returns a node's EvalPlanQual plan, which rechecks concurrently updated rows, or NULL. */
 static PlanState *
 recheck_plan(const PlanState *node)
 {
@@ -150,7 +159,11 @@ recheck_plan(const PlanState *node)
 									: NULL;
 }
 
-/* Searches a plan for the scan, and on the way back for the node that decides when it ends. */
+/*
+ * Plan walker that returns true if the scan or node that `arg` (a NodeLookup) asks for is in the
+ * tree `node`. While the recursion unwinds, it examines the ancestors, up to the one that decides
+ * how many rows are read.
+ */
 static bool
 find_nodes(PlanState *node, void *arg)
 {
@@ -168,7 +181,10 @@ find_nodes(PlanState *node, void *arg)
 	return true;
 }
 
-/* Finds a node, or the node of an index scan, and what reads its rows. */
+/*
+ * Finds `node`, or the IndexScan node that owns `scan`, in the running query's plan. Returns it
+ * with a description of the nodes above it, such as its LIMIT.
+ */
 static ScanNodes
 look_up(IndexScanDesc scan, PlanState *node)
 {
@@ -192,7 +208,10 @@ running_nodes(IndexScanDesc scan, PlanState *filtered)
 
 	if (found.node == NULL)
 		return found;
-	/* a filtered scan has the distance as its first expression: see planner/filtered/filtered.h */
+	/*
+	 * Get the ORDER BY operator. A filtered scan (our custom scan of a vector index with a bitmap)
+	 * has it first in custom_exprs: see planner/filtered/filtered.h.
+	 */
 	found.order = linitial_node(
 		OpExpr, filtered != NULL ? castNode(CustomScan, filtered->plan)->custom_exprs
 								 : castNode(IndexScan, found.node->plan)->indexorderbyorig);
@@ -230,7 +249,10 @@ static void
 run_query(EXECUTOR_RUN_PARAMETERS)
 {
 	RunningQuery outer = running;
-	/* other portals may be fetched in parts, too, but they are planned to return all rows */
+	/*
+	 * Treat the fetch count like a LIMIT only for cursors that were planned for a fast start. Other
+	 * portals may be fetched in parts too, but they are planned to return all rows.
+	 */
 	bool is_cursor = ActivePortal != NULL && ActivePortal->queryDesc == query &&
 					 (ActivePortal->cursorOptions & CURSOR_OPT_FAST_PLAN);
 
@@ -249,7 +271,10 @@ run_query(EXECUTOR_RUN_PARAMETERS)
 	PG_END_TRY();
 }
 
-/* WITH queries that change rows, and whose results were not read, run when the query finishes. */
+/*
+ * The ExecutorFinish hook. It records the running query too, because data-modifying WITH queries
+ * whose results were not read run only now, and may contain index scans.
+ */
 static void
 finish_query(QueryDesc *query)
 {

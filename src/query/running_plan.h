@@ -10,45 +10,55 @@
 #include "nodes/execnodes.h"
 #include "query/parent_nodes.h"
 
-/* A number of rows that stands for all. */
+/* A row count that means "all rows": more than any table has. */
 #define ALL_ROWS 1.0e18
 
 #define SCORE_NODE_NAME "Vector Score"
 #define JOIN_NODE_NAME "Vector Join"
 
-/* The plan node of a scan, and what reads its rows. The nodes outlive the scan. */
+/*
+ * The plan node of an index scan, and the nodes above it that decide how many of its rows are
+ * needed. The nodes outlive the scan.
+ */
 typedef struct ScanNodes
 {
 	PlanState *node;    /* an IndexScanState or a CustomScanState; NULL if it was not found */
 	OpExpr *order;      /* the distance that the node orders by, or NULL */
-	int marks;          /* of that distance: see left_out.h */
+	int marks;          /* the planner's LEFT_OUT_* flags for the scan: see left_out.h */
 	LimitState *limit;  /* the LIMIT that ends the scan, or NULL */
-	ScoreReader *score; /* the score node that ends the scan, or NULL */
-	JoinFilter *join;   /* the join node that sorts the scan's rows, or NULL */
+	ScoreReader *score; /* the Vector Score node that reads the scan's rows, or NULL */
+	JoinFilter *join;   /* the Vector Join node above the scan and its joins, or NULL */
 	bool is_direct;     /* each row is dropped or reaches `limit` before the next one is read */
-	bool feeds_join;    /* the same for `join` */
+	bool feeds_join;    /* each row is dropped or reaches `join` before the next one is read */
 	bool may_drop;      /* nodes between the scan and `limit`, such as joins, may drop rows */
-	double fraction;    /* expected fraction of the LIMIT's rows that come from this scan */
-	double rows;     /* without a LIMIT: the number of rows that are read at least, or ALL_ROWS */
-	bool is_fetched; /* only the client ends the scan, and `rows` is what it fetches first */
+	double fraction;    /* expected share of the LIMIT's rows; below 1 under a Merge Append */
+	double rows;        /* if `limit` is NULL: minimum number of rows that are read, or ALL_ROWS */
+	bool is_fetched;    /* no plan node ends the scan; `rows` is what the client fetches first */
 } ScanNodes;
 
 /* Installs the hooks that remember the running query. Called once, when the library is loaded. */
 extern void running_init(void);
 
 /*
- * Returns the nodes that belong to a scan of the running query. `filtered` is the filtered scan
- * that uses `scan`, or NULL for an index scan.
+ * Finds the plan node of `scan` in the running query, and the nodes above it, such as its LIMIT.
+ * `filtered` is the custom scan node that has opened `scan` (planner/filtered), or NULL for a plain
+ * index scan.
  */
 extern ScanNodes running_nodes(IndexScanDesc scan, PlanState *filtered);
 
-/* Returns what reads the rows of any node of the running query. `order` is not set. */
+/*
+ * Finds the LIMIT and the other consumers above any node of the running query, as running_nodes()
+ * does for an index scan. The result's `order` and `marks` are not set.
+ */
 extern ScanNodes running_nodes_above(PlanState *node);
 
-/* Returns the count of a scan's LIMIT; without a LIMIT, nodes->rows. */
+/*
+ * Returns the count of the LIMIT above a scan, without its OFFSET; ALL_ROWS for LIMIT NULL. If
+ * there is no LIMIT, returns the minimum number of rows that the query reads from the scan.
+ */
 extern double running_limit(const ScanNodes *nodes);
 
-/* Returns the OFFSET of that LIMIT, or 0. */
+/* Returns the OFFSET of the Limit node above a scan, or 0 if there is none. */
 extern double running_offset(const ScanNodes *nodes);
 
 /* Returns the number of rows that a cursor is fetching now; ALL_ROWS for other queries. */

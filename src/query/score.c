@@ -1,5 +1,7 @@
 /*
- * score.c: compiles a sort key to terms, and computes its bounds; see score.h.
+ * score.c: computes the best value that an ORDER BY expression (a score) can have for rows beyond a
+ * distance. The expression is compiled to an array of terms, one for each subexpression; see
+ * score.h.
  */
 #include "postgres.h"
 
@@ -14,25 +16,37 @@
 #include "utils/fmgroids.h"
 #include "utils/lsyscache.h"
 
-/* Value of an operand that is not known yet. Most are weights between 0 and 1. */
+/*
+ * Value that the planner assumes for a part of an ORDER BY expression that is the same for all rows
+ * but is known only at run time, such as $2 in $2 * distance + rating. Most such parts are weights
+ * between 0 and 1.
+ */
 #define ASSUMED_OPERAND 0.5
-/* Distance of the farthest rows for score_is_bounded(), if the metric has no limit. */
+/*
+ * A distance that stands for "very far" if the metric has no maximum. score_is_bounded() tests
+ * whether the best possible score is worse there than at the smallest distance.
+ */
 #define FAR_DISTANCE 1e9
 
 typedef enum TermKind
 {
-	TERM_RANGE, /* a constant, a column, or an expression that is not known */
-	TERM_OPERAND,
-	TERM_DISTANCE,
-	TERM_STEP,
-	TERM_EITHER, /* two results of a CASE */
+	TERM_RANGE,    /* has a fixed range: a constant, a column, or an unsupported expression */
+	TERM_OPERAND,  /* the same for all rows, but known only at run time, like $2 */
+	TERM_DISTANCE, /* the distance in whose order the rows are read */
+	TERM_STEP,     /* an operation on one or two earlier terms */
+	TERM_EITHER,   /* the value of either argument: combines two branches of a CASE */
 } TermKind;
 
 typedef struct Term
 {
 	TermKind kind;
 	StepKind step;
-	int a; /* positions of the arguments, which are before the term; for an operand, its number */
+	/*
+	 * a and b are the positions of the term's arguments in Score.terms, always before the term
+	 * itself. For TERM_OPERAND, a is the position in the list of run-time values that
+	 * score_compile() returns.
+	 */
+	int a;
 	int b;
 	Oid type;
 	double error; /* maximum relative rounding error */
@@ -44,9 +58,9 @@ struct Score
 	int32 vl_len_;
 	bool descending;
 	bool nulls_first;
-	ValueRange distances; /* of all rows, including those that are in no index */
+	ValueRange distances; /* possible distances, with null and NaN for unindexed rows */
 	int nterms;
-	Term terms[FLEXIBLE_ARRAY_MEMBER]; /* the last one is the score */
+	Term terms[FLEXIBLE_ARRAY_MEMBER]; /* subexpressions; the last is the whole score */
 };
 
 typedef struct Compiler
@@ -60,7 +74,10 @@ typedef struct Compiler
 
 static int compile(Compiler *compiler, Node *expr, bool is_optional);
 
-/* Appends a term, and returns its position. */
+/*
+ * Appends a term (a compiled subexpression) to the score, with a margin for the rounding errors of
+ * its type. Returns its position in Score.terms.
+ */
 static int
 add_term(Compiler *compiler, Term term)
 {
@@ -83,7 +100,7 @@ add_range(Compiler *compiler, Oid type, ValueRange values)
 	return add_term(compiler, (Term){TERM_RANGE, .type = type, .values = values});
 }
 
-/* Returns all results of a distance function, for any vectors. */
+/* Returns the range of a distance for any vectors, including null, and NaN for cosine. */
 static ValueRange
 all_distances(const DistanceCall *call)
 {
@@ -104,7 +121,11 @@ compile_distance(Compiler *compiler, const DistanceCall *call)
 	return n;
 }
 
-/* Compiles arguments, and combines them from left to right by copies of `term`. */
+/*
+ * Compiles `args` and applies the operation `term` to them from left to right: least(a, b, c)
+ * becomes least(least(a, b), c). Returns the position of the result in Score.terms. `is_optional`
+ * means that the query may skip the operation, as in a branch of a CASE.
+ */
 static int
 compile_list(Compiler *compiler, List *args, Term term, bool is_optional)
 {
@@ -138,8 +159,10 @@ compile_function(Compiler *compiler, Node *expr, Oid type, bool is_optional)
 }
 
 /*
- * Appends the terms of an expression, and returns the position of the last one. `is_optional` tells
- * that the query may never evaluate the expression, so that it must not cause an error.
+ * Appends a term to the score for each subexpression of `expr`, and returns the position of the
+ * term for `expr` itself. `is_optional` means that the query may skip the expression, as in a
+ * branch of a CASE. Its row-independent parts are then not evaluated in advance, except for plain
+ * parameters, because they could raise an error that the query would not.
  */
 static int
 compile(Compiler *compiler, Node *expr, bool is_optional)
@@ -211,7 +234,11 @@ score_set_operand(Score *score, int n, Datum value, bool isnull)
 				interval_widen(interval_of_value(term->type, value, isnull), term->error);
 }
 
-/* Returns the smallest key of the scores in a range. */
+/*
+ * Returns the key of the score in `values` that comes first in the query's order. A key is the
+ * score, negated for DESC, so that smaller is always better. It is -INFINITY for a null or NaN that
+ * sorts first.
+ */
 static double
 first_key(const Score *score, ValueRange values)
 {
@@ -220,7 +247,7 @@ first_key(const Score *score, ValueRange values)
 	return score->descending ? -values.greatest : values.least;
 }
 
-/* Returns the results of an operation on earlier terms. */
+/* Returns the range of a term's results, from the ranges already computed for its arguments. */
 static ValueRange
 operate(const Score *score, const Term *term)
 {
@@ -237,7 +264,10 @@ operate(const Score *score, const Term *term)
 	return result;
 }
 
-/* Returns a lower bound for the keys of rows with these distances. */
+/*
+ * Evaluates a score by interval arithmetic, for rows whose distance is in `distances`. Returns a
+ * lower bound for their keys (scores, negated for DESC). Overwrites the ranges in score->terms.
+ */
 static double
 evaluate(Score *score, ValueRange distances)
 {

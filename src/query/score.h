@@ -4,11 +4,11 @@
  *   0.8 * (1 - (v <=> $1)) + 0.2 * least(exp(-age / 30), 1)
  *
  * A score is a number that is computed from a distance and from other columns of a row. It is
- * compiled to a list of terms, which are evaluated by interval arithmetic (interval.h). An
- * expression that is not known can have any value of its type.
+ * compiled to a list of terms, one for each subexpression, which are evaluated by interval
+ * arithmetic (interval.h). An unsupported subexpression is assumed to have any value of its type.
  *
- * Scores are compared as keys: float8 values of which the smallest comes first in the query's
- * order. Null and NaN have an infinite key.
+ * Scores are compared as keys: a key is the score as a float8, negated for DESC, so the smallest
+ * key comes first in the query's order. Null and NaN have an infinite key.
  */
 #ifndef HNSWC_SCORE_H
 #define HNSWC_SCORE_H
@@ -18,43 +18,65 @@
 #include "query/chain.h"
 #include "query/interval.h"
 
-/* A compiled score. It is a varlena without pointers, so a plan can have it as a bytea. */
+/*
+ * A compiled score: an ORDER BY expression of a distance and other columns. It is a varlena without
+ * pointers, so a plan can store it as a bytea constant.
+ */
 typedef struct Score Score;
 
 /* Returns the values that a column can have. */
 typedef ValueRange (*ColumnRange)(const Var *column, void *arg);
 
 /*
- * Compiles a sort key, whose rows will be read in the order of the distance `call`. Sets *operands
- * to the expressions in it that are the same for all rows, such as parameters. Their values are
- * assumed to be 0.5 until score_set_operand() is called. The sort key evaluates all of them for
- * each row, or they cannot raise an error.
+ * Compiles the ORDER BY expression `expr`, for computing bounds while rows are read in the order of
+ * the distance `call`. column_range(column, arg) supplies the ranges of the columns.
+ *
+ * Sets *operands to the subexpressions that are the same for all rows but are not constants, such
+ * as parameters. Their values are assumed to be 0.5 until score_set_operand() is called. It is safe
+ * to evaluate them once there is a row: either `expr` evaluates them for every row, or they cannot
+ * raise an error.
  */
 extern Score *score_compile(Node *expr, bool descending, bool nulls_first, const DistanceCall *call,
 							ColumnRange column_range, void *arg, List **operands);
 
-/* Sets the value of operand number n, counted from 0. */
+/*
+ * Supplies the run-time value of a row-independent part of the score, such as a parameter. n is its
+ * position, from 0, in the list `operands` of score_compile().
+ */
 extern void score_set_operand(Score *score, int n, Datum value, bool isnull);
 
 /*
- * Returns the kinds of rows that are in no index, but may not come last: LEFT_OUT_NO_NULL and
- * LEFT_OUT_NO_ZERO (left_out.h). From then on the score assumes that there are no such rows.
+ * Checks whether rows that an index leaves out could sort anywhere but last by this score. Returns
+ * LEFT_OUT_NO_NULL if null vectors could, combined with LEFT_OUT_NO_ZERO if zero vectors could
+ * (left_out.h). Later bounds assume that those rows do not exist, which the caller has to ensure.
  */
 extern int score_exclude_unindexed(Score *score);
 
-/* Returns a lower bound for the keys of all rows that are at least at this distance. */
+/*
+ * Returns a lower bound for the keys (scores, negated for DESC) of all rows at `distance` or
+ * farther, and of the rows that the index leaves out.
+ */
 extern double score_bound(Score *score, double distance);
 
-/* Returns a lower bound for the keys of the rows that are in no index. */
+/*
+ * Returns a lower bound for the keys (scores, negated for DESC) of the rows that an index leaves
+ * out: null vectors and, for cosine, zero vectors.
+ */
 extern double score_bound_unindexed(Score *score);
 
-/* Returns true if the bound grows with the distance, so that a search can end before all rows. */
+/*
+ * Returns true if the best possible score is worse for far rows than for near ones. Only then can a
+ * search in the order of the distance stop before it has read all rows.
+ */
 extern bool score_is_bounded(Score *score);
 
-/* Returns the key of a row's score. */
+/*
+ * Converts a row's score to a key: a float8, negated for DESC, so that smaller keys come first in
+ * the query's order. Null and NaN become infinite.
+ */
 extern double score_key(const Score *score, Datum value, bool isnull);
 
-/* Returns the score that has a key. */
+/* Converts a key (a score, negated for DESC) back to the score, for EXPLAIN. */
 extern double score_of_key(const Score *score, double key);
 
 #endif /* HNSWC_SCORE_H */

@@ -1,5 +1,6 @@
 /*
- * step.c: the functions of PostgreSQL that are steps, and their arithmetic; see step.h.
+ * step.c: the built-in functions that may be applied to a distance (steps), and their arithmetic;
+ * see step.h.
  */
 #include "postgres.h"
 
@@ -8,13 +9,15 @@
 #include "query/step.h"
 #include "utils/fmgroids.h"
 
-/* Length of the longest list in the table. Shorter lists are filled with InvalidOid. */
+/* Length of the longest list of OIDs in steps[]. Shorter lists are padded with InvalidOid. */
 #define MAX_FUNCTIONS 13
 
 /*
- * Chains need functions that keep the order of floats and numerics in spite of rounding. Scores
- * need only bounds, and can also have the others. Division of numeric is one of these: its number
- * of decimal places depends on both arguments, so it is not monotonic.
+ * The built-in functions for each kind of operation. The functions in `keep_order` preserve the
+ * order of floats and numerics in spite of rounding, so an index scan can return rows sorted by
+ * their result (chain.h). The `others` serve only to compute bounds (score.h). For example,
+ * division of numeric is not exactly monotonic, because its number of decimal places depends on
+ * both arguments.
  */
 static const struct
 {

@@ -1,12 +1,13 @@
 /*
- * step.h: the operations on numbers that chains (chain.h) and scores (score.h) consist of.
+ * step.h: the operations on numbers (steps) that are understood in expressions of a distance alone
+ * (chain.h), or of a distance and other columns (score.h).
  */
 #ifndef HNSWC_STEP_H
 #define HNSWC_STEP_H
 
 #include "postgres.h"
 
-/* An operation on x, or on x and y. */
+/* An SQL operation on a number x, or on two numbers x and y. */
 typedef enum StepKind
 {
 	STEP_CAST, /* x, possibly cast to another type */
@@ -23,29 +24,40 @@ typedef enum StepKind
 	STEP_GREATEST,
 	STEP_LEAST,
 	STEP_COALESCE,
-	STEP_ROUND, /* to y decimal places */
+	STEP_ROUND, /* x rounded or truncated to y decimal places */
 } StepKind;
 
-/* Maximum relative rounding error of a step. A float8 that is cast to numeric keeps 15 digits. */
+/*
+ * Maximum relative rounding error of one operation on float8 or numeric. It allows for a cast of
+ * float8 to numeric, which keeps only 15 digits.
+ */
 #define STEP_ROUNDING 1e-14
-/* The maximum for a step of type float4, of which a cast to numeric keeps 6 digits. */
+/*
+ * Maximum relative rounding error of one operation on float4. It allows for a cast to numeric,
+ * which keeps only 6 digits.
+ */
 #define FLOAT4_ROUNDING 1e-5
 
-/* The meaning of a function of PostgreSQL. */
+/* Describes the arithmetic operation that a built-in function performs. */
 typedef struct StepFunction
 {
 	StepKind kind;
-	bool keeps_order; /* exactly, for suitable arguments, so that a chain can have it */
-	bool truncates;   /* STEP_ROUND: towards zero, not to the nearest number */
+	/*
+	 * The function is monotonic for suitable arguments even after rounding, so applying it to a
+	 * distance can keep an index scan's order.
+	 */
+	bool keeps_order;
+	bool truncates; /* STEP_ROUND: towards zero, not to the nearest number */
 } StepFunction;
 
-/* Returns true and fills *step if a function is a step. */
+/* Returns true and fills *step if a function is one of the operations listed in step.c. */
 extern bool step_function(Oid function, StepFunction *step);
 
 /*
- * Returns the result of a step without any rounding, which is x for STEP_ROUND. The arguments are
- * limits of intervals: 0 times infinity and 0 / 0 are 0, and a negative x counts as 0 for steps
- * that need a positive one. For greatest() and least(), NaN stands for null.
+ * Returns the result of an operation without any rounding, which is x for STEP_ROUND. The arguments
+ * are limits of intervals, so undefined cases get a usable value: 0 times infinity and 0 / 0 are 0,
+ * and a negative x counts as 0 for sqrt(), power() and ln(). For greatest() and least(), NaN stands
+ * for null.
  */
 extern double step_compute(StepKind kind, double x, double y);
 

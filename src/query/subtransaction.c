@@ -1,5 +1,5 @@
 /*
- * subtransaction.c: runs a function whose errors the caller wants to survive.
+ * subtransaction.c: runs a function in a subtransaction, to catch its errors.
  */
 #include "postgres.h"
 

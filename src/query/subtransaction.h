@@ -1,5 +1,5 @@
 /*
- * subtransaction.h: runs a function whose errors the caller wants to survive.
+ * subtransaction.h: runs a function in a subtransaction, to catch its errors.
  */
 #ifndef HNSWC_SUBTRANSACTION_H
 #define HNSWC_SUBTRANSACTION_H
@@ -14,9 +14,10 @@
 extern ErrorData *subtransaction_run(void (*function)(void *arg), void *arg);
 
 /*
- * Runs a function that parses or plans a part of a statement ahead of PostgreSQL, which may discard
- * that part. Returns false after an error; PostgreSQL raises it again if it needs the part. Also
- * returns false in parallel mode. Cancellation, timeouts and deadlocks are still raised.
+ * Calls function(arg) in a subtransaction. Use it to parse or plan a part of a statement ahead of
+ * PostgreSQL, which might discard that part and never see its errors. Returns false after an error;
+ * PostgreSQL raises it again if it needs the part. Also returns false in parallel mode, without
+ * calling the function. Cancellation, timeouts and deadlocks are still raised.
  */
 extern bool subtransaction_try(void (*function)(void *arg), void *arg);
 

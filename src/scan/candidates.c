@@ -7,12 +7,12 @@
 #include "scan/candidates_order.h"
 
 /*
- * Number of candidates sampled to choose a pivot, and how many sample places the pivot lies above
- * the estimated one.
+ * Number of candidates that are sampled to choose a pivot for quickselect, and the number of
+ * positions in the sorted sample by which the pivot is raised, so that it is rarely too low.
  */
 #define PIVOT_SAMPLE 32
 #define PIVOT_MARGIN 2
-/* Number of candidates that are compared with a pivot before some are moved. */
+/* Number of candidates that move_nearer() compares with the pivot in one branch-free loop. */
 #define CHUNK 64
 
 #define ST_SORT quicksort
@@ -40,9 +40,9 @@ candidates_sort(Candidate *candidates, size_t n)
 }
 
 /*
- * Returns a distance slightly greater than the distance of the `wanted` nearest of n candidates,
- * estimated from a sample. Most comparisons with it have the same result, which the CPU predicts
- * well.
+ * Returns a pivot for quickselect: a distance slightly above the `wanted`-th smallest of n
+ * candidates, estimated from a sample. Most comparisons with this pivot have the same result, which
+ * the CPU predicts well.
  */
 static float
 choose_pivot(const Candidate *candidates, int64 n, int64 wanted)
@@ -98,7 +98,7 @@ move_nearer(Candidate *candidates, uint32 n, float pivot, bool equal)
 void
 candidates_select(Candidate *candidates, uint32 n, uint32 wanted)
 {
-	/* the nearest ones that are still wanted are among the n candidates */
+	/* quickselect: `candidates`, n and `wanted` shrink to the part that is still undecided */
 	while (wanted > 0 && wanted < n)
 	{
 		float pivot = choose_pivot(candidates, n, wanted);

@@ -11,15 +11,19 @@
 /* A node and its estimated distance to the query of a search. */
 typedef struct Candidate
 {
-	float dist;  /* estimated distance to the query */
-	float bound; /* the true distance is rarely below dist - bound; a search sets 0 */
+	float dist; /* estimated distance to the query */
+	/* error bound: the true distance is rarely below dist - bound; 0 until it has been read */
+	float bound;
 	NodeId node;
-	/* of the slot when it was visited; if it has changed, the slot was reused */
+	/*
+	 * Reuse counter of the node's slot in the index page, when the search visited it. If the slot
+	 * has another value later, it no longer holds this node.
+	 */
 	uint16 generation;
-	uint16 flags; /* the one below, and those that a kind defines */
+	uint16 flags; /* CANDIDATE_ANY_GENERATION, and CANDIDATE_* flags of the graph search */
 } Candidate;
 
-/* The generation is unknown: the node that is in the slot now is accepted. */
+/* Flag: Candidate.generation is unknown, so do not check whether the node's slot was reused. */
 #define CANDIDATE_ANY_GENERATION 0x0020
 
 /* Sorts by distance, nearest first. */

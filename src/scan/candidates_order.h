@@ -42,7 +42,8 @@ candidates_order(const Candidate *candidates, int n, int *order)
 {
 	const FourInts lanes = {0, 1, 2, 3};
 	float dist[ORDER_MAX_CANDIDATES];
-	FourInts place[ORDER_MAX_CANDIDATES / 4]; /* minus the number of candidates that come before */
+	/* for each candidate, its sorted position negated, because a true SIMD comparison yields -1 */
+	FourInts place[ORDER_MAX_CANDIDATES / 4];
 	int nfours = (n + 3) / 4;
 
 	Assert(n <= ORDER_MAX_CANDIDATES);

@@ -1,9 +1,9 @@
 /*
  * cutoff_margin.c: the distance at which a filter such as "distance < 0.5" ends a scan.
  *
- * The filter compares the value that the operator returns (query/cutoff.h).  The scan's distances
- * may differ from it: they are summed in another order, or squared. So a margin is added to the
- * filter's limit.
+ * The filter compares the value of the SQL operator with a threshold (query/cutoff.h). The scan's
+ * own distances are summed in another order, and for L2 they are squared. So the threshold gets a
+ * margin for rounding, and is converted to the scan's unit.
  */
 #include "postgres.h"
 

@@ -19,7 +19,7 @@
 /* Number of pages by which prefetching into the CPU's cache is ahead of a sequential scan. */
 #define PAGES_AHEAD 4
 
-/* Raises an error if a row of the index is beyond the end of the table. */
+/* Raises an error if a TID from the index points beyond the end of the table. */
 static void
 check_row_address(VectorScan *so, const ItemPointerData *tid)
 {
@@ -50,8 +50,8 @@ internals_prefetch_row(VectorScan *so, const ItemPointerData *tid)
 }
 
 /*
- * The line pointer is read without a pin, from whatever is in the buffer now. Nothing but the CPU's
- * cache depends on it.
+ * Reads the line pointer without a pin, so the buffer may hold another page by now. That is
+ * harmless, because the value only selects an address to prefetch.
  */
 void
 internals_prefetch_tuple(VectorScan *so, const ItemPointerData *tid)
@@ -72,10 +72,10 @@ internals_prefetch_tuple(VectorScan *so, const ItemPointerData *tid)
 }
 
 /*
- * For each row, the executor looks up its page in the buffer mapping table, and then waits for
- * memory several times. reader_pin() is faster, and the executor does not look up a page that it
- * has already. With 200,000 rows of 128 dimensions this saves 10 % of a search's time, and 17 to
- * 25 % with a filter.
+ * Stores the pinned page in the heap's private fetch state (xs_cbuf). Otherwise the heap would look
+ * up each row's page in the buffer mapping table, with several cache misses; reader_pin() is
+ * faster. With 200,000 rows of 128 dimensions this saves 10 % of a search's time, and 17 to 25 %
+ * with a filter.
  */
 void
 internals_pin_row(VectorScan *so, const ItemPointerData *tid)
@@ -127,7 +127,7 @@ find_visible_rows(VectorScan *so, TableCursor *cursor)
 		ItemId item = PageGetItemId(page, root);
 		ItemPointerData tid;
 
-		/* rows have about the same places on all pages */
+		/* prefetch the same offset of a later page: tuples lie at similar offsets on all pages */
 		reader_prefetch(&so->table_pages, block + PAGES_AHEAD, ItemIdGetOffset(item) % BLCKSZ, 1);
 		ItemPointerSet(&tid, block, root);
 		cursor->roots[cursor->nrows] = root;
@@ -146,9 +146,9 @@ find_visible_rows(VectorScan *so, TableCursor *cursor)
 }
 
 /*
- * The table access method's scan returns the position of a row's visible version, but indexes have
- * that of its first one. With a few wide rows on each page, it also spends half of its time in the
- * buffer mapping table.
+ * Reads heap pages directly, because the table access method's scan returns the TID of a row's
+ * visible version, whereas indexes have its HOT chain root. With a few wide rows on each page, that
+ * scan also spends half of its time in the buffer mapping table.
  */
 bool
 internals_next_row(VectorScan *so, TableCursor *cursor, TupleTableSlot *slot, ItemPointerData *tid)

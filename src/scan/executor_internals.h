@@ -12,28 +12,35 @@
 
 /* Starts to fetch a row's page from disk, or its line pointer into the CPU's cache. */
 extern void internals_prefetch_row(VectorScan *so, const ItemPointerData *tid);
-/* Prefetches the row itself into the CPU's cache. Call it some time after the function above. */
+/*
+ * Prefetches the start of a heap tuple into the CPU's cache. It reads the line pointer, so call it
+ * some time after internals_prefetch_row().
+ */
 extern void internals_prefetch_tuple(VectorScan *so, const ItemPointerData *tid);
-/* Gives the executor the pinned page of the row that is returned. */
+/*
+ * Pins a row's heap page for the next table_index_fetch_tuple(), which saves a buffer lookup, and
+ * releases the previous pin. Raises an error if the TID is beyond the end of the table.
+ */
 extern void internals_pin_row(VectorScan *so, const ItemPointerData *tid);
 /* Adds rows that the scan has tested and not returned to the plan node's instrumentation. */
 extern void internals_count_removed(VectorScan *so, double by_filter, double by_recheck);
 
 
-/* A sequential scan of the table. It starts as zeros. */
+/* A sequential scan of the table. Zero it before the first internals_next_row(). */
 typedef struct TableCursor
 {
 	PageSequence pages;
-	Buffer buffer; /* the pinned page, which has the following rows */
+	Buffer buffer; /* the present page, pinned; `rows` has its visible tuples */
 	int nrows;
 	int next_row;
 	HeapTupleData rows[MaxHeapTuplesPerPage];
-	OffsetNumber roots[MaxHeapTuplesPerPage];
+	OffsetNumber roots[MaxHeapTuplesPerPage]; /* the HOT chain root of each of `rows` */
 } TableCursor;
 
 /*
- * Stores the next visible row of the table in a slot, and sets *tid to the TID that indexes have
- * for it. At the end, clears the slot, releases the pin and returns false. The table is a heap.
+ * Stores the next visible row of the table in a slot, and sets *tid to its HOT chain root, the TID
+ * that indexes have. At the end, clears the slot, releases the pin and returns false. The table
+ * must be a heap.
  */
 extern bool internals_next_row(VectorScan *so, TableCursor *cursor, TupleTableSlot *slot,
 							   ItemPointerData *tid);

@@ -1,9 +1,9 @@
 /*
- * filter.h: the set of rows that pass a query's filter, for a scan that returns them in order of
- * distance.
+ * filter.h: the interface by which a scan obtains a TID set of the rows that pass the query's
+ * filter, for use as an inline filter or a pre-filter.
  *
- * Collecting the set takes time in proportion to the table or to the set. strategy.c decides when
- * that pays.
+ * Collecting the TIDs takes time in proportion to their number, or to the table. So it is done on
+ * request, when strategy.c expects it to pay.
  */
 #ifndef HNSWC_FILTER_H
 #define HNSWC_FILTER_H
@@ -14,32 +14,41 @@
 #include "nodes/execnodes.h"
 #include "scan/tidset.h"
 
-/* The origin of a set's rows. */
+/* The way in which RowFilter.collect() finds the TIDs. */
 typedef enum TidSetOrigin
 {
 	TIDS_FROM_BTREE,  /* one scan of a btree, which can pause after any row */
-	TIDS_FROM_BITMAP, /* a bitmap of any indexes */
-	TIDS_FROM_TABLE,
+	TIDS_FROM_BITMAP, /* a bitmap scan of one or more indexes, which cannot pause */
+	TIDS_FROM_TABLE,  /* a sequential scan of the table, which cannot pause */
 } TidSetOrigin;
 
-/* Only the provider of collect() writes this struct: a filtered scan, or table_scan.c. */
+/*
+ * A provider of the TID set of rows that pass the filter: a Filtered Vector Scan node, or
+ * table_scan.c for a plain index scan. Only the provider writes this struct. The scan reads it and
+ * calls collect().
+ */
 typedef struct RowFilter
 {
 	/*
-	 * Adds the rows that pass to `rows`, and sets is_complete if that has all of them.
-	 * TIDS_FROM_BTREE pauses as soon as it has more than `most`.
+	 * Adds the TIDs of rows that pass to `rows`, and sets is_complete after the last one. With
+	 * TIDS_FROM_BTREE it pauses once there are more than `most`, and the next call continues. NULL
+	 * if the node cannot collect TIDs for its present parameters.
 	 */
 	void (*collect)(struct RowFilter *filter, IndexScanDesc scan, double most);
 	TidSetOrigin origin;
-	TidSet *rows;          /* kept when the scan is repeated */
+	TidSet *rows;          /* TIDs collected so far; a plan node may keep them across rescans */
 	bool is_complete;      /* `rows` has all rows that pass */
-	ExprState *conditions; /* of a filtered scan: true for the rows of the set */
-	double expected;       /* number of rows, by the planner */
-	double collect_cost;   /* for that number; for a table without the tests of its rows */
-	PlanState *node;       /* the node of a filtered scan; NULL for an index scan */
+	ExprState *conditions; /* the plan node's Recheck Cond, which tests a row without the TID set */
+	double expected;       /* the planner's estimate of the size of the complete TID set */
+	/* cost of collecting `expected` TIDs; with TIDS_FROM_TABLE, only of reading the pages */
+	double collect_cost;
+	PlanState *node; /* the Filtered Vector Scan node; NULL for a plain index scan */
 } RowFilter;
 
-/* Returns the cost of testing a row by a node's filter, without the buffers that this reads. */
+/*
+ * Returns the CPU cost (strategy.h) of evaluating a plan node's filter for one row. Buffers that
+ * the filter reads, for example in subqueries, are not included.
+ */
 extern double filter_cost_of_row(const PlanState *node);
 
 /* Sets the filter of a scan, before its first row. The scan returns only rows that pass it. */

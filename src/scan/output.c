@@ -35,7 +35,7 @@ output_reset(ScanOutput *output)
 	output->n = output->next = 0;
 }
 
-/* Starts a sort of tuples with the fields of OutputRow, by the first two. */
+/* Starts a tuplesort for rows that exceed the memory limit. It sorts by `dist`, then `number`. */
 static void
 begin_spill(ScanOutput *output)
 {
@@ -57,7 +57,7 @@ begin_spill(ScanOutput *output)
 	MemoryContextSwitchTo(old);
 }
 
-/* Moves the rows from the array to the sort. */
+/* Moves all rows from output->rows to the tuplesort. */
 static void
 spill_rows(ScanOutput *output)
 {

@@ -12,9 +12,13 @@
 typedef struct OutputRow
 {
 	double dist;
-	int64 number; /* orders rows of equal distance */
+	int64 number; /* sequence number of output_add(); orders rows of equal distance */
 	ItemPointerData tid;
-	bool out_of_order; /* found after a farther row of an earlier page */
+	/*
+	 * Found after a farther row, and not within the first result page; dropped unless the scan runs
+	 * out of other rows.
+	 */
+	bool out_of_order;
 } OutputRow;
 
 typedef struct ScanOutput
@@ -24,13 +28,16 @@ typedef struct ScanOutput
 	OutputRow *rows;
 	int n;
 	int size;
-	int next; /* to be returned */
+	int next; /* index in `rows` of the next row to return */
 	int64 nadded;
 	Tuplesortstate *spill; /* has the rows if they do not fit in memory; else NULL */
-	TupleTableSlot *slot;  /* for `spill` */
+	TupleTableSlot *slot;  /* passes rows to and from `spill` */
 } ScanOutput;
 
-/* Initializes an empty output that allocates in `cxt`. Call output_reset() before that is reset. */
+/*
+ * Initializes an empty output that allocates in `cxt`, and spills beyond `memory` bytes. Call
+ * output_reset() before `cxt` is reset, to close temporary files.
+ */
 extern void output_init(ScanOutput *output, MemoryContext cxt, double memory);
 /* Removes all rows. */
 extern void output_reset(ScanOutput *output);

@@ -25,8 +25,9 @@
 /* Number of candidates that are sorted first. Each later batch doubles what has been sorted. */
 #define FIRST_SORTED 256
 /*
- * Assumed maximum of the unknown bounds, relative to the greatest known one.  Bounds depend on the
- * lengths of the residuals and the angle between them, which differ little for one query.
+ * Error bounds that have not been read are assumed to be at most this multiple of the greatest one
+ * read. A bound depends on the lengths of the row's and the query's residuals and the angle between
+ * them, which differ little among the candidates of one query.
  */
 #define BOUND_MARGIN 1.5f
 
@@ -73,13 +74,13 @@ queue_added(CandidateQueue *queue, int n)
 {
 	queue->n += n;
 	Assert(queue->n <= queue->size && queue->next == 0);
-	/* the new ones may be nearer than those that have been sorted */
+	/* sort again: the new candidates may be nearer than the sorted ones */
 	queue->nsorted = queue->nbounded = 0;
 }
 
 /*
- * Returns a candidate as a number that sorts by distance, and then by address: the bits of a float
- * sort as a signed integer if those of negative ones are inverted.
+ * Packs a candidate into an int64 for the tuplesort, which orders it by distance and then by node.
+ * A float sorts as a signed integer if all bits but the sign are inverted for negative values.
  */
 static int64
 candidate_number(const Candidate *candidate)
@@ -127,7 +128,10 @@ queue_limit_memory(CandidateQueue *queue, double memory, bool last)
 		tuplesort_performsort(queue->spill);
 }
 
-/* Sorts the nearest of the unsorted candidates.  Returns false if there are none. */
+/*
+ * Extends the sorted part of the queue by a batch of the nearest unsorted or spilled candidates.
+ * Returns false if there are none.
+ */
 static bool
 sort_more(CandidateQueue *queue)
 {
@@ -152,7 +156,10 @@ sort_more(CandidateQueue *queue)
 	return batch > 0;
 }
 
-/* Reads the error bounds of the next BOUND_BATCH candidates.  A search does not compute them. */
+/*
+ * Reads the error bounds of the next BOUND_BATCH sorted candidates, because a search does not
+ * compute them. Converts them to the lower bounds that CandidateQueue.nbounded describes.
+ */
 static void
 bound_more(CandidateQueue *queue)
 {

@@ -20,22 +20,27 @@ typedef struct CandidateQueue
 {
 	MemoryContext cxt;
 	BoundReader read_bounds;
-	void *arg; /* for read_bounds */
+	void *arg; /* first argument of read_bounds() */
 	Candidate *candidates;
 	int n;
 	int size;
-	int next;    /* those before have been re-ranked */
-	int nsorted; /* candidates from here on are in no order, and not nearer than those before */
+	int next;    /* index of the first candidate that has not been taken for re-ranking */
+	int nsorted; /* length of the sorted prefix of `candidates`; no later one is nearer */
 	/*
-	 * The `bound` of the candidates before this one is set: the minimum of the exact distances of
-	 * the candidate and those after it, up to here.
+	 * End of the candidates whose error bounds have been read. For next <= i < nbounded,
+	 * candidates[i].bound is no longer an error bound, but a lower bound of the exact distances of
+	 * all candidates from i to nbounded - 1.
 	 */
 	int nbounded;
-	float greatest_bound;  /* greatest error bound known; INFINITY if none is */
-	Tuplesortstate *spill; /* holds further candidates, which are farther; NULL if there are none */
+	float greatest_bound; /* greatest error bound read so far; INFINITY before the first */
+	/* candidates that exceeded the memory limit, read back nearest first; or NULL */
+	Tuplesortstate *spill;
 } CandidateQueue;
 
-/* Initializes an empty queue that allocates in `cxt`. Call queue_reset() before that is reset. */
+/*
+ * Initializes an empty queue that allocates in `cxt`. Call queue_reset() before `cxt` is reset, to
+ * close temporary files.
+ */
 extern void queue_init(CandidateQueue *queue, MemoryContext cxt, BoundReader read_bounds,
 					   void *arg);
 
@@ -49,9 +54,9 @@ extern Candidate *queue_reserve(CandidateQueue *queue, int n);
 /* Adds the n candidates that were written to the memory from queue_reserve(). */
 extern void queue_added(CandidateQueue *queue, int n);
 /*
- * Moves the candidates to a sort in temporary files if they take more than `memory` bytes.
- * For a source that adds all its candidates before the first is re-ranked; `last`: it has added
- * all.
+ * Moves the candidates to a tuplesort, which can spill to disk, if they take more than `memory`
+ * bytes. Only for a caller that adds all its candidates before the first is re-ranked, such as a
+ * full index scan. It must set `last` in its final call, which runs the sort.
  */
 extern void queue_limit_memory(CandidateQueue *queue, double memory, bool last);
 /*

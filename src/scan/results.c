@@ -141,7 +141,7 @@ results_take(ScanResults *results)
 	ScanResult result = results_remove(results);
 
 	Assert(!result.is_bound);
-	/* all rows of the result before have been returned */
+	/* results_next_row() has returned all rows of the previous result */
 	Assert(results->next_tid == results->ntids && results->duplicates.list == NODE_NONE);
 	results->ntaken++;
 	results->last_dist = result.dist;

@@ -12,61 +12,73 @@
 #include "nodes/pg_list.h"
 #include "scan/tidset.h"
 
-/* The place in the index from which a row's TID was read. */
+/*
+ * The place in an hnsw index from which a row's TID was read, to mark it there if the row is dead.
+ */
 typedef struct RowPlace
 {
-	NodeId node;       /* NODE_NONE if the row was found without its element */
-	bool is_duplicate; /* `node` is a list of duplicates, not an element */
+	NodeId node;       /* address of the element or list; NODE_NONE if unknown */
+	bool is_duplicate; /* `node` is a list of further rows with an element's vector */
 } RowPlace;
 
 /*
- * Reads a list of duplicates, and moves the cursor to the next one. Returns the number of its rows
- * that the scan may return. *tids is valid until the next call.
+ * Reads one list of duplicates (TIDs of further rows with an element's vector), and moves the
+ * cursor to the element's next list. Sets *tids to the rows that the scan may return, and returns
+ * their number. *tids is valid until the next call.
  */
 typedef int (*DuplicateReader)(void *arg, DuplicateCursor *cursor, const ItemPointerData **tids);
 
-/* A row, or all rows of an element, with its exact distance. */
+/* A re-ranked row, or an hnsw element with all rows that share its vector. */
 typedef struct ScanResult
 {
 	pairingheap_node heap_node;
-	double dist;              /* of the operator, for L2 its square; INFINITY for NaN */
-	ItemPointerData heap_tid; /* invalid if the element's own row has been deleted */
-	NodeId element;           /* NODE_NONE if the row was found without its element */
-	NodeId duplicates;        /* first list of further rows with an equal vector, or NODE_NONE */
-	bool is_bound;            /* `dist` is a lower bound, from a code */
-	bool is_tested;           /* the row is visible and has passed the filter */
-	uint32 nrejected; /* ScanResults.nrejected when it was added: these were probably nearer */
+	double dist; /* value of the distance operator, squared for L2; INFINITY for NaN */
+	/* the first row; invalid if it is deleted, though duplicates may remain */
+	ItemPointerData heap_tid;
+	NodeId element;    /* the row's graph node; NODE_NONE if the row did not come from one */
+	NodeId duplicates; /* first list of further rows with an equal vector, or NODE_NONE */
+	bool is_bound;     /* `dist` is only a lower bound: the exact vector has not been read */
+	bool is_tested;    /* the row is visible and has passed the filter */
+	/*
+	 * ScanResults.nrejected when this result was added. Those candidates were probably nearer, so
+	 * they count towards this result's rank among all neighbors.
+	 */
+	uint32 nrejected;
 } ScanResult;
 
 typedef struct ScanResults
 {
 	MemoryContext cxt;
 	DuplicateReader read_duplicates;
-	void *arg;           /* for read_duplicates */
+	void *arg;           /* first argument of read_duplicates() */
 	pairingheap *heap;   /* ScanResult, nearest first */
-	List *held;          /* ScanResult: see results_hold() */
-	uint64 ntaken;       /* results taken from `heap` since the scan started */
-	double last_dist;    /* of the last result taken */
+	List *held;          /* results that results_hold() has moved out of `heap` for now */
+	uint64 ntaken;       /* results taken from `heap` since the present source started */
+	double last_dist;    /* distance of the last result taken */
 	uint64 nrejected;    /* candidates that have failed the filter before they became results */
-	bool last_is_tested; /* see ScanResult.is_tested */
+	bool last_is_tested; /* the last result taken is known to be visible and to pass the filter */
 
-	/* rows of the last result, which are returned one by one */
+	/* the rows of the last result taken, which results_next_row() returns one by one */
 	ItemPointerData own_tid;
-	const ItemPointerData *tids; /* own_tid, or a list of duplicates */
+	const ItemPointerData *tids; /* points to own_tid, or to further rows with an equal vector */
 	int ntids;
 	int next_tid;
-	RowPlace place;             /* of `tids` */
-	DuplicateCursor duplicates; /* of that result's element */
+	RowPlace place;             /* the place in the index that `tids` was read from */
+	DuplicateCursor duplicates; /* the next list of rows with the last result's vector */
 
 	int64 nfailed;  /* rows that were not visible or did not pass the filter */
-	int64 ndropped; /* these, and the rows that nodes above the scan have dropped */
-	int64
-		/* those that failed before the search began to skip the rows outside `tid_set` */
-		ndropped_before_inline;
-	StringInfoData returned; /* TIDs of returned rows, needed if another source takes over */
-	const TidSet *tid_set;   /* only rows of this set are returned; NULL: all */
-	bool tid_set_was_tested; /* the scan has tried to narrow `tid_set` by the rest of the filter */
-	TidSet *done;            /* rows that are not returned again; NULL: none */
+	int64 ndropped; /* nfailed, plus the rows that plan nodes above the scan have dropped */
+	/*
+	 * `ndropped` when the search restarted with `tid_set` as its inline filter. These rows say
+	 * nothing about the selectivity after that.
+	 */
+	int64 ndropped_before_inline;
+	/* TIDs from results_next_row(); they become `done` if the scan restarts or switches sources */
+	StringInfoData returned;
+	const TidSet *tid_set; /* rows outside this TID set fail the filter or the joins; or NULL */
+	/* narrow_tid_set() is not needed: it has been tried, or `tid_set` covers the whole filter */
+	bool tid_set_was_tested;
+	TidSet *done; /* rows to skip because an earlier source has returned them; or NULL */
 } ScanResults;
 
 /* Initializes *results in the current context. Each result will be allocated in `cxt`. */
@@ -92,28 +104,37 @@ results_nearest(const ScanResults *results)
 /* Removes the nearest result, and returns it. */
 extern ScanResult results_remove(ScanResults *results);
 
-/* Sets the nearest result aside. It counts as taken until results_release(). */
+/*
+ * Sets the nearest result aside, so that the caller can look at the following ones without losing
+ * it. It counts in `ntaken` until results_release().
+ */
 extern void results_hold(ScanResults *results);
 
-/* Puts the held results back. */
+/* Puts the results that results_hold() has set aside back into results->heap. */
 extern void results_release(ScanResults *results);
 
-/* Takes the nearest result, and counts it as a row that has failed. */
+/* Discards the nearest result, and counts it as taken and as a row that has failed the filter. */
 extern void results_skip(ScanResults *results);
 
-/* Moves those of the n nearest results that are bounds to an array. Returns their number. */
+/*
+ * Among the n nearest results, removes those whose distance is only a lower bound, and copies them
+ * to `bounds`. Returns their number.
+ */
 extern int results_remove_bounds(ScanResults *results, int n, ScanResult *bounds);
 
-/* Removes the nearest result, whose rows results_next_row() returns next. False if it has none. */
+/*
+ * Removes the nearest result, and makes results_next_row() return its rows. Returns false if it has
+ * no rows, because they have been deleted.
+ */
 extern bool results_take(ScanResults *results);
 
 /*
- * Returns the next row of the result that was taken last, or NULL if it has no more. If `remember`
- * is set, the row counts for results_leave_out_returned().
+ * Returns the next row of the result from the last results_take(), or NULL if it has no more. If
+ * `remember` is set, records the TID, so that it is skipped after results_leave_out_returned().
  */
 extern const ItemPointerData *results_next_row(ScanResults *results, bool remember);
 
-/* Returns true if a row is known to fail the filter, because it is not in the set. */
+/* Returns true if a row is known to fail the filter, because it is not in the scan's TID set. */
 static inline bool
 results_exclude(const ScanResults *results, const ItemPointerData *tid)
 {
@@ -128,10 +149,13 @@ results_note_failed(ScanResults *results)
 	results->ndropped++;
 }
 
-/* Discards the results that are held or have not been taken. */
+/* Discards all pending results, including those that results_hold() has set aside. */
 extern void results_forget(ScanResults *results);
 
-/* Discards all results.  From now on, rows that have been returned are not returned again. */
+/*
+ * Discards all results, before a new search that may find the same rows. From now on,
+ * results_next_row() skips the rows that it has returned with `remember`.
+ */
 extern void results_leave_out_returned(ScanResults *results);
 
 #endif /* HNSWC_RESULTS_H */

@@ -1,8 +1,9 @@
 /*
- * scan.c: the loop that finds a scan's rows, its results, and the memory of a scan.
+ * scan.c: the main loop of a scan, and its setup and cleanup.
  *
- * next_row() finds rows, nearly in order of distance. collect_rows() tests and sorts as many of
- * them as the query needs, and scan_next_row() returns these. "Order" in the README has the rules.
+ * next_row() finds rows, nearly in order of distance. fill_output() tests and sorts as many of them
+ * as the query is known to need, and scan_next_row() returns the sorted rows one by one. "Order" in
+ * the README has the rules.
  *
  * Locks: none between two calls.
  */
@@ -24,18 +25,20 @@
 
 /* Bytes that a search for ten rows needs for its candidates and results. */
 #define FIRST_BLOCK_SIZE 4096
-/* Bytes that a scan may keep for the next one. */
+/* Maximum size, in bytes, of a closed VectorScan that is cached for the next scan of its index. */
 #define MAX_SPARE_MEMORY (2 * 1024 * 1024)
 /*
- * A partition sorts this multiple of its expected part of the LIMIT, as it may have more near rows.
+ * The scan of a partition sorts this multiple of its expected share of the LIMIT, because the
+ * nearest rows may be spread unevenly over the partitions.
  */
 #define PARTITION_RESERVE 4
 /* Bytes that keep_freed_memory() allocates: more than the executor needs for a usual search. */
 #define KEPT_MEMORY (4 * 1024 * 1024)
 
 /*
- * glibc returns free memory to the system early, unless a large block has been freed before. Each
- * query may then have dozens of page faults. They took 30 % of a search that joins its ten rows.
+ * Allocates and frees one large block, once per process. Until that has happened, glibc returns
+ * free memory to the system early, and each query may have dozens of page faults. These took 30 %
+ * of the time of a search that joins its ten rows.
  */
 static void
 keep_freed_memory(void)
@@ -105,11 +108,14 @@ scan_set_filter(IndexScanDesc scan, RowFilter *filter)
 	((VectorScan *) scan->opaque)->filter = filter;
 }
 
-/* Finds the scan in the running plan, and opens the table. The executor has both only now. */
+/*
+ * Finds the scan's node in the running plan, and prepares to read the table. scan_begin() is too
+ * early for that: the descriptor is not yet linked to its plan node or its table.
+ */
 static void
 attach_to_plan(VectorScan *so)
 {
-	/* as long-lived as the scan; the caller's context may be emptied after each row */
+	/* allocate for the descriptor's lifetime; the caller's context may be reset for each row */
 	MemoryContext old = MemoryContextSwitchTo(GetMemoryChunkContext(so->desc));
 	PlanState *node;
 
@@ -123,8 +129,9 @@ attach_to_plan(VectorScan *so)
 }
 
 /*
- * Returns true if the scan reads vectors from the table, has lower bounds of their distances, and
- * needs the exact ones only to order the rows for a LIMIT.
+ * Returns true if reading a row's vector from the table can wait until the row may be the next to
+ * return (ScanOrder.is_lazy). That requires lower bounds of the distances, and a query that needs
+ * exact distances only to order the rows for a LIMIT.
  */
 static bool
 can_defer_vectors(const VectorScan *so)
@@ -134,7 +141,7 @@ can_defer_vectors(const VectorScan *so)
 		   so->cutoff == NULL;
 }
 
-/* Returns the state of a scan's order before its first row. */
+/* Returns the initial ScanOrder, with the number of rows to sort for the LIMIT and the OFFSET. */
 static ScanOrder
 start_order(const VectorScan *so)
 {
@@ -145,7 +152,10 @@ start_order(const VectorScan *so)
 	if (order.limit > EXPECTED_LIMIT && order.limit < ALL_ROWS)
 		order.limit = Max(ceil(order.limit * fraction), EXPECTED_LIMIT);
 	order.first = order.limit = Max(order.limit, 1);
-	/* the rows of earlier pages are known only if the scan sees all that drops rows */
+	/*
+	 * The scan can tell which rows the OFFSET skips only if no join or volatile filter drops rows
+	 * after the scan has returned them.
+	 */
 	if (!so->nodes.may_drop && rows_test_whole_filter(so))
 		order.first += ceil(running_offset(&so->nodes) * fraction);
 	order.is_lazy = fraction < 1 && order.limit * sizeof(ScanResult) <= scan_memory(so) &&
@@ -164,7 +174,7 @@ scan_start(VectorScan *so)
 	Assert(!scan_is_started(so) && so->source == NULL && so->results.ntaken == 0);
 	if (so->table == NULL)
 		attach_to_plan(so);
-	/* a filtered scan may have no bitmap for its present parameters */
+	/* a Filtered Vector Scan that cannot collect TIDs this time acts as a plain index scan */
 	is_index_scan = so->nodes.node != NULL &&
 					(IsA(so->nodes.node, IndexScanState) || so->filter->collect == NULL);
 	so->state->params.kind->settings(so->desc->indexRelation, &so->settings);
@@ -192,7 +202,11 @@ scan_start(VectorScan *so)
 	so->counters.has_query = query->given;
 	query->value = NULL;
 	so->order = start_order(so);
-	/* our own plan nodes, and a query for all rows within a distance, need no other limit */
+	/*
+	 * Settings that end a scan early, such as hnsw.max_scan_tuples, do not apply if pgvector would
+	 * answer the query exactly, below this extension's own plan nodes, or if the query asks for all
+	 * rows within a distance.
+	 */
 	if ((so->nodes.marks & LEFT_OUT_NO_LIMITS) || (!is_index_scan && so->filter != NULL) ||
 		so->nodes.score != NULL || so->nodes.join != NULL ||
 		(so->cutoff != NULL && so->nodes.limit == NULL))
@@ -249,14 +263,14 @@ scan_close(VectorScan *so)
 		MemoryContextDelete(so->cxt);
 }
 
-/* Adds the next few candidates to the results. Returns false if the queue is empty. */
+/* Re-ranks the nearest few candidates of the queue. Returns false if the queue is empty. */
 static bool
 rerank_next(VectorScan *so)
 {
 	const Candidate *candidates;
 	int n = so->queue.next == 0 ? RERANK_BATCH : RERANK_NEXT_BATCH;
 
-	/* a row of the table that is read in vain costs more than a further batch */
+	/* use a smaller batch: an unnecessary read of the table costs more than a further batch */
 	if (scan_reranks_in_table(so) && so->results.nrejected == 0 &&
 		so->order.limit <= EXPECTED_LIMIT)
 		n -= RERANK_TABLE_SAVING;
@@ -268,9 +282,11 @@ rerank_next(VectorScan *so)
 }
 
 /*
- * Re-ranks candidates until the nearest result is certain, and returns it. Returns NULL if the
- * source has to search for more first, or if it has set so->join.precheck. With `allow_bound`, the
- * result may have only a lower bound of its distance.
+ * Re-ranks candidates until none in the queue can be nearer than the nearest result, and returns
+ * that result without removing it. With `allow_bound`, its distance may be only a lower bound.
+ *
+ * Returns NULL if another search step is needed first, or if a row has to go through the joins
+ * before its vector is read. In the second case so->join.precheck is set to that row.
  */
 static ScanResult *
 find_result(VectorScan *so, bool allow_bound)
@@ -299,32 +315,39 @@ find_result(VectorScan *so, bool allow_bound)
 	return NULL;
 }
 
-/* Takes the nearest result, whose rows come next. */
+/* Removes the nearest result from so->results, so that results_next_row() returns its rows. */
 static void
 take_result(VectorScan *so)
 {
 	if (results_take(&so->results))
 		return;
-	/* an element without rows has taken a place in the search, so the next one is wider */
+	/*
+	 * An element whose rows are all deleted has still taken a place in the candidate list. Count it
+	 * as a failed row, so that the next step uses a greater beam width.
+	 */
 	so->counters.examined++;
 	results_note_failed(&so->results);
 }
 
-/* Returns true if a result, and so all after it, are too far to pass the filter. */
+/*
+ * Returns true if the nearest result, and so every later one, is too far to pass a condition such
+ * as "distance < 0.5".
+ */
 static bool
 is_beyond_cutoff(VectorScan *so, const ScanResult *nearest)
 {
 	if (!rows_may_use_cutoff(so, &nearest->heap_tid))
 		return false;
-	/* the filter's limit is evaluated only if there is a row, as in the executor */
+	/* the threshold may raise an error, so evaluate it only for a row, as the executor does */
 	if (isnan(so->cutoff_dist))
 		so->cutoff_dist = scan_cutoff_dist(so);
 	return nearest->dist > so->cutoff_dist;
 }
 
 /*
- * Adds the rows of the table beyond a distance to the output, as rows_sort_table() does. Below a
- * score node it adds none, and lets the node run its exact plan, which reads the table anyway.
+ * Finishes a scan by reading the whole table; see rows_sort_table() for the arguments. Below a
+ * score node ("Vector Score") it only exhausts that node's budget. The node then falls back to its
+ * exact plan, which reads the table anyway.
  */
 static void
 read_table(VectorScan *so, double after, int left_out)
@@ -358,13 +381,17 @@ scan_output_results(VectorScan *so)
 }
 
 /*
- * Ends the search and adds all further rows to the output from the table, if codes cannot estimate
- * distances of the nearest result's magnitude, or if that is cheaper. Returns false if not.
+ * Abandons the index and adds all remaining rows from the table to so->output, if that is cheaper,
+ * or if the nearest result's distance is too large or too small to be estimated from quantized
+ * codes. Returns false if the scan should go on with the index.
  */
 static bool
 finish_by_table(VectorScan *so, const ScanResult *nearest)
 {
-	/* sources that return rows in exact order keep no list of them */
+	/*
+	 * Rows must not be returned twice. Only the approximate search records its TIDs. The other
+	 * sources return rows in exact order, so their rows are excluded by distance.
+	 */
 	double after = so->source != so->search ? so->results.last_dist : -INFINITY;
 
 	if ((code_can_estimate(nearest->dist) && !scan_table_is_cheaper(so)) || !so->query.given ||
@@ -376,13 +403,17 @@ finish_by_table(VectorScan *so, const ScanResult *nearest)
 	return true;
 }
 
-/* Returns the next row, whose distance is results.last_dist, or NULL at the end or for a trial. */
+/*
+ * Returns the next row in approximate order of distance, and searches if necessary. Its distance is
+ * so->results.last_dist; it may still fail the filter. Returns NULL at the end, or if the row
+ * so->join.precheck has to go through the joins first.
+ */
 static const ItemPointerData *
 next_row(VectorScan *so)
 {
 	const ItemPointerData *tid;
 
-	/* a row may be found again by a source that replaces the present one */
+	/* record the TID if the scan may still switch to a source that would find the row again */
 	while ((tid = results_next_row(&so->results, so->source == so->search || !so->query.given)) ==
 		   NULL)
 	{
@@ -410,7 +441,10 @@ next_row(VectorScan *so)
 	return tid;
 }
 
-/* Returns the kinds of rows that the index has left out: LEFT_OUT_NO_NULL and LEFT_OUT_NO_ZERO. */
+/*
+ * Returns flags for the rows that the table may have but the index omits: LEFT_OUT_NO_NULL for null
+ * vectors, and LEFT_OUT_NO_ZERO for zero vectors, which have no cosine distance.
+ */
 static int
 unindexed_kinds(const VectorScan *so)
 {
@@ -418,7 +452,10 @@ unindexed_kinds(const VectorScan *so)
 		   (so->state->flags & META_NO_ZERO ? 0 : LEFT_OUT_NO_ZERO);
 }
 
-/* Returns those of these kinds that may pass the filter. */
+/*
+ * Returns the flags of unindexed_kinds(), except for the rows (null or zero vectors) that the
+ * planner has proved to fail the filter.
+ */
 static int
 missing_kinds(const VectorScan *so)
 {
@@ -426,7 +463,10 @@ missing_kinds(const VectorScan *so)
 		   (so->nodes.marks & LEFT_OUT_ZEROS_FAIL ? ~LEFT_OUT_NO_ZERO : ~0);
 }
 
-/* Handles the rows without a vector, after a scan has found all others. */
+/*
+ * Handles the rows that the index omits (null and zero vectors), after the scan has found all
+ * others. Adds them to so->output, or tells the score node above whether such rows may exist.
+ */
 static void
 finish_rows(VectorScan *so)
 {
@@ -440,8 +480,10 @@ finish_rows(VectorScan *so)
 }
 
 /*
- * Adds rows that pass the filter to the output until `wanted` of them are not late. The first
- * `page` rows never are.
+ * Adds rows that pass the filter to so->output, until `wanted` of them are in order. The first
+ * `page` rows are the first result page, and may be found in any order. A later row is flagged as
+ * out of order if it is nearer than one added before. Returns early at the end of the scan, or if
+ * so->join.precheck has been set.
  */
 static void
 collect_rows(VectorScan *so, double wanted, double page)
@@ -454,7 +496,7 @@ collect_rows(VectorScan *so, double wanted, double page)
 	{
 		const ItemPointerData *tid = next_row(so);
 		double dist = so->results.last_dist;
-		/* a query for an earlier page would have returned the farther row already */
+		/* this row belongs on an earlier result page, whose query would not have found it */
 		bool out_of_order = n >= page && dist < farthest;
 
 		if (so->join.precheck != NULL)
@@ -479,8 +521,9 @@ collect_rows(VectorScan *so, double wanted, double page)
 }
 
 /*
- * Searches until order.limit results are visible and pass the filter, without reading their
- * vectors. They remain in the results. Returns false if it finds fewer.
+ * Runs the search steps of a lazy scan (ScanOrder.is_lazy) in advance: until order.limit results
+ * are visible and pass the filter. Their vectors are not read, and they remain in so->results.
+ * Returns false if it finds fewer.
  */
 static bool
 search_ahead(VectorScan *so)
@@ -497,7 +540,10 @@ search_ahead(VectorScan *so)
 		if (nearest == NULL)
 		{
 			found = scan_search(so);
-			/* a new source discards the held results, and finds them again */
+			/*
+			 * A switch of sources discards the held results; do not count them twice when found
+			 * again.
+			 */
 			so->counters.examined -= nheld - list_length(results->held);
 			if (!found)
 				break;
@@ -518,17 +564,21 @@ search_ahead(VectorScan *so)
 	return found;
 }
 
-/* Fills the output with the rows that the query is known to need, or else with a single one. */
+/* Refills and sorts so->output: with the rows that the query is known to need, or else one row. */
 static void
 fill_output(VectorScan *so)
 {
 	bool is_first = so->source == NULL;
-	int unexpected = so->nodes.marks & unindexed_kinds(so); /* the plan assumes there are none */
+	/* null or zero vectors that the table has got although the plan relies on their absence */
+	int unexpected = so->nodes.marks & unindexed_kinds(so);
 
 	output_reset(&so->output);
 	if (is_first && unexpected != 0)
 	{
-		/* the next statement gets a new plan, even if its transaction has locked the table */
+		/*
+		 * Make the next statement replan. If the transaction already holds its lock on the table,
+		 * PostgreSQL would not look for the invalidation of the plan.
+		 */
 		AcceptInvalidationMessages();
 		read_table(so, -INFINITY, unexpected);
 		so->order.ended = true;
@@ -538,7 +588,7 @@ fill_output(VectorScan *so)
 	else if (so->nodes.join != NULL && so->nodes.score == NULL)
 		collect_rows(so, is_first ? Min(so->order.first, EXPECTED_LIMIT) : 1, ALL_ROWS);
 	else if (is_first && so->order.is_lazy && search_ahead(so))
-		/* a later page may need late rows to meet the LIMIT, so it collects all its rows */
+		/* with an OFFSET, collect all rows now: the LIMIT may need the out-of-order ones, too */
 		collect_rows(so, so->order.first > so->order.limit ? so->order.first : 1, 1);
 	else if (is_first || so->nodes.score != NULL)
 		collect_rows(so, so->order.first, so->order.limit);
@@ -553,8 +603,9 @@ fill_output(VectorScan *so)
 }
 
 /*
- * Raises the floor to the last row returned, unless a join is known to have dropped that row. Rows
- * that the query does not use cannot make later ones late.
+ * Accounts for the row that the previous call returned. Its distance becomes order.floor, the
+ * minimum for further rows, unless a join is known to have dropped the row: a row that the user
+ * never sees does not constrain the order.
  */
 static void
 note_last_row(VectorScan *so)
@@ -573,7 +624,11 @@ note_last_row(VectorScan *so)
 	so->results.ndropped = so->results.nfailed + Max(order->nreturned - nused, 0);
 }
 
-/* Replaces note_last_row() below a join node, which sorts the rows itself. */
+/*
+ * Asks the join node above whether the row that the previous call returned has passed the joins,
+ * and counts it. If that row was a precheck (sent before its vector was read), moves on to the next
+ * one. Unlike note_last_row() it sets no minimum distance, because the join node sorts the rows.
+ */
 static void
 note_joined_row(VectorScan *so)
 {
@@ -590,14 +645,14 @@ note_joined_row(VectorScan *so)
 		so->join.nunread += !has_passed;
 		if ((so->join.precheck = rows_next_precheck(so)) != NULL)
 			return;
-		/* a set may restart the search, so no row may be waiting */
+		/* finish the batch first: a TID set from scan_ask_join() may restart the search */
 		rows_end_batch(so);
 	}
 	if (!has_passed)
 		scan_ask_join(so, 0);
 }
 
-/* Makes a row the scan's present one. */
+/* Hands a row to the executor, and announces it to the join node, if any. Always returns true. */
 static bool
 return_row(VectorScan *so, const ItemPointerData *tid)
 {
@@ -605,7 +660,7 @@ return_row(VectorScan *so, const ItemPointerData *tid)
 	internals_pin_row(so, tid);
 	if (so->nodes.join != NULL)
 		so->nodes.join->begin_row(so->nodes.join, so->join.precheck != NULL);
-	Assert(!page_lock_is_held()); /* invariant 4 */
+	Assert(!page_lock_is_held()); /* invariant 4 of the README */
 	return true;
 }
 
@@ -629,12 +684,12 @@ scan_next_row(VectorScan *so)
 				return false;
 			fill_output(so);
 		}
-		/* if the scan has no other rows, late ones are needed to meet the LIMIT */
+		/* drop out-of-order rows, unless the scan has run out of others to meet the LIMIT */
 		if (row.dist >= order->floor && (!row.out_of_order || order->ended))
 			break;
 		so->counters.out_of_order++;
 	}
-	/* invariant 1; the floor stays at -INFINITY in relaxed order */
+	/* invariant 1 of the README; in relaxed order, order->floor stays at -INFINITY */
 	Assert(row.dist >= order->floor && ItemPointerIsValid(&row.tid));
 	order->last_dist = row.dist;
 	order->nreturned++;

@@ -1,11 +1,13 @@
 /*
  * scan.h: a scan of an index in order of distance.
  *
- * A source gives candidates with estimated distances (CandidateSource). They wait in a queue
- * (CandidateQueue) until they are re-ranked. The nearest result is taken as soon as
- * no candidate can be nearer (ScanResults). Rows that pass the filter are sorted (ScanOutput).
+ * A source, such as the search of the graph, finds candidates: index entries with estimated
+ * distances (CandidateSource). They wait in a queue (CandidateQueue) until they are re-ranked,
+ * which turns them into results with exact distances (ScanResults). The nearest result is taken as
+ * soon as no candidate can be nearer. Its rows that pass the filter are sorted in a buffer
+ * (ScanOutput), and returned from there.
  *
- * The README lists the files, and explains how they work together.
+ * The README defines the terms, lists the files, and explains how they work together.
  */
 #ifndef HNSWC_SCAN_H
 #define HNSWC_SCAN_H
@@ -30,133 +32,195 @@
 typedef struct VectorScan VectorScan;
 
 /*
- * A source of candidates. A scan has two: the kind's search, which embeds this as the first member
- * of its own struct, and the exact source, which replaces the search if that is cheaper.
+ * A way to find candidates for a scan. The scan normally starts with the approximate search of hnsw
+ * or ivfflat, whose state has this struct as its first member. If that is cheaper, it switches to
+ * the exact source, which adds all rows that may pass the filter (ScanMethods.add_all).
  */
 typedef struct CandidateSource
 {
-	/* Searches for more and adds them to the queue.  Returns false if there are no more. */
+	/*
+	 * Runs one step of the search, and adds what it finds to so->queue or so->results. Returns
+	 * false if the source has no more rows.
+	 */
 	bool (*advance)(struct CandidateSource *source, VectorScan *so);
 
 	/*
-	 * Returns the expected cost of a call of advance(), if it has to find `wanted` more rows and
-	 * this fraction of the rows passes the filter. Only for the source that is asked first.
+	 * Returns the expected cost (strategy.h) of a call of advance() that has to find `wanted` more
+	 * rows that pass the filter, if the fraction `selectivity` of all rows passes. Only the
+	 * approximate search sets this function and the three costs below.
 	 */
 	double (*first_cost)(const VectorScan *so, double wanted, double selectivity);
-	double node_cost;     /* cost of each node that it counts in ScanCounters.nodes */
-	double row_cost;      /* of each row that it finds, if first_cost() does not include that */
-	double distance_cost; /* for arrays: cost of a row's exact distance; otherwise 0 */
+	double node_cost; /* cost of each graph node or code that is counted in ScanCounters.nodes */
+	double row_cost;  /* cost of each row found, if first_cost() does not include that */
+	double distance_cost; /* cost of the exact distance of an array of vectors; 0 for other types */
 	/*
-	 * A search that is continued finds all rows in the end, and applies the user's limits itself.
+	 * True if repeated calls of advance() find every row of the index, as in ivfflat. Such a search
+	 * needs no full index scan as a fallback, and enforces limits such as ivfflat.max_probes
+	 * itself.
 	 */
 	bool finds_all;
-	/* The search skips rows outside the set, so they never become candidates. */
+	/*
+	 * True if the search itself skips rows that are not in ScanResults.tid_set, so that they never
+	 * become candidates.
+	 */
 	bool filters_inline;
 
 	/*
-	 * Marks a row as killed, if the scan has found it in the index and it is still there. Only for
-	 * the source that is asked first; NULL if it marks no rows.
+	 * Marks the index entry of a row that is dead to all transactions, so that later scans skip it.
+	 * Does nothing if the entry is not found any more. Only the approximate search sets this
+	 * function; NULL if it marks no entries.
 	 */
 	void (*kill_row)(VectorScan *so, RowPlace place, const DeadRow *row);
 
 	/*
-	 * Number of results and rejected candidates, nearest first, for which the search was wide
-	 * enough. After these, the strategy is asked for a source again.
+	 * Number of nearest neighbors for which the beam width of the last step was sufficient. When
+	 * the scan has used them up (ScanResults.ntaken plus nrejected), it has to search again.
 	 */
 	uint64 target;
-	double horizon; /* the search was not wide enough for results that are farther than this */
-	bool started;   /* advance() has returned for the present query */
+	double horizon; /* the scan has to search again before it takes a result beyond this distance */
+	bool started;   /* advance() has run since the scan, or this source, was last restarted */
 	bool ended;     /* advance() has returned false */
 } CandidateSource;
 
-/* Number of candidates that are re-ranked at a time: at first about enough for LIMIT 10. */
+/*
+ * Number of candidates that are re-ranked together: in the first batch, which is about enough for
+ * LIMIT 10, and in each later one.
+ */
 #define RERANK_BATCH 16
 #define RERANK_NEXT_BATCH 8
-/* Both are less by this for a few rows that are read from the table. */
+/*
+ * Number of candidates by which a re-ranking batch shrinks if the LIMIT is small and vectors come
+ * from the table, where each unnecessary read is expensive.
+ */
 #define RERANK_TABLE_SAVING 5
 
-/* The parts of a scan that depend on the kind of index. */
+/* The parts of a scan that differ between the kinds of index, hnsw and ivfflat. */
 typedef struct ScanMethods
 {
-	const char *name; /* of the search, in hnsw_last_scan() */
-	/* Returns the search, allocated in the current context. Called once for each VectorScan. */
+	const char *name; /* name of the search, such as "graph", in hnsw_last_scan() */
+	/*
+	 * Allocates the state of the approximate search in the current context, and returns it. Called
+	 * once for each VectorScan.
+	 */
 	CandidateSource *(*create)(VectorScan *so);
-	/* Prepares it for a new query. With key columns, it also sets so->nrows and so->is_empty. */
+	/*
+	 * Prepares the search for a new query vector. If the index has key columns (such as a tenant,
+	 * with one graph for each value), also sets so->nrows and so->is_empty for the requested
+	 * values.
+	 */
 	void (*start)(VectorScan *so);
 
 	/*
-	 * advance() of the exact source. It adds at least the rows of so->results.tid_set. If there is
-	 * no set, which happens only without CandidateSource.finds_all, it adds all rows.
+	 * CandidateSource.advance of the exact source, which enumerates rows instead of searching. Adds
+	 * at least the rows of so->results.tid_set (pre-filter). Without a TID set it adds all rows
+	 * (full index scan); that is never asked for if the search has CandidateSource.finds_all.
 	 */
 	bool (*add_all)(CandidateSource *source, VectorScan *so);
-	/* Returns its cost for this number of rows. With finds_all, INFINITY rules it out. */
+	/*
+	 * Returns the cost (strategy.h) of add_all() for `rows` rows. If the search has
+	 * CandidateSource.finds_all, it may return INFINITY to keep add_all() from being called.
+	 */
 	double (*cost_of_all)(const VectorScan *so, double rows);
 
 	/*
-	 * Only for sources that add to the queue. rerank() adds n candidates, at most RERANK_BATCH, to
-	 * the results, or leaves them to rows_end_batch().
+	 * Computes the exact distances of n candidates, at most RERANK_BATCH, and adds them to
+	 * so->results. Rows with toasted vectors are added by the next rows_end_batch(). Needed only if
+	 * the index's sources put candidates into so->queue.
 	 */
 	void (*rerank)(VectorScan *so, const Candidate *candidates, int n);
-	BoundReader read_bounds; /* its argument is the scan */
-	/* Only if results can have duplicates. Its argument is the scan. */
+	/* reads the error bounds of queued candidates; `arg` is the VectorScan */
+	BoundReader read_bounds;
+	/*
+	 * Reads the further rows of an element that stands for several rows with equal vectors; `arg`
+	 * is the VectorScan. NULL if the index has no such elements.
+	 */
 	DuplicateReader read_duplicates;
 
 	/*
-	 * For the planner: returns the cost (strategy.h) of the search for the first rows of an index
-	 * with `rows` rows, if this fraction of them passes the conditions on included columns.
+	 * For the planner: returns the cost (strategy.h) of searching for the first EXPECTED_LIMIT rows
+	 * in an index of `rows` rows, of which the fraction `selectivity` passes the conditions on
+	 * included columns.
 	 */
 	double (*planned_cost)(const ScanSettings *settings, double rows, double selectivity);
-	/* Cost of each row that fails these conditions, when the search is continued. */
+	/*
+	 * For the planner: cost of each row that a continued search skips because it fails the
+	 * conditions on included columns.
+	 */
 	double rejected_cost;
 } ScanMethods;
 
-/* The number of results that a step looks for, including those of earlier steps. */
+/*
+ * The number of neighbors that the next step of a search looks for, including those found before.
+ */
 typedef struct SearchAim
 {
-	double wanted;      /* results that pass the query's filter */
-	double rank;        /* results with or without passing the filter */
+	double wanted;      /* neighbors that pass the query's filter */
+	double rank;        /* all neighbors that have to be found so that `wanted` of them pass */
 	double selectivity; /* wanted / rank */
 } SearchAim;
 
 /* The query's vector.  Rows are returned in order of their distance from it. */
 typedef struct ScanQuery
 {
-	bool given;    /* false if it is NULL or has no direction for cosine: all distances are equal */
-	float *vector; /* not set for an array, which the source reads itself */
+	/* false for NULL, or a zero vector with the cosine distance: the rows then have no order */
+	bool given;
+	/* the query as floats; not set for an array of vectors, which the search reads itself */
+	float *vector;
 	struct varlena *value; /* the detoasted Datum; NULL until a row is re-ranked from the table */
-	void *vector_memory;   /* of by_vector */
+	void *vector_memory;   /* memory in which `by_vector` is built */
 	void *scratch;
-	CodeQuery *by_vector; /* for exact distances: prepared for vectors, which may be the codes */
+	/* the query, prepared for exact distances to the vectors that the index stores */
+	CodeQuery *by_vector;
 } ScanQuery;
 
-/* Keeps the returned rows in order: see "Order" in the README. */
+/*
+ * State that keeps the returned rows in order of distance, although the search finds them only
+ * roughly in order. See "Order" in the README.
+ */
 typedef struct ScanOrder
 {
-	double limit;     /* number of rows that may be found in any order: the LIMIT */
-	double first;     /* LIMIT + OFFSET: the rows to collect. The search must not depend on it */
-	double floor;     /* distance of the last row that the query has used; nearer rows are late */
-	double last_dist; /* of the last row returned */
+	/*
+	 * Size of the first result page, which is sorted as a whole: the LIMIT, or a partition's part.
+	 */
+	double limit;
+	/*
+	 * Number of rows to collect before the first is returned: `limit` plus the OFFSET. Search steps
+	 * must not depend on it, because pagination needs the same steps for every OFFSET.
+	 */
+	double first;
+	/* distance of the last row that the query has used; nearer rows found later are dropped */
+	double floor;
+	double last_dist; /* distance of the last row returned to the executor */
 	int64 nreturned;
-	int64 nused;  /* rows that had reached the LIMIT when the last row was returned */
-	bool ended;   /* there are no more rows than those in the output */
-	bool is_lazy; /* vectors are read on demand: see "Partitions" in the README */
+	/* number of returned rows that joins have not dropped, as of the last note_last_row() */
+	int64 nused;
+	bool ended; /* the scan will find no more rows; only those in so->output remain */
+	/*
+	 * A row's vector is read from the table only when the row may be the next to return; see
+	 * "Partitions" in the README.
+	 */
+	bool is_lazy;
 } ScanOrder;
 
 /*
- * A lazy scan widens error bounds by this fraction, because a row that is nearer than its bound may
- * be late. Without it, searches for 100 rows lost up to one row in 3,000.
+ * Fraction by which error bounds are widened if a scan orders rows by lower bounds of their
+ * distances (ScanOrder.is_lazy). A row that is nearer than its lower bound may come out of order
+ * and be dropped. Without the margin, searches for 100 rows lost up to one row in 3,000.
  */
 #define LAZY_BOUND_MARGIN 0.5f
 
-/* The state of a scan below a join node. */
+/*
+ * The state of a scan below a join node ("Vector Join"), which tells the scan whether its rows pass
+ * the query's joins.
+ */
 typedef struct ScanJoin
 {
-	double nrows; /* the amounts that the scan has reported to the join node */
-	double work;
-	bool has_tid_set; /* results.tid_set is from the join node */
-	const ItemPointerData
-		*precheck;  /* the joins test this row before its vector is read; or NULL */
-	double nunread; /* number of such rows that have failed */
+	double nrows;     /* sum of ScanReport.nrows over the reports to the join node */
+	double work;      /* sum of ScanReport.work over the reports to the join node */
+	bool has_tid_set; /* so->results.tid_set comes from the join node's pre-filter subplan */
+	/* the row that is being sent through the joins before its vector is read, or NULL */
+	const ItemPointerData *precheck;
+	double nunread; /* prechecked rows that the joins dropped, so their vectors were not read */
 } ScanJoin;
 
 typedef struct TableReader TableReader;
@@ -167,31 +231,35 @@ struct VectorScan
 	IndexState *state;
 	const ElementType *type;
 	const ScanMethods *methods;
-	MemoryContext cxt;      /* kept for the next scan of the index */
+	MemoryContext cxt;      /* holds this struct; may be kept for the next scan of the index */
 	MemoryContext scan_cxt; /* reset by a rescan */
 	ScanSettings settings;
 	ScanQuery query;
-	ScanNodes nodes;      /* of the plan that is running */
-	Cutoff *cutoff;       /* filter on the distance, or NULL */
-	double cutoff_dist;   /* no row beyond this passes `cutoff`; NAN until it is evaluated */
-	bool is_stopped;      /* no source is read: the rest is beyond cutoff_dist or in the output */
+	ScanNodes nodes;    /* the scan's plan node, and the nodes above it that read its rows */
+	Cutoff *cutoff;     /* conditions such as "distance < 0.5", which end the scan; or NULL */
+	double cutoff_dist; /* no row beyond this passes `cutoff`; NAN until it is evaluated */
+	/* the search is over: all remaining rows are beyond cutoff_dist, or already in `output` */
+	bool is_stopped;
 	IncludedQuals *quals; /* conditions on included columns, or NULL */
-	RowFilter *filter;    /* the set of rows that pass, or NULL if it cannot be collected */
-	double nrows;  /* estimated number of rows of the scan's keys, or of the index; at least 1 */
-	bool is_empty; /* the index has none of the scan's keys */
-	CandidateSource *search;
-	CandidateSource exact;     /* see ScanMethods.add_all */
-	CandidateSource unordered; /* reads the set, if there is no query vector */
-	CandidateSource *source;   /* the present one; NULL before the first row */
+	/* collects the TIDs of the rows that pass the filter; NULL if that is impossible */
+	RowFilter *filter;
+	/* estimated rows in the index that match the conditions on key columns, if any; at least 1 */
+	double nrows;
+	bool is_empty;             /* no row of the index matches the conditions on key columns */
+	CandidateSource *search;   /* the approximate search of hnsw or ivfflat */
+	CandidateSource exact;     /* pre-filter or full index scan; see ScanMethods.add_all */
+	CandidateSource unordered; /* reads the TID set in physical order, if !query.given */
+	CandidateSource *source;   /* the one in use: `search`, `exact` or `unordered`; NULL at first */
 	CandidateQueue queue;
 	ScanResults results;
 	ScanOrder order;
 	ScanJoin join;
 	ScanOutput output;
 	TableReader *table;
-	PageReader table_pages; /* its `rel` is NULL if the table is not a heap */
+	/* reads heap pages directly; its `rel` is NULL if the table is not a heap */
+	PageReader table_pages;
 	ScanCounters counters;
-	ScanCounters totals; /* of earlier scans by the same descriptor */
+	ScanCounters totals; /* sum of `counters` before the last rescan, for EXPLAIN ANALYZE */
 };
 
 /* scan.c */
@@ -199,7 +267,10 @@ struct VectorScan
 /* Opens an index for scanning, and returns the descriptor, whose `opaque` is the VectorScan. */
 extern IndexScanDesc scan_begin(Relation index, int nkeys, int norderbys);
 
-/* Starts a scan for a query. */
+/*
+ * Reads the query vector, the settings and the LIMIT, and prepares the search. Called before the
+ * first row, and again after each rescan.
+ */
 extern void scan_start(VectorScan *so);
 /* Returns true between scan_start() and scan_reset(). */
 static inline bool
@@ -210,16 +281,22 @@ scan_is_started(const VectorScan *so)
 /* Sets desc->xs_heaptid to the next row; returns false if there is none. */
 extern bool scan_next_row(VectorScan *so);
 /*
- * Moves the results to the output, for a source that is short of memory. The source has to add all
- * its further rows in this way, because no source is asked again. Below a score node, returns false
- * and lets the node run its exact plan instead.
+ * Tests the rows of so->results and moves those that pass to so->output, which can spill to disk.
+ * For a source that is short of memory. The source has to add all its further rows in this way,
+ * because advance() is not called again.
+ *
+ * Below a score node ("Vector Score"), returns false instead, and makes that node fall back to its
+ * exact plan, which computes the score of every row.
  */
 extern bool scan_output_results(VectorScan *so);
 /* Ends the scan for the present query, so that scan_start() can be called for another one. */
 extern void scan_reset(VectorScan *so);
 /* Ends the scan of a scan descriptor.  Its memory may be kept for the next scan of the index. */
 extern void scan_close(VectorScan *so);
-/* Returns true if exact distances come from the table, except for rows that have a copy. */
+/*
+ * Returns true if re-ranking reads vectors from the table (rerank = table). The index may still
+ * store copies of the vectors of some rows.
+ */
 static inline bool
 scan_reranks_in_table(const VectorScan *so)
 {
@@ -227,8 +304,9 @@ scan_reranks_in_table(const VectorScan *so)
 }
 
 /*
- * Returns true if the scan skips killed rows, and marks further ones. A snapshot that was taken on
- * a standby may see them, also after a promotion.
+ * Returns true if the scan skips index entries that are marked as dead (killed), and marks further
+ * ones. It does not with a snapshot that was taken on a standby, even after a promotion, because
+ * that snapshot may still see their rows.
  */
 static inline bool
 scan_skips_killed(const VectorScan *so)
@@ -250,58 +328,86 @@ scan_memory(const VectorScan *so)
 
 /* strategy.c */
 
-/* Returns true if joins have dropped so many rows that sorting the table's rows is cheaper. */
+/*
+ * Returns true if the scan should stop searching, and read and sort the whole table: because the
+ * rows that joins have dropped have already cost more than that, or because the results of an
+ * ivfflat search exceed the scan's memory.
+ */
 extern bool scan_table_is_cheaper(const VectorScan *so);
-/* Returns the cost of ranking all rows of the set; INFINITY if there is none. */
+/*
+ * Returns the cost of a pre-filter, which computes the distances of all rows in
+ * so->results.tid_set. Returns INFINITY if there is no TID set.
+ */
 extern double scan_prefilter_cost(const VectorScan *so);
 /*
- * Below a join node: gives the node its turn, and takes its set if that is complete. `next_step` is
- * the cost of the search that would follow.
+ * Reports the scan's work to the join node above it, which may then continue its pre-filter subplan
+ * to collect the TIDs of the rows that pass the joins. Once that TID set is complete, the scan
+ * adopts it, unless its own is as small. This may restart the search. `next_step` is the cost of
+ * the scan's next step without the TID set; 0 within a step.
  */
 extern void scan_ask_join(VectorScan *so, double next_step);
-/* Returns true if the joins should test rows before their vectors are read from a TOAST table. */
+/*
+ * Returns true if the joins drop enough rows to make prechecks worthwhile: sending each row through
+ * the joins before its vector is read from the TOAST table.
+ */
 extern bool scan_prechecks_pay(const VectorScan *so);
-/* Asks the cheapest source for more candidates.  Returns false if the scan has no more rows. */
+/*
+ * Chooses between the approximate search and the exact alternatives by their costs, and runs one
+ * step, which adds to so->queue or so->results. Returns false if the scan has no more rows.
+ */
 extern bool scan_search(VectorScan *so);
-/* ScanMethods.add_all and cost_of_all for a kind that reads the rows of a set from the table. */
+/*
+ * ScanMethods.add_all and cost_of_all for a pre-filter that does not use the index: the vectors of
+ * all rows in the TID set are read from the table.
+ */
 extern bool scan_add_tid_set(CandidateSource *source, VectorScan *so);
 extern double scan_cost_of_tid_set(const VectorScan *so, double rows);
 
 /* search_steps.c */
 
 /*
- * Returns the total number of rows that the next step of a search looks for, if `passed` have been
- * found: 10, then the LIMIT, then the next of 20, 50, 100, 200 and so on, and a reserve.
+ * Returns the total number of rows passing the filter that the next step of a search looks for, if
+ * `passed` have been found: 10, then the LIMIT, then the next of 20, 50, 100, 200 and so on. All
+ * but the 10 are raised by STEP_RESERVE. With `whole_limit`, the first step is for the LIMIT.
  */
 extern double scan_next_step(const VectorScan *so, double passed, bool whole_limit);
 /*
- * Returns what the next step of a source looks for. If `whole_limit` is set, the first step looks
- * for the LIMIT at once, unless many rows are expected to fail.
+ * Returns the number of neighbors that the next call of source->advance() should look for. If
+ * `whole_limit` is set, the first step looks for the LIMIT instead of 10 rows, unless many rows are
+ * expected to fail the filter.
  */
 extern SearchAim scan_next_aim(const VectorScan *so, const CandidateSource *source,
 							   bool whole_limit);
 
 /*
- * Returns the fraction of the index's rows that are expected to reach the LIMIT: by the planner,
- * corrected by the size of the set if that is known.
+ * Returns the fraction of the index's rows that are expected to pass the filter and the joins: the
+ * planner's estimate, corrected by the size of the TID set if the scan has one.
  */
 extern double scan_planned_selectivity(const VectorScan *so);
-/* Returns the fraction that the first search assumes, because the planner may be wrong. */
+/*
+ * Returns the selectivity that the first search step assumes: the planner's, unless that is very
+ * low. A wrong low estimate would make the step needlessly expensive.
+ */
 extern double scan_first_selectivity(const VectorScan *so);
-/* Returns the expected fraction of the rows that the search does not skip by itself. */
+/*
+ * Returns the expected fraction of the rows that pass the inline filter, which the search applies
+ * itself: conditions on included columns, or the TID set. Returns 1 without an inline filter.
+ */
 extern double scan_inline_selectivity(const VectorScan *so);
 
 /*
- * Returns the fraction of the search's rows that pass the filter. If few have passed, it is
- * uncertain. Then `optimistic` chooses a high estimate, and otherwise the most likely one.
+ * Estimates the fraction of the rows found by the search that pass the filter and the joins, from
+ * the rows seen so far and the planner's estimate. While few rows have passed, the fraction is
+ * uncertain; `optimistic` then chooses a high estimate instead of the most likely one.
  */
 extern double scan_observed_selectivity(const VectorScan *so, bool optimistic);
 
 /* cutoff_margin.c */
 
 /*
- * Returns the greatest distance, in the units of ScanResult.dist, with which a row may pass the
- * filter on the distance.  INFINITY means that there is no limit.
+ * Returns the greatest distance, in the units of ScanResult.dist, at which a row may pass
+ * conditions such as "distance < 0.5" (so->cutoff); INFINITY if any distance may. Evaluates the
+ * thresholds, which may raise errors.
  */
 extern double scan_cutoff_dist(VectorScan *so);
 

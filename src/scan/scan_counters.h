@@ -10,23 +10,23 @@
 
 typedef struct ScanCounters
 {
-	Oid index;           /* InvalidOid: no scan has ended yet */
-	const char *search;  /* ScanMethods.name */
-	bool by_table;       /* the scan read the table to find the rows that pass the filter */
-	bool by_bitmap;      /* a filtered scan ranked all rows of its bitmap */
-	bool by_join;        /* a join node supplied the set of rows that pass */
+	Oid index;           /* the scanned index; InvalidOid if no scan has been counted */
+	const char *search;  /* name of the search, such as "graph" (ScanMethods.name) */
+	bool by_table;       /* the whole table was read, to collect a TID set or to sort its rows */
+	bool by_bitmap;      /* a Filtered Vector Scan node supplied a TID set from other indexes */
+	bool by_join;        /* a Vector Join node supplied the TID set of rows that pass the joins */
 	bool has_query;      /* false: the query is NULL or a zero vector, so all distances are equal */
-	int beam_width;      /* ScanSettings.beam_width */
-	int used_beam_width; /* the width of the last search */
-	int rounds;          /* searches, including continued ones */
-	int64 nodes;         /* visited by searches, of all layers */
+	int beam_width;      /* configured ef_search or leaves (ScanSettings.beam_width) */
+	int used_beam_width; /* ef_search or leaves that the last search step really used */
+	int rounds;          /* search steps: the first search, and each continuation */
+	int64 nodes;         /* graph nodes visited on all layers, or ivfflat codes scanned */
 	int64 reranked;      /* candidates whose exact distance was computed */
 	int64 examined;      /* rows taken from the index, whether they pass the filter or not */
-	int64 out_of_order;  /* rows found too late for their place in the order */
-	int64 full_scan_rows; /* elements read in physical order because searches found too few rows */
+	int64 out_of_order;  /* rows dropped because they were found after a farther row */
+	int64 full_scan_rows; /* elements read by a full index scan, in physical order */
 	int64 table_rows;     /* rows that the scan itself read from the table */
-	int64 table_vectors;  /* those of them whose vector it needed */
-	int64 blocks_hit;     /* blocks of the index, and of the table if the scan itself reads it */
+	int64 table_vectors;  /* rows of the table whose vector the scan needed */
+	int64 blocks_hit;     /* buffer hits in the index, and in the table if the scan reads it */
 	int64 blocks_read;
 	bool timed;          /* the time is measured, because slow scans are logged */
 	double milliseconds; /* spent in the access method */

@@ -17,12 +17,12 @@ typedef enum IterativeScan
 /* The settings that apply to a scan. */
 typedef struct ScanSettings
 {
-	int beam_width;     /* the value of IndexKind.beam_width_setting; 0: automatic */
+	int beam_width;     /* ef_search (hnsw) or leaves (ivfflat); 0: automatic */
 	int iterative_scan; /* IterativeScan */
 	int max_scan_tuples;
 	double scan_mem_multiplier;
-	bool reads_part; /* a setting of the kind limits the search to a part of the index */
-	const void *own; /* the settings that only the kind has */
+	bool reads_part; /* ivfflat.max_probes limits the search to a part of the index */
+	const void *own; /* struct with the settings that are specific to hnsw or to ivfflat */
 } ScanSettings;
 
 #endif /* HNSWC_SCAN_SETTINGS_H */

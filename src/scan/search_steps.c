@@ -8,26 +8,35 @@
 #include "scan/scan.h"
 #include "scan/strategy.h"
 
-/* An optimistic estimate assumes this number of further rows that pass. */
+/*
+ * Number of imaginary rows passing the filter that an optimistic estimate of the selectivity adds
+ * to the observed ones.
+ */
 #define OPTIMISM 2
-/* Results that a step looks for, relative to a round number such as 20: some are found too late. */
+/*
+ * Factor by which a search step looks for more rows than the LIMIT or a round number such as 20,
+ * because some rows are found out of order and dropped.
+ */
 #define STEP_RESERVE 1.1
-/* Maximum number of rows that the second step looks for. Wider searches proceed in parts anyway. */
+/*
+ * Cap on the LIMIT that the second search step looks for at once, in rows. Larger searches proceed
+ * in parts anyway.
+ */
 #define MAX_SECOND_STEP 1000
 /*
- * Minimum growth of the number of results from one step to the next. With a filter, the next step
- * often lacks only a row or two.
+ * Minimum factor by which the number of neighbors searched for grows from one step to the next. It
+ * is smaller with a filter, because then the query often lacks only a row or two.
  */
 #define MIN_GROWTH 1.5
 #define MIN_FILTERED_GROWTH 1.2
 /*
- * If the planner expects fewer rows to pass than MIN_TRUSTED, a wrong estimate would be expensive.
- * Then the first search assumes ASSUMED_SELECTIVITY, with which it is about as wide as without a
- * filter.
+ * A planner's selectivity below MIN_TRUSTED calls for a large beam width, which is wasted if the
+ * estimate is wrong. The first search step then assumes ASSUMED_SELECTIVITY instead, which gives
+ * about the beam width of a search without a filter.
  */
 #define MIN_TRUSTED 0.07
 #define ASSUMED_SELECTIVITY 0.3
-/* If fewer rows are expected to pass, the first search is a small one even for a large LIMIT. */
+/* Minimum selectivity at which the first search step may look for the whole LIMIT, not 10 rows. */
 #define MIN_FOR_WHOLE_LIMIT 0.4
 
 double
@@ -37,8 +46,9 @@ scan_next_step(const VectorScan *so, double passed, bool whole_limit)
 	double limit = Min(so->order.limit, MAX_SECOND_STEP);
 
 	/*
-	 * The first rows show how many pass, before a wide search depends on that. A filter on the
-	 * distance may end the scan long before the LIMIT.
+	 * Search for the whole LIMIT only after a small step has measured the filter's selectivity, or
+	 * if the caller asks for it. Never do so with a condition such as "distance < 0.5", which may
+	 * end the scan long before the LIMIT.
 	 */
 	if (limit > EXPECTED_LIMIT && passed < limit && (whole_limit || passed >= EXPECTED_LIMIT / 2) &&
 		so->cutoff == NULL)
@@ -59,7 +69,7 @@ scan_planned_selectivity(const VectorScan *so)
 
 	if (so->join.has_tid_set || (so->results.tid_set != NULL && so->cutoff != NULL))
 		return Min(Max(so->results.tid_set->nrows, 1) / so->nrows, 1);
-	/* with a filter on the distance, the nearest rows are those that pass */
+	/* with a condition such as "distance < 0.5", rows pass until the scan ends */
 	if (node == NULL || so->cutoff != NULL)
 		return 1;
 	passing = so->nodes.is_direct ? outerPlanState(so->nodes.limit)->plan->plan_rows
@@ -70,7 +80,7 @@ scan_planned_selectivity(const VectorScan *so)
 		return Min(Min(passing / so->filter->expected, 1) * Max(so->results.tid_set->nrows, 1) /
 					   so->nrows,
 				   1);
-	/* if the last count is outdated, so is the planner's estimate */
+	/* divide by the row count of the statistics: if that is outdated, so is `passing` */
 	if (so->state->params.nkeys == 0 && scan_counted_rows(so) >= 1)
 		return Min(passing / scan_counted_rows(so), 1);
 	return Min(passing / so->nrows, 1);
@@ -121,13 +131,13 @@ scan_next_aim(const VectorScan *so, const CandidateSource *source, bool whole_li
 	double passed = (double) (so->counters.examined - so->results.ndropped);
 	SearchAim aim;
 
-	/* a result may have several rows */
+	/* steps count index elements, but `passed` counts rows, and equal vectors share an element */
 	if (source->started)
 		passed = Min(passed, (double) (so->results.ntaken + so->results.nrejected) * selectivity);
 	aim.wanted = scan_next_step(so, passed, whole_limit && selectivity >= MIN_FOR_WHOLE_LIMIT);
 	aim.rank = aim.wanted / selectivity;
 	if (source->started)
-		/* a search for no more than the one before would find nothing new */
+		/* look for more neighbors than the previous step did, or nothing new would be found */
 		aim.rank =
 			Max(aim.rank,
 				(double) source->target * (selectivity < 1 ? MIN_FILTERED_GROWTH : MIN_GROWTH) + 1);

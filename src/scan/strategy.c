@@ -1,9 +1,10 @@
 /*
- * strategy.c: decides which source a scan asks for its next candidates.
+ * strategy.c: decides how a scan finds its next candidates.
  *
- * Before each step it compares three costs: of searching on and testing rows in the table, of
- * searching with the set of rows that pass as a mask, and of ranking all rows of that set.
- * "Filters" in the README has the rules.
+ * Before each search step it compares the costs of three strategies: post-filter (search, and test
+ * the rows in the table), inline filter (search, and skip rows that are not in the TID set of rows
+ * that pass), and pre-filter (compute the distances of all rows in the TID set). "Filters" in the
+ * README has the rules.
  */
 #include "postgres.h"
 
@@ -17,29 +18,40 @@
 #include "scan/table_rows.h"
 
 /*
- * A larger fraction of the rows is not collected before the first search. Without statistics, the
- * planner expects a third of them for any inequality.
+ * Largest TID set, as a fraction of the index's rows, that is collected before the first search on
+ * the planner's estimate alone. It is below one third, the planner's guess for an inequality
+ * without statistics.
  */
 #define MAX_PLANNED_TID_SET 0.3
-/* Factor by which a set or a search may exceed its estimate before the scan gives up on it. */
+/*
+ * Slack for wrong estimates. A btree is read up to this multiple of the expected or useful number
+ * of TIDs. A search is abandoned when it has cost this multiple of a pre-filter.
+ */
 #define TOLERANCE 2
 /*
- * Rows for each row of the LIMIT: the least of a set that is narrowed, and the most that remain. If
- * more pass, the scan soon finds enough of them by testing the nearest.
+ * Limits for narrow_tid_set(), as multiples of the LIMIT: the minimum size of a TID set whose rows
+ * are all tested against the rest of the filter, and the maximum number that may pass. If more
+ * pass, the scan soon finds enough of them by testing the nearest rows.
  */
 #define MIN_ROWS_TO_NARROW 100
 #define MAX_NARROWED_ROWS 20
-/* A row that passes its trial is joined and read twice. So trials pay below this selectivity. */
+/*
+ * Selectivity below which rows are prechecked: sent through the joins before their vectors are
+ * read. A row that passes is fetched and joined twice, so this pays only if most rows fail.
+ */
 #define MAX_PRECHECK_SELECTIVITY 0.25
 
 /* The expected costs of a search. */
 typedef struct SearchCost
 {
 	double search;
-	double tests; /* of the rows that fail in the table, which a mask saves */
+	double tests; /* cost of the rows that fail the post-filter, which an inline filter saves */
 } SearchCost;
 
-/* Returns the cost of a candidate that fails. A cutoff and joins get it only after re-ranking. */
+/*
+ * Returns the cost of a candidate that fails the post-filter. It is higher with a threshold on the
+ * distance or with joins, because the candidate is then re-ranked before it is tested.
+ */
 static double
 cost_of_test(const VectorScan *so)
 {
@@ -50,8 +62,8 @@ cost_of_test(const VectorScan *so)
 
 /*
  * Returns the cost of searching until the LIMIT is met, or of the next step once it is met.
- * `selectivity` is the fraction of the search's rows that pass. The OFFSET does not count, because
- * it must not decide which rows are found.
+ * `selectivity` is the fraction of the rows found that pass the filter. The OFFSET is ignored,
+ * because pagination needs the same strategy for every result page.
  */
 static SearchCost
 cost_to_search(const VectorScan *so, double selectivity)
@@ -69,7 +81,7 @@ cost_to_search(const VectorScan *so, double selectivity)
 		(wanted / selectivity - wanted) * (cost_of_test(so) + so->search->row_cost)};
 }
 
-/* Returns the cost of the search until now. */
+/* Returns the cost of the search until now: of its visited nodes, and of the rows that failed. */
 static double
 cost_so_far(const VectorScan *so)
 {
@@ -85,7 +97,7 @@ cost_of_table_vector(const VectorScan *so)
 {
 	const FormData_pg_class *table = so->desc->heapRelation->rd_rel;
 	double size = so->state->params.spec.dims * so->type->element_size;
-	/* with STORAGE PLAIN, the table is large enough for its vectors */
+	/* a table that is large enough to hold its vectors has them inline (STORAGE PLAIN) */
 	bool is_toasted =
 		size > TOAST_TUPLE_THRESHOLD && (double) table->relpages * BLCKSZ < size * so->nrows;
 
@@ -124,7 +136,10 @@ scan_prefilter_cost(const VectorScan *so)
 	return tid_set != NULL ? so->methods->cost_of_all(so, (double) tid_set->nrows) : INFINITY;
 }
 
-/* Returns the size of the largest set that makes a search cheaper, as a mask or by replacing it. */
+/*
+ * Returns the size of the largest TID set that is worth collecting at `row_cost` per TID: as an
+ * inline filter, which saves cost.tests, or as a pre-filter, which also saves cost.search.
+ */
 static double
 largest_useful_tid_set(const VectorScan *so, SearchCost cost, double row_cost)
 {
@@ -132,7 +147,11 @@ largest_useful_tid_set(const VectorScan *so, SearchCost cost, double row_cost)
 			   (cost.search + cost.tests) / (row_cost + so->methods->cost_of_all(so, 1)));
 }
 
-/* Returns the number of rows that the scan should have read from the btree by now. */
+/*
+ * Returns the total number of TIDs that should have been collected from the filter's btree before
+ * the next search step. If the TID set seems too large to be useful, that is only a small number,
+ * in case the estimate is wrong.
+ */
 static double
 btree_rows_to_read(const VectorScan *so)
 {
@@ -147,19 +166,22 @@ btree_rows_to_read(const VectorScan *so)
 		useful = Min(useful, MAX_PLANNED_TID_SET * so->nrows);
 	if (Max(expected, so->filter->rows->nrows) > useful)
 		return least;
-	/* a wrong estimate of the planner must cost little */
+	/* only the planner's estimate is known yet, so risk about the cost of an unfiltered search */
 	if (so->source == NULL)
 		useful = Min(expected, unfiltered.search / COST_OF_BTREE_ROW);
 	return Max(least, TOLERANCE * useful);
 }
 
-/* Returns true if a set that can only be collected as a whole is worth its cost, *collect. */
+/*
+ * Returns true if it pays to collect the TID set from a bitmap or from the table, which cannot
+ * pause as a btree can. Sets *collect to the cost of collecting it.
+ */
 static bool
 whole_tid_set_pays(const VectorScan *so, double *collect)
 {
 	const RowFilter *filter = so->filter;
 	bool by_table = filter->origin == TIDS_FROM_TABLE;
-	/* before the first search, any number of rows may pass */
+	/* no selectivity has been observed before the first search, so assume the largest TID set */
 	double selectivity = so->source == NULL ? 1 : scan_observed_selectivity(so, by_table);
 	double rows = selectivity * so->nrows;
 	SearchCost cost = cost_to_search(so, selectivity);
@@ -170,18 +192,21 @@ whole_tid_set_pays(const VectorScan *so, double *collect)
 								  Max(so->desc->heapRelation->rd_rel->reltuples, so->nrows)
 						: Max(rows * COST_OF_BITMAP_ROW,
 							  filter->collect_cost * Min(rows / filter->expected, 1));
-	/* the set does not help against rows that joins drop */
+	/* joins drop at least half of the dropped rows, and this TID set would not exclude those */
 	if (by_table && 2 * so->results.nfailed <= so->results.ndropped)
 		return false;
 	if (so->source == NULL)
 		return *collect < cost.search;
-	/* a filter on the distance may end the search at any time */
+	/* a threshold on the distance may end the search at any time, so count only its past cost */
 	if (so->cutoff != NULL)
 		return *collect + prefilter < cost_so_far(so);
 	return *collect + Min(prefilter, cost.search) < Max(cost.search + cost.tests, cost_so_far(so));
 }
 
-/* Discards what the present source has found, except for the rows that have been returned. */
+/*
+ * Discards all candidates and results, before the scan restarts or switches its source. Rows that
+ * have been returned will be skipped if they are found again.
+ */
 static void
 discard_found(VectorScan *so)
 {
@@ -189,7 +214,10 @@ discard_found(VectorScan *so)
 	results_leave_out_returned(&so->results);
 }
 
-/* Makes the scan return only rows of a set from now on. */
+/*
+ * Restricts the scan to the rows of a TID set from now on. Restarts the present source if that
+ * reads the TID set itself, as a search with an inline filter does.
+ */
 static void
 use_tid_set(VectorScan *so, const TidSet *tid_set)
 {
@@ -211,7 +239,7 @@ scan_ask_join(VectorScan *so, double next_step)
 
 	if (so->join.has_tid_set)
 		return;
-	/* the rows that wait in the output have not been joined yet */
+	/* rows with a known outcome; those that wait in so->output have not been joined yet */
 	so->join.nrows = (double) (so->results.nfailed + so->order.nreturned) + so->join.nunread;
 	so->join.work = cost_so_far(so) + ((double) so->counters.table_vectors - so->join.nunread) *
 										  cost_of_table_vector(so);
@@ -235,7 +263,8 @@ scan_prechecks_pay(const VectorScan *so)
 }
 
 /*
- * Collects the rows that pass the filter as far as that pays. Sets results.tid_set if it has all.
+ * Collects TIDs of the rows that pass the filter, as far as that is expected to pay. Sets
+ * so->results.tid_set once all have been collected.
  */
 static void
 collect_tid_set(VectorScan *so)
@@ -247,7 +276,7 @@ collect_tid_set(VectorScan *so)
 		filter->collect(filter, so->desc, btree_rows_to_read(so));
 	else if (!filter->is_complete && whole_tid_set_pays(so, &cost))
 	{
-		/* the set of the joins may be cheaper, and has passed the filter, too */
+		/* try the join node's TID set first: it may be cheaper, and covers the filter, too */
 		if (so->nodes.join != NULL)
 			scan_ask_join(so, cost);
 		if (so->join.has_tid_set)
@@ -261,7 +290,10 @@ collect_tid_set(VectorScan *so)
 	use_tid_set(so, filter->rows);
 }
 
-/* Returns true if ranking all rows of the set is cheaper than searching with it as a mask. */
+/*
+ * Returns true if the scan should compute the distances of all rows in the TID set instead of
+ * searching on: the search is exhausted, has already cost far more, or is expected to cost more.
+ */
 static bool
 prefilter_is_cheaper(const VectorScan *so)
 {
@@ -274,8 +306,9 @@ prefilter_is_cheaper(const VectorScan *so)
 }
 
 /*
- * Removes the rows from the set that fail the rest of the filter, if nearly all do. Otherwise the
- * scan would test them in the order of their distances, each on another page.
+ * Tests all rows of the TID set, in physical order, against the conditions that did not go into the
+ * TID set. If few pass, these become the new TID set. Without this, the scan would test nearly all
+ * rows in order of distance, each on another page.
  */
 static void
 narrow_tid_set(VectorScan *so)
@@ -305,7 +338,7 @@ scan_table_is_cheaper(const VectorScan *so)
 	const FormData_pg_class *table = so->desc->heapRelation->rd_rel;
 	double dropped = (double) (so->results.ndropped - so->results.nfailed);
 
-	/* a search that is never replaced has all its results in memory */
+	/* an ivfflat search keeps all its results in memory, whereas a sort of the table can spill */
 	if (so->search->finds_all && so->source == so->search &&
 		!results_fit(so, (double) (so->results.ntaken + so->results.nrejected)))
 		return true;
@@ -316,8 +349,9 @@ scan_table_is_cheaper(const VectorScan *so)
 }
 
 /*
- * Returns the source of the next candidates, which may have no more. Returns NULL if the scan has
- * to end.
+ * Chooses the source of the next candidates: the approximate search, the exact source (pre-filter
+ * or full index scan), or the unordered one. May collect a TID set first. The source may be
+ * exhausted. Returns NULL if the scan has to end.
  */
 static CandidateSource *
 next_source(VectorScan *so)
@@ -325,7 +359,7 @@ next_source(VectorScan *so)
 	if (so->is_empty || so->is_stopped ||
 		(so->nodes.score != NULL && !so->nodes.score->charge(so->nodes.score, 0)))
 		return NULL;
-	/* the exact source has all rows that the scan may return */
+	/* a pre-filter or full index scan covers all remaining rows, so it is never replaced */
 	if (so->source == &so->exact && so->query.given)
 		return so->source;
 	if (so->filter != NULL && so->results.tid_set == NULL)
@@ -334,7 +368,7 @@ next_source(VectorScan *so)
 	{
 		SearchCost step = cost_to_search(so, scan_observed_selectivity(so, true));
 
-		/* the step may end before half of its rows are tested */
+		/* count half of the step's filter tests, because the LIMIT may be met before its end */
 		scan_ask_join(so, Min(step.search + step.tests / 2, scan_prefilter_cost(so)));
 	}
 	if (!so->query.given && so->results.tid_set != NULL)
@@ -345,13 +379,16 @@ next_source(VectorScan *so)
 		narrow_tid_set(so);
 	if (prefilter_is_cheaper(so))
 		return &so->exact;
-	/* a search that can find all rows applies the user's limits itself */
+	/* the limits below do not apply to the first step, and ivfflat enforces its own */
 	if (so->source == NULL || so->search->finds_all)
 		return so->search;
 	if (so->settings.iterative_scan == ITERATIVE_SCAN_OFF ||
 		so->counters.nodes >= so->settings.max_scan_tuples)
 		return NULL;
-	/* joins may drop rows as well, and then there is no set to collect */
+	/*
+	 * Fall back to reading all rows if the search is exhausted or has cost as much. This needs no
+	 * TID set, which the scan may lack, for example if it is joins that drop the rows.
+	 */
 	if (so->search->ended || so->counters.nodes >= so->methods->cost_of_all(so, so->nrows))
 		return &so->exact;
 	return so->search;
@@ -369,7 +406,7 @@ scan_search(VectorScan *so)
 		/* the new source also finds the rows that have been found but not returned */
 		if (so->source != NULL && so->source != source)
 			discard_found(so);
-		/* invariant 2: only a source that has all remaining rows may replace another one */
+		/* invariant 2 of the README: never switch back to the search, which may miss rows */
 		Assert(so->source == NULL || so->source == source || source != so->search);
 		Assert(!page_lock_is_held());
 		so->source = source;

@@ -11,70 +11,83 @@
 
 struct TableReader
 {
-	TupleTableSlot *slot;      /* the present row */
-	bool tests_filter;         /* the filter may be evaluated twice for a row */
+	TupleTableSlot *slot; /* the row of the table that is being examined */
+	/* the filter is not volatile, so the scan may evaluate it before the executor does */
+	bool tests_filter;
 	Buffer map_buffer;         /* pinned page of the visibility map */
 	ExprContext *node_context; /* for conditions of the plan node; NULL until it is needed */
-	TidCursor unordered;       /* position of rows_add_unordered() in the set */
+	TidCursor unordered;       /* position of rows_add_unordered() in the TID set */
 	double ntests;             /* evaluations of the filter */
-	double test_cost;          /* filter_cost_of_row(); 0 until it is needed */
-	double buffer_cost;        /* of the buffers that all tests but the first have read */
-	/* The other fields are set by prepare_expressions(), which most scans do not need. */
+	double test_cost;          /* cached result of filter_cost_of_row(); 0 until it is needed */
+	/* total cost of the buffers that the filter has read, except in its first evaluation */
+	double buffer_cost;
+	/*
+	 * The fields below are set up on demand, starting with prepare_expressions(). Most scans do not
+	 * need them.
+	 */
 	EState *estate;
 	/*
-	 * The indexed vector. The index's other expressions are not evaluated, because the query need
-	 * not contain them, and their functions could be harmful to the user.
+	 * The column or expression that yields the indexed vector. The index's other expressions are
+	 * never evaluated: the query need not contain them, so the user has not chosen to run their
+	 * functions.
 	 */
 	ExprState *element;
 	bool element_has_user_code;
 	bool predicate_is_prepared;
-	ExprState *predicate; /* of a partial index */
+	ExprState *predicate; /* the WHERE clause of a partial index, or NULL */
 	float *vector;
-	bool caches_vectors;         /* the executor may compute distances, too */
-	ToastValue toast_value;      /* the vector of the last row with the verdict ROW_IS_TOASTED */
-	struct ToastedRows *toasted; /* of table_rerank.c; NULL unless the TOAST table is open */
+	/* keep detoasted vectors in type/toast_cache.h, because the plan node uses the column, too */
+	bool caches_vectors;
+	/* TOAST pointer of the last row for which rows_examine() returned ROW_IS_TOASTED */
+	ToastValue toast_value;
+	/* rows whose toasted vectors are yet to be read; NULL unless the TOAST table is open */
+	struct ToastedRows *toasted;
 };
 
-/* How the scan got to a row, which tells what is known about it. */
+/* The way in which the scan found a row. It tells which conditions the row is known to pass. */
 typedef enum RowOrigin
 {
-	FROM_INDEX,   /* it passes the index's predicate and has one of the scan's keys */
-	FROM_TID_SET, /* it is in results.tid_set */
-	FROM_TABLE,
+	FROM_INDEX, /* from the vector index: passes its predicate and key conditions */
+	/* from so->results.tid_set: passes the index conditions unless TidSet.recheck is set */
+	FROM_TID_SET,
+	FROM_TABLE, /* from a sequential scan: all conditions have to be tested */
 } RowOrigin;
 
 typedef enum RowVerdict
 {
 	ROW_PASSES,
 	ROW_FAILS_PREDICATE,
-	ROW_FAILS_CONDITIONS, /* on key columns, or of a filtered scan's bitmap */
+	ROW_FAILS_CONDITIONS, /* fails the plan node's Index Cond or Recheck Cond */
 	ROW_FAILS_FILTER,
-	ROW_IS_NULL,    /* it passes, but its vector is null */
-	ROW_IS_ZERO,    /* it passes, but has no cosine distance */
-	ROW_IS_TOASTED, /* it passes, and its vector is TableReader.toast_value */
+	ROW_IS_NULL,    /* the row passes, but its vector is null */
+	ROW_IS_ZERO,    /* the row passes, but has a zero vector and so no cosine distance */
+	ROW_IS_TOASTED, /* the row passes; its vector has yet to be read from TableReader.toast_value */
 } RowVerdict;
 
 /*
- * Reads the version of a row that the snapshot sees into the slot. Returns false if there is none.
- * If the row is dead to all transactions, marks it as killed in the index.
+ * Reads the version of a row that the snapshot sees into so->table->slot. Returns false if there is
+ * none. If the row is dead to all transactions, marks its index entry at `place` as killed, so that
+ * later scans skip it.
  */
 extern bool rows_fetch(VectorScan *so, RowPlace place, const ItemPointerData *tid);
 
 /*
- * Evaluates expressions for the visible row in the reader's slot. Each step sees only rows that
- * have passed the earlier ones:
+ * Tests the visible row in so->table->slot, and computes its distance if `dist` is not NULL. The
+ * order keeps rows that row-level security hides away from user-defined functions. Each step sees
+ * only rows that have passed the earlier ones:
  *
- * 1. The predicate of a partial index. The planner removes conditions that it implies, even
- *    row-level security policies, so it may be the only protection left.
- * 2. The index conditions, which PostgreSQL allows before all policies. Those of a bitmap begin
- *    with the predicates of its indexes.
- * 3. The filter, which the planner has sorted by security level. The executor alone evaluates a
- *    volatile one.
- * 4. If `dist` is not NULL, the index's expression.
+ * 1. The predicate of a partial index. The planner removes conditions that the predicate implies,
+ *    even security policies, so it may be the only protection left.
+ * 2. The index conditions, which PostgreSQL allows before all policies. The conditions of a bitmap
+ *    begin with the predicates of its indexes.
+ * 3. The filter, which the planner has sorted by security level. A volatile filter is left to the
+ *    executor, unless step 4 runs user code.
+ * 4. If `dist` is not NULL, the index's expression for the vector.
  *
- * A scan with a cutoff needs the distances of failing rows, too. For a row of the index, an
- * expression without user code needs no protection: it has been evaluated for this row before,
- * without an error. It then comes first, and the caller tests the row later.
+ * There is one exception. A scan with a threshold on the distance (so->cutoff) needs the distances
+ * of failing rows, too, to know when to end. For a row from the index, it runs only step 4 if that
+ * has no user code, and the caller tests the row later. This is safe because the expression raised
+ * no error when the row was indexed.
  */
 extern RowVerdict rows_examine(VectorScan *so, RowOrigin origin, double *dist);
 

@@ -1,5 +1,5 @@
 /*
- * table_rerank.c: re-ranks candidates and sets of rows by their exact vectors in the table.
+ * table_rerank.c: re-ranks candidates and TID sets by their exact vectors in the table.
  *
  * Vectors in a TOAST table are read in batches, so that their pages can be requested together.
  */
@@ -15,17 +15,21 @@
 
 /* Maximum number of vectors that are read from the TOAST table together. */
 #define TOAST_BATCH 32
-/* Rows that pass may be adjacent. So this fraction of them may come at the very start of a set. */
+/*
+ * rows_narrow_tid_set() gives up if rows pass the filter at too high a rate. It tolerates a head
+ * start of this fraction of its maximum, because the rows that pass may be clustered at the start
+ * of the table.
+ */
 #define EARLY_FRACTION 0.2
 
-/* Rows that have passed, and wait for their vectors. */
+/* A batch of rows whose vectors rows_end_batch() will read from the TOAST table together. */
 typedef struct ToastedRows
 {
 	ToastReader *reader;
 	int n;
-	int nprechecked; /* these have been given to the joins; see rows_next_precheck() */
+	int nprechecked; /* number of leading rows that rows_next_precheck() has sent to the joins */
 	ToastValue values[TOAST_BATCH];
-	ScanResult results[TOAST_BATCH]; /* without their distances */
+	ScanResult results[TOAST_BATCH]; /* the future result for each of `values`; `dist` is not set */
 } ToastedRows;
 
 void
@@ -41,7 +45,10 @@ rows_close_toast(VectorScan *so)
 	so->table->toasted = NULL;
 }
 
-/* Adds the row that was examined last to the batch, and reads the batch if it is full. */
+/*
+ * Adds a row for which rows_examine() has just returned ROW_IS_TOASTED to the batch of vectors to
+ * read from the TOAST table. Reads the batch if it is full.
+ */
 static void
 add_toasted(VectorScan *so, ScanResult row)
 {
@@ -77,7 +84,7 @@ rows_end_batch(VectorScan *so)
 	{
 		const ScanResult *row = &rows->results[i];
 		struct varlena *stored = toast_reader_read(rows->reader, &rows->values[i]);
-		/* PostgreSQL raises the error for a missing chunk */
+		/* if our reader has failed, let PostgreSQL fetch the value or report the missing chunk */
 		struct varlena *value =
 			pg_detoast_datum(stored != NULL ? stored : (struct varlena *) rows->values[i].pointer);
 		double dist = so->type->distance(so->type, value, so->query.value);
@@ -124,8 +131,8 @@ rows_drop_prechecked(VectorScan *so)
 }
 
 /*
- * Re-ranks a row and adds it to the results or to the batch, if the snapshot sees it. Returns true
- * if it was added to the results.
+ * Fetches and tests a row, and adds it to so->results with its exact distance. Returns false if it
+ * was not added: it is invisible, fails, or has a toasted vector that is left to rows_end_batch().
  */
 static bool
 rerank_row(VectorScan *so, RowOrigin origin, NodeId element, RowPlace place,
@@ -134,7 +141,7 @@ rerank_row(VectorScan *so, RowOrigin origin, NodeId element, RowPlace place,
 	RowVerdict verdict;
 	double dist;
 
-	/* the rows of an element may be in the set only in part */
+	/* test each row: of those that share an element, only some may be in the TID set */
 	if (results_exclude(&so->results, tid))
 		return false;
 	so->counters.table_rows++;
@@ -200,7 +207,10 @@ rows_rerank_bounds(VectorScan *so)
 		rows_rerank_element(so, bounds[i].element, &bounds[i].heap_tid, bounds[i].duplicates);
 }
 
-/* Reads up to RERANK_BATCH TIDs of a set, and starts to fetch their rows. Returns their number. */
+/*
+ * Reads the next TIDs of a TID set, at most RERANK_BATCH, and prefetches their rows. Returns their
+ * number.
+ */
 static int
 prefetch_from_tid_set(VectorScan *so, const TidSet *rows, TidCursor *cursor, ItemPointerData *tids)
 {

@@ -31,8 +31,9 @@
 #include "type/toast_cache.h"
 
 /*
- * Maximum cost of a filter without its buffers, in simple operators: that of a user's function. The
- * planner's costs of subqueries are far higher, because they assume reads from disk.
+ * Cap on the CPU cost of evaluating a filter once, in units of cpu_operator_cost. It equals the
+ * default cost of a user-defined function. The planner's costs of subqueries are far higher,
+ * because they assume reads from disk; the scan counts their buffers instead.
  */
 #define MAX_FILTER_OPERATORS 100
 
@@ -59,7 +60,10 @@ plan_uses_column(const PlanState *node, const Var *column)
 	return bms_is_member(column->varattno - FirstLowInvalidHeapAttributeNumber, used);
 }
 
-/* Prepares the index's expression, unless that has been done. */
+/*
+ * Prepares the expression that yields a row's indexed vector, unless that has been done. Raises an
+ * error if it has user code and the scan has no plan node whose filter could be applied first.
+ */
 static void
 prepare_expressions(VectorScan *so)
 {
@@ -105,8 +109,9 @@ rows_close(VectorScan *so)
 }
 
 /*
- * Evaluates the index's expression for the row in the reader's slot, and computes its distance. If
- * a row that is re-ranked has its vector in the TOAST table, that is left to rows_end_batch().
+ * Sets *dist to the exact distance of the row in so->table->slot. If the vector is toasted, only
+ * saves its pointer and returns ROW_IS_TOASTED, so that rows_end_batch() can read several together.
+ * A sequential scan (FROM_TABLE) detoasts at once.
  */
 static RowVerdict
 compute_distance(VectorScan *so, RowOrigin origin, double *dist)
@@ -143,9 +148,10 @@ compute_distance(VectorScan *so, RowOrigin origin, double *dist)
 }
 
 /*
- * Evaluates the predicate of a partial index for the row in the reader's slot. It is prepared only
- * now, because that requires the privilege to execute its functions. It is built in, so the
- * relation cache's copy does not depend on search_path.
+ * Evaluates the predicate of a partial index for the row in so->table->slot. The predicate is
+ * prepared on first use, because that requires the privilege to execute its functions. Only
+ * predicates with built-in functions get here, so the relation cache's copy does not depend on
+ * search_path.
  */
 static bool
 predicate_accepts(VectorScan *so)
@@ -160,7 +166,9 @@ predicate_accepts(VectorScan *so)
 		   ExecQualAndReset(table->predicate, GetPerTupleExprContext(table->estate));
 }
 
-/* Evaluates conditions of the plan node for the row in the reader's slot. NULL is true. */
+/*
+ * Returns true if the row in so->table->slot passes a qual of the plan node, or the qual is NULL.
+ */
 static bool
 node_accepts(VectorScan *so, ExprState *conditions)
 {
@@ -176,7 +184,10 @@ node_accepts(VectorScan *so, ExprState *conditions)
 	return ExecQualAndReset(conditions, table->node_context);
 }
 
-/* Evaluates the plan node's filter, and notes its cost. The first test may also fill caches. */
+/*
+ * Evaluates the plan node's filter, and adds up the cost of the buffers that it reads. The first
+ * evaluation is not counted, because it may also fill caches.
+ */
 static bool
 filter_accepts(VectorScan *so)
 {
@@ -210,7 +221,10 @@ rows_filter_cost(const VectorScan *so)
 	return table->test_cost + table->buffer_cost / Max(table->ntests, 1);
 }
 
-/* Returns the plan's index conditions, or NULL if a row of this origin is known to pass them. */
+/*
+ * Returns the plan node's Index Cond or Recheck Cond if it has to be evaluated for a row. Returns
+ * NULL if the way in which the row was found (`origin`) shows that it passes.
+ */
 static ExprState *
 open_conditions(const VectorScan *so, RowOrigin origin)
 {
@@ -234,7 +248,7 @@ rows_examine(VectorScan *so, RowOrigin origin, double *dist)
 	TableReader *table = so->table;
 	bool needs_protection;
 
-	/* invariant 3: nothing is evaluated on a row that is not visible, or under a page lock */
+	/* invariant 3 of the README: evaluate nothing on an invisible row, or under a page lock */
 	Assert(!TTS_EMPTY(table->slot) && !page_lock_is_held());
 	Assert(origin != FROM_TID_SET || so->results.tid_set != NULL);
 	if (origin != FROM_INDEX || dist != NULL)
@@ -262,7 +276,10 @@ fetch_version(VectorScan *so, ItemPointerData tid, bool *all_dead)
 								   so->table->slot, &call_again, all_dead);
 }
 
-/* DeadRow.is_still_dead. The row's page is still pinned. */
+/*
+ * DeadRow.is_still_dead: checks a dead row again just before its index entry is marked, because a
+ * new row may have taken over the TID. The row's page is still pinned.
+ */
 static bool
 is_still_dead(const DeadRow *row)
 {
@@ -349,7 +366,10 @@ rows_may_use_cutoff(VectorScan *so, const ItemPointerData *tid)
 	if (!ItemPointerIsValid(tid) || results_exclude(&so->results, tid) ||
 		!rows_fetch(so, (RowPlace){NODE_NONE}, tid))
 		return false;
-	/* the guard is the start of the filter, so it evaluates nothing that rows_examine() did not */
+	/*
+	 * `guard` has the conditions that a row must pass before the threshold may be used. They are a
+	 * prefix of the filter, so this evaluates nothing that rows_examine() did not.
+	 */
 	may = rows_examine(so, FROM_INDEX, NULL) == ROW_FAILS_FILTER && node_accepts(so, guard);
 	ExecClearTuple(so->table->slot);
 	return may;

@@ -14,19 +14,33 @@
 extern void rows_open(VectorScan *so);
 /* Frees the scan's TableReader. */
 extern void rows_close(VectorScan *so);
-/* Returns the cost of evaluating the filter for a row, judging by the tests until now. */
+/*
+ * Returns the cost (strategy.h) of evaluating the filter for one row, including the average number
+ * of buffers that it has read so far.
+ */
 extern double rows_filter_cost(const VectorScan *so);
-/* Returns true if the scan evaluates the whole filter of its plan node, which is not volatile. */
+/*
+ * Returns true if the scan evaluates its plan node's filter itself. A volatile filter is left to
+ * the executor.
+ */
 extern bool rows_test_whole_filter(const VectorScan *so);
-/* Returns true if rows_test() evaluates conditions, for which it reads the row. */
+/*
+ * Returns true if rows_test() has conditions to evaluate, and so has to fetch each row even from an
+ * all-visible page.
+ */
 extern bool rows_have_conditions(const VectorScan *so);
 /*
- * Returns true if a row of the index is visible, and passes what the scan evaluates of the filter.
+ * Returns true if a row found in the index is visible, is in the TID set if the scan has one, and
+ * passes the plan node's conditions. A volatile filter is not evaluated.
  */
 extern bool rows_test(VectorScan *so, RowPlace place, const ItemPointerData *tid);
 /* Counts a candidate that has failed the filter before its exact distance was computed. */
 extern void rows_reject(VectorScan *so);
-/* Returns true if so->cutoff may end the scan at this row, because the row is not hidden. */
+/*
+ * Returns true if this row may be compared with the query's threshold on the distance (so->cutoff),
+ * to end the scan. If security policies may hide rows, or the threshold may raise an error, the row
+ * has to be visible and pass the conditions of cutoff_guard().
+ */
 extern bool rows_may_use_cutoff(VectorScan *so, const ItemPointerData *tid);
 
 /* table_rerank.c */
@@ -37,58 +51,79 @@ extern bool rows_may_use_cutoff(VectorScan *so, const ItemPointerData *tid);
  */
 extern void rows_close_toast(VectorScan *so);
 /*
- * Must follow the calls of rows_rerank_element(). Reads the vectors that they have left in the
- * TOAST table, and adds their rows to the results. Returns the number of these.
+ * Reads the toasted vectors that re-ranking has put off in order to read them together, and adds
+ * their rows to so->results. Returns the number of rows added. Must follow a series of calls of
+ * rows_rerank_element().
  */
 extern int rows_end_batch(VectorScan *so);
-/* Returns the next of the rows that wait for rows_end_batch(); NULL after the last. */
+/*
+ * Returns the next row whose toasted vector waits for rows_end_batch(), so that the joins can test
+ * the row before the vector is read. Returns NULL after the last one.
+ */
 extern const ItemPointerData *rows_next_precheck(VectorScan *so);
-/* Rejects the row that rows_next_precheck() has just returned, so that its vector is not read. */
+/*
+ * Removes the last row of rows_next_precheck() from the batch after the joins have dropped it, so
+ * that its vector is not read.
+ */
 extern void rows_drop_prechecked(VectorScan *so);
-/* Re-ranks a row that the index has. Returns true if it has been added to the results. */
+/*
+ * Reads a row found in the index from the table, and adds it to so->results with its exact
+ * distance. Returns false if it was not added, because it is invisible or fails the filter.
+ */
 extern bool rows_rerank_row(VectorScan *so, const ItemPointerData *tid);
-/* Re-ranks the rows of one element from the table and adds them to the results. */
+/*
+ * Re-ranks the rows of one element by their vectors in the table, and adds them to so->results. See
+ * ScanResult for the arguments. Rows with toasted vectors wait for rows_end_batch().
+ */
 extern void rows_rerank_element(VectorScan *so, NodeId element, const ItemPointerData *heap_tid,
 								NodeId duplicates);
 /*
- * Replaces the nearest result, which is a bound, by its exact distance. If vectors are in the TOAST
- * table, it does so for further results that the query is sure to need. Call rows_end_batch() next.
+ * Computes the exact distance of the nearest result, which so far has only a lower bound. Unless
+ * the scan is lazy (ScanOrder.is_lazy), includes further results that the LIMIT needs, so that
+ * their reads overlap. Call rows_end_batch() next.
  */
 extern void rows_rerank_bounds(VectorScan *so);
 /*
- * Computes the distances of rows, and adds those that are visible to the snapshot to the results.
+ * Reads all rows of a TID set from the table, and adds those that are visible and pass the filter
+ * to so->results, with their exact distances.
  */
 extern void rows_rerank_tid_set(VectorScan *so, const TidSet *rows);
 /*
- * Tests the rows of results.tid_set in physical order, and returns those that pass. Gives up and
- * returns NULL as soon as it expects more than `most` of them.
+ * Tests the rows of so->results.tid_set against the filter in physical order, and returns a new TID
+ * set of those that pass. Gives up and returns NULL as soon as it expects more than `most` of them.
  */
 extern TidSet *rows_narrow_tid_set(VectorScan *so, double most);
 /*
- * CandidateSource.advance for a scan without a query vector: adds the next row of results.tid_set.
+ * CandidateSource.advance for a NULL or zero query vector, for which any order is right: adds the
+ * next row of the TID set to so->results.
  */
 extern bool rows_add_unordered(CandidateSource *source, VectorScan *so);
 
 /* table_scan.c */
 
-/* Returns true if the scan can read all rows of the table, and the user's limits allow it. */
+/*
+ * Returns true if the scan may read the whole table instead of the index: that is possible and
+ * safe, and no setting such as hnsw.max_scan_tuples limits the scan to fewer rows.
+ */
 extern bool rows_may_read_table(const VectorScan *so);
 /*
- * Reads the table, and adds all rows to the output that pass, are farther than `after`, and are not
- * in results.done. `left_out` has LEFT_OUT_NO_NULL and LEFT_OUT_NO_ZERO for the kinds of rows that
- * are added although the index does not have them. Raises a serialization failure if their place in
- * the order is not known.
+ * Reads the whole table, and adds all rows to so->output that pass the filter, are farther than
+ * `after`, and have not been returned (results.done). Rows that the index omits are added if
+ * `left_out` says so: LEFT_OUT_NO_NULL for null vectors, LEFT_OUT_NO_ZERO for zero vectors. Raises
+ * a serialization failure if such rows cannot be read, or the plan does not say where they sort.
  */
 extern void rows_sort_table(VectorScan *so, double after, int left_out);
 /*
- * If the scan has a filter, adds the rows to the output that pass it but are not in the index.
- * `kinds` is like `left_out` above.
+ * Adds the rows that pass the filter but that the index omits to so->output, after all others.
+ * `kinds` says which may exist: LEFT_OUT_NO_NULL for null vectors, LEFT_OUT_NO_ZERO for zero
+ * vectors. Without a TID set this reads the whole table, and is done only for a query with a filter
+ * or joins, on an index without key columns.
  */
 extern void rows_add_unindexed(VectorScan *so, int kinds);
 /*
- * Returns a filter for an index scan with a WHERE clause, which reads the table to find the rows
- * that pass.  Returns NULL if that is not possible, for example if the clause has volatile
- * functions.
+ * Returns a RowFilter for a plain index scan with a WHERE clause. It collects the TID set by a
+ * sequential scan of the table. Returns NULL if that is not possible, for example if the clause has
+ * volatile functions.
  */
 extern RowFilter *rows_create_filter(VectorScan *so);
 

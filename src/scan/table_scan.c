@@ -1,6 +1,6 @@
 /*
- * table_scan.c: reads the whole table for an index scan: to collect the rows that pass the filter,
- * to sort them by distance, or to find the rows that the index leaves out.
+ * table_scan.c: reads the whole table for an index scan: to collect the TID set of rows that pass
+ * the filter, to sort them by distance, or to find the null and zero vectors that the index omits.
  */
 #include "postgres.h"
 
@@ -15,7 +15,7 @@
 #include "scan/strategy.h"
 #include "scan/table_reader.h"
 
-/* The rows of the table that pass. */
+/* A sequential scan that returns the rows that pass the filter, and counts the others. */
 typedef struct PassingCursor
 {
 	TableCursor table;
@@ -23,8 +23,9 @@ typedef struct PassingCursor
 } PassingCursor;
 
 /*
- * Returns the next row that passes, with the TID that indexes have for it even after HOT updates.
- * Sets *verdict, and *dist if it is not NULL. Returns false at the end. The cursor starts as zeros.
+ * Finds the next row of the table that passes the filter. Sets *tid to its HOT chain root, which is
+ * the TID that indexes have; sets *verdict, and *dist if it is not NULL. Returns false at the end.
+ * The cursor must be zeroed before the first call.
  */
 static bool
 next_passing_row(VectorScan *so, PassingCursor *cursor, ItemPointerData *tid, RowVerdict *verdict,
@@ -40,14 +41,15 @@ next_passing_row(VectorScan *so, PassingCursor *cursor, ItemPointerData *tid, Ro
 			return true;
 		cursor->nfailed++;
 	}
-	/* EXPLAIN ANALYZE counts each row once */
+	/* for EXPLAIN ANALYZE; subtract the failed rows that the search has already counted */
 	internals_count_removed(so, Max(cursor->nfailed - (double) so->results.nfailed, 0), 0);
 	return false;
 }
 
 /*
- * Returns true if the scan can read all rows of the table. User code in the index's predicate would
- * see rows that a policy hides. User code in its expression needs a filter that can come first.
+ * Returns true if the table is a heap and can be read without showing user code the rows that
+ * row-level security hides. So the index's predicate must be built in. The index's expression may
+ * have user code only if the scan can evaluate the filter, with its policies, first.
  */
 static bool
 table_can_be_read(const VectorScan *so)
@@ -110,7 +112,10 @@ rows_sort_table(VectorScan *so, double after, int left_out)
 	}
 }
 
-/* Adds the row in the reader's slot to the output, if it is of one of these kinds and passes. */
+/*
+ * Adds the row in so->table->slot to the end of so->output, if it passes the filter and has a null
+ * or zero vector. `kinds` says which of the two may exist; see rows_add_unindexed().
+ */
 static void
 add_if_unindexed(VectorScan *so, const ItemPointerData *tid, int kinds)
 {
@@ -138,14 +143,14 @@ rows_add_unindexed(VectorScan *so, int kinds)
 				add_if_unindexed(so, &tid, kinds);
 		ExecClearTuple(so->table->slot);
 	}
-	/* the scan has read its whole index, so the table is not much more */
+	/* the scan has already read the whole index, so reading the table does not cost much more */
 	else if (so->state->params.nkeys == 0 && rows_may_read_table(so) &&
 			 (so->filter != NULL || so->nodes.may_drop || so->nodes.node->qual != NULL))
 		for (TableCursor cursor = {0}; internals_next_row(so, &cursor, so->table->slot, &tid);)
 			add_if_unindexed(so, &tid, kinds);
 }
 
-/* RowFilter.collect: reads the table. */
+/* RowFilter.collect for a plain index scan: tests all rows of the table, and ignores `most`. */
 static void
 collect_passing_rows(RowFilter *filter, IndexScanDesc desc, double most)
 {

@@ -17,7 +17,7 @@ tidset_create(MemoryContext cxt)
 	return set;
 }
 
-/* Returns an array with room for at least n items. The new ones are zeros. */
+/* Enlarges an array of *size items to at least n, and returns it. New items are zeroed. */
 static void *
 grow(void *array, uint32 *size, uint64 n, Size item_size)
 {
@@ -39,7 +39,10 @@ set_bit(uint64 *words, uint64 position)
 	words[position / 64] |= UINT64CONST(1) << position % 64;
 }
 
-/* Gives a row's range a bitmap that is wide enough for it, and copies the previous one. */
+/*
+ * Allocates a bitmap for the block range of `tid`, with enough bits per block for its offset
+ * number. Copies the bits of the range's previous bitmap, if any.
+ */
 static pg_noinline void
 widen_range(TidSet *set, const ItemPointerData *tid)
 {
@@ -77,7 +80,7 @@ tidset_add(TidSet *set, const ItemPointerData *tid)
 	set->nrows++;
 }
 
-/* Finds the next row. Returns false at the end. */
+/* Sets *tid to the next member of the TID set in physical order. Returns false at the end. */
 static inline bool
 next_row(const TidSet *set, TidCursor *cursor, ItemPointerData *tid)
 {

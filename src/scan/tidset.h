@@ -13,62 +13,65 @@
 #include "storage/itemptr.h"
 
 /*
- * Number of blocks of a range. As it equals the bits of a word, a bitmap has `bits_per_block`
- * words.
+ * Number of table blocks that share a bitmap. It equals the number of bits in a word, so a bitmap
+ * has exactly `bits_per_block` words.
  */
 #define TIDSET_RANGE_BLOCKS 64
 
 typedef struct TidSetRange
 {
-	uint32 first;          /* position of its bitmap in TidSet.words */
-	uint32 bits_per_block; /* bits for each block, a power of two; 0 if it has no bitmap */
+	uint32 first;          /* index in TidSet.words at which the range's bitmap starts */
+	uint32 bits_per_block; /* one bit per offset number; a power of two, or 0 without a bitmap */
 } TidSetRange;
 
 typedef struct TidSet
 {
 	TidSetRange *ranges;
 	uint32 nranges;
-	uint32 bits_per_block; /* of new bitmaps */
+	uint32 bits_per_block; /* for new bitmaps: enough for the greatest offset number so far */
 	uint64 *words;
 	uint32 nwords;
-	uint32 size; /* room in `words` */
+	uint32 size; /* allocated length of `words` */
 	int64 nrows;
-	bool recheck; /* rows may be in the set that do not pass the filter */
+	bool recheck; /* members may fail the conditions, as with a lossy bitmap: test them again */
 } TidSet;
 
-/* A position in a set, for tidset_read().  Starts as zeros. */
+/* A position in a TID set, for tidset_read(). Zero it to start at the first TID. */
 typedef struct TidCursor
 {
 	uint32 range;
-	uint32 next; /* word of that range */
-	uint64 left; /* rows of the word before */
+	uint32 next; /* the next word to load from the bitmap of `range` */
+	uint64 left; /* bits of the last loaded word that have not been returned yet */
 } TidCursor;
 
-/* Returns an empty set. */
+/* Returns an empty TID set, allocated in `cxt`. */
 extern TidSet *tidset_create(MemoryContext cxt);
-/* Adds a row. */
+/* Adds a TID, and counts it in `nrows` even if it was present. Raises an error if it is invalid. */
 extern void tidset_add(TidSet *set, const ItemPointerData *tid);
-/* Copies up to `most` further rows, in order of their TIDs. Returns their number. */
+/* Copies the next TIDs in physical order to `tids`, at most `most`. Returns their number. */
 extern int tidset_read(const TidSet *set, TidCursor *cursor, ItemPointerData *tids, int most);
-/* Removes a row, if it is in the set. */
+/* Removes a TID, if it is present. Does not change `nrows`. */
 extern void tidset_remove(TidSet *set, const ItemPointerData *tid);
 
-/* Returns the position of a row's bit in set->words. If it has none, returns 0, a clear bit. */
+/*
+ * Returns the position of a TID's bit in set->words. If no bitmap covers the TID, returns 0, the
+ * position of a bit that is never set.
+ */
 static inline uint64
 tidset_position(const TidSet *set, const ItemPointerData *tid)
 {
 	BlockNumber block = ItemPointerGetBlockNumberNoCheck(tid);
 	uint32 place = (OffsetNumber) (ItemPointerGetOffsetNumberNoCheck(tid) - 1);
-	/* the last range is always empty */
+	/* blocks beyond the array map to its last range, which is always empty */
 	TidSetRange range = set->ranges[Min(block / TIDSET_RANGE_BLOCKS, set->nranges - 1)];
 
-	/* no branch, because the result is unpredictable */
+	/* mask instead of branching, because the CPU cannot predict whether the TID is covered */
 	return ((uint64) range.first * 64 + block % TIDSET_RANGE_BLOCKS * range.bits_per_block +
 			place) &
 		   -(uint64) (place < range.bits_per_block);
 }
 
-/* Returns true if a row is in the set. The TID may have any value. */
+/* Returns true if a TID is in the TID set. Safe for any value, even an invalid TID. */
 static inline bool
 tidset_has(const TidSet *set, const ItemPointerData *tid)
 {

@@ -5,7 +5,7 @@
 
 #include "scan/visited.h"
 
-/* log2 of the minimum number of places. */
+/* log2 of the minimum number of buckets in the hash table. */
 #define MIN_BITS 8
 
 void

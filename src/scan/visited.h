@@ -1,10 +1,9 @@
 /*
  * visited.h: the set of nodes that a search has visited.
  *
- * This is a hash table with linear probing, mostly less than 25 % full. So a node is nearly
- * always found, or added, at the first place that is looked at. A search states how many nodes it
- * expects to visit and uses only a part of the table of that size, because emptying it costs a
- * memset.
+ * This is a hash table with linear probing, mostly less than 25 % full, so the first probe nearly
+ * always suffices. Emptying the table costs a memset. So each search states how many nodes it
+ * expects to visit, and uses only as much of the allocated table as these need.
  */
 #ifndef HNSWC_VISITED_H
 #define HNSWC_VISITED_H
@@ -14,10 +13,10 @@
 typedef struct VisitedSet
 {
 	MemoryContext cxt;
-	uint32 *keys;     /* 0 marks an empty place, because no node has that address */
-	uint32 allocated; /* number of places */
-	uint32 mask;      /* number of places in use - 1; that number is a power of two */
-	uint32 shift;     /* 32 - log2(places in use) */
+	uint32 *keys;     /* a node's address in each bucket; 0, which no node has, if empty */
+	uint32 allocated; /* number of buckets allocated */
+	uint32 mask;      /* number of buckets in use - 1; that number is a power of two */
+	uint32 shift;     /* 32 - log2(buckets in use) */
 	uint32 count;     /* number of nodes in the set */
 } VisitedSet;
 
@@ -42,7 +41,7 @@ visited_add_new(VisitedSet *set, uint32 *nodes, int n)
 
 	while (unlikely(set->count + n > set->mask / 2))
 		visited_grow(set);
-	/* in variables, so that they stay in registers */
+	/* copy the fields to local variables, so that they stay in registers */
 	keys = set->keys;
 	mask = set->mask;
 	shift = set->shift;

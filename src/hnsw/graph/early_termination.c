@@ -1,16 +1,16 @@
 /*
  * early_termination.c: measures how far beyond the nearest nodes a search has to look.
  *
- * A pool of fixed size treats all queries alike. If the nearest nodes stand out from the rest, the
- * search could end much earlier; if all distances are similar, it ends too early. So a search is
- * bounded by distance: it ends when the nearest candidate left is farther than `ratio` times the
- * rank-th nearest found (Al-Jazzazi, Diwan, Gou, Musco, Musco and Suel, "Distance Adaptive Beam
- * Search for Provably Accurate Graph-Based Nearest Neighbor Search", 2025).
+ * A candidate list of fixed size treats all queries alike. If the nearest nodes stand out from the
+ * rest, the search could end much earlier; if all distances are similar, it ends too early. So a
+ * search is bounded by distance: it ends when the nearest candidate left is farther than `ratio`
+ * times the rank-th nearest found (Al-Jazzazi, Diwan, Gou, Musco, Musco and Suel, "Distance
+ * Adaptive Beam Search for Provably Accurate Graph-Based Nearest Neighbor Search", 2025).
  *
- * The same reach means little work in one data set and a search of everything in another. Therefore
- * it is measured: it is the value with which searches for random elements expand ef nodes on
- * average. Distances grow roughly as a power of the rank. So the logarithm of reach is stored for a
- * few ratios of ef to rank, and interpolated.
+ * The same early-termination ratio means little work in one data set and a search of everything in
+ * another. Therefore it is measured: it is the value with which searches for random elements expand
+ * ef nodes on average. Distances grow roughly as a power of the rank. So the logarithm of the ratio
+ * is stored for a few values of ef / rank, and interpolated.
  */
 #include "postgres.h"
 
@@ -22,37 +22,42 @@
 
 /*
  * Number of sample searches: one per ELEMENTS_PER_SAMPLE elements, within limits. The error of the
- * result is about 10 % with 64 searches and 3 % with 512. A search takes about as long as ten
- * inserts.
+ * early-termination measurement is about 10 % with 64 searches and 3 % with 512. A search takes
+ * about as long as ten inserts.
  */
 #define ELEMENTS_PER_SAMPLE 400
 #define MIN_SAMPLES 64
 #define MAX_SAMPLES 512
-/* Maximum number of random elements per sample, since some may give none. */
+/*
+ * Maximum number of attempts per wanted sample. An attempt fails if it finds no random element, or
+ * too few neighbors of it.
+ */
 #define TRIES 2
 #define TERMINATION_RANK 10
 #define WIDEST_EF (TERMINATION_RANK << TERMINATION_OCTAVES)
 /* Number of distances stored per sample: the element's nearest neighbors, without itself. */
 #define SAMPLE_SIZE (GRAPH_MAX_EF_FACTOR * WIDEST_EF)
 /*
- * Maximum increase of log2(reach) per octave. Distances that grow faster are caused by duplicates.
+ * Maximum increase of log2 of the early-termination ratio when ef doubles. Distances that grow
+ * faster are caused by duplicates.
  */
 #define STEEPEST 2.0f
 #define BISECTIONS 24
 /*
- * Maximum relative difference between the norms of vectors that count as equally long. Norms are
- * computed from codes.
+ * Maximum relative difference between the norms of vectors that count as equally long. With inner
+ * products, early termination requires equally long vectors. The norms may come from quantized
+ * codes, so they are inexact.
  */
 #define NORM_SPREAD 0.05f
 
 typedef struct TerminationSample
 {
-	float norm; /* length of the element's vector */
+	float norm; /* of the sampled element's vector, for inner products; else 0 */
 	int n;
-	float dist[SAMPLE_SIZE]; /* nearest first */
+	float dist[SAMPLE_SIZE]; /* from the sampled element to its n neighbors, ascending */
 } TerminationSample;
 
-/* State of a measurement. */
+/* State of measuring the early-termination ratios by searches for random elements. */
 typedef struct TerminationMeasurement
 {
 	GraphStore *store;
@@ -84,15 +89,16 @@ take_sample(TerminationMeasurement *measure)
 	for (int i = 0; i < search->ncandidates && sample->n < SAMPLE_SIZE; i++)
 		if (search->candidates[i].node != node && !(search->candidates[i].flags & CANDIDATE_DEAD))
 			sample->dist[sample->n++] = search->candidates[i].dist;
-	/* with fewer neighbors the search has found the whole graph */
+	/* a search that finds fewer neighbors has exhausted a small graph: drop the sample */
 	if (sample->n >= WIDEST_EF)
 		measure->nsamples++;
 }
 
 /*
- * Inner products of equally long vectors become distances, 0 for vectors of the same direction, if
- * the product of both lengths is added. Does so for all samples and returns the vectors' length.
- * Returns 0 if they differ in length, or are so long that their estimates are compressed.
+ * Converts the samples' negative inner products to distances that are 0 for vectors of the same
+ * direction, by adding the product of both norms. Only then is a ratio of two distances meaningful.
+ * Returns the vectors' common norm; 0 if their norms differ, or are too large or too small for
+ * estimates in float32.
  */
 static float
 shift_samples(TerminationMeasurement *measure)
@@ -116,8 +122,8 @@ shift_samples(TerminationMeasurement *measure)
 }
 
 /*
- * Returns the number of nodes, at most `limit`, that a search for this sample expands with a given
- * reach.
+ * Returns the number of nodes, at most `limit`, that a search for this sample expands with the
+ * early-termination ratio `ratio`.
  */
 static int
 expanded_within(const TerminationSample *sample, float ratio, int limit)
@@ -133,8 +139,8 @@ expanded_within(const TerminationSample *sample, float ratio, int limit)
 }
 
 /*
- * Returns log2 of the reach with which searches expand ef nodes on average. The result is between
- * min and min + STEEPEST.
+ * Returns log2 of the early-termination ratio with which searches expand ef nodes on average. The
+ * result is between min and min + STEEPEST.
  */
 static float
 ratio_for(const TerminationMeasurement *measure, int ef, float min)

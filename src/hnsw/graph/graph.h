@@ -1,16 +1,15 @@
 /*
  * graph.h: the hierarchical navigable small world graph, independent of where its nodes are stored.
  *
- * Every layer is a plain graph of nodes. An element has a separate node on each of its layers. A
- * node above layer 0 holds a copy of the element's code and the address of the element's node one
- * layer down. The functions here search a layer, select neighbors, insert an element, and repair
- * the graph around removed nodes. They access nodes only through GraphStore, which works in
- * batches. src/hnsw/node implements it on the pages of an index.
+ * Every layer is a plain graph of nodes. An element (an indexed vector) has a separate node on each
+ * of its layers. A node above layer 0 holds a copy of the element's code (the quantized vector) and
+ * the address of the element's node one layer down. The functions here search a layer, select
+ * neighbors, insert an element, and repair the graph around removed nodes. They access nodes only
+ * through GraphStore, which works in batches. src/hnsw/node implements it on the pages of an index.
  *
- * Invariants: no lock and no pin is held between two calls of the store. A neighbor list is
- * changed only by GraphStore.relink, a compare-and-write: if the list has changed since it was
- * read, it is read again. A node is written complete with its links before another node points to
- * it.
+ * Invariants: no lock and no pin is held between two calls of the store. A neighbor list is changed
+ * only by GraphStore.relink, a compare-and-write: if the list has changed since it was read, it is
+ * read again. A node is written complete with its links before another node points to it.
  *
  * Source: Malkov and Yashunin, "Efficient and robust approximate nearest neighbor search using
  * Hierarchical Navigable Small World graphs" (2016). The terms m, ef, layer, entry point and
@@ -32,72 +31,102 @@
 #define GRAPH_MAX_EF_CONSTRUCTION 1000
 #define GRAPH_MAX_LINKS (2 * GRAPH_MAX_M)
 /*
- * With m = 2, the smallest, a layer has about 33 % of the nodes of the layer below: 32 layers
- * are enough for any number of nodes that have an address.
+ * Highest layer number. With the smallest m, 2, a layer has about 33 % of the nodes of the layer
+ * below, so 32 layers are enough for all nodes that a NodeId can address.
  */
 #define GRAPH_MAX_LAYER 31
 
 /* Maximum number of neighbors of a node: 2m on layer 0, m above. */
 #define GRAPH_CAPACITY(m, layer) ((layer) == 0 ? 2 * (m) : (m))
 
-#define CANDIDATE_EXPANDED 0x0001 /* its neighbors have been visited */
-#define CANDIDATE_DEAD \
-	0x0002 /* removed: searches pass through it, but it is no result and gets no new links */
+/* Candidate.flags: the search has already followed the node's links. */
+#define CANDIDATE_EXPANDED 0x0001
+/*
+ * Candidate.flags: VACUUM is removing the node. Searches still follow its links, but it is not
+ * returned and gets no new links.
+ */
+#define CANDIDATE_DEAD 0x0002
 
-/* Maximum number of nodes that a descent keeps on a layer. */
+/*
+ * Maximum number of nodes that a search keeps on an upper layer, as starting points for the layer
+ * below.
+ */
 #define GRAPH_MAX_BREADTH 16
 /*
- * With inner products, a vector that is longer than its neighbors by this factor is among the best
- * for queries that come nowhere near these. One that is shorter by it can hardly compete with them
- * for links. See "Inner products" in the README.
+ * For inner products: ratio of norms beyond which a vector counts as much longer or shorter than
+ * its neighbors. A long vector is among the best results even for queries whose search never visits
+ * its neighbors, so it gets a node on a higher layer. A short vector is rarely selected as a
+ * neighbor, so it also gets links by L2 distance. See "Inner products" in the README.
  */
 #define GRAPH_LONG_FACTOR 1.3f
 /*
- * An element's vector is kept if it has this number of near-duplicates. Smaller groups fit into any
- * pool, and scans read them from the table.
+ * If a new element has at least this number of near-duplicates, the index stores its vector in
+ * addition to its quantized code, even with `rerank = table`, because codes cannot order
+ * near-duplicates. A smaller group needs no stored vectors: it fits into a search's candidate list,
+ * and scans re-rank it from the table.
  */
 #define GRAPH_MIN_GROUP 4
-/* Pool size of a detour, on all layers. Twice as many nodes find hardly more. */
+/*
+ * Size of the candidate list, on all layers, of a detour: the second search that is made if the
+ * first may be trapped in a near-duplicate cluster. Twice the size finds hardly more.
+ */
 #define GRAPH_DETOUR_EF 8
 
-/* The value of a node that GraphStore.codes returns. */
+/* Selects the representation of a node's vector that GraphStore.codes returns. */
 typedef enum NodeValue
 {
 	NODE_CODE,
-	NODE_COPY,   /* its vector, or NULL if the store has none for it */
-	NODE_VECTOR, /* its vector, or else its decoded code in the same format */
+	NODE_COPY,   /* the unquantized vector; NULL if the index does not store it */
+	NODE_VECTOR, /* like NODE_COPY, but a missing vector is replaced by the decoded code */
 } NodeValue;
 
-#define CANDIDATE_ESTIMATED 0x0008 /* in a search by vectors: the node has none */
-#define CANDIDATE_TAKEN 0x0004     /* for callers that continue a search: it has been used */
+/*
+ * Candidate.flags: the search computes distances from stored vectors (GraphSearch.by_vectors), but
+ * this node has none, so its distance is only an estimate from its code.
+ */
+#define CANDIDATE_ESTIMATED 0x0008
+/*
+ * Candidate.flags: the scan has queued this candidate for re-ranking, and must not queue it again
+ * after graph_search_continue().
+ */
+#define CANDIDATE_TAKEN 0x0004
 
-/* Stays a neighbor even if the selection would reject it. */
+/* Candidate.flags: an existing neighbor that neighbor selection must not prune. */
 #define CANDIDATE_KEPT 0x0040
 
-/* Generation argument of GraphStore.neighbors that matches every generation. */
+/*
+ * `generation` argument of GraphStore.neighbors that skips the check whether the node's slot has
+ * been reused for another node.
+ */
 #define GENERATION_ANY (-1)
 
 typedef struct GraphStore GraphStore;
 typedef struct ClusterDetector ClusterDetector;
 
-/* A vector that is searched for. */
+/* The query vector of a search, prepared for computing distances to nodes. */
 typedef struct GraphQuery
 {
 	const CodeQuery *by_code;
-	/* for exact distances, if codes cannot tell nodes apart; NULL if the store has no vectors */
+	/*
+	 * The query prepared for exact distances to stored vectors, which are needed if quantized codes
+	 * cannot tell nodes apart. NULL if the store has no vectors.
+	 */
 	const CodeQuery *by_vector;
-	float length; /* of the vector */
+	float length; /* Euclidean norm of the query vector */
 } GraphQuery;
 
-/* An element that is being inserted, or that gets a node on another layer. */
+/* An element (an indexed vector) that is being inserted, or that gets a node on another layer. */
 typedef struct GraphElement
 {
-	const void *code;   /* made by the store's quantizer; searches estimate distances from it */
-	const void *vector; /* made by its vector_quantizer, if it has one */
-	const struct NewElement
-		*stored;            /* the values that the store keeps; the graph does not use them */
-	NodeId base;            /* its node on layer 0; NODE_NONE if not created yet */
-	bool is_near_duplicate; /* of several others, so that the store has to keep its vector */
+	/* the vector as encoded by GraphStore.quantizer; searches estimate distances from it */
+	const void *code;
+	/* the vector as encoded by GraphStore.vector_quantizer, unless that is NULL */
+	const void *vector;
+	/* the row's data for GraphStore.create and absorb; opaque to the graph */
+	const struct NewElement *stored;
+	NodeId base; /* the element's node on layer 0; NODE_NONE if not created yet */
+	/* codes cannot tell the element from its neighbors, so the index must store its vector, too */
+	bool is_near_duplicate;
 } GraphElement;
 
 /*
@@ -107,19 +136,21 @@ typedef struct GraphElement
  */
 struct GraphStore
 {
-	const Quantizer *quantizer; /* makes the codes of the nodes */
+	const Quantizer *quantizer; /* encodes vectors as the codes that nodes hold */
 	/*
-	 * Makes the elements' vectors, if the codes of `quantizer` are not exact; NULL: vectors cannot
-	 * be read.
+	 * Encodes the unquantized vectors that the index may store in addition to the codes. NULL if
+	 * the codes are exact, or if vectors cannot be read.
 	 */
 	const Quantizer *vector_quantizer;
 	int m;
-	double size; /* approximate number of nodes of all graphs; only for allocating memory */
-	const MetricProperties *metric; /* its last fields control the selection of neighbors */
+	/* approximate number of nodes in the whole index; only used to size the visited set */
+	double size;
+	/* the distance metric; its `alpha`, `fill` and `wide` control neighbor selection */
+	const MetricProperties *metric;
 
 	/*
-	 * Computes the distances of nodes. Writes one candidate for each node that is still on the
-	 * layer, and returns their number.
+	 * Estimates the distances from the query to n nodes by their codes. Writes one candidate to
+	 * `out` for each node that is still on the layer, and returns their number.
 	 */
 	int (*visit)(GraphStore *store, const CodeQuery *query, int layer, const NodeId *nodes, int n,
 				 Candidate *out);
@@ -130,37 +161,45 @@ struct GraphStore
 	void (*fetch_links)(GraphStore *store, NodeId node, int layer);
 	/*
 	 * Copies a node's neighbor list to `out`, which has room for the node's capacity. Returns its
-	 * length; 0 if the slot's generation has changed.
+	 * length; 0 if the node's slot has been reused, so that its reuse counter is no longer
+	 * `generation`.
 	 */
 	int (*neighbors)(GraphStore *store, NodeId node, int layer, int generation, NodeId *out);
 	/*
-	 * Sets codes[i] to the code or the vector of nodes[i]; NULL if the node
-	 * is no longer on the layer. The pointers are valid until the next call. Codes
-	 * may be read without a lock, so they only serve for estimates.
+	 * Sets codes[i] to the code or the vector of nodes[i], as `value` requests; NULL if the node is
+	 * no longer on the layer. The pointers are valid until the next call. Codes may be read without
+	 * a lock, so they only serve for estimates.
 	 */
 	void (*codes)(GraphStore *store, int layer, const NodeId *nodes, int n, NodeValue value,
 				  const void **codes);
-	/* Returns true if the store has a node's vector. The results of codes() stay valid. */
+	/*
+	 * Returns true if the index stores the node's vector in addition to its code. Does not
+	 * invalidate the pointers that codes() has returned.
+	 */
 	bool (*has_vector)(GraphStore *store, int layer, NodeId node);
 	/* Returns the same element's node one layer lower; NODE_NONE if it no longer exists. */
 	NodeId (*down)(GraphStore *store, NodeId node, int layer);
 
 	/*
-	 * Returns the node on layer 0 of a random element, and selects its graph as the current one, to
-	 * which entry() and set_entry() refer. NODE_NONE if none is found.
+	 * Returns the node on layer 0 of a random element; NODE_NONE if none is found. An index with
+	 * key columns has one graph for each key value: afterwards entry() and set_entry() refer to the
+	 * graph of the returned node.
 	 */
 	NodeId (*random)(GraphStore *store);
 	/* Returns the entry point and sets its layer; NODE_NONE and -1 if the graph is empty. */
 	NodeId (*entry)(GraphStore *store, int *layer);
-	/* Makes `node` the entry point if that is still `expected`. Returns false if not. */
+	/*
+	 * Makes `node` the entry point. Returns false, without a change, if the current entry point is
+	 * not `expected`.
+	 */
 	bool (*set_entry)(GraphStore *store, NodeId expected, NodeId node, int layer);
 
 	/* Writes a node of an element, complete with its links, and returns its address. */
 	NodeId (*create)(GraphStore *store, const GraphElement *element, int layer, NodeId below,
 					 const NodeId *links, int n);
 	/*
-	 * Adds the new element to `node` as a duplicate if the index stores equal values for both.
-	 * Returns false if not.
+	 * If the index would store equal values for `element` and `node`, adds the element's row to the
+	 * node's list of duplicates, so that it needs no node of its own. Returns false if not.
 	 */
 	bool (*absorb)(GraphStore *store, const GraphElement *element, NodeId node, int generation);
 	/*
@@ -185,21 +224,24 @@ graph_new_links(const GraphStore *store, int layer)
 }
 
 /*
- * Bounds a pool by distance: nodes farther than `ratio` times the distance of the rank-th nearest
- * are discarded. Distances are counted from `base`, the distance between equal vectors.
+ * Early termination of a search: nodes farther than `ratio` times the distance of the rank-th
+ * nearest node are discarded from the candidate list. Distances are counted from `base`, the
+ * distance between vectors of the same direction for inner products, and 0 for other metrics.
  */
 typedef struct GraphBound
 {
-	int rank;  /* 0: the pool is not bounded */
-	int least; /* this number of nearest nodes stays in the pool at any distance; may be 0 */
+	int rank; /* 0 turns early termination off */
+	/* this number of nearest nodes stays in the candidate list at any distance; may be 0 */
+	int least;
 	float ratio;
 	float base;
 } GraphBound;
 
 /*
- * A search for the nodes nearest to a query. The pool holds the ef nearest nodes found, sorted by
- * distance. All before the cursor are expanded. If `keep` is set, nodes that do not fit into the
- * pool are kept, so that the search can be continued.
+ * A search for the nodes nearest to a query. The candidate list, `candidates`, holds the ef nearest
+ * nodes found, sorted by distance. All candidates before `cursor` are expanded: their links have
+ * been followed. If `keep` is set, nodes that do not fit into the list are saved in `discarded`, so
+ * that the search can be continued with a larger ef.
  */
 typedef struct GraphSearch
 {
@@ -210,115 +252,148 @@ typedef struct GraphSearch
 	GraphBound bound;
 	bool keep;
 	int64 visit_limit; /* stop after visiting this number of nodes on a layer; 0: no limit */
-	/* stop when a node on layer 0 has exactly this distance by its code; NAN: never */
+	/*
+	 * Stop when a node on layer 0 has exactly this estimated distance; NAN: never. An insert sets
+	 * the distance of its own code, to stop at a possible duplicate.
+	 */
 	float goal;
 
 	VisitedSet visited;
 	Candidate *candidates; /* sorted by dist */
 	int ncandidates;
 	int candidates_size;
-	int nlive; /* those that are not dead: at most ef */
+	int nlive; /* number of candidates without CANDIDATE_DEAD; at most ef */
 	int cursor;
-	/* no candidate from this distance on can enter the pool; NAN if all can */
+	/* nodes at this distance or beyond cannot enter the candidate list; NAN if all can */
 	float limit;
-	Candidate *discarded; /* in no order */
+	Candidate *discarded; /* visited nodes too far for the candidate list; unsorted */
 	int ndiscarded;
 	int discarded_size;
-	int nearlier;   /* the first of `discarded`, found in other graphs: graph_search_set_aside() */
+	/* number of leading `discarded` nodes that graph_search_set_aside() saved from other graphs */
+	int nearlier;
 	int64 nvisited; /* nodes visited since the GraphSearch was created */
 	/*
-	 * Distances are computed from the vectors, because the codes do not distinguish the nearest
-	 * ones. Once set on a layer, it stays set for the layers below.
+	 * True if distances are computed from the stored vectors, because the quantized codes do not
+	 * distinguish the nearest nodes. Once set on a layer, it stays set for the layers below.
 	 */
 	bool by_vectors;
-	bool limited;        /* stopped by visit_limit or goal */
-	int top;             /* layer of the entry point; -1 if the graph is empty */
-	float nearest_entry; /* distance of the nearest live entry; INFINITY if there is none */
+	bool limited; /* the search was stopped early by visit_limit or goal */
+	int top;      /* layer of the entry point; -1 if the graph is empty */
+	/* distance from the query to the nearest live node of `entries`; INFINITY if none is live */
+	float nearest_entry;
 	int nentries;
 	NodeId entries[GRAPH_MAX_BREADTH + 1]; /* nodes from which the search of a layer starts */
 	NodeId batches[2][GRAPH_MAX_LINKS];
 	Candidate found[GRAPH_MAX_LINKS];
 
 	ClusterDetector *detector;
-	/* of a detour: the width up to which a crowd counts as one node (near_duplicates.c); else 0 */
+	/*
+	 * Positive only in a detour, the second search that escapes from a near-duplicate cluster. Two
+	 * nodes count as one if their squared distance from each other is less than this fraction of
+	 * their squared distance from the query (near_duplicates.c).
+	 */
 	float detour_diameter;
-	struct GraphSearch *detour; /* makes the detours of this search; NULL until the first one */
+	/* state of the second search that escapes from a near-duplicate cluster; NULL until needed */
+	struct GraphSearch *detour;
 } GraphSearch;
 
 /*
- * Approximate memory that a search with `keep` takes for each visited node, in bytes: a candidate
- * and its place in the set of visited nodes.
+ * Approximate memory that a search that can be continued (GraphSearch.keep) takes for each visited
+ * node, in bytes: a candidate and its place in the set of visited nodes.
  */
 #define GRAPH_BYTES_PER_VISITED (sizeof(Candidate) + 3 * sizeof(NodeId))
 
 /*
- * Maximum size of a pool that is bounded by distance, as a multiple of the ef that the bound was
- * computed for.
+ * With early termination (GraphBound), the length of the candidate list depends on the query. This
+ * is its maximum, as a multiple of the requested ef.
  */
 #define GRAPH_MAX_EF_FACTOR 3
 
 /* search.c */
 /*
- * Allocates a search in the current memory context, to be used for any number of searches. `keep`:
- * see GraphSearch.
+ * Allocates a search in the current memory context, to be used for any number of searches. If
+ * `keep` is set, discarded candidates are saved, as graph_search_continue() requires.
  */
 extern GraphSearch *graph_search_create(GraphStore *store, bool keep);
 /*
  * Finds the ef nodes of a layer that are nearest to a query: descends from the entry point to the
- * layer and searches it. Afterwards all nodes of the pool are expanded, unless the limit stopped
- * the search. Returns false, with an empty pool, if the graph has no such layer.
+ * layer and searches it. Afterwards the result is in search->candidates, and the links of all
+ * candidates have been followed, unless visit_limit or goal stopped the search. Returns false, with
+ * an empty candidate list, if the graph has no such layer.
  *
- * With a bound that is not NULL and whose rank is not 0, the pool holds the nodes within the bound,
- * at most GRAPH_MAX_EF_FACTOR * ef live ones; `ef` is the value that the bound was computed for.
+ * If `bound` is not NULL and its rank is not 0, the search terminates early: the result is the
+ * nodes within that distance bound, at most GRAPH_MAX_EF_FACTOR * ef live ones; `ef` is the value
+ * that the bound was computed for.
  */
 extern bool graph_search(GraphSearch *search, const GraphQuery *query, int layer, int ef,
 						 const GraphBound *bound);
 /*
- * Continues a search until the pool holds the ef nearest nodes, without a bound. Discarded nodes
- * return to the pool. The caller may have emptied it before (ncandidates and nlive); its nodes do
- * not return. If the limit is reached, no further nodes are visited. Requires `keep`.
+ * Continues a search, without early termination, until the candidate list holds the ef nearest
+ * nodes. Discarded nodes return to the list. To get the next ef nodes instead, the caller first
+ * empties the list by zeroing ncandidates and nlive. No further nodes are visited once visit_limit
+ * is reached. Requires search->keep.
  */
 extern void graph_search_continue(GraphSearch *search, int ef);
 /*
- * Sorts the n nearest discarded candidates to the front of search->discarded. These narrowly missed
- * the pool by their estimated distance. Returns their number, less than n if fewer were discarded.
+ * Sorts the n nearest discarded candidates to the front of search->discarded. They narrowly missed
+ * the candidate list by their estimated distance, so they are worth re-ranking. Returns their
+ * number, less than n if fewer were discarded.
  */
 extern int graph_search_runners_up(GraphSearch *search, int n);
 /*
- * To search several graphs that have no node in common, call graph_search_set_aside() after
- * searching each, and graph_search_unite() at the end. The result is as if one search had found all
- * nodes. Requires `keep`.
+ * To search several graphs that have no node in common (one for each value of the key columns),
+ * call graph_search_set_aside() after searching each, and graph_search_unite() at the end. The
+ * result is as if one search had found all nodes. Requires search->keep.
  */
 extern void graph_search_set_aside(GraphSearch *search);
 extern void graph_search_unite(GraphSearch *search);
-/* Visits n nodes of the search's layer and adds the live ones to its pool, at any distance. */
+/*
+ * Visits n nodes of the search's layer and adds the live ones to its candidate list, at any
+ * distance.
+ */
 extern void graph_search_add(GraphSearch *search, NodeId *nodes, int n);
 
 /* near_duplicates.c */
 
-/* The effects of a crowd on the result of a search. */
+/*
+ * The problems of a search whose candidate list is filled by a near-duplicate cluster: nodes that
+ * are much nearer to each other than to the query.
+ */
 typedef struct ClusterEffects
 {
-	/* if it may have kept the search from nearer nodes, GraphSearch.detour_diameter; else 0 */
+	/*
+	 * If the cluster may have kept the search from nearer nodes: the GraphSearch.detour_diameter
+	 * for a second search that counts each cluster as one node. Otherwise 0.
+	 */
 	float detour_diameter;
-	bool unordered; /* the errors of its estimates exceed their differences */
+	/* the candidates' estimated distances differ by less than their error, so order is unknown */
+	bool unordered;
 } ClusterEffects;
 
-/* Allocates working memory for the next functions, in the current memory context. */
+/*
+ * Allocates working memory for detecting near-duplicate clusters and for computing the norms of
+ * codes, in the current memory context.
+ */
 extern ClusterDetector *graph_detector_create(GraphStore *store);
-/* Returns the length of a code's vector if distances are inner products, else 0. */
+/* Returns the norm of a code's vector if distances are inner products, else 0. */
 extern float graph_code_length(ClusterDetector *detector, const void *code);
 /*
- * Returns the median length of three nodes from the first half of n candidates; `fallback` if they
- * are no longer on the layer. For inner products.
+ * For inner products: returns the typical norm of the nearer half of n sorted candidates, as the
+ * median of three samples. `fallback` stands in for the norm of a sample that is no longer on the
+ * layer.
  */
 extern float graph_usual_length(ClusterDetector *detector, int layer, const Candidate *candidates,
 								int n, float fallback);
-/* Examines the pool of a search that has ended. There are no effects unless a crowd fills it. */
+/*
+ * Tests whether a near-duplicate cluster fills the candidate list of a finished search, and returns
+ * the problems that the caller has to correct. All fields are zero if there are none.
+ */
 extern ClusterEffects graph_detect_cluster(ClusterDetector *detector, const GraphSearch *search);
 /*
- * Prepares nodes that a detour has found for its pool, and may reorder them. A node whose crowd has
- * a member there already gets an infinite distance: it is expanded only if the pool has room left.
+ * Keeps near-duplicate clusters from filling the candidate list of a detour, the second search that
+ * escapes from them. `found` are the nodes about to enter the list; they may be reordered. If the
+ * list or `found` has an earlier node of the same cluster, a node gets an infinite distance, so
+ * that it is expanded only if the list has room left.
  */
 extern void graph_thin_clusters(ClusterDetector *detector, const GraphSearch *search,
 								Candidate *found, int nfound);
@@ -326,9 +401,10 @@ extern void graph_thin_clusters(ClusterDetector *detector, const GraphSearch *se
 /* early_termination.c */
 
 /*
- * Measures reach by searches for random elements. `elements` is the approximate number of elements
- * in the graph and determines the number of searches. All of *termination is 0 if the graph is too
- * small, or if distances are inner products of vectors that differ in length.
+ * Measures the early-termination ratios (GraphBound.ratio) by searches for random elements.
+ * `elements` is the approximate number of elements in the graph and determines the number of
+ * searches. All of *termination is 0 if the graph is too small, or if distances are inner products
+ * of vectors that differ in length.
  */
 extern void graph_termination_measure(GraphStore *store, int dims, double elements,
 									  TerminationStats *termination);
@@ -350,12 +426,16 @@ typedef struct GraphSelect
 	const void **chosen_codes;
 	float *distances;
 	NodeId *rejected;
-	struct SelectMatrix *matrix; /* NULL: codes are compared one by one */
+	/* for computing all distances between candidates at once; NULL: they are computed on demand */
+	struct SelectMatrix *matrix;
 } GraphSelect;
 
 /* Allocates working memory for up to max_candidates, in the current memory context. */
 extern GraphSelect *graph_select_create(GraphStore *store, int max_candidates);
-/* Allocates memory that makes selections faster. It pays if there are many of them. */
+/*
+ * Allocates memory with which selections compute the distances between candidates as a matrix,
+ * which is faster. The allocation pays off over many selections, as in a build.
+ */
 extern void graph_select_use_matrices(GraphSelect *select);
 
 /*
@@ -379,16 +459,20 @@ typedef struct SelectAround
 {
 	NodeId base;
 	int layer;
-	/* Candidates; the base itself is skipped. The caller leaves out removed nodes. */
+	/*
+	 * Candidate neighbors. `base` is skipped if it is among them, but nodes that VACUUM is removing
+	 * are not.
+	 */
 	const NodeId *nodes;
 	int n;
-	int nkept; /* the first nkept are always chosen, and may reject others */
+	/* the first nkept of `nodes` are always chosen, and may cause others to be pruned */
+	int nkept;
 	int limit;
 } SelectAround;
 
 /*
- * Writes the selected neighbors to `chosen`, at most around->limit. Returns their number; -1 if
- * the base is no longer on the layer.
+ * Writes the selected neighbors to `chosen`, at most around->limit. Returns their number; -1 if the
+ * node around->base is no longer on the layer.
  */
 extern int graph_select_around(GraphSelect *select, const SelectAround *around, NodeId *chosen);
 
@@ -403,8 +487,16 @@ typedef struct GraphInsert
 	int ef_construction;
 	NodeId links[GRAPH_MAX_LAYER + 1][GRAPH_MAX_M];
 	int nlinks[GRAPH_MAX_LAYER + 1];
-	bool lost;     /* the last search started far from the nodes it found */
-	bool is_short; /* inner products: the last element has links to far longer vectors */
+	/*
+	 * Searches from the layer above would probably miss the new element on the layer just searched,
+	 * so it may need a node one layer higher.
+	 */
+	bool lost;
+	/*
+	 * For inner products: the element just inserted has a much smaller norm than its neighbors. Few
+	 * nodes would link to it, so the caller adds links by L2 distance.
+	 */
+	bool is_short;
 } GraphInsert;
 
 /* Allocates working memory for inserts, in the current memory context. */
@@ -412,12 +504,13 @@ extern GraphInsert *graph_insert_create(GraphStore *store, int ef_construction);
 /*
  * Returns a random highest layer for a new element: floor(-ln(u) / ln(1.5 m)) where u = 1 - random,
  * and `random` is uniform in [0, 1). The paper's Algorithm 1 divides by ln(m). With ln(1.5 m) there
- * are 33 % fewer upper nodes and recall is the same. With ln(2m), recall is lower for a small ef
- * in data with clusters of near-duplicates.
+ * are 33 % fewer upper nodes and recall is the same. With ln(2m), recall is lower for a small ef in
+ * data with clusters of near-duplicates.
  *
  * If `layers` is 1, the graph is flat: no node is above layer 1, which is a random sample of entry
- * points for layer 0. A smaller sample finds as much until rows are deleted. Then clusters are left
- * without an entry point: with one in (1.5 m)^2 elements, 20 % of the searches missed theirs.
+ * points for layer 0. A smaller sample would have the same recall only until rows are deleted. Then
+ * clusters are left without an entry point: with one in (1.5 m)^2 elements, 20 % of the searches
+ * missed the query's cluster.
  */
 extern int graph_random_layer(int m, int layers, double random);
 /* Returns the average number of nodes above layer 0 per element. */
@@ -437,15 +530,16 @@ graph_upper_fraction(int m, int layers)
 extern void graph_insert(GraphInsert *insert, const GraphQuery *query, GraphElement *element,
 						 int layer);
 /*
- * Adds an element as a duplicate if a narrow search finds an equal one. Returns false if not. It is
- * faster than graph_insert(), and worth trying first if an equal element is expected.
+ * Searches with a small ef for a node equal to the element, and adds the element's row to that
+ * node's duplicates. Returns false if none is found. This is faster than graph_insert(), and worth
+ * trying first if an equal node is expected, as after an UPDATE of another column.
  */
 extern bool graph_insert_duplicate(GraphInsert *insert, const GraphQuery *query,
 								   const GraphElement *element);
 
 /* probe.c */
 
-/* A vector as a query, and the memory for that. */
+/* A GraphQuery with the buffers to prepare it, reused for one query vector after another. */
 typedef struct GraphProbe
 {
 	GraphStore *store;
@@ -459,9 +553,12 @@ typedef struct GraphProbe
 
 /* Allocates a probe for vectors of `dims` dimensions, in the current memory context. */
 extern GraphProbe *graph_probe_create(GraphStore *store, int dims);
-/* Makes a vector the query. */
+/* Prepares probe->query for a search for `vector`. */
 extern void graph_probe_vector(GraphProbe *probe, const float *vector);
-/* Makes a node's vector the query. Returns false if the node is no longer on the layer. */
+/*
+ * Prepares probe->query for a search for a node's stored vector, or for its decoded code if the
+ * index has no vector for it. Returns false if the node is no longer on the layer.
+ */
 extern bool graph_probe_node(GraphProbe *probe, NodeId node, int layer);
 
 /* insert.c */
@@ -474,7 +571,7 @@ extern void graph_reconnect(GraphInsert *insert, const GraphProbe *probe, NodeId
 
 /* repair.c */
 
-/* Returns true if a node is removed. */
+/* Callback: returns true if VACUUM is removing a node, so that links to it must be replaced. */
 typedef bool (*GraphDeadTest)(NodeId node, void *arg);
 
 /* Working memory for repairing nodes one after another. */
@@ -485,13 +582,14 @@ typedef struct GraphRepair
 	GraphDeadTest is_dead;
 	void *arg;
 	VisitedSet met;
-	NodeId *nodes; /* candidates */
+	NodeId *nodes; /* live candidates for the new neighbor list */
 	int nnodes;
-	int nkept;         /* the first of `nodes`, which are neighbors already */
-	bool needs_search; /* set by graph_repair_node() */
-	NodeId *dead;      /* removed nodes, whose links lead to further candidates */
+	int nkept; /* number of leading `nodes` that are neighbors already, and stay */
+	/* result of graph_repair_node(): searches may miss the node, so it needs graph_reconnect() */
+	bool needs_search;
+	NodeId *dead; /* removed nodes, whose links lead to further candidates */
 	int ndead;
-	int size; /* room in `nodes` and in `dead` */
+	int size; /* allocated length of `nodes` and of `dead` */
 } GraphRepair;
 
 /* Allocates working memory for repairs, in the current memory context. */

@@ -23,23 +23,31 @@
 #include "miscadmin.h"
 
 /*
- * A search started far from what it found if its nearest entry is farther away than COVER_SPREAD
- * times the 2m-th nearest node. Both distances are counted from the nearest node found. In uniform
- * data the quotient is less than 2; for a cluster without any entry it is more than 10.
+ * Thresholds for giving a new element a node on the next higher layer, because its cluster has no
+ * entry: no node at which searches arrive from that layer. That is assumed if the nearest starting
+ * node of the insert's search is farther away than COVER_SPREAD times the 2m-th nearest node found.
+ * The distance of the nearest node found is first subtracted from both. In uniform data the
+ * quotient is less than 2; for a cluster without any entry it is more than 10.
  *
- * A cluster needs its entry before it has 2m nodes. Otherwise an insert may miss it and start a
- * second part, which never gets a link to the first. So the node of rank EARLY_RANK is looked at,
- * too. The factor is greater, because the distances of few nodes are often similar by chance.
+ * A cluster needs its entry before it has 2m nodes. Otherwise an insert may miss the cluster and
+ * start a second part of it, which never gets a link to the first. So the test is repeated with the
+ * node of rank EARLY_RANK and the factor EARLY_SPREAD. That factor is greater, because the
+ * distances of few nodes are often similar by chance.
  */
 #define COVER_SPREAD 3
 #define EARLY_RANK 6
 #define EARLY_SPREAD 30
 
-/* Pool size of a search for one known vector: the greatest that has the narrowest descent. */
+/*
+ * The ef of the quick search for a node equal to a new element. With most metrics, it is small
+ * enough that the search keeps the minimum number of nodes on upper layers (MIN_BREADTH in
+ * search.c).
+ */
 #define NARROW_EF 24
 /*
- * Pool size of a search for a node that is in the graph. In a smaller pool that node would be the
- * median, and the search would be repeated by vectors.
+ * The ef of a search for an element that has a node on layer 0 already. With a smaller ef, its own
+ * node would be the median candidate. search_needs_vectors() would take that for a cluster around
+ * the query, and repeat the search by stored vectors.
  */
 #define OWN_EF 3
 
@@ -64,7 +72,7 @@ graph_random_layer(int m, int layers, double random)
 	return Min(layer, layers > 0 ? layers : GRAPH_MAX_LAYER);
 }
 
-/* Removes dead nodes and the node `but` from the search's pool. */
+/* Removes dead nodes and the node `but` from the search's candidate list. */
 static void
 insert_keep_live(GraphSearch *search, NodeId but)
 {
@@ -77,7 +85,10 @@ insert_keep_live(GraphSearch *search, NodeId but)
 	search->ncandidates = n;
 }
 
-/* Selects neighbors from the search's pool into insert->links[layer]. Returns their number. */
+/*
+ * Selects neighbors from the search's candidate list into insert->links[layer]. Returns their
+ * number.
+ */
 static int
 insert_select(GraphInsert *insert, int layer)
 {
@@ -93,9 +104,10 @@ insert_select(GraphInsert *insert, int layer)
 }
 
 /*
- * Returns true if the nearest entry of the last search was at most `factor` times as far as the
- * rank-th nearest node. If not, searches for the same vector that come from the layer above may
- * miss these nodes. Always true if the search found fewer than ef nodes.
+ * Returns true if the last search entered its layer near its results: its nearest starting node was
+ * at most `factor` times as far as the rank-th nearest result, both counted from the nearest
+ * result. If not, later searches that come from the layer above may miss these results. Always true
+ * if the search found fewer than ef nodes.
  */
 static bool
 insert_is_covered(const GraphSearch *search, int rank, float factor)
@@ -109,8 +121,8 @@ insert_is_covered(const GraphSearch *search, int rank, float factor)
 	nearest = search->candidates[0].dist;
 	spread = search->candidates[Min(rank, search->ncandidates) - 1].dist - nearest;
 	/*
-	 * If all entries were removed, nearest_entry is infinite. The spread is 0 if all nodes found
-	 * are equally far.
+	 * If all starting nodes are dead, nearest_entry is infinite and the comparison fails. A spread
+	 * of 0 (equally far results) gives no scale to compare with, and counts as covered.
 	 */
 	return spread <= 0 || search->nearest_entry - nearest <= factor * spread;
 }
@@ -140,9 +152,10 @@ insert_absorbed(GraphInsert *insert, const GraphQuery *query, const GraphElement
 }
 
 /*
- * Searches layer 0 for a new element, and adds it to an equal element if there is one. Returns
- * false if not; then the search is complete. It stops at the first node that may be equal, which
- * saves most of the work if only other columns of a row were updated.
+ * Searches layer 0 for a new element, and adds its row to the duplicates of an equal element.
+ * Returns false if none is equal; then insert->search has the result of a complete search. The
+ * first attempt stops at the first node that may be equal, which saves most of the work if only
+ * other columns of a row were updated.
  */
 static bool
 insert_search_equal(GraphInsert *insert, const GraphQuery *query, const GraphElement *element,
@@ -167,7 +180,7 @@ graph_insert_duplicate(GraphInsert *insert, const GraphQuery *query, const Graph
 	return insert_search_equal(insert, query, element, NARROW_EF);
 }
 
-/* Returns true if a node is in the search's pool. */
+/* Returns true if a node is in the search's candidate list. */
 static bool
 insert_has_found(const GraphSearch *search, NodeId node)
 {
@@ -189,7 +202,8 @@ insert_has_missed(const GraphSearch *search, NodeId node)
 
 /*
  * Adds the neighbors selected one layer higher to the candidates on this one. In a large cluster
- * the search finds only nodes of the same cluster; these lead into others.
+ * the search finds only nodes of the same cluster; the neighbors from the higher layer provide
+ * links into other clusters.
  */
 static void
 insert_add_far(GraphInsert *insert, int layer)
@@ -211,8 +225,9 @@ insert_add_far(GraphInsert *insert, int layer)
 }
 
 /*
- * Searches a layer and selects the new node's neighbors there. Sets insert->lost. On layer 0,
- * *absorbed is set as in insert_find_links().
+ * Searches a layer and selects the new node's neighbors into insert->links[layer]. Sets
+ * insert->lost if later searches would probably miss the element. On layer 0, sets *absorbed and
+ * selects nothing if the row was added to an equal element as a duplicate.
  */
 static void
 insert_search_layer(GraphInsert *insert, const GraphQuery *query, const GraphElement *element,
@@ -220,7 +235,8 @@ insert_search_layer(GraphInsert *insert, const GraphQuery *query, const GraphEle
 {
 	GraphSearch *search = insert->search;
 	/*
-	 * an element that has its neighbors and gets an upper node only needs a link into its cluster
+	 * In a build, the element has its neighbors on layer 0 already. If it also gets an upper node,
+	 * it only needs a link into its cluster, for which a small ef is enough.
 	 */
 	bool is_narrow = layer == 0 && element->base != NODE_NONE && insert->nlinks[1] > 0;
 
@@ -256,8 +272,9 @@ insert_search_layer(GraphInsert *insert, const GraphQuery *query, const GraphEle
 
 /*
  * Returns true if the element whose highest layer has just been searched needs a node on the next
- * one. A graph gets its first upper node early: otherwise the first rows may be left without an
- * entry when a row of another cluster becomes the entry point.
+ * higher layer, so that searches find it. A graph gets its first upper node early: otherwise the
+ * first rows may have no upper node that leads searches to them when a row of another cluster
+ * becomes the entry point.
  */
 static bool
 insert_needs_layer(const GraphInsert *insert, int layer)
@@ -302,15 +319,16 @@ insert_find_links(GraphInsert *insert, const GraphQuery *query, const GraphEleme
 }
 
 /*
- * Returns true if the pool of layer 0 begins with GRAPH_MIN_GROUP near-duplicates of a new element,
- * or with an equal code that has not absorbed it.
+ * Returns true if the index has to store a new element's vector, because codes cannot tell it from
+ * its neighbors: the nearest candidates on layer 0 include GRAPH_MIN_GROUP near-duplicates, or a
+ * node with an equal code to which the row could not be added as a duplicate.
  */
 static bool
 insert_is_near_duplicate(const GraphSearch *search, const GraphElement *element)
 {
 	const CodeQuery *query = search->query.by_code;
 	float own = code_distance(query, element->code, NULL);
-	/* with inner products, longer vectors may come first */
+	/* candidates to examine; with inner products, longer vectors may precede the near-duplicates */
 	int most = search->store->metric->is_product ? 4 * GRAPH_MIN_GROUP : GRAPH_MIN_GROUP + 1;
 	int ngroup = 0;
 
@@ -325,7 +343,7 @@ insert_is_near_duplicate(const GraphSearch *search, const GraphElement *element)
 	return ngroup >= GRAPH_MIN_GROUP;
 }
 
-/* A neighbor list to which the node `created` is being added. */
+/* State of adding a link from the existing node `node` back to the new node `created`. */
 typedef struct BackLink
 {
 	NodeId node;
@@ -337,7 +355,8 @@ typedef struct BackLink
 	NodeId wanted[GRAPH_MAX_LINKS + 1];
 	int nwanted;
 	bool linked;
-	NodeId evicted; /* dropped because of `force`, though the selection had chosen it */
+	/* neighbor dropped to make room for a forced link to `created`; NODE_NONE if none */
+	NodeId evicted;
 } BackLink;
 
 /*
@@ -371,8 +390,9 @@ back_link_select(GraphInsert *insert, BackLink *link, int capacity)
 }
 
 /*
- * Adds a link from the new node to the node that was dropped for it, which may otherwise be
- * unreachable. Does nothing if the new node's list is full, or if the dropped node was removed.
+ * Adds a link from the new node to link->evicted, which was dropped from a full neighbor list to
+ * make room for the new node, and may otherwise be unreachable. Does nothing if the new node's list
+ * is full, or if the dropped node was removed.
  */
 static void
 back_link_adopt(GraphStore *store, const BackLink *link)

@@ -1,9 +1,11 @@
 /*
- * near_duplicates.c: recognizes crowds: nodes that are much nearer to each other than to the query.
+ * near_duplicates.c: recognizes near-duplicate clusters: nodes that are much nearer to each other
+ * than to the query.
  *
- * All nodes of a crowd are about equally far from the query. So they displace all farther nodes
- * from the pool, including those that lead to nearer ones, and the search ends in the crowd.
- * search.c then makes a detour, on which each crowd counts as one node. See "Crowds" in the README.
+ * All nodes of the cluster are about equally far from the query. So they displace all farther nodes
+ * from the candidate list, including those that lead to nearer ones, and the search ends in the
+ * cluster. search.c then makes a detour: a second search in which each cluster counts as one node.
+ * See "Near-duplicate clusters" in the README.
  *
  * Distances between nodes are estimated from their codes. All ratios are those of squared
  * distances. Inner products are converted to cosine distances.
@@ -15,50 +17,63 @@
 #include "cacheline.h"
 #include "hnsw/graph/graph.h"
 
-/* Number of nodes, evenly spaced in the pool, that are compared after each search. */
+/*
+ * Number of nodes, evenly spaced in the candidate list, that are compared with each other after
+ * each search to detect a near-duplicate cluster.
+ */
 #define SAMPLES 5
 /*
- * The width of a crowd is the distance between its nodes, relative to their distance from the
- * query. In data without clusters it is 1 or more. Crowds up to MAX_DIAMETER were seen to trap
- * searches.
+ * Diameter below which a search's candidates count as a near-duplicate cluster. The diameter is the
+ * squared distance between the candidates, divided by their squared distance from the query. In
+ * data without clusters it is 1 or more. Clusters up to this value were seen to trap searches.
  */
 #define MAX_DIAMETER 0.8
 /*
- * From LOOSE_DIAMETER on, it may be the ordinary neighborhood of an unusual query. Then a detour is
- * made only if the distances of the first and the middle sample differ by less than the fraction
- * MAX_SPREAD. That saves 80 % of the detours in fashion-mnist-784, where none is needed.
+ * Candidates whose diameter (squared distance from each other, relative to that from the query) is
+ * LOOSE_DIAMETER or more may be no cluster, but the ordinary neighborhood of an unusual query. Then
+ * a detour, the second search that escapes from a cluster, is made only if the first and the middle
+ * sampled candidate are equally far from the query, within the fraction MAX_SPREAD. That saves 80 %
+ * of the detours in fashion-mnist-784, where none is needed.
  */
 #define LOOSE_DIAMETER 0.3
 #define MAX_SPREAD 0.075
 /*
- * Up to this width, codes may be too coarse to order a crowd. A detour treats nodes within this
- * width as one crowd, and those within DIAMETER_MARGIN times the measured width. With MAX_DIAMETER
- * for all crowds, 3 % of the detours failed.
+ * If a near-duplicate cluster's diameter (squared distance between its nodes, relative to that from
+ * the query) is below TIGHT_DIAMETER, codes may be too imprecise to order its nodes. A detour, the
+ * second search that escapes from a cluster, counts nodes as one if they are within TIGHT_DIAMETER,
+ * or within DIAMETER_MARGIN times the measured diameter. With MAX_DIAMETER for all clusters, 3 % of
+ * the detours failed.
  */
 #define TIGHT_DIAMETER 0.5
 #define DIAMETER_MARGIN 1.1
 /*
- * If the query is a near-duplicate of the pool's nodes, codes order them unless their estimates
- * differ by less than this fraction of the error bound. For vectors with a mean similarity of 0.99,
- * 0.6 lost 0.04 of the recall, and 1 doubled the time of inserts.
+ * If the query is a near-duplicate of the candidates, the search is repeated by stored vectors if
+ * their estimated distances differ by less than this fraction of the error bound. For vectors with
+ * a mean similarity of 0.99, a value of 0.6 lost 0.04 of the recall, and a value of 1 doubled the
+ * time of inserts.
  */
 #define INSIDE_ERRORS 0.8
 /*
- * A search has reached the query's own region if the query is much nearer to the crowd than the
- * entry point is, which is a random node. So a detour is made only if the ratio of these two
- * distances exceeds MIN_REMOTENESS, and REMOTENESS_PER_DIAMETER times the width. For a crowd in the
- * middle of the data it is 0.6 to 1. Without the minimum, needless detours add 3 % to the nodes of
- * debian-384.
+ * A search that ends in a near-duplicate cluster is not trapped if the query is much nearer to the
+ * cluster than a random node is; the entry point serves as that node. Remoteness is the cluster's
+ * squared distance from the query, divided by its squared distance from the entry point. A detour,
+ * the second search that escapes from a cluster, is made only if remoteness exceeds both
+ * MIN_REMOTENESS and REMOTENESS_PER_DIAMETER times the cluster's diameter (see MAX_DIAMETER). A
+ * cluster in the middle of the data has a remoteness of 0.6 to 1. Without the minimum, needless
+ * detours add 3 % to the visited nodes in the data set debian-384.
  */
 #define MIN_REMOTENESS 0.25
 #define REMOTENESS_PER_DIAMETER 0.75
 
-/* Working memory, and the node that others are compared with. */
+/*
+ * Working memory for estimating distances between nodes. `base` is the node from which they are
+ * measured, prepared as a query by set_base_node().
+ */
 struct ClusterDetector
 {
 	GraphStore *store;
 	const CodeQuery *base;
-	float base_length; /* only for inner products */
+	float base_length; /* norm of the base node's vector for inner products; else 0 */
 	void *base_memory;
 	void *other_memory;
 	void *scratch;
@@ -114,7 +129,11 @@ set_base_node(ClusterDetector *detector, const void *code)
 	detector->base_length = graph_code_length(detector, code);
 }
 
-/* Converts the distance between the base and a vector of the given length to a squared distance. */
+/*
+ * Converts `dist`, a distance in the index's metric between the node detector->base and a vector of
+ * norm `length`, to a squared distance, so that one set of thresholds serves all metrics. An inner
+ * product becomes a cosine distance.
+ */
 static double
 to_squared_distance(const ClusterDetector *detector, double dist, float length)
 {
@@ -125,7 +144,10 @@ to_squared_distance(const ClusterDetector *detector, double dist, float length)
 	return metric->is_squared ? dist : dist * dist;
 }
 
-/* Returns the squared distance between the base and a code; infinity if that is NULL. */
+/*
+ * Returns the squared distance between the node detector->base and `code`; infinity if `code` is
+ * NULL.
+ */
 static double
 distance_from_base(ClusterDetector *detector, const void *code)
 {
@@ -135,7 +157,7 @@ distance_from_base(ClusterDetector *detector, const void *code)
 							   graph_code_length(detector, code));
 }
 
-/* Returns the squared distance between the base and the entry point. */
+/* Returns the squared distance between the node detector->base and the graph's entry point. */
 static double
 entry_distance_from_base(ClusterDetector *detector)
 {
@@ -158,14 +180,19 @@ graph_detect_cluster(ClusterDetector *detector, const GraphSearch *search)
 	NodeId nodes[SAMPLES];
 	const void *codes[SAMPLES];
 	double least = INFINITY;
-	double between = INFINITY; /* the second least distance from the middle sample to another */
+	/* typical distance between candidates: from the middle sample to its second nearest sample */
+	double between = INFINITY;
 	double nearest;
 	double first;
 	double middle;
 	double diameter;
 	float spread;
 	float error;
-	float favor; /* about the same for all nodes of a crowd */
+	/*
+	 * Amount by which an inner-product search has lowered the estimates of long vectors; added back
+	 * here. It is about the same for all nodes of a cluster, so one sample is enough.
+	 */
+	float favor;
 
 	if (n < SAMPLES)
 		return effects;
@@ -209,7 +236,7 @@ graph_thin_clusters(ClusterDetector *detector, const GraphSearch *search, Candid
 {
 	NodeId nodes[GRAPH_DETOUR_EF + GRAPH_MAX_LINKS];
 	const void *codes[GRAPH_DETOUR_EF + GRAPH_MAX_LINKS];
-	int first = 0; /* position of found[0] in these arrays */
+	int first = 0; /* position of found[0] in `nodes` and `codes` */
 
 	Assert(search->ncandidates <= GRAPH_DETOUR_EF && nfound <= GRAPH_MAX_LINKS);
 	for (; first < search->ncandidates && !isinf(search->candidates[first].dist); first++)
@@ -222,7 +249,7 @@ graph_thin_clusters(ClusterDetector *detector, const GraphSearch *search, Candid
 	{
 		const void **code = &codes[first + i];
 
-		/* the pool has a fixed size, however few nodes are live */
+		/* count dead nodes as live, so that the candidate list stays within GRAPH_DETOUR_EF */
 		found[i].flags &= ~CANDIDATE_DEAD;
 		if (*code == NULL)
 			continue;

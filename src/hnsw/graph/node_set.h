@@ -9,7 +9,7 @@
 #include "hnsw/graph/graph.h"
 #include "port/pg_bitutils.h"
 
-/* A set of nodes, with one bit per address. */
+/* A set of nodes, with one bit per node address (NodeId). */
 typedef struct NodeSet
 {
 	uint64 size; /* only addresses below this can be members */

@@ -1,5 +1,5 @@
 /*
- * probe.c: makes a vector, or a node of the graph, the query of a search.
+ * probe.c: prepares a vector, or the vector of an existing node, as the query of a search.
  */
 #include "postgres.h"
 

@@ -1,16 +1,17 @@
 /*
- * repair.c: replaces links to removed nodes.
+ * repair.c: replaces links to nodes that VACUUM removes.
  *
  * A node that links to removed nodes keeps its other neighbors. Replacements are selected from the
  * neighbors of the removed nodes. If these are nearly all removed, too, the walk continues through
- * removed nodes until it has found enough live ones. This needs no search, so removing 20 % of
- * an index costs a fraction of building it. A node for which too few candidates are found is marked
+ * removed nodes until it has found enough live ones. This needs no search, so removing 20 % of an
+ * index costs a fraction of building it. A node for which too few candidates are found is marked
  * `needs_search`, and the caller has to search for its neighbors.
  *
  * A repair adds links from a node, but not to it. So a node that keeps at most FEW_KEPT of its
- * links is marked `needs_search`, too: the remaining nodes have nearer candidates. An example is
- * the last version of a vector that was updated in small steps. To search for every node that has
- * lost a link would cost more than a build.
+ * links is marked `needs_search`, too: most nodes that linked to it are probably gone, and the
+ * remaining nodes have nearer candidates to link to. An example is the last version of a vector
+ * that was updated in small steps. To search for every node that has lost a link would cost more
+ * than a build.
  *
  * The neighbors that a node keeps are not selected again. Many of them were inserted later and
  * linked from here so that they can be reached. A selection would reject them.
@@ -27,28 +28,30 @@
 #include "miscadmin.h"
 
 /*
- * Maximum number of candidates of a repair, as a multiple of the capacity of a list on layer 0. It
- * also limits how far a repair walks.
+ * Maximum number of candidates for replacing a node's links to removed nodes, as a multiple of the
+ * capacity of a neighbor list on layer 0. It also limits the number of removed nodes whose links
+ * are followed to find candidates.
  */
 #define REPAIR_LISTS 8
 /*
- * Number of candidates after which the walk stops, as a multiple of the capacity of a list on the
- * node's layer.
+ * A repair stops collecting replacement neighbors from the links of removed nodes when it has this
+ * number of candidates, as a multiple of the capacity of a neighbor list on the node's layer.
  */
 #define USEFUL_LISTS 2
 /*
- * Number of links by which a repair may lengthen a list. Replacements are farther away than the
- * removed neighbors. Without extra links, recall is up to .007 below the recall of a newly built
- * graph; with three it is the same. Lists that are nearly full after many vacuums do no harm:
+ * Number of links by which a repair may lengthen a neighbor list. Replacements are farther away
+ * than the removed neighbors. Without extra links, recall is up to .007 below the recall of a newly
+ * built graph; with three it is the same. Lists that are nearly full after many vacuums do no harm:
  * searches then need a smaller ef, and take as long for the same recall.
  */
 #define SPARE_LINKS 3
 /*
- * A node needs a search if it keeps at most this fraction of its links. With 25 %, none of 400
- * rows was missed that had been moved 20 to 120 times, against 19 without a search (ef = 10).
+ * If at most this fraction of a node's neighbors survives a VACUUM, the node is linked again as if
+ * it were new (graph_reconnect()). With 25 %, searches with ef = 10 missed none of 400 rows whose
+ * vectors had been updated 20 to 120 times; without reconnecting they missed 19.
  *
- * Bit strings need it earlier. Their distances often tie, and searches end at nodes that have no
- * nearer neighbor. Only links from these nodes help.
+ * Bit strings use the higher fraction FEW_KEPT_WIDE. Their distances often tie, and searches end at
+ * nodes that have no nearer neighbor. Only links from these nodes help.
  */
 #define FEW_KEPT 0.25
 #define FEW_KEPT_WIDE 0.5
@@ -70,8 +73,8 @@ graph_repair_create(GraphStore *store, GraphDeadTest is_dead, void *arg)
 }
 
 /*
- * Adds nodes that were not visited before to the candidates, or to the removed nodes, as far as
- * there is room.
+ * Appends each node that this repair has not seen yet to repair->nodes if it is live, or to
+ * repair->dead if it is removed. Drops the node if that array is full.
  */
 static void
 repair_meet(GraphRepair *repair, const NodeId *nodes, int n)
@@ -91,8 +94,9 @@ repair_meet(GraphRepair *repair, const NodeId *nodes, int n)
 }
 
 /*
- * Collects candidates for a node whose neighbor list is `list`. Returns false if none of its links
- * leads to a removed node.
+ * Collects candidate neighbors for a node in repair->nodes: the live nodes of its neighbor list
+ * `list`, then live nodes that are reachable through the removed ones. Returns false if none of its
+ * links leads to a removed node.
  */
 static bool
 repair_collect(GraphRepair *repair, NodeId node, int layer, const NodeId *list, int n)

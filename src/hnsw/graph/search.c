@@ -1,18 +1,18 @@
 /*
  * search.c: searches one layer (Algorithm 2 of the paper), for scans, inserts and builds.
  *
- * Instead of the paper's two heaps there is one array sorted by distance, the pool, with a cursor:
- * no unexpanded candidate is before the cursor, and the farthest result is last. A node is expanded
- * by computing the distances of all its unvisited neighbors in one batch, which is merged into the
- * pool. For pools of ordinary size that is faster than heaps. While one batch is processed, the
- * next is prefetched from memory.
+ * Instead of the paper's two heaps there is one array sorted by distance, the candidate list, with
+ * a cursor: no unexpanded candidate is before the cursor, and the farthest result is last. A node
+ * is expanded by computing the distances of all its unvisited neighbors in one batch, which is
+ * merged into the candidate list. For candidate lists of ordinary size that is faster than heaps.
+ * While one batch is processed, the next is prefetched from memory.
  *
- * Dead nodes take part in the search, since they may be the only connection to live ones, but they
- * do not count towards ef.
+ * Dead nodes, which VACUUM is removing, take part in the search, since they may be the only
+ * connection to live ones, but they do not count towards ef.
  *
- * If the pool is bounded by distance (early_termination.c), nodes beyond the bound are discarded
- * and all others are expanded. Invariant: a discarded node is never nearer than a node that stays
- * in the pool.
+ * With early termination (early_termination.c), nodes beyond a distance bound are discarded and all
+ * others are expanded. Invariant: a discarded node is never nearer than a node that stays in the
+ * candidate list.
  */
 #include "postgres.h"
 
@@ -28,21 +28,23 @@ StaticAssertDecl(GRAPH_MAX_LINKS <= ORDER_MAX_CANDIDATES, "a batch has an order"
 /* Initial size of the arrays of candidates. */
 #define FIRST_SIZE 256
 /*
- * Number of nodes that a descent keeps on a layer: ef / EF_PER_BREADTH, at least MIN_BREADTH. In
- * data with clusters, the nearest node of a layer is often in another cluster than the nearest node
- * of the layer below. A search of layer 0 that starts in the wrong cluster leaves it only with a
- * large ef. Small layers are descended with one node: the top one, and each one below a layer on
- * which fewer than 2 * m nodes were visited. But never layer 1, which determines where the search
- * of layer 0 starts.
+ * Number of nodes that a search keeps on an upper layer, as starting points for the layer below: ef
+ * / EF_PER_BREADTH, at least MIN_BREADTH. In data with clusters, the nearest node of a layer is
+ * often in another cluster than the nearest node of the layer below. A search of layer 0 that
+ * starts in the wrong cluster leaves it only with a large ef. Small layers are descended with one
+ * node: the top one, and each one below a layer on which fewer than 2 * m nodes were visited. Layer
+ * 1 never counts as small, because it determines where the search of layer 0 starts.
  *
- * For inner products twice as many nodes are kept, on all layers. Few nodes link to short vectors,
- * so a cluster of them is hard to reach, and the longest vectors are on the top layers.
+ * For inner products and bit strings, the divisor is halved. For inner products, no layer counts as
+ * small either: few nodes link to short vectors, so a cluster of them is hard to reach, and the
+ * longest vectors are on the top layers.
  */
 #define MIN_BREADTH 3
 #define EF_PER_BREADTH 8
 /*
- * Number of nodes that a search expands in addition to those that stay in its pool. Each adds about
- * m visited nodes. Sizes the set of visited nodes.
+ * Expected number of nodes that a search expands on its way to the query, in addition to the ef
+ * nodes of its result. Each adds about m visited nodes. Only used for the initial size of the
+ * visited set.
  */
 #define EXPANDED_ON_THE_WAY 8
 
@@ -63,7 +65,8 @@ graph_search_create(GraphStore *store, bool keep)
 }
 
 /*
- * Makes room for n more candidates in the pool, and for discarding them and the whole pool.
+ * Makes room for n more nodes in search->candidates, and for moving all candidates, old and new, to
+ * search->discarded.
  */
 static inline void
 search_reserve(GraphSearch *search, int n)
@@ -86,8 +89,8 @@ search_reserve(GraphSearch *search, int n)
 }
 
 /*
- * Returns the distance of the rank-th nearest live node of the pool, which has at least `rank` live
- * nodes.
+ * Returns the distance of the rank-th nearest live node of the candidate list, which has at least
+ * `rank` live nodes.
  */
 static float
 search_rank_dist(const GraphSearch *search, int rank)
@@ -102,8 +105,8 @@ search_rank_dist(const GraphSearch *search, int rank)
 }
 
 /*
- * Discards the farthest candidates until the pool is within ef and its bound, and sets
- * search->limit.
+ * Discards the farthest candidates until at most ef live ones remain and all are within the
+ * early-termination bound. Sets search->limit, the distance from which new nodes are rejected.
  */
 static void
 search_trim(GraphSearch *search)
@@ -115,7 +118,7 @@ search_trim(GraphSearch *search)
 	{
 		float dist = search_rank_dist(search, bound->rank);
 
-		/* an estimated distance may be less than the base */
+		/* an estimate may be below bound->base; Max() then keeps the rank-th node in the list */
 		farthest = Max(dist, bound->base + bound->ratio * (dist - bound->base));
 		if (bound->least > 0)
 			farthest = Max(farthest, search_rank_dist(search, bound->least));
@@ -178,7 +181,9 @@ candidates_within(const Candidate *candidates, int n, float dist)
 	return within;
 }
 
-/* Visits a batch of nodes and adds them to the pool, or to the discarded ones if too far. */
+/*
+ * Visits a batch of nodes and adds them to the candidate list, or to the discarded ones if too far.
+ */
 static void
 search_visit_batch(GraphSearch *search, const NodeId *nodes, int n)
 {
@@ -210,13 +215,13 @@ search_visit_batch(GraphSearch *search, const NodeId *nodes, int n)
 	if (unlikely(search->detour_diameter > 0))
 		graph_thin_clusters(search->detector, search, found, nnear);
 	candidates = search->candidates;
-	/* one of them may be expanded next */
+	/* prefetch the links of the new candidates, because one of them may be expanded next */
 	for (int i = 0; i < nnear; i++)
 		search->store->fetch_links(search->store, found[i].node, search->layer);
 	candidates_order(found, nnear, order);
 	for (int i = 0; i < nnear; i++)
 		rank[i] = candidates_within(candidates, end, found[order[i]].dist);
-	/* merge from the end, so that each candidate of the pool moves only once */
+	/* merge from the end, so that each candidate of the candidate list moves only once */
 	for (int i = nnear - 1; i >= 0; i--)
 	{
 		const Candidate *candidate = &found[order[i]];
@@ -233,8 +238,9 @@ search_visit_batch(GraphSearch *search, const NodeId *nodes, int n)
 }
 
 /*
- * Expands the nearest candidate that has unvisited neighbors: copies these to `batch` and starts
- * to prefetch them. Returns their number; 0 if the whole pool is expanded or the limit is reached.
+ * Expands the nearest candidate that has unvisited neighbors: copies those neighbors to `batch` and
+ * starts to prefetch them. Returns their number; 0 if the whole candidate list is expanded or
+ * visit_limit is reached.
  */
 static int
 search_next_batch(GraphSearch *search, NodeId *batch)
@@ -258,7 +264,10 @@ search_next_batch(GraphSearch *search, NodeId *batch)
 	return nbatch;
 }
 
-/* Returns true if the pool has a live node at the distance search->goal. */
+/*
+ * Returns true if the candidate list has a live node at exactly the distance search->goal. That
+ * node may be equal to the element that is being inserted.
+ */
 static bool
 search_has_goal(const GraphSearch *search)
 {
@@ -272,9 +281,10 @@ search_has_goal(const GraphSearch *search)
 }
 
 /*
- * Expands candidates, nearest first, until the whole pool is expanded or the limit is reached.
- * While a batch is being prefetched, the next one is already chosen from the pool. So a candidate
- * may be expanded too early, but nearly always it would have been expanded anyway.
+ * Expands candidates, nearest first, until the whole candidate list is expanded or visit_limit is
+ * reached. While a batch is being prefetched, the next one is already chosen from the candidate
+ * list. So a candidate may be expanded too early, but nearly always it would have been expanded
+ * anyway.
  */
 static void
 search_run(GraphSearch *search)
@@ -303,7 +313,10 @@ search_run(GraphSearch *search)
 	}
 }
 
-/* Returns true if a search by codes has ended, and could be repeated by vectors. */
+/*
+ * Returns true if a search by quantized codes has run to its end, and could be repeated with exact
+ * distances from the vectors stored in the index.
+ */
 static bool
 search_can_use_vectors(const GraphSearch *search)
 {
@@ -312,8 +325,9 @@ search_can_use_vectors(const GraphSearch *search)
 }
 
 /*
- * Returns true if distances have to be computed from vectors: codes do not tell half of the pool
- * from the query itself, so that their order means nothing.
+ * Returns true if the layer has to be searched again with exact distances from stored vectors: the
+ * median candidate is within the quantization error of the query, so the order of the nearer half
+ * of the candidates means nothing.
  */
 static bool
 search_needs_vectors(const GraphSearch *search)
@@ -335,15 +349,16 @@ search_needs_vectors(const GraphSearch *search)
 }
 
 /*
- * Searches a layer from search->entries within search->bound: with codes and, if these are too
- * coarse, again with vectors.
+ * Searches a layer, starting from search->entries and terminating early by search->bound. Estimates
+ * distances from codes. If they are too imprecise to order the candidates, searches again by the
+ * stored vectors.
  */
 static void
 search_layer(GraphSearch *search, int layer, int ef)
 {
 	GraphStore *store = search->store;
 	NodeId *batch = search->batches[0];
-	/* the graph may have grown since its size was estimated */
+	/* cap for the visited set's initial size; the graph may have outgrown store->size */
 	double most = Max(store->size, search->visited.allocated / 4);
 	int n;
 
@@ -369,9 +384,9 @@ search_layer(GraphSearch *search, int layer, int ef)
 }
 
 /*
- * Replaces the entries by the nodes one layer lower of the nearest `breadth` nodes found. If all
- * nodes found were removed, they may have no links to live ones. Then the entry point's element,
- * which is live, becomes an entry, too.
+ * Sets search->entries, the starting points for the next lower layer, to the nodes below the
+ * nearest `breadth` candidates. If all nodes found were removed, they may have no links to live
+ * ones. Then the entry point's element, which is live, becomes a starting point, too.
  */
 static void
 search_step_down(GraphSearch *search, int breadth)
@@ -399,8 +414,9 @@ search_step_down(GraphSearch *search, int breadth)
 }
 
 /*
- * Searches again from the entry point, with one node of each crowd in the pool. Then continues the
- * search from the nodes that were found.
+ * Makes a detour, to escape from a near-duplicate cluster that fills the candidate list: a second,
+ * small search from the entry point, in which each cluster takes only one place in the list. Then
+ * continues the main search from the nodes found. `diameter`: see GraphSearch.detour_diameter.
  */
 static void
 search_detour(GraphSearch *search, float diameter)
@@ -431,7 +447,11 @@ search_detour(GraphSearch *search, float diameter)
 	search_run(search);
 }
 
-/* Improves the result of search_layer() if a crowd fills the pool. */
+/*
+ * Corrects the result of search_layer() if a near-duplicate cluster fills the candidate list. Looks
+ * for nearer nodes outside the cluster if the search may be trapped, and searches again by stored
+ * vectors if codes cannot order the cluster's nodes.
+ */
 static void
 search_resolve_cluster(GraphSearch *search, int ef)
 {
@@ -482,7 +502,11 @@ graph_search(GraphSearch *search, const GraphQuery *query, int layer, int ef,
 	if (bound != NULL)
 		search->bound = *bound;
 	search_layer(search, layer, ef);
-	/* if this graph's search has changed to vectors, it has found the query's own cluster */
+	/*
+	 * Check whether a near-duplicate cluster has trapped the search. That is needless if the search
+	 * switched to stored vectors, because then it has found the query's own cluster. But with
+	 * nearlier > 0, by_vectors may be left over from the search of another graph.
+	 */
 	if (!is_detour && !search->limited && (!search->by_vectors || search->nearlier > 0))
 		search_resolve_cluster(search, ef);
 	return search->nentries > 0;
@@ -497,7 +521,7 @@ graph_search_runners_up(GraphSearch *search, int n)
 	return n;
 }
 
-/* Moves the nearest discarded candidates to the pool until it has ef live nodes. */
+/* Moves the nearest discarded candidates to the candidate list until it has ef live nodes. */
 static void
 search_refill(GraphSearch *search)
 {
@@ -522,7 +546,7 @@ void
 graph_search_continue(GraphSearch *search, int ef)
 {
 	Assert(search->keep && search->nearlier == 0);
-	/* live nodes that are in the pool stay there, even if they are more than ef */
+	/* live nodes that are in the candidate list stay there, even if they are more than ef */
 	search->ef = Max(ef, search->nlive);
 	search->bound.rank = 0;
 	search_refill(search);

@@ -23,18 +23,21 @@
  */
 #define BATCH 8
 /*
- * Codes are used if they distinguish the base from the candidate of this rank. The nearest
- * candidate may be a near-duplicate in any data.
+ * Neighbors are selected by quantized codes, not by stored vectors, if codes can tell the candidate
+ * of this rank from the node that gets the neighbors. Rank 1 would say little, because a single
+ * near-duplicate may occur in any data.
  */
 #define TOLD_RANK 2
 /*
- * If fewer neighbors are chosen, there may be a hub. Then the list is filled up to 1.5 m, which
- * leaves room for later links.
+ * If pruning leaves fewer neighbors than this, the cause may be a hub: a neighbor in the middle of
+ * the data that prunes nearly all other candidates. Then the list is filled up to 1.5 m with pruned
+ * candidates, which leaves room for later links.
  */
 #define FEW_CHOSEN 4
 /*
- * Range of the number of candidates for which all their distances are computed as a matrix. That
- * takes half the time, although a selection needs only 33 % of them.
+ * Range of the number of candidates for which all pairwise distances are computed as a matrix. That
+ * takes half the time of computing them on demand, although a selection needs only 33 % of the
+ * pairs.
  */
 #define MIN_MATRIX 12
 #define MAX_MATRIX 128
@@ -45,7 +48,7 @@ typedef struct SelectMatrix
 	CodeColumns columns;
 	void *column_memory;
 	void *query_memory[PANEL_QUERIES];
-	int chosen[GRAPH_MAX_LINKS]; /* the columns of the chosen candidates */
+	int chosen[GRAPH_MAX_LINKS]; /* matrix column of each neighbor chosen so far */
 	float dist[PANEL_QUERIES * MAX_MATRIX];
 } SelectMatrix;
 
@@ -93,8 +96,10 @@ select_quantizer(const GraphSelect *select)
 }
 
 /*
- * Returns true if a candidate is nearer to the base than to each of the n chosen ones, by factor
- * alpha. The distances between them are taken from its row of the matrix, unless that is NULL.
+ * Returns true if none of the first n chosen neighbors prunes a candidate: alpha times the
+ * candidate's distance from each of them exceeds `dist`, its distance from the node that gets the
+ * neighbors. The distances are read from `row`, the candidate's row of the distance matrix, or
+ * computed from `code` if `row` is NULL.
  */
 static bool
 passes(GraphSelect *select, float dist, const void *code, const float *row, int n)
@@ -135,7 +140,10 @@ prepare_matrix(GraphSelect *select, int n)
 	return matrix->columns.panels != NULL ? matrix : NULL;
 }
 
-/* Returns the distances of candidate i from those before it. Called for one after the other. */
+/*
+ * Returns the distances of candidate i from those before it. Must be called for i = 0, 1, 2, ... in
+ * order, because PANEL_QUERIES rows of the matrix are computed at a time.
+ */
 static const float *
 matrix_row(GraphSelect *select, int i)
 {
@@ -161,7 +169,8 @@ matrix_row(GraphSelect *select, int i)
  *
  * With alpha > 1, the nodes of a cluster with many dimensions hardly reject each other. They would
  * fill all lists, and no link would lead out of the cluster. So a far candidate replaces a near
- * neighbor if it passes without alpha. At least half of the list remains for near ones.
+ * neighbor if no chosen neighbor would prune it with alpha = 1. At least half of the list remains
+ * for near ones.
  */
 static void
 select_far(GraphSelect *select, const Candidate *candidates, int next, int n, int nkept, int limit,
@@ -184,8 +193,9 @@ select_far(GraphSelect *select, const Candidate *candidates, int next, int n, in
 }
 
 /*
- * Returns the number of near-duplicates of the base that are chosen without a test. A small group
- * has no vectors, and its codes would reject each other at random.
+ * Returns how many of the nearest candidates, up to `most`, are exempt from pruning because they
+ * are near-duplicates of `base`, the node that gets the neighbors. The index may store no vectors
+ * for a small group of near-duplicates, and by their codes they would prune each other at random.
  */
 static int
 count_untested(const GraphSelect *select, const CodeQuery *base, int most)
@@ -199,8 +209,9 @@ count_untested(const GraphSelect *select, const CodeQuery *base, int most)
 }
 
 /*
- * Selects neighbors from n sorted candidates, whose codes are select->codes. Candidates to be kept
- * are chosen first.
+ * Selects up to `limit` neighbors for the node `base` from n sorted candidates, whose codes are
+ * select->codes. Candidates with CANDIDATE_KEPT are chosen first. Writes the neighbors to `chosen`
+ * and returns their number.
  */
 static int
 select_from(GraphSelect *select, const CodeQuery *base, const Candidate *candidates, int n,
@@ -246,8 +257,8 @@ select_from(GraphSelect *select, const CodeQuery *base, const Candidate *candida
 }
 
 /*
- * Looks up the codes of candidates, or their vectors, and leaves out candidates that are not on the
- * layer any more. Returns how many are left.
+ * Sets select->codes to the codes of the candidates, or to their vectors with select->by_vectors,
+ * and leaves out candidates that are not on the layer any more. Returns how many are left.
  */
 static int
 select_look_up(GraphSelect *select, int layer, Candidate *candidates, int n)
@@ -268,7 +279,10 @@ select_look_up(GraphSelect *select, int layer, Candidate *candidates, int n)
 	return nfound;
 }
 
-/* Computes the candidates' distances from the base, and sorts them together with their codes. */
+/*
+ * Computes the candidates' distances from `base`, the node that gets the neighbors, and sorts the
+ * candidates and select->codes by them.
+ */
 static void
 select_sort_by_distance(GraphSelect *select, const CodeQuery *base, Candidate *candidates, int n)
 {
@@ -277,7 +291,7 @@ select_sort_by_distance(GraphSelect *select, const CodeQuery *base, Candidate *c
 	for (int i = 0; i < n; i++)
 	{
 		candidates[i].dist = select->distances[i];
-		/* index of its code in select->codes; the slot's generation is no longer needed */
+		/* borrow `generation`, which is no longer needed, to find the code after the sort */
 		candidates[i].generation = (uint16) i;
 	}
 	candidates_sort(candidates, n);
@@ -287,8 +301,9 @@ select_sort_by_distance(GraphSelect *select, const CodeQuery *base, Candidate *c
 }
 
 /*
- * Returns true if vectors have to be used: codes do not tell the nearest of n candidates from the
- * base, and the store has a vector of one of these.
+ * Returns true if neighbors have to be selected by stored vectors: codes cannot tell the nearest
+ * candidates from `base`, the node that gets the neighbors, and the index stores the vector of one
+ * of those candidates.
  */
 static bool
 select_needs_vectors(const GraphSelect *select, const CodeQuery *base, int layer,
@@ -320,7 +335,10 @@ graph_select(GraphSelect *select, int layer, Candidate *candidates, int n, const
 	return select_from(select, query->by_code, candidates, n, limit, chosen);
 }
 
-/* Makes the base a query; NULL if it is not on the layer any more. */
+/*
+ * Prepares the node around->base as a query, for computing its distances to the candidates. Returns
+ * NULL if the node is no longer on the layer.
+ */
 static CodeQuery *
 select_base(GraphSelect *select, const SelectAround *around)
 {

@@ -1,8 +1,9 @@
 /*
  * traversal.h: finds the nodes that can be reached by links, for builds and for VACUUM.
  *
- * Links are followed in passes over the addresses, so that few pages have to be in memory.
- * hnsw_check() has its own passes: it verifies the result, and cannot trust the pages.
+ * Links are followed in repeated passes over the nodes in physical order, so that few pages have to
+ * be in memory. hnsw_check() has its own passes: it verifies the result, and cannot trust the
+ * pages.
  */
 #ifndef HNSWC_TRAVERSAL_H
 #define HNSWC_TRAVERSAL_H
@@ -14,7 +15,7 @@
 /* A node leads to its neighbors, and possibly to its element's node on the layer below. */
 #define TRAVERSAL_MAX_TARGETS (GRAPH_MAX_LINKS + 1)
 
-/* Writes the nodes to which a node leads, and returns their number. */
+/* Callback: writes the nodes that `node` links to into `targets`, and returns their number. */
 typedef int (*TraversalTargets)(void *arg, NodeId node, NodeId *targets);
 
 typedef struct Traversal
@@ -24,16 +25,26 @@ typedef struct Traversal
 	NodeSet *unreached;
 	NodeSet pending; /* reached nodes whose links have not been followed */
 	uint64 npending;
-	uint64 first; /* no node before this address is pending when a pass ends */
+	/* lowest address marked since the last pass began; the next pass starts here */
+	uint64 first;
 } Traversal;
 
-/* Starts a traversal, which removes the nodes that it reaches from a set and ignores all others. */
+/*
+ * Starts a traversal of the nodes in `unreached`. Each node that is reached is removed from that
+ * set. Links to nodes outside the set are not followed.
+ */
 extern Traversal traversal_begin(NodeSet *unreached, TraversalTargets targets, void *arg);
 
-/* Marks a node as reached. Accepts NODE_NONE. */
+/*
+ * Marks a node as reached, so that traversal_follow() follows its links. Ignores NODE_NONE and
+ * nodes that are not in traversal->unreached.
+ */
 extern void traversal_mark(Traversal *traversal, NodeId node);
 
-/* Marks all nodes that can be reached from the marked ones. Checks for interrupts. */
+/*
+ * Follows links from the nodes given to traversal_mark(), and removes all reachable nodes from
+ * traversal->unreached. Checks for interrupts.
+ */
 extern void traversal_follow(Traversal *traversal);
 
 /* Frees the memory of a traversal, but not its set of unreached nodes. */

@@ -1,5 +1,7 @@
 /*
- * filtered.h: filtered scans, which return the rows of a bitmap in the order of a distance.
+ * filtered.h: the filtered scan ("Filtered Vector Scan" in EXPLAIN). This custom scan returns rows
+ * in order of distance from a vector index, and uses a bitmap of other indexes to find the rows
+ * that pass WHERE.
  *
  *	filtered_path.c      adds the paths and makes the plan
  *	filtered_optional.c  finds conditions that apply only for some parameters
@@ -21,51 +23,60 @@ typedef enum FilteredScanUse
 {
 	FILTERED_SCAN_OFF,
 	FILTERED_SCAN_ON,
-	FILTERED_SCAN_FORCE, /* the planner takes its cost for 0, for tests and comparisons */
+	FILTERED_SCAN_FORCE, /* give filtered scans a cost of 0, for tests and comparisons */
 } FilteredScanUse;
 
-extern int hnsw_filtered_scan; /* a FilteredScanUse */
+extern int hnsw_filtered_scan; /* value of hnswc.filtered_scan, a FilteredScanUse */
 
-/* Registers the plan node. Call it once, when the library is loaded. */
+/* Registers the "Filtered Vector Scan" custom scan. Call it once, when the library is loaded. */
 extern void filtered_init(void);
 
-/* Adds filtered scans in the order of the query to a table's paths. */
+/*
+ * Adds a filtered scan path for each vector index of `rel` that provides the query's order, if
+ * other indexes can build a bitmap for the WHERE conditions. It replaces the index's plain paths.
+ */
 extern void filtered_paths_add(PlannerInfo *root, RelOptInfo *rel);
 
 /*
- * Returns the vector index of an ordered index scan or a filtered scan, and its distance in
- * *distance. Returns NULL for all other paths.
+ * If `path` is an ordered scan of a vector index, plain or filtered by a bitmap, returns the index
+ * and sets *distance to the ORDER BY expression. Returns NULL for all other paths.
  */
 extern const IndexOptInfo *filtered_path_index(const Path *path, OpExpr **distance);
 
 /*
- * Returns a condition that a restriction of a table implies if *guard is true, or NULL. The guard
- * has no columns. An index may evaluate the condition for any row.
+ * Extracts the condition from an optional filter: `owner = $1` from `$1 IS NULL OR owner = $1`.
+ * Sets *guard to an expression without columns that tells whether the condition applies, here that
+ * $1 is not null. Returns NULL if `restriction` has no such form, or if using the condition in an
+ * index scan could raise an error or leak rows that row-level security hides.
  */
 extern Expr *filtered_optional_condition(const PlannerInfo *root, const RelOptInfo *rel,
 										 const RestrictInfo *restriction, Expr **guard);
 
 /*
- * Returns the RestrictInfos of a table in which OR guards a value that may raise an error. A bitmap
- * evaluates all values. So it may use these only if PostgreSQL has chosen a bitmap itself, and then
- * the result is NIL.
+ * Returns the RestrictInfos of a table that a filtered scan must not use for its bitmap: OR clauses
+ * with a comparison value that may raise an error, as in `a = 1 OR b = 1 / $1`. A filter may skip
+ * the later arms of an OR, but a bitmap scan evaluates the values of all arms. Returns NIL if
+ * PostgreSQL has kept a bitmap path for the table itself, and so accepts that risk.
  */
 extern List *filtered_guarded_conditions(const PlannerInfo *root, const RelOptInfo *rel);
 
 /*
- * Sets the costs of a filtered scan (cost.c). `plain` is a path for the same index without the
- * bitmap, and `use` the result of path_use() for it.
+ * Sets the costs of `path`, a filtered scan with the bitmap `bitmap`. `plain` is the path for the
+ * vector index alone. `use` is path_use() of `plain`, and tells whether the path gets a cost
+ * penalty because it may miss rows that the query needs. Defined in planner/cost.c.
  */
 extern void filtered_cost(PlannerInfo *root, const IndexPath *plain, Path *bitmap, PathUse use,
 						  Path *path);
 
 /*
- * A filtered scan's plan node. custom_exprs has the distance, an OpExpr with the indexed expression
- * on the left, the list of the bitmap's conditions, and a list of guards. custom_private has the
- * index's OID, and custom_plans the plan of the bitmap.
+ * Methods of a filtered scan's plan node and path. In the CustomScan, custom_private has the vector
+ * index's OID, and custom_plans has a plan for each bitmap. custom_exprs has three items: the
+ * distance (an OpExpr with the indexed expression on the left), the list of the bitmap's
+ * conditions, and the list of guards.
  *
- * There may be several bitmaps. The scan can use those whose guard is true, or that have none. The
- * list of conditions is then empty, and the filter has all of them.
+ * A guard is an expression without columns, such as $1 IS NOT NULL. Bitmap i may be used only if
+ * guard i is true; bitmaps after the last guard are always usable. If there are several bitmaps, or
+ * a guard, the list of conditions is empty, and the node's qual checks all conditions.
  */
 extern const CustomScanMethods filtered_scan_methods;
 extern const CustomPathMethods filtered_path_methods;

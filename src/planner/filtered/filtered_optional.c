@@ -6,11 +6,14 @@
  *	owner = coalesce($1, owner)                   $1 IS NOT NULL            owner = $1
  *	CASE WHEN $1 > 0 THEN owner = $1 ELSE true    $1 > 0                    owner = $1
  *
- * No index supports these forms. But a guard has the same value for all rows. If it is true when
- * a scan starts, all rows that pass are in the bitmap of the condition.
+ * No index supports the forms on the left. So each is divided into an indexable condition and a
+ * "guard", which tells whether the condition applies and is the same for all rows. If the guard is
+ * true when a scan starts, a bitmap for the condition contains all rows that pass the original
+ * form.
  *
- * The planner evaluates the condition's values for its estimate, and the scan evaluates the guard,
- * although the query might skip both. So neither may be able to raise an error.
+ * The planner evaluates the condition's comparison values to estimate its selectivity, and the scan
+ * evaluates the guard, although the original query might evaluate neither. So a form is accepted
+ * only if neither can raise an error.
  */
 #include "postgres.h"
 
@@ -38,6 +41,10 @@ any_of(List *arms)
 	return list_length(arms) > 1 ? make_orclause(arms) : linitial(arms);
 }
 
+/*
+ * For `$1 IS NULL OR owner = $1`, returns the arms that depend on the row, and sets *guard to the
+ * test that none of the other arms is true. Returns NULL unless there are arms of both kinds.
+ */
 static Expr *
 from_or(const BoolExpr *clause, Expr **guard)
 {
@@ -56,6 +63,11 @@ from_or(const BoolExpr *clause, Expr **guard)
 	return any_of(others);
 }
 
+/*
+ * For a CASE with a single WHEN that is the same for all rows, returns the THEN branch if it has
+ * columns, else the ELSE branch. Sets *guard to the test that this branch is taken. Returns NULL
+ * for any other CASE.
+ */
 static Expr *
 from_case(const CaseExpr *clause, Expr **guard)
 {
@@ -68,6 +80,10 @@ from_case(const CaseExpr *clause, Expr **guard)
 	return in_then ? when->result : clause->defresult;
 }
 
+/*
+ * For `owner = coalesce($1, owner)`, returns `owner = $1` and sets *guard to `$1 IS NOT NULL`.
+ * Returns NULL if no argument of the operator is a coalesce() of this form.
+ */
 static Expr *
 from_coalesce(OpExpr *clause, Expr **guard)
 {
@@ -94,7 +110,10 @@ from_coalesce(OpExpr *clause, Expr **guard)
 	return NULL;
 }
 
-/* Returns true if a part of an expression that does not depend on the row may raise an error. */
+/*
+ * Returns true if a subexpression without columns, such as 1 / $1, may raise an error. `results` is
+ * the Bitmapset of the Params that InitPlans compute, which count as able to fail.
+ */
 static bool
 has_failing_value(Node *expr, void *results)
 {
@@ -102,7 +121,10 @@ has_failing_value(Node *expr, void *results)
 									: expr_may_fail(expr, results);
 }
 
-/* Returns the numbers of the parameters that subqueries of a query and its outer ones compute. */
+/*
+ * Returns the IDs of the Params that are set by InitPlans of this query level and of outer ones.
+ * Evaluating one of these Params may run its subquery, and so raise an error.
+ */
 static Bitmapset *
 subquery_results(const PlannerInfo *root)
 {
@@ -133,7 +155,10 @@ filtered_optional_condition(const PlannerInfo *root, const RelOptInfo *rel,
 	if (condition == NULL ||
 		has_failing_value((Node *) list_make2(*guard, condition), subquery_results(root)))
 		return NULL;
-	/* an index evaluates the condition before all policies */
+	/*
+	 * An index scan evaluates the condition before row-level security policies and the conditions
+	 * of security barrier views. If there are any, the condition has to be leakproof.
+	 */
 	if (restriction->security_level > rel->baserestrict_min_security &&
 		contain_leaked_vars((Node *) condition))
 		return NULL;

@@ -5,14 +5,14 @@
  * can combine indexes of any kind to a bitmap of these rows, but a bitmap has no order. A filtered
  * scan returns the rows of the bitmap in the order of one of this extension's indexes.
  *
- * The bitmap is the one that PostgreSQL would choose to scan the table. The planner discards that
- * path if another one is cheaper. So find_bitmap() lets the planner create it again, for a copy of
- * the table that has no other paths. Join conditions are not used, because the order of a distance
- * is useless on the inner side of a join.
+ * The bitmap is the one that PostgreSQL would choose for a bitmap heap scan. The planner may
+ * already have discarded that path for a cheaper one. So find_bitmap() lets the planner create it
+ * again, for a copy of the RelOptInfo that has no other paths. Join conditions are not used,
+ * because an order by distance is useless on the inner side of a join.
  *
- * PostgreSQL also makes the plan of a bitmap heap scan. The filtered scan takes two parts of it:
- * the plan of the bitmap and the remaining filter. The latter has all
- * conditions that the bitmap does not imply, in the order that security barriers require.
+ * PostgreSQL also makes the BitmapHeapScan plan. The filtered scan takes two parts of it: the child
+ * plan that builds the bitmap, and the qual. The qual has all conditions that the bitmap does not
+ * imply, in the order that security barriers require.
  */
 #include "postgres.h"
 
@@ -31,22 +31,31 @@
 #include "planner/standard_paths.h"
 #include "query/expression.h"
 
-/* Maximum number of btrees without a guard. Each adds up to 10 % to the time of a search. */
+/*
+ * Maximum number of btrees that a filtered scan reads alternately to find the one with the fewest
+ * matching rows. Btrees for optional filters (filtered_optional.c) do not count. Each btree adds up
+ * to 10 % to the time of a search.
+ */
 #define MAX_BTREES 3
 
 int hnsw_filtered_scan = FILTERED_SCAN_ON;
 
-/* A bitmap that a scan may use. */
+/* One of the alternative bitmaps from which a filtered scan can get the TIDs of matching rows. */
 typedef struct BitmapChoice
 {
 	Path *path;
 	Selectivity selectivity;
-	Expr *guard; /* if not NULL, the bitmap has all rows that pass only if this is true */
+	/*
+	 * A test of parameters, such as $1 IS NOT NULL. Unless it is true at run time, the bitmap may
+	 * miss rows that pass WHERE, and must not be used. NULL if the bitmap is always usable.
+	 */
+	Expr *guard;
 } BitmapChoice;
 
 /*
- * Returns true if the predicate of an index may be evaluated for any row of the table. A filtered
- * scan does that before it evaluates policies and the conditions of views.
+ * Returns true if an index has no predicate, or one without user-defined code. A filtered scan
+ * evaluates the predicate before row-level security policies and the conditions of views, so user
+ * code in it could see hidden rows.
  */
 static bool
 is_predicate_safe(const IndexOptInfo *index)
@@ -55,8 +64,9 @@ is_predicate_safe(const IndexOptInfo *index)
 }
 
 /*
- * Returns copies of the table's indexes that support bitmap scans. The copies do not support plain
- * index scans, and can use the RestrictInfos of `more`, too, but not those of `used`.
+ * Returns copies of the IndexOptInfos of the table's indexes that can build a bitmap. Plain index
+ * scans are disabled in the copies, so that the planner makes only bitmap paths. The RestrictInfos
+ * in `more` are added to the clauses that the indexes may use, and those in `used` are removed.
  */
 static List *
 bitmap_indexes(const RelOptInfo *rel, const List *more, const List *used)
@@ -83,8 +93,9 @@ bitmap_indexes(const RelOptInfo *rel, const List *more, const List *used)
 }
 
 /*
- * Returns the bitmap by which PostgreSQL would scan a table, or NULL if there is none. `condition`
- * is added to those of the table, unless it is NULL. The RestrictInfos of `used` are left out.
+ * Returns the bitmap that PostgreSQL would choose for a bitmap heap scan of `rel`, or NULL if there
+ * is none. It is planned for the table's restriction clauses, without the RestrictInfos in `used`,
+ * and with `condition` unless that is NULL.
  */
 static BitmapChoice *
 find_bitmap(PlannerInfo *root, const RelOptInfo *rel, Expr *condition, const List *used)
@@ -134,8 +145,9 @@ btree_clauses(const BitmapChoice *bitmap)
 }
 
 /*
- * If a bitmap is a btree, returns btrees for the conditions that it leaves. One of them may have
- * far fewer rows, whatever the planner expects. The RestrictInfos of `used` are left out.
+ * If `bitmap` is a single btree scan, returns BitmapChoices for further btree scans, on conditions
+ * that neither `bitmap` nor the RestrictInfo list `used` has. Estimates may be wrong, so the
+ * executor reads all these btrees alternately and uses the one with the fewest matching rows.
  */
 static List *
 other_btrees(PlannerInfo *root, const RelOptInfo *rel, BitmapChoice *bitmap, List *used)
@@ -155,7 +167,11 @@ other_btrees(PlannerInfo *root, const RelOptInfo *rel, BitmapChoice *bitmap, Lis
 	return others;
 }
 
-/* Returns a table's BitmapChoices, the smallest first. Those without a guard come last. */
+/*
+ * Returns the BitmapChoices for a filtered scan of `rel`. First come the bitmaps that are usable
+ * only for some parameter values (those with a guard), by increasing number of rows. Then comes the
+ * bitmap that PostgreSQL would choose, if any, and then btrees for the remaining conditions.
+ */
 static List *
 find_bitmaps(PlannerInfo *root, const RelOptInfo *rel)
 {
@@ -181,15 +197,13 @@ find_bitmaps(PlannerInfo *root, const RelOptInfo *rel)
 	return list_concat(bitmaps, other_btrees(root, rel, always, guarded));
 }
 
-/*
- * Returns the plan node of a bitmap heap scan, without the nodes that PostgreSQL has put above it.
- */
+/* Returns the BitmapHeapScan in `plan`, skipping any gating Result nodes above it. */
 static BitmapHeapScan *
 bitmap_plan(Plan *plan)
 {
 	/*
-	 * A Result node tests a condition that is the same for all rows. The planner will put one above
-	 * the filtered scan as well.
+	 * A gating Result tests a pseudoconstant condition. It can be dropped here, because the planner
+	 * puts another one above the filtered scan.
 	 */
 	while (IsA(plan, Result) && plan->lefttree != NULL)
 		plan = plan->lefttree;
@@ -197,8 +211,9 @@ bitmap_plan(Plan *plan)
 }
 
 /*
- * Returns the conditions that the rows of a bitmap pass. Unlike those of a bitmap heap scan, they
- * have each index's predicate before its conditions, which may raise errors for other rows.
+ * Returns the conditions that a bitmap path stands for, for rechecking rows. Unlike in a bitmap
+ * heap scan's Recheck Cond, a partial index's predicate comes before its index conditions, because
+ * these may raise errors for rows that do not satisfy the predicate.
  */
 static List *
 bitmap_conditions(const Path *path)
@@ -231,7 +246,7 @@ filtered_plan(PlannerInfo *root, RelOptInfo *rel, struct CustomPath *path, List 
 {
 	CustomScan *scan = makeNode(CustomScan);
 	List *guards = lthird(path->custom_private);
-	int usual = list_length(guards); /* position of the first bitmap without a guard */
+	int usual = list_length(guards); /* position in `plans` of the first always-usable bitmap */
 	List *conditions = NIL;
 	ListCell *cell;
 
@@ -239,7 +254,10 @@ filtered_plan(PlannerInfo *root, RelOptInfo *rel, struct CustomPath *path, List 
 	scan->scan.scanrelid = rel->relid;
 	scan->flags = path->flags;
 	scan->scan.plan.qual = extract_actual_clauses(clauses, false);
-	/* the conditions of PostgreSQL's own bitmap come first, because they may guard the others */
+	/*
+	 * Test the conditions of the bitmap that PostgreSQL would choose before all others, as a bitmap
+	 * heap scan does. The other conditions may raise errors for rows outside that bitmap.
+	 */
 	if (usual < list_length(plans))
 	{
 		scan->scan.plan.qual = bitmap_plan(list_nth(plans, usual))->scan.plan.qual;
@@ -267,9 +285,10 @@ const CustomPathMethods filtered_path_methods = {
 };
 
 /*
- * Adds a filtered scan of an index and bitmaps to a table's paths, unless rows may be missing.
- * `plain` is the path for the index alone. Such paths are removed: a filtered scan does the same
- * work until it needs the bitmap.
+ * Adds a filtered scan path that combines `plain`, the path for a vector index alone, with a list
+ * of BitmapChoices. Does nothing if path_use() forbids the index because it may miss rows that the
+ * query needs. Removes the index's plain paths: they have no advantage, because a filtered scan
+ * builds its bitmap only on demand.
  */
 static void
 add_filtered_path(PlannerInfo *root, RelOptInfo *rel, IndexPath *plain, const List *bitmaps)
@@ -299,7 +318,7 @@ add_filtered_path(PlannerInfo *root, RelOptInfo *rel, IndexPath *plain, const Li
 	path->path.pathkeys = plain->path.pathkeys;
 	usual = list_nth(bitmaps, Min(list_length(guards), list_length(bitmaps) - 1));
 	filtered_cost(root, plain, usual->path, use, &path->path);
-	/* a last resort may lack rows that the query needs */
+	/* Even "force" keeps the cost penalty of a path that may miss rows that the query needs. */
 	if (hnsw_filtered_scan == FILTERED_SCAN_FORCE && use == PATH_FREE)
 		path->path.startup_cost = path->path.total_cost = 0;
 	path->flags = CUSTOMPATH_SUPPORT_PROJECTION;
@@ -345,7 +364,10 @@ filtered_paths_add(PlannerInfo *root, RelOptInfo *rel)
 		IndexOptInfo *info = lfirst_node(IndexOptInfo, cell);
 		IndexPath *plain;
 
-		/* an index with key columns already has a separate graph for the rows of each key */
+		/*
+		 * Indexes with key columns (columns before the vector) are among those skipped: they
+		 * already restrict a search, by keeping a separate graph for each key value.
+		 */
 		if (!handler_owns_index(info) || handler_vector_column(info) > 0 ||
 			(info->indpred != NIL && !info->predOK) || !is_predicate_safe(info) ||
 			!path_may_read_rows(info))

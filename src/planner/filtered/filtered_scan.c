@@ -2,12 +2,15 @@
  * filtered_scan.c: the executor node of a filtered scan, which returns the rows of a bitmap in the
  * order of a distance.
  *
- * The node scans one of this extension's indexes and gives the scan a RowFilter (scan/filter.h).
- * When the scan asks for it, the child node builds its bitmap, as for a bitmap heap scan, and the
- * bitmap is copied to a set of rows. Btrees are read directly instead, and the one that ends first
- * gives the set. From then on the scan returns only rows of that set. Before that, or if the bitmap
- * is lossy, the scan checks the bitmap's conditions on each row. As with an index scan, only rows
- * that are visible to the snapshot are returned, and the executor applies the rest of the filter.
+ * The node runs a scan of a vector index and gives it a RowFilter (scan/filter.h), through which
+ * the index scan can request the TID set: the TIDs of the rows that pass the bitmap's conditions. A
+ * child node then builds its bitmap, as for a bitmap heap scan, and the bitmap is copied to the TID
+ * set. Children that are single btree scans are instead read directly and alternately, and the
+ * first one to end supplies the TID set.
+ *
+ * Once the TID set is complete, the index scan returns only rows in it. Before that, or if the
+ * bitmap is lossy, the index scan checks the bitmap's conditions on each row. Only rows that are
+ * visible to the snapshot are returned, and the executor applies the remaining conditions.
  *
  * A rescan restarts the index scan. The bitmap is built again only if the child's parameters have
  * changed. Backward scans and mark/restore are not supported.
@@ -39,16 +42,19 @@
 #include "utils/rel.h"
 #include "utils/ruleutils.h"
 
-/* Number of rows that are read from a btree before it is the next one's turn. */
+/*
+ * Number of TIDs that read_btrees() reads from one btree before it switches to the next. It
+ * alternates between the btrees to find the one with the fewest matching rows.
+ */
 #define ROWS_PER_TURN 128
 
-/* A child node, which has the plan of a bitmap. */
+/* A child of the filtered scan: a bitmap plan that can supply the TIDs of matching rows. */
 typedef struct Child
 {
 	PlanState *plan;
-	bool is_usable;      /* with the present parameters */
-	TidSet *rows;        /* those that have been read */
-	IndexScanDesc btree; /* NULL until it is read directly */
+	bool is_usable;      /* its conditions apply with the current parameter values */
+	TidSet *rows;        /* the TIDs read from this child so far */
+	IndexScanDesc btree; /* direct scan of the child's btree; NULL until read_btree() opens it */
 } Child;
 
 typedef struct FilteredScanState
@@ -57,17 +63,25 @@ typedef struct FilteredScanState
 	Relation index;
 	ExprState *query; /* computes the vector that the scan searches for */
 	ScanKeyData order;
-	IndexScanDesc scan; /* NULL until the first row is asked for */
+	IndexScanDesc scan; /* scan of the vector index; NULL until the first row is fetched */
 	bool started;       /* the scan has been started since the last rescan */
-	List *guards;       /* ExprStates, for the first children */
+	/*
+	 * ExprStates of tests of parameters, such as $1 IS NOT NULL. children[i] is usable only if
+	 * guard i is true. Children after the last guard are always usable.
+	 */
+	List *guards;
 	Child *children;
 	int nchildren;
-	Child *first; /* the first usable one, or NULL */
+	Child *first; /* the first of `children` with is_usable set, or NULL */
 	MemoryContext tid_set_cxt;
-	RowFilter filter; /* filter.rows is NULL until a scan starts with the present parameters */
-	/* Totals of all bitmaps, for EXPLAIN. */
+	/*
+	 * Lets the vector index scan request the TIDs of matching rows. filter.rows is NULL before the
+	 * first scan, after a usable child's parameters have changed, and if no child is usable.
+	 */
+	RowFilter filter;
+	/* For EXPLAIN: number of TIDs that the children have supplied, summed over all rescans. */
 	double rows;
-	int64 lossy; /* blocks for which a bitmap does not have the individual rows */
+	int64 lossy; /* for EXPLAIN: number of lossy heap blocks in all bitmaps */
 } FilteredScanState;
 
 static Node *filtered_create(CustomScan *plan);
@@ -110,7 +124,7 @@ distance_of(const CustomScan *plan)
 	return linitial_node(OpExpr, plan->custom_exprs);
 }
 
-/* Returns the conditions that the rows of the bitmap pass. */
+/* Returns the bitmap's recheck conditions, or NIL if the node's qual includes them. */
 static List *
 conditions_of(const CustomScan *plan)
 {
@@ -134,8 +148,8 @@ filtered_create(CustomScan *plan)
 }
 
 /*
- * Initializes the slot for table rows, the filter and the projection. The executor has initialized
- * them for virtual tuples, but the rows come from the table.
+ * Initializes the scan slot, the qual and the projection again, for the table's slot type.
+ * ExecInitCustomScan() has set them up for virtual tuples, but this node fetches table tuples.
  */
 static void
 init_slot(FilteredScanState *node, EState *estate)
@@ -149,8 +163,8 @@ init_slot(FilteredScanState *node, EState *estate)
 }
 
 /*
- * Initializes the scan's order by the distance operator. start_scan() sets the vector to search
- * for.
+ * Initializes the ORDER BY scan key from the distance operator. start_scan() fills in the key's
+ * argument, the query vector.
  */
 static void
 init_order(FilteredScanState *node)
@@ -203,8 +217,10 @@ filtered_begin(CustomScanState *css, EState *estate, int eflags)
 }
 
 /*
- * Reads the btree with the child's keys, until the set has more than `most` rows. Returns true at
- * the end. Unlike the child's bitmap, this can pause, is never lossy, and needs no sort.
+ * Adds TIDs from a child's btree to child->rows, until that TID set has more than `most` rows.
+ * Returns true if the btree scan has ended; otherwise the next call continues it. The child, a
+ * Bitmap Index Scan, only supplies the index and the scan keys: unlike building its bitmap, a
+ * direct scan can pause, is never lossy, and needs no sort.
  */
 static bool
 read_btree(FilteredScanState *node, Child *child, double most)
@@ -217,7 +233,7 @@ read_btree(FilteredScanState *node, Child *child, double most)
 
 	if (before == 0)
 	{
-		/* computes the keys */
+		/* Rescanning the Bitmap Index Scan node evaluates its runtime scan keys. */
 		ExecReScan(plan);
 		if (child->btree == NULL)
 			child->btree = INDEX_BEGINSCAN(&node->css.ss, keys->biss_RelationDesc,
@@ -235,7 +251,9 @@ read_btree(FilteredScanState *node, Child *child, double most)
 }
 
 /*
- * Reads the usable btrees in turn, each up to `most` rows. Returns true if one of them has ended.
+ * Reads the btrees of the usable children alternately, until one ends or each has returned more
+ * than `most` TIDs. If one ends, makes its TIDs the filter's TID set and returns true. Any one
+ * btree is enough, because each returns a superset of the rows that pass WHERE.
  */
 static bool
 read_btrees(FilteredScanState *node, double most)
@@ -256,7 +274,10 @@ read_btrees(FilteredScanState *node, double most)
 	return false;
 }
 
-/* Lets the child build its bitmap, and copies that to the set. */
+/*
+ * Runs a child's bitmap plan and copies the bitmap to the TID set node->filter.rows. For a lossy
+ * page, adds all possible offsets and flags the TID set as needing a recheck.
+ */
 static void
 read_bitmap(FilteredScanState *node, PlanState *child)
 {
@@ -288,7 +309,11 @@ read_bitmap(FilteredScanState *node, PlanState *child)
 	tbm_free((TIDBitmap *) bitmap);
 }
 
-/* RowFilter.collect */
+/*
+ * The RowFilter.collect callback, by which the vector index scan requests the TIDs of matching
+ * rows. Btrees pause after more than `most` TIDs; any other bitmap is built in full. Sets
+ * filter->is_complete if filter->rows then has all TIDs.
+ */
 static void
 collect_rows(RowFilter *filter, IndexScanDesc scan, double most)
 {
@@ -300,7 +325,11 @@ collect_rows(RowFilter *filter, IndexScanDesc scan, double most)
 		is_complete = read_btrees(node, most);
 	else
 	{
-		/* the scan may return to a child whose parameters have not changed */
+		/*
+		 * With guards (tests of parameters that select the child), a rescan may switch back to a
+		 * child that has already run. Rescan that child explicitly, because the executor does so
+		 * only if the child's own parameters have changed.
+		 */
 		if (node->guards != NIL)
 			ExecReScan(node->first->plan);
 		read_bitmap(node, node->first->plan);
@@ -309,7 +338,10 @@ collect_rows(RowFilter *filter, IndexScanDesc scan, double most)
 	filter->is_complete = is_complete;
 }
 
-/* Evaluates the guards. Returns true if that changes which children are usable. */
+/*
+ * Sets is_usable of each child by evaluating its guard, a test such as $1 IS NOT NULL that tells
+ * whether the child's conditions apply. Returns true if is_usable has changed for any child.
+ */
 static bool
 test_guards(FilteredScanState *node)
 {
@@ -330,7 +362,10 @@ test_guards(FilteredScanState *node)
 	return changed;
 }
 
-/* Empties the filter, and makes it collect its rows from the usable children. */
+/*
+ * Discards all collected TIDs, and sets node->filter up to collect them again, with the estimates
+ * of the first usable child. If no child is usable, the filter gets no collect() callback.
+ */
 static void
 reset_filter(FilteredScanState *node)
 {
@@ -367,11 +402,11 @@ start_scan(FilteredScanState *node)
 	bool isnull;
 	Datum query;
 
-	/* EXPLAIN does not open the index */
+	/* The index is not open under EXPLAIN without ANALYZE, but then no rows are fetched. */
 	Assert(!node->started && node->index != NULL);
 	/*
-	 * The result is in the memory of the current row, so copy it, as the executor does for runtime
-	 * keys.
+	 * The query vector is evaluated in per-tuple memory, which is reset for each row. Copy it to
+	 * per-query memory, because the scan key has to stay valid for the whole scan.
 	 */
 	query = ExecEvalExprSwitchContext(node->query, econtext, &isnull);
 	if (node->order.sk_argument != 0)
@@ -388,7 +423,7 @@ start_scan(FilteredScanState *node)
 	node->started = true;
 }
 
-/* Returns the next row, before the filter is applied, or an empty slot at the end. */
+/* Returns the index scan's next row, or an empty slot at the end. ExecScan() applies the qual. */
 static TupleTableSlot *
 filtered_next(ScanState *ss)
 {
@@ -400,7 +435,10 @@ filtered_next(ScanState *ss)
 	return index_getnext_slot(node->scan, ForwardScanDirection, slot) ? slot : ExecClearTuple(slot);
 }
 
-/* Returns true if the new version of an updated row passes the conditions of the bitmap. */
+/*
+ * EvalPlanQual recheck: returns true if the new version of a concurrently updated row still passes
+ * the bitmap's conditions.
+ */
 static bool
 filtered_recheck(ScanState *ss, TupleTableSlot *slot)
 {
@@ -442,7 +480,10 @@ filtered_rescan(CustomScanState *css)
 	if (css->ss.ps.chgParam != NULL)
 		foreach (cell, css->custom_ps)
 			UpdateChangedParamSet(lfirst(cell), css->ss.ps.chgParam);
-	/* If the parameters are the same, the bitmap is as well, because the snapshot is. */
+	/*
+	 * Discard the collected TIDs only if a usable child's parameters have changed. Otherwise they
+	 * are still valid, because a rescan uses the same snapshot.
+	 */
 	for (int i = 0; i < node->nchildren; i++)
 		if (node->children[i].is_usable && node->children[i].plan->chgParam != NULL)
 			node->filter.rows = NULL;

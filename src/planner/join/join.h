@@ -1,10 +1,15 @@
 /*
- * join.h: the join node, for searches that are filtered by other tables. See the README.
+ * join.h: the join node ("Vector Join" in EXPLAIN), for searches that are filtered by other tables.
  *
- *	join_path.c  makes its path, and its two plans
- *	join_lookups.c plans the lookups of the first plan
- *	join_node.c  the executor node, which sorts the rows of the first plan
- *	join_prefilter.c   runs the second plan, in turns with the search
+ * The node's rows come from a vector search with nested loops that look up each row in the other
+ * tables. That is slow if few rows pass the joins. So the search alternates with a pre-filter
+ * subplan, which runs the joins without distances, and collects a TID set of the rows that pass.
+ * Once that is complete, the search considers only these rows. See src/planner/README.
+ *
+ *   join_path.c       makes the node's path and plan, and plans the pre-filter subplan
+ *   join_lookups.c    plans the nested loops above the search
+ *   join_node.c       the executor node, which sorts the joined rows
+ *   join_prefilter.c  runs the pre-filter subplan
  */
 #ifndef HNSWC_JOIN_H
 #define HNSWC_JOIN_H
@@ -16,7 +21,10 @@
 #include "scan/filter.h"
 #include "store/store.h"
 
-/* Maximum number of rows of a table that is read again for each row, instead of a lookup. */
+/*
+ * A joined table with at most this number of rows needs no index lookup: it is cheap enough to scan
+ * completely for each row of the vector search.
+ */
 #define MAX_RESCANNED_ROWS 100
 /* A pre-filter saves nothing if the joins keep at least this fraction of the rows. */
 #define MIN_KEPT_FRACTION 0.9
@@ -24,30 +32,39 @@
 /* join_path.c */
 
 /*
- * Replaces the searches among the paths of a join by a join node, if it needs and allows one.
- * Removes them, which leaves the exact plan, if a subquery rules out the join node or if the
- * lookups for `rows` results alone would cost more than that plan.
+ * If the joins may drop rows and can safely run twice, replaces the vector searches among the paths
+ * of `join` by a join node, which can pre-filter by the joins. Instead removes the searches, so
+ * that all rows are joined and sorted, if a subquery cannot run twice, or if the lookups for `rows`
+ * result rows alone would cost more than that exact plan. `join` has to have a search among its
+ * paths.
  */
 extern void join_path_add(PlannerInfo *root, RelOptInfo *join, double rows);
 
-/* Returns true if a path has no joins, or only nested loops that look up a partner for each row. */
+/*
+ * Returns true if the nested loops at the top of a path, if any, are cheap and are expected to keep
+ * nearly all outer rows. Each has to read its inner side by a lookup or from a small table, and be
+ * an unfiltered left join or an unfiltered inner join on a unique key.
+ */
 extern bool join_keeps_rows(const Path *path);
 
 /* join_lookups.c */
 
 /*
- * Returns a path that joins the rows of a search with all other tables, in their order; or NULL.
+ * Returns nested loops that join the rows of the vector scan `search` with all other tables and
+ * keep the distance order; or NULL. The tables in `unrepeatable` keep their existing paths.
  *
- * Any number of a joined table's rows may pass its conditions. So while the joins are planned,
- * reading it without a lookup has a penalty of MAX_LOOKUP_COST for each row of the search. The
- * planner then materializes only inputs that have no cheap lookup.
+ * Far more rows of a joined table may pass its conditions than estimated, and a materialized input
+ * is reread for each outer row. So while the joins are planned, unparameterized scans have a
+ * penalty of MAX_LOOKUP_COST for each row of the searched table. The planner then materializes only
+ * inputs that have no cheap index lookup.
  */
 extern Path *join_lookup_path(PlannerInfo *root, Path *search, Relids unrepeatable);
 
 /*
- * Returns true if joining `rows` rows of the search costs more than the exact plan, counting the
- * inputs without a cheap lookup. Both costs grow with the rows of a materialized input, so a wrong
- * estimate matters little. A sequential scan is the exception: all of its rows are assumed to pass.
+ * Returns true if passing `rows` rows of a vector search through the nested loops of `path` costs
+ * more than joining all rows by `exact` and sorting them. Counts only the inner sides that have no
+ * cheap index lookup. Both costs grow with the rows of a materialized input, so a wrong estimate
+ * matters little. For a materialized sequential scan, all rows of the table are assumed to pass.
  */
 extern bool join_lookups_cost_more(PlannerInfo *root, const Path *path, double rows,
 								   const Path *exact);
@@ -55,55 +72,81 @@ extern bool join_lookups_cost_more(PlannerInfo *root, const Path *path, double r
 /* join_node.c */
 
 /*
- * The node's plan. custom_plans has the search with its joins, whose first column is the sort key,
- * the plan of the set, which returns ctid and tableoid, and the required inputs: if one of these
- * has no row, the set is empty. custom_private has the sort operator, whether nulls come first, and
- * the number of rows of the searched table, all as OIDs.
+ * The join node's CustomScan. custom_plans has, in this order:
+ *   - the vector search with its joins, whose first column is the sort key;
+ *   - the pre-filter subplan, which returns ctid and tableoid of the rows that pass the joins;
+ *   - any "required inputs": plans of joined tables that must have a row for the join to have one.
+ *
+ * custom_private has the sort operator, whether nulls come first, and the number of rows of the
+ * searched table, all as OIDs.
  */
 extern const CustomScanMethods join_scan_methods;
 
 /* join_prefilter.c */
 
-/* The rows that pass the joins, as far as they have been collected. */
+/*
+ * A running pre-filter subplan, and the TIDs that it has collected until now: those of the searched
+ * table's rows that pass the joins.
+ */
 typedef struct Prefilter
 {
 	PlanState *plan;
-	IndexScanDesc btree; /* if the last join is read directly: its scan, once it has started */
+	IndexScanDesc btree; /* read_btree()'s scan of the searched table's btree, or NULL */
 	MemoryContext cxt;
-	List *required; /* the required inputs that have not been run yet */
-	bool has_key;   /* `btree` has not reached its end */
-	List *tables;   /* TableRows, for each partition that has rows */
+	/* PlanStates of joined tables not yet tested for being empty; if one is, no row passes */
+	List *required;
+	bool has_key; /* `btree` may have more TIDs for the current join key */
+	List *tables; /* a TableRows (TID set) for the searched table, or for each partition */
 	bool is_complete;
 	double nrows;
-	double work; /* cost until now, in the unit of scan/strategy.h */
+	double work; /* cost of the subplan until now, in visited graph nodes (scan/strategy.h) */
 } Prefilter;
 
-/* The progress of the search that a set competes with. */
+/*
+ * The progress of a join node's vector search, from which join_prefilter_run() decides how much
+ * work the pre-filter subplan may do. Costs are in visited graph nodes (scan/strategy.h).
+ */
 typedef struct SearchProgress
 {
-	double work;        /* cost until now, including the next step */
-	double remaining;   /* expected cost until the LIMIT is met */
-	double selectivity; /* expected fraction of the table's rows that pass */
-	bool is_observed;   /* false if that is only the planner's estimate */
+	double work;        /* cost of the search and its lookups until now, plus its next step */
+	double remaining;   /* expected further cost until the LIMIT is met, without a pre-filter */
+	double selectivity; /* expected fraction of the table's rows that pass filter and joins */
+	bool is_observed;   /* false if no row was tested yet, so `selectivity` is the planner's */
 	double table_rows;
-	bool has_rows; /* a row has passed */
+	bool has_rows; /* a row of the search has passed the joins, so the result is not empty */
 } SearchProgress;
 
-/* Empties a set. The caller restarts its plan, and these required inputs. */
+/*
+ * Discards the collected TIDs and the counted work. `required` has the PlanStates of the joined
+ * tables to test for being empty. The caller has to rescan them and the pre-filter subplan.
+ */
 extern void join_prefilter_reset(Prefilter *prefilter, const List *required);
 
-/* Continues to collect a set, for as long as the search's progress justifies. */
+/*
+ * Resumes the pre-filter subplan, until it ends or has used up a budget that grows with the work of
+ * the vector search. Sets prefilter->is_complete once all TIDs are collected.
+ */
 extern void join_prefilter_run(Prefilter *prefilter, const SearchProgress *search);
 
-/* Returns a complete set's rows of one table, by the TIDs that indexes have. Reads their pages. */
+/*
+ * Returns the TID set of one table or partition. The pre-filter has to be complete. The TIDs are
+ * HOT chain roots, as in indexes; the first call may read and share-lock heap pages to find them.
+ * The result may include rows that do not pass, and is valid until join_prefilter_reset().
+ */
 extern const TidSet *join_prefilter_tids(Prefilter *prefilter, PageReader *table);
 
-/* Returns the cost of all rows that the nodes of a plan, except searches, have read until now. */
+/*
+ * Returns the cost of the rows that the nodes of a plan have returned or filtered out until now, by
+ * their instrumentation, in the unit of scan/strategy.h. Leaves out vector scans, which report
+ * their own work.
+ */
 extern double join_cost_of_rows(PlanState *plan);
 
 /*
- * Returns the expected cost of the steps of a plan that may run without returning a row. Index
- * scans with conditions are assumed to read this fraction of their tables.
+ * Estimates the work that a plan may do without returning a row, during which it cannot be paused.
+ * That is the cost of its scans, in the unit of scan/strategy.h, if a node filters, hashes, groups
+ * or sorts; otherwise 0. Index scans with conditions are assumed to read the fraction `selectivity`
+ * of their tables.
  */
 extern double join_blocking_cost(PlanState *plan, double selectivity);
 

@@ -14,16 +14,26 @@
 #include "planner/standard_paths.h"
 #include "scan/strategy.h"
 
-/* Maximum cost of a cheap lookup: about 0.1 ms. One by a primary key costs 0.3 to 8.5. */
+/*
+ * Planner cost up to which looking up one row in a joined table counts as cheap: about 0.1 ms. A
+ * lookup by a primary key costs 0.3 to 8.5.
+ */
 #define MAX_LOOKUP_COST (2000 * cpu_tuple_cost)
-/* Maximum cost of a lookup in a unique index, relative to another lookup that it replaces. */
+/*
+ * A lookup in a unique index replaces the planner's choice if it costs at most this factor more,
+ * because it reads only one row even if the estimates are wrong.
+ */
 #define UNIQUE_LOOKUP_FACTOR 2
-/* Cost of computing and sorting the distance of a row in the exact plan: about 0.5 microseconds. */
+/*
+ * Planner cost of computing a row's distance and sorting the row, in a plan without a vector index:
+ * about 0.5 microseconds.
+ */
 #define SORTED_ROW_COST (10 * cpu_tuple_cost)
 
 /*
- * A PathMaker for a joined table. Among lookups of similar cost it keeps the one in a unique index,
- * which reads one row even if the estimates are wrong.
+ * Callback of replan_table() that makes PostgreSQL's standard paths for a joined table. Among
+ * lookups of similar cost it keeps the one in a unique index, which reads one row even if the
+ * estimates are wrong.
  */
 static bool
 add_lookup_paths(Replan *replan, RelOptInfo *rel)
@@ -51,7 +61,7 @@ add_lookup_paths(Replan *replan, RelOptInfo *rel)
 	return true;
 }
 
-/* Returns true if a relation is a table that is cheap to read again for each row. */
+/* Returns true if a relation is a table that is small enough to scan for each outer row. */
 static bool
 is_small_table(const RelOptInfo *rel)
 {
@@ -73,8 +83,10 @@ lookup_cost(PlannerInfo *root, const JoinPath *join)
 }
 
 /*
- * Reduces the cost of a parameterized path to that of finding its rows in one table. Its conditions
- * cost no less without a lookup, and the executor usually prunes all partitions but one.
+ * Reduces the cost of a parameterized path to that of finding its rows in one table, for a fair
+ * comparison with the penalty on unparameterized scans. Subtracts the cost of the conditions, which
+ * every plan has to evaluate. Charges an Append for one child, because the executor usually prunes
+ * all partitions but one.
  */
 static void
 keep_access_cost(PlannerInfo *root, Path *lookup)
@@ -90,7 +102,11 @@ keep_access_cost(PlannerInfo *root, Path *lookup)
 	lookup->startup_cost = Min(lookup->startup_cost, lookup->total_cost);
 }
 
-/* Subtracts `penalty` from the costs of a path, once for each of `scans` in it. Returns the sum. */
+/*
+ * Takes back the penalty that join_lookup_path() has added to the unparameterized paths in `scans`,
+ * from each of them in the tree `path` and from the nodes above them. Returns the amount that was
+ * subtracted from `path` itself.
+ */
 static Cost
 remove_penalty(Path *path, const List *scans, Cost penalty)
 {
@@ -111,8 +127,8 @@ remove_penalty(Path *path, const List *scans, Cost penalty)
 }
 
 /*
- * Gives the nested loops of join_lookup_path() the planner's own row estimates, and costs for
- * these.
+ * Restores the planner's original row estimates in the nested loops of `path`, and recomputes their
+ * costs. join_lookup_path() has planned them as if the search were free and returned all rows.
  */
 static void
 set_loop_costs(PlannerInfo *root, Path *path)
@@ -141,7 +157,7 @@ join_lookup_path(PlannerInfo *root, Path *search, Relids unrepeatable)
 	ListCell *cell;
 
 	replan.root->tuple_fraction = 0;
-	/* the planner ignores differences that are small in relation to the search's cost */
+	/* add_path() compares costs fuzzily: the search's cost would hide differences in lookups */
 	search->startup_cost = search->total_cost = 0;
 	replan_save(&replan, table);
 	table->pathlist = list_make1(search);
@@ -199,7 +215,10 @@ join_lookups_cost_more(PlannerInfo *root, const Path *path, double rows, const P
 		if (IsA(inner, MaterialPath) &&
 			((const MaterialPath *) inner)->subpath->pathtype == T_SeqScan)
 			factor = inner->parent->tuples / inner->rows;
-		/* without statistics, the planner's number of joined rows does not grow with the input */
+		/*
+		 * Assume that the exact plan sorts at least as many rows as this inner side has. Without
+		 * statistics, the planner's estimate for the join does not grow with the inner side.
+		 */
 		sorted_rows = Max(sorted_rows, inner->rows) * factor;
 		if (inner->param_info == NULL || lookup > inner->rows * MAX_LOOKUP_COST)
 			cost += Max(rows, EXPECTED_LIMIT) * lookup * factor;

@@ -1,9 +1,11 @@
 /*
- * join_node.c: the executor node above a search and its joins.
+ * join_node.c: the executor node above a vector search and its joins.
  *
- * The scans below it cannot tell in advance which rows the joins drop. So they return all that they
- * find, and the node sorts those of the LIMIT, by the rules of "Order" in src/scan/README. It also
- * adds up the work of the search, and gives the plan of the set its turns.
+ * An approximate scan may find a nearer row after a farther one, so it normally sorts the rows of
+ * the LIMIT before it returns any. Below joins it cannot, because it does not know which rows they
+ * drop. So the scans return all rows that they find, and this node does the sorting, by the rules
+ * of "Order" in src/scan/README. The node also adds up the work of the search, and at intervals
+ * ("turns") lets the pre-filter subplan do a proportional amount of work.
  */
 #include "postgres.h"
 
@@ -19,57 +21,79 @@
 #include "utils/tuplesort.h"
 #include "utils/tuplestore.h"
 
-/* Within a step of the search, the set gets a turn whenever the work has grown by this factor. */
+/*
+ * The pre-filter subplan may resume before each step that widens the vector search. Between these
+ * steps, it may resume whenever the work of the search has grown by this factor.
+ */
 #define TURN_GROWTH 1.25
 
-/* The counts of one search. A rescan starts them at zero. */
+/*
+ * Rows and work of the current vector search, which determine the budget of the pre-filter subplan.
+ * A rescan resets them. Costs are in visited graph nodes (scan/strategy.h).
+ */
 typedef struct JoinCounts
 {
-	double ntested;      /* rows that the scans' filters or the joins have tested */
-	double npassed;      /* rows that have come out of the joins */
-	double nwaiting;     /* rows that have passed their trial, and have not come again yet */
+	double ntested; /* rows that the scans' filters or the joins have tested */
+	double npassed; /* rows that have come out of the joins */
+	/*
+	 * Rows that have passed a precheck (a run through the joins before the vector is read), and
+	 * that the scan has not yet returned again as results.
+	 */
+	double nwaiting;
 	double work;         /* cost of the scans, and of the buffers that the joins have read */
-	double next_turn;    /* the value of `work` at which the set gets its next turn */
-	double earlier_cost; /* join_cost_of_rows() of the input, before this search */
+	double next_turn;    /* the value of `work` at which the pre-filter subplan may resume */
+	double earlier_cost; /* join_cost_of_rows() from earlier rescans, to be subtracted */
 } JoinCounts;
 
 /* The row that a scan has returned last, on its way through the joins. */
 typedef struct JoinedRow
 {
-	double buffers;   /* cost_of_buffers() before the joins */
-	bool is_precheck; /* see JoinFilter.begin_row */
+	double buffers;   /* cost_of_buffers() when the scan returned the row, to measure its lookups */
+	bool is_precheck; /* the scan only asks whether the row passes the joins; it is no result */
 	bool has_passed;
 } JoinedRow;
 
+/* Executor state of a join node (see join.h). `input` is the vector search with its joins. */
 typedef struct JoinNode
 {
-	JoinFilter filter; /* has to be the first field */
+	JoinFilter filter; /* interface for the scans; first, because it has the CustomScanState */
 	PlanState *input;
 	Prefilter prefilter;
-	List *required; /* the set's required inputs */
+	List *required; /* PlanStates of joined tables that must have a row for any row to pass */
 	JoinCounts counts;
 	JoinedRow row;
-	double limit;    /* the LIMIT. The OFFSET must not decide when the set is complete */
+	/*
+	 * The LIMIT, without the OFFSET. For consistent pagination, all result pages have to switch to
+	 * the TID set at the same point of the search.
+	 */
+	double limit;
 	bool is_started; /* a row has been asked for since the last rescan */
-	bool is_scored;  /* a score node reads the rows, and sorts them itself */
-	bool has_ended;  /* the input has no more */
+	bool is_scored;  /* the parent is a score node, which sorts by its score; so do not sort here */
+	bool has_ended;  /* `input` has returned its last row */
 	SortSupportData order;
-	NullableDatum last;     /* the greatest sort key of these rows; a float */
-	Tuplesortstate *first;  /* the sorted rows; NULL before the search */
-	TupleTableSlot *sorted; /* one of them */
+	/*
+	 * Of all sort keys (floats) read from `input`, the one that sorts last. A new row that sorts
+	 * before it is out of order.
+	 */
+	NullableDatum last;
+	Tuplesortstate *first;  /* the first LIMIT + OFFSET rows, sorted; NULL before the search */
+	TupleTableSlot *sorted; /* slot for a row that is read from `first` */
 	/* Totals for EXPLAIN. */
 	int64 nsearches;
-	int64 nprefiltered; /* searches that had the complete set */
+	int64 nprefiltered; /* searches in which the pre-filter's TID set was or became complete */
 } JoinNode;
 
-/* Implements JoinFilter.begin_row. */
+/* Implements JoinFilter.begin_row: a scan is about to send a row through the joins. */
 static void
 begin_row(JoinFilter *filter, bool is_precheck)
 {
 	((JoinNode *) filter)->row = (JoinedRow){cost_of_buffers(), is_precheck};
 }
 
-/* Implements JoinFilter.end_row. */
+/*
+ * Implements JoinFilter.end_row: adds the buffers that the joins have read for the scan's last row
+ * to the work of the search. Returns true if the row has passed the joins.
+ */
 static bool
 end_row(JoinFilter *filter)
 {
@@ -81,7 +105,10 @@ end_row(JoinFilter *filter)
 	return has_passed;
 }
 
-/* Estimates the remaining cost of the search, and collects the set as far as that justifies. */
+/*
+ * Estimates the selectivity of the joins and the remaining cost of the vector search, from the rows
+ * tested until now. Then lets the pre-filter subplan run within a budget based on these estimates.
+ */
 static void
 take_turn(JoinNode *node, ScanReport report)
 {
@@ -100,10 +127,14 @@ take_turn(JoinNode *node, ScanReport report)
 		.has_rows = passed > 0,
 	};
 
-	/* an estimate of several partners for each row does not tell how many rows have none */
+	/*
+	 * Do not pre-filter if nearly all rows pass. But if the planner expects more joined rows than
+	 * the table has, rows have several join partners, and the count does not tell how many have
+	 * none.
+	 */
 	if (search.selectivity >= MIN_KEPT_FRACTION && plan->scan.plan.plan_rows <= search.table_rows)
 		return;
-	/* the first row's lookups may have to read whole tables */
+	/* joining the first row may read whole tables, for example to fill a Materialize node */
 	if (counts->ntested == 0 && node->nsearches == 1)
 		search.work += join_blocking_cost(node->input, 0);
 	search.remaining = missing / search.selectivity * (search.is_observed ? work : search.work) /
@@ -113,7 +144,10 @@ take_turn(JoinNode *node, ScanReport report)
 	counts->next_turn = counts->work * TURN_GROWTH;
 }
 
-/* Implements JoinFilter.report. */
+/*
+ * Implements JoinFilter.report: adds up a scan's work, and resumes the pre-filter subplan if that
+ * is due. Returns the TID set for `table` if it is complete, otherwise NULL.
+ */
 static const TidSet *
 receive_report(JoinFilter *filter, ScanReport report, PageReader *table)
 {
@@ -121,7 +155,7 @@ receive_report(JoinFilter *filter, ScanReport report, PageReader *table)
 
 	node->counts.ntested += report.nrows;
 	node->counts.work += report.work;
-	/* only the scan of a heap table can use a set */
+	/* table->rel is set only for heap tables; scans of other tables cannot use a TID set */
 	if (table->rel == NULL)
 		return NULL;
 	if (!node->prefilter.is_complete &&
@@ -139,7 +173,7 @@ join_begin(CustomScanState *css, EState *estate, int eflags)
 	ListCell *cell;
 
 	Assert(!(eflags & (EXEC_FLAG_BACKWARD | EXEC_FLAG_MARK)));
-	/* for join_cost_of_rows() */
+	/* make the child nodes count rows even without EXPLAIN ANALYZE, for join_cost_of_rows() */
 	estate->es_instrument |= INSTRUMENT_ROWS;
 	foreach (cell, plan->custom_plans)
 		css->custom_ps = lappend(css->custom_ps, ExecInitNode(lfirst(cell), estate, eflags));
@@ -163,7 +197,9 @@ join_begin(CustomScanState *css, EState *estate, int eflags)
 }
 
 /*
- * Returns the input's next row, or NULL. Sets *is_out_of_order if an earlier row belongs after it.
+ * Returns the next joined row, or NULL at the end. Skips prechecks: rows that a scan returns only
+ * to learn whether they pass the joins. Sets *is_out_of_order if the row sorts before an earlier
+ * one.
  */
 static TupleTableSlot *
 read_row(JoinNode *node, bool *is_out_of_order)
@@ -190,7 +226,11 @@ read_row(JoinNode *node, bool *is_out_of_order)
 	return slot;
 }
 
-/* Sorts the wanted rows. After the LIMIT, late rows count only if there are no others. */
+/*
+ * Reads `wanted` (LIMIT + OFFSET) joined rows into node->first, and sorts them. After the first
+ * LIMIT rows, an out-of-order row (one that sorts before a row already read) is set aside, because
+ * it could shift the rows of earlier result pages. Such rows are added only if the input runs out.
+ */
 static void
 sort_first_rows(JoinNode *node, double wanted)
 {
@@ -223,6 +263,7 @@ sort_first_rows(JoinNode *node, double wanted)
 	tuplesort_performsort(node->first);
 }
 
+/* Starts a search, and sorts its first rows unless a score node above does the sorting. */
 static void
 start_search(JoinNode *node)
 {
@@ -237,7 +278,10 @@ start_search(JoinNode *node)
 	node->is_scored = above.score != NULL;
 	if (node->is_scored)
 		return;
-	/* during trials the scan has a TOAST table open, which an idle cursor must not */
+	/*
+	 * Allow prechecks (rows sent through the joins before their vector is read) only during this
+	 * call. The scan keeps a TOAST table open meanwhile, which is not allowed in an idle cursor.
+	 */
 	node->filter.allows_prechecks = true;
 	sort_first_rows(node, node->limit + running_offset(&above));
 	node->filter.allows_prechecks = false;
@@ -297,7 +341,7 @@ join_rescan(CustomScanState *css)
 	ListCell *cell;
 
 	end_search(node);
-	/* with the same parameters the set is the same, because the snapshot is */
+	/* the snapshot is the same, so keep the TID set unless a parameter of its plans has changed */
 	foreach (cell, css->custom_ps)
 	{
 		const PlanState *child = lfirst(cell);

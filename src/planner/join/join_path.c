@@ -3,7 +3,8 @@
  *
  * One statement serves users who see all rows and users who see none, so no estimate is right. Each
  * of the node's plans is made for the case in which it does the work: the search with its lookups
- * for many rows that pass, and the plan of the set for few.
+ * for many rows that pass, and the pre-filter subplan, which collects the TIDs of all rows that
+ * pass the joins, for few.
  */
 #include "postgres.h"
 
@@ -31,17 +32,27 @@
 #include "query/running_plan.h"
 #include "utils/lsyscache.h"
 
-/* A lookup that reads this number of rows takes longer than a search needs for a further row. */
+/*
+ * An index lookup that reads at least this number of rows takes longer than the vector search needs
+ * for a further row. without_long_lookups() removes such joins from the pre-filter subplan.
+ */
 #define LONG_LOOKUP_ROWS 10
 /*
- * Factor for the cost of reading the whole searched table for the set. The set is needed if about
- * 5 % of the rows pass, or fewer, but the planner may expect all of them.
+ * Penalty factor for a sequential scan of the searched table in the pre-filter subplan. The subplan
+ * matters only if about 5 % of the rows pass, or fewer, but the planner may expect all of them.
  */
 #define WHOLE_TABLE_FACTOR 20
-/* The same for joined tables, whose lookups can pause. A power of two, so that it can be undone. */
+/*
+ * Penalty factor for unfiltered scans of whole joined tables in the pre-filter subplan. It favors
+ * index lookups, between which the subplan can pause. It is a power of two, so that dividing by it
+ * restores the costs exactly.
+ */
 #define WHOLE_JOINED_FACTOR 4.0
 
-/* Returns true if a list of RestrictInfos has others than the ON clauses of outer joins. */
+/*
+ * Returns true if a list of RestrictInfos has a condition that can drop rows, which is any but the
+ * ON clause of an outer join.
+ */
 static bool
 has_filter(const List *conditions)
 {
@@ -74,7 +85,10 @@ join_keeps_rows(const Path *path)
 	return !has_filter(join->joinrestrictinfo);
 }
 
-/* Returns true if each row of the outer side references the inner one by a foreign key. */
+/*
+ * Returns true if each row of the outer side references the inner table by a NOT NULL foreign key,
+ * and so has a join partner.
+ */
 static bool
 follows_foreign_key(PlannerInfo *root, const JoinPath *join)
 {
@@ -124,8 +138,9 @@ joins_may_fail(const PlannerInfo *root, const RelOptInfo *rel)
 }
 
 /*
- * Makes lookups test a table's own conditions before those of the joins, which they may guard. The
- * exact plan does so if it has a hash join.
+ * Makes parameterized scans test a table's own conditions before join conditions that may raise an
+ * error. A query may rely on that order, as in kind = 'number' AND value::int = other.id, because
+ * it works with the hash join that PostgreSQL might choose without a vector index.
  */
 static void
 test_own_conditions_first(const PlannerInfo *root)
@@ -140,9 +155,11 @@ test_own_conditions_first(const PlannerInfo *root)
 }
 
 /*
- * Returns the RestrictInfos of the searched table that the plan of the set leaves out: limits of
- * the distance, and the conditions that these might guard. Policies stay. All conditions stay if
- * they might guard an expression in the joins against an error.
+ * Returns the RestrictInfos of the searched table that the pre-filter subplan leaves out, so that
+ * it computes no distances: conditions on a distance, and with them all others that may raise an
+ * error, since a distance condition might have kept the failing rows from them. Row-level security
+ * policies are never left out. Returns NIL if an expression in the joins may raise an error,
+ * because any condition might protect it.
  */
 static List *
 costly_conditions(const PlannerInfo *root, const RelOptInfo *rel)
@@ -164,7 +181,10 @@ costly_conditions(const PlannerInfo *root, const RelOptInfo *rel)
 	return costly;
 }
 
-/* Replaces a bitmap scan of one btree by a plain scan, which can pause after any row. */
+/*
+ * If `path` is a bitmap scan of one btree, returns the plain index scan instead, otherwise `path`.
+ * The pre-filter subplan can pause after any row of a plain scan, but not while it builds a bitmap.
+ */
 static Path *
 without_bitmap(Path *path)
 {
@@ -177,11 +197,17 @@ without_bitmap(Path *path)
 	return bitmap;
 }
 
-/* A PathMaker for the searched table, in the plan of the set. */
+/*
+ * Callback of replan_table() that makes the searched table's paths for the pre-filter subplan:
+ * unordered, without costly_conditions(), and with a penalty on the sequential scan.
+ */
 static bool
 add_prefilter_paths(Replan *replan, RelOptInfo *rel)
 {
-	/* a plan takes its conditions and columns from the RelOptInfo of its path */
+	/*
+	 * The paths need their own RelOptInfo: create_plan() takes conditions and columns from a path's
+	 * parent, and by then `rel` has been restored for the search.
+	 */
 	RelOptInfo *copy = makeNode(RelOptInfo);
 	List *costly = costly_conditions(replan->root, rel);
 	List *unindexed = list_concat(filtered_guarded_conditions(replan->root, rel), costly);
@@ -198,7 +224,7 @@ add_prefilter_paths(Replan *replan, RelOptInfo *rel)
 		*index = *lfirst_node(IndexOptInfo, cell);
 		index->rel = copy;
 		index->indrestrictinfo = list_difference_ptr(index->indrestrictinfo, costly);
-		/* a merge join would read the whole index */
+		/* hide the index's order, to avoid a merge join, which would read the whole index */
 		index->sortopfamily = NULL;
 		if (index->amhasgetbitmap)
 			copy->indexlist = lappend(copy->indexlist, index);
@@ -213,7 +239,11 @@ add_prefilter_paths(Replan *replan, RelOptInfo *rel)
 	return true;
 }
 
-/* Returns the columns of a table that its joins need, and `result`, which is needed after them. */
+/*
+ * Returns the searched table's target for the pre-filter subplan: the columns that the joins need,
+ * and `result`, the Vars that the subplan returns. Changes rel->attr_needed until replan_end(), so
+ * that the joins pass `result` on.
+ */
 static PathTarget *
 prefilter_columns(Replan *replan, RelOptInfo *rel, const List *result)
 {
@@ -249,7 +279,10 @@ set_parent(List *paths, RelOptInfo *parent)
 		((Path *) lfirst(cell))->parent = parent;
 }
 
-/* Multiplies the costs of the scans that return all rows of a table, except the searched one. */
+/*
+ * Multiplies by `factor` the total cost of each unfiltered scan of a whole table, for all tables of
+ * the join except `searched`.
+ */
 static void
 scale_whole_scans(const PlannerInfo *root, const RelOptInfo *searched, double factor)
 {
@@ -269,8 +302,9 @@ scale_whole_scans(const PlannerInfo *root, const RelOptInfo *searched, double fa
 }
 
 /*
- * Removes the last joins of a set's path if they make a long lookup for each row. The search makes
- * these lookups, too, but only for the rows that it needs.
+ * Returns the path of a pre-filter subplan without its topmost nested loops whose lookups each read
+ * LONG_LOOKUP_ROWS rows or more. The TID set may then have too many rows. That is correct, because
+ * the search still runs all joins, and it does so only for the rows that it needs.
  */
 static Path *
 without_long_lookups(Path *path, const RelOptInfo *table)
@@ -290,8 +324,11 @@ without_long_lookups(Path *path, const RelOptInfo *table)
 }
 
 /*
- * Returns paths for the groups of joined tables without whose rows the set is empty. The plan of
- * the set may read the whole searched table to find that out, unless it only looks up their keys.
+ * Returns paths for the "required inputs": the largest joins of tables other than the searched
+ * `table` and `skipped` that must have a row for the query to have one. Fetching one row from each
+ * can prove the result empty, for which the subplan `prefilter` might read the whole searched
+ * table. An input that drives the subplan's nested loops is omitted: if it is empty, the subplan
+ * ends at once.
  */
 static List *
 required_inputs(const PlannerInfo *root, const RelOptInfo *table, const Path *prefilter,
@@ -307,7 +344,7 @@ required_inputs(const PlannerInfo *root, const RelOptInfo *table, const Path *pr
 	foreach (cell, root->join_info_list)
 		if (lfirst_node(SpecialJoinInfo, cell)->jointype != JOIN_SEMI)
 			excluded = bms_union(excluded, lfirst_node(SpecialJoinInfo, cell)->syn_righthand);
-	/* joins of more tables come later */
+	/* go backwards to take the largest joins first: `rels` is ordered by number of tables */
 	for (int i = list_length(rels) - 1; i >= 0; i--)
 	{
 		const RelOptInfo *rel = list_nth(rels, i);
@@ -322,9 +359,10 @@ required_inputs(const PlannerInfo *root, const RelOptInfo *table, const Path *pr
 }
 
 /*
- * Returns a path for the addresses of a table's rows that pass the joins, followed by its required
- * inputs. It leaves out the tables `skipped`, and as many of the tables `fetched` as it can.
- * Returns NIL if there is none.
+ * Plans the pre-filter subplan, which returns ctid and tableoid of the rows of `table` that pass
+ * the joins. Returns its path followed by those of required_inputs(), or NIL if no subplan is
+ * possible. The subplan omits the tables `skipped`, which must not be read twice, and as many as it
+ * can of `fetched`, the left-joined tables that only supply columns.
  */
 static List *
 prefilter_paths(PlannerInfo *root, RelOptInfo *table, Relids skipped, Relids fetched)
@@ -344,14 +382,17 @@ prefilter_paths(PlannerInfo *root, RelOptInfo *table, Relids skipped, Relids fet
 	replan.root->query_pathkeys = NIL;
 	(void) replan_table(&replan, table, prefilter_columns(&replan, table, result->exprs),
 						add_prefilter_paths);
-	/* the planner joins only paths that belong to the table's own RelOptInfo */
+	/*
+	 * add_prefilter_paths() made the paths for a copy of the RelOptInfo. The planner joins only
+	 * paths of the table's own RelOptInfo, so change their parent during the join search.
+	 */
 	copy = table->cheapest_total_path->parent;
 	set_parent(table->pathlist, table);
 	scale_whole_scans(root, table, WHOLE_JOINED_FACTOR);
 	(void) replan_joins(&replan);
 	scale_whole_scans(root, table, 1 / WHOLE_JOINED_FACTOR);
 	set_parent(table->pathlist, copy);
-	/* joins of fewer tables come first */
+	/* take the smallest join that has all needed tables: the list is ordered by number of tables */
 	foreach (cell, replan.root->join_rel_list)
 	{
 		const RelOptInfo *join = lfirst(cell);
@@ -366,7 +407,8 @@ prefilter_paths(PlannerInfo *root, RelOptInfo *table, Relids skipped, Relids fet
 	required = required_inputs(replan.root, table, path, skipped);
 	path = without_long_lookups(path, table);
 	/*
-	 * keys of the searched table hardly repeat, and join_prefilter.c reads a bare btree much faster
+	 * Remove a Memoize above the lookup in the searched table. The join keys hardly repeat, and
+	 * without it read_btree() can take the TIDs directly from the btree, which is much faster.
 	 */
 	inner = IsA(path, NestPath) ? &((JoinPath *) path)->innerjoinpath : NULL;
 	if (inner != NULL && IsA(*inner, MemoizePath) && (*inner)->parent == table)
@@ -374,7 +416,10 @@ prefilter_paths(PlannerInfo *root, RelOptInfo *table, Relids skipped, Relids fet
 	return lcons(create_projection_path(root, path->parent, path, result), required);
 }
 
-/* Returns the tables that the outer joins of a path only fetch further columns from. */
+/*
+ * Returns the tables that a path left-joins without a filter on the result. They only supply
+ * columns and cannot drop rows, so the pre-filter subplan does not need them.
+ */
 static Relids
 fetched_tables(const PlannerInfo *root, const Path *path)
 {
@@ -411,13 +456,20 @@ static const CustomPathMethods join_path_methods = {
 	.PlanCustomPath = join_plan,
 };
 
-/* Returns a join node with these children. */
+/*
+ * Returns the path of a join node. `search` is the vector scan, `lookups` the nested loops above
+ * that scan, and `prefilter` the list of paths from prefilter_paths().
+ */
 static Path *
 make_path(PlannerInfo *root, RelOptInfo *join, const Path *search, Path *lookups, List *prefilter)
 {
 	CustomPath *path = makeNode(CustomPath);
 	PathKey *key = linitial_node(PathKey, search->pathkeys);
-	/* a join's condition may equate the distance with a column that the query does not return */
+	/*
+	 * Find a form of the sort key that the join's output can compute. Not every member of the
+	 * equivalence class will do: a join condition may equate the distance with a column that is not
+	 * returned.
+	 */
 	const EquivalenceMember *member = find_computable_ec_member(
 		root, key->pk_eclass, join->reltarget->exprs, join->relids, false);
 	PathTarget *columns = create_empty_pathtarget();
@@ -457,6 +509,7 @@ has_plain_subquery(PlannerInfo *root, Relids tables)
 	return false;
 }
 
+/* Removes all paths of a join that get their order from a vector index. */
 static void
 remove_searches(RelOptInfo *join)
 {
@@ -465,7 +518,7 @@ remove_searches(RelOptInfo *join)
 	foreach (cell, join->pathlist)
 		if (search_table_rows(lfirst(cell)) > 0)
 			join->pathlist = foreach_delete_current(join->pathlist, cell);
-	/* the planner would replace all paths of a partitioned join */
+	/* declare the join unpartitioned, or the planner would rebuild its paths from partitions */
 	join->nparts = 0;
 }
 

@@ -1,12 +1,14 @@
 /*
- * join_prefilter.c: collects the rows of a searched table that pass its joins, in turns with the
- * search.
+ * join_prefilter.c: runs a join node's pre-filter subplan, which collects the TIDs of the searched
+ * table's rows that pass the joins. It alternates with the vector search, because it is not known
+ * in advance which of the two ends first.
  *
  * Work is counted in rows and buffers, not in time, so that a query always finds the same rows. The
- * plan can pause only when it returns a row. So it does not start until the search has cost as much
- * as its steps that may return none.
+ * unit is one visited graph node (scan/strategy.h). The subplan can pause only when it returns a
+ * row. So it does not start until its budget covers the work that it may do without returning one,
+ * such as building a hash table.
  *
- * Locks: a page of the table is share-locked to find the first versions of its rows.
+ * Locks: a page of the table is share-locked to find the HOT chain roots of its rows.
  */
 #include "postgres.h"
 
@@ -23,42 +25,57 @@
 #include "utils/rel.h"
 
 /*
- * Work for a set that is expected to be cheaper than the search, relative to the work of that. It
- * is less once the set has LARGE_TID_SET of the table's rows, because the search may soon find
- * some. `bench/run joins` shows the effects of these values.
+ * Budget of a pre-filter subplan that is expected to be cheaper than continuing the vector search,
+ * as a multiple of the search's work until now. It is FAVORED_SHARE at first. It drops to
+ * LARGE_TID_SET_SHARE once the TID set has the fraction LARGE_TID_SET of the table's rows, because
+ * the search should then soon find rows that pass. `bench/run joins` shows the effects of these
+ * values.
  */
 #define FAVORED_SHARE 1.5
 #define LARGE_TID_SET_SHARE 0.5
 #define LARGE_TID_SET 0.12
-/* Maximum expected cost that the cheaper set may spend in addition: about 0.5 ms. */
+/*
+ * A pre-filter subplan that seems cheaper than the search gets its expected cost as extra budget,
+ * so that a short one can end at once. This is the cap, in visited graph nodes: about 0.5 ms.
+ */
 #define HEAD_START 10000
-/* Fraction of the search's remaining cost that a set saves. The scan still searches or ranks. */
+/*
+ * Fraction of the vector search's remaining cost that a complete TID set saves. The scan still has
+ * to search with an inline filter, or to compute the distances of the TID set's rows.
+ */
 #define SAVED_SHARE 0.4
-/* Cost of a row that a plan node returns or removes. */
+/* Cost of a row that a plan node returns or filters out, in visited graph nodes. */
 #define COST_OF_PLAN_ROW 0.7
-/* Expected cost of a row of the set, with its share of the joins: from a btree, or from a plan. */
+/*
+ * Expected cost of collecting one TID, including its share of the joins, in visited graph nodes: if
+ * read_btree() takes it directly from a btree, and if read_rows() gets it from the executor.
+ */
 #define COST_OF_KEY_ROW 1.5
 #define COST_OF_JOINED_ROW 5.0
-/* Number of rows or of buffers after which the work is counted. */
+/* Number of rows or buffers that the pre-filter subplan reads between checks of its budget. */
 #define ROWS_PER_COUNT 32
 
+/* The TIDs that the pre-filter subplan has collected for one table or partition. */
 typedef struct TableRows
 {
 	Oid table;
 	TidSet *rows;
-	bool has_hot_roots; /* the TIDs are those of the rows' first versions */
+	bool has_hot_roots; /* `rows` has HOT chain roots, as indexes do, and needs no conversion */
 } TableRows;
 
-/* The parts of a plan that may run to their end before it returns another row. */
+/*
+ * State of add_blocking_work(), which estimates the work that a plan may do without returning a
+ * row. The plan cannot be paused during that work.
+ */
 typedef struct BlockingWork
 {
 	double selectivity; /* fraction of a table that an index scan is assumed to read */
 	double cost;
-	bool may_block; /* a node drops or stores rows */
+	bool may_block; /* a node filters or stores rows, so it may read many before it returns one */
 	bool in_cte;    /* the walk has entered the plan of a WITH query */
 } BlockingWork;
 
-/* Returns true if a node is a search, which counts its own work. */
+/* Returns true if a plan node is taken for a vector scan, which reports its own work. */
 static bool
 is_search(const Plan *plan)
 {
@@ -108,7 +125,10 @@ reads_whole_table(const Plan *scan)
 									: IsA(scan, SeqScan);
 }
 
-/* Adds the costs of a plan's scans to a BlockingWork. Lookups for single rows do not count. */
+/*
+ * Adds the costs of a plan's scans to a BlockingWork. The inner side of a parameterized nested loop
+ * adds no cost, because it runs for one outer row at a time.
+ */
 static bool
 add_blocking_work(PlanState *node, void *arg)
 {
@@ -123,7 +143,10 @@ add_blocking_work(PlanState *node, void *arg)
 		work->may_block |= lookup.may_block;
 		return add_blocking_work(outerPlanState(node), work);
 	}
-	/* WITH queries may each read the next one twice, so following all of them takes too long */
+	/*
+	 * Add the plan of a CTE that has not run to its end, but not the CTEs that it reads in turn.
+	 * Each may read the next one twice, so following all of them could take exponential time.
+	 */
 	if (IsA(node, CteScanState) && !work->in_cte && !((CteScanState *) node)->leader->eof_cte)
 	{
 		BlockingWork stored = {.in_cte = true};
@@ -163,6 +186,7 @@ join_blocking_cost(PlanState *plan, double selectivity)
 	return work.may_block ? work.cost : 0;
 }
 
+/* Returns the TID set of a table or partition. Creates an empty one if there is none yet. */
 static TableRows *
 rows_of(Prefilter *prefilter, Oid table)
 {
@@ -181,7 +205,10 @@ rows_of(Prefilter *prefilter, Oid table)
 	return found;
 }
 
-/* Adds up to ROWS_PER_COUNT further rows of the plan to a set. */
+/*
+ * Reads up to ROWS_PER_COUNT rows from the pre-filter subplan, and adds them to the TID sets of
+ * their tables. Sets is_complete if the subplan ends.
+ */
 static void
 read_rows(Prefilter *prefilter)
 {
@@ -203,7 +230,11 @@ read_rows(Prefilter *prefilter)
 	}
 }
 
-/* Returns true if a plan ends by looking up keys in a btree of the searched table, and no more. */
+/*
+ * Returns true if the top node of a pre-filter subplan is a nested loop that looks up join keys in
+ * a btree of the searched table, with no further conditions. read_btree() can then take the TIDs
+ * from that btree without visiting the heap.
+ */
 static bool
 ends_with_btree(const PlanState *plan)
 {
@@ -216,7 +247,10 @@ ends_with_btree(const PlanState *plan)
 			   INNER_VAR;
 }
 
-/* Starts the btree's scan for the next outer row, as a nested loop does. False if there is none. */
+/*
+ * Fetches the next outer row of the subplan's top nested loop, and restarts prefilter->btree with
+ * its join key, as the nested loop would. Returns false if there are no more outer rows.
+ */
 static bool
 look_up_next_key(Prefilter *prefilter)
 {
@@ -234,7 +268,7 @@ look_up_next_key(Prefilter *prefilter)
 
 		param->value = slot_getattr(outer, key->paramval->varattno, &param->isnull);
 	}
-	/* computes the scan keys */
+	/* rescanning the inner Index Scan computes its iss_ScanKeys from the parameters just set */
 	ExecReScan(&inner->ss.ps);
 	if (prefilter->btree == NULL)
 		prefilter->btree = INDEX_BEGINSCAN(&inner->ss, inner->iss_RelationDesc, estate->es_snapshot,
@@ -244,8 +278,10 @@ look_up_next_key(Prefilter *prefilter)
 }
 
 /*
- * Like read_rows(), if ends_with_btree(). The set may have dead rows, so the table is not read.
- * That makes a search twice as fast if 1 % of the rows pass.
+ * Adds up to ROWS_PER_COUNT TIDs directly from the inner btree of a subplan for which
+ * ends_with_btree() is true. Does not visit the heap: dead rows in the TID set are harmless,
+ * because the vector scan checks visibility. That makes a search twice as fast if 1 % of the rows
+ * pass.
  */
 static void
 read_btree(Prefilter *prefilter)
@@ -277,7 +313,7 @@ read_btree(Prefilter *prefilter)
 	prefilter->work += n * COST_OF_BTREE_ROW;
 }
 
-/* Reads rows until the set is complete, or has cost more than the budget. */
+/* Runs the pre-filter subplan until it ends, or its work over all calls is `budget` or more. */
 static void
 read_until(Prefilter *prefilter, double budget)
 {
@@ -297,7 +333,12 @@ read_until(Prefilter *prefilter, double budget)
 	MemoryContextSwitchTo(old);
 }
 
-/* Reads a row of each required input that costs at most `budget`. Without one, the set is empty. */
+/*
+ * Tests whether a required input (a plan of joined tables that must have a row for the join to have
+ * one) is empty, by fetching one row. If so, no row passes, and the empty TID set is complete. Each
+ * input is tested once. Inputs whose first row may cost more than `budget` are left for a later
+ * call.
+ */
 static void
 check_required_inputs(Prefilter *prefilter, double selectivity, double budget)
 {
@@ -327,7 +368,11 @@ join_prefilter_run(Prefilter *prefilter, const SearchProgress *search)
 	double expected = blocking + search->selectivity * search->table_rows * row_cost;
 	double budget;
 
-	/* a plan that has exceeded the estimate is expected to take as long again */
+	/*
+	 * The subplan gets only the minimum budget if its remaining cost exceeds both what it would
+	 * save and what the search has cost. The estimate may be too low, so assume that the subplan
+	 * needs at least as much work again as it has done.
+	 */
 	if (Max(expected - prefilter->work, prefilter->work) >
 		Max(SAVED_SHARE * search->remaining, search->work))
 		budget = MIN_TID_SET_SHARE * search->work;
@@ -337,17 +382,27 @@ join_prefilter_run(Prefilter *prefilter, const SearchProgress *search)
 		budget = FAVORED_SHARE * search->work + Min(expected, HEAD_START);
 	if (budget > Max(prefilter->work, blocking))
 	{
-		/* first check the inputs that cost at most half of the plan's scans of whole tables */
+		/*
+		 * An empty joined table makes the subplan unnecessary. So first test the inputs that cost
+		 * at most half as much as the subplan's scans of whole tables.
+		 */
 		if (!search->has_rows && prefilter->required != NIL)
 			check_required_inputs(prefilter, 0, blocking_work(prefilter->plan, 0).cost / 2);
 		read_until(prefilter, budget);
 	}
-	/* an input that may block is checked only when the search has cost as much */
+	/*
+	 * While no row has passed, a joined table may be empty. The test cannot be paused, so run it
+	 * only when the search has cost as much as the test may cost.
+	 */
 	if (!search->has_rows)
 		check_required_inputs(prefilter, selectivity, search->is_observed ? search->work : 0);
 }
 
-/* Returns the TIDs that indexes have for visible rows, which differ after heap-only updates. */
+/*
+ * Returns a new TID set in `cxt` with the HOT chain root of each of `rows`. A plan returns the ctid
+ * of the visible row version, but after a HOT update the vector index still has the TID of the
+ * root. Share-locks one heap page at a time.
+ */
 static TidSet *
 hot_root_tids(PageReader *table, const TidSet *rows, MemoryContext cxt)
 {
@@ -395,7 +450,7 @@ join_prefilter_tids(Prefilter *prefilter, PageReader *table)
 	if (!found->has_hot_roots)
 		found->rows = hot_root_tids(table, found->rows, prefilter->cxt);
 	found->has_hot_roots = true;
-	/* the plan may have left out conditions of the table */
+	/* the subplan may omit conditions (costly_conditions()), so the scan has to test the rows */
 	found->rows->recheck = true;
 	return found->rows;
 }

@@ -1,13 +1,14 @@
 /*
  * rewrite.c: rewrites queries to equivalent ones for which the planner can use an index.
  *
- * Each kind of rewriting has its own file. This one calls them, and has one small kind:
- * ORDER BY round((1 - (v <=> $1))::numeric, 4) DESC LIMIT 20 may return rows with equal rounded
- * values in any order. So 1 - (v <=> $1) is a valid order, too, if there is no second sort key.
- * An index path cannot have the order of a numeric, and is inefficient for rounded values.
+ * Each rewrite has its own file. This file applies them to all query levels, and has the rewrite of
+ * rounded distances: ORDER BY round((1 - (v <=> $1))::numeric, 4) DESC LIMIT 20 may return rows
+ * with equal rounded values in any order. So the query can be sorted by the unrounded value
+ * instead, if there is no second sort key. This helps because an index path cannot provide the
+ * order of a numeric, and is inefficient for rounded values.
  *
- * Queries are not changed if another step comes between ORDER BY and LIMIT (DISTINCT, grouping, set
- * operations, set-returning functions), or if ORDER BY has no distance of this extension.
+ * Queries are not changed if they have DISTINCT, grouping, set operations or set-returning
+ * functions, or if they do not sort by one of this extension's distances.
  */
 #include "postgres.h"
 
@@ -29,8 +30,8 @@
 #include "utils/lsyscache.h"
 
 /*
- * Returns true if a step rounds its result, or returns a numeric, whose order an index path cannot
- * have.
+ * Returns true if a step (one operation applied to a distance) is round() or trunc(), or returns a
+ * numeric. The latter counts as rounding because an index path cannot provide a numeric's order.
  */
 static bool
 is_rounding(const Step *step)
@@ -39,10 +40,12 @@ is_rounding(const Step *step)
 }
 
 /*
- * Returns the value from which a chain's value is rounded, if it has the same order except for
- * values that become equal. Returns NULL if nothing is rounded, or if the order is different. The
- * directions of both have to agree, because a reversed order would put zero vectors, whose distance
- * is NaN, at the other end.
+ * Returns the input of the innermost rounding operation in `chain`, which is a distance with the
+ * operations applied to it. For round((1 - distance)::numeric, 4), the result is 1 - distance.
+ *
+ * Returns NULL if nothing is rounded, or if that input sorts differently from the whole expression,
+ * apart from ties. Both have to rise, or both fall, with the distance: reversing the sort direction
+ * would put zero vectors, whose cosine distance is NaN, at the other end of the result.
  */
 static Node *
 unrounded(Chain *chain)
@@ -90,8 +93,9 @@ order_by_unrounded(const QueryLevel *level)
 }
 
 /*
- * Rewrites all queries in an expression or query; `arg` is the outer query's QueryLevel. Outer
- * queries come first, since they may change the queries inside them.
+ * Tree walker that rewrites all queries in `node`, in place. `arg` is the QueryLevel of the
+ * enclosing query, or NULL. A query is rewritten before its subqueries, because it may give them an
+ * ORDER BY and a LIMIT, which allow further rewrites.
  */
 static bool
 rewrite_query(Node *node, void *arg)

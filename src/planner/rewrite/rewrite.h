@@ -1,12 +1,12 @@
 /*
  * rewrite.h: rewrites queries to equivalent ones for which the planner can use an index.
  *
- *	rewrite.c          calls the other files; orders by rounded distances
+ *	rewrite.c          applies the rewrites; removes rounding from ORDER BY
  *	rewrite_function.c searches in SQL functions
  *	rewrite_union.c    searches of a UNION ALL
- *	rewrite_window.c     window functions that number rows by distance
+ *	rewrite_window.c   window functions that number rows by distance
  *	rewrite_one_row.c  distances from a value in a table of one row
- *	rewrite_join.c     for the previous file: joins, and subqueries for their tables
+ *	rewrite_join.c     finds join conditions and builds subqueries, for rewrite_one_row.c
  *	rewrite_cte.c      finds WITH queries and subqueries, and tells whether they are correlated
  *	rewrite_index.c    whether a table has an index that a rewritten query can use
  */
@@ -19,11 +19,11 @@
 #include "nodes/pathnodes.h"
 #include "nodes/primnodes.h"
 
-/* A query and its outer queries. */
+/* A query with a link to its enclosing query, for resolving references to outer WITH queries. */
 typedef struct QueryLevel
 {
 	Query *query;
-	const struct QueryLevel *outer; /* NULL for the outermost */
+	const struct QueryLevel *outer; /* NULL for the top-level query */
 } QueryLevel;
 
 /* rewrite.c */
@@ -38,58 +38,73 @@ extern CommonTableExpr *cte_named(const Query *query, const char *name);
 /* Returns the WITH query that an entry of a query's FROM refers to, or NULL for other entries. */
 extern CommonTableExpr *cte_of(const QueryLevel *level, const RangeTblEntry *rte);
 /*
- * Returns true and fills *inner if an entry of FROM is a subquery, or the only use of a WITH query.
+ * Sets *inner to the query that the FROM entry `rte` reads. Returns true if that is a subquery, or
+ * a non-recursive WITH query with no other reference, so that changing it affects only `rte`.
  */
 extern bool subquery_of(const QueryLevel *level, const RangeTblEntry *rte, QueryLevel *inner);
 /*
- * Returns true if a query or one of the WITH queries in its FROM uses columns of outer queries, or
- * if its subqueries use its own columns. Row-level security policies do not count.
+ * Returns true if level->query, or a WITH query in its FROM, refers to columns of an outer query,
+ * or if a subquery refers to columns of level->query. Row-level security policies are ignored.
  */
 extern bool subquery_is_correlated(const QueryLevel *level);
 
 /* rewrite_index.c */
 
 /*
- * Returns true if an index or another server can search a table of a query by a distance in `expr`.
- * If `table` is 0, any of its tables counts. Locks indexes and child tables for a moment.
+ * Returns true if `expr` contains a distance on a column that has a matching vector index, or that
+ * belongs to a foreign table, whose server may have one. Only columns of range table entry `table`
+ * of level->query count; 0 means any entry. Takes and releases AccessShareLock on tables and
+ * indexes.
  */
 extern bool rewrite_has_index(const QueryLevel *level, Index table, Node *expr);
 /*
- * Returns true if a query, or one inside it, returns or sorts by a distance with an index. With
- * `only_foreign`, indexes do not count.
+ * Returns true if a query or one of its subqueries returns or sorts by a distance on a column that
+ * has a matching vector index or belongs to a foreign table. With `only_foreign`, only foreign
+ * tables count.
  */
 extern bool rewrite_has_search(Query *query, bool only_foreign);
 
 /* rewrite_function.c */
 
 /*
- * Replaces calls of SQL functions in FROM by their queries, if these have a search. Returns what
- * the plan then depends on, in invalItems and dependsOnRole; NULL if nothing was replaced.
+ * Inlines the SQL functions in FROM whose bodies contain a vector search. Changes `parse` in place.
+ * Returns NULL if nothing was inlined. Otherwise the caller has to add the result's invalItems and
+ * dependsOnRole to the plan, so that a cached plan is invalidated if a function or the role
+ * changes.
  */
 extern PlannerGlobal *rewrite_inline_functions(Query *parse);
 
 /* rewrite_window.c */
 
 /*
- * Replaces ORDER BY rank by an order by the distance and then the rank, if `rank` numbers the rows
- * by their distance.
+ * Replaces ORDER BY rank LIMIT k by ORDER BY distance, rank LIMIT k, if `rank` is row_number(),
+ * rank() or dense_rank() OVER (ORDER BY distance). A vector index can then provide the order.
  */
 extern void rewrite_order_by_window(const QueryLevel *level);
-/* For WHERE rank <= k, adds a LIMIT to the subquery that numbers its rows by their distance. */
+/*
+ * If the query has WHERE rank <= k, and `rank` is row_number() or rank() OVER (ORDER BY distance)
+ * in a subquery, adds ORDER BY distance LIMIT k to the subquery, so that it can use a vector index.
+ */
 extern void rewrite_limit_windows(const QueryLevel *level);
 
-/* The following functions expect that order_first_key() finds a distance. */
+/*
+ * rewrite_limit_union() and rewrite_one_row_table() require a query with a LIMIT whose first sort
+ * key (order_first_key()) contains a distance.
+ */
 
 /* rewrite_union.c */
 
-/* If a query searches a UNION ALL, gives its ORDER BY and LIMIT to the queries of the UNION ALL. */
+/*
+ * If a query selects the nearest rows of a UNION ALL, copies its WHERE, ORDER BY and LIMIT into the
+ * branches that have a WHERE of their own, so that each branch can use a vector index.
+ */
 extern void rewrite_limit_union(const QueryLevel *level);
 
 /* rewrite_one_row.c */
 
 /*
- * If a query orders by the distance from a column of a table with one row, replaces the column by
- * its value.
+ * If the query vector in ORDER BY is a column of a joined table with at most one row, replaces that
+ * column by a scalar subquery, which an index scan accepts as its ORDER BY argument.
  */
 extern void rewrite_one_row_table(const QueryLevel *level);
 
@@ -98,24 +113,28 @@ extern void rewrite_one_row_table(const QueryLevel *level);
 /* The joins between the tables of a query's FROM. */
 typedef struct Joins
 {
-	/* Tables whose rows pass all conditions of WHERE before an outer join can make them null. */
+	/*
+	 * Range table indexes of the tables that are neither on the nullable side of an outer join nor
+	 * inside a join with an alias.
+	 */
 	Bitmapset *inner;
 	bool has_others; /* FROM also has tables that are not in `inner` */
 	List *places;    /* addresses of WHERE and of the ON clauses of inner joins, as Node ** */
 } Joins;
 
-/* Fills *joins. Does not change the query. */
+/* Collects the tables and conditions of a query's join tree in *joins. Does not change `query`. */
 extern void joins_find(const Query *query, Joins *joins);
 /* Returns the conditions of WHERE and of the inner joins. All rows of the query pass them. */
 extern List *joins_conditions(const Joins *joins);
 /*
- * Returns the conditions among joins_conditions() that depend only on one table and on the tables
- * `given`, and are not volatile.
+ * Returns the non-volatile conditions of WHERE and of inner joins that refer to `table`, and to no
+ * other tables except those in `given`. Tables are identified by their range table indexes.
  */
 extern List *joins_conditions_on(const Joins *joins, Index table, const Bitmapset *given);
 /*
- * Returns the query SELECT expr FROM table WHERE conditions, for use as a subquery of `outer`. The
- * table is one of outer's FROM; it must not be a subquery or have row-level security.
+ * Returns the query SELECT expr FROM table WHERE conditions, for use as a subquery of `outer`.
+ * `table` is an index into outer's range table. That entry must not be a subquery or have row-level
+ * security.
  */
 extern Query *joins_table_query(const Query *outer, Index table, const Node *expr,
 								const List *conditions);

@@ -41,7 +41,11 @@ subquery_of(const QueryLevel *level, const RangeTblEntry *rte, QueryLevel *inner
 	return cte->cterefcount == 1 && !cte->cterecursive;
 }
 
-/* Returns true if a node has a column of an outer query that is at least *depth levels above it. */
+/*
+ * Tree walker for subquery_is_correlated(). *depth is the number of subqueries entered so far. At
+ * depth 0, returns true for a Var of an outer query. Inside a subquery, also returns true for a Var
+ * of the query at depth 0.
+ */
 static bool
 find_outer_column(Node *node, void *depth)
 {

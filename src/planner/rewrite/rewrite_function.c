@@ -1,13 +1,15 @@
 /*
  * rewrite_function.c: replaces calls of SQL functions that contain a search by their queries.
  *
- * Many clients put a search into an SQL function and call SELECT * FROM nearest($1, 10). The
- * planner inlines the function, but only after planner_hook, which is too late to rewrite it. So
- * that is done here, by the planner's own rules. Other calls stay as they are, and no argument is
- * evaluated. A function whose text cannot be parsed stays, too: the planner may discard the call.
+ * Many clients put a vector search into an SQL function and call SELECT * FROM nearest($1, 10). The
+ * planner inlines the function, but only after our planner_hook has rewritten the statement, so the
+ * body would miss the rewrites. This file therefore inlines the function earlier, with the
+ * planner's own code. Other calls stay as they are, and no argument is evaluated. A body that
+ * cannot be parsed raises no error here, because the planner may optimize the call away.
  *
- * If the arguments have columns, the call would become a correlated subquery. That is done only for
- * searches of foreign tables. The planner's own inlining is enough to use an index.
+ * If the arguments refer to columns, inlining produces a correlated subquery. Such calls are
+ * inlined here only if they search foreign tables. For a local table, the planner's own inlining is
+ * enough to use an index.
  */
 #include "postgres.h"
 
@@ -30,7 +32,7 @@
 
 typedef struct Inlining
 {
-	PlannerGlobal *glob; /* collects what the plan depends on; NULL until a function is parsed */
+	PlannerGlobal *glob; /* collects the plan's dependencies; NULL until a function is parsed */
 	List *active;        /* OIDs of the functions that are being inlined, to end recursion */
 	bool has_inlined;
 } Inlining;
@@ -46,8 +48,9 @@ typedef struct FunctionBody
 static bool inline_calls(Node *node, void *arg);
 
 /*
- * Returns true if a function is likely to contain a distance, judging by its text, or by an
- * argument of an extension's type. This spares other functions from being parsed twice.
+ * Returns true if the SQL function with the pg_proc row `tuple` may compute a distance: its source
+ * mentions one, or an argument has a base type that is not built in, such as vector. This cheap
+ * test avoids parsing unrelated functions twice, here and in the planner.
  */
 static bool
 may_search(HeapTuple tuple)
@@ -69,13 +72,13 @@ may_search(HeapTuple tuple)
 	for (int i = 0; i < lengthof(words); i++)
 		if (strstr(source, words[i]) != NULL)
 			return true;
-	/* a body in BEGIN ATOMIC is stored parsed */
+	/* A BEGIN ATOMIC body has an empty prosrc, so assume that it may have a distance. */
 	return source[0] == '\0';
 }
 
 /*
- * Returns a copy of an entry of FROM, with named and default arguments in their positions, if it
- * calls a function that may search. Returns NULL otherwise.
+ * Returns a copy of a function's range table entry, with named arguments in positional order and
+ * defaults filled in. Returns NULL unless it is an SQL function that may compute a distance.
  */
 static RangeTblEntry *
 expanded_call(RangeTblEntry *rte, Oid function)
@@ -98,9 +101,10 @@ expanded_call(RangeTblEntry *rte, Oid function)
 }
 
 /*
- * Returns true if a subquery in place of an entry of FROM could not be printed as SQL. Its row has
- * no named type. And it has a null for each dropped column of the function's type, which is missing
- * from the columns of a JOIN.
+ * Returns true if inlining the function of range table entry `table` would give a query that cannot
+ * be deparsed to SQL, which extensions such as Citus do. There are two cases. A whole-row reference
+ * needs the function's named row type, which a subquery lacks. And if that type has dropped
+ * columns, the subquery returns a null for each, which the column list of a JOIN lacks.
  */
 static bool
 needs_row_type(Query *query, Index table)
@@ -122,7 +126,10 @@ parse_body(void *arg)
 	body->query = INLINE_FUNCTION_IN_FROM(body->root, body->call);
 }
 
-/* Turns an entry of a query's FROM into a subquery if it calls an SQL function with a search. */
+/*
+ * Replaces the function call in range table entry `table` by the function's body, as a subquery, if
+ * it is an inlinable SQL function that contains a vector search.
+ */
 static void
 inline_call(Inlining *inlining, Query *query, Index table)
 {
@@ -153,7 +160,10 @@ inline_call(Inlining *inlining, Query *query, Index table)
 	rte->rtekind = RTE_SUBQUERY;
 	rte->subquery = body.query;
 	rte->functions = NIL;
-	/* the query has a null for each dropped column of the function's type */
+	/*
+	 * The inlined body returns a null for each dropped column of the function's row type. Name
+	 * these columns, because an empty alias is not valid SQL.
+	 */
 	foreach (cell, rte->eref->colnames)
 		if (strVal(lfirst(cell))[0] == '\0')
 			lfirst(cell) = makeString(pstrdup("dropped"));

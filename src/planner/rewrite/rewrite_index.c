@@ -1,9 +1,10 @@
 /*
- * rewrite_index.c: whether a table can be searched by a distance, so that a rewrite is of use.
+ * rewrite_index.c: tests whether a distance has a vector index. Without one, a rewrite is useless.
  *
- * The table, or one of its children, needs an index for the same distance on the same column, or
- * has to be foreign. Index expressions, predicates and key columns are not compared with the query,
- * because the planner has not simplified it yet.
+ * The table, or one of its children, needs an index for the query's distance function and vector
+ * column, or has to be a foreign table. Index expressions, predicates and key columns (index
+ * columns before the vector) are not matched against the query, because the planner has not
+ * simplified the query's expressions yet.
  */
 #include "postgres.h"
 
@@ -25,7 +26,7 @@
 typedef struct IndexLookup
 {
 	const QueryLevel *level;
-	Index table; /* of `level`; 0 for any */
+	Index table; /* range table index in level->query of the table to examine; 0 for any */
 	bool only_foreign;
 	DistanceCall call;
 } IndexLookup;
@@ -33,7 +34,10 @@ typedef struct IndexLookup
 static bool columns_have_index(const IndexLookup *lookup, const QueryLevel *level, Index table,
 							   List *exprs);
 
-/* Returns the names of a table's columns, which are the same in its children. */
+/*
+ * Returns the column names of `vars`, which belong to `table`. Columns are matched by name because
+ * a child table may have other attribute numbers than its parent.
+ */
 static List *
 column_names(Oid table, List *vars)
 {
@@ -49,7 +53,10 @@ column_names(Oid table, List *vars)
 	return names;
 }
 
-/* Returns true if an index is for the distance, and its vector comes from one of these columns. */
+/*
+ * Returns true if `index` is a valid index of this extension for the distance function of
+ * lookup->call, and its vector column or expression uses one of the table columns in `names`.
+ */
 static bool
 index_matches(const IndexLookup *lookup, Relation index, List *names)
 {
@@ -66,12 +73,16 @@ index_matches(const IndexLookup *lookup, Relation index, List *names)
 		   list_intersection(names, column_names(index->rd_index->indrelid, vars)) != NIL;
 }
 
+/*
+ * Returns true if a table is foreign, or has an index for the distance lookup->call on one of the
+ * columns in `names`. With `with_children`, any partition or inheritance child counts, too.
+ */
 static bool
 table_has_index(const IndexLookup *lookup, Oid relid, bool with_children, List *names)
 {
 	bool found =
 		this_library->plans_foreign_tables && get_rel_relkind(relid) == RELKIND_FOREIGN_TABLE;
-	/* children are not locked yet, and may have been dropped */
+	/* Use try_table_open(): a child table is not locked yet, and may have been dropped. */
 	Relation table = found || lookup->only_foreign ? NULL : try_table_open(relid, AccessShareLock);
 	ListCell *cell;
 
@@ -93,7 +104,11 @@ table_has_index(const IndexLookup *lookup, Oid relid, bool with_children, List *
 	return found;
 }
 
-/* Returns true if an index has one of these columns of an entry of FROM. */
+/*
+ * Returns true if one of `vars`, which are columns of the FROM entry `rte`, has an index for the
+ * distance lookup->call or comes from a foreign table. Follows the columns through subqueries
+ * without a LIMIT, and through set operations, down to the tables.
+ */
 static bool
 entry_has_index(const IndexLookup *lookup, const QueryLevel *level, const RangeTblEntry *rte,
 				List *vars)
@@ -117,7 +132,10 @@ entry_has_index(const IndexLookup *lookup, const QueryLevel *level, const RangeT
 	return order_is_plain(inner.query) && columns_have_index(lookup, &inner, 0, exprs);
 }
 
-/* Returns true if an index has a column that expressions use of a table, or of any if that is 0. */
+/*
+ * Returns true if a column used in `exprs` has an index for the distance lookup->call or comes from
+ * a foreign table. Only columns of range table entry `table` count; 0 means any entry.
+ */
 static bool
 columns_have_index(const IndexLookup *lookup, const QueryLevel *level, Index table, List *exprs)
 {

@@ -1,7 +1,7 @@
 /*
  * rewrite_join.c: the joins of a query that is rewritten.
  *
- * rewrite_one_row.c replaces what a query needs of one of its tables by a subquery:
+ * rewrite_one_row.c replaces references to a joined table with at most one row by subqueries:
  *
  *	(SELECT expression FROM table WHERE the conditions on that table)
  *
@@ -77,7 +77,10 @@ joins_conditions_on(const Joins *joins, Index table, const Bitmapset *given)
 	return own;
 }
 
-/* Converts a reference to the table of an outer query to one to the subquery's own table. */
+/*
+ * Callback for replace_rte_variables(). joins_table_query() has copied a table of the outer query
+ * into a new subquery, as range table entry 1. Makes a Var of that table refer to the copy.
+ */
 static Node *
 own_column(CONST_SINCE_19 Var *var, replace_rte_variables_context *context)
 {
@@ -99,7 +102,7 @@ joins_table_query(const Query *outer, Index table, const Node *expr, const List 
 	List *parts =
 		list_make2(copyObjectImpl(expr), make_ands_explicit(copyObject((List *) conditions)));
 
-	/* the subquery would not check security conditions */
+	/* The new subquery is not set up to enforce row-level security. */
 	Assert(rte->securityQuals == NIL && rte->rtekind != RTE_SUBQUERY);
 	if (rte->rtekind == RTE_CTE)
 		rte->ctelevelsup++;

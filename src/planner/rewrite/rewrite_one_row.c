@@ -13,19 +13,21 @@
  *	... WHERE b.id <> (SELECT id FROM t WHERE id = 7)
  *	  ORDER BY (SELECT v FROM t WHERE id = 7) <=> b.v LIMIT 20
  *
- * The join remains, for the columns that the query returns. So do its equalities, by which Citus
- * knows that the rows are on one server. Tables with at most one row are:
+ * The join remains, for the columns that the query returns. Its equality conditions remain, too,
+ * because Citus needs them to see that the joined rows are on one server.
+ *
+ * Tables with at most one row are:
  * - Subqueries and WITH queries that aggregate without GROUP BY, have LIMIT 1 or no FROM, or read a
  *   single table of which they select one row by a unique index.
  * - Tables of which the query selects one row by a unique index. Each indexed column has to equal a
  *   value, or the only element of an array. The value may depend on other tables with one row.
  * - Functions that return one row, and unnest() of an array with one element.
  *
- * FROM has to consist of the searched table and of such tables, without row-level security on the
- * latter, and all joins have to be inner joins. No subquery may be correlated.
+ * FROM has to consist of the searched table and of one-row tables without row-level security. All
+ * joins have to be inner joins, and no subquery may be correlated.
  *
- * If the row does not exist, the query returns no rows, but the scan would still read the whole
- * index. To avoid that, an EXISTS condition is added.
+ * If a one-row table turns out to be empty, the query returns no rows, but the scan would still
+ * read the whole vector index. To avoid that, an EXISTS condition on the one-row table is added.
  */
 #include "postgres.h"
 
@@ -54,8 +56,9 @@
 #include "utils/rel.h"
 
 /*
- * Maximum number of tables that are replaced in one query. The subquery for a table contains those
- * for the tables that select its row, so its size can grow exponentially with their number.
+ * Maximum number of one-row tables whose columns are replaced by subqueries; a query with more is
+ * not rewritten. If a table's conditions refer to other one-row tables, its subquery contains
+ * copies of their subqueries, so the query can grow exponentially with the number of tables.
  */
 #define MAX_ONE_ROW_TABLES 5
 
@@ -64,10 +67,10 @@ typedef struct OneRow
 {
 	const QueryLevel *level; /* the query whose FROM has the table */
 	Index table;
-	List *conditions; /* the conditions that the row passes */
+	List *conditions; /* the query's WHERE and ON conditions that restrict this table */
 } OneRow;
 
-/* One of a table's columns. */
+/* The column that is_column() looks for: a range table index and an attribute number. */
 typedef struct Column
 {
 	Index table;
@@ -105,11 +108,12 @@ is_one_element(Node *array)
 }
 
 /*
- * Returns true if one of the conditions allows only one value of an index's column. They depend on
- * no other tables with several rows.
+ * Returns true if one of `conditions` equates column `i` (from 0) of a btree index with a single
+ * value. The caller ensures that the conditions refer only to `table` and to one-row tables.
  *
- * The operator has to be immutable. One that converts the column by a setting may match several
- * values: two timestamps equal the same timestamptz if daylight saving time skips one of them.
+ * The operator has to be immutable. An operator that depends on a setting such as TimeZone may
+ * match several column values: two timestamps equal the same timestamptz if daylight saving time
+ * skips one of them.
  */
 static bool
 is_fixed_column(Relation index, int i, Index table, const List *conditions)
@@ -130,9 +134,9 @@ is_fixed_column(Relation index, int i, Index table, const List *conditions)
 }
 
 /*
- * Returns true if an index is unique, and the conditions fix all its columns. Unique indexes of
- * other access methods than btree may define equality differently, for example as overlapping
- * periods.
+ * Returns true if `index` is a unique btree and the conditions equate each of its key columns with
+ * a single value, so that at most one row passes. Other access methods are rejected because they
+ * may define uniqueness differently, for example by overlapping periods.
  */
 static bool
 selects_one_row(Relation index, Index table, const List *conditions)
@@ -157,7 +161,7 @@ is_one_row(const Query *query, Index table, const List *conditions)
 	bool found = false;
 	ListCell *cell;
 
-	/* rows of child tables are not in the indexes of their parent */
+	/* A unique index on an inheritance parent does not cover the rows of its children. */
 	if (rte->tablesample != NULL || rte->securityQuals != NIL || conditions == NIL ||
 		(rte->inh && rte->relkind != RELKIND_PARTITIONED_TABLE && has_subclass(rte->relid)))
 		return false;
@@ -185,8 +189,9 @@ is_limited_to_one(const Query *query)
 }
 
 /*
- * Returns true if a query returns at most one row. Queries without FROM are only accepted if they
- * are materialized or volatile, because the planner replaces others by their values itself.
+ * Returns true if a query is known to return at most one row. A query without FROM, such as SELECT
+ * $1, counts only if it is materialized or volatile. Otherwise the planner pulls it up and
+ * substitutes its values, so no rewrite is needed.
  */
 static bool
 returns_one_row(const Query *query, bool is_materialized)
@@ -220,7 +225,10 @@ is_one_row_function(const RangeTblEntry *rte)
 														 is_one_element(linitial(call->args))));
 }
 
-/* Returns the subquery or WITH query that an entry of FROM refers to, or NULL for other entries. */
+/*
+ * Returns the subquery or WITH query that a FROM entry reads. Returns NULL for other entries, for
+ * recursive WITH queries, and for subqueries that name_subquery() cannot turn into a WITH query.
+ */
 static const Query *
 query_of(const QueryLevel *level, const RangeTblEntry *rte)
 {
@@ -228,7 +236,10 @@ query_of(const QueryLevel *level, const RangeTblEntry *rte)
 
 	if (cte != NULL)
 		return cte->cterecursive ? NULL : (const Query *) cte->ctequery;
-	/* since PostgreSQL 16 a view's entry has permissions, which a WITH query cannot have */
+	/*
+	 * Since PostgreSQL 16, a view's entry keeps its relid for permission checks. Reject it, because
+	 * the entry of a WITH query cannot carry these checks.
+	 */
 	return rte->rtekind == RTE_SUBQUERY && !rte->lateral && !rte->security_barrier &&
 				   !OidIsValid(rte->relid)
 			   ? rte->subquery
@@ -243,8 +254,9 @@ is_materialized(const CommonTableExpr *cte)
 }
 
 /*
- * Returns a description of a table if it has at most one row, else NULL. The columns of the tables
- * `given` count as constants.
+ * Returns a new OneRow if range table entry `table` yields at most one row under the query's
+ * conditions, else NULL. `given` has the tables already known to have at most one row; their
+ * columns count as constants.
  */
 static OneRow *
 find_one_row(const QueryLevel *level, const Joins *joins, Index table, const Bitmapset *given)
@@ -281,7 +293,7 @@ name_subquery(const QueryLevel *level, RangeTblEntry *rte)
 	CommonTableExpr *cte = makeNode(CommonTableExpr);
 	ListCell *cell;
 
-	/* a WITH query cannot refer to the tables beside it */
+	/* A WITH query cannot have LATERAL references to other FROM entries. */
 	Assert(rte->rtekind == RTE_SUBQUERY && !rte->lateral);
 	cte->ctename = psprintf("one row %d", list_length(query->cteList) + 1);
 	while (is_cte_name(level, cte->ctename))
@@ -336,18 +348,25 @@ row_query(const OneRow *row, const Node *expr)
 	return joins_table_query(query, row->table, expr, row->conditions);
 }
 
-/* Returns a subquery for the value of a column. */
+/*
+ * Callback for replace_rte_variables(). Returns the scalar subquery that replaces `var`, a column
+ * of the one-row table in context->callback_arg.
+ */
 static Node *
 column_value(CONST_SINCE_19 Var *var, replace_rte_variables_context *context)
 {
 	Query *query = row_query(context->callback_arg, (const Node *) var);
 
 	Assert(var->varlevelsup == 0);
-	/* a snapshot that is older than the unique index may see several rows */
+	/*
+	 * Add LIMIT 1: a snapshot that is older than the unique index may still see duplicates, for
+	 * which a scalar subquery would raise an error.
+	 */
 	query->limitCount = expr_int8(1);
 	return joins_sublink(EXPR_SUBLINK, query);
 }
 
+/* Returns a copy of `expr` with scalar subqueries in place of the one-row table's columns. */
 static Node *
 with_values(const OneRow *row, Node *expr)
 {
@@ -377,8 +396,10 @@ is_equality(const Node *condition)
 }
 
 /*
- * Replaces the columns of a table by their values, in the query's first sort key and in the
- * conditions that are not on this table alone. Equalities stay, and get a copy with the values.
+ * Replaces the columns of a one-row table by scalar subqueries, in the query's first sort key and
+ * in its join conditions. For an equality, the rewritten condition is added and the original is
+ * kept, because Citus needs it to see that the joined rows are on one server. If the table may be
+ * empty, adds an EXISTS condition, so that the vector scan is skipped in that case.
  */
 static void
 use_values(OneRow *row, const Joins *joins)
@@ -388,7 +409,10 @@ use_values(OneRow *row, const Joins *joins)
 	ListCell *cell;
 
 	Assert(rt_fetch(row->table, query->rtable)->securityQuals == NIL);
-	/* the columns of other tables have been replaced in these */
+	/*
+	 * Collect the table's conditions again: earlier calls have replaced the columns of other
+	 * one-row tables in them by subqueries.
+	 */
 	row->conditions = joins_conditions_on(joins, row->table, NULL);
 	order_replace_key(query, with_values(row, order_first_key(query)));
 	foreach (cell, joins->places)
@@ -443,7 +467,10 @@ rewrite_one_row_table(const QueryLevel *level)
 	joins_find(query, &joins);
 	if (joins.has_others || subquery_is_correlated(level))
 		return;
-	/* each table that is found may fix the row of another one */
+	/*
+	 * Repeat until no more one-row tables are found: a column of one such table may select a single
+	 * row of another table, through a join on its unique key.
+	 */
 	while (before < list_length(rows))
 	{
 		before = list_length(rows);

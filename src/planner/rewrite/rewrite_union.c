@@ -1,13 +1,13 @@
 /*
- * rewrite_union.c: searches of a UNION ALL whose queries have conditions.
+ * rewrite_union.c: vector searches of a UNION ALL whose branches have a WHERE clause.
  *
  *   SELECT id FROM (SELECT * FROM a WHERE ... UNION ALL SELECT * FROM b WHERE ...) u
  *     WHERE kind = 7 ORDER BY v <-> $1 LIMIT 10 OFFSET 5
  *
- * PostgreSQL merges the tables of a UNION ALL in the order of their indexes only if the queries
- * have no WHERE. So each query with a WHERE gets the outer conditions, ORDER BY v <-> $1 and LIMIT
- * 15. The result is the same, because each of the first 15 rows is among the first 15 of its own
- * query.
+ * PostgreSQL merges ordered index scans of the branches of a UNION ALL only if the branches have no
+ * WHERE. So each branch with a WHERE gets a copy of the outer conditions, of the ORDER BY, and of
+ * LIMIT + OFFSET (here 15). The result is the same, because each of the first 15 rows overall is
+ * among the first 15 of its own branch.
  */
 #include "postgres.h"
 
@@ -21,7 +21,10 @@
 #include "query/order.h"
 #include "rewrite/rewriteManip.h"
 
-/* Returns an expression of the outer query as a query of its UNION ALL computes it. */
+/*
+ * Returns a copy of an expression of `outer` for use in `part`, a branch of the UNION ALL that
+ * `outer` reads. Columns of the UNION ALL are replaced by the branch's target list expressions.
+ */
 static Node *
 in_part(const Query *outer, Query *part, Node *expr)
 {
@@ -33,7 +36,7 @@ in_part(const Query *outer, Query *part, Node *expr)
 						&part->hasSubLinks);
 }
 
-/* Gives a query of the UNION ALL the conditions, the order and the LIMIT of the outer query. */
+/* Copies the outer query's WHERE, ORDER BY and LIMIT + OFFSET into `part`, a UNION ALL branch. */
 static void
 limit_part(Query *outer, Query *part)
 {
@@ -55,7 +58,11 @@ limit_part(Query *outer, Query *part)
 	part->limitOption = LIMIT_OPTION_COUNT;
 }
 
-/* Limits the queries in a tree of set operations that are combined by UNION ALL without casts. */
+/*
+ * Pushes the WHERE, ORDER BY and LIMIT of `outer` down into the branches of `tree`, a part of the
+ * set operation `all`. A branch qualifies if it selects from one table with a WHERE, is combined
+ * only by UNION ALL, and needs no casts of its columns.
+ */
 static void
 limit_parts(Query *outer, const Query *all, const Node *tree)
 {

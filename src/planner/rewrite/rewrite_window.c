@@ -44,14 +44,20 @@
 #include "utils/fmgroids.h"
 #include "utils/lsyscache.h"
 
-/* Returns true if a query has exactly one window, and no other step that changes its rows. */
+/*
+ * Returns true if a query has exactly one window, and no grouping, DISTINCT, set operation, row
+ * lock or set-returning function.
+ */
 static bool
 is_numbering(const Query *query)
 {
 	return order_is_plain(query) && query->hasWindowFuncs && list_length(query->windowClause) == 1;
 }
 
-/* Returns true if a column numbers the rows in the order of a distance that has an index. */
+/*
+ * Returns true if a target list entry is row_number(), rank() or dense_rank() OVER (ORDER BY
+ * distance), without PARTITION BY, and a vector index or a foreign server can provide that order.
+ */
 static bool
 is_rank(const TargetEntry *entry, const QueryLevel *level)
 {
@@ -68,7 +74,10 @@ is_rank(const TargetEntry *entry, const QueryLevel *level)
 			   get_sortgroupclause_expr(linitial(window->orderClause), query->targetList));
 }
 
-/* Returns the window's order, followed by those clauses of `order` that are not in it. */
+/*
+ * Returns a new ORDER BY list: the sort clauses of the query's only window, which begin with the
+ * distance, followed by the clauses of `order` that the window does not have.
+ */
 static List *
 order_with_distance(const Query *query, List *order)
 {
@@ -108,9 +117,9 @@ is_int8_column(Node *expr, void *arg)
 }
 
 /*
- * Returns true if a condition is column <= number, column < number or column = number. The number
- * has to be constant for the whole query. The rewritten query evaluates it earlier, so it must not
- * depend on the time either.
+ * Returns true and fills *limit if a condition is column <= k, column < k or column = k, for a
+ * bigint column. k has to be constant for the whole query. It also has to be immutable, because it
+ * becomes a LIMIT, which is evaluated earlier than the condition.
  */
 static bool
 is_limit(Node *condition, Comparison *limit)
@@ -153,7 +162,7 @@ limit_rank(const QueryLevel *outer, Node *condition)
 	function = ((WindowFunc *) entry->expr)->winfnoid;
 	if (function == F_DENSE_RANK_)
 		return;
-	/* a LIMIT must not be negative */
+	/* Use greatest(k, 0), because a negative LIMIT raises an error. */
 	query->limitCount =
 		expr_minmax(IS_GREATEST,
 					coerce_to_target_type(NULL, copyObject(limit.value), exprType(limit.value),

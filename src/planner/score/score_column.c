@@ -1,8 +1,10 @@
 /*
  * score_column.c: the values that a column can have, according to constraints and conditions.
  *
+ * For ORDER BY distance - rating, the range of `rating` tells how good a farther row can still be.
  * Valid CHECK constraints and the query's conditions on the table count, if they compare the column
- * with a constant. Statistics are never used. A change of a constraint invalidates the plan.
+ * with a constant. Statistics are never used, because the range has to hold for every row. A change
+ * of a constraint invalidates the plan.
  */
 #include "postgres.h"
 
@@ -23,7 +25,10 @@
 #include "rewrite/rewriteManip.h"
 #include "utils/lsyscache.h"
 
-/* Returns conditions that are true or null for all rows of a table and of its children. */
+/*
+ * Returns the AND-ed parts of a table's validated CHECK constraints, except those that may run user
+ * code. Each is true or null for all rows that the query reads, also in child tables.
+ */
 static List *
 check_constraints(PlannerInfo *root, const RelOptInfo *rel)
 {
@@ -39,7 +44,10 @@ check_constraints(PlannerInfo *root, const RelOptInfo *rel)
 
 		if (!check->ccvalid || (check->ccnoinherit && rte->inh))
 			continue;
-		/* the query's user may not be allowed to execute the functions of other users */
+		/*
+		 * Skip conditions with user-defined code. Constant folding could call their functions,
+		 * which the query's user may not be allowed to execute.
+		 */
 		foreach (cell, order_conjuncts(stringToNode(check->ccbin)))
 			if (expr_is_built_in(lfirst(cell)))
 				conditions = lappend(conditions, eval_const_expressions(root, lfirst(cell)));
@@ -55,7 +63,10 @@ is_column(Node *expr, void *column)
 	return equal(IsA(expr, RelabelType) ? (Node *) ((RelabelType *) expr)->arg : expr, column);
 }
 
-/* Removes the values from a range for which a condition is false, if it is a comparison. */
+/*
+ * Narrows the range of a column's values by a condition that no row violates, if the condition
+ * compares the column with a constant. Ignores other conditions.
+ */
 static void
 apply_condition(ValueRange *range, Var *column, Node *condition)
 {

@@ -1,9 +1,11 @@
 /*
  * score_input.c: makes the input of a score node: the rows of a query level, nearest first.
  *
- * The planner has made its paths for another order, and could not use paths that lack rows. So the
- * table with the vectors, its partitions and the joins are planned once more, for a copy of the
- * query level that is a plain search with a LIMIT. The table's own paths are put back afterwards.
+ * A score node sorts by an expression of a distance and other columns. The planner has made its
+ * paths for that order, and could not use vector indexes, whose scans may miss rows. So the table
+ * with the vectors, its partitions and the joins are planned once more, for a copy of the query
+ * level that just has ORDER BY distance with a LIMIT. The table's own paths are put back
+ * afterwards.
  */
 #include "postgres.h"
 
@@ -32,7 +34,11 @@
 
 typedef struct InputPlanning
 {
-	Replan replan; /* of the plain search; has to be the first field */
+	/*
+	 * State of planning the query again as ORDER BY distance LIMIT n. Must be first, because
+	 * add_table_paths() casts its Replan pointer to this struct.
+	 */
+	Replan replan;
 	const ScoreInput *input;
 	double budget;
 } InputPlanning;
@@ -50,7 +56,10 @@ score_pathkey(PlannerInfo *root, Node *expr, bool descending, bool nulls_first)
 								  nulls_first);
 }
 
-/* Makes the copy of a query level take only the first `rows` rows in the order of `key`. */
+/*
+ * Turns `search`, a copy of a query level's PlannerInfo, into ORDER BY `key` LIMIT `rows` without
+ * grouping or DISTINCT, so that vector indexes can be used for it.
+ */
 static void
 make_plain_search(PlannerInfo *search, PathKey *key, double rows)
 {
@@ -67,8 +76,9 @@ make_plain_search(PlannerInfo *search, PathKey *key, double rows)
 }
 
 /*
- * Returns true if a distance may be computed for all rows that pass their table's filter. A join
- * may drop rows for which it fails, unless its argument is a column with fixed dimensions.
+ * Returns true if it is safe to sort a table by a distance before the joins. The distance could
+ * raise an error, as for mismatched dimensions, on a row that a join would have dropped. So the
+ * query must have no joins, or the vector must be a column with declared dimensions.
  */
 static bool
 may_sort_table(const PlannerInfo *root, Node *distance)
@@ -82,7 +92,11 @@ may_sort_table(const PlannerInfo *root, Node *distance)
 		   (IsA(element, Var) && exprTypmod(element) >= 0);
 }
 
-/* Gives a table without children its ordered paths. Returns false if it cannot be read. */
+/*
+ * Callback of replan_table() for a plain table or leaf partition. Adds index paths in the order of
+ * the distance, and raises the number of rows that the score node may read. Without a usable index,
+ * adds a sequential scan. Returns false if the table cannot be part of the node's input.
+ */
 static bool
 add_table_paths(Replan *replan, RelOptInfo *rel)
 {
@@ -112,12 +126,18 @@ add_table_paths(Replan *replan, RelOptInfo *rel)
 		planning->budget += score_budget(root, index, IsA(linitial(rel->pathlist), CustomPath));
 		return true;
 	}
-	/* a partition without an index is sorted; nothing is known about its nulls and zero vectors */
+	/*
+	 * A partition without a usable index has to be scanned and sorted. No index then proves that it
+	 * has no null or zero vectors, so give up if the score relies on that (marks != 0).
+	 */
 	add_path(rel, create_seqscan_path(root, rel, NULL, 0));
 	return marks == 0 && may_sort_table(root, planning->input->distance);
 }
 
-/* Tells the planner how a table's descendants compute the distance, root->eq_classes[eclass]. */
+/*
+ * Adds members for all partitions or children of a table to the distance's equivalence class,
+ * root->eq_classes[eclass], so that their paths can be recognized as sorted by the distance.
+ */
 static void
 translate_distance(PlannerInfo *root, const RelOptInfo *parent, int eclass)
 {
@@ -136,7 +156,8 @@ translate_distance(PlannerInfo *root, const RelOptInfo *parent, int eclass)
 }
 
 /*
- * Returns the cheapest path of a relation for the rows that are read, or NULL if none is ordered.
+ * Returns the path in the order of root->query_pathkeys that is cheapest for the first
+ * root->limit_tuples rows, or NULL if no path has that order.
  */
 static Path *
 cheapest_ordered(const PlannerInfo *root, const RelOptInfo *rel)
@@ -145,7 +166,10 @@ cheapest_ordered(const PlannerInfo *root, const RelOptInfo *rel)
 													 root->limit_tuples / Max(rel->rows, 1));
 }
 
-/* Returns the ordered path for a table and its joins, or NULL. */
+/*
+ * Plans the table with the vectors, `rel`, and its joins once more. Returns a path that yields the
+ * joined rows nearest first, with the columns needed for `target`, or NULL if there is none.
+ */
 static Path *
 plan_input(InputPlanning *planning, RelOptInfo *rel, const PathTarget *target)
 {
@@ -156,7 +180,10 @@ plan_input(InputPlanning *planning, RelOptInfo *rel, const PathTarget *target)
 	RelOptInfo *all;
 	Path *join;
 
-	/* if the table is alone, the planner has replaced its columns by the query's expressions */
+	/*
+	 * In a query without joins, the planner has already replaced rel->reltarget by the query's
+	 * output expressions. So take the needed columns from `target`.
+	 */
 	add_new_columns_to_pathtarget(
 		columns, is_alone ? pull_var_clause((Node *) target->exprs, PVC_INCLUDE_PLACEHOLDERS)
 						  : rel->reltarget->exprs);
@@ -173,7 +200,11 @@ plan_input(InputPlanning *planning, RelOptInfo *rel, const PathTarget *target)
 	join = search_best_path(root, all);
 	if (join == NULL)
 		join = cheapest_ordered(root, all);
-	/* a join node limits the rows that it drops by itself */
+	/*
+	 * Joins make each scanned row more expensive, so reduce the number of rows that the scans may
+	 * read. A Vector Join node needs no reduction: it switches to a TID set if the joins drop many
+	 * rows.
+	 */
 	if (join != NULL && !search_is_join_node(join))
 		planning->budget = score_join_budget(planning->budget, scan, join);
 	return join;
@@ -195,7 +226,10 @@ score_input_path(PlannerInfo *root, const ScoreInput *input, PathTarget *target,
 	if (IS_DUMMY_REL(rel) || !bms_is_empty(rel->lateral_relids) ||
 		(key = score_pathkey(root, input->distance, input->is_similarity, false)) == NULL)
 		return NULL;
-	/* path_use() avoids an index that would not meet the LIMIT, but the node handles that itself */
+	/*
+	 * Plan for at most half of the table's rows. path_use() avoids an index if too few rows may be
+	 * found for the LIMIT, but the score node handles that case by running its exact plan.
+	 */
 	planning.replan = replan_begin(root);
 	make_plain_search(planning.replan.root, key, Min(input->rows, Max(rel->rows / 2, 1)));
 	while (list_nth(root->eq_classes, eclass) != key->pk_eclass)

@@ -1,13 +1,16 @@
 /*
  * score_node.c: the executor node that returns rows by a score, or the best row of each group.
  *
- * The node reads rows nearest first, into a heap by score. The distance of the last row gives a
- * bound for the scores of all later rows (query/score.h). A row whose score is better than the
- * bound is ready. Source: the threshold algorithm of Fagin, Lotem and Naor (PODS 2001).
+ * A score is an ORDER BY expression of a distance and other columns. Scores are compared as keys:
+ * float8 values, negated for DESC, so that smaller is better. The node reads the rows of its input
+ * nearest first, into a priority queue by key. The distance of the last row gives a bound for the
+ * scores of all later rows (query/score.h). A row whose score is better than the bound is ready to
+ * be returned. Source: the threshold algorithm of Fagin, Lotem and Naor (PODS 2001).
  *
  * The node returns its first row when LIMIT + OFFSET rows are ready, or when it has read all rows.
- * The exact plan runs instead if rows may be needed that the input lacks, if the scans have used up
- * their budget, or if the ready rows do not fit in work_mem.
+ * Its second child, the exact plan, sorts all rows without a vector index. That plan runs instead
+ * if rows may be needed that the input lacks, if the scans have used up their budget of rows, or if
+ * the ready rows do not fit in half of work_mem.
  *
  * A join above the node may ask for more rows than the LIMIT. Then a row of the input or of the
  * exact plan is skipped unless its score is worse than the last score returned. All rows with equal
@@ -31,25 +34,28 @@
 #include "utils/ruleutils.h"
 #include "utils/sortsupport.h"
 
-/* Maximum size of a block of memory, in bytes. Larger blocks could exceed a small work_mem. */
+/*
+ * Maximum block size of the memory context for buffered rows, in bytes. Larger blocks could exceed
+ * a small work_mem.
+ */
 #define MAX_BLOCK_SIZE (16 * 1024)
-/* Number of rows that the scans sort at a time, for each row of the LIMIT. */
+/* Multiple of LIMIT + OFFSET that the index scans below the node find and sort at a time. */
 #define SORTED_PER_ROW 2
 
 typedef struct Row
 {
-	pairingheap_node heap_node; /* has to be the first field */
+	pairingheap_node heap_node; /* must be first: pairing heap nodes are cast to Row */
 	double key;
 	HeapTuple tuple;
 } Row;
 
 typedef struct RowGroup
 {
-	RBTNode tree_node; /* has to be the first field */
+	RBTNode tree_node; /* must be first: tree nodes are cast to RowGroup */
 	Row *best;
 } RowGroup;
 
-/* An order of the input's rows. */
+/* Sort keys for comparing two rows that the score node has read. */
 typedef struct RowOrder
 {
 	TupleDesc desc;
@@ -57,38 +63,55 @@ typedef struct RowOrder
 	SortSupport keys;
 } RowOrder;
 
-/* The rows that have been read. They are all in `cxt`. */
+/*
+ * The rows that a score node has read from its input, allocated in `cxt`. A row is "waiting" while
+ * an unread row could still sort before it, and then becomes "ready" to be returned. A row's key is
+ * its score, negated for DESC.
+ */
 typedef struct RowStore
 {
 	MemoryContext cxt;
-	pairingheap *waiting; /* rows whose key is not less than the bound */
-	Size waiting_size;    /* in bytes */
-	double cutoff;        /* smallest key that was dropped to save memory; NaN if none */
-	List *ready;          /* sorted when the first of them is returned */
-	int nreturned;        /* of `ready` */
-	RBTree *groups;       /* the groups that are ready or were returned; NULL without groups */
-	Size ready_size;      /* of `ready` and `groups`, in bytes */
+	pairingheap *waiting; /* rows that an unread row may still beat, best first */
+	Size waiting_size;    /* memory of the rows in `waiting`, in bytes */
+	/*
+	 * Smallest key of the rows that were dropped to stay within work_mem; NaN if none was. Only
+	 * rows with smaller keys can still become ready.
+	 */
+	double cutoff;
+	List *ready;     /* rows that no unread row can beat; sorted before being returned */
+	int nreturned;   /* number of rows in `ready` that have been returned */
+	RBTree *groups;  /* RowGroups whose best row is ready or returned; NULL if not grouping */
+	Size ready_size; /* memory of `ready` and `groups`, in bytes */
 } RowStore;
 
 typedef struct ScoreState
 {
-	ScoreReader reader; /* has to be the first field */
-	double budget;      /* rows that the scans may still take; see ScoreReader.charge */
-	ScanEnd end;        /* the greatest value that a scan has passed to ScoreReader.note_end */
+	ScoreReader reader; /* must be first: it begins with the node's CustomScanState */
+	/*
+	 * Number of rows that the index scans may still read. If it becomes negative, the node switches
+	 * to the exact plan, which uses no vector index.
+	 */
+	double budget;
+	ScanEnd end; /* tells whether the index scans that have ended have left out any rows */
 	Score *score;
-	List *operands; /* ExprStates */
+	List *operands; /* ExprStates of the score's row-independent parts, such as parameters */
 	RowOrder order;
 	RowOrder group;
 	RowOrder within;
 	RowStore rows;
-	bool started;    /* a row has been asked for since the last rescan */
-	bool has_run;    /* the children need a rescan before they are used again */
-	bool has_ended;  /* the input has no more rows */
-	bool is_exact;   /* the rows now come from the exact plan */
-	int64 nread;     /* rows of the input since the last rescan */
-	double last_key; /* of the last row returned from the input; NaN before the first */
-	/* For EXPLAIN. */
-	double bound; /* the last one; NaN if there was none */
+	bool started;   /* a row has been asked for since the last rescan */
+	bool has_run;   /* the node has run before, so its children need a rescan at the next start */
+	bool has_ended; /* the input (the child ordered by distance) has no more rows */
+	bool is_exact;  /* the node has switched to the exact plan, which uses no vector index */
+	int64 nread;    /* number of rows read from the input since the last rescan */
+	/*
+	 * Key (score, negated for DESC) of the worst row in the batches released for output so far; NaN
+	 * before the first batch. Rows that arrive later are skipped unless their key is greater, to
+	 * avoid duplicates and keep the order.
+	 */
+	double last_key;
+	/* EXPLAIN ANALYZE shows the remaining fields. `bound` also decides which rows are ready. */
+	double bound; /* best key (score, negated for DESC) of any unread row; initially NaN */
 	int64 total_read;
 	int64 exact_runs;
 	Size peak_size;
@@ -129,7 +152,10 @@ compare_rows(const RowOrder *order, const Row *a, const Row *b)
 	return 0;
 }
 
-/* The smallest key is at the top of the heap. */
+/*
+ * Comparator for the pairing heap of rows. It is inverted because pairingheap keeps the greatest
+ * element on top, and the best row has the smallest key.
+ */
 static int
 compare_waiting(const pairingheap_node *a, const pairingheap_node *b, void *arg)
 {
@@ -151,7 +177,11 @@ compare_groups(const RBTNode *a, const RBTNode *b, void *node)
 						((const RowGroup *) b)->best);
 }
 
-/* Exchanges the contents of a group's best row and of another row, if that one is better. */
+/*
+ * Combiner for rbt_insert(), called if a new row's group exists already. If the new row is better
+ * than the group's best row, swaps their contents. So the list of rows to return, which points to
+ * the best row, stays valid, and the caller always frees the new Row.
+ */
 static void
 keep_best(RBTNode *group, const RBTNode *other, void *node)
 {
@@ -175,14 +205,17 @@ allocate_group(void *arg)
 	return group;
 }
 
-/* Returns the bytes of a row, with its cell in a list that is half full. */
+/*
+ * Returns the bytes that a buffered row counts against work_mem. Includes two list cells, because a
+ * List grows by doubling and may be half empty.
+ */
 static Size
 row_size(Row *row)
 {
 	return GetMemoryChunkSpace(row) + GetMemoryChunkSpace(row->tuple) + 2 * sizeof(ListCell);
 }
 
-/* Frees a row, and subtracts it from a number of bytes. */
+/* Frees a row, and subtracts its bytes from the memory counter *size. */
 static void
 free_row(Row *row, Size *size)
 {
@@ -191,7 +224,7 @@ free_row(Row *row, Size *size)
 	pfree(row);
 }
 
-/* Frees all rows. */
+/* Frees all buffered rows and groups, and leaves node->rows empty and ready for use. */
 static void
 reset_rows(ScoreState *node)
 {
@@ -206,7 +239,11 @@ reset_rows(ScoreState *node)
 	MemoryContextSwitchTo(old);
 }
 
-/* Drops the worst waiting rows, until the others have at most `size` bytes. */
+/*
+ * Saves memory by dropping the rows with the worst scores from rows->waiting, until the rest take
+ * at most `size` bytes. Records the best dropped key in rows->cutoff, because the buffered rows are
+ * incomplete from that key on.
+ */
 static void
 drop_worst(RowStore *rows, Size size)
 {
@@ -229,7 +266,11 @@ drop_worst(RowStore *rows, Size size)
 	}
 }
 
-/* Adds a row of the input to the waiting ones. */
+/*
+ * Copies a row of the input into the priority queue. `key` is its score, negated for DESC. Skips
+ * the row if it is no better than a row dropped for lack of memory, or no worse than a row already
+ * returned. The tests are negated because both limits are NaN until they are set.
+ */
 static void
 add_row(ScoreState *node, TupleTableSlot *slot, double key)
 {
@@ -247,14 +288,21 @@ add_row(ScoreState *node, TupleTableSlot *slot, double key)
 	MemoryContextSwitchTo(old);
 }
 
-/* Returns true if no row of the result is missing from those that were read and kept. */
+/*
+ * Returns true if the node has seen every row of the result: its input has ended, the index scans
+ * have left out no rows, and no row was dropped for lack of memory.
+ */
 static bool
 has_all_rows(const ScoreState *node)
 {
 	return node->has_ended && node->end == SCAN_END_ALL_ROWS && isnan(node->rows.cutoff);
 }
 
-/* Moves the waiting rows to `ready` that come before all rows that the node does not have. */
+/*
+ * Moves rows from the priority queue to the output list `ready` if they sort before every row that
+ * is unread or was dropped for lack of memory. If the query has groups, keeps only the best row of
+ * each.
+ */
 static void
 make_ready(ScoreState *node)
 {
@@ -280,7 +328,11 @@ make_ready(ScoreState *node)
 	MemoryContextSwitchTo(old);
 }
 
-/* Evaluates the score's operands. Returns false if the score has no bound with these values. */
+/*
+ * Evaluates the row-independent parts of the score, such as $2 in $2 * distance + rating. Returns
+ * false if, with these values, far rows can score as well as near ones, so that the search could
+ * never stop early.
+ */
 static bool
 set_operands(ScoreState *node)
 {
@@ -296,7 +348,12 @@ set_operands(ScoreState *node)
 	return score_is_bounded(node->score);
 }
 
-/* Reads one row of the input. Returns false if the exact plan has to take over. */
+/*
+ * Buffers the next row in the order of the distance, and updates node->bound, the best score that
+ * an unread row can have. Returns false if the exact plan (without a vector index) has to take
+ * over: the scans have read too many rows or ended without reporting it, or no bound can be
+ * computed.
+ */
 static bool
 read_row(ScoreState *node)
 {
@@ -321,7 +378,10 @@ read_row(ScoreState *node)
 	distance = isnull ? NAN : DatumGetFloat8(value);
 	ResetExprContext(context);
 	old = MemoryContextSwitchTo(context->ecxt_per_tuple_memory);
-	/* as in the exact plan, operands are evaluated only if there is a row */
+	/*
+	 * Evaluate the score's row-independent parts only when the first row arrives. They may raise
+	 * errors, which an ordinary plan would not raise for an empty result.
+	 */
 	is_bounded = (node->nread++ > 0 || set_operands(node)) && !isnan(distance);
 	if (is_bounded)
 	{
@@ -335,8 +395,10 @@ read_row(ScoreState *node)
 }
 
 /*
- * Reads until `wanted` rows are ready, or all that are left, and sorts them. Returns false if that
- * is not possible.
+ * Replaces rows->ready by the next sorted batch of results. Reads the input until `wanted` rows are
+ * known to beat all unread rows, or all rows have been read. Returns false if the exact plan
+ * (without a vector index) has to take over, for example because memory is short or the input has
+ * ended with rows missing.
  */
 static bool
 read_rows(ScoreState *node, double wanted)
@@ -369,7 +431,10 @@ read_rows(ScoreState *node, double wanted)
 	return true;
 }
 
-/* Prepares for the first row. Returns the number of rows that the query is known to need. */
+/*
+ * Resets the node before the first row of a scan or rescan. Returns the number of rows that the
+ * query is known to need, usually LIMIT + OFFSET.
+ */
 static double
 start(ScoreState *node)
 {
@@ -381,8 +446,9 @@ start(ScoreState *node)
 
 	ExecSetTupleBound(is_all && wanted < ALL_ROWS ? (int64) wanted : -1, exact_of(node));
 	/*
-	 * A Sort has to know its new bound when it is rescanned. If parameters have changed, the
-	 * executor rescans a child when that is asked for a row.
+	 * Rescan the children only now, because a Sort has to see the tuple bound set above to decide
+	 * whether it can reuse its result. A child with changed parameters is rescanned by the executor
+	 * when it is asked for a row.
 	 */
 	foreach (cell, node->reader.css.custom_ps)
 		if (node->has_run && ((PlanState *) lfirst(cell))->chgParam == NULL)
@@ -399,7 +465,10 @@ start(ScoreState *node)
 	return wanted;
 }
 
-/* Returns the next row of the exact plan that has not been returned, or NULL. */
+/*
+ * Returns the next row of the exact plan (the fallback without a vector index), or NULL at its end.
+ * Skips rows up to the last score that the node had returned before it switched to that plan.
+ */
 static TupleTableSlot *
 next_exact(ScoreState *node)
 {
@@ -422,7 +491,7 @@ next_exact(ScoreState *node)
 		key = score_key(node->score, slot->tts_values[column], slot->tts_isnull[column]);
 		MemoryContextSwitchTo(old);
 	} while (key <= node->last_key);
-	/* the nodes above expect a virtual tuple */
+	/* Copy the values to this node's own slot: the nodes above expect a virtual tuple. */
 	Assert(slot->tts_nvalid == result->tts_tupleDescriptor->natts);
 	memcpy(result->tts_values, slot->tts_values, slot->tts_nvalid * sizeof(Datum));
 	memcpy(result->tts_isnull, slot->tts_isnull, slot->tts_nvalid * sizeof(bool));
@@ -480,7 +549,10 @@ prepare_order(const ScoreState *node, ScorePrivate element)
 	return order;
 }
 
-/* Implements ScoreReader.charge. */
+/*
+ * Implements ScoreReader.charge: counts rows that an index scan below the node has read. Returns
+ * false once the scans have read more than the planner allowed.
+ */
 static bool
 charge(ScoreReader *reader, double rows)
 {
@@ -490,7 +562,10 @@ charge(ScoreReader *reader, double rows)
 	return node->budget >= 0;
 }
 
-/* Implements ScoreReader.note_end. */
+/*
+ * Implements ScoreReader.note_end: records whether an index scan that has ended has left out rows.
+ * Among the scans of several partitions, the least complete one counts.
+ */
 static void
 note_end(ScoreReader *reader, ScanEnd end)
 {
@@ -541,7 +616,7 @@ score_rescan(CustomScanState *css)
 		UpdateChangedParamSet(lfirst(cell), css->ss.ps.chgParam);
 }
 
-/* Adds the expressions of keys to EXPLAIN's output. */
+/* Adds the sort or group keys in `order` to EXPLAIN's output, under `label`. */
 static void
 explain_keys(const char *label, const ScoreState *node, const RowOrder *order, List *ancestors,
 			 ExplainState *es)

@@ -1,9 +1,10 @@
 /*
  * score_path.c: makes the path and the plan of a score node.
  *
- * The node's input has the distance, the sort keys, and the table columns that the query returns.
- * A Result node below it computes the sort keys from the distance, which so is computed only once.
- * All other expressions are computed only for the rows that are returned.
+ * The node sorts by an expression of a distance and other columns. Its input has the distance, the
+ * sort keys, and the table columns that the query returns. A Result node below the score node
+ * computes the sort keys from the distance, so that the distance is computed only once. All other
+ * expressions are computed only for the rows that are returned.
  */
 #include "postgres.h"
 
@@ -42,7 +43,8 @@ score_for_one_row(Node *expr)
 
 /*
  * Returns the calls of distance and similarity functions that an expression evaluates for each row.
- * A search must not evaluate other ones, because a condition may guard them against an error.
+ * Calls that CASE or coalesce() may skip are omitted: an index scan ordered by one could raise an
+ * error that the query avoids.
  */
 static List *
 unguarded_distances(Node *expr)
@@ -59,7 +61,7 @@ unguarded_distances(Node *expr)
 	{
 		const CaseExpr *choice = (const CaseExpr *) expr;
 
-		/* those in all results, and those in the first condition */
+		/* A CASE always evaluates a distance that is in all branches, or in its first WHEN. */
 		found = unguarded_distances((Node *) choice->defresult);
 		foreach (cell, choice->args)
 			found = list_intersection(
@@ -79,7 +81,11 @@ unguarded_distances(Node *expr)
 	return found;
 }
 
-/* Appends the columns to a list that are needed to compute an expression from that list. */
+/*
+ * Tree walker that extends a list of expressions (`list` is a List **) so that `expr` can be
+ * computed from its members. Appends the missing Vars and PlaceHolderVars, but does not look into
+ * subexpressions that are members already.
+ */
 static bool
 collect_columns(Node *expr, void *list)
 {
@@ -104,8 +110,12 @@ position_in(List *exprs, Node *expr)
 }
 
 /*
- * Converts ScoreKeys to the keys of the plan, and appends their expressions to *columns. A key that
- * is the same for all rows becomes a constant, or the planner could replace an operand by it.
+ * Converts ScoreKeys to the OID lists that the plan stores (see ScorePrivate), and adds their
+ * expressions to *columns, the columns of the node's input.
+ *
+ * A key that is the same for all rows does not affect the order, and becomes a null constant.
+ * Otherwise setrefs.c could replace an equal expression in custom_exprs by a reference to that
+ * column, but custom_exprs is evaluated without a scan tuple.
  */
 static List *
 make_keys(List *score_keys, List **columns)
@@ -137,7 +147,9 @@ target_list(List *exprs)
 }
 
 /*
- * The path's custom_private has the input's columns, the operands, and the plan's custom_private.
+ * PlanCustomPath callback: makes the score node's CustomScan, and puts a Result that computes the
+ * sort keys above its input. path->custom_private has three lists: the input's columns, the plan's
+ * custom_exprs, and the plan's custom_private.
  */
 static Plan *
 score_plan(PlannerInfo *root, RelOptInfo *rel, struct CustomPath *path, List *tlist, List *clauses,
@@ -169,8 +181,9 @@ static const CustomPathMethods score_path_methods = {
 };
 
 /*
- * Returns a path with these children. Its first rows cost as much as the rows that it is expected
- * to read for them. To return all rows, it also runs the exact plan.
+ * Returns the CustomPath of a score node with the children `input` (ordered by distance) and
+ * `exact` (the fallback without a vector index). The startup cost covers reading `reads` rows of
+ * the input. The total cost adds the exact plan, which is expected to run if all rows are fetched.
  */
 static CustomPath *
 make_path(Path *input, double reads, Path *exact)
@@ -191,7 +204,12 @@ make_path(Path *input, double reads, Path *exact)
 	return path;
 }
 
-/* Returns a score node that reads rows in the order of one of the score's distances, or NULL. */
+/*
+ * Returns the path of a score node that reads rows in the order of `distance`, one of the distances
+ * in the first sort key (the score). Returns NULL if that distance does not bound the score, if no
+ * index provides its order, or if the node is expected to read too many rows and fall back to
+ * `exact`.
+ */
 static Path *
 path_for_distance(PlannerInfo *root, const ScoreQuery *ranking, Path *exact, Node *distance)
 {

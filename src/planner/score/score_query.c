@@ -7,9 +7,11 @@
  *   SELECT ... FROM (SELECT DISTINCT ON (doc) ..., score AS s ... ORDER BY doc, s) ...
  *     ORDER BY s LIMIT k
  *
- * A group's best row has to be its first in the order of the result, too. That is true if both
- * orders have the same first key. It is also true if the best row is the nearest one, and the
- * result is sorted by a value that follows from the distance, as in ORDER BY 1 - min(d) DESC.
+ * A score is a number computed from a distance and possibly other columns. The row that min(),
+ * max() or DISTINCT ON picks from a group (its best row) must also be the group's first in the
+ * order of the result, because the node stops reading by that order. That is true if both orders
+ * have the same first key. It is also true if the best row is the nearest one, and the result is
+ * sorted by a value that follows from the distance, as in ORDER BY 1 - min(d) DESC.
  */
 #include "postgres.h"
 
@@ -30,7 +32,7 @@
 #include "utils/lsyscache.h"
 #include "utils/typcache.h"
 
-/* Returns a key in the default order of a number. */
+/* Returns a sort key for `expr` with the default < or > operator of its type. */
 static ScoreKey *
 make_key(Node *expr, bool descending, bool nulls_first)
 {
@@ -62,7 +64,10 @@ keys_of(const PlannerInfo *root, List *clauses, List *except)
 	return keys;
 }
 
-/* Returns true if a key is a number that is computed from a distance, in its default order. */
+/*
+ * Returns true if a sort key is a float or numeric expression that contains a distance, and is
+ * sorted by a default operator of its type.
+ */
 static bool
 is_score(const ScoreKey *key)
 {
@@ -73,7 +78,11 @@ is_score(const ScoreKey *key)
 		   op_in_opfamily(key->sortop, expr_default_order(key->expr));
 }
 
-/* Returns the order within groups, if the only aggregate is a min() or max(). Otherwise NIL. */
+/*
+ * If a query's only aggregate is min(x) or max(x) of a float or numeric, returns a list of one sort
+ * key, by which the row that supplies the aggregate's value is first in its group. Otherwise
+ * returns NIL.
+ */
 static List *
 order_of_aggregate(const PlannerInfo *root)
 {
@@ -107,7 +116,10 @@ order_of_aggregate(const PlannerInfo *root)
 	}
 }
 
-/* Returns true if a group's first row by `best` is also a first one by `score`. */
+/*
+ * Returns true if the row that the sort key `best` picks from a group also comes first in that
+ * group, or ties for first, by `score`, the first sort key of the result.
+ */
 static bool
 orders_agree(const ScoreKey *score, const ScoreKey *best)
 {
@@ -116,7 +128,11 @@ orders_agree(const ScoreKey *score, const ScoreKey *best)
 	Chain chain;
 	Monotonicity monotonicity;
 
-	/* if nulls come first in the result, the node requires that there are none */
+	/*
+	 * If a group prefers a row with a null key but the result sorts nulls last, the orders
+	 * disagree. The reverse is harmless: if nulls come first in the result, the score node requires
+	 * that there are none.
+	 */
 	if (!is_score(best) || (best->nulls_first && !score->nulls_first))
 		return false;
 	if (equal(score->expr, best->expr))
@@ -133,8 +149,9 @@ orders_agree(const ScoreKey *score, const ScoreKey *best)
 }
 
 /*
- * Returns true if the sort keys of groups can be computed for any of their rows, as the node does.
- * The query computes them only for the best row, and sqrt(1 - min(d)) may fail for the others.
+ * Returns true if sort keys that contain an aggregate can safely be computed for every row of a
+ * group, as the score node does. An ordinary plan computes them only from the aggregate's result:
+ * sqrt(1 - min(d)) may succeed although sqrt(1 - d) fails for farther rows.
  */
 static bool
 keys_suit_all_rows(List *keys)
@@ -148,7 +165,11 @@ keys_suit_all_rows(List *keys)
 
 		if (IsA(expr, Aggref) || !contain_agg_clause(expr))
 			continue;
-		/* orders_agree() has checked the arguments of the first key's other steps */
+		/*
+		 * Only the first key may compute something from the aggregate. For that key, orders_agree()
+		 * has checked that ln(), power() and division get valid arguments at every distance. It has
+		 * not checked sqrt() and exp(), so reject them.
+		 */
 		if (cell != list_head(keys) || !chain_find(score_for_one_row(expr), &chain))
 			return false;
 		for (int i = 0; i < chain.nsteps; i++)
@@ -160,7 +181,8 @@ keys_suit_all_rows(List *keys)
 
 /*
  * Sets ranking->group and ranking->within from a query level's GROUP BY or DISTINCT ON. Returns
- * false if the level does more than to choose the best row of each group.
+ * false if the level does more than pick one row of each group, or picks it by an order that does
+ * not agree with ranking->order.
  */
 static bool
 find_groups(const PlannerInfo *root, ScoreQuery *ranking)
@@ -196,7 +218,10 @@ expected_limit(const PlannerInfo *root)
 	return root->tuple_fraction >= 1 ? root->tuple_fraction : EXPECTED_LIMIT;
 }
 
-/* Returns a copy of the top node of a path that sorts, or NULL for other paths. */
+/*
+ * Returns a shallow copy of a Sort, Gather Merge or Projection path, or NULL for other paths. A
+ * score node needs a copy as its child, because add_path() may free the original.
+ */
 static Path *
 copy_sorted_path(const Path *path)
 {
@@ -221,17 +246,25 @@ score_add_to_order(PlannerInfo *root, RelOptInfo *ordered)
 	ranking.order = keys_of(root, query->sortClause, NIL);
 	if (!is_score(linitial(ranking.order)))
 		return;
-	/* an index scan can return the order of a chain by itself: see path.c */
+	/*
+	 * Without groups, a function of the distance alone (a chain), such as 1 - distance, needs no
+	 * score node: planner/path.c makes index paths for it. With groups, the query must pick one
+	 * best row from each.
+	 */
 	if (order_is_plain(query) ? chain_find(((ScoreKey *) linitial(ranking.order))->expr, &chain)
 							  : !find_groups(root, &ranking))
 		return;
-	/* the list is sorted by cost */
+	/* The fallback is PostgreSQL's cheapest path, which is first: pathlist is sorted by cost. */
 	path = copy_sorted_path(linitial(ordered->pathlist));
 	if (path != NULL && (path = score_path(root, &ranking, path)) != NULL)
 		add_path(ordered, path);
 }
 
-/* Returns the expression in a subquery by which a path key sorts the subquery's rows, or NULL. */
+/*
+ * Returns the expression in the target list of the subquery `rel` that a path key of the outer
+ * query refers to. Returns NULL if the key is not an output column of the subquery in its type's
+ * default order.
+ */
 static Node *
 sorted_output(const RelOptInfo *rel, const PathKey *key)
 {

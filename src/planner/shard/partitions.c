@@ -1,12 +1,13 @@
 /*
- * partitions.c: the partitions that a query needs.
+ * partitions.c: partition pruning for a search that is split into one subquery per partition.
  *
  * The planner prunes the partitions of a partitioned table, but not a list of subqueries, one for
  * each partition. So this file calls the planner's pruning itself, for each level of partitions,
  * with the values of parameters if they are known.
  *
- * PostgreSQL can also prune partitions when a query runs, by values that are not known before. That
- * saves more than splitting the query does, so shard_tables() returns NIL if a condition allows it.
+ * PostgreSQL can also prune at run time, by values that are unknown at plan time. That saves more
+ * than splitting the query does, and a split query would lose it. So shard_tables() returns NIL if
+ * a condition allows run-time pruning.
  */
 #include "postgres.h"
 
@@ -33,12 +34,12 @@
 
 typedef struct Search
 {
-	Relation top; /* the table that the query names */
+	Relation top; /* the partitioned table in the query's FROM */
 	ParamListInfo params;
 	List *tables;
-	List *parents; /* see Shards */
+	List *parents; /* RangeTblEntries of the partitioned tables visited, for plan invalidation */
 	bool has_remote;
-	bool waits; /* partitions may be pruned when the query runs */
+	bool waits; /* run-time pruning could exclude more partitions */
 } Search;
 
 /*
@@ -61,9 +62,10 @@ shard_root(RangeTblEntry *rte, ParamListInfo params)
 }
 
 /*
- * Replaces the operands of comparisons whose value is known only when the query runs by null. These
- * are all but the columns of table number 1: parameters, columns of outer queries, and references
- * to Shards.values. `operand` is not NULL if the node is an operand.
+ * Expression mutator that puts a null constant in place of each operator argument whose value is
+ * known only at run time: a Param, or a Var that is not of the partitioned table (varno 1).
+ * live_partitions() uses the result to detect run-time pruning. `operand` is a flag: it is not NULL
+ * if `node` is a direct argument of an operator.
  */
 static Node *
 unknown_as_null(Node *node, void *operand)
@@ -82,9 +84,10 @@ unknown_as_null(Node *node, void *operand)
 }
 
 /*
- * Returns the numbers of a table's partitions that pass the conditions. Sets *waits if more of them
- * could be excluded when the query runs. Whether an operand's value can exclude partitions is found
- * out with null in its place, as no row passes a comparison with null.
+ * Returns the PartitionDesc indexes of the partitions that remain after plan-time pruning. Sets
+ * *waits if run-time pruning could exclude more. To detect that, the table is also pruned with
+ * nulls in place of the run-time values: comparing the partition key with null matches no
+ * partition, so the result changes if a run-time value matters for pruning.
  */
 static Bitmapset *
 live_partitions(RelOptInfo *table, List *conditions, bool *waits)
@@ -100,7 +103,7 @@ live_partitions(RelOptInfo *table, List *conditions, bool *waits)
 	return live;
 }
 
-/* Returns the description of a partition. `top` is the table that the query names. */
+/* Returns a ShardTable for `rel`, a leaf partition of the queried table `top`. */
 static ShardTable *
 table_of(Relation rel, Relation top)
 {
@@ -122,8 +125,8 @@ table_of(Relation rel, Relation top)
 }
 
 /*
- * Adds the partitions of `rel` that pass the conditions, at all levels. In the conditions, `rel` is
- * table number 1.
+ * Prunes the partitions of `rel` by the conditions, recursively, and adds the remaining leaf
+ * partitions to search->tables. In the conditions, the columns of `rel` have varno 1.
  */
 static void
 add_partitions(Search *search, Relation rel, List *conditions)
@@ -155,7 +158,7 @@ add_partitions(Search *search, Relation rel, List *conditions)
 	{
 		Relation child = try_table_open(desc->oids[i], AccessShareLock);
 
-		/* a partition that has been detached and dropped since the list was made */
+		/* Skip a partition that was detached and dropped after the PartitionDesc was built. */
 		if (child == NULL)
 			continue;
 		if (child->rd_rel->relkind == RELKIND_PARTITIONED_TABLE)

@@ -1,13 +1,13 @@
 /*
- * shard.c: plans a split statement, and installs the hooks for that.
+ * shard.c: plans a statement whose searches are split into one subquery per partition (shard).
  *
- * Each foreign server has to run a shard's whole subquery; see split.h. postgres_fdw can send ORDER
- * BY and LIMIT to the server, but from a plain table it fetches only columns. The distance would
- * then be computed locally, from vectors that are transferred just for that. After grouping,
- * however, postgres_fdw also fetches expressions. So the subquery's result is presented to it as
- * the result of a grouping without keys and aggregates. The SQL that it sends then has no GROUP BY,
- * so the rows are the same. postgres_fdw accepts this grouping only if the query seems to have a
- * HAVING clause, whose condition is empty.
+ * Each foreign server has to run a shard's whole subquery; see split.h. postgres_fdw can push down
+ * ORDER BY and LIMIT, but from a plain table it fetches only columns. The vectors would have to be
+ * transferred just to compute the distances locally. For a pushed-down grouping, however,
+ * postgres_fdw also fetches expressions. So the subquery is presented to postgres_fdw as a grouping
+ * without keys and aggregates. The remote SQL then has no GROUP BY, so the rows are unchanged.
+ * postgres_fdw considers this grouping only if the query seems to have a HAVING clause, so
+ * remote_path() sets hasHavingQual temporarily.
  *
  * This is safe because shard_query() returns only columns and expressions of ORDER BY. postgres_fdw
  * still decides by its own rules which expressions it can send.
@@ -41,18 +41,25 @@ static create_upper_paths_hook_type previous_create_upper_paths = NULL;
 typedef struct ShardPlanning
 {
 	/*
-	 * True if the planner has met a marked subquery. The marks are lost if another extension's hook
-	 * has printed and parsed the statement. That plan would need privileges on the partitions, not
-	 * on their parent.
+	 * True if the planner has met a subquery for a foreign partition, recognized by SHARD_QUERY_ID.
+	 * That queryId is lost if another extension's hook deparses and reparses the statement. The
+	 * plan is then discarded, because it would check privileges on the partitions, not on their
+	 * parent.
 	 */
 	bool is_seen;
-	bool is_refused; /* a server cannot run its whole subquery */
+	bool is_refused; /* a subquery could not be pushed down to its server completely */
 } ShardPlanning;
 
-/* Of the split statement that is being planned; NULL if the statement is not split. */
+/*
+ * The planner hooks record their outcome here while shard_plan() plans a statement with
+ * per-partition subqueries. NULL at all other times.
+ */
 static ShardPlanning *planning = NULL;
 
-/* Returns the foreign table of a shard's subquery, or NULL for other queries. */
+/*
+ * Returns the foreign table if `root` is the generated subquery for a foreign partition. Returns
+ * NULL for local partitions and for all other queries.
+ */
 static RelOptInfo *
 shard_rel(PlannerInfo *root)
 {
@@ -78,9 +85,9 @@ is_c_string(HeapTuple tuple, AttrNumber column, const char *string)
 }
 
 /*
- * Returns true if a server belongs to postgres_fdw. Other wrappers might misunderstand the
- * grouping. The C function is compared, not its name, because only superusers can define C
- * functions.
+ * Returns true if a foreign server uses postgres_fdw. Other wrappers might misunderstand the dummy
+ * grouping by which remote_path() gets expressions pushed down. The handler is identified by its
+ * library and C symbol, not by its SQL name, because only superusers can define C functions.
  */
 static bool
 is_postgres(Oid server)
@@ -98,11 +105,14 @@ is_postgres(Oid server)
 	return found;
 }
 
-/* Returns an upper relation for a step that runs on a table's server. */
+/*
+ * Returns an upper relation for grouping, ORDER BY or LIMIT (`kind`) on the server of the foreign
+ * table `rel`. postgres_fdw can add its pushdown paths to the result.
+ */
 static RelOptInfo *
 remote_step(PlannerInfo *root, UpperRelationKind kind, const RelOptInfo *rel)
 {
-	/* The planner's own upper relations have no relids, so this is a separate one. */
+	/* Passing relids keeps this relation apart from the planner's own, which have none. */
 	RelOptInfo *step = fetch_upper_rel(root, kind, rel->relids);
 
 	step->reltarget = root->upper_targets[UPPERREL_FINAL];
@@ -114,8 +124,10 @@ remote_step(PlannerInfo *root, UpperRelationKind kind, const RelOptInfo *rel)
 }
 
 /*
- * Returns a path that runs target list, ORDER BY and LIMIT on the server. Returns NULL if the
- * server cannot run all of them.
+ * Returns a path that runs the query's WHERE, target list, ORDER BY and LIMIT on the server of the
+ * foreign table `rel`, or NULL if postgres_fdw cannot push all of them down. The target list is
+ * presented as a grouping without keys, because postgres_fdw otherwise fetches only plain columns.
+ * `extra` is the planner's FinalPathExtraData.
  */
 static Path *
 remote_path(PlannerInfo *root, const RelOptInfo *rel, void *extra)
@@ -127,7 +139,7 @@ remote_path(PlannerInfo *root, const RelOptInfo *rel, void *extra)
 	GroupPathExtraData group = {0};
 	bool has_having = root->hasHavingQual;
 
-	/* an empty HAVING is only harmless if nothing is grouped */
+	/* hasHavingQual is faked below, which is harmless only if the query has no real grouping. */
 	Assert(!has_having && root->parse->groupClause == NIL && !root->parse->hasAggs);
 	if (rel->fdwroutine == NULL || rel->fdwroutine->GetForeignUpperPaths == NULL ||
 		!is_postgres(rel->serverid) ||
@@ -151,8 +163,9 @@ remote_path(PlannerInfo *root, const RelOptInfo *rel, void *extra)
 }
 
 /*
- * Gives a subquery for a foreign table the path that its server runs as a whole, or notes that
- * there is none.
+ * create_upper_paths_hook. Replaces the final paths of a foreign partition's subquery by one that
+ * runs the whole subquery on the foreign server. If there is no such path, sets
+ * planning->is_refused, so that the statement is planned again without per-partition subqueries.
  */
 static void
 create_upper_paths(PlannerInfo *root, UpperRelationKind stage, RelOptInfo *input,
@@ -174,7 +187,10 @@ create_upper_paths(PlannerInfo *root, UpperRelationKind stage, RelOptInfo *input
 		planning->is_refused = true;
 		return;
 	}
-	/* postgres_fdw estimates one row for a grouping without keys; use the table's estimate. */
+	/*
+	 * remote_path() has presented the subquery as a grouping without keys, for which postgres_fdw
+	 * estimates one row. Use the table's estimate instead, capped by the LIMIT.
+	 */
 	path->rows = rel->rows;
 	if (((FinalPathExtraData *) extra)->limit_tuples > 0)
 		path->rows = Min(path->rows, ((FinalPathExtraData *) extra)->limit_tuples);
@@ -194,7 +210,7 @@ PlannedStmt *
 shard_plan(PLANNER_PARAMETERS, planner_hook_type plan)
 {
 	Query *split = this_library->plans_foreign_tables ? shards_split(parse, params) : NULL;
-	/* planning may call functions that plan statements themselves */
+	/* Save the global state: planning may run functions that plan statements of their own. */
 	ShardPlanning *outer = planning;
 	ShardPlanning found = {0};
 	PlannedStmt *volatile stmt = NULL;

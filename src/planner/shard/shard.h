@@ -1,8 +1,9 @@
 /*
  * shard.h: searches of a partitioned table whose partitions lie on other servers.
  *
- * Such a search is planned as one subquery for each partition, which its server runs as a whole.
- * split.h shows the form that a query gets.
+ * A vector search of the table is "split": it is rewritten to one subquery for each partition
+ * (shard). Each foreign server runs its whole subquery, including ORDER BY and LIMIT. split.h shows
+ * the rewritten query.
  */
 #ifndef HNSWC_SHARD_H
 #define HNSWC_SHARD_H
@@ -13,19 +14,22 @@
 #include "optimizer/planner.h"
 
 /*
- * Installs the hooks for split searches and defines the setting hnswc.partial_results. Call it
- * once, when the library is loaded.
+ * Installs the planner and executor hooks for searches of foreign partitions, and defines the
+ * setting hnswc.partial_results. Call it once, when the library is loaded.
  */
 extern void shard_init(void);
 
 /*
- * Plans a statement with one subquery for each partition, using the planner function `plan`.
- * Returns NULL if the statement has no search that can be split, or if a server cannot run its
- * whole subquery. Does not change `parse`.
+ * Splits each vector search of a table with foreign partitions into one subquery per partition, and
+ * plans the result with `plan`. Returns NULL if no search can be split, or if a foreign server
+ * cannot run its whole subquery. The caller then plans `parse`, which is unchanged.
  */
 extern PlannedStmt *shard_plan(PLANNER_PARAMETERS, planner_hook_type plan);
 
-/* Prepares the subquery of a shard for its server. Called when the planner has opened a table. */
+/*
+ * Called when the planner has opened a table. If `root` is the generated subquery for a
+ * postgres_fdw partition, gives its enum and domain columns types that postgres_fdw can push down.
+ */
 extern void shard_describe_table(PlannerInfo *root, const RelOptInfo *rel);
 
 #endif /* HNSWC_SHARD_H */

@@ -1,5 +1,5 @@
 /*
- * split.c: splits a query into one subquery for each shard; see split.h.
+ * split.c: splits a vector search into one subquery for each partition (shard); see split.h.
  *
  * A query is split if it takes the nearest rows of one partitioned table, or of a view or subquery
  * that only selects from one, and if only sorting happens before its LIMIT (order_is_plain()).
@@ -11,7 +11,8 @@
  *   - has a condition with a correlated subquery;
  *   - uses a row as a whole.
  *
- * The planner then merges sorted partitions, as it does without this extension.
+ * For a query that is not split, the planner merges sorted partitions, as it does without this
+ * extension.
  */
 #include "postgres.h"
 
@@ -37,7 +38,7 @@ typedef struct Split
 {
 	Query *statement;
 	ParamListInfo params;
-	bool done; /* true if at least one query has been split */
+	bool done; /* at least one query has been rewritten to per-partition subqueries */
 } Split;
 
 /*
@@ -52,8 +53,8 @@ is_selection(const RangeTblEntry *rte)
 }
 
 /*
- * Returns true if a query reads one partitioned table, or a view or subquery that only selects from
- * one, and uses no row of these as a whole.
+ * Returns true if a query's only FROM entry is a partitioned table, or a simple view or subquery
+ * over one. Whole-row references, TABLESAMPLE and row-level security make the result false.
  */
 static bool
 reads_partitions(Query *query)
@@ -69,8 +70,8 @@ reads_partitions(Query *query)
 }
 
 /*
- * Returns true if a query has the form of a query that can be split. This is a quick test:
- * split_query() checks the rest.
+ * Returns true if a query has the form SELECT ... FROM partitioned_table ORDER BY ... LIMIT. This
+ * is a cheap first test. split_query() checks for a distance and for foreign partitions.
  */
 static bool
 is_candidate(Query *query)
@@ -90,8 +91,9 @@ has_candidate(Node *node, void *arg)
 }
 
 /*
- * Replaces a view or subquery by the table that it selects from. The planner does the same, but
- * only after this file needs it.
+ * Pulls up the simple view or subquery in a query's FROM, so that the query reads the underlying
+ * table directly. The planner's own pull-up comes too late, because queries are split into
+ * per-partition subqueries before planning.
  */
 static void
 pull_up_selection(Query *query)
@@ -210,13 +212,17 @@ add_table(Query *query, RangeTblEntry *rte, bool lateral)
 	rte->lateral = lateral;
 	query->rtable = lappend(query->rtable, rte);
 	ref->rtindex = list_length(query->rtable);
-	/* a lateral subquery has to stand after the tables that it refers to */
+	/*
+	 * Prepend: the caller adds a LATERAL subquery before the entry that it refers to, but in FROM
+	 * it has to come after that entry.
+	 */
 	query->jointree->fromlist = lcons(ref, query->jointree->fromlist);
 }
 
 /*
- * Returns the subqueries for the partitions, and makes the query's target list refer to their
- * results. Returns NIL if the query cannot be split; the query is then unchanged.
+ * Returns a subquery for each ShardTable in `parts`, and makes the target list of shards->query
+ * refer to their output. Returns NIL, and leaves the query unchanged, if an expression cannot be
+ * moved into the subqueries.
  */
 static List *
 shard_queries(Shards *shards, List *parts)
@@ -237,7 +243,10 @@ shard_queries(Shards *shards, List *parts)
 	return queries;
 }
 
-/* Splits one query, without those inside it, if that is possible. */
+/*
+ * If `query` is a suitable vector search of a table with foreign partitions, rewrites it in place
+ * to one subquery per partition, and sets split->done. Does not recurse into its subqueries.
+ */
 static void
 split_query(Query *query, Split *split)
 {
@@ -266,10 +275,16 @@ split_query(Query *query, Split *split)
 	add_table(query, shard_subquery(union_of(queries), "shards"), shards.values != NIL);
 	if (shards.values != NIL)
 		add_table(query, shard_values(&shards), false);
-	/* A cached plan is discarded if a table in its range table gets or loses a partition. */
+	/*
+	 * List the partitioned tables of all levels in the range table, so that a cached plan is
+	 * invalidated if one of them gains or loses a partition.
+	 */
 	query->rtable = list_concat(query->rtable, shards.parents);
 	if (list_length(parts) > 1)
-		/* the planner does not recognize this as the order of the subqueries */
+		/*
+		 * Sort by +key, which hides that the subqueries are already sorted. The planner then uses
+		 * an Append, which can run the servers concurrently, instead of a Merge Append.
+		 */
 		order_replace_key(query, expr_plus(NULL, order_first_key(query)));
 	split->done = true;
 }
@@ -299,6 +314,9 @@ shards_split(Query *parse, ParamListInfo params)
 	if (!has_candidate((Node *) parse, NULL))
 		return NULL;
 	split.statement = copyObject(parse);
-	/* pruning evaluates constants, also in subqueries that the planner would discard */
+	/*
+	 * Catch errors in a subtransaction: partition pruning folds constants, which may fail even in a
+	 * subquery that the planner would have optimized away.
+	 */
 	return subtransaction_try(split_statement, &split) && split.done ? split.statement : NULL;
 }

@@ -13,8 +13,9 @@
  *   ORDER BY + distance LIMIT 10 OFFSET 5
  *
  * Each server runs its whole subquery. It returns the distance and the columns that the query
- * needs, but not the vector. The operator `+` keeps the planner from merging the sorted results one
- * row at a time: with an Append, all servers work at once.
+ * needs, so vectors are not transferred just for sorting. The unary `+` hides from the planner that
+ * the subqueries are already sorted. It therefore sorts an Append, which can run all servers at
+ * once, instead of using a Merge Append, which waits for one server at a time.
  *
  * The result is the same because each of the first 15 rows of the whole table is among the first 15
  * rows of its own partition. If rows are equal in all sort keys, PostgreSQL may return any of them,
@@ -32,18 +33,20 @@
 #include "nodes/pathnodes.h"
 
 /*
- * The queryId that marks the subqueries for partitions; the planner keeps it. PostgreSQL gives a
- * queryId other than 0, a 64-bit hash, only to whole statements.
+ * The queryId of the generated per-partition subqueries, by which the planner hooks in shard.c
+ * recognize them. Other subqueries have 0, because PostgreSQL computes a queryId only for whole
+ * statements.
  */
 #define SHARD_QUERY_ID 0x73686172
 
 /*
- * The name of a partition's table in its subquery, which the finished plan still has. PostgreSQL
- * names its own generated entries in this way. Unlike a user's alias, it is only in `eref`.
+ * The name of a partition's range table entry in its generated subquery. partial.c recognizes the
+ * scans of shards in a finished plan by this name. It is set only in `eref`, not in `alias`, so a
+ * user's alias cannot be mistaken for it. PostgreSQL names its own generated entries in this style.
  */
 #define SHARD_TABLE_NAME "*SHARD*"
 
-/* A partition that a query needs. */
+/* A leaf partition, local or foreign, that remains after partition pruning. */
 typedef struct ShardTable
 {
 	Oid relid;
@@ -52,67 +55,78 @@ typedef struct ShardTable
 	AttrMap *map;  /* maps the partitioned table's column numbers to the partition's */
 } ShardTable;
 
-/* The state of splitting one query. */
+/* Working state for rewriting one query to a UNION ALL with one subquery per partition. */
 typedef struct Shards
 {
 	Query *query;
 	Index table;     /* number of the partitioned table in the query's range table */
-	bool has_params; /* the planner knows the values of parameters */
+	bool has_params; /* parameter values are known at plan time (a custom plan) */
 	Node *distance;  /* the call of a distance function in the first sort key */
 	List *order;     /* the expressions of ORDER BY */
 	List *clauses;   /* a SortGroupClause for each expression of `order` */
 	List *shipped;   /* the expressions that each subquery returns */
-	List *values;    /* constant expressions that are computed once, before the subqueries run */
-	List *returned;  /* `shipped`, with references to `values` */
-	List *parents;   /* a RangeTblEntry for each table whose partitions were looked up */
-	/* The subqueries' WHERE and LIMIT, with references to `values`. */
+	/*
+	 * Expressions such as now(), which are the same for all rows but unknown at plan time. A local
+	 * one-row subquery computes them once, and the partitions' subqueries refer to its columns.
+	 */
+	List *values;
+	List *returned; /* `shipped`, with Vars in place of the expressions moved to `values` */
+	List *parents;  /* RangeTblEntries of the partitioned tables, for plan invalidation */
+	/* The subqueries' WHERE and LIMIT, with Vars in place of the expressions moved to `values`. */
 	Node *condition;
 	Node *limit;
-	Index rows_rti;   /* number of the subqueries' UNION in the new range table */
-	Index values_rti; /* number of the table of `values` in the new range table */
-	bool failed;      /* the query has an expression that cannot be split */
+	Index rows_rti;   /* range table index of the UNION ALL in the rewritten query */
+	Index values_rti; /* range table index of the one-row subquery that computes `values` */
+	bool failed;      /* an expression cannot be moved into the subqueries, so give up */
 } Shards;
 
 /* split.c */
 
 /*
- * Returns a copy of a query in which all searches of sharded tables are split, at any depth.
- * Returns NULL if there are none. Locks the partitions, as the planner does.
+ * Returns a copy of a statement in which vector searches of tables with foreign partitions, at any
+ * depth, are rewritten to one subquery per partition. Returns NULL if no search can be rewritten.
+ * Locks the partitions until the transaction ends, as the planner does.
  */
 extern Query *shards_split(Query *parse, ParamListInfo params);
 
 /* partitions.c */
 
 /*
- * Returns the partitions whose rows may pass shards->condition, as a list of ShardTable. Returns
- * NIL if there are none, if none of them is a foreign table, or if PostgreSQL could exclude more
- * partitions when the query runs. Locks the partitions, and sets shards->parents.
+ * Returns the leaf partitions that remain after pruning by shards->condition, as a list of
+ * ShardTable. Returns NIL if per-partition subqueries would not help: no foreign partition remains,
+ * or run-time pruning could exclude more partitions. Locks the partitions, and sets
+ * shards->parents.
  */
 extern List *shard_tables(Shards *shards, ParamListInfo params);
 
 /* subquery.c */
 
 /*
- * Returns an expression of the query, computed from the columns of the subqueries' results. Adds
- * the columns that it needs to shards->shipped.
+ * Returns a copy of a target list or expression that reads the output of the per-partition
+ * subqueries instead of the partitioned table. Adds the columns and sort keys that the subqueries
+ * have to return to shards->shipped. Sets shards->failed for a system column other than tableoid.
  */
 extern Node *shard_ship(Node *node, Shards *shards);
 /*
- * Returns an expression in which constant parts are replaced by references to the table of values.
- * Adds these parts to shards->values. Sets shards->failed if the expression has a correlated
- * subquery, or an aggregate of an outer query.
+ * Moves the parts of an expression that are the same for all rows but unknown at plan time, such as
+ * now(), to shards->values, to be computed once on the local server. Returns the expression with
+ * Vars in their place. Sets shards->failed if it has a subquery that cannot be moved, such as a
+ * correlated one, or an aggregate of an outer query.
  */
 extern Node *shard_hoist(Node *node, Shards *shards);
-/* Returns a subquery with one row, which computes shards->values, as an entry for FROM. */
+/*
+ * Returns a FROM entry for a one-row subquery that computes shards->values: the expressions, such
+ * as now(), that are evaluated once locally and passed to all partitions' subqueries.
+ */
 extern RangeTblEntry *shard_values(Shards *shards);
 /*
- * Returns the subquery for one partition. `depth` is the number of query levels between it and the
- * original query.
+ * Returns SELECT ... FROM partition WHERE ... ORDER BY ... LIMIT for one partition. `depth` is its
+ * nesting level below shards->query: 2 inside a UNION ALL, or 1 if it is the only partition.
  */
 extern Query *shard_query(const Shards *shards, const ShardTable *table, int depth);
 /* Returns a SELECT without columns and tables. */
 extern Query *shard_empty_query(void);
-/* Returns an entry for FROM with a subquery. */
+/* Returns a range table entry for `query` as a subquery in FROM, with the alias `name`. */
 extern RangeTblEntry *shard_subquery(Query *query, const char *name);
 
 /* types.c */
@@ -120,26 +134,29 @@ extern RangeTblEntry *shard_subquery(Query *query, const char *name);
 /* Returns an expression cast to its base type if its type is a domain. */
 extern Node *shard_based(Node *expr);
 /*
- * Returns the expression by which a shard returns a column: the column itself or, for an enum, its
- * text.
+ * Returns a column in the form in which a partition's subquery returns it. A domain is cast to its
+ * base type and an enum to text, because postgres_fdw does not push down user-defined types.
  */
 extern Node *shard_packed(Node *column);
 /*
- * Returns the column's value, in its own type, from the result of shard_based() or shard_packed().
+ * Reverses shard_based() or shard_packed(): casts `packed`, which a partition's subquery returns as
+ * a base type or as text, back to the domain or enum type of `column`.
  */
 extern Node *shard_unpacked(Node *packed, const Var *column);
 /*
- * Gives the columns in a subquery for a foreign table types that postgres_fdw sends to the server.
- * The result is no valid SQL here, so this is done while the subquery is being planned.
+ * In the subquery for a foreign partition, declares domain columns as their base type and enum
+ * columns as text, so that postgres_fdw pushes their expressions down. The Vars then disagree with
+ * the local catalog, so this is done during planning, after other planner hooks have seen the
+ * query.
  */
 extern void shard_retype_columns(PlannerInfo *root);
 
 /* partial.c */
 
 /*
- * Installs the hook for hnswc.partial_results, and defines that setting. While it is on, the
- * servers of a query's shards are connected to before the query starts. Servers that cannot be
- * reached are removed from its plan, with a WARNING for each.
+ * Defines hnswc.partial_results and installs its ExecutorStart hook. If the setting is on, the hook
+ * connects to the servers of a search's foreign partitions before the query starts. It removes the
+ * scans of unreachable servers from the plan, with a WARNING for each server.
  */
 extern void partial_init(void);
 

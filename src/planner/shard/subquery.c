@@ -5,9 +5,9 @@
  * of the query are computed from these after the subqueries' results have been merged. So a server
  * that can sort the rows can also compute everything that is returned.
  *
- * Some values are the same for all rows, but cannot be sent to a foreign server, such as now() or
- * an uncorrelated subquery. They are computed once, in a table of one row that the subqueries refer
- * to.
+ * Some expressions are the same for all rows, but cannot be pushed down to a foreign server, such
+ * as now() or an uncorrelated subquery. They are "hoisted" into Shards.values: a local one-row
+ * subquery computes them once, and the partitions' subqueries refer to its columns.
  */
 #include "postgres.h"
 
@@ -26,7 +26,10 @@
 #include "planner/shard/split.h"
 #include "rewrite/rewriteManip.h"
 
-/* The subquery that an expression is moved to. */
+/*
+ * Context of place_expr(), which translates an expression of the original query for the subquery of
+ * the partition `table`. That subquery is `depth` query levels below the original query.
+ */
 typedef struct Place
 {
 	const Shards *shards;
@@ -35,8 +38,8 @@ typedef struct Place
 } Place;
 
 /*
- * Returns a reference to the subqueries' result column for an expression. Adds the column if it
- * does not exist.
+ * Returns a Var for the output column in which the per-partition subqueries return `expr`. Adds
+ * `expr` to their output list, shards->shipped, if it is not there yet.
  */
 static Var *
 shipped_var(Shards *shards, Node *expr, Index levelsup)
@@ -59,16 +62,20 @@ shipped_var(Shards *shards, Node *expr, Index levelsup)
 				   levelsup);
 }
 
-/* Returns a column of the partitioned table, computed from the subqueries' result columns. */
+/*
+ * Returns the expression that replaces `var`, a column of the partitioned table, in the outer
+ * query: an output column of the per-partition subqueries, cast back to the type of `var` if
+ * needed.
+ */
 static Node *
 ship_column(const Var *var, Shards *shards)
 {
 	Var *column = copyObject((Var *) var);
 	Node *returned;
 
-	/* is_candidate(): there is no other table */
+	/* is_candidate() accepts only queries with a single table. */
 	Assert(var->varno == shards->table);
-	/* other system columns have no meaning on another server */
+	/* System columns other than tableoid have no meaning across servers. */
 	if (var->varattno <= 0 && var->varattno != TableOidAttributeNumber)
 		shards->failed = true;
 	column->varlevelsup = 0;
@@ -122,7 +129,11 @@ shard_ship(Node *node, Shards *shards)
 	return ship(node, shards);
 }
 
-/* Returns true if a node has to be computed, and can be on its own, unlike a list for example. */
+/*
+ * Returns true if a node is a computation that can be evaluated as an expression of its own.
+ * Constants, parameters and columns need no computation; lists and named arguments cannot stand
+ * alone.
+ */
 static bool
 is_operation(const Node *node)
 {
@@ -139,7 +150,10 @@ is_operation(const Node *node)
 	}
 }
 
-/* Returns true if an expression has a part whose value the planner does not know. */
+/*
+ * Returns true if an expression has a part that the planner cannot fold to a constant: a column,
+ * subquery, aggregate or cast to a domain, or a parameter of a generic plan.
+ */
 static bool
 is_unknown(Node *node, void *shards)
 {
@@ -150,8 +164,9 @@ is_unknown(Node *node, void *shards)
 }
 
 /*
- * Returns true if the operands of a node can be computed in advance. Those of CASE, for example,
- * may never be needed, and a cast of an array has an operand that is computed for each element.
+ * Returns true if hoist() may take the arguments of a node out and evaluate them before the scan.
+ * It may not for CASE, for example, whose branches may never be needed, or for an array cast, whose
+ * element expression is evaluated once for each element.
  */
 static bool
 has_independent_operands(const Node *node)
@@ -184,7 +199,10 @@ needs_other_query(Node *node, void *arg)
 							expression_tree_walker(node, needs_other_query, arg));
 }
 
-/* Replaces constant parts of an expression: see shard_hoist(). */
+/*
+ * Expression mutator for shard_hoist(). Moves subexpressions that are the same for all rows but
+ * unknown at plan time, such as now(), to shards->values, and puts Vars in their place.
+ */
 static Node *
 hoist(Node *node, void *arg)
 {
@@ -194,12 +212,12 @@ hoist(Node *node, void *arg)
 		return NULL;
 	if (IsA(node, Aggref) || IsA(node, GroupingFunc) || IsA(node, WindowFunc))
 	{
-		shards->failed = true; /* an aggregate of an outer query */
+		shards->failed = true; /* an outer query's aggregate cannot be moved into a subquery */
 		return node;
 	}
 	if (is_operation(node) && !contain_vars_of_level(node, 0))
 	{
-		/* The planner will reduce it to a constant anyway. */
+		/* Leave an expression in place if the planner will fold it to a constant. */
 		if (!contain_mutable_functions(node) && !is_unknown(node, shards))
 			return node;
 		shards->values = lappend(shards->values, copyObject(node));
@@ -265,15 +283,16 @@ shard_values(Shards *shards)
 			lappend(query->targetList, makeTargetEntry(copyObject(lfirst(cell)), column,
 													   psprintf("value%d", column), false));
 	}
-	/* The expressions are now one query level deeper. */
+	/* The expressions have moved into a subquery, so adjust their references to outer queries. */
 	IncrementVarSublevelsUp((Node *) query->targetList, 1, 0);
 	query->hasSubLinks = checkExprHasSubLink((Node *) query->targetList);
 	return shard_subquery(query, "given");
 }
 
 /*
- * Returns a column as the subquery refers to it: a column of the partition, of the table of values,
- * or of an outer query.
+ * Translates a Var of the original query for one partition's subquery. A column of the partitioned
+ * table becomes the partition's column, and tableoid becomes a constant. Any other Var refers to
+ * something outside the subquery, so only its varlevelsup changes.
  */
 static Node *
 place_var(const Var *var, const Place *place)
@@ -306,6 +325,10 @@ place_expr(Node *node, void *place)
 	return expression_tree_mutator(node, place_expr, place);
 }
 
+/*
+ * Returns the range table entry for a partition in its subquery `query`. The partition is accessed
+ * as the same user as the partitioned table.
+ */
 static RangeTblEntry *
 table_entry(Query *query, const Shards *shards, const ShardTable *table)
 {
@@ -322,7 +345,7 @@ table_entry(Query *query, const Shards *shards, const ShardTable *table)
 	return rte;
 }
 
-/* Makes a subquery sort by the result columns for the query's sort keys. */
+/* Gives a partition's subquery the ORDER BY of the original query. */
 static void
 add_order(Query *query, const Shards *shards)
 {
@@ -334,7 +357,7 @@ add_order(Query *query, const Shards *shards)
 		SortGroupClause *sort = copyObject(lfirst_node(SortGroupClause, clause));
 		int column = 0;
 
-		/* shard_ship() has found all sort keys in the target list */
+		/* Find the sort key's output column. shard_ship() has added one for every sort key. */
 		while (!equal(list_nth(shards->shipped, column), lfirst(cell)))
 			column++;
 		sort->tleSortGroupRef =

@@ -94,7 +94,10 @@ shard_unpacked(Node *packed, const Var *column)
 	return (Node *) cast;
 }
 
-/* Returns the column in an expression made by shard_packed(), or NULL for other expressions. */
+/*
+ * Returns the column under the casts that shard_packed() adds (domain to base type, enum to text).
+ * Returns NULL if the expression is not a column of this query level, with or without such casts.
+ */
 static const Var *
 packed_column(const Node *expr)
 {
@@ -120,7 +123,10 @@ enum_column(const Node *expr)
 			   : NULL;
 }
 
-/* Returns a column declared as text, whatever its real type is. */
+/*
+ * Returns a Var that declares an enum column as text, without a cast. postgres_fdw then pushes it
+ * down. It sends only the column's name, so the remote server still uses the real type.
+ */
 static Expr *
 text_column(const Var *column)
 {
@@ -134,8 +140,9 @@ discard_plans(Datum arg, int cache, uint32 hash)
 }
 
 /*
- * Returns the label of an enum value, as text for a plan. PostgreSQL keeps cached plans if a label
- * is renamed. So from the first call on, the session discards its plans whenever an enum changes.
+ * Returns the label of an enum value as a text Datum, to be stored in a plan. PostgreSQL does not
+ * invalidate plans if a label is renamed, so the stored text could become stale. The first call
+ * therefore registers a callback that resets the session's plan cache whenever an enum changes.
  */
 static Datum
 label_of(Datum value)
@@ -182,8 +189,8 @@ compare_labels(const Var *column, const ScalarArrayOpExpr *in, Datum labels)
 }
 
 /*
- * Converts a comparison of an enum column with constants to one of text. Returns NULL for other
- * expressions.
+ * Converts a comparison of an enum column with constants (=, <>, IN, NOT IN) to a comparison of
+ * text, which postgres_fdw can push down. Returns NULL for other expressions.
  */
 static Node *
 by_label(Node *node)
@@ -210,8 +217,8 @@ by_label(Node *node)
 }
 
 /*
- * Declares an enum column as text in column IS [NOT] NULL. Returns NULL if the column is not an
- * enum.
+ * Returns a copy of `column IS [NOT] NULL` with the enum column declared as text, so that
+ * postgres_fdw can push the test down. Returns NULL if the argument is not an enum column.
  */
 static Node *
 enum_null_test(NullTest *test)
@@ -253,7 +260,7 @@ shard_retype_columns(PlannerInfo *root)
 	Expr *condition = make_ands_explicit((List *) retype(from->quals, NULL));
 	ListCell *cell;
 
-	/* the planner expects that AND and OR are flat */
+	/* retype() expands IN lists to ANDs and ORs. Flatten them, as the planner expects. */
 	from->quals =
 		(Node *) make_ands_implicit((Expr *) eval_const_expressions(root, (Node *) condition));
 	foreach (cell, root->processed_tlist)
@@ -263,8 +270,9 @@ shard_retype_columns(PlannerInfo *root)
 		const Var *column = packed_column(expr);
 
 		/*
-		 * The server returns an enum as text anyway, so the column itself is fetched. That does not
-		 * work for a sort key: an enum and its text sort differently.
+		 * Replace enum_column::text by the bare column declared as text: postgres_fdw transfers
+		 * values as text anyway. That would be wrong for a sort key, because the remote server
+		 * would then sort in the enum's order instead of by the text.
 		 */
 		if (IsA(expr, CoerceViaIO) && column != NULL && entry->ressortgroupref == 0)
 			entry->expr = text_column(column);
