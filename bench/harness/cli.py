@@ -37,7 +37,7 @@ NAME = checked(str, lambda name: re.fullmatch(r"[\w.-]+", name), "a name without
 def add_measurement(commands, name, function, text, libraries=False, sides=("hnswc",)):
     """Adds a subcommand that calls MODULE.FUNCTION(data, sides, args) for its tables."""
     parser = commands.add_parser(name, help=text, description=text, allow_abbrev=False)
-    parser.set_defaults(function=function, libraries=libraries, sweep=None)
+    parser.set_defaults(function=function, libraries=libraries, beam_widths=None)
     option = parser.add_argument
     option("set", nargs="?", default=standard.FASHION,
            help="name of a set in --data, a directory with base.fvecs, or an HDF5 file "
@@ -88,7 +88,7 @@ def create_parser():
                                         "QPS against recall, also with filters", libraries=True))
     option("--filter", nargs="+", default=["none"],
            help="none, a fraction such as 0.01, or a comparison such as section=query")
-    option("--sweep", nargs="+", help="values of ef_search, leaves or probes (default: all)")
+    option("--beam-widths", nargs="+", help="values of ef_search, leaves or probes (default: all)")
 
     situations = add_measurement(commands, "situations", "situations.measure",
                                  "CPU time of a search on a standby, in a new connection, etc.")
@@ -118,7 +118,7 @@ def create_parser():
     growth = add_measurement(commands, "growth", "growth.measure",
                              "an index that is filled by inserts, against a new one")
     add_timing(growth, recalls=None)
-    growth.set_defaults(sweep=["default"], recall=[0])
+    growth.set_defaults(beam_widths=["default"], recall=[0])
 
     option = add_timing(add_measurement(commands, "life", "life.measure",
                                         "recall, latency and size while all rows are replaced"))
@@ -146,12 +146,12 @@ def create_parser():
     texts = add_measurement(commands, "max-sim", "max_sim.measure",
                             "documents with many vectors; the set is gcide, or a file of texts",
                             sides=("hnswc,ivfflat",))
-    add_timing(texts, 10, None, None)("--sweep", nargs="+", help="values of hnswc.leaves")
+    add_timing(texts, 10, None, None)("--beam-widths", nargs="+", help="values of hnswc.leaves")
     texts.set_defaults(set="gcide", type="halfvec", queries=100,
-                       sweep=["default", "10", "20", "40", "80"])
+                       beam_widths=["default", "10", "20", "40", "80"])
 
     both_indexes = ("hnswc", "hnswc,ivfflat")
-    option = add_timing(add_measurement(commands, "rank", "rank.measure",
+    option = add_timing(add_measurement(commands, "scores", "scores.measure",
                                         "scores and groups, against their exact plans",
                                         sides=both_indexes), 5, 1, None)
     option("--boost", default="part", metavar="COLUMN",

@@ -111,7 +111,7 @@ def measure_side(data, side, args):
     seconds, cpu_seconds, size = side.build()
     side.restart()
     points = [(side.client(*sql.max_sim(data), {"enable_indexscan": "off"}), "default"),
-              *((side.client(*sql.max_sim(data)), value) for value in args.sweep)]
+              *((side.client(*sql.max_sim(data)), value) for value in args.beam_widths)]
     say(f"{side.label}: recall")
     answers = [worker.answers(value, len(data.queries.ids))[0] for worker, value in points]
     # in each round, all points run the same queries
@@ -123,7 +123,7 @@ def measure_side(data, side, args):
               "recall": np.mean([len(set(ids) & set(best)) / len(best)
                                  for ids, best in zip(found, answers[0])]),
               "qps": 1 / time.mean(), **ratio(times[0], time)}
-             for value, found, time in zip(["exact query", *args.sweep], answers, times)])
+             for value, found, time in zip(["exact query", *args.beam_widths], answers, times)])
 
 
 def measure(data, sides, args):

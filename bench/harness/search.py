@@ -25,7 +25,7 @@ class Point:
     disk: np.ndarray = None  # bytes and requests per query, in each round
 
 
-def sweep(point_at, values, targets):
+def trace_curve(point_at, values, targets):
     """Returns the points that are needed to interpolate between the target recalls."""
     points = []
     for value in values:
@@ -62,13 +62,13 @@ def find_curve(side, condition, exact, args):
                      latency)
 
     say(f"{side.label}: recall" + (f" with filter {name}" if condition else ""))
-    if args.sweep:
-        return [point_at(value) for value in args.sweep]
-    sweeps = [sweep(point_at, values, args.recall) for values in side.sweeps()]
-    points = sweeps[0]
-    if len(sweeps) > 1:  # a second pass makes it unlikely that noise removes a good point
+    if args.beam_widths:
+        return [point_at(value) for value in args.beam_widths]
+    curves = [trace_curve(point_at, values, args.recall) for values in side.beam_width_series()]
+    points = curves[0]
+    if len(curves) > 1:  # a second pass makes it unlikely that noise removes a good point
         points = frontier([replace(point, latency=min(point.latency, point_at(point.value).latency))
-                           for point in sum(sweeps, [])])
+                           for point in sum(curves, [])])
     while len(points) > 1 and points[1].recall < min(args.recall):
         del points[0]
     return points

@@ -38,7 +38,7 @@ def find_points(side, condition, exact, args):
     """Returns the points of a side. pgvector also gets its widest search: the planner may then
     change to the exact plan, which is faster if few rows pass."""
     points = search.find_curve(side, condition, exact, args)
-    widest = side.sweeps()[0][-1]
+    widest = side.beam_width_series()[0][-1]
     if side.engine == "pgvector" and points[-1].value != widest:
         answers, _ = points[-1].worker.answers(widest, len(exact))
         points.append(replace(points[-1], value=widest,

@@ -201,7 +201,7 @@ class Postgres(Side):
             self.restart(self.limited_settings, self.memory_limit)
 
     @property
-    def swept_setting(self):
+    def beam_setting(self):
         """The setting that trades speed for recall. Probes are counted in the option `lists`."""
         in_lists = "lists" in self.options or self.engine == "pgvector"
         return "ivfflat.probes" if self.method == "ivfflat" and in_lists else SETTINGS[self.method]
@@ -211,7 +211,7 @@ class Postgres(Side):
         settings = self.translate(settings or {})
         options = " ".join(f"-c {name}={value}" for name, value in settings.items())
         worker = self.start_worker(install.client(), f"{self.server.conninfo} options='{options}'",
-                                   parameters, statement, self.setting_name(self.swept_setting),
+                                   parameters, statement, self.setting_name(self.beam_setting),
                                    protocol)
         pin(int(worker.greeting[0]))
         return worker
@@ -231,7 +231,7 @@ class Postgres(Side):
         needed = condition and self.engine == "pgvector"
         return {name: self.settings.get(name, "relaxed_order")} if needed else {}
 
-    def sweeps(self):
+    def beam_width_series(self):
         """Returns lists of values of the search's parameter, each with increasing recall."""
         return [IVF_STEPS if self.method == "ivfflat" else [s for s in STEPS if s >= self.data.k]]
 
@@ -292,7 +292,7 @@ class Hnswlib(Library):
     def arguments(self):
         return [self.options.get("m", 16), self.options.get("ef_construction", 64)]
 
-    def sweeps(self):
+    def beam_width_series(self):
         return [[step for step in STEPS if step >= self.data.k]]
 
 
@@ -312,8 +312,8 @@ class Faiss(Library):
         codes = self.options.get("pq", f"{self.data.dimensions // 2}x4fs")
         return [f"IVF{lists},PQ{codes},RFlat"]
 
-    def sweeps(self):
-        """One sweep of the probes for each number of re-ranked rows."""
+    def beam_width_series(self):
+        """One series of probes for each number of re-ranked rows."""
         return [[f"{probes}x{factor}" for probes in STEPS]
                 for factor in (2, 4, 6, 8, 12, 16, 32, 64)]
 

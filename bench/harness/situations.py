@@ -96,8 +96,8 @@ class Case:
         is_graph = self.side.method == "hnsw"
         if not self.target:
             return [point_at(k if is_graph and k > DEFAULT_EF_SEARCH else "default")]
-        values = [value for value in self.side.sweeps()[0] if value >= k or not is_graph]
-        points = search.sweep(point_at, values, [self.target])
+        values = [value for value in self.side.beam_width_series()[0] if value >= k or not is_graph]
+        points = search.trace_curve(point_at, values, [self.target])
         return points[-2:] if points[-1].recall >= self.target else points[-1:]
 
     @property

@@ -357,7 +357,7 @@ class Database:
         self.execute("RESET ALL")
         return np.mean(nodes)
 
-    def rank_counters(self, parameters, statement, count):
+    def score_counters(self, parameters, statement, count):
         """Runs `count` queries. Returns for each the rows that its score node has read, and how
         often it has run the exact plan. A plan without such a node counts as exact."""
         def counters(plan):

@@ -18,7 +18,7 @@ def searches(name, grown=""):
     return {f"search-{name}": f"search {name} {ALL_INDEXES} hnswlib --distance {SHORT} "
                               "--recall 0.9 0.99 0.999",
             f"defaults-{name}": f"search {name} {ALL_INDEXES} {grown} --distance {SHORT} "
-                                "--sweep default"}
+                                "--beam-widths default"}
 
 
 def builds_and_searches(name, grown=""):
@@ -30,7 +30,7 @@ STANDARD = {
     "summary": "summary",
     **searches(MINILM, GROWN),
     f"defaults-{MINILM}-questions": f"search {MINILM} {ALL_INDEXES} {GROWN} --questions --distance "
-                                    f"{SHORT} --sweep default",
+                                    f"{SHORT} --beam-widths default",
     **builds_and_searches(FASHION),
     **builds_and_searches(IMAGENET, GROWN),
     **builds_and_searches(NOTES, GROWN),
@@ -49,14 +49,15 @@ STANDARD = {
     "filter-keys": f"search {DEBIAN} hnswc hnswc,keyed {FILTERED} --filter section=query",
     "selectivity": f"selectivity {IMAGENET} {ALL_INDEXES}",
     "joins": f"joins {FASHION} {ALL_INDEXES} --seconds 0.02",
-    "rank": f"rank {DEBIAN} --boost installed_kb --group maintainer --queries 100 --rounds 3",
+    "scores": f"scores {DEBIAN} --boost installed_kb --group maintainer --queries 100 --rounds 3",
     "changes": f"changes {NOTES} hnswc pgvector hnswc,ivfflat {SHORT} --inserts 2100",
     "probes": f"search {SIFT} hnswc pgvector --all ivfflat,lists=200 {SHORT} --queries 300 "
-              "--sweep 1 3 10 30",
+              "--beam-widths 1 3 10 30",
     "codes-build": f"build {IMAGENET} {SMALLER_CODES} --rounds 1",
     "codes-search": f"search {IMAGENET} {SMALLER_CODES} {SHORT}",
     **{f"recall-{name}": f"search {name} {ALL_BITS} --all hnswc.adaptive_search=off --rounds 1 "
-                         "--seconds 0.1 --sweep 10 20 40 80" for name in (SIFT, NOTES, IMAGENET)},
+                         "--seconds 0.1 --beam-widths 10 20 40 80"
+       for name in (SIFT, NOTES, IMAGENET)},
     "synthetic": f"check-synthetic {SIFT}",
     "million-build": f"build {MILLION} --rounds 1",
     "million-search": f"search {SIFT} faiss hnswc,ivfflat hnswc --synthetic 1000000 --seconds 0.1 "
@@ -79,7 +80,7 @@ LARGE = {
     "768-build-hnsw": f"build {IMAGENET} hnswc {WIDE} --rounds 1",
     "768-build-ivfflat": f"build {IMAGENET} hnswc,ivfflat {WIDE} --rounds 1",
     **{f"768-{name}": f"search {IMAGENET} hnswc hnswc,ivfflat {WIDE} {aim} --rounds 9 --seconds 2"
-       for name, aim in (("search", "--recall 0.95"), ("defaults", "--sweep default"))},
+       for name, aim in (("search", "--recall 0.95"), ("defaults", "--beam-widths default"))},
     "graph-build-1m": f"build {SIFT} hnswc hnswc,maintenance_work_mem=64MB --synthetic 1000000 "
                       "--rounds 1",
     "wide-search": f"search {IMAGENET} faiss hnswc,ivfflat hnswc,ivfflat,bits=0.5 "

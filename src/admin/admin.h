@@ -33,7 +33,10 @@ extern void row_begin(ResultRow *row, FunctionCallInfo fcinfo);
 extern void row_add(ResultRow *row, Datum value);
 /* Adds a null as the next column. */
 extern void row_add_null(ResultRow *row);
-/* Adds a column for each kind of index. The one with this name gets the width, the others null. */
+/*
+ * Adds a column for each kind of index. The one with this name gets the beam width, the others
+ * null.
+ */
 extern void row_add_beam_width(ResultRow *row, const char *name, int beam_width);
 /* Returns the row. Raises an error unless all columns have been added. */
 extern Datum row_finish(ResultRow *row);
@@ -153,7 +156,7 @@ extern void admin_explain_init(void);
 
 /* recall_sample.c */
 
-/* The result of all searches with one width. */
+/* The result of all searches with one beam width. */
 typedef struct RecallRow
 {
 	int beam_width; /* ef_search, or leaves of ivfflat */
@@ -175,11 +178,11 @@ typedef struct RecallSample
 	/* results */
 	int n; /* number of queries */
 	int nrows;
-	RecallRow *rows; /* the caller sets their widths, ascending */
+	RecallRow *rows; /* the caller sets their beam widths, ascending */
 } RecallSample;
 
 /*
- * Searches for all queries with each width, and fills in sample->n and sample->rows. Raises an
+ * Searches for all queries with each beam width, and fills in sample->n and sample->rows. Raises an
  * error if the queries have other types than the index.
  */
 extern void recall_measure(RecallSample *sample);

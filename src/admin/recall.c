@@ -1,9 +1,9 @@
 /*
- * recall.c: hnsw_recall() measures the recall and the time of searches with several values of
- * the width. hnsw_calibrate() does the same for a fixed range of values, and stores the result in
- * the index's option "calibration", by which hnswc.recall chooses a width (am/settings.c).
+ * recall.c: hnsw_recall() measures the recall and the time of searches with several beam widths.
+ * hnsw_calibrate() does the same for a fixed range of values, and stores the result in the index's
+ * option "calibration", by which hnswc.recall chooses a beam width (am/settings.c).
  *
- * For ivfflat the values are those of hnswc.leaves. Both are called the width of a search here.
+ * The beam width is ef_search for hnsw, and the number of leaves (hnswc.leaves) for ivfflat.
  */
 #include "postgres.h"
 
@@ -23,10 +23,10 @@
 /* Minimum number of queries to calibrate an index with: fewer give too uncertain a recall. */
 #define MIN_CALIBRATION_QUERIES 20
 
-/* Widths that hnsw_recall() measures by default, in addition to the one in use. */
+/* Beam widths that hnsw_recall() measures by default, in addition to the one in use. */
 static const int default_beam_widths[] = {20, 40, 80, 160, 320};
 
-/* Widths that hnsw_calibrate() measures. */
+/* Beam widths that hnsw_calibrate() measures. */
 static const int calibration_beam_widths[] = {
 	10, 20, 30, 40, 60, 80, 120, 160, 240, 320, 480, 640, CALIBRATION_MAX_BEAM_WIDTH};
 
@@ -44,7 +44,7 @@ read_argument(FunctionCallInfo fcinfo, int argument, const char *name, int most)
 	return PG_GETARG_INT32(argument);
 }
 
-/* Adds a width, keeping the widths sorted and different. */
+/* Adds a beam width, keeping the list sorted and without duplicates. */
 static void
 add_beam_width(RecallSample *sample, int beam_width)
 {
@@ -59,7 +59,7 @@ add_beam_width(RecallSample *sample, int beam_width)
 	sample->rows[place].beam_width = beam_width;
 }
 
-/* Sets the widths to those of an array, or to the default ones if it is NULL. */
+/* Sets the beam widths to those of an array, or to the default ones if it is NULL. */
 static void
 set_beam_widths(RecallSample *sample, ArrayType *array)
 {
@@ -80,7 +80,7 @@ set_beam_widths(RecallSample *sample, ArrayType *array)
 	sample->rows = palloc((n + 1) * sizeof(RecallRow));
 	for (int i = 0; i < n; i++)
 	{
-		/* the present width of ivfflat may be 0, for automatic */
+		/* the present number of leaves of ivfflat may be 0, for automatic */
 		if ((beam_widths[i] < 1 && beam_widths[i] != settings.beam_width) || beam_widths[i] > most)
 			ereport(ERROR,
 					(errcode(ERRCODE_INVALID_PARAMETER_VALUE),
@@ -113,7 +113,7 @@ add_number(ResultRow *row, double number)
 		row_add(row, Float8GetDatum(number));
 }
 
-/* Measures all widths, and adds a row for each to the function's result. */
+/* Measures all beam widths, and adds a row for each to the function's result. */
 static void
 run(RecallSample *sample, FunctionCallInfo fcinfo)
 {
@@ -162,8 +162,9 @@ PG_FUNCTION_INFO_V1(hnsw_recall_array);
 PG_FUNCTION_INFO_V1(hnsw_calibrate);
 
 /*
- * hnsw_recall(index, k, sample, queries text, widths): with the results of a query, or with rows of
- * the table. Returns nothing for a null index, so that a query over all indexes can leave some out.
+ * hnsw_recall(index, k, sample, queries text, beam_widths): with the results of a query, or with
+ * rows of the table. Returns nothing for a null index, so that a query over all indexes can leave
+ * some out.
  */
 Datum
 hnsw_recall(PG_FUNCTION_ARGS)
@@ -181,7 +182,7 @@ hnsw_recall(PG_FUNCTION_ARGS)
 	PG_RETURN_NULL();
 }
 
-/* hnsw_recall(index, queries anyarray, k, widths): with all vectors of an array. */
+/* hnsw_recall(index, queries anyarray, k, beam_widths): with all vectors of an array. */
 Datum
 hnsw_recall_array(PG_FUNCTION_ARGS)
 {

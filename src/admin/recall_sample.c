@@ -308,7 +308,7 @@ to_tenths(double value)
 	return rint(value * 10) / 10;
 }
 
-/* Searches for all queries with one width. */
+/* Searches for all queries with one beam width. */
 static void
 measure_beam_width(RecallState *state, RecallRow *row)
 {
@@ -340,7 +340,7 @@ measure_beam_width(RecallState *state, RecallRow *row)
 	pfree(times);
 }
 
-/* Searches with all widths.  The planner is made to use this index only. */
+/* Searches with all beam widths.  The planner is made to use this index only. */
 static void
 measure_beam_widths(RecallState *state)
 {

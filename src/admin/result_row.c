@@ -9,7 +9,9 @@
 #include "admin/admin.h"
 #include "library.h"
 
-/* Number of columns that sql/index_functions.sql has for a width: one for each kind of index. */
+/*
+ * Number of columns that sql/index_functions.sql has for a beam width: one for each kind of index.
+ */
 #define BEAM_WIDTH_COLUMNS 2
 
 void

@@ -101,21 +101,21 @@ struct config_generic;
  */
 extern double settings_pgvector(const char *name, const struct config_generic **record, double own);
 /*
- * Returns the width that gives the recall which is asked for; 0 if there is none, or no
+ * Returns the beam width that gives the recall which is asked for; 0 if there is none, or no
  * calibration.
  */
 extern int settings_calibrated_beam_width(Relation index);
 
 /* calibration.c */
 
-/* Greatest width that hnsw_calibrate() measures. No IndexKind.max_beam_width is less. */
+/* Greatest beam width that hnsw_calibrate() measures. No IndexKind.max_beam_width is less. */
 #define CALIBRATION_MAX_BEAM_WIDTH 1000
 
 /* Raises an error unless this is a valid value of the option "calibration", or NULL. */
 extern void calibration_check(const char *calibration);
 
 /*
- * Returns the smallest width with which hnsw_calibrate() has measured the recall, or the
+ * Returns the smallest beam width with which hnsw_calibrate() has measured the recall, or the
  * largest that it has measured if none is enough.
  */
 extern int calibration_beam_width(const char *calibration, double recall);
@@ -129,7 +129,7 @@ extern const IndexOptions *options_of(Relation index);
 /* Returns the option `bits`, or its usual default for the type. A kind may choose fewer. */
 extern int options_bits(const IndexOptions *options, const CodeSpec *spec);
 /*
- * Writes the shape of a new index, which follows from its options, operator class and columns.
+ * Writes the parameters of a new index, which follow from its options, operator class and columns.
  * Raises an error if there can be no such index.
  */
 extern void options_params(Relation index, IndexParams *params);
@@ -156,8 +156,8 @@ extern void options_check_type(const IndexOptions *options, const struct Element
 extern RerankSource options_choose_rerank(const IndexOptions *options, RerankSource fallback);
 
 /*
- * Raises ERRCODE_INDEX_CORRUPTED unless a shape, read from the index's meta page, has the type,
- * metric, dimensions and columns of the index. What options decide may differ.
+ * Raises ERRCODE_INDEX_CORRUPTED unless the index parameters, read from the meta page, have the
+ * type, metric, dimensions and columns of the index. What options decide may differ.
  */
 extern void options_check_params(Relation index, const IndexParams *params);
 

@@ -1,7 +1,7 @@
 /*
  * calibration.c: the index option "calibration", which hnsw_calibrate() writes.
  *
- * It has pairs of a width and the recall that was measured with it, in ascending order, such
+ * It has pairs of a beam width and the recall that was measured with it, in ascending order, such
  * as "40:0.95,80:0.98".
  */
 #include "postgres.h"
@@ -9,7 +9,7 @@
 #include "am/am.h"
 
 /*
- * Reads the next "width:recall" of a calibration and advances the pointer. At the end it
+ * Reads the next "beam_width:recall" of a calibration and advances the pointer. At the end it
  * returns false and leaves *beam_width as it is.
  */
 static bool

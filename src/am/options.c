@@ -1,8 +1,10 @@
 /*
- * options.c: the options that all kinds of index have, and what the columns decide of a shape.
+ * options.c: the options that all kinds of index have, and the index parameters that follow from
+ * the columns.
  *
- * Options that shape an index are read when it is built, and copied to its meta page. A change has
- * an effect at the next REINDEX. Options for searches have an effect at once: see settings.c.
+ * Options that become index parameters are read when the index is built, and copied to its meta
+ * page. A change has an effect at the next REINDEX. Options for searches have an effect at once:
+ * see settings.c.
  */
 #include "postgres.h"
 
@@ -130,7 +132,7 @@ column_dims(Relation index, const ElementType *type)
 }
 
 /*
- * Writes the part of a shape that follows from the index's columns. `dims` is the number of
+ * Writes the index parameters that follow from the index's columns. `dims` is the number of
  * dimensions of the vector column.
  */
 static void

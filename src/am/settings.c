@@ -6,9 +6,9 @@
  * database, a function or the server. Otherwise the index's option counts, and if there is none,
  * the setting's default.
  *
- * A recall that is asked for, by the setting hnswc.recall or the index's option, raises the width
- * to the value with which hnsw_calibrate() has found that recall. It never lowers a width that is
- * set. The default width of a graph then does not grow with its rows.
+ * A recall that is asked for, by the setting hnswc.recall or the index's option, raises the beam
+ * width to the value with which hnsw_calibrate() has found that recall. It never lowers a beam
+ * width that is set. The default ef_search of a graph then does not grow with its rows.
  *
  * PostgreSQL reloads a relation's options after ALTER INDEX, so they apply to the next scan.
  */

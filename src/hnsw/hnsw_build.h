@@ -18,7 +18,7 @@ typedef enum GraphStep
 {
 	STEP_WRITE,   /* for each graph, the PartRows of its elements */
 	STEP_SPLIT,   /* for each part, the PartRows of its elements */
-	STEP_COMPARE, /* for each range of elements, their Offers */
+	STEP_COMPARE, /* for each range of elements, their CandidateEdges */
 	STEP_SELECT,  /* for each layer and range of elements, those that are Chosen */
 	STEP_INSERT,
 } GraphStep;
@@ -33,7 +33,7 @@ typedef struct PartRow
 	char code[FLEXIBLE_ARRAY_MEMBER]; /* made by GraphBuild.quantizer */
 } PartRow;
 
-/* A candidate for the neighbors of an element. An element may be offered to itself. */
+/* A candidate for the neighbors of an element. An element may be its own candidate. */
 typedef struct CandidateEdge
 {
 	NodeId node;
@@ -62,7 +62,10 @@ typedef struct GraphBuild
 	NodeSet elements; /* only in the leader */
 } GraphBuild;
 
-/* Number of elements whose offers are in one bucket, so that they fit into the CPU's cache. */
+/*
+ * Number of elements whose candidate edges are in one bucket, so that they fit into the CPU's
+ * cache.
+ */
 #define RANGE_ELEMENTS 1024
 
 /* Returns the number of addresses in a range of RANGE_ELEMENTS elements and their vector pages. */
@@ -86,7 +89,8 @@ extern double graph_build_memory(const IndexParams *params, double rows);
 
 /*
  * Returns the specification of the codes by which rows are partitioned and compared: the stored
- * codes, or finer ones if these are too coarse. The finer ones exist only during the build.
+ * codes, or codes with more bits if the stored ones are low-precision. The codes with more bits
+ * exist only during the build.
  */
 extern CodeSpec build_spec(const CodeSpec *stored);
 /*
@@ -108,7 +112,10 @@ extern void graph_rows_write(GraphBuild *build, RowSort *sort, Shuffle *graphs);
 
 /* STEP_SPLIT: divides each graph into overlapping parts. */
 extern void graph_split_graphs(GraphBuild *build, Shuffle *graphs, Shuffle *parts);
-/* STEP_COMPARE: divides each part into leaves, and offers near elements of a leaf to each other. */
+/*
+ * STEP_COMPARE: divides each part into leaves, and adds candidate edges between near elements of a
+ * leaf.
+ */
 extern void graph_compare_parts(GraphBuild *build, Shuffle *parts, Shuffle *edges);
 
 /* graph_links.c */

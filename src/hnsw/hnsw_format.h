@@ -413,7 +413,7 @@ page_has_vectors(const PageLayout *layout, const PageTail *tail)
 		   (layout->copies_all || tail->vector_block != InvalidBlockNumber);
 }
 
-/* Returns the pool that a node page belongs to; see SLOT_CLASS_OF_COPIES. */
+/* Returns the slot class that a node page belongs to; see SLOT_CLASS_OF_COPIES. */
 static inline int
 page_slot_class(const PageLayout *layout, const PageTail *tail)
 {
@@ -421,7 +421,7 @@ page_slot_class(const PageLayout *layout, const PageTail *tail)
 																 : tail->kind;
 }
 
-/* Returns the kind of the pages of a pool. */
+/* Returns the kind of the pages of a slot class. */
 static inline PageKind
 slot_class_kind(int slot_class)
 {

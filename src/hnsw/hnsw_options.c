@@ -1,5 +1,5 @@
 /*
- * hnsw_options.c: the options of an hnsw index, and the shape that follows from them.
+ * hnsw_options.c: the options of an hnsw index, and the index parameters that follow from them.
  */
 #include "postgres.h"
 

@@ -3,7 +3,7 @@
  *
  * The first step looks for 10 rows, the second for the LIMIT, the next ones for 20, 50, 100 and so
  * on. Each continues the search of the previous one. If a filter drops rows, a step looks for more
- * rows and uses a wider search (search_beam_width()).
+ * rows and uses a larger ef_search (search_beam_width()).
  *
  * An index with key columns has a graph for each key. These graphs are searched one after the
  * other, and the results are merged.
@@ -23,34 +23,40 @@
 #include "quantize/bits.h"
 #include "distance/distance.h"
 
-/* Maximum number of candidates in the pool.  A wider search empties the pool and refills it. */
+/*
+ * Maximum length of the candidate list. A search with a larger ef_search empties the list and
+ * refills it.
+ */
 #define MAX_CANDIDATE_LIST 2000
-/* Fraction of the pool, nearest first, in which the search has missed hardly any candidate. */
+/*
+ * Fraction of the candidate list, nearest first, in which the search has missed hardly any
+ * candidate.
+ */
 #define COMPLETE_FRACTION 0.7
-/* Fraction of its candidates that a search may return after it has refilled its pool. */
+/* Fraction of its candidates that a search may return after it has refilled its candidate list. */
 #define DEEP_FRACTION 0.85
 /*
- * Maximum number of candidates beyond the pool that are queued.  Their exact distance may be less
- * than that of some in the pool, because codes are approximate.
+ * Maximum number of candidates beyond the candidate list that are queued. Their exact distance may
+ * be less than the distance of some in the list, because codes are approximate.
  */
 #define MAX_RUNNERS_UP 256
 
 /*
- * Relative tolerance of the limit by distance. Integer distances are often exactly at the limit,
- * and rounding must not exclude them.
+ * Relative tolerance of the early-termination limit. Integer distances are often exactly at the
+ * limit, and rounding must not exclude them.
  */
 #define SLACK 1e-5f
 /*
- * A search keeps at least its width divided by this, at any distance. So a wider search finds more,
- * even if the reach was measured on other rows.
+ * A search keeps at least ef_search / LEAST_DIVISOR candidates, at any distance. So a larger
+ * ef_search finds more, even if the early-termination ratio was measured on other rows.
  */
 #define LEAST_DIVISOR 2
 
 /*
- * Returns the limit by distance for a search of this width: the search may stop before it has found
+ * Returns the early-termination bound for a search: the search may stop before it has found
  * `beam_width` candidates if the others are much farther than the `rank`-th nearest one. On average
- * it then expands `beam_width` nodes. bound.rank is 0 if there is no limit, for example because
- * hnswc.adaptive_search is off, or the index has no measured reach.
+ * it then expands `beam_width` nodes. bound.rank is 0 if there is no bound, for example because
+ * hnswc.adaptive_search is off, or the index has no measured early-termination ratio.
  */
 static GraphBound
 bound_for(const VectorScan *so, const GraphQuery *query, int beam_width, int rank)
@@ -137,9 +143,9 @@ continue_search(VectorScan *so, GraphSource *graph, const SearchAim *aim)
 }
 
 /*
- * Returns how many of the discarded candidates are needed in addition to the pool, because codes
- * only estimate distances.  Negative if the pool has more than enough.  `target` is the number of
- * rows to be returned.
+ * Returns how many of the discarded candidates are needed in addition to the candidate list,
+ * because codes only estimate distances. Negative if the candidate list has more than enough.
+ * `target` is the number of rows to be returned.
  */
 static int
 count_beyond(const VectorScan *so, const GraphSearch *search, const SearchAim *aim, uint64 target)
@@ -152,7 +158,9 @@ count_beyond(const VectorScan *so, const GraphSearch *search, const SearchAim *a
 	if (so->state->vector_quantizer == NULL)
 		return 0;
 	beyond = bits_properties[bits].runners_up;
-	/* with coarse codes, near rows may be beyond the pool even if few are returned */
+	/*
+	 * with low-precision codes, near rows may be beyond the candidate list even if few are returned
+	 */
 	if (bits < CODE_FINE_BITS)
 		return beyond + search->ef / 8;
 	/*
@@ -168,8 +176,8 @@ count_beyond(const VectorScan *so, const GraphSearch *search, const SearchAim *a
 }
 
 /*
- * Queues the candidates of the pool, and the nearest of the discarded ones that are needed, except
- * those that have been queued before.
+ * Queues the nodes of the candidate list, and the nearest of the discarded ones that are needed,
+ * except those that have been queued before.
  */
 static void
 queue_found(VectorScan *so, GraphSearch *search, const SearchAim *aim, uint64 target)
@@ -224,8 +232,8 @@ graph_advance(CandidateSource *source, VectorScan *so)
 	else
 		return false;
 	/*
-	 * With a filter, a search may have to be wider than the pool. But when it has cost as much as
-	 * reading all elements of the index, that is the better way.
+	 * With a filter, a search may need more candidates than the candidate list holds. But when it
+	 * has cost as much as reading all elements of the index, that is the better way.
 	 */
 	while (aim.selectivity < 1 && can_continue(search) &&
 		   so->counters.nodes + search->nvisited - visited < so->nrows * COST_OF_LISTED_ROW &&
@@ -270,13 +278,18 @@ graph_first_cost(const VectorScan *so, double wanted, double selectivity)
 static double
 cost_of_full_scan(const VectorScan *so)
 {
-	/* the vectors' pages lie between those of the elements, so a sweep reads them as well */
+	/*
+	 * the vectors' pages lie between those of the elements, so a full index scan reads them as well
+	 */
 	double pages = so->nrows * so->state->row_size / BLCKSZ;
 
 	return so->nrows * COST_OF_LISTED_ROW + pages * COST_OF_TABLE_PAGE;
 }
 
-/* Returns true if the rows of a set are so few that looking them up is better than a sweep. */
+/*
+ * Returns true if the rows of a TID set are so few that looking them up is better than a full index
+ * scan.
+ */
 static bool
 is_small_tid_set(const VectorScan *so, double rows)
 {

@@ -28,7 +28,7 @@ typedef struct ScanGraphs
 	KeyRef whole; /* the graph of an index without key columns */
 } ScanGraphs;
 
-/* The position of a sweep. */
+/* The position of a full index scan. */
 typedef struct FullScan
 {
 	BlockNumber next; /* to read */
@@ -46,7 +46,7 @@ typedef struct GraphSource
 	PageStore *pages;
 	ScanGraphs keys;
 	GraphSearch *search;
-	uint64 nbefore; /* candidates that left the pool when it was emptied */
+	uint64 nbefore; /* candidates that left the candidate list when it was emptied */
 	FullScan full_scan;
 	CodeQuery *by_code; /* the query, prepared for the codes in nodes */
 	void *code_memory;  /* of by_code */
@@ -78,9 +78,9 @@ scan_unmark(const VectorScan *so, ItemPointerData *tid)
 extern double search_cost(int m, double beam_width, double rows);
 
 /*
- * Returns the width of a search for `wanted` rows, if this fraction of the rows near the query
- * passes a filter: the width without the filter, and one more for each row that fails. So the
- * search goes as far beyond its last row as without the filter.
+ * Returns the ef_search of a search for `wanted` rows, if this fraction of the rows near the query
+ * passes a filter: the ef_search without the filter, and up to one more for each row that fails. So
+ * the search goes about as far beyond its last row as without the filter.
  */
 extern double search_beam_width(double ef_search, double wanted, double selectivity);
 
@@ -88,8 +88,8 @@ extern double search_beam_width(double ef_search, double wanted, double selectiv
 extern double scan_extra_rows(const VectorScan *so, double wanted);
 
 /*
- * Returns the width of a search of the graph for `wanted` rows if this fraction of the rows near
- * the query passes the filter; see search_beam_width().
+ * Returns the ef_search of a search of the graph for `wanted` rows if this fraction of the rows
+ * near the query passes the filter; see search_beam_width().
  */
 extern double scan_beam_width(const VectorScan *so, double wanted, double selectivity);
 

@@ -13,8 +13,8 @@
 #define HNSWC_MAX_SCAN_MEM_MULTIPLIER 1000.0
 
 /*
- * Beyond SMALL_GRAPH rows, the default width grows as this power of their number, in steps and up
- * to a limit. That keeps the recall of minilm-384 above 0.98, and above 0.95 for its questions.
+ * Beyond SMALL_GRAPH rows, the default ef_search grows as this power of their number, in steps and
+ * up to a limit. That keeps the recall of minilm-384 above 0.98, and above 0.95 for its questions.
  */
 #define SMALL_GRAPH 25000
 #define EF_SEARCH_EXPONENT 0.41
@@ -121,7 +121,7 @@ graph_ef_search_in_use(Relation index)
 	ScanSettings settings = settings_of(index);
 	const IndexState *state = state_get(index);
 
-	/* each key has its own width; report the width of keys with few rows */
+	/* each key has its own ef_search; report the ef_search of keys with few rows */
 	return graph_ef_search(&settings,
 						   state->params.nkeys > 0 ? 0 : state_estimate_rows(index, state));
 }

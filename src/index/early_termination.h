@@ -13,7 +13,7 @@
  */
 typedef struct TerminationStats
 {
-	/* log2 of the reach for an ef of 2, 4 and 8 times the rank; 0: unknown */
+	/* log2 of the early-termination ratio for an ef of 2, 4 and 8 times the rank; 0: unknown */
 	float octaves[TERMINATION_OCTAVES];
 	/* common length of all vectors if distances are inner products; else 0 */
 	float norm;

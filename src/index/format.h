@@ -50,8 +50,8 @@ typedef enum RerankSource
 #define MAP_LEVELS 4
 
 /*
- * Slots are allocated from one pool of pages for each PageKind of nodes. With RERANK_TABLE, a
- * further pool has the element pages with vectors.
+ * Each slot class has its own pages to allocate from. There is one for each PageKind of nodes. With
+ * RERANK_TABLE, a further slot class has the element pages with vectors.
  */
 #define SLOT_CLASS_OF_COPIES PAGE_NODE_KINDS
 #define SLOT_CLASSES (SLOT_CLASS_OF_COPIES + 1)
@@ -79,10 +79,10 @@ typedef struct MetaPage
 	BlockNumber params_block;
 	/* The fields from here on may change, unless their comments say otherwise. */
 	NodeId entry; /* entry point of the graph; read without a lock */
-	/* By pool: the page from which new slots are allocated, or InvalidBlockNumber. */
+	/* By slot class: the page from which new slots are allocated, or InvalidBlockNumber. */
 	BlockNumber fill_page[SLOT_CLASSES];
 	/*
-	 * By pool: the free list, which contains pages with free slots, in the order in which
+	 * By slot class: the free list, which contains pages with free slots, in the order in which
 	 * vacuum has added them.
 	 */
 	BlockNumber free_head[SLOT_CLASSES];

@@ -47,20 +47,20 @@ typedef struct IndexKind
 	/* amoptions. It also tells which kind a relation has. */
 	amoptions_function options;
 	/*
-	 * Fills in what the options decide in the shape of a new index. The type, metric, dimensions
-	 * and columns are there already. `is_table_cheap`: a row's vector can be read from the table
-	 * without user code. Raises an error if there can be no such index.
+	 * Fills in the parameters of a new index that follow from its options. The type, metric,
+	 * dimensions and columns are there already. `is_table_cheap`: a row's vector can be read from
+	 * the table without user code. Raises an error if there can be no such index.
 	 */
 	void (*choose_params)(const struct IndexOptions *options, const struct ElementType *type,
 						  bool is_table_cheap, struct IndexParams *params);
 	/* Sets *settings to those for searching an index now. Allocates in the current context. */
 	void (*settings)(Relation index, struct ScanSettings *settings);
-	/* Returns the width with which a search of the whole index starts now, also by default. */
+	/* Returns the beam width with which a search of the whole index starts now, also by default. */
 	int (*beam_width_in_use)(Relation index);
 	/* The setting that ScanSettings.beam_width comes from, and its maximum. */
 	const char *beam_width_setting;
 	int max_beam_width;
-	/* Names in results and logs: of that setting, and of the width that a scan has used. */
+	/* Names in results and logs: of that setting, and of the beam width that a scan has used. */
 	const char *beam_width_column;
 	const char *used_beam_width_column;
 	const char *used_beam_width_label; /* as a property in EXPLAIN */
@@ -69,8 +69,8 @@ typedef struct IndexKind
 
 	Size state_size; /* of the kind's struct that begins with an IndexState */
 	/*
-	 * Completes a new state, which has its shape, from the meta page and the parameter pages.
-	 * Raises ERRCODE_INDEX_CORRUPTED if these are impossible.
+	 * Completes a new state, which has its index parameters, from the meta page and the parameter
+	 * pages. Raises ERRCODE_INDEX_CORRUPTED if these are impossible.
 	 */
 	void (*open)(Relation index, struct IndexState *state, const MetaPage *meta);
 	const struct BuildMethods *build;
@@ -93,7 +93,7 @@ typedef struct IndexKind
 
 	/* Fills *counts for hnsw_stats(). Unless `exact` is set, it may read only a sample. */
 	void (*count)(Relation index, bool exact, struct IndexCounts *counts);
-	/* Fills *estimate for an index with this shape and number of rows. */
+	/* Fills *estimate for an index with the given parameters and number of rows. */
 	void (*estimate)(const struct IndexParams *params, double rows, struct IndexEstimate *estimate);
 	/* Reads pages into shared buffers, and returns their number. Not for PREWARM_ALL. */
 	BlockNumber (*prewarm)(struct PageReader *reader, PrewarmWhat what);

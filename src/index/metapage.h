@@ -8,7 +8,7 @@
 
 #include "index/state.h"
 
-/* Sets the fields that follow from the shape of a new index, and all others to zero. */
+/* Sets the fields that follow from the parameters of a new index, and all others to zero. */
 extern void metapage_init(MetaPage *meta, const IndexParams *params, Size params_size);
 
 /*

@@ -1,5 +1,5 @@
 /*
- * params.c: computes what follows from the shape of an index; see params.h.
+ * params.c: computes what follows from the index parameters; see params.h.
  */
 #include "postgres.h"
 

@@ -35,7 +35,7 @@ typedef struct IndexState
 	struct IndexState *next_retired;
 	BlockNumber built_blocks;
 	/*
-	 * from the meta page, as of the last call of state_get(); so are reach, map_roots, flags
+	 * from the meta page, as of the last call of state_get(); so are termination, map_roots, flags
 	 */
 	double tuples;
 	TerminationStats termination;
@@ -73,7 +73,8 @@ extern Quantizer *state_make_quantizer(const CodeSpec *spec, const void *code_pa
 pg_noreturn extern void state_raise_no_quantizer(Relation index, const MetaPage *meta);
 
 /*
- * Raises ERRCODE_INDEX_CORRUPTED if a shape from the meta page does not match the index's columns.
+ * Raises ERRCODE_INDEX_CORRUPTED if the index parameters from the meta page do not match the
+ * index's columns.
  */
 typedef void (*ParamsCheck)(Relation index, const IndexParams *params);
 

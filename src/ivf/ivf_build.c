@@ -197,8 +197,8 @@ write_cells(Relation index, const float *centroids, uint32 ncells)
 
 /*
  * Returns true if an index on arrays needs more bits than its default. max_sim() is estimated
- * without error bounds, so it misses many rows if codes with one bit are coarse. Most codes will be
- * coarse if inserts fill the index, and they stay so if VACUUM cannot renew them.
+ * without error bounds, so it misses many rows if codes with one bit are requantized. Most codes
+ * will be requantized if inserts fill the index, and they stay so if VACUUM cannot renew them.
  */
 static bool
 needs_finer_codes(Relation index, const IndexParams *params, const BuildSample *sample)

@@ -8,8 +8,8 @@
  *   chain, and the meta page has the right number of leaves.
  * - The index has no row twice, and none beyond the end of the table.
  * - With heapallindexed, each row has the code, the vector and the included values of the table's
- *   row. A coarse code is as near to the row's vector as its error says. For arrays, all of this
- *   holds for each vector, and the index has no further vectors.
+ *   row. A requantized code is as near to the row's vector as its error says. For arrays, all of
+ *   this holds for each vector, and the index has no further vectors.
  *
  * Other sessions may replace lists and reuse their segments. So a difference is an error only if
  * the segment still has its id afterwards. The place of each segment is checked only if no segment
@@ -141,7 +141,7 @@ is_within_error(ListCheck *lists, const FastScanQuantizer *quantizer, FastScanCo
 	return sums[0] <= limit && fabs(error.excess) <= limit + FLT_MIN;
 }
 
-/* Like has_code(), for a slot whose code may be coarse. */
+/* Like has_code(), for a slot whose code may be requantized. */
 static bool
 has_requantized_code(ListCheck *lists, const Segment *segment, uint32 slot)
 {

@@ -67,7 +67,7 @@ ivf_entry_vector(const IvfEntries *entries, uint32 i)
 	return entries->vectors + i * entries->store->ivf->dims;
 }
 
-/* Returns true if the vector of entry i is not exact, so that its next code is coarse. */
+/* Returns true if the vector of entry i is not exact, so that its next code is requantized. */
 static inline bool
 ivf_entry_is_requantized(const IvfEntries *entries, uint32 i)
 {
@@ -92,7 +92,7 @@ extern void ivf_write_entry(const IvfEntries *entries, uint32 i, const Segment *
 
 /*
  * Writes a centroid and the n entries whose numbers are in `members` to a segment that has just
- * been allocated. Coarse entries should come first.
+ * been allocated. Requantized entries should come first.
  */
 extern void ivf_write_entries(const IvfEntries *entries, const uint32 *members, uint32 n,
 							  const float *centroid, const Segment *segment);

@@ -62,7 +62,7 @@ typedef struct SegmentHeader
 	uint8 size_class; /* never changes */
 	uint8 level;
 	uint16
-		/* leaves: the slots before this one may have coarse codes (quantize/recode.h) */
+		/* leaves: the slots before this one may have requantized codes (quantize/recode.h) */
 		nrequantized;
 	uint32 split_tried; /* first segment of a leaf: its entries when a split last began, or 0 */
 	uint32 live[IVF_MAX_BLOCKS]; /* a bit for each slot that has an entry */

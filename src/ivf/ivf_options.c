@@ -1,5 +1,5 @@
 /*
- * ivf_options.c: the options of an ivfflat index, and the shape that follows from them.
+ * ivf_options.c: the options of an ivfflat index, and the index parameters that follow from them.
  */
 #include "postgres.h"
 

@@ -95,7 +95,7 @@ find_members(const uint32 *owners, uint32 n, uint32 c, uint32 *members)
 	return count;
 }
 
-/* Moves the numbers of coarse entries to the start of `members`. */
+/* Moves the numbers of requantized entries to the start of `members`. */
 static void
 put_requantized_first(const IvfEntries *entries, uint32 *members, uint32 n)
 {

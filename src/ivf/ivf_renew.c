@@ -1,5 +1,5 @@
 /*
- * ivf_renew.c: gives coarse entries their exact vectors from the table, for VACUUM.
+ * ivf_renew.c: gives requantized entries their exact vectors from the table, for VACUUM.
  */
 #include "postgres.h"
 

@@ -1,5 +1,5 @@
 /*
- * ivf_renew.h: gives coarse entries their exact vectors from the table, for VACUUM.
+ * ivf_renew.h: gives requantized entries their exact vectors from the table, for VACUUM.
  */
 #ifndef HNSWC_IVF_RENEW_H
 #define HNSWC_IVF_RENEW_H
@@ -15,7 +15,7 @@
 extern bool ivf_can_renew(Relation index);
 
 /*
- * Gives the coarse entries of rows their exact vectors. Entries of dead rows stay as they are.
+ * Gives the requantized entries of rows their exact vectors. Entries of dead rows stay as they are.
  * Sleeps as the cost settings of VACUUM demand. Needs ivf_can_renew().
  */
 extern void ivf_renew_entries(Relation heap, IvfEntries *entries);

@@ -132,8 +132,8 @@ leaves_factor(double wanted, double selectivity)
 
 /*
  * Returns the number of leaves for an aim, if the fraction `tested` of their rows passes the quals
- * and the mask. If that is less than on average, the rows that pass are far from the query, and
- * spread over more leaves.
+ * and the inline filter. If that is less than on average, the rows that pass are far from the
+ * query, and spread over more leaves.
  */
 static double
 leaves_for(const IvfSource *ivf, const VectorScan *so, const SearchAim *aim, double tested)
@@ -259,7 +259,8 @@ deviations_for(const IvfSource *ivf)
 
 /*
  * Searches the leaves that the step has not read, and adds the nearest rows to the results. Returns
- * false instead if the leaves that it needs cost more than ranking the set.
+ * false instead if the leaves that it needs cost more than pre-filtering, which computes the
+ * distance of each row in the TID set.
  */
 static bool
 search_leaves(IvfSource *ivf, VectorScan *so, const SearchAim *aim, double most)
@@ -319,7 +320,9 @@ ivf_advance(CandidateSource *source, VectorScan *so)
 	if (source->started && ivf->complete)
 		return false;
 	if (source->started)
-		/* a leaf costs about as much as a row that is returned, and makes late rows rarer */
+		/*
+		 * a leaf costs about as much as a row that is returned, and makes out-of-order rows rarer
+		 */
 		least = Max(ivf->nleaves, so->order.nreturned > 0 ? aim.rank : aim.wanted);
 	else
 	{

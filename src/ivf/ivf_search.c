@@ -303,8 +303,8 @@ apply_quals(IvfSearch *search, PageView *view, BatchSegment *item)
 }
 
 /*
- * Clears the bits of the copied header whose rows are not in the mask. A TID that is being written
- * may be read in part, but its row is not visible to the scan.
+ * Clears the bits of the copied header whose rows fail the inline filter. A TID that is being
+ * written may be read in part, but its row is not visible to the scan.
  */
 static void
 apply_inline_filter(IvfSearch *search, BatchSegment *item)

@@ -67,7 +67,7 @@ typedef struct IvfLevelSearch
 	int best_size;
 	uint32 nlists;  /* lists scanned */
 	int64 nentries; /* their entries */
-	int64 npassing; /* those that have passed the quals and the mask */
+	int64 npassing; /* those that have passed the quals and the inline filter */
 } IvfLevelSearch;
 
 typedef struct IvfSearch

@@ -5,9 +5,10 @@
  * are written beside the old ones. Then one edit of the parent's header exchanges them, so the rows
  * below the parent are the same at any time.
  *
- * Each move makes a code coarser, so an insert splits only its own leaf. VACUUM can get the exact
- * vectors from the table. It includes some siblings, which brings rows to the list of their nearest
- * centroid, as the reassignment of SPFresh does (Xu et al., SOSP 2023, section 3.3).
+ * Each move requantizes a code and adds to its error, so an insert splits only its own leaf. VACUUM
+ * can get the exact vectors from the table. It includes some siblings, which brings rows to the
+ * list of their nearest centroid, as the reassignment of SPFresh does (Xu et al., SOSP 2023,
+ * section 3.3).
  *
  * Locks: the maintenance lock, except while the table is read. VACUUM locks the old leaves only
  * after it has written the new ones, and adds the entries that have arrived meanwhile. No slot is
@@ -44,7 +45,7 @@
 /* A list is renewed if it has got this multiple of its entries since its centroid was computed. */
 #define TURNOVER 2
 
-/* A leaf is renewed if more than this fraction of its codes is coarse, as after any split. */
+/* A leaf is renewed if more than this fraction of its codes is requantized, as after any split. */
 #define REQUANTIZED_FRACTION 0.25
 
 /* After a split has failed, as by a timeout, inserts let the leaf grow by this factor first. */
@@ -530,7 +531,7 @@ replace_if_due(IvfStore *store, Relation heap, ListRef list)
 	change = begin_replacement(store, list, counts.level);
 	if (!find_parent_with_room(&change))
 		return NIL;
-	/* the codes of siblings would become coarser without their exact vectors */
+	/* the codes of siblings would lose precision without their exact vectors */
 	if (needed && (heap != NULL || counts.level > 0 || ivf_has_exact_vectors(store->ivf)))
 		add_siblings(&change, counts.nlive, SIBLINGS, false);
 	else if (counts.nlive < SHORT_LIST && counts.nlive > 0)
@@ -543,7 +544,9 @@ replace_if_due(IvfStore *store, Relation heap, ListRef list)
 		return NIL;
 	partition = finish_replacement(&change);
 
-	/* unless only a sample was read, the remaining coarse codes are those of dead or new rows */
+	/*
+	 * unless only a sample was read, the remaining requantized codes are those of dead or new rows
+	 */
 	for (uint32 c = 0; c < partition.k; c++)
 	{
 		if (partition.lists[c].block == 0 || !ivf_count_list(store, partition.lists[c], &counts))

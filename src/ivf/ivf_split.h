@@ -2,7 +2,7 @@
  * ivf_split.h: local maintenance: replaces a list and its nearest siblings by new lists.
  *
  * This one operation splits long lists, merges short ones, and renews those whose entries have
- * changed or are coarse.
+ * changed or are requantized.
  */
 #ifndef HNSWC_IVF_SPLIT_H
 #define HNSWC_IVF_SPLIT_H
@@ -19,7 +19,7 @@ extern void ivf_split_if_long(IvfStore *store, ListRef leaf, const ListCounts *c
 
 /*
  * Returns true if VACUUM should replace a list, or if it is short and may be merged with others.
- * Coarse codes are a reason only if the table can be read.
+ * Requantized codes are a reason only if the table can be read.
  */
 extern bool ivf_list_is_due(const ListCounts *counts, bool reads_table);
 

@@ -19,7 +19,7 @@
 /* Number of leaves that are read unless all are wanted. */
 #define SAMPLE_LEAVES 1000
 
-/* Fraction of coarse codes above which a REINDEX is advised, if VACUUM cannot renew them. */
+/* Fraction of requantized codes above which a REINDEX is advised, if VACUUM cannot renew them. */
 #define REINDEX_REQUANTIZED 0.5
 
 StaticAssertDecl(IVF_MAX_LEVEL < STATS_MAX_LAYER, "IndexCounts has room for all levels");

@@ -1,5 +1,5 @@
 /*
- * bits.c: the table of widths.
+ * bits.c: the properties of codes for each number of bits.
  *
  * `clip` and `line_extent` are the ends of the best uniform quantizers of a Gaussian (Max,
  * "Quantizing for minimum distortion", 1960). The other values come from measurements.

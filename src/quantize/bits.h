@@ -1,8 +1,8 @@
 /*
  * bits.h: the properties of codes that depend on the number of bits a dimension.
  *
- * To add a width, add a row to the table in bits.c, a value of the index option `bits`, and a
- * kernel that multiplies codes of that width.
+ * To support another number of bits, add a row to the table in bits.c, a value of the index option
+ * `bits`, and a kernel that multiplies such codes.
  */
 #ifndef HNSWC_BITS_H
 #define HNSWC_BITS_H
@@ -31,8 +31,8 @@ typedef struct BitsProperties
 	int line_rounds; /* number of rounds of Lloyd's iteration */
 	/*
 	 * Number of candidates that a search of a graph queues in addition to the rows that it may
-	 * return; with less than 4 bits, in addition to its pool. The coarser the codes, the farther
-	 * down their order a true neighbor may be.
+	 * return; with less than 4 bits, in addition to its candidate list. The lower the precision of
+	 * the codes, the farther down their order a true neighbor may be.
 	 */
 	int runners_up;
 } BitsProperties;

@@ -1,6 +1,6 @@
 /*
  * quantizer.c: implements quantizer.h by calling the family of codes that serves the metric and the
- * width. It also reads trained parameters.
+ * number of bits. It also reads trained parameters.
  *
  * Parameters are little-endian: a uint64 seed and, for metrics with a centroid, dims floats.
  */

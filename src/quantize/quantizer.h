@@ -2,7 +2,7 @@
  * quantizer.h: codes, which are compact copies of vectors, and distances from a query to codes.
  *
  * A quantizer turns a float32 vector into a code of fixed size. A query is prepared once and then
- * compared with many codes. The same functions serve all widths: 1, 2, 4 and 8 bits a dimension
+ * compared with many codes. The same functions serve all codes: 1, 2, 4 and 8 bits a dimension
  * (after a random rotation for L2, inner product and cosine; with a scalar quantizer per vector for
  * L1), a scaled half-precision copy (16 bits) and the exact vector (32 bits). So the walk of a
  * graph and the re-ranking of its results make the same calls with different quantizers.
@@ -39,8 +39,8 @@
 #define CODE_BITS_EXACT 32
 
 /*
- * Codes with fewer bits are too coarse to select neighbors by, to make queries from, or to order
- * near vectors.
+ * Codes with fewer bits have too little precision to select neighbors by, to make queries from, or
+ * to order near vectors.
  */
 #define CODE_FINE_BITS 4
 
@@ -98,8 +98,8 @@ extern size_t code_remove_outliers(float *sample, size_t n, size_t dims, float *
 
 /*
  * Trained parameters are a seed and a centroid. They do not depend on the number of bits, so
- * quantizers of several widths share them. code_train() writes code_params_size() bytes, at least
- * 8, in the format that is stored on disk: little-endian and without pointers. `sample` has n
+ * quantizers that differ only in bits share them. code_train() writes code_params_size() bytes, at
+ * least 8, in the format that is stored on disk: little-endian and without pointers. `sample` has n
  * vectors of dims floats, which for the cosine have length 1. The centroid is their mean, or zero
  * if n is 0.
  */
@@ -218,8 +218,8 @@ extern void code_matrix(const CodeQuery *const *queries, int n, const CodeColumn
  * Returns the distance that SQL's operator computes (for L2, its square), bit for bit, if the code
  * holds the vector: with CODE_BITS_EXACT, and with CODE_BITS_HALF if the elements are
  * half-precision numbers. For other elements, CODE_BITS_HALF gives the distance to the rounded
- * copy. The query has to be made from a vector, with a quantizer of one of these widths. Returns
- * NaN for the cosine distance of a zero vector.
+ * copy. The query has to be made from a vector, with a quantizer for one of these numbers of bits.
+ * Returns NaN for the cosine distance of a zero vector.
  */
 extern double code_exact_distance(const CodeQuery *query, const void *code);
 

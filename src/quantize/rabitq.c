@@ -72,9 +72,9 @@ level_index(const Quantizer *quantizer, size_t i)
 
 /*
  * The extended paper finds the best scale by visiting every scale at which a level changes. But
- * after the rotation the coordinates are close to Gaussian, and the trials come within a fraction
- * of a percent of it. For the expected best scale, the grid ends `clip` standard deviations from 0,
- * or at the greatest absolute value.
+ * after the rotation the coordinates are close to Gaussian, and the best of `nscales` attempts
+ * comes within a fraction of a percent of it. For the expected best scale, the grid ends `clip`
+ * standard deviations from 0, or at the greatest absolute value.
  */
 void
 rabitq_round(const float *x, int bits, int nscales, size_t n, uint8_t *u, float sums[2])

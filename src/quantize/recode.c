@@ -190,7 +190,7 @@ round_moved(const Recoding *recoding, double move, FastScanCode code)
 						   -1 / hypot(1, move / recoding->length), recoding->quantizer->dims, sums);
 		direction = recoding->work;
 	}
-	/* more trials would gain little, compared with the error that the vector has already */
+	/* trying more scales would gain little, compared with the error that the vector has already */
 	(void) fastscan_round(recoding->quantizer, direction, recoding->length, 1, code,
 						  recoding->scratch);
 }

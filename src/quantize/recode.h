@@ -1,10 +1,10 @@
 /*
  * recode.h: moves the codes of fastscan.h to another centroid, without their exact vectors.
  *
- * A code is decoded, and the result is encoded again. The new code is "coarse": its `error` covers
- * all of its encodings. Its estimates are still unbiased, but their bounds differ. Each encoding j
- * adds an error vector e_j, which is orthogonal to the residual that it encodes. So for a query q
- * and the exact vector v:
+ * A code is decoded, and the result is encoded again. The new code is "requantized": its `error`
+ * covers all of its encodings. Its estimates are still unbiased, but their bounds differ. Each
+ * encoding j adds an error vector e_j, which is orthogonal to the residual that it encodes. So for
+ * a query q and the exact vector v:
  *
  *	METRIC_L2	the estimate is off by 2 <e_j, q - v> for each j, and by 2 <e_i, e_j> for each pair
  *	METRIC_IP	it is off by <e_j, q> for each j
@@ -35,19 +35,22 @@ extern size_t recode_scratch_size(const FastScanQuantizer *quantizer);
 extern bool recode_decode(const FastScanQuantizer *quantizer, FastScanCode code,
 						  const float *centroid, float *vector, DecodeError *error, void *scratch);
 
-/* Like fastscan_encode(). The code is coarse unless error->deviation is 0. */
+/* Like fastscan_encode(). The code is requantized unless error->deviation is 0. */
 extern void recode_encode(const FastScanQuantizer *quantizer, const float *vector,
 						  const DecodeError *error, const float *centroid, FastScanCode code,
 						  void *scratch);
 
 /*
- * Returns the query for a block with coarse codes. It keeps all rows whose distance may be within
- * query->block.threshold, by this number of standard deviations.
+ * Returns the query for a block with requantized codes. It keeps all rows whose distance may be
+ * within query->block.threshold, by this number of standard deviations.
  */
 extern BlockQuery recode_block_query(const FastScanQuantizer *quantizer, const FastScanQuery *query,
 									 float deviations);
 
-/* Returns this number of standard deviations of an estimate from a coarse code with an `error`. */
+/*
+ * Returns this number of standard deviations of an estimate from a requantized code with an
+ * `error`.
+ */
 extern float recode_bound(const FastScanQuantizer *quantizer, const FastScanQuery *query,
 						  float deviations, float estimate, float error);
 

@@ -13,7 +13,10 @@
 
 #define LENGTH_OF(array) (sizeof(array) / sizeof((array)[0]))
 
-/* A width of codes, and the maximum error of a product, in units of |r| |y| / sqrt(dims). */
+/*
+ * The bits of a code for each dimension, and the maximum error of a product, in units of
+ * |r| |y| / sqrt(dims).
+ */
 typedef struct Width
 {
 	int bits;
@@ -274,7 +277,10 @@ list_move(List *list, const float *centroid)
 	free(vector);
 }
 
-/* Returns the number of rows that three standard deviations of their coarse codes do not cover. */
+/*
+ * Returns the number of rows that three standard deviations of their requantized codes do not
+ * cover.
+ */
 static int
 count_broken(List *list)
 {

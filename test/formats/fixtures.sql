@@ -56,7 +56,7 @@ INSERT INTO fixtures VALUES
 			WITH (bits = 4) WHERE v IS NOT NULL',
 		'<#>', 'v IS NOT NULL', 'ARRAY[subvector(v, 1, 10), subvector(v, 11, 10)]::vector(10)[]');
 
--- Coarse codes, which VACUUM cannot renew because of the function.
+-- Requantized codes, which VACUUM cannot renew because of the function.
 CREATE FUNCTION fixture_same(v int8vec) RETURNS int8vec LANGUAGE sql IMMUTABLE RETURN v;
 INSERT INTO fixtures VALUES
 	('ivfflat_coarse', 'int8vec(6)', 600,

@@ -1,4 +1,4 @@
-# The extension hnswc_pgvector: installing, loading, standbys, dumps, and the README's trial.
+# The extension hnswc_pgvector: installing, loading, standbys, dumps, and the README's comparison.
 use strict;
 use warnings;
 use FindBin;
@@ -50,7 +50,7 @@ is( sql(qq{LOAD 'hnswc_pgvector'; BEGIN;
 
 # Runs the README's statements while another session writes.
 my ($section) = slurp_file("$root/README.md") =~ /^(## Try it on your pgvector.*?)^## /ms;
-my ($trial) = $section =~ /^```sql pgvector\n(.*?)^```/ms;
+my ($comparison) = $section =~ /^```sql pgvector\n(.*?)^```/ms;
 sql('CREATE TABLE stop ()');
 my $writer = IPC::Run::start(
 	[
@@ -63,10 +63,10 @@ my $writer = IPC::Run::start(
 		END LOOP; END $$}
 	]);
 $node->poll_query_until('postgres', 'SELECT count(*) > 3000 FROM items') or die;
-my $output = sql($trial);
+my $output = sql($comparison);
 sql('INSERT INTO stop DEFAULT VALUES');
 ok($writer->finish, 'the writer gets no error');
-is(scalar(grep { $_ > 0.9 } $output =~ /^([\d.]+)$/gm), 2, 'the trial prints two recalls');
+is(scalar(grep { $_ > 0.9 } $output =~ /^([\d.]+)$/gm), 2, 'the comparison prints two recalls');
 like($output, qr/^items_hnswc_idx$/m, 'the second is that of the new index');
 
 # Checks both kinds of index in a new session, and that a setting applies.

@@ -22,7 +22,7 @@ SELECT table_rows < 100 AS few_rows_read FROM hnsw_last_scan();
 SELECT count(*) FROM (SELECT FROM huge ORDER BY v <-> a_row(-1) LIMIT 30) s;
 SELECT strategy, ef < 100 AS narrow FROM hnsw_last_scan();
 
--- The reach of searches is measured again, even if the table grows little between two vacuums.
+-- Early-termination ratios are measured again, even if the table grows little between vacuums.
 TRUNCATE huge;
 INSERT INTO huge SELECT i, a_row(i) FROM generate_series(1, 300) i;
 VACUUM huge;

@@ -277,7 +277,7 @@ BEGIN
 	GET DIAGNOSTICS n = ROW_COUNT;
 	RETURN 10 + n;
 END $$;
--- in strict order, a cursor drops the rows that it finds too late
+-- in strict order, a cursor drops the rows that it finds out of order
 SET hnsw.iterative_scan = relaxed_order;
 SELECT count_while_added();
 RESET hnsw.iterative_scan;

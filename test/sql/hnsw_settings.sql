@@ -26,7 +26,7 @@ DROP FUNCTION settings;
 RESET hnsw.ef_search;
 RESET ivfflat.probes;
 
--- a scan that may not continue returns as many rows as the width of its search
+-- a scan that may not continue returns as many rows as its ef_search
 PREPARE ask AS SELECT count(*) FROM (SELECT id FROM t ORDER BY v <-> '[0,0,0]' LIMIT 100) s;
 EXECUTE ask;
 SET hnsw.iterative_scan = off;

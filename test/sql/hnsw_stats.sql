@@ -11,7 +11,7 @@ CREATE INDEX t_idx ON t USING hnsw (v vector_l2_ops)
 	WITH (m = 8, ef_construction = 32, bits = 8, rerank = index);
 ALTER INDEX t_idx SET (m = 12, ef_search = 77);
 
--- options that shaped the index are shown as they were when it was built
+-- index parameters are shown as they were when the index was built
 SELECT format_version, type, dims, m, ef_construction, bits, rerank, index_rows,
 	elements, dead, free, ef_search FROM hnsw_stats('t_idx', true);
 -- a sample of all pages gives the same result

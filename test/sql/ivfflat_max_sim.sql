@@ -169,7 +169,7 @@ CREATE INDEX ON part USING ivfflat (halves) WITH (bits = 1);
 CREATE INDEX ON part USING ivfflat (bytes);
 INSERT INTO part SELECT id, tokens, ARRAY(SELECT (v * '[99,99,99,99,99,99,99,99]')::int8vec
 	FROM unnest(tokens) v) FROM page WHERE id < 600;
-VACUUM part; -- renews the codes with one bit, which splits have made coarse
+VACUUM part; -- renews the codes with one bit, which splits have requantized
 CREATE INDEX ON part USING ivfflat ((bytes::int8vec(8)[]));
 SELECT * FROM compare('SELECT id FROM part ORDER BY max_sim(halves, $1) DESC LIMIT 10',
 	text_of(2001));

@@ -137,7 +137,7 @@ $$;
 SELECT leaves, recall BETWEEN 0.1 AND 0.6 AS low, recall > 0.99 AS high,
 	nodes < 2000 AS few
 	FROM hnsw_recall('t_idx', queries => 'TABLE asked', beam_widths => '{2,1000}');
--- the width that hnsw_stats() reports can be measured
+-- the number of leaves that hnsw_stats() reports can be measured
 SELECT r.leaves
 	FROM hnsw_stats('t_idx') s, hnsw_recall('t_idx', sample => 5, beam_widths => ARRAY[s.leaves]) r;
 SET hnswc.leaves = 2;

@@ -1,5 +1,5 @@
 -- ORDER BY returns sorted rows and meets its LIMIT, even from poor indexes that find many rows
--- late.
+-- out of order.
 SET client_min_messages = warning;
 CREATE FUNCTION noise(i int) RETURNS vector LANGUAGE sql IMMUTABLE AS
 	'SELECT ARRAY(SELECT hashint4(i * 32 + j) / 2 ^ 31 FROM generate_series(1, 32) j)::vector';

@@ -1,5 +1,5 @@
-# hnswc.adaptive_search: searches whose width depends on distances find more rows than those of a
-# fixed width, with the same average work. Otherwise they return the same rows.
+# hnswc.adaptive_search: searches that terminate early by distance find more rows than those with a
+# fixed ef_search, with the same average work. Otherwise they return the same rows.
 use strict;
 use warnings;
 use FindBin;
@@ -135,7 +135,7 @@ cmp_ok(
 	0.9 * $fixed_missed,
 	"after VACUUM, fewer rows are missed: $adaptive_missed, with a fixed size $fixed_missed");
 
-# A LIMIT above the width of the search: the scan returns the requested number of rows, in order,
+# A LIMIT above ef_search: the scan returns the requested number of rows, in order,
 # each once.
 is(rows_match($node, 't', '<->'), '0 missed, 0 too many, 0 twice', 'all rows once');
 foreach my $limit (1, 10, 11, 25, 39, 40, 41, 200)
@@ -189,7 +189,7 @@ my ($plain) = effort('<->', 'on', 80, 40);
 is($in_function, $plain, 'LIMIT 40 in a function');
 
 # A LIMIT above hnsw.ef_search: the search continues, because the first rows have to be those of a
-# smaller LIMIT. It loses few rows, which it finds too late, and reads few additional nodes.
+# smaller LIMIT. It loses few rows, which it finds out of order, and reads few additional nodes.
 $node->safe_psql('postgres', q{SELECT set_truth('<->', 100)});
 my ($recall, $hits) = effort('<->', 'on', 100, 100);
 foreach my $ef (20, 40, 99)

@@ -1,5 +1,5 @@
-# Pagination: pages of the same size are parts of one sorted answer, so they neither repeat nor skip
-# rows.
+# Pagination: result pages of the same size are parts of one sorted answer, so they neither repeat
+# nor skip rows.
 use strict;
 use warnings;
 use FindBin;
@@ -177,7 +177,7 @@ is( $node->safe_psql(
 	'a filter in a poor index');
 
 # Nor may the OFFSET decide how many candidates are re-ranked at a time, or when a join collects its
-# set. Both change the moment at which the scan ranks all rows that pass.
+# TID set. Both change the moment at which the scan switches to pre-filtering.
 $node->safe_psql(
 	'postgres', q{
 	CREATE TABLE filed AS SELECT id, width_bucket((v::real[])[1], -1, 1, 500) AS folder, v

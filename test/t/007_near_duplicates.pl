@@ -1,5 +1,6 @@
-# Crowds are rows that are much nearer to each other than to the query. Searches leave a crowd in
-# the middle of the data, and find the nearest rows of a crowd whose codes are nearly equal.
+# A near-duplicate cluster has rows that are much nearer to each other than to the query. Searches
+# leave a cluster in the middle of the data, and find the nearest rows of a cluster whose codes are
+# nearly equal.
 use strict;
 use warnings;
 use FindBin;

@@ -1,5 +1,5 @@
 # A wide search finds nearly all of the nearest rows: with each distance, whatever the lengths of
-# the vectors are, and however the index got its rows. The default width grows with the rows.
+# the vectors are, and however the index got its rows. The default ef_search grows with the rows.
 use strict;
 use warnings;
 use FindBin;
@@ -96,7 +96,7 @@ foreach my $metric (sort keys %operators)
 	}
 }
 
-# With the default width, such an index is about as good as a new one.
+# With the default ef_search, such an index is about as good as a new one.
 $vectors{'copies of some rows'} = 'l2_normalize(v + times(c, 6))';
 foreach my $case (
 	[ 'unit', 'replaced', 'cosine' ],
@@ -108,7 +108,7 @@ foreach my $case (
 	my ($new, $old) =
 		map { recall_after($_, "hnsw (v vector_${metric}_ops)", $operators{$metric}, '') } 'built',
 		$life;
-	cmp_ok($old, '>=', $new - 0.03, "default width, @$case");
+	cmp_ok($old, '>=', $new - 0.03, "default ef_search, @$case");
 }
 
 # ivfflat reads few of its leaves: narrow topics, and rows on the queries' subjects among them.
@@ -125,7 +125,7 @@ foreach my $case ([ 1, 'built' ], [ 20, 'first rows last' ])
 		recall_after($case->[1], 'ivfflat (v vector_ip_ops)', '<#>', ''),
 		'>=',
 		$cosine - 0.02,
-		"ivfflat with the default width, lengths up to $case->[0]");
+		"ivfflat with the default leaves, lengths up to $case->[0]");
 }
 
 # Long rows in all directions are the best results, but no centroid predicts their products.
@@ -161,7 +161,7 @@ sql(qq{CREATE UNLOGGED TABLE large (tenant int, v vector(2));
 	CREATE INDEX whole ON large USING hnsw (v vector_l2_ops) $small;
 	CREATE INDEX keyed ON large USING hnsw (tenant, v vector_l1_ops) $small;
 	${\sprintf($add, 1, 25000)}});
-is(widths('', 'ORDER BY v <->', 'whole'), '40|40', 'a small table has the width 40');
+is(widths('', 'ORDER BY v <->', 'whole'), '40|40', 'a small table has ef_search 40');
 sql(sprintf($add, 2, 45000));
 is(widths('', 'ORDER BY v <->', 'whole'), '60|60', 'it grows without VACUUM or ANALYZE');
 is(widths('SET hnsw.ef_search = 40', 'ORDER BY v <->', 'whole'), '40|40', 'unless it is set');

@@ -49,7 +49,8 @@ cmp_ok(
 		SELECT table_rows FROM hnsw_last_scan()"),
 	'<', 100, 'equal rows are not all read from the table') foreach '', 'REINDEX INDEX t_v';
 
-# An index that was created empty has no centroid. Far from the origin its codes are too coarse.
+# An index that was created empty has no centroid. Far from the origin its codes have too little
+# precision.
 sql(q{DROP TABLE t; CREATE UNLOGGED TABLE t (id int, v vector(16));
 	CREATE INDEX t_v ON t USING hnsw (v vector_l2_ops); SELECT setseed(0.5);
 	INSERT INTO t SELECT id, noise(1, 16) + array_fill(25, '{16}')::vector

@@ -94,8 +94,8 @@ foreach my $adaptive ('on', 'off')
 	}
 }
 
-# A wide search misses fewer nodes, but the errors of coarse codes remain. So a search for a tenth
-# of the rows visits nearly as many nodes as one without a filter and ten times the ef_search.
+# A wide search misses fewer nodes, but the errors of low-precision codes remain. So a search for a
+# tenth of the rows visits nearly as many nodes as one without a filter and ten times the ef_search.
 # A smaller table would be read instead of such a search.
 $node->safe_psql(
 	'postgres', q{
@@ -121,5 +121,5 @@ my ($filtered, $wide) = (nodes('id % 10 = 3', 60), nodes('true', 600));
 cmp_ok(
 	$filtered, '>',
 	0.72 * $wide,
-	"a filter with coarse codes: $filtered nodes, without a filter and a larger ef_search $wide");
+	"a filter with low-precision codes: $filtered nodes, unfiltered with a larger ef_search $wide");
 done_testing();

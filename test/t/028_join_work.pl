@@ -136,7 +136,7 @@ is_deeply(
 		$key, "$key, ALTER doc SET NOT NULL"
 	],
 	[ 'lookups', 'lookups', '' ],
-	'only a join by a NOT NULL foreign key has no second plan');
+	'only a join by a NOT NULL foreign key has no pre-filter subplan');
 
 # Neither plan does needless work. Each case has a person, a limit and a query.
 sql(q{CREATE TABLE lists AS SELECT owner, array_agg(id) AS ids FROM docs GROUP BY 1;
@@ -179,16 +179,16 @@ like(
 	sql("EXPLAIN (COSTS off) SELECT c.id FROM chunks c $_
 		ORDER BY v <-> test_vector(0, 16) LIMIT 10"),
 	qr/^ {14}->  Index Scan using chunks_(doc|expr)_idx/m,
-	"the set comes directly from a btree: $_")
+	"the TID set comes directly from a btree: $_")
 	foreach 'JOIN lists ON c.id % 500 = ANY (ids) WHERE owner = 4',
 	'JOIN notes ON about = doc WHERE n = 1';
 unlike(
 	sql("EXPLAIN SELECT FROM chunks c $join JOIN grants g ON g.doc = owner
 		WHERE person = (SELECT 0) ORDER BY v <-> test_vector(0, 16) LIMIT 10"),
 	qr/Seq Scan|Merge Join/,
-	'the set prefers lookups, which can pause');
+	'the pre-filter subplan prefers lookups, which can pause');
 
-# Rows that a join drops are not read from the TOAST table. This set is too costly to collect.
+# Rows that a join drops are not read from the TOAST table. The TID set is too costly to collect.
 sql(q{CREATE TABLE wide AS SELECT id, doc, (v || array_fill(0.5, '{600}')::vector)::vector(616) AS v
 		FROM chunks WHERE id % 5 = 0;
 	CREATE INDEX ON wide USING hnsw (v vector_l2_ops);

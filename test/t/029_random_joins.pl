@@ -138,7 +138,7 @@ sub search
 # Returns the columns `query` and `is_cursor`.
 sub query
 {
-	# the persons 0 to 2 see so few rows that they need the set
+	# the persons 0 to 2 see so few rows that they need the TID set
 	my ($person, $vector) = (pick(0 .. 6, 0 .. 2), int(rand 1000));
 	my $search = search(filter($person), $vector);
 	my $each = 'SELECT s.* FROM unnest(ARRAY[1, 5, 0, 6, 2]) p, LATERAL (%s) s';
@@ -164,6 +164,6 @@ my ($sets, $lookups) = split /\|/, sql(
 		count(*) FILTER (WHERE plan ~ 'Strategy: lookups')
 	FROM (SELECT * FROM cases WHERE query !~ 'exact' LIMIT 200) c,
 		answer(c, 'indexed', 'EXPLAIN (ANALYZE, TIMING off) ') plan});
-cmp_ok($sets, '>', 50, "many use the set: $sets");
+cmp_ok($sets, '>', 50, "many use the TID set: $sets");
 cmp_ok($lookups, '>', 5, 'some need only lookups');
 done_testing();

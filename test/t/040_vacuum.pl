@@ -262,7 +262,7 @@ cmp_ok($node->safe_psql('postgres', 'SELECT count(*) FROM searches'),
 foreach my $when ('after the load', 'after another vacuum')
 {
 	is(rows_match($node, 't', '<->'), $all_once, "t $when: all rows once");
-	is(rows_match($node, 'coarse', '<=>'), $all_once, "coarse $when: all rows once");
+	is(rows_match($node, 'coarse', '<=>'), $all_once, "low-precision codes $when: all rows once");
 	my $found = recall($node, 't', '<->');
 	cmp_ok($found, '>=', 0.97, "recall $found");
 	$node->safe_psql('postgres', 'VACUUM t, coarse');

@@ -1,5 +1,5 @@
-# Splits of ivfflat need only the index. VACUUM renews their coarse codes from the table, but calls
-# no code of users. Neither keeps inserts from working.
+# Splits of ivfflat need only the index. VACUUM renews their requantized codes from the table, but
+# calls no code of users. Neither keeps inserts from working.
 use strict;
 use warnings;
 use FindBin;
@@ -75,7 +75,7 @@ create(64, '(v) WITH (bits = 1, rerank = index)');
 sql($fill);
 is(stats('nodes[2] >= 4, requantized'), 't|0', 'a split uses the exact vectors in the index');
 
-### Coarse codes
+### Requantized codes
 
 # The bounds hold, so a search of all leaves is exact. The rows are tight groups, which are far from
 # the centroids of their first codes.
@@ -87,7 +87,7 @@ foreach
 	sql(q{INSERT INTO t SELECT a.id, b.v + a.v * array_fill(0.02, '{64}')::vector
 		FROM source a JOIN source b ON b.id = a.id % 8 + 1 ORDER BY a.id});
 	is_sound(
-		$node, 't', "$bits bits, $metric: bounds of coarse codes",
+		$node, 't', "$bits bits, $metric: bounds of requantized codes",
 		op => $op,
 		recall => 0.99,
 		queries => 30,
@@ -103,7 +103,7 @@ sql(qq{CREATE OR REPLACE FUNCTION inlined(v vector) RETURNS vector LANGUAGE sql 
 like(
 	messages(q{SELECT hnsw_check('t_idx', true)}),
 	qr/The code in slot \d+ differs from that of row \(0,7\)/,
-	'hnsw_check() finds a coarse code of another vector');
+	'hnsw_check() finds a requantized code of another vector');
 
 # max_sim() has no bounds, so its default codes have to be fine enough for splits.
 sql(q{CREATE TABLE texts (v vector(64)[]); CREATE INDEX texts_idx ON texts USING ivfflat (v);

@@ -115,7 +115,7 @@ sql("UPDATE graph SET hits = hits - 1 WHERE id < 20;" x 10 . 'ANALYZE graph');
 like(
 	sql('EXPLAIN (ANALYZE, COSTS OFF) SELECT ' . nearest('graph', 10, 'hits < 0')),
 	qr/Strategy: (?!graph)/,
-	'a filtered scan ranks the rows of its bitmap');
+	'a filtered scan pre-filters by its bitmap');
 cmp_ok(table_reads('graph', 'hits < 0'), '<', 50, 'the second filtered scan skips dead rows');
 
 ### A crash

@@ -728,7 +728,7 @@ corrupt('zero_idx', 'zero vectors', sub { $file->meta('left_out', $file->meta('l
 my $pool_of_copies = 4;
 corrupt(
 	'small_idx',
-	'a page in the wrong pool',
+	'a page in the wrong slot class',
 	sub {
 		$file->meta_of_kind('fill_page', $pool_of_copies, listed_page($ELEMENT));
 	});
@@ -743,7 +743,7 @@ expect_error('zero_idx', 'true', 'zero vectors',
 	'block 0: The table has zero vectors, but the meta page says that it has none.');
 expect_error(
 	'small_idx', 'false',
-	'a page in the wrong pool',
+	'a page in the wrong slot class',
 	'block 0: The fill page of kind "element" is BLOCK, which has no vectors.');
 
 # REINDEX repairs the corruption.

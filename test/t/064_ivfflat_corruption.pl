@@ -276,7 +276,7 @@ add_case(
 	sub { part($leaf, 'vectors', $file->{vector_size} - 4, 'L', 0xFFFFFFFF) },
 	insert => "block $leaf: The vector of the entry in slot 0 is not finite.");
 add_case(
-	'coarse codes beyond the slots',
+	'requantized codes beyond the slots',
 	sub { stream($leaf, 26, 'S', 769) },
 	$all => "block $leaf: The segment has entries beyond its N slots.");
 add_case(

@@ -72,10 +72,10 @@ foreach my $bits (1, 8, 32)
 				ORDER BY v <-> any_vector(-1) LIMIT 9000) s) p) l
 	});
 	is("$count $distinct", '8000 8000', "bits $bits, 64 kB: all rows once");
-	# rows that were found too late follow at the end, in order
+	# out-of-order rows follow at the end, in order
 	cmp_ok($unordered, '<=', 1, "bits $bits, 64 kB: in order");
 	cmp_ok($first_unordered || 8000,
-		'>', 7000, "bits $bits, 64 kB: only late rows are out of order");
+		'>', 7000, "bits $bits, 64 kB: sorted, except for the out-of-order rows");
 }
 
 # Equal vectors: only the requested rows are read.
@@ -187,7 +187,7 @@ is( $node->safe_psql(
 	't|0',
 	'a finished scan leaves no memory context');
 
-# The scan of each partition takes memory in proportion to its work, not to its search width.
+# The scan of each partition takes memory in proportion to its work, not to its beam width.
 $node->safe_psql(
 	'postgres',
 	'CREATE TABLE parted (id int, v vector(16)) PARTITION BY HASH (id);'

@@ -1,6 +1,6 @@
 /*
- * graph_links.c: turns offers into links, builds the upper layers, and connects unreachable
- * elements.
+ * graph_links.c: turns candidate edges into links, builds the upper layers, and connects
+ * unreachable elements.
  *
  * Each element has a random number, which determines its highest layer. Those with upper nodes are
  * inserted as INSERT does it. The same is done for each element whose number is greater than those

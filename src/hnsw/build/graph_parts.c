@@ -3,9 +3,9 @@
  *
  * A part is split around a sample of its rows, the leaders: each row goes to its 1 to 6 nearest
  * leaders. This is repeated until a part has at most LEAF_ROWS rows. In this leaf all distances are
- * computed, and near rows are offered to each other. Source: "PiPNN" (arXiv 2602.21247). The
- * constants were chosen by the nodes that searches visit for the same recall, on the data sets of
- * bench/.
+ * computed, and near rows get candidate edges to each other. Source: "PiPNN" (arXiv 2602.21247).
+ * The constants were chosen by the nodes that searches visit for the same recall, on the data sets
+ * of bench/.
  *
  * Distances are estimated from codes, a matrix at a time. If codes do not tell a row from its
  * nearest ones, as in a tight cluster, its distances are computed from the vectors.
@@ -31,9 +31,9 @@
 /* Maximum number of leaders of a split, except for the first. */
 #define MAX_LEADERS 1000
 /*
- * A row is offered ef_construction / EF_PER_NEAREST rows in each leaf, but at least MIN_NEAREST. In
- * its home leaf it is offered HOME_FACTOR times as many, because all leaves of a separate cluster
- * have the same rows.
+ * A row gets candidate edges to ef_construction / EF_PER_NEAREST rows in each leaf, but at least
+ * MIN_NEAREST. In its home leaf it gets HOME_FACTOR times as many, because all leaves of a separate
+ * cluster have the same rows.
  */
 #define EF_PER_NEAREST 32
 #define MIN_NEAREST 2
@@ -164,7 +164,7 @@ is_confused(Partitioner *p, const CodeQuery *query, float *dist, int rank)
 
 /*
  * Finds the k columns that are nearest to an element, without the column `self` unless that is -1.
- * `dist` has the estimates for the element's query. They are replaced if they are too coarse.
+ * `dist` has the estimates for the element's query. They are replaced if they are too imprecise.
  */
 static void
 find_nearest(Partitioner *p, NodeId node, const CodeQuery *query, float *dist, int self, int k,
@@ -193,7 +193,7 @@ add_edge(Partitioner *p, NodeId node, NodeId candidate)
 		(CandidateEdge){node, candidate};
 }
 
-/* Offers two rows of a leaf to each other, unless that has been done. */
+/* Adds candidate edges in both directions between two rows of a leaf, unless they exist. */
 static void
 add_edge_pair(Partitioner *p, uint32 a, uint32 b)
 {
@@ -217,9 +217,9 @@ mirror_tile(float *dist, int width, int first, int n)
 }
 
 /*
- * Compares the n rows in p->columns.rows with each other. Offers each row its nearest ones, and its
- * neighbors in a minimum spanning tree. The tree connects groups of near-duplicates, which have
- * only each other as their nearest rows.
+ * Compares the n rows in p->columns.rows with each other. Gives each row candidate edges to its
+ * nearest rows, and to its neighbors in a minimum spanning tree. The tree connects groups of
+ * near-duplicates, which have only each other as their nearest rows.
  *
  * Distances are symmetric. So the last rows come first, and are compared with those before them.
  */
@@ -251,7 +251,7 @@ compare_leaf(Partitioner *p, int n)
 			add_edge_pair(p, i, found[j]);
 	}
 	distance->spanning_tree(p->dist, n, width, found);
-	/* the first row is its own parent, so a single row gets an offer, too */
+	/* the first row is its own parent, so a single row gets a candidate edge, too */
 	for (int i = 0; i < n; i++)
 		add_edge_pair(p, i, found[i]);
 }

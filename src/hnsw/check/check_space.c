@@ -24,8 +24,8 @@
 #include "miscadmin.h"
 
 /*
- * Copies the current tail of a page.  Returns NULL if the index has such a page in this pool, and
- * otherwise the reason, as a clause that follows the block number in a message.
+ * Copies the current tail of a page. Returns NULL if the index has such a page in this slot class,
+ * and otherwise the reason, as a clause that follows the block number in a message.
  */
 static const char *
 read_tail(GraphCheck *check, BlockNumber block, int slot_class, PageTail *tail)
@@ -50,7 +50,7 @@ read_tail(GraphCheck *check, BlockNumber block, int slot_class, PageTail *tail)
 }
 
 /*
- * Follows the free list of a pool, starting from a copy of the meta page.  Returns the first
+ * Follows the free list of a slot class, starting from a copy of the meta page. Returns the first
  * problem, as the predicate of a sentence about the list, or NULL.
  */
 static const char *
@@ -87,7 +87,7 @@ free_list_problem(GraphCheck *check, int slot_class, const MetaPage *meta)
 	return NULL;
 }
 
-/* Checks the free list of a pool, and the page to which new slots are added. */
+/* Checks the free list of a slot class, and the page to which new slots are added. */
 static void
 check_free_space(GraphCheck *check, int slot_class)
 {

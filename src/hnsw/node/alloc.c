@@ -1,16 +1,15 @@
 /*
  * alloc.c: allocates and frees slots and vector space.
  *
- * New slots of a pool are allocated on its fill page, whose number is on the meta page: first freed
- * slots that may be reused, then slots that were never used. When the fill page is full, the next
- * one is the first page of the pool's free list, if its slots may be reused already, or else a new
- * page. So the meta page is locked once per page, not once per slot. The free list contains the
- * pages on which vacuum has freed slots, the oldest first.
+ * New slots of a slot class are allocated on its fill page, whose number is on the meta page: first
+ * freed slots that may be reused, then slots that were never used. When the fill page is full, the
+ * next one is the first page of the slot class's free list, if its slots may be reused already, or
+ * else a new page. So the meta page is locked once per page, not once per slot. The free list
+ * contains the pages on which vacuum has freed slots, the oldest first.
  *
  * Vector space belongs to slots: a new element page gets a run of the vector stream, which has room
- * for the vectors of all its slots. Vector pages are allocated in extents of consecutive blocks.
- * If the index has only the vectors of near-duplicates, only pages of SLOT_CLASS_OF_COPIES get a
- * run.
+ * for the vectors of all its slots. Vector pages are allocated in extents of consecutive blocks. If
+ * the index has only the vectors of near-duplicates, only pages of SLOT_CLASS_OF_COPIES get a run.
  *
  * The file grows under the exclusive lock of the meta page, one block at a time. The edit that
  * initializes a block also records it on the meta page. So if an extension fails, for example
@@ -189,8 +188,8 @@ extend_stream(PageReader *reader, Buffer meta_buffer, uint64 size, bool wal)
 }
 
 /*
- * Makes the first page of a pool's free list the fill page, if its slots may be reused already.
- * Returns false otherwise. The meta page is locked exclusively.
+ * Makes the first page of a slot class's free list the fill page, if its slots may be reused
+ * already. Returns false otherwise. The meta page is locked exclusively.
  */
 static bool
 pop_free_page(PageReader *reader, int slot_class, Buffer meta_buffer, bool wal)
@@ -301,8 +300,8 @@ alloc_add_page(PageReader *reader, int slot_class, Buffer meta_buffer, bool wal)
 }
 
 /*
- * Replaces the fill page `full` of a pool, unless another backend has done so. Returns the new one.
- * Locks the meta page.
+ * Replaces the fill page `full` of a slot class, unless another backend has done so. Returns the
+ * new one. Locks the meta page.
  */
 static BlockNumber
 next_fill_page(PageReader *reader, int slot_class, BlockNumber full, bool wal)

@@ -14,7 +14,7 @@
 #include "hnsw/node/node.h"
 #include "utils/memutils.h"
 
-/* Pool size of the search for these links. */
+/* Size of the candidate list of the search for links by L2. */
 #define L2_LINKS_EF 24
 
 /* A second store for the same graph, whose distances are L2, and its working memory. */

@@ -51,9 +51,9 @@ typedef struct SlotPlace
 } SlotPlace;
 
 /*
- * Allocates a slot on a page of the given pool: locks the page and adds the bookkeeping to `edit`.
- * The caller adds the contents of the slot, commits the edit and releases place->buffer. The caller
- * holds no page lock.
+ * Allocates a slot on a page of the given slot class: locks the page and adds the bookkeeping to
+ * `edit`. The caller adds the contents of the slot, commits the edit and releases place->buffer.
+ * The caller holds no page lock.
  */
 extern void alloc_slot(PageReader *reader, PageEdit *edit, int slot_class, SlotPlace *place);
 

@@ -17,19 +17,20 @@
 #define EF_PER_FAILING_ROW 0.75
 
 /*
- * With coarse codes, a filter that 1 / r of the rows pass multiplies ef_search by r to this power.
+ * With low-precision codes, a filter that 1 / r of the rows pass multiplies ef_search by r to this
+ * power.
  */
 #define LOW_PRECISION_EXPONENT 0.9
 
 /*
- * The same power for the part by which the default width has grown with the rows. Without it, a
+ * The same power for the part by which the default ef_search has grown with the rows. Without it, a
  * filter lowered the recall of a million rows by up to 0.04.
  */
 #define GROWN_EXPONENT 0.4
 
 /*
- * The default width is meant for EXPECTED_LIMIT rows. For r times as many, it is multiplied by r to
- * this power. That halves the rows that LIMIT 100 misses in sift-200k-128.
+ * The default ef_search is meant for EXPECTED_LIMIT rows. For r times as many, it is multiplied by
+ * r to this power. That halves the rows that LIMIT 100 misses in sift-200k-128.
  */
 #define LIMIT_EXPONENT 0.3
 
@@ -60,7 +61,7 @@ search_beam_width(double ef_search, double wanted, double selectivity)
 double
 scan_extra_rows(const VectorScan *so, double wanted)
 {
-	/* a score node asks for more rows than its query returns, and has its own minimum width */
+	/* a score node asks for more rows than its query returns, and has its own minimum ef_search */
 	if (so->nodes.score != NULL)
 		return 0;
 	/* a search for the ten neighbors of a row, as in hnsw_recall(), also finds that row */
@@ -75,7 +76,7 @@ scan_beam_width(const VectorScan *so, double wanted, double selectivity)
 
 	if (is_default)
 		ef_search *= pow(1 + scan_extra_rows(so, wanted) / EXPECTED_LIMIT, LIMIT_EXPONENT);
-	/* in a large graph, the default width misses too many of the rows with the best scores */
+	/* in a large graph, the default ef_search misses too many of the rows with the best scores */
 	if (so->nodes.score != NULL)
 		ef_search = Max(ef_search, (int) Min(sqrt(so->nrows) / 2, MAX_SCORE_EF_SEARCH));
 	/*
@@ -84,8 +85,8 @@ scan_beam_width(const VectorScan *so, double wanted, double selectivity)
 	 */
 	ef_search *= Min(sqrt(Max(scan_planned_selectivity(so) / selectivity, 1)), MAX_FAR_FACTOR);
 	/*
-	 * A wide search misses fewer nodes of the graph, but the errors of coarse codes remain. So the
-	 * width has to grow faster with the number of rows that do not pass.
+	 * A wide search misses fewer nodes of the graph, but the errors of low-precision codes remain.
+	 * So ef_search has to grow faster with the number of rows that do not pass.
 	 */
 	if (so->state->params.spec.bits < CODE_FINE_BITS)
 		ef_search /= pow(selectivity, LOW_PRECISION_EXPONENT);

@@ -61,7 +61,7 @@ typedef enum EarlyTest
 } EarlyTest;
 
 /*
- * Tests the elements that have a single row against the set and, if `in_table` is set, in the
+ * Tests the elements that have a single row against the TID set and, if `in_table` is set, in the
  * table. Makes those that fail invalid.
  */
 static void

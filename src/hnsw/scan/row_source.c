@@ -1,11 +1,11 @@
 /*
- * row_source.c: estimates the distance of each row of a set, such as the rows that pass the query's
- * filter.
+ * row_source.c: estimates the distance of each row of a TID set, such as the rows that pass the
+ * query's filter.
  *
- * The row map leads from a row's TID to its element.  An entry may be outdated, so the element is
- * used only if it has this TID.  If the element has duplicates, the row may be in one of its lists,
- * which are read afterwards.  Rows whose element was not found are read from the table.  So each
- * row of the set is returned.
+ * The row map leads from a row's TID to its element. An entry may be outdated, so the element is
+ * used only if it has this TID. If the element has duplicates, the row may be in one of its lists,
+ * which are read afterwards. Rows whose element was not found are read from the table. So each row
+ * of the TID set is returned.
  *
  * Locks: none.
  */
@@ -95,7 +95,7 @@ fetch_batch(TidSetScan *tid_set, MapCursor *map, RowBatch *batch)
 	page_store_fetch(&pages->store, batch->nodes, n);
 }
 
-/* Looks up and estimates all rows of the set. */
+/* Looks up and estimates all rows of the TID set. */
 static void
 estimate_tid_set(TidSetScan *tid_set, const TidSet *rows)
 {

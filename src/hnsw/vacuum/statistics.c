@@ -21,7 +21,7 @@
 #define MAX_REPLACED 250
 /*
  * If an index grows without VACUUM beyond MIN_GROWN_ROWS, GROWTH_CHANCES in as many inserts as it
- * has rows measure the reach. That takes about as long as 300 inserts.
+ * has rows measure the early-termination ratios. That takes about as long as 300 inserts.
  */
 #define MIN_GROWN_ROWS 25000
 #define GROWTH_CHANCES 6
@@ -29,8 +29,8 @@
 /*
  * Minimum of sqrt(dimensions) * 2^bits for which distances that are estimated from codes are good
  * enough to limit a search by distance. The error of an estimate falls with the square root of the
- * dimensions and with each bit. In measurements, 1 bit was too coarse for 32 and 128 dimensions and
- * good from 384 on; 2 bits were too coarse for 32 and good for 128.
+ * dimensions and with each bit. In measurements, 1 bit was too imprecise for 32 and 128 dimensions
+ * and good from 384 on; 2 bits were too imprecise for 32 and good for 128.
  */
 #define MIN_CODE_PRECISION 32
 
@@ -42,9 +42,9 @@ codes_are_fine(const CodeSpec *spec)
 }
 
 /*
- * Returns true if the reach of searches can be measured. This needs precise codes. It also needs
- * queries made from indexed elements, for which codes of few bits are not sufficient unless the
- * index has the vectors.
+ * Returns true if the early-termination ratios of searches can be measured. This needs precise
+ * codes. It also needs queries made from indexed elements, for which codes of few bits are not
+ * sufficient unless the index has the vectors.
  */
 static bool
 termination_is_measurable(const IndexState *state)
@@ -60,7 +60,10 @@ has_changed(const IndexState *state, double tuples)
 	return floor(log1p(tuples) / log(SIZE_STEP)) != floor(log1p(state->tuples) / log(SIZE_STEP));
 }
 
-/* Measures the reach, with as many searches as an index of this number of rows gets. */
+/*
+ * Measures the early-termination ratios, with as many searches as an index of this number of rows
+ * gets.
+ */
 static void
 measure_termination(Relation index, double rows, TerminationStats *termination)
 {

@@ -65,8 +65,8 @@ typedef struct BuildMethods
 /* build.c */
 
 /*
- * Builds an index with this shape in its empty file, and logs it. May start parallel workers.
- * Allocates in the current context.
+ * Builds an index with the given parameters in its empty file, and logs it. May start parallel
+ * workers. Allocates in the current context.
  */
 extern void build_index(Relation heap, Relation index, IndexInfo *info, IndexParams *params,
 						IndexBuildResult *result);

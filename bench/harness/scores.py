@@ -35,7 +35,7 @@ def measure(data, sides, args):
             [exact, *workers], args.rounds,
             lambda worker: worker.latencies(seconds=args.seconds).mean(), name)
         for side, found, seconds in zip(sides, answers, times):
-            read, exact_runs = side.db.rank_counters(*statement, EXPLAINED)
+            read, exact_runs = side.db.score_counters(*statement, EXPLAINED)
             rows.append({"side": side.label, "query": name,
                          "recall": vectors.recall(correct, found, data.k),
                          "rows_read": round(np.median(read)),
@@ -43,4 +43,4 @@ def measure(data, sides, args):
                          "latency_us": 1e6 * np.median(seconds),
                          "exact_us": 1e6 * np.median(exact_times), **ratio(exact_times, seconds)})
             side.stop_workers()
-    return {"rank": rows}
+    return {"scores": rows}
