@@ -4,7 +4,7 @@ from dataclasses import dataclass, replace
 import numpy as np
 
 from . import vectors
-from .common import MB, Failure, say
+from .common import MB, MEMORY, Failure, say
 from .rounds import alternate, interpolate, ratio
 from .sides import Postgres
 
@@ -144,6 +144,7 @@ def measure(data, sides, args):
         further = data.further_queries()
         for side in filter(lambda side: isinstance(side, Postgres), sides):
             side.db.load("queries", [data.queries, further])
+            side.db.fill_page_cache(side.memory_limit or MEMORY // len(sides))
             unused[side] = range(further.ids[0], further.ids[-1] + 1)
     tables = compare(sides, exact, args, unused)
     tables["disk"] = [{"side": side.label, "memory_mb": side.memory_limit / MB,

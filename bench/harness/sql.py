@@ -305,6 +305,13 @@ class Database:
     def prewarm(self):
         self.execute("SELECT pg_prewarm('items_v')")
 
+    def fill_page_cache(self, memory):
+        """Reads the index, and then the table, as far as they fit completely in `memory` bytes."""
+        for name, size in (("items_v", self.index_bytes()), ("items", 8192 * self.table_pages())):
+            memory -= size
+            if size and memory > 0:
+                self.execute(f"SELECT pg_prewarm('{name}', 'read')")
+
     def prepare_pgbench(self, first_new_id):
         self.execute("CREATE INDEX ON queries (id)", "CREATE INDEX ON staging (id)",
                      "ANALYZE queries, staging", "SELECT pg_prewarm('items')",
