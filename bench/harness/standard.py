@@ -93,6 +93,9 @@ LARGE = {
                   "--recall 0.95 --rounds 5 --seconds 1",
     "10m-filter": f"search {SIFT} hnswc,ivfflat,included {TEN_MILLION} --recall 0.95 "
                   "--filter none 0.01",
+    "10m-filter-memory": f"search {SIFT} hnswc,label=btree hnswc,included,label=INCLUDE "
+                         f"{TEN_MILLION} --all ivfflat,memory=2GB --filter 0.1 0.01 0.001 "
+                         "--recall 0.95 --beam-widths 120 240 --rounds 7 --seconds 0.5",
     "100m-build": f"build {HUNDRED_MILLION} --rounds 1",
     "100m-search": f"search {HUNDRED_MILLION} --recall 0.9 0.95 --seconds 0.5",
 }
