@@ -30,9 +30,9 @@
 
 /*
  * The default ef_search is meant for EXPECTED_LIMIT rows. For r times as many, it is multiplied by
- * r to this power. That halves the rows that LIMIT 100 misses in sift-200k-128.
+ * r to this power. In minilm-384, LIMIT 100 then has a recall of 0.986, and LIMIT 10 of 0.989.
  */
-#define LIMIT_EXPONENT 0.3
+#define LIMIT_EXPONENT 0.4
 
 /* Maximum factor for ef_search if the rows that pass are far from the query. */
 #define MAX_FAR_FACTOR 3
