@@ -30,14 +30,14 @@ counters_init(void)
 const char *
 counters_strategy(const ScanCounters *counters)
 {
-	const char *set = counters->by_join ? "join" : counters->by_bitmap ? "bitmap" : NULL;
+	const char *tids = counters->by_join ? "join" : counters->by_bitmap ? "bitmap" : NULL;
 
 	if (!counters->has_query)
 		return "full index scan";
-	if (set != NULL && counters->rounds == 0)
-		return set;
-	if (set != NULL || counters->by_table)
-		return psprintf("%s, %s", counters->search, set != NULL ? set : "table");
+	if (tids != NULL && counters->rounds == 0)
+		return tids;
+	if (tids != NULL || counters->by_table)
+		return psprintf("%s, %s", counters->search, tids != NULL ? tids : "table");
 	return counters->full_scan_rows > 0 ? psprintf("%s, full index scan", counters->search)
 										: counters->search;
 }

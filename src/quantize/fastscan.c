@@ -78,11 +78,11 @@ divide_scratch(const FastScanQuantizer *quantizer, const void *scratch)
 					 (uint8_t *) (products + quantizer->dims / 4 * PANEL_WIDTH)};
 }
 
-/* Copies `width` bits of each of n levels to `part`, from bit `first` on. */
+/* Copies `nbits` bits of each of n levels to `part`, from bit `first` on. */
 static void
-extract_bits(const uint8_t *levels, int first, int width, size_t n, uint8_t *part)
+extract_bits(const uint8_t *levels, int first, int nbits, size_t n, uint8_t *part)
 {
-	uint64_t mask = UINT64_C(0x0101010101010101) * ((1U << width) - 1);
+	uint64_t mask = UINT64_C(0x0101010101010101) * ((1U << nbits) - 1);
 
 	for (size_t i = 0; i < n; i += sizeof(mask))
 	{
@@ -116,10 +116,10 @@ encode_levels(const FastScanQuantizer *quantizer, const float *direction, double
 	if (lower_bits > 0)
 		memcpy(further, &factors, sizeof(factors));
 	/* parts of 1, 2 and 4 bits begin at the bits 0, 1 and 3 */
-	for (int width = 1; width <= lower_bits; width *= 2)
+	for (int nbits = 1; nbits <= lower_bits; nbits *= 2)
 	{
-		extract_bits(bytes, width - 1, width, n, part);
-		distance->pack(part, further + sizeof(factors) + n / 8 * (size_t) (width - 1), width, n);
+		extract_bits(bytes, nbits - 1, nbits, n, part);
+		distance->pack(part, further + sizeof(factors) + n / 8 * (size_t) (nbits - 1), nbits, n);
 	}
 	extract_bits(bytes, lower_bits, 1, n, part);
 	for (size_t i = 0; i < n; i += 4)
@@ -265,9 +265,9 @@ fastscan_refine(const FastScanQuantizer *quantizer, const FastScanQuery *query, 
 	int32_t lower = 0;
 	Factors factors;
 
-	for (int width = 1; width < quantizer->bits; width *= 2)
-		lower += distance->dot(parts + n / 8 * (size_t) (width - 1), query->levels, width, n) *
-				 (1 << (width - 1));
+	for (int nbits = 1; nbits < quantizer->bits; nbits *= 2)
+		lower += distance->dot(parts + n / 8 * (size_t) (nbits - 1), query->levels, nbits, n) *
+				 (1 << (nbits - 1));
 	memcpy(&factors, further, sizeof(factors));
 	*error = factors.error;
 	return known - factors.scale * (sign_weight * product +

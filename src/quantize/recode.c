@@ -47,9 +47,9 @@ product(const float *a, const float *b, size_t n)
 	return distance->sum(METRIC_IP, elements_floats(a), elements_floats(b), n);
 }
 
-/* Shifts each of n bytes to the left by `width` bits, and puts those of `part` in their place. */
+/* Shifts each of n bytes to the left by `nbits` bits, and puts those of `part` in their place. */
 static void
-append_bits(uint8_t *levels, const uint8_t *part, int width, size_t n)
+append_bits(uint8_t *levels, const uint8_t *part, int nbits, size_t n)
 {
 	for (size_t i = 0; i < n; i += sizeof(uint64_t))
 	{
@@ -58,7 +58,7 @@ append_bits(uint8_t *levels, const uint8_t *part, int width, size_t n)
 
 		memcpy(&high, levels + i, sizeof(high));
 		memcpy(&low, part + i, sizeof(low));
-		high = high << width | low;
+		high = high << nbits | low;
 		memcpy(levels + i, &high, sizeof(high));
 	}
 }
@@ -103,11 +103,11 @@ decode_direction(const FastScanQuantizer *quantizer, FastScanCode code, float *x
 		distance->line_values(levels, -1, 2, n, x);
 		return;
 	}
-	for (int width = quantizer->bits / 2; width > 0; width /= 2)
+	for (int nbits = quantizer->bits / 2; nbits > 0; nbits /= 2)
 	{
-		distance->unpack(code.further + sizeof(Factors) + n / 8 * (size_t) (width - 1), part, width,
+		distance->unpack(code.further + sizeof(Factors) + n / 8 * (size_t) (nbits - 1), part, nbits,
 						 n);
-		append_bits(levels, part, width, n);
+		append_bits(levels, part, nbits, n);
 	}
 	distance->line_values(levels, -bits_properties[quantizer->bits].center, 1, n, x);
 }
