@@ -75,6 +75,12 @@ BEGIN
 	IF NOT is_right THEN RAISE WARNING '% instead of %', answer, expected; END IF;
 END $$;
 
+-- conditions and sort keys with a system column or the whole row are not sent to the shards
+SELECT limited, is_right FROM unnest(ARRAY[$$WHERE ctid <> '(99,1)' ORDER BY v <-> '[1,1,1]'$$,
+	$$WHERE to_jsonb(spread)->>'category' = '1' ORDER BY v <-> '[1,1,1]'$$,
+	$$ORDER BY v <-> '[1,1,1]', ctid$$]) rest,
+	spread('SELECT id FROM spread ' || rest || ' LIMIT 5');
+
 -- forms of ORDER BY and of the result columns
 SELECT q, s.* FROM (VALUES
 	(1, 'SELECT id FROM spread ORDER BY v <-> ''[1,-1,0.5]'' LIMIT 10'),

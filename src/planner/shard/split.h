@@ -104,14 +104,14 @@ extern List *shard_tables(Shards *shards, ParamListInfo params);
 /*
  * Returns a copy of a target list or expression that reads the output of the per-partition
  * subqueries instead of the partitioned table. Adds the columns and sort keys that the subqueries
- * have to return to shards->shipped. Sets shards->failed for a system column other than tableoid.
+ * have to return to shards->shipped.
  */
 extern Node *shard_ship(Node *node, Shards *shards);
 /*
  * Moves the parts of an expression that are the same for all rows but unknown at plan time, such as
  * now(), to shards->values, to be computed once on the local server. Returns the expression with
  * Vars in their place. Sets shards->failed if it has a subquery that cannot be moved, such as a
- * correlated one, or an aggregate of an outer query.
+ * correlated one, an aggregate of an outer query, a whole-row reference or a system column.
  */
 extern Node *shard_hoist(Node *node, Shards *shards);
 /*

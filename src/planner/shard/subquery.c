@@ -75,9 +75,6 @@ ship_column(const Var *var, Shards *shards)
 
 	/* is_candidate() accepts only queries with a single table. */
 	Assert(var->varno == shards->table);
-	/* System columns other than tableoid have no meaning across servers. */
-	if (var->varattno <= 0 && var->varattno != TableOidAttributeNumber)
-		shards->failed = true;
 	column->varlevelsup = 0;
 	returned = shard_based((Node *) column);
 	if (!list_member(shards->order, returned))
@@ -233,7 +230,18 @@ hoist(Node *node, void *arg)
 Node *
 shard_hoist(Node *node, Shards *shards)
 {
-	return hoist(node, shards);
+	Bitmapset *columns = NULL;
+
+	node = hoist(node, shards);
+	if (shards->failed)
+		return node;
+	/* Whole-row references and system columns other than tableoid differ between servers. */
+	pull_varattnos(node, shards->table, &columns);
+	for (int column = FirstLowInvalidHeapAttributeNumber + 1; column <= 0; column++)
+		if (column != TableOidAttributeNumber &&
+			bms_is_member(column - FirstLowInvalidHeapAttributeNumber, columns))
+			shards->failed = true;
+	return node;
 }
 
 Query *
