@@ -124,7 +124,7 @@ typedef struct ScanModel
 	Cost prepare;      /* of opening the index and preparing the query */
 	Cost visit;        /* of estimating one distance from a quantized vector */
 	Cost rerank;       /* of computing one exact distance */
-	Cost first_rerank; /* of re-ranking one of `reranked`, including any fetch from the table */
+	Cost first_rerank; /* of re-ranking one of the first candidates, with any table fetch */
 	Cost page;         /* of reading a page of the index, part of which is cached */
 } ScanModel;
 
@@ -142,12 +142,12 @@ read_model(PlannerInfo *root, const IndexPath *path, ScanModel *model)
 	const IndexOptInfo *info = path->indexinfo;
 	Relation index = index_open(info->indexoid, NoLock);
 	const ElementType *type = element_type(index, 0);
-	/* the user may have disabled index scans because the index is corrupted */
+	/* do not read the index if enable_indexscan is off: it may be corrupted */
 	const IndexParams *params = enable_indexscan ? &state_get(index)->params : NULL;
 	double code_bytes = params != NULL ? (double) code_size(&params->spec) : 0;
 	/*
-	 * An hnsw index that stores full vectors only for near-duplicates is as fast as one that stores
-	 * them for all rows. So table fetches are charged only if the index can store none.
+	 * Charge table fetches for re-ranking only if the index cannot store any full vectors. An hnsw
+	 * index that stores them only for near-duplicates is as fast as one that stores them all.
 	 */
 	bool reranks_in_table =
 		params != NULL && params_vector_size(params) == 0 && params->spec.bits != CODE_BITS_EXACT;
@@ -327,7 +327,8 @@ decide_use(PlannerInfo *root, IndexPath *path)
 	use = path_use(root, path);
 	unindexed_mark_excluded(root, path->indexinfo->rel, distance);
 	/*
-	 * The scan needs these flags, but a parallel worker would not get them: they are stored in the
+	 * These flags make the scan check for newly inserted null or zero vectors, or ignore settings
+	 * such as hnsw.max_scan_tuples. A parallel worker would not get them: they are stored in the
 	 * operator's `location`, which is lost when the plan is serialized.
 	 */
 	if (left_out_marks(distance) & (LEFT_OUT_NO_NULL | LEFT_OUT_NO_ZERO | LEFT_OUT_NO_LIMITS))
@@ -363,7 +364,10 @@ hnswcostestimate(PlannerInfo *root, IndexPath *path, double loop_count, Cost *in
 	use = keys > 0 ? decide_use(root, path) : PATH_NEVER;
 	if (use == PATH_NEVER)
 	{
-		/* the path has no usable distance order or key conditions, or would lose needed rows */
+		/*
+		 * The path does not order by the index's distance, lacks an equality condition for a column
+		 * before the vector, or would lose rows that the query needs.
+		 */
 		*indexSelectivity = 0.0;
 		*indexPages = 0.0;
 		refuse(path, indexStartupCost, indexTotalCost);
@@ -372,7 +376,10 @@ hnswcostestimate(PlannerInfo *root, IndexPath *path, double loop_count, Cost *in
 	genericcostestimate(root, path, loop_count, &generic);
 	read_model(root, path, &model);
 	if (handler_vector_column(path->indexinfo) > 0)
-		/* each value of the key columns has its own graph; assume that all have one size */
+		/*
+		 * An index such as (tenant, embedding) has one graph per tenant, and the scan searches
+		 * `keys` of them. Assume that they have the same number of rows.
+		 */
 		model.rows = Max(generic.indexSelectivity * path->indexinfo->rel->tuples / keys, 1.0);
 	selectivity = included_selectivity(root, path->indexinfo);
 	row_visits =
@@ -415,7 +422,7 @@ bitmap_cost(PlannerInfo *root, const IndexPath *plain, Path *bitmap, Path *path)
 						 index_pages_fetched(rows, model.pages, model.pages, root) * model.page +
 						 rows * COST_OF_EXACT_DISTANCE * model.visit +
 						 Min(rows, model.reranked) * model.first_rerank;
-	/* an index with this callback fetches every row of the TID set from the table */
+	/* such an index pre-filters by fetching the vector of each bitmap row from the table */
 	if (model.methods->add_all == scan_add_tid_set)
 		path->startup_cost += rows * COST_OF_TESTED_ROW * (model.visit + model.page);
 	get_tablespace_page_costs(rel->reltablespace, &random_cost, NULL);
@@ -458,9 +465,10 @@ score_may_use(const Path *path)
 }
 
 /*
- * Computes how many rows a score node may read from the index before it falls back to the exact
- * plan, which scores and sorts all rows. Uses the costs of scan/strategy.h, because the planner's
- * own leave out the TOAST table, and count cached pages as if they were read from disk.
+ * Computes how many rows a score node (for ORDER BY a score of a distance and other columns) may
+ * read from the index before it falls back to the exact plan, which scores and sorts all rows. Uses
+ * the costs of scan/strategy.h, because the planner's own leave out the TOAST table, and count
+ * cached pages as if they were read from disk.
  */
 double
 score_budget(PlannerInfo *root, const IndexOptInfo *info, bool is_filtered_scan)
@@ -479,8 +487,9 @@ score_budget(PlannerInfo *root, const IndexOptInfo *info, bool is_filtered_scan)
 	if (!is_filtered_scan && rel->cheapest_total_path->total_cost < rel->pages * seq_page_cost)
 		exact = Min(exact, rel->rows * COST_OF_FETCHED_ROW);
 	/*
-	 * Add the distances that the exact plan computes. For a filtered scan, assume that all rows
-	 * pass: it never reads more than its bitmap's rows, so a generous budget is harmless.
+	 * Add the distances that the exact plan computes. If a bitmap of other indexes restricts the
+	 * vector scan (is_filtered_scan), assume that all rows pass: the scan never reads more than the
+	 * bitmap's rows, so a generous budget is harmless.
 	 */
 	exact += (is_filtered_scan ? rel->tuples : rel->rows) * (COST_OF_EXACT_DISTANCE + toast);
 	return SCORE_BUDGET_FRACTION * exact / (COST_OF_SCORED_ROW + toast);

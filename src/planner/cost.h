@@ -9,8 +9,8 @@
 #include "nodes/pathnodes.h"
 
 /*
- * Cost that is added to a path of last resort (PATH_LAST_RESORT). It exceeds the cost of any
- * ordinary plan, but not the penalty for a path that the user has disabled.
+ * Penalty for a vector index path that is to be used only if the user has disabled all other paths
+ * (PATH_LAST_RESORT). It exceeds the cost of any ordinary plan, but not disable_cost.
  */
 #define LAST_RESORT_COST 1.0e9
 
@@ -18,8 +18,8 @@
 extern Cost path_cost_at_limit(const PlannerInfo *root, const Path *path);
 
 /*
- * Returns true if an index of another access method has a column that the query's conditions use,
- * other than a key column of the vector index `info`.
+ * Returns true if an index of another access method has a column that the query's conditions use.
+ * Columns that the vector index `info` has before its vector, such as a tenant, do not count.
  */
 extern bool path_is_filter_indexed(const IndexOptInfo *info);
 

@@ -56,7 +56,8 @@ static Oid only_index = InvalidOid;
 
 /*
  * Counts how often the planner has opened one of our indexes, or a foreign table that we may
- * search. If planning a statement leaves it unchanged, unused_distance_remove() is skipped.
+ * search. If planning a statement leaves it unchanged, the plan has none of our vector searches, so
+ * unused_distance_remove() is skipped.
  */
 static uint64 nsearchable = 0;
 

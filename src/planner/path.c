@@ -188,9 +188,9 @@ path_by_distance(PlannerInfo *root, RelOptInfo *rel, IndexOptInfo *info)
 	if (distance == NULL || !key_clauses(root, info, &clauses))
 		return NULL;
 	/*
-	 * With pgvector, a query that needs this added path would be sorted exactly. So tell the scan
-	 * to ignore settings such as hnsw.max_scan_tuples, which could lose rows. Arrays of vectors
-	 * keep the limits, because pgvector has no such queries to be compatible with.
+	 * pgvector would answer this ORDER BY with a sort, which loses no rows. So tell the scan to
+	 * ignore settings that end it early, such as hnsw.max_scan_tuples. They still apply to arrays
+	 * of vectors, because pgvector has no such queries to be compatible with.
 	 */
 	if (!type_is_array(exprType(linitial(distance->args))))
 		left_out_mark(distance, LEFT_OUT_NO_LIMITS);
@@ -201,8 +201,8 @@ path_by_distance(PlannerInfo *root, RelOptInfo *rel, IndexOptInfo *info)
 
 /*
  * Returns true if the planner itself has made a usable ordered path for the index `info`. Its paths
- * that order by several distances, or leave a key column open, do not count: the index cannot run
- * them.
+ * that order by several distances, or lack an equality condition for a column before the vector, do
+ * not count: the index cannot run them.
  */
 static bool
 has_ordered_path(PlannerInfo *root, const RelOptInfo *rel, const IndexOptInfo *info)

@@ -45,9 +45,9 @@
 #include "scan/strategy.h"
 
 /*
- * A LIMIT counts as small if the table has at least this number of rows for each row of the LIMIT.
- * Sorting all rows of a smaller table costs at most about two searches, by the costs of
- * scan/strategy.h.
+ * A LIMIT counts as small, which favors a vector search over a sort, if the table has at least this
+ * number of rows for each row of the LIMIT. Sorting all rows of a smaller table costs at most about
+ * two searches, by the costs of scan/strategy.h.
  */
 #define MIN_ROWS_PER_RESULT 50
 
@@ -243,7 +243,10 @@ path_use(PlannerInfo *root, const IndexPath *path)
 	const IndexOptInfo *index = path->indexinfo;
 	OpExpr *distance = linitial_node(OpExpr, path->indexorderbys);
 	bool at_all = looks_at_all(root);
-	/* rows that the index lacks can change groups and WITH TIES even if a LIMIT stops the query */
+	/*
+	 * True if the result may depend on the last rows of the order: null and zero vectors, which the
+	 * index lacks. They can change groups and WITH TIES even if a LIMIT stops the query.
+	 */
 	bool at_last = at_all || is_grouped(root) || has_last_ties(root, index);
 	bool for_nulls = unindexed_nulls_wanted(index, linitial(distance->args));
 	bool to_end = !is_stopped(root) || !is_limit_met(root, index);

@@ -36,8 +36,9 @@
  */
 #define MAX_TOTAL_FACTOR 2.0
 /*
- * Cap on the startup cost of a preferred search, relative to the total cost of the best path
- * without a vector index. The low startup cost keeps add_path() from discarding the search.
+ * Cap on the startup cost of a vector search that is to be chosen whatever the row estimates are,
+ * relative to the total cost of the best path without a vector index. The low startup cost keeps
+ * add_path() from discarding the search.
  */
 #define FIRST_ROWS_FRACTION 0.1
 /*
@@ -46,9 +47,10 @@
  */
 #define MAX_SORTED_ROWS 200
 /*
- * A search is preferred only if its LIMIT is small for the table. A threshold in WHERE (v <-> $1 <
- * 0.3) usually ends the search long before the LIMIT, so the LIMIT may then be larger by this
- * factor. A search that does fill the larger LIMIT takes about twice as long as a sort.
+ * A vector search is chosen regardless of its cost only if its LIMIT is a small fraction of the
+ * table's rows. A threshold in WHERE (v <-> $1 < 0.3) usually ends the search long before the
+ * LIMIT, so the LIMIT may then be larger by this factor. A search that does fill the larger LIMIT
+ * takes about twice as long as a sort.
  */
 #define THRESHOLD_FACTOR 5
 /*
@@ -79,10 +81,10 @@ has_unknown_key(const IndexPath *path)
 }
 
 /*
- * Returns true if an ordinary index on the query's other conditions beats `keyed`, which searches
- * the graph for one value of the key columns, even for the most frequent value. If a fraction s of
- * the table's n rows pass the other conditions, the ordinary index reads at most s * n rows, and
- * the graph search LIMIT / s.
+ * `keyed` searches one tenant's graph in an index such as (tenant, embedding). Returns true if an
+ * ordinary index on the query's other conditions is faster, even for the largest tenant. If a
+ * fraction s of the table's n rows pass the other conditions, the ordinary index reads at most
+ * s * n rows, and the graph search LIMIT / s.
  */
 static bool
 is_filter_narrower(PlannerInfo *root, const IndexPath *keyed)
@@ -298,7 +300,8 @@ prefer_search(PlannerInfo *root, const RelOptInfo *input, RelOptInfo *output)
 	most = jit_above_cost > 0 ? jit_above_cost / 2 : LAST_RESORT_COST;
 	/*
 	 * The plan cache chooses between generic and custom plans by cost. A generic plan that cannot
-	 * use an index for the filter may have to read the table, so charge it the exact path's cost.
+	 * use an index for the filter may have to read the table, so charge it the cost of the best
+	 * path without a vector index.
 	 */
 	if (generic_plan_loses_index(root))
 		path->startup_cost = path->total_cost = ((Path *) lsecond(noted))->total_cost;

@@ -25,9 +25,9 @@ extern void prefer_keys(PlannerInfo *root, RelOptInfo *rel);
 extern void prefer_note_search(PlannerInfo *root, RelOptInfo *rel);
 
 /*
- * Makes `score`, the path of a score node (score/score_node.h), cheaper than `exact`, which scores
- * and sorts all rows. Does so only if the node's vector search `input` can switch to pre-filtering,
- * because wrong row estimates then do little harm.
+ * Makes `score`, a path that uses a vector index for ORDER BY a score of a distance and other
+ * columns, cheaper than `exact`, which scores and sorts all rows. Does so only if its vector search
+ * `input` can switch to pre-filtering, because wrong row estimates then do little harm.
  */
 extern void prefer_score(PlannerInfo *root, Path *score, const Path *input, const Path *exact);
 

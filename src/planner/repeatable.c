@@ -20,7 +20,10 @@
 typedef struct LevelWalk
 {
 	PlannerInfo *root; /* the level that is being examined */
-	/* PARAM_EXEC ids of outer queries; hashed SubPlans must not use them */
+	/*
+	 * PARAM_EXEC ids of outer queries. Hashed SubPlans must not use them: if the level has two
+	 * plans, only the first that runs would rebuild its hash table for a new value.
+	 */
 	Bitmapset *outer_params;
 	bool in_subplan; /* inside a SubPlan, which may run twice but is planned only once */
 	bool in_hashed;  /* the outermost enclosing SubPlan keeps its result in a hash table */
@@ -28,7 +31,10 @@ typedef struct LevelWalk
 
 static bool subquery_is_repeatable(PlannerInfo *subroot, LevelWalk walk);
 
-/* Returns true if a table's rows come from PostgreSQL's own scans, or from a filtered scan. */
+/*
+ * Returns true if a table is read only by scans that are known to be safe to run twice:
+ * PostgreSQL's own and this extension's, but no foreign scan or other custom scan.
+ */
 static bool
 has_known_scans(const RelOptInfo *rel)
 {
@@ -88,7 +94,8 @@ table_is_repeatable(const RelOptInfo *rel, const RangeTblEntry *rte, LevelWalk w
 			/*
 			 * A CTE's rows are stored, so they can be read twice. There are two exceptions. All
 			 * scans of a recursive query's work table share one read position. And a CTE may use
-			 * values of an outer query, which is not allowed inside a hashed SubPlan.
+			 * values of an outer query; inside a hashed SubPlan, only one of two plans would
+			 * rebuild its hash table when they change.
 			 */
 			return !rte->self_reference && !(walk.in_hashed && walk.outer_params != NULL);
 		case RTE_FUNCTION:

@@ -75,7 +75,7 @@ unindexed_none(PlannerInfo *root, const IndexOptInfo *index, OpExpr *distance, b
 	Assert(handler_owns_index(index));
 	if (!nulls && !zeros)
 		return true;
-	/* the user may have disabled index scans because the index is corrupted */
+	/* do not read the index if enable_indexscan is off: it may be corrupted */
 	if (!enable_indexscan)
 		return false;
 	relation = index_open(index->indexoid, NoLock);

@@ -128,7 +128,8 @@ find_coalesce_step(CoalesceExpr *expr, Step *step)
 
 /*
  * Fills *step from the outermost operation of an expression, such as the subtraction in 1 - x.
- * Returns the operation's input x, or NULL if chain.h does not list the operation as a step.
+ * Returns the operation's input x, or NULL if the operation is not among those that can keep a
+ * distance's order (listed in chain.h).
  */
 static Node *
 find_step(Node *expr, Step *step)
@@ -155,8 +156,8 @@ chain_find(Node *expr, Chain *chain)
 	while (expr != NULL && !distance_call(expr, &chain->call))
 	{
 		/*
-		 * Keep one element of steps[] free. A similarity is represented as a negated distance, so
-		 * it needs one more step after this loop.
+		 * Keep room in steps[] for one more arithmetic operation. A similarity is represented as a
+		 * negated distance, and that negation is appended after this loop.
 		 */
 		if (chain->nsteps == CHAIN_MAX_STEPS - 1)
 			return false;

@@ -44,7 +44,7 @@ typedef struct DistanceCall
 typedef struct Step
 {
 	StepKind kind;
-	Node *source;   /* the expression that computes x */
+	Node *source;   /* the operation's input x: the distance, or an expression of it */
 	Node *operand;  /* the argument c that is the same for all rows; NULL if there is none */
 	Oid type;       /* type of the result: float8, float4 or numeric */
 	bool swapped;   /* the operand c is the first argument, as in c - x */
@@ -86,7 +86,7 @@ typedef struct Monotonicity
 	bool decreasing;    /* the value falls when the distance grows; if false, it grows */
 	bool has_many_ties; /* many of the nearest rows may have equal values, as after round() */
 	NullPlace nulls;
-	double least; /* the chain's value is between least and greatest, inclusive */
+	double least; /* inclusive range of the expression's values over all possible distances */
 	double greatest;
 } Monotonicity;
 
@@ -128,9 +128,9 @@ extern bool chain_in_query(Query *query);
 extern double chain_operand(Oid type, Datum value);
 
 /*
- * Finds the operands of a chain that are known at plan time, such as the 1 in 1 - distance. Sets
- * operands[i] to the operand of chain->steps[i], or to NaN if that operand is missing, null or not
- * a constant. The array needs CHAIN_MAX_STEPS elements.
+ * Finds the plan-time constants in an expression of a distance (a chain), such as the 1 in 1 -
+ * distance. Sets operands[i] to the operand of chain->steps[i], or to NaN if that operand is
+ * missing, null or not a constant. The array needs CHAIN_MAX_STEPS elements.
  */
 extern void chain_constants(const Chain *chain, double *operands);
 

@@ -72,8 +72,9 @@ step_result(const Step *step, double c, double x)
 }
 
 /*
- * Advances *monotonicity over one operation of a chain: replaces the range and direction of the
- * operation's input by those of its result. c is the operation's other argument, or NaN if unknown.
+ * Advances *monotonicity over one operation in an expression of a distance, such as the + in 1 / (1
+ * + distance): replaces the range and direction of the operation's input by those of its result. c
+ * is the operation's other argument, or NaN if unknown.
  */
 static void
 follow_limits(const Step *step, double c, Monotonicity *monotonicity)
@@ -131,7 +132,8 @@ chain_monotonicity(const Chain *chain, const double *operands, Monotonicity *mon
 			monotonicity->has_many_ties = true;
 		/*
 		 * greatest(), least() and coalesce() give the value c to rows with a null distance. These
-		 * rows sort last only if c is known to be at the far end of the value's range.
+		 * rows sort last only if c is known to be at least as bad as the value of the farthest
+		 * possible row.
 		 */
 		if (monotonicity->nulls == NULLS_STAY &&
 			(step->kind == STEP_GREATEST || step->kind == STEP_LEAST ||
@@ -179,9 +181,9 @@ greatest_rounded(const Step *step, double c, double x)
 }
 
 /*
- * Returns true if, for a row at `distance`, the chain's expression may be at most `bound` (if
- * is_less) or at least `bound` (otherwise). Computes with an interval, to cover the rounding errors
- * that the executor may make.
+ * Returns true if, for a row at `distance`, `chain` (an expression such as 1 - distance) may be at
+ * most `bound` (if is_less) or at least `bound` (otherwise). Computes with an interval, to cover
+ * the rounding errors that the executor may make.
  */
 static bool
 may_pass(const Chain *chain, const double *operands, bool is_less, double bound, double distance)

@@ -40,7 +40,7 @@
 typedef struct CutoffClause
 {
 	Bound bound;
-	ExprState *value; /* computes the threshold, bound.value */
+	ExprState *value; /* computes the threshold: the $2 in distance < $2 */
 	/* For each operation on the distance, its other argument (the 1 in 1 - x), or NULL. */
 	ExprState *operands[CHAIN_MAX_STEPS];
 	/*
@@ -56,7 +56,11 @@ struct Cutoff
 	PlanState *node;
 	List *clauses;
 	bool is_guarded;
-	/* If is_guarded: the filter's conditions before the one in `clauses`, or NULL. */
+	/*
+	 * If is_guarded: the filter's conditions that precede the distance threshold, or NULL. Only a
+	 * row that passes them may end the scan, because they may hide rows (row-level security) or
+	 * prevent an error in computing the threshold.
+	 */
 	ExprState *guard;
 };
 
@@ -197,9 +201,10 @@ evaluate_operands(const Cutoff *cutoff, const CutoffClause *clause, double *oper
 }
 
 /*
- * Returns the greatest distance at which a row can pass a comparison of `chain`, if the query
- * vector or another argument in the chain is null. No row passes (-INFINITY), unless coalesce(),
- * greatest() or least() may turn the null into a number: then no limit is known (INFINITY).
+ * Returns the greatest distance at which a row can pass a threshold on `chain`, an expression such
+ * as $2 * (v <-> $1), if the query vector or another argument in it is null. No row passes
+ * (-INFINITY), unless coalesce(), greatest() or least() may turn the null into a number: then no
+ * limit is known (INFINITY).
  */
 static double
 distance_for_null(const Chain *chain)

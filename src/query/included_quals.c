@@ -31,7 +31,7 @@
 #include "utils/typcache.h"
 #include "utils/uuid.h"
 
-/* An index's included columns, as a query refers to them. */
+/* Matches a query's Vars to the columns that an index stores beside each vector. */
 typedef struct Included
 {
 	const IncludedColumns *columns;
@@ -200,7 +200,10 @@ fill_comparison(const Included *included, const Comparison *comparison, Included
 		   (!comparison->needs_all && !qual->negated && qual->strategy == BTEqualStrategyNumber);
 }
 
-/* Fills *qual for a condition. Returns false if the index cannot evaluate it. */
+/*
+ * Converts a WHERE condition to *qual, an integer comparison that the index can evaluate on a
+ * column stored beside the vector. Returns false if the condition cannot be converted.
+ */
 static bool
 find_qual(Included *included, Node *condition, IncludedQual *qual)
 {
@@ -221,8 +224,9 @@ find_qual(Included *included, Node *condition, IncludedQual *qual)
 		return fill_comparison(included, &comparison, qual);
 	qual->null_passes = ((NullTest *) condition)->nulltesttype == IS_NULL;
 	/*
-	 * For IS NOT NULL, let the range contain all integers, so that only the null flag decides. The
-	 * value is read as one byte, which is safe for a column of any type.
+	 * For IS NOT NULL, let the range of passing values (first to last) contain all integers, so
+	 * that only the row's null flag decides. The column is read as one byte, which is safe for a
+	 * column of any type.
 	 */
 	qual->kind = INCLUDED_BYTE;
 	qual->first = PG_INT64_MIN;
@@ -286,7 +290,8 @@ included_quals_find(PlanState *node, Relation index, const IndexState *state)
 	included = included_open(index, ((Scan *) node->plan)->scanrelid);
 	/*
 	 * A column may have been changed to a type with another hash function since the index was
-	 * built. The stored hashes are then useless, and only the executor filters.
+	 * built. The index stores some columns only as hashes, which are then useless, and only the
+	 * executor filters.
 	 */
 	if (conditions != NIL && included_columns_are_current(included.columns, state))
 		quals = find_quals(node, conditions, &included);
@@ -334,7 +339,8 @@ value_number(const IncludedQual *qual, Datum value)
 
 /*
  * Prepares a qual for column = ANY (array): stores the array's non-null elements as a sorted list
- * of integers, and sets the qual's range to span that list.
+ * of integers, and sets qual->first and qual->last to the smallest and greatest, so that values
+ * outside them are rejected without a search.
  */
 static void
 set_numbers(IncludedQual *qual, Datum value)
@@ -364,7 +370,10 @@ set_numbers(IncludedQual *qual, Datum value)
 	}
 }
 
-/* Sets a qual's range to the integers that pass `column operator number`. */
+/*
+ * Sets qual->first and qual->last to the inclusive range of column values that pass `column
+ * operator number`. For <>, the range has the one value that fails.
+ */
 static void
 set_range(IncludedQual *qual, int64 number)
 {

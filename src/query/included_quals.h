@@ -40,7 +40,7 @@ typedef enum IncludedKind
 typedef struct IncludedQual
 {
 	int column;    /* index among the included columns, from 0 */
-	uint16 offset; /* position of the column's value among a row's included values, in bytes */
+	uint16 offset; /* byte offset of the column in the non-vector data stored for each row */
 	IncludedKind kind;
 	bool null_passes; /* the qual is IS NULL: only null passes */
 	/*

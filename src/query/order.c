@@ -19,8 +19,8 @@
 #define MAX_ROWS (INT64CONST(1) << 61)
 /*
  * Maximum nesting of ORDER BY ... LIMIT in a query that is rewritten to use an index. The work of
- * rewriting grows exponentially with the nesting. Three levels allow a search that is re-ranked
- * twice.
+ * rewriting grows exponentially with the nesting. Three levels allow a vector search in a subquery,
+ * and two outer queries that each re-rank its rows.
  */
 #define MAX_ORDER_LEVELS 3
 

@@ -22,7 +22,7 @@ struct TidSet;
  */
 typedef enum ScanEnd
 {
-	SCAN_END_UNKNOWN,      /* no scan has reported its end */
+	SCAN_END_UNKNOWN,      /* no scan has reported that it ran out of rows */
 	SCAN_END_ALL_ROWS,     /* all rows that pass the filter */
 	SCAN_END_INDEXED_ROWS, /* all rows that pass the filter, except null and zero vectors */
 } ScanEnd;
@@ -43,19 +43,22 @@ typedef struct ScoreReader
 	 * the budget, and INFINITY to force the exact plan.
 	 */
 	bool (*charge)(struct ScoreReader *score, double rows);
-	/* Tells the node that a scan has no more rows, and whether it has left any out. */
+	/*
+	 * Tells the node that a scan has no more rows, and whether it may have omitted rows with null
+	 * or zero vectors, which the index does not store.
+	 */
 	void (*note_end)(struct ScoreReader *score, ScanEnd end);
 } ScoreReader;
 
 /*
  * The work of an index scan since its last call of JoinFilter.report. The join node above the scan
- * uses it to decide how long to run its pre-filter subplan. The unit of costs is a visit of one
- * graph node (scan/strategy.h).
+ * uses it to decide how long to run its pre-filter subplan, which collects the TIDs of all rows
+ * that pass the joins. The unit of costs is a visit of one graph node (scan/strategy.h).
  */
 typedef struct ScanReport
 {
 	double nrows; /* rows that the scan's filter or the joins have tested */
-	double work;  /* cost of finding the `nrows` rows */
+	double work;  /* cost of finding the `nrows` rows, in visits of graph nodes */
 	/* Cost of searching the index for the next batch of rows; 0 in the middle of a batch. */
 	double next_step;
 	bool has_cutoff; /* a threshold on the distance may end the scan at any time */
@@ -88,8 +91,9 @@ typedef struct JoinFilter
 
 	/*
 	 * Lets the node run its pre-filter subplan, which collects the TIDs of the rows that pass the
-	 * joins, for as long as the scan's reported work justifies. Returns the TID set for `table`
-	 * once the subplan has finished, and NULL before.
+	 * joins, for a limited time that grows with the scan's work in `report`. So a search that ends
+	 * quickly does not pay for the whole subplan. Returns the TID set for `table` once the subplan
+	 * has finished, and NULL before.
 	 */
 	const struct TidSet *(*report)(struct JoinFilter *join, ScanReport report,
 								   struct PageReader *table);

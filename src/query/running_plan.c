@@ -35,8 +35,8 @@ typedef struct NodeLookup
 	IndexScanDesc scan;
 	ScanNodes found;
 	/*
-	 * While walking up from the scan: the last node passed. NULL once a node has been found that
-	 * decides how many rows are read, such as a Limit or Sort.
+	 * The highest node examined so far on the way from the scan up to the plan's root. NULL once a
+	 * node has been found that decides how many rows are read, such as a Limit or Sort.
 	 */
 	PlanState *child;
 } NodeLookup;
@@ -53,7 +53,7 @@ find_subplan(const PlanState *node, const PlanState *child)
 	return NULL;
 }
 
-/* Returns true if the results of window functions depend on all rows. */
+/* Returns true if a WindowAgg may have to read all its input before it returns a row. */
 static bool
 window_reads_all(const WindowAggState *window)
 {

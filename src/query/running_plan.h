@@ -24,14 +24,14 @@ typedef struct ScanNodes
 {
 	PlanState *node;    /* an IndexScanState or a CustomScanState; NULL if it was not found */
 	OpExpr *order;      /* the distance that the node orders by, or NULL */
-	int marks;          /* the planner's LEFT_OUT_* flags for the scan: see left_out.h */
+	int marks;          /* LEFT_OUT_* flags: what the plan assumes about null and zero vectors */
 	LimitState *limit;  /* the LIMIT that ends the scan, or NULL */
-	ScoreReader *score; /* the Vector Score node that reads the scan's rows, or NULL */
-	JoinFilter *join;   /* the Vector Join node above the scan and its joins, or NULL */
+	ScoreReader *score; /* node above that sorts by the distance and other columns, or NULL */
+	JoinFilter *join;   /* node that tells the scan which rows pass the joins above, or NULL */
 	bool is_direct;     /* each row is dropped or reaches `limit` before the next one is read */
 	bool feeds_join;    /* each row is dropped or reaches `join` before the next one is read */
 	bool may_drop;      /* nodes between the scan and `limit`, such as joins, may drop rows */
-	double fraction;    /* expected share of the LIMIT's rows; below 1 under a Merge Append */
+	double fraction;    /* share of the LIMIT expected from this scan; < 1 under Merge Append */
 	double rows;        /* if `limit` is NULL: minimum number of rows that are read, or ALL_ROWS */
 	bool is_fetched;    /* no plan node ends the scan; `rows` is what the client fetches first */
 } ScanNodes;

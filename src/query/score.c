@@ -30,10 +30,10 @@
 
 typedef enum TermKind
 {
-	TERM_RANGE,    /* has a fixed range: a constant, a column, or an unsupported expression */
+	TERM_RANGE,    /* a constant, column or unsupported expression; bounded at plan time */
 	TERM_OPERAND,  /* the same for all rows, but known only at run time, like $2 */
 	TERM_DISTANCE, /* the distance in whose order the rows are read */
-	TERM_STEP,     /* an operation on one or two earlier terms */
+	TERM_STEP,     /* an operation such as + or least() on one or two subexpressions */
 	TERM_EITHER,   /* the value of either argument: combines two branches of a CASE */
 } TermKind;
 
@@ -58,9 +58,9 @@ struct Score
 	int32 vl_len_;
 	bool descending;
 	bool nulls_first;
-	ValueRange distances; /* possible distances, with null and NaN for unindexed rows */
+	ValueRange distances; /* possible distances; null and NaN come from null and zero vectors */
 	int nterms;
-	Term terms[FLEXIBLE_ARRAY_MEMBER]; /* subexpressions; the last is the whole score */
+	Term terms[FLEXIBLE_ARRAY_MEMBER]; /* subexpressions; the last is the whole sort key */
 };
 
 typedef struct Compiler
@@ -159,10 +159,11 @@ compile_function(Compiler *compiler, Node *expr, Oid type, bool is_optional)
 }
 
 /*
- * Appends a term to the score for each subexpression of `expr`, and returns the position of the
- * term for `expr` itself. `is_optional` means that the query may skip the expression, as in a
- * branch of a CASE. Its row-independent parts are then not evaluated in advance, except for plain
- * parameters, because they could raise an error that the query would not.
+ * Compiles a part of an ORDER BY expression for interval arithmetic: appends a Term to
+ * compiler->score for each subexpression of `expr`, and returns the position of the Term for `expr`
+ * itself. `is_optional` means that the query may skip the expression, as in a branch of a CASE. Its
+ * row-independent parts are then not evaluated in advance, except for plain parameters, because
+ * they could raise an error that the query would not.
  */
 static int
 compile(Compiler *compiler, Node *expr, bool is_optional)
@@ -247,7 +248,10 @@ first_key(const Score *score, ValueRange values)
 	return score->descending ? -values.greatest : values.least;
 }
 
-/* Returns the range of a term's results, from the ranges already computed for its arguments. */
+/*
+ * Returns the range of a subexpression's values, from the ranges already computed for its
+ * arguments.
+ */
 static ValueRange
 operate(const Score *score, const Term *term)
 {

@@ -48,13 +48,15 @@ extern void score_set_operand(Score *score, int n, Datum value, bool isnull);
 /*
  * Checks whether rows that an index leaves out could sort anywhere but last by this score. Returns
  * LEFT_OUT_NO_NULL if null vectors could, combined with LEFT_OUT_NO_ZERO if zero vectors could
- * (left_out.h). Later bounds assume that those rows do not exist, which the caller has to ensure.
+ * (left_out.h). From then on, score_bound() assumes that those rows do not exist, which the caller
+ * has to ensure.
  */
 extern int score_exclude_unindexed(Score *score);
 
 /*
  * Returns a lower bound for the keys (scores, negated for DESC) of all rows at `distance` or
- * farther, and of the rows that the index leaves out.
+ * farther, and of the rows that the index leaves out (null and zero vectors). A row with a smaller
+ * key sorts before all rows that a scan at `distance` has yet to return.
  */
 extern double score_bound(Score *score, double distance);
 

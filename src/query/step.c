@@ -9,15 +9,18 @@
 #include "query/step.h"
 #include "utils/fmgroids.h"
 
-/* Length of the longest list of OIDs in steps[]. Shorter lists are padded with InvalidOid. */
+/*
+ * Maximum number of function OIDs in one list of the table below. Shorter lists are padded with
+ * InvalidOid.
+ */
 #define MAX_FUNCTIONS 13
 
 /*
  * The built-in functions for each kind of operation. The functions in `keep_order` preserve the
  * order of floats and numerics in spite of rounding, so an index scan can return rows sorted by
- * their result (chain.h). The `others` serve only to compute bounds (score.h). For example,
- * division of numeric is not exactly monotonic, because its number of decimal places depends on
- * both arguments.
+ * their result (chain.h). The `others` serve only to compute the range of values that an ORDER BY
+ * expression can have (score.h). For example, division of numeric is not exactly monotonic, because
+ * its number of decimal places depends on both arguments.
  */
 static const struct
 {

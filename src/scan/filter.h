@@ -36,10 +36,11 @@ typedef struct RowFilter
 	 */
 	void (*collect)(struct RowFilter *filter, IndexScanDesc scan, double most);
 	TidSetOrigin origin;
-	TidSet *rows;          /* TIDs collected so far; a plan node may keep them across rescans */
-	bool is_complete;      /* `rows` has all rows that pass */
-	ExprState *conditions; /* the plan node's Recheck Cond, which tests a row without the TID set */
-	double expected;       /* the planner's estimate of the size of the complete TID set */
+	TidSet *rows;     /* TIDs collected so far; a plan node may keep them across rescans */
+	bool is_complete; /* `rows` has all rows that pass */
+	/* the conditions that define `rows` (Recheck Cond), to test a row fetched from the table */
+	ExprState *conditions;
+	double expected; /* the planner's estimate of the size of the complete TID set */
 	/* cost of collecting `expected` TIDs; with TIDS_FROM_TABLE, only of reading the pages */
 	double collect_cost;
 	PlanState *node; /* the Filtered Vector Scan node; NULL for a plain index scan */

@@ -15,8 +15,9 @@ typedef struct OutputRow
 	int64 number; /* sequence number of output_add(); orders rows of equal distance */
 	ItemPointerData tid;
 	/*
-	 * Found after a farther row, and not within the first result page; dropped unless the scan runs
-	 * out of other rows.
+	 * The row was found after a farther one, and after the first LIMIT rows, so a query with a
+	 * smaller OFFSET may not find it. To keep pagination consistent it is dropped, unless the scan
+	 * runs out of other rows.
 	 */
 	bool out_of_order;
 } OutputRow;

@@ -157,8 +157,9 @@ sort_more(CandidateQueue *queue)
 }
 
 /*
- * Reads the error bounds of the next BOUND_BATCH sorted candidates, because a search does not
- * compute them. Converts them to the lower bounds that CandidateQueue.nbounded describes.
+ * Reads the error bounds of the estimated distances of the next BOUND_BATCH sorted candidates,
+ * because a search does not compute them. Then sets each candidate's `bound` to the least exact
+ * distance that it, or a later candidate with a known error bound, can have.
  */
 static void
 bound_more(CandidateQueue *queue)

@@ -40,8 +40,9 @@ typedef struct ScanResult
 	bool is_bound;     /* `dist` is only a lower bound: the exact vector has not been read */
 	bool is_tested;    /* the row is visible and has passed the filter */
 	/*
-	 * ScanResults.nrejected when this result was added. Those candidates were probably nearer, so
-	 * they count towards this result's rank among all neighbors.
+	 * Number of candidates that had failed the filter before re-ranking (ScanResults.nrejected)
+	 * when this result was added. They were probably nearer, so they count towards this result's
+	 * rank among all neighbors, which tells whether the beam width was sufficient for it.
 	 */
 	uint32 nrejected;
 } ScanResult;
@@ -50,10 +51,12 @@ typedef struct ScanResults
 {
 	MemoryContext cxt;
 	DuplicateReader read_duplicates;
-	void *arg;           /* first argument of read_duplicates() */
-	pairingheap *heap;   /* ScanResult, nearest first */
-	List *held;          /* results that results_hold() has moved out of `heap` for now */
-	uint64 ntaken;       /* results taken from `heap` since the present source started */
+	void *arg;         /* first argument of read_duplicates() */
+	pairingheap *heap; /* ScanResult, nearest first */
+	/* nearest results, set aside from `heap` while the scan looks at the following ones */
+	List *held;
+	/* results taken from `heap` since the scan started, restarted or changed its strategy */
+	uint64 ntaken;
 	double last_dist;    /* distance of the last result taken */
 	uint64 nrejected;    /* candidates that have failed the filter before they became results */
 	bool last_is_tested; /* the last result taken is known to be visible and to pass the filter */
@@ -69,16 +72,20 @@ typedef struct ScanResults
 	int64 nfailed;  /* rows that were not visible or did not pass the filter */
 	int64 ndropped; /* nfailed, plus the rows that plan nodes above the scan have dropped */
 	/*
-	 * `ndropped` when the search restarted with `tid_set` as its inline filter. These rows say
-	 * nothing about the selectivity after that.
+	 * Value of `ndropped` when the search restarted and began to skip rows outside `tid_set`
+	 * itself. It no longer finds such rows, so they are left out of the observed selectivity.
 	 */
 	int64 ndropped_before_inline;
-	/* TIDs from results_next_row(); they become `done` if the scan restarts or switches sources */
+	/* TIDs of the rows handed out so far; copied to `done` before a search that may repeat them */
 	StringInfoData returned;
 	const TidSet *tid_set; /* rows outside this TID set fail the filter or the joins; or NULL */
-	/* narrow_tid_set() is not needed: it has been tried, or `tid_set` covers the whole filter */
+	/*
+	 * Do not try to shrink `tid_set` by testing all its rows against the rest of the filter: that
+	 * has been tried, or it already reflects the whole filter.
+	 */
 	bool tid_set_was_tested;
-	TidSet *done; /* rows to skip because an earlier source has returned them; or NULL */
+	/* rows to skip because they were returned before a restart or a change of strategy; or NULL */
+	TidSet *done;
 } ScanResults;
 
 /* Initializes *results in the current context. Each result will be allocated in `cxt`. */

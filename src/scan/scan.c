@@ -174,7 +174,10 @@ scan_start(VectorScan *so)
 	Assert(!scan_is_started(so) && so->source == NULL && so->results.ntaken == 0);
 	if (so->table == NULL)
 		attach_to_plan(so);
-	/* a Filtered Vector Scan that cannot collect TIDs this time acts as a plain index scan */
+	/*
+	 * A Filtered Vector Scan node acts as a plain index scan if, for its present parameters, it
+	 * cannot get the TIDs of the rows that pass the filter from its other indexes.
+	 */
 	is_index_scan = so->nodes.node != NULL &&
 					(IsA(so->nodes.node, IndexScanState) || so->filter->collect == NULL);
 	so->state->params.kind->settings(so->desc->indexRelation, &so->settings);
@@ -322,8 +325,9 @@ take_result(VectorScan *so)
 	if (results_take(&so->results))
 		return;
 	/*
-	 * An element whose rows are all deleted has still taken a place in the candidate list. Count it
-	 * as a failed row, so that the next step uses a greater beam width.
+	 * The result is a graph node whose rows are all deleted, but it has still taken a place in the
+	 * search's candidate list. Count it as a row that fails the filter. That lowers the observed
+	 * selectivity, so the search continues with a greater beam width.
 	 */
 	so->counters.examined++;
 	results_note_failed(&so->results);
@@ -338,7 +342,10 @@ is_beyond_cutoff(VectorScan *so, const ScanResult *nearest)
 {
 	if (!rows_may_use_cutoff(so, &nearest->heap_tid))
 		return false;
-	/* the threshold may raise an error, so evaluate it only for a row, as the executor does */
+	/*
+	 * The expression that the distance is compared with may raise an error. So evaluate it only
+	 * once there is a row to test, as the executor does.
+	 */
 	if (isnan(so->cutoff_dist))
 		so->cutoff_dist = scan_cutoff_dist(so);
 	return nearest->dist > so->cutoff_dist;
@@ -346,8 +353,8 @@ is_beyond_cutoff(VectorScan *so, const ScanResult *nearest)
 
 /*
  * Finishes a scan by reading the whole table; see rows_sort_table() for the arguments. Below a
- * score node ("Vector Score") it only exhausts that node's budget. The node then falls back to its
- * exact plan, which reads the table anyway.
+ * "Vector Score" plan node it only reports an infinite cost. That node then abandons the index scan
+ * and computes the score of every row, which reads the table anyway.
  */
 static void
 read_table(VectorScan *so, double after, int left_out)
@@ -389,8 +396,9 @@ static bool
 finish_by_table(VectorScan *so, const ScanResult *nearest)
 {
 	/*
-	 * Rows must not be returned twice. Only the approximate search records its TIDs. The other
-	 * sources return rows in exact order, so their rows are excluded by distance.
+	 * The table also has the rows that were already returned, and these must be skipped. The
+	 * approximate search has recorded their TIDs. A pre-filter or full index scan has not, but
+	 * returns rows in exact order, so skip all rows up to its last distance.
 	 */
 	double after = so->source != so->search ? so->results.last_dist : -INFINITY;
 
@@ -413,7 +421,10 @@ next_row(VectorScan *so)
 {
 	const ItemPointerData *tid;
 
-	/* record the TID if the scan may still switch to a source that would find the row again */
+	/*
+	 * Record the TID if the scan may still restart or switch to another strategy, such as a full
+	 * index scan. That would find the row again, and has to skip it.
+	 */
 	while ((tid = results_next_row(&so->results, so->source == so->search || !so->query.given)) ==
 		   NULL)
 	{
@@ -465,7 +476,8 @@ missing_kinds(const VectorScan *so)
 
 /*
  * Handles the rows that the index omits (null and zero vectors), after the scan has found all
- * others. Adds them to so->output, or tells the score node above whether such rows may exist.
+ * others. Adds them to so->output or, below a "Vector Score" plan node, only tells that node
+ * whether such rows may exist.
  */
 static void
 finish_rows(VectorScan *so)
@@ -496,7 +508,10 @@ collect_rows(VectorScan *so, double wanted, double page)
 	{
 		const ItemPointerData *tid = next_row(so);
 		double dist = so->results.last_dist;
-		/* this row belongs on an earlier result page, whose query would not have found it */
+		/*
+		 * A query with a smaller OFFSET may end before it finds this row. Sorting the row in would
+		 * shift the others, and so repeat one of them in pagination.
+		 */
 		bool out_of_order = n >= page && dist < farthest;
 
 		if (so->join.precheck != NULL)
@@ -521,9 +536,9 @@ collect_rows(VectorScan *so, double wanted, double page)
 }
 
 /*
- * Runs the search steps of a lazy scan (ScanOrder.is_lazy) in advance: until order.limit results
- * are visible and pass the filter. Their vectors are not read, and they remain in so->results.
- * Returns false if it finds fewer.
+ * For a scan that reads vectors as late as possible (ScanOrder.is_lazy): searches until order.limit
+ * results are visible and pass the filter, so that the beam width is the same as in other scans.
+ * Their vectors are not read, and they remain in so->results. Returns false if it finds fewer.
  */
 static bool
 search_ahead(VectorScan *so)
@@ -541,8 +556,8 @@ search_ahead(VectorScan *so)
 		{
 			found = scan_search(so);
 			/*
-			 * A switch of sources discards the held results; do not count them twice when found
-			 * again.
+			 * If scan_search() has restarted or changed its strategy, it has discarded the results
+			 * set aside in `held`. They will be counted when they are found again.
 			 */
 			so->counters.examined -= nheld - list_length(results->held);
 			if (!found)
@@ -588,7 +603,10 @@ fill_output(VectorScan *so)
 	else if (so->nodes.join != NULL && so->nodes.score == NULL)
 		collect_rows(so, is_first ? Min(so->order.first, EXPECTED_LIMIT) : 1, ALL_ROWS);
 	else if (is_first && so->order.is_lazy && search_ahead(so))
-		/* with an OFFSET, collect all rows now: the LIMIT may need the out-of-order ones, too */
+		/*
+		 * With an OFFSET, collect the rows for OFFSET + LIMIT at once. If the index runs out of
+		 * rows, those found out of order are needed too, and must be sorted in.
+		 */
 		collect_rows(so, so->order.first > so->order.limit ? so->order.first : 1, 1);
 	else if (is_first || so->nodes.score != NULL)
 		collect_rows(so, so->order.first, so->order.limit);
@@ -652,7 +670,10 @@ note_joined_row(VectorScan *so)
 		scan_ask_join(so, 0);
 }
 
-/* Hands a row to the executor, and announces it to the join node, if any. Always returns true. */
+/*
+ * Hands a row to the executor. Notifies the "Vector Join" node above, if any, which watches whether
+ * the row passes the joins. Always returns true.
+ */
 static bool
 return_row(VectorScan *so, const ItemPointerData *tid)
 {
@@ -660,7 +681,7 @@ return_row(VectorScan *so, const ItemPointerData *tid)
 	internals_pin_row(so, tid);
 	if (so->nodes.join != NULL)
 		so->nodes.join->begin_row(so->nodes.join, so->join.precheck != NULL);
-	Assert(!page_lock_is_held()); /* invariant 4 of the README */
+	Assert(!page_lock_is_held()); /* the executor may pause indefinitely after a row */
 	return true;
 }
 
@@ -689,7 +710,7 @@ scan_next_row(VectorScan *so)
 			break;
 		so->counters.out_of_order++;
 	}
-	/* invariant 1 of the README; in relaxed order, order->floor stays at -INFINITY */
+	/* rows leave in order of distance; with relaxed_order, order->floor stays at -INFINITY */
 	Assert(row.dist >= order->floor && ItemPointerIsValid(&row.tid));
 	order->last_dist = row.dist;
 	order->nreturned++;

@@ -39,8 +39,8 @@ typedef struct VectorScan VectorScan;
 typedef struct CandidateSource
 {
 	/*
-	 * Runs one step of the search, and adds what it finds to so->queue or so->results. Returns
-	 * false if the source has no more rows.
+	 * Finds the next batch of neighbors (one search step), and adds them to so->queue or
+	 * so->results. Returns false if the source has no more rows.
 	 */
 	bool (*advance)(struct CandidateSource *source, VectorScan *so);
 
@@ -51,7 +51,7 @@ typedef struct CandidateSource
 	 */
 	double (*first_cost)(const VectorScan *so, double wanted, double selectivity);
 	double node_cost; /* cost of each graph node or code that is counted in ScanCounters.nodes */
-	double row_cost;  /* cost of each row found, if first_cost() does not include that */
+	double row_cost;  /* cost of each row that the search finds, in addition to first_cost() */
 	double distance_cost; /* cost of the exact distance of an array of vectors; 0 for other types */
 	/*
 	 * True if repeated calls of advance() find every row of the index, as in ivfflat. Such a search
@@ -73,13 +73,18 @@ typedef struct CandidateSource
 	void (*kill_row)(VectorScan *so, RowPlace place, const DeadRow *row);
 
 	/*
-	 * Number of nearest neighbors for which the beam width of the last step was sufficient. When
-	 * the scan has used them up (ScanResults.ntaken plus nrejected), it has to search again.
+	 * Number of nearest neighbors for which the beam width of the last advance() was sufficient.
+	 * When the scan has consumed that many (ScanResults.ntaken plus nrejected), it calls advance()
+	 * again, because the search may have missed neighbors beyond them.
 	 */
 	uint64 target;
-	double horizon; /* the scan has to search again before it takes a result beyond this distance */
-	bool started;   /* advance() has run since the scan, or this source, was last restarted */
-	bool ended;     /* advance() has returned false */
+	/*
+	 * The last advance() may have discarded rows beyond this distance, so the scan has to search
+	 * again before it takes such a result. INFINITY if there is no such distance.
+	 */
+	double horizon;
+	bool started; /* advance() has run since the scan, or this source, was last restarted */
+	bool ended;   /* advance() has returned false */
 } CandidateSource;
 
 /*
@@ -128,7 +133,7 @@ typedef struct ScanMethods
 	 * the index's sources put candidates into so->queue.
 	 */
 	void (*rerank)(VectorScan *so, const Candidate *candidates, int n);
-	/* reads the error bounds of queued candidates; `arg` is the VectorScan */
+	/* reads the error bounds of the candidates' estimated distances; `arg` is the VectorScan */
 	BoundReader read_bounds;
 	/*
 	 * Reads the further rows of an element that stands for several rows with equal vectors; `arg`
@@ -150,7 +155,8 @@ typedef struct ScanMethods
 } ScanMethods;
 
 /*
- * The number of neighbors that the next step of a search looks for, including those found before.
+ * The number of neighbors that the next call of CandidateSource.advance() looks for, including
+ * those that earlier calls have found.
  */
 typedef struct SearchAim
 {
@@ -180,15 +186,21 @@ typedef struct ScanQuery
 typedef struct ScanOrder
 {
 	/*
-	 * Size of the first result page, which is sorted as a whole: the LIMIT, or a partition's part.
+	 * Number of leading rows that may be found in any order, because they are sorted together: the
+	 * LIMIT. It may be less for the scan of a partition, which supplies only some of the query's
+	 * rows.
 	 */
 	double limit;
 	/*
-	 * Number of rows to collect before the first is returned: `limit` plus the OFFSET. Search steps
-	 * must not depend on it, because pagination needs the same steps for every OFFSET.
+	 * Number of rows to collect before the first is returned: `limit` plus the OFFSET. The beam
+	 * width must not depend on it: queries that differ only in their OFFSET have to find the same
+	 * sequence of rows, or pagination would skip or repeat some.
 	 */
 	double first;
-	/* distance of the last row that the query has used; nearer rows found later are dropped */
+	/*
+	 * Distance of the last returned row that no join is known to have dropped. Nearer rows that are
+	 * found later are discarded, because they would violate the ORDER BY.
+	 */
 	double floor;
 	double last_dist; /* distance of the last row returned to the executor */
 	int64 nreturned;
@@ -196,8 +208,8 @@ typedef struct ScanOrder
 	int64 nused;
 	bool ended; /* the scan will find no more rows; only those in so->output remain */
 	/*
-	 * A row's vector is read from the table only when the row may be the next to return; see
-	 * "Partitions" in the README.
+	 * A row's vector is read from the table only when the row may be the next to return. Set for a
+	 * small partition, because the Merge Append above uses few of its rows.
 	 */
 	bool is_lazy;
 } ScanOrder;
@@ -215,12 +227,14 @@ typedef struct ScanOrder
  */
 typedef struct ScanJoin
 {
-	double nrows;     /* sum of ScanReport.nrows over the reports to the join node */
-	double work;      /* sum of ScanReport.work over the reports to the join node */
-	bool has_tid_set; /* so->results.tid_set comes from the join node's pre-filter subplan */
+	/* rows that the scan had returned or rejected at its last report to the join node */
+	double nrows;
+	double work; /* total cost (strategy.h) of the scan at its last report to the join node */
+	/* so->results.tid_set has the rows that pass the joins, and was supplied by the join node */
+	bool has_tid_set;
 	/* the row that is being sent through the joins before its vector is read, or NULL */
 	const ItemPointerData *precheck;
-	double nunread; /* prechecked rows that the joins dropped, so their vectors were not read */
+	double nunread; /* rows that the joins dropped before their vectors were read */
 } ScanJoin;
 
 typedef struct TableReader TableReader;
@@ -245,11 +259,13 @@ struct VectorScan
 	RowFilter *filter;
 	/* estimated rows in the index that match the conditions on key columns, if any; at least 1 */
 	double nrows;
-	bool is_empty;             /* no row of the index matches the conditions on key columns */
-	CandidateSource *search;   /* the approximate search of hnsw or ivfflat */
-	CandidateSource exact;     /* pre-filter or full index scan; see ScanMethods.add_all */
-	CandidateSource unordered; /* reads the TID set in physical order, if !query.given */
-	CandidateSource *source;   /* the one in use: `search`, `exact` or `unordered`; NULL at first */
+	bool is_empty;           /* no row of the index matches the conditions on key columns */
+	CandidateSource *search; /* the approximate search of hnsw or ivfflat */
+	/* enumerates the rows that pass the filter, or all rows, instead of searching */
+	CandidateSource exact;
+	/* for a NULL or zero query vector: reads the rows that pass the filter in physical order */
+	CandidateSource unordered;
+	CandidateSource *source; /* the one in use: `search`, `exact` or `unordered`; NULL at first */
 	CandidateQueue queue;
 	ScanResults results;
 	ScanOrder order;
@@ -281,12 +297,12 @@ scan_is_started(const VectorScan *so)
 /* Sets desc->xs_heaptid to the next row; returns false if there is none. */
 extern bool scan_next_row(VectorScan *so);
 /*
- * Tests the rows of so->results and moves those that pass to so->output, which can spill to disk.
- * For a source that is short of memory. The source has to add all its further rows in this way,
- * because advance() is not called again.
+ * Tests the rows of so->results and moves those that pass the filter to so->output, which can spill
+ * to disk. For a CandidateSource that is short of memory. It has to add all its further rows in
+ * this way, because its advance() is not called again.
  *
- * Below a score node ("Vector Score"), returns false instead, and makes that node fall back to its
- * exact plan, which computes the score of every row.
+ * Below a "Vector Score" plan node, returns false instead, and makes that node fall back to
+ * computing the score of every row.
  */
 extern bool scan_output_results(VectorScan *so);
 /* Ends the scan for the present query, so that scan_start() can be called for another one. */
@@ -340,10 +356,13 @@ extern bool scan_table_is_cheaper(const VectorScan *so);
  */
 extern double scan_prefilter_cost(const VectorScan *so);
 /*
- * Reports the scan's work to the join node above it, which may then continue its pre-filter subplan
- * to collect the TIDs of the rows that pass the joins. Once that TID set is complete, the scan
- * adopts it, unless its own is as small. This may restart the search. `next_step` is the cost of
- * the scan's next step without the TID set; 0 within a step.
+ * Reports the scan's cost so far to the "Vector Join" node above it. For as long as that cost
+ * justifies, the node runs its pre-filter subplan, which collects the TIDs of the rows that pass
+ * the joins. Once that TID set is complete, the scan skips all other rows, unless it already has a
+ * TID set as small. This may restart the search.
+ *
+ * `next_step` is the expected cost of the work that the scan will start next if it gets no TID set,
+ * such as a wider search; 0 if it only goes on returning rows.
  */
 extern void scan_ask_join(VectorScan *so, double next_step);
 /*
@@ -352,8 +371,9 @@ extern void scan_ask_join(VectorScan *so, double next_step);
  */
 extern bool scan_prechecks_pay(const VectorScan *so);
 /*
- * Chooses between the approximate search and the exact alternatives by their costs, and runs one
- * step, which adds to so->queue or so->results. Returns false if the scan has no more rows.
+ * Finds more candidates, and adds them to so->queue or so->results: by continuing the approximate
+ * search or, if that is cheaper, by enumerating all rows that may pass the filter. Returns false if
+ * the scan has no more rows.
  */
 extern bool scan_search(VectorScan *so);
 /*
@@ -366,9 +386,10 @@ extern double scan_cost_of_tid_set(const VectorScan *so, double rows);
 /* search_steps.c */
 
 /*
- * Returns the total number of rows passing the filter that the next step of a search looks for, if
- * `passed` have been found: 10, then the LIMIT, then the next of 20, 50, 100, 200 and so on. All
- * but the 10 are raised by STEP_RESERVE. With `whole_limit`, the first step is for the LIMIT.
+ * A search runs in steps that look for more and more neighbors. Returns the total number of rows
+ * passing the filter that the next step looks for, if `passed` have been found: 10, then the LIMIT,
+ * then the next of 20, 50, 100, 200 and so on. All but the 10 are multiplied by STEP_RESERVE. With
+ * `whole_limit`, the first step is for the LIMIT.
  */
 extern double scan_next_step(const VectorScan *so, double passed, bool whole_limit);
 /*

@@ -23,7 +23,7 @@ typedef struct ScanCounters
 	int64 reranked;      /* candidates whose exact distance was computed */
 	int64 examined;      /* rows taken from the index, whether they pass the filter or not */
 	int64 out_of_order;  /* rows dropped because they were found after a farther row */
-	int64 full_scan_rows; /* elements read by a full index scan, in physical order */
+	int64 full_scan_rows; /* index entries read by a full index scan, in physical order */
 	int64 table_rows;     /* rows that the scan itself read from the table */
 	int64 table_vectors;  /* rows of the table whose vector the scan needed */
 	int64 blocks_hit;     /* buffer hits in the index, and in the table if the scan reads it */

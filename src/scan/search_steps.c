@@ -19,8 +19,8 @@
  */
 #define STEP_RESERVE 1.1
 /*
- * Cap on the LIMIT that the second search step looks for at once, in rows. Larger searches proceed
- * in parts anyway.
+ * A search first looks for 10 neighbors, and in its second step for the whole LIMIT, but for at
+ * most this number. A greater LIMIT is reached in further steps.
  */
 #define MAX_SECOND_STEP 1000
 /*
@@ -69,7 +69,7 @@ scan_planned_selectivity(const VectorScan *so)
 
 	if (so->join.has_tid_set || (so->results.tid_set != NULL && so->cutoff != NULL))
 		return Min(Max(so->results.tid_set->nrows, 1) / so->nrows, 1);
-	/* with a condition such as "distance < 0.5", rows pass until the scan ends */
+	/* assume that all rows pass: "distance < 0.5" rejects none until it ends the scan */
 	if (node == NULL || so->cutoff != NULL)
 		return 1;
 	passing = so->nodes.is_direct ? outerPlanState(so->nodes.limit)->plan->plan_rows
@@ -80,7 +80,10 @@ scan_planned_selectivity(const VectorScan *so)
 		return Min(Min(passing / so->filter->expected, 1) * Max(so->results.tid_set->nrows, 1) /
 					   so->nrows,
 				   1);
-	/* divide by the row count of the statistics: if that is outdated, so is `passing` */
+	/*
+	 * `passing` is the planner's estimate, so divide by the row count of the last ANALYZE or VACUUM
+	 * instead of the present one: if that count is outdated, so is `passing`.
+	 */
 	if (so->state->params.nkeys == 0 && scan_counted_rows(so) >= 1)
 		return Min(passing / scan_counted_rows(so), 1);
 	return Min(passing / so->nrows, 1);
@@ -131,7 +134,10 @@ scan_next_aim(const VectorScan *so, const CandidateSource *source, bool whole_li
 	double passed = (double) (so->counters.examined - so->results.ndropped);
 	SearchAim aim;
 
-	/* steps count index elements, but `passed` counts rows, and equal vectors share an element */
+	/*
+	 * The search counts index entries, but `passed` counts rows, and rows with equal vectors may
+	 * share an entry. So cap it at the estimated number of entries that have passed.
+	 */
 	if (source->started)
 		passed = Min(passed, (double) (so->results.ntaken + so->results.nrejected) * selectivity);
 	aim.wanted = scan_next_step(so, passed, whole_limit && selectivity >= MIN_FOR_WHOLE_LIMIT);

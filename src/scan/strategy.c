@@ -61,9 +61,9 @@ cost_of_test(const VectorScan *so)
 }
 
 /*
- * Returns the cost of searching until the LIMIT is met, or of the next step once it is met.
- * `selectivity` is the fraction of the rows found that pass the filter. The OFFSET is ignored,
- * because pagination needs the same strategy for every result page.
+ * Returns the cost of searching until the LIMIT is met or, once it is met, of continuing the search
+ * once more. `selectivity` is the fraction of the rows found that pass the filter. The OFFSET is
+ * ignored, because pagination needs the same strategy for every result page.
  */
 static SearchCost
 cost_to_search(const VectorScan *so, double selectivity)
@@ -166,22 +166,26 @@ btree_rows_to_read(const VectorScan *so)
 		useful = Min(useful, MAX_PLANNED_TID_SET * so->nrows);
 	if (Max(expected, so->filter->rows->nrows) > useful)
 		return least;
-	/* only the planner's estimate is known yet, so risk about the cost of an unfiltered search */
+	/*
+	 * Before the first search, the number of matching TIDs is only the planner's guess. So limit
+	 * the time spent in the btree by the cost of an unfiltered search.
+	 */
 	if (so->source == NULL)
 		useful = Min(expected, unfiltered.search / COST_OF_BTREE_ROW);
 	return Max(least, TOLERANCE * useful);
 }
 
 /*
- * Returns true if it pays to collect the TID set from a bitmap or from the table, which cannot
- * pause as a btree can. Sets *collect to the cost of collecting it.
+ * Returns true if it pays to collect the TIDs of all rows that pass the filter by a bitmap scan or
+ * a sequential scan. Unlike a btree scan, these cannot stop halfway if there are too many. Sets
+ * *collect to the cost of collecting them.
  */
 static bool
 whole_tid_set_pays(const VectorScan *so, double *collect)
 {
 	const RowFilter *filter = so->filter;
 	bool by_table = filter->origin == TIDS_FROM_TABLE;
-	/* no selectivity has been observed before the first search, so assume the largest TID set */
+	/* before the first search no row has been tested, so assume the worst case: all rows pass */
 	double selectivity = so->source == NULL ? 1 : scan_observed_selectivity(so, by_table);
 	double rows = selectivity * so->nrows;
 	SearchCost cost = cost_to_search(so, selectivity);
@@ -192,20 +196,26 @@ whole_tid_set_pays(const VectorScan *so, double *collect)
 								  Max(so->desc->heapRelation->rd_rel->reltuples, so->nrows)
 						: Max(rows * COST_OF_BITMAP_ROW,
 							  filter->collect_cost * Min(rows / filter->expected, 1));
-	/* joins drop at least half of the dropped rows, and this TID set would not exclude those */
+	/*
+	 * Do not read the table if at least half of the rejected rows were rejected above the scan, as
+	 * by joins. The TID set would reflect only the scan's filter, and still contain them.
+	 */
 	if (by_table && 2 * so->results.nfailed <= so->results.ndropped)
 		return false;
 	if (so->source == NULL)
 		return *collect < cost.search;
-	/* a threshold on the distance may end the search at any time, so count only its past cost */
+	/*
+	 * A condition such as "distance < 0.5" may end the search at any time. So compare with what the
+	 * search has cost so far, not with a forecast.
+	 */
 	if (so->cutoff != NULL)
 		return *collect + prefilter < cost_so_far(so);
 	return *collect + Min(prefilter, cost.search) < Max(cost.search + cost.tests, cost_so_far(so));
 }
 
 /*
- * Discards all candidates and results, before the scan restarts or switches its source. Rows that
- * have been returned will be skipped if they are found again.
+ * Discards all candidates and results, before the search restarts or is replaced, for example by a
+ * full index scan. Rows that have been returned will be skipped if they are found again.
  */
 static void
 discard_found(VectorScan *so)
@@ -215,8 +225,9 @@ discard_found(VectorScan *so)
 }
 
 /*
- * Restricts the scan to the rows of a TID set from now on. Restarts the present source if that
- * reads the TID set itself, as a search with an inline filter does.
+ * Makes the scan skip all rows outside `tid_set` from now on. Restarts so->source if that reads the
+ * TID set itself: a search that skips such rows before they become candidates, or the enumeration
+ * of rows for a NULL or zero query vector.
  */
 static void
 use_tid_set(VectorScan *so, const TidSet *tid_set)
@@ -239,7 +250,7 @@ scan_ask_join(VectorScan *so, double next_step)
 
 	if (so->join.has_tid_set)
 		return;
-	/* rows with a known outcome; those that wait in so->output have not been joined yet */
+	/* count rows that have failed the filter or reached the joins, not those still in so->output */
 	so->join.nrows = (double) (so->results.nfailed + so->order.nreturned) + so->join.nunread;
 	so->join.work = cost_so_far(so) + ((double) so->counters.table_vectors - so->join.nunread) *
 										  cost_of_table_vector(so);
@@ -276,7 +287,10 @@ collect_tid_set(VectorScan *so)
 		filter->collect(filter, so->desc, btree_rows_to_read(so));
 	else if (!filter->is_complete && whole_tid_set_pays(so, &cost))
 	{
-		/* try the join node's TID set first: it may be cheaper, and covers the filter, too */
+		/*
+		 * First ask the "Vector Join" node above for the TIDs of the rows that pass both the filter
+		 * and the joins. They may be cheaper to collect than those for the filter alone.
+		 */
 		if (so->nodes.join != NULL)
 			scan_ask_join(so, cost);
 		if (so->join.has_tid_set)
@@ -306,9 +320,10 @@ prefilter_is_cheaper(const VectorScan *so)
 }
 
 /*
- * Tests all rows of the TID set, in physical order, against the conditions that did not go into the
- * TID set. If few pass, these become the new TID set. Without this, the scan would test nearly all
- * rows in order of distance, each on another page.
+ * The scan's TID set may reflect only those conditions that have an index. If it pays, tests all
+ * its rows against the rest of the filter, in physical order. If few pass, these become the new TID
+ * set. Without this, the scan would test nearly all rows in order of distance, each on another
+ * page.
  */
 static void
 narrow_tid_set(VectorScan *so)
@@ -349,9 +364,10 @@ scan_table_is_cheaper(const VectorScan *so)
 }
 
 /*
- * Chooses the source of the next candidates: the approximate search, the exact source (pre-filter
- * or full index scan), or the unordered one. May collect a TID set first. The source may be
- * exhausted. Returns NULL if the scan has to end.
+ * Chooses where the next candidates come from: so->search (the approximate search), so->exact
+ * (pre-filter or full index scan), or so->unordered (for a NULL or zero query vector). May first
+ * collect the TIDs of the rows that pass the filter. The chosen source may be exhausted. Returns
+ * NULL if the scan has to end.
  */
 static CandidateSource *
 next_source(VectorScan *so)
@@ -368,7 +384,10 @@ next_source(VectorScan *so)
 	{
 		SearchCost step = cost_to_search(so, scan_observed_selectivity(so, true));
 
-		/* count half of the step's filter tests, because the LIMIT may be met before its end */
+		/*
+		 * Tell the "Vector Join" node what searching on would cost. Count only half of the tests of
+		 * failing rows, because the LIMIT may be met before all new candidates are tested.
+		 */
 		scan_ask_join(so, Min(step.search + step.tests / 2, scan_prefilter_cost(so)));
 	}
 	if (!so->query.given && so->results.tid_set != NULL)
@@ -379,15 +398,19 @@ next_source(VectorScan *so)
 		narrow_tid_set(so);
 	if (prefilter_is_cheaper(so))
 		return &so->exact;
-	/* the limits below do not apply to the first step, and ivfflat enforces its own */
+	/*
+	 * iterative_scan and max_scan_tuples never prevent the first search. ivfflat (finds_all)
+	 * enforces its own limits.
+	 */
 	if (so->source == NULL || so->search->finds_all)
 		return so->search;
 	if (so->settings.iterative_scan == ITERATIVE_SCAN_OFF ||
 		so->counters.nodes >= so->settings.max_scan_tuples)
 		return NULL;
 	/*
-	 * Fall back to reading all rows if the search is exhausted or has cost as much. This needs no
-	 * TID set, which the scan may lack, for example if it is joins that drop the rows.
+	 * Fall back to enumerating the rows if the search is exhausted, or has already cost as much as
+	 * a full index scan. Unlike the pre-filter above, this also works if the TIDs of the rows that
+	 * pass are unknown, for example because it is joins that drop the rows.
 	 */
 	if (so->search->ended || so->counters.nodes >= so->methods->cost_of_all(so, so->nrows))
 		return &so->exact;
@@ -403,10 +426,12 @@ scan_search(VectorScan *so)
 
 		if (source == NULL || source->ended)
 			return false;
-		/* the new source also finds the rows that have been found but not returned */
+		/* the new source starts from scratch, so pending candidates would appear twice */
 		if (so->source != NULL && so->source != source)
 			discard_found(so);
-		/* invariant 2 of the README: never switch back to the search, which may miss rows */
+		/*
+		 * Never switch from an exact strategy back to the approximate search, which may miss rows.
+		 */
 		Assert(so->source == NULL || so->source == source || source != so->search);
 		Assert(!page_lock_is_held());
 		so->source = source;

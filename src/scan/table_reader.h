@@ -16,9 +16,10 @@ struct TableReader
 	bool tests_filter;
 	Buffer map_buffer;         /* pinned page of the visibility map */
 	ExprContext *node_context; /* for conditions of the plan node; NULL until it is needed */
-	TidCursor unordered;       /* position of rows_add_unordered() in the TID set */
-	double ntests;             /* evaluations of the filter */
-	double test_cost;          /* cached result of filter_cost_of_row(); 0 until it is needed */
+	/* next TID of so->results.tid_set to return, if a NULL or zero query vector allows any order */
+	TidCursor unordered;
+	double ntests;    /* evaluations of the filter */
+	double test_cost; /* cached result of filter_cost_of_row(); 0 until it is needed */
 	/* total cost of the buffers that the filter has read, except in its first evaluation */
 	double buffer_cost;
 	/*
@@ -47,7 +48,8 @@ struct TableReader
 /* The way in which the scan found a row. It tells which conditions the row is known to pass. */
 typedef enum RowOrigin
 {
-	FROM_INDEX, /* from the vector index: passes its predicate and key conditions */
+	/* from the vector index: passes its WHERE clause, if it is partial, and its Index Cond */
+	FROM_INDEX,
 	/* from so->results.tid_set: passes the index conditions unless TidSet.recheck is set */
 	FROM_TID_SET,
 	FROM_TABLE, /* from a sequential scan: all conditions have to be tested */

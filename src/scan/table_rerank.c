@@ -16,9 +16,9 @@
 /* Maximum number of vectors that are read from the TOAST table together. */
 #define TOAST_BATCH 32
 /*
- * rows_narrow_tid_set() gives up if rows pass the filter at too high a rate. It tolerates a head
- * start of this fraction of its maximum, because the rows that pass may be clustered at the start
- * of the table.
+ * rows_narrow_tid_set() gives up if it expects more than `most` rows to pass the filter: if, after
+ * testing the fraction f of its rows, more than (f + EARLY_FRACTION) * most have passed. The slack
+ * allows for passing rows that are clustered at the start of the table.
  */
 #define EARLY_FRACTION 0.2
 
@@ -27,7 +27,8 @@ typedef struct ToastedRows
 {
 	ToastReader *reader;
 	int n;
-	int nprechecked; /* number of leading rows that rows_next_precheck() has sent to the joins */
+	/* number of leading rows that were sent through the joins before their vectors are read */
+	int nprechecked;
 	ToastValue values[TOAST_BATCH];
 	ScanResult results[TOAST_BATCH]; /* the future result for each of `values`; `dist` is not set */
 } ToastedRows;
@@ -141,7 +142,7 @@ rerank_row(VectorScan *so, RowOrigin origin, NodeId element, RowPlace place,
 	RowVerdict verdict;
 	double dist;
 
-	/* test each row: of those that share an element, only some may be in the TID set */
+	/* rows with equal vectors may share an index entry, but only some may pass the filter */
 	if (results_exclude(&so->results, tid))
 		return false;
 	so->counters.table_rows++;

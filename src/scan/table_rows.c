@@ -62,7 +62,8 @@ plan_uses_column(const PlanState *node, const Var *column)
 
 /*
  * Prepares the expression that yields a row's indexed vector, unless that has been done. Raises an
- * error if it has user code and the scan has no plan node whose filter could be applied first.
+ * error if it calls user-defined functions and the scan has no plan node: without the node's
+ * filter, they could see rows that row-level security hides.
  */
 static void
 prepare_expressions(VectorScan *so)
@@ -367,8 +368,9 @@ rows_may_use_cutoff(VectorScan *so, const ItemPointerData *tid)
 		!rows_fetch(so, (RowPlace){NODE_NONE}, tid))
 		return false;
 	/*
-	 * `guard` has the conditions that a row must pass before the threshold may be used. They are a
-	 * prefix of the filter, so this evaluates nothing that rows_examine() did not.
+	 * `guard` has the conditions that precede one such as "distance < 0.5" in the filter. Only a
+	 * row that passes them may end the scan. As they are a prefix of the filter, this evaluates
+	 * nothing that rows_examine() did not.
 	 */
 	may = rows_examine(so, FROM_INDEX, NULL) == ROW_FAILS_FILTER && node_accepts(so, guard);
 	ExecClearTuple(so->table->slot);

@@ -72,15 +72,16 @@ extern void rows_drop_prechecked(VectorScan *so);
  */
 extern bool rows_rerank_row(VectorScan *so, const ItemPointerData *tid);
 /*
- * Re-ranks the rows of one element by their vectors in the table, and adds them to so->results. See
- * ScanResult for the arguments. Rows with toasted vectors wait for rows_end_batch().
+ * Re-ranks the rows of one hnsw graph node by their vectors in the table, and adds them to
+ * so->results. `heap_tid` is its first row, and `duplicates` its list of further rows with an equal
+ * vector. Rows with toasted vectors are added only by the next rows_end_batch().
  */
 extern void rows_rerank_element(VectorScan *so, NodeId element, const ItemPointerData *heap_tid,
 								NodeId duplicates);
 /*
- * Computes the exact distance of the nearest result, which so far has only a lower bound. Unless
- * the scan is lazy (ScanOrder.is_lazy), includes further results that the LIMIT needs, so that
- * their reads overlap. Call rows_end_batch() next.
+ * Computes the exact distance of the nearest result, which so far has only a lower bound. Includes
+ * further results that the LIMIT needs, so that their reads overlap, unless the scan reads vectors
+ * as late as possible (ScanOrder.is_lazy). Call rows_end_batch() next, for the toasted vectors.
  */
 extern void rows_rerank_bounds(VectorScan *so);
 /*

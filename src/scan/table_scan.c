@@ -41,7 +41,7 @@ next_passing_row(VectorScan *so, PassingCursor *cursor, ItemPointerData *tid, Ro
 			return true;
 		cursor->nfailed++;
 	}
-	/* for EXPLAIN ANALYZE; subtract the failed rows that the search has already counted */
+	/* add to EXPLAIN's "Rows Removed by Filter", except those counted during the index search */
 	internals_count_removed(so, Max(cursor->nfailed - (double) so->results.nfailed, 0), 0);
 	return false;
 }

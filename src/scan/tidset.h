@@ -33,7 +33,8 @@ typedef struct TidSet
 	uint32 nwords;
 	uint32 size; /* allocated length of `words` */
 	int64 nrows;
-	bool recheck; /* members may fail the conditions, as with a lossy bitmap: test them again */
+	/* members may fail the index conditions that selected them, as with a lossy bitmap */
+	bool recheck;
 } TidSet;
 
 /* A position in a TID set, for tidset_read(). Zero it to start at the first TID. */

@@ -29,17 +29,19 @@
 #define MIN_SAMPLES 64
 #define MAX_SAMPLES 512
 /*
- * Maximum number of attempts per wanted sample. An attempt fails if it finds no random element, or
- * too few neighbors of it.
+ * Limit on the attempts to sample the distances from a random element to its neighbors, as a
+ * multiple of the number of samples wanted. An attempt fails if it finds no element, or too few
+ * neighbors.
  */
 #define TRIES 2
 #define TERMINATION_RANK 10
 #define WIDEST_EF (TERMINATION_RANK << TERMINATION_OCTAVES)
-/* Number of distances stored per sample: the element's nearest neighbors, without itself. */
+/* Maximum number of nearest neighbors whose distances are recorded for each sampled element. */
 #define SAMPLE_SIZE (GRAPH_MAX_EF_FACTOR * WIDEST_EF)
 /*
- * Maximum increase of log2 of the early-termination ratio when ef doubles. Distances that grow
- * faster are caused by duplicates.
+ * Maximum increase of log2 of the early-termination ratio when ef doubles. That ratio is the
+ * distance at which a search stops, divided by the distance of its k-th nearest node. Distances
+ * that grow faster are caused by duplicates.
  */
 #define STEEPEST 2.0f
 #define BISECTIONS 24
@@ -122,8 +124,8 @@ shift_samples(TerminationMeasurement *measure)
 }
 
 /*
- * Returns the number of nodes, at most `limit`, that a search for this sample expands with the
- * early-termination ratio `ratio`.
+ * Returns the number of nodes, at most `limit`, that a search for the sampled element would expand
+ * if it stopped at `ratio` times the distance of its TERMINATION_RANK-th nearest neighbor.
  */
 static int
 expanded_within(const TerminationSample *sample, float ratio, int limit)
@@ -139,8 +141,9 @@ expanded_within(const TerminationSample *sample, float ratio, int limit)
 }
 
 /*
- * Returns log2 of the early-termination ratio with which searches expand ef nodes on average. The
- * result is between min and min + STEEPEST.
+ * Finds by bisection the early-termination ratio (stopping distance / distance of the
+ * TERMINATION_RANK-th nearest node) with which the sampled searches would expand ef nodes on
+ * average. Returns its log2, between min and min + STEEPEST.
  */
 static float
 ratio_for(const TerminationMeasurement *measure, int ef, float min)

@@ -67,8 +67,9 @@
  */
 #define GRAPH_MIN_GROUP 4
 /*
- * Size of the candidate list, on all layers, of a detour: the second search that is made if the
- * first may be trapped in a near-duplicate cluster. Twice the size finds hardly more.
+ * Size of the candidate list, on all layers, of a detour: a second search from the entry point,
+ * made if nearly equal vectors fill the first search's candidate list and may hide nearer nodes.
+ * Twice the size hardly improves recall.
  */
 #define GRAPH_DETOUR_EF 8
 
@@ -81,8 +82,9 @@ typedef enum NodeValue
 } NodeValue;
 
 /*
- * Candidate.flags: the search computes distances from stored vectors (GraphSearch.by_vectors), but
- * this node has none, so its distance is only an estimate from its code.
+ * Candidate.flags: the distance is only an estimate from the node's quantized code. The search
+ * computes exact distances (GraphSearch.by_vectors), but the index stores no unquantized vector for
+ * this node.
  */
 #define CANDIDATE_ESTIMATED 0x0008
 /*
@@ -122,7 +124,7 @@ typedef struct GraphElement
 	const void *code;
 	/* the vector as encoded by GraphStore.vector_quantizer, unless that is NULL */
 	const void *vector;
-	/* the row's data for GraphStore.create and absorb; opaque to the graph */
+	/* the table row's data, passed through to GraphStore.create() and GraphStore.absorb() */
 	const struct NewElement *stored;
 	NodeId base; /* the element's node on layer 0; NODE_NONE if not created yet */
 	/* codes cannot tell the element from its neighbors, so the index must store its vector, too */
@@ -145,7 +147,7 @@ struct GraphStore
 	int m;
 	/* approximate number of nodes in the whole index; only used to size the visited set */
 	double size;
-	/* the distance metric; its `alpha`, `fill` and `wide` control neighbor selection */
+	/* the distance metric, with its settings for how strictly neighbor lists are pruned */
 	const MetricProperties *metric;
 
 	/*
@@ -182,8 +184,8 @@ struct GraphStore
 
 	/*
 	 * Returns the node on layer 0 of a random element; NODE_NONE if none is found. An index with
-	 * key columns has one graph for each key value: afterwards entry() and set_entry() refer to the
-	 * graph of the returned node.
+	 * key columns (filter columns that partition it) has one graph for each key value: afterwards
+	 * entry() and set_entry() refer to the graph of the returned node.
 	 */
 	NodeId (*random)(GraphStore *store);
 	/* Returns the entry point and sets its layer; NODE_NONE and -1 if the graph is empty. */
@@ -198,13 +200,15 @@ struct GraphStore
 	NodeId (*create)(GraphStore *store, const GraphElement *element, int layer, NodeId below,
 					 const NodeId *links, int n);
 	/*
-	 * If the index would store equal values for `element` and `node`, adds the element's row to the
-	 * node's list of duplicates, so that it needs no node of its own. Returns false if not.
+	 * If the index would store equal values for `element` and `node`, adds the element's table row
+	 * to the rows that share `node`, so that it needs no node of its own. Returns true if the row
+	 * was added.
 	 */
 	bool (*absorb)(GraphStore *store, const GraphElement *element, NodeId node, int generation);
 	/*
-	 * Removes nodes from the array that are not live now, and returns how many are left. Nodes that
-	 * get new links have to be checked in this way, because visit() may read a slot without a lock.
+	 * Drops the nodes that VACUUM has removed or is removing from `nodes`, and returns how many are
+	 * left. Call it before linking to nodes that a search has found: visit() may read a node
+	 * without a lock, so its result may be out of date.
 	 */
 	int (*confirm)(GraphStore *store, int layer, NodeId *nodes, int n);
 	/*
@@ -254,7 +258,8 @@ typedef struct GraphSearch
 	int64 visit_limit; /* stop after visiting this number of nodes on a layer; 0: no limit */
 	/*
 	 * Stop when a node on layer 0 has exactly this estimated distance; NAN: never. An insert sets
-	 * the distance of its own code, to stop at a possible duplicate.
+	 * it to the estimated distance between the new vector and that vector's own quantized code. An
+	 * equal vector has the same estimate, so the search stops at a possible duplicate.
 	 */
 	float goal;
 
@@ -262,16 +267,19 @@ typedef struct GraphSearch
 	Candidate *candidates; /* sorted by dist */
 	int ncandidates;
 	int candidates_size;
-	int nlive; /* number of candidates without CANDIDATE_DEAD; at most ef */
+	int nlive; /* number of candidates that VACUUM is not removing; at most ef */
 	int cursor;
 	/* nodes at this distance or beyond cannot enter the candidate list; NAN if all can */
 	float limit;
 	Candidate *discarded; /* visited nodes too far for the candidate list; unsorted */
 	int ndiscarded;
 	int discarded_size;
-	/* number of leading `discarded` nodes that graph_search_set_aside() saved from other graphs */
+	/*
+	 * If a scan searches several graphs in turn (one for each value of the index's key columns):
+	 * number of nodes at the start of `discarded` that were found in the earlier graphs.
+	 */
 	int nearlier;
-	int64 nvisited; /* nodes visited since the GraphSearch was created */
+	int64 nvisited; /* distances to nodes computed since the GraphSearch was created */
 	/*
 	 * True if distances are computed from the stored vectors, because the quantized codes do not
 	 * distinguish the nearest nodes. Once set on a layer, it stays set for the layers below.
@@ -293,7 +301,10 @@ typedef struct GraphSearch
 	 * their squared distance from the query (near_duplicates.c).
 	 */
 	float detour_diameter;
-	/* state of the second search that escapes from a near-duplicate cluster; NULL until needed */
+	/*
+	 * State of a second search from the entry point, made if nearly equal vectors fill the
+	 * candidate list and may hide nearer nodes. NULL until needed.
+	 */
 	struct GraphSearch *detour;
 } GraphSearch;
 
@@ -341,15 +352,16 @@ extern void graph_search_continue(GraphSearch *search, int ef);
  */
 extern int graph_search_runners_up(GraphSearch *search, int n);
 /*
- * To search several graphs that have no node in common (one for each value of the key columns),
- * call graph_search_set_aside() after searching each, and graph_search_unite() at the end. The
- * result is as if one search had found all nodes. Requires search->keep.
+ * An index with key columns has a separate graph for each key value. To search several of them,
+ * call graph_search_set_aside() after each search, to save the nodes found. At the end,
+ * graph_search_unite() puts the nearest saved nodes into the candidate list, as if one search had
+ * found them all. Requires search->keep.
  */
 extern void graph_search_set_aside(GraphSearch *search);
 extern void graph_search_unite(GraphSearch *search);
 /*
- * Visits n nodes of the search's layer and adds the live ones to its candidate list, at any
- * distance.
+ * Computes the distances of n nodes of the search's layer, and adds them to its candidate list
+ * regardless of ef. Skips nodes that VACUUM is removing.
  */
 extern void graph_search_add(GraphSearch *search, NodeId *nodes, int n);
 
@@ -362,8 +374,9 @@ extern void graph_search_add(GraphSearch *search, NodeId *nodes, int n);
 typedef struct ClusterEffects
 {
 	/*
-	 * If the cluster may have kept the search from nearer nodes: the GraphSearch.detour_diameter
-	 * for a second search that counts each cluster as one node. Otherwise 0.
+	 * Positive if the cluster may have kept the search from nearer nodes; else 0. The caller then
+	 * searches again, and counts two nodes as one if their squared distance from each other is less
+	 * than this fraction of their squared distance from the query.
 	 */
 	float detour_diameter;
 	/* the candidates' estimated distances differ by less than their error, so order is unknown */
@@ -401,10 +414,11 @@ extern void graph_thin_clusters(ClusterDetector *detector, const GraphSearch *se
 /* early_termination.c */
 
 /*
- * Measures the early-termination ratios (GraphBound.ratio) by searches for random elements.
- * `elements` is the approximate number of elements in the graph and determines the number of
- * searches. All of *termination is 0 if the graph is too small, or if distances are inner products
- * of vectors that differ in length.
+ * Calibrates early termination, which discards nodes farther than a ratio times the distance of the
+ * k-th nearest node. For several values of ef, finds the ratio with which searches for random
+ * elements expand ef nodes on average. `elements` is the approximate number of elements in the
+ * graph and determines the number of searches. All of *termination is 0 if the graph is too small,
+ * or if distances are inner products of vectors that differ in length.
  */
 extern void graph_termination_measure(GraphStore *store, int dims, double elements,
 									  TerminationStats *termination);
@@ -415,7 +429,7 @@ extern void graph_termination_measure(GraphStore *store, int dims, double elemen
 typedef struct GraphSelect
 {
 	GraphStore *store;
-	bool by_vectors; /* compare candidates by their vectors, not by their codes */
+	bool by_vectors; /* compare candidates by unquantized vectors, not by quantized codes */
 	void *query_memory;
 	void *scratch;
 	int size; /* maximum number of candidates */
@@ -507,10 +521,10 @@ extern GraphInsert *graph_insert_create(GraphStore *store, int ef_construction);
  * are 33 % fewer upper nodes and recall is the same. With ln(2m), recall is lower for a small ef in
  * data with clusters of near-duplicates.
  *
- * If `layers` is 1, the graph is flat: no node is above layer 1, which is a random sample of entry
- * points for layer 0. A smaller sample would have the same recall only until rows are deleted. Then
- * clusters are left without an entry point: with one in (1.5 m)^2 elements, 20 % of the searches
- * missed the query's cluster.
+ * `layers` is the index option of that name; 0 means no limit. If it is 1, the graph is flat: no
+ * node is above layer 1, which is a random sample of entry points for layer 0. A smaller sample
+ * would have the same recall only until rows are deleted. Then clusters are left without an entry
+ * point: with one in (1.5 m)^2 elements, 20 % of the searches missed the query's cluster.
  */
 extern int graph_random_layer(int m, int layers, double random);
 /* Returns the average number of nodes above layer 0 per element. */
@@ -524,8 +538,8 @@ graph_upper_fraction(int m, int layers)
  * would miss it otherwise. Sets element->base, unless the element was added to an equal one as a
  * duplicate. `query` is the element's vector, made by the store's quantizer.
  *
- * If element->base is set already, the element has a node on layer 0 but no other. That node gets
- * the links of a new one in addition to its own.
+ * If element->base is set already, an index build has created the element's node on layer 0, but no
+ * other. That node keeps its links, and is also linked to the neighbors that this insert selects.
  */
 extern void graph_insert(GraphInsert *insert, const GraphQuery *query, GraphElement *element,
 						 int layer);
@@ -585,7 +599,10 @@ typedef struct GraphRepair
 	NodeId *nodes; /* live candidates for the new neighbor list */
 	int nnodes;
 	int nkept; /* number of leading `nodes` that are neighbors already, and stay */
-	/* result of graph_repair_node(): searches may miss the node, so it needs graph_reconnect() */
+	/*
+	 * Set by graph_repair_node() if the node lost many of its neighbors or few replacements were
+	 * found. Searches may then miss it, so the caller has to link it again with graph_reconnect().
+	 */
 	bool needs_search;
 	NodeId *dead; /* removed nodes, whose links lead to further candidates */
 	int ndead;

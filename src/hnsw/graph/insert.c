@@ -45,9 +45,10 @@
  */
 #define NARROW_EF 24
 /*
- * The ef of a search for an element that has a node on layer 0 already. With a smaller ef, its own
- * node would be the median candidate. search_needs_vectors() would take that for a cluster around
- * the query, and repeat the search by stored vectors.
+ * The ef for searching layer 0 when a build adds upper nodes to an element that is already linked
+ * on layer 0. With a smaller ef, the element's own node would be the median candidate.
+ * search_needs_vectors() would conclude that half of the candidates are too near for quantized
+ * codes to order, and the search would be repeated with exact distances.
  */
 #define OWN_EF 3
 
@@ -72,7 +73,10 @@ graph_random_layer(int m, int layers, double random)
 	return Min(layer, layers > 0 ? layers : GRAPH_MAX_LAYER);
 }
 
-/* Removes dead nodes and the node `but` from the search's candidate list. */
+/*
+ * Removes the node `but`, and nodes that VACUUM is removing, from the search's candidate list, so
+ * that they are not selected as neighbors.
+ */
 static void
 insert_keep_live(GraphSearch *search, NodeId but)
 {
@@ -121,16 +125,17 @@ insert_is_covered(const GraphSearch *search, int rank, float factor)
 	nearest = search->candidates[0].dist;
 	spread = search->candidates[Min(rank, search->ncandidates) - 1].dist - nearest;
 	/*
-	 * If all starting nodes are dead, nearest_entry is infinite and the comparison fails. A spread
-	 * of 0 (equally far results) gives no scale to compare with, and counts as covered.
+	 * If VACUUM is removing all nodes from which the search started, nearest_entry is infinite and
+	 * the result is false. A spread of 0 (equally far results) gives no scale to compare with, so
+	 * the result is true.
 	 */
 	return spread <= 0 || search->nearest_entry - nearest <= factor * spread;
 }
 
 /*
- * Looks for an element equal to the new one among those that the search has found, and adds the new
+ * Looks in the search's candidate list for an element equal to the new element, and adds the new
  * row to it as a duplicate. Returns false if none is equal. Equal codes have equal estimates, so
- * only candidates are compared whose distance is that of the new element's own code.
+ * only candidates at the same distance as the new element's own code are compared.
  */
 static bool
 insert_absorbed(GraphInsert *insert, const GraphQuery *query, const GraphElement *element)
@@ -235,8 +240,9 @@ insert_search_layer(GraphInsert *insert, const GraphQuery *query, const GraphEle
 {
 	GraphSearch *search = insert->search;
 	/*
-	 * In a build, the element has its neighbors on layer 0 already. If it also gets an upper node,
-	 * it only needs a link into its cluster, for which a small ef is enough.
+	 * element->base is set if a build has already linked the element on layer 0. If it now gets
+	 * neighbors on layer 1, too, layer 0 only needs a link to the nearby nodes that searches reach
+	 * from above. A small ef is enough to find one.
 	 */
 	bool is_narrow = layer == 0 && element->base != NODE_NONE && insert->nlinks[1] > 0;
 
@@ -266,15 +272,15 @@ insert_search_layer(GraphInsert *insert, const GraphQuery *query, const GraphEle
 		}
 		if (!is_narrow)
 			insert_add_far(insert, layer);
-		/* if all selected nodes were removed in the meantime, search again */
+		/* if a concurrent VACUUM has removed all selected neighbors, search again */
 	} while (search->ncandidates > 0 && insert_select(insert, layer) == 0);
 }
 
 /*
- * Returns true if the element whose highest layer has just been searched needs a node on the next
- * higher layer, so that searches find it. A graph gets its first upper node early: otherwise the
- * first rows may have no upper node that leads searches to them when a row of another cluster
- * becomes the entry point.
+ * Returns true if a new element needs a node above `layer`, its highest layer so far, which has
+ * just been searched: searches from above would probably miss it (insert->lost). Also true if the
+ * graph has only layer 0 and the search found at least m nodes. Otherwise the first rows may have
+ * no upper node that leads searches to them when a distant row becomes the entry point.
  */
 static bool
 insert_needs_layer(const GraphInsert *insert, int layer)
@@ -360,8 +366,9 @@ typedef struct BackLink
 } BackLink;
 
 /*
- * Selects the neighbors of link->node from its full list and the new node. Returns false if
- * link->node no longer exists.
+ * The neighbor list of link->node is full: selects a new list, link->wanted, from the old neighbors
+ * and the new node link->created. With link->force, the new node is always included. Returns false
+ * if link->node no longer exists.
  */
 static bool
 back_link_select(GraphInsert *insert, BackLink *link, int capacity)
@@ -431,7 +438,10 @@ link_back(GraphInsert *insert, int layer, NodeId node, NodeId created, bool forc
 	BackLink link = {.node = node, .layer = layer, .created = created, .force = force};
 
 	Assert(created != NODE_NONE && layer >= 0 && layer <= GRAPH_MAX_LAYER);
-	/* in a corrupted index, the new node may have got the slot of one that the search has found */
+	/*
+	 * Never link a node to itself. In a corrupted index, the new node may have been written at the
+	 * address of one of its selected neighbors.
+	 */
 	if (node == created)
 		return false;
 	for (;;)
@@ -521,8 +531,8 @@ graph_insert(GraphInsert *insert, const GraphQuery *query, GraphElement *element
 	while (!found)
 	{
 		/*
-		 * There is no live node to link to: make the element the entry point. It may replace a
-		 * removed one.
+		 * The graph is empty, or VACUUM is removing all nodes that the search found. Make the new
+		 * element the entry point, replacing any previous entry point.
 		 */
 		if (store->set_entry(store, entry, created[layer], layer))
 			return;

@@ -48,9 +48,9 @@
 #define DIAMETER_MARGIN 1.1
 /*
  * If the query is a near-duplicate of the candidates, the search is repeated by stored vectors if
- * their estimated distances differ by less than this fraction of the error bound. For vectors with
- * a mean similarity of 0.99, a value of 0.6 lost 0.04 of the recall, and a value of 1 doubled the
- * time of inserts.
+ * their estimated distances differ by less than this fraction of the bound on the quantization
+ * error. For vectors with a mean similarity of 0.99, a value of 0.6 lost 0.04 of the recall, and a
+ * value of 1 doubled the time of inserts.
  */
 #define INSIDE_ERRORS 0.8
 /*
@@ -180,7 +180,10 @@ graph_detect_cluster(ClusterDetector *detector, const GraphSearch *search)
 	NodeId nodes[SAMPLES];
 	const void *codes[SAMPLES];
 	double least = INFINITY;
-	/* typical distance between candidates: from the middle sample to its second nearest sample */
+	/*
+	 * Typical squared distance between candidates: from the middle one of the SAMPLES sampled
+	 * candidates to the second nearest of the others.
+	 */
 	double between = INFINITY;
 	double nearest;
 	double first;
@@ -189,8 +192,9 @@ graph_detect_cluster(ClusterDetector *detector, const GraphSearch *search)
 	float spread;
 	float error;
 	/*
-	 * Amount by which an inner-product search has lowered the estimates of long vectors; added back
-	 * here. It is about the same for all nodes of a cluster, so one sample is enough.
+	 * Inner-product scans lower the estimated distances of long vectors, so that their large
+	 * quantization errors do not drop them from the candidate list. This is that amount, to be
+	 * added back. It is about the same for all nodes of a cluster, so it is computed for one.
 	 */
 	float favor;
 
@@ -249,7 +253,10 @@ graph_thin_clusters(ClusterDetector *detector, const GraphSearch *search, Candid
 	{
 		const void **code = &codes[first + i];
 
-		/* count dead nodes as live, so that the candidate list stays within GRAPH_DETOUR_EF */
+		/*
+		 * Nodes that VACUUM is removing normally do not count towards ef. Count them here, so that
+		 * the candidate list stays within GRAPH_DETOUR_EF and fits into the arrays above.
+		 */
 		found[i].flags &= ~CANDIDATE_DEAD;
 		if (*code == NULL)
 			continue;

@@ -111,13 +111,17 @@ repair_collect(GraphRepair *repair, NodeId node, int layer, const NodeId *list, 
 	repair_meet(repair, list, n);
 	nlinked = repair->ndead;
 	repair->nkept = repair->nnodes;
-	/* less than n if the list contains a node twice */
+	/* removed and surviving neighbors add up to n, unless `list` contains a node twice */
 	Assert(nlinked + repair->nkept <= n);
 	for (int i = 0; i < repair->ndead; i++)
 	{
 		NodeId links[GRAPH_MAX_LINKS];
 
-		/* beyond the neighbors' neighbors, one full list of candidates is enough */
+		/*
+		 * Stop when there are enough candidates. The first nlinked removed nodes are direct
+		 * neighbors of `node`. The others are more hops away: follow their links only until the
+		 * candidates would fill one neighbor list.
+		 */
 		if (repair->nnodes >= (i < nlinked ? USEFUL_LISTS : 1) * capacity)
 			break;
 		repair_meet(repair, links,

@@ -118,7 +118,10 @@ search_trim(GraphSearch *search)
 	{
 		float dist = search_rank_dist(search, bound->rank);
 
-		/* an estimate may be below bound->base; Max() then keeps the rank-th node in the list */
+		/*
+		 * bound->base is the smallest true distance, but an estimate may be lower. Scaling then
+		 * gives a limit below `dist`; Max() keeps the rank-th nearest node in the list.
+		 */
 		farthest = Max(dist, bound->base + bound->ratio * (dist - bound->base));
 		if (bound->least > 0)
 			farthest = Max(farthest, search_rank_dist(search, bound->least));
@@ -349,16 +352,20 @@ search_needs_vectors(const GraphSearch *search)
 }
 
 /*
- * Searches a layer, starting from search->entries and terminating early by search->bound. Estimates
- * distances from codes. If they are too imprecise to order the candidates, searches again by the
- * stored vectors.
+ * Finds the ef nearest nodes of a layer, or those within the early-termination distance if
+ * search->bound is set. Starts from the nodes search->entries. Estimates distances from quantized
+ * codes; if they are too imprecise to order the candidates, searches again with exact distances
+ * from the vectors stored in the index.
  */
 static void
 search_layer(GraphSearch *search, int layer, int ef)
 {
 	GraphStore *store = search->store;
 	NodeId *batch = search->batches[0];
-	/* cap for the visited set's initial size; the graph may have outgrown store->size */
+	/*
+	 * Cap for the visited set's initial size: the number of nodes in the index. That estimate may
+	 * be outdated, so also allow a quarter of what the set has allocated already.
+	 */
 	double most = Max(store->size, search->visited.allocated / 4);
 	int n;
 
@@ -416,7 +423,8 @@ search_step_down(GraphSearch *search, int breadth)
 /*
  * Makes a detour, to escape from a near-duplicate cluster that fills the candidate list: a second,
  * small search from the entry point, in which each cluster takes only one place in the list. Then
- * continues the main search from the nodes found. `diameter`: see GraphSearch.detour_diameter.
+ * continues the main search from the nodes found. Two nodes are in one cluster if their squared
+ * distance is less than `diameter` times their squared distance from the query.
  */
 static void
 search_detour(GraphSearch *search, float diameter)
@@ -503,9 +511,10 @@ graph_search(GraphSearch *search, const GraphQuery *query, int layer, int ef,
 		search->bound = *bound;
 	search_layer(search, layer, ef);
 	/*
-	 * Check whether a near-duplicate cluster has trapped the search. That is needless if the search
-	 * switched to stored vectors, because then it has found the query's own cluster. But with
-	 * nearlier > 0, by_vectors may be left over from the search of another graph.
+	 * Check whether a cluster of nearly equal vectors fills the candidate list and hides nearer
+	 * nodes. That is needless if the search switched to exact distances (by_vectors), because it
+	 * does so only for candidates that nearly equal the query. But if the scan has searched other
+	 * graphs of the index before (nearlier > 0), by_vectors may be left over from one of them.
 	 */
 	if (!is_detour && !search->limited && (!search->by_vectors || search->nearlier > 0))
 		search_resolve_cluster(search, ef);

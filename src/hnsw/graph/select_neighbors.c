@@ -18,14 +18,15 @@
 #include "hnsw/graph/graph.h"
 
 /*
- * Number of chosen neighbors that a candidate is compared with at a time. Most candidates pass all
- * comparisons.
+ * Number of distances from a candidate to the neighbors already chosen that are computed in one
+ * call, to test whether one of them prunes it. Most candidates are not pruned, and need all
+ * distances.
  */
 #define BATCH 8
 /*
- * Neighbors are selected by quantized codes, not by stored vectors, if codes can tell the candidate
- * of this rank from the node that gets the neighbors. Rank 1 would say little, because a single
- * near-duplicate may occur in any data.
+ * A node's neighbors are selected by quantized codes, not by stored vectors, if its distance to the
+ * TOLD_RANK-th nearest candidate exceeds the quantization error. Testing the nearest one would say
+ * little, because a single near-duplicate may occur in any data.
  */
 #define TOLD_RANK 2
 /*
@@ -127,7 +128,10 @@ passes(GraphSelect *select, float dist, const void *code, const float *row, int 
 	return pass;
 }
 
-/* Returns the prepared matrix for the codes of n candidates; NULL if it would not be faster. */
+/*
+ * Prepares select->matrix for computing all pairwise distances between n candidates, and returns
+ * it. Returns NULL if there is no matrix, or if computing distances on demand is as fast.
+ */
 static SelectMatrix *
 prepare_matrix(GraphSelect *select, int n)
 {
@@ -167,10 +171,11 @@ matrix_row(GraphSelect *select, int i)
  * select->distances has the distances of the others. `next` is the first of the n sorted candidates
  * that the selection has not reached.
  *
- * With alpha > 1, the nodes of a cluster with many dimensions hardly reject each other. They would
- * fill all lists, and no link would lead out of the cluster. So a far candidate replaces a near
- * neighbor if no chosen neighbor would prune it with alpha = 1. At least half of the list remains
- * for near ones.
+ * A chosen neighbor prunes a candidate if it is at least alpha times nearer to it than the list's
+ * own node is. With alpha > 1, the nodes of a cluster with many dimensions hardly prune each other.
+ * They would fill all lists, and no link would lead out of the cluster. So a far candidate replaces
+ * a near neighbor if no chosen neighbor would prune it with alpha = 1. At least half of the list
+ * remains for near ones.
  */
 static void
 select_far(GraphSelect *select, const Candidate *candidates, int next, int n, int nkept, int limit,
@@ -291,7 +296,10 @@ select_sort_by_distance(GraphSelect *select, const CodeQuery *base, Candidate *c
 	for (int i = 0; i < n; i++)
 	{
 		candidates[i].dist = select->distances[i];
-		/* borrow `generation`, which is no longer needed, to find the code after the sort */
+		/*
+		 * store the index into select->codes in a field that is no longer needed, for after the
+		 * sort
+		 */
 		candidates[i].generation = (uint16) i;
 	}
 	candidates_sort(candidates, n);

@@ -25,7 +25,10 @@ typedef struct Traversal
 	NodeSet *unreached;
 	NodeSet pending; /* reached nodes whose links have not been followed */
 	uint64 npending;
-	/* lowest address marked since the last pass began; the next pass starts here */
+	/*
+	 * Lowest NodeId added to `pending` since the last pass over that set began. Passes go in NodeId
+	 * order, and the next one starts here.
+	 */
 	uint64 first;
 } Traversal;
 

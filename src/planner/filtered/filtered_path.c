@@ -33,8 +33,8 @@
 
 /*
  * Maximum number of btrees that a filtered scan reads alternately to find the one with the fewest
- * matching rows. Btrees for optional filters (filtered_optional.c) do not count. Each btree adds up
- * to 10 % to the time of a search.
+ * matching rows. Btrees for optional filters, such as `$1 IS NULL OR owner = $1`, do not count.
+ * Each btree adds up to 10 % to the time of a search.
  */
 #define MAX_BTREES 3
 
@@ -168,9 +168,10 @@ other_btrees(PlannerInfo *root, const RelOptInfo *rel, BitmapChoice *bitmap, Lis
 }
 
 /*
- * Returns the BitmapChoices for a filtered scan of `rel`. First come the bitmaps that are usable
- * only for some parameter values (those with a guard), by increasing number of rows. Then comes the
- * bitmap that PostgreSQL would choose, if any, and then btrees for the remaining conditions.
+ * Returns the alternative bitmaps (BitmapChoice) from which a filtered scan can learn which rows of
+ * `rel` pass WHERE. First come those for optional filters such as `$1 IS NULL OR owner = $1`, by
+ * increasing number of rows. Then comes the bitmap that PostgreSQL would choose, if any, and then
+ * btree scans for conditions that PostgreSQL's bitmap does not use.
  */
 static List *
 find_bitmaps(PlannerInfo *root, const RelOptInfo *rel)
@@ -239,14 +240,23 @@ bitmap_conditions(const Path *path)
 	return conditions;
 }
 
-/* Makes the plan of a filtered scan. `plans` has a bitmap heap scan for each bitmap. */
+/*
+ * PlanCustomPath callback: makes the CustomScan that filters a vector index scan by a bitmap.
+ * `plans` has a BitmapHeapScan for each bitmap that the executor may choose. The heap scans are
+ * dropped, and their children, which build the bitmaps, become children of the CustomScan.
+ */
 static Plan *
 filtered_plan(PlannerInfo *root, RelOptInfo *rel, struct CustomPath *path, List *tlist,
 			  List *clauses, List *plans)
 {
 	CustomScan *scan = makeNode(CustomScan);
 	List *guards = lthird(path->custom_private);
-	int usual = list_length(guards); /* position in `plans` of the first always-usable bitmap */
+	/*
+	 * Position in `plans` of the bitmap that PostgreSQL itself would choose, if any. Before it come
+	 * the bitmaps for optional filters such as `$1 IS NULL OR owner = $1`, each with an entry in
+	 * `guards` that tells at run time whether the filter applies.
+	 */
+	int usual = list_length(guards);
 	List *conditions = NIL;
 	ListCell *cell;
 
@@ -318,7 +328,10 @@ add_filtered_path(PlannerInfo *root, RelOptInfo *rel, IndexPath *plain, const Li
 	path->path.pathkeys = plain->path.pathkeys;
 	usual = list_nth(bitmaps, Min(list_length(guards), list_length(bitmaps) - 1));
 	filtered_cost(root, plain, usual->path, use, &path->path);
-	/* Even "force" keeps the cost penalty of a path that may miss rows that the query needs. */
+	/*
+	 * hnswc.filtered_scan = force makes the planner choose this path, by a cost of 0. That is done
+	 * only for PATH_FREE: otherwise the vector index may miss rows that the query needs.
+	 */
 	if (hnsw_filtered_scan == FILTERED_SCAN_FORCE && use == PATH_FREE)
 		path->path.startup_cost = path->path.total_cost = 0;
 	path->flags = CUSTOMPATH_SUPPORT_PROJECTION;
@@ -365,8 +378,8 @@ filtered_paths_add(PlannerInfo *root, RelOptInfo *rel)
 		IndexPath *plain;
 
 		/*
-		 * Indexes with key columns (columns before the vector) are among those skipped: they
-		 * already restrict a search, by keeping a separate graph for each key value.
+		 * Among others, skip indexes that have columns before the vector, such as (tenant, v). They
+		 * already filter by those columns, because they search each tenant's rows separately.
 		 */
 		if (!handler_owns_index(info) || handler_vector_column(info) > 0 ||
 			(info->indpred != NIL && !info->predOK) || !is_predicate_safe(info) ||

@@ -52,7 +52,11 @@
 typedef struct Child
 {
 	PlanState *plan;
-	bool is_usable;      /* its conditions apply with the current parameter values */
+	/*
+	 * False if the bitmap is for a filter that the current parameter values turn off, such as `$1
+	 * IS NULL OR owner = $1` with a null $1.
+	 */
+	bool is_usable;
 	TidSet *rows;        /* the TIDs read from this child so far */
 	IndexScanDesc btree; /* direct scan of the child's btree; NULL until read_btree() opens it */
 } Child;
@@ -66,17 +70,19 @@ typedef struct FilteredScanState
 	IndexScanDesc scan; /* scan of the vector index; NULL until the first row is fetched */
 	bool started;       /* the scan has been started since the last rescan */
 	/*
-	 * ExprStates of tests of parameters, such as $1 IS NOT NULL. children[i] is usable only if
-	 * guard i is true. Children after the last guard are always usable.
+	 * ExprStates that tell whether optional filters apply: for `$1 IS NULL OR owner = $1`, the test
+	 * that $1 is not null. The bitmap plan children[i] may be used only if test i is true. Children
+	 * beyond the end of this list are for conditions that always apply.
 	 */
 	List *guards;
 	Child *children;
 	int nchildren;
-	Child *first; /* the first of `children` with is_usable set, or NULL */
+	Child *first; /* first bitmap plan whose filter applies (is_usable), or NULL */
 	MemoryContext tid_set_cxt;
 	/*
-	 * Lets the vector index scan request the TIDs of matching rows. filter.rows is NULL before the
-	 * first scan, after a usable child's parameters have changed, and if no child is usable.
+	 * Lets the vector index scan request the TIDs of matching rows from the bitmap plans in
+	 * `children`. filter.rows is NULL before the first scan, after changed parameters have made the
+	 * TIDs stale, and if the parameters turn off the filters of all bitmap plans.
 	 */
 	RowFilter filter;
 	/* For EXPLAIN: number of TIDs that the children have supplied, summed over all rescans. */
@@ -124,7 +130,10 @@ distance_of(const CustomScan *plan)
 	return linitial_node(OpExpr, plan->custom_exprs);
 }
 
-/* Returns the bitmap's recheck conditions, or NIL if the node's qual includes them. */
+/*
+ * Returns the WHERE conditions that the bitmap stands for, to recheck rows. Returns NIL if the
+ * bitmap is chosen at run time; the node's qual then has all conditions.
+ */
 static List *
 conditions_of(const CustomScan *plan)
 {
@@ -251,9 +260,10 @@ read_btree(FilteredScanState *node, Child *child, double most)
 }
 
 /*
- * Reads the btrees of the usable children alternately, until one ends or each has returned more
- * than `most` TIDs. If one ends, makes its TIDs the filter's TID set and returns true. Any one
- * btree is enough, because each returns a superset of the rows that pass WHERE.
+ * Finds the btree with the fewest matching rows, among the child plans whose conditions apply.
+ * Reads the btrees alternately, until one ends or each has returned more than `most` TIDs. If one
+ * ends, stores its TIDs in node->filter.rows, to restrict the vector search, and returns true. Any
+ * one btree is enough, because each returns a superset of the rows that pass WHERE.
  */
 static bool
 read_btrees(FilteredScanState *node, double most)
@@ -363,8 +373,9 @@ test_guards(FilteredScanState *node)
 }
 
 /*
- * Discards all collected TIDs, and sets node->filter up to collect them again, with the estimates
- * of the first usable child. If no child is usable, the filter gets no collect() callback.
+ * Discards the TIDs collected from the child bitmap plans, and sets node->filter up to collect them
+ * again on demand. Row count and cost are estimated from the first child whose conditions apply
+ * with the current parameters. If there is none, the vector index is searched without a bitmap.
  */
 static void
 reset_filter(FilteredScanState *node)
@@ -481,8 +492,8 @@ filtered_rescan(CustomScanState *css)
 		foreach (cell, css->custom_ps)
 			UpdateChangedParamSet(lfirst(cell), css->ss.ps.chgParam);
 	/*
-	 * Discard the collected TIDs only if a usable child's parameters have changed. Otherwise they
-	 * are still valid, because a rescan uses the same snapshot.
+	 * Discard the TIDs of matching rows only if parameters have changed for a bitmap plan that may
+	 * have supplied them. Otherwise they are still valid, because a rescan uses the same snapshot.
 	 */
 	for (int i = 0; i < node->nchildren; i++)
 		if (node->children[i].is_usable && node->children[i].plan->chgParam != NULL)

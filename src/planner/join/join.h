@@ -26,7 +26,10 @@
  * completely for each row of the vector search.
  */
 #define MAX_RESCANNED_ROWS 100
-/* A pre-filter saves nothing if the joins keep at least this fraction of the rows. */
+/*
+ * If the joins keep at least this fraction of a vector search's rows, it saves nothing to collect
+ * the rows that pass in advance (pre-filter).
+ */
 #define MIN_KEPT_FRACTION 0.9
 
 /* join_path.c */
@@ -91,7 +94,7 @@ extern const CustomScanMethods join_scan_methods;
 typedef struct Prefilter
 {
 	PlanState *plan;
-	IndexScanDesc btree; /* read_btree()'s scan of the searched table's btree, or NULL */
+	IndexScanDesc btree; /* finds the searched table's TIDs for a join key; may be NULL */
 	MemoryContext cxt;
 	/* PlanStates of joined tables not yet tested for being empty; if one is, no row passes */
 	List *required;
@@ -108,7 +111,7 @@ typedef struct Prefilter
  */
 typedef struct SearchProgress
 {
-	double work;        /* cost of the search and its lookups until now, plus its next step */
+	double work;        /* cost of search and joins until now, plus the next batch of candidates */
 	double remaining;   /* expected further cost until the LIMIT is met, without a pre-filter */
 	double selectivity; /* expected fraction of the table's rows that pass filter and joins */
 	bool is_observed;   /* false if no row was tested yet, so `selectivity` is the planner's */
@@ -123,15 +126,17 @@ typedef struct SearchProgress
 extern void join_prefilter_reset(Prefilter *prefilter, const List *required);
 
 /*
- * Resumes the pre-filter subplan, until it ends or has used up a budget that grows with the work of
- * the vector search. Sets prefilter->is_complete once all TIDs are collected.
+ * Resumes the pre-filter subplan, which collects the TIDs of the rows that pass the joins. It runs
+ * until it ends or has used up a budget that grows with the work of the vector search. Sets
+ * prefilter->is_complete once all TIDs are collected.
  */
 extern void join_prefilter_run(Prefilter *prefilter, const SearchProgress *search);
 
 /*
- * Returns the TID set of one table or partition. The pre-filter has to be complete. The TIDs are
- * HOT chain roots, as in indexes; the first call may read and share-lock heap pages to find them.
- * The result may include rows that do not pass, and is valid until join_prefilter_reset().
+ * Returns the TIDs of the rows of one table or partition that pass the joins. Requires
+ * prefilter->is_complete. The TIDs are HOT chain roots, as in indexes; the first call may read and
+ * share-lock heap pages to find them. The result may include rows that do not pass, and is valid
+ * until join_prefilter_reset().
  */
 extern const TidSet *join_prefilter_tids(Prefilter *prefilter, PageReader *table);
 

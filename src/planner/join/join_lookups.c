@@ -83,10 +83,10 @@ lookup_cost(PlannerInfo *root, const JoinPath *join)
 }
 
 /*
- * Reduces the cost of a parameterized path to that of finding its rows in one table, for a fair
- * comparison with the penalty on unparameterized scans. Subtracts the cost of the conditions, which
- * every plan has to evaluate. Charges an Append for one child, because the executor usually prunes
- * all partitions but one.
+ * Reduces the cost of a parameterized path to that of finding its rows in one table, because
+ * join_lookup_path() prefers index lookups only up to a cost of MAX_LOOKUP_COST. Subtracts the cost
+ * of the conditions, which every plan has to evaluate. Charges an Append for one child, because the
+ * executor usually prunes all partitions but one.
  */
 static void
 keep_access_cost(PlannerInfo *root, Path *lookup)
@@ -216,8 +216,9 @@ join_lookups_cost_more(PlannerInfo *root, const Path *path, double rows, const P
 			((const MaterialPath *) inner)->subpath->pathtype == T_SeqScan)
 			factor = inner->parent->tuples / inner->rows;
 		/*
-		 * Assume that the exact plan sorts at least as many rows as this inner side has. Without
-		 * statistics, the planner's estimate for the join does not grow with the inner side.
+		 * Assume that the plan without a vector index sorts at least as many rows as this inner
+		 * side has. Without statistics, the planner's estimate for the join does not grow with the
+		 * inner side.
 		 */
 		sorted_rows = Max(sorted_rows, inner->rows) * factor;
 		if (inner->param_info == NULL || lookup > inner->rows * MAX_LOOKUP_COST)

@@ -22,8 +22,9 @@
 #include "utils/tuplestore.h"
 
 /*
- * The pre-filter subplan may resume before each step that widens the vector search. Between these
- * steps, it may resume whenever the work of the search has grown by this factor.
+ * The pre-filter subplan, which collects the TIDs of the rows that pass the joins, may resume
+ * whenever the work of the vector search has grown by this factor. It may also resume each time
+ * before the scan searches the index for another batch of candidates.
  */
 #define TURN_GROWTH 1.25
 
@@ -36,19 +37,20 @@ typedef struct JoinCounts
 	double ntested; /* rows that the scans' filters or the joins have tested */
 	double npassed; /* rows that have come out of the joins */
 	/*
-	 * Rows that have passed a precheck (a run through the joins before the vector is read), and
-	 * that the scan has not yet returned again as results.
+	 * Rows that are known to pass the joins, but are not yet in `npassed`. The scan has sent them
+	 * through the joins only as a test before reading their vectors (a precheck), and has not yet
+	 * returned them as results.
 	 */
 	double nwaiting;
 	double work;         /* cost of the scans, and of the buffers that the joins have read */
 	double next_turn;    /* the value of `work` at which the pre-filter subplan may resume */
-	double earlier_cost; /* join_cost_of_rows() from earlier rescans, to be subtracted */
+	double earlier_cost; /* cost of the rows that the joins had processed before this rescan */
 } JoinCounts;
 
 /* The row that a scan has returned last, on its way through the joins. */
 typedef struct JoinedRow
 {
-	double buffers;   /* cost_of_buffers() when the scan returned the row, to measure its lookups */
+	double buffers;   /* cost of all buffer accesses before the row entered the joins */
 	bool is_precheck; /* the scan only asks whether the row passes the joins; it is no result */
 	bool has_passed;
 } JoinedRow;
@@ -63,12 +65,13 @@ typedef struct JoinNode
 	JoinCounts counts;
 	JoinedRow row;
 	/*
-	 * The LIMIT, without the OFFSET. For consistent pagination, all result pages have to switch to
-	 * the TID set at the same point of the search.
+	 * The LIMIT, without the OFFSET. It affects when the search switches from post-filtering to
+	 * considering only the rows that are known to pass the joins. For consistent pagination, that
+	 * has to happen at the same point for every OFFSET.
 	 */
 	double limit;
 	bool is_started; /* a row has been asked for since the last rescan */
-	bool is_scored;  /* the parent is a score node, which sorts by its score; so do not sort here */
+	bool is_scored;  /* the parent node sorts the rows by a score, so do not sort here */
 	bool has_ended;  /* `input` has returned its last row */
 	SortSupportData order;
 	/*
@@ -80,7 +83,7 @@ typedef struct JoinNode
 	TupleTableSlot *sorted; /* slot for a row that is read from `first` */
 	/* Totals for EXPLAIN. */
 	int64 nsearches;
-	int64 nprefiltered; /* searches in which the pre-filter's TID set was or became complete */
+	int64 nprefiltered; /* searches that got the complete TID set of rows that pass the joins */
 } JoinNode;
 
 /* Implements JoinFilter.begin_row: a scan is about to send a row through the joins. */
@@ -107,7 +110,8 @@ end_row(JoinFilter *filter)
 
 /*
  * Estimates the selectivity of the joins and the remaining cost of the vector search, from the rows
- * tested until now. Then lets the pre-filter subplan run within a budget based on these estimates.
+ * tested until now. Then lets the pre-filter subplan collect more TIDs of rows that pass the joins,
+ * within a budget based on these estimates.
  */
 static void
 take_turn(JoinNode *node, ScanReport report)
@@ -128,9 +132,9 @@ take_turn(JoinNode *node, ScanReport report)
 	};
 
 	/*
-	 * Do not pre-filter if nearly all rows pass. But if the planner expects more joined rows than
-	 * the table has, rows have several join partners, and the count does not tell how many have
-	 * none.
+	 * Do not pre-filter if nearly all rows pass the joins. But if the planner expects more joined
+	 * rows than the table has, rows have several join partners, and `passed` counts each of them. A
+	 * high selectivity then does not prove that most rows have a partner.
 	 */
 	if (search.selectivity >= MIN_KEPT_FRACTION && plan->scan.plan.plan_rows <= search.table_rows)
 		return;
@@ -145,8 +149,10 @@ take_turn(JoinNode *node, ScanReport report)
 }
 
 /*
- * Implements JoinFilter.report: adds up a scan's work, and resumes the pre-filter subplan if that
- * is due. Returns the TID set for `table` if it is complete, otherwise NULL.
+ * Implements JoinFilter.report: adds up a vector scan's work. If the scan is about to search for
+ * another batch of candidates, or the work has grown by the factor TURN_GROWTH, lets the pre-filter
+ * subplan collect more TIDs of rows that pass the joins. Returns the TID set for `table` once the
+ * subplan has ended, otherwise NULL.
  */
 static const TidSet *
 receive_report(JoinFilter *filter, ScanReport report, PageReader *table)
@@ -263,7 +269,10 @@ sort_first_rows(JoinNode *node, double wanted)
 	tuplesort_performsort(node->first);
 }
 
-/* Starts a search, and sorts its first rows unless a score node above does the sorting. */
+/*
+ * Starts a search, and sorts its first LIMIT + OFFSET joined rows, unless the parent node sorts
+ * them by a score.
+ */
 static void
 start_search(JoinNode *node)
 {
@@ -341,7 +350,10 @@ join_rescan(CustomScanState *css)
 	ListCell *cell;
 
 	end_search(node);
-	/* the snapshot is the same, so keep the TID set unless a parameter of its plans has changed */
+	/*
+	 * The snapshot is the same, so the same rows pass the joins. Keep their collected TIDs, unless
+	 * a parameter of the plans that collect them has changed.
+	 */
 	foreach (cell, css->custom_ps)
 	{
 		const PlanState *child = lfirst(cell);

@@ -38,14 +38,16 @@
  */
 #define LONG_LOOKUP_ROWS 10
 /*
- * Penalty factor for a sequential scan of the searched table in the pre-filter subplan. The subplan
- * matters only if about 5 % of the rows pass, or fewer, but the planner may expect all of them.
+ * Penalty factor for a sequential scan of the table with the vector index in the pre-filter
+ * subplan, which collects the rows that pass the joins. The subplan matters only if about 5 % of
+ * the rows pass, or fewer, but the planner may expect all of them.
  */
 #define WHOLE_TABLE_FACTOR 20
 /*
- * Penalty factor for unfiltered scans of whole joined tables in the pre-filter subplan. It favors
- * index lookups, between which the subplan can pause. It is a power of two, so that dividing by it
- * restores the costs exactly.
+ * Penalty factor for unfiltered scans of whole joined tables in the pre-filter subplan, which
+ * collects the rows that pass the joins. It favors index lookups, between which the subplan can
+ * pause to let the vector search continue. It is a power of two, so that dividing by it restores
+ * the costs exactly.
  */
 #define WHOLE_JOINED_FACTOR 4.0
 
@@ -183,7 +185,8 @@ costly_conditions(const PlannerInfo *root, const RelOptInfo *rel)
 
 /*
  * If `path` is a bitmap scan of one btree, returns the plain index scan instead, otherwise `path`.
- * The pre-filter subplan can pause after any row of a plain scan, but not while it builds a bitmap.
+ * The pre-filter subplan alternates with the vector search. It can pause after any row of a plain
+ * scan, but not while it builds a bitmap.
  */
 static Path *
 without_bitmap(Path *path)
@@ -198,8 +201,9 @@ without_bitmap(Path *path)
 }
 
 /*
- * Callback of replan_table() that makes the searched table's paths for the pre-filter subplan:
- * unordered, without costly_conditions(), and with a penalty on the sequential scan.
+ * Callback of replan_table() for the table with the vector index. Makes its paths for the
+ * pre-filter subplan, which collects the rows that pass the joins. They are unordered, omit
+ * conditions on a distance if that is safe, and have a penalty on the sequential scan.
  */
 static bool
 add_prefilter_paths(Replan *replan, RelOptInfo *rel)
@@ -303,8 +307,9 @@ scale_whole_scans(const PlannerInfo *root, const RelOptInfo *searched, double fa
 
 /*
  * Returns the path of a pre-filter subplan without its topmost nested loops whose lookups each read
- * LONG_LOOKUP_ROWS rows or more. The TID set may then have too many rows. That is correct, because
- * the search still runs all joins, and it does so only for the rows that it needs.
+ * LONG_LOOKUP_ROWS rows or more. The subplan may then also return rows that these joins would drop.
+ * The result stays correct, because the vector search still runs all joins, and it does so only for
+ * the rows that it needs.
  */
 static Path *
 without_long_lookups(Path *path, const RelOptInfo *table)

@@ -40,8 +40,9 @@
  */
 #define HEAD_START 10000
 /*
- * Fraction of the vector search's remaining cost that a complete TID set saves. The scan still has
- * to search with an inline filter, or to compute the distances of the TID set's rows.
+ * Fraction of the vector search's remaining cost that is saved once the TIDs of all rows that pass
+ * the joins are known. The scan still has to search the index for these rows (inline filter), or to
+ * compute all their distances.
  */
 #define SAVED_SHARE 0.4
 /* Cost of a row that a plan node returns or filters out, in visited graph nodes. */
@@ -75,7 +76,10 @@ typedef struct BlockingWork
 	bool in_cte;    /* the walk has entered the plan of a WITH query */
 } BlockingWork;
 
-/* Returns true if a plan node is taken for a vector scan, which reports its own work. */
+/*
+ * Returns true if a plan node is assumed to be a vector scan. Such a scan reports its work to the
+ * join node itself (JoinFilter.report), so its rows must not be charged again.
+ */
 static bool
 is_search(const Plan *plan)
 {
@@ -126,8 +130,9 @@ reads_whole_table(const Plan *scan)
 }
 
 /*
- * Adds the costs of a plan's scans to a BlockingWork. The inner side of a parameterized nested loop
- * adds no cost, because it runs for one outer row at a time.
+ * A tree walker that estimates the work that a plan may do without returning a row, by adding the
+ * costs of its scans to a BlockingWork. The inner side of a parameterized nested loop adds no cost,
+ * because it runs for one outer row at a time.
  */
 static bool
 add_blocking_work(PlanState *node, void *arg)
@@ -222,7 +227,7 @@ read_rows(Prefilter *prefilter)
 		if (prefilter->is_complete)
 			return;
 		slot_getallattrs(slot);
-		/* the searched table is never on the nullable side of a join */
+		/* ctid is not null: the table with the vector index is never on a join's nullable side */
 		Assert(!slot->tts_isnull[0]);
 		tidset_add(rows_of(prefilter, DatumGetObjectId(slot->tts_values[1]))->rows,
 				   (ItemPointer) DatumGetPointer(slot->tts_values[0]));
@@ -369,9 +374,10 @@ join_prefilter_run(Prefilter *prefilter, const SearchProgress *search)
 	double budget;
 
 	/*
-	 * The subplan gets only the minimum budget if its remaining cost exceeds both what it would
-	 * save and what the search has cost. The estimate may be too low, so assume that the subplan
-	 * needs at least as much work again as it has done.
+	 * Decide how much work the subplan may do in total. It gets only a small fraction of the vector
+	 * search's work if its remaining cost exceeds both what it would save and what the search has
+	 * cost. `expected` may be too low, so assume that the subplan needs at least as much work again
+	 * as it has done.
 	 */
 	if (Max(expected - prefilter->work, prefilter->work) >
 		Max(SAVED_SHARE * search->remaining, search->work))
@@ -383,16 +389,18 @@ join_prefilter_run(Prefilter *prefilter, const SearchProgress *search)
 	if (budget > Max(prefilter->work, blocking))
 	{
 		/*
-		 * An empty joined table makes the subplan unnecessary. So first test the inputs that cost
-		 * at most half as much as the subplan's scans of whole tables.
+		 * If a joined table has no matching row, the result is empty and the subplan is
+		 * unnecessary. So first try to fetch one row from each such table, if that costs at most
+		 * half as much as the subplan's scans of whole tables.
 		 */
 		if (!search->has_rows && prefilter->required != NIL)
 			check_required_inputs(prefilter, 0, blocking_work(prefilter->plan, 0).cost / 2);
 		read_until(prefilter, budget);
 	}
 	/*
-	 * While no row has passed, a joined table may be empty. The test cannot be paused, so run it
-	 * only when the search has cost as much as the test may cost.
+	 * While no row has passed the joins, a joined table may have no matching row, which would end
+	 * the search. Fetching one row to find out may read that whole table without a pause, so do it
+	 * only when the vector search has already cost as much.
 	 */
 	if (!search->has_rows)
 		check_required_inputs(prefilter, selectivity, search->is_observed ? search->work : 0);
@@ -450,7 +458,7 @@ join_prefilter_tids(Prefilter *prefilter, PageReader *table)
 	if (!found->has_hot_roots)
 		found->rows = hot_root_tids(table, found->rows, prefilter->cxt);
 	found->has_hot_roots = true;
-	/* the subplan may omit conditions (costly_conditions()), so the scan has to test the rows */
+	/* the subplan may omit conditions, such as those on a distance, so the scan has to recheck */
 	found->rows->recheck = true;
 	return found->rows;
 }

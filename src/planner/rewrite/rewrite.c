@@ -30,8 +30,9 @@
 #include "utils/lsyscache.h"
 
 /*
- * Returns true if a step (one operation applied to a distance) is round() or trunc(), or returns a
- * numeric. The latter counts as rounding because an index path cannot provide a numeric's order.
+ * Returns true if `step`, one operation of an ORDER BY expression such as round(1 - distance), is
+ * round() or trunc(), or returns a numeric. The latter counts as rounding because a vector index
+ * path cannot provide a numeric's order.
  */
 static bool
 is_rounding(const Step *step)

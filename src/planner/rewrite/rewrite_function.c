@@ -32,12 +32,16 @@
 
 typedef struct Inlining
 {
-	PlannerGlobal *glob; /* collects the plan's dependencies; NULL until a function is parsed */
-	List *active;        /* OIDs of the functions that are being inlined, to end recursion */
+	/*
+	 * Records the inlined functions, so that a cached plan is invalidated if one changes. NULL
+	 * until the first function body is parsed.
+	 */
+	PlannerGlobal *glob;
+	List *active; /* OIDs of the functions that are being inlined, to end recursion */
 	bool has_inlined;
 } Inlining;
 
-/* The arguments and the result of parse_body(). */
+/* An SQL function call in FROM, and the query that parse_body() makes of the function's body. */
 typedef struct FunctionBody
 {
 	PlannerInfo *root;

@@ -28,7 +28,10 @@ add_join(Node *node, Joins *joins)
 		joins->inner = bms_add_member(joins->inner, ((RangeTblRef *) node)->rtindex);
 	else if (!IsA(node, JoinExpr) || join->alias != NULL || join->jointype != JOIN_INNER)
 		joins->has_others = true;
-	/* an alias hides the names of the tables, so no new condition could refer to them */
+	/*
+	 * Do not descend into (a JOIN b) AS j: the alias hides the names a and b, so a condition that a
+	 * rewrite adds to WHERE could not refer to them.
+	 */
 	if (!IsA(node, JoinExpr) || join->alias != NULL)
 		return;
 	if (join->jointype == JOIN_INNER || join->jointype == JOIN_LEFT)

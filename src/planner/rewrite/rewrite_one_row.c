@@ -83,7 +83,7 @@ is_column(Node *expr, void *arg)
 	const Column *column = arg;
 	const Var *var = (const Var *) expr;
 
-	/* a cast from varchar to text, for example, does not change the value */
+	/* Look through casts that do not change the value, such as varchar to text. */
 	while (IsA(var, RelabelType))
 		var = (const Var *) ((const RelabelType *) var)->arg;
 	return IsA(var, Var) && var->varno == column->table && var->varlevelsup == 0 &&
@@ -191,7 +191,7 @@ is_limited_to_one(const Query *query)
 /*
  * Returns true if a query is known to return at most one row. A query without FROM, such as SELECT
  * $1, counts only if it is materialized or volatile. Otherwise the planner pulls it up and
- * substitutes its values, so no rewrite is needed.
+ * substitutes its values, which a vector index scan can then use without our help.
  */
 static bool
 returns_one_row(const Query *query, bool is_materialized)
@@ -341,7 +341,10 @@ row_query(const OneRow *row, const Node *expr)
 		name_subquery(row->level, rte);
 	if (rte->rtekind == RTE_CTE)
 	{
-		/* with two references, the planner materializes the WITH query */
+		/*
+		 * Count the new subquery's reference, and override any NOT MATERIALIZED. The planner then
+		 * materializes the WITH query, so that all references see the same row.
+		 */
 		cte_of(row->level, rte)->ctematerialized = CTEMaterializeDefault;
 		cte_of(row->level, rte)->cterefcount++;
 	}
@@ -410,8 +413,8 @@ use_values(OneRow *row, const Joins *joins)
 
 	Assert(rt_fetch(row->table, query->rtable)->securityQuals == NIL);
 	/*
-	 * Collect the table's conditions again: earlier calls have replaced the columns of other
-	 * one-row tables in them by subqueries.
+	 * Collect the table's conditions again. This function runs once for each one-row table, and its
+	 * earlier runs have replaced the other tables' columns in the conditions by subqueries.
 	 */
 	row->conditions = joins_conditions_on(joins, row->table, NULL);
 	order_replace_key(query, with_values(row, order_first_key(query)));

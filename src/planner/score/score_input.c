@@ -94,7 +94,8 @@ may_sort_table(const PlannerInfo *root, Node *distance)
 
 /*
  * Callback of replan_table() for a plain table or leaf partition. Adds index paths in the order of
- * the distance, and raises the number of rows that the score node may read. Without a usable index,
+ * the distance, and adds this table's share to planning->budget: the number of rows that may be
+ * read from vector indexes before the query falls back to sorting all rows. Without a usable index,
  * adds a sequential scan. Returns false if the table cannot be part of the node's input.
  */
 static bool
@@ -128,7 +129,8 @@ add_table_paths(Replan *replan, RelOptInfo *rel)
 	}
 	/*
 	 * A partition without a usable index has to be scanned and sorted. No index then proves that it
-	 * has no null or zero vectors, so give up if the score relies on that (marks != 0).
+	 * has no null or zero vectors, so give up if the plan is correct only without them (marks != 0:
+	 * such rows might not sort last).
 	 */
 	add_path(rel, create_seqscan_path(root, rel, NULL, 0));
 	return marks == 0 && may_sort_table(root, planning->input->distance);
@@ -202,8 +204,9 @@ plan_input(InputPlanning *planning, RelOptInfo *rel, const PathTarget *target)
 		join = cheapest_ordered(root, all);
 	/*
 	 * Joins make each scanned row more expensive, so reduce the number of rows that the scans may
-	 * read. A Vector Join node needs no reduction: it switches to a TID set if the joins drop many
-	 * rows.
+	 * read before the query falls back to sorting all rows. A Vector Join node needs no reduction:
+	 * if the joins drop many rows, it collects the TIDs of the rows that pass them, and the scan
+	 * then returns only those.
 	 */
 	if (join != NULL && !search_is_join_node(join))
 		planning->budget = score_join_budget(planning->budget, scan, join);
@@ -227,8 +230,9 @@ score_input_path(PlannerInfo *root, const ScoreInput *input, PathTarget *target,
 		(key = score_pathkey(root, input->distance, input->is_similarity, false)) == NULL)
 		return NULL;
 	/*
-	 * Plan for at most half of the table's rows. path_use() avoids an index if too few rows may be
-	 * found for the LIMIT, but the score node handles that case by running its exact plan.
+	 * Plan with a LIMIT of at most half of the table's rows. path_use() avoids an index if too few
+	 * rows may be found for the LIMIT, but the score node handles that case at run time, by sorting
+	 * all rows without the index.
 	 */
 	planning.replan = replan_begin(root);
 	make_plain_search(planning.replan.root, key, Min(input->rows, Max(rel->rows / 2, 1)));

@@ -39,7 +39,10 @@
  * a small work_mem.
  */
 #define MAX_BLOCK_SIZE (16 * 1024)
-/* Multiple of LIMIT + OFFSET that the index scans below the node find and sort at a time. */
+/*
+ * The index scans below the node search for this many times LIMIT + OFFSET nearest rows at once.
+ * The node reads more rows than it returns, because the nearest need not score best.
+ */
 #define SORTED_PER_ROW 2
 
 typedef struct Row
@@ -78,9 +81,13 @@ typedef struct RowStore
 	 * rows with smaller keys can still become ready.
 	 */
 	double cutoff;
-	List *ready;     /* rows that no unread row can beat; sorted before being returned */
-	int nreturned;   /* number of rows in `ready` that have been returned */
-	RBTree *groups;  /* RowGroups whose best row is ready or returned; NULL if not grouping */
+	List *ready;   /* rows that no unread row can beat; sorted before being returned */
+	int nreturned; /* number of rows in `ready` that have been returned */
+	/*
+	 * The GROUP BY or DISTINCT ON groups that have had a row in `ready`, so that their other rows
+	 * can be dropped; NULL if the query has no groups.
+	 */
+	RBTree *groups;
 	Size ready_size; /* memory of `ready` and `groups`, in bytes */
 } RowStore;
 
@@ -92,9 +99,9 @@ typedef struct ScoreState
 	 * to the exact plan, which uses no vector index.
 	 */
 	double budget;
-	ScanEnd end; /* tells whether the index scans that have ended have left out any rows */
+	ScanEnd end; /* whether the finished index scans may have omitted null or zero vectors */
 	Score *score;
-	List *operands; /* ExprStates of the score's row-independent parts, such as parameters */
+	List *operands; /* ExprStates of run-time constants in the first sort key, such as $2 */
 	RowOrder order;
 	RowOrder group;
 	RowOrder within;
@@ -110,7 +117,10 @@ typedef struct ScoreState
 	 * avoid duplicates and keep the order.
 	 */
 	double last_key;
-	/* EXPLAIN ANALYZE shows the remaining fields. `bound` also decides which rows are ready. */
+	/*
+	 * EXPLAIN ANALYZE shows the remaining fields. `bound` also affects execution: a buffered row
+	 * may be returned only if it sorts before `bound`.
+	 */
 	double bound; /* best key (score, negated for DESC) of any unread row; initially NaN */
 	int64 total_read;
 	int64 exact_runs;
@@ -290,7 +300,7 @@ add_row(ScoreState *node, TupleTableSlot *slot, double key)
 
 /*
  * Returns true if the node has seen every row of the result: its input has ended, the index scans
- * have left out no rows, and no row was dropped for lack of memory.
+ * have omitted no null or zero vectors, and no row was dropped for lack of memory.
  */
 static bool
 has_all_rows(const ScoreState *node)
@@ -351,8 +361,8 @@ set_operands(ScoreState *node)
 /*
  * Buffers the next row in the order of the distance, and updates node->bound, the best score that
  * an unread row can have. Returns false if the exact plan (without a vector index) has to take
- * over: the scans have read too many rows or ended without reporting it, or no bound can be
- * computed.
+ * over: the scans have read more rows than the planner allowed, the input has ended and no scan has
+ * reported whether rows are missing, or the distance does not limit the score.
  */
 static bool
 read_row(ScoreState *node)
@@ -563,8 +573,9 @@ charge(ScoreReader *reader, double rows)
 }
 
 /*
- * Implements ScoreReader.note_end: records whether an index scan that has ended has left out rows.
- * Among the scans of several partitions, the least complete one counts.
+ * Implements ScoreReader.note_end: records whether an index scan that has ended may have omitted
+ * rows with null or zero vectors. Among the scans of several partitions, the least complete one
+ * counts.
  */
 static void
 note_end(ScoreReader *reader, ScanEnd end)

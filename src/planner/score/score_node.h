@@ -18,7 +18,10 @@
 #include "query/chain.h"
 #include "query/interval.h"
 
-/* Planner's estimate of the rows that a score node reads from its input per row of the LIMIT. */
+/*
+ * Planner's estimate of how many nearest rows have to be read per row of the LIMIT, before no
+ * farther row can sort earlier by an ORDER BY such as distance - rating.
+ */
 #define SCORE_READS_PER_ROW 5
 
 /*
@@ -112,22 +115,24 @@ extern ValueRange score_column_range(const Var *column, void *root);
 /* cost.c */
 
 /*
- * Returns true if an index path may feed a score node. It may not if its cost was raised to forbid
+ * Returns true if an index path may supply rows, nearest first, to a score node (which sorts them
+ * by an expression of the distance and other columns). It may not if its cost was raised to forbid
  * it or make it a last resort, as is done if the index may miss rows that the query needs.
  */
 extern bool score_may_use(const Path *path);
 
 /*
- * Returns the number of rows that a score node may read from an index before it falls back to the
- * exact plan. Reading them takes SCORE_BUDGET_FRACTION of the estimated time for computing the
- * distances of all rows that pass the table's filter. For a filtered scan (the index combined with
- * a bitmap), all rows are assumed to pass.
+ * Returns the number of rows that a score node may read from an index before it falls back to
+ * sorting all rows without the index. Reading the allowed rows takes SCORE_BUDGET_FRACTION of the
+ * estimated time for computing the distances of all rows that pass the table's filter. For a
+ * filtered scan (the index combined with a bitmap), all rows are assumed to pass.
  */
 extern double score_budget(PlannerInfo *root, const IndexOptInfo *index, bool is_filtered_scan);
 
 /*
- * Scales down `budget`, the number of rows that a score node may read from the path `scan`, to
- * allow for the cost of joining each row. `join` is the path with the joins above `scan`.
+ * Scales down `budget`, the number of rows that a score node may read from the path `scan` before
+ * it falls back to sorting all rows, to allow for the cost of joining each row. `join` is the path
+ * with the joins above `scan`.
  */
 extern double score_join_budget(double budget, const Path *scan, const Path *join);
 
@@ -155,8 +160,8 @@ typedef enum ScorePrivate
 	SCORE_GROUP,         /* a List: the keys of GROUP BY or DISTINCT ON, or NIL */
 	SCORE_WITHIN,        /* a List: the sort keys that choose a group's best row, or NIL */
 	SCORE_IS_SIMILARITY, /* an Integer: 1 if the input has a similarity (a negated distance) */
-	SCORE_EXACT_COLUMN,  /* an Integer: the score's column number in the exact (fallback) plan */
-	SCORE_BUDGET,        /* an Integer: rows that the scans may read before the node falls back */
+	SCORE_EXACT_COLUMN,  /* an Integer: first sort key's column in the plan without vector index */
+	SCORE_BUDGET,        /* an Integer: rows to read from vector indexes before giving up on them */
 } ScorePrivate;
 
 #endif /* HNSWC_SCORE_NODE_H */

@@ -206,7 +206,7 @@ make_path(Path *input, double reads, Path *exact)
 
 /*
  * Returns the path of a score node that reads rows in the order of `distance`, one of the distances
- * in the first sort key (the score). Returns NULL if that distance does not bound the score, if no
+ * in the first sort key (the score). Returns NULL if far rows can score as well as near ones, if no
  * index provides its order, or if the node is expected to read too many rows and fall back to
  * `exact`.
  */

@@ -181,8 +181,8 @@ keys_suit_all_rows(List *keys)
 
 /*
  * Sets ranking->group and ranking->within from a query level's GROUP BY or DISTINCT ON. Returns
- * false if the level does more than pick one row of each group, or picks it by an order that does
- * not agree with ranking->order.
+ * false if the level does more than pick one row of each group, or picks it by an order that may
+ * not choose the group's first row by the result's sort keys (ranking->order).
  */
 static bool
 find_groups(const PlannerInfo *root, ScoreQuery *ranking)
@@ -254,7 +254,10 @@ score_add_to_order(PlannerInfo *root, RelOptInfo *ordered)
 	if (order_is_plain(query) ? chain_find(((ScoreKey *) linitial(ranking.order))->expr, &chain)
 							  : !find_groups(root, &ranking))
 		return;
-	/* The fallback is PostgreSQL's cheapest path, which is first: pathlist is sorted by cost. */
+	/*
+	 * The new node needs an ordinary sorted path to fall back to at run time, if the vector index
+	 * cannot supply the result. Take the cheapest, which is first in pathlist.
+	 */
 	path = copy_sorted_path(linitial(ordered->pathlist));
 	if (path != NULL && (path = score_path(root, &ranking, path)) != NULL)
 		add_path(ordered, path);

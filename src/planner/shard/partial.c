@@ -72,8 +72,9 @@ find_shard_scan(Plan **plan, void *arg)
 
 /*
  * Returns true if a query modifies data or stores its result in a table. Such a query must not skip
- * unreachable servers, because it would store incomplete results. CREATE TABLE AS EXECUTE is not
- * recognized: at ExecutorStart it looks like a SELECT.
+ * unreachable foreign servers even if hnswc.partial_results is on, because it would store
+ * incomplete results. CREATE TABLE AS EXECUTE is not recognized: at ExecutorStart it looks like a
+ * SELECT.
  */
 static bool
 is_writing(const QueryDesc *query)

@@ -39,7 +39,7 @@ typedef struct Search
 	List *tables;
 	List *parents; /* RangeTblEntries of the partitioned tables visited, for plan invalidation */
 	bool has_remote;
-	bool waits; /* run-time pruning could exclude more partitions */
+	bool waits; /* values known only at run time could prune some of `tables` */
 } Search;
 
 /*

@@ -37,7 +37,10 @@
 
 static create_upper_paths_hook_type previous_create_upper_paths = NULL;
 
-/* The outcome of planning the subqueries for foreign tables. */
+/*
+ * Tells whether a search that was rewritten to one subquery per partition can run on the foreign
+ * servers. If not, shard_plan() discards the plan, and the original statement is planned.
+ */
 typedef struct ShardPlanning
 {
 	/*
@@ -51,8 +54,9 @@ typedef struct ShardPlanning
 } ShardPlanning;
 
 /*
- * The planner hooks record their outcome here while shard_plan() plans a statement with
- * per-partition subqueries. NULL at all other times.
+ * While shard_plan() plans a search that was rewritten to one subquery per partition,
+ * create_upper_paths() records here whether the foreign servers can run the subqueries. NULL at all
+ * other times.
  */
 static ShardPlanning *planning = NULL;
 
@@ -112,7 +116,7 @@ is_postgres(Oid server)
 static RelOptInfo *
 remote_step(PlannerInfo *root, UpperRelationKind kind, const RelOptInfo *rel)
 {
-	/* Passing relids keeps this relation apart from the planner's own, which have none. */
+	/* Pass relids to get a separate RelOptInfo: the planner's own upper relation has none. */
 	RelOptInfo *step = fetch_upper_rel(root, kind, rel->relids);
 
 	step->reltarget = root->upper_targets[UPPERREL_FINAL];
@@ -210,7 +214,7 @@ PlannedStmt *
 shard_plan(PLANNER_PARAMETERS, planner_hook_type plan)
 {
 	Query *split = this_library->plans_foreign_tables ? shards_split(parse, params) : NULL;
-	/* Save the global state: planning may run functions that plan statements of their own. */
+	/* Save `planning`: constant folding may run SQL functions, and so re-enter this function. */
 	ShardPlanning *outer = planning;
 	ShardPlanning found = {0};
 	PlannedStmt *volatile stmt = NULL;

@@ -124,8 +124,9 @@ pull_up_selection(Query *query)
 }
 
 /*
- * Fills shards->order, shards->clauses and shards->distance. Returns false if the first sort key is
- * not computed from a distance, or if the query has volatile functions.
+ * Copies the query's ORDER BY to shards->order (expressions) and shards->clauses, and sets
+ * shards->distance to the vector distance inside the first sort key. Returns false if that key is
+ * not computed from a distance, or if ORDER BY, WHERE, LIMIT or OFFSET has a volatile function.
  */
 static bool
 find_order(Shards *shards)
@@ -282,8 +283,9 @@ split_query(Query *query, Split *split)
 	query->rtable = list_concat(query->rtable, shards.parents);
 	if (list_length(parts) > 1)
 		/*
-		 * Sort by +key, which hides that the subqueries are already sorted. The planner then uses
-		 * an Append, which can run the servers concurrently, instead of a Merge Append.
+		 * Apply a unary + to the first sort key, to hide that the partitions' subqueries are
+		 * already sorted. The planner then sorts an Append, which can run the foreign servers
+		 * concurrently, instead of using a Merge Append, which cannot.
 		 */
 		order_replace_key(query, expr_plus(NULL, order_first_key(query)));
 	split->done = true;

@@ -64,7 +64,7 @@ typedef struct Shards
 	Node *distance;  /* the call of a distance function in the first sort key */
 	List *order;     /* the expressions of ORDER BY */
 	List *clauses;   /* a SortGroupClause for each expression of `order` */
-	List *shipped;   /* the expressions that each subquery returns */
+	List *shipped;   /* output expressions of each partition's subquery */
 	/*
 	 * Expressions such as now(), which are the same for all rows but unknown at plan time. A local
 	 * one-row subquery computes them once, and the partitions' subqueries refer to its columns.

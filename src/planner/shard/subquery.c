@@ -73,7 +73,7 @@ ship_column(const Var *var, Shards *shards)
 	Var *column = copyObject((Var *) var);
 	Node *returned;
 
-	/* is_candidate() accepts only queries with a single table. */
+	/* Only queries that read nothing but the partitioned table are rewritten. */
 	Assert(var->varno == shards->table);
 	column->varlevelsup = 0;
 	returned = shard_based((Node *) column);
@@ -89,8 +89,8 @@ ship_column_inside(CONST_SINCE_19 Var *var, replace_rte_variables_context *conte
 }
 
 /*
- * Returns true if an expression is the distance of ORDER BY, possibly called by another name or
- * with its arguments swapped.
+ * Returns true if an expression computes the vector distance that the query sorts by, even if it is
+ * written differently: as a function instead of an operator, or with its arguments swapped.
  */
 static bool
 is_order_distance(const Shards *shards, Node *node)
@@ -161,9 +161,9 @@ is_unknown(Node *node, void *shards)
 }
 
 /*
- * Returns true if hoist() may take the arguments of a node out and evaluate them before the scan.
- * It may not for CASE, for example, whose branches may never be needed, or for an array cast, whose
- * element expression is evaluated once for each element.
+ * Returns true if arguments of `node` that are the same for all rows, such as now(), may be
+ * evaluated separately, once before the scan. That is wrong for CASE, for example, whose branches
+ * may never be needed, or for an array cast, whose element expression runs for each element.
  */
 static bool
 has_independent_operands(const Node *node)
@@ -235,7 +235,10 @@ shard_hoist(Node *node, Shards *shards)
 	node = hoist(node, shards);
 	if (shards->failed)
 		return node;
-	/* Whole-row references and system columns other than tableoid differ between servers. */
+	/*
+	 * Give up on per-partition subqueries if the expression has a whole-row reference or a system
+	 * column, because these differ between servers. tableoid is allowed: it becomes a constant.
+	 */
 	pull_varattnos(node, shards->table, &columns);
 	for (int column = FirstLowInvalidHeapAttributeNumber + 1; column <= 0; column++)
 		if (column != TableOidAttributeNumber &&
@@ -279,8 +282,8 @@ shard_values(Shards *shards)
 	ListCell *cell;
 
 	/*
-	 * OFFSET 0 prevents the planner from pulling the subquery up, which would make each shard
-	 * compute the values again.
+	 * OFFSET 0 prevents the planner from pulling this one-row subquery up. Its expressions, such as
+	 * now(), would then be copied into each partition's subquery instead of being computed once.
 	 */
 	query->limitOffset = expr_int8(0);
 	foreach (cell, shards->values)
@@ -365,7 +368,7 @@ add_order(Query *query, const Shards *shards)
 		SortGroupClause *sort = copyObject(lfirst_node(SortGroupClause, clause));
 		int column = 0;
 
-		/* Find the sort key's output column. shard_ship() has added one for every sort key. */
+		/* Find the sort key in `shipped`, the subquery's output list, which has all sort keys. */
 		while (!equal(list_nth(shards->shipped, column), lfirst(cell)))
 			column++;
 		sort->tleSortGroupRef =
