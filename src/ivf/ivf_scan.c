@@ -197,14 +197,13 @@ add_result(IvfSource *ivf, VectorScan *so, const IvfHit *hit, const ItemPointerD
 {
 	const IvfQuery *query = &ivf->search->query;
 	bool is_bound = so->query.given && query->by_vector == NULL;
-	float lower = hit->lower;
 
-	if (so->order.is_lazy)
-		lower -= LAZY_BOUND_MARGIN * (hit->upper - hit->lower) / 2;
 	if (!so->query.given)
 		dist = 0;
 	else if (query->by_vector == NULL)
-		dist = lower > LEAST_PRODUCT ? lower * query->unit : -INFINITY;
+		dist = hit->lower > LEAST_PRODUCT ? hit->lower * query->unit : -INFINITY;
+	if (is_bound && so->order.is_lazy && isfinite(dist))
+		dist = scan_lazy_bound(so, dist, (hit->upper - hit->lower) / 2 * query->unit);
 	so->counters.reranked += !is_bound;
 	results_add(&so->results, NODE_NONE, dist, tid, NODE_NONE)->is_bound = is_bound;
 	if (hit->upper <= ivf->search->leaves.threshold && so->table_pages.rel != NULL &&

@@ -3,7 +3,7 @@
  *
  * To add a metric, add a row to the table in metric.c, a family of codes that computes it, and an
  * operator class. Only two things are elsewhere: how a family computes the distance, and the size
- * of its rounding errors (scan/cutoff_margin.c).
+ * of its rounding errors (scan/margins.c).
  */
 #ifndef HNSWC_METRIC_H
 #define HNSWC_METRIC_H

@@ -215,13 +215,6 @@ typedef struct ScanOrder
 } ScanOrder;
 
 /*
- * Fraction by which error bounds are widened if a scan orders rows by lower bounds of their
- * distances (ScanOrder.is_lazy). A row that is nearer than its lower bound may come out of order
- * and be dropped. Without the margin, searches for 100 rows lost up to one row in 3,000.
- */
-#define LAZY_BOUND_MARGIN 0.5f
-
-/*
  * The state of a scan below a join node ("Vector Join"), which tells the scan whether its rows pass
  * the query's joins.
  */
@@ -423,7 +416,7 @@ extern double scan_inline_selectivity(const VectorScan *so);
  */
 extern double scan_observed_selectivity(const VectorScan *so, bool optimistic);
 
-/* cutoff_margin.c */
+/* margins.c */
 
 /*
  * Returns the greatest distance, in the units of ScanResult.dist, at which a row may pass
@@ -431,5 +424,12 @@ extern double scan_observed_selectivity(const VectorScan *so, bool optimistic);
  * thresholds, which may raise errors.
  */
 extern double scan_cutoff_dist(VectorScan *so);
+
+/*
+ * Returns a safer lower bound of a row's distance, for a scan that returns rows before it has read
+ * the vectors of its other results (ScanOrder.is_lazy). `lower` is the code's estimate less its
+ * error bound `error`.
+ */
+extern double scan_lazy_bound(const VectorScan *so, double lower, double error);
 
 #endif /* HNSWC_SCAN_H */

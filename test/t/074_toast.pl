@@ -74,6 +74,18 @@ foreach my $index ('hnsw (v vector_l2_ops) WITH (rerank = table)', 'ivfflat (v v
 	$node->safe_psql('postgres', 'DROP INDEX parts_v');
 }
 
+# Cosine distances of nearly parallel vectors differ mostly by rounding, which codes cannot predict.
+my $parallel = $node->safe_psql(
+	'postgres', q{TRUNCATE parts; ALTER TABLE parts ALTER v TYPE vector(24);
+	INSERT INTO parts SELECT i, ARRAY(SELECT 300 + hashint4(24 * i + j) / 2 ^ 32
+		FROM generate_series(1, 24) j) FROM generate_series(1, 3000) i;
+	CREATE TABLE truth AS SELECT v AS q,
+		(SELECT v <=> p.v FROM parts ORDER BY 1 OFFSET 29 LIMIT 1) AS last FROM parts p LIMIT 20;
+	CREATE INDEX ON parts USING hnsw (v vector_cosine_ops); ANALYZE parts; SET enable_sort = off;
+	SELECT avg((distance <= last)::int)
+	FROM truth, LATERAL (SELECT v <=> q AS distance FROM parts ORDER BY 1 LIMIT 30) s});
+cmp_ok($parallel, '>=', 0.9, "recall of partitions with nearly parallel vectors: $parallel");
+
 SKIP:
 {
 	skip 'pg_surgery is not installed',

@@ -102,15 +102,18 @@ test_rows(VectorScan *so, const Candidate *candidates, ElementRef *refs, int n, 
 static void
 rerank_in_table(VectorScan *so, Candidate candidate, const NodeRow *row, EarlyTest test)
 {
-	candidate.bound = INFINITY;
+	double lower = -INFINITY;
+
 	if (so->order.is_lazy)
+	{
+		candidate.bound = INFINITY;
 		rerank_read_bounds(so, &candidate, 1);
-	candidate.bound *= 1 + LAZY_BOUND_MARGIN;
-	if (code_can_estimate(candidate.dist - candidate.bound))
+		lower = scan_lazy_bound(so, candidate.dist - candidate.bound, candidate.bound);
+	}
+	if (code_can_estimate(lower))
 	{
 		ScanResult *result =
-			results_add(&so->results, candidate.node, candidate.dist - candidate.bound,
-						&row->heap_tid, row->duplicates);
+			results_add(&so->results, candidate.node, lower, &row->heap_tid, row->duplicates);
 
 		result->is_bound = true;
 		result->is_tested = test == PASSED;
