@@ -75,8 +75,8 @@
  */
 #define TABLE_RERANKED 25
 /*
- * Typical number of rows for which a multi-vector search (a column of vector arrays) computes the
- * exact max_sim(); see ivf_max_sim.c.
+ * Typical number of rows for which a search of a vector[] column computes the exact max_sim(); see
+ * ivf_max_sim.c.
  */
 #define MAX_SIM_RERANKED 100
 /*
@@ -96,8 +96,8 @@
 #define REFUSED_COST 1.0e30
 
 /*
- * Cost of a page in PostgreSQL's sequential scan, including the buffer lookup. The unit is that of
- * scan/strategy.h: one visited graph node.
+ * Cost of a page in PostgreSQL's sequential scan, including the buffer lookup. As in
+ * scan/strategy.h, the unit is the cost of visiting one HNSW node.
  */
 #define COST_OF_SEQ_SCAN_PAGE 2.5
 /*
@@ -106,10 +106,11 @@
  */
 #define COST_OF_SCORED_ROW (COST_PER_CANDIDATE + COST_OF_FETCHED_ROW)
 /*
- * Budget of a score node's index search, as a fraction of the cost of the exact plan, which scores
- * and sorts all rows. When the budget is used up, the node falls back to the exact plan. With 0.5,
- * a query that fell back took 1.65 times as long as the exact plan (`bench/run scores debian-384`).
- * This value leaves more room for errors of the estimates.
+ * Budget of the index search in a score node (for ORDER BY a formula of a distance and other
+ * columns), as a fraction of the cost of the exact plan, which scores and sorts all rows. When the
+ * budget is used up, the node falls back to the exact plan. With 0.5, a query that fell back took
+ * 1.65 times as long as the exact plan (`bench/run scores debian-384`). This value leaves more room
+ * for errors of the estimates.
  */
 #define SCORE_BUDGET_FRACTION 0.3
 
@@ -124,7 +125,7 @@ typedef struct ScanModel
 	Cost prepare;      /* of opening the index and preparing the query */
 	Cost visit;        /* of estimating one distance from a quantized vector */
 	Cost rerank;       /* of computing one exact distance */
-	Cost first_rerank; /* of re-ranking one of the first candidates, with any table fetch */
+	Cost first_rerank; /* of each of the `reranked` candidates, including any table fetch */
 	Cost page;         /* of reading a page of the index, part of which is cached */
 } ScanModel;
 
@@ -132,9 +133,9 @@ typedef struct ScanModel
  * Fills *model from the index and its statistics. The planner already holds a lock on the index.
  *
  * As much of the index is assumed to be cached as fits into effective_cache_size, because every
- * search reads the same few pages. PostgreSQL charges a table's pages in full even if they are
- * cached. But it charges nothing for vectors in TOAST tables, which can make a sequential scan ten
- * times as expensive as estimated.
+ * search reads the same few pages. That seems to favor the index, as PostgreSQL charges a table's
+ * pages in full even if they are cached. But PostgreSQL charges nothing for vectors in TOAST
+ * tables, which can make a sequential scan ten times as expensive as estimated.
  */
 static void
 read_model(PlannerInfo *root, const IndexPath *path, ScanModel *model)
@@ -365,8 +366,9 @@ hnswcostestimate(PlannerInfo *root, IndexPath *path, double loop_count, Cost *in
 	if (use == PATH_NEVER)
 	{
 		/*
-		 * The path does not order by the index's distance, lacks an equality condition for a column
-		 * before the vector, or would lose rows that the query needs.
+		 * The path does not order by the index's distance, lacks an equality condition for a
+		 * leading index column, or would lose rows that the query needs, such as those with null
+		 * vectors.
 		 */
 		*indexSelectivity = 0.0;
 		*indexPages = 0.0;
@@ -422,7 +424,7 @@ bitmap_cost(PlannerInfo *root, const IndexPath *plain, Path *bitmap, Path *path)
 						 index_pages_fetched(rows, model.pages, model.pages, root) * model.page +
 						 rows * COST_OF_EXACT_DISTANCE * model.visit +
 						 Min(rows, model.reranked) * model.first_rerank;
-	/* such an index pre-filters by fetching the vector of each bitmap row from the table */
+	/* an ivfflat index pre-filters by fetching the vector of each bitmap row from the table */
 	if (model.methods->add_all == scan_add_tid_set)
 		path->startup_cost += rows * COST_OF_TESTED_ROW * (model.visit + model.page);
 	get_tablespace_page_costs(rel->reltablespace, &random_cost, NULL);

@@ -18,8 +18,9 @@
 extern Cost path_cost_at_limit(const PlannerInfo *root, const Path *path);
 
 /*
- * Returns true if an index of another access method has a column that the query's conditions use.
- * Columns that the vector index `info` has before its vector, such as a tenant, do not count.
+ * Returns true if a non-vector index of the table, such as a btree, has a column that the query's
+ * conditions use. Columns that the vector index `info` has before its vector, such as a tenant, do
+ * not count: `info` filters by them itself.
  */
 extern bool path_is_filter_indexed(const IndexOptInfo *info);
 

@@ -37,8 +37,8 @@
 #include "utils/guc.h"
 
 /*
- * Number of result rows for which the joins of a search are planned if the LIMIT is unknown: about
- * as many as an application fetches for a re-ranking model.
+ * Number of result rows for which the joins above an ordered vector index scan are planned if the
+ * LIMIT is unknown: about as many as an application fetches for a re-ranking model.
  */
 #define LARGE_LIMIT 100
 
@@ -51,21 +51,25 @@ static join_search_hook_type previous_join_search = NULL;
 static create_upper_paths_hook_type previous_create_upper_paths = NULL;
 static REL_INFO_HOOK_TYPE previous_rel_info = NULL;
 
-/* Set by hooks_use_only(): an index that hides all others of its table; or InvalidOid. */
+/*
+ * The index whose recall is being measured, or InvalidOid. The planner ignores its table's other
+ * indexes. Set by hooks_use_only().
+ */
 static Oid only_index = InvalidOid;
 
 /*
- * Counts how often the planner has opened one of our indexes, or a foreign table that we may
- * search. If planning a statement leaves it unchanged, the plan has none of our vector searches, so
- * unused_distance_remove() is skipped.
+ * Counts how often the planner has opened one of our indexes, or a foreign table to which we may
+ * push down ORDER BY distance. If planning a statement leaves it unchanged, the plan scans neither,
+ * so the pass that removes unused distance computations is skipped.
  */
 static uint64 nsearchable = 0;
 
 /*
- * A PlanVisitor for a statement that rewrite_queries() has changed. As written, the statement may
- * have been answered by a sort, and the rewrite must not shorten its result. So our index scans are
- * told to ignore settings such as hnsw.max_scan_tuples. pgvector's scans cannot be told that: for
- * them *may_lose_rows is set, and the caller plans the original statement instead.
+ * A PlanVisitor for a statement that was rewritten so that it can use vector indexes. As written,
+ * the statement may have been answered by a sort, and the rewrite must not shorten its result. So
+ * our index scans are told to ignore settings such as hnsw.max_scan_tuples. pgvector's scans cannot
+ * be told that: for them *may_lose_rows is set, and the caller plans the original statement
+ * instead.
  */
 static void
 check_rewritten_scan(Plan **plan, void *may_lose_rows)
@@ -142,7 +146,10 @@ set_rel_pathlist(PlannerInfo *root, RelOptInfo *rel, Index rti, RangeTblEntry *r
 		prefer_note_search(root, rel);
 }
 
-/* The join_search_hook: after the usual join search, replans the joins of a vector search. */
+/*
+ * The join_search_hook: runs the usual join search. Paths that join the rows of an ordered vector
+ * index scan may then be replaced by one that can pre-filter the scan by the joins.
+ */
 static RelOptInfo *
 search_joins(PlannerInfo *root, int ntables, List *tables)
 {

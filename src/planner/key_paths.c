@@ -46,8 +46,9 @@ key_index_describe(IndexOptInfo *index)
 }
 
 /*
- * State of key_clauses(): a copy of an index for which PostgreSQL builds throwaway paths, and the
- * longest list of IndexClauses that one of these paths had.
+ * State for finding the conditions that PostgreSQL matches to an index: a copy of the index, for
+ * which PostgreSQL builds throwaway paths, and the longest list of IndexClauses that one of these
+ * paths had.
  */
 typedef struct ClauseFinder
 {
@@ -56,9 +57,9 @@ typedef struct ClauseFinder
 } ClauseFinder;
 
 /*
- * The amcostestimate callback of ClauseFinder.index. Estimates nothing, but records the longest
- * list of index conditions. Ignores parameterized paths, whose conditions hold only on the inner
- * side of a nested loop.
+ * A dummy amcostestimate callback, by which key_clauses() learns which conditions PostgreSQL
+ * matches to an index. Records the longest list of index conditions of any path. Ignores
+ * parameterized paths, whose conditions hold only on the inner side of a nested loop.
  */
 static void
 note_clauses(PlannerInfo *root, IndexPath *path, double loop_count, Cost *startup, Cost *total,
@@ -115,8 +116,8 @@ count_values(PlannerInfo *root, const IndexClause *clause)
 }
 
 /*
- * Returns true if a condition on the vector is anything other than IS NOT NULL. All rows of an
- * index pass IS NOT NULL.
+ * Returns true if an index condition on the vector column may reject indexed rows. IS NOT NULL
+ * rejects none, because null vectors are not indexed.
  */
 static bool
 is_about_vector(const IndexClause *clause)

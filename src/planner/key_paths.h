@@ -23,8 +23,9 @@ extern void key_index_describe(IndexOptInfo *index);
 extern bool key_clauses(PlannerInfo *root, IndexOptInfo *index, List **clauses);
 /*
  * Returns the estimated number of graphs that a scan with these IndexClauses searches, one for each
- * combination of key column values: 1 if the index has no key columns. Returns 0 if the scan is not
- * possible, because a key column is not fixed or because there is a condition on the vector.
+ * combination of values of the key columns (those before the vector): 1 if the index has no key
+ * columns. Returns 0 if the scan is not possible, because a key column is not fixed to given values
+ * or because there is a condition on the vector.
  */
 extern double key_count(PlannerInfo *root, const IndexOptInfo *index, const List *clauses);
 

@@ -49,9 +49,9 @@
 
 /*
  * Converts a call of a distance function to the index's operator, with the indexed expression on
- * the left. Returns NULL if the call is another distance, or if it is not between the indexed
- * expression and an expression without columns of the same table. That second argument, the query
- * vector, may have columns of other tables.
+ * the left. Returns NULL if the call's metric is not the index's, or if it is not between the
+ * indexed expression and an expression without columns of the same table. That second argument, the
+ * query vector, may have columns of other tables.
  */
 static OpExpr *
 path_distance(const DistanceCall *call, IndexOptInfo *info)
@@ -110,8 +110,8 @@ takes_first(const PlannerInfo *root)
 /*
  * Returns true if the rows that an index leaves out (nulls, and zero vectors for cosine) either do
  * not exist or come last in the sort key's order, so that the first rows of a scan are right.
- * Stores their position in that order as LEFT_OUT_* flags in `distance`, for a scan that has to add
- * them.
+ * Records where such rows sort, as LEFT_OUT_* flags in the path's ORDER BY operator (`distance`),
+ * in case some are inserted after planning and the scan has to fetch them from the table.
  */
 static bool
 is_complete(PlannerInfo *root, const IndexOptInfo *info, OpExpr *distance,
@@ -144,7 +144,10 @@ path_order(PlannerInfo *root, IndexOptInfo *info, const PathKey *key, Node *expr
 	if (!chain_find(expr, &chain))
 		return NULL;
 	distance = path_distance(&chain.call, info);
-	/* The sort key has to use the default order of floats. rewrite.c converts orders of numeric. */
+	/*
+	 * The sort key has to use the default order of floats. Sort keys of type numeric are handled
+	 * earlier, by rewrite.c.
+	 */
 	if (distance == NULL || !expr_is_fixed(lsecond(distance->args)) ||
 		key->pk_opfamily != expr_default_order((Node *) distance))
 		return NULL;
@@ -189,8 +192,8 @@ path_by_distance(PlannerInfo *root, RelOptInfo *rel, IndexOptInfo *info)
 		return NULL;
 	/*
 	 * pgvector would answer this ORDER BY with a sort, which loses no rows. So tell the scan to
-	 * ignore settings that end it early, such as hnsw.max_scan_tuples. They still apply to arrays
-	 * of vectors, because pgvector has no such queries to be compatible with.
+	 * ignore settings that end it early, such as hnsw.max_scan_tuples. They still apply to vector[]
+	 * columns, because pgvector has no such queries to be compatible with.
 	 */
 	if (!type_is_array(exprType(linitial(distance->args))))
 		left_out_mark(distance, LEFT_OUT_NO_LIMITS);

@@ -42,8 +42,9 @@ extern OpExpr *path_order(PlannerInfo *root, IndexOptInfo *index, const PathKey 
 
 /*
  * Returns true if a scan of an index may compute distances from rows of the table. User code in the
- * indexed expression may see only rows that pass the filter, so the scan has to evaluate the
- * filter, too. So the result is false if the expression has user code and the filter is volatile.
+ * indexed expression must not see rows that row-level security hides, so the scan has to evaluate
+ * the filter before the executor does. A volatile filter must not run twice, so with such code the
+ * result is then false.
  */
 extern bool path_may_read_rows(const IndexOptInfo *index);
 

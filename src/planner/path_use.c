@@ -45,9 +45,9 @@
 #include "scan/strategy.h"
 
 /*
- * A LIMIT counts as small, which favors a vector search over a sort, if the table has at least this
- * number of rows for each row of the LIMIT. Sorting all rows of a smaller table costs at most about
- * two searches, by the costs of scan/strategy.h.
+ * A LIMIT counts as small, which favors a vector index scan over a sort, if the table has at least
+ * this number of rows for each row of the LIMIT. Sorting all rows of a smaller table costs at most
+ * about two such scans, by the costs of scan/strategy.h.
  */
 #define MIN_ROWS_PER_RESULT 50
 
@@ -87,8 +87,8 @@ keeps_order(const PlannerInfo *root)
 
 /*
  * Returns true if no window function of a query level depends on later rows. Rows that are equal in
- * a window's order are processed together. So if there are several windows with an order, they all
- * need the same one, which is then the distance.
+ * a window's order are processed together. So all windows with an ORDER BY need the same first key:
+ * the distance by which the index scan is ordered.
  */
 static bool
 windows_look_back(const Query *query)
@@ -209,10 +209,10 @@ is_limit_met(PlannerInfo *root, const IndexOptInfo *index)
 }
 
 /*
- * Returns true if LIMIT ... WITH TIES may need rows that are missing from the index. Their
- * distances are all null or NaN, so they tie if the LIMIT extends to them. That is impossible if
- * there is no filter and the index has many more rows than the LIMIT. The factor of 2 allows for an
- * outdated row count.
+ * Returns true if LIMIT ... WITH TIES may need rows with null or zero vectors, which the index
+ * omits. Their distances are all null or NaN, so they tie if the LIMIT extends to them. That is
+ * impossible if there is no filter and the index has many more rows than the LIMIT. The factor of 2
+ * allows for an outdated row count.
  */
 static bool
 has_last_ties(const PlannerInfo *root, const IndexOptInfo *index)
@@ -225,7 +225,8 @@ has_last_ties(const PlannerInfo *root, const IndexOptInfo *index)
 /*
  * Returns true if the path's scan, when the index runs out of rows, can fetch those without a
  * vector from the table, so that the result is complete. Also requires a filter and a small LIMIT:
- * only then is the search worth trying, because many more rows may pass than the planner expects.
+ * only then is the index scan worth trying although the planner expects it to run out, because many
+ * more rows may pass than estimated.
  */
 static bool
 adds_unindexed_rows(PlannerInfo *root, const IndexPath *path)
@@ -293,7 +294,8 @@ path_use_foreign(const PlannerInfo *root, RelOptInfo *rel)
 	{
 		/*
 		 * Hide the FDW from the planning of LIMIT and OFFSET. With an OFFSET, it would add a new
-		 * path there that sends the ORDER BY to the remote server.
+		 * path there that sends the ORDER BY to the remote server, whose approximate vector index
+		 * could lose rows.
 		 */
 		if (starts_with_distance(root->sort_pathkeys))
 			rel->fdwroutine = NULL;
@@ -304,8 +306,9 @@ path_use_foreign(const PlannerInfo *root, RelOptInfo *rel)
 		Path *path = lfirst(cell);
 
 		/*
-		 * Declare the path unordered, which forces a local sort. It cannot be removed instead,
-		 * because add_path() may have discarded the unordered foreign path in its favor.
+		 * Declare the path unordered, which forces a local sort: a remote vector index could lose
+		 * rows. The path cannot be removed instead, because add_path() may have discarded the
+		 * unordered foreign path in its favor.
 		 */
 		if (IsA(path, ForeignPath) && starts_with_distance(path->pathkeys))
 			path->pathkeys = NIL;

@@ -90,7 +90,7 @@ their_search(const List *paths)
 
 /*
  * Returns the first path in `paths` that is an ordered scan of one of this extension's indexes and
- * does not have the penalty LAST_RESORT_COST. Returns NULL if there is none.
+ * is not penalized by LAST_RESORT_COST to make other plans win. Returns NULL if there is none.
  */
 static Path *
 our_search(const List *paths)
@@ -105,7 +105,10 @@ our_search(const List *paths)
 	return NULL;
 }
 
-/* Returns true if `find` finds a search among the paths of a table or of one of its descendants. */
+/*
+ * Returns true if `find` finds an ordered vector index scan among the paths of a table or of one of
+ * its descendants.
+ */
 static bool
 has_search(const PlannerInfo *root, const RelOptInfo *rel, Path *(*find)(const List *) )
 {
@@ -176,8 +179,9 @@ pgvector_choose_paths(PlannerInfo *root, RelOptInfo *rel)
 	if (theirs == NULL)
 		return;
 	/*
-	 * If we have a path here, settings such as hnsw.max_scan_tuples may cut its result short. Give
-	 * it the costs of pgvector's path, so that it wins only in queries that pgvector's would win.
+	 * If `ours`, the scan of this extension's index, exists at this point, settings such as
+	 * hnsw.max_scan_tuples may cut its result short. Give it the costs of pgvector's path, so that
+	 * it wins only in queries that pgvector's would win.
 	 */
 	if (ours != NULL)
 	{

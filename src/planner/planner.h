@@ -31,14 +31,18 @@ extern void hooks_use_only(Oid index);
 extern void pgvector_hide_replaced(const RelOptInfo *rel, const IndexOptInfo *own);
 
 /*
- * Restores the paths of pgvector's indexes if ours cannot serve the query, or if the partitions of
- * a table would use a mix of both. Call it after this extension's paths have been added.
+ * Restores the ordered scans of pgvector's indexes, which pgvector_hide_replaced() has disabled, if
+ * this extension's indexes cannot serve the query, or if the partitions of a table would use a mix
+ * of both. Call it after this extension's paths have been added.
  */
 extern void pgvector_choose_paths(PlannerInfo *root, RelOptInfo *rel);
 
 /* unused_distance.c */
 
-/* Removes the computation of unused distances from a finished plan. */
+/*
+ * In a finished plan, replaces the resjunk column of ORDER BY distance by NULL if an index supplies
+ * the order and no node reads the column. This saves detoasting each row's vector.
+ */
 extern void unused_distance_remove(PlannedStmt *stmt);
 
 #endif /* HNSWC_PLANNER_H */

@@ -31,8 +31,8 @@
 #include "utils/selfuncs.h"
 
 /*
- * Cap on the total cost of a search that can switch to pre-filtering while it runs, relative to the
- * total cost of the exact path, which reads all rows that pass the filter.
+ * Cap on the total cost of a vector index path that can switch to pre-filtering while it runs,
+ * relative to the total cost of the exact path, which reads all rows that pass the filter.
  */
 #define MAX_TOTAL_FACTOR 2.0
 /*
@@ -43,7 +43,8 @@
 #define FIRST_ROWS_FRACTION 0.1
 /*
  * A partition that is not searched by a vector index has to be sorted. If it is expected to return
- * more than this number of rows, a search with joins is no longer preferred regardless of its cost.
+ * more than this number of rows, a join over vector index scans of the other partitions is not
+ * forced, but has to win by its cost.
  */
 #define MAX_SORTED_ROWS 200
 /*
@@ -153,7 +154,7 @@ prefer_keys(PlannerInfo *root, RelOptInfo *rel)
 /*
  * Returns true if a vector scan that switches to pre-filtering can collect the rows that pass the
  * filter about as fast as the best path without a vector index. `in_join_node` says that the scan
- * is below a join node, whose pre-filter subplan collects the rows for it.
+ * is below a "Vector Join" node, whose pre-filter subplan collects the rows for it.
  */
 static bool
 can_replace_exact(PlannerInfo *root, const Path *scan, bool in_join_node)
@@ -177,9 +178,10 @@ can_replace_exact(PlannerInfo *root, const Path *scan, bool in_join_node)
 }
 
 /*
- * Returns true if a search takes at most a few times as long as the exact plan (filter all rows,
- * then sort) for any selectivity, because all its scans can switch to pre-filtering. `in_join_node`
- * says that `path` is below a join node, which can pre-filter by the joins.
+ * Returns true if a path with ordered vector index scans takes at most a few times as long as the
+ * exact plan (filter all rows, then sort) for any selectivity, because all its scans can switch to
+ * pre-filtering. `in_join_node` says that `path` is below a "Vector Join" node, which can collect
+ * the TIDs of the rows that pass the joins.
  */
 static bool
 is_adaptive(PlannerInfo *root, const Path *path, bool in_join_node)
@@ -198,8 +200,9 @@ is_adaptive(PlannerInfo *root, const Path *path, bool in_join_node)
 }
 
 /*
- * Returns true if a search should be chosen whatever the row estimates are: its LIMIT is small for
- * the table, and it stays fast if few rows pass the filter.
+ * Returns true if `search`, a path with an ordered vector index scan, should be chosen whatever the
+ * row estimates are: its LIMIT is small for the table, and it stays fast if few rows pass the
+ * filter.
  */
 static bool
 is_preferred(PlannerInfo *root, const Path *search)
@@ -212,8 +215,8 @@ is_preferred(PlannerInfo *root, const Path *search)
 
 /*
  * Returns a private upper relation, by which prefer_note_search() passes data to prefer_search().
- * Its pathlist is NIL, or has the preferred search and a dummy path with the total cost of the best
- * path without a vector index.
+ * Its pathlist is NIL, or has the preferred vector index path and a dummy path with the total cost
+ * of the best path without a vector index.
  */
 static RelOptInfo *
 noted_paths(PlannerInfo *root)
@@ -238,7 +241,10 @@ prefer_note_search(PlannerInfo *root, RelOptInfo *rel)
 	path->total_cost = Min(path->total_cost, exact->total_cost * MAX_TOTAL_FACTOR);
 	if (IS_OTHER_REL(rel))
 		return;
-	/* save only the cost of `exact`: the planner frees that path if a parallel one is cheaper */
+	/*
+	 * Save only the cost of `exact`, the best path without a vector index: the planner frees that
+	 * path if a parallel one is cheaper.
+	 */
 	costs = makeNode(Path);
 	costs->total_cost = exact->total_cost;
 	noted_paths(root)->pathlist = list_make2(path, costs);
@@ -254,9 +260,9 @@ prefer_score(PlannerInfo *root, Path *score, const Path *input, const Path *exac
 }
 
 /*
- * Returns a path that projects `search` to the columns of `output`, with an incremental sort if
- * further sort keys follow the distance. Returns NULL if the query has set-returning or window
- * functions, or if incremental sorts are disabled.
+ * Returns a path that projects `search`, a path ordered by a vector index, to the columns of
+ * `output`, with an incremental sort if further sort keys follow the distance. Returns NULL if the
+ * query has set-returning or window functions, or if incremental sorts are disabled.
  */
 static Path *
 sort_ties(PlannerInfo *root, Path *search, RelOptInfo *output)
@@ -285,8 +291,9 @@ prefer_search(PlannerInfo *root, const RelOptInfo *input, RelOptInfo *output)
 		return;
 	path = search_best_path(root, output);
 	/*
-	 * The planner discards the search if it expects an incremental sort to read all rows before it
-	 * returns the first. Rebuild the path from the search that prefer_note_search() saved.
+	 * The planner discards the ordered vector index path if it expects an incremental sort to read
+	 * all rows before it returns the first. Rebuild it from the path that prefer_note_search()
+	 * saved.
 	 */
 	if (path == NULL && !IS_UPPER_REL(input))
 		path = sort_ties(root, linitial(noted), output);
@@ -295,7 +302,7 @@ prefer_search(PlannerInfo *root, const RelOptInfo *input, RelOptInfo *output)
 	output->pathlist = list_make1(path);
 	/*
 	 * No other path is left, but the cost still decides about JIT compilation, which takes longer
-	 * than most searches. So keep the cost below jit_above_cost.
+	 * than most vector searches. So keep the cost below jit_above_cost.
 	 */
 	most = jit_above_cost > 0 ? jit_above_cost / 2 : LAST_RESORT_COST;
 	/*

@@ -18,22 +18,22 @@
 extern void prefer_keys(PlannerInfo *root, RelOptInfo *rel);
 
 /*
- * If the best vector search of a table or a join has a small LIMIT and can switch to pre-filtering
- * while it runs, caps its costs relative to the best path without a vector index, and saves it for
- * prefer_search(). Call it after the paths of `rel` have been added.
+ * If the best ordered vector index path of a table or a join has a small LIMIT and can switch to
+ * pre-filtering while it runs, caps its costs relative to the best path without a vector index, and
+ * saves it for prefer_search(). Call it after the paths of `rel` have been added.
  */
 extern void prefer_note_search(PlannerInfo *root, RelOptInfo *rel);
 
 /*
- * Makes `score`, a path that uses a vector index for ORDER BY a score of a distance and other
- * columns, cheaper than `exact`, which scores and sorts all rows. Does so only if its vector search
- * `input` can switch to pre-filtering, because wrong row estimates then do little harm.
+ * Makes `score`, a path that uses a vector index for an ORDER BY such as distance + 0.1 * price,
+ * cheaper than `exact`, which scores and sorts all rows. Does so only if its vector search `input`
+ * can switch to pre-filtering, because wrong row estimates then do little harm.
  */
 extern void prefer_score(PlannerInfo *root, Path *score, const Path *input, const Path *exact);
 
 /*
- * If prefer_note_search() has saved a vector search for this query level, makes the search the only
- * path of `output`, whatever number of rows the planner expects. `output` is the last upper
+ * If prefer_note_search() has saved an ordered vector index path for this query level, makes it the
+ * only path of `output`, whatever number of rows the planner expects. `output` is the last upper
  * relation that sorts the rows (ORDER BY, or a window), and `input` is the relation that it reads.
  */
 extern void prefer_search(PlannerInfo *root, const RelOptInfo *input, RelOptInfo *output);

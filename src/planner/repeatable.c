@@ -16,13 +16,16 @@
 #include "planner/replan.h"
 #include "planner/searches.h"
 
-/* State of a walk that checks whether a query level and its subqueries can safely run twice. */
+/*
+ * State of a walk that checks whether a query level and its subqueries can safely run twice, as
+ * when a vector search falls back to an exact plan.
+ */
 typedef struct LevelWalk
 {
 	PlannerInfo *root; /* the level that is being examined */
 	/*
-	 * PARAM_EXEC ids of outer queries. Hashed SubPlans must not use them: if the level has two
-	 * plans, only the first that runs would rebuild its hash table for a new value.
+	 * PARAM_EXEC ids of outer queries. Hashed SubPlans must not use them: of two plans that share
+	 * such a SubPlan, only the first that runs would rebuild its hash table for a new value.
 	 */
 	Bitmapset *outer_params;
 	bool in_subplan; /* inside a SubPlan, which may run twice but is planned only once */
@@ -53,8 +56,9 @@ has_known_scans(const RelOptInfo *rel)
 }
 
 /*
- * Returns true if PostgreSQL can make two plans from the paths of a subquery in FROM, which share
- * no parameters, and if its rows do not depend on the order in which it reads its tables.
+ * Returns true if a subquery in FROM can be part of both a vector search's plan and a second plan,
+ * such as its exact fallback. The plans made from its paths must share no PARAM_EXEC parameters,
+ * and its rows must not depend on the order in which it reads its tables.
  */
 static bool
 can_have_two_plans(const RelOptInfo *rel)
@@ -94,8 +98,8 @@ table_is_repeatable(const RelOptInfo *rel, const RangeTblEntry *rte, LevelWalk w
 			/*
 			 * A CTE's rows are stored, so they can be read twice. There are two exceptions. All
 			 * scans of a recursive query's work table share one read position. And a CTE may use
-			 * values of an outer query; inside a hashed SubPlan, only one of two plans would
-			 * rebuild its hash table when they change.
+			 * values of an outer query; inside a hashed SubPlan, only the first of two plans that
+			 * share the SubPlan would rebuild its hash table when they change.
 			 */
 			return !rte->self_reference && !(walk.in_hashed && walk.outer_params != NULL);
 		case RTE_FUNCTION:
@@ -107,7 +111,10 @@ table_is_repeatable(const RelOptInfo *rel, const RangeTblEntry *rte, LevelWalk w
 	}
 }
 
-/* Returns the entries of FROM in walk.root that cannot safely be read twice. */
+/*
+ * Returns the entries of FROM in walk.root that may return other rows, or have side effects, if one
+ * execution of the query reads them twice.
+ */
 static Relids
 find_unrepeatable_tables(LevelWalk walk)
 {
@@ -150,9 +157,9 @@ find_unrepeatable(Node *node, void *arg)
 
 /*
  * Returns true if the expressions of walk.root can safely be evaluated twice: there are no row
- * locks or volatile functions, in SubPlans either. Does not examine the level's initplans, which
- * run only once even if the level has two plans. subquery_is_repeatable() checks those of
- * subqueries.
+ * locks or volatile functions, in SubPlans either. Does not examine this query level's initplans,
+ * which run only once even if the rest of the level runs twice. subquery_is_repeatable() checks
+ * those of subqueries.
  */
 static bool
 expressions_are_repeatable(LevelWalk walk)

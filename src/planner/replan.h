@@ -9,6 +9,7 @@
 
 #include "nodes/pathnodes.h"
 
+/* State for planning a query level's tables and joins a second time, to get alternative paths. */
 typedef struct Replan
 {
 	PlannerInfo *root; /* a copy of the level's PlannerInfo, which the caller may change */
@@ -50,30 +51,34 @@ extern bool replan_can_join(const PlannerInfo *root);
  */
 extern RelOptInfo *replan_joins(Replan *replan);
 
-/* Restores all saved RelOptInfos, with their original paths. The new paths stay valid. */
+/*
+ * Ends the replanning of a query level: restores the RelOptInfos that replan_save() saved, with
+ * their original paths. Paths made since replan_begin() stay valid.
+ */
 extern void replan_end(Replan *replan);
 
 /* repeatable.c */
 
 /*
- * Returns true if two plans of a query level may both evaluate its expressions in one execution:
- * neither the level nor its SubPlans have volatile functions or row locks, and the SubPlans read
- * only inputs that give the same rows each time.
+ * Returns true if it is safe to evaluate a query level's expressions twice in one execution, as by
+ * a vector index plan and then by its fallback plan: neither the level nor its SubPlans have
+ * volatile functions or row locks, and the SubPlans read only inputs that give the same rows each
+ * time.
  */
 extern bool repeatable_expressions(PlannerInfo *root);
 
 /*
- * A further check for a query level that is to have two plans, and has passed
- * repeatable_expressions(). Returns false if a hashed subquery depends on values of an outer query.
- * Each plan would have its own hash table, and only the first plan that runs would notice a new
- * value.
+ * A further check for a query level that may run two plans in one execution (such as a vector index
+ * plan and its fallback), and has passed repeatable_expressions(). Returns false if a hashed
+ * subquery depends on values of an outer query. Each plan would have its own hash table, and only
+ * the first plan that runs would notice a new value.
  */
 extern bool repeatable_hashed_subqueries(PlannerInfo *root);
 
 /*
- * Returns the base relations of a query level that must not be read by two plans in one execution,
- * because they might return other rows or have side effects: foreign tables and TABLESAMPLE, for
- * example.
+ * Returns the base relations of a query level that must not be read twice in one execution (as by a
+ * vector index plan and then by its fallback plan), because they might return other rows or have
+ * side effects: foreign tables and TABLESAMPLE, for example.
  */
 extern Relids unrepeatable_tables(PlannerInfo *root);
 

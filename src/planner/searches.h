@@ -19,7 +19,10 @@ top_relids(const RelOptInfo *rel)
 	return IS_OTHER_REL(rel) ? rel->top_parent_relids : rel->relids;
 }
 
-/* Returns true for the path of a join node ("Vector Join" in EXPLAIN; see join/join.h). */
+/*
+ * Returns true for the path of a "Vector Join": our custom node above the joins that filter the
+ * rows of a vector index scan (join/join.h).
+ */
 extern bool search_is_join_node(const Path *path);
 
 /*
@@ -31,17 +34,21 @@ extern List *search_inputs(const Path *path);
 /*
  * Returns the total number of rows, before any filter, of the tables whose vector indexes give a
  * path its order. Returns 0 if the path is parameterized or does not stream rows from a vector
- * index, so this also tests whether a path is a vector search.
+ * index, so this also tests whether a path gets its order from such an index.
  */
 extern double search_table_rows(const Path *path);
 
 /*
- * Returns the vector search among a relation's paths that fills the LIMIT at the lowest cost, or
- * NULL. Ignores paths with the penalty LAST_RESORT_COST.
+ * Among a relation's paths that get their order from a vector index scan, returns the one that
+ * fills the LIMIT at the lowest cost, or NULL. Ignores paths with the penalty LAST_RESORT_COST,
+ * which are for use only if all others are disabled.
  */
 extern Path *search_best_path(const PlannerInfo *root, const RelOptInfo *rel);
 
-/* Returns a relation's cheapest unparameterized path that is not a vector search, or NULL. */
+/*
+ * Returns a relation's cheapest unparameterized path that does not get its order from a vector
+ * index scan, or NULL.
+ */
 extern const Path *search_exact_path(const RelOptInfo *rel);
 
 #endif /* HNSWC_SEARCHES_H */

@@ -36,7 +36,10 @@ computed_entry(const Plan *plan, TargetEntry *entry)
 	return entry;
 }
 
-/* A PlanVisitor: in the input of a Limit, replaces resjunk columns with a distance by NULL. */
+/*
+ * A PlanVisitor: in the input of a Limit, replaces resjunk columns that compute a vector distance
+ * by NULL. The rows are already in order, so these sort keys are not read.
+ */
 static void
 drop_below_limit(Plan **plan, void *arg)
 {

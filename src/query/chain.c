@@ -62,9 +62,9 @@ digits_of_typmod(Node *typmod)
 }
 
 /*
- * Fills *step if a function call is a step of a chain: an order-preserving operation on an input x,
- * whose other argument, if any, is the same for all rows. Returns the expression x, or NULL if the
- * call is not a step.
+ * Fills *step if a function call is a monotonic operation on an input x, such as sqrt(x) or 1 - x,
+ * whose other argument, if any, is the same for all rows. Returns the expression x, or NULL for any
+ * other call.
  */
 static Node *
 find_function_step(Oid function, List *args, Step *step)

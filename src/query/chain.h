@@ -53,6 +53,7 @@ typedef struct Step
 
 #define CHAIN_MAX_STEPS 12
 
+/* An expression such as 1 - (v <=> $1), split into a distance and the operations on it. */
 typedef struct Chain
 {
 	Step steps[CHAIN_MAX_STEPS]; /* the operations applied to the distance, outermost first */
@@ -96,7 +97,10 @@ typedef struct Monotonicity
  */
 extern bool distance_call(Node *expr, DistanceCall *call);
 
-/* Returns true if a distance is symmetric in its arguments. max_sim() of arrays is not. */
+/*
+ * Returns true if a distance is symmetric in its arguments. max_sim(), which compares two vector[]
+ * values, is not.
+ */
 static inline bool
 distance_commutes(const DistanceCall *call)
 {
@@ -105,7 +109,7 @@ distance_commutes(const DistanceCall *call)
 
 /*
  * Returns true if two calls compute the same distance between the same vectors, in any order if it
- * commutes. One of them may be the similarity that is the other's negative.
+ * commutes. The sign is ignored: inner_product(a, b) matches its negative, a <#> b.
  */
 extern bool same_distance(const DistanceCall *a, const DistanceCall *b);
 

@@ -72,9 +72,9 @@ step_result(const Step *step, double c, double x)
 }
 
 /*
- * Advances *monotonicity over one operation in an expression of a distance, such as the + in 1 / (1
- * + distance): replaces the range and direction of the operation's input by those of its result. c
- * is the operation's other argument, or NaN if unknown.
+ * Advances *monotonicity over one operation in an expression of a distance, such as the + in
+ * 1 / (1 + distance): replaces the range and direction of the operation's input by those of its
+ * result. c is the operation's other argument, or NaN if unknown.
  */
 static void
 follow_limits(const Step *step, double c, Monotonicity *monotonicity)
@@ -122,9 +122,9 @@ chain_monotonicity(const Chain *chain, const double *operands, Monotonicity *mon
 		follow_limits(step, c, monotonicity);
 		Assert(monotonicity->least <= monotonicity->greatest);
 		/*
-		 * Check whether the nearest rows may tie. Rounding causes ties everywhere. greatest(x, c)
-		 * and least(x, c) do among the rows that they clamp to c. The comparisons are negated so
-		 * that an unknown c (NaN) counts as clamping.
+		 * Check whether the nearest rows may get equal values of the expression. round() causes
+		 * ties everywhere. greatest(x, c) and least(x, c) do among the rows that they clamp to c.
+		 * The comparisons are negated so that an unknown c (NaN) counts as clamping.
 		 */
 		if (step->kind == STEP_ROUND ||
 			(step->kind == STEP_GREATEST && !monotonicity->decreasing && !(c <= nearest)) ||

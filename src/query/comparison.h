@@ -19,7 +19,10 @@ typedef struct Comparison
 	bool needs_all; /* true for ALL (array), false for ANY (array) */
 } Comparison;
 
-/* Returns true if an expression is one of the columns that the caller looks for. */
+/*
+ * Callback of comparison_find(): returns true if `expr` is acceptable as the column in a condition
+ * `column operator value`.
+ */
 typedef bool (*IsColumn)(Node *expr, void *arg);
 
 /*

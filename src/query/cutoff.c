@@ -51,6 +51,7 @@ typedef struct CutoffClause
 	ExprState *query;
 } CutoffClause;
 
+/* A filter's distance thresholds, such as v <-> $1 < 0.5, at which an ordered scan can end. */
 struct Cutoff
 {
 	PlanState *node;

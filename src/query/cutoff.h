@@ -9,8 +9,8 @@
 #include "nodes/execnodes.h"
 
 /*
- * The conditions of a scan's filter that limit the distance. Allocated for as long as the query
- * runs.
+ * The conditions of a scan's filter that limit the distance, such as "distance < 0.5", at which the
+ * scan can end early. Allocated for as long as the query runs.
  */
 typedef struct Cutoff Cutoff;
 
@@ -22,10 +22,10 @@ typedef struct Cutoff Cutoff;
 extern Cutoff *cutoff_find(PlanState *node, const OpExpr *ordering, Oid index);
 
 /*
- * Returns true if the distance limit may be computed for, and applied to, only rows that pass
- * *guard: the conditions that precede the limit in the filter, or NULL if none does. This is
- * required if ending the scan could reveal the distance of a row that the user must not see, or if
- * computing the limit could raise an error that those conditions prevent.
+ * Returns true if a distance limit, the x of "distance < x", may be computed and applied only for
+ * rows that pass *guard: the conditions that precede the limit in the filter, or NULL if none does.
+ * This is required if ending the scan could reveal the distance of a row that the user must not
+ * see, or if computing the limit could raise an error that those conditions prevent.
  */
 extern bool cutoff_guard(const Cutoff *cutoff, ExprState **guard);
 

@@ -13,7 +13,7 @@
  * any time: it has no columns of its own query level, volatile functions or subqueries.
  */
 extern bool expr_is_fixed(Node *expr);
-/* Returns true if expr_is_fixed(), and if the expression has no columns of outer queries either. */
+/* Returns true if an expression has no columns (even outer), volatile functions or subqueries. */
 extern bool expr_is_constant(Node *expr);
 /*
  * Returns true if planning and evaluating an expression runs only immutable functions of PostgreSQL

@@ -309,8 +309,9 @@ compare_numbers(const void *a, const void *b)
 }
 
 /*
- * Converts the value in `column operator value` to an integer that can be compared with
- * included_number() of the stored column. For a hashed column, this is the value's hash.
+ * Converts the value in `column operator value` to an integer that can be compared with the
+ * column's, from included_number(). If the index stores only a hash of the column, this is the
+ * value's hash.
  */
 static int64
 value_number(const IncludedQual *qual, Datum value)
@@ -340,7 +341,7 @@ value_number(const IncludedQual *qual, Datum value)
 /*
  * Prepares a qual for column = ANY (array): stores the array's non-null elements as a sorted list
  * of integers, and sets qual->first and qual->last to the smallest and greatest, so that values
- * outside them are rejected without a search.
+ * outside them are rejected without searching the list.
  */
 static void
 set_numbers(IncludedQual *qual, Datum value)

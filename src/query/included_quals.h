@@ -22,8 +22,8 @@
 #include "nodes/execnodes.h"
 
 /*
- * The stored form of an included value. included_number() converts it to an integer that sorts like
- * the value.
+ * The form in which the index stores the value of an INCLUDE column. included_number() converts it
+ * to an integer that sorts like the value.
  */
 typedef enum IncludedKind
 {
@@ -37,6 +37,7 @@ typedef enum IncludedKind
 	INCLUDED_FLOAT8,
 } IncludedKind;
 
+/* A WHERE condition on an INCLUDE column, which the scan tests without reading the table. */
 typedef struct IncludedQual
 {
 	int column;    /* index among the included columns, from 0 */

@@ -41,7 +41,11 @@
  */
 #define LEFT_OUT_NO_LIMITS 0x80
 
-/* Returns the LEFT_OUT_* flags that the planner has stored in a scan's ORDER BY operator. */
+/*
+ * Returns the LEFT_OUT_* flags that the planner has stored in a scan's ORDER BY operator. They tell
+ * the scan how to treat null and zero vectors, which the index omits. They are encoded as a
+ * negative `location`, because an IndexScan has no field for private data.
+ */
 static inline int
 left_out_marks(const OpExpr *distance)
 {
@@ -49,7 +53,8 @@ left_out_marks(const OpExpr *distance)
 }
 
 /*
- * Stores more LEFT_OUT_* flags in an ORDER BY operator, for the scan to read at run time. The
+ * Adds LEFT_OUT_* flags, which tell the scan how to treat the null and zero vectors that the index
+ * omits, to the `location` of an ORDER BY operator: an IndexScan has no field for private data. The
  * operator is changed in place, so it must not be shared with another path.
  */
 static inline void

@@ -51,9 +51,9 @@ typedef struct ScoreReader
 } ScoreReader;
 
 /*
- * The work of an index scan since its last call of JoinFilter.report. The join node above the scan
- * uses it to decide how long to run its pre-filter subplan, which collects the TIDs of all rows
- * that pass the joins. The unit of costs is a visit of one graph node (scan/strategy.h).
+ * The work of an index scan since its last call of JoinFilter.report. The Vector Join node above
+ * the scan uses it to decide how long to run its pre-filter subplan, which collects the TIDs of all
+ * rows that pass the joins. The unit of costs is a visit of one graph node (scan/strategy.h).
  */
 typedef struct ScanReport
 {
@@ -65,16 +65,17 @@ typedef struct ScanReport
 } ScanReport;
 
 /*
- * The part of a join node that the index scans below it use. The node (planner/join) is above the
- * joins that filter a search, and tells the scans which of their rows pass these joins.
+ * The part of a Vector Join node that the vector index scans below it use. This custom node
+ * (planner/join) is above the joins that filter the scans' rows, and tells the scans which of their
+ * rows pass these joins.
  */
 typedef struct JoinFilter
 {
 	CustomScanState css;
 	double selectivity; /* planner's estimate of the fraction of rows that pass the joins */
 	/*
-	 * A scan may return a row before reading its vector, only to learn whether the row passes the
-	 * joins (a precheck).
+	 * A scan may return a row only to learn whether it passes the joins (a precheck). If it fails,
+	 * the scan need not read its vector for the exact distance.
 	 */
 	bool allows_prechecks;
 

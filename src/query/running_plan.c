@@ -18,7 +18,7 @@
 #include "query/running_plan.h"
 #include "tcop/pquery.h"
 
-/* A query that the executor runs. */
+/* A query that the executor runs, recorded so that an index scan can find its plan and LIMIT. */
 typedef struct RunningQuery
 {
 	QueryDesc *query;
@@ -30,6 +30,7 @@ static RunningQuery running;
 static ExecutorRun_hook_type previous_executor_run = NULL;
 static ExecutorFinish_hook_type previous_executor_finish = NULL;
 
+/* State of find_nodes(), which finds a scan's plan node and examines the nodes above it. */
 typedef struct NodeLookup
 {
 	IndexScanDesc scan;
@@ -272,8 +273,9 @@ run_query(EXECUTOR_RUN_PARAMETERS)
 }
 
 /*
- * The ExecutorFinish hook. It records the running query too, because data-modifying WITH queries
- * whose results were not read run only now, and may contain index scans.
+ * The ExecutorFinish hook. Like the ExecutorRun hook, it records the running query, in which vector
+ * index scans look up their LIMIT: data-modifying WITH queries whose results were not read run only
+ * now, and may contain index scans.
  */
 static void
 finish_query(QueryDesc *query)

@@ -24,7 +24,7 @@ typedef struct ScanNodes
 {
 	PlanState *node;    /* an IndexScanState or a CustomScanState; NULL if it was not found */
 	OpExpr *order;      /* the distance that the node orders by, or NULL */
-	int marks;          /* LEFT_OUT_* flags: what the plan assumes about null and zero vectors */
+	int marks;          /* LEFT_OUT_*: the plan's assumptions, such as "no vector is null" */
 	LimitState *limit;  /* the LIMIT that ends the scan, or NULL */
 	ScoreReader *score; /* node above that sorts by the distance and other columns, or NULL */
 	JoinFilter *join;   /* node that tells the scan which rows pass the joins above, or NULL */
@@ -36,7 +36,10 @@ typedef struct ScanNodes
 	bool is_fetched;    /* no plan node ends the scan; `rows` is what the client fetches first */
 } ScanNodes;
 
-/* Installs the hooks that remember the running query. Called once, when the library is loaded. */
+/*
+ * Installs the hooks that remember the running query, so that an index scan can find its LIMIT and
+ * filter in the plan. Called once, when the library is loaded.
+ */
 extern void running_init(void);
 
 /*
@@ -47,8 +50,8 @@ extern void running_init(void);
 extern ScanNodes running_nodes(IndexScanDesc scan, PlanState *filtered);
 
 /*
- * Finds the LIMIT and the other consumers above any node of the running query, as running_nodes()
- * does for an index scan. The result's `order` and `marks` are not set.
+ * Finds the Limit, Vector Score and Vector Join nodes above `node` in the running query's plan. The
+ * result's `order` and `marks` describe an index scan's ORDER BY, and are not set.
  */
 extern ScanNodes running_nodes_above(PlanState *node);
 

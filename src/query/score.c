@@ -24,10 +24,11 @@
 #define ASSUMED_OPERAND 0.5
 /*
  * A distance that stands for "very far" if the metric has no maximum. score_is_bounded() tests
- * whether the best possible score is worse there than at the smallest distance.
+ * whether the best possible ORDER BY value is worse there than at the smallest distance.
  */
 #define FAR_DISTANCE 1e9
 
+/* Kinds of subexpressions of an ORDER BY expression such as $2 * distance + rating. */
 typedef enum TermKind
 {
 	TERM_RANGE,    /* a constant, column or unsupported expression; bounded at plan time */
@@ -37,6 +38,7 @@ typedef enum TermKind
 	TERM_EITHER,   /* the value of either argument: combines two branches of a CASE */
 } TermKind;
 
+/* A subexpression of an ORDER BY expression, with the range of values that it can have. */
 typedef struct Term
 {
 	TermKind kind;
@@ -53,6 +55,10 @@ typedef struct Term
 	ValueRange values;
 } Term;
 
+/*
+ * An ORDER BY expression such as distance - rating, compiled for interval arithmetic, to compute
+ * the best value that rows beyond a given distance can have.
+ */
 struct Score
 {
 	int32 vl_len_;
@@ -75,8 +81,8 @@ typedef struct Compiler
 static int compile(Compiler *compiler, Node *expr, bool is_optional);
 
 /*
- * Appends a term (a compiled subexpression) to the score, with a margin for the rounding errors of
- * its type. Returns its position in Score.terms.
+ * Appends a term (a compiled subexpression) to the ORDER BY expression being compiled, and widens
+ * its range of values by the rounding errors of its type. Returns its position in Score.terms.
  */
 static int
 add_term(Compiler *compiler, Term term)
@@ -100,7 +106,10 @@ add_range(Compiler *compiler, Oid type, ValueRange values)
 	return add_term(compiler, (Term){TERM_RANGE, .type = type, .values = values});
 }
 
-/* Returns the range of a distance for any vectors, including null, and NaN for cosine. */
+/*
+ * Returns the range of all results of a distance function. It includes null (for a null vector)
+ * and, for cosine, NaN (for a zero vector).
+ */
 static ValueRange
 all_distances(const DistanceCall *call)
 {
@@ -236,9 +245,8 @@ score_set_operand(Score *score, int n, Datum value, bool isnull)
 }
 
 /*
- * Returns the key of the score in `values` that comes first in the query's order. A key is the
- * score, negated for DESC, so that smaller is always better. It is -INFINITY for a null or NaN that
- * sorts first.
+ * Given the range `values` of an ORDER BY expression, returns the value that sorts first, negated
+ * for DESC so that smaller is always better. Returns -INFINITY for a null or NaN that sorts first.
  */
 static double
 first_key(const Score *score, ValueRange values)
@@ -269,8 +277,9 @@ operate(const Score *score, const Term *term)
 }
 
 /*
- * Evaluates a score by interval arithmetic, for rows whose distance is in `distances`. Returns a
- * lower bound for their keys (scores, negated for DESC). Overwrites the ranges in score->terms.
+ * Evaluates a score (a compiled ORDER BY expression) by interval arithmetic, for rows whose
+ * distance is in `distances`. Returns a lower bound for their keys (scores, negated for DESC).
+ * Overwrites the ranges in score->terms.
  */
 static double
 evaluate(Score *score, ValueRange distances)

@@ -24,17 +24,18 @@
  */
 typedef struct Score Score;
 
-/* Returns the values that a column can have. */
+/* Callback that returns the range of values of a column in an ORDER BY expression. */
 typedef ValueRange (*ColumnRange)(const Var *column, void *arg);
 
 /*
- * Compiles the ORDER BY expression `expr`, for computing bounds while rows are read in the order of
- * the distance `call`. column_range(column, arg) supplies the ranges of the columns.
+ * Compiles the ORDER BY expression `expr`, for computing the best value that unread rows can have
+ * while rows are read in the order of the distance `call`. column_range(column, arg) supplies the
+ * ranges of the columns.
  *
  * Sets *operands to the subexpressions that are the same for all rows but are not constants, such
- * as parameters. Their values are assumed to be 0.5 until score_set_operand() is called. It is safe
- * to evaluate them once there is a row: either `expr` evaluates them for every row, or they cannot
- * raise an error.
+ * as parameters. Their values are assumed to be 0.5, a typical weight, until score_set_operand() is
+ * called. It is safe to evaluate them once there is a row: either `expr` evaluates them for every
+ * row, or they cannot raise an error.
  */
 extern Score *score_compile(Node *expr, bool descending, bool nulls_first, const DistanceCall *call,
 							ColumnRange column_range, void *arg, List **operands);
@@ -61,14 +62,15 @@ extern int score_exclude_unindexed(Score *score);
 extern double score_bound(Score *score, double distance);
 
 /*
- * Returns a lower bound for the keys (scores, negated for DESC) of the rows that an index leaves
- * out: null vectors and, for cosine, zero vectors.
+ * Returns a lower bound for the sort keys (ORDER BY values, negated for DESC) of the rows that an
+ * index leaves out: null vectors and, for cosine, zero vectors.
  */
 extern double score_bound_unindexed(Score *score);
 
 /*
- * Returns true if the best possible score is worse for far rows than for near ones. Only then can a
- * search in the order of the distance stop before it has read all rows.
+ * Returns true if the best possible score (value of the ORDER BY expression) is worse for far rows
+ * than for near ones. Only then can a search in the order of the distance stop before it has read
+ * all rows.
  */
 extern bool score_is_bounded(Score *score);
 

@@ -7,7 +7,10 @@
 
 #include "postgres.h"
 
-/* An SQL operation on a number x, or on two numbers x and y. */
+/*
+ * An SQL operation in an expression of a distance, such as 1 - distance. Its arguments are the
+ * number x, or x and y.
+ */
 typedef enum StepKind
 {
 	STEP_CAST, /* x, possibly cast to another type */
@@ -43,21 +46,24 @@ typedef struct StepFunction
 {
 	StepKind kind;
 	/*
-	 * The function is monotonic for suitable arguments even after rounding, so applying it to a
-	 * distance can keep an index scan's order.
+	 * The function is monotonic for suitable arguments (such as x * c for a constant c) in spite of
+	 * rounding errors, so applying it to a distance can keep an index scan's order.
 	 */
 	bool keeps_order;
 	bool truncates; /* STEP_ROUND: towards zero, not to the nearest number */
 } StepFunction;
 
-/* Returns true and fills *step if a function is one of the operations listed in step.c. */
+/*
+ * Returns true and fills *step if a function is a built-in operation, such as + or sqrt(), that is
+ * supported in expressions of a distance (listed in step.c).
+ */
 extern bool step_function(Oid function, StepFunction *step);
 
 /*
- * Returns the result of an operation without any rounding, which is x for STEP_ROUND. The arguments
- * are limits of intervals, so undefined cases get a usable value: 0 times infinity and 0 / 0 are 0,
- * and a negative x counts as 0 for sqrt(), power() and ln(). For greatest() and least(), NaN stands
- * for null.
+ * Returns the result of an operation without any rounding, which is x for STEP_ROUND. Callers pass
+ * the ends of intervals, to find the range of an expression of a distance, so undefined cases get a
+ * usable value: 0 times infinity and 0 / 0 are 0, and a negative x counts as 0 for sqrt(), power()
+ * and ln(). For greatest() and least(), NaN stands for null.
  */
 extern double step_compute(StepKind kind, double x, double y);
 

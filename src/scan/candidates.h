@@ -12,7 +12,10 @@
 typedef struct Candidate
 {
 	float dist; /* estimated distance to the query */
-	/* error bound: the true distance is rarely below dist - bound; 0 until it has been read */
+	/*
+	 * error bound: the true distance is rarely below dist - bound; may be left 0 until the scan
+	 * needs it to decide on re-ranking
+	 */
 	float bound;
 	NodeId node;
 	/*
@@ -23,7 +26,10 @@ typedef struct Candidate
 	uint16 flags; /* CANDIDATE_ANY_GENERATION, and CANDIDATE_* flags of the graph search */
 } Candidate;
 
-/* Flag: Candidate.generation is unknown, so do not check whether the node's slot was reused. */
+/*
+ * Flag: the reuse counter of the node's slot in its index page (Candidate.generation) is unknown,
+ * so do not check whether another node has taken the slot.
+ */
 #define CANDIDATE_ANY_GENERATION 0x0020
 
 /* Sorts by distance, nearest first. */

@@ -22,11 +22,17 @@ extern void internals_prefetch_tuple(VectorScan *so, const ItemPointerData *tid)
  * releases the previous pin. Raises an error if the TID is beyond the end of the table.
  */
 extern void internals_pin_row(VectorScan *so, const ItemPointerData *tid);
-/* Adds rows that the scan has tested and not returned to the plan node's instrumentation. */
+/*
+ * Adds rows that the index scan has rejected itself, unseen by the executor, to EXPLAIN ANALYZE's
+ * "Rows Removed by Filter" and "Rows Removed by Index Recheck".
+ */
 extern void internals_count_removed(VectorScan *so, double by_filter, double by_recheck);
 
 
-/* A sequential scan of the table. Zero it before the first internals_next_row(). */
+/*
+ * State of a sequential scan of the heap that an index scan runs itself. Zero it before the first
+ * internals_next_row().
+ */
 typedef struct TableCursor
 {
 	PageSequence pages;

@@ -47,8 +47,8 @@ typedef struct RowFilter
 } RowFilter;
 
 /*
- * Returns the CPU cost (strategy.h) of evaluating a plan node's filter for one row. Buffers that
- * the filter reads, for example in subqueries, are not included.
+ * Returns the CPU cost of evaluating a plan node's filter for one row, in visited graph nodes
+ * (strategy.h). Buffers that the filter reads, for example in subqueries, are not included.
  */
 extern double filter_cost_of_row(const PlanState *node);
 

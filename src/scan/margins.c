@@ -14,13 +14,17 @@
 #include "distance/distance.h"
 #include "scan/scan.h"
 
-/* Relative error between two ways to sum a distance; for cosine distances, also absolute. */
+/*
+ * Maximum relative difference between the scan's distance and the SQL operator's, which sum in
+ * different orders. For cosine distances (1 - similarity), it is also added as an absolute error.
+ */
 #define ROUNDING 1e-4
 
 /*
- * Fraction by which error bounds are widened if a scan orders rows by lower bounds of their
- * distances (ScanOrder.is_lazy). A row that is nearer than its lower bound may come out of order
- * and be dropped. Without the margin, searches for 100 rows lost up to one row in 3,000.
+ * Fraction by which the error bounds of quantized distances are widened if a scan orders rows by
+ * lower bounds of their distances (ScanOrder.is_lazy). A row that is nearer than its lower bound
+ * may come out of order and be dropped. Without the margin, searches for 100 rows lost up to one
+ * row in 3,000.
  */
 #define LAZY_BOUND_MARGIN 0.5f
 

@@ -17,7 +17,7 @@
 #include "utils/guc.h"
 #include "utils/memutils.h"
 
-/* Initial size of the array of rows. */
+/* Initial capacity of ScanOutput.rows, which buffers a scan's results for sorting, in rows. */
 #define FIRST_SIZE 16
 
 void
@@ -35,7 +35,10 @@ output_reset(ScanOutput *output)
 	output->n = output->next = 0;
 }
 
-/* Starts a tuplesort for rows that exceed the memory limit. It sorts by `dist`, then `number`. */
+/*
+ * Starts a tuplesort for rows that exceed the memory limit. It sorts by distance, then by the order
+ * in which the rows were added.
+ */
 static void
 begin_spill(ScanOutput *output)
 {

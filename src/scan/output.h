@@ -9,6 +9,7 @@
 #include "storage/itemptr.h"
 #include "utils/tuplesort.h"
 
+/* A row that has passed the filter and waits to be returned by the scan. */
 typedef struct OutputRow
 {
 	double dist;
@@ -22,6 +23,7 @@ typedef struct OutputRow
 	bool out_of_order;
 } OutputRow;
 
+/* Buffer that sorts the rows that have passed the filter by distance, for the scan to return. */
 typedef struct ScanOutput
 {
 	MemoryContext cxt;

@@ -22,12 +22,16 @@
 #include "scan/queue.h"
 #include "utils/guc.h"
 
-/* Number of candidates that are sorted first. Each later batch doubles what has been sorted. */
+/*
+ * Candidates are sorted lazily, nearest first, starting with a batch of this size. Each later batch
+ * doubles what has been sorted.
+ */
 #define FIRST_SORTED 256
 /*
- * Error bounds that have not been read are assumed to be at most this multiple of the greatest one
- * read. A bound depends on the lengths of the row's and the query's residuals and the angle between
- * them, which differ little among the candidates of one query.
+ * Error bounds of the candidates' estimated distances are read lazily. Unread ones are assumed to
+ * be at most this multiple of the greatest one read. A bound depends on the lengths of the row's
+ * and the query's residuals and the angle between them, which differ little among the candidates of
+ * one query.
  */
 #define BOUND_MARGIN 1.5f
 

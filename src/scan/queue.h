@@ -9,13 +9,22 @@
 #include "scan/candidates.h"
 #include "utils/tuplesort.h"
 
-/* Number of candidates whose error bounds are read together, so that their reads overlap. */
+/*
+ * Number of candidates for which the error bounds of the estimated distances are read from the
+ * index together, so that the reads overlap.
+ */
 #define BOUND_BATCH 16
 
-/* Sets the `bound` of n candidates, at most BOUND_BATCH, to the error bounds of their estimates. */
+/*
+ * Sets the `bound` of n candidates, at most BOUND_BATCH, to the error bounds of their estimated
+ * distances.
+ */
 typedef void (*BoundReader)(void *arg, Candidate *candidates, int n);
 
-/* Candidates, sorted by their estimated distances as far as needed. */
+/*
+ * Candidates that an index search has found and that wait for re-ranking. They are sorted lazily,
+ * by the distances estimated from their quantized codes.
+ */
 typedef struct CandidateQueue
 {
 	MemoryContext cxt;
@@ -60,8 +69,9 @@ extern void queue_added(CandidateQueue *queue, int n);
  */
 extern void queue_limit_memory(CandidateQueue *queue, double memory, bool last);
 /*
- * Returns true if a candidate that has not been re-ranked may be nearer than `dist`, which is in
- * the units of the estimates.
+ * Returns true if a candidate that has not been re-ranked may be nearer than `dist`, an exact
+ * distance that code_compressed() has converted to the scale of the candidates' estimated
+ * distances.
  */
 extern bool queue_may_be_nearer(CandidateQueue *queue, float dist);
 /*

@@ -17,7 +17,7 @@
  */
 typedef struct RowPlace
 {
-	NodeId node;       /* address of the element or list; NODE_NONE if unknown */
+	NodeId node;       /* a graph node or a list of duplicates; NODE_NONE if unknown */
 	bool is_duplicate; /* `node` is a list of further rows with an element's vector */
 } RowPlace;
 
@@ -47,6 +47,7 @@ typedef struct ScanResult
 	uint32 nrejected;
 } ScanResult;
 
+/* The re-ranked rows that a vector index scan has yet to return, and counts of earlier ones. */
 typedef struct ScanResults
 {
 	MemoryContext cxt;
@@ -55,7 +56,7 @@ typedef struct ScanResults
 	pairingheap *heap; /* ScanResult, nearest first */
 	/* nearest results, set aside from `heap` while the scan looks at the following ones */
 	List *held;
-	/* results taken from `heap` since the scan started, restarted or changed its strategy */
+	/* results taken from `heap` since the scan started, restarted or changed its filter strategy */
 	uint64 ntaken;
 	double last_dist;    /* distance of the last result taken */
 	uint64 nrejected;    /* candidates that have failed the filter before they became results */
@@ -84,7 +85,7 @@ typedef struct ScanResults
 	 * has been tried, or it already reflects the whole filter.
 	 */
 	bool tid_set_was_tested;
-	/* rows to skip because they were returned before a restart or a change of strategy; or NULL */
+	/* rows to skip because they were returned before the current search began; or NULL */
 	TidSet *done;
 } ScanResults;
 
@@ -95,7 +96,10 @@ extern void results_init(ScanResults *results, MemoryContext cxt, DuplicateReade
 /* Prepares for another query. The caller may then reset results->cxt. */
 extern void results_reset(ScanResults *results);
 
-/* Adds a row, or all rows of an element; see ScanResult for the arguments. */
+/*
+ * Queues a row for the scan to return, or all rows that share the vector of the graph node
+ * `element`. See ScanResult for the arguments.
+ */
 extern ScanResult *results_add(ScanResults *results, NodeId element, double dist,
 							   const ItemPointerData *heap_tid, NodeId duplicates);
 
@@ -113,25 +117,28 @@ extern ScanResult results_remove(ScanResults *results);
 
 /*
  * Sets the nearest result aside, so that the caller can look at the following ones without losing
- * it. It counts in `ntaken` until results_release().
+ * it. It counts as consumed (`ntaken`) until results_release() puts it back.
  */
 extern void results_hold(ScanResults *results);
 
 /* Puts the results that results_hold() has set aside back into results->heap. */
 extern void results_release(ScanResults *results);
 
-/* Discards the nearest result, and counts it as taken and as a row that has failed the filter. */
+/*
+ * Discards the nearest result, whose row is not visible or fails the filter. Counts it as consumed
+ * (`ntaken`) and as failed.
+ */
 extern void results_skip(ScanResults *results);
 
 /*
  * Among the n nearest results, removes those whose distance is only a lower bound, and copies them
- * to `bounds`. Returns their number.
+ * to `bounds`, for the caller to compute their exact distances. Returns their number.
  */
 extern int results_remove_bounds(ScanResults *results, int n, ScanResult *bounds);
 
 /*
- * Removes the nearest result, and makes results_next_row() return its rows. Returns false if it has
- * no rows, because they have been deleted.
+ * Removes the nearest result, and makes results_next_row() return its rows (several if they have
+ * equal vectors). Returns false if it has no rows, because they have been deleted.
  */
 extern bool results_take(ScanResults *results);
 
@@ -161,7 +168,7 @@ extern void results_forget(ScanResults *results);
 
 /*
  * Discards all results, before a new search that may find the same rows. From now on,
- * results_next_row() skips the rows that it has returned with `remember`.
+ * results_next_row() skips the rows that it has returned in calls with its argument `remember` set.
  */
 extern void results_leave_out_returned(ScanResults *results);
 

@@ -28,17 +28,17 @@
 /* Maximum size, in bytes, of a closed VectorScan that is cached for the next scan of its index. */
 #define MAX_SPARE_MEMORY (2 * 1024 * 1024)
 /*
- * The scan of a partition sorts this multiple of its expected share of the LIMIT, because the
- * nearest rows may be spread unevenly over the partitions.
+ * Before it returns a row, the scan of a partition collects and sorts this multiple of its expected
+ * share of the LIMIT, because the nearest rows may be spread unevenly over the partitions.
  */
 #define PARTITION_RESERVE 4
 /* Bytes that keep_freed_memory() allocates: more than the executor needs for a usual search. */
 #define KEPT_MEMORY (4 * 1024 * 1024)
 
 /*
- * Allocates and frees one large block, once per process. Until that has happened, glibc returns
- * free memory to the system early, and each query may have dozens of page faults. These took 30 %
- * of the time of a search that joins its ten rows.
+ * Allocates and frees one large block, once per process. That raises glibc's trim threshold.
+ * Otherwise glibc returns free memory to the system early, and each query may have dozens of page
+ * faults. These took 30 % of the time of a search that joins its ten rows.
  */
 static void
 keep_freed_memory(void)
@@ -206,9 +206,9 @@ scan_start(VectorScan *so)
 	query->value = NULL;
 	so->order = start_order(so);
 	/*
-	 * Settings that end a scan early, such as hnsw.max_scan_tuples, do not apply if pgvector would
-	 * answer the query exactly, below this extension's own plan nodes, or if the query asks for all
-	 * rows within a distance.
+	 * Settings that end a scan early, such as hnsw.max_scan_tuples, do not apply in three cases:
+	 * pgvector would answer the query exactly, without its index; the scan runs below one of this
+	 * extension's own plan nodes; or the query asks for all rows within a distance.
 	 */
 	if ((so->nodes.marks & LEFT_OUT_NO_LIMITS) || (!is_index_scan && so->filter != NULL) ||
 		so->nodes.score != NULL || so->nodes.join != NULL ||
@@ -318,7 +318,10 @@ find_result(VectorScan *so, bool allow_bound)
 	return NULL;
 }
 
-/* Removes the nearest result from so->results, so that results_next_row() returns its rows. */
+/*
+ * Removes the nearest result from so->results, so that results_next_row() returns its rows (several
+ * if they have equal vectors).
+ */
 static void
 take_result(VectorScan *so)
 {
@@ -413,8 +416,8 @@ finish_by_table(VectorScan *so, const ScanResult *nearest)
 
 /*
  * Returns the next row in approximate order of distance, and searches if necessary. Its distance is
- * so->results.last_dist; it may still fail the filter. Returns NULL at the end, or if the row
- * so->join.precheck has to go through the joins first.
+ * so->results.last_dist; it may still fail the filter. Returns NULL at the end, or if the joins
+ * above must first test a row (so->join.precheck) whose vector has not been read.
  */
 static const ItemPointerData *
 next_row(VectorScan *so)
@@ -464,8 +467,9 @@ unindexed_kinds(const VectorScan *so)
 }
 
 /*
- * Returns the flags of unindexed_kinds(), except for the rows (null or zero vectors) that the
- * planner has proved to fail the filter.
+ * Returns flags for the rows that the index omits but the query may need: LEFT_OUT_NO_NULL for null
+ * vectors, LEFT_OUT_NO_ZERO for zero vectors. Rows that the planner has proved to fail the filter
+ * do not count.
  */
 static int
 missing_kinds(const VectorScan *so)
@@ -476,8 +480,8 @@ missing_kinds(const VectorScan *so)
 
 /*
  * Handles the rows that the index omits (null and zero vectors), after the scan has found all
- * others. Adds them to so->output or, below a "Vector Score" plan node, only tells that node
- * whether such rows may exist.
+ * others. Adds them to so->output or, below a "Vector Score" plan node (which sorts by an
+ * expression of the distance and other columns), only tells that node whether such rows may exist.
  */
 static void
 finish_rows(VectorScan *so)
@@ -493,9 +497,10 @@ finish_rows(VectorScan *so)
 
 /*
  * Adds rows that pass the filter to so->output, until `wanted` of them are in order. The first
- * `page` rows are the first result page, and may be found in any order. A later row is flagged as
- * out of order if it is nearer than one added before. Returns early at the end of the scan, or if
- * so->join.precheck has been set.
+ * `page` rows (usually the LIMIT) will be sorted together, so they may be found in any order. A
+ * later row is flagged as out of order if it is nearer than one added before. Returns early at the
+ * end of the scan, or if the joins above must test a row (so->join.precheck) before its vector is
+ * read.
  */
 static void
 collect_rows(VectorScan *so, double wanted, double page)
@@ -509,8 +514,8 @@ collect_rows(VectorScan *so, double wanted, double page)
 		const ItemPointerData *tid = next_row(so);
 		double dist = so->results.last_dist;
 		/*
-		 * A query with a smaller OFFSET may end before it finds this row. Sorting the row in would
-		 * shift the others, and so repeat one of them in pagination.
+		 * In pagination, the query for an earlier page (smaller OFFSET) may have ended before it
+		 * found this row. Sorting the row in would shift the others, and so repeat one of them.
 		 */
 		bool out_of_order = n >= page && dist < farthest;
 
@@ -537,8 +542,9 @@ collect_rows(VectorScan *so, double wanted, double page)
 
 /*
  * For a scan that reads vectors as late as possible (ScanOrder.is_lazy): searches until order.limit
- * results are visible and pass the filter, so that the beam width is the same as in other scans.
- * Their vectors are not read, and they remain in so->results. Returns false if it finds fewer.
+ * results are visible and pass the filter, so that the beam widens as far as in a scan that reads
+ * these rows at once. The results' vectors are not read, and the results remain in so->results.
+ * Returns false if it finds fewer.
  */
 static bool
 search_ahead(VectorScan *so)
@@ -584,7 +590,9 @@ static void
 fill_output(VectorScan *so)
 {
 	bool is_first = so->source == NULL;
-	/* null or zero vectors that the table has got although the plan relies on their absence */
+	/*
+	 * the index omits null and zero vectors: flags for those that the plan wrongly assumes absent
+	 */
 	int unexpected = so->nodes.marks & unindexed_kinds(so);
 
 	output_reset(&so->output);
@@ -621,9 +629,9 @@ fill_output(VectorScan *so)
 }
 
 /*
- * Accounts for the row that the previous call returned. Its distance becomes order.floor, the
- * minimum for further rows, unless a join is known to have dropped the row: a row that the user
- * never sees does not constrain the order.
+ * Accounts for the row that the scan last returned. Its distance becomes order.floor, the minimum
+ * for further rows, unless a join is known to have dropped the row: a row that the user never sees
+ * does not constrain the order.
  */
 static void
 note_last_row(VectorScan *so)
@@ -643,9 +651,10 @@ note_last_row(VectorScan *so)
 }
 
 /*
- * Asks the join node above whether the row that the previous call returned has passed the joins,
- * and counts it. If that row was a precheck (sent before its vector was read), moves on to the next
- * one. Unlike note_last_row() it sets no minimum distance, because the join node sorts the rows.
+ * Asks the "Vector Join" node above whether the row that the scan last returned has passed the
+ * joins, and counts it. If that row was a precheck (sent before its vector was read), selects the
+ * next row to precheck. Unlike note_last_row() it sets no minimum distance for later rows, because
+ * the join node sorts the rows.
  */
 static void
 note_joined_row(VectorScan *so)
@@ -663,7 +672,7 @@ note_joined_row(VectorScan *so)
 		so->join.nunread += !has_passed;
 		if ((so->join.precheck = rows_next_precheck(so)) != NULL)
 			return;
-		/* finish the batch first: a TID set from scan_ask_join() may restart the search */
+		/* read the passing rows' vectors now, because scan_ask_join() may restart the search */
 		rows_end_batch(so);
 	}
 	if (!has_passed)

@@ -33,8 +33,8 @@ typedef struct VectorScan VectorScan;
 
 /*
  * A way to find candidates for a scan. The scan normally starts with the approximate search of hnsw
- * or ivfflat, whose state has this struct as its first member. If that is cheaper, it switches to
- * the exact source, which adds all rows that may pass the filter (ScanMethods.add_all).
+ * or ivfflat, whose state has this struct as its first member. It switches to enumerating all rows
+ * that may pass the filter (ScanMethods.add_all) if that becomes cheaper.
  */
 typedef struct CandidateSource
 {
@@ -52,7 +52,7 @@ typedef struct CandidateSource
 	double (*first_cost)(const VectorScan *so, double wanted, double selectivity);
 	double node_cost; /* cost of each graph node or code that is counted in ScanCounters.nodes */
 	double row_cost;  /* cost of each row that the search finds, in addition to first_cost() */
-	double distance_cost; /* cost of the exact distance of an array of vectors; 0 for other types */
+	double distance_cost; /* extra cost of an exact distance for a vector[] column; else 0 */
 	/*
 	 * True if repeated calls of advance() find every row of the index, as in ivfflat. Such a search
 	 * needs no full index scan as a fallback, and enforces limits such as ivfflat.max_probes
@@ -116,9 +116,9 @@ typedef struct ScanMethods
 	void (*start)(VectorScan *so);
 
 	/*
-	 * CandidateSource.advance of the exact source, which enumerates rows instead of searching. Adds
-	 * at least the rows of so->results.tid_set (pre-filter). Without a TID set it adds all rows
-	 * (full index scan); that is never asked for if the search has CandidateSource.finds_all.
+	 * Finds candidates by enumerating rows instead of searching (so->exact.advance). Adds at least
+	 * the rows of so->results.tid_set (pre-filter). Without a TID set it adds all rows (full index
+	 * scan); that is never asked for if the search has CandidateSource.finds_all.
 	 */
 	bool (*add_all)(CandidateSource *source, VectorScan *so);
 	/*
@@ -130,14 +130,14 @@ typedef struct ScanMethods
 	/*
 	 * Computes the exact distances of n candidates, at most RERANK_BATCH, and adds them to
 	 * so->results. Rows with toasted vectors are added by the next rows_end_batch(). Needed only if
-	 * the index's sources put candidates into so->queue.
+	 * the search or add_all() puts candidates with estimated distances into so->queue.
 	 */
 	void (*rerank)(VectorScan *so, const Candidate *candidates, int n);
 	/* reads the error bounds of the candidates' estimated distances; `arg` is the VectorScan */
 	BoundReader read_bounds;
 	/*
-	 * Reads the further rows of an element that stands for several rows with equal vectors; `arg`
-	 * is the VectorScan. NULL if the index has no such elements.
+	 * Reads the further rows of a graph node that stands for several rows with equal vectors; `arg`
+	 * is the VectorScan. NULL if the index has no such nodes.
 	 */
 	DuplicateReader read_duplicates;
 
@@ -148,8 +148,8 @@ typedef struct ScanMethods
 	 */
 	double (*planned_cost)(const ScanSettings *settings, double rows, double selectivity);
 	/*
-	 * For the planner: cost of each row that a continued search skips because it fails the
-	 * conditions on included columns.
+	 * For the planner: cost of each row that the search skips, after its first results, because it
+	 * fails the conditions on included columns.
 	 */
 	double rejected_cost;
 } ScanMethods;
@@ -170,7 +170,7 @@ typedef struct ScanQuery
 {
 	/* false for NULL, or a zero vector with the cosine distance: the rows then have no order */
 	bool given;
-	/* the query as floats; not set for an array of vectors, which the search reads itself */
+	/* the query as floats; not set for a vector[] column, whose search reads the query Datum */
 	float *vector;
 	struct varlena *value; /* the detoasted Datum; NULL until a row is re-ranked from the table */
 	void *vector_memory;   /* memory in which `by_vector` is built */
@@ -204,7 +204,7 @@ typedef struct ScanOrder
 	double floor;
 	double last_dist; /* distance of the last row returned to the executor */
 	int64 nreturned;
-	/* number of returned rows that joins have not dropped, as of the last note_last_row() */
+	/* number of returned rows that joins have not dropped, updated when the next row is fetched */
 	int64 nused;
 	bool ended; /* the scan will find no more rows; only those in so->output remain */
 	/*
@@ -225,13 +225,14 @@ typedef struct ScanJoin
 	double work; /* total cost (strategy.h) of the scan at its last report to the join node */
 	/* so->results.tid_set has the rows that pass the joins, and was supplied by the join node */
 	bool has_tid_set;
-	/* the row that is being sent through the joins before its vector is read, or NULL */
+	/* the row being sent through the joins to see if its vector is worth reading, or NULL */
 	const ItemPointerData *precheck;
 	double nunread; /* rows that the joins dropped before their vectors were read */
 } ScanJoin;
 
 typedef struct TableReader TableReader;
 
+/* The state of an ordered scan of an hnsw or ivfflat index (IndexScanDesc.opaque). */
 struct VectorScan
 {
 	IndexScanDesc desc;
@@ -291,11 +292,11 @@ scan_is_started(const VectorScan *so)
 extern bool scan_next_row(VectorScan *so);
 /*
  * Tests the rows of so->results and moves those that pass the filter to so->output, which can spill
- * to disk. For a CandidateSource that is short of memory. It has to add all its further rows in
- * this way, because its advance() is not called again.
+ * to disk. A search calls this when it is short of memory. It then has to add all its remaining
+ * rows and call this again, because its advance() is not called again.
  *
- * Below a "Vector Score" plan node, returns false instead, and makes that node fall back to
- * computing the score of every row.
+ * Below a "Vector Score" plan node (for an ORDER BY such as distance + price), returns false
+ * instead, and makes that node fall back to computing the score of every row.
  */
 extern bool scan_output_results(VectorScan *so);
 /* Ends the scan for the present query, so that scan_start() can be called for another one. */
@@ -349,8 +350,8 @@ extern bool scan_table_is_cheaper(const VectorScan *so);
  */
 extern double scan_prefilter_cost(const VectorScan *so);
 /*
- * Reports the scan's cost so far to the "Vector Join" node above it. For as long as that cost
- * justifies, the node runs its pre-filter subplan, which collects the TIDs of the rows that pass
+ * Reports the scan's cost so far to the "Vector Join" node above it. Within a budget based on
+ * that cost, the node runs its pre-filter subplan, which collects the TIDs of the rows that pass
  * the joins. Once that TID set is complete, the scan skips all other rows, unless it already has a
  * TID set as small. This may restart the search.
  *
@@ -381,14 +382,15 @@ extern double scan_cost_of_tid_set(const VectorScan *so, double rows);
 /*
  * A search runs in steps that look for more and more neighbors. Returns the total number of rows
  * passing the filter that the next step looks for, if `passed` have been found: 10, then the LIMIT,
- * then the next of 20, 50, 100, 200 and so on. All but the 10 are multiplied by STEP_RESERVE. With
- * `whole_limit`, the first step is for the LIMIT.
+ * then the next of 20, 50, 100, 200 and so on. All but the 10 are multiplied by STEP_RESERVE, to
+ * make up for rows that are dropped as out of order. With `whole_limit`, the first step is for the
+ * LIMIT.
  */
 extern double scan_next_step(const VectorScan *so, double passed, bool whole_limit);
 /*
  * Returns the number of neighbors that the next call of source->advance() should look for. If
- * `whole_limit` is set, the first step looks for the LIMIT instead of 10 rows, unless many rows are
- * expected to fail the filter.
+ * `whole_limit` is set, the first call looks for LIMIT rows instead of the usual 10, unless many
+ * rows are expected to fail the filter.
  */
 extern SearchAim scan_next_aim(const VectorScan *so, const CandidateSource *source,
 							   bool whole_limit);
@@ -399,8 +401,8 @@ extern SearchAim scan_next_aim(const VectorScan *so, const CandidateSource *sour
  */
 extern double scan_planned_selectivity(const VectorScan *so);
 /*
- * Returns the selectivity that the first search step assumes: the planner's, unless that is very
- * low. A wrong low estimate would make the step needlessly expensive.
+ * Returns the selectivity that the scan assumes when it sizes its first search: the planner's,
+ * unless that is very low. A wrong low estimate would make that search needlessly expensive.
  */
 extern double scan_first_selectivity(const VectorScan *so);
 /*
@@ -426,9 +428,9 @@ extern double scan_observed_selectivity(const VectorScan *so, bool optimistic);
 extern double scan_cutoff_dist(VectorScan *so);
 
 /*
- * Returns a safer lower bound of a row's distance, for a scan that returns rows before it has read
- * the vectors of its other results (ScanOrder.is_lazy). `lower` is the code's estimate less its
- * error bound `error`.
+ * Returns `lower` less a safety margin, as a lower bound of a row's distance for a scan that
+ * returns rows before it has read the vectors of its other results (ScanOrder.is_lazy). `lower` is
+ * the distance estimated from the quantized vector, less its error bound `error`.
  */
 extern double scan_lazy_bound(const VectorScan *so, double lower, double error);
 

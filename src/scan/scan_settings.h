@@ -17,8 +17,9 @@ typedef enum IterativeScan
 /* The settings that apply to a scan. */
 typedef struct ScanSettings
 {
-	int beam_width;     /* ef_search (hnsw) or leaves (ivfflat); 0: automatic */
-	int iterative_scan; /* IterativeScan */
+	/* hnsw: ef_search; ivfflat: number of lists (k-means tree leaves) to read; 0: automatic */
+	int beam_width;
+	int iterative_scan; /* enum IterativeScan: whether and how to search on for more rows */
 	int max_scan_tuples;
 	double scan_mem_multiplier;
 	bool reads_part; /* ivfflat.max_probes limits the search to a part of the index */

@@ -14,8 +14,8 @@
  */
 #define OPTIMISM 2
 /*
- * Factor by which a search step looks for more rows than the LIMIT or a round number such as 20,
- * because some rows are found out of order and dropped.
+ * A scan searches in steps, each for the LIMIT or a round number of rows such as 20. That number is
+ * multiplied by this factor, because rows that are found after farther ones may be dropped.
  */
 #define STEP_RESERVE 1.1
 /*

@@ -18,14 +18,15 @@
 #include "scan/table_rows.h"
 
 /*
- * Largest TID set, as a fraction of the index's rows, that is collected before the first search on
- * the planner's estimate alone. It is below one third, the planner's guess for an inequality
- * without statistics.
+ * Maximum number of TIDs of matching rows, as a fraction of the index's rows, to collect from a
+ * btree before the vector search starts, based on the planner's estimate alone. It is below one
+ * third, the planner's guess for an inequality without statistics.
  */
 #define MAX_PLANNED_TID_SET 0.3
 /*
- * Slack for wrong estimates. A btree is read up to this multiple of the expected or useful number
- * of TIDs. A search is abandoned when it has cost this multiple of a pre-filter.
+ * Slack for wrong estimates. The btree for a WHERE condition is read up to this multiple of the
+ * expected or useful number of TIDs. The approximate search is abandoned when it has cost this
+ * multiple of computing the distances of all matching rows.
  */
 #define TOLERANCE 2
 /*
@@ -41,11 +42,15 @@
  */
 #define MAX_PRECHECK_SELECTIVITY 0.25
 
-/* The expected costs of a search. */
+/*
+ * Expected costs of continuing the approximate index search, for choosing a filter strategy. The
+ * unit is one visit of a graph node.
+ */
 typedef struct SearchCost
 {
 	double search;
-	double tests; /* cost of the rows that fail the post-filter, which an inline filter saves */
+	/* cost of fetching rows that then fail WHERE; saved if the TIDs that pass are known */
+	double tests;
 } SearchCost;
 
 /*
@@ -61,9 +66,10 @@ cost_of_test(const VectorScan *so)
 }
 
 /*
- * Returns the cost of searching until the LIMIT is met or, once it is met, of continuing the search
- * once more. `selectivity` is the fraction of the rows found that pass the filter. The OFFSET is
- * ignored, because pagination needs the same strategy for every result page.
+ * Returns the cost of searching until the LIMIT is met or, if the executor asks for rows beyond it,
+ * of finding one more batch of rows. `selectivity` is the fraction of the rows found that pass the
+ * filter. The OFFSET is ignored, so that queries that differ only in OFFSET choose the same filter
+ * strategy, and return consistent result pages.
  */
 static SearchCost
 cost_to_search(const VectorScan *so, double selectivity)
@@ -81,7 +87,10 @@ cost_to_search(const VectorScan *so, double selectivity)
 		(wanted / selectivity - wanted) * (cost_of_test(so) + so->search->row_cost)};
 }
 
-/* Returns the cost of the search until now: of its visited nodes, and of the rows that failed. */
+/*
+ * Returns the cost of the search until now: of its visited nodes, and of the rows that the filter
+ * or the plan nodes above the scan have rejected.
+ */
 static double
 cost_so_far(const VectorScan *so)
 {
@@ -104,7 +113,7 @@ cost_of_table_vector(const VectorScan *so)
 	return (is_toasted ? COST_OF_FETCHED_ROW : COST_OF_EXACT_DISTANCE) + so->search->distance_cost;
 }
 
-/* Returns true if the scan's memory is enough for this number of results. */
+/* Returns true if this many re-ranked rows fit within the scan's memory limit. */
 static bool
 results_fit(const VectorScan *so, double rows)
 {
@@ -137,8 +146,9 @@ scan_prefilter_cost(const VectorScan *so)
 }
 
 /*
- * Returns the size of the largest TID set that is worth collecting at `row_cost` per TID: as an
- * inline filter, which saves cost.tests, or as a pre-filter, which also saves cost.search.
+ * Returns the largest number of TIDs of matching rows that is worth collecting at `row_cost` each.
+ * With them, the scan can skip all other rows without fetching them, which saves cost.tests, or
+ * compute the distances of just these rows, which also saves cost.search.
  */
 static double
 largest_useful_tid_set(const VectorScan *so, SearchCost cost, double row_cost)
@@ -149,8 +159,8 @@ largest_useful_tid_set(const VectorScan *so, SearchCost cost, double row_cost)
 
 /*
  * Returns the total number of TIDs that should have been collected from the filter's btree before
- * the next search step. If the TID set seems too large to be useful, that is only a small number,
- * in case the estimate is wrong.
+ * the next search step. If too many rows seem to match for collecting to pay, still returns a small
+ * number, in case the estimate is wrong and the btree scan ends early.
  */
 static double
 btree_rows_to_read(const VectorScan *so)
@@ -250,7 +260,10 @@ scan_ask_join(VectorScan *so, double next_step)
 
 	if (so->join.has_tid_set)
 		return;
-	/* count rows that have failed the filter or reached the joins, not those still in so->output */
+	/*
+	 * Report the scan's progress to the join node above. Count the rows that have failed the filter
+	 * or reached the joins, but not those still waiting in so->output to be returned.
+	 */
 	so->join.nrows = (double) (so->results.nfailed + so->order.nreturned) + so->join.nunread;
 	so->join.work = cost_so_far(so) + ((double) so->counters.table_vectors - so->join.nunread) *
 										  cost_of_table_vector(so);
@@ -305,8 +318,9 @@ collect_tid_set(VectorScan *so)
 }
 
 /*
- * Returns true if the scan should compute the distances of all rows in the TID set instead of
- * searching on: the search is exhausted, has already cost far more, or is expected to cost more.
+ * Returns true if the scan should compute the distances of all rows in the TID set (the rows that
+ * may pass the filter) instead of continuing the approximate search: the search is exhausted, has
+ * already cost far more, or is expected to cost more.
  */
 static bool
 prefilter_is_cheaper(const VectorScan *so)
@@ -320,10 +334,10 @@ prefilter_is_cheaper(const VectorScan *so)
 }
 
 /*
- * The scan's TID set may reflect only those conditions that have an index. If it pays, tests all
- * its rows against the rest of the filter, in physical order. If few pass, these become the new TID
- * set. Without this, the scan would test nearly all rows in order of distance, each on another
- * page.
+ * The scan's TID set, to which it restricts its results, may reflect only those WHERE conditions
+ * that have an index. If it pays, tests all its rows against the rest of the filter, in physical
+ * order. If few pass, these become the new TID set. Without this, the scan would test nearly all
+ * rows in order of distance, each on another page.
  */
 static void
 narrow_tid_set(VectorScan *so)
@@ -385,7 +399,8 @@ next_source(VectorScan *so)
 		SearchCost step = cost_to_search(so, scan_observed_selectivity(so, true));
 
 		/*
-		 * Tell the "Vector Join" node what searching on would cost. Count only half of the tests of
+		 * Tell the "Vector Join" node what searching on would cost, which sets its time budget for
+		 * collecting the TIDs of the rows that pass the joins. Count only half of the tests of
 		 * failing rows, because the LIMIT may be met before all new candidates are tested.
 		 */
 		scan_ask_join(so, Min(step.search + step.tests / 2, scan_prefilter_cost(so)));
@@ -426,7 +441,7 @@ scan_search(VectorScan *so)
 
 		if (source == NULL || source->ended)
 			return false;
-		/* the new source starts from scratch, so pending candidates would appear twice */
+		/* a new strategy, such as a full index scan, would find the queued candidates again */
 		if (so->source != NULL && so->source != source)
 			discard_found(so);
 		/*

@@ -11,14 +11,17 @@
 
 #include "executor/instrument.h"
 
-/* Cost of a graph search for each unit of ef_search, with default index options. */
+/* Cost of a graph search, in node visits, per unit of ef_search, with default index options. */
 #define COST_PER_CANDIDATE 12.0
 /* Cost of a row's exact distance, if its vector is on a page of the table that is pinned. */
 #define COST_OF_EXACT_DISTANCE 3.0
-/* Costs of adding a row to a TID set: directly from a btree, and by way of a bitmap. */
+/*
+ * Costs of adding a row to the TID set (the rows that pass the filter): directly from a btree, and
+ * by way of a bitmap index scan.
+ */
 #define COST_OF_BTREE_ROW 0.1
 #define COST_OF_BITMAP_ROW 0.7
-/* Cost of testing a row of the table whose page was prefetched. */
+/* Cost of evaluating the query's filter on a heap row whose page was prefetched. */
 #define COST_OF_TESTED_ROW 5.0
 /* Cost of re-ranking a row and returning it to the executor; also of reading a toasted vector. */
 #define COST_OF_FETCHED_ROW 30.0
@@ -32,20 +35,24 @@
 #define COST_OF_BUFFER 4.0
 
 /*
- * Fraction of a search's cost that is spent on reading TIDs from a btree even if the TID set is
- * expected to be too large to help. This detects small TID sets that the planner overestimates.
+ * Work spent on collecting the TIDs of the rows that pass the filter, as a fraction of the vector
+ * search's cost, even if too many are expected for that to pay off. This detects filters that pass
+ * far fewer rows than estimated.
  */
 #define MIN_TID_SET_SHARE 0.1
 /*
- * Maximum weight of the planner's selectivity when it is averaged with the observed one, as a
- * number of tested rows.
+ * A scan averages the planner's estimate of its filter's selectivity with the fraction of rows that
+ * have passed so far. The estimate counts as at most this many tested rows.
  */
 #define MAX_ESTIMATE_WEIGHT 30
 
 /* Number of rows that a query is expected to read if it has no LIMIT, or the LIMIT is not known. */
 #define EXPECTED_LIMIT 10
 
-/* Returns the cost of all buffers that this process has read. Only differences have a meaning. */
+/*
+ * Returns the cost of this process's buffer accesses so far, in visits of graph nodes. The
+ * difference between two calls measures the work done between them.
+ */
 static inline double
 cost_of_buffers(void)
 {

@@ -9,6 +9,7 @@
 #include "index/toast_reader.h"
 #include "scan/table_rows.h"
 
+/* A scan's state for fetching table rows, testing them, and computing their exact distances. */
 struct TableReader
 {
 	TupleTableSlot *slot; /* the row of the table that is being examined */
@@ -20,7 +21,7 @@ struct TableReader
 	TidCursor unordered;
 	double ntests;    /* evaluations of the filter */
 	double test_cost; /* cached result of filter_cost_of_row(); 0 until it is needed */
-	/* total cost of the buffers that the filter has read, except in its first evaluation */
+	/* cost of the filter's buffer reads, except in its first evaluation, which may fill caches */
 	double buffer_cost;
 	/*
 	 * The fields below are set up on demand, starting with prepare_expressions(). Most scans do not
@@ -50,11 +51,12 @@ typedef enum RowOrigin
 {
 	/* from the vector index: passes its WHERE clause, if it is partial, and its Index Cond */
 	FROM_INDEX,
-	/* from so->results.tid_set: passes the index conditions unless TidSet.recheck is set */
+	/* from so->results.tid_set: passes the Recheck Cond unless TidSet.recheck is set */
 	FROM_TID_SET,
 	FROM_TABLE, /* from a sequential scan: all conditions have to be tested */
 } RowOrigin;
 
+/* The result of testing a table row against the query's conditions with rows_examine(). */
 typedef enum RowVerdict
 {
 	ROW_PASSES,

@@ -27,7 +27,7 @@ typedef struct ToastedRows
 {
 	ToastReader *reader;
 	int n;
-	/* number of leading rows that were sent through the joins before their vectors are read */
+	/* number of leading rows already given to the joins above; a row they drop need not be read */
 	int nprechecked;
 	ToastValue values[TOAST_BATCH];
 	ScanResult results[TOAST_BATCH]; /* the future result for each of `values`; `dist` is not set */
@@ -85,7 +85,9 @@ rows_end_batch(VectorScan *so)
 	{
 		const ScanResult *row = &rows->results[i];
 		struct varlena *stored = toast_reader_read(rows->reader, &rows->values[i]);
-		/* if our reader has failed, let PostgreSQL fetch the value or report the missing chunk */
+		/*
+		 * if toast_reader_read() failed, let PostgreSQL fetch the value or report the missing chunk
+		 */
 		struct varlena *value =
 			pg_detoast_datum(stored != NULL ? stored : (struct varlena *) rows->values[i].pointer);
 		double dist = so->type->distance(so->type, value, so->query.value);
@@ -133,7 +135,8 @@ rows_drop_prechecked(VectorScan *so)
 
 /*
  * Fetches and tests a row, and adds it to so->results with its exact distance. Returns false if it
- * was not added: it is invisible, fails, or has a toasted vector that is left to rows_end_batch().
+ * was not added: it is invisible, fails the filter, or has a toasted vector that is left to
+ * rows_end_batch().
  */
 static bool
 rerank_row(VectorScan *so, RowOrigin origin, NodeId element, RowPlace place,

@@ -31,9 +31,9 @@
 #include "type/toast_cache.h"
 
 /*
- * Cap on the CPU cost of evaluating a filter once, in units of cpu_operator_cost. It equals the
- * default cost of a user-defined function. The planner's costs of subqueries are far higher,
- * because they assume reads from disk; the scan counts their buffers instead.
+ * Cap on the estimated CPU cost of evaluating a filter once, in units of cpu_operator_cost. It
+ * equals the default cost of a user-defined function. The planner's costs of subqueries are far
+ * higher, because they assume reads from disk; the scan counts their buffers instead.
  */
 #define MAX_FILTER_OPERATORS 100
 
@@ -249,7 +249,7 @@ rows_examine(VectorScan *so, RowOrigin origin, double *dist)
 	TableReader *table = so->table;
 	bool needs_protection;
 
-	/* invariant 3 of the README: evaluate nothing on an invisible row, or under a page lock */
+	/* user code must not see invisible rows, or run under a page lock (README, invariant 3) */
 	Assert(!TTS_EMPTY(table->slot) && !page_lock_is_held());
 	Assert(origin != FROM_TID_SET || so->results.tid_set != NULL);
 	if (origin != FROM_INDEX || dist != NULL)
@@ -278,8 +278,8 @@ fetch_version(VectorScan *so, ItemPointerData tid, bool *all_dead)
 }
 
 /*
- * DeadRow.is_still_dead: checks a dead row again just before its index entry is marked, because a
- * new row may have taken over the TID. The row's page is still pinned.
+ * DeadRow.is_still_dead: checks a dead row again just before its index entry is marked as killed,
+ * because a new row may have taken over the TID. The row's page is still pinned.
  */
 static bool
 is_still_dead(const DeadRow *row)
@@ -369,8 +369,8 @@ rows_may_use_cutoff(VectorScan *so, const ItemPointerData *tid)
 		return false;
 	/*
 	 * `guard` has the conditions that precede one such as "distance < 0.5" in the filter. Only a
-	 * row that passes them may end the scan. As they are a prefix of the filter, this evaluates
-	 * nothing that rows_examine() did not.
+	 * row that passes them may end the scan, or the end could reveal the distance of a hidden row.
+	 * As they are a prefix of the filter, this evaluates nothing that rows_examine() did not.
 	 */
 	may = rows_examine(so, FROM_INDEX, NULL) == ROW_FAILS_FILTER && node_accepts(so, guard);
 	ExecClearTuple(so->table->slot);

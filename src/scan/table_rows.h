@@ -10,13 +10,16 @@
 
 /* table_rows.c */
 
-/* Prepares so->table_pages and so->table, in the current memory context. */
+/*
+ * Prepares the scan to read table rows: sets up so->table_pages and so->table, in the current
+ * memory context.
+ */
 extern void rows_open(VectorScan *so);
 /* Frees the scan's TableReader. */
 extern void rows_close(VectorScan *so);
 /*
- * Returns the cost (strategy.h) of evaluating the filter for one row, including the average number
- * of buffers that it has read so far.
+ * Returns the cost of evaluating the filter for one row, in visited graph nodes (strategy.h).
+ * Includes the filter's own buffer reads, as in subqueries, at their average so far.
  */
 extern double rows_filter_cost(const VectorScan *so);
 /*
@@ -30,8 +33,8 @@ extern bool rows_test_whole_filter(const VectorScan *so);
  */
 extern bool rows_have_conditions(const VectorScan *so);
 /*
- * Returns true if a row found in the index is visible, is in the TID set if the scan has one, and
- * passes the plan node's conditions. A volatile filter is not evaluated.
+ * Returns true if a row found in the index is visible, is in the filter's TID set if the scan has
+ * one, and passes the plan node's conditions. A volatile filter is not evaluated.
  */
 extern bool rows_test(VectorScan *so, RowPlace place, const ItemPointerData *tid);
 /* Counts a candidate that has failed the filter before its exact distance was computed. */
@@ -39,7 +42,9 @@ extern void rows_reject(VectorScan *so);
 /*
  * Returns true if this row may be compared with the query's threshold on the distance (so->cutoff),
  * to end the scan. If security policies may hide rows, or the threshold may raise an error, the row
- * has to be visible and pass the conditions of cutoff_guard().
+ * has to be visible and pass the conditions that precede the threshold in the filter. Otherwise
+ * ending the scan could reveal a hidden row's distance, or raise an error that those conditions
+ * prevent.
  */
 extern bool rows_may_use_cutoff(VectorScan *so, const ItemPointerData *tid);
 
@@ -62,8 +67,8 @@ extern int rows_end_batch(VectorScan *so);
  */
 extern const ItemPointerData *rows_next_precheck(VectorScan *so);
 /*
- * Removes the last row of rows_next_precheck() from the batch after the joins have dropped it, so
- * that its vector is not read.
+ * Call when the joins have dropped the row that rows_next_precheck() last returned. Removes the row
+ * from the batch of toasted vectors to read.
  */
 extern void rows_drop_prechecked(VectorScan *so);
 /*
@@ -96,7 +101,7 @@ extern void rows_rerank_tid_set(VectorScan *so, const TidSet *rows);
 extern TidSet *rows_narrow_tid_set(VectorScan *so, double most);
 /*
  * CandidateSource.advance for a NULL or zero query vector, for which any order is right: adds the
- * next row of the TID set to so->results.
+ * next row of the filter's TID set to so->results.
  */
 extern bool rows_add_unordered(CandidateSource *source, VectorScan *so);
 
@@ -110,15 +115,16 @@ extern bool rows_may_read_table(const VectorScan *so);
 /*
  * Reads the whole table, and adds all rows to so->output that pass the filter, are farther than
  * `after`, and have not been returned (results.done). Rows that the index omits are added if
- * `left_out` says so: LEFT_OUT_NO_NULL for null vectors, LEFT_OUT_NO_ZERO for zero vectors. Raises
- * a serialization failure if such rows cannot be read, or the plan does not say where they sort.
+ * `left_out` says so: LEFT_OUT_NO_NULL for null vectors, LEFT_OUT_NO_ZERO for zero vectors. The
+ * plan assumed that there are none, so this raises a serialization failure if the table cannot be
+ * read safely, or if their place in the query's order is unknown.
  */
 extern void rows_sort_table(VectorScan *so, double after, int left_out);
 /*
  * Adds the rows that pass the filter but that the index omits to so->output, after all others.
  * `kinds` says which may exist: LEFT_OUT_NO_NULL for null vectors, LEFT_OUT_NO_ZERO for zero
- * vectors. Without a TID set this reads the whole table, and is done only for a query with a filter
- * or joins, on an index without key columns.
+ * vectors. Without a TID set of the rows that pass, this reads the whole table, and is done only
+ * for a query with a filter or joins, on an index without columns before the vector.
  */
 extern void rows_add_unindexed(VectorScan *so, int kinds);
 /*

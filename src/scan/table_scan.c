@@ -150,7 +150,10 @@ rows_add_unindexed(VectorScan *so, int kinds)
 			add_if_unindexed(so, &tid, kinds);
 }
 
-/* RowFilter.collect for a plain index scan: tests all rows of the table, and ignores `most`. */
+/*
+ * RowFilter.collect for a plain index scan: adds the TIDs of all rows that pass the filter to
+ * filter->rows, by a sequential scan. Does not pause after `most` TIDs.
+ */
 static void
 collect_passing_rows(RowFilter *filter, IndexScanDesc desc, double most)
 {

@@ -40,8 +40,9 @@ set_bit(uint64 *words, uint64 position)
 }
 
 /*
- * Allocates a bitmap for the block range of `tid`, with enough bits per block for its offset
- * number. Copies the bits of the range's previous bitmap, if any.
+ * Allocates a bitmap for the range of TIDSET_RANGE_BLOCKS table blocks that contains `tid`, with
+ * enough bits per block for its offset number. Copies the bits of the range's previous bitmap, if
+ * any.
  */
 static pg_noinline void
 widen_range(TidSet *set, const ItemPointerData *tid)

@@ -13,17 +13,19 @@
 #include "storage/itemptr.h"
 
 /*
- * Number of table blocks that share a bitmap. It equals the number of bits in a word, so a bitmap
- * has exactly `bits_per_block` words.
+ * Number of table blocks that share one bitmap of a TID set. It equals the number of bits in a
+ * word, so a bitmap has as many words as it has bits per block.
  */
 #define TIDSET_RANGE_BLOCKS 64
 
+/* Locates a TID set's bitmap for one range of TIDSET_RANGE_BLOCKS consecutive table blocks. */
 typedef struct TidSetRange
 {
 	uint32 first;          /* index in TidSet.words at which the range's bitmap starts */
 	uint32 bits_per_block; /* one bit per offset number; a power of two, or 0 without a bitmap */
 } TidSetRange;
 
+/* A set of heap TIDs, such as the rows that pass a filter, with a bitmap per range of blocks. */
 typedef struct TidSet
 {
 	TidSetRange *ranges;
@@ -40,9 +42,9 @@ typedef struct TidSet
 /* A position in a TID set, for tidset_read(). Zero it to start at the first TID. */
 typedef struct TidCursor
 {
-	uint32 range;
-	uint32 next; /* the next word to load from the bitmap of `range` */
-	uint64 left; /* bits of the last loaded word that have not been returned yet */
+	uint32 range; /* current range of table blocks, as an index in TidSet.ranges */
+	uint32 next;  /* the next word to load from the bitmap of `range` */
+	uint64 left;  /* bits of the last loaded word that have not been returned yet */
 } TidCursor;
 
 /* Returns an empty TID set, allocated in `cxt`. */
@@ -51,7 +53,7 @@ extern TidSet *tidset_create(MemoryContext cxt);
 extern void tidset_add(TidSet *set, const ItemPointerData *tid);
 /* Copies the next TIDs in physical order to `tids`, at most `most`. Returns their number. */
 extern int tidset_read(const TidSet *set, TidCursor *cursor, ItemPointerData *tids, int most);
-/* Removes a TID, if it is present. Does not change `nrows`. */
+/* Removes a TID, if it is present. Does not change `nrows`, which counts only additions. */
 extern void tidset_remove(TidSet *set, const ItemPointerData *tid);
 
 /*

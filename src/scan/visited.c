@@ -5,7 +5,7 @@
 
 #include "scan/visited.h"
 
-/* log2 of the minimum number of buckets in the hash table. */
+/* log2 of the minimum number of buckets in the hash table of a search's visited nodes. */
 #define MIN_BITS 8
 
 void

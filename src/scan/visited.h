@@ -10,6 +10,7 @@
 
 #include "postgres.h"
 
+/* The nodes that a search has visited: a hash set with linear probing. */
 typedef struct VisitedSet
 {
 	MemoryContext cxt;
@@ -24,7 +25,7 @@ typedef struct VisitedSet
 extern void visited_init(VisitedSet *set);
 /* Empties the set. `expected` is the number of nodes that the next search is expected to visit. */
 extern void visited_reset(VisitedSet *set, uint32 expected);
-/* Doubles the table. Raises an error if it would become too large. */
+/* Doubles the set's hash table. Raises an error if it would become too large. */
 extern void visited_grow(VisitedSet *set);
 
 /*

@@ -21,9 +21,9 @@
 #include "miscadmin.h"
 
 /*
- * Number of sample searches: one per ELEMENTS_PER_SAMPLE elements, within limits. The error of the
- * early-termination measurement is about 10 % with 64 searches and 3 % with 512. A search takes
- * about as long as ten inserts.
+ * Number of sample searches that calibrate the distance at which graph searches stop: one per
+ * ELEMENTS_PER_SAMPLE elements, within limits. The error of the calibration is about 10 % with 64
+ * searches and 3 % with 512. A search takes about as long as ten inserts.
  */
 #define ELEMENTS_PER_SAMPLE 400
 #define MIN_SAMPLES 64
@@ -52,14 +52,18 @@
  */
 #define NORM_SPREAD 0.05f
 
+/* A random element's neighbor distances, used to calibrate when graph searches stop early. */
 typedef struct TerminationSample
 {
-	float norm; /* of the sampled element's vector, for inner products; else 0 */
+	float norm; /* norm of the element's vector; 0 unless the metric (inner product) needs it */
 	int n;
 	float dist[SAMPLE_SIZE]; /* from the sampled element to its n neighbors, ascending */
 } TerminationSample;
 
-/* State of measuring the early-termination ratios by searches for random elements. */
+/*
+ * State of measuring, by searches for random elements, at which multiple of the k-th nearest
+ * distance a graph search should stop (the early-termination ratio).
+ */
 typedef struct TerminationMeasurement
 {
 	GraphStore *store;
@@ -99,8 +103,8 @@ take_sample(TerminationMeasurement *measure)
 /*
  * Converts the samples' negative inner products to distances that are 0 for vectors of the same
  * direction, by adding the product of both norms. Only then is a ratio of two distances meaningful.
- * Returns the vectors' common norm; 0 if their norms differ, or are too large or too small for
- * estimates in float32.
+ * Returns the vectors' common norm; 0 if their norms differ, or are too large or too small to
+ * estimate distances in float32.
  */
 static float
 shift_samples(TerminationMeasurement *measure)

@@ -61,9 +61,9 @@
 #define GRAPH_LONG_FACTOR 1.3f
 /*
  * If a new element has at least this number of near-duplicates, the index stores its vector in
- * addition to its quantized code, even with `rerank = table`, because codes cannot order
- * near-duplicates. A smaller group needs no stored vectors: it fits into a search's candidate list,
- * and scans re-rank it from the table.
+ * addition to its quantized code, even if it normally stores only codes (`rerank = table`), because
+ * codes cannot order near-duplicates. A smaller group needs no stored vectors: it fits into a
+ * search's candidate list, and scans re-rank it from the table.
  */
 #define GRAPH_MIN_GROUP 4
 /*
@@ -229,8 +229,9 @@ graph_new_links(const GraphStore *store, int layer)
 
 /*
  * Early termination of a search: nodes farther than `ratio` times the distance of the rank-th
- * nearest node are discarded from the candidate list. Distances are counted from `base`, the
- * distance between vectors of the same direction for inner products, and 0 for other metrics.
+ * nearest node are discarded from the candidate list. The ratio applies after subtracting `base`,
+ * the smallest possible distance. That is negative for inner products (vectors of the same
+ * direction), and 0 for other metrics.
  */
 typedef struct GraphBound
 {
@@ -275,7 +276,7 @@ typedef struct GraphSearch
 	int ndiscarded;
 	int discarded_size;
 	/*
-	 * If a scan searches several graphs in turn (one for each value of the index's key columns):
+	 * If a scan searches several graphs in turn (an index on (tenant, v) has one for each tenant):
 	 * number of nodes at the start of `discarded` that were found in the earlier graphs.
 	 */
 	int nearlier;
@@ -315,8 +316,8 @@ typedef struct GraphSearch
 #define GRAPH_BYTES_PER_VISITED (sizeof(Candidate) + 3 * sizeof(NodeId))
 
 /*
- * With early termination (GraphBound), the length of the candidate list depends on the query. This
- * is its maximum, as a multiple of the requested ef.
+ * With early termination (GraphBound), the candidate list is limited by distance instead of by ef.
+ * This is its maximum length, as a multiple of the requested ef.
  */
 #define GRAPH_MAX_EF_FACTOR 3
 
@@ -329,12 +330,13 @@ extern GraphSearch *graph_search_create(GraphStore *store, bool keep);
 /*
  * Finds the ef nodes of a layer that are nearest to a query: descends from the entry point to the
  * layer and searches it. Afterwards the result is in search->candidates, and the links of all
- * candidates have been followed, unless visit_limit or goal stopped the search. Returns false, with
- * an empty candidate list, if the graph has no such layer.
+ * candidates have been followed, unless the search stopped at visit_limit or at a possible
+ * duplicate (search->goal). Returns false, with an empty candidate list, if the graph has no such
+ * layer.
  *
  * If `bound` is not NULL and its rank is not 0, the search terminates early: the result is the
- * nodes within that distance bound, at most GRAPH_MAX_EF_FACTOR * ef live ones; `ef` is the value
- * that the bound was computed for.
+ * nodes within bound->ratio times the distance of the rank-th nearest, at most GRAPH_MAX_EF_FACTOR
+ * * ef live ones. `ef` is the value that the ratio was calibrated for.
  */
 extern bool graph_search(GraphSearch *search, const GraphQuery *query, int layer, int ef,
 						 const GraphBound *bound);
@@ -352,10 +354,10 @@ extern void graph_search_continue(GraphSearch *search, int ef);
  */
 extern int graph_search_runners_up(GraphSearch *search, int n);
 /*
- * An index with key columns has a separate graph for each key value. To search several of them,
- * call graph_search_set_aside() after each search, to save the nodes found. At the end,
- * graph_search_unite() puts the nearest saved nodes into the candidate list, as if one search had
- * found them all. Requires search->keep.
+ * An index with columns before the vector, such as (tenant, v), has a separate graph for each of
+ * their values. To search several of them, call graph_search_set_aside() after each search, to save
+ * the nodes found. At the end, graph_search_unite() puts the nearest saved nodes into the candidate
+ * list, as if one search had found them all. Requires search->keep.
  */
 extern void graph_search_set_aside(GraphSearch *search);
 extern void graph_search_unite(GraphSearch *search);
@@ -388,12 +390,15 @@ typedef struct ClusterEffects
  * codes, in the current memory context.
  */
 extern ClusterDetector *graph_detector_create(GraphStore *store);
-/* Returns the norm of a code's vector if distances are inner products, else 0. */
+/*
+ * Returns the norm of a code's vector if distances are inner products, which need it to be
+ * converted to cosine distances. Returns 0 for other metrics, which need no norm.
+ */
 extern float graph_code_length(ClusterDetector *detector, const void *code);
 /*
  * For inner products: returns the typical norm of the nearer half of n sorted candidates, as the
- * median of three samples. `fallback` stands in for the norm of a sample that is no longer on the
- * layer.
+ * median of three samples. Used to find vectors much longer or shorter than their neighbors.
+ * `fallback` stands in for the norm of a sample whose node has been removed.
  */
 extern float graph_usual_length(ClusterDetector *detector, int layer, const Candidate *candidates,
 								int n, float fallback);
@@ -444,31 +449,34 @@ typedef struct GraphSelect
 	struct SelectMatrix *matrix;
 } GraphSelect;
 
-/* Allocates working memory for up to max_candidates, in the current memory context. */
+/*
+ * Allocates working memory for selecting neighbors from up to max_candidates nodes, in the current
+ * memory context.
+ */
 extern GraphSelect *graph_select_create(GraphStore *store, int max_candidates);
 /*
- * Allocates memory with which selections compute the distances between candidates as a matrix,
- * which is faster. The allocation pays off over many selections, as in a build.
+ * Allocates memory with which neighbor selections compute the distances between candidates as a
+ * matrix, which is faster. The allocation pays off over many selections, as in a build.
  */
 extern void graph_select_use_matrices(GraphSelect *select);
 
 /*
  * Selects the neighbors of a new node from candidates sorted by their distance to it (Algorithm 4
- * of the paper), at most graph_new_links(). Writes them to `chosen` and returns their number.
+ * of the HNSW paper), at most graph_new_links(). Writes them to `chosen` and returns their number.
  *
  * A candidate is rejected if it is closer to a neighbor already chosen than to the new node, the
  * base: alpha * d(candidate, chosen) <= d(candidate, base). Ties reject, because otherwise equal
  * elements would link only to each other. With metric->fill, rejected candidates then fill up the
  * list, nearest first.
  *
- * `query` is the base. by_vectors says that the candidates' distances are from their vectors. If
- * they are not, and codes do not distinguish the nearest ones, the candidates are re-ranked by
- * their vectors, in place.
+ * `query` is the new node's vector. by_vectors says that the candidates' distances were computed
+ * from unquantized vectors. If they were not, and quantized codes do not distinguish the nearest
+ * ones, the candidates are re-ranked by their vectors, in place.
  */
 extern int graph_select(GraphSelect *select, int layer, Candidate *candidates, int n,
 						const GraphQuery *query, bool by_vectors, NodeId *chosen);
 
-/* An existing node whose neighbors are selected again, and the candidates. */
+/* Arguments of graph_select_around(), which selects new neighbors for the existing node `base`. */
 typedef struct SelectAround
 {
 	NodeId base;
@@ -485,8 +493,8 @@ typedef struct SelectAround
 } SelectAround;
 
 /*
- * Writes the selected neighbors to `chosen`, at most around->limit. Returns their number; -1 if the
- * node around->base is no longer on the layer.
+ * Selects at most around->limit neighbors for the existing node around->base from around->nodes,
+ * and writes them to `chosen`. Returns their number; -1 if the node is no longer on the layer.
  */
 extern int graph_select_around(GraphSelect *select, const SelectAround *around, NodeId *chosen);
 
@@ -517,14 +525,15 @@ typedef struct GraphInsert
 extern GraphInsert *graph_insert_create(GraphStore *store, int ef_construction);
 /*
  * Returns a random highest layer for a new element: floor(-ln(u) / ln(1.5 m)) where u = 1 - random,
- * and `random` is uniform in [0, 1). The paper's Algorithm 1 divides by ln(m). With ln(1.5 m) there
- * are 33 % fewer upper nodes and recall is the same. With ln(2m), recall is lower for a small ef in
- * data with clusters of near-duplicates.
+ * and `random` is uniform in [0, 1). The HNSW paper's Algorithm 1 divides by ln(m). With ln(1.5 m)
+ * there are 33 % fewer upper nodes and recall is the same. With ln(2m), recall is lower for a small
+ * ef in data with clusters of near-duplicates.
  *
- * `layers` is the index option of that name; 0 means no limit. If it is 1, the graph is flat: no
- * node is above layer 1, which is a random sample of entry points for layer 0. A smaller sample
- * would have the same recall only until rows are deleted. Then clusters are left without an entry
- * point: with one in (1.5 m)^2 elements, 20 % of the searches missed the query's cluster.
+ * `layers` is the index option that limits the highest layer; 0 means no limit. If it is 1, the
+ * graph is flat: no node is above layer 1, which is a random sample of entry points for layer 0. A
+ * smaller sample would have the same recall only until rows are deleted. Then clusters are left
+ * without an entry point: with one in (1.5 m)^2 elements, 20 % of the searches missed the query's
+ * cluster.
  */
 extern int graph_random_layer(int m, int layers, double random);
 /* Returns the average number of nodes above layer 0 per element. */
@@ -534,9 +543,9 @@ graph_upper_fraction(int m, int layers)
 	return 1 / (1.5 * m - (layers == 0));
 }
 /*
- * Inserts an element with nodes on layer 0 to `layer`, or one layer higher or more if searches
- * would miss it otherwise. Sets element->base, unless the element was added to an equal one as a
- * duplicate. `query` is the element's vector, made by the store's quantizer.
+ * Inserts an element with nodes on layer 0 to `layer`, and on higher layers if searches would miss
+ * it otherwise. Sets element->base, unless the element was added to an equal one as a duplicate.
+ * `query` is the element's vector, prepared for computing distances.
  *
  * If element->base is set already, an index build has created the element's node on layer 0, but no
  * other. That node keeps its links, and is also linked to the neighbors that this insert selects.
@@ -544,9 +553,9 @@ graph_upper_fraction(int m, int layers)
 extern void graph_insert(GraphInsert *insert, const GraphQuery *query, GraphElement *element,
 						 int layer);
 /*
- * Searches with a small ef for a node equal to the element, and adds the element's row to that
- * node's duplicates. Returns false if none is found. This is faster than graph_insert(), and worth
- * trying first if an equal node is expected, as after an UPDATE of another column.
+ * Searches with a small ef for a node equal to the element, and adds the element's table row to the
+ * rows that share that node. Returns false if none is found. This is faster than graph_insert(),
+ * and worth trying first if an equal node is expected, as after an UPDATE of another column.
  */
 extern bool graph_insert_duplicate(GraphInsert *insert, const GraphQuery *query,
 								   const GraphElement *element);
@@ -565,7 +574,10 @@ typedef struct GraphProbe
 	int dims;
 } GraphProbe;
 
-/* Allocates a probe for vectors of `dims` dimensions, in the current memory context. */
+/*
+ * Allocates the buffers for preparing query vectors of `dims` dimensions, in the current memory
+ * context.
+ */
 extern GraphProbe *graph_probe_create(GraphStore *store, int dims);
 /* Prepares probe->query for a search for `vector`. */
 extern void graph_probe_vector(GraphProbe *probe, const float *vector);
@@ -588,7 +600,7 @@ extern void graph_reconnect(GraphInsert *insert, const GraphProbe *probe, NodeId
 /* Callback: returns true if VACUUM is removing a node, so that links to it must be replaced. */
 typedef bool (*GraphDeadTest)(NodeId node, void *arg);
 
-/* Working memory for repairing nodes one after another. */
+/* Working memory for replacing links to nodes that VACUUM removes, reused from node to node. */
 typedef struct GraphRepair
 {
 	GraphStore *store;
@@ -609,7 +621,10 @@ typedef struct GraphRepair
 	int size; /* allocated length of `nodes` and of `dead` */
 } GraphRepair;
 
-/* Allocates working memory for repairs, in the current memory context. */
+/*
+ * Allocates working memory for replacing links to nodes that VACUUM removes, in the current memory
+ * context.
+ */
 extern GraphRepair *graph_repair_create(GraphStore *store, GraphDeadTest is_dead, void *arg);
 /*
  * Replaces a node's links to removed nodes. The new list is selected from its other neighbors and

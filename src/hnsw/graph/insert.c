@@ -39,16 +39,16 @@
 #define EARLY_SPREAD 30
 
 /*
- * The ef of the quick search for a node equal to a new element. With most metrics, it is small
- * enough that the search keeps the minimum number of nodes on upper layers (MIN_BREADTH in
- * search.c).
+ * The ef of the quick search that only checks whether a new vector is already in the graph. With
+ * most metrics, it is small enough that upper layers are searched with the minimum beam width
+ * (MIN_BREADTH in search.c).
  */
 #define NARROW_EF 24
 /*
  * The ef for searching layer 0 when a build adds upper nodes to an element that is already linked
- * on layer 0. With a smaller ef, the element's own node would be the median candidate.
- * search_needs_vectors() would conclude that half of the candidates are too near for quantized
- * codes to order, and the search would be repeated with exact distances.
+ * on layer 0. The search finds the element's own node, which would be the median candidate with a
+ * smaller ef. search_needs_vectors() would conclude that half of the candidates are too near for
+ * quantized codes to order, and the search would be repeated with exact distances.
  */
 #define OWN_EF 3
 
@@ -109,9 +109,9 @@ insert_select(GraphInsert *insert, int layer)
 
 /*
  * Returns true if the last search entered its layer near its results: its nearest starting node was
- * at most `factor` times as far as the rank-th nearest result, both counted from the nearest
- * result. If not, later searches that come from the layer above may miss these results. Always true
- * if the search found fewer than ef nodes.
+ * at most `factor` times as far as the rank-th nearest result, after the nearest result's distance
+ * is subtracted from both. If not, later searches that come from the layer above may miss these
+ * results. Always true if the search found fewer than ef nodes.
  */
 static bool
 insert_is_covered(const GraphSearch *search, int rank, float factor)
@@ -159,8 +159,8 @@ insert_absorbed(GraphInsert *insert, const GraphQuery *query, const GraphElement
 /*
  * Searches layer 0 for a new element, and adds its row to the duplicates of an equal element.
  * Returns false if none is equal; then insert->search has the result of a complete search. The
- * first attempt stops at the first node that may be equal, which saves most of the work if only
- * other columns of a row were updated.
+ * first attempt stops at the first node that may be equal, which saves most of the work after an
+ * UPDATE that left the vector unchanged.
  */
 static bool
 insert_search_equal(GraphInsert *insert, const GraphQuery *query, const GraphElement *element,
@@ -240,9 +240,9 @@ insert_search_layer(GraphInsert *insert, const GraphQuery *query, const GraphEle
 {
 	GraphSearch *search = insert->search;
 	/*
-	 * element->base is set if a build has already linked the element on layer 0. If it now gets
-	 * neighbors on layer 1, too, layer 0 only needs a link to the nearby nodes that searches reach
-	 * from above. A small ef is enough to find one.
+	 * element->base is set if a build has already linked the element on layer 0. If the element now
+	 * has neighbors on layer 1, too, this search only has to connect it to the nodes at which a
+	 * descent from layer 1 arrives. A small ef is enough for that.
 	 */
 	bool is_narrow = layer == 0 && element->base != NODE_NONE && insert->nlinks[1] > 0;
 
@@ -279,8 +279,8 @@ insert_search_layer(GraphInsert *insert, const GraphQuery *query, const GraphEle
 /*
  * Returns true if a new element needs a node above `layer`, its highest layer so far, which has
  * just been searched: searches from above would probably miss it (insert->lost). Also true if the
- * graph has only layer 0 and the search found at least m nodes. Otherwise the first rows may have
- * no upper node that leads searches to them when a distant row becomes the entry point.
+ * graph has only layer 0 and the search found at least m nodes. Without a node on layer 1, searches
+ * might miss these first nodes once a distant element becomes the entry point.
  */
 static bool
 insert_needs_layer(const GraphInsert *insert, int layer)
@@ -325,9 +325,9 @@ insert_find_links(GraphInsert *insert, const GraphQuery *query, const GraphEleme
 }
 
 /*
- * Returns true if the index has to store a new element's vector, because codes cannot tell it from
- * its neighbors: the nearest candidates on layer 0 include GRAPH_MIN_GROUP near-duplicates, or a
- * node with an equal code to which the row could not be added as a duplicate.
+ * Returns true if the index has to store a new element's full vector, because quantized codes
+ * cannot tell it from its neighbors: the nearest candidates on layer 0 include GRAPH_MIN_GROUP
+ * near-duplicates, or a node with an equal code to which the row could not be added as a duplicate.
  */
 static bool
 insert_is_near_duplicate(const GraphSearch *search, const GraphElement *element)

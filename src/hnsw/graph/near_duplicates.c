@@ -41,16 +41,16 @@
  * If a near-duplicate cluster's diameter (squared distance between its nodes, relative to that from
  * the query) is below TIGHT_DIAMETER, codes may be too imprecise to order its nodes. A detour, the
  * second search that escapes from a cluster, counts nodes as one if they are within TIGHT_DIAMETER,
- * or within DIAMETER_MARGIN times the measured diameter. With MAX_DIAMETER for all clusters, 3 % of
- * the detours failed.
+ * or within DIAMETER_MARGIN times the measured diameter. With MAX_DIAMETER as that threshold, 3 %
+ * of the detours failed.
  */
 #define TIGHT_DIAMETER 0.5
 #define DIAMETER_MARGIN 1.1
 /*
- * If the query is a near-duplicate of the candidates, the search is repeated by stored vectors if
- * their estimated distances differ by less than this fraction of the bound on the quantization
- * error. For vectors with a mean similarity of 0.99, a value of 0.6 lost 0.04 of the recall, and a
- * value of 1 doubled the time of inserts.
+ * If the query is a near-duplicate of the candidates, the search is repeated with stored vectors
+ * instead of quantized codes if the candidates' estimated distances differ by less than this
+ * fraction of the bound on the quantization error. For vectors with a mean similarity of 0.99, a
+ * value of 0.6 lost 0.04 of the recall, and a value of 1 doubled the time of inserts.
  */
 #define INSIDE_ERRORS 0.8
 /*
@@ -66,14 +66,14 @@
 #define REMOTENESS_PER_DIAMETER 0.75
 
 /*
- * Working memory for estimating distances between nodes. `base` is the node from which they are
- * measured, prepared as a query by set_base_node().
+ * Working memory for estimating distances between graph nodes, to detect near-duplicate clusters.
+ * `base` is the node from which distances are measured, prepared as a query by set_base_node().
  */
 struct ClusterDetector
 {
 	GraphStore *store;
 	const CodeQuery *base;
-	float base_length; /* norm of the base node's vector for inner products; else 0 */
+	float base_length; /* norm of `base`, only to convert inner products to cosine distances */
 	void *base_memory;
 	void *other_memory;
 	void *scratch;
@@ -145,8 +145,8 @@ to_squared_distance(const ClusterDetector *detector, double dist, float length)
 }
 
 /*
- * Returns the squared distance between the node detector->base and `code`; infinity if `code` is
- * NULL.
+ * Returns the squared distance between the node detector->base and the quantized vector `code`;
+ * infinity if `code` is NULL.
  */
 static double
 distance_from_base(ClusterDetector *detector, const void *code)

@@ -16,7 +16,7 @@ typedef struct NodeSet
 	uint64 *words;
 } NodeSet;
 
-/* Initializes an empty set for nodes with addresses below `size`, in the current context. */
+/* Initializes an empty set for NodeIds below `size`, in the current memory context. */
 static inline void
 node_set_init(NodeSet *set, uint64 size)
 {
@@ -25,7 +25,7 @@ node_set_init(NodeSet *set, uint64 size)
 		palloc_extended((size / 64 + 1) * sizeof(uint64), MCXT_ALLOC_HUGE | MCXT_ALLOC_ZERO);
 }
 
-/* Initializes a set that has all addresses below `size`, in the current context. */
+/* Initializes a set that has all NodeIds below `size`, in the current memory context. */
 static inline void
 node_set_init_full(NodeSet *set, uint64 size)
 {
@@ -34,14 +34,14 @@ node_set_init_full(NodeSet *set, uint64 size)
 	set->words[size / 64] = (UINT64CONST(1) << (size % 64)) - 1;
 }
 
-/* Returns true if a node is in a set. Any address is allowed. */
+/* Returns true if a node is in a set. A NodeId beyond the end of the bitmap gives false. */
 static inline bool
 node_set_has(const NodeSet *set, NodeId node)
 {
 	return node < set->size && (set->words[node / 64] & (UINT64CONST(1) << (node % 64))) != 0;
 }
 
-/* Makes room for nodes with addresses below `size` in a set, which keeps its members. */
+/* Makes room for NodeIds below `size` in a set, which keeps its members. */
 static inline void
 node_set_grow(NodeSet *set, uint64 size)
 {
@@ -55,7 +55,7 @@ node_set_grow(NodeSet *set, uint64 size)
 	}
 }
 
-/* Adds a node to a set, unless its address is too large. */
+/* Adds a node to a set. Does nothing if its NodeId is beyond the end of the set's bitmap. */
 static inline void
 node_set_add(NodeSet *set, NodeId node)
 {
@@ -72,9 +72,8 @@ node_set_remove(NodeSet *set, NodeId node)
 }
 
 /*
- * Iterates over a set: sets *node to the first member from address *next on, and *next to the
- * address after it. Returns false if there is none. *next starts at 0. The set may change
- * meanwhile.
+ * Iterates over a set: sets *node to the first member whose NodeId is at least *next, and *next to
+ * that NodeId + 1. Returns false if there is none. *next starts at 0. The set may change meanwhile.
  */
 static inline bool
 node_set_next(const NodeSet *set, uint64 *next, NodeId *node)

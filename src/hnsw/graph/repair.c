@@ -50,8 +50,9 @@
  * it were new (graph_reconnect()). With 25 %, searches with ef = 10 missed none of 400 rows whose
  * vectors had been updated 20 to 120 times; without reconnecting they missed 19.
  *
- * Bit strings use the higher fraction FEW_KEPT_WIDE. Their distances often tie, and searches end at
- * nodes that have no nearer neighbor. Only links from these nodes help.
+ * Bit strings use the higher fraction FEW_KEPT_WIDE. Their distances often tie, so a search for the
+ * node may end early, at nodes that have no strictly nearer neighbor. Only links from those dead
+ * ends help, which reconnecting adds.
  */
 #define FEW_KEPT 0.25
 #define FEW_KEPT_WIDE 0.5
@@ -74,7 +75,7 @@ graph_repair_create(GraphStore *store, GraphDeadTest is_dead, void *arg)
 
 /*
  * Appends each node that this repair has not seen yet to repair->nodes if it is live, or to
- * repair->dead if it is removed. Drops the node if that array is full.
+ * repair->dead if VACUUM is removing it. Drops the node if that array is full.
  */
 static void
 repair_meet(GraphRepair *repair, const NodeId *nodes, int n)
@@ -95,8 +96,8 @@ repair_meet(GraphRepair *repair, const NodeId *nodes, int n)
 
 /*
  * Collects candidate neighbors for a node in repair->nodes: the live nodes of its neighbor list
- * `list`, then live nodes that are reachable through the removed ones. Returns false if none of its
- * links leads to a removed node.
+ * `list`, then live nodes that are reachable through the neighbors that VACUUM is removing. Returns
+ * false if none of its links leads to a removed node.
  */
 static bool
 repair_collect(GraphRepair *repair, NodeId node, int layer, const NodeId *list, int n)

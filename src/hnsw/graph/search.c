@@ -35,8 +35,8 @@ StaticAssertDecl(GRAPH_MAX_LINKS <= ORDER_MAX_CANDIDATES, "a batch has an order"
  * node: the top one, and each one below a layer on which fewer than 2 * m nodes were visited. Layer
  * 1 never counts as small, because it determines where the search of layer 0 starts.
  *
- * For inner products and bit strings, the divisor is halved. For inner products, no layer counts as
- * small either: few nodes link to short vectors, so a cluster of them is hard to reach, and the
+ * For inner products and bit strings, EF_PER_BREADTH is halved. For inner products, no layer counts
+ * as small either: few nodes link to short vectors, so a cluster of them is hard to reach, and the
  * longest vectors are on the top layers.
  */
 #define MIN_BREADTH 3
@@ -106,7 +106,8 @@ search_rank_dist(const GraphSearch *search, int rank)
 
 /*
  * Discards the farthest candidates until at most ef live ones remain and all are within the
- * early-termination bound. Sets search->limit, the distance from which new nodes are rejected.
+ * early-termination bound: bound->ratio times the distance of the rank-th nearest node. Sets
+ * search->limit, the distance from which new nodes are rejected.
  */
 static void
 search_trim(GraphSearch *search)
@@ -119,8 +120,9 @@ search_trim(GraphSearch *search)
 		float dist = search_rank_dist(search, bound->rank);
 
 		/*
-		 * bound->base is the smallest true distance, but an estimate may be lower. Scaling then
-		 * gives a limit below `dist`; Max() keeps the rank-th nearest node in the list.
+		 * bound->base is the smallest possible true distance, but an estimate from a quantized code
+		 * may be lower. Scaling then gives a limit below `dist`; Max() keeps the rank-th nearest
+		 * node in the list.
 		 */
 		farthest = Max(dist, bound->base + bound->ratio * (dist - bound->base));
 		if (bound->least > 0)
@@ -141,7 +143,7 @@ search_trim(GraphSearch *search)
 }
 
 /*
- * Computes the distances of nodes for which GraphStore.fetch was called, and writes them to
+ * Computes the query's distances to nodes that GraphStore.fetch has prefetched, and writes them to
  * search->found. Returns the number of nodes that still exist.
  */
 static int
@@ -268,8 +270,9 @@ search_next_batch(GraphSearch *search, NodeId *batch)
 }
 
 /*
- * Returns true if the candidate list has a live node at exactly the distance search->goal. That
- * node may be equal to the element that is being inserted.
+ * Returns true if the candidate list has a live node at exactly the distance search->goal. An
+ * insert sets that to the estimated distance that a duplicate of the new vector would have, so that
+ * it can stop at one.
  */
 static bool
 search_has_goal(const GraphSearch *search)
@@ -285,9 +288,9 @@ search_has_goal(const GraphSearch *search)
 
 /*
  * Expands candidates, nearest first, until the whole candidate list is expanded or visit_limit is
- * reached. While a batch is being prefetched, the next one is already chosen from the candidate
- * list. So a candidate may be expanded too early, but nearly always it would have been expanded
- * anyway.
+ * reached. While a batch (one candidate's unvisited neighbors) is being prefetched, the next one is
+ * already chosen from the candidate list. So a candidate may be expanded that the pending batch
+ * would have displaced, but nearly always it would have been expanded anyway.
  */
 static void
 search_run(GraphSearch *search)
@@ -391,9 +394,9 @@ search_layer(GraphSearch *search, int layer, int ef)
 }
 
 /*
- * Sets search->entries, the starting points for the next lower layer, to the nodes below the
- * nearest `breadth` candidates. If all nodes found were removed, they may have no links to live
- * ones. Then the entry point's element, which is live, becomes a starting point, too.
+ * Sets search->entries, the starting points for the next lower layer, to the nodes that the nearest
+ * `breadth` candidates have on that layer. If VACUUM is removing all nodes found, they may have no
+ * links to live ones. Then the entry point's element, which is live, becomes a starting point, too.
  */
 static void
 search_step_down(GraphSearch *search, int breadth)
@@ -456,9 +459,9 @@ search_detour(GraphSearch *search, float diameter)
 }
 
 /*
- * Corrects the result of search_layer() if a near-duplicate cluster fills the candidate list. Looks
- * for nearer nodes outside the cluster if the search may be trapped, and searches again by stored
- * vectors if codes cannot order the cluster's nodes.
+ * Corrects the result of search_layer() if a cluster of nearly equal vectors fills the candidate
+ * list. Looks for nearer nodes outside the cluster if the search may be trapped, and searches again
+ * with exact distances if quantized codes cannot order the cluster's nodes.
  */
 static void
 search_resolve_cluster(GraphSearch *search, int ef)

@@ -43,7 +43,7 @@
 #define MIN_MATRIX 12
 #define MAX_MATRIX 128
 
-/* Memory for comparing candidates as a matrix. */
+/* Workspace for the matrix of distances between candidates, by which neighbor selection prunes. */
 typedef struct SelectMatrix
 {
 	CodeColumns columns;
@@ -167,9 +167,9 @@ matrix_row(GraphSelect *select, int i)
 }
 
 /*
- * Puts far candidates into a full list of `limit` neighbors, of which the first `nkept` stay.
- * select->distances has the distances of the others. `next` is the first of the n sorted candidates
- * that the selection has not reached.
+ * Adds long-range links to `chosen`, a full list of `limit` neighbors. Its first `nkept` entries
+ * are never replaced; select->distances has the distances of the remaining ones. `next` is the
+ * first of the n sorted candidates that the selection has not reached.
  *
  * A chosen neighbor prunes a candidate if it is at least alpha times nearer to it than the list's
  * own node is. With alpha > 1, the nodes of a cluster with many dimensions hardly prune each other.
@@ -199,8 +199,9 @@ select_far(GraphSelect *select, const Candidate *candidates, int next, int n, in
 
 /*
  * Returns how many of the nearest candidates, up to `most`, are exempt from pruning because they
- * are near-duplicates of `base`, the node that gets the neighbors. The index may store no vectors
- * for a small group of near-duplicates, and by their codes they would prune each other at random.
+ * are near-duplicates of `base`, the node that gets the neighbors. For a small group of
+ * near-duplicates, the index may have only quantized codes, whose errors would make the pruning
+ * random.
  */
 static int
 count_untested(const GraphSelect *select, const CodeQuery *base, int most)
@@ -215,8 +216,8 @@ count_untested(const GraphSelect *select, const CodeQuery *base, int most)
 
 /*
  * Selects up to `limit` neighbors for the node `base` from n sorted candidates, whose codes are
- * select->codes. Candidates with CANDIDATE_KEPT are chosen first. Writes the neighbors to `chosen`
- * and returns their number.
+ * select->codes. Existing neighbors that must not be pruned (CANDIDATE_KEPT) are chosen first.
+ * Writes the neighbors to `chosen` and returns their number.
  */
 static int
 select_from(GraphSelect *select, const CodeQuery *base, const Candidate *candidates, int n,
@@ -262,8 +263,9 @@ select_from(GraphSelect *select, const CodeQuery *base, const Candidate *candida
 }
 
 /*
- * Sets select->codes to the codes of the candidates, or to their vectors with select->by_vectors,
- * and leaves out candidates that are not on the layer any more. Returns how many are left.
+ * Sets select->codes to the candidates' quantized codes, or to their stored vectors if
+ * select->by_vectors is set. Drops candidates whose nodes have been removed from the layer. Returns
+ * how many are left.
  */
 static int
 select_look_up(GraphSelect *select, int layer, Candidate *candidates, int n)
@@ -296,10 +298,7 @@ select_sort_by_distance(GraphSelect *select, const CodeQuery *base, Candidate *c
 	for (int i = 0; i < n; i++)
 	{
 		candidates[i].dist = select->distances[i];
-		/*
-		 * store the index into select->codes in a field that is no longer needed, for after the
-		 * sort
-		 */
+		/* reuse `generation` for the position before the sort, to reorder select->codes below */
 		candidates[i].generation = (uint16) i;
 	}
 	candidates_sort(candidates, n);
@@ -309,9 +308,9 @@ select_sort_by_distance(GraphSelect *select, const CodeQuery *base, Candidate *c
 }
 
 /*
- * Returns true if neighbors have to be selected by stored vectors: codes cannot tell the nearest
- * candidates from `base`, the node that gets the neighbors, and the index stores the vector of one
- * of those candidates.
+ * Returns true if neighbors have to be selected by stored vectors: the nearest candidates are
+ * within the quantization error of `base`, the node that gets the neighbors, and the index stores
+ * the vector of one of those candidates.
  */
 static bool
 select_needs_vectors(const GraphSelect *select, const CodeQuery *base, int layer,

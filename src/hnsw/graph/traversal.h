@@ -12,12 +12,13 @@
 
 #include "hnsw/graph/node_set.h"
 
-/* A node leads to its neighbors, and possibly to its element's node on the layer below. */
+/* Maximum links to follow from a node: its neighbors, and the same vector's node one layer down. */
 #define TRAVERSAL_MAX_TARGETS (GRAPH_MAX_LINKS + 1)
 
 /* Callback: writes the nodes that `node` links to into `targets`, and returns their number. */
 typedef int (*TraversalTargets)(void *arg, NodeId node, NodeId *targets);
 
+/* State of a walk along graph links that finds which nodes are reachable. */
 typedef struct Traversal
 {
 	TraversalTargets targets;

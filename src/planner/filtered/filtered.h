@@ -18,7 +18,10 @@
 #include "nodes/pathnodes.h"
 #include "planner/path_use.h"
 
-/* The setting hnswc.filtered_scan. */
+/*
+ * Values of hnswc.filtered_scan: whether the planner may filter a vector index scan by a bitmap
+ * from other indexes.
+ */
 typedef enum FilteredScanUse
 {
 	FILTERED_SCAN_OFF,
@@ -32,8 +35,9 @@ extern int hnsw_filtered_scan; /* value of hnswc.filtered_scan, a FilteredScanUs
 extern void filtered_init(void);
 
 /*
- * Adds a filtered scan path for each vector index of `rel` that provides the query's order, if
- * other indexes can build a bitmap for the WHERE conditions. It replaces the index's plain paths.
+ * Adds a path for a bitmap-filtered scan of each vector index of `rel` that provides the query's
+ * order, if other indexes can build a bitmap for the WHERE conditions. The path replaces the
+ * index's ordinary IndexPaths.
  */
 extern void filtered_paths_add(PlannerInfo *root, RelOptInfo *rel);
 
@@ -53,26 +57,28 @@ extern Expr *filtered_optional_condition(const PlannerInfo *root, const RelOptIn
 										 const RestrictInfo *restriction, Expr **guard);
 
 /*
- * Returns the RestrictInfos of a table that a filtered scan must not use for its bitmap: OR clauses
- * with a comparison value that may raise an error, as in `a = 1 OR b = 1 / $1`. A filter may skip
- * the later arms of an OR, but a bitmap scan evaluates the values of all arms. Returns NIL if
- * PostgreSQL has kept a bitmap path for the table itself, and so accepts that risk.
+ * Returns the RestrictInfos of a table that must not be used for a bitmap that filters a vector
+ * index scan: OR clauses with a comparison value that may raise an error, as in `a = 1 OR b = 1 /
+ * $1`. A filter may skip the later arms of an OR, but a bitmap scan evaluates the values of all
+ * arms. Returns NIL if PostgreSQL has kept a bitmap path for the table itself, and so accepts that
+ * risk.
  */
 extern List *filtered_guarded_conditions(const PlannerInfo *root, const RelOptInfo *rel);
 
 /*
- * Sets the costs of `path`, a filtered scan with the bitmap `bitmap`. `plain` is the path for the
- * vector index alone. `use` is path_use() of `plain`, and tells whether the path gets a cost
- * penalty because it may miss rows that the query needs. Defined in planner/cost.c.
+ * Sets the costs of `path`, a vector index scan restricted to the rows in `bitmap`. `plain` is the
+ * path for the vector index alone. `use` is path_use() of `plain`, and tells whether the path gets
+ * a cost penalty because it may miss rows that the query needs. Defined in planner/cost.c.
  */
 extern void filtered_cost(PlannerInfo *root, const IndexPath *plain, Path *bitmap, PathUse use,
 						  Path *path);
 
 /*
- * Methods of a filtered scan's plan node and path. In the CustomScan, custom_private has the vector
- * index's OID, and custom_plans has a plan for each bitmap. custom_exprs has three items: the
- * distance (an OpExpr with the indexed expression on the left), the list of the bitmap's
- * conditions, and the list of guards.
+ * Plan and path methods of a filtered scan: a vector index scan restricted to the rows in a bitmap
+ * from other indexes. In the CustomScan, custom_private has the vector index's OID, and
+ * custom_plans has a plan for each bitmap. custom_exprs has three items: the distance (an OpExpr
+ * with the indexed expression on the left), the list of the bitmap's conditions, and the list of
+ * guards.
  *
  * A guard is an expression without columns, such as $1 IS NOT NULL. Bitmap i may be used only if
  * guard i is true; bitmaps after the last guard are always usable. If there are several bitmaps, or

@@ -32,9 +32,9 @@
 #include "query/expression.h"
 
 /*
- * Maximum number of btrees that a filtered scan reads alternately to find the one with the fewest
- * matching rows. Btrees for optional filters, such as `$1 IS NULL OR owner = $1`, do not count.
- * Each btree adds up to 10 % to the time of a search.
+ * Maximum number of btrees that a filtered vector index scan reads alternately to find the one with
+ * the fewest matching rows. Btrees for optional filters, such as `$1 IS NULL OR owner = $1`, do not
+ * count. Each btree adds up to 10 % to the time of a search.
  */
 #define MAX_BTREES 3
 
@@ -329,8 +329,8 @@ add_filtered_path(PlannerInfo *root, RelOptInfo *rel, IndexPath *plain, const Li
 	usual = list_nth(bitmaps, Min(list_length(guards), list_length(bitmaps) - 1));
 	filtered_cost(root, plain, usual->path, use, &path->path);
 	/*
-	 * hnswc.filtered_scan = force makes the planner choose this path, by a cost of 0. That is done
-	 * only for PATH_FREE: otherwise the vector index may miss rows that the query needs.
+	 * hnswc.filtered_scan = force makes the planner choose this path, by a cost of 0. That is not
+	 * done if the vector index may miss rows that the query needs (use != PATH_FREE).
 	 */
 	if (hnsw_filtered_scan == FILTERED_SCAN_FORCE && use == PATH_FREE)
 		path->path.startup_cost = path->path.total_cost = 0;

@@ -61,6 +61,7 @@ typedef struct Child
 	IndexScanDesc btree; /* direct scan of the child's btree; NULL until read_btree() opens it */
 } Child;
 
+/* Executor state of a vector index scan that other indexes restrict to the rows matching WHERE. */
 typedef struct FilteredScanState
 {
 	CustomScanState css; /* has to be the first field */
@@ -131,8 +132,9 @@ distance_of(const CustomScan *plan)
 }
 
 /*
- * Returns the WHERE conditions that the bitmap stands for, to recheck rows. Returns NIL if the
- * bitmap is chosen at run time; the node's qual then has all conditions.
+ * Returns the WHERE conditions that the bitmap stands for, to recheck rows. Returns NIL if run-time
+ * parameters decide which child bitmap plan applies, as for `$1 IS NULL OR owner = $1`; the node's
+ * qual then has all conditions.
  */
 static List *
 conditions_of(const CustomScan *plan)
@@ -349,8 +351,9 @@ collect_rows(RowFilter *filter, IndexScanDesc scan, double most)
 }
 
 /*
- * Sets is_usable of each child by evaluating its guard, a test such as $1 IS NOT NULL that tells
- * whether the child's conditions apply. Returns true if is_usable has changed for any child.
+ * Sets is_usable of each child bitmap plan by evaluating its guard: for `$1 IS NULL OR owner = $1`,
+ * the bitmap of `owner = $1` is usable only if $1 is not null. Returns true if is_usable has
+ * changed for any child.
  */
 static bool
 test_guards(FilteredScanState *node)
@@ -374,8 +377,9 @@ test_guards(FilteredScanState *node)
 
 /*
  * Discards the TIDs collected from the child bitmap plans, and sets node->filter up to collect them
- * again on demand. Row count and cost are estimated from the first child whose conditions apply
- * with the current parameters. If there is none, the vector index is searched without a bitmap.
+ * again on demand. Row count and cost are estimated from the first child whose condition is not
+ * turned off by a parameter, as `$1 IS NULL OR owner = $1` is by a null $1. If there is none, the
+ * vector index is searched without a bitmap.
  */
 static void
 reset_filter(FilteredScanState *node)

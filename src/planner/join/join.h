@@ -35,11 +35,11 @@
 /* join_path.c */
 
 /*
- * If the joins may drop rows and can safely run twice, replaces the vector searches among the paths
- * of `join` by a join node, which can pre-filter by the joins. Instead removes the searches, so
- * that all rows are joined and sorted, if a subquery cannot run twice, or if the lookups for `rows`
- * result rows alone would cost more than that exact plan. `join` has to have a search among its
- * paths.
+ * If the joins may drop rows and can safely run twice, replaces the paths of `join` that get their
+ * order from a vector index by a "Vector Join" path, which runs the joins a second time to
+ * pre-filter the scan. Only removes those paths, so that all rows are joined and sorted, if a
+ * subquery cannot run twice, or if the nested loops for `rows` result rows alone would cost more
+ * than that. `join` must have such an ordered path.
  */
 extern void join_path_add(PlannerInfo *root, RelOptInfo *join, double rows);
 
@@ -54,7 +54,8 @@ extern bool join_keeps_rows(const Path *path);
 
 /*
  * Returns nested loops that join the rows of the vector scan `search` with all other tables and
- * keep the distance order; or NULL. The tables in `unrepeatable` keep their existing paths.
+ * keep the distance order; or NULL. The tables in `unrepeatable`, which cannot safely be scanned
+ * twice, keep their existing paths.
  *
  * Far more rows of a joined table may pass its conditions than estimated, and a materialized input
  * is reread for each outer row. So while the joins are planned, unparameterized scans have a
@@ -65,9 +66,10 @@ extern Path *join_lookup_path(PlannerInfo *root, Path *search, Relids unrepeatab
 
 /*
  * Returns true if passing `rows` rows of a vector search through the nested loops of `path` costs
- * more than joining all rows by `exact` and sorting them. Counts only the inner sides that have no
- * cheap index lookup. Both costs grow with the rows of a materialized input, so a wrong estimate
- * matters little. For a materialized sequential scan, all rows of the table are assumed to pass.
+ * more than running `exact`, the join's path without a vector index, and sorting all its rows.
+ * Counts only the inner sides that have no cheap index lookup. Both costs grow with the rows of a
+ * materialized input, so a wrong estimate of those rows matters little. For a materialized
+ * sequential scan, all rows of the table are assumed to pass.
  */
 extern bool join_lookups_cost_more(PlannerInfo *root, const Path *path, double rows,
 								   const Path *exact);
@@ -106,8 +108,9 @@ typedef struct Prefilter
 } Prefilter;
 
 /*
- * The progress of a join node's vector search, from which join_prefilter_run() decides how much
- * work the pre-filter subplan may do. Costs are in visited graph nodes (scan/strategy.h).
+ * The progress of the vector index scan below a "Vector Join" node, from which join_prefilter_run()
+ * decides how much work to spend on collecting the TIDs of the rows that pass the joins. Costs are
+ * in visited graph nodes (scan/strategy.h).
  */
 typedef struct SearchProgress
 {
@@ -121,7 +124,8 @@ typedef struct SearchProgress
 
 /*
  * Discards the collected TIDs and the counted work. `required` has the PlanStates of the joined
- * tables to test for being empty. The caller has to rescan them and the pre-filter subplan.
+ * tables to test for being empty, in which case no row passes the joins. The caller has to rescan
+ * them and the pre-filter subplan.
  */
 extern void join_prefilter_reset(Prefilter *prefilter, const List *required);
 
@@ -142,16 +146,16 @@ extern const TidSet *join_prefilter_tids(Prefilter *prefilter, PageReader *table
 
 /*
  * Returns the cost of the rows that the nodes of a plan have returned or filtered out until now, by
- * their instrumentation, in the unit of scan/strategy.h. Leaves out vector scans, which report
- * their own work.
+ * their instrumentation. The unit is one visited graph node (scan/strategy.h). Leaves out vector
+ * scans, which report their own work.
  */
 extern double join_cost_of_rows(PlanState *plan);
 
 /*
  * Estimates the work that a plan may do without returning a row, during which it cannot be paused.
- * That is the cost of its scans, in the unit of scan/strategy.h, if a node filters, hashes, groups
- * or sorts; otherwise 0. Index scans with conditions are assumed to read the fraction `selectivity`
- * of their tables.
+ * That is the cost of its scans, in visited graph nodes (scan/strategy.h), if a node filters,
+ * hashes, groups or sorts. Otherwise it is 0, because the plan returns each row as it reads it.
+ * Index scans with conditions are assumed to read the fraction `selectivity` of their tables.
  */
 extern double join_blocking_cost(PlanState *plan, double selectivity);
 

@@ -103,9 +103,9 @@ keep_access_cost(PlannerInfo *root, Path *lookup)
 }
 
 /*
- * Takes back the penalty that join_lookup_path() has added to the unparameterized paths in `scans`,
- * from each of them in the tree `path` and from the nodes above them. Returns the amount that was
- * subtracted from `path` itself.
+ * Takes back the penalty that join_lookup_path() has added to the unparameterized paths in `scans`
+ * to favor index lookups, from each of them in the tree `path` and from the nodes above them.
+ * Returns the amount that was subtracted from `path` itself.
  */
 static Cost
 remove_penalty(Path *path, const List *scans, Cost penalty)
@@ -128,7 +128,8 @@ remove_penalty(Path *path, const List *scans, Cost penalty)
 
 /*
  * Restores the planner's original row estimates in the nested loops of `path`, and recomputes their
- * costs. join_lookup_path() has planned them as if the search were free and returned all rows.
+ * costs. join_lookup_path() has planned them as if the vector index scan below them were free and
+ * returned all rows.
  */
 static void
 set_loop_costs(PlannerInfo *root, Path *path)
@@ -157,7 +158,10 @@ join_lookup_path(PlannerInfo *root, Path *search, Relids unrepeatable)
 	ListCell *cell;
 
 	replan.root->tuple_fraction = 0;
-	/* add_path() compares costs fuzzily: the search's cost would hide differences in lookups */
+	/*
+	 * add_path() compares costs fuzzily: the vector index scan's cost would hide the differences
+	 * between the joins' costs
+	 */
 	search->startup_cost = search->total_cost = 0;
 	replan_save(&replan, table);
 	table->pathlist = list_make1(search);

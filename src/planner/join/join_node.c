@@ -29,8 +29,9 @@
 #define TURN_GROWTH 1.25
 
 /*
- * Rows and work of the current vector search, which determine the budget of the pre-filter subplan.
- * A rescan resets them. Costs are in visited graph nodes (scan/strategy.h).
+ * Rows and work of the current vector search, which determine the budget of the pre-filter subplan
+ * (it collects the TIDs of rows that pass the joins). A rescan resets the counts. The unit of cost
+ * is one visit of a graph node (scan/strategy.h).
  */
 typedef struct JoinCounts
 {
@@ -55,10 +56,13 @@ typedef struct JoinedRow
 	bool has_passed;
 } JoinedRow;
 
-/* Executor state of a join node (see join.h). `input` is the vector search with its joins. */
+/*
+ * Executor state of a Vector Join node, which returns the nearest rows that pass joins (see
+ * join.h). `input` is the vector index scan with the nested loops above it.
+ */
 typedef struct JoinNode
 {
-	JoinFilter filter; /* interface for the scans; first, because it has the CustomScanState */
+	JoinFilter filter; /* callbacks for the index scans below; first, for its CustomScanState */
 	PlanState *input;
 	Prefilter prefilter;
 	List *required; /* PlanStates of joined tables that must have a row for any row to pass */
@@ -71,7 +75,7 @@ typedef struct JoinNode
 	 */
 	double limit;
 	bool is_started; /* a row has been asked for since the last rescan */
-	bool is_scored;  /* the parent node sorts the rows by a score, so do not sort here */
+	bool is_scored;  /* a node above sorts by distance and other columns, so do not sort here */
 	bool has_ended;  /* `input` has returned its last row */
 	SortSupportData order;
 	/*
@@ -94,8 +98,8 @@ begin_row(JoinFilter *filter, bool is_precheck)
 }
 
 /*
- * Implements JoinFilter.end_row: adds the buffers that the joins have read for the scan's last row
- * to the work of the search. Returns true if the row has passed the joins.
+ * Implements JoinFilter.end_row: adds the cost of the buffers that the joins have read for the
+ * vector index scan's last row to the cost so far. Returns true if the row has passed the joins.
  */
 static bool
 end_row(JoinFilter *filter)
@@ -132,9 +136,10 @@ take_turn(JoinNode *node, ScanReport report)
 	};
 
 	/*
-	 * Do not pre-filter if nearly all rows pass the joins. But if the planner expects more joined
-	 * rows than the table has, rows have several join partners, and `passed` counts each of them. A
-	 * high selectivity then does not prove that most rows have a partner.
+	 * Collecting the TIDs of the rows that pass the joins saves nothing if nearly all pass. But if
+	 * the planner expects more joined rows than the table has, rows have several join partners, and
+	 * `passed` counts each of them. A high selectivity then does not prove that most rows have a
+	 * partner.
 	 */
 	if (search.selectivity >= MIN_KEPT_FRACTION && plan->scan.plan.plan_rows <= search.table_rows)
 		return;
@@ -270,8 +275,8 @@ sort_first_rows(JoinNode *node, double wanted)
 }
 
 /*
- * Starts a search, and sorts its first LIMIT + OFFSET joined rows, unless the parent node sorts
- * them by a score.
+ * Starts reading the joined rows of the vector index scan, and sorts the first LIMIT + OFFSET,
+ * unless a node above sorts them by a score (an expression of the distance and other columns).
  */
 static void
 start_search(JoinNode *node)

@@ -33,14 +33,15 @@
 #include "utils/lsyscache.h"
 
 /*
- * An index lookup that reads at least this number of rows takes longer than the vector search needs
- * for a further row. without_long_lookups() removes such joins from the pre-filter subplan.
+ * If a nested loop's inner index scan reads at least this number of rows, rejecting a row by that
+ * join takes longer than getting one more row from the vector index. So the subplan that collects
+ * TIDs for pre-filtering omits the join: see without_long_lookups().
  */
 #define LONG_LOOKUP_ROWS 10
 /*
  * Penalty factor for a sequential scan of the table with the vector index in the pre-filter
- * subplan, which collects the rows that pass the joins. The subplan matters only if about 5 % of
- * the rows pass, or fewer, but the planner may expect all of them.
+ * subplan, which collects the rows that pass the joins. Pre-filtering pays only if at most about 5
+ * % of the rows pass, so plan for that case even if the planner expects all to pass.
  */
 #define WHOLE_TABLE_FACTOR 20
 /*
@@ -111,7 +112,10 @@ follows_foreign_key(PlannerInfo *root, const JoinPath *join)
 	return false;
 }
 
-/* Returns true if the joins of a search may drop rows, whatever the planner expects. */
+/*
+ * Returns true if the nested loops in `path`, above a vector index scan, may drop rows of that
+ * scan, even if the row estimates say that all are kept.
+ */
 static bool
 joins_filter(PlannerInfo *root, const Path *path)
 {
@@ -157,11 +161,12 @@ test_own_conditions_first(const PlannerInfo *root)
 }
 
 /*
- * Returns the RestrictInfos of the searched table that the pre-filter subplan leaves out, so that
- * it computes no distances: conditions on a distance, and with them all others that may raise an
- * error, since a distance condition might have kept the failing rows from them. Row-level security
- * policies are never left out. Returns NIL if an expression in the joins may raise an error,
- * because any condition might protect it.
+ * Returns the RestrictInfos of `rel`, the table with the vector index, that the subplan collecting
+ * TIDs for pre-filtering omits to avoid computing distances: conditions on a distance, and with
+ * them all others that may raise an error, since a distance condition might have kept the failing
+ * rows from them. Row-level security policies are never left out. Returns NIL if an expression in
+ * the joins may raise an error, because any condition might be what keeps the failing rows from the
+ * joins.
  */
 static List *
 costly_conditions(const PlannerInfo *root, const RelOptInfo *rel)
@@ -185,8 +190,8 @@ costly_conditions(const PlannerInfo *root, const RelOptInfo *rel)
 
 /*
  * If `path` is a bitmap scan of one btree, returns the plain index scan instead, otherwise `path`.
- * The pre-filter subplan alternates with the vector search. It can pause after any row of a plain
- * scan, but not while it builds a bitmap.
+ * The pre-filter subplan, which collects the rows that pass the joins, runs alternately with the
+ * vector search. It can pause after any row of a plain scan, but not while it builds a bitmap.
  */
 static Path *
 without_bitmap(Path *path)
@@ -210,7 +215,8 @@ add_prefilter_paths(Replan *replan, RelOptInfo *rel)
 {
 	/*
 	 * The paths need their own RelOptInfo: create_plan() takes conditions and columns from a path's
-	 * parent, and by then `rel` has been restored for the search.
+	 * parent, and by then `rel` has been restored to its original state, which the vector scan
+	 * needs.
 	 */
 	RelOptInfo *copy = makeNode(RelOptInfo);
 	List *costly = costly_conditions(replan->root, rel);
@@ -244,9 +250,9 @@ add_prefilter_paths(Replan *replan, RelOptInfo *rel)
 }
 
 /*
- * Returns the searched table's target for the pre-filter subplan: the columns that the joins need,
- * and `result`, the Vars that the subplan returns. Changes rel->attr_needed until replan_end(), so
- * that the joins pass `result` on.
+ * Returns the target of `rel`, the table with the vector index, in the subplan that collects TIDs
+ * for pre-filtering: the columns that the joins need, and `result`, the Vars that the subplan
+ * returns. Changes rel->attr_needed until replan_end(), so that the joins pass `result` on.
  */
 static PathTarget *
 prefilter_columns(Replan *replan, RelOptInfo *rel, const List *result)
@@ -306,10 +312,10 @@ scale_whole_scans(const PlannerInfo *root, const RelOptInfo *searched, double fa
 }
 
 /*
- * Returns the path of a pre-filter subplan without its topmost nested loops whose lookups each read
- * LONG_LOOKUP_ROWS rows or more. The subplan may then also return rows that these joins would drop.
- * The result stays correct, because the vector search still runs all joins, and it does so only for
- * the rows that it needs.
+ * Returns the path of a pre-filter subplan (which collects the rows of `table` that pass the joins)
+ * without its topmost nested loops whose inner index scans each read LONG_LOOKUP_ROWS rows or more.
+ * The subplan may then also return rows that these joins would drop. The result stays correct,
+ * because the rows that the vector scan returns still go through all joins.
  */
 static Path *
 without_long_lookups(Path *path, const RelOptInfo *table)
@@ -365,9 +371,10 @@ required_inputs(const PlannerInfo *root, const RelOptInfo *table, const Path *pr
 
 /*
  * Plans the pre-filter subplan, which returns ctid and tableoid of the rows of `table` that pass
- * the joins. Returns its path followed by those of required_inputs(), or NIL if no subplan is
- * possible. The subplan omits the tables `skipped`, which must not be read twice, and as many as it
- * can of `fetched`, the left-joined tables that only supply columns.
+ * the joins. Returns its path followed by those of required_inputs() (join inputs that prove the
+ * result empty if they have no row), or NIL if no subplan is possible. The subplan omits the tables
+ * `skipped`, which must not be read twice, and as many as it can of `fetched`, the left-joined
+ * tables that only supply columns.
  */
 static List *
 prefilter_paths(PlannerInfo *root, RelOptInfo *table, Relids skipped, Relids fetched)
@@ -412,8 +419,9 @@ prefilter_paths(PlannerInfo *root, RelOptInfo *table, Relids skipped, Relids fet
 	required = required_inputs(replan.root, table, path, skipped);
 	path = without_long_lookups(path, table);
 	/*
-	 * Remove a Memoize above the lookup in the searched table. The join keys hardly repeat, and
-	 * without it read_btree() can take the TIDs directly from the btree, which is much faster.
+	 * Remove a Memoize above the inner scan of `table`. The join keys hardly repeat, and without
+	 * the Memoize, read_btree() in join_prefilter.c can take the TIDs directly from the btree,
+	 * which is much faster.
 	 */
 	inner = IsA(path, NestPath) ? &((JoinPath *) path)->innerjoinpath : NULL;
 	if (inner != NULL && IsA(*inner, MemoizePath) && (*inner)->parent == table)
@@ -423,7 +431,8 @@ prefilter_paths(PlannerInfo *root, RelOptInfo *table, Relids skipped, Relids fet
 
 /*
  * Returns the tables that a path left-joins without a filter on the result. They only supply
- * columns and cannot drop rows, so the pre-filter subplan does not need them.
+ * columns and cannot drop rows, so the subplan that collects TIDs for pre-filtering does not need
+ * them.
  */
 static Relids
 fetched_tables(const PlannerInfo *root, const Path *path)
@@ -462,8 +471,9 @@ static const CustomPathMethods join_path_methods = {
 };
 
 /*
- * Returns the path of a join node. `search` is the vector scan, `lookups` the nested loops above
- * that scan, and `prefilter` the list of paths from prefilter_paths().
+ * Returns the CustomPath of a Vector Join, which can restrict a vector scan to the rows that pass
+ * the joins. `search` is the vector scan, `lookups` the nested loops above that scan, and
+ * `prefilter` the list of paths from prefilter_paths().
  */
 static Path *
 make_path(PlannerInfo *root, RelOptInfo *join, const Path *search, Path *lookups, List *prefilter)

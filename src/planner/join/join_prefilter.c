@@ -25,8 +25,9 @@
 #include "utils/rel.h"
 
 /*
- * Budget of a pre-filter subplan that is expected to be cheaper than continuing the vector search,
- * as a multiple of the search's work until now. It is FAVORED_SHARE at first. It drops to
+ * The pre-filter subplan collects the TIDs of the rows that pass the joins, in turns with the
+ * vector search. This is its budget if it is expected to be cheaper than continuing the search, as
+ * a multiple of the search's work until now. It is FAVORED_SHARE at first. It drops to
  * LARGE_TID_SET_SHARE once the TID set has the fraction LARGE_TID_SET of the table's rows, because
  * the search should then soon find rows that pass. `bench/run joins` shows the effects of these
  * values.
@@ -56,7 +57,7 @@
 /* Number of rows or buffers that the pre-filter subplan reads between checks of its budget. */
 #define ROWS_PER_COUNT 32
 
-/* The TIDs that the pre-filter subplan has collected for one table or partition. */
+/* The rows of one table or partition that the pre-filter subplan has found to pass the joins. */
 typedef struct TableRows
 {
 	Oid table;
@@ -77,8 +78,9 @@ typedef struct BlockingWork
 } BlockingWork;
 
 /*
- * Returns true if a plan node is assumed to be a vector scan. Such a scan reports its work to the
- * join node itself (JoinFilter.report), so its rows must not be charged again.
+ * Returns true if a plan node is assumed to be a vector index scan. Such a scan reports its own
+ * work to the Vector Join node above it (JoinFilter.report), so its rows must not be counted again
+ * as work of the joins.
  */
 static bool
 is_search(const Plan *plan)
@@ -236,9 +238,10 @@ read_rows(Prefilter *prefilter)
 }
 
 /*
- * Returns true if the top node of a pre-filter subplan is a nested loop that looks up join keys in
- * a btree of the searched table, with no further conditions. read_btree() can then take the TIDs
- * from that btree without visiting the heap.
+ * Returns true if the top node of a pre-filter subplan, which collects the TIDs of the rows that
+ * pass the joins, is a nested loop that looks up join keys in a btree of the table with the vector
+ * index, with no further conditions. read_btree() can then take the TIDs from that btree without
+ * visiting the heap.
  */
 static bool
 ends_with_btree(const PlanState *plan)
@@ -318,7 +321,10 @@ read_btree(Prefilter *prefilter)
 	prefilter->work += n * COST_OF_BTREE_ROW;
 }
 
-/* Runs the pre-filter subplan until it ends, or its work over all calls is `budget` or more. */
+/*
+ * Runs the pre-filter subplan until it ends, or its cost over all calls reaches `budget`. The unit
+ * is the cost of visiting one graph node.
+ */
 static void
 read_until(Prefilter *prefilter, double budget)
 {
@@ -374,10 +380,10 @@ join_prefilter_run(Prefilter *prefilter, const SearchProgress *search)
 	double budget;
 
 	/*
-	 * Decide how much work the subplan may do in total. It gets only a small fraction of the vector
-	 * search's work if its remaining cost exceeds both what it would save and what the search has
-	 * cost. `expected` may be too low, so assume that the subplan needs at least as much work again
-	 * as it has done.
+	 * Decide how much work the subplan, which collects the TIDs of the rows that pass the joins,
+	 * may do in total. It gets only a small fraction of the vector search's work if its remaining
+	 * cost exceeds both what it would save and what the search has cost. `expected` may be too low,
+	 * so assume that the subplan needs at least as much work again as it has done.
 	 */
 	if (Max(expected - prefilter->work, prefilter->work) >
 		Max(SAVED_SHARE * search->remaining, search->work))

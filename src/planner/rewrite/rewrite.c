@@ -73,7 +73,10 @@ unrounded(Chain *chain)
 	return chain->steps[innermost].source;
 }
 
-/* Replaces ORDER BY round(distance) LIMIT k by ORDER BY distance LIMIT k. */
+/*
+ * Replaces ORDER BY round(distance) LIMIT k by ORDER BY distance LIMIT k, which suits a vector
+ * index. That only decides the order of ties.
+ */
 static void
 order_by_unrounded(const QueryLevel *level)
 {
@@ -94,9 +97,9 @@ order_by_unrounded(const QueryLevel *level)
 }
 
 /*
- * Tree walker that rewrites all queries in `node`, in place. `arg` is the QueryLevel of the
- * enclosing query, or NULL. A query is rewritten before its subqueries, because it may give them an
- * ORDER BY and a LIMIT, which allow further rewrites.
+ * Tree walker that rewrites all queries in `node`, in place, so that they can use vector indexes.
+ * `arg` is the QueryLevel of the enclosing query, or NULL. A query is rewritten before its
+ * subqueries, because it may give them an ORDER BY and a LIMIT, which allow further rewrites.
  */
 static bool
 rewrite_query(Node *node, void *arg)

@@ -28,7 +28,10 @@ typedef struct QueryLevel
 
 /* rewrite.c */
 
-/* Rewrites a query that is about to be planned, and all queries inside it. */
+/*
+ * Rewrites a query and all queries inside it, in place and before planning, to equivalent forms in
+ * which a vector index can provide the order by distance.
+ */
 extern void rewrite_queries(Query *parse);
 
 /* rewrite_cte.c */
@@ -67,10 +70,10 @@ extern bool rewrite_has_search(Query *query, bool only_foreign);
 /* rewrite_function.c */
 
 /*
- * Inlines the SQL functions in FROM whose bodies contain a vector search. Changes `parse` in place.
- * Returns NULL if nothing was inlined. Otherwise the caller has to add the result's invalItems and
- * dependsOnRole to the plan, so that a cached plan is invalidated if a function or the role
- * changes.
+ * Inlines the SQL functions in FROM whose bodies return or sort by a vector distance, so that the
+ * other query rewrites can see them. Changes `parse` in place. Returns NULL if nothing was inlined.
+ * Otherwise the caller has to add the result's invalItems and dependsOnRole to the plan, so that a
+ * cached plan is invalidated if a function or the role changes.
  */
 extern PlannerGlobal *rewrite_inline_functions(Query *parse);
 
@@ -96,7 +99,8 @@ extern void rewrite_limit_windows(const QueryLevel *level);
 
 /*
  * If a query selects the nearest rows of a UNION ALL, copies its WHERE, ORDER BY and LIMIT into the
- * branches that have a WHERE of their own, so that each branch can use a vector index.
+ * branches that have a WHERE of their own, so that each can use a vector index. PostgreSQL merges
+ * ordered index scans only for branches without a WHERE.
  */
 extern void rewrite_limit_union(const QueryLevel *level);
 
@@ -110,7 +114,7 @@ extern void rewrite_one_row_table(const QueryLevel *level);
 
 /* rewrite_join.c */
 
-/* The joins between the tables of a query's FROM. */
+/* A query's inner-joined tables and their conditions, collected for rewriting the query. */
 typedef struct Joins
 {
 	/*

@@ -30,6 +30,7 @@
 #include "utils/lsyscache.h"
 #include "utils/syscache.h"
 
+/* State of a pass over a query that inlines SQL functions in FROM that contain vector searches. */
 typedef struct Inlining
 {
 	/*

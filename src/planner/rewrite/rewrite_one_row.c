@@ -285,7 +285,7 @@ is_cte_name(const QueryLevel *level, const char *name)
 		   (cte_named(level->query, name) != NULL || is_cte_name(level->outer, name));
 }
 
-/* Converts a subquery in FROM to a WITH query of the same query. */
+/* Converts a subquery in FROM to a WITH query, attached to the query that has this FROM. */
 static void
 name_subquery(const QueryLevel *level, RangeTblEntry *rte)
 {
@@ -390,7 +390,7 @@ may_be_none(const OneRow *row)
 			  (query->jointree->fromlist != NIL || query->jointree->quals != NULL))));
 }
 
-/* Returns true if a condition compares two values by an operator "=", as USING does. */
+/* Returns true if a condition compares two values by an operator "=", as JOIN ... USING does. */
 static bool
 is_equality(const Node *condition)
 {
@@ -400,9 +400,10 @@ is_equality(const Node *condition)
 
 /*
  * Replaces the columns of a one-row table by scalar subqueries, in the query's first sort key and
- * in its join conditions. For an equality, the rewritten condition is added and the original is
- * kept, because Citus needs it to see that the joined rows are on one server. If the table may be
- * empty, adds an EXISTS condition, so that the vector scan is skipped in that case.
+ * in its join conditions, so that a vector index scan can use them as constants. For an equality,
+ * the rewritten condition is added and the original is kept, because Citus needs it to see that the
+ * joined rows are on one server. If the table may be empty, adds an EXISTS condition, so that the
+ * vector scan is skipped in that case.
  */
 static void
 use_values(OneRow *row, const Joins *joins)

@@ -32,6 +32,7 @@
 #include "query/left_out.h"
 #include "utils/typcache.h"
 
+/* State for making a path that returns the rows of a query level nearest first. */
 typedef struct InputPlanning
 {
 	/*
@@ -40,7 +41,7 @@ typedef struct InputPlanning
 	 */
 	Replan replan;
 	const ScoreInput *input;
-	double budget;
+	double budget; /* rows to read from vector indexes before falling back to a full sort */
 } InputPlanning;
 
 PathKey *
@@ -96,7 +97,8 @@ may_sort_table(const PlannerInfo *root, Node *distance)
  * Callback of replan_table() for a plain table or leaf partition. Adds index paths in the order of
  * the distance, and adds this table's share to planning->budget: the number of rows that may be
  * read from vector indexes before the query falls back to sorting all rows. Without a usable index,
- * adds a sequential scan. Returns false if the table cannot be part of the node's input.
+ * adds a sequential scan. Returns false if the table's rows cannot safely be supplied in distance
+ * order.
  */
 static bool
 add_table_paths(Replan *replan, RelOptInfo *rel)
@@ -129,8 +131,8 @@ add_table_paths(Replan *replan, RelOptInfo *rel)
 	}
 	/*
 	 * A partition without a usable index has to be scanned and sorted. No index then proves that it
-	 * has no null or zero vectors, so give up if the plan is correct only without them (marks != 0:
-	 * such rows might not sort last).
+	 * has no null or zero vectors, so give up if the plan is correct only without such rows,
+	 * because their score might not sort last. `marks` is nonzero in that case.
 	 */
 	add_path(rel, create_seqscan_path(root, rel, NULL, 0));
 	return marks == 0 && may_sort_table(root, planning->input->distance);
@@ -231,8 +233,8 @@ score_input_path(PlannerInfo *root, const ScoreInput *input, PathTarget *target,
 		return NULL;
 	/*
 	 * Plan with a LIMIT of at most half of the table's rows. path_use() avoids an index if too few
-	 * rows may be found for the LIMIT, but the score node handles that case at run time, by sorting
-	 * all rows without the index.
+	 * rows may be found for the LIMIT, but the plan node above this path handles that case at run
+	 * time, by sorting all rows without the index.
 	 */
 	planning.replan = replan_begin(root);
 	make_plain_search(planning.replan.root, key, Min(input->rows, Max(rel->rows / 2, 1)));

@@ -45,6 +45,7 @@
  */
 #define SORTED_PER_ROW 2
 
+/* A buffered input row. `key` is its first ORDER BY value, negated for DESC. */
 typedef struct Row
 {
 	pairingheap_node heap_node; /* must be first: pairing heap nodes are cast to Row */
@@ -52,13 +53,14 @@ typedef struct Row
 	HeapTuple tuple;
 } Row;
 
+/* A group of GROUP BY or DISTINCT ON with its best row so far, in the tree RowStore.groups. */
 typedef struct RowGroup
 {
 	RBTNode tree_node; /* must be first: tree nodes are cast to RowGroup */
 	Row *best;
 } RowGroup;
 
-/* Sort keys for comparing two rows that the score node has read. */
+/* Sort keys for comparing two buffered rows, by ORDER BY, by group or within a group. */
 typedef struct RowOrder
 {
 	TupleDesc desc;
@@ -69,7 +71,7 @@ typedef struct RowOrder
 /*
  * The rows that a score node has read from its input, allocated in `cxt`. A row is "waiting" while
  * an unread row could still sort before it, and then becomes "ready" to be returned. A row's key is
- * its score, negated for DESC.
+ * its score (first ORDER BY value), negated for DESC.
  */
 typedef struct RowStore
 {
@@ -91,6 +93,10 @@ typedef struct RowStore
 	Size ready_size; /* memory of `ready` and `groups`, in bytes */
 } RowStore;
 
+/*
+ * Executor state of a score node, which reads rows nearest first and returns them sorted by a
+ * score: an ORDER BY expression such as distance - rating.
+ */
 typedef struct ScoreState
 {
 	ScoreReader reader; /* must be first: it begins with the node's CustomScanState */
@@ -277,9 +283,10 @@ drop_worst(RowStore *rows, Size size)
 }
 
 /*
- * Copies a row of the input into the priority queue. `key` is its score, negated for DESC. Skips
- * the row if it is no better than a row dropped for lack of memory, or no worse than a row already
- * returned. The tests are negated because both limits are NaN until they are set.
+ * Copies a row of the input into the priority queue. `key` is its first ORDER BY value, negated for
+ * DESC. Skips the row if it is no better than a row dropped for lack of memory, or no worse than a
+ * row already returned. The tests are negated because `cutoff` and `last_key`, the keys of those
+ * two rows, are NaN until they are set.
  */
 static void
 add_row(ScoreState *node, TupleTableSlot *slot, double key)
@@ -340,8 +347,8 @@ make_ready(ScoreState *node)
 
 /*
  * Evaluates the row-independent parts of the score, such as $2 in $2 * distance + rating. Returns
- * false if, with these values, far rows can score as well as near ones, so that the search could
- * never stop early.
+ * false if, with these values, far rows can score as well as near ones, so that the node would have
+ * to read the whole index.
  */
 static bool
 set_operands(ScoreState *node)
@@ -362,7 +369,8 @@ set_operands(ScoreState *node)
  * Buffers the next row in the order of the distance, and updates node->bound, the best score that
  * an unread row can have. Returns false if the exact plan (without a vector index) has to take
  * over: the scans have read more rows than the planner allowed, the input has ended and no scan has
- * reported whether rows are missing, or the distance does not limit the score.
+ * reported whether it omitted null or zero vectors, or the distance gives no bound for the scores
+ * of farther rows.
  */
 static bool
 read_row(ScoreState *node)
@@ -408,7 +416,7 @@ read_row(ScoreState *node)
  * Replaces rows->ready by the next sorted batch of results. Reads the input until `wanted` rows are
  * known to beat all unread rows, or all rows have been read. Returns false if the exact plan
  * (without a vector index) has to take over, for example because memory is short or the input has
- * ended with rows missing.
+ * ended but may have omitted null or zero vectors.
  */
 static bool
 read_rows(ScoreState *node, double wanted)
@@ -477,7 +485,8 @@ start(ScoreState *node)
 
 /*
  * Returns the next row of the exact plan (the fallback without a vector index), or NULL at its end.
- * Skips rows up to the last score that the node had returned before it switched to that plan.
+ * To avoid duplicates, skips rows up to the last score (first ORDER BY value) that the node had
+ * returned before it switched to that plan.
  */
 static TupleTableSlot *
 next_exact(ScoreState *node)

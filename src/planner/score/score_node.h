@@ -26,7 +26,8 @@
 
 /*
  * A sort or group key of a score node. If `expr` contains min(x) or max(x), the node evaluates x on
- * the group's best row instead of aggregating.
+ * the one row that it keeps of each group, which has that minimum or maximum, instead of
+ * aggregating.
  */
 typedef struct ScoreKey
 {
@@ -35,7 +36,10 @@ typedef struct ScoreKey
 	bool nulls_first;
 } ScoreKey;
 
-/* The ORDER BY, grouping and LIMIT that a score node implements. The lists have ScoreKeys. */
+/*
+ * The ORDER BY, grouping and LIMIT for a score node, which sorts the rows of a vector index scan by
+ * an expression such as distance - rating. The lists have ScoreKeys.
+ */
 typedef struct ScoreQuery
 {
 	List *order;  /* sort keys of the result; the first (the score) contains the distance */
@@ -60,16 +64,17 @@ typedef struct ScoreInput
 /* score_query.c */
 
 /*
- * Adds the path of a score node to `ordered`, the upper relation for ORDER BY, if the query has a
- * LIMIT and sorts by an expression of a distance and other columns, or sorts groups by their best
- * row.
+ * Adds the path of a score node (which re-sorts the rows of a vector index scan) to `ordered`, the
+ * upper relation for ORDER BY, if the query has a LIMIT and sorts by an expression of a distance
+ * and other columns, or sorts groups by their best row, as with min(distance).
  */
 extern void score_add_to_order(PlannerInfo *root, RelOptInfo *ordered);
 
 /*
- * Adds a path with a score node to the subquery `rel`, if the subquery picks the best row of each
- * group (GROUP BY with min() or max(), or DISTINCT ON), and the outer query sorts these rows by a
- * value computed from a distance and has a LIMIT.
+ * Adds a path with a score node (which groups and re-sorts the rows of a vector index scan) to the
+ * subquery `rel`, if the subquery picks the best row of each group (GROUP BY with min() or max(),
+ * or DISTINCT ON), and the outer query sorts these rows by a value computed from a distance and has
+ * a LIMIT.
  */
 extern void score_add_to_subquery(PlannerInfo *root, RelOptInfo *rel);
 
@@ -124,8 +129,9 @@ extern bool score_may_use(const Path *path);
 /*
  * Returns the number of rows that a score node may read from an index before it falls back to
  * sorting all rows without the index. Reading the allowed rows takes SCORE_BUDGET_FRACTION of the
- * estimated time for computing the distances of all rows that pass the table's filter. For a
- * filtered scan (the index combined with a bitmap), all rows are assumed to pass.
+ * estimated time for computing the distances of all rows that pass the table's filter. If a bitmap
+ * from other indexes restricts the vector index scan (`is_filtered_scan`), all rows are assumed to
+ * pass.
  */
 extern double score_budget(PlannerInfo *root, const IndexOptInfo *index, bool is_filtered_scan);
 
@@ -140,13 +146,16 @@ extern double score_join_budget(double budget, const Path *scan, const Path *joi
 
 /*
  * Methods of the score node's CustomScan. custom_plans has two children: the input, ordered by
- * distance, and the exact plan, a fallback with the same output columns as the node.
- * custom_scan_tlist describes the input's columns. custom_exprs has the row-independent parts of
- * the score, such as parameters.
+ * distance, and the exact plan, a fallback without a vector index that has the same output columns
+ * as the node. custom_scan_tlist describes the input's columns. custom_exprs has the
+ * row-independent parts of the first sort key, such as parameters.
  */
 extern const CustomScanMethods score_scan_methods;
 
-/* Attribute number of the distance or similarity in the rows that a score node reads. */
+/*
+ * Attribute number of the distance or similarity in the input rows of a score node (which sorts
+ * them by an expression such as distance - rating).
+ */
 #define SCORE_DISTANCE_COLUMN 1
 
 /*

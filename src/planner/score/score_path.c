@@ -110,8 +110,8 @@ position_in(List *exprs, Node *expr)
 }
 
 /*
- * Converts ScoreKeys to the OID lists that the plan stores (see ScorePrivate), and adds their
- * expressions to *columns, the columns of the node's input.
+ * Converts sort keys (ScoreKeys) to OID lists (column, sort operator, nulls first) for the plan's
+ * custom_private, and adds their expressions to *columns, the columns of the node's input.
  *
  * A key that is the same for all rows does not affect the order, and becomes a null constant.
  * Otherwise setrefs.c could replace an equal expression in custom_exprs by a reference to that
@@ -147,9 +147,9 @@ target_list(List *exprs)
 }
 
 /*
- * PlanCustomPath callback: makes the score node's CustomScan, and puts a Result that computes the
- * sort keys above its input. path->custom_private has three lists: the input's columns, the plan's
- * custom_exprs, and the plan's custom_private.
+ * PlanCustomPath callback: makes the CustomScan that sorts by an expression of a distance and other
+ * columns, and puts a Result that computes the sort keys above its input. path->custom_private has
+ * three lists: the input's columns, the plan's custom_exprs, and the plan's custom_private.
  */
 static Plan *
 score_plan(PlannerInfo *root, RelOptInfo *rel, struct CustomPath *path, List *tlist, List *clauses,
@@ -181,9 +181,10 @@ static const CustomPathMethods score_path_methods = {
 };
 
 /*
- * Returns the CustomPath of a score node with the children `input` (ordered by distance) and
- * `exact` (the fallback without a vector index). The startup cost covers reading `reads` rows of
- * the input. The total cost adds the exact plan, which is expected to run if all rows are fetched.
+ * Returns the CustomPath of a score node, which sorts by an expression of a distance and other
+ * columns. It has the children `input` (ordered by distance) and `exact` (the fallback without a
+ * vector index). The startup cost covers reading `reads` rows of the input. The total cost adds the
+ * exact plan, which is expected to run if all rows are fetched.
  */
 static CustomPath *
 make_path(Path *input, double reads, Path *exact)
@@ -208,7 +209,7 @@ make_path(Path *input, double reads, Path *exact)
  * Returns the path of a score node that reads rows in the order of `distance`, one of the distances
  * in the first sort key (the score). Returns NULL if far rows can score as well as near ones, if no
  * index provides its order, or if the node is expected to read too many rows and fall back to
- * `exact`.
+ * `exact`, the path without a vector index.
  */
 static Path *
 path_for_distance(PlannerInfo *root, const ScoreQuery *ranking, Path *exact, Node *distance)

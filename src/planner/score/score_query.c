@@ -130,8 +130,8 @@ orders_agree(const ScoreKey *score, const ScoreKey *best)
 
 	/*
 	 * If a group prefers a row with a null key but the result sorts nulls last, the orders
-	 * disagree. The reverse is harmless: if nulls come first in the result, the score node requires
-	 * that there are none.
+	 * disagree. The reverse is harmless: if nulls come first in the result, a vector index is used
+	 * only if no score is null.
 	 */
 	if (!is_score(best) || (best->nulls_first && !score->nulls_first))
 		return false;
@@ -150,8 +150,9 @@ orders_agree(const ScoreKey *score, const ScoreKey *best)
 
 /*
  * Returns true if sort keys that contain an aggregate can safely be computed for every row of a
- * group, as the score node does. An ordinary plan computes them only from the aggregate's result:
- * sqrt(1 - min(d)) may succeed although sqrt(1 - d) fails for farther rows.
+ * group, as our plan does while it reads rows from a vector index. An ordinary plan computes them
+ * only from the aggregate's result: sqrt(1 - min(d)) may succeed although sqrt(1 - d) fails for
+ * farther rows.
  */
 static bool
 keys_suit_all_rows(List *keys)
@@ -180,9 +181,10 @@ keys_suit_all_rows(List *keys)
 }
 
 /*
- * Sets ranking->group and ranking->within from a query level's GROUP BY or DISTINCT ON. Returns
- * false if the level does more than pick one row of each group, or picks it by an order that may
- * not choose the group's first row by the result's sort keys (ranking->order).
+ * Sets ranking->group (the grouping keys) and ranking->within (the sort keys that pick a group's
+ * best row) from a query level's GROUP BY or DISTINCT ON. Returns false if the level does more than
+ * pick one row of each group, or picks it by an order that may not choose the group's first row by
+ * the result's sort keys (ranking->order).
  */
 static bool
 find_groups(const PlannerInfo *root, ScoreQuery *ranking)
@@ -220,7 +222,8 @@ expected_limit(const PlannerInfo *root)
 
 /*
  * Returns a shallow copy of a Sort, Gather Merge or Projection path, or NULL for other paths. A
- * score node needs a copy as its child, because add_path() may free the original.
+ * custom path that keeps `path` as its run-time fallback needs a copy, because add_path() may free
+ * the original.
  */
 static Path *
 copy_sorted_path(const Path *path)
@@ -247,15 +250,15 @@ score_add_to_order(PlannerInfo *root, RelOptInfo *ordered)
 	if (!is_score(linitial(ranking.order)))
 		return;
 	/*
-	 * Without groups, a function of the distance alone (a chain), such as 1 - distance, needs no
-	 * score node: planner/path.c makes index paths for it. With groups, the query must pick one
-	 * best row from each.
+	 * Without groups, a function of the distance alone, such as 1 - distance, gets plain index
+	 * paths from planner/path.c. It needs no score node, which re-sorts the rows of a vector index
+	 * scan. With groups, the query must pick one best row from each.
 	 */
 	if (order_is_plain(query) ? chain_find(((ScoreKey *) linitial(ranking.order))->expr, &chain)
 							  : !find_groups(root, &ranking))
 		return;
 	/*
-	 * The new node needs an ordinary sorted path to fall back to at run time, if the vector index
+	 * The score node needs an ordinary sorted path to fall back to at run time, if the vector index
 	 * cannot supply the result. Take the cheapest, which is first in pathlist.
 	 */
 	path = copy_sorted_path(linitial(ordered->pathlist));

@@ -30,6 +30,7 @@
 static bool partial_results = false;
 static ExecutorStart_hook_type previous_executor_start = NULL;
 
+/* A query's scans of foreign partitions, and the results of testing their connections. */
 typedef struct ShardScans
 {
 	List *rtable;

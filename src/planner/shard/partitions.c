@@ -32,6 +32,7 @@
 #include "utils/partcache.h"
 #include "utils/rel.h"
 
+/* State of collecting, in `tables`, the leaf partitions that remain after plan-time pruning. */
 typedef struct Search
 {
 	Relation top; /* the partitioned table in the query's FROM */

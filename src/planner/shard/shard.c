@@ -38,8 +38,9 @@
 static create_upper_paths_hook_type previous_create_upper_paths = NULL;
 
 /*
- * Tells whether a search that was rewritten to one subquery per partition can run on the foreign
- * servers. If not, shard_plan() discards the plan, and the original statement is planned.
+ * Tells whether an ORDER BY distance LIMIT query that was rewritten to one subquery per partition
+ * can run on the foreign servers. If not, shard_plan() discards the plan, and the original
+ * statement is planned.
  */
 typedef struct ShardPlanning
 {
@@ -54,15 +55,15 @@ typedef struct ShardPlanning
 } ShardPlanning;
 
 /*
- * While shard_plan() plans a search that was rewritten to one subquery per partition,
- * create_upper_paths() records here whether the foreign servers can run the subqueries. NULL at all
- * other times.
+ * While shard_plan() plans an ORDER BY distance LIMIT query that was rewritten to one subquery per
+ * partition, create_upper_paths() records here whether the foreign servers can run the subqueries.
+ * NULL at all other times.
  */
 static ShardPlanning *planning = NULL;
 
 /*
- * Returns the foreign table if `root` is the generated subquery for a foreign partition. Returns
- * NULL for local partitions and for all other queries.
+ * Returns the foreign table if `root` is the subquery that shards_split() has generated to read one
+ * foreign partition. Returns NULL for local partitions and for all other queries.
  */
 static RelOptInfo *
 shard_rel(PlannerInfo *root)
@@ -214,7 +215,10 @@ PlannedStmt *
 shard_plan(PLANNER_PARAMETERS, planner_hook_type plan)
 {
 	Query *split = this_library->plans_foreign_tables ? shards_split(parse, params) : NULL;
-	/* Save `planning`: constant folding may run SQL functions, and so re-enter this function. */
+	/*
+	 * Save the static variable `planning`: constant folding may run SQL functions, and so re-enter
+	 * this function.
+	 */
 	ShardPlanning *outer = planning;
 	ShardPlanning found = {0};
 	PlannedStmt *volatile stmt = NULL;

@@ -14,8 +14,9 @@
 #include "optimizer/planner.h"
 
 /*
- * Installs the planner and executor hooks for searches of foreign partitions, and defines the
- * setting hnswc.partial_results. Call it once, when the library is loaded.
+ * Installs the planner and executor hooks that push ORDER BY distance LIMIT down to foreign
+ * partitions, and defines the setting hnswc.partial_results. Call it once, when the library is
+ * loaded.
  */
 extern void shard_init(void);
 
@@ -27,8 +28,9 @@ extern void shard_init(void);
 extern PlannedStmt *shard_plan(PLANNER_PARAMETERS, planner_hook_type plan);
 
 /*
- * Called when the planner has opened a table. If `root` is the generated subquery for a
- * postgres_fdw partition, gives its enum and domain columns types that postgres_fdw can push down.
+ * Called when the planner has opened a table. If `root` is the subquery that shard_plan() has
+ * generated to read one postgres_fdw partition, gives its enum and domain columns types that
+ * postgres_fdw can push down.
  */
 extern void shard_describe_table(PlannerInfo *root, const RelOptInfo *rel);
 

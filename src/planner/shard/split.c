@@ -34,6 +34,10 @@
 #include "rewrite/rewriteManip.h"
 #include "utils/builtins.h"
 
+/*
+ * State for rewriting a statement's ORDER BY distance LIMIT queries on tables with foreign
+ * partitions to one subquery per partition.
+ */
 typedef struct Split
 {
 	Query *statement;
@@ -71,7 +75,8 @@ reads_partitions(Query *query)
 
 /*
  * Returns true if a query has the form SELECT ... FROM partitioned_table ORDER BY ... LIMIT. This
- * is a cheap first test. split_query() checks for a distance and for foreign partitions.
+ * is a cheap first test for rewriting it to one subquery per partition. split_query() checks for a
+ * distance and for foreign partitions.
  */
 static bool
 is_candidate(Query *query)
@@ -221,9 +226,9 @@ add_table(Query *query, RangeTblEntry *rte, bool lateral)
 }
 
 /*
- * Returns a subquery for each ShardTable in `parts`, and makes the target list of shards->query
- * refer to their output. Returns NIL, and leaves the query unchanged, if an expression cannot be
- * moved into the subqueries.
+ * Returns a subquery for each partition (ShardTable) in `parts`, and makes the target list of
+ * shards->query refer to their output. Returns NIL, and leaves the query unchanged, if an
+ * expression cannot be moved into the subqueries.
  */
 static List *
 shard_queries(Shards *shards, List *parts)
@@ -245,8 +250,9 @@ shard_queries(Shards *shards, List *parts)
 }
 
 /*
- * If `query` is a suitable vector search of a table with foreign partitions, rewrites it in place
- * to one subquery per partition, and sets split->done. Does not recurse into its subqueries.
+ * If `query` is an ORDER BY distance LIMIT query on a table with foreign partitions, rewrites it in
+ * place to one subquery per partition if possible, and sets split->done. Does not recurse into its
+ * subqueries.
  */
 static void
 split_query(Query *query, Split *split)

@@ -41,8 +41,9 @@
 
 /*
  * The name of a partition's range table entry in its generated subquery. partial.c recognizes the
- * scans of shards in a finished plan by this name. It is set only in `eref`, not in `alias`, so a
- * user's alias cannot be mistaken for it. PostgreSQL names its own generated entries in this style.
+ * scans of these partitions in a finished plan by this name. It is set only in `eref`, not in
+ * `alias`, so a user's alias cannot be mistaken for it. PostgreSQL names its own generated entries
+ * in this style.
  */
 #define SHARD_TABLE_NAME "*SHARD*"
 
@@ -83,9 +84,9 @@ typedef struct Shards
 /* split.c */
 
 /*
- * Returns a copy of a statement in which vector searches of tables with foreign partitions, at any
- * depth, are rewritten to one subquery per partition. Returns NULL if no search can be rewritten.
- * Locks the partitions until the transaction ends, as the planner does.
+ * Returns a copy of a statement in which nearest-neighbor queries of tables with foreign
+ * partitions, at any depth, are rewritten to one subquery per partition. Returns NULL if none can
+ * be rewritten. Locks the partitions until the transaction ends, as the planner does.
  */
 extern Query *shards_split(Query *parse, ParamListInfo params);
 
@@ -155,8 +156,8 @@ extern void shard_retype_columns(PlannerInfo *root);
 
 /*
  * Defines hnswc.partial_results and installs its ExecutorStart hook. If the setting is on, the hook
- * connects to the servers of a search's foreign partitions before the query starts. It removes the
- * scans of unreachable servers from the plan, with a WARNING for each server.
+ * connects to the servers of a nearest-neighbor query's foreign partitions before the query starts.
+ * It removes the scans of unreachable servers from the plan, with a WARNING for each server.
  */
 extern void partial_init(void);
 

@@ -95,8 +95,9 @@ shard_unpacked(Node *packed, const Var *column)
 }
 
 /*
- * Returns the column under the casts that shard_packed() adds (domain to base type, enum to text).
- * Returns NULL if the expression is not a column of this query level, with or without such casts.
+ * Returns the column under the casts that shard_packed() adds so that postgres_fdw sees only
+ * built-in types (domain to base type, enum to text). Returns NULL if the expression is not a
+ * column of this query level, with or without such casts.
  */
 static const Var *
 packed_column(const Node *expr)
@@ -155,7 +156,10 @@ label_of(Datum value)
 	return CStringGetTextDatum(DatumGetCString(DirectFunctionCall1(enum_out, value)));
 }
 
-/* Returns the condition column = label, or column <> label, as a comparison of text. */
+/*
+ * Returns the condition enum_column = value, or <>, as a comparison of text, which postgres_fdw can
+ * push down.
+ */
 static Node *
 compare_label(const Var *column, Oid function, Datum value, bool isnull)
 {
@@ -169,7 +173,10 @@ compare_label(const Var *column, Oid function, Datum value, bool isnull)
 		InvalidOid, DEFAULT_COLLATION_OID);
 }
 
-/* Returns the condition column IN (labels), or NOT IN, as comparisons of text. */
+/*
+ * Returns the condition enum_column IN (labels), or NOT IN, as comparisons of text, which
+ * postgres_fdw can push down.
+ */
 static Node *
 compare_labels(const Var *column, const ScalarArrayOpExpr *in, Datum labels)
 {
