@@ -491,7 +491,8 @@ score_budget(PlannerInfo *root, const IndexOptInfo *info, bool is_filtered_scan)
 	/*
 	 * Add the distances that the exact plan computes. If a bitmap of other indexes restricts the
 	 * vector scan (is_filtered_scan), assume that all rows pass: the scan never reads more than the
-	 * bitmap's rows, so a generous budget is harmless.
+	 * bitmap's rows, so a generous budget is harmless, whereas a low estimate would start the exact
+	 * plan needlessly.
 	 */
 	exact += (is_filtered_scan ? rel->tuples : rel->rows) * (COST_OF_EXACT_DISTANCE + toast);
 	return SCORE_BUDGET_FRACTION * exact / (COST_OF_SCORED_ROW + toast);

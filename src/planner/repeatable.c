@@ -56,7 +56,7 @@ has_known_scans(const RelOptInfo *rel)
 }
 
 /*
- * Returns true if a subquery in FROM can be part of both a vector search's plan and a second plan,
+ * Returns true if a subquery in FROM can be part of both a vector search's plan and another plan,
  * such as its exact fallback. The plans made from its paths must share no PARAM_EXEC parameters,
  * and its rows must not depend on the order in which it reads its tables.
  */

@@ -48,9 +48,9 @@ static bool find_user_code(Node *expr, void *arg);
 
 /*
  * Returns true if a call of a function may run user code: anything but immutable functions of
- * PostgreSQL and of C libraries. Requiring immutability also excludes the built-in functions that
- * run queries, casts or domain constraints (query_to_xml(), to_json(), array_in()), and the
- * built-in SQL functions whose bodies are parsed at each call.
+ * PostgreSQL and of C libraries. Mutable built-in functions count as user code, because some run
+ * queries, casts or domain constraints (query_to_xml(), to_json(), array_in()), and others have SQL
+ * bodies that are parsed under the caller's search_path.
  */
 static bool
 is_user_function(Oid function, void *arg)

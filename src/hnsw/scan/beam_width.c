@@ -23,8 +23,9 @@
 #define LOW_PRECISION_EXPONENT 0.9
 
 /*
- * The same power for the part by which the default ef_search has grown with the rows. Without it, a
- * filter lowered the recall of a million rows by up to 0.04.
+ * If 1 / r of the rows pass a filter, the part by which the default ef_search has grown with the
+ * rows is multiplied by r to this power. Without that, a filter lowered the recall of a million
+ * rows by up to 0.04.
  */
 #define GROWN_EXPONENT 0.4
 

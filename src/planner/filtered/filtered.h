@@ -67,8 +67,9 @@ extern List *filtered_guarded_conditions(const PlannerInfo *root, const RelOptIn
 
 /*
  * Sets the costs of `path`, a vector index scan restricted to the rows in `bitmap`. `plain` is the
- * path for the vector index alone. `use` is path_use() of `plain`, and tells whether the path gets
- * a cost penalty because it may miss rows that the query needs. Defined in planner/cost.c.
+ * path for the vector index alone. `use` is path_use() of `plain`, and tells whether `path` gets
+ * a cost penalty because the query needs all rows, which an approximate index may not find. Defined
+ * in planner/cost.c.
  */
 extern void filtered_cost(PlannerInfo *root, const IndexPath *plain, Path *bitmap, PathUse use,
 						  Path *path);

@@ -98,8 +98,8 @@ begin_row(JoinFilter *filter, bool is_precheck)
 }
 
 /*
- * Implements JoinFilter.end_row: adds the cost of the buffers that the joins have read for the
- * vector index scan's last row to the cost so far. Returns true if the row has passed the joins.
+ * Implements JoinFilter.end_row. Returns true if the row that the vector index scan returned most
+ * recently has passed the joins. The buffers read for joining it count as work of the search.
  */
 static bool
 end_row(JoinFilter *filter)
