@@ -9,7 +9,7 @@
 
 #include "index/build/build.h"
 #include "hnsw/build/centroids.h"
-#include "hnsw/build/shuffle.h"
+#include "index/build/shuffle.h"
 #include "hnsw/graph/node_set.h"
 #include "hnsw/node/node.h"
 

@@ -14,7 +14,7 @@
 #include <fcntl.h>
 
 #include "access/parallel.h"
-#include "hnsw/build/shuffle.h"
+#include "index/build/shuffle.h"
 #include "cacheline.h"
 #include "miscadmin.h"
 #include "nodes/pg_list.h"
