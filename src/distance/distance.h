@@ -224,6 +224,13 @@ typedef struct DistanceKernels
 	 * (2^bits - 1). Returns the sum of q. Also writes to the DISTANCE_PADDING bytes after q.
 	 */
 	int32_t (*center)(const uint8_t *code, int8_t *q, int bits, size_t n);
+	/*
+	 * For each of `ncodes` bit strings, which start `offset` bytes after codes[k], sets sums[k] to
+	 * the sum of those q[i] for which bit i % 8 of byte i / 8 is set. q is as for `dot`. The
+	 * strings are padded with zeros to a multiple of 64 bits.
+	 */
+	void (*selected_sums)(const void *const *codes, size_t ncodes, size_t offset, const int8_t *q,
+						  size_t n, int32_t *sums);
 
 	/*
 	 * Sets found[i] to the number of the centroid c with the greatest <x[i], c> + bias(c), for n

@@ -185,6 +185,29 @@ lane_bits(Ints comparison)
 #endif
 }
 
+/* Converts VECTOR_SIZE bits to bytes that are 0 or 1. Bit i % 8 of byte i / 8 becomes byte i. */
+static inline Bytes
+load_bits(const uint8_t *bits)
+{
+#if defined(KERNELS_AVX512)
+	uint64_t mask;
+
+	memcpy(&mask, bits, sizeof(mask));
+	return (Bytes) _mm512_maskz_mov_epi8(mask, _mm512_set1_epi8(1));
+#else
+	static const uint8_t bit_of_lane[32] = {1,  2,   4,  8,  16,  32, 64, 128, 1,  2,  4,
+											8,  16,  32, 64, 128, 1,  2,  4,   8,  16, 32,
+											64, 128, 1,  2,  4,   8,  16, 32,  64, 128};
+	static const uint8_t byte_of_lane[32] = {[8 ... 15] = 1, [16 ... 23] = 2, [24 ... 31] = 3};
+	int32_t word = 0;
+	Bytes bytes;
+
+	memcpy(&word, bits, VECTOR_SIZE / 8);
+	bytes = look_up((Bytes) ((Ints){0} + word), *(const BytesAt *) byte_of_lane);
+	return (Bytes) ((bytes & *(const BytesAt *) bit_of_lane) != 0) & 1;
+#endif
+}
+
 /* Returns the lesser value of each lane, and that of `b` if that of `a` is NaN. */
 static inline Floats
 lesser(Floats a, Floats b)
@@ -594,6 +617,22 @@ center(const uint8_t *code, int8_t *q, int bits, size_t n)
 	*(BytesAt *) (q + n) = (Bytes){0};
 	/* the lanes after the end of the code are -middle */
 	return sum_ints(sums) + (lanes - (int32_t) n) * middle;
+}
+
+static void
+selected_sums(const void *const *codes, size_t ncodes, size_t offset, const int8_t *q, size_t n,
+			  int32_t *sums)
+{
+	for (size_t k = 0; k < ncodes; k++)
+	{
+		const uint8_t *bits = (const uint8_t *) codes[k] + offset;
+		Ints sum = {0};
+
+		for (size_t i = 0; i < n; i += VECTOR_SIZE)
+			sum =
+				add_pairs(sum, multiply_pairs(load_bits(bits + i / 8), *(const BytesAt *) (q + i)));
+		sums[k] = sum_ints(sum);
+	}
 }
 
 /* Returns the lanes of `a` where a comparison is true, and those of `b` elsewhere. */
@@ -1248,6 +1287,7 @@ const DistanceKernels KERNELS = {
 	.f32_from_half = f32_from_half,
 	.dot = dot,
 	.center = center,
+	.selected_sums = selected_sums,
 	.nearest = nearest,
 	.panel_distances = panel_distances,
 	.least = least,

@@ -4,6 +4,8 @@
 #include "postgres.h"
 
 #include "hnsw/hnsw_format.h"
+#include "index/metapage.h"
+#include "quantize/one_bit.h"
 
 ASSERT_OFFSET(Slot, u, 0);
 ASSERT_OFFSET(Slot, generation, 6);
@@ -44,20 +46,22 @@ StaticAssertDecl(SLOT_UNUSED == 0 && SLOT_LIVE == 1 && SLOT_SHELL == 2 && SLOT_D
 #define LITTLE_WASTE 0.002
 
 uint32
-page_extent(const PageLayout *layout, BlockNumber nblocks)
+page_extent(const PageLayout *layout, BlockNumber start, BlockNumber stream_end)
 {
 	uint32 run = layout->slots_per_page * layout->vector_size;
-	uint32 min_pages = (run + PAGE_STREAM_SIZE - 1) / PAGE_STREAM_SIZE;
-	uint32 max_pages =
-		Max(min_pages, nblocks < LARGE_INDEX ? MAX_SMALL_EXTENT_PAGES : MAX_EXTENT_PAGES);
-	uint32 best = min_pages;
+	uint32 max_pages = stream_end < LARGE_INDEX ? MAX_SMALL_EXTENT_PAGES : MAX_EXTENT_PAGES;
+	BlockNumber last = start + (run - 1) / PAGE_STREAM_SIZE;
+	uint32 best = group_start(layout, last) + layout->group_blocks - start;
+	/* an extent interrupts a group, whose page of 1-bit codes stays half empty on average */
+	uint32 lost = layout->one_bit_size > 0 ? PAGE_STREAM_SIZE / 2 : 0;
 	double best_waste = 1.0;
 
-	for (uint32 pages = min_pages; pages <= max_pages && run > 0 && best_waste > LITTLE_WASTE;
-		 pages++)
+	Assert(run > 0);
+	for (uint32 pages = best; pages <= max_pages && best_waste > LITTLE_WASTE;
+		 pages += layout->group_blocks)
 	{
 		uint32 bytes = pages * PAGE_STREAM_SIZE;
-		double waste = (double) (bytes % run) / bytes;
+		double waste = (double) (bytes % run + lost) / bytes;
 
 		if (waste < best_waste)
 		{
@@ -126,4 +130,15 @@ params_layout(const IndexParams *params, PageLayout *layout)
 						params->spec.dims, params->spec.bits, params->m),
 				 errhint("Use fewer bits or a smaller m.")));
 	layout->copies_all = params->rerank == RERANK_INDEX;
+	layout->one_bit_size = one_bit_size(&params->spec);
+	layout->first_group = HNSWC_META_BLOCK + 1 +
+						  pages_for(code_params_size(&params->spec), PAGE_STREAM_SIZE) +
+						  (params->nkeys > 0);
+	layout->group_blocks = 1;
+	if (layout->one_bit_size == 0)
+		return;
+	layout->group_blocks += PAGE_STREAM_SIZE / layout->one_bit_size / layout->slots_per_page;
+	layout->group_reciprocal = PG_UINT64_MAX / (layout->group_blocks * layout->slots_per_page) + 1;
+	/* a 1-bit code has less than a third of the size of a slot */
+	Assert(layout->group_blocks > 3);
 }

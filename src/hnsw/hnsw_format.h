@@ -2,21 +2,27 @@
  * hnsw_format.h: the pages of an hnsw index. docs/FORMAT.md describes them in prose.
  *
  * After the pages of index/format.h, there are node pages of four kinds (elements on layer 0, nodes
- * of the layers above, lists of duplicates, keys), vector pages, pages of the row map, and the root
- * of the keys. Node pages contain slots of one fixed size and no line pointers. A node's address is
- * block * slots_per_page + slot, so its page can be computed from its address. pd_lower is the end
- * of the last slot ever used, and pd_special is the start of the PageTail; full-page images leave
- * out the bytes between them.
+ * of the layers above, lists of duplicates, keys), vector pages, pages of 1-bit codes, pages of the
+ * row map, and the root of the keys. Node pages contain slots of one fixed size and no line
+ * pointers. A node's address is block * slots_per_page + slot, so its page can be computed from its
+ * address. pd_lower is the end of the last slot ever used, and pd_special is the start of the
+ * PageTail; full-page images leave out the bytes between them.
  *
  *   node page    | header 24 | gap | slot 0 | slot 1 | ... | PageTail 32 |
  *   slot         | Slot 16 | code, code_size | links, 4 * 2m | key, 4 | older, 4 |
  *   duplicates   | DuplicateSlot 16 | heap TIDs, 6 each | ListEnd 12 |
  *   key          | KeySlot 52 | the values of the key columns |
  *   vector page  | header 24 | 8,160 bytes of the vector stream | end of a PageTail, 8 |
+ *   1-bit page   | header 24 | 1-bit codes, one_bit_size each | end of a PageTail, 8 |
  *   map page     | header 24 | 2,040 words of 4 bytes | end of a PageTail, 8 |
  *   key root     | header 24 | 2,040 words of 4 bytes | end of a PageTail, 8 |
  *
  * Slots have a key if the index has columns before the vector.
+ *
+ * If the nodes have 1-bit codes, the blocks from first_group on form groups of group_blocks. The
+ * first page of a group has the 1-bit codes of the slots of its other pages. So the place of a
+ * 1-bit code follows from the node's address, too. If a group begins with a vector page instead, it
+ * has only vector pages.
  *
  * Invariants:
  *
@@ -181,6 +187,10 @@ typedef struct PageLayout
 	bool copies_all;    /* all element pages have vectors, not only those of SLOT_CLASS_OF_COPIES */
 	uint32 duplicates_per_slot;
 	int m;
+	uint32 one_bit_size;     /* bytes of a 1-bit code; 0: the nodes have none */
+	BlockNumber first_group; /* the block after the pages that an empty index has */
+	uint32 group_blocks;     /* 1 if the nodes have no 1-bit codes */
+	uint64 group_reciprocal; /* 2^64 / the addresses in a group, rounded up */
 } PageLayout;
 
 /*
@@ -227,6 +237,38 @@ static inline BlockNumber
 page_max_block(const PageLayout *layout)
 {
 	return PG_UINT32_MAX / layout->slots_per_page - 1;
+}
+
+/* The place of a node's 1-bit code. */
+typedef struct OneBitPlace
+{
+	BlockNumber block;
+	uint32 offset; /* from the start of the page, in bytes */
+} OneBitPlace;
+
+/*
+ * Returns the place of a node's 1-bit code. The code is within its page even if the address is
+ * corrupted. Divides like node_block().
+ */
+static inline OneBitPlace
+one_bit_place(const PageLayout *layout, NodeId node)
+{
+	uint32 from_first = node - layout->first_group * layout->slots_per_page;
+	uint32 group = (uint32) (((unsigned __int128) layout->group_reciprocal * from_first) >> 64);
+	uint32 in_group = from_first - group * layout->group_blocks * layout->slots_per_page;
+
+	return (OneBitPlace){
+		layout->first_group + group * layout->group_blocks,
+		PAGE_STREAM_START +
+			(Max(in_group, layout->slots_per_page) - layout->slots_per_page) * layout->one_bit_size,
+	};
+}
+
+/* Returns the first block of the group that a block from layout->first_group on belongs to. */
+static inline BlockNumber
+group_start(const PageLayout *layout, BlockNumber block)
+{
+	return block - (block - layout->first_group) % layout->group_blocks;
 }
 
 /* Returns a slot of a node page. */
@@ -389,11 +431,12 @@ key_child(uint64 hash, int depth)
 }
 
 /*
- * Returns the number of vector pages to allocate at once for an index of `nblocks` blocks: an
- * extent. It has room for the vectors of one or more element pages, each of which is called a run,
- * and is the smallest one that wastes little space after the last complete run.
+ * Returns the number of vector pages to allocate at once from block `start` on: an extent. It has
+ * room for the vectors of one or more element pages, each of which is called a run, and is the
+ * smallest one that wastes little space after the last complete run. It ends with a group.
+ * `stream_end` is the block after the existing vector pages; if that is small, so is the extent.
  */
-extern uint32 page_extent(const PageLayout *layout, BlockNumber nblocks);
+extern uint32 page_extent(const PageLayout *layout, BlockNumber start, BlockNumber stream_end);
 
 /* Computes the layout of a graph's pages. Raises an error if a slot does not fit on a page. */
 extern void params_layout(const IndexParams *params, PageLayout *layout);

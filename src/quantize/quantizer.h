@@ -249,6 +249,11 @@ code_compressed(double distance)
 	magnitude = CODE_LARGE * pow(magnitude / CODE_LARGE, 0.1);
 	return (float) (distance < 0 ? -magnitude : magnitude);
 }
+
+/* Range of the magnitudes of distances that can be estimated in float32. */
+#define CODE_MIN_ESTIMATE 0x1p-120f
+#define CODE_MAX_ESTIMATE 0x1p100f
+
 /*
  * Returns false if distances of this magnitude are too large or too small to be estimated: the
  * factors of codes and their estimates are float32.
@@ -258,7 +263,7 @@ code_can_estimate(double distance)
 {
 	double magnitude = distance < 0 ? -distance : distance;
 
-	return magnitude == 0 || (magnitude > 0x1p-120 && magnitude < 0x1p100);
+	return magnitude == 0 || (magnitude > CODE_MIN_ESTIMATE && magnitude < CODE_MAX_ESTIMATE);
 }
 
 #endif /* HNSWC_QUANTIZER_H */

@@ -27,6 +27,7 @@ typedef enum PageKind
 	PAGE_KEY_ROOT,  /* root of the tree of keys */
 	PAGE_SEGMENT,   /* ivfflat: first page of a segment, see ivf/ivf_format.h */
 	PAGE_SEGMENT_REST,
+	PAGE_ONE_BIT,  /* 1-bit codes of nodes, see hnsw/node/one_bit_codes.c */
 	PAGE_ANY_NODE, /* never on disk; as an argument: PAGE_ELEMENT or PAGE_UPPER */
 	PAGE_ANY,      /* never on disk; as an argument: any kind, or an empty page */
 } PageKind;
@@ -78,7 +79,8 @@ page_tail(Page page)
 static inline bool
 page_is_words(PageKind kind)
 {
-	return kind == PAGE_MAP_LEAF || kind == PAGE_MAP_INNER || kind == PAGE_KEY_ROOT;
+	return kind == PAGE_MAP_LEAF || kind == PAGE_MAP_INNER || kind == PAGE_KEY_ROOT ||
+		   kind == PAGE_ONE_BIT;
 }
 
 /*

@@ -294,8 +294,9 @@ check_pages(GraphCheck *check)
 			check->common->counts.empty_pages++;
 			continue;
 		}
-		/* the pages of ivfflat come last */
-		page_check_field(check->common->index, block, "kind", kind, 0, PAGE_SEGMENT - 1);
+		/* the kinds of ivfflat's pages follow those that all graphs have */
+		if (kind != PAGE_ONE_BIT)
+			page_check_field(check->common->index, block, "kind", kind, 0, PAGE_SEGMENT - 1);
 		if (kind < PAGE_NODE_KINDS)
 			verify_node_page(check, block);
 		else

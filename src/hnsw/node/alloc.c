@@ -153,37 +153,45 @@ stream_left(const MetaPage *meta)
 }
 
 /*
- * Appends vector pages if there is no room for a run of `size` bytes. The meta page is locked
- * exclusively.
+ * Adds an empty page, which is locked exclusively, to the vector stream, and releases it. The meta
+ * page is locked exclusively.
  */
 static void
-extend_stream(PageReader *reader, Buffer meta_buffer, uint64 size, bool wal)
+add_vector_page(PageReader *reader, Buffer meta_buffer, Buffer buffer, bool wal)
+{
+	MetaPage *meta = page_meta(BufferGetPage(meta_buffer));
+	BlockNumber block = BufferGetBlockNumber(buffer);
+	PageEdit edit;
+	int m;
+
+	edit_init(&edit, reader->rel, wal);
+	m = edit_page(&edit, meta_buffer);
+	edit_fresh_page(&edit, buffer, PAGE_VECTOR);
+	/* start a new extent if the block does not follow the previous vector page */
+	if (block != meta->vector_end)
+	{
+		edit_set(&edit, m, &meta->vector_block, block);
+		edit_set(&edit, m, &meta->vector_offset, 0);
+	}
+	edit_set(&edit, m, &meta->vector_end, block + 1);
+	edit_commit(&edit);
+	edit_free(&edit);
+	page_unlock(buffer);
+}
+
+/*
+ * Appends vector pages if there is no room for a run of `size` bytes. `start` is the number of
+ * blocks of the file. The meta page is locked exclusively.
+ */
+static void
+extend_stream(PageReader *reader, Buffer meta_buffer, BlockNumber start, uint64 size, bool wal)
 {
 	MetaPage *meta = page_meta(BufferGetPage(meta_buffer));
 	uint32 pages =
-		stream_left(meta) < size ? page_extent(reader_layout(reader), meta->vector_end) : 0;
+		stream_left(meta) < size ? page_extent(reader_layout(reader), start, meta->vector_end) : 0;
 
 	for (uint32 i = 0; i < pages; i++)
-	{
-		Buffer buffer = page_append(reader->rel, MAIN_FORKNUM);
-		BlockNumber block = BufferGetBlockNumber(buffer);
-		PageEdit edit;
-		int m;
-
-		edit_init(&edit, reader->rel, wal);
-		m = edit_page(&edit, meta_buffer);
-		edit_fresh_page(&edit, buffer, PAGE_VECTOR);
-		/* start a new extent if the block does not follow the previous vector page */
-		if (block != meta->vector_end)
-		{
-			edit_set(&edit, m, &meta->vector_block, block);
-			edit_set(&edit, m, &meta->vector_offset, 0);
-		}
-		edit_set(&edit, m, &meta->vector_end, block + 1);
-		edit_commit(&edit);
-		edit_free(&edit);
-		page_unlock(buffer);
-	}
+		add_vector_page(reader, meta_buffer, page_append(reader->rel, MAIN_FORKNUM), wal);
 	Assert(stream_left(meta) >= size);
 }
 
@@ -231,8 +239,12 @@ pop_free_page(PageReader *reader, int slot_class, Buffer meta_buffer, bool wal)
 	return old_enough;
 }
 
-Buffer
-alloc_block(PageReader *reader)
+/*
+ * Returns the last block of the file, locked exclusively, if it is empty. That happens after an
+ * error or a crash during an extension. Otherwise appends a block.
+ */
+static Buffer
+lock_empty_block(PageReader *reader)
 {
 	BlockNumber nblocks = RelationGetNumberOfBlocks(reader->rel);
 
@@ -252,6 +264,61 @@ alloc_block(PageReader *reader)
 	return page_append(reader->rel, MAIN_FORKNUM);
 }
 
+/* Makes an empty page, which is locked exclusively, a page of 1-bit codes. */
+static void
+init_one_bit_page(PageReader *reader, Buffer buffer, bool wal)
+{
+	PageEdit edit;
+
+	edit_init(&edit, reader->rel, wal);
+	edit_fresh_page(&edit, buffer, PAGE_ONE_BIT);
+	edit_commit(&edit);
+	edit_free(&edit);
+}
+
+/*
+ * Returns true if the group that starts at this block has a page of 1-bit codes, and false if it
+ * starts with a vector page. Initializes the page if a crash has left it empty.
+ */
+static bool
+group_has_codes(PageReader *reader, BlockNumber start, bool wal)
+{
+	Buffer buffer = reader_lock_any(reader, start, BUFFER_LOCK_EXCLUSIVE);
+	Page page = BufferGetPage(buffer);
+	bool has_codes = PageIsNew(page) || page_tail(page)->kind != PAGE_VECTOR;
+
+	if (PageIsNew(page))
+		init_one_bit_page(reader, buffer, wal);
+	page_check(reader->rel, start, page, has_codes ? PAGE_ONE_BIT : PAGE_VECTOR);
+	page_unlock(buffer);
+	return has_codes;
+}
+
+Buffer
+alloc_block(PageReader *reader, Buffer meta_buffer, bool wal)
+{
+	const PageLayout *layout = reader_layout(reader);
+
+	for (;;)
+	{
+		Buffer buffer = lock_empty_block(reader);
+		BlockNumber block = BufferGetBlockNumber(buffer);
+
+		if (layout->one_bit_size == 0)
+			return buffer;
+		if (block == group_start(layout, block))
+		{
+			init_one_bit_page(reader, buffer, wal);
+			page_unlock(buffer);
+		}
+		else if (group_has_codes(reader, group_start(layout, block), wal))
+			return buffer;
+		else
+			/* an error or a crash has interrupted an extent, which has to end with its group */
+			add_vector_page(reader, meta_buffer, buffer, wal);
+	}
+}
+
 /*
  * Appends a node page and makes it the fill page. The meta page is locked exclusively, and no other
  * page is locked.
@@ -263,7 +330,7 @@ alloc_add_page(PageReader *reader, int slot_class, Buffer meta_buffer, bool wal)
 	MetaPage *meta = page_meta(BufferGetPage(meta_buffer));
 	bool has_vectors = slot_class == (layout->copies_all ? PAGE_ELEMENT : SLOT_CLASS_OF_COPIES);
 	uint32 run = has_vectors ? layout->slots_per_page * layout->vector_size : 0;
-	Buffer buffer = alloc_block(reader);
+	Buffer buffer = alloc_block(reader, meta_buffer, wal);
 	BlockNumber block = BufferGetBlockNumber(buffer);
 	PageTail *tail;
 	PageEdit edit;
@@ -276,7 +343,7 @@ alloc_add_page(PageReader *reader, int slot_class, Buffer meta_buffer, bool wal)
 	 * exists.
 	 */
 	if (run > 0)
-		extend_stream(reader, meta_buffer, run, wal);
+		extend_stream(reader, meta_buffer, block + 1, run, wal);
 	edit_init(&edit, reader->rel, wal);
 	m = edit_page(&edit, meta_buffer);
 	n = edit_fresh_page(&edit, buffer, slot_class_kind(slot_class));

@@ -4,6 +4,7 @@
  *   slot.[ch]           pins and locks slots, and reports corrupted ones
  *   alloc.c             allocates and frees slots and vector space
  *   vectors.c           vector stream
+ *   one_bit_codes.c     1-bit codes of nodes, on pages of their own
  *   read.c              GraphStore on pages: reads nodes and estimates their distances
  *   write.c             GraphStore on pages: changes the graph
  *   l2_links.c          links by L2 in a graph of inner products
@@ -13,8 +14,8 @@
  *   keys.c              keys: from values of the key columns to their graph
  *
  * Locks: a reader takes a pin, and during recovery the share lock as well. A writer locks one page
- * exclusively, or several in this order: meta page, node pages, duplicate page, vector pages, row
- * map page. No page lock is held during a search or a distance computation. See
+ * exclusively, or several in this order: meta page, node pages, duplicate page, vector pages, page
+ * of 1-bit codes, row map page. No page lock is held during a search or a distance computation. See
  * src/hnsw/node/README.
  */
 #ifndef HNSWC_NODE_H
@@ -74,11 +75,11 @@ extern int alloc_free_slots(PageReader *reader, BlockNumber block, PageKind kind
 extern void alloc_list_page(PageReader *reader, BlockNumber block, PageKind kind);
 
 /*
- * Returns an empty block at the end of the file, locked exclusively. Uses the last block if it is
- * empty, which happens after an error or a crash during an extension, and appends one otherwise.
- * The caller holds the exclusive lock of the meta page, and of no other page.
+ * Returns an empty block at the end of the file, locked exclusively. If nodes have 1-bit codes, the
+ * block's group has a page for them, which may be added first. The caller holds the exclusive lock
+ * of the meta page, and of no other page.
  */
-extern Buffer alloc_block(PageReader *reader);
+extern Buffer alloc_block(PageReader *reader, Buffer meta_buffer, bool wal);
 
 /*
  * Locks the meta page exclusively, and checks its data about the vector stream. The caller holds no
@@ -114,6 +115,26 @@ element_vector(const PageLayout *layout, Page page, NodeId element)
 extern void vector_write(PageReader *reader, uint64 position, const void *data, bool wal);
 /* Copies a vector of layout.vector_size bytes to `data`. */
 extern void vector_read(PageReader *reader, uint64 position, void *data);
+
+/* one_bit_codes.c */
+
+/*
+ * Adds the 1-bit code of a new node to the edit that creates the node with `code`. Returns the
+ * buffer of its page, locked exclusively, which the caller releases after the commit. Returns
+ * InvalidBuffer if the index has no 1-bit codes. The other functions need an index that has them,
+ * and a caller that holds no page lock.
+ */
+extern Buffer one_bit_edit(PageReader *reader, PageEdit *edit, NodeId node, const void *code);
+/* Starts to fetch the 1-bit codes of n nodes, from memory or disk. */
+extern void one_bit_fetch(PageReader *reader, const NodeId *nodes, int n);
+/* Copies a node's 1-bit code, layout.one_bit_size bytes. */
+extern void one_bit_read(PageReader *reader, NodeId node, void *to);
+/*
+ * Estimates the distances of n nodes by their 1-bit codes. Sets out[i] for nodes[i], with the
+ * standard deviation of the estimate as its `bound`; see one_bit_distances().
+ */
+extern void one_bit_estimate(PageReader *reader, const CodeQuery *query, const NodeId *nodes, int n,
+							 Candidate *out);
 
 /* read.c */
 

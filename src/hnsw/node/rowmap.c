@@ -84,7 +84,7 @@ add_page(PageReader *reader, Buffer meta_buffer, BlockNumber parent, uint32 word
 		 bool wal)
 {
 	MetaPage *meta = page_meta(BufferGetPage(meta_buffer));
-	Buffer buffer = alloc_block(reader);
+	Buffer buffer = alloc_block(reader, meta_buffer, wal);
 	BlockNumber block = BufferGetBlockNumber(buffer);
 	Buffer parent_buffer = InvalidBuffer;
 	PageEdit edit;

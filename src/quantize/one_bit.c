@@ -1,0 +1,139 @@
+/*
+ * one_bit.c: shortens RaBitQ codes to 1 bit per dimension, and estimates distances from them.
+ *
+ * The symbols are those of rabitq.c. s is the vector of the signs of x, with elements +1 and -1.
+ * Like x, it gives an unbiased estimate of products with o, if it is divided by <s, o> (Gao and
+ * Long, "RaBitQ", SIGMOD 2024, section 3.2). That factor is estimated from the longer code, so no
+ * vector is needed.
+ *
+ * After the rotation, the elements of o are nearly Gaussian. So <s, o> is within a few percent of
+ * sqrt(2 n / pi), and the radius and the error need not be stored: both follow from `rescale`.
+ */
+#include <assert.h>
+#include <math.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "quantize/bits.h"
+#include "quantize/metric.h"
+#include "quantize/one_bit.h"
+#include "quantize/quantizer_internal.h"
+
+#define PI 3.14159265f
+/*
+ * Standard deviation of rescale * <s, y> as an estimate of r <o, y>, for rescale = 1 and a y of
+ * length 1 at a right angle to o: sqrt(1 - 2 / pi).
+ */
+#define UNIT_DEVIATION 0.6028f
+/*
+ * The error of an estimate is proportional to the sine of the angle between the two residuals. This
+ * is added to the square of the sine, because the angle is only estimated, too. It is about twice
+ * the standard deviation of that square for equal vectors with 256 dimensions.
+ */
+#define SQUARE_SINE_MARGIN 0.06f
+/* Maximum rounding error of an estimate, relative to the sum of its terms' absolute values. */
+#define ROUNDING 1e-6f
+
+/* A 1-bit code, as it is stored. */
+typedef struct OneBitCode
+{
+	float add;       /* as in the longer code */
+	float rescale;   /* r / <s, o> */
+	uint8_t signs[]; /* bit i % 8 of byte i / 8 is set if dimension i is positive */
+} OneBitCode;
+
+/* Returns the bytes of the signs of a code with n dimensions. Unused bits are zero. */
+static size_t
+signs_size(size_t n)
+{
+	return CODE_ROUND_UP(n, 64) / 8;
+}
+
+size_t
+one_bit_size(const CodeSpec *spec)
+{
+	if (!code_metric(spec->metric)->has_centroid || (spec->bits != 4 && spec->bits != 8) ||
+		spec->dims < ONE_BIT_MIN_DIMS)
+		return 0;
+	return sizeof(OneBitCode) + signs_size(spec_padded(spec));
+}
+
+void
+one_bit_encode(const Quantizer *quantizer, const void *code, void *one_bit)
+{
+	const RabitqFactors *factors = code;
+	OneBitCode *out = one_bit;
+	size_t n = quantizer->padded;
+	int8_t x[CODE_MAX_DIMS + DISTANCE_PADDING];
+	int32_t sum = 0;
+	double product; /* estimate of r <s, o> */
+
+	(void) distance->center((const uint8_t *) (factors + 1), x, quantizer->spec.bits, n);
+	memset(out->signs, 0, signs_size(n));
+	for (size_t i = 0; i < n; i++)
+	{
+		out->signs[i / 8] |= (uint8_t) ((x[i] > 0) << i % 8);
+		sum += abs(x[i]);
+	}
+	/* center() doubles levels of less than 8 bits */
+	product = (double) factors->rescale * sum / (quantizer->spec.bits == 8 ? 1 : 2);
+	out->add = factors->add;
+	out->rescale =
+		product > 0 ? code_clamp((double) factors->radius * factors->radius / product) : 0;
+}
+
+void
+one_bit_distances(const CodeQuery *query, const void *const *codes, int n, float *dist,
+				  float *deviation)
+{
+	const Quantizer *quantizer = query->quantizer;
+	bool is_l2 = quantizer->spec.metric == METRIC_L2;
+	float unit = (float) query->unit;
+	float weight = is_l2 ? 2 * unit : unit; /* of the residuals' product in the distance */
+	float add = (float) query->add;
+	float square = query->radius * query->radius;
+	float along_weight = PI / 2 / (float) quantizer->padded;
+	/* the product of -1 in each dimension with the query's residual */
+	float offset = query->offset / bits_properties[quantizer->spec.bits].center;
+	int32_t sums[ONE_BIT_BATCH];
+
+	assert(n <= ONE_BIT_BATCH);
+	if (is_l2)
+		add = square;
+	distance->selected_sums(codes, (size_t) n, offsetof(OneBitCode, signs), query->data,
+							quantizer->padded, sums);
+	for (int i = 0; i < n; i++)
+	{
+		const OneBitCode *code = codes[i];
+		float product = 2 * query->scale * (float) sums[i] + offset;
+		/* the square of the part of the query's residual that is at a right angle to o */
+		float across = square - along_weight * product * product;
+		float error = weight * UNIT_DEVIATION * code->rescale *
+					  sqrtf((across > 0 ? across : 0) + SQUARE_SINE_MARGIN * square);
+		float terms = unit * (fabsf(code->add) + fabsf(add));
+		bool fits = error > CODE_MIN_ESTIMATE && error + terms < CODE_MAX_ESTIMATE;
+
+		dist[i] = fits ? unit * (code->add + add) - weight * code->rescale * product : -INFINITY;
+		deviation[i] = fits ? error + ROUNDING * terms : 0;
+	}
+}
+
+/*
+ * Two Gaussian vectors at an angle of t differ in the fraction t / pi of their signs (Charikar,
+ * "Similarity estimation techniques from rounding algorithms", STOC 2002, section 3).
+ */
+float
+one_bit_distance_between(const Quantizer *quantizer, const void *a, const void *b)
+{
+	const OneBitCode *x = a;
+	const OneBitCode *y = b;
+	float n = (float) quantizer->padded;
+	float differing = (float) distance->hamming(x->signs, y->signs, signs_size(quantizer->padded));
+	double product = 2 * n / PI * cosf(PI * differing / n) * x->rescale * y->rescale;
+	double sum = (double) x->add + y->add;
+
+	if (quantizer->spec.metric == METRIC_L2)
+		return code_compressed(sum - 2 * product);
+	return code_compressed(sum - quantizer->centroid_square - product +
+						   (quantizer->spec.metric == METRIC_COSINE));
+}
