@@ -60,10 +60,9 @@ graph_build_memory(const IndexParams *params, double rows)
 static Clusters *
 train_clusters(const BuildSample *sample, const IndexState *state)
 {
-	CodeSpec spec = build_spec(&state->params.spec);
 	MemoryContext old = MemoryContextSwitchTo(sample->cxt);
 	Clusters *clusters = clusters_train(
-		build_quantizer(state), &spec, sample->vectors, sample->n,
+		graph_state(state)->quantizer, &state->params.spec, sample->vectors, sample->n,
 		count_clusters(sample_table_rows(sample), &graph_state(state)->layout), PLACE_ROUNDS);
 
 	MemoryContextSwitchTo(old);
@@ -119,13 +118,12 @@ graph_begin_rows(BuildProcess *process)
 	GraphShared *shared = process->shared;
 	GraphBuild *build = process->own = palloc0(sizeof(GraphBuild));
 	IndexState *state = state_get(process->index);
-	CodeSpec spec = build_spec(&state->params.spec);
-	Size row_size = offsetof(PartRow, code) + code_size(&spec);
+	Size row_size = offsetof(PartRow, code) + graph_state(state)->layout.code_size;
 	Size sizes[] = {row_size, row_size, sizeof(CandidateEdge), sizeof(Chosen)};
 
 	build->state = state;
 	build->pages = page_store_open(process->index, state, false);
-	build->quantizer = build_quantizer(state);
+	build->quantizer = graph_state(state)->quantizer;
 	build->part_row_size = row_size;
 	build->memory = (Size) maintenance_work_mem * 1024 / process->nprocesses;
 	build->nparts = &shared->nparts;

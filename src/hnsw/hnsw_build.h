@@ -30,7 +30,7 @@ typedef struct PartRow
 {
 	NodeId node;
 	uint32 is_home; /* 1 in the part of the nearest leader in each split so far; else 0 */
-	char code[FLEXIBLE_ARRAY_MEMBER]; /* made by GraphBuild.quantizer */
+	char code[FLEXIBLE_ARRAY_MEMBER];
 } PartRow;
 
 /* A candidate for the neighbors of an element. An element may be its own candidate. */
@@ -53,7 +53,7 @@ typedef struct GraphBuild
 {
 	IndexState *state;
 	PageStore *pages;
-	const Quantizer *quantizer; /* see build_quantizer() */
+	const Quantizer *quantizer; /* of the index's codes */
 	Size part_row_size;
 	Size memory;              /* this process's part of maintenance_work_mem, in bytes */
 	pg_atomic_uint32 *nparts; /* counts the parts of all processes */
@@ -86,18 +86,6 @@ graph_range_size(const PageLayout *layout)
 extern double graph_build_memory(const IndexParams *params, double rows);
 
 /* graph_rows.c */
-
-/*
- * Returns the specification of the codes by which rows are partitioned and compared: the stored
- * codes, or codes with more bits if the stored ones are low-precision. The codes with more bits
- * exist only during the build.
- */
-extern CodeSpec build_spec(const CodeSpec *stored);
-/*
- * Returns a quantizer for the codes of build_spec(): the index's own, or one allocated in the
- * current memory context.
- */
-extern const Quantizer *build_quantizer(const IndexState *state);
 
 /* Allocates the state for the following two functions, in the current context. */
 extern struct GraphRows *graph_rows_create(GraphBuild *build, const Clusters *clusters);

@@ -3,6 +3,7 @@
  */
 #include "postgres.h"
 
+#include "commands/defrem.h"
 #include "hnsw/hnsw_format.h"
 #include "hnsw/hnsw_options.h"
 #include "library.h"
@@ -14,7 +15,10 @@ static relopt_kind hnsw_relopt_kind;
  * message then lists them.
  */
 static relopt_enum_elt_def graph_bits[] = {
-	{"1", 1}, {"2", 2}, {"4", 4}, {"8", 8}, {"32", CODE_BITS_EXACT}, {(const char *) NULL, 0},
+	{"4", 4},
+	{"8", 8},
+	{"32", CODE_BITS_EXACT},
+	{(const char *) NULL, 0},
 };
 
 void
@@ -32,8 +36,29 @@ graph_define_options(void)
 					  AccessExclusiveLock);
 	add_int_reloption(hnsw_relopt_kind, "ef_search", "Candidates that a search keeps",
 					  OPTION_NOT_GIVEN, 1, HNSWC_MAX_EF_SEARCH, ShareUpdateExclusiveLock);
-	options_add_common(hnsw_relopt_kind, graph_bits,
-					   "Valid values are \"1\", \"2\", \"4\", \"8\", and \"32\".");
+	options_add_common(hnsw_relopt_kind, graph_bits, "Valid values are \"4\", \"8\", and \"32\".");
+}
+
+/* Raises an error for the values of `bits` that earlier releases accepted. */
+static void
+reject_removed_bits(Datum reloptions)
+{
+	ListCell *cell;
+
+	foreach (cell, untransformRelOptions(reloptions))
+	{
+		DefElem *option = lfirst(cell);
+		const char *value = defGetString(option);
+
+		if (strcmp(option->defname, "bits") == 0 &&
+			(strcmp(value, "1") == 0 || strcmp(value, "2") == 0))
+			ereport(ERROR, (errcode(ERRCODE_INVALID_PARAMETER_VALUE),
+							errmsg("bits = %s is no longer supported for %s indexes", value,
+								   this_library->methods[KIND_GRAPH]),
+							errhint("Leave out the option \"bits\" to get the default, which is 4 "
+									"for most vectors. For a smaller index, use %s.",
+									this_library->methods[KIND_LISTS])));
+	}
 }
 
 bytea *
@@ -48,7 +73,10 @@ hnswoptions(Datum reloptions, bool validate)
 	};
 
 	if (validate)
+	{
 		options_reject_removed(reloptions);
+		reject_removed_bits(reloptions);
+	}
 	return (bytea *) build_reloptions(reloptions, validate, hnsw_relopt_kind, sizeof(GraphOptions),
 									  table, lengthof(table));
 }
@@ -93,12 +121,11 @@ widest_bits(const IndexParams *params, int max_bits, int m)
 	return 0;
 }
 
-/* Returns the largest m, up to the given one, with which the nodes of bit strings fit a page. */
+/* Returns the largest m, up to the given one, with which the smallest codes fit on a page. */
 static int
 widest_m(const IndexParams *params, int m)
 {
-	Assert(code_metric(params->spec.metric)->is_binary);
-	while (m > GRAPH_MIN_M && !code_fits(params, CODE_BITS_EXACT, m))
+	while (m > GRAPH_MIN_M && widest_bits(params, CODE_BITS_EXACT, m) == 0)
 		m--;
 	return m;
 }
@@ -116,13 +143,13 @@ choose_bits(const IndexOptions *options, IndexParams *params)
 	int fitting = widest_bits(params, wanted, m);
 	bool given = options->bits != OPTION_NOT_GIVEN;
 
-	if (fitting == 0 || (given && fitting != wanted))
+	Assert(fitting != 0);
+	if (given && fitting != wanted)
 		ereport(ERROR,
 				(errcode(ERRCODE_PROGRAM_LIMIT_EXCEEDED),
 				 errmsg("codes of %s bits for %d dimensions do not fit on a page with m = %d",
 						bits_name(wanted), spec->dims, m),
-				 fitting != 0 ? errhint("Use bits = %s or fewer.", bits_name(fitting))
-							  : errhint("Use a smaller m.")));
+				 errhint("Use bits = %s.", bits_name(fitting))));
 	spec->bits = fitting;
 }
 
@@ -138,7 +165,7 @@ graph_choose_params(const IndexOptions *options, const ElementType *type, bool i
 		ereport(ERROR, (errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
 						errmsg("hnsw does not support arrays of vectors"),
 						errhint("Use an %s index.", this_library->methods[KIND_LISTS])));
-	params->m = is_binary ? widest_m(params, own->m) : own->m;
+	params->m = widest_m(params, own->m);
 	params->ef_construction = own->ef_construction;
 	params->layers = own->layers;
 	if (own->ef_construction < 2 * own->m)
@@ -158,7 +185,7 @@ graph_choose_params(const IndexOptions *options, const ElementType *type, bool i
 		params->spec.bits = 8;
 	if (type->in_table || params->spec.bits == CODE_BITS_EXACT)
 		params->rerank = RERANK_TABLE; /* an exact code needs no copy of the vector */
-	else if (is_table_cheap && params_has_floats(params) && params->spec.bits >= CODE_FINE_BITS)
+	else if (is_table_cheap && params_has_floats(params))
 		params->rerank = options_choose_rerank(options, RERANK_TABLE);
 	else
 		params->rerank = options_choose_rerank(options, RERANK_INDEX);

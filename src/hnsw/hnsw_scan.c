@@ -150,19 +150,13 @@ continue_search(VectorScan *so, GraphSource *graph, const SearchAim *aim)
 static int
 count_beyond(const VectorScan *so, const GraphSearch *search, const SearchAim *aim, uint64 target)
 {
-	int bits = so->state->params.spec.bits;
 	int beyond;
 
 	if (so->type->sketch_dims > 0)
 		return 64 + search->ef;
 	if (so->state->vector_quantizer == NULL)
 		return 0;
-	beyond = bits_properties[bits].runners_up;
-	/*
-	 * with low-precision codes, near rows may be beyond the candidate list even if few are returned
-	 */
-	if (bits < CODE_FINE_BITS)
-		return beyond + search->ef / 8;
+	beyond = bits_properties[so->state->params.spec.bits].runners_up;
 	/*
 	 * Distances lie closer together at higher ranks, so the same error moves a row by more places.
 	 * One more candidate for each row had the same recall as three, with a mean similarity of 0.94.

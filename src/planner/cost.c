@@ -129,6 +129,16 @@ typedef struct ScanModel
 	Cost page;         /* of reading a page of the index, part of which is cached */
 } ScanModel;
 
+/* Returns the approximate size of a code in bytes. */
+static double
+code_bytes_of(const CodeSpec *spec)
+{
+	/* code_size() does not cover codes of less than 4 bits, which only ivfflat has */
+	if (spec->bits < 4)
+		return spec->dims * (spec->bits < 0 ? -1.0 / spec->bits : spec->bits) / BITS_PER_BYTE;
+	return (double) code_size(spec);
+}
+
 /*
  * Fills *model from the index and its statistics. The planner already holds a lock on the index.
  *
@@ -145,7 +155,7 @@ read_model(PlannerInfo *root, const IndexPath *path, ScanModel *model)
 	const ElementType *type = element_type(index, 0);
 	/* do not read the index if enable_indexscan is off: it may be corrupted */
 	const IndexParams *params = enable_indexscan ? &state_get(index)->params : NULL;
-	double code_bytes = params != NULL ? (double) code_size(&params->spec) : 0;
+	double code_bytes = params != NULL ? code_bytes_of(&params->spec) : 0;
 	/*
 	 * Charge table fetches for re-ranking only if the index cannot store any full vectors. An hnsw
 	 * index that stores them only for near-duplicates is as fast as one that stores them all.

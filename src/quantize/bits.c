@@ -7,15 +7,12 @@
 #include "quantize/bits.h"
 
 const BitsProperties bits_properties[CODE_MAX_PACKED + 1] = {
-	[1] = {.center = 0.5f, .scales = {1}, .line_extent = 0.8f, .line_rounds = 6, .runners_up = 40},
+	[1] = {.center = 0.5f, .scales = {1}},
 	[2] =
 		{
 			.center = 1.5f,
 			.clip = 1.99f,
 			.scales = {0.98f, 0.70f, 0.80f, 0.87f, 0.93f, 1.03f, 1.10f},
-			.line_extent = 1.49f,
-			.line_rounds = 6,
-			.runners_up = 40,
 		},
 	[4] =
 		{

@@ -1,6 +1,8 @@
 /*
  * bits.h: the properties of codes that depend on the number of bits a dimension.
  *
+ * Only the codes of fastscan.h can have 1 or 2 bits. They do not use the fields after `scales`.
+ *
  * To support another number of bits, add a row to the table in bits.c, a value of the index option
  * `bits`, and a kernel that multiplies such codes.
  */
@@ -31,7 +33,7 @@ typedef struct BitsProperties
 	int line_rounds; /* number of rounds of Lloyd's iteration */
 	/*
 	 * Number of candidates that a search of a graph queues in addition to the rows that it may
-	 * return; with less than 4 bits, in addition to its candidate list. The lower the precision of
+	 * return. The lower the precision of
 	 * the codes, the farther down their order a true neighbor may be.
 	 */
 	int runners_up;

@@ -10,7 +10,6 @@
 #include "quantize/metric.h"
 #include "quantize/quantizer_internal.h"
 #include "quantize/rotation.h"
-#include "quantize/bits.h"
 
 static const CodeFamily *
 spec_family(const CodeSpec *spec)
@@ -34,8 +33,7 @@ code_size(const CodeSpec *spec)
 		return code_head_size(spec) + CODE_ROUND_UP(dims, 4);
 	if (spec->bits != CODE_BITS_HALF && spec->bits != CODE_BITS_EXACT)
 	{
-		if (spec->bits < 1 || spec->bits > CODE_MAX_PACKED ||
-			bits_properties[spec->bits].center == 0)
+		if (spec->bits != 4 && spec->bits != 8)
 			return 0;
 		/* L1 codes of 8 bits are not padded */
 		if (spec->metric != METRIC_L1 || spec->bits < 8)
@@ -197,8 +195,7 @@ code_closeness(const CodeQuery *query, const void *code)
 
 	if (family->closeness != NULL)
 		closeness = family->closeness(query, code);
-	if (query->quantizer->spec.bits >= CODE_FINE_BITS)
-		closeness.is_near_duplicate |= closeness.is_within_error;
+	closeness.is_near_duplicate |= closeness.is_within_error;
 	return closeness;
 }
 

@@ -2,7 +2,7 @@
  * quantizer.h: codes, which are compact copies of vectors, and distances from a query to codes.
  *
  * A quantizer turns a float32 vector into a code of fixed size. A query is prepared once and then
- * compared with many codes. The same functions serve all codes: 1, 2, 4 and 8 bits a dimension
+ * compared with many codes. The same functions serve all codes: 4 and 8 bits a dimension
  * (after a random rotation for L2, inner product and cosine; with a scalar quantizer per vector for
  * L1), a scaled half-precision copy (16 bits) and the exact vector (32 bits). So the walk of a
  * graph and the re-ranking of its results make the same calls with different quantizers.
@@ -38,12 +38,6 @@
 #define CODE_BITS_HALF 16
 #define CODE_BITS_EXACT 32
 
-/*
- * Codes with fewer bits have too little precision to select neighbors by, to make queries from, or
- * to order near vectors.
- */
-#define CODE_FINE_BITS 4
-
 #define CODE_MAX_DIMS 16000
 #define CODE_MAX_BINARY_DIMS 64000
 /*
@@ -51,8 +45,8 @@
  * bounds are widened then, and codes have more bits by default.
  */
 #define CODE_FEW_DIMS 64
-/* Bits per dimension whose estimates are as good as those of CODE_FINE_BITS in many dimensions. */
-#define CODE_FINE_BITS_FOR(dims) ((dims) < CODE_FEW_DIMS ? 8 : CODE_FINE_BITS)
+/* Bits per dimension with which estimates are precise enough to select neighbors by. */
+#define CODE_FINE_BITS_FOR(dims) ((dims) < CODE_FEW_DIMS ? 8 : 4)
 
 /* The types of vectors. Stored in the meta page of an index: only append to this list. */
 typedef enum ElementTypeId
@@ -69,7 +63,7 @@ typedef struct CodeSpec
 {
 	int32_t dims; /* 1 to 16,000; to 64,000 for Hamming and Jaccard */
 	Metric metric;
-	int32_t bits; /* 1, 2, 4, 8, or one of CODE_BITS */
+	int32_t bits; /* 4, 8, or one of CODE_BITS; for fastscan.h also 1 and 2 */
 	ElementTypeId type;
 } CodeSpec;
 
@@ -146,7 +140,7 @@ extern void code_decode(const Quantizer *quantizer, const void *code, float *vec
 /*
  * Prepares a query in code_query_size() bytes of `memory`, from a vector or from a code. Queries
  * from codes give distances between two elements of an index, for the selection of neighbors.
- * These are symmetric up to the error of the codes, which need at least 1 bit per dimension.
+ * These are symmetric up to the error of the codes.
  */
 extern size_t code_query_size(const Quantizer *quantizer);
 extern CodeQuery *code_query(const Quantizer *quantizer, void *memory, const float *vector,
@@ -170,7 +164,7 @@ extern float code_favor(const CodeQuery *query, const void *code);
 typedef struct CodeCloseness
 {
 	bool is_within_error;   /* the order of estimates that are this small means nothing */
-	bool is_near_duplicate; /* for some queries, not even codes of CODE_FINE_BITS order the two */
+	bool is_near_duplicate; /* for some queries, codes do not order the two */
 } CodeCloseness;
 
 /* Compares a code with the query. Codes that hold the vector itself are never close. */

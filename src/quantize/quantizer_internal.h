@@ -2,8 +2,8 @@
  * quantizer_internal.h: declarations shared by the files of this directory: quantizers, prepared
  * queries and families of codes.
  *
- * The metric and the number of bits determine the family of a code: RaBitQ (1, 2, 4 and 8 bits for
- * L2, inner product and cosine), scalar (1, 2, 4 and 8 bits for L1) or exact (half precision, exact
+ * The metric and the number of bits determine the family of a code: RaBitQ (4 and 8 bits for
+ * L2, inner product and cosine), scalar (4 and 8 bits for L1) or exact (half precision, exact
  * or bit strings). quantizer.c chooses the family and calls its functions.
  */
 #ifndef HNSWC_QUANTIZER_INTERNAL_H
@@ -90,7 +90,6 @@ struct CodeQuery
 	float error;       /* error factor of the code that the query was made from; 0 for a vector */
 	float long_radius; /* see code_search_query() */
 	double unit;       /* the vector is divided by this, and estimates are multiplied */
-	bool is_signs;     /* the query was made from a code of 1 bit */
 
 	float norm; /* for scalar.c: error factor, as `error` */
 	/* for exact.c */

@@ -1,5 +1,5 @@
 /*
- * rabitq.c: codes of 1 to 8 bits per dimension for L2, inner product and cosine: RaBitQ and
+ * rabitq.c: codes of 4 and 8 bits per dimension for L2, inner product and cosine: RaBitQ and
  * its extended form.
  *
  * c is the centroid, r the length of v - c for a vector v, and o = P(v - c) / r the rotated
@@ -12,10 +12,8 @@
  *	8		4		radius		r
  *	12		4		error		r sqrt(1 / f^2 - 1) / sqrt(n - 1) with f = cos(x, o): the standard
  *							deviation of that estimate for a y of length 1 at a right angle
- *							to o. 1-bit codes store the number of ones instead, and compute
- *							the error from the other factors, as |x|^2 is always n / 4
- *	16		n*bits/8	levels, packed as distance.h describes, zero-padded to a multiple of 4.
- *							With 1 bit, dimension i is bit i % 8 of byte i / 8.
+ *							to o
+ *	16		n*bits/8	levels, packed as distance.h describes
  *
  * A query is a code as well: one of 8 bits if it is made from a vector. So the estimate of
  * p = <v - c, q - c> is an integer dot product of levels, multiplied by both rescales, and
@@ -25,9 +23,7 @@
  *
  * p is unbiased over rotations (theorem 3.2 of "RaBitQ") as long as the two rounding errors are
  * independent. They are for all but nearly equal vectors. There, p is limited to +-r |q - c|, since
- * no true product can lie beyond. Two codes of 1 bit are not independent, but their expectation is
- * known: two Gaussians with correlation rho agree in sign with probability 1/2 + asin(rho) / pi, so
- * rho = sin(pi / 2 * <x1, x2> 4 / n).
+ * no true product can lie beyond.
  *
  * Sections 3.1 to 3.3 of "RaBitQ"; section 3 of the extended paper.
  */
@@ -54,21 +50,10 @@
  * Maximum rounding error of float32 arithmetic, relative to the sum of the terms' absolute values.
  */
 #define BOUND_ROUNDING 1e-6
-/*
- * Vectors are near-duplicates if they are at most this number of rounding errors apart. The error
- * counts as no more than that of 4 bits, which is about FINE_ROUNDING times r.
- */
+/* Vectors are near-duplicates if they are at most this number of rounding errors apart. */
 #define DUPLICATE_ERRORS 1.7
-#define FINE_ROUNDING 0.11
 /* With fewer dimensions, errors cancel each other less, so near-duplicates may be farther apart. */
 #define DUPLICATE_DIMS 128.0
-
-/* Returns the index of a dimension's level among the unpacked levels of a code. */
-static inline size_t
-level_index(const Quantizer *quantizer, size_t i)
-{
-	return quantizer->spec.bits == 1 ? i % 8 * (quantizer->padded / 8) + i / 8 : i;
-}
 
 /*
  * The extended paper finds the best scale by visiting every scale at which a level changes. But
@@ -150,12 +135,6 @@ quantize(const Quantizer *quantizer, const float *vector, double times, int bits
 	/* 1 / f^2 - 1 */
 	sums[0] = products[0] / ((double) products[1] * products[1]) - 1;
 	factors.error = sums[0] > 0 ? (float) (radius * sqrt(sums[0] / (double) (n - 1))) : 0;
-	if (quantizer->spec.bits == 1)
-	{
-		memcpy(x, u, n);
-		for (size_t i = 0; i < n; i++)
-			u[level_index(quantizer, i)] = ((uint8_t *) x)[i];
-	}
 	return factors;
 }
 
@@ -167,12 +146,6 @@ rabitq_encode(const Quantizer *quantizer, const float *vector, void *code, void 
 	uint8_t *u = (uint8_t *) (x + n);
 	RabitqFactors factors = quantize(quantizer, vector, 1, quantizer->spec.bits, x, u);
 
-	if (quantizer->spec.bits == 1)
-	{
-		factors.error = 0;
-		for (size_t i = 0; i < n; i++)
-			factors.error += u[i];
-	}
 	memset(code, 0, quantizer->size);
 	memcpy(code, &factors, sizeof(factors));
 	distance->pack(u, (uint8_t *) code + sizeof(factors), quantizer->spec.bits, n);
@@ -192,7 +165,7 @@ rabitq_decode(const Quantizer *quantizer, const void *code, float *vector, void 
 	distance->unpack((const uint8_t *) code + sizeof(factors), u, quantizer->spec.bits, n);
 	for (size_t i = 0; i < n; i++)
 	{
-		x[i] = (float) u[level_index(quantizer, i)] - bits_properties[quantizer->spec.bits].center;
+		x[i] = (float) u[i] - bits_properties[quantizer->spec.bits].center;
 		square += x[i] * x[i];
 	}
 	rotation_undo(quantizer->signs, x, n);
@@ -206,42 +179,22 @@ rabitq_decode(const Quantizer *quantizer, const void *code, float *vector, void 
 }
 
 /*
- * Returns the error factor of a code. 1-bit codes do not store it, so it is computed from the other
- * factors.
- */
-static double
-error_of(const Quantizer *quantizer, const RabitqFactors *factors)
-{
-	double rest;
-
-	if (quantizer->spec.bits != 1)
-		return factors->error;
-	rest = 0.25 * (double) quantizer->padded * factors->rescale * factors->rescale -
-		   (double) factors->radius * factors->radius;
-	return rest > 0 ? sqrt(rest / (double) (quantizer->padded - 1)) : 0;
-}
-
-/*
  * Fills in a query from the factors and levels of a code. Its number of bits may differ from the
  * quantizer's.
  */
 static void
-query_levels(CodeQuery *query, const RabitqFactors *factors, double error, const uint8_t *levels,
-			 int bits)
+query_levels(CodeQuery *query, const RabitqFactors *factors, const uint8_t *levels, int bits)
 {
 	const Quantizer *quantizer = query->quantizer;
 	int32_t sum = distance->center(levels, query->data, bits, quantizer->padded);
 
 	query->radius = factors->radius;
-	query->error = (float) error;
+	query->error = factors->error;
 	query->add = factors->add - quantizer->centroid_square;
 	if (quantizer->spec.metric == METRIC_COSINE)
 		query->add += 1;
 	/* center() doubles levels of less than 8 bits */
-	query->is_signs = bits == 1;
-	query->scale = bits == 1   ? 2.0f / (float) quantizer->padded
-				   : bits == 8 ? factors->rescale
-							   : 0.5f * factors->rescale;
+	query->scale = bits == 8 ? factors->rescale : 0.5f * factors->rescale;
 	query->offset = -bits_properties[quantizer->spec.bits].center * (float) sum * query->scale;
 }
 
@@ -279,7 +232,7 @@ rabitq_query(CodeQuery *query, const float *vector, void *scratch)
 	if (query->long_radius < INFINITY)
 		query->unit = best_unit(query->quantizer, vector, x);
 	factors = quantize(query->quantizer, vector, 1 / query->unit, 8, x, u);
-	query_levels(query, &factors, factors.error, u, 8);
+	query_levels(query, &factors, u, 8);
 }
 
 static void
@@ -290,21 +243,7 @@ rabitq_query_code(CodeQuery *query, const void *code, void *scratch)
 
 	(void) scratch;
 	memcpy(&factors, code, sizeof(factors));
-	query_levels(query, &factors, error_of(quantizer, &factors),
-				 (const uint8_t *) code + sizeof(factors), quantizer->spec.bits);
-}
-
-/* Returns sin(pi / 2 * x) for x within [-1, 1]. The error is at most 2e-6, and 0 at both ends. */
-static inline float
-quarter_sine(float x)
-{
-	float s = x * x;
-	float y =
-		x * (1.5707963f +
-			 s * (-0.64596371f + s * (0.079689679f + s * (-0.0046737656f + s * 0.00015148419f))));
-
-	y = y > 1 ? 1 : y;
-	return y < -1 ? -1 : y;
+	query_levels(query, &factors, (const uint8_t *) code + sizeof(factors), quantizer->spec.bits);
 }
 
 /* Returns the product of the levels of a code and a query. */
@@ -323,9 +262,8 @@ residual_product(const CodeQuery *query, const RabitqFactors *factors, float lev
 {
 	float product = query->scale * levels + query->offset;
 	double limit = (double) factors->radius * query->radius;
-	double p;
+	double p = (double) factors->rescale * product;
 
-	p = query->is_signs ? limit * quarter_sine(product) : (double) factors->rescale * product;
 	p = p < limit ? p : limit;
 	return p > -limit ? p : -limit;
 }
@@ -341,7 +279,7 @@ product_error(const CodeQuery *query, const RabitqFactors *factors, double p)
 	const Quantizer *quantizer = query->quantizer;
 	double radius = factors->radius;
 	double other = query->radius;
-	double error = error_of(quantizer, factors);
+	double error = factors->error;
 	double spread = error * error * (double) (quantizer->padded - 1); /* r^2 (1 / f^2 - 1) */
 	double product = fabs(p) - error * other;
 	double cosine = 0;
@@ -373,7 +311,7 @@ favor_of(const CodeQuery *query, const RabitqFactors *factors, double p)
 	if (!(factors->radius > query->long_radius))
 		return 0;
 	along = p / factors->radius;
-	return FAVOR_DEVIATIONS * error_of(query->quantizer, factors) *
+	return FAVOR_DEVIATIONS * factors->error *
 		   sqrt(fmax((double) query->radius * query->radius - along * along, 0));
 }
 
@@ -449,8 +387,7 @@ rabitq_closeness(const CodeQuery *query, const void *code)
 	p = residual_product(query, &factors, levels_product(query, code));
 	square =
 		(double) factors.radius * factors.radius + (double) query->radius * query->radius - 2 * p;
-	rounding = fmin(error_of(query->quantizer, &factors) * sqrt((double) query->quantizer->padded),
-					FINE_ROUNDING * factors.radius);
+	rounding = factors.error * sqrt((double) query->quantizer->padded);
 	return (CodeCloseness){
 		.is_within_error = square <= 2 * product_error(query, &factors, p),
 		.is_near_duplicate = square <= DUPLICATE_ERRORS * DUPLICATE_ERRORS * rounding * rounding *

@@ -1,8 +1,8 @@
 /*
- * scalar.c: codes of 1, 2, 4 and 8 bits a dimension for the L1 distance.
+ * scalar.c: codes of 4 and 8 bits a dimension for the L1 distance.
  *
  * A rotation does not preserve L1 distances, so the elements are quantized as they are. Each vector
- * has its own line lo + step * u, where u is the level of an element. With few bits, outliers
+ * has its own line lo + step * u, where u is the level of an element. With 4 bits, outliers
  * should not determine the line: it starts as the best one for a Gaussian and is improved by a few
  * rounds of Lloyd's iteration (assign the nearest levels, then fit the line by least squares). If
  * many elements are exactly zero, as in histograms and sparse data, the line is moved so that a

@@ -108,17 +108,6 @@ scalar_matches(const Quantizer *quantizer, const CodeComparison *comparison, con
 		   fabs(norm - factors[3]) <= rounding + UNDERFLOW_ERROR;
 }
 
-/* Returns the number of bits that are set in the levels of a code. */
-static float
-count_ones(const Quantizer *quantizer, const void *code)
-{
-	int ones = 0;
-
-	for (size_t i = CODE_FACTORS_SIZE; i < quantizer->size; i++)
-		ones += __builtin_popcount(((const uint8_t *) code)[i]);
-	return (float) ones;
-}
-
 /*
  * Returns true if the factors of a RaBitQ code (rabitq.c) agree with those of a new code, and if it
  * is about as near to times * the vector. `length` is the sum of that vector's and the centroid's.
@@ -127,7 +116,6 @@ static bool
 rabitq_matches(const Quantizer *quantizer, const CodeComparison *comparison, const void *code,
 			   double times, double length, double rounding, void *scratch)
 {
-	int bits = quantizer->spec.bits;
 	double root = sqrt((double) quantizer->padded);
 	double step;
 	double error;
@@ -139,18 +127,12 @@ rabitq_matches(const Quantizer *quantizer, const CodeComparison *comparison, con
 	/* near the centroid, only the factors that do not depend on the direction are known */
 	if (factors[2] <= NEAR_CENTROID * rounding)
 		return factors_agree(code, factors, tolerances, FACTORS);
-	step = STEP * factors[2] / root / (bits < 1 ? 1 : 1 << bits);
+	step = STEP * factors[2] / root / (1 << quantizer->spec.bits);
 	tolerances[1] = (Tolerance){GRID_TOLERANCE, 0};
 	tolerances[3] = (Tolerance){ESTIMATE_TOLERANCE, (step + rounding) / root};
 	error = decoding_error(quantizer, comparison, comparison->expected, times, scratch);
-	if (bits == 1)
-	{
-		factors[3] = count_ones(quantizer, code);
-		tolerances[3] = (Tolerance){0, 0};
-	}
-	else
-		/* decoding drops the error in the padding, which another grid may have in the vector */
-		error = fmax(error, factors[2] * sin(atan(factors[3] * root / factors[2])));
+	/* decoding drops the error in the padding, which another grid may have in the vector */
+	error = fmax(error, factors[2] * sin(atan(factors[3] * root / factors[2])));
 	error *= sqrt(1 + ERROR_TOLERANCE);
 	/* the level of one dimension may differ */
 	return factors_agree(code, factors, tolerances, FACTORS) &&

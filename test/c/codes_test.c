@@ -201,15 +201,11 @@ typedef struct Limits
 } Limits;
 
 static const Limits rotated_limits[] = {
-	{1, 0.90, 1.60, 0.90, 0.02},
-	{2, 0.43, 0.65, 0.56, 0.05},
 	{4, 0.135, 0.18, 0.19, 0.005},
 	{8, 0.014, 0.014, 0.0125, 0.0005},
 };
 
 static const Limits scalar_limits[] = {
-	{1, 0.30, 0.60, 0.90, 0},
-	{2, 0.09, 0.35, 0.80, 0},
 	{4, 0.04, 0.08, 0.70, 0},
 	{8, 0.009, 0.009, 0.07, 0},
 };
@@ -248,7 +244,7 @@ check_estimates(Metric metric, int dims, Kind kind, const Pool *pool)
 	char what[100];
 	int i;
 
-	for (i = 0; i < 4; i++)
+	for (i = 0; i < 2; i++)
 	{
 		const Limits *limits = metric == METRIC_L1 ? &scalar_limits[i] : &rotated_limits[i];
 		CodeSpec spec = {dims, metric, limits->bits, ELEMENT_VECTOR};
@@ -357,13 +353,13 @@ recall_count(Metric metric, int bits, const float *rows)
 static void
 test_recall(void)
 {
-	/* minimum of recall_count(), of 200, by metric, for 1, 2, 4, 8, 16 and 32 bits */
-	static const int bits[] = {1, 2, 4, 8, CODE_BITS_HALF, CODE_BITS_EXACT};
-	static const int least[][6] = {
-		{60, 100, 190, 200, 200, 200},
-		{60, 100, 190, 200, 200, 200},
-		{60, 100, 190, 200, 200, 200},
-		{50, 110, 190, 200, 200, 200},
+	/* minimum of recall_count(), of 200, by metric, for 4, 8, 16 and 32 bits */
+	static const int bits[] = {4, 8, CODE_BITS_HALF, CODE_BITS_EXACT};
+	static const int least[][4] = {
+		{190, 200, 200, 200},
+		{190, 200, 200, 200},
+		{190, 200, 200, 200},
+		{190, 200, 200, 200},
 	};
 	float *rows = take((ROWS + QUERIES) * RECALL_DIMS * sizeof(float));
 	int metric;
@@ -373,7 +369,7 @@ test_recall(void)
 	{
 		random_state = 99;
 		fill_for((Metric) metric, CLUSTERED, rows, ROWS + QUERIES, RECALL_DIMS);
-		for (i = 0; i < 6; i++)
+		for (i = 0; i < 4; i++)
 		{
 			int found = recall_count((Metric) metric, bits[i], rows);
 
@@ -452,7 +448,7 @@ test_copies(void)
 
 /* ---- form ---- */
 
-static const int all_bits[] = {1, 2, 4, 8, CODE_BITS_HALF, CODE_BITS_EXACT};
+static const int all_bits[] = {4, 8, CODE_BITS_HALF, CODE_BITS_EXACT};
 
 static void
 test_sizes(void)
@@ -461,6 +457,7 @@ test_sizes(void)
 		{0, METRIC_L2, 8, ELEMENT_VECTOR},     {-1, METRIC_L2, 8, ELEMENT_VECTOR},
 		{16001, METRIC_L2, 8, ELEMENT_VECTOR}, {16, METRIC_L2, 3, ELEMENT_VECTOR},
 		{16, METRIC_L2, 0, ELEMENT_VECTOR},    {16, (Metric) 4, 8, ELEMENT_VECTOR},
+		{16, METRIC_L2, 1, ELEMENT_VECTOR},    {16, METRIC_L1, 2, ELEMENT_VECTOR},
 	};
 	size_t i;
 	int dims;
@@ -470,10 +467,10 @@ test_sizes(void)
 		CHECK(code_size(&wrong[i]) == 0, "spec %zu", i);
 	for (dims = 1; dims <= 16000; dims = dims * 3 / 2 + 1)
 		for (metric = METRIC_L2; metric <= METRIC_L1; metric++)
-			for (i = 0; i < 6; i++)
+			for (i = 0; i < 4; i++)
 			{
 				CodeSpec spec = {dims, (Metric) metric, all_bits[i], ELEMENT_VECTOR};
-				CodeSpec other = {dims, (Metric) metric, 1, ELEMENT_VECTOR};
+				CodeSpec other = {dims, (Metric) metric, 4, ELEMENT_VECTOR};
 
 				CHECK(code_size(&spec) > 0 && code_size(&spec) % 4 == 0, "dims %d bits %d", dims,
 					  all_bits[i]);
@@ -493,7 +490,7 @@ test_params(void)
 	size_t i;
 
 	for (metric = METRIC_L2; metric <= METRIC_L1; metric++)
-		for (i = 0; i < 6; i++)
+		for (i = 0; i < 4; i++)
 		{
 			CodeSpec spec = {50, (Metric) metric, all_bits[i], ELEMENT_VECTOR};
 			size_t size = code_params_size(&spec);
@@ -536,7 +533,7 @@ test_batches(void)
 
 	for (d = 0; d < 4; d++)
 		for (metric = METRIC_L2; metric <= METRIC_L1; metric++)
-			for (b = 0; b < 6; b++)
+			for (b = 0; b < 4; b++)
 			{
 				Setup s;
 				char *codes;
@@ -618,7 +615,7 @@ test_levels(void)
 
 	for (d = 0; d < 3; d++)
 		for (metric = METRIC_L2; metric <= METRIC_L1; metric++)
-			for (b = 0; b < 6; b++)
+			for (b = 0; b < 4; b++)
 			{
 				Setup s;
 				char *code;
@@ -679,7 +676,7 @@ test_extremes(void)
 				v[i * dims[d] + k] = scales[i % 10] * (i < 10 ? 1.0f : (float) random_unit());
 	for (d = 0; d < 5; d++)
 		for (metric = METRIC_L2; metric <= METRIC_L1; metric++)
-			for (b = 0; b < 6 * 2; b++)
+			for (b = 0; b < 4 * 2; b++)
 			{
 				int n = dims[d];
 				Setup s;
@@ -754,7 +751,7 @@ test_scaled(void)
 	random_state = 21;
 	fill_for(METRIC_L2, GAUSSIAN, v, N, DIMS);
 	for (metric = METRIC_L2; metric <= METRIC_L1; metric++)
-		for (b = 0; b < 6; b++)
+		for (b = 0; b < 4; b++)
 			for (e = 0; e < sizeof(exponents) / sizeof(exponents[0]) && metric != METRIC_COSINE;
 				 e++)
 			{
@@ -799,7 +796,7 @@ test_equal(void)
 	int b;
 
 	for (metric = METRIC_L2; metric <= METRIC_L1; metric++)
-		for (b = 0; b < 6; b++)
+		for (b = 0; b < 4; b++)
 		{
 			Setup s;
 			char *code;

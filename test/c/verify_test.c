@@ -72,18 +72,15 @@ test_corruption(Case *c, const char *name)
 	int i;
 
 	code_encode(c->setup->quantizer, c->vector, c->expected, c->setup->scratch);
-	if (c->bits >= 4)
-	{
-		memcpy(c->code, c->expected, c->setup->size);
-		bytes[at] ^= 0x80;
-		/*
+	memcpy(c->code, c->expected, c->setup->size);
+	bytes[at] ^= 0x80;
+	/*
 		 * bytes that are not read: the padding of L1 codes, and all levels if the elements are
 		 * equal
 		 */
-		if (c->metric != METRIC_L1 ||
-			(has_values(c) && (c->bits == 8 ? at : levels + at) < (size_t) c->setup->spec.dims))
-			CHECK(!is_of(c), "%s: the highest bit of byte %d", name, (int) at);
-	}
+	if (c->metric != METRIC_L1 ||
+		(has_values(c) && (c->bits == 8 ? at : levels + at) < (size_t) c->setup->spec.dims))
+		CHECK(!is_of(c), "%s: the highest bit of byte %d", name, (int) at);
 	for (i = 0; i < 4; i++)
 	{
 		memcpy(c->code, c->expected, c->setup->size);
@@ -199,7 +196,7 @@ test_half_copies(int dims, Metric metric, int bits)
 int
 main(int argc, char **argv)
 {
-	static const int all_bits[] = {1, 2, 4, 8, CODE_BITS_HALF, CODE_BITS_EXACT};
+	static const int all_bits[] = {4, 8, CODE_BITS_HALF, CODE_BITS_EXACT};
 	static const int all_dims[] = {3, 24, 128, 700};
 	size_t d;
 	size_t b;

@@ -76,7 +76,7 @@ BEGIN
 		FROM generate_series(1, 8) j) FROM generate_series(1, 500) i;
 	FOR definition IN SELECT format(kind, class) FROM unnest('{l2,ip,cosine}'::text[]) class,
 		unnest(ARRAY['hnsw (v vector_%s_ops)',
-			'hnsw (v vector_%s_ops) WITH (bits = 1, rerank = index)',
+			'hnsw (v vector_%s_ops) WITH (bits = 4, rerank = index)',
 			'ivfflat (v vector_%s_ops) WITH (lists = 5)', 'hnsw (v vector_l1_ops)']) kind
 	LOOP
 		EXECUTE 'CREATE INDEX e_idx ON e USING ' || definition;

@@ -51,7 +51,7 @@ DECLARE
 	rerank text;
 	checked record;
 BEGIN
-	FOREACH bits IN ARRAY ARRAY[1, 2, 4, 8, 32] LOOP
+	FOREACH bits IN ARRAY ARRAY[4, 8, 32] LOOP
 		FOREACH rerank IN ARRAY ARRAY['index', 'table'] LOOP
 			EXECUTE format('CREATE INDEX any_idx ON t USING hnsw (v vector_cosine_ops)
 				WITH (bits = %s, rerank = %s, m = 5, ef_construction = 10)', bits, rerank);

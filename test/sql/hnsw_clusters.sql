@@ -31,7 +31,7 @@ END $$;
 SET enable_seqscan = off;
 SELECT width, confused(width, '') FROM unnest(ARRAY[.1, 1, 3]) width;
 SELECT options, confused(.3, options)
-	FROM unnest(ARRAY['WITH (bits = 1)', 'WITH (bits = 8)', 'WITH (rerank = index)']) options;
+	FROM unnest(ARRAY['WITH (bits = 8)', 'WITH (rerank = index)']) options;
 
 -- Only the rows that codes cannot tell apart get copies of their vectors.
 CREATE TABLE clustered (width float8, v vector(64));

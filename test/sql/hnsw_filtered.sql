@@ -402,7 +402,7 @@ BEGIN
 	RETURN same;
 END $$;
 SELECT exact('(h halfvec_cosine_ops)', 'h <=>', '''[1,2,3,4]'''),
-	exact('(h halfvec_ip_ops) WITH (bits = 1)', 'h <#>', '''[1,2,3,4]'''),
+	exact('(h halfvec_ip_ops) WITH (bits = 4)', 'h <#>', '''[1,2,3,4]'''),
 	exact('(h halfvec_l2_ops) WITH (rerank = table)', 'h <->', '''[1,2,3,4]'''),
 	exact('(h halfvec_l1_ops)', 'h <+>', '''[1,2,3,4]'''),
 	exact('(b bit_hamming_ops)', 'b <~>', 'B''1010101010101010'''),

@@ -12,7 +12,7 @@ CREATE INDEX ON t USING hnsw (v vector_l2_ops) WITH (bits = 3);
 CREATE INDEX ON t USING hnsw (v vector_l2_ops) WITH (rerank = elsewhere);
 CREATE INDEX ON t USING hnsw (v vector_l2_ops) WITH (lists = 100);
 CREATE INDEX t_idx ON t USING hnsw (v vector_l2_ops)
-	WITH (m = 100, ef_construction = 1000, bits = 1, rerank = index);
+	WITH (m = 100, ef_construction = 1000, bits = 4, rerank = index);
 \d t
 ALTER INDEX t_idx SET (m = 8);
 REINDEX INDEX t_idx;
@@ -36,6 +36,14 @@ SELECT rerank FROM hnsw_stats('t_idx');
 ALTER INDEX t_idx SET (rerank = index);
 DROP TABLE t;
 
+-- so are bits = 1 and 2, but only for hnsw
+CREATE TABLE t (v vector(64));
+CREATE INDEX ON t USING hnsw (v vector_l2_ops) WITH (bits = 1);
+CREATE INDEX ON t USING ivfflat (v vector_l2_ops) WITH (bits = 1);
+CREATE INDEX t_idx ON t USING hnsw (v vector_l2_ops) WITH (bits = 8);
+ALTER INDEX t_idx SET (bits = '2');
+DROP TABLE t;
+
 -- a flat graph has entry points on layer 1, and no layer above; with m = 2 a third of the nodes of
 -- a layer would be on the next
 CREATE TABLE t (v vector(3));
@@ -49,7 +57,9 @@ DROP TABLE t;
 -- indexes whose nodes do not fit on a page
 CREATE TABLE t (v vector(16000));
 CREATE INDEX ON t USING hnsw (v vector_l2_ops) WITH (bits = 8);
-CREATE INDEX ON t USING hnsw (v vector_l2_ops) WITH (bits = 1, m = 100, ef_construction = 200);
+-- if not even codes of 4 bits fit, m is lowered
+CREATE INDEX t_idx ON t USING hnsw (v vector_l2_ops);
+SELECT bits, m FROM hnsw_stats('t_idx');
 DROP TABLE t;
 CREATE TABLE t (v vector(2000));
 CREATE INDEX ON t USING hnsw (v vector_l2_ops) WITH (bits = 32);

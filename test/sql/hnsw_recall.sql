@@ -8,9 +8,9 @@ CREATE TABLE "A b"."T x" (id int PRIMARY KEY, "my v" vector(32), owner text DEFA
 INSERT INTO "A b"."T x" SELECT i, test_vector(i, 32) FROM generate_series(1, 900) i;
 INSERT INTO "A b"."T x" SELECT i + 900, test_vector(i % 7, 32) FROM generate_series(1, 50) i;
 INSERT INTO "A b"."T x" VALUES (0, NULL);
--- few bits, so that searches miss some rows
+-- few links, so that searches miss some rows
 CREATE INDEX "I y" ON "A b"."T x" USING hnsw ("my v" vector_l2_ops)
-	WITH (bits = 1, rerank = 'table', m = 4, ef_construction = 8);
+	WITH (bits = 4, rerank = 'table', m = 4, ef_construction = 8);
 ANALYZE "A b"."T x";
 
 -- The share of the k nearest rows that searches for some vectors find, compared by distance. A row

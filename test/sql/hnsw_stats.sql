@@ -93,8 +93,8 @@ CREATE TABLE many (v vector(32), s sparsevec(100));
 INSERT INTO many SELECT test_vector(i, 32), format('{%s:1,%s:%s}/100', 1 + i % 50,
 	51 + i % 49, i)::sparsevec FROM generate_series(1, 8000) i;
 CREATE INDEX many_idx ON many USING hnsw (v vector_l2_ops);
-CREATE INDEX many_bit ON many USING hnsw (v vector_l2_ops)
-	WITH (bits = 1, rerank = 'table', m = 32);
+CREATE INDEX many_wide ON many USING hnsw (v vector_l2_ops)
+	WITH (bits = 8, rerank = 'table', m = 32);
 CREATE INDEX many_exact ON many USING hnsw (v vector_ip_ops) WITH (bits = 32);
 CREATE INDEX many_sparse ON many USING hnsw (s sparsevec_l2_ops) WITH (bits = 4);
 CREATE INDEX many_lists ON many USING ivfflat (v vector_l2_ops) WITH (lists = 10);
@@ -106,7 +106,7 @@ SELECT i, e.bytes / pg_relation_size(i)::float8 BETWEEN 0.8 AND 1.1 AS bytes,
 		ELSE e.vector_bytes / s.vector_bytes::float8 BETWEEN 0.9 AND 1.1 END
 		AS vector_bytes FROM (VALUES
 	('many_idx'::regclass, 32, 'vector_l2_ops', '{}'::text[]),
-	('many_bit', 32, 'vector_l2_ops', '{bits=1,rerank=table,m=32}'),
+	('many_wide', 32, 'vector_l2_ops', '{bits=8,rerank=table,m=32}'),
 	('many_exact', 32, 'vector_ip_ops', '{bits=32}'),
 	('many_sparse', 100, 'sparsevec_l2_ops', '{bits=4}'),
 	('many_lists', 32, 'vector_l2_ops', '{}'),

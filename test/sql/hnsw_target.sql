@@ -5,9 +5,9 @@ SET client_min_messages = warning;
 \i :test_vector
 CREATE TABLE t (id int, v vector(16));
 INSERT INTO t SELECT i, test_vector(i, 16) FROM generate_series(1, 2000) i;
--- few bits, so that searches miss some rows
+-- few links, so that searches miss some rows
 CREATE INDEX t_idx ON t USING hnsw (v vector_l2_ops)
-	WITH (m = 4, ef_construction = 8, bits = 1, rerank = 'table');
+	WITH (m = 2, ef_construction = 8, bits = 4, rerank = 'table');
 ANALYZE t;
 SET enable_seqscan = off;
 PREPARE ask AS SELECT count(*)

@@ -59,13 +59,13 @@ DECLARE
 	recall numeric;
 	inserted numeric;
 BEGIN
-	FOREACH bits IN ARRAY ARRAY[1, 2, 4, 8, 32] LOOP
+	FOREACH bits IN ARRAY ARRAY[4, 8, 32] LOOP
 		FOREACH rerank IN ARRAY ARRAY['index', 'table'] LOOP
 			EXECUTE format('CREATE INDEX t_idx ON t USING hnsw (v vector_l2_ops)
 				WITH (bits = %s, rerank = %s)', bits, rerank);
 			PERFORM set_config('hnsw.ef_search', '200', true);
 			recall := test_recall('t', '<->', 10);
-			IF recall < (CASE bits WHEN 1 THEN 0.9 ELSE 0.98 END) THEN
+			IF recall < 0.98 THEN
 				RAISE WARNING 'bits %, rerank %: recall %', bits, rerank, recall;
 			END IF;
 			DROP INDEX t_idx;
@@ -89,14 +89,14 @@ DROP TABLE e;
 -- a scan in several steps returns each row once
 SET enable_seqscan = off;
 CREATE INDEX t_idx ON t USING hnsw (v vector_cosine_ops)
-	WITH (bits = 1, rerank = table, m = 4, ef_construction = 16);
+	WITH (bits = 4, rerank = table, m = 4, ef_construction = 16);
 SELECT count(*), count(DISTINCT id) FROM (SELECT id FROM t ORDER BY v <=> test_vector(3, 24)) s;
 SELECT count(*), count(DISTINCT id)
 	FROM (SELECT id FROM t ORDER BY v <=> test_vector(3, 24) LIMIT 500) s;
 DROP INDEX t_idx;
 
 -- rows are returned in order of their exact distances, whatever the codes are
-CREATE INDEX t_idx ON t USING hnsw (v vector_l2_ops) WITH (bits = 1);
+CREATE INDEX t_idx ON t USING hnsw (v vector_l2_ops) WITH (bits = 4);
 SELECT count(*) AS out_of_order FROM (
 	SELECT d < lag(d) OVER (ORDER BY n) AS wrong FROM (
 		SELECT row_number() OVER () AS n, d FROM (

@@ -55,7 +55,7 @@ SET enable_sort = off;
 SET hnsw.ef_search = 10;
 SET ivfflat.probes = 1;
 SELECT faults('hnsw (v vector_cosine_ops) WITH (m = 4, ef_construction = 10)');
-SELECT faults('hnsw (v vector_cosine_ops) WITH (m = 4, bits = 1, rerank = index)');
+SELECT faults('hnsw (v vector_cosine_ops) WITH (m = 4, bits = 4, rerank = index)');
 SELECT faults('ivfflat (v vector_cosine_ops) WITH (lists = 20)');
 SET work_mem = '64kB';
 SELECT faults('hnsw (v vector_cosine_ops) WITH (m = 4, ef_construction = 10)');

@@ -15,9 +15,6 @@ my $rows = is_exhaustive() ? 10000 : 1000;
 my $far = $rows / 100;
 my $dims = 24;
 my $queries = 25;
-# The tolerance for random differences of recall, with 250 wanted rows. Codes with few bits vary
-# more.
-my %tolerance = ('bits = 1' => 0.06, 'bits = 2' => 0.04);
 my $node = hnsw_node(
 	'far_away',
 	'shared_buffers = 64MB',
@@ -34,7 +31,7 @@ my @kinds = (
 	[ '3e38 in one dimension', 'test_one(i, 3e38) + v' ],
 	[ '1e7 in one dimension', 'test_one(i, 1e7) + v' ],);
 my @options = (
-	'bits = 1', 'bits = 2', 'bits = 4', 'bits = 8', 'bits = 32',
+	'bits = 4', 'bits = 8', 'bits = 32',
 	'bits = 4, rerank = index',
 	'bits = 8, rerank = table');
 my @ways = ('serial build', 'parallel build', 'inserted later', 'into an empty index');
@@ -118,7 +115,8 @@ foreach my $metric (sort keys %operators)
 	{
 		# with inner product, all searches first reach the rows with large norms; the result depends
 		# on the graph, so several are built
-		my $tolerance = $metric eq 'ip' ? 0.08 : $tolerance{$options} // 0.02;
+		# for random differences of recall, with 250 wanted rows
+		my $tolerance = $metric eq 'ip' ? 0.08 : 0.02;
 		my $builds = $metric eq 'ip' ? 3 : 1;
 		my @tried = is_exhaustive()
 			? (

@@ -240,7 +240,7 @@ foreach my $limit (10, 40, 100, 400)
 }
 
 $node->safe_psql('postgres',
-	'DROP INDEX t_v_idx; CREATE INDEX ON t USING hnsw (v vector_l2_ops) WITH (m = 6, bits = 1)');
-check('1 bit', '');
+	'DROP INDEX t_v_idx; CREATE INDEX ON t USING hnsw (v vector_l2_ops) WITH (m = 6, bits = 4)');
+check('4 bits', '');
 $node->stop;
 done_testing();

@@ -93,33 +93,4 @@ foreach my $adaptive ('on', 'off')
 			"$filter, adaptive $adaptive: work $looks, with LIMIT $limit $limit_looks{$limit}");
 	}
 }
-
-# A wide search misses fewer nodes, but the errors of low-precision codes remain. So a search for a
-# tenth of the rows visits nearly as many nodes as one without a filter and ten times the ef_search.
-# A smaller table would be read instead of such a search.
-$node->safe_psql(
-	'postgres', q{
-	DROP INDEX t_idx;
-	INSERT INTO t SELECT i, any_vector(i) FROM generate_series(12001, 50000) i;
-	CREATE INDEX t_idx ON t USING hnsw (v vector_l2_ops) WITH (bits = 1)
-});
-
-sub nodes
-{
-	my ($filter, $ef_search) = @_;
-	my $result = $node->safe_psql(
-		'postgres', qq{
-		LOAD 'hnswc'; SET enable_seqscan = off; SET hnswc.adaptive_search = off;
-		SET hnsw.ef_search = $ef_search;
-		SELECT id FROM t WHERE $filter ORDER BY v <-> any_vector(-1) LIMIT 10;
-		SELECT nodes, strategy FROM hnsw_last_scan()
-	});
-	$result =~ /^(\d+)\|graph\z/m or die "$filter: the scan gave up its search: $result";
-	return $1;
-}
-my ($filtered, $wide) = (nodes('id % 10 = 3', 60), nodes('true', 600));
-cmp_ok(
-	$filtered, '>',
-	0.72 * $wide,
-	"a filter with low-precision codes: $filtered nodes, unfiltered with a larger ef_search $wide");
 done_testing();

@@ -18,7 +18,7 @@ my $all_once = '0 missed, 0 too many, 0 twice';
 # Rows are deleted at random, or all in one region of the space.
 foreach my $case (
 	[ 'l2', '<->', '', 'a fifth', 'hashint4(id) % 5 = 0' ],
-	[ 'l2', '<->', 'WITH (bits = 1)', 'half', 'hashint4(id) % 2 = 0' ],
+	[ 'l2', '<->', 'WITH (bits = 4)', 'half', 'hashint4(id) % 2 = 0' ],
 	[ 'cosine', '<=>', 'WITH (rerank = index)', 'nine of ten', 'hashint4(id) % 10 <> 0' ],
 	[ 'l2', '<->', '', 'all but one of a hundred', 'hashint4(id) % 100 <> 0' ],
 	[ 'l1', '<+>', 'WITH (m = 8, rerank = table)', 'a fifth', 'hashint4(id) % 5 = 0' ],
@@ -190,7 +190,7 @@ $node->safe_psql(
 	CREATE TABLE coarse (id serial, v vector(32));
 	INSERT INTO coarse (v) SELECT test_vector(i, 32) FROM generate_series(1, 1000) i;
 	CREATE INDEX coarse_idx ON coarse USING hnsw (v vector_cosine_ops)
-		WITH (bits = 1, m = 6, ef_construction = 24);
+		WITH (bits = 4, m = 6, ef_construction = 24);
 	CREATE TABLE searches (found bool, twice bool);
 });
 my $directory = PostgreSQL::Test::Utils::tempdir();
@@ -262,7 +262,7 @@ cmp_ok($node->safe_psql('postgres', 'SELECT count(*) FROM searches'),
 foreach my $when ('after the load', 'after another vacuum')
 {
 	is(rows_match($node, 't', '<->'), $all_once, "t $when: all rows once");
-	is(rows_match($node, 'coarse', '<=>'), $all_once, "low-precision codes $when: all rows once");
+	is(rows_match($node, 'coarse', '<=>'), $all_once, "4 bits $when: all rows once");
 	my $found = recall($node, 't', '<->');
 	cmp_ok($found, '>=', 0.97, "recall $found");
 	$node->safe_psql('postgres', 'VACUUM t, coarse');

@@ -50,7 +50,7 @@ sub size_of
 
 foreach my $case (
 	[ 'plain', '' ],
-	[ 'coarse', "WITH (bits = 1, rerank = index)" ],
+	[ 'coarse', "WITH (bits = 4, rerank = index)" ],
 	[ 'bare', "WITH (rerank = table, m = 6)" ],
 	[ 'lists', 'WITH (lists = 10)', 'ivfflat' ],
 	[ 'lists_with_vectors', 'WITH (lists = 10, rerank = index)', 'ivfflat' ])

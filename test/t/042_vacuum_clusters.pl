@@ -171,7 +171,7 @@ if (is_exhaustive())
 	{
 		foreach my $metric ('l2', 'cosine', 'ip')
 		{
-			foreach my $with ('', 'WITH (bits = 1)', 'WITH (bits = 4)', 'WITH (bits = 8)')
+			foreach my $with ('', 'WITH (bits = 4)', 'WITH (bits = 8)')
 			{
 				push @cases, [ $metric, $with, 20, 150, $seed, 6 ],
 					[ $metric, $with, 200, 50, $seed, 4 ];
@@ -185,7 +185,7 @@ else
 		[ 'l2', '', 20, 150, 1, 6 ],
 		[ 'cosine', 'WITH (bits = 8)', 20, 150, 2, 4 ],
 		[ 'ip', 'WITH (bits = 4)', 20, 150, 3, 4 ],
-		[ 'l2', 'WITH (bits = 1)', 20, 150, 4, 4 ],
+		[ 'l2', 'WITH (bits = 4)', 20, 150, 4, 4 ],
 		[ 'l2', 'WITH (layers = 1)', 20, 150, 5, 4 ]);
 }
 churn(@$_) foreach @cases;

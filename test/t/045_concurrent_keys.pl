@@ -65,7 +65,7 @@ like(
 foreach my $case (
 	[ 'one process', 'max_parallel_maintenance_workers = 0', '' ],
 	[ 'three processes', 'min_parallel_table_scan_size = 0', '' ],
-	[ 'beyond memory', q{maintenance_work_mem = '1MB'}, 'WITH (rerank = table, bits = 2)' ])
+	[ 'beyond memory', q{maintenance_work_mem = '1MB'}, 'WITH (rerank = table, bits = 4)' ])
 {
 	my ($what, $setting, $with) = @$case;
 	$node->safe_psql(

@@ -38,10 +38,10 @@ my $computed = 'users_function(v)::vector(16)';
 my %indexes = (
 	plain => [
 		[ 'hnsw (v vector_l2_ops)', "v <-> $query" ],
-		[ "hnsw (v vector_ip_ops) WITH (bits = 2, rerank = index, $small)", "v <#> $query" ]
+		[ "hnsw (v vector_ip_ops) WITH (bits = 4, rerank = index, $small)", "v <#> $query" ]
 	],
 	coarse => [
-		[ "hnsw (v vector_cosine_ops) WITH (bits = 1, rerank = table, $small)", "v <=> $query" ],
+		[ "hnsw (v vector_cosine_ops) WITH (bits = 4, rerank = table, $small)", "v <=> $query" ],
 		[
 			"hnsw ((v::halfvec(16)) halfvec_l1_ops) WITH ($small)",
 			"v::halfvec(16) <+> ${query}::halfvec"

@@ -20,7 +20,7 @@ $primary->safe_psql(
 	CREATE TABLE t (id int, v vector(32));
 	INSERT INTO t SELECT i, test_vector(i, 32) FROM generate_series(1, 3000) i;
 	CREATE INDEX l2_idx ON t USING hnsw (v vector_l2_ops);
-	CREATE INDEX cosine_idx ON t USING hnsw (v vector_cosine_ops) WITH (bits = 2, rerank = index);
+	CREATE INDEX cosine_idx ON t USING hnsw (v vector_cosine_ops) WITH (bits = 4, rerank = index);
 	CREATE INDEX ip_idx ON t USING ivfflat (v vector_ip_ops) WITH (lists = 10);
 });
 

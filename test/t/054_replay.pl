@@ -33,7 +33,7 @@ $primary->safe_psql(
 	INSERT INTO t (v) SELECT test_vector(i % 5, 16) FROM generate_series(1, 500) i;
 	CREATE INDEX t_l2 ON t USING hnsw (v vector_l2_ops) WITH (m = 6, ef_construction = 16);
 	CREATE INDEX t_cosine ON t USING hnsw (v vector_cosine_ops)
-		WITH (bits = 1, rerank = index, m = 5, ef_construction = 12);
+		WITH (bits = 4, rerank = index, m = 5, ef_construction = 12);
 	CREATE UNLOGGED TABLE u AS SELECT v::vector(16) FROM t LIMIT 10;
 	CREATE INDEX u_idx ON u USING hnsw (v vector_l2_ops);
 	CREATE INDEX t_ip ON t USING hnsw (v vector_ip_ops)

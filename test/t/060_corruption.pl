@@ -35,7 +35,7 @@ my %bit = (type => 'bit(64)', value => 'hashint8extended(i, 1)::bit(64)');
 my %ivfflat = (method => 'ivfflat');
 my %kinds = (
 	l2 => { options => '' },
-	few_links => { %cosine, options => 'm = 2, bits = 1, rerank = table, ef_construction = 8' },
+	few_links => { %cosine, options => 'm = 2, bits = 4, rerank = table, ef_construction = 8' },
 	copies => {
 		opclass => 'vector_ip_ops',
 		operator => '<#>',
@@ -50,7 +50,7 @@ my %kinds = (
 	wide => {
 		type => 'vector(700)',
 		value => 'test_vector(i % 50, 700)',
-		options => 'm = 3, bits = 2, ef_construction = 8'
+		options => 'm = 3, bits = 4, ef_construction = 8'
 	},
 	halves => {
 		type => 'halfvec(24)',

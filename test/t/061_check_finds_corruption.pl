@@ -152,6 +152,10 @@ add_case(
 	'block 0: No quantizer supports type 0 with metric 0, 16 dimensions and 3 bits.',
 	sub { $file->meta('bits', 3) });
 add_case(
+	'bits that only ivfflat has',
+	'block 0: No quantizer supports type 0 with metric 0, 16 dimensions and 1 bits.',
+	sub { $file->meta('bits', 1) });
+add_case(
 	'size of a slot',
 	'block 0: Field "slot_size" is 8, but must be N.',
 	sub { $file->meta('slot_size', 8) });

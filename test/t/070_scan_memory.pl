@@ -55,7 +55,7 @@ cmp_ok(found('64kB', 200, 10), '>=', found('64kB', 40, 10), 'a larger ef_search 
 cmp_ok(found('64kB', 40, 5000), '==', 1, 'LIMIT 5000: the first ten are the nearest');
 
 # After the search has reached its memory limit, the remaining rows are complete and in order.
-foreach my $bits (1, 8, 32)
+foreach my $bits (4, 8, 32)
 {
 	$node->safe_psql('postgres',
 		"DROP INDEX t_idx; CREATE INDEX t_idx ON t USING hnsw (v vector_l2_ops) WITH (bits = $bits)"

@@ -68,6 +68,13 @@ foreach my $table (@older, @newer)
 	$contents{ path_of("${table}_idx") } = $pages;
 }
 
+# Earlier releases accepted these options. The indexes must behave like the others of old formats.
+sub set_options { sql("UPDATE pg_class SET reloptions = '{$_[1]}' WHERE relname ~ '^$_[0]\$'"); }
+set_options('hnsw_4_idx', 'bits=2,m=8,rerank=HALF');
+set_options('hnsw_5_idx', 'bits=1');
+set_options('ivfflat_4_idx', 'bits=1');
+set_options('ivfflat_5_idx', 'bits=1,rerank=half');
+
 # The transaction ids in the files, those of free slots, must be in the past.
 sql('DO $$ BEGIN WHILE txid_current() < 5000 LOOP COMMIT; END LOOP; END $$');
 $node->stop;
@@ -106,6 +113,15 @@ is( sql($outdated),
 	join("\n", sort map { "REINDEX INDEX CONCURRENTLY ${_}_idx;" } @older, @newer),
 	'the documented query lists the indexes of other formats');
 
+$node->command_like(
+	[qw(pg_dump --table hnsw_5 postgres)],
+	qr/^50\t.*WITH \(bits='1'\)/ms,
+	'a table whose index has a removed option can be dumped');
+is(messages('BEGIN; DROP INDEX hnsw_5_idx; ROLLBACK'), '', 'such an index can be dropped');
+is(messages("BEGIN; ALTER INDEX hnsw_5_idx $_; REINDEX INDEX hnsw_5_idx; ROLLBACK"),
+	'', "or rebuilt after $_")
+	foreach 'RESET (bits)', 'SET (bits = 4)';
+
 foreach my $table (@older)
 {
 	my (undef, $version) = split /_/, $table;
@@ -140,6 +156,23 @@ foreach my $table (@older)
 	like(plan_of($table), qr/${table}_idx/, "$table: searches use the new index");
 	is(sql('SET enable_seqscan = off;' . search($table)), "51\n18\n22", "$table: their rows");
 }
+
+# the query of UPGRADING.md for removed options
+sql(q{CREATE TABLE parts (id int, v vector(3)) PARTITION BY LIST (id);
+	CREATE TABLE parts_1 PARTITION OF parts DEFAULT PARTITION BY LIST (id);
+	CREATE TABLE parts_2 PARTITION OF parts_1 DEFAULT;
+	CREATE INDEX parts_idx ON parts USING hnsw (v vector_l2_ops) WHERE id > 0});
+set_options('parts.*idx', 'm=8,bits=2,rerank=half');
+my ($replace) = slurp_file("$formats/../../docs/UPGRADING.md") =~ /^(WITH removed .*?;)$/ms;
+is(messages("$replace" =~ s/;$/ \\gexec/r), '', 'the statements that replace removed options run');
+is(sql($replace), '', 'they leave no such option');
+is( sql(q{SELECT relname, reloptions FROM pg_class JOIN pg_index ON indexrelid = oid
+		WHERE relname ~ '^(parts|hnsw_[45]|ivfflat_[45])_' AND indisvalid ORDER BY relname}),
+	join("\n",
+		'hnsw_4_idx|{m=8,bits=4,rerank=index}', 'hnsw_5_idx|{bits=4}',
+		'ivfflat_4_idx|{bits=1}', 'ivfflat_5_idx|{bits=1,rerank=index}',
+		map { "parts_${_}idx|{m=8,bits=4,rerank=index}" } '1_v_', '2_v_', ''),
+	'they keep the other options, and partitions keep their indexes');
 
 # A session that still has an old library must not disable an index that newer ones use.
 foreach my $table (@newer)

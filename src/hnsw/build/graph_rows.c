@@ -29,7 +29,6 @@
 typedef struct RowFormat
 {
 	Size vector;
-	Size build_code; /* 0: the build compares the stored code */
 	Size tid;
 	Size size;
 } RowFormat;
@@ -57,27 +56,6 @@ typedef struct RowBatch
 	uint32 graph;
 } RowBatch;
 
-CodeSpec
-build_spec(const CodeSpec *stored)
-{
-	CodeSpec spec = *stored;
-
-	if (spec.bits < CODE_FINE_BITS)
-		spec.bits = CODE_FINE_BITS_FOR(spec.dims);
-	return spec;
-}
-
-const Quantizer *
-build_quantizer(const IndexState *state)
-{
-	CodeSpec spec = build_spec(&state->params.spec);
-
-	if (spec.bits == state->params.spec.bits)
-		return graph_state(state)->quantizer;
-	return code_quantizer_init(cacheline_alloc(code_quantizer_size(&spec)), &spec,
-							   graph_state(state)->code_params);
-}
-
 GraphRows *
 graph_rows_create(GraphBuild *build, const Clusters *clusters)
 {
@@ -87,11 +65,6 @@ graph_rows_create(GraphBuild *build, const Clusters *clusters)
 
 	format->vector = graph_state(state)->layout.code_size;
 	format->tid = format->vector + graph_state(state)->layout.vector_size;
-	if (build->quantizer != graph_state(state)->quantizer)
-	{
-		format->build_code = format->tid;
-		format->tid += build->part_row_size - offsetof(PartRow, code);
-	}
 	format->size = format->tid + sizeof(ItemPointerData);
 	rows->data = cacheline_alloc(format->size);
 	rows->scratch = cacheline_alloc(code_scratch_size(build->quantizer));
@@ -131,16 +104,13 @@ graph_rows_add(GraphBuild *build, const IndexRow *row, RowSort *sort)
 	uint32 cluster;
 	uint32 hash;
 
-	code_encode(graph_state(state)->quantizer, row->vector, data, rows->scratch);
+	code_encode(build->quantizer, row->vector, data, rows->scratch);
 	if (graph_state(state)->layout.vector_size > 0)
 		code_encode(state->vector_quantizer, row->vector, data + format->vector, rows->scratch);
-	if (format->build_code > 0)
-		code_encode(build->quantizer, row->vector, data + format->build_code, rows->scratch);
 	memcpy(data + format->tid, &row->tid, sizeof(row->tid));
 
-	cluster =
-		cluster_find(rows->finder, code_query_from_code(build->quantizer, rows->query_memory,
-														data + format->build_code, rows->scratch));
+	cluster = cluster_find(rows->finder, code_query_from_code(build->quantizer, rows->query_memory,
+															  data, rows->scratch));
 	hash = hash_bytes((const unsigned char *) data, (int) graph_state(state)->layout.code_size);
 	Assert(cluster < 1 << (KEY_SHIFT - HASH_BITS));
 	row_sort_put(sort, key << KEY_SHIFT | cluster << HASH_BITS | hash >> (32 - HASH_BITS), data,
@@ -184,7 +154,7 @@ write_row(GraphBuild *build, const RowBatch *batch, const char *data, NodeId pre
 	row = shuffle_add(batch->graphs, batch->graph);
 	row->node = node;
 	row->is_home = true;
-	memcpy(row->code, data + format->build_code, build->part_row_size - offsetof(PartRow, code));
+	memcpy(row->code, data, build->part_row_size - offsetof(PartRow, code));
 	return node;
 }
 
@@ -204,7 +174,7 @@ order_runs(GraphBuild *build, const RowBatch *batch, int *order)
 	for (int i = 0; i < batch->n; i++)
 		if (i == 0 || batch->keys[i] != batch->keys[i - 1])
 		{
-			codes[nruns] = batch->rows + i * batch->row_size + rows->format.build_code;
+			codes[nruns] = batch->rows + i * batch->row_size;
 			sums[nruns] = 0;
 			order[nruns++] = i;
 		}
@@ -239,15 +209,15 @@ static bool
 is_in_group(GraphBuild *build, const RowBatch *batch, const int *order, int nruns, int run)
 {
 	GraphRows *rows = build->rows;
-	const char *codes = batch->rows + rows->format.build_code;
-	const CodeQuery *query = code_query_from_code(
-		build->quantizer, rows->query_memory, codes + order[run] * batch->row_size, rows->scratch);
+	const CodeQuery *query =
+		code_query_from_code(build->quantizer, rows->query_memory,
+							 batch->rows + order[run] * batch->row_size, rows->scratch);
 	int further = order[run] + GRAPH_MIN_GROUP;
 	int ngroup = 0;
 
 	for (int i = Max(run - 2 * GRAPH_MIN_GROUP, 0); i < Min(run + 2 * GRAPH_MIN_GROUP, nruns); i++)
-		ngroup +=
-			i != run && code_closeness(query, codes + order[i] * batch->row_size).is_near_duplicate;
+		ngroup += i != run &&
+				  code_closeness(query, batch->rows + order[i] * batch->row_size).is_near_duplicate;
 	return ngroup >= GRAPH_MIN_GROUP ||
 		   (further < batch->n && batch->keys[further] == batch->keys[order[run]]);
 }

@@ -164,7 +164,7 @@ choose_elements(GraphCheck *check)
  * Searches for an element with the present ef_search, and counts the result: a CheckVisitor.  It
  * counts as found if it is among the results, or if all results are at least as near as the
  * element. The latter happens with inner product, where other vectors may be nearer to a vector
- * than itself, and with codes of few bits.
+ * than itself, and with near-duplicates.
  */
 static void
 search_element(GraphCheck *check, NodeId node, const Slot *slot, PageKind kind)

@@ -17,12 +17,6 @@
 #define EF_PER_FAILING_ROW 0.75
 
 /*
- * With low-precision codes, a filter that 1 / r of the rows pass multiplies ef_search by r to this
- * power.
- */
-#define LOW_PRECISION_EXPONENT 0.9
-
-/*
  * If 1 / r of the rows pass a filter, the part by which the default ef_search has grown with the
  * rows is multiplied by r to this power. Without that, a filter lowered the recall of a million
  * rows by up to 0.04.
@@ -85,13 +79,7 @@ scan_beam_width(const VectorScan *so, double wanted, double selectivity)
 	 * most
 	 */
 	ef_search *= Min(sqrt(Max(scan_planned_selectivity(so) / selectivity, 1)), MAX_FAR_FACTOR);
-	/*
-	 * A wide search misses fewer nodes of the graph, but the errors of low-precision codes remain.
-	 * So ef_search has to grow faster with the number of rows that do not pass.
-	 */
-	if (so->state->params.spec.bits < CODE_FINE_BITS)
-		ef_search /= pow(selectivity, LOW_PRECISION_EXPONENT);
-	else if (is_default)
+	if (is_default)
 		ef_search += (so->settings.beam_width - HNSWC_DEFAULT_EF_SEARCH) *
 					 (pow(selectivity, -GROWN_EXPONENT) - 1);
 	return search_beam_width(ef_search, wanted, selectivity);

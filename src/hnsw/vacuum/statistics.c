@@ -26,33 +26,6 @@
 #define MIN_GROWN_ROWS 25000
 #define GROWTH_CHANCES 6
 
-/*
- * Minimum of sqrt(dimensions) * 2^bits for which distances that are estimated from codes are good
- * enough to limit a search by distance. The error of an estimate falls with the square root of the
- * dimensions and with each bit. In measurements, 1 bit was too imprecise for 32 and 128 dimensions
- * and good from 384 on; 2 bits were too imprecise for 32 and good for 128.
- */
-#define MIN_CODE_PRECISION 32
-
-/* Returns true if codes are precise enough to limit a search by distance. */
-static bool
-codes_are_fine(const CodeSpec *spec)
-{
-	return sqrt(spec->dims) * exp2(spec->bits) >= MIN_CODE_PRECISION;
-}
-
-/*
- * Returns true if the early-termination ratios of searches can be measured. This needs precise
- * codes. It also needs queries made from indexed elements, for which codes of few bits are not
- * sufficient unless the index has the vectors.
- */
-static bool
-termination_is_measurable(const IndexState *state)
-{
-	return codes_are_fine(&state->params.spec) &&
-		   (state->params.spec.bits >= CODE_FINE_BITS || graph_state(state)->layout.copies_all);
-}
-
 /* Returns true if the number of rows has passed a power of SIZE_STEP since the last VACUUM. */
 static bool
 has_changed(const IndexState *state, double tuples)
@@ -72,10 +45,8 @@ measure_termination(Relation index, double rows, TerminationStats *termination)
 		AllocSetContextCreate(CurrentMemoryContext, "hnsw statistics", ALLOCSET_DEFAULT_SIZES);
 	MemoryContext old = MemoryContextSwitchTo(cxt);
 
-	*termination = (TerminationStats){0};
-	if (termination_is_measurable(state))
-		graph_termination_measure(&page_store_open(index, state, true)->store,
-								  state->params.spec.dims, rows, termination);
+	graph_termination_measure(&page_store_open(index, state, true)->store, state->params.spec.dims,
+							  rows, termination);
 	MemoryContextSwitchTo(old);
 	MemoryContextDelete(cxt);
 }
