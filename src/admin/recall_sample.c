@@ -319,7 +319,12 @@ measure_beam_width(RecallState *state, RecallRow *row)
 	int64 right = 0;
 	int64 wanted = 0;
 
-	set_option(kind_of(state->index)->beam_width_setting, psprintf("%d", row->beam_width));
+	/*
+	 * Only the default of a very large index can exceed the setting's range. It is measured first,
+	 * while the setting is still unset.
+	 */
+	if (row->beam_width <= kind_of(state->index)->max_beam_width)
+		set_option(kind_of(state->index)->beam_width_setting, psprintf("%d", row->beam_width));
 	for (int q = 0; q < n; q++)
 	{
 		const NearestRows *exact = &state->queries[q].exact;

@@ -85,6 +85,9 @@ hnswinsert(Relation index, Datum *values, bool *isnull, ItemPointer heap_tid, Re
 			!(state->flags & META_MIXED_HASHES))
 			metapage_set_flag(index, state, META_MIXED_HASHES, true, true);
 		state->params.kind->insert(heap, index, state, row);
+		/* a new version of a row with the same vector does not make searches harder */
+		if (!indexUnchanged)
+			metapage_count_insert(index, state, heap_tid);
 	}
 	MemoryContextSwitchTo(old);
 	MemoryContextDelete(cxt);

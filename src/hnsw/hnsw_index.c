@@ -51,7 +51,6 @@ graph_index_open(Relation index, IndexState *state, const MetaPage *meta)
 	META_CHECK_EQUAL(slots_per_page, layout->slots_per_page);
 	graph->key_root = meta->key_root;
 	state->key_room = meta->nkeys > 0 ? key_room(layout) : 0;
-	state->row_size = layout->slot_size + usual_vector_size(layout);
 	graph->code_params = metapage_read_params(index, meta, code_params_size(spec));
 	graph->quantizer = state_make_quantizer(spec, graph->code_params);
 }

@@ -24,11 +24,6 @@
 #include "distance/distance.h"
 
 /*
- * Maximum length of the candidate list. A search with a larger ef_search empties the list and
- * refills it.
- */
-#define MAX_CANDIDATE_LIST 2000
-/*
  * Fraction of the candidate list, nearest first, in which the search has missed hardly any
  * candidate.
  */
@@ -95,10 +90,10 @@ begin_search(VectorScan *so, GraphSearch *search, const SearchAim *aim)
 	int beam_width;
 	GraphBound bound;
 
-	search->visit_limit = (int64) Max(limit, so->settings.beam_width);
+	search->visit_limit = (int64) Max(limit, scan_min_visits(so));
 	search->ncandidates = search->nlive = 0;
 	so->counters.used_beam_width = beam_width =
-		(int) Min(scan_beam_width(so, aim->wanted, aim->selectivity), MAX_CANDIDATE_LIST);
+		(int) Min(scan_beam_width(so, aim->wanted, aim->selectivity), scan_max_candidates(so));
 	bound = bound_for(so, &query, beam_width, (int) aim->rank);
 	for (int i = 0; i < graph->keys.n; i++)
 	{
@@ -133,12 +128,12 @@ refill_candidates(GraphSource *graph, int beam_width)
 static void
 continue_search(VectorScan *so, GraphSource *graph, const SearchAim *aim)
 {
-	if (graph->nbefore > 0 || aim->rank > MAX_CANDIDATE_LIST)
-		refill_candidates(graph, MAX_CANDIDATE_LIST);
+	if (graph->nbefore > 0 || aim->rank > scan_max_candidates(so))
+		refill_candidates(graph, scan_max_candidates(so));
 	else
 		graph_search_continue(
 			graph->search,
-			(int) Min(scan_beam_width(so, aim->wanted, aim->selectivity), MAX_CANDIDATE_LIST));
+			(int) Min(scan_beam_width(so, aim->wanted, aim->selectivity), scan_max_candidates(so)));
 	so->counters.used_beam_width = graph->search->ef;
 }
 
@@ -162,7 +157,8 @@ count_beyond(const VectorScan *so, const GraphSearch *search, const SearchAim *a
 	 * One more candidate for each row had the same recall as three, with a mean similarity of 0.94.
 	 * The queue re-ranks only those that their error bounds cannot exclude.
 	 */
-	beyond += (int) Min(scan_extra_rows(so, aim->wanted) / aim->selectivity, MAX_CANDIDATE_LIST);
+	beyond +=
+		(int) Min(scan_extra_rows(so, aim->wanted) / aim->selectivity, scan_max_candidates(so));
 	/* nodes without a vector may have displaced nearer ones */
 	for (int i = 0; i < search->ncandidates && search->by_vectors; i++)
 		beyond += (search->candidates[i].flags & CANDIDATE_ESTIMATED) != 0;
@@ -232,10 +228,10 @@ graph_advance(CandidateSource *source, VectorScan *so)
 	while (aim.selectivity < 1 && can_continue(search) &&
 		   so->counters.nodes + search->nvisited - visited < so->nrows * COST_OF_LISTED_ROW &&
 		   (missing = scan_beam_width(so, aim.wanted, aim.selectivity) - (double) graph->nbefore -
-					  MAX_CANDIDATE_LIST) > 0)
+					  scan_max_candidates(so)) > 0)
 	{
 		queue_found(so, search, &aim, (uint64) aim.rank);
-		refill_candidates(graph, (int) Min(ceil(missing), MAX_CANDIDATE_LIST));
+		refill_candidates(graph, (int) Min(ceil(missing), scan_max_candidates(so)));
 	}
 	so->counters.rounds++;
 	so->counters.nodes += search->nvisited - visited;
@@ -272,10 +268,11 @@ graph_first_cost(const VectorScan *so, double wanted, double selectivity)
 static double
 cost_of_full_scan(const VectorScan *so)
 {
+	const PageLayout *layout = &graph_state(so->state)->layout;
 	/*
 	 * the vectors' pages lie between those of the elements, so a full index scan reads them as well
 	 */
-	double pages = so->nrows * so->state->row_size / BLCKSZ;
+	double pages = so->nrows * (layout->slot_size + usual_vector_size(layout)) / BLCKSZ;
 
 	return so->nrows * COST_OF_LISTED_ROW + pages * COST_OF_TABLE_PAGE;
 }

@@ -92,6 +92,13 @@ extern double scan_extra_rows(const VectorScan *so, double wanted);
  * near the query passes the filter; see search_beam_width().
  */
 extern double scan_beam_width(const VectorScan *so, double wanted, double selectivity);
+/*
+ * Returns the maximum length of the candidate list. A search with a larger beam width empties the
+ * list and refills it.
+ */
+extern int scan_max_candidates(const VectorScan *so);
+/* Returns the number of nodes that a search may visit despite max_scan_tuples and its memory. */
+extern double scan_min_visits(const VectorScan *so);
 
 /* rerank.c: see ScanMethods */
 

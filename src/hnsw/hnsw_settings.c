@@ -13,13 +13,13 @@
 #define HNSWC_MAX_SCAN_MEM_MULTIPLIER 1000.0
 
 /*
- * Beyond SMALL_GRAPH rows, the default ef_search grows as this power of their number, in steps and
- * up to a limit. That keeps the recall of minilm-384 above 0.98, and above 0.95 for its questions.
+ * Beyond SMALL_GRAPH rows, the default ef_search grows as this power of their number, in steps.
+ * That keeps the recall of minilm-384 above 0.98, and above 0.95 for its questions. Ten million
+ * rows get 460; those of docs/SCALING.md need 450 for a recall of 0.95.
  */
 #define SMALL_GRAPH 25000
 #define EF_SEARCH_EXPONENT 0.41
 #define EF_SEARCH_STEP 10
-#define MAX_DEFAULT_EF_SEARCH 200
 
 /* The values of the settings hnsw.*. If pgvector has defined these, they keep the defaults. */
 static ScanSettings session = {
@@ -47,7 +47,7 @@ graph_define_settings(bool with_pgvector_names)
 		return;
 	DefineCustomIntVariable("hnsw.ef_search", "Sets the number of candidates a search keeps.",
 							"With more candidates, a search finds more of the true nearest rows "
-							"and takes longer. If it is not set, large indexes use up to 200.",
+							"and takes longer. If it is not set, it grows with the rows.",
 							&session.beam_width, HNSWC_DEFAULT_EF_SEARCH, 1, HNSWC_MAX_EF_SEARCH,
 							PGC_USERSET, GUC_EXPLAIN, NULL, NULL, NULL);
 	DefineCustomEnumVariable(
@@ -108,11 +108,13 @@ graph_settings(Relation index, ScanSettings *settings)
 int
 graph_ef_search(const ScanSettings *settings, double rows)
 {
-	double grown = HNSWC_DEFAULT_EF_SEARCH * pow(Max(rows / SMALL_GRAPH, 1), EF_SEARCH_EXPONENT);
+	/* a graph cannot have more nodes than addresses */
+	double ratio = Max(Min(rows, PG_UINT32_MAX) / SMALL_GRAPH, 1);
+	double grown = HNSWC_DEFAULT_EF_SEARCH * pow(ratio, EF_SEARCH_EXPONENT);
 
 	if (graph_own_settings(settings)->ef_search_is_set)
 		return settings->beam_width;
-	return (int) Min(grown, MAX_DEFAULT_EF_SEARCH) / EF_SEARCH_STEP * EF_SEARCH_STEP;
+	return (int) grown / EF_SEARCH_STEP * EF_SEARCH_STEP;
 }
 
 int
@@ -122,6 +124,5 @@ graph_ef_search_in_use(Relation index)
 	const IndexState *state = state_get(index);
 
 	/* each key has its own ef_search; report the ef_search of keys with few rows */
-	return graph_ef_search(&settings,
-						   state->params.nkeys > 0 ? 0 : state_estimate_rows(index, state));
+	return graph_ef_search(&settings, state->params.nkeys > 0 ? 0 : state_estimate_rows(state));
 }

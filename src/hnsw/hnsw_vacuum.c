@@ -403,6 +403,7 @@ graph_vacuum(IndexVacuumInfo *info, IndexBulkDeleteResult *stats, IndexBulkDelet
 	MemoryContext old = MemoryContextSwitchTo(cxt);
 	GraphVacuum vacuum = {info, stats, callback, callback_state};
 	double removed_before = stats->tuples_removed;
+	uint32 inserted = state_get(info->index)->inserted;
 	IndexStatistics statistics;
 
 	Assert(info->index->rd_rel->relkind == RELKIND_INDEX);
@@ -415,6 +416,7 @@ graph_vacuum(IndexVacuumInfo *info, IndexBulkDeleteResult *stats, IndexBulkDelet
 	vacuum_free(&vacuum);
 	statistics_compute(info->index, stats->num_index_tuples, stats->tuples_removed - removed_before,
 					   &statistics);
+	statistics.counted_inserts = inserted;
 	metapage_set_statistics(info->index, &statistics);
 	stats->num_pages = RelationGetNumberOfBlocks(info->index);
 	stats->pages_free = stats->pages_deleted;

@@ -27,7 +27,7 @@ ASSERT_OFFSET(MetaPage, entry, 52);
 ASSERT_OFFSET(MetaPage, fill_page, 56);
 ASSERT_OFFSET(MetaPage, free_head, 76);
 ASSERT_OFFSET(MetaPage, free_tail, 96);
-ASSERT_OFFSET(MetaPage, element_slots, 116);
+ASSERT_OFFSET(MetaPage, inserted, 116);
 ASSERT_OFFSET(MetaPage, vector_block, 120);
 ASSERT_OFFSET(MetaPage, vector_end, 124);
 ASSERT_OFFSET(MetaPage, vector_offset, 128);

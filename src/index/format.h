@@ -87,7 +87,7 @@ typedef struct MetaPage
 	 */
 	BlockNumber free_head[SLOT_CLASSES];
 	BlockNumber free_tail[SLOT_CLASSES];
-	uint32 element_slots;     /* number of slots on all element pages, used or not */
+	uint32 inserted;          /* estimated number of rows that `tuples` does not include */
 	BlockNumber vector_block; /* where the next page's vectors will start */
 	BlockNumber vector_end;   /* end of the allocated vector pages: the first block after them */
 	uint32 vector_offset;

@@ -5,11 +5,21 @@
  */
 #include "postgres.h"
 
+#include <math.h>
+
 #include "access/xloginsert.h"
 #include "cacheline.h"
 #include "index/metapage.h"
 #include "index/version.h"
 #include "miscadmin.h"
+#include "seed.h"
+
+/*
+ * While an index doubles, about this number of inserts write their count to the meta page. The
+ * standard deviation of the estimate is then at most 1 / sqrt(2 * COUNTING_INSERTS), or 2.2 %
+ * (Morris, "Counting large numbers of events in small registers", 1978).
+ */
+#define COUNTING_INSERTS 1024
 
 void
 metapage_read(Relation index, MetaPage *meta)
@@ -38,6 +48,7 @@ metapage_set_statistics(Relation index, const IndexStatistics *statistics)
 	MetaPage *meta = page_meta(BufferGetPage(buffer));
 
 	if (meta->tuples != statistics->tuples || meta->replaced != statistics->replaced ||
+		statistics->counted_inserts > 0 ||
 		memcmp(&meta->termination, &statistics->termination, sizeof(meta->termination)) != 0)
 	{
 		PageEdit edit;
@@ -46,12 +57,31 @@ metapage_set_statistics(Relation index, const IndexStatistics *statistics)
 		edit_init(&edit, index, true);
 		page = edit_page(&edit, buffer);
 		edit_set(&edit, page, &meta->tuples, statistics->tuples);
+		edit_set(&edit, page, &meta->inserted,
+				 meta->inserted - Min(meta->inserted, statistics->counted_inserts));
 		edit_set(&edit, page, &meta->replaced, statistics->replaced);
 		edit_write(&edit, page, &meta->termination, &statistics->termination,
 				   sizeof(meta->termination));
 		edit_commit(&edit);
 		edit_free(&edit);
 	}
+	page_unlock(buffer);
+}
+
+void
+metapage_count_insert(Relation index, const IndexState *state, const ItemPointerData *tid)
+{
+	/* one of `weight` rows counts for all of them */
+	double weight = 1 + floor(state_estimate_rows(state) / COUNTING_INSERTS);
+	Buffer buffer;
+	MetaPage *meta;
+
+	if (seed_row_fraction(tid) * weight >= 1)
+		return;
+	buffer = page_lock(index, HNSWC_META_BLOCK, PAGE_META, BUFFER_LOCK_EXCLUSIVE);
+	meta = page_meta(BufferGetPage(buffer));
+	edit_field(index, buffer, &meta->inserted, (uint32) Min(meta->inserted + weight, PG_UINT32_MAX),
+			   true);
 	page_unlock(buffer);
 }
 

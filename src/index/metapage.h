@@ -30,10 +30,17 @@ typedef struct IndexStatistics
 	double tuples;
 	TerminationStats termination;
 	uint16 replaced;
+	uint32 counted_inserts; /* MetaPage.inserted when the count of `tuples` began */
 } IndexStatistics;
 
 /* Writes the statistics to the meta page if they have changed. Takes the page's exclusive lock. */
 extern void metapage_set_statistics(Relation index, const IndexStatistics *statistics);
+/*
+ * Adds a new row to the estimate MetaPage.inserted. In a large index, only a sample of the rows is
+ * counted, under the exclusive lock of the meta page. The caller holds no page lock.
+ */
+extern void metapage_count_insert(Relation index, const IndexState *state,
+								  const ItemPointerData *tid);
 /* Records the present size of the file as the size after the build (MetaPage.built_blocks). */
 extern void metapage_set_built(Relation index);
 /* Sets or clears one of the flags META_*. Takes the exclusive lock of the meta page. */

@@ -161,7 +161,7 @@ read_changing(Relation index, IndexState *state)
 	state->tuples = meta->tuples;
 	state->termination = meta->termination;
 	state->replaced = meta->replaced;
-	state->element_slots = meta->element_slots;
+	state->inserted = meta->inserted;
 	state->built_blocks = meta->built_blocks;
 	state->flags = meta->flags;
 	memcpy(state->map_roots, meta->map_roots, sizeof(state->map_roots));
@@ -243,18 +243,4 @@ state_init(ParamsCheck params_check)
 	ctl.entrysize = sizeof(StateEntry);
 	states = hash_create("hnsw index states", KEPT_STATES, &ctl, HASH_ELEM | HASH_BLOBS);
 	RegisterXactCallback(drop_states, NULL);
-}
-
-double
-state_estimate_rows(Relation index, const IndexState *state)
-{
-	double counted = Max(index->rd_rel->reltuples, state->tuples);
-	/* the cache knows the size as soon as a search has reached a new block */
-	double nblocks = counted > 0 ? Max(state->cache.nblocks, 1) : RelationGetNumberOfBlocks(index);
-	double room = nblocks * BLCKSZ / state->row_size;
-
-	/* row_size does not include the copies of near-duplicates */
-	if (state->element_slots > 0)
-		room = Min(room, state->element_slots);
-	return counted > 0 ? Max(counted, room * (1 - index->rd_rel->relpages / nblocks)) : room;
 }

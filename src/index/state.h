@@ -40,10 +40,9 @@ typedef struct IndexState
 	double tuples;
 	TerminationStats termination;
 	uint16 replaced;
-	uint32 element_slots;
+	uint32 inserted;
 	BlockNumber map_roots[MAP_LEVELS];
 	uint32 key_room; /* maximum size of the values of a row's key columns, in bytes */
-	uint32 row_size; /* approximate number of bytes that a row takes in the index */
 	uint16 flags;    /* META_NO_NULL, META_NO_ZERO */
 	/*
 	 * flags that were cleared and whose clearing this backend has announced to others, see
@@ -91,9 +90,14 @@ reader_init(PageReader *reader, Relation index, IndexState *state)
 	reader->state = state;
 }
 /*
- * Returns the number of rows in the index, as VACUUM or ANALYZE has counted them. If there were
- * none, or most have been added since, estimates it from the size of the file.
+ * Returns the number of rows in the index: those that the last build or VACUUM has counted, and an
+ * estimate of those inserted since (metapage_count_insert()).
  */
-extern double state_estimate_rows(Relation index, const IndexState *state);
+static inline double
+state_estimate_rows(const IndexState *state)
+{
+	/* the limits are for a corrupted meta page; 2^48 is the number of TIDs */
+	return Min(Max(state->tuples + state->inserted, 0), 0x1p48);
+}
 
 #endif /* HNSWC_STATE_H */

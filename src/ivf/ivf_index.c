@@ -105,7 +105,6 @@ ivf_open(Relation index, IndexState *state, const MetaPage *meta)
 					   "The scale of the vectors is %g, expected 2^-200 to 2^200.",
 					   code_params->scale);
 	ivf_state(state)->ivf = ivf_index_create(&state->params, code_params);
-	state->row_size = ivf_state(state)->ivf->leaves.layouts[IVF_CLASSES - 1].end / IVF_MAX_SLOTS;
 }
 
 int

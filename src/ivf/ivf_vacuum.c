@@ -219,6 +219,7 @@ ivf_cleanup(IndexVacuumInfo *info, IndexBulkDeleteResult *stats, bool deleted)
 	/* VACUUM has locked the table */
 	Relation heap = table_open(info->index->rd_index->indrelid, NoLock);
 	Cleanup cleanup = {.heap = ivf_can_renew(info->index) ? heap : NULL};
+	IndexStatistics statistics = {.counted_inserts = state_get(info->index)->inserted};
 	IvfWalk walk;
 
 	open_store(&cleanup.store, info);
@@ -229,9 +230,9 @@ ivf_cleanup(IndexVacuumInfo *info, IndexBulkDeleteResult *stats, bool deleted)
 	try_to_replace_lists(&cleanup);
 	table_close(heap, NoLock);
 
-	stats->num_index_tuples = cleanup.nrows;
+	stats->num_index_tuples = statistics.tuples = cleanup.nrows;
 	stats->num_pages = RelationGetNumberOfBlocks(info->index);
 	stats->pages_free = stats->pages_deleted =
 		(BlockNumber) Max(stats->num_pages - cleanup.npages, 0);
-	metapage_set_statistics(info->index, &(IndexStatistics){.tuples = cleanup.nrows});
+	metapage_set_statistics(info->index, &statistics);
 }

@@ -191,7 +191,7 @@ scan_start(VectorScan *so)
 	so->is_stopped = false;
 	so->join = (ScanJoin){0};
 	so->exact.target = so->unordered.target = PG_UINT64_MAX;
-	so->nrows = Max(state_estimate_rows(so->desc->indexRelation, so->state), 1);
+	so->nrows = Max(state_estimate_rows(so->state), 1);
 	if (so->quals != NULL)
 		included_quals_start(so->quals);
 	query->given = !(order->sk_flags & SK_ISNULL) &&

@@ -162,7 +162,7 @@ sql(qq{CREATE UNLOGGED TABLE large (tenant int, v vector(2));
 	CREATE INDEX keyed ON large USING hnsw (tenant, v vector_l1_ops) $small;
 	${\sprintf($add, 1, 25000)}});
 is(widths('', 'ORDER BY v <->', 'whole'), '40|40', 'a small table has ef_search 40');
-sql(sprintf($add, 2, 45000));
+sql(sprintf($add, 2, 55000));
 is(widths('', 'ORDER BY v <->', 'whole'), '60|60', 'it grows without VACUUM or ANALYZE');
 is(widths('SET hnsw.ef_search = 40', 'ORDER BY v <->', 'whole'), '40|40', 'unless it is set');
 is(widths('', 'WHERE tenant = 1 ORDER BY v <+>', 'keyed'), '40|40', 'a small tenant keeps it');
@@ -172,4 +172,8 @@ my ($default, $set) = map {
 		SELECT ef FROM hnsw_last_scan()") =~ /(\d+)/
 } '', 'SET hnsw.ef_search = 60';
 cmp_ok($default, '>', $set, 'a filter widens the default search of a large table further');
+sql("DROP INDEX keyed; DELETE FROM large WHERE random() < 0.99; VACUUM large");
+is(widths('', 'ORDER BY v <->', 'whole'), '40|40', 'VACUUM lowers ef_search');
+sql(sprintf($add, 1, 54000));
+is(widths('', 'ORDER BY v <->', 'whole'), '50|50', 'rows in reused slots raise it again');
 done_testing();

@@ -39,11 +39,12 @@ sql(insert(1, 1500) . '; DELETE FROM t WHERE id > 200; VACUUM t; DELETE FROM t; 
 sql(insert(1, 3000));
 my $end = $primary->lsn('flush');
 
-# All steps that move a segment change the meta page.
+# All steps that move a segment change the meta page and another one.
 my $node = sql(q{SELECT pg_relation_filenode('t_idx')});
 my @steps = split /\n/, sql(
 	qq{SELECT start_lsn FROM pg_get_wal_records_info('$start', '$end')
-	WHERE block_ref ~ '/$node fork main blk 0\\M' ORDER BY start_lsn});
+	WHERE block_ref ~ '/$node fork main blk 0\\M' AND block_ref ~ 'blkref #1'
+	ORDER BY start_lsn});
 cmp_ok(scalar(@steps), '>', 50, 'the WAL has steps of splits and merges');
 foreach my $lsn (grep { rand(@steps) < scaled(6) } @steps)
 {

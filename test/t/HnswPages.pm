@@ -53,6 +53,7 @@ my %meta_fields = (
 	fill_page => [ 56, 'L' ],
 	free_head => [ 76, 'L' ],
 	free_tail => [ 96, 'L' ],
+	inserted => [ 116, 'L' ],
 	vector_block => [ 120, 'L' ],
 	vector_end => [ 124, 'L' ],
 	vector_offset => [ 128, 'L' ],

@@ -358,8 +358,6 @@ alloc_add_page(PageReader *reader, int slot_class, Buffer meta_buffer, bool wal)
 		edit_set(&edit, m, &meta->vector_block, (BlockNumber) (next / PAGE_STREAM_SIZE));
 		edit_set(&edit, m, &meta->vector_offset, next % PAGE_STREAM_SIZE);
 	}
-	if (slot_class_kind(slot_class) == PAGE_ELEMENT)
-		edit_set(&edit, m, &meta->element_slots, meta->element_slots + layout->slots_per_page);
 	edit_set(&edit, m, &meta->fill_page[slot_class], block);
 	edit_commit(&edit);
 	edit_free(&edit);

@@ -35,6 +35,13 @@
 /* Below a score node, ef_search is at least half the square root of the rows, up to this. */
 #define MAX_SCORE_EF_SEARCH 500
 
+/*
+ * The candidate list holds up to MAX_CANDIDATE_LIST nodes, or LIST_PER_EF_SEARCH times ef_search if
+ * that is more. That leaves room for the growth of the default ef_search up to a LIMIT of 3,000.
+ */
+#define MAX_CANDIDATE_LIST 2000
+#define LIST_PER_EF_SEARCH 10
+
 double
 search_cost(int m, double beam_width, double rows)
 {
@@ -83,4 +90,22 @@ scan_beam_width(const VectorScan *so, double wanted, double selectivity)
 		ef_search += (so->settings.beam_width - HNSWC_DEFAULT_EF_SEARCH) *
 					 (pow(selectivity, -GROWN_EXPONENT) - 1);
 	return search_beam_width(ef_search, wanted, selectivity);
+}
+
+int
+scan_max_candidates(const VectorScan *so)
+{
+	return Max(MAX_CANDIDATE_LIST, LIST_PER_EF_SEARCH * so->settings.beam_width);
+}
+
+double
+scan_min_visits(const VectorScan *so)
+{
+	int ef_search = so->settings.beam_width;
+
+	if (graph_own_settings(&so->settings)->ef_search_is_set)
+		return ef_search;
+	/* the user's limits do not grow with the rows, so allow for the added candidates' links */
+	return ef_search + (double) (ef_search - HNSWC_DEFAULT_EF_SEARCH) * GRAPH_MAX_EF_FACTOR *
+						   GRAPH_CAPACITY(so->state->params.m, 0);
 }

@@ -69,16 +69,15 @@ statistics_compute(Relation index, double tuples, double removed, IndexStatistic
 void
 statistics_note_insert(Relation index, const IndexState *state, double random)
 {
-	IndexStatistics statistics;
+	IndexStatistics statistics = {0};
 	double rows;
 
 	if (random * MIN_GROWN_ROWS >= GROWTH_CHANCES)
 		return;
-	rows = state_estimate_rows(index, state);
+	rows = state_estimate_rows(state);
 	if (random * rows >= GROWTH_CHANCES || rows < Max(MIN_GROWN_ROWS, SIZE_STEP * state->tuples))
 		return;
 	measure_termination(index, 2 * MIN_GROWN_ROWS, &statistics.termination);
 	statistics.tuples = state_get(index)->tuples;
-	statistics.replaced = 0;
 	metapage_set_statistics(index, &statistics);
 }

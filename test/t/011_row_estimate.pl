@@ -1,0 +1,90 @@
+# An index knows its number of rows without VACUUM or ANALYZE, wherever inserts have put them. The
+# default ef_search follows that number without a limit, and no other limit takes its growth back.
+use strict;
+use warnings;
+use FindBin;
+use lib $FindBin::RealBin;
+use HnswPages;
+use HnswTest;
+use Test::More;
+
+my $node = hnsw_node(
+	'rows',
+	'shared_buffers = 64MB',
+	'enable_seqscan = off',
+	'ignore_checksum_failure = on');
+my $rows = 6000;
+
+sub sql { return $node->safe_psql('postgres', $_[0]); }
+
+sub file_of
+{
+	my $path = sql("CHECKPOINT; SELECT pg_relation_filepath('$_[0]')");
+	return HnswPages->new($node->data_dir . "/$path");
+}
+
+# Compares the rows by the meta pages with a number, within a fraction of it.
+sub check_rows
+{
+	my ($expected, $tolerance, $name) = @_;
+	foreach my $index (qw(graph lists))
+	{
+		my $file = file_of($index);
+		my $estimate = $file->meta('tuples') + $file->meta('inserted');
+		cmp_ok(abs($estimate - $expected), '<=', $tolerance * $expected, "$index: $name");
+	}
+	return;
+}
+
+sub insert
+{
+	return "INSERT INTO t SELECT i, ARRAY(SELECT random() FROM generate_series(i, i + 23))
+		FROM generate_series($_[0], $_[1]) i";
+}
+
+sql(qq{CREATE TABLE t (id int PRIMARY KEY, v vector(24));
+	CREATE INDEX graph ON t USING hnsw (v vector_l2_ops) WITH (m = 8, ef_construction = 16);
+	CREATE INDEX lists ON t USING ivfflat (v vector_cosine_ops); ${\insert(1, 500)}});
+check_rows(500, 0, 'the first rows are counted exactly');
+sql('UPDATE t SET id = -id');
+check_rows(500, 0, 'new versions with the same vectors do not count');
+# The tolerance is more than six standard deviations.
+sql(insert(501, $rows));
+check_rows($rows, 0.15, 'further rows are estimated');
+sql('DELETE FROM t WHERE id % 100 <> 0; VACUUM t');
+check_rows($rows / 100, 0, 'VACUUM replaces the estimate by its count');
+sql(insert($rows + 1, 2 * $rows - $rows / 100));
+check_rows($rows, 0.15, 'rows in reused space count');
+
+sql('INSERT INTO t SELECT generate_series(100001, 160000); ANALYZE t');
+is(sql(q{SELECT ef_search FROM hnsw_stats('graph')}), 40, 'rows without a vector do not count');
+
+# Returns counters of a search.
+sub search
+{
+	my ($counters, $limit, $settings) = (@_, '');
+	return sql(
+		qq{$settings; SELECT count(*) FROM (SELECT FROM t
+			ORDER BY v <-> array_fill(0.4, '{24}')::vector LIMIT $limit) s \\gset
+		SELECT $counters FROM hnsw_last_scan()});
+}
+
+# The meta page claims more rows than a test could insert.
+foreach my $case ([ 1e6, 180 ], [ 1e7, 460 ], [ 1e8, 1190 ])
+{
+	my ($tuples, $ef_search) = @$case;
+	my $file = file_of('graph');
+	$node->stop;
+	$file->meta('tuples', $tuples);
+	$file->write;
+	$node->start;
+	is(search('ef_search', 10), $ef_search, "$tuples rows: ef_search");
+	is(search('nodes', 10, "SET $_"), search('nodes', 10), "$tuples rows: $_ does not cut a search")
+		foreach "work_mem = '64kB'", 'hnsw.max_scan_tuples = 1000';
+}
+cmp_ok(search('ef', 100, 'SET hnswc.adaptive_search = off'),
+	'>', 2900, 'the candidate list has room for the growth with the LIMIT');
+is( sql(q{SELECT max(ef_search) FROM hnsw_recall('graph', sample => 5)}),
+	1190,
+	'hnsw_recall() measures a default beyond the range of the setting');
+done_testing();
