@@ -177,6 +177,8 @@ extern bool hnswinsert(Relation index, Datum *values, bool *isnull, ItemPointer 
 
 /* am_vacuum.c */
 
+/* Returns the memory that this session may use for maintenance, in bytes. */
+extern double maintenance_memory(void);
 /* ambulkdelete: removes the rows for which `callback` returns true. Allocates `stats` if NULL. */
 extern IndexBulkDeleteResult *hnswbulkdelete(IndexVacuumInfo *info, IndexBulkDeleteResult *stats,
 											 IndexBulkDeleteCallback callback,

@@ -4,6 +4,16 @@
 #include "postgres.h"
 
 #include "am/am.h"
+#include "miscadmin.h"
+#include "postmaster/autovacuum.h"
+
+double
+maintenance_memory(void)
+{
+	bool has_own = MyBackendType == B_AUTOVAC_WORKER && autovacuum_work_mem != -1;
+
+	return (has_own ? autovacuum_work_mem : maintenance_work_mem) * 1024.0;
+}
 
 /*
  * Returns true and raises a warning if the index has another format version, so that it cannot be

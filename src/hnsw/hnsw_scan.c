@@ -112,7 +112,7 @@ begin_search(VectorScan *so, GraphSearch *search, const SearchAim *aim)
 static bool
 can_continue(const GraphSearch *search)
 {
-	return !search->limited && search->ndiscarded > 0;
+	return !search->limited && graph_search_has_more(search);
 }
 
 /* Searches for the next `beam_width` candidates. The present ones have been queued. */
@@ -178,7 +178,10 @@ queue_found(VectorScan *so, GraphSearch *search, const SearchAim *aim, uint64 ta
 	int n = 0;
 
 	if (target == PG_UINT64_MAX)
+	{
+		graph_search_visit_frontier(search);
 		beyond = search->ndiscarded;
+	}
 	else
 		beyond = beyond > 0 ? graph_search_runners_up(search, Min(beyond, MAX_RUNNERS_UP)) : 0;
 	end = search->ncandidates + (search->by_vectors ? search->ndiscarded : beyond);
@@ -200,6 +203,27 @@ queue_found(VectorScan *so, GraphSearch *search, const SearchAim *aim, uint64 ta
 	queue_added(&so->queue, n);
 }
 
+/* Returns how many rows the scan may take after a step, before it has to search again. */
+static uint64
+count_complete(const VectorScan *so, const GraphSource *graph, const SearchAim *aim)
+{
+	const GraphSearch *search = graph->search;
+
+	/* as with pgvector, all nodes that were visited before the limit can be returned */
+	if (so->counters.nodes >= so->settings.max_scan_tuples)
+		return PG_UINT64_MAX;
+	if (aim->selectivity == 1 && graph->nbefore > 0)
+		return (uint64) ((graph->nbefore + search->nlive) * DEEP_FRACTION);
+	/*
+	 * A result is never replaced, so further rows of the LIMIT wait for the step meant for them. So
+	 * do rows that may be in the frontier.
+	 */
+	if (aim->selectivity == 1 && search->frontier.n == 0 &&
+		scan_extra_rows(so, aim->wanted) == scan_extra_rows(so, ALL_ROWS))
+		return (uint64) Max(aim->rank, search->nlive * COMPLETE_FRACTION);
+	return (uint64) aim->rank;
+}
+
 static bool
 graph_advance(CandidateSource *source, VectorScan *so)
 {
@@ -212,6 +236,10 @@ graph_advance(CandidateSource *source, VectorScan *so)
 	double missing;
 
 	Assert(so->query.given && graph->keys.n > 0 && aim.rank >= 1);
+	source->target = so->settings.iterative_scan == ITERATIVE_SCAN_OFF
+						 ? (uint64) so->settings.beam_width
+						 : (uint64) aim.rank;
+	search->wanted = (int) Min(source->target, scan_max_candidates(so));
 	if (!source->started)
 	{
 		graph->nbefore = 0;
@@ -235,18 +263,8 @@ graph_advance(CandidateSource *source, VectorScan *so)
 	}
 	so->counters.rounds++;
 	so->counters.nodes += search->nvisited - visited;
-	source->target = (uint64) aim.rank;
-	if (so->settings.iterative_scan == ITERATIVE_SCAN_OFF)
-		source->target = so->settings.beam_width;
-	/* as with pgvector, all nodes that were visited before the limit can be returned */
-	else if (so->counters.nodes >= so->settings.max_scan_tuples)
-		source->target = PG_UINT64_MAX;
-	else if (aim.selectivity == 1 && graph->nbefore > 0)
-		source->target = (uint64) ((graph->nbefore + search->nlive) * DEEP_FRACTION);
-	/* a result is never replaced, so further rows of the LIMIT wait for the step meant for them */
-	else if (aim.selectivity == 1 &&
-			 scan_extra_rows(so, aim.wanted) == scan_extra_rows(so, ALL_ROWS))
-		source->target = Max(source->target, (uint64) (search->nlive * COMPLETE_FRACTION));
+	if (so->settings.iterative_scan != ITERATIVE_SCAN_OFF)
+		source->target = count_complete(so, graph, &aim);
 	queue_found(so, search, &aim, source->target);
 	return true;
 }
@@ -284,24 +302,31 @@ cost_of_full_scan(const VectorScan *so)
 static bool
 is_small_tid_set(const VectorScan *so, double rows)
 {
-	return rows * sizeof(Candidate) <= scan_memory(so) &&
+	return rows * (sizeof(Candidate) + sizeof(MappedRow)) <= scan_memory(so) &&
 		   rows * COST_OF_MAPPED_ROW <= cost_of_full_scan(so);
 }
 
 static bool
 graph_add_all(CandidateSource *source, VectorScan *so)
 {
-	FullScan *full_scan = &graph_source(so)->full_scan;
+	GraphSource *graph = graph_source(so);
 
-	if (source->started)
-		return !so->query.given && full_scan_advance(full_scan, so);
-	if (so->results.tid_set != NULL && is_small_tid_set(so, so->results.tid_set->nrows))
+	if (!source->started)
 	{
-		lookup_tid_set(so);
-		return true;
+		graph->row_source = NULL;
+		if (so->results.tid_set == NULL || !is_small_tid_set(so, so->results.tid_set->nrows))
+		{
+			full_scan_begin(&graph->full_scan, so);
+			return full_scan_advance(&graph->full_scan, so);
+		}
+		graph->row_source = row_source_begin(so);
 	}
-	full_scan_begin(full_scan, so);
-	return full_scan_advance(full_scan, so);
+	if (graph->row_source == NULL)
+		return !so->query.given && full_scan_advance(&graph->full_scan, so);
+	source->horizon = row_source_advance(graph->row_source, so);
+	if (source->horizon == INFINITY)
+		graph->row_source = NULL;
+	return true;
 }
 
 static double

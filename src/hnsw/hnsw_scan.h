@@ -40,6 +40,15 @@ typedef struct FullScan
 	VisitedSet *met; /* during recovery, since an element of a key may be read twice */
 } FullScan;
 
+/* A row of a TID set, and the element to which its entry in the row map leads. */
+typedef struct MappedRow
+{
+	NodeId node;
+	ItemPointerData tid;
+} MappedRow;
+
+typedef struct RowSource RowSource;
+
 typedef struct GraphSource
 {
 	CandidateSource source; /* first: CandidateSource is cast to GraphSource */
@@ -48,8 +57,9 @@ typedef struct GraphSource
 	GraphSearch *search;
 	uint64 nbefore; /* candidates that left the candidate list when it was emptied */
 	FullScan full_scan;
-	CodeQuery *by_code; /* the query, prepared for the codes in nodes */
-	void *code_memory;  /* of by_code */
+	RowSource *row_source; /* while a pre-filter has rows left; else NULL */
+	CodeQuery *by_code;    /* the query, prepared for the codes in nodes */
+	void *code_memory;     /* of by_code */
 	void *scratch;
 	char *vector_copy;     /* room for a stored vector */
 	ItemPointerData *tids; /* room for a list of duplicates */
@@ -108,10 +118,13 @@ extern int rerank_read_duplicates(void *arg, DuplicateCursor *cursor, const Item
 
 /* row_source.c */
 
+/* Returns the state for ordering the rows of so->results.tid_set, allocated in so->scan_cxt. */
+extern RowSource *row_source_begin(VectorScan *so);
 /*
- * Adds the rows of so->results.tid_set to the queue, or to the results if the row map lacks them.
+ * Adds the next rows to the queue, or to the results if the row map lacks them. Returns a lower
+ * bound of the distances of the remaining rows; INFINITY if there are none.
  */
-extern void lookup_tid_set(VectorScan *so);
+extern double row_source_advance(RowSource *source, VectorScan *so);
 
 /* full_scan.c */
 

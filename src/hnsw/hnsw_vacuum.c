@@ -17,13 +17,15 @@
  * A run may be interrupted anywhere by an error or a crash. After every change the index is valid.
  * The next run finds the remaining dead nodes and treats them as if it had marked them itself.
  *
- * Memory: one byte per block and six bits per slot.
+ * Memory: one byte per block, seven bits per slot, and the links of dead elements as far as they
+ * fit into maintenance_work_mem.
  *
  * Locks: one page at a time. No page lock is held while neighbors are selected.
  */
 #include "postgres.h"
 
 #include "access/transam.h"
+#include "am/am.h"
 #include "commands/progress.h"
 #include "commands/vacuum.h"
 #include "compat.h"
@@ -51,10 +53,13 @@ add_dead(GraphVacuum *vacuum, BlockNumber block, NodeId node, Slot *slot)
 {
 	const PageLayout *layout = vacuum->layout;
 	NodeId key = layout->key_offset > 0 ? *slot_key(layout, slot) : NODE_NONE;
+	NodeId links[GRAPH_MAX_LINKS];
 	GraphToRepair *graph;
 	bool found;
 
-	node_set_add(&vacuum->dead, node);
+	dead_nodes_add(
+		&vacuum->marked, node, slot->layer, links,
+		links_read(slot_links(layout, slot), GRAPH_CAPACITY(layout->m, slot->layer), links));
 	vacuum->blocks[block] |= BLOCK_HAS_FREE;
 	graph = hash_search(vacuum->to_repair, &key, HASH_ENTER, &found);
 	if (!found)
@@ -73,7 +78,7 @@ mark_node(GraphVacuum *vacuum, PageEdit *edit, BlockNumber block, NodeId node, S
 
 	if (slot->layer > 0)
 	{
-		if (slot_is_live(slot) && node_set_has(&vacuum->dead, slot_base(slot)))
+		if (slot_is_live(slot) && node_set_has(&vacuum->marked.dead, slot_base(slot)))
 			state = SLOT_DEAD;
 	}
 	else
@@ -94,6 +99,8 @@ mark_node(GraphVacuum *vacuum, PageEdit *edit, BlockNumber block, NodeId node, S
 		edit_set(edit, 0, &slot->state, state);
 	if (state == SLOT_DEAD)
 		add_dead(vacuum, block, node, slot);
+	else if (slot_is_live(slot))
+		node_set_add(&vacuum->marked.live, node);
 }
 
 /* Removes the deleted rows of a list of duplicates, and moves the others to its start. */
@@ -329,6 +336,7 @@ vacuum_mark(GraphVacuum *vacuum)
 		if (vacuum->blocks[block] == BLOCK_OTHER)
 			continue;
 		VACUUM_DELAY_POINT();
+		page_store_read_ahead(vacuum->pages, NULL, block);
 		mark_block(vacuum, block);
 	}
 	while (node_set_next(&vacuum->pruned, &next, &node))
@@ -361,6 +369,7 @@ vacuum_free(GraphVacuum *vacuum)
 			bool listed;
 
 			VACUUM_DELAY_POINT();
+			page_store_read_ahead(vacuum->pages, &vacuum->marked.dead, block);
 			if (!FullTransactionIdIsValid(free_xid))
 				free_xid = graph_vacuum_free_xid(vacuum->info->index);
 			if (alloc_free_slots(vacuum->reader, block, kind, free_xid, &listed) == 0)
@@ -388,7 +397,7 @@ vacuum_init(GraphVacuum *vacuum)
 	vacuum->nblocks = RelationGetNumberOfBlocks(index);
 	vacuum->blocks = palloc_extended(vacuum->nblocks, MCXT_ALLOC_HUGE | MCXT_ALLOC_ZERO);
 	size = (uint64) vacuum->nblocks * vacuum->layout->slots_per_page;
-	node_set_init(&vacuum->dead, size);
+	dead_nodes_init(&vacuum->marked, size, vacuum->layout->m, maintenance_memory());
 	node_set_init(&vacuum->pruned, size);
 	vacuum->to_repair =
 		hash_create("hnsw graphs to repair", 64, &ctl, HASH_ELEM | HASH_BLOBS | HASH_CONTEXT);

@@ -8,7 +8,7 @@
 #include "postgres.h"
 
 #include "access/genam.h"
-#include "hnsw/graph/node_set.h"
+#include "hnsw/graph/dead_nodes.h"
 #include "hnsw/node/node.h"
 
 /* GraphVacuum.blocks contains the kind of each page, and a flag. */
@@ -28,7 +28,7 @@ typedef struct GraphVacuum
 	const PageLayout *layout;
 	BlockNumber nblocks; /* size of the file when the run started */
 	uint8 *blocks;
-	NodeSet dead;           /* dead nodes, including those left by an interrupted run */
+	DeadNodes marked;       /* includes the dead nodes that an interrupted run has left */
 	NodeSet pruned;         /* shells, and elements with empty lists of duplicates */
 	struct HTAB *to_repair; /* hash table of GraphToRepair */
 } GraphVacuum;

@@ -18,13 +18,13 @@
 
 #include <math.h>
 
+#include "am/am.h"
 #include "ivf/ivf_partition.h"
 #include "ivf/ivf_product.h"
 #include "ivf/ivf_search.h"
 #include "ivf/ivf_split.h"
 #include "ivf/ivf_renew.h"
 #include "miscadmin.h"
-#include "postmaster/autovacuum.h"
 #include "utils/memutils.h"
 
 /*
@@ -104,15 +104,6 @@ add_old_list(Replacement *change, ListRef list, uint32 slot)
 
 	ivf_read_centroid(change->store, list.block, centroid);
 	change->old[change->nold++] = (OldList){list, slot, centroid};
-}
-
-/* Returns the memory that this session may use for maintenance, in bytes. */
-static double
-maintenance_memory(void)
-{
-	bool has_own = MyBackendType == B_AUTOVAC_WORKER && autovacuum_work_mem != -1;
-
-	return (has_own ? autovacuum_work_mem : maintenance_work_mem) * 1024.0;
 }
 
 /* Returns a replacement that has one old list so far. */

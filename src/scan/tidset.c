@@ -126,3 +126,10 @@ tidset_remove(TidSet *set, const ItemPointerData *tid)
 
 	set->words[position / 64] &= ~(UINT64CONST(1) << position % 64);
 }
+
+void
+tidset_clear(TidSet *set)
+{
+	memset(set->words, 0, set->nwords * sizeof(uint64));
+	set->nrows = 0;
+}

@@ -55,6 +55,8 @@ extern void tidset_add(TidSet *set, const ItemPointerData *tid);
 extern int tidset_read(const TidSet *set, TidCursor *cursor, ItemPointerData *tids, int most);
 /* Removes a TID, if it is present. Does not change `nrows`, which counts only additions. */
 extern void tidset_remove(TidSet *set, const ItemPointerData *tid);
+/* Removes all TIDs. */
+extern void tidset_clear(TidSet *set);
 
 /*
  * Returns the position of a TID's bit in set->words. If no bitmap covers the TID, returns 0, the

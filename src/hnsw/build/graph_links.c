@@ -251,7 +251,7 @@ graph_connect(GraphBuild *build)
 	GraphStore *store = &build->pages->store;
 	GraphInsert *insert = graph_insert_create(store, build->state->params.ef_construction);
 	GraphProbe *probe = graph_probe_create(store, build->state->params.spec.dims);
-	Traversal traversal = traversal_begin(&build->elements, element_links, store);
+	Traversal traversal = traversal_begin(store, &build->elements, element_links, store);
 	NodeId node;
 
 	for (uint64 next = 0; node_set_next(traversal.unreached, &next, &node);)

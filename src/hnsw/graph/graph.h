@@ -20,6 +20,7 @@
 
 #include "postgres.h"
 
+#include "hnsw/graph/frontier.h"
 #include "index/early_termination.h"
 #include "scan/candidates.h"
 #include "scan/visited.h"
@@ -77,8 +78,9 @@
 typedef enum NodeValue
 {
 	NODE_CODE,
-	NODE_COPY,   /* the unquantized vector; NULL if the index does not store it */
-	NODE_VECTOR, /* like NODE_COPY, but a missing vector is replaced by the decoded code */
+	NODE_ONE_BIT, /* the 1-bit code of an element; not NULL even if that no longer exists */
+	NODE_COPY,    /* the unquantized vector; NULL if the index does not store it */
+	NODE_VECTOR,  /* like NODE_COPY, but a missing vector is replaced by the decoded code */
 } NodeValue;
 
 /*
@@ -104,6 +106,8 @@ typedef enum NodeValue
 
 typedef struct GraphStore GraphStore;
 typedef struct ClusterDetector ClusterDetector;
+struct DeadNodes;
+struct NodeSet;
 
 /* The query vector of a search, prepared for computing distances to nodes. */
 typedef struct GraphQuery
@@ -158,6 +162,21 @@ struct GraphStore
 				 Candidate *out);
 	/* Starts to fetch nodes, from memory or disk, that will be passed to visit() or codes(). */
 	void (*fetch)(GraphStore *store, const NodeId *nodes, int n);
+	/*
+	 * For a caller that is about to read `node`, and then the following members of a set in
+	 * ascending order: starts to read their pages from disk.
+	 */
+	void (*read_ahead)(GraphStore *store, const struct NodeSet *set, NodeId node);
+
+	/*
+	 * Estimates the distances from the query to n elements by their 1-bit codes, without reading
+	 * the nodes, which may no longer exist. Writes a candidate for each to `out`, whose `bound` is
+	 * the standard deviation of the estimate. NULL if the elements have no 1-bit codes.
+	 */
+	void (*estimate)(GraphStore *store, const CodeQuery *query, const NodeId *nodes, int n,
+					 Candidate *out);
+	/* Starts to fetch the 1-bit codes of nodes that will be passed to estimate(). */
+	void (*fetch_one_bit)(GraphStore *store, const NodeId *nodes, int n);
 
 	/* Starts to fetch the links of a node that will probably be passed to neighbors(). */
 	void (*fetch_links)(GraphStore *store, NodeId node, int layer);
@@ -263,8 +282,14 @@ typedef struct GraphSearch
 	 * equal vector has the same estimate, so the search stops at a possible duplicate.
 	 */
 	float goal;
+	/*
+	 * Number of nearest nodes that the caller needs, at least 1; m by default. A node is visited if
+	 * its 1-bit code leaves even a small chance that it is among them. The rest of the candidate
+	 * list may lack nodes whose 1-bit codes make them look farther than they are.
+	 */
+	int wanted;
 
-	VisitedSet visited;
+	VisitedSet visited;    /* includes the nodes of `frontier` */
 	Candidate *candidates; /* sorted by dist */
 	int ncandidates;
 	int candidates_size;
@@ -280,7 +305,8 @@ typedef struct GraphSearch
 	 * number of nodes at the start of `discarded` that were found in the earlier graphs.
 	 */
 	int nearlier;
-	int64 nvisited; /* distances to nodes computed since the GraphSearch was created */
+	Frontier frontier; /* neighbors of expanded nodes of which only the 1-bit code has been read */
+	int64 nvisited;    /* nodes added to `visited` since the GraphSearch was created */
 	/*
 	 * True if distances are computed from the stored vectors, because the quantized codes do not
 	 * distinguish the nearest nodes. Once set on a layer, it stays set for the layers below.
@@ -347,6 +373,17 @@ extern bool graph_search(GraphSearch *search, const GraphQuery *query, int layer
  * is reached. Requires search->keep.
  */
 extern void graph_search_continue(GraphSearch *search, int ef);
+/* Returns true if a search has found nodes that are not in its candidate list. */
+static inline bool
+graph_search_has_more(const GraphSearch *search)
+{
+	return search->ndiscarded > 0 || search->frontier.n > 0;
+}
+/*
+ * Visits all nodes of search->frontier, without following their links. Afterwards all nodes that
+ * the search has found are candidates or discarded. Requires search->keep.
+ */
+extern void graph_search_visit_frontier(GraphSearch *search);
 /*
  * Sorts the n nearest discarded candidates to the front of search->discarded. They narrowly missed
  * the candidate list by their estimated distance, so they are worth re-ranking. Returns their
@@ -434,7 +471,7 @@ extern void graph_termination_measure(GraphStore *store, int dims, double elemen
 typedef struct GraphSelect
 {
 	GraphStore *store;
-	bool by_vectors; /* compare candidates by unquantized vectors, not by quantized codes */
+	NodeValue value; /* by which candidates are compared; not NODE_COPY */
 	void *query_memory;
 	void *scratch;
 	int size; /* maximum number of candidates */
@@ -490,6 +527,11 @@ typedef struct SelectAround
 	/* the first nkept of `nodes` are always chosen, and may cause others to be pruned */
 	int nkept;
 	int limit;
+	/*
+	 * The candidates are elements that are known to exist, and may be compared by their 1-bit codes
+	 * if these are precise enough. Then their pages are not read.
+	 */
+	bool allows_one_bit;
 } SelectAround;
 
 /*
@@ -597,16 +639,12 @@ extern void graph_reconnect(GraphInsert *insert, const GraphProbe *probe, NodeId
 
 /* repair.c */
 
-/* Callback: returns true if VACUUM is removing a node, so that links to it must be replaced. */
-typedef bool (*GraphDeadTest)(NodeId node, void *arg);
-
 /* Working memory for replacing links to nodes that VACUUM removes, reused from node to node. */
 typedef struct GraphRepair
 {
 	GraphStore *store;
 	GraphSelect *select;
-	GraphDeadTest is_dead;
-	void *arg;
+	const struct DeadNodes *removed;
 	VisitedSet met;
 	NodeId *nodes; /* live candidates for the new neighbor list */
 	int nnodes;
@@ -625,7 +663,7 @@ typedef struct GraphRepair
  * Allocates working memory for replacing links to nodes that VACUUM removes, in the current memory
  * context.
  */
-extern GraphRepair *graph_repair_create(GraphStore *store, GraphDeadTest is_dead, void *arg);
+extern GraphRepair *graph_repair_create(GraphStore *store, const struct DeadNodes *removed);
 /*
  * Replaces a node's links to removed nodes. The new list is selected from its other neighbors and
  * from the neighbors of the removed nodes. Returns true if the list was changed. Then

@@ -16,6 +16,9 @@
  * The neighbors that a node keeps are not selected again. Many of them were inserted later and
  * linked from here so that they can be reached. A selection would reject them.
  *
+ * Usually only the node's own page is read: the links of removed nodes are in memory
+ * (dead_nodes.h), and candidates are compared by their 1-bit codes.
+ *
  * Removed nodes keep their links until their slots are reused, so searches can pass through them
  * during the repair. No lock is held. If an insert has changed a list in the meantime, it is read
  * again.
@@ -24,7 +27,7 @@
  */
 #include "postgres.h"
 
-#include "hnsw/graph/graph.h"
+#include "hnsw/graph/dead_nodes.h"
 #include "miscadmin.h"
 
 /*
@@ -58,15 +61,14 @@
 #define FEW_KEPT_WIDE 0.5
 
 GraphRepair *
-graph_repair_create(GraphStore *store, GraphDeadTest is_dead, void *arg)
+graph_repair_create(GraphStore *store, const DeadNodes *removed)
 {
 	GraphRepair *repair = palloc0(sizeof(GraphRepair));
 
 	repair->store = store;
 	repair->size = REPAIR_LISTS * GRAPH_CAPACITY(store->m, 0);
 	repair->select = graph_select_create(store, repair->size);
-	repair->is_dead = is_dead;
-	repair->arg = arg;
+	repair->removed = removed;
 	visited_init(&repair->met);
 	repair->nodes = palloc(repair->size * sizeof(NodeId));
 	repair->dead = palloc(repair->size * sizeof(NodeId));
@@ -84,7 +86,7 @@ repair_meet(GraphRepair *repair, const NodeId *nodes, int n)
 	{
 		if (!visited_add(&repair->met, nodes[i]))
 			continue;
-		if (!repair->is_dead(nodes[i], repair->arg))
+		if (!node_set_has(&repair->removed->dead, nodes[i]))
 		{
 			if (repair->nnodes < repair->size)
 				repair->nodes[repair->nnodes++] = nodes[i];
@@ -126,7 +128,7 @@ repair_collect(GraphRepair *repair, NodeId node, int layer, const NodeId *list, 
 		if (repair->nnodes >= (i < nlinked ? USEFUL_LISTS : 1) * capacity)
 			break;
 		repair_meet(repair, links,
-					store->neighbors(store, repair->dead[i], layer, GENERATION_ANY, links));
+					dead_nodes_links(repair->removed, store, repair->dead[i], layer, links));
 	}
 	return nlinked > 0;
 }
@@ -152,7 +154,8 @@ graph_repair_node(GraphRepair *repair, NodeId node, int layer)
 								.nodes = repair->nodes,
 								.n = repair->nnodes,
 								.nkept = repair->nkept,
-								.limit = Min(Max(nold + SPARE_LINKS, store->m), capacity)};
+								.limit = Min(Max(nold + SPARE_LINKS, store->m), capacity),
+								.allows_one_bit = layer == 0};
 		Assert(around.limit >= Min(nold, capacity) && repair->nkept <= around.limit);
 		nwanted = graph_select_around(repair->select, &around, wanted);
 		if (nwanted < 0)

@@ -7,6 +7,9 @@
  * merged into the candidate list. For candidate lists of ordinary size that is faster than heaps.
  * While one batch is processed, the next is prefetched from memory.
  *
+ * If the nodes have 1-bit codes, new neighbors on layer 0 are not visited at once. They enter the
+ * frontier (frontier.h), and a batch consists of the nearest nodes from there.
+ *
  * Dead nodes, which VACUUM is removing, take part in the search, since they may be the only
  * connection to live ones, but they do not count towards ef.
  *
@@ -47,6 +50,11 @@ StaticAssertDecl(GRAPH_MAX_LINKS <= ORDER_MAX_CANDIDATES, "a batch has an order"
  * visited set.
  */
 #define EXPANDED_ON_THE_WAY 8
+/*
+ * Number of nodes of the frontier that are visited together, so that the reads of their pages
+ * overlap. With 4, searches in memory were no faster at equal recall.
+ */
+#define FRONTIER_BATCH 8
 
 GraphSearch *
 graph_search_create(GraphStore *store, bool keep)
@@ -56,11 +64,13 @@ graph_search_create(GraphStore *store, bool keep)
 	search->store = store;
 	search->keep = keep;
 	search->goal = NAN;
+	search->wanted = store->m;
 	visited_init(&search->visited);
 	search->candidates_size = search->discarded_size = FIRST_SIZE;
 	search->candidates = palloc(FIRST_SIZE * sizeof(Candidate));
 	search->discarded = palloc(FIRST_SIZE * sizeof(Candidate));
 	search->detector = graph_detector_create(store);
+	frontier_init(&search->frontier);
 	return search;
 }
 
@@ -155,7 +165,6 @@ search_visit(GraphSearch *search, const NodeId *nodes, int n)
 	const void *vectors[GRAPH_MAX_LINKS];
 
 	n = store->visit(store, search->query.by_code, search->layer, nodes, n, found);
-	search->nvisited += n;
 	if (!search->by_vectors)
 		return n;
 	for (int i = 0; i < n; i++)
@@ -243,29 +252,100 @@ search_visit_batch(GraphSearch *search, const NodeId *nodes, int n)
 }
 
 /*
- * Expands the nearest candidate that has unvisited neighbors: copies those neighbors to `batch` and
- * starts to prefetch them. Returns their number; 0 if the whole candidate list is expanded or
- * visit_limit is reached.
+ * Moves those of n nodes that the search has not met before to the front, and returns their number.
  */
-static int
-search_next_batch(GraphSearch *search, NodeId *batch)
+static inline int
+search_keep_new(GraphSearch *search, NodeId *nodes, int n)
+{
+	n = visited_add_new(&search->visited, nodes, n);
+	search->nvisited += n;
+	return n;
+}
+
+/*
+ * Expands the nearest candidate that has new neighbors: copies those neighbors to `neighbors`.
+ * Returns their number; 0 if the whole candidate list is expanded.
+ */
+static inline int
+search_expand(GraphSearch *search, NodeId *neighbors)
 {
 	GraphStore *store = search->store;
-	int nbatch = 0;
+	int n = 0;
 
-	search->limited = search->visit_limit > 0 && search->visited.count >= search->visit_limit;
-	while (nbatch == 0 && search->cursor < search->ncandidates && !search->limited)
+	while (n == 0 && search->cursor < search->ncandidates)
 	{
 		Candidate *candidate = &search->candidates[search->cursor++];
 
 		if (candidate->flags & CANDIDATE_EXPANDED)
 			continue;
 		candidate->flags |= CANDIDATE_EXPANDED;
-		nbatch =
-			store->neighbors(store, candidate->node, search->layer, candidate->generation, batch);
-		nbatch = visited_add_new(&search->visited, batch, nbatch);
+		n = store->neighbors(store, candidate->node, search->layer, candidate->generation,
+							 neighbors);
+		n = search_keep_new(search, neighbors, n);
 	}
-	store->fetch(store, batch, nbatch);
+	return n;
+}
+
+/*
+ * Returns true if new neighbors enter the frontier. The upper layers are small enough to stay in
+ * memory. Among near-duplicates, 1-bit codes exclude no node, and a detour has to reach far ones.
+ */
+static inline bool
+search_has_frontier(const GraphSearch *search)
+{
+	return search->store->estimate != NULL && search->layer == 0 && !search->by_vectors &&
+		   search->detour_diameter == 0;
+}
+
+/*
+ * Expands the nearest candidates, and adds their new neighbors to the frontier. Then moves the
+ * nearest nodes of the frontier that are worth a visit to `batch`. Returns their number; 0 if the
+ * whole candidate list is expanded, and no node is worth a visit.
+ */
+static int
+search_advance_frontier(GraphSearch *search, NodeId *batch)
+{
+	GraphStore *store = search->store;
+	FrontierLimits limits = {search->limit, search->nlive >= search->wanted
+												? search_rank_dist(search, search->wanted)
+												: search->limit};
+	int nbatch;
+
+	do
+	{
+		NodeId neighbors[2 * GRAPH_MAX_LINKS];
+		Candidate estimates[2 * GRAPH_MAX_LINKS];
+		int n = 0;
+
+		for (int i = 0; i < FRONTIER_BATCH && n <= GRAPH_MAX_LINKS; i++)
+		{
+			int nnew = search_expand(search, neighbors + n);
+
+			store->fetch_one_bit(store, neighbors + n, nnew);
+			n += nnew;
+		}
+		store->estimate(store, search->query.by_code, neighbors, n, estimates);
+		frontier_add(&search->frontier, estimates, n, limits);
+		nbatch = frontier_take(&search->frontier, limits, FRONTIER_BATCH, batch);
+	} while (nbatch == 0 && search->cursor < search->ncandidates);
+	return nbatch;
+}
+
+/*
+ * Writes the next nodes to visit to `batch`, and starts to prefetch them. Returns their number; 0
+ * if the search is complete or visit_limit is reached.
+ */
+static int
+search_next_batch(GraphSearch *search, NodeId *batch)
+{
+	int nbatch;
+
+	search->limited = search->visit_limit > 0 && search->visited.count >= search->visit_limit;
+	if (search->limited)
+		return 0;
+	nbatch = search_has_frontier(search) ? search_advance_frontier(search, batch)
+										 : search_expand(search, batch);
+	search->store->fetch(search->store, batch, nbatch);
 	return nbatch;
 }
 
@@ -288,9 +368,9 @@ search_has_goal(const GraphSearch *search)
 
 /*
  * Expands candidates, nearest first, until the whole candidate list is expanded or visit_limit is
- * reached. While a batch (one candidate's unvisited neighbors) is being prefetched, the next one is
- * already chosen from the candidate list. So a candidate may be expanded that the pending batch
- * would have displaced, but nearly always it would have been expanded anyway.
+ * reached. While a batch is being prefetched, the next one is already chosen. So a candidate may be
+ * expanded that the pending batch would have displaced, but nearly always it would have been
+ * expanded anyway.
  */
 static void
 search_run(GraphSearch *search)
@@ -378,11 +458,12 @@ search_layer(GraphSearch *search, int layer, int ef)
 	{
 		search->ncandidates = search->nlive = search->cursor = 0;
 		search->ndiscarded = search->nearlier;
+		frontier_reset(&search->frontier, search->nearlier > 0);
 		search->limit = NAN;
 		search->limited = false;
 		visited_reset(&search->visited, (uint32) Min((ef + EXPANDED_ON_THE_WAY) * store->m, most));
 		memcpy(batch, search->entries, search->nentries * sizeof(NodeId));
-		n = visited_add_new(&search->visited, batch, search->nentries);
+		n = search_keep_new(search, batch, search->nentries);
 		store->fetch(store, batch, n);
 		search_visit_batch(search, batch, n);
 		search->nearest_entry = search->nlive > 0 ? search_rank_dist(search, 1) : INFINITY;
@@ -452,7 +533,7 @@ search_detour(GraphSearch *search, float diameter)
 	search->nearest_entry = Min(search->nearest_entry, detour->nearest_entry);
 	for (int i = 0; i < detour->ncandidates; i++)
 		batch[i] = detour->candidates[i].node;
-	n = visited_add_new(&search->visited, batch, detour->ncandidates);
+	n = search_keep_new(search, batch, detour->ncandidates);
 	search->store->fetch(search->store, batch, n);
 	search_visit_batch(search, batch, n);
 	search_run(search);
@@ -563,7 +644,29 @@ graph_search_continue(GraphSearch *search, int ef)
 	search->bound.rank = 0;
 	search_refill(search);
 	search->cursor = 0;
+	/* if several graphs were searched, only the earlier ones may have used the frontier */
+	if (search_has_frontier(search))
+		frontier_reconsider(&search->frontier);
+	else
+		graph_search_visit_frontier(search);
 	search_run(search);
+}
+
+void
+graph_search_visit_frontier(GraphSearch *search)
+{
+	FrontierLimits all = {NAN, NAN};
+	NodeId *batch = search->batches[0];
+	int n;
+
+	Assert(search->keep && search->nearlier == 0);
+	frontier_reconsider(&search->frontier);
+	while ((n = frontier_take(&search->frontier, all, GRAPH_MAX_LINKS, batch)) > 0)
+	{
+		CHECK_FOR_INTERRUPTS();
+		search->store->fetch(search->store, batch, n);
+		search_visit_batch(search, batch, n);
+	}
 }
 
 void
@@ -575,14 +678,17 @@ graph_search_set_aside(GraphSearch *search)
 		   search->ncandidates * sizeof(Candidate));
 	search->nearlier = search->ndiscarded += search->ncandidates;
 	search->ncandidates = search->nlive = 0;
+	frontier_set_aside(&search->frontier);
 }
 
 void
 graph_search_unite(GraphSearch *search)
 {
-	visited_reset(&search->visited, search->ndiscarded);
+	visited_reset(&search->visited, search->ndiscarded + search->frontier.n);
 	for (int i = 0; i < search->ndiscarded; i++)
 		visited_add(&search->visited, search->discarded[i].node);
+	for (int i = 0; i < search->frontier.n; i++)
+		visited_add(&search->visited, search->frontier.nodes[i].node);
 	search->nearlier = 0;
 	search_refill(search);
 	search->cursor = search->ncandidates;
@@ -592,6 +698,7 @@ void
 graph_search_add(GraphSearch *search, NodeId *nodes, int n)
 {
 	search->store->fetch(search->store, nodes, n);
+	search->nvisited += n;
 	n = search_visit(search, nodes, n);
 	search_reserve(search, n);
 	for (int i = 0; i < n; i++)

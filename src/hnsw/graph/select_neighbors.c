@@ -5,6 +5,9 @@
  * not distinguish the nearest candidates from the base, the node whose neighbors are selected.
  * Such estimates would link nodes at random. Then distances are computed from the vectors.
  *
+ * VACUUM selects replacements for so many nodes that it cannot read the candidates' pages. It
+ * starts with 1-bit codes, and uses the longer codes only if these are too imprecise.
+ *
  * How strictly the selection prunes depends on the metric (quantize/metric.c). Inner products do
  * not obey the triangle inequality: a long vector is nearer to every candidate than the base is,
  * and rejects nearly all of them. Distances of bit strings have few different values, and ties
@@ -16,6 +19,7 @@
 
 #include "cacheline.h"
 #include "hnsw/graph/graph.h"
+#include "quantize/one_bit.h"
 
 /*
  * Number of distances from a candidate to the neighbors already chosen that are computed in one
@@ -29,6 +33,12 @@
  * little, because a single near-duplicate may occur in any data.
  */
 #define TOLD_RANK 2
+/*
+ * 1-bit codes are precise enough to select neighbors if the TOLD_RANK-th nearest candidate and the
+ * median one are at least this number of standard deviations away.
+ */
+#define NEAR_DEVIATIONS 3
+#define MEDIAN_DEVIATIONS 8
 /*
  * If pruning leaves fewer neighbors than this, the cause may be a hub: a neighbor in the middle of
  * the data that prunes nearly all other candidates. Then the list is filled up to 1.5 m with pruned
@@ -93,7 +103,8 @@ graph_select_use_matrices(GraphSelect *select)
 static const Quantizer *
 select_quantizer(const GraphSelect *select)
 {
-	return select->by_vectors ? select->store->vector_quantizer : select->store->quantizer;
+	return select->value == NODE_VECTOR ? select->store->vector_quantizer
+										: select->store->quantizer;
 }
 
 /*
@@ -108,6 +119,15 @@ passes(GraphSelect *select, float dist, const void *code, const float *row, int 
 	CodeQuery *query = NULL;
 	bool pass = true;
 
+	if (select->value == NODE_ONE_BIT)
+	{
+		for (int i = 0; i < n && pass; i++)
+			pass = select->store->metric->alpha *
+					   one_bit_distance_between(select->store->quantizer, code,
+												select->chosen_codes[i]) >
+				   dist;
+		return pass;
+	}
 	if (row == NULL && n > 0)
 		query = code_query_from_code(select_quantizer(select), select->query_memory, code,
 									 select->scratch);
@@ -137,7 +157,7 @@ prepare_matrix(GraphSelect *select, int n)
 {
 	SelectMatrix *matrix = select->matrix;
 
-	if (matrix == NULL || select->by_vectors || n < MIN_MATRIX || n > MAX_MATRIX)
+	if (matrix == NULL || select->value != NODE_CODE || n < MIN_MATRIX || n > MAX_MATRIX)
 		return NULL;
 	matrix->columns =
 		code_columns(select->store->quantizer, matrix->column_memory, select->codes, n);
@@ -208,7 +228,7 @@ count_untested(const GraphSelect *select, const CodeQuery *base, int most)
 {
 	int n = 0;
 
-	while (!select->by_vectors && n < Min(most, GRAPH_MIN_GROUP) &&
+	while (select->value == NODE_CODE && n < Min(most, GRAPH_MIN_GROUP) &&
 		   code_closeness(base, select->codes[n]).is_near_duplicate)
 		n++;
 	return n;
@@ -263,9 +283,8 @@ select_from(GraphSelect *select, const CodeQuery *base, const Candidate *candida
 }
 
 /*
- * Sets select->codes to the candidates' quantized codes, or to their stored vectors if
- * select->by_vectors is set. Drops candidates whose nodes have been removed from the layer. Returns
- * how many are left.
+ * Sets select->codes to the candidates' codes or vectors, as select->value says. Drops candidates
+ * whose nodes have been removed from the layer. Returns how many are left.
  */
 static int
 select_look_up(GraphSelect *select, int layer, Candidate *candidates, int n)
@@ -275,8 +294,7 @@ select_look_up(GraphSelect *select, int layer, Candidate *candidates, int n)
 	Assert(n <= select->size);
 	for (int i = 0; i < n; i++)
 		select->nodes[i] = candidates[i].node;
-	select->store->codes(select->store, layer, select->nodes, n,
-						 select->by_vectors ? NODE_VECTOR : NODE_CODE, select->codes);
+	select->store->codes(select->store, layer, select->nodes, n, select->value, select->codes);
 	for (int i = 0; i < n; i++)
 	{
 		candidates[nfound] = candidates[i];
@@ -288,15 +306,20 @@ select_look_up(GraphSelect *select, int layer, Candidate *candidates, int n)
 
 /*
  * Computes the candidates' distances from `base`, the node that gets the neighbors, and sorts the
- * candidates and select->codes by them.
+ * candidates and select->codes by them. For 1-bit codes, also sets each `bound` to the standard
+ * deviation.
  */
 static void
 select_sort_by_distance(GraphSelect *select, const CodeQuery *base, Candidate *candidates, int n)
 {
 	Assert(n <= UINT16_MAX);
-	code_distances(base, select->codes, n, select->distances, NULL);
+	if (select->value != NODE_ONE_BIT)
+		code_distances(base, select->codes, n, select->distances, NULL);
 	for (int i = 0; i < n; i++)
 	{
+		if (select->value == NODE_ONE_BIT)
+			one_bit_distances(base, &select->codes[i], 1, &select->distances[i],
+							  &candidates[i].bound);
 		candidates[i].dist = select->distances[i];
 		/* reuse `generation` for the position before the sort, to reorder select->codes below */
 		candidates[i].generation = (uint16) i;
@@ -316,7 +339,7 @@ static bool
 select_needs_vectors(const GraphSelect *select, const CodeQuery *base, int layer,
 					 const Candidate *candidates, int n)
 {
-	if (select->by_vectors || select->store->vector_quantizer == NULL)
+	if (select->value != NODE_CODE || select->store->vector_quantizer == NULL)
 		return false;
 	for (int i = Min(n, TOLD_RANK) - 1;
 		 i >= 0 && i < n && code_closeness(base, select->codes[i]).is_within_error; i++)
@@ -331,11 +354,11 @@ graph_select(GraphSelect *select, int layer, Candidate *candidates, int n, const
 {
 	int limit = graph_new_links(select->store, layer);
 
-	select->by_vectors = by_vectors;
+	select->value = by_vectors ? NODE_VECTOR : NODE_CODE;
 	n = select_look_up(select, layer, candidates, n);
 	if (select_needs_vectors(select, query->by_code, layer, candidates, n))
 	{
-		select->by_vectors = true;
+		select->value = NODE_VECTOR;
 		n = select_look_up(select, layer, candidates, n);
 		select_sort_by_distance(select, query->by_vector, candidates, n);
 	}
@@ -343,21 +366,39 @@ graph_select(GraphSelect *select, int layer, Candidate *candidates, int n, const
 }
 
 /*
- * Prepares the node around->base as a query, for computing its distances to the candidates. Returns
- * NULL if the node is no longer on the layer.
+ * Prepares the node around->base as a query, for computing its distances to the candidates. Sets
+ * *own to its distance from itself, which is 0 except for inner products. Returns NULL if the node
+ * is no longer on the layer.
  */
 static CodeQuery *
-select_base(GraphSelect *select, const SelectAround *around)
+select_base(GraphSelect *select, const SelectAround *around, float *own)
 {
 	GraphStore *store = select->store;
 	const void *code;
+	CodeQuery *base;
 
 	store->codes(store, around->layer, &around->base, 1,
-				 select->by_vectors ? NODE_VECTOR : NODE_CODE, &code);
+				 select->value == NODE_VECTOR ? NODE_VECTOR : NODE_CODE, &code);
 	if (code == NULL)
 		return NULL;
-	return code_query_from_code(select_quantizer(select), select->query_memory, code,
-								select->scratch);
+	base =
+		code_query_from_code(select_quantizer(select), select->query_memory, code, select->scratch);
+	*own = code_distance(base, code, NULL);
+	return base;
+}
+
+/*
+ * Returns true if the 1-bit codes of n sorted candidates are precise enough to select from them.
+ * `own` is the distance from itself of the node that gets the neighbors.
+ */
+static bool
+one_bit_suffices(const Candidate *candidates, int n, float own)
+{
+	const Candidate *near = &candidates[TOLD_RANK - 1];
+	const Candidate *median = &candidates[n / 2];
+
+	return n >= TOLD_RANK && near->dist - own > NEAR_DEVIATIONS * near->bound &&
+		   median->dist - own > MEDIAN_DEVIATIONS * median->bound;
 }
 
 int
@@ -374,17 +415,23 @@ graph_select_around(GraphSelect *select, const SelectAround *around, NodeId *cho
 				.node = around->nodes[i],
 				.flags = i < around->nkept ? CANDIDATE_KEPT : 0,
 			};
-	select->by_vectors = false;
+	select->value =
+		around->allows_one_bit && select->store->estimate != NULL ? NODE_ONE_BIT : NODE_CODE;
 	for (;;)
 	{
-		base = select_base(select, around);
+		float own;
+
+		base = select_base(select, around, &own);
 		if (base == NULL)
 			return -1;
 		n = select_look_up(select, around->layer, candidates, n);
 		select_sort_by_distance(select, base, candidates, n);
-		if (!select_needs_vectors(select, base, around->layer, candidates, n))
+		if (select->value == NODE_ONE_BIT && !one_bit_suffices(candidates, n, own))
+			select->value = NODE_CODE;
+		else if (select_needs_vectors(select, base, around->layer, candidates, n))
+			select->value = NODE_VECTOR;
+		else
 			break;
-		select->by_vectors = true;
 	}
 	return select_from(select, base, candidates, n, around->limit, chosen);
 }

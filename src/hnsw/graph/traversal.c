@@ -7,9 +7,9 @@
 #include "miscadmin.h"
 
 Traversal
-traversal_begin(NodeSet *unreached, TraversalTargets targets, void *arg)
+traversal_begin(GraphStore *store, NodeSet *unreached, TraversalTargets targets, void *arg)
 {
-	Traversal traversal = {targets, arg, unreached, .first = PG_UINT64_MAX};
+	Traversal traversal = {store, targets, arg, unreached, .first = PG_UINT64_MAX};
 
 	node_set_init(&traversal.pending, unreached->size);
 	return traversal;
@@ -38,8 +38,10 @@ traversal_follow(Traversal *traversal)
 		while (traversal->npending > 0 && node_set_next(&traversal->pending, &next, &node))
 		{
 			NodeId targets[TRAVERSAL_MAX_TARGETS];
-			int n = traversal->targets(traversal->arg, node, targets);
+			int n;
 
+			traversal->store->read_ahead(traversal->store, &traversal->pending, node);
+			n = traversal->targets(traversal->arg, node, targets);
 			CHECK_FOR_INTERRUPTS();
 			node_set_remove(&traversal->pending, node);
 			traversal->npending--;

@@ -21,6 +21,7 @@ typedef int (*TraversalTargets)(void *arg, NodeId node, NodeId *targets);
 /* State of a walk along graph links that finds which nodes are reachable. */
 typedef struct Traversal
 {
+	GraphStore *store; /* only to read ahead */
 	TraversalTargets targets;
 	void *arg;
 	NodeSet *unreached;
@@ -37,7 +38,8 @@ typedef struct Traversal
  * Starts a traversal of the nodes in `unreached`. Each node that is reached is removed from that
  * set. Links to nodes outside the set are not followed.
  */
-extern Traversal traversal_begin(NodeSet *unreached, TraversalTargets targets, void *arg);
+extern Traversal traversal_begin(GraphStore *store, NodeSet *unreached, TraversalTargets targets,
+								 void *arg);
 
 /*
  * Marks a node as reached, so that traversal_follow() follows its links. Ignores NODE_NONE and

@@ -41,6 +41,8 @@ l2_links_create(const PageStore *pages)
 	store->quantizer = code_quantizer_init(cacheline_alloc(code_quantizer_size(&spec)), &spec,
 										   graph_state(state)->code_params);
 	store->vector_quantizer = NULL;
+	/* 1-bit codes for inner products lack the vectors' distances from the centroid */
+	store->estimate = NULL;
 	links->probe = graph_probe_create(store, spec.dims);
 	links->insert = graph_insert_create(store, L2_LINKS_EF);
 	return links;

@@ -119,7 +119,7 @@ extern void vector_read(PageReader *reader, uint64 position, void *data);
 /* one_bit_codes.c */
 
 /*
- * Adds the 1-bit code of a new node to the edit that creates the node with `code`. Returns the
+ * Adds the 1-bit code of a new element to the edit that creates it with `code`. Returns the
  * buffer of its page, locked exclusively, which the caller releases after the commit. Returns
  * InvalidBuffer if the index has no 1-bit codes. The other functions need an index that has them,
  * and a caller that holds no page lock.
@@ -164,6 +164,14 @@ typedef struct NewElement
 	const void *vector; /* layout.vector_size bytes, or NULL */
 } NewElement;
 
+/* The pages that have been requested ahead for a pass over nodes in ascending order. */
+typedef struct PassWindow
+{
+	BlockNumber block; /* the page that is being read */
+	BlockNumber end;   /* the block after the last requested one */
+	int nahead;        /* requested pages that have not been read yet */
+} PassWindow;
+
 /* The graph of an index on its pages, for one scan, insert or vacuum. */
 typedef struct PageStore
 {
@@ -176,6 +184,7 @@ typedef struct PageStore
 	pg_prng_state random; /* for GraphStore.random */
 	float *decoded;       /* these two are for vectors that are made from codes; NULL until then */
 	void *scratch;
+	PassWindow window;        /* for GraphStore.read_ahead */
 	struct L2Links *l2_links; /* NULL until l2_links_add() needs it */
 } PageStore;
 
@@ -184,6 +193,13 @@ extern void page_store_set_readers(GraphStore *store);
 
 /* GraphStore.fetch */
 extern void page_store_fetch(GraphStore *store, const NodeId *nodes, int n);
+
+/*
+ * For a caller that is about to read a block, and then the following blocks that have members of
+ * `set`: lets the operating system start to read these. If `set` is NULL, all following blocks will
+ * be read. The caller holds no page lock.
+ */
+extern void page_store_read_ahead(PageStore *pages, const struct NodeSet *set, BlockNumber block);
 
 /* The data of an element that a scan needs to return or re-rank it. */
 typedef struct ElementRef

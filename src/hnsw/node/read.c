@@ -18,11 +18,24 @@
  */
 #include "postgres.h"
 
+#include <limits.h>
 #include <math.h>
 
+#include "hnsw/graph/node_set.h"
 #include "hnsw/node/node.h"
 #include "store/optimistic.h"
 #include "utils/memutils.h"
+
+/*
+ * Number of pages that a pass over many nodes requests at once. It does so when fewer than that are
+ * ahead. A disk needs some dozens of requests at a time to reach its throughput.
+ */
+#define PASS_REQUESTS 64
+/*
+ * If a pass finds no further page to request, it reads this number of blocks before it looks again.
+ * Looking takes time in proportion to the rest of the index.
+ */
+#define PASS_PAUSE 256
 
 /* Prefetches `size` bytes of a node's slot, from `offset` on. */
 static inline void
@@ -46,6 +59,45 @@ page_store_fetch(GraphStore *store, const NodeId *nodes, int n)
 	/* a loop of its own, because it waits for the buffers' descriptors */
 	for (int i = 0; i < n && reader_is_waiting(reader); i++)
 		reader_request(reader, node_block(layout, nodes[i]));
+}
+
+void
+page_store_read_ahead(PageStore *pages, const NodeSet *set, BlockNumber block)
+{
+	const PageLayout *layout = reader_layout(&pages->reader);
+	PassWindow *window = &pages->window;
+
+	if (block == window->block)
+		return;
+	if (block < window->block || block >= window->end)
+		*window = (PassWindow){.end = block};
+	window->block = block;
+	if (--window->nahead >= PASS_REQUESTS)
+		return;
+	for (int i = 0; i < PASS_REQUESTS; i++)
+	{
+		uint64 next = (uint64) window->end * layout->slots_per_page;
+		NodeId node = (NodeId) next;
+
+		if (set != NULL && (next > set->size || !node_set_next(set, &next, &node)))
+		{
+			window->end = Max(window->end, block + PASS_PAUSE);
+			window->nahead = INT_MAX;
+			break;
+		}
+		reader_read_ahead(&pages->reader, node_block(layout, node));
+		window->end = node_block(layout, node) + 1;
+		window->nahead++;
+	}
+	reader_send_requests(&pages->reader);
+}
+
+static void
+page_store_read_set_ahead(GraphStore *store, const NodeSet *set, NodeId node)
+{
+	PageStore *pages = (PageStore *) store;
+
+	page_store_read_ahead(pages, set, node_block(reader_layout(&pages->reader), node));
 }
 
 /* The node has just been visited, so its page is in shared buffers. */
@@ -194,6 +246,19 @@ page_store_visit(GraphStore *store, const CodeQuery *query, int layer, const Nod
 			nfound++;
 		}
 	return nfound;
+}
+
+static void
+page_store_estimate(GraphStore *store, const CodeQuery *query, const NodeId *nodes, int n,
+					Candidate *out)
+{
+	one_bit_estimate(&((PageStore *) store)->reader, query, nodes, n, out);
+}
+
+static void
+page_store_fetch_one_bit(GraphStore *store, const NodeId *nodes, int n)
+{
+	one_bit_fetch(&((PageStore *) store)->reader, nodes, n);
 }
 
 static int
@@ -351,8 +416,10 @@ page_store_codes(GraphStore *store, int layer, const NodeId *nodes, int n, NodeV
 {
 	PageStore *pages = (PageStore *) store;
 	const PageLayout *layout = reader_layout(&pages->reader);
-	bool vectors = value != NODE_CODE;
-	Size size = vectors ? layout->vector_size : layout->code_size;
+	bool vectors = value == NODE_COPY || value == NODE_VECTOR;
+	Size size = vectors                 ? layout->vector_size
+				: value == NODE_ONE_BIT ? layout->one_bit_size
+										: layout->code_size;
 
 	Assert(size > 0 && !page_lock_is_held());
 	if (n * size > pages->copies_size)
@@ -362,15 +429,17 @@ page_store_codes(GraphStore *store, int layer, const NodeId *nodes, int n, NodeV
 		pages->copies_size = n * size;
 		pages->copies = MemoryContextAllocHuge(GetMemoryChunkContext(pages), pages->copies_size);
 	}
-	page_store_fetch(store, nodes, n);
+	(value == NODE_ONE_BIT ? page_store_fetch_one_bit : page_store_fetch)(store, nodes, n);
 	for (int i = 0; i < n; i++)
 	{
 		char *copy = pages->copies + i * size;
 
-		codes[i] = copy_code(&pages->reader, layer, nodes[i], vectors, copy) ||
-						   (value == NODE_VECTOR && decode_vector(pages, layer, nodes[i], copy))
-					   ? copy
-					   : NULL;
+		codes[i] = copy;
+		if (value == NODE_ONE_BIT)
+			one_bit_read(&pages->reader, nodes[i], copy);
+		else if (!copy_code(&pages->reader, layer, nodes[i], vectors, copy) &&
+				 !(value == NODE_VECTOR && decode_vector(pages, layer, nodes[i], copy)))
+			codes[i] = NULL;
 	}
 }
 
@@ -444,6 +513,10 @@ page_store_set_readers(GraphStore *store)
 {
 	store->visit = page_store_visit;
 	store->fetch = page_store_fetch;
+	store->read_ahead = page_store_read_set_ahead;
+	if (reader_layout(&((PageStore *) store)->reader)->one_bit_size > 0)
+		store->estimate = page_store_estimate;
+	store->fetch_one_bit = page_store_fetch_one_bit;
 	store->fetch_links = page_store_fetch_links;
 	store->neighbors = page_store_neighbors;
 	store->codes = page_store_codes;

@@ -94,7 +94,7 @@ page_store_create(GraphStore *store, const GraphElement *element, int layer, Nod
 	PageEdit edit;
 	SlotPlace place;
 	Buffer key_buffer;
-	Buffer one_bit_buffer;
+	Buffer one_bit_buffer = InvalidBuffer;
 
 	Assert(layer >= 0 && layer <= GRAPH_MAX_LAYER && n <= GRAPH_CAPACITY(store->m, layer));
 	Assert((layer == 0) == (below == NODE_NONE));
@@ -106,7 +106,8 @@ page_store_create(GraphStore *store, const GraphElement *element, int layer, Nod
 		vector_write(reader, place.vector, element->stored->vector, pages->wal);
 	write_slot(pages, &edit, &place, element, layer, below, links, n);
 	key_buffer = write_key(pages, &edit, &place, layer);
-	one_bit_buffer = one_bit_edit(reader, &edit, place.node, element->code);
+	if (layer == 0)
+		one_bit_buffer = one_bit_edit(reader, &edit, place.node, element->code);
 	edit_commit(&edit);
 	edit_free(&edit);
 	if (BufferIsValid(one_bit_buffer))

@@ -1,178 +1,241 @@
 /*
- * row_source.c: estimates the distance of each row of a TID set, such as the rows that pass the
+ * row_source.c: estimates the distances of the rows of a TID set, such as the rows that pass the
  * query's filter.
  *
- * The row map leads from a row's TID to its element. An entry may be outdated, so the element is
- * used only if it has this TID. If the element has duplicates, the row may be in one of its lists,
- * which are read afterwards. Rows whose element was not found are read from the table. So each row
- * of the TID set is returned.
+ * The row map leads from a row's TID to its element. If the index has 1-bit codes, these give a
+ * lower bound of each row's distance. Elements are then read in the order of their bounds, a few in
+ * each step, until the scan has its rows. So a query with a LIMIT reads few of their pages.
+ *
+ * An entry of the row map may be outdated, so the element is used only if it has the row's TID,
+ * itself or in its lists of duplicates. Rows whose element was not found are read from the table.
+ * So each row of the TID set is returned.
  *
  * Locks: none.
  */
 #include "postgres.h"
 
+#include <math.h>
+
+#include "access/tableam.h"
 #include "hnsw/hnsw_scan.h"
 #include "miscadmin.h"
 #include "scan/table_rows.h"
 
-/* Elements that are fetched from memory together. */
+/* Rows whose 1-bit codes or elements are fetched together. */
 #define BATCH 64
+/*
+ * Standard deviations by which a lower bound is below the estimate of a 1-bit code. Two of 10,000
+ * rows are nearer than that, and even these are usually read in time.
+ */
+#define BOUND_DEVIATIONS 3.5f
+/*
+ * Each step reads this fraction of the number of rows that have been read before, and BATCH more.
+ */
+#define STEP_GROWTH 0.25
 
-typedef struct RowBatch
+/* The state of a scan that orders the rows of a TID set. */
+struct RowSource
 {
-	int n;
-	NodeId nodes[BATCH];
-	ItemPointerData tids[BATCH];
-} RowBatch;
+	const TidSet *tid_set;
+	MappedRow *rows;
+	/* the rows whose elements have not been read: `node` indexes `rows`, `dist` is a lower bound */
+	CandidateQueue unread;
+	int nread;
+	VisitedSet queued;  /* elements that have been added to the scan's queue */
+	TidSet *duplicates; /* the rows of those that have duplicates */
+	TidSet *missing;    /* rows that have to be read from the table at the end of the step */
+};
 
-/* An element with duplicates, and its first list. */
-typedef struct SharedElement
+/*
+ * Returns true if the elements of rows need to be read only in the order of their 1-bit codes. The
+ * estimates of sketches have no bounds. In other tables than heaps, the row map may lack some of an
+ * element's rows, which are recognized as its duplicates only if all are read in one step.
+ */
+static bool
+can_read_lazily(const VectorScan *so)
 {
-	Candidate candidate;
-	NodeId duplicates;
-	ItemPointerData own_tid;
-} SharedElement;
+	return graph_state(so->state)->layout.one_bit_size > 0 && so->type->sketch_dims == 0 &&
+		   so->desc->heapRelation->rd_tableam == GetHeapamTableAmRoutine();
+}
 
-typedef struct TidSetScan
-{
-	VectorScan *so;
-	StringInfoData shared; /* SharedElement */
-	TidSet *missing;       /* rows for which no element is known to have them */
-} TidSetScan;
-
-/* Estimates the distances of a batch that has been fetched. */
+/* Notes the rows of an element that has duplicates. They are all found when it is re-ranked. */
 static void
-estimate_batch(TidSetScan *tid_set, RowBatch *batch)
+note_duplicates(VectorScan *so, RowSource *source, NodeId element, const NodeRow *row)
 {
-	VectorScan *so = tid_set->so;
 	GraphSource *graph = graph_source(so);
-	Candidate *out = queue_reserve(&so->queue, batch->n);
+	DuplicateCursor cursor = {element, row->duplicates};
+
+	if (tidset_has(source->tid_set, &row->heap_tid))
+		tidset_add(source->duplicates, &row->heap_tid);
+	while (cursor.list != NODE_NONE)
+	{
+		int n = duplicates_next(&graph->pages->reader, &cursor, graph->tids);
+
+		for (int i = 0; i < n; i++)
+		{
+			ItemPointerData tid = tid_unmarked(&graph->tids[i]);
+
+			if (tidset_has(source->tid_set, &tid))
+				tidset_add(source->duplicates, &tid);
+		}
+	}
+}
+
+/* Reads the elements of at most BATCH rows, and adds them to the scan's queue. */
+static void
+read_elements(VectorScan *so, RowSource *source, const MappedRow *rows, int n)
+{
+	GraphSource *graph = graph_source(so);
+	Candidate *out = queue_reserve(&so->queue, n);
 	int nout = 0;
-	NodeRow rows[BATCH];
+	NodeId nodes[BATCH] = {0};
+	NodeRow found_rows[BATCH];
 	Candidate found[BATCH];
 
-	nodes_estimate(&graph->pages->reader, graph->by_code, 0, batch->nodes, batch->n, false, found,
-				   rows);
-	for (int i = 0; i < batch->n; i++)
-	{
-		bool is_live = found[i].node != NODE_NONE && !(found[i].flags & CANDIDATE_DEAD);
-		bool is_killed = is_live && scan_unmark(so, &rows[i].heap_tid);
-		bool is_own =
-			is_live && memcmp(&rows[i].heap_tid, &batch->tids[i], sizeof(ItemPointerData)) == 0;
-
-		if (is_live && rows[i].duplicates != NODE_NONE)
-		{
-			SharedElement element = {found[i], rows[i].duplicates, rows[i].heap_tid};
-
-			appendBinaryStringInfo(&tid_set->shared, (const char *) &element, sizeof(element));
-		}
-		else if (is_own && !is_killed)
-			out[nout++] = found[i];
-		if (!is_own)
-			tidset_add(tid_set->missing, &batch->tids[i]);
-	}
-	queue_added(&so->queue, nout);
-	so->counters.nodes += batch->n;
-}
-
-/* Finds the elements of a batch of rows, and starts to fetch them. Removes the rows without one. */
-static void
-fetch_batch(TidSetScan *tid_set, MapCursor *map, RowBatch *batch)
-{
-	PageStore *pages = graph_source(tid_set->so)->pages;
-	int n = 0;
-
-	rowmap_find(&pages->reader, map, batch->tids, batch->n, batch->nodes);
-	for (int i = 0; i < batch->n; i++)
-		if (batch->nodes[i] == NODE_NONE)
-			tidset_add(tid_set->missing, &batch->tids[i]);
-		else
-		{
-			batch->nodes[n] = batch->nodes[i];
-			batch->tids[n++] = batch->tids[i];
-		}
-	batch->n = n;
-	page_store_fetch(&pages->store, batch->nodes, n);
-}
-
-/* Looks up and estimates all rows of the TID set. */
-static void
-estimate_tid_set(TidSetScan *tid_set, const TidSet *rows)
-{
-	MapCursor map = {0};
-	TidCursor cursor = {0};
-	RowBatch batch;
-
-	while ((batch.n = tidset_read(rows, &cursor, batch.tids, BATCH)) > 0)
-	{
-		CHECK_FOR_INTERRUPTS();
-		fetch_batch(tid_set, &map, &batch);
-		estimate_batch(tid_set, &batch);
-	}
-}
-
-static int
-shared_compare(const void *a, const void *b)
-{
-	NodeId x = ((const SharedElement *) a)->candidate.node;
-	NodeId y = ((const SharedElement *) b)->candidate.node;
-
-	return (x > y) - (x < y);
-}
-
-/* Adds each element with duplicates once to the candidates, and removes its rows from `missing`. */
-static void
-add_shared(TidSetScan *tid_set)
-{
-	VectorScan *so = tid_set->so;
-	GraphSource *graph = graph_source(so);
-	SharedElement *shared = (SharedElement *) tid_set->shared.data;
-	int n = tid_set->shared.len / (int) sizeof(SharedElement);
-
-	qsort(shared, n, sizeof(SharedElement), shared_compare);
-	/* an element that was read for several rows may have had duplicates only some of the times */
-	for (int i = so->queue.n - 1; i >= 0 && n > 0; i--)
-		if (bsearch(&(SharedElement){so->queue.candidates[i]}, shared, n, sizeof(SharedElement),
-					shared_compare) != NULL)
-			so->queue.candidates[i] = so->queue.candidates[--so->queue.n];
+	for (int i = 0; i < n; i++)
+		nodes[i] = rows[i].node;
+	page_store_fetch(&graph->pages->store, nodes, n);
+	nodes_estimate(&graph->pages->reader, graph->by_code, 0, nodes, n, false, found, found_rows);
 	for (int i = 0; i < n; i++)
 	{
-		DuplicateCursor cursor = {shared[i].candidate.node, shared[i].duplicates};
+		NodeRow *row = &found_rows[i];
+		bool is_live = found[i].node != NODE_NONE && !(found[i].flags & CANDIDATE_DEAD);
+		bool is_killed = is_live && scan_unmark(so, &row->heap_tid);
+		bool is_own = is_live && memcmp(&row->heap_tid, &rows[i].tid, sizeof(ItemPointerData)) == 0;
+		bool is_shared = is_live && row->duplicates != NODE_NONE;
 
-		if (i > 0 && shared[i - 1].candidate.node == shared[i].candidate.node)
-			continue;
-		*queue_reserve(&so->queue, 1) = shared[i].candidate;
-		queue_added(&so->queue, 1);
-		if (ItemPointerIsValid(&shared[i].own_tid))
-			tidset_remove(tid_set->missing, &shared[i].own_tid);
-		while (cursor.list != NODE_NONE)
+		/* an element may be read for several rows, and gain or lose duplicates in between */
+		if ((is_shared || (is_own && !is_killed)) && visited_add(&source->queued, nodes[i]))
 		{
-			int nrows = duplicates_next(&graph->pages->reader, &cursor, graph->tids);
-
-			for (int k = 0; k < nrows; k++)
-			{
-				ItemPointerData tid = tid_unmarked(&graph->tids[k]);
-
-				tidset_remove(tid_set->missing, &tid);
-			}
+			out[nout++] = found[i];
+			if (is_shared)
+				note_duplicates(so, source, nodes[i], row);
 		}
+		if (!is_own)
+			tidset_add(source->missing, &rows[i].tid);
+	}
+	queue_added(&so->queue, nout);
+}
+
+/* Adds at most BATCH rows to source->unread, with lower bounds from their 1-bit codes. */
+static void
+bound_rows(VectorScan *so, RowSource *source, const MappedRow *rows, int n)
+{
+	GraphSource *graph = graph_source(so);
+	int first = source->unread.n;
+	Candidate *out = queue_reserve(&source->unread, n);
+	NodeId nodes[BATCH] = {0};
+
+	for (int i = 0; i < n; i++)
+		nodes[i] = rows[i].node;
+	one_bit_fetch(&graph->pages->reader, nodes, n);
+	Assert(first + n <= source->tid_set->nrows);
+	memcpy(source->rows + first, rows, n * sizeof(MappedRow));
+	one_bit_estimate(&graph->pages->reader, graph->by_code, nodes, n, out);
+	for (int i = 0; i < n; i++)
+		out[i] =
+			(Candidate){.dist = out[i].dist - BOUND_DEVIATIONS * out[i].bound, .node = first + i};
+	queue_added(&source->unread, n);
+}
+
+/* Looks up all rows of the TID set in the row map. Reads their elements, unless that can wait. */
+static void
+look_up_rows(VectorScan *so, RowSource *source)
+{
+	const TidSet *tid_set = source->tid_set;
+	bool is_lazy = can_read_lazily(so);
+	MapCursor map = {0};
+	TidCursor cursor = {0};
+	ItemPointerData tids[BATCH];
+	int ntids;
+
+	if (is_lazy)
+		source->rows = palloc_extended(tid_set->nrows * sizeof(MappedRow), MCXT_ALLOC_HUGE);
+	while ((ntids = tidset_read(tid_set, &cursor, tids, BATCH)) > 0)
+	{
+		NodeId nodes[BATCH];
+		MappedRow rows[BATCH];
+		int n = 0;
+
+		CHECK_FOR_INTERRUPTS();
+		rowmap_find(&graph_source(so)->pages->reader, &map, tids, ntids, nodes);
+		for (int i = 0; i < ntids; i++)
+			if (nodes[i] == NODE_NONE)
+				tidset_add(source->missing, &tids[i]);
+			else
+				rows[n++] = (MappedRow){nodes[i], tids[i]};
+		(is_lazy ? bound_rows : read_elements)(so, source, rows, n);
+		so->counters.nodes += n;
 	}
 }
 
-void
-lookup_tid_set(VectorScan *so)
+/*
+ * Reads the elements of the `wanted` rows with the least bounds. Returns a lower bound of the
+ * distances of the unread rows; INFINITY if there are none.
+ */
+static float
+read_nearest(VectorScan *so, RowSource *source, double wanted)
 {
-	MemoryContext old;
-	TidSetScan *tid_set;
+	float horizon = -INFINITY;
+
+	while (wanted > 0)
+	{
+		const Candidate *nearest;
+		int n = queue_take(&source->unread, (int) Min(ceil(wanted), BATCH), &nearest);
+		MappedRow rows[BATCH];
+
+		if (n == 0)
+			return INFINITY;
+		CHECK_FOR_INTERRUPTS();
+		for (int i = 0; i < n; i++)
+			rows[i] = source->rows[nearest[i].node];
+		horizon = nearest[n - 1].dist;
+		read_elements(so, source, rows, n);
+		source->nread += n;
+		wanted -= n;
+	}
+	return horizon;
+}
+
+/* Computes the distances of source->missing from the table, except for rows of queued elements. */
+static void
+read_missing(VectorScan *so, RowSource *source)
+{
+	TidCursor cursor = {0};
+	ItemPointerData tid;
+
+	while (tidset_read(source->missing, &cursor, &tid, 1) > 0)
+		if (tidset_has(source->duplicates, &tid))
+			tidset_remove(source->missing, &tid);
+	rows_rerank_tid_set(so, source->missing);
+	tidset_clear(source->missing);
+}
+
+RowSource *
+row_source_begin(VectorScan *so)
+{
+	MemoryContext old = MemoryContextSwitchTo(so->scan_cxt);
+	RowSource *source = palloc0(sizeof(RowSource));
 
 	Assert(so->results.tid_set != NULL && so->query.given);
-	old = MemoryContextSwitchTo(so->scan_cxt);
-	tid_set = palloc0(sizeof(TidSetScan));
-	tid_set->so = so;
-	initStringInfo(&tid_set->shared);
-	tid_set->missing = tidset_create(so->scan_cxt);
-	estimate_tid_set(tid_set, so->results.tid_set);
-	add_shared(tid_set);
-	rows_rerank_tid_set(so, tid_set->missing);
+	source->tid_set = so->results.tid_set;
+	queue_init(&source->unread, so->scan_cxt, NULL, NULL);
+	visited_init(&source->queued);
+	source->duplicates = tidset_create(so->scan_cxt);
+	source->missing = tidset_create(so->scan_cxt);
+	look_up_rows(so, source);
 	MemoryContextSwitchTo(old);
+	return source;
+}
+
+double
+row_source_advance(RowSource *source, VectorScan *so)
+{
+	MemoryContext old = MemoryContextSwitchTo(so->scan_cxt);
+	double needed = so->cutoff == NULL ? so->order.limit - source->nread : 0;
+	float horizon = read_nearest(so, source, BATCH + Max(STEP_GROWTH * source->nread, needed));
+
+	read_missing(so, source);
+	MemoryContextSwitchTo(old);
+	return horizon;
 }

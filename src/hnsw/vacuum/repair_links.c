@@ -52,13 +52,6 @@ typedef struct Repairer
  */
 #define REACHABILITY_PASSES 3
 
-/* GraphDeadTest of this run. */
-static bool
-is_dead(NodeId node, void *arg)
-{
-	return node_set_has(&((GraphVacuum *) arg)->dead, node);
-}
-
 /* Returns the graph of a node if it has dead nodes, else NULL. */
 static GraphToRepair *
 find_graph(GraphVacuum *vacuum, Slot *slot)
@@ -75,7 +68,7 @@ skip_dead(GraphVacuum *vacuum, NodeId key, NodeId element)
 {
 	KeyCursor cursor = {.key = key, .next = element};
 
-	while (node_set_has(&vacuum->dead, cursor.next))
+	while (node_set_has(&vacuum->marked.dead, cursor.next))
 	{
 		Slot *slot;
 
@@ -124,7 +117,7 @@ repair_node(Repairer *repairer, NodeId node, Slot *slot)
 
 	if (graph == NULL)
 		return;
-	Assert(!node_set_has(&vacuum->dead, node));
+	Assert(!node_set_has(&vacuum->marked.dead, node));
 	node_set_add(&repairer->live, node);
 	graph->nlive += slot->layer == 0;
 	if (slot->layer > graph->top_layer)
@@ -132,9 +125,9 @@ repair_node(Repairer *repairer, NodeId node, Slot *slot)
 		graph->top = node;
 		graph->top_layer = slot->layer;
 	}
-	if (layout->key_offset > 0 && node_set_has(&vacuum->dead, *slot_older(layout, slot)))
+	if (layout->key_offset > 0 && node_set_has(&vacuum->marked.dead, *slot_older(layout, slot)))
 		repair_older(vacuum, node);
-	while (n > 0 && !node_set_has(&vacuum->dead, links[n - 1]))
+	while (n > 0 && !node_set_has(&vacuum->marked.dead, links[n - 1]))
 		n--;
 	if (n > 0 && graph_repair_node(repairer->repair, node, slot->layer) &&
 		(slot->layer > 0 || repairer->repair->needs_search))
@@ -191,12 +184,12 @@ repair_entry(GraphVacuum *vacuum, GraphToRepair *graph)
 	{
 		int layer;
 		NodeId entry = store->entry(store, &layer);
-		bool dead = entry != NODE_NONE && node_set_has(&vacuum->dead, entry);
+		bool dead = entry != NODE_NONE && node_set_has(&vacuum->marked.dead, entry);
 
 		/* an entry point that was set by an insert in the meantime is live */
 		if (!dead && layer >= graph->top_layer)
 			return false;
-		Assert(!node_set_has(&vacuum->dead, graph->top));
+		Assert(!node_set_has(&vacuum->marked.dead, graph->top));
 		if (store->set_entry(store, entry, graph->top, Max(graph->top_layer, 0)))
 			return dead;
 		CHECK_FOR_INTERRUPTS();
@@ -228,6 +221,7 @@ repair_links(Repairer *repairer)
 		if (block >= vacuum->nblocks || has_nodes(vacuum->blocks[block] & BLOCK_KIND))
 		{
 			VACUUM_DELAY_POINT();
+			page_store_read_ahead(vacuum->pages, &vacuum->marked.live, block);
 			repair_page(repairer, block);
 		}
 	hash_seq_init(&seq, vacuum->to_repair);
@@ -296,7 +290,7 @@ connect_unreached(Repairer *repairer)
 
 	/* without pages that were added after the wait for inserts: their nodes link to live ones */
 	node_set_init_full(&unreached, repairer->live.size);
-	traversal = traversal_begin(&unreached, live_targets, vacuum);
+	traversal = traversal_begin(store, &unreached, live_targets, vacuum);
 	hash_seq_init(&seq, vacuum->to_repair);
 	while ((graph = hash_seq_search(&seq)) != NULL)
 	{
@@ -326,7 +320,7 @@ graph_vacuum_repair(GraphVacuum *vacuum)
 	const IndexParams *params = &vacuum->reader->state->params;
 	Repairer repairer = {
 		.vacuum = vacuum,
-		.repair = graph_repair_create(store, is_dead, vacuum),
+		.repair = graph_repair_create(store, &vacuum->marked),
 		.insert = graph_insert_create(store, params->ef_construction),
 		.probe = graph_probe_create(store, params->spec.dims),
 	};

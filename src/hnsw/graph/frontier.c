@@ -1,0 +1,133 @@
+/*
+ * frontier.c: decides by 1-bit codes which nodes a search visits; see frontier.h.
+ */
+#include "postgres.h"
+
+#include <math.h>
+
+#include "hnsw/graph/frontier.h"
+
+/* Initial length of Frontier.nodes. */
+#define FIRST_SIZE 256
+/*
+ * Standard deviations by which a node's estimate may exceed the distance of the search's farthest
+ * result. With 1.75, the recall of fashion-mnist-784 fell by up to 0.003. With 2.5, searches of
+ * minilm-384 with a filter read 20 % more pages. Other candidates only lead to the results, and
+ * many others could replace them, so they get no margin.
+ */
+#define RESULT_DEVIATIONS 2.0f
+
+void
+frontier_init(Frontier *frontier)
+{
+	*frontier = (Frontier){.nodes = palloc(FIRST_SIZE * sizeof(Candidate)), .size = FIRST_SIZE};
+}
+
+void
+frontier_reset(Frontier *frontier, bool keep_earlier)
+{
+	frontier->n = frontier->nearlier = keep_earlier ? frontier->nearlier : 0;
+	frontier->nheap = 0;
+}
+
+static inline bool
+is_worth_visit(const Candidate *node, FrontierLimits limits)
+{
+	bool may_be_candidate = !(node->dist >= limits.candidate);
+	bool may_be_result = !(node->dist - RESULT_DEVIATIONS * node->bound >= limits.result);
+
+	return may_be_candidate | may_be_result;
+}
+
+/* Moves the node at `position`, which is after the heap, into the heap. */
+static inline void
+heap_push(Frontier *frontier, int position)
+{
+	Candidate *heap = frontier->nodes + frontier->nearlier;
+	Candidate node = frontier->nodes[position];
+	int at = frontier->nheap++;
+
+	frontier->nodes[position] = heap[at];
+	for (; at > 0 && heap[(at - 1) / 2].dist > node.dist; at = (at - 1) / 2)
+		heap[at] = heap[(at - 1) / 2];
+	heap[at] = node;
+}
+
+/* Removes the nearest node of the heap from the frontier. */
+static inline void
+heap_pop(Frontier *frontier)
+{
+	Candidate *heap = frontier->nodes + frontier->nearlier;
+	int n = --frontier->nheap;
+	Candidate last = heap[n];
+	int at = 0;
+
+	for (int child; (child = 2 * at + 1) < n; at = child)
+	{
+		child += heap[child + 1].dist < heap[child].dist;
+		if (!(heap[child].dist < last.dist))
+			break;
+		heap[at] = heap[child];
+	}
+	heap[at] = last;
+	heap[n] = frontier->nodes[--frontier->n];
+}
+
+/* Moves the nodes from position `from` to `end` into the heap if they are worth a visit. */
+static inline void
+push_near(Frontier *frontier, int from, int end, FrontierLimits limits)
+{
+	for (int i = from; i < end; i++)
+		if (is_worth_visit(&frontier->nodes[i], limits))
+			heap_push(frontier, i);
+}
+
+void
+frontier_add(Frontier *frontier, const Candidate *nodes, int n, FrontierLimits limits)
+{
+	if (unlikely(frontier->n + n > frontier->size))
+	{
+		frontier->size = Max(2 * frontier->size, frontier->n + n);
+		frontier->nodes = repalloc_huge(frontier->nodes, (Size) frontier->size * sizeof(Candidate));
+	}
+	memcpy(frontier->nodes + frontier->n, nodes, n * sizeof(Candidate));
+	frontier->n += n;
+	push_near(frontier, frontier->n - n, frontier->n, limits);
+}
+
+int
+frontier_take(Frontier *frontier, FrontierLimits limits, int most, NodeId *nodes)
+{
+	const Candidate *nearest = frontier->nodes + frontier->nearlier;
+	int n = 0;
+
+	while (n < most && frontier->nheap > 0)
+		if (is_worth_visit(nearest, limits))
+		{
+			nodes[n++] = nearest->node;
+			heap_pop(frontier);
+		}
+		else
+		{
+			/* Rebuild the heap: only the few farther nodes with greater errors can remain. */
+			int end = frontier->nearlier + frontier->nheap;
+
+			frontier->nheap = 0;
+			push_near(frontier, frontier->nearlier, end, limits);
+		}
+	return n;
+}
+
+void
+frontier_set_aside(Frontier *frontier)
+{
+	frontier->nearlier = frontier->n;
+	frontier->nheap = 0;
+}
+
+void
+frontier_reconsider(Frontier *frontier)
+{
+	frontier->nearlier = frontier->nheap = 0;
+	push_near(frontier, 0, frontier->n, (FrontierLimits){NAN, NAN});
+}

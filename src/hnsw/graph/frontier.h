@@ -1,0 +1,56 @@
+/*
+ * frontier.h: the nodes that a search has met, but of which it has read only the 1-bit codes.
+ *
+ * A search meets about 15 nodes for each one that it expands. Visiting a node reads its page, which
+ * may be on disk. So new neighbors wait in the frontier, and only those that may be near enough are
+ * visited, nearest first. In a Candidate of the frontier, `dist` is the estimate from the 1-bit
+ * code, and `bound` its standard deviation.
+ *
+ * Source: Subramanya et al., "DiskANN" (NeurIPS 2019), section 3.3.
+ */
+#ifndef HNSWC_FRONTIER_H
+#define HNSWC_FRONTIER_H
+
+#include "postgres.h"
+
+#include "scan/candidates.h"
+
+/*
+ * `nodes` has three parts: nodes of graphs that were searched earlier; a binary heap of nodes that
+ * may be worth a visit, with the nearest first; and nodes that were too far when they were last
+ * tested. The first and the last part wait for frontier_reconsider().
+ */
+typedef struct Frontier
+{
+	Candidate *nodes;
+	int nearlier;
+	int nheap;
+	int n;    /* in all three parts */
+	int size; /* allocated length of `nodes` */
+} Frontier;
+
+/* The distances that decide whether a node is worth a visit. If one is NAN, all nodes are. */
+typedef struct FrontierLimits
+{
+	float candidate; /* from this distance on, a node cannot enter the candidate list */
+	float result;    /* distance of the farthest node that the search has to find */
+} FrontierLimits;
+
+/* Initializes an empty frontier in the current memory context, where its memory stays. */
+extern void frontier_init(Frontier *frontier);
+/* Removes all nodes. With `keep_earlier`, those that frontier_set_aside() has saved remain. */
+extern void frontier_reset(Frontier *frontier, bool keep_earlier);
+/* Adds n nodes with their estimates. */
+extern void frontier_add(Frontier *frontier, const Candidate *nodes, int n, FrontierLimits limits);
+/*
+ * Removes up to `most` of the nearest nodes that are worth a visit, writes them to `nodes`, and
+ * returns their number. A node that has once been too far is not tested again, so the limits must
+ * not grow without a call of frontier_reconsider().
+ */
+extern int frontier_take(Frontier *frontier, FrontierLimits limits, int most, NodeId *nodes);
+/* Saves the nodes until frontier_reconsider(), so that another graph can be searched. */
+extern void frontier_set_aside(Frontier *frontier);
+/* Lets frontier_take() test all nodes again, including the saved ones. */
+extern void frontier_reconsider(Frontier *frontier);
+
+#endif /* HNSWC_FRONTIER_H */
