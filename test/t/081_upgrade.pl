@@ -108,7 +108,8 @@ sub stats
 }
 
 # the query of UPGRADING.md
-my ($outdated) = slurp_file("$formats/../../docs/UPGRADING.md") =~ /^(SELECT format\(.*?;)$/ms;
+my $upgrading = slurp_file("$formats/../../docs/UPGRADING.md");
+my ($outdated) = $upgrading =~ /^(SELECT format\('REINDEX.*?;)$/ms;
 is( sql($outdated),
 	join("\n", sort map { "REINDEX INDEX CONCURRENTLY ${_}_idx;" } @older, @newer),
 	'the documented query lists the indexes of other formats');
@@ -163,8 +164,8 @@ sql(q{CREATE TABLE parts (id int, v vector(3)) PARTITION BY LIST (id);
 	CREATE TABLE parts_2 PARTITION OF parts_1 DEFAULT;
 	CREATE INDEX parts_idx ON parts USING hnsw (v vector_l2_ops) WHERE id > 0});
 set_options('parts.*idx', 'm=8,bits=2,rerank=half');
-my ($replace) = slurp_file("$formats/../../docs/UPGRADING.md") =~ /^(WITH removed .*?;)$/ms;
-is(messages("$replace" =~ s/;$/ \\gexec/r), '', 'the statements that replace removed options run');
+my ($replace) = $upgrading =~ /^(WITH removed .*?;)$/ms;
+is(messages($replace =~ s/;$/ \\gexec/r), '', 'the statements that replace removed options run');
 is(sql($replace), '', 'they leave no such option');
 is( sql(q{SELECT relname, reloptions FROM pg_class JOIN pg_index ON indexrelid = oid
 		WHERE relname ~ '^(parts|hnsw_[45]|ivfflat_[45])_' AND indisvalid ORDER BY relname}),
