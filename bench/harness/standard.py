@@ -8,9 +8,9 @@ NOTES, DEBIAN, MINILM, BIBLE = "notes-384", "debian-384", "minilm-384", "bible-1
 SHORT = "--rounds 7 --seconds 0.1"
 FILTERED = f"{SHORT} --queries 200 --recall 0.95"
 ALL_INDEXES = "hnswc hnswc,ivfflat pgvector"
-SMALLER_CODES = "hnswc hnswc,bits=8 hnswc,bits=2 hnswc,rerank=index hnswc,bits=1,rerank=table"
+SMALLER_CODES = "hnswc hnswc,bits=8 hnswc,rerank=index"
 GROWN = "hnswc,grown hnswc,ivfflat,grown"
-ALL_BITS = " ".join(f"hnswc,bits={bits}" for bits in (32, 8, 4, 2, 1))
+ALL_BITS = " ".join(f"hnswc,bits={bits}" for bits in (32, 8, 4))
 MILLION = f"{SIFT} hnswc hnswc,ivfflat --synthetic 1000000"
 
 
