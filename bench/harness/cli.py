@@ -31,6 +31,7 @@ def checked(convert, is_valid, expected):
 
 COUNT = checked(int, lambda number: number > 0, "a positive integer")
 RECALL = checked(float, lambda recall: 0 < recall <= 1, "a fraction such as 0.95")
+PERCENT = checked(float, lambda percent: percent > 0, "a positive number")
 NAME = checked(str, lambda name: re.fullmatch(r"[\w.-]+", name), "a name without a directory")
 
 
@@ -99,8 +100,23 @@ def create_parser():
     option("--recall", type=RECALL, help="compare at this recall, not with default settings")
     option("--count", type=COUNT, default=100, help="queries in a round (default: %(default)s)")
 
-    add_timing(add_measurement(commands, "build", "writes.measure_builds",
-                               "time and size of index builds", libraries=True), 3, None, None)
+    cloud = add_measurement(commands, "cloud", "cloud.measure",
+                            "reads and waiting on a simulated cloud disk, with little memory")
+    cloud.set_defaults(set=standard.MINILM, queries=400, distance=True)
+    option = cloud.add_argument
+    option("--memory", type=PERCENT, nargs="+", default=[40, 8], metavar="PERCENT",
+           help="shared_buffers, relative to the size of the vectors (default: %(default)s)")
+    option("--work", nargs="+", help="also vacuum-10%% and reindex (default: %(default)s)",
+           default=["search", "limit-100", "filter-10%", "filter-1%", "insert", "update",
+                    "vacuum-0.1%"])
+    option("--recall", type=RECALL, help="search at this recall, not with default settings")
+    option("--count", type=COUNT, default=30,
+           help="statements that each figure is the mean of (default: %(default)s)")
+
+    option = add_timing(add_measurement(commands, "build", "writes.measure_builds",
+                                        "time and size of index builds", libraries=True),
+                        3, None, None)
+    option("--cores", type=COUNT, help="also estimate the time of each phase with this many cores")
 
     option = add_timing(add_measurement(commands, "changes", "writes.measure_changes",
                                         "inserts, their WAL, VACUUM, searches after it, updates"))

@@ -13,6 +13,7 @@ ROOT = Path(__file__).resolve().parents[2]
 CPUS = sorted(os.sched_getaffinity(0))
 MEMORY = os.sysconf("SC_PHYS_PAGES") * os.sysconf("SC_PAGE_SIZE")  # bytes
 MB = 1 << 20
+PAGE = 8192  # bytes
 
 
 class Failure(Exception):
@@ -46,6 +47,11 @@ def run(*command, **options):
     if done.returncode:
         raise Failure(f"{' '.join(words)} failed:\n{(done.stdout + done.stderr)[-3000:]}")
     return done.stdout.strip()
+
+
+def process_cpu_seconds(pid):
+    """Returns the CPU time that a running process has used."""
+    return int(Path(f"/proc/{pid}/schedstat").read_text().split()[0]) / 1e9
 
 
 def digest(*parts):

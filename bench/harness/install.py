@@ -178,6 +178,14 @@ def client():
 
 
 @functools.cache
+def cloud_disk():
+    """Compiles cloud_disk.c and returns the library."""
+    library = scratch() / "cloud_disk.so"
+    run("gcc", "-O2", "-shared", "-fPIC", "-o", library, ROOT / "bench/cloud_disk.c", "-ldl")
+    return library
+
+
+@functools.cache
 def hnswlib_peer():
     """Compiles hnswlib_peer.cpp for this processor, as is usual for hnswlib."""
     program = scratch() / "hnswlib_peer"

@@ -1,4 +1,5 @@
 """Measures searches: QPS against recall, with and without filters, and with limited memory."""
+import itertools
 from dataclasses import dataclass, replace
 
 import numpy as np
@@ -7,6 +8,7 @@ from . import vectors
 from .common import MB, MEMORY, Failure, say
 from .rounds import alternate, interpolate, ratio
 from .sides import Postgres
+from .warm_up import warm_up
 
 WARM_UP = .2  # time before each measurement that refills the CPU's caches, relative to its time
 LARGE_SET = 10_000_000  # rows from which a set may not fit into memory
@@ -25,6 +27,17 @@ class Point:
     disk: np.ndarray = None  # bytes and requests per query, in each round
 
 
+def point_finder(side, worker, data, condition, exact):
+    """Returns a function that runs all queries with a value of the search's parameter, and returns
+    their Point."""
+    def point_at(value):
+        worker.position = 0
+        answers, latency = worker.answers(value, len(exact))
+        return Point(side, condition.name if condition else "none", worker, value,
+                     vectors.recall(exact, answers, data.k), latency)
+    return point_at
+
+
 def trace_curve(point_at, values, targets):
     """Returns the points that are needed to interpolate between the target recalls."""
     points = []
@@ -36,6 +49,13 @@ def trace_curve(point_at, values, targets):
         if points[-1].recall >= max(targets) or stalled:
             break
     return points
+
+
+def points_around(point_at, side, k, target):
+    """Returns the two points between which the target recall lies, or else the nearest one."""
+    values = [value for value in side.beam_width_series()[0] if value >= k or side.method != "hnsw"]
+    points = trace_curve(point_at, values, [target])
+    return points[-2:] if points[-1].recall >= target else points[-1:]
 
 
 def frontier(points):
@@ -54,13 +74,7 @@ def find_curve(side, condition, exact, args):
         return []
     if side.method == "btree":
         return [Point(side, name, worker, "default", None, 0)]
-
-    def point_at(value):
-        worker.position = 0
-        answers, latency = worker.answers(value, len(exact))
-        return Point(side, name, worker, value, vectors.recall(exact, answers, side.data.k),
-                     latency)
-
+    point_at = point_finder(side, worker, side.data, condition, exact)
     say(f"{side.label}: recall" + (f" with filter {name}" if condition else ""))
     if args.beam_widths:
         return [point_at(value) for value in args.beam_widths]
@@ -72,6 +86,26 @@ def find_curve(side, condition, exact, args):
     while len(points) > 1 and points[1].recall < min(args.recall):
         del points[0]
     return points
+
+
+def warm_up_side(side, points, unused):
+    """Runs a side's points in turn until its reads are steady, with at most half of its `unused`
+    queries. Returns its row of the table `warm_up`."""
+    turns = itertools.cycle(points)
+
+    def run_queries(count):
+        before, _ = side.server.disk_reads()
+        for query in unused[side][:count]:
+            point = next(turns)
+            point.worker.position = query
+            point.worker.latencies(point.value, 1)
+        unused[side] = unused[side][count:]
+        return side.server.disk_reads()[0] - before
+
+    say(f"{side.label}: warming up")
+    free_memory = side.memory_limit - side.server.disk_reads()[0]
+    return {"side": side.label,
+            **warm_up(side.label, run_queries, len(unused[side]) // 2, free_memory)}
 
 
 def time_point(point, seconds, unused):
@@ -117,20 +151,24 @@ def target_rows(curves, targets):
 
 
 def compare(sides, exact_by_filter, args, unused=None):
-    """Measures sides that have their indexes. Returns the tables `points` and `search`."""
+    """Measures sides that have their indexes. Returns the tables `points` and `search`, and with
+    limited memory `warm_up`."""
     curves = [curve for condition, exact in exact_by_filter.items() for side in sides
               if (curve := find_curve(side, condition, exact, args))]
     if not curves:
         raise Failure("none of the sides can use these filters")
     # points that will be compared are measured one after the other
     points = sorted(sum(curves, []), key=lambda point: (point.filter, point.recall or 0))
+    warmed = [warm_up_side(side, [point for point in points if point.side is side], unused)
+              for side in dict.fromkeys(point.side for point in points) if side.memory_limit]
     results = alternate(points, args.rounds,
                         lambda point: time_point(point, args.seconds, unused or {}),
                         f"{args.rounds} rounds of {len(points)} points")
     for point, result in zip(points, results):
         point.qps, point.disk = result[:, 0], result[:, 1:]
     return {"points": [point_row(point) for curve in curves for point in curve],
-            "search": list(target_rows(curves, args.recall))}
+            "search": list(target_rows(curves, args.recall)),
+            **({"warm_up": warmed} if warmed else {})}
 
 
 def measure(data, sides, args):

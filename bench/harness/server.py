@@ -15,7 +15,7 @@ from pathlib import Path
 
 import psycopg
 
-from .common import CPUS, MB, MEMORY, Failure, run, scratch
+from .common import CPUS, MB, MEMORY, PAGE, Failure, run, scratch
 
 TUNED = {
     "shared_buffers": f"{MEMORY // 4 // MB}MB",
@@ -30,7 +30,6 @@ TUNED = {
     "autovacuum": "off",
     "jit": "off",
 }
-PAGE = 8192
 
 
 def build_memory(data):
@@ -53,9 +52,9 @@ def account():
     return pwd.getpwuid(os.getuid())
 
 
-def give_to_server(directory):
-    os.chown(directory, account().pw_uid, account().pw_gid)
-    return directory
+def give_to_server(path):
+    os.chown(path, account().pw_uid, account().pw_gid)
+    return path
 
 
 def become_server(cgroup=None):
@@ -99,6 +98,7 @@ class Server:
     def __init__(self, bindir, directory):
         self.bindir, self.directory = bindir, directory
         self.process = self.cgroup = self.sockets = None
+        self.environment = {}  # variables that the server gets in addition
 
     @property
     def data(self):
@@ -136,7 +136,7 @@ class Server:
             self.process = subprocess.Popen(
                 [self.bindir / "postgres", "-D", self.data,
                  *(f"--{name}={value}" for name, value in settings.items())],
-                stdout=output, stderr=output, cwd=self.directory,
+                stdout=output, stderr=output, cwd=self.directory, env=os.environ | self.environment,
                 preexec_fn=lambda: become_server(self.cgroup))
         while self.process.poll() is None:
             with contextlib.suppress(psycopg.OperationalError), psycopg.connect(self.conninfo):

@@ -58,11 +58,11 @@ class Postgres(Side):
                              install.hnswc_pgvector(commit) if name == "hnswc_pgvector" else
                              install.hnswc(pg_config, commit))
         self.method = next((method for method in SETTINGS if method in self.flags), "hnsw")
-        self.settings = {} if "untuned" in self.flags else dict(server.TUNED)
         self.memory_limit = parse_size(self.options.pop("memory", "0MB"))
         names = server.setting_names(self.installation.bindir)
-        for name in [name for name in self.options if "." in name or name in names]:
-            self.settings[name] = self.options.pop(name)
+        self.given_settings = {name: self.options.pop(name) for name in list(self.options)
+                               if "." in name or name in names}
+        self.settings = ({} if "untuned" in self.flags else server.TUNED) | self.given_settings
         self.server = self.db = self.lock = None
         self.definition = None  # of the vector index
         self.own_settings = []  # names of the extension's settings, known once the server has run

@@ -85,20 +85,12 @@ class Case:
 
     def find_points(self):
         """Returns the Points around the target recall, or else the one with default settings."""
-        exact, k = self.data.exact_answers(self.condition), self.data.k
-
-        def point_at(value):
-            self.worker.position = 0
-            answers, latency = self.worker.answers(value, len(exact))
-            return search.Point(self.side, self.filter, self.worker, value,
-                                vectors.recall(exact, answers, k), latency)
-
-        is_graph = self.side.method == "hnsw"
-        if not self.target:
-            return [point_at(k if is_graph and k > DEFAULT_EF_SEARCH else "default")]
-        values = [value for value in self.side.beam_width_series()[0] if value >= k or not is_graph]
-        points = search.trace_curve(point_at, values, [self.target])
-        return points[-2:] if points[-1].recall >= self.target else points[-1:]
+        point_at = search.point_finder(self.side, self.worker, self.data, self.condition,
+                                       self.data.exact_answers(self.condition))
+        k = self.data.k
+        if self.target:
+            return search.points_around(point_at, self.side, k, self.target)
+        return [point_at(k if self.side.method == "hnsw" and k > DEFAULT_EF_SEARCH else "default")]
 
     @property
     def recall(self):

@@ -90,8 +90,20 @@ def search_with_parameters(data, condition):
             search(data, condition._replace(value=None))[1])
 
 
+def search_in_range(data, first, width):
+    """The nearest rows whose `part` is from `first` to `first` + `width`. `first` is an expression
+    of the query's columns."""
+    return (f"SELECT v, {first} FROM queries ORDER BY id",
+            nearest(data, f"WHERE part BETWEEN $2 AND $2 + {width}"))
+
+
+def warm_up_search(data):
+    """The nearest rows to the vectors of the table `warm_up`."""
+    return "SELECT v FROM warm_up ORDER BY id", nearest(data, "")
+
+
 def search_with_distance(data, condition):
-    """The same as ORMs write it, with the distance as a column."""
+    """The same as search(), as ORMs write it, with the distance as a column."""
     return search(replace(data, with_distance=True), condition)
 
 
@@ -159,6 +171,12 @@ def update_counter():
             "UPDATE items SET counter = counter + 1 WHERE id = $1")
 
 
+def update_part(data):
+    """A change of `part`, in as many rows as there are queries. A prime spreads them out."""
+    return (f"SELECT id * 7919 % {data.rows} FROM queries ORDER BY id",
+            "UPDATE items SET part = part + 1 WHERE id = $1")
+
+
 class Database:
     """A connection to a server with the tables of a DataSet."""
 
@@ -167,6 +185,7 @@ class Database:
         self.connection = psycopg.connect(conninfo, autocommit=True, prepare_threshold=None)
         self.connection.pgconn.nonblocking = 0  # or COPY would collect its data in memory
         self.connection.add_notice_handler(self.print_notice)
+        self.backend_pid = self.connection.info.backend_pid
 
     @staticmethod
     def print_notice(notice):
@@ -186,17 +205,19 @@ class Database:
                             "SELECT name FROM pg_settings WHERE name LIKE '%.%'")
         return [name for (name,) in rows]
 
-    def load(self, table, chunks, plain=False):
+    def load(self, table, chunks, plain=False, text_bytes=0):
         """Creates or replaces a table, with the Rows in `chunks`."""
         columns = "".join(f"{name} int, " for name in self.data.column_names)
+        names = ", ".join(["id", *self.data.column_names, "v"])
+        text = f", body text DEFAULT repeat('x', {text_bytes})" if text_bytes else ""
         with self.connection.transaction():
             self.execute(f"DROP TABLE IF EXISTS {table}",
                          f"CREATE TABLE {table} (id int, {columns}"
-                         f"v {self.data.type}({self.data.dimensions}))")
+                         f"v {self.data.type}({self.data.dimensions}){text})")
             if plain:
                 self.execute(f"ALTER TABLE {table} ALTER v SET STORAGE PLAIN")
             with self.connection.cursor().copy(
-                    f"COPY {table} FROM STDIN (FORMAT binary, FREEZE)") as copy:
+                    f"COPY {table} ({names}) FROM STDIN (FORMAT binary, FREEZE)") as copy:
                 copy.write(COPY_HEADER)
                 for rows in chunks:
                     copy.write(copy_records(rows, self.data.type))
@@ -218,7 +239,7 @@ class Database:
 
     def create_items(self, extension, chunks, plain):
         self.execute(f"CREATE EXTENSION {extension} CASCADE", "CREATE EXTENSION pg_prewarm")
-        self.load("items", chunks, plain)
+        self.load("items", chunks, plain, self.data.TEXT_BYTES)
         self.execute("ALTER TABLE items ADD PRIMARY KEY (id)", "VACUUM ANALYZE items")
 
     def set_btree_indexes(self, columns):
@@ -292,9 +313,19 @@ class Database:
     def drop_index(self):
         self.execute("DROP INDEX IF EXISTS items_v", "CHECKPOINT")
 
-    def temporary_bytes(self):
-        self.execute("SELECT pg_stat_force_next_flush()")
-        return self.value("SELECT sum(temp_bytes)::int8 FROM pg_stat_database")
+    def reindex(self):
+        self.execute("REINDEX INDEX items_v")
+
+    def set_parallel_workers(self, workers):
+        self.execute(f"ALTER TABLE items SET (parallel_workers = {workers})")
+
+    def build_progress(self, other):
+        """Returns the phase of the build that another Database runs, or None, and the ids of its
+        backend and workers."""
+        leader = other.backend_pid
+        return self.execute(
+            f"SELECT (SELECT phase FROM pg_stat_progress_create_index WHERE pid = {leader}), "
+            f"array_agg(pid) FROM pg_stat_activity WHERE {leader} IN (pid, leader_pid)").fetchone()
 
     def index_bytes(self):
         return self.value("SELECT coalesce(pg_relation_size(to_regclass('items_v')), 0)")
@@ -334,6 +365,9 @@ class Database:
 
     def vacuum(self):
         self.execute("VACUUM (INDEX_CLEANUP on) items")
+
+    def freeze(self):
+        self.execute("VACUUM (FREEZE, ANALYZE) items")
 
     def autovacuum_count(self):
         return self.value("SELECT pg_stat_get_autovacuum_count('items'::regclass)")

@@ -40,6 +40,7 @@ STANDARD = {
     **{f"situations-{name}": f"situations {name} {ALL_INDEXES} --recall 0.98 --only pinned standby "
                              "text 128MB queries-2-20 limit-100"
        for name in (DEBIAN, IMAGENET)},
+    "cloud": f"cloud {MINILM} {ALL_INDEXES} --work search --recall 0.95",
     "pgbench": f"pgbench {DEBIAN} {ALL_INDEXES} --seconds 2 --clients 1 8",
     "filter-fractions": f"search {SIFT} hnswc pgvector hnswc,ivfflat hnswc,ivfflat,included "
                         f"{FILTERED} --filter none 0.5 0.1 0.01 0.001",

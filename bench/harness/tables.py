@@ -8,6 +8,9 @@ COLUMNS = {  # headings, in the order in which tables show them
     "side": "",
     "measure": "",
     "situation": "situation",
+    "memory": "memory, % of the vectors",
+    "work": "work",
+    "phase": "phase",
     "filter": "filter",
     "passing": "% of the rows pass",
     "query": "query",
@@ -31,13 +34,21 @@ COLUMNS = {  # headings, in the order in which tables show them
     "p99_us": "p99 latency, µs",
     "real_value": "ef_search or leaves, real rows",
     "synthetic_value": "synthetic rows",
+    "processes": "processes",
     "build_s": "build, s",
     "build_cpu_s": "build, CPU s",
+    "estimated_s": "estimate with a core for each process, s",
+    "estimated_speedup": "estimated speedup",
     "ratio": "ratio",
     "ratio_q1": "lower quartile",
     "ratio_q3": "upper quartile",
     "read_kb": "kB read per query",
     "reads": "reads per query",
+    "waited_ms": "ms of waiting",
+    "elapsed_ms": "ms in all",
+    "disk_reads": "reads",
+    "disk_read_kb": "kB read",
+    "disk_written_kb": "kB written",
     "memory_mb": "memory, MB",
     "disk_latency_us": "disk latency, µs",
     "inserts": "inserts per second",
@@ -51,13 +62,16 @@ COLUMNS = {  # headings, in the order in which tables show them
     "vacuum_cpu_s": "VACUUM, CPU s",
     "index_mb": "index, MB",
     "row_bytes": "bytes per row",
-    "temporary_mb": "temporary files, MB",
+    "temporary_mb": "temporary files, MB",  # in older results: the sum of all that were written
+    "temporary_peak_mb": "peak of temporary files, MB",
+    "warm_up_queries": "queries to warm up",
+    "steady": "reads were steady",
     "autovacuums": "autovacuums",
     "cost": "cost",
     "figure": "figure",
 }
-KEYS = ("set", "side", "measure", "situation", "filter", "passing", "query", "target",
-        "generations", "constant", "value", "part", "function", "clients")
+KEYS = ("set", "side", "measure", "situation", "memory", "work", "phase", "filter", "passing",
+        "query", "target", "generations", "constant", "value", "part", "function", "clients")
 
 
 def cell(column, value):

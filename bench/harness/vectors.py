@@ -80,6 +80,8 @@ class DataSet:
     questions: bool  # whether the queries are the set's questions
     with_distance: bool = False  # whether searches return the distance, too
 
+    TEXT_BYTES = 0  # size of a text that each row has beside its vector
+
     @property
     def name(self):
         return (self.source + (f", {self.rows:,} synthetic rows" if self.synthetic else "")

@@ -14,7 +14,7 @@ from pathlib import Path
 
 import numpy as np
 
-from .common import CPUS, Failure
+from .common import CPUS, Failure, process_cpu_seconds
 
 NO_LIMIT = 10 ** 9
 MEASURING_CPU = CPUS[-1]
@@ -68,7 +68,7 @@ class Worker:
 
     def backend_cpu_seconds(self):
         """Returns the CPU time that the backend of client.c has used."""
-        return int(Path(f"/proc/{self.greeting[0]}/schedstat").read_text().split()[0]) / 1e9
+        return process_cpu_seconds(self.greeting[0])
 
     def close(self):
         self.process.kill()

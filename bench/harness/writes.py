@@ -3,8 +3,8 @@ import contextlib
 
 import numpy as np
 
-from . import search, sql, vectors
-from .common import MB
+from . import monitor, search, sql, vectors
+from .common import MB, say
 from .rounds import alternate, ratio
 from .sides import Postgres
 
@@ -19,11 +19,28 @@ WAL_CASES = {  # each case restarts the server, and so starts with a checkpoint
 
 
 def build(side):
-    """Returns the results of side.build(), and the bytes that it wrote to temporary files."""
+    """Returns the results of side.build(), and the peak size of its temporary files in bytes."""
     if not isinstance(side, Postgres):
         return *side.build(), 0
-    before = side.db.temporary_bytes()
-    return *side.build(), side.db.temporary_bytes() - before
+    with monitor.sampling(monitor.TemporaryFiles(side.server.data / "base/pgsql_tmp")) as files:
+        results = side.build()
+    return *results, files.peak
+
+
+def estimate_cores(side, cores):
+    """Builds the index with `cores` processes, in a copy of the cluster. Returns the rows of the
+    table `cores`."""
+    say(f"{side.label}: building the index with {cores} processes")
+    with side.fork(side.label) as copy:
+        copy.restart({"max_parallel_maintenance_workers": cores - 1, "max_parallel_workers": cores,
+                      "max_worker_processes": 8 + cores, **side.limited_settings},
+                     side.memory_limit)
+        copy.db.drop_index()
+        copy.db.set_parallel_workers(cores - 1)
+        observer = sql.Database(copy.server.conninfo, side.data)
+        with monitor.sampling(monitor.Phases(lambda: observer.build_progress(copy.db))) as phases:
+            copy.db.create_index(side.definition)
+    return [{"side": side.label, **row} for row in phases.rows()]
 
 
 def measure_builds(data, sides, args):
@@ -37,9 +54,12 @@ def measure_builds(data, sides, args):
         seconds, cpu_seconds, size, temporary = np.median(result, axis=0)
         rows.append({"side": side.label, "build_s": seconds, "build_cpu_s": cpu_seconds,
                      "index_mb": size / MB, "row_bytes": size / data.rows,
-                     "temporary_mb": temporary / MB,
+                     "temporary_peak_mb": temporary / MB,
                      **(ratio(result[:, 1], results[0][:, 1]) if rows else {})})
-    return {"build": rows}
+    parallel = [side for side in sides if isinstance(side, Postgres) and "grown" not in side.flags]
+    return {"build": rows,
+            "cores": [row for side in parallel if args.cores
+                      for row in estimate_cores(side, args.cores)]}
 
 
 def rates(sides, statement, count, rounds, title):
