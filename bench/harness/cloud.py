@@ -106,10 +106,8 @@ class Session:
 
     def mean_cost(self, worker, value="default"):
         """Returns the mean cost() of a Worker's statement, and the columns of warming up."""
-        last = len(self.side.data.queries.ids) - 1
-        if self.next_query + self.args.count > last:
-            raise Failure("queries would repeat: use more --queries, or a lower --count")
-        worker.position = last  # the first statement of a connection also reads the catalogs
+        # the first statement of a connection also reads the catalogs; it gets the last query
+        worker.position = len(self.side.data.queries.ids) - 1
         worker.latencies(value, 1)
         warmed = self.warm_up()
         worker.position = self.next_query
@@ -179,7 +177,12 @@ def open_set(args):
     if unknown := set(args.work) - {*SEARCHES, *CHANGES}:
         raise Failure(f"{', '.join(unknown)}: the kinds of work are "
                       f"{', '.join([*SEARCHES, *CHANGES])}")
-    return Documents(**vars(vectors.open_set(args)))
+    data = Documents(**vars(vectors.open_set(args)))
+    series = sum(2 if name in SEARCHES and args.recall else 1
+                 for name in {*SEARCHES, "insert", "update"}.intersection(args.work))
+    if series * args.count >= len(data.queries.ids):
+        raise Failure("queries would repeat: use more --queries, or a lower --count")
+    return data
 
 
 def measure_copy(side, memory_mb, args):
