@@ -4,7 +4,9 @@
  * The symbols are those of rabitq.c. s is the vector of the signs of x, with elements +1 and -1.
  * Like x, it gives an unbiased estimate of products with o, if it is divided by <s, o> (Gao and
  * Long, "RaBitQ", SIGMOD 2024, section 3.2). That factor is estimated from the longer code, so no
- * vector is needed.
+ * vector is needed: o is replaced by its projection on x, which gives
+ * r / <s, o> = g <x, x> / <s, x>. The longer code's usual estimate, g <x, s>, would be 1.5 % too
+ * high with 4 bits, because s depends on the rounding errors of x.
  *
  * After the rotation, the elements of o are nearly Gaussian. So <s, o> is within a few percent of
  * sqrt(2 n / pi), and the radius and the error need not be stored: both follow from `rescale`.
@@ -66,7 +68,7 @@ one_bit_encode(const Quantizer *quantizer, const void *code, void *one_bit)
 	size_t n = quantizer->padded;
 	int8_t x[CODE_MAX_DIMS + DISTANCE_PADDING];
 	int32_t sum = 0;
-	double product; /* estimate of r <s, o> */
+	int32_t squares = 0;
 
 	(void) distance->center((const uint8_t *) (factors + 1), x, quantizer->spec.bits, n);
 	memset(out->signs, 0, signs_size(n));
@@ -74,12 +76,13 @@ one_bit_encode(const Quantizer *quantizer, const void *code, void *one_bit)
 	{
 		out->signs[i / 8] |= (uint8_t) ((x[i] > 0) << i % 8);
 		sum += abs(x[i]);
+		squares += x[i] * x[i];
 	}
 	/* center() doubles levels of less than 8 bits */
-	product = (double) factors->rescale * sum / (quantizer->spec.bits == 8 ? 1 : 2);
+	if (quantizer->spec.bits < 8)
+		sum *= 2;
 	out->add = factors->add;
-	out->rescale =
-		product > 0 ? code_clamp((double) factors->radius * factors->radius / product) : 0;
+	out->rescale = sum > 0 ? code_clamp((double) factors->rescale * squares / sum) : 0;
 }
 
 void
@@ -111,9 +114,11 @@ one_bit_distances(const CodeQuery *query, const void *const *codes, int n, float
 		float error = weight * UNIT_DEVIATION * code->rescale *
 					  sqrtf((across > 0 ? across : 0) + SQUARE_SINE_MARGIN * square);
 		float terms = unit * (fabsf(code->add) + fabsf(add));
-		bool fits = error > CODE_MIN_ESTIMATE && error + terms < CODE_MAX_ESTIMATE;
+		float estimate = unit * (code->add + add) - weight * code->rescale * product;
+		bool fits =
+			error > CODE_MIN_ESTIMATE && error + terms + fabsf(estimate) < CODE_MAX_ESTIMATE;
 
-		dist[i] = fits ? unit * (code->add + add) - weight * code->rescale * product : -INFINITY;
+		dist[i] = fits ? estimate : -INFINITY;
 		deviation[i] = fits ? error + ROUNDING * terms : 0;
 	}
 }
@@ -129,7 +134,7 @@ one_bit_distance_between(const Quantizer *quantizer, const void *a, const void *
 	const OneBitCode *y = b;
 	float n = (float) quantizer->padded;
 	float differing = (float) distance->hamming(x->signs, y->signs, signs_size(quantizer->padded));
-	double product = 2 * n / PI * cosf(PI * differing / n) * x->rescale * y->rescale;
+	double product = (double) x->rescale * y->rescale * (2 * n / PI * cosf(PI * differing / n));
 	double sum = (double) x->add + y->add;
 
 	if (quantizer->spec.metric == METRIC_L2)

@@ -360,6 +360,39 @@ test_dots(const DistanceKernels *k, size_t n, size_t off)
 	}
 }
 
+/* Selects random elements of q, all, and none. The bytes after q do not matter. */
+static void
+test_selected_sums(const DistanceKernels *k, size_t n, size_t off)
+{
+	size_t bytes = (n + 63) / 64 * 8;
+	size_t offset = off % 16;
+	uint8_t *bits = place(0, 3 * bytes, off);
+	int8_t *q = place(1, n + DISTANCE_PADDING, off);
+	const void *codes[3];
+	int32_t sums[3];
+
+	memset(bits, 0, 3 * bytes);
+	memset(bits + bytes, 255, n / 8);
+	fill_bytes(bits + 2 * bytes, n / 8);
+	for (size_t c = 0; c < 3; c++)
+		codes[c] = bits + c * bytes - offset;
+	fill_bytes(q, n + DISTANCE_PADDING);
+	/* random numbers, and then the largest ones: no sum may saturate */
+	for (int round = 0; round < 3; round++)
+	{
+		k->selected_sums(codes, 3, offset, q, n, sums);
+		for (size_t c = 0; c < 3; c++)
+		{
+			int32_t sum = 0;
+
+			for (size_t i = 0; i < n; i++)
+				sum += (bits[c * bytes + i / 8] >> i % 8 & 1) * q[i];
+			CHECK(sums[c] == sum, "%s n %zu off %zu code %zu", k->name, n, off, c);
+		}
+		memset(q, round == 0 ? 127 : -128, n);
+	}
+}
+
 static void
 test_bits(const DistanceKernels *k, size_t nbytes, size_t off)
 {
@@ -860,7 +893,10 @@ test_length(const DistanceKernels *k, size_t n, size_t off)
 	test_l1_bytes(k, n, off);
 	test_bits(k, n / 8 + off % 8, off);
 	if (n % 16 == 0 && n > 0)
+	{
 		test_dots(k, n, off);
+		test_selected_sums(k, n, off);
+	}
 	test_residuals(k, n, off);
 	test_round_bytes(k, n, off);
 }
