@@ -166,7 +166,7 @@ extern void check_references(GraphCheck *check);
 
 /* Allocates check->codes. */
 extern void check_codes_begin(GraphCheck *check);
-/* Checks that an element's code is that of its vector, if the index stores that. */
+/* Checks an element's code against its vector and its 1-bit code, if the index stores these. */
 extern void check_code(GraphCheck *check, NodeId node, const Slot *slot, const PageTail *tail);
 /* Returns true if an element has the vector in check->codes.vector, except for rounding. */
 extern bool check_has_vector(GraphCheck *check, const SlotCopy *element);

@@ -13,6 +13,7 @@ use Test::More;
 # Shorter names for the constants of docs/FORMAT.md.
 my ($ELEMENT, $UPPER, $DUPLICATE, $VECTOR) =
 	(HnswPages::ELEMENT, HnswPages::UPPER, HnswPages::DUPLICATE, HnswPages::VECTOR);
+my $ONE_BIT = HnswPages::ONE_BIT;
 my ($LIVE, $SHELL, $DEAD, $FREE, $NONE) =
 	(HnswPages::LIVE, HnswPages::SHELL, HnswPages::DEAD, HnswPages::FREE, HnswPages::NONE);
 
@@ -71,13 +72,14 @@ sub set_link
 }
 
 # A case has a name, the expected error as error_pattern() in HnswPages.pm describes it, and a
-# function that changes $file.
+# function that changes $file. It may have another definition of the index.
 my @cases;
 
 sub add_case
 {
-	my ($name, $error, $change) = @_;
-	push @cases, { name => $name, error => $error, change => $change };
+	my ($name, $error, $change, $columns) = @_;
+	$columns //= '(v vector_l2_ops)';
+	push @cases, { name => $name, error => $error, change => $change, columns => $columns };
 	return;
 }
 
@@ -89,12 +91,12 @@ add_case(
 	sub { $file->page(2, 'page_id', 1) });
 add_case(
 	'kind of page',
-	'BLOCK: Field "kind" is 13, but must be between 0 and 11.',
-	sub { $file->page(2, 'kind', 13) });
+	'BLOCK: Field "kind" is 14, but must be between 0 and 12.',
+	sub { $file->page(2, 'kind', 14) });
 add_case(
 	'a kind that is only asked for',
-	'BLOCK: Field "kind" is 12, but must be between 0 and 11.',
-	sub { $file->page(2, 'kind', 12) });
+	'BLOCK: Field "kind" is 13, but must be between 0 and 12.',
+	sub { $file->page(2, 'kind', 13) });
 
 ### The row map
 
@@ -651,6 +653,49 @@ add_case(
 	'block 0: The table has null vectors, but the meta page says that it has none.',
 	sub { $file->meta('left_out', $file->meta('left_out') | 1) });
 
+### 1-bit codes
+
+my $wide = "((${\widened('v')}) vector_l2_ops)";
+my $mismatch = q{SLOT: The element's code does not match its 1-bit code at BLOCK.};
+my $no_codes =
+	'BLOCK: The page is of kind "element", but its group has no page of 1-bit codes at BLOCK.';
+my $misplaced = 'BLOCK: The page has 1-bit codes, but is not the first page of a group.';
+
+# Returns the first block of a group whose second page has elements.
+sub element_group
+{
+	return (grep { $file->page($_ + 1, 'kind') == $ELEMENT } $file->pages_of($ONE_BIT))[0];
+}
+
+sub vectors_become_codes
+{
+	my $block = (grep { $file->page($_ - 1, 'kind') == $ELEMENT } $file->pages_of($VECTOR))[0];
+	$file->page($block, 'kind', $ONE_BIT);
+	return $file->page($block, 'lower', 8184);
+}
+
+foreach my $field ([ add => 0 ], [ rescale => 4 ], [ 'the last signs' => 39 ])
+{
+	add_case(
+		"1-bit code: one bit of $field->[0]",
+		$mismatch,
+		sub {
+			my $offset = $file->one_bit_offset(plain_element(-1)) + $field->[1];
+			$file->at($offset, 'C', $file->at($offset, 'C') ^ 1);
+		},
+		$wide);
+}
+add_case('1-bit codes in an index without groups', $misplaced, \&vectors_become_codes);
+add_case('1-bit codes within a group', $misplaced, \&vectors_become_codes, $wide);
+add_case('vectors in place of 1-bit codes',
+	$no_codes, sub { $file->page(element_group(), 'kind', $VECTOR) }, $wide);
+add_case('an empty page in place of 1-bit codes',
+	$no_codes, sub { substr($file->{bytes}, element_group() * 8192, 8192) = "\0" x 8192 }, $wide);
+add_case(
+	'end of a page of 1-bit codes',
+	'BLOCK: Field "pd_lower" is 24, but must be 8184.',
+	sub { $file->page(element_group(), 'lower', 24) }, $wide);
+
 ### The checks
 
 my $server = hnsw_node(
@@ -662,7 +707,7 @@ my $server = hnsw_node(
 # Each case gets its own index. All have upper layers, chains of several duplicate lists, free slots
 # of elements and of lists, and a null in the table.
 my %columns = (
-	(map { ("corrupted_$_" => '(v vector_l2_ops)') } 0 .. $#cases),
+	(map { ("corrupted_$_" => $cases[$_]{columns}) } 0 .. $#cases),
 	exchanged_idx => '(v vector_l2_ops)',
 	cosine_idx => '(v vector_cosine_ops)',
 	zero_idx => '(v vector_cosine_ops)');

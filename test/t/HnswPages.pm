@@ -4,9 +4,10 @@ package HnswPages;
 
 use strict;
 use warnings;
+use POSIX qw(ceil);
 use PostgreSQL::Test::Utils;
 
-use constant { BLOCK => 8192, HEADER => 24, TAIL => 32, NONE => 0xFFFFFFFF };
+use constant { BLOCK => 8192, HEADER => 24, TAIL => 32, STREAM => 8160, NONE => 0xFFFFFFFF };
 use constant {
 	ELEMENT => 0,
 	UPPER => 1,
@@ -17,7 +18,8 @@ use constant {
 	META => 6,
 	MAP_LEAF => 7,
 	KEY_ROOT => 9,
-	SEGMENT => 10
+	SEGMENT => 10,
+	ONE_BIT => 12
 };
 use constant { UNUSED => 0, LIVE => 1, SHELL => 2, DEAD => 3, FREE => 4 };
 
@@ -40,6 +42,7 @@ my %page_fields = (
 my %meta_fields = (
 	magic => [ 0, 'L' ],
 	version => [ 4, 'L' ],
+	dims => [ 16, 'L' ],
 	m => [ 20, 'S' ],
 	ef_construction => [ 22, 'S' ],
 	bits => [ 26, 'c' ],
@@ -49,6 +52,7 @@ my %meta_fields = (
 	slot_start => [ 38, 'S' ],
 	slots_per_page => [ 40, 'S' ],
 	left_out => [ 42, 'S' ],
+	params_size => [ 44, 'L' ],
 	entry => [ 52, 'L' ],
 	fill_page => [ 56, 'L' ],
 	free_head => [ 76, 'L' ],
@@ -62,6 +66,7 @@ my %meta_fields = (
 	termination_ratios => [ 144, 'f' ],
 	map_root => [ 164, 'L' ],
 	map_root_2 => [ 172, 'L' ],
+	nkeys => [ 182, 'S' ],
 	key_root => [ 184, 'L' ],
 	kind => [ 188, 'L' ],
 	root => [ 200, 'L' ],
@@ -202,6 +207,34 @@ sub row_offset
 {
 	my ($self, $node, $i) = @_;
 	return $self->slot_offset($node) + 16 + 6 * $i;
+}
+
+# For a graph with 1-bit codes: the bytes of one, the blocks of a group, the first block of the
+# group that has a block, and the offset of an element's 1-bit code in the file.
+sub one_bit_size
+{
+	my ($self) = @_;
+	return 8 + 8 * ceil($self->meta('dims') / 64);
+}
+
+sub group_blocks
+{
+	my ($self) = @_;
+	return 1 + int(STREAM / $self->one_bit_size / $self->{slots_per_page});
+}
+
+sub group_start
+{
+	my ($self, $block) = @_;
+	my $first = 1 + ceil($self->meta('params_size') / STREAM) + ($self->meta('nkeys') > 0);
+	return $block - ($block - $first) % $self->group_blocks;
+}
+
+sub one_bit_offset
+{
+	my ($self, $node) = @_;
+	my $start = $self->group_start($self->block_of($node));
+	return $start * BLOCK + HEADER + ($node - $self->node($start + 1, 0)) * $self->one_bit_size;
 }
 
 sub links

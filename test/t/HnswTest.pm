@@ -10,7 +10,7 @@ use IPC::Run;
 use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
 use Exporter 'import';
-our @EXPORT = qw(hnsw_node extension_from_script recall rows_match slow_vacuum
+our @EXPORT = qw(hnsw_node extension_from_script recall rows_match slow_vacuum widened
 	scaled is_exhaustive test_seed report_counts other_planner_orders beside_pgvector);
 
 # Returns true if the test is for the extension hnswc_pgvector.
@@ -188,6 +188,13 @@ sub other_planner_orders
 		'-o', $library);
 	$library = Cwd::abs_path($library);
 	return map { "-c session_preload_libraries=$_" } "$library,$extension", "$extension,$library";
+}
+
+# Returns SQL that repeats a vector of 16 dimensions to get 256, with which a graph has 1-bit codes.
+sub widened
+{
+	my ($vector) = @_;
+	return '(' . join(' || ', ($vector) x 16) . ')::vector(256)';
 }
 
 sub recall

@@ -1,8 +1,10 @@
 /*
- * check_codes.c: compares an element's code with its vector, which the index or the table stores.
+ * check_codes.c: compares an element's code with its vector, which the index or the table stores,
+ * and with its 1-bit code.
  *
  * The vector is encoded again and compared with the stored code.  CPUs with different instruction
- * sets may round differently; code_matches_vector() allows for that.
+ * sets may round differently; code_matches_vector() allows for that.  A 1-bit code is the same on
+ * all CPUs, so it has to match bit for bit.
  *
  * Locks: the share lock of one page at a time.
  */
@@ -10,6 +12,7 @@
 
 #include "cacheline.h"
 #include "hnsw/hnsw_check.h"
+#include "quantize/one_bit.h"
 
 void
 check_codes_begin(GraphCheck *check)
@@ -67,21 +70,55 @@ is_code(GraphCheck *check, const Quantizer *quantizer, const void *code)
 							   codes->scratch);
 }
 
-void
-check_code(GraphCheck *check, NodeId node, const Slot *slot, const PageTail *tail)
+/* Returns true if `code` is the code of the vector that the index stores for an element. */
+static bool
+matches_stored(GraphCheck *check, NodeId node, const void *code, const PageTail *tail)
 {
 	CodeBuffers *codes = &check->codes;
 
-	if (!page_has_vectors(check->layout, tail))
-		return;
 	read_stored(check, tail, node_slot(check->layout, node));
 	code_decode(check->common->state->vector_quantizer, codes->stored, codes->vector,
 				codes->scratch);
-	/* on a standby, the slot may have been reused between the two reads */
-	if (!is_code(check, graph_state(check->common->state)->quantizer, slot_code((Slot *) slot)) &&
-		check_slot_read(check, check->again, node, PAGE_ELEMENT) &&
-		check->again->slot->generation == slot->generation)
+	return is_code(check, graph_state(check->common->state)->quantizer, code);
+}
+
+/* Returns true if the 1-bit code at an element's place was made from `code`. */
+static bool
+matches_one_bit(GraphCheck *check, NodeId node, const void *code)
+{
+	OneBitPlace place = one_bit_place(check->layout, node);
+	Buffer buffer;
+	bool matches;
+
+	Assert(check->layout->one_bit_size <= check->layout->code_size);
+	one_bit_encode(graph_state(check->common->state)->quantizer, code, check->codes.code);
+	buffer = reader_lock_page(&check->common->reader, place.block, PAGE_ONE_BIT, BUFFER_LOCK_SHARE);
+	matches = memcmp(BufferGetPage(buffer) + place.offset, check->codes.code,
+					 check->layout->one_bit_size) == 0;
+	page_unlock(buffer);
+	return matches;
+}
+
+/* Returns true if an element's slot has been reused since it was copied, as it may on a standby. */
+static bool
+was_reused(GraphCheck *check, NodeId node, const Slot *copy)
+{
+	return !check_slot_read(check, check->again, node, PAGE_ELEMENT) ||
+		   check->again->slot->generation != copy->generation;
+}
+
+void
+check_code(GraphCheck *check, NodeId node, const Slot *slot, const PageTail *tail)
+{
+	const void *code = slot_code((Slot *) slot);
+
+	if (page_has_vectors(check->layout, tail) && !matches_stored(check, node, code, tail) &&
+		!was_reused(check, node, slot))
 		check_failed(check, node, "The element's code does not match its stored vector.");
+	if (check->layout->one_bit_size > 0 && !matches_one_bit(check, node, code) &&
+		!was_reused(check, node, slot))
+		check_failed(check, node, "The element's code does not match its 1-bit code at block %u.",
+					 one_bit_place(check->layout, node).block);
 }
 
 bool

@@ -3,7 +3,7 @@
  *
  * Writers change a page in one critical section under its exclusive lock (store/edit_wal.c).  So a
  * copy that was made under the share lock must follow all rules of docs/FORMAT.md for a single
- * page.
+ * page.  Its kind must also fit its place in a group of blocks (hnsw_format.h).
  *
  * The first pass also records the kind of each block and the state of each node, which the later
  * steps use to check references between pages.
@@ -281,6 +281,30 @@ verify_node_page(GraphCheck *check, BlockNumber block)
 	check_unused(check->common, block, header->pd_lower, header->pd_special);
 }
 
+/* Checks that a page of this kind may be at its place in a group. Overwrites the page's copy. */
+static void
+verify_group(GraphCheck *check, BlockNumber block, PageKind kind)
+{
+	const PageLayout *layout = check->layout;
+	bool in_group = layout->one_bit_size > 0 && block >= layout->first_group;
+	BlockNumber start = in_group ? group_start(layout, block) : InvalidBlockNumber;
+	PageKind first = in_group ? check->kinds[start] : PAGE_ANY;
+
+	if (kind == PAGE_ONE_BIT && block != start)
+		page_corrupted(check->common->index, block,
+					   "The page has 1-bit codes, but is not the first page of a group.");
+	if (!in_group || kind == PAGE_VECTOR)
+		return;
+	/* a first page that a crash has left empty may have been initialized since it was read */
+	if (check->kinds[start] == BLOCK_EMPTY)
+		(void) check_copy_page(check->common, start, &first);
+	if (first != PAGE_ONE_BIT)
+		page_corrupted(
+			check->common->index, block,
+			"The page is of kind \"%s\", but its group has no page of 1-bit codes at block %u.",
+			page_kind_name(kind), start);
+}
+
 void
 check_pages(GraphCheck *check)
 {
@@ -304,5 +328,6 @@ check_pages(GraphCheck *check)
 		check->kinds[block] = (uint8) kind;
 		check->flags[block] = page_tail(check->common->page)->flags;
 		check->common->counts.pages[kind]++;
+		verify_group(check, block, kind);
 	}
 }
