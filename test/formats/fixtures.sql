@@ -23,6 +23,9 @@ INSERT INTO fixtures VALUES
 	('hnsw_bit', 'bit(70)', 100, 'hnsw (v bit_jaccard_ops) WITH (m = 6)', '<%>'),
 	('hnsw_sketch', 'sparsevec(3000)', 40,
 		'hnsw (v sparsevec_l2_ops) WITH (m = 6, bits = 4, rerank = table)', '<->'),
+	-- 1-bit codes, with unused bits: 260 dimensions become 272, and then 320
+	('hnsw_one_bit', 'int8vec(260)', 140,
+		'hnsw (v int8vec_l2_ops) WITH (m = 6, bits = 4, rerank = table)', '<->'),
 	('ivfflat', 'vector(20)', 100,
 		'ivfflat (v vector_l2_ops) WITH (bits = 4, rerank = table)', '<->'),
 	('ivfflat_2_bits', 'halfvec(70)', 60,

@@ -164,6 +164,24 @@ is_whole('after inserts into free slots', 'u');
 is($node->safe_psql('postgres', q{SELECT pg_relation_size('u_idx')}),
 	$size, 'the file has not grown');
 
+# With 1-bit codes, the file ends within a group of blocks, or within an extent of vector pages.
+foreach my $rerank ('table', 'index')
+{
+	$node->safe_psql(
+		'postgres', qq{
+		DROP INDEX u_idx;
+		TRUNCATE u;
+		CREATE INDEX u_idx ON u USING hnsw ((${\widened('subvector(v, 1, 16)')}) vector_l2_ops)
+			WITH (m = 4, ef_construction = 8, bits = 8, rerank = $rerank)});
+	fails_soon("1-bit codes, rerank = $rerank, try $_",
+		"CALL fill($_ * 100000, $_ * 100000 + 99999)")
+		foreach 1, 2;
+	$node->safe_psql(
+		'postgres', 'DELETE FROM u WHERE id % 20 = 0; VACUUM u;
+		SELECT txid_current(); CALL fill(1, 50)');
+	is_whole("1-bit codes, rerank = $rerank", 'u');
+}
+
 ### ivfflat
 
 # The index is larger than the table, and each split needs many pages.

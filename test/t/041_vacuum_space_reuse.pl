@@ -26,16 +26,19 @@ $node->poll_query_until(
 # removed, too.
 my $next = 0;
 
+sub dims_of { return $_[0] eq 'one_bit' ? 256 : 32; }
+
 sub load_rows
 {
 	my ($table, $count, $pieces) = @_;
+	my $dims = dims_of($table);
 	my $piece = $count / $pieces;
 	foreach (1 .. $pieces)
 	{
 		$node->safe_psql(
 			'postgres', qq{
 			INSERT INTO $table SELECT $next + i,
-				test_vector($next + i - CASE WHEN i % 5 = 0 THEN i / 2 % 7 ELSE 0 END, 32)
+				test_vector($next + i - CASE WHEN i % 5 = 0 THEN i / 2 % 7 ELSE 0 END, $dims)
 			FROM generate_series(1, $piece) i});
 		$next += $piece;
 	}
@@ -52,6 +55,7 @@ foreach my $case (
 	[ 'plain', '' ],
 	[ 'coarse', "WITH (bits = 4, rerank = index)" ],
 	[ 'bare', "WITH (rerank = table, m = 6)" ],
+	[ 'one_bit', 'WITH (m = 8, ef_construction = 32)' ],
 	[ 'lists', 'WITH (lists = 10)', 'ivfflat' ],
 	[ 'lists_with_vectors', 'WITH (lists = 10, rerank = index)', 'ivfflat' ])
 {
@@ -61,7 +65,7 @@ foreach my $case (
 	my $batch = $rows / ($method eq 'ivfflat' ? 1 : 5);
 	my @sizes;
 
-	$node->safe_psql('postgres', "CREATE TABLE $table (id int, v vector(32))");
+	$node->safe_psql('postgres', "CREATE TABLE $table (id int, v vector(${\dims_of($table)}))");
 	load_rows($table, $rows, 1);
 	$node->safe_psql('postgres',
 		"CREATE INDEX ${table}_idx ON $table USING $method (v vector_l2_ops) $with");

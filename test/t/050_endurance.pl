@@ -35,10 +35,12 @@ my %counts; # of what was done
 my $query = 'vector_of($1, 0)';
 my $small = 'm = 5, ef_construction = 12';
 my $computed = 'users_function(v)::vector(16)';
+my ($wide, $wide_query) = (widened('v'), widened($query));
 my %indexes = (
 	plain => [
 		[ 'hnsw (v vector_l2_ops)', "v <-> $query" ],
-		[ "hnsw (v vector_ip_ops) WITH (bits = 4, rerank = index, $small)", "v <#> $query" ]
+		[ "hnsw (v vector_ip_ops) WITH (bits = 4, rerank = index, $small)", "v <#> $query" ],
+		[ "hnsw (($wide) vector_l2_ops) WITH (rerank = index, $small)", "$wide <-> $wide_query" ]
 	],
 	coarse => [
 		[ "hnsw (v vector_cosine_ops) WITH (bits = 4, rerank = table, $small)", "v <=> $query" ],
@@ -49,7 +51,12 @@ my %indexes = (
 	],
 	columns => [
 		[ "hnsw (k, v vector_l2_ops) WITH ($small)", "v <-> $query", 'k IN (0, 1, 2, 3, 4)' ],
-		[ "hnsw (v vector_cosine_ops) WITH ($small)", "v <=> $query" ]
+		[ "hnsw (v vector_cosine_ops) WITH ($small)", "v <=> $query" ],
+		[
+			"hnsw (k, ($wide) vector_cosine_ops) WITH ($small)",
+			"$wide <=> $wide_query",
+			'k IN (0, 1, 2, 3, 4)'
+		]
 	],
 	lists => [
 		[ 'ivfflat (v vector_l2_ops)', "v <-> $query" ],
@@ -659,8 +666,7 @@ sub check_server
 			'postgres',
 			'SET hnswc.filtered_scan = force;'
 				. join('',
-				map { "SELECT is_exact AND plan ~ 'Filtered Vector Scan' FROM $_;" } @filtered)
-		),
+				map { "SELECT is_exact AND plan ~ 'Filtered Vector Scan' FROM $_;" } @filtered)),
 		join("\n", ('t') x @filtered),
 		"$name has exact filtered scans");
 	my $recall = recall($node, 'plain', '<->');

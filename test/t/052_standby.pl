@@ -62,6 +62,25 @@ my $on_primary = $primary->safe_psql('postgres', $all);
 like($on_primary, qr/^2000\|/m, 'built in parallel: the primary has all rows');
 is($standby->safe_psql('postgres', $all),
 	$on_primary, 'built in parallel: the standby has all rows');
+
+# 1-bit codes in new and in reused slots
+$primary->safe_psql(
+	'postgres', q{
+	DELETE FROM wide WHERE id % 20 = 0;
+	VACUUM wide;
+	INSERT INTO wide SELECT i, test_vector(i, 512) FROM generate_series(2001, 2200) i;
+});
+$primary->wait_for_catchup($standby, 'replay', $primary->lsn('write'));
+is( $standby->safe_psql(
+		'postgres', q{SELECT heap_rows, free < 50 FROM hnsw_check('wide_idx', true)}),
+	'2100|t',
+	'the standby has the 1-bit codes of inserted rows');
+my $nearest = q{SET enable_seqscan = off; SELECT id FROM generate_series(2001, 2020) q,
+	LATERAL (SELECT id FROM wide ORDER BY v <-> test_vector(q, 512) LIMIT 10) s};
+is( $standby->safe_psql('postgres', $nearest),
+	$primary->safe_psql('postgres', $nearest),
+	'with 1-bit codes, the standby returns the same');
+
 $primary->safe_psql('postgres',
 	'INSERT INTO t SELECT i, test_vector(i, 32) FROM generate_series(3001, 5000) i');
 $primary->safe_psql('postgres',

@@ -25,6 +25,7 @@ my @indexes = (
 	[ 't_l2', '<->' ],
 	[ 't_cosine', '<=>' ],
 	[ 't_ip', '<#>' ],
+	[ 't_wide', '<->', widened('v') ],
 	[ 't_lists', '<->', 'v::halfvec(16)' ]);
 $primary->safe_psql(
 	'postgres', q{
@@ -41,6 +42,9 @@ $primary->safe_psql(
 	CREATE INDEX t_lists ON t USING ivfflat ((v::halfvec(16)) halfvec_l2_ops) INCLUDE (id)
 		WITH (rerank = index);
 });
+$primary->safe_psql(
+	'postgres', "CREATE INDEX t_wide ON t USING hnsw ((${\widened('v')}) vector_l2_ops)
+		WITH (m = 6, ef_construction = 16)");
 $primary->backup('base');
 
 sub new_standby
@@ -117,7 +121,7 @@ DELETE FROM t WHERE id IN (SELECT id FROM t ORDER BY hashint4(id + :i) LIMIT 12)
 my $vacuum = script('vacuum', "VACUUM t;\n");
 # counts all rows by each index under one snapshot; raises a division by zero if they differ
 my $read = script(
-	'read', q{
+	'read', qq{
 BEGIN ISOLATION LEVEL REPEATABLE READ;
 SET LOCAL enable_seqscan = off;
 SET LOCAL enable_sort = off;
@@ -131,6 +135,8 @@ SELECT 1 / (count(*) = (SELECT count(*) FROM t) AND count(*) = count(DISTINCT id
 	FROM (SELECT id FROM t ORDER BY v <#> test_vector(3, 16)) s;
 SELECT 1 / (count(*) = (SELECT count(*) FROM t) AND count(*) = count(DISTINCT id))::int
 	FROM (SELECT id FROM t ORDER BY v::halfvec(16) <-> test_vector(4, 16)::halfvec) s;
+SELECT 1 / (count(*) = (SELECT count(*) FROM t) AND count(*) = count(DISTINCT id))::int
+	FROM (SELECT id FROM t ORDER BY ${\widened('v')} <-> test_vector(5, 256)) s;
 COMMIT;
 });
 my $check = script('check', join('', map { "SELECT hnsw_check('$_->[0]', true, 50);\n" } @indexes));

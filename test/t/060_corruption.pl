@@ -52,6 +52,12 @@ my %kinds = (
 		value => 'test_vector(i % 50, 700)',
 		options => 'm = 3, bits = 4, ef_construction = 8'
 	},
+	one_bit => {
+		%cosine,
+		type => 'vector(256)',
+		value => 'test_vector(i, 256)',
+		options => 'm = 4, rerank = index, ef_construction = 8'
+	},
 	halves => {
 		type => 'halfvec(24)',
 		value => 'test_vector(i, 24)::halfvec',
@@ -790,7 +796,7 @@ expect(
 	'VACUUM TABLE;');
 expect(
 	'a page of no kind',
-	"$corrupted \\d+: Field .kind. is 13, but must be between 0 and 11",
+	"$corrupted \\d+: Field .kind. is 13, but must be between 0 and 12",
 	sub {
 		my ($bytes) = @_;
 		return byte($bytes, tail_at(block_of($bytes, 0), 'kind'), 13);
@@ -815,6 +821,22 @@ expect(
 	},
 	'DELETE FROM TABLE WHERE id % 5 = 0; VACUUM TABLE;');
 try_waiting() if %waiting;
+
+### All 1-bit codes are wrong
+
+my %words = (
+	zero => sub { 0 },
+	NaN => sub { 0xFFFFFFFF },
+	infinite => sub { 0x7F800000 },
+	random => sub { int(rand(2**32)) });
+foreach my $name (sort keys %words)
+{
+	my $bytes = $good{one_bit};
+	substr($bytes, $_ * $page + 24, 8160) = pack('L*', map { $words{$name}->() } 1 .. 2040)
+		foreach grep { page_kind($bytes, $_) == 12 } 1 .. blocks($bytes) - 1;
+	my %seen = try_files("1-bit codes are $name", one_bit => [ $bytes, $name ]);
+	like($seen{one_bit}, qr/does not match its 1-bit code/, "1-bit codes are $name: the error");
+}
 
 ### The least and the greatest value of each 16 bits of the meta page
 
