@@ -45,9 +45,9 @@ CREATE FUNCTION hnsw_stats(index regclass, exact boolean DEFAULT false,
 	OUT format_version integer, OUT type text, OUT dims integer, OUT m integer, OUT ef_construction integer,
 	OUT bits real, OUT rerank text, OUT estimated boolean, OUT index_rows bigint, OUT elements bigint, OUT dead bigint, OUT free bigint,
 	OUT nodes bigint[], OUT links double precision[], OUT bytes bigint, OUT node_bytes bigint, OUT upper_bytes bigint,
-	OUT vector_bytes bigint, OUT duplicate_bytes bigint, OUT other_bytes bigint, OUT lacks_nulls boolean,
-	OUT lacks_zeros boolean, OUT ef_search integer, OUT leaves integer, OUT termination_ratios double precision[],
-	OUT measured_rows bigint, OUT added double precision, OUT drift double precision,
+	OUT vector_bytes bigint, OUT duplicate_bytes bigint, OUT other_bytes bigint, OUT memory_bytes bigint,
+	OUT lacks_nulls boolean, OUT lacks_zeros boolean, OUT ef_search integer, OUT leaves integer,
+	OUT termination_ratios double precision[], OUT measured_rows bigint, OUT added double precision, OUT drift double precision,
 	OUT requantized double precision, OUT reindex boolean)
 	AS 'MODULE_PATHNAME' LANGUAGE C VOLATILE STRICT PARALLEL RESTRICTED;
 
@@ -56,7 +56,7 @@ COMMENT ON FUNCTION hnsw_stats(regclass, boolean) IS
 
 CREATE FUNCTION hnsw_estimate(rows bigint, dims integer, opclass text DEFAULT 'vector_l2_ops', options text[] DEFAULT '{}',
 	method text DEFAULT 'hnsw',
-	OUT node_bytes bigint, OUT vector_bytes bigint, OUT bytes bigint, OUT maintenance_work_mem text)
+	OUT node_bytes bigint, OUT vector_bytes bigint, OUT bytes bigint, OUT memory_bytes bigint, OUT maintenance_work_mem text)
 	AS 'MODULE_PATHNAME' LANGUAGE C STABLE STRICT PARALLEL SAFE;
 
 COMMENT ON FUNCTION hnsw_estimate(bigint, integer, text, text[], text) IS

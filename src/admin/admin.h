@@ -129,6 +129,7 @@ typedef struct IndexCounts
 	double vector_pages;
 	double duplicate_pages;
 	double other_pages;
+	double memory_pages; /* those of all the pages above that should stay in memory */
 } IndexCounts;
 
 /* Fraction of free space above which a REINDEX is advised, to reclaim it. */
@@ -141,13 +142,17 @@ typedef struct IndexEstimate
 	double node_pages; /* of all layers or levels */
 	double vector_pages;
 	double other_pages;
-	double build_bytes; /* of maintenance_work_mem */
+	double memory_pages; /* as in IndexCounts */
+	double build_bytes;  /* of maintenance_work_mem */
 } IndexEstimate;
 
 /* prewarm.c */
 
-/* Reads the first blocks of an index into shared buffers, and returns their number. */
-extern BlockNumber prewarm_blocks(PageReader *reader, BlockNumber nblocks);
+/*
+ * Reads a block into shared buffers, and gives it the highest usage count, so that other pages are
+ * evicted first. Call it after the other pages have been loaded.
+ */
+extern void prewarm_with_priority(Relation index, BlockNumber block);
 
 /* explain.c */
 

@@ -110,6 +110,7 @@ hnsw_estimate(PG_FUNCTION_ARGS)
 	row_add(&row, Int64GetDatum((int64) estimate.node_pages * BLCKSZ));
 	row_add(&row, Int64GetDatum((int64) estimate.vector_pages * BLCKSZ));
 	row_add(&row, Int64GetDatum((int64) all * BLCKSZ));
+	row_add(&row, Int64GetDatum((int64) estimate.memory_pages * BLCKSZ));
 	row_add(&row, CStringGetTextDatum(
 					  psprintf("%.0fMB", ceil(estimate.build_bytes / (1024.0 * 1024.0)))));
 	return row_finish(&row);

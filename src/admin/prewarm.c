@@ -2,25 +2,23 @@
  * prewarm.c: hnsw_prewarm(index, what) reads an index, or the part of it that every search needs,
  * into shared buffers.
  *
+ * That part may be larger than shared buffers. So the pages that should stay in memory, which
+ * hnsw_stats() counts as `memory_bytes`, are read last and get the highest usage count.
+ *
  * Locks: none but pins; during recovery the share lock of one page at a time.
  */
 #include "postgres.h"
 
 #include "am/am.h"
-#include "miscadmin.h"
 #include "admin/admin.h"
-#include "storage/bufmgr.h"
+#include "storage/buf_internals.h"
 #include "utils/builtins.h"
 
-BlockNumber
-prewarm_blocks(PageReader *reader, BlockNumber nblocks)
+void
+prewarm_with_priority(Relation index, BlockNumber block)
 {
-	for (BlockNumber block = 0; block < nblocks; block++)
-	{
-		CHECK_FOR_INTERRUPTS();
-		reader_unpin(reader, reader_pin_any(reader, block, NULL));
-	}
-	return nblocks;
+	for (int i = 0; i < BM_MAX_USAGE_COUNT; i++)
+		page_load(index, block);
 }
 
 static PrewarmWhat
@@ -49,10 +47,7 @@ hnsw_prewarm(PG_FUNCTION_ARGS)
 
 	target_open(&target, PG_GETARG_OID(0), true);
 	reader_init(&reader, target.index, state_get(target.index));
-	if (what == PREWARM_ALL)
-		nwanted = prewarm_blocks(&reader, RelationGetNumberOfBlocks(target.index));
-	else
-		nwanted = kind_of(target.index)->prewarm(&reader, what);
+	nwanted = kind_of(target.index)->prewarm(&reader, what);
 	target_close(&target);
 	PG_RETURN_INT64(nwanted);
 }

@@ -174,6 +174,7 @@ make_row(ResultRow *row, const IndexTarget *target, const IndexCounts *counts)
 	add_bytes(row, counts->vector_pages);
 	add_bytes(row, counts->duplicate_pages);
 	add_bytes(row, counts->other_pages);
+	add_bytes(row, counts->memory_pages);
 	row_add(row, BoolGetDatum(!(state->flags & META_NO_NULL)));
 	row_add(row, BoolGetDatum(!(state->flags & META_NO_ZERO)));
 	row_add_beam_width(row, kind_of(target->index)->beam_width_column,

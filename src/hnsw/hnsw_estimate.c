@@ -9,19 +9,41 @@
 #include "hnsw/hnsw.h"
 #include "hnsw/hnsw_build.h"
 
+/* Returns the number of pages of 1-bit codes for these numbers of node pages and vector pages. */
+static double
+one_bit_pages(const PageLayout *layout, double node_pages, double vector_pages)
+{
+	double extents = 0;
+
+	if (layout->one_bit_size == 0)
+		return 0;
+	if (vector_pages > 0)
+		extents = vector_pages / page_extent(layout, layout->first_group,
+											 (BlockNumber) Min(vector_pages, MaxBlockNumber));
+	/* each extent takes the rest of a group, and so wastes up to one page of 1-bit codes */
+	return ceil(node_pages / (layout->group_blocks - 1) + extents);
+}
+
 void
 graph_estimate(const IndexParams *params, double rows, IndexEstimate *estimate)
 {
 	PageLayout layout;
 	double run_pages;
+	double elements; /* these three are numbers of pages */
+	double upper;
+	double one_bit;
 
 	params_layout(params, &layout);
 	Assert(layout.slots_per_page > 0);
 	run_pages = (double) layout.slots_per_page * usual_vector_size(&layout) / PAGE_STREAM_SIZE;
-	estimate->node_pages = ceil(rows / layout.slots_per_page);
-	estimate->vector_pages = ceil(estimate->node_pages * run_pages);
-	estimate->node_pages +=
-		ceil(rows * graph_upper_fraction(params->m, params->layers) / layout.slots_per_page);
+	elements = ceil(rows / layout.slots_per_page);
+	upper = ceil(rows * graph_upper_fraction(params->m, params->layers) / layout.slots_per_page);
+	estimate->vector_pages = ceil(elements * run_pages);
+	one_bit = one_bit_pages(&layout, elements + upper, estimate->vector_pages);
+	estimate->node_pages = elements + upper + one_bit;
 	estimate->other_pages = 1 + ceil((double) code_params_size(&params->spec) / PAGE_STREAM_SIZE);
+	estimate->memory_pages = estimate->other_pages + upper + one_bit;
+	if (page_belongs_in_memory(&layout, PAGE_ELEMENT))
+		estimate->memory_pages += elements;
 	estimate->build_bytes = graph_build_memory(params, rows);
 }

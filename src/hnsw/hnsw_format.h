@@ -271,6 +271,19 @@ group_start(const PageLayout *layout, BlockNumber block)
 	return block - (block - layout->first_group) % layout->group_blocks;
 }
 
+/*
+ * Returns true if pages of this kind should stay in memory, because searches would otherwise read
+ * a page from disk for each node that they meet.
+ */
+static inline bool
+page_belongs_in_memory(const PageLayout *layout, PageKind kind)
+{
+	if (kind == PAGE_ELEMENT)
+		return layout->one_bit_size == 0;
+	return kind == PAGE_ONE_BIT || kind == PAGE_UPPER || kind == PAGE_META || kind == PAGE_PARAMS ||
+		   kind == PAGE_KEY || kind == PAGE_KEY_ROOT;
+}
+
 /* Returns a slot of a node page. */
 static inline Slot *
 page_slot(const PageLayout *layout, Page page, uint32 slot)

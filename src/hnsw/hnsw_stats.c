@@ -275,7 +275,7 @@ graph_count(Relation index, bool exact, IndexCounts *result)
 		.free = counts->free,
 		.added = counts->elements > 0 ? counts->added / counts->elements : 0,
 		.drift = drift_result(&stats),
-		.node_pages = pages[PAGE_ELEMENT],
+		.node_pages = pages[PAGE_ELEMENT] + pages[PAGE_ONE_BIT],
 		.upper_pages = pages[PAGE_UPPER],
 		.vector_pages = pages[PAGE_VECTOR],
 		.duplicate_pages = pages[PAGE_DUPLICATE],
@@ -283,6 +283,9 @@ graph_count(Relation index, bool exact, IndexCounts *result)
 					   pages[PAGE_MAP_INNER] + pages[PAGE_KEY] + pages[PAGE_KEY_ROOT] +
 					   counts->empty_pages,
 	};
+	for (PageKind kind = 0; kind < PAGE_KINDS; kind++)
+		if (page_belongs_in_memory(&graph_state(stats.state)->layout, kind))
+			result->memory_pages += pages[kind];
 	result->needs_reindex =
 		result->drift > REINDEX_DRIFT || counts->free > REINDEX_FREE * slots_used(counts);
 	for (int i = 0; i <= GRAPH_MAX_LAYER; i++)

@@ -29,7 +29,7 @@ struct ScanSettings;
 /* The part of an index that hnsw_prewarm() reads. */
 typedef enum PrewarmWhat
 {
-	PREWARM_UPPER, /* what every search reads: the layers or levels above 0 */
+	PREWARM_UPPER, /* what every search reads: 1-bit codes, layers or levels above 0 */
 	PREWARM_NODES, /* all pages but those of vectors */
 	PREWARM_ALL,
 } PrewarmWhat;
@@ -95,7 +95,7 @@ typedef struct IndexKind
 	void (*count)(Relation index, bool exact, struct IndexCounts *counts);
 	/* Fills *estimate for an index with the given parameters and number of rows. */
 	void (*estimate)(const struct IndexParams *params, double rows, struct IndexEstimate *estimate);
-	/* Reads pages into shared buffers, and returns their number. Not for PREWARM_ALL. */
+	/* Reads pages into shared buffers, and returns their number. */
 	BlockNumber (*prewarm)(struct PageReader *reader, PrewarmWhat what);
 	/* Does the work of hnsw_check(). */
 	void (*check)(struct IndexCheck *check);

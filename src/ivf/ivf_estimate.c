@@ -20,6 +20,7 @@ ivf_estimate(const IndexParams *params, double rows, IndexEstimate *estimate)
 	double nleaves = rows > 0 ? Max(rint(LEAVES_EXCESS * rows / IVF_LIST_ROWS), 1) : 0;
 	double nparents = nleaves > 1 ? ceil(nleaves / IVF_LIST_ROWS) : 0;
 	double pages = 0;
+	double inner_pages = 0;
 	double capacity = 0;
 
 	for (int i = 0; i < 16 && nleaves > 0; i++)
@@ -31,10 +32,11 @@ ivf_estimate(const IndexParams *params, double rows, IndexEstimate *estimate)
 		capacity += nleaves / 16 * ivf->leaves.layouts[size_class].capacity;
 	}
 	if (nparents > 0)
-		pages += nparents * ivf_class_pages(ivf_size_class(
-								&ivf->inner, (uint32) (nleaves / nparents) + IVF_SPARE_SLOTS));
+		inner_pages = nparents * ivf_class_pages(ivf_size_class(
+									 &ivf->inner, (uint32) (nleaves / nparents) + IVF_SPARE_SLOTS));
 	estimate->vector_pages = rint(capacity * ivf->leaves.vector_size / PAGE_STREAM_SIZE);
-	estimate->node_pages = ceil(pages) - estimate->vector_pages;
+	estimate->node_pages = ceil(pages) + inner_pages - estimate->vector_pages;
 	estimate->other_pages = ivf->first_block;
+	estimate->memory_pages = estimate->other_pages + inner_pages;
 	estimate->build_bytes = ivf_build_memory(ivf, rows);
 }

@@ -102,6 +102,7 @@ ivf_count(Relation index, bool exact, IndexCounts *counts)
 		rint(factor * stats.capacity * store.ivf->leaves.vector_size / PAGE_STREAM_SIZE);
 	counts->node_pages = factor * stats.npages - counts->vector_pages;
 	counts->other_pages = Max(nblocks - factor * stats.npages - counts->upper_pages, 0);
+	counts->memory_pages = store.ivf->first_block + counts->upper_pages;
 	/* VACUUM merges short leaves, but the file keeps their segments */
 	counts->needs_reindex = counts->other_pages - store.ivf->first_block > REINDEX_FREE * nblocks;
 	counts->needs_reindex |= counts->requantized > REINDEX_REQUANTIZED && !ivf_can_renew(index);

@@ -293,6 +293,13 @@ reader_pin_any(PageReader *reader, BlockNumber block, BufferAccessStrategy strat
 }
 
 void
+page_load(Relation index, BlockNumber block)
+{
+	CHECK_FOR_INTERRUPTS();
+	ReleaseBuffer(ReadBuffer(index, block));
+}
+
+void
 reader_unpin(PageReader *reader, Buffer buffer)
 {
 	Assert(BufferIsValid(buffer));

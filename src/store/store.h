@@ -114,6 +114,11 @@ extern Buffer reader_pin(PageReader *reader, BlockNumber block, PageKind kind);
  * access strategy. For callers that read all blocks.
  */
 extern Buffer reader_pin_any(PageReader *reader, BlockNumber block, BufferAccessStrategy strategy);
+/*
+ * Reads an existing block into shared buffers, and increments its usage count. Checks for
+ * interrupts.
+ */
+extern void page_load(Relation index, BlockNumber block);
 /* Releases what reader_pin() or reader_pin_any() has taken: the pin, and the lock if any. */
 extern void reader_unpin(PageReader *reader, Buffer buffer);
 /*

@@ -113,6 +113,30 @@ SELECT i, e.bytes / pg_relation_size(i)::float8 BETWEEN 0.8 AND 1.1 AS bytes,
 	('many_kept', 32, 'vector_l2_ops', '{rerank=index}')) c (i, dims, class, options),
 	hnsw_stats(i, true) s, hnsw_estimate(8000, c.dims, class, options,
 		(SELECT amname FROM pg_am a JOIN pg_class r ON a.oid = relam WHERE r.oid = i)) e;
+-- without 1-bit codes, all nodes should stay in memory; in ivfflat, the lists above the leaves
+SELECT i, (s.memory_bytes - s.upper_bytes - CASE m WHEN 0 THEN 0 ELSE s.node_bytes END) / 8192
+		AS other_pages,
+	e.memory_bytes / s.memory_bytes::float8 BETWEEN 0.9 AND 1.1 AS estimate
+	FROM (VALUES ('many_idx', 'hnsw'), ('many_lists', 'ivfflat')) c (i, method),
+		hnsw_stats(i::regclass, true) s, hnsw_estimate(8000, 32, method => method) e;
+-- with 1-bit codes, only these and the upper layers
+CREATE TABLE wide (v vector(256));
+INSERT INTO wide SELECT ARRAY(SELECT hashint4(256 * i + j) % 100 FROM generate_series(1, 256) j)
+	FROM generate_series(1, 4000) i;
+CREATE INDEX wide_table ON wide USING hnsw (v vector_l2_ops) WITH (ef_construction = 32);
+CREATE INDEX wide_index ON wide USING hnsw (v vector_l2_ops)
+	WITH (ef_construction = 32, rerank = index);
+SELECT i, s.node_bytes + upper_bytes + s.vector_bytes + duplicate_bytes + other_bytes = s.bytes
+		AS sum,
+	(s.memory_bytes - upper_bytes - s.node_bytes) / 8192 + element_pages AS other_pages,
+	s.memory_bytes / s.node_bytes::float8 BETWEEN 0.15 AND 0.3 AS fraction,
+	-- the last extent of vector pages may be nearly unused
+	e.bytes / s.bytes::float8 BETWEEN CASE rerank WHEN 'table' THEN 0.93 ELSE 0.8 END AND 1.05
+		AS bytes,
+	e.node_bytes / (s.node_bytes + upper_bytes)::float8 BETWEEN 0.95 AND 1.05 AS node_bytes,
+	e.memory_bytes / s.memory_bytes::float8 BETWEEN 0.85 AND 1.15 AS memory_bytes
+	FROM unnest('{wide_table,wide_index}'::regclass[]) i, hnsw_stats(i, true) s, hnsw_check(i),
+		hnsw_estimate(4000, 256, options => ARRAY['rerank=' || rerank]) e;
 SELECT * FROM hnsw_estimate(0, 3);
 SELECT * FROM hnsw_estimate(1000000, 1536, 'public.halfvec_cosine_ops', '{rerank=table}');
 -- the extension's schema need not be in the search path
@@ -175,5 +199,5 @@ REINDEX TABLE filled;
 EXECUTE advised (true);
 SELECT count(*) FROM (SELECT FROM filled ORDER BY 1 - (v <=> '[1,2]') DESC LIMIT 1) s;
 SELECT index FROM hnsw_last_scan();
-DROP TABLE t, far, many, pages, filled;
+DROP TABLE t, far, many, wide, pages, filled;
 DROP FUNCTION test_vector;

@@ -4,6 +4,7 @@ use strict;
 use warnings;
 use FindBin;
 use lib $FindBin::RealBin;
+use HnswPages;
 use HnswTest;
 use IPC::Run;
 use PostgreSQL::Test::Utils;
@@ -100,7 +101,7 @@ SKIP:
 	like($plan, qr/returned=4 /, 'EXPLAIN does not count the scan of an open cursor');
 }
 
-# hnsw_prewarm(): the number of blocks; searches read no others afterwards
+# hnsw_prewarm(): the number of blocks; searches read no others of the index afterwards
 my ($all, $upper, $nodes) = split /\|/, $node->safe_psql(
 	'postgres', q{
 	SELECT pg_relation_size('t_idx') / 8192, (upper_bytes + other_bytes) / 8192 - map_pages,
@@ -201,5 +202,60 @@ $node->safe_psql(
 	$node->psql('postgres', 'CREATE INDEX ON t USING ivfflat ((watched(id, v)::vector(96)))');
 my ($done, $total) = $error =~ /building index: sorting rows by region\|(\d+)\|(\d+)/;
 ok($done > 2500 && $done <= $total && $total < 3700, "ivfflat: progress $done of $total");
+
+# Indexes that are larger than shared buffers: the pages that should stay in memory remain there.
+$node->safe_psql(
+	'postgres', qq{
+	CREATE TABLE big AS SELECT test_vector(i, 16) AS v FROM generate_series(1, 6000) i;
+	CREATE INDEX one_bit ON big USING hnsw ((${\widened('v')}) vector_l2_ops)
+		WITH (m = 8, ef_construction = 16, bits = 8);
+	CREATE INDEX copies ON big USING hnsw ((${\widened('v')}) vector_l1_ops)
+		WITH (m = 8, ef_construction = 16, bits = 4, rerank = index);
+	CREATE INDEX lists ON big USING ivfflat ((${\widened('v')})) WITH (bits = 8, rerank = index)});
+if ($node->psql('postgres', 'CREATE EXTENSION pg_buffercache') != 0)
+{
+	note('pg_buffercache is not installed');
+	done_testing();
+	exit;
+}
+
+# Returns the blocks of an index that are in shared buffers after hnsw_prewarm() in a new server.
+sub prewarmed
+{
+	my ($index, $what) = @_;
+	$node->restart;
+	return split /\n/, $node->safe_psql(
+		'postgres', qq{
+		SELECT pg_relation_filenode('$index') AS file, count(*) FROM pg_buffercache \\gset
+		SELECT hnsw_prewarm('$index', '$what') \\gset
+		SELECT relblocknumber FROM pg_buffercache WHERE relfilenode = :file});
+}
+my %needed = (lists => [ prewarmed('lists', 'upper') ]);
+foreach my $case ([ one_bit => HnswPages::ONE_BIT ], [ copies => HnswPages::ELEMENT ])
+{
+	my ($index, $kind) = @$case;
+	my $path = $node->safe_psql('postgres', "SELECT pg_relation_filepath('$index')");
+	my $file = HnswPages->new($node->data_dir . "/$path");
+	$needed{$index} =
+		[ map { $file->pages_of($_) } $kind, HnswPages::UPPER, HnswPages::META, HnswPages::PARAMS ];
+}
+is( $node->safe_psql('postgres', q{SELECT hnsw_prewarm('one_bit', 'upper')}),
+	scalar @{ $needed{one_bit} },
+	'the part "upper" has the 1-bit codes');
+$node->append_conf('postgresql.conf', 'shared_buffers = 2MB');
+foreach my $index (sort keys %needed)
+{
+	my ($pages, $memory) = split /\|/,
+		$node->safe_psql('postgres',
+		"SELECT bytes / 8192, memory_bytes / 8192 FROM hnsw_stats('$index', true)");
+	is($memory, scalar @{ $needed{$index} }, "$index: memory_bytes are $memory of $pages pages");
+	foreach my $what ('nodes', 'all')
+	{
+		my %present = map { $_ => 1 } prewarmed($index, $what);
+		cmp_ok(scalar keys %present, '<', $pages, "$index, $what: the index does not fit");
+		is(join(' ', grep { !$present{$_} } @{ $needed{$index} }),
+			'', "$index, $what: these pages are in shared buffers");
+	}
+}
 $node->stop;
 done_testing();
