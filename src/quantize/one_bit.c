@@ -33,6 +33,12 @@
  * the standard deviation of that square for equal vectors with 256 dimensions.
  */
 #define SQUARE_SINE_MARGIN 0.06f
+/*
+ * With 4 bits, the projection of o on x gives a <s, o> that is too high by this factor, because
+ * Gaussian elements are nearer to 0 than the middle of their levels, on average. Measured by
+ * test/c/one_bit_test.c.
+ */
+#define FOUR_BIT_EXCESS 1.005
 /* Maximum rounding error of an estimate, relative to the sum of its terms' absolute values. */
 #define ROUNDING 1e-6f
 
@@ -69,6 +75,7 @@ one_bit_encode(const Quantizer *quantizer, const void *code, void *one_bit)
 	int8_t x[CODE_MAX_DIMS + DISTANCE_PADDING];
 	int32_t sum = 0;
 	int32_t squares = 0;
+	double weight;
 
 	(void) distance->center((const uint8_t *) (factors + 1), x, quantizer->spec.bits, n);
 	memset(out->signs, 0, signs_size(n));
@@ -79,10 +86,9 @@ one_bit_encode(const Quantizer *quantizer, const void *code, void *one_bit)
 		squares += x[i] * x[i];
 	}
 	/* center() doubles levels of less than 8 bits */
-	if (quantizer->spec.bits < 8)
-		sum *= 2;
+	weight = quantizer->spec.bits == 4 ? FOUR_BIT_EXCESS / 2 : 1;
 	out->add = factors->add;
-	out->rescale = sum > 0 ? code_clamp((double) factors->rescale * squares / sum) : 0;
+	out->rescale = sum > 0 ? code_clamp(weight * factors->rescale * squares / sum) : 0;
 }
 
 void

@@ -126,8 +126,7 @@ static void
 test_errors(Case *c, QueryKind kind, float own)
 {
 	const CodeSpec *spec = &c->setup.spec;
-	/* 4 bits leave a bias of 0.5 % of the residuals' product, which shows among near vectors */
-	double max_bias = spec->bits == 8 || own == 1 ? 0.2 : own >= 0.5f ? 0.35 : 1;
+	double max_bias = spec->bits == 8 || own == 1 ? 0.2 : 0.35;
 	Errors errors = {0};
 	Errors between = {0};
 	char name[128];
@@ -142,14 +141,15 @@ test_errors(Case *c, QueryKind kind, float own)
 		for (int d = 0; kind == FOR_SEARCH && d < spec->dims; d++)
 			c->vectors[1][d] *= 1000;
 		error = estimate(c, kind, &deviation) - pair_distance(c);
-		CHECK(fabs(error) < 5.5 * deviation, "%s: %g +- %g", name, error, deviation);
+		CHECK(error < 5.5 * deviation && error > -6 * deviation, "%s: %g +- %g", name, error,
+			  deviation);
 		add_error(&errors, error / deviation);
 		error = one_bit_distance_between(c->setup.quantizer, c->one_bit[0], c->one_bit[1]);
 		add_error(&between, (error - pair_distance(c)) / deviation);
 	}
-	/* a code has the same rounding errors as itself, so it seems nearer than it is */
-	if (kind == FROM_CODE && own == 0)
-		CHECK(errors.mean < 0.2 && errors.mean > -2.5, "%s: mean %g", name, errors.mean);
+	/* codes of near vectors have similar rounding errors, so they seem nearer than they are */
+	if (kind == FROM_CODE && own < 0.5f)
+		CHECK(errors.mean < 0.2 && errors.mean > -3, "%s: mean %g", name, errors.mean);
 	else
 		CHECK(fabs(errors.mean) < max_bias && sqrt(errors.square) < 1.15 &&
 				  (own < 0.5f || sqrt(errors.square) > 0.8),

@@ -9,7 +9,9 @@ use Test::More;
 
 my $node = hnsw_node('one_bit_codes', 'shared_buffers = 64MB');
 my $seed = test_seed(1);
-my $rows = 12000;
+# VACUUM measures early termination, with many reads, if the rows pass a power of 1.5 such as
+# 11,223.
+my $rows = 13000;
 
 sub sql { return $node->safe_psql('postgres', shift); }
 
@@ -34,8 +36,8 @@ sub reads_of
 		. q{SELECT 'reads', pg_stat_get_blocks_fetched(i) - pg_stat_get_blocks_hit(i)
 			FROM CAST('t_v' AS regclass) i};
 	$node->restart;
-	my ($before, $after) =
-		sql("SELECT hnsw_prewarm('t_v', 'upper'); $reads; $statements; $reads") =~ /^reads\|(\d+)/mg;
+	my $output = sql("SELECT hnsw_prewarm('t_v', 'upper'); $reads; $statements; $reads");
+	my ($before, $after) = $output =~ /^reads\|(\d+)/mg;
 	return $after - $before;
 }
 
@@ -50,7 +52,8 @@ sub recall_of
 		"LOAD 'hnswc'; SET enable_indexscan = off; CREATE TEMP TABLE exact AS $found;
 		RESET enable_indexscan; SET enable_seqscan = off; SET enable_sort = off; $search{settings};
 		CREATE TEMP TABLE found AS $found;
-		SELECT round(count(found.id) / count(*)::numeric, 3) FROM exact LEFT JOIN found USING (n, id)
+		SELECT round(count(found.id) / count(*)::numeric, 3)
+		FROM exact LEFT JOIN found USING (n, id)
 		WHERE (SELECT index IS NOT NULL FROM hnsw_last_scan())");
 }
 
