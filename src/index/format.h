@@ -18,7 +18,7 @@
 #include "store/page.h"
 
 #define HNSWC_MAGIC 0x43574E48 /* "HNWC" */
-#define HNSWC_VERSION 6
+#define HNSWC_VERSION 7
 #define HNSWC_META_BLOCK 0
 
 /*
