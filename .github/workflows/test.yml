@@ -1,4 +1,5 @@
-# Runs the tests on x86-64 and on native arm64. test/README.md describes the targets.
+# Checks the formatting, and runs the tests on x86-64 and on native arm64.
+# test/README.md describes the targets.
 name: test
 
 on:
@@ -14,6 +15,18 @@ concurrency:
   cancel-in-progress: true
 
 jobs:
+  # Other versions of clang-format give other results, so this uses that of Debian 12.
+  format:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 10
+    container:
+      image: debian:12
+    steps:
+      - run: apt-get update && apt-get install -y --no-install-recommends ca-certificates git
+      - uses: actions/checkout@v4
+      - run: test/tools/deps style
+      - run: test/tools/format
+
   test:
     name: ${{ matrix.target }} (${{ matrix.runner }})
     runs-on: ${{ matrix.runner }}
