@@ -40,14 +40,13 @@ prefetch_line(const void *address)
 static inline void
 prefetch_bytes(const void *from, Size size)
 {
-	const char *end = (const char *) from + size;
-
-	for (const char *line = (const char *) TYPEALIGN_DOWN(CACHELINE_SIZE, from); line < end;
-		 line += CACHELINE_SIZE)
+	/* The number of steps does not depend on the alignment, so that the CPU can predict it. */
+	for (Size offset = 0; offset + 1 < size; offset += CACHELINE_SIZE)
 	{
-		prefetch_line(line);
+		prefetch_line((const char *) from + offset);
 		__asm__ volatile("");
 	}
+	prefetch_line((const char *) from + size - 1);
 }
 
 #endif /* HNSWC_CACHELINE_H */

@@ -13,7 +13,6 @@
  */
 #include <assert.h>
 #include <math.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include "quantize/bits.h"
@@ -28,11 +27,11 @@
  */
 #define UNIT_DEVIATION 0.6028f
 /*
- * The error of an estimate is proportional to the sine of the angle between the two residuals. This
- * is added to the square of the sine, because the angle is only estimated, too. It is about twice
- * the standard deviation of that square for equal vectors with 256 dimensions.
+ * The error of an estimate is proportional to the sine of the angle between the two residuals. The
+ * angle is only estimated, too, so the square of its cosine is lowered by this fraction. That is
+ * about twice the standard deviation of that square for equal vectors with 256 dimensions.
  */
-#define SQUARE_SINE_MARGIN 0.06f
+#define SQUARE_COSINE_MARGIN 0.06f
 /*
  * With 4 bits, the projection of o on x gives a <s, o> that is too high by this factor, because
  * Gaussian elements are nearer to 0 than the middle of their levels, on average. Measured by
@@ -69,22 +68,27 @@ one_bit_size(const CodeSpec *spec)
 void
 one_bit_encode(const Quantizer *quantizer, const void *code, void *one_bit)
 {
+	static const int8_t zeros[CODE_MAX_DIMS];
 	const RabitqFactors *factors = code;
 	OneBitCode *out = one_bit;
 	size_t n = quantizer->padded;
 	int8_t x[CODE_MAX_DIMS + DISTANCE_PADDING];
-	int32_t sum = 0;
-	int32_t squares = 0;
+	double sum; /* of the absolute values of x */
+	double squares;
 	double weight;
 
 	(void) distance->center((const uint8_t *) (factors + 1), x, quantizer->spec.bits, n);
 	memset(out->signs, 0, signs_size(n));
-	for (size_t i = 0; i < n; i++)
+	for (size_t i = 0; i < n; i += 8)
 	{
-		out->signs[i / 8] |= (uint8_t) ((x[i] > 0) << i % 8);
-		sum += abs(x[i]);
-		squares += x[i] * x[i];
+		unsigned signs = 0;
+
+		for (size_t j = 0; j < 8; j++)
+			signs |= (unsigned) (x[i + j] > 0) << j;
+		out->signs[i / 8] = (uint8_t) signs;
 	}
+	sum = distance->sum(METRIC_L1, elements_bytes(x), elements_bytes(zeros), n);
+	squares = distance->sum(METRIC_IP, elements_bytes(x), elements_bytes(x), n);
 	/* center() doubles levels of less than 8 bits */
 	weight = quantizer->spec.bits == 4 ? FOUR_BIT_EXCESS / 2 : 1;
 	out->add = factors->add;
@@ -115,10 +119,11 @@ one_bit_distances(const CodeQuery *query, const void *const *codes, int n, float
 	{
 		const OneBitCode *code = codes[i];
 		float product = 2 * query->scale * (float) sums[i] + offset;
-		/* the square of the part of the query's residual that is at a right angle to o */
-		float across = square - along_weight * product * product;
-		float error = weight * UNIT_DEVIATION * code->rescale *
-					  sqrtf((across > 0 ? across : 0) + SQUARE_SINE_MARGIN * square);
+		/* the square of the part of the query's residual that is parallel to o */
+		float along = along_weight * product * product;
+		float error =
+			weight * UNIT_DEVIATION * code->rescale *
+			sqrtf(square - (1 - SQUARE_COSINE_MARGIN) * (along < square ? along : square));
 		float terms = unit * (fabsf(code->add) + fabsf(add));
 		float estimate = unit * (code->add + add) - weight * code->rescale * product;
 		bool fits =

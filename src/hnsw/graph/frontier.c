@@ -6,9 +6,15 @@
 #include <math.h>
 
 #include "hnsw/graph/frontier.h"
+#include "port/pg_bitutils.h"
 
 /* Initial length of Frontier.nodes. */
-#define FIRST_SIZE 256
+#define FIRST_SIZE 1024
+/*
+ * Number of children of a node in the heap. Most nodes are added but never taken, and in a flat
+ * heap few new nodes have to move up.
+ */
+#define CHILDREN 8
 /*
  * Standard deviations by which a node's estimate may exceed the distance of the search's farthest
  * result. With 1.75, the recall of fashion-mnist-784 fell by up to 0.003. With 2.5, searches of
@@ -45,11 +51,11 @@ heap_push(Frontier *frontier, int position)
 {
 	Candidate *heap = frontier->nodes + frontier->nearlier;
 	Candidate node = frontier->nodes[position];
-	int at = frontier->nheap++;
+	uint32 at = frontier->nheap++;
 
 	frontier->nodes[position] = heap[at];
-	for (; at > 0 && heap[(at - 1) / 2].dist > node.dist; at = (at - 1) / 2)
-		heap[at] = heap[(at - 1) / 2];
+	for (; at > 0 && heap[(at - 1) / CHILDREN].dist > node.dist; at = (at - 1) / CHILDREN)
+		heap[at] = heap[(at - 1) / CHILDREN];
 	heap[at] = node;
 }
 
@@ -62,12 +68,20 @@ heap_pop(Frontier *frontier)
 	Candidate last = heap[n];
 	int at = 0;
 
-	for (int child; (child = 2 * at + 1) < n; at = child)
+	for (int first; (first = CHILDREN * at + 1) < n;)
 	{
-		child += heap[child + 1].dist < heap[child].dist;
-		if (!(heap[child].dist < last.dist))
+		int child = first;
+		float least = heap[first].dist;
+
+		for (int i = first + 1; i < Min(first + CHILDREN, n); i++)
+		{
+			child = heap[i].dist < least ? i : child;
+			least = Min(heap[i].dist, least);
+		}
+		if (!(least < last.dist))
 			break;
 		heap[at] = heap[child];
+		at = child;
 	}
 	heap[at] = last;
 	heap[n] = frontier->nodes[--frontier->n];
@@ -77,9 +91,16 @@ heap_pop(Frontier *frontier)
 static inline void
 push_near(Frontier *frontier, int from, int end, FrontierLimits limits)
 {
-	for (int i = from; i < end; i++)
-		if (is_worth_visit(&frontier->nodes[i], limits))
-			heap_push(frontier, i);
+	for (; from < end; from += 64)
+	{
+		uint64 near = 0;
+
+		/* Test without branches, because the results are unpredictable. */
+		for (int i = 0; i < Min(end - from, 64); i++)
+			near |= (uint64) is_worth_visit(&frontier->nodes[from + i], limits) << i;
+		for (; near != 0; near &= near - 1)
+			heap_push(frontier, from + pg_rightmost_one_pos64(near));
+	}
 }
 
 void

@@ -16,7 +16,7 @@
 #include "scan/candidates.h"
 
 /*
- * `nodes` has three parts: nodes of graphs that were searched earlier; a binary heap of nodes that
+ * `nodes` has three parts: nodes of graphs that were searched earlier; a heap of nodes that
  * may be worth a visit, with the nearest first; and nodes that were too far when they were last
  * tested. The first and the last part wait for frontier_reconsider().
  */
