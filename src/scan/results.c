@@ -7,6 +7,12 @@
 
 #include "scan/results.h"
 
+/*
+ * Number of TIDs in ScanResults.returned from which they are moved to the TID set `done`. That is
+ * smaller for many rows, but takes long to create for a large table.
+ */
+#define MAX_RETURNED 8192
+
 static int
 result_compare(const pairingheap_node *a, const pairingheap_node *b, void *arg)
 {
@@ -123,16 +129,25 @@ results_forget(ScanResults *results)
 	results->held = NIL;
 }
 
+/* Moves the TIDs of results->returned to results->done. */
+static void
+move_returned(ScanResults *results)
+{
+	Assert(results->returned.len % sizeof(ItemPointerData) == 0);
+	if (results->done == NULL)
+		results->done = tidset_create(results->cxt);
+	for (int at = 0; at < results->returned.len; at += sizeof(ItemPointerData))
+		tidset_add(results->done, (ItemPointerData *) (results->returned.data + at));
+	resetStringInfo(&results->returned);
+}
+
 void
 results_leave_out_returned(ScanResults *results)
 {
-	Assert(results->returned.len % sizeof(ItemPointerData) == 0);
 	results_forget(results);
 	results->last_dist = -INFINITY;
 	results->ntaken = results->nrejected = 0;
-	results->done = tidset_create(results->cxt);
-	for (int at = 0; at < results->returned.len; at += sizeof(ItemPointerData))
-		tidset_add(results->done, (ItemPointerData *) (results->returned.data + at));
+	move_returned(results);
 }
 
 bool
@@ -156,7 +171,7 @@ results_take(ScanResults *results)
 }
 
 const ItemPointerData *
-results_next_row(ScanResults *results, bool remember)
+results_next_row(ScanResults *results)
 {
 	for (;;)
 	{
@@ -175,8 +190,9 @@ results_next_row(ScanResults *results, bool remember)
 		tid = &results->tids[results->next_tid++];
 		if (results->done != NULL && tidset_has(results->done, tid))
 			continue;
-		if (remember)
-			appendBinaryStringInfo(&results->returned, (const char *) tid, sizeof(ItemPointerData));
+		if (results->returned.len == MAX_RETURNED * sizeof(ItemPointerData))
+			move_returned(results);
+		appendBinaryStringInfo(&results->returned, (const char *) tid, sizeof(ItemPointerData));
 		return tid;
 	}
 }

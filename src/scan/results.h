@@ -77,7 +77,7 @@ typedef struct ScanResults
 	 * itself. It no longer finds such rows, so they are left out of the observed selectivity.
 	 */
 	int64 ndropped_before_inline;
-	/* TIDs of the rows handed out so far; copied to `done` before a search that may repeat them */
+	/* TIDs of the latest rows handed out; moved to `done` before a search that may repeat them */
 	StringInfoData returned;
 	const TidSet *tid_set; /* rows outside this TID set fail the filter or the joins; or NULL */
 	/*
@@ -85,7 +85,7 @@ typedef struct ScanResults
 	 * has been tried, or it already reflects the whole filter.
 	 */
 	bool tid_set_was_tested;
-	/* rows to skip because they were returned before the current search began; or NULL */
+	/* rows to skip because they have been returned; or NULL */
 	TidSet *done;
 } ScanResults;
 
@@ -143,10 +143,10 @@ extern int results_remove_bounds(ScanResults *results, int n, ScanResult *bounds
 extern bool results_take(ScanResults *results);
 
 /*
- * Returns the next row of the result from the last results_take(), or NULL if it has no more. If
- * `remember` is set, records the TID, so that it is skipped after results_leave_out_returned().
+ * Returns the next row of the result from the last results_take(), or NULL if it has no more.
+ * Records the TID, so that it is skipped after results_leave_out_returned().
  */
-extern const ItemPointerData *results_next_row(ScanResults *results, bool remember);
+extern const ItemPointerData *results_next_row(ScanResults *results);
 
 /* Returns true if a row is known to fail the filter, because it is not in the scan's TID set. */
 static inline bool
@@ -168,7 +168,7 @@ extern void results_forget(ScanResults *results);
 
 /*
  * Discards all results, before a new search that may find the same rows. From now on,
- * results_next_row() skips the rows that it has returned in calls with its argument `remember` set.
+ * results_next_row() skips the rows that it has returned.
  */
 extern void results_leave_out_returned(ScanResults *results);
 

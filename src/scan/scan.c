@@ -360,12 +360,12 @@ is_beyond_cutoff(VectorScan *so, const ScanResult *nearest)
  * and computes the score of every row, which reads the table anyway.
  */
 static void
-read_table(VectorScan *so, double after, int left_out)
+read_table(VectorScan *so, int left_out)
 {
 	if (so->nodes.score != NULL)
 		(void) so->nodes.score->charge(so->nodes.score, INFINITY);
 	else
-		rows_sort_table(so, after, left_out);
+		rows_sort_table(so, left_out);
 }
 
 bool
@@ -398,19 +398,12 @@ scan_output_results(VectorScan *so)
 static bool
 finish_by_table(VectorScan *so, const ScanResult *nearest)
 {
-	/*
-	 * The table also has the rows that were already returned, and these must be skipped. The
-	 * approximate search has recorded their TIDs. A pre-filter or full index scan has not, but
-	 * returns rows in exact order, so skip all rows up to its last distance.
-	 */
-	double after = so->source != so->search ? so->results.last_dist : -INFINITY;
-
 	if ((code_can_estimate(nearest->dist) && !scan_table_is_cheaper(so)) || !so->query.given ||
-		nearest->dist <= after || !rows_may_read_table(so))
+		!rows_may_read_table(so))
 		return false;
 	queue_reset(&so->queue);
 	results_leave_out_returned(&so->results);
-	read_table(so, after, 0);
+	read_table(so, 0);
 	return true;
 }
 
@@ -424,12 +417,7 @@ next_row(VectorScan *so)
 {
 	const ItemPointerData *tid;
 
-	/*
-	 * Record the TID if the scan may still restart or switch to another strategy, such as a full
-	 * index scan. That would find the row again, and has to skip it.
-	 */
-	while ((tid = results_next_row(&so->results, so->source == so->search || !so->query.given)) ==
-		   NULL)
+	while ((tid = results_next_row(&so->results)) == NULL)
 	{
 		ScanResult *nearest = so->source != NULL ? find_result(so, false) : NULL;
 
@@ -603,7 +591,7 @@ fill_output(VectorScan *so)
 		 * PostgreSQL would not look for the invalidation of the plan.
 		 */
 		AcceptInvalidationMessages();
-		read_table(so, -INFINITY, unexpected);
+		read_table(so, unexpected);
 		so->order.ended = true;
 	}
 	else if (so->settings.iterative_scan == ITERATIVE_SCAN_RELAXED || !so->query.given)

@@ -113,13 +113,13 @@ extern bool rows_add_unordered(CandidateSource *source, VectorScan *so);
  */
 extern bool rows_may_read_table(const VectorScan *so);
 /*
- * Reads the whole table, and adds all rows to so->output that pass the filter, are farther than
- * `after`, and have not been returned (results.done). Rows that the index omits are added if
- * `left_out` says so: LEFT_OUT_NO_NULL for null vectors, LEFT_OUT_NO_ZERO for zero vectors. The
- * plan assumed that there are none, so this raises a serialization failure if the table cannot be
- * read safely, or if their place in the query's order is unknown.
+ * Reads the whole table, and adds all rows to so->output that pass the filter and have not been
+ * returned (results.done). Rows that the index omits are added if `left_out` says so:
+ * LEFT_OUT_NO_NULL for null vectors, LEFT_OUT_NO_ZERO for zero vectors. The plan assumed that there
+ * are none, so this raises a serialization failure if the table cannot be read safely, or if their
+ * place in the query's order is unknown.
  */
-extern void rows_sort_table(VectorScan *so, double after, int left_out);
+extern void rows_sort_table(VectorScan *so, int left_out);
 /*
  * Adds the rows that pass the filter but that the index omits to so->output, after all others.
  * `kinds` says which may exist: LEFT_OUT_NO_NULL for null vectors, LEFT_OUT_NO_ZERO for zero

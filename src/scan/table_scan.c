@@ -82,7 +82,7 @@ raise_outdated_plan(const VectorScan *so)
 }
 
 void
-rows_sort_table(VectorScan *so, double after, int left_out)
+rows_sort_table(VectorScan *so, int left_out)
 {
 	int marks = so->nodes.marks;
 	PassingCursor cursor = {0};
@@ -97,7 +97,7 @@ rows_sort_table(VectorScan *so, double after, int left_out)
 	{
 		if (verdict == ROW_PASSES)
 		{
-			if (dist > after && (so->results.done == NULL || !tidset_has(so->results.done, &tid)))
+			if (so->results.done == NULL || !tidset_has(so->results.done, &tid))
 				output_add(&so->output, &tid, dist, false);
 		}
 		else if (!(left_out & (verdict == ROW_IS_NULL ? LEFT_OUT_NO_NULL : LEFT_OUT_NO_ZERO)))

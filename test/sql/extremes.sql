@@ -93,3 +93,16 @@ DROP FUNCTION lowest_recall;
 RESET hnsw.ef_search;
 DROP TABLE e;
 DROP FUNCTION differences, extreme;
+
+-- Inner products of very different magnitudes: a scan that ends by reading the table loses no row.
+CREATE TABLE mixed AS SELECT i, ARRAY(
+	SELECT hashint4(i * 31 + j) / 2 ^ 31 * ('{1e-30,1e-20,1,1e18,1e30,1e37}'::float8[])[1 + i % 6]
+	FROM generate_series(1, 16) j)::vector(16) AS v FROM generate_series(1, 600) i;
+CREATE INDEX ON mixed USING hnsw (v vector_ip_ops);
+ANALYZE mixed;
+SET enable_seqscan = off;
+SELECT min(n), max(n) FROM mixed q,
+	LATERAL (SELECT count(*) n FROM (SELECT FROM mixed ORDER BY v <#> q.v LIMIT 5000) s) c
+WHERE q.i <= 60;
+RESET enable_seqscan;
+DROP TABLE mixed;
