@@ -3,7 +3,7 @@
  *
  * - Each list of the tree has the id and the level that its parent expects, and a possible header.
  *   Its segments end, and have the same finite centroid.
- * - The code of each entry of an inner list is that of its child's centroid.
+ * - The code of each entry of an inner list is that of its child's routing vector.
  * - The file consists of whole segments. Each is in exactly one list, free list, or the pending
  *   chain, and the meta page has the right number of leaves.
  * - The index has no row twice, and none beyond the end of the table.
@@ -185,6 +185,7 @@ check_children(ListCheck *lists, const Segment *list, const ListRef *children)
 			continue;
 		lists->check->counts.upper_nodes++;
 		ivf_read_centroid(store, child.ref.block, lists->vector);
+		ivf_make_routing_vector(store->ivf, lists->vector);
 		if (!has_code(lists, list, slot) && ivf_segment_is_valid(store, child.ref, NULL) &&
 			ivf_segment_is_valid(store, list->ref, &stamp) && stamp == list->header.stamp)
 			page_corrupted(store->reader.rel, list->ref.block,

@@ -88,6 +88,7 @@ ivf_entries_add_list(IvfEntries *entries, ListRef list, const float *centroid)
 	memcpy(append_entry(entries), &list, sizeof(list));
 	memcpy(ivf_entry_vector(entries, entries->n - 1), centroid,
 		   entries->store->ivf->dims * sizeof(float));
+	ivf_make_routing_vector(entries->store->ivf, ivf_entry_vector(entries, entries->n - 1));
 }
 
 RowTarget
@@ -246,7 +247,10 @@ get_vector(IvfEntries *entries, uint32 i, const Segment *segment, uint32 slot, u
 	float *vector = ivf_entry_vector(entries, i);
 
 	if (entries->level > 0)
+	{
 		ivf_read_centroid(store, ((const ListRef *) entries->data)[i].block, vector);
+		ivf_make_routing_vector(store->ivf, vector);
+	}
 	else if (ivf_has_exact_vectors(store->ivf))
 	{
 		memcpy(entries->code, image + slot_ranges(segment, slot).vector.offset,

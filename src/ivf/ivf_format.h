@@ -3,8 +3,8 @@
  *
  * The index is a tree of lists. Each list has a centroid, and entries that are encoded relative to
  * it. The entries of a leaf are vectors of the table's rows. Those of an inner list are the
- * centroids of its children. A list consists of segments. A segment is a run of adjacent pages,
- * whose data form one stream of bytes:
+ * routing vectors of its children (ivf_index.h). A list consists of segments. A segment is a run of
+ * adjacent pages, whose data form one stream of bytes:
  *
  *   SegmentHeader   224 bytes
  *   centroid        a float for each padded dimension

@@ -151,6 +151,14 @@ ivf_transform(const IvfIndex *ivf, const float *vector, float *transformed)
 		   transformed);
 }
 
+/* A scan of arrays takes the distance of a centroid as that of its leaf's average vector. */
+void
+ivf_make_routing_vector(const IvfIndex *ivf, float *centroid)
+{
+	if (code_metric(ivf->params->spec.metric)->is_angular && !ivf->params->is_array)
+		(void) code_normalize(centroid, ivf->dims);
+}
+
 double
 ivf_transform_query(const IvfIndex *ivf, const float *vector, float *transformed)
 {

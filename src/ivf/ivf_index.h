@@ -87,6 +87,12 @@ extern Size ivf_part_size(const IvfIndex *ivf);
 extern void ivf_transform(const IvfIndex *ivf, const float *vector, float *transformed);
 
 /*
+ * Converts a list's centroid to its routing vector, in place. Rows and queries choose lists by
+ * their distances from these vectors. See "Routing vectors" in the README.
+ */
+extern void ivf_make_routing_vector(const IvfIndex *ivf, float *centroid);
+
+/*
  * Transforms the vector of a query. Returns the factor that converts distances between transformed
  * vectors into those of the index (for L2, their squares).
  */

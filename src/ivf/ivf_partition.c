@@ -140,6 +140,41 @@ distance_from(const IvfEntries *entries, uint32 i, const float *centroids, uint3
 								 elements_floats(centroids + c * dims), dims);
 }
 
+/* Returns a new array with the routing vectors of k centroids. */
+static float *
+routing_vectors(const IvfIndex *ivf, const float *centroids, uint32 k)
+{
+	float *vectors = palloc_extended(k * ivf->dims * sizeof(float), MCXT_ALLOC_HUGE);
+
+	memcpy(vectors, centroids, k * ivf->dims * sizeof(float));
+	for (uint32 c = 0; c < k; c++)
+		ivf_make_routing_vector(ivf, vectors + c * ivf->dims);
+	return vectors;
+}
+
+/* Like kmeans_assign(), but by the routing vectors of the centroids. */
+static void
+assign(const IvfIndex *ivf, const float *vectors, uint32 n, const float *centroids, uint32 k,
+	   uint32 *owners)
+{
+	float *routing = routing_vectors(ivf, centroids, k);
+
+	kmeans_assign(vectors, n, ivf->dims, routing, k, owners);
+	pfree(routing);
+}
+
+/* Like kmeans_iterate(), but by the routing vectors of the centroids. */
+static void
+iterate(const IvfIndex *ivf, const float *vectors, uint32 n, float *centroids, uint32 k, int rounds,
+		uint32 *owners)
+{
+	for (int round = 0; round < (k > 1 ? rounds : 1); round++)
+	{
+		assign(ivf, vectors, n, centroids, k, owners);
+		kmeans_move(vectors, n, ivf->dims, centroids, k, owners);
+	}
+}
+
 /* Clusters of entries that are being improved. */
 typedef struct Clustering
 {
@@ -209,7 +244,7 @@ split_cluster(Clustering *clusters, uint32 c)
 		memcpy(vectors + i * dims, ivf_entry_vector(clusters->entries, clusters->members[i]),
 			   dims * sizeof(float));
 	kmeans_seed(vectors, n, dims, two, 2);
-	kmeans_iterate(vectors, n, dims, two, 2, ROUNDS + 1, sides);
+	iterate(clusters->entries->store->ivf, vectors, n, two, 2, ROUNDS + 1, sides);
 	for (uint32 i = 0; i < n; i++)
 		nother += sides[i];
 	if (Min(nother, n - nother) <= n / 32)
@@ -265,14 +300,14 @@ find_clusters(Clustering *clusters, double total, const float *seeds, uint32 nse
 		memcpy(clusters->centroids, seeds, clusters->k * dims * sizeof(float));
 	else
 		kmeans_seed(entries->vectors, entries->n, dims, clusters->centroids, clusters->k);
-	kmeans_assign(entries->vectors, entries->n, dims, clusters->centroids, clusters->k,
-				  clusters->owners);
+	assign(entries->store->ivf, entries->vectors, entries->n, clusters->centroids, clusters->k,
+		   clusters->owners);
 	while (clusters->k < wanted)
 		split_cluster(clusters, largest_cluster(clusters, &count));
 	/* if one cluster has become two, k-means has seen all entries already */
 	if (nseeds != 1 || wanted != 2)
-		kmeans_iterate(entries->vectors, entries->n, dims, clusters->centroids, clusters->k, ROUNDS,
-					   clusters->owners);
+		iterate(entries->store->ivf, entries->vectors, entries->n, clusters->centroids, clusters->k,
+				ROUNDS, clusters->owners);
 
 	for (int round = 0; round < OUTLIER_ROUNDS; round++)
 	{
@@ -386,17 +421,20 @@ ivf_partition(const IvfEntries *entries, double total, const float *seeds, uint3
 	return partition;
 }
 
-/* Returns the list that is nearest to entry i and not full, or `owner` if all are full. */
+/*
+ * Returns the list that is nearest to entry i and not full, or `owner` if all are full. `routing`
+ * has the routing vectors of the lists.
+ */
 static uint32
-nearest_with_room(const IvfPartition *partition, const IvfEntries *entries, uint32 i, uint32 owner)
+nearest_with_room(const IvfPartition *partition, const float *routing, const IvfEntries *entries,
+				  uint32 i, uint32 owner)
 {
 	float least = INFINITY;
 
 	CHECK_FOR_INTERRUPTS();
 	for (uint32 c = 0; c < partition->nclusters && least > 0; c++)
 	{
-		float dist =
-			partition->room[c] >= 1 ? distance_from(entries, i, partition->centroids, c) : INFINITY;
+		float dist = partition->room[c] >= 1 ? distance_from(entries, i, routing, c) : INFINITY;
 
 		if (dist < least)
 		{
@@ -411,9 +449,11 @@ void
 ivf_partition_add(IvfPartition *partition, const IvfEntries *entries)
 {
 	uint32 *owners = palloc(entries->n * sizeof(uint32));
+	float *routing =
+		routing_vectors(entries->store->ivf, partition->centroids, partition->nclusters);
 
 	Assert(entries->level == 0);
-	kmeans_assign(entries->vectors, entries->n, entries->store->ivf->dims, partition->centroids,
+	kmeans_assign(entries->vectors, entries->n, entries->store->ivf->dims, routing,
 				  partition->nclusters, owners);
 	for (uint32 i = 0; i < entries->n; i++)
 	{
@@ -421,10 +461,11 @@ ivf_partition_add(IvfPartition *partition, const IvfEntries *entries)
 							  partition->lists[owners[i]].block == 0))
 			owners[i] = origin_leaf(partition, entries->store->ivf->dims, owners[i]);
 		else if (partition->room[owners[i]] < 1)
-			owners[i] = nearest_with_room(partition, entries, i, owners[i]);
+			owners[i] = nearest_with_room(partition, routing, entries, i, owners[i]);
 		partition->room[owners[i]]--;
 	}
 	write_lists(partition, entries, owners);
+	pfree(routing);
 	pfree(owners);
 }
 
