@@ -24,6 +24,7 @@ ivf_entries_create(IvfStore *store, int level, const IncludedColumns *included)
 		.data = palloc(0),
 		.data_size = format->target_size + format->included_size + format->vector_size,
 		.code = palloc(format->vector_size),
+		.block = palloc(format->quantizer.block_size),
 		.scratch = palloc(recode_scratch_size(&format->quantizer)),
 	};
 	return entries;
@@ -36,6 +37,7 @@ ivf_entries_free(IvfEntries *entries)
 	pfree(entries->sources);
 	pfree(entries->data);
 	pfree(entries->code);
+	pfree(entries->block);
 	pfree(entries->scratch);
 	pfree(entries);
 }
@@ -170,17 +172,48 @@ slot_code_in(const Segment *segment, uint32 slot, uint8 *image)
 						  ranges.further.size > 0 ? image + ranges.further.offset : NULL};
 }
 
-/* Encodes entry i into a slot of `image`, a copy of a segment's stream that has the centroid. */
+Size
+ivf_encoded_size(const IvfEntries *entries)
+{
+	const FastScanQuantizer *quantizer = &entries->format->quantizer;
+
+	return INTALIGN(offsetof(EncodedEntry, bytes) + quantizer->block_size / BLOCK_ROWS +
+					quantizer->further_size + entries->data_size);
+}
+
+void
+ivf_entry_encode(const IvfEntries *entries, uint32 i, const float *centroid, EncodedEntry *encoded)
+{
+	const FastScanQuantizer *quantizer = &entries->format->quantizer;
+	const float *vector = ivf_entry_vector(entries, i);
+	uint8 *further = encoded->bytes + quantizer->block_size / BLOCK_ROWS;
+
+	memset(encoded, 0, ivf_encoded_size(entries));
+	if (quantizer->metric == METRIC_IP)
+		encoded->length = (float) distance_length(vector, quantizer->dims);
+	encoded->is_killed = entries->sources[i].is_killed;
+	encoded->is_requantized = ivf_entry_is_requantized(entries, i);
+	recode_encode(quantizer, vector, &entries->sources[i].error, centroid,
+				  (FastScanCode){entries->block, 0, quantizer->further_size > 0 ? further : NULL},
+				  entries->scratch);
+	fastscan_get_row(quantizer, entries->block, 0, encoded->bytes);
+	memcpy(further + quantizer->further_size, entries->data + i * entries->data_size,
+		   entries->data_size);
+}
+
+/* Copies an entry to a slot of `image`, a copy of a segment's stream. */
 static void
-put_entry(const IvfEntries *entries, uint32 i, const Segment *segment, uint32 slot, uint8 *image)
+put_entry(const IvfEntries *entries, const EncodedEntry *encoded, const Segment *segment,
+		  uint32 slot, uint8 *image)
 {
 	const IvfLevel *format = entries->format;
-	const char *data = entries->data + i * entries->data_size;
+	const char *data = (const char *) encoded->bytes + format->quantizer.block_size / BLOCK_ROWS;
 	SlotRanges ranges = slot_ranges(segment, slot);
 
-	recode_encode(&format->quantizer, ivf_entry_vector(entries, i), &entries->sources[i].error,
-				  (const float *) (image + sizeof(SegmentHeader)),
-				  slot_code_in(segment, slot, image), entries->scratch);
+	fastscan_put_row(&format->quantizer, image + ranges.block.offset, slot % BLOCK_ROWS,
+					 encoded->bytes);
+	memcpy(image + ranges.further.offset, data, ranges.further.size);
+	data += ranges.further.size;
 	memcpy(image + ranges.target.offset, data, format->target_size);
 	data += format->target_size;
 	if (entries->included != NULL)
@@ -196,46 +229,69 @@ ivf_write_entry(const IvfEntries *entries, uint32 i, const Segment *segment, uin
 	BlockNumber block = segment->ref.block;
 	SlotRanges ranges = slot_ranges(segment, slot);
 	uint8 *image = palloc(segment->layout->end);
+	float *centroid = (float *) (image + sizeof(SegmentHeader));
+	EncodedEntry *encoded = palloc(ivf_encoded_size(entries));
 
-	ivf_read_centroid(store, block, (float *) (image + sizeof(SegmentHeader)));
+	ivf_read_centroid(store, block, centroid);
+	ivf_entry_encode(entries, i, centroid, encoded);
 	for (const Range *range = ranges.all; range < ranges.all + SHARED_RANGES; range++)
 		ivf_segment_read(store, block, range->offset, range->size, image + range->offset,
 						 READ_CHECKED);
-	put_entry(entries, i, segment, slot, image);
+	put_entry(entries, encoded, segment, slot, image);
 	for (const Range *range = ranges.all; range < ranges.all + lengthof(ranges.all); range++)
 		ivf_segment_write(store, block, range->offset, range->size, image + range->offset);
+	pfree(encoded);
 	pfree(image);
 }
 
-void
-ivf_write_entries(const IvfEntries *entries, const uint32 *members, uint32 n, const float *centroid,
-				  const Segment *segment)
+/* Puts an empty segment at the start of a writer's list, and creates its image. */
+static void
+begin_segment(ListWriter *writer)
 {
-	uint8 *image = palloc0(segment->layout->end);
-	SegmentHeader *header = (SegmentHeader *) image;
-	size_t dims = entries->store->ivf->dims;
+	IvfStore *store = writer->entries->store;
+	SegmentHeader header = {.id = writer->list.block != 0 ? writer->list.id : ivf_new_id(store),
+							.next = writer->list.block,
+							.level = (uint8) writer->entries->level};
 
-	*header = segment->header;
-	header->nwritten = n;
+	ivf_segment_allocate(store, &header, Min(writer->nleft + writer->nspare, IVF_MAX_SLOTS), 0,
+						 &writer->segment);
+	Assert(header.level == 0 ||
+		   (header.next == 0 && writer->nleft <= writer->segment.layout->capacity));
 	/* its children have lower ids */
-	header->stamp = entries->level > 0 ? header->id : 0;
-	memcpy(header + 1, centroid, dims * sizeof(float));
-	for (uint32 slot = 0; slot < n; slot++)
-	{
-		CHECK_FOR_INTERRUPTS();
-		put_entry(entries, members[slot], segment, slot, image);
-		ivf_slots_add(header->live, slot);
-		if (segment->format->quantizer.metric == METRIC_IP)
-			header->longest =
-				fmaxf(header->longest,
-					  (float) distance_length(entries->vectors + members[slot] * dims, dims));
-		if (entries->sources[members[slot]].is_killed)
-			ivf_slots_add(header->killed, slot);
-		if (ivf_entry_is_requantized(entries, members[slot]))
-			header->nrequantized = (uint16) (slot + 1);
-	}
-	ivf_segment_write(entries->store, segment->ref.block, 0, segment->layout->end, image);
-	pfree(image);
+	writer->segment.header.stamp = header.level > 0 ? header.id : 0;
+	writer->list = writer->segment.ref;
+	writer->image = palloc0(writer->segment.layout->end);
+	memcpy(writer->image + sizeof(SegmentHeader), writer->centroid,
+		   store->ivf->dims * sizeof(float));
+}
+
+void
+ivf_list_add(ListWriter *writer, const EncodedEntry *encoded)
+{
+	const Segment *segment = &writer->segment;
+	SegmentHeader *header = &writer->segment.header;
+	uint32 slot;
+
+	Assert(writer->nleft > 0);
+	CHECK_FOR_INTERRUPTS();
+	if (writer->image == NULL)
+		begin_segment(writer);
+	slot = header->nwritten++;
+	put_entry(writer->entries, encoded, segment, slot, writer->image);
+	ivf_slots_add(header->live, slot);
+	if (segment->format->quantizer.metric == METRIC_IP)
+		header->longest = fmaxf(header->longest, encoded->length);
+	if (encoded->is_killed)
+		ivf_slots_add(header->killed, slot);
+	if (encoded->is_requantized)
+		header->nrequantized = (uint16) (slot + 1);
+	if (--writer->nleft > 0 && header->nwritten < segment->layout->capacity)
+		return;
+	memcpy(writer->image, header, sizeof(SegmentHeader));
+	ivf_segment_write(writer->entries->store, segment->ref.block, 0, segment->layout->end,
+					  writer->image);
+	pfree(writer->image);
+	writer->image = NULL;
 }
 
 /* Sets the vector of entry i from its slot in `image`. Returns false if it is not finite. */

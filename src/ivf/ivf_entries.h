@@ -33,8 +33,31 @@ typedef struct IvfEntries
 	char *data;
 	Size data_size;
 	void *code; /* working memory for encoding */
+	uint8 *block;
 	void *scratch;
 } IvfEntries;
+
+/* An entry that has been encoded for the centroid of a list. */
+typedef struct EncodedEntry
+{
+	float length; /* of its vector, for SegmentHeader.longest; otherwise 0 */
+	bool is_killed;
+	bool is_requantized;
+	/* its row of a block, its further bits, and then its part of IvfEntries.data */
+	uint8 bytes[FLEXIBLE_ARRAY_MEMBER];
+} EncodedEntry;
+
+/* Adds new segments to a pending list. The caller initializes the first five fields. */
+typedef struct ListWriter
+{
+	const IvfEntries *entries; /* only tells the format */
+	const float *centroid;
+	uint32 nleft;  /* number of entries that will be added */
+	uint32 nspare; /* number of slots to leave free */
+	ListRef list;  /* its first segment; block 0: the list does not exist yet */
+	Segment segment;
+	uint8 *image; /* the stream of the segment that is being filled, or NULL */
+} ListWriter;
 
 /* Returns an empty array of entries, allocated in the current context. */
 extern IvfEntries *ivf_entries_create(IvfStore *store, int level, const IncludedColumns *included);
@@ -90,11 +113,18 @@ extern void ivf_entries_free(IvfEntries *entries);
 extern void ivf_write_entry(const IvfEntries *entries, uint32 i, const Segment *segment,
 							uint32 slot);
 
+/* Returns the size of an EncodedEntry for these entries, in bytes. It is a multiple of 4. */
+extern Size ivf_encoded_size(const IvfEntries *entries);
+
+/* Encodes entry i for a list with this centroid. Sets all bytes of *encoded. */
+extern void ivf_entry_encode(const IvfEntries *entries, uint32 i, const float *centroid,
+							 EncodedEntry *encoded);
+
 /*
- * Writes a centroid and the n entries whose numbers are in `members` to a segment that has just
- * been allocated. Requantized entries should come first.
+ * Adds an entry to a list. Allocates and writes segments as needed; after the last entry,
+ * writer->list is complete. Requantized entries should come first. The caller holds the maintenance
+ * lock, or builds the index.
  */
-extern void ivf_write_entries(const IvfEntries *entries, const uint32 *members, uint32 n,
-							  const float *centroid, const Segment *segment);
+extern void ivf_list_add(ListWriter *writer, const EncodedEntry *encoded);
 
 #endif /* HNSWC_IVF_ENTRIES_H */

@@ -59,30 +59,6 @@ ivf_entries_add_partition(IvfEntries *entries, const IvfPartition *partition)
 								 partition->centroids + c * entries->store->ivf->dims);
 }
 
-/*
- * Puts a new segment at the start of a list, or creates the list. Fills it with the first of the n
- * entries whose numbers are in `members`, and returns how many it has taken.
- */
-static uint32
-write_segment(const IvfEntries *entries, const uint32 *members, uint32 n, const float *centroid,
-			  ListRef *list)
-{
-	IvfStore *store = entries->store;
-	SegmentHeader header = {.id = list->block != 0 ? list->id : ivf_new_id(store),
-							.next = list->block,
-							.level = (uint8) entries->level};
-	Segment segment;
-
-	ivf_segment_allocate(store, &header,
-						 Min(n + (entries->level > 0 ? IVF_SPARE_SLOTS : 0), IVF_MAX_SLOTS), 0,
-						 &segment);
-	Assert(entries->level == 0 || (header.next == 0 && n <= segment.layout->capacity));
-	n = Min(n, segment.layout->capacity);
-	ivf_write_entries(entries, members, n, centroid, &segment);
-	*list = segment.ref;
-	return n;
-}
-
 /* Writes the numbers of the entries of cluster c to `members`, and returns how many there are. */
 static uint32
 find_members(const uint32 *owners, uint32 n, uint32 c, uint32 *members)
@@ -115,18 +91,24 @@ static void
 write_lists(IvfPartition *partition, const IvfEntries *entries, const uint32 *owners)
 {
 	uint32 *members = palloc(entries->n * sizeof(uint32));
+	EncodedEntry *encoded = palloc(ivf_encoded_size(entries));
 
 	for (uint32 c = 0; c < partition->k; c++)
 	{
 		uint32 n = find_members(owners, entries->n, c, members);
+		ListWriter writer = {entries, partition->centroids + c * entries->store->ivf->dims, n,
+							 entries->level > 0 ? IVF_SPARE_SLOTS : 0, partition->lists[c]};
 
 		CHECK_FOR_INTERRUPTS();
 		put_requantized_first(entries, members, n);
-		for (uint32 done = 0; done < n;)
-			done += write_segment(entries, members + done, n - done,
-								  partition->centroids + c * entries->store->ivf->dims,
-								  &partition->lists[c]);
+		for (uint32 i = 0; i < n; i++)
+		{
+			ivf_entry_encode(entries, members[i], writer.centroid, encoded);
+			ivf_list_add(&writer, encoded);
+		}
+		partition->lists[c] = writer.list;
 	}
+	pfree(encoded);
 	pfree(members);
 }
 

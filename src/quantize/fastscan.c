@@ -184,6 +184,31 @@ fastscan_encode(const FastScanQuantizer *quantizer, const float *vector, const f
 					  length);
 }
 
+void
+fastscan_get_row(const FastScanQuantizer *quantizer, const uint8_t *block, size_t row,
+				 uint8_t *bytes)
+{
+	size_t size = quantizer->code_size;
+
+	for (size_t j = 0; j < size; j++)
+		bytes[j] = block[block_position(row, j)];
+	/* `add`, and then the factors */
+	for (size_t j = size; j < quantizer->block_size / BLOCK_ROWS; j += sizeof(float))
+		memcpy(bytes + j, block + BLOCK_ROWS * j + row * sizeof(float), sizeof(float));
+}
+
+void
+fastscan_put_row(const FastScanQuantizer *quantizer, uint8_t *block, size_t row,
+				 const uint8_t *bytes)
+{
+	size_t size = quantizer->code_size;
+
+	for (size_t j = 0; j < size; j++)
+		block[block_position(row, j)] = bytes[j];
+	for (size_t j = size; j < quantizer->block_size / BLOCK_ROWS; j += sizeof(float))
+		memcpy(block + BLOCK_ROWS * j + row * sizeof(float), bytes + j, sizeof(float));
+}
+
 /* Returns the factor that brings numbers up to this absolute value into [-limit, limit]. */
 static float
 scale_into(float greatest, float limit)

@@ -79,6 +79,14 @@ typedef struct FastScanCode
 extern void fastscan_encode(const FastScanQuantizer *quantizer, const float *vector,
 							const float *centroid, FastScanCode code, void *scratch);
 
+/* Copies the part of a row's code that is in its block to block_size / BLOCK_ROWS bytes. */
+extern void fastscan_get_row(const FastScanQuantizer *quantizer, const uint8_t *block, size_t row,
+							 uint8_t *bytes);
+
+/* Copies the result of fastscan_get_row() to a row of a block. Other rows do not change. */
+extern void fastscan_put_row(const FastScanQuantizer *quantizer, uint8_t *block, size_t row,
+							 const uint8_t *bytes);
+
 /* A query, prepared for the rows of one centroid. */
 typedef struct FastScanQuery
 {
