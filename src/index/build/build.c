@@ -131,6 +131,8 @@ scan_table(Build *build)
 	build->row_cxt =
 		AllocSetContextCreate(CurrentMemoryContext, "hnsw build row", ALLOCSET_DEFAULT_SIZES);
 	build->methods->begin_rows(process);
+	if (process->is_leader)
+		progress_phase(PHASE_SORT);
 	/* a serial scan starts at the first block, so that the same table gives the same index */
 	heap_tuples = table_index_build_scan(
 		process->heap, process->index, build->info, build->scan != NULL, process->is_leader,
@@ -307,7 +309,6 @@ build_index(Relation heap, Relation index, IndexInfo *info, IndexParams *params,
 
 	progress_phase(PHASE_TRAIN);
 	build.methods->prepare(heap, index, info, params, &plan);
-	progress_phase(PHASE_SORT);
 	progress_expect(plan.rows);
 	if (!start_workers(&build, build_workers(heap, index, info), &plan))
 	{
