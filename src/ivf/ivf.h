@@ -15,6 +15,8 @@
 
 extern const BuildMethods ivf_build_methods;
 
+/* ivf_cells.c */
+
 /*
  * Returns the maintenance_work_mem beyond which a build of this many rows gains nothing, in bytes.
  */

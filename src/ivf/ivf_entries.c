@@ -173,12 +173,13 @@ slot_code_in(const Segment *segment, uint32 slot, uint8 *image)
 }
 
 Size
-ivf_encoded_size(const IvfEntries *entries)
+ivf_encoded_size(const IvfLevel *format)
 {
-	const FastScanQuantizer *quantizer = &entries->format->quantizer;
+	const FastScanQuantizer *quantizer = &format->quantizer;
 
 	return INTALIGN(offsetof(EncodedEntry, bytes) + quantizer->block_size / BLOCK_ROWS +
-					quantizer->further_size + entries->data_size);
+					quantizer->further_size + format->target_size + format->included_size +
+					format->vector_size);
 }
 
 void
@@ -188,7 +189,7 @@ ivf_entry_encode(const IvfEntries *entries, uint32 i, const float *centroid, Enc
 	const float *vector = ivf_entry_vector(entries, i);
 	uint8 *further = encoded->bytes + quantizer->block_size / BLOCK_ROWS;
 
-	memset(encoded, 0, ivf_encoded_size(entries));
+	memset(encoded, 0, ivf_encoded_size(entries->format));
 	if (quantizer->metric == METRIC_IP)
 		encoded->length = (float) distance_length(vector, quantizer->dims);
 	encoded->is_killed = entries->sources[i].is_killed;
@@ -230,7 +231,7 @@ ivf_write_entry(const IvfEntries *entries, uint32 i, const Segment *segment, uin
 	SlotRanges ranges = slot_ranges(segment, slot);
 	uint8 *image = palloc(segment->layout->end);
 	float *centroid = (float *) (image + sizeof(SegmentHeader));
-	EncodedEntry *encoded = palloc(ivf_encoded_size(entries));
+	EncodedEntry *encoded = palloc(ivf_encoded_size(entries->format));
 
 	ivf_read_centroid(store, block, centroid);
 	ivf_entry_encode(entries, i, centroid, encoded);

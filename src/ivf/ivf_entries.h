@@ -113,8 +113,8 @@ extern void ivf_entries_free(IvfEntries *entries);
 extern void ivf_write_entry(const IvfEntries *entries, uint32 i, const Segment *segment,
 							uint32 slot);
 
-/* Returns the size of an EncodedEntry for these entries, in bytes. It is a multiple of 4. */
-extern Size ivf_encoded_size(const IvfEntries *entries);
+/* Returns the size of an EncodedEntry of a level, in bytes. It is a multiple of 4. */
+extern Size ivf_encoded_size(const IvfLevel *format);
 
 /* Encodes entry i for a list with this centroid. Sets all bytes of *encoded. */
 extern void ivf_entry_encode(const IvfEntries *entries, uint32 i, const float *centroid,

@@ -10,7 +10,7 @@
 #include "ivf/ivf_partition.h"
 
 /* A build makes more leaves than planned by this factor, because it splits long ones. */
-#define LEAVES_EXCESS 1.15
+#define LEAVES_EXCESS 1.1
 
 /* The leaves of a new index have between a half and one and a half times the average rows. */
 void

@@ -12,14 +12,13 @@
 #include "scan/candidates.h"
 #include "utils/memutils.h"
 
-/* Maximum number of entries of a new list. So a list gets many more before it is split. */
-#define LONG_LIST (3 * IVF_LIST_ROWS / 2)
-
 /* A list is full if it needs a split, and has this multiple of the entries that were expected. */
 #define SAMPLE_RESERVE 1.25
 
 /* Iterations of k-means. With more, searches of a grown index scan as many rows. */
 #define ROUNDS 3
+/* Iterations for the leaves of a build, which have no seeds. 16 are no better for minilm-384. */
+#define BUILD_ROUNDS 8
 
 /*
  * An entry is an outlier if its squared distance from the centroid is this multiple of the median.
@@ -91,7 +90,7 @@ static void
 write_lists(IvfPartition *partition, const IvfEntries *entries, const uint32 *owners)
 {
 	uint32 *members = palloc(entries->n * sizeof(uint32));
-	EncodedEntry *encoded = palloc(ivf_encoded_size(entries));
+	EncodedEntry *encoded = palloc(ivf_encoded_size(entries->format));
 
 	for (uint32 c = 0; c < partition->k; c++)
 	{
@@ -289,7 +288,7 @@ find_clusters(Clustering *clusters, double total, const float *seeds, uint32 nse
 	/* if one cluster has become two, k-means has seen all entries already */
 	if (nseeds != 1 || wanted != 2)
 		iterate(entries->store->ivf, entries->vectors, entries->n, clusters->centroids, clusters->k,
-				ROUNDS, clusters->owners);
+				nseeds == 0 && entries->level == 0 ? BUILD_ROUNDS : ROUNDS, clusters->owners);
 
 	for (int round = 0; round < OUTLIER_ROUNDS; round++)
 	{
@@ -302,27 +301,39 @@ find_clusters(Clustering *clusters, double total, const float *seeds, uint32 nse
 		move_centroids(clusters);
 	}
 	for (largest = largest_cluster(clusters, &count);
-		 count > Max(LONG_LIST * entries->n / total, 1) && clusters->k < most;
+		 count > Max(IVF_LONG_LIST * entries->n / total, 1) && clusters->k < most;
 		 largest = largest_cluster(clusters, &count))
 		split_cluster(clusters, largest);
 }
 
+bool
+ivf_needs_origin_leaf(const IvfIndex *ivf, const float *vector, const float *centroid,
+					  double length_limit)
+{
+	double length;
+
+	if (isinf(length_limit))
+		return false;
+	length = distance_length(vector, ivf->dims);
+	return length > length_limit &&
+		   (centroid == NULL ||
+			distance->sum(METRIC_L2, elements_floats(vector), elements_floats(centroid),
+						  ivf->dims) > REPRESENTED * length * length);
+}
+
 /*
- * Returns true if entry i is a long row that searches would not find by the centroid of its owner.
- * The centroid of a tiny list is near its rows in any case, so that does not count.
+ * Returns true if entry i needs an origin leaf instead of its owner. The centroid of a tiny list is
+ * near its rows in any case, so that does not count.
  */
 static bool
 needs_origin_leaf(const IvfPartition *partition, const IvfEntries *entries, uint32 i, uint32 owner,
 				  bool is_tiny)
 {
-	double length;
+	const IvfIndex *ivf = entries->store->ivf;
 
-	if (isinf(partition->length_limit))
-		return false;
-	length = distance_length(ivf_entry_vector(entries, i), entries->store->ivf->dims);
-	return length > partition->length_limit &&
-		   (is_tiny ||
-			distance_from(entries, i, partition->centroids, owner) > REPRESENTED * length * length);
+	return ivf_needs_origin_leaf(ivf, ivf_entry_vector(entries, i),
+								 is_tiny ? NULL : partition->centroids + owner * ivf->dims,
+								 partition->length_limit);
 }
 
 /*
@@ -341,7 +352,7 @@ origin_leaf(IvfPartition *partition, size_t dims, uint32 owner)
 		partition->room = repalloc(partition->room, (k + 1) * sizeof(double));
 		memset(partition->centroids + k * dims, 0, dims * sizeof(float));
 		partition->lists[k] = (ListRef){0};
-		partition->room[k] = LONG_LIST;
+		partition->room[k] = IVF_LONG_LIST;
 		partition->k++;
 	}
 	return partition->k > partition->nclusters ? partition->k - 1 : owner;
@@ -367,14 +378,15 @@ separate_long_rows(IvfPartition *partition, const IvfEntries *entries, const uin
 		   (partition->k - partition->nclusters) * dims * sizeof(float));
 }
 
-IvfPartition
-ivf_partition(const IvfEntries *entries, double total, const float *seeds, uint32 nseeds,
-			  uint32 most, double length_limit)
+/* Like ivf_partition(), but sets the list of each entry in `owners` instead of writing it. */
+static IvfPartition
+divide(const IvfEntries *entries, double total, const float *seeds, uint32 nseeds, uint32 most,
+	   double length_limit, uint32 *owners)
 {
 	Clustering clusters = {
 		.entries = entries,
 		.dims = entries->store->ivf->dims,
-		.owners = palloc(entries->n * sizeof(uint32)),
+		.owners = owners,
 		.members = palloc(entries->n * sizeof(uint32)),
 	};
 	IvfPartition partition;
@@ -397,10 +409,39 @@ ivf_partition(const IvfEntries *entries, double total, const float *seeds, uint3
 			Max(SAMPLE_RESERVE * counts[c] * total / entries->n, IVF_SPLIT_ROWS) - counts[c];
 	separate_long_rows(&partition, entries, counts, clusters.owners);
 	pfree(counts);
-	write_lists(&partition, entries, clusters.owners);
 	pfree(clusters.members);
-	pfree(clusters.owners);
 	return partition;
+}
+
+IvfPartition
+ivf_partition(const IvfEntries *entries, double total, const float *seeds, uint32 nseeds,
+			  uint32 most, double length_limit)
+{
+	uint32 *owners = palloc(entries->n * sizeof(uint32));
+	IvfPartition partition = divide(entries, total, seeds, nseeds, most, length_limit, owners);
+
+	write_lists(&partition, entries, owners);
+	pfree(owners);
+	return partition;
+}
+
+IvfPartition
+ivf_find_centroids(IvfStore *store, float *vectors, uint32 n, double total, double length_limit)
+{
+	size_t dims = store->ivf->dims;
+	uint32 *owners = palloc(n * sizeof(uint32));
+	IvfPartition all = divide(&(IvfEntries){store, .n = n, .vectors = vectors}, total, NULL, 0,
+							  IVF_ANY_NUMBER, length_limit, owners);
+	IvfPartition used = {.centroids = all.centroids};
+	bool *is_used = palloc0(all.k * sizeof(bool));
+
+	for (uint32 i = 0; i < n; i++)
+		is_used[owners[i]] = true;
+	for (uint32 c = 0; c < all.nclusters; c++)
+		if (is_used[c])
+			memmove(used.centroids + used.k++ * dims, all.centroids + c * dims,
+					dims * sizeof(float));
+	return used;
 }
 
 /*

@@ -13,6 +13,9 @@
 /* A list with more entries than this is split. */
 #define IVF_SPLIT_ROWS (2 * IVF_LIST_ROWS)
 
+/* Maximum number of entries of a cluster. So a new list gets many more before it is split. */
+#define IVF_LONG_LIST (3 * IVF_LIST_ROWS / 2)
+
 /* Maximum number of lists that replace others at once. A parent needs as many free slots. */
 #define IVF_MAX_NEW_LISTS 32
 
@@ -54,6 +57,20 @@ extern uint32 ivf_entries_fitting(const IvfIndex *ivf, double bytes);
  */
 extern IvfPartition ivf_partition(const IvfEntries *entries, double total, const float *seeds,
 								  uint32 nseeds, uint32 most, double length_limit);
+
+/*
+ * Like ivf_partition() for n transformed vectors of rows, but writes nothing. The result has only
+ * `k` and `centroids`, without those of origin leaves and of empty lists.
+ */
+extern IvfPartition ivf_find_centroids(IvfStore *store, float *vectors, uint32 n, double total,
+									   double length_limit);
+
+/*
+ * Returns true if a transformed vector is longer than `length_limit`, and searches would not find
+ * it by this centroid, which may be NULL.
+ */
+extern bool ivf_needs_origin_leaf(const IvfIndex *ivf, const float *vector, const float *centroid,
+								  double length_limit);
 
 /*
  * Adds each entry to the nearest list of a partition that is not full. Without that limit, equal

@@ -31,11 +31,11 @@
 #define AUTO_EXPONENT 0.33
 /*
  * Beyond SMALL_INDEX leaves, that is multiplied by this power of their ratio, up to a limit. It
- * keeps the recall of minilm-384 above 0.97, and above 0.92 for its questions.
+ * keeps the recall of minilm-384 above 0.98, and above 0.95 for its questions.
  */
 #define SMALL_INDEX 128
-#define LARGE_EXPONENT 0.48
-#define MAX_LARGE_FACTOR 3.5
+#define LARGE_EXPONENT 0.43
+#define MAX_LARGE_FACTOR 3.2
 /* It doubles them while the farther half has more than this fraction of the nearest rows. */
 #define AUTO_GAIN 0.08
 
