@@ -63,6 +63,8 @@ foreach my $case (
 	my $rows = $rows * ($method eq 'ivfflat' ? 2 : 1);
 	# the leaves of ivfflat are renewed, beside the old ones, after they got twice their rows
 	my $batch = $rows / ($method eq 'ivfflat' ? 1 : 5);
+	# the size at which ivfflat settles depends on its first renewals, one in every few rounds
+	my $rounds = $rounds * ($method eq 'ivfflat' ? 2 : 1);
 	my @sizes;
 
 	$node->safe_psql('postgres', "CREATE TABLE $table (id int, v vector(${\dims_of($table)}))");
