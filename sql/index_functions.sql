@@ -56,11 +56,12 @@ COMMENT ON FUNCTION hnsw_stats(regclass, boolean) IS
 
 CREATE FUNCTION hnsw_estimate(rows bigint, dims integer, opclass text DEFAULT 'vector_l2_ops', options text[] DEFAULT '{}',
 	method text DEFAULT 'hnsw',
-	OUT node_bytes bigint, OUT vector_bytes bigint, OUT bytes bigint, OUT memory_bytes bigint, OUT maintenance_work_mem text)
+	OUT node_bytes bigint, OUT vector_bytes bigint, OUT bytes bigint, OUT memory_bytes bigint, OUT maintenance_work_mem text,
+	OUT temporary_bytes bigint)
 	AS 'MODULE_PATHNAME' LANGUAGE C STABLE STRICT PARALLEL SAFE;
 
 COMMENT ON FUNCTION hnsw_estimate(bigint, integer, text, text[], text) IS
-	'size of an index with that number of rows, and the memory to build it in';
+	'size of an index with that number of rows, and the memory and temporary files to build it';
 
 CREATE FUNCTION hnsw_prewarm(index regclass, what text DEFAULT 'all') RETURNS bigint
 	AS 'MODULE_PATHNAME' LANGUAGE C VOLATILE STRICT PARALLEL RESTRICTED;

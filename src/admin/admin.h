@@ -142,8 +142,9 @@ typedef struct IndexEstimate
 	double node_pages; /* of all layers or levels */
 	double vector_pages;
 	double other_pages;
-	double memory_pages; /* as in IndexCounts */
-	double build_bytes;  /* of maintenance_work_mem */
+	double memory_pages;    /* as in IndexCounts */
+	double build_bytes;     /* of maintenance_work_mem */
+	double temporary_bytes; /* peak of a build's temporary files; 0: unknown */
 } IndexEstimate;
 
 /* prewarm.c */

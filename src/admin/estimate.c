@@ -91,7 +91,7 @@ hnsw_estimate(PG_FUNCTION_ARGS)
 	const IndexKind *kind = find_kind(text_to_cstring(PG_GETARG_TEXT_PP(4)));
 	const IndexOptions *parsed;
 	IndexParams params = {kind};
-	IndexEstimate estimate;
+	IndexEstimate estimate = {0};
 	ResultRow row;
 	double all;
 
@@ -113,5 +113,9 @@ hnsw_estimate(PG_FUNCTION_ARGS)
 	row_add(&row, Int64GetDatum((int64) estimate.memory_pages * BLCKSZ));
 	row_add(&row, CStringGetTextDatum(
 					  psprintf("%.0fMB", ceil(estimate.build_bytes / (1024.0 * 1024.0)))));
+	if (estimate.temporary_bytes > 0 || rows == 0)
+		row_add(&row, Int64GetDatum((int64) estimate.temporary_bytes));
+	else
+		row_add_null(&row);
 	return row_finish(&row);
 }

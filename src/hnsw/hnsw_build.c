@@ -3,7 +3,7 @@
  *
  * The codes are trained with a sample, which also gives the clusters by which rows are placed on
  * pages. For an empty table the centroid is zero: codes are valid, but less accurate. Then the
- * steps of hnsw_build.h follow. Each reads the shuffle that the step before it has written.
+ * steps follow, in which all processes take part. They pass their results on in shuffles.
  */
 #include "postgres.h"
 
@@ -24,18 +24,30 @@
 #define CLUSTER_SAMPLE_ROWS 8
 /* Number of element pages per cluster. */
 #define CLUSTER_PAGES 16
-/* Maximum number of clusters. It limits the sample, and the time to find a row's cluster. */
-#define MAX_CLUSTERS 4096
 /*
  * Rounds of k-means for placing rows. More rounds hardly move the centroids.
  */
 #define PLACE_ROUNDS 3
 
+/* The steps after the table scan. */
+typedef enum GraphStep
+{
+	STEP_END_SCAN,
+	STEP_WRITE,
+	STEP_ASSIGN,
+	STEP_ROUNDS, /* two steps for each round: its parts are filled, and then compared */
+	STEP_SELECT = STEP_ROUNDS + 2 * PART_ROUNDS,
+	STEP_INSERT,
+} GraphStep;
+
+/* Number of the shuffles in GraphBuild that are shared. */
+#define SHARED_SHUFFLES (4 + PART_ROUNDS)
+
 /* The memory that the processes of a build share. */
 typedef struct GraphShared
 {
-	ShuffleShared shuffles[GRAPH_STEPS - 1]; /* the results of the steps */
-	pg_atomic_uint32 nparts;
+	ShuffleShared shuffles[SHARED_SHUFFLES];
+	GraphCounters counters;
 	Clusters clusters; /* with its arrays */
 } GraphShared;
 
@@ -54,6 +66,23 @@ graph_build_memory(const IndexParams *params, double rows)
 	params_layout(params, &layout);
 	return (double) SAMPLE_MEMORY_DIVISOR * CLUSTER_SAMPLE_ROWS * count_clusters(rows, &layout) *
 		   params->spec.dims * sizeof(float);
+}
+
+double
+graph_build_files(const IndexParams *params, double rows)
+{
+	PageLayout layout;
+	double edges = graph_expected_edges(params) * sizeof(CandidateEdge);
+	double part_row;
+	double parts;
+	double before_last_round;
+
+	params_layout(params, &layout);
+	part_row = offsetof(PartRow, code) + layout.code_size;
+	parts = part_row * FIRST_FANOUT / PART_ROUNDS;
+	before_last_round = sizeof(Assignment) + part_row + edges * (PART_ROUNDS - 1) / PART_ROUNDS;
+	/* the peak is when all pages are written, or at the start or the end of the last round */
+	return rows * Max(graph_row_size(&layout) + part_row, parts + Max(before_last_round, edges));
 }
 
 /* Returns the clusters by which rows are placed on pages, allocated in the current context. */
@@ -108,8 +137,23 @@ graph_init_shared(BuildProcess *process, const BuildPlan *plan)
 
 	for (int i = 0; i < lengthof(shared->shuffles) && process->seg != NULL; i++)
 		shuffle_init_shared(&shared->shuffles[i], process->nprocesses, process->seg);
-	pg_atomic_init_u32(&shared->nparts, 0);
+	pg_atomic_init_u32(&shared->counters.ngraphs, 0);
+	pg_atomic_init_u64(&shared->counters.assigned, 0);
 	memcpy(&shared->clusters, clusters, clusters->size);
+}
+
+/* Returns this process's access to the shared shuffle with this number. */
+static Shuffle *
+open_shuffle(BuildProcess *process, int number, Size record_size)
+{
+	GraphShared *shared = process->shared;
+	GraphBuild *build = process->own;
+	Shuffle *shuffle = shuffle_create(record_size, build->memory / 4);
+
+	Assert(number < SHARED_SHUFFLES);
+	if (process->seg != NULL)
+		shuffle_attach(shuffle, &shared->shuffles[number], process->seg);
+	return shuffle;
 }
 
 static void
@@ -118,70 +162,110 @@ graph_begin_rows(BuildProcess *process)
 	GraphShared *shared = process->shared;
 	GraphBuild *build = process->own = palloc0(sizeof(GraphBuild));
 	IndexState *state = state_get(process->index);
-	Size row_size = offsetof(PartRow, code) + graph_state(state)->layout.code_size;
-	Size sizes[] = {row_size, row_size, sizeof(CandidateEdge), sizeof(Chosen)};
+	const PageLayout *layout = &graph_state(state)->layout;
+	int nshuffles = 0;
 
+	build->heap = process->heap;
 	build->state = state;
 	build->pages = page_store_open(process->index, state, false);
-	build->quantizer = graph_state(state)->quantizer;
-	build->part_row_size = row_size;
+	build->part_row_size = offsetof(PartRow, code) + layout->code_size;
+	build->nprocesses = process->nprocesses;
+	build->is_leader = process->is_leader;
 	build->memory = (Size) maintenance_work_mem * 1024 / process->nprocesses;
-	build->nparts = &shared->nparts;
-	node_set_init(&build->elements, 0);
+	build->counters = &shared->counters;
 	build->rows = graph_rows_create(build, &shared->clusters);
-	for (int i = 0; i < lengthof(build->shuffles); i++)
-	{
-		build->shuffles[i] = shuffle_create(sizes[i], build->memory / 4);
-		if (process->seg != NULL)
-			shuffle_attach(build->shuffles[i], &shared->shuffles[i], process->seg);
-	}
+	build->table = open_shuffle(process, nshuffles++, graph_row_size(layout));
+	build->graphs = open_shuffle(process, nshuffles++, build->part_row_size);
+	build->assigned = shuffle_create(sizeof(Assignment) + build->part_row_size, build->memory / 16);
+	for (int round = 0; round < PART_ROUNDS; round++)
+		build->parts[round] = open_shuffle(process, nshuffles++, build->part_row_size);
+	build->edges = open_shuffle(process, nshuffles++, sizeof(CandidateEdge));
+	build->chosen = open_shuffle(process, nshuffles++, sizeof(Chosen));
 }
 
 static void
 graph_add_row(BuildProcess *process, const IndexRow *row)
 {
-	graph_rows_add(process->own, row, process->sort);
+	graph_rows_add(process->own, row);
+}
+
+/* Begins to read the input of a phase. The leader reports the phase, and then its progress. */
+static void
+begin_phase(const BuildProcess *process, BuildPhase phase, Shuffle *input)
+{
+	if (process->is_leader)
+		progress_phase(phase);
+	shuffle_begin_reading(input, process->is_leader ? progress_input : NULL);
+}
+
+static void
+fill_round(GraphBuild *build, int round)
+{
+	graph_fill_parts(build, round);
+	if (round == PART_ROUNDS - 1)
+		shuffle_free(build->assigned);
+	shuffle_end_writing(build->parts[round]);
+}
+
+static void
+compare_round(const BuildProcess *process, int round)
+{
+	GraphBuild *build = process->own;
+
+	begin_phase(process, PHASE_COMPARE, build->parts[round]);
+	progress_round(round, PART_ROUNDS);
+	graph_compare_parts(build, round);
+	shuffle_free(build->parts[round]);
+	if (round == PART_ROUNDS - 1)
+		shuffle_end_writing(build->edges);
 }
 
 static void
 graph_step(BuildProcess *process, int step)
 {
-	static const BuildPhase phases[GRAPH_STEPS] = {PHASE_WRITE, PHASE_WRITE, PHASE_COMPARE,
-												   PHASE_SELECT, PHASE_INSERT};
 	GraphBuild *build = process->own;
-	Shuffle *input = step > STEP_WRITE ? build->shuffles[step - 1] : NULL;
-	Shuffle *output = step < STEP_INSERT ? build->shuffles[step] : NULL;
 	MemoryContext cxt =
 		AllocSetContextCreate(CurrentMemoryContext, "hnsw build step", ALLOCSET_DEFAULT_SIZES);
 	MemoryContext old = MemoryContextSwitchTo(cxt);
 
-	if (process->is_leader)
-		progress_phase(phases[step]);
-	if (input != NULL)
-		shuffle_begin_reading(input, process->is_leader ? progress_input : NULL);
-	switch ((GraphStep) step)
+	switch (step)
 	{
-		case STEP_WRITE:
+		case STEP_END_SCAN:
 			if (process->is_leader)
-				graph_rows_write(build, process->sort, output);
+				row_sort_end(process->sort);
+			shuffle_end_writing(build->table);
 			break;
-		case STEP_SPLIT:
-			graph_split_graphs(build, input, output);
+		case STEP_WRITE:
+			begin_phase(process, PHASE_WRITE, build->table);
+			graph_rows_write(build);
+			shuffle_free(build->table);
+			shuffle_end_writing(build->graphs);
 			break;
-		case STEP_COMPARE:
-			graph_compare_parts(build, input, output);
+		case STEP_ASSIGN:
+			begin_phase(process, PHASE_PARTITION, build->graphs);
+			graph_assign_parts(build);
+			shuffle_free(build->graphs);
+			shuffle_end_writing(build->assigned);
+			shuffle_begin_reading(build->assigned, NULL);
+			(void) shuffle_next_bucket(build->assigned, NULL);
 			break;
 		case STEP_SELECT:
-			graph_select_links(build, input, output);
+			begin_phase(process, PHASE_SELECT, build->edges);
+			graph_select_links(build);
+			shuffle_free(build->edges);
+			shuffle_end_writing(build->chosen);
 			break;
 		case STEP_INSERT:
-			graph_insert_chosen(build, input);
+			begin_phase(process, PHASE_INSERT, build->chosen);
+			graph_insert_chosen(build);
+			shuffle_free(build->chosen);
 			break;
+		default:
+			if ((step - STEP_ROUNDS) % 2 == 0)
+				fill_round(build, (step - STEP_ROUNDS) / 2);
+			else
+				compare_round(process, (step - STEP_ROUNDS) / 2);
 	}
-	if (input != NULL)
-		shuffle_free(input);
-	if (output != NULL)
-		shuffle_end_writing(output);
 	MemoryContextSwitchTo(old);
 	MemoryContextDelete(cxt);
 }
@@ -199,7 +283,7 @@ const BuildMethods graph_build_methods = {
 	.begin_rows = graph_begin_rows,
 	.add_row = graph_add_row,
 	.step = graph_step,
-	.nsteps = GRAPH_STEPS,
+	.nsteps = STEP_INSERT + 1,
 	.finish = graph_finish,
 	.compute_statistics = statistics_compute,
 };

@@ -10,20 +10,13 @@
 #include "index/build/build.h"
 #include "hnsw/build/centroids.h"
 #include "index/build/shuffle.h"
-#include "hnsw/graph/node_set.h"
 #include "hnsw/node/node.h"
 
-/* The steps after the table scan, and the buckets and records of the shuffle that each writes. */
-typedef enum GraphStep
-{
-	STEP_WRITE,   /* for each graph, the PartRows of its elements */
-	STEP_SPLIT,   /* for each part, the PartRows of its elements */
-	STEP_COMPARE, /* for each range of elements, their CandidateEdges */
-	STEP_SELECT,  /* for each layer and range of elements, those that are Chosen */
-	STEP_INSERT,
-} GraphStep;
-
-#define GRAPH_STEPS (STEP_INSERT + 1)
+/*
+ * Number of rounds in which parts are compared. Each row is in several parts, so all parts together
+ * would be the largest temporary file. With 4 rounds, the candidate edges are.
+ */
+#define PART_ROUNDS 4
 
 /* An element in a part of its graph. */
 typedef struct PartRow
@@ -48,19 +41,37 @@ typedef struct Chosen
 	bool is_short; /* it gets links by L2 */
 } Chosen;
 
+/* Counters by which the processes of a build divide their work. */
+typedef struct GraphCounters
+{
+	pg_atomic_uint32 ngraphs;  /* graphs of keys that have got a number */
+	pg_atomic_uint64 assigned; /* elements that have been taken by graph_assign_parts() */
+} GraphCounters;
+
 /* The state of one process of a build. */
 typedef struct GraphBuild
 {
+	Relation heap;
 	IndexState *state;
 	PageStore *pages;
-	const Quantizer *quantizer; /* of the index's codes */
 	Size part_row_size;
-	Size memory;              /* this process's part of maintenance_work_mem, in bytes */
-	pg_atomic_uint32 *nparts; /* counts the parts of all processes */
-	Shuffle *shuffles[GRAPH_STEPS - 1];
+	int nprocesses;
+	bool is_leader;
+	Size memory; /* this process's part of maintenance_work_mem, in bytes */
+	GraphCounters *counters;
 	struct GraphRows *rows;
-	NodeSet elements; /* only in the leader */
+
+	/* The results of the steps, with their buckets and records. */
+	Shuffle *table;              /* for each cluster or some keys, the rows of the table */
+	Shuffle *graphs;             /* for each graph, the PartRows of its elements */
+	Shuffle *assigned;           /* not shared, one bucket: PartRows with their parts */
+	Shuffle *parts[PART_ROUNDS]; /* for each part of a round, the PartRows of its elements */
+	Shuffle *edges;              /* for each range of elements, their CandidateEdges */
+	Shuffle *chosen;             /* for each layer and range of elements, those that are Chosen */
 } GraphBuild;
+
+/* Maximum number of clusters. It limits the sample, and the time to find a row's cluster. */
+#define MAX_CLUSTERS 4096
 
 /*
  * Number of elements whose candidate edges are in one bucket, so that they fit into the CPU's
@@ -78,41 +89,63 @@ graph_range_size(const PageLayout *layout)
 
 /* hnsw_build.c */
 
-
 /*
  * Returns the bytes of maintenance_work_mem with which a build reads as large a sample as it can
  * use.
  */
 extern double graph_build_memory(const IndexParams *params, double rows);
 
+/* Returns the bytes that the temporary files of a build take at most at the same time. */
+extern double graph_build_files(const IndexParams *params, double rows);
+
 /* graph_rows.c */
 
+/* Returns the size of a record of GraphBuild.table in bytes. */
+extern Size graph_row_size(const PageLayout *layout);
 /* Allocates the state for the following two functions, in the current context. */
 extern struct GraphRows *graph_rows_create(GraphBuild *build, const Clusters *clusters);
-/* Encodes a row and adds it to the sort. Adds its key to the index if that is new. */
-extern void graph_rows_add(GraphBuild *build, const IndexRow *row, RowSort *sort);
+/* Encodes a row and adds it to build->table. Adds its key to the index if that is new. */
+extern void graph_rows_add(GraphBuild *build, const IndexRow *row);
 /*
- * STEP_WRITE: writes the rows as elements without links, sets build->elements, and ends the sort.
+ * Writes the rows of build->table as elements without links, and adds these to build->graphs. May
+ * read rows of the table again, and evaluate the index's expression for them.
  */
-extern void graph_rows_write(GraphBuild *build, RowSort *sort, Shuffle *graphs);
+extern void graph_rows_write(GraphBuild *build);
 
 /* graph_parts.c */
 
-/* STEP_SPLIT: divides each graph into overlapping parts. */
-extern void graph_split_graphs(GraphBuild *build, Shuffle *graphs, Shuffle *parts);
+/* Number of parts that an element is in, if its graph is larger than a leaf. */
+#define FIRST_FANOUT 6
+
+/* The start of a record of GraphBuild.assigned. A PartRow follows. */
+typedef struct Assignment
+{
+	uint32 parts[FIRST_FANOUT]; /* the nearest first; NO_PART if there are no more */
+} Assignment;
+
+#define NO_PART PG_UINT32_MAX
+
+/* Finds the overlapping parts for some elements of build->graphs, and adds to build->assigned. */
+extern void graph_assign_parts(GraphBuild *build);
+/* Copies the elements of build->assigned to their parts in build->parts[round]. */
+extern void graph_fill_parts(GraphBuild *build, int round);
 /*
- * STEP_COMPARE: divides each part into leaves, and adds candidate edges between near elements of a
- * leaf.
+ * Divides each part of build->parts[round] into leaves. Adds candidate edges between near elements
+ * of a leaf to build->edges.
  */
-extern void graph_compare_parts(GraphBuild *build, Shuffle *parts, Shuffle *edges);
+extern void graph_compare_parts(GraphBuild *build, int round);
+/* Returns the expected number of candidate edges of an element. */
+extern double graph_expected_edges(const IndexParams *params);
 
 /* graph_links.c */
 
-/* STEP_SELECT: writes the links of each element, and chooses the elements to be inserted. */
-extern void graph_select_links(GraphBuild *build, Shuffle *edges, Shuffle *chosen);
-/* STEP_INSERT: gives the chosen elements their upper nodes and further links. */
-extern void graph_insert_chosen(GraphBuild *build, Shuffle *chosen);
-/* Adds links to all elements that cannot be reached. Empties build->elements. */
+/*
+ * Writes the links of the elements of build->edges. Adds those that need a search to build->chosen.
+ */
+extern void graph_select_links(GraphBuild *build);
+/* Gives the elements of build->chosen their upper nodes and further links. */
+extern void graph_insert_chosen(GraphBuild *build);
+/* Adds links to all elements that cannot be reached. */
 extern void graph_connect(GraphBuild *build);
 
 #endif /* HNSWC_HNSW_BUILD_H */

@@ -46,4 +46,5 @@ graph_estimate(const IndexParams *params, double rows, IndexEstimate *estimate)
 	if (page_belongs_in_memory(&layout, PAGE_ELEMENT))
 		estimate->memory_pages += elements;
 	estimate->build_bytes = graph_build_memory(params, rows);
+	estimate->temporary_bytes = graph_build_files(params, rows);
 }

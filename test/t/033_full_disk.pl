@@ -53,7 +53,7 @@ $node->safe_psql(
 # Runs a statement that must fail soon.
 sub fails_soon
 {
-	my ($what, $statement) = @_;
+	my ($what, $statement, $message) = (@_, $full);
 	my ($stderr, $timed_out) = ('', 0);
 	my $failed = $node->psql(
 		'postgres', $statement,
@@ -61,7 +61,7 @@ sub fails_soon
 		timeout => $patience,
 		timed_out => \$timed_out);
 	ok(!$timed_out && $failed, "$what: the statement ends");
-	like($stderr, $full, "$what: there is an error");
+	like($stderr, $message, "$what: there is an error");
 	BAIL_OUT("$what hangs") if $timed_out;
 }
 
@@ -101,6 +101,12 @@ sub try_builds
 		'0', "$where: no process waits for a lock");
 }
 try_builds('a limit', 64, '');
+# the index fits, but the candidate edges do not
+fails_soon(
+	'a temporary file',
+	"SET maintenance_work_mem = '1MB';" . sprintf($create, 't_idx', 4, 600, ''),
+	qr/could not write to file .*pgsql_tmp/);
+is(join(' ', glob($node->data_dir . '/base/pgsql_tmp/*')), '', 'no temporary file is left');
 if ($ENV{HNSWC_SMALL_DISK})
 {
 	my $directory = "$ENV{HNSWC_SMALL_DISK}/full_disk";

@@ -10,6 +10,7 @@
 #include "postgres.h"
 
 #include "hnsw/hnsw_build.h"
+#include "hnsw/build/code_cache.h"
 #include "cacheline.h"
 #include "common/hashfn.h"
 #include "hnsw/graph/traversal.h"
@@ -27,6 +28,8 @@
 #define CHUNK 256
 /* Elements are inserted by layer, the highest first. From this layer on, the order is not kept. */
 #define ORDERED_LAYERS 4
+/* Minimum number of batches of a process when links are selected, so that all end together. */
+#define MIN_BATCHES 16
 
 /* Returns a random number for an element that depends only on its address and the seed. */
 static uint32
@@ -109,42 +112,73 @@ is_short(Selection *selection, NodeId node)
 			   graph_usual_length(selection->detector, 0, selection->select->candidates, n, 0);
 }
 
+/*
+ * Takes a batch of ranges from build->edges: as many as the cache has room for. Adds their
+ * candidates to the cache, and to the buckets of their elements. Returns false if no range is left.
+ */
+static bool
+take_batch(GraphBuild *build, CodeCache *cache, Shuffle *candidates)
+{
+	uint64 most = shuffle_count(build->edges) / (MIN_BATCHES * build->nprocesses);
+	uint64 taken = 0;
+	uint64 nedges;
+
+	while ((nedges = shuffle_next_bucket(build->edges, NULL)) > 0)
+	{
+		uint32 room = code_cache_room(cache);
+		CandidateEdge chunk[CHUNK];
+		int n;
+
+		while ((n = shuffle_read(build->edges, chunk, CHUNK)) > 0)
+			for (int i = 0; i < n; i++)
+			{
+				*(NodeId *) shuffle_add(candidates, chunk[i].node) = chunk[i].candidate;
+				code_cache_add(cache, chunk[i].candidate);
+			}
+		taken += nedges;
+		/* the next range will need about as much room as this one */
+		if (taken >= most || 2 * code_cache_room(cache) <= room)
+			break;
+	}
+	return taken > 0;
+}
+
 void
-graph_select_links(GraphBuild *build, Shuffle *edges, Shuffle *chosen)
+graph_select_links(GraphBuild *build)
 {
 	const PageLayout *layout = &graph_state(build->state)->layout;
-	GraphStore *store = &build->pages->store;
+	BlockNumber nblocks = RelationGetNumberOfBlocks(build->pages->reader.rel);
+	NodeId end = node_address(layout, nblocks, 0);
+	uint32 nranges = end / graph_range_size(layout) + 1;
+	/* if shared buffers easily hold the index, copying codes would only cost time: 30 % more */
+	CodeCache *cache =
+		code_cache_create(build->pages, nblocks > NBuffers / 2 ? end : 0, build->memory / 2);
+	GraphStore *store = code_cache_store(cache);
 	Selection selection = {store, graph_select_create(store, MAX_CANDIDATES),
 						   graph_detector_create(store)};
 	Shuffle *candidates = shuffle_create(sizeof(NodeId), build->memory / 4);
-	BlockNumber nblocks = RelationGetNumberOfBlocks(build->pages->reader.rel);
-	uint32 nranges = node_address(layout, nblocks, 0) / graph_range_size(layout) + 1;
-	uint32 range;
 
 	graph_select_use_matrices(selection.select);
 	visited_init(&selection.seen);
-	while (shuffle_next_bucket(edges, &range) > 0)
+	while (take_batch(build, cache, candidates))
 	{
-		CandidateEdge chunk[CHUNK];
 		NodeId node;
-		int n;
 
-		while ((n = shuffle_read(edges, chunk, CHUNK)) > 0)
-			for (int i = 0; i < n; i++)
-				*(NodeId *) shuffle_add(candidates, chunk[i].node) = chunk[i].candidate;
+		code_cache_load(cache);
 		shuffle_end_writing(candidates);
 		shuffle_begin_reading(candidates, NULL);
 		while (shuffle_next_bucket(candidates, &node) > 0)
 		{
 			int layer = element_layer(build, node, ORDERED_LAYERS);
+			uint32 bucket = (ORDERED_LAYERS - layer) * nranges + node / graph_range_size(layout);
 			Chosen element = {node, link_element(&selection, node, candidates) || layer > 0};
 
 			element.is_short = is_short(&selection, node);
 			if (element.is_inserted || element.is_short)
-				*(Chosen *) shuffle_add(chosen, (ORDERED_LAYERS - layer) * nranges + range) =
-					element;
+				*(Chosen *) shuffle_add(build->chosen, bucket) = element;
 		}
 		shuffle_reset(candidates);
+		code_cache_reset(cache);
 	}
 }
 
@@ -168,7 +202,7 @@ probe_element(GraphBuild *build, GraphProbe *probe, NodeId node, void *code)
 }
 
 void
-graph_insert_chosen(GraphBuild *build, Shuffle *chosen)
+graph_insert_chosen(GraphBuild *build)
 {
 	const IndexParams *params = &build->state->params;
 	GraphStore *store = &build->pages->store;
@@ -178,8 +212,8 @@ graph_insert_chosen(GraphBuild *build, Shuffle *chosen)
 	Chosen next;
 
 	graph_select_use_matrices(insert->select);
-	while (shuffle_next_bucket(chosen, NULL) > 0)
-		while (shuffle_read(chosen, &next, 1) > 0)
+	while (shuffle_next_bucket(build->chosen, NULL) > 0)
+		while (shuffle_read(build->chosen, &next, 1) > 0)
 		{
 			GraphElement element = {.code = code, .base = next.node};
 
@@ -245,13 +279,36 @@ link_from_neighbor(GraphStore *store, const NodeSet *unreached, NodeId node)
 	return true;
 }
 
+/* Returns the set of all elements, allocated in the current context. Reads all pages. */
+static NodeSet
+find_elements(PageReader *reader)
+{
+	const PageLayout *layout = reader_layout(reader);
+	BlockNumber nblocks = RelationGetNumberOfBlocks(reader->rel);
+	NodeSet elements;
+
+	node_set_init(&elements, node_address(layout, nblocks, 0));
+	for (BlockNumber block = 0; block < nblocks; block++)
+	{
+		Buffer buffer = reader_pin_any(reader, block, NULL);
+		const PageTail *tail = page_tail(BufferGetPage(buffer));
+
+		for (int slot = 0; tail->kind == PAGE_ELEMENT && slot < tail->used; slot++)
+			node_set_add(&elements, node_address(layout, block, slot));
+		reader_unpin(reader, buffer);
+		CHECK_FOR_INTERRUPTS();
+	}
+	return elements;
+}
+
 void
 graph_connect(GraphBuild *build)
 {
 	GraphStore *store = &build->pages->store;
 	GraphInsert *insert = graph_insert_create(store, build->state->params.ef_construction);
 	GraphProbe *probe = graph_probe_create(store, build->state->params.spec.dims);
-	Traversal traversal = traversal_begin(store, &build->elements, element_links, store);
+	NodeSet elements = find_elements(&build->pages->reader);
+	Traversal traversal = traversal_begin(store, &elements, element_links, store);
 	NodeId node;
 
 	for (uint64 next = 0; node_set_next(traversal.unreached, &next, &node);)

@@ -21,8 +21,7 @@
 
 /* Maximum number of rows of a leaf. */
 #define LEAF_ROWS TREE_MAX_POINTS
-/* Number of leaders that a row goes to in the first and the second split. Later it goes to one. */
-#define FIRST_FANOUT 6
+/* Number of leaders that a row goes to in the second split. Later it goes to one. */
 #define SECOND_FANOUT 3
 /* A part that has been split this often is cut into leaves, whatever the distances are. */
 #define MAX_DEPTH 8
@@ -40,6 +39,8 @@
 #define HOME_FACTOR 8
 /* Vectors are compared if codes do not tell a row from this number of others. */
 #define MOST_CONFUSED 12
+/* Number of elements that a process takes at a time for the first split: a few milliseconds. */
+#define ASSIGN_ROWS 1024
 
 /* The rows that all others are compared with: the leaders of a split, or the rows of a leaf. */
 typedef struct Columns
@@ -56,6 +57,7 @@ typedef struct Columns
 typedef struct Partitioner
 {
 	GraphBuild *build;
+	const Quantizer *quantizer;
 	int max_leaders;
 	Columns columns;
 	char *tile; /* up to PANEL_QUERIES rows of a part that is split */
@@ -65,7 +67,6 @@ typedef struct Partitioner
 	void *scratch;
 	float *dist;                  /* from a tile, or from all rows of a leaf, to the columns */
 	Shuffle *subparts[MAX_DEPTH]; /* the result of a split, by its depth */
-	Shuffle *edges;
 	uint32 range_size;
 	uint64 has_edge[LEAF_ROWS][LEAF_ROWS / 64]; /* pairs of rows of the leaf */
 } Partitioner;
@@ -80,22 +81,23 @@ partitioner_create(GraphBuild *build)
 	int n;
 
 	p->build = build;
+	p->quantizer = build->pages->store.quantizer;
 	p->max_leaders = (int) Max(MIN_LEADERS, Min(build->memory / 8 / per_leader, most));
 	n = Max(TYPEALIGN(PANEL_WIDTH, p->max_leaders), LEAF_ROWS);
 	p->columns = (Columns){
 		.rows = palloc(n * build->part_row_size),
 		.codes = palloc(n * sizeof(void *)),
 		.nodes = palloc(n * sizeof(NodeId)),
-		.memory = cacheline_alloc(code_columns_size(build->quantizer, n)),
+		.memory = cacheline_alloc(code_columns_size(p->quantizer, n)),
 		.pages = page_store_open(build->pages->reader.rel, build->state, false),
 		.vectors = palloc(n * sizeof(void *)),
 	};
 	p->tile = palloc(PANEL_QUERIES * build->part_row_size);
 	for (int i = 0; i < PANEL_QUERIES; i++)
-		p->query_memory[i] = cacheline_alloc(code_query_size(build->quantizer));
+		p->query_memory[i] = cacheline_alloc(code_query_size(p->quantizer));
 	if (exact != NULL)
 		p->vector_query_memory = cacheline_alloc(code_query_size(exact));
-	p->scratch = cacheline_alloc(code_scratch_size(build->quantizer));
+	p->scratch = cacheline_alloc(code_scratch_size(p->quantizer));
 	p->dist = cacheline_alloc(Max(PANEL_QUERIES * n, LEAF_ROWS * LEAF_ROWS) * sizeof(float));
 	p->range_size = graph_range_size(&graph_state(build->state)->layout);
 	return p;
@@ -118,7 +120,7 @@ prepare_columns(Partitioner *p, int n)
 		columns->codes[i] = row_at(p, columns->rows, i)->code;
 		columns->nodes[i] = row_at(p, columns->rows, i)->node;
 	}
-	columns->prepared = code_columns(p->build->quantizer, columns->memory, columns->codes, n);
+	columns->prepared = code_columns(p->quantizer, columns->memory, columns->codes, n);
 	columns->vectors[0] = NULL;
 }
 
@@ -130,7 +132,7 @@ static void
 compare_tile(Partitioner *p, char *rows, int n, int ncolumns, float *dist)
 {
 	for (int i = 0; i < n; i++)
-		p->queries[i] = code_query_from_code(p->build->quantizer, p->query_memory[i],
+		p->queries[i] = code_query_from_code(p->quantizer, p->query_memory[i],
 											 row_at(p, rows, i)->code, p->scratch);
 	code_matrix(p->queries, n, &p->columns.prepared, ncolumns, dist);
 }
@@ -189,7 +191,7 @@ find_nearest(Partitioner *p, NodeId node, const CodeQuery *query, float *dist, i
 static void
 add_edge(Partitioner *p, NodeId node, NodeId candidate)
 {
-	*(CandidateEdge *) shuffle_add(p->edges, node / p->range_size) =
+	*(CandidateEdge *) shuffle_add(p->build->edges, node / p->range_size) =
 		(CandidateEdge){node, candidate};
 }
 
@@ -205,6 +207,20 @@ add_edge_pair(Partitioner *p, uint32 a, uint32 b)
 	*word |= bit;
 	add_edge(p, p->columns.nodes[a], p->columns.nodes[b]);
 	add_edge(p, p->columns.nodes[b], p->columns.nodes[a]);
+}
+
+/* Returns the number of rows that a row gets candidate edges to, in a leaf other than its home. */
+static int
+count_nearest(const IndexParams *params)
+{
+	return Max(params->ef_construction / EF_PER_NEAREST, MIN_NEAREST);
+}
+
+/* Fitted to text embeddings, SIFT and random clusters, which differ by less than 7 %. */
+double
+graph_expected_edges(const IndexParams *params)
+{
+	return 44 * pow(count_nearest(params), 0.93);
 }
 
 /* Copies the distances of the n rows from `first` on to the rows before them. */
@@ -227,7 +243,7 @@ static void
 compare_leaf(Partitioner *p, int n)
 {
 	char *rows = p->columns.rows;
-	int nearest = Max(p->build->state->params.ef_construction / EF_PER_NEAREST, MIN_NEAREST);
+	int nearest = count_nearest(&p->build->state->params);
 	uint32 found[LEAF_ROWS];
 	int width;
 
@@ -256,26 +272,6 @@ compare_leaf(Partitioner *p, int n)
 		add_edge_pair(p, i, found[i]);
 }
 
-/* Makes `wanted` random rows of the current bucket the columns (Knuth's algorithm 3.4.2 S). */
-static void
-choose_leaders(Partitioner *p, Shuffle *part, uint64 nrows, int wanted, int depth)
-{
-	pg_prng_state random = seed_generator(nrows * MAX_DEPTH + depth);
-	int chosen = 0;
-
-	while (chosen < wanted)
-	{
-		int n = shuffle_read(part, p->tile, PANEL_QUERIES);
-
-		for (int i = 0; i < n; i++)
-			if (pg_prng_double(&random) * nrows-- < wanted - chosen)
-				memcpy(row_at(p, p->columns.rows, chosen++), row_at(p, p->tile, i),
-					   p->build->part_row_size);
-	}
-	prepare_columns(p, wanted);
-	shuffle_rewind(part);
-}
-
 static int
 fanout_at(int depth)
 {
@@ -292,49 +288,145 @@ count_leaders(const Partitioner *p, uint64 nrows, int depth)
 	return (int) Min(wanted, p->max_leaders);
 }
 
-/* Adds each row of the current bucket to the buckets of its nearest leaders, from `first` on. */
+/*
+ * Makes random rows of the current bucket the columns, one from each of equal sections. All
+ * processes choose the same ones.
+ */
 static void
-split(Partitioner *p, Shuffle *part, uint64 nrows, int depth, Shuffle *subparts, uint32 first)
+choose_leaders(Partitioner *p, Shuffle *part, uint64 nrows, int depth)
 {
-	int fanout = fanout_at(depth);
-	int n;
+	pg_prng_state random = seed_generator(nrows * MAX_DEPTH + depth);
+	int n = count_leaders(p, nrows, depth);
 
-	choose_leaders(p, part, nrows, count_leaders(p, nrows, depth), depth);
-	while ((n = shuffle_read(part, p->tile, PANEL_QUERIES)) > 0)
+	for (int i = 0; i < n; i++)
 	{
-		compare_tile(p, p->tile, n, p->columns.prepared.n, p->dist);
+		shuffle_seek(part, pg_prng_uint64_range(&random, i * nrows / n, (i + 1) * nrows / n - 1));
+		(void) shuffle_read(part, row_at(p, p->columns.rows, i), 1);
+	}
+	prepare_columns(p, n);
+}
+
+/*
+ * Reads the next rows of the current bucket into p->tile, at most `most`, and finds their nearest
+ * leaders. Returns the number of rows.
+ */
+static int
+find_leaders(Partitioner *p, Shuffle *part, uint64 most, int depth, Assignment *found)
+{
+	int n = shuffle_read(part, p->tile, (int) Min(most, PANEL_QUERIES));
+
+	compare_tile(p, p->tile, n, p->columns.prepared.n, p->dist);
+	for (int i = 0; i < n; i++)
+		find_nearest(p, row_at(p, p->tile, i)->node, p->queries[i],
+					 p->dist + i * p->columns.prepared.width, -1, fanout_at(depth), found[i].parts);
+	return n;
+}
+
+/*
+ * Assigns the next `count` elements of the current graph to its parts, whose numbers begin with
+ * `first`. If there are several, their leaders have been chosen.
+ */
+static void
+assign_rows(Partitioner *p, uint64 count, uint32 first, int nparts)
+{
+	GraphBuild *build = p->build;
+
+	while (count > 0)
+	{
+		Assignment found[PANEL_QUERIES] = {0};
+		int fanout = nparts > 1 ? FIRST_FANOUT : 1;
+		int n = nparts > 1 ? find_leaders(p, build->graphs, count, 0, found)
+						   : shuffle_read(build->graphs, p->tile, 1);
+
 		for (int i = 0; i < n; i++)
 		{
-			PartRow *row = row_at(p, p->tile, i);
-			uint32 found[FIRST_FANOUT];
+			Assignment *assignment = shuffle_add(build->assigned, 0);
 
-			find_nearest(p, row->node, p->queries[i], p->dist + i * p->columns.prepared.width, -1,
-						 fanout, found);
-			for (int j = 0; j < fanout; j++)
-			{
-				memcpy(shuffle_add(subparts, first + found[j]), row, p->build->part_row_size);
-				row->is_home = false;
-			}
+			for (int j = 0; j < FIRST_FANOUT; j++)
+				assignment->parts[j] = j < fanout ? first + found[i].parts[j] : NO_PART;
+			memcpy(assignment + 1, row_at(p, p->tile, i), build->part_row_size);
 		}
+		count -= n;
+	}
+}
+
+/*
+ * Each process visits all graphs, and so counts their elements and parts in the same way. It takes
+ * ASSIGN_ROWS consecutive elements at a time, which may be a piece of a graph or many small graphs.
+ */
+void
+graph_assign_parts(GraphBuild *build)
+{
+	Partitioner *p = partitioner_create(build);
+	uint64 next = pg_atomic_fetch_add_u64(&build->counters->assigned, ASSIGN_ROWS);
+	uint64 first_row = 0;
+	uint32 first_part = 0;
+	uint64 nrows;
+
+	while ((nrows = shuffle_visit_bucket(build->graphs)) > 0)
+	{
+		int nparts = nrows > LEAF_ROWS ? count_leaders(p, nrows, 0) : 1;
+		uint64 end = first_row + nrows;
+
+		if (next < end && nparts > 1)
+			choose_leaders(p, build->graphs, nrows, 0);
+		while (next < end)
+		{
+			uint64 count = Min(ASSIGN_ROWS - next % ASSIGN_ROWS, end - next);
+
+			shuffle_seek(build->graphs, next - first_row);
+			assign_rows(p, count, first_part, nparts);
+			next += count;
+			if (build->is_leader)
+				progress_input(next * build->part_row_size,
+							   shuffle_count(build->graphs) * build->part_row_size);
+			if (next % ASSIGN_ROWS == 0)
+				next = pg_atomic_fetch_add_u64(&build->counters->assigned, ASSIGN_ROWS);
+		}
+		first_row = end;
+		first_part += nparts;
 	}
 }
 
 void
-graph_split_graphs(GraphBuild *build, Shuffle *graphs, Shuffle *parts)
+graph_fill_parts(GraphBuild *build, int round)
 {
-	Partitioner *p = partitioner_create(build);
-	uint64 nrows;
+	Assignment *assignment = palloc(sizeof(Assignment) + build->part_row_size);
+	PartRow *row = (PartRow *) (assignment + 1);
 
-	while ((nrows = shuffle_next_bucket(graphs, NULL)) > 0)
+	shuffle_seek(build->assigned, 0);
+	while (shuffle_read(build->assigned, assignment, 1) > 0)
+		for (int j = 0; j < FIRST_FANOUT && assignment->parts[j] != NO_PART; j++)
+			if (assignment->parts[j] % PART_ROUNDS == round)
+			{
+				row->is_home = j == 0;
+				memcpy(shuffle_add(build->parts[round], assignment->parts[j] / PART_ROUNDS), row,
+					   build->part_row_size);
+			}
+}
+
+/* Adds each row of the current bucket to the buckets of its nearest leaders. */
+static void
+split(Partitioner *p, Shuffle *part, uint64 nrows, int depth, Shuffle *subparts)
+{
+	choose_leaders(p, part, nrows, depth);
+	shuffle_seek(part, 0);
+	while (nrows > 0)
 	{
-		int nparts = nrows > LEAF_ROWS ? count_leaders(p, nrows, 0) : 1;
-		uint32 first = pg_atomic_fetch_add_u32(build->nparts, nparts);
+		Assignment found[PANEL_QUERIES];
+		int n = find_leaders(p, part, nrows, depth, found);
 
-		if (nparts > 1)
-			split(p, graphs, nrows, 0, parts, first);
-		else
-			while (nrows-- > 0)
-				(void) shuffle_read(graphs, shuffle_add(parts, first), 1);
+		for (int i = 0; i < n; i++)
+		{
+			PartRow *row = row_at(p, p->tile, i);
+
+			for (int j = 0; j < fanout_at(depth); j++)
+			{
+				memcpy(shuffle_add(subparts, found[i].parts[j]), row, p->build->part_row_size);
+				row->is_home = false;
+			}
+		}
+		nrows -= n;
 	}
 }
 
@@ -364,7 +456,7 @@ compare_parts(Partitioner *p, Shuffle *parts, uint64 parent_rows, int depth)
 			p->subparts[depth] =
 				shuffle_create(p->build->part_row_size, p->build->memory / 4 >> depth);
 		subparts = p->subparts[depth];
-		split(p, parts, nrows, depth, subparts, 0);
+		split(p, parts, nrows, depth, subparts);
 		shuffle_end_writing(subparts);
 		shuffle_begin_reading(subparts, NULL);
 		compare_parts(p, subparts, nrows, depth + 1);
@@ -373,10 +465,7 @@ compare_parts(Partitioner *p, Shuffle *parts, uint64 parent_rows, int depth)
 }
 
 void
-graph_compare_parts(GraphBuild *build, Shuffle *parts, Shuffle *edges)
+graph_compare_parts(GraphBuild *build, int round)
 {
-	Partitioner *p = partitioner_create(build);
-
-	p->edges = edges;
-	compare_parts(p, parts, 0, 1);
+	compare_parts(partitioner_create(build), build->parts[round], 0, 1);
 }

@@ -1,10 +1,14 @@
 /*
  * graph_rows.c: sorts the rows of the table, and writes them as elements without links.
  *
- * Rows are sorted by their key, then by their cluster, and then by their code. So each graph has
- * consecutive pages, and equal vectors follow each other. The rows of a cluster are written in a
- * greedy order: next comes the one that is nearest to the last few. So near elements share pages,
- * and a search reads 25 to 35 % fewer pages than with clusters alone.
+ * The table scan encodes the rows and groups them by cluster, or by key if there are key columns. A
+ * process takes such a group, sorts it by key, cluster and code, and writes it to its own pages. So
+ * equal vectors follow each other, and a cluster has consecutive pages. Its rows are written in a
+ * greedy order: next comes the one that is nearest to those before it. So near elements share
+ * pages, and a search reads 25 to 35 % fewer pages than with clusters alone.
+ *
+ * A vector is about 8 times as large as its code. So unless the index stores all vectors, they
+ * stay out of the temporary files, and those of near-duplicates are read from the table again.
  */
 #include "postgres.h"
 
@@ -13,30 +17,33 @@
 #include "hnsw/hnsw_build.h"
 #include "cacheline.h"
 #include "index/column/key_columns.h"
+#include "catalog/pg_operator_d.h"
+#include "catalog/pg_type_d.h"
 #include "common/hashfn.h"
+#include "index/vector_reader.h"
 #include "miscadmin.h"
-
-/* A sort key has 63 bits: the address of the row's key, its cluster, and a hash of its code. */
-#define HASH_BITS 18
-#define KEY_SHIFT 31
+#include "port/pg_bswap.h"
+#include "utils/tuplesort.h"
 
 /* Maximum number of rows that are put in order together. The time grows with its square. */
 #define MAX_BATCH_ROWS 1024
 /* Weight of a row's distance in the greedy order, relative to the weight of the next row. */
 #define ORDER_DECAY 0.8f
 
-/* The positions of a row's values in its data, which begin with its code. */
-typedef struct RowFormat
+/*
+ * A row of GraphBuild.table. Rows are sorted by their bytes, so the first fields are big-endian.
+ * After the code comes the vector if the index stores all, or else a hash of it. The TID is last.
+ */
+typedef struct TableRow
 {
-	Size vector;
-	Size tid;
-	Size size;
-} RowFormat;
+	NodeId key;
+	uint32 cluster;
+	char code[FLEXIBLE_ARRAY_MEMBER];
+} TableRow;
 
 typedef struct GraphRows
 {
-	RowFormat format;
-	char *data;
+	TableRow *row;
 	void *scratch;
 	void *query_memory;
 	ClusterFinder *finder;
@@ -44,31 +51,69 @@ typedef struct GraphRows
 	MemoryContext key_cxt;   /* for comparing the keys of one row */
 } GraphRows;
 
-/* Rows of one cluster that wait to be written. A run is a sequence of rows with one sort key. */
-typedef struct RowBatch
+/* The pages of one slot class that this process has reserved and not filled yet. */
+typedef struct OwnPages
 {
-	char *rows;
+	List *blocks;
+	int used; /* number of elements on the first of them */
+} OwnPages;
+
+/* Writes the rows of one process. */
+typedef struct RowWriter
+{
+	GraphBuild *build;
+	const PageLayout *layout;
 	Size row_size;
-	int n;
+	Tuplesortstate *sort;
+	MemoryContext row_cxt; /* of the row that the sort has returned last */
+	uint32 graph;          /* number of the graph of build->pages->key */
+	OwnPages own[SLOT_CLASSES];
+	VectorReader *table;
+	void *vector; /* of a near-duplicate, encoded */
+
+	/* The batch: rows of one cluster. A run is a sequence of rows with equal codes. */
+	char *rows;
+	int nrows;
 	int capacity;
-	int64 keys[MAX_BATCH_ROWS];
-	Shuffle *graphs; /* gets the elements, in the bucket `graph` */
-	uint32 graph;
-} RowBatch;
+} RowWriter;
+
+/* A run of the batch. */
+typedef struct Run
+{
+	int first;
+	int end;
+	bool is_in_group; /* of near-duplicates */
+} Run;
+
+/* Returns the offset of the TID in a TableRow. */
+static Size
+tid_offset(const PageLayout *layout)
+{
+	return offsetof(TableRow, code) + layout->code_size +
+		   Max(usual_vector_size(layout), sizeof(uint32));
+}
+
+static ItemPointerData *
+row_tid(const PageLayout *layout, const TableRow *row)
+{
+	return (ItemPointerData *) ((char *) row + tid_offset(layout));
+}
+
+Size
+graph_row_size(const PageLayout *layout)
+{
+	return INTALIGN(tid_offset(layout) + sizeof(ItemPointerData));
+}
 
 GraphRows *
 graph_rows_create(GraphBuild *build, const Clusters *clusters)
 {
 	IndexState *state = build->state;
 	GraphRows *rows = palloc0(sizeof(GraphRows));
-	RowFormat *format = &rows->format;
 
-	format->vector = graph_state(state)->layout.code_size;
-	format->tid = format->vector + graph_state(state)->layout.vector_size;
-	format->size = format->tid + sizeof(ItemPointerData);
-	rows->data = cacheline_alloc(format->size);
-	rows->scratch = cacheline_alloc(code_scratch_size(build->quantizer));
-	rows->query_memory = cacheline_alloc(code_query_size(build->quantizer));
+	rows->row = palloc0(graph_row_size(&graph_state(state)->layout));
+	rows->scratch = cacheline_alloc(code_scratch_size(graph_state(state)->quantizer));
+	rows->query_memory = cacheline_alloc(code_query_size(graph_state(state)->quantizer));
 	rows->finder = cluster_finder_create(clusters);
 	rows->key_columns = key_columns_open(build->pages->reader.rel, state);
 	rows->key_cxt =
@@ -93,102 +138,139 @@ make_key(GraphBuild *build, const IndexRow *row)
 	return key;
 }
 
-void
-graph_rows_add(GraphBuild *build, const IndexRow *row, RowSort *sort)
+/* Returns a query for a code, which is valid until the next call. */
+static const CodeQuery *
+query_for(GraphBuild *build, const void *code)
 {
-	const IndexState *state = build->state;
-	GraphRows *rows = build->rows;
-	const RowFormat *format = &rows->format;
-	char *data = rows->data;
-	int64 key = rows->key_columns != NULL ? make_key(build, row) : NODE_NONE;
-	uint32 cluster;
-	uint32 hash;
-
-	code_encode(build->quantizer, row->vector, data, rows->scratch);
-	if (graph_state(state)->layout.vector_size > 0)
-		code_encode(state->vector_quantizer, row->vector, data + format->vector, rows->scratch);
-	memcpy(data + format->tid, &row->tid, sizeof(row->tid));
-
-	cluster = cluster_find(rows->finder, code_query_from_code(build->quantizer, rows->query_memory,
-															  data, rows->scratch));
-	hash = hash_bytes((const unsigned char *) data, (int) graph_state(state)->layout.code_size);
-	Assert(cluster < 1 << (KEY_SHIFT - HASH_BITS));
-	row_sort_put(sort, key << KEY_SHIFT | cluster << HASH_BITS | hash >> (32 - HASH_BITS), data,
-				 format->size);
+	return code_query_from_code(build->pages->store.quantizer, build->rows->query_memory, code,
+								build->rows->scratch);
 }
 
-/* Adds an element to build->elements, in the context of `build`. */
-static void
-remember_element(GraphBuild *build, NodeId node)
+void
+graph_rows_add(GraphBuild *build, const IndexRow *row)
 {
-	if (node >= build->elements.size)
-	{
-		MemoryContext old = MemoryContextSwitchTo(GetMemoryChunkContext(build));
+	const PageLayout *layout = &graph_state(build->state)->layout;
+	GraphRows *rows = build->rows;
+	TableRow *encoded = rows->row;
+	void *vector = encoded->code + layout->code_size;
+	NodeId key = rows->key_columns != NULL ? make_key(build, row) : NODE_NONE;
+	uint32 cluster;
 
-		node_set_grow(&build->elements, (uint64) node + node / 4 + 1);
-		MemoryContextSwitchTo(old);
-	}
-	node_set_add(&build->elements, node);
+	code_encode(build->pages->store.quantizer, row->vector, encoded->code, rows->scratch);
+	if (usual_vector_size(layout) > 0)
+		code_encode(build->state->vector_quantizer, row->vector, vector, rows->scratch);
+	else if (layout->vector_size > 0)
+		*(uint32 *) vector =
+			hash_bytes((const unsigned char *) row->vector, row->dims * sizeof(float));
+	cluster = cluster_find(rows->finder, query_for(build, encoded->code));
+	encoded->key = pg_hton32(key);
+	encoded->cluster = pg_hton32(cluster);
+	*row_tid(layout, encoded) = row->tid;
+	memcpy(shuffle_add(build->table, key != NODE_NONE ? key % MAX_CLUSTERS : cluster), encoded,
+		   graph_row_size(layout));
+}
+
+static TableRow *
+batch_row(const RowWriter *writer, int i)
+{
+	return (TableRow *) (writer->rows + i * writer->row_size);
+}
+
+/* Returns true if two rows have the same key, cluster and code. */
+static bool
+is_same_run(const RowWriter *writer, const TableRow *a, const TableRow *b)
+{
+	return memcmp(a, b, offsetof(TableRow, code) + writer->layout->code_size) == 0;
+}
+
+/* Makes sure that this process's pages of a slot class have room for n more elements. */
+static OwnPages *
+reserve_slots(RowWriter *writer, int slot_class, int n)
+{
+	OwnPages *own = &writer->own[slot_class];
+	int per_page = writer->layout->slots_per_page;
+	int missing = (own->used + n + per_page - 1) / per_page - list_length(own->blocks);
+
+	if (missing > 0)
+		own->blocks =
+			alloc_reserve_pages(&writer->build->pages->reader, slot_class, missing, own->blocks);
+	return own;
+}
+
+/* Reads a row's vector from the table into writer->vector. Returns false if the row is dead. */
+static bool
+read_vector(RowWriter *writer, ItemPointerData tid)
+{
+	GraphBuild *build = writer->build;
+	const float *vector = vector_reader_read(writer->table, (RowTarget){tid});
+
+	if (vector != NULL)
+		code_encode(build->state->vector_quantizer, vector, writer->vector, build->rows->scratch);
+	return vector != NULL;
 }
 
 /*
  * Writes a row, and returns its element. That is `previous`, which may be NODE_NONE, if their
- * vectors are equal.
+ * vectors are equal, or if the row is left out because it has become dead since the table scan.
  */
 static NodeId
-write_row(GraphBuild *build, const RowBatch *batch, const char *data, NodeId previous,
-		  bool is_near_duplicate)
+write_row(RowWriter *writer, const TableRow *row, NodeId previous, bool is_near_duplicate)
 {
-	const RowFormat *format = &build->rows->format;
+	GraphBuild *build = writer->build;
+	const PageLayout *layout = writer->layout;
 	GraphStore *store = &build->pages->store;
-	NewElement stored = {.code = data, .vector = data + format->vector};
+	int slot_class = element_slot_class(layout, is_near_duplicate);
+	NewElement stored = {*row_tid(layout, row), row->code,
+						 layout->copies_all ? row->code + layout->code_size : writer->vector};
 	GraphElement element = {stored.code, stored.vector, &stored, NODE_NONE, is_near_duplicate};
-	NodeId node;
-	PartRow *row;
+	OwnPages *own;
+	PartRow *written;
 
-	memcpy(&stored.heap_tid, data + format->tid, sizeof(stored.heap_tid));
+	if (slot_class == SLOT_CLASS_OF_COPIES && !read_vector(writer, stored.heap_tid))
+		return previous;
 	if (previous != NODE_NONE && store->absorb(store, &element, previous, FIRST_GENERATION))
 		return previous;
-	node = store->create(store, &element, 0, NODE_NONE, &previous, 0);
-	remember_element(build, node);
-	row = shuffle_add(batch->graphs, batch->graph);
-	row->node = node;
-	row->is_home = true;
-	memcpy(row->code, data, build->part_row_size - offsetof(PartRow, code));
-	return node;
+	own = reserve_slots(writer, slot_class, 1);
+	stored.page = linitial_oid(own->blocks);
+	own->used = (own->used + 1) % layout->slots_per_page;
+	if (own->used == 0)
+		own->blocks = list_delete_first(own->blocks);
+	written = shuffle_add(build->graphs, writer->graph);
+	written->node = store->create(store, &element, 0, NODE_NONE, &previous, 0);
+	written->is_home = true;
+	memcpy(written->code, row->code, layout->code_size);
+	return written->node;
 }
 
-/*
- * Sets `order` to the first rows of the batch's runs, in reverse greedy order. Returns their
- * number.
- */
+/* Sets `runs` to the runs of the batch, in reverse greedy order. Returns their number. */
 static int
-order_runs(GraphBuild *build, const RowBatch *batch, int *order)
+order_runs(RowWriter *writer, Run *runs)
 {
-	GraphRows *rows = build->rows;
 	const void *codes[MAX_BATCH_ROWS];
 	float sums[MAX_BATCH_ROWS]; /* of the weighted distances from the runs that are chosen */
 	float dist[MAX_BATCH_ROWS];
 	int nruns = 0;
 
-	for (int i = 0; i < batch->n; i++)
-		if (i == 0 || batch->keys[i] != batch->keys[i - 1])
+	for (int i = 0; i < writer->nrows; i++)
+	{
+		if (i == 0 || !is_same_run(writer, batch_row(writer, i), batch_row(writer, i - 1)))
 		{
-			codes[nruns] = batch->rows + i * batch->row_size;
+			codes[nruns] = batch_row(writer, i)->code;
 			sums[nruns] = 0;
-			order[nruns++] = i;
+			runs[nruns++].first = i;
 		}
+		runs[nruns - 1].end = i + 1;
+	}
 	for (int left = nruns - 1, next = 0; left > 0; left--)
 	{
-		const CodeQuery *query =
-			code_query_from_code(build->quantizer, rows->query_memory, codes[next], rows->scratch);
-		int chosen = order[next];
+		const CodeQuery *query = query_for(writer->build, codes[next]);
+		Run chosen = runs[next];
 		float least = INFINITY;
 
 		codes[next] = codes[left];
 		sums[next] = sums[left];
-		order[next] = order[left];
-		order[left] = chosen;
+		runs[next] = runs[left];
+		runs[left] = chosen;
 		code_distances(query, codes, left, dist, NULL);
 		for (int i = next = 0; i < left; i++)
 		{
@@ -206,72 +288,130 @@ order_runs(GraphBuild *build, const RowBatch *batch, int *order)
  * the greedy order, near-duplicates follow each other.
  */
 static bool
-is_in_group(GraphBuild *build, const RowBatch *batch, const int *order, int nruns, int run)
+is_in_group(RowWriter *writer, const Run *runs, int nruns, int run)
 {
-	GraphRows *rows = build->rows;
-	const CodeQuery *query =
-		code_query_from_code(build->quantizer, rows->query_memory,
-							 batch->rows + order[run] * batch->row_size, rows->scratch);
-	int further = order[run] + GRAPH_MIN_GROUP;
+	const CodeQuery *query = query_for(writer->build, batch_row(writer, runs[run].first)->code);
 	int ngroup = 0;
 
 	for (int i = Max(run - 2 * GRAPH_MIN_GROUP, 0); i < Min(run + 2 * GRAPH_MIN_GROUP, nruns); i++)
 		ngroup += i != run &&
-				  code_closeness(query, batch->rows + order[i] * batch->row_size).is_near_duplicate;
-	return ngroup >= GRAPH_MIN_GROUP ||
-		   (further < batch->n && batch->keys[further] == batch->keys[order[run]]);
+				  code_closeness(query, batch_row(writer, runs[i].first)->code).is_near_duplicate;
+	return ngroup >= GRAPH_MIN_GROUP || runs[run].end - runs[run].first > GRAPH_MIN_GROUP;
 }
 
-/* Writes the rows of a batch. Returns the element of its last row. */
-static NodeId
-write_batch(GraphBuild *build, const RowBatch *batch)
+/*
+ * Finds the near-duplicates among the runs, and starts to read those rows whose vectors are needed.
+ * Reserves consecutive pages with a slot for each run.
+ */
+static void
+prepare_runs(RowWriter *writer, Run *runs, int nruns)
 {
-	int order[MAX_BATCH_ROWS];
-	int nruns = order_runs(build, batch, order);
+	int counts[SLOT_CLASSES] = {0};
+
+	for (int run = 0; run < nruns; run++)
+	{
+		int slot_class;
+
+		runs[run].is_in_group = is_in_group(writer, runs, nruns, run);
+		slot_class = element_slot_class(writer->layout, runs[run].is_in_group);
+		counts[slot_class]++;
+		for (int i = runs[run].first; slot_class == SLOT_CLASS_OF_COPIES && i < runs[run].end; i++)
+			vector_reader_prefetch(writer->table, row_tid(writer->layout, batch_row(writer, i)));
+	}
+	for (int slot_class = 0; slot_class < SLOT_CLASSES; slot_class++)
+		(void) reserve_slots(writer, slot_class, counts[slot_class]);
+}
+
+/* Writes the rows of the batch. Returns the element of its last row. */
+static NodeId
+write_batch(RowWriter *writer)
+{
+	Run runs[MAX_BATCH_ROWS];
+	int nruns = order_runs(writer, runs);
 	NodeId last = NODE_NONE;
 
-	for (int run = nruns; run-- > 0;)
+	prepare_runs(writer, runs, nruns);
+	for (const Run *run = runs + nruns; run-- > runs;)
 	{
 		NodeId node = NODE_NONE;
-		int i = order[run];
-		bool in_group = is_in_group(build, batch, order, nruns, run);
 
-		for (; i < batch->n && batch->keys[i] == batch->keys[order[run]]; i++)
-			node = write_row(build, batch, batch->rows + i * batch->row_size, node, in_group);
-		if (i == batch->n)
+		CHECK_FOR_INTERRUPTS();
+		for (int i = run->first; i < run->end; i++)
+			node = write_row(writer, batch_row(writer, i), node, run->is_in_group);
+		if (run->end == writer->nrows)
 			last = node;
 	}
 	return last;
 }
 
-void
-graph_rows_write(GraphBuild *build, RowSort *sort, Shuffle *graphs)
+/* Returns the next row of the sort, which is valid until the next call; NULL at the end. */
+static const TableRow *
+next_row(RowWriter *writer)
 {
-	Size size = build->rows->format.size;
-	RowBatch batch = {.row_size = MAXALIGN(size), .graphs = graphs};
-	int64 key;
-	const char *data = row_sort_next(sort, &key);
+	MemoryContext old = MemoryContextSwitchTo(writer->row_cxt);
+	Datum value;
+	bool isnull;
+	bool found;
 
-	batch.capacity =
-		(int) Min(build->memory / 8 / batch.row_size + 2 * GRAPH_MIN_GROUP, MAX_BATCH_ROWS);
-	batch.rows = cacheline_alloc(batch.capacity * batch.row_size);
-	while (data != NULL)
+	CHECK_FOR_INTERRUPTS();
+	MemoryContextReset(writer->row_cxt);
+	found = TUPLESORT_GETDATUM(writer->sort, &value, &isnull);
+	MemoryContextSwitchTo(old);
+	return found ? (const TableRow *) VARDATA(DatumGetPointer(value)) : NULL;
+}
+
+/* Writes all rows of the sort. */
+static void
+write_sorted(RowWriter *writer)
+{
+	GraphBuild *build = writer->build;
+	const TableRow *row = next_row(writer);
+
+	while (row != NULL)
 	{
-		int64 cluster = key >> HASH_BITS;
+		TableRow first = {row->key, row->cluster};
 		NodeId last;
 
-		batch.graph += build->pages->key != (NodeId) (key >> KEY_SHIFT);
-		build->pages->key = (NodeId) (key >> KEY_SHIFT);
-		for (batch.n = 0; data != NULL && key >> HASH_BITS == cluster && batch.n < batch.capacity;
-			 data = row_sort_next(sort, &key))
-		{
-			memcpy(batch.rows + batch.n * batch.row_size, data, size);
-			batch.keys[batch.n++] = key;
-		}
-		last = write_batch(build, &batch);
+		if (build->pages->key != pg_ntoh32(first.key))
+			writer->graph = pg_atomic_fetch_add_u32(&build->counters->ngraphs, 1);
+		build->pages->key = pg_ntoh32(first.key);
+		for (writer->nrows = 0; row != NULL && row->key == first.key &&
+								row->cluster == first.cluster && writer->nrows < writer->capacity;
+			 row = next_row(writer))
+			memcpy(batch_row(writer, writer->nrows++), row, writer->row_size);
+		last = write_batch(writer);
 		/* the rest of a run that did not fit */
-		for (; data != NULL && key == batch.keys[batch.n - 1]; data = row_sort_next(sort, &key))
-			last = write_row(build, &batch, data, last, true);
+		for (; row != NULL && is_same_run(writer, row, batch_row(writer, writer->nrows - 1));
+			 row = next_row(writer))
+			last = write_row(writer, row, last, true);
 	}
-	row_sort_end(sort);
+}
+
+void
+graph_rows_write(GraphBuild *build)
+{
+	const PageLayout *layout = &graph_state(build->state)->layout;
+	RowWriter writer = {build, layout, graph_row_size(layout)};
+	bytea *value = palloc(VARHDRSZ + writer.row_size);
+
+	writer.row_cxt =
+		AllocSetContextCreate(CurrentMemoryContext, "hnsw sorted row", ALLOCSET_DEFAULT_SIZES);
+	writer.table =
+		vector_reader_open(build->heap, build->pages->reader.rel, build->state->params.spec.dims);
+	writer.vector = cacheline_alloc(layout->vector_size);
+	writer.capacity =
+		(int) Min(build->memory / 8 / writer.row_size + 2 * GRAPH_MIN_GROUP, MAX_BATCH_ROWS);
+	writer.rows = cacheline_alloc(writer.capacity * writer.row_size);
+	SET_VARSIZE(value, VARHDRSZ + writer.row_size);
+	while (shuffle_next_bucket(build->table, NULL) > 0)
+	{
+		writer.sort = tuplesort_begin_datum(BYTEAOID, ByteaLessOperator, InvalidOid, false,
+											(int) (build->memory / 4 / 1024), NULL, TUPLESORT_NONE);
+		while (shuffle_read(build->table, VARDATA(value), 1) > 0)
+			tuplesort_putdatum(writer.sort, PointerGetDatum(value), false);
+		tuplesort_performsort(writer.sort);
+		write_sorted(&writer);
+		tuplesort_end(writer.sort);
+	}
+	vector_reader_close(writer.table);
 }

@@ -399,6 +399,29 @@ alloc_slot(PageReader *reader, PageEdit *edit, int slot_class, SlotPlace *place)
 	}
 }
 
+List *
+alloc_reserve_pages(PageReader *reader, int slot_class, int n, List *blocks)
+{
+	Buffer meta_buffer = alloc_lock_meta(reader);
+
+	for (int i = 0; i < n; i++)
+	{
+		alloc_add_page(reader, slot_class, meta_buffer, false);
+		blocks = lappend_oid(blocks, page_meta(BufferGetPage(meta_buffer))->fill_page[slot_class]);
+	}
+	page_unlock(meta_buffer);
+	return blocks;
+}
+
+void
+alloc_reserved_slot(PageReader *reader, PageEdit *edit, BlockNumber block, SlotPlace *place)
+{
+	bool has_room PG_USED_FOR_ASSERTS_ONLY =
+		alloc_take_slot(reader, edit, PAGE_ELEMENT, block, place);
+
+	Assert(has_room);
+}
+
 void
 alloc_list_page(PageReader *reader, BlockNumber block, PageKind kind)
 {

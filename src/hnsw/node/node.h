@@ -39,6 +39,15 @@
 
 /* alloc.c */
 
+/* Returns the slot class of a new element. */
+static inline int
+element_slot_class(const PageLayout *layout, bool is_near_duplicate)
+{
+	return is_near_duplicate && layout->vector_size > usual_vector_size(layout)
+			   ? SLOT_CLASS_OF_COPIES
+			   : PAGE_ELEMENT;
+}
+
 /* A slot that was allocated for a new node. Its page is locked exclusively and part of the edit. */
 typedef struct SlotPlace
 {
@@ -57,6 +66,16 @@ typedef struct SlotPlace
  * The caller holds no page lock.
  */
 extern void alloc_slot(PageReader *reader, PageEdit *edit, int slot_class, SlotPlace *place);
+
+/*
+ * For builds, in which each process fills its own pages: appends n empty element pages of a slot
+ * class one after the other, without WAL. Returns `blocks` with their numbers appended. No process
+ * may call alloc_slot() for the class until they are filled. The caller holds no page lock.
+ */
+extern List *alloc_reserve_pages(PageReader *reader, int slot_class, int n, List *blocks);
+/* Like alloc_slot(), on a page from alloc_reserve_pages() that is not full. */
+extern void alloc_reserved_slot(PageReader *reader, PageEdit *edit, BlockNumber block,
+								SlotPlace *place);
 
 /*
  * Frees the dead slots and empty lists of duplicates on a page. Returns the number of slots that
@@ -162,6 +181,7 @@ typedef struct NewElement
 	ItemPointerData heap_tid;
 	const void *code;   /* layout.code_size bytes */
 	const void *vector; /* layout.vector_size bytes, or NULL */
+	BlockNumber page;   /* from alloc_reserve_pages(); 0: the fill page is used */
 } NewElement;
 
 /* The pages that have been requested ahead for a pass over nodes in ascending order. */

@@ -89,8 +89,9 @@ page_store_create(GraphStore *store, const GraphElement *element, int layer, Nod
 {
 	PageStore *pages = (PageStore *) store;
 	PageReader *reader = &pages->reader;
-	bool needs_copy = layer == 0 && element->is_near_duplicate &&
-					  reader_layout(reader)->vector_size > usual_vector_size(reader_layout(reader));
+	int slot_class = layer == 0
+						 ? element_slot_class(reader_layout(reader), element->is_near_duplicate)
+						 : layer_kind(layer);
 	PageEdit edit;
 	SlotPlace place;
 	Buffer key_buffer;
@@ -101,7 +102,10 @@ page_store_create(GraphStore *store, const GraphElement *element, int layer, Nod
 	Assert((layer == 0) == (element->base == NODE_NONE));
 	Assert((reader->state->params.nkeys > 0) == (pages->key != NODE_NONE));
 	edit_init(&edit, reader->rel, pages->wal);
-	alloc_slot(reader, &edit, needs_copy ? SLOT_CLASS_OF_COPIES : layer_kind(layer), &place);
+	if (layer == 0 && element->stored->page != 0)
+		alloc_reserved_slot(reader, &edit, element->stored->page, &place);
+	else
+		alloc_slot(reader, &edit, slot_class, &place);
 	if (place.vector != NO_VECTOR)
 		vector_write(reader, place.vector, element->stored->vector, pages->wal);
 	write_slot(pages, &edit, &place, element, layer, below, links, n);

@@ -87,7 +87,8 @@ typedef enum BuildPhase
 	PHASE_TRAIN = 1, /* PostgreSQL's PROGRESS_CREATEIDX_SUBPHASE_INITIALIZE */
 	PHASE_SORT,
 	PHASE_WRITE,
-	PHASE_COMPARE, /* this one and the next three are only for hnsw */
+	PHASE_PARTITION, /* this one and the next four are only for hnsw */
+	PHASE_COMPARE,
 	PHASE_SELECT,
 	PHASE_INSERT,
 	PHASE_CONNECT,
@@ -100,6 +101,11 @@ extern char *hnswbuildphasename(int64 phase);
 
 /* Reports that a phase begins. */
 extern void progress_phase(BuildPhase phase);
+/*
+ * Says that the present phase has `count` rounds with inputs of similar size, and that the one with
+ * this number begins. The first is 0.
+ */
+extern void progress_round(int number, int count);
 /* Sets the expected number of rows, and the number of rows done to 0. */
 extern void progress_expect(double rows);
 /* Reports the number of rows that have been done so far by all processes. */

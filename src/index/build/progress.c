@@ -16,6 +16,8 @@ StaticAssertDecl(PHASE_TRAIN == PROGRESS_CREATEIDX_SUBPHASE_INITIALIZE,
 /* Last reported values of the current build. */
 static uint64 expected;
 static uint64 done;
+static int round_number; /* these two: see progress_round() */
+static int nrounds = 1;
 
 char *
 hnswbuildphasename(int64 phase)
@@ -28,6 +30,8 @@ hnswbuildphasename(int64 phase)
 			return "sorting rows by region";
 		case PHASE_WRITE:
 			return "writing pages";
+		case PHASE_PARTITION:
+			return "assigning rows to partitions";
 		case PHASE_COMPARE:
 			return "comparing rows within partitions";
 		case PHASE_SELECT:
@@ -49,6 +53,14 @@ void
 progress_phase(BuildPhase phase)
 {
 	pgstat_progress_update_param(PROGRESS_CREATEIDX_SUBPHASE, phase);
+	progress_round(0, 1);
+}
+
+void
+progress_round(int number, int count)
+{
+	round_number = number;
+	nrounds = count;
 }
 
 static void
@@ -80,7 +92,8 @@ void
 progress_input(uint64 read, uint64 total)
 {
 	const int params[] = {PROGRESS_SCAN_BLOCKS_DONE, PROGRESS_SCAN_BLOCKS_TOTAL};
-	int64 values[] = {(int64) (read / BLCKSZ), (int64) (total / BLCKSZ)};
+	int64 values[] = {(int64) ((round_number * total + read) / BLCKSZ),
+					  (int64) (nrounds * total / BLCKSZ)};
 
 	pgstat_progress_update_multi_param(lengthof(params), params, values);
 }

@@ -6,19 +6,19 @@
  * reads a bucket's records from one run after the other. If a shuffle is not shared and its records
  * fit into memory, its only run stays there.
  *
- *	 run	| size of the rest, 8 | group | group | ... | Group with NO_BUCKET |
- *	 group	| Group | its records |
+ * The records of one bucket in one run are a group. A run begins with a directory of its groups, so
+ * that a reader can skip the buckets of other processes, and request all groups of its own at once.
+ *
+ *	 run	| RunHeader | Group | Group | ... | Group with NO_BUCKET | records, by bucket |
  */
 #include "postgres.h"
 
-#include <fcntl.h>
-
 #include "access/parallel.h"
 #include "index/build/shuffle.h"
+#include "index/build/temp_file.h"
 #include "cacheline.h"
 #include "miscadmin.h"
 #include "nodes/pg_list.h"
-#include "storage/buffile.h"
 #include "utils/memutils.h"
 
 #define NO_BUCKET PG_UINT32_MAX
@@ -30,6 +30,15 @@
 /* Number of records that are requested from memory before they are copied. */
 #define PREFETCH_RECORDS 32
 
+/* Number of entries of a run's directory that a reader keeps in memory. */
+#define DIRECTORY_GROUPS 64
+
+typedef struct RunHeader
+{
+	uint32 ngroups; /* including the one with NO_BUCKET */
+	uint32 nrecords;
+} RunHeader;
+
 /* The records of one bucket in one run. */
 typedef struct Group
 {
@@ -40,9 +49,12 @@ typedef struct Group
 /* A reader's position in a run. */
 typedef struct Run
 {
-	BufFile *file; /* NULL: the run is in memory */
+	TempFile *file; /* NULL: the run is in memory */
 	Group group;
-	int64 start; /* of the group's records: a position in the file, or in Shuffle.order */
+	int64 start;         /* of the group's records: a position in the file, or in Shuffle.order */
+	FileRange directory; /* the part of it that has not been read from the file */
+	uint32 nread;        /* number of its entries up to `group` */
+	Group groups[DIRECTORY_GROUPS]; /* entry i is at i % DIRECTORY_GROUPS */
 } Run;
 
 struct Shuffle
@@ -66,8 +78,10 @@ struct Shuffle
 	ShuffleProgress progress;
 	List *runs;
 	uint32 bucket;
-	int run;     /* number of the run that is being read */
-	uint32 done; /* records that have been read from it */
+	uint32 nvisited; /* shuffle_visit_bucket() has returned all buckets before this one */
+	int run;         /* number of the run that is being read */
+	uint32 done;     /* records that have been read from it, or skipped */
+	bool has_jumped; /* nothing has been read since shuffle_seek() */
 };
 
 static bool
@@ -198,37 +212,37 @@ gather(const Shuffle *shuffle, uint32 position, uint32 count, char *to)
 static void
 write_run(Shuffle *shuffle)
 {
-	int64 size = (sort_records(shuffle) + 1) * sizeof(Group) + shuffle->n * shuffle->record_size;
+	RunHeader header = {sort_records(shuffle) + 1, shuffle->n};
 	uint32 per_chunk = BLCKSZ / shuffle->record_size + 1;
 	char *chunk = palloc(per_chunk * shuffle->record_size);
-	uint32 position = 0;
-	BufFile *file;
-	Group group;
+	TempFile *file;
 
 	if (shuffle->files == NIL)
 	{
 		MemoryContext old = MemoryContextSwitchTo(shuffle->cxt);
 
-		shuffle->files = list_make1(is_shared(shuffle)
-										? BufFileCreateFileSet(&shuffle->shared->files.fs,
-															   file_name(ParallelWorkerNumber + 1))
-										: BufFileCreateTemp(false));
+		shuffle->files =
+			list_make1(temp_file_create(is_shared(shuffle) ? &shuffle->shared->files.fs : NULL,
+										file_name(ParallelWorkerNumber + 1)));
 		MemoryContextSwitchTo(old);
 	}
 	file = linitial(shuffle->files);
-	BufFileWrite(file, &size, sizeof(size));
-	do
+	temp_file_write(file, &header, sizeof(header));
+	for (uint32 i = 0, position = 0; i < header.ngroups; i++)
 	{
+		Group group = group_at(shuffle, position);
+
+		temp_file_write(file, &group, sizeof(group));
+		position += group.count;
+	}
+	for (uint32 position = 0; position < shuffle->n; position += per_chunk)
+	{
+		uint32 count = Min(shuffle->n - position, per_chunk);
+
 		CHECK_FOR_INTERRUPTS();
-		group = group_at(shuffle, position);
-		BufFileWrite(file, &group, sizeof(group));
-		for (uint32 end = position + group.count, count; position < end; position += count)
-		{
-			count = Min(end - position, per_chunk);
-			gather(shuffle, position, count, chunk);
-			BufFileWrite(file, chunk, count * shuffle->record_size);
-		}
-	} while (group.bucket != NO_BUCKET);
+		gather(shuffle, position, count, chunk);
+		temp_file_write(file, chunk, count * shuffle->record_size);
+	}
 	pfree(chunk);
 	pfree(shuffle->ends);
 	shuffle->n = 0;
@@ -275,7 +289,7 @@ release(Shuffle *shuffle)
 	ListCell *cell;
 
 	foreach (cell, shuffle->files)
-		BufFileClose(lfirst(cell));
+		temp_file_close(lfirst(cell));
 	MemoryContextReset(shuffle->cxt);
 	memset(&shuffle->n, 0, sizeof(Shuffle) - offsetof(Shuffle, n));
 }
@@ -288,22 +302,12 @@ shuffle_end_writing(Shuffle *shuffle)
 	else if (shuffle->n > 0)
 		(void) sort_records(shuffle);
 	if (shuffle->files != NIL)
+	{
+		temp_file_end_writing(linitial(shuffle->files));
 		free_room(shuffle);
+	}
 	if (is_shared(shuffle))
 		release(shuffle);
-}
-
-/* Reads bytes at a position. Returns false at the end of the file, if that is allowed. */
-static bool
-read_at(BufFile *file, int64 position, void *data, Size size, bool may_end)
-{
-	Size nread = BufFileSeek(file, 0, position, SEEK_SET) == 0 ? BufFileRead(file, data, size) : 0;
-
-	if (nread != size && (nread > 0 || !may_end))
-		ereport(ERROR, (errcode_for_file_access(),
-						errmsg("could not read from temporary file: read only %zu of %zu bytes",
-							   nread, size)));
-	return nread > 0;
 }
 
 /* Moves the position in a run to its next group. */
@@ -317,18 +321,43 @@ next_group(Shuffle *shuffle, Run *run)
 		return;
 	}
 	run->start += run->group.count * shuffle->record_size;
-	(void) read_at(run->file, run->start, &run->group, sizeof(Group), false);
-	run->start += sizeof(Group);
+	if (run->nread % DIRECTORY_GROUPS == 0)
+	{
+		FileRange part = {run->directory.start,
+						  Min(run->directory.size, (int64) sizeof(run->groups))};
+
+		temp_file_read(run->file, part, run->groups, part.size);
+		run->directory.start += part.size;
+		run->directory.size -= part.size;
+	}
+	run->group = run->groups[run->nread++ % DIRECTORY_GROUPS];
 }
 
+/* Adds a run whose records follow its directory. The run in memory has neither a file nor that. */
 static void
-add_run(Shuffle *shuffle, BufFile *file, int64 start)
+add_run(Shuffle *shuffle, TempFile *file, FileRange directory)
 {
 	Run *run = palloc(sizeof(Run));
 
-	*run = (Run){file, .start = start};
+	*run = (Run){file, .start = directory.start + directory.size, .directory = directory};
 	next_group(shuffle, run);
 	shuffle->runs = lappend(shuffle->runs, run);
+}
+
+static void
+add_runs(Shuffle *shuffle, TempFile *file)
+{
+	for (int64 start = 0; start < temp_file_size(file);)
+	{
+		RunHeader header;
+		FileRange directory = {start + sizeof(header)};
+
+		CHECK_FOR_INTERRUPTS();
+		temp_file_read(file, (FileRange){start, sizeof(header)}, &header, sizeof(header));
+		directory.size = header.ngroups * sizeof(Group);
+		add_run(shuffle, file, directory);
+		start = directory.start + directory.size + header.nrecords * shuffle->record_size;
+	}
 }
 
 void
@@ -340,18 +369,15 @@ shuffle_begin_reading(Shuffle *shuffle, ShuffleProgress progress)
 	shuffle->progress = progress;
 	for (int i = 0; is_shared(shuffle) && i < shuffle->shared->nprocesses; i++)
 	{
-		BufFile *file =
-			BufFileOpenFileSet(&shuffle->shared->files.fs, file_name(i), O_RDONLY, true);
+		TempFile *file = temp_file_open(&shuffle->shared->files.fs, file_name(i));
 
 		if (file != NULL)
 			shuffle->files = lappend(shuffle->files, file);
 	}
 	foreach (cell, shuffle->files)
-		for (int64 at = 0, size; read_at(lfirst(cell), at, &size, sizeof(size), true);
-			 at += sizeof(size) + size)
-			add_run(shuffle, lfirst(cell), at + sizeof(size));
+		add_runs(shuffle, lfirst(cell));
 	if (shuffle->n > 0)
-		add_run(shuffle, NULL, 0);
+		add_run(shuffle, NULL, (FileRange){0});
 	MemoryContextSwitchTo(old);
 }
 
@@ -364,7 +390,9 @@ find_bucket(Shuffle *shuffle, uint32 first)
 	uint64 count = 0;
 	ListCell *cell;
 
+	CHECK_FOR_INTERRUPTS();
 	shuffle->bucket = NO_BUCKET;
+	shuffle->run = shuffle->done = 0;
 	foreach (cell, shuffle->runs)
 	{
 		Run *run = lfirst(cell);
@@ -379,6 +407,29 @@ find_bucket(Shuffle *shuffle, uint32 first)
 	return count;
 }
 
+/* Returns the number of records that a run has in the current bucket. */
+static uint32
+count_in_run(const Shuffle *shuffle, const Run *run)
+{
+	return run->group.bucket == shuffle->bucket ? run->group.count : 0;
+}
+
+/* Starts to read the groups of the current bucket from disk. */
+static void
+prefetch_bucket(Shuffle *shuffle)
+{
+	ListCell *cell;
+
+	foreach (cell, shuffle->runs)
+	{
+		Run *run = lfirst(cell);
+		FileRange group = {run->start, count_in_run(shuffle, run) * shuffle->record_size};
+
+		if (run->file != NULL && group.size > 0)
+			temp_file_prefetch(run->file, group);
+	}
+}
+
 uint64
 shuffle_next_bucket(Shuffle *shuffle, uint32 *bucket)
 {
@@ -387,7 +438,6 @@ shuffle_next_bucket(Shuffle *shuffle, uint32 *bucket)
 	uint64 count;
 	uint64 before;
 
-	CHECK_FOR_INTERRUPTS();
 	do
 		count = find_bucket(shuffle, first);
 	while (count > 0 &&
@@ -395,10 +445,19 @@ shuffle_next_bucket(Shuffle *shuffle, uint32 *bucket)
 	before = pg_atomic_fetch_add_u64(&shared->ntaken, count);
 	if (shuffle->progress != NULL)
 		shuffle->progress(before * shuffle->record_size,
-						  pg_atomic_read_u64(&shared->nwritten) * shuffle->record_size);
+						  shuffle_count(shuffle) * shuffle->record_size);
 	if (bucket != NULL)
 		*bucket = shuffle->bucket;
-	shuffle_rewind(shuffle);
+	prefetch_bucket(shuffle);
+	return count;
+}
+
+uint64
+shuffle_visit_bucket(Shuffle *shuffle)
+{
+	uint64 count = find_bucket(shuffle, shuffle->nvisited);
+
+	shuffle->nvisited = shuffle->bucket + (count > 0);
 	return count;
 }
 
@@ -412,25 +471,44 @@ shuffle_read(Shuffle *shuffle, void *records, int most)
 	while (n < most && shuffle->run < list_length(shuffle->runs))
 	{
 		Run *run = list_nth(shuffle->runs, shuffle->run);
-		uint32 left = run->group.bucket == shuffle->bucket ? run->group.count - shuffle->done : 0;
+		uint32 left = count_in_run(shuffle, run) - shuffle->done;
 		uint32 count = Min(left, (uint32) (most - n));
+		/* after a jump, the next read may be elsewhere again */
+		FileRange rest = {run->start + shuffle->done * size,
+						  (shuffle->has_jumped ? count : left) * size};
 		char *to = (char *) records + n * size;
 
 		if (run->file == NULL)
 			gather(shuffle, run->start + shuffle->done, count, to);
-		else if (count > 0)
-			(void) read_at(run->file, run->start + shuffle->done * size, to, count * size, false);
+		else
+			temp_file_read(run->file, rest, to, count * size);
 		n += count;
 		shuffle->done = count < left ? shuffle->done + count : 0;
 		shuffle->run += count == left;
 	}
+	shuffle->has_jumped = false;
 	return n;
 }
 
 void
-shuffle_rewind(Shuffle *shuffle)
+shuffle_seek(Shuffle *shuffle, uint64 position)
 {
-	shuffle->run = shuffle->done = 0;
+	for (shuffle->run = 0; shuffle->run < list_length(shuffle->runs); shuffle->run++)
+	{
+		uint32 count = count_in_run(shuffle, list_nth(shuffle->runs, shuffle->run));
+
+		if (position < count)
+			break;
+		position -= count;
+	}
+	shuffle->done = (uint32) position;
+	shuffle->has_jumped = true;
+}
+
+uint64
+shuffle_count(const Shuffle *shuffle)
+{
+	return pg_atomic_read_u64(&shuffle->shared->nwritten);
 }
 
 void

@@ -55,10 +55,17 @@ extern void shuffle_begin_reading(Shuffle *shuffle, ShuffleProgress progress);
  * and sets *bucket unless that is NULL. Returns 0 if there is none.
  */
 extern uint64 shuffle_next_bucket(Shuffle *shuffle, uint32 *bucket);
+/*
+ * Like shuffle_next_bucket(), but does not take the bucket: each process visits all of them. Does
+ * not report progress.
+ */
+extern uint64 shuffle_visit_bucket(Shuffle *shuffle);
 /* Copies the next records of that bucket, at most `most`. Returns their number, 0 at the end. */
 extern int shuffle_read(Shuffle *shuffle, void *records, int most);
-/* Makes the next shuffle_read() start at the first record of the bucket again. */
-extern void shuffle_rewind(Shuffle *shuffle);
+/* Makes the next shuffle_read() start at this record of the bucket. The first one is 0. */
+extern void shuffle_seek(Shuffle *shuffle, uint64 position);
+/* Returns the number of records of all buckets, after all processes have ended writing. */
+extern uint64 shuffle_count(const Shuffle *shuffle);
 
 /* Empties a shuffle that is not shared, so that it can be written again. */
 extern void shuffle_reset(Shuffle *shuffle);
