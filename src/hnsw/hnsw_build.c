@@ -231,8 +231,6 @@ graph_step(BuildProcess *process, int step)
 	switch (step)
 	{
 		case STEP_END_SCAN:
-			if (process->is_leader)
-				row_sort_end(process->sort);
 			shuffle_end_writing(build->table);
 			break;
 		case STEP_WRITE:

@@ -240,7 +240,6 @@ ivf_finish(BuildProcess *process)
 	shuffle_free(build->leaves);
 	ivf_centroids_close(build->centroids);
 	ivf_set_root(&build->store, ivf_tree_end(&tree), nleaves);
-	row_sort_end(process->sort);
 }
 
 const BuildMethods ivf_build_methods = {

@@ -1,8 +1,8 @@
 /*
  * build.c: the steps of a build, with or without parallel workers.
  *
- * The leader works like a worker. All processes read the table by one parallel scan, and add the
- * rows to a sort. Then they run the steps of the kind of index, and the leader completes the index
+ * The leader works like a worker. All processes read the table by one parallel scan, and pass the
+ * rows to the kind of index. Then they run its steps, and the leader completes the index
  * in shared buffers. Then all processes write the pages to the WAL, some blocks at a time. Before
  * the leader joins in, it computes the statistics, which only reads the index. They are stored
  * after all pages are logged.
@@ -55,7 +55,6 @@ typedef struct BuildShared
 	bool concurrent;
 	int nprocesses;
 	Barrier barrier; /* its phases: the table scan, each step, BuildMethods.finish, logging */
-	dsm_handle sort;
 	pg_atomic_uint64 heap_tuples;
 	pg_atomic_uint64 index_tuples;
 	pg_atomic_flag broken_hot_chain;
@@ -119,7 +118,7 @@ wait_for_others(Build *build)
 	(void) BarrierArriveAndWait(&build->shared->barrier, WAIT_EVENT_PARALLEL_CREATE_INDEX_SCAN);
 }
 
-/* Adds this process's part of the rows to the sort. */
+/* Passes this process's part of the rows to the kind of index. */
 static void
 scan_table(Build *build)
 {
@@ -138,7 +137,6 @@ scan_table(Build *build)
 		process->heap, process->index, build->info, build->scan != NULL, process->is_leader,
 		add_row, build,
 		build->scan != NULL ? TABLE_BEGINSCAN_PARALLEL(process->heap, build->scan) : NULL);
-	row_sort_end_input(process->sort);
 	count_rows(build);
 	pg_atomic_fetch_add_u64(&build->shared->heap_tuples, (int64) heap_tuples);
 	if (build->info->ii_BrokenHotChain)
@@ -160,10 +158,7 @@ take_part(Build *build)
 		scan_table(build);
 		wait_for_others(build);
 		if (build->process.is_leader)
-		{
 			progress_phase(PHASE_WRITE);
-			row_sort_perform(build->process.sort);
-		}
 		for (int step = 0; step < build->methods->nsteps; step++)
 		{
 			build->methods->step(&build->process, step);
@@ -212,8 +207,6 @@ init_shared(Build *build, const BuildPlan *plan)
 	pg_atomic_init_u64(&shared->index_tuples, 0);
 	pg_atomic_init_flag(&shared->broken_hot_chain);
 	pg_atomic_init_u64(&shared->log_next, 0);
-	build->process.sort =
-		row_sort_create(shared->nprocesses, build->process.seg != NULL ? &shared->sort : NULL);
 	build->methods->init_shared(&build->process, plan);
 }
 
@@ -293,7 +286,6 @@ start_workers(Build *build, int nworkers, const BuildPlan *plan)
 		LaunchParallelWorkers(pcxt);
 		if (pcxt->nworkers_launched > 0)
 			return true;
-		row_sort_end(build->process.sort);
 	}
 	end_workers(build);
 	return false;
@@ -364,10 +356,7 @@ hnsw_parallel_build_main(dsm_segment *seg, shm_toc *toc)
 	build.info->ii_Concurrent = shared->concurrent;
 
 	if (BarrierAttach(&shared->barrier) == 0)
-	{
-		process->sort = row_sort_attach(shared->sort);
 		take_part(&build);
-	}
 	while (BarrierPhase(&shared->barrier) < build.methods->nsteps + 2)
 		wait_for_others(&build);
 	log_pages(process->index, shared);

@@ -7,7 +7,6 @@
 #include "postgres.h"
 
 #include "access/genam.h"
-#include "index/build/row_sort.h"
 #include "index/column/index_row.h"
 #include "index/metapage.h"
 #include "nodes/execnodes.h"
@@ -22,7 +21,6 @@ typedef struct BuildProcess
 	bool is_leader;   /* it runs CREATE INDEX, and reports the progress */
 	dsm_segment *seg; /* NULL if the build has no workers */
 	int nprocesses;   /* maximum number of processes, with the leader */
-	RowSort *sort;    /* gets the rows; the leader reads them after the table scan */
 	void *shared;     /* BuildPlan.shared_size bytes that all processes share */
 	void *own;        /* for the kind's state of this process */
 } BuildProcess;
@@ -49,7 +47,7 @@ typedef struct BuildMethods
 
 	/* Each process that takes part in the table scan calls the following three. */
 	void (*begin_rows)(BuildProcess *process);
-	/* Adds a row to process->sort. The current context is not freed before the end of the build. */
+	/* Takes a row of the table. The current context is not freed before the end of the build. */
 	void (*add_row)(BuildProcess *process, const IndexRow *row);
 	/* Called for 0 to nsteps - 1. A step begins when all processes have ended the one before. */
 	void (*step)(BuildProcess *process, int step);
