@@ -180,7 +180,7 @@ graph_termination_measure(GraphStore *store, int dims, double elements,
 	float min = 0;
 
 	measure.search = graph_search_create(store, false);
-	measure.search->wanted = SAMPLE_SIZE;
+	measure.search->wanted = WIDEST_EF;
 	measure.probe = graph_probe_create(store, dims);
 	measure.samples = palloc(wanted * sizeof(TerminationSample));
 	for (int i = 0; i < TRIES * wanted && measure.nsamples < wanted; i++)
