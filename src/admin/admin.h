@@ -144,7 +144,7 @@ typedef struct IndexEstimate
 	double other_pages;
 	double memory_pages;    /* as in IndexCounts */
 	double build_bytes;     /* of maintenance_work_mem */
-	double temporary_bytes; /* peak of a build's temporary files; 0: unknown */
+	double temporary_bytes; /* peak of a build's temporary files */
 } IndexEstimate;
 
 /* prewarm.c */

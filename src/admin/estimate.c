@@ -113,9 +113,6 @@ hnsw_estimate(PG_FUNCTION_ARGS)
 	row_add(&row, Int64GetDatum((int64) estimate.memory_pages * BLCKSZ));
 	row_add(&row, CStringGetTextDatum(
 					  psprintf("%.0fMB", ceil(estimate.build_bytes / (1024.0 * 1024.0)))));
-	if (estimate.temporary_bytes > 0 || rows == 0)
-		row_add(&row, Int64GetDatum((int64) estimate.temporary_bytes));
-	else
-		row_add_null(&row);
+	row_add(&row, Int64GetDatum((int64) estimate.temporary_bytes));
 	return row_finish(&row);
 }

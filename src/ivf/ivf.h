@@ -22,6 +22,9 @@ extern const BuildMethods ivf_build_methods;
  */
 extern double ivf_build_memory(const IvfIndex *ivf, double rows);
 
+/* Returns the peak of the temporary files of a build of this many rows, in bytes. */
+extern double ivf_build_files(const IvfIndex *ivf, double rows);
+
 /* ivf_check.c, ivf_stats.c, ivf_estimate.c, ivf_prewarm.c: see IndexKind */
 
 extern void ivf_check(struct IndexCheck *check);

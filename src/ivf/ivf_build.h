@@ -67,6 +67,16 @@ ivf_join_shuffle(const BuildProcess *process, ShuffleShared *shared, Size record
 	return shuffle;
 }
 
+/* Returns the format of the exact vectors with which leaves are trained. */
+static inline CodeSpec
+ivf_sample_spec(const IvfIndex *ivf)
+{
+	CodeSpec spec = ivf->params->spec;
+
+	spec.bits = spec.type == ELEMENT_HALFVEC ? CODE_BITS_HALF : CODE_BITS_EXACT;
+	return spec;
+}
+
 /* ivf_cells.c */
 
 /* BuildMethods.prepare. Sets plan->own to IvfCells, and leaves plan->shared_size to the caller. */

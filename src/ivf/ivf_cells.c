@@ -57,6 +57,25 @@ ivf_build_memory(const IvfIndex *ivf, double rows)
 		   Max(Min(rows, 2 * CELL_ROWS), Min(rows / IVF_LIST_ROWS, IVF_PENDING_LEAVES));
 }
 
+/* Returns the fraction of a table's vectors with which leaves are trained. */
+static double
+trained_fraction(double vectors)
+{
+	return Max(MIN_TRAINED / Max(vectors, MIN_TRAINED), TRAINED_FRACTION);
+}
+
+double
+ivf_build_files(const IvfIndex *ivf, double rows)
+{
+	CodeSpec spec = ivf_sample_spec(ivf);
+	double sample = trained_fraction(rows) * rows * code_size(&spec);
+	/* each code is shuffled with the number of its centroid */
+	double codes = rows * (sizeof(uint32) + ivf_encoded_size(&ivf->leaves));
+
+	/* the centroids are in a shuffle and in a file of their own */
+	return Max(sample, codes) + 2 * rows / IVF_LIST_ROWS * ivf->dims * sizeof(float);
+}
+
 /* Returns a power of two that brings the vectors of a sample to an ordinary length. */
 static double
 choose_scale(const BuildSample *sample)
@@ -105,8 +124,7 @@ train(const IndexParams *params, BuildSample *sample, int nprocesses, IvfParams 
 {
 	pg_prng_state random = seed_generator(0);
 	const IvfIndex *ivf = ivf_index_create(params, NULL);
-	double fraction =
-		Max(MIN_TRAINED / Max(sample_table_vectors(sample), MIN_TRAINED), TRAINED_FRACTION);
+	double fraction = trained_fraction(sample_table_vectors(sample));
 	double fitting = ivf_entries_fitting(ivf, ivf_process_memory(nprocesses, 0.5));
 	double cell_rows = Min(CELL_ROWS, fitting / 2 / fraction);
 	double wanted = Min(ceil(sample_table_vectors(sample) / cell_rows), MAX_CELLS);

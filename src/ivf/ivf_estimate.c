@@ -39,4 +39,5 @@ ivf_estimate(const IndexParams *params, double rows, IndexEstimate *estimate)
 	estimate->other_pages = ivf->first_block;
 	estimate->memory_pages = estimate->other_pages + inner_pages;
 	estimate->build_bytes = ivf_build_memory(ivf, rows);
+	estimate->temporary_bytes = ivf_build_files(ivf, rows);
 }

@@ -254,11 +254,10 @@ take_part(IvfTraining *training, const BuildProcess *process, IvfStore *store)
 		AllocSetContextCreate(CurrentMemoryContext, "ivfflat training", ALLOCSET_DEFAULT_SIZES);
 	MemoryContext old = MemoryContextSwitchTo(cxt);
 	Size vector_size = store->ivf->dims * sizeof(float);
-	CodeSpec spec = store->ivf->params->spec;
+	CodeSpec spec = ivf_sample_spec(store->ivf);
 	Trainer trainer = {training, process, store, ivf_search_create(store)};
 	BufFile *file = NULL;
 
-	spec.bits = spec.type == ELEMENT_HALFVEC ? CODE_BITS_HALF : CODE_BITS_EXACT;
 	trainer.row = row_values_create(process->index, store->ivf->params);
 	trainer.row_cxt = AllocSetContextCreate(cxt, "ivfflat training row", ALLOCSET_DEFAULT_SIZES);
 	trainer.exact = state_make_quantizer(&spec, NULL);
