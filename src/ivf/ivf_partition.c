@@ -425,6 +425,19 @@ ivf_partition(const IvfEntries *entries, double total, const float *seeds, uint3
 	return partition;
 }
 
+/*
+ * Returns true if a partition has this centroid. Equal rows give many equal centroids, which would
+ * all be compared with each of these rows.
+ */
+static bool
+has_centroid(const IvfPartition *partition, const float *centroid, size_t dims)
+{
+	for (uint32 c = 0; c < partition->k; c++)
+		if (memcmp(partition->centroids + c * dims, centroid, dims * sizeof(float)) == 0)
+			return true;
+	return false;
+}
+
 IvfPartition
 ivf_find_centroids(IvfStore *store, float *vectors, uint32 n, double total, double length_limit)
 {
@@ -438,7 +451,7 @@ ivf_find_centroids(IvfStore *store, float *vectors, uint32 n, double total, doub
 	for (uint32 i = 0; i < n; i++)
 		is_used[owners[i]] = true;
 	for (uint32 c = 0; c < all.nclusters; c++)
-		if (is_used[c])
+		if (is_used[c] && !has_centroid(&used, all.centroids + c * dims, dims))
 			memmove(used.centroids + used.k++ * dims, all.centroids + c * dims,
 					dims * sizeof(float));
 	return used;
