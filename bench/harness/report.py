@@ -31,7 +31,8 @@ def generate(marker, document, figures):
         figures[path] = plots.PANELS[names[0]](results.find(names[1:]), **options)
         return f"![{plots.CAPTIONS[names[0]]}]({os.path.relpath(path, document.parent)})"
     if view == "source":
-        return tables.source(results.find(names))
+        source = tables.source(results.find(names))
+        return f"<details><summary>How this was measured</summary>\n\n{source}\n\n</details>"
     raise Failure(f"{document.name}: unknown view {view}")
 
 

@@ -41,6 +41,7 @@ STANDARD = {
                              "text 128MB queries-2-20 limit-100"
        for name in (DEBIAN, IMAGENET)},
     "cloud": f"cloud {MINILM} {ALL_INDEXES} --work search --recall 0.95",
+    "cloud-work": f"cloud {MINILM} hnswc hnswc,grown hnswc,ivfflat --memory 8",
     "pgbench": f"pgbench {DEBIAN} {ALL_INDEXES} --seconds 2 --clients 1 8",
     "filter-fractions": f"search {SIFT} hnswc pgvector hnswc,ivfflat hnswc,ivfflat,included "
                         f"{FILTERED} --filter none 0.5 0.1 0.01 0.001",

@@ -6,7 +6,7 @@ from . import search, situations, writes
 
 RECALL = .99
 SEARCHES = {  # heading: situation and filter
-    f"search at recall {RECALL}": ("best", "none"),
+    f"all in buffers, recall {100 * RECALL:.0f} %: search": ("best", "none"),
     "… if 10 % pass a filter": ("best", "0.1"),
     "… if 1 % pass a join": ("join", "0.01"),
     "… as ORMs send it": ("text", "none"),
@@ -36,8 +36,10 @@ def measure(data, sides, args):
     (defaults,) = searches([("128MB", "none")], None)
     changes = run(writes.measure_changes, inserts=1000, delete=0)["changes"]
     return {"points": points, "summary": [
-        *figures("search with default settings, CPU µs", defaults, lambda row: row["cpu_us"]),
-        *figures("… its recall, %", defaults, lambda row: 100 * row["recall"]),
+        *figures("default settings (128 MB of buffers): search, CPU µs", defaults,
+                 lambda row: row["cpu_us"]),
+        *figures("default settings (128 MB of buffers): recall, %", defaults,
+                 lambda row: 100 * row["recall"]),
         *table,
         *figures("insert, µs", changes, lambda row: 1e6 / row["inserts"]),
         *figures("index build, seconds", builds, lambda row: row["build_s"]),
