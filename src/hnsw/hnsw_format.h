@@ -19,10 +19,10 @@
  *
  * Slots have a key if the index has columns before the vector.
  *
- * If the nodes have 1-bit codes, the blocks from first_group on form groups of group_blocks. The
- * first page of a group has the 1-bit codes of the slots of its other pages. So the place of a
- * 1-bit code follows from the node's address, too. If a group begins with a vector page instead, it
- * has only vector pages.
+ * If the elements have 1-bit codes, the blocks from first_group on form groups of group_blocks. The
+ * first page of a group has room for a 1-bit code for each slot of its other pages, which only
+ * elements use. So the place of a 1-bit code follows from the element's address, too. If a group
+ * begins with a vector page instead, it has only vector pages.
  *
  * Invariants:
  *

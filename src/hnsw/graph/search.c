@@ -7,8 +7,8 @@
  * merged into the candidate list. For candidate lists of ordinary size that is faster than heaps.
  * While one batch is processed, the next is prefetched from memory.
  *
- * If the nodes have 1-bit codes, new neighbors on layer 0 are not visited at once. They enter the
- * frontier (frontier.h), and a batch consists of the nearest nodes from there.
+ * If the elements have 1-bit codes, new neighbors on layer 0 are not visited at once. They enter
+ * the frontier (frontier.h), and a batch consists of the nearest nodes from there.
  *
  * Dead nodes, which VACUUM is removing, take part in the search, since they may be the only
  * connection to live ones, but they do not count towards ef.
@@ -52,7 +52,7 @@ StaticAssertDecl(GRAPH_MAX_LINKS <= ORDER_MAX_CANDIDATES, "a batch has an order"
 #define EXPANDED_ON_THE_WAY 8
 /*
  * Number of nodes of the frontier that are visited together, so that the reads of their pages
- * overlap. With 4, searches in memory were no faster at equal recall.
+ * overlap. With 4, inserts in memory were no faster.
  */
 #define FRONTIER_BATCH 8
 

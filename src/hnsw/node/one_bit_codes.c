@@ -1,12 +1,13 @@
 /*
- * one_bit_codes.c: the 1-bit codes of nodes, on dense pages of their own.
+ * one_bit_codes.c: the 1-bit codes of elements, on dense pages of their own.
  *
- * These pages are a fifth or less of a graph, and all searches use them. So they stay in shared
- * buffers even if the nodes do not. hnsw/hnsw_format.h describes where a node's 1-bit code is.
+ * All searches use these pages, which are at most a fifth of a graph. So the clock sweep keeps them
+ * in shared buffers even if it evicts the element pages. hnsw/hnsw_format.h describes where an
+ * element's 1-bit code is.
  *
- * A 1-bit code is written in the edit that creates its node, and does not change while the slot is
- * in use. It does not tell whether the node still exists: the code of a free slot is that of its
- * last node, and that of a slot that is being reused may be torn.
+ * A 1-bit code is written in the edit that creates its element, and does not change while the slot
+ * is in use. It does not tell whether the element still exists: the code of a free slot is that of
+ * its last element, and that of a slot that is being reused may be torn.
  *
  * Locks: the exclusive lock of a page for writing, which is taken after all other page locks.
  * Readers take none, except the share lock during recovery.
