@@ -40,7 +40,7 @@ DATA_built = sql/built/hnswc--$(EXTVERSION).sql $(call updates,hnswc)
 # hnswc: 0.8.200 is 0.2.0.
 VECTOR_VERSION := 0.8.$(shell echo $(EXTVERSION) | \
 	awk -F. '{ print 10000 * $$1 + 100 * $$2 + $$3 }')
-VECTOR_COMMENT = hnswc under the name of pgvector: vector types and an HNSW index
+VECTOR_COMMENT = hnswc under the name of pgvector: vector types with HNSW and IVF indexes
 # $(call synonyms,VERSION,OTHERS): the update scripts that give a version other numbers.
 synonyms = $(foreach v,$(2),sql/built/vector--$(1)--$(v).sql sql/built/vector--$(v)--$(1).sql)
 # Migrations may name these. They install the current objects.
