@@ -279,7 +279,8 @@ shuffle_add(Shuffle *shuffle, uint32 bucket)
 	if (unlikely(shuffle->n == shuffle->capacity || shuffle->buckets == NULL))
 		make_room(shuffle);
 	shuffle->buckets[shuffle->n] = bucket;
-	return shuffle->records + shuffle->n++ * shuffle->record_size;
+	/* the padding of a record is written to files, too */
+	return memset(shuffle->records + shuffle->n++ * shuffle->record_size, 0, shuffle->record_size);
 }
 
 /* Forgets all records, and closes the files. Those of a shared shuffle remain. */

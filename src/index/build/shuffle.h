@@ -41,7 +41,7 @@ extern void shuffle_init_shared(ShuffleShared *shared, int nprocesses, dsm_segme
 extern void shuffle_attach(Shuffle *shuffle, ShuffleShared *shared, dsm_segment *seg);
 
 /*
- * Adds a record to a bucket, and returns its memory, which the caller fills before the next call.
+ * Adds a record of zeros to a bucket, and returns it. The caller fills it before the next call.
  * Memory and time depend on the difference between the least and the greatest bucket.
  */
 extern void *shuffle_add(Shuffle *shuffle, uint32 bucket);
