@@ -148,12 +148,9 @@ open_shuffle(BuildProcess *process, int number, Size record_size)
 {
 	GraphShared *shared = process->shared;
 	GraphBuild *build = process->own;
-	Shuffle *shuffle = shuffle_create(record_size, build->memory / 4);
 
 	Assert(number < SHARED_SHUFFLES);
-	if (process->seg != NULL)
-		shuffle_attach(shuffle, &shared->shuffles[number], process->seg);
-	return shuffle;
+	return shuffle_open(record_size, build->memory / 4, &shared->shuffles[number], process->seg);
 }
 
 static void

@@ -59,12 +59,8 @@ static inline Shuffle *
 ivf_join_shuffle(const BuildProcess *process, ShuffleShared *shared, Size record_size,
 				 double fraction)
 {
-	Shuffle *shuffle =
-		shuffle_create(record_size, ivf_process_memory(process->nprocesses, fraction));
-
-	if (process->seg != NULL)
-		shuffle_attach(shuffle, shared, process->seg);
-	return shuffle;
+	return shuffle_open(record_size, ivf_process_memory(process->nprocesses, fraction), shared,
+						process->seg);
 }
 
 /* Returns the format of the exact vectors with which leaves are trained. */

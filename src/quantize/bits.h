@@ -33,8 +33,8 @@ typedef struct BitsProperties
 	int line_rounds; /* number of rounds of Lloyd's iteration */
 	/*
 	 * Number of candidates that a search of a graph queues in addition to the rows that it may
-	 * return. The lower the precision of
-	 * the codes, the farther down their order a true neighbor may be.
+	 * return. The lower the precision of the codes, the farther down their order a true neighbor
+	 * may be.
 	 */
 	int runners_up;
 } BitsProperties;

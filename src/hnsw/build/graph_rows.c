@@ -4,11 +4,11 @@
  * The table scan encodes the rows and groups them by cluster, or by key if there are key columns. A
  * process takes such a group, sorts it by key, cluster and code, and writes it to its own pages. So
  * equal vectors follow each other, and a cluster has consecutive pages. Its rows are written in a
- * greedy order: next comes the one that is nearest to those before it. So near elements share
+ * greedy order: next comes the one that is nearest to the previous rows. So near elements share
  * pages, and a search reads 25 to 35 % fewer pages than with clusters alone.
  *
- * A vector is about 8 times as large as its code. So unless the index stores all vectors, they
- * stay out of the temporary files, and those of near-duplicates are read from the table again.
+ * A float32 vector is 8 times as large as its 4-bit code. So unless the index stores all vectors,
+ * they stay out of the temporary files, and those of near-duplicates are read from the table again.
  */
 #include "postgres.h"
 

@@ -1,8 +1,8 @@
 /*
  * one_bit_codes.c: the 1-bit codes of elements, on dense pages of their own.
  *
- * All searches use these pages, which are at most a fifth of a graph. So the clock sweep keeps them
- * in shared buffers even if it evicts the element pages. hnsw/hnsw_format.h describes where an
+ * The pages of 1-bit codes are at most a fifth of a graph, and all searches use them. So they stay
+ * in shared buffers even while element pages are evicted. hnsw/hnsw_format.h describes where an
  * element's 1-bit code is.
  *
  * A 1-bit code is written in the edit that creates its element, and does not change while the slot

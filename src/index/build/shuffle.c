@@ -122,13 +122,18 @@ shuffle_init_shared(ShuffleShared *shared, int nprocesses, dsm_segment *seg)
 	init_counters(shared);
 }
 
-void
-shuffle_attach(Shuffle *shuffle, ShuffleShared *shared, dsm_segment *seg)
+Shuffle *
+shuffle_open(Size record_size, Size memory, ShuffleShared *shared, dsm_segment *seg)
 {
+	Shuffle *shuffle = shuffle_create(record_size, memory);
+
+	if (seg == NULL)
+		return shuffle;
 	if (IsParallelWorker())
 		SharedFileSetAttach(&shared->files, seg);
 	pg_atomic_fetch_add_u32(&shared->nusers, 1);
 	shuffle->shared = shared;
+	return shuffle;
 }
 
 /* Returns the name of a process's file. The leader has the number 0. */

@@ -37,8 +37,12 @@ extern Shuffle *shuffle_create(Size record_size, Size memory);
 
 /* Initializes the shared part. The leader calls it before it starts workers. */
 extern void shuffle_init_shared(ShuffleShared *shared, int nprocesses, dsm_segment *seg);
-/* Makes a new shuffle this process's access to a shared one. */
-extern void shuffle_attach(Shuffle *shuffle, ShuffleShared *shared, dsm_segment *seg);
+/*
+ * Like shuffle_create(), but returns this process's access to a shared shuffle. If `seg` is NULL,
+ * there are no other processes, and `shared` is not used.
+ */
+extern Shuffle *shuffle_open(Size record_size, Size memory, ShuffleShared *shared,
+							 dsm_segment *seg);
 
 /*
  * Adds a record of zeros to a bucket, and returns it. The caller fills it before the next call.
