@@ -123,6 +123,7 @@ def create_parser():
     option("--inserts", type=COUNT, default=6000, help="rows to insert (default: %(default)s)")
     option("--delete", type=float, default=.2, metavar="FRACTION",
            help="rows to delete; 0 skips VACUUM and searches (default: %(default)s)")
+    option("--beam-widths", nargs="+", help="as for search")
 
     option = add_timing(add_measurement(commands, "pgbench", "pgbench.measure",
                                         "QPS and p99 of several clients, also beside inserts"),

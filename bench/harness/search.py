@@ -20,9 +20,9 @@ class Point:
     side: object
     filter: str
     worker: object
-    value: object
-    recall: float | None  # None for the btree lookup
-    latency: float  # seconds, from the pass that found the recall
+    value: object = "default"
+    recall: float | None = None  # None for the btree lookup
+    latency: float = 0  # seconds, from the pass that found the recall
     qps: np.ndarray = None  # in each round
     disk: np.ndarray = None  # bytes and requests per query, in each round
 
@@ -73,7 +73,7 @@ def find_curve(side, condition, exact, args):
     if worker is None:
         return []
     if side.method == "btree":
-        return [Point(side, name, worker, "default", None, 0)]
+        return [Point(side, name, worker)]
     point_at = point_finder(side, worker, side.data, condition, exact)
     say(f"{side.label}: recall" + (f" with filter {name}" if condition else ""))
     if args.beam_widths:
@@ -171,12 +171,9 @@ def compare(sides, exact_by_filter, args, unused=None):
             **({"warm_up": warmed} if warmed else {})}
 
 
-def measure(data, sides, args):
-    conditions = [vectors.Filter.parse(text) for text in args.filter]
-    exact = {condition: data.exact_answers(condition) for condition in conditions}
-    for side in sides:
-        side.open(data, sorted({condition.column for condition in conditions if condition}))
-        side.prepare_searches()
+def load_further_queries(data, sides):
+    """Loads more queries and fills the page cache, if the rows may not fit in memory. Returns the
+    range of these queries for each side, so that none has to be repeated."""
     unused = {}
     if data.rows >= LARGE_SET or any(side.memory_limit for side in sides):
         further = data.further_queries()
@@ -184,7 +181,16 @@ def measure(data, sides, args):
             side.db.load("queries", [data.queries, further])
             side.db.fill_page_cache(side.memory_limit or MEMORY // len(sides))
             unused[side] = range(further.ids[0], further.ids[-1] + 1)
-    tables = compare(sides, exact, args, unused)
+    return unused
+
+
+def measure(data, sides, args):
+    conditions = [vectors.Filter.parse(text) for text in args.filter]
+    exact = {condition: data.exact_answers(condition) for condition in conditions}
+    for side in sides:
+        side.open(data, sorted({condition.column for condition in conditions if condition}))
+        side.prepare_searches()
+    tables = compare(sides, exact, args, load_further_queries(data, sides))
     tables["disk"] = [{"side": side.label, "memory_mb": side.memory_limit / MB,
                        "index_mb": side.db.index_bytes() / MB,
                        "disk_latency_us": 1e6 * side.server.disk_latency()}

@@ -348,6 +348,7 @@ def create(args, stack):
             say(f"skipping {text}: {reason}")
     if not sides or len({side.label for side in sides}) < len(sides):
         raise Failure("a run needs sides, with different names: see label= in bench/README.md")
-    if args.command not in ("search", "build") and any(side.memory_limit for side in sides):
-        raise Failure("only `search` and `build` can limit the memory")
+    if (args.command not in ("search", "build", "changes")
+            and any(side.memory_limit for side in sides)):
+        raise Failure("only `search`, `build` and `changes` can limit the memory")
     return sides

@@ -76,13 +76,17 @@ HUNDRED_MILLION = (f"{SIFT} hnswc,ivfflat --synthetic 100000000 --queries 500 --
                    "--all maintenance_work_mem=4GB")
 WIDE = ("--dimensions 768 --type halfvec --synthetic 10000000 --queries 100 "
         "--all memory=8GB,maintenance_work_mem=2GB,max_wal_size=1GB")
+KINDS = {"hnsw": "hnswc", "ivfflat": "hnswc,ivfflat"}
 
 LARGE = {
-    # one after the other, because the graph's temporary files need the space of the second table
-    "768-build-hnsw": f"build {IMAGENET} hnswc {WIDE} --rounds 1",
-    "768-build-ivfflat": f"build {IMAGENET} hnswc,ivfflat {WIDE} --rounds 1",
+    # one kind at a time, so that the disk needs room for only one copy or set of temporary files
+    **{f"768-build-{kind}": f"build {IMAGENET} {side} {WIDE} --rounds 1"
+       for kind, side in KINDS.items()},
     **{f"768-{name}": f"search {IMAGENET} hnswc hnswc,ivfflat {WIDE} {aim} --rounds 9 --seconds 2"
        for name, aim in (("search", "--recall 0.95"), ("defaults", "--beam-widths default"))},
+    **{f"768-changes-{kind}": f"changes {IMAGENET} {side} {WIDE} --delete 0.01 "
+                              "--beam-widths default --rounds 5 --seconds 2"
+       for kind, side in KINDS.items()},
     "graph-build-1m": f"build {SIFT} hnswc hnswc,maintenance_work_mem=64MB --synthetic 1000000 "
                       "--rounds 1",
     "wide-search": f"search {IMAGENET} faiss hnswc,ivfflat hnswc,ivfflat,bits=0.5 "

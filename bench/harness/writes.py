@@ -94,22 +94,34 @@ def staged_copies(sides, before, after):
         yield copies
 
 
+def restart_warm(data, sides):
+    """Restarts the servers, and prewarms their indexes. Those with limited memory run searches
+    instead, until their reads are steady. Returns the queries that are still unused."""
+    for side in sides:
+        side.restart(side.limited_settings, side.memory_limit)
+    unused = search.load_further_queries(data, sides)
+    for side in sides:
+        if side.memory_limit:
+            search.warm_up_side(side, [search.Point(side, "none", side.searcher())], unused)
+        else:
+            side.db.prewarm()
+    return unused
+
+
 def measure_changes(data, sides, args):
     """Inserts, updates and deletes rows in copies of the clusters."""
     per_round = max(1, args.inserts // args.rounds)
     inserts = per_round * args.rounds
     before, after = data.split(inserts + WAL_INSERTS * len(WAL_CASES))
     with staged_copies(sides, before, after) as copies:
-        for side in copies:
-            side.db.prewarm()
+        restart_warm(data, copies)
         speeds = rates(copies, sql.insert(data), per_round, args.rounds, "inserts")
         rows = [{"side": side.label, "inserts": speed} for side, speed in zip(copies, speeds)]
         for side, row in zip(copies, rows):
             for number, (column, settings) in enumerate(WAL_CASES.items()):
                 row[column] = wal_per_insert(side, settings, inserts + number * WAL_INSERTS)
-            side.restart()
-            side.db.prewarm()
-        tables = delete_and_search(after, copies, rows, args) if args.delete else {}
+        unused = restart_warm(data, copies)
+        tables = delete_and_search(after, copies, rows, unused, args) if args.delete else {}
         for side in copies:
             side.db.add_counter()
         speeds = rates(copies, sql.update_counter(), UPDATES, args.rounds, "updates")
@@ -118,7 +130,7 @@ def measure_changes(data, sides, args):
     return {**tables, "changes": rows}
 
 
-def delete_and_search(data, sides, rows, args):
+def delete_and_search(data, sides, rows, unused, args):
     """Adds the times of VACUUM to the sides' rows. Returns the tables of the searches after it."""
     deleted = vectors.Filter.parse(f"{args.delete:f}")
     exact = data.exact_answers(deleted._replace(operator=">="))
@@ -127,4 +139,4 @@ def delete_and_search(data, sides, rows, args):
         row["vacuum_s"], row["vacuum_cpu_s"] = side.timed(side.db.vacuum)
         row["index_mb"] = side.db.index_bytes() / MB
         side.db.checkpoint()
-    return search.compare(sides, {None: exact}, args)
+    return search.compare(sides, {None: exact}, args, unused)
