@@ -164,13 +164,15 @@ typedef RelFileNode RelLocator;
 #include "storage/read_stream.h"
 #endif
 
-/* A buffer's flags and usage count, as an atomic read without the header lock. */
+/* A buffer's flags and usage count, and atomic operations on them without the header lock. */
 #if PG_VERSION_NUM >= 190000
 typedef uint64 BufferState;
 #define BUFFER_STATE(buffer) pg_atomic_read_u64(&(buffer)->state)
+#define BUFFER_STATE_COMPARE_EXCHANGE pg_atomic_compare_exchange_u64
 #else
 typedef uint32 BufferState;
 #define BUFFER_STATE(buffer) pg_atomic_read_u32(&(buffer)->state)
+#define BUFFER_STATE_COMPARE_EXCHANGE pg_atomic_compare_exchange_u32
 #endif
 
 /*

@@ -7,11 +7,9 @@
  * another block by now, ReadBuffer() is called. Callers that read many pages prefetch buffer
  * descriptors and page contents into the CPU's cache first.
  *
- * Neither ReadRecentBuffer() nor an optimistic read (optimistic.h) increments the usage count, by
- * which the clock sweep chooses buffers to evict. So if the sweep has lowered a page's count, the
- * page is read by ReadBuffer(), which increments it. This keeps pages in shared buffers as long as
- * if ReadBuffer() was always used, and costs nothing while no buffers are evicted. With
- * hnswc.optimistic_reads off the count is unknown, so ReadBuffer() is called at regular intervals.
+ * ReadRecentBuffer() does not increment the usage count, by which the clock sweep chooses buffers
+ * to evict. So buffer_count_use() does that, as for optimistic reads (optimistic.h). With
+ * hnswc.optimistic_reads off, ReadBuffer() is called at regular intervals instead.
  *
  * Checks: only this file reads index pages into buffers (test/layers/check-layers has the
  * exceptions). A block number may come from a corrupted page, so it is compared with the size of
@@ -43,7 +41,7 @@ static bool optimistic_reads = BUFFER_INTERNALS_ARE_TESTED;
 #define MAX_LOCKED (4 * EDIT_MAX_PAGES)
 
 /*
- * If usage counts are unknown, one of this number of pins of a page is taken by ReadBuffer(). That
+ * Without optimistic reads, one of this number of pins of a page is taken by ReadBuffer(). That
  * adds about 3 % to a search.
  */
 #define USES_PER_LOOKUP 32
@@ -252,11 +250,22 @@ pin_by_hint(PageReader *reader, const BlockHint *hint)
 	return true;
 }
 
-/* Returns true if a pin need not increment the usage count of a hint's buffer. */
+/*
+ * Like pin_by_hint(), but counts the use of the buffer. Also returns false if that has to be done
+ * by ReadBuffer().
+ */
 static inline bool
-is_warm(const PageReader *reader, BlockHint *hint)
+pin_and_count_use(PageReader *reader, BlockHint *hint)
 {
-	return reader->optimistic ? !buffer_is_cooling(hint->buffer) : ++hint->uses < USES_PER_LOOKUP;
+	BufferDesc *buffer;
+
+	if (!reader->optimistic)
+		return ++hint->uses < USES_PER_LOOKUP && pin_by_hint(reader, hint);
+	if (!pin_by_hint(reader, hint))
+		return false;
+	buffer = GetBufferDescriptor(hint->buffer - 1);
+	buffer_count_use(buffer, BUFFER_STATE(buffer));
+	return true;
 }
 
 Buffer
@@ -265,8 +274,7 @@ reader_pin(PageReader *reader, BlockNumber block, PageKind kind)
 	BlockHint *hint = reader_hint(reader, block);
 
 	Assert(reader->nunvalidated == 0);
-	if (hint->block == block && kind_matches(hint->kind, kind) && is_warm(reader, hint) &&
-		pin_by_hint(reader, hint))
+	if (hint->block == block && kind_matches(hint->kind, kind) && pin_and_count_use(reader, hint))
 	{
 		Assert(block < reader->cache->nblocks);
 		Assert(kind_matches(page_tail(BufferGetPage(hint->buffer))->kind, kind));
@@ -281,8 +289,8 @@ reader_pin_any(PageReader *reader, BlockNumber block, BufferAccessStrategy strat
 	BlockHint *hint = reader_hint(reader, block);
 	Buffer buffer;
 
-	if (hint->block == block && (strategy != NULL || is_warm(reader, hint)) &&
-		pin_by_hint(reader, hint))
+	if (hint->block == block &&
+		(strategy != NULL ? pin_by_hint(reader, hint) : pin_and_count_use(reader, hint)))
 		return hint->buffer;
 	reader_check_block(reader, block);
 	buffer = ReadBufferExtended(reader->rel, MAIN_FORKNUM, block, RBM_NORMAL, strategy);

@@ -7,7 +7,7 @@
  * with a pin. src/store/README explains why this is safe on each major version of PostgreSQL, and
  * which decisions must not rely on an optimistic read.
  *
- * Allowed only if PageReader.optimistic is set. Otherwise nothing in this file reads a buffer's
+ * Allowed only if PageReader.optimistic is set. Otherwise nothing in this file uses a buffer's
  * descriptor. Most callers use a PageView, which takes a pin if it has to.
  */
 #ifndef HNSWC_OPTIMISTIC_H
@@ -21,20 +21,16 @@
 #include "store/store.h"
 
 /*
- * Returns true if the clock sweep has lowered the buffer's usage count below its maximum. Such a
- * buffer has to be pinned by ReadBuffer(), which increments the count.
+ * Increments the usage count of a valid shared buffer up to its maximum, as ReadBuffer() does.
+ * `state` is what the caller has just read. Does nothing if the header is locked, or if the state
+ * has changed since then.
  */
-static inline bool
-state_is_cooling(BufferState state)
+static inline void
+buffer_count_use(BufferDesc *buffer, BufferState state)
 {
-	return BUF_STATE_GET_USAGECOUNT(state) < BM_MAX_USAGE_COUNT;
-}
-
-/* Like state_is_cooling(), for the current state of a shared buffer. Takes no lock. */
-static inline bool
-buffer_is_cooling(Buffer buffer)
-{
-	return state_is_cooling(BUFFER_STATE(GetBufferDescriptor(buffer - 1)));
+	Assert(state & BM_VALID);
+	if (unlikely(BUF_STATE_GET_USAGECOUNT(state) < BM_MAX_USAGE_COUNT) && !(state & BM_LOCKED))
+		(void) BUFFER_STATE_COMPARE_EXCHANGE(&buffer->state, &state, state + BUF_USAGECOUNT_ONE);
 }
 
 /*
@@ -62,7 +58,7 @@ set_unvalidated(PageReader *reader, int n)
 /*
  * Starts an optimistic read. Returns the page, or NULL if the block has to be read with a pin: if
  * optimistic reads are not allowed, if it is not known to be in a buffer or to be of that kind, or
- * if its buffer is cooling or may be replayed.
+ * if its buffer may be replayed.
  *
  * The tag has to be read before the state. PostgreSQL stores a new tag while the buffer header is
  * locked, and clears BM_VALID before it unlocks the header. So if the state, read after the block's
@@ -83,9 +79,9 @@ read_begin(PageReader *reader, BlockNumber block, PageKind kind)
 		return NULL;
 	pg_read_barrier();
 	state = BUFFER_STATE(buffer);
-	if ((state & (BM_LOCKED | BM_VALID)) != BM_VALID || state_is_cooling(state) ||
-		may_be_replayed(reader, buffer))
+	if ((state & (BM_LOCKED | BM_VALID)) != BM_VALID || may_be_replayed(reader, buffer))
 		return NULL;
+	buffer_count_use(buffer, state);
 	pg_read_barrier();
 	set_unvalidated(reader, reader->nunvalidated + 1);
 	return BufferGetPage(hint->buffer);
