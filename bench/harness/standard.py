@@ -74,7 +74,7 @@ STANDARD = {
 TEN_MILLION = "--synthetic 10000000 --queries 500"
 HUNDRED_MILLION = (f"{SIFT} hnswc,ivfflat --synthetic 100000000 --queries 500 --type int8vec "
                    "--all maintenance_work_mem=4GB")
-WIDE = ("--dimensions 768 --type halfvec --synthetic 10000000 --queries 100 "
+WIDE = (f"--dimensions 768 --type halfvec {TEN_MILLION} "
         "--all memory=8GB,maintenance_work_mem=2GB,max_wal_size=1GB")
 KINDS = {"hnsw": "hnswc", "ivfflat": "hnswc,ivfflat"}
 

@@ -15,10 +15,10 @@
 /*
  * Beyond SMALL_GRAPH rows, the default ef_search grows as this power of their number, in steps.
  * That keeps the recall of minilm-384 above 0.98, and above 0.95 for its questions. Ten million
- * rows get 460; those of docs/SCALING.md need 450 for a recall of 0.95.
+ * rows get 550, which gives those of docs/SCALING.md a recall above 0.94.
  */
-#define SMALL_GRAPH 25000
-#define EF_SEARCH_EXPONENT 0.41
+#define SMALL_GRAPH 28500
+#define EF_SEARCH_EXPONENT 0.45
 #define EF_SEARCH_STEP 10
 
 /* The values of the settings hnsw.*. If pgvector has defined these, they keep the defaults. */

@@ -70,7 +70,7 @@ sub search
 }
 
 # The meta page claims more rows than a test could insert.
-foreach my $case ([ 1e6, 180 ], [ 1e7, 460 ], [ 1e8, 1190 ])
+foreach my $case ([ 1e6, 190 ], [ 1e7, 550 ], [ 1e8, 1570 ])
 {
 	my ($tuples, $ef_search) = @$case;
 	my $file = file_of('graph');
@@ -85,6 +85,6 @@ foreach my $case ([ 1e6, 180 ], [ 1e7, 460 ], [ 1e8, 1190 ])
 cmp_ok(search('ef', 100, 'SET hnswc.adaptive_search = off'),
 	'>', 2900, 'the candidate list has room for the growth with the LIMIT');
 is( sql(q{SELECT max(ef_search) FROM hnsw_recall('graph', sample => 5)}),
-	1190,
+	1570,
 	'hnsw_recall() measures a default beyond the range of the setting');
 done_testing();
