@@ -28,7 +28,7 @@ def measure(data, sides, args):
         rows = run(situations.measure_pairs, pairs, recall=recall, count=100)
         return [rows[at:at + len(sides)] for at in range(0, len(rows), len(sides))]
 
-    builds = run(writes.measure_builds, rounds=1)["build"]
+    builds = run(writes.measure_builds, rounds=1, cores=None)["build"]
     points = run(search.measure, filter=["none"], recall=[.9, .999])["points"]
     table = []
     for heading, rows in zip(SEARCHES, searches(SEARCHES.values(), RECALL)):
