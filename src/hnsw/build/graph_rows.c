@@ -7,8 +7,9 @@
  * greedy order: next comes the one that is nearest to the previous rows. So near elements share
  * pages, and a search reads 25 to 35 % fewer pages than with clusters alone.
  *
- * A float32 vector is 8 times as large as its 4-bit code. So unless the index stores all vectors,
- * they stay out of the temporary files, and those of near-duplicates are read from the table again.
+ * A float32 vector has 32 bits per dimension, and its default code has 4. So the temporary files
+ * hold only codes, unless the index stores all vectors. The vectors of near-duplicates are read
+ * from the table again.
  */
 #include "postgres.h"
 
