@@ -162,7 +162,7 @@ foreach my $table (@older)
 sql(q{CREATE TABLE parts (id int, v vector(3)) PARTITION BY LIST (id);
 	CREATE TABLE parts_1 PARTITION OF parts DEFAULT PARTITION BY LIST (id);
 	CREATE TABLE parts_2 PARTITION OF parts_1 DEFAULT;
-	CREATE INDEX parts_idx ON parts USING hnsw (v vector_l2_ops) WHERE id > 0});
+	CREATE INDEX "parts_all ON ONLY idx" ON parts USING hnsw (v vector_l2_ops) WHERE id > 0});
 set_options('parts.*idx', 'm=8,bits=2,rerank=half');
 my ($replace) = $upgrading =~ /^(WITH removed .*?;)$/ms;
 is(messages($replace =~ s/;$/ \\gexec/r), '', 'the statements that replace removed options run');
@@ -172,7 +172,7 @@ is( sql(q{SELECT relname, reloptions FROM pg_class JOIN pg_index ON indexrelid =
 	join("\n",
 		'hnsw_4_idx|{m=8,bits=4,rerank=index}', 'hnsw_5_idx|{bits=4}',
 		'ivfflat_4_idx|{bits=1}', 'ivfflat_5_idx|{bits=1,rerank=index}',
-		map { "parts_${_}idx|{m=8,bits=4,rerank=index}" } '1_v_', '2_v_', ''),
+		map { "parts_${_}idx|{m=8,bits=4,rerank=index}" } qw(1_v_ 2_v_), 'all ON ONLY '),
 	'they keep the other options, and partitions keep their indexes');
 
 # A session that still has an old library must not disable an index that newer ones use.
