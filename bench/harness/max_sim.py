@@ -91,8 +91,9 @@ def open_set(args):
         documents[i] = np.delete(words, slice(start, start + length))
     return types.SimpleNamespace(
         name=Path(args.set).stem, rows=len(documents), dimensions=DIMENSIONS, metric="max_sim",
-        type=args.type, k=args.k, column_names=(), documents=documents, vectors=saved["vectors"],
-        queries=types.SimpleNamespace(ids=range(len(queries)), texts=queries))
+        type=args.type, k=args.k, column_names=(), TEXT_BYTES=0, documents=documents,
+        queries=types.SimpleNamespace(ids=range(len(queries)), texts=queries),
+        vectors=saved["vectors"])
 
 
 def embed(data, texts):
