@@ -4,8 +4,8 @@
  * The table scan encodes the rows and groups them by cluster, or by key if there are key columns. A
  * process takes such a group, sorts it by key, cluster and code, and writes it to its own pages. So
  * equal vectors follow each other, and a cluster has consecutive pages. Its rows are written in a
- * greedy order: next comes the one that is nearest to the previous rows. So near elements share
- * pages, and a search reads 25 to 35 % fewer pages than with clusters alone.
+ * greedy order: the next row is the one that is nearest to the previous rows. So near elements
+ * share pages, and a search reads 25 to 35 % fewer pages than if a cluster's rows had no order.
  *
  * A float32 vector has 32 bits per dimension, and its default code has 4. So the temporary files
  * hold only codes, unless the index stores all vectors. The vectors of near-duplicates are read

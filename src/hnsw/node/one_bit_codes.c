@@ -1,9 +1,9 @@
 /*
  * one_bit_codes.c: the 1-bit codes of elements, on dense pages of their own.
  *
- * The pages of 1-bit codes are at most a fifth of a graph, and every search reads some. So these
- * pages stay in shared buffers even while element pages are evicted. hnsw/hnsw_format.h describes
- * where an element's 1-bit code is.
+ * The pages of 1-bit codes are at most a fifth of a graph, and searches read them more often than
+ * element pages. So the codes stay in shared buffers even while element pages are evicted.
+ * hnsw/hnsw_format.h describes where an element's 1-bit code is.
  *
  * A 1-bit code is written in the edit that creates its element, and does not change while the slot
  * is in use. It does not tell whether the element still exists: the code of a free slot is that of
