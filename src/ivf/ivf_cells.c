@@ -189,7 +189,7 @@ ivf_prepare_cells(Relation heap, Relation index, IndexInfo *info, IndexParams *p
 					 Min(ivf_process_memory(1, 0.5) / row_size, MAX_CELLS * SAMPLE_PER_CELL));
 	MemoryContext old = MemoryContextSwitchTo(sample->cxt);
 	IvfParams *code_params = palloc0(ivf_params_size(params));
-	int nprocesses = plan != NULL ? build_workers(heap, index, info) + 1 : 1;
+	int nprocesses = plan != NULL ? build_workers(heap, info) + 1 : 1;
 	IvfCells *own = MemoryContextAlloc(old, sizeof(IvfCells));
 	KMeans cells = train(params, sample, nprocesses, code_params, own);
 	struct

@@ -12,6 +12,7 @@ my $rows = 12000;
 my $node = hnsw_node(
 	'graph_builds',
 	'shared_buffers = 2MB',
+	'log_min_messages = debug1',
 	'max_worker_processes = 12',
 	'max_parallel_workers = 12',
 	'max_parallel_maintenance_workers = 7');
@@ -73,6 +74,28 @@ foreach my $columns ('tenant, v vector_l2_ops', 'v vector_l2_ops')
 		"$rows|0|t", "8 processes, ($columns): all rows are linked");
 	sql('DROP INDEX t_idx');
 }
+
+# Returns the number of workers that build an index. The postmaster logs each of them.
+sub workers
+{
+	my ($definition, $memory) = (@_, '256MB');
+	my $start = -s $node->logfile;
+	sql(qq{SET min_parallel_table_scan_size = '16kB'; SET maintenance_work_mem = '$memory';
+		BEGIN; CREATE INDEX ON long USING $definition; ROLLBACK});
+	return scalar(() = slurp_file($node->logfile, $start) =~ /\bregistering background worker/g);
+}
+
+# The table has 3 pages, which are enough for one worker. Its TOAST table has 400, for four more.
+sql(q{CREATE TABLE long AS SELECT i AS id, test_vector(i, 1536)::vector(1536) AS v
+		FROM generate_series(1, 400) i;
+	CREATE FUNCTION unsafe(int) RETURNS bool IMMUTABLE LANGUAGE plpgsql
+		AS 'BEGIN RETURN true; END'});
+is(workers($_), 5, "$_: the TOAST table counts for the number of workers")
+	foreach 'hnsw (v vector_l2_ops)', 'ivfflat (v)', 'hnsw ((v::halfvec(1536)) halfvec_l2_ops)',
+	'hnsw (v vector_l2_ops) WHERE id > 0';
+is(workers('hnsw (v vector_l2_ops)', '100MB'), 2, 'each process has 32 MB');
+is(workers('hnsw (v vector_l2_ops) WHERE unsafe(id)'), 0, 'an unsafe predicate gets no worker');
+is(workers('hnsw (unsafe(id), v vector_l2_ops)'), 0, 'nor does an unsafe expression');
 
 # Groups of near-duplicates and equal vectors, in the TOAST table. The old versions of the rows,
 # which another transaction may still see, have other vectors.

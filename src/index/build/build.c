@@ -302,7 +302,7 @@ build_index(Relation heap, Relation index, IndexInfo *info, IndexParams *params,
 	progress_phase(PHASE_TRAIN);
 	build.methods->prepare(heap, index, info, params, &plan);
 	progress_expect(plan.rows);
-	if (!start_workers(&build, build_workers(heap, index, info), &plan))
+	if (!start_workers(&build, build_workers(heap, info), &plan))
 	{
 		build.shared = palloc(sizeof(BuildShared));
 		build.process.shared = cacheline_alloc(plan.shared_size);

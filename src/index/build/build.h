@@ -75,7 +75,7 @@ extern PGDLLEXPORT void hnsw_parallel_build_main(dsm_segment *seg, shm_toc *toc)
 /* workers.c */
 
 /* Returns the number of workers that a build should request. */
-extern int build_workers(Relation heap, Relation index, IndexInfo *info);
+extern int build_workers(Relation heap, const IndexInfo *info);
 
 /* progress.c: called only by the process that runs CREATE INDEX */
 

@@ -1,39 +1,36 @@
 /*
  * workers.c: chooses the number of parallel workers of a build.
+ *
+ * The rules are those of plan_create_index_workers(), except that the TOAST table counts, too. Long
+ * vectors are stored there, and may be a hundred times as large as the table's own pages.
  */
 #include "postgres.h"
 
 #include "access/table.h"
 #include "index/build/build.h"
 #include "miscadmin.h"
-#include "optimizer/optimizer.h"
+#include "optimizer/clauses.h"
 #include "optimizer/paths.h"
-#include "optimizer/planner.h"
 
 /* Minimum of maintenance_work_mem per process, as for other parallel index builds. */
 #define MIN_MEMORY_PER_PROCESS_KB (32 * 1024)
 
-/*
- * Returns true if the index has neither expressions nor a predicate, which may not be safe to
- * evaluate in a parallel worker.
- */
+/* Returns true if a parallel worker may evaluate the index's expressions and its predicate. */
 static bool
-is_plain_index(IndexInfo *info)
+index_is_parallel_safe(const IndexInfo *info)
 {
-	return info->ii_Expressions == NIL && info->ii_Predicate == NIL;
+	PlannerInfo *root = makeNode(PlannerInfo);
+
+	root->glob = makeNode(PlannerGlobal);
+	return is_parallel_safe(root, (Node *) info->ii_Expressions) &&
+		   is_parallel_safe(root, (Node *) info->ii_Predicate);
 }
 
-/*
- * Returns the number of workers for a table with long vectors. plan_create_index_workers() counts
- * only the table's own pages, so this function applies the same rule to these and the TOAST table's
- * pages.
- */
-static int
-workers_for_toast(Relation heap)
+/* Returns the number of blocks of a table and its TOAST table. */
+static int64
+blocks_with_toast(Relation heap)
 {
 	int64 blocks = RelationGetNumberOfBlocks(heap);
-	int64 threshold = Max(min_parallel_table_scan_size, 1);
-	int workers = 0;
 
 	if (OidIsValid(heap->rd_rel->reltoastrelid))
 	{
@@ -42,24 +39,22 @@ workers_for_toast(Relation heap)
 		blocks += RelationGetNumberOfBlocks(toast);
 		table_close(toast, AccessShareLock);
 	}
-	for (; blocks >= threshold && workers < max_parallel_maintenance_workers; threshold *= 3)
-		workers++;
-	while (workers > 0 && maintenance_work_mem / (workers + 1) < MIN_MEMORY_PER_PROCESS_KB)
-		workers--;
-	return workers;
+	return blocks;
 }
 
 int
-build_workers(Relation heap, Relation index, IndexInfo *info)
+build_workers(Relation heap, const IndexInfo *info)
 {
-	int workers;
+	int64 threshold = Max(min_parallel_table_scan_size, 1);
+	int workers = 0;
 
-	/* workers cannot read a temporary table's local buffers, nor the catalog during bootstrap */
-	if (heap->rd_rel->relpersistence == RELPERSISTENCE_TEMP || !IsNormalProcessingMode() ||
-		max_parallel_maintenance_workers == 0)
+	/* workers cannot read the local buffers of a temporary table */
+	if (!IsUnderPostmaster || RelationUsesLocalBuffers(heap) || !index_is_parallel_safe(info))
 		return 0;
-	workers = plan_create_index_workers(RelationGetRelid(heap), RelationGetRelid(index));
-	if (workers == 0 && is_plain_index(info) && RelationGetParallelWorkers(heap, -1) == -1)
-		workers = workers_for_toast(heap);
-	return workers;
+	if (RelationGetParallelWorkers(heap, -1) >= 0)
+		return Min(RelationGetParallelWorkers(heap, -1), max_parallel_maintenance_workers);
+	for (int64 blocks = blocks_with_toast(heap); blocks >= threshold; threshold *= 3)
+		workers++;
+	workers = Min(workers, maintenance_work_mem / MIN_MEMORY_PER_PROCESS_KB - 1);
+	return Max(Min(workers, max_parallel_maintenance_workers), 0);
 }
