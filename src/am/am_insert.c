@@ -84,9 +84,11 @@ hnswinsert(Relation index, Datum *values, bool *isnull, ItemPointer heap_tid, Re
 		if (row->columns != NULL && row->columns->types != state->params.included_types &&
 			!(state->flags & META_MIXED_HASHES))
 			metapage_set_flag(index, state, META_MIXED_HASHES, true, true);
-		state->params.kind->insert(heap, index, state, row);
-		/* a new version of a row with the same vector does not make searches harder */
-		if (!indexUnchanged)
+		/*
+		 * A new version of a row does not count if it shares the old one's entry. indexUnchanged
+		 * alone is no proof: a trigger may have set the vector, or the row enters a partial index.
+		 */
+		if (state->params.kind->insert(heap, index, state, row) || !indexUnchanged)
 			metapage_count_insert(index, state, heap_tid);
 	}
 	MemoryContextSwitchTo(old);

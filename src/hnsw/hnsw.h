@@ -23,7 +23,7 @@ extern BlockNumber graph_prewarm(PageReader *reader, PrewarmWhat what);
 /* hnsw_insert.c */
 
 /* IndexKind.insert of hnsw. */
-extern void graph_insert_row(Relation heap, Relation index, IndexState *state,
+extern bool graph_insert_row(Relation heap, Relation index, IndexState *state,
 							 const struct IndexRow *row);
 
 /* hnsw_scan.c */

@@ -32,7 +32,7 @@ encode(const Quantizer *quantizer, Size size, const float *vector)
 	return code;
 }
 
-void
+bool
 graph_insert_row(Relation heap, Relation index, IndexState *state, const IndexRow *row)
 {
 	PageStore *pages = page_store_open(index, state, true);
@@ -64,4 +64,5 @@ graph_insert_row(Relation heap, Relation index, IndexState *state, const IndexRo
 		l2_links_add(pages, row->vector, element.base);
 	locks_end_insert(index, lock);
 	statistics_note_insert(index, state, random);
+	return element.base != NODE_NONE;
 }

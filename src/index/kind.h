@@ -74,8 +74,11 @@ typedef struct IndexKind
 	 */
 	void (*open)(Relation index, struct IndexState *state, const MetaPage *meta);
 	const struct BuildMethods *build;
-	/* Adds a row. Allocates in the current context. */
-	void (*insert)(Relation heap, Relation index, struct IndexState *state,
+	/*
+	 * Adds a row. Returns false if it shares the entry of another row, so that searches get no more
+	 * work. Allocates in the current context.
+	 */
+	bool (*insert)(Relation heap, Relation index, struct IndexState *state,
 				   const struct IndexRow *row);
 	/* Removes the rows for which `callback` returns true, and adds their number to *stats. */
 	void (*bulk_delete)(IndexVacuumInfo *info, IndexBulkDeleteResult *stats,

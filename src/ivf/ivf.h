@@ -35,7 +35,7 @@ extern BlockNumber ivf_prewarm(PageReader *reader, PrewarmWhat what);
 /* ivf_insert.c */
 
 /* IndexKind.insert: adds each vector of a row to its nearest leaf, which may then be split. */
-extern void ivf_insert(Relation heap, Relation index, IndexState *state, const IndexRow *row);
+extern bool ivf_insert(Relation heap, Relation index, IndexState *state, const IndexRow *row);
 
 /* ivf_scan.c */
 

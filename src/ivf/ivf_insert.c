@@ -159,7 +159,7 @@ insert_vector(Relation index, IndexState *state, const IndexRow *row, int positi
 	locks_release_list(index, leaf.block);
 }
 
-void
+bool
 ivf_insert(Relation heap, Relation index, IndexState *state, const IndexRow *row)
 {
 	MemoryContext cxt =
@@ -173,4 +173,5 @@ ivf_insert(Relation heap, Relation index, IndexState *state, const IndexRow *row
 	}
 	MemoryContextSwitchTo(old);
 	MemoryContextDelete(cxt);
+	return true;
 }

@@ -23,16 +23,19 @@ sub file_of
 	return HnswPages->new($node->data_dir . "/$path");
 }
 
+# Returns the number of rows by the meta page.
+sub estimate
+{
+	my $file = file_of(@_);
+	return $file->meta('tuples') + $file->meta('inserted');
+}
+
 # Compares the rows by the meta pages with a number, within a fraction of it.
 sub check_rows
 {
 	my ($expected, $tolerance, $name) = @_;
-	foreach my $index (qw(graph lists))
-	{
-		my $file = file_of($index);
-		my $estimate = $file->meta('tuples') + $file->meta('inserted');
-		cmp_ok(abs($estimate - $expected), '<=', $tolerance * $expected, "$index: $name");
-	}
+	cmp_ok(abs(estimate($_) - $expected), '<=', $tolerance * $expected, "$_: $name")
+		foreach qw(graph lists);
 	return;
 }
 
@@ -47,7 +50,9 @@ sql(qq{CREATE TABLE t (id int PRIMARY KEY, v vector(24));
 	CREATE INDEX lists ON t USING ivfflat (v vector_cosine_ops); ${\insert(1, 500)}});
 check_rows(500, 0, 'the first rows are counted exactly');
 sql('UPDATE t SET id = -id');
-check_rows(500, 0, 'new versions with the same vectors do not count');
+is(estimate('graph'), 500, 'graph: new versions that share an element do not count');
+is(estimate('lists'), 1000, 'lists: each version has an entry, and counts');
+sql('VACUUM t');
 # The tolerance is more than six standard deviations.
 sql(insert(501, $rows));
 check_rows($rows, 0.15, 'further rows are estimated');
@@ -58,6 +63,20 @@ check_rows($rows, 0.15, 'rows in reused space count');
 
 sql('INSERT INTO t SELECT generate_series(100001, 160000); ANALYZE t');
 is(sql(q{SELECT ef_search FROM hnsw_stats('graph')}), 40, 'rows without a vector do not count');
+
+# PostgreSQL tells the indexes that this UPDATE leaves their columns unchanged.
+sql(q{CREATE TABLE late AS SELECT i AS id, false AS ready, test_vector(i, 8)::vector(8) AS given,
+		NULL::vector(8) AS made FROM generate_series(1, 300) i;
+	CREATE FUNCTION embed() RETURNS trigger LANGUAGE plpgsql
+		AS 'BEGIN NEW.made := NEW.given; RETURN NEW; END';
+	CREATE TRIGGER embed BEFORE UPDATE ON late FOR EACH ROW EXECUTE FUNCTION embed();
+	CREATE INDEX partial_graph ON late USING hnsw (given vector_l2_ops) WHERE ready;
+	CREATE INDEX partial_lists ON late USING ivfflat (given) WHERE ready;
+	CREATE INDEX triggered_graph ON late USING hnsw (made vector_l2_ops);
+	CREATE INDEX triggered_lists ON late USING ivfflat (made);
+	UPDATE late SET ready = true});
+is(estimate($_), 300, "$_: rows that enter by an UPDATE count")
+	foreach qw(partial_graph partial_lists triggered_graph triggered_lists);
 
 # Returns counters of a search.
 sub search

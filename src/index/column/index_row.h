@@ -23,7 +23,7 @@ typedef struct IndexRow
 	float *vector;          /* of a row that has only one; otherwise use element_get() */
 	ElementVectors vectors; /* their buffer is `vector` */
 	const char *included;   /* NULL if the index has no included columns */
-	bool is_unchanged;      /* a hint: an UPDATE made it from a row with the same vector */
+	bool is_unchanged;      /* a hint: it comes from an UPDATE that names no indexed column */
 } IndexRow;
 
 /* Allocates the memory for reading the rows of an index, in the current context. */
