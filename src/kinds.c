@@ -84,15 +84,22 @@ const IndexKind *const kinds_all[] = {&hnsw_kind, &ivfflat_kind, NULL};
 	.amcostestimate = hnswcostestimate, .amvalidate = hnswvalidate, .ambeginscan = hnswbeginscan, \
 	.amrescan = hnswrescan, .amgettuple = hnswgettuple, .amendscan = hnswendscan
 
-/* Key columns stand before the vector. */
+/*
+ * Key columns stand before the vector. VACUUM keeps links in maintenance_work_mem, which its
+ * workers have to share.
+ */
 static const IndexAmRoutine hnsw_routine = {
 	COMMON_MEMBERS,
 	.amoptions = hnswoptions,
 	.amcanmulticol = true,
+	.amusemaintenanceworkmem = true,
 	.amparallelvacuumoptions = VACUUM_OPTION_PARALLEL_BULKDEL | VACUUM_OPTION_PARALLEL_COND_CLEANUP,
 };
 
-/* The cleanup evaluates the index's expression, which may not be safe in a parallel worker. */
+/*
+ * The cleanup evaluates the index's expression, which may not be safe in a parallel worker. Only the
+ * cleanup uses maintenance_work_mem, so workers need no share of it.
+ */
 static const IndexAmRoutine ivfflat_routine = {
 	COMMON_MEMBERS,
 	.amoptions = ivfflatoptions,

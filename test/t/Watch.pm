@@ -44,15 +44,17 @@ sub shared_memory
 	return $mapped;
 }
 
-# Returns the greatest private memory and the greatest shared memory of a cluster's processes.
+# Returns the greatest private memory and the greatest shared memory of those of a cluster's
+# processes whose title matches a pattern.
 sub look
 {
-	my ($node) = @_;
+	my ($node, $title) = @_;
 	my ($postmaster) = content($node->data_dir . '/postmaster.pid') =~ /^(\d+)/;
 	my @most = (0, 0);
 	foreach my $process (glob('/proc/[0-9]*'))
 	{
 		next unless content("$process/status") =~ /^PPid:\s+$postmaster$/m;
+		next unless content("$process/cmdline") =~ $title;
 		my ($pid) = $process =~ /(\d+)$/;
 		@most = most(\@most, [ private_memory($pid), shared_memory($pid) ]);
 	}
@@ -66,10 +68,11 @@ sub most
 }
 
 # Runs statements in one session. Returns the exit status and output of psql, and the greatest
-# private and shared memory of a process of the cluster during that time.
+# private and shared memory of a process of the cluster during that time. A further argument is a
+# pattern for the titles of the processes that count.
 sub watch_sql
 {
-	my ($node, $sql) = @_;
+	my ($node, $sql, $title) = (@_, qr/^/);
 	my @most = (0, 0);
 	my $output = "${PostgreSQL::Test::Utils::tmp_check}/watched.out";
 	my $psql = fork // die "fork: $!";
@@ -83,7 +86,7 @@ sub watch_sql
 	}
 	while (waitpid($psql, WNOHANG) == 0)
 	{
-		@most = most(\@most, [ look($node) ]) if has_proc();
+		@most = most(\@most, [ look($node, $title) ]) if has_proc();
 		usleep(20_000);
 	}
 	return ($?, content($output), @most);
