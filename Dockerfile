@@ -4,7 +4,8 @@
 #   docker run -e POSTGRES_PASSWORD=secret --shm-size=1g hnswc     then run CREATE EXTENSION hnswc, or vector
 #
 # An image with the extension only, for extension_control_path in PostgreSQL 18 and later (see
-# docs/OPERATIONS.md):
+# docs/OPERATIONS.md). The target extension-vector also has the name "vector", so it must not be
+# used together with pgvector's image:
 #
 #   docker build --target extension --build-arg PG_MAJOR=18 -t hnswc-extension .
 #
@@ -17,13 +18,20 @@ RUN apt-get update && \
 	apt-get install -y --no-install-recommends make gcc libc6-dev "postgresql-server-dev-${PG_MAJOR}" && \
 	make -C /tmp/hnswc clean && \
 	make -C /tmp/hnswc -j"$(nproc)" with_llvm=no && \
-	make -C /tmp/hnswc with_llvm=no DESTDIR=/installed install-vector && \
-	mkdir -p /extension/share && \
-	cp -r "/installed/usr/lib/postgresql/${PG_MAJOR}/lib" /extension/ && \
-	cp -r "/installed/usr/share/postgresql/${PG_MAJOR}/extension" /extension/share/
+	make -C /tmp/hnswc with_llvm=no DESTDIR=/own install && \
+	make -C /tmp/hnswc with_llvm=no DESTDIR=/vector install-vector && \
+	for name in own vector; do \
+		mkdir -p "/extension-$name/share" && \
+		cp -r "/$name/usr/lib/postgresql/${PG_MAJOR}/lib" "/extension-$name/" && \
+		cp -r "/$name/usr/share/postgresql/${PG_MAJOR}/extension" "/extension-$name/share/" || \
+		exit; \
+	done
 
 FROM scratch AS extension
-COPY --from=build /extension /
+COPY --from=build /extension-own /
+
+FROM scratch AS extension-vector
+COPY --from=build /extension-vector /
 
 FROM postgres:${PG_MAJOR}
-COPY --from=build /installed /
+COPY --from=build /vector /

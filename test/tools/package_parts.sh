@@ -180,7 +180,7 @@ test_pgxn() {
 }
 
 # LINES: runs the RUN lines of the Dockerfile, and installs the files of its COPY lines: first those
-# of the extension's image, as a volume, and then those of the server's image
+# of each extension image, as a volume, and then those of the server's image
 test_docker() {
 	apt-get update -q
 	apt-get install -q -y postgresql-18
@@ -188,18 +188,25 @@ test_docker() {
 	export PG_MAJOR=18
 	sh -ec "$1"
 	mkdir /extensions
-	mv /extension /extensions/hnswc
+	mv /extension-own /extensions/hnswc
 	cluster=18/test
 	cluster 18 test
-	not sql -d postgres -c "CREATE EXTENSION vector"
+	not sql -d postgres -c "CREATE EXTENSION hnswc"
 	sql -d postgres \
 		-c "ALTER SYSTEM SET extension_control_path = '\$system:/extensions/hnswc/share'" \
 		-c "ALTER SYSTEM SET dynamic_library_path = '\$libdir:/extensions/hnswc/lib'" \
 			-c "SELECT pg_reload_conf()"
+	# these files would hide pgvector's
+	[ -z "$(find /extensions -name 'vector[.-]*' -not -path '*/bitcode/*')" ]
+	sql -d postgres -c "CREATE DATABASE own"
+	sql -d own -c "CREATE EXTENSION hnswc" -c "$data"
+	by_index own
+	rm -r /extensions/hnswc
+	mv /extension-vector /extensions/hnswc
 	sql -d postgres -c "LOAD 'vector'" -c "CREATE EXTENSION vector" -c "$data"
 	by_index postgres
 	rm -r /extensions
-	cp -r /installed/. /
+	cp -r /vector/. /
 	sql -d postgres -c "CREATE DATABASE d"
 	sql -d d -c "CREATE EXTENSION hnswc" -c "$data"
 	by_index d
