@@ -306,6 +306,7 @@ typedef struct GraphSearch
 	 */
 	int nearlier;
 	Frontier frontier; /* neighbors of expanded nodes of which only the 1-bit code has been read */
+	int64 nlinks;      /* links followed on this layer, including those to visited nodes */
 	int64 nvisited;    /* nodes added to `visited` since the GraphSearch was created */
 	/*
 	 * True if distances are computed from the stored vectors, because the quantized codes do not

@@ -281,6 +281,7 @@ search_expand(GraphSearch *search, NodeId *neighbors)
 		candidate->flags |= CANDIDATE_EXPANDED;
 		n = store->neighbors(store, candidate->node, search->layer, candidate->generation,
 							 neighbors);
+		search->nlinks += n;
 		n = search_keep_new(search, neighbors, n);
 	}
 	return n;
@@ -456,7 +457,7 @@ search_layer(GraphSearch *search, int layer, int ef)
 	search->ef = search->bound.rank > 0 ? GRAPH_MAX_EF_FACTOR * ef : ef;
 	for (;;)
 	{
-		search->ncandidates = search->nlive = search->cursor = 0;
+		search->ncandidates = search->nlive = search->cursor = search->nlinks = 0;
 		search->ndiscarded = search->nearlier;
 		frontier_reset(&search->frontier, search->nearlier > 0);
 		search->limit = NAN;
