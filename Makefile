@@ -31,13 +31,12 @@ OBJS = $(patsubst %.c,%.o,$(filter-out src/alias/% src/library_pgvector.c, \
 # The install scripts consist of several parts.
 PARTS = $(patsubst %,sql/%.sql,preamble vector halfvec sparsevec int8vec bit hnsw key_columns \
 	ivfflat max_sim mmr index_functions unused_support)
-# $(call updates,NAME): the scripts that update from earlier releases.
-updates = $(foreach v,0.2.0 0.3.0,sql/built/$(1)--$(v)--$(EXTVERSION).sql)
-UPDATE_PARTS = $(patsubst %,sql/%.sql,update_begin index_functions update_end)
-DATA_built = sql/built/hnswc--$(EXTVERSION).sql $(call updates,hnswc)
+DATA_built = sql/built/hnswc--$(EXTVERSION).sql
+# The update scripts, which never change after their release. Those of the other names follow.
+DATA = $(wildcard sql/hnswc--*--*.sql)
 
 # The extension "vector" has the same objects. Its version is pgvector's 0.8, followed by that of
-# hnswc: 0.8.200 is 0.2.0.
+# hnswc: 0.8.500 is 0.5.0.
 VECTOR_VERSION := 0.8.$(shell echo $(EXTVERSION) | \
 	awk -F. '{ print 10000 * $$1 + 100 * $$2 + $$3 }')
 VECTOR_COMMENT = hnswc under the name of pgvector: vector types with HNSW and IVF indexes
@@ -46,7 +45,7 @@ synonyms = $(foreach v,$(2),sql/built/vector--$(1)--$(v).sql sql/built/vector--$
 # Migrations may name these. They install the current objects.
 PGVECTOR_VERSIONS = $(addprefix 0.7.,0 1 2 3 4) $(addprefix 0.8.,0 1 2 3 4 5 6 7) 1.0.0
 # With these numbers, a database may have the objects of an earlier release.
-VECTOR_EARLIER = 0.8.200 1.0.200 0.8.300 1.0.300 $(PGVECTOR_VERSIONS)
+VECTOR_EARLIER = 0.8.400 1.0.400 $(PGVECTOR_VERSIONS)
 VECTOR_SYNONYMS = $(call synonyms,$(VECTOR_VERSION),$(VECTOR_VERSION:0.8.%=1.0.%) $(VECTOR_EARLIER))
 VECTOR_FILES = sql/built/vector.control sql/built/vector--$(VECTOR_VERSION).sql $(VECTOR_SYNONYMS)
 VECTOR_LIBRARY = src/alias/vector$(DLSUFFIX)
@@ -88,13 +87,13 @@ $(DATA_built): SCRIPT_EXTENSION = hnswc
 $(VECTOR_FILES): SCRIPT_EXTENSION = vector
 sql/built/hnswc--$(EXTVERSION).sql sql/built/vector--$(VECTOR_VERSION).sql: $(PARTS)
 $(VECTOR_SYNONYMS): sql/not_pgvector.sql
-$(call updates,hnswc) $(VECTOR_EARLIER:%=sql/built/vector--%--$(VECTOR_VERSION).sql): \
-	$(UPDATE_PARTS)
+$(VECTOR_EARLIER:%=sql/built/vector--%--$(VECTOR_VERSION).sql): sql/vector_update.sql $(DATA)
 $(DATA_built) $(filter %.sql,$(VECTOR_FILES)): hnswc.control
 	@mkdir -p sql/built
 	{ printf '%s\n' '\echo Use "CREATE EXTENSION $(SCRIPT_EXTENSION)" to load this file. \quit' \
-		'-- hnswc $(EXTVERSION)'; for part in $(filter %.sql,$^); do echo; cat $$part; done; } \
-		>$@.tmp && mv $@.tmp $@
+		'-- hnswc $(EXTVERSION)'; \
+		awk 'FNR == 1 { print "" } /^include / { system("cat " $$2); next } { print; fflush() }' \
+			$(filter-out $(DATA),$(filter %.sql,$^)); } >$@.tmp && mv $@.tmp $@
 sql/built/vector.control: hnswc.control Makefile
 	@mkdir -p sql/built
 	sed "s/^comment = .*/comment = '$(VECTOR_COMMENT)'/; \
@@ -119,6 +118,8 @@ install-vector: $(VECTOR_FILES) install
 			"and hnswc under the name \"vector\" would take its place:" $$files >&2; \
 		echo "Remove pgvector first, or use hnswc under its own name: see docs/MIGRATION.md" >&2; \
 		exit 1; fi
+	@# PostgreSQL might choose a path through the scripts of an earlier release
+	@rm -f $$(grep -sl '^-- hnswc ' '$(extension_dir)'/vector--*.sql)
 	$(INSTALL_DATA) $(VECTOR_FILES) '$(extension_dir)/'
 	$(INSTALL_SHLIB) $(VECTOR_LIBRARY) '$(DESTDIR)$(pkglibdir)/'
 uninstall-vector:
@@ -130,8 +131,9 @@ uninstall-vector:
 BESIDE_OBJS = $(OBJS:src/library_hnswc.o=src/library_pgvector.o)
 BESIDE_LIBRARY = hnswc_pgvector$(DLSUFFIX)
 BESIDE_PARTS = $(patsubst %,sql/%.sql,hnsw key_columns ivfflat max_sim mmr index_functions)
+BESIDE_UPDATES = $(DATA:sql/hnswc--%=sql/built/hnswc_pgvector--%)
 BESIDE_FILES = sql/built/hnswc_pgvector.control sql/built/hnswc_pgvector--$(EXTVERSION).sql \
-	$(call updates,hnswc_pgvector)
+	$(BESIDE_UPDATES)
 EXTRA_CLEAN += $(BESIDE_LIBRARY) $(BESIDE_FILES) src/library_pgvector.[od]
 -include src/library_pgvector.d
 .PHONY: install-beside
@@ -143,10 +145,10 @@ $(shlib): src/library_hnswc.map
 $(BESIDE_LIBRARY): $(BESIDE_OBJS) src/library_pgvector.map
 	$(LINK.shared) -o $@ $(BESIDE_OBJS) $(LDFLAGS) $(LDFLAGS_SL) $(SHLIB_LINK)
 sql/built/hnswc_pgvector--$(EXTVERSION).sql: $(BESIDE_PARTS)
-$(call updates,hnswc_pgvector): $(UPDATE_PARTS)
+$(BESIDE_UPDATES): sql/built/hnswc_pgvector--%: sql/hnswc--%
 $(filter %.sql,$(BESIDE_FILES)): sql/pgvector.sql sql/pgvector.sed
 	@mkdir -p sql/built
-	{ cat $<; grep -hv '^--' $(filter-out sql/pgvector.%,$^) | sed -E -f sql/pgvector.sed; } \
+	{ cat $<; grep -hv '^[-\]' $(filter-out sql/pgvector.%,$^) | sed -E -f sql/pgvector.sed; } \
 		>$@.tmp && mv $@.tmp $@
 sql/built/hnswc_pgvector.control: hnswc.control
 	@mkdir -p sql/built

@@ -1,5 +1,5 @@
-# Turns the parts of hnswc's script that define the indexes into those of hnswc_pgvector.
-# The input has no comments. Needs sed -E.
+# Turns the parts of hnswc's script that define the indexes, and its update scripts, into those of
+# hnswc_pgvector. The input has no comments. Needs sed -E.
 
 # Read a whole statement.
 :more
@@ -15,9 +15,10 @@ s/,int8vec[}]/}/
 # The names hnsw and ivfflat belong to pgvector's access methods.
 s/(USING |METHOD |DEFAULT ')hnsw/\1hnswc/g
 s/(USING |METHOD )ivfflat/\1hnswc_ivf/g
+s/'hnsw', 'ivfflat'/'hnswc', 'hnswc_ivf'/
 s/hnswhandler/hnswc_handler/g
 s/ivfflathandler/hnswc_ivf_handler/g
 
 # search_path has only pgvector's schema (see pgvector.sql), so our objects need qualified names.
-s/((CREATE|ON) FUNCTION|FUNCTION [1=]|HANDLER|CLASS|FAMILY) /&@extschema@./g
+s/((CREATE|DROP|ON) (FUNCTION|VIEW|TABLE)|LATERAL|FUNCTION [1=]|HANDLER|CLASS|FAMILY) /&@extschema@./g
 s/<#> [(](LEFTARG = )?[{][$]type[}]/@extschema@.&/g

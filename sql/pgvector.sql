@@ -1,6 +1,6 @@
 \echo Use "CREATE EXTENSION hnswc_pgvector" to load this file. \quit
 
--- The start of the script of hnswc_pgvector. pgvector.sed makes the rest from hnswc's script.
+-- The start of the scripts of hnswc_pgvector. pgvector.sed makes the rest from hnswc's script.
 --
 -- Raises an error unless the extension "vector" is a supported version of pgvector. Then leaves only
 -- its schema in search_path. Our own schema would come first otherwise, and other users may have

@@ -388,13 +388,16 @@ class Database:
             self.connection.execute(statement + " WHERE id = ANY (%s::int[])", [ids.tolist()])
 
     def mean_visited_nodes(self, condition, settings):
-        """Runs 100 searches. Returns the mean of `nodes` in hnsw_last_scan()."""
+        """Runs 100 searches. Returns the mean of the nodes that they have visited."""
+        counter = ("(details -> 'nodes')::bigint FROM hnswc_last_scan()"
+                   if self.value("SELECT to_regproc('hnswc_last_scan') IS NOT NULL")
+                   else "nodes FROM hnsw_last_scan()")  # release 0.4.0
         parameters, statement = search(self.data, condition)
         queries, nodes = self.execute(parameters + " LIMIT 100").fetchall(), []
         self.execute(*(f"SET {name} = {value}" for name, value in settings.items()))
         for (vector,) in queries:
             self.execute(statement.replace("$1", f"'{vector}'"))
-            nodes.append(self.value("SELECT nodes FROM hnsw_last_scan()"))
+            nodes.append(self.value("SELECT " + counter))
         self.execute("RESET ALL")
         return np.mean(nodes)
 

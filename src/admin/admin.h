@@ -6,6 +6,7 @@
 
 #include "postgres.h"
 
+#include "admin/details.h"
 #include "am/am.h"
 #include "index/column/element.h"
 #include "executor/spi.h"
@@ -16,7 +17,7 @@
 
 /* result_row.c */
 
-#define RESULT_MAX_COLUMNS 48
+#define RESULT_MAX_COLUMNS 10
 
 /* A row that a function returns. Columns are added in the order of the function's declaration. */
 typedef struct ResultRow
@@ -31,14 +32,11 @@ typedef struct ResultRow
 extern void row_begin(ResultRow *row, FunctionCallInfo fcinfo);
 /* Adds the next column. */
 extern void row_add(ResultRow *row, Datum value);
-/* Adds a null as the next column. */
-extern void row_add_null(ResultRow *row);
-/*
- * Adds a column for each kind of index. The one with this name gets the beam width, the others
- * null.
- */
-extern void row_add_beam_width(ResultRow *row, const char *name, int beam_width);
-/* Returns the row. Raises an error unless all columns have been added. */
+/* Adds the next column, which is null unless `is_known`. */
+extern void row_add_if(ResultRow *row, bool is_known, Datum value);
+/* Adds a number of pages, rounded and in bytes, as the next column. */
+extern void row_add_bytes(ResultRow *row, double pages);
+/* Returns the row. Raises an error unless it has as many columns as the declaration. */
 extern Datum row_finish(ResultRow *row);
 
 /* target.c */
@@ -52,6 +50,11 @@ typedef struct IndexTarget
 	bool is_owner;           /* the user has the privileges of the table's owner */
 } IndexTarget;
 
+/*
+ * Returns true if the user may learn what the pages of a table's indexes contain: its owner, users
+ * with SELECT on it, and members of pg_read_all_stats. Takes no lock. False if the table is gone.
+ */
+extern bool target_may_read_pages(Oid table);
 /*
  * Opens an index by its OID. Raises an error if it is not an index that can be searched. If
  * `for_pages`, the caller reads the index's pages directly, and the user needs the privilege for
@@ -106,45 +109,34 @@ extern void target_resume_user(const SavedUser *saved);
 
 /* stats.c */
 
-/* Highest layer or level that an index can have. */
-#define STATS_MAX_LAYER 31
-
-/* The contents of an index, counted for hnsw_stats(). */
-typedef struct IndexCounts
+/* What IndexKind.count finds out about an index. It starts with all zeros. */
+typedef struct IndexStats
 {
 	bool sampled; /* the numbers are estimates */
 	double rows;
-	double elements;
-	double dead;
-	double free;        /* slots that can be reused */
-	double added;       /* fraction of the elements that were inserted after the build */
-	double drift;       /* NAN if it does not apply */
-	double requantized; /* fraction of the codes that were not made from exact vectors */
-	bool needs_reindex;
-	/* By layer or level. In ivfflat, the entries of lists are nodes, and their children links. */
-	double nodes[STATS_MAX_LAYER + 1];
-	double links[STATS_MAX_LAYER + 1];
-	double node_pages;
-	double upper_pages;
-	double vector_pages;
-	double duplicate_pages;
-	double other_pages;
-	double memory_pages; /* those of all the pages above that should stay in memory */
-} IndexCounts;
+	double memory_pages; /* that should stay in memory */
+	bool needs_reindex;  /* this and `advice` are set by stats_advise_reindex() */
+	const char *advice;
+	Details details;
+} IndexStats;
+
+/* Advises a REINDEX. `reason` is a sentence. Call it once for each reason. */
+extern void stats_advise_reindex(IndexStats *stats, const char *reason);
 
 /* Fraction of free space above which a REINDEX is advised, to reclaim it. */
 #define REINDEX_FREE 0.5
+#define REINDEX_FREE_REASON "More than half of the index is free space."
 
 /* estimate.c */
 
+/* What IndexKind.estimate expects of an index. It starts with all zeros. */
 typedef struct IndexEstimate
 {
-	double node_pages; /* of all layers or levels */
-	double vector_pages;
-	double other_pages;
-	double memory_pages;    /* as in IndexCounts */
+	double pages;
+	double memory_pages;    /* as in IndexStats */
 	double build_bytes;     /* of maintenance_work_mem */
 	double temporary_bytes; /* peak of a build's temporary files */
+	Details details;
 } IndexEstimate;
 
 /* prewarm.c */

@@ -1,8 +1,8 @@
 /*
- * check.c: the SQL function hnsw_check(index, heapallindexed, searches).
+ * check.c: the SQL function hnswc_check(index, heapallindexed, searches).
  *
  * Raises ERRCODE_INDEX_CORRUPTED (XX002) for the first corruption it finds, with the names of the
- * index, the block and the slot.  If there is none, returns a row with the numbers of CheckCounts.
+ * index, the block and the slot.  If there is none, returns a row of counts.
  *
  * The index's owner, superusers, and roles with an explicit grant of EXECUTE may call it.  The
  * index's expressions run as the table's owner, as they do in CREATE INDEX.
@@ -78,14 +78,15 @@ begin_check(IndexCheck *check)
 	check->page = palloc(BLCKSZ);
 }
 
-/* Runs all steps as the table's owner, and fills check->counts. */
-static void
+/* Runs all steps as the table's owner. Returns the details, allocated in the current context. */
+static Datum
 run_check(IndexCheck *check, const IndexTarget *target)
 {
 	MemoryContext cxt =
 		AllocSetContextCreate(CurrentMemoryContext, "hnsw check", ALLOCSET_DEFAULT_SIZES);
 	MemoryContext old = MemoryContextSwitchTo(cxt);
 	SavedUser user;
+	Datum details;
 
 	target_assume_owner(target, &user);
 	begin_check(check);
@@ -94,52 +95,20 @@ run_check(IndexCheck *check, const IndexTarget *target)
 	FreeAccessStrategy(check->reader.strategy);
 	target_resume_user(&user);
 	MemoryContextSwitchTo(old);
+	details = details_jsonb(&check->details);
 	MemoryContextDelete(cxt);
+	return details;
 }
 
-/* Returns the function's result, with the columns in the order of the declaration in sql/. */
-static Datum
-make_row(IndexCheck *check, ResultRow *row)
-{
-	const CheckCounts *counts = &check->counts;
-	Datum values[] = {
-		Int64GetDatum(counts->pages[PAGE_ELEMENT]),
-		Int64GetDatum(counts->pages[PAGE_UPPER]),
-		Int64GetDatum(counts->pages[PAGE_DUPLICATE]),
-		Int64GetDatum(counts->pages[PAGE_VECTOR]),
-		Int64GetDatum(counts->pages[PAGE_MAP_LEAF] + counts->pages[PAGE_MAP_INNER]),
-		Int64GetDatum(counts->empty_pages),
-		Int64GetDatum(counts->elements),
-		Int64GetDatum(counts->duplicates),
-		Int64GetDatum(check->nrows),
-		Int64GetDatum(counts->upper_nodes),
-		Float8GetDatum(counts->expected_upper_nodes),
-		Int64GetDatum(counts->mapped),
-		Int64GetDatum(counts->dead),
-		Int64GetDatum(counts->free),
-		Int64GetDatum(counts->links),
-		Int64GetDatum(counts->unreachable),
-		Int64GetDatum(counts->searches),
-		Float8GetDatum(counts->searches > 0 ? (double) counts->found / counts->searches : 0),
-		Int64GetDatum(counts->heap_rows),
-	};
-
-	Assert(counts->found <= counts->searches);
-	for (int i = 0; i < lengthof(values); i++)
-		row_add(row, values[i]);
-	row->isnull[lengthof(values) - 2] = counts->searches == 0;
-	row->isnull[lengthof(values) - 1] = !check->heapallindexed;
-	return row_finish(row);
-}
-
-PG_FUNCTION_INFO_V1(hnsw_check);
+PG_FUNCTION_INFO_V1(hnswc_check);
 
 Datum
-hnsw_check(PG_FUNCTION_ARGS)
+hnswc_check(PG_FUNCTION_ARGS)
 {
 	IndexCheck check = {0};
 	IndexTarget target;
 	ResultRow row;
+	Datum details;
 
 	if (PG_ARGISNULL(0) || PG_ARGISNULL(1))
 		ereport(ERROR, (errcode(ERRCODE_NULL_VALUE_NOT_ALLOWED),
@@ -157,7 +126,11 @@ hnsw_check(PG_FUNCTION_ARGS)
 	if (!target.is_owner && !may_execute_any(fcinfo->flinfo->fn_oid))
 		aclcheck_error(ACLCHECK_NOT_OWNER, OBJECT_INDEX, RelationGetRelationName(check.index));
 	target.is_owner = true; /* the check runs as the table's owner, even if another user calls it */
-	run_check(&check, &target);
+	details = run_check(&check, &target);
 	target_close(&target);
-	return make_row(&check, &row);
+	row_add(&row, Int64GetDatum(check.nrows));
+	row_add_if(&row, check.heapallindexed, Int64GetDatum(check.heap_rows));
+	row_add(&row, Int64GetDatum(check.unreachable));
+	row_add(&row, details);
+	return row_finish(&row);
 }

@@ -1,5 +1,5 @@
 /*
- * check.h: hnsw_check(), which proves that an index is not corrupted.
+ * check.h: hnswc_check(), which proves that an index is not corrupted.
  *
  * IndexKind.check does the work, with the functions that are declared here.
  *
@@ -11,29 +11,11 @@
 
 #include "postgres.h"
 
+#include "admin/details.h"
 #include "index/column/index_row.h"
 #include "index/metapage.h"
 #include "miscadmin.h"
 #include "utils/snapshot.h"
-
-/* Numbers that hnsw_check() returns. */
-typedef struct CheckCounts
-{
-	int64 pages[PAGE_KINDS];
-	int64 empty_pages;
-	int64 elements; /* live, including those whose own row is gone (SLOT_SHELL) */
-	int64 upper_nodes;
-	double expected_upper_nodes;
-	int64 duplicates; /* rows in lists of duplicates */
-	int64 mapped;     /* elements that the row map finds by their row */
-	int64 dead;
-	int64 free;
-	int64 links; /* of live nodes */
-	int64 unreachable;
-	int64 searches;
-	int64 found;
-	int64 heap_rows;
-} CheckCounts;
 
 /* A row that the index stores. `node`, `slot` and `list` say where, if the kind needs them. */
 typedef struct IndexedRow
@@ -46,7 +28,7 @@ typedef struct IndexedRow
 	uint16 position; /* of the vector in the row's array; 0 for other types */
 } IndexedRow;
 
-/* The state of one call of hnsw_check(). */
+/* The state of one call of hnswc_check(). */
 typedef struct IndexCheck
 {
 	Relation heap;
@@ -61,7 +43,10 @@ typedef struct IndexCheck
 	IndexedRow *rows;
 	int64 nrows;
 	int64 rows_size; /* allocated */
-	CheckCounts counts;
+	/* Results, besides `nrows`. */
+	int64 heap_rows;   /* that check_table() has looked for */
+	int64 unreachable; /* vectors that no search can reach, if that is not corruption */
+	Details details;
 } IndexCheck;
 
 /* The arguments for "(%u,%u)" in a message. */

@@ -1,5 +1,5 @@
 /*
- * check_page.c: copies pages for hnsw_check(), and checks what all kinds of page have in common.
+ * check_page.c: copies pages for hnswc_check(), and checks what all kinds of page have in common.
  *
  * Locks: the share lock of one page at a time.
  */

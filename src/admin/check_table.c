@@ -65,7 +65,7 @@ find_row(Relation index, ItemPointer tid, Datum *values, bool *isnull, bool aliv
 
 	CHECK_FOR_INTERRUPTS();
 	heap->left_out |= left_out;
-	check->counts.heap_rows++;
+	check->heap_rows++;
 	if (left_out == 0 && row == NULL)
 		ereport(ERROR, (errcode(ERRCODE_INDEX_CORRUPTED),
 						errmsg("index \"%s\" does not have row (%u,%u) of table \"%s\"",

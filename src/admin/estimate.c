@@ -1,5 +1,5 @@
 /*
- * estimate.c: hnsw_estimate() returns the size of an index that does not exist yet, and the memory
+ * estimate.c: hnswc_estimate() returns the size of an index that does not exist yet, and the memory
  * to build it in.
  *
  * The layout of the pages is computed from the dimensions, the operator class and the options by
@@ -81,10 +81,10 @@ choose_params(const ElementType *type, int dims, const IndexOptions *options, In
 	params->kind->choose_params(options, type, true, params);
 }
 
-PG_FUNCTION_INFO_V1(hnsw_estimate);
+PG_FUNCTION_INFO_V1(hnswc_estimate);
 
 Datum
-hnsw_estimate(PG_FUNCTION_ARGS)
+hnswc_estimate(PG_FUNCTION_ARGS)
 {
 	int64 rows = PG_GETARG_INT64(0);
 	Datum options = PG_GETARG_DATUM(3);
@@ -93,7 +93,6 @@ hnsw_estimate(PG_FUNCTION_ARGS)
 	IndexParams params = {kind};
 	IndexEstimate estimate = {0};
 	ResultRow row;
-	double all;
 
 	row_begin(&row, fcinfo);
 	if (rows < 0 || rows > PG_UINT32_MAX)
@@ -106,13 +105,11 @@ hnsw_estimate(PG_FUNCTION_ARGS)
 		PG_GETARG_INT32(1), parsed, &params);
 	kind->estimate(&params, (double) rows, &estimate);
 	estimate.build_bytes += BUILD_OVERHEAD_BYTES;
-	all = estimate.node_pages + estimate.vector_pages + estimate.other_pages;
-	row_add(&row, Int64GetDatum((int64) estimate.node_pages * BLCKSZ));
-	row_add(&row, Int64GetDatum((int64) estimate.vector_pages * BLCKSZ));
-	row_add(&row, Int64GetDatum((int64) all * BLCKSZ));
-	row_add(&row, Int64GetDatum((int64) estimate.memory_pages * BLCKSZ));
+	row_add_bytes(&row, estimate.pages);
+	row_add_bytes(&row, estimate.memory_pages);
 	row_add(&row, CStringGetTextDatum(
 					  psprintf("%.0fMB", ceil(estimate.build_bytes / (1024.0 * 1024.0)))));
 	row_add(&row, Int64GetDatum((int64) estimate.temporary_bytes));
+	row_add(&row, details_jsonb(&estimate.details));
 	return row_finish(&row);
 }

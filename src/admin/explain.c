@@ -22,7 +22,7 @@ explain_text(const IndexKind *kind, const ScanCounters *counters, ExplainState *
 		"Vector Search: %s  %s=%d rounds=%d nodes=" INT64_FORMAT " re-ranked=" INT64_FORMAT
 		" returned=" INT64_FORMAT " out of order=" INT64_FORMAT " full scan rows=" INT64_FORMAT
 		" table rows=" INT64_FORMAT "\n",
-		counters_strategy(counters), kind->used_beam_width_column, counters->used_beam_width,
+		counters_strategy(counters), kind->used_beam_width_name, counters->used_beam_width,
 		counters->rounds, counters->nodes, counters->reranked, counters->examined,
 		counters->out_of_order, counters->full_scan_rows, counters->table_rows);
 }

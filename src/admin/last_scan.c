@@ -1,5 +1,5 @@
 /*
- * last_scan.c: hnsw_last_scan() returns the counters of the session's last scan of an index.
+ * last_scan.c: hnswc_last_scan() returns the counters of the session's last scan of an index.
  *
  * The counters include rows that row-level security, a view or a SECURITY DEFINER function has
  * hidden. So they are null unless the user may read all rows of the table. The function does not
@@ -13,12 +13,13 @@
 #include "query/hidden_rows.h"
 #include "utils/builtins.h"
 
-PG_FUNCTION_INFO_V1(hnsw_last_scan);
+PG_FUNCTION_INFO_V1(hnswc_last_scan);
 
 Datum
-hnsw_last_scan(PG_FUNCTION_ARGS)
+hnswc_last_scan(PG_FUNCTION_ARGS)
 {
 	const ScanCounters *counters = &last_scan;
+	Details details = {0};
 	ResultRow row;
 
 	row_begin(&row, fcinfo);
@@ -27,25 +28,23 @@ hnsw_last_scan(PG_FUNCTION_ARGS)
 	row_add(&row, ObjectIdGetDatum(counters->index));
 	if (hidden_rows_possible(counters->index))
 	{
-		while (row.n < row.desc->natts)
-			row_add_null(&row);
+		while (row.n < Min(row.desc->natts, RESULT_MAX_COLUMNS))
+			row_add_if(&row, false, 0);
 		return row_finish(&row);
 	}
 	row_add(&row, CStringGetTextDatum(counters_strategy(counters)));
-	row_add_beam_width(&row, last_scan_kind->beam_width_column, counters->beam_width);
-	row_add_beam_width(&row, last_scan_kind->used_beam_width_column, counters->used_beam_width);
-	row_add(&row, Int32GetDatum(counters->rounds));
-	row_add(&row, Int64GetDatum(counters->nodes));
+	row_add(&row, Int32GetDatum(counters->beam_width));
 	row_add(&row, Int64GetDatum(counters->reranked));
 	row_add(&row, Int64GetDatum(counters->examined));
-	row_add(&row, Int64GetDatum(counters->out_of_order));
-	row_add(&row, Int64GetDatum(counters->full_scan_rows));
 	row_add(&row, Int64GetDatum(counters->table_rows));
 	row_add(&row, Int64GetDatum(counters->blocks_hit));
 	row_add(&row, Int64GetDatum(counters->blocks_read));
-	if (counters->timed)
-		row_add(&row, Float8GetDatum(counters->milliseconds));
-	else
-		row_add_null(&row);
+	row_add_if(&row, counters->timed, Float8GetDatum(counters->milliseconds));
+	details_add_number(&details, last_scan_kind->used_beam_width_name, counters->used_beam_width);
+	details_add_number(&details, "rounds", counters->rounds);
+	details_add_number(&details, "nodes", counters->nodes);
+	details_add_number(&details, "out_of_order", counters->out_of_order);
+	details_add_number(&details, "full_scan_rows", counters->full_scan_rows);
+	row_add(&row, details_jsonb(&details));
 	return row_finish(&row);
 }

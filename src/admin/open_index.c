@@ -1,5 +1,5 @@
 /*
- * open_index.c: opens the index that a user names in a call of a function, such as hnsw_check().
+ * open_index.c: opens the index that a user names in a call of a function, such as hnswc_check().
  *
  * The user may name any relation. Each reason why it cannot be used has an error message of its
  * own: it is not an index, not a vector index, not valid, or not readable in this session.

@@ -1,9 +1,9 @@
 /*
- * prewarm.c: hnsw_prewarm(index, what) reads an index, or the part of it that every search needs,
+ * prewarm.c: hnswc_prewarm(index, what) reads an index, or the part of it that every search needs,
  * into shared buffers.
  *
  * That part may be larger than shared buffers. So the pages that should stay in memory, which
- * hnsw_stats() counts as `memory_bytes`, are read last and get the highest usage count.
+ * hnswc_stats() counts as `memory_bytes`, are read last and get the highest usage count.
  *
  * Locks: none but pins; during recovery the share lock of one page at a time.
  */
@@ -35,10 +35,10 @@ parse_what(const char *what)
 	return PREWARM_ALL;
 }
 
-PG_FUNCTION_INFO_V1(hnsw_prewarm);
+PG_FUNCTION_INFO_V1(hnswc_prewarm);
 
 Datum
-hnsw_prewarm(PG_FUNCTION_ARGS)
+hnswc_prewarm(PG_FUNCTION_ARGS)
 {
 	PrewarmWhat what = parse_what(text_to_cstring(PG_GETARG_TEXT_PP(1)));
 	BlockNumber nwanted;

@@ -1,6 +1,6 @@
 /*
- * recall.c: hnsw_recall() measures the recall and the time of searches with several beam widths.
- * hnsw_calibrate() does the same for a fixed range of values, and stores the result in the index's
+ * recall.c: hnswc_recall() measures the recall and the time of searches with several beam widths.
+ * hnswc_calibrate() does the same for a fixed range of values, and stores the result in the index's
  * option "calibration", by which hnswc.recall chooses a beam width (am/settings.c).
  *
  * The beam width is ef_search for hnsw, and the number of leaves (hnswc.leaves) for ivfflat.
@@ -23,10 +23,10 @@
 /* Minimum number of queries to calibrate an index with: fewer give too uncertain a recall. */
 #define MIN_CALIBRATION_QUERIES 20
 
-/* Beam widths that hnsw_recall() measures by default, in addition to the one in use. */
+/* Beam widths that hnswc_recall() measures by default, in addition to the one in use. */
 static const int default_beam_widths[] = {20, 40, 80, 160, 320};
 
-/* Beam widths that hnsw_calibrate() measures. */
+/* Beam widths that hnswc_calibrate() measures. */
 static const int calibration_beam_widths[] = {
 	10, 20, 30, 40, 60, 80, 120, 160, 240, 320, 480, 640, CALIBRATION_MAX_BEAM_WIDTH};
 
@@ -103,22 +103,12 @@ begin(RecallSample *sample, FunctionCallInfo fcinfo, int k)
 	(void) state_get(sample->target.index);
 }
 
-/* Adds a number to a row, or null for NaN. */
-static void
-add_number(ResultRow *row, double number)
-{
-	if (isnan(number))
-		row_add_null(row);
-	else
-		row_add(row, Float8GetDatum(number));
-}
-
 /* Measures all beam widths, and adds a row for each to the function's result. */
 static void
 run(RecallSample *sample, FunctionCallInfo fcinfo)
 {
 	ReturnSetInfo *result = (ReturnSetInfo *) fcinfo->resultinfo;
-	/* as in hnsw_last_scan() */
+	/* as in hnswc_last_scan() */
 	bool hides_nodes = hidden_rows_possible(RelationGetRelid(sample->target.index));
 
 	recall_measure(sample);
@@ -126,12 +116,15 @@ run(RecallSample *sample, FunctionCallInfo fcinfo)
 	{
 		const RecallRow *row = &sample->rows[i];
 		ResultRow out = {result->setDesc};
+		Details details = {0};
 
-		row_add_beam_width(&out, kind_of(sample->target.index)->beam_width_column, row->beam_width);
-		add_number(&out, row->recall);
-		add_number(&out, row->mean_us);
-		add_number(&out, row->p99_us);
-		add_number(&out, hides_nodes ? NAN : row->nodes);
+		row_add(&out, Int32GetDatum(row->beam_width));
+		row_add_if(&out, !isnan(row->recall), Float8GetDatum(row->recall));
+		row_add(&out, Float8GetDatum(row->mean_us));
+		row_add(&out, Float8GetDatum(row->p99_us));
+		if (!hides_nodes)
+			details_add_number(&details, "nodes", row->nodes);
+		row_add(&out, details_jsonb(&details));
 		tuplestore_putvalues(result->setResult, out.desc, out.values, out.isnull);
 	}
 	target_close(&sample->target);
@@ -157,17 +150,17 @@ store_calibration(const RecallSample *sample, Oid index)
 	SPI_finish();
 }
 
-PG_FUNCTION_INFO_V1(hnsw_recall);
-PG_FUNCTION_INFO_V1(hnsw_recall_array);
-PG_FUNCTION_INFO_V1(hnsw_calibrate);
+PG_FUNCTION_INFO_V1(hnswc_recall);
+PG_FUNCTION_INFO_V1(hnswc_recall_array);
+PG_FUNCTION_INFO_V1(hnswc_calibrate);
 
 /*
- * hnsw_recall(index, k, sample, queries text, beam_widths): with the results of a query, or with
+ * hnswc_recall(index, k, sample, queries text, beam_widths): with the results of a query, or with
  * rows of the table. Returns nothing for a null index, so that a query over all indexes can leave
  * some out.
  */
 Datum
-hnsw_recall(PG_FUNCTION_ARGS)
+hnswc_recall(PG_FUNCTION_ARGS)
 {
 	RecallSample sample = {.are_rows = PG_ARGISNULL(3)};
 
@@ -182,9 +175,9 @@ hnsw_recall(PG_FUNCTION_ARGS)
 	PG_RETURN_NULL();
 }
 
-/* hnsw_recall(index, queries anyarray, k, beam_widths): with all vectors of an array. */
+/* hnswc_recall(index, queries anyarray, k, beam_widths): with all vectors of an array. */
 Datum
-hnsw_recall_array(PG_FUNCTION_ARGS)
+hnswc_recall_array(PG_FUNCTION_ARGS)
 {
 	RecallSample sample = {.queries = "SELECT pg_catalog.unnest($1)"};
 
@@ -200,17 +193,17 @@ hnsw_recall_array(PG_FUNCTION_ARGS)
 }
 
 /*
- * hnsw_calibrate(index, queries text, sample, k): as hnsw_recall(), and the index keeps the result.
- * Only the owner may call it, since it changes what others' searches find.
+ * hnswc_calibrate(index, queries text, sample, k): as hnswc_recall(), and the index keeps the
+ * result. Only the owner may call it, since it changes what others' searches find.
  */
 Datum
-hnsw_calibrate(PG_FUNCTION_ARGS)
+hnswc_calibrate(PG_FUNCTION_ARGS)
 {
 	RecallSample sample = {.are_rows = PG_ARGISNULL(1)};
 	const char *name;
 
-	PreventCommandIfReadOnly("hnsw_calibrate()");
-	PreventCommandDuringRecovery("hnsw_calibrate()");
+	PreventCommandIfReadOnly("hnswc_calibrate()");
+	PreventCommandDuringRecovery("hnswc_calibrate()");
 	InitMaterializedSRF(fcinfo, 0);
 	if (PG_ARGISNULL(0))
 		ereport(ERROR, (errcode(ERRCODE_NULL_VALUE_NOT_ALLOWED), errmsg("index must not be null")));

@@ -1,18 +1,11 @@
 /*
  * result_row.c: a row of results, filled column by column.
- *
- * The number of columns is checked when the row is complete, because the function may have been
- * declared by the script of another release.
  */
 #include "postgres.h"
 
-#include "admin/admin.h"
-#include "library.h"
+#include <math.h>
 
-/*
- * Number of columns that sql/index_functions.sql has for a beam width: one for each kind of index.
- */
-#define BEAM_WIDTH_COLUMNS 2
+#include "admin/admin.h"
 
 void
 row_begin(ResultRow *row, FunctionCallInfo fcinfo)
@@ -24,39 +17,29 @@ row_begin(ResultRow *row, FunctionCallInfo fcinfo)
 }
 
 void
-row_add(ResultRow *row, Datum value)
+row_add_if(ResultRow *row, bool is_known, Datum value)
 {
 	Assert(row->n < RESULT_MAX_COLUMNS);
 	row->values[row->n] = value;
-	row->isnull[row->n++] = false;
+	row->isnull[row->n++] = !is_known;
 }
 
 void
-row_add_null(ResultRow *row)
+row_add(ResultRow *row, Datum value)
 {
-	Assert(row->n < RESULT_MAX_COLUMNS);
-	row->values[row->n] = (Datum) 0;
-	row->isnull[row->n++] = true;
+	row_add_if(row, true, value);
 }
 
 void
-row_add_beam_width(ResultRow *row, const char *name, int beam_width)
+row_add_bytes(ResultRow *row, double pages)
 {
-	for (int i = 0; i < BEAM_WIDTH_COLUMNS; i++)
-		if (row->n < row->desc->natts &&
-			strcmp(NameStr(TupleDescAttr(row->desc, row->n)->attname), name) == 0)
-			row_add(row, Int32GetDatum(beam_width));
-		else
-			row_add_null(row);
+	row_add(row, Int64GetDatum((int64) rint(pages) * BLCKSZ));
 }
 
 Datum
 row_finish(ResultRow *row)
 {
 	if (row->n != row->desc->natts)
-		ereport(ERROR,
-				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
-				 errmsg("function declaration does not match the loaded library"),
-				 errhint("Run ALTER EXTENSION %s UPDATE, and connect again.", this_library->name)));
+		elog(ERROR, "function is declared with %d columns instead of %d", row->desc->natts, row->n);
 	return HeapTupleGetDatum(heap_form_tuple(row->desc, row->values, row->isnull));
 }

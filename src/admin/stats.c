@@ -1,23 +1,34 @@
 /*
- * stats.c: hnsw_stats() returns what an index consists of. The kind of index counts it.
+ * stats.c: the size and state of an index, with advice. The kind of index counts its contents.
+ *
+ * hnswc_stats() is for an index that a user names. hnswc_summary() returns the same row for the
+ * view hnswc_indexes, which goes through all indexes. So it returns advice where hnswc_stats()
+ * would wait or raise an error, reads no table, and keeps no lock.
  */
 #include "postgres.h"
 
 #include <math.h>
 
+#include "access/relation.h"
 #include "access/tableam.h"
-#include "catalog/pg_type.h"
+#include "access/xlog.h"
+#include "catalog/index.h"
 #include "admin/admin.h"
+#include "commands/defrem.h"
 #include "executor/executor.h"
 #include "index/column/definition.h"
 #include "miscadmin.h"
 #include "quantize/metric.h"
 #include "query/expression.h"
+#include "storage/lmgr.h"
 #include "utils/builtins.h"
 #include "utils/snapmgr.h"
+#include "utils/syscache.h"
 
 /* Largest table that is read for an estimate, in pages: as large as the sample of an index. */
 #define MAX_TABLE_BLOCKS 1000
+/* Number of the columns from `index_rows` to `beam_width`. */
+#define COUNTED_COLUMNS 4
 
 /*
  * Returns those of META_NO_NULL and META_NO_ZERO that the index has lost, and without which the
@@ -89,154 +100,194 @@ reindex_restores_flag(const IndexTarget *target)
 	return lost != 0;
 }
 
-static void
-add_count(ResultRow *row, double count)
+void
+stats_advise_reindex(IndexStats *stats, const char *reason)
 {
-	row_add(row, Int64GetDatum((int64) rint(count)));
+	stats->advice = psprintf(
+		"%s %s", stats->needs_reindex ? stats->advice : "Run REINDEX INDEX CONCURRENTLY.", reason);
+	stats->needs_reindex = true;
 }
 
+/* Adds the details that all kinds of index have. */
 static void
-add_bytes(ResultRow *row, double pages)
+add_common_details(IndexStats *stats, Relation index)
 {
-	row_add(row, Int64GetDatum((int64) rint(pages) * BLCKSZ));
-}
-
-static void
-add_params(ResultRow *row, const IndexTarget *target, const IndexState *state)
-{
-	static const char *const sources[] = {"index", "table"};
+	const IndexState *state = state_get(index);
+	Details *details = &stats->details;
 	int bits = state->params.spec.bits; /* negative: dimensions per bit */
 
-	row_add(row, Int32GetDatum(HNSWC_VERSION));
-	row_add(row, CStringGetTextDatum(target->type->type_name));
-	row_add(row, Int32GetDatum(state->params.spec.dims));
-	row_add(row, Int32GetDatum(state->params.m));
-	row_add(row, Int32GetDatum(state->params.ef_construction));
-	row_add(row, Float4GetDatum(bits < 0 ? -1.0f / (float) bits : (float) bits));
-	row_add(row, CStringGetTextDatum(sources[state->params.rerank]));
+	details_add_text(details, "type", element_type(index, 0)->type_name);
+	details_add_number(details, "dims", state->params.spec.dims);
+	details_add_number(details, "bits", bits < 0 ? -1.0 / bits : bits);
+	details_add_text(details, "rerank", state->params.rerank == RERANK_INDEX ? "index" : "table");
+	details_add_flag(details, "estimated", stats->sampled);
+	details_add_flag(details, "lacks_nulls", !(state->flags & META_NO_NULL));
+	details_add_flag(details, "lacks_zeros", !(state->flags & META_NO_ZERO));
+	details_add_number(details, "measured_rows", state->tuples);
 }
-
-/* Adds arrays with the number of nodes and of their mean links, from layer 0 up. */
-static void
-add_layers(ResultRow *row, const IndexCounts *counts)
-{
-	Datum nodes[STATS_MAX_LAYER + 1];
-	Datum links[STATS_MAX_LAYER + 1];
-	int top = STATS_MAX_LAYER;
-
-	while (top >= 0 && counts->nodes[top] == 0)
-		top--;
-	for (int i = 0; i <= top; i++)
-	{
-		double n = counts->nodes[i];
-
-		nodes[i] = Int64GetDatum((int64) rint(n));
-		links[i] = Float8GetDatum(n > 0 ? counts->links[i] / n : 0);
-	}
-	row_add(row, PointerGetDatum(construct_array(nodes, top + 1, INT8OID, sizeof(int64),
-												 FLOAT8PASSBYVAL, TYPALIGN_DOUBLE)));
-	row_add(row, PointerGetDatum(construct_array(links, top + 1, FLOAT8OID, sizeof(float8),
-												 FLOAT8PASSBYVAL, TYPALIGN_DOUBLE)));
-}
-
-static void
-add_termination_ratios(ResultRow *row, const TerminationStats *termination)
-{
-	Datum octaves[TERMINATION_OCTAVES];
-
-	if (!(termination->octaves[0] > 0))
-	{
-		row_add_null(row);
-		return;
-	}
-	for (int i = 0; i < TERMINATION_OCTAVES; i++)
-		octaves[i] = Float8GetDatum(exp2(termination->octaves[i]));
-	row_add(row,
-			PointerGetDatum(construct_array(octaves, TERMINATION_OCTAVES, FLOAT8OID, sizeof(float8),
-											FLOAT8PASSBYVAL, TYPALIGN_DOUBLE)));
-}
-
-static Datum
-make_row(ResultRow *row, const IndexTarget *target, const IndexCounts *counts)
-{
-	const IndexState *state = state_get(target->index);
-
-	add_params(row, target, state);
-	row_add(row, BoolGetDatum(counts->sampled));
-	add_count(row, counts->rows);
-	add_count(row, counts->elements);
-	add_count(row, counts->dead);
-	add_count(row, counts->free);
-	add_layers(row, counts);
-	add_bytes(row, RelationGetNumberOfBlocks(target->index));
-	add_bytes(row, counts->node_pages);
-	add_bytes(row, counts->upper_pages);
-	add_bytes(row, counts->vector_pages);
-	add_bytes(row, counts->duplicate_pages);
-	add_bytes(row, counts->other_pages);
-	add_bytes(row, counts->memory_pages);
-	row_add(row, BoolGetDatum(!(state->flags & META_NO_NULL)));
-	row_add(row, BoolGetDatum(!(state->flags & META_NO_ZERO)));
-	row_add_beam_width(row, kind_of(target->index)->beam_width_column,
-					   kind_of(target->index)->beam_width_in_use(target->index));
-	add_termination_ratios(row, &state->termination);
-	row_add(row, Int64GetDatum((int64) state->tuples));
-	row_add(row, Float8GetDatum(counts->added));
-	if (isnan(counts->drift))
-		row_add_null(row);
-	else
-		row_add(row, Float8GetDatum(counts->drift));
-	row_add(row, Float8GetDatum(counts->requantized));
-	row_add(row, BoolGetDatum(counts->needs_reindex));
-	return row_finish(row);
-}
-
-PG_FUNCTION_INFO_V1(hnsw_stats);
 
 /*
- * Returns the result for an index that has the format of another release: only the format's
- * version, the size, and that a REINDEX is needed.
+ * Returns the row for an index whose contents cannot be counted. `version` is that of its format,
+ * or negative if it is unknown. Of `stats`, only the advice is used.
  */
 static Datum
-outdated_row(ResultRow *row, Relation index)
+uncounted_row(ResultRow *row, int64 version, const IndexStats *stats)
 {
-	while (row->n < row->desc->natts)
-	{
-		const char *name = NameStr(TupleDescAttr(row->desc, row->n)->attname);
-
-		if (strcmp(name, "format_version") == 0)
-			row_add(row, Int32GetDatum((int32) version_of(index)));
-		else if (strcmp(name, "bytes") == 0)
-			add_bytes(row, RelationGetNumberOfBlocks(index));
-		else if (strcmp(name, "reindex") == 0)
-			row_add(row, BoolGetDatum(true));
-		else
-			row_add_null(row);
-	}
+	row_add_if(row, version >= 0, Int32GetDatum((int32) version));
+	for (int i = 0; i < COUNTED_COLUMNS; i++)
+		row_add_if(row, false, 0);
+	row_add_if(row, stats->needs_reindex, BoolGetDatum(true));
+	row_add(row, CStringGetTextDatum(stats->advice));
+	row_add_if(row, false, 0);
 	return row_finish(row);
 }
 
-Datum
-hnsw_stats(PG_FUNCTION_ARGS)
+/* Returns the row for an index whose format this library does not support. */
+static Datum
+other_format_row(ResultRow *row, uint32 version)
 {
+	IndexStats stats = {0};
+
+	if (version > HNSWC_VERSION)
+		stats.advice = "Connect again: the index has the format of a later release than this "
+					   "session has loaded. After a downgrade, REINDEX the index.";
+	else
+		stats_advise_reindex(&stats, "Searches do not use the index, because it has the format of "
+									 "an earlier release or of pgvector.");
+	return uncounted_row(row, version, &stats);
+}
+
+/*
+ * Returns the row for an index that can be read. `target` is NULL if its table must not be read.
+ */
+static Datum
+index_row(ResultRow *row, Relation index, bool exact, const IndexTarget *target)
+{
+	uint32 version = version_of(index);
+	IndexStats stats = {0};
+
+	if (version != HNSWC_VERSION)
+		return other_format_row(row, version);
+	kind_of(index)->count(index, exact, &stats);
+	if (target != NULL && !stats.needs_reindex && reindex_restores_flag(target))
+		stats_advise_reindex(&stats, "Nulls or zero vectors are gone from the table, but still "
+									 "keep descending orders from using the index.");
+	add_common_details(&stats, index);
+	row_add(row, Int32GetDatum((int32) version));
+	row_add(row, Int64GetDatum((int64) rint(stats.rows)));
+	row_add_bytes(row, RelationGetNumberOfBlocks(index));
+	row_add_bytes(row, stats.memory_pages);
+	row_add(row, Int32GetDatum(kind_of(index)->beam_width_in_use(index)));
+	row_add(row, BoolGetDatum(stats.needs_reindex));
+	row_add_if(row, stats.advice != NULL,
+			   stats.advice != NULL ? CStringGetTextDatum(stats.advice) : 0);
+	row_add(row, details_jsonb(&stats.details));
+	return row_finish(row);
+}
+
+/* Starts the result, with the name of the index's access method. */
+static void
+begin_row(ResultRow *row, FunctionCallInfo fcinfo, Oid method)
+{
+	row_begin(row, fcinfo);
+	row_add(row, CStringGetTextDatum(get_am_name(method)));
+}
+
+PG_FUNCTION_INFO_V1(hnswc_stats);
+
+Datum
+hnswc_stats(PG_FUNCTION_ARGS)
+{
+	bool exact = PG_GETARG_BOOL(1);
 	IndexTarget target;
-	IndexCounts counts = {0};
 	ResultRow row;
+	bool reads_table;
 	Datum result;
 
-	row_begin(&row, fcinfo);
 	target_open(&target, PG_GETARG_OID(0), true);
-	if (version_of(target.index) != HNSWC_VERSION)
-	{
-		result = outdated_row(&row, target.index);
-		target_close(&target);
-		return result;
-	}
-	kind_of(target.index)->count(target.index, PG_GETARG_BOOL(1), &counts);
-	if (!counts.needs_reindex &&
-		(PG_GETARG_BOOL(1) || RelationGetNumberOfBlocks(target.table) <= MAX_TABLE_BLOCKS))
-		counts.needs_reindex = reindex_restores_flag(&target);
-	result = make_row(&row, &target, &counts);
+	reads_table = exact || RelationGetNumberOfBlocks(target.table) <= MAX_TABLE_BLOCKS;
+	begin_row(&row, fcinfo, target.index->rd_rel->relam);
+	result = index_row(&row, target.index, exact, reads_table ? &target : NULL);
 	target_close(&target);
+	return result;
+}
+
+/* Returns the access method of an index of ours that has a file; otherwise InvalidOid. No lock. */
+static Oid
+own_method(Oid index)
+{
+	HeapTuple tuple = SearchSysCache1(RELOID, ObjectIdGetDatum(index));
+	Oid method = InvalidOid;
+	const char *name;
+
+	if (!HeapTupleIsValid(tuple))
+		return InvalidOid;
+	if (((Form_pg_class) GETSTRUCT(tuple))->relkind == RELKIND_INDEX)
+		method = ((Form_pg_class) GETSTRUCT(tuple))->relam;
+	ReleaseSysCache(tuple);
+	name = get_am_name(method);
+	return name != NULL && kind_by_name(name) != NULL ? method : InvalidOid;
+}
+
+/* Takes AccessShareLock on a table and its index, or on neither if that would mean waiting. */
+static bool
+try_lock(Oid table, Oid index)
+{
+	if (!ConditionalLockRelationOid(table, AccessShareLock))
+		return false;
+	if (ConditionalLockRelationOid(index, AccessShareLock))
+		return true;
+	UnlockRelationOid(table, AccessShareLock);
+	return false;
+}
+
+/* Returns advice if this session cannot read an index for which it has a lock; otherwise NULL. */
+static const char *
+unreadable_advice(Relation index)
+{
+	if (RELATION_IS_OTHER_TEMP(index))
+		return "The index is temporary. Look at it in the session that has created it.";
+	if (!index->rd_index->indisvalid)
+		return "The index is invalid, so searches do not use it. Unless a command with "
+			   "CONCURRENTLY "
+			   "is still working on it, REINDEX it or drop it.";
+	if (index->rd_rel->relpersistence == RELPERSISTENCE_UNLOGGED && RecoveryInProgress())
+		return "The index is unlogged, so a standby does not have it. Look at it on the primary.";
+	return NULL;
+}
+
+PG_FUNCTION_INFO_V1(hnswc_summary);
+
+/* Returns null if the relation is not an index of ours, or if the user may not see it. */
+Datum
+hnswc_summary(PG_FUNCTION_ARGS)
+{
+	Oid oid = PG_GETARG_OID(0);
+	Oid method = own_method(oid);
+	Oid table = IndexGetRelation(oid, true);
+	IndexStats stats = {.advice = "The index or its table is locked. Try again later."};
+	Datum result = 0;
+	ResultRow row;
+
+	if (!OidIsValid(method) || !target_may_read_pages(table))
+		PG_RETURN_NULL();
+	begin_row(&row, fcinfo, method);
+	if (!try_lock(table, oid))
+		return uncounted_row(&row, -1, &stats);
+	/* it may have been dropped, and its OID given to another one, before it was locked */
+	fcinfo->isnull = IndexGetRelation(oid, true) != table || own_method(oid) != method;
+	if (!fcinfo->isnull)
+	{
+		Relation heap = relation_open(table, NoLock);
+		Relation index = relation_open(oid, NoLock);
+
+		stats.advice = unreadable_advice(index);
+		result = stats.advice != NULL ? uncounted_row(&row, -1, &stats)
+									  : index_row(&row, index, false, NULL);
+		relation_close(index, NoLock);
+		relation_close(heap, NoLock);
+	}
+	UnlockRelationOid(oid, AccessShareLock);
+	UnlockRelationOid(table, AccessShareLock);
 	return result;
 }

@@ -23,23 +23,20 @@
 #include "utils/ruleutils.h"
 #include "utils/syscache.h"
 
-/*
- * Raises an error unless the user may read the index's pages. These users may: the owner, members
- * of pg_read_all_stats, and users with SELECT on the table.
- */
-static void
-check_reader(const IndexTarget *target)
+bool
+target_may_read_pages(Oid table)
 {
+	HeapTuple tuple = SearchSysCache1(RELOID, ObjectIdGetDatum(table));
 	Oid user = GetUserId();
-	Oid table = RelationGetRelid(target->table);
+	bool is_dropped = false;
+	Oid owner;
 
-	if (target->is_owner || pg_class_aclcheck(table, user, ACL_SELECT) == ACLCHECK_OK ||
-		has_privs_of_role(user, ROLE_PG_READ_ALL_STATS))
-		return;
-	ereport(ERROR,
-			(errcode(ERRCODE_INSUFFICIENT_PRIVILEGE),
-			 errmsg("permission denied for index \"%s\"", RelationGetRelationName(target->index)),
-			 errdetail("SELECT on the table, or the role \"pg_read_all_stats\", is required.")));
+	if (!HeapTupleIsValid(tuple))
+		return false;
+	owner = ((Form_pg_class) GETSTRUCT(tuple))->relowner;
+	ReleaseSysCache(tuple);
+	return has_privs_of_role(user, owner) || has_privs_of_role(user, ROLE_PG_READ_ALL_STATS) ||
+		   pg_class_aclcheck_ext(table, user, ACL_SELECT, &is_dropped) == ACLCHECK_OK;
 }
 
 /* Returns true if Citus manages a table. Its catalog has the table's OID in the first column. */
@@ -98,8 +95,12 @@ target_open(IndexTarget *target, Oid index, bool for_pages)
 {
 	target->index = open_named_index(index, &target->table);
 	target->is_owner = RELATION_OWNERCHECK(RelationGetRelid(target->table), GetUserId());
-	if (for_pages)
-		check_reader(target);
+	if (for_pages && !target_may_read_pages(RelationGetRelid(target->table)))
+		ereport(
+			ERROR,
+			(errcode(ERRCODE_INSUFFICIENT_PRIVILEGE),
+			 errmsg("permission denied for index \"%s\"", RelationGetRelationName(target->index)),
+			 errdetail("SELECT on the table, or the role \"pg_read_all_stats\", is required.")));
 	/* the size of an empty index is true, but a check of it would prove nothing */
 	report_other_rows(target, for_pages ? WARNING : ERROR);
 	target->type = element_type(target->index, 0);

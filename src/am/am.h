@@ -108,14 +108,14 @@ extern int settings_calibrated_beam_width(Relation index);
 
 /* calibration.c */
 
-/* Greatest beam width that hnsw_calibrate() measures. No IndexKind.max_beam_width is less. */
+/* Greatest beam width that hnswc_calibrate() measures. No IndexKind.max_beam_width is less. */
 #define CALIBRATION_MAX_BEAM_WIDTH 1000
 
 /* Raises an error unless this is a valid value of the option "calibration", or NULL. */
 extern void calibration_check(const char *calibration);
 
 /*
- * Returns the smallest beam width with which hnsw_calibrate() has measured the recall, or the
+ * Returns the smallest beam width with which hnswc_calibrate() has measured the recall, or the
  * largest that it has measured if none is enough.
  */
 extern int calibration_beam_width(const char *calibration, double recall);
@@ -137,11 +137,6 @@ struct ElementType;
 
 /* Adds the options that all kinds have. */
 extern void options_add_common(relopt_kind kind, relopt_enum_elt_def *bits, const char *valid_bits);
-/*
- * Raises an error that names the alternative if an option has a value that only earlier releases
- * accept. Call it only to validate new options: an existing index must still open.
- */
-extern void options_reject_removed(Datum reloptions);
 /*
  * Returns the default of `bits`. Fewer bits make smaller nodes, but a search has to take the same
  * way as with exact distances. From about 64 dimensions on, 4 bits are enough. With fewer

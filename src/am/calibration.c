@@ -1,5 +1,5 @@
 /*
- * calibration.c: the index option "calibration", which hnsw_calibrate() writes.
+ * calibration.c: the index option "calibration", which hnswc_calibrate() writes.
  *
  * It has pairs of a beam width and the recall that was measured with it, in ascending order, such
  * as "40:0.95,80:0.98".
@@ -40,7 +40,7 @@ calibration_check(const char *calibration)
 	if (*calibration != '\0' || before == 0 || beam_width != before)
 		ereport(ERROR, (errcode(ERRCODE_INVALID_PARAMETER_VALUE),
 						errmsg("invalid value for option \"calibration\""),
-						errhint("It is written by hnsw_calibrate().")));
+						errhint("It is written by hnswc_calibrate().")));
 }
 
 int

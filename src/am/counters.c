@@ -1,5 +1,5 @@
 /*
- * counters.c: counts what a scan did, for hnsw_last_scan(), EXPLAIN and the log of slow scans.
+ * counters.c: counts what a scan did, for hnswc_last_scan(), EXPLAIN and the log of slow scans.
  *
  * The numbers of blocks are the differences of PostgreSQL's own counters before and after each
  * call. Time is measured only if hnswc.log_min_duration is set.
@@ -55,8 +55,8 @@ log_scan(Relation index, const ScanCounters *counters)
 					   ", out of order: " INT64_FORMAT ", full scan rows: " INT64_FORMAT
 					   ", table rows: " INT64_FORMAT "; blocks hit: " INT64_FORMAT
 					   ", read: " INT64_FORMAT,
-					   counters_strategy(counters), kind->beam_width_column, counters->beam_width,
-					   kind->used_beam_width_column, counters->used_beam_width, counters->rounds,
+					   counters_strategy(counters), kind->beam_width_name, counters->beam_width,
+					   kind->used_beam_width_name, counters->used_beam_width, counters->rounds,
 					   counters->nodes, counters->reranked, counters->examined,
 					   counters->out_of_order, counters->full_scan_rows, counters->table_rows,
 					   counters->blocks_hit, counters->blocks_read)));

@@ -49,26 +49,8 @@ options_add_common(relopt_kind kind, relopt_enum_elt_def *bits, const char *vali
 	add_real_reloption(kind, "recall", "Fraction of the nearest rows that searches should find",
 					   OPTION_NOT_GIVEN, 0.0, HNSWC_MAX_RECALL, ShareUpdateExclusiveLock);
 	add_string_reloption(kind, "calibration",
-						 "The recall that hnsw_calibrate() has measured for some beam widths", NULL,
-						 calibration_check, ShareUpdateExclusiveLock);
-}
-
-void
-options_reject_removed(Datum reloptions)
-{
-	List *options = untransformRelOptions(reloptions);
-	ListCell *cell;
-
-	foreach (cell, options)
-	{
-		DefElem *option = lfirst(cell);
-
-		if (strcmp(option->defname, "rerank") == 0 &&
-			pg_strcasecmp(defGetString(option), "half") == 0)
-			ereport(ERROR, (errcode(ERRCODE_INVALID_PARAMETER_VALUE),
-							errmsg("rerank = half is no longer supported"),
-							errhint("Use rerank = index.")));
-	}
+						 "The recall that hnswc_calibrate() has measured for some beam widths",
+						 NULL, calibration_check, ShareUpdateExclusiveLock);
 }
 
 void

@@ -7,7 +7,7 @@
  * the setting's default.
  *
  * A recall that is asked for, by the setting hnswc.recall or the index's option, raises the beam
- * width to the value with which hnsw_calibrate() has found that recall. It never lowers a beam
+ * width to the value with which hnswc_calibrate() has found that recall. It never lowers a beam
  * width that is set. The default ef_search of a graph then does not grow with its rows.
  *
  * PostgreSQL reloads a relation's options after ALTER INDEX, so they apply to the next scan.
@@ -55,7 +55,7 @@ settings_init(const IndexKind *const *kinds, bool with_pgvector_names)
 {
 	DefineCustomRealVariable(
 		"hnswc.recall", "Sets the fraction of the nearest rows that searches should find.",
-		"It raises hnsw.ef_search or hnswc.leaves to the value that hnsw_calibrate() has "
+		"It raises hnsw.ef_search or hnswc.leaves to the value that hnswc_calibrate() has "
 		"measured for the index. Zero turns that off.",
 		&session_recall, 0, 0, HNSWC_MAX_RECALL, PGC_USERSET, GUC_EXPLAIN, NULL, NULL, NULL);
 	recall_record = FIND_SETTING("hnswc.recall");
@@ -116,7 +116,7 @@ warn_uncalibrated(Relation index)
 	MemoryContextSwitchTo(old);
 	ereport(WARNING, (errmsg("hnswc.recall has no effect on index \"%s\", which is not calibrated",
 							 RelationGetRelationName(index)),
-					  errhint("Call hnsw_calibrate('%s').",
+					  errhint("Call hnswc_calibrate('%s').",
 							  quote_identifier(RelationGetRelationName(index)))));
 }
 

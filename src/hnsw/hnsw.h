@@ -16,7 +16,7 @@ extern const BuildMethods graph_build_methods;
 /* hnsw_check.c, hnsw_stats.c, hnsw_estimate.c, hnsw_prewarm.c: see IndexKind */
 
 extern void graph_check(struct IndexCheck *check);
-extern void graph_count(Relation index, bool exact, struct IndexCounts *counts);
+extern void graph_count(Relation index, bool exact, struct IndexStats *result);
 extern void graph_estimate(const IndexParams *params, double rows, struct IndexEstimate *estimate);
 extern BlockNumber graph_prewarm(PageReader *reader, PrewarmWhat what);
 

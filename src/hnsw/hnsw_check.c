@@ -33,11 +33,36 @@ allocate(GraphCheck *check)
 		AllocSetContextCreate(CurrentMemoryContext, "hnsw check key", ALLOCSET_DEFAULT_SIZES);
 }
 
+static void
+add_details(Details *details, const CheckCounts *counts, const IndexParams *params)
+{
+	const int64 *pages = counts->pages;
+
+	details_add_number(details, "element_pages", pages[PAGE_ELEMENT]);
+	details_add_number(details, "upper_pages", pages[PAGE_UPPER]);
+	details_add_number(details, "duplicate_pages", pages[PAGE_DUPLICATE]);
+	details_add_number(details, "vector_pages", pages[PAGE_VECTOR]);
+	details_add_number(details, "map_pages", pages[PAGE_MAP_LEAF] + pages[PAGE_MAP_INNER]);
+	details_add_number(details, "empty_pages", counts->empty_pages);
+	details_add_number(details, "elements", counts->elements);
+	details_add_number(details, "duplicates", counts->duplicates);
+	details_add_number(details, "upper_nodes", counts->upper_nodes);
+	details_add_number(details, "upper_nodes_expected",
+					   counts->elements * graph_upper_fraction(params->m, params->layers));
+	details_add_number(details, "mapped", counts->mapped);
+	details_add_number(details, "dead", counts->dead);
+	details_add_number(details, "free", counts->free);
+	details_add_number(details, "links", counts->links);
+	details_add_number(details, "searched", counts->searches);
+	Assert(counts->found <= counts->searches);
+	if (counts->searches > 0)
+		details_add_number(details, "found", (double) counts->found / counts->searches);
+}
+
 void
 graph_check(IndexCheck *common)
 {
 	GraphCheck *check = &(GraphCheck){common};
-	const IndexParams *params = &common->state->params;
 
 	allocate(check);
 	check_pages(check);
@@ -47,7 +72,6 @@ graph_check(IndexCheck *common)
 	check_references(check);
 	check_reachability(check);
 	check_rows(check);
-	common->counts.expected_upper_nodes =
-		common->counts.elements * graph_upper_fraction(params->m, params->layers);
+	add_details(&common->details, &check->counts, &common->state->params);
 	ExecDropSingleTupleTableSlot(check->heap_row);
 }

@@ -1,5 +1,5 @@
 /*
- * hnsw_check.h: the state and the steps of hnsw_check() for an hnsw index.
+ * hnsw_check.h: the state and the steps of hnswc_check() for an hnsw index.
  *
  * check/README lists what is proved by which file, and explains why the results are certain while
  * other sessions read and write the index. For locks and errors, see admin/check.h.
@@ -63,12 +63,29 @@ typedef struct CodeBuffers
 	void *scratch;
 } CodeBuffers;
 
+/* What the steps count, for the details of the result. */
+typedef struct CheckCounts
+{
+	int64 pages[PAGE_KINDS];
+	int64 empty_pages;
+	int64 elements; /* live, including those whose own row is gone (SLOT_SHELL) */
+	int64 upper_nodes;
+	int64 duplicates; /* rows in lists of duplicates */
+	int64 mapped;     /* elements that the row map finds by their row */
+	int64 dead;
+	int64 free;
+	int64 links; /* of live nodes */
+	int64 searches;
+	int64 found;
+} CheckCounts;
+
 /* The state of the check of a graph. */
 typedef struct GraphCheck
 {
 	IndexCheck *common;
 	const PageLayout *layout;
 	uint64 nnodes; /* node addresses on the blocks that are checked */
+	CheckCounts counts;
 
 	/* Results of check_pages() and marks of later steps. */
 	uint8 *kinds;      /* by block: PageKind or BLOCK_EMPTY */

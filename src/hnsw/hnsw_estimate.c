@@ -1,5 +1,5 @@
 /*
- * hnsw_estimate.c: the size of an hnsw index that does not exist yet, for hnsw_estimate().
+ * hnsw_estimate.c: the size of an hnsw index that does not exist yet, for hnswc_estimate().
  */
 #include "postgres.h"
 
@@ -29,22 +29,26 @@ graph_estimate(const IndexParams *params, double rows, IndexEstimate *estimate)
 {
 	PageLayout layout;
 	double run_pages;
-	double elements; /* these three are numbers of pages */
+	double elements; /* these are numbers of pages */
 	double upper;
+	double vectors;
 	double one_bit;
+	double other;
 
 	params_layout(params, &layout);
 	Assert(layout.slots_per_page > 0);
 	run_pages = (double) layout.slots_per_page * usual_vector_size(&layout) / PAGE_STREAM_SIZE;
 	elements = ceil(rows / layout.slots_per_page);
 	upper = ceil(rows * graph_upper_fraction(params->m, params->layers) / layout.slots_per_page);
-	estimate->vector_pages = ceil(elements * run_pages);
-	one_bit = one_bit_pages(&layout, elements + upper, estimate->vector_pages);
-	estimate->node_pages = elements + upper + one_bit;
-	estimate->other_pages = 1 + ceil((double) code_params_size(&params->spec) / PAGE_STREAM_SIZE);
-	estimate->memory_pages = estimate->other_pages + upper + one_bit;
+	vectors = ceil(elements * run_pages);
+	one_bit = one_bit_pages(&layout, elements + upper, vectors);
+	other = 1 + ceil((double) code_params_size(&params->spec) / PAGE_STREAM_SIZE);
+	estimate->pages = elements + upper + one_bit + vectors + other;
+	estimate->memory_pages = other + upper + one_bit;
 	if (page_belongs_in_memory(&layout, PAGE_ELEMENT))
 		estimate->memory_pages += elements;
 	estimate->build_bytes = graph_build_memory(params, rows);
 	estimate->temporary_bytes = graph_build_files(params, rows);
+	details_add_bytes(&estimate->details, "node_bytes", elements + upper + one_bit);
+	details_add_bytes(&estimate->details, "vector_bytes", vectors);
 }

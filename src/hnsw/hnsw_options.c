@@ -3,7 +3,6 @@
  */
 #include "postgres.h"
 
-#include "commands/defrem.h"
 #include "hnsw/hnsw_format.h"
 #include "hnsw/hnsw_options.h"
 #include "library.h"
@@ -39,28 +38,6 @@ graph_define_options(void)
 	options_add_common(hnsw_relopt_kind, graph_bits, "Valid values are \"4\", \"8\", and \"32\".");
 }
 
-/* Raises an error for the values of `bits` that earlier releases accepted. */
-static void
-reject_removed_bits(Datum reloptions)
-{
-	ListCell *cell;
-
-	foreach (cell, untransformRelOptions(reloptions))
-	{
-		DefElem *option = lfirst(cell);
-		const char *value = defGetString(option);
-
-		if (strcmp(option->defname, "bits") == 0 &&
-			(strcmp(value, "1") == 0 || strcmp(value, "2") == 0))
-			ereport(ERROR, (errcode(ERRCODE_INVALID_PARAMETER_VALUE),
-							errmsg("bits = %s is no longer supported for %s indexes", value,
-								   this_library->methods[KIND_GRAPH]),
-							errhint("Leave out the option \"bits\" to get the default, which is 4 "
-									"for most vectors. For a smaller index, use %s.",
-									this_library->methods[KIND_LISTS])));
-	}
-}
-
 bytea *
 hnswoptions(Datum reloptions, bool validate)
 {
@@ -72,11 +49,6 @@ hnswoptions(Datum reloptions, bool validate)
 		{"ef_search", RELOPT_TYPE_INT, offsetof(GraphOptions, ef_search)},
 	};
 
-	if (validate)
-	{
-		options_reject_removed(reloptions);
-		reject_removed_bits(reloptions);
-	}
 	return (bytea *) build_reloptions(reloptions, validate, hnsw_relopt_kind, sizeof(GraphOptions),
 									  table, lengthof(table));
 }

@@ -1,5 +1,5 @@
 /*
- * hnsw_prewarm.c: reads a part of an hnsw index into shared buffers, for hnsw_prewarm().
+ * hnsw_prewarm.c: reads a part of an hnsw index into shared buffers, for hnswc_prewarm().
  *
  * The kind of a page is only known after reading it. So the whole file is read in physical order
  * through a small ring of buffers (BAS_BULKREAD), and each page that is wanted is read again

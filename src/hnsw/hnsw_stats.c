@@ -1,5 +1,5 @@
 /*
- * hnsw_stats.c: counts the contents of an hnsw index, for hnsw_stats().
+ * hnsw_stats.c: counts the contents of an hnsw index, for hnswc_stats().
  *
  * It counts what is on the pages: on all of them, or on a random sample of SAMPLE_BLOCKS pages,
  * whose numbers are scaled up. What comes from the meta page is exact in both cases.
@@ -27,8 +27,6 @@
 #include "quantize/metric.h"
 #include "seed.h"
 #include "utils/sampling.h"
-
-StaticAssertDecl(GRAPH_MAX_LAYER <= STATS_MAX_LAYER, "IndexCounts has all layers");
 
 /* The generation of a slot that has been used once. */
 #define FIRST_GENERATION 1
@@ -251,13 +249,77 @@ slots_used(const PageCounts *counts)
 	return used;
 }
 
+/* Adds arrays with the number of nodes and of their mean links, from layer 0 up. */
+static void
+add_layers(Details *details, const LayerCounts *layers)
+{
+	double nodes[GRAPH_MAX_LAYER + 1];
+	double links[GRAPH_MAX_LAYER + 1];
+	int nlayers = 0;
+
+	for (int i = 0; i <= GRAPH_MAX_LAYER; i++)
+	{
+		nodes[i] = rint(layers[i].nodes);
+		links[i] = layers[i].nodes > 0 ? layers[i].links / layers[i].nodes : 0;
+		if (layers[i].nodes > 0)
+			nlayers = i + 1;
+	}
+	details_add_numbers(details, "nodes", nodes, nlayers);
+	details_add_numbers(details, "links", links, nlayers);
+}
+
+static void
+add_termination_ratios(Details *details, const TerminationStats *termination)
+{
+	double ratios[TERMINATION_OCTAVES];
+
+	if (!(termination->octaves[0] > 0))
+		return;
+	for (int i = 0; i < TERMINATION_OCTAVES; i++)
+		ratios[i] = exp2(termination->octaves[i]);
+	details_add_numbers(details, "termination_ratios", ratios, TERMINATION_OCTAVES);
+}
+
+static void
+add_details(Details *details, const Stats *stats)
+{
+	const PageCounts *counts = &stats->counts;
+	const double *pages = counts->pages;
+
+	details_add_number(details, "m", stats->state->params.m);
+	details_add_number(details, "ef_construction", stats->state->params.ef_construction);
+	details_add_number(details, "elements", rint(counts->elements));
+	details_add_number(details, "dead", rint(counts->dead));
+	details_add_number(details, "free", rint(counts->free));
+	add_layers(details, counts->layers);
+	details_add_bytes(details, "node_bytes", pages[PAGE_ELEMENT] + pages[PAGE_ONE_BIT]);
+	details_add_bytes(details, "upper_bytes", pages[PAGE_UPPER]);
+	details_add_bytes(details, "vector_bytes", pages[PAGE_VECTOR]);
+	details_add_bytes(details, "duplicate_bytes", pages[PAGE_DUPLICATE]);
+	details_add_bytes(details, "other_bytes",
+					  pages[PAGE_META] + pages[PAGE_PARAMS] + pages[PAGE_MAP_LEAF] +
+						  pages[PAGE_MAP_INNER] + pages[PAGE_KEY] + pages[PAGE_KEY_ROOT] +
+						  counts->empty_pages);
+	add_termination_ratios(details, &stats->state->termination);
+	details_add_number(details, "added",
+					   counts->elements > 0 ? counts->added / counts->elements : 0);
+	details_add_number(details, "drift", drift_result(stats));
+}
+
+static void
+advise(IndexStats *result, const Stats *stats)
+{
+	if (drift_result(stats) > REINDEX_DRIFT)
+		stats_advise_reindex(result, "The vectors differ much from those that the index was built "
+									 "with, so its codes are imprecise.");
+	if (stats->counts.free > REINDEX_FREE * slots_used(&stats->counts))
+		stats_advise_reindex(result, REINDEX_FREE_REASON);
+}
 
 void
-graph_count(Relation index, bool exact, IndexCounts *result)
+graph_count(Relation index, bool exact, IndexStats *result)
 {
 	Stats stats = {.index = index, .state = state_get(index), .random = seed_generator(0)};
-	const PageCounts *counts = &stats.counts;
-	const double *pages = counts->pages;
 
 	stats.nblocks = RelationGetNumberOfBlocks(index);
 	reader_init(&stats.reader, index, stats.state);
@@ -267,30 +329,11 @@ graph_count(Relation index, bool exact, IndexCounts *result)
 	count_pages(&stats, exact);
 	FreeAccessStrategy(stats.reader.strategy);
 
-	*result = (IndexCounts){
-		.sampled = stats.sampled,
-		.rows = counts->rows,
-		.elements = counts->elements,
-		.dead = counts->dead,
-		.free = counts->free,
-		.added = counts->elements > 0 ? counts->added / counts->elements : 0,
-		.drift = drift_result(&stats),
-		.node_pages = pages[PAGE_ELEMENT] + pages[PAGE_ONE_BIT],
-		.upper_pages = pages[PAGE_UPPER],
-		.vector_pages = pages[PAGE_VECTOR],
-		.duplicate_pages = pages[PAGE_DUPLICATE],
-		.other_pages = pages[PAGE_META] + pages[PAGE_PARAMS] + pages[PAGE_MAP_LEAF] +
-					   pages[PAGE_MAP_INNER] + pages[PAGE_KEY] + pages[PAGE_KEY_ROOT] +
-					   counts->empty_pages,
-	};
+	result->sampled = stats.sampled;
+	result->rows = stats.counts.rows;
 	for (PageKind kind = 0; kind < PAGE_KINDS; kind++)
 		if (page_belongs_in_memory(&graph_state(stats.state)->layout, kind))
-			result->memory_pages += pages[kind];
-	result->needs_reindex =
-		result->drift > REINDEX_DRIFT || counts->free > REINDEX_FREE * slots_used(counts);
-	for (int i = 0; i <= GRAPH_MAX_LAYER; i++)
-	{
-		result->nodes[i] = counts->layers[i].nodes;
-		result->links[i] = counts->layers[i].links;
-	}
+			result->memory_pages += stats.counts.pages[kind];
+	add_details(&result->details, &stats);
+	advise(result, &stats);
 }

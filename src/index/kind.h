@@ -17,16 +17,16 @@ struct BuildMethods;
 struct ElementType;
 struct IndexCheck;
 struct IndexOptions;
-struct IndexCounts;
 struct IndexEstimate;
 struct IndexRow;
 struct IndexParams;
 struct IndexState;
+struct IndexStats;
 struct PageReader;
 struct ScanMethods;
 struct ScanSettings;
 
-/* The part of an index that hnsw_prewarm() reads. */
+/* The part of an index that hnswc_prewarm() reads. */
 typedef enum PrewarmWhat
 {
 	PREWARM_UPPER, /* what every search reads: 1-bit codes, layers or levels above 0 */
@@ -60,9 +60,9 @@ typedef struct IndexKind
 	/* The setting that ScanSettings.beam_width comes from, and its maximum. */
 	const char *beam_width_setting;
 	int max_beam_width;
-	/* Names in results and logs: of that setting, and of the beam width that a scan has used. */
-	const char *beam_width_column;
-	const char *used_beam_width_column;
+	/* Names in `details` and in logs: of that setting, and of the beam width that was used. */
+	const char *beam_width_name;
+	const char *used_beam_width_name;
 	const char *used_beam_width_label; /* as a property in EXPLAIN */
 
 	/* Reading and writing */
@@ -94,13 +94,16 @@ typedef struct IndexKind
 
 	/* The functions of admin/ */
 
-	/* Fills *counts for hnsw_stats(). Unless `exact` is set, it may read only a sample. */
-	void (*count)(Relation index, bool exact, struct IndexCounts *counts);
+	/*
+	 * Fills *stats for hnswc_stats() and hnswc_indexes, with the kind's own details and advice.
+	 * Unless `exact` is set, it may read only a sample. It does not read the table.
+	 */
+	void (*count)(Relation index, bool exact, struct IndexStats *stats);
 	/* Fills *estimate for an index with the given parameters and number of rows. */
 	void (*estimate)(const struct IndexParams *params, double rows, struct IndexEstimate *estimate);
 	/* Reads pages into shared buffers, and returns their number. */
 	BlockNumber (*prewarm)(struct PageReader *reader, PrewarmWhat what);
-	/* Does the work of hnsw_check(). */
+	/* Does the work of hnswc_check(), and adds the kind's own details. */
 	void (*check)(struct IndexCheck *check);
 } IndexKind;
 

@@ -28,7 +28,7 @@ extern double ivf_build_files(const IvfIndex *ivf, double rows);
 /* ivf_check.c, ivf_stats.c, ivf_estimate.c, ivf_prewarm.c: see IndexKind */
 
 extern void ivf_check(struct IndexCheck *check);
-extern void ivf_count(Relation index, bool exact, struct IndexCounts *counts);
+extern void ivf_count(Relation index, bool exact, struct IndexStats *result);
 extern void ivf_estimate(const IndexParams *params, double rows, struct IndexEstimate *estimate);
 extern BlockNumber ivf_prewarm(PageReader *reader, PrewarmWhat what);
 

@@ -46,6 +46,12 @@ typedef struct ListCheck
 	IvfMeta meta;  /* when the check began */
 	uint8 *places; /* by block: number of chains that have the segment which begins there */
 	uint32 nleaves;
+	/* for the details of the result */
+	int64 leaf_pages;
+	int64 inner_pages;
+	int64 unused_pages;
+	int64 nchildren;
+	int64 free_slots; /* of leaves */
 	float *centroid;
 	float *vector;
 	float *decoded;
@@ -183,7 +189,7 @@ check_children(ListCheck *lists, const Segment *list, const ListRef *children)
 		if (!ivf_slot_is_live(&list->header, slot) ||
 			!ivf_segment_open(store, children[slot], list->header.level - 1, &child))
 			continue;
-		lists->check->counts.upper_nodes++;
+		lists->nchildren++;
 		ivf_read_centroid(store, child.ref.block, lists->vector);
 		ivf_make_routing_vector(store->ivf, lists->vector);
 		if (!has_code(lists, list, slot) && ivf_segment_is_valid(store, child.ref, NULL) &&
@@ -227,7 +233,6 @@ static bool
 check_list(IvfWalk *walk, const Segment *first, const ListRef *children)
 {
 	ListCheck *lists = walk->arg;
-	CheckCounts *counts = &lists->check->counts;
 	ListCursor cursor = {walk->store, first->ref, first->header.level};
 
 	ivf_read_centroid(walk->store, first->ref.block, lists->centroid);
@@ -244,11 +249,11 @@ check_list(IvfWalk *walk, const Segment *first, const ListRef *children)
 		const Segment *segment = &cursor.segment;
 
 		note_place(lists, segment->ref.block);
-		counts->pages[first->header.level == 0 ? PAGE_ELEMENT : PAGE_UPPER] +=
+		*(first->header.level == 0 ? &lists->leaf_pages : &lists->inner_pages) +=
 			ivf_class_pages(segment->header.size_class);
 		if (first->header.level > 0)
 			continue;
-		counts->free += segment->layout->capacity - ivf_count_live(&segment->header);
+		lists->free_slots += segment->layout->capacity - ivf_count_live(&segment->header);
 		if (!note_rows(lists, segment))
 			return false;
 	}
@@ -269,7 +274,7 @@ check_chain(ListCheck *lists, BlockNumber block, int size_class)
 			return;
 		page_check_field(lists->check->index, block, "size_class", header.size_class,
 						 size_class % IVF_CLASSES, Min(size_class, IVF_CLASSES - 1));
-		lists->check->counts.empty_pages += ivf_class_pages(header.size_class);
+		lists->unused_pages += ivf_class_pages(header.size_class);
 		note_place(lists, block);
 		block = header.next_free;
 	}
@@ -472,9 +477,13 @@ ivf_check(IndexCheck *check)
 	if (is_unchanged(&lists))
 		page_check_field(check->index, HNSWC_META_BLOCK, "nleaves", lists.meta.nleaves,
 						 lists.nleaves, lists.nleaves);
-	check->counts.elements = check->nrows;
 	check_sort_rows(check);
 	check_each_once(&lists);
 	if (check->heapallindexed)
 		check_table(check, verify_row, &lists);
+	details_add_number(&check->details, "element_pages", lists.leaf_pages);
+	details_add_number(&check->details, "upper_pages", lists.inner_pages);
+	details_add_number(&check->details, "empty_pages", lists.unused_pages);
+	details_add_number(&check->details, "upper_nodes", lists.nchildren);
+	details_add_number(&check->details, "free", lists.free_slots);
 }

@@ -1,5 +1,5 @@
 /*
- * ivf_estimate.c: the size of an ivfflat index that does not exist yet, for hnsw_estimate().
+ * ivf_estimate.c: the size of an ivfflat index that does not exist yet, for hnswc_estimate().
  */
 #include "postgres.h"
 
@@ -22,6 +22,7 @@ ivf_estimate(const IndexParams *params, double rows, IndexEstimate *estimate)
 	double pages = 0;
 	double inner_pages = 0;
 	double capacity = 0;
+	double vector_pages;
 
 	for (int i = 0; i < 16 && nleaves > 0; i++)
 	{
@@ -34,10 +35,11 @@ ivf_estimate(const IndexParams *params, double rows, IndexEstimate *estimate)
 	if (nparents > 0)
 		inner_pages = nparents * ivf_class_pages(ivf_size_class(
 									 &ivf->inner, (uint32) (nleaves / nparents) + IVF_SPARE_SLOTS));
-	estimate->vector_pages = rint(capacity * ivf->leaves.vector_size / PAGE_STREAM_SIZE);
-	estimate->node_pages = ceil(pages) + inner_pages - estimate->vector_pages;
-	estimate->other_pages = ivf->first_block;
-	estimate->memory_pages = estimate->other_pages + inner_pages;
+	vector_pages = rint(capacity * ivf->leaves.vector_size / PAGE_STREAM_SIZE);
+	estimate->memory_pages = ivf->first_block + inner_pages;
+	estimate->pages = estimate->memory_pages + ceil(pages);
 	estimate->build_bytes = ivf_build_memory(ivf, rows);
 	estimate->temporary_bytes = ivf_build_files(ivf, rows);
+	details_add_bytes(&estimate->details, "node_bytes", ceil(pages) + inner_pages - vector_pages);
+	details_add_bytes(&estimate->details, "vector_bytes", vector_pages);
 }

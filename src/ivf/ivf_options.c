@@ -34,8 +34,6 @@ ivfflatoptions(Datum reloptions, bool validate)
 		{"lists", RELOPT_TYPE_INT, offsetof(IvfOptions, lists)},
 	};
 
-	if (validate)
-		options_reject_removed(reloptions);
 	return (bytea *) build_reloptions(reloptions, validate, ivfflat_relopt_kind, sizeof(IvfOptions),
 									  table, lengthof(table));
 }

@@ -1,5 +1,5 @@
 /*
- * ivf_prewarm.c: reads a part of an ivfflat index into shared buffers, for hnsw_prewarm().
+ * ivf_prewarm.c: reads a part of an ivfflat index into shared buffers, for hnswc_prewarm().
  */
 #include "postgres.h"
 

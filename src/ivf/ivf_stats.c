@@ -1,5 +1,5 @@
 /*
- * ivf_stats.c: counts the contents of an ivfflat index, for hnsw_stats().
+ * ivf_stats.c: counts the contents of an ivfflat index, for hnswc_stats().
  *
  * It reads all inner lists, and the headers of all leaves or of about SAMPLE_LEAVES random ones.
  * Lists that are replaced meanwhile may be counted together with their successors.
@@ -22,13 +22,12 @@
 /* Fraction of requantized codes above which a REINDEX is advised, if VACUUM cannot renew them. */
 #define REINDEX_REQUANTIZED 0.5
 
-StaticAssertDecl(IVF_MAX_LEVEL < STATS_MAX_LAYER, "IndexCounts has room for all levels");
-
 typedef struct ListStats
 {
-	IndexCounts *counts;
 	double fraction; /* of the leaves that are read */
 	pg_prng_state random;
+	double entries[IVF_MAX_LEVEL + 1]; /* of all lists, by their level */
+	double inner_pages;
 	/* sums for the leaves that have been read */
 	double nleaves;
 	double nlive;
@@ -62,48 +61,80 @@ count_inner(IvfWalk *walk, const Segment *list, const ListRef *children)
 	ListStats *stats = walk->arg;
 	int level = list->header.level;
 
-	stats->counts->nodes[level] += ivf_count_live(&list->header);
-	stats->counts->upper_pages += ivf_class_pages(list->header.size_class);
+	stats->entries[level] += ivf_count_live(&list->header);
+	stats->inner_pages += ivf_class_pages(list->header.size_class);
 	for (uint32 slot = 0; level == 1 && slot < list->layout->capacity; slot++)
 		if (ivf_slot_is_live(&list->header, slot))
 			count_leaf(walk->store, stats, children[slot]);
 	return true;
 }
 
-void
-ivf_count(Relation index, bool exact, IndexCounts *counts)
+/* Scales the sums for the leaves that have been read up to all leaves. */
+static void
+scale(ListStats *stats)
 {
-	ListStats stats = {.counts = counts, .random = seed_generator(0)};
-	BlockNumber nblocks = RelationGetNumberOfBlocks(index);
+	double factor = stats->entries[1] / Max(stats->nleaves, 1);
+
+	stats->nlive *= factor;
+	stats->capacity *= factor;
+	stats->nwritten *= factor;
+	stats->ninserted *= factor;
+	stats->nrequantized *= factor;
+	stats->npages *= factor;
+}
+
+/* Adds the details and the advice. */
+static void
+describe(IndexStats *result, const ListStats *stats, const IvfStore *store)
+{
+	Details *details = &result->details;
+	BlockNumber nblocks = RelationGetNumberOfBlocks(store->reader.rel);
+	double vector_pages = rint(stats->capacity * store->ivf->leaves.vector_size / PAGE_STREAM_SIZE);
+	double other_pages = Max(nblocks - stats->npages - stats->inner_pages, 0);
+	double requantized = stats->nrequantized / Max(stats->nlive, 1);
+	int nlevels = IVF_MAX_LEVEL + 1;
+
+	while (nlevels > 0 && stats->entries[nlevels - 1] == 0)
+		nlevels--;
+	details_add_numbers(details, "nodes", stats->entries, nlevels);
+	details_add_number(details, "free", rint(stats->capacity - stats->nlive));
+	details_add_bytes(details, "node_bytes", stats->npages - vector_pages);
+	details_add_bytes(details, "upper_bytes", stats->inner_pages);
+	details_add_bytes(details, "vector_bytes", vector_pages);
+	details_add_bytes(details, "other_bytes", other_pages);
+	details_add_number(details, "added",
+					   stats->ninserted / Max(stats->nwritten + stats->ninserted, 1));
+	details_add_number(details, "requantized", requantized);
+
+	/* VACUUM merges short leaves, but the file keeps their segments */
+	if (other_pages - store->ivf->first_block > REINDEX_FREE * nblocks)
+		stats_advise_reindex(result, REINDEX_FREE_REASON);
+	if (requantized > REINDEX_REQUANTIZED && !ivf_can_renew(store->reader.rel))
+		stats_advise_reindex(result, "Splits have made most codes imprecise, and VACUUM cannot "
+									 "renew them, because the index's expression has user code.");
+}
+
+void
+ivf_count(Relation index, bool exact, IndexStats *result)
+{
+	ListStats stats = {.random = seed_generator(0)};
 	IvfStore store;
 	IvfWalk walk;
 	IvfMeta meta;
-	double factor;
 
 	ivf_store_init(&store, index, state_get(index), false);
 	ivf_read_meta(&store, &meta);
-	counts->sampled = !exact && meta.nleaves > SAMPLE_LEAVES;
-	stats.fraction = counts->sampled ? (double) SAMPLE_LEAVES / meta.nleaves : 1;
+	result->sampled = !exact && meta.nleaves > SAMPLE_LEAVES;
+	stats.fraction = result->sampled ? (double) SAMPLE_LEAVES / meta.nleaves : 1;
 	ivf_walk_init(&walk, &store, count_inner, &stats);
 	walk.min_level = 1;
 	ivf_walk(&walk);
-	if (counts->upper_pages == 0 && meta.root.block != 0)
+	if (stats.inner_pages == 0 && meta.root.block != 0)
 		count_leaf(&store, &stats, meta.root);
+	if (result->sampled)
+		scale(&stats);
 
-	factor = counts->sampled ? counts->nodes[1] / Max(stats.nleaves, 1) : 1;
-	counts->nodes[0] = counts->rows = counts->elements = factor * stats.nlive;
-	for (int level = 1; level <= IVF_MAX_LEVEL; level++)
-		counts->links[level] = counts->nodes[level - 1];
-	counts->free = factor * (stats.capacity - stats.nlive);
-	counts->added = stats.ninserted / Max(stats.nwritten + stats.ninserted, 1);
-	counts->drift = NAN;
-	counts->requantized = stats.nrequantized / Max(stats.nlive, 1);
-	counts->vector_pages =
-		rint(factor * stats.capacity * store.ivf->leaves.vector_size / PAGE_STREAM_SIZE);
-	counts->node_pages = factor * stats.npages - counts->vector_pages;
-	counts->other_pages = Max(nblocks - factor * stats.npages - counts->upper_pages, 0);
-	counts->memory_pages = store.ivf->first_block + counts->upper_pages;
-	/* VACUUM merges short leaves, but the file keeps their segments */
-	counts->needs_reindex = counts->other_pages - store.ivf->first_block > REINDEX_FREE * nblocks;
-	counts->needs_reindex |= counts->requantized > REINDEX_REQUANTIZED && !ivf_can_renew(index);
+	result->rows = stats.entries[0] = rint(stats.nlive);
+	result->memory_pages = store.ivf->first_block + stats.inner_pages;
+	describe(result, &stats, &store);
 }

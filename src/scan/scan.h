@@ -102,7 +102,7 @@ typedef struct CandidateSource
 /* The parts of a scan that differ between the kinds of index, hnsw and ivfflat. */
 typedef struct ScanMethods
 {
-	const char *name; /* name of the search, such as "graph", in hnsw_last_scan() */
+	const char *name; /* name of the search, such as "graph", in hnswc_last_scan() */
 	/*
 	 * Allocates the state of the approximate search in the current context, and returns it. Called
 	 * once for each VectorScan.

@@ -1,4 +1,4 @@
--- The fixtures of the current format: their definitions, and functions to fill and to test them.
+-- The fixtures of the supported formats: their definitions, and functions to fill and to test them.
 -- Needs test_vector(). See README.md.
 --
 -- Each fixture is a table NAME with an index NAME_idx. `element` and `op` are the operand and the
@@ -119,25 +119,24 @@ BEGIN
 	RETURN result;
 END $$;
 
--- Raises an error unless the index passes hnsw_check(), which compares its codes, vectors, keys and
--- included values with the table, and unless searches of it find the right rows.
+-- Raises an error unless the index passes hnswc_check(), which compares its codes, vectors, keys
+-- and included values with the table, and unless searches of it find the right rows.
 CREATE FUNCTION fixture_verify(f fixtures) RETURNS void LANGUAGE plpgsql AS $$
 DECLARE
-	counts record := hnsw_check(f.name || '_idx', heapallindexed => true);
+	counts record := hnswc_check(f.name || '_idx', heapallindexed => true);
 	exact float8[];
 	good int := 0;
 	wanted int := 0;
 BEGIN
 	ASSERT counts.heap_rows > f.nrows / 2, 'the table lacks rows';
-	ASSERT (counts.mapped = 0) = (f.definition ~ '^ivfflat'),
-		format('the row map has %s elements', counts.mapped);
+	ASSERT f.definition ~ '^ivfflat' OR counts.details['mapped']::int > 0, 'the row map is empty';
 	FOR seed IN 10001..10010 LOOP
 		exact := fixture_search(f, seed, 5, false);
 		wanted := wanted + cardinality(exact);
 		good := good + (SELECT count(*) FROM unnest(fixture_search(f, seed, 5, true)) d
 			WHERE d <= exact[cardinality(exact)]);
 		ASSERT (SELECT index::text = f.name || '_idx' AND strategy ~ '^(graph|lists)'
-			FROM hnsw_last_scan()), 'the index was not searched: ' || hnsw_last_scan();
+			FROM hnswc_last_scan()), 'the index was not searched: ' || hnswc_last_scan();
 	END LOOP;
 	ASSERT good >= 0.9 * wanted, format('searches find %s of %s rows', good, wanted);
 	ASSERT fixture_search(f, 10001, 10000, true) = fixture_search(f, 10001, 10000, false),

@@ -32,7 +32,9 @@ BEGIN
 			coalesce(to_jsonb(regexp_replace(value ->> 'proargdefaults', ':location \d+', '', 'g')),
 				'null'));
 	END IF;
-	RETURN value - 'oid';
+	-- PostgreSQL gives each new column a version number, in some versions as an option
+	RETURN value - ARRAY(SELECT k FROM jsonb_object_keys(value) k
+		WHERE k ~ '^(oid$|attoptions|attver)');
 END $$;
 
 -- Returns the rows of a catalog that belong to an object, as text, with names instead of OIDs. The

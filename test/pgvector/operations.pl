@@ -77,10 +77,10 @@ sub works
 		$database, qq{SET hnsw.ef_search = 55; SET enable_seqscan = off; ${\($first // '')};
 		SELECT id FROM items ORDER BY embedding <=> (SELECT embedding FROM items WHERE id = 7)
 			LIMIT 1;
-		SELECT index, ef_search FROM hnsw_last_scan();
+		SELECT index, beam_width FROM hnswc_last_scan();
 		SELECT id FROM items ORDER BY embedding <-> $q LIMIT 1;
-		SELECT index FROM hnsw_last_scan();
-		SELECT count(hnsw_check(i, true)) FROM unnest('{items_hnswc_idx,lists}'::regclass[]) i});
+		SELECT index FROM hnswc_last_scan();
+		SELECT count(hnswc_check(i, true)) FROM unnest('{items_hnswc_idx,lists}'::regclass[]) i});
 	is_deeply(\@result, [ 0, "7\nitems_hnswc_idx|55\n7\nlists\n2", '' ], $name);
 	return;
 }
@@ -160,8 +160,12 @@ system_or_bail('pg_dump', '-Fc', '-f', $dump, $node->connstr('postgres'));
 system_or_bail('pg_restore', '-e', '-d', $node->connstr('restored'), $dump);
 works('restored, with pgvector in another schema',
 	$node, 'restored', 'SET search_path = public, "Other one"');
-cmp_ok(sql(q{SELECT max(recall) FROM hnsw_recall('items_hnswc_idx', sample => 5)}),
-	'>', 0.9, 'hnsw_recall() does not need that schema in search_path');
+cmp_ok(sql(q{SELECT max(recall) FROM hnswc_recall('items_hnswc_idx', sample => 5)}),
+	'>', 0.9, 'hnswc_recall() does not need that schema in search_path');
+is( sql(q{SET search_path = ''; SELECT index, kind, index_rows > 0 FROM public.hnswc_indexes
+		ORDER BY index::text}),
+	"public.items_hnswc_idx|hnswc|t\npublic.lists|hnswc_ivf|t",
+	'neither does the view, which has only our indexes');
 
 # the README's two endings
 my ($keep, $undo) = $section =~ /`(DROP INDEX [^`]*)`/g;
@@ -197,7 +201,8 @@ sql(q{CREATE EXTENSION vector; CREATE SCHEMA ours; CREATE DOMAIN ours.halfvec AS
 		AS 'SELECT 0 -- a look-alike runs';
 	CREATE OPERATOR ours.<=> (LEFTARG = vector, RIGHTARG = vector, FUNCTION = ours.f);
 	CREATE ROLE ordinary; ALTER DATABASE planted OWNER TO ordinary}, 'planted');
-plant_lookalikes($node, 'planted', glob "$root/sql/{pgvector,key_columns,max_sim}.sql");
+plant_lookalikes($node, 'planted',
+	glob "$root/sql/{pgvector,key_columns,max_sim,index_functions}.sql");
 like(
 	messages('SET ROLE ordinary; CREATE EXTENSION hnswc_pgvector', 'planted'),
 	qr/Must be superuser/,

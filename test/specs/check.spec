@@ -1,4 +1,4 @@
-# hnsw_check() during open transactions: it does not report rows that its snapshot does not see.
+# hnswc_check() during open transactions: it does not report rows that its snapshot does not see.
 
 setup
 {
@@ -28,12 +28,13 @@ step rollback	{ ROLLBACK; }
 step commit	{ COMMIT; }
 
 session checker
-step check	{ SELECT index_rows, dead > 0 AS dead, free > 0 AS free, unreachable < 10 AS reachable,
-	found >= 0.9 AS found, heap_rows FROM hnsw_check('items_v', true, NULL); }
+step check	{ SELECT index_rows, details['dead']::int > 0 AS dead, details['free']::int > 0 AS free,
+	unreachable < 10 AS reachable,
+	details['found']::float >= 0.9 AS found, heap_rows FROM hnswc_check('items_v', true, NULL); }
 step old	{ BEGIN ISOLATION LEVEL REPEATABLE READ; SELECT count(*) FROM items; }
-step younger	{ SELECT heap_rows FROM hnsw_check('changed_v', true); }
-step itself	{ SELECT index_rows FROM hnsw_check('changed_v'); }
-step others	{ SELECT hnsw_check(oid) FROM pg_class WHERE relname = 'mine_v'; }
+step younger	{ SELECT heap_rows FROM hnswc_check('changed_v', true); }
+step itself	{ SELECT index_rows FROM hnswc_check('changed_v'); }
+step others	{ SELECT hnswc_check(oid) FROM pg_class WHERE relname = 'mine_v'; }
 step end	{ COMMIT; }
 
 session vacuumer

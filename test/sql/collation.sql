@@ -14,14 +14,14 @@ CREATE INDEX words_idx ON words USING hnsw (a, v vector_l2_ops);
 EXPLAIN (COSTS off) SELECT id FROM words WHERE a = 'a' ORDER BY v <-> '[0,0]' LIMIT 3;
 SELECT id FROM words WHERE a = 'a' ORDER BY v <-> '[0,0]' LIMIT 3;
 SELECT id FROM words WHERE a IN ('B', 'c') ORDER BY v <-> '[0,0]' LIMIT 3;
-SELECT count(*) FROM hnsw_check('words_idx', true);
+SELECT count(*) FROM hnswc_check('words_idx', true);
 DROP INDEX words_idx;
 
 -- the type name has its own hash function
 CREATE INDEX words_idx ON words USING ivfflat (v vector_l2_ops) INCLUDE (a);
 SELECT id FROM words WHERE a = 'a' ORDER BY v <-> '[0,0]' LIMIT 3;
 SELECT id FROM words WHERE a = 'a'::name COLLATE ignore_case ORDER BY v <-> '[0,0]' LIMIT 3;
-SELECT count(*) FROM hnsw_check('words_idx', true);
+SELECT count(*) FROM hnswc_check('words_idx', true);
 
 DROP TABLE words;
 DROP COLLATION ignore_case;

@@ -80,8 +80,9 @@ BEGIN
 			'ivfflat (v vector_%s_ops) WITH (lists = 5)', 'hnsw (v vector_l1_ops)']) kind
 	LOOP
 		EXECUTE 'CREATE INDEX e_idx ON e USING ' || definition;
-		PERFORM hnsw_check('e_idx'::text::regclass, true, 10), hnsw_stats('e_idx'::text::regclass);
-		lowest := least(lowest, recall) FROM hnsw_recall('e_idx'::text::regclass, 10, 20,
+		PERFORM hnswc_check('e_idx'::text::regclass, true, 10),
+		hnswc_stats('e_idx'::text::regclass);
+		lowest := least(lowest, recall) FROM hnswc_recall('e_idx'::text::regclass, 10, 20,
 			'SELECT v FROM e WHERE id % 25 = 0', '{400}');
 		DROP INDEX e_idx;
 	END LOOP;

@@ -14,25 +14,26 @@ CREATE INDEX huge_idx ON huge USING hnsw (v vector_l2_ops);
 CREATE INDEX tiny_idx ON tiny USING ivfflat (v);
 INSERT INTO huge SELECT i, a_row(i) FROM generate_series(1, 2000) i;
 INSERT INTO tiny SELECT i, a_row(i) FROM generate_series(1, 2000) i;
-SELECT drift < 0.5 AS centered FROM hnsw_stats('huge_idx', true);
+SELECT details['drift']::float < 0.5 AS centered FROM hnswc_stats('huge_idx', true);
 SELECT count(*) FROM (SELECT FROM tiny ORDER BY v <-> a_row(-1) LIMIT 10) s;
-SELECT table_rows < 100 AS few_rows_read FROM hnsw_last_scan();
+SELECT table_rows < 100 AS few_rows_read FROM hnswc_last_scan();
 
 -- Before the first ANALYZE, a scan does not assume that the index is so small that it can read all.
 SELECT count(*) FROM (SELECT FROM huge ORDER BY v <-> a_row(-1) LIMIT 30) s;
-SELECT strategy, ef < 100 AS narrow FROM hnsw_last_scan();
+SELECT strategy, details['ef']::int < 100 AS narrow FROM hnswc_last_scan();
 
 -- Early-termination ratios are measured again, even if the table grows little between vacuums.
 TRUNCATE huge;
 INSERT INTO huge SELECT i, a_row(i) FROM generate_series(1, 300) i;
 VACUUM huge;
-CREATE TABLE measured AS SELECT termination_ratios FROM hnsw_stats('huge_idx');
+CREATE TABLE measured AS SELECT details['termination_ratios'] AS termination_ratios
+	FROM hnswc_stats('huge_idx');
 INSERT INTO huge SELECT i, a_row(i) FROM generate_series(301, 400) i;
 VACUUM huge;
 INSERT INTO huge SELECT i, a_row(i) FROM generate_series(401, 550) i;
 VACUUM huge;
-SELECT s.termination_ratios <> m.termination_ratios AS measured_again
-	FROM hnsw_stats('huge_idx') s, measured m;
+SELECT s.details['termination_ratios'] <> m.termination_ratios AS measured_again
+	FROM hnswc_stats('huge_idx') s, measured m;
 
 DROP TABLE huge, tiny, measured;
 DROP FUNCTION a_row;

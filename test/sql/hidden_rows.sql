@@ -112,8 +112,9 @@ SELECT bound, removed('9', bound) AS hidden, removed('1, 9', bound) AS both
 	FROM unnest('{0.5,2.5,5.5,7.5}'::text[]) bound;
 SELECT removed('9', 'fail()');
 -- the counters would tell how many hidden rows a scan has passed
-SELECT index, strategy, nodes, returned, blocks_hit FROM hnsw_last_scan();
-SELECT recall, nodes FROM hnsw_recall('notes_idx', sample => 1, beam_widths => '{40}');
+SELECT index, strategy, details['nodes']::int AS nodes, returned, blocks_hit FROM hnswc_last_scan();
+SELECT recall, details['nodes']::float AS nodes
+	FROM hnswc_recall('notes_idx', sample => 1, beam_widths => '{40}');
 RESET ROLE;
 -- a policy on the key column keeps the scan out of other graphs
 ALTER POLICY p ON notes USING (tenant = ANY (ARRAY(SELECT generate_series(1, 2))));
@@ -126,7 +127,7 @@ ALTER TABLE all_notes ATTACH PARTITION notes DEFAULT;
 GRANT SELECT ON all_notes TO regress_searcher;
 SET ROLE regress_searcher;
 SELECT removed('1', '7.5');
-SELECT returned FROM hnsw_last_scan();
+SELECT returned FROM hnswc_last_scan();
 RESET ROLE;
 DROP TABLE docs, sink, all_notes;
 DROP FUNCTION fail, removed;

@@ -16,8 +16,8 @@ BEGIN
 	EXECUTE format('CREATE TABLE t AS SELECT floor(log(1.5, i))::int tenant, (%s)::vector(64) v
 		FROM generate_series(1, 6000) i', vector_of_i);
 	EXECUTE 'CREATE INDEX t_idx ON t USING hnsw ' || definition;
-	SELECT c.unreachable, c.found >= 0.99 INTO unreachable, are_found
-		FROM hnsw_check('t_idx', false, searches) c;
+	SELECT c.unreachable, c.details['found']::float >= 0.99 INTO unreachable, are_found
+		FROM hnswc_check('t_idx', false, searches) c;
 	DROP TABLE t;
 END $$;
 
@@ -40,6 +40,6 @@ SELECT * FROM built('point_of(i / 10) + scaled(point_of(-i), 0.3)');
 CREATE TABLE t AS SELECT scaled(point_of(0), 0)::vector(64) v;
 CREATE INDEX t_idx ON t USING hnsw (v vector_l2_ops);
 INSERT INTO t SELECT l2_normalize(point_of(i)) FROM generate_series(1, 2000) i;
-SELECT unreachable, found >= 0.99 AS are_found FROM hnsw_check('t_idx');
+SELECT unreachable, details['found']::float >= 0.99 AS are_found FROM hnswc_check('t_idx');
 DROP TABLE t;
 DROP FUNCTION built, scaled, point_of;

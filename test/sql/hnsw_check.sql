@@ -1,4 +1,4 @@
--- hnsw_check(): its numbers, its errors and its privileges. test/t/061_check_finds_corruption.pl
+-- hnswc_check(): its numbers, its errors and its privileges. test/t/061_check_finds_corruption.pl
 -- tests corrupted indexes.
 SET client_min_messages = warning;
 
@@ -39,7 +39,10 @@ CREATE VIEW checks AS SELECT indexrelid::regclass AS index, index_rows AS rows,
 	upper_nodes BETWEEN 1 AND 3 * upper_nodes_expected AS dense,
 	element_pages > 0 AND upper_pages > 0 AND (duplicate_pages > 0) = (duplicates > 0) AS pages,
 	vector_pages > 0 AS vectors, empty_pages
-FROM pg_index, hnsw_check(indexrelid, true, NULL)
+FROM pg_index, hnswc_check(indexrelid, true, NULL), jsonb_to_record(details) d (elements int,
+	duplicates int, dead int, free int, searched int, found float8, upper_nodes int,
+	upper_nodes_expected float8, element_pages int, upper_pages int, duplicate_pages int,
+	vector_pages int, empty_pages int)
 	WHERE indrelid = 't'::regclass AND indexrelid::regclass::text ~ '^t_';
 SELECT * FROM checks ORDER BY index::text COLLATE "C";
 
@@ -55,8 +58,8 @@ BEGIN
 		FOREACH rerank IN ARRAY ARRAY['index', 'table'] LOOP
 			EXECUTE format('CREATE INDEX any_idx ON t USING hnsw (v vector_cosine_ops)
 				WITH (bits = %s, rerank = %s, m = 5, ef_construction = 10)', bits, rerank);
-			SELECT * INTO checked FROM hnsw_check('any_idx', true);
-			IF (checked.elements, checked.duplicates,
+			SELECT * INTO checked FROM hnswc_check('any_idx', true);
+			IF (checked.details['elements']::int8, checked.details['duplicates']::int8,
 				checked.heap_rows) IS DISTINCT FROM (300::bigint, 40::bigint, 342::bigint) THEN
 				RAISE EXCEPTION '% %: %', bits, rerank, checked;
 			END IF;
@@ -78,40 +81,43 @@ SELECT bool_and(rows = heap_rows - 1 - (index::text ~ 'cosine')::int) AS rows FR
 RESET hnswc.simd_level;
 
 -- the argument searches
-SELECT searched, found FROM hnsw_check('t_vector_l2', searches => 0);
-SELECT searched, found > 0.5 AS found, heap_rows FROM hnsw_check('t_vector_l2', searches => 10);
-SELECT hnsw_check('t_vector_l2', searches => -1);
-SELECT hnsw_check(NULL);
-SELECT hnsw_check('t_vector_l2', NULL);
+SELECT details['searched'] AS searched, details['found'] AS found
+	FROM hnswc_check('t_vector_l2', searches => 0);
+SELECT details['searched'] AS searched, details['found']::float > 0.5 AS found, heap_rows
+	FROM hnswc_check('t_vector_l2', searches => 10);
+SELECT hnswc_check('t_vector_l2', searches => -1);
+SELECT hnswc_check(NULL);
+SELECT hnswc_check('t_vector_l2', NULL);
 
 -- an empty index, a partial index, one on an expression, a temporary one and an unlogged one
 CREATE TABLE empty (v vector(3));
 CREATE INDEX empty_idx ON empty USING hnsw (v vector_l2_ops);
-SELECT elements, upper_nodes, links, searched, found, heap_rows FROM hnsw_check('empty_idx', true);
+SELECT * FROM hnswc_check('empty_idx', true);
 INSERT INTO empty VALUES (NULL);
-SELECT elements, heap_rows FROM hnsw_check('empty_idx', true);
+SELECT index_rows, heap_rows FROM hnswc_check('empty_idx', true);
 CREATE INDEX partial_idx ON t USING hnsw ((v::halfvec(24)) halfvec_l2_ops) WHERE id < 100;
-SELECT elements, duplicates, heap_rows FROM hnsw_check('partial_idx', true);
+SELECT details['elements'] AS elements, details['duplicates'] AS duplicates, heap_rows
+	FROM hnswc_check('partial_idx', true);
 CREATE TEMP TABLE temporary AS SELECT v::vector(24) FROM t WHERE id < 100;
 CREATE INDEX temporary_idx ON temporary USING hnsw (v vector_l2_ops);
 INSERT INTO temporary SELECT v FROM t WHERE id BETWEEN 100 AND 200;
-SELECT elements, heap_rows FROM hnsw_check('temporary_idx', true);
+SELECT index_rows, heap_rows FROM hnswc_check('temporary_idx', true);
 CREATE UNLOGGED TABLE unlogged AS SELECT v::vector(24) FROM t WHERE id < 100;
 CREATE INDEX unlogged_idx ON unlogged USING hnsw (v vector_l2_ops);
-SELECT elements, heap_rows FROM hnsw_check('unlogged_idx', true);
+SELECT index_rows, heap_rows FROM hnswc_check('unlogged_idx', true);
 
 -- relations that are not hnsw indexes, and indexes that cannot be checked
-SELECT hnsw_check('t');
-SELECT hnsw_check(0);
+SELECT hnswc_check('t');
+SELECT hnswc_check(0);
 CREATE INDEX t_id ON t (id);
-SELECT hnsw_check('t_id');
+SELECT hnswc_check('t_id');
 CREATE TABLE parts (id int, v vector(3)) PARTITION BY LIST (id);
 CREATE INDEX parts_idx ON parts USING hnsw (v vector_l2_ops);
 CREATE TABLE part1 PARTITION OF parts FOR VALUES IN (1);
-SELECT hnsw_check('parts_idx');
-SELECT elements FROM pg_partition_tree('parts_idx'), hnsw_check(relid) WHERE isleaf;
+SELECT hnswc_check('parts_idx');
+SELECT index_rows FROM pg_partition_tree('parts_idx'), hnswc_check(relid) WHERE isleaf;
 UPDATE pg_index SET indisvalid = false WHERE indexrelid = 'empty_idx'::regclass;
-SELECT hnsw_check('empty_idx');
+SELECT hnswc_check('empty_idx');
 UPDATE pg_index SET indisvalid = true WHERE indexrelid = 'empty_idx'::regclass;
 
 -- privileges: the owner, and roles with an explicit grant of EXECUTE
@@ -119,20 +125,20 @@ CREATE ROLE regress_hnsw_owner;
 CREATE ROLE regress_hnsw_other;
 ALTER TABLE empty OWNER TO regress_hnsw_owner;
 SET ROLE regress_hnsw_owner;
-SELECT elements FROM hnsw_check('empty_idx', true);
-SELECT elements FROM hnsw_check('partial_idx', true);
+SELECT index_rows FROM hnswc_check('empty_idx', true);
+SELECT index_rows FROM hnswc_check('partial_idx', true);
 SET ROLE regress_hnsw_other;
-SELECT elements FROM hnsw_check('empty_idx', true);
+SELECT index_rows FROM hnswc_check('empty_idx', true);
 RESET ROLE;
-GRANT EXECUTE ON FUNCTION hnsw_check TO regress_hnsw_other;
+GRANT EXECUTE ON FUNCTION hnswc_check TO regress_hnsw_other;
 SET ROLE regress_hnsw_other;
-SELECT elements FROM hnsw_check('empty_idx', true);
+SELECT index_rows FROM hnswc_check('empty_idx', true);
 RESET ROLE;
-REVOKE EXECUTE ON FUNCTION hnsw_check FROM regress_hnsw_other, PUBLIC;
+REVOKE EXECUTE ON FUNCTION hnswc_check FROM regress_hnsw_other, PUBLIC;
 SET ROLE regress_hnsw_owner;
-SELECT elements FROM hnsw_check('empty_idx', true);
+SELECT index_rows FROM hnswc_check('empty_idx', true);
 RESET ROLE;
-GRANT EXECUTE ON FUNCTION hnsw_check TO PUBLIC;
+GRANT EXECUTE ON FUNCTION hnswc_check TO PUBLIC;
 
 -- the index's expressions run as the table's owner
 CREATE FUNCTION who(v vector) RETURNS vector LANGUAGE plpgsql IMMUTABLE AS $$
@@ -144,7 +150,7 @@ CREATE TABLE expressions (v vector(3));
 INSERT INTO expressions VALUES ('[1,2,3]');
 ALTER TABLE expressions OWNER TO regress_hnsw_owner;
 CREATE INDEX expressions_idx ON expressions USING hnsw ((who(v)::vector(3)) vector_l2_ops);
-SELECT elements, heap_rows FROM hnsw_check('expressions_idx', true);
+SELECT index_rows, heap_rows FROM hnswc_check('expressions_idx', true);
 SELECT current_user = session_user AS same;
 DROP TABLE expressions, empty, t, temporary, unlogged, parts CASCADE;
 DROP FUNCTION who, test_vector;
@@ -154,5 +160,5 @@ DROP ROLE regress_hnsw_owner, regress_hnsw_other;
 CREATE TABLE near_centroid (v vector(3));
 INSERT INTO near_centroid VALUES ('[1,2.0001,3]'), ('[1,1.9999,3]');
 CREATE INDEX near_centroid_idx ON near_centroid USING hnsw (v vector_l2_ops) WITH (rerank = index);
-SELECT elements FROM hnsw_check('near_centroid_idx');
+SELECT index_rows FROM hnswc_check('near_centroid_idx');
 DROP TABLE near_centroid;

@@ -23,7 +23,7 @@ BEGIN
 	SELECT count(*) INTO others FROM (SELECT * FROM clustered WHERE id % 7 = 0) q
 		CROSS JOIN LATERAL (SELECT id FROM clustered ORDER BY v <-> q.v LIMIT 1) found
 		WHERE found.id <> q.id AND found.id % 20 = q.id % 20;
-	SELECT unreachable INTO hidden FROM hnsw_check('clustered_idx');
+	SELECT unreachable INTO hidden FROM hnswc_check('clustered_idx');
 	DROP TABLE clustered, source;
 	RETURN CASE WHEN others <= 10 AND hidden <= 10 THEN 'hardly any'
 		ELSE format('%s of 428, and %s of 3000 cannot be reached', others, hidden) END;
@@ -40,8 +40,9 @@ INSERT INTO clustered
 	FROM unnest(ARRAY[1, 100]) width, generate_series(1, 600) i JOIN centers ON c = i % 2;
 CREATE INDEX tight ON clustered USING hnsw (v vector_l2_ops) WHERE width = 1;
 CREATE INDEX wide ON clustered USING hnsw (v vector_l2_ops) WHERE width > 1;
-SELECT i, rerank, vector_bytes >= 600 * 256 AS has_all, vector_bytes = 0 AS has_none
-	FROM unnest('{tight,wide}'::regclass[]) i, hnsw_stats(i, true);
+SELECT i, details ->> 'rerank' AS rerank, details['vector_bytes']::int >= 600 * 256 AS has_all,
+	details['vector_bytes']::int = 0 AS has_none
+	FROM unnest('{tight,wide}'::regclass[]) i, hnswc_stats(i, true);
 DROP TABLE clustered;
 DROP FUNCTION confused;
 DROP TABLE centers;

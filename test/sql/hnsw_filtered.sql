@@ -151,7 +151,7 @@ VACUUM u;
 BEGIN;
 UPDATE u SET g = 3;
 ROLLBACK;
-SELECT rows_of_u(), hnsw_check('u_v', true) IS NOT NULL AS sound;
+SELECT rows_of_u(), hnswc_check('u_v', true) IS NOT NULL AS sound;
 RESET hnswc.filtered_scan;
 
 -- A large table. The scan starts without the bitmap, and makes it if hardly any row near the query

@@ -53,7 +53,7 @@ SELECT condition, rows, differences(condition, rows)
 	'tenant = ANY (NULL::int[])', 'tenant IN (3, 4) AND tenant = 4']) condition,
 		unnest(ARRAY[10, 1000]) rows;
 -- the index intersects several conditions on a column, and searches only the graphs that remain
-SELECT condition, differences(condition, 1000), (hnsw_last_scan()).returned
+SELECT condition, differences(condition, 1000), (hnswc_last_scan()).returned
 FROM unnest(ARRAY['tenant = 3 AND tenant IN (4, 5)',
 	'tenant IN (3, 4) AND tenant IN (4::int8, 5, 4, 6)',
 	'tenant IS NULL AND tenant IN (3, 4)', 'tenant IS NULL AND tenant IS NOT NULL']) condition;
@@ -66,7 +66,7 @@ SET enable_seqscan = off;
 SELECT count(*) FROM (SELECT FROM pairs WHERE a = ANY (array_fill(1, '{300}'))
 	AND b = ANY (ARRAY(SELECT b FROM pairs, generate_series(1, 150)))
 		ORDER BY v <-> '[0]' LIMIT 5) s;
-SELECT blocks_hit + blocks_read < 100 AS few_blocks FROM hnsw_last_scan();
+SELECT blocks_hit + blocks_read < 100 AS few_blocks FROM hnswc_last_scan();
 RESET enable_seqscan;
 DROP TABLE pairs;
 EXPLAIN (COSTS OFF) SELECT id FROM keys WHERE tenant = 3 ORDER BY v <-> '[1,2,3]' LIMIT 3;
@@ -148,20 +148,24 @@ SELECT sum(differences('tenant = ' || t, 1000)) FROM generate_series(100, 149) t
 UPDATE keys SET tenant = 200 WHERE tenant BETWEEN 100 AND 109;
 SELECT differences('tenant = 200', 1000), differences('tenant = 105', 1000),
 	differences('tenant IN (105, 110, 200)', 1000);
-SELECT elements, index_rows, unreachable FROM hnsw_check('keys_tenant', true);
+SELECT details['elements']::int AS elements, index_rows, unreachable
+	FROM hnswc_check('keys_tenant', true);
 DELETE FROM keys WHERE tenant >= 100 OR tenant < 5;
 VACUUM keys;
-SELECT elements, index_rows, unreachable FROM hnsw_check('keys_tenant', true);
+SELECT details['elements']::int AS elements, index_rows, unreachable
+	FROM hnswc_check('keys_tenant', true);
 SELECT condition, differences(condition, 1000)
 	FROM unnest(ARRAY['tenant = 3', 'tenant = 7', 'tenant = 200', 'tenant IS NULL',
 	'tenant IN (3, 120, 7)']) condition;
 INSERT INTO keys SELECT 4000 + i, i % 10, 'y', ARRAY[i % 7, i % 5, i % 3]
 	FROM generate_series(1, 200) i;
 SELECT sum(differences('tenant = ' || t, 1000)) FROM generate_series(0, 9) t;
-SELECT elements, index_rows, unreachable FROM hnsw_check('keys_tenant', true);
+SELECT details['elements']::int AS elements, index_rows, unreachable
+	FROM hnswc_check('keys_tenant', true);
 DELETE FROM keys;
 VACUUM keys;
-SELECT elements, index_rows, dead FROM hnsw_check('keys_tenant', true);
+SELECT details['elements']::int AS elements, index_rows, details['dead']::int AS dead
+	FROM hnswc_check('keys_tenant', true);
 DROP INDEX keys_tenant;
 
 -- several key columns, which may be expressions
@@ -181,19 +185,21 @@ SELECT plan_of($$SELECT id FROM keys WHERE kind = 'a' AND tenant % 5 = 1
 SELECT plan_of($$SELECT id FROM keys WHERE tenant % 5 = 1 AND id % 2 = 0
 	ORDER BY v <-> '[1,2,3]' LIMIT 3$$);
 RESET enable_seqscan;
-SELECT elements, index_rows, unreachable FROM hnsw_check('keys_both', true);
+SELECT details['elements']::int AS elements, index_rows, unreachable
+	FROM hnswc_check('keys_both', true);
 REINDEX INDEX keys_both;
 SELECT differences('kind = ''a'' AND tenant % 5 = 2 AND id % 2 = 0', 1000);
-SELECT hnsw_prewarm('keys_both', 'nodes') > 10 AS prewarmed;
-SELECT elements, lacks_nulls FROM hnsw_stats('keys_both', true);
+SELECT hnswc_prewarm('keys_both', 'nodes') > 10 AS prewarmed;
+SELECT details['elements']::int AS elements, details['lacks_nulls']::bool AS lacks_nulls
+	FROM hnswc_stats('keys_both', true);
 
--- hnsw_recall() compares with rows that have the same key, which may contain nulls
+-- hnswc_recall() compares with rows that have the same key, which may contain nulls
 
-SELECT recall FROM hnsw_recall('keys_both', sample => 200, beam_widths => '{200}');
-SELECT recall FROM hnsw_recall('keys_both', beam_widths => '{200}',
+SELECT recall FROM hnswc_recall('keys_both', sample => 200, beam_widths => '{200}');
+SELECT recall FROM hnswc_recall('keys_both', beam_widths => '{200}',
 	queries => $$SELECT kind, 2, true, v
 	FROM keys WHERE id < 50$$);
-SELECT recall IS NULL AS none FROM hnsw_recall('keys_both', beam_widths => '{200}',
+SELECT recall IS NULL AS none FROM hnswc_recall('keys_both', beam_widths => '{200}',
 	queries => $$SELECT text 'z', 2, true, v FROM keys LIMIT 5$$);
 
 -- a boolean column as a condition
@@ -234,7 +240,7 @@ BEGIN
 	EXECUTE format(query, format('= %L', coalesce(same, one))) INTO one_rows;
 	EXECUTE format(query, format('IN (%L)', other)) INTO other_rows;
 	EXECUTE format(query, 'IS NULL') INTO null_rows;
-	PERFORM hnsw_check('typed_k_v_idx', true);
+	PERFORM hnswc_check('typed_k_v_idx', true);
 	DROP TABLE typed;
 	RETURN format('%s %s %s', one_rows, other_rows, null_rows);
 END $$;
@@ -262,7 +268,7 @@ CREATE FUNCTION spread(i int) RETURNS vector LANGUAGE sql IMMUTABLE AS
 	$$SELECT ARRAY[hashint4(i), hashint4(-i), hashint4(i + 1000000),
 	hashint4(i + 2000000)]::float8[]::vector$$;
 INSERT INTO many SELECT i, 1, spread(i) FROM generate_series(1, 1500) i;
-SELECT unreachable > 0 AS some_are FROM hnsw_check('many_idx', true);
+SELECT unreachable > 0 AS some_are FROM hnswc_check('many_idx', true);
 SET enable_seqscan = off;
 SET enable_sort = off;
 CREATE FUNCTION count_while_added() RETURNS int LANGUAGE plpgsql AS $$
@@ -295,7 +301,7 @@ INSERT INTO many SELECT i, (i::int8 << 32) | i, '[1,2,3,4]' FROM generate_series
 SELECT id FROM many WHERE tenant = (4999::int8 << 32) | 4999 ORDER BY v <-> '[1,2,3,4]';
 DELETE FROM many WHERE id > 1;
 VACUUM many;
-SELECT elements FROM hnsw_check('many_idx', true);
+SELECT details['elements']::int AS elements FROM hnswc_check('many_idx', true);
 
 -- keys with equal hashes
 
@@ -305,7 +311,7 @@ CREATE OPERATOR CLASS same_hash_ops FOR TYPE text USING hnsw AS OPERATOR 2 = (te
 CREATE INDEX many_same ON many USING hnsw ((id::text) same_hash_ops, v vector_l2_ops);
 INSERT INTO many SELECT i, 1, spread(i) FROM generate_series(2, 200) i;
 SELECT id FROM many WHERE id::text IN ('1', '77', '200', '201') ORDER BY v <-> '[1,2,3,4]';
-SELECT elements FROM hnsw_check('many_same', true);
+SELECT details['elements']::int AS elements FROM hnswc_check('many_same', true);
 RESET enable_seqscan;
 RESET enable_sort;
 -- a search for an unknown tenant stays in that tenant's empty graph, even if there are other
@@ -343,9 +349,9 @@ DROP INDEX wide_v;
 INSERT INTO others VALUES ('{}', repeat('x', 1000), '[1,2,3]');
 CREATE INDEX wide_v ON others USING hnsw (wide, v vector_l2_ops);
 CREATE INDEX wide_v ON others USING hnsw (md5(wide), v vector_l2_ops);
-SELECT hnsw_recall('keys_both', ARRAY['[1,2,3]']::vector[]);
-SELECT hnsw_recall('keys_both', queries => 'SELECT v FROM keys');
-SELECT hnsw_recall('keys_both', queries => 'SELECT id, id, id > 0, v FROM keys');
+SELECT hnswc_recall('keys_both', ARRAY['[1,2,3]']::vector[]);
+SELECT hnswc_recall('keys_both', queries => 'SELECT v FROM keys');
+SELECT hnswc_recall('keys_both', queries => 'SELECT id, id, id > 0, v FROM keys');
 CREATE TABLE parts (tenant int, v vector(3)) PARTITION BY HASH (tenant);
 CREATE TABLE parts_0 PARTITION OF parts FOR VALUES WITH (MODULUS 2, REMAINDER 0);
 CREATE TABLE parts_1 PARTITION OF parts FOR VALUES WITH (MODULUS 2, REMAINDER 1);

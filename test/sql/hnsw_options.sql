@@ -21,21 +21,6 @@ ALTER INDEX t_idx SET (ef_construction = 4);
 REINDEX INDEX t_idx;
 DROP TABLE t;
 
--- rerank = half is refused, but an index that has it from an earlier release stays usable
-CREATE TABLE t (v vector(3));
-CREATE INDEX ON t USING hnsw (v vector_l2_ops) WITH (rerank = half);
-CREATE INDEX ON t USING ivfflat (v vector_l2_ops) WITH (rerank = 'HALF');
-CREATE INDEX t_idx ON t USING hnsw (v vector_l2_ops) WITH (rerank = index);
-UPDATE pg_class SET reloptions = '{rerank=half}' WHERE oid = 't_idx'::regclass;
-INSERT INTO t VALUES ('[1,2,3]'), ('[4,5,6]');
-DELETE FROM t WHERE v = '[4,5,6]';
-VACUUM t;
-SELECT rerank, heap_rows FROM hnsw_stats('t_idx'), hnsw_check('t_idx', heapallindexed => true);
-REINDEX INDEX CONCURRENTLY t_idx;
-SELECT rerank FROM hnsw_stats('t_idx');
-ALTER INDEX t_idx SET (rerank = index);
-DROP TABLE t;
-
 -- so are bits = 1 and 2, but only for hnsw
 CREATE TABLE t (v vector(64));
 CREATE INDEX ON t USING hnsw (v vector_l2_ops) WITH (bits = 1);
@@ -49,9 +34,9 @@ DROP TABLE t;
 CREATE TABLE t (v vector(3));
 CREATE INDEX t_idx ON t USING hnsw (v vector_l2_ops) WITH (layers = 1, m = 2);
 INSERT INTO t SELECT ARRAY[i, i % 10, 1]::vector FROM generate_series(1, 500) i;
-SELECT array_length(nodes, 1) AS inserted FROM hnsw_stats('t_idx');
+SELECT jsonb_array_length(details['nodes']) AS inserted FROM hnswc_stats('t_idx');
 REINDEX INDEX t_idx;
-SELECT array_length(nodes, 1) AS built FROM hnsw_stats('t_idx');
+SELECT jsonb_array_length(details['nodes']) AS built FROM hnswc_stats('t_idx');
 DROP TABLE t;
 
 -- indexes whose nodes do not fit on a page
@@ -59,7 +44,7 @@ CREATE TABLE t (v vector(16000));
 CREATE INDEX ON t USING hnsw (v vector_l2_ops) WITH (bits = 8);
 -- if not even codes of 4 bits fit, m is lowered
 CREATE INDEX t_idx ON t USING hnsw (v vector_l2_ops);
-SELECT bits, m FROM hnsw_stats('t_idx');
+SELECT details['bits']::float AS bits, details['m']::int AS m FROM hnswc_stats('t_idx');
 DROP TABLE t;
 CREATE TABLE t (v vector(2000));
 CREATE INDEX ON t USING hnsw (v vector_l2_ops) WITH (bits = 32);
@@ -99,11 +84,11 @@ CREATE TABLE of_domain (v embedding);
 INSERT INTO of_domain SELECT ARRAY[i, i % 7, 1]::vector FROM generate_series(1, 50) i;
 CREATE INDEX of_domain_idx ON of_domain USING hnsw (v vector_l2_ops);
 INSERT INTO of_domain VALUES ('[3,3,2]');
-SELECT dims FROM hnsw_stats('of_domain_idx');
+SELECT details['dims']::int AS dims FROM hnswc_stats('of_domain_idx');
 SET enable_seqscan = off;
 SELECT v FROM of_domain ORDER BY v <-> '[3,3,2]' LIMIT 1;
 RESET enable_seqscan;
-SELECT recall FROM hnsw_recall('of_domain_idx', beam_widths => '{40}');
+SELECT recall FROM hnswc_recall('of_domain_idx', beam_widths => '{40}');
 DROP TABLE of_domain;
 DROP DOMAIN embedding;
 -- more bits than a code can have; a column whose values contradict its declaration
@@ -131,7 +116,7 @@ SET enable_seqscan = off;
 SELECT id FROM undeclared ORDER BY v <-> '[201,5,1]' LIMIT 2;
 SELECT id FROM undeclared ORDER BY short <-> '{1:201,2:5,99:1}/100' LIMIT 2;
 SELECT id FROM undeclared ORDER BY long <-> '{1:201,2:5,4999:1}/5000' LIMIT 2;
-SELECT i, (hnsw_check(i, true)).heap_rows
+SELECT i, (hnswc_check(i, true)).heap_rows
 	FROM unnest('{undeclared_v,undeclared_short,undeclared_long}'::regclass[]) i;
 REINDEX INDEX undeclared_v;
 DROP TABLE undeclared;

@@ -9,7 +9,7 @@ EXPLAIN (COSTS OFF) SELECT id FROM item WHERE v <-> '[0,0]' <= 30 ORDER BY id LI
 SET enable_seqscan = off;
 SELECT count(*)
 	FROM (SELECT FROM item WHERE v <-> '[0,0]' <= 30 ORDER BY v <-> '[0,0]' LIMIT 1000) s;
-SELECT index, strategy, nodes < 500 AS ended FROM hnsw_last_scan();
+SELECT index, strategy, details['nodes']::int < 500 AS ended FROM hnswc_last_scan();
 
 -- without a LIMIT, the distance ends the scan, and the settings do not
 PREPARE near AS SELECT count(*)

@@ -1,4 +1,4 @@
--- hnsw_recall() returns the same as measuring with single queries
+-- hnswc_recall() returns the same as measuring with single queries
 SET client_min_messages = warning;
 \getenv srcdir PG_ABS_SRCDIR
 \set test_vector :srcdir '/include/test_vector.sql'
@@ -53,35 +53,36 @@ END $$;
 -- vectors in an array, and of a query
 SELECT array_agg(test_vector(-i, 32)) AS questions FROM generate_series(1, 40) i \gset
 CREATE TEMP TABLE measured AS SELECT *
-	FROM hnsw_recall('"A b"."I y"', :'questions'::vector[], beam_widths => '{40,5,5,200}');
-SELECT ef_search, ef_search = 5 AND recall < 1 AS misses,
-	mean_us > 0 AND p99_us >= mean_us AS times, nodes > ef_search AS nodes FROM measured;
-SELECT bool_and(a.recall <= b.recall AND a.nodes < b.nodes) AS more_with_more
-	FROM measured a JOIN measured b ON a.ef_search < b.ef_search;
+	FROM hnswc_recall('"A b"."I y"', :'questions'::vector[], beam_widths => '{40,5,5,200}');
+SELECT beam_width, beam_width = 5 AND recall < 1 AS misses,
+	mean_us > 0 AND p99_us >= mean_us AS times, details['nodes']::float > beam_width AS nodes
+	FROM measured;
+SELECT bool_and(a.recall <= b.recall AND a.details['nodes'] < b.details['nodes']) AS more_with_more
+	FROM measured a JOIN measured b ON a.beam_width < b.beam_width;
 SET hnsw.ef_search = 5;
 SELECT recall('"A b"."T x"', 'my v', '<->', 10, false,
 	'SELECT test_vector(-i, 32) v FROM generate_series(1, 40) i') = recall AS same
-	FROM measured WHERE ef_search = 5;
+	FROM measured WHERE beam_width = 5;
 RESET hnsw.ef_search;
 SELECT r.recall = m.recall AS same FROM measured m
-	JOIN hnsw_recall('"A b"."I y"', beam_widths => '{5}',
-	queries => 'SELECT test_vector(-i, 32) FROM generate_series(1, 40) i') r USING (ef_search);
+	JOIN hnswc_recall('"A b"."I y"', beam_widths => '{5}',
+	queries => 'SELECT test_vector(-i, 32) FROM generate_series(1, 40) i') r USING (beam_width);
 -- all rows as queries; duplicates of a query are results
 SELECT r.recall = recall('"A b"."T x"', 'my v', '<->', 10, true,
 	'SELECT "my v" v FROM "A b"."T x" WHERE "my v" IS NOT NULL') AS same
-	FROM hnsw_recall('"A b"."I y"', sample => 100000, beam_widths => '{40}') r;
+	FROM hnswc_recall('"A b"."I y"', sample => 100000, beam_widths => '{40}') r;
 SELECT r.recall = recall('"A b"."T x"', 'my v', '<->', 1, true,
 	'SELECT "my v" v FROM "A b"."T x" WHERE "my v" IS NOT NULL') AS same
-	FROM hnsw_recall('"A b"."I y"', k => 1, sample => 100000, beam_widths => '{40}') r;
+	FROM hnswc_recall('"A b"."I y"', k => 1, sample => 100000, beam_widths => '{40}') r;
 -- the default values of ef_search
 ALTER INDEX "A b"."I y" SET (ef_search = 33);
-SELECT array_agg(ef_search) FROM hnsw_recall('"A b"."I y"', sample => 5);
+SELECT array_agg(beam_width) FROM hnswc_recall('"A b"."I y"', sample => 5);
 
 -- the settings and the last scan of the session do not change
 SET enable_seqscan = off;
 SELECT count(*) FROM (SELECT id FROM "A b"."T x" ORDER BY "my v" <-> test_vector(-1, 32) LIMIT 3) s;
-SELECT count(*) FROM hnsw_recall('"A b"."I y"', sample => 5, beam_widths => '{7}');
-SELECT returned, ef_search FROM hnsw_last_scan();
+SELECT count(*) FROM hnswc_recall('"A b"."I y"', sample => 5, beam_widths => '{7}');
+SELECT returned, beam_width FROM hnswc_last_scan();
 SHOW hnsw.ef_search;
 SHOW enable_seqscan;
 RESET enable_seqscan;
@@ -107,36 +108,36 @@ CREATE INDEX t_expression ON t USING hnsw ((subvector(v, 1, 8)::vector(8)) vecto
 ANALYZE t;
 SELECT i, recall FROM
 	unnest('{t_cosine,t_ip,t_l1,t_bytes,t_hamming,t_sparse,t_part,t_expression}'::regclass[]) i,
-	hnsw_recall(i, sample => 50, beam_widths => '{400}');
-SELECT count(*) FROM hnsw_recall('t_cosine', ARRAY[]::vector[]);
-SELECT ef_search, recall
-	FROM hnsw_recall('t_part', ARRAY[NULL, test_vector(1, 16)], beam_widths => '{400}');
+	hnswc_recall(i, sample => 50, beam_widths => '{400}');
+SELECT count(*) FROM hnswc_recall('t_cosine', ARRAY[]::vector[]);
+SELECT beam_width, recall
+	FROM hnswc_recall('t_part', ARRAY[NULL, test_vector(1, 16)], beam_widths => '{400}');
 
 -- Users without SELECT on the table get an error. With row-level security, queries see the user's
 -- rows.
 CREATE ROLE hnsw_recall_user;
 GRANT USAGE ON SCHEMA "A b" TO hnsw_recall_user;
 SET ROLE hnsw_recall_user;
-SELECT recall FROM hnsw_recall('"A b"."I y"', sample => 5);
+SELECT recall FROM hnswc_recall('"A b"."I y"', sample => 5);
 RESET ROLE;
 GRANT SELECT ("my v") ON "A b"."T x" TO hnsw_recall_user;
 SET ROLE hnsw_recall_user;
-SELECT count(*) FROM hnsw_recall('"A b"."I y"', sample => 5);
+SELECT count(*) FROM hnswc_recall('"A b"."I y"', sample => 5);
 RESET ROLE;
 UPDATE "A b"."T x" SET owner = 'hnsw_recall_user' WHERE id % 50 = 0;
 ALTER TABLE "A b"."T x" ENABLE ROW LEVEL SECURITY;
 CREATE POLICY own ON "A b"."T x" USING (owner = current_user);
 SET ROLE hnsw_recall_user;
-SELECT recall FROM hnsw_recall('"A b"."I y"', k => 1000, sample => 100, beam_widths => '{1000}');
-SELECT count(*) FROM hnsw_recall('"A b"."I y"',
+SELECT recall FROM hnswc_recall('"A b"."I y"', k => 1000, sample => 100, beam_widths => '{1000}');
+SELECT count(*) FROM hnswc_recall('"A b"."I y"',
 	queries => 'SELECT "my v" FROM "A b"."T x" WHERE id > 0', sample => 1);
 RESET ROLE;
 -- no visible rows: no result; the owner sees all rows
 ALTER POLICY own ON "A b"."T x" USING (owner = 'nobody');
 SET ROLE hnsw_recall_user;
-SELECT count(*) FROM hnsw_recall('"A b"."I y"', sample => 5);
+SELECT count(*) FROM hnswc_recall('"A b"."I y"', sample => 5);
 RESET ROLE;
-SELECT count(*) FROM hnsw_recall('"A b"."I y"', sample => 5);
+SELECT count(*) FROM hnswc_recall('"A b"."I y"', sample => 5);
 REVOKE ALL ON SCHEMA "A b" FROM hnsw_recall_user;
 REVOKE ALL ON "A b"."T x" FROM hnsw_recall_user;
 DROP TABLE "A b"."T x";
@@ -148,22 +149,22 @@ DROP ROLE hnsw_recall_user;
 CREATE INDEX t_btree ON t (id);
 CREATE TABLE p (id int, v vector(3)) PARTITION BY LIST (id);
 CREATE INDEX p_idx ON p USING hnsw (v vector_l2_ops);
-SELECT * FROM hnsw_recall('t');
-SELECT * FROM hnsw_recall('t_btree');
-SELECT * FROM hnsw_recall('p_idx');
-SELECT * FROM hnsw_recall(0);
-SELECT * FROM hnsw_recall(NULL);
-SELECT * FROM hnsw_recall('t_ip', k => 0);
-SELECT * FROM hnsw_recall('t_ip', k => NULL);
-SELECT * FROM hnsw_recall('t_ip', sample => 0);
-SELECT * FROM hnsw_recall('t_ip', beam_widths => '{10,0}');
-SELECT * FROM hnsw_recall('t_ip', beam_widths => '{10,NULL}');
-SELECT * FROM hnsw_recall('t_ip', ARRAY['[1]'::halfvec]);
-SELECT * FROM hnsw_recall('t_ip', ARRAY['[1]'::vector]);
-SELECT * FROM hnsw_recall('t_ip', queries => 'SELECT h FROM t');
-SELECT * FROM hnsw_recall('t_ip', queries => 'SELECT v, id FROM t');
-SELECT * FROM hnsw_recall('t_ip', queries => 'DELETE FROM t RETURNING v');
-SELECT * FROM hnsw_recall('t_ip', queries => 'no query');
-SELECT count(*) FROM hnsw_recall('t_ip', beam_widths => '{}');
+SELECT * FROM hnswc_recall('t');
+SELECT * FROM hnswc_recall('t_btree');
+SELECT * FROM hnswc_recall('p_idx');
+SELECT * FROM hnswc_recall(0);
+SELECT * FROM hnswc_recall(NULL);
+SELECT * FROM hnswc_recall('t_ip', k => 0);
+SELECT * FROM hnswc_recall('t_ip', k => NULL);
+SELECT * FROM hnswc_recall('t_ip', sample => 0);
+SELECT * FROM hnswc_recall('t_ip', beam_widths => '{10,0}');
+SELECT * FROM hnswc_recall('t_ip', beam_widths => '{10,NULL}');
+SELECT * FROM hnswc_recall('t_ip', ARRAY['[1]'::halfvec]);
+SELECT * FROM hnswc_recall('t_ip', ARRAY['[1]'::vector]);
+SELECT * FROM hnswc_recall('t_ip', queries => 'SELECT h FROM t');
+SELECT * FROM hnswc_recall('t_ip', queries => 'SELECT v, id FROM t');
+SELECT * FROM hnswc_recall('t_ip', queries => 'DELETE FROM t RETURNING v');
+SELECT * FROM hnswc_recall('t_ip', queries => 'no query');
+SELECT count(*) FROM hnswc_recall('t_ip', beam_widths => '{}');
 DROP TABLE t, p;
 DROP FUNCTION test_vector, recall;

@@ -2,8 +2,10 @@
 SET client_min_messages = warning;
 CREATE FUNCTION maps(index regclass)
 RETURNS TABLE (map_pages bool, all_mapped bool, elements bigint, duplicates bigint)
-	LANGUAGE sql AS $$ SELECT map_pages > 0, mapped = elements, elements, duplicates
-		FROM hnsw_check(index, true, 0) $$;
+	LANGUAGE sql AS $$ SELECT details['map_pages']::int > 0,
+	details['mapped']::int = details['elements']::int, details['elements']::int AS elements,
+	details['duplicates']::int AS duplicates
+		FROM hnswc_check(index, true, 0) $$;
 CREATE FUNCTION a_point(i int) RETURNS vector LANGUAGE sql IMMUTABLE
 	AS $$ SELECT ARRAY[i % 101, i % 37, i % 13, i::float8 / 1000]::vector(4) $$;
 
@@ -57,7 +59,8 @@ SELECT * FROM maps('t_v');
 CREATE TABLE wide (id int, v vector(128));
 INSERT INTO wide SELECT i, array_fill(i, ARRAY[128])::vector FROM generate_series(1, 20000) i;
 CREATE INDEX wide_v ON wide USING hnsw (v vector_l2_ops) WITH (m = 4, ef_construction = 8);
-SELECT map_pages * 8192.0 / index_rows < 6 AS small FROM hnsw_check('wide_v', searches => 0);
+SELECT details['map_pages']::int * 8192.0 / index_rows < 6 AS small
+	FROM hnswc_check('wide_v', searches => 0);
 
 -- the first rows do not tell how many a page will have: they are few, or longer than later ones
 CREATE TABLE few (id int, v vector(4), note text);

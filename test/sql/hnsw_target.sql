@@ -1,4 +1,4 @@
--- hnswc.recall and the index option recall choose an ef_search that hnsw_calibrate() has measured.
+-- hnswc.recall and the index option recall choose an ef_search that hnswc_calibrate() has measured.
 SET client_min_messages = warning;
 \getenv srcdir PG_ABS_SRCDIR
 \set test_vector :srcdir '/include/test_vector.sql'
@@ -16,33 +16,33 @@ PREPARE ask AS SELECT count(*)
 -- Without a calibration, there is one warning in each session, and hnswc.recall has no effect.
 SET hnswc.recall = 0.98;
 EXECUTE ask;
-SELECT ef_search FROM hnsw_last_scan();
+SELECT beam_width FROM hnswc_last_scan();
 EXECUTE ask;
 RESET hnswc.recall;
 
--- hnsw_calibrate() returns the same as hnsw_recall(), and stores it in the index
+-- hnswc_calibrate() returns the same as hnswc_recall(), and stores it in the index
 CREATE TABLE asked AS SELECT test_vector(-i, 16) AS v FROM generate_series(1, 100) i;
-CREATE TEMP TABLE measured AS SELECT * FROM hnsw_calibrate('t_idx', 'SELECT v FROM asked');
-SELECT array_agg(ef_search) AS widths, bool_and(mean_us > 0 AND nodes > 0) AS measured
-	FROM measured;
-SELECT bool_and(m.recall = r.recall) AS same FROM measured m JOIN hnsw_recall('t_idx',
-	queries => 'SELECT v FROM asked', beam_widths => '{10,80,320}') r USING (ef_search);
+CREATE TEMP TABLE measured AS SELECT * FROM hnswc_calibrate('t_idx', 'SELECT v FROM asked');
+SELECT array_agg(beam_width) AS widths,
+	bool_and(mean_us > 0 AND details['nodes']::float > 0) AS measured FROM measured;
+SELECT bool_and(m.recall = r.recall) AS same FROM measured m JOIN hnswc_recall('t_idx',
+	queries => 'SELECT v FROM asked', beam_widths => '{10,80,320}') r USING (beam_width);
 CREATE FUNCTION calibration(index regclass) RETURNS text LANGUAGE sql AS $$
 	SELECT option_value FROM pg_class, pg_options_to_table(reloptions)
 		WHERE oid = index AND option_name = 'calibration'
 $$;
-SELECT calibration('t_idx') = (SELECT string_agg(ef_search || ':'
-	|| round(recall::numeric, 4)::float8, ',' ORDER BY ef_search) FROM measured) AS kept;
+SELECT calibration('t_idx') = (SELECT string_agg(beam_width || ':'
+	|| round(recall::numeric, 4)::float8, ',' ORDER BY beam_width) FROM measured) AS kept;
 -- other queries of the same kind reach the wanted recall
 SET hnsw.ef_search = 10;
 ALTER INDEX t_idx SET (recall = 0.98);
-SELECT r.ef_search > 10 AS more, r.recall > 0.97 AS found FROM hnsw_stats('t_idx') s,
-	hnsw_recall('t_idx', queries => 'SELECT test_vector(-i, 16) FROM generate_series(101, 200) i',
-		beam_widths => ARRAY[s.ef_search]) r;
+SELECT r.beam_width > 10 AS more, r.recall > 0.97 AS found FROM hnswc_stats('t_idx') s,
+	hnswc_recall('t_idx', queries => 'SELECT test_vector(-i, 16) FROM generate_series(101, 200) i',
+		beam_widths => ARRAY[s.beam_width]) r;
 ALTER INDEX t_idx RESET (recall);
 RESET hnsw.ef_search;
 -- calibration with rows of the table, for another LIMIT
-SELECT count(*) FROM hnsw_calibrate('t_idx', sample => 50, k => 20);
+SELECT count(*) FROM hnswc_calibrate('t_idx', sample => 50, k => 20);
 
 -- the smallest ef_search that reaches the recall is chosen, or the largest if none does
 ALTER INDEX t_idx SET (calibration = '10:0.5,20:0.7,40:0.8,80:0.9,200:0.95');
@@ -50,7 +50,7 @@ CREATE FUNCTION chosen(asked float8) RETURNS int LANGUAGE plpgsql AS $$
 BEGIN
 	PERFORM set_config('hnswc.recall', asked::text, true);
 	PERFORM count(*) FROM (SELECT id FROM t ORDER BY v <-> (SELECT test_vector(-1, 16)) LIMIT 10) s;
-	RETURN ef_search FROM hnsw_last_scan();
+	RETURN beam_width FROM hnswc_last_scan();
 END $$;
 SELECT asked, chosen(asked) FROM unnest('{0,0.5,0.8,0.81,0.9,0.94,0.999}'::float8[]) asked;
 -- the result is never less than hnsw.ef_search
@@ -62,13 +62,13 @@ RESET hnsw.ef_search;
 -- the index's option counts unless the setting is set
 ALTER INDEX t_idx SET (recall = 0.9);
 EXECUTE ask;
-SELECT ef_search FROM hnsw_last_scan();
+SELECT beam_width FROM hnswc_last_scan();
 SELECT chosen(0.95), chosen(0);
-SELECT ef_search FROM hnsw_stats('t_idx');
--- by default, hnsw_recall() measures with the session's settings
-SELECT array_agg(ef_search) FROM hnsw_recall('t_idx', sample => 5);
+SELECT beam_width FROM hnswc_stats('t_idx');
+-- by default, hnswc_recall() measures with the session's settings
+SELECT array_agg(beam_width) FROM hnswc_recall('t_idx', sample => 5);
 ALTER INDEX t_idx SET (calibration = '40:0.5,333:0.9');
-SELECT array_agg(ef_search) FROM hnsw_recall('t_idx', sample => 5);
+SELECT array_agg(beam_width) FROM hnswc_recall('t_idx', sample => 5);
 -- the planner uses the chosen ef_search
 CREATE FUNCTION startup_cost() RETURNS float8 LANGUAGE plpgsql AS $$
 DECLARE
@@ -86,7 +86,7 @@ RESET hnswc.recall;
 -- REINDEX and dumps keep the calibration
 REINDEX INDEX t_idx;
 EXECUTE ask;
-SELECT ef_search FROM hnsw_last_scan();
+SELECT beam_width FROM hnswc_last_scan();
 SELECT pg_get_indexdef('t_idx'::regclass);
 
 -- invalid values
@@ -107,30 +107,30 @@ CREATE INDEX few_idx ON few USING hnsw (v vector_l2_ops);
 CREATE INDEX lists_idx ON few USING ivfflat (v vector_cosine_ops);
 CREATE TABLE parts (id int, v vector(16)) PARTITION BY RANGE (id);
 CREATE INDEX parts_idx ON parts USING hnsw (v vector_l2_ops) WITH (recall = 0.9);
-SELECT hnsw_calibrate('few_idx');
-SELECT hnsw_calibrate('few_idx', 'SELECT v FROM asked');
-SELECT hnsw_calibrate('lists_idx');
-SELECT hnsw_calibrate('parts_idx');
-SELECT hnsw_calibrate('t');
-SELECT hnsw_calibrate(NULL);
-SELECT hnsw_calibrate('t_idx', 'SELECT v FROM asked LIMIT 19');
-SELECT hnsw_calibrate('t_idx', sample => 0);
-SELECT hnsw_calibrate('t_idx', k => NULL);
-SELECT hnsw_calibrate('t_idx', '');
-SELECT hnsw_calibrate('t_idx', 'SELECT 1');
+SELECT hnswc_calibrate('few_idx');
+SELECT hnswc_calibrate('few_idx', 'SELECT v FROM asked');
+SELECT hnswc_calibrate('lists_idx');
+SELECT hnswc_calibrate('parts_idx');
+SELECT hnswc_calibrate('t');
+SELECT hnswc_calibrate(NULL);
+SELECT hnswc_calibrate('t_idx', 'SELECT v FROM asked LIMIT 19');
+SELECT hnswc_calibrate('t_idx', sample => 0);
+SELECT hnswc_calibrate('t_idx', k => NULL);
+SELECT hnswc_calibrate('t_idx', '');
+SELECT hnswc_calibrate('t_idx', 'SELECT 1');
 BEGIN READ ONLY;
-SELECT hnsw_calibrate('t_idx', 'SELECT v FROM asked');
+SELECT hnswc_calibrate('t_idx', 'SELECT v FROM asked');
 ROLLBACK;
 
 -- only the owner may calibrate an index
 CREATE ROLE hnsw_target_user;
 GRANT SELECT ON t, asked TO hnsw_target_user;
 SET ROLE hnsw_target_user;
-SELECT hnsw_calibrate('t_idx', 'SELECT v FROM asked');
+SELECT hnswc_calibrate('t_idx', 'SELECT v FROM asked');
 RESET ROLE;
 ALTER TABLE t OWNER TO hnsw_target_user;
 SET ROLE hnsw_target_user;
-SELECT count(*) FROM hnsw_calibrate('t_idx', 'SELECT v FROM asked');
+SELECT count(*) FROM hnswc_calibrate('t_idx', 'SELECT v FROM asked');
 RESET ROLE;
 DROP TABLE t, few, parts, asked;
 DROP FUNCTION test_vector, calibration, chosen, startup_cost;

@@ -50,8 +50,8 @@ INSERT INTO t SELECT i, ARRAY[i, i % 7, 1]::vector, ARRAY[i, i % 7, 1]::halfvec,
 INSERT INTO t VALUES (0, NULL, '[0,0,0]', NULL);
 SET enable_seqscan = off;
 -- by default, each search decides how many leaves it reads
-SELECT name, leaves, bits, rerank
-	FROM unnest(ARRAY['t_v', 't_h', 't_b']) name, hnsw_stats(name::regclass);
+SELECT name, beam_width, details['bits']::float AS bits, details ->> 'rerank' AS rerank
+	FROM unnest(ARRAY['t_v', 't_h', 't_b']) name, hnswc_stats(name::regclass);
 SELECT id FROM t ORDER BY v <-> '[500.1,3,1]' LIMIT 3;
 SELECT id FROM t ORDER BY h <=> '[1,1,1]' LIMIT 3;
 SELECT id FROM t WHERE id < 256 ORDER BY b <~> '11111111', id LIMIT 1;
@@ -64,11 +64,11 @@ DROP INDEX t_v, t_h, t_b;
 INSERT INTO t SELECT i, ARRAY[i, i % 7, 1]::vector FROM generate_series(1001, 20000) i;
 CREATE INDEX t_v ON t USING ivfflat (v) WITH (lists = 20);
 VACUUM ANALYZE t;
-SELECT nodes[2] AS leaves FROM hnsw_stats('t_v', true) \gset
+SELECT details['nodes'][1]::int AS leaves FROM hnswc_stats('t_v', true) \gset
 -- Returns the number of leaves that a search for ten rows reads.
 CREATE FUNCTION leaves_read() RETURNS int LANGUAGE sql AS $$
 	SELECT FROM t ORDER BY v <-> '[500,3,1]' LIMIT 10;
-	SELECT leaves_read FROM hnsw_last_scan()
+	SELECT details['leaves_read']::int AS leaves_read FROM hnswc_last_scan()
 $$;
 CREATE FUNCTION cost_of_first() RETURNS float8 LANGUAGE plpgsql AS $$
 DECLARE
@@ -90,11 +90,11 @@ SELECT leaves_read() BETWEEN :leaves / 4 AND :leaves / 2 AS quarter;
 ALTER INDEX t_v SET (lists = 20);
 -- hnswc.leaves comes first
 SET hnswc.leaves = 3;
-SELECT leaves_read(), leaves FROM hnsw_stats('t_v');
-SELECT ef_search, ef, leaves FROM hnsw_last_scan();
+SELECT leaves_read(), beam_width FROM hnswc_stats('t_v');
+SELECT beam_width, details ? 'ef' AS has_ef FROM hnswc_last_scan();
 SET hnswc.leaves = 2000;
 SELECT leaves_read() = :leaves AS all;
-SELECT leaves FROM hnsw_recall('t_v', sample => 2) WHERE leaves > 320;
+SELECT beam_width FROM hnswc_recall('t_v', sample => 2) WHERE beam_width > 320;
 RESET hnswc.leaves;
 DROP FUNCTION cost_of_first, leaves_read;
 
@@ -102,16 +102,16 @@ DROP FUNCTION cost_of_first, leaves_read;
 SET ivfflat.probes = 1;
 SELECT count(*), count(DISTINCT id)
 	FROM (SELECT id FROM t ORDER BY v <-> '[500,3,1]' LIMIT 18000) s;
-SELECT strategy, leaves_read > :leaves / 2 AS went_on FROM hnsw_last_scan();
+SELECT strategy, details['leaves_read']::int > :leaves / 2 AS went_on FROM hnswc_last_scan();
 SELECT count(*) FROM (SELECT id FROM t WHERE id % 100 = 99 ORDER BY v <-> '[500,3,1]' LIMIT 5) s;
-SELECT strategy ~ '^lists' AS by_lists FROM hnsw_last_scan();
+SELECT strategy ~ '^lists' AS by_lists FROM hnswc_last_scan();
 SET ivfflat.max_probes = 3;
 SELECT count(*) BETWEEN 2000 AND 6000 AS some
 	FROM (SELECT id FROM t ORDER BY v <-> '[500,3,1]' LIMIT 18000) s;
 -- ivfflat.max_probes also limits scans with a filter, which would otherwise read the table
 SELECT count(*) < 9 AS some
 	FROM (SELECT id FROM t WHERE id % 2000 = 99 ORDER BY v <-> '[500,3,1]' LIMIT 9) s;
-SELECT strategy, rounds > 1 AS went_on FROM hnsw_last_scan();
+SELECT strategy, details['rounds']::int > 1 AS went_on FROM hnswc_last_scan();
 -- the last step reads only as many lists as ivfflat.max_probes allows
 SET ivfflat.probes = 2;
 SELECT count(*) AS in_rounds FROM (SELECT id FROM t ORDER BY v <-> '[500,3,1]' LIMIT 18000) s \gset
@@ -144,7 +144,7 @@ SELECT id FROM t WHERE id BETWEEN 5000 AND 8000 ORDER BY v <-> '[500,3,1]' LIMIT
 SET ivfflat.probes = 5;
 SET hnswc.filtered_scan = force;
 SELECT id FROM t WHERE id BETWEEN 15000 AND 18000 ORDER BY v <-> '[500,3,1]' LIMIT 3;
-SELECT strategy, returned < 2500 AS few FROM hnsw_last_scan();
+SELECT strategy, returned < 2500 AS few FROM hnswc_last_scan();
 RESET hnswc.filtered_scan;
 RESET ivfflat.probes;
 CREATE INDEX t_hnsw ON t USING hnsw (v vector_l2_ops);
@@ -152,20 +152,24 @@ EXPLAIN (COSTS OFF) SELECT id FROM t ORDER BY v <-> '[500,3,1]' LIMIT 3;
 DROP INDEX t_hnsw;
 
 -- new rows reuse the space of deleted ones
-SELECT free, pg_relation_size('t_v') AS size FROM hnsw_check('t_v') \gset
+SELECT details['free']::int AS free, pg_relation_size('t_v') AS size FROM hnswc_check('t_v') \gset
 DELETE FROM t WHERE id % 4 = 0 AND v IS NOT NULL;
 VACUUM t;
-SELECT elements, dead, free - :free AS freed FROM hnsw_check('t_v', true);
+SELECT index_rows, details['free']::int - :free AS freed FROM hnswc_check('t_v', true);
 INSERT INTO t SELECT i, ARRAY[i, i % 7, 1]::vector FROM generate_series(8, 20000, 8) i;
 SELECT pg_relation_size('t_v') = :size AS same_size;
-SELECT index_rows, round(added::numeric, 2) AS added, drift, reindex FROM hnsw_stats('t_v', true);
+SELECT index_rows, round(details['added']::numeric, 2) AS added, details['drift']::float AS drift,
+	reindex FROM hnswc_stats('t_v', true);
 CREATE INDEX CONCURRENTLY t_c ON t USING ivfflat (v vector_cosine_ops) WITH (lists = 10);
-SELECT element_pages > 0 AS pages, elements, unreachable FROM hnsw_check('t_c', true);
+SELECT details['element_pages']::int > 0 AS pages, index_rows, unreachable
+	FROM hnswc_check('t_c', true);
 -- the file keeps the segments of merged leaves
 DELETE FROM t WHERE id > 1000;
 VACUUM t;
-SELECT index_rows, measured_rows, reindex, bytes = node_bytes + upper_bytes + other_bytes AS adds_up
-	FROM hnsw_stats('t_v', true);
+SELECT index_rows, details['measured_rows']::int AS measured_rows, reindex,
+	bytes = details['node_bytes']::int + details['upper_bytes']::int
+		+ details['other_bytes']::int AS adds_up
+	FROM hnswc_stats('t_v', true);
 DROP TABLE t;
 
 CREATE UNLOGGED TABLE u (v vector(3));
@@ -184,18 +188,19 @@ CREATE TABLE wide AS SELECT i AS id,
 	FROM generate_series(1, 600) i;
 CREATE INDEX ON wide USING hnsw (v vector_l2_ops) WITH (bits = 0.5);
 CREATE INDEX wide_half ON wide USING ivfflat (v vector_l2_ops) WITH (lists = 5, bits = 0.5);
-SELECT bits FROM hnsw_stats('wide_half');
+SELECT details['bits']::float AS bits FROM hnswc_stats('wide_half');
 SELECT id FROM wide ORDER BY v <-> (SELECT v FROM wide WHERE id = 77) LIMIT 1;
 SELECT count(DISTINCT id)
 	FROM (SELECT id FROM wide ORDER BY v <-> (SELECT v FROM wide WHERE id = 77) LIMIT 600) s;
 DROP INDEX wide_half;
 CREATE INDEX wide_quarter ON wide USING ivfflat (v vector_cosine_ops) WITH (lists = 5, bits = 0.25);
-SELECT bits FROM hnsw_stats('wide_quarter');
+SELECT details['bits']::float AS bits FROM hnswc_stats('wide_quarter');
 SELECT id FROM wide ORDER BY v <=> (SELECT v FROM wide WHERE id = 77) LIMIT 1;
-SELECT elements FROM hnsw_check('wide_quarter', true);
+SELECT index_rows FROM hnswc_check('wide_quarter', true);
 -- exact vectors are stored beside codes of 1 bit, and the table is read only for the results
 CREATE INDEX wide_exact ON wide USING ivfflat (v vector_l2_ops) WITH (bits = 1, rerank = index);
-SELECT bits, rerank, vector_bytes >= 600 * 400 AS has_vectors FROM hnsw_stats('wide_exact');
+SELECT details['bits']::float AS bits, details ->> 'rerank' AS rerank,
+	details['vector_bytes']::int >= 600 * 400 AS has_vectors FROM hnswc_stats('wide_exact');
 SELECT id FROM wide ORDER BY v <-> (SELECT v FROM wide WHERE id = 77) LIMIT 1;
-SELECT table_rows FROM hnsw_last_scan();
+SELECT table_rows FROM hnswc_last_scan();
 DROP TABLE wide;

@@ -78,13 +78,13 @@ SELECT count(*) FROM rows WHERE g = 7;
 SELECT id FROM rows WHERE g = 7 ORDER BY v <-> NULL, id LIMIT 2;
 
 -- rows with equal vectors have their own included columns
-SELECT elements, duplicates FROM hnsw_check('rows_idx', true);
+SELECT index_rows FROM hnswc_check('rows_idx', true);
 UPDATE rows SET g = 500 WHERE id IN (154, 155);
 DELETE FROM rows WHERE id IN (156, 158);
 VACUUM rows;
 SELECT same, rows FROM ask('g = 500');
 SELECT same, rows FROM ask('g IN (54, 55, 56, 57, 58)');
-SELECT count(*) FROM hnsw_check('rows_idx', true);
+SELECT count(*) FROM hnswc_check('rows_idx', true);
 
 -- After an update, the index tests conditions as before: a search measures only rows that pass
 -- them.
@@ -94,15 +94,15 @@ CREATE INDEX updated_idx ON updated USING ivfflat (v vector_l2_ops) INCLUDE (g, 
 UPDATE updated SET id = id + 1;
 VACUUM updated;
 SELECT count(*) FROM (SELECT FROM updated WHERE g = 7 ORDER BY v <-> test_vector(77, 8) LIMIT 10) s;
-SELECT table_rows < 50 AS few FROM hnsw_last_scan();
+SELECT table_rows < 50 AS few FROM hnswc_last_scan();
 UPDATE updated SET state = CASE WHEN g < 10 THEN 'done' ELSE 'failed' END;
 SELECT count(*) FROM (SELECT FROM updated WHERE g = 7 AND state = 'done'
 	ORDER BY v <-> test_vector(77, 8) LIMIT 30) s;
 VACUUM updated;
 SELECT count(*) FROM (SELECT FROM updated WHERE g = 7 AND state = 'done'
 	ORDER BY v <-> test_vector(77, 8) LIMIT 10) s;
-SELECT table_rows < 50 AS few FROM hnsw_last_scan();
-SELECT count(*) FROM hnsw_check('updated_idx', true);
+SELECT table_rows < 50 AS few FROM hnswc_last_scan();
+SELECT count(*) FROM hnswc_check('updated_idx', true);
 DROP TABLE updated;
 
 -- UUIDs
@@ -131,7 +131,7 @@ SELECT relfilenode AS file FROM pg_class WHERE relname = 'hashed_idx' \gset
 ALTER TABLE hashed ALTER b TYPE bpchar;
 SELECT relfilenode = :file AS is_kept FROM pg_class WHERE relname = 'hashed_idx';
 SELECT id FROM hashed WHERE b = 'b' ORDER BY v <-> '[0,0]' LIMIT 3;
-SELECT count(*) FROM hnsw_check('hashed_idx', true);
+SELECT count(*) FROM hnswc_check('hashed_idx', true);
 SELECT dropped($$SELECT id FROM hashed WHERE b = 'c' ORDER BY v <-> '[0,0]' LIMIT 3$$);
 REINDEX INDEX hashed_idx;
 SELECT dropped($$SELECT id FROM hashed WHERE b = 'c' ORDER BY v <-> '[0,0]' LIMIT 3$$);
@@ -144,7 +144,7 @@ ALTER TABLE hashed ALTER b TYPE citext;
 INSERT INTO hashed VALUES (4, 'Capital', '[4,1]');
 ALTER TABLE hashed ALTER b TYPE text;
 SELECT id FROM hashed WHERE b = 'Capital' ORDER BY v <-> '[0,0]' LIMIT 3;
-SELECT count(*) FROM hnsw_check('hashed_idx', true);
+SELECT count(*) FROM hnswc_check('hashed_idx', true);
 DROP EXTENSION citext;
 DROP TABLE hashed;
 

@@ -16,10 +16,10 @@ VACUUM ANALYZE page;
 INSERT INTO page SELECT i, i % 10, text_of(i) FROM generate_series(1401, 1500) i;
 VACUUM page;
 -- The index has an entry for each vector, and the planner knows its number of rows.
-SELECT elements = (SELECT sum(cardinality(tokens)) FROM page) AS has_vectors, heap_rows,
-	(SELECT measured_rows FROM hnsw_stats('page_idx')),
+SELECT index_rows = (SELECT sum(cardinality(tokens)) FROM page) AS has_vectors, heap_rows,
+	(SELECT details['measured_rows']::int AS measured_rows FROM hnswc_stats('page_idx')),
 	(SELECT reltuples FROM pg_class WHERE relname = 'page_idx')
-FROM hnsw_check('page_idx', true);
+FROM hnswc_check('page_idx', true);
 SELECT opcname, amvalidate(oid) FROM pg_opclass WHERE opcname ~ 'max_sim' ORDER BY 1;
 
 -- Runs a query with $1, with and without index scans. Returns whether it can use an index on the
@@ -62,7 +62,7 @@ SET plan_cache_mode = force_generic_plan;
 PREPARE best (vector[]) AS SELECT id FROM page ORDER BY max_sim(tokens, $1) DESC LIMIT 3;
 EXPLAIN (COSTS OFF) EXECUTE best (NULL);
 EXECUTE best (text_of(2001));
-SELECT strategy, table_rows < 300 AS reads_few FROM hnsw_last_scan();
+SELECT strategy, table_rows < 300 AS reads_few FROM hnswc_last_scan();
 SELECT count, same FROM compare('SELECT id FROM (SELECT text_of(n) AS q
 	FROM generate_series(2001, 2009) n OFFSET 0) queries,
 	LATERAL (SELECT id FROM page ORDER BY max_sim(tokens, q) DESC LIMIT 3) s', 0);
@@ -70,7 +70,7 @@ SET enable_sort = off;
 PREPARE every (vector[]) AS SELECT count(*), count(DISTINCT id) AS different
 	FROM (SELECT id FROM page ORDER BY max_sim(tokens, $1) DESC LIMIT 5000) s;
 EXECUTE every (NULL);
-SELECT strategy FROM hnsw_last_scan();
+SELECT strategy FROM hnswc_last_scan();
 -- vectors of zeros, and very different lengths
 EXECUTE every ('{"[0,0,0,0,0,0,0,0]"}');
 SELECT * FROM compare('SELECT id FROM page ORDER BY max_sim(tokens, $1) DESC LIMIT 5',
@@ -104,11 +104,12 @@ CREATE TABLE alike AS SELECT i AS id, ARRAY[test_vector(i, 8) * '[1e-4,1,1,1,1,1
 CREATE INDEX alike_idx ON alike USING ivfflat (tokens);
 ANALYZE alike;
 \set query '$$SELECT \'{"[1,0,0,0,0,0,0,0]"}\'::vector[]$$'
-SELECT leaves, recall > lag(recall) OVER (ORDER BY leaves) AS finds_more, recall = 1 AS finds_all
-FROM hnsw_recall('alike_idx', k => 50, queries => :query, beam_widths => '{10,100,1000}');
+SELECT beam_width, recall > lag(recall) OVER (ORDER BY beam_width) AS finds_more,
+	recall = 1 AS finds_all
+FROM hnswc_recall('alike_idx', k => 50, queries => :query, beam_widths => '{10,100,1000}');
 -- also if the rows do not fit in memory
 SET LOCAL work_mem = '64kB';
-SELECT recall FROM hnsw_recall('alike_idx', queries => :query, beam_widths => '{1000}');
+SELECT recall FROM hnswc_recall('alike_idx', queries => :query, beam_widths => '{1000}');
 -- and for the number of leaves that a calibration has found
 ALTER INDEX alike_idx SET (calibration = '10:0.1,1000:0.99');
 SET LOCAL hnswc.recall = 0.99;
@@ -126,7 +127,7 @@ SET ivfflat.iterative_scan = relaxed_order;
 EXECUTE every (text_of(2001));
 RESET ivfflat.iterative_scan;
 RESET hnswc.leaves;
-SELECT recall FROM hnsw_recall('page_idx', sample => 5, beam_widths => '{100}');
+SELECT recall FROM hnswc_recall('page_idx', sample => 5, beam_widths => '{100}');
 
 -- errors are those of the exact query
 EXECUTE best ('{}');
@@ -175,7 +176,7 @@ SELECT * FROM compare('SELECT id FROM part ORDER BY max_sim(halves, $1) DESC LIM
 	text_of(2001));
 SELECT * FROM compare('SELECT max_sim(bytes::int8vec(8)[], $1) FROM part ORDER BY 1 DESC LIMIT 10',
 	(SELECT bytes FROM part WHERE id = 8));
-SELECT sum(heap_rows) FROM pg_index, hnsw_check(indexrelid, true)
+SELECT sum(heap_rows) FROM pg_index, hnswc_check(indexrelid, true)
 WHERE indrelid IN ('part1'::regclass, 'part2'::regclass, 'part3'::regclass);
 
 -- what an index cannot be

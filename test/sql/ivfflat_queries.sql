@@ -30,7 +30,7 @@ INSERT INTO t SELECT * FROM later WHERE id <= 1100;
 DELETE FROM t WHERE id % 9 = 0;
 VACUUM ANALYZE t;
 INSERT INTO t SELECT * FROM later WHERE id > 1100;
-SELECT elements FROM unnest('{by_l2,by_ip,by_cosine}'::regclass[]) i, hnsw_check(i, true);
+SELECT index_rows FROM unnest('{by_l2,by_ip,by_cosine}'::regclass[]) i, hnswc_check(i, true);
 SET enable_seqscan = off;
 SET ivfflat.probes = 100;
 
@@ -43,7 +43,7 @@ DECLARE
 	exact float8[];
 BEGIN
 	EXECUTE format('SELECT ARRAY(%s)', query) INTO found;
-	SELECT s.strategy, s.returned INTO strategy, returned FROM hnsw_last_scan() s;
+	SELECT s.strategy, s.returned INTO strategy, returned FROM hnswc_last_scan() s;
 	SET LOCAL enable_indexscan = off;
 	EXECUTE format('SELECT ARRAY(%s)', query) INTO exact;
 	same := found = exact;
@@ -134,16 +134,17 @@ CREATE FUNCTION recall() RETURNS numeric LANGUAGE sql AS $$
 			ORDER BY d LIMIT 10) AS best FROM asked a OFFSET 0) q,
 		LATERAL (SELECT id FROM t ORDER BY t.v <-> q.v LIMIT 10) s
 $$;
-SELECT leaves, recall BETWEEN 0.1 AND 0.6 AS low, recall > 0.99 AS high,
-	nodes < 2000 AS few
-	FROM hnsw_recall('t_idx', queries => 'TABLE asked', beam_widths => '{2,1000}');
--- the number of leaves that hnsw_stats() reports can be measured
-SELECT r.leaves
-	FROM hnsw_stats('t_idx') s, hnsw_recall('t_idx', sample => 5, beam_widths => ARRAY[s.leaves]) r;
+SELECT beam_width, recall BETWEEN 0.1 AND 0.6 AS low, recall > 0.99 AS high,
+	details['nodes']::float < 2000 AS few
+	FROM hnswc_recall('t_idx', queries => 'TABLE asked', beam_widths => '{2,1000}');
+-- the number of leaves that hnswc_stats() reports can be measured
+SELECT r.beam_width
+	FROM hnswc_stats('t_idx') s,
+		hnswc_recall('t_idx', sample => 5, beam_widths => ARRAY[s.beam_width]) r;
 SET hnswc.leaves = 2;
 SELECT recall() < 0.6 AS low;
 SELECT count(*) > 5 AS widths, max(recall) > 0.99 AS high
-	FROM hnsw_calibrate('t_idx', 'TABLE asked');
+	FROM hnswc_calibrate('t_idx', 'TABLE asked');
 SET hnswc.recall = 0.95;
 SELECT recall() >= 0.94 AS reached;
 RESET hnswc.recall;

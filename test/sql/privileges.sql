@@ -37,40 +37,41 @@ END $$;
 -- a reader does not become the owner
 SET search_path = planted, pg_catalog, public;
 SET test.role = regress_reader;
-SELECT recall FROM hnsw_recall('owned.by_function', sample => 5, beam_widths => '{400}');
+SELECT recall FROM hnswc_recall('owned.by_function', sample => 5, beam_widths => '{400}');
 
 -- a superuser runs the owner's functions as the owner, without the session's search_path
 RESET ROLE;
 SET test.role = regress_owner;
-SELECT recall FROM hnsw_recall('owned.by_function', sample => 5, beam_widths => '{400}');
-SELECT max(recall) FROM hnsw_calibrate('owned.by_function', sample => 20);
-SELECT heap_rows FROM hnsw_check('owned.by_function', true);
+SELECT recall FROM hnswc_recall('owned.by_function', sample => 5, beam_widths => '{400}');
+SELECT max(recall) FROM hnswc_calibrate('owned.by_function', sample => 20);
+SELECT heap_rows FROM hnswc_check('owned.by_function', true);
 
 -- so does the owner
 SET ROLE regress_owner;
-SELECT recall FROM hnsw_recall('owned.by_function', sample => 5, beam_widths => '{400}');
-SELECT heap_rows FROM hnsw_check('owned.by_function', true);
+SELECT recall FROM hnswc_recall('owned.by_function', sample => 5, beam_widths => '{400}');
+SELECT heap_rows FROM hnswc_check('owned.by_function', true);
 RESET ROLE;
 
 -- so does a role that may check all indexes
 BEGIN;
-GRANT EXECUTE ON FUNCTION hnsw_check TO regress_reader;
+GRANT EXECUTE ON FUNCTION hnswc_check TO regress_reader;
 SET LOCAL ROLE regress_reader;
-SELECT heap_rows FROM hnsw_check('owned.by_function', true);
+SELECT heap_rows FROM hnswc_check('owned.by_function', true);
 ROLLBACK;
 
 -- opening an index does not evaluate the constants in its expression
 \connect
 SET client_min_messages = warning;
 SET test.role = regress_owner;
-SELECT dims, hnsw_prewarm('owned.by_constant') > 0 AS read FROM hnsw_stats('owned.by_constant');
+SELECT details['dims']::int AS dims, hnswc_prewarm('owned.by_constant') > 0 AS read
+	FROM hnswc_stats('owned.by_constant');
 
 -- an operator that matches a domain better than the index's operator is not used
 CREATE FUNCTION planted.distance(owned.embedding, vector) RETURNS float8 LANGUAGE plpgsql AS $$
 	BEGIN RAISE 'planted operator'; END $$;
 CREATE OPERATOR public.<-> (LEFTARG = owned.embedding, RIGHTARG = vector,
 	FUNCTION = planted.distance);
-SELECT recall FROM hnsw_recall('owned.by_domain', sample => 5, beam_widths => '{400}');
+SELECT recall FROM hnswc_recall('owned.by_domain', sample => 5, beam_widths => '{400}');
 
 -- a function that is declared IMMUTABLE may return another value, or null, at each call
 CREATE FUNCTION owned.unsteady(n int) RETURNS vector LANGUAGE plpgsql IMMUTABLE AS $$
@@ -78,8 +79,8 @@ CREATE FUNCTION owned.unsteady(n int) RETURNS vector LANGUAGE plpgsql IMMUTABLE 
 CREATE INDEX unsteady_graph ON owned.t USING hnsw ((owned.unsteady(n)::vector(2)) vector_l2_ops);
 CREATE INDEX unsteady_lists ON owned.t USING ivfflat ((owned.unsteady(n)::vector(2)) vector_l2_ops)
 	WITH (lists = 3);
-SELECT count(*) FROM hnsw_recall('owned.unsteady_graph', beam_widths => '{40}');
-SELECT count(*) FROM hnsw_recall('owned.unsteady_lists', beam_widths => '{2}');
+SELECT count(*) FROM hnswc_recall('owned.unsteady_graph', beam_widths => '{40}');
+SELECT count(*) FROM hnswc_recall('owned.unsteady_lists', beam_widths => '{2}');
 
 DROP SCHEMA owned, planted CASCADE;
 DROP FUNCTION checked;

@@ -64,13 +64,13 @@ GRANT SELECT ON nearest TO regress_reader;
 CALL attack('{hash (mood) WHERE size(body) > 0}', 'TABLE nearest');
 DROP INDEX notes_v;
 
--- hnsw_check() runs as the owner, so it must not use what the caller's query has inlined
+-- hnswc_check() runs as the owner, so it must not use what the caller's query has inlined
 CREATE OR REPLACE FUNCTION own.length(text) RETURNS int IMMUTABLE LANGUAGE plpgsql
 	AS $$ BEGIN RAISE 'the function of the reader was called'; END $$;
-GRANT EXECUTE ON FUNCTION hnsw_check TO regress_reader;
+GRANT EXECUTE ON FUNCTION hnswc_check TO regress_reader;
 CALL attack(ARRAY['hnsw (v vector_l2_ops) WHERE size(body) > 0',
 		'ivfflat ((ARRAY[size(body), id]::vector(2)))'],
-	$$SELECT FROM hnsw_check('notes_idx', true), notes WHERE id = 500$$);
+	$$SELECT FROM hnswc_check('notes_idx', true), notes WHERE id = 500$$);
 
 -- a filter runs once for each row if any part of a subquery in it is volatile
 CREATE INDEX notes_v ON notes USING hnsw (v vector_l2_ops);

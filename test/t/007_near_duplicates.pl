@@ -48,8 +48,9 @@ sub measure
 		INSERT INTO t $before;
 		CREATE INDEX t_idx ON t USING hnsw (v vector_${metric}_ops);
 		$insert;
-		SELECT FROM hnsw_check('t_idx', heapallindexed => true, searches => 0);
-		SELECT recall, nodes FROM hnsw_recall('t_idx', ARRAY(SELECT v FROM queries), 10, '{40}')});
+		SELECT FROM hnswc_check('t_idx', heapallindexed => true, searches => 0);
+		SELECT recall, details['nodes'] FROM hnswc_recall('t_idx', ARRAY(SELECT v
+			FROM queries), 10, '{40}')});
 }
 
 foreach my $metric (sort keys %operators)

@@ -143,17 +143,17 @@ foreach my $case ([ 200, 8 ], [ 20, 12 ])
 		"SET maintenance_work_mem = '1MB'; REINDEX INDEX i")
 	{
 		cmp_ok(recall_now('<#>', "$step; $width"), '>=', 0.95, "1 of $every rows is long: $step");
-		sql(q{SELECT hnsw_check('i', heapallindexed => true)});
+		sql(q{SELECT hnswc_check('i', heapallindexed => true)});
 	}
 }
 
-# Returns ef_search by hnsw_last_scan() and by hnsw_stats().
+# Returns ef_search by hnswc_last_scan() and by hnswc_stats().
 sub widths
 {
 	my ($settings, $rest, $index) = @_;
 	return sql(
 		qq{$settings; SET enable_seqscan = off; SELECT FROM large $rest '[1,2]' LIMIT 1;
-		SELECT (hnsw_last_scan()).ef_search, (hnsw_stats('$index')).ef_search}) =~ s/^\n//r;
+		SELECT (hnswc_last_scan()).beam_width, (hnswc_stats('$index')).beam_width}) =~ s/^\n//r;
 }
 my $add = 'INSERT INTO large SELECT %d, ARRAY[random(), random()] FROM generate_series(1, %d)';
 my $small = 'WITH (m = 4, ef_construction = 8)';
@@ -169,7 +169,7 @@ is(widths('', 'WHERE tenant = 1 ORDER BY v <+>', 'keyed'), '40|40', 'a small ten
 is(widths('', 'WHERE tenant = 2 ORDER BY v <+>', 'keyed'), '50|40', 'a large one does not');
 my ($default, $set) = map {
 	sql("$_; SELECT FROM large WHERE random() < 2 ORDER BY v <-> '[1,2]' LIMIT 1;
-		SELECT ef FROM hnsw_last_scan()") =~ /(\d+)/
+		SELECT details['ef'] FROM hnswc_last_scan()") =~ /(\d+)/
 } '', 'SET hnsw.ef_search = 60';
 cmp_ok($default, '>', $set, 'a filter widens the default search of a large table further');
 sql("DROP INDEX keyed; DELETE FROM large WHERE random() < 0.99; VACUUM large");

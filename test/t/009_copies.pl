@@ -24,14 +24,15 @@ my %defaults = (
 	'(a::vector(64)) vector' => 'index',
 	'(own(v)::vector(64)) vector' => 'index');
 is( sql("BEGIN; CREATE INDEX i ON kinds USING hnsw (${_}_l2_ops);
-		SELECT rerank FROM hnsw_stats('i')"),
+		SELECT details ->> 'rerank' FROM hnswc_stats('i')"),
 	$defaults{$_},
 	"the default for $_") foreach sort keys %defaults;
 
 # All rows change between near-duplicates and ordinary vectors.
 sql(q{CREATE TABLE t AS SELECT id, noise(1)::vector(64) AS v FROM generate_series(1, 1000) id;
 	CREATE INDEX t_v ON t USING hnsw (v vector_l2_ops)});
-is(sql(q{SELECT vector_bytes FROM hnsw_stats('t_v', true)}), 0, 'ordinary rows have no copies');
+is(sql(q{SELECT details['vector_bytes'] FROM hnswc_stats('t_v', true)}),
+	0, 'ordinary rows have no copies');
 my @sizes;
 foreach my $round (1 .. 5)
 {
@@ -46,8 +47,10 @@ is(rows_match($node, 't', '<->'), '0 missed, 0 too many, 0 twice', 'the index ha
 sql('INSERT INTO t SELECT i, test_vector(77, 64) FROM generate_series(2001, 4000) i');
 cmp_ok(
 	sql("$_; SELECT FROM t ORDER BY v <-> test_vector(77, 64) LIMIT 1;
-		SELECT table_rows FROM hnsw_last_scan()"),
-	'<', 100, 'equal rows are not all read from the table') foreach '', 'REINDEX INDEX t_v';
+		SELECT table_rows FROM hnswc_last_scan()"),
+	'<',
+	100,
+	'equal rows are not all read from the table') foreach '', 'REINDEX INDEX t_v';
 
 # An index that was created empty has no centroid. Far from the origin its codes have too little
 # precision.
@@ -55,7 +58,7 @@ sql(q{DROP TABLE t; CREATE UNLOGGED TABLE t (id int, v vector(16));
 	CREATE INDEX t_v ON t USING hnsw (v vector_l2_ops); SELECT setseed(0.5);
 	INSERT INTO t SELECT id, noise(1, 16) + array_fill(25, '{16}')::vector
 		FROM generate_series(1, 4000) id});
-cmp_ok(sql(q{SELECT recall FROM hnsw_recall('t_v', beam_widths => '{40}')}),
+cmp_ok(sql(q{SELECT recall FROM hnswc_recall('t_v', beam_widths => '{40}')}),
 	'>=', 0.98, 'rows of few dimensions get copies, too');
 
 # Groups of four near-duplicates get no copies, but their rows still link to each other.
@@ -65,9 +68,9 @@ sql(q{DROP TABLE t; SELECT setseed(0.5);
 		FROM texts, generate_series(1, 4);
 	CREATE INDEX t_v ON t USING hnsw (v vector_cosine_ops);
 	CREATE INDEX copies ON t USING hnsw (v vector_cosine_ops) WITH (rerank = index)});
-my ($without, $with) = map {
-	sql("SELECT recall FROM hnsw_recall('$_', 10, 1000, 'TABLE texts', '{40}')")
-} qw(t_v copies);
+my ($without, $with) =
+	map { sql("SELECT recall FROM hnswc_recall('$_', 10, 1000, 'TABLE texts', '{40}')") }
+	qw(t_v copies);
 cmp_ok($without, '>', $with - 0.02, "small groups: recall $without, with copies $with");
 
 sql(q{CREATE TABLE wide AS SELECT id, noise(1, 1000)::vector(1000) AS v

@@ -19,7 +19,7 @@ $node->safe_psql(
 	CREATE UNLOGGED TABLE t (v vector(128)) WITH (autovacuum_enabled = off);
 	INSERT INTO t SELECT similar_vector(i % 2 - 0.5) FROM generate_series(1, 12000) i;
 	CREATE INDEX t_idx ON t USING hnsw (v vector_l2_ops);
-	SELECT FROM hnsw_check('t_idx', heapallindexed => true, searches => 0);
+	SELECT FROM hnswc_check('t_idx', heapallindexed => true, searches => 0);
 	SET enable_indexscan = off;
 	CREATE TABLE queries AS
 		SELECT q.v, ARRAY(SELECT t.v <-> q.v FROM t ORDER BY 1 LIMIT 100) AS nearest
@@ -39,7 +39,7 @@ sub measure
 		SET hnsw.ef_search = $ef_search;
 		SELECT round(avg((d <= nearest[$limit])::int), 3)
 		FROM queries q, LATERAL (SELECT t.v <-> q.v AS d FROM t ORDER BY d LIMIT $limit) found;
-		SELECT ef FROM hnsw_last_scan()});
+		SELECT details['ef'] FROM hnswc_last_scan()});
 }
 
 foreach my $limit (25, 50, 100)

@@ -62,7 +62,7 @@ sql(insert($rows + 1, 2 * $rows - $rows / 100));
 check_rows($rows, 0.15, 'rows in reused space count');
 
 sql('INSERT INTO t SELECT generate_series(100001, 160000); ANALYZE t');
-is(sql(q{SELECT ef_search FROM hnsw_stats('graph')}), 40, 'rows without a vector do not count');
+is(sql(q{SELECT beam_width FROM hnswc_stats('graph')}), 40, 'rows without a vector do not count');
 
 # PostgreSQL tells the indexes that this UPDATE leaves their columns unchanged.
 sql(q{CREATE TABLE late AS SELECT i AS id, false AS ready, test_vector(i, 8)::vector(8) AS given,
@@ -85,7 +85,7 @@ sub search
 	return sql(
 		qq{$settings; SELECT count(*) FROM (SELECT FROM t
 			ORDER BY v <-> array_fill(0.4, '{24}')::vector LIMIT $limit) s \\gset
-		SELECT $counters FROM hnsw_last_scan()});
+		SELECT $counters FROM hnswc_last_scan(), jsonb_to_record(details) d (nodes int, ef int)});
 }
 
 # The meta page claims more rows than a test could insert.
@@ -97,13 +97,12 @@ foreach my $case ([ 1e6, 190 ], [ 1e7, 550 ], [ 1e8, 1570 ])
 	$file->meta('tuples', $tuples);
 	$file->write;
 	$node->start;
-	is(search('ef_search', 10), $ef_search, "$tuples rows: ef_search");
+	is(search('beam_width', 10), $ef_search, "$tuples rows: ef_search");
 	is(search('nodes', 10, "SET $_"), search('nodes', 10), "$tuples rows: $_ does not cut a search")
 		foreach "work_mem = '64kB'", 'hnsw.max_scan_tuples = 1000';
 }
 cmp_ok(search('ef', 100, 'SET hnswc.adaptive_search = off'),
 	'>', 2900, 'the candidate list has room for the growth with the LIMIT');
-is( sql(q{SELECT max(ef_search) FROM hnsw_recall('graph', sample => 5)}),
-	1570,
-	'hnsw_recall() measures a default beyond the range of the setting');
+is(sql(q{SELECT max(beam_width) FROM hnswc_recall('graph', sample => 5)}),
+	1570, 'hnswc_recall() measures a default beyond the range of the setting');
 done_testing();

@@ -58,7 +58,7 @@ $primary->safe_psql(
 			filtered := filtered OR line ~ 'Filtered Vector Scan';
 		END LOOP;
 		EXECUTE format('SELECT array_agg(id), array_agg(d) FROM (%s) s', sql) INTO ids, found;
-		SELECT strategy = 'bitmap' INTO measured FROM hnsw_last_scan();
+		SELECT strategy = 'bitmap' INTO measured FROM hnswc_last_scan();
 		-- a scan either leaves out the rows without a vector, or returns them as a sort does
 		EXECUTE format('WITH passing AS MATERIALIZED
 			(SELECT id, v %s test_vector(%s, 16) AS d FROM t WHERE (%s) IS TRUE
@@ -155,8 +155,8 @@ $primary->wait_for_catchup($standby, 'replay', $primary->lsn('write'));
 try_filters($standby, 'on the standby after all that');
 is( $primary->safe_psql(
 		'postgres',
-		q{SELECT count(*) FROM (SELECT hnsw_check('t_v', true), hnsw_check('t_c', true)) s}),
+		q{SELECT count(*) FROM (SELECT hnswc_check('t_v', true), hnswc_check('t_c', true)) s}),
 	'1',
-	'hnsw_check() finds no corruption');
+	'hnswc_check() finds no corruption');
 
 done_testing();

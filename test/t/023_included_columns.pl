@@ -186,9 +186,9 @@ $primary->wait_for_catchup($standby, 'replay', $primary->lsn('write'));
 try_filters($standby, 'on the standby after all that');
 is( $primary->safe_psql(
 		'postgres',
-		q{SELECT count(*) FROM (SELECT hnsw_check('t_v', true), hnsw_check('t_c', true),
-			hnsw_check('t_p', true)) s}),
+		q{SELECT count(*) FROM (SELECT hnswc_check('t_v', true), hnswc_check('t_c', true),
+			hnswc_check('t_p', true)) s}),
 	'1',
-	'hnsw_check() finds no corruption');
+	'hnswc_check() finds no corruption');
 
 done_testing();

@@ -34,7 +34,7 @@ foreach my $kind ('hnsw', 'ivfflat')
 				$node->safe_psql('postgres', "$change; SET enable_indexscan = off; $search");
 			is( $node->safe_psql(
 					'postgres',
-					"$indexed; $search; SELECT strategy ~ 'table' FROM hnsw_last_scan()"),
+					"$indexed; $search; SELECT strategy ~ 'table' FROM hnswc_last_scan()"),
 				"$exact\nt",
 				"$kind, padding $padding, after $change");
 		}

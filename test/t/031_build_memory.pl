@@ -71,7 +71,7 @@ foreach my $case ([ 1, 0, 15000 ], [ 4, 1, 15000 ], [ 30, 1, $all ])
 	keeps_to($name, $megabytes, $workers, $private, $shared);
 	is($node->safe_psql('postgres', "SELECT reltuples FROM pg_class WHERE relname = 't_idx'"),
 		$rows, "$name: all rows");
-	is($node->safe_psql('postgres', "SELECT index_rows, unreachable FROM hnsw_check('t_idx')"),
+	is($node->safe_psql('postgres', "SELECT index_rows, unreachable FROM hnswc_check('t_idx')"),
 		"$rows|0", "$name: all rows can be reached");
 	is($node->safe_psql('postgres', 'SELECT count(*) FROM pg_ls_tmpdir()'),
 		0, "$name: no temporary file is left");

@@ -249,15 +249,17 @@ foreach my $try (1, 2)
 		qr/WARNING:  could not reorganize index "w_idx": $full/,
 		"ivfflat, renewal $try: it warns");
 	is( $node->safe_psql(
-			'postgres', q{SELECT elements = heap_rows, empty_pages > 0, age(relfrozenxid)
-			FROM hnsw_check('w_idx', true), pg_class WHERE relname = 'w'}),
+			'postgres', q{SELECT index_rows = heap_rows, details['empty_pages']::int > 0,
+				age(relfrozenxid)
+			FROM hnswc_check('w_idx', true), pg_class WHERE relname = 'w'}),
 		't|t|0',
 		"ivfflat, after the failed renewal $try: all rows, unused segments, and a frozen table");
 }
 $node->psql('postgres', 'DELETE FROM w WHERE id > 2000; VACUUM w', stderr => \$err);
 is($err, '', 'ivfflat: fewer rows are renewed within these segments');
 is( $node->safe_psql(
-		'postgres', q{SELECT elements, upper_nodes > 1 FROM hnsw_check('w_idx', true)}),
+		'postgres', q{SELECT index_rows, details['upper_nodes']::int > 1
+			FROM hnswc_check('w_idx', true)}),
 	'2000|t',
 	'ivfflat, after this renewal');
 

@@ -29,7 +29,7 @@ sub grows
 	sql('INSERT INTO t (id, v) SELECT * FROM source WHERE id > 700');
 	cmp_ok(leaves_of($node, 't'), '>', $before, "$name: leaves are split");
 	is_sound($node, 't', $name, %options);
-	sql(q{VACUUM t; SELECT hnsw_check('t_idx', true)});
+	sql(q{VACUUM t; SELECT hnswc_check('t_idx', true)});
 	sql('DROP TABLE t');
 	return;
 }
@@ -50,8 +50,8 @@ grows('unlogged, after a crash');
 like(
 	sql(qq{SET temp_buffers = '800kB'; CREATE TEMP $small; $create (v) WITH (rerank = index);
 		INSERT INTO t SELECT * FROM source WHERE id > 700; DELETE FROM t WHERE id % 4 > 0; VACUUM t;
-		SELECT elements, recall >= 0.95, faults
-			FROM hnsw_check('t_idx', true), test_search('t', 'v', '<->', 10)}),
+		SELECT index_rows, recall >= 0.95, faults
+			FROM hnswc_check('t_idx', true), test_search('t', 'v', '<->', 10)}),
 	qr/^750\|t\|$/,
 	'temporary');
 
@@ -59,7 +59,7 @@ sql("CREATE $small; $create ((v::halfvec(16)) halfvec_cosine_ops)");
 grows('an expression', element => 'v::halfvec(16)', op => '<=>');
 
 sql("CREATE $small; $create (v) WHERE id % 3 > 0; INSERT INTO t SELECT * FROM source OFFSET 700");
-is(sql(q{SELECT elements FROM hnsw_check('t_idx', true)}), 2000, 'a partial index');
+is(sql(q{SELECT index_rows FROM hnswc_check('t_idx', true)}), 2000, 'a partial index');
 sql('DROP TABLE t');
 
 # Workers remove the rows, and the leader merges the leaves.
@@ -71,7 +71,7 @@ like(
 			'postgres', 'SET min_parallel_index_scan_size = 0; VACUUM (PARALLEL 1, VERBOSE) t'))[2],
 	qr/launched 1 parallel vacuum worker for index vacuuming/,
 	'VACUUM has a worker');
-is(sql(q{SELECT elements, upper_nodes < 6 FROM hnsw_check('t_ip', true)}),
+is(sql(q{SELECT index_rows, details['upper_nodes']::int < 6 FROM hnswc_check('t_ip', true)}),
 	'500|t', 'it merges leaves');
 is_sound($node, 't', 'after a parallel VACUUM');
 sql('DROP TABLE t');
@@ -114,7 +114,10 @@ foreach my $case (
 		"$name: the values are stored so");
 	sql("DELETE FROM t WHERE id % 10 = 0; $insert WHERE id BETWEEN 201 AND 600");
 	cmp_ok(leaves_of($node, 't'), '>', 1, "$name: the leaf is split");
-	is(sql(q{VACUUM t; SELECT requantized FROM hnsw_stats('t_idx')}), 0, "$name: it is renewed");
+	is( sql(q{VACUUM t; SELECT details['requantized']
+		FROM hnswc_stats('t_idx')}),
+		0,
+		"$name: it is renewed");
 	is_sound($node, 't', $name, queries => 3);
 	sql('DROP TABLE t');
 }
@@ -129,14 +132,14 @@ sql(q{CREATE TABLE t (id int, v vector(16), n int) WITH (fillfactor = 20);
 $old->query_safe('BEGIN ISOLATION LEVEL REPEATABLE READ; SELECT 1');
 sql("UPDATE t SET v = test_vector(id, 16); $create (v); UPDATE t SET n = 1");
 sql('BEGIN; UPDATE t SET n = 2; ROLLBACK');
-is(sql(q{SELECT count(*) FROM hnsw_check('t_idx') WHERE elements = 700}), 1, 'HOT updates');
+is(sql(q{SELECT count(*) FROM hnswc_check('t_idx') WHERE index_rows = 700}), 1, 'HOT updates');
 sql('INSERT INTO t SELECT -id, v FROM source; VACUUM t');
 $old->query_safe('COMMIT');
 is_sound($node, 't', 'HOT chains with several vectors');
 $old->query_safe('BEGIN ISOLATION LEVEL REPEATABLE READ; SELECT 1');
 sql('DELETE FROM t WHERE id % 2 = 0; INSERT INTO t SELECT id + 10000, v FROM source; VACUUM t');
 is( $old->query_safe(
-		q{SELECT faults FROM hnsw_check('t_idx', true), test_search('t', 'v', '<->', 1)}),
+		q{SELECT faults FROM hnswc_check('t_idx', true), test_search('t', 'v', '<->', 1)}),
 	'',
 	'splits keep the deleted rows that a snapshot sees');
 $old->query_safe('COMMIT; BEGIN; INSERT INTO t SELECT id + 20000, v FROM source WHERE id <= 300');
@@ -184,17 +187,23 @@ foreach my $case ([ 'different', 'id', '' ],
 
 ### A tree of three levels
 
-sub levels { return sql(q{SELECT cardinality(nodes) FROM hnsw_stats('t_idx', true)}); }
+sub levels
+{
+	return sql(
+		q{SELECT jsonb_array_length(details['nodes'])
+	FROM hnswc_stats('t_idx', true)});
+}
 
 # The centroids of its leaves do not fit into memory together.
 sql(qq{CREATE TABLE t WITH (parallel_workers = 0) AS SELECT i AS id, test_point(i)::vector(2) AS v
 	FROM generate_series(1, 260000) i; SET maintenance_work_mem = '1MB'; $create (v)});
 is(levels(), 3, 'a large index has three levels');
 is_sound($node, 't', 'three levels', queries => 5);
-is( sql(q{SELECT s.estimated, s.index_rows BETWEEN 240000 AND 280000, e.index_rows,
-		s.nodes[2] = e.nodes[2] FROM hnsw_stats('t_idx') s, hnsw_stats('t_idx', true) e}),
+is( sql(q{SELECT s.details['estimated']::bool, s.index_rows BETWEEN 240000 AND 280000, e.index_rows,
+		s.details['nodes'][1]::int = e.details['nodes'][1]::int
+			FROM hnswc_stats('t_idx') s, hnswc_stats('t_idx', true) e}),
 	't|t|260000|t',
-	'hnsw_stats() reads a sample of many leaves');
+	'hnswc_stats() reads a sample of many leaves');
 
 # Whole inner lists lose their rows, and new rows arrive there.
 sql(q{DELETE FROM t WHERE v <-> '[0,0]' > 0.3; VACUUM t});
@@ -203,7 +212,7 @@ cmp_ok(leaves_of($node, 't'), '<', 150, 'their leaves are gone');
 sql(q{INSERT INTO t SELECT -i, test_point(i) FROM generate_series(1, 3000) i});
 is_sound($node, 't', 'three levels, filled again');
 sql('DELETE FROM t; VACUUM t');
-is(sql(q{SELECT element_pages, upper_pages FROM hnsw_check('t_idx', true)}),
+is( sql(q{SELECT details['element_pages'], details['upper_pages'] FROM hnswc_check('t_idx', true)}),
 	'0|0', 'three levels, all rows deleted');
 sql('DROP TABLE t');
 

@@ -35,7 +35,7 @@ sub files_fit
 	my $options = join ',', @options;
 	my $limit = sql(
 		qq{SELECT round($factor * temporary_bytes / 1024)
-		FROM hnsw_estimate($rows, 192, options => '{$options}')});
+		FROM hnswc_estimate($rows, 192, options => '{$options}')});
 	my (undef, undef, $error) = $node->psql(
 		'postgres', qq{SET maintenance_work_mem = '1MB'; SET temp_file_limit = $limit;
 		BEGIN; $create (v vector_l2_ops) WITH ($options); ROLLBACK});
@@ -70,8 +70,10 @@ sql('ALTER TABLE t SET (parallel_workers = 7)');
 foreach my $columns ('tenant, v vector_l2_ops', 'v vector_l2_ops')
 {
 	sql("$create ($columns)");
-	is( sql(q{SELECT elements, unreachable, found > 0.95 FROM hnsw_check('t_idx', true)}),
-		"$rows|0|t", "8 processes, ($columns): all rows are linked");
+	is( sql(q{SELECT details['elements'], unreachable, details['found']::float > 0.95
+		FROM hnswc_check('t_idx', true)}),
+		"$rows|0|t",
+		"8 processes, ($columns): all rows are linked");
 	sql('DROP INDEX t_idx');
 }
 
@@ -110,8 +112,10 @@ foreach my $concurrently ('', 'CONCURRENTLY')
 {
 	$old->quit if $concurrently;
 	sql("CREATE INDEX $concurrently near_idx ON near USING hnsw (v vector_l2_ops)");
-	is( sql(q{SELECT elements, duplicates, vector_pages > 100 FROM hnsw_check('near_idx', true)}),
-		'400|400|t', "CREATE INDEX $concurrently stores the vectors of near-duplicates");
+	is( sql(q{SELECT details['elements'], details['duplicates'], details['vector_pages']::int > 100
+		FROM hnswc_check('near_idx', true)}),
+		'400|400|t',
+		"CREATE INDEX $concurrently stores the vectors of near-duplicates");
 	sql('DROP INDEX near_idx');
 }
 

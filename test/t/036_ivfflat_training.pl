@@ -36,7 +36,7 @@ foreach my $case ([ 'built', 'true' ], [ 'grown', 'false' ])
 	is( sql(q{SET enable_seqscan = off; SET hnswc.leaves = 1;
 			SELECT id % 2 FROM t ORDER BY v <=> ('[1]'::vector || array_fill(0, '{63}')::vector)
 				LIMIT 1;
-			SELECT leaves_read FROM hnsw_last_scan()}),
+			SELECT details['leaves_read'] FROM hnswc_last_scan()}),
 		"1\n1",
 		"$name: a search reads the leaf with the nearest direction first");
 	is_sound($node, 't', $name, op => '<=>');
@@ -58,12 +58,13 @@ sql(q{CREATE TABLE parts AS SELECT i, ARRAY(SELECT hashint4(i * 16 + j) / 1e9
 sub has_rows_in_nearest_leaves
 {
 	my ($name) = @_;
-	is(sql(q{SELECT elements FROM hnsw_check('t_idx', true)}), 100000, "$name: all rows");
+	is(sql(q{SELECT index_rows FROM hnswc_check('t_idx', true)}), 100000, "$name: all rows");
 	cmp_ok(
 		sql(q{SET enable_seqscan = off; SET hnswc.leaves = 1;
 			SELECT count(*) FROM t q WHERE id <= 200
 				AND id = (SELECT id FROM t ORDER BY v <-> q.v LIMIT 1)}),
-		'>=', 160,
+		'>=',
+		160,
 		"$name: a search of one leaf finds the row with the query's vector");
 	sql('DROP INDEX t_idx');
 	return;

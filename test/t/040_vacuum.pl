@@ -147,7 +147,7 @@ $node->safe_psql(
 	INSERT INTO t (v) SELECT cluster_vector(100) FROM generate_series(1, 10)});
 kill 'CONT', $stopped if $stopped;
 IPC::Run::finish($slow);
-cmp_ok($node->safe_psql('postgres', q{SELECT unreachable FROM hnsw_check('t_idx')}),
+cmp_ok($node->safe_psql('postgres', q{SELECT unreachable FROM hnswc_check('t_idx')}),
 	'<=', 1, 'links lead to the rows inserted during VACUUM');
 is(rows_match($node, 't', '<->'), $all_once, 'afterwards: all rows once');
 $node->safe_psql('postgres', 'DROP TABLE t');

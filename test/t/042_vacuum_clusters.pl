@@ -155,8 +155,8 @@ sub churn
 		'postgres', q{
 		DELETE FROM t WHERE id % 4 = 0;
 		VACUUM t;
-		SELECT unreachable, upper_nodes, round(upper_nodes_expected)
-			FROM hnsw_check('t_idx', heapallindexed => true)}
+		SELECT unreachable, details['upper_nodes'], round(details['upper_nodes_expected']::float)
+			FROM hnswc_check('t_idx', heapallindexed => true)}
 	);
 	# if all nodes around an element have a full list of links, one element may be unreachable
 	cmp_ok($unreachable, '<=', 1, "$name: after one more vacuum links lead to all elements");

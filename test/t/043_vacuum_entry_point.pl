@@ -57,7 +57,7 @@ foreach (1 .. $rounds)
 	my ($status, $out, $err) = $node->psql('postgres', $insert);
 	$inserted += $1 if $err =~ /inserted (\d+)/;
 	$vacuum->finish or diag($output);
-	($status, $out, $err) = $node->psql('postgres', q{SELECT hnsw_check('t_v', true, 0)});
+	($status, $out, $err) = $node->psql('postgres', q{SELECT hnswc_check('t_v', true, 0)});
 	$corruption .= $err;
 }
 is($corruption, '', "the index has no corruption after $rounds vacuums");

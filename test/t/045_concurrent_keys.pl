@@ -49,8 +49,9 @@ sub is_sound
 	my ($when, $at) = @_;
 	is(($at // $node)->safe_psql('postgres', 'SELECT * FROM keys_wrong()'),
 		'0|0', "$when: each key has its rows and no others");
-	is( ($at // $node)
-		->safe_psql('postgres', q{SELECT elements <= index_rows FROM hnsw_check('t_idx', true)}),
+	is( ($at // $node)->safe_psql(
+			'postgres', q{SELECT details['elements']::int <= index_rows
+			FROM hnswc_check('t_idx', true)}),
 		't',
 		"$when: the index has no corruption");
 	return;
@@ -133,7 +134,7 @@ foreach my $round (1 .. $rounds)
 		[ 'pgbench', '-n', '-c', '1', '-T', '60', '-f', $maintain, $node->connstr('postgres') ],
 		'>', '/dev/null', '2>', '/dev/null');
 	usleep(int(1_500_000 + rand(1_000_000)));
-	$node->safe_psql('postgres', q{SELECT hnsw_check('t_idx', true)});
+	$node->safe_psql('postgres', q{SELECT hnswc_check('t_idx', true)});
 	$node->stop('immediate');
 	$inserts->finish;
 	$vacuums->finish;

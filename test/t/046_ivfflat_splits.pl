@@ -113,7 +113,7 @@ SELECT 1 / (count(DISTINCT id) = 10)::int
 	FROM (SELECT id FROM t ORDER BY v <-> test_point(:q) LIMIT 10) s;
 };
 my $observe = q{
-SELECT hnsw_check('t_idx', true), hnsw_stats('t_idx', true), hnsw_prewarm('t_idx', 'nodes');
+SELECT hnswc_check('t_idx', true), hnswc_stats('t_idx', true), hnswc_prewarm('t_idx', 'nodes');
 };
 foreach my $index ('(v)', '(v) INCLUDE (id) WITH (bits = 2, rerank = index)')
 {
@@ -168,7 +168,8 @@ create(1500);
 sql('DELETE FROM t; VACUUM (INDEX_CLEANUP off) t');
 $vacuum = slow_vacuum($node, 'postgres', 't', 50);
 sql(q{DO $$ BEGIN
-		WHILE element_pages > 0 FROM hnsw_check('t_idx') LOOP PERFORM pg_sleep(0.005); END LOOP;
+		WHILE details['element_pages']::int > 0
+			FROM hnswc_check('t_idx') LOOP PERFORM pg_sleep(0.005); END LOOP;
 		PERFORM pg_cancel_backend(pid) FROM pg_stat_progress_vacuum;
 	END $$});
 IPC::Run::finish($vacuum);
@@ -199,10 +200,10 @@ my $canceled = join(
 	map {
 		my @timeouts = map { 1 + int(rand($_)) } 30, 8;
 		qq{SET statement_timeout = $timeouts[0]; ${\insert(5000)};
-		RESET statement_timeout; SELECT FROM hnsw_check('t_idx', true);
+		RESET statement_timeout; SELECT FROM hnswc_check('t_idx', true);
 		${\insert(500)}; DELETE FROM t WHERE id < (SELECT max(id) - 15000 FROM t);
 		SET statement_timeout = $timeouts[1]; VACUUM t;
-		RESET statement_timeout; SELECT FROM hnsw_check('t_idx', true);
+		RESET statement_timeout; SELECT FROM hnswc_check('t_idx', true);
 		DO \$\$ BEGIN ASSERT NOT EXISTS (SELECT FROM pg_locks WHERE locktype = 'tuple'); END \$\$;}
 	} 1 .. scaled(15));
 is(join('', grep { /ERROR|FATAL/ && !/statement timeout/ } split(/^/, errors_of($canceled))),

@@ -12,7 +12,13 @@ my $node = ivfflat_node('maintenance', 'shared_buffers = 128MB', 'client_min_mes
 
 sub sql { return $node->safe_psql('postgres', $_[0]); }
 sub messages { return ($node->psql('postgres', $_[0], on_error_stop => 0))[2]; }
-sub stats { return sql("SELECT $_[0] FROM hnsw_stats('t_idx', true)"); }
+
+sub stats
+{
+	return sql(
+		"SELECT $_[0] FROM hnswc_stats('t_idx', true),
+		jsonb_to_record(details) d (nodes int[], requantized float8, free int)");
+}
 
 # Creates the empty table t, and an index if there is a definition.
 sub create
@@ -58,16 +64,17 @@ foreach my $case (
 	create(64, "(($element) ${\($opclass // '')})");
 	is(table_pages_read($fill), $without_index, "$element: inserts read no other rows");
 	is(stats('nodes[2] >= 4, requantized > 0.5'), 't|t', "$element: they split leaves");
-	sql(q{SELECT hnsw_check('t_idx', true), setval('calls', 1)});
+	sql(q{SELECT hnswc_check('t_idx', true), setval('calls', 1)});
 
 	# autovacuum has this search_path
 	is(messages(q{SET search_path = ''; VACUUM FREEZE public.t}), '', "$element: VACUUM ends");
 	is(sql(q{SELECT age(relfrozenxid), last_value FROM pg_class, calls WHERE relname = 't'}),
 		'0|1', "$element: it freezes the table, and calls no function of a user");
-	is($is_built_in ? stats('requantized = 0') : stats('requantized > 0.5 AND reindex'),
-		't', "$element: it renews the codes, or hnsw_stats() advises a REINDEX");
+	my $advised = q{requantized > 0.5 AND reindex AND advice ~ 'user code'};
+	is(stats($is_built_in ? 'requantized = 0' : $advised),
+		't', "$element: it renews the codes, or hnswc_stats() advises a REINDEX");
 	is( stats('free'),
-		sql(q{SELECT free FROM hnsw_check('t_idx', true)}),
+		sql(q{SELECT details['free'] FROM hnswc_check('t_idx', true)}),
 		"$element: both functions count the same free slots");
 }
 
@@ -101,9 +108,9 @@ my $seventh = sql('SELECT v FROM t WHERE id = 7');
 sql(qq{CREATE OR REPLACE FUNCTION inlined(v vector) RETURNS vector LANGUAGE sql IMMUTABLE
 	RETURN CASE WHEN v = '$seventh' THEN v + v ELSE v END});
 like(
-	messages(q{SELECT hnsw_check('t_idx', true)}),
+	messages(q{SELECT hnswc_check('t_idx', true)}),
 	qr/The code in slot \d+ differs from that of row \(0,7\)/,
-	'hnsw_check() finds a requantized code of another vector');
+	'hnswc_check() finds a requantized code of another vector');
 
 # max_sim() has no bounds, so its default codes have to be fine enough for splits.
 sql(q{CREATE TABLE texts (v vector(64)[]); CREATE INDEX texts_idx ON texts USING ivfflat (v);
@@ -111,7 +118,7 @@ sql(q{CREATE TABLE texts (v vector(64)[]); CREATE INDEX texts_idx ON texts USING
 		FROM generate_series(1, 64) j)::vector))
 	FROM generate_series(0, 7999) i JOIN source ON id = i / 2000 + 1
 	GROUP BY i / 4 ORDER BY i / 4});
-cmp_ok(sql(q{SELECT recall FROM hnsw_recall('texts_idx', sample => 20, beam_widths => '{20}')}),
+cmp_ok(sql(q{SELECT recall FROM hnswc_recall('texts_idx', sample => 20, beam_widths => '{20}')}),
 	'>=', 0.95, 'arrays: the recall of an index that inserts have filled');
 
 ### A split that is canceled
@@ -134,7 +141,7 @@ my $timeout = 50;
 $timeout *= 1.3 while messages("SET statement_timeout = $timeout; VACUUM t") =~ /timeout/;
 cmp_ok(leaves_of($node, 't'), '>', 1, 'VACUUM splits the leaf');
 cmp_ok(stats('bytes'), '<', 2.3 * $size, 'each try reuses the segments of the canceled ones');
-sql(q{SELECT hnsw_check('t_idx', true)});
+sql(q{SELECT hnswc_check('t_idx', true)});
 
 ### Inserts during a renewal
 
@@ -171,6 +178,6 @@ cmp_ok(
 	$bytes / 10,
 	'a build divides equal rows, so VACUUM has little to do');
 cmp_ok(leaves_of($node, 't'), '>=', 20000 / 512, 'their leaves are not too long');
-sql(q{SELECT hnsw_check('t_idx', true)});
+sql(q{SELECT hnswc_check('t_idx', true)});
 
 done_testing();

@@ -58,7 +58,7 @@ foreach my $index (@indexes)
 	my $size = sql(q{SELECT pg_relation_size('t_idx')});
 	sql(join ';', map { "UPDATE t SET n = 1 WHERE id % 20 = $_; $vacuum" } 0 .. 19);
 	cmp_ok(sql(q{SELECT pg_relation_size('t_idx')}), '<=', 1.15 * $size, "$index: size");
-	is(sql(q{SELECT elements, duplicates FROM hnsw_check('t_idx', true)}),
+	is(sql(q{SELECT details['elements'], details['duplicates'] FROM hnswc_check('t_idx', true)}),
 		'2000|0', "$index: all rows are elements");
 	is(sql("SELECT count(*) FROM ($by_distance) s JOIN t USING (id) WHERE n = 1"),
 		2000, "$index: all rows are found");
@@ -80,7 +80,10 @@ foreach my $index (@indexes)
 	sql('UPDATE t SET n = 1');
 	my ($session, $first) = open_cursor($primary);
 	sql($vacuum);
-	is(sql(q{SELECT duplicates FROM hnsw_check('t_idx')}), 0, "$index: rows are promoted");
+	is( sql(q{SELECT details['duplicates']
+		FROM hnswc_check('t_idx')}),
+		0,
+		"$index: rows are promoted");
 	sql('UPDATE t SET n = 2');
 	is_deeply(
 		[ sort { $a <=> $b } $first, split /\n/, $session->query_safe('FETCH ALL c') ],
@@ -105,7 +108,7 @@ $primary->pgbench(
 			$vacuum},
 		'048_scan@6' => qq{SELECT 1 / (count(*) = 100 AND count(DISTINCT id) = 100)::int
 			FROM ($by_distance) s},
-		'048_check@1' => q{SELECT hnsw_check('t_idx', true)}
+		'048_check@1' => q{SELECT hnswc_check('t_idx', true)}
 	});
 
 ### A standby notices that a list was reused by the same element

@@ -340,7 +340,7 @@ sub search_step
 sub check_step
 {
 	my ($index) = @_;
-	return { sql => "SELECT hnsw_check('$index', true, 20);", name => 'checks during the load' };
+	return { sql => "SELECT hnswc_check('$index', true, 20);", name => 'checks during the load' };
 }
 
 # Returns steps that vacuum some tables, and build an index. Only one table of a round gets new
@@ -651,7 +651,7 @@ sub check_server
 		while (my ($i, $index) = each @{ $indexes{$table} })
 		{
 			push @checks, "SELECT heap_rows = (SELECT count(*) FROM $table)
-					FROM hnsw_check('${table}_$i', true, 100);"
+					FROM hnswc_check('${table}_$i', true, 100);"
 				. "SELECT is_exact FROM ${\search_of($table, $index, 'true', 'NULL')};";
 		}
 	}

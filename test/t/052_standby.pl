@@ -72,7 +72,8 @@ $primary->safe_psql(
 });
 $primary->wait_for_catchup($standby, 'replay', $primary->lsn('write'));
 is( $standby->safe_psql(
-		'postgres', q{SELECT heap_rows, free < 50 FROM hnsw_check('wide_idx', true)}),
+		'postgres', q{SELECT heap_rows, details['free']::int < 50
+			FROM hnswc_check('wide_idx', true)}),
 	'2100|t',
 	'the standby has the 1-bit codes of inserted rows');
 my $nearest = q{SET enable_seqscan = off; SELECT id FROM generate_series(2001, 2020) q,

@@ -66,7 +66,7 @@ sub sound
 	foreach my $index (@indexes)
 	{
 		my ($name, $operator, $element) = (@$index, 'v');
-		is($node->safe_psql('postgres', "SELECT heap_rows FROM hnsw_check('$name', true)"),
+		is($node->safe_psql('postgres', "SELECT heap_rows FROM hnswc_check('$name', true)"),
 			$rows, "$when: $name has no corruption");
 		is( $node->safe_psql(
 				'postgres', "SET enable_seqscan = off; SET enable_sort = off;
@@ -139,7 +139,8 @@ SELECT 1 / (count(*) = (SELECT count(*) FROM t) AND count(*) = count(DISTINCT id
 	FROM (SELECT id FROM t ORDER BY ${\widened('v')} <-> test_vector(5, 256)) s;
 COMMIT;
 });
-my $check = script('check', join('', map { "SELECT hnsw_check('$_->[0]', true, 50);\n" } @indexes));
+my $check =
+	script('check', join('', map { "SELECT hnswc_check('$_->[0]', true, 50);\n" } @indexes));
 
 # Repeats reads and checks on a standby. Returns the output of psql, and the number of repetitions.
 sub read_until
@@ -201,7 +202,7 @@ $primary->poll_query_until('postgres', 'SELECT backend_xmin IS NOT NULL FROM pg_
 my ($errors, $runs) = under_load(sub { return read_until($standby, @_) });
 is($errors, '', "with feedback: $runs transactions are complete, and no check finds corruption");
 caught_up($standby, 'with feedback');
-my ($status, $out, $err) = $standby->psql('postgres', q{SELECT hnsw_check('u_idx')});
+my ($status, $out, $err) = $standby->psql('postgres', q{SELECT hnswc_check('u_idx')});
 like(
 	$err,
 	qr/index "u_idx" is unlogged, and so does not exist during recovery/,

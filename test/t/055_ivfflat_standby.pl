@@ -55,7 +55,7 @@ foreach my $lsn (grep { rand(@steps) < scaled(6) } @steps)
 	is( $standby->safe_psql(
 			'postgres', q{SET enable_sort = off;
 			SELECT heap_rows = (SELECT count(*) FROM (SELECT FROM t ORDER BY v <-> '[0,0]') s)
-			FROM hnsw_check('t_idx', true)}),
+			FROM hnswc_check('t_idx', true)}),
 		't',
 		"the index is sound at $lsn");
 	$standby->stop;
@@ -99,7 +99,7 @@ sql('BEGIN; ' . insert(501, 501) . '; ROLLBACK; ' . insert(502, 520));
 $end = $primary->lsn('write');
 my $waits = q{EXISTS (SELECT FROM pg_stat_activity WHERE wait_event = 'RecoveryConflictSnapshot')};
 $standby->poll_query_until('postgres', "SELECT pg_last_wal_replay_lsn() >= '$end' OR $waits");
-is(sql(q{SELECT elements, upper_nodes > 1 FROM hnsw_check('t_idx')}),
+is(sql(q{SELECT index_rows, details['upper_nodes']::int > 1 FROM hnswc_check('t_idx')}),
 	'520|t', 'a split keeps dead rows');
 is($standby->safe_psql('postgres', "SELECT $waits"), 'f', 'replay does not wait for the scan');
 push @fetched, split /\n/, $cursor->query_safe('FETCH ALL FROM c; COMMIT');

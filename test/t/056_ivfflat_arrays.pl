@@ -1,5 +1,5 @@
 # An ivfflat index on arrays of vectors stays sound during concurrent changes and after a crash, and
-# hnsw_check() finds a vector that is missing or has the wrong position.
+# hnswc_check() finds a vector that is missing or has the wrong position.
 use strict;
 use warnings;
 use FindBin;
@@ -36,11 +36,12 @@ sub is_sound
 	local $Test::Builder::Level = $Test::Builder::Level + 1;
 	is(sql("SET enable_sort = off; $wrong_rows"), 0, "$name: a scan returns each row once");
 	is( sql(q{VACUUM (INDEX_CLEANUP on) t;
-			SELECT elements - (SELECT sum(cardinality(v)) FROM t) FROM hnsw_check('t_idx', true)}),
+			SELECT index_rows - (SELECT sum(cardinality(v)) FROM t)
+				FROM hnswc_check('t_idx', true)}),
 		0,
 		"$name: the index has each vector once");
 	cmp_ok(
-		sql(q{SELECT recall FROM hnsw_recall('t_idx', beam_widths => '{20}',
+		sql(q{SELECT recall FROM hnswc_recall('t_idx', beam_widths => '{20}',
 			queries => 'SELECT text_of(i) FROM generate_series(100001, 100020) i')}),
 		'>=',
 		0.97,
@@ -60,7 +61,7 @@ append_to_file(
 append_to_file("$scripts/vacuum", 'VACUUM t');
 append_to_file("$scripts/scan",
 	"SET enable_sort = off; SELECT 1 / (count = 0)::int FROM ($wrong_rows) s");
-append_to_file("$scripts/check", q{SELECT hnsw_check('t_idx', true)});
+append_to_file("$scripts/check", q{SELECT hnswc_check('t_idx', true)});
 $node->command_ok(
 	[
 		'pgbench', '-n', '-c3', '-t', scaled(25), '--random-seed', test_seed(1),
@@ -71,7 +72,7 @@ is_sound('after concurrent changes');
 
 ### A crash in the middle of a row
 
-my $before = sql(q{SELECT elements FROM hnsw_check('t_idx')});
+my $before = sql(q{SELECT index_rows FROM hnswc_check('t_idx')});
 my $insert = IPC::Run::start(
 	[
 		'psql', '-X', '-d', $node->connstr('postgres'),
@@ -79,7 +80,7 @@ my $insert = IPC::Run::start(
 	],
 	'>&',
 	'/dev/null');
-my $added = "SELECT elements - $before FROM hnsw_check('t_idx')";
+my $added = "SELECT index_rows - $before FROM hnswc_check('t_idx')";
 $node->poll_query_until('postgres', "SELECT ($added) > 1000") or die 'the insert does not start';
 sql('SELECT pg_switch_wal()');
 $node->stop('immediate');
@@ -113,7 +114,7 @@ foreach my $case (@cases)
 	$file->write;
 }
 $node->start;
-like(($node->psql('postgres', "SELECT hnsw_check('c${_}_idx', true)"))[2],
+like(($node->psql('postgres', "SELECT hnswc_check('c${_}_idx', true)"))[2],
 	qr/$cases[$_][1]/, "the check reports: $cases[$_][1]")
 	foreach 0 .. $#cases;
 

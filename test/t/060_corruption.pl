@@ -1,6 +1,6 @@
 # Corrupted files. Whatever bytes an index consists of, each statement that uses it ends soon, with
 # a result or with an error that names the index and the block. The server does not crash, and the
-# table is unchanged. If hnsw_check() finds nothing, a scan of the whole index is right.
+# table is unchanged. If hnswc_check() finds nothing, a scan of the whole index is right.
 #
 # A database with many indexes is copied as files, so that shared buffers have no pages of the copy.
 # Then the file of each index in the copy gets one change, and the index is searched, extended,
@@ -301,7 +301,7 @@ sub statements
 	my ($kind, $first) = @_;
 	my $value = $kinds{$kind}{value};
 	my $order = order_of($kind);
-	my $check = "SELECT count(*) FROM hnsw_check('${kind}_idx', true);";
+	my $check = "SELECT count(*) FROM hnswc_check('${kind}_idx', true);";
 	# searches with a filter read the included columns
 	my @filters = (
 		'id % 2 = 0 AND id > 7',
@@ -332,8 +332,8 @@ sub statements
 		\\echo wrong $kind
 		\\endif
 		\\endif
-		SELECT count(*) FROM hnsw_stats('${kind}_idx', true);
-		SELECT hnsw_prewarm('${kind}_idx', 'nodes');
+		SELECT count(*) FROM hnswc_stats('${kind}_idx', true);
+		SELECT hnswc_prewarm('${kind}_idx', 'nodes');
 		INSERT INTO $kind SELECT i, $value FROM generate_series(1000, $inserted) i;
 		INSERT INTO $kind SELECT 2000 + n, $value
 			FROM (SELECT n, 9 AS i FROM generate_series(1, 40) n) s;

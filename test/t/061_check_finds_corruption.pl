@@ -1,6 +1,6 @@
-# hnsw_check() finds every kind of corruption, with an error that names the index, the block and the
-# slot. Intact indexes of every kind give no error, also during changes and on a standby (see also
-# 051 and 054).
+# hnswc_check() finds every kind of corruption, with an error that names the index, the block and
+# the slot. Intact indexes of every kind give no error, also during changes and on a standby (see
+# also 051 and 054).
 use strict;
 use warnings;
 use FindBin;
@@ -737,8 +737,9 @@ foreach my $index (keys %columns, 'small_idx')
 
 my $good = $server->safe_psql(
 	'postgres', q{
-	SELECT elements, duplicates, unreachable, searched = elements, found, heap_rows
-	FROM hnsw_check('corrupted_0', true, NULL)});
+	SELECT details['elements'], details['duplicates'], unreachable,
+		details['searched']::int = details['elements']::int, details['found'], heap_rows
+	FROM hnswc_check('corrupted_0', true, NULL)});
 is($good, '362|287|0|t|1|650', 'before the change: all rows are found');
 
 # Changes the file of an index, while the server is stopped.
@@ -762,7 +763,7 @@ sub expect_error
 		'postgres', qq{
 		\\set VERBOSITY verbose
 		SET statement_timeout = '60s';
-		SELECT hnsw_check('$index', $heapallindexed)}, stderr => \$stderr);
+		SELECT hnswc_check('$index', $heapallindexed)}, stderr => \$stderr);
 	like($stderr, HnswPages::error_pattern($index, $error), $name);
 	return;
 }
@@ -797,7 +798,7 @@ expect_error(
 
 # REINDEX repairs the corruption.
 $server->safe_psql('postgres', 'REINDEX INDEX corrupted_0');
-is($server->safe_psql('postgres', q{SELECT heap_rows FROM hnsw_check('corrupted_0', true)}),
+is($server->safe_psql('postgres', q{SELECT heap_rows FROM hnswc_check('corrupted_0', true)}),
 	'650', 'after REINDEX');
 
 done_testing();

@@ -1,4 +1,4 @@
-# Corrupted indexes with key columns. hnsw_check() reports the corruption. No statement crashes the
+# Corrupted indexes with key columns. hnswc_check() reports the corruption. No statement crashes the
 # server or returns rows of another key.
 use strict;
 use warnings;
@@ -229,7 +229,7 @@ foreach my $case (@cases)
 {
 	my $name = corrupted($case->{change});
 	my ($status, $out, $errors) =
-		$server->psql($name, "\\set VERBOSITY verbose\nSELECT hnsw_check('t_idx')");
+		$server->psql($name, "\\set VERBOSITY verbose\nSELECT hnswc_check('t_idx')");
 	like($errors, HnswPages::error_pattern('t_idx', $case->{error}), $case->{name});
 	$server->safe_psql('postgres', "DROP DATABASE $name");
 }
@@ -248,13 +248,16 @@ my $exchanged = corrupted(
 		$file->slot($equal->[$_], 'tid', $tids[ 1 - $_ ]) foreach 0, 1;
 	});
 my (undef, undef, $stderr) =
-	$server->psql($exchanged, "\\set VERBOSITY verbose\nSELECT hnsw_check('t_idx', true)");
+	$server->psql($exchanged, "\\set VERBOSITY verbose\nSELECT hnswc_check('t_idx', true)");
 like(
 	$stderr,
 	HnswPages::error_pattern('t_idx', 'SLOT: The key differs from that of row ROW.'),
 	'rows of two keys exchanged');
-is($server->safe_psql('good', q{SELECT elements > 100 FROM hnsw_check('t_idx', true)}),
-	't', 'the original index has no corruption');
+is( $server->safe_psql(
+		'good', q{SELECT details['elements']::int > 100
+	FROM hnswc_check('t_idx', true)}),
+	't',
+	'the original index has no corruption');
 
 # Changes that are not corruption: estimated numbers, and the traces of a crash
 my $name = corrupted(
@@ -275,7 +278,7 @@ $name = corrupted(
 $server->safe_psql($name, 'SELECT txid_current()');
 $server->safe_psql($name,
 	'INSERT INTO t SELECT i, i % 9, test_vector(i, 24) FROM generate_series(1001, 1200) i');
-is($server->safe_psql($name, q{SELECT count(*) FROM hnsw_check('t_idx', true)}),
+is($server->safe_psql($name, q{SELECT count(*) FROM hnswc_check('t_idx', true)}),
 	'1', 'slots that were reused 65,535 times keep no old links');
 
 $name = corrupted(sub { word($_, 0, 0) foreach keys_of(); }, 'sparse_idx');
@@ -283,7 +286,7 @@ $server->safe_psql($name, 'VACUUM sparse');
 $server->safe_psql($name, 'SELECT txid_current()');
 $server->safe_psql($name,
 	q{INSERT INTO sparse (tenant, v) SELECT i, '[1,2,3,5]' FROM generate_series(2, 4) i});
-is($server->safe_psql($name, q{SELECT elements FROM hnsw_check('sparse_idx', true)}),
+is($server->safe_psql($name, q{SELECT details['elements'] FROM hnswc_check('sparse_idx', true)}),
 	'4', 'a crash before a key got its entry point: the key is not used for another value');
 
 srand($seed);
@@ -346,9 +349,9 @@ my $statements = join(
 	DELETE FROM t WHERE tenant IN (1, 17);
 	VACUUM t;
 	INSERT INTO t SELECT i, i % 40 + 3000, test_vector(i, 24) FROM generate_series(3001, 3040) i;
-	SELECT hnsw_check('t_idx', true);
-	SELECT hnsw_prewarm('t_idx', 'nodes');
-	SELECT hnsw_stats('t_idx');});
+	SELECT hnswc_check('t_idx', true);
+	SELECT hnswc_prewarm('t_idx', 'nodes');
+	SELECT hnswc_stats('t_idx');});
 my %errors;
 foreach my $n (1 .. $copies)
 {

@@ -1,5 +1,5 @@
-# Each kind of corruption of an ivfflat index raises an error that names it: in hnsw_check(), and in
-# the statements that depend on the corrupted part. 060_corruption.pl has random changes.
+# Each kind of corruption of an ivfflat index raises an error that names it: in hnswc_check(), and
+# in the statements that depend on the corrupted part. 060_corruption.pl has random changes.
 use strict;
 use warnings;
 use FindBin;
@@ -92,12 +92,12 @@ ok($leaf && $other && $free, 'the index has all kinds of segment')
 
 # What is tried with an index. T stands for its table.
 my %statements = (
-	check => q{SELECT hnsw_check('T_idx', true)},
+	check => q{SELECT hnswc_check('T_idx', true)},
 	scan => q{SELECT count(*) FROM (SELECT FROM T ORDER BY v <-> '[0,0]' LIMIT 5000) s},
 	insert => q{INSERT INTO T SELECT i, test_point(i) FROM generate_series(2001, 5000) i},
 	vacuum => q{DELETE FROM T WHERE id <> 0; VACUUM T},
-	stats => q{SELECT hnsw_stats('T_idx', true)},
-	prewarm => q{SELECT hnsw_prewarm('T_idx', 'nodes')});
+	stats => q{SELECT hnswc_stats('T_idx', true)},
+	prewarm => q{SELECT hnswc_prewarm('T_idx', 'nodes')});
 my $all = join(' ', sort keys %statements);
 my @cases;
 

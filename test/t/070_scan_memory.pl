@@ -149,7 +149,7 @@ is( $node->safe_psql(
 	FETCH c;
 	SELECT max(total_bytes) < 100000 FROM pg_backend_memory_contexts WHERE name = 'ExprContext';
 	COMMIT;
-	SELECT strategy, table_rows FROM hnsw_last_scan();
+	SELECT strategy, table_rows FROM hnswc_last_scan();
 }),
 	"t\nt\ngraph, table|8000",
 	'a filter with a partial index: the memory does not grow with each row');
@@ -197,8 +197,9 @@ $node->safe_psql(
 		. 'INSERT INTO parted SELECT * FROM t WHERE id <= 2500;
 		CREATE INDEX ON parted USING hnsw (v vector_l2_ops); ANALYZE parted');
 my ($narrow, $wide) = map {
-	(split /\n/, $node->safe_psql(
-		'postgres', qq{
+	(   split /\n/,
+		$node->safe_psql(
+			'postgres', qq{
 		$by_index SET hnsw.ef_search = $_; BEGIN;
 		DECLARE nearest CURSOR FOR SELECT id FROM parted ORDER BY v <-> any_vector(0) LIMIT 10;
 		MOVE 1 FROM nearest;

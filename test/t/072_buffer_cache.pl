@@ -33,7 +33,9 @@ $node->safe_psql(
 	VACUUM ANALYZE;
 });
 # Searches without a filter do not read the row map.
-my $map_pages = $node->safe_psql('postgres', q{SELECT map_pages FROM hnsw_check('t_idx')});
+my $map_pages = $node->safe_psql(
+	'postgres', q{SELECT details['map_pages']
+	FROM hnswc_check('t_idx')});
 my $search = q{SET enable_seqscan = off;
 	SELECT count(*)
 		FROM queries q CROSS JOIN LATERAL (SELECT id FROM t ORDER BY t.v <-> q.v LIMIT 10) s};

@@ -1,4 +1,4 @@
-# Monitoring: the log of slow scans, EXPLAIN, shared buffers after hnsw_prewarm(), and the progress
+# Monitoring: the log of slow scans, EXPLAIN, shared buffers after hnswc_prewarm(), and the progress
 # of a build.
 use strict;
 use warnings;
@@ -101,14 +101,16 @@ SKIP:
 	like($plan, qr/returned=4 /, 'EXPLAIN does not count the scan of an open cursor');
 }
 
-# hnsw_prewarm(): the number of blocks; searches read no others of the index afterwards
+# hnswc_prewarm(): the number of blocks; searches read no others of the index afterwards
 my ($all, $upper, $nodes) = split /\|/, $node->safe_psql(
 	'postgres', q{
-	SELECT pg_relation_size('t_idx') / 8192, (upper_bytes + other_bytes) / 8192 - map_pages,
-		(bytes - vector_bytes) / 8192
-	FROM hnsw_stats('t_idx', true), hnsw_check('t_idx')});
+	SELECT pg_relation_size('t_idx') / 8192,
+		(s.details['upper_bytes']::int + s.details['other_bytes']::int) / 8192
+			- c.details['map_pages']::int,
+		(bytes - s.details['vector_bytes']::int) / 8192
+	FROM hnswc_stats('t_idx', true) s, hnswc_check('t_idx') c});
 ok($upper > 2 && $upper < $nodes && $nodes < $all, 'there are pages of all kinds');
-my $blocks_read = "$search SELECT blocks_read FROM hnsw_last_scan()";
+my $blocks_read = "$search SELECT blocks_read FROM hnswc_last_scan()";
 
 sub read_after
 {
@@ -120,19 +122,19 @@ sub read_after
 }
 my $cold = read_after('');
 ok($cold > 20, "a search after a restart reads blocks: $cold");
-is($node->safe_psql('postgres', "SELECT hnsw_prewarm('t_idx')"), $all, 'all');
-is($node->safe_psql('postgres', "SELECT hnsw_prewarm('t_idx', 'nodes')"),
+is($node->safe_psql('postgres', "SELECT hnswc_prewarm('t_idx')"), $all, 'all');
+is($node->safe_psql('postgres', "SELECT hnswc_prewarm('t_idx', 'nodes')"),
 	$nodes, 'nodes, and the row map');
-is($node->safe_psql('postgres', "SELECT hnsw_prewarm('t_idx', 'upper')"), $upper, 'upper layers');
-my $with_upper = read_after("SELECT hnsw_prewarm('t_idx', 'upper');");
-my $with_nodes = read_after("SELECT hnsw_prewarm('t_idx', 'nodes');");
-my $with_all = read_after("SELECT hnsw_prewarm('t_idx');");
+is($node->safe_psql('postgres', "SELECT hnswc_prewarm('t_idx', 'upper')"), $upper, 'upper layers');
+my $with_upper = read_after("SELECT hnswc_prewarm('t_idx', 'upper');");
+my $with_nodes = read_after("SELECT hnswc_prewarm('t_idx', 'nodes');");
+my $with_all = read_after("SELECT hnswc_prewarm('t_idx');");
 cmp_ok($with_upper, '<', $cold, "after loading the upper layers it reads fewer: $with_upper");
 cmp_ok($with_nodes, '<', $with_upper, "after loading all nodes it reads still fewer: $with_nodes");
 cmp_ok($with_all, '<', $with_nodes,
 	"after loading the whole index it reads only the table: $with_all");
 
-my (undef, undef, $error) = $node->psql('postgres', "SELECT hnsw_prewarm('t_idx', 'some')");
+my (undef, undef, $error) = $node->psql('postgres', "SELECT hnswc_prewarm('t_idx', 'some')");
 like(
 	$error,
 	qr/invalid value for argument "what": "some".*"upper", "nodes", and "all"/s,
@@ -176,13 +178,15 @@ $node->safe_psql(
 	'postgres', q{DROP INDEX t_idx, t_slow;
 	CREATE INDEX t_idx ON t USING ivfflat (v) WITH (rerank = index)});
 ($all, $upper, $nodes) =
-	map { $node->safe_psql('postgres', "SELECT hnsw_prewarm('t_idx', '$_')") } qw(all upper nodes);
+	map { $node->safe_psql('postgres', "SELECT hnswc_prewarm('t_idx', '$_')") } qw(all upper nodes);
 is( "$all|$upper",
 	$node->safe_psql(
-		'postgres', q{SELECT bytes / 8192, 2 + upper_bytes / 8192 FROM hnsw_stats('t_idx')}),
+		'postgres', q{SELECT bytes / 8192, 2 + details['upper_bytes']::int / 8192
+			FROM hnswc_stats('t_idx')}),
 	'ivfflat: all pages, and those above the leaves');
 ok($upper < $nodes && $nodes < $all / 3, "ivfflat: the pages without vectors: $nodes of $all");
-my @reads = map { read_after($_ && "SELECT hnsw_prewarm('t_idx', '$_');") } '', qw(upper nodes all);
+my @reads =
+	map { read_after($_ && "SELECT hnswc_prewarm('t_idx', '$_');") } '', qw(upper nodes all);
 is(scalar(grep { $reads[$_] >= $reads[ $_ - 1 ] } 1 .. 3),
 	0, "ivfflat: searches read fewer blocks: @reads");
 
@@ -219,7 +223,7 @@ if ($node->psql('postgres', 'CREATE EXTENSION pg_buffercache') != 0)
 	exit;
 }
 
-# Returns the blocks of an index that are in shared buffers after hnsw_prewarm() in a new server.
+# Returns the blocks of an index that are in shared buffers after hnswc_prewarm() in a new server.
 sub prewarmed
 {
 	my ($index, $what) = @_;
@@ -227,7 +231,7 @@ sub prewarmed
 	return split /\n/, $node->safe_psql(
 		'postgres', qq{
 		SELECT pg_relation_filenode('$index') AS file, count(*) FROM pg_buffercache \\gset
-		SELECT hnsw_prewarm('$index', '$what') \\gset
+		SELECT hnswc_prewarm('$index', '$what') \\gset
 		SELECT relblocknumber FROM pg_buffercache WHERE relfilenode = :file});
 }
 my %needed = (lists => [ prewarmed('lists', 'upper') ]);
@@ -239,7 +243,7 @@ foreach my $case ([ one_bit => HnswPages::ONE_BIT ], [ copies => HnswPages::ELEM
 	$needed{$index} =
 		[ map { $file->pages_of($_) } $kind, HnswPages::UPPER, HnswPages::META, HnswPages::PARAMS ];
 }
-is( $node->safe_psql('postgres', q{SELECT hnsw_prewarm('one_bit', 'upper')}),
+is( $node->safe_psql('postgres', q{SELECT hnswc_prewarm('one_bit', 'upper')}),
 	scalar @{ $needed{one_bit} },
 	'the part "upper" has the 1-bit codes');
 $node->append_conf('postgresql.conf', 'shared_buffers = 2MB');
@@ -247,7 +251,7 @@ foreach my $index (sort keys %needed)
 {
 	my ($pages, $memory) = split /\|/,
 		$node->safe_psql('postgres',
-		"SELECT bytes / 8192, memory_bytes / 8192 FROM hnsw_stats('$index', true)");
+		"SELECT bytes / 8192, memory_bytes / 8192 FROM hnswc_stats('$index', true)");
 	is($memory, scalar @{ $needed{$index} }, "$index: memory_bytes are $memory of $pages pages");
 	foreach my $what ('nodes', 'all')
 	{

@@ -36,7 +36,7 @@ sub reads_of
 		. q{SELECT 'reads', pg_stat_get_blocks_fetched(i) - pg_stat_get_blocks_hit(i)
 			FROM CAST('t_v' AS regclass) i};
 	$node->restart;
-	my $output = sql("SELECT hnsw_prewarm('t_v', 'upper'); $reads; $statements; $reads");
+	my $output = sql("SELECT hnswc_prewarm('t_v', 'upper'); $reads; $statements; $reads");
 	my ($before, $after) = $output =~ /^reads\|(\d+)/mg;
 	return $after - $before;
 }
@@ -54,7 +54,7 @@ sub recall_of
 		CREATE TEMP TABLE found AS $found;
 		SELECT round(count(found.id) / count(*)::numeric, 3)
 		FROM exact LEFT JOIN found USING (n, id)
-		WHERE (SELECT index IS NOT NULL FROM hnsw_last_scan())");
+		WHERE (SELECT index IS NOT NULL FROM hnswc_last_scan())");
 }
 
 my $query = sql('SELECT q FROM queries WHERE n = 1');
@@ -97,7 +97,7 @@ foreach my $rest ('', 'AND id % 7 = 0')
 			WHERE tenant = 3 $rest AND v IS NOT NULL ORDER BY d $limit) s WHERE n <= 10
 			GROUP BY n ORDER BY n";
 		is( sql("LOAD 'hnswc'; SET enable_sort = off; $search;
-				SELECT strategy FROM hnsw_last_scan()"),
+				SELECT strategy FROM hnswc_last_scan()"),
 			sql("SET enable_indexscan = off; $search") . "\nbitmap",
 			"pre-filter $rest $limit");
 	}
@@ -111,7 +111,7 @@ my $reads = reads_of('VACUUM t');
 cmp_ok($reads, '<', 20 * $pages, "VACUUM of a tenth of the rows reads $reads pages");
 $node->append_conf('postgresql.conf', 'shared_buffers = 64MB');
 $node->restart;
-is(sql(q{SELECT dead, unreachable FROM hnsw_check('t_v', heapallindexed => true)}),
+is(sql(q{SELECT details['dead'], unreachable FROM hnswc_check('t_v', heapallindexed => true)}),
 	'0|0', 'VACUUM has repaired the graph');
 my $after = recall_of();
 cmp_ok($after, '>=', $before - 0.02, "recall $before before VACUUM, and $after after it");
@@ -124,7 +124,7 @@ cmp_ok(recall_of(op => '<#>', filter => 'tenant IN (2, 4, 6)', limit => 'LIMIT 1
 
 # The links of most dead elements do not fit into memory.
 sql(q{DELETE FROM t WHERE id % 9 > 0; SET maintenance_work_mem = '1MB'; VACUUM t});
-is(sql(q{SELECT dead, unreachable FROM hnsw_check('t_v', heapallindexed => true)}),
+is(sql(q{SELECT details['dead'], unreachable FROM hnswc_check('t_v', heapallindexed => true)}),
 	'0|0', 'VACUUM with little memory');
 
 done_testing();

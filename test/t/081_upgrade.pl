@@ -1,6 +1,6 @@
-# Index files that earlier code has written: see test/formats/README.md. Those of the current format
-# can be checked, searched, changed and vacuumed. If this fails, a change of the code needs a new
-# HNSWC_VERSION. Those of older formats give a message, and REINDEX CONCURRENTLY rebuilds them.
+# Index files that earlier code has written: see test/formats/README.md. Those of release 0.4.0 and
+# later can be checked, searched, changed and vacuumed. Older ones give a message, and REINDEX
+# CONCURRENTLY rebuilds them.
 use strict;
 use warnings;
 use FindBin;
@@ -44,17 +44,21 @@ sub pages_in
 
 sql(slurp_file("$formats/fixtures.sql")
 		. 'SELECT fixture_create_table(f), fixture_create_index(f) FROM fixtures f');
-my $current = sql(q{SELECT format_version FROM hnsw_stats('hnsw_idx')});
-my @fixtures = split /\n/, sql('SELECT name FROM fixtures');
+my @fixtures = split /\n/, sql('SELECT name FROM fixtures ORDER BY name COLLATE "C"');
+my @stored = map { m{(\d+/\w+)\.table\.gz$} } glob "$formats/*/*";
+is_deeply([ sort map { s{.*/}{}r } @stored ], \@fixtures, 'each stored table has one fixture');
 my %contents; # by the path of a relation's file
-foreach my $name (@fixtures)
+my %versions; # by the name of a fixture
+foreach my $file (@stored)
 {
-	$contents{ path_of($name) } = pages_in("$current/$name.table");
-	$contents{ path_of("${name}_idx") } = pages_in("$current/$name.index");
+	my ($version, $name) = split m{/}, $file;
+	$versions{$name} = $version;
+	$contents{ path_of($name) } = pages_in("$file.table");
+	$contents{ path_of("${name}_idx") } = pages_in("$file.index");
 }
 
-# A table KIND_VERSION for each other format. Format 1 had no ivfflat, and 999 is a future one.
-my @older = ('hnsw_1', map { ("hnsw_$_", "ivfflat_$_") } 2 .. $current - 1);
+# A table KIND_VERSION for the last format that is not supported, and for a future one.
+my @older = qw(hnsw_6 ivfflat_6);
 my @newer = qw(hnsw_999 ivfflat_999);
 foreach my $table (@older, @newer)
 {
@@ -62,18 +66,11 @@ foreach my $table (@older, @newer)
 	sql(qq{CREATE TABLE $table (id int, v vector(3));
 		INSERT INTO $table SELECT i, array[i, i * 7 % 13, 1]::vector FROM generate_series(1, 50) i;
 		CREATE INDEX ${table}_idx ON $table USING $kind (v vector_l2_ops)});
-	my $pages = pages_in(($version < $current ? $version : $current) . "/$kind.index");
+	my $pages = pages_in(($version == 999 ? 7 : $version) . "/$kind.index");
 	# the version follows the page header and the magic number
-	substr($pages, 28, 4) = pack('L', $version) if $version > $current;
+	substr($pages, 28, 4) = pack('L', $version);
 	$contents{ path_of("${table}_idx") } = $pages;
 }
-
-# Earlier releases accepted these options. The indexes must behave like the others of old formats.
-sub set_options { sql("UPDATE pg_class SET reloptions = '{$_[1]}' WHERE relname ~ '^$_[0]\$'"); }
-set_options('hnsw_4_idx', 'bits=2,m=8,rerank=HALF');
-set_options('hnsw_5_idx', 'bits=1');
-set_options('ivfflat_4_idx', 'bits=1');
-set_options('ivfflat_5_idx', 'bits=1,rerank=half');
 
 # The transaction ids in the files, those of free slots, must be in the past.
 sql('DO $$ BEGIN WHILE txid_current() < 5000 LOOP COMMIT; END LOOP; END $$');
@@ -91,6 +88,8 @@ foreach my $name (@fixtures)
 {
 	my $fixture = "FROM fixtures f WHERE name = '$name'";
 	my $verify = "SELECT fixture_verify(f) $fixture";
+	is(sql("SELECT format_version FROM hnswc_stats('${name}_idx')"),
+		$versions{$name}, "$name: the file has its format");
 	is(messages("ANALYZE $name; $verify"), '', "$name: the file is checked and searched");
 	is( messages(
 			"SELECT fixture_insert(f, nrows + 1, nrows * 3 / 2) $fixture; $verify;
@@ -102,26 +101,22 @@ foreach my $name (@fixtures)
 sub search { return "SELECT id FROM $_[0] ORDER BY v <-> '[19.9,10,1]' LIMIT 3"; }
 sub plan_of { return sql('SET enable_seqscan = off; EXPLAIN ' . search($_[0])); }
 
+# Returns what both hnswc_stats() and the view say about an index, or more lines if they differ.
 sub stats
 {
-	return sql("SELECT format_version, dims IS NULL, reindex FROM hnsw_stats('$_[0]_idx')");
+	my $columns = 'format_version, index_rows IS NULL, reindex, split_part(advice, $$ $$, 1)';
+	return sql(
+		"SELECT $columns FROM hnswc_stats('$_[0]_idx')
+		UNION SELECT $columns FROM (SELECT) one
+			LEFT JOIN hnswc_indexes ON index = '$_[0]_idx'::regclass");
 }
 
 # the query of UPGRADING.md
 my $upgrading = slurp_file("$formats/../../docs/UPGRADING.md");
 my ($outdated) = $upgrading =~ /^(SELECT format\('REINDEX.*?;)$/ms;
 is( sql($outdated),
-	join("\n", sort map { "REINDEX INDEX CONCURRENTLY ${_}_idx;" } @older, @newer),
-	'the documented query lists the indexes of other formats');
-
-$node->command_like(
-	[qw(pg_dump --table hnsw_5 postgres)],
-	qr/^50\t.*WITH \(bits='1'\)/ms,
-	'a table whose index has a removed option can be dumped');
-is(messages('BEGIN; DROP INDEX hnsw_5_idx; ROLLBACK'), '', 'such an index can be dropped');
-is(messages("BEGIN; ALTER INDEX hnsw_5_idx $_; REINDEX INDEX hnsw_5_idx; ROLLBACK"),
-	'', "or rebuilt after $_")
-	foreach 'RESET (bits)', 'SET (bits = 4)';
+	join("\n", sort map { "REINDEX INDEX CONCURRENTLY ${_}_idx;" } @older),
+	'the documented query lists the indexes of older formats');
 
 foreach my $table (@older)
 {
@@ -130,16 +125,16 @@ foreach my $table (@older)
 	my $unused = qq{WARNING:  index "${table}_idx" is not in use because it has the format of }
 		. "another release\n$hint";
 
-	is(stats($table), "$version|t|t", "$table: hnsw_stats() recommends REINDEX");
+	is(stats($table), "$version|t|t|Run", "$table: hnswc_stats() recommends REINDEX");
 	unlike(plan_of($table), qr/${table}_idx/, "$table: searches do not use the index");
 	is(sql(search($table)), "20\n18\n22", "$table: searches return the nearest rows");
 	is(messages(search($table) . ';' . search($table)), $unused, "$table: a session warns once");
-	is( messages("SELECT $_('${table}_idx')"),
-		qq{ERROR:  index "${table}_idx" has format version $version, but this library supports }
-			. "version $current\n$hint",
-		"$table: $_() raises an error") foreach qw(hnsw_check hnsw_recall);
+	like(
+		messages("SELECT $_('${table}_idx')"),
+		qr/^ERROR:  index "${table}_idx" has format version $version, but .*\n$hint$/,
+		"$table: $_() raises an error") foreach qw(hnswc_check hnswc_recall);
 	is(messages("INSERT INTO $table VALUES (51, '[20,10,1]')"), '', "$table: inserts work");
-	is(stats($table), '0|t|t', "$table: after an insert, the file is marked as abandoned");
+	is(stats($table), '0|t|t|Run', "$table: after an insert, the file is marked as abandoned");
 	sql("DELETE FROM $table WHERE id = 20");
 	is(messages("VACUUM (INDEX_CLEANUP on) $table"), $unused, "$table: VACUUM works, and warns");
 }
@@ -147,33 +142,16 @@ $node->stop('immediate');
 $node->start;
 foreach my $table (@older)
 {
-	is(stats($table), '0|t|t', "$table: the mark is still there after a crash");
+	is(stats($table), '0|t|t|Run', "$table: the mark is still there after a crash");
 	is(substr(slurp_file(path_of("${table}_idx")), 24, 4),
-		'HNWX', "$table: it changes the magic number, which releases up to 0.3.0 check again");
+		'HNWX', "$table: it changes the magic number");
 	is( messages(
-			"REINDEX INDEX CONCURRENTLY ${table}_idx; SELECT hnsw_check('${table}_idx', true)"),
+			"REINDEX INDEX CONCURRENTLY ${table}_idx; SELECT hnswc_check('${table}_idx', true)"),
 		'',
 		"$table: REINDEX CONCURRENTLY rebuilds the index");
 	like(plan_of($table), qr/${table}_idx/, "$table: searches use the new index");
 	is(sql('SET enable_seqscan = off;' . search($table)), "51\n18\n22", "$table: their rows");
 }
-
-# the query of UPGRADING.md for removed options
-sql(q{CREATE TABLE parts (id int, v vector(3)) PARTITION BY LIST (id);
-	CREATE TABLE parts_1 PARTITION OF parts DEFAULT PARTITION BY LIST (id);
-	CREATE TABLE parts_2 PARTITION OF parts_1 DEFAULT;
-	CREATE INDEX "parts_all ON ONLY idx" ON parts USING hnsw (v vector_l2_ops) WHERE id > 0});
-set_options('parts.*idx', 'm=8,bits=2,rerank=half');
-my ($replace) = $upgrading =~ /^(WITH removed .*?;)$/ms;
-is(messages($replace =~ s/;$/ \\gexec/r), '', 'the statements that replace removed options run');
-is(sql($replace), '', 'they leave no such option');
-is( sql(q{SELECT relname, reloptions FROM pg_class JOIN pg_index ON indexrelid = oid
-		WHERE relname ~ '^(parts|hnsw_[45]|ivfflat_[45])_' AND indisvalid ORDER BY relname}),
-	join("\n",
-		'hnsw_4_idx|{m=8,bits=4,rerank=index}', 'hnsw_5_idx|{bits=4}',
-		'ivfflat_4_idx|{bits=1}', 'ivfflat_5_idx|{bits=1,rerank=index}',
-		map { "parts_${_}idx|{m=8,bits=4,rerank=index}" } qw(1_v_ 2_v_), 'all ON ONLY '),
-	'they keep the other options, and partitions keep their indexes');
 
 # A session that still has an old library must not disable an index that newer ones use.
 foreach my $table (@newer)
@@ -181,7 +159,7 @@ foreach my $table (@newer)
 	like(messages($_), qr/ERROR:  .* has format version 999.*HINT:  Connect again/s, $_)
 		foreach "INSERT INTO $table VALUES (52, '[1,1,1]')", "VACUUM $table";
 	like(messages(search($table)), qr/^WARNING: .*HINT:  Connect again/s, "$table: searches warn");
-	is(stats($table), '999|t|t', "$table: an index of a newer format is not changed");
+	is(stats($table), '999|t||Connect', "$table: an index of a newer format is not changed");
 }
 
 # A session has used an index before another release abandons it. The index is temporary, so that

@@ -61,31 +61,6 @@ is($node->safe_psql('owned', "CREATE SCHEMA ext; CREATE EXTENSION hnswc SCHEMA e
 is($node->safe_psql('owned', "DROP EXTENSION hnswc; DROP SCHEMA ext; $schemas"),
 	'', 'DROP EXTENSION removes all objects');
 
-# An update replaces functions. test/tools/update tests it with the files of an earlier release.
-my $update = q{UPDATE pg_extension SET extversion = '0.3.0' WHERE extname = 'hnswc';
-	ALTER EXTENSION hnswc UPDATE};
-$node->safe_psql(
-	'owned', q{CREATE SCHEMA "A b"; CREATE EXTENSION hnswc SCHEMA "A b"; SET search_path = "A b";
-	CREATE ROLE monitor;
-	REVOKE ALL ON FUNCTION hnsw_stats, hnsw_recall(regclass, anyarray, int, int[]) FROM PUBLIC;
-	GRANT ALL ON FUNCTION hnsw_stats TO monitor WITH GRANT OPTION;
-	ALTER FUNCTION hnsw_check OWNER TO monitor;
-	CREATE VIEW public.last_scan AS SELECT nodes FROM hnsw_last_scan()});
-like(
-	($node->psql('owned', $update))[2],
-	qr/view public.last_scan depends on .*HINT:  Drop these objects/s,
-	'an update does not drop a view');
-my $before = objects('owned', 'hnswc');
-$node->safe_psql(
-	'owned', "DROP VIEW last_scan; DROP FUNCTION test_objects, test_rows, test_named;
-	ALTER DEFAULT PRIVILEGES GRANT ALL ON FUNCTIONS TO ordinary; $update");
-is( $node->safe_psql(
-		'owned', q{SELECT objid::regproc, refobjid::regrole, deptype FROM pg_shdepend
-		WHERE classid = 'pg_proc'::regclass ORDER BY deptype}),
-	qq{"A b".hnsw_stats|monitor|a\n"A b".hnsw_check|monitor|o},
-	'it keeps the dependencies on roles');
-is_deeply(objects('owned', 'hnswc'), $before, 'it keeps owners, privileges and initial privileges');
-
 # Loading the library reads pg_am, so this lock lets it time out.
 my (undef, $loaded, $errors) = $node->psql(
 	'postgres', q{
@@ -100,8 +75,8 @@ like(
 # The install script runs as superuser, in a schema where other users may have created objects.
 $node->safe_psql('postgres', 'CREATE DATABASE planted');
 plant_lookalikes($node, 'planted', glob "$FindBin::RealBin/../../sql/*.sql");
-is($node->psql('planted', "CREATE EXTENSION hnswc; $update"),
-	0, 'the scripts call no planted function or operator');
+is($node->psql('planted', 'CREATE EXTENSION hnswc'),
+	0, 'the script calls no planted function or operator');
 is(lookalikes_in_use($node, 'planted'), '', 'its objects do not refer to one');
 
 if ($has_alias)

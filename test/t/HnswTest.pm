@@ -211,13 +211,13 @@ sub recall
 }
 
 # Returns '0 missed, 0 too many, 0 twice' if a scan of the index returns exactly the table's rows.
-# Dies if hnsw_check() finds corruption in an index of the table.
+# Dies if hnswc_check() finds corruption in an index of the table.
 sub rows_match
 {
 	my ($node, $table, $operator) = @_;
 	$node->safe_psql(
 		'postgres',
-		qq{SELECT hnsw_check(indexrelid, true) FROM pg_index JOIN pg_class c ON c.oid = indexrelid
+		qq{SELECT hnswc_check(indexrelid, true) FROM pg_index JOIN pg_class c ON c.oid = indexrelid
 		WHERE indrelid = '$table'::regclass AND indisvalid AND relam IN
 			(SELECT oid FROM pg_am WHERE amname IN ('hnsw', 'ivfflat'))}
 	);

@@ -39,7 +39,7 @@ BEGIN
 			set_config('enable_seqscan', 'off', true);
 		EXECUTE nearest INTO found_ids, found USING query.v, size;
 		SELECT concat(faults, CASE
-			WHEN NOT EXISTS (SELECT FROM hnsw_last_scan() WHERE index::text = tbl || '_idx'
+			WHEN NOT EXISTS (SELECT FROM hnswc_last_scan() WHERE index::text = tbl || '_idx'
 				-- beyond these magnitudes, a scan continues in the table
 				AND (strategy = 'lists' OR EXISTS (SELECT FROM unnest(exact) d
 					WHERE d <> 0 AND abs(d) NOT BETWEEN 1e-15 AND 1e15))) THEN 'no search; '
@@ -76,7 +76,7 @@ sub is_sound
 	my %with = (element => 'v', op => '<->', recall => 0.95, queries => 10, set => '', %options);
 	my ($recall, $faults) = split /\|/, $node->safe_psql(
 		'postgres', qq{
-		SELECT FROM hnsw_check('${table}_idx', true);
+		SELECT FROM hnswc_check('${table}_idx', true);
 		$with{set};
 		SELECT * FROM test_search('$table', \$\$$with{element}\$\$, '$with{op}', $with{queries})}
 	) =~ s/^\n//r, -1;
@@ -89,8 +89,10 @@ sub is_sound
 sub leaves_of
 {
 	my ($node, $table) = @_;
-	return $node->safe_psql('postgres',
-		"SELECT coalesce(nodes[2], cardinality(nodes)) FROM hnsw_stats('${table}_idx', true)");
+	return $node->safe_psql(
+		'postgres',
+		"SELECT coalesce(details['nodes'][1]::int, jsonb_array_length(details['nodes']))
+			FROM hnswc_stats('${table}_idx', true)");
 }
 
 1;

@@ -47,7 +47,8 @@ sub plant_lookalikes
 						'any\w*array', 'text[]', 'g'), '"?any\w*"?', t::regtype::text, 'g')
 					FROM pg_proc, unnest(types) t
 					WHERE proname = f AND pronamespace = 'pg_catalog'::regnamespace) s (args)
-				WHERE args !~ 'internal|cstring'
+				-- the scripts would only fail if their own function existed
+				WHERE args !~ 'internal|cstring' AND (f, args) <> ('hnswc_summary', 'regclass')
 			LOOP
 				EXECUTE format(declaration, o.f, o.args);
 			END LOOP;

@@ -80,7 +80,7 @@ verify_links(GraphCheck *check, NodeId node, Slot *slot)
 			"%d links.",
 			(int) (extra - (const uint8 *) slot), *extra, n);
 	if (slot_is_live(slot))
-		check->common->counts.links += n;
+		check->counts.links += n;
 }
 
 /* Checks the transaction id with which VACUUM stamped a free slot. */
@@ -122,7 +122,7 @@ verify_element(GraphCheck *check, NodeId node, Slot *slot)
 		check->marks[node] |= MARK_HAD_LIST;
 	else if (slot->state == SLOT_LIVE)
 		check_note_row(check->common, check_row_of_node(node, &slot->u.heap_tid));
-	check->common->counts.elements += slot_is_live(slot);
+	check->counts.elements += slot_is_live(slot);
 	verify_links(check, node, slot);
 }
 
@@ -139,7 +139,7 @@ verify_upper(GraphCheck *check, NodeId node, Slot *slot)
 					 "block %u, slot %u.",
 					 NODE_FORMAT_ARGS(check->layout, slot->next),
 					 NODE_FORMAT_ARGS(check->layout, slot_base(slot)));
-	check->common->counts.upper_nodes += slot->state == SLOT_LIVE;
+	check->counts.upper_nodes += slot->state == SLOT_LIVE;
 	verify_links(check, node, slot);
 }
 
@@ -158,7 +158,7 @@ verify_list(GraphCheck *check, NodeId node, const DuplicateSlot *list)
 						 ItemPointerGetBlockNumberNoCheck(&list->tids[i]));
 		check_note_row(check->common, check_row_of_node(node, &list->tids[i]));
 	}
-	check->common->counts.duplicates += list->count;
+	check->counts.duplicates += list->count;
 }
 
 static void
@@ -200,7 +200,7 @@ verify_slot(GraphCheck *check, NodeId node, Slot *slot, const PageTail *tail)
 		verify_key(check, node, (KeySlot *) slot);
 	if (slot->state == SLOT_FREE)
 		verify_free_xid(check, node, slot, tail);
-	check->common->counts.dead += slot->state == SLOT_DEAD;
+	check->counts.dead += slot->state == SLOT_DEAD;
 	check->nodes[node] = slot->layer | (slot->state == SLOT_FREE   ? NODE_FREE
 										: slot->state == SLOT_DEAD ? NODE_DEAD
 																   : NODE_LIVE);
@@ -274,7 +274,7 @@ verify_node_page(GraphCheck *check, BlockNumber block)
 		verify_slot(check, node_address(layout, block, i), slot, tail);
 		nfree += slot->state == SLOT_FREE;
 	}
-	check->common->counts.free += nfree;
+	check->counts.free += nfree;
 	if (nfree != tail->nfree)
 		page_corrupted(check->common->index, block, "Field \"nfree\" is %u, but %u slots are free.",
 					   tail->nfree, nfree);
@@ -315,7 +315,7 @@ check_pages(GraphCheck *check)
 		if (!check_copy_page(check->common, block, &kind))
 		{
 			check->kinds[block] = BLOCK_EMPTY;
-			check->common->counts.empty_pages++;
+			check->counts.empty_pages++;
 			continue;
 		}
 		/* the kinds of ivfflat's pages follow those that all graphs have */
@@ -327,7 +327,7 @@ check_pages(GraphCheck *check)
 			check_page(check->common, block, kind);
 		check->kinds[block] = (uint8) kind;
 		check->flags[block] = page_tail(check->common->page)->flags;
-		check->common->counts.pages[kind]++;
+		check->counts.pages[kind]++;
 		verify_group(check, block, kind);
 	}
 }

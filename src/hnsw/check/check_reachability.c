@@ -132,7 +132,7 @@ expand(GraphCheck *check, NodeId node, const Slot *slot, PageKind kind)
 static void
 count_unreachable(GraphCheck *check, NodeId node, const Slot *slot, PageKind kind)
 {
-	check->common->counts.unreachable += check_complete(check, slot);
+	check->common->unreachable += check_complete(check, slot);
 }
 
 /*
@@ -143,7 +143,7 @@ count_unreachable(GraphCheck *check, NodeId node, const Slot *slot, PageKind kin
 static void
 choose_elements(GraphCheck *check)
 {
-	int64 left = check->common->counts.elements;
+	int64 left = check->counts.elements;
 	int64 wanted = Min(check->common->searches, left);
 	pg_prng_state random = seed_generator(0);
 
@@ -192,8 +192,8 @@ search_element(GraphCheck *check, NodeId node, const Slot *slot, PageKind kind)
 	/* an element that is being inserted or was removed need not be found */
 	if (!found && !check_complete(check, slot))
 		return;
-	check->common->counts.searches++;
-	check->common->counts.found += found;
+	check->counts.searches++;
+	check->counts.found += found;
 }
 
 void

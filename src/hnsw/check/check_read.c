@@ -1,5 +1,5 @@
 /*
- * check_read.c: copies slots for the steps of hnsw_check(), and tests whether the check's
+ * check_read.c: copies slots for the steps of hnswc_check(), and tests whether the check's
  * snapshot sees a row.
  *
  * Locks: the share lock of one page at a time.

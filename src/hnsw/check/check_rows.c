@@ -114,7 +114,7 @@ check_map(GraphCheck *check)
 			continue;
 		rowmap_find(&check->common->reader, &cursor, &row->tid, 1, &node);
 		if (node == row->node)
-			check->common->counts.mapped++;
+			check->counts.mapped++;
 		else if (node_has_row(check, row) > 0 && check_complete(check, copy->slot))
 			report_map_entry(check, row, &cursor, node);
 	}

@@ -2,7 +2,7 @@
  * traversal.h: finds the nodes that can be reached by links, for builds and for VACUUM.
  *
  * Links are followed in repeated passes over the nodes in physical order, so that few pages have to
- * be in memory. hnsw_check() has its own passes: it verifies the result, and cannot trust the
+ * be in memory. hnswc_check() has its own passes: it verifies the result, and cannot trust the
  * pages.
  */
 #ifndef HNSWC_TRAVERSAL_H

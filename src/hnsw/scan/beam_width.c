@@ -66,7 +66,7 @@ scan_extra_rows(const VectorScan *so, double wanted)
 	/* a score node asks for more rows than its query returns, and has its own minimum ef_search */
 	if (so->nodes.score != NULL)
 		return 0;
-	/* a search for the ten neighbors of a row, as in hnsw_recall(), also finds that row */
+	/* a search for the ten neighbors of a row, as in hnswc_recall(), also finds that row */
 	return Max(Min(wanted, so->order.limit) - (EXPECTED_LIMIT + 1), 0);
 }
 

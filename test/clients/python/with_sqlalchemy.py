@@ -47,7 +47,7 @@ def search(session, type_, distance, *conditions):
     order = getattr(getattr(Item, type_), method)(value(type_, QUERY))
     query = sa.select(Item.id, order).where(*conditions).order_by(order).limit(LIMIT)
     found = session.execute(query).all()
-    return found, session.scalar(sa.text("SELECT index::text FROM hnsw_last_scan()"))
+    return found, session.scalar(sa.text("SELECT index::text FROM hnswc_last_scan()"))
 
 
 def run(connection):

@@ -34,8 +34,8 @@ BEGIN
 	EXECUTE format('CREATE INDEX tried ON ties USING %s (%I %s) %s',
 		c.method, c.type, c.class, 'WITH (' || options || ')');
 	EXECUTE search INTO result;
-	ASSERT (hnsw_last_scan()).index = to_regclass('tried');
-	PERFORM hnsw_check(to_regclass('tried'), heapallindexed => true);
+	ASSERT (hnswc_last_scan()).index = to_regclass('tried');
+	PERFORM hnswc_check(to_regclass('tried'), heapallindexed => true);
 	DROP INDEX tried;
 	RETURN result = exact;
 END $$;

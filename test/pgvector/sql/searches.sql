@@ -75,29 +75,30 @@ SET ivfflat.iterative_scan = off; TABLE complete;
 SET ivfflat.probes = 20; TABLE complete;
 RESET ivfflat.iterative_scan; SET ivfflat.probes = 1; SET ivfflat.max_probes = 1; TABLE complete;
 RESET ivfflat.max_probes;
-SELECT leaves_read AS one_probe FROM search('v <#> q()'), hnsw_last_scan() \gset
+SELECT details['leaves_read']::int AS one_probe FROM search('v <#> q()'), hnswc_last_scan() \gset
 RESET ivfflat.probes;
-SELECT leaves_read > :one_probe FROM search('v <#> q()'), hnsw_last_scan();
+SELECT details['leaves_read']::int > :one_probe FROM search('v <#> q()'), hnswc_last_scan();
 ALTER INDEX graph SET (ef_search = 77);
-SELECT ef_search FROM search('v <=> q()'), hnsw_last_scan();
+SELECT beam_width FROM search('v <=> q()'), hnswc_last_scan();
 SET hnsw.ef_search = 40;
-SELECT ef_search FROM search('v <=> q()'), hnsw_last_scan();
+SELECT beam_width FROM search('v <=> q()'), hnswc_last_scan();
 RESET hnsw.ef_search;
 
 -- the functions for administrators
-SELECT i, (hnsw_check(i, true)).heap_rows, (hnsw_stats(i, true)).index_rows, hnsw_prewarm(i) > 0,
-	(SELECT max(recall) > 0.95 AND max(nodes) > min(nodes)
-		FROM hnsw_recall(i, sample => 10, beam_widths => '{2,100}'))
+SELECT i, (hnswc_check(i, true)).heap_rows, (hnswc_stats(i, true)).index_rows, hnswc_prewarm(i) > 0,
+	(SELECT max(recall) > 0.95 AND max(details['nodes']::float) > min(details['nodes']::float)
+		FROM hnswc_recall(i, sample => 10, beam_widths => '{2,100}'))
 FROM unnest('{graph,lists,prefix}'::regclass[]) i;
-SELECT max(recall) FROM hnsw_calibrate('graph', sample => 20);
-SELECT (hnsw_estimate(10000, 128)).bytes > (hnsw_estimate(10000, 128, method => 'hnswc_ivf')).bytes;
+SELECT max(recall) FROM hnswc_calibrate('graph', sample => 20);
+SELECT (hnswc_estimate(10000, 128)).bytes
+	> (hnswc_estimate(10000, 128, method => 'hnswc_ivf')).bytes;
 -- They refuse pgvector's indexes.
-SELECT hnsw_check('their_graph');
-SELECT hnsw_stats('their_lists');
-SELECT hnsw_recall('their_graph');
-SELECT hnsw_calibrate('their_graph');
-SELECT hnsw_prewarm('their_lists');
-SELECT hnsw_estimate(10000, 128, method => 'hnsw');
+SELECT hnswc_check('their_graph');
+SELECT hnswc_stats('their_lists');
+SELECT hnswc_recall('their_graph');
+SELECT hnswc_calibrate('their_graph');
+SELECT hnswc_prewarm('their_lists');
+SELECT hnswc_estimate(10000, 128, method => 'hnsw');
 
 -- If ours cannot serve a query, that keeps pgvector's index.
 INSERT INTO items (id) VALUES (0);

@@ -95,9 +95,9 @@ like(
 	qr/AUDIT: .*TABLE,public\.tenants,.*region = 2/,
 	'pgaudit logs the tables of rewritten queries');
 like(
-	($node->psql('postgres', "SELECT hnsw_check('hyper_idx')"))[2],
+	($node->psql('postgres', "SELECT hnswc_check('hyper_idx')"))[2],
 	qr/ERROR: .* chunks of/,
-	'hnsw_check() does not succeed for the empty parent');
+	'hnswc_check() does not succeed for the empty parent');
 
 sql('DELETE FROM plain WHERE id % 3 = 0');
 $node->command_ok([qw(pg_repack -d postgres -t plain)], 'pg_repack');

@@ -1,0 +1,16 @@
+-- Updates the extension "vector" from any other version number to the current one.
+--
+-- The number does not tell which objects a database has: each release installs its own for
+-- VERSION '0.8.0'. So each update script runs only if the database has an object that it replaces.
+-- The Makefile puts the scripts in place of the lines "include".
+--
+-- The conditions run with the extension's schema in search_path. Their operators have exactly the
+-- types of those in pg_catalog, which comes first.
+DO $update$
+BEGIN
+	IF EXISTS (SELECT FROM pg_catalog.pg_proc
+		WHERE probin = 'MODULE_PATHNAME'::pg_catalog.text AND prosrc = 'hnsw_stats'::pg_catalog.text)
+	THEN
+include sql/hnswc--0.4.0--0.5.0.sql
+	END IF;
+END $update$;

@@ -1,0 +1,146 @@
+# ALTER EXTENSION UPDATE from the declarations of release 0.4.0, under each name of the extension.
+# test/tools/update tests the same with that release's own library and files.
+use strict;
+use warnings;
+use FindBin;
+use lib $FindBin::RealBin;
+use HnswTest;
+use Lookalikes;
+use PostgreSQL::Test::Cluster;
+use PostgreSQL::Test::Utils;
+use Test::More;
+
+my $root = "$FindBin::RealBin/../..";
+my $node = hnsw_node('update', 'max_prepared_transactions = 1');
+my $database;
+sub sql { return $node->safe_psql($database, shift); }
+sub errors { return ($node->psql($database, shift))[2]; }
+
+# Returns the version and all objects of an extension, with all their properties.
+sub objects
+{
+	my ($name) = @_;
+	my $objects = sql(
+			  "BEGIN; SET search_path = public;"
+			. slurp_file("$root/test/include/extension_objects.sql")
+			. "SELECT extversion, string_agg(o, chr(1) ORDER BY o)
+				FROM pg_extension, test_objects(extname) o WHERE extname = '$name' GROUP BY 1");
+	return [ split /\x01/, $objects ];
+}
+
+# Turns a new extension into one that release 0.4.0 has created with this version number.
+sub make_old
+{
+	my ($name, $version) = @_;
+	my $library = $name eq 'vector' ? 'hnswc' : $name;
+	sql(      "\\set extension $name\n\\set library '\$libdir/$library'\n"
+			. slurp_file("$root/test/include/release_0.4.0.sql")
+			. "UPDATE pg_extension SET extversion = '$version' WHERE extname = '$name'");
+	return;
+}
+
+# Creates a database in which the extension has a schema of its own, and an index.
+sub create
+{
+	my ($name, $new_database) = @_;
+	$node->safe_psql(
+		'postgres', qq{CREATE DATABASE $new_database;
+		ALTER DATABASE $new_database SET search_path = "A b", public});
+	$database = $new_database;
+	sql('CREATE EXTENSION vector') if beside_pgvector();
+	sql(qq{CREATE SCHEMA "A b"; CREATE EXTENSION $name;
+		CREATE TABLE t AS SELECT ARRAY[i, 1]::vector(2) AS v FROM generate_series(1, 300) i;
+		CREATE INDEX t_idx ON t USING hnsw (v vector_l2_ops)});
+	return;
+}
+
+my @calls = (
+	"check('t_idx')", 'last_scan()', "recall('t_idx')",
+	"recall('t_idx', ARRAY['[1,2]'::vector])",
+	"calibrate('t_idx', sample => 20)",
+	"stats('t_idx')", 'estimate(1, 1)',
+	"prewarm('t_idx')");
+my $has_alias = $node->safe_psql('postgres',
+	q{SELECT count(*) FROM pg_available_extensions WHERE name = 'vector' AND comment ~ '^hnswc '});
+my @cases =
+	beside_pgvector()
+	? [qw(hnswc_pgvector 0.4.0)]
+	: ([qw(hnswc 0.4.0)], $has_alias ? map { [ 'vector', $_ ] } qw(0.8.400 1.0.400 0.8.0) : ());
+
+while (my ($number, $case) = each @cases)
+{
+	my ($name, $version) = @$case;
+	my $update = "ALTER EXTENSION $name UPDATE";
+	create($name, "updated_$number");
+	my $wanted = objects($name);
+	cmp_ok(scalar @$wanted, '>', 100, "@$case: there are objects to compare");
+	make_old($name, $version);
+
+	like(
+		errors("SELECT * FROM hnsw_$_"),
+		qr/HINT:  Run $update, and then call hnswc_${\s{\(.*}{}r}\(\)/,
+		"@$case: hnsw_$_ asks for the update") foreach @calls;
+	like(
+		errors("BEGIN; CREATE VIEW old AS SELECT nodes FROM hnsw_last_scan(); $update"),
+		qr/view .*old depends on function .*hnsw_last_scan/,
+		"@$case: the update does not drop a view");
+
+	is(errors("BEGIN; $update; PREPARE TRANSACTION 'update'"), '', "@$case: it can be prepared");
+	is(sql('SELECT count(*) FROM (SELECT FROM t ORDER BY v <-> $$[1,1]$$ LIMIT 3) s'),
+		3, "@$case: searches go on meanwhile");
+	sql("COMMIT PREPARED 'update'");
+	is_deeply(objects($name), $wanted, "@$case: it gives the objects of a new installation");
+	is(errors("SELECT * FROM hnswc_$_"), '', "@$case: hnswc_$_ works") foreach @calls;
+	is(sql('SELECT index, index_rows FROM hnswc_indexes'), 't_idx|300', "@$case: so does the view");
+}
+
+# The update runs as superuser, in a schema where other users may have created objects.
+foreach my $case (@cases[ 0, $#cases || () ])
+{
+	my ($name, $version) = @$case;
+	$database = "planted_$name";
+	$node->safe_psql('postgres', "CREATE DATABASE $database");
+	sql("CREATE EXTENSION $name CASCADE");
+	make_old($name, $version);
+	plant_lookalikes($node, $database, glob "$root/sql/{*--*,*vector*}.sql");
+	is(errors("ALTER EXTENSION $name UPDATE"), '', "$name: the update calls nothing planted");
+	is(lookalikes_in_use($node, $database), '', "$name: its objects refer to nothing planted");
+}
+
+# Users' views on each function. Their names are view_0, view_1 and so on.
+my @sources = ((map { "hnswc_$_" } @calls, "summary('t_idx')"), 'hnswc_indexes');
+my $views = join '', map { "CREATE VIEW view_$_ AS SELECT * FROM $sources[$_];" } keys @sources;
+
+# A version number of "vector" may also stand for the current objects.
+if ($has_alias)
+{
+	create('vector', 'current');
+	sql(qq{$views REVOKE ALL ON FUNCTION hnswc_stats FROM PUBLIC;
+		CREATE FUNCTION hnsw_prewarm(regclass, text) RETURNS bigint
+			RETURN hnswc_prewarm(\$1, \$2)});
+	my $before = objects('vector');
+	sql("ALTER EXTENSION vector UPDATE TO '$_'; ALTER EXTENSION vector UPDATE")
+		foreach qw(0.8.0 0.8.400 1.0.0);
+	is_deeply(objects('vector'), $before, 'an update keeps current objects and their privileges');
+	is(errors(q{TABLE view_0; SELECT hnsw_prewarm('t_idx', 'all')}),
+		'', "it keeps users' views, and their own function with an old name");
+}
+
+# A later release adds a key to `details`. Its library is simulated by SQL functions that call the
+# C functions, and replace them as an update script could.
+create($cases[0][0], 'later');
+sql($views);
+sql(q{SELECT replace(pg_get_functiondef(oid), '"A b".hnswc_', 'public.earlier_'),
+		regexp_replace(pg_get_functiondef(oid), 'LANGUAGE c.*', '') || format(
+			'LANGUAGE sql AS $$SELECT %s || ''{"added_later": 1}'' FROM earlier_%s(%s) s$$',
+			(SELECT string_agg('s.' || n, ', ') FROM unnest(proargnames[pronargs + 1:]) n),
+			substr(proname, 7), array_to_string(proargnames[:pronargs], ', '))
+	FROM pg_proc WHERE proname ~ '^hnswc_' AND 'details' = ANY (proargnames) \gexec});
+is( sql(qq{SET enable_seqscan = off; SELECT v FROM t ORDER BY v <-> '[1,1]' LIMIT 1 \\gset
+		SELECT bool_and(details ? 'added_later') FROM view_$_}),
+	't',
+	"a view on $sources[$_] shows a new key"
+) foreach grep { $sources[$_] !~ /prewarm/ } keys @sources;
+$node->stop;
+
+done_testing();
