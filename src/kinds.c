@@ -15,6 +15,7 @@
 
 static const IndexKind hnsw_kind = {
 	.id = KIND_GRAPH,
+	.latest_version = HNSWC_VERSION,
 	.copies_near_duplicates = true,
 	.define_options = graph_define_options,
 	.define_settings = graph_define_settings,
@@ -43,6 +44,7 @@ static const IndexKind hnsw_kind = {
 
 static const IndexKind ivfflat_kind = {
 	.id = KIND_LISTS,
+	.latest_version = HNSWC_MIN_VERSION,
 	.define_options = ivf_define_options,
 	.define_settings = ivf_define_settings,
 	.options = ivfflatoptions,
@@ -97,8 +99,8 @@ static const IndexAmRoutine hnsw_routine = {
 };
 
 /*
- * The cleanup evaluates the index's expression, which may not be safe in a parallel worker. Only the
- * cleanup uses maintenance_work_mem, so workers need no share of it.
+ * The cleanup evaluates the index's expression, which may not be safe in a parallel worker. Only
+ * the cleanup uses maintenance_work_mem, so workers need no share of it.
  */
 static const IndexAmRoutine ivfflat_routine = {
 	COMMON_MEMBERS,

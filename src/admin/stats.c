@@ -148,7 +148,7 @@ other_format_row(ResultRow *row, uint32 version)
 {
 	IndexStats stats = {0};
 
-	if (version > HNSWC_VERSION)
+	if (version > HNSWC_MIN_VERSION)
 		stats.advice = "Connect again: the index has the format of a later release than this "
 					   "session has loaded. After a downgrade, REINDEX the index.";
 	else
@@ -166,7 +166,7 @@ index_row(ResultRow *row, Relation index, bool exact, const IndexTarget *target)
 	uint32 version = version_of(index);
 	IndexStats stats = {0};
 
-	if (version != HNSWC_VERSION)
+	if (!version_is_supported(index))
 		return other_format_row(row, version);
 	kind_of(index)->count(index, exact, &stats);
 	if (target != NULL && !stats.needs_reindex && reindex_restores_flag(target))

@@ -16,7 +16,7 @@ maintenance_memory(void)
 }
 
 /*
- * Returns true and raises a warning if the index has another format version, so that it cannot be
+ * Returns true and raises a warning if the index has a format that is too old, so that it cannot be
  * vacuumed.
  */
 static bool
@@ -51,7 +51,7 @@ hnswvacuumcleanup(IndexVacuumInfo *info, IndexBulkDeleteResult *stats)
 	if (!deleted)
 		stats = palloc0(sizeof(IndexBulkDeleteResult));
 	/* the bulk deletion has raised the warning */
-	if (deleted ? version_of(info->index) == HNSWC_VERSION : !is_abandoned(info->index, stats))
+	if (deleted ? version_is_supported(info->index) : !is_abandoned(info->index, stats))
 		kind_of(info->index)->cleanup(info, stats, deleted);
 	stats->num_pages = RelationGetNumberOfBlocks(info->index);
 	/* rows inserted during vacuum may have been counted in the index but not in the table */

@@ -34,7 +34,7 @@ handler_is_outdated(const PlannerInfo *root, const IndexOptInfo *index)
 {
 	static List *warned = NIL; /* OIDs of the indexes that this session has warned about */
 	Relation relation = index_open(index->indexoid, NoLock);
-	bool outdated = version_of(relation) != HNSWC_VERSION;
+	bool outdated = !version_is_supported(relation);
 
 	Assert(handler_owns_index(index));
 	if (outdated && root->parse->sortClause != NIL && !list_member_oid(warned, index->indexoid))

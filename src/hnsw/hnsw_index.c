@@ -25,7 +25,7 @@ graph_index_create(Relation index, ForkNumber fork, const IndexParams *params,
 			InvalidBlockNumber;
 	if (params->nkeys > 0)
 		meta.key_root = meta.params_block + pages_for(meta.params_size, PAGE_STREAM_SIZE);
-	metapage_create(index, fork, &meta, sizeof(meta), code_params);
+	metapage_create(index, fork, &meta, code_params);
 	if (params->nkeys > 0)
 		metapage_append(index, fork, PAGE_KEY_ROOT, NULL, 0);
 }

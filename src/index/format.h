@@ -2,7 +2,7 @@
  * format.h: the part of the on-disk format that all kinds of index share. See docs/FORMAT.md.
  *
  * Block 0 is the meta page, and parameter pages follow. Each kind describes its other pages itself:
- * hnsw/hnsw_format.h, ivf/ivf_format.h.
+ * hnsw/hnsw_format.h, ivf/ivf_format.h. quantize/code_format.h says which codes an index has.
  */
 #ifndef HNSWC_FORMAT_H
 #define HNSWC_FORMAT_H
@@ -18,6 +18,12 @@
 #include "store/page.h"
 
 #define HNSWC_MAGIC 0x43574E48 /* "HNWC" */
+/*
+ * A library supports all format versions from HNSWC_MIN_VERSION, which is never raised, to the
+ * latest one of the index's kind (IndexKind.latest_version). HNSWC_VERSION is the latest of any
+ * kind. A file has the lowest version that describes it, so that earlier releases can use it, too.
+ */
+#define HNSWC_MIN_VERSION 7
 #define HNSWC_VERSION 7
 #define HNSWC_META_BLOCK 0
 
@@ -60,7 +66,7 @@ typedef enum RerankSource
 typedef struct MetaPage
 {
 	uint32 magic;   /* HNSWC_MAGIC */
-	uint32 version; /* HNSWC_VERSION */
+	uint32 version; /* see HNSWC_MIN_VERSION */
 	uint64 uid;     /* random; changes when the index is rebuilt in the same file */
 	uint32 dims;
 	uint16 m;
@@ -114,15 +120,16 @@ typedef struct MetaPage
 	 * changes.
 	 */
 	uint32 included_types;
+	uint32 kind_fields[56]; /* IvfMeta in ivfflat */
+
+	/*
+	 * New fields go here. Zero must mean what earlier files meant. In these, pd_lower may end
+	 * before the field, and has to be raised when the field is set.
+	 */
 } MetaPage;
 
 /* Added to MetaPage.type if the column has arrays of vectors. */
 #define META_TYPE_ARRAY 0x80
-
-StaticAssertDecl(offsetof(MetaPage, built_blocks) ==
-						 offsetof(MetaPage, termination) + sizeof(TerminationStats) &&
-					 sizeof(MetaPage) == offsetof(MetaPage, built_blocks) + 40,
-				 "MetaPage is part of the on-disk format");
 
 StaticAssertDecl(sizeof(MetaPage) <= BLCKSZ - SizeOfPageHeaderData - sizeof(PageTail),
 				 "the meta page fits its page");

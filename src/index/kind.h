@@ -37,6 +37,7 @@ typedef enum PrewarmWhat
 typedef struct IndexKind
 {
 	uint32 id;                   /* a KindId (library.h); on the meta page */
+	uint32 latest_version;       /* of its format; see HNSWC_MIN_VERSION */
 	bool copies_near_duplicates; /* it keeps these vectors even with RERANK_TABLE */
 
 	/* Options and settings */

@@ -113,7 +113,7 @@ metapage_init(MetaPage *meta, const IndexParams *params, Size params_size)
 {
 	memset(meta, 0, sizeof(*meta));
 	meta->magic = HNSWC_MAGIC;
-	meta->version = HNSWC_VERSION;
+	meta->version = HNSWC_MIN_VERSION;
 	if (!pg_strong_random(&meta->uid, sizeof(meta->uid)))
 		ereport(ERROR,
 				(errcode(ERRCODE_INTERNAL_ERROR), errmsg("could not generate a random number")));
@@ -157,11 +157,10 @@ metapage_append(Relation index, ForkNumber fork, PageKind kind, const void *data
 }
 
 void
-metapage_create(Relation index, ForkNumber fork, const MetaPage *meta, Size size,
-				const void *code_params)
+metapage_create(Relation index, ForkNumber fork, const MetaPage *meta, const void *code_params)
 {
 	Assert(RelationGetNumberOfBlocksInFork(index, fork) == 0);
-	metapage_append(index, fork, PAGE_META, meta, size);
+	metapage_append(index, fork, PAGE_META, meta, sizeof(*meta));
 	for (Size done = 0; done < meta->params_size; done += PAGE_STREAM_SIZE)
 		metapage_append(index, fork, PAGE_PARAMS, (const char *) code_params + done,
 						Min(meta->params_size - done, PAGE_STREAM_SIZE));

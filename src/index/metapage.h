@@ -12,10 +12,10 @@
 extern void metapage_init(MetaPage *meta, const IndexParams *params, Size params_size);
 
 /*
- * Creates the meta page and the parameter pages in an empty fork. `meta` has `size` bytes, because
- * a kind may add fields. Only pages of the init fork are logged.
+ * Creates the meta page and the parameter pages in an empty fork. Only pages of the init fork are
+ * logged.
  */
-extern void metapage_create(Relation index, ForkNumber fork, const MetaPage *meta, Size size,
+extern void metapage_create(Relation index, ForkNumber fork, const MetaPage *meta,
 							const void *code_params);
 
 /* Appends a further page as metapage_create() does. It begins with `size` bytes of data. */

@@ -60,8 +60,8 @@ typedef struct IndexState
 
 /*
  * Opens an index. The state stays valid until the
- * end of the transaction. Raises ERRCODE_INDEX_CORRUPTED if the file is not an index of this format
- * version. The caller holds no page lock.
+ * end of the transaction. Raises ERRCODE_INDEX_CORRUPTED if the file is not an index of a
+ * supported format. The caller holds no page lock.
  */
 extern IndexState *state_get(Relation index);
 

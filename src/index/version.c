@@ -1,7 +1,7 @@
 /*
- * version.c: handles indexes whose file has another format version than this library supports.
+ * version.c: handles indexes whose format this library does not support.
  *
- * After an upgrade of the extension, an index may have an older format until it is rebuilt. It can
+ * An index of pgvector, or of a release before 0.4.0, keeps its format until it is rebuilt. It can
  * be neither searched nor changed. The planner ignores it, so queries read the table, and changes
  * of the table are not applied to the index. Before the first such change, the index is marked as
  * abandoned. Otherwise an older library, which can read its format, would miss new rows and return
@@ -19,7 +19,7 @@
  */
 #include "postgres.h"
 
-#include "index/format.h"
+#include "index/kind.h"
 #include "index/version.h"
 #include "store/store.h"
 
@@ -28,44 +28,45 @@
 #define ABANDONED_MAGIC 0x58574E48 /* "HNWX" */
 #define ABANDONED_VERSION 0
 
-/* Like version_of(), but always reads the meta page. rd_amcache is set if the version is right. */
-static uint32
-read_version(Relation index)
+/* Also sets rd_amcache if the format is supported, and otherwise clears it. */
+uint32
+version_of(Relation index)
 {
-	uint32 version = HNSWC_VERSION;
-	uint32 magic;
-	Buffer buffer;
-	Page page;
+	uint32 version = HNSWC_MIN_VERSION;
 
 	if (index->rd_amcache != NULL)
 		pfree(index->rd_amcache);
 	index->rd_amcache = NULL;
-	if (RelationGetNumberOfBlocks(index) == 0)
-		return HNSWC_VERSION;
-	buffer = page_lock(index, HNSWC_META_BLOCK, PAGE_ANY, BUFFER_LOCK_SHARE);
-	page = BufferGetPage(buffer);
-	magic = PageIsNew(page) ? 0 : page_meta(page)->magic;
-	if (magic == PGVECTOR_MAGIC || magic == ABANDONED_MAGIC)
-		version = ABANDONED_VERSION;
-	else if (magic == HNSWC_MAGIC)
-		version = page_meta(page)->version;
-	page_unlock(buffer);
-	if (version == HNSWC_VERSION)
+	if (RelationGetNumberOfBlocks(index) > 0)
+	{
+		Buffer buffer = page_lock(index, HNSWC_META_BLOCK, PAGE_ANY, BUFFER_LOCK_SHARE);
+		Page page = BufferGetPage(buffer);
+		uint32 magic = PageIsNew(page) ? 0 : page_meta(page)->magic;
+
+		if (magic == PGVECTOR_MAGIC || magic == ABANDONED_MAGIC)
+			version = ABANDONED_VERSION;
+		else if (magic == HNSWC_MAGIC)
+			version = page_meta(page)->version;
+		page_unlock(buffer);
+	}
+	if (version >= HNSWC_MIN_VERSION && version <= kind_of(index)->latest_version)
 		index->rd_amcache = MemoryContextAlloc(index->rd_indexcxt, 1);
 	return version;
 }
 
-uint32
-version_of(Relation index)
+bool
+version_is_supported(Relation index)
 {
-	return index->rd_amcache != NULL ? HNSWC_VERSION : read_version(index);
+	if (index->rd_amcache == NULL)
+		(void) version_of(index);
+	return index->rd_amcache != NULL;
 }
 
-/* Adds the hint to a message about an index of this format version. */
+/* Adds the hint to a message about an index of this unsupported format version. */
 static int
 errhint_version(uint32 version)
 {
-	if (version > HNSWC_VERSION)
+	if (version > HNSWC_MIN_VERSION)
 		return errhint("Connect again: this session has loaded an earlier release. After a "
 					   "downgrade, REINDEX the index.");
 	return errhint("REINDEX the index.");
@@ -74,19 +75,19 @@ errhint_version(uint32 version)
 void
 version_check(Relation index)
 {
-	uint32 version = read_version(index);
+	uint32 version = version_of(index);
 
-	if (version == HNSWC_VERSION)
+	if (version_is_supported(index))
 		return;
-	ereport(
-		ERROR,
-		(errcode(ERRCODE_INDEX_CORRUPTED),
-		 version == 0
-			 ? errmsg("index \"%s\" was built by another release or implementation",
-					  RelationGetRelationName(index))
-			 : errmsg("index \"%s\" has format version %u, but this library supports version %u",
-					  RelationGetRelationName(index), version, HNSWC_VERSION),
-		 errhint_version(version)));
+	ereport(ERROR,
+			(errcode(ERRCODE_INDEX_CORRUPTED),
+			 version == 0 ? errmsg("index \"%s\" was built by another release or implementation",
+								   RelationGetRelationName(index))
+						  : errmsg("index \"%s\" has format version %u, but this library supports "
+								   "versions %u to %u",
+								   RelationGetRelationName(index), version, HNSWC_MIN_VERSION,
+								   kind_of(index)->latest_version),
+			 errhint_version(version)));
 }
 
 void
@@ -103,16 +104,19 @@ version_warn_unused(Relation index)
 bool
 version_abandon_if_old(Relation index)
 {
-	uint32 version = version_of(index);
 	Buffer buffer;
 	PageEdit edit;
 	MetaPage *meta;
 	int page;
 
-	if (version == HNSWC_VERSION)
+	if (version_is_supported(index))
 		return false;
-	if (version > HNSWC_VERSION)
+	if (version_of(index) >= HNSWC_MIN_VERSION)
+	{
+		/* raises an error, unless the version has just been lowered */
 		version_check(index);
+		return false;
+	}
 	buffer = page_lock(index, HNSWC_META_BLOCK, PAGE_ANY, BUFFER_LOCK_EXCLUSIVE);
 	meta = page_meta(BufferGetPage(buffer));
 	if (meta->magic != ABANDONED_MAGIC)

@@ -192,20 +192,16 @@ ivf_prepare_cells(Relation heap, Relation index, IndexInfo *info, IndexParams *p
 	int nprocesses = plan != NULL ? build_workers(heap, info) + 1 : 1;
 	IvfCells *own = MemoryContextAlloc(old, sizeof(IvfCells));
 	KMeans cells = train(params, sample, nprocesses, code_params, own);
-	struct
-	{
-		MetaPage common;
-		IvfMeta own;
-	} meta;
+	IvfMeta lists = {0};
+	MetaPage meta;
 
 	/* the padding and the parameters are the same for 1 to 8 bits */
 	if (needs_finer_codes(index, params, sample))
 		params->spec.bits = options_default_bits(&params->spec);
-	memset(&meta, 0, sizeof(meta));
-	metapage_init(&meta.common, params, ivf_params_size(params));
-	meta.own.end = meta.common.params_block + pages_for(meta.common.params_size, PAGE_STREAM_SIZE);
-	metapage_create(index, plan != NULL ? MAIN_FORKNUM : INIT_FORKNUM, &meta.common, sizeof(meta),
-					code_params);
+	metapage_init(&meta, params, ivf_params_size(params));
+	lists.end = meta.params_block + pages_for(meta.params_size, PAGE_STREAM_SIZE);
+	memcpy(meta.kind_fields, &lists, sizeof(lists));
+	metapage_create(index, plan != NULL ? MAIN_FORKNUM : INIT_FORKNUM, &meta, code_params);
 	own->ncells = cells.ngroups > 0 ? cells.first[cells.ngroups] : 1;
 	if (own->ncells > 1)
 		write_cells(index, cells.centroids, own->ncells);

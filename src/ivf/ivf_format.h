@@ -72,7 +72,7 @@ typedef struct SegmentHeader
 
 StaticAssertDecl(sizeof(SegmentHeader) == 224, "SegmentHeader is part of the on-disk format");
 
-/* Follows MetaPage on the meta page. */
+/* The contents of MetaPage.kind_fields. */
 typedef struct IvfMeta
 {
 	ListRef root;     /* block 0: the index has never had a row */
@@ -83,6 +83,8 @@ typedef struct IvfMeta
 	BlockNumber pending;           /* chain of segments that are neither in the tree nor free */
 	BlockNumber free[IVF_CLASSES]; /* chains of free segments, by size */
 } IvfMeta;
+
+StaticAssertDecl(sizeof(IvfMeta) <= sizeof(((MetaPage *) NULL)->kind_fields), "IvfMeta fits");
 
 /* The contents of the parameter pages. */
 typedef struct IvfParams
@@ -124,7 +126,7 @@ ivf_class_pages(int size_class)
 static inline IvfMeta *
 ivf_meta(Page page)
 {
-	return (IvfMeta *) (page_meta(page) + 1);
+	return (IvfMeta *) page_meta(page)->kind_fields;
 }
 
 /* Returns the header of the segment that begins with this page. */

@@ -10,11 +10,6 @@
 
 #include "quantize/quantizer.h"
 
-/*
- * Minimum number of dimensions for 1-bit codes. With 128, their errors made searches in memory take
- * 1.7 times as long.
- */
-#define ONE_BIT_MIN_DIMS 256
 /* Maximum number of codes in one call of one_bit_distances(). */
 #define ONE_BIT_BATCH 64
 

@@ -31,6 +31,7 @@
 #include <stdint.h>
 
 #include "distance/distance.h"
+#include "quantize/code_format.h"
 
 /* Less than one bit per dimension: the number of dimensions per bit, negative; see pq.h. */
 #define CODE_BITS_1_2 (-2)
@@ -40,13 +41,6 @@
 
 #define CODE_MAX_DIMS 16000
 #define CODE_MAX_BINARY_DIMS 64000
-/*
- * Below this number of dimensions, a random rotation spreads the error of a code less evenly. Error
- * bounds are widened then, and codes have more bits by default.
- */
-#define CODE_FEW_DIMS 64
-/* Bits per dimension with which estimates are precise enough to select neighbors by. */
-#define CODE_FINE_BITS_FOR(dims) ((dims) < CODE_FEW_DIMS ? 8 : 4)
 
 /* The types of vectors. Stored in the meta page of an index: only append to this list. */
 typedef enum ElementTypeId

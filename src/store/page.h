@@ -106,7 +106,7 @@ extern void page_init(Page page, PageKind kind);
 
 /*
  * Asserts at compile time that a field of an on-disk structure has the offset that docs/FORMAT.md
- * gives. If this fails after a change, update HNSWC_VERSION and docs/FORMAT.md as well.
+ * gives. Existing files keep these offsets, so they must not change.
  */
 #define ASSERT_OFFSET(type, field, at) \
 	StaticAssertDecl(offsetof(type, field) == (at), "see docs/FORMAT.md: " #type "." #field)

@@ -29,12 +29,6 @@
 #include "utils/lsyscache.h"
 #include "utils/varbit.h"
 
-/*
- * Number of dimensions of a sketch; a power of two. The error of an inner product is about 2 % of
- * the product of the lengths.
- */
-#define SPARSE_SKETCH_DIMS 2048
-
 StaticAssertDecl(VECTOR_MAX_DIM == CODE_MAX_DIMS && HALFVEC_MAX_DIM == CODE_MAX_DIMS &&
 					 INT8VEC_MAX_DIM == CODE_MAX_DIMS && SPARSE_SKETCH_DIMS <= CODE_MAX_DIMS,
 				 "a vector of every length has a code");
