@@ -26,9 +26,10 @@
 /* Beam widths that hnswc_recall() measures by default, in addition to the one in use. */
 static const int default_beam_widths[] = {20, 40, 80, 160, 320};
 
-/* Beam widths that hnswc_calibrate() measures. */
-static const int calibration_beam_widths[] = {
-	10, 20, 30, 40, 60, 80, 120, 160, 240, 320, 480, 640, CALIBRATION_MAX_BEAM_WIDTH};
+/* Beam widths that hnswc_calibrate() measures, and those that it adds for a very large index. */
+static const int calibration_beam_widths[] = {10,  20,  30,  40,  60,  80,  120,
+											  160, 240, 320, 480, 640, 1000};
+static const int large_beam_widths[] = {1500, 2500, 4000, 6000, CALIBRATION_MAX_BEAM_WIDTH};
 
 /* Returns an integer argument, which must be from 1 to `most`. */
 static int
@@ -64,8 +65,7 @@ static void
 set_beam_widths(RecallSample *sample, ArrayType *array)
 {
 	Relation index = sample->target.index;
-	int most = kind_of(index)->max_beam_width;
-	ScanSettings settings = settings_of(index);
+	const IndexKind *kind = kind_of(index);
 	const int *beam_widths = default_beam_widths;
 	int n = lengthof(default_beam_widths);
 
@@ -80,23 +80,36 @@ set_beam_widths(RecallSample *sample, ArrayType *array)
 	sample->rows = palloc((n + 1) * sizeof(RecallRow));
 	for (int i = 0; i < n; i++)
 	{
-		/* the present number of leaves of ivfflat may be 0, for automatic */
-		if ((beam_widths[i] < 1 && beam_widths[i] != settings.beam_width) || beam_widths[i] > most)
-			ereport(ERROR,
-					(errcode(ERRCODE_INVALID_PARAMETER_VALUE),
-					 errmsg("beam_widths must be from 1 to %d, not %d", most, beam_widths[i])));
+		if (beam_widths[i] < kind->min_beam_width || beam_widths[i] > kind->max_beam_width)
+			ereport(ERROR, (errcode(ERRCODE_INVALID_PARAMETER_VALUE),
+							errmsg("beam_widths must be from %d to %d, not %d",
+								   kind->min_beam_width, kind->max_beam_width, beam_widths[i])));
 		add_beam_width(sample, beam_widths[i]);
 	}
 	if (array == NULL)
 		add_beam_width(sample,
-					   settings.beam_width > 0 ? kind_of(index)->beam_width_in_use(index) : 0);
+					   settings_of(index).beam_width > 0 ? kind->beam_width_in_use(index) : 0);
+}
+
+/* Sets the beam widths of a calibration. The last one is at least the one that is in use. */
+static void
+set_calibration_beam_widths(RecallSample *sample)
+{
+	int in_use = kind_of(sample->target.index)->beam_width_in_use(sample->target.index);
+
+	sample->rows = palloc((lengthof(calibration_beam_widths) + lengthof(large_beam_widths)) *
+						  sizeof(RecallRow));
+	for (int i = 0; i < lengthof(calibration_beam_widths); i++)
+		add_beam_width(sample, calibration_beam_widths[i]);
+	for (int i = 0; i < lengthof(large_beam_widths); i++)
+		if (sample->rows[sample->nrows - 1].beam_width < in_use)
+			add_beam_width(sample, large_beam_widths[i]);
 }
 
 /* Opens the index, which is the first argument. `k` is the number of the argument k. */
 static void
 begin(RecallSample *sample, FunctionCallInfo fcinfo, int k)
 {
-	settings_check_ours();
 	sample->k = read_argument(fcinfo, k, "k", MAX_K);
 	target_open(&sample->target, PG_GETARG_OID(0), false);
 	/* raises an error if the index cannot be read */
@@ -130,9 +143,9 @@ run(RecallSample *sample, FunctionCallInfo fcinfo)
 	target_close(&sample->target);
 }
 
-/* Sets the index's option "calibration" to what was measured. */
+/* Sets the index's option "calibration" to what was measured with this number of rows. */
 static void
-store_calibration(const RecallSample *sample, Oid index)
+store_calibration(const RecallSample *sample, Oid index, double rows)
 {
 	StringInfoData command;
 
@@ -141,9 +154,8 @@ store_calibration(const RecallSample *sample, Oid index)
 					 quote_qualified_identifier(get_namespace_name(get_rel_namespace(index)),
 												get_rel_name(index)));
 	for (int i = 0; i < sample->nrows; i++)
-		appendStringInfo(&command, "%s%d:%.4g", i > 0 ? "," : "", sample->rows[i].beam_width,
-						 sample->rows[i].recall);
-	appendStringInfoString(&command, "')");
+		appendStringInfo(&command, "%d:%.4g,", sample->rows[i].beam_width, sample->rows[i].recall);
+	appendStringInfo(&command, "rows:%.0f')", Max(rows, 1));
 	SPI_connect();
 	if (SPI_execute(command.data, false, 0) != SPI_OK_UTILITY)
 		elog(ERROR, "could not execute \"%s\"", command.data);
@@ -201,6 +213,7 @@ hnswc_calibrate(PG_FUNCTION_ARGS)
 {
 	RecallSample sample = {.are_rows = PG_ARGISNULL(1)};
 	const char *name;
+	double rows;
 
 	PreventCommandIfReadOnly("hnswc_calibrate()");
 	PreventCommandDuringRecovery("hnswc_calibrate()");
@@ -213,9 +226,8 @@ hnswc_calibrate(PG_FUNCTION_ARGS)
 	name = pstrdup(RelationGetRelationName(sample.target.index));
 	if (!sample.target.is_owner)
 		aclcheck_error(ACLCHECK_NOT_OWNER, OBJECT_INDEX, name);
-	sample.rows = palloc((lengthof(calibration_beam_widths) + 1) * sizeof(RecallRow));
-	for (int i = 0; i < lengthof(calibration_beam_widths); i++)
-		add_beam_width(&sample, calibration_beam_widths[i]);
+	set_calibration_beam_widths(&sample);
+	rows = state_estimate_rows(state_get(sample.target.index));
 	/* closes the index, because ALTER INDEX refuses one that the session has open */
 	run(&sample, fcinfo);
 	if (sample.n < MIN_CALIBRATION_QUERIES)
@@ -225,6 +237,6 @@ hnswc_calibrate(PG_FUNCTION_ARGS)
 	if (isnan(sample.rows[0].recall))
 		ereport(ERROR, (errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
 						errmsg("index \"%s\" has no rows for the queries to find", name)));
-	store_calibration(&sample, PG_GETARG_OID(0));
+	store_calibration(&sample, PG_GETARG_OID(0), rows);
 	PG_RETURN_NULL();
 }

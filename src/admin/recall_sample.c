@@ -319,12 +319,7 @@ measure_beam_width(RecallState *state, RecallRow *row)
 	int64 right = 0;
 	int64 wanted = 0;
 
-	/*
-	 * Only the default of a very large index can exceed the setting's range. It is measured first,
-	 * while the setting is still unset.
-	 */
-	if (row->beam_width <= kind_of(state->index)->max_beam_width)
-		set_option(kind_of(state->index)->beam_width_setting, psprintf("%d", row->beam_width));
+	settings_measure(RelationGetRelid(state->index), row->beam_width);
 	for (int q = 0; q < n; q++)
 	{
 		const NearestRows *exact = &state->queries[q].exact;
@@ -367,6 +362,7 @@ measure_beam_widths(RecallState *state)
 	PG_FINALLY();
 	{
 		hooks_use_only(InvalidOid);
+		settings_measure(InvalidOid, 0);
 		last_scan = saved_scan;
 	}
 	PG_END_TRY();

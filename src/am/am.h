@@ -80,13 +80,9 @@ handler_vector_column(const IndexOptInfo *index)
  */
 extern void settings_init(const IndexKind *const *kinds, bool with_pgvector_names);
 /*
- * Raises an error if pgvector has defined the settings of this session, which then have no effect
- * on our indexes.
- */
-extern void settings_check_ours(void);
-/*
- * Returns the settings for searching an index now. For each of them, the session's setting counts
- * if it is set, otherwise the index's option, otherwise the default.
+ * Returns the settings for planning a search of an index. For each of them, the session's setting
+ * counts if it is set, otherwise the index's option, otherwise the default. Does not read the
+ * index.
  */
 extern ScanSettings settings_of(Relation index);
 
@@ -101,24 +97,36 @@ struct config_generic;
  */
 extern double settings_pgvector(const char *name, const struct config_generic **record, double own);
 /*
- * Returns the beam width that gives the recall which is asked for; 0 if there is none, or no
- * calibration.
+ * Lets searches of an index use a beam width in place of the session's setting, whose range may be
+ * pgvector's. The caller must end this with InvalidOid, also after an error.
  */
-extern int settings_calibrated_beam_width(Relation index);
+extern void settings_measure(Oid index, int beam_width);
+/* Returns the beam width that settings_measure() has set for an index, or else `setting`. */
+extern int settings_measured_or(Relation index, int setting);
+
+/* The beam width that has given a recall when the index was calibrated. */
+typedef struct CalibratedWidth
+{
+	int beam_width; /* 0: no recall is asked for, or there is no calibration */
+	double growth;  /* factor by which the index's rows have grown since; at least 1 */
+} CalibratedWidth;
+
+/* Returns the beam width for the recall that is asked for. The index has `rows` rows now. */
+extern CalibratedWidth settings_calibrated(Relation index, double rows);
 
 /* calibration.c */
 
 /* Greatest beam width that hnswc_calibrate() measures. No IndexKind.max_beam_width is less. */
-#define CALIBRATION_MAX_BEAM_WIDTH 1000
+#define CALIBRATION_MAX_BEAM_WIDTH 10000
 
 /* Raises an error unless this is a valid value of the option "calibration", or NULL. */
 extern void calibration_check(const char *calibration);
 
 /*
  * Returns the smallest beam width with which hnswc_calibrate() has measured the recall, or the
- * largest that it has measured if none is enough.
+ * largest that it has measured if none is enough. The index has `rows` rows now.
  */
-extern int calibration_beam_width(const char *calibration, double recall);
+extern CalibratedWidth calibration_lookup(const char *calibration, double recall, double rows);
 
 /* options.c */
 

@@ -1,10 +1,13 @@
 /*
  * calibration.c: the index option "calibration", which hnswc_calibrate() writes.
  *
- * It has pairs of a beam width and the recall that was measured with it, in ascending order, such
- * as "40:0.95,80:0.98".
+ * It has pairs of a beam width and the recall that was measured with it, in ascending order, and
+ * then the number of rows that the index had: "40:0.95,80:0.98,rows:100000". Release 0.4.0 wrote no
+ * rows. Its searches read only the pairs, so they work with both forms.
  */
 #include "postgres.h"
+
+#include <math.h>
 
 #include "am/am.h"
 
@@ -25,6 +28,19 @@ next_pair(const char **calibration, int *beam_width, double *recall)
 	return true;
 }
 
+/* Reads "rows:number" and advances the pointer. Returns 0 if there is no such text. */
+static double
+next_rows(const char **calibration)
+{
+	int length = 0;
+	double rows;
+
+	if (sscanf(*calibration, "rows:%lf%n", &rows, &length) != 1 || rows < 1 || !isfinite(rows))
+		return 0;
+	*calibration += length;
+	return rows;
+}
+
 void
 calibration_check(const char *calibration)
 {
@@ -37,20 +53,23 @@ calibration_check(const char *calibration)
 	while (next_pair(&calibration, &beam_width, &recall) && beam_width > before &&
 		   beam_width <= CALIBRATION_MAX_BEAM_WIDTH)
 		before = beam_width;
+	(void) next_rows(&calibration);
 	if (*calibration != '\0' || before == 0 || beam_width != before)
 		ereport(ERROR, (errcode(ERRCODE_INVALID_PARAMETER_VALUE),
 						errmsg("invalid value for option \"calibration\""),
 						errhint("It is written by hnswc_calibrate().")));
 }
 
-int
-calibration_beam_width(const char *calibration, double recall)
+CalibratedWidth
+calibration_lookup(const char *calibration, double recall, double rows)
 {
+	const char *after_pairs = strstr(calibration, "rows:");
+	double earlier_rows = after_pairs != NULL ? next_rows(&after_pairs) : 0;
+	CalibratedWidth result = {.growth = earlier_rows > 0 ? Max(rows / earlier_rows, 1) : 1};
 	double measured;
-	int beam_width = 0;
 
-	while (next_pair(&calibration, &beam_width, &measured) && measured < recall)
+	while (next_pair(&calibration, &result.beam_width, &measured) && measured < recall)
 		;
-	Assert(beam_width >= 1 && beam_width <= CALIBRATION_MAX_BEAM_WIDTH);
-	return beam_width;
+	Assert(result.beam_width >= 1 && result.beam_width <= CALIBRATION_MAX_BEAM_WIDTH);
+	return result;
 }

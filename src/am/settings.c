@@ -1,6 +1,6 @@
 /*
- * settings.c: how an index is searched: the settings of a session, and the options ef_search and
- * recall of an index.
+ * settings.c: how an index is searched: the settings of a session, and the options ef_search,
+ * leaves and recall of an index.
  *
  * A setting that is set anywhere counts: in the session or the transaction, for the role, the
  * database, a function or the server. Otherwise the index's option counts, and if there is none,
@@ -8,7 +8,8 @@
  *
  * A recall that is asked for, by the setting hnswc.recall or the index's option, raises the beam
  * width to the value with which hnswc_calibrate() has found that recall. It never lowers a beam
- * width that is set. The default ef_search of a graph then does not grow with its rows.
+ * width that is set. If the index has grown since, that value grows by the same factor as the
+ * kind's default.
  *
  * PostgreSQL reloads a relation's options after ALTER INDEX, so they apply to the next scan.
  */
@@ -22,14 +23,15 @@
 #include "utils/guc.h"
 #include "utils/memutils.h"
 
-/* True if this library has defined the settings that pgvector has, too. */
-static bool has_pgvector_names = false;
-
 /* PostgreSQL's record of hnswc.recall, which says whether a value was set. */
 static const struct config_generic *recall_record;
 
 /* The value of hnswc.recall; 0 if no recall is asked for. */
 static double session_recall;
+
+/* See settings_measure(). */
+static Oid measured_index = InvalidOid;
+static int measured_beam_width;
 
 const struct config_enum_entry settings_iterative_scans[] = {
 	{"off", ITERATIVE_SCAN_OFF, false},
@@ -53,13 +55,14 @@ pgvector_has_settings(void)
 void
 settings_init(const IndexKind *const *kinds, bool with_pgvector_names)
 {
+	bool has_pgvector_names = with_pgvector_names && !pgvector_has_settings();
+
 	DefineCustomRealVariable(
 		"hnswc.recall", "Sets the fraction of the nearest rows that searches should find.",
 		"It raises hnsw.ef_search or hnswc.leaves to the value that hnswc_calibrate() has "
 		"measured for the index. Zero turns that off.",
 		&session_recall, 0, 0, HNSWC_MAX_RECALL, PGC_USERSET, GUC_EXPLAIN, NULL, NULL, NULL);
 	recall_record = FIND_SETTING("hnswc.recall");
-	has_pgvector_names = with_pgvector_names && !pgvector_has_settings();
 	for (int i = 0; kinds[i] != NULL; i++)
 		kinds[i]->define_settings(has_pgvector_names);
 	if (with_pgvector_names && !has_pgvector_names && !IsParallelWorker())
@@ -71,15 +74,6 @@ settings_init(const IndexKind *const *kinds, bool with_pgvector_names)
 					   "settings."),
 			 errhint("Remove pgvector's library \"vector\" from shared_preload_libraries, "
 					 "session_preload_libraries and local_preload_libraries, and connect again.")));
-}
-
-void
-settings_check_ours(void)
-{
-	if (!has_pgvector_names && !this_library->follows_pgvector)
-		ereport(ERROR, (errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
-						errmsg("the settings hnsw.* are pgvector's in this session"),
-						errdetail("pgvector's library was loaded first.")));
 }
 
 double
@@ -120,20 +114,32 @@ warn_uncalibrated(Relation index)
 							  quote_identifier(RelationGetRelationName(index)))));
 }
 
+void
+settings_measure(Oid index, int beam_width)
+{
+	measured_index = index;
+	measured_beam_width = beam_width;
+}
+
 int
-settings_calibrated_beam_width(Relation index)
+settings_measured_or(Relation index, int setting)
+{
+	return RelationGetRelid(index) == measured_index ? measured_beam_width : setting;
+}
+
+CalibratedWidth
+settings_calibrated(Relation index, double rows)
 {
 	const IndexOptions *options = options_of(index);
 	double recall = options->recall != OPTION_NOT_GIVEN && recall_record->source == PGC_S_DEFAULT
 						? options->recall
 						: session_recall;
 
-	if (recall == 0)
-		return 0;
-	if (options->calibration != 0)
-		return calibration_beam_width((const char *) options + options->calibration, recall);
-	warn_uncalibrated(index);
-	return 0;
+	if (recall > 0 && options->calibration != 0)
+		return calibration_lookup((const char *) options + options->calibration, recall, rows);
+	if (recall > 0)
+		warn_uncalibrated(index);
+	return (CalibratedWidth){.growth = 1};
 }
 
 ScanSettings
@@ -141,7 +147,7 @@ settings_of(Relation index)
 {
 	ScanSettings settings;
 
-	kind_of(index)->settings(index, &settings);
+	kind_of(index)->settings(index, Max(index->rd_rel->reltuples, 0), &settings);
 	Assert(settings.iterative_scan >= ITERATIVE_SCAN_OFF &&
 		   settings.iterative_scan <= ITERATIVE_SCAN_RELAXED);
 	return settings;

@@ -12,7 +12,8 @@
 #define HNSWC_DEFAULT_M 16
 #define HNSWC_DEFAULT_EF_CONSTRUCTION 64
 #define HNSWC_DEFAULT_EF_SEARCH 40
-#define HNSWC_MAX_EF_SEARCH 1000
+/* Above the default for a graph with as many nodes as there are addresses, which is 8,550. */
+#define HNSWC_MAX_EF_SEARCH 10000
 
 typedef struct GraphOptions
 {
@@ -28,7 +29,8 @@ typedef struct GraphSettings
 {
 	bool adaptive_search;
 	int m;                 /* the option, for the planner */
-	bool ef_search_is_set; /* by the user; otherwise it grows with the rows */
+	bool ef_search_is_set; /* by the user or a target recall; otherwise it is the default */
+	CalibratedWidth calibrated;
 } GraphSettings;
 
 /* Returns the settings that only hnsw has. */
@@ -45,7 +47,7 @@ extern bytea *hnswoptions(Datum reloptions, bool validate);
 extern void graph_choose_params(const IndexOptions *options, const ElementType *type,
 								bool is_table_cheap, IndexParams *params);
 extern void graph_define_settings(bool with_pgvector_names);
-extern void graph_settings(Relation index, ScanSettings *settings);
+extern void graph_settings(Relation index, double rows, ScanSettings *settings);
 extern int graph_ef_search_in_use(Relation index);
 /* Returns ef_search for a search of this number of rows. */
 extern int graph_ef_search(const ScanSettings *settings, double rows);

@@ -86,43 +86,62 @@ follow_pgvector(ScanSettings *s)
 }
 
 void
-graph_settings(Relation index, ScanSettings *settings)
+graph_settings(Relation index, double rows, ScanSettings *settings)
 {
 	const GraphOptions *options = (const GraphOptions *) options_of(index);
 	GraphSettings *own = palloc(sizeof(GraphSettings));
-	int calibrated = settings_calibrated_beam_width(index);
 
 	*settings = session;
-	*own = (GraphSettings){adaptive_search, options->m};
+	*own = (GraphSettings){adaptive_search, options->m,
+						   .calibrated = settings_calibrated(index, rows)};
 	settings->own = own;
 	if (ef_search_record == NULL || ef_search_record->source == PGC_S_DEFAULT)
 		settings->beam_width = options->ef_search;
 	follow_pgvector(settings);
-	own->ef_search_is_set = settings->beam_width != OPTION_NOT_GIVEN || calibrated > 0;
+	settings->beam_width = settings_measured_or(index, settings->beam_width);
+	own->ef_search_is_set =
+		settings->beam_width != OPTION_NOT_GIVEN || own->calibrated.beam_width > 0;
 	if (settings->beam_width == OPTION_NOT_GIVEN)
 		settings->beam_width = HNSWC_DEFAULT_EF_SEARCH;
-	settings->beam_width = Max(Min(settings->beam_width, HNSWC_MAX_EF_SEARCH), Max(calibrated, 1));
+	settings->beam_width =
+		Max(Min(settings->beam_width, HNSWC_MAX_EF_SEARCH), Max(own->calibrated.beam_width, 1));
 	Assert(settings->beam_width >= 1 && settings->beam_width <= HNSWC_MAX_EF_SEARCH);
 }
 
-int
-graph_ef_search(const ScanSettings *settings, double rows)
+/* Returns the default ef_search for a graph with this number of rows. */
+static int
+default_ef_search(double rows)
 {
 	/* a graph cannot have more nodes than addresses */
 	double ratio = Max(Min(rows, PG_UINT32_MAX) / SMALL_GRAPH, 1);
 	double grown = HNSWC_DEFAULT_EF_SEARCH * pow(ratio, EF_SEARCH_EXPONENT);
 
-	if (graph_own_settings(settings)->ef_search_is_set)
-		return settings->beam_width;
 	return (int) grown / EF_SEARCH_STEP * EF_SEARCH_STEP;
+}
+
+int
+graph_ef_search(const ScanSettings *settings, double rows)
+{
+	const GraphSettings *own = graph_own_settings(settings);
+	int calibrated = own->calibrated.beam_width;
+
+	if (!own->ef_search_is_set)
+		return default_ef_search(rows);
+	/* the graph of a key is assumed to have grown by the same factor as the whole index */
+	if (own->calibrated.growth > 1)
+		calibrated =
+			calibrated * default_ef_search(rows) / default_ef_search(rows / own->calibrated.growth);
+	return Max(settings->beam_width, Min(calibrated, HNSWC_MAX_EF_SEARCH));
 }
 
 int
 graph_ef_search_in_use(Relation index)
 {
-	ScanSettings settings = settings_of(index);
 	const IndexState *state = state_get(index);
+	double rows = state_estimate_rows(state);
+	ScanSettings settings;
 
+	graph_settings(index, rows, &settings);
 	/* each key has its own ef_search; report the ef_search of keys with few rows */
-	return graph_ef_search(&settings, state->params.nkeys > 0 ? 0 : state_estimate_rows(state));
+	return graph_ef_search(&settings, state->params.nkeys > 0 ? 0 : rows);
 }

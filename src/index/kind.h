@@ -54,12 +54,15 @@ typedef struct IndexKind
 	 */
 	void (*choose_params)(const struct IndexOptions *options, const struct ElementType *type,
 						  bool is_table_cheap, struct IndexParams *params);
-	/* Sets *settings to those for searching an index now. Allocates in the current context. */
-	void (*settings)(Relation index, struct ScanSettings *settings);
+	/*
+	 * Sets *settings to those for searching an index that has `rows` rows now. Does not read the
+	 * index. Allocates in the current context.
+	 */
+	void (*settings)(Relation index, double rows, struct ScanSettings *settings);
 	/* Returns the beam width with which a search of the whole index starts now, also by default. */
 	int (*beam_width_in_use)(Relation index);
-	/* The setting that ScanSettings.beam_width comes from, and its maximum. */
-	const char *beam_width_setting;
+	/* The range of the setting that ScanSettings.beam_width comes from. */
+	int min_beam_width;
 	int max_beam_width;
 	/* Names in `details` and in logs: of that setting, and of the beam width that was used. */
 	const char *beam_width_name;

@@ -268,14 +268,19 @@ output_remaining(MaxSimSource *ivf, VectorScan *so, double nleaves)
 	} while (gains_load_spilled(ivf->rows, 0));
 }
 
+double
+ivf_max_sim_default_leaves(double nleaves)
+{
+	return Max(AUTO_FACTOR * cbrt(nleaves), MIN_AUTO_LEAVES);
+}
+
 /* Returns the number of leaves for each vector, to find `wanted` rows if this fraction passes. */
 static double
 leaves_for(const MaxSimSource *ivf, const VectorScan *so, double wanted, double selectivity)
 {
 	double nleaves = ivf->search->meta.nleaves;
-	double automatic = Max(AUTO_FACTOR * cbrt(nleaves), MIN_AUTO_LEAVES);
 
-	return ceil(ivf_first_leaves(&so->settings, nleaves, automatic) *
+	return ceil(ivf_first_leaves(&so->settings, nleaves, ivf_max_sim_default_leaves(nleaves)) *
 				pow(Max(wanted / EXPECTED_LIMIT, 1) / selectivity, LEAVES_EXPONENT));
 }
 

@@ -22,6 +22,8 @@ ivf_define_options(void)
 	add_int_reloption(ivfflat_relopt_kind, "lists",
 					  "Number of probes that stands for the whole index", IVFFLAT_DEFAULT_LISTS, 1,
 					  IVFFLAT_MAX_LISTS, AccessExclusiveLock);
+	add_int_reloption(ivfflat_relopt_kind, "leaves", "Leaves that a search for ten rows reads",
+					  OPTION_NOT_GIVEN, 1, IVFFLAT_MAX_LEAVES, ShareUpdateExclusiveLock);
 	options_add_common(ivfflat_relopt_kind, list_bits,
 					   "Valid values are \"0.25\", \"0.5\", \"1\", \"2\", \"4\", and \"8\".");
 }
@@ -32,6 +34,7 @@ ivfflatoptions(Datum reloptions, bool validate)
 	static const relopt_parse_elt table[] = {
 		COMMON_OPTIONS,
 		{"lists", RELOPT_TYPE_INT, offsetof(IvfOptions, lists)},
+		{"leaves", RELOPT_TYPE_INT, offsetof(IvfOptions, leaves)},
 	};
 
 	return (bytea *) build_reloptions(reloptions, validate, ivfflat_relopt_kind, sizeof(IvfOptions),

@@ -17,6 +17,7 @@ typedef struct IvfOptions
 {
 	IndexOptions common;
 	int lists;
+	int leaves;
 } IvfOptions;
 
 /* ScanSettings.own */
@@ -42,6 +43,6 @@ extern bytea *ivfflatoptions(Datum reloptions, bool validate);
 extern void ivf_choose_params(const IndexOptions *options, const ElementType *type,
 							  bool is_table_cheap, IndexParams *params);
 extern void ivf_define_settings(bool with_pgvector_names);
-extern void ivf_settings(Relation index, ScanSettings *settings);
+extern void ivf_settings(Relation index, double rows, ScanSettings *settings);
 
 #endif /* HNSWC_IVF_OPTIONS_H */

@@ -99,24 +99,33 @@ automatic_leaves(double nleaves)
 	return AUTO_FACTOR * pow(nleaves, AUTO_EXPONENT);
 }
 
-static double
-first_leaves(const ScanSettings *settings, double nleaves)
+double
+ivf_default_leaves(double nleaves, bool is_array)
 {
 	double factor = Min(pow(Max(nleaves / SMALL_INDEX, 1), LARGE_EXPONENT), MAX_LARGE_FACTOR);
 
-	return ivf_first_leaves(settings, nleaves, factor * automatic_leaves(nleaves));
+	return is_array ? ivf_max_sim_default_leaves(nleaves) : factor * automatic_leaves(nleaves);
+}
+
+static double
+first_leaves(const ScanSettings *settings, double nleaves)
+{
+	return ivf_first_leaves(settings, nleaves, ivf_default_leaves(nleaves, false));
 }
 
 int
 ivf_leaves_in_use(Relation index)
 {
-	ScanSettings settings = settings_of(index);
 	IndexState *state = state_get(index);
+	ScanSettings settings;
 	IvfStore store;
 	IvfMeta meta;
 
-	if (settings.beam_width > 0 || state->params.is_array)
-		return settings.beam_width;
+	kind_of(index)->settings(index, state_estimate_rows(state), &settings);
+	if (settings.beam_width > 0)
+		return Max(settings.beam_width, ivf_own_settings(&settings)->min_leaves);
+	if (state->params.is_array)
+		return 0;
 	ivf_store_init(&store, index, state, false);
 	ivf_read_meta(&store, &meta);
 	return (int) first_leaves(&settings, meta.nleaves);

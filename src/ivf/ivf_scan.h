@@ -28,7 +28,7 @@
 
 /* ivf_leaves.c */
 
-/* Returns true if no setting says how many leaves are read. */
+/* Returns true if no setting or option says how many leaves are read. */
 static inline bool
 ivf_leaves_are_automatic(const ScanSettings *settings)
 {
@@ -47,7 +47,15 @@ extern double ivf_first_leaves(const ScanSettings *settings, double nleaves, dou
  */
 extern double ivf_max_leaves(const ScanSettings *settings, double nleaves, double before);
 
+/* ivf_scan.c */
+
+/* Returns the number of leaves, of `nleaves`, with which a search begins if nothing is set. */
+extern double ivf_default_leaves(double nleaves, bool is_array);
+
 /* ivf_max_sim.c */
+
+/* Like ivf_default_leaves(), for each vector of a query that is an array. */
+extern double ivf_max_sim_default_leaves(double nleaves);
 
 /* Returns the source for an index on arrays of vectors, allocated in the current context. */
 extern CandidateSource *ivf_max_sim_create(VectorScan *so);

@@ -4,8 +4,10 @@
 #include "postgres.h"
 
 #include <limits.h>
+#include <math.h>
 
-#include "ivf/ivf_options.h"
+#include "ivf/ivf_format.h"
+#include "ivf/ivf_scan.h"
 
 /* The values of the settings ivfflat.*. */
 static ScanSettings session = {
@@ -21,7 +23,7 @@ ivf_define_settings(bool with_pgvector_names)
 	DefineCustomIntVariable(
 		"hnswc.leaves", "Sets the number of leaves that a search for ten rows reads.",
 		"A leaf has about 256 rows. With more leaves, a search finds more of the true nearest rows "
-		"and takes longer. With 0, ivfflat.probes decides.",
+		"and takes longer. With 0, ivfflat.probes or the index's option \"leaves\" decides.",
 		&session.beam_width, 0, 0, IVFFLAT_MAX_LEAVES, PGC_USERSET, GUC_EXPLAIN, NULL, NULL, NULL);
 	if (!with_pgvector_names)
 		return;
@@ -56,16 +58,36 @@ follow_pgvector(ScanSettings *s, IvfSettings *own)
 	own->max_probes = (int) settings_pgvector("ivfflat.max_probes", &max_probes, own->max_probes);
 }
 
-void
-ivf_settings(Relation index, ScanSettings *settings)
+/* Returns the leaves that a target recall needs now, or 0. They grow as the default does. */
+static int
+calibrated_leaves(Relation index, double rows)
 {
+	CalibratedWidth calibrated = settings_calibrated(index, rows);
+	double nleaves = rows / IVF_LIST_ROWS;
+	bool is_array;
+
+	if (calibrated.growth == 1)
+		return calibrated.beam_width;
+	is_array = element_type(index, 0)->is_array;
+	return (int) Min(rint(calibrated.beam_width * ivf_default_leaves(Max(nleaves, 1), is_array) /
+						  ivf_default_leaves(Max(nleaves / calibrated.growth, 1), is_array)),
+					 IVFFLAT_MAX_LEAVES);
+}
+
+void
+ivf_settings(Relation index, double rows, ScanSettings *settings)
+{
+	const IvfOptions *options = (const IvfOptions *) options_of(index);
 	IvfSettings *own = palloc(sizeof(IvfSettings));
 
 	*own = own_session;
-	own->lists = ((const IvfOptions *) options_of(index))->lists;
-	own->min_leaves = settings_calibrated_beam_width(index);
+	own->lists = options->lists;
+	own->min_leaves = calibrated_leaves(index, rows);
 	*settings = session;
 	follow_pgvector(settings, own);
+	settings->beam_width = settings_measured_or(index, settings->beam_width);
+	if (settings->beam_width == 0 && own->probes == 0 && options->leaves != OPTION_NOT_GIVEN)
+		settings->beam_width = options->leaves;
 	settings->reads_part = own->max_probes < own->lists;
 	settings->own = own;
 }

@@ -180,7 +180,8 @@ scan_start(VectorScan *so)
 	 */
 	is_index_scan = so->nodes.node != NULL &&
 					(IsA(so->nodes.node, IndexScanState) || so->filter->collect == NULL);
-	so->state->params.kind->settings(so->desc->indexRelation, &so->settings);
+	so->state->params.kind->settings(so->desc->indexRelation, state_estimate_rows(so->state),
+									 &so->settings);
 	so->counters = (ScanCounters){
 		.index = RelationGetRelid(so->desc->indexRelation),
 		.search = so->methods->name,

@@ -52,7 +52,7 @@ DROP TABLE t;
 
 SHOW hnsw.ef_search;
 SET hnsw.ef_search = 0;
-SET hnsw.ef_search = 1001;
+SET hnsw.ef_search = 10001;
 SHOW hnswc.adaptive_search;
 SET hnswc.adaptive_search = 2;
 SHOW hnsw.iterative_scan;

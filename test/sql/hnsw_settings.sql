@@ -105,7 +105,7 @@ SELECT reloptions FROM pg_class WHERE oid = 't_idx'::regclass;
 
 -- valid ranges
 ALTER INDEX t_idx SET (ef_search = 0);
-ALTER INDEX t_idx SET (ef_search = 1001);
+ALTER INDEX t_idx SET (ef_search = 10001);
 DROP TABLE t;
 DROP FUNCTION ask;
 

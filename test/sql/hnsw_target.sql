@@ -32,7 +32,8 @@ CREATE FUNCTION calibration(index regclass) RETURNS text LANGUAGE sql AS $$
 		WHERE oid = index AND option_name = 'calibration'
 $$;
 SELECT calibration('t_idx') = (SELECT string_agg(beam_width || ':'
-	|| round(recall::numeric, 4)::float8, ',' ORDER BY beam_width) FROM measured) AS kept;
+	|| round(recall::numeric, 4)::float8, ',' ORDER BY beam_width) FROM measured) || ',rows:2000'
+	AS kept;
 -- other queries of the same kind reach the wanted recall
 SET hnsw.ef_search = 10;
 ALTER INDEX t_idx SET (recall = 0.98);
@@ -98,7 +99,11 @@ CREATE INDEX ON t USING hnsw (v vector_l2_ops) WITH (recall = 2);
 ALTER INDEX t_idx SET (calibration = '');
 ALTER INDEX t_idx SET (calibration = 'yes');
 ALTER INDEX t_idx SET (calibration = '40:0.9,30:0.95');
-ALTER INDEX t_idx SET (calibration = '40:0.9,2000:0.95');
+ALTER INDEX t_idx SET (calibration = '40:0.9,20000:0.95');
+ALTER INDEX t_idx SET (calibration = 'rows:100');
+ALTER INDEX t_idx SET (calibration = '40:0.9,rows:0');
+ALTER INDEX t_idx SET (calibration = '40:0.9,rows:nan');
+ALTER INDEX t_idx SET (calibration = '40:0.9,rows:100,80:0.95');
 ALTER INDEX t_idx SET (calibration = '40:0.9;80:0.95');
 
 -- errors

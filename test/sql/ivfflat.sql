@@ -96,6 +96,23 @@ SET hnswc.leaves = 2000;
 SELECT leaves_read() = :leaves AS all;
 SELECT beam_width FROM hnswc_recall('t_v', sample => 2) WHERE beam_width > 320;
 RESET hnswc.leaves;
+-- the option "leaves" counts if neither setting is set; changing it does not block other sessions
+BEGIN;
+ALTER INDEX t_v SET (leaves = 5);
+SELECT mode FROM pg_locks WHERE relation = 't_v'::regclass;
+COMMIT;
+SELECT leaves_read() = :leaves AS all;
+RESET ivfflat.probes;
+SELECT leaves_read(), beam_width, cost_of_first() < :quarter AS cheaper FROM hnswc_stats('t_v');
+SELECT array_agg(beam_width) FROM hnswc_recall('t_v', sample => 2);
+SELECT count(DISTINCT details) FROM hnswc_recall('t_v', sample => 2, beam_widths => '{0,5}');
+SET hnswc.leaves = 3;
+SELECT leaves_read();
+RESET hnswc.leaves;
+ALTER INDEX t_v SET (leaves = 0);
+ALTER INDEX t_v SET (leaves = 1000001);
+SELECT FROM hnswc_recall('t_v', beam_widths => '{-1}');
+ALTER INDEX t_v RESET (leaves);
 DROP FUNCTION cost_of_first, leaves_read;
 
 -- a scan reads ivfflat.probes lists, and more if it needs more rows

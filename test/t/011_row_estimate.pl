@@ -1,5 +1,6 @@
 # An index knows its number of rows without VACUUM or ANALYZE, wherever inserts have put them. The
 # default ef_search follows that number without a limit, and no other limit takes its growth back.
+# The beam width for a target recall follows it, too.
 use strict;
 use warnings;
 use FindBin;
@@ -88,15 +89,26 @@ sub search
 		SELECT $counters FROM hnswc_last_scan(), jsonb_to_record(details) d (nodes int, ef int)});
 }
 
-# The meta page claims more rows than a test could insert.
+# Lets the meta pages of indexes claim more rows than a test could insert.
+sub claim_rows
+{
+	my ($tuples, @indexes) = @_;
+	my @files = map { file_of($_) } @indexes;
+	$node->stop;
+	foreach my $file (@files)
+	{
+		$file->meta('tuples', $tuples);
+		$file->meta('inserted', 0);
+		$file->write;
+	}
+	$node->start;
+	return;
+}
+
 foreach my $case ([ 1e6, 190 ], [ 1e7, 550 ], [ 1e8, 1570 ])
 {
 	my ($tuples, $ef_search) = @$case;
-	my $file = file_of('graph');
-	$node->stop;
-	$file->meta('tuples', $tuples);
-	$file->write;
-	$node->start;
+	claim_rows($tuples, 'graph');
 	is(search('beam_width', 10), $ef_search, "$tuples rows: ef_search");
 	is(search('nodes', 10, "SET $_"), search('nodes', 10), "$tuples rows: $_ does not cut a search")
 		foreach "work_mem = '64kB'", 'hnsw.max_scan_tuples = 1000';
@@ -104,5 +116,55 @@ foreach my $case ([ 1e6, 190 ], [ 1e7, 550 ], [ 1e8, 1570 ])
 cmp_ok(search('ef', 100, 'SET hnswc.adaptive_search = off'),
 	'>', 2900, 'the candidate list has room for the growth with the LIMIT');
 is(sql(q{SELECT max(beam_width) FROM hnswc_recall('graph', sample => 5)}),
-	1570, 'hnswc_recall() measures a default beyond the range of the setting');
+	1570, 'hnswc_recall() measures the default');
+is(sql(q{BEGIN; SELECT max(beam_width) FROM hnswc_calibrate('graph', sample => 20)}),
+	2500, 'a calibration goes beyond it');
+
+claim_rows(2**40, 'graph');
+my $largest = search('beam_width', 10);
+is(search('beam_width', 10, "SET hnsw.ef_search = $largest"),
+	$largest, "the largest default, $largest, can be set");
+
+# Returns the beam widths of both indexes for a target recall, given the end of their calibration.
+sub calibrated
+{
+	my ($end) = @_;
+	sql("ALTER INDEX $_ SET (recall = 0.9, calibration = '10:0.5,60:0.9,200:0.99$end')")
+		foreach qw(graph lists);
+	return join ' ', map { sql("SELECT beam_width FROM hnswc_stats('$_')") } qw(graph lists);
+}
+
+# From 100,000 rows to a million, the default grows from 70 to 190 candidates, and from 58 to 245
+# leaves. Without the option, no more leaves are reported than the index has.
+claim_rows(1e6, 'graph', 'lists');
+sql('ALTER INDEX lists SET (leaves = 1)');
+is(calibrated(''), '60 60', 'a calibration without rows does not grow');
+is(calibrated(',rows:1000000'), '60 60', 'nor does one with as many rows');
+is(calibrated(',rows:9000000'), '60 60', 'nor does it shrink');
+is(calibrated(',rows:100000'), '162 254', 'it grows as the default does');
+is(search('beam_width', 10), 162, 'a search of the graph uses that');
+is(search('beam_width', 10, 'SET hnsw.ef_search = 100'), 162, 'also if a lower value is set');
+is(search('beam_width', 10, 'SET hnsw.ef_search = 300'), 300, 'but not if a higher one is');
+
+# Returns the number of leaves that a search reads after a statement.
+sub leaves_read
+{
+	return sql(
+		qq{BEGIN; ALTER INDEX lists SET (calibration = '2:0.9,rows:100000'); $_[0];
+		SELECT id FROM t ORDER BY v <=> array_fill(0.4, '{24}')::vector LIMIT 1 \\gset
+		SELECT details['leaves_read'] FROM hnswc_last_scan()});
+}
+is( leaves_read(''),
+	leaves_read('SET hnswc.recall = 0; SET hnswc.leaves = 8'),
+	'a search of ivfflat uses it, too');
+
+# The graphs of small keys need no more candidates, however much the index has grown.
+sql(q{DROP INDEX graph; CREATE INDEX keyed ON t USING hnsw ((id % 2), v vector_l2_ops)
+	WITH (recall = 0.9, calibration = '60:0.9,rows:100000')});
+claim_rows(1e6, 'keyed');
+is( sql(q{SELECT id FROM t WHERE id % 2 = 0 ORDER BY v <-> array_fill(0.4, '{24}')::vector
+		LIMIT 1 \gset
+		SELECT index, beam_width FROM hnswc_last_scan()}),
+	'keyed|60',
+	'a small key');
 done_testing();

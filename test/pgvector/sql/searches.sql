@@ -89,6 +89,8 @@ SELECT i, (hnswc_check(i, true)).heap_rows, (hnswc_stats(i, true)).index_rows, h
 	(SELECT max(recall) > 0.95 AND max(details['nodes']::float) > min(details['nodes']::float)
 		FROM hnswc_recall(i, sample => 10, beam_widths => '{2,100}'))
 FROM unnest('{graph,lists,prefix}'::regclass[]) i;
+-- beam widths beyond the range of pgvector's setting
+SELECT beam_width, recall FROM hnswc_recall('graph', sample => 5, beam_widths => '{5000}');
 SELECT max(recall) FROM hnswc_calibrate('graph', sample => 20);
 SELECT (hnswc_estimate(10000, 128)).bytes
 	> (hnswc_estimate(10000, 128, method => 'hnswc_ivf')).bytes;
