@@ -12,6 +12,9 @@
 #include "distance/distance.h"
 #include "fmgr.h"
 
+/* The release, as 10,000 * major + 100 * minor + patch version. */
+#define HNSWC_RELEASE 500
+
 /* The values of IndexKind.id, which are stored on disk. */
 typedef enum KindId
 {

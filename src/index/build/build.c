@@ -36,7 +36,12 @@
 #include "utils/snapmgr.h"
 #include "utils/wait_event.h"
 
-#define KEY_SHARED UINT64CONST(0xA500000000000001)
+/*
+ * A worker loads the library that is installed now, which may be a later release than its leader
+ * has. Their shared memory may have different layouts. So this key includes the release's number,
+ * and a worker that does not find it leaves all work to the leader.
+ */
+#define KEY_SHARED (UINT64CONST(0xA500000000000001) + ((uint64) HNSWC_RELEASE << 8))
 #define KEY_SCAN UINT64CONST(0xA500000000000002)
 #define KEY_KIND UINT64CONST(0xA500000000000003)
 #define KEY_QUERY_TEXT UINT64CONST(0xA500000000000004)
@@ -338,12 +343,17 @@ build_index(Relation heap, Relation index, IndexInfo *info, IndexParams *params,
 void
 hnsw_parallel_build_main(dsm_segment *seg, shm_toc *toc)
 {
-	BuildShared *shared = shm_toc_lookup(toc, KEY_SHARED, false);
-	LOCKMODE heap_lock = shared->concurrent ? ShareUpdateExclusiveLock : ShareLock;
-	LOCKMODE index_lock = shared->concurrent ? RowExclusiveLock : AccessExclusiveLock;
-	Build build = {.shared = shared, .scan = shm_toc_lookup(toc, KEY_SCAN, false)};
+	BuildShared *shared = shm_toc_lookup(toc, KEY_SHARED, true);
+	Build build = {.shared = shared};
 	BuildProcess *process = &build.process;
+	LOCKMODE heap_lock;
+	LOCKMODE index_lock;
 
+	if (shared == NULL)
+		return;
+	heap_lock = shared->concurrent ? ShareUpdateExclusiveLock : ShareLock;
+	index_lock = shared->concurrent ? RowExclusiveLock : AccessExclusiveLock;
+	build.scan = shm_toc_lookup(toc, KEY_SCAN, false);
 	debug_query_string = shm_toc_lookup(toc, KEY_QUERY_TEXT, true);
 	pgstat_report_activity(STATE_RUNNING, debug_query_string);
 	process->heap = table_open(shared->heap, heap_lock);

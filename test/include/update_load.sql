@@ -1,0 +1,95 @@
+-- The tables and the load of test/tools/update. The variables "graph" and "lists" name the access
+-- methods. It uses only what all releases have.
+
+-- With 256 dimensions, graphs have 1-bit codes. Only four differ, so searches find a row by its own
+-- vector.
+CREATE FUNCTION point_of(id int) RETURNS vector LANGUAGE sql IMMUTABLE PARALLEL SAFE
+	RETURN ARRAY(SELECT hashint4(4 * id + d % 4) % 1000 FROM generate_series(1, 256) d)::vector;
+
+CREATE SEQUENCE ids START 2001;
+CREATE TABLE rows AS SELECT id, id % 2 AS tenant, point_of(id)::vector(256) AS v
+	FROM generate_series(1, 2000) id;
+CREATE TABLE graph (LIKE rows);
+CREATE TABLE lists (LIKE rows);
+CREATE TABLE keyed (LIKE rows);
+CREATE TABLE parts (LIKE rows) PARTITION BY LIST (tenant);
+CREATE TABLE part_0 PARTITION OF parts FOR VALUES IN (0);
+CREATE TABLE part_1 PARTITION OF parts FOR VALUES IN (1);
+SELECT format('ALTER TABLE %I SET (parallel_workers = 2, autovacuum_vacuum_threshold = 20,
+	autovacuum_vacuum_scale_factor = 0, vacuum_index_cleanup = on)', t)
+FROM unnest('{graph,lists,keyed,part_0,part_1}'::text[]) t \gexec
+SELECT format('INSERT INTO %I TABLE rows', t), format('CREATE INDEX ON %I (id)', t)
+FROM unnest('{graph,lists,keyed,parts}'::text[]) t \gexec
+CREATE INDEX graph_idx ON graph USING :graph (v vector_l2_ops);
+CREATE INDEX lists_idx ON lists USING :lists (v vector_l2_ops) INCLUDE (tenant);
+CREATE INDEX keyed_idx ON keyed USING :graph (tenant, v vector_l2_ops);
+CREATE INDEX ON parts USING :graph (v vector_l2_ops);
+CREATE INDEX ON parts USING :lists (v vector_cosine_ops);
+ANALYZE;
+SELECT format('ALTER DATABASE %I SET min_parallel_index_scan_size = 0', current_database()) \gexec
+
+CREATE TABLE stop ();
+CREATE TABLE steps (who text);
+CREATE FUNCTION steps(who text) RETURNS bigint LANGUAGE sql
+	RETURN (SELECT count(*) FROM steps s WHERE s.who = steps.who);
+
+-- Returns the number of scans of vector indexes that this connection has not reported yet.
+CREATE FUNCTION vector_scans() RETURNS numeric LANGUAGE sql RETURN (
+	SELECT sum(pg_stat_get_xact_numscans(c.oid)) FROM pg_class c JOIN pg_am a ON a.oid = relam
+	WHERE amname IN (:'graph', :'lists'));
+
+-- Inserts a row into each table, and deletes an earlier one. Raises an error unless each index is
+-- used to search for the new row, and finds it.
+CREATE FUNCTION step(who text) RETURNS void LANGUAGE plpgsql SET enable_sort = off AS $$
+DECLARE
+	id int := nextval('ids');
+	t text;
+	search text;
+	scans numeric;
+	nearest int;
+BEGIN
+	IF EXISTS (SELECT FROM stop) AND who IN ('old', 'new') THEN
+		RAISE 'stopped';
+	END IF;
+	FOREACH t IN ARRAY '{graph,lists,keyed,parts}'::text[] LOOP
+		EXECUTE format('INSERT INTO %I VALUES ($1, $1 %% 2, point_of($1))', t) USING id;
+		EXECUTE format('DELETE FROM %I WHERE id = $1 - 1000', t) USING id;
+	END LOOP;
+	FOREACH search IN ARRAY ARRAY['graph ORDER BY v <->', 'lists ORDER BY v <->',
+		'keyed WHERE tenant = $2 ORDER BY v <->', 'parts ORDER BY v <->', 'parts ORDER BY v <=>']
+	LOOP
+		scans := vector_scans();
+		EXECUTE format('SELECT id FROM %s $1 LIMIT 1', search) INTO nearest
+			USING point_of(id), id % 2;
+		ASSERT vector_scans() > scans, format('%s uses no index', search);
+		ASSERT nearest = id, format('%s finds row %s instead of %s', search, nearest, id);
+	END LOOP;
+	INSERT INTO steps VALUES (who);
+END $$;
+
+-- Plans several forms of search, and lets a parallel worker run those that it can. Raises an error
+-- unless they find the right row.
+CREATE FUNCTION searches_in_workers() RETURNS void LANGUAGE plpgsql SET enable_sort = off AS $$
+DECLARE
+	search text;
+	nearest record;
+BEGIN
+	PERFORM set_config(name, 'on', true) FROM pg_settings
+		WHERE name IN ('force_parallel_mode', 'debug_parallel_query');
+	FOREACH search IN ARRAY ARRAY[
+		'graph ORDER BY v <-> %L',
+		'lists WHERE tenant = 1 ORDER BY v <-> %L',
+		'keyed WHERE tenant = 1 ORDER BY v <-> %L',
+		'parts ORDER BY v <=> %L',
+		'graph WHERE id < 100 ORDER BY v <-> %L',
+		'graph JOIN (SELECT id FROM lists WHERE id < 900) s USING (id) ORDER BY v <-> %L',
+		'graph ORDER BY (v <-> %L) * CASE tenant WHEN 1 THEN 1 ELSE 2 END']
+	LOOP
+		-- unlike EXECUTE ... INTO, this may have a parallel plan
+		EXECUTE format('CREATE TABLE nearest AS SELECT id FROM ' || search || ' LIMIT 1',
+			point_of(7));
+		EXECUTE 'TABLE nearest' INTO nearest;
+		ASSERT nearest.id = 7, format('%s finds row %s', search, nearest.id);
+		DROP TABLE nearest;
+	END LOOP;
+END $$;
