@@ -14,6 +14,7 @@
 #   make test-versions       runs the tests with PostgreSQL 15 to 19; for ARGS see test/README.md
 #   make test-packages       tests the packages, pgxn, the Dockerfile, pg_upgrade and the demo
 #   make installcheck        runs SQL, isolation and TAP tests in a running server with hnswc
+#   make test-installcheck   runs make install and make installcheck in a copy of the server
 #   make bench ARGS='...'    measures speed and recall; see bench/README.md
 #
 #   make deb                 builds Debian packages in dist/
@@ -182,13 +183,15 @@ dist:
 	@echo "dist/hnswc-$(EXTVERSION).zip"
 
 .PHONY: help test-quick test test-long coverage test-extensions test-versions
-.PHONY: test-endurance test-packages demo bench
+.PHONY: test-installcheck test-endurance test-packages demo bench
 help:
 	@sed -n '3,/^$$/s/^# \{0,1\}//p' $(firstword $(MAKEFILE_LIST))
 test-quick:
 	@PG_CONFIG='$(PG_CONFIG)' test/run sql c-native isolation examples layers
 test:
 	@PG_CONFIG='$(PG_CONFIG)' test/run
+test-installcheck:
+	@PG_CONFIG='$(PG_CONFIG)' COPT= test/run installcheck
 test-long:
 	@PG_CONFIG='$(PG_CONFIG)' COPT= test/run valgrind sql pinned clients python isolation examples
 	@PG_CONFIG='$(PG_CONFIG)' HNSWC_SCALE=$(or $(HNSWC_SCALE),5) \

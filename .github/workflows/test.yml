@@ -37,6 +37,7 @@ jobs:
         runner: [ubuntu-24.04, ubuntu-24.04-arm]
         target:
           - test
+          - test-installcheck
           - test-versions ARGS='15 release assertions sanitizers'
           - test-versions ARGS='16 release assertions sanitizers'
           - test-versions ARGS='17 release assertions sanitizers'
