@@ -109,7 +109,7 @@ extern void target_resume_user(const SavedUser *saved);
 
 /* stats.c */
 
-/* What IndexKind.count finds out about an index. It starts with all zeros. */
+/* The result of IndexKind.count. It starts with all zeros. */
 typedef struct IndexStats
 {
 	bool sampled; /* the numbers are estimates */
@@ -129,7 +129,7 @@ extern void stats_advise_reindex(IndexStats *stats, const char *reason);
 
 /* estimate.c */
 
-/* What IndexKind.estimate expects of an index. It starts with all zeros. */
+/* The result of IndexKind.estimate. It starts with all zeros. */
 typedef struct IndexEstimate
 {
 	double pages;

@@ -63,7 +63,7 @@ typedef struct CodeBuffers
 	void *scratch;
 } CodeBuffers;
 
-/* What the steps count, for the details of the result. */
+/* Counts of all steps, for the details of the result. */
 typedef struct CheckCounts
 {
 	int64 pages[PAGE_KINDS];
