@@ -20,7 +20,7 @@ const source = new DataSource({
 
 await check('typeorm: schema', async () => {
 	await source.initialize();
-	await source.synchronize(true);
+	await source.synchronize();
 	for (const index of ['v vector_l2_ops', 'v vector_ip_ops', 'v vector_cosine_ops', 'v vector_l1_ops', 'h halfvec_l2_ops',
 		'b bit_hamming_ops', 'b bit_jaccard_ops']) {
 		await source.query(`CREATE INDEX ON typeorm_items USING hnsw (${index})`);
@@ -47,6 +47,16 @@ for (const [operator, column, value] of [['<->', 'v', query], ['<#>', 'v', query
 await check('typeorm: the schema it reads is the one it made', async () => {
 	const upgrade = await source.driver.createSchemaBuilder().log();
 	assert.deepEqual(upgrade.upQueries.map((q) => q.query).filter((q) => !q.startsWith('DROP INDEX')), []);
+});
+
+// It drops all views of its schema, so it fails for hnswc_indexes. docs/PGVECTOR.md has this remedy.
+await check('typeorm: drops its schema if the extension has another one', async () => {
+	await source.query(`CREATE SCHEMA extensions; ALTER EXTENSION ${extension} SET SCHEMA extensions`);
+	const other = new DataSource({ ...source.options, extra: { options: '-c search_path=public,extensions' } });
+	await other.initialize();
+	await other.synchronize(true);
+	assert.equal(await other.getRepository(Item).count(), 0);
+	await other.destroy();
 });
 
 await source.query('DROP TABLE IF EXISTS typeorm_items');
