@@ -63,12 +63,15 @@ SHLIB_LINK += -Wl,-Bsymbolic -Wl,--version-script=$(filter %.map,$^)
 endif
 EXTRA_CLEAN = $(OBJS:.o=.d) $(VECTOR_FILES) $(VECTOR_LIBRARY) src/alias/vector.[od]
 
+# No test may have the name of a file in sql/: pg_regress 15 would run that instead.
 REGRESS = $(patsubst test/sql/%.sql,%,$(sort $(wildcard test/sql/*.sql)))
 REGRESS_OPTS = --inputdir=test --load-extension=hnswc
 ISOLATION = $(patsubst test/specs/%.spec,%,$(sort $(wildcard test/specs/*.spec)))
 ISOLATION_OPTS = --inputdir=test --outputdir=. --load-extension=hnswc
 TAP_TESTS = $(if $(wildcard test/t/*.pl),1)
 PROVE_TESTS ?= $(sort $(wildcard test/t/*.pl))
+# With enable_seqscan = off, each query would be compiled for almost a second.
+installcheck: export PGOPTIONS += -c jit=off
 
 PG_CONFIG ?= pg_config
 PGXS := $(shell $(PG_CONFIG) --pgxs 2>/dev/null)
