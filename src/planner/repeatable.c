@@ -197,15 +197,7 @@ outer_params(const PlannerInfo *root)
 bool
 repeatable_expressions(PlannerInfo *root)
 {
-	return expressions_are_repeatable((LevelWalk){root});
-}
-
-bool
-repeatable_hashed_subqueries(PlannerInfo *root)
-{
-	LevelWalk walk = {root, outer_params(root)};
-
-	return walk.outer_params == NULL || expressions_are_repeatable(walk);
+	return expressions_are_repeatable((LevelWalk){root, outer_params(root)});
 }
 
 Relids

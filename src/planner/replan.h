@@ -63,17 +63,10 @@ extern void replan_end(Replan *replan);
  * Returns true if it is safe to evaluate a query level's expressions twice in one execution, as by
  * a vector index plan and then by its fallback plan: neither the level nor its SubPlans have
  * volatile functions or row locks, and the SubPlans read only inputs that give the same rows each
- * time.
+ * time. Also returns false if a hashed subquery depends on values of an outer query: each plan
+ * would have its own hash table, and only the first plan that runs would notice a new value.
  */
 extern bool repeatable_expressions(PlannerInfo *root);
-
-/*
- * A further check for a query level that may run two plans in one execution (such as a vector index
- * plan and its fallback), and has passed repeatable_expressions(). Returns false if a hashed
- * subquery depends on values of an outer query. Each plan would have its own hash table, and only
- * the first plan that runs would notice a new value.
- */
-extern bool repeatable_hashed_subqueries(PlannerInfo *root);
 
 /*
  * Returns the base relations of a query level that must not be read twice in one execution (as by a

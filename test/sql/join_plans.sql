@@ -56,6 +56,10 @@ SELECT outcome($$SELECT id FROM chunks WHERE document IN (SELECT max(id) FROM do
 SELECT outcome($$WITH last AS MATERIALIZED (SELECT max(id) FROM documents)
 	SELECT id FROM chunks WHERE document IN (TABLE last) ORDER BY v <-> '[1,1]' LIMIT 3$$);
 
+-- An outer join with a subquery that cannot run twice is also left to PostgreSQL's costs.
+SELECT outcome($$SELECT c.id FROM chunks c LEFT JOIN (SELECT * FROM shares LIMIT 30000) s
+	USING (document) ORDER BY v <-> '[1,1]' LIMIT 1$$);
+
 -- Conditions on the searched table guard a cast in a join, also with a threshold.
 SELECT outcome(format($$SELECT c.id FROM chunks c JOIN documents d ON %s
 	WHERE c.meta->>'kind' = '0' AND d.id > 1900 AND v <-> '[1,1]' < 999
@@ -67,6 +71,16 @@ FROM unnest(ARRAY[$$d.id = (c.meta->>'source')::int$$,
 SELECT outcome($$SELECT c.id FROM chunks c JOIN chunks other
 	ON other.id = c.document AND (other.meta->>'source')::int <= c.id
 	WHERE other.meta->>'kind' = ANY (ARRAY(SELECT '0')) ORDER BY c.v <-> '[1,1]' LIMIT 10$$);
+
+-- That also holds for a search without a join node.
+SET enable_sort = off;
+SELECT outcome(format($$SELECT c.id FROM chunks c JOIN chunks other
+	ON other.id = c.document AND (other.meta->>'source')::int <= c.id %s
+	WHERE other.meta->>'kind' = ANY (ARRAY(SELECT '0')) ORDER BY c.v <-> '[1,1]' LIMIT 10 %s$$,
+	joins, locks))
+FROM (VALUES ('JOIN (SELECT id FROM documents LIMIT 1) d ON d.id < c.id', ''), ('', 'FOR SHARE'))
+	forms (joins, locks);
+RESET enable_sort;
 
 -- The distance equals a column that the query does not return.
 SELECT outcome(format($$SELECT c.id FROM chunks c JOIN documents d ON d.id = c.document

@@ -104,10 +104,6 @@ foreach my $form (sort keys %forms)
 # These forms get the exact plan, or a materialized input. They do at most three times the work of
 # the same table without a vector index.
 my %unindexed_forms = (
-	'a subquery with a LIMIT' => "WHERE doc IN ($granted ORDER BY doc LIMIT 1500) $nearest",
-	'DISTINCT ON' => "JOIN (SELECT DISTINCT ON (doc) doc FROM grants WHERE person = (SELECT \$2)) g
-		USING (doc) $nearest",
-	'max()' => "WHERE doc IN (SELECT max(doc) FROM grants WHERE person = \$2) $nearest",
 	'many keys without an index' => "WHERE doc IN ($granted UNION SELECT 0) ${nearest}0",
 	'an array' => "WHERE doc IN (SELECT unnest(docs_of(\$2))) $nearest",
 	groups => "JOIN ($granted GROUP BY doc HAVING count(*) > 0) g USING (doc) $nearest");
@@ -126,6 +122,40 @@ foreach my $form (sort keys %unindexed_forms)
 		cmp_ok($found[$_][0], '<=', 3 * $exact[$_][0] + $slack, "$name: work for person $_")
 			foreach 0 .. 5;
 		is_deeply([ map { $_->[1] } @found ], [ map { $_->[1] } @exact ], "$name: rows");
+	}
+}
+
+# With a subquery that cannot run twice, PostgreSQL's costs decide. Person 4 sees most rows, and is
+# expected to, so the table is not read.
+sql(q{CREATE TABLE versions AS SELECT doc AS id, doc AS path, person FROM grants;
+	CREATE TABLE folders AS SELECT id, (id - 1) / 3 AS parent FROM generate_series(1, 7) id;
+	ALTER TABLE versions ADD PRIMARY KEY (id);
+	ANALYZE versions, folders});
+my %unrepeatable_forms = (
+	'LIMIT 1' => "JOIN grants USING (doc)
+		JOIN (SELECT person FROM versions WHERE person = \$2 LIMIT 1) me USING (person) $nearest",
+	'a LIMIT for the keys' => "JOIN ($granted ORDER BY doc LIMIT 1900) g USING (doc) $nearest",
+	'max()' => "JOIN (SELECT max(id) FROM versions WHERE person = \$2) v ON doc <= max $nearest",
+	'DISTINCT ON' => "JOIN (SELECT DISTINCT ON (path) id AS doc FROM versions WHERE person = \$2
+		ORDER BY path, id DESC) d USING (doc) $nearest",
+	recursion => "WHERE id % 8 IN (WITH RECURSIVE t (i) AS (SELECT 4 - \$2
+		UNION ALL SELECT id FROM folders JOIN t ON parent = i) SELECT i FROM t) $nearest");
+$_ = "SELECT c.id FROM %s c $_" foreach values %unrepeatable_forms;
+$unrepeatable_forms{'a hashed subquery'} = "SELECT s.id FROM generate_series(\$2, \$2) p, LATERAL (
+	SELECT c.id FROM %s c $join
+	WHERE public OR d.id IN (SELECT doc FROM grants WHERE person = p) $nearest) s";
+foreach my $form (sort keys %unrepeatable_forms)
+{
+	my @exact = run('', $unrepeatable_forms{$form} =~ s/%s/unindexed/r, '0, 5');
+	foreach my $table (qw(chunks parted))
+	{
+		my @found = run('', $unrepeatable_forms{$form} =~ s/%s/$table/r, '0, 5');
+		cmp_ok($found[4][0], '<', $exact[4][0] / 2, "$form, $table: work for person 4");
+		is($found[4][1], $exact[4][1], "$form, $table: rows for person 4");
+		is_deeply(
+			[ map { $_->[1] =~ s/\d+/id/gr } @found ],
+			[ map { $_->[1] =~ s/\d+/id/gr } @exact ],
+			"$form, $table: all persons get enough rows");
 	}
 }
 
@@ -156,10 +186,6 @@ my %cases = (
 		[ 0, 200, "JOIN grants g ON g.doc % 7 < c.doc % 5 WHERE person = \$2 $nearest" ],
 	'no rows and a costly subquery' => [
 		0, 1000, "JOIN (SELECT n, count(*) FROM notes GROUP BY 1) s ON n = c.id % 20 $readable"
-	],
-	'the first rows of a long subquery' => [
-		0, 5000, "JOIN (SELECT about FROM notes ORDER BY 1 LIMIT 50000) s ON about = doc
-			WHERE doc < 3 $nearest"
 	],
 	'too many keys to hash' =>
 		[ 0, 500000, "JOIN (SELECT generate_series(1, 200000) id) s USING (id) ${nearest}0" ],

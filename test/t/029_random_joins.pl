@@ -82,7 +82,7 @@ sql(q{CREATE TABLE docs AS SELECT id, floor(ln(1 + id * 7 % 300))::int AS owner,
 	END $$});
 
 # Returns joins and a condition that select the rows of a person. A comment marks the subqueries
-# that cannot run twice, and so get the exact plan.
+# that cannot run twice, and so get no join node.
 sub filter
 {
 	my ($person) = @_;
@@ -107,14 +107,14 @@ sub filter
 		"WHERE doc IN ($granted UNION SELECT id FROM docs WHERE public)",
 		"WHERE doc IN ($granted UNION ALL SELECT id FROM docs WHERE public)",
 		"WHERE doc IN (SELECT id FROM docs JOIN grants ON doc = id WHERE person = $person)",
-		"WHERE doc IN ($granted ORDER BY doc DESC LIMIT 40) /* exact */",
-		"WHERE doc IN (SELECT 299 UNION ALL ($granted ORDER BY doc OFFSET 1)) /* exact */",
+		"WHERE doc IN ($granted ORDER BY doc DESC LIMIT 40) /* runs once */",
+		"WHERE doc IN (SELECT 299 UNION ALL ($granted ORDER BY doc OFFSET 1)) /* runs once */",
 		"WHERE doc IN (SELECT doc FROM parted WHERE id < 90 * (SELECT $person) GROUP BY 1)
-			/* exact */",
+			/* runs once */",
 		"WHERE doc IN (SELECT doc FROM lists ORDER BY v <-> test_vector($person, 6) LIMIT 9)
-			/* exact */",
+			/* runs once */",
 		"JOIN (SELECT DISTINCT ON (doc) * FROM grants ORDER BY doc, -person) g USING (doc)
-			WHERE person = $person /* exact */",
+			WHERE person = $person /* runs once */",
 		"JOIN docs d ON d.id = c.doc + 0 WHERE owner = $person + 1 AND owner <> 2",
 		"$join JOIN grants g ON g.doc = c.kind AND person > $person WHERE owner > 3",
 		"JOIN docs d ON d.id = c.doc * 50 + $person WHERE true",
@@ -162,7 +162,7 @@ is( sql(q{SELECT * FROM cases c, answer(c, 'indexed') found, answer(c, 'plain') 
 my ($sets, $lookups) = split /\|/, sql(
 	q{SELECT count(*) FILTER (WHERE plan ~ 'Strategy: TID set'),
 		count(*) FILTER (WHERE plan ~ 'Strategy: lookups')
-	FROM (SELECT * FROM cases WHERE query !~ 'exact' LIMIT 200) c,
+	FROM (SELECT * FROM cases WHERE query !~ 'runs once' LIMIT 200) c,
 		answer(c, 'indexed', 'EXPLAIN (ANALYZE, TIMING off) ') plan});
 cmp_ok($sets, '>', 50, "many use the TID set: $sets");
 cmp_ok($lookups, '>', 5, 'some need only lookups');

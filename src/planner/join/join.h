@@ -37,9 +37,10 @@
 /*
  * If the joins may drop rows and can safely run twice, replaces the paths of `join` that get their
  * order from a vector index by a "Vector Join" path, which runs the joins a second time to
- * pre-filter the scan. Only removes those paths, so that all rows are joined and sorted, if a
- * subquery cannot run twice, or if the nested loops for `rows` result rows alone would cost more
- * than that. `join` must have such an ordered path.
+ * pre-filter the scan. Only removes those paths, so that all rows are joined and sorted, if the
+ * nested loops for `rows` result rows alone would cost more than that. Joins that cannot run twice
+ * keep their paths, and PostgreSQL chooses by cost. In all cases, a table's own conditions are then
+ * tested before join conditions that may raise an error. `join` must have such an ordered path.
  */
 extern void join_path_add(PlannerInfo *root, RelOptInfo *join, double rows);
 

@@ -513,17 +513,6 @@ make_path(PlannerInfo *root, RelOptInfo *join, const Path *search, Path *lookups
 	return &path->path;
 }
 
-/* Returns true if one of these entries of FROM is a subquery that is not LATERAL. */
-static bool
-has_plain_subquery(PlannerInfo *root, Relids tables)
-{
-	for (int i = -1; (i = bms_next_member(tables, i)) >= 0;)
-		if (find_base_rel(root, i)->rtekind == RTE_SUBQUERY &&
-			bms_is_empty(find_base_rel(root, i)->lateral_relids))
-			return true;
-	return false;
-}
-
 /* Removes all paths of a join that get their order from a vector index. */
 static void
 remove_searches(RelOptInfo *join)
@@ -537,8 +526,9 @@ remove_searches(RelOptInfo *join)
 	join->nparts = 0;
 }
 
-void
-join_path_add(PlannerInfo *root, RelOptInfo *join, double rows)
+/* Does the work of join_path_add(), except for the order of conditions. */
+static void
+replace_searches(PlannerInfo *root, RelOptInfo *join, double rows)
 {
 	Path *lookups = search_best_path(root, join);
 	Path *search = lookups;
@@ -554,15 +544,17 @@ join_path_add(PlannerInfo *root, RelOptInfo *join, double rows)
 	skipped = unrepeatable_tables(root);
 	if (!join_keeps_rows(lookups) && (lookups = join_lookup_path(root, search, skipped)) == NULL)
 		return;
+	/* the pre-filter subplan has to read all tables that filter, so they would run twice */
+	if (!bms_is_subset(skipped, fetched_tables(root, lookups)))
+		return;
 	if (exact != NULL && !join_keeps_rows(lookups) &&
-		(!repeatable_hashed_subqueries(root) ||
-		 join_lookups_cost_more(root, lookups, rows, exact) ||
-		 has_plain_subquery(root, bms_difference(skipped, fetched_tables(root, lookups)))))
+		join_lookups_cost_more(root, lookups, rows, exact))
 	{
-		remove_searches(join);
+		if (bms_is_empty(skipped))
+			remove_searches(join);
 		return;
 	}
-	if (joins_filter(root, lookups) && repeatable_hashed_subqueries(root))
+	if (joins_filter(root, lookups))
 	{
 		List *prefilter =
 			prefilter_paths(root, search->parent, skipped, fetched_tables(root, lookups));
@@ -572,9 +564,16 @@ join_path_add(PlannerInfo *root, RelOptInfo *join, double rows)
 		else if (!join_keeps_rows(lookups))
 			return;
 	}
-	test_own_conditions_first(root);
 	lookups->parent = join;
 	lookups->pathtarget = join->reltarget;
 	remove_searches(join);
 	add_path(join, lookups);
+}
+
+void
+join_path_add(PlannerInfo *root, RelOptInfo *join, double rows)
+{
+	replace_searches(root, join, rows);
+	/* this changes the costs of conditions, so it has to follow all planning of the joins */
+	test_own_conditions_first(root);
 }

@@ -263,8 +263,7 @@ score_path(PlannerInfo *root, const ScoreQuery *ranking, Path *exact)
 	Path *best = NULL;
 	ListCell *cell;
 
-	if (!repeatable_expressions(root) || !repeatable_hashed_subqueries(root) ||
-		!bms_is_empty(unrepeatable_tables(root)))
+	if (!repeatable_expressions(root) || !bms_is_empty(unrepeatable_tables(root)))
 		return NULL;
 	foreach (cell, unguarded_distances(score_for_one_row(score->expr)))
 	{
