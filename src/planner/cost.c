@@ -45,6 +45,7 @@
 #include "planner/key_paths.h"
 #include "planner/path_use.h"
 #include "planner/path.h"
+#include "planner/replan.h"
 #include "planner/score/score_node.h"
 #include "planner/unindexed_rows.h"
 #include "query/left_out.h"
@@ -331,18 +332,21 @@ decide_use(PlannerInfo *root, IndexPath *path)
 	PathUse use;
 
 	if (!has_own_distance(path) ||
-		(!path_may_read_rows(path->indexinfo) && !has_exact_vectors(path->indexinfo)))
+		(!path_may_read_rows(root, path) && !has_exact_vectors(path->indexinfo)))
 		return PATH_NEVER;
 	*distance = *linitial_node(OpExpr, path->indexorderbys);
 	path->indexorderbys = list_make1(distance);
 	use = path_use(root, path);
 	unindexed_mark_excluded(root, path->indexinfo->rel, distance);
+	if (!repeatable_filter(root, &path->path))
+		left_out_mark(distance, LEFT_OUT_VOLATILE_FILTER);
 	/*
-	 * These flags make the scan check for newly inserted null or zero vectors, or ignore settings
-	 * such as hnsw.max_scan_tuples. A parallel worker would not get them: they are stored in the
-	 * operator's `location`, which is lost when the plan is serialized.
+	 * These flags make the scan check for newly inserted null or zero vectors, ignore settings such
+	 * as hnsw.max_scan_tuples, or leave the filter to the executor. A parallel worker would not get
+	 * them: they are stored in the operator's `location`, which is lost in a serialized plan.
 	 */
-	if (left_out_marks(distance) & (LEFT_OUT_NO_NULL | LEFT_OUT_NO_ZERO | LEFT_OUT_NO_LIMITS))
+	if (left_out_marks(distance) &
+		(LEFT_OUT_NO_NULL | LEFT_OUT_NO_ZERO | LEFT_OUT_NO_LIMITS | LEFT_OUT_VOLATILE_FILTER))
 		path->path.parallel_safe = false;
 	return use;
 }

@@ -44,6 +44,7 @@
 #include "planner/key_paths.h"
 #include "planner/unindexed_rows.h"
 #include "planner/path.h"
+#include "planner/replan.h"
 #include "query/left_out.h"
 #include "utils/lsyscache.h"
 
@@ -84,13 +85,13 @@ path_distance(const DistanceCall *call, IndexOptInfo *info)
 }
 
 bool
-path_may_read_rows(const IndexOptInfo *index)
+path_may_read_rows(PlannerInfo *root, const IndexPath *path)
 {
-	Relation relation = index_open(index->indexoid, NoLock); /* the planner holds a lock */
+	Relation relation = index_open(path->indexinfo->indexoid, NoLock); /* locked by the planner */
 	bool is_built_in = expr_is_built_in((Node *) element_expression(relation));
 
 	index_close(relation, NoLock);
-	return is_built_in || !contain_volatile_functions((Node *) index->rel->baserestrictinfo);
+	return is_built_in || repeatable_filter(root, &path->path);
 }
 
 /*

@@ -46,7 +46,7 @@ extern OpExpr *path_order(PlannerInfo *root, IndexOptInfo *index, const PathKey 
  * the filter before the executor does. A volatile filter must not run twice, so with such code the
  * result is then false.
  */
-extern bool path_may_read_rows(const IndexOptInfo *index);
+extern bool path_may_read_rows(PlannerInfo *root, const IndexPath *path);
 
 /* Makes scans test these RestrictInfos before the others of the same security level. */
 extern void paths_test_first(List *conditions);

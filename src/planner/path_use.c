@@ -235,7 +235,7 @@ adds_unindexed_rows(PlannerInfo *root, const IndexPath *path)
 
 	return path_use_takes_few(root, index->rel->tuples) && index->rel->baserestrictinfo != NIL &&
 		   handler_vector_column(index) == 0 && index->indpred == NIL &&
-		   path_may_read_rows(index) && !path_use_may_end_early(path);
+		   path_may_read_rows(root, path) && !path_use_may_end_early(path);
 }
 
 PathUse

@@ -24,6 +24,7 @@
 #include "planner/filtered/filtered.h"
 #include "planner/join/join.h"
 #include "planner/path.h"
+#include "planner/replan.h"
 #include "planner/searches.h"
 #include "planner/standard_paths.h"
 #include "query/expression.h"
@@ -167,7 +168,7 @@ can_replace_exact(PlannerInfo *root, const Path *scan, bool in_join_node)
 		return true;
 	if (exact == NULL ||
 		(IsA(scan, IndexPath) && path_use_may_end_early((const IndexPath *) scan)) ||
-		contain_volatile_functions((Node *) index->rel->baserestrictinfo))
+		!repeatable_filter(root, scan))
 		return false;
 	if (exact->pathtype == T_SeqScan)
 		return true;

@@ -1,10 +1,10 @@
 /*
- * repeatable.c: decides whether a query level may be planned and run twice in one execution.
+ * repeatable.c: decides whether a query level or a filter may run twice in one execution.
  *
- * A join node runs a pre-filter subplan beside its search, and a score node may run the exact plan
- * after its search. The two plans of a node have to see the same rows, and the extra run must have
- * no side effects. This file lists the inputs that are known to be "repeatable" in this sense. No
- * others are read twice.
+ * A join node runs a pre-filter subplan beside its search, a score node may run the exact plan
+ * after its search, and a scan evaluates its filter before the executor does. Both runs have to see
+ * the same rows, and the extra run must have no side effects. This file lists the inputs that are
+ * known to be "repeatable" in this sense. No others are read twice.
  */
 #include "postgres.h"
 
@@ -12,6 +12,7 @@
 #include "nodes/nodeFuncs.h"
 #include "optimizer/optimizer.h"
 #include "optimizer/pathnode.h"
+#include "optimizer/restrictinfo.h"
 #include "planner/filtered/filtered.h"
 #include "planner/replan.h"
 #include "planner/searches.h"
@@ -49,7 +50,8 @@ has_known_scans(const RelOptInfo *rel)
 
 		if (IsA(path, ProjectionPath))
 			path = ((const ProjectionPath *) path)->subpath;
-		if (IsA(path, CustomPath) && ((const CustomPath *) path)->methods != &filtered_path_methods)
+		if (IsA(path, CustomPath) &&
+			strcmp(((const CustomPath *) path)->methods->CustomName, FILTERED_SCAN_NAME) != 0)
 			return false;
 	}
 	return rel->fdwroutine == NULL;
@@ -97,11 +99,13 @@ table_is_repeatable(const RelOptInfo *rel, const RangeTblEntry *rte, LevelWalk w
 		case RTE_CTE:
 			/*
 			 * A CTE's rows are stored, so they can be read twice. There are two exceptions. All
-			 * scans of a recursive query's work table share one read position. And a CTE may use
+			 * scans of a recursive query's work table share one read position. (That does not
+			 * concern a SubPlan: it always contains the whole recursive query.) And a CTE may use
 			 * values of an outer query; inside a hashed SubPlan, only the first of two plans that
 			 * share the SubPlan would rebuild its hash table when they change.
 			 */
-			return !rte->self_reference && !(walk.in_hashed && walk.outer_params != NULL);
+			return (walk.in_subplan || !rte->self_reference) &&
+				   !(walk.in_hashed && walk.outer_params != NULL);
 		case RTE_FUNCTION:
 		case RTE_VALUES:
 		case RTE_RESULT:
@@ -198,6 +202,17 @@ bool
 repeatable_expressions(PlannerInfo *root)
 {
 	return expressions_are_repeatable((LevelWalk){root, outer_params(root)});
+}
+
+bool
+repeatable_filter(PlannerInfo *root, const Path *scan)
+{
+	List *joins = scan->param_info != NULL ? scan->param_info->ppi_clauses : NIL;
+	Node *filter = (Node *) extract_actual_clauses(
+		list_concat_copy(scan->parent->baserestrictinfo, joins), false);
+
+	/* outer_params is not needed: the scan and the executor use the same hash tables */
+	return !contain_volatile_functions(filter) && !find_unrepeatable(filter, &(LevelWalk){root});
 }
 
 Relids

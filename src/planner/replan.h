@@ -69,6 +69,13 @@ extern void replan_end(Replan *replan);
 extern bool repeatable_expressions(PlannerInfo *root);
 
 /*
+ * Returns true if the filter of a table's scan may be evaluated twice for a row: by the index
+ * scan, and then by the executor. Otherwise the filter is called volatile: it has a volatile
+ * function, or a subquery with a volatile function, a row lock, or an input that is not repeatable.
+ */
+extern bool repeatable_filter(PlannerInfo *root, const Path *scan);
+
+/*
  * Returns the base relations of a query level that must not be read twice in one execution (as by a
  * vector index plan and then by its fallback plan), because they might return other rows or have
  * side effects: foreign tables and TABLESAMPLE, for example.

@@ -40,6 +40,11 @@
  * answer this query exactly, without its index.
  */
 #define LEFT_OUT_NO_LIMITS 0x80
+/*
+ * The filter must not run twice for a row, so the scan leaves it to the executor. See
+ * repeatable_filter() in planner/replan.h.
+ */
+#define LEFT_OUT_VOLATILE_FILTER 0x100
 
 /*
  * Returns the LEFT_OUT_* flags that the planner has stored in a scan's ORDER BY operator. They tell

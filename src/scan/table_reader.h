@@ -85,7 +85,7 @@ extern bool rows_fetch(VectorScan *so, RowPlace place, const ItemPointerData *ti
  * 2. The index conditions, which PostgreSQL allows before all policies. The conditions of a bitmap
  *    begin with the predicates of its indexes.
  * 3. The filter, which the planner has sorted by security level. A volatile filter is left to the
- *    executor, unless step 4 runs user code.
+ *    executor. The planner makes sure that step 4 then runs no user code.
  * 4. If `dist` is not NULL, the index's expression for the vector.
  *
  * There is one exception. A scan with a threshold on the distance (so->cutoff) needs the distances

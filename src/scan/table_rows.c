@@ -23,7 +23,7 @@
 #include "optimizer/cost.h"
 #include "optimizer/optimizer.h"
 #include "query/expression.h"
-#include "query/repeatable_filter.h"
+#include "query/left_out.h"
 #include "scan/executor_internals.h"
 #include "scan/scan.h"
 #include "scan/strategy.h"
@@ -44,7 +44,8 @@ rows_open(VectorScan *so)
 
 	so->table = palloc0(sizeof(TableReader));
 	so->table->slot = table_slot_create(heap, NULL);
-	so->table->tests_filter = so->nodes.node != NULL && repeatable_filter(so->nodes.node);
+	so->table->tests_filter =
+		so->nodes.node != NULL && !(so->nodes.marks & LEFT_OUT_VOLATILE_FILTER);
 	page_reader_init_table(&so->table_pages, heap, &so->state->heap_cache, so->state->cxt);
 }
 
@@ -255,6 +256,8 @@ rows_examine(VectorScan *so, RowOrigin origin, double *dist)
 	if (origin != FROM_INDEX || dist != NULL)
 		prepare_expressions(so);
 	needs_protection = dist != NULL && table->element_has_user_code;
+	/* the planner makes no plan that would run a volatile filter twice: path_may_read_rows() */
+	Assert(table->tests_filter || !needs_protection);
 	if (origin == FROM_INDEX && dist != NULL && !needs_protection && so->cutoff != NULL)
 		return compute_distance(so, origin, dist);
 	if (origin != FROM_INDEX && !predicate_accepts(so))

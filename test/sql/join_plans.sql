@@ -50,6 +50,11 @@ FROM unnest(ARRAY['p', '(SELECT p)', '(TABLE own)', '3',
 		$$(SELECT current_setting('app.person')::int)$$]) person,
 	unnest(ARRAY['', '+ (c.id % 2 = 0)::int']) score;
 
+-- A subquery in a condition can run twice even if it is recursive.
+SELECT outcome($$SELECT c.id FROM chunks c JOIN documents d ON d.id = c.document WHERE is_public
+	OR d.id IN (WITH RECURSIVE t (i) AS (SELECT 1 UNION SELECT i * 2 % 997 FROM t) TABLE t)
+	ORDER BY v <-> '[1,1]' LIMIT 10$$);
+
 -- PostgreSQL can make only one plan for max() by an index. A WITH query needs only one.
 SELECT outcome($$SELECT id FROM chunks WHERE document IN (SELECT max(id) FROM documents)
 	ORDER BY v <-> '[1,1]' LIMIT 3$$);

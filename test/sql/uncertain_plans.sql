@@ -167,6 +167,8 @@ RESET ROLE;
 -- A scan that cannot change to the table is not preferred.
 SELECT steps_of($$SELECT id FROM t WHERE kind = 999 AND random() < 2
 	ORDER BY v <-> '[1,1]' LIMIT 1$$);
+SELECT steps_of($$SELECT id FROM t WHERE kind = 999 AND (SELECT random() + id) > 0
+	ORDER BY v <-> '[1,1]' LIMIT 1$$);
 SET hnsw.iterative_scan = off;
 SELECT steps_of($$SELECT id FROM t WHERE kind = 999 ORDER BY v <-> '[1,1]' LIMIT 1$$);
 RESET hnsw.iterative_scan;

@@ -81,7 +81,30 @@ SELECT id FROM notes WHERE (SELECT max(id) OVER (ROWS nextval('calls') PRECEDING
 SELECT id FROM notes n WHERE EXISTS (SELECT FROM notes TABLESAMPLE system (100)
 	REPEATABLE (n.id + nextval('calls')) OFFSET 0) ORDER BY v <-> '[2,0]' LIMIT 1;
 SELECT currval('calls');
+-- a parallel worker would not be told that the filter is volatile
+BEGIN;
+SELECT set_config(name, 'on', true) FROM pg_settings WHERE name ~ '^(force|debug)_parallel_';
+EXPLAIN (COSTS off) SELECT id FROM notes WHERE clock_timestamp() IS NOT NULL
+	ORDER BY v <-> '[2,0]' LIMIT 1;
+COMMIT;
 DROP INDEX notes_v;
+-- a volatile filter runs once even if the scan would have to test it before it runs user code
+CREATE FUNCTION same(vector) RETURNS vector IMMUTABLE LANGUAGE plpgsql AS 'BEGIN RETURN $1; END';
+CREATE TEMP TABLE claimed (id int PRIMARY KEY);
+CREATE FUNCTION claim(int) RETURNS bool LANGUAGE sql
+	AS 'INSERT INTO claimed VALUES ($1) ON CONFLICT DO NOTHING RETURNING true';
+CREATE FUNCTION claims(filter text, OUT n int) LANGUAGE plpgsql AS $$
+BEGIN
+	TRUNCATE claimed;
+	EXECUTE format('SELECT count(*) FROM (SELECT FROM notes WHERE %s
+		ORDER BY same(v)::vector(2) <-> ''[2,0]'' LIMIT 9) s', filter) INTO n;
+END $$;
+CREATE INDEX notes_v ON notes USING ivfflat ((same(v)::vector(2))) WITH (bits = 4);
+CREATE INDEX ON notes (id);
+SELECT filter, claims(filter) FROM unnest(ARRAY['claim(id)', '(SELECT claim(id))',
+	'id < 999 AND (SELECT claim(id))', '(SELECT (SELECT claim(id)))']) filter;
+DROP INDEX notes_v, notes_id_idx;
+DROP FUNCTION same, claim, claims;
 
 -- Returns true if a predicate is built in: only then does its index get a filtered scan.
 TRUNCATE notes;

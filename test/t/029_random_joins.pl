@@ -95,6 +95,8 @@ sub filter
 		"$join JOIN grants g ON g.doc = d.id WHERE person = $person",
 		"$join WHERE (public OR EXISTS ($granted AND doc = d.id))",
 		"$join WHERE (public OR d.id IN ($granted))",
+		"$join WHERE (public OR d.id IN (WITH RECURSIVE t (i) AS (SELECT $person
+			UNION SELECT i * 2 % 299 FROM t) TABLE t))",
 		"$join LEFT JOIN ($granted) g ON g.doc = d.id WHERE (public OR g.doc IS NOT NULL)",
 		"$join LEFT JOIN LATERAL (SELECT FROM grants WHERE doc = d.id LIMIT 1) l ON true
 			WHERE owner = $person",

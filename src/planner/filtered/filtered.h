@@ -18,6 +18,8 @@
 #include "nodes/pathnodes.h"
 #include "planner/path_use.h"
 
+#define FILTERED_SCAN_NAME "Filtered Vector Scan"
+
 /*
  * Values of hnswc.filtered_scan: whether the planner may filter a vector index scan by a bitmap
  * from other indexes.
@@ -86,6 +88,5 @@ extern void filtered_cost(PlannerInfo *root, const IndexPath *plain, Path *bitma
  * a guard, the list of conditions is empty, and the node's qual checks all conditions.
  */
 extern const CustomScanMethods filtered_scan_methods;
-extern const CustomPathMethods filtered_path_methods;
 
 #endif /* HNSWC_FILTERED_H */

@@ -289,8 +289,8 @@ filtered_plan(PlannerInfo *root, RelOptInfo *rel, struct CustomPath *path, List 
 	return &scan->scan.plan;
 }
 
-const CustomPathMethods filtered_path_methods = {
-	.CustomName = "Filtered Vector Scan",
+static const CustomPathMethods filtered_path_methods = {
+	.CustomName = FILTERED_SCAN_NAME,
 	.PlanCustomPath = filtered_plan,
 };
 
@@ -382,11 +382,10 @@ filtered_paths_add(PlannerInfo *root, RelOptInfo *rel)
 		 * already filter by those columns, because they search each tenant's rows separately.
 		 */
 		if (!handler_owns_index(info) || handler_vector_column(info) > 0 ||
-			(info->indpred != NIL && !info->predOK) || !is_predicate_safe(info) ||
-			!path_may_read_rows(info))
+			(info->indpred != NIL && !info->predOK) || !is_predicate_safe(info))
 			continue;
 		plain = path_by_distance(root, rel, info);
-		if (plain == NULL)
+		if (plain == NULL || !path_may_read_rows(root, plain))
 			continue;
 		if (bitmaps == NIL)
 			bitmaps = find_bitmaps(root, rel);

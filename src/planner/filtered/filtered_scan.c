@@ -100,12 +100,12 @@ static void filtered_explain(CustomScanState *css, List *ancestors, ExplainState
 static void collect_rows(RowFilter *filter, IndexScanDesc scan, double most);
 
 const CustomScanMethods filtered_scan_methods = {
-	.CustomName = "Filtered Vector Scan",
+	.CustomName = FILTERED_SCAN_NAME,
 	.CreateCustomScanState = filtered_create,
 };
 
 static const CustomExecMethods filtered_exec_methods = {
-	.CustomName = "Filtered Vector Scan",
+	.CustomName = FILTERED_SCAN_NAME,
 	.BeginCustomScan = filtered_begin,
 	.ExecCustomScan = filtered_exec,
 	.EndCustomScan = filtered_end,
