@@ -14,9 +14,10 @@
  * Such a condition is not leakproof. If it ended the scan at a row that row-level security hides,
  * the user could find that row's distance by bisection. The planner has sorted the filter by
  * security level. So if rows may be hidden, only the last condition on the distance is used, and
- * only for rows that pass all conditions before it, which are called its guard. A guard is also
- * used if evaluating the threshold may raise an error, because the executor would evaluate it only
- * for rows that pass the earlier conditions.
+ * only for rows that pass all conditions before it, which are called its guard.
+ *
+ * The executor evaluates a condition only for visible rows that pass its guard. So if a part of the
+ * condition may raise an error, the cutoff is not computed until the scan has found one of them.
  */
 #include "postgres.h"
 
@@ -56,11 +57,11 @@ struct Cutoff
 {
 	PlanState *node;
 	List *clauses;
-	bool is_guarded;
+	bool hides_rows; /* the table may have rows that the user must not see */
+	bool may_fail;   /* computing the cutoff may raise an error */
 	/*
-	 * If is_guarded: the filter's conditions that precede the distance threshold, or NULL. Only a
-	 * row that passes them may end the scan, because they may hide rows (row-level security) or
-	 * prevent an error in computing the threshold.
+	 * The filter's conditions that precede the last threshold, if hides_rows, or else the last one
+	 * that may raise an error. NULL if there are none.
 	 */
 	ExprState *guard;
 };
@@ -112,9 +113,48 @@ match_clause(Node *expr, const OpExpr *ordering, PlanState *parent)
 		return NULL;
 	clause->value = ExecInitExpr((Expr *) clause->bound.value, parent);
 	for (int i = 0; i < chain->nsteps; i++)
-		if (chain->steps[i].operand != NULL)
-			clause->operands[i] = ExecInitExpr((Expr *) chain->steps[i].operand, parent);
+	{
+		const Step *step = &chain->steps[i];
+
+		/*
+		 * Skip the c of coalesce(x, c) unless it is a constant. The executor does not evaluate c
+		 * for rows that have a distance, so c must not raise an error here.
+		 */
+		if (step->operand != NULL && (step->kind != STEP_COALESCE || IsA(step->operand, Const)))
+			clause->operands[i] = ExecInitExpr((Expr *) step->operand, parent);
+	}
 	return clause;
+}
+
+/* Returns true if an expression that clause_distance() evaluates may raise an error. */
+static bool
+clause_may_fail(const CutoffClause *clause, const PlanState *node)
+{
+	List *parts = list_make2(clause->value->expr, clause->query ? clause->query->expr : NULL);
+
+	for (int i = 0; i < clause->bound.chain.nsteps; i++)
+		if (clause->operands[i] != NULL)
+			parts = lappend(parts, clause->operands[i]->expr);
+	return expr_may_fail((Node *) parts, node->plan->allParam);
+}
+
+/*
+ * Returns true if a node has a hashed subquery that depends on values from outside. A guard has its
+ * own hash table, which is not rebuilt when these values change, so it may pass the wrong rows.
+ */
+static bool
+has_changing_hash(const PlanState *node)
+{
+	ListCell *cell;
+
+	foreach (cell, node->subPlan)
+	{
+		const SubPlanState *subquery = lfirst_node(SubPlanState, cell);
+
+		if (subquery->subplan->useHashTable && !bms_is_empty(subquery->planstate->plan->extParam))
+			return true;
+	}
+	return false;
 }
 
 Cutoff *
@@ -124,39 +164,43 @@ cutoff_find(PlanState *node, const OpExpr *ordering, Oid index)
 	Cutoff *cutoff = NULL;
 	List *clauses = NIL;
 	int last = 0;
-	bool may_fail = false;
+	int last_failing = -1;
 	ListCell *cell;
 
 	foreach (cell, node->plan->qual)
 	{
 		CutoffClause *clause = match_clause(lfirst(cell), ordering, node);
+		int position = foreach_current_index(cell);
 
 		if (clause == NULL)
 			continue;
+		if (clause_may_fail(clause, node))
+		{
+			if (position > 0 && has_changing_hash(node))
+				continue;
+			last_failing = position;
+		}
 		clauses = lappend(clauses, clause);
-		last = foreach_current_index(cell);
-		may_fail |= last > 0 && expr_may_fail(clause->bound.value, node->plan->allParam);
+		last = position;
 	}
 	if (clauses != NIL)
 	{
+		bool hides_rows = hidden_rows_possible(index);
+		List *guard = list_truncate(list_copy(node->plan->qual), hides_rows ? last : last_failing);
+
 		cutoff = palloc(sizeof(Cutoff));
-		*cutoff = (Cutoff){node, clauses, hidden_rows_possible(index)};
-		cutoff->is_guarded |= may_fail;
-		if (cutoff->is_guarded)
-		{
-			cutoff->clauses = list_make1(llast(clauses));
-			cutoff->guard = ExecInitQual(list_truncate(list_copy(node->plan->qual), last), node);
-		}
+		*cutoff = (Cutoff){node, hides_rows ? list_make1(llast(clauses)) : clauses, hides_rows,
+						   last_failing >= 0, ExecInitQual(guard, node)};
 	}
 	MemoryContextSwitchTo(old);
 	return cutoff;
 }
 
 bool
-cutoff_guard(const Cutoff *cutoff, ExprState **guard)
+cutoff_guard(const Cutoff *cutoff, bool is_computed, ExprState **guard)
 {
 	*guard = cutoff->guard;
-	return cutoff->is_guarded;
+	return cutoff->hides_rows || (cutoff->may_fail && !is_computed);
 }
 
 static Datum
@@ -185,13 +229,8 @@ evaluate_operands(const Cutoff *cutoff, const CutoffClause *clause, double *oper
 		Datum value;
 
 		operands[i] = NAN;
-		/*
-		 * Skip the c of coalesce(x, c) unless it is a constant. The executor does not evaluate c
-		 * for rows that have a distance, so c must not raise an error here.
-		 */
-		if (step->operand == NULL || (step->kind == STEP_COALESCE && !IsA(step->operand, Const)))
+		if (clause->operands[i] == NULL)
 			continue;
-		Assert(clause->operands[i] != NULL);
 		value = evaluate(cutoff, clause->operands[i], isnull);
 		if (!*isnull)
 			operands[i] = chain_operand(exprType(step->operand), value);

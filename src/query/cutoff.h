@@ -23,11 +23,12 @@ extern Cutoff *cutoff_find(PlanState *node, const OpExpr *ordering, Oid index);
 
 /*
  * Returns true if a distance limit, the x of "distance < x", may be computed and applied only for
- * rows that pass *guard: the conditions that precede the limit in the filter, or NULL if none does.
- * This is required if ending the scan could reveal the distance of a row that the user must not
- * see, or if computing the limit could raise an error that those conditions prevent.
+ * visible rows that pass *guard: the conditions that precede the limit in the filter, or NULL if
+ * none does. This is required if ending the scan could reveal the distance of a row that the user
+ * must not see. It is also required if computing the limit could raise an error, unless the scan
+ * has called cutoff_distance() since it was started (`is_computed`).
  */
-extern bool cutoff_guard(const Cutoff *cutoff, ExprState **guard);
+extern bool cutoff_guard(const Cutoff *cutoff, bool is_computed, ExprState **guard);
 
 /*
  * Returns the greatest distance from `query`, the vector that the scan searches for, at which a row

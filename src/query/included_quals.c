@@ -5,7 +5,7 @@
  * rows that the executor might never have looked at, such as rows hidden by row-level security. So
  * a qual must not call a function with a row's value, which could leak it: quals compare integers
  * only. The values that columns are compared with are evaluated once per scan, as for other index
- * conditions.
+ * conditions, unless that could raise an error which an earlier condition prevents.
  *
  * Columns that are stored as a hash, and UUIDs, of which the first 8 bytes are compared, support
  * only equality.
@@ -13,12 +13,14 @@
 #include "postgres.h"
 
 #include "access/hash.h"
+#include "access/htup_details.h"
 #include "access/stratnum.h"
 #include "access/tupmacs.h"
 #include "catalog/pg_type.h"
 #include "index/column/element.h"
 #include "compat.h"
 #include "executor/executor.h"
+#include "nodes/nodeFuncs.h"
 #include "optimizer/optimizer.h"
 #include "query/comparison.h"
 #include "query/expression.h"
@@ -245,10 +247,11 @@ included_quals_condition(Relation index, Index relid, Node *condition)
 
 /*
  * Converts those of a scan node's `conditions` that the index can evaluate on its included columns.
- * Returns NULL if there are none.
+ * Returns NULL if there are none. `is_partial` says that the index has a predicate, which precedes
+ * all of them.
  */
 static IncludedQuals *
-find_quals(PlanState *node, List *conditions, Included *included)
+find_quals(PlanState *node, List *conditions, Included *included, bool is_partial)
 {
 	IncludedQuals *quals = palloc0(sizeof(IncludedQuals));
 	ListCell *cell;
@@ -263,6 +266,7 @@ find_quals(PlanState *node, List *conditions, Included *included)
 			continue;
 		if (qual->value != NULL)
 			qual->state = ExecInitExpr(qual->value, node);
+		qual->is_guarded = is_partial || foreach_current_index(cell) > 0;
 		quals->n++;
 	}
 	return quals->n > 0 ? quals : NULL;
@@ -294,7 +298,8 @@ included_quals_find(PlanState *node, Relation index, const IndexState *state)
 	 * executor filters.
 	 */
 	if (conditions != NIL && included_columns_are_current(included.columns, state))
-		quals = find_quals(node, conditions, &included);
+		quals = find_quals(node, conditions, &included,
+						   !heap_attisnull(index->rd_indextuple, Anum_pg_index_indpred, NULL));
 	MemoryContextSwitchTo(old);
 	return quals;
 }
@@ -395,6 +400,42 @@ set_range(IncludedQual *qual, int64 number)
 		qual->first = number + (qual->strategy == BTGreaterStrategyNumber);
 }
 
+/* Returns true if an expression has the result of a subquery, or a column of an outer query. */
+static bool
+has_executor_param(Node *expr, void *unused)
+{
+	if (expr != NULL && IsA(expr, Param))
+		return ((Param *) expr)->paramkind == PARAM_EXEC;
+	return expression_tree_walker(expr, has_executor_param, NULL);
+}
+
+/*
+ * Returns true if evaluating a qual's value now may raise an error that the query would not raise
+ * otherwise. That excludes values such as now() - $1, which the planner evaluates for its estimates
+ * whatever conditions precede them, and subqueries that have already run.
+ */
+static bool
+value_may_fail(const IncludedQual *qual, const PlanState *node)
+{
+	Bitmapset *pending = NULL;
+
+	if (!qual->is_guarded || !has_executor_param((Node *) qual->value, NULL))
+		return false;
+	for (int id = -1; (id = bms_next_member(node->plan->allParam, id)) >= 0;)
+		if (node->state->es_param_exec_vals[id].execPlan != NULL)
+			pending = bms_add_member(pending, id);
+	return expr_may_fail((Node *) qual->value, pending);
+}
+
+/* Makes all of a column's values pass a qual, or none. Null never passes a comparison. */
+static void
+set_constant(IncludedQual *qual, bool passes)
+{
+	qual->numbers = NULL;
+	qual->first = passes != qual->negated ? PG_INT64_MIN : PG_INT64_MAX;
+	qual->last = passes != qual->negated ? PG_INT64_MAX : PG_INT64_MIN;
+}
+
 void
 included_quals_start(IncludedQuals *quals)
 {
@@ -406,11 +447,14 @@ included_quals_start(IncludedQuals *quals)
 
 		if (qual->state == NULL)
 			continue;
+		if (value_may_fail(qual, quals->node))
+		{
+			set_constant(qual, true);
+			continue;
+		}
 		value = ExecEvalExprSwitchContext(qual->state, quals->node->ps_ExprContext, &isnull);
 		/* Start with a qual that no row passes, which is right for a comparison with null. */
-		qual->numbers = NULL;
-		qual->first = qual->negated ? PG_INT64_MIN : PG_INT64_MAX;
-		qual->last = qual->negated ? PG_INT64_MAX : PG_INT64_MIN;
+		set_constant(qual, false);
 		if (!isnull && qual->is_array)
 			set_numbers(qual, value);
 		else if (!isnull)

@@ -60,7 +60,8 @@ typedef struct IncludedQual
 	 */
 	Expr *value;
 	ExprState *state;
-	int strategy; /* btree strategy number of `column operator value` */
+	bool is_guarded; /* the executor evaluates `value` only if a row passes earlier conditions */
+	int strategy;    /* btree strategy number of `column operator value` */
 	bool is_array;
 	Oid column_type;
 	Oid value_type; /* type of `value`, or of its elements if is_array */
@@ -85,7 +86,8 @@ extern IncludedQuals *included_quals_find(PlanState *node, Relation index, const
 
 /*
  * Evaluates the expressions that columns are compared with. Call it when a scan starts or restarts,
- * in a memory context that lives until the next call.
+ * in a memory context that lives until the next call. If an expression could raise an error that an
+ * earlier condition prevents, it is not evaluated, and all values pass its qual.
  */
 extern void included_quals_start(IncludedQuals *quals);
 

@@ -363,19 +363,24 @@ bool
 rows_may_use_cutoff(VectorScan *so, const ItemPointerData *tid)
 {
 	ExprState *guard;
+	RowVerdict verdict;
 	bool may;
 
-	if (!cutoff_guard(so->cutoff, &guard))
+	if (!cutoff_guard(so->cutoff, !isnan(so->cutoff_dist), &guard))
 		return true;
 	if (!ItemPointerIsValid(tid) || results_exclude(&so->results, tid) ||
 		!rows_fetch(so, (RowPlace){NODE_NONE}, tid))
 		return false;
 	/*
-	 * `guard` has the conditions that precede one such as "distance < 0.5" in the filter. Only a
-	 * row that passes them may end the scan, or the end could reveal the distance of a hidden row.
-	 * As they are a prefix of the filter, this evaluates nothing that rows_examine() did not.
+	 * `guard` has the conditions that precede one such as "distance < 0.5" in the filter. As they
+	 * are a prefix of the filter, this evaluates nothing that rows_examine() did not. If the filter
+	 * is volatile, it is unknown whether the row passes them.
 	 */
-	may = rows_examine(so, FROM_INDEX, NULL) == ROW_FAILS_FILTER && node_accepts(so, guard);
+	verdict = rows_examine(so, FROM_INDEX, NULL);
+	if (verdict == ROW_PASSES)
+		may = so->table->tests_filter || guard == NULL;
+	else
+		may = verdict == ROW_FAILS_FILTER && node_accepts(so, guard);
 	ExecClearTuple(so->table->slot);
 	return may;
 }

@@ -41,10 +41,9 @@ extern bool rows_test(VectorScan *so, RowPlace place, const ItemPointerData *tid
 extern void rows_reject(VectorScan *so);
 /*
  * Returns true if this row may be compared with the query's threshold on the distance (so->cutoff),
- * to end the scan. If security policies may hide rows, or the threshold may raise an error, the row
- * has to be visible and pass the conditions that precede the threshold in the filter. Otherwise
- * ending the scan could reveal a hidden row's distance, or raise an error that those conditions
- * prevent.
+ * to end the scan. If cutoff_guard() requires it, the row has to be visible, and pass the index
+ * conditions and the conditions that precede the threshold in the filter. Otherwise ending the scan
+ * could reveal a hidden row's distance, or raise an error that the executor would not raise.
  */
 extern bool rows_may_use_cutoff(VectorScan *so, const ItemPointerData *tid);
 
