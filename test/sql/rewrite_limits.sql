@@ -11,6 +11,29 @@ SELECT id FROM t, times WHERE at = '2021-03-14 03:30-04'::timestamptz
 ORDER BY t.v <-> times.v LIMIT 2;
 DROP TABLE times;
 
+-- A copy of a subquery with a sample would select other rows. Each search has to return a 0.
+CREATE FUNCTION wrong_results(search text, OUT n int) LANGUAGE plpgsql AS $$
+DECLARE
+	distance float8;
+BEGIN
+	n := 0;
+	FOR i IN 1..20 LOOP
+		EXECUTE format(search, 't TABLESAMPLE bernoulli (30) LIMIT 1') INTO distance;
+		n := n + (distance IS DISTINCT FROM 0)::int;
+	END LOOP;
+END $$;
+SELECT n FROM unnest(ARRAY[
+	$$SELECT a.id - b.id FROM t a, t b WHERE a.id = (SELECT id FROM %s)
+	ORDER BY a.v <-> b.v LIMIT 1$$,
+	$$WITH pick AS (SELECT id FROM %s)
+	SELECT a.id - b.id FROM t a, t b WHERE a.id = (TABLE pick) ORDER BY a.v <-> b.v LIMIT 1$$,
+	$$SELECT round((v <-> (SELECT v FROM %s))::numeric, 3) FROM t ORDER BY 1 LIMIT 1$$,
+	$$SELECT v <-> (SELECT v FROM %s) FROM (SELECT * FROM t WHERE k < 50
+		UNION ALL SELECT * FROM t WHERE k >= 50) u ORDER BY 1 LIMIT 1$$,
+	$$SELECT 0 FROM (SELECT * FROM t WHERE k < 50 UNION ALL SELECT * FROM t WHERE k >= 50) u
+	WHERE id = (SELECT id FROM %s) ORDER BY v <-> '[0]' LIMIT 1$$]) search, wrong_results(search);
+DROP FUNCTION wrong_results;
+
 -- Rewrites copy subqueries and plan them in advance. That must not double the work with each level.
 CREATE TABLE pairs (id int, k int, v vector(1), PRIMARY KEY (id, k));
 INSERT INTO pairs TABLE t;

@@ -41,6 +41,11 @@ extern CommonTableExpr *cte_named(const Query *query, const char *name);
 /* Returns the WITH query that an entry of a query's FROM refers to, or NULL for other entries. */
 extern CommonTableExpr *cte_of(const QueryLevel *level, const RangeTblEntry *rte);
 /*
+ * Returns true if a WITH query runs only once because it is MATERIALIZED or has several references.
+ * Returns false for NULL.
+ */
+extern bool cte_is_materialized(const CommonTableExpr *cte);
+/*
  * Sets *inner to the query that the FROM entry `rte` reads. Returns true if that is a subquery, or
  * a non-recursive WITH query with no other reference, so that changing it affects only `rte`.
  */
@@ -50,6 +55,12 @@ extern bool subquery_of(const QueryLevel *level, const RangeTblEntry *rte, Query
  * or if a subquery refers to columns of level->query. Row-level security policies are ignored.
  */
 extern bool subquery_is_correlated(const QueryLevel *level);
+/*
+ * Returns true unless a subquery in `expr`, an expression of level->query, reads a sample or a
+ * foreign table, or locks rows. Its copy might then return other rows. The caller checks for
+ * volatile functions. planner/repeatable.c has these rules for subqueries that have been planned.
+ */
+extern bool subqueries_can_be_copied(const QueryLevel *level, Node *expr);
 
 /* rewrite_index.c */
 

@@ -3,6 +3,7 @@
  */
 #include "postgres.h"
 
+#include "catalog/pg_class.h"
 #include "nodes/nodeFuncs.h"
 #include "planner/rewrite/rewrite.h"
 
@@ -25,6 +26,13 @@ cte_of(const QueryLevel *level, const RangeTblEntry *rte)
 	for (Index up = rte->ctelevelsup; level != NULL && up > 0; up--)
 		level = level->outer;
 	return level != NULL ? cte_named(level->query, rte->ctename) : NULL;
+}
+
+bool
+cte_is_materialized(const CommonTableExpr *cte)
+{
+	return cte != NULL && (cte->ctematerialized == CTEMaterializeAlways ||
+						   (cte->ctematerialized == CTEMaterializeDefault && cte->cterefcount > 1));
 }
 
 bool
@@ -75,4 +83,38 @@ subquery_is_correlated(const QueryLevel *level)
 			return true;
 	}
 	return query_tree_walker(level->query, find_outer_column, &depth, QTW_IGNORE_RANGE_TABLE);
+}
+
+/*
+ * Tree walker for subqueries_can_be_copied(). `level` is the QueryLevel that contains `node`. Also
+ * looks into the WITH queries that the planner may inline, because each copy would then run them.
+ */
+static bool
+find_unrepeatable_input(Node *node, void *level)
+{
+	QueryLevel inner = {(Query *) node, level};
+
+	if (node == NULL)
+		return false;
+	if (IsA(node, RangeTblEntry))
+	{
+		const RangeTblEntry *rte = (const RangeTblEntry *) node;
+		const CommonTableExpr *cte = cte_of(level, rte);
+
+		if (cte == NULL || cte->cterecursive || cte_is_materialized(cte))
+			return rte->tablesample != NULL || rte->relkind == RELKIND_FOREIGN_TABLE;
+		(void) subquery_of(level, rte, &inner);
+		return find_unrepeatable_input((Node *) inner.query, (void *) inner.outer);
+	}
+	if (IsA(node, Query))
+		return inner.query->rowMarks != NIL ||
+			   query_tree_walker(inner.query, find_unrepeatable_input, &inner,
+								 QTW_EXAMINE_RTES_BEFORE);
+	return expression_tree_walker(node, find_unrepeatable_input, level);
+}
+
+bool
+subqueries_can_be_copied(const QueryLevel *level, Node *expr)
+{
+	return !find_unrepeatable_input(expr, (void *) level);
 }

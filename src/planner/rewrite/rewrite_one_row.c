@@ -246,13 +246,6 @@ query_of(const QueryLevel *level, const RangeTblEntry *rte)
 			   : NULL;
 }
 
-static bool
-is_materialized(const CommonTableExpr *cte)
-{
-	return cte != NULL && (cte->ctematerialized == CTEMaterializeAlways ||
-						   (cte->ctematerialized == CTEMaterializeDefault && cte->cterefcount > 1));
-}
-
 /*
  * Returns a new OneRow if range table entry `table` yields at most one row under the query's
  * conditions, else NULL. `given` has the tables already known to have at most one row; their
@@ -271,8 +264,8 @@ find_one_row(const QueryLevel *level, const Joins *joins, Index table, const Bit
 	if (rte->securityQuals != NIL)
 		return NULL;
 	if (rte->rtekind == RTE_RELATION ? is_one_row(level->query, table, row->conditions)
-		: query != NULL              ? returns_one_row(query, is_materialized(cte_of(level, rte)))
-									 : rte->rtekind == RTE_FUNCTION && is_one_row_function(rte))
+		: query != NULL ? returns_one_row(query, cte_is_materialized(cte_of(level, rte)))
+						: rte->rtekind == RTE_FUNCTION && is_one_row_function(rte))
 		return row;
 	return NULL;
 }
@@ -469,7 +462,8 @@ rewrite_one_row_table(const QueryLevel *level)
 		contain_subplans(expr))
 		return;
 	joins_find(query, &joins);
-	if (joins.has_others || subquery_is_correlated(level))
+	if (joins.has_others || subquery_is_correlated(level) ||
+		!subqueries_can_be_copied(level, (Node *) joins_conditions(&joins)))
 		return;
 	/*
 	 * Repeat until no more one-row tables are found: a column of one such table may select a single

@@ -98,6 +98,10 @@ rewrite_limit_union(const QueryLevel *level)
 		all->limitOffset == NULL && all->cteList == NIL && query->cteList == NIL &&
 		!rte->security_barrier && query->limitOption == LIMIT_OPTION_COUNT &&
 		!contain_volatile_functions((Node *) query) && !order_uses_whole_row(query, table) &&
-		!subquery_is_correlated(level) && rewrite_has_index(level, table, order_first_key(query)))
+		!subquery_is_correlated(level) &&
+		subqueries_can_be_copied(level,
+								 (Node *) list_make4(query->targetList, query->jointree->quals,
+													 query->limitCount, query->limitOffset)) &&
+		rewrite_has_index(level, table, order_first_key(query)))
 		limit_parts(query, all, all->setOperations);
 }
