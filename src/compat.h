@@ -482,11 +482,12 @@ typedef struct BitmapPages
 #endif
 
 /* True if the column of a table has a NOT NULL constraint that has been checked for all rows. */
-#if PG_VERSION_NUM >= 170000
-#define IS_NOT_NULL_COLUMN(rel, table, column) \
-	((void) (table), bms_is_member(column, (rel)->notnullattnums))
+#if PG_VERSION_NUM >= 180000
+#define IS_NOT_NULL_COLUMN(table, column)                                          \
+	(TupleDescCompactAttr(RelationGetDescr(table), (column) -1)->attnullability == \
+	 ATTNULLABLE_VALID)
 #else
-#define IS_NOT_NULL_COLUMN(rel, table, column) \
+#define IS_NOT_NULL_COLUMN(table, column) \
 	TupleDescAttr(RelationGetDescr(table), (column) -1)->attnotnull
 #endif
 

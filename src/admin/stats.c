@@ -41,7 +41,7 @@ lost_flags(const IndexTarget *target)
 	int column = target->index->rd_index->indkey.values[element_column(target->index)];
 	uint16 needed = code_metric(state->params.spec.metric)->is_angular ? META_NO_ZERO : 0;
 
-	if (column == 0 || !TupleDescAttr(RelationGetDescr(target->table), column - 1)->attnotnull)
+	if (column == 0 || !IS_NOT_NULL_COLUMN(target->table, column))
 		needed |= META_NO_NULL;
 	return needed & ~state->flags;
 }

@@ -52,7 +52,7 @@ unindexed_is_not_null(PlannerInfo *root, const RelOptInfo *rel, AttrNumber colum
 		return false;
 	/* the planner already holds a lock on the table */
 	table = table_open(rte->relid, NoLock);
-	yes = IS_NOT_NULL_COLUMN(rel, table, column);
+	yes = IS_NOT_NULL_COLUMN(table, column);
 	table_close(table, NoLock);
 	return yes;
 }

@@ -40,7 +40,7 @@ extern void unindexed_mark_excluded(PlannerInfo *root, const RelOptInfo *rel, Op
  */
 extern bool unindexed_nulls_wanted(const IndexOptInfo *index, Node *element);
 
-/* Returns true if a column is declared NOT NULL in a table and in all of its children. */
+/* Returns true if a column has a validated NOT NULL constraint in a table and all its children. */
 extern bool unindexed_is_not_null(PlannerInfo *root, const RelOptInfo *rel, AttrNumber column);
 
 #endif /* HNSWC_UNINDEXED_ROWS_H */

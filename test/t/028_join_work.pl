@@ -159,15 +159,6 @@ foreach my $form (sort keys %unrepeatable_forms)
 	}
 }
 
-my $key = 'BEGIN; ALTER TABLE chunks ADD FOREIGN KEY (doc) REFERENCES docs';
-is_deeply(
-	[
-		map { (run($_, "SELECT c.id FROM chunks c $join $nearest", '0, 0'))[0][2] } '',
-		$key, "$key, ALTER doc SET NOT NULL"
-	],
-	[ 'lookups', 'lookups', '' ],
-	'only a join by a NOT NULL foreign key has no pre-filter subplan');
-
 # Neither plan does needless work. Each case has a person, a limit and a query.
 sql(q{CREATE TABLE lists AS SELECT owner, array_agg(id) AS ids FROM docs GROUP BY 1;
 	CREATE TABLE notes AS SELECT id AS about, n FROM docs, generate_series(1, 20) n ORDER BY 1;

@@ -10,7 +10,9 @@
 
 #include "access/stratnum.h"
 #include "access/sysattr.h"
+#include "access/table.h"
 #include "catalog/pg_am_d.h"
+#include "catalog/pg_constraint.h"
 #include "catalog/pg_type.h"
 #include "compat.h"
 #include "nodes/makefuncs.h"
@@ -21,6 +23,7 @@
 #include "optimizer/paths.h"
 #include "optimizer/restrictinfo.h"
 #include "optimizer/tlist.h"
+#include "parser/parsetree.h"
 #include "planner/filtered/filtered.h"
 #include "planner/join/join.h"
 #include "planner/path.h"
@@ -31,6 +34,8 @@
 #include "query/expression.h"
 #include "query/running_plan.h"
 #include "utils/lsyscache.h"
+#include "utils/rel.h"
+#include "utils/syscache.h"
 
 /*
  * If a nested loop's inner index scan reads at least this number of rows, rejecting a row by that
@@ -89,24 +94,65 @@ join_keeps_rows(const Path *path)
 }
 
 /*
- * Returns true if each row of the outer side references the inner table by a NOT NULL foreign key,
- * and so has a join partner.
+ * Returns true if all rows satisfy a foreign key at all times: it is validated, and not deferrable.
+ * The planner also lists other keys, because it uses them only for estimates.
+ */
+static bool
+foreign_key_holds(const PlannerInfo *root, const ForeignKeyOptInfo *key)
+{
+	Oid referenced = planner_rt_fetch(key->ref_relid, root)->relid;
+	Relation table = table_open(planner_rt_fetch(key->con_relid, root)->relid, NoLock);
+	/* copy the list: a catalog lookup may reset the relation cache */
+	List *constraints = copyObject(RelationGetFKeyList(table));
+	Size size = key->nkeys * sizeof(AttrNumber);
+	bool holds = false;
+	ListCell *cell;
+
+	table_close(table, NoLock);
+	foreach (cell, constraints)
+	{
+		const ForeignKeyCacheInfo *constraint = lfirst_node(ForeignKeyCacheInfo, cell);
+		const FormData_pg_constraint *form;
+		HeapTuple tuple;
+
+		if (constraint->confrelid != referenced || constraint->nkeys != key->nkeys ||
+			memcmp(constraint->conkey, key->conkey, size) != 0 ||
+			memcmp(constraint->confkey, key->confkey, size) != 0)
+			continue;
+		tuple = SearchSysCache1(CONSTROID, ObjectIdGetDatum(constraint->conoid));
+		if (!HeapTupleIsValid(tuple))
+			elog(ERROR, "cache lookup failed for constraint %u", constraint->conoid);
+		form = (Form_pg_constraint) GETSTRUCT(tuple);
+		holds |= form->convalidated && !form->condeferrable;
+		ReleaseSysCache(tuple);
+	}
+	/* a key that references a partitioned table is also listed for each of its partitions */
+	return holds && !get_rel_relispartition(referenced);
+}
+
+/*
+ * Returns true if each row of the outer side has a join partner, because it references the inner
+ * table by a NOT NULL foreign key, and the join has no other condition.
  */
 static bool
 follows_foreign_key(PlannerInfo *root, const JoinPath *join)
 {
+	const ParamPathInfo *lookup = join->innerjoinpath->param_info;
+	int nconditions = list_length(join->joinrestrictinfo) +
+					  (lookup != NULL ? list_length(lookup->ppi_clauses) : 0);
 	ListCell *cell;
 
 	foreach (cell, root->fkey_list)
 	{
 		const ForeignKeyOptInfo *key = lfirst_node(ForeignKeyOptInfo, cell);
 		bool follows = key->ref_relid == join->innerjoinpath->parent->relid &&
+					   key->nkeys == nconditions &&
 					   bms_is_member(key->con_relid, join->outerjoinpath->parent->relids);
 
 		for (int i = 0; follows && i < key->nkeys; i++)
 			follows =
 				unindexed_is_not_null(root, find_base_rel(root, key->con_relid), key->conkey[i]);
-		if (follows)
+		if (follows && foreign_key_holds(root, key))
 			return true;
 	}
 	return false;
