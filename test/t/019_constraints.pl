@@ -70,7 +70,7 @@ SKIP:
 	is(sql("$null; SELECT id FROM chunks ORDER BY 1 - (v <-> '[0,0]') DESC LIMIT 1"),
 		7, 'a NOT NULL that is NOT VALID does not exclude nulls');
 	is( sql("$null; DELETE FROM chunks WHERE id = 7;
-			SELECT reindex FROM hnsw_stats('by_distance', true)"),
+			SELECT reindex FROM hnswc_stats('by_distance', true)"),
 		't',
 		'so a REINDEX is advised after the last null is gone');
 }
