@@ -7,10 +7,10 @@
  * entry point if it is on a new top layer. So every reachable node is complete, and an error or a
  * crash at any point leaves a valid graph.
  *
- * If the list of a neighbor is full, it is selected again from its old links and the new one,
- * which may be rejected. A node that all its neighbors reject would be unreachable. Then the
- * nearest neighbor is made to link to it. The node that had to be dropped for this gets a link
- * from the new node, so that it stays reachable.
+ * If the list of a neighbor is full, it is selected again from its old links and the new one. If
+ * the new one is rejected, the list stays as it is. A node that all its neighbors reject would be
+ * unreachable. Then the nearest neighbor is made to link to it. The node that had to be dropped for
+ * this gets a link from the new node, so that it stays reachable.
  *
  * No lock is held between calls of the store. A new list is decided from a copy and written only if
  * the list has not changed since; otherwise it is read again.
@@ -51,6 +51,12 @@
  * quantized codes to order, and the search would be repeated with exact distances.
  */
 #define OWN_EF 3
+/*
+ * Pruning a full list of layer 0 frees 1 / SPARE_DIVISOR of it, so that the next back links need no
+ * pruning. A third of them meet full lists otherwise, and pruning reads as many pages as the
+ * search.
+ */
+#define SPARE_DIVISOR 8
 
 GraphInsert *
 graph_insert_create(GraphStore *store, int ef_construction)
@@ -360,7 +366,6 @@ typedef struct BackLink
 	int nold;
 	NodeId wanted[GRAPH_MAX_LINKS + 1];
 	int nwanted;
-	bool linked;
 	/* neighbor dropped to make room for a forced link to `created`; NODE_NONE if none */
 	NodeId evicted;
 } BackLink;
@@ -368,31 +373,33 @@ typedef struct BackLink
 /*
  * The neighbor list of link->node is full: selects a new list, link->wanted, from the old neighbors
  * and the new node link->created. With link->force, the new node is always included. Returns false
- * if link->node no longer exists.
+ * if it is rejected, or if link->node no longer exists.
  */
 static bool
 back_link_select(GraphInsert *insert, BackLink *link, int capacity)
 {
+	/*
+	 * The old neighbors exist: before VACUUM frees one, it changes this list, and then relink()
+	 * fails.
+	 */
 	SelectAround around = {.base = link->node,
 						   .layer = link->layer,
 						   .nodes = link->old,
 						   .n = link->nold + 1,
-						   .limit = capacity};
+						   .limit = capacity - (link->layer == 0 ? capacity / SPARE_DIVISOR : 0),
+						   .allows_one_bit = link->layer == 0};
 
 	Assert(link->nold == capacity && link->old[link->nold] == link->created);
 	link->nwanted = graph_select_around(insert->select, &around, link->wanted);
 	if (link->nwanted < 0)
 		return false;
-	link->linked = false;
 	for (int i = 0; i < link->nwanted; i++)
-		link->linked |= link->wanted[i] == link->created;
-	if (!link->linked && link->force)
-	{
-		link->evicted = link->nwanted == capacity ? link->wanted[--link->nwanted] : NODE_NONE;
-		link->wanted[link->nwanted++] = link->created;
-		link->linked = true;
-	}
-	Assert(link->nwanted > 0 && link->nwanted <= capacity && (link->linked || !link->force));
+		if (link->wanted[i] == link->created)
+			return true;
+	if (!link->force)
+		return false;
+	link->evicted = link->nwanted == capacity ? link->wanted[--link->nwanted] : NODE_NONE;
+	link->wanted[link->nwanted++] = link->created;
 	return true;
 }
 
@@ -457,7 +464,6 @@ link_back(GraphInsert *insert, int layer, NodeId node, NodeId created, bool forc
 		{
 			memcpy(link.wanted, link.old, (link.nold + 1) * sizeof(NodeId));
 			link.nwanted = link.nold + 1;
-			link.linked = true;
 		}
 		else if (!back_link_select(insert, &link, capacity))
 			return false;
@@ -465,7 +471,7 @@ link_back(GraphInsert *insert, int layer, NodeId node, NodeId created, bool forc
 		{
 			if (link.evicted != NODE_NONE)
 				back_link_adopt(store, &link);
-			return link.linked;
+			return true;
 		}
 		CHECK_FOR_INTERRUPTS();
 	}

@@ -5,9 +5,9 @@
  * not distinguish the nearest candidates from the base, the node whose neighbors are selected.
  * Such estimates would link nodes at random. Then distances are computed from the vectors.
  *
- * VACUUM selects new neighbors for about 30 nodes for each deleted row. To avoid reading the
- * candidates' pages, it starts with 1-bit codes, and uses the longer codes only if these are too
- * imprecise.
+ * VACUUM selects new neighbors for about 30 nodes for each deleted row, and an insert prunes the
+ * lists of some of its neighbors. To avoid reading the candidates' pages, both start with 1-bit
+ * codes, and use the longer codes only if these are too imprecise.
  *
  * How strictly the selection prunes depends on the metric (quantize/metric.c). Inner products do
  * not obey the triangle inequality: a long vector is nearer to every candidate than the base is,
