@@ -53,6 +53,8 @@ def add_measurement(commands, name, function, text, libraries=False, sides=("hns
     option("--rows", type=COUNT, help="use only the first rows")
     option("--synthetic", type=COUNT, metavar="ROWS", help="use rows drawn from a model of the set")
     option("--dimensions", type=COUNT, help="use only the first dimensions")
+    option("--similarity", type=checked(float, lambda value: 0 < value < 1, "between 0 and 1"),
+           help="add a common direction, so that unrelated rows have about this cosine")
     option("--type", choices=("vector", "halfvec", "int8vec"), default="vector")
     option("--metric", choices=("l2", "cosine", "ip"), help="default: that of the set")
     option("--queries", type=COUNT, default=1000, help="maximum number (default: %(default)s)")
@@ -124,6 +126,14 @@ def create_parser():
     option("--delete", type=float, default=.2, metavar="FRACTION",
            help="rows to delete; 0 skips VACUUM and searches (default: %(default)s)")
     option("--beam-widths", nargs="+", help="as for search")
+
+    option = add_timing(add_measurement(commands, "ingest", "writes.measure_ingest",
+                                        "rows per second and their WAL, by the size of batches"),
+                        5, None, None)
+    option("--inserts", type=COUNT, default=10000,
+           help="rows for each size of batch (default: %(default)s)")
+    option("--batch", type=COUNT, nargs="+", default=[1, 10, 100, 1000],
+           help="rows in a transaction (default: %(default)s)")
 
     option = add_timing(add_measurement(commands, "pgbench", "pgbench.measure",
                                         "QPS and p99 of several clients, also beside inserts"),

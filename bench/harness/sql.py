@@ -165,6 +165,12 @@ def insert(data):
     return "SELECT * FROM staging ORDER BY id", f"INSERT INTO items VALUES ({parameters})"
 
 
+def insert_batches(first, end, batch):
+    """`batch` rows of the table `staging` at a time, from the id `first` to before `end`."""
+    return (f"SELECT generate_series({first}, {end - 1}, {batch})",
+            f"INSERT INTO items SELECT * FROM staging WHERE id >= $1 AND id < $1 + {batch}")
+
+
 def update_counter():
     """A change of an indexed column other than the vector, in a random row."""
     return ("SELECT id FROM items ORDER BY part, id LIMIT 100000",
@@ -375,6 +381,9 @@ class Database:
     def stage(self, rows):
         """Loads Rows into the table `staging`."""
         self.load("staging", [rows])
+        self.index_staging()
+
+    def index_staging(self):
         self.execute("CREATE INDEX ON staging (id)", "ANALYZE staging")
 
     def change_rows(self, updated, replaced, counted):

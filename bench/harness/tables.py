@@ -17,6 +17,7 @@ COLUMNS = {  # headings, in the order in which tables show them
     "target": "at recall",
     "generations": "rows written / table size",
     "clients": "clients",
+    "batch": "rows per transaction",
     "constant": "constant",
     "value": "ef_search, leaves or probes",
     "recall": "recall",
@@ -54,6 +55,7 @@ COLUMNS = {  # headings, in the order in which tables show them
     "inserts": "inserts per second",
     "slowest_ms": "slowest 0.1 % of them, ms",
     "updates": "updates per second",
+    "wal_kb": "WAL per row, kB",
     "wal_warm_kb": "WAL per insert, kB",
     "wal_warm_lz4_kb": "with lz4",
     "wal_checkpoint_kb": "after a checkpoint",
@@ -61,6 +63,7 @@ COLUMNS = {  # headings, in the order in which tables show them
     "vacuum_s": "VACUUM, s",
     "vacuum_cpu_s": "VACUUM, CPU s",
     "index_mb": "index, MB",
+    "break_even_percent": "% of the rows that take as long to insert",
     "row_bytes": "bytes per row",
     "temporary_mb": "temporary files, MB",  # in older results: the sum of all that were written
     "temporary_peak_mb": "peak of temporary files, MB",
@@ -71,7 +74,8 @@ COLUMNS = {  # headings, in the order in which tables show them
     "figure": "figure",
 }
 KEYS = ("set", "side", "measure", "situation", "memory", "work", "phase", "filter", "passing",
-        "query", "target", "generations", "constant", "value", "part", "function", "clients")
+        "query", "target", "generations", "constant", "value", "part", "function", "clients",
+        "batch")
 
 
 def cell(column, value):

@@ -184,6 +184,14 @@ def convert(base, queries, vector_type):
     return np.rint(base * scale), np.clip(np.rint(queries * scale), -128, 127)
 
 
+def with_common_direction(vectors, similarity):
+    """Returns unit vectors that share a direction, as those of many embedding models do. Orthogonal
+    vectors get this cosine."""
+    direction = np.random.default_rng(1).normal(size=vectors.shape[1]).astype(np.float32)
+    direction *= (similarity / (1 - similarity)) ** .5 / np.linalg.norm(direction)
+    return comparable(comparable(vectors, "cosine") + direction, "cosine")
+
+
 def fashion_mnist(part):
     """Returns the images of a file of Debian's package. A header of 16 bytes precedes them."""
     folder = debian_package("dataset-fashion-mnist") / "usr/share/datasets/fashion-mnist"
@@ -223,10 +231,14 @@ def open_set(args):
         raise Failure(f"the distance of {args.set} is not known: use --metric")
     if (args.rows or 0) > len(base):
         raise Failure(f"{args.set} has only {len(base):,} rows: see --synthetic")
-    base, queries = convert(base[:, :args.dimensions], queries[:args.queries, :args.dimensions],
-                            args.type)
+    base, queries = base[:, :args.dimensions], queries[:args.queries, :args.dimensions]
+    if args.similarity:
+        base, queries = (with_common_direction(each, args.similarity) for each in (base, queries))
+    base, queries = convert(base, queries, args.type)
     queries = numbered(queries, 0, {name: c[:args.queries] for name, c in query_columns.items()})
-    name = path.name.removesuffix(".hdf5") + (f"-first-{args.dimensions}" if args.dimensions else "")
+    name = (path.name.removesuffix(".hdf5")
+            + (f"-first-{args.dimensions}" if args.dimensions else "")
+            + (f"-similarity-{args.similarity:g}" if args.similarity else ""))
     return DataSet(name, base, base_columns, queries,
                    args.metric or metric, args.type, args.k,
                    args.synthetic or args.rows or len(base), bool(args.synthetic),
