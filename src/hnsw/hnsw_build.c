@@ -2,7 +2,7 @@
  * hnsw_build.c: the BuildMethods of hnsw.
  *
  * The codes are trained with a sample, which also gives the clusters by which rows are placed on
- * pages. For an empty table the centroid is zero: codes are valid, but less accurate. Then the
+ * pages. If it promises too few elements, the index is created untrained (hnsw_train.c). Then the
  * steps follow, in which all processes take part. They pass their results on in shuffles.
  */
 #include "postgres.h"
@@ -12,6 +12,7 @@
 #include "index/build/sample.h"
 #include "cacheline.h"
 #include "hnsw/hnsw_index.h"
+#include "hnsw/hnsw_train.h"
 #include "miscadmin.h"
 #include "seed.h"
 #include "hnsw/vacuum/statistics.h"
@@ -121,6 +122,8 @@ graph_prepare(Relation heap, Relation index, IndexInfo *info, IndexParams *param
 
 	params_layout(params, &layout);
 	sample_extend(sample, count_clusters(sample_table_rows(sample), &layout) * CLUSTER_SAMPLE_ROWS);
+	params->is_untrained =
+		graph_is_trainable(params) && sample_distinct_rows(sample) < TRAINING_ELEMENTS;
 	sample_remove_outliers(sample);
 	code_train(&params->spec, pg_prng_uint64(&random), sample->vectors, sample->n, code_params);
 	graph_index_create(index, plan != NULL ? MAIN_FORKNUM : INIT_FORKNUM, params, code_params);
@@ -270,6 +273,8 @@ graph_finish(BuildProcess *process)
 {
 	progress_phase(PHASE_CONNECT);
 	graph_connect(process->own);
+	/* the sample may have missed most rows, for example if few blocks have any with a vector */
+	graph_train(process->index, false);
 }
 
 const BuildMethods graph_build_methods = {

@@ -5,6 +5,7 @@
 
 #include "access/htup_details.h"
 #include "hnsw/hnsw_index.h"
+#include "hnsw/hnsw_train.h"
 #include "index/metapage.h"
 
 void
@@ -43,6 +44,7 @@ graph_index_open(Relation index, IndexState *state, const MetaPage *meta)
 	META_CHECK_RANGE(m, GRAPH_MIN_M, GRAPH_MAX_M);
 	META_CHECK_RANGE(ef_construction, GRAPH_MIN_EF_CONSTRUCTION, GRAPH_MAX_EF_CONSTRUCTION);
 	META_CHECK_PAIR(nkeys, key_root);
+	META_CHECK_RANGE(untrained, 0, graph_is_trainable(&state->params));
 	params_layout(&state->params, layout);
 	META_CHECK_EQUAL(code_size, layout->code_size);
 	META_CHECK_EQUAL(vector_size, layout->vector_size);

@@ -4,24 +4,28 @@
  * This file encodes the vector. graph_insert() searches for its neighbors and links it.
  *
  * Locks: the insert lock, shared, from before the search until the last link is written. VACUUM
- * waits for it, so that no insert links to an element that is being removed.
+ * waits for it, so that no insert links to an element that is being removed. In an untrained index,
+ * the training lock is taken first: see hnsw_train.c.
  */
 #include "postgres.h"
 
 #include "am/am.h"
 #include "cacheline.h"
 #include "hnsw/hnsw.h"
+#include "hnsw/hnsw_train.h"
 #include "hnsw/node/node.h"
 #include "hnsw/vacuum/statistics.h"
 #include "index/column/index_row.h"
 #include "index/column/key_columns.h"
+#include "miscadmin.h"
 #include "seed.h"
 
 /*
  * With inner products, long vectors need upper nodes. Whether the first rows of an index are long
- * is not known yet, so about this number of them get such nodes.
+ * is not known yet, so about this number of them get such nodes. Many more would cost recall if
+ * they are near-duplicates, which then fill the upper layers: .91 with 400, .98 with 32.
  */
-#define FIRST_ROWS 400
+#define FIRST_ROWS 32
 
 static void *
 encode(const Quantizer *quantizer, Size size, const float *vector)
@@ -32,8 +36,9 @@ encode(const Quantizer *quantizer, Size size, const float *vector)
 	return code;
 }
 
-bool
-graph_insert_row(Relation heap, Relation index, IndexState *state, const IndexRow *row)
+/* Adds a row. Returns true if it has got an element of its own. */
+static bool
+insert_row(Relation index, IndexState *state, const IndexRow *row)
 {
 	PageStore *pages = page_store_open(index, state, true);
 	GraphInsert *insert = graph_insert_create(&pages->store, state->params.ef_construction);
@@ -55,6 +60,10 @@ graph_insert_row(Relation heap, Relation index, IndexState *state, const IndexRo
 		element.vector = stored.vector =
 			encode(state->vector_quantizer, graph_state(state)->layout.vector_size, row->vector);
 	graph_probe_vector(probe, row->vector);
+	/*
+	 * Only an equal element must not be missed. Other near nodes can replace each other as links.
+	 */
+	insert->search->wanted = 1;
 	lock = locks_begin_insert(index);
 	if (state->params.nkeys > 0)
 		pages->key = key_make(&pages->reader, &key, true);
@@ -65,4 +74,26 @@ graph_insert_row(Relation heap, Relation index, IndexState *state, const IndexRo
 	locks_end_insert(index, lock);
 	statistics_note_insert(index, state, random);
 	return element.base != NODE_NONE;
+}
+
+bool
+graph_insert_row(Relation heap, Relation index, IndexState *state, const IndexRow *row)
+{
+	bool has_element;
+
+	if (!state->params.is_untrained)
+		return insert_row(index, state, row);
+	locks_acquire_training(index, ShareLock);
+	has_element = insert_row(index, state_get(index), row);
+	locks_release_training(index, ShareLock);
+	if (has_element && graph_training_is_due(index))
+	{
+		locks_acquire_training(index, ExclusiveLock);
+		/* Otherwise a short statement_timeout would cancel this training and all later ones. */
+		HOLD_INTERRUPTS();
+		graph_train(index, true);
+		RESUME_INTERRUPTS();
+		locks_release_training(index, ExclusiveLock);
+	}
+	return has_element;
 }

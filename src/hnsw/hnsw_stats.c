@@ -33,8 +33,10 @@
 /* Blocks that are read unless all are wanted. */
 #define SAMPLE_BLOCKS 1000
 /*
- * Drift above which a REINDEX is advised. At sqrt(3) / 2, codes have lost the accuracy of one bit.
+ * Drift above which a REINDEX is advised. With 1-bit codes, searches of minilm-384 then read twice
+ * as many pages. Other graphs lose little until their codes have lost the accuracy of one bit.
  */
+#define REINDEX_DRIFT_ONE_BIT 0.65
 #define REINDEX_DRIFT 0.866
 
 typedef struct LayerCounts
@@ -86,7 +88,8 @@ drift_init(Drift *drift, const IndexState *state)
 {
 	const CodeSpec *spec = &state->params.spec;
 
-	if (!code_metric(spec->metric)->has_centroid)
+	if (!code_metric(spec->metric)->has_centroid || spec->bits == CODE_BITS_EXACT ||
+		state->params.is_untrained)
 		return;
 	drift->centroid = palloc(spec->dims * sizeof(float));
 	code_params_centroid(spec, graph_state(state)->code_params, drift->centroid);
@@ -303,13 +306,16 @@ add_details(Details *details, const Stats *stats)
 	add_termination_ratios(details, &stats->state->termination);
 	details_add_number(details, "added",
 					   counts->elements > 0 ? counts->added / counts->elements : 0);
+	details_add_flag(details, "untrained", stats->state->params.is_untrained);
 	details_add_number(details, "drift", drift_result(stats));
 }
 
 static void
 advise(IndexStats *result, const Stats *stats)
 {
-	if (drift_result(stats) > REINDEX_DRIFT)
+	bool has_one_bit = graph_state(stats->state)->layout.one_bit_size > 0;
+
+	if (drift_result(stats) > (has_one_bit ? REINDEX_DRIFT_ONE_BIT : REINDEX_DRIFT))
 		stats_advise_reindex(result, "The vectors differ much from those that the index was built "
 									 "with, so its codes are imprecise.");
 	if (stats->counts.free > REINDEX_FREE * slots_used(&stats->counts))

@@ -44,7 +44,7 @@ ASSERT_OFFSET(MetaPage, nincluded, 192);
 ASSERT_OFFSET(MetaPage, included_size, 194);
 ASSERT_OFFSET(MetaPage, included_types, 196);
 ASSERT_OFFSET(MetaPage, kind_fields, 200);
-StaticAssertDecl(sizeof(MetaPage) == 424, "see docs/FORMAT.md: the meta page");
+ASSERT_OFFSET(MetaPage, untrained, 424);
 
 StaticAssertDecl(PAGE_ELEMENT == 0 && PAGE_UPPER == 1 && PAGE_DUPLICATE == 2 && PAGE_KEY == 3 &&
 					 PAGE_VECTOR == 4 && PAGE_PARAMS == 5 && PAGE_META == 6 && PAGE_MAP_LEAF == 7 &&

@@ -24,7 +24,9 @@
  * kind. A file has the lowest version that describes it, so that earlier releases can use it, too.
  */
 #define HNSWC_MIN_VERSION 7
-#define HNSWC_VERSION 7
+#define HNSWC_VERSION 8
+/* The first version with MetaPage.untrained. */
+#define VERSION_UNTRAINED 8
 #define HNSWC_META_BLOCK 0
 
 /*
@@ -40,7 +42,7 @@
 typedef enum RerankSource
 {
 	RERANK_INDEX, /* the index: copies of all vectors */
-	RERANK_TABLE, /* the row of the table; a graph has copies of near-duplicates */
+	RERANK_TABLE, /* the row of the table; a graph has copies of a few rows */
 } RerankSource;
 
 /* Flags of the meta page. Each changes at most once between two builds. */
@@ -67,7 +69,7 @@ typedef struct MetaPage
 {
 	uint32 magic;   /* HNSWC_MAGIC */
 	uint32 version; /* see HNSWC_MIN_VERSION */
-	uint64 uid;     /* random; changes when the index is rebuilt in the same file */
+	uint64 uid;     /* random; changes when the index is trained, or rebuilt in this file */
 	uint32 dims;
 	uint16 m;
 	uint16 ef_construction;
@@ -123,9 +125,10 @@ typedef struct MetaPage
 	uint32 kind_fields[56]; /* IvfMeta in ivfflat */
 
 	/*
-	 * New fields go here. Zero must mean what earlier files meant. In these, pd_lower may end
-	 * before the field, and has to be raised when the field is set.
+	 * The fields of later versions. Zero must mean what earlier files meant. In these, pd_lower may
+	 * end before a field, and has to be raised when the field is set.
 	 */
+	uint32 untrained; /* 1: the codes mean nothing yet, see hnsw/hnsw_train.c */
 } MetaPage;
 
 /* Added to MetaPage.type if the column has arrays of vectors. */

@@ -108,15 +108,25 @@ metapage_set_flag(Relation index, IndexState *state, uint16 flag, bool value, bo
 	state->flags = flags;
 }
 
+static uint64
+random_uid(void)
+{
+	uint64 uid;
+
+	if (!pg_strong_random(&uid, sizeof(uid)))
+		ereport(ERROR,
+				(errcode(ERRCODE_INTERNAL_ERROR), errmsg("could not generate a random number")));
+	return uid;
+}
+
 void
 metapage_init(MetaPage *meta, const IndexParams *params, Size params_size)
 {
 	memset(meta, 0, sizeof(*meta));
 	meta->magic = HNSWC_MAGIC;
-	meta->version = HNSWC_MIN_VERSION;
-	if (!pg_strong_random(&meta->uid, sizeof(meta->uid)))
-		ereport(ERROR,
-				(errcode(ERRCODE_INTERNAL_ERROR), errmsg("could not generate a random number")));
+	meta->version = params->is_untrained ? VERSION_UNTRAINED : HNSWC_MIN_VERSION;
+	meta->untrained = params->is_untrained;
+	meta->uid = random_uid();
 	meta->kind = params->kind->id;
 	meta->dims = params->spec.dims;
 	meta->type = params->spec.type | (params->is_array ? META_TYPE_ARRAY : 0);
@@ -164,6 +174,37 @@ metapage_create(Relation index, ForkNumber fork, const MetaPage *meta, const voi
 	for (Size done = 0; done < meta->params_size; done += PAGE_STREAM_SIZE)
 		metapage_append(index, fork, PAGE_PARAMS, (const char *) code_params + done,
 						Min(meta->params_size - done, PAGE_STREAM_SIZE));
+}
+
+void
+metapage_end_training(Relation index, const void *code_params, bool wal)
+{
+	uint64 uid = random_uid();
+	MetaPage old;
+	MetaPage *meta;
+	Buffer buffer;
+	PageEdit edit;
+	int page;
+
+	metapage_read(index, &old);
+	for (Size done = 0; done < old.params_size; done += PAGE_STREAM_SIZE)
+	{
+		buffer = page_lock(index, old.params_block++, PAGE_PARAMS, BUFFER_LOCK_EXCLUSIVE);
+		edit_alone(index, buffer, BufferGetPage(buffer) + PAGE_STREAM_START,
+				   (const char *) code_params + done, Min(old.params_size - done, PAGE_STREAM_SIZE),
+				   wal);
+		page_unlock(buffer);
+	}
+	buffer = page_lock(index, HNSWC_META_BLOCK, PAGE_META, BUFFER_LOCK_EXCLUSIVE);
+	meta = page_meta(BufferGetPage(buffer));
+	edit_init(&edit, index, wal);
+	page = edit_page(&edit, buffer);
+	edit_set(&edit, page, &meta->untrained, 0);
+	edit_set(&edit, page, &meta->version, HNSWC_MIN_VERSION);
+	edit_set(&edit, page, &meta->uid, uid);
+	edit_commit(&edit);
+	edit_free(&edit);
+	page_unlock(buffer);
 }
 
 void *

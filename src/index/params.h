@@ -23,6 +23,8 @@ typedef struct IndexParams
 	int included_size; /* bytes that their values take in a node */
 	/* Identifies the types whose hash functions were used, see IncludedColumns.types. */
 	uint32 included_types;
+	/* The codes must not be used yet. Training ends this with a new uid, as a rebuild does. */
+	bool is_untrained;
 } IndexParams;
 
 /* Returns the spec of the vectors by which candidates are re-ranked. */

@@ -3,9 +3,9 @@
  *
  * Opening an index means reading its meta page and trained parameters, and initializing the
  * quantizers. This takes longer than a query, so each backend caches the result by relation file. A
- * build writes a new random uid to the meta page. Each later use compares it, and so notices when
- * the index was rebuilt in the same file or the file number was reused. States are freed only at
- * the end of a transaction, when no scan uses them.
+ * build or a training writes a new random uid to the meta page. Each later use compares it, and so
+ * notices when the index was rebuilt in the same file or the file number was reused. States are
+ * freed only at the end of a transaction, when no scan uses them.
  *
  * Locks: the share lock of the meta page while the constants are read. The uid, the entry point and
  * the statistics are aligned words and are read with only a pin (during recovery also with the
@@ -76,11 +76,13 @@ meta_params(Relation index, const MetaPage *meta, IndexParams *params)
 	params->nincluded = meta->nincluded;
 	params->included_size = meta->included_size;
 	params->included_types = meta->included_types;
+	params->is_untrained = meta->untrained != 0;
 	META_CHECK_EQUAL(kind, params->kind->id);
 	META_CHECK_RANGE(metric, 0, METRICS - 1);
 	META_CHECK_PAIR(nincluded, included_size);
 	META_CHECK_RANGE(included_size, 0, index->rd_indam->amcaninclude ? INCLUDED_MAX_SIZE : 0);
 	META_CHECK_RANGE(rerank, 0, RERANK_TABLE);
+	META_CHECK_RANGE(untrained, 0, meta->version >= VERSION_UNTRAINED);
 	exact = params_rerank_spec(params);
 	if (code_size(&exact) == 0)
 		state_raise_no_quantizer(index, meta);

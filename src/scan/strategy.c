@@ -411,7 +411,7 @@ next_source(VectorScan *so)
 		return so->search->finds_all ? so->search : &so->exact;
 	if (so->results.tid_set != NULL && !so->results.tid_set_was_tested)
 		narrow_tid_set(so);
-	if (prefilter_is_cheaper(so))
+	if (so->state->params.is_untrained || prefilter_is_cheaper(so))
 		return &so->exact;
 	/*
 	 * iterative_scan and max_scan_tuples never prevent the first search. ivfflat (finds_all)

@@ -24,8 +24,9 @@
  *
  * The tags of these two locks are those of pages, but they do not protect these pages.
  *
- * An ivfflat index has other locks (ivf/README). Their tags are those of tuples, because some
- * releases of PostgreSQL allow no further lock while that of a page is held.
+ * The training of a graph (hnsw/hnsw_train.c) and the lists of ivfflat (ivf/README) have other
+ * locks. Their tags are those of tuples, because some releases of PostgreSQL allow no further lock
+ * while that of a page is held.
  *
  * No lock of this file is requested while a buffer is locked. Scans do not use them.
  */
@@ -73,7 +74,7 @@ locks_wait_for_inserts(Relation index)
 }
 
 static LOCKTAG
-list_tag(Relation index, BlockNumber block)
+tuple_tag(Relation index, BlockNumber block)
 {
 	LOCKTAG tag;
 
@@ -85,7 +86,7 @@ list_tag(Relation index, BlockNumber block)
 bool
 locks_acquire_list(Relation index, BlockNumber block, bool wait)
 {
-	LOCKTAG tag = list_tag(index, block);
+	LOCKTAG tag = tuple_tag(index, block);
 
 	return LockAcquire(&tag, ExclusiveLock, false, !wait) != LOCKACQUIRE_NOT_AVAIL;
 }
@@ -93,7 +94,23 @@ locks_acquire_list(Relation index, BlockNumber block, bool wait)
 void
 locks_release_list(Relation index, BlockNumber block)
 {
-	LOCKTAG tag = list_tag(index, block);
+	LOCKTAG tag = tuple_tag(index, block);
 
 	LockRelease(&tag, ExclusiveLock, false);
+}
+
+void
+locks_acquire_training(Relation index, LOCKMODE mode)
+{
+	LOCKTAG tag = tuple_tag(index, FIRST_LOCK);
+
+	(void) LockAcquire(&tag, mode, false, false);
+}
+
+void
+locks_release_training(Relation index, LOCKMODE mode)
+{
+	LOCKTAG tag = tuple_tag(index, FIRST_LOCK);
+
+	LockRelease(&tag, mode, false);
 }

@@ -70,6 +70,10 @@ INSERT INTO fixtures VALUES
 INSERT INTO fixtures VALUES
 	('hnsw_copies', 'vector(2)', 200, 'hnsw (v vector_l2_ops) WITH (m = 6, bits = 4)', '<->');
 
+-- Format 8: an untrained index, which the rows that the test inserts will train.
+INSERT INTO fixtures VALUES
+	('hnsw_untrained', 'vector(6)', 300, 'hnsw (v vector_l2_ops) WITH (m = 6)', '<->');
+
 CREATE FUNCTION fixture_create_table(f fixtures) RETURNS void LANGUAGE plpgsql AS $$
 BEGIN
 	EXECUTE format('CREATE TABLE %I (id int, tenant smallint, tag text, v %s)', f.name, f.type);

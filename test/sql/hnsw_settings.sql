@@ -114,12 +114,12 @@ DROP FUNCTION ask;
 CREATE TABLE t (id int, v vector(3)) PARTITION BY LIST (id);
 CREATE TABLE t1 PARTITION OF t FOR VALUES IN (1);
 CREATE TABLE t2 PARTITION OF t FOR VALUES IN (2);
-INSERT INTO t SELECT 1 + i % 2, test_vector(i, 3) FROM generate_series(1, 500) i;
+INSERT INTO t SELECT 1 + i % 2, test_vector(i, 3) FROM generate_series(1, 600) i;
 CREATE INDEX t_idx ON t USING hnsw (v vector_l2_ops) WITH (ef_search = 5);
 SET hnsw.iterative_scan = off;
 SET hnswc.adaptive_search = off;
 CREATE TABLE t3 PARTITION OF t FOR VALUES IN (3);
-INSERT INTO t SELECT 3, test_vector(i, 3) FROM generate_series(1, 100) i;
+INSERT INTO t SELECT 3, test_vector(i, 3) FROM generate_series(1, 300) i;
 ALTER INDEX t2_v_idx SET (ef_search = 6);
 SELECT id, count(*) FROM (SELECT id FROM t ORDER BY v <-> '[0,0,0]' LIMIT 300) s
 	GROUP BY id ORDER BY id;

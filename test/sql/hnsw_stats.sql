@@ -67,6 +67,9 @@ SELECT m, index_rows, elements, free, added, reindex, advice FROM stats('t_idx',
 CREATE TABLE far (v vector(64));
 CREATE INDEX far_idx ON far USING hnsw (v vector_l2_ops);
 SELECT index_rows, elements, nodes, links, added, drift, reindex FROM stats('far_idx');
+INSERT INTO far SELECT test_vector(i, 64) FROM generate_series(1, 300) i;
+DELETE FROM far;
+VACUUM far;
 INSERT INTO far SELECT test_vector(i, 64) + array_fill(20, ARRAY[64])::vector
 	FROM generate_series(1, 1000) i;
 SELECT array_agg(test_vector(-i, 64) + array_fill(20, ARRAY[64])::vector) AS questions

@@ -146,6 +146,10 @@ add_case(
 	'block 0: Field "layers" is 2, but must be between 0 and 1.',
 	sub { $file->meta('layers', 2) });
 add_case(
+	'an untrained index of version 7',
+	'block 0: Field "untrained" is 1, but must be 0.',
+	sub { $file->meta('untrained', 1) });
+add_case(
 	'no candidates for inserts',
 	'block 0: Field "ef_construction" is 0, but must be between 4 and 1000.',
 	sub { $file->meta('ef_construction', 0) });
@@ -722,14 +726,15 @@ $server->safe_psql(
 	'postgres',
 	join(';',
 		map { "CREATE INDEX $_ ON t USING hnsw $columns{$_} WITH ($options)" } sort keys %columns));
-$server->safe_psql('postgres', 'CREATE INDEX small_idx ON t USING hnsw (v vector_l2_ops)');
+$server->safe_psql('postgres', "CREATE INDEX $_ ON t USING hnsw (v vector_l2_ops)")
+	foreach 'small_idx', 'uncopied_idx';
 $server->safe_psql('postgres', 'DELETE FROM t WHERE id % 10 = 0 OR id BETWEEN 1301 AND 1380');
 $server->safe_psql('postgres', 'VACUUM t');
 my ($block, $offset) =
 	$server->safe_psql('postgres', 'SELECT ctid FROM t WHERE id = 2001') =~ /\((\d+),(\d+)\)/;
 my $null_row = pack('SSS', 0, $block, $offset);
 my %paths;
-foreach my $index (keys %columns, 'small_idx')
+foreach my $index (keys %columns, 'small_idx', 'uncopied_idx')
 {
 	my $path = $server->safe_psql('postgres', "SELECT pg_relation_filepath('$index')");
 	$paths{$index} = $server->data_dir . "/$path";
@@ -782,6 +787,10 @@ corrupt(
 	sub {
 		$file->meta_of_kind('fill_page', $pool_of_copies, listed_page($ELEMENT));
 	});
+corrupt(
+	'uncopied_idx',
+	'an untrained index without copies',
+	sub { $file->meta('version', 8); $file->meta('untrained', 1) });
 $server->start;
 
 expect_error("corrupted_$_", 'true', $cases[$_]{name}, $cases[$_]{error}) foreach 0 .. $#cases;
@@ -795,6 +804,8 @@ expect_error(
 	'small_idx', 'false',
 	'a page in the wrong slot class',
 	'block 0: The fill page of kind "element" is BLOCK, which has no vectors.');
+my $uncopied = 'SLOT: The index is untrained, but the element has no stored vector.';
+expect_error('uncopied_idx', 'false', 'an untrained index without copies', $uncopied);
 
 # REINDEX repairs the corruption.
 $server->safe_psql('postgres', 'REINDEX INDEX corrupted_0');

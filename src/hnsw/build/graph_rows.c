@@ -220,7 +220,7 @@ write_row(RowWriter *writer, const TableRow *row, NodeId previous, bool is_near_
 	GraphBuild *build = writer->build;
 	const PageLayout *layout = writer->layout;
 	GraphStore *store = &build->pages->store;
-	int slot_class = element_slot_class(layout, is_near_duplicate);
+	int slot_class = element_slot_class(&build->pages->reader, is_near_duplicate);
 	NewElement stored = {*row_tid(layout, row), row->code,
 						 layout->copies_all ? row->code + layout->code_size : writer->vector};
 	GraphElement element = {stored.code, stored.vector, &stored, NODE_NONE, is_near_duplicate};
@@ -314,7 +314,7 @@ prepare_runs(RowWriter *writer, Run *runs, int nruns)
 		int slot_class;
 
 		runs[run].is_in_group = is_in_group(writer, runs, nruns, run);
-		slot_class = element_slot_class(writer->layout, runs[run].is_in_group);
+		slot_class = element_slot_class(&writer->build->pages->reader, runs[run].is_in_group);
 		counts[slot_class]++;
 		for (int i = runs[run].first; slot_class == SLOT_CLASS_OF_COPIES && i < runs[run].end; i++)
 			vector_reader_prefetch(writer->table, row_tid(writer->layout, batch_row(writer, i)));

@@ -4,7 +4,8 @@
  *
  * The vector is encoded again and compared with the stored code.  CPUs with different instruction
  * sets may round differently; code_matches_vector() allows for that.  A 1-bit code is the same on
- * all CPUs, so it has to match bit for bit.
+ * all CPUs, so it has to match bit for bit.  The codes of an untrained index mean nothing, and are
+ * not compared.
  *
  * Locks: the share lock of one page at a time.
  */
@@ -12,6 +13,7 @@
 
 #include "cacheline.h"
 #include "hnsw/hnsw_check.h"
+#include "hnsw/hnsw_train.h"
 #include "quantize/one_bit.h"
 
 void
@@ -112,6 +114,14 @@ check_code(GraphCheck *check, NodeId node, const Slot *slot, const PageTail *tai
 {
 	const void *code = slot_code((Slot *) slot);
 
+	if (check->common->state->params.is_untrained)
+	{
+		/* the index may have been trained since the check began */
+		if (!page_has_vectors(check->layout, tail) &&
+			state_get(check->common->index)->params.is_untrained)
+			check_failed(check, node, UNTRAINED_WITHOUT_COPY);
+		return;
+	}
 	if (page_has_vectors(check->layout, tail) && !matches_stored(check, node, code, tail) &&
 		!was_reused(check, node, slot))
 		check_failed(check, node, "The element's code does not match its stored vector.");

@@ -87,8 +87,9 @@ other_element(const PageLayout *layout, NodeId element)
 
 /* Returns why `from` must not refer to `to`, as a clause like SlotCopy.problem; NULL if it may. */
 static const char *
-ref_problem(const PageLayout *layout, RefKind ref, const SlotCopy *from, const SlotCopy *to)
+ref_problem(const GraphCheck *check, RefKind ref, const SlotCopy *from, const SlotCopy *to)
 {
+	const PageLayout *layout = check->layout;
 	Slot *a = from->slot;
 	Slot *b = to->slot;
 	const char *problem = check_state_problem(b);
@@ -109,7 +110,8 @@ ref_problem(const PageLayout *layout, RefKind ref, const SlotCopy *from, const S
 	if (layout->key_offset > 0 && *slot_key(layout, a) != *slot_key(layout, b))
 		return check_key_problem(layout, b);
 	if (ref == REF_ELEMENT)
-		return memcmp(slot_code(a), slot_code(b), layout->code_size) == 0
+		return check->common->state->params.is_untrained ||
+					   memcmp(slot_code(a), slot_code(b), layout->code_size) == 0
 				   ? NULL
 				   : "which has a different code";
 	if (b->layer != layer)
@@ -141,7 +143,7 @@ check_reference(GraphCheck *check, NodeId node, PageKind kind, RefKind ref, int 
 		if (target == NODE_NONE)
 			return NODE_NONE;
 		if (check_slot_read(check, to, target, ref_page(ref, from->slot)))
-			to->problem = ref_problem(layout, ref, from, to);
+			to->problem = ref_problem(check, ref, from, to);
 		if (to->problem == NULL)
 			return target;
 		if (check_slot_read(check, check->again, node, kind) &&

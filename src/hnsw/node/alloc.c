@@ -9,7 +9,7 @@
  *
  * Vector space belongs to slots: a new element page gets a run of the vector stream, which has room
  * for the vectors of all its slots. Vector pages are allocated in extents of consecutive blocks. If
- * the index has only the vectors of near-duplicates, only pages of SLOT_CLASS_OF_COPIES get a run.
+ * the index has the vectors of only some rows, only pages of SLOT_CLASS_OF_COPIES get a run.
  *
  * The file grows under the exclusive lock of the meta page, one block at a time. The edit that
  * initializes a block also records it on the meta page. So if an extension fails, for example

@@ -41,11 +41,13 @@
 
 /* Returns the slot class of a new element. */
 static inline int
-element_slot_class(const PageLayout *layout, bool is_near_duplicate)
+element_slot_class(const PageReader *reader, bool is_near_duplicate)
 {
-	return is_near_duplicate && layout->vector_size > usual_vector_size(layout)
-			   ? SLOT_CLASS_OF_COPIES
-			   : PAGE_ELEMENT;
+	const PageLayout *layout = reader_layout(reader);
+	bool needs_copy = is_near_duplicate || reader->state->params.is_untrained;
+
+	return needs_copy && layout->vector_size > usual_vector_size(layout) ? SLOT_CLASS_OF_COPIES
+																		 : PAGE_ELEMENT;
 }
 
 /* A slot that was allocated for a new node. Its page is locked exclusively and part of the edit. */

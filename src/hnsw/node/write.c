@@ -89,9 +89,8 @@ page_store_create(GraphStore *store, const GraphElement *element, int layer, Nod
 {
 	PageStore *pages = (PageStore *) store;
 	PageReader *reader = &pages->reader;
-	int slot_class = layer == 0
-						 ? element_slot_class(reader_layout(reader), element->is_near_duplicate)
-						 : layer_kind(layer);
+	int slot_class =
+		layer == 0 ? element_slot_class(reader, element->is_near_duplicate) : layer_kind(layer);
 	PageEdit edit;
 	SlotPlace place;
 	Buffer key_buffer;

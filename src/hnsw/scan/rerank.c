@@ -180,8 +180,9 @@ rerank_read_bounds(void *arg, Candidate *candidates, int n)
 {
 	const VectorScan *so = arg;
 	GraphSource *graph = graph_source(so);
-	bool has_bounds =
-		so->query.given && so->state->vector_quantizer != NULL && so->type->sketch_dims == 0;
+	/* the estimates of a sketch or of an untrained index may be wrong by any amount */
+	bool is_unbounded = so->type->sketch_dims > 0 || so->state->params.is_untrained;
+	bool has_bounds = so->query.given && so->state->vector_quantizer != NULL && !is_unbounded;
 	NodeId nodes[BOUND_BATCH] = {0};
 	Candidate found[BOUND_BATCH];
 
@@ -197,8 +198,7 @@ rerank_read_bounds(void *arg, Candidate *candidates, int n)
 		/* a node that was removed in the meantime is noticed when its element is read */
 		if (has_bounds && found[i].node != NODE_NONE)
 			candidates[i].bound = found[i].bound;
-		else if (so->type->sketch_dims > 0)
-			/* the estimate of a sketch may be wrong by any amount */
+		else if (is_unbounded)
 			candidates[i].bound = INFINITY;
 		else if (so->query.given && so->state->vector_quantizer == NULL)
 			/* the estimate is the exact distance, except for rounding */

@@ -8,11 +8,13 @@
 #include "postgres.h"
 
 #include "access/tableam.h"
+#include "common/hashfn.h"
 #include "index/build/sample.h"
 #include "miscadmin.h"
 #include "quantize/metric.h"
 #include "seed.h"
 #include "storage/bufmgr.h"
+#include "utils/builtins.h"
 #include "utils/memutils.h"
 #include "utils/sampling.h"
 
@@ -106,6 +108,25 @@ double
 sample_table_vectors(const BuildSample *sample)
 {
 	return sample_table_rows(sample) * (sample->vectors_read / Max(sample->rows_read, 1));
+}
+
+double
+sample_distinct_rows(const BuildSample *sample)
+{
+	Oid *hashes = MemoryContextAlloc(sample->cxt, sample->n * sizeof(Oid));
+	double distinct = 0;
+
+	for (Size i = 0; i < sample->n; i++)
+		hashes[i] = hash_bytes((const unsigned char *) (sample->vectors + i * sample->dims),
+							   sample->dims * sizeof(float));
+	qsort(hashes, sample->n, sizeof(Oid), oid_cmp);
+	for (uint32 first = 0, end = 0; first < sample->n; first = end)
+	{
+		while (end < sample->n && hashes[end] == hashes[first])
+			end++;
+		distinct += end - first > 1 ? 1 : sample_table_rows(sample) / sample->n;
+	}
+	return distinct;
 }
 
 BuildSample *

@@ -51,6 +51,13 @@ extern double sample_table_rows(const BuildSample *sample);
 extern double sample_table_vectors(const BuildSample *sample);
 
 /*
+ * Returns the estimated number of different vectors among the rows, which must not be arrays. A
+ * vector that occurs several times in the sample is frequent, and counts once. Each other one
+ * stands for as many as a row of the sample does.
+ */
+extern double sample_distinct_rows(const BuildSample *sample);
+
+/*
  * Removes the vectors that are far from nearly all others, because they would move centroids. If
  * the table has only a few rows, removes all: they may be placeholders, far from all later rows.
  */
