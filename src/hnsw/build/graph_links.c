@@ -235,50 +235,6 @@ element_links(void *arg, NodeId node, NodeId *targets)
 	return store->neighbors(store, node, 0, GENERATION_ANY, targets);
 }
 
-/*
- * Adds a link to a node whose n links are known, unless it has it. If there is no room, replaces
- * the last.
- */
-static void
-append_link(GraphStore *store, NodeId node, const NodeId *links, int n, NodeId target)
-{
-	NodeId wanted[GRAPH_MAX_LINKS];
-	int last = Min(n, GRAPH_CAPACITY(store->m, 0) - 1);
-
-	for (int i = 0; i < n; i++)
-		if (links[i] == target)
-			return;
-	memcpy(wanted, links, last * sizeof(NodeId));
-	wanted[last] = target;
-	(void) store->relink(store, node, 0, links, n, wanted, last + 1);
-}
-
-/*
- * Adds a link to an element from its nearest neighbor that has been reached. Returns false if there
- * is none. If that neighbor's list is full, its last link moves to the element, so that everything
- * stays reachable.
- */
-static bool
-link_from_neighbor(GraphStore *store, const NodeSet *unreached, NodeId node)
-{
-	int capacity = GRAPH_CAPACITY(store->m, 0);
-	NodeId own[GRAPH_MAX_LINKS];
-	NodeId other[GRAPH_MAX_LINKS];
-	int nown = store->neighbors(store, node, 0, GENERATION_ANY, own);
-	int nearest = 0;
-	int nother;
-
-	while (nearest < nown && node_set_has(unreached, own[nearest]))
-		nearest++;
-	if (nearest == nown)
-		return false;
-	nother = store->neighbors(store, own[nearest], 0, GENERATION_ANY, other);
-	append_link(store, own[nearest], other, nother, node);
-	if (nother == capacity)
-		append_link(store, node, own, nown, other[capacity - 1]);
-	return true;
-}
-
 /* Returns the set of all elements, allocated in the current context. Reads all pages. */
 static NodeSet
 find_elements(PageReader *reader)
@@ -313,7 +269,7 @@ graph_connect(GraphBuild *build)
 
 	for (uint64 next = 0; node_set_next(traversal.unreached, &next, &node);)
 	{
-		if (!link_from_neighbor(store, traversal.unreached, node))
+		if (!traversal_link(&traversal, node, 0))
 		{
 			probe_element(build, probe, node, NULL);
 			graph_reconnect(insert, probe, node, 0);

@@ -52,6 +52,46 @@ traversal_follow(Traversal *traversal)
 	traversal->first = PG_UINT64_MAX;
 }
 
+/*
+ * Adds a link to a node whose n links are known, unless it has it. If there is no room, replaces
+ * the last. Returns false if the list has changed.
+ */
+static bool
+append_link(GraphStore *store, NodeId node, int layer, const NodeId *links, int n, NodeId target)
+{
+	NodeId wanted[GRAPH_MAX_LINKS];
+	int last = Min(n, GRAPH_CAPACITY(store->m, layer) - 1);
+
+	for (int i = 0; i < n; i++)
+		if (links[i] == target)
+			return true;
+	memcpy(wanted, links, last * sizeof(NodeId));
+	wanted[last] = target;
+	return store->relink(store, node, layer, links, n, wanted, last + 1);
+}
+
+bool
+traversal_link(Traversal *traversal, NodeId node, int layer)
+{
+	GraphStore *store = traversal->store;
+	NodeId own[GRAPH_MAX_LINKS];
+	NodeId other[GRAPH_MAX_LINKS];
+	int nown = store->neighbors(store, node, layer, GENERATION_ANY, own);
+	int nearest = 0;
+	int nother;
+
+	while (nearest < nown && node_set_has(traversal->unreached, own[nearest]))
+		nearest++;
+	if (nearest == nown)
+		return false;
+	nother = store->neighbors(store, own[nearest], layer, GENERATION_ANY, other);
+	/* the last link is the node itself if an insert has just added it */
+	if (nother == GRAPH_CAPACITY(store->m, layer) && other[nother - 1] != node &&
+		!append_link(store, node, layer, own, nown, other[nother - 1]))
+		return false;
+	return append_link(store, own[nearest], layer, other, nother, node);
+}
+
 void
 traversal_end(Traversal *traversal)
 {

@@ -21,7 +21,7 @@ typedef int (*TraversalTargets)(void *arg, NodeId node, NodeId *targets);
 /* State of a walk along graph links that finds which nodes are reachable. */
 typedef struct Traversal
 {
-	GraphStore *store; /* only to read ahead */
+	GraphStore *store;
 	TraversalTargets targets;
 	void *arg;
 	NodeSet *unreached;
@@ -52,6 +52,13 @@ extern void traversal_mark(Traversal *traversal, NodeId node);
  * traversal->unreached. Checks for interrupts.
  */
 extern void traversal_follow(Traversal *traversal);
+
+/*
+ * Adds a link to an unreached node from its nearest neighbor that has been reached. If that
+ * neighbor's list is full, its last link moves to the node, so that everything stays reachable.
+ * Returns false if there is no such neighbor, or if an insert changes one of the lists meanwhile.
+ */
+extern bool traversal_link(Traversal *traversal, NodeId node, int layer);
 
 /* Frees the memory of a traversal, but not its set of unreached nodes. */
 extern void traversal_end(Traversal *traversal);

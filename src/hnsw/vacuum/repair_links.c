@@ -15,7 +15,8 @@
  *   of the graph.
  * - Unreachable nodes. No reachable node links to them any more, for example because they were
  *   inserted while this run marked the nodes around them as dead. They are found by following all
- *   links from the entry points, with one bit per node, and are connected in the same way.
+ *   links from the entry points, with one bit per node, and get a link from a neighbor. If none of
+ *   their neighbors is reachable, they are connected by a search, too.
  *
  * All changes are made as an insert makes them, so vacuum may stop at any point.
  *
@@ -46,9 +47,9 @@ typedef struct Repairer
 } Repairer;
 
 /*
- * Maximum number of passes over all links. A new link may replace another one in a full list, which
- * may have been the only link to some node. So the passes are repeated until all nodes are
- * reachable, but not for ever, because concurrent inserts change links, too.
+ * Maximum number of passes over all links. Connecting a node by a search prunes full lists, and so
+ * may remove the only link to another node. Then the pass is repeated, but not for ever, because
+ * concurrent inserts change links, too.
  */
 #define REACHABILITY_PASSES 3
 
@@ -233,11 +234,13 @@ repair_links(Repairer *repairer)
 	return any;
 }
 
-/* Connects a live node as if it were inserted now, if its graph needs repair. */
-static bool
-connect_node(Repairer *repairer, NodeId node)
+/*
+ * Makes the store use the graph of a node, and returns the node's layer. Returns -1 if the node is
+ * not live, or if its graph needs no repair.
+ */
+static int
+enter_graph(GraphVacuum *vacuum, NodeId node)
 {
-	GraphVacuum *vacuum = repairer->vacuum;
 	Slot *slot;
 	Buffer buffer = node_pin(vacuum->reader, node, PAGE_ANY_NODE, &slot);
 	int layer = slot->layer;
@@ -245,12 +248,17 @@ connect_node(Repairer *repairer, NodeId node)
 
 	reader_unpin(vacuum->reader, buffer);
 	if (graph == NULL)
-		return false;
+		return -1;
 	vacuum->pages->key = graph->key;
-	if (!graph_probe_node(repairer->probe, node, layer))
-		return false;
-	graph_reconnect(repairer->insert, repairer->probe, node, layer);
-	return true;
+	return layer;
+}
+
+/* Connects a node as if it were inserted now. `layer` is the result of enter_graph(). */
+static void
+connect_by_search(Repairer *repairer, NodeId node, int layer)
+{
+	if (layer >= 0 && graph_probe_node(repairer->probe, node, layer))
+		graph_reconnect(repairer->insert, repairer->probe, node, layer);
 }
 
 /* TraversalTargets for the live nodes of all layers. `arg` is the GraphVacuum. */
@@ -274,7 +282,7 @@ live_targets(void *arg, NodeId node, NodeId *targets)
 	return n;
 }
 
-/* Finds unreachable live nodes and connects them. Returns true if there were any. */
+/* Finds unreachable live nodes and connects them. Returns true if that needed a search. */
 static bool
 connect_unreached(Repairer *repairer)
 {
@@ -284,7 +292,7 @@ connect_unreached(Repairer *repairer)
 	GraphToRepair *graph;
 	uint64 next = 0;
 	NodeId node;
-	bool any = false;
+	bool has_searched = false;
 	NodeSet unreached;
 	Traversal traversal;
 
@@ -301,16 +309,23 @@ connect_unreached(Repairer *repairer)
 	}
 	traversal_follow(&traversal);
 	while (node_set_next(&repairer->live, &next, &node))
-		if (node_set_has(&unreached, node) && connect_node(repairer, node))
+	{
+		int layer = node_set_has(&unreached, node) ? enter_graph(vacuum, node) : -1;
+
+		if (layer < 0)
+			continue;
+		VACUUM_DELAY_POINT();
+		if (!traversal_link(&traversal, node, layer))
 		{
-			VACUUM_DELAY_POINT();
-			any = true;
-			traversal_mark(&traversal, node);
-			traversal_follow(&traversal);
+			connect_by_search(repairer, node, layer);
+			has_searched = true;
 		}
+		traversal_mark(&traversal, node);
+		traversal_follow(&traversal);
+	}
 	traversal_end(&traversal);
 	pfree(unreached.words);
-	return any;
+	return has_searched;
 }
 
 void
@@ -338,7 +353,7 @@ graph_vacuum_repair(GraphVacuum *vacuum)
 	while (node_set_next(&repairer.needs_search, &next, &node))
 	{
 		VACUUM_DELAY_POINT();
-		(void) connect_node(&repairer, node);
+		connect_by_search(&repairer, node, enter_graph(vacuum, node));
 	}
 	for (int pass = 0; pass < REACHABILITY_PASSES && connect_unreached(&repairer); pass++)
 		CHECK_FOR_INTERRUPTS();
