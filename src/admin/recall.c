@@ -214,6 +214,7 @@ hnswc_calibrate(PG_FUNCTION_ARGS)
 	RecallSample sample = {.are_rows = PG_ARGISNULL(1)};
 	const char *name;
 	double rows;
+	bool is_untrained;
 
 	PreventCommandIfReadOnly("hnswc_calibrate()");
 	PreventCommandDuringRecovery("hnswc_calibrate()");
@@ -228,6 +229,7 @@ hnswc_calibrate(PG_FUNCTION_ARGS)
 		aclcheck_error(ACLCHECK_NOT_OWNER, OBJECT_INDEX, name);
 	set_calibration_beam_widths(&sample);
 	rows = state_estimate_rows(state_get(sample.target.index));
+	is_untrained = state_get(sample.target.index)->params.is_untrained;
 	/* closes the index, because ALTER INDEX refuses one that the session has open */
 	run(&sample, fcinfo);
 	if (sample.n < MIN_CALIBRATION_QUERIES)
@@ -237,6 +239,12 @@ hnswc_calibrate(PG_FUNCTION_ARGS)
 	if (isnan(sample.rows[0].recall))
 		ereport(ERROR, (errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
 						errmsg("index \"%s\" has no rows for the queries to find", name)));
+	if (is_untrained)
+		ereport(ERROR,
+				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+				 errmsg("index \"%s\" has too few rows for a calibration", name),
+				 errdetail("It is untrained, so its searches find all rows with any beam width."),
+				 errhint("Calibrate it when it has more rows.")));
 	store_calibration(&sample, PG_GETARG_OID(0), rows);
 	PG_RETURN_NULL();
 }

@@ -71,6 +71,8 @@ SELECT exact_searches('true'), exact_searches('tenant = 1'), exact_searches('id 
 RESET hnsw.ef_search;
 SELECT id FROM t ORDER BY v <-> shifted(7) LIMIT 1;
 SELECT strategy, reranked FROM hnswc_last_scan();
+-- so a calibration would promise too much
+SELECT hnswc_calibrate('i');
 
 -- Cursors go on after the training, also if they begin or restart only then.
 BEGIN;
