@@ -15,10 +15,11 @@ my $rows = 13000;
 
 sub sql { return $node->safe_psql('postgres', shift); }
 
-# Vectors of 512 dimensions in a space of 24. Inserts put near rows on different pages.
+# Vectors of 512 dimensions in a space of 24. They share a direction, so the 1-bit codes are useless
+# unless the index trains its centroid. Inserts put near rows on different pages.
 sql(qq{SELECT setseed(sin($seed));
 	CREATE FUNCTION random_vector() RETURNS vector LANGUAGE sql AS \$\$
-		SELECT (array_agg(random() - 0.5) || array_fill(0::float8, '{488}'))::vector
+		SELECT (array_agg(random() - 0.5) || array_fill(0.25::float8, '{488}'))::vector
 		FROM generate_series(1, 24) \$\$;
 	CREATE TABLE t (id int, tenant int, v vector(512));
 	CREATE INDEX t_v ON t USING hnsw (v vector_l2_ops);
@@ -68,7 +69,7 @@ my %statements = (
 foreach my $name (sort keys %statements)
 {
 	my $reads = reads_of($statements{$name});
-	cmp_ok($reads, '<', $name =~ /insert/ ? 300 : 160, "$name reads $reads of $pages pages");
+	cmp_ok($reads, '<', 160, "$name reads $reads of $pages pages");
 }
 
 foreach my $limit ('LIMIT 10', 'LIMIT 100')
@@ -106,8 +107,11 @@ foreach my $rest ('', 'AND id % 7 = 0')
 # Shared buffers now hold the 1-bit codes, but few elements.
 my $before = recall_of();
 $node->append_conf('postgresql.conf', 'shared_buffers = 2MB');
+sql('DELETE FROM t WHERE id = 1 OR v IS NULL');
+my $reads = reads_of('VACUUM (INDEX_CLEANUP on) t');
+cmp_ok($reads, '<', 4.5 * $pages, "VACUUM follows all links only once, and reads $reads pages");
 sql('DELETE FROM t WHERE id % 10 = 1');
-my $reads = reads_of('VACUUM t');
+$reads = reads_of('VACUUM t');
 cmp_ok($reads, '<', 20 * $pages, "VACUUM of a tenth of the rows reads $reads pages");
 $node->append_conf('postgresql.conf', 'shared_buffers = 64MB');
 $node->restart;
