@@ -35,6 +35,21 @@
 /* Bytes that keep_freed_memory() allocates: more than the executor needs for a usual search. */
 #define KEPT_MEMORY (4 * 1024 * 1024)
 
+/* The outcome of looking for a result or for rows. */
+typedef enum FindStatus
+{
+	FIND_OK,
+	FIND_NONE,
+	FIND_PRECHECK, /* interrupted, because the joins have to test so->join.precheck first */
+} FindStatus;
+
+/* Rows that are collected and sorted before the first of them is returned. */
+typedef struct Batch
+{
+	double rows;      /* not counting those that are out of order */
+	double any_order; /* number of leading rows that may be found in any order */
+} Batch;
+
 /*
  * Allocates and frees one large block, once per process. That raises glibc's trim threshold.
  * Otherwise glibc returns free memory to the system early, and each query may have dozens of page
@@ -286,16 +301,14 @@ rerank_next(VectorScan *so)
 }
 
 /*
- * Re-ranks candidates until none in the queue can be nearer than the nearest result, and returns
- * that result without removing it. With `allow_bound`, its distance may be only a lower bound.
- *
- * Returns NULL if another search step is needed first, or if a row has to go through the joins
- * before its vector is read. In the second case so->join.precheck is set to that row.
+ * Re-ranks candidates until none in the queue can be nearer than results_nearest(). With
+ * `allow_bound`, that result's distance may be only a lower bound. Returns FIND_NONE if another
+ * search step is needed first.
  */
-static ScanResult *
+static FindStatus
 find_result(VectorScan *so, bool allow_bound)
 {
-	while (so->results.ntaken < so->source->target)
+	while (so->source != NULL && so->results.ntaken < so->source->target)
 	{
 		ScanResult *nearest = results_nearest(&so->results);
 
@@ -303,20 +316,20 @@ find_result(VectorScan *so, bool allow_bound)
 			queue_may_be_nearer(&so->queue, so->query.given ? code_compressed(nearest->dist) : 0))
 		{
 			if (!rerank_next(so))
-				return NULL;
+				return FIND_NONE;
 		}
 		else if (nearest->dist > so->source->horizon ||
 				 so->results.ntaken + nearest->nrejected >= so->source->target)
-			return NULL;
+			return FIND_NONE;
 		else if (!nearest->is_bound || allow_bound)
-			return nearest;
+			return FIND_OK;
 		else
 			rows_rerank_bounds(so);
 		if (scan_prechecks_pay(so) && (so->join.precheck = rows_next_precheck(so)) != NULL)
-			return NULL;
+			return FIND_PRECHECK;
 		rows_end_batch(so);
 	}
-	return NULL;
+	return FIND_NONE;
 }
 
 /*
@@ -409,27 +422,27 @@ finish_by_table(VectorScan *so, const ScanResult *nearest)
 }
 
 /*
- * Returns the next row in approximate order of distance, and searches if necessary. Its distance is
- * so->results.last_dist; it may still fail the filter. Returns NULL at the end, or if the joins
- * above must first test a row (so->join.precheck) whose vector has not been read.
+ * Sets *tid to the next row in approximate order of distance, and searches if necessary. The row's
+ * distance is so->results.last_dist; it may still fail the filter. Returns FIND_NONE at the end.
  */
-static const ItemPointerData *
-next_row(VectorScan *so)
+static FindStatus
+next_row(VectorScan *so, const ItemPointerData **tid)
 {
-	const ItemPointerData *tid;
-
-	while ((tid = results_next_row(&so->results)) == NULL)
+	while ((*tid = results_next_row(&so->results)) == NULL)
 	{
-		ScanResult *nearest = so->source != NULL ? find_result(so, false) : NULL;
+		FindStatus status = find_result(so, false);
+		ScanResult *nearest = results_nearest(&so->results);
 
 		CHECK_FOR_INTERRUPTS();
-		if (nearest == NULL)
+		if (status == FIND_PRECHECK)
+			return FIND_PRECHECK;
+		if (status == FIND_NONE)
 		{
-			if (so->join.precheck != NULL || !scan_search(so))
-				return NULL;
+			if (!scan_search(so))
+				return FIND_NONE;
 		}
 		else if (finish_by_table(so, nearest))
-			return NULL;
+			return FIND_NONE;
 		else if (so->cutoff == NULL || !so->query.given || !is_beyond_cutoff(so, nearest))
 			take_result(so);
 		else
@@ -441,7 +454,7 @@ next_row(VectorScan *so)
 		}
 	}
 	so->counters.examined++;
-	return tid;
+	return FIND_OK;
 }
 
 /*
@@ -484,38 +497,30 @@ finish_rows(VectorScan *so)
 		rows_add_unindexed(so, missing);
 }
 
-/*
- * Adds rows that pass the filter to so->output, until `wanted` of them are in order. The first
- * `page` rows (usually the LIMIT) will be sorted together, so they may be found in any order. A
- * later row is flagged as out of order if it is nearer than one added before. Returns early at the
- * end of the scan, or if the joins above must test a row (so->join.precheck) before its vector is
- * read.
- */
-static void
-collect_rows(VectorScan *so, double wanted, double page)
+/* Adds a batch of rows that pass the filter to so->output. Returns FIND_NONE if the scan ends. */
+static FindStatus
+collect_rows(VectorScan *so, Batch batch)
 {
-	ScanOrder *order = &so->order;
 	double farthest = -INFINITY;
 
-	Assert(wanted >= 1 && page >= 1 && !order->ended);
-	for (double n = 0; n < wanted;)
+	Assert(batch.rows >= 1 && batch.any_order >= 1 && !so->order.ended);
+	for (double n = 0; n < batch.rows;)
 	{
-		const ItemPointerData *tid = next_row(so);
+		const ItemPointerData *tid;
+		FindStatus status = next_row(so, &tid);
 		double dist = so->results.last_dist;
 		/*
 		 * In pagination, the query for an earlier page (smaller OFFSET) may have ended before it
 		 * found this row. Sorting the row in would shift the others, and so repeat one of them.
 		 */
-		bool out_of_order = n >= page && dist < farthest;
+		bool out_of_order = n >= batch.any_order && dist < farthest;
 
-		if (so->join.precheck != NULL)
-			return;
-		if (tid == NULL)
+		if (status == FIND_NONE)
 			finish_rows(so);
-		order->ended = tid == NULL ||
-					   (so->nodes.score != NULL && !so->nodes.score->charge(so->nodes.score, 1));
-		if (order->ended)
-			return;
+		if (status != FIND_OK)
+			return status;
+		if (so->nodes.score != NULL && !so->nodes.score->charge(so->nodes.score, 1))
+			return FIND_NONE;
 		if (so->results.last_is_tested ? results_exclude(&so->results, tid)
 									   : !rows_test(so, so->results.place, tid))
 		{
@@ -527,6 +532,7 @@ collect_rows(VectorScan *so, double wanted, double page)
 		farthest = Max(farthest, dist);
 		n += !out_of_order;
 	}
+	return FIND_OK;
 }
 
 /*
@@ -543,11 +549,13 @@ search_ahead(VectorScan *so)
 
 	while (list_length(results->held) < so->order.limit && !scan_table_is_cheaper(so))
 	{
-		ScanResult *nearest = so->source != NULL ? find_result(so, true) : NULL;
+		FindStatus status = find_result(so, true);
+		ScanResult *nearest = results_nearest(results);
 		int nheld = list_length(results->held);
 
 		CHECK_FOR_INTERRUPTS();
-		if (nearest == NULL)
+		Assert(status != FIND_PRECHECK);
+		if (status == FIND_NONE)
 		{
 			found = scan_search(so);
 			/*
@@ -574,15 +582,36 @@ search_ahead(VectorScan *so)
 	return found;
 }
 
-/* Refills and sorts so->output: with the rows that the query is known to need, or else one row. */
+/* Returns the size of the next batch, by the rules of "Order" in the README. */
+static Batch
+choose_batch(const VectorScan *so, bool is_first)
+{
+	const ScanOrder *order = &so->order;
+	Batch one_row = {1, 1};
+
+	if (so->settings.iterative_scan == ITERATIVE_SCAN_RELAXED || !so->query.given)
+		return one_row;
+	if (so->nodes.score != NULL)
+		return (Batch){order->first, order->limit};
+	if (so->nodes.join != NULL)
+		return is_first ? (Batch){Min(order->first, EXPECTED_LIMIT), ALL_ROWS} : one_row;
+	if (is_first)
+		return (Batch){order->first, order->limit};
+	/* a cursor that has read many rows is likely to read as many again */
+	if (so->nodes.is_fetched)
+		return (Batch){Max(running_fetched_rows(), (double) order->nreturned), ALL_ROWS};
+	return one_row;
+}
+
+/* Replaces the rows of so->output by the next batch, and sorts them. */
 static void
 fill_output(VectorScan *so)
 {
+	ScanOrder *order = &so->order;
 	bool is_first = so->source == NULL;
-	/*
-	 * the index omits null and zero vectors: flags for those that the plan wrongly assumes absent
-	 */
+	/* the kinds of unindexed rows that the plan wrongly assumes absent */
 	int unexpected = so->nodes.marks & unindexed_kinds(so);
+	FindStatus status = FIND_NONE;
 
 	output_reset(&so->output);
 	if (is_first && unexpected != 0)
@@ -593,26 +622,14 @@ fill_output(VectorScan *so)
 		 */
 		AcceptInvalidationMessages();
 		read_table(so, unexpected);
-		so->order.ended = true;
 	}
-	else if (so->settings.iterative_scan == ITERATIVE_SCAN_RELAXED || !so->query.given)
-		collect_rows(so, 1, 1);
-	else if (so->nodes.join != NULL && so->nodes.score == NULL)
-		collect_rows(so, is_first ? Min(so->order.first, EXPECTED_LIMIT) : 1, ALL_ROWS);
-	else if (is_first && so->order.is_lazy && search_ahead(so))
-		/*
-		 * With an OFFSET, collect the rows for OFFSET + LIMIT at once. If the index runs out of
-		 * rows, those found out of order are needed too, and must be sorted in.
-		 */
-		collect_rows(so, so->order.first > so->order.limit ? so->order.first : 1, 1);
-	else if (is_first || so->nodes.score != NULL)
-		collect_rows(so, so->order.first, so->order.limit);
-	else if (so->nodes.is_fetched)
-		/* a cursor that has read many rows is likely to read as many again */
-		collect_rows(so, Max(running_fetched_rows(), (double) so->order.nreturned), ALL_ROWS);
+	else if (is_first && order->is_lazy && search_ahead(so))
+		/* the LIMIT can be met, so only an OFFSET needs a batch; see "Partitions" in the README */
+		status = collect_rows(so, (Batch){order->first > order->limit ? order->first : 1, 1});
 	else
-		collect_rows(so, 1, 1);
-	if (so->join.precheck == NULL)
+		status = collect_rows(so, choose_batch(so, is_first));
+	order->ended = status == FIND_NONE;
+	if (status != FIND_PRECHECK)
 		rows_close_toast(so);
 	output_sort(&so->output);
 }
