@@ -378,39 +378,36 @@ scan_table_is_cheaper(const VectorScan *so)
 }
 
 /*
- * Chooses where the next candidates come from: so->search (the approximate search), so->exact
- * (pre-filter or full index scan), or so->unordered (for a NULL or zero query vector). May first
- * collect the TIDs of the rows that pass the filter. The chosen source may be exhausted. Returns
- * NULL if the scan has to end.
+ * Tries to get a TID set, or a smaller one, as far as that is expected to pay: from the filter,
+ * from the joins, and by testing the rows of the set. This may restart the search.
  */
-static CandidateSource *
-next_source(VectorScan *so)
+static void
+improve_tid_set(VectorScan *so)
 {
-	if (so->is_empty || so->is_stopped ||
-		(so->nodes.score != NULL && !so->nodes.score->charge(so->nodes.score, 0)))
-		return NULL;
-	/* a pre-filter or full index scan covers all remaining rows, so it is never replaced */
-	if (so->source == &so->exact && so->query.given)
-		return so->source;
 	if (so->filter != NULL && so->results.tid_set == NULL)
 		collect_tid_set(so);
 	if (so->nodes.join != NULL)
 	{
 		SearchCost step = cost_to_search(so, scan_observed_selectivity(so, true));
 
-		/*
-		 * Tell the "Vector Join" node what searching on would cost, which sets its time budget for
-		 * collecting the TIDs of the rows that pass the joins. Count only half of the tests of
-		 * failing rows, because the LIMIT may be met before all new candidates are tested.
-		 */
+		/* only half of the tests, because the LIMIT may be met before all rows are tested */
 		scan_ask_join(so, Min(step.search + step.tests / 2, scan_prefilter_cost(so)));
 	}
+	if (so->query.given && so->results.tid_set != NULL && !so->results.tid_set_was_tested)
+		narrow_tid_set(so);
+}
+
+/*
+ * Returns the source that suits the present TID set and costs, or NULL if the settings allow no
+ * further search. Changes nothing.
+ */
+static CandidateSource *
+choose_source(VectorScan *so)
+{
 	if (!so->query.given && so->results.tid_set != NULL)
 		return &so->unordered;
 	if (!so->query.given)
 		return so->search->finds_all ? so->search : &so->exact;
-	if (so->results.tid_set != NULL && !so->results.tid_set_was_tested)
-		narrow_tid_set(so);
 	if (so->state->params.is_untrained || prefilter_is_cheaper(so))
 		return &so->exact;
 	/*
@@ -430,6 +427,20 @@ next_source(VectorScan *so)
 	if (so->search->ended || so->counters.nodes >= so->methods->cost_of_all(so, so->nrows))
 		return &so->exact;
 	return so->search;
+}
+
+/* Returns the source of the next candidates, which may be exhausted; NULL ends the scan. */
+static CandidateSource *
+next_source(VectorScan *so)
+{
+	if (so->is_empty || so->is_stopped ||
+		(so->nodes.score != NULL && !so->nodes.score->charge(so->nodes.score, 0)))
+		return NULL;
+	/* a pre-filter or full index scan covers all remaining rows, so it is never replaced */
+	if (so->source == &so->exact && so->query.given)
+		return so->source;
+	improve_tid_set(so);
+	return choose_source(so);
 }
 
 bool
