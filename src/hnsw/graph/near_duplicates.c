@@ -79,6 +79,18 @@ struct ClusterDetector
 	void *scratch;
 };
 
+/* What SAMPLES candidates tell about a candidate list. The middle one is detector->base. */
+typedef struct ClusterSample
+{
+	const void *code; /* of the middle sample; valid until the next call of GraphStore.codes */
+	/* squared distances from the query to the nearest candidate and to two of the samples */
+	double nearest;
+	double first;
+	double middle;
+	double diameter;
+	float spread; /* of the search's own distances, from the first sample to the last candidate */
+} ClusterSample;
+
 ClusterDetector *
 graph_detector_create(GraphStore *store)
 {
@@ -171,66 +183,86 @@ entry_distance_from_base(ClusterDetector *detector)
 	return distance_from_base(detector, code);
 }
 
-ClusterEffects
-graph_detect_cluster(ClusterDetector *detector, const GraphSearch *search)
+/* Measures a search's candidate list. Returns false if it is too short, or a node is gone. */
+static bool
+take_sample(ClusterDetector *detector, const GraphSearch *search, ClusterSample *sample)
 {
 	const Candidate *candidates = search->candidates;
 	int n = search->ncandidates;
-	ClusterEffects effects = {0};
+	const Candidate *first = &candidates[n / (2 * SAMPLES)];
+	float length = search->query.length;
 	NodeId nodes[SAMPLES];
 	const void *codes[SAMPLES];
+	/* the two least squared distances from the middle sample to the others */
 	double least = INFINITY;
-	/*
-	 * Typical squared distance between candidates: from the middle one of the SAMPLES sampled
-	 * candidates to the second nearest of the others.
-	 */
-	double between = INFINITY;
-	double nearest;
-	double first;
-	double middle;
-	double diameter;
-	float spread;
-	float error;
-	/*
-	 * Inner-product scans lower the estimated distances of long vectors, so that their large
-	 * quantization errors do not drop them from the candidate list. This is that amount, to be
-	 * added back. It is about the same for all nodes of a cluster, so it is computed for one.
-	 */
+	double second = INFINITY;
 	float favor;
 
 	if (n < SAMPLES)
-		return effects;
+		return false;
 	for (int i = 0; i < SAMPLES; i++)
 		nodes[i] = candidates[(int64) n * (2 * i + 1) / (2 * SAMPLES)].node;
 	detector->store->codes(detector->store, search->layer, nodes, SAMPLES, NODE_CODE, codes);
-	if (codes[SAMPLES / 2] == NULL)
-		return effects;
-	set_base_node(detector, codes[SAMPLES / 2]);
+	sample->code = codes[SAMPLES / 2];
+	if (sample->code == NULL)
+		return false;
+	set_base_node(detector, sample->code);
 	for (int i = 0; i < SAMPLES; i++)
 		if (i != SAMPLES / 2)
 		{
 			double dist = distance_from_base(detector, codes[i]);
 
-			between = Min(between, Max(least, dist));
+			second = Min(second, Max(least, dist));
 			least = Min(least, dist);
 		}
-	favor = search->by_vectors ? 0 : code_favor(search->query.by_code, codes[SAMPLES / 2]);
-	nearest = to_squared_distance(detector, candidates[0].dist + favor, search->query.length);
-	first = to_squared_distance(detector, candidates[n / (2 * SAMPLES)].dist + favor,
-								search->query.length);
-	middle = to_squared_distance(detector, candidates[n / 2].dist + favor, search->query.length);
-	diameter = middle > 0 ? between / middle : INFINITY;
-	(void) code_distance(search->query.by_code, codes[SAMPLES / 2], &error);
-	spread = candidates[n - 1].dist - candidates[n / (2 * SAMPLES)].dist - favor;
-	effects.unordered =
-		(spread < error && diameter < TIGHT_DIAMETER) ||
-		(spread < INSIDE_ERRORS * error &&
-		 code_closeness(search->query.by_code, codes[SAMPLES / 2]).is_near_duplicate);
-	if (diameter < MAX_DIAMETER &&
-		(diameter < LOOSE_DIAMETER || middle - first < MAX_SPREAD * middle) &&
-		nearest > Max(MIN_REMOTENESS, REMOTENESS_PER_DIAMETER * diameter) *
-					  entry_distance_from_base(detector))
-		effects.detour_diameter = (float) Max(TIGHT_DIAMETER, DIAMETER_MARGIN * diameter);
+	/* add back what inner-product scans subtract for long vectors; a cluster has one such value */
+	favor = search->by_vectors ? 0 : code_favor(search->query.by_code, sample->code);
+	sample->nearest = to_squared_distance(detector, candidates[0].dist + favor, length);
+	sample->first = to_squared_distance(detector, first->dist + favor, length);
+	sample->middle = to_squared_distance(detector, candidates[n / 2].dist + favor, length);
+	sample->diameter = sample->middle > 0 ? second / sample->middle : INFINITY;
+	sample->spread = candidates[n - 1].dist - first->dist - favor;
+	return true;
+}
+
+/* Returns true if the candidates are a cluster whose codes are too imprecise to order it. */
+static bool
+is_unordered(const ClusterSample *sample, const CodeQuery *query)
+{
+	float error;
+
+	(void) code_distance(query, sample->code, &error);
+	if (sample->diameter < TIGHT_DIAMETER && sample->spread < error)
+		return true;
+	return sample->spread < INSIDE_ERRORS * error &&
+		   code_closeness(query, sample->code).is_near_duplicate;
+}
+
+/*
+ * Returns true if the candidates are a cluster that may have kept the search from nearer nodes.
+ * Invalidates sample->code.
+ */
+static bool
+is_trapped(ClusterDetector *detector, const ClusterSample *sample)
+{
+	bool is_equally_far = sample->middle - sample->first < MAX_SPREAD * sample->middle;
+	double remoteness = Max(MIN_REMOTENESS, REMOTENESS_PER_DIAMETER * sample->diameter);
+
+	return sample->diameter < (is_equally_far ? MAX_DIAMETER : LOOSE_DIAMETER) &&
+		   sample->nearest > remoteness * entry_distance_from_base(detector);
+}
+
+ClusterEffects
+graph_detect_cluster(ClusterDetector *detector, const GraphSearch *search)
+{
+	ClusterEffects effects = {0};
+	ClusterSample sample;
+
+	if (!take_sample(detector, search, &sample))
+		return effects;
+	effects.unordered = is_unordered(&sample, search->query.by_code);
+	if (is_trapped(detector, &sample))
+		effects.detour_diameter = (float) Max(TIGHT_DIAMETER, DIAMETER_MARGIN * sample.diameter);
 	return effects;
 }
 
