@@ -41,7 +41,8 @@ static bool
 insert_row(Relation index, IndexState *state, const IndexRow *row)
 {
 	PageStore *pages = page_store_open(index, state, true);
-	GraphInsert *insert = graph_insert_create(&pages->store, state->params.ef_construction);
+	/* only an equal element must not be missed; other near nodes can replace each other as links */
+	GraphInsert *insert = graph_insert_create(&pages->store, state->params.ef_construction, 1);
 	GraphProbe *probe = graph_probe_create(&pages->store, state->params.spec.dims);
 	NewElement stored = {.heap_tid = row->tid};
 	GraphElement element = {.stored = &stored, .base = NODE_NONE};
@@ -60,10 +61,6 @@ insert_row(Relation index, IndexState *state, const IndexRow *row)
 		element.vector = stored.vector =
 			encode(state->vector_quantizer, graph_state(state)->layout.vector_size, row->vector);
 	graph_probe_vector(probe, row->vector);
-	/*
-	 * Only an equal element must not be missed. Other near nodes can replace each other as links.
-	 */
-	insert->search->wanted = 1;
 	lock = locks_begin_insert(index);
 	if (state->params.nkeys > 0)
 		pages->key = key_make(&pages->reader, &key, true);

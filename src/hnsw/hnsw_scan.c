@@ -96,39 +96,50 @@ is_unclustered(const VectorScan *so, const GraphSearch *search)
 		   search->visited.count > MAX_NEW_LINKS * search->nlinks;
 }
 
+/* Returns SearchOptions.wanted for the present step. */
+static int
+count_wanted(const VectorScan *so)
+{
+	return (int) Min(so->search->target, scan_max_candidates(so));
+}
+
+/* Turns the store of a GraphSource to one of the scan's graphs. */
+static void
+use_graph(void *arg, int number)
+{
+	GraphSource *graph = arg;
+
+	graph->pages->key = graph->keys.graphs[number].key;
+}
+
 /* Makes the first search of a scan.  Several keys are searched as if they had one graph. */
 static void
 begin_search(VectorScan *so, GraphSearch *search, const SearchAim *aim)
 {
 	GraphSource *graph = graph_source(so);
 	double limit = Min(so->settings.max_scan_tuples, scan_memory(so) / GRAPH_BYTES_PER_VISITED);
-	bool limited = false;
 	GraphQuery query = {graph->by_code,
 						graph->pages->store.vector_quantizer != NULL ? so->query.by_vector : NULL,
 						(float) distance_length(so->query.vector, so->state->params.spec.dims)};
-	int beam_width;
-	GraphBound bound;
-
-	search->visit_limit = (int64) Max(limit, scan_min_visits(so));
-	search->ncandidates = search->nlive = 0;
-	so->counters.used_beam_width = beam_width =
+	int beam_width =
 		(int) Min(scan_beam_width(so, aim->wanted, aim->selectivity), scan_max_candidates(so));
-	bound = bound_for(so, &query, beam_width, (int) aim->rank);
-	for (int i = 0; i < graph->keys.n; i++)
-	{
-		graph->pages->key = graph->keys.graphs[i].key;
-		(void) graph_search(search, &query, 0, beam_width, &bound);
-		limited |= search->limited;
-		if (graph->keys.n > 1)
-			graph_search_set_aside(search);
-	}
+	SearchOptions options = {.wanted = count_wanted(so),
+							 .bound = bound_for(so, &query, beam_width, (int) aim->rank),
+							 .visit_limit = (int64) Max(limit, scan_min_visits(so))};
+
+	so->counters.used_beam_width = beam_width;
 	if (graph->keys.n > 1)
-		graph_search_unite(search);
-	search->limited = limited;
-	if (graph->keys.n == 1 && is_unclustered(so, search))
+	{
+		graph_search_several(search, &query, beam_width, &options, graph->keys.n, use_graph, graph);
+		return;
+	}
+	use_graph(graph, 0);
+	(void) graph_search(search, &query, 0, beam_width, &options);
+	if (is_unclustered(so, search))
 	{
 		graph_search_continue(search,
-							  (int) Min(UNCLUSTERED_FACTOR * beam_width, scan_max_candidates(so)));
+							  (int) Min(UNCLUSTERED_FACTOR * beam_width, scan_max_candidates(so)),
+							  options.wanted);
 		so->counters.used_beam_width = search->ef;
 	}
 }
@@ -142,11 +153,10 @@ can_continue(const GraphSearch *search)
 
 /* Searches for the next `beam_width` candidates. The present ones have been queued. */
 static void
-refill_candidates(GraphSource *graph, int beam_width)
+refill_candidates(VectorScan *so, GraphSource *graph, int beam_width)
 {
 	graph->nbefore += graph->search->nlive;
-	graph->search->ncandidates = graph->search->nlive = 0;
-	graph_search_continue(graph->search, beam_width);
+	graph_search_next(graph->search, beam_width, count_wanted(so));
 }
 
 /* Continues a search for more results. */
@@ -154,11 +164,12 @@ static void
 continue_search(VectorScan *so, GraphSource *graph, const SearchAim *aim)
 {
 	if (graph->nbefore > 0 || aim->rank > scan_max_candidates(so))
-		refill_candidates(graph, scan_max_candidates(so));
+		refill_candidates(so, graph, scan_max_candidates(so));
 	else
 		graph_search_continue(
 			graph->search,
-			(int) Min(scan_beam_width(so, aim->wanted, aim->selectivity), scan_max_candidates(so)));
+			(int) Min(scan_beam_width(so, aim->wanted, aim->selectivity), scan_max_candidates(so)),
+			count_wanted(so));
 	so->counters.used_beam_width = graph->search->ef;
 }
 
@@ -264,7 +275,6 @@ graph_advance(CandidateSource *source, VectorScan *so)
 	source->target = so->settings.iterative_scan == ITERATIVE_SCAN_OFF
 						 ? (uint64) so->settings.beam_width
 						 : (uint64) aim.rank;
-	search->wanted = (int) Min(source->target, scan_max_candidates(so));
 	if (!source->started)
 	{
 		graph->nbefore = 0;
@@ -284,7 +294,7 @@ graph_advance(CandidateSource *source, VectorScan *so)
 					  scan_max_candidates(so)) > 0)
 	{
 		queue_found(so, search, &aim, (uint64) aim.rank);
-		refill_candidates(graph, (int) Min(ceil(missing), scan_max_candidates(so)));
+		refill_candidates(so, graph, (int) Min(ceil(missing), scan_max_candidates(so)));
 	}
 	so->counters.rounds++;
 	so->counters.nodes += search->nvisited - visited;

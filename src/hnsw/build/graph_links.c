@@ -206,7 +206,7 @@ graph_insert_chosen(GraphBuild *build)
 {
 	const IndexParams *params = &build->state->params;
 	GraphStore *store = &build->pages->store;
-	GraphInsert *insert = graph_insert_create(store, params->ef_construction);
+	GraphInsert *insert = graph_insert_create(store, params->ef_construction, store->m);
 	GraphProbe *probe = graph_probe_create(store, params->spec.dims);
 	void *code = cacheline_alloc(graph_state(build->state)->layout.code_size);
 	Chosen next;
@@ -261,7 +261,8 @@ void
 graph_connect(GraphBuild *build)
 {
 	GraphStore *store = &build->pages->store;
-	GraphInsert *insert = graph_insert_create(store, build->state->params.ef_construction);
+	GraphInsert *insert =
+		graph_insert_create(store, build->state->params.ef_construction, store->m);
 	GraphProbe *probe = graph_probe_create(store, build->state->params.spec.dims);
 	NodeSet elements = find_elements(&build->pages->reader);
 	Traversal traversal = traversal_begin(store, &elements, element_links, store);

@@ -171,6 +171,7 @@ search_element(GraphCheck *check, NodeId node, const Slot *slot, PageKind kind)
 {
 	PageStore *pages = check->pages;
 	GraphSearch *search = check->search;
+	SearchOptions options = {.wanted = pages->store.m};
 	int ef = graph_ef_search_in_use(check->common->index);
 	bool found = false;
 	float farthest = 0;
@@ -180,7 +181,7 @@ search_element(GraphCheck *check, NodeId node, const Slot *slot, PageKind kind)
 		pages->key = *slot_key(check->layout, (Slot *) slot);
 	if (!slot_is_live(slot) || !graph_probe_node(check->probe, node, 0))
 		return;
-	(void) graph_search(search, &check->probe->query, 0, ef, NULL);
+	(void) graph_search(search, &check->probe->query, 0, ef, &options);
 	for (int i = 0; i < search->ncandidates; i++)
 	{
 		found |= search->candidates[i].node == node;

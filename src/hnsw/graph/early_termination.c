@@ -82,6 +82,7 @@ static void
 take_sample(TerminationMeasurement *measure)
 {
 	GraphSearch *search = measure->search;
+	SearchOptions options = {.wanted = WIDEST_EF};
 	TerminationSample *sample = &measure->samples[measure->nsamples];
 	NodeId node = measure->store->random(measure->store);
 
@@ -90,7 +91,7 @@ take_sample(TerminationMeasurement *measure)
 	sample->norm = 0;
 	if (measure->store->metric->is_product)
 		sample->norm = (float) distance_length(measure->probe->vector, measure->dims);
-	(void) graph_search(search, &measure->probe->query, 0, SAMPLE_SIZE + 1, NULL);
+	(void) graph_search(search, &measure->probe->query, 0, SAMPLE_SIZE + 1, &options);
 	sample->n = 0;
 	for (int i = 0; i < search->ncandidates && sample->n < SAMPLE_SIZE; i++)
 		if (search->candidates[i].node != node && !(search->candidates[i].flags & CANDIDATE_DEAD))
@@ -180,7 +181,6 @@ graph_termination_measure(GraphStore *store, int dims, double elements,
 	float min = 0;
 
 	measure.search = graph_search_create(store, false);
-	measure.search->wanted = WIDEST_EF;
 	measure.probe = graph_probe_create(store, dims);
 	measure.samples = palloc(wanted * sizeof(TerminationSample));
 	for (int i = 0; i < TRIES * wanted && measure.nsamples < wanted; i++)

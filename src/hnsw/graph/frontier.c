@@ -30,10 +30,9 @@ frontier_init(Frontier *frontier)
 }
 
 void
-frontier_reset(Frontier *frontier, bool keep_earlier)
+frontier_reset(Frontier *frontier)
 {
-	frontier->n = frontier->nearlier = keep_earlier ? frontier->nearlier : 0;
-	frontier->nheap = 0;
+	frontier->n = frontier->nheap = 0;
 }
 
 static inline bool
@@ -49,7 +48,7 @@ is_worth_visit(const Candidate *node, FrontierLimits limits)
 static inline void
 heap_push(Frontier *frontier, int position)
 {
-	Candidate *heap = frontier->nodes + frontier->nearlier;
+	Candidate *heap = frontier->nodes;
 	Candidate node = frontier->nodes[position];
 	uint32 at = frontier->nheap++;
 
@@ -63,7 +62,7 @@ heap_push(Frontier *frontier, int position)
 static inline void
 heap_pop(Frontier *frontier)
 {
-	Candidate *heap = frontier->nodes + frontier->nearlier;
+	Candidate *heap = frontier->nodes;
 	int n = --frontier->nheap;
 	Candidate last = heap[n];
 	int at = 0;
@@ -119,7 +118,7 @@ frontier_add(Frontier *frontier, const Candidate *nodes, int n, FrontierLimits l
 int
 frontier_take(Frontier *frontier, FrontierLimits limits, int most, NodeId *nodes)
 {
-	const Candidate *nearest = frontier->nodes + frontier->nearlier;
+	const Candidate *nearest = frontier->nodes;
 	int n = 0;
 
 	while (n < most && frontier->nheap > 0)
@@ -131,24 +130,17 @@ frontier_take(Frontier *frontier, FrontierLimits limits, int most, NodeId *nodes
 		else
 		{
 			/* Rebuild the heap: only the few farther nodes with greater errors can remain. */
-			int end = frontier->nearlier + frontier->nheap;
+			int end = frontier->nheap;
 
 			frontier->nheap = 0;
-			push_near(frontier, frontier->nearlier, end, limits);
+			push_near(frontier, 0, end, limits);
 		}
 	return n;
 }
 
 void
-frontier_set_aside(Frontier *frontier)
-{
-	frontier->nearlier = frontier->n;
-	frontier->nheap = 0;
-}
-
-void
 frontier_reconsider(Frontier *frontier)
 {
-	frontier->nearlier = frontier->nheap = 0;
+	frontier->nheap = 0;
 	push_near(frontier, 0, frontier->n, (FrontierLimits){NAN, NAN});
 }

@@ -16,16 +16,14 @@
 #include "scan/candidates.h"
 
 /*
- * `nodes` has three parts: nodes of graphs that were searched earlier; a heap of nodes that
- * may be worth a visit, with the nearest first; and nodes that were too far when they were last
- * tested. The first and the last part wait for frontier_reconsider().
+ * `nodes` has two parts: a heap of nodes that may be worth a visit, with the nearest first; and
+ * nodes that were too far when they were last tested, and wait for frontier_reconsider().
  */
 typedef struct Frontier
 {
 	Candidate *nodes;
-	int nearlier;
 	int nheap;
-	int n;    /* in all three parts */
+	int n;    /* in both parts */
 	int size; /* allocated length of `nodes` */
 } Frontier;
 
@@ -38,8 +36,8 @@ typedef struct FrontierLimits
 
 /* Initializes an empty frontier in the current memory context, where its memory stays. */
 extern void frontier_init(Frontier *frontier);
-/* Removes all nodes. With `keep_earlier`, those that frontier_set_aside() has saved remain. */
-extern void frontier_reset(Frontier *frontier, bool keep_earlier);
+/* Removes all nodes. */
+extern void frontier_reset(Frontier *frontier);
 /* Adds n nodes with their estimates. */
 extern void frontier_add(Frontier *frontier, const Candidate *nodes, int n, FrontierLimits limits);
 /*
@@ -48,9 +46,7 @@ extern void frontier_add(Frontier *frontier, const Candidate *nodes, int n, Fron
  * not grow without a call of frontier_reconsider().
  */
 extern int frontier_take(Frontier *frontier, FrontierLimits limits, int most, NodeId *nodes);
-/* Saves the nodes until frontier_reconsider(), so that another graph can be searched. */
-extern void frontier_set_aside(Frontier *frontier);
-/* Lets frontier_take() test all nodes again, including the saved ones. */
+/* Lets frontier_take() test all nodes again. */
 extern void frontier_reconsider(Frontier *frontier);
 
 #endif /* HNSWC_FRONTIER_H */

@@ -261,33 +261,40 @@ typedef struct GraphBound
 	float base;
 } GraphBound;
 
+/* How a search runs. All fields but `wanted` may be zero. */
+typedef struct SearchOptions
+{
+	/*
+	 * Number of nearest nodes that the caller needs, at least 1. A node is visited if its 1-bit
+	 * code leaves even a small chance that it is among them. The rest of the candidate list may
+	 * lack nodes whose 1-bit codes make them look farther than they are.
+	 */
+	int wanted;
+	GraphBound bound;  /* only for the last layer */
+	int64 visit_limit; /* stop after visiting this number of nodes on a layer; 0: no limit */
+	/*
+	 * With has_goal, stop at a live node of the last layer whose estimated distance is exactly
+	 * `goal`. If that is the distance of the query's own code, the node may be a duplicate.
+	 */
+	bool has_goal;
+	float goal;
+	float detour_diameter; /* positive only in a detour; see ClusterEffects */
+} SearchOptions;
+
 /*
  * A search for the nodes nearest to a query. The candidate list, `candidates`, holds the ef nearest
  * nodes found, sorted by distance. All candidates before `cursor` are expanded: their links have
  * been followed. If `keep` is set, nodes that do not fit into the list are saved in `discarded`, so
- * that the search can be continued with a larger ef.
+ * that the search can be continued with a larger ef. Only search.c writes these fields.
  */
 typedef struct GraphSearch
 {
 	GraphStore *store;
+	bool keep;
 	GraphQuery query;
 	int layer;
 	int ef;
-	GraphBound bound;
-	bool keep;
-	int64 visit_limit; /* stop after visiting this number of nodes on a layer; 0: no limit */
-	/*
-	 * Stop when a node on layer 0 has exactly this estimated distance; NAN: never. An insert sets
-	 * it to the estimated distance between the new vector and that vector's own quantized code. An
-	 * equal vector has the same estimate, so the search stops at a possible duplicate.
-	 */
-	float goal;
-	/*
-	 * Number of nearest nodes that the caller needs, at least 1; m by default. A node is visited if
-	 * its 1-bit code leaves even a small chance that it is among them. The rest of the candidate
-	 * list may lack nodes whose 1-bit codes make them look farther than they are.
-	 */
-	int wanted;
+	SearchOptions options; /* for this layer */
 
 	VisitedSet visited;    /* includes the nodes of `frontier` */
 	Candidate *candidates; /* sorted by dist */
@@ -300,11 +307,6 @@ typedef struct GraphSearch
 	Candidate *discarded; /* visited nodes too far for the candidate list; unsorted */
 	int ndiscarded;
 	int discarded_size;
-	/*
-	 * If a scan searches several graphs in turn (an index on (tenant, v) has one for each tenant):
-	 * number of nodes at the start of `discarded` that were found in the earlier graphs.
-	 */
-	int nearlier;
 	Frontier frontier; /* neighbors of expanded nodes of which only the 1-bit code has been read */
 	int64 nlinks;      /* links followed on this layer, including those to visited nodes */
 	int64 nvisited;    /* nodes added to `visited` since the GraphSearch was created */
@@ -323,17 +325,9 @@ typedef struct GraphSearch
 	Candidate found[GRAPH_MAX_LINKS];
 
 	ClusterDetector *detector;
-	/*
-	 * Positive only in a detour, the second search that escapes from a near-duplicate cluster. Two
-	 * nodes count as one if their squared distance from each other is less than this fraction of
-	 * their squared distance from the query (near_duplicates.c).
-	 */
-	float detour_diameter;
-	/*
-	 * State of a second search from the entry point, made if nearly equal vectors fill the
-	 * candidate list and may hide nearer nodes. NULL until needed.
-	 */
+	/* further searches that this one runs; NULL until needed */
 	struct GraphSearch *detour;
+	struct GraphSearch *part; /* for each graph of graph_search_several() */
 } GraphSearch;
 
 /*
@@ -357,23 +351,30 @@ extern GraphSearch *graph_search_create(GraphStore *store, bool keep);
 /*
  * Finds the ef nodes of a layer that are nearest to a query: descends from the entry point to the
  * layer and searches it. Afterwards the result is in search->candidates, and the links of all
- * candidates have been followed, unless the search stopped at visit_limit or at a possible
- * duplicate (search->goal). Returns false, with an empty candidate list, if the graph has no such
- * layer.
+ * candidates have been followed, unless search->limited is set. Returns false, with an empty
+ * candidate list, if the graph has no such layer.
  *
- * If `bound` is not NULL and its rank is not 0, the search terminates early: the result is the
- * nodes within bound->ratio times the distance of the rank-th nearest, at most GRAPH_MAX_EF_FACTOR
- * * ef live ones. `ef` is the value that the ratio was calibrated for.
+ * With options->bound, the result is the nodes within the bound, at most GRAPH_MAX_EF_FACTOR * ef
+ * live ones. `ef` is the value that its ratio was calibrated for.
  */
 extern bool graph_search(GraphSearch *search, const GraphQuery *query, int layer, int ef,
-						 const GraphBound *bound);
+						 const SearchOptions *options);
+/*
+ * Like graph_search() on layer 0, for n graphs of an index with key columns. Calls use_graph() with
+ * 0 to n - 1 to turn the store to each. The result is as if one search had found all their nodes.
+ * Requires search->keep.
+ */
+extern void graph_search_several(GraphSearch *search, const GraphQuery *query, int ef,
+								 const SearchOptions *options, int n,
+								 void (*use_graph)(void *arg, int number), void *arg);
 /*
  * Continues a search, without early termination, until the candidate list holds the ef nearest
- * nodes. Discarded nodes return to the list. To get the next ef nodes instead, the caller first
- * empties the list by zeroing ncandidates and nlive. No further nodes are visited once visit_limit
- * is reached. Requires search->keep.
+ * nodes. Discarded nodes return to the list. `wanted` replaces SearchOptions.wanted. No further
+ * nodes are visited once visit_limit is reached. Requires search->keep.
  */
-extern void graph_search_continue(GraphSearch *search, int ef);
+extern void graph_search_continue(GraphSearch *search, int ef, int wanted);
+/* Like graph_search_continue(), but forgets the present candidates, and finds the next ef nodes. */
+extern void graph_search_next(GraphSearch *search, int ef, int wanted);
 /* Returns true if a search has found nodes that are not in its candidate list. */
 static inline bool
 graph_search_has_more(const GraphSearch *search)
@@ -391,14 +392,8 @@ extern void graph_search_visit_frontier(GraphSearch *search);
  * number, less than n if fewer were discarded.
  */
 extern int graph_search_runners_up(GraphSearch *search, int n);
-/*
- * An index with columns before the vector, such as (tenant, v), has a separate graph for each of
- * their values. To search several of them, call graph_search_set_aside() after each search, to save
- * the nodes found. At the end, graph_search_unite() puts the nearest saved nodes into the candidate
- * list, as if one search had found them all. Requires search->keep.
- */
-extern void graph_search_set_aside(GraphSearch *search);
-extern void graph_search_unite(GraphSearch *search);
+/* Removes `node`, and the nodes that VACUUM is removing, from the candidate list. */
+extern void graph_search_drop(GraphSearch *search, NodeId node);
 /*
  * Computes the distances of n nodes of the search's layer, and adds them to its candidate list
  * regardless of ef. Skips nodes that VACUUM is removing.
@@ -550,6 +545,7 @@ typedef struct GraphInsert
 	GraphSearch *search;
 	GraphSelect *select;
 	int ef_construction;
+	SearchOptions options;
 	NodeId links[GRAPH_MAX_LAYER + 1][GRAPH_MAX_M];
 	int nlinks[GRAPH_MAX_LAYER + 1];
 	/*
@@ -564,8 +560,8 @@ typedef struct GraphInsert
 	bool is_short;
 } GraphInsert;
 
-/* Allocates working memory for inserts, in the current memory context. */
-extern GraphInsert *graph_insert_create(GraphStore *store, int ef_construction);
+/* Allocates working memory for inserts, in the current context. See SearchOptions for `wanted`. */
+extern GraphInsert *graph_insert_create(GraphStore *store, int ef_construction, int wanted);
 /*
  * Returns a random highest layer for a new element: floor(-ln(u) / ln(1.5 m)) where u = 1 - random,
  * and `random` is uniform in [0, 1). The HNSW paper's Algorithm 1 divides by ln(m). With ln(1.5 m)

@@ -59,12 +59,13 @@
 #define SPARE_DIVISOR 8
 
 GraphInsert *
-graph_insert_create(GraphStore *store, int ef_construction)
+graph_insert_create(GraphStore *store, int ef_construction, int wanted)
 {
 	GraphInsert *insert = palloc0(sizeof(GraphInsert));
 
 	insert->store = store;
 	insert->ef_construction = ef_construction;
+	insert->options.wanted = wanted;
 	insert->search = graph_search_create(store, false);
 	insert->select =
 		graph_select_create(store, Max(ef_construction + GRAPH_MAX_M, GRAPH_MAX_LINKS + 1));
@@ -77,22 +78,6 @@ graph_random_layer(int m, int layers, double random)
 	int layer = (int) floor(-log(1.0 - random) / log(1.5 * m));
 
 	return Min(layer, layers > 0 ? layers : GRAPH_MAX_LAYER);
-}
-
-/*
- * Removes the node `but`, and nodes that VACUUM is removing, from the search's candidate list, so
- * that they are not selected as neighbors.
- */
-static void
-insert_keep_live(GraphSearch *search, NodeId but)
-{
-	int n = 0;
-
-	Assert(search->ncandidates <= search->candidates_size);
-	for (int i = 0; i < search->ncandidates; i++)
-		if (!(search->candidates[i].flags & CANDIDATE_DEAD) && search->candidates[i].node != but)
-			search->candidates[n++] = search->candidates[i];
-	search->ncandidates = n;
 }
 
 /*
@@ -173,15 +158,16 @@ insert_search_equal(GraphInsert *insert, const GraphQuery *query, const GraphEle
 					int ef)
 {
 	GraphSearch *search = insert->search;
+	SearchOptions until_equal = {.wanted = insert->options.wanted,
+								 .has_goal = true,
+								 .goal = code_distance(query->by_code, element->code, NULL)};
 
-	search->goal = code_distance(query->by_code, element->code, NULL);
-	(void) graph_search(search, query, 0, ef, NULL);
-	search->goal = NAN;
+	(void) graph_search(search, query, 0, ef, &until_equal);
 	if (insert_absorbed(insert, query, element))
 		return true;
 	if (!search->limited)
 		return false;
-	(void) graph_search(search, query, 0, ef, NULL);
+	(void) graph_search(search, query, 0, ef, &insert->options);
 	return insert_absorbed(insert, query, element);
 }
 
@@ -257,7 +243,7 @@ insert_search_layer(GraphInsert *insert, const GraphQuery *query, const GraphEle
 		CHECK_FOR_INTERRUPTS();
 		if (layer > 0 || element->base != NODE_NONE)
 			(void) graph_search(search, query, layer, is_narrow ? OWN_EF : insert->ef_construction,
-								NULL);
+								&insert->options);
 		else if ((*absorbed = insert_search_equal(insert, query, element, insert->ef_construction)))
 			return;
 		/* the graph has no such layer */
@@ -267,7 +253,7 @@ insert_search_layer(GraphInsert *insert, const GraphQuery *query, const GraphEle
 					   !insert_is_covered(search, EARLY_RANK, EARLY_SPREAD);
 		if (layer == 0 && element->base != NODE_NONE)
 			insert->lost |= insert_has_missed(search, element->base);
-		insert_keep_live(search, element->base);
+		graph_search_drop(search, element->base);
 		if (insert->store->metric->is_product && search->ncandidates > 0)
 		{
 			float usual = graph_usual_length(search->detector, layer, search->candidates,
@@ -566,9 +552,9 @@ graph_reconnect(GraphInsert *insert, const GraphProbe *probe, NodeId node, int l
 	GraphSearch *search = insert->search;
 	int n;
 
-	if (!graph_search(search, &probe->query, layer, insert->ef_construction, NULL))
+	if (!graph_search(search, &probe->query, layer, insert->ef_construction, &insert->options))
 		return;
-	insert_keep_live(search, node);
+	graph_search_drop(search, node);
 	n = insert_select(insert, layer);
 	for (int i = 0; i < n; i++)
 		(void) link_back(insert, layer, node, insert->links[layer][i], false);

@@ -300,7 +300,8 @@ graph_thin_clusters(ClusterDetector *detector, const GraphSearch *search, Candid
 				code_favor(search->query.by_code, *code);
 
 			if (distance_from_base(detector, codes[j]) <
-				search->detour_diameter * to_squared_distance(detector, dist, search->query.length))
+				search->options.detour_diameter *
+					to_squared_distance(detector, dist, search->query.length))
 			{
 				found[i].dist = INFINITY;
 				*code = NULL;

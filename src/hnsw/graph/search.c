@@ -63,14 +63,23 @@ graph_search_create(GraphStore *store, bool keep)
 
 	search->store = store;
 	search->keep = keep;
-	search->goal = NAN;
-	search->wanted = store->m;
 	visited_init(&search->visited);
 	search->candidates_size = search->discarded_size = FIRST_SIZE;
 	search->candidates = palloc(FIRST_SIZE * sizeof(Candidate));
 	search->discarded = palloc(FIRST_SIZE * sizeof(Candidate));
 	search->detector = graph_detector_create(store);
 	frontier_init(&search->frontier);
+	return search;
+}
+
+/* Creates a search that lasts as long as `owner`, which runs it. */
+static GraphSearch *
+search_create_for(GraphSearch *owner, bool keep)
+{
+	MemoryContext old = MemoryContextSwitchTo(GetMemoryChunkContext(owner));
+	GraphSearch *search = graph_search_create(owner->store, keep);
+
+	MemoryContextSwitchTo(old);
 	return search;
 }
 
@@ -122,7 +131,7 @@ search_rank_dist(const GraphSearch *search, int rank)
 static void
 search_trim(GraphSearch *search)
 {
-	const GraphBound *bound = &search->bound;
+	const GraphBound *bound = &search->options.bound;
 	float farthest = INFINITY;
 
 	if (bound->rank > 0 && search->nlive >= Max(bound->rank, bound->least))
@@ -226,7 +235,7 @@ search_visit_batch(GraphSearch *search, const NodeId *nodes, int n)
 	}
 	if (nnear == 0)
 		return;
-	if (unlikely(search->detour_diameter > 0))
+	if (unlikely(search->options.detour_diameter > 0))
 		graph_thin_clusters(search->detector, search, found, nnear);
 	candidates = search->candidates;
 	/* prefetch the links of the new candidates, because one of them may be expanded next */
@@ -295,7 +304,7 @@ static inline bool
 search_has_frontier(const GraphSearch *search)
 {
 	return search->store->estimate != NULL && search->layer == 0 && !search->by_vectors &&
-		   search->detour_diameter == 0;
+		   search->options.detour_diameter == 0;
 }
 
 /*
@@ -307,9 +316,9 @@ static int
 search_advance_frontier(GraphSearch *search, NodeId *batch)
 {
 	GraphStore *store = search->store;
-	FrontierLimits limits = {search->limit, search->nlive >= search->wanted
-												? search_rank_dist(search, search->wanted)
-												: search->limit};
+	int wanted = search->options.wanted;
+	FrontierLimits limits = {
+		search->limit, search->nlive >= wanted ? search_rank_dist(search, wanted) : search->limit};
 	int nbatch;
 
 	do
@@ -339,9 +348,10 @@ search_advance_frontier(GraphSearch *search, NodeId *batch)
 static int
 search_next_batch(GraphSearch *search, NodeId *batch)
 {
+	int64 limit = search->options.visit_limit;
 	int nbatch;
 
-	search->limited = search->visit_limit > 0 && search->visited.count >= search->visit_limit;
+	search->limited = limit > 0 && search->visited.count >= limit;
 	if (search->limited)
 		return 0;
 	nbatch = search_has_frontier(search) ? search_advance_frontier(search, batch)
@@ -350,20 +360,17 @@ search_next_batch(GraphSearch *search, NodeId *batch)
 	return nbatch;
 }
 
-/*
- * Returns true if the candidate list has a live node at exactly the distance search->goal. An
- * insert sets that to the estimated distance that a duplicate of the new vector would have, so that
- * it can stop at one.
- */
+/* Returns true if the candidate list has a live node at exactly SearchOptions.goal. */
 static bool
 search_has_goal(const GraphSearch *search)
 {
+	float goal = search->options.goal;
 	int n;
 
-	if (likely(isnan(search->goal)) || search->layer > 0 || search->by_vectors)
+	if (likely(!search->options.has_goal) || search->by_vectors)
 		return false;
-	n = candidates_within(search->candidates, search->ncandidates, search->goal);
-	return n > 0 && search->candidates[n - 1].dist == search->goal &&
+	n = candidates_within(search->candidates, search->ncandidates, goal);
+	return n > 0 && search->candidates[n - 1].dist == goal &&
 		   !(search->candidates[n - 1].flags & CANDIDATE_DEAD);
 }
 
@@ -435,14 +442,25 @@ search_needs_vectors(const GraphSearch *search)
 		   (closeness.is_near_duplicate || store->has_vector(store, search->layer, middle));
 }
 
+/* Sets the parameters for a layer, and forgets all nodes but those in search->visited. */
+static void
+search_begin(GraphSearch *search, int layer, int ef, SearchOptions options)
+{
+	search->layer = layer;
+	search->ef = options.bound.rank > 0 ? GRAPH_MAX_EF_FACTOR * ef : ef;
+	search->options = options;
+	search->ncandidates = search->nlive = search->cursor = search->ndiscarded = search->nlinks = 0;
+	frontier_reset(&search->frontier);
+	search->limit = NAN;
+	search->limited = false;
+}
+
 /*
- * Finds the ef nearest nodes of a layer, or those within the early-termination distance if
- * search->bound is set. Starts from the nodes search->entries. Estimates distances from quantized
- * codes; if they are too imprecise to order the candidates, searches again with exact distances
- * from the vectors stored in the index.
+ * Finds the ef nearest nodes of a layer, or those within options.bound, from search->entries. If
+ * the codes are too imprecise to order the candidates, sets search->by_vectors and starts again.
  */
 static void
-search_layer(GraphSearch *search, int layer, int ef)
+search_layer(GraphSearch *search, int layer, int ef, SearchOptions options)
 {
 	GraphStore *store = search->store;
 	NodeId *batch = search->batches[0];
@@ -453,15 +471,9 @@ search_layer(GraphSearch *search, int layer, int ef)
 	double most = Max(store->size, search->visited.allocated / 4);
 	int n;
 
-	search->layer = layer;
-	search->ef = search->bound.rank > 0 ? GRAPH_MAX_EF_FACTOR * ef : ef;
 	for (;;)
 	{
-		search->ncandidates = search->nlive = search->cursor = search->nlinks = 0;
-		search->ndiscarded = search->nearlier;
-		frontier_reset(&search->frontier, search->nearlier > 0);
-		search->limit = NAN;
-		search->limited = false;
+		search_begin(search, layer, ef, options);
 		visited_reset(&search->visited, (uint32) Min((ef + EXPANDED_ON_THE_WAY) * store->m, most));
 		memcpy(batch, search->entries, search->nentries * sizeof(NodeId));
 		n = search_keep_new(search, batch, search->nentries);
@@ -505,31 +517,63 @@ search_step_down(GraphSearch *search, int breadth)
 	}
 }
 
+/* Returns the number of nodes to keep on the next upper layer of a descent; see MIN_BREADTH. */
+static int
+search_breadth(const GraphSearch *search, int layer, int ef)
+{
+	const MetricProperties *metric = search->store->metric;
+	bool is_small = layer == search->top || search->visited.count < 2 * search->store->m;
+	int breadth = ef / (metric->fill ? EF_PER_BREADTH / 2 : EF_PER_BREADTH);
+
+	if (layer > 1 && is_small && !metric->is_product)
+		return 1;
+	return Max(MIN_BREADTH, Min(breadth, GRAPH_MAX_BREADTH));
+}
+
 /*
- * Makes a detour, to escape from a near-duplicate cluster that fills the candidate list: a second,
- * small search from the entry point, in which each cluster takes only one place in the list. Then
- * continues the main search from the nodes found. Two nodes are in one cluster if their squared
- * distance is less than `diameter` times their squared distance from the query.
+ * Descends from the entry point to a layer, and searches it. With `by_vectors`, uses exact
+ * distances from the start. Does nothing about near-duplicate clusters that trap the search.
  */
+static void
+search_descend(GraphSearch *search, const GraphQuery *query, int layer, int ef,
+			   const SearchOptions *options, bool by_vectors)
+{
+	SearchOptions upper = *options;
+
+	Assert(ef > 0 && layer >= 0 && options->wanted > 0);
+	upper.bound.rank = 0;
+	upper.has_goal = false;
+	search->query = *query;
+	search->by_vectors = by_vectors;
+	search->entries[0] = search->store->entry(search->store, &search->top);
+	search->nentries = search->top >= layer;
+	for (int above = search->top; above > layer && search->nentries > 0; above--)
+	{
+		int breadth = options->detour_diameter > 0 ? ef : search_breadth(search, above, ef);
+
+		search_layer(search, above, breadth, upper);
+		search_step_down(search, breadth);
+	}
+	search_layer(search, layer, ef, *options);
+}
+
+/* Makes a detour (see the README), and continues the search from the nodes that it has found. */
 static void
 search_detour(GraphSearch *search, float diameter)
 {
 	GraphQuery query = {search->query.by_code, NULL, search->query.length};
-	GraphSearch *detour = search->detour;
+	SearchOptions options = {.wanted = GRAPH_DETOUR_EF,
+							 .visit_limit = search->options.visit_limit,
+							 .detour_diameter = diameter};
 	NodeId *batch = search->batches[0];
+	GraphSearch *detour;
 	int n;
 
-	if (detour == NULL)
-	{
-		MemoryContext old = MemoryContextSwitchTo(GetMemoryChunkContext(search));
-
-		detour = search->detour = graph_search_create(search->store, false);
-		MemoryContextSwitchTo(old);
-	}
-	detour->detour_diameter = diameter;
-	detour->visit_limit = search->visit_limit;
+	if (search->detour == NULL)
+		search->detour = search_create_for(search, false);
+	detour = search->detour;
 	detour->nvisited = 0;
-	(void) graph_search(detour, &query, search->layer, GRAPH_DETOUR_EF, NULL);
+	search_descend(detour, &query, search->layer, GRAPH_DETOUR_EF, &options, false);
 	search->nvisited += detour->nvisited;
 	search->nearest_entry = Min(search->nearest_entry, detour->nearest_entry);
 	for (int i = 0; i < detour->ncandidates; i++)
@@ -563,45 +607,18 @@ search_resolve_cluster(GraphSearch *search, int ef)
 		for (int i = 0; i < search->nentries; i++)
 			search->entries[i] = search->candidates[i].node;
 		search->by_vectors = true;
-		search_layer(search, search->layer, ef);
+		search_layer(search, search->layer, ef, search->options);
 		search->nearest_entry = nearest_entry;
 	}
 }
 
 bool
 graph_search(GraphSearch *search, const GraphQuery *query, int layer, int ef,
-			 const GraphBound *bound)
+			 const SearchOptions *options)
 {
-	bool is_detour = search->detour_diameter > 0;
-	int breadth = ef / (search->store->metric->fill ? EF_PER_BREADTH / 2 : EF_PER_BREADTH);
-
-	Assert(ef > 0 && layer >= 0);
-	breadth = Max(MIN_BREADTH, Min(breadth, GRAPH_MAX_BREADTH));
-	search->query = *query;
-	search->by_vectors &= search->nearlier > 0;
-	search->bound.rank = 0;
-	search->entries[0] = search->store->entry(search->store, &search->top);
-	search->nentries = search->top >= layer;
-	for (int above = search->top; above > layer && search->nentries > 0; above--)
-	{
-		bool is_small = above == search->top || search->visited.count < 2 * search->store->m;
-		int kept = is_detour                                                     ? ef
-				   : above > 1 && is_small && !search->store->metric->is_product ? 1
-																				 : breadth;
-
-		search_layer(search, above, kept);
-		search_step_down(search, kept);
-	}
-	if (bound != NULL)
-		search->bound = *bound;
-	search_layer(search, layer, ef);
-	/*
-	 * Check whether a cluster of nearly equal vectors fills the candidate list and hides nearer
-	 * nodes. That is needless if the search switched to exact distances (by_vectors), because it
-	 * does so only for candidates that nearly equal the query. But if the scan has searched other
-	 * graphs of the index before (nearlier > 0), by_vectors may be left over from one of them.
-	 */
-	if (!is_detour && !search->limited && (!search->by_vectors || search->nearlier > 0))
+	search_descend(search, query, layer, ef, options, false);
+	/* a search turns to vectors only among nodes that nearly equal the query, so none is nearer */
+	if (!search->limited && !search->by_vectors)
 		search_resolve_cluster(search, ef);
 	return search->nentries > 0;
 }
@@ -637,12 +654,13 @@ search_refill(GraphSearch *search)
 }
 
 void
-graph_search_continue(GraphSearch *search, int ef)
+graph_search_continue(GraphSearch *search, int ef, int wanted)
 {
-	Assert(search->keep && search->nearlier == 0);
+	Assert(search->keep);
 	/* live nodes that are in the candidate list stay there, even if they are more than ef */
 	search->ef = Max(ef, search->nlive);
-	search->bound.rank = 0;
+	search->options.wanted = wanted;
+	search->options.bound.rank = 0;
 	search_refill(search);
 	search->cursor = 0;
 	/* if several graphs were searched, only the earlier ones may have used the frontier */
@@ -654,13 +672,20 @@ graph_search_continue(GraphSearch *search, int ef)
 }
 
 void
+graph_search_next(GraphSearch *search, int ef, int wanted)
+{
+	search->ncandidates = search->nlive = 0;
+	graph_search_continue(search, ef, wanted);
+}
+
+void
 graph_search_visit_frontier(GraphSearch *search)
 {
 	FrontierLimits all = {NAN, NAN};
 	NodeId *batch = search->batches[0];
 	int n;
 
-	Assert(search->keep && search->nearlier == 0);
+	Assert(search->keep);
 	frontier_reconsider(&search->frontier);
 	while ((n = frontier_take(&search->frontier, all, GRAPH_MAX_LINKS, batch)) > 0)
 	{
@@ -670,29 +695,68 @@ graph_search_visit_frontier(GraphSearch *search)
 	}
 }
 
-void
-graph_search_set_aside(GraphSearch *search)
+/* Adds n nodes to the discarded ones. */
+static void
+search_discard(GraphSearch *search, const Candidate *nodes, int n)
 {
-	Assert(search->keep);
+	search->ndiscarded += n;
 	search_reserve(search, 0);
-	memcpy(&search->discarded[search->ndiscarded], search->candidates,
-		   search->ncandidates * sizeof(Candidate));
-	search->nearlier = search->ndiscarded += search->ncandidates;
-	search->ncandidates = search->nlive = 0;
-	frontier_set_aside(&search->frontier);
+	memcpy(&search->discarded[search->ndiscarded - n], nodes, n * sizeof(Candidate));
 }
 
 void
-graph_search_unite(GraphSearch *search)
+graph_search_several(GraphSearch *search, const GraphQuery *query, int ef,
+					 const SearchOptions *options, int n, void (*use_graph)(void *arg, int number),
+					 void *arg)
 {
+	/* no node of the frontier is worth a visit before the search is continued */
+	FrontierLimits none = {-INFINITY, -INFINITY};
+	GraphSearch *part;
+
+	Assert(search->keep && n > 0);
+	if (search->part == NULL)
+		search->part = search_create_for(search, true);
+	part = search->part;
+	part->nvisited = 0;
+	search->query = *query;
+	search_begin(search, 0, ef, *options);
+	for (int i = 0; i < n; i++)
+	{
+		use_graph(arg, i);
+		if (search->ndiscarded == 0)
+			(void) graph_search(part, query, 0, ef, options);
+		else
+		{
+			/* once a graph has needed vectors, all later ones use them, and may still be trapped */
+			search_descend(part, query, 0, ef, options, part->by_vectors);
+			if (!part->limited)
+				search_resolve_cluster(part, ef);
+		}
+		search_discard(search, part->discarded, part->ndiscarded);
+		search_discard(search, part->candidates, part->ncandidates);
+		frontier_add(&search->frontier, part->frontier.nodes, part->frontier.n, none);
+		search->limited |= part->limited;
+	}
+	search->by_vectors = part->by_vectors;
+	search->nvisited += part->nvisited;
 	visited_reset(&search->visited, search->ndiscarded + search->frontier.n);
 	for (int i = 0; i < search->ndiscarded; i++)
 		visited_add(&search->visited, search->discarded[i].node);
 	for (int i = 0; i < search->frontier.n; i++)
 		visited_add(&search->visited, search->frontier.nodes[i].node);
-	search->nearlier = 0;
 	search_refill(search);
 	search->cursor = search->ncandidates;
+}
+
+void
+graph_search_drop(GraphSearch *search, NodeId node)
+{
+	int n = 0;
+
+	for (int i = 0; i < search->ncandidates; i++)
+		if (!(search->candidates[i].flags & CANDIDATE_DEAD) && search->candidates[i].node != node)
+			search->candidates[n++] = search->candidates[i];
+	search->ncandidates = search->nlive = n;
 }
 
 void

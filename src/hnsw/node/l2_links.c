@@ -44,7 +44,7 @@ l2_links_create(const PageStore *pages)
 	/* 1-bit codes for inner products lack the vectors' distances from the centroid */
 	store->estimate = NULL;
 	links->probe = graph_probe_create(store, spec.dims);
-	links->insert = graph_insert_create(store, L2_LINKS_EF);
+	links->insert = graph_insert_create(store, L2_LINKS_EF, store->m);
 	return links;
 }
 

@@ -336,7 +336,7 @@ graph_vacuum_repair(GraphVacuum *vacuum)
 	Repairer repairer = {
 		.vacuum = vacuum,
 		.repair = graph_repair_create(store, &vacuum->marked),
-		.insert = graph_insert_create(store, params->ef_construction),
+		.insert = graph_insert_create(store, params->ef_construction, store->m),
 		.probe = graph_probe_create(store, params->spec.dims),
 	};
 	HASH_SEQ_STATUS seq;
