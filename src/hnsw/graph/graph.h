@@ -549,11 +549,6 @@ typedef struct GraphInsert
 	NodeId links[GRAPH_MAX_LAYER + 1][GRAPH_MAX_M];
 	int nlinks[GRAPH_MAX_LAYER + 1];
 	/*
-	 * Searches from the layer above would probably miss the new element on the layer just searched,
-	 * so it may need a node one layer higher.
-	 */
-	bool lost;
-	/*
 	 * For inner products: the element just inserted has a much smaller norm than its neighbors. Few
 	 * nodes would link to it, so the caller adds links by L2 distance.
 	 */

@@ -58,6 +58,14 @@
  */
 #define SPARE_DIVISOR 8
 
+/* The outcome of looking for an element's neighbors. */
+typedef enum LinksStatus
+{
+	LINKS_FOUND,
+	LINKS_NONE,     /* the graph is empty, or VACUUM is removing all nodes that were reached */
+	LINKS_ABSORBED, /* the row was added to an equal element, and needs no nodes */
+} LinksStatus;
+
 GraphInsert *
 graph_insert_create(GraphStore *store, int ef_construction, int wanted)
 {
@@ -222,98 +230,101 @@ insert_add_far(GraphInsert *insert, int layer)
 }
 
 /*
- * Searches a layer and selects the new node's neighbors into insert->links[layer]. Sets
- * insert->lost if later searches would probably miss the element. On layer 0, sets *absorbed and
- * selects nothing if the row was added to an equal element as a duplicate.
+ * Returns true if the search of a layer only has to connect an element to the nodes at which
+ * descents arrive: it has its node on layer 0 already, and has found neighbors on layer 1.
  */
-static void
+static bool
+insert_is_narrow(const GraphInsert *insert, const GraphElement *element, int layer)
+{
+	return layer == 0 && element->base != NODE_NONE && insert->nlinks[1] > 0;
+}
+
+/* Searches a layer for an element. Returns true if an equal element has taken its row instead. */
+static bool
 insert_search_layer(GraphInsert *insert, const GraphQuery *query, const GraphElement *element,
-					int layer, bool *absorbed)
+					int layer)
+{
+	int ef = insert_is_narrow(insert, element, layer) ? OWN_EF : insert->ef_construction;
+
+	if (layer == 0 && element->base == NODE_NONE)
+		return insert_search_equal(insert, query, element, ef);
+	(void) graph_search(insert->search, query, layer, ef, &insert->options);
+	return false;
+}
+
+/* Returns the typical norm of the candidates for inner products; else that of the query. */
+static float
+insert_usual_length(const GraphSearch *search)
+{
+	if (!search->store->metric->is_product || search->ncandidates == 0)
+		return search->query.length;
+	return graph_usual_length(search->detector, search->layer, search->candidates,
+							  search->ncandidates, search->query.length);
+}
+
+/*
+ * Returns true if an element needs a node above the layer just searched, because searches from
+ * above would probably miss it. Drops the candidates that cannot become its neighbors.
+ */
+static bool
+insert_needs_layer(GraphSearch *search, const GraphElement *element)
+{
+	int m = search->store->m;
+	bool is_missed = !insert_is_covered(search, 2 * m, COVER_SPREAD) ||
+					 !insert_is_covered(search, EARLY_RANK, EARLY_SPREAD) ||
+					 (search->layer == 0 && element->base != NODE_NONE &&
+					  insert_has_missed(search, element->base));
+
+	graph_search_drop(search, element->base);
+	/* the first nodes need an entry on layer 1, before a distant element becomes the entry point */
+	if (search->top == 0)
+		return search->layer == 0 && search->ncandidates >= m;
+	return search->layer < search->top &&
+		   (is_missed || search->query.length > GRAPH_LONG_FACTOR * insert_usual_length(search));
+}
+
+/*
+ * Selects an element's neighbors on the layer just searched, into insert->links. Returns false if
+ * the search has to be repeated, because a concurrent VACUUM has removed all of them.
+ */
+static bool
+insert_choose_links(GraphInsert *insert, const GraphElement *element)
 {
 	GraphSearch *search = insert->search;
-	/*
-	 * element->base is set if a build has already linked the element on layer 0. If the element now
-	 * has neighbors on layer 1, too, this search only has to connect it to the nodes at which a
-	 * descent from layer 1 arrives. A small ef is enough for that.
-	 */
-	bool is_narrow = layer == 0 && element->base != NODE_NONE && insert->nlinks[1] > 0;
+	int layer = search->layer;
 
-	do
+	/* the graph has no such layer */
+	if (search->nentries == 0)
+		return true;
+	graph_search_drop(search, element->base);
+	if (layer == 0)
+		insert->is_short = GRAPH_LONG_FACTOR * search->query.length < insert_usual_length(search);
+	if (!insert_is_narrow(insert, element, layer))
+		insert_add_far(insert, layer);
+	return search->ncandidates == 0 || insert_select(insert, layer) > 0;
+}
+
+/*
+ * Selects an element's neighbors on all layers from *top down. With `may_raise`, first raises *top
+ * for as long as searches would miss the element.
+ */
+static LinksStatus
+insert_find_links(GraphInsert *insert, const GraphQuery *query, const GraphElement *element,
+				  int *top, bool may_raise)
+{
+	memset(insert->nlinks, 0, sizeof(insert->nlinks));
+	for (int layer = *top; layer >= 0;)
 	{
 		CHECK_FOR_INTERRUPTS();
-		if (layer > 0 || element->base != NODE_NONE)
-			(void) graph_search(search, query, layer, is_narrow ? OWN_EF : insert->ef_construction,
-								&insert->options);
-		else if ((*absorbed = insert_search_equal(insert, query, element, insert->ef_construction)))
-			return;
-		/* the graph has no such layer */
-		if (search->nentries == 0)
-			return;
-		insert->lost = !insert_is_covered(search, 2 * insert->store->m, COVER_SPREAD) ||
-					   !insert_is_covered(search, EARLY_RANK, EARLY_SPREAD);
-		if (layer == 0 && element->base != NODE_NONE)
-			insert->lost |= insert_has_missed(search, element->base);
-		graph_search_drop(search, element->base);
-		if (insert->store->metric->is_product && search->ncandidates > 0)
-		{
-			float usual = graph_usual_length(search->detector, layer, search->candidates,
-											 search->ncandidates, query->length);
-
-			insert->lost |= query->length > GRAPH_LONG_FACTOR * usual;
-			insert->is_short = GRAPH_LONG_FACTOR * query->length < usual;
-		}
-		if (!is_narrow)
-			insert_add_far(insert, layer);
-		/* if a concurrent VACUUM has removed all selected neighbors, search again */
-	} while (search->ncandidates > 0 && insert_select(insert, layer) == 0);
-}
-
-/*
- * Returns true if a new element needs a node above `layer`, its highest layer so far, which has
- * just been searched: searches from above would probably miss it (insert->lost). Also true if the
- * graph has only layer 0 and the search found at least m nodes. Without a node on layer 1, searches
- * might miss these first nodes once a distant element becomes the entry point.
- */
-static bool
-insert_needs_layer(const GraphInsert *insert, int layer)
-{
-	const GraphSearch *search = insert->search;
-
-	if (search->top == 0)
-		return layer == 0 && search->ncandidates >= insert->store->m;
-	return layer < search->top && insert->lost;
-}
-
-/*
- * Searches all layers from *layer down and selects the element's neighbors on each. If searches
- * from the layer above would probably miss the element, raises *layer by one and searches again.
- *
- * Returns false if there is nothing to link to: the graph is empty, or all nodes reachable from the
- * entry point are removed. Sets *absorbed if the element was added to an equal one as a duplicate;
- * then it needs no nodes. If `absorbed` is NULL, the element has its nodes already: duplicates are
- * not looked for, and *layer is not raised.
- */
-static bool
-insert_find_links(GraphInsert *insert, const GraphQuery *query, const GraphElement *element,
-				  int *layer, bool *absorbed)
-{
-	bool raise;
-
-	do
-	{
-		memset(insert->nlinks, 0, sizeof(insert->nlinks));
-		raise = false;
-		for (int on = *layer; on >= 0 && !raise; on--)
-		{
-			insert_search_layer(insert, query, element, on, absorbed);
-			if (absorbed != NULL && *absorbed)
-				return true;
-			raise = absorbed != NULL && on == *layer && insert_needs_layer(insert, on);
-		}
-		*layer += raise;
-		Assert(*layer <= GRAPH_MAX_LAYER);
-	} while (raise);
-	return insert->nlinks[0] > 0;
+		Assert(layer <= GRAPH_MAX_LAYER);
+		if (insert_search_layer(insert, query, element, layer))
+			return LINKS_ABSORBED;
+		if (may_raise && layer == *top && insert_needs_layer(insert->search, element))
+			layer = ++*top;
+		else if (insert_choose_links(insert, element))
+			layer--;
+	}
+	return insert->nlinks[0] > 0 ? LINKS_FOUND : LINKS_NONE;
 }
 
 /*
@@ -504,34 +515,30 @@ graph_insert(GraphInsert *insert, const GraphQuery *query, GraphElement *element
 	GraphStore *store = insert->store;
 	NodeId created[GRAPH_MAX_LAYER + 1] = {element->base};
 	bool exists = element->base != NODE_NONE;
-	bool absorbed = false;
 	int top;
 	NodeId entry = store->entry(store, &top);
-	bool found = insert_find_links(insert, query, element, &layer, &absorbed);
+	LinksStatus status = insert_find_links(insert, query, element, &layer, true);
 
 	Assert(layer >= 0 && layer <= GRAPH_MAX_LAYER);
-	if (absorbed)
+	if (status == LINKS_ABSORBED)
 		return;
 	element->is_near_duplicate =
-		found && !exists && insert_is_near_duplicate(insert->search, element);
+		status == LINKS_FOUND && !exists && insert_is_near_duplicate(insert->search, element);
 	for (int on = exists; on <= layer; on++)
 	{
 		created[on] = store->create(store, element, on, on == 0 ? NODE_NONE : created[on - 1],
 									insert->links[on], insert->nlinks[on]);
 		element->base = created[0];
 	}
-	while (!found)
+	while (status == LINKS_NONE)
 	{
-		/*
-		 * The graph is empty, or VACUUM is removing all nodes that the search found. Make the new
-		 * element the entry point, replacing any previous entry point.
-		 */
+		/* the new element replaces the entry point, if there is one */
 		if (store->set_entry(store, entry, created[layer], layer))
 			return;
 		/* another insert has changed the entry point: link to the nodes that exist now */
 		entry = store->entry(store, &top);
-		found = insert_find_links(insert, query, element, &layer, NULL);
-		for (int on = 0; on <= layer && found; on++)
+		status = insert_find_links(insert, query, element, &layer, false);
+		for (int on = 0; on <= layer && status == LINKS_FOUND; on++)
 			(void) store->relink(store, created[on], on, insert->links[on], 0, insert->links[on],
 								 insert->nlinks[on]);
 		CHECK_FOR_INTERRUPTS();
