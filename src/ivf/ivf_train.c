@@ -11,15 +11,14 @@
  */
 #include "postgres.h"
 
-#include <fcntl.h>
 #include <math.h>
 
 #include "access/tableam.h"
 #include "catalog/index.h"
 #include "common/hashfn.h"
+#include "index/build/temp_file.h"
 #include "ivf/ivf_build.h"
 #include "ivf/ivf_partition.h"
-#include "storage/buffile.h"
 #include "utils/memutils.h"
 #include "utils/wait_event.h"
 
@@ -41,7 +40,7 @@ typedef enum TrainingPhase
 struct IvfCentroids
 {
 	size_t dims;
-	BufFile *file;   /* the centroids from number 1 on; NULL if there are none */
+	TempFile *file;  /* the centroids from number 1 on; NULL if there are none */
 	uint32 nslots;   /* of a cache, in which a centroid has the slot number % nslots */
 	uint32 *numbers; /* by slot; at first, all slots have IVF_ORIGIN */
 	float *vectors;
@@ -209,12 +208,12 @@ cluster_cells(Trainer *trainer)
  * Frees the tree of the cells, and writes the centroids to a new temporary tree and a new file.
  * Returns the file, or NULL if there are no centroids. Only the leader calls it.
  */
-static BufFile *
+static TempFile *
 publish_centroids(Trainer *trainer, MemoryContext file_cxt)
 {
 	IvfTraining *shared = trainer->shared;
 	TreeWriter tree = ivf_tree_begin(trainer->store);
-	BufFile *file = NULL;
+	TempFile *file = NULL;
 
 	ivf_free_pending(trainer->store);
 	shared->ncentroids = 0;
@@ -226,17 +225,16 @@ publish_centroids(Trainer *trainer, MemoryContext file_cxt)
 			{
 				MemoryContext old = MemoryContextSwitchTo(file_cxt);
 
-				file = trainer->process->seg != NULL
-						   ? BufFileCreateFileSet(&shared->files.fs, CENTROIDS_FILE)
-						   : BufFileCreateTemp(false);
+				file = temp_file_create(trainer->process->seg != NULL ? &shared->files.fs : NULL,
+										CENTROIDS_FILE);
 				MemoryContextSwitchTo(old);
 			}
-			BufFileWrite(file, trainer->vector, trainer->store->ivf->dims * sizeof(float));
+			temp_file_write(file, trainer->vector, trainer->store->ivf->dims * sizeof(float));
 			ivf_tree_add_number(&tree, ++shared->ncentroids, trainer->vector);
 		}
 	ivf_tree_end_temporary(&tree);
-	if (file != NULL && trainer->process->seg != NULL)
-		BufFileExportFileSet(file);
+	if (file != NULL)
+		temp_file_end_writing(file);
 	return file;
 }
 
@@ -247,7 +245,7 @@ wait_for_others(IvfTraining *training)
 }
 
 /* Does a process's part of all phases. Returns the file of the centroids to the leader. */
-static BufFile *
+static TempFile *
 take_part(IvfTraining *training, const BuildProcess *process, IvfStore *store)
 {
 	MemoryContext cxt =
@@ -256,7 +254,7 @@ take_part(IvfTraining *training, const BuildProcess *process, IvfStore *store)
 	Size vector_size = store->ivf->dims * sizeof(float);
 	CodeSpec spec = ivf_sample_spec(store->ivf);
 	Trainer trainer = {training, process, store, ivf_search_create(store)};
-	BufFile *file = NULL;
+	TempFile *file = NULL;
 
 	trainer.row = row_values_create(process->index, store->ivf->params);
 	trainer.row_cxt = AllocSetContextCreate(cxt, "ivfflat training row", ALLOCSET_DEFAULT_SIZES);
@@ -293,7 +291,10 @@ ivf_train(IvfTraining *training, const BuildProcess *process, IvfStore *store)
 	if (!process->is_leader && training->ncentroids > 0)
 	{
 		SharedFileSetAttach(&training->files, process->seg);
-		centroids->file = BufFileOpenFileSet(&training->files.fs, CENTROIDS_FILE, O_RDONLY, false);
+		centroids->file = temp_file_open(&training->files.fs, CENTROIDS_FILE);
+		if (centroids->file == NULL)
+			ereport(ERROR, (errcode_for_file_access(),
+							errmsg("could not open temporary file \"%s\": %m", CENTROIDS_FILE)));
 	}
 	centroids->dims = store->ivf->dims;
 	centroids->nslots =
@@ -315,10 +316,9 @@ ivf_centroid(IvfCentroids *centroids, uint32 number)
 		return vector;
 	if (number == IVF_ORIGIN)
 		memset(vector, 0, size);
-	else if (BufFileSeek(centroids->file, 0, (int64) (number - 1) * size, SEEK_SET) != 0 ||
-			 BufFileRead(centroids->file, vector, size) != size)
-		ereport(ERROR, (errcode_for_file_access(),
-						errmsg("could not read centroid %u from temporary file", number)));
+	else
+		temp_file_read(centroids->file, (FileRange){(int64) (number - 1) * size, size}, vector,
+					   size);
 	centroids->numbers[slot] = number;
 	return vector;
 }
@@ -327,7 +327,7 @@ void
 ivf_centroids_close(IvfCentroids *centroids)
 {
 	if (centroids->file != NULL)
-		BufFileClose(centroids->file);
+		temp_file_close(centroids->file);
 	pfree(centroids->numbers);
 	pfree(centroids->vectors);
 	pfree(centroids);

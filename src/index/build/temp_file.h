@@ -3,6 +3,7 @@
  *
  * PostgreSQL's BufFile reads 8 kB at a time and cannot prefetch, so that each block would wait for
  * the disk. As with a BufFile, temp_tablespaces and temp_file_limit apply, and errors close files.
+ * All files of builds are TempFiles. Scans use BufFiles, whose buffers fit into a small work_mem.
  */
 #ifndef HNSWC_TEMP_FILE_H
 #define HNSWC_TEMP_FILE_H
