@@ -370,8 +370,7 @@ is_beyond_cutoff(VectorScan *so, const ScanResult *nearest)
 
 /*
  * Finishes a scan by reading the whole table; see rows_sort_table() for the arguments. Below a
- * "Vector Score" plan node it only reports an infinite cost. That node then abandons the index scan
- * and computes the score of every row, which reads the table anyway.
+ * score node it only makes that node run its exact plan, which reads the table anyway.
  */
 static void
 read_table(VectorScan *so, int left_out)
@@ -468,11 +467,7 @@ unindexed_kinds(const VectorScan *so)
 		   (so->state->flags & META_NO_ZERO ? 0 : LEFT_OUT_NO_ZERO);
 }
 
-/*
- * Returns flags for the rows that the index omits but the query may need: LEFT_OUT_NO_NULL for null
- * vectors, LEFT_OUT_NO_ZERO for zero vectors. Rows that the planner has proved to fail the filter
- * do not count.
- */
+/* Returns those of unindexed_kinds() that the planner has not proved to fail the filter. */
 static int
 missing_kinds(const VectorScan *so)
 {
@@ -481,9 +476,8 @@ missing_kinds(const VectorScan *so)
 }
 
 /*
- * Handles the rows that the index omits (null and zero vectors), after the scan has found all
- * others. Adds them to so->output or, below a "Vector Score" plan node (which sorts by an
- * expression of the distance and other columns), only tells that node whether such rows may exist.
+ * Adds the rows that the index omits to so->output, after the scan has found all others. Below a
+ * score node it only tells that node whether such rows may exist.
  */
 static void
 finish_rows(VectorScan *so)
@@ -536,10 +530,8 @@ collect_rows(VectorScan *so, Batch batch)
 }
 
 /*
- * For a scan that reads vectors as late as possible (ScanOrder.is_lazy): searches until order.limit
- * results are visible and pass the filter, so that the beam widens as far as in a scan that reads
- * these rows at once. The results' vectors are not read, and the results remain in so->results.
- * Returns false if it finds fewer.
+ * For a lazy scan: searches until order.limit results are visible and pass the filter, without
+ * reading their vectors. They remain in so->results. Returns false if it finds fewer.
  */
 static bool
 search_ahead(VectorScan *so)
@@ -657,10 +649,9 @@ note_last_row(VectorScan *so)
 }
 
 /*
- * Asks the "Vector Join" node above whether the row that the scan last returned has passed the
- * joins, and counts it. If that row was a precheck (sent before its vector was read), selects the
- * next row to precheck. Unlike note_last_row() it sets no minimum distance for later rows, because
- * the join node sorts the rows.
+ * Asks the join node whether the last row has passed the joins, and counts it. After a precheck,
+ * selects the next one. Unlike note_last_row() it sets no floor, because the join node sorts the
+ * rows.
  */
 static void
 note_joined_row(VectorScan *so)
@@ -685,10 +676,7 @@ note_joined_row(VectorScan *so)
 		scan_ask_join(so, 0);
 }
 
-/*
- * Hands a row to the executor. Notifies the "Vector Join" node above, if any, which watches whether
- * the row passes the joins. Always returns true.
- */
+/* Hands a row to the executor, and announces it to the join node, if any. Returns true. */
 static bool
 return_row(VectorScan *so, const ItemPointerData *tid)
 {

@@ -1,10 +1,8 @@
 /*
  * strategy.c: decides how a scan finds its next candidates.
  *
- * Before each search step it compares the costs of three strategies: post-filter (search, and test
- * the rows in the table), inline filter (search, and skip rows that are not in the TID set of rows
- * that pass), and pre-filter (compute the distances of all rows in the TID set). "Filters" in the
- * README has the rules.
+ * Before each search step it compares the costs of post-filter, inline filter and pre-filter.
+ * "Filters" in the README has the rules.
  */
 #include "postgres.h"
 
@@ -18,9 +16,8 @@
 #include "scan/table_rows.h"
 
 /*
- * Maximum number of TIDs of matching rows, as a fraction of the index's rows, to collect from a
- * btree before the vector search starts, based on the planner's estimate alone. It is below one
- * third, the planner's guess for an inequality without statistics.
+ * Maximum size of a TID set, as a fraction of the index's rows, that is collected before the first
+ * search. It is below one third, the planner's guess for an inequality without statistics.
  */
 #define MAX_PLANNED_TID_SET 0.3
 /*
@@ -37,15 +34,12 @@
 #define MIN_ROWS_TO_NARROW 100
 #define MAX_NARROWED_ROWS 20
 /*
- * Selectivity below which rows are prechecked: sent through the joins before their vectors are
- * read. A row that passes is fetched and joined twice, so this pays only if most rows fail.
+ * Selectivity below which rows are prechecked. A row that passes is fetched and joined twice, so
+ * this pays only if most rows fail.
  */
 #define MAX_PRECHECK_SELECTIVITY 0.25
 
-/*
- * Expected costs of continuing the approximate index search, for choosing a filter strategy. The
- * unit is one visit of a graph node.
- */
+/* Expected costs (strategy.h) of continuing the search. */
 typedef struct SearchCost
 {
 	double search;
@@ -98,9 +92,7 @@ cost_so_far(const VectorScan *so)
 		   (double) so->results.ndropped * cost_of_test(so);
 }
 
-/*
- * Returns the cost of a row's exact distance, if the rows of the table are read in physical order.
- */
+/* Returns the cost of a row's exact distance, if the table is read in physical order. */
 static double
 cost_of_table_vector(const VectorScan *so)
 {
@@ -224,8 +216,8 @@ whole_tid_set_pays(const VectorScan *so, double *collect)
 }
 
 /*
- * Discards all candidates and results, before the search restarts or is replaced, for example by a
- * full index scan. Rows that have been returned will be skipped if they are found again.
+ * Discards all candidates and results, before the source restarts or is replaced. Rows that have
+ * been returned will be skipped if they are found again.
  */
 static void
 discard_found(VectorScan *so)
@@ -260,10 +252,7 @@ scan_ask_join(VectorScan *so, double next_step)
 
 	if (so->join.has_tid_set)
 		return;
-	/*
-	 * Report the scan's progress to the join node above. Count the rows that have failed the filter
-	 * or reached the joins, but not those still waiting in so->output to be returned.
-	 */
+	/* rows that still wait in so->output do not count */
 	so->join.nrows = (double) (so->results.nfailed + so->order.nreturned) + so->join.nunread;
 	so->join.work = cost_so_far(so) + ((double) so->counters.table_vectors - so->join.nunread) *
 										  cost_of_table_vector(so);
@@ -300,10 +289,7 @@ collect_tid_set(VectorScan *so)
 		filter->collect(filter, so->desc, btree_rows_to_read(so));
 	else if (!filter->is_complete && whole_tid_set_pays(so, &cost))
 	{
-		/*
-		 * First ask the "Vector Join" node above for the TIDs of the rows that pass both the filter
-		 * and the joins. They may be cheaper to collect than those for the filter alone.
-		 */
+		/* the join node may collect its TID set more cheaply than the filter */
 		if (so->nodes.join != NULL)
 			scan_ask_join(so, cost);
 		if (so->join.has_tid_set)
@@ -318,9 +304,8 @@ collect_tid_set(VectorScan *so)
 }
 
 /*
- * Returns true if the scan should compute the distances of all rows in the TID set (the rows that
- * may pass the filter) instead of continuing the approximate search: the search is exhausted, has
- * already cost far more, or is expected to cost more.
+ * Returns true if a pre-filter should replace the search, because that is exhausted, has already
+ * cost far more, or is expected to cost more.
  */
 static bool
 prefilter_is_cheaper(const VectorScan *so)
@@ -334,10 +319,9 @@ prefilter_is_cheaper(const VectorScan *so)
 }
 
 /*
- * The scan's TID set, to which it restricts its results, may reflect only those WHERE conditions
- * that have an index. If it pays, tests all its rows against the rest of the filter, in physical
- * order. If few pass, these become the new TID set. Without this, the scan would test nearly all
- * rows in order of distance, each on another page.
+ * The TID set may reflect only those conditions that have an index. If it pays, tests all its rows
+ * against the rest of the filter, in physical order. If few pass, these become the new TID set.
+ * Otherwise the scan would test nearly all rows in order of distance, each on another page.
  */
 static void
 narrow_tid_set(VectorScan *so)
@@ -455,9 +439,7 @@ scan_search(VectorScan *so)
 		/* a new strategy, such as a full index scan, would find the queued candidates again */
 		if (so->source != NULL && so->source != source)
 			discard_found(so);
-		/*
-		 * Never switch from an exact strategy back to the approximate search, which may miss rows.
-		 */
+		/* never switch from an exact strategy back to the search, which may miss rows */
 		Assert(so->source == NULL || so->source == source || source != so->search);
 		Assert(!page_lock_is_held());
 		so->source = source;

@@ -21,27 +21,22 @@
 #include "miscadmin.h"
 
 /*
- * Number of sample searches that calibrate the distance at which graph searches stop: one per
- * ELEMENTS_PER_SAMPLE elements, within limits. The error of the calibration is about 10 % with 64
- * searches and 3 % with 512. A search takes about as long as ten inserts.
+ * Number of sample searches: one per ELEMENTS_PER_SAMPLE elements, within limits. The error of the
+ * calibration is about 10 % with 64 searches and 3 % with 512. A search takes about as long as ten
+ * inserts.
  */
 #define ELEMENTS_PER_SAMPLE 400
 #define MIN_SAMPLES 64
 #define MAX_SAMPLES 512
-/*
- * Limit on the attempts to sample the distances from a random element to its neighbors, as a
- * multiple of the number of samples wanted. An attempt fails if it finds no element, or too few
- * neighbors.
- */
+/* Maximum number of attempts to take a sample, as a multiple of the samples wanted. */
 #define TRIES 2
 #define TERMINATION_RANK 10
 #define WIDEST_EF (TERMINATION_RANK << TERMINATION_OCTAVES)
 /* Maximum number of nearest neighbors whose distances are recorded for each sampled element. */
 #define SAMPLE_SIZE (GRAPH_MAX_EF_FACTOR * WIDEST_EF)
 /*
- * Maximum increase of log2 of the early-termination ratio when ef doubles. That ratio is the
- * distance at which a search stops, divided by the distance of its k-th nearest node. Distances
- * that grow faster are caused by duplicates.
+ * Maximum increase of log2 of the ratio when ef doubles. Distances that grow faster are caused by
+ * duplicates.
  */
 #define STEEPEST 2.0f
 #define BISECTIONS 24
@@ -52,7 +47,7 @@
  */
 #define NORM_SPREAD 0.05f
 
-/* A random element's neighbor distances, used to calibrate when graph searches stop early. */
+/* The distances from a random element to its nearest neighbors. */
 typedef struct TerminationSample
 {
 	float norm; /* norm of the element's vector; 0 unless the metric (inner product) needs it */
@@ -60,10 +55,7 @@ typedef struct TerminationSample
 	float dist[SAMPLE_SIZE]; /* from the sampled element to its n neighbors, ascending */
 } TerminationSample;
 
-/*
- * State of measuring, by searches for random elements, at which multiple of the k-th nearest
- * distance a graph search should stop (the early-termination ratio).
- */
+/* State of graph_termination_measure(). */
 typedef struct TerminationMeasurement
 {
 	GraphStore *store;
@@ -74,10 +66,7 @@ typedef struct TerminationMeasurement
 	int nsamples;
 } TerminationMeasurement;
 
-/*
- * Adds a sample: the distances from a random element to its nearest neighbors. Adds none if no
- * element is found, or if the search finds too few nodes.
- */
+/* Adds a sample, unless no element is found, or the search finds too few nodes. */
 static void
 take_sample(TerminationMeasurement *measure)
 {
@@ -146,9 +135,8 @@ expanded_within(const TerminationSample *sample, float ratio, int limit)
 }
 
 /*
- * Finds by bisection the early-termination ratio (stopping distance / distance of the
- * TERMINATION_RANK-th nearest node) with which the sampled searches would expand ef nodes on
- * average. Returns its log2, between min and min + STEEPEST.
+ * Finds by bisection the ratio with which the sampled searches would expand ef nodes on average.
+ * Returns its log2, between min and min + STEEPEST.
  */
 static float
 ratio_for(const TerminationMeasurement *measure, int ef, float min)

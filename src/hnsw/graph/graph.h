@@ -1,15 +1,9 @@
 /*
  * graph.h: the hierarchical navigable small world graph, independent of where its nodes are stored.
  *
- * Every layer is a plain graph of nodes. An element (an indexed vector) has a separate node on each
- * of its layers. A node above layer 0 holds a copy of the element's code (the quantized vector) and
- * the address of the element's node one layer down. The functions here search a layer, select
- * neighbors, insert an element, and repair the graph around removed nodes. They access nodes only
- * through GraphStore, which works in batches. src/hnsw/node implements it on the pages of an index.
- *
- * Invariants: no lock and no pin is held between two calls of the store. A neighbor list is changed
- * only by GraphStore.relink, a compare-and-write: if the list has changed since it was read, it is
- * read again. A node is written complete with its links before another node points to it.
+ * The functions here search a layer, select neighbors, insert an element, and repair the graph
+ * around removed nodes. They access nodes only through GraphStore. The README has the terms and the
+ * invariants.
  *
  * Source: Malkov and Yashunin, "Efficient and robust approximate nearest neighbor search using
  * Hierarchical Navigable Small World graphs" (2016). The terms m, ef, layer, entry point and
@@ -42,36 +36,23 @@
 
 /* Candidate.flags: the search has already followed the node's links. */
 #define CANDIDATE_EXPANDED 0x0001
-/*
- * Candidate.flags: VACUUM is removing the node. Searches still follow its links, but it is not
- * returned and gets no new links.
- */
+/* Candidate.flags: the node is dead. Searches pass through it, but do not return it. */
 #define CANDIDATE_DEAD 0x0002
 
-/*
- * Maximum number of nodes that a search keeps on an upper layer, as starting points for the layer
- * below.
- */
+/* Maximum number of nodes of an upper layer from which the search of the next one starts. */
 #define GRAPH_MAX_BREADTH 16
 /*
- * For inner products: ratio of norms beyond which a vector counts as much longer or shorter than
- * its neighbors. A long vector is among the best results even for queries whose search never visits
- * its neighbors, so it gets a node on a higher layer. A short vector is rarely selected as a
- * neighbor, so it also gets links by L2 distance. See "Inner products" in the README.
+ * Ratio of norms beyond which a vector counts as much longer or shorter than its neighbors. See
+ * "Inner products" in the README.
  */
 #define GRAPH_LONG_FACTOR 1.3f
 /*
- * If a new element has at least this number of near-duplicates, the index stores its vector in
- * addition to its quantized code, even if it normally stores only codes (`rerank = table`), because
- * codes cannot order near-duplicates. A smaller group needs no stored vectors: it fits into a
- * search's candidate list, and scans re-rank it from the table.
+ * If a new element has at least this number of near-duplicates, the index stores its vector even
+ * with `rerank = table`. A smaller group fits into a search's candidate list, and scans re-rank it
+ * from the table.
  */
 #define GRAPH_MIN_GROUP 4
-/*
- * Size of the candidate list, on all layers, of a detour: a second search from the entry point,
- * made if nearly equal vectors fill the first search's candidate list and may hide nearer nodes.
- * Twice the size hardly improves recall.
- */
+/* The ef of a detour, on all layers. Twice the size hardly improves recall. */
 #define GRAPH_DETOUR_EF 8
 
 /* Selects the representation of a node's vector that GraphStore.codes returns. */
@@ -84,9 +65,8 @@ typedef enum NodeValue
 } NodeValue;
 
 /*
- * Candidate.flags: the distance is only an estimate from the node's quantized code. The search
- * computes exact distances (GraphSearch.by_vectors), but the index stores no unquantized vector for
- * this node.
+ * Candidate.flags: the distance is an estimate despite GraphSearch.by_vectors, because the index
+ * does not store the vector of this node.
  */
 #define CANDIDATE_ESTIMATED 0x0008
 /*
@@ -113,15 +93,12 @@ struct NodeSet;
 typedef struct GraphQuery
 {
 	const CodeQuery *by_code;
-	/*
-	 * The query prepared for exact distances to stored vectors, which are needed if quantized codes
-	 * cannot tell nodes apart. NULL if the store has no vectors.
-	 */
+	/* for exact distances to stored vectors; NULL if the store has none */
 	const CodeQuery *by_vector;
 	float length; /* Euclidean norm of the query vector */
 } GraphQuery;
 
-/* An element (an indexed vector) that is being inserted, or that gets a node on another layer. */
+/* An element that is being inserted, or that gets a node on another layer. */
 typedef struct GraphElement
 {
 	/* the vector as encoded by GraphStore.quantizer; searches estimate distances from it */
@@ -203,8 +180,8 @@ struct GraphStore
 
 	/*
 	 * Returns the node on layer 0 of a random element; NODE_NONE if none is found. An index with
-	 * key columns (filter columns that partition it) has one graph for each key value: afterwards
-	 * entry() and set_entry() refer to the graph of the returned node.
+	 * key columns has a graph for each key: afterwards entry() and set_entry() use the node's
+	 * graph.
 	 */
 	NodeId (*random)(GraphStore *store);
 	/* Returns the entry point and sets its layer; NODE_NONE and -1 if the graph is empty. */
@@ -261,7 +238,7 @@ typedef struct GraphBound
 	float base;
 } GraphBound;
 
-/* How a search runs. All fields but `wanted` may be zero. */
+/* Options of a search. All fields but `wanted` may be zero. */
 typedef struct SearchOptions
 {
 	/*
@@ -282,10 +259,9 @@ typedef struct SearchOptions
 } SearchOptions;
 
 /*
- * A search for the nodes nearest to a query. The candidate list, `candidates`, holds the ef nearest
- * nodes found, sorted by distance. All candidates before `cursor` are expanded: their links have
- * been followed. If `keep` is set, nodes that do not fit into the list are saved in `discarded`, so
- * that the search can be continued with a larger ef. Only search.c writes these fields.
+ * A search for the nodes nearest to a query. All candidates before `cursor` are expanded. If `keep`
+ * is set, nodes that do not fit into the candidate list are saved in `discarded`, so that the
+ * search can be continued with a larger ef. Only search.c writes these fields.
  */
 typedef struct GraphSearch
 {
@@ -300,7 +276,7 @@ typedef struct GraphSearch
 	Candidate *candidates; /* sorted by dist */
 	int ncandidates;
 	int candidates_size;
-	int nlive; /* number of candidates that VACUUM is not removing; at most ef */
+	int nlive; /* number of live candidates; at most ef */
 	int cursor;
 	/* nodes at this distance or beyond cannot enter the candidate list; NAN if all can */
 	float limit;
@@ -310,10 +286,7 @@ typedef struct GraphSearch
 	Frontier frontier; /* neighbors of expanded nodes of which only the 1-bit code has been read */
 	int64 nlinks;      /* links followed on this layer, including those to visited nodes */
 	int64 nvisited;    /* nodes added to `visited` since the GraphSearch was created */
-	/*
-	 * True if distances are computed from the stored vectors, because the quantized codes do not
-	 * distinguish the nearest nodes. Once set on a layer, it stays set for the layers below.
-	 */
+	/* distances are computed from stored vectors, on this layer and those below */
 	bool by_vectors;
 	bool limited; /* the search was stopped early by visit_limit or goal */
 	int top;      /* layer of the entry point; -1 if the graph is empty */
@@ -392,46 +365,32 @@ extern void graph_search_visit_frontier(GraphSearch *search);
  * number, less than n if fewer were discarded.
  */
 extern int graph_search_runners_up(GraphSearch *search, int n);
-/* Removes `node`, and the nodes that VACUUM is removing, from the candidate list. */
+/* Removes `node` and all dead nodes from the candidate list. */
 extern void graph_search_drop(GraphSearch *search, NodeId node);
-/*
- * Computes the distances of n nodes of the search's layer, and adds them to its candidate list
- * regardless of ef. Skips nodes that VACUUM is removing.
- */
+/* Adds the live ones of n nodes of the search's layer to its candidate list, regardless of ef. */
 extern void graph_search_add(GraphSearch *search, NodeId *nodes, int n);
 
 /* near_duplicates.c */
 
-/*
- * The problems of a search whose candidate list is filled by a near-duplicate cluster: nodes that
- * are much nearer to each other than to the query.
- */
+/* The problems of a search whose candidate list is filled by a near-duplicate cluster. */
 typedef struct ClusterEffects
 {
 	/*
-	 * Positive if the cluster may have kept the search from nearer nodes; else 0. The caller then
-	 * searches again, and counts two nodes as one if their squared distance from each other is less
-	 * than this fraction of their squared distance from the query.
+	 * Positive if the search needs a detour; else 0. In the detour, two nodes count as one if their
+	 * squared distance is less than this fraction of their squared distance from the query.
 	 */
 	float detour_diameter;
 	/* the candidates' estimated distances differ by less than their error, so order is unknown */
 	bool unordered;
 } ClusterEffects;
 
-/*
- * Allocates working memory for detecting near-duplicate clusters and for computing the norms of
- * codes, in the current memory context.
- */
+/* Allocates working memory for the following functions, in the current memory context. */
 extern ClusterDetector *graph_detector_create(GraphStore *store);
-/*
- * Returns the norm of a code's vector if distances are inner products, which need it to be
- * converted to cosine distances. Returns 0 for other metrics, which need no norm.
- */
+/* Returns the norm of a code's vector if distances are inner products; otherwise 0. */
 extern float graph_code_length(ClusterDetector *detector, const void *code);
 /*
  * For inner products: returns the typical norm of the nearer half of n sorted candidates, as the
- * median of three samples. Used to find vectors much longer or shorter than their neighbors.
- * `fallback` stands in for the norm of a sample whose node has been removed.
+ * median of three samples. `fallback` stands in for a sample whose node has been removed.
  */
 extern float graph_usual_length(ClusterDetector *detector, int layer, const Candidate *candidates,
 								int n, float fallback);
@@ -441,10 +400,9 @@ extern float graph_usual_length(ClusterDetector *detector, int layer, const Cand
  */
 extern ClusterEffects graph_detect_cluster(ClusterDetector *detector, const GraphSearch *search);
 /*
- * Keeps near-duplicate clusters from filling the candidate list of a detour, the second search that
- * escapes from them. `found` are the nodes about to enter the list; they may be reordered. If the
- * list or `found` has an earlier node of the same cluster, a node gets an infinite distance, so
- * that it is expanded only if the list has room left.
+ * Keeps clusters from filling the candidate list of a detour. `found` are the nodes about to enter
+ * the list; they may be reordered. If the list or `found` has an earlier node of the same cluster,
+ * a node gets an infinite distance, so that it is expanded only if the list has room left.
  */
 extern void graph_thin_clusters(ClusterDetector *detector, const GraphSearch *search,
 								Candidate *found, int nfound);
@@ -452,11 +410,10 @@ extern void graph_thin_clusters(ClusterDetector *detector, const GraphSearch *se
 /* early_termination.c */
 
 /*
- * Calibrates early termination, which discards nodes farther than a ratio times the distance of the
- * k-th nearest node. For several values of ef, finds the ratio with which searches for random
- * elements expand ef nodes on average. `elements` is the approximate number of elements in the
- * graph and determines the number of searches. All of *termination is 0 if the graph is too small,
- * or if distances are inner products of vectors that differ in length.
+ * For several values of ef, finds the GraphBound.ratio with which searches for random elements
+ * expand ef nodes on average. `elements`, the graph's approximate size, determines the number of
+ * searches. All of *termination is 0 if the graph is too small, or if distances are inner products
+ * of vectors that differ in length.
  */
 extern void graph_termination_measure(GraphStore *store, int dims, double elements,
 									  TerminationStats *termination);
@@ -482,10 +439,7 @@ typedef struct GraphSelect
 	struct SelectMatrix *matrix;
 } GraphSelect;
 
-/*
- * Allocates working memory for selecting neighbors from up to max_candidates nodes, in the current
- * memory context.
- */
+/* Allocates a GraphSelect for up to max_candidates nodes, in the current memory context. */
 extern GraphSelect *graph_select_create(GraphStore *store, int max_candidates);
 /*
  * Allocates memory with which neighbor selections compute the distances between candidates as a
@@ -509,15 +463,12 @@ extern void graph_select_use_matrices(GraphSelect *select);
 extern int graph_select(GraphSelect *select, int layer, Candidate *candidates, int n,
 						const GraphQuery *query, bool by_vectors, NodeId *chosen);
 
-/* Arguments of graph_select_around(), which selects new neighbors for the existing node `base`. */
+/* Arguments of graph_select_around(). */
 typedef struct SelectAround
 {
 	NodeId base;
 	int layer;
-	/*
-	 * Candidate neighbors. `base` is skipped if it is among them, but nodes that VACUUM is removing
-	 * are not.
-	 */
+	/* candidate neighbors; `base` is skipped if it is among them, but dead nodes are not */
 	const NodeId *nodes;
 	int n;
 	/* the first nkept of `nodes` are always chosen, and may cause others to be pruned */
@@ -608,10 +559,7 @@ typedef struct GraphProbe
 	int dims;
 } GraphProbe;
 
-/*
- * Allocates the buffers for preparing query vectors of `dims` dimensions, in the current memory
- * context.
- */
+/* Allocates a GraphProbe for vectors of `dims` dimensions, in the current memory context. */
 extern GraphProbe *graph_probe_create(GraphStore *store, int dims);
 /* Prepares probe->query for a search for `vector`. */
 extern void graph_probe_vector(GraphProbe *probe, const float *vector);
@@ -641,25 +589,18 @@ typedef struct GraphRepair
 	NodeId *nodes; /* live candidates for the new neighbor list */
 	int nnodes;
 	int nkept; /* number of leading `nodes` that are neighbors already, and stay */
-	/*
-	 * Set by graph_repair_node() if the node lost many of its neighbors or few replacements were
-	 * found. Searches may then miss it, so the caller has to link it again with graph_reconnect().
-	 */
+	/* result of graph_repair_node() */
 	bool needs_search;
 	NodeId *dead; /* removed nodes, whose links lead to further candidates */
 	int ndead;
 	int size; /* allocated length of `nodes` and of `dead` */
 } GraphRepair;
 
-/*
- * Allocates working memory for replacing links to nodes that VACUUM removes, in the current memory
- * context.
- */
+/* Allocates a GraphRepair in the current memory context. */
 extern GraphRepair *graph_repair_create(GraphStore *store, const struct DeadNodes *removed);
 /*
- * Replaces a node's links to removed nodes. The new list is selected from its other neighbors and
- * from the neighbors of the removed nodes. Returns true if the list was changed. Then
- * repair->needs_search is set if searches may miss the node: the caller should call
+ * Replaces a node's links to removed nodes by some of their neighbors. Returns true if the list was
+ * changed. Then repair->needs_search is set if searches may miss the node: the caller should call
  * graph_reconnect().
  */
 extern bool graph_repair_node(GraphRepair *repair, NodeId node, int layer);

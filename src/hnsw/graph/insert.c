@@ -11,9 +11,6 @@
  * the new one is rejected, the list stays as it is. A node that all its neighbors reject would be
  * unreachable. Then the nearest neighbor is made to link to it. The node that had to be dropped for
  * this gets a link from the new node, so that it stays reachable.
- *
- * No lock is held between calls of the store. A new list is decided from a copy and written only if
- * the list has not changed since; otherwise it is read again.
  */
 #include "postgres.h"
 
@@ -62,7 +59,7 @@
 typedef enum LinksStatus
 {
 	LINKS_FOUND,
-	LINKS_NONE,     /* the graph is empty, or VACUUM is removing all nodes that were reached */
+	LINKS_NONE,     /* the graph is empty, or all nodes that were reached are dead */
 	LINKS_ABSORBED, /* the row was added to an equal element, and needs no nodes */
 } LinksStatus;
 
@@ -88,10 +85,7 @@ graph_random_layer(int m, int layers, double random)
 	return Min(layer, layers > 0 ? layers : GRAPH_MAX_LAYER);
 }
 
-/*
- * Selects neighbors from the search's candidate list into insert->links[layer]. Returns their
- * number.
- */
+/* Selects neighbors from the candidate list into insert->links[layer]. Returns their number. */
 static int
 insert_select(GraphInsert *insert, int layer)
 {
@@ -107,10 +101,8 @@ insert_select(GraphInsert *insert, int layer)
 }
 
 /*
- * Returns true if the last search entered its layer near its results: its nearest starting node was
- * at most `factor` times as far as the rank-th nearest result, after the nearest result's distance
- * is subtracted from both. If not, later searches that come from the layer above may miss these
- * results. Always true if the search found fewer than ef nodes.
+ * Returns true if the last search entered its layer near its results, or found fewer than ef nodes.
+ * See COVER_SPREAD for `rank` and `factor`.
  */
 static bool
 insert_is_covered(const GraphSearch *search, int rank, float factor)
@@ -123,11 +115,7 @@ insert_is_covered(const GraphSearch *search, int rank, float factor)
 		return true;
 	nearest = search->candidates[0].dist;
 	spread = search->candidates[Min(rank, search->ncandidates) - 1].dist - nearest;
-	/*
-	 * If VACUUM is removing all nodes from which the search started, nearest_entry is infinite and
-	 * the result is false. A spread of 0 (equally far results) gives no scale to compare with, so
-	 * the result is true.
-	 */
+	/* equally far results give no scale; nearest_entry is infinite if all entries were dead */
 	return spread <= 0 || search->nearest_entry - nearest <= factor * spread;
 }
 
@@ -252,7 +240,7 @@ insert_search_layer(GraphInsert *insert, const GraphQuery *query, const GraphEle
 	return false;
 }
 
-/* Returns the typical norm of the candidates for inner products; else that of the query. */
+/* Returns the candidates' typical norm for inner products; otherwise the query's norm. */
 static float
 insert_usual_length(const GraphSearch *search)
 {
@@ -328,9 +316,9 @@ insert_find_links(GraphInsert *insert, const GraphQuery *query, const GraphEleme
 }
 
 /*
- * Returns true if the index has to store a new element's full vector, because quantized codes
- * cannot tell it from its neighbors: the nearest candidates on layer 0 include GRAPH_MIN_GROUP
- * near-duplicates, or a node with an equal code to which the row could not be added as a duplicate.
+ * Returns true if the index has to store a new element's vector: the nearest candidates on layer 0
+ * include GRAPH_MIN_GROUP near-duplicates, or a node with an equal code that did not absorb the
+ * row.
  */
 static bool
 insert_is_near_duplicate(const GraphSearch *search, const GraphElement *element)
@@ -368,9 +356,8 @@ typedef struct BackLink
 } BackLink;
 
 /*
- * The neighbor list of link->node is full: selects a new list, link->wanted, from the old neighbors
- * and the new node link->created. With link->force, the new node is always included. Returns false
- * if it is rejected, or if link->node no longer exists.
+ * Selects link->wanted from the full list of link->node and the new node. Returns false if the new
+ * node is rejected, which link->force prevents, or if link->node no longer exists.
  */
 static bool
 back_link_select(GraphInsert *insert, BackLink *link, int capacity)
@@ -401,9 +388,8 @@ back_link_select(GraphInsert *insert, BackLink *link, int capacity)
 }
 
 /*
- * Adds a link from the new node to link->evicted, which was dropped from a full neighbor list to
- * make room for the new node, and may otherwise be unreachable. Does nothing if the new node's list
- * is full, or if the dropped node was removed.
+ * Adds a link from the new node to link->evicted, which may otherwise be unreachable. Does nothing
+ * if the new node's list is full, or if link->evicted was removed.
  */
 static void
 back_link_adopt(GraphStore *store, const BackLink *link)
@@ -430,9 +416,8 @@ back_link_adopt(GraphStore *store, const BackLink *link)
 }
 
 /*
- * Adds a link from `node` to `created`. If the list of `node` is full, it is selected again from
- * its old neighbors and `created`, which may be rejected; with `force` it is always included.
- * Returns true if `node` links to `created` afterwards.
+ * Adds a link from `node` to `created`, which a full list may reject unless `force` is set. Returns
+ * true if `node` links to `created` afterwards.
  */
 static bool
 link_back(GraphInsert *insert, int layer, NodeId node, NodeId created, bool force)

@@ -1,14 +1,10 @@
 /*
- * near_duplicates.c: recognizes near-duplicate clusters: nodes that are much nearer to each other
- * than to the query.
- *
- * All nodes of the cluster are about equally far from the query. So they displace all farther nodes
- * from the candidate list, including those that lead to nearer ones, and the search ends in the
- * cluster. search.c then makes a detour: a second search in which each cluster counts as one node.
- * See "Near-duplicate clusters" in the README.
+ * near_duplicates.c: recognizes near-duplicate clusters, and thins them out in a detour. See
+ * "Near-duplicate clusters" in the README.
  *
  * Distances between nodes are estimated from their codes. All ratios are those of squared
- * distances. Inner products are converted to cosine distances.
+ * distances, and inner products are converted to cosine distances. The diameter of a group of nodes
+ * is their distance from each other, divided by their distance from the query.
  */
 #include "postgres.h"
 
@@ -17,58 +13,44 @@
 #include "cacheline.h"
 #include "hnsw/graph/graph.h"
 
-/*
- * Number of nodes, evenly spaced in the candidate list, that are compared with each other after
- * each search to detect a near-duplicate cluster.
- */
+/* Number of nodes, evenly spaced in the candidate list, that are compared after each search. */
 #define SAMPLES 5
 /*
- * Diameter below which a search's candidates count as a near-duplicate cluster. The diameter is the
- * squared distance between the candidates, divided by their squared distance from the query. In
- * data without clusters it is 1 or more. Clusters up to this value were seen to trap searches.
+ * Diameter below which candidates count as a cluster. In data without clusters it is 1 or more.
+ * Clusters up to this value were seen to trap searches.
  */
 #define MAX_DIAMETER 0.8
 /*
- * Candidates whose diameter (squared distance from each other, relative to that from the query) is
- * LOOSE_DIAMETER or more may be no cluster, but the ordinary neighborhood of an unusual query. Then
- * a detour, the second search that escapes from a cluster, is made only if the first and the middle
- * sampled candidate are equally far from the query, within the fraction MAX_SPREAD. That saves 80 %
- * of the detours in fashion-mnist-784, where none is needed.
+ * From LOOSE_DIAMETER on, candidates may be the ordinary neighborhood of an unusual query. Then a
+ * detour is made only if the first and the middle sample are equally far from the query, within the
+ * fraction MAX_SPREAD. That saves 80 % of the detours in fashion-mnist-784, where none is needed.
  */
 #define LOOSE_DIAMETER 0.3
 #define MAX_SPREAD 0.075
 /*
- * If a near-duplicate cluster's diameter (squared distance between its nodes, relative to that from
- * the query) is below TIGHT_DIAMETER, codes may be too imprecise to order its nodes. A detour, the
- * second search that escapes from a cluster, counts nodes as one if they are within TIGHT_DIAMETER,
- * or within DIAMETER_MARGIN times the measured diameter. With MAX_DIAMETER as that threshold, 3 %
- * of the detours failed.
+ * Below TIGHT_DIAMETER, codes may be too imprecise to order a cluster. A detour counts nodes as one
+ * if they are within TIGHT_DIAMETER, or within DIAMETER_MARGIN times the measured diameter. With
+ * MAX_DIAMETER as that threshold, 3 % of the detours failed.
  */
 #define TIGHT_DIAMETER 0.5
 #define DIAMETER_MARGIN 1.1
 /*
- * If the query is a near-duplicate of the candidates, the search is repeated with stored vectors
- * instead of quantized codes if the candidates' estimated distances differ by less than this
- * fraction of the bound on the quantization error. For vectors with a mean similarity of 0.99, a
+ * If the query is a near-duplicate of the candidates, they are unordered if their estimates differ
+ * by less than this fraction of the error bound. For vectors with a mean similarity of 0.99, a
  * value of 0.6 lost 0.04 of the recall, and a value of 1 doubled the time of inserts.
  */
 #define INSIDE_ERRORS 0.8
 /*
- * A search that ends in a near-duplicate cluster is not trapped if the query is much nearer to the
- * cluster than a random node is; the entry point serves as that node. Remoteness is the cluster's
- * squared distance from the query, divided by its squared distance from the entry point. A detour,
- * the second search that escapes from a cluster, is made only if remoteness exceeds both
- * MIN_REMOTENESS and REMOTENESS_PER_DIAMETER times the cluster's diameter (see MAX_DIAMETER). A
- * cluster in the middle of the data has a remoteness of 0.6 to 1. Without the minimum, needless
- * detours add 3 % to the visited nodes in the data set debian-384.
+ * A search is not trapped if the query is much nearer to the cluster than a random node is; the
+ * entry point serves as that node. Remoteness is the cluster's distance from the query, divided by
+ * its distance from the entry point. For a detour, it has to exceed both MIN_REMOTENESS and
+ * REMOTENESS_PER_DIAMETER times the diameter. A cluster in the middle of the data has 0.6 to 1.
+ * Without the minimum, needless detours add 3 % to the visited nodes in debian-384.
  */
 #define MIN_REMOTENESS 0.25
 #define REMOTENESS_PER_DIAMETER 0.75
 
-/*
- * Working memory for estimating distances between graph nodes, to detect near-duplicate clusters.
- * `base` is the node from which distances are measured, prepared as a query by set_base_node().
- */
+/* Working memory for estimating distances from the node `base`; see set_base_node(). */
 struct ClusterDetector
 {
 	GraphStore *store;
@@ -79,7 +61,7 @@ struct ClusterDetector
 	void *scratch;
 };
 
-/* What SAMPLES candidates tell about a candidate list. The middle one is detector->base. */
+/* Measurements of a candidate list, from SAMPLES nodes. The middle one is detector->base. */
 typedef struct ClusterSample
 {
 	const void *code; /* of the middle sample; valid until the next call of GraphStore.codes */
@@ -142,9 +124,8 @@ set_base_node(ClusterDetector *detector, const void *code)
 }
 
 /*
- * Converts `dist`, a distance in the index's metric between the node detector->base and a vector of
- * norm `length`, to a squared distance, so that one set of thresholds serves all metrics. An inner
- * product becomes a cosine distance.
+ * Converts `dist`, the distance of detector->base from a vector of norm `length`, to a squared
+ * distance, so that one set of thresholds serves all metrics.
  */
 static double
 to_squared_distance(const ClusterDetector *detector, double dist, float length)
@@ -156,10 +137,7 @@ to_squared_distance(const ClusterDetector *detector, double dist, float length)
 	return metric->is_squared ? dist : dist * dist;
 }
 
-/*
- * Returns the squared distance between the node detector->base and the quantized vector `code`;
- * infinity if `code` is NULL.
- */
+/* Returns the squared distance of detector->base from a code; infinity if that is NULL. */
 static double
 distance_from_base(ClusterDetector *detector, const void *code)
 {
@@ -285,10 +263,7 @@ graph_thin_clusters(ClusterDetector *detector, const GraphSearch *search, Candid
 	{
 		const void **code = &codes[first + i];
 
-		/*
-		 * Nodes that VACUUM is removing normally do not count towards ef. Count them here, so that
-		 * the candidate list stays within GRAPH_DETOUR_EF and fits into the arrays above.
-		 */
+		/* count dead nodes towards ef, so that the candidate list fits into the arrays above */
 		found[i].flags &= ~CANDIDATE_DEAD;
 		if (*code == NULL)
 			continue;

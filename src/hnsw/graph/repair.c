@@ -20,8 +20,7 @@
  * (dead_nodes.h), and candidates are compared by their 1-bit codes.
  *
  * Removed nodes keep their links until their slots are reused, so searches can pass through them
- * during the repair. No lock is held. If an insert has changed a list in the meantime, it is read
- * again.
+ * during the repair.
  *
  * Source: Singh et al., "FreshDiskANN" (2021), algorithm 4, consolidates deletes in this way.
  */
@@ -31,15 +30,11 @@
 #include "miscadmin.h"
 
 /*
- * Maximum number of candidates for replacing a node's links to removed nodes, as a multiple of the
- * capacity of a neighbor list on layer 0. It also limits the number of removed nodes whose links
- * are followed to find candidates.
+ * Maximum number of candidates, and of removed nodes whose links are followed to find them, as a
+ * multiple of the capacity of a neighbor list on layer 0.
  */
 #define REPAIR_LISTS 8
-/*
- * A repair stops collecting replacement neighbors from the links of removed nodes when it has this
- * number of candidates, as a multiple of the capacity of a neighbor list on the node's layer.
- */
+/* Number of candidates that is enough, as a multiple of the capacity of the node's list. */
 #define USEFUL_LISTS 2
 /*
  * Number of links by which a repair may lengthen a neighbor list. Replacements are farther away
@@ -75,10 +70,7 @@ graph_repair_create(GraphStore *store, const DeadNodes *removed)
 	return repair;
 }
 
-/*
- * Appends each node that this repair has not seen yet to repair->nodes if it is live, or to
- * repair->dead if VACUUM is removing it. Drops the node if that array is full.
- */
+/* Appends the nodes not met before to repair->nodes or repair->dead, as far as they fit. */
 static void
 repair_meet(GraphRepair *repair, const NodeId *nodes, int n)
 {
@@ -97,9 +89,8 @@ repair_meet(GraphRepair *repair, const NodeId *nodes, int n)
 }
 
 /*
- * Collects candidate neighbors for a node in repair->nodes: the live nodes of its neighbor list
- * `list`, then live nodes that are reachable through the neighbors that VACUUM is removing. Returns
- * false if none of its links leads to a removed node.
+ * Collects candidates in repair->nodes: the live nodes of `list`, the neighbors of `node`, and then
+ * those reachable through its dead ones. Returns false if it has no dead neighbor.
  */
 static bool
 repair_collect(GraphRepair *repair, NodeId node, int layer, const NodeId *list, int n)

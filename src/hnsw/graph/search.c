@@ -10,8 +10,8 @@
  * If the elements have 1-bit codes, new neighbors on layer 0 are not visited at once. They enter
  * the frontier (frontier.h), and a batch consists of the nearest nodes from there.
  *
- * Dead nodes, which VACUUM is removing, take part in the search, since they may be the only
- * connection to live ones, but they do not count towards ef.
+ * Dead nodes take part in the search, since they may be the only connection to live ones, but they
+ * do not count towards ef.
  *
  * With early termination (early_termination.c), nodes beyond a distance bound are discarded and all
  * others are expanded. Invariant: a discarded node is never nearer than a node that stays in the
@@ -124,9 +124,8 @@ search_rank_dist(const GraphSearch *search, int rank)
 }
 
 /*
- * Discards the farthest candidates until at most ef live ones remain and all are within the
- * early-termination bound: bound->ratio times the distance of the rank-th nearest node. Sets
- * search->limit, the distance from which new nodes are rejected.
+ * Discards the farthest candidates until at most ef live ones remain, and all are within the
+ * GraphBound. Sets search->limit.
  */
 static void
 search_trim(GraphSearch *search)
@@ -138,11 +137,7 @@ search_trim(GraphSearch *search)
 	{
 		float dist = search_rank_dist(search, bound->rank);
 
-		/*
-		 * bound->base is the smallest possible true distance, but an estimate from a quantized code
-		 * may be lower. Scaling then gives a limit below `dist`; Max() keeps the rank-th nearest
-		 * node in the list.
-		 */
+		/* an estimate may be below bound->base; Max() then keeps the rank-th node in the list */
 		farthest = Max(dist, bound->base + bound->ratio * (dist - bound->base));
 		if (bound->least > 0)
 			farthest = Max(farthest, search_rank_dist(search, bound->least));
@@ -204,9 +199,7 @@ candidates_within(const Candidate *candidates, int n, float dist)
 	return within;
 }
 
-/*
- * Visits a batch of nodes and adds them to the candidate list, or to the discarded ones if too far.
- */
+/* Visits a batch of nodes, and adds them to the candidate list or to the discarded ones. */
 static void
 search_visit_batch(GraphSearch *search, const NodeId *nodes, int n)
 {
@@ -260,9 +253,7 @@ search_visit_batch(GraphSearch *search, const NodeId *nodes, int n)
 	search_trim(search);
 }
 
-/*
- * Moves those of n nodes that the search has not met before to the front, and returns their number.
- */
+/* Moves those of n nodes that the search has not met to the front, and returns their number. */
 static inline int
 search_keep_new(GraphSearch *search, NodeId *nodes, int n)
 {
@@ -407,10 +398,7 @@ search_run(GraphSearch *search)
 	}
 }
 
-/*
- * Returns true if a search by quantized codes has run to its end, and could be repeated with exact
- * distances from the vectors stored in the index.
- */
+/* Returns true if a search by codes has run to its end, and could be repeated by vectors. */
 static bool
 search_can_use_vectors(const GraphSearch *search)
 {
@@ -419,9 +407,8 @@ search_can_use_vectors(const GraphSearch *search)
 }
 
 /*
- * Returns true if the layer has to be searched again with exact distances from stored vectors: the
- * median candidate is within the quantization error of the query, so the order of the nearer half
- * of the candidates means nothing.
+ * Returns true if the layer has to be searched again by vectors: the median candidate is within the
+ * quantization error of the query, so the order of the nearer half means nothing.
  */
 static bool
 search_needs_vectors(const GraphSearch *search)
@@ -488,9 +475,9 @@ search_layer(GraphSearch *search, int layer, int ef, SearchOptions options)
 }
 
 /*
- * Sets search->entries, the starting points for the next lower layer, to the nodes that the nearest
- * `breadth` candidates have on that layer. If VACUUM is removing all nodes found, they may have no
- * links to live ones. Then the entry point's element, which is live, becomes a starting point, too.
+ * Sets search->entries to the nodes that the nearest `breadth` candidates have one layer down. If
+ * all nodes found are dead, they may have no links to live ones. Then the entry point's element,
+ * which is live, is added.
  */
 static void
 search_step_down(GraphSearch *search, int breadth)
@@ -584,11 +571,7 @@ search_detour(GraphSearch *search, float diameter)
 	search_run(search);
 }
 
-/*
- * Corrects the result of search_layer() if a cluster of nearly equal vectors fills the candidate
- * list. Looks for nearer nodes outside the cluster if the search may be trapped, and searches again
- * with exact distances if quantized codes cannot order the cluster's nodes.
- */
+/* Corrects the result of a descent if a near-duplicate cluster fills the candidate list. */
 static void
 search_resolve_cluster(GraphSearch *search, int ef)
 {

@@ -23,15 +23,13 @@
 #include "quantize/one_bit.h"
 
 /*
- * Number of distances from a candidate to the neighbors already chosen that are computed in one
- * call, to test whether one of them prunes it. Most candidates are not pruned, and need all
- * distances.
+ * Number of distances from a candidate to chosen neighbors that are computed in one call. Most
+ * candidates are not pruned, and need all distances.
  */
 #define BATCH 8
 /*
- * A node's neighbors are selected by quantized codes, not by stored vectors, if its distance to the
- * TOLD_RANK-th nearest candidate exceeds the quantization error. Testing the nearest one would say
- * little, because a single near-duplicate may occur in any data.
+ * Neighbors are selected by codes if the base's distance to the TOLD_RANK-th nearest candidate
+ * exceeds the quantization error. A single near-duplicate may occur in any data.
  */
 #define TOLD_RANK 2
 /*
@@ -41,9 +39,8 @@
 #define NEAR_DEVIATIONS 3
 #define MEDIAN_DEVIATIONS 8
 /*
- * If pruning leaves fewer neighbors than this, the cause may be a hub: a neighbor in the middle of
- * the data that prunes nearly all other candidates. Then the list is filled up to 1.5 m with pruned
- * candidates, which leaves room for later links.
+ * If pruning leaves fewer neighbors than this, the cause may be a hub. Then the list is filled up
+ * to 1.5 m with pruned candidates, which leaves room for later links.
  */
 #define FEW_CHOSEN 4
 /*
@@ -109,10 +106,9 @@ select_quantizer(const GraphSelect *select)
 }
 
 /*
- * Returns true if none of the first n chosen neighbors prunes a candidate: alpha times the
- * candidate's distance from each of them exceeds `dist`, its distance from the node that gets the
- * neighbors. The distances are read from `row`, the candidate's row of the distance matrix, or
- * computed from `code` if `row` is NULL.
+ * Returns true if none of the first n chosen neighbors prunes a candidate at the distance `dist`
+ * from the base. Its distances from them are read from `row` of the matrix, or computed from `code`
+ * if that is NULL.
  */
 static bool
 passes(GraphSelect *select, float dist, const void *code, const float *row, int n)
@@ -220,9 +216,8 @@ select_far(GraphSelect *select, const Candidate *candidates, int next, int n, in
 
 /*
  * Returns how many of the nearest candidates, up to `most`, are exempt from pruning because they
- * are near-duplicates of `base`, the node that gets the neighbors. For a small group of
- * near-duplicates, the index may have only quantized codes, whose errors would make the pruning
- * random.
+ * are near-duplicates of the base. A small group of these may have only codes, whose errors would
+ * make the pruning random.
  */
 static int
 count_untested(const GraphSelect *select, const CodeQuery *base, int most)
@@ -306,9 +301,8 @@ select_look_up(GraphSelect *select, int layer, Candidate *candidates, int n)
 }
 
 /*
- * Computes the candidates' distances from `base`, the node that gets the neighbors, and sorts the
- * candidates and select->codes by them. For 1-bit codes, also sets each `bound` to the standard
- * deviation.
+ * Computes the candidates' distances from the base, and sorts the candidates and select->codes by
+ * them. For 1-bit codes, also sets each `bound` to the standard deviation.
  */
 static void
 select_sort_by_distance(GraphSelect *select, const CodeQuery *base, Candidate *candidates, int n)
@@ -332,9 +326,8 @@ select_sort_by_distance(GraphSelect *select, const CodeQuery *base, Candidate *c
 }
 
 /*
- * Returns true if neighbors have to be selected by stored vectors: the nearest candidates are
- * within the quantization error of `base`, the node that gets the neighbors, and the index stores
- * the vector of one of those candidates.
+ * Returns true if neighbors have to be selected by vectors: the nearest candidates are within the
+ * quantization error of the base, and the index stores the vector of one of them.
  */
 static bool
 select_needs_vectors(const GraphSelect *select, const CodeQuery *base, int layer,
@@ -367,9 +360,8 @@ graph_select(GraphSelect *select, int layer, Candidate *candidates, int n, const
 }
 
 /*
- * Prepares the node around->base as a query, for computing its distances to the candidates. Sets
- * *own to its distance from itself, which is 0 except for inner products. Returns NULL if the node
- * is no longer on the layer.
+ * Prepares the base as a query. Sets *own to its distance from itself, which is 0 except for inner
+ * products. Returns NULL if it is no longer on the layer.
  */
 static CodeQuery *
 select_base(GraphSelect *select, const SelectAround *around, float *own)
@@ -390,7 +382,7 @@ select_base(GraphSelect *select, const SelectAround *around, float *own)
 
 /*
  * Returns true if the 1-bit codes of n sorted candidates are precise enough to select from them.
- * `own` is the distance from itself of the node that gets the neighbors.
+ * `own` is the base's distance from itself.
  */
 static bool
 one_bit_suffices(const Candidate *candidates, int n, float own)

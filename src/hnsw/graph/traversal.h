@@ -27,10 +27,7 @@ typedef struct Traversal
 	NodeSet *unreached;
 	NodeSet pending; /* reached nodes whose links have not been followed */
 	uint64 npending;
-	/*
-	 * Lowest NodeId added to `pending` since the last pass over that set began. Passes go in NodeId
-	 * order, and the next one starts here.
-	 */
+	/* lowest node added to `pending` since the last pass began; the next pass starts here */
 	uint64 first;
 } Traversal;
 
