@@ -14,11 +14,8 @@
  * - With a filter that keeps few rows a search becomes expensive; but see prefer_search.c.
  * - Ordering the whole table by the index costs more than a sort, which is also exact.
  *
- * A filtered scan (a vector index combined with a bitmap of other indexes) can work in two ways. It
- * can search the index and let the executor drop rows that do not pass the filter (post-filter), or
- * it can build the bitmap first and compute the distances of the bitmap's rows (pre-filter). When
- * the scan runs, scan/strategy.c chooses the cheaper way, so the estimate is the lower of the two
- * costs.
+ * A filtered scan can post-filter or pre-filter. When it runs, scan/strategy.c chooses the cheaper
+ * way, so the estimate is the lower of the two costs.
  */
 #include "postgres.h"
 
@@ -102,13 +99,12 @@
  */
 #define COST_OF_SEQ_SCAN_PAGE 2.5
 /*
- * Cost of finding and fetching one input row of a score node (the plan node for ORDER BY a score of
- * a distance and other columns), in visited graph nodes as in scan/strategy.h.
+ * Cost of finding and fetching one input row of a score node, in visited graph nodes as in
+ * scan/strategy.h.
  */
 #define COST_OF_SCORED_ROW (COST_PER_CANDIDATE + COST_OF_FETCHED_ROW)
 /*
- * Budget of the index search in a score node (for ORDER BY a formula of a distance and other
- * columns), as a fraction of the cost of the exact plan, which scores and sorts all rows. When the
+ * Budget of the index search in a score node, as a fraction of the cost of the exact plan. When the
  * budget is used up, the node falls back to the exact plan. With 0.5, a query that fell back took
  * 1.65 times as long as the exact plan (`bench/run scores debian-384`). This value leaves more room
  * for errors of the estimates.
@@ -418,8 +414,8 @@ hnswcostestimate(PlannerInfo *root, IndexPath *path, double loop_count, Cost *in
 }
 
 /*
- * Sets the costs of the filtered scan `path` for the pre-filter strategy: build `bitmap` first,
- * then compute the distance of each of its rows. `plain` is an ordinary scan of the vector index.
+ * Sets the costs of the filtered scan `path` for pre-filtering by `bitmap`. `plain` is an ordinary
+ * scan of the vector index.
  */
 static void
 bitmap_cost(PlannerInfo *root, const IndexPath *plain, Path *bitmap, Path *path)
@@ -481,10 +477,9 @@ score_may_use(const Path *path)
 }
 
 /*
- * Computes how many rows a score node (for ORDER BY a score of a distance and other columns) may
- * read from the index before it falls back to the exact plan, which scores and sorts all rows. Uses
- * the costs of scan/strategy.h, because the planner's own leave out the TOAST table, and count
- * cached pages as if they were read from disk.
+ * Computes how many rows a score node may read from the index before it falls back to the exact
+ * plan. Uses the costs of scan/strategy.h, because the planner's own leave out the TOAST table, and
+ * count cached pages as if they were read from disk.
  */
 double
 score_budget(PlannerInfo *root, const IndexOptInfo *info, bool is_filtered_scan)

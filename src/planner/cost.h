@@ -19,8 +19,8 @@ extern Cost path_cost_at_limit(const PlannerInfo *root, const Path *path);
 
 /*
  * Returns true if a non-vector index of the table, such as a btree, has a column that the query's
- * conditions use. Columns that the vector index `info` has before its vector, such as a tenant, do
- * not count: `info` filters by them itself.
+ * conditions use. The key columns of the vector index `info` do not count: `info` filters by them
+ * itself.
  */
 extern bool path_is_filter_indexed(const IndexOptInfo *info);
 

@@ -1,14 +1,12 @@
 /*
  * key_paths.c: paths for indexes with key columns.
  *
- * Key columns are the index columns before the vector, such as tenant in (tenant, embedding). The
- * index has one graph for each combination of their values. A scan has to know which graphs to
- * search, so the query has to fix every key column: by =, = ANY (array), IS NULL, or by a boolean
- * column itself. The planner finds these conditions, also for the inner side of nested loops.
- * Because amoptionalkey is false, it makes no path without a condition on the first column.
- * hnswcostestimate() rejects paths without a condition on one of the others. Some flags of the
- * access method are right only for indexes with key columns. key_index_describe() sets them for
- * each of these indexes.
+ * A scan has to know which graphs to search, so the query has to fix every key column: by =, = ANY
+ * (array), IS NULL, or by a boolean column itself. The planner finds these conditions, also for the
+ * inner side of nested loops. Because amoptionalkey is false, it makes no path without a condition
+ * on the first column. hnswcostestimate() rejects paths without a condition on one of the others.
+ * Some flags of the access method are right only for indexes with key columns. key_index_describe()
+ * sets them for each of these indexes.
  *
  * key_clauses() gets the conditions for the paths that this extension adds. It lets the planner
  * make paths for a copy of the index, whose amcostestimate callback records the conditions. Before

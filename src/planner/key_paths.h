@@ -1,6 +1,5 @@
 /*
- * key_paths.h: paths for indexes with key columns. These are the columns before the vector; the
- * index has one graph for each combination of their values.
+ * key_paths.h: paths for indexes with key columns.
  */
 #ifndef HNSWC_KEY_PATHS_H
 #define HNSWC_KEY_PATHS_H
@@ -10,22 +9,21 @@
 #include "nodes/pathnodes.h"
 
 /*
- * Adjusts the IndexOptInfo of one of this extension's indexes if it has key columns (columns before
- * the vector): a scan then requires a condition on the first column, and supports IS NULL.
+ * Adjusts the IndexOptInfo of one of this extension's indexes if it has key columns: a scan then
+ * requires a condition on the first column, and supports IS NULL.
  */
 extern void key_index_describe(IndexOptInfo *index);
 /*
- * Finds the query's conditions that fix the index's key columns (those before the vector) to one
- * value or a list of values, for a path that the planner does not make itself. Returns true and
- * sets *clauses to a list of IndexClause in the order of the columns; NIL if the index has no key
- * columns. Returns false if a key column is not fixed.
+ * Finds the query's conditions that fix the index's key columns to one value or a list of values,
+ * for a path that the planner does not make itself. Returns true and sets *clauses to a list of
+ * IndexClause in the order of the columns; NIL if the index has no key columns. Returns false if a
+ * key column is not fixed.
  */
 extern bool key_clauses(PlannerInfo *root, IndexOptInfo *index, List **clauses);
 /*
- * Returns the estimated number of graphs that a scan with these IndexClauses searches, one for each
- * combination of values of the key columns (those before the vector): 1 if the index has no key
- * columns. Returns 0 if the scan is not possible, because a key column is not fixed to given values
- * or because there is a condition on the vector.
+ * Returns the estimated number of graphs that a scan with these IndexClauses searches: 1 if the
+ * index has no key columns. Returns 0 if the scan is not possible, because a key column is not
+ * fixed to given values or because there is a condition on the vector.
  */
 extern double key_count(PlannerInfo *root, const IndexOptInfo *index, const List *clauses);
 

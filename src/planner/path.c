@@ -109,10 +109,10 @@ takes_first(const PlannerInfo *root)
 }
 
 /*
- * Returns true if the rows that an index leaves out (nulls, and zero vectors for cosine) either do
- * not exist or come last in the sort key's order, so that the first rows of a scan are right.
- * Records where such rows sort, as LEFT_OUT_* flags in the path's ORDER BY operator (`distance`),
- * in case some are inserted after planning and the scan has to fetch them from the table.
+ * Returns true if the rows that an index leaves out either do not exist or come last in the sort
+ * key's order, so that the first rows of a scan are right. Records where such rows sort, as
+ * LEFT_OUT_* flags in the path's ORDER BY operator (`distance`), in case some are inserted after
+ * planning and the scan has to fetch them from the table.
  */
 static bool
 is_complete(PlannerInfo *root, const IndexOptInfo *info, OpExpr *distance,
@@ -205,8 +205,8 @@ path_by_distance(PlannerInfo *root, RelOptInfo *rel, IndexOptInfo *info)
 
 /*
  * Returns true if the planner itself has made a usable ordered path for the index `info`. Its paths
- * that order by several distances, or lack an equality condition for a column before the vector, do
- * not count: the index cannot run them.
+ * that order by several distances, or lack an equality condition for a key column, do not count:
+ * the index cannot run them.
  */
 static bool
 has_ordered_path(PlannerInfo *root, const RelOptInfo *rel, const IndexOptInfo *info)

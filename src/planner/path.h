@@ -23,14 +23,11 @@ extern void paths_test_predicates_first(PlannerInfo *root, RelOptInfo *rel);
 /*
  * Returns a path for an index in the order of the query's first sort key, even if the planner has
  * made the same path. Returns NULL if the index does not have this order, or if the query lacks an
- * equality condition for a key column (a column before the vector).
+ * equality condition for a key column.
  */
 extern IndexPath *path_by_distance(PlannerInfo *root, RelOptInfo *rel, IndexOptInfo *index);
 
-/*
- * Returns the ORDER BY operator (indexed expression <op> query vector) with which an index returns
- * its rows in the order of the query's first sort key. Returns NULL if there is none.
- */
+/* Returns path_order() for the query's first sort key, or NULL if there is none. */
 extern OpExpr *path_first_order(PlannerInfo *root, RelOptInfo *rel, IndexOptInfo *info);
 
 /*

@@ -209,10 +209,10 @@ is_limit_met(PlannerInfo *root, const IndexOptInfo *index)
 }
 
 /*
- * Returns true if LIMIT ... WITH TIES may need rows with null or zero vectors, which the index
- * omits. Their distances are all null or NaN, so they tie if the LIMIT extends to them. That is
- * impossible if there is no filter and the index has many more rows than the LIMIT. The factor of 2
- * allows for an outdated row count.
+ * Returns true if LIMIT ... WITH TIES may need rows with null or zero vectors. Their distances are
+ * all null or NaN, so they tie if the LIMIT extends to them. That is impossible if there is no
+ * filter and the index has many more rows than the LIMIT. The factor of 2 allows for an outdated
+ * row count.
  */
 static bool
 has_last_ties(const PlannerInfo *root, const IndexOptInfo *index)
@@ -245,8 +245,8 @@ path_use(PlannerInfo *root, const IndexPath *path)
 	OpExpr *distance = linitial_node(OpExpr, path->indexorderbys);
 	bool at_all = looks_at_all(root);
 	/*
-	 * True if the result may depend on the last rows of the order: null and zero vectors, which the
-	 * index lacks. They can change groups and WITH TIES even if a LIMIT stops the query.
+	 * True if the result may depend on the last rows of the order: null and zero vectors. They can
+	 * change groups and WITH TIES even if a LIMIT stops the query.
 	 */
 	bool at_last = at_all || is_grouped(root) || has_last_ties(root, index);
 	bool for_nulls = unindexed_nulls_wanted(index, linitial(distance->args));

@@ -19,8 +19,8 @@ typedef enum PathUse
 /*
  * Decides whether an ordered vector index path may be used, which depends on whether it returns all
  * rows that the query level needs. If the answer relies on the table currently having no null or
- * zero vectors (which the index omits), sets the flag LEFT_OUT_NO_NULL or LEFT_OUT_NO_ZERO in the
- * path's ORDER BY OpExpr, so that this assumption is checked again at execution (query/left_out.h).
+ * zero vectors, sets the flag LEFT_OUT_NO_NULL or LEFT_OUT_NO_ZERO in the path's ORDER BY OpExpr,
+ * so that this assumption is checked again at execution (query/left_out.h).
  */
 extern PathUse path_use(PlannerInfo *root, const IndexPath *path);
 

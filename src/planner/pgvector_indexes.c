@@ -90,7 +90,7 @@ their_search(const List *paths)
 
 /*
  * Returns the first path in `paths` that is an ordered scan of one of this extension's indexes and
- * is not penalized by LAST_RESORT_COST to make other plans win. Returns NULL if there is none.
+ * is not a last resort. Returns NULL if there is none.
  */
 static Path *
 our_search(const List *paths)

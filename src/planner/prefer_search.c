@@ -1,12 +1,11 @@
 /*
  * prefer_search.c: prefers plans whose time depends little on the planner's estimates.
  *
- * The exact plan reads all rows that pass the filter and sorts them. It seems cheapest if few rows
- * are expected. But statistics may be missing or outdated, conditions may be correlated, and a
- * generic plan serves all values. If many rows pass, it can take 100 times as long as a search. The
- * opposite mistake is cheap: a scan that finds too few rows switches to pre-filtering, with a TID
- * set from another index, from the table or from the joins (scan/strategy.c). So a scan that can
- * switch is chosen for any estimate.
+ * The exact plan seems cheapest if few rows are expected. But statistics may be missing or
+ * outdated, conditions may be correlated, and a generic plan serves all values. If many rows pass,
+ * it can take 100 times as long as a search. The opposite mistake is cheap: a scan that finds too
+ * few rows switches to pre-filtering, with a TID set from another index, from the table or from the
+ * joins (scan/strategy.c). So a scan that can switch is chosen for any estimate.
  *
  * cost.c decides between the vector indexes.
  */
@@ -32,14 +31,14 @@
 #include "utils/selfuncs.h"
 
 /*
- * Cap on the total cost of a vector index path that can switch to pre-filtering while it runs,
- * relative to the total cost of the exact path, which reads all rows that pass the filter.
+ * Cap on the total cost of a search that can switch to pre-filtering while it runs, relative to the
+ * total cost of the exact plan.
  */
 #define MAX_TOTAL_FACTOR 2.0
 /*
  * Cap on the startup cost of a vector search that is to be chosen whatever the row estimates are,
- * relative to the total cost of the best path without a vector index. The low startup cost keeps
- * add_path() from discarding the search.
+ * relative to the total cost of the exact plan. The low startup cost keeps add_path() from
+ * discarding the search.
  */
 #define FIRST_ROWS_FRACTION 0.1
 /*
@@ -62,8 +61,8 @@
 #define PREFERRED_FACTOR 0.95
 
 /*
- * Returns true if an index condition compares a key column (a column before the vector) with a
- * value that is unknown at planning time, such as a parameter.
+ * Returns true if an index condition compares a key column with a value that is unknown at planning
+ * time, such as a parameter.
  */
 static bool
 has_unknown_key(const IndexPath *path)
@@ -106,10 +105,10 @@ is_filter_narrower(PlannerInfo *root, const IndexPath *keyed)
 
 /*
  * With a condition such as tenant = $1 on a key column, the plan is made for a tenant of average
- * size, and then used for the largest one, too. An index with that key column has a graph for each
- * tenant. Searching it is hardly slower than other plans even for few rows, while their time grows
- * in proportion to the tenant's rows. So its path gets a lower cost than all of them, unless
- * another condition is selective and has an index.
+ * size, and then used for the largest one, too. Searching the tenant's own graph is hardly slower
+ * than other plans even for few rows, while their time grows in proportion to the tenant's rows. So
+ * its path gets a lower cost than all of them, unless another condition is selective and has an
+ * index.
  */
 void
 prefer_keys(PlannerInfo *root, RelOptInfo *rel)
@@ -154,8 +153,8 @@ prefer_keys(PlannerInfo *root, RelOptInfo *rel)
 
 /*
  * Returns true if a vector scan that switches to pre-filtering can collect the rows that pass the
- * filter about as fast as the best path without a vector index. `in_join_node` says that the scan
- * is below a "Vector Join" node, whose pre-filter subplan collects the rows for it.
+ * filter about as fast as the exact plan. `in_join_node` says that the scan is below a join node,
+ * whose pre-filter subplan collects them.
  */
 static bool
 can_replace_exact(PlannerInfo *root, const Path *scan, bool in_join_node)
@@ -179,10 +178,9 @@ can_replace_exact(PlannerInfo *root, const Path *scan, bool in_join_node)
 }
 
 /*
- * Returns true if a path with ordered vector index scans takes at most a few times as long as the
- * exact plan (filter all rows, then sort) for any selectivity, because all its scans can switch to
- * pre-filtering. `in_join_node` says that `path` is below a "Vector Join" node, which can collect
- * the TIDs of the rows that pass the joins.
+ * Returns true if a search takes at most a few times as long as the exact plan for any selectivity,
+ * because all its scans can switch to pre-filtering. `in_join_node` says that `path` is below a
+ * join node.
  */
 static bool
 is_adaptive(PlannerInfo *root, const Path *path, bool in_join_node)
@@ -201,9 +199,8 @@ is_adaptive(PlannerInfo *root, const Path *path, bool in_join_node)
 }
 
 /*
- * Returns true if `search`, a path with an ordered vector index scan, should be chosen whatever the
- * row estimates are: its LIMIT is small for the table, and it stays fast if few rows pass the
- * filter.
+ * Returns true if `search` should be chosen whatever the row estimates are: its LIMIT is small for
+ * the table, and it stays fast if few rows pass the filter.
  */
 static bool
 is_preferred(PlannerInfo *root, const Path *search)
@@ -216,8 +213,8 @@ is_preferred(PlannerInfo *root, const Path *search)
 
 /*
  * Returns a private upper relation, by which prefer_note_search() passes data to prefer_search().
- * Its pathlist is NIL, or has the preferred vector index path and a dummy path with the total cost
- * of the best path without a vector index.
+ * Its pathlist is NIL, or has the preferred search and a dummy path with the total cost of the
+ * exact plan.
  */
 static RelOptInfo *
 noted_paths(PlannerInfo *root)
@@ -242,10 +239,7 @@ prefer_note_search(PlannerInfo *root, RelOptInfo *rel)
 	path->total_cost = Min(path->total_cost, exact->total_cost * MAX_TOTAL_FACTOR);
 	if (IS_OTHER_REL(rel))
 		return;
-	/*
-	 * Save only the cost of `exact`, the best path without a vector index: the planner frees that
-	 * path if a parallel one is cheaper.
-	 */
+	/* Save only the cost of `exact`: the planner frees that path if a parallel one is cheaper. */
 	costs = makeNode(Path);
 	costs->total_cost = exact->total_cost;
 	noted_paths(root)->pathlist = list_make2(path, costs);
@@ -261,9 +255,9 @@ prefer_score(PlannerInfo *root, Path *score, const Path *input, const Path *exac
 }
 
 /*
- * Returns a path that projects `search`, a path ordered by a vector index, to the columns of
- * `output`, with an incremental sort if further sort keys follow the distance. Returns NULL if the
- * query has set-returning or window functions, or if incremental sorts are disabled.
+ * Returns a path that projects `search` to the columns of `output`, with an incremental sort if
+ * further sort keys follow the distance. Returns NULL if the query has set-returning or window
+ * functions, or if incremental sorts are disabled.
  */
 static Path *
 sort_ties(PlannerInfo *root, Path *search, RelOptInfo *output)
@@ -308,8 +302,8 @@ prefer_search(PlannerInfo *root, const RelOptInfo *input, RelOptInfo *output)
 	most = jit_above_cost > 0 ? jit_above_cost / 2 : LAST_RESORT_COST;
 	/*
 	 * The plan cache chooses between generic and custom plans by cost. A generic plan that cannot
-	 * use an index for the filter may have to read the table, so charge it the cost of the best
-	 * path without a vector index.
+	 * use an index for the filter may have to read the table, so charge it the cost of the exact
+	 * plan.
 	 */
 	if (generic_plan_loses_index(root))
 		path->startup_cost = path->total_cost = ((Path *) lsecond(noted))->total_cost;

@@ -11,30 +11,29 @@
 /* prefer_search.c */
 
 /*
- * Makes sure that an index with key columns, such as (tenant, embedding), is used if the key's
- * value is unknown at planning time (tenant = $1), by lowering the cost of its path. Call it after
- * all other paths of the table have been added.
+ * Makes sure that an index with key columns is used if the key's value is unknown at planning time
+ * (tenant = $1), by lowering the cost of its path. Call it after all other paths of the table have
+ * been added.
  */
 extern void prefer_keys(PlannerInfo *root, RelOptInfo *rel);
 
 /*
- * If the best ordered vector index path of a table or a join has a small LIMIT and can switch to
- * pre-filtering while it runs, caps its costs relative to the best path without a vector index, and
- * saves it for prefer_search(). Call it after the paths of `rel` have been added.
+ * If the best search of a table or a join has a small LIMIT and can switch to pre-filtering while
+ * it runs, caps its costs relative to the exact plan, and saves it for prefer_search(). Call it
+ * after the paths of `rel` have been added.
  */
 extern void prefer_note_search(PlannerInfo *root, RelOptInfo *rel);
 
 /*
- * Makes `score`, a path that uses a vector index for an ORDER BY such as distance + 0.1 * price,
- * cheaper than `exact`, which scores and sorts all rows. Does so only if its vector search `input`
+ * Makes `score`, the path of a score node, cheaper than `exact`. Does so only if its search `input`
  * can switch to pre-filtering, because wrong row estimates then do little harm.
  */
 extern void prefer_score(PlannerInfo *root, Path *score, const Path *input, const Path *exact);
 
 /*
- * If prefer_note_search() has saved an ordered vector index path for this query level, makes it the
- * only path of `output`, whatever number of rows the planner expects. `output` is the last upper
- * relation that sorts the rows (ORDER BY, or a window), and `input` is the relation that it reads.
+ * If prefer_note_search() has saved a search for this query level, makes it the only path of
+ * `output`, whatever number of rows the planner expects. `output` is the last upper relation that
+ * sorts the rows (ORDER BY, or a window), and `input` is the relation that it reads.
  */
 extern void prefer_search(PlannerInfo *root, const RelOptInfo *input, RelOptInfo *output);
 

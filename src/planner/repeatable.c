@@ -17,10 +17,7 @@
 #include "planner/replan.h"
 #include "planner/searches.h"
 
-/*
- * State of a walk that checks whether a query level and its subqueries can safely run twice, as
- * when a vector search falls back to an exact plan.
- */
+/* State of a walk that checks whether a query level and its subqueries can safely run twice. */
 typedef struct LevelWalk
 {
 	PlannerInfo *root; /* the level that is being examined */

@@ -60,11 +60,11 @@ extern void replan_end(Replan *replan);
 /* repeatable.c */
 
 /*
- * Returns true if it is safe to evaluate a query level's expressions twice in one execution, as by
- * a vector index plan and then by its fallback plan: neither the level nor its SubPlans have
- * volatile functions or row locks, and the SubPlans read only inputs that give the same rows each
- * time. Also returns false if a hashed subquery depends on values of an outer query: each plan
- * would have its own hash table, and only the first plan that runs would notice a new value.
+ * Returns true if it is safe to evaluate a query level's expressions twice in one execution:
+ * neither the level nor its SubPlans have volatile functions or row locks, and the SubPlans read
+ * only inputs that give the same rows each time. Also returns false if a hashed subquery depends on
+ * values of an outer query: each plan would have its own hash table, and only the first plan that
+ * runs would notice a new value.
  */
 extern bool repeatable_expressions(PlannerInfo *root);
 
@@ -76,9 +76,8 @@ extern bool repeatable_expressions(PlannerInfo *root);
 extern bool repeatable_filter(PlannerInfo *root, const Path *scan);
 
 /*
- * Returns the base relations of a query level that must not be read twice in one execution (as by a
- * vector index plan and then by its fallback plan), because they might return other rows or have
- * side effects: foreign tables and TABLESAMPLE, for example.
+ * Returns the base relations of a query level that must not be read twice in one execution, because
+ * they might return other rows or have side effects: foreign tables and TABLESAMPLE, for example.
  */
 extern Relids unrepeatable_tables(PlannerInfo *root);
 

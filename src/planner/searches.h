@@ -1,6 +1,5 @@
 /*
- * searches.h: recognizes paths that return the rows of a vector index, in its order. Such a path,
- * including any joins and other nodes above the scan that keep the order, is called a search.
+ * searches.h: recognizes searches among the planner's paths.
  */
 #ifndef HNSWC_SEARCHES_H
 #define HNSWC_SEARCHES_H
@@ -19,10 +18,7 @@ top_relids(const RelOptInfo *rel)
 	return IS_OTHER_REL(rel) ? rel->top_parent_relids : rel->relids;
 }
 
-/*
- * Returns true for the path of a "Vector Join": our custom node above the joins that filter the
- * rows of a vector index scan (join/join.h).
- */
+/* Returns true for the path of a join node (join/join.h). */
 extern bool search_is_join_node(const Path *path);
 
 /*
@@ -39,16 +35,12 @@ extern List *search_inputs(const Path *path);
 extern double search_table_rows(const Path *path);
 
 /*
- * Among a relation's paths that get their order from a vector index scan, returns the one that
- * fills the LIMIT at the lowest cost, or NULL. Ignores paths with the penalty LAST_RESORT_COST,
- * which are for use only if all others are disabled.
+ * Returns the search among a relation's paths that fills the LIMIT at the lowest cost, or NULL.
+ * Ignores last resorts.
  */
 extern Path *search_best_path(const PlannerInfo *root, const RelOptInfo *rel);
 
-/*
- * Returns a relation's cheapest unparameterized path that does not get its order from a vector
- * index scan, or NULL.
- */
+/* Returns a relation's cheapest unparameterized path that is not a search, or NULL. */
 extern const Path *search_exact_path(const RelOptInfo *rel);
 
 #endif /* HNSWC_SEARCHES_H */

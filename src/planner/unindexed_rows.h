@@ -29,7 +29,7 @@ extern bool unindexed_none(PlannerInfo *root, const IndexOptInfo *index, OpExpr 
 /*
  * Passes the flag LEFT_OUT_NULLS_FAIL or LEFT_OUT_ZEROS_FAIL to an index scan, in the `location`
  * field of its ORDER BY operator `distance`, if the table's conditions or constraints exclude null
- * or zero vectors. The scan then need not look in the table for such rows, which the index lacks.
+ * or zero vectors. The scan then need not look in the table for such rows.
  */
 extern void unindexed_mark_excluded(PlannerInfo *root, const RelOptInfo *rel, OpExpr *distance);
 

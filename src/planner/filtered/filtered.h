@@ -20,10 +20,7 @@
 
 #define FILTERED_SCAN_NAME "Filtered Vector Scan"
 
-/*
- * Values of hnswc.filtered_scan: whether the planner may filter a vector index scan by a bitmap
- * from other indexes.
- */
+/* Values of hnswc.filtered_scan: whether the planner may use filtered scans. */
 typedef enum FilteredScanUse
 {
 	FILTERED_SCAN_OFF,
@@ -37,9 +34,9 @@ extern int hnsw_filtered_scan; /* value of hnswc.filtered_scan, a FilteredScanUs
 extern void filtered_init(void);
 
 /*
- * Adds a path for a bitmap-filtered scan of each vector index of `rel` that provides the query's
- * order, if other indexes can build a bitmap for the WHERE conditions. The path replaces the
- * index's ordinary IndexPaths.
+ * Adds a path for a filtered scan of each vector index of `rel` that provides the query's order, if
+ * other indexes can build a bitmap for the WHERE conditions. The path replaces the index's ordinary
+ * IndexPaths.
  */
 extern void filtered_paths_add(PlannerInfo *root, RelOptInfo *rel);
 
@@ -68,20 +65,18 @@ extern Expr *filtered_optional_condition(const PlannerInfo *root, const RelOptIn
 extern List *filtered_guarded_conditions(const PlannerInfo *root, const RelOptInfo *rel);
 
 /*
- * Sets the costs of `path`, a vector index scan restricted to the rows in `bitmap`. `plain` is the
- * path for the vector index alone. `use` is path_use() of `plain`, and tells whether `path` gets
- * a cost penalty because the query needs all rows, which an approximate index may not find. Defined
- * in planner/cost.c.
+ * Sets the costs of `path`, a filtered scan with `bitmap`. `plain` is the path for the vector index
+ * alone. `use` is path_use() of `plain`, and tells whether `path` gets a cost penalty. Defined in
+ * planner/cost.c.
  */
 extern void filtered_cost(PlannerInfo *root, const IndexPath *plain, Path *bitmap, PathUse use,
 						  Path *path);
 
 /*
- * Plan and path methods of a filtered scan: a vector index scan restricted to the rows in a bitmap
- * from other indexes. In the CustomScan, custom_private has the vector index's OID, and
- * custom_plans has a plan for each bitmap. custom_exprs has three items: the distance (an OpExpr
- * with the indexed expression on the left), the list of the bitmap's conditions, and the list of
- * guards.
+ * Plan and path methods of a filtered scan. In the CustomScan, custom_private has the vector
+ * index's OID, and custom_plans has a plan for each bitmap. custom_exprs has three items: the
+ * distance (an OpExpr with the indexed expression on the left), the list of the bitmap's
+ * conditions, and the list of guards.
  *
  * A guard is an expression without columns, such as $1 IS NOT NULL. Bitmap i may be used only if
  * guard i is true; bitmaps after the last guard are always usable. If there are several bitmaps, or

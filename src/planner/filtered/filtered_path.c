@@ -32,9 +32,9 @@
 #include "query/expression.h"
 
 /*
- * Maximum number of btrees that a filtered vector index scan reads alternately to find the one with
- * the fewest matching rows. Btrees for optional filters, such as `$1 IS NULL OR owner = $1`, do not
- * count. Each btree adds up to 10 % to the time of a search.
+ * Maximum number of btrees that a filtered scan reads alternately to find the one with the fewest
+ * matching rows. Btrees for optional filters, such as `$1 IS NULL OR owner = $1`, do not count.
+ * Each btree adds up to 10 % to the time of a search.
  */
 #define MAX_BTREES 3
 
@@ -169,9 +169,9 @@ other_btrees(PlannerInfo *root, const RelOptInfo *rel, BitmapChoice *bitmap, Lis
 
 /*
  * Returns the alternative bitmaps (BitmapChoice) from which a filtered scan can learn which rows of
- * `rel` pass WHERE. First come those for optional filters such as `$1 IS NULL OR owner = $1`, by
- * increasing number of rows. Then comes the bitmap that PostgreSQL would choose, if any, and then
- * btree scans for conditions that PostgreSQL's bitmap does not use.
+ * `rel` pass WHERE. First come those for optional filters, by increasing number of rows. Then comes
+ * the bitmap that PostgreSQL would choose, if any, and then btree scans for conditions that
+ * PostgreSQL's bitmap does not use.
  */
 static List *
 find_bitmaps(PlannerInfo *root, const RelOptInfo *rel)
@@ -241,9 +241,9 @@ bitmap_conditions(const Path *path)
 }
 
 /*
- * PlanCustomPath callback: makes the CustomScan that filters a vector index scan by a bitmap.
- * `plans` has a BitmapHeapScan for each bitmap that the executor may choose. The heap scans are
- * dropped, and their children, which build the bitmaps, become children of the CustomScan.
+ * PlanCustomPath callback: makes the CustomScan of a filtered scan. `plans` has a BitmapHeapScan
+ * for each bitmap that the executor may choose. The heap scans are dropped, and their children,
+ * which build the bitmaps, become children of the CustomScan.
  */
 static Plan *
 filtered_plan(PlannerInfo *root, RelOptInfo *rel, struct CustomPath *path, List *tlist,
@@ -253,8 +253,7 @@ filtered_plan(PlannerInfo *root, RelOptInfo *rel, struct CustomPath *path, List 
 	List *guards = lthird(path->custom_private);
 	/*
 	 * Position in `plans` of the bitmap that PostgreSQL itself would choose, if any. Before it come
-	 * the bitmaps for optional filters such as `$1 IS NULL OR owner = $1`, each with an entry in
-	 * `guards` that tells at run time whether the filter applies.
+	 * the bitmaps for optional filters, each with an entry in `guards`.
 	 */
 	int usual = list_length(guards);
 	List *conditions = NIL;
@@ -296,9 +295,8 @@ static const CustomPathMethods filtered_path_methods = {
 
 /*
  * Adds a filtered scan path that combines `plain`, the path for a vector index alone, with a list
- * of BitmapChoices. Does nothing if path_use() forbids the index because it may miss rows that the
- * query needs. Removes the index's plain paths: they have no advantage, because a filtered scan
- * builds its bitmap only on demand.
+ * of BitmapChoices. Does nothing if path_use() forbids the index. Removes the index's plain paths:
+ * they have no advantage, because a filtered scan builds its bitmap only on demand.
  */
 static void
 add_filtered_path(PlannerInfo *root, RelOptInfo *rel, IndexPath *plain, const List *bitmaps)
@@ -378,8 +376,8 @@ filtered_paths_add(PlannerInfo *root, RelOptInfo *rel)
 		IndexPath *plain;
 
 		/*
-		 * Among others, skip indexes that have columns before the vector, such as (tenant, v). They
-		 * already filter by those columns, because they search each tenant's rows separately.
+		 * Among others, skip indexes that have key columns. They already filter by those columns,
+		 * because they search each tenant's rows separately.
 		 */
 		if (!handler_owns_index(info) || handler_vector_column(info) > 0 ||
 			(info->indpred != NIL && !info->predOK) || !is_predicate_safe(info))

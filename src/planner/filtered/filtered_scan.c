@@ -1,6 +1,5 @@
 /*
- * filtered_scan.c: the executor node of a filtered scan, which returns the rows of a bitmap in the
- * order of a distance.
+ * filtered_scan.c: the executor node of a filtered scan.
  *
  * The node runs a scan of a vector index and gives it a RowFilter (scan/filter.h), through which
  * the index scan can request the TID set: the TIDs of the rows that pass the bitmap's conditions. A
@@ -42,10 +41,7 @@
 #include "utils/rel.h"
 #include "utils/ruleutils.h"
 
-/*
- * Number of TIDs that read_btrees() reads from one btree before it switches to the next. It
- * alternates between the btrees to find the one with the fewest matching rows.
- */
+/* Number of TIDs that read_btrees() reads from one btree before it switches to the next. */
 #define ROWS_PER_TURN 128
 
 /* A child of the filtered scan: a bitmap plan that can supply the TIDs of matching rows. */
@@ -61,7 +57,7 @@ typedef struct Child
 	IndexScanDesc btree; /* direct scan of the child's btree; NULL until read_btree() opens it */
 } Child;
 
-/* Executor state of a vector index scan that other indexes restrict to the rows matching WHERE. */
+/* Executor state of a filtered scan. */
 typedef struct FilteredScanState
 {
 	CustomScanState css; /* has to be the first field */
@@ -71,9 +67,8 @@ typedef struct FilteredScanState
 	IndexScanDesc scan; /* scan of the vector index; NULL until the first row is fetched */
 	bool started;       /* the scan has been started since the last rescan */
 	/*
-	 * ExprStates that tell whether optional filters apply: for `$1 IS NULL OR owner = $1`, the test
-	 * that $1 is not null. The bitmap plan children[i] may be used only if test i is true. Children
-	 * beyond the end of this list are for conditions that always apply.
+	 * ExprStates of the guards (filtered.h). The bitmap plan children[i] may be used only if guard
+	 * i is true. Children beyond the end of this list are for conditions that always apply.
 	 */
 	List *guards;
 	Child *children;
@@ -133,8 +128,7 @@ distance_of(const CustomScan *plan)
 
 /*
  * Returns the WHERE conditions that the bitmap stands for, to recheck rows. Returns NIL if run-time
- * parameters decide which child bitmap plan applies, as for `$1 IS NULL OR owner = $1`; the node's
- * qual then has all conditions.
+ * parameters decide which child bitmap plan applies; the node's qual then has all conditions.
  */
 static List *
 conditions_of(const CustomScan *plan)
@@ -338,9 +332,8 @@ collect_rows(RowFilter *filter, IndexScanDesc scan, double most)
 	else
 	{
 		/*
-		 * With guards (tests of parameters that select the child), a rescan may switch back to a
-		 * child that has already run. Rescan that child explicitly, because the executor does so
-		 * only if the child's own parameters have changed.
+		 * With guards, a rescan may switch back to a child that has already run. Rescan that child
+		 * explicitly, because the executor does so only if the child's own parameters have changed.
 		 */
 		if (node->guards != NIL)
 			ExecReScan(node->first->plan);
@@ -351,8 +344,7 @@ collect_rows(RowFilter *filter, IndexScanDesc scan, double most)
 }
 
 /*
- * Sets is_usable of each child bitmap plan by evaluating its guard: for `$1 IS NULL OR owner = $1`,
- * the bitmap of `owner = $1` is usable only if $1 is not null. Returns true if is_usable has
+ * Sets is_usable of each child bitmap plan by evaluating its guard. Returns true if is_usable has
  * changed for any child.
  */
 static bool
@@ -377,9 +369,8 @@ test_guards(FilteredScanState *node)
 
 /*
  * Discards the TIDs collected from the child bitmap plans, and sets node->filter up to collect them
- * again on demand. Row count and cost are estimated from the first child whose condition is not
- * turned off by a parameter, as `$1 IS NULL OR owner = $1` is by a null $1. If there is none, the
- * vector index is searched without a bitmap.
+ * again on demand. Row count and cost are estimated from the first usable child. If there is none,
+ * the vector index is searched without a bitmap.
  */
 static void
 reset_filter(FilteredScanState *node)

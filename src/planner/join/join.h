@@ -35,12 +35,11 @@
 /* join_path.c */
 
 /*
- * If the joins may drop rows and can safely run twice, replaces the paths of `join` that get their
- * order from a vector index by a "Vector Join" path, which runs the joins a second time to
- * pre-filter the scan. Only removes those paths, so that all rows are joined and sorted, if the
- * nested loops for `rows` result rows alone would cost more than that. Joins that cannot run twice
- * keep their paths, and PostgreSQL chooses by cost. In all cases, a table's own conditions are then
- * tested before join conditions that may raise an error. `join` must have such an ordered path.
+ * If the joins may drop rows and can safely run twice, replaces the searches among the paths of
+ * `join` by the path of a join node. Only removes them, so that all rows are joined and sorted, if
+ * the nested loops for `rows` result rows alone would cost more than that. Joins that cannot run
+ * twice keep their paths, and PostgreSQL chooses by cost. In all cases, a table's own conditions
+ * are then tested before join conditions that may raise an error. `join` must have a search.
  */
 extern void join_path_add(PlannerInfo *root, RelOptInfo *join, double rows);
 
@@ -90,10 +89,7 @@ extern const CustomScanMethods join_scan_methods;
 
 /* join_prefilter.c */
 
-/*
- * A running pre-filter subplan, and the TIDs that it has collected until now: those of the searched
- * table's rows that pass the joins.
- */
+/* A running pre-filter subplan, and the TIDs that it has collected until now. */
 typedef struct Prefilter
 {
 	PlanState *plan;
@@ -109,9 +105,8 @@ typedef struct Prefilter
 } Prefilter;
 
 /*
- * The progress of the vector index scan below a "Vector Join" node, from which join_prefilter_run()
- * decides how much work to spend on collecting the TIDs of the rows that pass the joins. Costs are
- * in visited graph nodes (scan/strategy.h).
+ * The progress of the search, from which join_prefilter_run() decides how much work the pre-filter
+ * subplan may do. Costs are in visited graph nodes (scan/strategy.h).
  */
 typedef struct SearchProgress
 {
@@ -124,16 +119,14 @@ typedef struct SearchProgress
 } SearchProgress;
 
 /*
- * Discards the collected TIDs and the counted work. `required` has the PlanStates of the joined
- * tables to test for being empty, in which case no row passes the joins. The caller has to rescan
- * them and the pre-filter subplan.
+ * Discards the collected TIDs and the counted work. `required` has the PlanStates of the required
+ * inputs. The caller has to rescan them and the pre-filter subplan.
  */
 extern void join_prefilter_reset(Prefilter *prefilter, const List *required);
 
 /*
- * Resumes the pre-filter subplan, which collects the TIDs of the rows that pass the joins. It runs
- * until it ends or has used up a budget that grows with the work of the vector search. Sets
- * prefilter->is_complete once all TIDs are collected.
+ * Resumes the pre-filter subplan. It runs until it ends or has used up a budget that grows with the
+ * work of the vector search. Sets prefilter->is_complete once all TIDs are collected.
  */
 extern void join_prefilter_run(Prefilter *prefilter, const SearchProgress *search);
 

@@ -25,15 +25,14 @@
  */
 #define UNIQUE_LOOKUP_FACTOR 2
 /*
- * Planner cost of computing a row's distance and sorting the row, in a plan without a vector index:
- * about 0.5 microseconds.
+ * Planner cost of computing a row's distance and sorting the row, in the exact plan: about 0.5
+ * microseconds.
  */
 #define SORTED_ROW_COST (10 * cpu_tuple_cost)
 
 /*
  * Callback of replan_table() that makes PostgreSQL's standard paths for a joined table. Among
- * lookups of similar cost it keeps the one in a unique index, which reads one row even if the
- * estimates are wrong.
+ * lookups of similar cost it keeps the one in a unique index: see UNIQUE_LOOKUP_FACTOR.
  */
 static bool
 add_lookup_paths(Replan *replan, RelOptInfo *rel)
@@ -103,9 +102,9 @@ keep_access_cost(PlannerInfo *root, Path *lookup)
 }
 
 /*
- * Takes back the penalty that join_lookup_path() has added to the unparameterized paths in `scans`
- * to favor index lookups, from each of them in the tree `path` and from the nodes above them.
- * Returns the amount that was subtracted from `path` itself.
+ * Takes back the penalty that join_lookup_path() has added to the unparameterized paths in `scans`,
+ * from each of them in the tree `path` and from the nodes above them. Returns the amount that was
+ * subtracted from `path` itself.
  */
 static Cost
 remove_penalty(Path *path, const List *scans, Cost penalty)
@@ -220,9 +219,8 @@ join_lookups_cost_more(PlannerInfo *root, const Path *path, double rows, const P
 			((const MaterialPath *) inner)->subpath->pathtype == T_SeqScan)
 			factor = inner->parent->tuples / inner->rows;
 		/*
-		 * Assume that the plan without a vector index sorts at least as many rows as this inner
-		 * side has. Without statistics, the planner's estimate for the join does not grow with the
-		 * inner side.
+		 * Assume that the exact plan sorts at least as many rows as this inner side has. Without
+		 * statistics, the planner's estimate for the join does not grow with the inner side.
 		 */
 		sorted_rows = Max(sorted_rows, inner->rows) * factor;
 		if (inner->param_info == NULL || lookup > inner->rows * MAX_LOOKUP_COST)

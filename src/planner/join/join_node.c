@@ -22,16 +22,15 @@
 #include "utils/tuplestore.h"
 
 /*
- * The pre-filter subplan, which collects the TIDs of the rows that pass the joins, may resume
- * whenever the work of the vector search has grown by this factor. It may also resume each time
- * before the scan searches the index for another batch of candidates.
+ * The pre-filter subplan may resume whenever the work of the vector search has grown by this
+ * factor. It may also resume each time before the scan searches the index for another batch of
+ * candidates.
  */
 #define TURN_GROWTH 1.25
 
 /*
- * Rows and work of the current vector search, which determine the budget of the pre-filter subplan
- * (it collects the TIDs of rows that pass the joins). A rescan resets the counts. The unit of cost
- * is one visit of a graph node (scan/strategy.h).
+ * Rows and work of the current vector search, which determine the budget of the pre-filter subplan.
+ * A rescan resets the counts. The unit of cost is one visit of a graph node (scan/strategy.h).
  */
 typedef struct JoinCounts
 {
@@ -57,8 +56,7 @@ typedef struct JoinedRow
 } JoinedRow;
 
 /*
- * Executor state of a Vector Join node, which returns the nearest rows that pass joins (see
- * join.h). `input` is the vector index scan with the nested loops above it.
+ * Executor state of a join node. `input` is the vector index scan with the nested loops above it.
  */
 typedef struct JoinNode
 {
@@ -70,8 +68,8 @@ typedef struct JoinNode
 	JoinedRow row;
 	/*
 	 * The LIMIT, without the OFFSET. It affects when the search switches from post-filtering to
-	 * considering only the rows that are known to pass the joins. For consistent pagination, that
-	 * has to happen at the same point for every OFFSET.
+	 * using the TID set. For consistent pagination, that has to happen at the same point for every
+	 * OFFSET.
 	 */
 	double limit;
 	bool is_started; /* a row has been asked for since the last rescan */
@@ -114,8 +112,7 @@ end_row(JoinFilter *filter)
 
 /*
  * Estimates the selectivity of the joins and the remaining cost of the vector search, from the rows
- * tested until now. Then lets the pre-filter subplan collect more TIDs of rows that pass the joins,
- * within a budget based on these estimates.
+ * tested until now. Then lets the pre-filter subplan run, within a budget based on these estimates.
  */
 static void
 take_turn(JoinNode *node, ScanReport report)
@@ -156,8 +153,7 @@ take_turn(JoinNode *node, ScanReport report)
 /*
  * Implements JoinFilter.report: adds up a vector scan's work. If the scan is about to search for
  * another batch of candidates, or the work has grown by the factor TURN_GROWTH, lets the pre-filter
- * subplan collect more TIDs of rows that pass the joins. Returns the TID set for `table` once the
- * subplan has ended, otherwise NULL.
+ * subplan take a turn. Returns the TID set for `table` once the subplan has ended, otherwise NULL.
  */
 static const TidSet *
 receive_report(JoinFilter *filter, ScanReport report, PageReader *table)
@@ -276,7 +272,7 @@ sort_first_rows(JoinNode *node, double wanted)
 
 /*
  * Starts reading the joined rows of the vector index scan, and sorts the first LIMIT + OFFSET,
- * unless a node above sorts them by a score (an expression of the distance and other columns).
+ * unless a node above sorts them by a score.
  */
 static void
 start_search(JoinNode *node)
@@ -293,8 +289,8 @@ start_search(JoinNode *node)
 	if (node->is_scored)
 		return;
 	/*
-	 * Allow prechecks (rows sent through the joins before their vector is read) only during this
-	 * call. The scan keeps a TOAST table open meanwhile, which is not allowed in an idle cursor.
+	 * Allow prechecks only during this call. The scan keeps a TOAST table open meanwhile, which is
+	 * not allowed in an idle cursor.
 	 */
 	node->filter.allows_prechecks = true;
 	sort_first_rows(node, node->limit + running_offset(&above));

@@ -3,8 +3,7 @@
  *
  * One statement serves users who see all rows and users who see none, so no estimate is right. Each
  * of the node's plans is made for the case in which it does the work: the search with its lookups
- * for many rows that pass, and the pre-filter subplan, which collects the TIDs of all rows that
- * pass the joins, for few.
+ * for many rows that pass, and the pre-filter subplan for few.
  */
 #include "postgres.h"
 
@@ -39,21 +38,20 @@
 
 /*
  * If a nested loop's inner index scan reads at least this number of rows, rejecting a row by that
- * join takes longer than getting one more row from the vector index. So the subplan that collects
- * TIDs for pre-filtering omits the join: see without_long_lookups().
+ * join takes longer than getting one more row from the vector index. So the pre-filter subplan
+ * omits the join: see without_long_lookups().
  */
 #define LONG_LOOKUP_ROWS 10
 /*
- * Penalty factor for a sequential scan of the table with the vector index in the pre-filter
- * subplan, which collects the rows that pass the joins. Pre-filtering pays only if at most about 5
- * % of the rows pass, so plan for that case even if the planner expects all to pass.
+ * Penalty factor for a sequential scan of the searched table in the pre-filter subplan.
+ * Pre-filtering pays only if at most about 5 % of the rows pass, so plan for that case even if the
+ * planner expects all to pass.
  */
 #define WHOLE_TABLE_FACTOR 20
 /*
- * Penalty factor for unfiltered scans of whole joined tables in the pre-filter subplan, which
- * collects the rows that pass the joins. It favors index lookups, between which the subplan can
- * pause to let the vector search continue. It is a power of two, so that dividing by it restores
- * the costs exactly.
+ * Penalty factor for unfiltered scans of whole joined tables in the pre-filter subplan. It favors
+ * index lookups, between which the subplan can pause to let the vector search continue. It is a
+ * power of two, so that dividing by it restores the costs exactly.
  */
 #define WHOLE_JOINED_FACTOR 4.0
 
@@ -207,12 +205,11 @@ test_own_conditions_first(const PlannerInfo *root)
 }
 
 /*
- * Returns the RestrictInfos of `rel`, the table with the vector index, that the subplan collecting
- * TIDs for pre-filtering omits to avoid computing distances: conditions on a distance, and with
- * them all others that may raise an error, since a distance condition might have kept the failing
- * rows from them. Row-level security policies are never left out. Returns NIL if an expression in
- * the joins may raise an error, because any condition might be what keeps the failing rows from the
- * joins.
+ * Returns the RestrictInfos of `rel`, the searched table, that the pre-filter subplan omits to
+ * avoid computing distances: conditions on a distance, and with them all others that may raise an
+ * error, since a distance condition might have kept the failing rows from them. Row-level security
+ * policies are never left out. Returns NIL if an expression in the joins may raise an error,
+ * because any condition might be what keeps the failing rows from the joins.
  */
 static List *
 costly_conditions(const PlannerInfo *root, const RelOptInfo *rel)
@@ -236,8 +233,7 @@ costly_conditions(const PlannerInfo *root, const RelOptInfo *rel)
 
 /*
  * If `path` is a bitmap scan of one btree, returns the plain index scan instead, otherwise `path`.
- * The pre-filter subplan, which collects the rows that pass the joins, runs alternately with the
- * vector search. It can pause after any row of a plain scan, but not while it builds a bitmap.
+ * The pre-filter subplan can pause after any row of a plain scan, but not while it builds a bitmap.
  */
 static Path *
 without_bitmap(Path *path)
@@ -252,9 +248,9 @@ without_bitmap(Path *path)
 }
 
 /*
- * Callback of replan_table() for the table with the vector index. Makes its paths for the
- * pre-filter subplan, which collects the rows that pass the joins. They are unordered, omit
- * conditions on a distance if that is safe, and have a penalty on the sequential scan.
+ * Callback of replan_table() for the searched table. Makes its paths for the pre-filter subplan.
+ * They are unordered, omit conditions on a distance if that is safe, and have a penalty on the
+ * sequential scan.
  */
 static bool
 add_prefilter_paths(Replan *replan, RelOptInfo *rel)
@@ -296,9 +292,9 @@ add_prefilter_paths(Replan *replan, RelOptInfo *rel)
 }
 
 /*
- * Returns the target of `rel`, the table with the vector index, in the subplan that collects TIDs
- * for pre-filtering: the columns that the joins need, and `result`, the Vars that the subplan
- * returns. Changes rel->attr_needed until replan_end(), so that the joins pass `result` on.
+ * Returns the target of `rel`, the searched table, in the pre-filter subplan: the columns that the
+ * joins need, and `result`, the Vars that the subplan returns. Changes rel->attr_needed until
+ * replan_end(), so that the joins pass `result` on.
  */
 static PathTarget *
 prefilter_columns(Replan *replan, RelOptInfo *rel, const List *result)
@@ -358,10 +354,10 @@ scale_whole_scans(const PlannerInfo *root, const RelOptInfo *searched, double fa
 }
 
 /*
- * Returns the path of a pre-filter subplan (which collects the rows of `table` that pass the joins)
- * without its topmost nested loops whose inner index scans each read LONG_LOOKUP_ROWS rows or more.
- * The subplan may then also return rows that these joins would drop. The result stays correct,
- * because the rows that the vector scan returns still go through all joins.
+ * Returns the path of a pre-filter subplan without its topmost nested loops whose inner index scans
+ * each read LONG_LOOKUP_ROWS rows or more. The subplan may then also return rows that these joins
+ * would drop. The result stays correct, because the rows that the vector scan returns still go
+ * through all joins.
  */
 static Path *
 without_long_lookups(Path *path, const RelOptInfo *table)
@@ -417,10 +413,9 @@ required_inputs(const PlannerInfo *root, const RelOptInfo *table, const Path *pr
 
 /*
  * Plans the pre-filter subplan, which returns ctid and tableoid of the rows of `table` that pass
- * the joins. Returns its path followed by those of required_inputs() (join inputs that prove the
- * result empty if they have no row), or NIL if no subplan is possible. The subplan omits the tables
- * `skipped`, which must not be read twice, and as many as it can of `fetched`, the left-joined
- * tables that only supply columns.
+ * the joins. Returns its path followed by those of required_inputs(), or NIL if no subplan is
+ * possible. The subplan omits the tables `skipped`, which must not be read twice, and as many as it
+ * can of `fetched`, the left-joined tables that only supply columns.
  */
 static List *
 prefilter_paths(PlannerInfo *root, RelOptInfo *table, Relids skipped, Relids fetched)
@@ -477,8 +472,7 @@ prefilter_paths(PlannerInfo *root, RelOptInfo *table, Relids skipped, Relids fet
 
 /*
  * Returns the tables that a path left-joins without a filter on the result. They only supply
- * columns and cannot drop rows, so the subplan that collects TIDs for pre-filtering does not need
- * them.
+ * columns and cannot drop rows, so the pre-filter subplan does not need them.
  */
 static Relids
 fetched_tables(const PlannerInfo *root, const Path *path)
@@ -517,9 +511,8 @@ static const CustomPathMethods join_path_methods = {
 };
 
 /*
- * Returns the CustomPath of a Vector Join, which can restrict a vector scan to the rows that pass
- * the joins. `search` is the vector scan, `lookups` the nested loops above that scan, and
- * `prefilter` the list of paths from prefilter_paths().
+ * Returns the CustomPath of a join node. `search` is the vector scan, `lookups` the nested loops
+ * above that scan, and `prefilter` the list of paths from prefilter_paths().
  */
 static Path *
 make_path(PlannerInfo *root, RelOptInfo *join, const Path *search, Path *lookups, List *prefilter)

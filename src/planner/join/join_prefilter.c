@@ -1,7 +1,6 @@
 /*
- * join_prefilter.c: runs a join node's pre-filter subplan, which collects the TIDs of the searched
- * table's rows that pass the joins. It alternates with the vector search, because it is not known
- * in advance which of the two ends first.
+ * join_prefilter.c: runs a join node's pre-filter subplan. It alternates with the vector search,
+ * because it is not known in advance which of the two ends first.
  *
  * Work is counted in rows and buffers, not in time, so that a query always finds the same rows. The
  * unit is one visited graph node (scan/strategy.h). The subplan can pause only when it returns a
@@ -25,9 +24,8 @@
 #include "utils/rel.h"
 
 /*
- * The pre-filter subplan collects the TIDs of the rows that pass the joins, in turns with the
- * vector search. This is its budget if it is expected to be cheaper than continuing the search, as
- * a multiple of the search's work until now. It is FAVORED_SHARE at first. It drops to
+ * Budget of the pre-filter subplan if it is expected to be cheaper than continuing the search, as a
+ * multiple of the search's work until now. It is FAVORED_SHARE at first. It drops to
  * LARGE_TID_SET_SHARE once the TID set has the fraction LARGE_TID_SET of the table's rows, because
  * the search should then soon find rows that pass. `bench/run joins` shows the effects of these
  * values.
@@ -41,9 +39,9 @@
  */
 #define HEAD_START 10000
 /*
- * Fraction of the vector search's remaining cost that is saved once the TIDs of all rows that pass
- * the joins are known. The scan still has to search the index for these rows (inline filter), or to
- * compute all their distances.
+ * Fraction of the vector search's remaining cost that is saved once the TID set is complete. The
+ * scan still has to search the index for its rows (inline filter), or to compute all their
+ * distances.
  */
 #define SAVED_SHARE 0.4
 /* Cost of a row that a plan node returns or filters out, in visited graph nodes. */
@@ -65,10 +63,7 @@ typedef struct TableRows
 	bool has_hot_roots; /* `rows` has HOT chain roots, as indexes do, and needs no conversion */
 } TableRows;
 
-/*
- * State of add_blocking_work(), which estimates the work that a plan may do without returning a
- * row. The plan cannot be paused during that work.
- */
+/* State of add_blocking_work(). */
 typedef struct BlockingWork
 {
 	double selectivity; /* fraction of a table that an index scan is assumed to read */
@@ -79,8 +74,8 @@ typedef struct BlockingWork
 
 /*
  * Returns true if a plan node is assumed to be a vector index scan. Such a scan reports its own
- * work to the Vector Join node above it (JoinFilter.report), so its rows must not be counted again
- * as work of the joins.
+ * work to the join node above it (JoinFilter.report), so its rows must not be counted again as work
+ * of the joins.
  */
 static bool
 is_search(const Plan *plan)
@@ -132,9 +127,9 @@ reads_whole_table(const Plan *scan)
 }
 
 /*
- * A tree walker that estimates the work that a plan may do without returning a row, by adding the
- * costs of its scans to a BlockingWork. The inner side of a parameterized nested loop adds no cost,
- * because it runs for one outer row at a time.
+ * A tree walker for join_blocking_cost() that adds the costs of a plan's scans to a BlockingWork.
+ * The inner side of a parameterized nested loop adds no cost, because it runs for one outer row at
+ * a time.
  */
 static bool
 add_blocking_work(PlanState *node, void *arg)
@@ -229,7 +224,7 @@ read_rows(Prefilter *prefilter)
 		if (prefilter->is_complete)
 			return;
 		slot_getallattrs(slot);
-		/* ctid is not null: the table with the vector index is never on a join's nullable side */
+		/* ctid is not null: the searched table is never on a join's nullable side */
 		Assert(!slot->tts_isnull[0]);
 		tidset_add(rows_of(prefilter, DatumGetObjectId(slot->tts_values[1]))->rows,
 				   (ItemPointer) DatumGetPointer(slot->tts_values[0]));
@@ -238,10 +233,9 @@ read_rows(Prefilter *prefilter)
 }
 
 /*
- * Returns true if the top node of a pre-filter subplan, which collects the TIDs of the rows that
- * pass the joins, is a nested loop that looks up join keys in a btree of the table with the vector
- * index, with no further conditions. read_btree() can then take the TIDs from that btree without
- * visiting the heap.
+ * Returns true if the top node of a pre-filter subplan is a nested loop that looks up join keys in
+ * a btree of the searched table, with no further conditions. read_btree() can then take the TIDs
+ * from that btree without visiting the heap.
  */
 static bool
 ends_with_btree(const PlanState *plan)
@@ -321,10 +315,7 @@ read_btree(Prefilter *prefilter)
 	prefilter->work += n * COST_OF_BTREE_ROW;
 }
 
-/*
- * Runs the pre-filter subplan until it ends, or its cost over all calls reaches `budget`. The unit
- * is the cost of visiting one graph node.
- */
+/* Runs the pre-filter subplan until it ends, or its cost over all calls reaches `budget`. */
 static void
 read_until(Prefilter *prefilter, double budget)
 {
@@ -345,10 +336,9 @@ read_until(Prefilter *prefilter, double budget)
 }
 
 /*
- * Tests whether a required input (a plan of joined tables that must have a row for the join to have
- * one) is empty, by fetching one row. If so, no row passes, and the empty TID set is complete. Each
- * input is tested once. Inputs whose first row may cost more than `budget` are left for a later
- * call.
+ * Tests whether a required input is empty, by fetching one row. If so, no row passes, and the empty
+ * TID set is complete. Each input is tested once. Inputs whose first row may cost more than
+ * `budget` are left for a later call.
  */
 static void
 check_required_inputs(Prefilter *prefilter, double selectivity, double budget)
@@ -380,10 +370,10 @@ join_prefilter_run(Prefilter *prefilter, const SearchProgress *search)
 	double budget;
 
 	/*
-	 * Decide how much work the subplan, which collects the TIDs of the rows that pass the joins,
-	 * may do in total. It gets only a small fraction of the vector search's work if its remaining
-	 * cost exceeds both what it would save and what the search has cost. `expected` may be too low,
-	 * so assume that the subplan needs at least as much work again as it has done.
+	 * Decide how much work the subplan may do in total. It gets only a small fraction of the vector
+	 * search's work if its remaining cost exceeds both what it would save and what the search has
+	 * cost. `expected` may be too low, so assume that the subplan needs at least as much work again
+	 * as it has done.
 	 */
 	if (Max(expected - prefilter->work, prefilter->work) >
 		Max(SAVED_SHARE * search->remaining, search->work))
@@ -395,18 +385,17 @@ join_prefilter_run(Prefilter *prefilter, const SearchProgress *search)
 	if (budget > Max(prefilter->work, blocking))
 	{
 		/*
-		 * If a joined table has no matching row, the result is empty and the subplan is
-		 * unnecessary. So first try to fetch one row from each such table, if that costs at most
-		 * half as much as the subplan's scans of whole tables.
+		 * If a required input is empty, the subplan is unnecessary. So first try to fetch one row
+		 * from each, if that costs at most half as much as the subplan's scans of whole tables.
 		 */
 		if (!search->has_rows && prefilter->required != NIL)
 			check_required_inputs(prefilter, 0, blocking_work(prefilter->plan, 0).cost / 2);
 		read_until(prefilter, budget);
 	}
 	/*
-	 * While no row has passed the joins, a joined table may have no matching row, which would end
-	 * the search. Fetching one row to find out may read that whole table without a pause, so do it
-	 * only when the vector search has already cost as much.
+	 * While no row has passed the joins, a required input may be empty. Fetching one row to find
+	 * out may read a whole table without a pause, so do it only when the vector search has already
+	 * cost as much.
 	 */
 	if (!search->has_rows)
 		check_required_inputs(prefilter, selectivity, search->is_observed ? search->work : 0);

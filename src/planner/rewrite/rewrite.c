@@ -30,9 +30,8 @@
 #include "utils/lsyscache.h"
 
 /*
- * Returns true if `step`, one operation of an ORDER BY expression such as round(1 - distance), is
- * round() or trunc(), or returns a numeric. The latter counts as rounding because a vector index
- * path cannot provide a numeric's order.
+ * Returns true if `step` is round() or trunc(), or returns a numeric. The latter counts as rounding
+ * because a vector index path cannot provide a numeric's order.
  */
 static bool
 is_rounding(const Step *step)
@@ -41,8 +40,8 @@ is_rounding(const Step *step)
 }
 
 /*
- * Returns the input of the innermost rounding operation in `chain`, which is a distance with the
- * operations applied to it. For round((1 - distance)::numeric, 4), the result is 1 - distance.
+ * Returns the input of the innermost rounding operation in `chain`. For round((1 -
+ * distance)::numeric, 4), the result is 1 - distance.
  *
  * Returns NULL if nothing is rounded, or if that input sorts differently from the whole expression,
  * apart from ties. Both have to rise, or both fall, with the distance: reversing the sort direction

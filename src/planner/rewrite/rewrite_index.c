@@ -2,9 +2,8 @@
  * rewrite_index.c: tests whether a distance has a vector index. Without one, a rewrite is useless.
  *
  * The table, or one of its children, needs an index for the query's distance function and vector
- * column, or has to be a foreign table. Index expressions, predicates and key columns (index
- * columns before the vector) are not matched against the query, because the planner has not
- * simplified the query's expressions yet.
+ * column, or has to be a foreign table. Index expressions, predicates and key columns are not
+ * matched against the query, because the planner has not simplified the query's expressions yet.
  */
 #include "postgres.h"
 
@@ -78,9 +77,8 @@ index_matches(const IndexLookup *lookup, Relation index, List *names)
 }
 
 /*
- * Returns true if a table is foreign (its server may have an index), or has an index for the
- * distance lookup->call on one of the columns in `names`. With `with_children`, any partition or
- * inheritance child counts, too.
+ * Returns true if a table is foreign, or has an index for the distance lookup->call on one of the
+ * columns in `names`. With `with_children`, any partition or inheritance child counts, too.
  */
 static bool
 table_has_index(const IndexLookup *lookup, Oid relid, bool with_children, List *names)
@@ -111,8 +109,8 @@ table_has_index(const IndexLookup *lookup, Oid relid, bool with_children, List *
 
 /*
  * Returns true if one of `vars`, which are columns of the FROM entry `rte`, has an index for the
- * distance lookup->call or comes from a foreign table, whose server may have one. Follows the
- * columns through subqueries without a LIMIT, and through set operations, down to the tables.
+ * distance lookup->call or comes from a foreign table. Follows the columns through subqueries
+ * without a LIMIT, and through set operations, down to the tables.
  */
 static bool
 entry_has_index(const IndexLookup *lookup, const QueryLevel *level, const RangeTblEntry *rte,
@@ -139,8 +137,7 @@ entry_has_index(const IndexLookup *lookup, const QueryLevel *level, const RangeT
 
 /*
  * Returns true if a column used in `exprs` has an index for the distance lookup->call or comes from
- * a foreign table, whose server may have one. Only columns of range table entry `table` count; 0
- * means any entry.
+ * a foreign table. Only columns of range table entry `table` count; 0 means any entry.
  */
 static bool
 columns_have_index(const IndexLookup *lookup, const QueryLevel *level, Index table, List *exprs)

@@ -394,9 +394,8 @@ is_equality(const Node *condition)
 /*
  * Replaces the columns of a one-row table by scalar subqueries, in the query's first sort key and
  * in its join conditions, so that a vector index scan can use them as constants. For an equality,
- * the rewritten condition is added and the original is kept, because Citus needs it to see that the
- * joined rows are on one server. If the table may be empty, adds an EXISTS condition, so that the
- * vector scan is skipped in that case.
+ * the rewritten condition is added and the original is kept. If the table may be empty, adds an
+ * EXISTS condition.
  */
 static void
 use_values(OneRow *row, const Joins *joins)

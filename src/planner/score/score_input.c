@@ -1,11 +1,10 @@
 /*
  * score_input.c: makes the input of a score node: the rows of a query level, nearest first.
  *
- * A score node sorts by an expression of a distance and other columns. The planner has made its
- * paths for that order, and could not use vector indexes, whose scans may miss rows. So the table
- * with the vectors, its partitions and the joins are planned once more, for a copy of the query
- * level that just has ORDER BY distance with a LIMIT. The table's own paths are put back
- * afterwards.
+ * The planner has made its paths for the order of the score, and could not use vector indexes,
+ * whose scans may miss rows. So the table with the vectors, its partitions and the joins are
+ * planned once more, for a copy of the query level that just has ORDER BY distance with a LIMIT.
+ * The table's own paths are put back afterwards.
  */
 #include "postgres.h"
 
@@ -95,10 +94,8 @@ may_sort_table(const PlannerInfo *root, Node *distance)
 
 /*
  * Callback of replan_table() for a plain table or leaf partition. Adds index paths in the order of
- * the distance, and adds this table's share to planning->budget: the number of rows that may be
- * read from vector indexes before the query falls back to sorting all rows. Without a usable index,
- * adds a sequential scan. Returns false if the table's rows cannot safely be supplied in distance
- * order.
+ * the distance, and adds this table's share to planning->budget. Without a usable index, adds a
+ * sequential scan. Returns false if the table's rows cannot safely be supplied in distance order.
  */
 static bool
 add_table_paths(Replan *replan, RelOptInfo *rel)
@@ -205,10 +202,8 @@ plan_input(InputPlanning *planning, RelOptInfo *rel, const PathTarget *target)
 	if (join == NULL)
 		join = cheapest_ordered(root, all);
 	/*
-	 * Joins make each scanned row more expensive, so reduce the number of rows that the scans may
-	 * read before the query falls back to sorting all rows. A Vector Join node needs no reduction:
-	 * if the joins drop many rows, it collects the TIDs of the rows that pass them, and the scan
-	 * then returns only those.
+	 * Joins make each scanned row more expensive, so reduce the budget. A join node needs no
+	 * reduction: if the joins drop many rows, it gives the scan a TID set.
 	 */
 	if (join != NULL && !search_is_join_node(join))
 		planning->budget = score_join_budget(planning->budget, scan, join);
@@ -233,8 +228,8 @@ score_input_path(PlannerInfo *root, const ScoreInput *input, PathTarget *target,
 		return NULL;
 	/*
 	 * Plan with a LIMIT of at most half of the table's rows. path_use() avoids an index if too few
-	 * rows may be found for the LIMIT, but the plan node above this path handles that case at run
-	 * time, by sorting all rows without the index.
+	 * rows may be found for the LIMIT, but the score node handles that case at run time, by the
+	 * exact plan.
 	 */
 	planning.replan = replan_begin(root);
 	make_plain_search(planning.replan.root, key, Min(input->rows, Max(rel->rows / 2, 1)));

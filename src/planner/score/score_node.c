@@ -1,16 +1,15 @@
 /*
  * score_node.c: the executor node that returns rows by a score, or the best row of each group.
  *
- * A score is an ORDER BY expression of a distance and other columns. Scores are compared as keys:
- * float8 values, negated for DESC, so that smaller is better. The node reads the rows of its input
- * nearest first, into a priority queue by key. The distance of the last row gives a bound for the
- * scores of all later rows (query/score.h). A row whose score is better than the bound is ready to
- * be returned. Source: the threshold algorithm of Fagin, Lotem and Naor (PODS 2001).
+ * Scores are compared as keys: float8 values, negated for DESC, so that smaller is better. The node
+ * reads the rows of its input nearest first, into a priority queue by key. The distance of the last
+ * row gives a bound for the scores of all later rows (query/score.h). A row whose score is better
+ * than the bound is ready to be returned. Source: the threshold algorithm of Fagin, Lotem and Naor
+ * (PODS 2001).
  *
  * The node returns its first row when LIMIT + OFFSET rows are ready, or when it has read all rows.
- * Its second child, the exact plan, sorts all rows without a vector index. That plan runs instead
- * if rows may be needed that the input lacks, if the scans have used up their budget of rows, or if
- * the ready rows do not fit in half of work_mem.
+ * Its second child, the exact plan, runs instead if rows may be needed that the input lacks, if the
+ * scans have used up their budget of rows, or if the ready rows do not fit in half of work_mem.
  *
  * A join above the node may ask for more rows than the LIMIT. Then a row of the input or of the
  * exact plan is skipped unless its score is worse than the last score returned. All rows with equal
@@ -45,7 +44,7 @@
  */
 #define SORTED_PER_ROW 2
 
-/* A buffered input row. `key` is its first ORDER BY value, negated for DESC. */
+/* A buffered input row. */
 typedef struct Row
 {
 	pairingheap_node heap_node; /* must be first: pairing heap nodes are cast to Row */
@@ -70,8 +69,7 @@ typedef struct RowOrder
 
 /*
  * The rows that a score node has read from its input, allocated in `cxt`. A row is "waiting" while
- * an unread row could still sort before it, and then becomes "ready" to be returned. A row's key is
- * its score (first ORDER BY value), negated for DESC.
+ * an unread row could still sort before it, and then becomes "ready" to be returned.
  */
 typedef struct RowStore
 {
@@ -93,16 +91,13 @@ typedef struct RowStore
 	Size ready_size; /* memory of `ready` and `groups`, in bytes */
 } RowStore;
 
-/*
- * Executor state of a score node, which reads rows nearest first and returns them sorted by a
- * score: an ORDER BY expression such as distance - rating.
- */
+/* Executor state of a score node. */
 typedef struct ScoreState
 {
 	ScoreReader reader; /* must be first: it begins with the node's CustomScanState */
 	/*
 	 * Number of rows that the index scans may still read. If it becomes negative, the node switches
-	 * to the exact plan, which uses no vector index.
+	 * to the exact plan.
 	 */
 	double budget;
 	ScanEnd end; /* whether the finished index scans may have omitted null or zero vectors */
@@ -118,9 +113,9 @@ typedef struct ScoreState
 	bool is_exact;  /* the node has switched to the exact plan, which uses no vector index */
 	int64 nread;    /* number of rows read from the input since the last rescan */
 	/*
-	 * Key (score, negated for DESC) of the worst row in the batches released for output so far; NaN
-	 * before the first batch. Rows that arrive later are skipped unless their key is greater, to
-	 * avoid duplicates and keep the order.
+	 * Key of the worst row in the batches released for output so far; NaN before the first batch.
+	 * Rows that arrive later are skipped unless their key is greater, to avoid duplicates and keep
+	 * the order.
 	 */
 	double last_key;
 	/*
@@ -283,10 +278,9 @@ drop_worst(RowStore *rows, Size size)
 }
 
 /*
- * Copies a row of the input into the priority queue. `key` is its first ORDER BY value, negated for
- * DESC. Skips the row if it is no better than a row dropped for lack of memory, or no worse than a
- * row already returned. The tests are negated because `cutoff` and `last_key`, the keys of those
- * two rows, are NaN until they are set.
+ * Copies a row of the input into the priority queue. Skips the row if it is no better than a row
+ * dropped for lack of memory, or no worse than a row already returned. The tests are negated
+ * because `cutoff` and `last_key`, the keys of those two rows, are NaN until they are set.
  */
 static void
 add_row(ScoreState *node, TupleTableSlot *slot, double key)
@@ -367,10 +361,9 @@ set_operands(ScoreState *node)
 
 /*
  * Buffers the next row in the order of the distance, and updates node->bound, the best score that
- * an unread row can have. Returns false if the exact plan (without a vector index) has to take
- * over: the scans have read more rows than the planner allowed, the input has ended and no scan has
- * reported whether it omitted null or zero vectors, or the distance gives no bound for the scores
- * of farther rows.
+ * an unread row can have. Returns false if the exact plan has to take over: the scans have read
+ * more rows than the planner allowed, the input has ended and no scan has reported whether it
+ * omitted null or zero vectors, or the distance gives no bound for the scores of farther rows.
  */
 static bool
 read_row(ScoreState *node)
@@ -414,9 +407,9 @@ read_row(ScoreState *node)
 
 /*
  * Replaces rows->ready by the next sorted batch of results. Reads the input until `wanted` rows are
- * known to beat all unread rows, or all rows have been read. Returns false if the exact plan
- * (without a vector index) has to take over, for example because memory is short or the input has
- * ended but may have omitted null or zero vectors.
+ * known to beat all unread rows, or all rows have been read. Returns false if the exact plan has to
+ * take over, for example because memory is short or the input has ended but may have omitted null
+ * or zero vectors.
  */
 static bool
 read_rows(ScoreState *node, double wanted)
@@ -484,9 +477,8 @@ start(ScoreState *node)
 }
 
 /*
- * Returns the next row of the exact plan (the fallback without a vector index), or NULL at its end.
- * To avoid duplicates, skips rows up to the last score (first ORDER BY value) that the node had
- * returned before it switched to that plan.
+ * Returns the next row of the exact plan, or NULL at its end. To avoid duplicates, skips rows up to
+ * the last score that the node had returned before it switched to that plan.
  */
 static TupleTableSlot *
 next_exact(ScoreState *node)

@@ -1,6 +1,6 @@
 /*
- * score_node.h: the score node, which returns rows by a score (an ORDER BY expression of a distance
- * and other columns), or the best row of each group. See "Scores and groups" in src/planner/README.
+ * score_node.h: the score node, which returns rows by a score, or the best row of each group. See
+ * "Scores and groups" in src/planner/README.
  *
  *	score_query.c       recognizes the queries
  *	score_path.c        makes the node's path and plan
@@ -36,10 +36,7 @@ typedef struct ScoreKey
 	bool nulls_first;
 } ScoreKey;
 
-/*
- * The ORDER BY, grouping and LIMIT for a score node, which sorts the rows of a vector index scan by
- * an expression such as distance - rating. The lists have ScoreKeys.
- */
+/* The ORDER BY, grouping and LIMIT for a score node. The lists have ScoreKeys. */
 typedef struct ScoreQuery
 {
 	List *order;  /* sort keys of the result; the first (the score) contains the distance */
@@ -64,17 +61,16 @@ typedef struct ScoreInput
 /* score_query.c */
 
 /*
- * Adds the path of a score node (which re-sorts the rows of a vector index scan) to `ordered`, the
- * upper relation for ORDER BY, if the query has a LIMIT and sorts by an expression of a distance
- * and other columns, or sorts groups by their best row, as with min(distance).
+ * Adds the path of a score node to `ordered`, the upper relation for ORDER BY, if the query has a
+ * LIMIT and sorts by an expression of a distance and other columns, or sorts groups by their best
+ * row, as with min(distance).
  */
 extern void score_add_to_order(PlannerInfo *root, RelOptInfo *ordered);
 
 /*
- * Adds a path with a score node (which groups and re-sorts the rows of a vector index scan) to the
- * subquery `rel`, if the subquery picks the best row of each group (GROUP BY with min() or max(),
- * or DISTINCT ON), and the outer query sorts these rows by a value computed from a distance and has
- * a LIMIT.
+ * Adds a path with a score node to the subquery `rel`, if the subquery picks the best row of each
+ * group (GROUP BY with min() or max(), or DISTINCT ON), and the outer query sorts these rows by a
+ * value computed from a distance and has a LIMIT.
  */
 extern void score_add_to_subquery(PlannerInfo *root, RelOptInfo *rel);
 
@@ -99,8 +95,7 @@ extern Node *score_for_one_row(Node *expr);
 /*
  * Returns a path for the joined and filtered rows of a query level, nearest first, or NULL if there
  * is none. `target` has the path's output columns. Sets *budget to the number of rows that the
- * index scans may read before the score node should fall back to the exact plan, which sorts all
- * rows without a vector index.
+ * index scans may read before the score node should fall back to the exact plan.
  */
 extern Path *score_input_path(PlannerInfo *root, const ScoreInput *input, PathTarget *target,
 							  double *budget);
@@ -120,25 +115,23 @@ extern ValueRange score_column_range(const Var *column, void *root);
 /* cost.c */
 
 /*
- * Returns true if an index path may supply rows, nearest first, to a score node (which sorts them
- * by an expression of the distance and other columns). It may not if its cost was raised to forbid
- * it or make it a last resort, as is done if the index may miss rows that the query needs.
+ * Returns true if an index path may supply rows, nearest first, to a score node. It may not if its
+ * cost was raised to forbid it or make it a last resort, as is done if the index may miss rows that
+ * the query needs.
  */
 extern bool score_may_use(const Path *path);
 
 /*
- * Returns the number of rows that a score node may read from an index before it falls back to
- * sorting all rows without the index. Reading the allowed rows takes SCORE_BUDGET_FRACTION of the
- * estimated time for computing the distances of all rows that pass the table's filter. If a bitmap
- * from other indexes restricts the vector index scan (`is_filtered_scan`), all rows are assumed to
- * pass.
+ * Returns the number of rows that a score node may read from an index before it falls back to the
+ * exact plan. Reading the allowed rows takes SCORE_BUDGET_FRACTION of the estimated time for
+ * computing the distances of all rows that pass the table's filter. For a filtered scan, all rows
+ * are assumed to pass.
  */
 extern double score_budget(PlannerInfo *root, const IndexOptInfo *index, bool is_filtered_scan);
 
 /*
- * Scales down `budget`, the number of rows that a score node may read from the path `scan` before
- * it falls back to sorting all rows, to allow for the cost of joining each row. `join` is the path
- * with the joins above `scan`.
+ * Scales down `budget`, the number of rows that a score node may read from the path `scan`, to
+ * allow for the cost of joining each row. `join` is the path with the joins above `scan`.
  */
 extern double score_join_budget(double budget, const Path *scan, const Path *join);
 
@@ -146,16 +139,13 @@ extern double score_join_budget(double budget, const Path *scan, const Path *joi
 
 /*
  * Methods of the score node's CustomScan. custom_plans has two children: the input, ordered by
- * distance, and the exact plan, a fallback without a vector index that has the same output columns
- * as the node. custom_scan_tlist describes the input's columns. custom_exprs has the
- * row-independent parts of the first sort key, such as parameters.
+ * distance, and the exact plan, which has the same output columns as the node. custom_scan_tlist
+ * describes the input's columns. custom_exprs has the row-independent parts of the first sort key,
+ * such as parameters.
  */
 extern const CustomScanMethods score_scan_methods;
 
-/*
- * Attribute number of the distance or similarity in the input rows of a score node (which sorts
- * them by an expression such as distance - rating).
- */
+/* Attribute number of the distance or similarity in the input rows of a score node. */
 #define SCORE_DISTANCE_COLUMN 1
 
 /*

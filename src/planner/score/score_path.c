@@ -1,10 +1,9 @@
 /*
  * score_path.c: makes the path and the plan of a score node.
  *
- * The node sorts by an expression of a distance and other columns. Its input has the distance, the
- * sort keys, and the table columns that the query returns. A Result node below the score node
- * computes the sort keys from the distance, so that the distance is computed only once. All other
- * expressions are computed only for the rows that are returned.
+ * The node's input has the distance, the sort keys, and the table columns that the query returns. A
+ * Result node below the score node computes the sort keys from the distance, so that the distance
+ * is computed only once. All other expressions are computed only for the rows that are returned.
  */
 #include "postgres.h"
 
@@ -147,9 +146,9 @@ target_list(List *exprs)
 }
 
 /*
- * PlanCustomPath callback: makes the CustomScan that sorts by an expression of a distance and other
- * columns, and puts a Result that computes the sort keys above its input. path->custom_private has
- * three lists: the input's columns, the plan's custom_exprs, and the plan's custom_private.
+ * PlanCustomPath callback: makes the CustomScan of a score node, and puts a Result that computes
+ * the sort keys above its input. path->custom_private has three lists: the input's columns, the
+ * plan's custom_exprs, and the plan's custom_private.
  */
 static Plan *
 score_plan(PlannerInfo *root, RelOptInfo *rel, struct CustomPath *path, List *tlist, List *clauses,
@@ -181,10 +180,9 @@ static const CustomPathMethods score_path_methods = {
 };
 
 /*
- * Returns the CustomPath of a score node, which sorts by an expression of a distance and other
- * columns. It has the children `input` (ordered by distance) and `exact` (the fallback without a
- * vector index). The startup cost covers reading `reads` rows of the input. The total cost adds the
- * exact plan, which is expected to run if all rows are fetched.
+ * Returns the CustomPath of a score node. It has the children `input` (ordered by distance) and
+ * `exact`. The startup cost covers reading `reads` rows of the input. The total cost adds the exact
+ * plan, which is expected to run if all rows are fetched.
  */
 static CustomPath *
 make_path(Path *input, double reads, Path *exact)
@@ -209,7 +207,7 @@ make_path(Path *input, double reads, Path *exact)
  * Returns the path of a score node that reads rows in the order of `distance`, one of the distances
  * in the first sort key (the score). Returns NULL if far rows can score as well as near ones, if no
  * index provides its order, or if the node is expected to read too many rows and fall back to
- * `exact`, the path without a vector index.
+ * `exact`.
  */
 static Path *
 path_for_distance(PlannerInfo *root, const ScoreQuery *ranking, Path *exact, Node *distance)

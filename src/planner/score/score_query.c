@@ -7,11 +7,11 @@
  *   SELECT ... FROM (SELECT DISTINCT ON (doc) ..., score AS s ... ORDER BY doc, s) ...
  *     ORDER BY s LIMIT k
  *
- * A score is a number computed from a distance and possibly other columns. The row that min(),
- * max() or DISTINCT ON picks from a group (its best row) must also be the group's first in the
- * order of the result, because the node stops reading by that order. That is true if both orders
- * have the same first key. It is also true if the best row is the nearest one, and the result is
- * sorted by a value that follows from the distance, as in ORDER BY 1 - min(d) DESC.
+ * The row that min(), max() or DISTINCT ON picks from a group (its best row) must also be the
+ * group's first in the order of the result, because the node stops reading by that order. That is
+ * true if both orders have the same first key. It is also true if the best row is the nearest one,
+ * and the result is sorted by a value that follows from the distance, as in ORDER BY 1 - min(d)
+ * DESC.
  */
 #include "postgres.h"
 
@@ -251,8 +251,8 @@ score_add_to_order(PlannerInfo *root, RelOptInfo *ordered)
 		return;
 	/*
 	 * Without groups, a function of the distance alone, such as 1 - distance, gets plain index
-	 * paths from planner/path.c. It needs no score node, which re-sorts the rows of a vector index
-	 * scan. With groups, the query must pick one best row from each.
+	 * paths from planner/path.c. It needs no score node. With groups, the query must pick one best
+	 * row from each.
 	 */
 	if (order_is_plain(query) ? chain_find(((ScoreKey *) linitial(ranking.order))->expr, &chain)
 							  : !find_groups(root, &ranking))

@@ -1,6 +1,6 @@
 /*
- * partial.c: implements hnswc.partial_results, which lets a search skip the shards (foreign
- * partitions) whose servers cannot be reached.
+ * partial.c: implements hnswc.partial_results, which lets a search skip the shards whose servers
+ * cannot be reached.
  *
  * A foreign scan cannot continue after an error. So the connections are tested before a query
  * starts: the foreign-data wrapper begins a scan of each shard and ends it at once. This opens the
@@ -73,9 +73,8 @@ find_shard_scan(Plan **plan, void *arg)
 
 /*
  * Returns true if a query modifies data or stores its result in a table. Such a query must not skip
- * unreachable foreign servers even if hnswc.partial_results is on, because it would store
- * incomplete results. CREATE TABLE AS EXECUTE is not recognized: at ExecutorStart it looks like a
- * SELECT.
+ * unreachable servers, because it would store incomplete results. CREATE TABLE AS EXECUTE is not
+ * recognized: at ExecutorStart it looks like a SELECT.
  */
 static bool
 is_writing(const QueryDesc *query)

@@ -1,5 +1,5 @@
 /*
- * partitions.c: partition pruning for a search that is split into one subquery per partition.
+ * partitions.c: partition pruning for a split search.
  *
  * The planner prunes the partitions of a partitioned table, but not a list of subqueries, one for
  * each partition. So this file calls the planner's pruning itself, for each level of partitions,

@@ -1,5 +1,5 @@
 /*
- * shard.c: plans a statement whose searches are split into one subquery per partition (shard).
+ * shard.c: plans a statement whose searches are split.
  *
  * Each foreign server has to run a shard's whole subquery; see split.h. postgres_fdw can push down
  * ORDER BY and LIMIT, but from a plain table it fetches only columns. The vectors would have to be
@@ -38,9 +38,8 @@
 static create_upper_paths_hook_type previous_create_upper_paths = NULL;
 
 /*
- * Tells whether an ORDER BY distance LIMIT query that was rewritten to one subquery per partition
- * can run on the foreign servers. If not, shard_plan() discards the plan, and the original
- * statement is planned.
+ * Tells whether a split query can run on the foreign servers. If not, shard_plan() discards the
+ * plan, and the original statement is planned.
  */
 typedef struct ShardPlanning
 {
@@ -55,9 +54,8 @@ typedef struct ShardPlanning
 } ShardPlanning;
 
 /*
- * While shard_plan() plans an ORDER BY distance LIMIT query that was rewritten to one subquery per
- * partition, create_upper_paths() records here whether the foreign servers can run the subqueries.
- * NULL at all other times.
+ * While shard_plan() plans a split query, create_upper_paths() records here whether the foreign
+ * servers can run the subqueries. NULL at all other times.
  */
 static ShardPlanning *planning = NULL;
 
@@ -130,9 +128,8 @@ remote_step(PlannerInfo *root, UpperRelationKind kind, const RelOptInfo *rel)
 
 /*
  * Returns a path that runs the query's WHERE, target list, ORDER BY and LIMIT on the server of the
- * foreign table `rel`, or NULL if postgres_fdw cannot push all of them down. The target list is
- * presented as a grouping without keys, because postgres_fdw otherwise fetches only plain columns.
- * `extra` is the planner's FinalPathExtraData.
+ * foreign table `rel`, or NULL if postgres_fdw cannot push all of them down. `extra` is the
+ * planner's FinalPathExtraData.
  */
 static Path *
 remote_path(PlannerInfo *root, const RelOptInfo *rel, void *extra)
@@ -170,7 +167,7 @@ remote_path(PlannerInfo *root, const RelOptInfo *rel, void *extra)
 /*
  * create_upper_paths_hook. Replaces the final paths of a foreign partition's subquery by one that
  * runs the whole subquery on the foreign server. If there is no such path, sets
- * planning->is_refused, so that the statement is planned again without per-partition subqueries.
+ * planning->is_refused, so that the statement is planned again without the split.
  */
 static void
 create_upper_paths(PlannerInfo *root, UpperRelationKind stage, RelOptInfo *input,
@@ -193,8 +190,8 @@ create_upper_paths(PlannerInfo *root, UpperRelationKind stage, RelOptInfo *input
 		return;
 	}
 	/*
-	 * remote_path() has presented the subquery as a grouping without keys, for which postgres_fdw
-	 * estimates one row. Use the table's estimate instead, capped by the LIMIT.
+	 * postgres_fdw estimates one row for a grouping without keys. Use the table's estimate instead,
+	 * capped by the LIMIT.
 	 */
 	path->rows = rel->rows;
 	if (((FinalPathExtraData *) extra)->limit_tuples > 0)

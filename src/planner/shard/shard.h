@@ -1,9 +1,5 @@
 /*
  * shard.h: searches of a partitioned table whose partitions lie on other servers.
- *
- * A vector search of the table is "split": it is rewritten to one subquery for each partition
- * (shard). Each foreign server runs its whole subquery, including ORDER BY and LIMIT. split.h shows
- * the rewritten query.
  */
 #ifndef HNSWC_SHARD_H
 #define HNSWC_SHARD_H
@@ -21,9 +17,9 @@
 extern void shard_init(void);
 
 /*
- * Splits each vector search of a table with foreign partitions into one subquery per partition, and
- * plans the result with `plan`. Returns NULL if no search can be split, or if a foreign server
- * cannot run its whole subquery. The caller then plans `parse`, which is unchanged.
+ * Splits each vector search of a table with foreign partitions, and plans the result with `plan`.
+ * Returns NULL if no search can be split, or if a foreign server cannot run its whole subquery. The
+ * caller then plans `parse`, which is unchanged.
  */
 extern PlannedStmt *shard_plan(PLANNER_PARAMETERS, planner_hook_type plan);
 

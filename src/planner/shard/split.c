@@ -34,10 +34,7 @@
 #include "rewrite/rewriteManip.h"
 #include "utils/builtins.h"
 
-/*
- * State for rewriting a statement's ORDER BY distance LIMIT queries on tables with foreign
- * partitions to one subquery per partition.
- */
+/* State for splitting the searches of a statement. */
 typedef struct Split
 {
 	Query *statement;
@@ -75,8 +72,8 @@ reads_partitions(Query *query)
 
 /*
  * Returns true if a query has the form SELECT ... FROM partitioned_table ORDER BY ... LIMIT. This
- * is a cheap first test for rewriting it to one subquery per partition. split_query() checks for a
- * distance and for foreign partitions.
+ * is a cheap first test for splitting it. split_query() checks for a distance and for foreign
+ * partitions.
  */
 static bool
 is_candidate(Query *query)
@@ -97,8 +94,8 @@ has_candidate(Node *node, void *arg)
 
 /*
  * Pulls up the simple view or subquery in a query's FROM, so that the query reads the underlying
- * table directly. The planner's own pull-up comes too late, because queries are split into
- * per-partition subqueries before planning.
+ * table directly. The planner's own pull-up comes too late, because queries are split before
+ * planning.
  */
 static void
 pull_up_selection(Query *query)
@@ -250,9 +247,8 @@ shard_queries(Shards *shards, List *parts)
 }
 
 /*
- * If `query` is an ORDER BY distance LIMIT query on a table with foreign partitions, rewrites it in
- * place to one subquery per partition if possible, and sets split->done. Does not recurse into its
- * subqueries.
+ * If `query` is an ORDER BY distance LIMIT query on a table with foreign partitions, splits it in
+ * place if possible, and sets split->done. Does not recurse into its subqueries.
  */
 static void
 split_query(Query *query, Split *split)
@@ -288,11 +284,7 @@ split_query(Query *query, Split *split)
 	 */
 	query->rtable = list_concat(query->rtable, shards.parents);
 	if (list_length(parts) > 1)
-		/*
-		 * Apply a unary + to the first sort key, to hide that the partitions' subqueries are
-		 * already sorted. The planner then sorts an Append, which can run the foreign servers
-		 * concurrently, instead of using a Merge Append, which cannot.
-		 */
+		/* A unary + hides that the subqueries are already sorted; see split.h. */
 		order_replace_key(query, expr_plus(NULL, order_first_key(query)));
 	split->done = true;
 }

@@ -56,7 +56,7 @@ typedef struct ShardTable
 	AttrMap *map;  /* maps the partitioned table's column numbers to the partition's */
 } ShardTable;
 
-/* Working state for rewriting one query to a UNION ALL with one subquery per partition. */
+/* Working state for splitting one query. */
 typedef struct Shards
 {
 	Query *query;
@@ -85,8 +85,8 @@ typedef struct Shards
 
 /*
  * Returns a copy of a statement in which nearest-neighbor queries of tables with foreign
- * partitions, at any depth, are rewritten to one subquery per partition. Returns NULL if none can
- * be rewritten. Locks the partitions until the transaction ends, as the planner does.
+ * partitions, at any depth, are split. Returns NULL if none can be split. Locks the partitions
+ * until the transaction ends, as the planner does.
  */
 extern Query *shards_split(Query *parse, ParamListInfo params);
 
@@ -94,9 +94,8 @@ extern Query *shards_split(Query *parse, ParamListInfo params);
 
 /*
  * Returns the leaf partitions that remain after pruning by shards->condition, as a list of
- * ShardTable. Returns NIL if per-partition subqueries would not help: no foreign partition remains,
- * or run-time pruning could exclude more partitions. Locks the partitions, and sets
- * shards->parents.
+ * ShardTable. Returns NIL if splitting would not help: no foreign partition remains, or run-time
+ * pruning could exclude more partitions. Locks the partitions, and sets shards->parents.
  */
 extern List *shard_tables(Shards *shards, ParamListInfo params);
 
@@ -115,10 +114,7 @@ extern Node *shard_ship(Node *node, Shards *shards);
  * correlated one, an aggregate of an outer query, a whole-row reference or a system column.
  */
 extern Node *shard_hoist(Node *node, Shards *shards);
-/*
- * Returns a FROM entry for a one-row subquery that computes shards->values: the expressions, such
- * as now(), that are evaluated once locally and passed to all partitions' subqueries.
- */
+/* Returns a FROM entry for a one-row subquery that computes shards->values. */
 extern RangeTblEntry *shard_values(Shards *shards);
 /*
  * Returns SELECT ... FROM partition WHERE ... ORDER BY ... LIMIT for one partition. `depth` is its
@@ -140,8 +136,8 @@ extern Node *shard_based(Node *expr);
  */
 extern Node *shard_packed(Node *column);
 /*
- * Reverses shard_based() or shard_packed(): casts `packed`, which a partition's subquery returns as
- * a base type or as text, back to the domain or enum type of `column`.
+ * Reverses shard_based() or shard_packed(): casts `packed` back to the domain or enum type of
+ * `column`.
  */
 extern Node *shard_unpacked(Node *packed, const Var *column);
 /*
@@ -154,11 +150,7 @@ extern void shard_retype_columns(PlannerInfo *root);
 
 /* partial.c */
 
-/*
- * Defines hnswc.partial_results and installs its ExecutorStart hook. If the setting is on, the hook
- * connects to the servers of a nearest-neighbor query's foreign partitions before the query starts.
- * It removes the scans of unreachable servers from the plan, with a WARNING for each server.
- */
+/* Defines hnswc.partial_results and installs its ExecutorStart hook. */
 extern void partial_init(void);
 
 #endif /* HNSWC_SPLIT_H */

@@ -196,10 +196,7 @@ needs_other_query(Node *node, void *arg)
 							expression_tree_walker(node, needs_other_query, arg));
 }
 
-/*
- * Expression mutator for shard_hoist(). Moves subexpressions that are the same for all rows but
- * unknown at plan time, such as now(), to shards->values, and puts Vars in their place.
- */
+/* Expression mutator for shard_hoist(). */
 static Node *
 hoist(Node *node, void *arg)
 {
@@ -236,8 +233,8 @@ shard_hoist(Node *node, Shards *shards)
 	if (shards->failed)
 		return node;
 	/*
-	 * Give up on per-partition subqueries if the expression has a whole-row reference or a system
-	 * column, because these differ between servers. tableoid is allowed: it becomes a constant.
+	 * Give up if the expression has a whole-row reference or a system column, because these differ
+	 * between servers. tableoid is allowed: it becomes a constant.
 	 */
 	pull_varattnos(node, shards->table, &columns);
 	for (int column = FirstLowInvalidHeapAttributeNumber + 1; column <= 0; column++)
@@ -282,8 +279,8 @@ shard_values(Shards *shards)
 	ListCell *cell;
 
 	/*
-	 * OFFSET 0 prevents the planner from pulling this one-row subquery up. Its expressions, such as
-	 * now(), would then be copied into each partition's subquery instead of being computed once.
+	 * OFFSET 0 prevents the planner from pulling this one-row subquery up. Its expressions would
+	 * then be copied into each partition's subquery instead of being computed once.
 	 */
 	query->limitOffset = expr_int8(0);
 	foreach (cell, shards->values)

@@ -95,9 +95,8 @@ shard_unpacked(Node *packed, const Var *column)
 }
 
 /*
- * Returns the column under the casts that shard_packed() adds so that postgres_fdw sees only
- * built-in types (domain to base type, enum to text). Returns NULL if the expression is not a
- * column of this query level, with or without such casts.
+ * Returns the column under the casts that shard_packed() adds. Returns NULL if the expression is
+ * not a column of this query level, with or without such casts.
  */
 static const Var *
 packed_column(const Node *expr)
@@ -156,10 +155,7 @@ label_of(Datum value)
 	return CStringGetTextDatum(DatumGetCString(DirectFunctionCall1(enum_out, value)));
 }
 
-/*
- * Returns the condition enum_column = value, or <>, as a comparison of text, which postgres_fdw can
- * push down.
- */
+/* Returns the condition enum_column = value, or <>, as a comparison of text. */
 static Node *
 compare_label(const Var *column, Oid function, Datum value, bool isnull)
 {
@@ -173,10 +169,7 @@ compare_label(const Var *column, Oid function, Datum value, bool isnull)
 		InvalidOid, DEFAULT_COLLATION_OID);
 }
 
-/*
- * Returns the condition enum_column IN (labels), or NOT IN, as comparisons of text, which
- * postgres_fdw can push down.
- */
+/* Returns the condition enum_column IN (labels), or NOT IN, as comparisons of text. */
 static Node *
 compare_labels(const Var *column, const ScalarArrayOpExpr *in, Datum labels)
 {
@@ -197,7 +190,7 @@ compare_labels(const Var *column, const ScalarArrayOpExpr *in, Datum labels)
 
 /*
  * Converts a comparison of an enum column with constants (=, <>, IN, NOT IN) to a comparison of
- * text, which postgres_fdw can push down. Returns NULL for other expressions.
+ * text. Returns NULL for other expressions.
  */
 static Node *
 by_label(Node *node)
@@ -224,8 +217,8 @@ by_label(Node *node)
 }
 
 /*
- * Returns a copy of `column IS [NOT] NULL` with the enum column declared as text, so that
- * postgres_fdw can push the test down. Returns NULL if the argument is not an enum column.
+ * Returns a copy of `column IS [NOT] NULL` with the enum column declared as text. Returns NULL if
+ * the argument is not an enum column.
  */
 static Node *
 enum_null_test(NullTest *test)
