@@ -27,8 +27,7 @@ typedef struct Candidate
 } Candidate;
 
 /*
- * Flag: the reuse counter of the node's slot in its index page (Candidate.generation) is unknown,
- * so do not check whether another node has taken the slot.
+ * Flag: Candidate.generation is unknown, so do not check whether another node has taken the slot.
  */
 #define CANDIDATE_ANY_GENERATION 0x0020
 

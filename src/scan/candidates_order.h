@@ -14,10 +14,7 @@
 
 #include "scan/candidates.h"
 
-/*
- * Maximum number of candidates for candidates_order(), which sorts by comparing all pairs. For
- * more, an ordinary sort is faster.
- */
+/* Maximum number of candidates for candidates_order(). For more, an ordinary sort is faster. */
 #define ORDER_MAX_CANDIDATES 256
 
 /* SIMD vectors that GCC and Clang support on every architecture. */

@@ -44,9 +44,8 @@ typedef struct TableCursor
 } TableCursor;
 
 /*
- * Stores the next visible row of the table in a slot, and sets *tid to its HOT chain root, the TID
- * that indexes have. At the end, clears the slot, releases the pin and returns false. The table
- * must be a heap.
+ * Stores the next visible row of the table in a slot, and sets *tid to its HOT chain root. At the
+ * end, clears the slot, releases the pin and returns false. The table must be a heap.
  */
 extern bool internals_next_row(VectorScan *so, TableCursor *cursor, TupleTableSlot *slot,
 							   ItemPointerData *tid);

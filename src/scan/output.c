@@ -17,7 +17,7 @@
 #include "utils/guc.h"
 #include "utils/memutils.h"
 
-/* Initial capacity of ScanOutput.rows, which buffers a scan's results for sorting, in rows. */
+/* Initial capacity of ScanOutput.rows, in rows. */
 #define FIRST_SIZE 16
 
 void

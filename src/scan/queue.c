@@ -23,15 +23,14 @@
 #include "utils/guc.h"
 
 /*
- * Candidates are sorted lazily, nearest first, starting with a batch of this size. Each later batch
- * doubles what has been sorted.
+ * Number of candidates in the first batch that is sorted. Each later batch doubles what has been
+ * sorted.
  */
 #define FIRST_SORTED 256
 /*
- * Error bounds of the candidates' estimated distances are read lazily. Unread ones are assumed to
- * be at most this multiple of the greatest one read. A bound depends on the lengths of the row's
- * and the query's residuals and the angle between them, which differ little among the candidates of
- * one query.
+ * Unread error bounds are assumed to be at most this multiple of the greatest one read. A bound
+ * depends on the lengths of the row's and the query's residuals and the angle between them, which
+ * differ little among the candidates of one query.
  */
 #define BOUND_MARGIN 1.5f
 

@@ -22,9 +22,8 @@ typedef struct RowPlace
 } RowPlace;
 
 /*
- * Reads one list of duplicates (TIDs of further rows with an element's vector), and moves the
- * cursor to the element's next list. Sets *tids to the rows that the scan may return, and returns
- * their number. *tids is valid until the next call.
+ * Reads one list of duplicates, and moves the cursor to the element's next list. Sets *tids to the
+ * rows that the scan may return, and returns their number. *tids is valid until the next call.
  */
 typedef int (*DuplicateReader)(void *arg, DuplicateCursor *cursor, const ItemPointerData **tids);
 
@@ -137,8 +136,8 @@ extern void results_skip(ScanResults *results);
 extern int results_remove_bounds(ScanResults *results, int n, ScanResult *bounds);
 
 /*
- * Removes the nearest result, and makes results_next_row() return its rows (several if they have
- * equal vectors). Returns false if it has no rows, because they have been deleted.
+ * Removes the nearest result, and makes results_next_row() return its rows. Returns false if it has
+ * no rows, because they have been deleted.
  */
 extern bool results_take(ScanResults *results);
 

@@ -1,12 +1,6 @@
 /*
  * scan.h: a scan of an index in order of distance.
  *
- * A source, such as the search of the graph, finds candidates: index entries with estimated
- * distances (CandidateSource). They wait in a queue (CandidateQueue) until they are re-ranked,
- * which turns them into results with exact distances (ScanResults). The nearest result is taken as
- * soon as no candidate can be nearer. Its rows that pass the filter are sorted in a buffer
- * (ScanOutput), and returned from there.
- *
  * The README defines the terms, lists the files, and explains how they work together.
  */
 #ifndef HNSWC_SCAN_H
@@ -32,9 +26,8 @@
 typedef struct VectorScan VectorScan;
 
 /*
- * A way to find candidates for a scan. The scan normally starts with the approximate search of hnsw
- * or ivfflat, whose state has this struct as its first member. It switches to enumerating all rows
- * that may pass the filter (ScanMethods.add_all) if that becomes cheaper.
+ * A way to find candidates for a scan. The state of an approximate search has this struct as its
+ * first member. See "Sources" in the README.
  */
 typedef struct CandidateSource
 {
@@ -109,16 +102,15 @@ typedef struct ScanMethods
 	 */
 	CandidateSource *(*create)(VectorScan *so);
 	/*
-	 * Prepares the search for a new query vector. If the index has key columns (such as a tenant,
-	 * with one graph for each value), also sets so->nrows and so->is_empty for the requested
-	 * values.
+	 * Prepares the search for a new query vector. If the index has key columns, also sets so->nrows
+	 * and so->is_empty for the requested values.
 	 */
 	void (*start)(VectorScan *so);
 
 	/*
-	 * Finds candidates by enumerating rows instead of searching (so->exact.advance). Adds at least
-	 * the rows of so->results.tid_set (pre-filter). Without a TID set it adds all rows (full index
-	 * scan); that is never asked for if the search has CandidateSource.finds_all.
+	 * The exact source (so->exact.advance). Adds at least the rows of so->results.tid_set
+	 * (pre-filter). Without a TID set it adds all rows (full index scan); that is never asked for
+	 * if the search has CandidateSource.finds_all.
 	 */
 	bool (*add_all)(CandidateSource *source, VectorScan *so);
 	/*
@@ -136,8 +128,7 @@ typedef struct ScanMethods
 	/* reads the error bounds of the candidates' estimated distances; `arg` is the VectorScan */
 	BoundReader read_bounds;
 	/*
-	 * Reads the further rows of a graph node that stands for several rows with equal vectors; `arg`
-	 * is the VectorScan. NULL if the index has no such nodes.
+	 * Reads an element's duplicates; `arg` is the VectorScan. NULL if the index has no duplicates.
 	 */
 	DuplicateReader read_duplicates;
 
@@ -214,10 +205,7 @@ typedef struct ScanOrder
 	bool is_lazy;
 } ScanOrder;
 
-/*
- * The state of a scan below a join node ("Vector Join"), which tells the scan whether its rows pass
- * the query's joins.
- */
+/* The state of a scan below a join node. */
 typedef struct ScanJoin
 {
 	/* rows that the scan had returned or rejected at its last report to the join node */
@@ -295,8 +283,7 @@ extern bool scan_next_row(VectorScan *so);
  * to disk. A search calls this when it is short of memory. It then has to add all its remaining
  * rows and call this again, because its advance() is not called again.
  *
- * Below a "Vector Score" plan node (for an ORDER BY such as distance + price), returns false
- * instead, and makes that node fall back to computing the score of every row.
+ * Below a score node, returns false instead, and makes that node fall back to its exact plan.
  */
 extern bool scan_output_results(VectorScan *so);
 /* Ends the scan for the present query, so that scan_start() can be called for another one. */
@@ -350,24 +337,19 @@ extern bool scan_table_is_cheaper(const VectorScan *so);
  */
 extern double scan_prefilter_cost(const VectorScan *so);
 /*
- * Reports the scan's cost so far to the "Vector Join" node above it. Within a budget based on
- * that cost, the node runs its pre-filter subplan, which collects the TIDs of the rows that pass
- * the joins. Once that TID set is complete, the scan skips all other rows, unless it already has a
- * TID set as small. This may restart the search.
+ * Reports the scan's cost so far to the join node above it. Within a budget based on that cost, the
+ * node runs its pre-filter subplan. Once its TID set is complete, the scan skips all other rows,
+ * unless it already has a TID set as small. This may restart the search.
  *
  * `next_step` is the expected cost of the work that the scan will start next if it gets no TID set,
  * such as a wider search; 0 if it only goes on returning rows.
  */
 extern void scan_ask_join(VectorScan *so, double next_step);
-/*
- * Returns true if the joins drop enough rows to make prechecks worthwhile: sending each row through
- * the joins before its vector is read from the TOAST table.
- */
+/* Returns true if the joins drop enough rows to make prechecks worthwhile. */
 extern bool scan_prechecks_pay(const VectorScan *so);
 /*
  * Finds more candidates, and adds them to so->queue or so->results: by continuing the approximate
- * search or, if that is cheaper, by enumerating all rows that may pass the filter. Returns false if
- * the scan has no more rows.
+ * search or, if that is cheaper, by the exact source. Returns false if the scan has no more rows.
  */
 extern bool scan_search(VectorScan *so);
 /*
@@ -380,11 +362,10 @@ extern double scan_cost_of_tid_set(const VectorScan *so, double rows);
 /* search_steps.c */
 
 /*
- * A search runs in steps that look for more and more neighbors. Returns the total number of rows
- * passing the filter that the next step looks for, if `passed` have been found: 10, then the LIMIT,
- * then the next of 20, 50, 100, 200 and so on. All but the 10 are multiplied by STEP_RESERVE, to
- * make up for rows that are dropped as out of order. With `whole_limit`, the first step is for the
- * LIMIT.
+ * Returns the total number of rows passing the filter that the next step looks for, if `passed`
+ * have been found: 10, then the LIMIT, then the next of 20, 50, 100, 200 and so on. All but the 10
+ * are multiplied by STEP_RESERVE, to make up for rows that are dropped as out of order. With
+ * `whole_limit`, the first step is for the LIMIT.
  */
 extern double scan_next_step(const VectorScan *so, double passed, bool whole_limit);
 /*
@@ -422,15 +403,14 @@ extern double scan_observed_selectivity(const VectorScan *so, bool optimistic);
 
 /*
  * Returns the greatest distance, in the units of ScanResult.dist, at which a row may pass
- * conditions such as "distance < 0.5" (so->cutoff); INFINITY if any distance may. Evaluates the
- * thresholds, which may raise errors.
+ * so->cutoff; INFINITY if any distance may. Evaluates the thresholds, which may raise errors.
  */
 extern double scan_cutoff_dist(VectorScan *so);
 
 /*
- * Returns `lower` less a safety margin, as a lower bound of a row's distance for a scan that
- * returns rows before it has read the vectors of its other results (ScanOrder.is_lazy). `lower` is
- * the distance estimated from the quantized vector, less its error bound `error`.
+ * Returns `lower` less a safety margin, as a lower bound of a row's distance for a lazy scan
+ * (ScanOrder.is_lazy). `lower` is the distance estimated from the quantized vector, less its error
+ * bound `error`.
  */
 extern double scan_lazy_bound(const VectorScan *so, double lower, double error);
 

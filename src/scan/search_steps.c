@@ -14,8 +14,8 @@
  */
 #define OPTIMISM 2
 /*
- * A scan searches in steps, each for the LIMIT or a round number of rows such as 20. That number is
- * multiplied by this factor, because rows that are found after farther ones may be dropped.
+ * The number of rows that a step looks for is multiplied by this factor, because rows that are
+ * found after farther ones may be dropped.
  */
 #define STEP_RESERVE 1.1
 /*
@@ -47,8 +47,8 @@ scan_next_step(const VectorScan *so, double passed, bool whole_limit)
 
 	/*
 	 * Search for the whole LIMIT only after a small step has measured the filter's selectivity, or
-	 * if the caller asks for it. Never do so with a condition such as "distance < 0.5", which may
-	 * end the scan long before the LIMIT.
+	 * if the caller asks for it. Never do so with a cutoff, which may end the scan long before the
+	 * LIMIT.
 	 */
 	if (limit > EXPECTED_LIMIT && passed < limit && (whole_limit || passed >= EXPECTED_LIMIT / 2) &&
 		so->cutoff == NULL)

@@ -88,10 +88,10 @@ extern bool rows_fetch(VectorScan *so, RowPlace place, const ItemPointerData *ti
  *    executor. The planner makes sure that step 4 then runs no user code.
  * 4. If `dist` is not NULL, the index's expression for the vector.
  *
- * There is one exception. A scan with a threshold on the distance (so->cutoff) needs the distances
- * of failing rows, too, to know when to end. For a row from the index, it runs only step 4 if that
- * has no user code, and the caller tests the row later. This is safe because the expression raised
- * no error when the row was indexed.
+ * There is one exception. A scan with a cutoff needs the distances of failing rows, too, to know
+ * when to end. For a row from the index, it runs only step 4 if that has no user code, and the
+ * caller tests the row later. This is safe because the expression raised no error when the row was
+ * indexed.
  */
 extern RowVerdict rows_examine(VectorScan *so, RowOrigin origin, double *dist);
 

@@ -372,9 +372,9 @@ rows_may_use_cutoff(VectorScan *so, const ItemPointerData *tid)
 		!rows_fetch(so, (RowPlace){NODE_NONE}, tid))
 		return false;
 	/*
-	 * `guard` has the conditions that precede one such as "distance < 0.5" in the filter. As they
-	 * are a prefix of the filter, this evaluates nothing that rows_examine() did not. If the filter
-	 * is volatile, it is unknown whether the row passes them.
+	 * `guard` has the conditions that precede the cutoff in the filter. As they are a prefix of the
+	 * filter, this evaluates nothing that rows_examine() did not. If the filter is volatile, it is
+	 * unknown whether the row passes them.
 	 */
 	verdict = rows_examine(so, FROM_INDEX, NULL);
 	if (verdict == ROW_PASSES)

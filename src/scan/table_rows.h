@@ -76,16 +76,16 @@ extern void rows_drop_prechecked(VectorScan *so);
  */
 extern bool rows_rerank_row(VectorScan *so, const ItemPointerData *tid);
 /*
- * Re-ranks the rows of one hnsw graph node by their vectors in the table, and adds them to
- * so->results. `heap_tid` is its first row, and `duplicates` its list of further rows with an equal
- * vector. Rows with toasted vectors are added only by the next rows_end_batch().
+ * Re-ranks the rows of one element by their vectors in the table, and adds them to so->results.
+ * `heap_tid` is its first row, and `duplicates` its list of further rows. Rows with toasted vectors
+ * are added only by the next rows_end_batch().
  */
 extern void rows_rerank_element(VectorScan *so, NodeId element, const ItemPointerData *heap_tid,
 								NodeId duplicates);
 /*
  * Computes the exact distance of the nearest result, which so far has only a lower bound. Includes
- * further results that the LIMIT needs, so that their reads overlap, unless the scan reads vectors
- * as late as possible (ScanOrder.is_lazy). Call rows_end_batch() next, for the toasted vectors.
+ * further results that the LIMIT needs, so that their reads overlap, unless the scan is lazy
+ * (ScanOrder.is_lazy). Call rows_end_batch() next, for the toasted vectors.
  */
 extern void rows_rerank_bounds(VectorScan *so);
 /*
@@ -123,7 +123,7 @@ extern void rows_sort_table(VectorScan *so, int left_out);
  * Adds the rows that pass the filter but that the index omits to so->output, after all others.
  * `kinds` says which may exist: LEFT_OUT_NO_NULL for null vectors, LEFT_OUT_NO_ZERO for zero
  * vectors. Without a TID set of the rows that pass, this reads the whole table, and is done only
- * for a query with a filter or joins, on an index without columns before the vector.
+ * for a query with a filter or joins, on an index without key columns.
  */
 extern void rows_add_unindexed(VectorScan *so, int kinds);
 /*

@@ -23,9 +23,9 @@ typedef struct PassingCursor
 } PassingCursor;
 
 /*
- * Finds the next row of the table that passes the filter. Sets *tid to its HOT chain root, which is
- * the TID that indexes have; sets *verdict, and *dist if it is not NULL. Returns false at the end.
- * The cursor must be zeroed before the first call.
+ * Finds the next row of the table that passes the filter. Sets *tid to its HOT chain root; sets
+ * *verdict, and *dist if it is not NULL. Returns false at the end. The cursor must be zeroed before
+ * the first call.
  */
 static bool
 next_passing_row(VectorScan *so, PassingCursor *cursor, ItemPointerData *tid, RowVerdict *verdict,

@@ -25,7 +25,7 @@ typedef struct TidSetRange
 	uint32 bits_per_block; /* one bit per offset number; a power of two, or 0 without a bitmap */
 } TidSetRange;
 
-/* A set of heap TIDs, such as the rows that pass a filter, with a bitmap per range of blocks. */
+/* A set of heap TIDs. */
 typedef struct TidSet
 {
 	TidSetRange *ranges;

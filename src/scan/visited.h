@@ -10,7 +10,7 @@
 
 #include "postgres.h"
 
-/* The nodes that a search has visited: a hash set with linear probing. */
+/* The nodes that a search has visited. */
 typedef struct VisitedSet
 {
 	MemoryContext cxt;
