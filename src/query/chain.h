@@ -37,9 +37,8 @@ typedef struct DistanceCall
 } DistanceCall;
 
 /*
- * One operation of a chain (an expression that computes a value from a distance). Its input x is
- * the distance or the result of another step. Its operand c is the same for all rows, like the 1 in
- * 1 - x.
+ * One operation of a chain. Its input x is the distance or the result of another step. Its operand
+ * c is the same for all rows, like the 1 in 1 - x.
  */
 typedef struct Step
 {
@@ -81,7 +80,7 @@ typedef enum NullPlace
 	NULLS_ANYWHERE,
 } NullPlace;
 
-/* Describes how the value of a chain, such as 1 - (v <=> $1), changes with the distance in it. */
+/* Describes how the value of a chain changes with the distance in it. */
 typedef struct Monotonicity
 {
 	bool decreasing;    /* the value falls when the distance grows; if false, it grows */
@@ -114,8 +113,8 @@ distance_commutes(const DistanceCall *call)
 extern bool same_distance(const DistanceCall *a, const DistanceCall *b);
 
 /*
- * Splits an expression such as 1 - (v <=> $1) into a distance and the operations (steps) applied to
- * it. Returns false if the expression has another form, or CHAIN_MAX_STEPS or more operations. Use
+ * Splits an expression such as 1 - (v <=> $1) into a distance and the steps applied to it. Returns
+ * false if the expression has another form, or CHAIN_MAX_STEPS or more steps. Use
  * chain_monotonicity() to check that the steps keep the distance's order.
  */
 extern bool chain_find(Node *expr, Chain *chain);
@@ -132,20 +131,19 @@ extern bool chain_in_query(Query *query);
 extern double chain_operand(Oid type, Datum value);
 
 /*
- * Finds the plan-time constants in an expression of a distance (a chain), such as the 1 in 1 -
- * distance. Sets operands[i] to the operand of chain->steps[i], or to NaN if that operand is
- * missing, null or not a constant. The array needs CHAIN_MAX_STEPS elements.
+ * Finds the plan-time constants in a chain, such as the 1 in 1 - distance. Sets operands[i] to the
+ * operand of chain->steps[i], or to NaN if that operand is missing, null or not a constant. The
+ * array needs CHAIN_MAX_STEPS elements.
  */
 extern void chain_constants(const Chain *chain, double *operands);
 
 /*
- * Returns true and fills *monotonicity if the value of a chain, such as 1 - (v <=> $1), is a
- * monotonic function of the distance. Different distances may have the same value after rounding.
- * exp(), ln() and power() are assumed to be monotonic in spite of their rounding errors.
+ * Returns true and fills *monotonicity if the value of a chain is a monotonic function of the
+ * distance. Different distances may have the same value after rounding. exp(), ln() and power() are
+ * assumed to be monotonic in spite of their rounding errors.
  *
- * operands[i] is the row-independent argument of chain->steps[i], or NaN if it is unknown: see
- * chain_constants(). A step with an unknown operand is accepted only if it is monotonic for every
- * operand.
+ * operands[i] is the operand of chain->steps[i], or NaN if it is unknown: see chain_constants(). A
+ * step with an unknown operand is accepted only if it is monotonic for every operand.
  */
 extern bool chain_monotonicity(const Chain *chain, const double *operands,
 							   Monotonicity *monotonicity);
@@ -157,8 +155,8 @@ extern bool chain_monotonicity(const Chain *chain, const double *operands,
  * -INFINITY if no row passes it. The result includes a margin for rounding errors: it may be too
  * great, never too small.
  *
- * operands[i] is the row-independent argument of chain->steps[i], and has to be known. Here NaN
- * stands for null, which only greatest(), least() and coalesce() may have.
+ * operands[i] is the operand of chain->steps[i], and has to be known. Here NaN stands for null,
+ * which only greatest(), least() and coalesce() may have.
  */
 extern double chain_farthest(const Chain *chain, const double *operands, bool is_less,
 							 double bound);

@@ -1,11 +1,11 @@
 /*
  * chain_monotonicity.c: the relation between a chain's value and its distance; see chain.h.
  *
- * A chain applies operations (steps) to a distance, as in 1 / (1 + (v <-> $1)). A step that is
- * monotonic on an interval maps the interval's ends to the ends of the interval of its results.
- * chain_monotonicity() follows the steps in this way, from all distances that the metric has to all
- * values of the chain. The ends of its input interval decide whether a step is monotonic: c / x is
- * for x > 0, but not if x may be 0. Rounding is monotonic, so a step with rounding is as well.
+ * A step that is monotonic on an interval maps the interval's ends to the ends of the interval of
+ * its results. chain_monotonicity() follows the steps in this way, from all distances that the
+ * metric has to all values of the chain. The ends of its input interval decide whether a step is
+ * monotonic: c / x is for x > 0, but not if x may be 0. Rounding is monotonic, so a step with
+ * rounding is as well.
  *
  * chain_farthest() computes the value for single distances, to find by bisection where a condition
  * on the value ceases to be true.
@@ -72,9 +72,8 @@ step_result(const Step *step, double c, double x)
 }
 
 /*
- * Advances *monotonicity over one operation in an expression of a distance, such as the + in
- * 1 / (1 + distance): replaces the range and direction of the operation's input by those of its
- * result. c is the operation's other argument, or NaN if unknown.
+ * Advances *monotonicity over one step: replaces the range and direction of the step's input by
+ * those of its result. c is the step's operand, or NaN if unknown.
  */
 static void
 follow_limits(const Step *step, double c, Monotonicity *monotonicity)
@@ -181,9 +180,9 @@ greatest_rounded(const Step *step, double c, double x)
 }
 
 /*
- * Returns true if, for a row at `distance`, `chain` (an expression such as 1 - distance) may be at
- * most `bound` (if is_less) or at least `bound` (otherwise). Computes with an interval, to cover
- * the rounding errors that the executor may make.
+ * Returns true if, for a row at `distance`, `chain` may be at most `bound` (if is_less) or at least
+ * `bound` (otherwise). Computes with an interval, to cover the rounding errors that the executor
+ * may make.
  */
 static bool
 may_pass(const Chain *chain, const double *operands, bool is_less, double bound, double distance)

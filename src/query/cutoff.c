@@ -42,7 +42,7 @@ typedef struct CutoffClause
 {
 	Bound bound;
 	ExprState *value; /* computes the threshold: the $2 in distance < $2 */
-	/* For each operation on the distance, its other argument (the 1 in 1 - x), or NULL. */
+	/* The operand of each step of the chain, or NULL. */
 	ExprState *operands[CHAIN_MAX_STEPS];
 	/*
 	 * Computes the condition's query vector; NULL if ORDER BY has the same expression. If the two
@@ -52,7 +52,6 @@ typedef struct CutoffClause
 	ExprState *query;
 } CutoffClause;
 
-/* A filter's distance thresholds, such as v <-> $1 < 0.5, at which an ordered scan can end. */
 struct Cutoff
 {
 	PlanState *node;
@@ -216,9 +215,9 @@ replaces_null(const Step *step)
 }
 
 /*
- * Evaluates the row-independent arguments of the operations on a clause's distance, such as $2 in
- * $2 * distance, into operands[]. A null is stored as NaN. Returns false if an argument is NaN, or
- * is a null that makes its operation's result null; *isnull then tells which of the two.
+ * Evaluates the operands of a clause's chain into operands[]. A null is stored as NaN. Returns
+ * false if an operand is NaN, or is a null that makes its step's result null; *isnull then tells
+ * which of the two.
  */
 static bool
 evaluate_operands(const Cutoff *cutoff, const CutoffClause *clause, double *operands, bool *isnull)
@@ -241,10 +240,9 @@ evaluate_operands(const Cutoff *cutoff, const CutoffClause *clause, double *oper
 }
 
 /*
- * Returns the greatest distance at which a row can pass a threshold on `chain`, an expression such
- * as $2 * (v <-> $1), if the query vector or another argument in it is null. No row passes
- * (-INFINITY), unless coalesce(), greatest() or least() may turn the null into a number: then no
- * limit is known (INFINITY).
+ * Returns the greatest distance at which a row can pass a threshold on `chain`, if the query vector
+ * or another argument in it is null. No row passes (-INFINITY), unless coalesce(), greatest() or
+ * least() may turn the null into a number: then no limit is known (INFINITY).
  */
 static double
 distance_for_null(const Chain *chain)

@@ -16,8 +16,8 @@ typedef struct Cutoff Cutoff;
 
 /*
  * Finds the conditions that limit the distance in the filter of an index scan (IndexScanState) or a
- * filtered scan (the CustomScanState that combines a vector index with a bitmap). The node scans
- * `index` in the order of the distance `ordering`. Returns NULL if there is no such condition.
+ * filtered scan (CustomScanState). The node scans `index` in the order of the distance `ordering`.
+ * Returns NULL if there is no such condition.
  */
 extern Cutoff *cutoff_find(PlanState *node, const OpExpr *ordering, Oid index);
 

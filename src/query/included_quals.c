@@ -1,11 +1,11 @@
 /*
  * included_quals.c: converts the filter of a scan to quals on an index's included columns.
  *
- * A qual (IncludedQual) is a condition in the form that the index evaluates. The index does so for
- * rows that the executor might never have looked at, such as rows hidden by row-level security. So
- * a qual must not call a function with a row's value, which could leak it: quals compare integers
- * only. The values that columns are compared with are evaluated once per scan, as for other index
- * conditions, unless that could raise an error which an earlier condition prevents.
+ * The index evaluates quals for rows that the executor might never have looked at, such as rows
+ * hidden by row-level security. So a qual must not call a function with a row's value, which could
+ * leak it: quals compare integers only. The values that columns are compared with are evaluated
+ * once per scan, as for other index conditions, unless that could raise an error which an earlier
+ * condition prevents.
  *
  * Columns that are stored as a hash, and UUIDs, of which the first 8 bytes are compared, support
  * only equality.
@@ -202,10 +202,7 @@ fill_comparison(const Included *included, const Comparison *comparison, Included
 		   (!comparison->needs_all && !qual->negated && qual->strategy == BTEqualStrategyNumber);
 }
 
-/*
- * Converts a WHERE condition to *qual, an integer comparison that the index can evaluate on a
- * column stored beside the vector. Returns false if the condition cannot be converted.
- */
+/* Converts a WHERE condition to *qual. Returns false if the condition cannot be converted. */
 static bool
 find_qual(Included *included, Node *condition, IncludedQual *qual)
 {
@@ -284,10 +281,7 @@ included_quals_find(PlanState *node, Relation index, const IndexState *state)
 		return NULL;
 	old = MemoryContextSwitchTo(node->state->es_query_cxt);
 	conditions = node->plan->qual;
-	/*
-	 * A filtered scan (a vector index combined with a bitmap of other indexes) keeps the bitmap's
-	 * conditions in custom_exprs, not in the plan's qual.
-	 */
+	/* A filtered scan keeps the bitmap's conditions in custom_exprs, not in the plan's qual. */
 	if (IsA(node, CustomScanState))
 		conditions =
 			list_concat_copy(lsecond(((CustomScan *) node->plan)->custom_exprs), conditions);

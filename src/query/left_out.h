@@ -18,10 +18,7 @@
 
 #include "nodes/primnodes.h"
 
-/*
- * The plan is correct only if the table has no null vectors, or no zero vectors, respectively. The
- * index leaves such rows out.
- */
+/* The plan is correct only if the table has no null vectors, or no zero vectors, respectively. */
 #define LEFT_OUT_NO_NULL 0x01
 #define LEFT_OUT_NO_ZERO 0x02
 /*
@@ -46,11 +43,7 @@
  */
 #define LEFT_OUT_VOLATILE_FILTER 0x100
 
-/*
- * Returns the LEFT_OUT_* flags that the planner has stored in a scan's ORDER BY operator. They tell
- * the scan how to treat null and zero vectors, which the index omits. They are encoded as a
- * negative `location`, because an IndexScan has no field for private data.
- */
+/* Returns the LEFT_OUT_* flags that the planner has stored in a scan's ORDER BY operator. */
 static inline int
 left_out_marks(const OpExpr *distance)
 {
@@ -58,9 +51,8 @@ left_out_marks(const OpExpr *distance)
 }
 
 /*
- * Adds LEFT_OUT_* flags, which tell the scan how to treat the null and zero vectors that the index
- * omits, to the `location` of an ORDER BY operator: an IndexScan has no field for private data. The
- * operator is changed in place, so it must not be shared with another path.
+ * Adds LEFT_OUT_* flags to the `location` of an ORDER BY operator. The operator is changed in
+ * place, so it must not be shared with another path.
  */
 static inline void
 left_out_mark(OpExpr *distance, int marks)

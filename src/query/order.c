@@ -18,9 +18,8 @@
 /* LIMIT and OFFSET are each clamped to this value, so that their sum does not overflow an int8. */
 #define MAX_ROWS (INT64CONST(1) << 61)
 /*
- * Maximum nesting of ORDER BY ... LIMIT in a query that is rewritten to use an index. The work of
- * rewriting grows exponentially with the nesting. Three levels allow a vector search in a subquery,
- * and two outer queries that each re-rank its rows.
+ * Maximum nesting of ORDER BY ... LIMIT in a query that is rewritten to use an index. Three levels
+ * allow a vector search in a subquery, and two outer queries that each re-rank its rows.
  */
 #define MAX_ORDER_LEVELS 3
 

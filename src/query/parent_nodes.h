@@ -29,7 +29,7 @@ typedef enum ScanEnd
 
 /*
  * The part of a score node that the index scans below it use. The node (planner/score) sorts their
- * rows by an expression of the distance and other columns, so they may return out-of-order rows.
+ * rows, so they may return out-of-order rows.
  */
 typedef struct ScoreReader
 {
@@ -39,8 +39,8 @@ typedef struct ScoreReader
 	/*
 	 * Subtracts `rows` from the number of rows that the node's scans may still read (the budget).
 	 * Rows that filters and joins drop count too. Returns false if the budget is exceeded: the scan
-	 * then has to end, and the node runs its exact plan, which uses no vector index. Pass 0 to test
-	 * the budget, and INFINITY to force the exact plan.
+	 * then has to end, and the node runs its exact plan. Pass 0 to test the budget, and INFINITY to
+	 * force the exact plan.
 	 */
 	bool (*charge)(struct ScoreReader *score, double rows);
 	/*
@@ -51,9 +51,9 @@ typedef struct ScoreReader
 } ScoreReader;
 
 /*
- * The work of an index scan since its last call of JoinFilter.report. The Vector Join node above
- * the scan uses it to decide how long to run its pre-filter subplan, which collects the TIDs of all
- * rows that pass the joins. The unit of costs is a visit of one graph node (scan/strategy.h).
+ * The work of an index scan since its last call of JoinFilter.report. The join node uses it to
+ * decide how long to run its pre-filter subplan. The unit of costs is a visit of one graph node
+ * (scan/strategy.h).
  */
 typedef struct ScanReport
 {
@@ -65,9 +65,8 @@ typedef struct ScanReport
 } ScanReport;
 
 /*
- * The part of a Vector Join node that the vector index scans below it use. This custom node
- * (planner/join) is above the joins that filter the scans' rows, and tells the scans which of their
- * rows pass these joins.
+ * The part of a join node that the vector index scans below it use. The node (planner/join) tells
+ * the scans which of their rows pass the joins.
  */
 typedef struct JoinFilter
 {
@@ -80,8 +79,8 @@ typedef struct JoinFilter
 	bool allows_prechecks;
 
 	/*
-	 * Called before a scan returns a row. If `is_precheck` is set, the row is only being tested
-	 * against the joins, and the node does not output it.
+	 * Called before a scan returns a row. If `is_precheck` is set, the node does not output the
+	 * row.
 	 */
 	void (*begin_row)(struct JoinFilter *join, bool is_precheck);
 	/*

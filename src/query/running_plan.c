@@ -18,7 +18,7 @@
 #include "query/running_plan.h"
 #include "tcop/pquery.h"
 
-/* A query that the executor runs, recorded so that an index scan can find its plan and LIMIT. */
+/* A query that the executor runs. */
 typedef struct RunningQuery
 {
 	QueryDesc *query;
@@ -210,8 +210,8 @@ running_nodes(IndexScanDesc scan, PlanState *filtered)
 	if (found.node == NULL)
 		return found;
 	/*
-	 * Get the ORDER BY operator. A filtered scan (our custom scan of a vector index with a bitmap)
-	 * has it first in custom_exprs: see planner/filtered/filtered.h.
+	 * Get the ORDER BY operator. A filtered scan has it first in custom_exprs: see
+	 * planner/filtered/filtered.h.
 	 */
 	found.order = linitial_node(
 		OpExpr, filtered != NULL ? castNode(CustomScan, filtered->plan)->custom_exprs
@@ -273,9 +273,8 @@ run_query(EXECUTOR_RUN_PARAMETERS)
 }
 
 /*
- * The ExecutorFinish hook. Like the ExecutorRun hook, it records the running query, in which vector
- * index scans look up their LIMIT: data-modifying WITH queries whose results were not read run only
- * now, and may contain index scans.
+ * The ExecutorFinish hook. Like the ExecutorRun hook, it records the running query: data-modifying
+ * WITH queries whose results were not read run only now, and may contain index scans.
  */
 static void
 finish_query(QueryDesc *query)

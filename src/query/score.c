@@ -1,7 +1,5 @@
 /*
- * score.c: computes the best value that an ORDER BY expression (a score) can have for rows beyond a
- * distance. The expression is compiled to an array of terms, one for each subexpression; see
- * score.h.
+ * score.c: computes the best value that a score can have for rows beyond a distance; see score.h.
  */
 #include "postgres.h"
 
@@ -17,9 +15,8 @@
 #include "utils/lsyscache.h"
 
 /*
- * Value that the planner assumes for a part of an ORDER BY expression that is the same for all rows
- * but is known only at run time, such as $2 in $2 * distance + rating. Most such parts are weights
- * between 0 and 1.
+ * Value that the planner assumes for an operand that is known only at run time, such as $2 in $2 *
+ * distance + rating. Most such operands are weights between 0 and 1.
  */
 #define ASSUMED_OPERAND 0.5
 /*
@@ -55,10 +52,6 @@ typedef struct Term
 	ValueRange values;
 } Term;
 
-/*
- * An ORDER BY expression such as distance - rating, compiled for interval arithmetic, to compute
- * the best value that rows beyond a given distance can have.
- */
 struct Score
 {
 	int32 vl_len_;
@@ -81,8 +74,8 @@ typedef struct Compiler
 static int compile(Compiler *compiler, Node *expr, bool is_optional);
 
 /*
- * Appends a term (a compiled subexpression) to the ORDER BY expression being compiled, and widens
- * its range of values by the rounding errors of its type. Returns its position in Score.terms.
+ * Appends a term to the score being compiled, and widens its range of values by the rounding errors
+ * of its type. Returns its position in Score.terms.
  */
 static int
 add_term(Compiler *compiler, Term term)
@@ -245,8 +238,8 @@ score_set_operand(Score *score, int n, Datum value, bool isnull)
 }
 
 /*
- * Given the range `values` of an ORDER BY expression, returns the value that sorts first, negated
- * for DESC so that smaller is always better. Returns -INFINITY for a null or NaN that sorts first.
+ * Given the range `values` of a score, returns the smallest key. Returns -INFINITY for a null or
+ * NaN that sorts first.
  */
 static double
 first_key(const Score *score, ValueRange values)
@@ -277,9 +270,8 @@ operate(const Score *score, const Term *term)
 }
 
 /*
- * Evaluates a score (a compiled ORDER BY expression) by interval arithmetic, for rows whose
- * distance is in `distances`. Returns a lower bound for their keys (scores, negated for DESC).
- * Overwrites the ranges in score->terms.
+ * Evaluates a score by interval arithmetic, for rows whose distance is in `distances`. Returns a
+ * lower bound for their keys. Overwrites the ranges in score->terms.
  */
 static double
 evaluate(Score *score, ValueRange distances)

@@ -19,8 +19,7 @@
 #include "query/interval.h"
 
 /*
- * A compiled score: an ORDER BY expression of a distance and other columns. It is a varlena without
- * pointers, so a plan can store it as a bytea constant.
+ * A compiled score. It is a varlena without pointers, so a plan can store it as a bytea constant.
  */
 typedef struct Score Score;
 
@@ -55,32 +54,28 @@ extern void score_set_operand(Score *score, int n, Datum value, bool isnull);
 extern int score_exclude_unindexed(Score *score);
 
 /*
- * Returns a lower bound for the keys (scores, negated for DESC) of all rows at `distance` or
- * farther, and of the rows that the index leaves out (null and zero vectors). A row with a smaller
- * key sorts before all rows that a scan at `distance` has yet to return.
+ * Returns a lower bound for the keys of all rows at `distance` or farther, and of the rows that the
+ * index leaves out. A row with a smaller key sorts before all rows that a scan at `distance` has
+ * yet to return.
  */
 extern double score_bound(Score *score, double distance);
 
 /*
- * Returns a lower bound for the sort keys (ORDER BY values, negated for DESC) of the rows that an
- * index leaves out: null vectors and, for cosine, zero vectors.
+ * Returns a lower bound for the keys of the rows that an index leaves out: null vectors and, for
+ * cosine, zero vectors.
  */
 extern double score_bound_unindexed(Score *score);
 
 /*
- * Returns true if the best possible score (value of the ORDER BY expression) is worse for far rows
- * than for near ones. Only then can a search in the order of the distance stop before it has read
- * all rows.
+ * Returns true if the best possible score is worse for far rows than for near ones. Only then can a
+ * search in the order of the distance stop before it has read all rows.
  */
 extern bool score_is_bounded(Score *score);
 
-/*
- * Converts a row's score to a key: a float8, negated for DESC, so that smaller keys come first in
- * the query's order. Null and NaN become infinite.
- */
+/* Converts a row's score to a key. */
 extern double score_key(const Score *score, Datum value, bool isnull);
 
-/* Converts a key (a score, negated for DESC) back to the score, for EXPLAIN. */
+/* Converts a key back to the score, for EXPLAIN. */
 extern double score_of_key(const Score *score, double key);
 
 #endif /* HNSWC_SCORE_H */
