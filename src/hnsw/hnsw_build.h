@@ -1,6 +1,6 @@
 /*
- * hnsw_build.h: builds the graph of an hnsw index from overlapping partitions. The README explains
- * the algorithm.
+ * hnsw_build.h: builds the graph of an hnsw index from overlapping partitions. build/README
+ * explains the algorithm.
  */
 #ifndef HNSWC_HNSW_BUILD_H
 #define HNSWC_HNSW_BUILD_H

@@ -147,7 +147,7 @@ typedef struct ListEnd
 
 /*
  * A slot on a key page. A key is one value of the key columns, and has a graph of its own. The
- * value follows the struct, in the format of index/column/key_columns.c. A key is never removed.
+ * value follows the struct, in the format of index/column/key_columns.h. A key is never removed.
  */
 typedef struct KeySlot
 {

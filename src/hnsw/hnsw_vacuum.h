@@ -1,5 +1,5 @@
 /*
- * hnsw_vacuum.h: the state of one vacuum run over an index. The README lists the files, and
+ * hnsw_vacuum.h: the state of one vacuum run over an index. vacuum/README lists the files, and
  * explains why a run is correct.
  */
 #ifndef HNSWC_HNSW_VACUUM_H

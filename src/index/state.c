@@ -1,11 +1,8 @@
 /*
  * state.c: opens indexes, and caches what does not change until an index is rebuilt.
  *
- * Opening an index means reading its meta page and trained parameters, and initializing the
- * quantizers. This takes longer than a query, so each backend caches the result by relation file. A
- * build or a training writes a new random uid to the meta page. Each later use compares it, and so
- * notices when the index was rebuilt in the same file or the file number was reused. States are
- * freed only at the end of a transaction, when no scan uses them.
+ * A build or a training writes a new random uid to the meta page, which invalidates the cached
+ * states. See "Opening an index" and "Invariants" in the README.
  *
  * Locks: the share lock of the meta page while the constants are read. The uid, the entry point and
  * the statistics are aligned words and are read with only a pin (during recovery also with the

@@ -17,8 +17,6 @@
  * an object needs; the caller aligns it to 64 bytes. A quantizer keeps a pointer to its `params`,
  * and a query one to its quantizer. No other pointer to the caller's data is kept after a call.
  *
- * This directory does not depend on PostgreSQL.
- *
  * Sources: Gao and Long, "RaBitQ" (SIGMOD 2024); Gao et al., the extended form for B bits (SIGMOD
  * 2025).
  */

@@ -1,10 +1,6 @@
 /*
  * quantizer_internal.h: declarations shared by the files of this directory: quantizers, prepared
  * queries and families of codes.
- *
- * The metric and the number of bits determine the family of a code: RaBitQ (4 and 8 bits for
- * L2, inner product and cosine), scalar (4 and 8 bits for L1) or exact (half precision, exact
- * or bit strings). quantizer.c chooses the family and calls its functions.
  */
 #ifndef HNSWC_QUANTIZER_INTERNAL_H
 #define HNSWC_QUANTIZER_INTERNAL_H

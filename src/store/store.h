@@ -1,14 +1,6 @@
 /*
  * store.h: reads, locks and changes the pages of an index file, whatever the pages contain.
  *
- * page.[ch]     the kinds of page, and how an empty page is initialized
- * cache.c       what a backend remembers of a file: its size, its buffers, and the speed of reads
- * buffers.c     pins and locks pages, after checking that the block exists and its kind
- * read_ahead.c  asks the operating system for runs of pages
- * optimistic.h  reads pages without a pin, and validates the reads afterwards
- * edit_wal.c    changes pages in place and writes generic WAL records
- * locks.c       lets vacuum wait for running inserts
- *
  * A reader takes a pin, and during recovery the share lock as well. A writer locks one page
  * exclusively, or several in the order given in src/hnsw/node/README. No page lock is held during a
  * search or a distance computation. See src/store/README.

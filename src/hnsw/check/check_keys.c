@@ -1,8 +1,8 @@
 /*
  * check_keys.c: checks the keys of an index with key columns.
  *
- * A key is one value of the key columns.  It has a graph of its own, and a list of its elements,
- * which scans read to return the elements that their searches did not find.  Proved here:
+ * Each key has a list of its elements, which scans read to return the elements that their searches
+ * did not find. Proved here:
  *
  * - A key's value has the types of the key columns.  If the key has elements, key_find() finds it.
  * - An element with a row that the check's snapshot sees is in the list of its key.

@@ -13,10 +13,9 @@
  * - A list with a row that the check's snapshot sees is among the lists of its element.  Other
  *   lists may not be: an insert has not linked them yet or has failed, or VACUUM has emptied them.
  *
- * Most links are checked with the states that check_pages.c recorded.  Everything else, and a link
- * that contradicts these, is decided by check_reference().  It reads the source of a reference, its
- * target, and the source again.  VACUUM removes all references to a slot before it frees the slot.
- * So if the source has not changed, and the target was wrong in between, the index is corrupted.
+ * Most links are checked with the states that check_pages.c recorded. Everything else, and a link
+ * that contradicts these, is decided by check_reference(). The README explains why its result is
+ * certain.
  *
  * Locks: the share lock of one page at a time.
  */

@@ -3,10 +3,7 @@
  *
  * Rows with equal vectors share one element. The element contains the first row; the heap TIDs of
  * the others are in lists that are linked from the element. Each list is a slot on a duplicate
- * page, and the number of lists is not limited.
- *
- * An UPDATE of another column adds the new version of a row as a duplicate of the old one. When
- * vacuum has removed the old version, it promotes the new one to the element's own row.
+ * page, and the number of lists is not limited. See also "Promotion" in the README.
  *
  * Invariants:
  *

@@ -1,14 +1,13 @@
 /*
  * keys.c: stores the keys of an index with key columns, and the list of each key's elements.
  *
- * An index with columns before the vector has a separate graph for each of their values. Such a
- * value is a key. It is stored in a slot on a key page, and all nodes of its graph contain the
- * address of this slot.
+ * A key is stored in a slot on a key page, and all nodes of its graph contain the address of this
+ * slot.
  *
  * Keys are found in a digital search tree (Coffman and Eve, "File structures using hashing
  * functions", 1970). Each word of the root page leads to a key, and each key leads to up to
- * KEY_CHILDREN others. The hash of the value selects the word and the children (index/format.h). A
- * path has about log8(keys / 2,040) steps.
+ * KEY_CHILDREN others. The hash of the value selects the word and the children
+ * (hnsw/hnsw_format.h). A path has about log8(keys / 2,040) steps.
  *
  * A key also contains the address of its newest element, and each element the address of the one
  * added before it (slot_older()). So all elements of a key can be read, even those that a search of

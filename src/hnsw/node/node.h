@@ -14,9 +14,8 @@
  *   keys.c              keys: from values of the key columns to their graph
  *
  * Locks: a reader takes a pin, and during recovery the share lock as well. A writer locks one page
- * exclusively, or several in this order: meta page, node pages, duplicate page, vector pages, page
- * of 1-bit codes, row map page. No page lock is held during a search or a distance computation. See
- * src/hnsw/node/README.
+ * exclusively, or several in the order given in src/hnsw/node/README. No page lock is held during a
+ * search or a distance computation.
  */
 #ifndef HNSWC_NODE_H
 #define HNSWC_NODE_H
@@ -360,7 +359,7 @@ map_inner_word(uint32 leaf, int level)
 	return leaf % MAP_PAGE_WORDS;
 }
 
-/* keys.c: a key is a value of the key columns; each has its own graph */
+/* keys.c */
 
 /* The contents of a key at the time when it was read. */
 typedef struct KeyRef

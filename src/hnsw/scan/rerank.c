@@ -2,8 +2,8 @@
  * rerank.c: re-ranking, which computes the exact distances of the nearest candidates.
  *
  * First the candidates' elements are looked up, then their vectors: in the index's vector pages or,
- * if they have no copy, in the rows of the table (table_rerank.c). If the nodes' codes are the
- * vectors, they give the distance.
+ * if they have no copy, in the rows of the table (src/scan/table_rerank.c). If the nodes' codes are
+ * the vectors, they give the distance.
  *
  * The exact distance is what the operator returns for the row, bit for bit (for L2 its square). So
  * rows come in the order that the operator gives them.
