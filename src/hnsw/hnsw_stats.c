@@ -28,8 +28,6 @@
 #include "seed.h"
 #include "utils/sampling.h"
 
-/* The generation of a slot that has been used once. */
-#define FIRST_GENERATION 1
 /* Blocks that are read unless all are wanted. */
 #define SAMPLE_BLOCKS 1000
 /*
