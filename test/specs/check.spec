@@ -3,7 +3,7 @@
 setup
 {
 	CREATE TABLE items (id int PRIMARY KEY, v vector(3));
-	INSERT INTO items SELECT i, ARRAY[i, i % 7, 0]::vector FROM generate_series(1, 200) i;
+	INSERT INTO items SELECT i, ARRAY[i, i % 7, 0]::vector FROM generate_series(1, 300) i;
 	CREATE INDEX items_v ON items USING hnsw (v vector_l2_ops) WITH (m = 4, ef_construction = 10);
 	CREATE TABLE changed AS SELECT v FROM items WHERE id = 1;
 }

@@ -7,7 +7,7 @@ SELECT NOT EXISTS (SELECT FROM pg_collation WHERE collname = 'en-x-icu') AS no_i
 CREATE COLLATION ignore_case (provider = icu, locale = 'und-u-ks-level2', deterministic = false);
 CREATE TABLE words (id int, a text COLLATE ignore_case, v vector(2));
 INSERT INTO words SELECT i, (ARRAY['A', 'b', NULL])[1 + i % 3], ARRAY[i, 1]
-	FROM generate_series(1, 30) i;
+	FROM generate_series(1, 300) i;
 SET enable_seqscan = off;
 
 CREATE INDEX words_idx ON words USING hnsw (a, v vector_l2_ops);

@@ -60,6 +60,7 @@ FROM unnest(ARRAY['tenant = 3 AND tenant IN (4, 5)',
 -- a repeated value is looked up once, and different values with the same hash are all looked up
 CREATE TABLE pairs AS SELECT 1 AS a, b, '[1]'::vector(1) AS v
 	FROM unnest('{116078,297644}'::text[]) b;
+INSERT INTO pairs SELECT 2, '116078', ARRAY[i] FROM generate_series(1, 256) i; -- for training
 CREATE INDEX ON pairs USING hnsw (a, b, v vector_l2_ops);
 SELECT count(DISTINCT hashtext(b)) FROM pairs;
 SET enable_seqscan = off;
@@ -205,7 +206,7 @@ SELECT recall IS NULL AS none FROM hnswc_recall('keys_both', beam_widths => '{20
 -- a boolean column as a condition
 
 CREATE TABLE flags AS SELECT i % 2 = 0 AS flag, ARRAY[i, i, i]::vector(3) v
-	FROM generate_series(1, 100) i;
+	FROM generate_series(1, 300) i;
 CREATE INDEX ON flags USING hnsw (flag, v vector_l2_ops);
 SET enable_seqscan = off;
 EXPLAIN (COSTS OFF) SELECT v FROM flags WHERE flag ORDER BY v <-> '[7,7,7]' LIMIT 2;
@@ -227,7 +228,11 @@ DECLARE
 		FROM (SELECT FROM typed WHERE k %s ORDER BY v <-> ''[1,2,3]'' LIMIT 100) s';
 BEGIN
 	EXECUTE format('CREATE TEMP TABLE typed (k %s, v vector(3))', type);
+	-- the index is trained with rows that are deleted again
+	INSERT INTO typed (v) SELECT ARRAY[-i, i, i] FROM generate_series(1, 256) i;
 	EXECUTE format('CREATE INDEX ON typed USING hnsw (k, v vector_l2_ops)');
+	DELETE FROM typed;
+	ASSERT NOT details['untrained']::bool FROM hnswc_stats('typed_k_v_idx');
 	EXECUTE format('INSERT INTO typed SELECT (ARRAY[%L, %L, NULL])[1 + i %% 3]::%s, ARRAY[i, i, i]
 		FROM generate_series(1, 30) i',
 		one, other, type);
@@ -309,8 +314,8 @@ CREATE FUNCTION same_hash(text) RETURNS int LANGUAGE sql IMMUTABLE AS 'SELECT 1'
 CREATE OPERATOR CLASS same_hash_ops FOR TYPE text USING hnsw AS OPERATOR 2 = (text, text),
 	FUNCTION 2 same_hash(text);
 CREATE INDEX many_same ON many USING hnsw ((id::text) same_hash_ops, v vector_l2_ops);
-INSERT INTO many SELECT i, 1, spread(i) FROM generate_series(2, 200) i;
-SELECT id FROM many WHERE id::text IN ('1', '77', '200', '201') ORDER BY v <-> '[1,2,3,4]';
+INSERT INTO many SELECT i, 1, spread(i) FROM generate_series(2, 300) i;
+SELECT id FROM many WHERE id::text IN ('1', '77', '200', '301') ORDER BY v <-> '[1,2,3,4]';
 SELECT details['elements']::int AS elements FROM hnswc_check('many_same', true);
 RESET enable_seqscan;
 RESET enable_sort;
@@ -356,7 +361,7 @@ CREATE TABLE parts (tenant int, v vector(3)) PARTITION BY HASH (tenant);
 CREATE TABLE parts_0 PARTITION OF parts FOR VALUES WITH (MODULUS 2, REMAINDER 0);
 CREATE TABLE parts_1 PARTITION OF parts FOR VALUES WITH (MODULUS 2, REMAINDER 1);
 CREATE INDEX ON parts USING hnsw (tenant, v vector_l2_ops);
-INSERT INTO parts SELECT i % 10, ARRAY[i, i, i] FROM generate_series(1, 100) i;
+INSERT INTO parts SELECT i % 10, ARRAY[i, i, i] FROM generate_series(1, 1000) i;
 SELECT tenant, v FROM parts WHERE tenant IN (3, 4) ORDER BY v <-> '[50.1,50,50]' LIMIT 4;
 
 DROP TABLE keys, flags, others, parts, many;

@@ -103,7 +103,7 @@ DROP TABLE wide;
 CREATE TABLE undeclared (id int, v vector(3), short sparsevec(100), long sparsevec(5000));
 INSERT INTO undeclared SELECT i, ARRAY[i, i % 7, 1]::vector,
 	format('{1:%s,2:%s,99:1}/100', i, i % 7)::sparsevec,
-	format('{1:%s,2:%s,4999:1}/5000', i, i % 7)::sparsevec FROM generate_series(1, 200) i;
+	format('{1:%s,2:%s,4999:1}/5000', i, i % 7)::sparsevec FROM generate_series(-99, 200) i;
 CREATE INDEX undeclared_v ON undeclared USING hnsw (v vector_l2_ops);
 CREATE INDEX undeclared_short ON undeclared USING hnsw (short sparsevec_l2_ops);
 CREATE INDEX undeclared_long ON undeclared USING hnsw (long sparsevec_l2_ops);

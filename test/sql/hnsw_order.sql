@@ -180,9 +180,10 @@ EXPLAIN (COSTS OFF, VERBOSE) SELECT id, 1 - (v <=> target()) AS similarity
 SET hnsw.ef_search = 200;
 -- the same rows as a full sort; rows at equal distances are in the requested order
 CREATE TABLE twin (id int, v vector(64) NOT NULL);
-INSERT INTO twin SELECT i, test_vector(i / 20, 64) FROM generate_series(1, 4000) i;
+INSERT INTO twin SELECT i, test_vector(i / 20, 64) FROM generate_series(1, 6000) i;
 CREATE INDEX ON twin USING hnsw (v vector_cosine_ops);
 VACUUM ANALYZE twin;
+SELECT details['untrained'] AS untrained FROM hnswc_stats('twin_v_idx');
 CREATE FUNCTION answers(query text) RETURNS TABLE (way text, answer int[]) LANGUAGE plpgsql AS $$
 DECLARE
 	line text;

@@ -86,12 +86,17 @@ DROP TABLE v;
 CREATE TABLE wide (id int, b bit(64000), h halfvec(16000), i int8vec(16000));
 INSERT INTO wide SELECT i, repeat(lpad(i::bit(8)::text, 10, '0'), 6400)::bit(64000), array_fill(i,
 	ARRAY[16000])::halfvec, array_fill(i, ARRAY[16000])::int8vec FROM generate_series(1, 20) i;
+-- more rows, so that the indexes are trained
+INSERT INTO wide (h, i) SELECT a::halfvec, a::int8vec FROM generate_series(0, 255) n,
+	array_cat(array_fill(-(n / 16), ARRAY[8000]), array_fill(-(n % 16), ARRAY[8000])) a;
 CREATE INDEX ON wide USING hnsw (b bit_hamming_ops);
 CREATE INDEX ON wide USING hnsw (h halfvec_l2_ops);
 CREATE INDEX ON wide USING hnsw (i int8vec_l2_ops);
 SELECT id FROM wide ORDER BY b <~> repeat(lpad(9::bit(8)::text, 10, '0'), 6400)::bit(64000) LIMIT 1;
 SELECT id FROM wide ORDER BY h <-> array_fill(9.2, ARRAY[16000])::halfvec LIMIT 1;
 SELECT id FROM wide ORDER BY i <-> array_fill(9.2, ARRAY[16000])::int8vec LIMIT 1;
+SELECT details['untrained'] AS untrained
+	FROM unnest('{wide_h_idx,wide_i_idx}'::regclass[]) i, hnswc_stats(i);
 DROP TABLE wide;
 
 -- errors
@@ -107,15 +112,16 @@ DROP TABLE changed;
 -- an index with copies of int8vec returns rows in exactly the operator's order; squares of these
 -- distances exceed 2^24
 CREATE TABLE close (v int8vec(1000));
-INSERT INTO close SELECT (array_fill(127, ARRAY[900]) || array_fill(1, ARRAY[i])
+INSERT INTO close SELECT (array_fill(127, ARRAY[900]) || array_fill(x, ARRAY[i])
 	|| array_fill(0, ARRAY[100 - i]))::int8vec
-	FROM generate_series(1, 99) i ORDER BY hashint4(i);
+	FROM generate_series(1, 99) i, unnest('{1,10,11}'::int[]) x ORDER BY hashint4(i), x;
 CREATE INDEX ON close USING hnsw (v int8vec_l2_ops) WITH (bits = 4, rerank = index);
 SELECT count(*), count(*) FILTER (WHERE d < before) AS disordered
 	FROM (SELECT d, lag(d) OVER () AS before FROM (
 	SELECT v <-> query AS d FROM close,
 		(SELECT (array_fill(-128, ARRAY[900]) || array_fill(0, ARRAY[100]))::int8vec AS query) q
 	ORDER BY d LIMIT 90) s) t;
+SELECT details['untrained'] AS untrained FROM hnswc_stats('close_v_idx');
 DROP TABLE close;
 CREATE INDEX t_idx ON t USING hnsw (b bit_hamming_ops);
 SELECT id FROM t ORDER BY b <~> B'101' LIMIT 1;

@@ -118,6 +118,22 @@ SELECT id FROM z ORDER BY v <-> '[0,0,0]';
 SELECT count(*) FROM (SELECT id FROM z ORDER BY v <-> (SELECT NULL::vector)) s;
 INSERT INTO z VALUES (6, NULL), (7, '[0,0,0]');
 SELECT id FROM z ORDER BY v <-> '[0,0,0]' LIMIT 2;
+-- the same with trained indexes
+DELETE FROM z WHERE id > 5;
+INSERT INTO z SELECT 100 + i, test_vector(i, 3) FROM generate_series(1, 256) i;
+REINDEX INDEX z_idx;
+CREATE INDEX z_cosine ON z USING hnsw (v vector_cosine_ops);
+DELETE FROM z WHERE id > 100;
+VACUUM z;
+SELECT details['untrained'] AS untrained
+	FROM unnest('{z_idx,z_cosine}'::regclass[]) i, hnswc_stats(i);
+SELECT id FROM z ORDER BY v <=> '[1,1,1.5]';
+SELECT count(*) FROM (SELECT id FROM z ORDER BY v <=> '[0,0,0]') s;
+SELECT count(*) FROM (SELECT id FROM z ORDER BY v <=> NULL) s;
+SELECT id FROM z ORDER BY v <-> '[0,0,0]';
+SELECT count(*) FROM (SELECT id FROM z ORDER BY v <-> (SELECT NULL::vector)) s;
+INSERT INTO z VALUES (6, NULL), (7, '[0,0,0]');
+SELECT id FROM z ORDER BY v <-> '[0,0,0]' LIMIT 2;
 DROP TABLE z;
 
 -- a LIMIT is filled if the table has enough rows, even with a selective filter and a small
@@ -228,7 +244,7 @@ DROP INDEX t_idx;
 -- duplicates: their number is not limited
 CREATE TABLE same (id int, v vector(24));
 INSERT INTO same SELECT i, test_vector(1, 24) FROM generate_series(1, 3000) i;
-INSERT INTO same SELECT i, test_vector(i, 24) FROM generate_series(3001, 3100) i;
+INSERT INTO same SELECT i, test_vector(i, 24) FROM generate_series(3001, 3300) i;
 CREATE INDEX same_idx ON same USING hnsw (v vector_l2_ops);
 INSERT INTO same SELECT i, test_vector(1, 24) FROM generate_series(4001, 6000) i;
 SELECT count(*), count(DISTINCT id), max(d) FROM (SELECT id, v <-> test_vector(1, 24) AS d
@@ -236,6 +252,7 @@ SELECT count(*), count(DISTINCT id), max(d) FROM (SELECT id, v <-> test_vector(1
 SELECT count(*), count(DISTINCT id)
 	FROM (SELECT id FROM same ORDER BY v <-> test_vector(3050, 24)) s;
 SELECT pg_relation_size('same_idx') < 400 * 8192 AS small;
+SELECT details['untrained'] AS untrained FROM hnswc_stats('same_idx');
 DELETE FROM same WHERE id % 2 = 0;
 VACUUM same;
 SELECT count(*), count(DISTINCT id)
@@ -244,8 +261,8 @@ DROP TABLE same;
 
 -- partial indexes, indexes on expressions, unlogged, temporary and partitioned tables, and several
 -- indexes on one column
-CREATE INDEX t_idx ON t USING hnsw (v vector_l2_ops) WHERE id < 100;
-SELECT count(*) FROM (SELECT id FROM t WHERE id < 100 ORDER BY v <-> test_vector(5, 24)) s;
+CREATE INDEX t_idx ON t USING hnsw (v vector_l2_ops) WHERE id < 300;
+SELECT count(*) FROM (SELECT id FROM t WHERE id < 300 ORDER BY v <-> test_vector(5, 24)) s;
 DROP INDEX t_idx;
 CREATE INDEX t_idx ON t USING hnsw ((subvector(v, 1, 8)::vector(8)) vector_l2_ops);
 EXPLAIN (COSTS OFF) SELECT id FROM t ORDER BY subvector(v, 1, 8)::vector(8) <-> '[1]' LIMIT 1;
@@ -291,7 +308,9 @@ SELECT id FROM one ORDER BY v <-> '[250.1]' LIMIT 3;
 DROP TABLE one;
 CREATE TABLE wide (id int, v vector(16000));
 INSERT INTO wide SELECT i, test_vector(i, 16000) FROM generate_series(1, 30) i;
+INSERT INTO wide SELECT -i, array_fill(i / 256.0, ARRAY[16000]) FROM generate_series(1, 256) i;
 CREATE INDEX wide_idx ON wide USING hnsw (v vector_l2_ops);
+SELECT details['untrained'] AS untrained FROM hnswc_stats('wide_idx');
 SELECT id FROM wide ORDER BY v <-> test_vector(17, 16000) LIMIT 1;
 INSERT INTO wide SELECT i, test_vector(i, 16000) FROM generate_series(31, 40) i;
 SELECT id FROM wide ORDER BY v <-> test_vector(38, 16000) LIMIT 1;
