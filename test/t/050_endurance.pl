@@ -70,13 +70,14 @@ my %indexes = (
 	],
 	arrays => [ [ 'ivfflat (v)', '-max_sim(v, array_of($1, 0))' ] ]);
 my @shared = sort keys %indexes;
-# Each writer also has a table that it may truncate.
+# Each writer also has a table that it may truncate. Its last index stays untrained.
 $indexes{"own$_"} = [
 	[ "hnsw (v vector_l2_ops) WITH (bits = 32, $small)", "v <-> $query" ],
 	[
 		"hnsw ((binary_quantize(v)::bit(16)) bit_hamming_ops) WITH ($small)",
 		"binary_quantize(v)::bit(16) <~> binary_quantize($query)"
-	]
+	],
+	[ "hnsw (v vector_cosine_ops) WITH ($small)", "v <=> $query" ]
 	]
 	foreach @writers;
 my @tables = sort keys %indexes;
@@ -84,10 +85,12 @@ my @tables = sort keys %indexes;
 my @maintained = grep { $_ ne 'automatic' } @tables;
 $indexes{unlogged} = [ [ 'hnsw (v vector_l2_ops)', "v <-> $query" ] ];
 
-# Returns the number of ids that a writer has in a table. ivfflat needs more rows for its splits.
+# Returns the number of ids that a writer has in a table. ivfflat needs more rows for its splits,
+# and a graph needs 600 to be trained from the start.
 sub span
 {
-	return { lists => 2000, automatic => 800, plain => 600, arrays => 400 }->{ $_[0] } // 200;
+	return 200 if $_[0] =~ /^own/;
+	return { lists => 2000, automatic => 800, arrays => 400 }->{ $_[0] } // 600;
 }
 sub first_id { return 10_000 * $_[0]; }
 
@@ -199,6 +202,10 @@ foreach my $table (sort keys %indexes)
 sql('ALTER TABLE automatic SET (autovacuum_freeze_min_age = 0, autovacuum_freeze_table_age = 0,
 	autovacuum_vacuum_threshold = 0, autovacuum_vacuum_scale_factor = 0,
 	vacuum_index_cleanup = on)');
+is( sql(q{SELECT string_agg(index::text, ' ' ORDER BY index::text)
+		FILTER (WHERE (hnswc_stats(index)).details['untrained']::bool) FROM hnswc_indexes}),
+	'own0_2 own1_2 own2_2 unlogged_0',
+	'only the graphs of the small tables are untrained');
 
 $primary->backup('base');
 my $standby = PostgreSQL::Test::Cluster->new('standby');

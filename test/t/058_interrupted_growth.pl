@@ -32,7 +32,7 @@ foreach my $table (sort keys %cases)
 	$paths{$table} = $node->data_dir . '/' . $node->safe_psql(
 		'postgres', qq{
 		CREATE TABLE $table (id int, v vector(256));
-		${\insert($table, 1, 50)};
+		${\insert($table, 1, 300)};
 		CREATE INDEX ${table}_idx ON $table USING hnsw (v vector_l2_ops) WITH (rerank = index);
 		SELECT pg_relation_filepath('${table}_idx')});
 }
@@ -68,7 +68,7 @@ my $all_once = '0 missed, 0 too many, 0 twice';
 foreach my $table (sort keys %cases)
 {
 	is(rows_match($node, $table, '<->'), $all_once, "$table: after the interruption");
-	$node->safe_psql('postgres', insert($table, 51, 200));
+	$node->safe_psql('postgres', insert($table, 301, 450));
 }
 $node->stop('immediate');
 $node->start;

@@ -49,9 +49,10 @@ my %kinds = (
 	l1 => { opclass => 'vector_l1_ops', operator => '<+>' },
 	wide => {
 		type => 'vector(700)',
-		value => 'test_vector(i % 50, 700)',
+		value => 'test_vector(i % 280, 700)',
 		options => 'm = 3, bits = 4, ef_construction = 8'
 	},
+	untrained => { value => 'test_vector(i % 50, 24)' },
 	one_bit => {
 		%cosine,
 		type => 'vector(256)',
@@ -143,7 +144,7 @@ sub more_rows
 		FROM generate_series(1, $count) i;";
 }
 
-my (%template, %expected, %path, %good);
+my (%template, %expected, %path, %good, @untrained);
 foreach my $template ([ kinds => @kinds ], [ cases => @cases ])
 {
 	my ($database, @tables) = @$template;
@@ -157,8 +158,12 @@ foreach my $template ([ kinds => @kinds ], [ cases => @cases ])
 		$expected{$kind} =
 			$node->safe_psql($database, "SELECT count(*) FROM $kind WHERE id % 5 <> 0");
 		$path{$kind} = $node->safe_psql($database, "SELECT pg_relation_filepath('${kind}_idx')");
+		push @untrained, $kind
+			if $node->safe_psql($database,
+				"SELECT details['untrained'] FROM hnswc_stats('${kind}_idx')") eq 'true';
 	}
 }
+is("@untrained", 'untrained', 'no other kind of index is untrained');
 $node->safe_psql('postgres', 'CHECKPOINT');
 foreach my $kind (@kinds, @cases)
 {

@@ -29,7 +29,7 @@ $node->safe_psql(
 	CREATE INDEX t_idx ON t USING hnsw (v vector_l2_ops);
 	CREATE TABLE few (id int, v vector($dims));
 	CREATE INDEX few_idx ON few USING hnsw (v vector_cosine_ops) WITH (rerank = table);
-	INSERT INTO few SELECT i, test_vector(i, $dims) FROM generate_series(1, 200) i;
+	INSERT INTO few SELECT i, test_vector(i, $dims) FROM generate_series(1, 300) i;
 	CREATE TABLE s AS SELECT i AS id,
 		format('{%s:1,%s:2}/1000', 1 + i % 10, 20 + i % 300)::sparsevec(1000) AS v
 		FROM generate_series(1, 1000) i;

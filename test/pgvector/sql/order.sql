@@ -7,12 +7,12 @@ SET client_min_messages = error;
 SET enable_seqscan = off;
 SET hnsw.ef_search = 300;
 
--- The rows are permutations of three vectors, and the query has equal elements. So the distances
+-- The rows are permutations of six vectors, and the query has equal elements. So the distances
 -- within each group differ only by rounding.
 CREATE TABLE ties AS SELECT v::vector(100) AS vector, v::halfvec(100) AS halfvec,
 	v::sparsevec(100) AS sparsevec, binary_quantize(v)::bit(100) AS bit
-FROM generate_series(1, 150) i, CAST(ARRAY(SELECT x + 0.3
-	FROM unnest(test_vector(i % 3, 100)::real[]) x ORDER BY hashtext(i || ' ' || x)) AS vector) v;
+FROM generate_series(1, 300) i, CAST(ARRAY(SELECT x + 0.3
+	FROM unnest(test_vector(i % 6, 100)::real[]) x ORDER BY hashtext(i || ' ' || x)) AS vector) v;
 CREATE TABLE query AS SELECT v AS vector, v::halfvec AS halfvec, v::sparsevec AS sparsevec,
 	binary_quantize(test_vector(9, 100)) AS bit FROM CAST(array_fill(0.37, '{100}') AS vector) v;
 
