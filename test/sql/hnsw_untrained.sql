@@ -132,6 +132,12 @@ TRUNCATE t;
 CALL add(1, 256);
 REINDEX INDEX i;
 SELECT state('i'), details['vector_bytes'] AS vector_bytes FROM hnswc_stats('i', true);
+-- Equal vectors with different keys are different elements.
+INSERT INTO t SELECT id, 3, v FROM t;
+DELETE FROM t WHERE id > 150;
+VACUUM t;
+CREATE INDEX keyed ON t USING hnsw (tenant, v vector_l2_ops);
+SELECT state('keyed'), details['vector_bytes'] AS vector_bytes FROM hnswc_stats('keyed', true);
 DROP TABLE t;
 
 -- Each partition is trained by itself. So are unlogged and temporary tables.

@@ -15,6 +15,7 @@
 #include "seed.h"
 #include "storage/bufmgr.h"
 #include "utils/builtins.h"
+#include "utils/datum.h"
 #include "utils/memutils.h"
 #include "utils/sampling.h"
 
@@ -28,6 +29,22 @@
 #define MIN_BLOCK_ROWS 16
 /* Maximum number of vectors that are taken from one array, which may be similar as well. */
 #define ARRAY_VECTORS 4
+
+/* Returns a hash of a row's key columns and of one of its vectors. */
+static uint32
+hash_row(Relation index, const Datum *values, const bool *isnull, const float *vector, int dims)
+{
+	uint32 hash = hash_bytes((const unsigned char *) vector, dims * sizeof(float));
+
+	for (int i = 0; i < element_column(index); i++)
+	{
+		Form_pg_attribute column = TupleDescAttr(RelationGetDescr(index), i);
+
+		hash = hash_combine(
+			hash, isnull[i] ? 0 : datum_image_hash(values[i], column->attbyval, column->attlen));
+	}
+	return hash;
+}
 
 static void
 sample_row(Relation index, ItemPointer tid, Datum *values, bool *isnull, bool alive, void *arg)
@@ -53,7 +70,7 @@ sample_row(Relation index, ItemPointer tid, Datum *values, bool *isnull, bool al
 		(void) element_get(&vectors, (2 * i + 1) * vectors.n / (2 * n));
 		if (code_metric(sample->type->metric)->is_angular)
 			(void) code_normalize(vectors.buffer, sample->dims);
-		sample->n++;
+		sample->hashes[sample->n++] = hash_row(index, values, isnull, vectors.buffer, sample->dims);
 	}
 	MemoryContextSwitchTo(old);
 	MemoryContextReset(sample->row_cxt);
@@ -85,6 +102,7 @@ sample_extend(BuildSample *sample, double wanted)
 	uint32 block_rows = Max(MIN_BLOCK_ROWS, 4 * (uint64) size / Max(sample->heap_blocks, 1));
 
 	sample->vectors = repalloc_huge(sample->vectors, size * sample->row_size);
+	sample->hashes = repalloc_huge(sample->hashes, size * sizeof(uint32));
 	while (sample->n < size && sample->nread < Min(sample->nblocks, size))
 	{
 		CHECK_FOR_INTERRUPTS();
@@ -113,13 +131,10 @@ sample_table_vectors(const BuildSample *sample)
 double
 sample_distinct_rows(const BuildSample *sample)
 {
-	Oid *hashes = MemoryContextAlloc(sample->cxt, sample->n * sizeof(Oid));
+	uint32 *hashes = sample->hashes;
 	double distinct = 0;
 
-	for (Size i = 0; i < sample->n; i++)
-		hashes[i] = hash_bytes((const unsigned char *) (sample->vectors + i * sample->dims),
-							   sample->dims * sizeof(float));
-	qsort(hashes, sample->n, sizeof(Oid), oid_cmp);
+	qsort(hashes, sample->n, sizeof(uint32), oid_cmp);
 	for (uint32 first = 0, end = 0; first < sample->n; first = end)
 	{
 		while (end < sample->n && hashes[end] == hashes[first])
@@ -148,6 +163,7 @@ sample_begin(Relation heap, Relation index, IndexInfo *info, int dims, Size row_
 		.dims = dims,
 		.row_size = row_size,
 		.vectors = palloc(0),
+		.hashes = palloc(0),
 		.max_rows = (uint32) Max(max_rows, MIN_SAMPLE_ROWS),
 		.heap_blocks = info != NULL ? RelationGetNumberOfBlocks(heap) : 0,
 	};

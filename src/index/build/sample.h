@@ -15,6 +15,7 @@ typedef struct BuildSample
 	const ElementType *type;
 	int dims;
 	float *vectors; /* one after the other; of length 1 for the cosine distance */
+	uint32 *hashes; /* of each vector with its key columns, in any order */
 	uint32 n;       /* number of vectors */
 
 	/* Only for sample.c. */
@@ -51,9 +52,9 @@ extern double sample_table_rows(const BuildSample *sample);
 extern double sample_table_vectors(const BuildSample *sample);
 
 /*
- * Returns the estimated number of different vectors among the rows, which must not be arrays. A
- * vector that occurs several times in the sample is frequent, and counts once. Each other one
- * stands for as many as a row of the sample does.
+ * Returns the estimated number of rows that differ in the vector or the key columns. They must not
+ * be arrays. A row that occurs several times in the sample is frequent, and counts once. Each other
+ * one stands for as many as a row of the sample does.
  */
 extern double sample_distinct_rows(const BuildSample *sample);
 
