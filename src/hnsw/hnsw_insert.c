@@ -12,6 +12,7 @@
 #include "am/am.h"
 #include "cacheline.h"
 #include "hnsw/hnsw.h"
+#include "hnsw/hnsw_options.h"
 #include "hnsw/hnsw_train.h"
 #include "hnsw/node/node.h"
 #include "hnsw/vacuum/statistics.h"
@@ -49,6 +50,7 @@ insert_row(Relation index, IndexState *state, const IndexRow *row)
 	KeyProbe key = {0};
 	double random = seed_row_fraction(&row->tid);
 	int layer = graph_random_layer(state->params.m, state->params.layers, random);
+	int ef_search = graph_default_ef_search(pages->store.size);
 	BlockNumber lock;
 
 	if (pages->store.metric->is_product && pages->store.size < FIRST_ROWS)
@@ -64,7 +66,7 @@ insert_row(Relation index, IndexState *state, const IndexRow *row)
 	lock = locks_begin_insert(index);
 	if (state->params.nkeys > 0)
 		pages->key = key_make(&pages->reader, &key, true);
-	if (!row->is_unchanged || !graph_insert_duplicate(insert, &probe->query, &element))
+	if (!row->is_unchanged || !graph_insert_duplicate(insert, &probe->query, &element, ef_search))
 		graph_insert(insert, &probe->query, &element, layer);
 	if (insert->is_short && element.base != NODE_NONE)
 		l2_links_add(pages, row->vector, element.base);

@@ -51,5 +51,7 @@ extern void graph_settings(Relation index, double rows, ScanSettings *settings);
 extern int graph_ef_search_in_use(Relation index);
 /* Returns ef_search for a search of this number of rows. */
 extern int graph_ef_search(const ScanSettings *settings, double rows);
+/* Returns the default ef_search for a graph with this number of rows. */
+extern int graph_default_ef_search(double rows);
 
 #endif /* HNSWC_HNSW_OPTIONS_H */

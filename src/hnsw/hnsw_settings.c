@@ -108,9 +108,8 @@ graph_settings(Relation index, double rows, ScanSettings *settings)
 	Assert(settings->beam_width >= 1 && settings->beam_width <= HNSWC_MAX_EF_SEARCH);
 }
 
-/* Returns the default ef_search for a graph with this number of rows. */
-static int
-default_ef_search(double rows)
+int
+graph_default_ef_search(double rows)
 {
 	/* a graph cannot have more nodes than addresses */
 	double ratio = Max(Min(rows, PG_UINT32_MAX) / SMALL_GRAPH, 1);
@@ -126,11 +125,11 @@ graph_ef_search(const ScanSettings *settings, double rows)
 	int calibrated = own->calibrated.beam_width;
 
 	if (!own->ef_search_is_set)
-		return default_ef_search(rows);
+		return graph_default_ef_search(rows);
 	/* the graph of a key is assumed to have grown by the same factor as the whole index */
 	if (own->calibrated.growth > 1)
-		calibrated =
-			calibrated * default_ef_search(rows) / default_ef_search(rows / own->calibrated.growth);
+		calibrated = calibrated * graph_default_ef_search(rows) /
+					 graph_default_ef_search(rows / own->calibrated.growth);
 	return Max(settings->beam_width, Min(calibrated, HNSWC_MAX_EF_SEARCH));
 }
 

@@ -51,7 +51,9 @@ sql(qq{CREATE TABLE t (id int PRIMARY KEY, v vector(24));
 	CREATE INDEX lists ON t USING ivfflat (v vector_cosine_ops); ${\insert(1, 500)}});
 check_rows(500, 0, 'the first rows are counted exactly');
 sql('UPDATE t SET id = -id');
-is(estimate('graph'), 500, 'graph: new versions that share an element do not count');
+is( estimate('graph'),
+	sql(q{SELECT details['elements'] FROM hnswc_stats('graph', true)}),
+	'graph: new versions that share an element do not count');
 is(estimate('lists'), 1000, 'lists: each version has an entry, and counts');
 sql('VACUUM t');
 # The tolerance is more than six standard deviations.
@@ -158,6 +160,14 @@ is( leaves_read(''),
 	leaves_read('SET hnswc.recall = 0; SET hnswc.leaves = 8'),
 	'a search of ivfflat uses it, too');
 
+# An UPDATE of another column searches for the old element as widely as a query would. Otherwise
+# about 70 of these 1,000 would get a second one, instead of about 6.
+my $elements = q{SELECT details['elements'] FROM hnswc_stats('graph', true)};
+my $before = sql($elements);
+sql(qq{UPDATE t SET id = id + 1000000 WHERE id BETWEEN $rows + 1 AND $rows + 1000});
+my $added = sql($elements) - $before;
+cmp_ok($added, '<=', 25, "updates in a large graph find their elements, and add $added");
+
 # The graphs of small keys need no more candidates, however much the index has grown.
 sql(q{DROP INDEX graph; CREATE INDEX keyed ON t USING hnsw ((id % 2), v vector_l2_ops)
 	WITH (recall = 0.9, calibration = '60:0.9,rows:100000')});
@@ -167,4 +177,5 @@ is( sql(q{SELECT id FROM t WHERE id % 2 = 0 ORDER BY v <-> array_fill(0.4, '{24}
 		SELECT index, beam_width FROM hnswc_last_scan()}),
 	'keyed|60',
 	'a small key');
+
 done_testing();

@@ -538,12 +538,12 @@ graph_upper_fraction(int m, int layers)
 extern void graph_insert(GraphInsert *insert, const GraphQuery *query, GraphElement *element,
 						 int layer);
 /*
- * Searches with a small ef for a node equal to the element, and adds the element's table row to the
- * rows that share that node. Returns false if none is found. This is faster than graph_insert(),
- * and worth trying first if an equal node is expected, as after an UPDATE of another column.
+ * Searches for a node equal to the element, and adds the element's table row to the rows that share
+ * that node. Returns false if none is found. Call it before graph_insert() if an equal node is
+ * expected, as after an UPDATE of another column: it is faster, and searches up to `ef_search`.
  */
 extern bool graph_insert_duplicate(GraphInsert *insert, const GraphQuery *query,
-								   const GraphElement *element);
+								   const GraphElement *element, int ef_search);
 
 /* probe.c */
 

@@ -168,9 +168,13 @@ insert_search_equal(GraphInsert *insert, const GraphQuery *query, const GraphEle
 }
 
 bool
-graph_insert_duplicate(GraphInsert *insert, const GraphQuery *query, const GraphElement *element)
+graph_insert_duplicate(GraphInsert *insert, const GraphQuery *query, const GraphElement *element,
+					   int ef_search)
 {
-	return insert_search_equal(insert, query, element, NARROW_EF);
+	/* among a million rows, searches with an ef of 64 miss 3 % of the elements; with 190, 0.7 % */
+	return insert_search_equal(insert, query, element, NARROW_EF) ||
+		   (ef_search > insert->ef_construction &&
+			insert_search_equal(insert, query, element, ef_search));
 }
 
 /* Returns true if a node is in the search's candidate list. */
