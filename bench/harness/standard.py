@@ -53,6 +53,8 @@ STANDARD = {
     "joins": f"joins {FASHION} {ALL_INDEXES} --seconds 0.02",
     "scores": f"scores {DEBIAN} --boost installed_kb --group maintainer --queries 100 --rounds 3",
     "changes": f"changes {NOTES} hnswc pgvector hnswc,ivfflat {SHORT} --inserts 2100",
+    "ingest": f"ingest {MINILM} hnswc hnswc,max_wal_size=64MB hnswc,ivfflat "
+              "--all shared_buffers=128MB --inserts 5000 --batch 1 100 1000",
     "probes": f"search {SIFT} hnswc pgvector --all ivfflat,lists=200 {SHORT} --queries 300 "
               "--beam-widths 1 3 10 30",
     "codes-build": f"build {IMAGENET} {SMALLER_CODES} --rounds 1",
