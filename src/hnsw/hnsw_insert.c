@@ -88,7 +88,7 @@ graph_insert_row(Relation heap, Relation index, IndexState *state, const IndexRo
 	if (has_element && graph_training_is_due(index))
 	{
 		locks_acquire_training(index, ExclusiveLock);
-		/* Otherwise a short statement_timeout would cancel this training and all later ones. */
+		/* a short statement_timeout must not cancel this training and every later attempt */
 		HOLD_INTERRUPTS();
 		graph_train(index, true);
 		RESUME_INTERRUPTS();

@@ -28,7 +28,7 @@
 #define ABANDONED_MAGIC 0x58574E48 /* "HNWX" */
 #define ABANDONED_VERSION 0
 
-/* Also sets rd_amcache if the format is supported, and otherwise clears it. */
+/* As a side effect, sets rd_amcache if the format is supported, and otherwise clears it. */
 uint32
 version_of(Relation index)
 {
