@@ -115,6 +115,12 @@ def create_parser():
     option("--count", type=COUNT, default=30,
            help="statements that each figure is the mean of (default: %(default)s)")
 
+    battery = add_measurement(commands, "battery", "battery.measure",
+                              "recall, CPU time, reads and size in many cases; the set is a "
+                              "pattern for their names, such as 'hnsw-*'")
+    add_timing(battery, 3, None, None)
+    battery.set_defaults(set="*", queries=500)
+
     option = add_timing(add_measurement(commands, "build", "writes.measure_builds",
                                         "time and size of index builds", libraries=True),
                         3, None, None)

@@ -369,6 +369,26 @@ class Database:
                      f"DELETE FROM items WHERE {condition.column} {condition.operator} "
                      f"{condition.value}")
 
+    def set_aside(self, condition):
+        """Moves the rows that pass a Filter to another table, until put_back()."""
+        self.execute(f"CREATE TABLE aside AS SELECT * FROM items WHERE {condition.column} "
+                     f"{condition.operator} {condition.value}")
+        self.delete(condition)
+
+    def put_back(self):
+        self.execute("INSERT INTO items TABLE aside")
+
+    def pages_read_by(self, action):
+        """Calls action(). Returns how many pages were read into shared buffers meanwhile."""
+        def total():
+            self.execute("SELECT pg_stat_force_next_flush()")
+            return self.value("SELECT blks_read FROM pg_stat_database "
+                              "WHERE datname = current_database()")
+
+        before = total()
+        action()
+        return total() - before
+
     def vacuum(self):
         self.execute("VACUUM (INDEX_CLEANUP on) items")
 

@@ -37,6 +37,7 @@ COLUMNS = {  # headings, in the order in which tables show them
     "synthetic_value": "synthetic rows",
     "processes": "processes",
     "build_s": "build, s",
+    "cpu_s": "CPU s",
     "build_cpu_s": "build, CPU s",
     "estimated_s": "estimate with a core for each process, s",
     "estimated_speedup": "estimated speedup",
