@@ -1,4 +1,4 @@
--- The view hnswc_indexes. test/t/077_indexes_view.pl tests it beside other sessions.
+-- The view hnswc_indexes. test/t/078_indexes_view.pl tests it beside other sessions.
 SET client_min_messages = warning;
 \getenv srcdir PG_ABS_SRCDIR
 \set test_vector :srcdir '/include/test_vector.sql'

@@ -71,8 +71,8 @@ $node->pgbench(
 	[qr{^(pgbench: setting random seed.*)?$}],
 	'the view is read while indexes come and go',
 	{
-		'077_view' => 'SELECT count(*) FROM hnswc_indexes',
-		'077_change' => q{CREATE TABLE c_:client_id AS TABLE t LIMIT 20;
+		'078_view' => 'SELECT count(*) FROM hnswc_indexes',
+		'078_change' => q{CREATE TABLE c_:client_id AS TABLE t LIMIT 20;
 			CREATE INDEX ON c_:client_id USING hnsw (v vector_l2_ops);
 			CREATE INDEX ON c_:client_id USING ivfflat (v vector_l2_ops);
 			REINDEX TABLE c_:client_id;
