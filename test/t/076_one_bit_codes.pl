@@ -107,11 +107,8 @@ foreach my $rest ('', 'AND id % 7 = 0')
 # Shared buffers now hold the 1-bit codes, but few elements.
 my $before = recall_of();
 $node->append_conf('postgresql.conf', 'shared_buffers = 2MB');
-sql('DELETE FROM t WHERE id = 1 OR v IS NULL');
-my $reads = reads_of('VACUUM (INDEX_CLEANUP on) t');
-cmp_ok($reads, '<', 4.5 * $pages, "VACUUM follows all links only once, and reads $reads pages");
 sql('DELETE FROM t WHERE id % 10 = 1');
-$reads = reads_of('VACUUM t');
+my $reads = reads_of('VACUUM t');
 cmp_ok($reads, '<', 20 * $pages, "VACUUM of a tenth of the rows reads $reads pages");
 $node->append_conf('postgresql.conf', 'shared_buffers = 64MB');
 $node->restart;
@@ -130,5 +127,18 @@ cmp_ok(recall_of(op => '<#>', filter => 'tenant IN (2, 4, 6)', limit => 'LIMIT 1
 sql(q{DELETE FROM t WHERE id % 9 > 0; SET maintenance_work_mem = '1MB'; VACUUM t});
 is(sql(q{SELECT details['dead'], unreachable FROM hnswc_check('t_v', heapallindexed => true)}),
 	'0|0', 'VACUUM with little memory');
+
+# With few links, inserts leave some nodes unreachable. VACUUM connects them in one pass.
+sql(qq{SELECT setseed(sin($seed)); DROP INDEX t_v; TRUNCATE t;
+	CREATE INDEX t_v ON t USING hnsw (v vector_l2_ops) WITH (m = 6, ef_construction = 16);
+	INSERT INTO t SELECT i, 0, random_vector() FROM generate_series(1, 9000) i;
+	VACUUM t; DELETE FROM t WHERE id = 1});
+my $unreachable = q{SELECT unreachable FROM hnswc_check('t_v', searches => 0)};
+cmp_ok(sql($unreachable), '>', 0, 'some elements are unreachable');
+$pages = sql(q{SELECT pg_relation_size('t_v') / 8192});
+$node->append_conf('postgresql.conf', 'shared_buffers = 1MB');
+$reads = reads_of('VACUUM (INDEX_CLEANUP on) t');
+cmp_ok($reads, '<', 4.5 * $pages, "VACUUM of one row reads $reads of $pages pages");
+is(sql($unreachable), 0, 'and connects them');
 
 done_testing();
