@@ -206,7 +206,8 @@ my $canceled = join(
 		RESET statement_timeout; SELECT FROM hnswc_check('t_idx', true);
 		DO \$\$ BEGIN ASSERT NOT EXISTS (SELECT FROM pg_locks WHERE locktype = 'tuple'); END \$\$;}
 	} 1 .. scaled(15));
-is(join('', grep { /ERROR|FATAL/ && !/statement timeout/ } split(/^/, errors_of($canceled))),
+# Rarely, PostgreSQL reports a very short timeout as a cancel "due to user request".
+is(join('', grep { /ERROR|FATAL/ && !/canceling statement/ } split(/^/, errors_of($canceled))),
 	'', 'canceled statements leave no corruption');
 is_sound($node, 't', 'after canceled statements');
 
