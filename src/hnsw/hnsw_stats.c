@@ -31,8 +31,9 @@
 /* Blocks that are read unless all are wanted. */
 #define SAMPLE_BLOCKS 1000
 /*
- * Drift above which a REINDEX is advised. With 1-bit codes, searches of minilm-384 then read twice
- * as many pages. Other graphs lose little until their codes have lost the accuracy of one bit.
+ * Drift above which a REINDEX is advised. With 1-bit codes, searches of minilm-384 then read about
+ * twice as many pages, by interpolation: 2.4 times at 0.71, and 4.8 times at 0.87. Other graphs
+ * lose little until their codes have lost the accuracy of one bit.
  */
 #define REINDEX_DRIFT_ONE_BIT 0.65
 #define REINDEX_DRIFT 0.866
