@@ -19,16 +19,8 @@
 #include "nodes/nodeFuncs.h"
 #include "optimizer/optimizer.h"
 #include "planner/prefer_search.h"
+#include "query/expression.h"
 #include "utils/lsyscache.h"
-
-/* Returns true if an expression contains a parameter of the statement, such as $1. */
-static bool
-has_parameter(Node *node, void *unused)
-{
-	if (node != NULL && IsA(node, Param))
-		return ((Param *) node)->paramkind == PARAM_EXTERN;
-	return expression_tree_walker(node, has_parameter, NULL);
-}
 
 /* Returns true if the values of parameters may decide whether an index supports a condition. */
 static bool
@@ -36,20 +28,20 @@ needs_values(Node *condition, void *unused)
 {
 	ListCell *cell;
 
-	if (!has_parameter(condition, NULL))
+	if (!expr_has_param(condition, PARAM_EXTERN))
 		return false;
 	if (IsA(condition, BoolExpr))
 		return expression_tree_walker(condition, needs_values, NULL);
 	if (!contain_var_clause(condition))
 		return true;
 	if (IsA(condition, ScalarArrayOpExpr))
-		return has_parameter(linitial(((ScalarArrayOpExpr *) condition)->args), NULL);
+		return expr_has_param(linitial(((ScalarArrayOpExpr *) condition)->args), PARAM_EXTERN);
 	/* support functions derive index conditions from constants, such as the prefix of a pattern */
 	if (!IsA(condition, OpExpr) ||
 		OidIsValid(get_func_support(get_opcode(((OpExpr *) condition)->opno))))
 		return true;
 	foreach (cell, ((OpExpr *) condition)->args)
-		if (has_parameter(lfirst(cell), NULL) && contain_var_clause(lfirst(cell)))
+		if (expr_has_param(lfirst(cell), PARAM_EXTERN) && contain_var_clause(lfirst(cell)))
 			return true;
 	return false;
 }
@@ -76,7 +68,7 @@ loses_index(const RelOptInfo *rel, Node *condition)
 	Bitmapset *columns = NULL;
 	ListCell *cell;
 
-	if (!has_parameter(condition, NULL))
+	if (!expr_has_param(condition, PARAM_EXTERN))
 		return false;
 	pull_varattnos(condition, rel->relid, &columns);
 	foreach (cell, rel->indexlist)

@@ -44,6 +44,20 @@ expr_is_constant(Node *expr)
 	return expr_is_fixed(expr) && !is_any_var(expr, NULL);
 }
 
+static bool
+find_param(Node *expr, void *kind)
+{
+	if (expr != NULL && IsA(expr, Param))
+		return ((Param *) expr)->paramkind == *(ParamKind *) kind;
+	return expression_tree_walker(expr, find_param, kind);
+}
+
+bool
+expr_has_param(Node *expr, ParamKind kind)
+{
+	return find_param(expr, &kind);
+}
+
 static bool find_user_code(Node *expr, void *arg);
 
 /*

@@ -16,6 +16,11 @@ extern bool expr_is_fixed(Node *expr);
 /* Returns true if an expression has no columns (even outer), volatile functions or subqueries. */
 extern bool expr_is_constant(Node *expr);
 /*
+ * Returns true if an expression has a parameter of this kind: PARAM_EXTERN for those of the
+ * statement, such as $1; PARAM_EXEC for results of subqueries and columns of outer queries.
+ */
+extern bool expr_has_param(Node *expr, ParamKind kind);
+/*
  * Returns true if planning and evaluating an expression runs only immutable functions of PostgreSQL
  * and of C libraries, which only a superuser can install. Everything else is user code, and may run
  * only where PostgreSQL would run it (SECURITY.md). Returns true for NULL.

@@ -394,15 +394,6 @@ set_range(IncludedQual *qual, int64 number)
 		qual->first = number + (qual->strategy == BTGreaterStrategyNumber);
 }
 
-/* Returns true if an expression has the result of a subquery, or a column of an outer query. */
-static bool
-has_executor_param(Node *expr, void *unused)
-{
-	if (expr != NULL && IsA(expr, Param))
-		return ((Param *) expr)->paramkind == PARAM_EXEC;
-	return expression_tree_walker(expr, has_executor_param, NULL);
-}
-
 /*
  * Returns true if evaluating a qual's value now may raise an error that the query would not raise
  * otherwise. That excludes values such as now() - $1, which the planner evaluates for its estimates
@@ -413,7 +404,7 @@ value_may_fail(const IncludedQual *qual, const PlanState *node)
 {
 	Bitmapset *pending = NULL;
 
-	if (!qual->is_guarded || !has_executor_param((Node *) qual->value, NULL))
+	if (!qual->is_guarded || !expr_has_param((Node *) qual->value, PARAM_EXEC))
 		return false;
 	for (int id = -1; (id = bms_next_member(node->plan->allParam, id)) >= 0;)
 		if (node->state->es_param_exec_vals[id].execPlan != NULL)
