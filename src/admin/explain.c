@@ -14,7 +14,7 @@
 static explain_per_node_hook_type previous_explain_node = NULL;
 
 static void
-explain_text(const IndexKind *kind, const ScanCounters *counters, ExplainState *es)
+explain_text(const ScanCounters *counters, ExplainState *es)
 {
 	ExplainIndentText(es);
 	appendStringInfo(
@@ -22,16 +22,17 @@ explain_text(const IndexKind *kind, const ScanCounters *counters, ExplainState *
 		"Vector Search: %s  %s=%d rounds=%d nodes=" INT64_FORMAT " re-ranked=" INT64_FORMAT
 		" returned=" INT64_FORMAT " out of order=" INT64_FORMAT " full scan rows=" INT64_FORMAT
 		" table rows=" INT64_FORMAT "\n",
-		counters_strategy(counters), kind->used_beam_width_name, counters->used_beam_width,
-		counters->rounds, counters->nodes, counters->reranked, counters->examined,
-		counters->out_of_order, counters->full_scan_rows, counters->table_rows);
+		counters_strategy(counters), counters->kind->used_beam_width_name,
+		counters->used_beam_width, counters->rounds, counters->nodes, counters->reranked,
+		counters->examined, counters->out_of_order, counters->full_scan_rows, counters->table_rows);
 }
 
 static void
-explain_properties(const IndexKind *kind, const ScanCounters *counters, ExplainState *es)
+explain_properties(const ScanCounters *counters, ExplainState *es)
 {
 	ExplainPropertyText("Strategy", counters_strategy(counters), es);
-	ExplainPropertyInteger(kind->used_beam_width_label, NULL, counters->used_beam_width, es);
+	ExplainPropertyInteger(counters->kind->used_beam_width_label, NULL, counters->used_beam_width,
+						   es);
 	ExplainPropertyInteger("Rounds", NULL, counters->rounds, es);
 	ExplainPropertyInteger("Nodes Visited", NULL, counters->nodes, es);
 	ExplainPropertyInteger("Rows Reranked", NULL, counters->reranked, es);
@@ -45,7 +46,6 @@ static void
 explain_node(PlanState *node, List *ancestors, const char *relationship, const char *plan_name,
 			 ExplainState *es)
 {
-	const IndexKind *kind;
 	ScanCounters counters;
 
 	if (previous_explain_node)
@@ -53,11 +53,10 @@ explain_node(PlanState *node, List *ancestors, const char *relationship, const c
 	if (!es->analyze || !IsA(node, IndexScanState) ||
 		!scan_counters(((IndexScanState *) node)->iss_ScanDesc, &counters))
 		return;
-	kind = kind_of(((IndexScanState *) node)->iss_RelationDesc);
 	if (es->format == EXPLAIN_FORMAT_TEXT)
-		explain_text(kind, &counters, es);
+		explain_text(&counters, es);
 	else
-		explain_properties(kind, &counters, es);
+		explain_properties(&counters, es);
 }
 
 void

@@ -346,7 +346,6 @@ measure_beam_widths(RecallState *state)
 {
 	RecallSample *sample = state->sample;
 	ScanCounters saved_scan = last_scan;
-	const IndexKind *saved_kind = last_scan_kind;
 
 	set_option("hnswc.recall", "0");
 	set_option("enable_seqscan", "off");
@@ -365,7 +364,6 @@ measure_beam_widths(RecallState *state)
 		hooks_use_only(InvalidOid);
 		settings_measure(InvalidOid, 0);
 		last_scan = saved_scan;
-		last_scan_kind = saved_kind;
 	}
 	PG_END_TRY();
 }

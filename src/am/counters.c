@@ -13,7 +13,6 @@
 #include "utils/guc.h"
 
 ScanCounters last_scan;
-const IndexKind *last_scan_kind;
 
 /* The setting hnswc.log_min_duration, in milliseconds; negative: off. */
 static double log_min_duration = -1;
@@ -45,7 +44,7 @@ counters_strategy(const ScanCounters *counters)
 static void
 log_scan(Relation index, const ScanCounters *counters)
 {
-	const IndexKind *kind = kind_of(index);
+	const IndexKind *kind = counters->kind;
 
 	ereport(LOG,
 			(errmsg("scan of index \"%s\" took %.3f ms", RelationGetRelationName(index),
@@ -106,7 +105,6 @@ void
 counters_end(Relation index, const ScanCounters *counters)
 {
 	last_scan = *counters;
-	last_scan_kind = kind_of(index);
 	if (counters->timed && log_min_duration >= 0 && counters->milliseconds >= log_min_duration)
 		log_scan(index, counters);
 }

@@ -20,8 +20,6 @@ typedef struct ScanCall
 
 /* The counters of the scan that ended last in this session. */
 extern ScanCounters last_scan;
-/* The kind of its index. */
-extern const struct IndexKind *last_scan_kind;
 
 /* Defines the setting hnswc.log_min_duration. */
 extern void counters_init(void);

@@ -198,6 +198,7 @@ scan_start(VectorScan *so)
 	so->state->params.kind->settings(so->desc->indexRelation, state_estimate_rows(so->state),
 									 &so->settings);
 	so->counters = (ScanCounters){
+		.kind = so->state->params.kind,
 		.index = RelationGetRelid(so->desc->indexRelation),
 		.search = so->methods->name,
 	};

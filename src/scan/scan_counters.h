@@ -11,6 +11,8 @@
 /* Statistics of a vector index scan, as shown by EXPLAIN and in the log of slow scans. */
 typedef struct ScanCounters
 {
+	/* the kind of the index, which may have been dropped since the scan */
+	const struct IndexKind *kind;
 	Oid index;           /* the scanned index; InvalidOid if no scan has been counted */
 	const char *search;  /* search algorithm, such as "graph" (ScanMethods.name) */
 	bool by_table;       /* the whole table was read, to collect a TID set or to sort its rows */

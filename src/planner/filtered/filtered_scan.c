@@ -525,8 +525,8 @@ filtered_explain(CustomScanState *css, List *ancestors, ExplainState *es)
 		return;
 	ExplainPropertyText("Strategy", counters_strategy(&counters), es);
 	if (counters.rounds > 0 || es->format != EXPLAIN_FORMAT_TEXT)
-		ExplainPropertyInteger(kind_of(node->index)->used_beam_width_label, NULL,
-							   counters.used_beam_width, es);
+		ExplainPropertyInteger(counters.kind->used_beam_width_label, NULL, counters.used_beam_width,
+							   es);
 	ExplainPropertyFloat("Bitmap Rows", NULL, node->rows, 0, es);
 	if (node->lossy > 0 || es->format != EXPLAIN_FORMAT_TEXT)
 		ExplainPropertyInteger("Lossy Heap Blocks", NULL, node->lossy, es);
