@@ -32,8 +32,6 @@
  * share of the LIMIT, because the nearest rows may be spread unevenly over the partitions.
  */
 #define PARTITION_RESERVE 4
-/* Bytes that keep_freed_memory() allocates: more than the executor needs for a usual search. */
-#define KEPT_MEMORY (4 * 1024 * 1024)
 
 /* The outcome of looking for a result or for rows. */
 typedef enum FindStatus
@@ -51,21 +49,6 @@ typedef struct Batch
 } Batch;
 
 /*
- * Allocates and frees one large block, once per process. That raises glibc's trim threshold.
- * Otherwise glibc returns free memory to the system early, and each query may have dozens of page
- * faults. These took 30 % of the time of a search that joins its ten rows.
- */
-static void
-keep_freed_memory(void)
-{
-	static bool is_done = false;
-
-	if (!is_done)
-		pfree(palloc(KEPT_MEMORY));
-	is_done = true;
-}
-
-/*
  * Allocates a scan of an index, which can be used for several scan descriptors in turn. Its
  * contexts have small blocks, because a query may have a scan for each of many partitions.
  */
@@ -77,7 +60,6 @@ scan_create(IndexScanDesc desc, IndexState *state)
 	MemoryContext old = MemoryContextSwitchTo(cxt);
 	VectorScan *so = palloc0(sizeof(VectorScan));
 
-	keep_freed_memory();
 	so->cxt = cxt;
 	so->scan_cxt =
 		AllocSetContextCreate(cxt, "hnsw scan rows", 0, FIRST_BLOCK_SIZE, ALLOCSET_DEFAULT_MAXSIZE);
