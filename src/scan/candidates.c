@@ -6,12 +6,6 @@
 #include "scan/candidates.h"
 #include "scan/candidates_order.h"
 
-/*
- * Number of candidates that are sampled to choose a pivot for quickselect, and the number of
- * positions in the sorted sample by which the pivot is raised, so that it is rarely too low.
- */
-#define PIVOT_SAMPLE 32
-#define PIVOT_MARGIN 2
 /* Number of candidates that move_nearer() compares with the pivot in one branch-free loop. */
 #define CHUNK 64
 
@@ -37,31 +31,6 @@ candidates_sort(Candidate *candidates, size_t n)
 	memcpy(unsorted, candidates, n * sizeof(Candidate));
 	for (size_t i = 0; i < n; i++)
 		candidates[i] = unsorted[order[i]];
-}
-
-/*
- * Returns a pivot for quickselect: a distance slightly above the `wanted`-th smallest of n
- * candidates, estimated from a sample. Most comparisons with this pivot have the same result, which
- * the CPU predicts well.
- */
-static float
-choose_pivot(const Candidate *candidates, int64 n, int64 wanted)
-{
-	float sample[PIVOT_SAMPLE] = {0};
-	int place = (int) Min(wanted * PIVOT_SAMPLE / n + PIVOT_MARGIN, PIVOT_SAMPLE - 1);
-
-	if (n < 4 * PIVOT_SAMPLE)
-		return candidates[n / 2].dist;
-	for (int i = 0; i < PIVOT_SAMPLE; i++)
-	{
-		float dist = candidates[n / PIVOT_SAMPLE * i].dist;
-		int at = i;
-
-		for (; at > 0 && sample[at - 1] > dist; at--)
-			sample[at] = sample[at - 1];
-		sample[at] = dist;
-	}
-	return sample[place];
 }
 
 /*
@@ -101,7 +70,7 @@ candidates_select(Candidate *candidates, uint32 n, uint32 wanted)
 	/* quickselect: `candidates`, n and `wanted` shrink to the part that is still undecided */
 	while (wanted > 0 && wanted < n)
 	{
-		float pivot = choose_pivot(candidates, n, wanted);
+		float pivot = candidates[n / 2].dist;
 		uint32 near = move_nearer(candidates, n, pivot, false);
 
 		if (near < wanted)
