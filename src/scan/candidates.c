@@ -4,34 +4,16 @@
 #include "postgres.h"
 
 #include "scan/candidates.h"
-#include "scan/candidates_order.h"
 
 /* Number of candidates that move_nearer() compares with the pivot in one branch-free loop. */
 #define CHUNK 64
 
-#define ST_SORT quicksort
+#define ST_SORT candidates_sort
 #define ST_ELEMENT_TYPE Candidate
 #define ST_COMPARE(a, b) (((a)->dist > (b)->dist) - ((a)->dist < (b)->dist))
-#define ST_SCOPE static
+#define ST_SCOPE
 #define ST_DEFINE
 #include "lib/sort_template.h"
-
-void
-candidates_sort(Candidate *candidates, size_t n)
-{
-	Candidate unsorted[ORDER_MAX_CANDIDATES];
-	int order[ORDER_MAX_CANDIDATES];
-
-	if (n > ORDER_MAX_CANDIDATES || n == 0)
-	{
-		quicksort(candidates, n);
-		return;
-	}
-	candidates_order(candidates, (int) n, order);
-	memcpy(unsorted, candidates, n * sizeof(Candidate));
-	for (size_t i = 0; i < n; i++)
-		candidates[i] = unsorted[order[i]];
-}
 
 /*
  * Moves the candidates nearer than `pivot`, or no farther if `equal` is set, to the front. Returns

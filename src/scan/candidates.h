@@ -31,7 +31,7 @@ typedef struct Candidate
  */
 #define CANDIDATE_ANY_GENERATION 0x0020
 
-/* Sorts by distance, nearest first. */
+/* Sorts by distance, nearest first. Equal distances may change their order. */
 extern void candidates_sort(Candidate *candidates, size_t n);
 
 /* Moves the `wanted` nearest of n candidates to the front of the array, in no particular order. */
