@@ -21,12 +21,9 @@
 
 #include <math.h>
 
-#include "scan/candidates_order.h"
 #include "hnsw/graph/graph.h"
 #include "miscadmin.h"
 #include "utils/memutils.h"
-
-StaticAssertDecl(GRAPH_MAX_LINKS <= ORDER_MAX_CANDIDATES, "a batch has an order");
 
 /* Initial size of the arrays of candidates. */
 #define FIRST_SIZE 256
@@ -208,7 +205,6 @@ search_visit_batch(GraphSearch *search, const NodeId *nodes, int n)
 	int nfound = search_visit(search, nodes, n);
 	int end = search->ncandidates;
 	int nnear = 0;
-	int order[GRAPH_MAX_LINKS];
 	int rank[GRAPH_MAX_LINKS];
 
 	if (!search->keep)
@@ -234,13 +230,22 @@ search_visit_batch(GraphSearch *search, const NodeId *nodes, int n)
 	/* prefetch the links of the new candidates, because one of them may be expanded next */
 	for (int i = 0; i < nnear; i++)
 		search->store->fetch_links(search->store, found[i].node, search->layer);
-	candidates_order(found, nnear, order);
+	/* an insertion sort, because usually only a few nodes are near enough */
+	for (int i = 1; i < nnear; i++)
+	{
+		Candidate next = found[i];
+		int at = i;
+
+		for (; at > 0 && found[at - 1].dist > next.dist; at--)
+			found[at] = found[at - 1];
+		found[at] = next;
+	}
 	for (int i = 0; i < nnear; i++)
-		rank[i] = candidates_within(candidates, end, found[order[i]].dist);
+		rank[i] = candidates_within(candidates, end, found[i].dist);
 	/* merge from the end, so that each candidate of the candidate list moves only once */
 	for (int i = nnear - 1; i >= 0; i--)
 	{
-		const Candidate *candidate = &found[order[i]];
+		const Candidate *candidate = &found[i];
 
 		memmove(&candidates[rank[i] + i + 1], &candidates[rank[i]],
 				(end - rank[i]) * sizeof(Candidate));
