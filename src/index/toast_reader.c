@@ -6,6 +6,9 @@
  * is visible depends on its row alone. The value of a dead row may be removed while it is read, so
  * each chunk's id and number are checked.
  *
+ * Without this reader, a search of imagenet-1280 by hnsw takes 17 % more CPU time for 100 rows. If
+ * the pages are not cached, one for 10 rows takes 9.0 ms instead of 6.4.
+ *
  * Locks: the share lock of one page at a time.
  */
 #include "postgres.h"

@@ -74,8 +74,8 @@ internals_prefetch_tuple(VectorScan *so, const ItemPointerData *tid)
 /*
  * Stores the pinned page in the heap's private fetch state (xs_cbuf). Otherwise the heap would look
  * up each row's page in the buffer mapping table, with several cache misses; reader_pin() is
- * faster. With 200,000 rows of 128 dimensions this saves 10 % of a search's time, and 17 to 25 %
- * with a filter.
+ * faster. Without this, a search of 60,000 rows of sift-200k-128 takes 5 % more CPU time, 11 % with
+ * LIMIT 100, and 35 % if ivfflat pre-filters 1 % of the rows.
  */
 void
 internals_pin_row(VectorScan *so, const ItemPointerData *tid)

@@ -25,7 +25,10 @@
 
 /* Bytes that a search for ten rows needs for its candidates and results. */
 #define FIRST_BLOCK_SIZE 4096
-/* Maximum size, in bytes, of a closed VectorScan that is cached for the next scan of its index. */
+/*
+ * Maximum size, in bytes, of a closed VectorScan that is cached for the next scan of its index.
+ * That saves 3 % of the instructions of a search for ten rows of sift-200k-128.
+ */
 #define MAX_SPARE_MEMORY (2 * 1024 * 1024)
 /*
  * Before it returns a row, the scan of a partition collects and sorts this multiple of its expected
