@@ -182,12 +182,9 @@ graph_select_links(GraphBuild *build)
 	}
 }
 
-/*
- * Selects the graph of an element, and makes the element the query of a probe. Copies its code
- * unless `code` is NULL.
- */
+/* Makes the store use the graph of an element. Copies its code unless `code` is NULL. */
 static void
-probe_element(GraphBuild *build, GraphProbe *probe, NodeId node, void *code)
+enter_element(GraphBuild *build, NodeId node, void *code)
 {
 	const PageLayout *layout = &graph_state(build->state)->layout;
 	Slot *slot;
@@ -198,7 +195,6 @@ probe_element(GraphBuild *build, GraphProbe *probe, NodeId node, void *code)
 	if (code != NULL)
 		memcpy(code, slot_code(slot), layout->code_size);
 	reader_unpin(&build->pages->reader, buffer);
-	(void) graph_probe_node(probe, node, 0);
 }
 
 void
@@ -217,7 +213,8 @@ graph_insert_chosen(GraphBuild *build)
 		{
 			GraphElement element = {.code = code, .base = next.node};
 
-			probe_element(build, probe, next.node, code);
+			enter_element(build, next.node, code);
+			(void) graph_probe_node(probe, next.node, 0);
 			if (next.is_inserted)
 				graph_insert(insert, &probe->query, &element,
 							 element_layer(build, next.node, params->layers));
@@ -265,18 +262,13 @@ graph_connect(GraphBuild *build)
 		graph_insert_create(store, build->state->params.ef_construction, store->m);
 	GraphProbe *probe = graph_probe_create(store, build->state->params.spec.dims);
 	NodeSet elements = find_elements(&build->pages->reader);
-	Traversal traversal = traversal_begin(store, &elements, element_links, store);
+	Traversal traversal = traversal_begin(insert, probe, &elements, element_links, store);
 	NodeId node;
 
 	for (uint64 next = 0; node_set_next(traversal.unreached, &next, &node);)
 	{
-		if (!traversal_link(&traversal, node, 0))
-		{
-			probe_element(build, probe, node, NULL);
-			graph_reconnect(insert, probe, node, 0);
-		}
-		traversal_mark(&traversal, node);
-		traversal_follow(&traversal);
+		enter_element(build, node, NULL);
+		traversal_connect(&traversal, node, 0);
 	}
 	traversal_end(&traversal);
 }

@@ -7,10 +7,8 @@
  * entry point if it is on a new top layer. So every reachable node is complete, and an error or a
  * crash at any point leaves a valid graph.
  *
- * If the list of a neighbor is full, it is selected again from its old links and the new one. If
- * the new one is rejected, the list stays as it is. A node that all its neighbors reject would be
- * unreachable. Then the nearest neighbor is made to link to it. The node that had to be dropped for
- * this gets a link from the new node, so that it stays reachable.
+ * If the list of a neighbor is full, it is selected again from its old links and the new one. That
+ * may remove the last link to a node. Builds and VACUUM connect such nodes (traversal.h).
  */
 #include "postgres.h"
 
@@ -344,139 +342,79 @@ insert_is_near_duplicate(const GraphSearch *search, const GraphElement *element)
 	return ngroup >= GRAPH_MIN_GROUP;
 }
 
-/* State of adding a link from the existing node `node` back to the new node `created`. */
-typedef struct BackLink
-{
-	NodeId node;
-	int layer;
-	NodeId created;
-	bool force;
-	NodeId old[GRAPH_MAX_LINKS + 1];
-	int nold;
-	NodeId wanted[GRAPH_MAX_LINKS + 1];
-	int nwanted;
-	/* neighbor dropped to make room for a forced link to `created`; NODE_NONE if none */
-	NodeId evicted;
-} BackLink;
-
 /*
- * Selects link->wanted from the full list of link->node and the new node. Returns false if the new
- * node is rejected, which link->force prevents, or if link->node no longer exists.
+ * Selects a new list for `node` into `wanted`, from the n nodes of `list`: its full list, and then
+ * a new neighbor. Returns the length; 0 if the new neighbor is rejected, or `node` no longer
+ * exists.
  */
-static bool
-back_link_select(GraphInsert *insert, BackLink *link, int capacity)
+static int
+prune_full_list(GraphInsert *insert, int layer, NodeId node, const NodeId *list, int n,
+				NodeId *wanted)
 {
+	int capacity = n - 1;
 	/*
 	 * The old neighbors exist: before VACUUM frees one, it changes this list, and then relink()
 	 * fails.
 	 */
-	SelectAround around = {.base = link->node,
-						   .layer = link->layer,
-						   .nodes = link->old,
-						   .n = link->nold + 1,
-						   .limit = capacity - (link->layer == 0 ? capacity / SPARE_DIVISOR : 0),
-						   .allows_one_bit = link->layer == 0};
+	SelectAround around = {.base = node,
+						   .layer = layer,
+						   .nodes = list,
+						   .n = n,
+						   .limit = capacity - (layer == 0 ? capacity / SPARE_DIVISOR : 0),
+						   .allows_one_bit = layer == 0};
+	int nwanted = graph_select_around(insert->select, &around, wanted);
 
-	Assert(link->nold == capacity && link->old[link->nold] == link->created);
-	link->nwanted = graph_select_around(insert->select, &around, link->wanted);
-	if (link->nwanted < 0)
-		return false;
-	for (int i = 0; i < link->nwanted; i++)
-		if (link->wanted[i] == link->created)
-			return true;
-	if (!link->force)
-		return false;
-	link->evicted = link->nwanted == capacity ? link->wanted[--link->nwanted] : NODE_NONE;
-	link->wanted[link->nwanted++] = link->created;
-	return true;
+	for (int i = 0; i < nwanted; i++)
+		if (wanted[i] == list[capacity])
+			return nwanted;
+	return 0;
 }
 
-/*
- * Adds a link from the new node to link->evicted, which may otherwise be unreachable. Does nothing
- * if the new node's list is full, or if link->evicted was removed.
- */
+/* Adds a link from `node` to `target`, unless the list of `node` is full and rejects it. */
 static void
-back_link_adopt(GraphStore *store, const BackLink *link)
-{
-	int capacity = GRAPH_CAPACITY(store->m, link->layer);
-	NodeId evicted = link->evicted;
-	NodeId links[GRAPH_MAX_LINKS + 1];
-	int n;
-
-	if (store->confirm(store, link->layer, &evicted, 1) == 0)
-		return;
-	do
-	{
-		CHECK_FOR_INTERRUPTS();
-		n = store->neighbors(store, link->created, link->layer, GENERATION_ANY, links);
-		Assert(n <= capacity);
-		for (int i = 0; i < n; i++)
-			if (links[i] == evicted)
-				return;
-		if (n == capacity)
-			return;
-		links[n] = evicted;
-	} while (!store->relink(store, link->created, link->layer, links, n, links, n + 1));
-}
-
-/*
- * Adds a link from `node` to `created`, which a full list may reject unless `force` is set. Returns
- * true if `node` links to `created` afterwards.
- */
-static bool
-link_back(GraphInsert *insert, int layer, NodeId node, NodeId created, bool force)
+add_link(GraphInsert *insert, int layer, NodeId node, NodeId target)
 {
 	GraphStore *store = insert->store;
-	int capacity = GRAPH_CAPACITY(store->m, layer);
-	BackLink link = {.node = node, .layer = layer, .created = created, .force = force};
 
-	Assert(created != NODE_NONE && layer >= 0 && layer <= GRAPH_MAX_LAYER);
-	/*
-	 * Never link a node to itself. In a corrupted index, the new node may have been written at the
-	 * address of one of its selected neighbors.
-	 */
-	if (node == created)
-		return false;
+	Assert(target != NODE_NONE && layer >= 0 && layer <= GRAPH_MAX_LAYER);
+	/* in a corrupted index, a new node may have been written at the address of its neighbor */
+	if (node == target)
+		return;
 	for (;;)
 	{
-		link.evicted = NODE_NONE;
-		link.nold = store->neighbors(store, node, layer, GENERATION_ANY, link.old);
-		Assert(link.nold <= capacity);
-		for (int i = 0; i < link.nold; i++)
-			if (link.old[i] == created)
-				return true;
-		link.old[link.nold] = created;
-		if (link.nold < capacity)
-		{
-			memcpy(link.wanted, link.old, (link.nold + 1) * sizeof(NodeId));
-			link.nwanted = link.nold + 1;
-		}
-		else if (!back_link_select(insert, &link, capacity))
-			return false;
-		if (store->relink(store, node, layer, link.old, link.nold, link.wanted, link.nwanted))
-		{
-			if (link.evicted != NODE_NONE)
-				back_link_adopt(store, &link);
-			return true;
-		}
+		NodeId list[GRAPH_MAX_LINKS + 1];
+		NodeId pruned[GRAPH_MAX_LINKS];
+		int nold = store->neighbors(store, node, layer, GENERATION_ANY, list);
+		bool is_full = nold == GRAPH_CAPACITY(store->m, layer);
+		int n = nold + 1;
+
+		Assert(nold <= GRAPH_CAPACITY(store->m, layer));
+		for (int i = 0; i < nold; i++)
+			if (list[i] == target)
+				return;
+		list[nold] = target;
+		if (is_full)
+			n = prune_full_list(insert, layer, node, list, n, pruned);
+		if (n == 0 || store->relink(store, node, layer, list, nold, is_full ? pruned : list, n))
+			return;
 		CHECK_FOR_INTERRUPTS();
 	}
 }
 
-/*
- * Adds links from all nodes in insert->links[layer] to `created`. If all of them reject it, forces
- * a link from the nearest that still exists, so that `created` is reachable.
- */
+/* Adds links from `node` to its selected neighbors, insert->links[layer]. */
 static void
-link_all_back(GraphInsert *insert, int layer, NodeId created)
+link_to_neighbors(GraphInsert *insert, int layer, NodeId node)
 {
-	bool reachable = false;
-
-	Assert(insert->nlinks[layer] <= graph_new_links(insert->store, layer));
 	for (int i = 0; i < insert->nlinks[layer]; i++)
-		reachable |= link_back(insert, layer, insert->links[layer][i], created, false);
-	for (int i = 0; i < insert->nlinks[layer] && !reachable; i++)
-		reachable = link_back(insert, layer, insert->links[layer][i], created, true);
+		add_link(insert, layer, node, insert->links[layer][i]);
+}
+
+/* Adds back links: those from the selected neighbors to `node`. */
+static void
+link_from_neighbors(GraphInsert *insert, int layer, NodeId node)
+{
+	for (int i = 0; i < insert->nlinks[layer]; i++)
+		add_link(insert, layer, insert->links[layer][i], node);
 }
 
 /* Makes the new element the entry point unless the present one is on the same or a higher layer. */
@@ -535,10 +473,10 @@ graph_insert(GraphInsert *insert, const GraphQuery *query, GraphElement *element
 	/* all nodes of the element are complete before other nodes link to them */
 	for (int on = 0; on <= layer; on++)
 		Assert(created[on] != NODE_NONE);
-	for (int i = 0; exists && i < insert->nlinks[0]; i++)
-		(void) link_back(insert, 0, created[0], insert->links[0][i], false);
+	if (exists)
+		link_to_neighbors(insert, 0, created[0]);
 	for (int on = 0; on <= layer; on++)
-		link_all_back(insert, on, created[on]);
+		link_from_neighbors(insert, on, created[on]);
 	insert_raise_entry(store, created[layer], layer);
 }
 
@@ -546,13 +484,11 @@ void
 graph_reconnect(GraphInsert *insert, const GraphProbe *probe, NodeId node, int layer)
 {
 	GraphSearch *search = insert->search;
-	int n;
 
 	if (!graph_search(search, &probe->query, layer, insert->ef_construction, &insert->options))
 		return;
 	graph_search_drop(search, node);
-	n = insert_select(insert, layer);
-	for (int i = 0; i < n; i++)
-		(void) link_back(insert, layer, node, insert->links[layer][i], false);
-	link_all_back(insert, layer, node);
+	(void) insert_select(insert, layer);
+	link_to_neighbors(insert, layer, node);
+	link_from_neighbors(insert, layer, node);
 }

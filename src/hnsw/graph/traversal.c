@@ -7,9 +7,11 @@
 #include "miscadmin.h"
 
 Traversal
-traversal_begin(GraphStore *store, NodeSet *unreached, TraversalTargets targets, void *arg)
+traversal_begin(GraphInsert *insert, GraphProbe *probe, NodeSet *unreached,
+				TraversalTargets targets, void *arg)
 {
-	Traversal traversal = {store, targets, arg, unreached, .first = PG_UINT64_MAX};
+	Traversal traversal = {insert->store,         insert, probe, targets, arg, unreached,
+						   .first = PG_UINT64_MAX};
 
 	node_set_init(&traversal.pending, unreached->size);
 	return traversal;
@@ -52,9 +54,18 @@ traversal_follow(Traversal *traversal)
 	traversal->first = PG_UINT64_MAX;
 }
 
+static bool
+has_link(const NodeId *links, int n, NodeId target)
+{
+	for (int i = 0; i < n; i++)
+		if (links[i] == target)
+			return true;
+	return false;
+}
+
 /*
- * Adds a link to a node whose n links are known, unless it has it. If there is no room, replaces
- * the last. Returns false if the list has changed.
+ * Adds a link to a node whose n links are known. If there is no room, replaces the last. Returns
+ * false if the list has changed.
  */
 static bool
 append_link(GraphStore *store, NodeId node, int layer, const NodeId *links, int n, NodeId target)
@@ -62,34 +73,72 @@ append_link(GraphStore *store, NodeId node, int layer, const NodeId *links, int 
 	NodeId wanted[GRAPH_MAX_LINKS];
 	int last = Min(n, GRAPH_CAPACITY(store->m, layer) - 1);
 
-	for (int i = 0; i < n; i++)
-		if (links[i] == target)
-			return true;
 	memcpy(wanted, links, last * sizeof(NodeId));
 	wanted[last] = target;
 	return store->relink(store, node, layer, links, n, wanted, last + 1);
 }
 
-bool
-traversal_link(Traversal *traversal, NodeId node, int layer)
+/* Returns the first neighbor of a node that has been reached; NODE_NONE if there is none. */
+static NodeId
+reached_neighbor(const Traversal *traversal, NodeId node, int layer)
 {
-	GraphStore *store = traversal->store;
+	NodeId links[GRAPH_MAX_LINKS];
+	int n = traversal->store->neighbors(traversal->store, node, layer, GENERATION_ANY, links);
+
+	for (int i = 0; i < n; i++)
+		if (!node_set_has(traversal->unreached, links[i]))
+			return links[i];
+	return NODE_NONE;
+}
+
+/*
+ * Returns the nearest other live node that a search for a node finds; NODE_NONE if there is none.
+ */
+static NodeId
+nearest_found(Traversal *traversal, NodeId node, int layer)
+{
+	GraphInsert *insert = traversal->insert;
+	GraphSearch *search = insert->search;
+
+	if (!graph_probe_node(traversal->probe, node, layer))
+		return NODE_NONE;
+	(void) graph_search(search, &traversal->probe->query, layer, insert->ef_construction,
+						&insert->options);
+	graph_search_drop(search, node);
+	return search->ncandidates > 0 ? search->candidates[0].node : NODE_NONE;
+}
+
+/*
+ * Adds a link from `from` to `node`. If the list of `from` is full, its last link moves to `node`.
+ * Returns false if an insert has changed one of the lists meanwhile.
+ */
+static bool
+link_from(GraphStore *store, NodeId from, NodeId node, int layer)
+{
 	NodeId own[GRAPH_MAX_LINKS];
 	NodeId other[GRAPH_MAX_LINKS];
 	int nown = store->neighbors(store, node, layer, GENERATION_ANY, own);
-	int nearest = 0;
-	int nother;
+	int nother = store->neighbors(store, from, layer, GENERATION_ANY, other);
 
-	while (nearest < nown && node_set_has(traversal->unreached, own[nearest]))
-		nearest++;
-	if (nearest == nown)
-		return false;
-	nother = store->neighbors(store, own[nearest], layer, GENERATION_ANY, other);
-	/* the last link is the node itself if an insert has just added it */
-	if (nother == GRAPH_CAPACITY(store->m, layer) && other[nother - 1] != node &&
+	if (has_link(other, nother, node))
+		return true;
+	if (nother == GRAPH_CAPACITY(store->m, layer) && !has_link(own, nown, other[nother - 1]) &&
 		!append_link(store, node, layer, own, nown, other[nother - 1]))
 		return false;
-	return append_link(store, own[nearest], layer, other, nother, node);
+	return append_link(store, from, layer, other, nother, node);
+}
+
+void
+traversal_connect(Traversal *traversal, NodeId node, int layer)
+{
+	NodeId from = reached_neighbor(traversal, node, layer);
+
+	if (from == NODE_NONE)
+		from = nearest_found(traversal, node, layer);
+	while (from != NODE_NONE && !link_from(traversal->store, from, node, layer))
+		CHECK_FOR_INTERRUPTS();
+	traversal_mark(traversal, node);
+	traversal_follow(traversal);
 }
 
 void

@@ -1,5 +1,6 @@
 /*
- * traversal.h: finds the nodes that can be reached by links, for builds and for VACUUM.
+ * traversal.h: finds the nodes that can be reached by links, and connects the others, for builds
+ * and for VACUUM.
  *
  * Links are followed in repeated passes over the nodes in physical order, so that few pages have to
  * be in memory. hnswc_check() has its own passes: it verifies the result, and cannot trust the
@@ -22,6 +23,9 @@ typedef int (*TraversalTargets)(void *arg, NodeId node, NodeId *targets);
 typedef struct Traversal
 {
 	GraphStore *store;
+	/* working memory of the searches of traversal_connect() */
+	GraphInsert *insert;
+	GraphProbe *probe;
 	TraversalTargets targets;
 	void *arg;
 	NodeSet *unreached;
@@ -35,8 +39,8 @@ typedef struct Traversal
  * Starts a traversal of the nodes in `unreached`. Each node that is reached is removed from that
  * set. Links to nodes outside the set are not followed.
  */
-extern Traversal traversal_begin(GraphStore *store, NodeSet *unreached, TraversalTargets targets,
-								 void *arg);
+extern Traversal traversal_begin(GraphInsert *insert, GraphProbe *probe, NodeSet *unreached,
+								 TraversalTargets targets, void *arg);
 
 /*
  * Marks a node as reached, so that traversal_follow() follows its links. Ignores NODE_NONE and
@@ -51,11 +55,12 @@ extern void traversal_mark(Traversal *traversal, NodeId node);
 extern void traversal_follow(Traversal *traversal);
 
 /*
- * Adds a link to an unreached node from its nearest neighbor that has been reached. If that
- * neighbor's list is full, its last link moves to the node, so that everything stays reachable.
- * Returns false if there is no such neighbor, or if an insert changes one of the lists meanwhile.
+ * Adds a link to an unreached node, marks it, and follows its links. The link comes from its first
+ * neighbor that has been reached, or else from the nearest node that a search finds; so the store
+ * has to use the node's graph. If that list is full, its last link moves to the unreached node. So
+ * all reached nodes stay reachable, and one traversal is enough.
  */
-extern bool traversal_link(Traversal *traversal, NodeId node, int layer);
+extern void traversal_connect(Traversal *traversal, NodeId node, int layer);
 
 /* Frees the memory of a traversal, but not its set of unreached nodes. */
 extern void traversal_end(Traversal *traversal);

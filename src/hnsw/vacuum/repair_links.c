@@ -15,8 +15,7 @@
  *   of the graph.
  * - Unreachable nodes. No reachable node links to them any more, for example because they were
  *   inserted while this run marked the nodes around them as dead. They are found by following all
- *   links from the entry points, with one bit per node, and get a link from a neighbor. If none of
- *   their neighbors is reachable, they are connected by a search, too.
+ *   links from the entry points, with one bit per node, and get a link from a near node.
  *
  * All changes are made as an insert makes them, so vacuum may stop at any point.
  *
@@ -45,13 +44,6 @@ typedef struct Repairer
 	NodeSet live;         /* live nodes of the graphs that have dead ones */
 	NodeSet needs_search; /* those with too few links */
 } Repairer;
-
-/*
- * Maximum number of passes over all links. Connecting a node by a search prunes full lists, and so
- * may remove the only link to another node. Then the pass is repeated, but not for ever, because
- * concurrent inserts change links, too.
- */
-#define REACHABILITY_PASSES 3
 
 /* Returns the graph of a node if it has dead nodes, else NULL. */
 static GraphToRepair *
@@ -253,14 +245,6 @@ enter_graph(GraphVacuum *vacuum, NodeId node)
 	return layer;
 }
 
-/* Connects a node as if it were inserted now. `layer` is the result of enter_graph(). */
-static void
-connect_by_search(Repairer *repairer, NodeId node, int layer)
-{
-	if (layer >= 0 && graph_probe_node(repairer->probe, node, layer))
-		graph_reconnect(repairer->insert, repairer->probe, node, layer);
-}
-
 /* TraversalTargets for the live nodes of all layers. `arg` is the GraphVacuum. */
 static int
 live_targets(void *arg, NodeId node, NodeId *targets)
@@ -282,8 +266,8 @@ live_targets(void *arg, NodeId node, NodeId *targets)
 	return n;
 }
 
-/* Finds unreachable live nodes and connects them. Returns true if that needed a search. */
-static bool
+/* Finds unreachable live nodes and connects them. */
+static void
 connect_unreached(Repairer *repairer)
 {
 	GraphVacuum *vacuum = repairer->vacuum;
@@ -292,13 +276,13 @@ connect_unreached(Repairer *repairer)
 	GraphToRepair *graph;
 	uint64 next = 0;
 	NodeId node;
-	bool has_searched = false;
 	NodeSet unreached;
 	Traversal traversal;
 
 	/* without pages that were added after the wait for inserts: their nodes link to live ones */
 	node_set_init_full(&unreached, repairer->live.size);
-	traversal = traversal_begin(store, &unreached, live_targets, vacuum);
+	traversal =
+		traversal_begin(repairer->insert, repairer->probe, &unreached, live_targets, vacuum);
 	hash_seq_init(&seq, vacuum->to_repair);
 	while ((graph = hash_seq_search(&seq)) != NULL)
 	{
@@ -315,17 +299,10 @@ connect_unreached(Repairer *repairer)
 		if (layer < 0)
 			continue;
 		VACUUM_DELAY_POINT();
-		if (!traversal_link(&traversal, node, layer))
-		{
-			connect_by_search(repairer, node, layer);
-			has_searched = true;
-		}
-		traversal_mark(&traversal, node);
-		traversal_follow(&traversal);
+		traversal_connect(&traversal, node, layer);
 	}
 	traversal_end(&traversal);
 	pfree(unreached.words);
-	return has_searched;
 }
 
 void
@@ -352,9 +329,11 @@ graph_vacuum_repair(GraphVacuum *vacuum)
 		CHECK_FOR_INTERRUPTS();
 	while (node_set_next(&repairer.needs_search, &next, &node))
 	{
+		int layer = enter_graph(vacuum, node);
+
 		VACUUM_DELAY_POINT();
-		connect_by_search(&repairer, node, enter_graph(vacuum, node));
+		if (layer >= 0 && graph_probe_node(repairer.probe, node, layer))
+			graph_reconnect(repairer.insert, repairer.probe, node, layer);
 	}
-	for (int pass = 0; pass < REACHABILITY_PASSES && connect_unreached(&repairer); pass++)
-		CHECK_FOR_INTERRUPTS();
+	connect_unreached(&repairer);
 }
