@@ -21,13 +21,6 @@
 #include "miscadmin.h"
 #include "seed.h"
 
-/*
- * With inner products, long vectors need upper nodes. Whether the first rows of an index are long
- * is not known yet, so about this number of them get such nodes. Many more would cost recall if
- * they are near-duplicates, which then fill the upper layers: .91 with 400, .98 with 32.
- */
-#define FIRST_ROWS 32
-
 static void *
 encode(const Quantizer *quantizer, Size size, const float *vector)
 {
@@ -50,11 +43,8 @@ insert_row(Relation index, IndexState *state, const IndexRow *row)
 	KeyProbe key = {0};
 	double random = seed_row_fraction(&row->tid);
 	int layer = graph_random_layer(state->params.m, state->params.layers, random);
-	int ef_search = graph_default_ef_search(pages->store.size);
 	BlockNumber lock;
 
-	if (pages->store.metric->is_product && pages->store.size < FIRST_ROWS)
-		layer = Max(layer, state->params.layers > 0 ? 1 : 2);
 	if (state->params.nkeys > 0)
 		key_columns_probe(key_columns_open(index, state), index, row->values, row->isnull, &key);
 	element.code = stored.code =
@@ -66,7 +56,8 @@ insert_row(Relation index, IndexState *state, const IndexRow *row)
 	lock = locks_begin_insert(index);
 	if (state->params.nkeys > 0)
 		pages->key = key_make(&pages->reader, &key, true);
-	if (!row->is_unchanged || !graph_insert_duplicate(insert, &probe->query, &element, ef_search))
+	if (!row->is_unchanged || !graph_insert_duplicate(insert, &probe->query, &element,
+													  graph_default_ef_search(pages->store.size)))
 		graph_insert(insert, &probe->query, &element, layer);
 	if (insert->is_short && element.base != NODE_NONE)
 		l2_links_add(pages, row->vector, element.base);

@@ -28,16 +28,14 @@
 /* Initial size of the arrays of candidates. */
 #define FIRST_SIZE 256
 /*
- * Number of nodes that a search keeps on an upper layer, as starting points for the layer below: ef
- * / EF_PER_BREADTH, at least MIN_BREADTH. In data with clusters, the nearest node of a layer is
- * often in another cluster than the nearest node of the layer below. A search of layer 0 that
- * starts in the wrong cluster leaves it only with a large ef. Small layers are descended with one
- * node: the top one, and each one below a layer on which fewer than 2 * m nodes were visited. Layer
- * 1 never counts as small, because it determines where the search of layer 0 starts.
+ * Number of nodes that a descent keeps on layer 1, as starting points for layer 0: ef /
+ * EF_PER_BREADTH, at least MIN_BREADTH. In data with clusters, the nearest node of layer 1 is often
+ * in another cluster than the nearest node of layer 0. With one node, searches of 20,000 rows of
+ * minilm-384 visit 10 % more nodes, and those of separate clusters lose up to 0.005 of their
+ * recall. More than one node on the higher layers gains nothing.
  *
- * For inner products and bit strings, EF_PER_BREADTH is halved. For inner products, no layer counts
- * as small either: few nodes link to short vectors, so a cluster of them is hard to reach, and the
- * longest vectors are on the top layers.
+ * For inner products and bit strings, EF_PER_BREADTH is halved, because few nodes link to short
+ * vectors, and distances of bit strings tie. That gains 0.002 and up to 0.02 of recall.
  */
 #define MIN_BREADTH 3
 #define EF_PER_BREADTH 8
@@ -509,17 +507,13 @@ search_step_down(GraphSearch *search, int breadth)
 	}
 }
 
-/* Returns the number of nodes to keep on the next upper layer of a descent; see MIN_BREADTH. */
+/* Returns the number of nodes to keep on an upper layer of a descent; see MIN_BREADTH. */
 static int
 search_breadth(const GraphSearch *search, int layer, int ef)
 {
-	const MetricProperties *metric = search->store->metric;
-	bool is_small = layer == search->top || search->visited.count < 2 * search->store->m;
-	int breadth = ef / (metric->fill ? EF_PER_BREADTH / 2 : EF_PER_BREADTH);
+	int breadth = ef / (search->store->metric->fill ? EF_PER_BREADTH / 2 : EF_PER_BREADTH);
 
-	if (layer > 1 && is_small && !metric->is_product)
-		return 1;
-	return Max(MIN_BREADTH, Min(breadth, GRAPH_MAX_BREADTH));
+	return layer > 1 ? 1 : Max(MIN_BREADTH, Min(breadth, GRAPH_MAX_BREADTH));
 }
 
 /*
@@ -745,17 +739,4 @@ graph_search_drop(GraphSearch *search, NodeId node)
 		if (!(search->candidates[i].flags & CANDIDATE_DEAD) && search->candidates[i].node != node)
 			search->candidates[n++] = search->candidates[i];
 	search->ncandidates = search->nlive = n;
-}
-
-void
-graph_search_add(GraphSearch *search, NodeId *nodes, int n)
-{
-	search->store->fetch(search->store, nodes, n);
-	search->nvisited += n;
-	n = search_visit(search, nodes, n);
-	search_reserve(search, n);
-	for (int i = 0; i < n; i++)
-		if (!(search->found[i].flags & CANDIDATE_DEAD))
-			search->candidates[search->ncandidates++] = search->found[i];
-	candidates_sort(search->candidates, search->ncandidates);
 }
