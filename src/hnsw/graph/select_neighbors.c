@@ -13,8 +13,9 @@
  * not obey the triangle inequality: a long vector is nearer to every candidate than the base is,
  * and rejects nearly all of them. Distances of bit strings have few different values, and ties
  * reject. For both, the list is filled up with rejected candidates. For other metrics that would
- * slow down searches more than it improves recall, unless there is a hub: a vector in the middle of
- * the data, such as zero among unit vectors, also rejects nearly all candidates.
+ * slow down searches more than it improves recall, so it is filled only to m / 2. That matters near
+ * a hub: a vector in the middle of the data, such as zero among unit vectors, also rejects nearly
+ * all candidates.
  */
 #include "postgres.h"
 
@@ -39,14 +40,9 @@
 #define NEAR_DEVIATIONS 3
 #define MEDIAN_DEVIATIONS 8
 /*
- * If pruning leaves fewer neighbors than this, the cause may be a hub. Then the list is filled up
- * to 1.5 m with pruned candidates, which leaves room for later links.
- */
-#define FEW_CHOSEN 4
-/*
  * Range of the number of candidates for which all pairwise distances are computed as a matrix. That
- * takes half the time of computing them on demand, although a selection needs only 33 % of the
- * pairs.
+ * is faster than computing them on demand, although a selection needs only 33 % of the pairs. It
+ * saves 7 % of a build's time in sift-200k-128, and 2 % in minilm-384.
  */
 #define MIN_MATRIX 12
 #define MAX_MATRIX 128
@@ -272,7 +268,7 @@ select_from(GraphSelect *select, const CodeQuery *base, const Candidate *candida
 			select_far(select, candidates, i + 1, n, nkept, limit, chosen);
 	}
 	if (!select->store->metric->fill)
-		limit = nchosen < FEW_CHOSEN ? Min(limit, 3 * select->store->m / 2) : 0;
+		limit = Min(limit, select->store->m / 2);
 	for (int i = 0; i < nrejected && nchosen < limit; i++)
 		chosen[nchosen++] = select->rejected[i];
 	return nchosen;
