@@ -37,13 +37,6 @@
 /* Number of candidates that is enough, as a multiple of the capacity of the node's list. */
 #define USEFUL_LISTS 2
 /*
- * Number of links by which a repair may lengthen a neighbor list. Replacements are farther away
- * than the removed neighbors. Without extra links, recall is up to .007 below the recall of a newly
- * built graph; with three it is the same. Lists that are nearly full after many vacuums do no harm:
- * searches then need a smaller ef, and take as long for the same recall.
- */
-#define SPARE_LINKS 3
-/*
  * If at most this fraction of a node's neighbors survives a VACUUM, the node is linked again as if
  * it were new (graph_reconnect()). With 25 %, searches with ef = 10 missed none of 400 rows whose
  * vectors had been updated 20 to 120 times; without reconnecting they missed 19.
@@ -145,7 +138,7 @@ graph_repair_node(GraphRepair *repair, NodeId node, int layer)
 								.nodes = repair->nodes,
 								.n = repair->nnodes,
 								.nkept = repair->nkept,
-								.limit = Min(Max(nold + SPARE_LINKS, store->m), capacity),
+								.limit = Min(Max(nold, store->m), capacity),
 								.allows_one_bit = layer == 0};
 		Assert(around.limit >= Min(nold, capacity) && repair->nkept <= around.limit);
 		nwanted = graph_select_around(repair->select, &around, wanted);

@@ -10,9 +10,7 @@
  * But some live nodes may be hard to reach:
  *
  * - Nodes with few links left (`needs_search`). If most neighbors of a node have died, few nodes
- *   link to it. So the node is connected as if it were inserted now. The same is done for all nodes
- *   above layer 0 that have lost neighbors. There are few of these, and they connect distant parts
- *   of the graph.
+ *   link to it. So the node is connected as if it were inserted now.
  * - Unreachable nodes. No reachable node links to them any more, for example because they were
  *   inserted while this run marked the nodes around them as dead. They are found by following all
  *   links from the entry points, with one bit per node, and get a link from a near node.
@@ -123,7 +121,7 @@ repair_node(Repairer *repairer, NodeId node, Slot *slot)
 	while (n > 0 && !node_set_has(&vacuum->marked.dead, links[n - 1]))
 		n--;
 	if (n > 0 && graph_repair_node(repairer->repair, node, slot->layer) &&
-		(slot->layer > 0 || repairer->repair->needs_search))
+		repairer->repair->needs_search)
 		node_set_add(&repairer->needs_search, node);
 }
 
