@@ -15,7 +15,6 @@
 #include "hnsw/hnsw_options.h"
 #include "hnsw/hnsw_train.h"
 #include "hnsw/node/node.h"
-#include "hnsw/vacuum/statistics.h"
 #include "index/column/index_row.h"
 #include "index/column/key_columns.h"
 #include "miscadmin.h"
@@ -41,8 +40,8 @@ insert_row(Relation index, IndexState *state, const IndexRow *row)
 	NewElement stored = {.heap_tid = row->tid};
 	GraphElement element = {.stored = &stored, .base = NODE_NONE};
 	KeyProbe key = {0};
-	double random = seed_row_fraction(&row->tid);
-	int layer = graph_random_layer(state->params.m, state->params.layers, random);
+	int layer =
+		graph_random_layer(state->params.m, state->params.layers, seed_row_fraction(&row->tid));
 	BlockNumber lock;
 
 	if (state->params.nkeys > 0)
@@ -62,7 +61,6 @@ insert_row(Relation index, IndexState *state, const IndexRow *row)
 	if (insert->is_short && element.base != NODE_NONE)
 		l2_links_add(pages, row->vector, element.base);
 	locks_end_insert(index, lock);
-	statistics_note_insert(index, state, random);
 	return element.base != NODE_NONE;
 }
 

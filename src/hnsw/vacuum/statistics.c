@@ -1,6 +1,6 @@
 /*
  * statistics.c: computes the statistics on an index's meta page: the number of rows, and how far
- * searches have to look. Called at the end of each build and vacuum, and by a few inserts.
+ * searches have to look. Called at the end of each build and vacuum.
  *
  * Takes no locks itself, except those of the searches that it runs.
  */
@@ -19,12 +19,6 @@
 #define SIZE_STEP 1.5
 /* They are also repeated when this many thousandths of the rows have been removed. */
 #define MAX_REPLACED 250
-/*
- * If an index grows without VACUUM beyond MIN_GROWN_ROWS, GROWTH_CHANCES in as many inserts as it
- * has rows measure the early-termination ratios. That takes about as long as 300 inserts.
- */
-#define MIN_GROWN_ROWS 25000
-#define GROWTH_CHANCES 6
 
 /* Returns true if the number of rows has passed a power of SIZE_STEP since the last VACUUM. */
 static bool
@@ -64,20 +58,4 @@ statistics_compute(Relation index, double tuples, double removed, IndexStatistic
 		measure_termination(index, tuples, &statistics->termination);
 	else
 		statistics->replaced = (uint16) replaced;
-}
-
-void
-statistics_note_insert(Relation index, const IndexState *state, double random)
-{
-	IndexStatistics statistics = {0};
-	double rows;
-
-	if (random * MIN_GROWN_ROWS >= GROWTH_CHANCES)
-		return;
-	rows = state_estimate_rows(state);
-	if (random * rows >= GROWTH_CHANCES || rows < Max(MIN_GROWN_ROWS, SIZE_STEP * state->tuples))
-		return;
-	measure_termination(index, 2 * MIN_GROWN_ROWS, &statistics.termination);
-	statistics.tuples = state_get(index)->tuples;
-	metapage_set_statistics(index, &statistics);
 }

@@ -16,10 +16,4 @@
 extern void statistics_compute(Relation index, double tuples, double removed,
 							   IndexStatistics *statistics);
 
-/*
- * Measures the early-termination ratios and writes them, if the index has outgrown its statistics
- * and the new row's random number, from 0 to 1, chooses it for that. The caller holds no lock.
- */
-extern void statistics_note_insert(Relation index, const IndexState *state, double random);
-
 #endif /* HNSWC_STATISTICS_H */
