@@ -17,7 +17,7 @@
 
 /*
  * Moves the candidates nearer than `pivot`, or no farther if `equal` is set, to the front. Returns
- * their number.
+ * their number. A NaN, as from a corrupted page, counts as equal, so that quickselect ends.
  */
 static uint32
 move_nearer(Candidate *candidates, uint32 n, float pivot, bool equal)
@@ -33,7 +33,7 @@ move_nearer(Candidate *candidates, uint32 n, float pivot, bool equal)
 		for (uint32 i = from; i < Min(from + CHUNK, n); i++)
 		{
 			near[found] = i;
-			found += (candidates[i].dist < pivot) | (equal & (candidates[i].dist == pivot));
+			found += (candidates[i].dist < pivot) | (equal & !(candidates[i].dist > pivot));
 		}
 		for (int i = 0; i < found; i++)
 		{
