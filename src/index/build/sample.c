@@ -30,11 +30,11 @@
 /* Maximum number of vectors that are taken from one array, which may be similar as well. */
 #define ARRAY_VECTORS 4
 
-/* Returns a hash of a row's key columns and of one of its vectors. */
+/* Returns a hash of a row's key columns; 0 if the index has none. */
 static uint32
-hash_row(Relation index, const Datum *values, const bool *isnull, const float *vector, int dims)
+hash_keys(Relation index, const Datum *values, const bool *isnull)
 {
-	uint32 hash = hash_bytes((const unsigned char *) vector, dims * sizeof(float));
+	uint32 hash = 0;
 
 	for (int i = 0; i < element_column(index); i++)
 	{
@@ -70,7 +70,7 @@ sample_row(Relation index, ItemPointer tid, Datum *values, bool *isnull, bool al
 		(void) element_get(&vectors, (2 * i + 1) * vectors.n / (2 * n));
 		if (code_metric(sample->type->metric)->is_angular)
 			(void) code_normalize(vectors.buffer, sample->dims);
-		sample->hashes[sample->n++] = hash_row(index, values, isnull, vectors.buffer, sample->dims);
+		sample->key_hashes[sample->n++] = hash_keys(index, values, isnull);
 	}
 	MemoryContextSwitchTo(old);
 	MemoryContextReset(sample->row_cxt);
@@ -102,7 +102,7 @@ sample_extend(BuildSample *sample, double wanted)
 	uint32 block_rows = Max(MIN_BLOCK_ROWS, 4 * (uint64) size / Max(sample->heap_blocks, 1));
 
 	sample->vectors = repalloc_huge(sample->vectors, size * sample->row_size);
-	sample->hashes = repalloc_huge(sample->hashes, size * sizeof(uint32));
+	sample->key_hashes = repalloc_huge(sample->key_hashes, size * sizeof(uint32));
 	while (sample->n < size && sample->nread < Min(sample->nblocks, size))
 	{
 		CHECK_FOR_INTERRUPTS();
@@ -131,9 +131,14 @@ sample_table_vectors(const BuildSample *sample)
 double
 sample_distinct_rows(const BuildSample *sample)
 {
-	uint32 *hashes = sample->hashes;
+	uint32 *hashes = palloc(sample->n * sizeof(uint32));
 	double distinct = 0;
 
+	for (Size i = 0; i < sample->n; i++)
+		hashes[i] =
+			hash_combine(sample->key_hashes[i],
+						 hash_bytes((const unsigned char *) (sample->vectors + i * sample->dims),
+									sample->dims * sizeof(float)));
 	qsort(hashes, sample->n, sizeof(uint32), oid_cmp);
 	for (uint32 first = 0, end = 0; first < sample->n; first = end)
 	{
@@ -141,6 +146,7 @@ sample_distinct_rows(const BuildSample *sample)
 			end++;
 		distinct += end - first > 1 ? 1 : sample_table_rows(sample) / sample->n;
 	}
+	pfree(hashes);
 	return distinct;
 }
 
@@ -163,7 +169,7 @@ sample_begin(Relation heap, Relation index, IndexInfo *info, int dims, Size row_
 		.dims = dims,
 		.row_size = row_size,
 		.vectors = palloc(0),
-		.hashes = palloc(0),
+		.key_hashes = palloc(0),
 		.max_rows = (uint32) Max(max_rows, MIN_SAMPLE_ROWS),
 		.heap_blocks = info != NULL ? RelationGetNumberOfBlocks(heap) : 0,
 	};

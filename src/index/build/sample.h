@@ -15,7 +15,6 @@ typedef struct BuildSample
 	const ElementType *type;
 	int dims;
 	float *vectors; /* one after the other; of length 1 for the cosine distance */
-	uint32 *hashes; /* of each vector with its key columns, in any order */
 	uint32 n;       /* number of vectors */
 
 	/* Only for sample.c. */
@@ -24,6 +23,7 @@ typedef struct BuildSample
 	IndexInfo *info;
 	MemoryContext row_cxt;
 	Size row_size;
+	uint32 *key_hashes; /* of the key columns of each vector's row */
 	uint32 max_rows;
 	double seen;         /* rows to be indexed in all blocks read so far */
 	double rows_read;    /* those whose values have been read */
@@ -54,7 +54,8 @@ extern double sample_table_vectors(const BuildSample *sample);
 /*
  * Returns the estimated number of rows that differ in the vector or the key columns. They must not
  * be arrays. A row that occurs several times in the sample is frequent, and counts once. Each other
- * one stands for as many as a row of the sample does.
+ * one stands for as many as a row of the sample does. Call it before the vectors are changed or
+ * removed.
  */
 extern double sample_distinct_rows(const BuildSample *sample);
 
