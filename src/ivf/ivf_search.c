@@ -41,8 +41,6 @@
  */
 #define EXPECTED_BLOCKS (IVF_LIST_ROWS * 3 / 2 / BLOCK_ROWS)
 
-/* Distance in bytes by which the prefetching into the CPU's cache is ahead of the scan. */
-#define PREFETCH_BYTES 8192
 /* Maximum error of a transformed vector, relative to its length. */
 #define ROUNDING 1e-6f
 
@@ -78,8 +76,6 @@ struct IvfBatch
 	BatchSegment opened[MAX_BATCH];
 	ListQuery queries[MAX_BATCH];
 	int n;
-	int next_segment; /* these two: the block that is prefetched next */
-	uint32 next_block;
 	SegmentTask *tasks;
 	int ntasks;
 	int tasks_size;
@@ -215,36 +211,6 @@ fetch_first(IvfSearch *search, const BatchSegment *item, uint32 requested)
 	size = Min(item->nblocks * BLOCK_ROWS, segment->layout->capacity) * sizeof(ItemPointerData);
 	if (search->query.inline_filter != NULL && segment->header.level == 0)
 		ivf_segment_fetch(search->store, segment->ref.block, segment->layout->targets, size, size);
-}
-
-/* Prefetches the next block of the batch that has entries, and the centroid before each list. */
-static inline void
-prefetch_block(IvfSearch *search)
-{
-	IvfBatch *batch = search->batch;
-
-	for (; batch->next_segment < batch->n; batch->next_segment++, batch->next_block = 0)
-	{
-		const BatchSegment *item = batch->segments[batch->next_segment];
-		const Segment *segment = &item->segment;
-		uint32 size = segment->format->quantizer.block_size;
-		uint32 block = batch->next_block;
-
-		while (block < item->nblocks && segment->header.live[block] == 0)
-			block++;
-		if (block == item->nblocks)
-			continue;
-		if (batch->next_block == 0 &&
-			(batch->next_segment == 0 ||
-			 batch->segments[batch->next_segment - 1]->rank != item->rank))
-			ivf_segment_prefetch(
-				search->store, segment->ref.block, sizeof(SegmentHeader),
-				Min(segment->layout->blocks - sizeof(SegmentHeader), PREFETCH_BYTES));
-		ivf_segment_prefetch(search->store, segment->ref.block,
-							 segment->layout->blocks + block * size, size);
-		batch->next_block = block + 1;
-		return;
-	}
 }
 
 /* Reads the header of a segment, and adds it to the batch. */
@@ -415,7 +381,6 @@ scan_segment(IvfSearch *search, PageView *view, IvfLevelSearch *level_search, Ba
 
 		if (segment->header.live[b] == 0)
 			continue;
-		prefetch_block(search);
 		do
 		{
 			const void *data = ivf_segment_view(search->store, view, segment->ref.block,
@@ -603,7 +568,6 @@ static void
 scan_batch(IvfSearch *search, IvfLevelSearch *level_search)
 {
 	IvfBatch *batch = search->batch;
-	uint32 block_size = ivf_level(search->store->ivf, level_search->level)->quantizer.block_size;
 	int first = level_search->nhits;
 	PageView view = {0};
 
@@ -613,9 +577,6 @@ scan_batch(IvfSearch *search, IvfLevelSearch *level_search)
 	for (int s = 0; s < batch->n; s++)
 		if (has_quals(search, &batch->segments[s]->segment))
 			apply_quals(search, &view, batch->segments[s]);
-	batch->next_segment = batch->next_block = 0;
-	for (uint32 ahead = 0; ahead < PREFETCH_BYTES; ahead += block_size)
-		prefetch_block(search);
 	for (int s = 0; s < batch->n;)
 		s = scan_list(search, &view, level_search, s);
 	view_close(&search->store->reader, &view);

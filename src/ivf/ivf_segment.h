@@ -201,24 +201,17 @@ ivf_first_part(BlockNumber segment, uint32 offset, uint32 size)
 					  PAGE_STREAM_START + offset, Min(size, PAGE_STREAM_SIZE - offset)};
 }
 
-/* Starts to fetch bytes of a segment's stream into the CPU's cache. */
-static inline void
-ivf_segment_prefetch(IvfStore *store, BlockNumber block, uint32 offset, uint32 size)
-{
-	for (uint32 done = 0; done < size;)
-	{
-		PagePart part = ivf_first_part(block, offset + done, size - done);
-
-		reader_prefetch(&store->reader, part.block, part.offset, part.size);
-		done += part.size;
-	}
-}
-
 /* Starts to fetch bytes of a segment's stream: from disk, and the first `cached` into the CPU. */
 static inline void
 ivf_segment_fetch(IvfStore *store, BlockNumber block, uint32 offset, uint32 size, uint32 cached)
 {
-	ivf_segment_prefetch(store, block, offset, cached);
+	for (uint32 done = 0; done < cached;)
+	{
+		PagePart part = ivf_first_part(block, offset + done, cached - done);
+
+		reader_prefetch(&store->reader, part.block, part.offset, part.size);
+		done += part.size;
+	}
 	if (reader_is_waiting(&store->reader))
 		for (uint32 page = offset / PAGE_STREAM_SIZE; page * PAGE_STREAM_SIZE < offset + size;
 			 page++)
