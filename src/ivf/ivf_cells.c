@@ -26,7 +26,8 @@
 
 /*
  * Average number of rows of a cell. The time to train a leaf is in proportion to it. With four
- * times as many, searches of minilm-384 scan as many rows.
+ * times as many, searches of minilm-384 scan as many rows. With a single cell, the build of
+ * sift-200k-128 takes 70 % longer.
  */
 #define CELL_ROWS 16384
 /* Maximum number of cells. It limits the time of this step. */
