@@ -172,8 +172,8 @@ def insert_batches(first, end, batch):
 
 
 def update_counter():
-    """A change of an indexed column other than the vector, in a random row."""
-    return ("SELECT id FROM items ORDER BY part, id LIMIT 100000",
+    """A change of an indexed column other than the vector, in a row of the table `updated`."""
+    return ("SELECT id FROM updated ORDER BY part, id",
             "UPDATE items SET counter = counter + 1 WHERE id = $1")
 
 
@@ -305,6 +305,11 @@ class Database:
         """Adds a column with an index, so that its updates are not heap-only (HOT)."""
         self.execute("ALTER TABLE items ADD counter int DEFAULT 0",
                      "CREATE INDEX ON items (counter)")
+
+    def choose_updated_rows(self):
+        """Creates the table `updated`, with the ids of random rows."""
+        self.execute("CREATE TABLE updated AS SELECT id, part FROM items "
+                     "ORDER BY part, id LIMIT 100000")
 
     def create_index(self, definition):
         self.execute(f"CREATE INDEX items_v ON items USING {definition}")

@@ -124,6 +124,8 @@ def measure_changes(data, sides, args):
         tables = delete_and_search(after, copies, rows, unused, args) if args.delete else {}
         for side in copies:
             side.db.add_counter()
+            side.db.choose_updated_rows()
+        restart_warm(data, copies)  # reading the whole table may have evicted the index
         speeds = rates(copies, sql.update_counter(), UPDATES, args.rounds, "updates")
         for row, speed in zip(rows, speeds):
             row["updates"] = speed
