@@ -161,6 +161,13 @@ def create_parser():
            help="minimum time in which all rows are replaced (default: %(default)s)")
     option("--drift", action="store_true", help="let the distribution of the rows change")
 
+    runbook = add_measurement(commands, "runbook", "runbook.measure",
+                              "recall, CPU time and size under a runbook of inserts and deletes")
+    runbook.set_defaults(queries=200)
+    runbook.add_argument("--file", default="final_runbook.yaml",
+                         help="a runbook of big-ann-benchmarks: its path, or its name in --data "
+                              "(default: %(default)s)")
+
     option = add_timing(add_measurement(commands, "profile", "profile.measure",
                                         "time of a search by source directory"), None, 10, [.95])
     option("--filter", default="none", help="as for search")

@@ -411,6 +411,13 @@ class Database:
     def index_staging(self):
         self.execute("CREATE INDEX ON staging (id)", "ANALYZE staging")
 
+    def insert_range(self, start, end):
+        """Inserts the rows of `staging` from the id `start` to before `end`."""
+        self.execute(f"INSERT INTO items SELECT * FROM staging WHERE id >= {start} AND id < {end}")
+
+    def delete_range(self, start, end):
+        self.execute(f"DELETE FROM items WHERE id >= {start} AND id < {end}")
+
     def change_rows(self, updated, replaced, counted):
         """Changes the rows with these ids. `updated` get their vector from `staging`, `replaced`
         are deleted if they exist and inserted from there, and `counted` get a new counter."""

@@ -68,6 +68,7 @@ STANDARD = {
                       "--queries 500",
     "million-changes": f"changes {MILLION} {SHORT} --queries 500 --delete 0.01",
     "life": f"life {SIFT} hnswc pgvector --rows 110000 {SHORT}",
+    "runbook": f"runbook {MINILM} {ALL_INDEXES} --rows 50000 --file final_runbook.yaml",
     **{f"growth-{name}": f"growth {name} hnswc hnswc,bits=1 hnswc,bits=0.5 --all ivfflat "
                          "--rounds 11 --seconds 0.1" for name in (NOTES, IMAGENET)},
     "max-sim": "max-sim gcide",

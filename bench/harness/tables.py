@@ -21,6 +21,7 @@ COLUMNS = {  # headings, in the order in which tables show them
     "constant": "constant",
     "value": "ef_search, leaves or probes",
     "recall": "recall",
+    "lowest_recall": "lowest recall",
     "part": "code",
     "function": "function",
     "percent": "% of the time",
@@ -63,6 +64,8 @@ COLUMNS = {  # headings, in the order in which tables show them
     "wal_checkpoint_lz4_kb": "after a checkpoint, with lz4",
     "vacuum_s": "VACUUM, s",
     "vacuum_cpu_s": "VACUUM, CPU s",
+    "insert_cpu_s": "inserts, CPU s",
+    "delete_cpu_s": "deletes and VACUUM, CPU s",
     "index_mb": "index, MB",
     "break_even_percent": "% of the rows that take as long to insert",
     "row_bytes": "bytes per row",
@@ -84,7 +87,7 @@ def cell(column, value):
         return "-"
     if isinstance(value, str) or column in KEYS:
         return f"{value:g}" if isinstance(value, float) else str(value)
-    if column == "recall":
+    if column in ("recall", "lowest_recall"):
         return f"{value:.4f}"
     digits = 0 if isinstance(value, int) or abs(value) >= 100 else 1 if abs(value) >= 10 else 2
     return f"{value:,.{digits}f}"

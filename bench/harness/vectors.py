@@ -215,10 +215,15 @@ def read_set(path, args):
             "cosine" if path.name in COSINE_SETS else "l2", *read_columns(path))
 
 
+def find_file(name, args):
+    """Returns the path of a file or directory in --data if it is there, and otherwise `name`."""
+    path = Path(args.data or "") / name
+    return path if path.exists() else Path(name)
+
+
 def open_set(args):
     """Returns the DataSet that the command's options describe."""
-    path = Path(args.data or "") / args.set
-    path = path if path.exists() else Path(args.set)
+    path = find_file(args.set, args)
     if not path.exists() and args.set not in (FASHION, MINILM):
         raise Failure(f"there is no data set {args.set}: see --data")
     try:
