@@ -29,9 +29,13 @@ def fill(data, sides, rounds):
 
 def measure(data, sides, args):
     exact, inserts, grown = data.exact_answers(), [], []
-    for side, seconds in zip(sides, fill(data, sides, args.rounds)):
+    times = fill(data, sides, args.rounds)
+    for side in sides:
         side.db.execute("DROP TABLE staging", "ANALYZE items")
         side.db.load("queries", [data.queries])
+        side.db.checkpoint()
+    points = search.compare(sides, {None: exact}, args)["points"]
+    for side, seconds, searches in zip(sides, times, points):
         with contextlib.ExitStack() as stack:
             new, vacuumed = (stack.enter_context(side.fork(f"{side.label}, {name}"))
                              for name in ("new index", "after VACUUM"))
@@ -39,6 +43,7 @@ def measure(data, sides, args):
                 copy.restart()
             new.build()
             inserts.append({"side": side.label, "inserts": 1 / seconds.mean(),
+                            "recall": searches["recall"], "latency_us": 1e6 / searches["qps"],
                             "slowest_ms": 1e3 * seconds[-int(SLOWEST * data.rows) or -1:].mean(),
                             "vacuum_cpu_s": vacuumed.timed(vacuumed.db.vacuum)[1]})
             states = new, side, vacuumed

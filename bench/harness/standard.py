@@ -28,6 +28,7 @@ def builds_and_searches(name, grown=""):
 
 STANDARD = {
     "summary": "summary",
+    "filled": f"growth {MINILM} {ALL_INDEXES} --rows 80000 --all shared_buffers=128MB --distance",
     **searches(MINILM, GROWN),
     f"defaults-{MINILM}-questions": f"search {MINILM} {ALL_INDEXES} {GROWN} --questions --distance "
                                     f"{SHORT} --beam-widths default",
