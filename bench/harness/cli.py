@@ -252,6 +252,7 @@ def run_standard(args):
     for name, command in commands.items():
         if any(fnmatch.fnmatch(name, pattern) for pattern in args.names):
             words = [*command.split(), "--conda", "--save", name]
+            create_parser().parse_args(words)  # so that --list finds a wrong option, too
             say(f"== {(time.monotonic() - start) / 60:.0f} min: "
                 + results.command_without_paths(words))
             if not args.list and subprocess.run([ROOT / "bench/run", *words, "--data", args.data],
