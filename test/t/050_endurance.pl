@@ -9,6 +9,9 @@
 # Some statements have a short timeout. Autovacuum runs during the load, and has to advance
 # relfrozenxid of the table `automatic` in each round.
 #
+# The indexes of the table `fresh` are empty at the start of each round, and the writers fill them
+# together. Those of the tables `own*` are emptied by TRUNCATE, and trained again, during the load.
+#
 # HNSWC_SECONDS is the minimum duration of the load, summed over all rounds.
 use strict;
 use warnings;
@@ -68,16 +71,22 @@ my %indexes = (
 		[ "hnsw (($computed) vector_ip_ops) WITH ($small)", "$computed <#> $query" ],
 		[ 'ivfflat (v) WITH (bits = 1)', "v <-> $query" ]
 	],
+	fresh => [
+		[ 'hnsw (v vector_cosine_ops)', "v <=> $query" ],
+		[ "hnsw (($wide) vector_l2_ops) WITH ($small)", "$wide <-> $wide_query" ],
+		[ 'ivfflat (v vector_l2_ops)', "v <-> $query" ]
+	],
 	arrays => [ [ 'ivfflat (v)', '-max_sim(v, array_of($1, 0))' ] ]);
 my @shared = sort keys %indexes;
-# Each writer also has a table that it may truncate. Its last index stays untrained.
+# Each writer also has a table that it may truncate. Only its third index needs training.
 $indexes{"own$_"} = [
 	[ "hnsw (v vector_l2_ops) WITH (bits = 32, $small)", "v <-> $query" ],
 	[
 		"hnsw ((binary_quantize(v)::bit(16)) bit_hamming_ops) WITH ($small)",
 		"binary_quantize(v)::bit(16) <~> binary_quantize($query)"
 	],
-	[ "hnsw (v vector_cosine_ops) WITH ($small)", "v <=> $query" ]
+	[ "hnsw (v vector_cosine_ops) WITH ($small)", "v <=> $query" ],
+	[ 'ivfflat (v vector_ip_ops)', "v <#> $query" ]
 	]
 	foreach @writers;
 my @tables = sort keys %indexes;
@@ -89,7 +98,7 @@ $indexes{unlogged} = [ [ 'hnsw (v vector_l2_ops)', "v <-> $query" ] ];
 # and a graph needs 600 to be trained from the start.
 sub span
 {
-	return 200 if $_[0] =~ /^own/;
+	return 400 if $_[0] =~ /^own/;
 	return { lists => 2000, automatic => 800, arrays => 400 }->{ $_[0] } // 600;
 }
 sub first_id { return 10_000 * $_[0]; }
@@ -231,6 +240,12 @@ sub apply
 	{
 		my ($what, $table, $first, $last, $n) = @$change;
 		my $of_table = $rows->{$table} //= {};
+		if ($what eq 'truncated')
+		{
+			$counts->{'runs of TRUNCATE'}++;
+			%$of_table = ();
+			next;
+		}
 		foreach my $id ($first .. $last)
 		{
 			my $old = $of_table->{$id};
@@ -242,6 +257,35 @@ sub apply
 		}
 	}
 	return;
+}
+
+# Returns the SQL of an INSERT of the ids that are missing in a range, and its changes.
+sub insertion
+{
+	my ($round, $table, $first, $last) = @_;
+	my $n = int(rand(1_000_000));
+	my $value = value_of($table, "id + $n", $round->{number});
+	return (
+		"INSERT INTO $table SELECT id, (id + $n) % 5, $n, $value
+			FROM generate_series($first, $last) id ON CONFLICT DO NOTHING;",
+		[ 'inserted', $table, $first, $last, $n ]);
+}
+
+# Like statement(), for a writer's share of the rows with which the graphs of `fresh` are trained.
+sub fill_fresh
+{
+	my ($round, $writer) = @_;
+	return insertion($round, 'fresh', first_id($writer), first_id($writer) + 150);
+}
+
+# Like statement(), for a TRUNCATE of the writer's own table. Then the table gets no rows, or nearly
+# as many as training needs, or more.
+sub reload_own
+{
+	my ($round, $writer) = @_;
+	my ($sql, @changes) =
+		insertion($round, "own$writer", first_id($writer), first_id($writer) + pick(-1, 325, 400));
+	return ("TRUNCATE own$writer;\n$sql", [ 'truncated', "own$writer" ], @changes);
 }
 
 # Returns the SQL of a random statement of a writer, and its changes.
@@ -258,14 +302,10 @@ sub statement
 	my $value = value_of($table, "id + $n", $round->{number});
 	my $what = pick(qw(insert delete copy n k v), ($round->{trend}) x 2);
 
-	return ("TRUNCATE $table;",
-		[ 'deleted', $table, first_id($writer), first_id($writer) + 2 * $span ])
-		if $table =~ /^own/ && $round->{removes_files} && rand() < 0.03;
+	return reload_own($round, $writer)
+		if $table =~ /^own/ && $round->{removes_files} && rand() < 0.05;
 	return ("DELETE FROM $table $where;", [ 'deleted', @range ]) if $what eq 'delete';
-	return (
-		"INSERT INTO $table SELECT id, (id + $n) % 5, $n, $value
-			FROM generate_series($first, $last) id ON CONFLICT DO NOTHING;",
-		[ 'inserted', @range ]) if $what eq 'insert';
+	return insertion($round, $table, $first, $last) if $what eq 'insert';
 	return ("UPDATE $table SET n = $n, v = $value $where;", [ 'updated in the vector', @range ])
 		if $what eq 'v';
 	return (
@@ -288,14 +328,15 @@ sub statement
 		[ 'inserted', @range ]);
 }
 
+# Returns a transaction with a few statements from `source`, which is a function like statement().
 sub write_step
 {
-	my ($round, $writer) = @_;
+	my ($round, $writer, $source) = @_;
 	my $sql = "\\set ok 0\nBEGIN;\n";
 	my @changes;
 	foreach my $i (0 .. int(rand(3)))
 	{
-		my ($statement, @more) = statement($round, $writer);
+		my ($statement, @more) = $source->($round, $writer);
 		# the end of the transaction has no timeout, so its outcome is known
 		$statement = "SET LOCAL statement_timeout = ${\timeout()};\n$statement\n"
 			. 'SET LOCAL statement_timeout = 0;';
@@ -314,6 +355,14 @@ sub write_step
 		? 'COMMIT;'
 		: "PREPARE TRANSACTION 'w$writer';\n\\if :ok\nCOMMIT PREPARED 'w$writer';\n\\endif";
 	return { sql => "${sql}SELECT 1 AS ok \\gset\n$end", changes => \@changes };
+}
+
+# Returns `count` steps of a writer. Even the shortest round reaches the first ones.
+sub writer_steps
+{
+	my ($round, $writer, $count) = @_;
+	my @sources = shuffle(\&fill_fresh, $round->{removes_files} ? \&reload_own : (), \&statement);
+	return map { write_step($round, $writer, $sources[$_] // \&statement) } 0 .. $count - 1;
 }
 
 # Returns a call of search().
@@ -444,10 +493,7 @@ sub run_load
 	my ($round, $duration) = @_;
 	my @steps = (0 .. 50 + 50 * $duration);
 	my @scripts = (
-		(   map {
-				my $writer = $_;
-				[ $primary, "writer$writer", map { write_step($round, $writer) } @steps ]
-			} @writers),
+		(map { [ $primary, "writer$_", writer_steps($round, $_, scalar @steps) ] } @writers),
 		[ $primary, 'maintenance', map { maintenance_steps($round) } @steps ],
 		[ $primary, 'reader', map { search_step($primary) } @steps ],
 		[ $standby, 'standby_reader', map { search_step($standby) } @steps ]);
@@ -706,6 +752,9 @@ END { diag($_) foreach logged_faults() || (); }
 
 ### Rounds
 
+my $trained = q{SELECT count(*) FROM unnest('{fresh_0, fresh_1}'::regclass[]) i, hnswc_stats(i)
+	WHERE NOT details['untrained']::bool};
+
 # Chooses the settings of a round, and returns what its steps depend on.
 #
 # wal_consistency_checking compares each page after replay with the original. Without
@@ -724,14 +773,16 @@ sub begin_round
 		ALTER SYSTEM SET wal_consistency_checking = '$compared'; SELECT pg_reload_conf()");
 	# Recovery must not replay changes that were made under other settings.
 	sql("INSERT INTO unlogged SELECT id, 0, 0, vector_of(id, 0) FROM generate_series(1, 50) id
-		ON CONFLICT DO NOTHING; CHECKPOINT");
+		ON CONFLICT DO NOTHING; TRUNCATE fresh; CHECKPOINT");
+	delete $_->{fresh} foreach @rows;
+	is(sql($trained), 0, 'the graphs of the emptied table are untrained');
 	catch_up();
 	$standby->safe_psql('postgres',
 		"ALTER SYSTEM SET hot_standby_feedback = $feedback; SELECT pg_reload_conf(); CHECKPOINT");
 	return {
 		number => $number,
 		removes_files => $full_pages eq 'on' || !$compared,
-		rebuilt => pick(@maintained),
+		rebuilt => pick(grep { $_ ne 'fresh' } @maintained),
 		trend => $number % 2 ? 'insert' : 'delete'
 	};
 }
@@ -764,6 +815,7 @@ foreach my $number (1 .. $rounds)
 	my @found = rows_of($primary);
 	settle(\@found, @sessions);
 	check_server($primary, \@found, $name);
+	$counts{'empty graphs trained by concurrent writers'} += sql($trained);
 	is(sql('SELECT count(*) FROM unlogged'), $node == $primary ? 0 : 50, "$name: unlogged rows");
 	# The first VACUUM completes what the kill has interrupted. The standby shows its result.
 	sql('VACUUM (INDEX_CLEANUP on) ' . join(', ', @tables)) if rand() < 0.5;
@@ -778,7 +830,7 @@ foreach my $number (1 .. $rounds)
 report_counts(%counts);
 cmp_ok($counts{$_} // 0, '>', 0, "there were $_")
 	foreach 'rows inserted', 'rows deleted', 'rows updated in the vector', 'runs of VACUUM',
-	'statement timeouts',
+	'runs of TRUNCATE', 'empty graphs trained by concurrent writers', 'statement timeouts',
 	map { "searches during the load, $_" } qw(primary standby);
 
 done_testing();
