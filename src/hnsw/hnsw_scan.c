@@ -428,10 +428,9 @@ graph_start(VectorScan *so)
 static double
 graph_planned_cost(const ScanSettings *settings, double rows, double selectivity)
 {
-	return search_cost(graph_own_settings(settings)->m,
-					   search_beam_width(settings, graph_ef_search(settings, rows), EXPECTED_LIMIT,
-										 0, selectivity),
-					   rows);
+	return search_cost(
+		graph_own_settings(settings)->m,
+		search_beam_width(graph_ef_search(settings, rows), EXPECTED_LIMIT, selectivity), rows);
 }
 
 const ScanMethods graph_scan_methods = {

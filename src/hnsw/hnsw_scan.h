@@ -89,11 +89,10 @@ extern double search_cost(int m, double beam_width, double rows);
 
 /*
  * Returns the ef_search of a search for `wanted` rows, if this fraction of the rows near the query
- * passes a filter. `ef_search` is the one for ten rows without a filter, and `extra_rows` the
- * result of scan_extra_rows().
+ * passes a filter: the ef_search without the filter, and up to one more for each row that fails. So
+ * the search goes about as far beyond its last row as without the filter.
  */
-extern double search_beam_width(const ScanSettings *settings, double ef_search, double wanted,
-								double extra_rows, double selectivity);
+extern double search_beam_width(double ef_search, double wanted, double selectivity);
 
 /* Returns how many of `wanted` rows are within the query's LIMIT, but beyond EXPECTED_LIMIT + 1. */
 extern double scan_extra_rows(const VectorScan *so, double wanted);

@@ -11,18 +11,29 @@
 /* Number of candidates that a search looks for, per wanted row. */
 #define EF_PER_ROW 1.15
 /*
- * Candidates that are added to an ef_search that is set, for each row that fails a filter. That
- * keeps the recall within 0.01 of that without a filter.
+ * Candidates that are added to ef_search for each row that fails a filter. That keeps the recall
+ * within 0.01 of that without a filter.
  */
 #define EF_PER_FAILING_ROW 0.75
 
 /*
- * The default ef_search is meant for EXPECTED_LIMIT rows. If a search has to pass r times as many,
- * because of its LIMIT or a filter, it is multiplied by r to this power. In minilm-384, LIMIT 10
- * has a recall of 0.988; LIMIT 100 then has 0.987 instead of 0.975, and a filter that 10 % pass
- * 0.992 instead of 0.986.
+ * If 1 / r of the rows pass a filter, the part by which the default ef_search has grown with the
+ * rows is multiplied by r to this power. Without that, a filter lowered the recall of a million
+ * rows by up to 0.04.
  */
-#define RANK_EXPONENT 0.4
+#define GROWN_EXPONENT 0.4
+
+/*
+ * The default ef_search is meant for EXPECTED_LIMIT rows. For r times as many, it is multiplied by
+ * r to this power. In minilm-384, LIMIT 100 then has a recall of 0.987 instead of 0.975.
+ */
+#define LIMIT_EXPONENT 0.4
+
+/*
+ * Maximum factor for ef_search if the rows that pass are far from the query. It gains up to 0.004
+ * of recall in minilm-384.
+ */
+#define MAX_FAR_FACTOR 3
 
 /*
  * Below a score node, ef_search is at least half the square root of the rows, up to this. In
@@ -47,17 +58,12 @@ search_cost(int m, double beam_width, double rows)
 }
 
 double
-search_beam_width(const ScanSettings *settings, double ef_search, double wanted, double extra_rows,
-				  double selectivity)
+search_beam_width(double ef_search, double wanted, double selectivity)
 {
 	double failing = wanted / selectivity - wanted;
 
 	Assert(selectivity > 0 && selectivity <= 1);
-	if (graph_own_settings(settings)->ef_search_is_set)
-		ef_search += EF_PER_FAILING_ROW * failing;
-	else
-		ef_search *= pow((1 + extra_rows / EXPECTED_LIMIT) / selectivity, RANK_EXPONENT);
-	return Max(ef_search, EF_PER_ROW * wanted + failing);
+	return Max(ef_search + EF_PER_FAILING_ROW * failing, EF_PER_ROW * wanted + failing);
 }
 
 double
@@ -74,12 +80,22 @@ double
 scan_beam_width(const VectorScan *so, double wanted, double selectivity)
 {
 	double ef_search = so->settings.beam_width;
+	bool is_default = !graph_own_settings(&so->settings)->ef_search_is_set;
 
+	if (is_default)
+		ef_search *= pow(1 + scan_extra_rows(so, wanted) / EXPECTED_LIMIT, LIMIT_EXPONENT);
 	/* in a large graph, the default ef_search misses too many of the rows with the best scores */
 	if (so->nodes.score != NULL)
 		ef_search = Max(ef_search, (int) Min(sqrt(so->nrows) / 2, MAX_SCORE_EF_SEARCH));
-	return search_beam_width(&so->settings, ef_search, wanted, scan_extra_rows(so, wanted),
-							 selectivity);
+	/*
+	 * if fewer rows pass here than on average, they lie at the edge of the search, where it misses
+	 * most
+	 */
+	ef_search *= Min(sqrt(Max(scan_planned_selectivity(so) / selectivity, 1)), MAX_FAR_FACTOR);
+	if (is_default)
+		ef_search += (so->settings.beam_width - HNSWC_DEFAULT_EF_SEARCH) *
+					 (pow(selectivity, -GROWN_EXPONENT) - 1);
+	return search_beam_width(ef_search, wanted, selectivity);
 }
 
 int
