@@ -377,11 +377,6 @@ extern SearchAim scan_next_aim(const VectorScan *so, const CandidateSource *sour
 							   bool whole_limit);
 
 /*
- * Returns the fraction of the index's rows that are expected to pass the filter and the joins: the
- * planner's estimate, corrected by the size of the TID set if the scan has one.
- */
-extern double scan_planned_selectivity(const VectorScan *so);
-/*
  * Returns the selectivity that the scan assumes when it sizes its first search: the planner's,
  * unless that is very low. A wrong low estimate would make that search needlessly expensive.
  */

@@ -61,8 +61,12 @@ scan_next_step(const VectorScan *so, double passed, bool whole_limit)
 				return unit * digits[i] * STEP_RESERVE;
 }
 
-double
-scan_planned_selectivity(const VectorScan *so)
+/*
+ * Returns the fraction of the index's rows that are expected to pass the filter and the joins: the
+ * planner's estimate, corrected by the size of the TID set if the scan has one.
+ */
+static double
+planned_selectivity(const VectorScan *so)
 {
 	const PlanState *node = so->nodes.node;
 	double passing;
@@ -98,14 +102,14 @@ trusted(double selectivity)
 double
 scan_first_selectivity(const VectorScan *so)
 {
-	return trusted(scan_planned_selectivity(so));
+	return trusted(planned_selectivity(so));
 }
 
 double
 scan_inline_selectivity(const VectorScan *so)
 {
 	if (so->quals != NULL)
-		return scan_planned_selectivity(so);
+		return planned_selectivity(so);
 	if (so->results.tid_set != NULL && so->search->filters_inline)
 		return Min(Max(so->results.tid_set->nrows, 1) / so->nrows, 1);
 	return 1;
@@ -116,7 +120,7 @@ scan_observed_selectivity(const VectorScan *so, bool optimistic)
 {
 	double seen = (double) (so->counters.examined - so->results.ndropped_before_inline);
 	double passed = (double) (so->counters.examined - so->results.ndropped);
-	double prior = Min(scan_planned_selectivity(so) / scan_inline_selectivity(so), 1);
+	double prior = Min(planned_selectivity(so) / scan_inline_selectivity(so), 1);
 	double weight = so->results.tid_set != NULL ? 1 / prior : Min(1 / prior, MAX_ESTIMATE_WEIGHT);
 
 	if (optimistic)

@@ -30,12 +30,6 @@
 #define LIMIT_EXPONENT 0.4
 
 /*
- * Maximum factor for ef_search if the rows that pass are far from the query. It gains up to 0.004
- * of recall in minilm-384.
- */
-#define MAX_FAR_FACTOR 3
-
-/*
  * Below a score node, ef_search is at least half the square root of the rows, up to this. In
  * minilm-384, a small boost then has a recall of 0.998 instead of 0.990.
  */
@@ -87,11 +81,6 @@ scan_beam_width(const VectorScan *so, double wanted, double selectivity)
 	/* in a large graph, the default ef_search misses too many of the rows with the best scores */
 	if (so->nodes.score != NULL)
 		ef_search = Max(ef_search, (int) Min(sqrt(so->nrows) / 2, MAX_SCORE_EF_SEARCH));
-	/*
-	 * if fewer rows pass here than on average, they lie at the edge of the search, where it misses
-	 * most
-	 */
-	ef_search *= Min(sqrt(Max(scan_planned_selectivity(so) / selectivity, 1)), MAX_FAR_FACTOR);
 	if (is_default)
 		ef_search += (so->settings.beam_width - HNSWC_DEFAULT_EF_SEARCH) *
 					 (pow(selectivity, -GROWN_EXPONENT) - 1);
