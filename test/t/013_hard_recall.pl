@@ -39,6 +39,13 @@ check_recall(
 	ef_search => 40,
 	recall => 0.99);
 check_recall(
+	'small clusters that are inserted one after the other',
+	vector => 'point(abs(i) / 20) + point(i * 7, 0.05)',
+	rows => 12000,
+	life => 'grown',
+	ef_search => 15,
+	recall => 0.99);
+check_recall(
 	'near-duplicates that are more than a leaf of the build',
 	vector => 'point(abs(i) / 600) + point(i * 7, 0.0005)',
 	rows => 3599,

@@ -367,6 +367,8 @@ extern void graph_search_visit_frontier(GraphSearch *search);
 extern int graph_search_runners_up(GraphSearch *search, int n);
 /* Removes `node` and all dead nodes from the candidate list. */
 extern void graph_search_drop(GraphSearch *search, NodeId node);
+/* Adds the live ones of n nodes of the search's layer to its candidate list, regardless of ef. */
+extern void graph_search_add(GraphSearch *search, NodeId *nodes, int n);
 
 /* near_duplicates.c */
 

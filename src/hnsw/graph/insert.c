@@ -18,13 +18,20 @@
 #include "miscadmin.h"
 
 /*
- * Threshold for giving a new element a node on the next higher layer, because its cluster has no
+ * Thresholds for giving a new element a node on the next higher layer, because its cluster has no
  * entry: no node at which searches arrive from that layer. That is assumed if the nearest starting
  * node of the insert's search is farther away than COVER_SPREAD times the 2m-th nearest node found.
  * The distance of the nearest node found is first subtracted from both. In uniform data the
  * quotient is less than 2; for a cluster without any entry it is more than 10.
+ *
+ * A cluster may never have 2m nodes, or needs its entry before it has them. Otherwise an insert may
+ * miss the cluster and start a second part of it, which never gets a link to the first. So the test
+ * is repeated with the node of rank EARLY_RANK and the factor EARLY_SPREAD. That factor is greater,
+ * because the distances of few nodes are often similar by chance.
  */
 #define COVER_SPREAD 3
+#define EARLY_RANK 6
+#define EARLY_SPREAD 30
 
 /*
  * The ef of the quick search that only checks whether a new vector is already in the graph. With
@@ -63,7 +70,8 @@ graph_insert_create(GraphStore *store, int ef_construction, int wanted)
 	insert->ef_construction = ef_construction;
 	insert->options.wanted = wanted;
 	insert->search = graph_search_create(store, false);
-	insert->select = graph_select_create(store, Max(ef_construction, GRAPH_MAX_LINKS + 1));
+	insert->select =
+		graph_select_create(store, Max(ef_construction + GRAPH_MAX_M, GRAPH_MAX_LINKS + 1));
 	return insert;
 }
 
@@ -92,10 +100,10 @@ insert_select(GraphInsert *insert, int layer)
 
 /*
  * Returns true if the last search entered its layer near its results, or found fewer than ef nodes.
- * See COVER_SPREAD.
+ * See COVER_SPREAD for `rank` and `factor`.
  */
 static bool
-insert_is_covered(const GraphSearch *search)
+insert_is_covered(const GraphSearch *search, int rank, float factor)
 {
 	float nearest;
 	float spread;
@@ -104,9 +112,9 @@ insert_is_covered(const GraphSearch *search)
 	if (search->ncandidates < search->ef)
 		return true;
 	nearest = search->candidates[0].dist;
-	spread = search->candidates[Min(2 * search->store->m, search->ncandidates) - 1].dist - nearest;
+	spread = search->candidates[Min(rank, search->ncandidates) - 1].dist - nearest;
 	/* equally far results give no scale; nearest_entry is infinite if all entries were dead */
-	return spread <= 0 || search->nearest_entry - nearest <= COVER_SPREAD * spread;
+	return spread <= 0 || search->nearest_entry - nearest <= factor * spread;
 }
 
 /*
@@ -167,15 +175,57 @@ graph_insert_duplicate(GraphInsert *insert, const GraphQuery *query, const Graph
 			insert_search_equal(insert, query, element, ef_search));
 }
 
+/* Returns true if a node is in the search's candidate list. */
+static bool
+insert_has_found(const GraphSearch *search, NodeId node)
+{
+	for (int i = 0; i < search->ncandidates; i++)
+		if (search->candidates[i].node == node)
+			return true;
+	return false;
+}
+
+/*
+ * Adds the neighbors selected one layer higher to the candidates on this one. In a large cluster
+ * the search finds only nodes of the same cluster; the neighbors from the higher layer provide
+ * links into other clusters. In a grown graph with near-duplicates, searches would otherwise read
+ * 25 % more pages, and lose 0.003 of their recall.
+ */
+static void
+insert_add_far(GraphInsert *insert, int layer)
+{
+	GraphStore *store = insert->store;
+	GraphSearch *search = insert->search;
+	NodeId far[GRAPH_MAX_M];
+	int n = 0;
+
+	for (int i = 0; layer < GRAPH_MAX_LAYER && i < insert->nlinks[layer + 1]; i++)
+	{
+		NodeId below = store->down(store, insert->links[layer + 1][i], layer + 1);
+
+		if (below != NODE_NONE && !insert_has_found(search, below))
+			far[n++] = below;
+	}
+	if (n > 0)
+		graph_search_add(search, far, n);
+}
+
+/*
+ * Returns true if the search of a layer only has to connect an element to the nodes at which
+ * descents arrive: it has its node on layer 0 already, and has found neighbors on layer 1.
+ */
+static bool
+insert_is_narrow(const GraphInsert *insert, const GraphElement *element, int layer)
+{
+	return layer == 0 && element->base != NODE_NONE && insert->nlinks[1] > 0;
+}
+
 /* Searches a layer for an element. Returns true if an equal element has taken its row instead. */
 static bool
 insert_search_layer(GraphInsert *insert, const GraphQuery *query, const GraphElement *element,
 					int layer)
 {
-	/* an element that has its links on layer 0 only needs some to where descents arrive */
-	int ef = layer == 0 && element->base != NODE_NONE && insert->nlinks[1] > 0
-				 ? OWN_EF
-				 : insert->ef_construction;
+	int ef = insert_is_narrow(insert, element, layer) ? OWN_EF : insert->ef_construction;
 
 	if (layer == 0 && element->base == NODE_NONE)
 		return insert_search_equal(insert, query, element, ef);
@@ -200,12 +250,14 @@ insert_usual_length(const GraphSearch *search)
 static bool
 insert_needs_layer(GraphSearch *search, const GraphElement *element)
 {
-	bool is_missed = !insert_is_covered(search);
+	int m = search->store->m;
+	bool is_missed = !insert_is_covered(search, 2 * m, COVER_SPREAD) ||
+					 !insert_is_covered(search, EARLY_RANK, EARLY_SPREAD);
 
 	graph_search_drop(search, element->base);
 	/* the first nodes need an entry on layer 1, before a distant element becomes the entry point */
 	if (search->top == 0)
-		return search->layer == 0 && search->ncandidates >= search->store->m;
+		return search->layer == 0 && search->ncandidates >= m;
 	return search->layer < search->top &&
 		   (is_missed || search->query.length > GRAPH_LONG_FACTOR * insert_usual_length(search));
 }
@@ -226,6 +278,8 @@ insert_choose_links(GraphInsert *insert, const GraphElement *element)
 	graph_search_drop(search, element->base);
 	if (layer == 0)
 		insert->is_short = GRAPH_LONG_FACTOR * search->query.length < insert_usual_length(search);
+	if (!insert_is_narrow(insert, element, layer))
+		insert_add_far(insert, layer);
 	return search->ncandidates == 0 || insert_select(insert, layer) > 0;
 }
 

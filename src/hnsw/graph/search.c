@@ -740,3 +740,16 @@ graph_search_drop(GraphSearch *search, NodeId node)
 			search->candidates[n++] = search->candidates[i];
 	search->ncandidates = search->nlive = n;
 }
+
+void
+graph_search_add(GraphSearch *search, NodeId *nodes, int n)
+{
+	search->store->fetch(search->store, nodes, n);
+	search->nvisited += n;
+	n = search_visit(search, nodes, n);
+	search_reserve(search, n);
+	for (int i = 0; i < n; i++)
+		if (!(search->found[i].flags & CANDIDATE_DEAD))
+			search->candidates[search->ncandidates++] = search->found[i];
+	candidates_sort(search->candidates, search->ncandidates);
+}
