@@ -24,14 +24,14 @@ BEGIN
 	RETURN good / 2000.0;
 END $$;
 SET hnsw.ef_search = 100;
--- without filling up the lists of links, the share is 0.36; pgvector finds 0.56
-SELECT found > 0.52 AS good, CASE WHEN found > 0.52 THEN 0 ELSE found END AS found
+-- pgvector finds 0.56
+SELECT found > 0.88 AS good, CASE WHEN found > 0.88 THEN 0 ELSE found END AS found
 	FROM share_found() AS found;
--- VACUUM repairs the nodes that lost most links: without this, the share is 0.56; pgvector finds
+-- VACUUM fills up lists, and reconnects nodes that have lost half of their links; pgvector finds
 -- 0.65
 DELETE FROM b WHERE id % 3 = 0;
 VACUUM b;
-SELECT found > 0.60 AS good, CASE WHEN found > 0.60 THEN 0 ELSE found END AS found
+SELECT found > 0.80 AS good, CASE WHEN found > 0.80 THEN 0 ELSE found END AS found
 	FROM share_found() AS found;
 DROP TABLE b;
 DROP FUNCTION share_found, random_bits;
