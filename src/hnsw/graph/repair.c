@@ -37,6 +37,12 @@
 /* Number of candidates that is enough, as a multiple of the capacity of the node's list. */
 #define USEFUL_LISTS 2
 /*
+ * Number of links by which a repair may lengthen a neighbor list, because replacements are farther
+ * away than the removed neighbors. Under the streaming runbook, recall is then 0.975 instead of
+ * 0.971.
+ */
+#define SPARE_LINKS 3
+/*
  * If at most this fraction of a node's neighbors survives a VACUUM, the node is linked again as if
  * it were new (graph_reconnect()). With 25 %, searches with ef = 10 missed none of 400 rows whose
  * vectors had been updated 20 to 120 times; without reconnecting they missed 19.
@@ -138,7 +144,7 @@ graph_repair_node(GraphRepair *repair, NodeId node, int layer)
 								.nodes = repair->nodes,
 								.n = repair->nnodes,
 								.nkept = repair->nkept,
-								.limit = Min(Max(nold, store->m), capacity),
+								.limit = Min(Max(nold + SPARE_LINKS, store->m), capacity),
 								.allows_one_bit = layer == 0};
 		Assert(around.limit >= Min(nold, capacity) && repair->nkept <= around.limit);
 		nwanted = graph_select_around(repair->select, &around, wanted);
