@@ -216,6 +216,16 @@ struct GraphStore
 				   const NodeId *wanted, int nwanted);
 };
 
+/* Returns true if a list of n neighbors contains `target`. */
+static inline bool
+graph_has_link(const NodeId *links, int n, NodeId target)
+{
+	for (int i = 0; i < n; i++)
+		if (links[i] == target)
+			return true;
+	return false;
+}
+
 /* Maximum number of links of a new node. */
 static inline int
 graph_new_links(const GraphStore *store, int layer)

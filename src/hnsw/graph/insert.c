@@ -353,10 +353,7 @@ prune_full_list(GraphInsert *insert, int layer, NodeId node, const NodeId *list,
 						   .allows_one_bit = layer == 0};
 	int nwanted = graph_select_around(insert->select, &around, wanted);
 
-	for (int i = 0; i < nwanted; i++)
-		if (wanted[i] == list[capacity])
-			return nwanted;
-	return 0;
+	return graph_has_link(wanted, nwanted, list[capacity]) ? nwanted : 0;
 }
 
 /* Adds a link from `node` to `target`, unless the list of `node` is full and rejects it. */
@@ -378,9 +375,8 @@ add_link(GraphInsert *insert, int layer, NodeId node, NodeId target)
 		int n = nold + 1;
 
 		Assert(nold <= GRAPH_CAPACITY(store->m, layer));
-		for (int i = 0; i < nold; i++)
-			if (list[i] == target)
-				return;
+		if (graph_has_link(list, nold, target))
+			return;
 		list[nold] = target;
 		if (is_full)
 			n = prune_full_list(insert, layer, node, list, n, pruned);

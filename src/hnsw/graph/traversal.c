@@ -54,15 +54,6 @@ traversal_follow(Traversal *traversal)
 	traversal->first = PG_UINT64_MAX;
 }
 
-static bool
-has_link(const NodeId *links, int n, NodeId target)
-{
-	for (int i = 0; i < n; i++)
-		if (links[i] == target)
-			return true;
-	return false;
-}
-
 /*
  * Adds a link to a node whose n links are known. If there is no room, replaces the last. Returns
  * false if the list has changed.
@@ -120,9 +111,10 @@ link_from(GraphStore *store, NodeId from, NodeId node, int layer)
 	int nown = store->neighbors(store, node, layer, GENERATION_ANY, own);
 	int nother = store->neighbors(store, from, layer, GENERATION_ANY, other);
 
-	if (has_link(other, nother, node))
+	if (graph_has_link(other, nother, node))
 		return true;
-	if (nother == GRAPH_CAPACITY(store->m, layer) && !has_link(own, nown, other[nother - 1]) &&
+	if (nother == GRAPH_CAPACITY(store->m, layer) &&
+		!graph_has_link(own, nown, other[nother - 1]) &&
 		!append_link(store, node, layer, own, nown, other[nother - 1]))
 		return false;
 	return append_link(store, from, layer, other, nother, node);
