@@ -153,14 +153,6 @@ def create_parser():
     add_timing(growth, recalls=None)
     growth.set_defaults(beam_widths=["default"], recall=[0])
 
-    option = add_timing(add_measurement(commands, "life", "life.measure",
-                                        "recall, latency and size while all rows are replaced"))
-    option("--turnovers", type=COUNT, default=10,
-           help="how often each row is replaced (default: %(default)s)")
-    option("--pace", type=float, default=20, metavar="SECONDS",
-           help="minimum time in which all rows are replaced (default: %(default)s)")
-    option("--drift", action="store_true", help="let the distribution of the rows change")
-
     runbook = add_measurement(commands, "runbook", "runbook.measure",
                               "recall, CPU time and size under a runbook of inserts and deletes")
     runbook.set_defaults(queries=200)

@@ -37,13 +37,6 @@ def search_panels(results, **selection):
             for name, condition in tables.unique((row["set"], row["filter"]) for row in rows)]
 
 
-def life_panels(results, **selection):
-    """Recall, latency and size over time."""
-    rows = tables.select(results, "life", selection)
-    return [panel(rows[0]["set"] if y == "p99_us" else "", "generations", y, rows)
-            for y in ("recall", "p99_us", "index_mb")]
-
-
 def selectivity_panels(results, **selection):
     """CPU time against the percentage of rows that pass, for each filter and recall."""
     rows = tables.select(results, "selectivity", selection)
@@ -52,9 +45,8 @@ def selectivity_panels(results, **selection):
             for condition, target in tables.unique((row["filter"], row["target"]) for row in rows)]
 
 
-PANELS = {"points": search_panels, "life": life_panels, "selectivity": selectivity_panels}
-CAPTIONS = {"points": "QPS against recall", "life": "recall, latency and size",
-            "selectivity": "CPU time against selectivity"}
+PANELS = {"points": search_panels, "selectivity": selectivity_panels}
+CAPTIONS = {"points": "QPS against recall", "selectivity": "CPU time against selectivity"}
 
 
 def draw_panel(axes, content, sides):
@@ -62,24 +54,20 @@ def draw_panel(axes, content, sides):
 
     for side, points in content.lines.items():
         x, y = zip(*points)
-        style = {"color": COLORS[sides.index(side) % len(COLORS)], "label": side}
         if content.x == "recall":
             x = [min(recall, RECALL_TICKS[-1]) for recall in x]
-        if content.x != "generations":
-            style["marker"] = MARKERS[sides.index(side) % len(MARKERS)]
-        axes.plot(x, y, markersize=5, **style)
+        number = sides.index(side)
+        axes.plot(x, y, label=side, color=COLORS[number % len(COLORS)],
+                  marker=MARKERS[number % len(MARKERS)], markersize=5)
     axes.set(title=content.title, xlabel=tables.COLUMNS[content.x],
              ylabel="queries per second" if content.y == "qps" else tables.COLUMNS[content.y])
-    if content.x != "generations":
-        axes.set(xscale="logit" if content.x == "recall" else "log", yscale="log")
-        if content.x == "recall":
-            axes.xaxis.set_major_locator(ticker.FixedLocator(RECALL_TICKS))
-        axes.xaxis.set_major_formatter("{x:g}")
-        axes.yaxis.set_major_locator(ticker.LogLocator(subs=(1, 2, 5)))
-        axes.yaxis.set_major_formatter("{x:,.0f}")
-        axes.minorticks_off()
-    elif content.y != "recall":
-        axes.set_ylim(bottom=0)
+    axes.set(xscale="logit" if content.x == "recall" else "log", yscale="log")
+    if content.x == "recall":
+        axes.xaxis.set_major_locator(ticker.FixedLocator(RECALL_TICKS))
+    axes.xaxis.set_major_formatter("{x:g}")
+    axes.yaxis.set_major_locator(ticker.LogLocator(subs=(1, 2, 5)))
+    axes.yaxis.set_major_formatter("{x:,.0f}")
+    axes.minorticks_off()
 
 
 def draw(panels, path, description=""):

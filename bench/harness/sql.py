@@ -400,9 +400,6 @@ class Database:
     def freeze(self):
         self.execute("VACUUM (FREEZE, ANALYZE) items")
 
-    def autovacuum_count(self):
-        return self.value("SELECT pg_stat_get_autovacuum_count('items'::regclass)")
-
     def stage(self, rows):
         """Loads Rows into the table `staging`."""
         self.load("staging", [rows])
@@ -417,16 +414,6 @@ class Database:
 
     def delete_range(self, start, end):
         self.execute(f"DELETE FROM items WHERE id >= {start} AND id < {end}")
-
-    def change_rows(self, updated, replaced, counted):
-        """Changes the rows with these ids. `updated` get their vector from `staging`, `replaced`
-        are deleted if they exist and inserted from there, and `counted` get a new counter."""
-        for statement, ids in (
-                ("UPDATE items SET v = (SELECT v FROM staging WHERE id = items.id)", updated),
-                ("DELETE FROM items", replaced),
-                ("INSERT INTO items SELECT * FROM staging", replaced),
-                ("UPDATE items SET counter = counter + 1", counted)):
-            self.connection.execute(statement + " WHERE id = ANY (%s::int[])", [ids.tolist()])
 
     def mean_visited_nodes(self, condition, settings):
         """Runs 100 searches. Returns the mean of the nodes that they have visited."""

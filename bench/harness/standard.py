@@ -28,10 +28,12 @@ def builds_and_searches(name, grown=""):
 
 STANDARD = {
     "summary": "summary",
-    "filled": f"growth {MINILM} {ALL_INDEXES} --rows 80000 --all shared_buffers=128MB --distance",
+    "filled": f"growth {MINILM} {ALL_INDEXES} --rows 150000 --all shared_buffers=128MB --distance",
     **searches(MINILM, GROWN),
     f"defaults-{MINILM}-questions": f"search {MINILM} {ALL_INDEXES} {GROWN} --questions --distance "
                                     f"{SHORT} --beam-widths default",
+    "releases": f"search {MINILM} hnswc@55cdce92,label=0.4.0 hnswc,label=0.5.0 --distance "
+                "--queries 500 --recall 0.95 0.99 --seconds 0.1",
     **builds_and_searches(FASHION),
     **builds_and_searches(IMAGENET, GROWN),
     **builds_and_searches(NOTES, GROWN),
@@ -68,7 +70,6 @@ STANDARD = {
     "million-search": f"search {SIFT} faiss hnswc,ivfflat hnswc --synthetic 1000000 --seconds 0.1 "
                       "--queries 500",
     "million-changes": f"changes {MILLION} {SHORT} --queries 500 --delete 0.01",
-    "life": f"life {SIFT} hnswc pgvector --rows 110000 {SHORT}",
     "runbook": f"runbook {MINILM} {ALL_INDEXES} --rows 50000 --file final_runbook.yaml",
     **{f"growth-{name}": f"growth {name} hnswc hnswc,bits=1 hnswc,bits=0.5 --all ivfflat "
                          "--rounds 11 --seconds 0.1" for name in (NOTES, IMAGENET)},
@@ -95,8 +96,6 @@ LARGE = {
                       "--rounds 1",
     "wide-search": f"search {IMAGENET} faiss hnswc,ivfflat hnswc,ivfflat,bits=0.5 "
                    "--synthetic 250000 --seconds 0.1 --queries 300 --recall 0.9 0.95",
-    "drift": f"life {SIFT} hnswc,ivfflat --synthetic 1050000 --turnovers 20 --drift --pace 0 "
-             "--recall 0.95",
     "10m-build": f"build {SIFT} hnswc,ivfflat {TEN_MILLION} --rounds 1",
     "10m-search": f"search {SIFT} hnswc,ivfflat {TEN_MILLION} --recall 0.9 0.95",
     "10m-memory": f"search {SIFT} hnswc,ivfflat {TEN_MILLION} --all memory=256MB "

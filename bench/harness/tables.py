@@ -15,7 +15,6 @@ COLUMNS = {  # headings, in the order in which tables show them
     "passing": "% of the rows pass",
     "query": "query",
     "target": "at recall",
-    "generations": "rows written / table size",
     "clients": "clients",
     "batch": "rows per transaction",
     "constant": "constant",
@@ -73,13 +72,11 @@ COLUMNS = {  # headings, in the order in which tables show them
     "temporary_peak_mb": "peak of temporary files, MB",
     "warm_up_queries": "queries to warm up",
     "steady": "reads were steady",
-    "autovacuums": "autovacuums",
     "cost": "cost",
     "figure": "figure",
 }
 KEYS = ("set", "side", "measure", "situation", "memory", "work", "phase", "filter", "passing",
-        "query", "target", "generations", "constant", "value", "part", "function", "clients",
-        "batch")
+        "query", "target", "constant", "value", "part", "function", "clients", "batch")
 
 
 def cell(column, value):
