@@ -11,7 +11,7 @@
  * - `drift` is the distance of the elements' mean from the centroid that the codes were trained
  *   with, divided by the elements' mean distance from that centroid. The error of a code grows with
  *   the vector's distance from the centroid: with a drift of d it is 1 / sqrt(1 - d^2) times as
- *   large as after a REINDEX.
+ *   large as after a REINDEX. It comes from a sample without outliers, as the centroid does.
  *
  * Locks: the share lock of one page at a time.
  */
@@ -30,6 +30,8 @@
 
 /* Blocks that are read unless all are wanted. */
 #define SAMPLE_BLOCKS 1000
+/* Elements from which the drift is computed. Chance alone then gives a drift of about 0.03. */
+#define DRIFT_ELEMENTS 1000
 /*
  * Drift above which a REINDEX is advised. With 1-bit codes, searches of minilm-384 then read about
  * twice as many pages, by interpolation: 2.4 times at 0.71, and 4.8 times at 0.87. Other graphs
@@ -58,15 +60,13 @@ typedef struct PageCounts
 	LayerCounts layers[GRAPH_MAX_LAYER + 1];
 } PageCounts;
 
-/* Sums over a random sample of elements, from which the drift is computed. */
-typedef struct Drift
+/* A random sample of the elements, from which the drift is computed. */
+typedef struct DriftSample
 {
-	float *centroid;    /* NULL: the codes have none */
-	double *difference; /* from the centroid, in each dimension */
-	double distance;    /* from the centroid */
-	float *vector;
+	float *vectors; /* up to DRIFT_ELEMENTS, in random order; NULL: the codes have no centroid */
+	uint64 seen;    /* number of elements from which they were chosen */
 	void *scratch;
-} Drift;
+} DriftSample;
 
 typedef struct Stats
 {
@@ -76,56 +76,80 @@ typedef struct Stats
 	BlockNumber nblocks;
 	bool sampled; /* the counts are estimates, from SAMPLE_BLOCKS blocks */
 	PageCounts counts;
-	Drift drift;
-	double drift_fraction; /* fraction of the pages read whose elements are added to `drift` */
-	char *page;            /* copy of the page that is being counted */
+	DriftSample sample;
+	double drift;
+	char *page; /* copy of the page that is being counted */
 	pg_prng_state random;
 } Stats;
 
 static void
-drift_init(Drift *drift, const IndexState *state)
+drift_init(DriftSample *sample, const IndexState *state)
 {
 	const CodeSpec *spec = &state->params.spec;
 
 	if (!code_metric(spec->metric)->has_centroid || spec->bits == CODE_BITS_EXACT ||
 		state->params.is_untrained)
 		return;
-	drift->centroid = palloc(spec->dims * sizeof(float));
-	code_params_centroid(spec, graph_state(state)->code_params, drift->centroid);
-	drift->difference = palloc0(spec->dims * sizeof(double));
-	drift->vector = cacheline_alloc(spec->dims * sizeof(float));
-	drift->scratch = cacheline_alloc(code_scratch_size(graph_state(state)->quantizer));
+	sample->vectors = palloc(sizeof(float) * spec->dims * DRIFT_ELEMENTS);
+	sample->scratch = cacheline_alloc(code_scratch_size(graph_state(state)->quantizer));
 }
 
+/* Offers an element to the sample. This is reservoir sampling that also shuffles. */
 static void
 drift_add(Stats *stats, const void *code)
 {
-	Drift *drift = &stats->drift;
-	double square = 0;
+	DriftSample *sample = &stats->sample;
+	Size dims = stats->state->params.spec.dims;
+	uint64 last = sample->seen++;
+	uint64 place = pg_prng_uint64_range(&stats->random, 0, last);
 
-	code_decode(graph_state(stats->state)->quantizer, code, drift->vector, drift->scratch);
-	for (int d = 0; d < stats->state->params.spec.dims; d++)
-	{
-		double difference = drift->vector[d] - drift->centroid[d];
-
-		drift->difference[d] += difference;
-		square += difference * difference;
-	}
-	drift->distance += sqrt(square);
+	if (place >= DRIFT_ELEMENTS)
+		return;
+	if (place < last && last < DRIFT_ELEMENTS)
+		memcpy(sample->vectors + last * dims, sample->vectors + place * dims, dims * sizeof(float));
+	code_decode(graph_state(stats->state)->quantizer, code, sample->vectors + place * dims,
+				sample->scratch);
 }
 
-/* Returns the drift (see above); NAN if the codes have no centroid or there are no elements. */
+/*
+ * Returns the drift (see above), and frees the sample. Returns NAN if the codes have no centroid or
+ * there are no elements.
+ */
 static double
-drift_result(const Stats *stats)
+drift_finish(DriftSample *sample, const IndexState *state)
 {
-	const Drift *drift = &stats->drift;
-	double square = 0;
+	Size dims = state->params.spec.dims;
+	Size n = Min(sample->seen, DRIFT_ELEMENTS);
+	float *centroid;
+	double *sum; /* of the differences from the centroid */
+	double sum_square = 0;
+	double distances = 0;
 
-	if (drift->centroid == NULL || stats->counts.elements == 0)
+	if (sample->vectors == NULL)
 		return NAN;
-	for (int d = 0; d < stats->state->params.spec.dims; d++)
-		square += drift->difference[d] * drift->difference[d];
-	return drift->distance > 0 ? sqrt(square) / drift->distance : 0;
+	n = code_remove_outliers(sample->vectors, n, dims, palloc(dims * sizeof(float)));
+	centroid = palloc(dims * sizeof(float));
+	code_params_centroid(&state->params.spec, graph_state(state)->code_params, centroid);
+	sum = palloc0(dims * sizeof(double));
+	for (Size i = 0; i < n; i++)
+	{
+		double square = 0;
+
+		for (Size d = 0; d < dims; d++)
+		{
+			double difference = (double) sample->vectors[i * dims + d] - centroid[d];
+
+			sum[d] += difference;
+			square += difference * difference;
+		}
+		distances += sqrt(square);
+	}
+	pfree(sample->vectors);
+	if (n == 0)
+		return NAN;
+	for (Size d = 0; d < dims; d++)
+		sum_square += sum[d] * sum[d];
+	return distances > 0 ? sqrt(sum_square) / distances : 0;
 }
 
 static void
@@ -134,8 +158,6 @@ count_nodes(Stats *stats, BlockNumber block, Page page)
 	const PageLayout *layout = &graph_state(stats->state)->layout;
 	PageCounts *counts = &stats->counts;
 	uint32 used = page_used(&stats->reader, block, page);
-	bool add_drift =
-		stats->drift.centroid != NULL && pg_prng_double(&stats->random) < stats->drift_fraction;
 
 	Assert(used <= layout->slots_per_page);
 	for (uint32 i = 0; i < used; i++)
@@ -155,7 +177,7 @@ count_nodes(Stats *stats, BlockNumber block, Page page)
 		counts->elements++;
 		counts->rows += slot->state == SLOT_LIVE;
 		counts->added += block >= stats->state->built_blocks || slot->generation > FIRST_GENERATION;
-		if (add_drift)
+		if (stats->sample.vectors != NULL)
 			drift_add(stats, slot_code(slot));
 	}
 }
@@ -222,10 +244,8 @@ count_pages(Stats *stats, bool exact)
 	BlockNumber others = stats->nblocks - first;
 	BlockSamplerData sampler;
 
-	stats->drift_fraction = 1;
 	if (exact || others <= SAMPLE_BLOCKS)
 	{
-		stats->drift_fraction = (double) SAMPLE_BLOCKS / Max(others, 1);
 		for (BlockNumber block = first; block < stats->nblocks; block++)
 			count_page(stats, block);
 	}
@@ -306,7 +326,7 @@ add_details(Details *details, const Stats *stats)
 	details_add_number(details, "added",
 					   counts->elements > 0 ? counts->added / counts->elements : 0);
 	details_add_flag(details, "untrained", stats->state->params.is_untrained);
-	details_add_number(details, "drift", drift_result(stats));
+	details_add_number(details, "drift", stats->drift);
 }
 
 static void
@@ -314,7 +334,7 @@ advise(IndexStats *result, const Stats *stats)
 {
 	bool has_one_bit = graph_state(stats->state)->layout.one_bit_size > 0;
 
-	if (drift_result(stats) > (has_one_bit ? REINDEX_DRIFT_ONE_BIT : REINDEX_DRIFT))
+	if (stats->drift > (has_one_bit ? REINDEX_DRIFT_ONE_BIT : REINDEX_DRIFT))
 		stats_advise_reindex(result, "The vectors differ much from those that the index was built "
 									 "with, so its codes are imprecise.");
 	if (stats->counts.free > REINDEX_FREE * slots_used(&stats->counts))
@@ -330,8 +350,9 @@ graph_count(Relation index, bool exact, IndexStats *result)
 	reader_init(&stats.reader, index, stats.state);
 	stats.reader.strategy = GetAccessStrategy(BAS_BULKREAD);
 	stats.page = palloc(BLCKSZ);
-	drift_init(&stats.drift, stats.state);
+	drift_init(&stats.sample, stats.state);
 	count_pages(&stats, exact);
+	stats.drift = drift_finish(&stats.sample, stats.state);
 	FreeAccessStrategy(stats.reader.strategy);
 
 	result->sampled = stats.sampled;

@@ -87,6 +87,19 @@ CREATE INDEX far_bit ON far USING hnsw ((binary_quantize(v)::bit(64)) bit_hammin
 SELECT i, type, bits, rerank, index_rows, drift
 	FROM unnest('{far_l1,far_bit}'::regclass[]) i, stats(i);
 
+-- A build ignores outliers. So they neither ask for a REINDEX, nor hide that one would help.
+CREATE TABLE outliers (id int, v vector(64));
+INSERT INTO outliers SELECT i, test_vector(i, 64) FROM generate_series(1, 300) i;
+INSERT INTO outliers VALUES (0, array_fill(1e6, ARRAY[64]));
+CREATE INDEX outliers_idx ON outliers USING hnsw (v vector_l2_ops);
+SELECT drift < 0.1 AS centered, reindex FROM stats('outliers_idx');
+INSERT INTO outliers VALUES (0, array_fill(-1e6, ARRAY[64]));
+DELETE FROM outliers WHERE id > 0;
+VACUUM outliers;
+INSERT INTO outliers SELECT 1, v FROM far LIMIT 500;
+SELECT drift < 0.1 AS centered, reindex FROM stats('outliers_idx');
+DROP TABLE outliers;
+
 -- privileges: SELECT on the table, or pg_read_all_stats
 CREATE ROLE hnsw_stats_user;
 SET ROLE hnsw_stats_user;
