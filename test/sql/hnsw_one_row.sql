@@ -197,6 +197,25 @@ SELECT b.id FROM item b, ONLY liked a WHERE a.item = 5 ORDER BY a.v <=> b.v LIMI
 SELECT b.id FROM item b, ONLY liked a WHERE a.item = 205 ORDER BY a.v <=> b.v LIMIT 2;
 RESET ROLE;
 
+-- Only the threshold comes from the row. The scan ends there, although the LIMIT is not reached.
+CREATE TABLE settings (id int PRIMARY KEY, most float8);
+INSERT INTO settings VALUES (1, 0.001), (2, 2), (3, NULL);
+ANALYZE settings;
+SELECT v AS seventh FROM item WHERE id = 7 \gset
+\set near 'b.v <=> :\'seventh\' < most ORDER BY b.v <=> :\'seventh\' LIMIT 4'
+\set work 'SELECT index, returned + table_rows < 1000 AS ends_early FROM hnswc_last_scan()'
+SELECT b.id FROM item b, settings s WHERE s.id = 1 AND :near;
+:work;
+SELECT b.id FROM item b, (TABLE settings ORDER BY id LIMIT 1) s WHERE :near;
+:work;
+WITH s AS MATERIALIZED (TABLE settings ORDER BY id LIMIT 1) SELECT b.id FROM item b JOIN s ON :near;
+:work;
+-- a null, no row, and several rows
+SELECT b.id FROM item b, settings s WHERE s.id = 3 AND :near;
+SELECT b.id FROM item b, settings s WHERE s.id = 4 AND :near;
+SELECT b.id FROM item b, settings s WHERE :near;
+DROP TABLE settings;
+
 -- prepared statements with generic plans; partitions
 PREPARE like_this AS SELECT array_agg(id) FROM (SELECT b.id FROM item a JOIN item b ON b.id <> a.id
 	WHERE a.id = $1 ORDER BY a.v <=> b.v LIMIT $2) x;

@@ -118,8 +118,8 @@ extern void rewrite_limit_union(const QueryLevel *level);
 /* rewrite_one_row.c */
 
 /*
- * If the query vector in ORDER BY is a column of a joined table with at most one row, replaces that
- * column by a scalar subquery, which an index scan accepts as its ORDER BY argument.
+ * If the query vector in ORDER BY, or a threshold of the distance, is a column of a joined table
+ * with at most one row, replaces that column by a scalar subquery, which an index scan can use.
  */
 extern void rewrite_one_row_table(const QueryLevel *level);
 

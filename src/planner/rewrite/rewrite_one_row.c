@@ -13,6 +13,9 @@
  *	... WHERE b.id <> (SELECT id FROM t WHERE id = 7)
  *	  ORDER BY (SELECT v FROM t WHERE id = 7) <=> b.v LIMIT 20
  *
+ * The same is done if only a threshold comes from such a table, as in WHERE t.v <=> $1 <
+ * settings.max_distance. A scan can end at a threshold only if it is not a join condition.
+ *
  * The join remains, for the columns that the query returns. Its equality conditions remain, too,
  * because Citus needs them to see that the joined rows are on one server.
  *
@@ -443,6 +446,20 @@ use_values(OneRow *row, const Joins *joins)
 			list_concat(order_conjuncts(query->jointree->quals), added));
 }
 
+/* Returns true if a condition limits a distance, and has columns of more than one table. */
+static bool
+has_joined_threshold(const Joins *joins)
+{
+	Bound bound;
+	ListCell *cell;
+
+	foreach (cell, joins_conditions(joins))
+		if (bound_find(lfirst(cell), &bound) &&
+			bms_membership(pull_varnos(NULL, lfirst(cell))) == BMS_MULTIPLE)
+			return true;
+	return false;
+}
+
 void
 rewrite_one_row_table(const QueryLevel *level)
 {
@@ -457,10 +474,11 @@ rewrite_one_row_table(const QueryLevel *level)
 	ListCell *cell;
 
 	Assert(expr_has_distance(expr));
-	if (bms_membership(tables) != BMS_MULTIPLE || contain_volatile_functions(expr) ||
-		contain_subplans(expr))
+	if (contain_volatile_functions(expr) || contain_subplans(expr))
 		return;
 	joins_find(query, &joins);
+	if (bms_membership(tables) != BMS_MULTIPLE && !has_joined_threshold(&joins))
+		return;
 	if (joins.has_others || subquery_is_correlated(level) ||
 		!subqueries_can_be_copied(level, (Node *) joins_conditions(&joins)))
 		return;
