@@ -46,7 +46,7 @@ synonyms = $(foreach v,$(2),sql/built/vector--$(1)--$(v).sql sql/built/vector--$
 # Migrations may name these. They install the current objects.
 PGVECTOR_VERSIONS = $(addprefix 0.7.,0 1 2 3 4) $(addprefix 0.8.,0 1 2 3 4 5 6 7) 1.0.0
 # With these numbers, a database may have the objects of an earlier release.
-VECTOR_EARLIER = 0.8.400 1.0.400 $(PGVECTOR_VERSIONS)
+VECTOR_EARLIER = 0.8.400 1.0.400 0.8.500 1.0.500 $(PGVECTOR_VERSIONS)
 VECTOR_SYNONYMS = $(call synonyms,$(VECTOR_VERSION),$(VECTOR_VERSION:0.8.%=1.0.%) $(VECTOR_EARLIER))
 VECTOR_FILES = sql/built/vector.control sql/built/vector--$(VECTOR_VERSION).sql $(VECTOR_SYNONYMS)
 VECTOR_LIBRARY = src/alias/vector$(DLSUFFIX)

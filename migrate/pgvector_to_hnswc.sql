@@ -308,7 +308,7 @@ INSERT INTO pg_description (objoid, classoid, objsubid, description)
 	SELECT m.old, d.classoid, d.objsubid, d.description
 	FROM matched m JOIN pg_description d ON d.classoid = m.classid AND d.objoid = m.new WHERE m.old IS NOT NULL;
 
--- Returns true unless the object moves together with another one, as a view's row type does.
+-- Returns true unless the object moves together with another one, as an array type does.
 CREATE FUNCTION pg_temp.moves(class oid, object oid) RETURNS bool LANGUAGE sql STABLE AS $$
 	SELECT NOT EXISTS (SELECT FROM pg_depend WHERE classid = class AND objid = object AND deptype = 'i')
 $$;

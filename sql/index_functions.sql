@@ -1,6 +1,7 @@
 -- Functions that check, measure and describe indexes of both kinds: src/admin.
 --
 -- Their arguments and columns never change. What is new becomes a key of `details`.
+-- REST layers let strangers choose the arguments, so none is ever SQL text.
 
 CREATE FUNCTION hnswc_check(index regclass, heapallindexed boolean DEFAULT false, searches integer DEFAULT 1000,
 	OUT index_rows bigint, OUT heap_rows bigint, OUT unreachable bigint, OUT details jsonb)
@@ -15,28 +16,35 @@ CREATE FUNCTION hnswc_last_scan(OUT index regclass, OUT strategy text, OUT beam_
 
 COMMENT ON FUNCTION hnswc_last_scan() IS 'counters of the session''s last scan of a vector index';
 
-CREATE FUNCTION hnswc_recall(index regclass, k integer DEFAULT 10, sample integer DEFAULT 100, queries text DEFAULT NULL,
-	beam_widths integer[] DEFAULT NULL, OUT beam_width integer, OUT recall double precision, OUT mean_us double precision,
-	OUT p99_us double precision, OUT details jsonb)
-	RETURNS SETOF record AS 'MODULE_PATHNAME' LANGUAGE C VOLATILE PARALLEL UNSAFE;
+CREATE FUNCTION hnswc_recall(index regclass, k integer DEFAULT 10, sample integer DEFAULT 100, beam_widths integer[] DEFAULT NULL,
+	OUT beam_width integer, OUT recall double precision, OUT mean_us double precision, OUT p99_us double precision,
+	OUT details jsonb)
+	RETURNS SETOF record AS 'MODULE_PATHNAME', 'hnswc_recall_sample' LANGUAGE C VOLATILE PARALLEL UNSAFE;
 
 CREATE FUNCTION hnswc_recall(index regclass, queries anyarray, k integer DEFAULT 10, beam_widths integer[] DEFAULT NULL,
 	OUT beam_width integer, OUT recall double precision, OUT mean_us double precision, OUT p99_us double precision,
 	OUT details jsonb)
 	RETURNS SETOF record AS 'MODULE_PATHNAME', 'hnswc_recall_array' LANGUAGE C VOLATILE PARALLEL UNSAFE;
 
-COMMENT ON FUNCTION hnswc_recall(regclass, integer, integer, text, integer[]) IS
-	'recall and time of searches of a vector index, by sample rows or by the results of a query';
+COMMENT ON FUNCTION hnswc_recall(regclass, integer, integer, integer[]) IS
+	'recall and time of searches of a vector index, by sample rows';
 COMMENT ON FUNCTION hnswc_recall(regclass, anyarray, integer, integer[]) IS
 	'recall and time of searches of a vector index, by vectors in an array';
 
-CREATE FUNCTION hnswc_calibrate(index regclass, queries text DEFAULT NULL, sample integer DEFAULT 500, k integer DEFAULT 10,
+CREATE FUNCTION hnswc_calibrate(index regclass, sample integer DEFAULT 500, k integer DEFAULT 10,
 	OUT beam_width integer, OUT recall double precision, OUT mean_us double precision, OUT p99_us double precision,
 	OUT details jsonb)
-	RETURNS SETOF record AS 'MODULE_PATHNAME' LANGUAGE C VOLATILE PARALLEL UNSAFE;
+	RETURNS SETOF record AS 'MODULE_PATHNAME', 'hnswc_calibrate_sample' LANGUAGE C VOLATILE PARALLEL UNSAFE;
 
-COMMENT ON FUNCTION hnswc_calibrate(regclass, text, integer, integer) IS
-	'measures the recall of searches of a vector index, for the setting hnswc.recall';
+CREATE FUNCTION hnswc_calibrate(index regclass, queries anyarray, k integer DEFAULT 10,
+	OUT beam_width integer, OUT recall double precision, OUT mean_us double precision, OUT p99_us double precision,
+	OUT details jsonb)
+	RETURNS SETOF record AS 'MODULE_PATHNAME', 'hnswc_calibrate_array' LANGUAGE C VOLATILE PARALLEL UNSAFE;
+
+COMMENT ON FUNCTION hnswc_calibrate(regclass, integer, integer) IS
+	'measures the recall of a vector index by sample rows, for the setting hnswc.recall';
+COMMENT ON FUNCTION hnswc_calibrate(regclass, anyarray, integer) IS
+	'measures the recall of a vector index by vectors in an array, for the setting hnswc.recall';
 
 CREATE FUNCTION hnswc_stats(index regclass, exact boolean DEFAULT false,
 	OUT kind text, OUT format_version integer, OUT index_rows bigint, OUT bytes bigint, OUT memory_bytes bigint,
@@ -46,23 +54,12 @@ CREATE FUNCTION hnswc_stats(index regclass, exact boolean DEFAULT false,
 COMMENT ON FUNCTION hnswc_stats(regclass, boolean) IS
 	'size and state of a vector index, estimated from a sample of its pages or counted';
 
-CREATE FUNCTION hnswc_summary(index regclass,
+CREATE FUNCTION hnswc_indexes(OUT index regclass, OUT table_name regclass,
 	OUT kind text, OUT format_version integer, OUT index_rows bigint, OUT bytes bigint, OUT memory_bytes bigint,
 	OUT beam_width integer, OUT reindex boolean, OUT advice text, OUT details jsonb)
-	AS 'MODULE_PATHNAME' LANGUAGE C VOLATILE STRICT PARALLEL RESTRICTED;
+	RETURNS SETOF record AS 'MODULE_PATHNAME' LANGUAGE C VOLATILE PARALLEL RESTRICTED ROWS 10;
 
-COMMENT ON FUNCTION hnswc_summary(regclass) IS 'a row of the view hnswc_indexes';
-
--- The operators have exactly the types of those in pg_catalog, so no look-alike is chosen.
-CREATE VIEW hnswc_indexes AS
-	SELECT indexrelid::regclass AS index, indrelid::regclass AS table_name, s.*
-	FROM pg_catalog.pg_index, LATERAL hnswc_summary(indexrelid::regclass) s
-	WHERE s.kind IS NOT NULL AND indexrelid = ANY (ARRAY(
-		SELECT c.oid FROM pg_catalog.pg_class c JOIN pg_catalog.pg_am a ON a.oid = c.relam
-		WHERE a.amname IN ('hnsw', 'ivfflat')));
-
-COMMENT ON VIEW hnswc_indexes IS 'size and state of each vector index that the user may see, with advice';
-GRANT SELECT ON TABLE hnswc_indexes TO PUBLIC;
+COMMENT ON FUNCTION hnswc_indexes() IS 'size and state of each vector index that the user may see, with advice';
 
 CREATE FUNCTION hnswc_estimate(rows bigint, dims integer, opclass text DEFAULT 'vector_l2_ops', options text[] DEFAULT '{}',
 	method text DEFAULT 'hnsw',

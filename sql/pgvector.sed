@@ -20,5 +20,5 @@ s/hnswhandler/hnswc_handler/g
 s/ivfflathandler/hnswc_ivf_handler/g
 
 # search_path has only pgvector's schema (see pgvector.sql), so our objects need qualified names.
-s/((CREATE|DROP|ON) (FUNCTION|VIEW|TABLE)|LATERAL|FUNCTION [1=]|HANDLER|CLASS|FAMILY) /&@extschema@./g
+s/((CREATE|DROP|ON) (FUNCTION|VIEW( IF EXISTS)?|TABLE)|LATERAL|FUNCTION [1=]|HANDLER|CLASS|FAMILY) /&@extschema@./g
 s/<#> [(](LEFTARG = )?[{][$]type[}]/@extschema@.&/g

@@ -13,4 +13,9 @@ BEGIN
 	THEN
 include sql/hnswc--0.4.0--0.5.0.sql
 	END IF;
+	IF EXISTS (SELECT FROM pg_catalog.pg_proc
+		WHERE probin = 'MODULE_PATHNAME'::pg_catalog.text AND prosrc = 'hnswc_summary'::pg_catalog.text)
+	THEN
+include sql/hnswc--0.5.0--0.6.0.sql
+	END IF;
 END $update$;

@@ -17,7 +17,7 @@
 
 /* result_row.c */
 
-#define RESULT_MAX_COLUMNS 10
+#define RESULT_MAX_COLUMNS 11
 
 /* A row that a function returns. Columns are added in the order of the function's declaration. */
 typedef struct ResultRow
@@ -38,6 +38,13 @@ extern void row_add_if(ResultRow *row, bool is_known, Datum value);
 extern void row_add_bytes(ResultRow *row, double pages);
 /* Returns the row. Raises an error unless it has as many columns as the declaration. */
 extern Datum row_finish(ResultRow *row);
+/* Like row_finish(), but adds the row to the result that InitMaterializedSRF() has prepared. */
+extern void row_store(ResultRow *row, ReturnSetInfo *result);
+
+/* renamed.c */
+
+/* Returns the name of the extension that has the called function, for ALTER EXTENSION. */
+extern const char *called_extension(FunctionCallInfo fcinfo);
 
 /* target.c */
 
@@ -51,10 +58,13 @@ typedef struct IndexTarget
 } IndexTarget;
 
 /*
- * Returns true if the user may learn what the pages of a table's indexes contain: its owner, users
- * with SELECT on it, and members of pg_read_all_stats. Takes no lock. False if the table is gone.
+ * Returns true if the user may learn what the pages of an index contain: its owner, users from whom
+ * no row of its table is hidden, and members of pg_read_all_stats or pg_stat_scan_tables. Takes no
+ * lock. False if the index is gone.
  */
-extern bool target_may_read_pages(Oid table);
+extern bool target_may_read_pages(Oid index);
+/* Raises an error unless target_may_read_pages() is true. */
+extern void target_require_pages(const IndexTarget *target);
 /*
  * Opens an index by its OID. Raises an error if it is not an index that can be searched. If
  * `for_pages`, the caller reads the index's pages directly, and the user needs the privilege for
@@ -170,9 +180,8 @@ typedef struct RecallSample
 	IndexTarget target;
 	int k; /* the number of rows to search for */
 	int max_queries;
-	bool are_rows;       /* the queries are random rows of the table; otherwise: */
-	const char *queries; /* SQL that returns the index's key columns and a vector */
-	ArrayType *array;    /* $1 of this SQL, or NULL */
+	/* vectors, or rows of the index's key columns and a vector; NULL: random rows of the table */
+	ArrayType *queries;
 	/* results */
 	int n; /* number of queries */
 	int nrows;
@@ -181,7 +190,7 @@ typedef struct RecallSample
 
 /*
  * Searches for all queries with each beam width, and fills in sample->n and sample->rows. Raises an
- * error if the queries have other types than the index.
+ * error if the queries have other types than the index, or need more than maintenance_work_mem.
  */
 extern void recall_measure(RecallSample *sample);
 

@@ -4,7 +4,8 @@
  * Raises ERRCODE_INDEX_CORRUPTED (XX002) for the first corruption it finds, with the names of the
  * index, the block and the slot.  If there is none, returns a row of counts.
  *
- * The index's owner, superusers, and roles with an explicit grant of EXECUTE may call it.  The
+ * The index's owner and superusers may call it.  Other roles need an explicit grant of EXECUTE, and
+ * the right to read the index's pages, because default privileges may grant EXECUTE to anyone.  The
  * index's expressions run as the table's owner, as they do in CREATE INDEX.
  *
  * Locks: AccessShareLock on the table and the index until the end of the transaction.
@@ -125,6 +126,7 @@ hnswc_check(PG_FUNCTION_ARGS)
 	check.index = target.index;
 	if (!target.is_owner && !may_execute_any(fcinfo->flinfo->fn_oid))
 		aclcheck_error(ACLCHECK_NOT_OWNER, OBJECT_INDEX, RelationGetRelationName(check.index));
+	target_require_pages(&target);
 	target.is_owner = true; /* the check runs as the table's owner, even if another user calls it */
 	details = run_check(&check, &target);
 	target_close(&target);

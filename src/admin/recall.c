@@ -16,7 +16,6 @@
 #include "utils/acl.h"
 #include "utils/builtins.h"
 #include "utils/lsyscache.h"
-#include "utils/tuplestore.h"
 
 #define MAX_K 1000
 #define MAX_SAMPLE 100000
@@ -30,6 +29,15 @@ static const int default_beam_widths[] = {20, 40, 80, 160, 320};
 static const int calibration_beam_widths[] = {10,  20,  30,  40,  60,  80,  120,
 											  160, 240, 320, 480, 640, 1000};
 static const int large_beam_widths[] = {1500, 2500, 4000, 6000, CALIBRATION_MAX_BEAM_WIDTH};
+
+/* The positions of a function's arguments; 0 if it lacks one. The index is always first. */
+typedef struct Arguments
+{
+	int k;
+	int sample;
+	int queries;
+	int beam_widths;
+} Arguments;
 
 /* Returns an integer argument, which must be from 1 to `most`. */
 static int
@@ -80,6 +88,7 @@ set_beam_widths(RecallSample *sample, ArrayType *array)
 	sample->rows = palloc((n + 1) * sizeof(RecallRow));
 	for (int i = 0; i < n; i++)
 	{
+		CHECK_FOR_INTERRUPTS();
 		if (beam_widths[i] < kind->min_beam_width || beam_widths[i] > kind->max_beam_width)
 			ereport(ERROR, (errcode(ERRCODE_INVALID_PARAMETER_VALUE),
 							errmsg("beam_widths must be from %d to %d, not %d",
@@ -106,11 +115,22 @@ set_calibration_beam_widths(RecallSample *sample)
 			add_beam_width(sample, large_beam_widths[i]);
 }
 
-/* Opens the index, which is the first argument. `k` is the number of the argument k. */
+/* Reads the arguments except for the beam widths, and opens the index. */
 static void
-begin(RecallSample *sample, FunctionCallInfo fcinfo, int k)
+begin(RecallSample *sample, FunctionCallInfo fcinfo, Arguments at)
 {
-	sample->k = read_argument(fcinfo, k, "k", MAX_K);
+	sample->k = read_argument(fcinfo, at.k, "k", MAX_K);
+	if (at.sample != 0)
+		sample->max_queries = read_argument(fcinfo, at.sample, "sample", MAX_SAMPLE);
+	else
+	{
+		sample->queries = PG_GETARG_ARRAYTYPE_P(at.queries);
+		sample->max_queries = ArrayGetNItems(ARR_NDIM(sample->queries), ARR_DIMS(sample->queries));
+		if (sample->max_queries > MAX_SAMPLE)
+			ereport(ERROR, (errcode(ERRCODE_INVALID_PARAMETER_VALUE),
+							errmsg("queries must have at most %d elements, not %d", MAX_SAMPLE,
+								   sample->max_queries)));
+	}
 	target_open(&sample->target, PG_GETARG_OID(0), false);
 	/* raises an error if the index cannot be read */
 	(void) state_get(sample->target.index);
@@ -138,7 +158,7 @@ run(RecallSample *sample, FunctionCallInfo fcinfo)
 		if (!hides_nodes)
 			details_add_number(&details, "nodes", row->nodes);
 		row_add(&out, details_jsonb(&details));
-		tuplestore_putvalues(result->setResult, out.desc, out.values, out.isnull);
+		row_store(&out, result);
 	}
 	target_close(&sample->target);
 }
@@ -162,56 +182,32 @@ store_calibration(const RecallSample *sample, Oid index, double rows)
 	SPI_finish();
 }
 
-PG_FUNCTION_INFO_V1(hnswc_recall);
-PG_FUNCTION_INFO_V1(hnswc_recall_array);
-PG_FUNCTION_INFO_V1(hnswc_calibrate);
-
 /*
- * hnswc_recall(index, k, sample, queries text, beam_widths): with the results of a query, or with
- * rows of the table. Returns nothing for a null index, so that a query over all indexes can leave
- * some out.
+ * All forms of hnswc_recall(). Returns no rows if the index or the queries are null, so that a
+ * query over all indexes can leave some out.
  */
-Datum
-hnswc_recall(PG_FUNCTION_ARGS)
+static Datum
+recall(FunctionCallInfo fcinfo, Arguments at)
 {
-	RecallSample sample = {.are_rows = PG_ARGISNULL(3)};
+	RecallSample sample = {0};
 
 	InitMaterializedSRF(fcinfo, 0);
-	if (PG_ARGISNULL(0))
+	if (PG_ARGISNULL(0) || PG_ARGISNULL(at.queries))
 		PG_RETURN_NULL();
-	begin(&sample, fcinfo, 1);
-	set_beam_widths(&sample, PG_ARGISNULL(4) ? NULL : PG_GETARG_ARRAYTYPE_P(4));
-	sample.max_queries = read_argument(fcinfo, 2, "sample", MAX_SAMPLE);
-	sample.queries = sample.are_rows ? NULL : text_to_cstring(PG_GETARG_TEXT_PP(3));
-	run(&sample, fcinfo);
-	PG_RETURN_NULL();
-}
-
-/* hnswc_recall(index, queries anyarray, k, beam_widths): with all vectors of an array. */
-Datum
-hnswc_recall_array(PG_FUNCTION_ARGS)
-{
-	RecallSample sample = {.queries = "SELECT pg_catalog.unnest($1)"};
-
-	InitMaterializedSRF(fcinfo, 0);
-	if (PG_ARGISNULL(0) || PG_ARGISNULL(1))
-		PG_RETURN_NULL();
-	begin(&sample, fcinfo, 2);
-	set_beam_widths(&sample, PG_ARGISNULL(3) ? NULL : PG_GETARG_ARRAYTYPE_P(3));
-	sample.array = PG_GETARG_ARRAYTYPE_P(1);
-	sample.max_queries = ArrayGetNItems(ARR_NDIM(sample.array), ARR_DIMS(sample.array));
+	begin(&sample, fcinfo, at);
+	set_beam_widths(&sample,
+					PG_ARGISNULL(at.beam_widths) ? NULL : PG_GETARG_ARRAYTYPE_P(at.beam_widths));
 	run(&sample, fcinfo);
 	PG_RETURN_NULL();
 }
 
 /*
- * hnswc_calibrate(index, queries text, sample, k): as hnswc_recall(), and the index keeps the
- * result. Only the owner may call it, since it changes what others' searches find.
+ * All forms of hnswc_calibrate(). Only for the owner, since it changes what others' searches find.
  */
-Datum
-hnswc_calibrate(PG_FUNCTION_ARGS)
+static Datum
+calibrate(FunctionCallInfo fcinfo, Arguments at)
 {
-	RecallSample sample = {.are_rows = PG_ARGISNULL(1)};
+	RecallSample sample = {0};
 	const char *name;
 	double rows;
 	bool is_untrained;
@@ -219,11 +215,10 @@ hnswc_calibrate(PG_FUNCTION_ARGS)
 	PreventCommandIfReadOnly("hnswc_calibrate()");
 	PreventCommandDuringRecovery("hnswc_calibrate()");
 	InitMaterializedSRF(fcinfo, 0);
-	if (PG_ARGISNULL(0))
-		ereport(ERROR, (errcode(ERRCODE_NULL_VALUE_NOT_ALLOWED), errmsg("index must not be null")));
-	begin(&sample, fcinfo, 3);
-	sample.max_queries = read_argument(fcinfo, 2, "sample", MAX_SAMPLE);
-	sample.queries = sample.are_rows ? NULL : text_to_cstring(PG_GETARG_TEXT_PP(1));
+	if (PG_ARGISNULL(0) || PG_ARGISNULL(at.queries))
+		ereport(ERROR, (errcode(ERRCODE_NULL_VALUE_NOT_ALLOWED),
+						errmsg("%s must not be null", PG_ARGISNULL(0) ? "index" : "queries")));
+	begin(&sample, fcinfo, at);
 	name = pstrdup(RelationGetRelationName(sample.target.index));
 	if (!sample.target.is_owner)
 		aclcheck_error(ACLCHECK_NOT_OWNER, OBJECT_INDEX, name);
@@ -247,4 +242,63 @@ hnswc_calibrate(PG_FUNCTION_ARGS)
 				 errhint("Calibrate it when it has more rows.")));
 	store_calibration(&sample, PG_GETARG_OID(0), rows);
 	PG_RETURN_NULL();
+}
+
+PG_FUNCTION_INFO_V1(hnswc_recall_sample);
+Datum
+hnswc_recall_sample(PG_FUNCTION_ARGS)
+{
+	return recall(fcinfo, (Arguments){.k = 1, .sample = 2, .beam_widths = 3});
+}
+
+PG_FUNCTION_INFO_V1(hnswc_recall_array);
+Datum
+hnswc_recall_array(PG_FUNCTION_ARGS)
+{
+	return recall(fcinfo, (Arguments){.queries = 1, .k = 2, .beam_widths = 3});
+}
+
+PG_FUNCTION_INFO_V1(hnswc_calibrate_sample);
+Datum
+hnswc_calibrate_sample(PG_FUNCTION_ARGS)
+{
+	return calibrate(fcinfo, (Arguments){.sample = 1, .k = 2});
+}
+
+PG_FUNCTION_INFO_V1(hnswc_calibrate_array);
+Datum
+hnswc_calibrate_array(PG_FUNCTION_ARGS)
+{
+	return calibrate(fcinfo, (Arguments){.queries = 1, .k = 2});
+}
+
+/*
+ * The declarations of release 0.5.0 name the two symbols below, until ALTER EXTENSION UPDATE. Their
+ * argument `queries` was SQL text. This raises an error unless it is null.
+ */
+static void
+refuse_text(FunctionCallInfo fcinfo, int queries)
+{
+	if (!PG_ARGISNULL(queries))
+		ereport(
+			ERROR,
+			(errcode(ERRCODE_FEATURE_NOT_SUPPORTED), errmsg("queries cannot be SQL text any more"),
+			 errhint("Run ALTER EXTENSION %s UPDATE, and then pass an array: ARRAY(SELECT ...).",
+					 called_extension(fcinfo))));
+}
+
+PG_FUNCTION_INFO_V1(hnswc_recall);
+Datum
+hnswc_recall(PG_FUNCTION_ARGS)
+{
+	refuse_text(fcinfo, 3);
+	return recall(fcinfo, (Arguments){.k = 1, .sample = 2, .beam_widths = 4});
+}
+
+PG_FUNCTION_INFO_V1(hnswc_calibrate);
+Datum
+hnswc_calibrate(PG_FUNCTION_ARGS)
+{
+	refuse_text(fcinfo, 1);
+	return calibrate(fcinfo, (Arguments){.sample = 2, .k = 3});
 }

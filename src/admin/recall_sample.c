@@ -2,7 +2,7 @@
  * recall_sample.c: searches an index for sample queries, and counts how many of the true nearest
  * rows are found.
  *
- * The queries are rows of the table, or come from an SQL query or an array. The true nearest rows
+ * The queries are rows of the table, or come from an array. The true nearest rows
  * are found by reading the table once: each vector is fetched once, and compared with all queries
  * by the operator's own function. Then the index is searched as users do it, with a condition on
  * each key column. All of these are ordinary SQL queries under one snapshot, so privileges and
@@ -27,6 +27,7 @@
 #include "index/column/key_columns.h"
 #include "miscadmin.h"
 #include "admin/admin.h"
+#include "nodes/makefuncs.h"
 #include "parser/parse_coerce.h"
 #include "planner/planner.h"
 #include "portability/instr_time.h"
@@ -35,6 +36,7 @@
 #include "utils/guc.h"
 #include "utils/lsyscache.h"
 #include "utils/memutils.h"
+#include "utils/typcache.h"
 
 /* Rows fetched at a time. */
 #define FETCH_ROWS 1000
@@ -64,13 +66,14 @@ typedef struct RecallState
 	FmgrInfo distance;
 	int limit; /* rows to search for: a query that is a row also finds itself */
 	SampleQuery *queries;
+	Size query_bytes; /* of their values and nearest rows */
 	SPIPlanPtr plan;
 	uint32 plan_nulls; /* bit i: the plan searches for rows with a null in key column i */
 	NearestRows found; /* by the last search */
 } RecallState;
 
 /*
- * Raises an error unless a query returns the index's key columns and then a value to search for.
+ * Raises an error unless rows have the index's key columns and then a value to search for.
  * Domains and other types with the same representation are allowed.
  */
 static void
@@ -87,13 +90,17 @@ check_columns(Relation index, TupleDesc desc)
 							 : index->rd_opcintype[i];
 
 		appendStringInfo(&types, "%s%s", i > 0 ? ", " : "", format_type_be(type));
-		same = same && IsBinaryCoercible(TupleDescAttr(desc, i)->atttypid, getBaseType(type));
+		same = same && !TupleDescAttr(desc, i)->attisdropped &&
+			   IsBinaryCoercible(TupleDescAttr(desc, i)->atttypid, getBaseType(type));
 	}
 	if (!same)
-		ereport(ERROR, (errcode(ERRCODE_DATATYPE_MISMATCH),
-						errmsg("queries for index \"%s\" must have these types: %s",
-							   RelationGetRelationName(index), types.data),
-						errhint("Values for the key columns come first. Add casts if necessary.")));
+		ereport(ERROR,
+				(errcode(ERRCODE_DATATYPE_MISMATCH),
+				 errmsg("queries for index \"%s\" must have these types: %s",
+						RelationGetRelationName(index), types.data),
+				 errhint("For key columns or arrays of vectors, pass rows, as in ARRAY(SELECT "
+						 "ROW(tenant, embedding) FROM ...). Add casts if necessary.")));
+	pfree(types.data);
 }
 
 /* Reads the values of a row.  Returns the hash of those of the key columns. */
@@ -111,33 +118,71 @@ read_values(RecallState *state, HeapTuple row, TupleDesc desc, Datum *values, bo
 	return probe.hash;
 }
 
-/* Takes random rows of an SQL query, of which $1 is `array`, as queries. */
+/* Adds a copy of a row to the queries, unless its vector is null. */
 static void
-read_queries(RecallState *state, const char *sql, ArrayType *array)
+add_query(RecallState *state, HeapTuple row, TupleDesc desc)
 {
-	RecallSample *sample = state->sample;
-	Oid type = array != NULL ? get_array_type(ARR_ELEMTYPE(array)) : InvalidOid;
-	Datum argument = PointerGetDatum(array);
-	int length = strlen(sql);
-	Portal portal;
+	SampleQuery *query = &state->queries[state->sample->n];
+	Size nearest_bytes = state->limit * sizeof(double);
 
-	while (length > 0 && strchr(" \t\r\n;", sql[length - 1]) != NULL)
-		length--;
-	sql = psprintf("SELECT * FROM (%.*s\n) query ORDER BY pg_catalog.random() LIMIT %d", length,
-				   sql, sample->max_queries);
-	portal = SPI_cursor_open_with_args(NULL, sql, array != NULL, &type, &argument, NULL, true,
-									   CURSOR_OPT_NO_SCROLL);
-	check_columns(state->index, portal->tupDesc);
-	SPI_cursor_fetch(portal, true, sample->max_queries);
-	state->queries = palloc(Max(SPI_processed, 1) * sizeof(SampleQuery));
-	for (uint64 i = 0; i < SPI_processed; i++)
+	CHECK_FOR_INTERRUPTS();
+	check_columns(state->index, desc);
+	query->key = read_values(state, heap_copytuple(row), desc, query->values, query->isnull);
+	if (query->isnull[desc->natts - 1])
+		return;
+	state->query_bytes +=
+		nearest_bytes + heap_compute_data_size(desc, query->values, query->isnull);
+	if (state->query_bytes / 1024 > maintenance_work_mem)
+		ereport(ERROR, (errcode(ERRCODE_CONFIGURATION_LIMIT_EXCEEDED),
+						errmsg("only %d queries fit in maintenance_work_mem (%d kB)",
+							   state->sample->n, maintenance_work_mem),
+						errhint("Use fewer queries or a smaller k, or raise the setting.")));
+	query->exact = (NearestRows){0, palloc(nearest_bytes)};
+	state->sample->n++;
+}
+
+/* Adds a composite value to the queries. Each one in a record[] may have other columns. */
+static void
+add_record(RecallState *state, HeapTupleHeader record)
+{
+	HeapTupleData row = {.t_len = HeapTupleHeaderGetDatumLength(record), .t_data = record};
+	TupleDesc desc =
+		lookup_rowtype_tupdesc(HeapTupleHeaderGetTypeId(record), HeapTupleHeaderGetTypMod(record));
+
+	add_query(state, &row, desc);
+	ReleaseTupleDesc(desc);
+}
+
+/* Adds the elements of an array to the queries. They are vectors or composite values. */
+static void
+add_array(RecallState *state, ArrayType *array)
+{
+	ArrayIterator iterator = array_create_iterator(array, 0, NULL);
+	TupleDesc one_column =
+		ExecTypeFromExprList(list_make1(makeNullConst(ARR_ELEMTYPE(array), -1, InvalidOid)));
+	Datum value;
+	bool isnull;
+
+	while (array_iterate(iterator, &value, &isnull))
+		if (!type_is_rowtype(ARR_ELEMTYPE(array)))
+			add_query(state, heap_form_tuple(one_column, &value, &isnull), one_column);
+		else if (!isnull)
+			add_record(state, DatumGetHeapTupleHeader(value));
+}
+
+/* Adds random rows of the table to the queries. */
+static void
+add_random_rows(RecallState *state)
+{
+	const char *sql = psprintf("SELECT %s %s ORDER BY pg_catalog.random() LIMIT %d",
+							   state->sql.columns, state->sql.from, state->sample->max_queries);
+	Portal portal =
+		SPI_cursor_open_with_args(NULL, sql, 0, NULL, NULL, NULL, true, CURSOR_OPT_NO_SCROLL);
+
+	while (SPI_cursor_fetch(portal, true, 1), SPI_processed > 0)
 	{
-		SampleQuery *query = &state->queries[sample->n];
-
-		query->key = read_values(state, SPI_tuptable->vals[i], SPI_tuptable->tupdesc, query->values,
-								 query->isnull);
-		query->exact = (NearestRows){0, palloc(state->limit * sizeof(double))};
-		sample->n += !query->isnull[state->sql.nkeys];
+		add_query(state, SPI_tuptable->vals[0], SPI_tuptable->tupdesc);
+		SPI_freetuptable(SPI_tuptable);
 	}
 	SPI_cursor_close(portal);
 }
@@ -168,7 +213,7 @@ static void
 leave_out_self(RecallState *state, const SampleQuery *query, NearestRows *rows)
 {
 	Datum vector = query->values[state->sql.nkeys];
-	double self = state->sample->are_rows ? compute_distance(state, vector, vector) : NAN;
+	double self = state->sample->queries == NULL ? compute_distance(state, vector, vector) : NAN;
 	int place = 0;
 
 	while (place < rows->n && rows->distances[place] != self)
@@ -371,21 +416,22 @@ measure_beam_widths(RecallState *state)
 void
 recall_measure(RecallSample *sample)
 {
-	RecallState state = {
-		.sample = sample, .index = sample->target.index, .limit = sample->k + sample->are_rows};
+	RecallState state = {.sample = sample,
+						 .index = sample->target.index,
+						 .limit = sample->k + (sample->queries == NULL)};
 	SavedUser saved_user;
 
 	SPI_connect();
 	state.key_columns = key_columns_open(state.index, state_get(state.index));
 	state.found.distances = palloc(state.limit * sizeof(double));
-	state.sql.nkeys = element_column(state.index);
-	if (!sample->are_rows)
-		read_queries(&state, sample->queries, sample->array);
+	state.queries = palloc(sample->max_queries * sizeof(SampleQuery));
+	if (sample->queries != NULL)
+		add_array(&state, sample->queries);
 	target_assume_owner(&sample->target, &saved_user);
 	target_describe(&sample->target, &state.sql);
 	fmgr_info(state.sql.distance, &state.distance);
-	if (sample->are_rows)
-		read_queries(&state, psprintf("SELECT %s %s", state.sql.columns, state.sql.from), NULL);
+	if (sample->queries == NULL)
+		add_random_rows(&state);
 	set_option("enable_indexscan", "off");
 	find_exact(&state);
 	if (sample->n > 0 && sample->nrows > 0)

@@ -6,6 +6,7 @@
  */
 #include "postgres.h"
 
+#include "admin/admin.h"
 #include "catalog/dependency.h"
 #include "catalog/pg_proc.h"
 #include "commands/extension.h"
@@ -13,18 +14,24 @@
 #include "library.h"
 #include "utils/lsyscache.h"
 
+const char *
+called_extension(FunctionCallInfo fcinfo)
+{
+	/* the library "hnswc" also serves the extension "vector" */
+	const char *name =
+		get_extension_name(getExtensionOfObject(ProcedureRelationId, fcinfo->flinfo->fn_oid));
+
+	return name != NULL ? name : this_library->name;
+}
+
 static Datum
 raise_renamed(FunctionCallInfo fcinfo, const char *new_name)
 {
-	Oid function = fcinfo->flinfo->fn_oid;
-	/* the library "hnswc" also serves the extension "vector" */
-	const char *extension = get_extension_name(getExtensionOfObject(ProcedureRelationId, function));
-
 	ereport(ERROR, (errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
 					errmsg("function %s() belongs to an earlier release than the installed library",
-						   get_func_name(function)),
+						   get_func_name(fcinfo->flinfo->fn_oid)),
 					errhint("Run ALTER EXTENSION %s UPDATE, and then call %s().",
-							extension != NULL ? extension : this_library->name, new_name)));
+							called_extension(fcinfo), new_name)));
 }
 
 #define RENAMED(symbol, new_name)               \

@@ -6,6 +6,7 @@
 #include <math.h>
 
 #include "admin/admin.h"
+#include "utils/tuplestore.h"
 
 void
 row_begin(ResultRow *row, FunctionCallInfo fcinfo)
@@ -36,10 +37,22 @@ row_add_bytes(ResultRow *row, double pages)
 	row_add(row, Int64GetDatum((int64) rint(pages) * BLCKSZ));
 }
 
-Datum
-row_finish(ResultRow *row)
+static HeapTuple
+form_tuple(ResultRow *row)
 {
 	if (row->n != row->desc->natts)
 		elog(ERROR, "function is declared with %d columns instead of %d", row->desc->natts, row->n);
-	return HeapTupleGetDatum(heap_form_tuple(row->desc, row->values, row->isnull));
+	return heap_form_tuple(row->desc, row->values, row->isnull);
+}
+
+Datum
+row_finish(ResultRow *row)
+{
+	return HeapTupleGetDatum(form_tuple(row));
+}
+
+void
+row_store(ResultRow *row, ReturnSetInfo *result)
+{
+	tuplestore_puttuple(result->setResult, form_tuple(row));
 }

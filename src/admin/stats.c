@@ -1,14 +1,15 @@
 /*
  * stats.c: the size and state of an index, with advice. The kind of index counts its contents.
  *
- * hnswc_stats() is for an index that a user names. hnswc_summary() returns the same row for the
- * view hnswc_indexes, which goes through all indexes. So it returns advice where hnswc_stats()
- * would wait or raise an error, reads no table, and keeps no lock.
+ * hnswc_stats() is for an index that a user names. hnswc_indexes() returns the same columns for
+ * all indexes. So it returns advice where hnswc_stats() would wait or raise an error, reads no
+ * table, and keeps no lock.
  */
 #include "postgres.h"
 
 #include <math.h>
 
+#include "access/genam.h"
 #include "access/relation.h"
 #include "access/tableam.h"
 #include "access/xlog.h"
@@ -22,6 +23,7 @@
 #include "query/expression.h"
 #include "storage/lmgr.h"
 #include "utils/builtins.h"
+#include "utils/memutils.h"
 #include "utils/snapmgr.h"
 #include "utils/syscache.h"
 
@@ -127,11 +129,11 @@ add_common_details(IndexStats *stats, Relation index)
 }
 
 /*
- * Returns the row for an index whose contents cannot be counted. `version` is that of its format,
- * or negative if it is unknown. Of `stats`, only the advice is used.
+ * Adds the columns after `kind` for an index whose contents cannot be counted. `version` is that of
+ * its format, or negative if it is unknown. Of `stats`, only the advice is used.
  */
-static Datum
-uncounted_row(ResultRow *row, int64 version, const IndexStats *stats)
+static void
+add_uncounted(ResultRow *row, int64 version, const IndexStats *stats)
 {
 	row_add_if(row, version >= 0, Int32GetDatum((int32) version));
 	for (int i = 0; i < COUNTED_COLUMNS; i++)
@@ -139,12 +141,11 @@ uncounted_row(ResultRow *row, int64 version, const IndexStats *stats)
 	row_add_if(row, stats->needs_reindex, BoolGetDatum(true));
 	row_add(row, CStringGetTextDatum(stats->advice));
 	row_add_if(row, false, 0);
-	return row_finish(row);
 }
 
-/* Returns the row for an index whose format this library does not support. */
-static Datum
-other_format_row(ResultRow *row, uint32 version)
+/* Adds the columns after `kind` for an index whose format this library does not support. */
+static void
+add_other_format(ResultRow *row, uint32 version)
 {
 	IndexStats stats = {0};
 
@@ -154,20 +155,24 @@ other_format_row(ResultRow *row, uint32 version)
 	else
 		stats_advise_reindex(&stats, "Searches do not use the index, because it has the format of "
 									 "an earlier release or of pgvector.");
-	return uncounted_row(row, version, &stats);
+	add_uncounted(row, version, &stats);
 }
 
 /*
- * Returns the row for an index that can be read. `target` is NULL if its table must not be read.
+ * Adds the columns after `kind` for an index that can be read. `target` is NULL if its table must
+ * not be read.
  */
-static Datum
-index_row(ResultRow *row, Relation index, bool exact, const IndexTarget *target)
+static void
+add_counts(ResultRow *row, Relation index, bool exact, const IndexTarget *target)
 {
 	uint32 version = version_of(index);
 	IndexStats stats = {0};
 
 	if (!version_is_supported(index))
-		return other_format_row(row, version);
+	{
+		add_other_format(row, version);
+		return;
+	}
 	kind_of(index)->count(index, exact, &stats);
 	if (target != NULL && !stats.needs_reindex && reindex_restores_flag(target))
 		stats_advise_reindex(&stats, "Nulls or zero vectors are gone from the table, but still "
@@ -182,15 +187,6 @@ index_row(ResultRow *row, Relation index, bool exact, const IndexTarget *target)
 	row_add_if(row, stats.advice != NULL,
 			   stats.advice != NULL ? CStringGetTextDatum(stats.advice) : 0);
 	row_add(row, details_jsonb(&stats.details));
-	return row_finish(row);
-}
-
-/* Starts the result, with the name of the index's access method. */
-static void
-begin_row(ResultRow *row, FunctionCallInfo fcinfo, Oid method)
-{
-	row_begin(row, fcinfo);
-	row_add(row, CStringGetTextDatum(get_am_name(method)));
 }
 
 PG_FUNCTION_INFO_V1(hnswc_stats);
@@ -202,31 +198,51 @@ hnswc_stats(PG_FUNCTION_ARGS)
 	IndexTarget target;
 	ResultRow row;
 	bool reads_table;
-	Datum result;
 
 	target_open(&target, PG_GETARG_OID(0), true);
 	reads_table = exact || RelationGetNumberOfBlocks(target.table) <= MAX_TABLE_BLOCKS;
-	begin_row(&row, fcinfo, target.index->rd_rel->relam);
-	result = index_row(&row, target.index, exact, reads_table ? &target : NULL);
+	row_begin(&row, fcinfo);
+	row_add(&row, CStringGetTextDatum(get_am_name(target.index->rd_rel->relam)));
+	add_counts(&row, target.index, exact, reads_table ? &target : NULL);
 	target_close(&target);
-	return result;
+	return row_finish(&row);
 }
 
-/* Returns the access method of an index of ours that has a file; otherwise InvalidOid. No lock. */
-static Oid
+/* Returns the access method's name for an index of ours that has a file; otherwise NULL. */
+static const char *
+own_method_of(HeapTuple class_tuple)
+{
+	Form_pg_class form = (Form_pg_class) GETSTRUCT(class_tuple);
+	const char *name = form->relkind == RELKIND_INDEX ? get_am_name(form->relam) : NULL;
+
+	return name != NULL && kind_by_name(name) != NULL ? name : NULL;
+}
+
+/* The same by OID. Takes no lock, and returns NULL if the relation is gone. */
+static const char *
 own_method(Oid index)
 {
-	HeapTuple tuple = SearchSysCache1(RELOID, ObjectIdGetDatum(index));
-	Oid method = InvalidOid;
-	const char *name;
+	HeapTuple tuple = SearchSysCacheCopy1(RELOID, ObjectIdGetDatum(index));
 
-	if (!HeapTupleIsValid(tuple))
-		return InvalidOid;
-	if (((Form_pg_class) GETSTRUCT(tuple))->relkind == RELKIND_INDEX)
-		method = ((Form_pg_class) GETSTRUCT(tuple))->relam;
-	ReleaseSysCache(tuple);
-	name = get_am_name(method);
-	return name != NULL && kind_by_name(name) != NULL ? method : InvalidOid;
+	return HeapTupleIsValid(tuple) ? own_method_of(tuple) : NULL;
+}
+
+/* Returns the OIDs of all indexes of ours that have a file, in ascending order. */
+static List *
+own_indexes(void)
+{
+	Relation catalog = relation_open(RelationRelationId, AccessShareLock);
+	SysScanDesc scan = systable_beginscan(catalog, InvalidOid, false, NULL, 0, NULL);
+	List *indexes = NIL;
+	HeapTuple tuple;
+
+	while (HeapTupleIsValid(tuple = systable_getnext(scan)))
+		if (own_method_of(tuple) != NULL)
+			indexes = lappend_oid(indexes, ((Form_pg_class) GETSTRUCT(tuple))->oid);
+	systable_endscan(scan);
+	relation_close(catalog, AccessShareLock);
+	list_sort(indexes, list_oid_cmp);
+	return indexes;
 }
 
 /* Takes AccessShareLock on a table and its index, or on neither if that would mean waiting. */
@@ -256,38 +272,85 @@ unreadable_advice(Relation index)
 	return NULL;
 }
 
-PG_FUNCTION_INFO_V1(hnswc_summary);
-
-/* Returns null if the relation is not an index of ours, or if the user may not see it. */
-Datum
-hnswc_summary(PG_FUNCTION_ARGS)
+/*
+ * Adds the columns of hnswc_stats() without waiting for a lock. Returns false if the relation is
+ * not an index of ours on this table, or if the user may not see it.
+ */
+static bool
+add_summary(ResultRow *row, Oid oid, Oid table)
 {
-	Oid oid = PG_GETARG_OID(0);
-	Oid method = own_method(oid);
-	Oid table = IndexGetRelation(oid, true);
+	const char *method = own_method(oid);
 	IndexStats stats = {.advice = "The index or its table is locked. Try again later."};
-	Datum result = 0;
-	ResultRow row;
+	bool exists;
 
-	if (!OidIsValid(method) || !target_may_read_pages(table))
-		PG_RETURN_NULL();
-	begin_row(&row, fcinfo, method);
+	if (method == NULL || !target_may_read_pages(oid))
+		return false;
+	row_add(row, CStringGetTextDatum(method));
 	if (!try_lock(table, oid))
-		return uncounted_row(&row, -1, &stats);
+	{
+		add_uncounted(row, -1, &stats);
+		return true;
+	}
 	/* it may have been dropped, and its OID given to another one, before it was locked */
-	fcinfo->isnull = IndexGetRelation(oid, true) != table || own_method(oid) != method;
-	if (!fcinfo->isnull)
+	exists = IndexGetRelation(oid, true) == table && own_method(oid) != NULL;
+	if (exists)
 	{
 		Relation heap = relation_open(table, NoLock);
 		Relation index = relation_open(oid, NoLock);
 
 		stats.advice = unreadable_advice(index);
-		result = stats.advice != NULL ? uncounted_row(&row, -1, &stats)
-									  : index_row(&row, index, false, NULL);
+		if (stats.advice != NULL)
+			add_uncounted(row, -1, &stats);
+		else
+			add_counts(row, index, false, NULL);
 		relation_close(index, NoLock);
 		relation_close(heap, NoLock);
 	}
 	UnlockRelationOid(oid, AccessShareLock);
 	UnlockRelationOid(table, AccessShareLock);
-	return result;
+	return exists;
+}
+
+PG_FUNCTION_INFO_V1(hnswc_indexes);
+
+Datum
+hnswc_indexes(PG_FUNCTION_ARGS)
+{
+	ReturnSetInfo *result = (ReturnSetInfo *) fcinfo->resultinfo;
+	MemoryContext row_cxt =
+		AllocSetContextCreate(CurrentMemoryContext, "hnswc_indexes row", ALLOCSET_DEFAULT_SIZES);
+	ListCell *cell;
+
+	InitMaterializedSRF(fcinfo, 0);
+	foreach (cell, own_indexes())
+	{
+		MemoryContext old = MemoryContextSwitchTo(row_cxt);
+		Oid index = lfirst_oid(cell);
+		Oid table = IndexGetRelation(index, true);
+		ResultRow row = {result->setDesc};
+
+		CHECK_FOR_INTERRUPTS();
+		row_add(&row, ObjectIdGetDatum(index));
+		row_add(&row, ObjectIdGetDatum(table));
+		if (add_summary(&row, index, table))
+			row_store(&row, result);
+		MemoryContextSwitchTo(old);
+		MemoryContextReset(row_cxt);
+	}
+	MemoryContextDelete(row_cxt);
+	PG_RETURN_NULL();
+}
+
+PG_FUNCTION_INFO_V1(hnswc_summary);
+
+/* Returns a row of the view of release 0.5.0, which exists until ALTER EXTENSION UPDATE. */
+Datum
+hnswc_summary(PG_FUNCTION_ARGS)
+{
+	ResultRow row;
+
+	row_begin(&row, fcinfo);
+	if (!add_summary(&row, PG_GETARG_OID(0), IndexGetRelation(PG_GETARG_OID(0), true)))
+		PG_RETURN_NULL();
+	return row_finish(&row);
 }

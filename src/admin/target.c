@@ -16,6 +16,7 @@
 #include "lib/stringinfo.h"
 #include "miscadmin.h"
 #include "admin/admin.h"
+#include "query/hidden_rows.h"
 #include "utils/acl.h"
 #include "utils/builtins.h"
 #include "utils/fmgroids.h"
@@ -24,11 +25,10 @@
 #include "utils/syscache.h"
 
 bool
-target_may_read_pages(Oid table)
+target_may_read_pages(Oid index)
 {
-	HeapTuple tuple = SearchSysCache1(RELOID, ObjectIdGetDatum(table));
+	HeapTuple tuple = SearchSysCache1(RELOID, ObjectIdGetDatum(index));
 	Oid user = GetUserId();
-	bool is_dropped = false;
 	Oid owner;
 
 	if (!HeapTupleIsValid(tuple))
@@ -36,7 +36,18 @@ target_may_read_pages(Oid table)
 	owner = ((Form_pg_class) GETSTRUCT(tuple))->relowner;
 	ReleaseSysCache(tuple);
 	return has_privs_of_role(user, owner) || has_privs_of_role(user, ROLE_PG_READ_ALL_STATS) ||
-		   pg_class_aclcheck_ext(table, user, ACL_SELECT, &is_dropped) == ACLCHECK_OK;
+		   has_privs_of_role(user, ROLE_PG_STAT_SCAN_TABLES) || !hidden_rows_possible(index);
+}
+
+void
+target_require_pages(const IndexTarget *target)
+{
+	if (!target_may_read_pages(RelationGetRelid(target->index)))
+		ereport(ERROR, (errcode(ERRCODE_INSUFFICIENT_PRIVILEGE),
+						errmsg("permission denied for index \"%s\"",
+							   RelationGetRelationName(target->index)),
+						errdetail("SELECT on the table without row-level security, or the role "
+								  "\"pg_stat_scan_tables\", is required.")));
 }
 
 /* Returns true if Citus manages a table. Its catalog has the table's OID in the first column. */
@@ -95,12 +106,8 @@ target_open(IndexTarget *target, Oid index, bool for_pages)
 {
 	target->index = open_named_index(index, &target->table);
 	target->is_owner = RELATION_OWNERCHECK(RelationGetRelid(target->table), GetUserId());
-	if (for_pages && !target_may_read_pages(RelationGetRelid(target->table)))
-		ereport(
-			ERROR,
-			(errcode(ERRCODE_INSUFFICIENT_PRIVILEGE),
-			 errmsg("permission denied for index \"%s\"", RelationGetRelationName(target->index)),
-			 errdetail("SELECT on the table, or the role \"pg_read_all_stats\", is required.")));
+	if (for_pages)
+		target_require_pages(target);
 	/* the size of an empty index is true, but a check of it would prove nothing */
 	report_other_rows(target, for_pages ? WARNING : ERROR);
 	target->type = element_type(target->index, 0);

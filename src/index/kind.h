@@ -99,7 +99,7 @@ typedef struct IndexKind
 	/* The functions of admin/ */
 
 	/*
-	 * Fills *stats for hnswc_stats() and hnswc_indexes, with the kind's own details and advice.
+	 * Fills *stats for hnswc_stats() and hnswc_indexes(), with the kind's own details and advice.
 	 * Unless `exact` is set, it may read only a sample. It does not read the table.
 	 */
 	void (*count)(Relation index, bool exact, struct IndexStats *stats);

@@ -33,6 +33,11 @@ are_nulls_excluded(const RelOptInfo *rel, const void *expr)
 {
 	NullTest *test = makeNode(NullTest);
 
+	/*
+	 * an operand of a domain is relabeled as its base type, but the argument of IS NOT NULL is not
+	 */
+	if (IsA(expr, RelabelType) && are_nulls_excluded(rel, ((const RelabelType *) expr)->arg))
+		return true;
 	test->arg = copyObjectImpl(expr);
 	test->nulltesttype = IS_NOT_NULL;
 	test->location = -1;
@@ -144,6 +149,8 @@ unindexed_nulls_wanted(const IndexOptInfo *index, Node *element)
 	Node *filter = (Node *) index->rel->baserestrictinfo;
 	ListCell *cell;
 
+	if (are_nulls_excluded(index->rel, element))
+		return false;
 	foreach (cell, lappend(pull_var_clause(element, PVC_RECURSE_PLACEHOLDERS), element))
 		if (find_expression(filter, lfirst(cell)) && !are_nulls_excluded(index->rel, lfirst(cell)))
 			return true;

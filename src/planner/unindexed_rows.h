@@ -36,7 +36,7 @@ extern void unindexed_mark_excluded(PlannerInfo *root, const RelOptInfo *rel, Op
 /*
  * Returns true if the table's conditions refer to the indexed expression `element`, or to a column
  * that it is computed from, but may be true if the expression or column is null (v IS NULL). The
- * query then asks for rows that the index lacks.
+ * query then asks for rows that the index lacks, unless a condition excludes a null `element`.
  */
 extern bool unindexed_nulls_wanted(const IndexOptInfo *index, Node *element);
 

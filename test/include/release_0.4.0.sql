@@ -1,7 +1,5 @@
 -- Gives a new extension the functions for indexes of release 0.4.0, in place of the current ones.
 -- The extension's schema comes first in search_path. The variables are "extension" and "library".
-ALTER EXTENSION :extension DROP VIEW hnswc_indexes;
-DROP VIEW hnswc_indexes;
 SELECT format('ALTER EXTENSION %s DROP FUNCTION %s', :'extension', oid::regprocedure),
 	format('DROP FUNCTION %s', oid::regprocedure)
 FROM pg_proc WHERE proname ~ '^hnswc_' AND prorettype <> 'index_am_handler'::regtype \gexec

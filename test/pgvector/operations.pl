@@ -162,10 +162,10 @@ works('restored, with pgvector in another schema',
 	$node, 'restored', 'SET search_path = public, "Other one"');
 cmp_ok(sql(q{SELECT max(recall) FROM hnswc_recall('items_hnswc_idx', sample => 5)}),
 	'>', 0.9, 'hnswc_recall() does not need that schema in search_path');
-is( sql(q{SET search_path = ''; SELECT index, kind, index_rows > 0 FROM public.hnswc_indexes
+is( sql(q{SET search_path = ''; SELECT index, kind, index_rows > 0 FROM public.hnswc_indexes()
 		ORDER BY index::text}),
 	"public.items_hnswc_idx|hnswc|t\npublic.lists|hnswc_ivf|t",
-	'neither does the view, which has only our indexes');
+	'neither does hnswc_indexes(), which has only our indexes');
 
 # the README's two endings
 my ($keep, $undo) = $section =~ /`(DROP INDEX [^`]*)`/g;

@@ -120,7 +120,7 @@ UPDATE pg_index SET indisvalid = false WHERE indexrelid = 'empty_idx'::regclass;
 SELECT hnswc_check('empty_idx');
 UPDATE pg_index SET indisvalid = true WHERE indexrelid = 'empty_idx'::regclass;
 
--- privileges: the owner, and roles with an explicit grant of EXECUTE
+-- privileges: the owner, and roles with an explicit grant of EXECUTE that may read all rows
 CREATE ROLE regress_hnsw_owner;
 CREATE ROLE regress_hnsw_other;
 ALTER TABLE empty OWNER TO regress_hnsw_owner;
@@ -131,6 +131,10 @@ SET ROLE regress_hnsw_other;
 SELECT index_rows FROM hnswc_check('empty_idx', true);
 RESET ROLE;
 GRANT EXECUTE ON FUNCTION hnswc_check TO regress_hnsw_other;
+SET ROLE regress_hnsw_other;
+SELECT index_rows FROM hnswc_check('empty_idx', true);
+RESET ROLE;
+GRANT pg_stat_scan_tables TO regress_hnsw_other;
 SET ROLE regress_hnsw_other;
 SELECT index_rows FROM hnswc_check('empty_idx', true);
 RESET ROLE;

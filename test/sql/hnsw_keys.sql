@@ -198,10 +198,9 @@ SELECT details['elements']::int AS elements, details['lacks_nulls']::bool AS lac
 
 SELECT recall FROM hnswc_recall('keys_both', sample => 200, beam_widths => '{200}');
 SELECT recall FROM hnswc_recall('keys_both', beam_widths => '{200}',
-	queries => $$SELECT kind, 2, true, v
-	FROM keys WHERE id < 50$$);
+	queries => ARRAY(SELECT ROW(kind, 2, true, v) FROM keys WHERE id < 50));
 SELECT recall IS NULL AS none FROM hnswc_recall('keys_both', beam_widths => '{200}',
-	queries => $$SELECT text 'z', 2, true, v FROM keys LIMIT 5$$);
+	queries => ARRAY(SELECT ROW(text 'z', 2, true, v) FROM keys LIMIT 5));
 
 -- a boolean column as a condition
 
@@ -355,8 +354,8 @@ INSERT INTO others VALUES ('{}', repeat('x', 1000), '[1,2,3]');
 CREATE INDEX wide_v ON others USING hnsw (wide, v vector_l2_ops);
 CREATE INDEX wide_v ON others USING hnsw (md5(wide), v vector_l2_ops);
 SELECT hnswc_recall('keys_both', ARRAY['[1,2,3]']::vector[]);
-SELECT hnswc_recall('keys_both', queries => 'SELECT v FROM keys');
-SELECT hnswc_recall('keys_both', queries => 'SELECT id, id, id > 0, v FROM keys');
+SELECT hnswc_recall('keys_both', queries => ARRAY(SELECT v FROM keys));
+SELECT hnswc_recall('keys_both', queries => ARRAY(SELECT ROW(id, id, id > 0, v) FROM keys));
 CREATE TABLE parts (tenant int, v vector(3)) PARTITION BY HASH (tenant);
 CREATE TABLE parts_0 PARTITION OF parts FOR VALUES WITH (MODULUS 2, REMAINDER 0);
 CREATE TABLE parts_1 PARTITION OF parts FOR VALUES WITH (MODULUS 2, REMAINDER 1);

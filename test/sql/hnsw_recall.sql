@@ -50,7 +50,7 @@ BEGIN
 	RETURN good::float8 / wanted;
 END $$;
 
--- vectors in an array, and of a query
+-- vectors in an array, and in an array of rows
 SELECT array_agg(test_vector(-i, 32)) AS questions FROM generate_series(1, 40) i \gset
 CREATE TEMP TABLE measured AS SELECT *
 	FROM hnswc_recall('"A b"."I y"', :'questions'::vector[], beam_widths => '{40,5,5,200}');
@@ -66,7 +66,8 @@ SELECT recall('"A b"."T x"', 'my v', '<->', 10, false,
 RESET hnsw.ef_search;
 SELECT r.recall = m.recall AS same FROM measured m
 	JOIN hnswc_recall('"A b"."I y"', beam_widths => '{5}',
-	queries => 'SELECT test_vector(-i, 32) FROM generate_series(1, 40) i') r USING (beam_width);
+	queries => ARRAY(SELECT ROW(test_vector(-i, 32)) FROM generate_series(1, 40) i)) r
+	USING (beam_width);
 -- all rows as queries; duplicates of a query are results
 SELECT r.recall = recall('"A b"."T x"', 'my v', '<->', 10, true,
 	'SELECT "my v" v FROM "A b"."T x" WHERE "my v" IS NOT NULL') AS same
@@ -116,6 +117,14 @@ SELECT i, recall FROM
 SELECT count(*) FROM hnswc_recall('t_cosine', ARRAY[]::vector[]);
 SELECT beam_width, recall
 	FROM hnswc_recall('t_part', ARRAY[NULL, test_vector(1, 16)], beam_widths => '{400}');
+-- the planner cannot prove that a cast to a domain keeps nulls
+CREATE DOMAIN embedding AS vector(3) CHECK (vector_norm(VALUE) > 0);
+CREATE TABLE checked AS SELECT test_vector(i, 3) AS v FROM generate_series(1, 300) i
+	UNION ALL SELECT NULL;
+CREATE INDEX checked_idx ON checked USING hnsw ((v::embedding) vector_l2_ops);
+SELECT recall FROM hnswc_recall('checked_idx', sample => 5, beam_widths => '{400}');
+DROP TABLE checked;
+DROP DOMAIN embedding;
 
 -- Users without SELECT on the table get an error. With row-level security, queries see the user's
 -- rows.
@@ -134,7 +143,7 @@ CREATE POLICY own ON "A b"."T x" USING (owner = current_user);
 SET ROLE hnsw_recall_user;
 SELECT recall FROM hnswc_recall('"A b"."I y"', k => 1000, sample => 100, beam_widths => '{1000}');
 SELECT count(*) FROM hnswc_recall('"A b"."I y"',
-	queries => 'SELECT "my v" FROM "A b"."T x" WHERE id > 0', sample => 1);
+	queries => ARRAY(SELECT "my v" FROM "A b"."T x" WHERE id > 0 LIMIT 1));
 RESET ROLE;
 -- no visible rows: no result; the owner sees all rows
 ALTER POLICY own ON "A b"."T x" USING (owner = 'nobody');
@@ -165,10 +174,10 @@ SELECT * FROM hnswc_recall('t_ip', beam_widths => '{10,0}');
 SELECT * FROM hnswc_recall('t_ip', beam_widths => '{10,NULL}');
 SELECT * FROM hnswc_recall('t_ip', ARRAY['[1]'::halfvec]);
 SELECT * FROM hnswc_recall('t_ip', ARRAY['[1]'::vector]);
-SELECT * FROM hnswc_recall('t_ip', queries => 'SELECT h FROM t');
-SELECT * FROM hnswc_recall('t_ip', queries => 'SELECT v, id FROM t');
-SELECT * FROM hnswc_recall('t_ip', queries => 'DELETE FROM t RETURNING v');
-SELECT * FROM hnswc_recall('t_ip', queries => 'no query');
+SELECT * FROM hnswc_recall('t_ip', queries => ARRAY(SELECT h FROM t));
+SELECT * FROM hnswc_recall('t_ip', queries => ARRAY(SELECT ROW(v, id) FROM t));
+SELECT * FROM hnswc_recall('t_ip', ARRAY[ROW(test_vector(1, 16)), NULL, ROW(1)]);
+SELECT * FROM hnswc_recall('t_ip', ARRAY['SELECT v FROM t']);
 SELECT count(*) FROM hnswc_recall('t_ip', beam_widths => '{}');
 DROP TABLE t, p;
 DROP FUNCTION test_vector, recall;

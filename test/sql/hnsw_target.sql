@@ -22,11 +22,11 @@ RESET hnswc.recall;
 
 -- hnswc_calibrate() returns the same as hnswc_recall(), and stores it in the index
 CREATE TABLE asked AS SELECT test_vector(-i, 16) AS v FROM generate_series(1, 100) i;
-CREATE TEMP TABLE measured AS SELECT * FROM hnswc_calibrate('t_idx', 'SELECT v FROM asked');
+CREATE TEMP TABLE measured AS SELECT * FROM hnswc_calibrate('t_idx', ARRAY(SELECT v FROM asked));
 SELECT array_agg(beam_width) AS widths,
 	bool_and(mean_us > 0 AND details['nodes']::float > 0) AS measured FROM measured;
 SELECT bool_and(m.recall = r.recall) AS same FROM measured m JOIN hnswc_recall('t_idx',
-	queries => 'SELECT v FROM asked', beam_widths => '{10,80,320}') r USING (beam_width);
+	queries => ARRAY(SELECT v FROM asked), beam_widths => '{10,80,320}') r USING (beam_width);
 CREATE FUNCTION calibration(index regclass) RETURNS text LANGUAGE sql AS $$
 	SELECT option_value FROM pg_class, pg_options_to_table(reloptions)
 		WHERE oid = index AND option_name = 'calibration'
@@ -38,7 +38,7 @@ SELECT calibration('t_idx') = (SELECT string_agg(beam_width || ':'
 SET hnsw.ef_search = 10;
 ALTER INDEX t_idx SET (recall = 0.98);
 SELECT r.beam_width > 10 AS more, r.recall > 0.97 AS found FROM hnswc_stats('t_idx') s,
-	hnswc_recall('t_idx', queries => 'SELECT test_vector(-i, 16) FROM generate_series(101, 200) i',
+	hnswc_recall('t_idx', ARRAY(SELECT test_vector(-i, 16) FROM generate_series(101, 200) i),
 		beam_widths => ARRAY[s.beam_width]) r;
 ALTER INDEX t_idx RESET (recall);
 RESET hnsw.ef_search;
@@ -113,29 +113,29 @@ CREATE INDEX lists_idx ON few USING ivfflat (v vector_cosine_ops);
 CREATE TABLE parts (id int, v vector(16)) PARTITION BY RANGE (id);
 CREATE INDEX parts_idx ON parts USING hnsw (v vector_l2_ops) WITH (recall = 0.9);
 SELECT hnswc_calibrate('few_idx');
-SELECT hnswc_calibrate('few_idx', 'SELECT v FROM asked');
+SELECT hnswc_calibrate('few_idx', ARRAY(SELECT v FROM asked));
 SELECT hnswc_calibrate('lists_idx');
 SELECT hnswc_calibrate('parts_idx');
 SELECT hnswc_calibrate('t');
 SELECT hnswc_calibrate(NULL);
-SELECT hnswc_calibrate('t_idx', 'SELECT v FROM asked LIMIT 19');
+SELECT hnswc_calibrate('t_idx', ARRAY(SELECT v FROM asked LIMIT 19));
 SELECT hnswc_calibrate('t_idx', sample => 0);
 SELECT hnswc_calibrate('t_idx', k => NULL);
-SELECT hnswc_calibrate('t_idx', '');
-SELECT hnswc_calibrate('t_idx', 'SELECT 1');
+SELECT hnswc_calibrate('t_idx', NULL::vector[]);
+SELECT hnswc_calibrate('t_idx', ARRAY(SELECT 1));
 BEGIN READ ONLY;
-SELECT hnswc_calibrate('t_idx', 'SELECT v FROM asked');
+SELECT hnswc_calibrate('t_idx', ARRAY(SELECT v FROM asked));
 ROLLBACK;
 
 -- only the owner may calibrate an index
 CREATE ROLE hnsw_target_user;
 GRANT SELECT ON t, asked TO hnsw_target_user;
 SET ROLE hnsw_target_user;
-SELECT hnswc_calibrate('t_idx', 'SELECT v FROM asked');
+SELECT hnswc_calibrate('t_idx', ARRAY(SELECT v FROM asked));
 RESET ROLE;
 ALTER TABLE t OWNER TO hnsw_target_user;
 SET ROLE hnsw_target_user;
-SELECT count(*) FROM hnswc_calibrate('t_idx', 'SELECT v FROM asked');
+SELECT count(*) FROM hnswc_calibrate('t_idx', ARRAY(SELECT v FROM asked));
 RESET ROLE;
 DROP TABLE t, few, parts, asked;
 DROP FUNCTION test_vector, calibration, chosen, startup_cost;

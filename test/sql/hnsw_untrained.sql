@@ -39,10 +39,10 @@ CREATE INDEX t_10_bit ON t USING hnsw ((id::bit(16)) bit_hamming_ops);
 CREATE INDEX t_11_sparsevec ON t USING hnsw ((v::sparsevec(16)) sparsevec_l2_ops);
 CREATE INDEX t_12_int8vec ON t USING hnsw ((bytes(v)::int8vec(16)) int8vec_l2_ops)
 	WITH (bits = 4, rerank = table);
-CREATE VIEW states AS SELECT index, state(index), reindex FROM hnswc_indexes
+CREATE VIEW states AS SELECT index, state(index), reindex FROM hnswc_indexes()
 	WHERE table_name = 't'::regclass ORDER BY index::text;
 -- an empty index has the meta page, the parameters and, with keys, their root
-SELECT max(bytes) / current_setting('block_size')::int AS pages FROM hnswc_indexes
+SELECT max(bytes) / current_setting('block_size')::int AS pages FROM hnswc_indexes()
 	WHERE table_name = 't'::regclass;
 CALL add(1, 255);
 TABLE states;

@@ -103,7 +103,7 @@ CREATE TABLE alike AS SELECT i AS id, ARRAY[test_vector(i, 8) * '[1e-4,1,1,1,1,1
 	AS tokens FROM generate_series(1, 1000) i;
 CREATE INDEX alike_idx ON alike USING ivfflat (tokens);
 ANALYZE alike;
-\set query '$$SELECT \'{"[1,0,0,0,0,0,0,0]"}\'::vector[]$$'
+\set query 'ARRAY[ROW(\'{"[1,0,0,0,0,0,0,0]"}\'::vector[])]'
 SELECT beam_width, recall > lag(recall) OVER (ORDER BY beam_width) AS finds_more,
 	recall = 1 AS finds_all
 FROM hnswc_recall('alike_idx', k => 50, queries => :query, beam_widths => '{10,100,1000}');

@@ -136,7 +136,7 @@ CREATE FUNCTION recall() RETURNS numeric LANGUAGE sql AS $$
 $$;
 SELECT beam_width, recall BETWEEN 0.1 AND 0.6 AS low, recall > 0.99 AS high,
 	details['nodes']::float < 2000 AS few
-	FROM hnswc_recall('t_idx', queries => 'TABLE asked', beam_widths => '{2,1000}');
+	FROM hnswc_recall('t_idx', queries => ARRAY(TABLE asked), beam_widths => '{2,1000}');
 -- the number of leaves that hnswc_stats() reports can be measured
 SELECT r.beam_width
 	FROM hnswc_stats('t_idx') s,
@@ -144,7 +144,7 @@ SELECT r.beam_width
 SET hnswc.leaves = 2;
 SELECT recall() < 0.6 AS low;
 SELECT count(*) > 5 AS widths, max(recall) > 0.99 AS high
-	FROM hnswc_calibrate('t_idx', 'TABLE asked');
+	FROM hnswc_calibrate('t_idx', ARRAY(TABLE asked));
 SET hnswc.recall = 0.95;
 SELECT recall() >= 0.94 AS reached;
 RESET hnswc.recall;

@@ -52,7 +52,7 @@ SELECT recall FROM hnswc_recall('owned.by_function', sample => 5, beam_widths =>
 SELECT heap_rows FROM hnswc_check('owned.by_function', true);
 RESET ROLE;
 
--- so does a role that may check all indexes
+-- so does a role that may check the indexes that it can read
 BEGIN;
 GRANT EXECUTE ON FUNCTION hnswc_check TO regress_reader;
 SET LOCAL ROLE regress_reader;

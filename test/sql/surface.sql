@@ -1,12 +1,11 @@
 -- All objects of pgvector 1.0 that clients and dumps rely on, with their signatures and properties.
 -- hnswc's own functions for indexes are not included.
--- Nor are array types and the row types of views, which belong to extensions since PostgreSQL 17.
+-- Nor are array types, which belong to extensions since PostgreSQL 17.
 CREATE TEMP VIEW own AS SELECT classid, objid FROM pg_depend
 WHERE deptype = 'e' AND refclassid = 'pg_extension'::regclass AND refobjid =
 	(SELECT oid FROM pg_extension WHERE extname = 'hnswc')
 	AND NOT (classid = 'pg_type'::regclass
-		AND objid IN (SELECT oid FROM pg_type WHERE typcategory = 'A' OR typrelid IN
-			(SELECT oid FROM pg_class WHERE relkind = 'v')));
+		AND objid IN (SELECT oid FROM pg_type WHERE typcategory = 'A'));
 
 -- types: length, storage, alignment, category, typmod function
 SELECT typname, typlen, typstorage, typalign, typcategory, typmodin FROM pg_type
@@ -57,5 +56,5 @@ SELECT amname, amtype FROM pg_am WHERE oid IN
 -- objects without a comment: none
 SELECT type, identity FROM own, pg_identify_object(classid, objid, 0)
 WHERE type IN ('function', 'aggregate', 'procedure', 'type', 'composite type',
-	'operator', 'operator class', 'access method', 'view', 'table')
+	'operator', 'operator class', 'access method')
 	AND obj_description(objid, (SELECT relname FROM pg_class WHERE oid = classid)) IS NULL;

@@ -68,6 +68,7 @@ DROP INDEX notes_v;
 CREATE OR REPLACE FUNCTION own.length(text) RETURNS int IMMUTABLE LANGUAGE plpgsql
 	AS $$ BEGIN RAISE 'the function of the reader was called'; END $$;
 GRANT EXECUTE ON FUNCTION hnswc_check TO regress_reader;
+GRANT pg_stat_scan_tables TO regress_reader;
 CALL attack(ARRAY['hnsw (v vector_l2_ops) WHERE size(body) > 0',
 		'ivfflat ((ARRAY[size(body), id]::vector(2)))'],
 	$$SELECT FROM hnswc_check('notes_idx', true), notes WHERE id = 500$$);

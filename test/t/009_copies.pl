@@ -69,7 +69,7 @@ sql(q{DROP TABLE t; SELECT setseed(0.5);
 	CREATE INDEX t_v ON t USING hnsw (v vector_cosine_ops);
 	CREATE INDEX copies ON t USING hnsw (v vector_cosine_ops) WITH (rerank = index)});
 my ($without, $with) =
-	map { sql("SELECT recall FROM hnswc_recall('$_', 10, 1000, 'TABLE texts', '{40}')") }
+	map { sql("SELECT recall FROM hnswc_recall('$_', ARRAY(TABLE texts), 10, '{40}')") }
 	qw(t_v copies);
 cmp_ok($without, '>', $with - 0.02, "small groups: recall $without, with copies $with");
 

@@ -212,7 +212,7 @@ sql('ALTER TABLE automatic SET (autovacuum_freeze_min_age = 0, autovacuum_freeze
 	autovacuum_vacuum_threshold = 0, autovacuum_vacuum_scale_factor = 0,
 	vacuum_index_cleanup = on)');
 is( sql(q{SELECT string_agg(index::text, ' ' ORDER BY index::text)
-		FILTER (WHERE (hnswc_stats(index)).details['untrained']::bool) FROM hnswc_indexes}),
+		FILTER (WHERE (hnswc_stats(index)).details['untrained']::bool) FROM hnswc_indexes()}),
 	'own0_2 own1_2 own2_2 unlogged_0',
 	'only the graphs of the small tables are untrained');
 

@@ -42,7 +42,7 @@ sub is_sound
 		"$name: the index has each vector once");
 	cmp_ok(
 		sql(q{SELECT recall FROM hnswc_recall('t_idx', beam_widths => '{20}',
-			queries => 'SELECT text_of(i) FROM generate_series(100001, 100020) i')}),
+			queries => ARRAY(SELECT ROW(text_of(i)) FROM generate_series(100001, 100020) i))}),
 		'>=',
 		0.97,
 		"$name: recall with the default number of leaves");

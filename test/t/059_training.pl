@@ -24,8 +24,8 @@ sub sql { return $primary->safe_psql('postgres', shift); }
 sub is_untrained
 {
 	my ($node, $index) = @_;
-	return $node->safe_psql('postgres', "SELECT details['untrained'] FROM hnswc_stats('$index')") eq
-		'true';
+	return $node->safe_psql('postgres', "SELECT details['untrained'] FROM hnswc_stats('$index')")
+		eq 'true';
 }
 
 # verify() checks the index of a table, and compares a search of all rows with the table.
@@ -86,7 +86,7 @@ pgbench($primary,
 	'-c', 4, '-t', 100 * $tables)->finish;
 $_->kill_kill foreach @others;
 is($errors =~ s/.*random seed.*\n//gr, '', 'no statement fails while the indexes are trained');
-is(sql(q{SELECT count(*) FROM hnswc_indexes WHERE details['drift']::float < 0.3}),
+is(sql(q{SELECT count(*) FROM hnswc_indexes() WHERE details['drift']::float < 0.3}),
 	$tables, 'all are trained');
 $primary->wait_for_catchup($standby, 'replay', $primary->lsn('insert'));
 $_->safe_psql('postgres', "SELECT verify('t_' || n, 256) FROM generate_series(0, $tables - 1) n")

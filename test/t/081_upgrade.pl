@@ -101,14 +101,14 @@ foreach my $name (@fixtures)
 sub search { return "SELECT id FROM $_[0] ORDER BY v <-> '[19.9,10,1]' LIMIT 3"; }
 sub plan_of { return sql('SET enable_seqscan = off; EXPLAIN ' . search($_[0])); }
 
-# Returns what both hnswc_stats() and the view say about an index, or more lines if they differ.
+# Returns what hnswc_stats() and hnswc_indexes() say about an index, or more lines if they differ.
 sub stats
 {
 	my $columns = 'format_version, index_rows IS NULL, reindex, split_part(advice, $$ $$, 1)';
 	return sql(
 		"SELECT $columns FROM hnswc_stats('$_[0]_idx')
 		UNION SELECT $columns FROM (SELECT) one
-			LEFT JOIN hnswc_indexes ON index = '$_[0]_idx'::regclass");
+			LEFT JOIN hnswc_indexes() ON index = '$_[0]_idx'::regclass");
 }
 
 # the query of UPGRADING.md

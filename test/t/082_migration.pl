@@ -337,9 +337,9 @@ sub same_catalog
 	$node->safe_psql($name, 'DROP FUNCTION test_objects, test_rows, test_named');
 	is( $node->safe_psql(
 			$name, q{SELECT count(*) > 0, bool_and(index_rows IS NOT NULL AND advice IS NULL)
-			FROM hnswc_indexes}),
+			FROM hnswc_indexes()}),
 		't|t',
-		"$name: the view has the rebuilt indexes");
+		"$name: hnswc_indexes() has the rebuilt indexes");
 	return;
 }
 same_catalog('d', 'hnswc');

@@ -1,5 +1,5 @@
-# ALTER EXTENSION UPDATE from the declarations of release 0.4.0, under each name of the extension.
-# test/tools/update tests the same with that release's own library and files.
+# ALTER EXTENSION UPDATE from the declarations of 0.4.0 and 0.5.0, under each name of the extension.
+# test/tools/update tests the same with these releases' own libraries and files.
 use strict;
 use warnings;
 use FindBin;
@@ -91,7 +91,34 @@ while (my ($number, $case) = each @cases)
 	sql("COMMIT PREPARED 'update'");
 	is_deeply(objects($name), $wanted, "@$case: it gives the objects of a new installation");
 	is(errors("SELECT * FROM hnswc_$_"), '', "@$case: hnswc_$_ works") foreach @calls;
-	is(sql('SELECT index, index_rows FROM hnswc_indexes'), 't_idx|300', "@$case: so does the view");
+	is(sql('SELECT index, index_rows FROM hnswc_indexes()'), 't_idx|300', "@$case: all indexes");
+	is(scalar(grep { /"relkind"/ } @$wanted), 0, "@$case: no relation could stop schema tools");
+
+	# The released update script gives the objects of 0.5.0. Only "vector" cannot stop after it.
+	my $own_name = $name eq 'vector' ? 'hnswc' : $name;
+	my $rename = "UPDATE pg_extension SET extname = '%s', extversion = '%s' WHERE extname = '%s';";
+	make_old($name, $version);
+	$version =~ tr/4/5/;
+	sql(      sprintf($rename, $own_name, '0.4.0', $name)
+			. "ALTER EXTENSION $own_name UPDATE TO '0.5.0';"
+			. sprintf($rename, $name, $version, $own_name));
+	like(
+		errors("SELECT hnswc_$_('t_idx', queries => text 'TABLE t')"),
+		qr/cannot be SQL text.*HINT:  Run $update/s,
+		"$name $version: hnswc_$_() refuses SQL text") foreach qw(recall calibrate);
+	is(errors(join '', map { "SELECT * FROM hnswc_$_;" } @calls), '', "$name $version: all else");
+	is(sql('SELECT index_rows FROM hnswc_indexes'), 300, "$name $version: the view works");
+	like(
+		errors("BEGIN; CREATE VIEW old AS TABLE hnswc_indexes; $update"),
+		qr/view .*old depends on view .*hnswc_indexes/,
+		"$name $version: the update does not drop a user's view");
+	is( errors(
+			"BEGIN; ALTER EXTENSION $name DROP VIEW hnswc_indexes; DROP VIEW hnswc_indexes; $update"
+		),
+		'',
+		"$name $version: it works if the view is gone already");
+	sql("BEGIN; $update; PREPARE TRANSACTION 'update'; COMMIT PREPARED 'update'");
+	is_deeply(objects($name), $wanted, "$name $version: it gives the objects of a new one");
 }
 
 # The update runs as superuser, in a schema where other users may have created objects.
@@ -108,7 +135,7 @@ foreach my $case (@cases[ 0, $#cases || () ])
 }
 
 # Users' views on each function. Their names are view_0, view_1 and so on.
-my @sources = ((map { "hnswc_$_" } @calls, "summary('t_idx')"), 'hnswc_indexes');
+my @sources = map { "hnswc_$_" } @calls, 'indexes()', "calibrate('t_idx', ARRAY(TABLE t LIMIT 20))";
 my $views = join '', map { "CREATE VIEW view_$_ AS SELECT * FROM $sources[$_];" } keys @sources;
 
 # A version number of "vector" may also stand for the current objects.
@@ -120,7 +147,7 @@ if ($has_alias)
 			RETURN hnswc_prewarm(\$1, \$2)});
 	my $before = objects('vector');
 	sql("ALTER EXTENSION vector UPDATE TO '$_'; ALTER EXTENSION vector UPDATE")
-		foreach qw(0.8.0 0.8.400 1.0.0);
+		foreach qw(0.8.0 0.8.400 0.8.500 1.0.0);
 	is_deeply(objects('vector'), $before, 'an update keeps current objects and their privileges');
 	is(errors(q{TABLE view_0; SELECT hnsw_prewarm('t_idx', 'all')}),
 		'', "it keeps users' views, and their own function with an old name");

@@ -89,7 +89,7 @@ test_install() {
 	sql -d e -c "LOAD 'vector'" -c "CREATE EXTENSION IF NOT EXISTS vector" -c "$data"
 	same "$(answers e)" "$before"
 	by_index e
-	same "$(sql -d e -c "SELECT bool_and(index_rows > 0) FROM hnswc_indexes")" t
+	same "$(sql -d e -c "SELECT bool_and(index_rows > 0) FROM hnswc_indexes()")" t
 	same "$(sql -d d -c "SELECT count(*) FROM pg_available_extensions e,
 		pg_extension_update_paths(name) WHERE name ~ '^(hnswc|vector)' AND path IS NOT NULL
 			AND source IN ('0.4.0', '0.8.400') AND target = default_version")" 3
@@ -253,7 +253,7 @@ test_upgrade() {
 	same "$(sql -d d -c "SET enable_seqscan = off" \
 		-c "SELECT id FROM items ORDER BY v <-> '[3,3,3]' LIMIT 1")" 1000
 	sql -d d -c "ALTER EXTENSION hnswc UPDATE" \
-		-c "SELECT hnswc_check(index, true) FROM hnswc_indexes" -c "REINDEX TABLE items" \
+		-c "SELECT hnswc_check(index, true) FROM hnswc_indexes()" -c "REINDEX TABLE items" \
 		-c "DROP EXTENSION hnswc CASCADE"
 	sql -d e -c "ALTER EXTENSION vector UPDATE" -c "DROP EXTENSION vector CASCADE"
 }

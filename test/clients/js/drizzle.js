@@ -2,6 +2,7 @@
 import { asc, cosineDistance, desc, gt, hammingDistance, innerProduct, jaccardDistance, l1Distance, l2Distance, sql } from 'drizzle-orm';
 import { drizzle } from 'drizzle-orm/node-postgres';
 import { bit, halfvec, pgTable, serial, sparsevec, vector } from 'drizzle-orm/pg-core';
+import { execFileSync } from 'node:child_process';
 import pg from 'pg';
 import { assert, assertOrder, bitQuery, bits, check, query, vectors } from './common.js';
 
@@ -56,4 +57,12 @@ await check('drizzle: halfvec and sparsevec', async () => {
 });
 
 await db.execute(sql`DROP TABLE IF EXISTS drizzle_items`);
+
+// It drops all views that it does not know. If that fails, it leaves out the indexes, but ends with status 0.
+await check('drizzle-kit push', async () => {
+	const output = execFileSync('node_modules/.bin/drizzle-kit',
+		['push', '--dialect=postgresql', '--schema=drizzle_schema.js', '--url=postgresql://'], { encoding: 'utf8' });
+	assert.match(output, /Changes applied/);
+	await db.execute(sql`DROP INDEX drizzle_pushed_idx; DROP TABLE drizzle_pushed`);
+});
 await client.end();

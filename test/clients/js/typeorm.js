@@ -49,12 +49,10 @@ await check('typeorm: the schema it reads is the one it made', async () => {
 	assert.deepEqual(upgrade.upQueries.map((q) => q.query).filter((q) => !q.startsWith('DROP INDEX')), []);
 });
 
-// It drops all views of its schema, so it fails for hnswc_indexes. docs/PGVECTOR.md has this remedy.
-await check('typeorm: drops its schema if the extension has another one', async () => {
-	await source.query(`CREATE SCHEMA extensions; ALTER EXTENSION ${extension} SET SCHEMA extensions`);
-	const other = new DataSource({ ...source.options, extra: { options: '-c search_path=public,extensions' } });
+// It drops all views and tables of its schema, so it would fail if the extension had one.
+await check('typeorm: dropSchema', async () => {
+	const other = new DataSource({ ...source.options, dropSchema: true, synchronize: true });
 	await other.initialize();
-	await other.synchronize(true);
 	assert.equal(await other.getRepository(Item).count(), 0);
 	await other.destroy();
 });

@@ -1,11 +1,11 @@
--- The view hnswc_indexes. test/t/078_indexes_view.pl tests it beside other sessions.
+-- hnswc_indexes(). test/t/078_all_indexes.pl tests it beside other sessions.
 SET client_min_messages = warning;
 \getenv srcdir PG_ABS_SRCDIR
 \set test_vector :srcdir '/include/test_vector.sql'
 \i :test_vector
 CREATE SCHEMA listed;
 SET search_path = listed, public;
-CREATE TEMP VIEW listed AS SELECT v.* FROM hnswc_indexes v JOIN pg_class c ON c.oid = table_name
+CREATE TEMP VIEW listed AS SELECT v.* FROM hnswc_indexes() v JOIN pg_class c ON c.oid = table_name
 	WHERE relnamespace IN ('listed'::regnamespace, pg_my_temp_schema()) ORDER BY index;
 CREATE TABLE t (id int PRIMARY KEY, v vector(8));
 INSERT INTO t SELECT i, test_vector(i, 8) FROM generate_series(1, 2000) i;
@@ -22,9 +22,8 @@ CREATE INDEX own_idx ON own USING hnsw (v vector_l2_ops);
 -- a row for each vector index that has a file
 SELECT index, table_name, kind, index_rows, bytes = pg_relation_size(index) AS bytes,
 	memory_bytes BETWEEN 8192 AND bytes AS memory_bytes, beam_width, reindex, advice FROM listed;
-SELECT bool_and(hnswc_summary(index)::text = hnswc_stats(index)::text) AS same FROM listed;
-SELECT hnswc_summary('t'), hnswc_summary('t_pkey'), hnswc_summary('parts_id_v_idx'),
-	hnswc_summary(0), hnswc_summary(NULL);
+SELECT bool_and(to_jsonb(l) - '{index,table_name}'::text[] = to_jsonb(hnswc_stats(index))) AS same
+	FROM listed l;
 
 -- advice
 DELETE FROM t WHERE id > 100;
@@ -52,13 +51,6 @@ SELECT DISTINCT table_name FROM listed JOIN pg_locks ON relation = table_name
 	WHERE pid = pg_backend_pid();
 COMMIT;
 
--- A condition on the index or its table saves reading the others.
-SELECT pg_stat_force_next_flush();
-BEGIN;
-SELECT index FROM hnswc_indexes WHERE table_name = 'part_1'::regclass;
-SELECT pg_stat_get_xact_blocks_fetched('graph'::regclass) AS other_blocks;
-COMMIT;
-
 -- users see the indexes for which they may call hnswc_stats()
 CREATE ROLE regress_watcher;
 GRANT USAGE ON SCHEMA listed TO regress_watcher;
@@ -66,7 +58,7 @@ GRANT SELECT ON listed TO regress_watcher;
 PREPARE seen AS SELECT array_agg(index) AS seen FROM listed;
 SET ROLE regress_watcher;
 EXECUTE seen;
-SELECT hnswc_summary('graph'), (SELECT count(*) FROM hnswc_indexes);
+SELECT count(*) FROM hnswc_indexes();
 RESET ROLE;
 GRANT SELECT ON t TO regress_watcher;
 ALTER TABLE part_2 OWNER TO regress_watcher;

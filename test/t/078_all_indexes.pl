@@ -1,4 +1,4 @@
-# The view hnswc_indexes beside other sessions, on a standby, and with many partitions. It returns
+# hnswc_indexes() beside other sessions, on a standby, and with many partitions. It returns
 # advice for an index that it cannot read, but does not hide corruption or a cancel.
 use strict;
 use warnings;
@@ -9,15 +9,15 @@ use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
 use Test::More;
 
-my $node = hnsw_node('view', 'max_prepared_transactions = 1', 'shared_buffers = 64MB');
+my $node = hnsw_node('list', 'max_prepared_transactions = 1', 'shared_buffers = 64MB');
 sub sql { return $node->safe_psql('postgres', shift); }
 sub errors { return ($node->psql('postgres', shift))[2]; }
 
-# The rows of the view that have advice. Their numbers must be null.
+# The rows of the list that have advice. Their numbers must be null.
 my $advised = q{SET lock_timeout = '60s';
 	SELECT relname, num_nonnulls(format_version, index_rows, bytes, memory_bytes, beam_width,
 		reindex, details), advice
-	FROM hnswc_indexes JOIN pg_class c ON c.oid = index WHERE advice IS NOT NULL ORDER BY 1};
+	FROM hnswc_indexes() JOIN pg_class c ON c.oid = index WHERE advice IS NOT NULL ORDER BY 1};
 
 sql(q{CREATE TABLE t AS SELECT test_vector(i, 8)::vector(8) AS v FROM generate_series(1, 300) i;
 	CREATE INDEX graph ON t USING hnsw (v vector_l2_ops);
@@ -38,7 +38,7 @@ foreach my $statement (sort keys %locks)
 			SELECT relation::regclass FROM pg_locks
 			WHERE pid = pg_backend_pid() AND relation = 't'::regclass"),
 		$locks{$statement},
-		"beside $statement, the view does not wait and keeps no lock");
+		"beside $statement, the list does not wait and keeps no lock");
 	sql("ROLLBACK PREPARED 'lock'");
 }
 
@@ -59,19 +59,19 @@ like(
 	$standby->safe_psql('postgres', $advised),
 	qr/^unlogged\|0\|The index is unlogged[^\n]*$/,
 	'an unlogged index on a standby');
-is($standby->safe_psql('postgres', 'SELECT count(index_rows) FROM hnswc_indexes'),
+is($standby->safe_psql('postgres', 'SELECT count(index_rows) FROM hnswc_indexes()'),
 	2, 'the standby counts the others');
 $standby->stop;
 
-# Indexes are dropped, rebuilt and emptied while the view is read.
+# Indexes are dropped, rebuilt and emptied while the list is read.
 $node->pgbench(
 	'--no-vacuum --client=3 --transactions=' . scaled(60),
 	0,
 	[qr{failed transactions: 0 }],
 	[qr{^(pgbench: setting random seed.*)?$}],
-	'the view is read while indexes come and go',
+	'the list is read while indexes come and go',
 	{
-		'078_view' => 'SELECT count(*) FROM hnswc_indexes',
+		'078_list' => 'SELECT count(*) FROM hnswc_indexes()',
 		'078_change' => q{CREATE TABLE c_:client_id AS TABLE t LIMIT 20;
 			CREATE INDEX ON c_:client_id USING hnsw (v vector_l2_ops);
 			CREATE INDEX ON c_:client_id USING ivfflat (v vector_l2_ops);
@@ -80,21 +80,21 @@ $node->pgbench(
 			DROP TABLE c_:client_id;}
 	});
 
-# The view holds two locks at a time, so it needs no room in the table of locks.
+# The list holds two locks at a time, so it needs no room in the table of locks.
 my $partitions = 1000;
 sql(qq{CREATE TABLE parts (id int, v vector(8)) PARTITION BY LIST (id);
 	CREATE INDEX ON parts USING hnsw (v vector_l2_ops);
 	SELECT format('CREATE TABLE part_%s PARTITION OF parts FOR VALUES IN (%1\$s)', i),
 		format('INSERT INTO part_%s SELECT %1\$s, v FROM t LIMIT 3', i)
 	FROM generate_series(1, $partitions) i \\gexec});
-is( sql(q{BEGIN; SELECT count(*), sum(index_rows) FROM hnswc_indexes WHERE index::text ~ '^part';
+is( sql(q{BEGIN; SELECT count(*), sum(index_rows) FROM hnswc_indexes() WHERE index::text ~ '^part';
 		SELECT count(*) < 20 FROM pg_locks WHERE pid = pg_backend_pid()}),
 	"$partitions|" . 3 * $partitions . "\nt",
 	'many partitions');
 like(
-	errors('SET statement_timeout = 5; SELECT count(*) FROM hnswc_indexes'),
+	errors('SET statement_timeout = 5; SELECT count(*) FROM hnswc_indexes()'),
 	qr/canceling statement/,
-	'the view can be canceled');
+	'the list can be canceled');
 
 # Overwrite the last page of an index.
 my $path = $node->data_dir . '/' . sql(q{SELECT pg_relation_filepath('graph')});
@@ -104,7 +104,8 @@ seek($file, -8192, 2);
 print $file "\xFF" x 8192;
 close $file;
 $node->start;
-like(errors('TABLE hnswc_indexes'), qr/ERROR: .*(invalid page|is corrupted)/, 'corruption');
+like(errors('SELECT * FROM hnswc_indexes()'),
+	qr/ERROR: .*(invalid page|is corrupted)/, 'corruption');
 $node->stop;
 
 done_testing();
