@@ -464,7 +464,7 @@ extern void graph_select_use_matrices(GraphSelect *select);
  * A candidate is rejected if it is closer to a neighbor already chosen than to the new node, the
  * base: alpha * d(candidate, chosen) <= d(candidate, base). Ties reject, because otherwise equal
  * elements would link only to each other. Rejected candidates then fill up the list, nearest
- * first: to m / 2, or with metric->fill completely.
+ * first, if few were chosen or if metric->fill is set.
  *
  * `query` is the new node's vector. by_vectors says that the candidates' distances were computed
  * from unquantized vectors. If they were not, and quantized codes do not distinguish the nearest

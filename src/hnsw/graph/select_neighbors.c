@@ -13,9 +13,9 @@
  * not obey the triangle inequality: a long vector is nearer to every candidate than the base is,
  * and rejects nearly all of them. Distances of bit strings have few different values, and ties
  * reject. For both, the list is filled up with rejected candidates. For other metrics that would
- * slow down searches more than it improves recall, so it is filled only to m / 2. That matters near
- * a hub: a vector in the middle of the data, such as zero among unit vectors, also rejects nearly
- * all candidates.
+ * slow down searches more than it improves recall, so it is filled only if few were chosen. That
+ * happens near a hub: a vector in the middle of a group, such as the summary of a document's
+ * chunks, or zero among unit vectors. It also rejects nearly all candidates.
  */
 #include "postgres.h"
 
@@ -39,6 +39,12 @@
  */
 #define NEAR_DEVIATIONS 3
 #define MEDIAN_DEVIATIONS 8
+/*
+ * A list is filled up if pruning leaves fewer neighbors than this, or than m / 2. A hub leaves
+ * itself and a few far candidates. With m = 8 and a hub in each group, m / 2 alone gives recall
+ * 0.75, not 0.99.
+ */
+#define FEW_CHOSEN 8
 /*
  * Range of the number of candidates for which all pairwise distances are computed as a matrix. That
  * is faster than computing them on demand, although a selection needs only 33 % of the pairs. It
@@ -267,8 +273,8 @@ select_from(GraphSelect *select, const CodeQuery *base, const Candidate *candida
 		if (nchosen == limit && select->store->metric->alpha > 1)
 			select_far(select, candidates, i + 1, n, nkept, limit, chosen);
 	}
-	if (!select->store->metric->fill)
-		limit = Min(limit, select->store->m / 2);
+	if (!select->store->metric->fill && nchosen >= Max(select->store->m / 2, FEW_CHOSEN))
+		return nchosen;
 	for (int i = 0; i < nrejected && nchosen < limit; i++)
 		chosen[nchosen++] = select->rejected[i];
 	return nchosen;
