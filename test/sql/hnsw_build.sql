@@ -11,13 +11,13 @@ CREATE FUNCTION scaled(v vector, factor float8) RETURNS vector LANGUAGE sql IMMU
 
 -- Indexes 6,000 rows, and counts the rows that a search for their own vector does not find.
 CREATE FUNCTION built(vector_of_i text, definition text DEFAULT '(v vector_l2_ops)',
-	searches int DEFAULT 1000, OUT unreachable bigint, OUT are_found boolean) LANGUAGE plpgsql AS $$
+	OUT unreachable bigint, OUT are_found boolean) LANGUAGE plpgsql AS $$
 BEGIN
 	EXECUTE format('CREATE TABLE t AS SELECT floor(log(1.5, i))::int tenant, (%s)::vector(64) v
 		FROM generate_series(1, 6000) i', vector_of_i);
 	EXECUTE 'CREATE INDEX t_idx ON t USING hnsw ' || definition;
 	SELECT c.unreachable, c.details['found']::float >= 0.99 INTO unreachable, are_found
-		FROM hnswc_check('t_idx', false, searches) c;
+		FROM hnswc_check('t_idx') c;
 	DROP TABLE t;
 END $$;
 
@@ -29,8 +29,17 @@ SELECT * FROM built('scaled(l2_normalize(point_of(i)), sign(i - 1))');
 -- there are only three different distances
 SELECT * FROM built('SELECT array_agg((j IN (i % 32, 32 + i / 32 % 16, 48 + i / 512))::int)
 	FROM generate_series(0, 63) j', '(v vector_l2_ops) WITH (bits = 32)');
--- inner products of vectors whose lengths differ by a factor of 1,000; a sample is too imprecise
-SELECT * FROM built('scaled(point_of(i), 1000 ^ (i / 6000.0))', '(v vector_ip_ops)', 6000);
+-- Inner products of vectors whose lengths differ by a factor of 1,000. A sample is too imprecise,
+-- and so is a single index: with seven seeds, searches find 0.990 to 0.995.
+CREATE TABLE t AS SELECT scaled(point_of(i), 1000 ^ (i / 6000.0))::vector(64) v
+	FROM generate_series(1, 6000) i;
+CREATE INDEX t_0 ON t USING hnsw (v vector_ip_ops);
+SET hnswc.seed = 1;
+CREATE INDEX t_1 ON t USING hnsw (v vector_ip_ops);
+RESET hnswc.seed;
+SELECT sum(unreachable) AS unreachable, avg(details['found']::float) >= 0.99 AS are_found
+	FROM unnest('{t_0,t_1}'::regclass[]) i, hnswc_check(i, false, NULL);
+DROP TABLE t;
 -- tenants with 1 to 1,700 rows
 SELECT * FROM built('point_of(i / 10) + scaled(point_of(-i), 0.3)', '(tenant, v vector_l2_ops)');
 -- each step needs temporary files
