@@ -86,6 +86,13 @@ find_setting(const char *name)
 #define RELATION_OWNERCHECK(relid, role) pg_class_ownercheck(relid, role)
 #endif
 
+/* Checks a role's privileges on a schema, which has to exist. Returns an AclResult. */
+#if PG_VERSION_NUM >= 160000
+#define SCHEMA_ACLCHECK(schema, role, mode) object_aclcheck(NamespaceRelationId, schema, role, mode)
+#else
+#define SCHEMA_ACLCHECK(schema, role, mode) pg_namespace_aclcheck(schema, role, mode)
+#endif
+
 /* Maps the columns of one row type to those of another by name; an error if one is missing. */
 #if PG_VERSION_NUM >= 160000
 #define BUILD_ATTRMAP(to, from) build_attrmap_by_name(to, from, false)

@@ -36,6 +36,7 @@
 #include "utils/guc.h"
 #include "utils/lsyscache.h"
 #include "utils/memutils.h"
+#include "utils/plancache.h"
 #include "utils/typcache.h"
 
 /* Rows fetched at a time. */
@@ -66,11 +67,18 @@ typedef struct RecallState
 	FmgrInfo distance;
 	int limit; /* rows to search for: a query that is a row also finds itself */
 	SampleQuery *queries;
-	Size query_bytes; /* of their values and nearest rows */
 	SPIPlanPtr plan;
 	uint32 plan_nulls; /* bit i: the plan searches for rows with a null in key column i */
 	NearestRows found; /* by the last search */
 } RecallState;
+
+/* Returns the type that a query needs for a column of the index. */
+static Oid
+column_type(Relation index, int i)
+{
+	return i < element_column(index) ? TupleDescAttr(RelationGetDescr(index), i)->atttypid
+									 : index->rd_opcintype[i];
+}
 
 /*
  * Raises an error unless rows have the index's key columns and then a value to search for.
@@ -83,24 +91,20 @@ check_columns(Relation index, TupleDesc desc)
 	bool same = desc->natts == nkeys + 1;
 	StringInfoData types;
 
+	for (int i = 0; i <= nkeys && same; i++)
+		same =
+			!TupleDescAttr(desc, i)->attisdropped &&
+			IsBinaryCoercible(TupleDescAttr(desc, i)->atttypid, getBaseType(column_type(index, i)));
+	if (same)
+		return;
 	initStringInfo(&types);
 	for (int i = 0; i <= nkeys; i++)
-	{
-		Oid type = i < nkeys ? TupleDescAttr(RelationGetDescr(index), i)->atttypid
-							 : index->rd_opcintype[i];
-
-		appendStringInfo(&types, "%s%s", i > 0 ? ", " : "", format_type_be(type));
-		same = same && !TupleDescAttr(desc, i)->attisdropped &&
-			   IsBinaryCoercible(TupleDescAttr(desc, i)->atttypid, getBaseType(type));
-	}
-	if (!same)
-		ereport(ERROR,
-				(errcode(ERRCODE_DATATYPE_MISMATCH),
-				 errmsg("queries for index \"%s\" must have these types: %s",
-						RelationGetRelationName(index), types.data),
-				 errhint("For key columns or arrays of vectors, pass rows, as in ARRAY(SELECT "
-						 "ROW(tenant, embedding) FROM ...). Add casts if necessary.")));
-	pfree(types.data);
+		appendStringInfo(&types, "%s%s", i > 0 ? ", " : "", format_type_be(column_type(index, i)));
+	ereport(ERROR, (errcode(ERRCODE_DATATYPE_MISMATCH),
+					errmsg("queries for index \"%s\" must have these types: %s",
+						   RelationGetRelationName(index), types.data),
+					errhint("For key columns or arrays of vectors, pass rows, as in ARRAY(SELECT "
+							"ROW(tenant, embedding) FROM ...). Add casts if necessary.")));
 }
 
 /* Reads the values of a row.  Returns the hash of those of the key columns. */
@@ -118,26 +122,25 @@ read_values(RecallState *state, HeapTuple row, TupleDesc desc, Datum *values, bo
 	return probe.hash;
 }
 
-/* Adds a copy of a row to the queries, unless its vector is null. */
+/*
+ * Adds a copy of a row to the queries, unless its vector is null. The current context has them all.
+ */
 static void
 add_query(RecallState *state, HeapTuple row, TupleDesc desc)
 {
 	SampleQuery *query = &state->queries[state->sample->n];
-	Size nearest_bytes = state->limit * sizeof(double);
 
 	CHECK_FOR_INTERRUPTS();
 	check_columns(state->index, desc);
 	query->key = read_values(state, heap_copytuple(row), desc, query->values, query->isnull);
 	if (query->isnull[desc->natts - 1])
 		return;
-	state->query_bytes +=
-		nearest_bytes + heap_compute_data_size(desc, query->values, query->isnull);
-	if (state->query_bytes / 1024 > maintenance_work_mem)
+	if (MemoryContextMemAllocated(CurrentMemoryContext, false) / 1024 > maintenance_work_mem)
 		ereport(ERROR, (errcode(ERRCODE_CONFIGURATION_LIMIT_EXCEEDED),
-						errmsg("only %d queries fit in maintenance_work_mem (%d kB)",
-							   state->sample->n, maintenance_work_mem),
+						errmsg("the queries do not fit in maintenance_work_mem (%d kB)",
+							   maintenance_work_mem),
 						errhint("Use fewer queries or a smaller k, or raise the setting.")));
-	query->exact = (NearestRows){0, palloc(nearest_bytes)};
+	query->exact = (NearestRows){0, palloc(state->limit * sizeof(double))};
 	state->sample->n++;
 }
 
@@ -390,27 +393,18 @@ static void
 measure_beam_widths(RecallState *state)
 {
 	RecallSample *sample = state->sample;
-	ScanCounters saved_scan = last_scan;
 
 	set_option("hnswc.recall", "0");
 	set_option("enable_seqscan", "off");
 	set_option("enable_sort", "off");
 	set_option("enable_indexscan", "on");
-	PG_TRY();
-	{
-		hooks_use_only(RelationGetRelid(state->index));
-		/* the largest is measured twice, so that the pages are in memory when times count */
-		measure_beam_width(state, &sample->rows[sample->nrows - 1]);
-		for (int i = sample->nrows - 1; i >= 0; i--)
-			measure_beam_width(state, &sample->rows[i]);
-	}
-	PG_FINALLY();
-	{
-		hooks_use_only(InvalidOid);
-		settings_measure(InvalidOid, 0);
-		last_scan = saved_scan;
-	}
-	PG_END_TRY();
+	/* the cost of a disabled scan in a policy would have each search compiled */
+	set_option("jit", "off");
+	hooks_use_only(RelationGetRelid(state->index));
+	/* the largest is measured twice, so that the pages are in memory when times count */
+	measure_beam_width(state, &sample->rows[sample->nrows - 1]);
+	for (int i = sample->nrows - 1; i >= 0; i--)
+		measure_beam_width(state, &sample->rows[i]);
 }
 
 void
@@ -419,6 +413,7 @@ recall_measure(RecallSample *sample)
 	RecallState state = {.sample = sample,
 						 .index = sample->target.index,
 						 .limit = sample->k + (sample->queries == NULL)};
+	ScanCounters saved_scan = last_scan;
 	SavedUser saved_user;
 
 	SPI_connect();
@@ -433,9 +428,21 @@ recall_measure(RecallSample *sample)
 	if (sample->queries == NULL)
 		add_random_rows(&state);
 	set_option("enable_indexscan", "off");
-	find_exact(&state);
-	if (sample->n > 0 && sample->nrows > 0)
-		measure_beam_widths(&state);
+	PG_TRY();
+	{
+		find_exact(&state);
+		if (sample->n > 0 && sample->nrows > 0)
+			measure_beam_widths(&state);
+	}
+	PG_FINALLY();
+	{
+		hooks_use_only(InvalidOid);
+		settings_measure(InvalidOid, 0);
+		last_scan = saved_scan;
+		/* functions in policies or index expressions may have cached plans without their indexes */
+		ResetPlanCache();
+	}
+	PG_END_TRY();
 	target_resume_user(&saved_user);
 	SPI_finish();
 }

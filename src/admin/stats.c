@@ -218,7 +218,7 @@ own_method_of(HeapTuple class_tuple)
 	return name != NULL && kind_by_name(name) != NULL ? name : NULL;
 }
 
-/* The same by OID. Takes no lock, and returns NULL if the relation is gone. */
+/* Calls own_method_of() for an OID. Takes no lock, and returns NULL if the relation is gone. */
 static const char *
 own_method(Oid index)
 {

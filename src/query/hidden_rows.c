@@ -8,19 +8,25 @@
 
 #include "catalog/index.h"
 #include "catalog/partition.h"
+#include "catalog/pg_namespace.h"
+#include "compat.h"
 #include "miscadmin.h"
 #include "query/hidden_rows.h"
 #include "utils/acl.h"
 #include "utils/lsyscache.h"
 #include "utils/rls.h"
+#include "utils/syscache.h"
 
 /* Returns true if a query of this table returns all its rows to the current user. */
 static bool
 shows_all_rows(Oid table)
 {
+	Oid schema = get_rel_namespace(table);
 	bool is_dropped = false;
 
-	return pg_class_aclcheck_ext(table, GetUserId(), ACL_SELECT, &is_dropped) == ACLCHECK_OK &&
+	return SearchSysCacheExists1(NAMESPACEOID, ObjectIdGetDatum(schema)) &&
+		   SCHEMA_ACLCHECK(schema, GetUserId(), ACL_USAGE) == ACLCHECK_OK &&
+		   pg_class_aclcheck_ext(table, GetUserId(), ACL_SELECT, &is_dropped) == ACLCHECK_OK &&
 		   check_enable_rls(table, InvalidOid, true) != RLS_ENABLED;
 }
 

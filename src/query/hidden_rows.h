@@ -8,9 +8,10 @@
 
 /*
  * Returns false if the current user may read all rows of an index's table, directly or through a
- * partitioned table: the user has SELECT on it, and no row-level security applies. Otherwise a
- * policy, a view or a SECURITY DEFINER function may hide rows, and the result is true. If the index
- * has been dropped, returns false only for superusers. Takes no lock on the table.
+ * partitioned table: the user has SELECT on it and USAGE on its schema, and no row-level security
+ * applies. Otherwise a policy, a view or a SECURITY DEFINER function may hide rows, and the result
+ * is true. If the index has been dropped, returns false only for superusers. Takes no lock on the
+ * table.
  */
 extern bool hidden_rows_possible(Oid index);
 

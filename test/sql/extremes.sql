@@ -82,8 +82,8 @@ BEGIN
 		EXECUTE 'CREATE INDEX e_idx ON e USING ' || definition;
 		PERFORM hnswc_check('e_idx'::text::regclass, true, 10),
 		hnswc_stats('e_idx'::text::regclass);
-		lowest := least(lowest, recall) FROM hnswc_recall('e_idx'::text::regclass, 10, 20,
-			'SELECT v FROM e WHERE id % 25 = 0', '{400}');
+		lowest := least(lowest, recall) FROM hnswc_recall('e_idx'::text::regclass,
+			ARRAY(SELECT v FROM e WHERE id % 25 = 0), 10, '{400}');
 		DROP INDEX e_idx;
 	END LOOP;
 	RETURN lowest;

@@ -39,6 +39,11 @@ SAVEPOINT visitor;
 SET row_security = off;
 TABLE served;
 ROLLBACK TO visitor;
+CREATE SCHEMA private;
+ALTER TABLE notes DISABLE ROW LEVEL SECURITY;
+ALTER TABLE notes SET SCHEMA private;
+TABLE served;
+ROLLBACK TO visitor;
 -- monitoring roles and the owner
 GRANT pg_stat_scan_tables TO regress_visitor;
 TABLE served;
@@ -47,13 +52,26 @@ ALTER TABLE notes OWNER TO regress_visitor;
 TABLE served;
 ROLLBACK TO visitor;
 
+-- A measurement leaves no plan without indexes behind, for later requests of a pooled connection.
+CREATE TABLE members AS SELECT generate_series(1, 5000) AS id;
+CREATE INDEX members_id ON members (id);
+ANALYZE members;
+CREATE FUNCTION is_member() RETURNS bool STABLE SECURITY DEFINER LANGUAGE plpgsql
+	SET enable_bitmapscan = off AS 'BEGIN RETURN EXISTS (SELECT FROM members WHERE id = 7); END';
+ALTER POLICY half ON notes USING ((SELECT is_member()));
+SET ROLE regress_visitor;
+SELECT count(*) FROM hnswc_recall('notes_graph', ARRAY['[1,2]'::vector], beam_widths => '{40}');
+SELECT pg_stat_get_xact_numscans('members_id'::regclass) AS before \gset
+SELECT is_member(), pg_stat_get_xact_numscans('members_id'::regclass) - :before AS index_scans;
+ROLLBACK TO visitor;
+
 SET ROLE regress_visitor;
 SELECT recall, details FROM hnswc_recall('notes_graph', beam_widths => '{400}');
 SELECT hnswc_calibrate('notes_graph');
 SELECT hnswc_stats('notes_graph');
 -- arguments cannot claim unlimited memory
 SET maintenance_work_mem = '1MB';
-SELECT hnswc_recall('notes_graph', k => 1000, sample => 100000);
+SELECT hnswc_recall('notes_graph', k => 1000, sample => 200);
 SELECT hnswc_recall('notes_graph', array_fill('[1,2]'::vector, '{200}'), k => 1000);
 SELECT hnswc_recall('notes_graph', array_fill(NULL::vector, '{100001}'));
 ROLLBACK;
