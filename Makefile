@@ -5,16 +5,15 @@
 #   make uninstall           removes all files
 #
 #   make demo [KEEP=1]       searches words by meaning; KEEP=1 leaves the server running
-#   make test-quick          runs the style, SQL, isolation and C tests, in about two minutes
-#   make test                runs the tests in temporary clusters; installs missing Debian packages
-#   make test-long           runs longer random and crash tests, and tests without assertions
+#   make test                runs the main tests in temporary clusters; installs missing packages
+#   make test-all            runs each test once, including the clients and C under sanitizers
+#   make test-long           runs random tests longer, and fuzzers, valgrind and the benchmarks
 #   make test-endurance      runs an hour of load and kills, random queries and corrupted files
 #   make coverage            measures the line coverage of src/
 #   make test-extensions     runs searches beside TimescaleDB, pgbouncer and others, in a chroot
 #   make test-versions       runs the tests with PostgreSQL 15 to 19; for ARGS see test/README.md
 #   make test-packages       tests the packages, pgxn, the Dockerfile, pg_upgrade and the demo
 #   make installcheck        runs SQL, isolation and TAP tests in a running server with hnswc
-#   make test-installcheck   runs make install and make installcheck in a copy of the server
 #   make bench ARGS='...'    measures speed and recall; see bench/README.md
 #
 #   make deb                 builds Debian packages in dist/
@@ -185,24 +184,23 @@ dist:
 	git archive --format=zip --prefix=hnswc-$(EXTVERSION)/ -o dist/hnswc-$(EXTVERSION).zip HEAD
 	@echo "dist/hnswc-$(EXTVERSION).zip"
 
-.PHONY: help test-quick test test-long coverage test-extensions test-versions
-.PHONY: test-installcheck test-endurance test-packages demo bench
+.PHONY: help test test-all test-long coverage test-extensions test-versions
+.PHONY: test-endurance test-packages demo bench
 help:
 	@sed -n '3,/^$$/s/^# \{0,1\}//p' $(firstword $(MAKEFILE_LIST))
-test-quick:
-	@PG_CONFIG='$(PG_CONFIG)' test/run sql c-native isolation examples layers
 test:
 	@PG_CONFIG='$(PG_CONFIG)' test/run
-test-installcheck:
-	@PG_CONFIG='$(PG_CONFIG)' COPT= test/run installcheck
+test-all:
+	@PG_CONFIG='$(PG_CONFIG)' test/run all
 test-long:
-	@PG_CONFIG='$(PG_CONFIG)' COPT= test/run valgrind sql pinned clients python isolation examples
+	@PG_CONFIG='$(PG_CONFIG)' COPT= test/run valgrind python
+	@PG_CONFIG='$(PG_CONFIG)' test/tools/bench
 	@PG_CONFIG='$(PG_CONFIG)' HNSWC_SCALE=$(or $(HNSWC_SCALE),5) \
-		HNSWC_SEED=$(or $(HNSWC_SEED),$$(date +%s)) test/run neon avx512 c fuzz tap
+		HNSWC_SEED=$(or $(HNSWC_SEED),$$(date +%s)) test/run fuzz random
 test-endurance:
 	@PG_CONFIG='$(PG_CONFIG)' test/tools/endurance $(MINUTES)
 coverage:
-	@PG_CONFIG='$(PG_CONFIG)' test/tools/coverage
+	@PG_CONFIG='$(PG_CONFIG)' test/tools/coverage $(ARGS)
 test-extensions:
 	@test/tools/extensions
 test-versions:

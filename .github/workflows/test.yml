@@ -1,60 +1,80 @@
-# Checks the formatting, and runs the tests on x86-64 and on native arm64.
-# test/README.md describes the targets.
+# Runs a few tests for each push, and all others each night. test/README.md describes the commands.
 name: test
 
 on:
   push:
     branches: [main]
   pull_request:
+  schedule:
+    - cron: "17 2 * * *"
+  workflow_dispatch:
 
 permissions:
   contents: read
 
 concurrency:
-  group: ${{ github.workflow }}-${{ github.ref }}
+  group: ${{ github.workflow }}-${{ github.event_name }}-${{ github.ref }}
   cancel-in-progress: true
 
 jobs:
-  # Other versions of clang-format give other results, so this uses that of Debian 12.
-  format:
-    runs-on: ubuntu-24.04
-    timeout-minutes: 10
-    container:
-      image: debian:12
-    steps:
-      - run: apt-get update && apt-get install -y --no-install-recommends ca-certificates git
-      - uses: actions/checkout@v4
-      - run: test/tools/deps style
-      - run: test/tools/format
-
-  test:
-    name: ${{ matrix.target }} (${{ matrix.runner }})
-    runs-on: ${{ matrix.runner }}
-    timeout-minutes: 120
+  push:
     strategy:
       fail-fast: false
       matrix:
-        runner: [ubuntu-24.04, ubuntu-24.04-arm]
-        target:
-          - test
-          - test-installcheck
-          - test-versions ARGS='15 release assertions sanitizers'
-          - test-versions ARGS='16 release assertions sanitizers'
-          - test-versions ARGS='17 release assertions sanitizers'
-          - test-versions ARGS='18 release assertions sanitizers'
-          - test-versions ARGS='19 release assertions sanitizers'
-          - test-versions ARGS='18-cassert'
-          - test-versions ARGS='18 pgvector'
-    # The tests install Debian's packages. The chroot of PostgreSQL 19 needs privileges, and
-    # directories outside the container's overlay file system. Crash tests need an init process.
-    container:
-      image: debian:12
-      options: --privileged --init --shm-size 2g
-      volumes: ["tmp:/tmp", "var-tmp:/var/tmp"]
+        include:
+          - runner: ubuntu-24.04
+            command: test/tools/deps style && test/tools/format && make test-all
+          - runner: ubuntu-24.04-arm
+            command: make test
+          - runner: ubuntu-24.04
+            command: make test-versions ARGS='18 release installcheck pinned pgvector'
+    uses: ./.github/workflows/debian.yml
+    with:
+      runner: ${{ matrix.runner }}
+      command: ${{ matrix.command }}
+      logs: logs-push-${{ strategy.job-index }}
+
+  macos:
+    runs-on: macos-15
+    timeout-minutes: 30
     steps:
-      - run: apt-get update && apt-get install -y --no-install-recommends ca-certificates git make
       - uses: actions/checkout@v4
-      - uses: mamba-org/setup-micromamba@v2
+      - run: |
+          brew install postgresql@18
+          echo "$(brew --prefix postgresql@18)/bin" >>"$GITHUB_PATH"
+      - run: make -j3 && make install
+      - run: |
+          initdb -D "$RUNNER_TEMP/data" -E UTF8 --locale=C
+          pg_ctl -D "$RUNNER_TEMP/data" -l server.log -o '-c autovacuum=off' start
+      # the SQL and isolation tests
+      - run: make installcheck TAP_TESTS=
+      - uses: actions/upload-artifact@v4
+        if: failure()
         with:
-          init-shell: none
-      - run: make ${{ matrix.target }}
+          name: logs-macos
+          path: |
+            server.log
+            regression.diffs
+
+  nightly:
+    if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
+    strategy:
+      fail-fast: false
+      matrix:
+        runner: [ubuntu-24.04]
+        command:
+          - test/run neon avx512 && make test-long
+          - make test-versions ARGS='15 16'
+          - make test-versions ARGS='17 19'
+          - make test-versions ARGS='18 sanitizers'
+          - make test-versions ARGS='18-cassert'
+          - make test-packages
+          - make test-endurance
+        include:
+          - runner: ubuntu-24.04-arm
+            command: make test-all
+    uses: ./.github/workflows/debian.yml
+    with:
+      runner: ${{ matrix.runner }}
+      command: ${{ matrix.command }}
+      logs: logs-nightly-${{ strategy.job-index }}
