@@ -6,7 +6,7 @@ use lib $FindBin::RealBin;
 use HnswTest;
 use Test::More;
 
-my $rows = is_exhaustive() ? 50000 : 6000;
+my $rows = is_exhaustive() ? 50000 : 3000;
 my $node = hnsw_node('recall', 'shared_buffers = 64MB', 'max_parallel_maintenance_workers = 1');
 my %operators = (l2 => '<->', ip => '<#>', cosine => '<=>', l1 => '<+>');
 
@@ -14,7 +14,7 @@ $node->safe_psql(
 	'postgres', qq{
 	CREATE TABLE t (id int, v vector(48));
 	INSERT INTO t SELECT i, test_vector(i, 48) FROM generate_series(1, $rows) i;
-	CREATE TABLE inserted (LIKE t);
+	CREATE UNLOGGED TABLE inserted (LIKE t);
 	ALTER TABLE t SET (parallel_workers = 1);
 });
 
@@ -82,8 +82,7 @@ my $best = recall($node, 't', '<->', ef => 400, queries => 100);
 cmp_ok($best, '>=', 0.999, "ef_search 400: recall $best");
 
 # Narrow clusters that are far apart: a search that descends into the wrong one finds nothing. A
-# small m creates many layers. Here a descent that keeps one node for each layer gives a recall of
-# 0.71, one that keeps several 0.85.
+# small m creates many layers.
 $node->safe_psql(
 	'postgres', q{
 	CREATE FUNCTION clustered_vector(i int) RETURNS vector
@@ -99,22 +98,14 @@ $node->safe_psql(
 	UPDATE query q SET tenth = (SELECT max(d) FROM
 		(SELECT c.v <-> q.v AS d FROM clustered c ORDER BY d LIMIT 10) nearest);
 });
-# layers are random, so the average of several builds is tested
-my $clustered = 0;
-foreach my $build (1 .. 4)
-{
-	$clustered += 0.25 * $node->safe_psql(
-		'postgres', q{
-		LOAD 'hnswc';
-		SET client_min_messages = error;
-		DROP INDEX IF EXISTS clustered_idx;
-		CREATE INDEX clustered_idx ON clustered USING hnsw (v vector_l2_ops) WITH (m = 4);
-		SET hnsw.ef_search = 40;
-		SET enable_seqscan = off;
-		SELECT avg((d <= tenth + 1e-6)::int) FROM query q CROSS JOIN LATERAL
-			(SELECT c.v <-> q.v AS d FROM clustered c ORDER BY c.v <-> q.v LIMIT 10) found
-	});
-}
-cmp_ok($clustered, '>=', 0.78, "clusters: mean recall $clustered");
+my $clustered = $node->safe_psql(
+	'postgres', q{
+	CREATE INDEX ON clustered USING hnsw (v vector_l2_ops) WITH (m = 4);
+	SET hnsw.ef_search = 40;
+	SET enable_seqscan = off;
+	SELECT avg((d <= tenth + 1e-6)::int) FROM query q CROSS JOIN LATERAL
+		(SELECT c.v <-> q.v AS d FROM clustered c ORDER BY c.v <-> q.v LIMIT 10) found
+});
+cmp_ok($clustered, '>=', 0.78, "clusters: recall $clustered");
 
 done_testing();

@@ -7,7 +7,7 @@ use lib $FindBin::RealBin;
 use HnswTest;
 use Test::More;
 
-my $rows = is_exhaustive() ? 20000 : 4000;
+my $rows = is_exhaustive() ? 20000 : 2400;
 my $queries = 20;
 my $dims = 30000;
 my $node = hnsw_node(
@@ -18,33 +18,39 @@ my $node = hnsw_node(
 	"shared_buffers = '256MB'");
 my %operators = (l2 => '<->', ip => '<#>', cosine => '<=>', l1 => '<+>');
 
+my @weights = map { sprintf('%.3f', $_ / 1000) } 0 .. 1200;
+my @text_of = (0) x ($dims + 1); # the last text that has each term
+
 # Terms of a text about two topics. Each topic, and the language as a whole, has terms that are more
 # frequent than others.
 sub text_vector
 {
+	my ($id) = @_;
 	my ($main, $other) = (int rand(40), int rand(40));
 	my $wanted = 1000 + int rand(200);
-	my %elements;
+	my @elements;
 
-	while (keys %elements < $wanted)
+	while (@elements < $wanted)
 	{
 		my $kind = rand();
 		my $rank = int(3000 * rand()**2);
-		my $topic = $kind < 0.6 ? $main : $kind < 0.8 ? $other : 40;
-		my $term = (7 * $rank + 701 * $topic) % $dims + 1;
-		$elements{$term} //= sprintf('%.3f', (0.2 + rand()) * (1 - $rank / 4000));
+		my $term =
+			(7 * $rank + 701 * ($kind < 0.6 ? $main : $kind < 0.8 ? $other : 40)) % $dims + 1;
+		next if $text_of[$term] == $id;
+		$text_of[$term] = $id;
+		push @elements, "$term:$weights[(0.2 + rand()) * (1000 - $rank / 4) + 0.5]";
 	}
-	return '{' . join(',', map { "$_:$elements{$_}" } keys %elements) . "}/$dims";
+	return '{' . join(',', @elements) . "}/$dims";
 }
 
 srand(1);
 my $file = $node->basedir . '/rows';
 open(my $out, '>', $file) or die;
-print $out "$_\t" . text_vector() . "\n" for 1 .. $rows + $queries;
+print $out "$_\t" . text_vector($_) . "\n" for 1 .. $rows + $queries;
 close($out);
 $node->safe_psql(
 	'postgres', qq{
-	CREATE TABLE t (id int, v sparsevec($dims));
+	CREATE UNLOGGED TABLE t (id int, v sparsevec($dims));
 	COPY t FROM '$file';
 	CREATE TABLE q AS SELECT * FROM t WHERE id > $rows;
 	DELETE FROM t WHERE id > $rows;

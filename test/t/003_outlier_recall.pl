@@ -19,7 +19,7 @@ my $node = hnsw_node(
 	'far_away',
 	'shared_buffers = 64MB',
 	'max_parallel_maintenance_workers = 1',
-	'parallel_setup_cost = 0');
+	'max_parallel_workers_per_gather = 0');
 
 my %operators = (l2 => '<->', ip => '<#>', cosine => '<=>', l1 => '<+>');
 # For each kind, the outlier i made from an ordinary vector v.
@@ -30,10 +30,8 @@ my @kinds = (
 	[ '3e38, mixed signs', "l2_normalize(v) * test_constant(3e38)" ],
 	[ '3e38 in one dimension', 'test_one(i, 3e38) + v' ],
 	[ '1e7 in one dimension', 'test_one(i, 1e7) + v' ],);
-my @options = (
-	'bits = 4', 'bits = 8', 'bits = 32',
-	'bits = 4, rerank = index',
-	'bits = 8, rerank = table');
+my @options =
+	('bits = 4', 'bits = 8', 'bits = 32', 'bits = 4, rerank = index', 'bits = 8, rerank = table');
 my @ways = ('serial build', 'parallel build', 'inserted later', 'into an empty index');
 
 $node->safe_psql(

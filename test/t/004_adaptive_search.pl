@@ -20,16 +20,20 @@ $node->safe_psql(
 				ELSE 0.8 * (hashint4(i) * sin(j)::float8 + hashint4(-i) * cos(2 * j)::float8)
 			END) / 2 ^ 31)::real ORDER BY j)::vector) FROM generate_series(1, 32) j
 	$$;
-	CREATE TABLE t (id int, v vector(32));
+	CREATE UNLOGGED TABLE t (id int, v vector(32));
 	INSERT INTO t SELECT i, mixed_vector(i) FROM generate_series(1, 15000) i;
 	CREATE TABLE query AS SELECT mixed_vector(i) AS v, NULL::float8 AS tenth
 		FROM generate_series(1000000, 1000299) i;
-	CREATE FUNCTION set_truth(op text, rank int) RETURNS void LANGUAGE plpgsql AS $$
+	-- For such vectors, all distances but L1 have the same nearest rows.
+	CREATE TABLE near AS SELECT q.v AS q, n.v
+		FROM query q, LATERAL (SELECT v FROM t ORDER BY t.v <-> q.v LIMIT 100) n;
+	CREATE INDEX ON near (q);
+	CREATE FUNCTION set_truth(op text, rank int, among text DEFAULT 'near WHERE near.q = query.v')
+	RETURNS void LANGUAGE plpgsql SET enable_indexscan = off AS $$
 	BEGIN
-		PERFORM set_config('enable_indexscan', 'off', true);
-		EXECUTE format('UPDATE query q SET tenth =
-			(SELECT max(d) FROM (SELECT t.v %s q.v AS d FROM t ORDER BY d LIMIT %s) nearest)',
-				op, rank);
+		EXECUTE format('UPDATE query SET tenth =
+			(SELECT max(d) FROM (SELECT v %s query.v AS d FROM %s ORDER BY d LIMIT %s) nearest)',
+				op, among, rank);
 	END $$;
 });
 
@@ -43,11 +47,10 @@ sub effort
 			SET hnswc.adaptive_search = $adaptive;";
 	my $found = "query q CROSS JOIN LATERAL (SELECT t.v $operator q.v AS d FROM t
 			ORDER BY t.v $operator q.v LIMIT $rank) f";
-	my $recall =
-		$node->safe_psql('postgres', "$settings SELECT avg((d <= tenth + 1e-6)::int) FROM $found");
-	my $plan = $node->safe_psql('postgres',
-		"$settings EXPLAIN (ANALYZE, BUFFERS, COSTS OFF, TIMING OFF) SELECT count(d) FROM $found");
-	my ($hits) = $plan =~ /shared hit=(\d+)/;
+	my ($hits, $recall) = $node->safe_psql(
+		'postgres', "$settings EXPLAIN (ANALYZE, BUFFERS, COSTS OFF, TIMING OFF)
+			CREATE TEMP TABLE recall AS SELECT avg((d <= tenth + 1e-6)::int) FROM $found;
+		TABLE recall") =~ /shared hit=(\d+).*\n(\S+)\z/s;
 	return ($recall, $hits);
 }
 
@@ -95,9 +98,10 @@ sub compare
 foreach (@operators)
 {
 	my ($metric, $operator) = @$_;
+	my $among = $metric eq 'l1' ? ", 't'" : '';
 	$node->safe_psql(
 		'postgres',
-		"SELECT set_truth('$operator', 10);
+		"SELECT set_truth('$operator', 10$among);
 			CREATE INDEX t_idx ON t USING hnsw (v vector_${metric}_ops) WITH (m = 6)"
 	);
 	compare("$metric, ef_search 20", $operator, 20);
@@ -266,7 +270,7 @@ is( $node->safe_psql(
 }),
 	10,
 	'most rows deleted');
-$node->safe_psql('postgres', 'VACUUM t; SELECT set_truth(\'<->\', 10)');
+$node->safe_psql('postgres', q{VACUUM t; SELECT set_truth('<->', 10, 't')});
 my ($fixed) = effort('<->', 'off', 40);
 my ($adaptive) = effort('<->', 'on', 40);
 cmp_ok($adaptive, '>', $fixed, "deleted and vacuumed: recall $adaptive, with a fixed size $fixed");

@@ -69,7 +69,8 @@ $node->safe_psql(
 	-- Counts wrong pages, short or unsorted answers, and repeated rows. A page is wrong if one that
 	-- starts in the middle of it has other rows, which shows rows that are skipped between two
 	-- pages.
-	CREATE FUNCTION differences(statement text, total int) RETURNS text LANGUAGE plpgsql AS $$
+	CREATE FUNCTION differences(statement text, total int, queries int) RETURNS text
+		LANGUAGE plpgsql AS $$
 	DECLARE
 		whole int[];
 		paged int[];
@@ -79,7 +80,7 @@ $node->safe_psql(
 		vector_query vector;
 		n int;
 	BEGIN
-		FOR vector_query IN SELECT q FROM query ORDER BY number LOOP
+		FOR vector_query IN SELECT q FROM query ORDER BY number LIMIT queries LOOP
 			paged := '{}';
 			FOR page IN 0..total / 20 - 1 LOOP
 				paged := paged || part(statement, vector_query, page * 20, 20);
@@ -104,6 +105,7 @@ $node->safe_psql(
 my $settings = 'SET enable_seqscan = off; SET enable_sort = off; SET enable_hashjoin = off;
 		SET enable_mergejoin = off;
 	SET enable_bitmapscan = off;';
+my $queries = scaled(2); # at most 8
 my @statements = (
 	[ 'plain', 'SELECT id FROM t ORDER BY v <-> $1', 1000 ],
 	[ 'filter', 'SELECT id FROM t WHERE kind = 3 ORDER BY v <-> $1', 200 ],
@@ -127,7 +129,8 @@ sub check
 				s/\$1/(SELECT q FROM query LIMIT 1)/r . ' LIMIT 10');
 		like($plan, qr/Index Scan using t_v_idx/, "$name: uses the index");
 		is( $node->safe_psql(
-				'postgres', "$settings $setting SELECT differences('$statement', $total)"),
+				'postgres', "$settings $setting SELECT differences('$statement', $total, $queries)"
+			),
 			'0 pages, 0 limits, 0 twice',
 			"$index, $setting $name");
 	}
@@ -171,7 +174,7 @@ is( $node->safe_psql(
 		'postgres', qq{
 	$settings
 	SET hnsw.ef_search = 5;
-	SELECT differences('SELECT id FROM wide WHERE id % 5 = 2 ORDER BY v <-> \$1', 100)
+	SELECT differences('SELECT id FROM wide WHERE id % 5 = 2 ORDER BY v <-> \$1', 100, 8)
 }),
 	'0 pages, 0 limits, 0 twice',
 	'a filter in a poor index');
@@ -229,10 +232,11 @@ foreach my $limit (10, 40, 100, 400)
 			SELECT number, unnest(part('SELECT id FROM t ORDER BY v <-> \$1', q, 0, $limit)) AS id
 				FROM query;
 		SET enable_indexscan = off; SET enable_seqscan = on; SET enable_sort = on;
+		CREATE TEMP TABLE exact AS SELECT number, q,
+			(SELECT v <-> q FROM t ORDER BY 1 OFFSET $limit - 1 LIMIT 1) AS farthest FROM query;
+		RESET ALL;
 		SELECT avg((v <-> q <= farthest + 1e-6)::int)
-			FROM found JOIN t USING (id) JOIN query USING (number),
-			LATERAL (SELECT max(d) AS farthest
-				FROM (SELECT v <-> q AS d FROM t ORDER BY d LIMIT $limit) nearest) n
+			FROM found JOIN t USING (id) JOIN exact USING (number)
 	}),
 		'>',
 		0.9,

@@ -35,6 +35,8 @@ sub try_index
 
 	$node->safe_psql(
 		'postgres', qq{
+		SET client_min_messages = warning;
+		DROP TABLE IF EXISTS t;
 		CREATE TABLE t AS SELECT * FROM source WHERE id <= $built;
 		CREATE INDEX t_idx ON t USING ivfflat (v $opclass) $with});
 	$sound->('built') if $built >= 100;
@@ -42,7 +44,6 @@ sub try_index
 	$sound->('grown');
 	$node->safe_psql('postgres', 'DELETE FROM t WHERE id % 6 > 0; VACUUM t');
 	$sound->('shrunk');
-	$node->safe_psql('postgres', 'DROP TABLE t');
 	return;
 }
 
@@ -168,6 +169,7 @@ sub is_as_new
 make_source('vector(128)', 6000, 'wide_vector(i, 128)');
 $node->safe_psql(
 	'postgres', q{
+	DROP TABLE t;
 	CREATE TABLE t AS SELECT * FROM source;
 	CREATE INDEX ON t (id);
 	CREATE INDEX t_idx ON t USING ivfflat (v) WITH (bits = 0.25);
@@ -197,25 +199,26 @@ is_as_new('created empty, before VACUUM');
 ### VACUUM merges short leaves
 
 # The rows drift, and one in 1,000 is kept. So merges of nearly empty leaves give a short one.
+make_source('vector(8)', 2000, 'test_vector(i, 8)');
 $node->safe_psql(
 	'postgres', q{
 	DROP TABLE t;
-	CREATE TABLE t (id int, v vector(8));
+	CREATE UNLOGGED TABLE t (id int, v vector(8));
 	CREATE INDEX t_idx ON t USING ivfflat (v)});
 $node->safe_psql(
 	'postgres',
 	join '',
 	map {
-		qq{INSERT INTO t SELECT i, test_vector(i, 8) + array_fill(i / 1000.0, '{8}')::vector
-			FROM generate_series($_ * 5000, $_ * 5000 + 4999) i;
-		DELETE FROM t WHERE id < $_ * 5000 AND id % 1000 <> 0;
+		qq{INSERT INTO t SELECT i, v + array_fill(i / 1000::real, '{8}')::vector
+			FROM (SELECT $_ * 2000 + id - 1 AS i, v FROM source) s;
+		DELETE FROM t WHERE id < $_ * 2000 AND id % 1000 <> 0;
 		VACUUM t;}
 	} 0 .. 29);
 is_sound($node, 't', 'a sliding window');
 my $aged = leaves_of($node, 't');
 $node->safe_psql('postgres', 'REINDEX INDEX t_idx');
-cmp_ok($aged, '<=', 1.3 * leaves_of($node, 't'),
-	'a sliding window leaves no trail of short leaves');
+my $new = leaves_of($node, 't');
+cmp_ok($aged, '<=', 1.3 * $new, "a sliding window leaves no trail: $aged leaves, rebuilt $new");
 
 $node->safe_psql(
 	'postgres', q{

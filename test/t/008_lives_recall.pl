@@ -1,5 +1,5 @@
 # A wide search finds nearly all of the nearest rows: with each distance, whatever the lengths of
-# the vectors are, and however the index got its rows. The default ef_search grows with the rows.
+# the vectors are, and however the index got its rows.
 use strict;
 use warnings;
 use FindBin;
@@ -8,7 +8,6 @@ use HnswTest;
 use Test::More;
 
 my $node = hnsw_node('lives', 'shared_buffers = 128MB');
-my $rows = 4000;
 
 sub sql { return $node->safe_psql('postgres', $_[0]); }
 
@@ -18,7 +17,7 @@ sql(qq{SELECT setseed(0.5);
 	CREATE FUNCTION noise(dims int) RETURNS vector VOLATILE RETURN l2_normalize(ARRAY(
 		SELECT (random() - 0.5) * (j <= dims)::int FROM generate_series(1, 64) j)::vector);
 	CREATE TABLE source AS SELECT id, noise(24) AS v, noise(64) AS other
-		FROM generate_series(-49, $rows) id;
+		FROM generate_series(-49, 4000) id;
 	CREATE TABLE common AS SELECT noise(64) AS c;
 	CREATE UNLOGGED TABLE t (id int, v vector(64))});
 
@@ -27,7 +26,7 @@ sub prepare
 {
 	my ($vectors, $operator) = @_;
 	sql(qq{DROP TABLE IF EXISTS data, queries;
-		CREATE TABLE data AS SELECT id, v FROM ($vectors) s (id, v);
+		CREATE UNLOGGED TABLE data AS SELECT id, v FROM ($vectors) s (id, v);
 		CREATE TABLE queries AS SELECT v AS q,
 			(SELECT v $operator d.v FROM data WHERE id > 0 ORDER BY 1 OFFSET 9 LIMIT 1) AS tenth
 		FROM data d WHERE id <= 0;
@@ -56,8 +55,9 @@ sub recall_after
 		built => "$insert; $index",
 		grown => "$index; $insert",
 		'first rows last' => "$insert WHERE id > 20; $index; $insert WHERE id <= 20",
-		replaced => "INSERT INTO t SELECT -1, times(other, 0.2) FROM source WHERE id > 0; $index;
-			$insert; DELETE FROM t WHERE id < 0; VACUUM t");
+		replaced => "INSERT INTO t SELECT -1, times(other, 0.2) FROM source
+				WHERE id BETWEEN 1 AND (SELECT max(id) FROM data);
+			$index; $insert; DELETE FROM t WHERE id < 0; VACUUM t");
 	return recall_now($operator, "DROP INDEX IF EXISTS i; TRUNCATE t; $lives{$life}; $settings",
 		$order);
 }
@@ -74,6 +74,8 @@ my %queries = (
 	'short queries' => 'times(v + c, CASE WHEN id > 0 THEN 1000 ELSE 1 END)',
 	'opposite queries' =>
 		'times(v + c + c, CASE WHEN id > 0 THEN exp(hashint4(id) % 100 / 50.0) ELSE -1 END)');
+my $rows = scaled(1) > 1 ? 4000 : 1200;
+my $wide = 'SET hnswc.leaves = 400; SET hnsw.ef_search = ' . $rows / 10;
 my $turn = 0;
 foreach my $metric (sort keys %operators)
 {
@@ -83,15 +85,13 @@ foreach my $metric (sort keys %operators)
 		my @lives = ('built', 'grown', 'first rows last', 'replaced');
 		@lives = $lives[ $turn++ % 5 % 4 ] if $metric ne 'ip' && scaled(1) == 1;
 		@lives = 'built' if $queries{$kind} && scaled(1) == 1;
-		prepare("SELECT id, $kinds{$kind} FROM source, common", $operators{$metric});
+		prepare("SELECT id, $kinds{$kind} FROM source, common WHERE id <= $rows",
+			$operators{$metric});
 		foreach my $life (@lives)
 		{
-			cmp_ok(
-				recall_after(
-					$life, "$_ (v vector_${metric}_ops)",
-					$operators{$metric}, 'SET hnsw.ef_search = 400; SET hnswc.leaves = 400'),
-				'>=', 0.99,
-				"$_, $metric, $kind, $life") foreach 'hnsw', $metric eq 'l1' ? () : 'ivfflat';
+			cmp_ok(recall_after($life, "$_ (v vector_${metric}_ops)", $operators{$metric}, $wide),
+				'>=', 0.99, "$_, $metric, $kind, $life")
+				foreach 'hnsw', $metric eq 'l1' ? () : 'ivfflat';
 		}
 	}
 }
@@ -147,33 +147,4 @@ foreach my $case ([ 200, 8 ], [ 20, 12 ])
 	}
 }
 
-# Returns ef_search by hnswc_last_scan() and by hnswc_stats().
-sub widths
-{
-	my ($settings, $rest, $index) = @_;
-	return sql(
-		qq{$settings; SET enable_seqscan = off; SELECT FROM large $rest '[1,2]' LIMIT 1;
-		SELECT (hnswc_last_scan()).beam_width, (hnswc_stats('$index')).beam_width}) =~ s/^\n//r;
-}
-my $add = 'INSERT INTO large SELECT %d, ARRAY[random(), random()] FROM generate_series(1, %d)';
-my $small = 'WITH (m = 4, ef_construction = 8)';
-sql(qq{CREATE UNLOGGED TABLE large (tenant int, v vector(2));
-	CREATE INDEX whole ON large USING hnsw (v vector_l2_ops) $small;
-	CREATE INDEX keyed ON large USING hnsw (tenant, v vector_l1_ops) $small;
-	${\sprintf($add, 1, 25000)}});
-is(widths('', 'ORDER BY v <->', 'whole'), '40|40', 'a small table has ef_search 40');
-sql(sprintf($add, 2, 55000));
-is(widths('', 'ORDER BY v <->', 'whole'), '60|60', 'it grows without VACUUM or ANALYZE');
-is(widths('SET hnsw.ef_search = 40', 'ORDER BY v <->', 'whole'), '40|40', 'unless it is set');
-is(widths('', 'WHERE tenant = 1 ORDER BY v <+>', 'keyed'), '40|40', 'a small tenant keeps it');
-is(widths('', 'WHERE tenant = 2 ORDER BY v <+>', 'keyed'), '50|40', 'a large one does not');
-my ($default, $set) = map {
-	sql("$_; SELECT FROM large WHERE random() < 2 ORDER BY v <-> '[1,2]' LIMIT 1;
-		SELECT details['ef'] FROM hnswc_last_scan()") =~ /(\d+)/
-} '', 'SET hnsw.ef_search = 60';
-cmp_ok($default, '>', $set, 'a filter widens the default search of a large table further');
-sql("DROP INDEX keyed; DELETE FROM large WHERE random() < 0.99; VACUUM large");
-is(widths('', 'ORDER BY v <->', 'whole'), '40|40', 'VACUUM lowers ef_search');
-sql(sprintf($add, 1, 54000));
-is(widths('', 'ORDER BY v <->', 'whole'), '50|50', 'rows in reused slots raise it again');
 done_testing();

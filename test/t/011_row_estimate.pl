@@ -178,4 +178,41 @@ is( sql(q{SELECT id FROM t WHERE id % 2 = 0 ORDER BY v <-> array_fill(0.4, '{24}
 	'keyed|60',
 	'a small key');
 
+# Returns ef_search by hnswc_last_scan() and by hnswc_stats().
+sub widths
+{
+	my ($settings, $rest, $index) = @_;
+	return sql(
+		qq{$settings; SELECT FROM large $rest '[1,2]' LIMIT 1;
+		SELECT (hnswc_last_scan()).beam_width, (hnswc_stats('$index')).beam_width}) =~ s/^\n//r;
+}
+
+# ef_search becomes 50 at about 46,800 rows. The indexes and their first key claim a few less.
+my $add = 'INSERT INTO large SELECT %d, ARRAY[random(), random()] FROM generate_series(1, %d)';
+my $small = 'WITH (m = 4, ef_construction = 8)';
+sql(qq{CREATE TABLE large (tenant int, v vector(2)); ${\sprintf($add, 1, 500)};
+	CREATE INDEX whole ON large USING hnsw (v vector_l2_ops) $small;
+	CREATE INDEX tenants ON large USING hnsw (tenant, v vector_l1_ops) $small});
+claim_rows(46500, 'whole', 'tenants');
+my $file = file_of('tenants');
+my ($key) = $file->nodes(HnswPages::KEY, HnswPages::LIVE);
+$file->at($file->slot_offset($key) + 16, 'L', 46500); # KeySlot.count
+$node->stop;
+$file->write;
+$node->start;
+
+is(widths('', 'ORDER BY v <->', 'whole'), '40|40', 'a small table has ef_search 40');
+sql(sprintf($add, $_, 1200)) foreach 1, 2;
+is(widths('', 'ORDER BY v <->', 'whole'), '50|50', 'it grows without VACUUM or ANALYZE');
+is(widths('SET hnsw.ef_search = 40', 'ORDER BY v <->', 'whole'), '40|40', 'unless it is set');
+is(widths('', 'WHERE tenant = 2 ORDER BY v <+>', 'tenants'), '40|40', 'a small tenant keeps it');
+is(widths('', 'WHERE tenant = 1 ORDER BY v <+>', 'tenants'), '50|40', 'a large one does not');
+my ($default, $set) = map {
+	sql("$_; SELECT FROM large WHERE random() < 2 ORDER BY v <-> '[1,2]' LIMIT 1;
+		SELECT details['ef'] FROM hnswc_last_scan()") =~ /(\d+)/
+} '', 'SET hnsw.ef_search = 50';
+cmp_ok($default, '>', $set, "a filter widens the default search further: $default, not $set");
+sql('DELETE FROM large WHERE tenant = 2; VACUUM large');
+is(widths('', 'ORDER BY v <->', 'whole'), '40|40', 'VACUUM lowers ef_search');
+
 done_testing();

@@ -61,10 +61,10 @@ check_recall(
 check_recall('random vectors', vector => 'point(i)', rows => 8000, recall => 0.84);
 
 # The rows with the best scores are not the nearest, so a narrow search would miss more of them.
-my $best = 'ARRAY(SELECT id FROM t ORDER BY (v <-> point(-i)) + (id < 4000)::int / 100.0 LIMIT 10)';
+my $best = 'ARRAY(SELECT id FROM t ORDER BY (v <-> q) + (id < 4000)::int / 100.0 LIMIT 10)';
 my $recall = sql(
 	qq{ANALYZE t; SET enable_indexscan = off;
-	CREATE TABLE exact AS SELECT i, $best AS ids FROM generate_series(1, 50) i;
+	CREATE TABLE exact AS SELECT q, $best AS ids FROM generate_series(1, 50) i, point(-i) q;
 	RESET enable_indexscan; SET enable_seqscan = off; SET hnsw.ef_search = 10;
 	SELECT round(avg((id = ANY (ids))::int), 3) FROM exact, unnest($best) id});
 cmp_ok($recall, '>=', 0.96, "a small boost: recall $recall");

@@ -11,6 +11,8 @@ my $node = hnsw_node('ivfflat_recall', 'shared_buffers = 128MB', 'enable_seqscan
 
 sub sql { return $node->safe_psql('postgres', $_[0]); }
 
+sql('CREATE TABLE exact (n int, id int)');
+
 # Creates the table t with an index, and the table of queries. `vector` is an expression of id,
 # which is negative for queries.
 sub create
@@ -26,6 +28,7 @@ sub create
 }
 
 # Tests the recall of a search, compared with one of all leaves. `leaves` is 0 for the default.
+# `again` says that the previous test had the same exact results.
 sub has_recall
 {
 	my ($least, $name, %options) = @_;
@@ -33,9 +36,9 @@ sub has_recall
 	my $search = $with{search}
 		// "SELECT id FROM $with{from} ORDER BY v $with{op} q LIMIT $with{limit}";
 	my $found = "SELECT n, id FROM queries, LATERAL ($search) s WHERE n >= -$with{queries}";
+	sql("SET hnswc.leaves = 1000000; TRUNCATE exact; INSERT INTO exact $found") if !$with{again};
 	my $recall = sql(
-		qq{SET hnswc.leaves = 1000000; CREATE TEMP TABLE exact AS $found;
-		SET hnswc.leaves = $with{leaves}; CREATE TEMP TABLE found AS $found;
+		qq{SET hnswc.leaves = $with{leaves}; CREATE TEMP TABLE found AS $found;
 		SELECT avg((found IS NOT NULL)::int)::real FROM exact LEFT JOIN found USING (n, id)});
 	local $Test::Builder::Level = $Test::Builder::Level + 1;
 	cmp_ok($recall, '>=', $least, "$name: recall $recall");
@@ -64,7 +67,7 @@ create(
 		|| subvector(noise16(id), 1, 15))',
 	'(v) INCLUDE (id, hundredth) WITH (bits = 1)');
 has_recall(0.98, 'a large index, by default', queries => 200);
-has_recall(0.998, 'error bounds widen with the leaves', queries => 200, leaves => 300);
+has_recall(0.998, 'error bounds widen with the leaves', queries => 200, leaves => 300, again => 1);
 has_recall(0.85, 'a large LIMIT', leaves => 20, limit => 100, queries => 20);
 has_recall(0.7, 'a filter', leaves => 20, from => 't WHERE hundredth = 0');
 has_recall(

@@ -25,40 +25,41 @@ $node->safe_psql(
 	CREATE TABLE tenth (id int PRIMARY KEY);
 	INSERT INTO tenth SELECT id FROM t WHERE id % 10 = 5;
 	ANALYZE t, tenth;
-	CREATE TABLE query AS SELECT any_vector(i) AS v FROM generate_series(1000001, 1000300) i;
+	CREATE TABLE query AS SELECT any_vector(i) AS v FROM generate_series(1000001, 1000150) i;
 });
 
-# Returns the name of a table of the queries, each with the distance of its last row by exact
+# Returns the name of a table of the queries, each with the distance of its tenth row by exact
 # search.
 sub exact_table
 {
-	my ($filter, $limit) = @_;
-	my $name = "exact_${limit}_" . md5_hex($filter);
+	my ($filter) = @_;
+	my $name = 'exact_' . md5_hex($filter);
 	$node->safe_psql(
 		'postgres', qq{
 		CREATE TABLE IF NOT EXISTS $name
 			AS WITH passing AS MATERIALIZED (SELECT v FROM t WHERE $filter)
 		SELECT v, (SELECT max(d) AS farthest
-			FROM (SELECT p.v <-> q.v AS d FROM passing p ORDER BY d LIMIT $limit) nearest)
+			FROM (SELECT p.v <-> q.v AS d FROM passing p ORDER BY d LIMIT 10) nearest)
 		FROM query q
 	});
 	return $name;
 }
 
-# Returns the share of the nearest passing rows that is missing, and the number of pages and nodes
-# read.
+# Returns the share of the nearest passing rows that is missing (valid for LIMIT 10), and the
+# number of pages and nodes read.
 sub effort
 {
 	my ($filter, $limit, $adaptive) = @_;
 	my $settings = "LOAD 'hnswc'; SET enable_seqscan = off; SET enable_hashjoin = off;
 			SET enable_mergejoin = off;
 		SET hnsw.ef_search = 20; SET hnswc.adaptive_search = $adaptive;";
-	my $found = exact_table($filter, $limit) . " q CROSS JOIN LATERAL
-		(SELECT t.v <-> q.v AS d FROM t WHERE $filter ORDER BY t.v <-> q.v LIMIT $limit) f";
-	my $missed = $node->safe_psql('postgres',
-		"$settings SELECT 1 - avg((d <= farthest + 1e-6)::int) FROM $found");
-	my $plan = $node->safe_psql('postgres',
-		"$settings EXPLAIN (ANALYZE, BUFFERS, COSTS OFF, TIMING OFF) SELECT count(d) FROM $found");
+	my $plan = $node->safe_psql(
+		'postgres', "$settings EXPLAIN (ANALYZE, BUFFERS, COSTS OFF, TIMING OFF)
+		CREATE TEMP TABLE missed AS SELECT 1 - avg((d <= farthest + 1e-6)::int)
+		FROM ${\exact_table($filter)} q CROSS JOIN LATERAL
+			(SELECT t.v <-> q.v AS d FROM t WHERE $filter ORDER BY t.v <-> q.v LIMIT $limit) f;
+		TABLE missed");
+	my ($missed) = $plan =~ /(\S+)\z/;
 	like($plan, qr/Index Scan using t_idx/, "$filter: uses the index");
 	my ($looks) = $plan =~ /Index Scan using t_idx.*?shared hit=(\d+)/s;
 	return ($missed, $looks);

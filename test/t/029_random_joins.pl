@@ -8,8 +8,12 @@ use lib $FindBin::RealBin;
 use HnswTest;
 use Test::More;
 
-my $node = hnsw_node('random_joins', 'shared_buffers = 64MB', 'hnsw.ef_search = 200',
-	'hnswc.leaves = 1000', 'log_statement = none');
+my $node = hnsw_node(
+	'random_joins',
+	'shared_buffers = 64MB',
+	'hnsw.ef_search = 200',
+	'hnswc.leaves = 1000',
+	'log_statement = none');
 
 sub sql { return $node->safe_psql('postgres', $_[0]); }
 sub pick { return $_[ rand @_ ]; }
@@ -54,6 +58,11 @@ sql(q{CREATE TABLE docs AS SELECT id, floor(ln(1 + id * 7 % 300))::int AS owner,
 		SET LOCAL test.called = yes;
 		RETURN NEXT value;
 	END $$;
+	-- Exact plans compute the query vector for each row. This is much faster than test_vector().
+	SELECT format('BEGIN RETURN (%L::vector[])[i + 1]; END', array_agg(test_vector(i, 6))) AS body
+		FROM generate_series(0, 999) i \gset
+	CREATE FUNCTION query_vector(i int) RETURNS vector LANGUAGE plpgsql IMMUTABLE PARALLEL SAFE
+		AS :'body';
 	CREATE TABLE cases (settings text, query text, is_cursor bool);
 	CREATE FUNCTION answer(c cases, schema text, prefix text DEFAULT '') RETURNS text
 	LANGUAGE plpgsql AS $$
@@ -113,7 +122,7 @@ sub filter
 		"WHERE doc IN (SELECT 299 UNION ALL ($granted ORDER BY doc OFFSET 1)) /* runs once */",
 		"WHERE doc IN (SELECT doc FROM parted WHERE id < 90 * (SELECT $person) GROUP BY 1)
 			/* runs once */",
-		"WHERE doc IN (SELECT doc FROM lists ORDER BY v <-> test_vector($person, 6) LIMIT 9)
+		"WHERE doc IN (SELECT doc FROM lists ORDER BY v <-> query_vector($person) LIMIT 9)
 			/* runs once */",
 		"JOIN (SELECT DISTINCT ON (doc) * FROM grants ORDER BY doc, -person) g USING (doc)
 			WHERE person = $person /* runs once */",
@@ -127,9 +136,12 @@ sub filter
 sub search
 {
 	my ($filter, $vector) = @_;
-	my $distance = "(c.v <-> test_vector($vector, 6))";
+	my $distance = "(c.v <-> query_vector($vector))";
 	my $condition = pick('true', 'true', 'c.kind = 2', 'c.n = 1', "$distance < 1.5");
-	my $order = pick($distance, "$distance, c.id", "1 - $distance DESC",
+	my $order = pick(
+		$distance,
+		"$distance, c.id",
+		"1 - $distance DESC",
 		"$distance + CASE c.n WHEN 1 THEN 0.05 ELSE 0 END");
 	my $from = "FROM ${\pick(qw(graph lists parted))} c $filter AND $condition";
 	my $limit = "LIMIT ${\pick(1, 5, 10, 25)} OFFSET ${\pick(0, 0, 7)}";
@@ -153,8 +165,15 @@ sub query
 	return ($query, $query eq $search ? pick(qw(true false)) : 'false');
 }
 
-my @settings = ('', 'SET ROLE reader', 'SET enable_hashjoin = off', 'SET work_mem = 64',
-	'SET enable_partitionwise_join = on', 'SET enable_seqscan = off');
+my @settings = (
+	'',
+	'SET ROLE reader',
+	'SET enable_hashjoin = off',
+	'SET work_mem = 64',
+	'SET enable_partitionwise_join = on',
+	'SET enable_seqscan = off');
+# Finding free names for temporary directories has used an unknown number of random numbers.
+test_seed(1);
 sql('INSERT INTO cases VALUES ' . join ',',
 	map { sprintf q{('%s', $$%s$$, %s)}, pick(@settings), query() } 1 .. scaled(500));
 is( sql(q{SELECT * FROM cases c, answer(c, 'indexed') found, answer(c, 'plain') exact
