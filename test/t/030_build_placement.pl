@@ -21,9 +21,8 @@ my $node = hnsw_node(
 $node->safe_psql(
 	'postgres', qq{
 	CREATE FUNCTION place_vector(i int) RETURNS vector LANGUAGE sql IMMUTABLE PARALLEL SAFE AS \$\$
-		SELECT array_agg(((hashint4(abs(hashint4(i)) % $groups * 1009 + j) + 0.1::float8
-			* hashint4(i * 1013 + j)) / 2 ^ 31)::real
-			ORDER BY j)::vector FROM generate_series(1, 256) j \$\$;
+		SELECT ARRAY(SELECT ((hashint4(abs(hashint4(i)) % $groups * 1009 + j) + 0.1::float8
+			* hashint4(i * 1013 + j)) / 2 ^ 31)::real FROM generate_series(1, 256) j)::vector \$\$;
 	CREATE TABLE t (id int, place int, v vector(256));
 	ALTER TABLE t ALTER v SET STORAGE PLAIN;
 	INSERT INTO t SELECT i, abs(hashint4(n)) % $groups, place_vector(n)
@@ -71,6 +70,9 @@ sub placement
 	return ($groups / @pages, 1 - $elements / ($slots_per_page * @pages));
 }
 
+# Rows are placed before they get links, so few links are enough.
+my $create =
+	'CREATE INDEX t_idx ON t USING hnsw (v vector_l2_ops) WITH (m = 4, ef_construction = 8)';
 my $serial = 'SET max_parallel_maintenance_workers = 0';
 foreach my $case (
 	[ 'serial', $serial, 2 ],
@@ -79,8 +81,7 @@ foreach my $case (
 	[ 'little memory', "$serial; SET maintenance_work_mem = '4MB'", 2 ])
 {
 	my ($name, $settings, $most, $where) = (@$case, '');
-	$node->safe_psql('postgres',
-		"$settings; CREATE INDEX t_idx ON t USING hnsw (v vector_l2_ops) $where");
+	$node->safe_psql('postgres', "$settings; $create $where");
 	my ($groups_on_page, $unused) = placement();
 	note(
 		sprintf(

@@ -8,7 +8,7 @@ use HnswTest;
 use Test::More;
 use Watch;
 
-my $all = 230000;
+my $all = 110000;
 my $node = hnsw_node(
 	'build_memory',
 	'min_parallel_table_scan_size = 0',
@@ -21,7 +21,7 @@ my $own = 8;
 
 $node->safe_psql(
 	'postgres', qq{
-	CREATE TABLE t AS
+	CREATE UNLOGGED TABLE t AS
 		SELECT i AS id, array[hashint4(i), hashint4(-i), hashint4(7 * i), 0]::vector(4) AS v
 			FROM generate_series(1, $all) i;
 });
@@ -57,17 +57,20 @@ SKIP:
 	}
 }
 
-foreach my $case ([ 1, 0, 15000 ], [ 4, 1, 15000 ], [ 30, 1, $all ])
+# With long vectors in the index, few rows fill the memory.
+my $short = '(v vector_l2_ops) WITH (ef_construction = 32)';
+my $long = q{(((v || array_fill(0, '{252}')::vector)::vector(256)) vector_l2_ops)
+	WITH (ef_construction = 32, bits = 32)};
+foreach my $case ([ 1, 0, 15000, $short ], [ 4, 1, 15000, $short ], [ 30, 1, 30000, $long ])
 {
-	my ($megabytes, $workers, $rows) = @$case;
+	my ($megabytes, $workers, $rows, $index) = @$case;
 	my $name = "$megabytes MB, $workers workers";
 
 	my ($private, $shared) = build(
 		$name, qq{
 		SET maintenance_work_mem = '${megabytes}MB';
 		ALTER TABLE t SET (parallel_workers = $workers);
-		CREATE INDEX t_idx ON t USING hnsw (v vector_l2_ops) WITH (ef_construction = 32)
-			WHERE id <= $rows});
+		CREATE INDEX t_idx ON t USING hnsw $index WHERE id <= $rows});
 	keeps_to($name, $megabytes, $workers, $private, $shared);
 	is($node->safe_psql('postgres', "SELECT reltuples FROM pg_class WHERE relname = 't_idx'"),
 		$rows, "$name: all rows");
@@ -87,7 +90,7 @@ keeps_to(
 	SET maintenance_work_mem = '4MB';
 	ALTER TABLE t SET (parallel_workers = 0);
 	CREATE INDEX t_idx ON t USING hnsw ((repeat(md5((id % 100)::text), 2)), v vector_l2_ops)
-		WITH (m = 4, ef_construction = 8)
+		WITH (m = 4, ef_construction = 8, bits = 32)
 		WHERE id <= 100000}));
 $node->safe_psql('postgres', 'DROP INDEX t_idx');
 
@@ -101,11 +104,10 @@ keeps_to(
 	ALTER TABLE t SET (parallel_workers = 0);
 	CREATE INDEX t_idx ON t
 		USING hnsw ((CASE WHEN id < 100 THEN v ELSE '[1,2,3,4]' END::vector(4)) vector_l2_ops)
-		WITH (m = 4, ef_construction = 8)
-			WHERE id <= 110000}
+		WITH (m = 4, ef_construction = 8)}
 	));
 is($node->safe_psql('postgres', q{SELECT reltuples FROM pg_class WHERE relname = 't_idx'}),
-	110000, 'equal vectors: all rows');
+	$all, 'equal vectors: all rows');
 $node->safe_psql('postgres', 'DROP INDEX t_idx');
 
 # typical sizes: many rows, and wide ones

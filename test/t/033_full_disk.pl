@@ -38,6 +38,7 @@ my $node = hnsw_node(
 	'--wal-segsize=1',
 	'dynamic_shared_memory_type = sysv',
 	'min_parallel_table_scan_size = 0',
+	'shared_buffers = 32MB',
 	'max_wal_size = 32MB',
 	'maintenance_work_mem = 64MB',
 	'max_parallel_maintenance_workers = 2',

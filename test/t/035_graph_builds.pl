@@ -32,13 +32,14 @@ my $create = 'CREATE INDEX t_idx ON t USING hnsw';
 sub files_fit
 {
 	my ($factor, @options) = @_;
+	my $part = $rows / 3;
 	my $options = join ',', @options;
 	my $limit = sql(
 		qq{SELECT round($factor * temporary_bytes / 1024)
-		FROM hnswc_estimate($rows, 192, options => '{$options}')});
+		FROM hnswc_estimate($part, 192, options => '{$options}')});
 	my (undef, undef, $error) = $node->psql(
 		'postgres', qq{SET maintenance_work_mem = '1MB'; SET temp_file_limit = $limit;
-		BEGIN; $create (v vector_l2_ops) WITH ($options); ROLLBACK});
+		BEGIN; $create (v vector_l2_ops) WITH ($options) WHERE id <= $part; ROLLBACK});
 	die $error unless $error =~ /^$|temp_file_limit/;
 	return $error eq '';
 }

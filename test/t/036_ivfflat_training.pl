@@ -11,6 +11,7 @@ use Test::More;
 
 my $node = ivfflat_node(
 	'training',
+	'shared_buffers = 64MB',
 	'max_worker_processes = 12',
 	'max_parallel_workers = 12',
 	'max_parallel_maintenance_workers = 7');

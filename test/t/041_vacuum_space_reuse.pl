@@ -28,20 +28,33 @@ my $next = 0;
 
 sub dims_of { return $_[0] eq 'one_bit' ? 256 : 32; }
 
+# ivfflat gets so many rows that computing each vector would take most of the time. Its vectors are
+# used again after about three rounds.
+my $stored = 6 * $rows + 700;
+$node->safe_psql(
+	'postgres', qq{
+	CREATE TABLE stored (n int PRIMARY KEY, v vector);
+	INSERT INTO stored SELECT n, test_vector(n, 32) FROM generate_series(0, $stored - 1) n});
+
+# Inserts rows, in `pieces` transactions.
 sub load_rows
 {
 	my ($table, $count, $pieces) = @_;
 	my $dims = dims_of($table);
 	my $piece = $count / $pieces;
+	my $inserts = '';
 	foreach (1 .. $pieces)
 	{
-		$node->safe_psql(
-			'postgres', qq{
-			INSERT INTO $table SELECT $next + i,
-				test_vector($next + i - CASE WHEN i % 5 = 0 THEN i / 2 % 7 ELSE 0 END, $dims)
-			FROM generate_series(1, $piece) i});
+		my $n = "$next + i - CASE WHEN i % 5 = 0 THEN i / 2 % 7 ELSE 0 END";
+		my $vector =
+			$table =~ /^lists/
+			? "(SELECT v FROM stored WHERE n = ($n) % $stored)"
+			: "test_vector($n, $dims)";
+		$inserts .=
+			"INSERT INTO $table SELECT $next + i, $vector FROM generate_series(1, $piece) i;";
 		$next += $piece;
 	}
+	$node->safe_psql('postgres', $inserts);
 	return;
 }
 
@@ -67,7 +80,8 @@ foreach my $case (
 	my $rounds = $rounds * ($method eq 'ivfflat' ? 2 : 1);
 	my @sizes;
 
-	$node->safe_psql('postgres', "CREATE TABLE $table (id int, v vector(${\dims_of($table)}))");
+	$node->safe_psql('postgres',
+		"CREATE UNLOGGED TABLE $table (id int, v vector(${\dims_of($table)}))");
 	load_rows($table, $rows, 1);
 	$node->safe_psql('postgres',
 		"CREATE INDEX ${table}_idx ON $table USING $method (v vector_l2_ops) $with");
@@ -76,9 +90,8 @@ foreach my $case (
 		$node->safe_psql(
 			'postgres', qq{
 			DELETE FROM $table
-				WHERE id IN (SELECT id FROM $table ORDER BY hashint4(id + $round) LIMIT $batch)}
-		);
-		$node->safe_psql('postgres', "VACUUM $table");
+				WHERE id IN (SELECT id FROM $table ORDER BY hashint4(id + $round) LIMIT $batch);
+			VACUUM $table});
 		# in one transaction, which can reuse what earlier rounds have freed, or in several
 		load_rows($table, $batch, $round % 2 ? 1 : 4);
 		push @sizes, size_of("${table}_idx");
@@ -133,7 +146,7 @@ is($node->safe_psql('postgres', "SELECT reltuples FROM pg_class WHERE relname = 
 foreach my $case ([ 'hnsw', 0 ], [ 'ivfflat', 0 ], [ 'hnsw', 1 ])
 {
 	my ($method, $has_snapshot) = @$case;
-	my $load = 'INSERT INTO reload SELECT i, test_vector(i, 32) FROM generate_series(1, 3000) i';
+	my $load = 'INSERT INTO reload SELECT * FROM stored WHERE n BETWEEN 1 AND 3000';
 	my $session = $node->background_psql('postgres');
 
 	$node->safe_psql(

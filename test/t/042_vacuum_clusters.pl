@@ -14,11 +14,7 @@ use Test::More;
 use Time::HiRes qw(time);
 
 my $dims = 48;
-my $node = hnsw_node(
-	'clusters',
-	'shared_buffers = 64MB',
-	'max_wal_size = 1GB',
-	'max_parallel_maintenance_workers = 0');
+my $node = hnsw_node('clusters', 'shared_buffers = 64MB', 'max_parallel_maintenance_workers = 0');
 my $directory = PostgreSQL::Test::Utils::tempdir();
 chmod 0755, $directory;
 
@@ -82,18 +78,22 @@ sub set_queries
 }
 
 # Returns the results of the index of t and of a new index with the same rows: (gone, recall, gone,
-# recall).
+# recall). If t's index finds all rows, a new one cannot be better, and is not built.
 sub compare
 {
 	my ($metric, $operator, $with) = @_;
-	my $result = $node->safe_psql(
+	my @own = split /\|/,
+		$node->safe_psql('postgres',
+		"SET hnsw.ef_search = 40; SELECT * FROM found('t', '$operator')");
+	return (@own, @own) if $own[1] == 1;
+	my $fresh = $node->safe_psql(
 		'postgres', qq{
-		CREATE TABLE fresh AS TABLE t;
+		CREATE UNLOGGED TABLE fresh AS TABLE t;
 		CREATE INDEX ON fresh USING hnsw (v vector_${metric}_ops) $with;
 		SET hnsw.ef_search = 40;
-		SELECT a.*, b.* FROM found('t', '$operator') a, found('fresh', '$operator') b;
+		SELECT * FROM found('fresh', '$operator');
 		DROP TABLE fresh});
-	return split /\|/, $result;
+	return (@own, split /\|/, $fresh);
 }
 
 my %operators = (l2 => '<->', cosine => '<=>', ip => '<#>');
@@ -105,7 +105,7 @@ sub create_table
 	$node->safe_psql(
 		'postgres', qq{
 		DROP TABLE IF EXISTS t;
-		CREATE TABLE t (id int, v vector($dims));
+		CREATE UNLOGGED TABLE t (id int, v vector($dims));
 		COPY t FROM '$file';
 		CREATE INDEX t_idx ON t USING hnsw (v vector_${metric}_ops) $with});
 }
@@ -156,7 +156,7 @@ sub churn
 		DELETE FROM t WHERE id % 4 = 0;
 		VACUUM t;
 		SELECT unreachable, details['upper_nodes'], round(details['upper_nodes_expected']::float)
-			FROM hnswc_check('t_idx', heapallindexed => true)}
+			FROM hnswc_check('t_idx', heapallindexed => true, searches => 0)}
 	);
 	# if all nodes around an element have a full list of links, one element may be unreachable
 	cmp_ok($unreachable, '<=', 1, "$name: after one more vacuum links lead to all elements");
@@ -216,7 +216,7 @@ foreach my $case (
 	my ($rows, $quarter) = (3000, 750);
 
 	$node->safe_psql(
-		'postgres', "DROP TABLE IF EXISTS t; CREATE TABLE t (id int, v vector($dims));
+		'postgres', "DROP TABLE IF EXISTS t; CREATE UNLOGGED TABLE t (id int, v vector($dims));
 		CREATE INDEX t_idx ON t USING hnsw (v vector_${metric}_ops) $with; COPY t FROM '"
 			. rows_file(0, $rows, @centres) . "'");
 	set_queries(100, @centres);

@@ -119,7 +119,8 @@ my $standby = PostgreSQL::Test::Cluster->new('standby');
 $standby->init_from_backup($primary, 'base', has_streaming => 1);
 $standby->start;
 
-sub catch_up { return $primary->wait_for_catchup($standby, 'replay', $primary->lsn('insert')); }
+# After pg_switch_wal(), replay would reach the insert position only with the next record.
+sub catch_up { return $primary->wait_for_catchup($standby, 'replay', $primary->lsn('write')); }
 
 # The second row of the cursor is updated. The table's page for its old version is not the one that
 # the cursor has pinned, so replay does not wait.

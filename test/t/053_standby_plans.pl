@@ -10,7 +10,7 @@ use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
 use Test::More;
 
-my $primary = hnsw_node('primary', 'max_prepared_transactions = 5');
+my $primary = hnsw_node('primary', 'shared_buffers = 16MB', 'max_prepared_transactions = 5');
 $primary->backup('base');
 my $standby = PostgreSQL::Test::Cluster->new('standby');
 $standby->init_from_backup($primary, 'base', has_streaming => 1);
@@ -40,7 +40,7 @@ sub make_table
 		'postgres', q{
 		DROP TABLE IF EXISTS t;
 		CREATE TABLE t (id int, v vector(2));
-		INSERT INTO t SELECT i, ARRAY[i, 1]::vector FROM generate_series(1, 5000) i;
+		INSERT INTO t SELECT i, ARRAY[i, 1]::vector FROM generate_series(1, 300) i;
 		CREATE INDEX t_l2 ON t USING hnsw (v vector_l2_ops);
 		CREATE INDEX t_cosine ON t USING hnsw (v vector_cosine_ops);
 		ANALYZE t;
@@ -50,7 +50,7 @@ sub make_table
 sub by_index { return ask("EXPLAIN (COSTS OFF) EXECUTE $_[0]") =~ /Index Scan/ ? 1 : 0; }
 
 make_table();
-ask(q{LOAD 'hnswc'; SET plan_cache_mode = force_generic_plan});
+ask(q{LOAD 'hnswc'; SET enable_seqscan = off; SET plan_cache_mode = force_generic_plan});
 ask(q{PREPARE nearest AS SELECT id FROM t ORDER BY -(v <-> '[3.3,1]') DESC LIMIT 3});
 ask(q{PREPARE likest AS SELECT id FROM t ORDER BY 1 - (v <=> '[3.3,1]') DESC NULLS LAST LIMIT 3});
 
@@ -65,6 +65,8 @@ sub test_way
 		$primary->psql('postgres', $statements->[$i]);
 		is(ask("EXECUTE $name"), $expected, "$way: the answer after statement " . ($i + 1));
 	}
+	# an old plan would give the right answers, too, because its scan falls back to the table
+	is(by_index($answers->[-1][0]), 0, "$way: the plan was replaced");
 }
 
 my $null = 'INSERT INTO t VALUES (9000, NULL)';

@@ -11,6 +11,8 @@ use PostgreSQL::Test::Utils;
 use Test::More;
 
 my $seconds = scaled(3);
+# The WAL has an image of each changed page. So it is large, and is archived by links instead of
+# copies. For that, its files must not be recycled.
 my $archive = PostgreSQL::Test::Utils::tempdir();
 my $primary = hnsw_node(
 	'primary',
@@ -18,8 +20,10 @@ my $primary = hnsw_node(
 	'wal_log_hints = on',
 	'max_wal_size = 128MB',
 	'wal_keep_size = 1GB',
+	'wal_init_zero = off',
+	'wal_recycle = off',
 	'archive_mode = on',
-	"archive_command = 'cp \"%p\" \"$archive/%f\"'",
+	"archive_command = 'ln \"%p\" \"$archive/%f\"'",
 	'restart_after_crash = off');
 my @indexes = (
 	[ 't_l2', '<->' ],
@@ -197,6 +201,7 @@ my $standby = new_standby(
 	'hot_standby_feedback = on',
 	'wal_receiver_status_interval = 1s',
 	'max_standby_streaming_delay = -1');
+$standby->safe_psql('postgres', 'ALTER SYSTEM SET wal_keep_size = 0; SELECT pg_reload_conf()');
 $primary->poll_query_until('postgres', 'SELECT backend_xmin IS NOT NULL FROM pg_stat_replication')
 	or die 'no feedback';
 my ($errors, $runs) = under_load(sub { return read_until($standby, @_) });
@@ -246,7 +251,7 @@ $primary->poll_query_until(
 my $restored = PostgreSQL::Test::Cluster->new('restored');
 $restored->init_from_backup($primary, 'base');
 $restored->append_conf('postgresql.conf',
-		  "restore_command = 'cp \"$archive/%f\" \"%p\"'\nrecovery_target_name "
+		  "restore_command = 'ln \"$archive/%f\" \"%p\"'\nrecovery_target_name "
 		. "= 'then'\nrecovery_target_action = promote\narchive_mode = off\n");
 append_to_file($restored->data_dir . '/recovery.signal', '');
 $restored->start;
@@ -263,7 +268,11 @@ sound($restored, 'restored, changed and vacuumed');
 $restored->stop;
 
 # The standby is promoted, and pg_rewind undoes what the old primary did after that
+$primary->safe_psql('postgres', 'CHECKPOINT');
 $primary->wait_for_catchup($standby, 'replay', $primary->lsn('insert'));
+# pg_rewind copies all WAL files, so the standby first removes the old ones
+$standby->safe_psql('postgres', 'CHECKPOINT; ALTER SYSTEM RESET wal_keep_size');
+$standby->reload;
 $standby->promote;
 $primary->safe_psql(
 	'postgres',

@@ -8,7 +8,7 @@ use lib $FindBin::RealBin;
 use HnswTest;
 use Test::More;
 
-my $node = hnsw_node('memory', 'max_parallel_maintenance_workers = 0');
+my $node = hnsw_node('memory', 'shared_buffers = 64MB', 'max_parallel_maintenance_workers = 0');
 my $by_index = "LOAD 'hnswc'; SET enable_seqscan = off; SET enable_sort = off;";
 
 # Random vectors without structure, so that a search has to visit many nodes.

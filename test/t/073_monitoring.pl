@@ -143,12 +143,12 @@ like(
 # the progress of a slow build
 $node->safe_psql(
 	'postgres', q{
-	CREATE FUNCTION slow(v vector) RETURNS vector LANGUAGE plpgsql IMMUTABLE PARALLEL UNSAFE AS
-		$$ BEGIN PERFORM pg_sleep(0.001); RETURN v; END $$});
+	CREATE FUNCTION slow(id int, v vector) RETURNS vector LANGUAGE plpgsql IMMUTABLE PARALLEL UNSAFE
+		AS $$ BEGIN PERFORM pg_sleep(0.025) WHERE id % 40 = 0; RETURN v; END $$});
 my $build = IPC::Run::start(
 	[
 		'psql', '-Xq', '-d', $node->connstr('postgres'),
-		'-c', 'CREATE INDEX t_slow ON t USING hnsw ((slow(v)::vector(96)) vector_l2_ops)'
+		'-c', 'CREATE INDEX t_slow ON t USING hnsw ((slow(id, v)::vector(96)) vector_l2_ops)'
 	]);
 my $watch = q{SELECT phase, tuples_done, tuples_total FROM pg_stat_progress_create_index};
 my %phases;

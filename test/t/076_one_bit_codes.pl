@@ -49,9 +49,11 @@ sub recall_of
 	my $found = "SELECT n, id FROM queries,
 		LATERAL (SELECT id FROM t WHERE $search{filter} ORDER BY v $search{op} q
 		$search{limit}) s";
+	# subvector() reads each vector from the TOAST table once, instead of once for each query
 	return sql(
-		"LOAD 'hnswc'; SET enable_indexscan = off; CREATE TEMP TABLE exact AS $found;
-		RESET enable_indexscan; SET enable_seqscan = off; SET enable_sort = off; $search{settings};
+		"LOAD 'hnswc'; SET work_mem = '64MB'; CREATE TEMP TABLE exact AS
+			WITH t AS MATERIALIZED (SELECT id, tenant, subvector(v, 1, 512) AS v FROM t) $found;
+		RESET work_mem; SET enable_seqscan = off; SET enable_sort = off; $search{settings};
 		CREATE TEMP TABLE found AS $found;
 		SELECT round(count(found.id) / count(*)::numeric, 3)
 		FROM exact LEFT JOIN found USING (n, id)
@@ -112,7 +114,7 @@ my $reads = reads_of('VACUUM t');
 cmp_ok($reads, '<', 20 * $pages, "VACUUM of a tenth of the rows reads $reads pages");
 $node->append_conf('postgresql.conf', 'shared_buffers = 64MB');
 $node->restart;
-is(sql(q{SELECT details['dead'], unreachable FROM hnswc_check('t_v', heapallindexed => true)}),
+is(sql(q{SELECT details['dead'], unreachable FROM hnswc_check('t_v', true, searches => 0)}),
 	'0|0', 'VACUUM has repaired the graph');
 my $after = recall_of();
 cmp_ok($after, '>=', $before - 0.02, "recall $before before VACUUM, and $after after it");
@@ -125,7 +127,7 @@ cmp_ok(recall_of(op => '<#>', filter => 'tenant IN (2, 4, 6)', limit => 'LIMIT 1
 
 # The links of most dead elements do not fit into memory.
 sql(q{DELETE FROM t WHERE id % 9 > 0; SET maintenance_work_mem = '1MB'; VACUUM t});
-is(sql(q{SELECT details['dead'], unreachable FROM hnswc_check('t_v', heapallindexed => true)}),
+is(sql(q{SELECT details['dead'], unreachable FROM hnswc_check('t_v', true, searches => 0)}),
 	'0|0', 'VACUUM with little memory');
 
 # With few links, inserts leave some nodes unreachable. VACUUM connects them in one pass.

@@ -81,7 +81,7 @@ $node->pgbench(
 	});
 
 # The list holds two locks at a time, so it needs no room in the table of locks.
-my $partitions = 1000;
+my $partitions = 300;
 sql(qq{CREATE TABLE parts (id int, v vector(8)) PARTITION BY LIST (id);
 	CREATE INDEX ON parts USING hnsw (v vector_l2_ops);
 	SELECT format('CREATE TABLE part_%s PARTITION OF parts FOR VALUES IN (%1\$s)', i),

@@ -44,6 +44,16 @@ sub shared_memory
 	return $mapped;
 }
 
+# Returns the ids of the children of a process. Not all kernels have a list of them.
+sub children
+{
+	my ($pid) = @_;
+	my $list = "/proc/$pid/task/$pid/children";
+	return split(' ', content($list)) if -r $list;
+	return grep { content("/proc/$_/status") =~ /^PPid:\s+$pid$/m }
+		map { /(\d+)$/ } glob('/proc/[0-9]*');
+}
+
 # Returns the greatest private memory and the greatest shared memory of those of a cluster's
 # processes whose title matches a pattern.
 sub look
@@ -51,11 +61,9 @@ sub look
 	my ($node, $title) = @_;
 	my ($postmaster) = content($node->data_dir . '/postmaster.pid') =~ /^(\d+)/;
 	my @most = (0, 0);
-	foreach my $process (glob('/proc/[0-9]*'))
+	foreach my $pid (children($postmaster))
 	{
-		next unless content("$process/status") =~ /^PPid:\s+$postmaster$/m;
-		next unless content("$process/cmdline") =~ $title;
-		my ($pid) = $process =~ /(\d+)$/;
+		next unless content("/proc/$pid/cmdline") =~ $title;
 		@most = most(\@most, [ private_memory($pid), shared_memory($pid) ]);
 	}
 	return @most;
@@ -68,11 +76,11 @@ sub most
 }
 
 # Runs statements in one session. Returns the exit status and output of psql, and the greatest
-# private and shared memory of a process of the cluster during that time. A further argument is a
+# private and shared memory of a backend or a worker during that time. A further argument is a
 # pattern for the titles of the processes that count.
 sub watch_sql
 {
-	my ($node, $sql, $title) = (@_, qr/^/);
+	my ($node, $sql, $title) = (@_, qr/\[local\]|parallel worker/);
 	my @most = (0, 0);
 	my $output = "${PostgreSQL::Test::Utils::tmp_check}/watched.out";
 	my $psql = fork // die "fork: $!";
