@@ -6,9 +6,11 @@
 #   make check-avx512   the AVX-512 kernels, emulated by SIMDe, if this CPU has AVX2
 #   make bench          measures the time of each kernel
 CC = gcc
-CFLAGS = -O2 -g -Wall -Wextra -Werror
+# -g1 is enough for stack traces, and compiles faster than -g.
+CFLAGS = -O2 -g1 -Wall -Wextra -Werror
 ALL_CFLAGS = -std=gnu11 -I../../src $(CFLAGS) $(VARIANT_CFLAGS)
-SANITIZE = -fsanitize=address,undefined -fno-sanitize-recover=all
+# With -O2, compiling the instrumented code takes longer than running it.
+SANITIZE = -Og -fsanitize=address,undefined -fno-sanitize-recover=all
 NEON_CC = aarch64-linux-gnu-gcc
 NEON_RUN = qemu-aarch64
 SOURCES = $(filter-out %/kmeans.c,$(wildcard ../../src/distance/*.c ../../src/quantize/*.c))

@@ -4,7 +4,7 @@ CREATE ROLE regress_searcher;
 CREATE TABLE docs (id int, published bool, owner int, body text, v vector(2));
 INSERT INTO docs SELECT i, i % 10 > 0, i / 10 % 50, CASE WHEN i % 10 > 0 THEN i::text
 	ELSE 'SECRET' END,
-	ARRAY[i % 61, i / 61] FROM generate_series(1, 3000) i;
+	ARRAY[i % 61, i / 61] FROM generate_series(1, 1000) i;
 CREATE INDEX docs_owner ON docs (owner);
 CREATE TABLE sink (id int);
 GRANT ALL ON docs, sink TO regress_searcher;
@@ -87,7 +87,7 @@ RESET hnswc.filtered_scan;
 
 -- A limit of the distance acts only on rows that the user may see. Tenant 9 is hidden.
 CREATE TABLE notes AS SELECT CASE WHEN i <= 5 THEN 9 ELSE 1 END AS tenant, ARRAY[i]::vector(1) AS v
-	FROM generate_series(1, 3000) i;
+	FROM generate_series(1, 1000) i;
 CREATE INDEX notes_idx ON notes USING hnsw (tenant, v vector_l2_ops);
 ANALYZE notes;
 GRANT SELECT ON notes TO regress_searcher;

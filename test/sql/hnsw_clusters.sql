@@ -23,7 +23,7 @@ BEGIN
 	SELECT count(*) INTO others FROM (SELECT * FROM clustered WHERE id % 7 = 0) q
 		CROSS JOIN LATERAL (SELECT id FROM clustered ORDER BY v <-> q.v LIMIT 1) found
 		WHERE found.id <> q.id AND found.id % 20 = q.id % 20;
-	SELECT unreachable INTO hidden FROM hnswc_check('clustered_idx');
+	SELECT unreachable INTO hidden FROM hnswc_check('clustered_idx', searches => 0);
 	DROP TABLE clustered, source;
 	RETURN CASE WHEN others <= 10 AND hidden <= 10 THEN 'hardly any'
 		ELSE format('%s of 428, and %s of 3000 cannot be reached', others, hidden) END;

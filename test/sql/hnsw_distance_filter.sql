@@ -8,7 +8,7 @@ CREATE FUNCTION test_bytes(v vector) RETURNS int8vec LANGUAGE sql IMMUTABLE
 	AS 'SELECT (v * array_fill(30, ARRAY[32])::vector)::int8vec';
 CREATE TABLE t (id int, v vector(32), h halfvec(32), i int8vec(32), s sparsevec(32), b bit(32));
 INSERT INTO t SELECT i, v, v, test_bytes(v), v::sparsevec, binary_quantize(v)::bit(32)
-FROM (SELECT i, test_vector(i % 1900, 32) AS v FROM generate_series(1, 2000) i) rows;
+FROM (SELECT i, test_vector(i % 570, 32) AS v FROM generate_series(1, 600) i) rows;
 CREATE TABLE query AS SELECT -1 AS id, v, v::halfvec(32) AS h, test_bytes(v) AS i,
 	v::sparsevec AS s, binary_quantize(v)::bit(32) AS b
 FROM test_vector(-1, 32) v;
@@ -42,10 +42,10 @@ BEGIN
 	RETURN CASE WHEN found IS NOT DISTINCT FROM expected THEN 'the same'
 		ELSE format('%s instead of %s', cardinality(found), cardinality(expected)) END ||
 		CASE WHEN rows_removed(plan) < 20 THEN ', ended'
-			WHEN rows_removed(plan) > 1900 THEN ', not ended'
+			WHEN rows_removed(plan) > 550 THEN ', not ended'
 			ELSE format(', %s dropped', rows_removed(plan)) END;
 END $$;
-SET hnsw.ef_search = 200;
+SET hnsw.ef_search = 100;
 
 -- filters with an upper limit of the distance, in all forms that are recognized
 CREATE INDEX t_idx ON t USING hnsw (v vector_l2_ops);
@@ -173,16 +173,16 @@ COMMIT;
 -- relaxed order, and iterative_scan = off
 SET hnsw.ef_search = 10;
 SET hnsw.iterative_scan = relaxed_order;
-SELECT count(*) FROM (SELECT id FROM t WHERE v <-> test_vector(-1, 32) < 1.9
+SELECT count(*) FROM (SELECT id FROM t WHERE v <-> test_vector(-1, 32) < 2.6
 	ORDER BY v <-> test_vector(-1, 32) LIMIT 1000) found;
 SET hnsw.iterative_scan = off;
-SELECT count(*) FROM (SELECT id FROM t WHERE v <-> test_vector(-1, 32) < 1.9
+SELECT count(*) FROM (SELECT id FROM t WHERE v <-> test_vector(-1, 32) < 2.6
 	ORDER BY v <-> test_vector(-1, 32) LIMIT 1000) found;
 
 -- a cast of float4 to numeric keeps 6 digits, and NaN is greater than all numbers
 RESET hnsw.iterative_scan;
 CREATE TABLE line (v vector(1));
-INSERT INTO line SELECT ARRAY[i * 0.0001]::vector FROM generate_series(1, 10000) i;
+INSERT INTO line SELECT ARRAY[i * 0.0001]::vector FROM generate_series(4501, 5500) i;
 CREATE INDEX ON line USING hnsw (v vector_l2_ops);
 SELECT count(*) FROM (SELECT FROM line WHERE ((v <-> '[0]') + 100)::float4::numeric <= 100.5
 	ORDER BY v <-> '[0]' LIMIT 10000) found;

@@ -106,7 +106,8 @@ RESET hnswc.filtered_scan;
 -- a lossy bitmap
 SET work_mem = '64kB';
 CREATE TABLE wide (id int, v vector(3), g int, filler text) WITH (fillfactor = 10);
-INSERT INTO wide SELECT i, a_point(i), i % 6, repeat('x', 100)
+-- equal vectors are quick to index
+INSERT INTO wide SELECT i, a_point(i % 2003), i % 6, repeat('x', 100)
 	FROM generate_series(1, 12000) i;
 CREATE INDEX wide_v ON wide USING hnsw (v vector_l2_ops);
 CREATE INDEX wide_g ON wide (g);
@@ -257,7 +258,7 @@ INSERT INTO docs SELECT i, i % 50, 'k' || i % 3 FROM generate_series(1, 2000) i;
 INSERT INTO docs VALUES (0, NULL, NULL);
 CREATE INDEX docs_owner ON docs (owner);
 CREATE TABLE chunks (id int, doc_id int, v vector(3));
-INSERT INTO chunks SELECT i, i / 10, a_point(i) FROM generate_series(10, 20009) i;
+INSERT INTO chunks SELECT i, i / 10, a_point(i % 2003) FROM generate_series(10, 20009) i;
 INSERT INTO chunks VALUES (1, NULL, '[1, 2, 3]');
 CREATE INDEX chunks_v ON chunks USING hnsw (v vector_l2_ops);
 CREATE INDEX chunks_doc ON chunks (doc_id);
@@ -386,7 +387,7 @@ CREATE TABLE k (id int, h halfvec(4), i int8vec(4), b bit(16), s sparsevec(50), 
 INSERT INTO k SELECT i, ARRAY[i % 17, i % 29, i % 31, i % 5]::vector::halfvec,
 	ARRAY[i % 17, i % 29, i % 31, i % 5]::int8vec, (i * 2654435761 % 65536)::int::bit(16),
 	format('{%s:1,%s:2}/50', i % 40 + 1, i % 9 + 41)::sparsevec, i % 20
-		FROM generate_series(1, 2000) i;
+		FROM generate_series(1, 600) i;
 CREATE INDEX k_g ON k (g);
 CREATE FUNCTION exact(index text, expression text, value text) RETURNS bool LANGUAGE plpgsql AS $$
 DECLARE

@@ -1,9 +1,9 @@
 -- The hybrid searches in docs/QUERIES.md: each form uses the index for the vectors.
 SET client_min_messages = warning;
 CREATE TABLE items (id int PRIMARY KEY, category int, title text, embedding vector(3));
-INSERT INTO items SELECT i, i % 10, CASE WHEN i % 500 = 7 THEN 'apple '
+INSERT INTO items SELECT i, i % 10, CASE WHEN i % 150 = 7 THEN 'apple '
 	ELSE 'pear ' END || i, ARRAY[sin(i), cos(i), sin(i * 3)]::vector
-	FROM generate_series(1, 5000) i;
+	FROM generate_series(1, 1500) i;
 CREATE INDEX ON items USING hnsw (embedding vector_cosine_ops);
 CREATE INDEX ON items USING gin (to_tsvector('english', title));
 VACUUM ANALYZE items;

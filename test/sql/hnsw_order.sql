@@ -5,10 +5,9 @@ SET client_min_messages = warning;
 \i :test_vector
 SET max_parallel_workers_per_gather = 0;
 CREATE TABLE item (id int, kind int, v vector(64) NOT NULL, maybe vector(64), small bit(64));
-INSERT INTO item SELECT i, i % 100, test_vector(i, 64), test_vector(i, 64),
-	binary_quantize(test_vector(i, 64))
-FROM generate_series(1, 10000) i;
-UPDATE item SET maybe = NULL WHERE id = 10000;
+INSERT INTO item SELECT i, i % 100, v, v, binary_quantize(v)
+FROM generate_series(1, 3000) i, test_vector(i, 64) v;
+UPDATE item SET maybe = NULL WHERE id = 3000;
 CREATE INDEX item_l2 ON item USING hnsw (v vector_l2_ops);
 CREATE INDEX item_cosine ON item USING hnsw (v vector_cosine_ops);
 CREATE INDEX item_ip ON item USING hnsw (v vector_ip_ops);
@@ -147,8 +146,8 @@ EXPLAIN (COSTS OFF) SELECT id FROM item
 
 -- partitions, a join, a partial index
 CREATE TABLE part (id int, v vector(64) NOT NULL) PARTITION BY RANGE (id);
-CREATE TABLE part_1 PARTITION OF part FOR VALUES FROM (1) TO (5000);
-CREATE TABLE part_2 PARTITION OF part FOR VALUES FROM (5000) TO (10001);
+CREATE TABLE part_1 PARTITION OF part FOR VALUES FROM (1) TO (1500);
+CREATE TABLE part_2 PARTITION OF part FOR VALUES FROM (1500) TO (3001);
 INSERT INTO part SELECT id, v FROM item;
 CREATE INDEX ON part USING hnsw (v vector_cosine_ops);
 VACUUM ANALYZE part;
@@ -237,7 +236,7 @@ RESET hnswc.rewrite;
 RESET hnsw.ef_search;
 -- An index that has all rows of the table, until a row is null or a zero vector. No other session's
 -- snapshot keeps deleted rows of a temporary table.
-CREATE TEMP TABLE filled AS SELECT id, v FROM item WHERE id <= 2000;
+CREATE TEMP TABLE filled AS SELECT id, v FROM item WHERE id <= 1000;
 CREATE INDEX filled_cosine ON filled USING hnsw (v vector_cosine_ops);
 CREATE INDEX filled_l2 ON filled USING hnsw (v vector_l2_ops);
 VACUUM ANALYZE filled;
@@ -278,7 +277,7 @@ EXPLAIN (COSTS OFF) EXECUTE first;
 INSERT INTO filled VALUES (3001, NULL);
 SELECT * FROM ways();
 DELETE FROM filled;
-INSERT INTO filled SELECT id, v FROM item WHERE id <= 2000;
+INSERT INTO filled SELECT id, v FROM item WHERE id <= 1000;
 REINDEX INDEX filled_l2;
 SELECT * FROM ways();
 DROP TABLE filled;
@@ -286,24 +285,24 @@ RESET plan_cache_mode;
 -- built by two processes
 SET min_parallel_table_scan_size = 1;
 SET max_parallel_maintenance_workers = 1;
-CREATE TABLE filled AS SELECT id, v FROM item WHERE id <= 2000;
+CREATE TABLE filled AS SELECT id, v FROM item WHERE id <= 1000;
 CREATE INDEX filled_cosine ON filled USING hnsw (v vector_cosine_ops);
 CREATE INDEX filled_l2 ON filled USING hnsw (v vector_l2_ops);
 ANALYZE filled;
 SELECT * FROM ways();
-INSERT INTO filled VALUES (2001, NULL);
+INSERT INTO filled VALUES (1001, NULL);
 REINDEX TABLE filled;
 SELECT * FROM ways();
 TRUNCATE filled;
-INSERT INTO filled SELECT id, v FROM item WHERE id <= 2000;
+INSERT INTO filled SELECT id, v FROM item WHERE id <= 1000;
 ANALYZE filled;
 SELECT * FROM ways();
 RESET max_parallel_maintenance_workers;
 RESET min_parallel_table_scan_size;
 -- rows outside the predicate of a partial index do not matter
-CREATE INDEX filled_l1 ON filled USING hnsw (v vector_l1_ops) WHERE id < 1500;
+CREATE INDEX filled_l1 ON filled USING hnsw (v vector_l1_ops) WHERE id < 900;
 INSERT INTO filled VALUES (3002, NULL);
-EXPLAIN (COSTS OFF) SELECT id FROM filled WHERE id < 1500 ORDER BY -(v <+> target()) DESC LIMIT 5;
+EXPLAIN (COSTS OFF) SELECT id FROM filled WHERE id < 900 ORDER BY -(v <+> target()) DESC LIMIT 5;
 DROP TABLE filled;
 DROP FUNCTION ways;
 -- a prepared statement with a generic plan

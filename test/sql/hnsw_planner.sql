@@ -6,7 +6,7 @@ SET client_min_messages = warning;
 SET max_parallel_workers_per_gather = 0;
 CREATE TABLE tiny (id int, v vector(64));
 CREATE TABLE small (id int PRIMARY KEY, category int, v vector(64));
-CREATE TABLE large (id int PRIMARY KEY, category int, v vector(64));
+CREATE TABLE large (id int PRIMARY KEY, category int, v vector(64), kind int);
 -- The query's vector. The planner does not know its value, it costs nothing, and all versions of
 -- EXPLAIN show it in the same way.
 CREATE FUNCTION target() RETURNS vector LANGUAGE sql STABLE COST 0.0001
@@ -15,7 +15,7 @@ CREATE FUNCTION target(dims int) RETURNS vector LANGUAGE sql STABLE COST 0.0001
 	AS $$ SELECT test_vector(1, dims) LIMIT 1 $$;
 INSERT INTO tiny SELECT i, test_vector(i, 64) FROM generate_series(1, 10) i;
 INSERT INTO small SELECT i, i % 500, test_vector(i, 64) FROM generate_series(1, 2000) i;
-INSERT INTO large SELECT i, i % 2000, test_vector(i, 64) FROM generate_series(1, 20000) i;
+INSERT INTO large SELECT i, i % 2000, test_vector(i, 64), i % 100 FROM generate_series(1, 20000) i;
 CREATE INDEX ON tiny USING hnsw (v vector_l2_ops);
 CREATE INDEX ON small USING hnsw (v vector_l2_ops);
 CREATE INDEX ON large USING hnsw (v vector_l2_ops) WITH (ef_construction = 32);
@@ -39,16 +39,12 @@ EXPLAIN (COSTS OFF) SELECT id FROM large WHERE category = 7 ORDER BY v <-> targe
 EXPLAIN (COSTS OFF) SELECT id FROM large WHERE id = 7 ORDER BY v <-> target() LIMIT 10;
 -- 800 of 20,000 rows pass: if the table's pages contain the vectors, measuring all of them is
 -- faster than a search
-ALTER TABLE large ADD kind int;
-UPDATE large SET kind = id % 100;
 CREATE INDEX ON large (kind);
-VACUUM FULL large;
-ANALYZE large;
 SET hnswc.filtered_scan = off;
 EXPLAIN (COSTS OFF) SELECT id FROM large WHERE kind < 4 ORDER BY v <-> target() LIMIT 10;
 EXPLAIN (COSTS OFF) SELECT id FROM large WHERE kind < 20 ORDER BY v <-> target() LIMIT 10;
 -- vectors in the TOAST table: a search is faster
-CREATE TABLE outside AS SELECT id, kind, test_vector(id, 520)::vector(520) AS v
+CREATE TABLE outside AS SELECT id, kind, (v || array_fill(0, '{456}')::vector)::vector(520) AS v
 	FROM large WHERE id <= 10000;
 CREATE INDEX ON outside USING hnsw (v vector_l2_ops) WITH (ef_construction = 32);
 CREATE INDEX ON outside (kind);
@@ -60,5 +56,8 @@ DROP TABLE outside;
 -- the inner side of a nested loop
 EXPLAIN (COSTS OFF) SELECT t.id, s.id
 	FROM tiny t, LATERAL (SELECT id FROM large ORDER BY large.v <-> t.v LIMIT 3) s;
+-- hnsw is cheaper than ivfflat
+CREATE INDEX large_lists ON large USING ivfflat (v) WITH (lists = 20);
+EXPLAIN (COSTS OFF) SELECT id FROM large ORDER BY v <-> target() LIMIT 3;
 DROP TABLE tiny, small, large;
 DROP FUNCTION target(), target(int), test_vector;

@@ -6,7 +6,7 @@ SET client_min_messages = warning;
 \i :test_ask
 SET max_parallel_workers_per_gather = 0;
 CREATE TABLE item (id int, kind int, v vector(64));
-INSERT INTO item SELECT i, i % 10, test_vector(i / 4, 64) FROM generate_series(4, 12003) i;
+INSERT INTO item SELECT i, i % 10, test_vector(i / 4, 64) FROM generate_series(4, 3003) i;
 CREATE INDEX item_idx ON item USING hnsw (v vector_cosine_ops);
 CREATE TABLE target AS SELECT v FROM item WHERE id = 77;
 VACUUM ANALYZE item, target;

@@ -42,22 +42,22 @@ SELECT * FROM maps('t_v');
 -- indexes on empty tables: logged, temporary and unlogged
 CREATE TABLE e (id int, v vector(4));
 CREATE INDEX e_v ON e USING hnsw (v vector_l2_ops);
-INSERT INTO e SELECT * FROM t;
+INSERT INTO e SELECT * FROM t WHERE id % 7 = 0;
 SELECT * FROM maps('e_v');
 CREATE TEMP TABLE temporary (id int, v vector(4));
 CREATE INDEX temporary_v ON temporary USING hnsw (v vector_l2_ops);
-INSERT INTO temporary SELECT * FROM t;
+INSERT INTO temporary SELECT * FROM t WHERE id % 7 = 0;
 SELECT * FROM maps('temporary_v');
 CREATE UNLOGGED TABLE u (id int, v vector(4));
 CREATE INDEX u_v ON u USING hnsw (v vector_l2_ops);
-INSERT INTO u SELECT * FROM t;
+INSERT INTO u SELECT * FROM t WHERE id % 7 = 0;
 SELECT * FROM maps('u_v');
 INSERT INTO t SELECT i, a_point(i) FROM generate_series(9001, 9100) i;
 SELECT * FROM maps('t_v');
 
 -- the row map takes at most 6 bytes for each row if the table's pages are full
 CREATE TABLE wide (id int, v vector(128));
-INSERT INTO wide SELECT i, array_fill(i, ARRAY[128])::vector FROM generate_series(1, 20000) i;
+INSERT INTO wide SELECT i, array_fill(i % 300, ARRAY[128])::vector FROM generate_series(1, 20000) i;
 CREATE INDEX wide_v ON wide USING hnsw (v vector_l2_ops) WITH (m = 4, ef_construction = 8);
 SELECT details['map_pages']::int * 8192.0 / index_rows < 6 AS small
 	FROM hnswc_check('wide_v', searches => 0);

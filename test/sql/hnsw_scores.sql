@@ -30,12 +30,15 @@ CREATE FUNCTION ask(query text) RETURNS text LANGUAGE plpgsql AS $$
 DECLARE
 	node jsonb := rank_node(query);
 	line record;
-	answers text[] := '{"", ""}';
+	lines text[];
+	answers text[];
 BEGIN
 	FOR i IN 1 .. 2 LOOP
+		lines := '{}';
 		FOR line IN EXECUTE query LOOP
-			answers[i] := answers[i] || line::text;
+			lines := array_append(lines, line::text);
 		END LOOP;
+		answers[i] := lines::text;
 		SET LOCAL enable_indexscan = off;
 	END LOOP;
 	SET LOCAL enable_indexscan = on;

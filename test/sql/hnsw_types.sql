@@ -11,6 +11,8 @@ CREATE TABLE t (id int, h halfvec(64), i int8vec(64), b bit(64));
 INSERT INTO t SELECT i, v, test_bytes(i), binary_quantize(v)::bit(64)
 FROM (SELECT i, test_vector(i, 64) AS v FROM generate_series(1, 2000) i) s;
 INSERT INTO t VALUES (-1, NULL, NULL, NULL);
+CREATE TABLE added AS SELECT 10000 + i, v, test_bytes(50000 + i), binary_quantize(v)::bit(64)
+FROM generate_series(1, 300) i, test_vector(50000 + i, 64) v;
 
 CREATE FUNCTION test_class(col text, op text, class text, options text) RETURNS text
 LANGUAGE plpgsql AS $$
@@ -27,8 +29,7 @@ DECLARE
 	missed int;
 BEGIN
 	EXECUTE format('CREATE INDEX t_idx ON t USING hnsw (%I %s) %s', col, class, options);
-	INSERT INTO t SELECT 10000 + i, v, test_bytes(50000 + i), binary_quantize(v)::bit(64)
-	FROM (SELECT i, test_vector(50000 + i, 64) AS v FROM generate_series(1, 300) i) s;
+	INSERT INTO t TABLE added;
 	DELETE FROM t WHERE id BETWEEN 100 AND 120;
 	FOR q IN 1..20 LOOP
 		query := CASE col WHEN 'h' THEN test_vector(-q, 64)::text WHEN 'i' THEN test_bytes(-q)::text
@@ -125,7 +126,7 @@ SELECT details['untrained'] AS untrained FROM hnswc_stats('close_v_idx');
 DROP TABLE close;
 CREATE INDEX t_idx ON t USING hnsw (b bit_hamming_ops);
 SELECT id FROM t ORDER BY b <~> B'101' LIMIT 1;
-DROP TABLE t;
+DROP TABLE t, added;
 DROP FUNCTION test_class, test_bytes, test_vector;
 SELECT B'1011' <~> B'0010' AS hamming, B'1011' <%> B'0010' AS jaccard, B'00' <%> B'00' AS none;
 SELECT hamming_distance(B'1', B'11');

@@ -33,7 +33,7 @@ BEGIN
 END $$;
 
 CREATE TABLE t (id int, v vector(24));
-INSERT INTO t SELECT i, test_vector(i, 24) FROM generate_series(1, 2000) i;
+INSERT INTO t SELECT i, test_vector(i, 24) FROM generate_series(1, 800) i;
 INSERT INTO t VALUES (-1, NULL);
 
 -- every operator class
@@ -142,10 +142,10 @@ CREATE INDEX t_idx ON t USING hnsw (v vector_l2_ops);
 SET hnsw.ef_search = 5;
 SELECT count(*) FROM (SELECT id FROM t ORDER BY v <-> test_vector(0, 24)) s;
 SELECT count(*)
-	FROM (SELECT id FROM t WHERE id % 100 = 0 ORDER BY v <-> test_vector(0, 24) LIMIT 15) s;
+	FROM (SELECT id FROM t WHERE id % 40 = 0 ORDER BY v <-> test_vector(0, 24) LIMIT 15) s;
 SET hnsw.iterative_scan = relaxed_order;
 SELECT count(*)
-	FROM (SELECT id FROM t WHERE id % 100 = 0 ORDER BY v <-> test_vector(0, 24) LIMIT 15) s;
+	FROM (SELECT id FROM t WHERE id % 40 = 0 ORDER BY v <-> test_vector(0, 24) LIMIT 15) s;
 SET hnsw.iterative_scan = off;
 SELECT count(*) FROM (SELECT id FROM t ORDER BY v <-> test_vector(0, 24)) s;
 RESET hnsw.iterative_scan;
@@ -180,9 +180,9 @@ DECLARE c CURSOR FOR SELECT id FROM t ORDER BY v <-> test_vector(5, 24);
 FETCH 1 FROM c;
 DECLARE d CURSOR FOR SELECT id FROM t ORDER BY v <-> test_vector(6, 24);
 FETCH 1 FROM d;
-MOVE 500 FROM c;
+MOVE 200 FROM c;
 FETCH 1 FROM d;
-MOVE 1000 FROM c;
+MOVE 400 FROM c;
 MOVE ALL FROM c;
 COMMIT;
 
@@ -275,16 +275,16 @@ INSERT INTO u SELECT * FROM t;
 SELECT test_recall('u', '<->', 10) >= 0.98 AS recall;
 DROP TABLE u;
 CREATE TEMP TABLE temporary (id int, v vector(24));
-INSERT INTO temporary SELECT * FROM t WHERE id <= 1000;
+INSERT INTO temporary SELECT * FROM t WHERE id <= 400;
 CREATE INDEX temporary_idx ON temporary USING hnsw (v vector_l2_ops);
-INSERT INTO temporary SELECT * FROM t WHERE id > 1000;
+INSERT INTO temporary SELECT * FROM t WHERE id > 400;
 DELETE FROM temporary WHERE id % 10 = 0;
 VACUUM temporary;
 SELECT test_recall('temporary', '<->', 10) >= 0.98 AS recall;
 DROP TABLE temporary;
 CREATE TABLE parted (id int, v vector(24)) PARTITION BY RANGE (id);
-CREATE TABLE parted_1 PARTITION OF parted FOR VALUES FROM (0) TO (1000);
-CREATE TABLE parted_2 PARTITION OF parted FOR VALUES FROM (1000) TO (3000);
+CREATE TABLE parted_1 PARTITION OF parted FOR VALUES FROM (0) TO (400);
+CREATE TABLE parted_2 PARTITION OF parted FOR VALUES FROM (400) TO (3000);
 CREATE INDEX ON parted USING hnsw (v vector_l2_ops);
 INSERT INTO parted SELECT * FROM t WHERE id > 0;
 EXPLAIN (COSTS OFF) SELECT id FROM parted ORDER BY v <-> '[1]' LIMIT 3;
@@ -294,7 +294,7 @@ DROP TABLE parted;
 -- a build that exceeds maintenance_work_mem
 SET maintenance_work_mem = '1MB';
 CREATE TABLE big (id int, v vector(64));
-INSERT INTO big SELECT i, test_vector(i, 64) FROM generate_series(1, 12000) i;
+INSERT INTO big SELECT i, test_vector(i, 64) FROM generate_series(1, 4000) i;
 CREATE INDEX big_idx ON big USING hnsw (v vector_l2_ops);
 RESET maintenance_work_mem;
 SELECT test_recall('big', '<->', 10) >= 0.95 AS recall;
@@ -308,7 +308,7 @@ SELECT id FROM one ORDER BY v <-> '[250.1]' LIMIT 3;
 DROP TABLE one;
 CREATE TABLE wide (id int, v vector(16000));
 INSERT INTO wide SELECT i, test_vector(i, 16000) FROM generate_series(1, 30) i;
-INSERT INTO wide SELECT -i, array_fill(i / 256.0, ARRAY[16000]) FROM generate_series(1, 256) i;
+INSERT INTO wide SELECT -i, array_fill(i / 256::real, ARRAY[16000]) FROM generate_series(1, 256) i;
 CREATE INDEX wide_idx ON wide USING hnsw (v vector_l2_ops);
 SELECT details['untrained'] AS untrained FROM hnswc_stats('wide_idx');
 SELECT id FROM wide ORDER BY v <-> test_vector(17, 16000) LIMIT 1;

@@ -164,9 +164,6 @@ SELECT id FROM t WHERE id BETWEEN 15000 AND 18000 ORDER BY v <-> '[500,3,1]' LIM
 SELECT strategy, returned < 2500 AS few FROM hnswc_last_scan();
 RESET hnswc.filtered_scan;
 RESET ivfflat.probes;
-CREATE INDEX t_hnsw ON t USING hnsw (v vector_l2_ops);
-EXPLAIN (COSTS OFF) SELECT id FROM t ORDER BY v <-> '[500,3,1]' LIMIT 3;
-DROP INDEX t_hnsw;
 
 -- new rows reuse the space of deleted ones
 SELECT details['free']::int AS free, pg_relation_size('t_v') AS size FROM hnswc_check('t_v') \gset

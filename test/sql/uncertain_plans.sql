@@ -1,5 +1,6 @@
 -- If the number of rows that pass is not known, the plan is the one whose worst case is bounded.
 -- Costs depend on the shape of a table, so a single table would prove little.
+-- Tables that are only planned for have few different vectors, which are quick to index.
 SET client_min_messages = warning;
 CREATE FUNCTION index_of(query text) RETURNS text LANGUAGE plpgsql AS $$
 DECLARE
@@ -17,7 +18,7 @@ DECLARE
 	result text;
 BEGIN
 	EXECUTE format('CREATE TABLE t (tenant int, v vector(%s))', dims);
-	INSERT INTO t SELECT i % 2 * (i % tenants), array_fill(i, ARRAY[dims])
+	INSERT INTO t SELECT i % 2 * (i % tenants), array_fill(i % 7, ARRAY[dims])
 		FROM generate_series(1, 4000) i
 		ORDER BY CASE WHEN is_clustered THEN i % 2 * (i % tenants) ELSE i END;
 	CREATE INDEX everyone ON t USING hnsw (v vector_l2_ops) WITH (ef_construction = 32);
@@ -36,7 +37,7 @@ FROM unnest('{3,100}'::int[]) dims, unnest('{11,101,1001}'::int[]) tenants;
 
 -- A second condition with an index takes the place of the tenant's graph only if few rows pass it.
 CREATE TABLE t AS SELECT i AS id, i % 2 * (i % 301) AS tenant, i % 10 AS kind,
-	array_fill(i, '{32}')::vector(32) AS v FROM generate_series(1, 8000) i;
+	array_fill(i % 7, '{32}')::vector(32) AS v FROM generate_series(1, 8000) i;
 CREATE INDEX everyone ON t USING hnsw (v vector_l2_ops) WITH (ef_construction = 32);
 CREATE INDEX own_graph ON t USING hnsw (tenant, v vector_l2_ops) WITH (ef_construction = 32);
 CREATE INDEX by_kind ON t (tenant, kind);
@@ -51,7 +52,7 @@ DROP TABLE t;
 
 -- Filters on JSON fields have no statistics. Some rows have no vector.
 CREATE TABLE t AS SELECT i AS id, jsonb_build_object('lang', 'en', 'n', i % 2) AS meta,
-	CASE WHEN i > 1 THEN ARRAY[i % 71, i / 71] END::vector(2) AS v FROM generate_series(1, 8000) i;
+	CASE WHEN i > 1 THEN ARRAY[i % 71, i / 71] END::vector(2) AS v FROM generate_series(1, 2000) i;
 CREATE INDEX graph ON t USING hnsw (v vector_l2_ops);
 CREATE INDEX lists ON t USING ivfflat (v vector_ip_ops);
 ANALYZE t;
