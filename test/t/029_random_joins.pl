@@ -172,8 +172,6 @@ my @settings = (
 	'SET work_mem = 64',
 	'SET enable_partitionwise_join = on',
 	'SET enable_seqscan = off');
-# Finding free names for temporary directories has used an unknown number of random numbers.
-test_seed(1);
 sql('INSERT INTO cases VALUES ' . join ',',
 	map { sprintf q{('%s', $$%s$$, %s)}, pick(@settings), query() } 1 .. scaled(500));
 is( sql(q{SELECT * FROM cases c, answer(c, 'indexed') found, answer(c, 'plain') exact

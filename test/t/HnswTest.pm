@@ -56,7 +56,9 @@ sub test_seed
 	srand($seed);
 	return $seed;
 }
-test_seed(1);
+
+# After PostgreSQL's modules, whose temporary directories use an unknown number of random numbers.
+INIT { test_seed(1); }
 
 # Prints what a random test has done, given as NAME => NUMBER. test/tools/endurance collects these
 # lines.
