@@ -1,9 +1,9 @@
 /*
  * hnsw_build.c: the BuildMethods of hnsw.
  *
- * The codes are trained with a sample, which also gives the clusters by which rows are placed on
- * pages. If it promises too few elements, the index is created untrained (hnsw_train.c). Then the
- * steps follow, in which all processes take part. They pass their results on in shuffles.
+ * A sample gives the centroid of the codes, and the clusters by which rows are placed on
+ * pages. Then the steps follow, in which all processes take part. They pass their results on in
+ * shuffles.
  */
 #include "postgres.h"
 
@@ -12,7 +12,6 @@
 #include "index/build/sample.h"
 #include "cacheline.h"
 #include "hnsw/hnsw_index.h"
-#include "hnsw/hnsw_train.h"
 #include "miscadmin.h"
 #include "seed.h"
 #include "hnsw/vacuum/statistics.h"
@@ -121,12 +120,16 @@ graph_prepare(Relation heap, Relation index, IndexInfo *info, IndexParams *param
 	PageLayout layout;
 
 	params_layout(params, &layout);
+	if (code_has_centroids(&params->spec))
+		sample_find_rare_rows(sample);
 	sample_extend(sample, count_clusters(sample_table_rows(sample), &layout) * CLUSTER_SAMPLE_ROWS);
-	params->is_untrained =
-		graph_is_trainable(params) && sample_distinct_rows(sample) < TRAINING_ELEMENTS;
 	sample_remove_outliers(sample);
-	code_train(&params->spec, pg_prng_uint64(&random), sample->vectors, sample->n, code_params);
+	code_train(&params->spec, pg_prng_uint64(&random), sample->vectors,
+			   sample_has_few_rows(sample) ? 0 : sample->n, code_params);
 	graph_index_create(index, plan != NULL ? MAIN_FORKNUM : INIT_FORKNUM, params, code_params);
+	/* a few rows begin the list of centroids as if they were inserted */
+	if (sample->n > 0 && sample_has_few_rows(sample))
+		centroids_begin(page_store_open(index, state_get(index), false), sample->vectors);
 	if (plan != NULL)
 		make_plan(index, sample, plan);
 	MemoryContextDelete(sample->cxt);
@@ -273,8 +276,6 @@ graph_finish(BuildProcess *process)
 {
 	progress_phase(PHASE_CONNECT);
 	graph_connect(process->own);
-	/* the sample may have missed most rows, for example if few blocks have any with a vector */
-	graph_train(process->index, false);
 }
 
 const BuildMethods graph_build_methods = {

@@ -8,7 +8,7 @@
 #include "postgres.h"
 
 #include "index/build/build.h"
-#include "hnsw/build/centroids.h"
+#include "hnsw/build/clusters.h"
 #include "index/build/shuffle.h"
 #include "hnsw/node/node.h"
 

@@ -4,8 +4,8 @@
 #include "postgres.h"
 
 #include "access/htup_details.h"
+#include "cacheline.h"
 #include "hnsw/hnsw_index.h"
-#include "hnsw/hnsw_train.h"
 #include "index/metapage.h"
 
 void
@@ -17,6 +17,8 @@ graph_index_create(Relation index, ForkNumber fork, const IndexParams *params,
 
 	params_layout(params, &layout);
 	metapage_init(&meta, params, code_params_size(&params->spec));
+	if (code_has_centroids(&params->spec))
+		meta.version = VERSION_CENTROIDS;
 	meta.code_size = layout.code_size;
 	meta.slot_size = layout.slot_size;
 	meta.slot_start = layout.slot_start;
@@ -44,7 +46,9 @@ graph_index_open(Relation index, IndexState *state, const MetaPage *meta)
 	META_CHECK_RANGE(m, GRAPH_MIN_M, GRAPH_MAX_M);
 	META_CHECK_RANGE(ef_construction, GRAPH_MIN_EF_CONSTRUCTION, GRAPH_MAX_EF_CONSTRUCTION);
 	META_CHECK_PAIR(nkeys, key_root);
-	META_CHECK_RANGE(untrained, 0, graph_is_trainable(&state->params));
+	META_CHECK_RANGE(untrained, 0, meta->vector_size > 0);
+	META_CHECK_RANGE(version, HNSWC_MIN_VERSION,
+					 code_has_centroids(spec) ? VERSION_CENTROIDS : VERSION_UNTRAINED);
 	params_layout(&state->params, layout);
 	META_CHECK_EQUAL(code_size, layout->code_size);
 	META_CHECK_EQUAL(vector_size, layout->vector_size);
@@ -53,6 +57,19 @@ graph_index_open(Relation index, IndexState *state, const MetaPage *meta)
 	META_CHECK_EQUAL(slots_per_page, layout->slots_per_page);
 	graph->key_root = meta->key_root;
 	state->key_room = meta->nkeys > 0 ? key_room(layout) : 0;
-	graph->code_params = metapage_read_params(index, meta, code_params_size(spec));
-	graph->quantizer = state_make_quantizer(spec, graph->code_params);
+	graph->quantizer =
+		state_make_quantizer(spec, metapage_read_params(index, meta, code_params_size(spec)));
+	graph->has_list = meta->version >= VERSION_CENTROIDS;
+	if (graph->has_list)
+		graph_index_add_centroid(state, palloc0(spec->dims * sizeof(float)));
+}
+
+void
+graph_index_add_centroid(IndexState *state, const float *centroid)
+{
+	MemoryContext old = MemoryContextSwitchTo(state->cxt);
+
+	code_append_centroid(graph_state(state)->quantizer, centroid,
+						 cacheline_alloc(code_centroid_size(&state->params.spec)));
+	MemoryContextSwitchTo(old);
 }

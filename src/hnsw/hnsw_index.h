@@ -8,14 +8,15 @@
 
 #include "hnsw/hnsw_format.h"
 #include "index/state.h"
+#include "quantize/centroid_list.h"
 
 /* An opened hnsw index. */
 typedef struct GraphState
 {
 	IndexState common;
 	PageLayout layout;
-	void *code_params;
 	Quantizer *quantizer; /* for the codes in the nodes */
+	bool has_list;        /* of centroids that can grow; see node/centroids.c */
 	BlockNumber key_root; /* 0: the index has no key columns */
 } GraphState;
 
@@ -42,5 +43,8 @@ extern void graph_index_create(Relation index, ForkNumber fork, const IndexParam
 
 /* IndexKind.open */
 extern void graph_index_open(Relation index, IndexState *state, const MetaPage *meta);
+
+/* Appends a copy of a centroid to the list of the state's quantizer. Writes no page. */
+extern void graph_index_add_centroid(IndexState *state, const float *centroid);
 
 #endif /* HNSWC_HNSW_INDEX_H */

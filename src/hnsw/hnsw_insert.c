@@ -4,8 +4,7 @@
  * This file encodes the vector. graph_insert() searches for its neighbors and links it.
  *
  * Locks: the insert lock, shared, from before the search until the last link is written. VACUUM
- * waits for it, so that no insert links to an element that is being removed. In an untrained index,
- * the training lock is taken first: see hnsw_train.c.
+ * waits for it, so that no insert links to an element that is being removed.
  */
 #include "postgres.h"
 
@@ -13,7 +12,6 @@
 #include "cacheline.h"
 #include "hnsw/hnsw.h"
 #include "hnsw/hnsw_options.h"
-#include "hnsw/hnsw_train.h"
 #include "hnsw/node/node.h"
 #include "index/column/index_row.h"
 #include "index/column/key_columns.h"
@@ -21,11 +19,12 @@
 #include "seed.h"
 
 static void *
-encode(const Quantizer *quantizer, Size size, const float *vector)
+encode(const Quantizer *quantizer, unsigned centroid, Size size, const float *vector)
 {
 	void *code = cacheline_alloc(size);
 
-	code_encode(quantizer, vector, code, cacheline_alloc(code_scratch_size(quantizer)));
+	code_encode_against(quantizer, centroid, vector, code,
+						cacheline_alloc(code_scratch_size(quantizer)));
 	return code;
 }
 
@@ -46,11 +45,13 @@ insert_row(Relation index, IndexState *state, const IndexRow *row)
 
 	if (state->params.nkeys > 0)
 		key_columns_probe(key_columns_open(index, state), index, row->values, row->isnull, &key);
+	centroids_begin(pages, row->vector);
 	element.code = stored.code =
-		encode(graph_state(state)->quantizer, graph_state(state)->layout.code_size, row->vector);
+		encode(graph_state(state)->quantizer, centroids_choose(pages, row->vector),
+			   graph_state(state)->layout.code_size, row->vector);
 	if (graph_state(state)->layout.vector_size > 0)
 		element.vector = stored.vector =
-			encode(state->vector_quantizer, graph_state(state)->layout.vector_size, row->vector);
+			encode(state->vector_quantizer, 0, graph_state(state)->layout.vector_size, row->vector);
 	graph_probe_vector(probe, row->vector);
 	lock = locks_begin_insert(index);
 	if (state->params.nkeys > 0)
@@ -61,27 +62,18 @@ insert_row(Relation index, IndexState *state, const IndexRow *row)
 	if (insert->is_short && element.base != NODE_NONE)
 		l2_links_add(pages, row->vector, element.base);
 	locks_end_insert(index, lock);
+	if (element.base != NODE_NONE)
+		centroids_vote(pages, row->vector, &row->tid);
 	return element.base != NODE_NONE;
 }
 
 bool
 graph_insert_row(Relation heap, Relation index, IndexState *state, const IndexRow *row)
 {
-	bool has_element;
-
-	if (!state->params.is_untrained)
-		return insert_row(index, state, row);
-	locks_acquire_training(index, ShareLock);
-	has_element = insert_row(index, state_get(index), row);
-	locks_release_training(index, ShareLock);
-	if (has_element && graph_training_is_due(index))
+	if (state->params.is_untrained)
 	{
-		locks_acquire_training(index, ExclusiveLock);
-		/* a short statement_timeout must not cancel this training and every later attempt */
-		HOLD_INTERRUPTS();
-		graph_train(index, true);
-		RESUME_INTERRUPTS();
-		locks_release_training(index, ExclusiveLock);
+		metapage_freeze_codes(index);
+		state = state_get(index);
 	}
-	return has_element;
+	return insert_row(index, state, row);
 }

@@ -281,7 +281,11 @@ graph_advance(CandidateSource *source, VectorScan *so)
 		begin_search(so, search, &aim);
 	}
 	else if (can_continue(search))
+	{
+		/* a cursor passes through the nodes of rows that are newer than it */
+		centroids_load(&graph->pages->reader);
 		continue_search(so, graph, &aim);
+	}
 	else
 		return false;
 	/*
@@ -405,6 +409,7 @@ graph_start(VectorScan *so)
 	ScanQuery *query = &so->query;
 
 	reader_init(&graph->pages->reader, so->desc->indexRelation, so->state);
+	centroids_load(&graph->pages->reader);
 	/* no vector of the common length is farther from the centroid than twice that */
 	if (query->given)
 		graph->by_code =

@@ -8,10 +8,9 @@
  *
  * - `added` is the fraction of elements that were inserted later. A build leaves slots of the first
  *   generation on its own blocks, whose number the meta page keeps. All others came by INSERT.
- * - `drift` is the distance of the elements' mean from the centroid that the codes were trained
- *   with, divided by the elements' mean distance from that centroid. The error of a code grows with
- *   the vector's distance from the centroid: with a drift of d it is 1 / sqrt(1 - d^2) times as
- *   large as after a REINDEX. It comes from a sample without outliers, as the centroid does.
+ * - `drift` tells how much nearer the elements are to their mean than to the centroids of their
+ *   codes. A REINDEX would make that mean the centroid. The error of a code grows with its radius:
+ *   with a drift of d it is 1 / sqrt(1 - d^2) times as large as after a REINDEX.
  *
  * Locks: the share lock of one page at a time.
  */
@@ -24,7 +23,6 @@
 #include "hnsw/node/node.h"
 #include "miscadmin.h"
 #include "admin/admin.h"
-#include "quantize/metric.h"
 #include "seed.h"
 #include "utils/sampling.h"
 
@@ -32,6 +30,8 @@
 #define SAMPLE_BLOCKS 1000
 /* Elements from which the drift is computed. Chance alone then gives a drift of about 0.03. */
 #define DRIFT_ELEMENTS 1000
+/* Minimum number of elements for advice about the drift. Searches visit most of a smaller graph. */
+#define MIN_ADVISED_ELEMENTS 256
 /*
  * Drift above which a REINDEX is advised. With 1-bit codes, searches of minilm-384 then read about
  * twice as many pages, by interpolation: 2.4 times at 0.71, and 4.8 times at 0.87. Other graphs
@@ -63,9 +63,8 @@ typedef struct PageCounts
 /* A random sample of the elements, from which the drift is computed. */
 typedef struct DriftSample
 {
-	float *vectors; /* up to DRIFT_ELEMENTS, in random order; NULL: the codes have no centroid */
-	uint64 seen;    /* number of elements from which they were chosen */
-	void *scratch;
+	char *codes; /* up to DRIFT_ELEMENTS, in random order; NULL: the codes have no centroid */
+	uint64 seen; /* number of elements from which they were chosen */
 } DriftSample;
 
 typedef struct Stats
@@ -85,13 +84,8 @@ typedef struct Stats
 static void
 drift_init(DriftSample *sample, const IndexState *state)
 {
-	const CodeSpec *spec = &state->params.spec;
-
-	if (!code_metric(spec->metric)->has_centroid || spec->bits == CODE_BITS_EXACT ||
-		state->params.is_untrained)
-		return;
-	sample->vectors = palloc(sizeof(float) * spec->dims * DRIFT_ELEMENTS);
-	sample->scratch = cacheline_alloc(code_scratch_size(graph_state(state)->quantizer));
+	if (code_has_centroids(&state->params.spec) && !state->params.is_untrained)
+		sample->codes = palloc(graph_state(state)->layout.code_size * DRIFT_ELEMENTS);
 }
 
 /* Offers an element to the sample. This is reservoir sampling that also shuffles. */
@@ -99,57 +93,71 @@ static void
 drift_add(Stats *stats, const void *code)
 {
 	DriftSample *sample = &stats->sample;
-	Size dims = stats->state->params.spec.dims;
+	Size size = graph_state(stats->state)->layout.code_size;
 	uint64 last = sample->seen++;
 	uint64 place = pg_prng_uint64_range(&stats->random, 0, last);
 
 	if (place >= DRIFT_ELEMENTS)
 		return;
 	if (place < last && last < DRIFT_ELEMENTS)
-		memcpy(sample->vectors + last * dims, sample->vectors + place * dims, dims * sizeof(float));
-	code_decode(graph_state(stats->state)->quantizer, code, sample->vectors + place * dims,
-				sample->scratch);
+		memcpy(sample->codes + last * size, sample->codes + place * size, size);
+	memcpy(sample->codes + place * size, code, size);
 }
 
-/*
- * Returns the drift (see above), and frees the sample. Returns NAN if the codes have no centroid or
- * there are no elements.
- */
-static double
-drift_finish(DriftSample *sample, const IndexState *state)
+/* Returns the mean of the vectors of n codes without outliers, as a build would compute it. */
+static float *
+mean_of_codes(const GraphState *graph, const char *codes, Size n, void *scratch)
 {
+	Size dims = graph->common.params.spec.dims;
+	float *vectors = palloc(n * dims * sizeof(float));
+	float *mean = palloc0(dims * sizeof(float));
+
+	for (Size i = 0; i < n; i++)
+		code_decode(graph->quantizer, codes + i * graph->layout.code_size, vectors + i * dims,
+					scratch);
+	n = code_remove_outliers(vectors, n, dims, mean);
+	for (Size d = 0; d < dims; d++)
+	{
+		double sum = 0;
+
+		for (Size i = 0; i < n; i++)
+			sum += vectors[i * dims + d];
+		mean[d] = (float) (sum / n);
+	}
+	pfree(vectors);
+	return mean;
+}
+
+/* Returns the drift (see above); NAN if the codes have no centroid, or there are no elements. */
+static double
+drift_finish(const DriftSample *sample, const IndexState *state)
+{
+	const GraphState *graph = graph_state(state);
 	Size dims = state->params.spec.dims;
 	Size n = Min(sample->seen, DRIFT_ELEMENTS);
-	float *centroid;
-	double *sum; /* of the differences from the centroid */
-	double sum_square = 0;
-	double distances = 0;
+	void *scratch = cacheline_alloc(code_scratch_size(graph->quantizer));
+	float *vector = palloc(dims * sizeof(float));
+	float *mean;
+	double savings = 0;
 
-	if (sample->vectors == NULL)
-		return NAN;
-	n = code_remove_outliers(sample->vectors, n, dims, palloc(dims * sizeof(float)));
-	centroid = palloc(dims * sizeof(float));
-	code_params_centroid(&state->params.spec, graph_state(state)->code_params, centroid);
-	sum = palloc0(dims * sizeof(double));
-	for (Size i = 0; i < n; i++)
-	{
-		double square = 0;
-
-		for (Size d = 0; d < dims; d++)
-		{
-			double difference = (double) sample->vectors[i * dims + d] - centroid[d];
-
-			sum[d] += difference;
-			square += difference * difference;
-		}
-		distances += sqrt(square);
-	}
-	pfree(sample->vectors);
 	if (n == 0)
 		return NAN;
-	for (Size d = 0; d < dims; d++)
-		sum_square += sum[d] * sum[d];
-	return distances > 0 ? sqrt(sum_square) / distances : 0;
+	mean = mean_of_codes(graph, sample->codes, n, scratch);
+	for (Size i = 0; i < n; i++)
+	{
+		const char *code = sample->codes + i * graph->layout.code_size;
+		double now; /* squared radii */
+		double rebuilt;
+
+		code_decode(graph->quantizer, code, vector, scratch);
+		now = code_square_between(
+			vector, code_get_centroid(graph->quantizer, code_centroid_of(code)), dims);
+		rebuilt = code_square_between(vector, mean, dims);
+		/* from -1 to 1, so that a few very poor codes cause no advice */
+		if (now != rebuilt)
+			savings += (now - rebuilt) / Max(now, rebuilt);
+	}
+	return sqrt(Max(savings / n, 0));
 }
 
 static void
@@ -177,7 +185,7 @@ count_nodes(Stats *stats, BlockNumber block, Page page)
 		counts->elements++;
 		counts->rows += slot->state == SLOT_LIVE;
 		counts->added += block >= stats->state->built_blocks || slot->generation > FIRST_GENERATION;
-		if (stats->sample.vectors != NULL)
+		if (stats->sample.codes != NULL)
 			drift_add(stats, slot_code(slot));
 	}
 }
@@ -325,7 +333,11 @@ add_details(Details *details, const Stats *stats)
 	add_termination_ratios(details, &stats->state->termination);
 	details_add_number(details, "added",
 					   counts->elements > 0 ? counts->added / counts->elements : 0);
-	details_add_flag(details, "untrained", stats->state->params.is_untrained);
+	if (stats->state->params.is_untrained)
+		details_add_flag(details, "untrained", true);
+	if (code_has_centroids(&stats->state->params.spec))
+		details_add_number(details, "centroids",
+						   code_count_centroids(graph_state(stats->state)->quantizer));
 	details_add_number(details, "drift", stats->drift);
 }
 
@@ -334,7 +346,8 @@ advise(IndexStats *result, const Stats *stats)
 {
 	bool has_one_bit = graph_state(stats->state)->layout.one_bit_size > 0;
 
-	if (stats->drift > (has_one_bit ? REINDEX_DRIFT_ONE_BIT : REINDEX_DRIFT))
+	if (stats->counts.elements >= MIN_ADVISED_ELEMENTS &&
+		stats->drift > (has_one_bit ? REINDEX_DRIFT_ONE_BIT : REINDEX_DRIFT))
 		stats_advise_reindex(result, "The vectors differ much from those that the index was built "
 									 "with, so its codes are imprecise.");
 	if (stats->counts.free > REINDEX_FREE * slots_used(&stats->counts))
@@ -352,6 +365,7 @@ graph_count(Relation index, bool exact, IndexStats *result)
 	stats.page = palloc(BLCKSZ);
 	drift_init(&stats.sample, stats.state);
 	count_pages(&stats, exact);
+	centroids_load(&stats.reader);
 	stats.drift = drift_finish(&stats.sample, stats.state);
 	FreeAccessStrategy(stats.reader.strategy);
 

@@ -45,6 +45,10 @@ ASSERT_OFFSET(MetaPage, included_size, 194);
 ASSERT_OFFSET(MetaPage, included_types, 196);
 ASSERT_OFFSET(MetaPage, kind_fields, 200);
 ASSERT_OFFSET(MetaPage, untrained, 424);
+ASSERT_OFFSET(MetaPage, centroids.counts.appended, 428);
+ASSERT_OFFSET(MetaPage, centroids.counts.supporters, 430);
+ASSERT_OFFSET(MetaPage, centroids.counts.opponents, 431);
+ASSERT_OFFSET(MetaPage, centroids.blocks, 432);
 
 StaticAssertDecl(PAGE_ELEMENT == 0 && PAGE_UPPER == 1 && PAGE_DUPLICATE == 2 && PAGE_KEY == 3 &&
 					 PAGE_VECTOR == 4 && PAGE_PARAMS == 5 && PAGE_META == 6 && PAGE_MAP_LEAF == 7 &&

@@ -21,12 +21,14 @@
 /*
  * A library supports all format versions from HNSWC_MIN_VERSION, which is never raised, to the
  * latest one of the index's kind (IndexKind.latest_version). HNSWC_VERSION is the latest of any
- * kind. A file has the lowest version that describes it, so that earlier releases can use it, too.
+ * kind. A new file has the lowest version that describes it, so that earlier releases can use it,
+ * too. A file's version is never lowered.
  */
 #define HNSWC_MIN_VERSION 7
-#define HNSWC_VERSION 8
-/* The first version with MetaPage.untrained. */
+#define HNSWC_VERSION 9
+/* The only version with MetaPage.untrained, and the first one with MetaPage.centroids. */
 #define VERSION_UNTRAINED 8
+#define VERSION_CENTROIDS 9
 #define HNSWC_META_BLOCK 0
 
 /*
@@ -64,12 +66,33 @@ typedef enum RerankSource
 #define SLOT_CLASS_OF_COPIES PAGE_NODE_KINDS
 #define SLOT_CLASSES (SLOT_CLASS_OF_COPIES + 1)
 
+/* A graph's list of centroids begins with that of its build, and zero. The others are appended. */
+#define FIXED_CENTROIDS 2
+#define MAX_APPENDED_CENTROIDS (CODE_MAX_CENTROIDS - FIXED_CENTROIDS)
+
+/* The length of that list, and the votes for its next entry. One word, which changes atomically. */
+typedef struct CentroidCounts
+{
+	uint16 appended;
+	uint8 supporters; /* of the candidate; 0 if there is none */
+	uint8 opponents;
+} CentroidCounts;
+
+/* The appended centroids of a graph; see hnsw/node/centroids.c. */
+typedef struct CentroidMeta
+{
+	CentroidCounts counts;
+	/* the parameter pages that were added for them, in ascending order; then zeros */
+	BlockNumber
+		blocks[MAX_APPENDED_CENTROIDS * CODE_MAX_DIMS * sizeof(float) / PAGE_STREAM_SIZE + 1];
+} CentroidMeta;
+
 /* The contents of block 0. In ivfflat, the fields that describe nodes and the graph are zero. */
 typedef struct MetaPage
 {
 	uint32 magic;   /* HNSWC_MAGIC */
 	uint32 version; /* see HNSWC_MIN_VERSION */
-	uint64 uid;     /* random; changes when the index is trained, or rebuilt in this file */
+	uint64 uid;     /* random; changes with `untrained`, or by a rebuild in this file */
 	uint32 dims;
 	uint16 m;
 	uint16 ef_construction;
@@ -128,7 +151,8 @@ typedef struct MetaPage
 	 * The fields of later versions. Zero must mean what earlier files meant. In these, pd_lower may
 	 * end before a field, and has to be raised when the field is set.
 	 */
-	uint32 untrained; /* 1: the codes mean nothing yet, see hnsw/hnsw_train.c */
+	uint32 untrained; /* 1: release 0.5.0 may rewrite the codes, see metapage_freeze_codes() */
+	CentroidMeta centroids;
 } MetaPage;
 
 /* Added to MetaPage.type if the column has arrays of vectors. */

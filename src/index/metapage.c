@@ -124,8 +124,7 @@ metapage_init(MetaPage *meta, const IndexParams *params, Size params_size)
 {
 	memset(meta, 0, sizeof(*meta));
 	meta->magic = HNSWC_MAGIC;
-	meta->version = params->is_untrained ? VERSION_UNTRAINED : HNSWC_MIN_VERSION;
-	meta->untrained = params->is_untrained;
+	meta->version = HNSWC_MIN_VERSION;
 	meta->uid = random_uid();
 	meta->kind = params->kind->id;
 	meta->dims = params->spec.dims;
@@ -177,34 +176,29 @@ metapage_create(Relation index, ForkNumber fork, const MetaPage *meta, const voi
 }
 
 void
-metapage_end_training(Relation index, const void *code_params, bool wal)
+metapage_freeze_codes(Relation index)
 {
 	uint64 uid = random_uid();
-	MetaPage old;
 	MetaPage *meta;
 	Buffer buffer;
-	PageEdit edit;
-	int page;
 
-	metapage_read(index, &old);
-	for (Size done = 0; done < old.params_size; done += PAGE_STREAM_SIZE)
-	{
-		buffer = page_lock(index, old.params_block++, PAGE_PARAMS, BUFFER_LOCK_EXCLUSIVE);
-		edit_alone(index, buffer, BufferGetPage(buffer) + PAGE_STREAM_START,
-				   (const char *) code_params + done, Min(old.params_size - done, PAGE_STREAM_SIZE),
-				   wal);
-		page_unlock(buffer);
-	}
+	/* release 0.5.0 holds this lock while it inserts into an untrained index, or trains it */
+	(void) locks_acquire_list(index, MAINTENANCE_LOCK, true);
 	buffer = page_lock(index, HNSWC_META_BLOCK, PAGE_META, BUFFER_LOCK_EXCLUSIVE);
 	meta = page_meta(BufferGetPage(buffer));
-	edit_init(&edit, index, wal);
-	page = edit_page(&edit, buffer);
-	edit_set(&edit, page, &meta->untrained, 0);
-	edit_set(&edit, page, &meta->version, HNSWC_MIN_VERSION);
-	edit_set(&edit, page, &meta->uid, uid);
-	edit_commit(&edit);
-	edit_free(&edit);
+	if (meta->untrained)
+	{
+		PageEdit edit;
+
+		edit_init(&edit, index, true);
+		edit_page(&edit, buffer);
+		edit_set(&edit, 0, &meta->untrained, 0);
+		edit_set(&edit, 0, &meta->uid, uid);
+		edit_commit(&edit);
+		edit_free(&edit);
+	}
 	page_unlock(buffer);
+	locks_release_list(index, MAINTENANCE_LOCK);
 }
 
 void *

@@ -23,7 +23,7 @@ typedef struct IndexParams
 	int included_size; /* bytes that their values take in a node */
 	/* Identifies the types whose hash functions were used, see IncludedColumns.types. */
 	uint32 included_types;
-	/* The codes must not be used yet. Training ends this with a new uid, as a rebuild does. */
+	/* Scans and checks must ignore the codes, and use the copies; see metapage_freeze_codes(). */
 	bool is_untrained;
 } IndexParams;
 

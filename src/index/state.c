@@ -1,7 +1,7 @@
 /*
  * state.c: opens indexes, and caches what does not change until an index is rebuilt.
  *
- * A build or a training writes a new random uid to the meta page, which invalidates the cached
+ * A build writes a new random uid to the meta page, which invalidates the cached
  * states. See "Opening an index" and "Invariants" in the README.
  *
  * Locks: the share lock of the meta page while the constants are read. The uid, the entry point and
@@ -79,7 +79,7 @@ meta_params(Relation index, const MetaPage *meta, IndexParams *params)
 	META_CHECK_PAIR(nincluded, included_size);
 	META_CHECK_RANGE(included_size, 0, index->rd_indam->amcaninclude ? INCLUDED_MAX_SIZE : 0);
 	META_CHECK_RANGE(rerank, 0, RERANK_TABLE);
-	META_CHECK_RANGE(untrained, 0, meta->version >= VERSION_UNTRAINED);
+	META_CHECK_RANGE(untrained, 0, meta->version == VERSION_UNTRAINED);
 	exact = params_rerank_spec(params);
 	if (code_size(&exact) == 0)
 		state_raise_no_quantizer(index, meta);

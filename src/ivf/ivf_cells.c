@@ -133,6 +133,8 @@ train(const IndexParams *params, BuildSample *sample, int nprocesses, IvfParams 
 	KMeans cells;
 
 	sample_extend(sample, Max(wanted * SAMPLE_PER_CELL, CODEBOOK_ROWS));
+	if (sample_has_few_rows(sample))
+		sample->n = 0;
 	sample_remove_outliers(sample);
 	code_params->seed = pg_prng_uint64(&random);
 	code_params->scale = choose_scale(sample);

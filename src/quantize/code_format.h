@@ -1,5 +1,5 @@
 /*
- * code_format.h: the numbers of dimensions that decide which codes an index has.
+ * code_format.h: the numbers that decide which codes an index has.
  *
  * No field of a file records these decisions. So the numbers are part of the on-disk format, and
  * must not be tuned: see docs/FORMAT.md.
@@ -26,5 +26,8 @@
  * inner product is about 2 % of the product of the lengths.
  */
 #define SPARSE_SKETCH_DIMS 2048
+
+/* Maximum number of centroids that the codes of a graph can name. */
+#define CODE_MAX_CENTROIDS 16
 
 #endif /* HNSWC_CODE_FORMAT_H */

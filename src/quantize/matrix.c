@@ -19,7 +19,7 @@ static size_t
 panel_bytes(const Quantizer *quantizer)
 {
 	if (quantizer->family != &rabitq_family || quantizer->spec.bits != 4 ||
-		quantizer->centroid_square > PANEL_LONGEST * PANEL_LONGEST)
+		centroid_at(quantizer, 0)->square > PANEL_LONGEST * PANEL_LONGEST)
 		return 0;
 	return quantizer->padded / 2;
 }

@@ -16,6 +16,7 @@
 #include <string.h>
 
 #include "quantize/bits.h"
+#include "quantize/centroid_list.h"
 #include "quantize/metric.h"
 #include "quantize/one_bit.h"
 #include "quantize/quantizer_internal.h"
@@ -45,9 +46,11 @@
 typedef struct OneBitCode
 {
 	float add;       /* as in the longer code */
-	float rescale;   /* r / <s, o> */
+	float rescale;   /* r / <s, o>, with the number of the centroid; see centroid_number() */
 	uint8_t signs[]; /* bit i % 8 of byte i / 8 is set if dimension i is positive */
 } OneBitCode;
+
+#define NUMBER_OFFSET offsetof(OneBitCode, rescale)
 
 /* Returns the bytes of the signs of a code with n dimensions. Unused bits are zero. */
 static size_t
@@ -93,11 +96,13 @@ one_bit_encode(const Quantizer *quantizer, const void *code, void *one_bit)
 	weight = quantizer->spec.bits == 4 ? FOUR_BIT_EXCESS / 2 : 1;
 	out->add = factors->add;
 	out->rescale = sum > 0 ? code_clamp(weight * factors->rescale * squares / sum) : 0;
+	set_centroid_number(&out->rescale, code_centroid_of(code));
 }
 
-void
-one_bit_distances(const CodeQuery *query, const void *const *codes, int n, float *dist,
-				  float *deviation)
+/* Does the work of one_bit_distances() for codes that have the centroid of the view `query`. */
+static void
+view_distances(const CodeQuery *query, const void *const *codes, int n, float *dist,
+			   float *deviation)
 {
 	const Quantizer *quantizer = query->quantizer;
 	bool is_l2 = quantizer->spec.metric == METRIC_L2;
@@ -118,19 +123,32 @@ one_bit_distances(const CodeQuery *query, const void *const *codes, int n, float
 	for (int i = 0; i < n; i++)
 	{
 		const OneBitCode *code = codes[i];
+		float rescale = fabsf(code->rescale);
 		float product = 2 * query->scale * (float) sums[i] + offset;
 		/* the square of the part of the query's residual that is parallel to o */
 		float along = along_weight * product * product;
 		float error =
-			weight * UNIT_DEVIATION * code->rescale *
+			weight * UNIT_DEVIATION * rescale *
 			sqrtf(square - (1 - SQUARE_COSINE_MARGIN) * (along < square ? along : square));
 		float terms = unit * (fabsf(code->add) + fabsf(add));
-		float estimate = unit * (code->add + add) - weight * code->rescale * product;
+		float estimate = unit * (code->add + add) - weight * rescale * product;
 		bool fits =
 			error > CODE_MIN_ESTIMATE && error + terms + fabsf(estimate) < CODE_MAX_ESTIMATE;
 
 		dist[i] = fits ? estimate : -INFINITY;
 		deviation[i] = fits ? error + ROUNDING * terms : 0;
+	}
+}
+
+void
+one_bit_distances(const CodeQuery *query, const void *const *codes, int n, float *dist,
+				  float *deviation)
+{
+	for (int i = 0, run; i < n; i += run)
+	{
+		run = centroid_run(codes + i, n - i, NUMBER_OFFSET);
+		view_distances(rabitq_view(query, centroid_number(codes[i], NUMBER_OFFSET)), codes + i, run,
+					   dist + i, deviation + i);
 	}
 }
 
@@ -148,8 +166,10 @@ one_bit_distance_between(const Quantizer *quantizer, const void *a, const void *
 	double product = (double) x->rescale * y->rescale * (2 * n / PI * cosf(PI * differing / n));
 	double sum = (double) x->add + y->add;
 
+	if (centroid_number(x, NUMBER_OFFSET) != centroid_number(y, NUMBER_OFFSET))
+		return INFINITY;
 	if (quantizer->spec.metric == METRIC_L2)
 		return code_compressed(sum - 2 * product);
-	return code_compressed(sum - quantizer->centroid_square - product +
-						   (quantizer->spec.metric == METRIC_COSINE));
+	return code_compressed(sum - centroid_at(quantizer, centroid_number(x, NUMBER_OFFSET))->square -
+						   product + (quantizer->spec.metric == METRIC_COSINE));
 }

@@ -35,7 +35,7 @@ extern void one_bit_distances(const CodeQuery *query, const void *const *codes, 
 
 /*
  * Estimates the distance between the vectors of two 1-bit codes. The error is about twice that of
- * one_bit_distances().
+ * one_bit_distances(). Codes with different centroids cannot be compared; the result is infinite.
  */
 extern float one_bit_distance_between(const Quantizer *quantizer, const void *a, const void *b);
 

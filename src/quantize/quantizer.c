@@ -7,6 +7,7 @@
 #include <math.h>
 #include <string.h>
 
+#include "quantize/centroid_list.h"
 #include "quantize/metric.h"
 #include "quantize/quantizer_internal.h"
 #include "quantize/rotation.h"
@@ -60,8 +61,9 @@ load_le(const uint8_t *bytes, size_t size)
 	return value;
 }
 
-void
-code_params_centroid(const CodeSpec *spec, const void *params, float *centroid)
+/* Reads the centroid from `params` into dims floats. */
+static void
+read_centroid(const CodeSpec *spec, const void *params, float *centroid)
 {
 	const uint8_t *bytes = (const uint8_t *) params + CODE_SEED_SIZE;
 
@@ -76,32 +78,42 @@ code_params_centroid(const CodeSpec *spec, const void *params, float *centroid)
 size_t
 code_quantizer_size(const CodeSpec *spec)
 {
-	return QUANTIZER_HEADER + spec_padded(spec) * (sizeof(uint32_t) + sizeof(float));
+	return QUANTIZER_HEADER + spec_padded(spec) * sizeof(uint32_t) + code_centroid_size(spec) +
+		   sizeof(CentroidList);
 }
 
 Quantizer *
 code_quantizer_init(void *memory, const CodeSpec *spec, const void *params)
 {
 	Quantizer *quantizer = memory;
-	size_t i;
+	float *centroid;
 
 	quantizer->spec = *spec;
 	quantizer->family = spec_family(spec);
 	quantizer->padded = spec_padded(spec);
 	quantizer->size = code_size(spec);
-	quantizer->centroid_square = 0;
 	quantizer->signs = (uint32_t *) ((char *) memory + QUANTIZER_HEADER);
-	quantizer->centroid = (float *) (quantizer->signs + quantizer->padded);
-	memset(quantizer->centroid, 0, quantizer->padded * sizeof(float));
+	centroid = (float *) (quantizer->signs + quantizer->padded);
+	quantizer->list = (CentroidList *) ((char *) centroid + code_centroid_size(spec));
+	quantizer->list->n = 0;
 	if (quantizer->family == &exact_family)
 		return quantizer;
 	rotation_signs(load_le(params, CODE_SEED_SIZE), quantizer->signs, quantizer->padded);
 	if (!code_metric(spec->metric)->has_centroid)
 		return quantizer;
-	code_params_centroid(spec, params, quantizer->centroid);
-	for (i = 0; i < (size_t) spec->dims; i++)
-		quantizer->centroid_square += (double) quantizer->centroid[i] * quantizer->centroid[i];
+	read_centroid(spec, params, centroid);
+	code_append_centroid(quantizer, centroid, centroid);
 	return quantizer;
+}
+
+Quantizer *
+code_quantizer_for_l2(void *memory, const Quantizer *quantizer)
+{
+	Quantizer *copy = memory;
+
+	*copy = *quantizer;
+	copy->spec.metric = METRIC_L2;
+	return copy;
 }
 
 size_t
@@ -118,6 +130,16 @@ code_encode(const Quantizer *quantizer, const float *vector, void *code, void *s
 }
 
 void
+code_encode_against(const Quantizer *quantizer, unsigned centroid, const float *vector, void *code,
+					void *scratch)
+{
+	if (centroid == 0)
+		code_encode(quantizer, vector, code, scratch);
+	else
+		rabitq_encode_against(quantizer, centroid, vector, code, scratch);
+}
+
+void
 code_decode(const Quantizer *quantizer, const void *code, float *vector, void *scratch)
 {
 	quantizer->family->decode(quantizer, code, vector, scratch);
@@ -126,6 +148,8 @@ code_decode(const Quantizer *quantizer, const void *code, float *vector, void *s
 size_t
 code_query_size(const Quantizer *quantizer)
 {
+	if (quantizer->family == &rabitq_family)
+		return rabitq_query_size(quantizer);
 	return CODE_QUERY_HEADER + quantizer->padded * (sizeof(float) + 1) + DISTANCE_PADDING;
 }
 

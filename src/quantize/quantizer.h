@@ -14,8 +14,8 @@
  * Estimates are float32 numbers. code_compressed() says how very large distances fit in.
  *
  * Nothing here allocates memory. Functions whose names end in _size return the number of bytes that
- * an object needs; the caller aligns it to 64 bytes. A quantizer keeps a pointer to its `params`,
- * and a query one to its quantizer. No other pointer to the caller's data is kept after a call.
+ * an object needs; the caller aligns it to 64 bytes. A query keeps a pointer to its quantizer. No
+ * other pointer to the caller's data is kept after a call.
  *
  * Sources: Gao and Long, "RaBitQ" (SIGMOD 2024); Gao et al., the extended form for B bits (SIGMOD
  * 2025).
@@ -93,15 +93,17 @@ extern size_t code_params_size(const CodeSpec *spec);
 extern void code_train(const CodeSpec *spec, uint64_t seed, const float *sample, size_t n,
 					   void *params);
 
-/* Reads the centroid from `params` into dims floats. Call it only if the metric has a centroid. */
-extern void code_params_centroid(const CodeSpec *spec, const void *params, float *centroid);
-
 /*
- * Creates a quantizer in code_quantizer_size() bytes of `memory`. `params` must stay valid as long
- * as the quantizer.
+ * Creates a quantizer in code_quantizer_size() bytes of `memory`.
  */
 extern size_t code_quantizer_size(const CodeSpec *spec);
 extern Quantizer *code_quantizer_init(void *memory, const CodeSpec *spec, const void *params);
+
+/*
+ * Creates a quantizer that estimates L2 distances from the codes of one for inner products, in
+ * code_quantizer_size() bytes of `memory`. They share their centroids, also those appended later.
+ */
+extern Quantizer *code_quantizer_for_l2(void *memory, const Quantizer *quantizer);
 
 /*
  * Encodes a vector into code_size() bytes. On CPUs with other instruction sets the code of the same
@@ -111,11 +113,15 @@ extern Quantizer *code_quantizer_init(void *memory, const CodeSpec *spec, const 
 extern size_t code_scratch_size(const Quantizer *quantizer);
 extern void code_encode(const Quantizer *quantizer, const float *vector, void *code, void *scratch);
 
+/* Like code_encode(), with another centroid than number 0; see centroid_list.h. */
+extern void code_encode_against(const Quantizer *quantizer, unsigned centroid, const float *vector,
+								void *code, void *scratch);
+
 /* The vector that code_matches_vector() compares a code with. */
 typedef struct CodeComparison
 {
 	const float *vector;
-	const void *expected; /* the code that code_encode() makes of the vector */
+	const void *expected; /* a new code of the vector, with the same centroid */
 	float *decoded;       /* room for dims floats */
 } CodeComparison;
 
@@ -195,7 +201,7 @@ extern CodeColumns code_columns(const Quantizer *quantizer, void *memory, const 
  * columns. n is 1 to PANEL_QUERIES, and `dist` has room for PANEL_QUERIES rows of columns->width
  * floats. Further columns of the same panel may be set, too. Those from columns->n on are set to
  * infinity. Estimates are those of code_distances(), except for rounding and for vectors that the
- * codes cannot tell apart.
+ * codes cannot tell apart. All codes must have the same centroid.
  */
 extern void code_matrix(const CodeQuery *const *queries, int n, const CodeColumns *columns,
 						int ncolumns, float *dist);

@@ -7,6 +7,7 @@
 
 #include <float.h>
 #include <math.h>
+#include <string.h>
 
 #include "distance/distance.h"
 #include "quantize/quantizer.h"
@@ -57,19 +58,32 @@ extern const CodeFamily rabitq_family; /* rabitq.c */
 extern const CodeFamily scalar_family; /* scalar.c */
 extern const CodeFamily exact_family;  /* exact.c */
 
+/* A centroid of RaBitQ codes. Both arrays have `padded` floats. */
+typedef struct Centroid
+{
+	const float *vector; /* the elements after `dims` are zero */
+	const float *rotated;
+	double square; /* of its length */
+} Centroid;
+
+typedef struct CentroidList
+{
+	unsigned n; /* 0 for other families */
+	Centroid centroids[CODE_MAX_CENTROIDS];
+} CentroidList;
+
 /*
- * A quantizer. The signs of the rotation (a uint32 for each padded dimension) and the centroid (a
- * float for each) follow in the same memory.
+ * A quantizer. The signs of the rotation (a uint32 for each padded dimension), centroid number 0
+ * and the list follow in the same memory.
  */
 struct Quantizer
 {
 	CodeSpec spec;
 	const CodeFamily *family;
-	size_t padded;          /* dims rounded up to CODE_BLOCK */
-	size_t size;            /* code_size(spec) */
-	double centroid_square; /* squared length of the centroid */
+	size_t padded; /* dims rounded up to CODE_BLOCK */
+	size_t size;   /* code_size(spec) */
 	uint32_t *signs;
-	float *centroid; /* `padded` floats, of which those after `dims` are zero */
+	CentroidList *list;
 };
 
 /* A prepared query. `data` follows in the same memory, in a format of the family's own. */
@@ -86,6 +100,8 @@ struct CodeQuery
 	float error;       /* error factor of the code that the query was made from; 0 for a vector */
 	float long_radius; /* see code_search_query() */
 	double unit;       /* the vector is divided by this, and estimates are multiplied */
+	unsigned centroid; /* number of the centroid that these fields are for */
+	struct QueryViews *views; /* for the other centroids */
 
 	float norm; /* for scalar.c: error factor, as `error` */
 	/* for exact.c */
@@ -96,6 +112,77 @@ struct CodeQuery
 /* Sizes of the structs, rounded up so that the data that follows them is aligned to 64 bytes. */
 #define CODE_QUERY_HEADER CODE_ROUND_UP(sizeof(CodeQuery), 64)
 #define QUANTIZER_HEADER CODE_ROUND_UP(sizeof(Quantizer), 64)
+
+/*
+ * A code names its centroid in a factor that is otherwise never negative. If the sign is set, the
+ * lowest byte is the number; if not, the number is 0. The factor's value is its absolute value.
+ */
+#define NUMBER_SIGN 0x80000000u
+#define NUMBER_BYTE 0xFFu
+
+/* Returns the bits of the factor at an offset in a code. */
+static inline uint32_t
+factor_bits(const void *code, size_t offset)
+{
+	uint32_t bits;
+
+	memcpy(&bits, (const char *) code + offset, sizeof(bits));
+	return bits;
+}
+
+/* Returns the number in the factor at an offset in a code. */
+static inline unsigned
+centroid_number(const void *code, size_t offset)
+{
+	uint32_t bits = factor_bits(code, offset);
+
+	return bits & NUMBER_SIGN ? bits & NUMBER_BYTE : 0;
+}
+
+/* Puts a number into a factor. */
+static inline void
+set_centroid_number(float *factor, unsigned number)
+{
+	uint32_t bits = NUMBER_SIGN | (factor_bits(factor, 0) & ~NUMBER_BYTE) | number;
+
+	if (number > 0)
+		memcpy(factor, &bits, sizeof(bits));
+}
+
+/* Returns how many of n codes, from the first on, have the first one's number: 1 to n. */
+static inline int
+centroid_run(const void *const *codes, int n, size_t offset)
+{
+	uint32_t first = factor_bits(codes[0], offset);
+	uint32_t mask = first & NUMBER_SIGN ? NUMBER_SIGN | NUMBER_BYTE : NUMBER_SIGN;
+	int end = 1;
+
+	while (end < n && ((factor_bits(codes[end], offset) ^ first) & mask) == 0)
+		end++;
+	return end;
+}
+
+/* Returns `number`, or 0 if the list lacks it: the code is torn, corrupted, or newer. */
+static inline unsigned
+known_number(const Quantizer *quantizer, unsigned number)
+{
+	return number < quantizer->list->n ? number : 0;
+}
+
+/* Returns the centroid to use for a number from a code. */
+static inline const Centroid *
+centroid_at(const Quantizer *quantizer, unsigned number)
+{
+	return &quantizer->list->centroids[known_number(quantizer, number)];
+}
+
+/* These implement code_encode_against() and code_query_size() for RaBitQ codes. */
+extern void rabitq_encode_against(const Quantizer *quantizer, unsigned centroid,
+								  const float *vector, void *code, void *scratch);
+extern size_t rabitq_query_size(const Quantizer *quantizer);
+
+/* Returns the view of a RaBitQ query for the number in a code. Prepares it on its first use. */
+extern const CodeQuery *rabitq_view(const CodeQuery *query, unsigned number);
 
 /* Converts to float. Values out of range, and NaN, become the greatest or least finite float. */
 static inline float

@@ -12,7 +12,7 @@
  *	8		4		radius		r
  *	12		4		error		r sqrt(1 / f^2 - 1) / sqrt(n - 1) with f = cos(x, o): the standard
  *							deviation of that estimate for a y of length 1 at a right angle
- *							to o
+ *							to o. It also has the number of c; see centroid_number()
  *	16		n*bits/8	levels, packed as distance.h describes
  *
  * A query is a code as well: one of 8 bits if it is made from a vector. So the estimate of
@@ -25,8 +25,12 @@
  * independent. They are for all but nearly equal vectors. There, p is limited to +-r |q - c|, since
  * no true product can lie beyond.
  *
+ * Both codes need the same centroid. So a query has a view for each centroid that it meets: a copy
+ * of the query whose factors and levels are for that centroid.
+ *
  * Sections 3.1 to 3.3 of "RaBitQ"; section 3 of the extended paper.
  */
+#include <limits.h>
 #include <math.h>
 #include <string.h>
 
@@ -54,6 +58,18 @@
 #define DUPLICATE_ERRORS 1.7
 /* With fewer dimensions, errors cancel each other less, so near-duplicates may be farther apart. */
 #define DUPLICATE_DIMS 128.0
+
+/* Offset of the factor that has the number of a code's centroid. */
+#define NUMBER_OFFSET offsetof(RabitqFactors, error)
+/* CodeQuery.centroid of a query that was made from a vector. Only its views have levels. */
+#define NO_CENTROID UINT_MAX
+
+/* Follows the levels of a query. After it come the views, each a CodeQuery with its levels. */
+typedef struct QueryViews
+{
+	uint32_t prepared;           /* a bit for each centroid */
+	_Alignas(64) float vector[]; /* of the query; scratch memory if that was made from a code */
+} QueryViews;
 
 /*
  * The extended paper finds the best scale by visiting every scale at which a level changes. But
@@ -100,8 +116,8 @@ rabitq_round(const float *x, int bits, int nscales, size_t n, uint8_t *u, float 
  * dimensions.
  */
 static RabitqFactors
-quantize(const Quantizer *quantizer, const float *vector, double times, int bits, float *x,
-		 uint8_t *u)
+quantize(const Quantizer *quantizer, const float *centroid, const float *vector, double times,
+		 int bits, float *x, uint8_t *u)
 {
 	size_t dims = (size_t) quantizer->spec.dims;
 	size_t n = quantizer->padded;
@@ -116,7 +132,7 @@ quantize(const Quantizer *quantizer, const float *vector, double times, int bits
 		length = distance_length(vector, dims);
 		times = length > 0 ? 1 / length : 0;
 	}
-	distance->residual(x, vector, times, quantizer->centroid, 1, dims, sums);
+	distance->residual(x, vector, times, centroid, 1, dims, sums);
 	length = sqrt(sums[0]);
 	radius = fmin(length, LONGEST);
 	factors.radius = (float) radius;
@@ -127,7 +143,7 @@ quantize(const Quantizer *quantizer, const float *vector, double times, int bits
 		return factors;
 	}
 
-	distance->residual(x, vector, times, quantizer->centroid, 1 / length, dims, sums);
+	distance->residual(x, vector, times, centroid, 1 / length, dims, sums);
 	memset(x + dims, 0, (n - dims) * sizeof(float));
 	rotation_apply(quantizer->signs, x, n);
 	rabitq_round(x, bits, bits == quantizer->spec.bits ? GRID_SCALES : 1, n, u, products);
@@ -138,17 +154,26 @@ quantize(const Quantizer *quantizer, const float *vector, double times, int bits
 	return factors;
 }
 
-static void
-rabitq_encode(const Quantizer *quantizer, const float *vector, void *code, void *scratch)
+void
+rabitq_encode_against(const Quantizer *quantizer, unsigned centroid, const float *vector,
+					  void *code, void *scratch)
 {
 	size_t n = quantizer->padded;
 	float *x = scratch;
 	uint8_t *u = (uint8_t *) (x + n);
-	RabitqFactors factors = quantize(quantizer, vector, 1, quantizer->spec.bits, x, u);
+	RabitqFactors factors = quantize(quantizer, centroid_at(quantizer, centroid)->vector, vector, 1,
+									 quantizer->spec.bits, x, u);
 
+	set_centroid_number(&factors.error, centroid);
 	memset(code, 0, quantizer->size);
 	memcpy(code, &factors, sizeof(factors));
 	distance->pack(u, (uint8_t *) code + sizeof(factors), quantizer->spec.bits, n);
+}
+
+static void
+rabitq_encode(const Quantizer *quantizer, const float *vector, void *code, void *scratch)
+{
+	rabitq_encode_against(quantizer, 0, vector, code, scratch);
 }
 
 static void
@@ -158,6 +183,7 @@ rabitq_decode(const Quantizer *quantizer, const void *code, float *vector, void 
 	float *x = scratch;
 	uint8_t *u = (uint8_t *) (x + n);
 	RabitqFactors factors;
+	const float *centroid = centroid_at(quantizer, centroid_number(code, NUMBER_OFFSET))->vector;
 	double square = 0;
 	double scale;
 
@@ -175,7 +201,7 @@ rabitq_decode(const Quantizer *quantizer, const void *code, float *vector, void 
 				? (double) factors.radius / factors.rescale * factors.radius / square
 				: 0;
 	for (size_t i = 0; i < (size_t) quantizer->spec.dims; i++)
-		vector[i] = code_clamp(quantizer->centroid[i] + scale * x[i]);
+		vector[i] = code_clamp(centroid[i] + scale * x[i]);
 }
 
 /*
@@ -189,8 +215,8 @@ query_levels(CodeQuery *query, const RabitqFactors *factors, const uint8_t *leve
 	int32_t sum = distance->center(levels, query->data, bits, quantizer->padded);
 
 	query->radius = factors->radius;
-	query->error = factors->error;
-	query->add = factors->add - quantizer->centroid_square;
+	query->error = fabsf(factors->error);
+	query->add = factors->add - centroid_at(quantizer, query->centroid)->square;
 	if (quantizer->spec.metric == METRIC_COSINE)
 		query->add += 1;
 	/* center() doubles levels of less than 8 bits */
@@ -203,10 +229,10 @@ query_levels(CodeQuery *query, const RabitqFactors *factors, const uint8_t *leve
  * for each positive multiple of the query. Returns the divisor with which errors are least.
  */
 static double
-best_unit(const Quantizer *quantizer, const float *vector, float *x)
+best_unit(const Quantizer *quantizer, const Centroid *centroid, const float *vector, float *x)
 {
 	size_t dims = (size_t) quantizer->spec.dims;
-	double square = quantizer->centroid_square;
+	double square = centroid->square;
 	double length = distance_length(vector, dims);
 	double sums[2];
 	double product;
@@ -215,24 +241,132 @@ best_unit(const Quantizer *quantizer, const float *vector, float *x)
 
 	if (!(square > 0 && length > 0))
 		return 1;
-	distance->residual(x, vector, 1, quantizer->centroid, 1, dims, sums);
+	distance->residual(x, vector, 1, centroid->vector, 1, dims, sums);
 	product = sums[1] + square;
 	unit = fmax(product / square, length / sqrt(square) / MAX_SCALED_LENGTH);
 	scaled = length * length - 2 * unit * product + unit * unit * square;
 	return MIN_SCALING_GAIN * MIN_SCALING_GAIN * scaled < sums[0] ? unit : 1;
 }
 
+/* Returns the bytes of a query or a view with its levels. */
+static inline size_t
+view_size(const Quantizer *quantizer)
+{
+	return CODE_QUERY_HEADER + CODE_ROUND_UP(quantizer->padded + DISTANCE_PADDING, 64);
+}
+
+size_t
+rabitq_query_size(const Quantizer *quantizer)
+{
+	return (1 + CODE_MAX_CENTROIDS) * view_size(quantizer) + sizeof(QueryViews) +
+		   quantizer->padded * sizeof(float);
+}
+
+static void
+begin_views(CodeQuery *query, unsigned own_centroid)
+{
+	query->centroid = own_centroid;
+	query->views = (QueryViews *) ((char *) query + view_size(query->quantizer));
+	query->views->prepared = 0;
+}
+
+/* Completes a view of a query that was made from a vector. x and u are as in quantize(). */
+static void
+view_from_vector(CodeQuery *view, const float *vector, float *x, uint8_t *u)
+{
+	const Centroid *centroid = centroid_at(view->quantizer, view->centroid);
+	RabitqFactors factors;
+
+	if (view->long_radius < INFINITY)
+		view->unit = best_unit(view->quantizer, centroid, vector, x);
+	factors = quantize(view->quantizer, centroid->vector, vector, 1 / view->unit, 8, x, u);
+	query_levels(view, &factors, u, 8);
+}
+
+/* Sets y to scale * levels + s. Compilers vectorize the inner loop, because its length is fixed. */
+static void
+shift_levels(float *restrict y, const int8_t *restrict levels, float scale, const float *restrict s,
+			 size_t n)
+{
+	for (size_t block = 0; block < n; block += CODE_BLOCK)
+		for (size_t i = 0; i < CODE_BLOCK; i++)
+			y[block + i] = scale * levels[block + i] + s[block + i];
+}
+
+/*
+ * Completes a view of a query that was made from a code. That needs no rotation: if y is the code's
+ * estimate of its rotated residual, and s the rotated difference of the centroids, the view's
+ * residual is y + s. The arguments s and u are scratch memory for the padded dimensions.
+ */
+static void
+view_from_code(CodeQuery *view, const CodeQuery *query, float *s, uint8_t *u)
+{
+	const Centroid *from = centroid_at(query->quantizer, query->centroid);
+	const Centroid *to = centroid_at(query->quantizer, view->centroid);
+	size_t n = query->quantizer->padded;
+	float *shifted = query->views->vector;
+	double shift = distance->subtract(s, from->rotated, 1, to->rotated, n); /* |s|^2 */
+	RabitqFactors factors = {.error = query->error};
+	double along;  /* <y, s> */
+	double square; /* |y + s|^2 */
+	float products[2];
+
+	shift_levels(shifted, query->data, query->scale, s, n);
+	along = distance->sum(METRIC_IP, elements_floats(shifted), elements_floats(s), n) - shift;
+	square = distance->sum(METRIC_IP, elements_floats(shifted), elements_floats(shifted), n);
+	/* y is longer than the true residual, so the new radius is computed from the old one */
+	factors.radius =
+		code_clamp(sqrt(fmax((double) query->radius * query->radius + 2 * along + shift, 0)));
+	if (square > 0 && code_can_estimate(square))
+	{
+		rabitq_round(shifted, 8, 1, n, u, products);
+		factors.rescale = (float) (square / products[1]);
+	}
+	else
+		memset(u, (int) bits_properties[8].center, n);
+	query_levels(view, &factors, u, 8);
+	view->add = query->add + along + (from->square - to->square + shift) / 2;
+}
+
+/* Prepares a view. It is not inlined, so that only first uses pay for its large stack frame. */
+static __attribute__((noinline)) void
+prepare_view(CodeQuery *view, const CodeQuery *query, unsigned centroid)
+{
+	_Alignas(64) float x[CODE_MAX_DIMS];
+	_Alignas(64) uint8_t u[CODE_MAX_DIMS];
+
+	*view = *query;
+	view->data = (char *) view + CODE_QUERY_HEADER;
+	view->centroid = centroid;
+	if (query->centroid == NO_CENTROID)
+		view_from_vector(view, query->views->vector, x, u);
+	else
+		view_from_code(view, query, x, u);
+	query->views->prepared |= 1u << centroid;
+}
+
+inline const CodeQuery *
+rabitq_view(const CodeQuery *query, unsigned number)
+{
+	const Quantizer *quantizer = query->quantizer;
+	CodeQuery *view;
+
+	if (number == query->centroid)
+		return query;
+	number = known_number(quantizer, number);
+	view = (CodeQuery *) ((char *) (query->views->vector + quantizer->padded) +
+						  number * view_size(quantizer));
+	if (!(query->views->prepared & 1u << number))
+		prepare_view(view, query, number);
+	return view;
+}
+
 static void
 rabitq_query(CodeQuery *query, const float *vector, void *scratch)
 {
-	float *x = scratch;
-	uint8_t *u = (uint8_t *) (x + query->quantizer->padded);
-	RabitqFactors factors;
-
-	if (query->long_radius < INFINITY)
-		query->unit = best_unit(query->quantizer, vector, x);
-	factors = quantize(query->quantizer, vector, 1 / query->unit, 8, x, u);
-	query_levels(query, &factors, u, 8);
+	(void) scratch;
+	begin_views(query, NO_CENTROID);
+	memcpy(query->views->vector, vector, (size_t) query->quantizer->spec.dims * sizeof(float));
 }
 
 static void
@@ -242,6 +376,7 @@ rabitq_query_code(CodeQuery *query, const void *code, void *scratch)
 	RabitqFactors factors;
 
 	(void) scratch;
+	begin_views(query, known_number(quantizer, centroid_number(code, NUMBER_OFFSET)));
 	memcpy(&factors, code, sizeof(factors));
 	query_levels(query, &factors, (const uint8_t *) code + sizeof(factors), quantizer->spec.bits);
 }
@@ -279,7 +414,7 @@ product_error(const CodeQuery *query, const RabitqFactors *factors, double p)
 	const Quantizer *quantizer = query->quantizer;
 	double radius = factors->radius;
 	double other = query->radius;
-	double error = factors->error;
+	double error = fabsf(factors->error);
 	double spread = error * error * (double) (quantizer->padded - 1); /* r^2 (1 / f^2 - 1) */
 	double product = fabs(p) - error * other;
 	double cosine = 0;
@@ -311,7 +446,7 @@ favor_of(const CodeQuery *query, const RabitqFactors *factors, double p)
 	if (!(factors->radius > query->long_radius))
 		return 0;
 	along = p / factors->radius;
-	return FAVOR_DEVIATIONS * factors->error *
+	return FAVOR_DEVIATIONS * fabsf(factors->error) *
 		   sqrt(fmax((double) query->radius * query->radius - along * along, 0));
 }
 
@@ -322,6 +457,7 @@ code_favor(const CodeQuery *query, const void *code)
 
 	if (query->quantizer->family != &rabitq_family || !(query->long_radius < INFINITY))
 		return 0;
+	query = rabitq_view(query, centroid_number(code, NUMBER_OFFSET));
 	p = residual_product(query, code, levels_product(query, code));
 	return code_clamp(query->unit * favor_of(query, code, p));
 }
@@ -344,8 +480,9 @@ distance_bound(const CodeQuery *query, const RabitqFactors *factors, double p, d
 												   BOUND_ROUNDING * (terms + fabs(p))));
 }
 
+/* Does the work of code_distances() for codes that have the centroid of the view `query`. */
 static void
-rabitq_distances(const CodeQuery *query, const void *const *codes, int n, float *dist, float *bound)
+view_distances(const CodeQuery *query, const void *const *codes, int n, float *dist, float *bound)
 {
 	bool is_l2 = query->quantizer->spec.metric == METRIC_L2;
 	bool is_search = query->long_radius < INFINITY;
@@ -374,6 +511,17 @@ rabitq_distances(const CodeQuery *query, const void *const *codes, int n, float 
 	}
 }
 
+static void
+rabitq_distances(const CodeQuery *query, const void *const *codes, int n, float *dist, float *bound)
+{
+	for (int i = 0, run; i < n; i += run)
+	{
+		run = centroid_run(codes + i, n - i, NUMBER_OFFSET);
+		view_distances(rabitq_view(query, centroid_number(codes[i], NUMBER_OFFSET)), codes + i, run,
+					   dist + i, bound != NULL ? bound + i : NULL);
+	}
+}
+
 /* Compares the estimated squared L2 distance between the residuals with errors, for all metrics. */
 static CodeCloseness
 rabitq_closeness(const CodeQuery *query, const void *code)
@@ -384,10 +532,11 @@ rabitq_closeness(const CodeQuery *query, const void *code)
 	double p;
 
 	memcpy(&factors, code, sizeof(factors));
+	query = rabitq_view(query, centroid_number(code, NUMBER_OFFSET));
 	p = residual_product(query, &factors, levels_product(query, code));
 	square =
 		(double) factors.radius * factors.radius + (double) query->radius * query->radius - 2 * p;
-	rounding = factors.error * sqrt((double) query->quantizer->padded);
+	rounding = fabsf(factors.error) * sqrt((double) query->quantizer->padded);
 	return (CodeCloseness){
 		.is_within_error = square <= 2 * product_error(query, &factors, p),
 		.is_near_duplicate = square <= DUPLICATE_ERRORS * DUPLICATE_ERRORS * rounding * rounding *

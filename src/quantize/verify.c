@@ -13,6 +13,7 @@
 #include <math.h>
 #include <string.h>
 
+#include "quantize/centroid_list.h"
 #include "quantize/quantizer_internal.h"
 #include "quantize/metric.h"
 
@@ -132,7 +133,7 @@ rabitq_matches(const Quantizer *quantizer, const CodeComparison *comparison, con
 	tolerances[3] = (Tolerance){ESTIMATE_TOLERANCE, (step + rounding) / root};
 	error = decoding_error(quantizer, comparison, comparison->expected, times, scratch);
 	/* decoding drops the error in the padding, which another grid may have in the vector */
-	error = fmax(error, factors[2] * sin(atan(factors[3] * root / factors[2])));
+	error = fmax(error, factors[2] * sin(atan(fabsf(factors[3]) * root / factors[2])));
 	error *= sqrt(1 + ERROR_TOLERANCE);
 	/* the level of one dimension may differ */
 	return factors_agree(code, factors, tolerances, FACTORS) &&
@@ -159,7 +160,8 @@ code_matches_vector(const Quantizer *quantizer, const CodeComparison *comparison
 		times = 1 / length;
 		length = 1;
 	}
-	length += sqrt(quantizer->centroid_square);
+	if (quantizer->family == &rabitq_family)
+		length += sqrt(centroid_at(quantizer, code_centroid_of(code))->square);
 	rounding = ROUNDING * length;
 	if (quantizer->family == &exact_family)
 	{

@@ -24,7 +24,7 @@
  *
  * The tags of these two locks are those of pages, but they do not protect these pages.
  *
- * The training of a graph (hnsw/hnsw_train.c) and the lists of ivfflat (ivf/README) have other
+ * The centroids of a graph (hnsw/node/centroids.c) and the lists of ivfflat (ivf/README) have other
  * locks. Their tags are those of tuples, because some releases of PostgreSQL allow no further lock
  * while that of a page is held.
  *
@@ -97,20 +97,4 @@ locks_release_list(Relation index, BlockNumber block)
 	LOCKTAG tag = tuple_tag(index, block);
 
 	LockRelease(&tag, ExclusiveLock, false);
-}
-
-void
-locks_acquire_training(Relation index, LOCKMODE mode)
-{
-	LOCKTAG tag = tuple_tag(index, FIRST_LOCK);
-
-	(void) LockAcquire(&tag, mode, false, false);
-}
-
-void
-locks_release_training(Relation index, LOCKMODE mode)
-{
-	LOCKTAG tag = tuple_tag(index, FIRST_LOCK);
-
-	LockRelease(&tag, mode, false);
 }

@@ -20,7 +20,7 @@ typedef enum PageKind
 	PAGE_DUPLICATE, /* lists of heap TIDs whose vectors are equal */
 	PAGE_KEY,       /* values of the key columns; each has its own graph, see hnsw/node/keys.c */
 	PAGE_VECTOR,    /* part of the vector stream, see hnsw/node/vectors.c */
-	PAGE_PARAMS,    /* trained parameters of the codes */
+	PAGE_PARAMS,    /* parameters of the codes, such as centroids */
 	PAGE_META,
 	PAGE_MAP_LEAF,  /* row map: addresses of the rows' nodes, see hnsw/node/rowmap.c */
 	PAGE_MAP_INNER, /* row map: block numbers of leaves or of inner pages */

@@ -341,7 +341,10 @@ extern void locks_end_insert(Relation index, BlockNumber lock);
  * page lock.
  */
 extern void locks_wait_for_inserts(Relation index);
-/* In place of a leaf's block: the lock that a session needs to change the tree of lists. */
+/*
+ * In place of a leaf's block: the lock that a session needs to change the tree of lists, or a
+ * graph's list of centroids.
+ */
 #define MAINTENANCE_LOCK ((BlockNumber) 0)
 
 /*
@@ -351,12 +354,5 @@ extern void locks_wait_for_inserts(Relation index);
 extern bool locks_acquire_list(Relation index, BlockNumber block, bool wait);
 /* Releases the lock. After an error, the end of the transaction or subtransaction releases it. */
 extern void locks_release_list(Relation index, BlockNumber block);
-/*
- * Waits for the training lock of a graph: ShareLock for an insert while it is untrained, and
- * ExclusiveLock to train it. The caller holds no page lock, and no other lock of this file.
- */
-extern void locks_acquire_training(Relation index, LOCKMODE mode);
-/* Releases the lock. After an error, the end of the transaction or subtransaction releases it. */
-extern void locks_release_training(Relation index, LOCKMODE mode);
 
 #endif /* HNSWC_STORE_H */

@@ -17,7 +17,7 @@ SOURCES = $(filter-out %/kmeans.c,$(wildcard ../../src/distance/*.c ../../src/qu
 HEADERS = $(wildcard *.h ../../src/distance/*.h ../../src/quantize/*.h)
 B = build
 OBJECTS = $(SOURCES:../../src/%.c=$B/%.o)
-TESTS = kernels_test distance_test codes_test fastscan_test one_bit_test verify_test
+TESTS = kernels_test distance_test codes_test fastscan_test one_bit_test verify_test centroids_test
 
 check: $(TESTS:%=$B/%)
 	for t in $^; do $(RUN) $$t $(MODE) || exit 1; done

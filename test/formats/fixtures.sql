@@ -70,9 +70,15 @@ INSERT INTO fixtures VALUES
 INSERT INTO fixtures VALUES
 	('hnsw_copies', 'vector(2)', 200, 'hnsw (v vector_l2_ops) WITH (m = 6, bits = 4)', '<->');
 
--- Format 8: an untrained index, which the rows that the test inserts will train.
+-- Format 8: an untrained index, whose codes become permanent when the test inserts rows.
 INSERT INTO fixtures VALUES
 	('hnsw_untrained', 'vector(6)', 300, 'hnsw (v vector_l2_ops) WITH (m = 6)', '<->');
+
+-- Format 9: the build has so few rows that the first one is appended as a centroid. With these
+-- dimensions, that needs a further page.
+INSERT INTO fixtures VALUES
+	('hnsw_centroids', 'int8vec(1100)', 30,
+		'hnsw (v int8vec_l2_ops) WITH (m = 6, bits = 4, rerank = table)', '<->');
 
 CREATE FUNCTION fixture_create_table(f fixtures) RETURNS void LANGUAGE plpgsql AS $$
 BEGIN

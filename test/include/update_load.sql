@@ -25,6 +25,9 @@ CREATE INDEX lists_idx ON lists USING :lists (v vector_l2_ops) INCLUDE (tenant);
 CREATE INDEX keyed_idx ON keyed USING :graph (tenant, v vector_l2_ops);
 CREATE INDEX ON parts USING :graph (v vector_l2_ops);
 CREATE INDEX ON parts USING :lists (v vector_cosine_ops);
+-- Release 0.5.0 leaves this index untrained.
+CREATE TABLE small AS SELECT * FROM rows WHERE id <= 20;
+CREATE INDEX small_idx ON small USING :graph (v vector_l2_ops);
 ANALYZE;
 SELECT format('ALTER DATABASE %I SET min_parallel_index_scan_size = 0', current_database()) \gexec
 

@@ -31,16 +31,8 @@ step all	{ SELECT count(*), count(DISTINCT id)
 session other
 step more	{ INSERT INTO items SELECT 2000 + i, ARRAY[0, i, 0]::vector
 	FROM generate_series(1, 10) i; }
-step grow	{ INSERT INTO items SELECT i, ARRAY[i, i % 7, 0]::vector
-	FROM generate_series(101, 300) i; }
-step valid	{ SELECT indisvalid, details['untrained'] AS untrained
-	FROM pg_index, hnswc_stats(indexrelid) WHERE indexrelid = 'items_v'::regclass; }
+step valid	{ SELECT indisvalid FROM pg_index WHERE indexrelid = 'items_v'::regclass; }
 
 permutation begin insert update delete build more commit valid nearest all
 permutation begin insert build rollback valid nearest all
 permutation build begin insert delete rebuild more commit valid nearest all
-
-# the same with a trained index
-permutation grow begin insert update delete build more commit valid nearest all
-permutation grow begin insert build rollback valid nearest all
-permutation grow build begin insert delete rebuild more commit valid nearest all

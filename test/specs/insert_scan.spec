@@ -24,11 +24,6 @@ step all	{ SELECT count(*), count(DISTINCT id)
 step commit	{ COMMIT; }
 
 session writer
-step train	{ INSERT INTO items SELECT i, ARRAY[i, i % 7, 0]::vector
-	FROM generate_series(13, 300) i;
-	REINDEX INDEX items_v;
-	DELETE FROM items WHERE id > 12;
-	SELECT details['untrained'] AS untrained FROM hnswc_stats('items_v'); }
 step wbegin	{ BEGIN; }
 step insert	{ INSERT INTO items SELECT 100 + i, ARRAY[i / 100.0, 0, 0]::vector
 	FROM generate_series(1, 40) i; }
@@ -46,9 +41,3 @@ permutation begin open equal update fetch3 rest commit nearest all
 # uncommitted rows are not visible, and rows that were rolled back never are
 permutation wbegin insert nearest wcommit nearest all
 permutation wbegin insert equal nearest wrollback nearest all
-
-# the same with a trained index
-permutation train begin open fetch3 insert equal rest commit nearest all
-permutation train begin open equal update fetch3 rest commit nearest all
-permutation train wbegin insert nearest wcommit nearest all
-permutation train wbegin insert equal nearest wrollback nearest all

@@ -3,18 +3,13 @@
 setup
 {
 	CREATE TABLE items (id int PRIMARY KEY, v vector(3));
-	CREATE FUNCTION fill(n int, OUT untrained boolean) LANGUAGE plpgsql AS $$
-	BEGIN
-		INSERT INTO items SELECT i, ARRAY[i, i % 7, 0]::vector FROM generate_series(1, n) i;
-		CREATE INDEX items_v ON items USING hnsw (v vector_l2_ops);
-		DELETE FROM items WHERE id % 2 = 0;
-		untrained := details['untrained'] FROM hnswc_stats('items_v'::text::regclass);
-	END $$;
+	INSERT INTO items SELECT i, ARRAY[i, i % 7, 0]::vector FROM generate_series(1, 200) i;
+	CREATE INDEX items_v ON items USING hnsw (v vector_l2_ops);
+	DELETE FROM items WHERE id % 2 = 0;
 }
 
 teardown
 {
-	DROP FUNCTION fill;
 	DROP TABLE items;
 }
 
@@ -34,19 +29,11 @@ step all	{ SELECT count(*), count(DISTINCT id)
 	FROM (SELECT id FROM items ORDER BY v <-> '[0,0,0]') s; }
 
 session vacuumer
-step few	{ SELECT * FROM fill(200); }
-step many	{ SELECT * FROM fill(300); }
 step vacuum	{ VACUUM items; }
 step delete	{ DELETE FROM items WHERE id < 100; }
 
-permutation few begin insert vacuum equal commit vacuum nearest all
-permutation few begin insert equal vacuum rollback vacuum nearest all
-permutation few begin savepoint insert undo vacuum equal commit vacuum nearest all
+permutation begin insert vacuum equal commit vacuum nearest all
+permutation begin insert equal vacuum rollback vacuum nearest all
+permutation begin savepoint insert undo vacuum equal commit vacuum nearest all
 # elements whose own rows are deleted while their duplicates are being inserted
-permutation few begin equal delete vacuum commit vacuum nearest all
-
-# the same with a trained index
-permutation many begin insert vacuum equal commit vacuum nearest all
-permutation many begin insert equal vacuum rollback vacuum nearest all
-permutation many begin savepoint insert undo vacuum equal commit vacuum nearest all
-permutation many begin equal delete vacuum commit vacuum nearest all
+permutation begin equal delete vacuum commit vacuum nearest all

@@ -3,14 +3,10 @@
 setup
 {
 	CREATE TABLE items (id int PRIMARY KEY, v vector(3));
-	CREATE FUNCTION fill(n int, OUT untrained boolean) LANGUAGE plpgsql AS $$
-	BEGIN
-		INSERT INTO items SELECT i, ARRAY[i, i % 7, 0]::vector FROM generate_series(1, n) i;
-		INSERT INTO items SELECT 1000 + i, '[31,3,0]' FROM generate_series(1, 50) i;
-		CREATE INDEX items_v ON items USING hnsw (v vector_l2_ops);
-		DELETE FROM items WHERE id % 2 = 0;
-		untrained := details['untrained'] FROM hnswc_stats('items_v'::text::regclass);
-	END $$;
+	INSERT INTO items SELECT i, ARRAY[i, i % 7, 0]::vector FROM generate_series(1, 200) i;
+	INSERT INTO items SELECT 1000 + i, '[31,3,0]' FROM generate_series(1, 50) i;
+	CREATE INDEX items_v ON items USING hnsw (v vector_l2_ops);
+	DELETE FROM items WHERE id % 2 = 0;
 	CREATE FUNCTION rest(c refcursor, most int) RETURNS TABLE (rows bigint, ids bigint)
 		LANGUAGE plpgsql AS $$
 	DECLARE id int; v vector; found_ids int[] = ARRAY[]::int[];
@@ -27,7 +23,7 @@ setup
 
 teardown
 {
-	DROP FUNCTION fill, rest;
+	DROP FUNCTION rest;
 	DROP TABLE items;
 }
 
@@ -44,8 +40,6 @@ step all	{ SELECT count(*), count(DISTINCT id), min(id), max(id)
 	FROM (SELECT id FROM items ORDER BY v <-> '[0,0,0]') s; }
 
 session writer
-step few	{ SELECT * FROM fill(200); }
-step many	{ SELECT * FROM fill(300); }
 step vacuum	{ VACUUM items; }
 step insert	{ INSERT INTO items SELECT 2000 + i, ARRAY[i, 0, 0]::vector
 	FROM generate_series(1, 150) i; }
@@ -53,15 +47,9 @@ step delete	{ DELETE FROM items WHERE id > 100; }
 step empty	{ DELETE FROM items; }
 
 # the cursor returns the remaining 125 rows, whatever happens to the others
-permutation few begin open fetch3 vacuum rest commit nearest all
-permutation few begin open fetch3 vacuum insert skip vacuum rest commit nearest all
+permutation begin open fetch3 vacuum rest commit nearest all
+permutation begin open fetch3 vacuum insert skip vacuum rest commit nearest all
 # the cursor still sees deleted rows, and VACUUM does not remove them
-permutation few begin open fetch3 delete vacuum insert vacuum rest commit vacuum nearest all
+permutation begin open fetch3 delete vacuum insert vacuum rest commit vacuum nearest all
 # all rows are deleted, and the index is used again
-permutation few begin open fetch3 empty vacuum rest commit vacuum nearest insert nearest all
-
-# the same with a trained index, which has 50 more remaining rows
-permutation many begin open fetch3 vacuum rest commit nearest all
-permutation many begin open fetch3 vacuum insert skip vacuum rest commit nearest all
-permutation many begin open fetch3 delete vacuum insert vacuum rest commit vacuum nearest all
-permutation many begin open fetch3 empty vacuum rest commit vacuum nearest insert nearest all
+permutation begin open fetch3 empty vacuum rest commit vacuum nearest insert nearest all

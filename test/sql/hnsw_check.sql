@@ -165,5 +165,4 @@ CREATE TABLE near_centroid (v vector(3));
 INSERT INTO near_centroid SELECT ARRAY[1, 2 + i * 1e-6, 3] FROM generate_series(-150, 150) i;
 CREATE INDEX near_centroid_idx ON near_centroid USING hnsw (v vector_l2_ops) WITH (rerank = index);
 SELECT index_rows FROM hnswc_check('near_centroid_idx');
-SELECT details['untrained'] AS untrained FROM hnswc_stats('near_centroid_idx');
 DROP TABLE near_centroid;

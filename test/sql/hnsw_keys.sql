@@ -60,7 +60,6 @@ FROM unnest(ARRAY['tenant = 3 AND tenant IN (4, 5)',
 -- a repeated value is looked up once, and different values with the same hash are all looked up
 CREATE TABLE pairs AS SELECT 1 AS a, b, '[1]'::vector(1) AS v
 	FROM unnest('{116078,297644}'::text[]) b;
-INSERT INTO pairs SELECT 2, '116078', ARRAY[i] FROM generate_series(1, 256) i; -- for training
 CREATE INDEX ON pairs USING hnsw (a, b, v vector_l2_ops);
 SELECT count(DISTINCT hashtext(b)) FROM pairs;
 SET enable_seqscan = off;
@@ -227,11 +226,7 @@ DECLARE
 		FROM (SELECT FROM typed WHERE k %s ORDER BY v <-> ''[1,2,3]'' LIMIT 100) s';
 BEGIN
 	EXECUTE format('CREATE TEMP TABLE typed (k %s, v vector(3))', type);
-	-- the index is trained with rows that are deleted again
-	INSERT INTO typed (v) SELECT ARRAY[-i, i, i] FROM generate_series(1, 256) i;
 	EXECUTE format('CREATE INDEX ON typed USING hnsw (k, v vector_l2_ops)');
-	DELETE FROM typed;
-	ASSERT NOT details['untrained']::bool FROM hnswc_stats('typed_k_v_idx');
 	EXECUTE format('INSERT INTO typed SELECT (ARRAY[%L, %L, NULL])[1 + i %% 3]::%s, ARRAY[i, i, i]
 		FROM generate_series(1, 30) i',
 		one, other, type);

@@ -182,7 +182,6 @@ CREATE TABLE twin (id int, v vector(64) NOT NULL);
 INSERT INTO twin SELECT i, test_vector(i / 20, 64) FROM generate_series(1, 6000) i;
 CREATE INDEX ON twin USING hnsw (v vector_cosine_ops);
 VACUUM ANALYZE twin;
-SELECT details['untrained'] AS untrained FROM hnswc_stats('twin_v_idx');
 CREATE FUNCTION answers(query text) RETURNS TABLE (way text, answer int[]) LANGUAGE plpgsql AS $$
 DECLARE
 	line text;

@@ -87,17 +87,12 @@ DROP TABLE v;
 CREATE TABLE wide (id int, b bit(64000), h halfvec(16000), i int8vec(16000));
 INSERT INTO wide SELECT i, repeat(lpad(i::bit(8)::text, 10, '0'), 6400)::bit(64000), array_fill(i,
 	ARRAY[16000])::halfvec, array_fill(i, ARRAY[16000])::int8vec FROM generate_series(1, 20) i;
--- more rows, so that the indexes are trained
-INSERT INTO wide (h, i) SELECT a::halfvec, a::int8vec FROM generate_series(0, 255) n,
-	array_cat(array_fill(-(n / 16), ARRAY[8000]), array_fill(-(n % 16), ARRAY[8000])) a;
 CREATE INDEX ON wide USING hnsw (b bit_hamming_ops);
 CREATE INDEX ON wide USING hnsw (h halfvec_l2_ops);
 CREATE INDEX ON wide USING hnsw (i int8vec_l2_ops);
 SELECT id FROM wide ORDER BY b <~> repeat(lpad(9::bit(8)::text, 10, '0'), 6400)::bit(64000) LIMIT 1;
 SELECT id FROM wide ORDER BY h <-> array_fill(9.2, ARRAY[16000])::halfvec LIMIT 1;
 SELECT id FROM wide ORDER BY i <-> array_fill(9.2, ARRAY[16000])::int8vec LIMIT 1;
-SELECT details['untrained'] AS untrained
-	FROM unnest('{wide_h_idx,wide_i_idx}'::regclass[]) i, hnswc_stats(i);
 DROP TABLE wide;
 
 -- errors
@@ -122,7 +117,6 @@ SELECT count(*), count(*) FILTER (WHERE d < before) AS disordered
 	SELECT v <-> query AS d FROM close,
 		(SELECT (array_fill(-128, ARRAY[900]) || array_fill(0, ARRAY[100]))::int8vec AS query) q
 	ORDER BY d LIMIT 90) s) t;
-SELECT details['untrained'] AS untrained FROM hnswc_stats('close_v_idx');
 DROP TABLE close;
 CREATE INDEX t_idx ON t USING hnsw (b bit_hamming_ops);
 SELECT id FROM t ORDER BY b <~> B'101' LIMIT 1;

@@ -118,22 +118,6 @@ SELECT id FROM z ORDER BY v <-> '[0,0,0]';
 SELECT count(*) FROM (SELECT id FROM z ORDER BY v <-> (SELECT NULL::vector)) s;
 INSERT INTO z VALUES (6, NULL), (7, '[0,0,0]');
 SELECT id FROM z ORDER BY v <-> '[0,0,0]' LIMIT 2;
--- the same with trained indexes
-DELETE FROM z WHERE id > 5;
-INSERT INTO z SELECT 100 + i, test_vector(i, 3) FROM generate_series(1, 256) i;
-REINDEX INDEX z_idx;
-CREATE INDEX z_cosine ON z USING hnsw (v vector_cosine_ops);
-DELETE FROM z WHERE id > 100;
-VACUUM z;
-SELECT details['untrained'] AS untrained
-	FROM unnest('{z_idx,z_cosine}'::regclass[]) i, hnswc_stats(i);
-SELECT id FROM z ORDER BY v <=> '[1,1,1.5]';
-SELECT count(*) FROM (SELECT id FROM z ORDER BY v <=> '[0,0,0]') s;
-SELECT count(*) FROM (SELECT id FROM z ORDER BY v <=> NULL) s;
-SELECT id FROM z ORDER BY v <-> '[0,0,0]';
-SELECT count(*) FROM (SELECT id FROM z ORDER BY v <-> (SELECT NULL::vector)) s;
-INSERT INTO z VALUES (6, NULL), (7, '[0,0,0]');
-SELECT id FROM z ORDER BY v <-> '[0,0,0]' LIMIT 2;
 DROP TABLE z;
 
 -- a LIMIT is filled if the table has enough rows, even with a selective filter and a small
@@ -252,7 +236,6 @@ SELECT count(*), count(DISTINCT id), max(d) FROM (SELECT id, v <-> test_vector(1
 SELECT count(*), count(DISTINCT id)
 	FROM (SELECT id FROM same ORDER BY v <-> test_vector(3050, 24)) s;
 SELECT pg_relation_size('same_idx') < 400 * 8192 AS small;
-SELECT details['untrained'] AS untrained FROM hnswc_stats('same_idx');
 DELETE FROM same WHERE id % 2 = 0;
 VACUUM same;
 SELECT count(*), count(DISTINCT id)
@@ -308,9 +291,7 @@ SELECT id FROM one ORDER BY v <-> '[250.1]' LIMIT 3;
 DROP TABLE one;
 CREATE TABLE wide (id int, v vector(16000));
 INSERT INTO wide SELECT i, test_vector(i, 16000) FROM generate_series(1, 30) i;
-INSERT INTO wide SELECT -i, array_fill(i / 256::real, ARRAY[16000]) FROM generate_series(1, 256) i;
 CREATE INDEX wide_idx ON wide USING hnsw (v vector_l2_ops);
-SELECT details['untrained'] AS untrained FROM hnswc_stats('wide_idx');
 SELECT id FROM wide ORDER BY v <-> test_vector(17, 16000) LIMIT 1;
 INSERT INTO wide SELECT i, test_vector(i, 16000) FROM generate_series(31, 40) i;
 SELECT id FROM wide ORDER BY v <-> test_vector(38, 16000) LIMIT 1;

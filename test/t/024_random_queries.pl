@@ -165,8 +165,6 @@ $node->safe_psql(
 	LANGUAGE plpgsql IMMUTABLE COST 0.001 AS 'BEGIN
 		ASSERT id % 2 = 1 OR current_user <> ''reader''; RETURN value; END';
 	CREATE TABLE guarded AS SELECT id, kind, n, v FROM item;
-	-- more rows, so that the partial indexes are trained
-	INSERT INTO guarded SELECT id + $rows, kind, n, number(id + $rows) FROM item WHERE id <= 100;
 	CREATE INDEX ON guarded USING hnsw (v vector_l2_ops) WHERE id % 2 = 1;
 	CREATE INDEX ON guarded USING hnsw (kind, v vector_l1_ops) WHERE id % 2 = 1;
 	CREATE INDEX ON guarded USING ivfflat (v vector_ip_ops) WITH (lists = 1) WHERE guard(id, true);
@@ -182,8 +180,6 @@ $node->safe_psql(
 	CREATE VIEW sorted_barrier WITH (security_barrier) AS SELECT * FROM guarded WHERE id % 2 <> 0
 		ORDER BY guard(id, v)::vector($dims) <-> number(7), id LIMIT 30;
 });
-is($node->safe_psql('postgres', q{SELECT details['untrained'] FROM hnswc_stats('guarded_v_idx')}),
-	'false', 'a partial index is trained');
 # run() runs a query and rolls back its changes. It returns the rows or the error.
 $node->safe_psql(
 	'postgres', q{

@@ -10,7 +10,8 @@
 # relfrozenxid of the table `automatic` in each round.
 #
 # The indexes of the table `fresh` are empty at the start of each round, and the writers fill them
-# together. Those of the tables `own*` are emptied by TRUNCATE, and trained again, during the load.
+# together. Those of the tables `own*` are emptied by TRUNCATE during the load. The vectors of both
+# come from a model that changes all the time, so their graphs append centroids.
 #
 # HNSWC_SECONDS is the minimum duration of the load, summed over all rounds.
 use strict;
@@ -78,7 +79,7 @@ my %indexes = (
 	],
 	arrays => [ [ 'ivfflat (v)', '-max_sim(v, array_of($1, 0))' ] ]);
 my @shared = sort keys %indexes;
-# Each writer also has a table that it may truncate. Only its third index needs training.
+# Each writer also has a table that it may truncate.
 $indexes{"own$_"} = [
 	[ "hnsw (v vector_l2_ops) WITH (bits = 32, $small)", "v <-> $query" ],
 	[
@@ -94,8 +95,7 @@ my @tables = sort keys %indexes;
 my @maintained = grep { $_ ne 'automatic' } @tables;
 $indexes{unlogged} = [ [ 'hnsw (v vector_l2_ops)', "v <-> $query" ] ];
 
-# Returns the number of ids that a writer has in a table. ivfflat needs more rows for its splits,
-# and a graph needs 600 to be trained from the start.
+# Returns the number of ids that a writer has in a table. ivfflat needs more rows for its splits.
 sub span
 {
 	return 400 if $_[0] =~ /^own/;
@@ -104,7 +104,12 @@ sub span
 sub first_id { return 10_000 * $_[0]; }
 
 # Returns a value of a table's column v, as SQL.
-sub value_of { return ($_[0] eq 'arrays' ? 'array_of' : 'vector_of') . "($_[1], $_[2])"; }
+sub value_of
+{
+	my ($table, $seed, $center) = @_;
+	return "array_of($seed, $center)" if $table eq 'arrays';
+	return "vector_of($seed, $center)" . ($table =~ /^(fresh|own)/ ? ' + (SELECT model())' : '');
+}
 
 my $primary = hnsw_node(
 	'primary',
@@ -137,6 +142,9 @@ BEGIN
 	RETURN CASE WHEN i % 4 = 0 THEN test_vector(i % 7, 16)
 		ELSE test_vector(i, 16) + test_vector(center, 16) END;
 END $$;
+-- The direction that the vectors of the present model share. It changes after 200 transactions.
+CREATE FUNCTION model() RETURNS vector LANGUAGE sql
+	RETURN test_vector(txid_current()::int / 200, 16) * array_fill(3, '{16}')::vector;
 CREATE FUNCTION array_of(i int, center int) RETURNS vector[] LANGUAGE sql IMMUTABLE
 	RETURN ARRAY(SELECT vector_of(i + 1001 * j, center) FROM generate_series(0, i % 6) j);
 
@@ -211,10 +219,6 @@ foreach my $table (sort keys %indexes)
 sql('ALTER TABLE automatic SET (autovacuum_freeze_min_age = 0, autovacuum_freeze_table_age = 0,
 	autovacuum_vacuum_threshold = 0, autovacuum_vacuum_scale_factor = 0,
 	vacuum_index_cleanup = on)');
-is( sql(q{SELECT string_agg(index::text, ' ' ORDER BY index::text)
-		FILTER (WHERE (hnswc_stats(index)).details['untrained']::bool) FROM hnswc_indexes()}),
-	'own0_2 own1_2 own2_2 unlogged_0',
-	'only the graphs of the small tables are untrained');
 
 $primary->backup('base');
 my $standby = PostgreSQL::Test::Cluster->new('standby');
@@ -271,15 +275,15 @@ sub insertion
 		[ 'inserted', $table, $first, $last, $n ]);
 }
 
-# Like statement(), for a writer's share of the rows with which the graphs of `fresh` are trained.
+# Like statement(), for a writer's share of the first rows of `fresh`.
 sub fill_fresh
 {
 	my ($round, $writer) = @_;
 	return insertion($round, 'fresh', first_id($writer), first_id($writer) + 150);
 }
 
-# Like statement(), for a TRUNCATE of the writer's own table. Then the table gets no rows, or nearly
-# as many as training needs, or more.
+# Like statement(), for a TRUNCATE of the writer's own table. Then the table gets no rows, or a few
+# hundred.
 sub reload_own
 {
 	my ($round, $writer) = @_;
@@ -752,8 +756,9 @@ END { diag($_) foreach logged_faults() || (); }
 
 ### Rounds
 
-my $trained = q{SELECT count(*) FROM unnest('{fresh_0, fresh_1}'::regclass[]) i, hnswc_stats(i)
-	WHERE NOT details['untrained']::bool};
+# The first three centroids need no vote.
+my $voted = q{SELECT sum(greatest(details['centroids']::int - 3, 0))
+	FROM unnest('{fresh_0, fresh_1}'::regclass[]) i, hnswc_stats(i)};
 
 # Chooses the settings of a round, and returns what its steps depend on.
 #
@@ -775,7 +780,7 @@ sub begin_round
 	sql("INSERT INTO unlogged SELECT id, 0, 0, vector_of(id, 0) FROM generate_series(1, 50) id
 		ON CONFLICT DO NOTHING; TRUNCATE fresh; CHECKPOINT");
 	delete $_->{fresh} foreach @rows;
-	is(sql($trained), 0, 'the graphs of the emptied table are untrained');
+	is(sql($voted), 0, 'the graphs of the emptied table have no appended centroids');
 	catch_up();
 	$standby->safe_psql('postgres',
 		"ALTER SYSTEM SET hot_standby_feedback = $feedback; SELECT pg_reload_conf(); CHECKPOINT");
@@ -815,7 +820,7 @@ foreach my $number (1 .. $rounds)
 	my @found = rows_of($primary);
 	settle(\@found, @sessions);
 	check_server($primary, \@found, $name);
-	$counts{'empty graphs trained by concurrent writers'} += sql($trained);
+	$counts{'centroids appended by votes of concurrent writers'} += sql($voted);
 	is(sql('SELECT count(*) FROM unlogged'), $node == $primary ? 0 : 50, "$name: unlogged rows");
 	# The first VACUUM completes what the kill has interrupted. The standby shows its result.
 	sql('VACUUM (INDEX_CLEANUP on) ' . join(', ', @tables)) if rand() < 0.5;
@@ -830,7 +835,7 @@ foreach my $number (1 .. $rounds)
 report_counts(%counts);
 cmp_ok($counts{$_} // 0, '>', 0, "there were $_")
 	foreach 'rows inserted', 'rows deleted', 'rows updated in the vector', 'runs of VACUUM',
-	'runs of TRUNCATE', 'empty graphs trained by concurrent writers', 'statement timeouts',
+	'runs of TRUNCATE', 'centroids appended by votes of concurrent writers', 'statement timeouts',
 	map { "searches during the load, $_" } qw(primary standby);
 
 done_testing();

@@ -134,26 +134,19 @@ foreach my $table (@tables)
 
 # The cursor has read the entries of dead rows before VACUUM removes them. It looks for them in the
 # table when some of their TIDs are unused and others belong to new rows, which have their slots.
-# Graphs also get rows on a circle around the others, so that they are trained.
 my $cursor = $primary->background_psql('postgres');
 foreach my $table (@tables)
 {
-	my $around = $table =~ /^graph/ ? 256 : 0;
 	sql("TRUNCATE $table;
-		INSERT INTO $table SELECT -i, 0, ARRAY[0.5 + 2 * cos(i), 0.5 + 2 * sin(i)]
-			FROM generate_series(1, $around) i;
-		REINDEX INDEX ${table}_idx;
 		INSERT INTO $table SELECT i, 0, test_point(i % 4) FROM generate_series(1, 400) i;
 		DELETE FROM $table WHERE id > 4");
-	isnt(sql("SELECT details['untrained'] FROM hnswc_stats('${table}_idx')"),
-		'true', "$table: the index is not untrained");
 	$cursor->query_safe(
 		"BEGIN; SET hnsw.iterative_scan = relaxed_order; SET ivfflat.iterative_scan = relaxed_order;
 		DECLARE c CURSOR FOR SELECT id FROM $table ORDER BY v <-> '[0.5,0.5]'; FETCH c");
 	sql("VACUUM $table;
 		INSERT INTO $table SELECT i, 0, test_point(i % 4) FROM generate_series(5, 200) i");
 	is( scalar(split /\n/, $cursor->query_safe('FETCH ALL FROM c; COMMIT')),
-		3 + $around,
+		3,
 		"$table: a cursor returns its rows");
 	has_all_rows($primary, $table, 'new rows do not get the marks of dead ones');
 

@@ -52,7 +52,7 @@ my %kinds = (
 		value => 'test_vector(i % 280, 700)',
 		options => 'm = 3, bits = 4, ef_construction = 8'
 	},
-	untrained => { value => 'test_vector(i % 50, 24)' },
+	centroids => { value => 'test_vector(i, 24) + array_fill(i / 421 * 9, ARRAY[24])::vector' },
 	one_bit => {
 		%cosine,
 		type => 'vector(256)',
@@ -144,7 +144,7 @@ sub more_rows
 		FROM generate_series(1, $count) i;";
 }
 
-my (%template, %expected, %path, %good, @untrained);
+my (%template, %expected, %path, %good);
 foreach my $template ([ kinds => @kinds ], [ cases => @cases ])
 {
 	my ($database, @tables) = @$template;
@@ -158,12 +158,10 @@ foreach my $template ([ kinds => @kinds ], [ cases => @cases ])
 		$expected{$kind} =
 			$node->safe_psql($database, "SELECT count(*) FROM $kind WHERE id % 5 <> 0");
 		$path{$kind} = $node->safe_psql($database, "SELECT pg_relation_filepath('${kind}_idx')");
-		push @untrained, $kind
-			if $node->safe_psql($database,
-				"SELECT details['untrained'] FROM hnswc_stats('${kind}_idx')") eq 'true';
 	}
 }
-is("@untrained", 'untrained', 'no other kind of index is untrained');
+cmp_ok($node->safe_psql('kinds', "SELECT details['centroids'] FROM hnswc_stats('centroids_idx')"),
+	'>', 2, 'inserts have appended a centroid');
 $node->safe_psql('postgres', 'CHECKPOINT');
 foreach my $kind (@kinds, @cases)
 {

@@ -98,6 +98,46 @@ add_case(
 	'BLOCK: Field "kind" is 13, but must be between 0 and 12.',
 	sub { $file->page(2, 'kind', 13) });
 
+### Centroids
+
+sub error_factor { return $file->slot_offset(plain_element()) + 28; }
+
+add_case(
+	'too many centroids',
+	'block 0: Field "appended" is 15, but must be between 0 and 14.',
+	sub { $file->meta('appended', 15) });
+add_case(
+	'centroids in an earlier format',
+	'block 0: Field "appended" is 1, but must be 0.',
+	sub { $file->meta('version', 7); $file->meta('appended', 1) });
+foreach my $element ('NaN', 1e18)
+{
+add_case(
+	"a centroid with $element",
+	'block 1: Centroid 2 is too long, or not a number.',
+	sub {
+		$file->meta('appended', 1);
+		$file->page(1, 'lower', 8184);
+		$file->at(8192 + 24 + $file->meta('params_size'), 'f', $element);
+	});
+}
+add_case(
+	'centroids on a page of nodes',
+	'BLOCK: The page is of kind "element", but must be of kind "parameters".',
+	sub { $file->meta('centroid_blocks', ($file->pages_of($ELEMENT))[0]) });
+add_case(
+	'a page of centroids twice',
+	'block 0: Field "centroid_blocks" is 1, but must be between 2 and 4294967294.',
+	sub { $file->meta('centroid_blocks', 1) });
+add_case(
+	'a code with an unknown centroid',
+	q{SLOT: The element's code has centroid 255, but the last one is N.},
+	sub { $file->at(error_factor(), 'L', $file->at(error_factor(), 'L') | 0x800000FF) });
+add_case(
+	'a code with another centroid',
+	q{SLOT: The element's code does not match its stored vector.},
+	sub { $file->at(error_factor(), 'L', $file->at(error_factor(), 'L') & ~0xFF | 0x80000001) });
+
 ### The row map
 
 add_case(
@@ -146,7 +186,7 @@ add_case(
 	'block 0: Field "layers" is 2, but must be between 0 and 1.',
 	sub { $file->meta('layers', 2) });
 add_case(
-	'an untrained index of version 7',
+	'an untrained index of version 9',
 	'block 0: Field "untrained" is 1, but must be 0.',
 	sub { $file->meta('untrained', 1) });
 add_case(
@@ -790,7 +830,10 @@ corrupt(
 corrupt(
 	'uncopied_idx',
 	'an untrained index without copies',
-	sub { $file->meta('version', 8); $file->meta('untrained', 1) });
+	sub {
+		$file->meta(@$_)
+			foreach [ version => 8 ], [ untrained => 1 ], [ appended => 0 ], [ supporters => 0 ];
+	});
 $server->start;
 
 expect_error("corrupted_$_", 'true', $cases[$_]{name}, $cases[$_]{error}) foreach 0 .. $#cases;

@@ -188,7 +188,6 @@ is( $node->safe_psql(
 	'a finished scan leaves no memory context');
 
 # The scan of each partition takes memory in proportion to its work, not to its beam width.
-# The rows with negative ids only train the indexes.
 $node->safe_psql(
 	'postgres',
 	'CREATE TABLE parted (id int, v vector(16)) PARTITION BY HASH (id);'
@@ -196,14 +195,8 @@ $node->safe_psql(
 		map { "CREATE TABLE p$_ PARTITION OF parted FOR VALUES WITH (MODULUS 50, REMAINDER $_);" }
 			0 .. 49)
 		. 'INSERT INTO parted SELECT * FROM t WHERE id <= 2500;
-		INSERT INTO parted SELECT -i, any_vector(-i) FROM generate_series(1, 14000) i;
 		CREATE INDEX ON parted USING hnsw (v vector_l2_ops);
-		DELETE FROM parted WHERE id < 0; VACUUM ANALYZE parted');
-is( $node->safe_psql(
-		'postgres', q{SELECT count(*) FROM pg_partition_tree('parted_v_idx'), hnswc_stats(relid)
-		WHERE isleaf AND NOT details['untrained']::bool}),
-	50,
-	'the partitions have trained indexes');
+		VACUUM ANALYZE parted');
 my ($narrow, $wide) = map {
 	(   split /\n/,
 		$node->safe_psql(

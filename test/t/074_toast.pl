@@ -10,10 +10,8 @@ use Test::More;
 my $node = hnsw_node('toast', 'autovacuum = off', 'hnsw.ef_search = 300');
 
 # Vectors are in the row, in the TOAST table, or compressed there. Some occur twice.
-# Each graph has enough of them to be trained, or it would have copies.
 my $fill = q{TABLE t (id int, v vector(1500));
 	INSERT INTO t SELECT i, test_vector(i % 110, 1500) FROM generate_series(1, 120) i;
-	INSERT INTO t SELECT i, test_vector(i, 1500) FROM generate_series(201, 280) i;
 	ALTER TABLE t ALTER v SET STORAGE EXTENDED;
 	INSERT INTO t SELECT i, test_vector(i, 750) || test_vector(i, 750)
 		FROM generate_series(121, 160) i;
@@ -34,9 +32,8 @@ foreach my $index ('hnsw (v vector_l2_ops) WITH (rerank = table)', 'ivfflat (v v
 		is( $node->safe_psql(
 				'postgres', "SET client_min_messages = error; DROP TABLE IF EXISTS t;
 				CREATE $table $fill; CREATE INDEX ON t USING $index; $indexed;
-				$compare; DELETE FROM t WHERE id % 7 = 0; VACUUM t; $compare;
-				SELECT details['untrained']::bool IS NOT TRUE FROM hnswc_stats('t_v_idx')"),
-			join("\n", ('t') x 9),
+				$compare; DELETE FROM t WHERE id % 7 = 0; VACUUM t; $compare"),
+			join("\n", ('t') x 8),
 			"$index $table: exact results");
 	}
 }
@@ -60,11 +57,6 @@ my $to_part = q{v <-> (test_vector(-1, 4) || array_fill(0, '{596}')::vector)};
 foreach my $index ('hnsw (v vector_l2_ops) WITH (rerank = table)', 'ivfflat (v vector_l2_ops)')
 {
 	$node->safe_psql('postgres', "CREATE INDEX parts_v ON parts USING $index");
-	is( $node->safe_psql(
-			'postgres', q{SELECT count(*) FROM pg_partition_tree('parts_v'), hnswc_stats(relid)
-			WHERE isleaf AND details['untrained']::bool}),
-		0,
-		"$index: no partition has an untrained index");
 	my $fetched = $node->safe_psql(
 		'postgres', "$indexed; BEGIN;
 		CREATE TEMPORARY TABLE found AS SELECT $to_part FROM parts ORDER BY 1 LIMIT 10;

@@ -16,7 +16,7 @@ my $rows = 13000;
 sub sql { return $node->safe_psql('postgres', shift); }
 
 # Vectors of 512 dimensions in a space of 24. They share a direction, so the 1-bit codes are useless
-# unless the index trains its centroid. Inserts put near rows on different pages.
+# without a centroid near them. Inserts put near rows on different pages.
 sql(qq{SELECT setseed(sin($seed));
 	CREATE FUNCTION random_vector() RETURNS vector LANGUAGE sql AS \$\$
 		SELECT (array_agg(random() - 0.5) || array_fill(0.25::float8, '{488}'))::vector

@@ -15,7 +15,10 @@ use Test::More;
 my $formats = "$FindBin::RealBin/../formats";
 my $block_size = 8192;
 # Checksums are the default only since PostgreSQL 18. They are switched off below.
-my $node = hnsw_node('upgrade', '--data-checksums', 'shared_buffers = 16MB');
+my $node = hnsw_node(
+	'upgrade', '--data-checksums',
+	'shared_buffers = 16MB',
+	'max_prepared_transactions = 1');
 plan skip_all => 'the files are for little-endian 64-bit machines and blocks of 8 kB'
 	if $Config{byteorder} ne '12345678'
 	|| $node->safe_psql('postgres', 'SHOW block_size') != $block_size;
@@ -84,6 +87,20 @@ foreach my $path (keys %contents)
 }
 $node->start;
 
+# Release 0.5.0 may rewrite the codes of an untrained index, until our first insert.
+my $untrained = q{SELECT FROM hnsw_untrained ORDER BY v <-> test_vector(1, 6) LIMIT 1 \gset
+	SELECT s.details ? 'untrained', strategy
+	FROM hnswc_stats('hnsw_untrained_idx') s, hnswc_last_scan()};
+is( sql("SET enable_seqscan = off; $untrained"),
+	't|graph, full index scan',
+	'scans ignore such codes');
+hold_lock($node, 'hnsw_untrained_idx');
+like(
+	messages('SET lock_timeout = 50; INSERT INTO hnsw_untrained (v) SELECT test_vector(1, 6)'),
+	qr/lock timeout/,
+	'the first insert waits for those of 0.5.0');
+sql("ROLLBACK PREPARED 'hold_lock'");
+
 foreach my $name (@fixtures)
 {
 	my $fixture = "FROM fixtures f WHERE name = '$name'";
@@ -96,6 +113,23 @@ foreach my $name (@fixtures)
 			DELETE FROM $name WHERE id % 4 = 0; VACUUM (INDEX_CLEANUP on) $name; $verify"),
 		'',
 		"$name: inserts and VACUUM");
+	is(sql("SELECT format_version FROM hnswc_stats('${name}_idx')"),
+		$versions{$name}, "$name: they keep the format");
+}
+is(sql("SET enable_seqscan = off; $untrained"), 'f|graph', 'inserts make the codes permanent');
+
+# Earlier formats keep their one centroid, so rows of another model need a REINDEX.
+foreach my $name (qw(hnsw_8_bits hnsw_untrained))
+{
+	my $state =
+		"SELECT format_version, details['centroids'], reindex FROM hnswc_stats('${name}_idx')";
+	sql(qq{SELECT max(vector_dims(v)) AS dims FROM $name \\gset
+		DELETE FROM $name; VACUUM $name;
+		INSERT INTO $name (v) SELECT test_vector(i, :dims) + array_fill(20, ARRAY[:dims])::vector
+			FROM generate_series(1, 500) i;
+		INSERT INTO $name (v) SELECT array_fill(1e6, ARRAY[:dims])});
+	is(sql($state), "$versions{$name}|1|t", "$name: a REINDEX is advised, in spite of an outlier");
+	is(sql("REINDEX TABLE $name; $state"), '9|2|f', "$name: it gives the new format");
 }
 
 sub search { return "SELECT id FROM $_[0] ORDER BY v <-> '[19.9,10,1]' LIMIT 3"; }

@@ -11,7 +11,7 @@ use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
 use Exporter 'import';
 our @EXPORT = qw(hnsw_node extension_from_script recall rows_match slow_vacuum widened
-	scaled is_exhaustive test_seed report_counts other_planner_orders beside_pgvector);
+	scaled is_exhaustive test_seed report_counts other_planner_orders hold_lock beside_pgvector);
 
 # Returns true if the test is for the extension hnswc_pgvector.
 sub beside_pgvector
@@ -175,10 +175,11 @@ sub extension_from_script
 	return;
 }
 
-# Builds modules/other_planner.c. Returns values of PGOPTIONS that load it before and after hnswc.
-sub other_planner_orders
+# Builds a file of the directory modules, and returns the path of its library.
+sub build_module
 {
-	my $library = PostgreSQL::Test::Utils::tempdir() . '/other_planner.so';
+	my ($name) = @_;
+	my $library = PostgreSQL::Test::Utils::tempdir() . "/$name.so";
 	my $here = dirname(__FILE__);
 	my ($compiler, $headers) =
 		map { (run_command([ $ENV{PG_CONFIG} // 'pg_config', $_ ]))[0] }
@@ -186,9 +187,25 @@ sub other_planner_orders
 	system_or_bail(
 		split(' ', $compiler),
 		qw(-shared -fPIC),
-		"-I$headers", "-I$here/../../src", "$here/modules/other_planner.c",
-		'-o', $library);
-	$library = Cwd::abs_path($library);
+		"-I$headers", "-I$here/../../src", "$here/modules/$name.c", '-o', $library);
+	return Cwd::abs_path($library);
+}
+
+# Leaves the prepared transaction "hold_lock", which has the lock of modules/hold_lock.c.
+sub hold_lock
+{
+	my ($node, $index) = @_;
+	return $node->safe_psql(
+		'postgres', "BEGIN;
+		CREATE FUNCTION hold_lock(regclass) RETURNS void
+			AS '${\build_module('hold_lock')}' LANGUAGE C;
+		SELECT hold_lock('$index'); PREPARE TRANSACTION 'hold_lock'");
+}
+
+# Returns values of PGOPTIONS that load modules/other_planner.c before and after hnswc.
+sub other_planner_orders
+{
+	my $library = build_module('other_planner');
 	return map { "-c session_preload_libraries=$_" } "$library,$extension", "$extension,$library";
 }
 

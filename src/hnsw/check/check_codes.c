@@ -2,10 +2,10 @@
  * check_codes.c: compares an element's code with its vector, which the index or the table stores,
  * and with its 1-bit code.
  *
- * The vector is encoded again and compared with the stored code.  CPUs with different instruction
- * sets may round differently; code_matches_vector() allows for that.  A 1-bit code is the same on
- * all CPUs, so it has to match bit for bit.  The codes of an untrained index mean nothing, and are
- * not compared.
+ * The vector is encoded again, with the code's own centroid, and compared with the stored code.
+ * CPUs with different instruction sets may round differently; code_matches_vector() allows for
+ * that.  A 1-bit code is the same on all CPUs, so it has to match bit for bit.  The codes of an
+ * untrained index may be rewritten, and are not compared.
  *
  * Locks: the share lock of one page at a time.
  */
@@ -13,7 +13,6 @@
 
 #include "cacheline.h"
 #include "hnsw/hnsw_check.h"
-#include "hnsw/hnsw_train.h"
 #include "quantize/one_bit.h"
 
 void
@@ -64,9 +63,13 @@ static bool
 is_code(GraphCheck *check, const Quantizer *quantizer, const void *code)
 {
 	CodeBuffers *codes = &check->codes;
+	const IndexState *state = check->common->state;
+	bool has_centroid =
+		quantizer != state->vector_quantizer && code_has_centroids(&state->params.spec);
 
 	Assert(code != codes->code);
-	code_encode(quantizer, codes->vector, codes->code, codes->scratch);
+	code_encode_against(quantizer, has_centroid ? code_centroid_of(code) : 0, codes->vector,
+						codes->code, codes->scratch);
 	return code_matches_vector(quantizer,
 							   &(CodeComparison){codes->vector, codes->code, codes->decoded}, code,
 							   codes->scratch);
@@ -109,6 +112,19 @@ was_reused(GraphCheck *check, NodeId node, const Slot *copy)
 		   check->again->slot->generation != copy->generation;
 }
 
+/* Checks that the list has the centroid of an element's code, which may be newer than the check. */
+static void
+verify_centroid(GraphCheck *check, NodeId node, const void *code)
+{
+	const Quantizer *quantizer = graph_state(check->common->state)->quantizer;
+
+	if (code_centroid_of(code) >= code_count_centroids(quantizer))
+		centroids_load(&check->common->reader);
+	if (code_centroid_of(code) >= code_count_centroids(quantizer))
+		check_failed(check, node, "The element's code has centroid %u, but the last one is %u.",
+					 code_centroid_of(code), code_count_centroids(quantizer) - 1);
+}
+
 void
 check_code(GraphCheck *check, NodeId node, const Slot *slot, const PageTail *tail)
 {
@@ -116,12 +132,15 @@ check_code(GraphCheck *check, NodeId node, const Slot *slot, const PageTail *tai
 
 	if (check->common->state->params.is_untrained)
 	{
-		/* the index may have been trained since the check began */
+		/* an insert may have cleared the flag since the check began */
 		if (!page_has_vectors(check->layout, tail) &&
 			state_get(check->common->index)->params.is_untrained)
-			check_failed(check, node, UNTRAINED_WITHOUT_COPY);
+			check_failed(check, node,
+						 "The index is untrained, but the element has no stored vector.");
 		return;
 	}
+	if (code_has_centroids(&check->common->state->params.spec))
+		verify_centroid(check, node, code);
 	if (page_has_vectors(check->layout, tail) && !matches_stored(check, node, code, tail) &&
 		!was_reused(check, node, slot))
 		check_failed(check, node, "The element's code does not match its stored vector.");

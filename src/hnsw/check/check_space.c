@@ -9,6 +9,7 @@
  * - The page to which the meta page adds new nodes of a kind has this kind.
  * - New vectors are written after those of all elements.
  * - The statistics on the meta page are finite and not negative.
+ * - The centroids and their candidate are finite, and on parameter pages of their own.
  *
  * Free lists change at both ends, under the exclusive lock of the meta page.  So if a free list
  * looks wrong, it is read again while the meta page is locked.
@@ -155,10 +156,36 @@ check_meta(GraphCheck *check)
 			STREAM_FORMAT_ARGS(next_vector), STREAM_FORMAT_ARGS(check->run_end));
 }
 
+/* Checks the list of centroids as it is stored; this backend may have loaded it long ago. */
+static void
+check_centroids(GraphCheck *check)
+{
+	PageReader *reader = &check->common->reader;
+	CentroidMeta meta = centroids_read_meta(reader);
+	bool can_grow =
+		graph_state(reader->state)->has_list && meta.counts.appended < MAX_APPENDED_CENTROIDS;
+	BlockNumber least = check->layout->first_group;
+
+	page_check_field(reader->rel, HNSWC_META_BLOCK, "supporters", meta.counts.supporters, 0,
+					 can_grow ? PG_UINT8_MAX : 0);
+	for (int i = 0; i < lengthof(meta.blocks); i++)
+		if (meta.blocks[i] != 0)
+		{
+			page_check_field(reader->rel, HNSWC_META_BLOCK, "centroid_blocks", meta.blocks[i],
+							 least, MaxBlockNumber);
+			page_unlock(page_lock(reader->rel, meta.blocks[i], PAGE_PARAMS, BUFFER_LOCK_SHARE));
+			least = meta.blocks[i] + 1;
+		}
+	for (int i = 0; i < meta.counts.appended + (meta.counts.supporters > 0); i++)
+		pfree(centroids_read(reader, &meta, i));
+	centroids_load(reader);
+}
+
 void
 check_space(GraphCheck *check)
 {
 	check_meta(check);
+	check_centroids(check);
 	for (int slot_class = 0; slot_class < SLOT_CLASSES; slot_class++)
 		check_free_space(check, slot_class);
 }

@@ -7,7 +7,9 @@
  *
  * VACUUM selects new neighbors for about 30 nodes for each deleted row, and an insert prunes the
  * lists of some of its neighbors. To avoid reading the candidates' pages, both start with 1-bit
- * codes, and use the longer codes only if these are too imprecise.
+ * codes, and use the longer codes only if these are too imprecise. 1-bit codes with different
+ * centroids do not prune each other. Their longer codes could, but then a few early rows would make
+ * most selections read all pages.
  *
  * How strictly the selection prunes depends on the metric (quantize/metric.c). Inner products do
  * not obey the triangle inequality: a long vector is nearer to every candidate than the base is,

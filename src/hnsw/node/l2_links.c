@@ -30,20 +30,18 @@ l2_links_create(const PageStore *pages)
 {
 	IndexState *state = pages->reader.state;
 	struct L2Links *links = palloc(sizeof(struct L2Links));
-	CodeSpec spec = state->params.spec;
+	const CodeSpec *spec = &state->params.spec;
 	GraphStore *store;
 
-	spec.metric = METRIC_L2;
-	Assert(code_size(&spec) == graph_state(state)->layout.code_size);
 	links->pages = page_store_open(pages->reader.rel, state, pages->wal);
 	store = &links->pages->store;
 	store->metric = code_metric(METRIC_L2);
-	store->quantizer = code_quantizer_init(cacheline_alloc(code_quantizer_size(&spec)), &spec,
-										   graph_state(state)->code_params);
+	store->quantizer =
+		code_quantizer_for_l2(cacheline_alloc(code_quantizer_size(spec)), store->quantizer);
 	store->vector_quantizer = NULL;
 	/* 1-bit codes for inner products lack the vectors' distances from the centroid */
 	store->estimate = NULL;
-	links->probe = graph_probe_create(store, spec.dims);
+	links->probe = graph_probe_create(store, spec->dims);
 	links->insert = graph_insert_create(store, L2_LINKS_EF, store->m);
 	return links;
 }

@@ -43,10 +43,10 @@ static inline int
 element_slot_class(const PageReader *reader, bool is_near_duplicate)
 {
 	const PageLayout *layout = reader_layout(reader);
-	bool needs_copy = is_near_duplicate || reader->state->params.is_untrained;
 
-	return needs_copy && layout->vector_size > usual_vector_size(layout) ? SLOT_CLASS_OF_COPIES
-																		 : PAGE_ELEMENT;
+	return is_near_duplicate && layout->vector_size > usual_vector_size(layout)
+			   ? SLOT_CLASS_OF_COPIES
+			   : PAGE_ELEMENT;
 }
 
 /* A slot that was allocated for a new node. Its page is locked exclusively and part of the edit. */
@@ -250,6 +250,29 @@ extern void vectors_rerank(PageReader *reader, const CodeQuery *query, ElementRe
 
 /* Returns a new store for the graph of an opened index, allocated in the current context. */
 extern PageStore *page_store_open(Relation index, IndexState *state, bool wal);
+
+/*
+ * centroids.c. The caller holds no page lock, and no lock of store/locks.c unless it only reads.
+ * Vectors have dims floats. A graph without a list has only number 0, and is not changed.
+ */
+
+/*
+ * Loads the centroids that have been appended since the last call. page_store_open() does that,
+ * too. Raises ERRCODE_INDEX_CORRUPTED for an impossible list, as do the next two functions.
+ */
+extern void centroids_load(PageReader *reader);
+/* Returns a copy of the list's fields on the meta page. */
+extern CentroidMeta centroids_read_meta(PageReader *reader);
+/* Returns the i-th appended centroid, from 0, or after them the candidate. Allocates it. */
+extern float *centroids_read(PageReader *reader, const CentroidMeta *meta, uint32 i);
+/* Appends a row's vector if the list has only zero: the data may be far from the origin. */
+extern void centroids_begin(PageStore *pages, const float *vector);
+/* Returns the number of the one centroid that a build uses: that of centroids_begin(), or 0. */
+extern unsigned centroids_of_build(const PageStore *pages);
+/* Returns the number of the centroid for the code of an inserted vector. */
+extern unsigned centroids_choose(const PageStore *pages, const float *vector);
+/* Lets a few of the new elements vote for the next centroid. Never waits for another vote. */
+extern void centroids_vote(PageStore *pages, const float *vector, const ItemPointerData *tid);
 
 /* l2_links.c */
 

@@ -255,6 +255,7 @@ page_store_open(Relation index, IndexState *state, bool wal)
 	PageStore *pages = palloc0(sizeof(PageStore));
 
 	reader_init(&pages->reader, index, state);
+	centroids_load(&pages->reader);
 	pages->wal = wal;
 	pages->random = seed_generator(0);
 	pages->store.quantizer = graph_state(state)->quantizer;

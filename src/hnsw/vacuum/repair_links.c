@@ -147,6 +147,7 @@ repair_page(Repairer *repairer, BlockNumber block)
 		return;
 	page_check(vacuum->info->index, block, copy.data, PAGE_ANY_NODE);
 	used = page_used(vacuum->reader, block, copy.data);
+	centroids_load(vacuum->reader);
 	for (uint32 i = 0; i < used; i++)
 	{
 		CHECK_FOR_INTERRUPTS();
@@ -240,6 +241,7 @@ enter_graph(GraphVacuum *vacuum, NodeId node)
 	if (graph == NULL)
 		return -1;
 	vacuum->pages->key = graph->key;
+	centroids_load(vacuum->reader);
 	return layer;
 }
 

@@ -8,14 +8,11 @@
 #include "postgres.h"
 
 #include "access/tableam.h"
-#include "common/hashfn.h"
 #include "index/build/sample.h"
 #include "miscadmin.h"
 #include "quantize/metric.h"
 #include "seed.h"
 #include "storage/bufmgr.h"
-#include "utils/builtins.h"
-#include "utils/datum.h"
 #include "utils/memutils.h"
 #include "utils/sampling.h"
 
@@ -29,22 +26,6 @@
 #define MIN_BLOCK_ROWS 16
 /* Maximum number of vectors that are taken from one array, which may be similar as well. */
 #define ARRAY_VECTORS 4
-
-/* Returns a hash of a row's key columns; 0 if the index has none. */
-static uint32
-hash_keys(Relation index, const Datum *values, const bool *isnull)
-{
-	uint32 hash = 0;
-
-	for (int i = 0; i < element_column(index); i++)
-	{
-		Form_pg_attribute column = TupleDescAttr(RelationGetDescr(index), i);
-
-		hash = hash_combine(
-			hash, isnull[i] ? 0 : datum_image_hash(values[i], column->attbyval, column->attlen));
-	}
-	return hash;
-}
 
 static void
 sample_row(Relation index, ItemPointer tid, Datum *values, bool *isnull, bool alive, void *arg)
@@ -70,10 +51,19 @@ sample_row(Relation index, ItemPointer tid, Datum *values, bool *isnull, bool al
 		(void) element_get(&vectors, (2 * i + 1) * vectors.n / (2 * n));
 		if (code_metric(sample->type->metric)->is_angular)
 			(void) code_normalize(vectors.buffer, sample->dims);
-		sample->key_hashes[sample->n++] = hash_keys(index, values, isnull);
+		sample->n++;
 	}
 	MemoryContextSwitchTo(old);
 	MemoryContextReset(sample->row_cxt);
+}
+
+/* Rows that are not visible to all are used, too; but a concurrent build uses its snapshot. */
+static void
+read_blocks(BuildSample *sample, BlockNumber first, BlockNumber n)
+{
+	table_index_build_range_scan(sample->heap, sample->index, sample->info, false,
+								 !sample->info->ii_Concurrent, false, first, n, sample_row, sample,
+								 NULL);
 }
 
 /* Chooses up to max_blocks random blocks, in random order. */
@@ -102,17 +92,11 @@ sample_extend(BuildSample *sample, double wanted)
 	uint32 block_rows = Max(MIN_BLOCK_ROWS, 4 * (uint64) size / Max(sample->heap_blocks, 1));
 
 	sample->vectors = repalloc_huge(sample->vectors, size * sample->row_size);
-	sample->key_hashes = repalloc_huge(sample->key_hashes, size * sizeof(uint32));
 	while (sample->n < size && sample->nread < Min(sample->nblocks, size))
 	{
 		CHECK_FOR_INTERRUPTS();
 		sample->block_end = Min(sample->n + block_rows, size);
-		/*
-		 * rows that are not visible to all are used, too; but a concurrent build uses its snapshot
-		 */
-		table_index_build_range_scan(sample->heap, sample->index, sample->info, false,
-									 !sample->info->ii_Concurrent, false,
-									 sample->blocks[sample->nread++], 1, sample_row, sample, NULL);
+		read_blocks(sample, sample->blocks[sample->nread++], 1);
 	}
 }
 
@@ -128,26 +112,16 @@ sample_table_vectors(const BuildSample *sample)
 	return sample_table_rows(sample) * (sample->vectors_read / Max(sample->rows_read, 1));
 }
 
-double
-sample_distinct_rows(const BuildSample *sample)
+void
+sample_find_rare_rows(BuildSample *sample)
 {
-	uint32 *hashes = palloc(sample->n * sizeof(uint32));
-	double distinct = 0;
-
-	for (Size i = 0; i < sample->n; i++)
-		hashes[i] =
-			hash_combine(sample->key_hashes[i],
-						 hash_bytes((const unsigned char *) (sample->vectors + i * sample->dims),
-									sample->dims * sizeof(float)));
-	qsort(hashes, sample->n, sizeof(uint32), oid_cmp);
-	for (uint32 first = 0, end = 0; first < sample->n; first = end)
-	{
-		while (end < sample->n && hashes[end] == hashes[first])
-			end++;
-		distinct += end - first > 1 ? 1 : sample_table_rows(sample) / sample->n;
-	}
-	pfree(hashes);
-	return distinct;
+	if (sample->n >= MIN_SAMPLE_ROWS || sample->nread == sample->heap_blocks)
+		return;
+	sample->n = sample->seen = sample->rows_read = sample->vectors_read = 0;
+	sample->block_end = Min(FIRST_ROWS, sample->max_rows);
+	sample->vectors = repalloc_huge(sample->vectors, sample->block_end * sample->row_size);
+	read_blocks(sample, 0, sample->heap_blocks);
+	sample->nread = sample->heap_blocks;
 }
 
 BuildSample *
@@ -169,7 +143,6 @@ sample_begin(Relation heap, Relation index, IndexInfo *info, int dims, Size row_
 		.dims = dims,
 		.row_size = row_size,
 		.vectors = palloc(0),
-		.key_hashes = palloc(0),
 		.max_rows = (uint32) Max(max_rows, MIN_SAMPLE_ROWS),
 		.heap_blocks = info != NULL ? RelationGetNumberOfBlocks(heap) : 0,
 	};
@@ -179,13 +152,17 @@ sample_begin(Relation heap, Relation index, IndexInfo *info, int dims, Size row_
 	return sample;
 }
 
+bool
+sample_has_few_rows(const BuildSample *sample)
+{
+	return sample_table_rows(sample) < MIN_SAMPLE_ROWS;
+}
+
 void
 sample_remove_outliers(BuildSample *sample)
 {
 	float *center = MemoryContextAlloc(sample->cxt, sample->dims * sizeof(float));
 
-	if (sample_table_rows(sample) < MIN_SAMPLE_ROWS)
-		sample->n = 0;
 	if (!code_metric(sample->type->metric)->is_binary)
 		sample->n = code_remove_outliers(sample->vectors, sample->n, sample->dims, center);
 }

@@ -23,7 +23,6 @@ typedef struct BuildSample
 	IndexInfo *info;
 	MemoryContext row_cxt;
 	Size row_size;
-	uint32 *key_hashes; /* of the key columns of each vector's row */
 	uint32 max_rows;
 	double seen;         /* rows to be indexed in all blocks read so far */
 	double rows_read;    /* those whose values have been read */
@@ -52,17 +51,15 @@ extern double sample_table_rows(const BuildSample *sample);
 extern double sample_table_vectors(const BuildSample *sample);
 
 /*
- * Returns the estimated number of rows that differ in the vector or the key columns. They must not
- * be arrays. A row that occurs several times in the sample is frequent, and counts once. Each other
- * one stands for as many as a row of the sample does. Call it before the vectors are changed or
- * removed.
+ * Reads the whole table if the sample has missed nearly all rows to be indexed, as it may for a
+ * partial index or a column of mostly nulls. The sample then has the first of these rows.
  */
-extern double sample_distinct_rows(const BuildSample *sample);
+extern void sample_find_rare_rows(BuildSample *sample);
 
-/*
- * Removes the vectors that are far from nearly all others, because they would move centroids. If
- * the table has only a few rows, removes all: they may be placeholders, far from all later rows.
- */
+/* Returns true if the table has too few rows to learn from. They may be placeholders. */
+extern bool sample_has_few_rows(const BuildSample *sample);
+
+/* Removes the vectors that are far from nearly all others, because they would move centroids. */
 extern void sample_remove_outliers(BuildSample *sample);
 
 #endif /* HNSWC_SAMPLE_H */

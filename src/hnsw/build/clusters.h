@@ -1,5 +1,5 @@
 /*
- * centroids.h: divides the vector space into clusters. A build stores rows of the same cluster on
+ * clusters.h: divides the vector space into clusters. A build stores rows of the same cluster on
  * the same pages.
  *
  * A cluster is the set of vectors that are nearer to its centroid than to any other. The centroids
@@ -10,8 +10,8 @@
  * Clusters contain no pointers, so they may be copied to shared memory. Rows with equal
  * vectors are always in the same cluster.
  */
-#ifndef HNSWC_CENTROIDS_H
-#define HNSWC_CENTROIDS_H
+#ifndef HNSWC_CLUSTERS_H
+#define HNSWC_CLUSTERS_H
 
 #include "postgres.h"
 
@@ -88,4 +88,4 @@ extern ClusterFinder *cluster_finder_create(const Clusters *clusters);
  */
 extern uint32 cluster_find(ClusterFinder *finder, const CodeQuery *query);
 
-#endif /* HNSWC_CENTROIDS_H */
+#endif /* HNSWC_CLUSTERS_H */

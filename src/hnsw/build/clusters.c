@@ -1,12 +1,12 @@
 /*
- * centroids.c: finds the clusters that are nearest to a vector. See centroids.h. Takes no locks.
+ * clusters.c: finds the clusters that are nearest to a vector. See centroids.h. Takes no locks.
  */
 #include "postgres.h"
 
 #include <math.h>
 
 #include "cacheline.h"
-#include "hnsw/build/centroids.h"
+#include "hnsw/build/clusters.h"
 #include "quantize/kmeans.h"
 #include "quantize/metric.h"
 
