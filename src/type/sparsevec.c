@@ -119,8 +119,6 @@ sparsevec_l2_normalize(PG_FUNCTION_ARGS)
 	for (int i = 0; i < v->nnz; i++)
 	{
 		scaled[i] = norm > 0 ? (float) (SPARSEVEC_VALUES(v)[i] / norm) : 0;
-		if (isinf(scaled[i]))
-			float_overflow_error();
 		nnz += scaled[i] != 0;
 	}
 	result = sparsevec_new(v->dim, nnz);

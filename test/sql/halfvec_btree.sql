@@ -52,5 +52,6 @@ SELECT count(*) FROM halfvec_btree_many WHERE v >= '[100,0,0,0,0]' AND v < '[200
 SELECT count(*) FROM halfvec_btree_many a JOIN halfvec_btree_many b ON a.v = b.v;
 RESET enable_seqscan;
 SELECT count(*) FROM halfvec_btree_many WHERE (v::real[])[1] >= 100 AND (v::real[])[1] < 200;
+SELECT '[1,2]'::halfvec <> '[1,2]' AS same, '[1,2]'::halfvec <> '[1,3]' AS other;
 
 DROP TABLE halfvec_btree, halfvec_btree_many;

@@ -139,6 +139,15 @@ CREATE INDEX item_own ON item USING hnsw (b hnsw_own_jaccard);
 CREATE INDEX item_own ON item USING hnsw (v hnsw_own_foreign);
 CREATE INDEX item_own ON item USING hnsw (v hnsw_own_user);
 CREATE INDEX item_own ON item USING hnsw (v hnsw_own_shell);
+SELECT FROM hnswc_estimate(1000, 3, 'hnsw_own_sparse');
+-- classes without operators
+CREATE OPERATOR CLASS no_order FOR TYPE vector USING hnsw AS
+	FUNCTION 1 hnsw_vector_l2_support(internal);
+SELECT amvalidate(oid) FROM pg_opclass WHERE opcname = 'no_order';
+CREATE OPERATOR CLASS no_equality FOR TYPE int USING hnsw AS FUNCTION 2 hashint4(int);
+CREATE INDEX item_own ON item USING hnsw (id no_equality, v vector_l2_ops);
+DROP OPERATOR FAMILY no_order USING hnsw;
+DROP OPERATOR FAMILY no_equality USING hnsw;
 DROP INDEX item_l2;
 CREATE INDEX item_own ON item USING hnsw (v hnsw_own_alias);
 SELECT is_by_index($$SELECT id FROM item ORDER BY v <-> '[1,2,3]' LIMIT 1$$);

@@ -74,6 +74,9 @@ BEGIN
 	is_right := answer = expected OR num_nulls(answer, expected) = 2;
 	IF NOT is_right THEN RAISE WARNING '% instead of %', answer, expected; END IF;
 END $$;
+-- a subquery of the select list uses a column
+SELECT * FROM spread($$SELECT id, (SELECT count(*) FROM remote1 r WHERE r.title = s.title)
+	FROM spread s ORDER BY v <-> '[1,-1,0.5]' LIMIT 5$$);
 
 -- conditions and sort keys with a system column or the whole row are not sent to the shards
 SELECT limited, is_right FROM unnest(ARRAY[$$WHERE ctid <> '(99,1)' ORDER BY v <-> '[1,1,1]'$$,

@@ -27,6 +27,7 @@ SELECT vector_accum('{{1,2}}', '[1]');
 SELECT vector_accum('{1,NULL}', '[1]');
 SELECT vector_combine('{0}', '{0}'), vector_combine('{2,3,4}', '{0}'),
 	vector_combine('{0}', '{2,3,4}'), vector_combine('{2,3,4}', '{3,-3,1}');
+SELECT halfvec_combine('{2,3,4}', '{3,-3,1}');
 SELECT vector_combine('{2,3,4}', '{3,1}');
 SELECT vector_combine('{2,1e308}', '{2,1e308}');
 SELECT vector_combine('{2,1e308}', '{}');

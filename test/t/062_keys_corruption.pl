@@ -234,6 +234,17 @@ foreach my $case (@cases)
 	$server->safe_psql('postgres', "DROP DATABASE $name");
 }
 
+# Inserts check the keys that they read, too.
+foreach my $case ([ 4, 'S', 9999, qr/The key has 9999 bytes/ ],
+	[ 8, 'C', 99, qr/The key has state 99/ ])
+{
+	my ($offset, $type, $value, $error) = @$case;
+	my $name = corrupted(
+		sub { $file->at($file->slot_offset($_) + $offset, $type, $value) foreach keys_of(); });
+	like(($server->psql($name, 'INSERT INTO t SELECT 0, 1, test_vector(0, 24)'))[2],
+		$error, "an insert with $value at offset $offset of its key");
+}
+
 # Two elements of different keys have the same vector, and exchange their rows.
 my $exchanged = corrupted(
 	sub {

@@ -345,4 +345,19 @@ like(
 	HnswPages::error_pattern("t${_}_idx", $cases[$_][3] =~ s/"T"/"t$_"/r),
 	$cases[$_][0]) foreach 0 .. $#cases;
 
+# VACUUM reads the vectors of rows that splits have moved.
+$node->safe_psql(
+	'postgres', q{
+	CREATE TABLE cut (v vector(2));
+	CREATE INDEX ON cut USING ivfflat (v);
+	INSERT INTO cut SELECT v FROM original});
+my $table = path_of('cut');
+$node->stop;
+truncate($table, HnswPages::BLOCK) or die "$table: $!";
+$node->start;
+like(
+	($node->psql('postgres', 'VACUUM cut'))[2],
+	qr/refers to block \d+ of table "cut", which has only 1/,
+	'a table that has lost pages');
+
 done_testing();

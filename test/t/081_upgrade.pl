@@ -94,6 +94,10 @@ my $untrained = q{SELECT FROM hnsw_untrained ORDER BY v <-> test_vector(1, 6) LI
 is( sql("SET enable_seqscan = off; $untrained"),
 	't|graph, full index scan',
 	'scans ignore such codes');
+like(
+	messages(q{SELECT hnswc_calibrate('hnsw_untrained_idx')}),
+	qr/too few rows for a calibration/,
+	'so they cannot be calibrated');
 hold_lock($node, 'hnsw_untrained_idx');
 like(
 	messages('SET lock_timeout = 50; INSERT INTO hnsw_untrained (v) SELECT test_vector(1, 6)'),
