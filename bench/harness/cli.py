@@ -81,7 +81,7 @@ def create_parser():
     parser = argparse.ArgumentParser("bench/run", description=__doc__)
     commands = parser.add_subparsers(dest="command", required=True, metavar="SUBCOMMAND")
 
-    summary = add_measurement(commands, "summary", "summary.measure", "the table of README.md",
+    summary = add_measurement(commands, "summary", "summary.measure", "all kinds of work",
                               sides=("hnswc,label=hnswc hnsw", "hnswc,ivfflat",
                                      "pgvector,label=pgvector hnsw"))
     add_timing(summary, 7, .1, None)
@@ -152,6 +152,11 @@ def create_parser():
                              "an index that is filled by inserts, against a new one")
     add_timing(growth, recalls=None)
     growth.set_defaults(beam_widths=["default"], recall=[0])
+
+    model = add_measurement(commands, "model", "model.measure",
+                            "a change of the embedding model by UPDATE, against a new index")
+    add_timing(model, 7, None, None)
+    model.set_defaults(similarity=.75, queries=500)
 
     runbook = add_measurement(commands, "runbook", "runbook.measure",
                               "recall, CPU time and size under a runbook of inserts and deletes")

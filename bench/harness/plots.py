@@ -14,6 +14,9 @@ STYLE = {
     "grid.color": GRAY, "grid.alpha": .25, "axes.titlesize": 11, "legend.frameon": False,
 }
 RECALL_TICKS = (.5, .8, .9, .95, .98, .99, .995, .998, .999)
+CONTENTS = {"minilm-384": "embeddings of sentences", "notes-384": "embeddings of notes",
+            "imagenet-1280": "embeddings of images", "fashion-mnist-784": "images of clothes",
+            "sift-200k-128": "SIFT descriptors"}
 
 
 @dataclass
@@ -29,10 +32,18 @@ def panel(title, x, y, rows):
                                for side in tables.unique(row["side"] for row in rows)})
 
 
+def title_of(results, name):
+    """Returns two lines that say what the rows of a data set are."""
+    data = next(result["data"] for result in results if result["data"]["name"] == name)
+    contents = CONTENTS.get(name, "vectors")
+    return f"{data['rows']:,} {contents}, {data['dimensions']:,} dimensions\n{name}"
+
+
 def search_panels(results, **selection):
     """QPS against recall, for each data set and filter."""
     rows = [row for row in tables.select(results, "points", selection) if "recall" in row]
-    return [panel(name + ("" if condition == "none" else f", filter {condition}"), "recall", "qps",
+    return [panel(title_of(results, name) + f", filter {condition}" * (condition != "none"),
+                  "recall", "qps",
                   [row for row in rows if (row["set"], row["filter"]) == (name, condition)])
             for name, condition in tables.unique((row["set"], row["filter"]) for row in rows)]
 
@@ -40,7 +51,8 @@ def search_panels(results, **selection):
 def selectivity_panels(results, **selection):
     """CPU time against the percentage of rows that pass, for each filter and recall."""
     rows = tables.select(results, "selectivity", selection)
-    return [panel(f"{condition}, recall {target}", "passing", "cpu_us",
+    return [panel(f"{title_of(results, rows[0]['set'])}, {condition}, recall {target}",
+                  "passing", "cpu_us",
                   [row for row in rows if (row["filter"], row["target"]) == (condition, target)])
             for condition, target in tables.unique((row["filter"], row["target"]) for row in rows)]
 
@@ -59,9 +71,10 @@ def draw_panel(axes, content, sides):
         number = sides.index(side)
         axes.plot(x, y, label=side, color=COLORS[number % len(COLORS)],
                   marker=MARKERS[number % len(MARKERS)], markersize=5)
-    axes.set(title=content.title, xlabel=tables.COLUMNS[content.x],
-             ylabel="queries per second" if content.y == "qps" else tables.COLUMNS[content.y])
-    axes.set(xscale="logit" if content.x == "recall" else "log", yscale="log")
+    xscale = "logit" if content.x == "recall" else "log"
+    ylabel = "queries per second" if content.y == "qps" else tables.COLUMNS[content.y]
+    axes.set(title=content.title, xscale=xscale, yscale="log", ylabel=f"{ylabel} (log scale)",
+             xlabel=f"{tables.COLUMNS[content.x]} ({xscale} scale, not linear)")
     if content.x == "recall":
         axes.xaxis.set_major_locator(ticker.FixedLocator(RECALL_TICKS))
     axes.xaxis.set_major_formatter("{x:g}")
@@ -79,7 +92,7 @@ def draw(panels, path, description=""):
     rows = -(-len(panels) // columns)
     sides = tables.unique(side for content in panels for side in content.lines)
     with matplotlib.rc_context(STYLE):
-        figure = Figure((7 if columns == 1 else 11, 3.6 * rows + .4))
+        figure = Figure((7 if columns == 1 else 11, 3.8 * rows + .4))
         legend = {}
         for number, content in enumerate(panels, 1):
             axes = figure.add_subplot(rows, columns, number)

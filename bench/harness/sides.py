@@ -122,7 +122,7 @@ class Postgres(Side):
         self.restart()
         self.db.load("queries", [data.queries])
         indexed = [] if self.flags & {"included", "keyed"} else filter_columns
-        self.db.set_btree_indexes(["part"] if self.method == "btree" else indexed)
+        self.db.set_btree_indexes(indexed)
 
     def open_empty(self, data):
         """Starts a server with an empty table, in a temporary cluster."""

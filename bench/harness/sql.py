@@ -154,9 +154,12 @@ def best_of_groups(data, group):
 
 
 def btree_lookup(data):
-    """As many rows as a search returns, from random pages of the table, by a btree index."""
-    return ("SELECT part / 2 FROM queries ORDER BY id",
-            f"SELECT id FROM items WHERE part >= $1 ORDER BY part LIMIT {data.k}")
+    """The least that any index could take: as many random rows as a search returns, by their
+    primary key, with their distances."""
+    ids = (f"SELECT abs(hashint4(id * {data.k} + i) % {data.rows}) "
+           f"FROM generate_series(1, {data.k}) i")
+    return (f"SELECT v, ARRAY({ids}) FROM queries ORDER BY id",
+            f"SELECT id, v {OPERATORS[data.metric]} $1 FROM items WHERE id = ANY ($2)")
 
 
 def insert(data):
@@ -411,6 +414,11 @@ class Database:
     def insert_range(self, start, end):
         """Inserts the rows of `staging` from the id `start` to before `end`."""
         self.execute(f"INSERT INTO items SELECT * FROM staging WHERE id >= {start} AND id < {end}")
+
+    def update_vectors(self, part, parts):
+        """Gives one of several parts of the rows their vectors in `staging`."""
+        self.execute("UPDATE items c SET v = s.v FROM staging s "
+                     f"WHERE s.id = c.id AND c.id % {parts} = {part}")
 
     def delete_range(self, start, end):
         self.execute(f"DELETE FROM items WHERE id >= {start} AND id < {end}")

@@ -10,36 +10,33 @@ FILTERED = f"{SHORT} --queries 200 --recall 0.95"
 ALL_INDEXES = "hnswc hnswc,ivfflat pgvector"
 SMALLER_CODES = "hnswc hnswc,bits=8 hnswc,rerank=index"
 GROWN = "hnswc,grown hnswc,ivfflat,grown"
+LOOKUP = "hnswc,btree,label=lookup"
 ALL_BITS = " ".join(f"hnswc,bits={bits}" for bits in (32, 8, 4))
 MILLION = f"{SIFT} hnswc hnswc,ivfflat --synthetic 1000000"
 
 
-def searches(name, grown=""):
-    return {f"search-{name}": f"search {name} {ALL_INDEXES} hnswlib --distance {SHORT} "
-                              "--recall 0.9 0.99 0.999",
-            f"defaults-{name}": f"search {name} {ALL_INDEXES} {grown} --distance {SHORT} "
-                                "--beam-widths default"}
-
-
-def builds_and_searches(name, grown=""):
+def builds_and_searches(name, grown="hnswc,grown"):
     return {f"build-{name}": f"build {name} {ALL_INDEXES} hnswlib --rounds 1",
-            **searches(name, grown)}
+            f"search-{name}": f"search {name} {ALL_INDEXES} hnswlib --distance {SHORT} "
+                              "--recall 0.9 0.99 0.999",
+            f"defaults-{name}": f"search {name} {ALL_INDEXES} {grown} {LOOKUP} --distance {SHORT} "
+                                "--beam-widths default"}
 
 
 STANDARD = {
     "summary": "summary",
     "filled": f"growth {MINILM} {ALL_INDEXES} --rows 150000 --all shared_buffers=128MB --distance",
-    **searches(MINILM, GROWN),
+    **builds_and_searches(MINILM, GROWN),
     f"defaults-{MINILM}-questions": f"search {MINILM} {ALL_INDEXES} {GROWN} --questions --distance "
                                     f"{SHORT} --beam-widths default",
-    "releases": f"search {MINILM} hnswc@55cdce92,label=0.4.0 hnswc,label=0.5.0 --distance "
-                "--queries 500 --recall 0.95 0.99 --seconds 0.1",
+    "releases": f"search {MINILM} hnswc@55cdce92,label=0.4.0 hnswc@e62cd258,label=0.5.0 "
+                "--distance --queries 500 --recall 0.95 0.99 --seconds 0.1",
     **builds_and_searches(FASHION),
     **builds_and_searches(IMAGENET, GROWN),
     **builds_and_searches(NOTES, GROWN),
     **builds_and_searches(SIFT, GROWN),
-    **searches(DEBIAN),
-    **searches(BIBLE),
+    **builds_and_searches(DEBIAN),
+    **builds_and_searches(BIBLE),
     **{f"situations-{name}": f"situations {name} {ALL_INDEXES} --recall 0.98 --only pinned standby "
                              "text 128MB queries-2-20 limit-100"
        for name in (DEBIAN, IMAGENET)},
@@ -70,6 +67,7 @@ STANDARD = {
     "million-search": f"search {SIFT} faiss hnswc,ivfflat hnswc --synthetic 1000000 --seconds 0.1 "
                       "--queries 500",
     "million-changes": f"changes {MILLION} {SHORT} --queries 500 --delete 0.01",
+    "model": f"model {MINILM} {ALL_INDEXES} --rows 50000",
     "runbook": f"runbook {MINILM} {ALL_INDEXES} --rows 50000 --file final_runbook.yaml",
     **{f"growth-{name}": f"growth {name} hnswc hnswc,bits=1 hnswc,bits=0.5 --all ivfflat "
                          "--rounds 11 --seconds 0.1" for name in (NOTES, IMAGENET)},

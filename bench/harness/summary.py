@@ -1,8 +1,8 @@
-"""Measures the table and the plot of README.md, by the other measurements."""
+"""Measures searches, inserts and builds on one set, by the other measurements."""
 import argparse
 import contextlib
 
-from . import search, situations, writes
+from . import situations, writes
 
 RECALL = .99
 SEARCHES = {  # heading: situation and filter
@@ -29,13 +29,12 @@ def measure(data, sides, args):
         return [rows[at:at + len(sides)] for at in range(0, len(rows), len(sides))]
 
     builds = run(writes.measure_builds, rounds=1, cores=None)["build"]
-    points = run(search.measure, filter=["none"], recall=[.9, .999])["points"]
     table = []
     for heading, rows in zip(SEARCHES, searches(SEARCHES.values(), RECALL)):
         table += figures(f"{heading}, CPU µs", rows, lambda row: row["cpu_us"])
     (defaults,) = searches([("128MB", "none")], None)
     changes = run(writes.measure_changes, inserts=1000, delete=0)["changes"]
-    return {"points": points, "summary": [
+    return {"summary": [
         *figures("default settings (128 MB of buffers): search, CPU µs", defaults,
                  lambda row: row["cpu_us"]),
         *figures("default settings (128 MB of buffers): recall, %", defaults,

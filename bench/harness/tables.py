@@ -1,4 +1,5 @@
 """Formats results as Markdown, with one number in a cell."""
+import statistics
 import textwrap
 
 from .common import Failure
@@ -61,6 +62,7 @@ COLUMNS = {  # headings, in the order in which tables show them
     "wal_warm_lz4_kb": "with lz4",
     "wal_checkpoint_kb": "after a checkpoint",
     "wal_checkpoint_lz4_kb": "after a checkpoint, with lz4",
+    "update_s": "UPDATE, s",
     "vacuum_s": "VACUUM, s",
     "vacuum_cpu_s": "VACUUM, CPU s",
     "insert_cpu_s": "inserts, CPU s",
@@ -77,6 +79,15 @@ COLUMNS = {  # headings, in the order in which tables show them
 }
 KEYS = ("set", "side", "measure", "situation", "memory", "work", "phase", "filter", "passing",
         "query", "target", "constant", "value", "part", "function", "clients", "batch")
+DEFAULTS = ("defaults-*[0-9]", "points", {}, "qps")  # without the result for questions
+ADVANTAGES = {  # heading: our side, results, table, selection and figure
+    "searches at recall 0.99, times as fast":
+        ("hnswc", "search-*", "search", {"target": ["0.99"]}, "qps"),
+    "searches with default settings, times as fast": ("hnswc", *DEFAULTS),
+    "… if inserts have filled our index": ("hnswc grown", *DEFAULTS),
+    "builds, times as fast": ("hnswc", "build-*", "build", {}, "build_s"),
+    "index, times as small": ("hnswc", "build-*", "build", {}, "index_mb"),
+}
 
 
 def cell(column, value):
@@ -137,6 +148,20 @@ def table(results, name, columns=None, across=None, **selection):
     return markdown([COLUMNS[column] for column in keys] + values,
                     [[*line, *(cell(figure, cells.get((line, value))) for value in values)]
                      for line in unique(line for line, _ in cells)])
+
+
+def advantages(find_results):
+    """Returns the factors by which hnsw is better than pgvector's, over the real data sets."""
+    lines = []
+    for heading, (side, pattern, name, selection, figure) in ADVANTAGES.items():
+        results = find_results([pattern])
+        ours, theirs = ({row["set"]: row[figure]
+                         for row in select(results, name, {"side": [each], **selection})}
+                        for each in (side, "pgvector"))
+        factors = [(ours[each] / theirs[each]) ** (1 if figure == "qps" else -1) for each in ours]
+        lines.append([heading, *(f"{of(factors):.1f}" for of in (min, statistics.median, max)),
+                      str(len(factors))])
+    return markdown(["`hnsw` against pgvector's", "worst", "median", "best", "data sets"], lines)
 
 
 def source(results):
