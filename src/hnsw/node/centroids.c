@@ -224,7 +224,7 @@ centroids_begin(PageStore *pages, const float *vector)
 	vector = as_quantized(pages, vector);
 	if (!may_be_centroid(vector, dims))
 		return;
-	/* nobody votes yet, so this can wait only for another first row, whose centroid it needs */
+	/* no row votes yet, so this can wait only for another first row, whose centroid it needs */
 	(void) locks_acquire_list(reader->rel, MAINTENANCE_LOCK, true);
 	meta = centroids_read_meta(reader);
 	if (meta.counts.appended == 0)
