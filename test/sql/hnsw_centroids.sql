@@ -103,6 +103,13 @@ SELECT state('i'), details['vector_bytes'] AS vector_bytes FROM hnswc_stats('i')
 INSERT INTO t SELECT shifted(i, 0, 64) FROM generate_series(1, 200) i;
 SELECT state('i'), details['vector_bytes'] AS vector_bytes FROM hnswc_stats('i');
 
+-- After a made-up row, far rows get copies. Among precise codes, the first ones would be missed.
+TRUNCATE t;
+INSERT INTO t SELECT shifted(i, 0, 64) + array_fill(100 * sign(i), '{64}')::vector
+	FROM generate_series(0, 1000) i;
+SELECT state('i'), count(*) AS missed FROM (TABLE t OFFSET 1 LIMIT 150) q
+	WHERE (SELECT v <-> q.v FROM t ORDER BY 1 LIMIT 1) > 0;
+
 -- A small table whose vectors change reuses its slots, and so needs no REINDEX.
 TRUNCATE t;
 INSERT INTO t SELECT shifted(i, 0, 64) FROM generate_series(1, 200) i;

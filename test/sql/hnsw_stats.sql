@@ -63,7 +63,7 @@ SELECT index_rows, elements, free > 3900 AS free, reindex, advice FROM stats('t_
 REINDEX INDEX t_idx;
 SELECT m, index_rows, elements, free, added, reindex, advice FROM stats('t_idx', true);
 
--- Rows that differ from the first ones need no REINDEX. test/t/081_upgrade.pl has some that do.
+-- rows that are too far from the first ones to get a centroid
 CREATE TABLE far (v vector(64));
 CREATE INDEX far_idx ON far USING hnsw (v vector_l2_ops);
 SELECT index_rows, elements, nodes, links, added, drift, reindex FROM stats('far_idx');
@@ -74,7 +74,7 @@ INSERT INTO far SELECT test_vector(i, 64) + array_fill(20, ARRAY[64])::vector
 	FROM generate_series(1, 1000) i;
 SELECT array_agg(test_vector(-i, 64) + array_fill(20, ARRAY[64])::vector) AS questions
 	FROM generate_series(1, 20) i \gset
-SELECT drift < 0.5 AS centered, reindex, advice FROM stats('far_idx');
+SELECT round(drift::numeric, 1) AS drift, reindex, advice FROM stats('far_idx');
 SELECT recall > 0.8 AS found
 	FROM hnswc_recall('far_idx', :'questions'::vector[], beam_widths => '{10}');
 REINDEX INDEX far_idx;
@@ -87,7 +87,7 @@ CREATE INDEX far_bit ON far USING hnsw ((binary_quantize(v)::bit(64)) bit_hammin
 SELECT i, type, bits, rerank, index_rows, drift
 	FROM unnest('{far_l1,far_bit}'::regclass[]) i, stats(i);
 
--- A build ignores outliers. So they do not ask for a REINDEX.
+-- A build ignores outliers. So they neither ask for a REINDEX, nor hide that one would help.
 CREATE TABLE outliers (id int, v vector(64));
 INSERT INTO outliers SELECT i, test_vector(i, 64) FROM generate_series(1, 300) i;
 INSERT INTO outliers VALUES (0, array_fill(1e6, ARRAY[64]));

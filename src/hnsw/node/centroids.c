@@ -19,6 +19,11 @@
 
 /* A row supports the candidate if that would shrink its squared radius to this fraction. */
 #define SUPPORT_FRACTION (2.0 / 3)
+/*
+ * But not to less than this one. The estimates of its earlier neighbors would scatter so widely
+ * among the precise ones that searches miss them. Such rows are near-duplicates, and get copies.
+ */
+#define MIN_FRACTION (1.0 / 400)
 /* Supporters with which the candidate is appended. Their mean adds 1 / 32 to squared radii. */
 #define SUPPORTERS 32
 /* The candidate is replaced when it has more than this number of opponents for each supporter. */
@@ -262,11 +267,12 @@ count_vote(PageStore *pages, const CentroidMeta *meta, const float *vector)
 	CentroidCounts counts = meta->counts;
 	int n = counts.supporters;
 	float *mean = n > 0 ? centroids_read(&pages->reader, meta, counts.appended) : NULL;
+	/* squared distances from a mean of n rows exceed those from the true mean by 1 / n */
+	double shrunk = n > 0 ? code_square_between(vector, mean, dims) * n / (n + 1) : INFINITY;
 	double square;
 
 	(void) code_choose_centroid(pages->store.quantizer, vector, &square);
-	/* squared distances from a mean of n rows exceed those from the true mean by 1 / n */
-	if (n > 0 && code_square_between(vector, mean, dims) * n / (n + 1) < SUPPORT_FRACTION * square)
+	if (shrunk < SUPPORT_FRACTION * square && shrunk > MIN_FRACTION * square)
 	{
 		for (int i = 0; i < dims; i++)
 			mean[i] += (vector[i] - mean[i]) / (n + 1);
