@@ -8,7 +8,7 @@
  * one of these nodes alive has ended.
  *
  * With one lock, new inserts would queue up after vacuum's exclusive request, so a single insert
- * that hangs would block all others. Therefore there are two locks, and inserts only use
+ * that hangs would block all later inserts. Therefore there are two locks, and inserts only use
  * conditional requests: they try the first lock, which fails while vacuum waits for it, and then
  * the second. Vacuum waits for the second lock, then for the first, and never for both at once.
  *

@@ -1,5 +1,5 @@
 /*
- * clusters.c: finds the clusters that are nearest to a vector. See centroids.h. Takes no locks.
+ * clusters.c: finds the clusters that are nearest to a vector. See clusters.h. Takes no locks.
  */
 #include "postgres.h"
 

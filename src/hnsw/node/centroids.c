@@ -20,8 +20,9 @@
 /* A row supports the candidate if that would shrink its squared radius to this fraction. */
 #define SUPPORT_FRACTION (2.0 / 3)
 /*
- * But not to less than this one. The estimates of its earlier neighbors would scatter so widely
- * among the precise ones that searches miss them. Such rows are near-duplicates, and get copies.
+ * A row opposes a candidate that would shrink its squared radius below this fraction. Otherwise its
+ * earlier neighbors would have far less precise codes than the later ones, and searches would miss
+ * them. Such rows are near-duplicates, so the index stores copies of their vectors instead.
  */
 #define MIN_FRACTION (1.0 / 400)
 /* Supporters with which the candidate is appended. Their mean adds 1 / 32 to squared radii. */
