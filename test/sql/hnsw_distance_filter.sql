@@ -132,16 +132,16 @@ $$)) BETWEEN 0 AND 20 AS ended;
 -- a limit of the distance from another vector, and from the same vector written as another
 -- expression
 CREATE INDEX t_idx ON t USING hnsw (v vector_l2_ops);
-SELECT count(*) FROM (SELECT id FROM t WHERE v <-> test_vector(-7, 32) < 2
+SELECT count(*) FROM (SELECT id FROM t WHERE v <-> test_vector(-7, 32) < 2.7
 	ORDER BY v <-> test_vector(-1, 32) LIMIT 1000) found;
 SET enable_indexscan = off;
-SELECT count(*) FROM t WHERE v <-> test_vector(-7, 32) < 2;
-SELECT count(*) FROM t WHERE v <-> (SELECT v FROM query) < 2;
+SELECT count(*) FROM t WHERE v <-> test_vector(-7, 32) < 2.7;
+SELECT count(*) FROM t WHERE v <-> (SELECT v FROM query) < 2.7;
 RESET enable_indexscan;
-SELECT count(*) FROM (SELECT id FROM t WHERE v <-> (SELECT v FROM query) < 2
+SELECT count(*) FROM (SELECT id FROM t WHERE v <-> (SELECT v FROM query) < 2.7
 	ORDER BY v <-> (SELECT q.v FROM query q) LIMIT 1000) found;
 SELECT rows_removed(explain($$
-	SELECT id FROM t WHERE (SELECT v FROM query) <-> v < 2
+	SELECT id FROM t WHERE (SELECT v FROM query) <-> v < 2.7
 		ORDER BY v <-> (SELECT q.v FROM query q) LIMIT 1000
 $$)) < 20 AS ended;
 
@@ -149,17 +149,17 @@ $$)) < 20 AS ended;
 SET plan_cache_mode = force_generic_plan;
 PREPARE near(vector, float8) AS SELECT count(*)
 	FROM (SELECT id FROM t WHERE v <-> $1 < $2 ORDER BY v <-> $1 LIMIT 1000) found;
-EXECUTE near(test_vector(-1, 32), 2);
-EXECUTE near(test_vector(-1, 32), 1.8);
+EXECUTE near(test_vector(-1, 32), 2.7);
+EXECUTE near(test_vector(-1, 32), 2.6);
 EXECUTE near(test_vector(-1, 32), NULL);
 EXECUTE near(NULL, 2);
 CREATE FUNCTION near(q vector, similarity float8, k int) RETURNS SETOF int LANGUAGE plpgsql AS $$
 BEGIN
 	RETURN QUERY SELECT id FROM t WHERE 1 - (t.v <-> q) > similarity ORDER BY t.v <-> q LIMIT k;
 END $$;
-SELECT count(*) FROM query, near(query.v, -1, 1000);
+SELECT count(*) FROM query, near(query.v, -1.7, 1000);
 SELECT bound, count(found.id), max(d) < bound AS below
-FROM (VALUES (1.8), (2.0), (NULL), (1.9), (-1)) bounds (bound), query,
+FROM (VALUES (2.6), (2.8), (NULL), (2.7), (-1)) bounds (bound), query,
 	LATERAL (SELECT t.id, t.v <-> query.v AS d FROM t WHERE t.v <-> query.v < bound
 		ORDER BY t.v <-> query.v LIMIT 1000) found
 GROUP BY bound ORDER BY bound;
@@ -199,9 +199,9 @@ CREATE ROLE hnsw_distance_filter_role;
 GRANT SELECT ON t, query TO hnsw_distance_filter_role;
 SET ROLE hnsw_distance_filter_role;
 SELECT count(*), count(*) FILTER (WHERE id % 2 = 0) FROM (SELECT id FROM t
-	WHERE v <-> (SELECT v FROM query) < 2 ORDER BY v <-> (SELECT v FROM query) LIMIT 1000) found;
+	WHERE v <-> (SELECT v FROM query) < 2.7 ORDER BY v <-> (SELECT v FROM query) LIMIT 1000) found;
 RESET ROLE;
-SELECT count(*) FROM t WHERE v <-> (SELECT v FROM query) < 2 AND id % 2 = 1;
+SELECT count(*) FROM t WHERE v <-> (SELECT v FROM query) < 2.7 AND id % 2 = 1;
 DROP TABLE t, query, unit;
 DROP ROLE hnsw_distance_filter_role;
 DROP FUNCTION test_filter, test_class, test_bytes, rows_removed, explain, near, test_vector;
