@@ -105,6 +105,7 @@ sql/built/vector.control: hnswc.control Makefile
 
 # PGXS does not track headers, so the compiler writes the dependencies to .d files.
 -include $(OBJS:.o=.d)
+$(OBJS) src/library_pgvector.o src/alias/vector.o: Makefile
 $(OBJS:.o=.bc): $(wildcard src/*.h src/*/*.h src/*/*/*.h)
 
 # The extension "vector", for clients and dumps that create it. This never overwrites

@@ -44,7 +44,7 @@ endif
 bench: $B/kernels_bench
 	$B/kernels_bench
 
-$(OBJECTS): $B/%.o: ../../src/%.c $(HEADERS)
+$(OBJECTS): $B/%.o: ../../src/%.c $(HEADERS) Makefile
 	@mkdir -p $(@D)
 	$(CC) $(ALL_CFLAGS) -c -o $@ $<
 $(TESTS:%=$B/%): $B/%: %.c

@@ -24,7 +24,7 @@ check:
 		$(MAKE) --no-print-directory -k -j$(FUZZ_JOBS) $(TARGETS:%=run-%); else \
 		echo "ok fuzz: skipped, $(CLANG) or its libFuzzer is missing"; fi
 
-$B/%_fuzz: %_fuzz.c $(PARSER) $(DISTANCE) $(HEADERS)
+$B/%_fuzz: %_fuzz.c $(PARSER) $(DISTANCE) $(HEADERS) Makefile
 	@mkdir -p $B
 	$(CLANG) $(CFLAGS) -o $@ $< $(PARSER) $(DISTANCE) -lm
 

@@ -26,12 +26,8 @@ copy("$config{pkglibdir}/hnswc.so", "$libraries/types/vector.so") or die "hnswc.
 chmod 0755, "$libraries/types/vector.so";
 my $compile = "$config{cc} -O1 -fPIC -shared -I'$config{'includedir-server'}' "
 	. "'$FindBin::RealBin/pgvector/vector.c'";
-if (system(
-			  "$compile -o '$libraries/am/vector.so' && $compile -DSTANDIN_SETTINGS -o "
-			. "'$libraries/settings/vector.so'") != 0)
-{
-	plan skip_all => 'the compiler cannot make the stand-in for pgvector';
-}
+system_or_bail("$compile -o '$libraries/am/vector.so'");
+system_or_bail("$compile -DSTANDIN_SETTINGS -o '$libraries/settings/vector.so'");
 
 # The objects that pgvector 0.8 creates: types, functions, operators and casts as in this extension,
 # and its own operator classes.

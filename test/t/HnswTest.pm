@@ -13,6 +13,9 @@ use Exporter 'import';
 our @EXPORT = qw(hnsw_node extension_from_script recall rows_match slow_vacuum widened
 	scaled is_exhaustive test_seed report_counts other_planner_orders hold_lock beside_pgvector);
 
+# The modules of PostgreSQL 15 stop their servers if a test dies, but not if a signal ends it.
+$SIG{INT} = $SIG{TERM} = sub { die "interrupted\n" };
+
 # Returns true if the test is for the extension hnswc_pgvector.
 sub beside_pgvector
 {
