@@ -179,10 +179,9 @@ is( sql(q{SELECT * FROM cases c, answer(c, 'indexed') found, answer(c, 'plain') 
 	'',
 	'all queries return the exact rows');
 my ($sets, $lookups) = split /\|/, sql(
-	q{SELECT count(*) FILTER (WHERE plan ~ 'Strategy: TID set'),
-		count(*) FILTER (WHERE plan ~ 'Strategy: lookups')
-	FROM (SELECT * FROM cases WHERE query !~ 'runs once' LIMIT 200) c,
-		answer(c, 'indexed', 'EXPLAIN (ANALYZE, TIMING off) ') plan});
-cmp_ok($sets, '>', 50, "many use the TID set: $sets");
-cmp_ok($lookups, '>', 5, 'some need only lookups');
+	q{SELECT avg((plan ~ 'Strategy: TID set')::int), avg((plan ~ 'Strategy: lookups')::int)
+	FROM cases c, answer(c, 'indexed', 'EXPLAIN (ANALYZE, TIMING off) ') plan
+	WHERE query !~ 'runs once'});
+cmp_ok($sets, '>', 0.25, "many use the TID set: $sets");
+cmp_ok($lookups, '>', 0.025, "some need only lookups: $lookups");
 done_testing();
