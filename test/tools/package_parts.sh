@@ -112,7 +112,7 @@ test_beside_pgvector() {
 	chown -R postgres .
 	for job in pgvector-sql pgvector-024_random_queries test/pgvector/*.pl; do
 		runuser -u postgres -- env PG_CONFIG=pg_config test/tools/job /tmp "$job"
-		grep ' 0$' "/tmp/${job##*/}/counts"
+		grep '^[1-9][0-9]* 0 ' "/tmp/${job##*/}/counts"
 	done
 }
 
