@@ -13,10 +13,9 @@ my %operators = (l2 => '<->', ip => '<#>', cosine => '<=>', l1 => '<+>');
 my $node = hnsw_node('crowds', 'shared_buffers = 32MB', 'max_parallel_maintenance_workers = 0');
 my $seed = test_seed(1);
 
-$node->safe_psql(
-	'postgres', qq{
-	SELECT setseed(sin($seed));
-	CREATE FUNCTION noise(length real) RETURNS vector LANGUAGE sql AS \$\$
+my $create_tables = qq{
+	DROP TABLE IF EXISTS mean, topics, subjects, texts, queries, central, copies, t;
+	CREATE OR REPLACE FUNCTION noise(length real) RETURNS vector LANGUAGE sql AS \$\$
 		SELECT l2_normalize(array_agg(random() - 0.5)::vector)
 			* array_fill(length, ARRAY[$dims])::vector
 		FROM generate_series(1, $dims) \$\$;
@@ -32,7 +31,8 @@ $node->safe_psql(
 	CREATE TABLE copies AS SELECT l2_normalize(v + noise(0.02)) AS v
 		FROM subjects, generate_series(1, 250) WHERE id < 3 ORDER BY random();
 	CREATE UNLOGGED TABLE t (v vector($dims));
-});
+};
+$node->safe_psql('postgres', "SELECT setseed(sin($seed)); $create_tables");
 
 # Fills the table from `before`, creates the index, and inserts `after` if given. Returns the recall
 # of the queries, and the mean number of nodes that they visit.
@@ -65,5 +65,21 @@ foreach my $metric (sort keys %operators)
 	($recall) = measure($metric, 'TABLE copies LIMIT 0', 'TABLE copies');
 	cmp_ok($recall, '>=', 0.93, "$metric, near-duplicates: recall $recall");
 }
+
+# The index appends centroids while these clusters grow, so the codes of one cluster have different
+# errors. That matters only for some rows, so this takes the mean of several tables with fixed
+# seeds.
+$node->safe_psql('postgres',
+	"SELECT setseed(sin(1)); $create_tables; ALTER DATABASE postgres SET hnswc.seed = 0");
+my $mean = 0;
+foreach my $table (1 .. 12)
+{
+	my ($recall) = measure(
+		'ip', 'TABLE copies LIMIT 0', qq{SELECT l2_normalize(v + noise(0.02))
+		FROM subjects, generate_series(1, 250), setseed(sin(1 + $table))
+		WHERE id / 3 = $table ORDER BY random()});
+	$mean += $recall / 12;
+}
+cmp_ok($mean, '>=', 0.98, "ip, clusters with several centroids: recall $mean");
 
 done_testing();

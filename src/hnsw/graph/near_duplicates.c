@@ -15,6 +15,7 @@
 
 /* Number of nodes, evenly spaced in the candidate list, that are compared after each search. */
 #define SAMPLES 5
+#define MIDDLE (SAMPLES / 2)
 /*
  * Diameter below which candidates count as a cluster. In data without clusters it is 1 or more.
  * Clusters up to this value were seen to trap searches.
@@ -64,13 +65,14 @@ struct ClusterDetector
 /* Measurements of a candidate list, from SAMPLES nodes. The middle one is detector->base. */
 typedef struct ClusterSample
 {
-	const void *code; /* of the middle sample; valid until the next call of GraphStore.codes */
+	const void *codes[SAMPLES]; /* valid until the next call of GraphStore.codes */
 	/* squared distances from the query to the nearest candidate and to two of the samples */
 	double nearest;
 	double first;
 	double middle;
 	double diameter;
 	float spread; /* of the search's own distances, from the first sample to the last candidate */
+	float favor;  /* code_favor() of the middle sample */
 } ClusterSample;
 
 ClusterDetector *
@@ -170,7 +172,7 @@ take_sample(ClusterDetector *detector, const GraphSearch *search, ClusterSample 
 	const Candidate *first = &candidates[n / (2 * SAMPLES)];
 	float length = search->query.length;
 	NodeId nodes[SAMPLES];
-	const void *codes[SAMPLES];
+	const void **codes = sample->codes;
 	/* the two least squared distances from the middle sample to the others */
 	double least = INFINITY;
 	double second = INFINITY;
@@ -181,12 +183,11 @@ take_sample(ClusterDetector *detector, const GraphSearch *search, ClusterSample 
 	for (int i = 0; i < SAMPLES; i++)
 		nodes[i] = candidates[(int64) n * (2 * i + 1) / (2 * SAMPLES)].node;
 	detector->store->codes(detector->store, search->layer, nodes, SAMPLES, NODE_CODE, codes);
-	sample->code = codes[SAMPLES / 2];
-	if (sample->code == NULL)
+	if (codes[MIDDLE] == NULL)
 		return false;
-	set_base_node(detector, sample->code);
+	set_base_node(detector, codes[MIDDLE]);
 	for (int i = 0; i < SAMPLES; i++)
-		if (i != SAMPLES / 2)
+		if (i != MIDDLE)
 		{
 			double dist = distance_from_base(detector, codes[i]);
 
@@ -194,13 +195,38 @@ take_sample(ClusterDetector *detector, const GraphSearch *search, ClusterSample 
 			least = Min(least, dist);
 		}
 	/* add back what inner-product scans subtract for long vectors; a cluster has one such value */
-	favor = search->by_vectors ? 0 : code_favor(search->query.by_code, sample->code);
+	favor = search->by_vectors ? 0 : code_favor(search->query.by_code, codes[MIDDLE]);
 	sample->nearest = to_squared_distance(detector, candidates[0].dist + favor, length);
 	sample->first = to_squared_distance(detector, first->dist + favor, length);
 	sample->middle = to_squared_distance(detector, candidates[n / 2].dist + favor, length);
 	sample->diameter = sample->middle > 0 ? second / sample->middle : INFINITY;
-	sample->spread = candidates[n - 1].dist - first->dist - favor;
+	sample->spread = candidates[n - 1].dist - first->dist;
+	sample->favor = favor;
 	return true;
+}
+
+/*
+ * Returns true if the samples' estimates differ by less than the largest of their errors. Rows of
+ * one cluster may have different centroids, and then their errors and code_favor() differ, too.
+ */
+static bool
+is_within_errors(const ClusterSample *sample, const CodeQuery *query)
+{
+	float spread = sample->spread;
+
+	if (sample->codes[0] != NULL)
+		spread -= code_favor(query, sample->codes[0]) - sample->favor;
+	for (int i = 0; i < SAMPLES; i++)
+	{
+		float error;
+
+		if (sample->codes[i] == NULL)
+			continue;
+		(void) code_distance(query, sample->codes[i], &error);
+		if (spread < error + code_favor(query, sample->codes[i]))
+			return true;
+	}
+	return false;
 }
 
 /* Returns true if the candidates are a cluster whose codes are too imprecise to order it. */
@@ -209,16 +235,16 @@ is_unordered(const ClusterSample *sample, const CodeQuery *query)
 {
 	float error;
 
-	(void) code_distance(query, sample->code, &error);
-	if (sample->diameter < TIGHT_DIAMETER && sample->spread < error)
+	if (sample->diameter < TIGHT_DIAMETER && is_within_errors(sample, query))
 		return true;
-	return sample->spread < INSIDE_ERRORS * error &&
-		   code_closeness(query, sample->code).is_near_duplicate;
+	(void) code_distance(query, sample->codes[MIDDLE], &error);
+	return sample->spread - sample->favor < INSIDE_ERRORS * error &&
+		   code_closeness(query, sample->codes[MIDDLE]).is_near_duplicate;
 }
 
 /*
  * Returns true if the candidates are a cluster that may have kept the search from nearer nodes.
- * Invalidates sample->code.
+ * Invalidates sample->codes.
  */
 static bool
 is_trapped(ClusterDetector *detector, const ClusterSample *sample)

@@ -543,7 +543,7 @@ search_descend(GraphSearch *search, const GraphQuery *query, int layer, int ef,
 	search_layer(search, layer, ef, *options);
 }
 
-/* Makes a detour (see the README), and continues the search from the nodes that it has found. */
+/* Makes a detour; see the README. Its result is in search->detour. */
 static void
 search_detour(GraphSearch *search, float diameter)
 {
@@ -551,9 +551,7 @@ search_detour(GraphSearch *search, float diameter)
 	SearchOptions options = {.wanted = GRAPH_DETOUR_EF,
 							 .visit_limit = search->options.visit_limit,
 							 .detour_diameter = diameter};
-	NodeId *batch = search->batches[0];
 	GraphSearch *detour;
-	int n;
 
 	if (search->detour == NULL)
 		search->detour = search_create_for(search, false);
@@ -562,6 +560,16 @@ search_detour(GraphSearch *search, float diameter)
 	search_descend(detour, &query, search->layer, GRAPH_DETOUR_EF, &options, false);
 	search->nvisited += detour->nvisited;
 	search->nearest_entry = Min(search->nearest_entry, detour->nearest_entry);
+}
+
+/* Continues the search from the nodes that its detour has found. */
+static void
+search_follow_detour(GraphSearch *search)
+{
+	const GraphSearch *detour = search->detour;
+	NodeId *batch = search->batches[0];
+	int n;
+
 	for (int i = 0; i < detour->ncandidates; i++)
 		batch[i] = detour->candidates[i].node;
 	n = search_keep_new(search, batch, detour->ncandidates);
@@ -575,10 +583,12 @@ static void
 search_resolve_cluster(GraphSearch *search, int ef)
 {
 	ClusterEffects effects = graph_detect_cluster(search->detector, search);
+	bool has_detour = effects.detour_diameter > 0;
 
-	if (effects.detour_diameter > 0)
+	if (has_detour)
 	{
 		search_detour(search, effects.detour_diameter);
+		search_follow_detour(search);
 		effects = graph_detect_cluster(search->detector, search);
 	}
 	if (effects.unordered && search_can_use_vectors(search))
@@ -591,6 +601,9 @@ search_resolve_cluster(GraphSearch *search, int ef)
 		search->by_vectors = true;
 		search_layer(search, search->layer, ef, search->options);
 		search->nearest_entry = nearest_entry;
+		/* the cluster's codes share their error, so it may be farther away than it seemed */
+		if (has_detour)
+			search_follow_detour(search);
 	}
 }
 
