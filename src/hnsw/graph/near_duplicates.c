@@ -194,7 +194,7 @@ take_sample(ClusterDetector *detector, const GraphSearch *search, ClusterSample 
 			second = Min(second, Max(least, dist));
 			least = Min(least, dist);
 		}
-	/* add back what inner-product scans subtract for long vectors; a cluster has one such value */
+	/* add back what inner-product scans subtract for long vectors, as for the middle sample */
 	favor = search->by_vectors ? 0 : code_favor(search->query.by_code, codes[MIDDLE]);
 	sample->nearest = to_squared_distance(detector, candidates[0].dist + favor, length);
 	sample->first = to_squared_distance(detector, first->dist + favor, length);
