@@ -6,7 +6,7 @@
 #
 #   make demo [KEEP=1]       searches words by meaning; KEEP=1 leaves the server running
 #   make test                runs the main tests in temporary clusters; installs missing packages
-#   make test-all            runs each test once, including the clients and C under sanitizers
+#   make test-all            runs each SQL, isolation, TAP and C test once, and the clients
 #   make test-long           runs random tests longer, and fuzzers, valgrind and the benchmarks
 #   make test-endurance      runs an hour of load and kills, random queries and corrupted files
 #   make coverage            measures the line coverage of src/

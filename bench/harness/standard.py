@@ -30,7 +30,7 @@ STANDARD = {
     f"defaults-{MINILM}-questions": f"search {MINILM} {ALL_INDEXES} {GROWN} --questions --distance "
                                     f"{SHORT} --beam-widths default",
     "releases": f"search {MINILM} hnswc@55cdce92,label=0.4.0 hnswc@e62cd258,label=0.5.0 "
-                "--distance --queries 500 --recall 0.95 0.99 --seconds 0.1",
+                "hnswc,label=0.6.0 --distance --queries 500 --recall 0.95 0.99 --seconds 0.1",
     **builds_and_searches(FASHION),
     **builds_and_searches(IMAGENET, GROWN),
     **builds_and_searches(NOTES, GROWN),
