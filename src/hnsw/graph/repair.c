@@ -7,11 +7,11 @@
  * index costs a fraction of building it. A node for which too few candidates are found is marked
  * `needs_search`, and the caller has to search for its neighbors.
  *
- * A repair adds links from a node, but not to it. So a node that keeps at most FEW_KEPT of its
- * links is marked `needs_search`, too: most nodes that linked to it are probably gone, and the
- * remaining nodes have nearer candidates to link to. An example is the last version of a vector
- * that was updated in small steps. To search for every node that has lost a link would cost more
- * than a build.
+ * A repair adds links from a node, but not to it. So a node that has lost most of its neighbors, or
+ * its nearest ones, is marked `needs_search`, too: the near nodes that linked to it are probably
+ * gone, and the remaining nodes have nearer candidates to link to. An example is the last version
+ * of a vector that was updated in small steps. To search for every node that has lost a link would
+ * cost more than a build.
  *
  * The neighbors that a node keeps are not selected again. Many of them were inserted later and
  * linked from here so that they can be reached. A selection would reject them.
@@ -53,6 +53,13 @@
  */
 #define FEW_KEPT 0.25
 #define FEW_KEPT_WIDE 0.5
+/*
+ * A node is also linked again if it has lost this many neighbors at the start of its list, where a
+ * selection puts the nearest ones. All others may be far away. Without that, searches with ef = 20
+ * missed 10 of 2,000 rows that had been updated 60 times, and with it none. It applies to 1 % of
+ * the nodes if a random fifth of the rows is deleted.
+ */
+#define NEAREST_LOST 3
 
 GraphRepair *
 graph_repair_create(GraphStore *store, const DeadNodes *removed)
@@ -123,6 +130,18 @@ repair_collect(GraphRepair *repair, NodeId node, int layer, const NodeId *list, 
 	return nlinked > 0;
 }
 
+/* Returns true if searches may miss a node whose n neighbors repair_collect() has just examined. */
+static bool
+repair_needs_search(const GraphRepair *repair, const NodeId *list, int n, int capacity)
+{
+	double few_kept = repair->store->metric->wide ? FEW_KEPT_WIDE : FEW_KEPT;
+	int nlost = 0;
+
+	while (nlost < n && node_set_has(&repair->removed->dead, list[nlost]))
+		nlost++;
+	return repair->nnodes < capacity / 2 || repair->nkept <= few_kept * n || nlost >= NEAREST_LOST;
+}
+
 bool
 graph_repair_node(GraphRepair *repair, NodeId node, int layer)
 {
@@ -151,9 +170,7 @@ graph_repair_node(GraphRepair *repair, NodeId node, int layer)
 		if (nwanted < 0)
 			return false;
 		Assert(nwanted <= around.limit);
-		repair->needs_search =
-			repair->nnodes < capacity / 2 ||
-			repair->nkept <= (store->metric->wide ? FEW_KEPT_WIDE : FEW_KEPT) * nold;
+		repair->needs_search = repair_needs_search(repair, old, nold, capacity);
 		if (store->relink(store, node, layer, old, nold, wanted, nwanted))
 			return true;
 		CHECK_FOR_INTERRUPTS();

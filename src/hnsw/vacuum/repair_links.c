@@ -9,8 +9,8 @@
  *
  * But some live nodes may be hard to reach:
  *
- * - Nodes with few links left (`needs_search`). If most neighbors of a node have died, few nodes
- *   link to it. So the node is connected as if it were inserted now.
+ * - Nodes with few links left (`needs_search`). If most neighbors of a node have died, or its
+ *   nearest ones, few near nodes link to it. So the node is connected as if it were inserted now.
  * - Unreachable nodes. No reachable node links to them any more, for example because they were
  *   inserted while this run marked the nodes around them as dead. They are found by following all
  *   links from the entry points, with one bit per node, and get a link from a near node.
