@@ -79,7 +79,7 @@ COLUMNS = {  # headings, in the order in which tables show them
 }
 KEYS = ("set", "side", "measure", "situation", "memory", "work", "phase", "filter", "passing",
         "query", "target", "constant", "value", "part", "function", "clients", "batch")
-DEFAULTS = ("defaults-*[0-9]", "points", {}, "qps")  # without the result for questions
+DEFAULTS = ("defaults-*", "points", {}, "qps")
 ADVANTAGES = {  # heading: our side, results, table, selection and figure
     "searches at recall 0.99, times as fast":
         ("hnswc", "search-*", "search", {"target": ["0.99"]}, "qps"),
