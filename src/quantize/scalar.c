@@ -49,6 +49,13 @@ _Static_assert(sizeof(ScalarFactors) == CODE_FACTORS_SIZE, "factors are 16 bytes
 #define BOUND_DEVIATIONS 3.5
 #define BOUND_ROUNDING 1e-6
 
+/*
+ * Estimates cannot be ordered up to this multiple of a code's absolute error. A vector's estimate
+ * from its own code is that error already. At 4 times the error, elements differ by one level on
+ * average.
+ */
+#define CLOSE_ERRORS 4
+
 /* Sets *lo and *step to the line from which line_fit() starts. `u` is scratch memory. */
 static void
 line_start(const float *v, size_t n, int bits, uint8_t *u, float *lo, float *step)
@@ -238,10 +245,12 @@ scalar_query_code(CodeQuery *query, const void *code, void *scratch)
 static CodeCloseness
 scalar_closeness(const CodeQuery *query, const void *code)
 {
-	float bound;
-	float dist = scalar_distance(query, code, &bound);
+	ScalarFactors line;
+	float limit;
 
-	return (CodeCloseness){.is_within_error = dist <= bound};
+	memcpy(&line, code, sizeof(line));
+	limit = code_compressed(CLOSE_ERRORS * fmax(line.absolute, query->error));
+	return (CodeCloseness){.is_within_error = scalar_distance(query, code, NULL) <= limit};
 }
 
 const CodeFamily scalar_family = {

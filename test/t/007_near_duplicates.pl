@@ -66,6 +66,27 @@ foreach my $metric (sort keys %operators)
 	cmp_ok($recall, '>=', 0.93, "$metric, near-duplicates: recall $recall");
 }
 
+# The queries are within a cluster. With L1, its rows differ by less than a level of their codes.
+foreach my $radius (0.002, 0.007)
+{
+	$node->safe_psql(
+		'postgres', qq{
+		SELECT setseed(sin($seed + $radius));
+		TRUNCATE copies, queries;
+		INSERT INTO copies SELECT v + noise($radius)
+			FROM subjects, generate_series(1, 400) WHERE id = 0;
+		INSERT INTO queries SELECT i, v + noise($radius)
+			FROM subjects, generate_series(1, 100) i WHERE id = 0});
+	foreach my $metric ('l1', 'l2')
+	{
+		my ($recall) = measure($metric, 'TABLE texts UNION ALL TABLE copies');
+		cmp_ok($recall, '>=', 0.95, "$metric, radius $radius in a new index: recall $recall");
+
+		($recall) = measure($metric, 'TABLE texts', 'TABLE copies');
+		cmp_ok($recall, '>=', 0.95, "$metric, radius $radius inserted: recall $recall");
+	}
+}
+
 # The index appends centroids while these clusters grow, so the codes of one cluster have different
 # errors. That matters only for some rows, so this takes the mean of several tables with fixed
 # seeds.

@@ -419,17 +419,12 @@ search_needs_vectors(const GraphSearch *search)
 	GraphStore *store = search->store;
 	NodeId middle;
 	const void *code;
-	CodeCloseness closeness;
 
 	if (!search_can_use_vectors(search))
 		return false;
 	middle = search->candidates[(search->ncandidates - 1) / 2].node;
 	store->codes(store, search->layer, &middle, 1, NODE_CODE, &code);
-	if (code == NULL)
-		return false;
-	closeness = code_closeness(search->query.by_code, code);
-	return closeness.is_within_error &&
-		   (closeness.is_near_duplicate || store->has_vector(store, search->layer, middle));
+	return code != NULL && code_closeness(search->query.by_code, code).is_within_error;
 }
 
 /* Sets the parameters for a layer, and forgets all nodes but those in search->visited. */
