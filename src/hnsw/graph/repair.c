@@ -38,8 +38,7 @@
 #define USEFUL_LISTS 2
 /*
  * Number of links by which a repair may lengthen a neighbor list, because replacements are farther
- * away than the removed neighbors. Under the streaming runbook, recall is then 0.975 instead of
- * 0.971.
+ * away than the removed neighbors. Under the streaming runbook, they raised recall by 0.004.
  */
 #define SPARE_LINKS 3
 /*
