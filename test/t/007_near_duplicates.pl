@@ -87,6 +87,27 @@ foreach my $radius (0.002, 0.007)
 	}
 }
 
+# By default, the first rows of an inserted cluster get no copies, and searches can miss them. These
+# are the two remedies that REFERENCE.md names.
+my %remedies = (table => 'REINDEX INDEX t_idx', index => '');
+foreach my $rerank (sort keys %remedies)
+{
+	my $found = $node->safe_psql(
+		'postgres', qq{
+		DROP INDEX t_idx; TRUNCATE t; INSERT INTO t TABLE texts;
+		CREATE INDEX t_idx ON t USING hnsw (v vector_l1_ops) WITH (rerank = $rerank);
+		SELECT FROM setseed(sin($seed));
+		CREATE TEMP TABLE added AS SELECT i, v + noise(0.002) AS v
+			FROM subjects, generate_series(1, 400) i WHERE id < 5;
+		INSERT INTO t SELECT v FROM added ORDER BY i;
+		$remedies{$rerank};
+		SELECT FROM hnswc_check('t_idx', heapallindexed => true, searches => 0);
+		SET enable_seqscan = off;
+		SELECT count(*) FROM added a
+			WHERE i <= 4 AND v = (SELECT v FROM t ORDER BY v <+> a.v LIMIT 1)});
+	cmp_ok($found, '>=', 19, "rerank = $rerank: $found of the 20 first rows are found");
+}
+
 # The index appends centroids while these clusters grow, so the codes of one cluster have different
 # errors. That matters only for some rows, so this takes the mean of several tables with fixed
 # seeds.

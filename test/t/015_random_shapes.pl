@@ -91,6 +91,28 @@ my %summaries = (
 check_shape(%summaries, m => 16, recall => 0.99);
 check_shape(%summaries, m => 8, recall => 0.96);
 
+# The index has the summaries before their groups are inserted. While a group is small, most of the
+# candidates for its links are outside of it. Each row is then searched for by its own vector.
+sql(q{DROP TABLE t; CREATE UNLOGGED TABLE t (id int, v vector(96))});
+foreach my $case (
+	[ 'cosine', '<=>', 0.3, 'table' ],
+	[ 'l1', '<+>', 0.3, 'table' ],
+	[ 'l2', '<->', 0.002, 'index' ])
+{
+	my ($metric, $operator, $radius, $rerank) = @$case;
+	my $missed = sql(
+		qq{DROP INDEX IF EXISTS filled; TRUNCATE t; SET enable_seqscan = off;
+		INSERT INTO t SELECT -g, direction(-g) FROM generate_series(1, $rows) g;
+		CREATE INDEX filled ON t USING hnsw (v vector_${metric}_ops) WITH (rerank = $rerank);
+		INSERT INTO t
+			SELECT id, l2_normalize(direction(-1 - id / 100) + times(direction(id), $radius))
+			FROM generate_series(0, 499) id;
+		SELECT FROM hnswc_check('filled', heapallindexed => true, searches => 0);
+		SELECT count(*) FROM t q
+			WHERE id >= 0 AND id <> (SELECT id FROM t ORDER BY v $operator q.v LIMIT 1)});
+	cmp_ok($missed, '<=', 5, "$metric, rerank = $rerank, summaries first: $missed of 500 missed");
+}
+
 # The lowest recall of 120 cases was 0.937, for rows with hardly any structure.
 check_shape(
 	features => join(' + ', map { rand() < 0.3 ? $_->[0] : () } @features),

@@ -15,9 +15,9 @@
  * not obey the triangle inequality: a long vector is nearer to every candidate than the base is,
  * and rejects nearly all of them. Distances of bit strings have few different values, and ties
  * reject. For both, the list is filled up with rejected candidates. For other metrics that would
- * slow down searches more than it improves recall, so it is filled only if few were chosen. That
- * happens near a hub: a vector in the middle of a group, such as the summary of a document's
- * chunks, or zero among unit vectors. It also rejects nearly all candidates.
+ * slow down searches more than it improves recall, so it is filled only near a hub: a vector in the
+ * middle of a group, such as the summary of a document's chunks, or zero among unit vectors. A hub
+ * rejects nearly all members of its group, and its own list has no room for all of them.
  */
 #include "postgres.h"
 
@@ -47,6 +47,15 @@
  * 0.75, not 0.99.
  */
 #define FEW_CHOSEN 8
+/*
+ * Candidates outside of a hub's group are not rejected, and can fill the list. So a hub is also
+ * assumed if, at any point of the selection, HUB_REJECTIONS candidates have been rejected for each
+ * chosen one. Rejected candidates then get at least 1 / HUB_DIVISOR of the list. Without that,
+ * searches miss up to half of 100 rows that are inserted after their hub. Never pruning the four
+ * nearest candidates helps, too, but costs inner products up to 0.008 of their recall.
+ */
+#define HUB_REJECTIONS 8
+#define HUB_DIVISOR 4
 /*
  * Range of the number of candidates for which all pairwise distances are computed as a matrix. That
  * is faster than computing them on demand, although a selection needs only 33 % of the pairs. It
@@ -247,6 +256,7 @@ select_from(GraphSelect *select, const CodeQuery *base, const Candidate *candida
 	int nchosen = 0;
 	int nrejected = 0;
 	int nkept;
+	bool has_hub = false;
 	SelectMatrix *matrix;
 
 	for (int i = 0; i < n; i++)
@@ -265,6 +275,7 @@ select_from(GraphSelect *select, const CodeQuery *base, const Candidate *candida
 					matrix != NULL ? matrix_row(select, i) : NULL, i < nuntested ? 0 : nchosen))
 		{
 			select->rejected[nrejected++] = candidates[i].node;
+			has_hub |= nrejected >= HUB_REJECTIONS * nchosen;
 			continue;
 		}
 		if (matrix != NULL)
@@ -275,7 +286,9 @@ select_from(GraphSelect *select, const CodeQuery *base, const Candidate *candida
 		if (nchosen == limit && select->store->metric->alpha > 1)
 			select_far(select, candidates, i + 1, n, nkept, limit, chosen);
 	}
-	if (!select->store->metric->fill && nchosen >= Max(select->store->m / 2, FEW_CHOSEN))
+	if (has_hub)
+		nchosen = Max(nkept, Min(nchosen, limit - Min(nrejected, limit / HUB_DIVISOR)));
+	else if (!select->store->metric->fill && nchosen >= Max(select->store->m / 2, FEW_CHOSEN))
 		return nchosen;
 	for (int i = 0; i < nrejected && nchosen < limit; i++)
 		chosen[nchosen++] = select->rejected[i];
