@@ -92,25 +92,36 @@ check_shape(%summaries, m => 16, recall => 0.99);
 check_shape(%summaries, m => 8, recall => 0.96);
 
 # The index has the summaries before their groups are inserted. While a group is small, most of the
-# candidates for its links are outside of it. Each row is then searched for by its own vector.
-sql(q{DROP TABLE t; CREATE UNLOGGED TABLE t (id int, v vector(96))});
+# candidates for its links are outside of it. An updated summary leaves dead versions, which are in
+# the middle of the group, too. Each row is then searched for by its own vector.
+sql(q{DROP TABLE t; CREATE UNLOGGED TABLE t (id int, v vector(96))
+	WITH (autovacuum_enabled = off)});
 foreach my $case (
-	[ 'cosine', '<=>', 0.3, 'table' ],
-	[ 'l1', '<+>', 0.3, 'table' ],
-	[ 'l2', '<->', 0.002, 'index' ])
+	[ 'cosine', '<=>', 0.3, 'table', 0 ],
+	[ 'cosine', '<=>', 0.3, 'table', 20 ],
+	[ 'l1', '<+>', 0.3, 'table', 0 ],
+	[ 'l2', '<->', 0.002, 'index', 0 ])
 {
-	my ($metric, $operator, $radius, $rerank) = @$case;
+	my ($metric, $operator, $radius, $rerank, $versions) = @$case;
+
+	# Adaptive search ends early among many central rows, which is a limit in REFERENCE.md.
+	my ($size, $adaptive) = $versions ? (250, 'off') : (100, 'on');
+	my @updates =
+		map { "UPDATE t SET v = direction(id) + times(direction($_), 0.1) WHERE id >= -2;" }
+		1001 .. 1000 + $versions;
 	my $missed = sql(
 		qq{DROP INDEX IF EXISTS filled; TRUNCATE t; SET enable_seqscan = off;
 		INSERT INTO t SELECT -g, direction(-g) FROM generate_series(1, $rows) g;
 		CREATE INDEX filled ON t USING hnsw (v vector_${metric}_ops) WITH (rerank = $rerank);
+		@updates
 		INSERT INTO t
-			SELECT id, l2_normalize(direction(-1 - id / 100) + times(direction(id), $radius))
+			SELECT id, l2_normalize(direction(-1 - id / $size) + times(direction(id), $radius))
 			FROM generate_series(0, 499) id;
 		SELECT FROM hnswc_check('filled', heapallindexed => true, searches => 0);
+		SET hnswc.adaptive_search = $adaptive;
 		SELECT count(*) FROM t q
 			WHERE id >= 0 AND id <> (SELECT id FROM t ORDER BY v $operator q.v LIMIT 1)});
-	cmp_ok($missed, '<=', 5, "$metric, rerank = $rerank, summaries first: $missed of 500 missed");
+	cmp_ok($missed, '<=', 5, "summaries first (@$case): $missed of 500 missed");
 }
 
 # The lowest recall of 120 cases was 0.937, for rows with hardly any structure.

@@ -444,7 +444,7 @@ typedef struct GraphSelect
 	const void **found_codes;
 	const void **chosen_codes;
 	float *distances;
-	NodeId *rejected;
+	int *rejected; /* positions among the candidates */
 	/* for computing all distances between candidates at once; NULL: they are computed on demand */
 	struct SelectMatrix *matrix;
 } GraphSelect;
@@ -463,8 +463,8 @@ extern void graph_select_use_matrices(GraphSelect *select);
  *
  * A candidate is rejected if it is closer to a neighbor already chosen than to the new node, the
  * base: alpha * d(candidate, chosen) <= d(candidate, base). Ties reject, because otherwise equal
- * elements would link only to each other. Rejected candidates then fill up the list, nearest
- * first, if few were chosen or if metric->fill is set.
+ * elements would link only to each other. Rejected candidates then fill up the list if a hub has
+ * rejected them (select_neighbors.c), or if metric->fill is set.
  *
  * `query` is the new node's vector. by_vectors says that the candidates' distances were computed
  * from unquantized vectors. If they were not, and quantized codes do not distinguish the nearest

@@ -21,6 +21,8 @@
  */
 #include "postgres.h"
 
+#include <math.h>
+
 #include "cacheline.h"
 #include "hnsw/graph/graph.h"
 #include "quantize/one_bit.h"
@@ -43,8 +45,8 @@
 #define MEDIAN_DEVIATIONS 8
 /*
  * A list is filled up if pruning leaves fewer neighbors than this, or than m / 2. A hub leaves
- * itself and a few far candidates. With m = 8 and a hub in each group, m / 2 alone gives recall
- * 0.75, not 0.99.
+ * itself and a few far candidates. This also serves lists that are too short for HUB_REJECTIONS:
+ * with m = 4 and a hub in each group, recall is 0.87 instead of 0.82.
  */
 #define FEW_CHOSEN 8
 /*
@@ -56,6 +58,12 @@
  */
 #define HUB_REJECTIONS 8
 #define HUB_DIVISOR 4
+/*
+ * The squared distance between two members of a group is about twice that from their hub. So they
+ * are not pruned if alpha is multiplied by this power of itself (1.2^4 = 2.07), but further hubs
+ * are. With 20 hubs in each group, searches then miss none of 2,000 inserted rows instead of 699.
+ */
+#define HUB_ALPHA_POWER 4
 /*
  * Range of the number of candidates for which all pairwise distances are computed as a matrix. That
  * is faster than computing them on demand, although a selection needs only 33 % of the pairs. It
@@ -96,7 +104,7 @@ graph_select_create(GraphStore *store, int max_candidates)
 	select->found_codes = palloc(max_candidates * sizeof(void *));
 	select->chosen_codes = palloc(max_candidates * sizeof(void *));
 	select->distances = palloc(max_candidates * sizeof(float));
-	select->rejected = palloc(max_candidates * sizeof(NodeId));
+	select->rejected = palloc(max_candidates * sizeof(int));
 	return select;
 }
 
@@ -244,6 +252,30 @@ count_untested(const GraphSelect *select, const CodeQuery *base, int most)
 }
 
 /*
+ * Moves members of a hub's group to the front of select->rejected, as many as a list of `limit`
+ * neighbors has room for. Otherwise the list could be filled with further hubs, such as the dead
+ * versions of an updated summary.
+ */
+static void
+prefer_members(GraphSelect *select, const Candidate *candidates, int nrejected, int nchosen,
+			   int limit)
+{
+	double factor = pow(select->store->metric->alpha, HUB_ALPHA_POWER);
+	int *rejected = select->rejected;
+	int nmembers = 0;
+
+	for (int i = 0; factor > 1 && i < nrejected && nchosen + nmembers < limit; i++)
+	{
+		int at = rejected[i];
+
+		if (!passes(select, candidates[at].dist / factor, select->codes[at], NULL, nchosen))
+			continue;
+		memmove(&rejected[nmembers + 1], &rejected[nmembers], (i - nmembers) * sizeof(int));
+		rejected[nmembers++] = at;
+	}
+}
+
+/*
  * Selects up to `limit` neighbors for the node `base` from n sorted candidates, whose codes are
  * select->codes. Existing neighbors that must not be pruned (CANDIDATE_KEPT) are chosen first.
  * Writes the neighbors to `chosen` and returns their number.
@@ -274,7 +306,7 @@ select_from(GraphSelect *select, const CodeQuery *base, const Candidate *candida
 		if (!passes(select, candidates[i].dist, select->codes[i],
 					matrix != NULL ? matrix_row(select, i) : NULL, i < nuntested ? 0 : nchosen))
 		{
-			select->rejected[nrejected++] = candidates[i].node;
+			select->rejected[nrejected++] = i;
 			has_hub |= nrejected >= HUB_REJECTIONS * nchosen;
 			continue;
 		}
@@ -287,11 +319,14 @@ select_from(GraphSelect *select, const CodeQuery *base, const Candidate *candida
 			select_far(select, candidates, i + 1, n, nkept, limit, chosen);
 	}
 	if (has_hub)
+	{
 		nchosen = Max(nkept, Min(nchosen, limit - Min(nrejected, limit / HUB_DIVISOR)));
+		prefer_members(select, candidates, nrejected, nchosen, limit);
+	}
 	else if (!select->store->metric->fill && nchosen >= Max(select->store->m / 2, FEW_CHOSEN))
 		return nchosen;
 	for (int i = 0; i < nrejected && nchosen < limit; i++)
-		chosen[nchosen++] = select->rejected[i];
+		chosen[nchosen++] = candidates[select->rejected[i]].node;
 	return nchosen;
 }
 
