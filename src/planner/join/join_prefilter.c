@@ -35,7 +35,8 @@
 #define LARGE_TID_SET 0.12
 /*
  * A pre-filter subplan that seems cheaper than the search gets its expected cost as extra budget,
- * so that a short one can end at once. This is the cap, in visited graph nodes: about 0.5 ms.
+ * so that a short one can end at once. This is the cap, in visited graph nodes: about 0.5 ms. A
+ * subplan gets no extra budget if it may work longer than that without a pause.
  */
 #define HEAD_START 10000
 /*
@@ -381,7 +382,8 @@ join_prefilter_run(Prefilter *prefilter, const SearchProgress *search)
 	else if (prefilter->nrows > LARGE_TID_SET * search->table_rows)
 		budget = LARGE_TID_SET_SHARE * search->work;
 	else
-		budget = FAVORED_SHARE * search->work + Min(expected, HEAD_START);
+		budget =
+			FAVORED_SHARE * search->work + (blocking < HEAD_START ? Min(expected, HEAD_START) : 0);
 	if (budget > Max(prefilter->work, blocking))
 	{
 		/*
