@@ -13,11 +13,13 @@ import numpy as np
 from . import search, sides as all_sides, sql, vectors
 from .common import MB, Failure, say
 from .rounds import alternate
-from .standard import DEBIAN, IMAGENET, MINILM, SIFT
+from .standard import DEBIAN, E5, IMAGENET, MINILM, SIFT
 
 SETS = {  # the options of open_set(), and whether the index is grown
     "minilm": ({"set": MINILM, "rows": 100_000}, False),
     "minilm-grown": ({"set": MINILM, "rows": 40_000, "similarity": .75}, True),
+    "e5": ({"set": E5, "rows": 50_000, "query_kind": "short"}, False),
+    "e5-grown": ({"set": E5, "rows": 50_000, "query_kind": "short"}, True),
     "sift": ({"set": SIFT, "rows": 60_000}, False),
     "ip": ({"set": IMAGENET, "rows": 15_000, "metric": "ip"}, False),
     "ip-grown": ({"set": IMAGENET, "rows": 15_000, "metric": "ip"}, True),

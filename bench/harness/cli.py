@@ -58,8 +58,9 @@ def add_measurement(commands, name, function, text, libraries=False, sides=("hns
     option("--type", choices=("vector", "halfvec", "int8vec"), default="vector")
     option("--metric", choices=("l2", "cosine", "ip"), help="default: that of the set")
     option("--queries", type=COUNT, default=1000, help="maximum number (default: %(default)s)")
-    option("--questions", action="store_true",
-           help=f"with {standard.MINILM}: the queries are questions, which are unlike the rows")
+    option("--query-kind", choices=standard.QUERY_KINDS,
+           help="for the sets of sentences: other sentences (the default), questions, or short "
+                "queries of two to six words")
     option("--distance", action="store_true", help="searches return the distance, too")
     option("-k", type=COUNT, default=10, help="LIMIT of the searches (default: %(default)s)")
     return parser
@@ -181,11 +182,12 @@ def create_parser():
     joined.set_defaults(queries=10)
 
     texts = add_measurement(commands, "max-sim", "max_sim.measure",
-                            "documents with many vectors; the set is gcide, or a file of texts",
+                            f"documents with many vectors; the set is {standard.COLBERT}, or a "
+                            "directory with base.npz and query.npz",
                             sides=("hnswc,ivfflat",))
     add_timing(texts, 10, None, None)("--beam-widths", nargs="+", help="values of hnswc.leaves")
-    texts.set_defaults(set="gcide", type="halfvec", queries=100,
-                       beam_widths=["default", "10", "20", "40", "80"])
+    texts.set_defaults(set=standard.COLBERT, type="halfvec", queries=100,
+                       beam_widths=["default", "20", "40", "80", "160"])
 
     both_indexes = ("hnswc", "hnswc,ivfflat")
     option = add_timing(add_measurement(commands, "scores", "scores.measure",

@@ -12,7 +12,7 @@ from .common import CPUS, ROOT, Failure, Unavailable, cache, digest, run, say, s
 CONDA_PACKAGES = {
     "postgres": ("postgresql=18", "pgvector"),
     "faiss": ("faiss=1.7.4=*cpu*", "numpy<2"),  # newer packages are built without AVX2
-    "onnx": ("onnxruntime=*=*cpu*", "tokenizers", "numpy"),
+    "models": ("onnxruntime=*=*cpu*", "pytorch-cpu", "transformers", "numpy"),
 }
 SOURCES = ("Makefile", "hnswc.control", "migrate/*.sql", "sql/*.*", "src/**/*.[ch]", "src/*.map")
 

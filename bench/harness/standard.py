@@ -5,6 +5,8 @@ A search reuses the indexes that the build before it leaves.
 
 SIFT, FASHION, IMAGENET = "sift-200k-128", "fashion-mnist-784", "imagenet-1280"
 NOTES, DEBIAN, MINILM, BIBLE = "notes-384", "debian-384", "minilm-384", "bible-1024"
+E5, COLBERT = "e5-384", "colbert-128"
+QUERY_KINDS = {"sentences": "sentences", "questions": "questions", "short": "short queries"}
 SHORT = "--rounds 7 --seconds 0.1"
 FILTERED = f"{SHORT} --queries 200 --recall 0.95"
 ALL_INDEXES = "hnswc hnswc,ivfflat pgvector"
@@ -27,8 +29,8 @@ STANDARD = {
     "summary": "summary",
     "filled": f"growth {MINILM} {ALL_INDEXES} --rows 150000 --all shared_buffers=128MB --distance",
     **builds_and_searches(MINILM, GROWN),
-    f"defaults-{MINILM}-questions": f"search {MINILM} {ALL_INDEXES} {GROWN} --questions --distance "
-                                    f"{SHORT} --beam-widths default",
+    f"defaults-{MINILM}-questions": f"search {MINILM} {ALL_INDEXES} {GROWN} --query-kind questions "
+                                    f"--distance {SHORT} --beam-widths default",
     "releases": f"search {MINILM} hnswc@55cdce92,label=0.4.0 hnswc@e62cd258,label=0.5.0 "
                 "hnswc,label=0.6.0 --distance --queries 500 --recall 0.95 0.99 --seconds 0.1",
     **builds_and_searches(FASHION),
@@ -71,7 +73,7 @@ STANDARD = {
     "runbook": f"runbook {MINILM} {ALL_INDEXES} --rows 50000 --file final_runbook.yaml",
     **{f"growth-{name}": f"growth {name} hnswc hnswc,bits=1 hnswc,bits=0.5 --all ivfflat "
                          "--rounds 11 --seconds 0.1" for name in (NOTES, IMAGENET)},
-    "max-sim": "max-sim gcide",
+    "max-sim": f"max-sim {COLBERT}",
 }
 
 TEN_MILLION = "--synthetic 10000000 --queries 500"

@@ -12,10 +12,11 @@ from typing import NamedTuple
 import h5py
 import numpy as np
 
-from . import minilm, mixture
+from . import mixture, sentences
 from .common import Failure, cache, debian_package, digest, progress, scratch
-from .standard import FASHION, MINILM
+from .standard import E5, FASHION, MINILM, QUERY_KINDS
 
+SENTENCE_SETS = {MINILM: ("minilm", None), E5: ("e5", 50_000)}  # model, and rows without --rows
 COSINE_SETS = ("bible-1024", "debian-384", "imagenet-1280", "notes-384")
 HDF5_METRICS = {"euclidean": "l2", "angular": "cosine", "dot": "ip"}
 CHUNK = 25_000  # rows that are in memory at a time
@@ -77,7 +78,7 @@ class DataSet:
     k: int  # rows that a search returns
     rows: int
     synthetic: bool  # whether the rows are drawn from a model of the real ones
-    questions: bool  # whether the queries are the set's questions
+    query_kind: str | None  # for a set of sentences, if --query-kind has chosen it
     with_distance: bool = False  # whether searches return the distance, too
 
     TEXT_BYTES = 0  # size of a text that each row has beside its vector
@@ -85,7 +86,7 @@ class DataSet:
     @property
     def name(self):
         return (self.source + (f", {self.rows:,} synthetic rows" if self.synthetic else "")
-                + (", questions" if self.questions else ""))
+                + (f", {QUERY_KINDS[self.query_kind]}" if self.query_kind else ""))
 
     @property
     def dimensions(self):
@@ -201,10 +202,12 @@ def fashion_mnist(part):
 
 def read_set(path, args):
     """Returns the rows, the queries, the metric or None, and the columns of rows and queries."""
-    if path.name == MINILM:
-        return *minilm.read(args.rows, args.questions), "cosine", {}, {}
-    if args.questions:
-        raise Failure(f"only {MINILM} has questions")
+    if path.name in SENTENCE_SETS:
+        model, rows = SENTENCE_SETS[path.name]
+        return (*sentences.read(model, args.rows or rows, args.query_kind or "sentences"), "cosine",
+                {}, {})
+    if args.query_kind:
+        raise Failure(f"only {' and '.join(SENTENCE_SETS)} have several kinds of queries")
     if path.name == FASHION:
         return fashion_mnist("train"), fashion_mnist("t10k"), "l2", {}, {}
     if path.is_file():
@@ -224,7 +227,7 @@ def find_file(name, args):
 def open_set(args):
     """Returns the DataSet that the command's options describe."""
     path = find_file(args.set, args)
-    if not path.exists() and args.set not in (FASHION, MINILM):
+    if not path.exists() and args.set not in (FASHION, *SENTENCE_SETS):
         raise Failure(f"there is no data set {args.set}: see --data")
     try:
         base, queries, metric, base_columns, query_columns = read_set(path, args)
@@ -247,7 +250,7 @@ def open_set(args):
     return DataSet(name, base, base_columns, queries,
                    args.metric or metric, args.type, args.k,
                    args.synthetic or args.rows or len(base), bool(args.synthetic),
-                   args.questions, args.distance)
+                   args.query_kind, args.distance)
 
 
 def comparable(vectors, metric):
