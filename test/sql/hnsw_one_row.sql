@@ -214,6 +214,20 @@ WITH s AS MATERIALIZED (TABLE settings ORDER BY id LIMIT 1) SELECT b.id FROM ite
 SELECT b.id FROM item b, settings s WHERE s.id = 3 AND :near;
 SELECT b.id FROM item b, settings s WHERE s.id = 4 AND :near;
 SELECT b.id FROM item b, settings s WHERE :near;
+-- Columns that PostgreSQL would not compute raise no error.
+\set bad 'SELECT most, 1 / (id - 1) AS bad FROM settings'
+WITH s AS (:bad ORDER BY id LIMIT 1) SELECT b.id FROM item b, s WHERE :near;
+:work;
+SELECT b.id FROM item b, (SELECT * FROM (:bad) x WHERE most < 1 LIMIT 1) s WHERE :near;
+:work;
+SELECT b.id FROM item b, (SELECT v, 1 / (id - 7) FROM item WHERE id = 7) a
+ORDER BY a.v <=> b.v LIMIT 2;
+SELECT b.id, CASE WHEN b.id < 0 THEN bad END FROM item b, (:bad WHERE id = 1) s WHERE :near;
+WITH s AS NOT MATERIALIZED (:bad ORDER BY id LIMIT 1)
+SELECT b.id, (SELECT most FROM s) FROM item b, s WHERE :near;
+-- a whole row has all its columns
+SELECT b.id, s FROM item b, (TABLE settings ORDER BY id LIMIT 1) s WHERE :near;
+SELECT b.id, s.id FROM item b, (TABLE settings ORDER BY id LIMIT 1) s WHERE :near;
 DROP TABLE settings;
 
 -- prepared statements with generic plans; partitions

@@ -29,6 +29,9 @@
  * FROM has to consist of the searched table and of one-row tables without row-level security. All
  * joins have to be inner joins, and no subquery may be correlated.
  *
+ * A subquery of one row is materialized, so that all its references see the same row. That computes
+ * all its columns, so those that the query does not use are replaced by nulls.
+ *
  * If a one-row table turns out to be empty, the query returns no rows, but the scan would still
  * read the whole vector index. To avoid that, an EXISTS condition on the one-row table is added.
  */
@@ -249,6 +252,82 @@ query_of(const QueryLevel *level, const RangeTblEntry *rte)
 			   : NULL;
 }
 
+/* The column that find_use() looks for, and the query whose FROM has its table. */
+typedef struct ColumnUse
+{
+	const Query *query;
+	Column column;
+} ColumnUse;
+
+/*
+ * Tree walker that returns true if an expression may use a column. A reference to a whole row, or
+ * to a column of a join, counts for all columns. No subquery is correlated, so none is entered.
+ */
+static bool
+find_use(Node *node, void *arg)
+{
+	const ColumnUse *use = arg;
+	const Var *var = (const Var *) node;
+
+	if (node == NULL || !IsA(node, Var))
+		return expression_tree_walker(node, find_use, arg);
+	return var->varno == use->column.table
+			   ? var->varattno == use->column.number || var->varattno == InvalidAttrNumber
+			   : rt_fetch(var->varno, use->query->rtable)->rtekind == RTE_JOIN;
+}
+
+/*
+ * Returns true if materializing `subquery`, entry `table` of the query, could raise a new error.
+ * PostgreSQL merges a subquery without an aggregate or a LIMIT into the query. It then computes a
+ * column that is only returned for the rows of the result, and only if no CASE prevents it.
+ */
+static bool
+has_deferred_error(const Query *query, Index table, const Query *subquery)
+{
+	ListCell *cell;
+
+	if (subquery->hasAggs || subquery->limitCount != NULL)
+		return false;
+	foreach (cell, subquery->targetList)
+	{
+		const TargetEntry *entry = lfirst_node(TargetEntry, cell);
+		ColumnUse use = {query, {table, entry->resno}};
+
+		if (expr_may_fail((Node *) entry->expr, NULL) &&
+			find_use((Node *) query->targetList, &use) && !find_use(order_first_key(query), &use) &&
+			!find_use((Node *) query->jointree, &use))
+			return true;
+	}
+	return false;
+}
+
+/*
+ * Replaces the unused columns of a one-row subquery by nulls, as PostgreSQL's planner does if it
+ * does not materialize the subquery.
+ */
+static void
+remove_unused_columns(const OneRow *row)
+{
+	Query *query = row->level->query;
+	const RangeTblEntry *rte = rt_fetch(row->table, query->rtable);
+	const Query *subquery = query_of(row->level, rte);
+	ListCell *cell;
+
+	if (subquery == NULL || cte_is_materialized(cte_of(row->level, rte)))
+		return;
+	foreach (cell, subquery->targetList)
+	{
+		TargetEntry *entry = lfirst_node(TargetEntry, cell);
+		Node *expr = (Node *) entry->expr;
+		ColumnUse use = {query, {row->table, entry->resno}};
+
+		if (entry->ressortgroupref == 0 && !contain_volatile_functions(expr) &&
+			!query_tree_walker(query, find_use, &use, QTW_IGNORE_JOINALIASES))
+			entry->expr =
+				(Expr *) makeNullConst(exprType(expr), exprTypmod(expr), exprCollation(expr));
+	}
+}
+
 /*
  * Returns a new OneRow if range table entry `table` yields at most one row under the query's
  * conditions, else NULL. `given` has the tables already known to have at most one row; their
@@ -260,15 +339,18 @@ find_one_row(const QueryLevel *level, const Joins *joins, Index table, const Bit
 	const RangeTblEntry *rte = rt_fetch(table, level->query->rtable);
 	OneRow *row = palloc0(sizeof(OneRow));
 	const Query *query = query_of(level, rte);
+	const CommonTableExpr *cte = cte_of(level, rte);
 
 	row->level = level;
 	row->table = table;
 	row->conditions = joins_conditions_on(joins, table, given);
-	if (rte->securityQuals != NIL)
+	if (rte->securityQuals != NIL ||
+		(query != NULL && !cte_is_materialized(cte) &&
+		 ((cte != NULL && cte->cterefcount > 1) || has_deferred_error(level->query, table, query))))
 		return NULL;
 	if (rte->rtekind == RTE_RELATION ? is_one_row(level->query, table, row->conditions)
-		: query != NULL ? returns_one_row(query, cte_is_materialized(cte_of(level, rte)))
-						: rte->rtekind == RTE_FUNCTION && is_one_row_function(rte))
+		: query != NULL              ? returns_one_row(query, cte_is_materialized(cte))
+									 : rte->rtekind == RTE_FUNCTION && is_one_row_function(rte))
 		return row;
 	return NULL;
 }
@@ -508,6 +590,8 @@ rewrite_one_row_table(const QueryLevel *level)
 		rt_fetch(searched, query->rtable)->rtekind != RTE_RELATION ||
 		!rewrite_has_index(level, searched, expr))
 		return;
+	foreach (cell, rows)
+		remove_unused_columns(lfirst(cell));
 	foreach (cell, rows)
 		use_values(lfirst(cell), &joins);
 }
