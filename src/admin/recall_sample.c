@@ -401,6 +401,8 @@ measure_beam_widths(RecallState *state)
 	/* the cost of a disabled scan in a policy would have each search compiled */
 	set_option("jit", "off");
 	hooks_use_only(RelationGetRelid(state->index));
+	/* functions in policies have cached their plans during the exact search, without indexes */
+	ResetPlanCache();
 	/* the largest is measured twice, so that the pages are in memory when times count */
 	measure_beam_width(state, &sample->rows[sample->nrows - 1]);
 	for (int i = sample->nrows - 1; i >= 0; i--)

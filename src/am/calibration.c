@@ -12,6 +12,12 @@
 #include "am/am.h"
 
 /*
+ * Maximum length in bytes. hnswc_calibrate() writes fewer than 300. Each call of sscanf() measures
+ * the rest of the text, so a long one would take quadratic time.
+ */
+#define MAX_LENGTH 1000
+
+/*
  * Reads the next "beam_width:recall" of a calibration and advances the pointer. At the end it
  * returns false and leaves *beam_width as it is.
  */
@@ -50,6 +56,11 @@ calibration_check(const char *calibration)
 
 	if (calibration == NULL)
 		return;
+	if (strlen(calibration) > MAX_LENGTH)
+		ereport(ERROR, (errcode(ERRCODE_INVALID_PARAMETER_VALUE),
+						errmsg("option \"calibration\" must have at most %d bytes, not %zu",
+							   MAX_LENGTH, strlen(calibration)),
+						errhint("It is written by hnswc_calibrate().")));
 	while (next_pair(&calibration, &beam_width, &recall) && beam_width > before &&
 		   beam_width <= CALIBRATION_MAX_BEAM_WIDTH)
 		before = beam_width;

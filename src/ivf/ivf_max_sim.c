@@ -167,6 +167,7 @@ search_vector(MaxSimSource *ivf, VectorScan *so, int number)
 	GainLimits limits = {0};
 	bool has_all = true;
 
+	CHECK_FOR_INTERRUPTS();
 	gains_begin_search(ivf->rows, number == 0);
 	ivf_search_start(
 		search, &(IvfQuery){ivf->vectors + number * ivf->store.ivf->dims, METRIC_IP, so->quals});
@@ -368,6 +369,7 @@ read_query(MaxSimSource *ivf, const VectorScan *so)
 	ivf->weights = palloc(query.count * sizeof(float));
 	for (int i = 0; i < query.count; i++)
 	{
+		CHECK_FOR_INTERRUPTS();
 		vector_array_get(&query, i, so->query.vector);
 		units[i] = ivf_transform_query(index, so->query.vector, ivf->vectors + i * index->dims);
 		greatest = Max(greatest, units[i]);

@@ -20,6 +20,7 @@
 #include "index/column/element.h"
 #include "compat.h"
 #include "executor/executor.h"
+#include "miscadmin.h"
 #include "nodes/nodeFuncs.h"
 #include "optimizer/optimizer.h"
 #include "query/comparison.h"
@@ -307,6 +308,13 @@ compare_numbers(const void *a, const void *b)
 	return (x > y) - (x < y);
 }
 
+/* Compares numbers for qsort_interruptible(): a query may have millions of values. */
+static int
+sort_numbers(const void *a, const void *b, void *unused)
+{
+	return compare_numbers(a, b);
+}
+
 /*
  * Converts the value in `column operator value` to an integer that can be compared with the
  * column's, from included_number(). If the index stores only a hash of the column, this is the
@@ -360,9 +368,12 @@ set_numbers(IncludedQual *qual, Datum value)
 	qual->numbers = palloc(Max(n, 1) * sizeof(int64));
 	qual->n = 0;
 	for (int i = 0; i < n; i++)
+	{
+		CHECK_FOR_INTERRUPTS();
 		if (!nulls[i])
 			qual->numbers[qual->n++] = value_number(qual, elements[i]);
-	qsort(qual->numbers, qual->n, sizeof(int64), compare_numbers);
+	}
+	qsort_interruptible(qual->numbers, qual->n, sizeof(int64), sort_numbers, NULL);
 	if (qual->n > 0)
 	{
 		qual->first = qual->numbers[0];

@@ -333,6 +333,18 @@ EXPLAIN (COSTS off) SELECT tenant FROM shares WHERE tenant IN (6, 7) AND tenant 
 RESET enable_incremental_sort;
 DROP TABLE shares;
 
+-- Lists of values take no memory for each of their combinations.
+BEGIN;
+CREATE TABLE pairs AS SELECT i % 30 AS a, i / 30 AS b, ARRAY[i]::vector(1) AS v
+	FROM generate_series(1, 900) i;
+CREATE INDEX ON pairs USING hnsw (a, b, v vector_l2_ops);
+SET LOCAL enable_sort = off;
+DECLARE c CURSOR FOR SELECT a, b FROM pairs WHERE a = ANY (ARRAY(SELECT generate_series(20, 320)))
+	AND b = ANY (ARRAY(SELECT generate_series(20, 320))) ORDER BY v <-> '[0]' LIMIT 10;
+FETCH 1 FROM c;
+SELECT max(total_bytes) < 500000 AS bounded FROM pg_backend_memory_contexts WHERE name ~ '^hnsw';
+ROLLBACK;
+
 -- errors
 
 CREATE INDEX ON keys USING hnsw (tenant);

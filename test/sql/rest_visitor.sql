@@ -52,7 +52,8 @@ ALTER TABLE notes OWNER TO regress_visitor;
 TABLE served;
 ROLLBACK TO visitor;
 
--- A measurement leaves no plan without indexes behind, for later requests of a pooled connection.
+-- A policy keeps its index in the searches that are timed. A measurement also leaves no plan
+-- without indexes behind, for later requests of a pooled connection.
 CREATE TABLE members AS SELECT generate_series(1, 5000) AS id;
 CREATE INDEX members_id ON members (id);
 ANALYZE members;
@@ -62,6 +63,7 @@ ALTER POLICY half ON notes USING ((SELECT is_member()));
 SET ROLE regress_visitor;
 SELECT count(*) FROM hnswc_recall('notes_graph', ARRAY['[1,2]'::vector], beam_widths => '{40}');
 SELECT pg_stat_get_xact_numscans('members_id'::regclass) AS before \gset
+SELECT :before AS measured_index_scans;
 SELECT is_member(), pg_stat_get_xact_numscans('members_id'::regclass) - :before AS index_scans;
 ROLLBACK TO visitor;
 
@@ -74,4 +76,6 @@ SET maintenance_work_mem = '1MB';
 SELECT hnswc_recall('notes_graph', k => 1000, sample => 200);
 SELECT hnswc_recall('notes_graph', array_fill('[1,2]'::vector, '{200}'), k => 1000);
 SELECT hnswc_recall('notes_graph', array_fill(NULL::vector, '{100001}'));
+-- nor time, without a check for interrupts
+SELECT hnswc_estimate(1, 3, options => ARRAY['calibration=40:0.9' || repeat('0', 1000)]);
 ROLLBACK;

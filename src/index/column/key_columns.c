@@ -12,6 +12,7 @@
 #include "utils/array.h"
 #include "utils/fmgroids.h"
 #include "utils/lsyscache.h"
+#include "utils/memutils.h"
 
 /* Used in the hash of a key for a column that is null. */
 #define NULL_BITS 0x6B657973
@@ -288,6 +289,13 @@ compare_choices(const void *a, const void *b)
 	return (x > y) - (x < y);
 }
 
+/* Compares KeyChoices for qsort_interruptible(): a query may have millions of values. */
+static int
+sort_choices(const void *a, const void *b, void *unused)
+{
+	return compare_choices(a, b);
+}
+
 /*
  * Returns true if one of n sorted choices equals `wanted`. `equal` gets wanted's value as its left
  * argument.
@@ -345,10 +353,13 @@ read_condition(Relation index, const KeyColumn *key_column, ScanKey key)
 	column = column_for_type(index, key_column, key->sk_subtype);
 	choices = condition.choices = palloc(Max(nvalues, 1) * sizeof(KeyChoice));
 	for (int i = 0; i < nvalues; i++)
+	{
+		CHECK_FOR_INTERRUPTS();
 		if (!nulls[i])
 			choices[n++] = (KeyChoice){
 				.value = values[i], .bits = hashed_bits(&column.hash, column.collation, values[i])};
-	qsort(choices, n, sizeof(KeyChoice), compare_choices);
+	}
+	qsort_interruptible(choices, n, sizeof(KeyChoice), sort_choices, NULL);
 	for (int i = 0; i < n; i++)
 	{
 		CHECK_FOR_INTERRUPTS();
@@ -438,11 +449,16 @@ key_columns_each(KeyColumns *columns, Relation index, ScanKey keys, int nkeys,
 				 void (*visit)(const KeyProbe *probe, void *arg), void *arg)
 {
 	KeySearch search = {.columns = columns};
+	MemoryContext lookup_cxt;
+	MemoryContext old;
 
 	read_conditions(columns, index, keys, nkeys, &search);
 	for (int i = 0; i < columns->n; i++)
 		if (search.suppliers[i]->n == 0)
 			return;
+	lookup_cxt =
+		AllocSetContextCreate(CurrentMemoryContext, "hnsw key lookup", ALLOCSET_DEFAULT_SIZES);
+	old = MemoryContextSwitchTo(lookup_cxt);
 	/* the choices are distinct, so no key is found twice */
 	do
 	{
@@ -453,5 +469,8 @@ key_columns_each(KeyColumns *columns, Relation index, ScanKey keys, int nkeys,
 			probe.hash =
 				add_hash(probe.hash, search.suppliers[i]->choices[search.suppliers[i]->at].bits);
 		visit(&probe, arg);
+		MemoryContextReset(lookup_cxt);
 	} while (next_choices(&search));
+	MemoryContextSwitchTo(old);
+	MemoryContextDelete(lookup_cxt);
 }

@@ -72,7 +72,8 @@ extern void key_columns_probe(KeyColumns *columns, Relation index, const Datum *
 							  const bool *isnull, KeyProbe *probe);
 /*
  * Calls `visit` with a probe for each key that may satisfy the conditions of a scan. No key matches
- * two probes. Raises an error if a key column has no condition.
+ * two probes. `visit` runs in a memory context that is reset after each call. Raises an error if a
+ * key column has no condition.
  */
 extern void key_columns_each(KeyColumns *columns, Relation index, ScanKey keys, int nkeys,
 							 void (*visit)(const KeyProbe *probe, void *arg), void *arg);
