@@ -27,18 +27,32 @@
 #include "utils/lsyscache.h"
 #include "utils/rel.h"
 
+static const void *
+without_relabeling(const void *expr)
+{
+	return IsA(expr, RelabelType) ? without_relabeling(((const RelabelType *) expr)->arg) : expr;
+}
+
 /* Returns true if a table's conditions exclude all rows for which an expression is null. */
 static bool
 are_nulls_excluded(const RelOptInfo *rel, const void *expr)
 {
 	NullTest *test = makeNode(NullTest);
+	ListCell *cell;
 
 	/*
-	 * an operand of a domain is relabeled as its base type, but the argument of IS NOT NULL is not
+	 * An operand of a domain is relabeled as its base type, but the argument of IS NOT NULL is not.
+	 * A cast to a domain without constraints is itself a relabeling, and vanishes from an operand.
 	 */
-	if (IsA(expr, RelabelType) && are_nulls_excluded(rel, ((const RelabelType *) expr)->arg))
-		return true;
-	test->arg = copyObjectImpl(expr);
+	foreach (cell, rel->baserestrictinfo)
+	{
+		const NullTest *given = (const NullTest *) lfirst_node(RestrictInfo, cell)->clause;
+
+		if (IsA(given, NullTest) && given->nulltesttype == IS_NOT_NULL &&
+			equal(without_relabeling(given->arg), without_relabeling(expr)))
+			return true;
+	}
+	test->arg = copyObjectImpl(without_relabeling(expr));
 	test->nulltesttype = IS_NOT_NULL;
 	test->location = -1;
 	return predicate_implied_by(list_make1(test), rel->baserestrictinfo, false);

@@ -123,8 +123,13 @@ CREATE TABLE checked AS SELECT test_vector(i, 3) AS v FROM generate_series(1, 30
 	UNION ALL SELECT NULL;
 CREATE INDEX checked_idx ON checked USING hnsw ((v::embedding) vector_l2_ops);
 SELECT recall FROM hnswc_recall('checked_idx', sample => 5, beam_widths => '{400}');
+-- without a constraint, the cast is only a relabeling
+DROP INDEX checked_idx;
+CREATE DOMAIN unchecked AS vector(3);
+CREATE INDEX checked_idx ON checked USING hnsw ((v::unchecked) vector_l2_ops);
+SELECT recall FROM hnswc_recall('checked_idx', sample => 5, beam_widths => '{400}');
 DROP TABLE checked;
-DROP DOMAIN embedding;
+DROP DOMAIN embedding, unchecked;
 
 -- Users without SELECT on the table get an error. With row-level security, queries see the user's
 -- rows.
