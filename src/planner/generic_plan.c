@@ -9,7 +9,7 @@
  *   - An index supports a condition only after it is simplified: $1 IS NULL OR owner = $1, owner =
  *     coalesce($1, owner), CASE, data->>$1 = $2, or path LIKE $1. A generic plan can use only some
  *     of these, and only one at a time (filtered_optional.c).
- *   - A condition has to imply the predicate of a partial index.
+ *   - A condition has to imply the predicate of a partial index, which may be the vector index.
  *
  * With path LIKE $1 on 60,000 rows, of which 10 pass, the generic plan takes 23 ms instead of 0.1.
  */
@@ -61,22 +61,22 @@ has_column(const IndexOptInfo *index, const Bitmapset *columns)
 	return bms_overlap(indexed, columns);
 }
 
-/* Returns true if a table has an index that a condition can use only with known parameters. */
+/* Returns true if a condition on its table can use an index only with known parameters. */
 static bool
-loses_index(const RelOptInfo *rel, Node *condition)
+needs_custom_plan(const IndexOptInfo *index)
 {
-	Bitmapset *columns = NULL;
+	Bitmapset *in_predicate = NULL;
 	ListCell *cell;
 
-	if (!expr_has_param(condition, PARAM_EXTERN))
-		return false;
-	pull_varattnos(condition, rel->relid, &columns);
-	foreach (cell, rel->indexlist)
+	pull_varattnos((Node *) index->indpred, index->rel->relid, &in_predicate);
+	foreach (cell, index->rel->baserestrictinfo)
 	{
-		const IndexOptInfo *index = lfirst_node(IndexOptInfo, cell);
-		Bitmapset *in_predicate = NULL;
+		Node *condition = (Node *) lfirst_node(RestrictInfo, cell)->clause;
+		Bitmapset *columns = NULL;
 
-		pull_varattnos((Node *) index->indpred, rel->relid, &in_predicate);
+		if (!expr_has_param(condition, PARAM_EXTERN))
+			continue;
+		pull_varattnos(condition, index->rel->relid, &columns);
 		if ((!index->predOK && bms_overlap(in_predicate, columns)) ||
 			(has_column(index, columns) && needs_values(condition, NULL)))
 			return true;
@@ -84,17 +84,19 @@ loses_index(const RelOptInfo *rel, Node *condition)
 	return false;
 }
 
-bool
-generic_plan_loses_index(const PlannerInfo *root)
+List *
+generic_plan_lost_indexes(const PlannerInfo *root)
 {
+	List *lost = NIL;
+
 	for (int i = 1; i < root->simple_rel_array_size && root->glob->boundParams == NULL; i++)
 	{
 		const RelOptInfo *rel = root->simple_rel_array[i];
 		ListCell *cell;
 
-		foreach (cell, rel != NULL ? rel->baserestrictinfo : NIL)
-			if (loses_index(rel, (Node *) lfirst_node(RestrictInfo, cell)->clause))
-				return true;
+		foreach (cell, rel != NULL ? rel->indexlist : NIL)
+			if (needs_custom_plan(lfirst(cell)))
+				lost = lappend(lost, lfirst(cell));
 	}
-	return false;
+	return lost;
 }

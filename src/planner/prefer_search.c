@@ -275,15 +275,52 @@ sort_ties(PlannerInfo *root, Path *search, RelOptInfo *output)
 										   root->upper_targets[UPPERREL_ORDERED]);
 }
 
+/* Returns the greatest cost of a search: JIT compilation takes longer than most of them. */
+static Cost
+cost_without_jit(void)
+{
+	return jit_above_cost > 0 ? jit_above_cost / 2 : LAST_RESORT_COST;
+}
+
+/*
+ * A generic plan cannot search a partial vector index for tenant = $1. It sorts the tenant's rows,
+ * which seems cheap because it expects a tenant of average size. So add the cost of reading the
+ * whole table to it.
+ */
+static void
+charge_lost_search(PlannerInfo *root, RelOptInfo *output)
+{
+	Cost charge = 0;
+	ListCell *cell;
+
+	if (root->query_pathkeys == NIL || root->tuple_fraction <= 0)
+		return;
+	foreach (cell, generic_plan_lost_indexes(root))
+	{
+		IndexOptInfo *info = lfirst_node(IndexOptInfo, cell);
+
+		if (handler_owns_index(info) && !info->predOK && path_first_order(root, info->rel, info))
+			charge = Max(charge, create_seqscan_path(root, info->rel, NULL, 0)->total_cost);
+	}
+	charge = Min(charge, cost_without_jit());
+	foreach (cell, output->pathlist)
+	{
+		((Path *) lfirst(cell))->startup_cost += charge;
+		((Path *) lfirst(cell))->total_cost += charge;
+	}
+}
+
 void
 prefer_search(PlannerInfo *root, const RelOptInfo *input, RelOptInfo *output)
 {
 	List *noted = bms_is_empty(root->all_baserels) ? NIL : noted_paths(root)->pathlist;
 	Path *path;
-	Cost most;
 
 	if (noted == NIL)
+	{
+		charge_lost_search(root, output);
 		return;
+	}
 	path = search_best_path(root, output);
 	/*
 	 * The planner discards the ordered vector index path if it expects an incremental sort to read
@@ -296,17 +333,13 @@ prefer_search(PlannerInfo *root, const RelOptInfo *input, RelOptInfo *output)
 		return;
 	output->pathlist = list_make1(path);
 	/*
-	 * No other path is left, but the cost still decides about JIT compilation, which takes longer
-	 * than most vector searches. So keep the cost below jit_above_cost.
-	 */
-	most = jit_above_cost > 0 ? jit_above_cost / 2 : LAST_RESORT_COST;
-	/*
 	 * The plan cache chooses between generic and custom plans by cost. A generic plan that cannot
 	 * use an index for the filter may have to read the table, so charge it the cost of the exact
 	 * plan.
 	 */
-	if (generic_plan_loses_index(root))
+	if (generic_plan_lost_indexes(root) != NIL)
 		path->startup_cost = path->total_cost = ((Path *) lsecond(noted))->total_cost;
-	path->startup_cost = Min(path->startup_cost, most);
-	path->total_cost = Min(path->total_cost, most);
+	/* no other path is left, but the cost still decides about JIT compilation */
+	path->startup_cost = Min(path->startup_cost, cost_without_jit());
+	path->total_cost = Min(path->total_cost, cost_without_jit());
 }

@@ -33,16 +33,17 @@ extern void prefer_score(PlannerInfo *root, Path *score, const Path *input, cons
 /*
  * If prefer_note_search() has saved a search for this query level, makes it the only path of
  * `output`, whatever number of rows the planner expects. `output` is the last upper relation that
- * sorts the rows (ORDER BY, or a window), and `input` is the relation that it reads.
+ * sorts the rows (ORDER BY, or a window), and `input` is the relation that it reads. Also raises
+ * the cost of a generic plan that lacks an index, so that the plan cache keeps making custom plans.
  */
 extern void prefer_search(PlannerInfo *root, const RelOptInfo *input, RelOptInfo *output);
 
 /* generic_plan.c */
 
 /*
- * Returns true if a generic plan is being made, and it may be unable to use an index that custom
- * plans can use because they know the parameters' values.
+ * If a generic plan is being made, returns the IndexOptInfos of the indexes that it may be unable
+ * to use, but that custom plans can use because they know the parameters' values.
  */
-extern bool generic_plan_loses_index(const PlannerInfo *root);
+extern List *generic_plan_lost_indexes(const PlannerInfo *root);
 
 #endif /* HNSWC_PREFER_SEARCH_H */

@@ -204,6 +204,13 @@ SELECT filter, becomes_generic(filter) FROM unnest(ARRAY['WHERE $1 IS NULL OR ow
 	-- these lose nothing
 	'WHERE owner = $1', 'WHERE id <> $1', 'WHERE owner = $1 OR doc = $1',
 	'WHERE $2 IS NULL OR body = $2', 'JOIN docs d ON d.id = doc WHERE author = $1']) filter;
+-- The only vector index is a partial one, for a tenant that is far larger than the others.
+DROP INDEX t_graph, t_partial;
+UPDATE t SET owner = CASE WHEN id % 5 > 0 THEN 7 ELSE id END;
+CREATE INDEX t_tenant ON t USING hnsw (v vector_l2_ops) WITH (ef_construction = 32) WHERE owner = 7;
+ANALYZE t;
+SELECT filter, becomes_generic(filter)
+FROM unnest(ARRAY['WHERE owner = $1', 'WHERE id = $1']) filter;
 
 DROP TABLE t, docs;
 DROP FUNCTION index_of, tenant_plan, steps_of, plans_of, optional, becomes_generic CASCADE;
