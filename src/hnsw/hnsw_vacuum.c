@@ -7,10 +7,11 @@
  * - Mark: looks up every row. An element without rows becomes dead, and so do its nodes on higher
  *   layers. An element that has lost its own row but has duplicates becomes a shell (SLOT_SHELL).
  *   If it has only one, that becomes its own row.
- * - Repair: waits for running inserts; inserts that start later do not link to dead nodes. Then
- *   every live node that links to a dead one gets a new list of neighbors, and a dead entry point
- *   is replaced. After that, no scan that starts can reach a dead node. Finally, live nodes that
- *   have become hard to reach are linked again.
+ * - Repair: connects the live nodes to which only dead ones lead. Then waits for running inserts;
+ *   inserts that start later do not link to dead nodes. Then every live node that links to a dead
+ *   one gets a new list of neighbors, and a dead entry point is replaced. After that, no scan that
+ *   starts can reach a dead node. Finally, live nodes that have become hard to reach are linked
+ *   again.
  * - Free: frees the dead slots. They may be reused when all transactions that are running now have
  *   ended.
  *

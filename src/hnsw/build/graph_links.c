@@ -20,10 +20,10 @@
 /* Number of candidates from which neighbors are selected at once. Few elements have more. */
 #define MAX_CANDIDATES (2 * GRAPH_MAX_LINKS)
 /*
- * An element is a hub if it has this multiple of the candidates that it has room for. With inner
- * products, hubs are the long vectors. Searches end there, but they rarely share a leaf.
+ * An element is popular if it has this multiple of the candidates that it has room for. With inner
+ * products, these are the long vectors. Searches end there, but they rarely share a leaf.
  */
-#define HUB_FACTOR 4
+#define POPULAR_FACTOR 4
 /* Number of records that are read from a shuffle at once. */
 #define CHUNK 256
 /* Elements are inserted by layer, the highest first. From this layer on, the order is not kept. */
@@ -74,7 +74,7 @@ select_neighbors(Selection *selection, NodeId node, int n)
 
 /*
  * Links an element to some of the candidates in the current bucket. Returns true if it has to be
- * inserted, too: if its number is greater than theirs, or if it is a hub.
+ * inserted, too: if its number is greater than theirs, or if it is popular.
  */
 static bool
 link_element(Selection *selection, NodeId node, Shuffle *candidates)
@@ -97,7 +97,7 @@ link_element(Selection *selection, NodeId node, Shuffle *candidates)
 	(void) selection->store->relink(selection->store, node, 0, nodes, 0, nodes, n);
 	return element_number(node) >= greatest ||
 		   (selection->store->metric->is_product &&
-			selection->seen.count > HUB_FACTOR * GRAPH_CAPACITY(selection->store->m, 0));
+			selection->seen.count > POPULAR_FACTOR * GRAPH_CAPACITY(selection->store->m, 0));
 }
 
 /* Returns true if an element is much shorter than the neighbors that have just been selected. */

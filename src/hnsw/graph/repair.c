@@ -26,6 +26,8 @@
  */
 #include "postgres.h"
 
+#include <math.h>
+
 #include "hnsw/graph/dead_nodes.h"
 #include "miscadmin.h"
 
@@ -59,6 +61,14 @@
  * the nodes if a random fifth of the rows is deleted.
  */
 #define NEAREST_LOST 3
+/*
+ * A node is enclosed if half of its first ENCLOSING_SAMPLE removed neighbors are ENCLOSED_FACTOR
+ * times nearer than the live nodes that they lead to. If a random 75 to 99 % of the rows are
+ * deleted, hardly any node is, and repairs hide none. Searching for them all through the removed
+ * nodes would make such a VACUUM take 1.5 to 3 times as long.
+ */
+#define ENCLOSING_SAMPLE 4
+#define ENCLOSED_FACTOR 4
 
 GraphRepair *
 graph_repair_create(GraphStore *store, const DeadNodes *removed)
@@ -129,16 +139,60 @@ repair_collect(GraphRepair *repair, NodeId node, int layer, const NodeId *list, 
 	return nlinked > 0;
 }
 
+bool
+graph_keeps_few(const GraphRepair *repair, const NodeId *list, int n)
+{
+	int nkept = 0;
+
+	for (int i = 0; i < n; i++)
+		nkept += !node_set_has(&repair->removed->dead, list[i]);
+	return nkept <= (repair->store->metric->wide ? FEW_KEPT_WIDE : FEW_KEPT) * n;
+}
+
 /* Returns true if searches may miss a node whose n neighbors repair_collect() has just examined. */
 static bool
 repair_needs_search(const GraphRepair *repair, const NodeId *list, int n, int capacity)
 {
-	double few_kept = repair->store->metric->wide ? FEW_KEPT_WIDE : FEW_KEPT;
 	int nlost = 0;
 
 	while (nlost < n && node_set_has(&repair->removed->dead, list[nlost]))
 		nlost++;
-	return repair->nnodes < capacity / 2 || repair->nkept <= few_kept * n || nlost >= NEAREST_LOST;
+	return repair->nnodes < capacity / 2 || graph_keeps_few(repair, list, n) ||
+		   nlost >= NEAREST_LOST;
+}
+
+/* Returns how much farther from a query a node is than `own`; INFINITY if it does not exist. */
+static float
+distance_beyond(GraphStore *store, const CodeQuery *query, NodeId node, float own)
+{
+	Candidate found;
+
+	store->fetch(store, &node, 1);
+	return store->visit(store, query, 0, &node, 1, &found) > 0 ? fabsf(found.dist - own) : INFINITY;
+}
+
+bool
+graph_is_enclosed(GraphRepair *repair, GraphProbe *probe, NodeId node)
+{
+	GraphStore *store = repair->store;
+	NodeId list[GRAPH_MAX_LINKS];
+	int n = store->neighbors(store, node, 0, GENERATION_ANY, list);
+	int nnear = 0;
+	Candidate own;
+	float far;
+
+	if (!graph_keeps_few(repair, list, n) || !repair_collect(repair, node, 0, list, n) ||
+		!graph_probe_node(probe, node, 0) ||
+		store->visit(store, probe->query.by_code, 0, &node, 1, &own) == 0)
+		return false;
+	if (repair->nnodes < store->m)
+		return true;
+	far = distance_beyond(store, probe->query.by_code, repair->nodes[repair->nnodes - 1], own.dist);
+	for (int i = 0; i < Min(repair->ndead, ENCLOSING_SAMPLE); i++)
+		nnear += ENCLOSED_FACTOR *
+					 distance_beyond(store, probe->query.by_code, repair->dead[i], own.dist) <
+				 far;
+	return 2 * nnear >= ENCLOSING_SAMPLE;
 }
 
 bool

@@ -1,7 +1,10 @@
 /*
  * repair_links.c: removes all links to dead nodes, and reconnects what these nodes connected.
  *
- * First waits until all inserts that may have seen the dead nodes alive have ended. Then reads all
+ * First connects the enclosed elements (graph_is_enclosed()), to which only dead nodes lead. So
+ * searches find them throughout, and also if this run is canceled.
+ *
+ * Then waits until all inserts that may have seen the dead nodes alive have ended. Then reads all
  * node pages, including those added since the run started, and gives each live node that links to a
  * dead one a new list of neighbors. Then makes sure that each entry point is a live node on the
  * highest layer of its graph. Afterwards no live node links to a dead one, and no node is on a
@@ -31,6 +34,13 @@
 #include "miscadmin.h"
 #include "utils/hsearch.h"
 #include "hnsw/hnsw_vacuum.h"
+
+/*
+ * A search for an enclosed element has to visit all dead nodes around it. But if all rows have many
+ * dead versions, it would also visit those of ef_construction other rows. So these searches
+ * together visit at most this multiple of the dead nodes, and of the nodes of ordinary searches.
+ */
+#define VISITS_FACTOR 2
 
 /* The state of graph_vacuum_repair(). */
 typedef struct Repairer
@@ -245,6 +255,66 @@ enter_graph(GraphVacuum *vacuum, NodeId node)
 	return layer;
 }
 
+/*
+ * Finds the elements that may be enclosed, usually without reading a page: the live neighbors of
+ * dead elements that lie among other dead ones. Returns the number of these dead elements.
+ */
+static int64
+find_near_dead(Repairer *repairer, NodeSet *found)
+{
+	GraphVacuum *vacuum = repairer->vacuum;
+	int64 ndead = 0;
+	uint64 next = 0;
+	NodeId node;
+
+	while (node_set_next(&vacuum->marked.dead, &next, &node))
+	{
+		NodeId links[GRAPH_MAX_LINKS];
+		int n;
+
+		if ((vacuum->blocks[node_block(vacuum->layout, node)] & BLOCK_KIND) != PAGE_ELEMENT)
+			continue;
+		VACUUM_DELAY_POINT();
+		n = dead_nodes_links(&vacuum->marked, &vacuum->pages->store, node, 0, links);
+		if (!graph_keeps_few(repairer->repair, links, n))
+			continue;
+		ndead++;
+		for (int i = 0; i < n; i++)
+			if (!node_set_has(&vacuum->marked.dead, links[i]))
+				node_set_add(found, links[i]);
+	}
+	return ndead;
+}
+
+/* Links enclosed elements to live ones and from them, before any link to a dead node is removed. */
+static void
+connect_enclosed(Repairer *repairer)
+{
+	GraphVacuum *vacuum = repairer->vacuum;
+	GraphInsert *insert = repairer->insert;
+	int64 own_visits = (int64) VISITS_FACTOR * insert->ef_construction * insert->store->m;
+	int64 budget;
+	NodeSet near_dead;
+	uint64 next = 0;
+	NodeId node;
+
+	node_set_init(&near_dead, vacuum->marked.dead.size);
+	budget = VISITS_FACTOR * find_near_dead(repairer, &near_dead);
+	while (node_set_next(&near_dead, &next, &node))
+	{
+		VACUUM_DELAY_POINT();
+		page_store_read_ahead(vacuum->pages, &near_dead, node_block(vacuum->layout, node));
+		if (enter_graph(vacuum, node) != 0 ||
+			!graph_is_enclosed(repairer->repair, repairer->probe, node))
+			continue;
+		budget += own_visits;
+		insert->options.visit_limit = Max(budget - insert->search->nvisited, own_visits);
+		graph_reconnect(insert, repairer->probe, node, 0);
+	}
+	insert->options.visit_limit = 0;
+	pfree(near_dead.words);
+}
+
 /* TraversalTargets for the live nodes of all layers. `arg` is the GraphVacuum. */
 static int
 live_targets(void *arg, NodeId node, NodeId *targets)
@@ -321,6 +391,7 @@ graph_vacuum_repair(GraphVacuum *vacuum)
 	uint64 next = 0;
 	NodeId node;
 
+	connect_enclosed(&repairer);
 	hash_seq_init(&seq, vacuum->to_repair);
 	while ((graph = hash_seq_search(&seq)) != NULL)
 		if (graph->key != NODE_NONE)
