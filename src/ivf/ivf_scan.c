@@ -25,6 +25,7 @@
 #include "ivf/ivf_search.h"
 #include "quantize/metric.h"
 #include "scan/strategy.h"
+#include "scan/table_rows.h"
 
 /* Without settings, a search begins with AUTO_FACTOR * nleaves^AUTO_EXPONENT leaves. */
 #define AUTO_FACTOR 5.0
@@ -171,17 +172,26 @@ is_gaining(IvfSearch *search)
 	return Min(ngained, leaves->wanted - nearlier) > AUTO_GAIN * leaves->wanted;
 }
 
-/* Returns the number of leaves that the step should read, judging by those that it has read. */
+/*
+ * Returns the number of leaves that the step should read, judging by those that it has read. A beam
+ * width that is set does not limit a search if its filter drops most rows. Those that pass may be
+ * far from the query, and spread over many more leaves.
+ */
 static double
 more_leaves(const IvfSource *ivf, const VectorScan *so, const SearchAim *aim)
 {
 	const IvfLevelSearch *leaves = &ivf->search->leaves;
-	double needed = 0;
+	bool is_inline = so->quals != NULL || so->results.tid_set != NULL;
+	bool may_widen = ivf_leaves_are_automatic(&so->settings) || is_inline ||
+					 (aim->selectivity < 0.5 && (rows_have_conditions(so) || so->nodes.may_drop));
+	double tested = (leaves->npassing + 1.0) / (leaves->nentries + 1.0);
+	double automatic = ivf_default_leaves(ivf->search->meta.nleaves, false);
+	double needed = is_inline ? leaves_for(ivf, so, aim, tested) : 0;
 
-	if (so->quals != NULL || so->results.tid_set != NULL)
-		needed = leaves_for(ivf, so, aim, (leaves->npassing + 1.0) / (leaves->nentries + 1.0));
-	if (leaves->npassing < aim->rank ||
-		(ivf_leaves_are_automatic(&so->settings) && is_gaining(ivf->search)))
+	/* a few leaves cannot show whether rows that are far away are still gaining */
+	if (is_inline && 2 * tested < scan_inline_selectivity(so) && ivf->nleaves < automatic)
+		return automatic * leaves_factor(aim->wanted, scan_inline_selectivity(so));
+	if (leaves->npassing < aim->rank || (may_widen && is_gaining(ivf->search)))
 		needed = Max(needed, 2 * ivf->nleaves);
 	return needed > 1.25 * ivf->nleaves ? Min(needed, 4 * ivf->nleaves) : ivf->nleaves;
 }

@@ -63,6 +63,9 @@ struct Cutoff
 	 * that may raise an error. NULL if there are none.
 	 */
 	ExprState *guard;
+	/* the filter without the thresholds, until cutoff_other_conditions() has prepared it */
+	List *others;
+	ExprState *others_state;
 };
 
 /*
@@ -162,6 +165,7 @@ cutoff_find(PlanState *node, const OpExpr *ordering, Oid index)
 	MemoryContext old = MemoryContextSwitchTo(node->state->es_query_cxt);
 	Cutoff *cutoff = NULL;
 	List *clauses = NIL;
+	List *others = NIL;
 	int last = 0;
 	int last_failing = -1;
 	ListCell *cell;
@@ -172,7 +176,10 @@ cutoff_find(PlanState *node, const OpExpr *ordering, Oid index)
 		int position = foreach_current_index(cell);
 
 		if (clause == NULL)
+		{
+			others = lappend(others, lfirst(cell));
 			continue;
+		}
 		if (clause_may_fail(clause, node))
 		{
 			if (position > 0 && has_changing_hash(node))
@@ -188,8 +195,12 @@ cutoff_find(PlanState *node, const OpExpr *ordering, Oid index)
 		List *guard = list_truncate(list_copy(node->plan->qual), hides_rows ? last : last_failing);
 
 		cutoff = palloc(sizeof(Cutoff));
-		*cutoff = (Cutoff){node, hides_rows ? list_make1(llast(clauses)) : clauses, hides_rows,
-						   last_failing >= 0, ExecInitQual(guard, node)};
+		*cutoff = (Cutoff){node,
+						   hides_rows ? list_make1(llast(clauses)) : clauses,
+						   hides_rows,
+						   last_failing >= 0,
+						   ExecInitQual(guard, node),
+						   others};
 	}
 	MemoryContextSwitchTo(old);
 	return cutoff;
@@ -200,6 +211,20 @@ cutoff_guard(const Cutoff *cutoff, bool is_computed, ExprState **guard)
 {
 	*guard = cutoff->guard;
 	return cutoff->hides_rows || (cutoff->may_fail && !is_computed);
+}
+
+ExprState *
+cutoff_other_conditions(Cutoff *cutoff)
+{
+	MemoryContext old = MemoryContextSwitchTo(cutoff->node->state->es_query_cxt);
+	Node *others = (Node *) cutoff->others;
+
+	if (others != NULL && !cutoff->hides_rows && expr_is_built_in(others) &&
+		!expr_has_param(others, PARAM_EXEC))
+		cutoff->others_state = ExecInitQual(cutoff->others, cutoff->node);
+	cutoff->others = NIL;
+	MemoryContextSwitchTo(old);
+	return cutoff->others_state;
 }
 
 static Datum

@@ -31,6 +31,13 @@ extern Cutoff *cutoff_find(PlanState *node, const OpExpr *ordering, Oid index);
 extern bool cutoff_guard(const Cutoff *cutoff, bool is_computed, ExprState **guard);
 
 /*
+ * Returns the conditions of the filter that do not limit the distance, if they may be evaluated for
+ * rows beyond that limit: no rows are hidden, and they run neither user code nor a subquery.
+ * Otherwise returns NULL. They may raise errors for such rows, which the caller has to catch.
+ */
+extern ExprState *cutoff_other_conditions(Cutoff *cutoff);
+
+/*
  * Returns the greatest distance from `query`, the vector that the scan searches for, at which a row
  * can pass the filter. The unit is the distance operator's. Returns INFINITY if there is no limit,
  * and -INFINITY if no row passes. Evaluates the expressions that the distance is compared with,

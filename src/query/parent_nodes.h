@@ -61,7 +61,7 @@ typedef struct ScanReport
 	double work;  /* cost of finding the `nrows` rows, in visits of graph nodes */
 	/* Cost of searching the index for the next batch of rows; 0 in the middle of a batch. */
 	double next_step;
-	bool has_cutoff; /* a threshold on the distance may end the scan at any time */
+	bool may_end_soon; /* a threshold on the distance may end the scan at any time */
 } ScanReport;
 
 /*

@@ -47,10 +47,10 @@ typedef struct RowFilter
 } RowFilter;
 
 /*
- * Returns the CPU cost of evaluating a plan node's filter for one row, in visited graph nodes
+ * Returns the CPU cost of evaluating a filter's conditions for one row, in visited graph nodes
  * (strategy.h). Buffers that the filter reads, for example in subqueries, are not included.
  */
-extern double filter_cost_of_row(const PlanState *node);
+extern double filter_cost_of_row(List *conditions);
 
 /* Sets the filter of a scan, before its first row. The scan returns only rows that pass it. */
 extern void scan_set_filter(IndexScanDesc scan, RowFilter *filter);

@@ -189,7 +189,7 @@ scan_start(VectorScan *so)
 	};
 	queue_init(&so->queue, so->scan_cxt, so->methods->read_bounds, so);
 	output_init(&so->output, so->scan_cxt, scan_memory(so));
-	so->cutoff_dist = NAN;
+	so->cutoff_progress = (CutoffProgress){.limit = NAN};
 	so->is_stopped = false;
 	so->join = (ScanJoin){0};
 	so->exact.target = so->unordered.target = PG_UINT64_MAX;
@@ -337,24 +337,6 @@ take_result(VectorScan *so)
 }
 
 /*
- * Returns true if the nearest result, and so every later one, is too far to pass a condition such
- * as "distance < 0.5".
- */
-static bool
-is_beyond_cutoff(VectorScan *so, const ScanResult *nearest)
-{
-	if (!rows_may_use_cutoff(so, &nearest->heap_tid))
-		return false;
-	/*
-	 * The expression that the distance is compared with may raise an error. So evaluate it only
-	 * once there is a row to test, as the executor does.
-	 */
-	if (isnan(so->cutoff_dist))
-		so->cutoff_dist = scan_cutoff_dist(so);
-	return nearest->dist > so->cutoff_dist;
-}
-
-/*
  * Finishes a scan by reading the whole table; see rows_sort_table() for the arguments. Below a
  * score node it only makes that node run its exact plan, which reads the table anyway.
  */
@@ -428,7 +410,7 @@ next_row(VectorScan *so, const ItemPointerData **tid)
 		}
 		else if (finish_by_table(so, nearest))
 			return FIND_NONE;
-		else if (so->cutoff == NULL || !so->query.given || !is_beyond_cutoff(so, nearest))
+		else if (so->cutoff == NULL || !so->query.given || !scan_is_beyond_cutoff(so, nearest))
 			take_result(so);
 		else
 		{

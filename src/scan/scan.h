@@ -218,6 +218,16 @@ typedef struct ScanJoin
 	double nunread; /* rows that the joins dropped before their vectors were read */
 } ScanJoin;
 
+/* A scan's distance from its cutoff. Written by margins.c. */
+typedef struct CutoffProgress
+{
+	double limit; /* no row beyond this distance passes; NAN until it is evaluated */
+	/* the last checkpoint: the rows that the scan had examined, and the distance of the next one */
+	int64 examined;
+	double dist;
+	bool is_near; /* at that checkpoint, the limit was expected to end the scan soon */
+} CutoffProgress;
+
 typedef struct TableReader TableReader;
 
 /* The state of an ordered scan of an hnsw or ivfflat index (IndexScanDesc.opaque). */
@@ -231,10 +241,10 @@ struct VectorScan
 	MemoryContext scan_cxt; /* reset by a rescan */
 	ScanSettings settings;
 	ScanQuery query;
-	ScanNodes nodes;    /* the scan's plan node, and the nodes above it that read its rows */
-	Cutoff *cutoff;     /* conditions such as "distance < 0.5", which end the scan; or NULL */
-	double cutoff_dist; /* no row beyond this passes `cutoff`; NAN until it is evaluated */
-	/* the search is over: all remaining rows are beyond cutoff_dist, or already in `output` */
+	ScanNodes nodes; /* the scan's plan node, and the nodes above it that read its rows */
+	Cutoff *cutoff;  /* conditions such as "distance < 0.5", which end the scan; or NULL */
+	CutoffProgress cutoff_progress;
+	/* the search is over: all remaining rows are beyond the cutoff, or already in `output` */
 	bool is_stopped;
 	IncludedQuals *quals; /* conditions on included columns, or NULL */
 	/* collects the TIDs of the rows that pass the filter; NULL if that is impossible */
@@ -397,10 +407,15 @@ extern double scan_observed_selectivity(const VectorScan *so, bool optimistic);
 /* margins.c */
 
 /*
- * Returns the greatest distance, in the units of ScanResult.dist, at which a row may pass
- * so->cutoff; INFINITY if any distance may. Evaluates the thresholds, which may raise errors.
+ * Returns true if the nearest result, and so every later one, is too far to pass so->cutoff.
+ * Evaluates the thresholds, which may raise errors.
  */
-extern double scan_cutoff_dist(VectorScan *so);
+extern bool scan_is_beyond_cutoff(VectorScan *so, const ScanResult *nearest);
+/*
+ * Returns true if a cutoff may end the scan before its next step is used up, so that work for later
+ * rows may be wasted. A cutoff that is far from the rows seen so far does not count.
+ */
+extern bool scan_may_end_soon(const VectorScan *so);
 
 /*
  * Returns `lower` less a safety margin, as a lower bound of a row's distance for a lazy scan

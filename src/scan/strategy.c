@@ -48,14 +48,13 @@ typedef struct SearchCost
 } SearchCost;
 
 /*
- * Returns the cost of a candidate that fails the post-filter. It is higher with a threshold on the
- * distance or with joins, because the candidate is then re-ranked before it is tested.
+ * Returns the cost of a candidate that fails the post-filter. It is higher with joins, because the
+ * candidate is then re-ranked before it is tested.
  */
 static double
 cost_of_test(const VectorScan *so)
 {
-	return (so->cutoff != NULL || so->nodes.join != NULL ? COST_OF_FETCHED_ROW
-														 : COST_OF_TESTED_ROW) +
+	return (so->nodes.join != NULL ? COST_OF_FETCHED_ROW : COST_OF_TESTED_ROW) +
 		   rows_filter_cost(so);
 }
 
@@ -177,6 +176,25 @@ btree_rows_to_read(const VectorScan *so)
 	return Max(least, TOLERANCE * useful);
 }
 
+/* Returns true if the search of a graph has cost as much as a full index scan. */
+static bool
+full_scan_is_due(const VectorScan *so)
+{
+	return !so->search->finds_all && so->counters.nodes >= so->methods->cost_of_all(so, so->nrows);
+}
+
+/* Returns the cost of collecting a TID set of `rows` rows by a bitmap scan or a sequential scan. */
+static double
+cost_of_whole_tid_set(const VectorScan *so, double rows)
+{
+	const RowFilter *filter = so->filter;
+
+	if (filter->origin == TIDS_FROM_TABLE)
+		return filter->collect_cost +
+			   rows_collect_cost(so) * Max(so->desc->heapRelation->rd_rel->reltuples, so->nrows);
+	return Max(rows * COST_OF_BITMAP_ROW, filter->collect_cost * Min(rows / filter->expected, 1));
+}
+
 /*
  * Returns true if it pays to collect the TIDs of all rows that pass the filter by a bitmap scan or
  * a sequential scan. Unlike a btree scan, these cannot stop halfway if there are too many. Sets
@@ -185,19 +203,14 @@ btree_rows_to_read(const VectorScan *so)
 static bool
 whole_tid_set_pays(const VectorScan *so, double *collect)
 {
-	const RowFilter *filter = so->filter;
-	bool by_table = filter->origin == TIDS_FROM_TABLE;
+	bool by_table = so->filter->origin == TIDS_FROM_TABLE;
 	/* before the first search no row has been tested, so assume the worst case: all rows pass */
 	double selectivity = so->source == NULL ? 1 : scan_observed_selectivity(so, by_table);
 	double rows = selectivity * so->nrows;
 	SearchCost cost = cost_to_search(so, selectivity);
 	double prefilter = so->methods->cost_of_all(so, rows);
 
-	*collect = by_table ? filter->collect_cost +
-							  rows_filter_cost(so) *
-								  Max(so->desc->heapRelation->rd_rel->reltuples, so->nrows)
-						: Max(rows * COST_OF_BITMAP_ROW,
-							  filter->collect_cost * Min(rows / filter->expected, 1));
+	*collect = cost_of_whole_tid_set(so, rows);
 	/*
 	 * Do not read the table if at least half of the rejected rows were rejected above the scan, as
 	 * by joins. The TID set would reflect only the scan's filter, and still contain them.
@@ -207,10 +220,11 @@ whole_tid_set_pays(const VectorScan *so, double *collect)
 	if (so->source == NULL)
 		return *collect < cost.search;
 	/*
-	 * A condition such as "distance < 0.5" may end the search at any time. So compare with what the
-	 * search has cost so far, not with a forecast.
+	 * If a condition such as "distance < 0.5" may end the search at any time, compare with what the
+	 * search has cost so far, not with a forecast. But if several steps have not reached it, use
+	 * the last chance before a full index scan.
 	 */
-	if (so->cutoff != NULL)
+	if (scan_may_end_soon(so) && !(so->counters.rounds > 1 && full_scan_is_due(so)))
 		return *collect + prefilter < cost_so_far(so);
 	return *collect + Min(prefilter, cost.search) < Max(cost.search + cost.tests, cost_so_far(so));
 }
@@ -258,7 +272,7 @@ scan_ask_join(VectorScan *so, double next_step)
 										  cost_of_table_vector(so);
 	tid_set = join->report(join,
 						   (ScanReport){so->join.nrows - before.nrows, so->join.work - before.work,
-										next_step, so->cutoff != NULL},
+										next_step, scan_may_end_soon(so)},
 						   &so->table_pages);
 	if (tid_set == NULL || !rows_may_read_table(so) ||
 		(so->results.tid_set != NULL && so->results.tid_set->nrows <= tid_set->nrows))
@@ -305,17 +319,22 @@ collect_tid_set(VectorScan *so)
 
 /*
  * Returns true if a pre-filter should replace the search, because that is exhausted, has already
- * cost far more, or is expected to cost more.
+ * cost far more, or is expected to cost more. A pre-filter misses no row, so it also wins if it
+ * adds little to the cost of having read the table.
  */
 static bool
 prefilter_is_cheaper(const VectorScan *so)
 {
 	double prefilter = scan_prefilter_cost(so);
+	double spent = (double) so->counters.nodes * so->search->node_cost;
+	double search;
 
-	return !isinf(prefilter) &&
-		   (so->search->ended ||
-			TOLERANCE * prefilter < (double) so->counters.nodes * so->search->node_cost ||
-			prefilter < cost_to_search(so, scan_observed_selectivity(so, false)).search);
+	if (isinf(prefilter))
+		return false;
+	search = cost_to_search(so, scan_observed_selectivity(so, false)).search;
+	if (so->filter != NULL && so->filter->origin == TIDS_FROM_TABLE && so->filter->is_complete)
+		search += cost_so_far(so) + cost_of_whole_tid_set(so, 0);
+	return so->search->ended || TOLERANCE * prefilter < spent || prefilter < search;
 }
 
 /*
@@ -333,7 +352,7 @@ narrow_tid_set(VectorScan *so)
 	TidSet *passing;
 
 	if (so->filter->origin == TIDS_FROM_TABLE || so->nodes.node->qual == NULL ||
-		!rows_test_whole_filter(so) || so->cutoff != NULL || rows < MIN_ROWS_TO_NARROW * wanted)
+		!rows_test_whole_filter(so) || scan_may_end_soon(so) || rows < MIN_ROWS_TO_NARROW * wanted)
 		return;
 	cost = cost_to_search(so, scan_observed_selectivity(so, false));
 	if (!prefilter_is_cheaper(so) && cost_so_far(so) + cost.search + cost.tests <
@@ -355,7 +374,7 @@ scan_table_is_cheaper(const VectorScan *so)
 	if (so->search->finds_all && so->source == so->search &&
 		!results_fit(so, (double) (so->results.ntaken + so->results.nrejected)))
 		return true;
-	return so->nodes.join == NULL && so->cutoff == NULL &&
+	return so->nodes.join == NULL && !scan_may_end_soon(so) &&
 		   dropped * COST_OF_FETCHED_ROW >
 			   table->relpages * COST_OF_TABLE_PAGE +
 				   Max(table->reltuples, so->nrows) * cost_of_table_vector(so);
@@ -408,7 +427,7 @@ choose_source(VectorScan *so)
 	 * a full index scan. Unlike the pre-filter above, this also works if the TIDs of the rows that
 	 * pass are unknown, for example because it is joins that drop the rows.
 	 */
-	if (so->search->ended || so->counters.nodes >= so->methods->cost_of_all(so, so->nrows))
+	if (so->search->ended || full_scan_is_due(so))
 		return &so->exact;
 	return so->search;
 }

@@ -46,6 +46,13 @@
  */
 #define MAX_ESTIMATE_WEIGHT 30
 
+/*
+ * Rows are tested before they are re-ranked if at most this fraction of them passes. With rerank =
+ * index and 20,000 rows of minilm-384, a search then reads 357 pages instead of 453 if 10 % pass.
+ * If 80 % pass, it would read 84 instead of 75.
+ */
+#define TEST_FIRST_SELECTIVITY 0.6
+
 /* Number of rows that a query is expected to read if it has no LIMIT, or the LIMIT is not known. */
 #define EXPECTED_LIMIT 10
 

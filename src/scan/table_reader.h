@@ -15,7 +15,10 @@ struct TableReader
 	TupleTableSlot *slot; /* the row of the table that is being examined */
 	/* the filter is not volatile, so the scan may evaluate it before the executor does */
 	bool tests_filter;
-	Buffer map_buffer;         /* pinned page of the visibility map */
+	/* the plan node's filter; while a TID set is collected, it may lack the cutoff */
+	ExprState *filter;
+	int64 nreranked;   /* rows from the index that a scan with a cutoff has read to re-rank them */
+	Buffer map_buffer; /* pinned page of the visibility map */
 	ExprContext *node_context; /* for conditions of the plan node; NULL until it is needed */
 	/* next TID of so->results.tid_set to return, if a NULL or zero query vector allows any order */
 	TidCursor unordered;
@@ -87,12 +90,14 @@ extern bool rows_fetch(VectorScan *so, RowPlace place, const ItemPointerData *ti
  * 3. The filter, which the planner has sorted by security level. A volatile filter is left to the
  *    executor. The planner makes sure that step 4 then runs no user code.
  * 4. If `dist` is not NULL, the index's expression for the vector.
- *
- * There is one exception. A scan with a cutoff needs the distances of failing rows, too, to know
- * when to end. For a row from the index, it runs only step 4 if that has no user code, and the
- * caller tests the row later. This is safe because the expression raised no error when the row was
- * indexed.
  */
 extern RowVerdict rows_examine(VectorScan *so, RowOrigin origin, double *dist);
+
+/*
+ * Runs only step 4 of rows_examine(), for a row from the index, and sets *verdict. The caller has
+ * to test the row later. This is safe because the expression raised no error when the row was
+ * indexed. Returns false instead if the expression has user code.
+ */
+extern bool rows_measure_untested(VectorScan *so, RowVerdict *verdict, double *dist);
 
 #endif /* HNSWC_TABLE_READER_H */

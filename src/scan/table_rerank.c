@@ -10,6 +10,7 @@
 #include "compat.h"
 #include "executor/executor.h"
 #include "scan/executor_internals.h"
+#include "scan/strategy.h"
 #include "scan/table_reader.h"
 #include "type/toast_cache.h"
 
@@ -21,6 +22,13 @@
  * allows for passing rows that are clustered at the start of the table.
  */
 #define EARLY_FRACTION 0.2
+
+/*
+ * A scan with a cutoff has to end even if no row passes the filter, so rows get their distances
+ * before they are tested. While the cutoff is far and most rows fail in the table, only one in
+ * this number does. If 2 % of imagenet-1280 pass, that saves 40 % of the time.
+ */
+#define MEASURE_INTERVAL 8
 
 /* A batch of rows whose vectors rows_end_batch() will read from the TOAST table together. */
 typedef struct ToastedRows
@@ -99,7 +107,7 @@ rows_end_batch(VectorScan *so)
 		if (isnan(dist))
 			continue;
 		result = results_add(&so->results, row->element, dist, &row->heap_tid, NODE_NONE);
-		result->is_tested = so->cutoff == NULL;
+		result->is_tested = row->is_tested;
 		result->nrejected = row->nrejected;
 		nadded++;
 	}
@@ -133,6 +141,15 @@ rows_drop_prechecked(VectorScan *so)
 	so->counters.examined++;
 }
 
+/* Returns true if the next row from the index needs its distance, even if it fails the filter. */
+static bool
+cutoff_needs_distance(VectorScan *so)
+{
+	return so->cutoff != NULL && (scan_may_end_soon(so) || so->results.tid_set != NULL ||
+								  so->table->nreranked++ % MEASURE_INTERVAL == 0 ||
+								  scan_observed_selectivity(so, false) >= TEST_FIRST_SELECTIVITY);
+}
+
 /*
  * Fetches and tests a row, and adds it to so->results with its exact distance. Returns false if it
  * was not added: it is invisible, fails the filter, or has a toasted vector that is left to
@@ -144,6 +161,7 @@ rerank_row(VectorScan *so, RowOrigin origin, NodeId element, RowPlace place,
 {
 	RowVerdict verdict;
 	double dist;
+	bool is_tested;
 
 	/* rows with equal vectors may share an index entry, but only some may pass the filter */
 	if (results_exclude(&so->results, tid))
@@ -151,13 +169,17 @@ rerank_row(VectorScan *so, RowOrigin origin, NodeId element, RowPlace place,
 	so->counters.table_rows++;
 	if (!rows_fetch(so, place, tid))
 		return false;
-	verdict = rows_examine(so, origin, &dist);
+	is_tested = origin != FROM_INDEX || !cutoff_needs_distance(so) ||
+				!rows_measure_untested(so, &verdict, &dist);
+	if (is_tested)
+		verdict = rows_examine(so, origin, &dist);
 	ExecClearTuple(so->table->slot);
 	if (verdict == ROW_PASSES)
-		results_add(&so->results, element, dist, tid, NODE_NONE)->is_tested = so->cutoff == NULL;
+		results_add(&so->results, element, dist, tid, NODE_NONE)->is_tested = is_tested;
 	else if (verdict == ROW_IS_TOASTED)
 		add_toasted(so, (ScanResult){.element = element,
 									 .heap_tid = *tid,
+									 .is_tested = is_tested,
 									 .nrejected = (uint32) so->results.nrejected});
 	else if (verdict == ROW_FAILS_CONDITIONS || verdict == ROW_FAILS_FILTER)
 	{

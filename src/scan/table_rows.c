@@ -46,6 +46,7 @@ rows_open(VectorScan *so)
 	so->table->slot = table_slot_create(heap, NULL);
 	so->table->tests_filter =
 		so->nodes.node != NULL && !(so->nodes.marks & LEFT_OUT_VOLATILE_FILTER);
+	so->table->filter = so->nodes.node != NULL ? so->nodes.node->qual : NULL;
 	page_reader_init_table(&so->table_pages, heap, &so->state->heap_cache, so->state->cxt);
 }
 
@@ -194,7 +195,7 @@ static bool
 filter_accepts(VectorScan *so)
 {
 	double before = cost_of_buffers();
-	bool passes = node_accepts(so, so->nodes.node->qual);
+	bool passes = node_accepts(so, so->table->filter);
 
 	if (so->table->ntests++ > 0)
 		so->table->buffer_cost += cost_of_buffers() - before;
@@ -202,11 +203,11 @@ filter_accepts(VectorScan *so)
 }
 
 double
-filter_cost_of_row(const PlanState *node)
+filter_cost_of_row(List *conditions)
 {
 	QualCost cost;
 
-	cost_qual_eval(&cost, node->plan->qual, NULL);
+	cost_qual_eval(&cost, conditions, NULL);
 	return COST_OF_TABLE_ROW *
 		   Min(Max(cost.per_tuple / Max(cpu_operator_cost, DBL_MIN), 1), MAX_FILTER_OPERATORS);
 }
@@ -219,7 +220,7 @@ rows_filter_cost(const VectorScan *so)
 	if (so->nodes.node == NULL || so->nodes.node->qual == NULL)
 		return COST_OF_TABLE_ROW;
 	if (table->test_cost == 0)
-		table->test_cost = filter_cost_of_row(so->nodes.node);
+		table->test_cost = filter_cost_of_row(so->nodes.node->plan->qual);
 	return table->test_cost + table->buffer_cost / Max(table->ntests, 1);
 }
 
@@ -258,8 +259,6 @@ rows_examine(VectorScan *so, RowOrigin origin, double *dist)
 	needs_protection = dist != NULL && table->element_has_user_code;
 	/* the planner makes no plan that would run a volatile filter twice: path_may_read_rows() */
 	Assert(table->tests_filter || !needs_protection);
-	if (origin == FROM_INDEX && dist != NULL && !needs_protection && so->cutoff != NULL)
-		return compute_distance(so, origin, dist);
 	if (origin != FROM_INDEX && !predicate_accepts(so))
 		return ROW_FAILS_PREDICATE;
 	if (!node_accepts(so, open_conditions(so, origin)))
@@ -267,6 +266,17 @@ rows_examine(VectorScan *so, RowOrigin origin, double *dist)
 	if ((table->tests_filter || needs_protection) && !filter_accepts(so))
 		return ROW_FAILS_FILTER;
 	return dist != NULL ? compute_distance(so, origin, dist) : ROW_PASSES;
+}
+
+bool
+rows_measure_untested(VectorScan *so, RowVerdict *verdict, double *dist)
+{
+	Assert(!TTS_EMPTY(so->table->slot) && !page_lock_is_held());
+	prepare_expressions(so);
+	if (so->table->element_has_user_code)
+		return false;
+	*verdict = compute_distance(so, FROM_INDEX, dist);
+	return true;
 }
 
 /* Looks for a row's visible version. Sets *all_dead if no transaction can see any version. */
@@ -366,7 +376,7 @@ rows_may_use_cutoff(VectorScan *so, const ItemPointerData *tid)
 	RowVerdict verdict;
 	bool may;
 
-	if (!cutoff_guard(so->cutoff, !isnan(so->cutoff_dist), &guard))
+	if (!cutoff_guard(so->cutoff, !isnan(so->cutoff_progress.limit), &guard))
 		return true;
 	if (!ItemPointerIsValid(tid) || results_exclude(&so->results, tid) ||
 		!rows_fetch(so, (RowPlace){NODE_NONE}, tid))

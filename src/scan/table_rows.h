@@ -132,5 +132,7 @@ extern void rows_add_unindexed(VectorScan *so, int kinds);
  * volatile functions.
  */
 extern RowFilter *rows_create_filter(VectorScan *so);
+/* Returns the cost (strategy.h) of each row of the table that this RowFilter tests. */
+extern double rows_collect_cost(const VectorScan *so);
 
 #endif /* HNSWC_TABLE_ROWS_H */

@@ -7,10 +7,13 @@
 #include <float.h>
 #include <math.h>
 
+#include "access/xact.h"
+#include "access/xlog.h"
 #include "compat.h"
 #include "index/column/definition.h"
 #include "query/expression.h"
 #include "query/left_out.h"
+#include "query/subtransaction.h"
 #include "scan/executor_internals.h"
 #include "scan/strategy.h"
 #include "scan/table_reader.h"
@@ -150,20 +153,75 @@ rows_add_unindexed(VectorScan *so, int kinds)
 			add_if_unindexed(so, &tid, kinds);
 }
 
-/*
- * RowFilter.collect for a plain index scan: adds the TIDs of all rows that pass the filter to
- * filter->rows, by a sequential scan. Does not pause after `most` TIDs.
- */
-static void
-collect_passing_rows(RowFilter *filter, IndexScanDesc desc, double most)
+/* Adds the TIDs of all rows that pass so->table->filter to so->filter->rows. */
+static pg_noinline void
+add_passing_rows(VectorScan *so)
 {
 	PassingCursor cursor = {0};
 	ItemPointerData tid;
 	RowVerdict verdict;
 
-	while (next_passing_row(desc->opaque, &cursor, &tid, &verdict, NULL))
-		tidset_add(filter->rows, &tid);
+	while (next_passing_row(so, &cursor, &tid, &verdict, NULL))
+		tidset_add(so->filter->rows, &tid);
+}
+
+/*
+ * Returns the filter without its cutoff, which would read each row's vector; NULL if the whole
+ * filter has to be used. The other conditions may fail on a row that the cutoff hides from them, so
+ * they need a subtransaction. In that, a conflict with recovery would end the session.
+ */
+static ExprState *
+filter_without_cutoff(const VectorScan *so)
+{
+	return so->cutoff != NULL && !IsInParallelMode() && !RecoveryInProgress()
+			   ? cutoff_other_conditions(so->cutoff)
+			   : NULL;
+}
+
+/* Runs add_passing_rows() with filter_without_cutoff(), in a subtransaction. `arg` is the scan. */
+static void
+add_rows_at_any_distance(void *arg)
+{
+	VectorScan *so = arg;
+
+	so->table->filter = filter_without_cutoff(so);
+	PG_TRY();
+	{
+		add_passing_rows(so);
+	}
+	PG_FINALLY();
+	{
+		/* the slot must not keep a pin that the rollback after an error releases */
+		ExecClearTuple(so->table->slot);
+		so->table->filter = so->nodes.node->qual;
+	}
+	PG_END_TRY();
+}
+
+/*
+ * RowFilter.collect for a plain index scan: adds the TIDs of all rows that pass the filter to
+ * filter->rows, by a sequential scan. They may include rows beyond a cutoff. Does not pause after
+ * `most` TIDs.
+ */
+static void
+collect_passing_rows(RowFilter *filter, IndexScanDesc desc, double most)
+{
+	VectorScan *so = desc->opaque;
+
+	if (filter_without_cutoff(so) == NULL || !subtransaction_try(add_rows_at_any_distance, so))
+	{
+		tidset_clear(filter->rows);
+		add_passing_rows(so);
+	}
 	filter->is_complete = true;
+}
+
+double
+rows_collect_cost(const VectorScan *so)
+{
+	const ExprState *filter = filter_without_cutoff(so);
+
+	return filter != NULL ? filter_cost_of_row((List *) filter->expr) : rows_filter_cost(so);
 }
 
 RowFilter *

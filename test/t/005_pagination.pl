@@ -104,7 +104,7 @@ $node->safe_psql(
 
 my $settings = 'SET enable_seqscan = off; SET enable_sort = off; SET enable_hashjoin = off;
 		SET enable_mergejoin = off;
-	SET enable_bitmapscan = off;';
+	SET hnswc.filtered_scan = off;';
 my $queries = scaled(2); # at most 8
 my @statements = (
 	[ 'plain', 'SELECT id FROM t ORDER BY v <-> $1', 1000 ],

@@ -40,7 +40,7 @@ $node->safe_psql(
 my $pages = $node->safe_psql('postgres', q{SELECT pg_relation_size('docs') / 8192});
 my $by_index = 'SET enable_seqscan = off; SET enable_sort = off; SET enable_hashjoin = off;
 		SET enable_mergejoin = off;
-	SET enable_bitmapscan = off;';
+	SET hnswc.filtered_scan = off;';
 my $exact = 'SET enable_indexscan = off;';
 my $distance = 'v <-> (SELECT q FROM query)';
 

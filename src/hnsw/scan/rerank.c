@@ -16,13 +16,6 @@
 #include "scan/executor_internals.h"
 #include "scan/table_rows.h"
 
-/*
- * Rows are tested before they are re-ranked if at most this fraction of them passes. With rerank =
- * index and 20,000 rows of minilm-384, a search then reads 357 pages instead of 453 if 10 % pass.
- * If 80 % pass, it would read 84 instead of 75.
- */
-#define TEST_FIRST_SELECTIVITY 0.6
-
 /* Returns true if the scan searches the graph of a key. */
 static bool
 is_key_wanted(const VectorScan *so, NodeId key)

@@ -366,9 +366,9 @@ filtered_paths_add(PlannerInfo *root, RelOptInfo *rel)
 	List *bitmaps = NIL;
 	ListCell *cell;
 
-	if (hnsw_filtered_scan == FILTERED_SCAN_OFF || !enable_bitmapscan ||
-		root->query_pathkeys == NIL || rel->baserestrictinfo == NIL ||
-		!bms_is_empty(rel->lateral_relids))
+	/* enable_bitmapscan does not count: frameworks turn it off to get the vector index */
+	if (hnsw_filtered_scan == FILTERED_SCAN_OFF || root->query_pathkeys == NIL ||
+		rel->baserestrictinfo == NIL || !bms_is_empty(rel->lateral_relids))
 		return;
 	foreach (cell, rel->indexlist)
 	{

@@ -120,7 +120,7 @@ take_turn(JoinNode *node, ScanReport report)
 	const CustomScan *plan = (const CustomScan *) node->filter.css.ss.ps.plan;
 	JoinCounts *counts = &node->counts;
 	double passed = counts->npassed + counts->nwaiting;
-	double missing = report.has_cutoff ? 1 : Max(node->limit - passed, 1);
+	double missing = report.may_end_soon ? 1 : Max(node->limit - passed, 1);
 	double weight = Min(1 / node->filter.selectivity, MAX_ESTIMATE_WEIGHT);
 	double work = counts->work + join_cost_of_rows(node->input) - counts->earlier_cost;
 	SearchProgress search = {

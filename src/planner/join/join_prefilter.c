@@ -94,7 +94,7 @@ add_cost_of_rows(PlanState *node, void *total)
 		*(double *) total +=
 			(node->instrument->ntuples + node->instrument->tuplecount +
 			 node->instrument->nfiltered1) *
-			(COST_OF_PLAN_ROW + (node->qual != NULL ? filter_cost_of_row(node) : 0));
+			(COST_OF_PLAN_ROW + (node->qual != NULL ? filter_cost_of_row(node->plan->qual) : 0));
 	return planstate_tree_walker(node, add_cost_of_rows, total);
 }
 
@@ -166,8 +166,8 @@ add_blocking_work(PlanState *node, void *arg)
 		double returned = IsA(node, SeqScanState) ? node->plan->plan_rows : rows;
 
 		work->cost += (reads_whole_table(node->plan) ? 1 : work->selectivity) *
-					  (table->relpages * COST_OF_BUFFER + rows * filter_cost_of_row(node) +
-					   returned * COST_OF_PLAN_ROW);
+					  (table->relpages * COST_OF_BUFFER +
+					   rows * filter_cost_of_row(node->plan->qual) + returned * COST_OF_PLAN_ROW);
 	}
 	return planstate_tree_walker(node, add_blocking_work, work);
 }
