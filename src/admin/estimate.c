@@ -26,6 +26,9 @@
 /* Memory of a build that does not depend on the number of rows. */
 #define BUILD_OVERHEAD_BYTES (4.0 * 1024 * 1024)
 
+/* Maximum bytes in the name of an operator class. Parsing a longer one may take quadratic time. */
+#define MAX_CLASS_NAME 1000
+
 /* Returns the kind of index with this name. Raises an error if there is none. */
 static const IndexKind *
 find_kind(const char *name)
@@ -46,11 +49,17 @@ static const ElementType *
 find_class(const char *am, text *name, Oid function)
 {
 	Oid method = get_am_oid(am, false);
-	List *names = textToQualifiedNameList(name);
-	Oid class = get_opclass_oid(method, names, list_length(names) == 1);
+	List *names;
+	Oid class;
 	const char *fault;
 	const ElementType *type;
 
+	if (VARSIZE_ANY_EXHDR(name) > MAX_CLASS_NAME)
+		ereport(ERROR, (errcode(ERRCODE_NAME_TOO_LONG),
+						errmsg("opclass must have at most %d bytes, not %d", MAX_CLASS_NAME,
+							   (int) VARSIZE_ANY_EXHDR(name))));
+	names = textToQualifiedNameList(name);
+	class = get_opclass_oid(method, names, list_length(names) == 1);
 	if (!OidIsValid(class))
 	{
 		char *schema = get_namespace_name(get_func_namespace(function));

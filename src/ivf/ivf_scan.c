@@ -186,10 +186,11 @@ more_leaves(const IvfSource *ivf, const VectorScan *so, const SearchAim *aim)
 					 (aim->selectivity < 0.5 && (rows_have_conditions(so) || so->nodes.may_drop));
 	double tested = (leaves->npassing + 1.0) / (leaves->nentries + 1.0);
 	double automatic = ivf_default_leaves(ivf->search->meta.nleaves, false);
+	bool is_far = is_inline ? 2 * tested < scan_inline_selectivity(so) : ivf->source.started;
 	double needed = is_inline ? leaves_for(ivf, so, aim, tested) : 0;
 
 	/* a few leaves cannot show whether rows that are far away are still gaining */
-	if (is_inline && 2 * tested < scan_inline_selectivity(so) && ivf->nleaves < automatic)
+	if (may_widen && is_far && ivf->nleaves < automatic)
 		return automatic * leaves_factor(aim->wanted, scan_inline_selectivity(so));
 	if (leaves->npassing < aim->rank || (may_widen && is_gaining(ivf->search)))
 		needed = Max(needed, 2 * ivf->nleaves);

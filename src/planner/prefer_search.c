@@ -293,13 +293,13 @@ charge_lost_search(PlannerInfo *root, RelOptInfo *output)
 	Cost charge = 0;
 	ListCell *cell;
 
-	if (root->query_pathkeys == NIL || root->tuple_fraction <= 0)
+	if (!expr_has_distance((Node *) root->parse->targetList))
 		return;
 	foreach (cell, generic_plan_lost_indexes(root))
 	{
 		IndexOptInfo *info = lfirst_node(IndexOptInfo, cell);
 
-		if (handler_owns_index(info) && !info->predOK && path_first_order(root, info->rel, info))
+		if (handler_owns_index(info) && !info->predOK)
 			charge = Max(charge, create_seqscan_path(root, info->rel, NULL, 0)->total_cost);
 	}
 	charge = Min(charge, cost_without_jit());

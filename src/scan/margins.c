@@ -78,7 +78,7 @@ scan_is_beyond_cutoff(VectorScan *so, const ScanResult *nearest)
 	 * once there is a row to test, as the executor does.
 	 */
 	if (isnan(progress->limit))
-		*progress = (CutoffProgress){cutoff_limit(so), .dist = -INFINITY};
+		progress->limit = cutoff_limit(so);
 	if (so->counters.examined >= 2 * progress->examined)
 	{
 		progress->is_near =
@@ -92,5 +92,5 @@ scan_is_beyond_cutoff(VectorScan *so, const ScanResult *nearest)
 bool
 scan_may_end_soon(const VectorScan *so)
 {
-	return so->cutoff != NULL && (so->source == NULL || so->cutoff_progress.is_near);
+	return so->cutoff != NULL && so->cutoff_progress.is_near;
 }

@@ -189,7 +189,7 @@ scan_start(VectorScan *so)
 	};
 	queue_init(&so->queue, so->scan_cxt, so->methods->read_bounds, so);
 	output_init(&so->output, so->scan_cxt, scan_memory(so));
-	so->cutoff_progress = (CutoffProgress){.limit = NAN};
+	so->cutoff_progress = (CutoffProgress){.limit = NAN, .dist = -INFINITY, .is_near = true};
 	so->is_stopped = false;
 	so->join = (ScanJoin){0};
 	so->exact.target = so->unordered.target = PG_UINT64_MAX;

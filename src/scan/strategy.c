@@ -48,13 +48,14 @@ typedef struct SearchCost
 } SearchCost;
 
 /*
- * Returns the cost of a candidate that fails the post-filter. It is higher with joins, because the
- * candidate is then re-ranked before it is tested.
+ * Returns the cost of a candidate that fails the post-filter. It is higher with a cutoff that is
+ * near or with joins, because the candidate is then re-ranked before it is tested.
  */
 static double
 cost_of_test(const VectorScan *so)
 {
-	return (so->nodes.join != NULL ? COST_OF_FETCHED_ROW : COST_OF_TESTED_ROW) +
+	return (scan_may_end_soon(so) || so->nodes.join != NULL ? COST_OF_FETCHED_ROW
+															: COST_OF_TESTED_ROW) +
 		   rows_filter_cost(so);
 }
 

@@ -15,6 +15,7 @@
 #include "common/shortest_dec.h"
 #include "libpq/pqformat.h"
 #include "mb/pg_wchar.h"
+#include "miscadmin.h"
 #include "port/pg_bswap.h"
 #include "utils/fmgrprotos.h"
 
@@ -242,7 +243,11 @@ dense_array_floats(ArrayType *array, int n, float *x)
 			deconstruct_array(array, NUMERICOID, -1, false, TYPALIGN_INT, &elements, NULL,
 							  &nelements);
 			for (int i = 0; i < n; i++)
+			{
+				/* a number may have thousands of digits, and a sparsevec millions of numbers */
+				CHECK_FOR_INTERRUPTS();
 				x[i] = DatumGetFloat4(DirectFunctionCall1(numeric_float4, elements[i]));
+			}
 			pfree(elements);
 			break;
 		}

@@ -225,6 +225,9 @@ ORDER BY a.v <=> b.v LIMIT 2;
 SELECT b.id, CASE WHEN b.id < 0 THEN bad END FROM item b, (:bad WHERE id = 1) s WHERE :near;
 WITH s AS NOT MATERIALIZED (:bad ORDER BY id LIMIT 1)
 SELECT b.id, (SELECT most FROM s) FROM item b, s WHERE :near;
+SELECT id FROM (SELECT b.id, s.* FROM item b, (SELECT * FROM (:bad) x WHERE most < 1 LIMIT 1) s
+	WHERE :near) outer_query;
+SELECT b.id FROM item b, (:bad ORDER BY id LIMIT 1) s WHERE (true OR bad > 0) AND :near;
 -- a whole row has all its columns
 SELECT b.id, s FROM item b, (TABLE settings ORDER BY id LIMIT 1) s WHERE :near;
 SELECT b.id, s.id FROM item b, (TABLE settings ORDER BY id LIMIT 1) s WHERE :near;

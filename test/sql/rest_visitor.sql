@@ -78,4 +78,5 @@ SELECT hnswc_recall('notes_graph', array_fill('[1,2]'::vector, '{200}'), k => 10
 SELECT hnswc_recall('notes_graph', array_fill(NULL::vector, '{100001}'));
 -- nor time, without a check for interrupts
 SELECT hnswc_estimate(1, 3, options => ARRAY['calibration=40:0.9' || repeat('0', 1000)]);
+SELECT hnswc_estimate(1, 3, repeat('"', 1002));
 ROLLBACK;

@@ -210,7 +210,9 @@ UPDATE t SET owner = CASE WHEN id % 5 > 0 THEN 7 ELSE id END;
 CREATE INDEX t_tenant ON t USING hnsw (v vector_l2_ops) WITH (ef_construction = 32) WHERE owner = 7;
 ANALYZE t;
 SELECT filter, becomes_generic(filter)
-FROM unnest(ARRAY['WHERE owner = $1', 'WHERE id = $1']) filter;
+FROM unnest(ARRAY['WHERE owner = $1', 'WHERE id = $1',
+	$$WHERE owner = $1 ORDER BY (v <-> '[1,1]') + least(greatest(kind, 0), 1) LIMIT 10 --$$])
+	filter;
 
 DROP TABLE t, docs;
 DROP FUNCTION index_of, tenant_plan, steps_of, plans_of, optional, becomes_generic CASCADE;

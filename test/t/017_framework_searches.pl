@@ -95,7 +95,7 @@ foreach my $kind ('hnsw', 'ivfflat')
 	# LangChain sets a narrow beam. Most queries are about other topics than the filter.
 	my $narrow = 'SET ivfflat.probes = 1; SET hnsw.ef_search = 10';
 	my $plain = mean('recall', 'true', $narrow);
-	foreach my $filter ('topic = 5', q{meta ->> 'topic' IN ('5', '6', '7', '8')})
+	foreach my $filter ('topic = 5', 'topic + 0 < 8', q{meta ->> 'topic' IN ('5', '6', '7', '8')})
 	{
 		my $recall = mean('recall', $filter, $narrow);
 		cmp_ok($recall, '>=', $plain - 0.1, "$kind, $filter: recall $recall, without it $plain");

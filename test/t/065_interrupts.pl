@@ -32,6 +32,7 @@ sub milliseconds
 
 my $in_list = q{WHERE id = ANY ((SELECT ids FROM given)::int[]) ORDER BY v <-> '[0]' LIMIT 1};
 my %searches = (
+	'numbers of a sparsevec' => 'SELECT array_fill(0e-16000, ARRAY[50000])::sparsevec',
 	'values of a key column' => "SELECT FROM keyed $in_list",
 	'values of an included column' => "SELECT FROM included $in_list",
 	'vectors of a query' => 'SELECT FROM arrays ORDER BY v <#> (SELECT vectors FROM given) LIMIT 1'

@@ -62,10 +62,10 @@
  */
 #define NEAREST_LOST 3
 /*
- * A node is enclosed if half of its first ENCLOSING_SAMPLE removed neighbors are ENCLOSED_FACTOR
+ * A node is enclosed if, in a sample of its removed neighbors, all but one are ENCLOSED_FACTOR
  * times nearer than the live nodes that they lead to. If a random 75 to 99 % of the rows are
- * deleted, hardly any node is, and repairs hide none. Searching for them all through the removed
- * nodes would make such a VACUUM take 1.5 to 3 times as long.
+ * deleted, or all have a few dead versions, hardly any node is, and repairs hide none. Searching
+ * for them all through the removed nodes would make such a VACUUM take 1.5 to 3 times as long.
  */
 #define ENCLOSING_SAMPLE 4
 #define ENCLOSED_FACTOR 4
@@ -188,11 +188,16 @@ graph_is_enclosed(GraphRepair *repair, GraphProbe *probe, NodeId node)
 	if (repair->nnodes < store->m)
 		return true;
 	far = distance_beyond(store, probe->query.by_code, repair->nodes[repair->nnodes - 1], own.dist);
-	for (int i = 0; i < Min(repair->ndead, ENCLOSING_SAMPLE); i++)
+	for (int i = 0; i < ENCLOSING_SAMPLE; i++)
+	{
+		/* repair->dead begins with the node's own removed neighbors */
+		int at = Min(n - repair->nkept, repair->ndead) * (2 * i + 1) / (2 * ENCLOSING_SAMPLE);
+
 		nnear += ENCLOSED_FACTOR *
-					 distance_beyond(store, probe->query.by_code, repair->dead[i], own.dist) <
+					 distance_beyond(store, probe->query.by_code, repair->dead[at], own.dist) <
 				 far;
-	return 2 * nnear >= ENCLOSING_SAMPLE;
+	}
+	return nnear >= ENCLOSING_SAMPLE - 1;
 }
 
 bool

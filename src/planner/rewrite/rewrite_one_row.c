@@ -276,26 +276,56 @@ find_use(Node *node, void *arg)
 			   : rt_fetch(var->varno, use->query->rtable)->rtekind == RTE_JOIN;
 }
 
-/*
- * Returns true if materializing `subquery`, entry `table` of the query, could raise a new error.
- * PostgreSQL merges a subquery without an aggregate or a LIMIT into the query. It then computes a
- * column that is only returned for the rows of the result, and only if no CASE prevents it.
- */
 static bool
-has_deferred_error(const Query *query, Index table, const Query *subquery)
+may_use(Query *query, Column column)
+{
+	ColumnUse use = {query, column};
+
+	return query_tree_walker(query, find_use, &use, QTW_IGNORE_JOINALIASES);
+}
+
+/* Tree walker that returns true if an expression needs a Column, whatever its other values are. */
+static bool
+find_certain_use(Node *node, void *column)
+{
+	if (node == NULL || IsA(node, BoolExpr) || IsA(node, CaseExpr) || IsA(node, CoalesceExpr))
+		return false;
+	return is_column(node, column) || expression_tree_walker(node, find_certain_use, column);
+}
+
+/* Returns true if a column of a subquery may raise an error, also in the views that it reads. */
+static bool
+column_may_fail(const Query *subquery, Node *expr)
 {
 	ListCell *cell;
 
-	if (subquery->hasAggs || subquery->limitCount != NULL)
-		return false;
+	foreach (cell, pull_var_clause(expr, PVC_RECURSE_AGGREGATES | PVC_RECURSE_WINDOWFUNCS))
+		if (rt_fetch(((Var *) lfirst(cell))->varno, subquery->rtable)->rtekind != RTE_RELATION)
+			return true;
+	return expr_may_fail(expr, NULL);
+}
+
+/*
+ * Returns true if materializing `subquery`, entry `table` of a query, could raise a new error: in a
+ * column that the query uses, but that PostgreSQL might not compute. It computes those in the sort
+ * key and the conditions. It also computes those that the statement returns, unless it merges the
+ * subquery into the query.
+ */
+static bool
+may_add_error(const QueryLevel *level, const Joins *joins, Index table, const Query *subquery)
+{
+	List *computed = lappend(joins_conditions(joins), order_first_key(level->query));
+	ListCell *cell;
+
+	if (level->outer == NULL && (subquery->hasAggs || subquery->limitCount != NULL))
+		computed = lappend(computed, level->query->targetList);
 	foreach (cell, subquery->targetList)
 	{
 		const TargetEntry *entry = lfirst_node(TargetEntry, cell);
-		ColumnUse use = {query, {table, entry->resno}};
+		Column column = {table, entry->resno};
 
-		if (expr_may_fail((Node *) entry->expr, NULL) &&
-			find_use((Node *) query->targetList, &use) && !find_use(order_first_key(query), &use) &&
-			!find_use((Node *) query->jointree, &use))
+		if (!entry->resjunk && column_may_fail(subquery, (Node *) entry->expr) &&
+			may_use(level->query, column) && !find_certain_use((Node *) computed, &column))
 			return true;
 	}
 	return false;
@@ -319,10 +349,9 @@ remove_unused_columns(const OneRow *row)
 	{
 		TargetEntry *entry = lfirst_node(TargetEntry, cell);
 		Node *expr = (Node *) entry->expr;
-		ColumnUse use = {query, {row->table, entry->resno}};
 
 		if (entry->ressortgroupref == 0 && !contain_volatile_functions(expr) &&
-			!query_tree_walker(query, find_use, &use, QTW_IGNORE_JOINALIASES))
+			!may_use(query, (Column){row->table, entry->resno}))
 			entry->expr =
 				(Expr *) makeNullConst(exprType(expr), exprTypmod(expr), exprCollation(expr));
 	}
@@ -346,7 +375,7 @@ find_one_row(const QueryLevel *level, const Joins *joins, Index table, const Bit
 	row->conditions = joins_conditions_on(joins, table, given);
 	if (rte->securityQuals != NIL ||
 		(query != NULL && !cte_is_materialized(cte) &&
-		 ((cte != NULL && cte->cterefcount > 1) || has_deferred_error(level->query, table, query))))
+		 ((cte != NULL && cte->cterefcount > 1) || may_add_error(level, joins, table, query))))
 		return NULL;
 	if (rte->rtekind == RTE_RELATION ? is_one_row(level->query, table, row->conditions)
 		: query != NULL              ? returns_one_row(query, cte_is_materialized(cte))
