@@ -57,7 +57,7 @@ insert_row(Relation index, IndexState *state, const IndexRow *row)
 	if (state->params.nkeys > 0)
 		pages->key = key_make(&pages->reader, &key, true);
 	if (!row->is_unchanged || !graph_insert_duplicate(insert, &probe->query, &element,
-													  graph_default_ef_search(pages->store.size)))
+													  graph_base_ef_search(pages->store.size)))
 		graph_insert(insert, &probe->query, &element, layer);
 	if (insert->is_short && element.base != NODE_NONE)
 		l2_links_add(pages, row->vector, element.base);

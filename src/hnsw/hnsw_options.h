@@ -11,6 +11,7 @@
 
 #define HNSWC_DEFAULT_M 16
 #define HNSWC_DEFAULT_EF_CONSTRUCTION 64
+/* The value that SHOW prints if hnsw.ef_search is not set, as in pgvector, and the least base. */
 #define HNSWC_DEFAULT_EF_SEARCH 40
 /* Above the default for a graph with as many nodes as there are addresses, which is 8,550. */
 #define HNSWC_MAX_EF_SEARCH 10000
@@ -51,7 +52,11 @@ extern void graph_settings(Relation index, double rows, ScanSettings *settings);
 extern int graph_ef_search_in_use(Relation index);
 /* Returns ef_search for a search of this number of rows. */
 extern int graph_ef_search(const ScanSettings *settings, double rows);
-/* Returns the default ef_search for a graph with this number of rows. */
-extern int graph_default_ef_search(double rows);
+/*
+ * Returns the base ef_search of a graph with this number of rows, which is enough for queries that
+ * resemble them. The default adds a reserve for harder queries. Only the base is multiplied for a
+ * LIMIT or a filter, and calibrated widths grow with it.
+ */
+extern int graph_base_ef_search(double rows);
 
 #endif /* HNSWC_HNSW_OPTIONS_H */

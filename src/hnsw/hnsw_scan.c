@@ -47,14 +47,37 @@
  */
 #define LEAST_DIVISOR 2
 /*
- * In real embeddings, near rows share many neighbors, so at most 75 % of the links that a search
- * follows lead to new nodes. Among independent random numbers, 80 to 90 % do. Few links then lead
- * to each of the nearest rows, and the search misses many. So if that fraction is above
- * MAX_NEW_LINKS, a search with the default ef_search goes on with UNCLUSTERED_FACTOR times as many
- * candidates. For 30,000 rows of 32 such dimensions, recall rises from 0.81 to 0.89.
+ * Early-termination ratios of hard sets, for squared distances. Embeddings of text have 0.06 to
+ * 0.09 for each octave, and easy sets up to 0.17.
  */
-#define MAX_NEW_LINKS 0.78
-#define UNCLUSTERED_FACTOR 1.4
+static const TerminationStats hard_set = {{0.07f, 0.14f, 0.21f}};
+
+/* Returns log2 of the ratio with which searches expand `beam_width` nodes on average. */
+static float
+log_ratio(const TerminationStats *termination, double beam_width, int rank)
+{
+	float octave = log2f((float) beam_width / rank);
+	int at = Min((int) Max(octave, 0.0f), TERMINATION_OCTAVES - 1);
+	float below = at > 0 ? termination->octaves[at - 1] : 0;
+
+	return below + (octave - at) * (termination->octaves[at] - below);
+}
+
+/*
+ * Like log_ratio(), for the default ef_search, which is `base` plus a reserve. The reserve is meant
+ * for hard sets, so it raises the ratio of the base only up to theirs. That saves easy sets a third
+ * of their time. The ratio of hard sets also applies until VACUUM has measured a graph that inserts
+ * have filled. That raises the recall of short queries to e5-384 from 0.95 to 0.98.
+ */
+static float
+default_log_ratio(const TerminationStats *measured, int beam_width, int base, int rank)
+{
+	float hard = log_ratio(&hard_set, beam_width, rank);
+
+	if (measured->octaves[0] == 0)
+		return hard;
+	return Max(Min(hard, log_ratio(measured, beam_width, rank)), log_ratio(measured, base, rank));
+}
 
 /*
  * Returns the early-termination bound for a search: the search may stop before it has found
@@ -67,33 +90,29 @@ bound_for(const VectorScan *so, const GraphQuery *query, int beam_width, int ran
 {
 	const TerminationStats *termination = &so->state->termination;
 	const MetricProperties *metric = code_metric(so->state->params.spec.metric);
-	float octave = log2f((float) beam_width / rank);
-	int at = Min((int) Max(octave, 0.0f), TERMINATION_OCTAVES - 1);
-	float below = at > 0 ? termination->octaves[at - 1] : 0;
+	const GraphSettings *settings = graph_own_settings(&so->settings);
+	int reserve = so->settings.beam_width - graph_base_ef_search(so->nrows);
+	int base = Max(beam_width - reserve, rank);
 	GraphBound bound = {0};
+	float log2_ratio;
 
-	if (!graph_own_settings(&so->settings)->adaptive_search ||
-		so->settings.iterative_scan == ITERATIVE_SCAN_OFF)
+	if (!settings->adaptive_search || so->settings.iterative_scan == ITERATIVE_SCAN_OFF)
 		return bound;
+	log2_ratio = metric->is_squared && !settings->ef_search_is_set
+					 ? default_log_ratio(termination, beam_width, base, rank)
+					 : log_ratio(termination, beam_width, rank);
 	if (metric->is_product)
 		bound.base = -termination->norm * query->length;
-	bound.ratio = (1 + SLACK) * exp2f(below + (octave - at) * (termination->octaves[at] - below));
-	/* the values come from a page of the index, which may be corrupted */
-	if (octave > 0 && termination->octaves[0] > 0 && bound.ratio >= 1)
+	bound.ratio = (1 + SLACK) * exp2f(log2_ratio);
+	/* it is 0 if nothing was measured, and may be anything if the meta page is corrupted */
+	if (beam_width > rank && log2_ratio > 0)
 		bound.rank = rank;
 	/* binary distances are integers, so most rows may have the next greater distance */
 	bound.least = metric->is_binary ? beam_width : beam_width / LEAST_DIVISOR;
+	/* an assumed ratio may be far too low */
+	if (termination->octaves[0] == 0)
+		bound.least = Max(bound.least, base);
 	return bound;
-}
-
-/* Returns true if the finished search of a single graph should go on; see MAX_NEW_LINKS. */
-static bool
-is_unclustered(const VectorScan *so, const GraphSearch *search)
-{
-	const GraphSettings *settings = graph_own_settings(&so->settings);
-
-	return settings->adaptive_search && !settings->ef_search_is_set && !search->limited &&
-		   search->visited.count > MAX_NEW_LINKS * search->nlinks;
 }
 
 /* Returns SearchOptions.wanted for the present step. */
@@ -135,13 +154,6 @@ begin_search(VectorScan *so, GraphSearch *search, const SearchAim *aim)
 	}
 	use_graph(graph, 0);
 	(void) graph_search(search, &query, 0, beam_width, &options);
-	if (is_unclustered(so, search))
-	{
-		graph_search_continue(search,
-							  (int) Min(UNCLUSTERED_FACTOR * beam_width, scan_max_candidates(so)),
-							  options.wanted);
-		so->counters.used_beam_width = search->ef;
-	}
 }
 
 /* Returns true if a search can be continued: it reached no limit and has more candidates. */
@@ -163,6 +175,10 @@ refill_candidates(VectorScan *so, GraphSource *graph, int beam_width)
 static void
 continue_search(VectorScan *so, GraphSource *graph, const SearchAim *aim)
 {
+	SearchOptions *options = &graph->search->options;
+
+	/* only the first step may exceed the user's limit */
+	options->visit_limit = Min(options->visit_limit, so->settings.max_scan_tuples);
 	if (graph->nbefore > 0 || aim->rank > scan_max_candidates(so))
 		refill_candidates(so, graph, scan_max_candidates(so));
 	else
@@ -407,6 +423,7 @@ graph_start(VectorScan *so)
 {
 	GraphSource *graph = graph_source(so);
 	ScanQuery *query = &so->query;
+	double largest = 0;
 
 	reader_init(&graph->pages->reader, so->desc->indexRelation, so->state);
 	centroids_load(&graph->pages->reader);
@@ -424,10 +441,17 @@ graph_start(VectorScan *so)
 		so->is_empty = graph->keys.n == 0;
 		so->nrows = 0;
 		for (int i = 0; i < graph->keys.n; i++)
+		{
 			so->nrows += graph->keys.graphs[i].count;
+			largest = Max(largest, graph->keys.graphs[i].count);
+		}
 		so->nrows = Max(so->nrows, 1);
 	}
 	so->settings.beam_width = graph_ef_search(&so->settings, so->nrows);
+	/* several small graphs miss fewer rows than one large graph, so they need less reserve */
+	if (graph->keys.n > 1 && !graph_own_settings(&so->settings)->ef_search_is_set)
+		so->settings.beam_width =
+			Max(graph_ef_search(&so->settings, largest), graph_base_ef_search(so->nrows));
 }
 
 static double

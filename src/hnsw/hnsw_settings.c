@@ -13,12 +13,24 @@
 #define HNSWC_MAX_SCAN_MEM_MULTIPLIER 1000.0
 
 /*
- * Beyond SMALL_GRAPH rows, the default ef_search grows as this power of their number, in steps.
- * That keeps the recall of minilm-384 above 0.98, and above 0.95 for its questions. Ten million
- * rows get 550, which gives those of docs/SCALING.md a recall above 0.94.
+ * The base ef_search is enough for queries that resemble the rows. Beyond SMALL_GRAPH rows, it
+ * grows as this power of their number. Ten million rows get 550, which gives those of
+ * docs/SCALING.md a recall above 0.94.
  */
 #define SMALL_GRAPH 28500
-#define EF_SEARCH_EXPONENT 0.45
+#define BASE_EXPONENT 0.45
+/*
+ * The default adds a reserve, for the short queries that people type. It is DEFAULT_EF_SEARCH for
+ * DEFAULT_ROWS rows, and follows these powers of the rows below and above them, until the base
+ * overtakes it at 15 million rows. That keeps the recall of all kinds of queries above 0.975 in
+ * e5-384 and minilm-384, and above 0.97 if inserts have filled the graph.
+ */
+#define DEFAULT_EF_SEARCH 150
+#define DEFAULT_ROWS 50000
+#define EXPONENT_BELOW 0.35
+#define EXPONENT_ABOVE 0.26
+#define MIN_DEFAULT_EF_SEARCH 80
+/* Both are rounded down to a multiple of this. */
 #define EF_SEARCH_STEP 10
 
 /* The values of the settings hnsw.*. If pgvector has defined these, they keep the defaults. */
@@ -108,14 +120,29 @@ graph_settings(Relation index, double rows, ScanSettings *settings)
 	Assert(settings->beam_width >= 1 && settings->beam_width <= HNSWC_MAX_EF_SEARCH);
 }
 
-int
-graph_default_ef_search(double rows)
+/* Returns an ef_search that is `start` for `start_rows` rows, and grows as a power of the rows. */
+static int
+grow(double start, double start_rows, double exponent, double rows)
 {
 	/* a graph cannot have more nodes than addresses */
-	double ratio = Max(Min(rows, PG_UINT32_MAX) / SMALL_GRAPH, 1);
-	double grown = HNSWC_DEFAULT_EF_SEARCH * pow(ratio, EF_SEARCH_EXPONENT);
+	double ef_search = start * pow(Min(rows, PG_UINT32_MAX) / start_rows, exponent);
 
-	return (int) grown / EF_SEARCH_STEP * EF_SEARCH_STEP;
+	return (int) ef_search / EF_SEARCH_STEP * EF_SEARCH_STEP;
+}
+
+int
+graph_base_ef_search(double rows)
+{
+	return grow(HNSWC_DEFAULT_EF_SEARCH, SMALL_GRAPH, BASE_EXPONENT, Max(rows, SMALL_GRAPH));
+}
+
+static int
+default_ef_search(double rows)
+{
+	int ef_search = grow(DEFAULT_EF_SEARCH, DEFAULT_ROWS,
+						 rows < DEFAULT_ROWS ? EXPONENT_BELOW : EXPONENT_ABOVE, Max(rows, 1));
+
+	return Max(Max(ef_search, MIN_DEFAULT_EF_SEARCH), graph_base_ef_search(rows));
 }
 
 int
@@ -125,11 +152,11 @@ graph_ef_search(const ScanSettings *settings, double rows)
 	int calibrated = own->calibrated.beam_width;
 
 	if (!own->ef_search_is_set)
-		return graph_default_ef_search(rows);
+		return default_ef_search(rows);
 	/* the graph of a key is assumed to have grown by the same factor as the whole index */
 	if (own->calibrated.growth > 1)
-		calibrated = calibrated * graph_default_ef_search(rows) /
-					 graph_default_ef_search(rows / own->calibrated.growth);
+		calibrated = calibrated * graph_base_ef_search(rows) /
+					 graph_base_ef_search(rows / own->calibrated.growth);
 	return Max(settings->beam_width, Min(calibrated, HNSWC_MAX_EF_SEARCH));
 }
 

@@ -30,16 +30,15 @@
 #include "scan/table_rows.h"
 
 /*
- * The constants were chosen with `bench/run max-sim gcide`, for a recall of 0.96.
+ * The constants were chosen with `bench/run max-sim`, for a recall of 0.96 with short queries.
  *
- * Without settings, each vector of the query reads AUTO_FACTOR times the cube root of the number of
- * leaves, but at least MIN_AUTO_LEAVES.
+ * Without settings, each vector of the query reads AUTO_FACTOR * nleaves^AUTO_EXPONENT leaves.
  */
-#define AUTO_FACTOR 1.45
-#define MIN_AUTO_LEAVES 20
+#define AUTO_FACTOR 8.0
+#define AUTO_EXPONENT 0.4
 /*
  * Minimum gain of an entry, relative to the gain of the nearest centroid. Ignoring other entries
- * saves 25 % of the time, and costs 0.006 of the recall.
+ * saves 25 % of the time, and costs at most 0.001 of the recall.
  */
 #define LEAST_GAIN 0.3f
 /* A search for ten rows re-ranks this number of rows, times the square root of its leaves. */
@@ -272,7 +271,7 @@ output_remaining(MaxSimSource *ivf, VectorScan *so, double nleaves)
 double
 ivf_max_sim_default_leaves(double nleaves)
 {
-	return Max(AUTO_FACTOR * cbrt(nleaves), MIN_AUTO_LEAVES);
+	return AUTO_FACTOR * pow(Max(nleaves, 1), AUTO_EXPONENT);
 }
 
 /* Returns the number of leaves for each vector, to find `wanted` rows if this fraction passes. */

@@ -32,13 +32,13 @@
 #define AUTO_EXPONENT 0.33
 /*
  * Beyond SMALL_INDEX leaves, that is multiplied by this power of their ratio, up to a limit. It
- * keeps the recall of minilm-384 above 0.98, and above 0.95 for its questions.
+ * keeps the recall of all kinds of queries above 0.975, in e5-384 and minilm-384.
  */
-#define SMALL_INDEX 128
+#define SMALL_INDEX 64
 #define LARGE_EXPONENT 0.43
-#define MAX_LARGE_FACTOR 3.2
+#define MAX_LARGE_FACTOR 3.6
 /* It doubles them while the farther half has more than this fraction of the nearest rows. */
-#define AUTO_GAIN 0.08
+#define AUTO_GAIN 0.05
 
 /*
  * Rows are dropped if their estimates exceed the threshold by this many standard deviations. Each

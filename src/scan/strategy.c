@@ -177,11 +177,19 @@ btree_rows_to_read(const VectorScan *so)
 	return Max(least, TOLERANCE * useful);
 }
 
-/* Returns true if the search of a graph has cost as much as a full index scan. */
+/*
+ * Returns true if the search of a graph has cost as much as a full index scan. A hard query may
+ * reach that in its first step. It then still gets a second one, if that is much cheaper.
+ */
 static bool
 full_scan_is_due(const VectorScan *so)
 {
-	return !so->search->finds_all && so->counters.nodes >= so->methods->cost_of_all(so, so->nrows);
+	double full_scan = so->search->finds_all ? INFINITY : so->methods->cost_of_all(so, so->nrows);
+
+	return so->counters.nodes >= full_scan &&
+		   (so->counters.rounds > 1 ||
+			TOLERANCE * cost_to_search(so, scan_observed_selectivity(so, false)).search >=
+				full_scan);
 }
 
 /* Returns the cost of collecting a TID set of `rows` rows by a bitmap scan or a sequential scan. */

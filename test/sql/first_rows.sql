@@ -20,7 +20,7 @@ SELECT table_rows < 100 AS few_rows_read FROM hnswc_last_scan();
 
 -- Before the first ANALYZE, a scan does not assume that the index is so small that it can read all.
 SELECT count(*) FROM (SELECT FROM huge ORDER BY v <-> a_row(-1) LIMIT 30) s;
-SELECT strategy, details['ef']::int < 100 AS narrow FROM hnswc_last_scan();
+SELECT strategy, details['ef']::int < beam_width + 60 AS narrow FROM hnswc_last_scan();
 
 -- Early-termination ratios are measured again, even if the table grows little between vacuums.
 TRUNCATE huge;

@@ -189,6 +189,8 @@ BEGIN
 		query, condition, rows, sql, strategy, rows);
 END $$;
 SELECT * FROM walk('g IN (1, 2)', '[500, 400, 300]', 5000, true);
+-- a wider search would cost more than the bitmap, which would then be made at once
+SET hnsw.ef_search = 40;
 SELECT * FROM walk('g = 3', '[1600, 1500, 1400]', 40, true);
 SELECT * FROM walk('g = 3', '[500, 400, 300]', 40, true);
 -- rows that were returned before the bitmap is made are not returned again
@@ -251,6 +253,7 @@ SELECT s.n, s.g, count(*) FROM (SELECT q.n, i.g
 	LATERAL (SELECT g FROM w WHERE g = 3 ORDER BY w.v <-> q.v LIMIT 40) i) s
 		GROUP BY 1, 2 ORDER BY 1, 2;
 RESET hnswc.filtered_scan;
+RESET hnsw.ef_search;
 
 -- conditions on other tables that select a few keys
 CREATE TABLE docs (id int PRIMARY KEY, owner int, kind text);

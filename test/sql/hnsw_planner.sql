@@ -56,8 +56,12 @@ DROP TABLE outside;
 -- the inner side of a nested loop
 EXPLAIN (COSTS OFF) SELECT t.id, s.id
 	FROM tiny t, LATERAL (SELECT id FROM large ORDER BY large.v <-> t.v LIMIT 3) s;
--- hnsw is cheaper than ivfflat
+-- the beam width decides between hnsw and ivfflat
 CREATE INDEX large_lists ON large USING ivfflat (v) WITH (lists = 20);
+SET hnsw.ef_search = 40;
 EXPLAIN (COSTS OFF) SELECT id FROM large ORDER BY v <-> target() LIMIT 3;
+SET hnsw.ef_search = 200;
+EXPLAIN (COSTS OFF) SELECT id FROM large ORDER BY v <-> target() LIMIT 3;
+RESET hnsw.ef_search;
 DROP TABLE tiny, small, large;
 DROP FUNCTION target(), target(int), test_vector;

@@ -88,13 +88,15 @@ BEGIN
 	EXECUTE 'EXPLAIN (FORMAT json) SELECT id FROM t ORDER BY v <-> ''[0,0,0]'' LIMIT 1' INTO plan;
 	RETURN plan #>> '{0,Plan,Startup Cost}';
 END $$;
+SELECT startup_cost() AS unset \gset
+ALTER INDEX t_idx SET (ef_search = 40);
 SELECT startup_cost() AS usual \gset
 ALTER INDEX t_idx SET (ef_search = 1000);
 SELECT startup_cost() AS wide \gset
 SET hnsw.ef_search = 40;
 SELECT startup_cost() AS set \gset
 RESET hnsw.ef_search;
-SELECT :wide > 2 * :usual AS dearer, :set = :usual AS as_set;
+SELECT :wide > 2 * :usual AS dearer, :set = :usual AS as_set, :unset > :usual AS has_reserve;
 
 -- ALTER INDEX does not block searches and changes
 BEGIN;

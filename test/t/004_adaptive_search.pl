@@ -162,8 +162,8 @@ is( $node->safe_psql(
 	SET hnsw.iterative_scan = off;
 	SELECT count(*) FROM (SELECT id FROM t ORDER BY v <-> mixed_vector(-1) LIMIT 1000) f
 }),
-	40,
-	'iterative_scan = off: as many as hnsw.ef_search');
+	90,
+	'iterative_scan = off: as many as the default ef_search');
 is( $node->safe_psql(
 		'postgres', q{
 	SET enable_seqscan = off;

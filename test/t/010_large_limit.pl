@@ -50,8 +50,8 @@ foreach my $limit (25, 50, 100)
 		cmp_ok($recall, '>=', 0.96, "LIMIT $limit, ef_search $ef_search: recall $recall");
 	}
 }
-is((measure(10, 'DEFAULT'))[1], 40, 'ten rows get the default ef_search');
-cmp_ok((measure(25, 'DEFAULT'))[1], '>', 50, 'the default ef_search grows with the LIMIT');
+is((measure(10, 'DEFAULT'))[1], 90, 'ten rows get the default ef_search');
+cmp_ok((measure(25, 'DEFAULT'))[1], '>', 100, 'the default ef_search grows with the LIMIT');
 is((measure(25, 40))[1], 40, 'an ef_search that is set does not grow');
 
 done_testing();

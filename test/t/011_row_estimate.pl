@@ -65,7 +65,7 @@ sql(insert($rows + 1, 2 * $rows - $rows / 100));
 check_rows($rows, 0.15, 'rows in reused space count');
 
 sql('INSERT INTO t SELECT generate_series(100001, 160000); ANALYZE t');
-is(sql(q{SELECT beam_width FROM hnswc_stats('graph')}), 40, 'rows without a vector do not count');
+is(sql(q{SELECT beam_width FROM hnswc_stats('graph')}), 80, 'rows without a vector do not count');
 
 # PostgreSQL tells the indexes that this UPDATE leaves their columns unchanged.
 sql(q{CREATE TABLE late AS SELECT i AS id, false AS ready, test_vector(i, 8)::vector(8) AS given,
@@ -107,7 +107,7 @@ sub claim_rows
 	return;
 }
 
-foreach my $case ([ 1e6, 190 ], [ 1e7, 550 ], [ 1e8, 1570 ])
+foreach my $case ([ 1e5, 170 ], [ 1e6, 320 ], [ 1e7, 590 ], [ 1e8, 1570 ])
 {
 	my ($tuples, $ef_search) = @$case;
 	claim_rows($tuples, 'graph');
@@ -136,14 +136,14 @@ sub calibrated
 	return join ' ', map { sql("SELECT beam_width FROM hnswc_stats('$_')") } qw(graph lists);
 }
 
-# From 100,000 rows to a million, the default grows from 70 to 190 candidates, and from 58 to 245
-# leaves. Without the option, no more leaves are reported than the index has.
+# From 100,000 rows to a million, the base ef_search grows from 70 to 190, and the default leaves
+# from 78 to 276. Without the option, no more leaves are reported than the index has.
 claim_rows(1e6, 'graph', 'lists');
 sql('ALTER INDEX lists SET (leaves = 1)');
 is(calibrated(''), '60 60', 'a calibration without rows does not grow');
 is(calibrated(',rows:1000000'), '60 60', 'nor does one with as many rows');
 is(calibrated(',rows:9000000'), '60 60', 'nor does it shrink');
-is(calibrated(',rows:100000'), '162 254', 'it grows as the default does');
+is(calibrated(',rows:100000'), '162 212', 'it grows as these do');
 is(search('beam_width', 10), 162, 'a search of the graph uses that');
 is(search('beam_width', 10, 'SET hnsw.ef_search = 100'), 162, 'also if a lower value is set');
 is(search('beam_width', 10, 'SET hnsw.ef_search = 300'), 300, 'but not if a higher one is');
@@ -157,10 +157,10 @@ sub leaves_read
 		SELECT details['leaves_read'] FROM hnswc_last_scan()});
 }
 is( leaves_read(''),
-	leaves_read('SET hnswc.recall = 0; SET hnswc.leaves = 8'),
+	leaves_read('SET hnswc.recall = 0; SET hnswc.leaves = 7'),
 	'a search of ivfflat uses it, too');
 
-# An UPDATE of another column searches for the old element as widely as a query would. Otherwise
+# An UPDATE of another column searches for the old element with the base ef_search. Otherwise
 # about 70 of these 1,000 would get a second one, instead of about 6.
 my $elements = q{SELECT details['elements'] FROM hnswc_stats('graph', true)};
 my $before = sql($elements);
@@ -187,32 +187,35 @@ sub widths
 		SELECT (hnswc_last_scan()).beam_width, (hnswc_stats('$index')).beam_width}) =~ s/^\n//r;
 }
 
-# ef_search becomes 50 at about 46,800 rows. The indexes and their first key claim a few less.
+# ef_search becomes 150 at 50,000 rows. The indexes and their first key claim a few less.
 my $add = 'INSERT INTO large SELECT %d, ARRAY[random(), random()] FROM generate_series(1, %d)';
 my $small = 'WITH (m = 4, ef_construction = 8)';
 sql(qq{CREATE TABLE large (tenant int, v vector(2)); ${\sprintf($add, 1, 500)};
 	CREATE INDEX whole ON large USING hnsw (v vector_l2_ops) $small;
 	CREATE INDEX tenants ON large USING hnsw (tenant, v vector_l1_ops) $small});
-claim_rows(46500, 'whole', 'tenants');
+claim_rows(49700, 'whole', 'tenants');
 my $file = file_of('tenants');
 my ($key) = $file->nodes(HnswPages::KEY, HnswPages::LIVE);
-$file->at($file->slot_offset($key) + 16, 'L', 46500); # KeySlot.count
+$file->at($file->slot_offset($key) + 16, 'L', 49700); # KeySlot.count
 $node->stop;
 $file->write;
 $node->start;
 
-is(widths('', 'ORDER BY v <->', 'whole'), '40|40', 'a small table has ef_search 40');
+is(widths('', 'ORDER BY v <->', 'whole'), '140|140', 'ef_search is rounded down');
 sql(sprintf($add, $_, 1200)) foreach 1, 2;
-is(widths('', 'ORDER BY v <->', 'whole'), '50|50', 'it grows without VACUUM or ANALYZE');
+is(widths('', 'ORDER BY v <->', 'whole'), '150|150', 'it grows without VACUUM or ANALYZE');
 is(widths('SET hnsw.ef_search = 40', 'ORDER BY v <->', 'whole'), '40|40', 'unless it is set');
-is(widths('', 'WHERE tenant = 2 ORDER BY v <+>', 'tenants'), '40|40', 'a small tenant keeps it');
-is(widths('', 'WHERE tenant = 1 ORDER BY v <+>', 'tenants'), '50|40', 'a large one does not');
+is(widths('', 'WHERE tenant = 2 ORDER BY v <+>', 'tenants'), '80|80', 'a small tenant has 80');
+is(widths('', 'WHERE tenant = 1 ORDER BY v <+>', 'tenants'), '150|80', 'a large one has more');
 my ($default, $set) = map {
 	sql("$_; SELECT FROM large WHERE random() < 2 ORDER BY v <-> '[1,2]' LIMIT 1;
 		SELECT details['ef'] FROM hnswc_last_scan()") =~ /(\d+)/
-} '', 'SET hnsw.ef_search = 50';
+} '', 'SET hnsw.ef_search = 150';
 cmp_ok($default, '>', $set, "a filter widens the default search further: $default, not $set");
+sql(sprintf($add, 2, 16000));
+like(widths('', 'WHERE tenant IN (1, 2) ORDER BY v <+>', 'tenants'),
+	qr/^150\|/, 'several tenants have that of the largest');
 sql('DELETE FROM large WHERE tenant = 2; VACUUM large');
-is(widths('', 'ORDER BY v <->', 'whole'), '40|40', 'VACUUM lowers ef_search');
+is(widths('', 'ORDER BY v <->', 'whole'), '80|80', 'VACUUM lowers ef_search');
 
 done_testing();

@@ -1,5 +1,5 @@
-# With default settings, searches among independent random numbers go further, and find at least as
-# many rows as pgvector's. Searches among rows like real embeddings do not.
+# The default ef_search has a reserve for hard sets, such as independent random numbers. Searches of
+# easy sets leave much of it unused.
 use strict;
 use warnings;
 use FindBin;
@@ -35,7 +35,8 @@ sub search
 	my ($settings) = (@_, '');
 	my $query = 'SELECT avg((d <= tenth)::int)
 		FROM queries, LATERAL (SELECT v <-> q AS d FROM t ORDER BY 1 LIMIT 10) s';
-	return sql("LOAD 'hnswc'; SET enable_seqscan = off; $settings; $query;
+	return sql(
+		"LOAD 'hnswc'; SET enable_seqscan = off; $settings; $query;
 		EXPLAIN (ANALYZE, BUFFERS) $query") =~ /^(\S+).*?shared hit=(\d+)/s;
 }
 
@@ -51,5 +52,19 @@ foreach my $way ('grown', 'built')
 	cmp_ok($work, '<', 1.5 * $set_work, "$way: the additional work is limited");
 }
 fill('test_vector');
-is_deeply([ search() ], [ search('SET hnsw.ef_search = 40') ], 'embeddings get no additional work');
+my $as_default = 'SET hnsw.ef_search = ' . sql(q{SELECT beam_width FROM hnswc_stats('t_v_idx')});
+
+# Before VACUUM has measured the graph, only the default adapts.
+my ($default, $fixed) = map {
+	sql("$_; SELECT count(*) FROM (SELECT FROM t ORDER BY v <-> array_fill(30, '{32}')::vector
+		LIMIT 10) s \\gset
+		SELECT details['nodes'] FROM hnswc_last_scan()")
+} '', $as_default;
+cmp_ok($default, '>', 1.5 * $fixed, "a far query visits $default nodes, not $fixed");
+
+sql('VACUUM t');
+my ($recall, $work) = search();
+my (undef, $set_work) = search($as_default);
+cmp_ok($recall, '>', 0.995, "an easy set: recall $recall");
+cmp_ok($work, '<', 0.85 * $set_work, "with $work buffers, not $set_work");
 done_testing();

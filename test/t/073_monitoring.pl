@@ -42,7 +42,7 @@ $node->safe_psql('postgres', "SET hnswc.log_min_duration = 0; $search");
 my $message = qr/scan of index "t_idx" took [\d.]+ ms/;
 my $detail = join('; ',
 	'strategy: graph',
-	'ef_search: 40, ef: 40, rounds: 1',
+	'ef_search: 80, ef: 80, rounds: 1',
 	'nodes: \d+, re-ranked: \d+, returned: 10, out of order: 0, full scan rows: 0, table rows: 0',
 	'blocks hit: \d+, read: \d+');
 like(
@@ -71,13 +71,13 @@ SKIP:
 		qr/nodes=\d+ re-ranked=\d+ returned=10 out of order=0 full scan rows=0 table rows=0/;
 	like(
 		$plan,
-		qr/Order By:.*\n(?:.*\n)*? +Vector Search: graph  ef=40 rounds=5 $counters\n/,
+		qr/Order By:.*\n(?:.*\n)*? +Vector Search: graph  ef=80 rounds=5 $counters\n/,
 		'EXPLAIN prints a line in text format');
 	$plan = $node->safe_psql('postgres',
 		"SET enable_seqscan = off; EXPLAIN (ANALYZE, COSTS OFF, FORMAT json) $nested");
 	like(
 		$plan,
-		qr/"Strategy": "graph",\s+"Ef Search": 40,\s+"Rounds": 5,/,
+		qr/"Strategy": "graph",\s+"Ef Search": 80,\s+"Rounds": 5,/,
 		'EXPLAIN prints properties in JSON format');
 	$plan = $node->safe_psql('postgres', "SET enable_seqscan = off; EXPLAIN (COSTS OFF) $nested");
 	unlike($plan, qr/Vector Search/, 'EXPLAIN without ANALYZE prints no counters');

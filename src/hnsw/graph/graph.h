@@ -294,7 +294,6 @@ typedef struct GraphSearch
 	int ndiscarded;
 	int discarded_size;
 	Frontier frontier; /* neighbors of expanded nodes of which only the 1-bit code has been read */
-	int64 nlinks;      /* links followed on this layer, including those to visited nodes */
 	int64 nvisited;    /* nodes added to `visited` since the GraphSearch was created */
 	/* distances are computed from stored vectors, on this layer and those below */
 	bool by_vectors;

@@ -284,7 +284,6 @@ search_expand(GraphSearch *search, NodeId *neighbors)
 		candidate->flags |= CANDIDATE_EXPANDED;
 		n = store->neighbors(store, candidate->node, search->layer, candidate->generation,
 							 neighbors);
-		search->nlinks += n;
 		n = search_keep_new(search, neighbors, n);
 	}
 	return n;
@@ -434,7 +433,7 @@ search_begin(GraphSearch *search, int layer, int ef, SearchOptions options)
 	search->layer = layer;
 	search->ef = options.bound.rank > 0 ? GRAPH_MAX_EF_FACTOR * ef : ef;
 	search->options = options;
-	search->ncandidates = search->nlive = search->cursor = search->ndiscarded = search->nlinks = 0;
+	search->ncandidates = search->nlive = search->cursor = search->ndiscarded = 0;
 	frontier_reset(&search->frontier);
 	search->limit = NAN;
 	search->limited = false;

@@ -17,14 +17,14 @@
 #define EF_PER_FAILING_ROW 0.75
 
 /*
- * If 1 / r of the rows pass a filter, the part by which the default ef_search has grown with the
+ * If 1 / r of the rows pass a filter, the part by which the base ef_search has grown with the
  * rows is multiplied by r to this power. Without that, a filter lowered the recall of a million
  * rows by up to 0.04.
  */
 #define GROWN_EXPONENT 0.4
 
 /*
- * The default ef_search is meant for EXPECTED_LIMIT rows. For r times as many, it is multiplied by
+ * The base ef_search is meant for EXPECTED_LIMIT rows. For r times as many, it is multiplied by
  * r to this power. In minilm-384, LIMIT 100 then has a recall of 0.987 instead of 0.975.
  */
 #define LIMIT_EXPONENT 0.4
@@ -75,15 +75,16 @@ scan_beam_width(const VectorScan *so, double wanted, double selectivity)
 {
 	double ef_search = so->settings.beam_width;
 	bool is_default = !graph_own_settings(&so->settings)->ef_search_is_set;
+	int base = graph_base_ef_search(so->nrows);
 
 	if (is_default)
-		ef_search *= pow(1 + scan_extra_rows(so, wanted) / EXPECTED_LIMIT, LIMIT_EXPONENT);
+		ef_search +=
+			base * (pow(1 + scan_extra_rows(so, wanted) / EXPECTED_LIMIT, LIMIT_EXPONENT) - 1);
 	/* in a large graph, the default ef_search misses too many of the rows with the best scores */
 	if (so->nodes.score != NULL)
 		ef_search = Max(ef_search, (int) Min(sqrt(so->nrows) / 2, MAX_SCORE_EF_SEARCH));
 	if (is_default)
-		ef_search += (so->settings.beam_width - HNSWC_DEFAULT_EF_SEARCH) *
-					 (pow(selectivity, -GROWN_EXPONENT) - 1);
+		ef_search += (base - HNSWC_DEFAULT_EF_SEARCH) * (pow(selectivity, -GROWN_EXPONENT) - 1);
 	return search_beam_width(ef_search, wanted, selectivity);
 }
 
