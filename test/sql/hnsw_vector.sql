@@ -2,12 +2,14 @@
 SET client_min_messages = warning;
 
 \getenv srcdir PG_ABS_SRCDIR
-\set test_vector :srcdir '/include/test_vector.sql'
+\set test_vector :srcdir '/include/hard_vector.sql'
 \i :test_vector
 
 -- The share of the k nearest rows that the index finds, over 20 queries. Rows are compared by
--- distance, so any of several rows at the same distance counts.
-CREATE FUNCTION test_recall(tbl text, op text, k int) RETURNS numeric LANGUAGE plpgsql AS $$
+-- distance, so any of several rows at the same distance counts. The searches are so narrow that
+-- each check below fails for a graph with m = 2 and ef_construction = 4.
+CREATE FUNCTION test_recall(tbl text, op text, k int) RETURNS numeric
+LANGUAGE plpgsql SET hnsw.ef_search = 50 AS $$
 DECLARE
 	statement text := format('SELECT array_agg(d) FROM
 		(SELECT v %s $1 AS d FROM %I WHERE v IS NOT NULL ORDER BY v %1$s $1 LIMIT $2) s', op, tbl);
@@ -57,13 +59,11 @@ DECLARE
 	bits int;
 	rerank text;
 	recall numeric;
-	inserted numeric;
 BEGIN
 	FOREACH bits IN ARRAY ARRAY[4, 8, 32] LOOP
 		FOREACH rerank IN ARRAY ARRAY['index', 'table'] LOOP
 			EXECUTE format('CREATE INDEX t_idx ON t USING hnsw (v vector_l2_ops)
 				WITH (bits = %s, rerank = %s)', bits, rerank);
-			PERFORM set_config('hnsw.ef_search', '200', true);
 			recall := test_recall('t', '<->', 10);
 			IF recall < 0.98 THEN
 				RAISE WARNING 'bits %, rerank %: recall %', bits, rerank, recall;

@@ -40,21 +40,12 @@ sub build
 sub keeps_to
 {
 	my ($name, $megabytes, $workers, $private, $shared) = @_;
-	note(
-		sprintf(
-			'%s: a process takes %.1f MB, shared memory %.1f MB',
-			$name,
-			$private / $megabyte,
-			$shared / $megabyte));
-SKIP:
-	{
-		skip 'there is no /proc', 2 unless has_proc();
-		my $most = $megabytes / ($workers + 1);
-		cmp_ok($private, '<=', ($most + $own) * $megabyte, "$name: memory of a process");
-		# since PostgreSQL 19, the server's registry of shared memory takes a megabyte
-		my $registry = $node->pg_version->major >= 19 ? 1 : 0;
-		cmp_ok($shared, '<=', (2 + $registry) * $megabyte, "$name: shared memory");
-	}
+	my $share = $megabytes / ($workers + 1);
+	# since PostgreSQL 19, the server's registry of shared memory takes a megabyte
+	my $registry = $node->pg_version->major >= 19 ? 1 : 0;
+	private_memory_is($private, $share / 2, $share + $own, "$name: memory of a process");
+	shared_memory_is($shared, $workers ? 0.1 : 0, 2 + $registry, "$name: shared memory");
+	return;
 }
 
 # With long vectors in the index, few rows fill the memory.

@@ -55,10 +55,11 @@ foreach my $megabytes (is_exhaustive() ? (1, 4, 15 .. 24, 32, 60) : (1, 17, 20, 
 		'CREATE INDEX t_idx ON t USING hnsw (v vector_l2_ops) WITH (ef_construction = 32)');
 	unlink '/dev/shm/filler';
 	is($failed, 0, "$megabytes MB of shared memory: the index is built") or diag($said);
-	note(
-		sprintf(
-			'of %d MB of shared memory a process mapped %.1f MB', $megabytes, $shared / 1048576));
-	cmp_ok($shared, '<=', 1048576 * ($megabytes + 1.5), 'it uses no more memory than there is');
+	shared_memory_is(
+		$shared,
+		$megabytes > 16 ? 0.1 : 0,
+		$megabytes + 1.5,
+		'it uses no more memory than there is');
 	is($said, '', 'there is no notice');
 	my $has_workers = slurp_file($node->logfile, $log_start) =~ /process "parallel worker/;
 	ok($has_workers == ($megabytes > 16), 'the build has workers if it can leave 16 MB to others')

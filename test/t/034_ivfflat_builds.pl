@@ -177,7 +177,7 @@ foreach my $case ([ 'different', 'id', '' ],
 		watch_sql($node, "SET maintenance_work_mem = '1MB'; $create (v) WITH (rerank = index)");
 	is($said, '', "1 MB, $name: the index is built");
 	# a process has about 8 MB before the build
-	cmp_ok($private, '<', 10 * 1024 * 1024, "1 MB, $name: memory of the process");
+	private_memory_is($private, 1, 10, "1 MB, $name: memory of the process");
 	is_sound($node, 't', "1 MB, $name", queries => 5, set => $settings);
 	sql(q{SET maintenance_work_mem = '1MB'; DELETE FROM t WHERE id > 4000; VACUUM t;
 		INSERT INTO t SELECT -id, v FROM t WHERE id <= 1000});

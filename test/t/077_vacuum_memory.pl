@@ -28,8 +28,8 @@ my ($failed, $said, $private) = watch_sql(
 	SET max_parallel_maintenance_workers = $workers;
 	SET vacuum_cost_delay = 1; SET vacuum_cost_limit = 100;
 	VACUUM (PARALLEL $workers, VERBOSE) t}, qr/parallel worker/);
-note(sprintf('a worker takes %.1f MB', $private / 2**20));
 is($failed, 0, 'VACUUM succeeds');
 like($said, qr/launched $workers parallel vacuum workers/, 'it has workers');
-cmp_ok($private / 2**20, '<=', $megabytes / $workers + $own, 'each keeps to its share');
+my $share = $megabytes / $workers;
+private_memory_is($private, $share, $share + $own, 'each keeps to its share');
 done_testing();

@@ -219,10 +219,12 @@ sub widened
 	return '(' . join(' || ', ($vector) x 16) . ')::vector(256)';
 }
 
+# Returns the recall of searches for ten rows. They are as narrow as possible unless `ef` is given,
+# because wider ones find the neighbors of test_vector() even in a bad graph.
 sub recall
 {
 	my ($node, $table, $operator, %options) = @_;
-	my $ef = $options{ef} // 100;
+	my $ef = $options{ef} // 10;
 	my $probes = $options{probes} // 0;
 	my $queries = $options{queries} // 40;
 	return $node->safe_psql(

@@ -7,8 +7,9 @@ use warnings;
 use Exporter 'import';
 use POSIX qw(WNOHANG);
 use PostgreSQL::Test::Utils;
+use Test::More;
 use Time::HiRes qw(usleep);
-our @EXPORT = qw(has_proc private_memory watch_sql);
+our @EXPORT = qw(has_proc watch_sql private_memory_is shared_memory_is);
 
 sub has_proc
 {
@@ -25,12 +26,10 @@ sub content
 	return <$file> // '';
 }
 
-# Returns the private memory of a process, in bytes. Returns 0 under ASan, whose shadow memory and
-# quarantine of freed blocks would be counted.
+# Returns the private memory of a process, in bytes.
 sub private_memory
 {
 	my ($pid) = @_;
-	return 0 if $ENV{ASAN_OPTIONS};
 	return content("/proc/$pid/status") =~ /^RssAnon:\s+(\d+) kB/m ? $1 * 1024 : 0;
 }
 
@@ -98,6 +97,29 @@ sub watch_sql
 		usleep(20_000);
 	}
 	return ($?, content($output), @most);
+}
+
+# Checks that a result of watch_sql() is between two numbers of megabytes. The lower one shows that
+# the right process was measured, and that it had a use for the memory.
+sub memory_is
+{
+	my ($unmeasured, $bytes, $least, $most, $name) = @_;
+	my $megabytes = $bytes / 2**20;
+	local $Test::Builder::Level = $Test::Builder::Level + 2;
+	return Test::More->builder->skip($unmeasured) if $unmeasured;
+	return ok($megabytes >= $least && $megabytes <= $most,
+		sprintf('%s: %.1f MB, between %.1f and %.1f', $name, $megabytes, $least, $most));
+}
+
+sub shared_memory_is
+{
+	return memory_is(has_proc() ? '' : 'there is no /proc', @_);
+}
+
+sub private_memory_is
+{
+	return shared_memory_is(@_) unless $ENV{ASAN_OPTIONS};
+	return memory_is('private memory includes that of ASan', @_);
 }
 
 1;
