@@ -46,10 +46,17 @@ row_compare(const void *a, const void *b)
 	return order != 0 ? order : x->position - y->position;
 }
 
+/* Compares rows for qsort_interruptible(): the sort may take most of a check's time. */
+static int
+sort_rows(const void *a, const void *b, void *unused)
+{
+	return row_compare(a, b);
+}
+
 void
 check_sort_rows(IndexCheck *check)
 {
-	qsort(check->rows, check->nrows, sizeof(IndexedRow), row_compare);
+	qsort_interruptible(check->rows, check->nrows, sizeof(IndexedRow), sort_rows, NULL);
 }
 
 /* Called by table_index_build_scan() for each row that the check's snapshot sees. */
