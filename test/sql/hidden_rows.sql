@@ -32,7 +32,8 @@ BEGIN
 	ANALYZE docs;
 	SET LOCAL ROLE regress_searcher;
 	FOREACH filter IN ARRAY ARRAY['true', 'body::int < 4', 'owner = 7',
-		'owner < 40 AND body::int < 4', 'random() < 2']
+		'owner < 40 AND body::int < 4', 'random() < 2', 'random() < 2 AND body::int < 4',
+		element || ' <-> ''[30,30]'' < 40']
 	LOOP
 		query := format('SELECT id FROM docs WHERE guard(body, true) AND %s
 			ORDER BY %s <-> ''[30,30]'' LIMIT 10', filter, element);
@@ -83,7 +84,53 @@ SELECT id FROM parts WHERE published AND owner = 7 ORDER BY v <-> '[10,1]' LIMIT
 RESET ROLE;
 DROP TABLE parts;
 DROP FUNCTION private;
+-- EXPLAIN shows a scan's counters only to a user who may read all rows
+CREATE FUNCTION explained(OUT is_filtered bool, OUT has_counters bool) LANGUAGE plpgsql AS $$
+DECLARE
+	plan text;
+BEGIN
+	EXECUTE 'EXPLAIN (ANALYZE, FORMAT json) SELECT FROM docs WHERE owner = 7
+		ORDER BY v <-> ''[0,0]'' LIMIT 1' INTO plan;
+	SELECT plan ~ 'Filtered Vector Scan', plan ~ 'Nodes Visited' INTO is_filtered, has_counters;
+END $$;
+SELECT explained();
+SET ROLE regress_searcher;
+SELECT explained();
+RESET ROLE;
 RESET hnswc.filtered_scan;
+
+-- The query's conditions are not copied into the branches of a security barrier view. Without the
+-- ORDER BY, PostgreSQL itself would copy them.
+CREATE VIEW halves WITH (security_barrier) AS
+	SELECT * FROM docs WHERE body <> 'SECRET' AND id <= 500
+	UNION ALL SELECT * FROM docs WHERE body <> 'SECRET' AND id > 500 ORDER BY id;
+GRANT SELECT ON halves TO regress_searcher;
+SET ROLE regress_searcher;
+SELECT id FROM halves WHERE guard(body, true) ORDER BY v <-> '[10.1,0]' LIMIT 1;
+RESET ROLE;
+DROP VIEW halves;
+
+-- A scan of the table tests built-in conditions also for rows beyond a limit of the distance, but
+-- neither user code nor hidden rows. A text without words is shown in a notice.
+CREATE TABLE texts AS SELECT CASE WHEN i < 2000 THEN 'word' ELSE '???' END AS body,
+	ARRAY[i]::vector(1) AS v FROM generate_series(1, 2000) i;
+CREATE INDEX ON texts USING hnsw (v vector_l2_ops);
+ANALYZE texts;
+CREATE FUNCTION words(text) RETURNS tsquery LANGUAGE plpgsql IMMUTABLE
+	AS $$ BEGIN RETURN plainto_tsquery('simple', $1); END $$;
+CREATE POLICY near ON texts USING (v <-> '[0]' < 1500);
+ALTER TABLE texts ENABLE ROW LEVEL SECURITY;
+GRANT SELECT ON texts TO regress_searcher;
+SET client_min_messages = notice;
+\set nearest 'ORDER BY v <-> ''[0]'' LIMIT 10'
+SELECT FROM texts WHERE v <-> '[0]' < 1500 AND plainto_tsquery('simple', body) = 'a' :nearest;
+SELECT FROM texts WHERE v <-> '[0]' < 1500 AND words(body) = 'a' :nearest;
+SET ROLE regress_searcher;
+SELECT FROM texts WHERE plainto_tsquery('simple', body) = 'a' :nearest;
+RESET ROLE;
+SET client_min_messages = warning;
+DROP TABLE texts;
+DROP FUNCTION words;
 
 -- A limit of the distance acts only on rows that the user may see. Tenant 9 is hidden.
 CREATE TABLE notes AS SELECT CASE WHEN i <= 5 THEN 9 ELSE 1 END AS tenant, ARRAY[i]::vector(1) AS v
@@ -103,14 +150,14 @@ DECLARE
 	plan json;
 BEGIN
 	EXECUTE format('EXPLAIN (ANALYZE, FORMAT json) SELECT FROM notes WHERE tenant IN (%s)
-		AND v <-> ''[0]'' < (SELECT %s) ORDER BY v <-> ''[0]'' LIMIT 10', tenants, bound) INTO plan;
+		AND v <-> ''[0]'' < %s ORDER BY v <-> ''[0]'' LIMIT 10', tenants, bound) INTO plan;
 	RETURN concat((plan #>> '{0,Plan,Actual Rows}')::numeric::int, ' ',
 		substring(plan::text FROM '"Rows Removed by Filter": (\d+)'));
 END $$;
 SET ROLE regress_searcher;
 SELECT bound, removed('9', bound) AS hidden, removed('1, 9', bound) AS both
 	FROM unnest('{0.5,2.5,5.5,7.5}'::text[]) bound;
-SELECT removed('9', 'fail()');
+SELECT removed('9', '(SELECT fail())');
 -- the counters would tell how many hidden rows a scan has passed
 SELECT index, strategy, details['nodes']::int AS nodes, returned, blocks_hit FROM hnswc_last_scan();
 SELECT recall, details['nodes']::float AS nodes
@@ -130,6 +177,6 @@ SELECT removed('1', '7.5');
 SELECT returned FROM hnswc_last_scan();
 RESET ROLE;
 DROP TABLE docs, sink, all_notes;
-DROP FUNCTION fail, removed;
+DROP FUNCTION explained, fail, removed;
 DROP FUNCTION guard, searches;
 DROP ROLE regress_searcher;

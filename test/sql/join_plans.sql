@@ -87,6 +87,17 @@ FROM (VALUES ('JOIN (SELECT id FROM documents LIMIT 1) d ON d.id < c.id', ''), (
 	forms (joins, locks);
 RESET enable_sort;
 
+-- The pre-filter subplan omits a threshold and the conditions that may fail, but not a policy.
+BEGIN;
+ALTER TABLE chunks ENABLE ROW LEVEL SECURITY;
+CREATE POLICY even ON chunks USING (meta->>'kind' = '0');
+SET LOCAL ROLE pg_read_all_data;
+SELECT DISTINCT scan->>'Filter' ~ '<->' AS threshold, scan->>'Filter' ~ 'kind' AS policy
+FROM jsonb_path_query(plan_of($$SELECT c.id FROM chunks c JOIN documents d ON d.id = c.document
+	WHERE d.id > 1900 AND v <-> '[1,1]' < 999 ORDER BY v <-> '[1,1]' LIMIT 10$$),
+	'strict $.** ? (@."Relation Name" == "chunks")') scan ORDER BY 1;
+ROLLBACK;
+
 -- The distance equals a column that the query does not return.
 SELECT outcome(format($$SELECT c.id FROM chunks c JOIN documents d ON d.id = c.document
 	JOIN members m ON m.person = d.id %% 300

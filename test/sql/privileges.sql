@@ -58,6 +58,27 @@ GRANT EXECUTE ON FUNCTION hnswc_check TO regress_reader;
 SET LOCAL ROLE regress_reader;
 SELECT heap_rows FROM hnswc_check('owned.by_function', true);
 ROLLBACK;
+-- a grant to PUBLIC or to another role is not enough for that
+BEGIN;
+GRANT EXECUTE ON FUNCTION hnswc_check TO PUBLIC, regress_owner;
+SET LOCAL ROLE regress_reader;
+SELECT heap_rows FROM hnswc_check('owned.by_function', true);
+ROLLBACK;
+
+-- the owner's functions leave no setting in the caller's session, and cannot get the caller's role
+BEGIN;
+CREATE OR REPLACE FUNCTION public.checked(n int) RETURNS int LANGUAGE plpgsql IMMUTABLE AS $$
+	BEGIN PERFORM set_config(current_setting('test.name'), 'none', false); RETURN n; END $$;
+SET LOCAL test.name = 'test.role';
+SELECT heap_rows, current_setting('test.role') FROM hnswc_check('owned.by_function', true);
+SET LOCAL test.name = 'role';
+\set VERBOSITY terse
+SELECT heap_rows FROM hnswc_check('owned.by_function', true);
+\set VERBOSITY default
+ROLLBACK;
+
+-- the settings that are only for superusers
+SELECT name FROM pg_settings WHERE name ~ '^(hnswc?|ivfflat)\.' AND context <> 'user' ORDER BY 1;
 
 -- opening an index does not evaluate the constants in its expression
 \connect

@@ -61,6 +61,28 @@ RESET statement_timeout;
 DROP FUNCTION nested;
 DROP TABLE pairs;
 
+-- An error in a function that is parsed in advance only prevents the rewrite, but a cancel
+-- ends the query.
+BEGIN;
+CREATE SEQUENCE calls;
+CREATE FUNCTION fail_once() RETURNS bool LANGUAGE plpgsql AS $$
+BEGIN
+	IF nextval('calls') = 1 THEN RAISE USING ERRCODE = current_setting('test.error'); END IF;
+	RETURN true;
+END $$;
+CREATE DOMAIN failing AS int CHECK (fail_once());
+SET LOCAL check_function_bodies = off;
+CREATE FUNCTION nearest(q vector) RETURNS SETOF int LANGUAGE sql STABLE
+	AS $$ SELECT id FROM t WHERE '{1}'::failing[] IS NOT NULL ORDER BY v <-> q LIMIT 1 $$;
+SET LOCAL test.error = division_by_zero;
+SELECT * FROM nearest('[0]');
+ALTER SEQUENCE calls RESTART;
+SET LOCAL test.error = query_canceled;
+\set VERBOSITY sqlstate
+SELECT * FROM nearest('[0]');
+\set VERBOSITY default
+ROLLBACK;
+
 -- The planner discards a branch, so the functions in it do not have to be valid.
 CREATE TYPE mood AS ENUM ('happy');
 SET check_function_bodies = off;

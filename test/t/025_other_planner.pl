@@ -1,5 +1,6 @@
 # Queries keep their results under another extension's planner hook, which prints them as SQL and
 # parses them again (modules/other_planner.c). Queries without a distance reach it unchanged.
+# Each hook calls the one that was installed before it (modules/all_hooks.c).
 use strict;
 use warnings;
 use FindBin;
@@ -36,6 +37,24 @@ $node->safe_psql(
 	CREATE TABLE here PARTITION OF spread FOR VALUES FROM (101) TO (200);
 	CREATE VIEW happy AS SELECT * FROM spread WHERE m = 'happy';
 });
+
+my $all_hooks = HnswTest::build_module('all_hooks');
+
+# Returns the hooks of modules/all_hooks.c that a join calls, if these libraries are loaded.
+sub called_hooks
+{
+	my ($libraries, $table, $order) = @_;
+	local $ENV{PGOPTIONS} = "-c session_preload_libraries=$libraries";
+	my $query = "EXPLAIN ANALYZE SELECT FROM $table JOIN pg_am ON id = oid ORDER BY $order";
+	my %called = map { $_ => 1 } ($node->psql('postgres', $query))[2] =~ /NOTICE:  (\w+)/g;
+	return join ' ', sort keys %called;
+}
+
+# A query of t would load hnswc.
+my $without = called_hooks($all_hooks, 'pg_database d (id)', 'id');
+cmp_ok(scalar(split ' ', $without), '>=', 9, 'a join calls all hooks');
+is(called_hooks("$all_hooks,hnswc", 't', $_), $without, "earlier hooks are called for ORDER BY $_")
+	foreach 'id', q{v <-> '[0,0]'};
 
 # Returns a query as the other extension gets it: as "sql" or as a "tree".
 sub received
