@@ -34,6 +34,33 @@ SELECT n FROM unnest(ARRAY[
 	WHERE id = (SELECT id FROM %s) ORDER BY v <-> '[0]' LIMIT 1$$]) search, wrong_results(search);
 DROP FUNCTION wrong_results;
 
+-- A volatile function is called as often as without the rewrite: here once for each argument.
+CREATE TABLE calls (argument int);
+CREATE FUNCTION noted(int) RETURNS int LANGUAGE sql
+	AS 'INSERT INTO calls VALUES ($1) RETURNING argument';
+CREATE FUNCTION most_calls(search text, OUT n bigint) LANGUAGE plpgsql AS $$
+BEGIN
+	DELETE FROM calls;
+	EXECUTE search || ' LIMIT 3';
+	SELECT count(*) INTO n FROM calls GROUP BY argument ORDER BY 1 DESC;
+END $$;
+SELECT n FROM unnest(ARRAY[
+	$$SELECT FROM (SELECT * FROM t WHERE k < 50 UNION ALL SELECT * FROM t WHERE k >= 50) u
+	WHERE noted(id) > 0 ORDER BY v <-> '[0]'$$,
+	$$SELECT round(v <-> ARRAY[noted(id)]::vector) FROM t ORDER BY 1$$,
+	$$SELECT FROM t a, t b WHERE a.id = 7 AND noted(a.k) > 0 ORDER BY a.v <-> b.v$$,
+	$$SELECT FROM t a, t b WHERE a.id = 7 AND sign(noted(b.k))::int = a.k - 6
+	ORDER BY a.v <-> b.v$$,
+	$$SELECT FROM (SELECT v, noted(id) FROM t LIMIT 1) a, t b ORDER BY a.v <-> b.v$$]) search,
+	most_calls(search);
+-- a volatile value for a unique column may select several rows: here all
+CREATE SEQUENCE ids;
+SELECT a.id = b.id AS is_nearest FROM (SELECT * FROM t WHERE id = nextval('ids')) a, t b
+ORDER BY a.v <-> b.v LIMIT 2;
+DROP SEQUENCE ids;
+DROP FUNCTION most_calls, noted;
+DROP TABLE calls;
+
 -- Rewrites copy subqueries and plan them in advance. That must not double the work with each level.
 CREATE TABLE pairs (id int, k int, v vector(1), PRIMARY KEY (id, k));
 INSERT INTO pairs TABLE t;

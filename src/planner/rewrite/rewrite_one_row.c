@@ -27,7 +27,8 @@
  * - Functions that return one row, and unnest() of an array with one element.
  *
  * FROM has to consist of the searched table and of one-row tables without row-level security. All
- * joins have to be inner joins, and no subquery may be correlated.
+ * joins have to be inner joins, no subquery may be correlated, and no condition on the one-row
+ * tables alone may be volatile.
  *
  * A subquery of one row is materialized, so that all its references see the same row. That computes
  * all its columns, so those that the query does not use are replaced by nulls.
@@ -571,6 +572,26 @@ has_joined_threshold(const Joins *joins)
 	return false;
 }
 
+/*
+ * Returns true if a volatile condition has columns of the one-row tables `given` only. With
+ * subqueries in their place, it would be evaluated for each row of the searched table.
+ */
+static bool
+has_volatile_condition(const Joins *joins, const Bitmapset *given)
+{
+	ListCell *cell;
+
+	foreach (cell, joins_conditions(joins))
+	{
+		Bitmapset *tables = pull_varnos(NULL, lfirst(cell));
+
+		if (!bms_is_empty(tables) && bms_is_subset(tables, given) &&
+			contain_volatile_functions(lfirst(cell)))
+			return true;
+	}
+	return false;
+}
+
 void
 rewrite_one_row_table(const QueryLevel *level)
 {
@@ -617,7 +638,7 @@ rewrite_one_row_table(const QueryLevel *level)
 	if (list_length(rows) > MAX_ONE_ROW_TABLES ||
 		!bms_get_singleton_member(bms_difference(joins.inner, given), &searched) ||
 		rt_fetch(searched, query->rtable)->rtekind != RTE_RELATION ||
-		!rewrite_has_index(level, searched, expr))
+		has_volatile_condition(&joins, given) || !rewrite_has_index(level, searched, expr))
 		return;
 	foreach (cell, rows)
 		remove_unused_columns(lfirst(cell));
