@@ -36,9 +36,10 @@ session reader
 setup		{ SET enable_seqscan = off; SET enable_sort = off; }
 step begin	{ BEGIN ISOLATION LEVEL REPEATABLE READ; }
 step read	{ BEGIN; }
-step open	{ DECLARE c CURSOR FOR SELECT id FROM items WHERE g = 3 ORDER BY v <-> '[100,3,0]'; }
+step open	{ DECLARE c CURSOR FOR SELECT least(id, 1000) AS id FROM items
+	WHERE g = 3 ORDER BY v <-> '[100,3,0]'; }
 step fetch3	{ FETCH 3 FROM c; }
-step rest	{ MOVE ALL FROM c; }
+step rest	{ FETCH ALL FROM c; }
 step check	{ SELECT * FROM check_filter('[100,3,0]'); }
 step equal	{ SELECT * FROM check_filter('[31,3,0]'); }
 step lock	{ SELECT id, g FROM items WHERE g = 3 ORDER BY v <-> '[103,5,0]' LIMIT 2 FOR UPDATE; }

@@ -98,6 +98,17 @@ SELECT query, is_by_index(query)
 SELECT id FROM item ORDER BY v OPERATOR(hnsw_own_schema.<<<->>>) '[1,2,3]' LIMIT 1;
 RESET ROLE;
 
+-- a C function with the same symbol in another library is called, and here it is not found
+BEGIN;
+CREATE FUNCTION other(vector, vector) RETURNS float8 LANGUAGE plpgsql IMMUTABLE AS 'BEGIN END';
+UPDATE pg_proc p SET prolang = own.prolang, prosrc = own.prosrc, probin = '$libdir/plpgsql'
+	FROM pg_proc own WHERE p.oid = 'other'::regproc
+		AND own.oid = 'l2_distance(vector, vector)'::regprocedure;
+\set VERBOSITY sqlstate
+SELECT id FROM item ORDER BY other(v, '[1,2,3]') LIMIT 1;
+\set VERBOSITY default
+ROLLBACK;
+
 -- functions may be changed or renamed
 SELECT is_by_index($$SELECT id FROM item ORDER BY l2_distance(v, '[1,2,3]') LIMIT 1$$);
 ALTER FUNCTION l2_distance(vector, vector) SET search_path = pg_catalog;

@@ -34,6 +34,9 @@ SET hnswc.adaptive_search = off;
 EXECUTE ask;
 ALTER INDEX t_idx SET (ef_search = 7);
 EXECUTE ask;
+-- but not for other forms of the order, by a path or a rewrite: pgvector would sort all rows
+SELECT count(*) FROM (SELECT id FROM t ORDER BY 2 * (v <-> '[0,0,0]') LIMIT 100) s;
+SELECT count(*) FROM (SELECT id FROM t ORDER BY round(v <-> '[0,0,0]') LIMIT 100) s;
 
 -- a setting that is set takes precedence, even if it is set to the default
 SET hnsw.ef_search = 9;

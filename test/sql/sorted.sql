@@ -1,5 +1,5 @@
 -- ORDER BY returns sorted rows and meets its LIMIT, even from poor indexes that find many rows
--- out of order.
+-- out of order, and have entries of invisible rows.
 SET client_min_messages = warning;
 CREATE FUNCTION noise(i int) RETURNS vector LANGUAGE sql IMMUTABLE AS
 	'SELECT ARRAY(SELECT hashint4(i * 32 + j) / 2 ^ 31 FROM generate_series(1, 32) j)::vector';
@@ -24,6 +24,9 @@ INSERT INTO queries VALUES
 	('large WHERE id % 3 = 0 AND random() < 2 ORDER BY d LIMIT 300', 300),
 	('large WHERE v <=> $1 < 0.7 ORDER BY d LIMIT 400', NULL),
 	('large JOIN even USING (id) ORDER BY d LIMIT 600', 600),
+	('large JOIN even USING (id) ORDER BY d LIMIT 10 OFFSET 1490', 10),
+	('(SELECT id, v FROM large JOIN even USING (id) ORDER BY v <=> $1 OFFSET 0) s
+		WHERE id % 10 = 0 LIMIT 30', 30),
 	('t ORDER BY d LIMIT 1000', 1000),
 	('t ORDER BY d LIMIT 4000', 4000);
 
@@ -35,6 +38,7 @@ DECLARE
 	plan json;
 BEGIN
 	EXECUTE 'CREATE INDEX t_idx ON t USING ' || definition;
+	UPDATE t SET v = v - v - v WHERE id % 20 = 0;
 	FOR query IN SELECT 'SELECT ARRAY(SELECT v <=> $1 AS d FROM ' || rest || ')' AS text, *
 		FROM queries, generate_series(1, 3) i
 	LOOP
@@ -67,5 +71,10 @@ CREATE TABLE truth AS SELECT q, ARRAY(SELECT id FROM large ORDER BY v <=> q LIMI
 CREATE INDEX ON large USING hnsw (v vector_cosine_ops) WITH (m = 8);
 SELECT k, bool_and(ARRAY(SELECT id FROM large ORDER BY v <=> q LIMIT k) @> ids) AS has_nearest
 FROM truth, unnest('{10,1000}'::int[]) k GROUP BY k ORDER BY k;
-DROP TABLE t, even, queries, truth;
+
+-- no row comes twice if the search has found more than MAX_RETURNED before the full index scan
+CREATE TABLE alike AS SELECT ARRAY[least(i, 9)]::vector(1) AS v FROM generate_series(1, 8300) i;
+CREATE INDEX ON alike USING hnsw (v vector_l2_ops);
+SELECT count(*) FROM (SELECT FROM alike ORDER BY v <-> '[9]') s;
+DROP TABLE t, even, queries, truth, alike;
 DROP FUNCTION noise, faults;

@@ -30,13 +30,11 @@ foreach my $kind ('hnsw', 'ivfflat')
 			CREATE INDEX ON t USING $kind (v vector_l2_ops)});
 		foreach my $change (@changes)
 		{
-			my $exact =
-				$node->safe_psql('postgres', "$change; SET enable_indexscan = off; $search");
-			is( $node->safe_psql(
-					'postgres',
-					"$indexed; $search; SELECT strategy ~ 'table' FROM hnswc_last_scan()"),
-				"$exact\nt",
-				"$kind, padding $padding, after $change");
+			# The sequential scan comes second, because it prunes the old versions.
+			my $found = $node->safe_psql('postgres',
+				"$change; $indexed; $search; SELECT strategy ~ 'table' FROM hnswc_last_scan()");
+			my $exact = $node->safe_psql('postgres', "SET enable_indexscan = off; $search");
+			is($found, "$exact\nt", "$kind, padding $padding, after $change");
 		}
 		# A HOT update can make a row pass, and does not conflict with a lock on the index.
 		is( $node->safe_psql(

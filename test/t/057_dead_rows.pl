@@ -4,6 +4,7 @@ use strict;
 use warnings;
 use FindBin;
 use lib $FindBin::RealBin;
+use HnswPages;
 use HnswTest;
 use IvfflatTest;
 use PostgreSQL::Test::Cluster;
@@ -15,6 +16,7 @@ my $primary = ivfflat_node(
 	'--data-checksums',
 	'enable_seqscan = off',
 	'enable_sort = off',
+	'bgwriter_lru_maxpages = 0',
 	'wal_keep_size = 1GB',
 	'max_standby_streaming_delay = -1');
 $primary->backup('base');
@@ -145,9 +147,8 @@ foreach my $table (@tables)
 		DECLARE c CURSOR FOR SELECT id FROM $table ORDER BY v <-> '[0.5,0.5]'; FETCH c");
 	sql("VACUUM $table;
 		INSERT INTO $table SELECT i, 0, test_point(i % 4) FROM generate_series(5, 200) i");
-	is( scalar(split /\n/, $cursor->query_safe('FETCH ALL FROM c; COMMIT')),
-		3,
-		"$table: a cursor returns its rows");
+	is(scalar(split /\n/, $cursor->query_safe('FETCH ALL FROM c; COMMIT')),
+		3, "$table: a cursor returns its rows");
 	has_all_rows($primary, $table, 'new rows do not get the marks of dead ones');
 
 	sql("DELETE FROM $table WHERE id > 2; SELECT ${\nearest($table, 5000)}; VACUUM $table");
@@ -155,6 +156,46 @@ foreach my $table (@tables)
 		INSERT INTO $table SELECT i, 0, test_point(i % 7) FROM generate_series(3, 400) i");
 	has_all_rows($primary, $table, 'reused slots lose their marks');
 }
+
+# A new row gets the TID and the place of a duplicate after the cursor has found it dead, and before
+# the cursor gets the lock of its page. Each row has its own page of the table.
+my $insert = q{INSERT INTO race SELECT i, repeat('x', 5000), '[1,1]' FROM generate_series};
+my $path = sql(
+	qq{CREATE FUNCTION hold_page(regclass, int, bool) RETURNS void
+		AS '${\HnswTest::build_module('hold_page')}' LANGUAGE C;
+	CREATE TABLE race (id int, filler text, v vector(2)) WITH (vacuum_truncate = off);
+	ALTER TABLE race ALTER filler SET STORAGE plain;
+	CREATE INDEX race_idx ON race USING $indexes{graph_exact};
+	$insert(1, 3) i; DELETE FROM race WHERE id = 3;
+	CHECKPOINT; SELECT pg_relation_filepath('race_idx')});
+my ($block) = HnswPages->new($primary->data_dir . "/$path")->pages_of(HnswPages::DUPLICATE);
+my $pid = $cursor->query_safe('SELECT pg_backend_pid()');
+my ($holder, $control) = map { $primary->background_psql('postgres') } 1, 2;
+
+sub send_until_waiting
+{
+	my ($session, $statement, $event) = @_;
+	$session->query_until(qr/sent/, "\\echo sent\n$statement;\n");
+	return $primary->poll_query_until('postgres',
+		"SELECT count(*) > 0 FROM pg_stat_activity WHERE wait_event ~ '$event'")
+		|| die "$statement does not wait";
+}
+
+# The filter makes the scan fetch each row. The setting keeps it from reading the whole table.
+$cursor->query_safe(
+	q{BEGIN; SET hnsw.max_scan_tuples = 1;
+	DECLARE c CURSOR FOR SELECT FROM race WHERE id > 0 ORDER BY v <-> '[0,0]'; MOVE 2 FROM c});
+sql('VACUUM race');
+$control->query_safe('SELECT pg_advisory_lock(1)');
+send_until_waiting($holder, "SELECT hold_page('race_idx', $block, false)", 'advisory');
+send_until_waiting($cursor, 'MOVE ALL FROM c', '^Buffer(Content|Exclusive)');
+kill 'STOP', $pid;
+$_->quit foreach $control, $holder;
+$primary->psql('postgres', "$insert(3, 3) i RETURNING ctid", stdout => \my $ctid);
+kill 'CONT', $pid;
+$cursor->query_safe('COMMIT');
+is($ctid, '(2,1)', 'race: the new row has the TID of the dead one');
+has_all_rows($primary, 'race', 'the scan does not mark it');
 $cursor->quit;
 
 catch_up();

@@ -1,5 +1,5 @@
 # Searches read pages without a pin. These pages stay in shared buffers like pinned ones, and count
-# as hits.
+# as hits. An idle cursor pins no page of the index.
 use strict;
 use warnings;
 use FindBin;
@@ -10,6 +10,7 @@ use Test::More;
 my $node = hnsw_node(
 	'cache',
 	'shared_buffers = 16MB',
+	'bgwriter_lru_maxpages = 0',
 	'max_parallel_workers_per_gather = 0',
 	'effective_io_concurrency = 0');
 my ($rows, $searches) = (4000, 1200);
@@ -135,6 +136,27 @@ SKIP:
 		'pg_stat_io counts these hits');
 }
 
+### Idle cursors
+
+sub check_pins
+{
+	my ($index) = @_;
+	foreach my $filter ('true', 'id % 500 = 0')
+	{
+		is( $node->safe_psql(
+				'postgres', qq{SET enable_sort = off; SET hnswc.optimistic_reads = off; BEGIN;
+				DECLARE c CURSOR FOR SELECT FROM t WHERE $filter ORDER BY v <-> test_vector(0, 64);
+				MOVE 3 FROM c;
+				SELECT relname, count(*) FROM pg_buffercache JOIN pg_class USING (relfilenode)
+				WHERE relname IN ('t', '$index') AND relforknumber = 0 AND pinning_backends > 0
+				GROUP BY 1}),
+			't|1',
+			"$index, where $filter: an idle cursor pins only the page of its last row");
+	}
+	return;
+}
+check_pins('t_idx');
+
 ### ivfflat pins a page for several blocks of codes, and counts the same pages without pins
 
 $node->safe_psql('postgres', 'DROP INDEX t_idx; CREATE INDEX ON t USING ivfflat (v vector_l2_ops)');
@@ -143,5 +165,6 @@ my ($unpinned, $pinned) = map {
 	$node->safe_psql('postgres', "SET hnswc.optimistic_reads = $_; $explain") =~ /shared hit=(\d+)/
 } qw(on off);
 cmp_ok(abs($pinned - $unpinned), '<', 0.02 * $unpinned, 'ivfflat has the same hits with pins');
+check_pins('t_v_idx');
 
 done_testing();
