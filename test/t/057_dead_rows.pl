@@ -196,6 +196,22 @@ kill 'CONT', $pid;
 $cursor->query_safe('COMMIT');
 is($ctid, '(2,1)', 'race: the new row has the TID of the dead one');
 has_all_rows($primary, 'race', 'the scan does not mark it');
+
+### VACUUM keeps a marked entry as long as the table has its row, which a standby may still see
+
+foreach my $index (@indexes{qw(graph_exact lists)})
+{
+	# The cursor pins the page of the rows 1 and 2, so VACUUM removes only row 3.
+	sql(qq{CREATE TABLE kept (LIKE race INCLUDING STORAGE) WITH (vacuum_truncate = off);
+		INSERT INTO kept SELECT i, repeat('x', i % 2 * 5000), test_point(i)
+			FROM generate_series(1, 3) i;
+		CREATE INDEX kept_idx ON kept USING $index;
+		DELETE FROM kept WHERE id > 1; SELECT ${\nearest('kept', 3)}});
+	$cursor->query_safe('BEGIN; DECLARE c CURSOR FOR SELECT FROM kept; MOVE 1 FROM c');
+	is(sql(q{VACUUM (INDEX_CLEANUP on) kept; SELECT index_rows FROM hnswc_check('kept_idx')}),
+		2, "$index: VACUUM keeps the marked entry");
+	$cursor->query_safe('COMMIT; DROP TABLE kept');
+}
 $cursor->quit;
 
 catch_up();
