@@ -731,7 +731,7 @@ test_extremes(void)
 }
 
 /* If vectors are multiplied by a power of two, their codes stay the same, and
- * their distances are multiplied accordingly. */
+ * their distances are multiplied accordingly. Cosine distances do not change. */
 static void
 test_scaled(void)
 {
@@ -752,17 +752,17 @@ test_scaled(void)
 	fill_for(METRIC_L2, GAUSSIAN, v, N, DIMS);
 	for (metric = METRIC_L2; metric <= METRIC_L1; metric++)
 		for (b = 0; b < 4; b++)
-			for (e = 0; e < sizeof(exponents) / sizeof(exponents[0]) && metric != METRIC_COSINE;
-				 e++)
+			for (e = 0; e < sizeof(exponents) / sizeof(exponents[0]); e++)
 			{
 				Setup one = setup_open(DIMS, (Metric) metric, all_bits[b], 19, v, N);
 				Setup other;
-				double unit = ldexp(1, metric == METRIC_L1 ? exponents[e] : 2 * exponents[e]);
+				int power = metric == METRIC_COSINE ? 0 : metric == METRIC_L1 ? 1 : 2;
+				double unit = ldexp(1, power * exponents[e]);
 				char *code = take(one.size);
 
 				for (i = 0; i < N * DIMS; i++)
 					scaled[i] = ldexpf(v[i], exponents[e]);
-				other = setup_open(DIMS, (Metric) metric, all_bits[b], 19, scaled, N);
+				other = setup_open(DIMS, (Metric) metric, all_bits[b], 19, power ? scaled : v, N);
 				code_query(one.quantizer, one.query, v, one.scratch);
 				code_query(other.quantizer, other.query, scaled, other.scratch);
 				for (i = 1; i < N; i++)

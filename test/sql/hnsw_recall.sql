@@ -103,6 +103,7 @@ INSERT INTO t SELECT i, test_vector(i, 16), test_vector(i, 16)::halfvec,
 INSERT INTO t VALUES (0, array_fill(0, ARRAY[16])::vector, array_fill(0, ARRAY[16])::halfvec,
 	array_fill(0, ARRAY[16])::int8vec, 0::bit(64), '{}/100');
 CREATE INDEX t_cosine ON t USING hnsw (v vector_cosine_ops);
+CREATE INDEX t_twin ON t USING ivfflat (v vector_cosine_ops);
 CREATE INDEX t_ip ON t USING hnsw (v vector_ip_ops);
 CREATE INDEX t_l1 ON t USING hnsw (h halfvec_l1_ops);
 CREATE INDEX t_bytes ON t USING hnsw (i int8vec_cosine_ops);
@@ -111,8 +112,8 @@ CREATE INDEX t_sparse ON t USING hnsw (s sparsevec_l2_ops);
 CREATE INDEX t_part ON t USING hnsw (v vector_l2_ops) WHERE id % 3 = 0;
 CREATE INDEX t_expression ON t USING hnsw ((subvector(v, 1, 8)::vector(8)) vector_l2_ops);
 ANALYZE t;
-SELECT i, recall FROM
-	unnest('{t_cosine,t_ip,t_l1,t_bytes,t_hamming,t_sparse,t_part,t_expression}'::regclass[]) i,
+SELECT i, recall FROM unnest(
+	'{t_cosine,t_twin,t_ip,t_l1,t_bytes,t_hamming,t_sparse,t_part,t_expression}'::regclass[]) i,
 	hnswc_recall(i, sample => 50, beam_widths => '{400}');
 SELECT count(*) FROM hnswc_recall('t_cosine', ARRAY[]::vector[]);
 SELECT beam_width, recall

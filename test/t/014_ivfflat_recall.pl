@@ -66,7 +66,7 @@ create(
 	'four_times(ARRAY[CASE WHEN id > 0 THEN id / 5e4 - 1 ELSE id % 10 / 5.0 + 0.9 END]::vector
 		|| subvector(noise16(id), 1, 15))',
 	'(v) INCLUDE (id, hundredth) WITH (bits = 1)');
-has_recall(0.98, 'a large index, by default', queries => 200);
+has_recall(0.99, 'a large index, by default', queries => 200);
 has_recall(0.998, 'error bounds widen with the leaves', queries => 200, leaves => 300, again => 1);
 has_recall(0.85, 'a large LIMIT', leaves => 20, limit => 100, queries => 20);
 has_recall(0.7, 'a filter', leaves => 20, from => 't WHERE hundredth = 0');

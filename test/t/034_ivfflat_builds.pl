@@ -14,6 +14,7 @@ my $node = ivfflat_node(
 	'builds',
 	'shared_buffers = 64MB',
 	'maintenance_work_mem = 128MB',
+	'max_prepared_transactions = 1',
 	'min_parallel_table_scan_size = 0');
 
 sub sql { return $node->safe_psql('postgres', $_[0]); }
@@ -179,10 +180,32 @@ foreach my $case ([ 'different', 'id', '' ],
 	# a process has about 8 MB before the build
 	private_memory_is($private, 1, 10, "1 MB, $name: memory of the process");
 	is_sound($node, 't', "1 MB, $name", queries => 5, set => $settings);
+	if ($name eq 'different')
+	{
+		(undef, undef, $private) = watch_sql(
+			$node, qq{BEGIN; ALTER TABLE t SET (parallel_workers = 3);
+			SET max_parallel_maintenance_workers = 3; SET maintenance_work_mem = '16MB';
+			REINDEX INDEX t_idx; ROLLBACK}, qr/parallel worker/);
+		private_memory_is($private, 1, 16 / 4 + 5, '16 MB, three workers: memory of each');
+	}
 	sql(q{SET maintenance_work_mem = '1MB'; DELETE FROM t WHERE id > 4000; VACUUM t;
 		INSERT INTO t SELECT -id, v FROM t WHERE id <= 1000});
 	is_sound($node, 't', "1 MB, $name, changed", queries => 5, set => $settings);
 	sql('DROP TABLE t');
 }
+
+# Inserts cannot split a leaf while another transaction has the maintenance lock. VACUUM then
+# divides its 12 MB of vectors in batches.
+sql("CREATE TABLE t (id int, v vector(256)); $create (v)");
+my $insert = q{INSERT INTO t SELECT id, test_point(id) || array_fill(0, '{254}')::vector FROM};
+sql("$insert generate_series(0, 0) id");
+hold_lock($node, 't_idx');
+sql("$insert generate_series(1, 12000) id; ROLLBACK PREPARED 'hold_lock'");
+is(leaves_of($node, 't'), 1, 'a very long leaf');
+my (undef, $said, $private) = watch_sql($node, "SET maintenance_work_mem = '1MB'; VACUUM t");
+is($said, '', '1 MB: VACUUM succeeds');
+private_memory_is($private, 1, 10, '1 MB: memory of VACUUM');
+cmp_ok(leaves_of($node, 't'), '>=', 12000 / 512, '1 MB: it splits the leaf');
+is_sound($node, 't', '1 MB, after VACUUM', queries => 3);
 
 done_testing();

@@ -8,6 +8,7 @@ use HnswTest;
 use IvfflatTest;
 use PostgreSQL::Test::Utils;
 use Test::More;
+use Time::HiRes qw(sleep);
 
 my $node = ivfflat_node('splits', 'shared_buffers = 16MB', 'log_statement = none');
 
@@ -59,6 +60,58 @@ foreach my $with ('bits = 4', 'bits = 1, rerank = index')
 		"$with: a cursor has each row once");
 	is_sound($node, 't', "$with: after the cursor");
 }
+
+### Statements that wait for a lock, while its holder changes the index
+
+sql(qq{CREATE FUNCTION hold_lock(regclass, int) RETURNS void
+	AS '${\HnswTest::build_module('hold_lock')}' LANGUAGE C});
+my $holder = $node->background_psql('postgres');
+my $maintenance = q{BEGIN; SELECT hold_lock('t_idx', 0)};
+my $leaves = q{BEGIN; SELECT hold_lock('t_idx', generate_series(1, 200))};
+
+# Runs a statement until it waits for the holder, which then runs `meanwhile` and commits. Returns
+# the block of that lock, or -1 if the statement has not waited.
+sub waits_for
+{
+	my ($statement, $meanwhile) = @_;
+	my $waiting = 'SELECT coalesce(min(page), -1) FROM pg_locks WHERE NOT granted';
+	my $run = IPC::Run::start([ 'psql', '-Xqc', $statement, $node->connstr('postgres') ],
+		'>', \my $output);
+	my $block;
+	while (($block = $holder->query_safe($waiting)) < 0 && $run->pumpable)
+	{
+		$run->pump_nb;
+		sleep 0.01;
+	}
+	$holder->query_safe("$meanwhile; COMMIT");
+	$run->finish or die "failed: $statement";
+	return $block;
+}
+
+create(0);
+$holder->query_safe($maintenance);
+is(waits_for(insert(1), insert(20)), 0, 'the first row waits for the maintenance lock');
+is_sound($node, 't', 'it finds that the tree is not empty any more');
+
+sql('DELETE FROM t WHERE id <= 5');
+$holder->query_safe($maintenance);
+is(errors_of('SET lock_timeout = 50; ' . insert(600)), '', 'other inserts do not wait for it');
+is(leaves_of($node, 't'), 1, 'they leave the split to others');
+like(
+	errors_of('SET lock_timeout = 50; VACUUM (INDEX_CLEANUP on) t'),
+	qr/lock timeout.*while vacuuming index/s,
+	'the deletion of VACUUM waits for it');
+is_sound($node, 't', 'scans do not wait for it', set => 'SET lock_timeout = 50');
+
+$holder->query_safe("COMMIT; $leaves");
+is_sound($node, 't', 'nor for the lock of a leaf', set => 'SET lock_timeout = 50');
+cmp_ok(waits_for('VACUUM t', insert(20)), '>', 0, 'a split by VACUUM waits for the leaf');
+is_sound($node, 't', 'it moves the rows that have arrived meanwhile');
+
+$holder->query_safe($leaves);
+cmp_ok(waits_for(insert(1), insert(1500)), '>', 0, 'an insert waits for its leaf');
+is_sound($node, 't', 'it finds that the leaf has been replaced');
+$holder->quit;
 
 ### Concurrent changes
 

@@ -89,12 +89,13 @@ foreach my $round (1 .. 3)
 push @fetched, split /\n/, $cursor->query_safe('FETCH ALL FROM c; COMMIT');
 is_deeply([ sort { $a <=> $b } @fetched ], [ 1 .. 3000 ], 'a cursor has each row once');
 
-# A split keeps the dead rows that the cursor still sees, and aborted ones. The table's pages have
-# so much free space that they are not pruned, which would cause a conflict.
+# A split keeps the dead rows that the cursor still sees, even if a scan has marked them, and
+# aborted ones. The table's pages have so much free space that they are not pruned, which would
+# cause a conflict.
 sql(qq{TRUNCATE t; ALTER TABLE t SET (fillfactor = 50); ${\insert(1, 500)};
 	ALTER TABLE t SET (fillfactor = 100)});
 @fetched = open_cursor();
-sql('DELETE FROM t WHERE id <= 400');
+sql(q{DELETE FROM t WHERE id <= 400; SET enable_sort = off; SELECT FROM t ORDER BY v <-> '[0,0]'});
 sql('BEGIN; ' . insert(501, 501) . '; ROLLBACK; ' . insert(502, 520));
 $end = $primary->lsn('write');
 my $waits = q{EXISTS (SELECT FROM pg_stat_activity WHERE wait_event = 'RecoveryConflictSnapshot')};
@@ -106,8 +107,12 @@ push @fetched, split /\n/, $cursor->query_safe('FETCH ALL FROM c; COMMIT');
 is_deeply([ sort { $a <=> $b } @fetched ], [ 1 .. 500 ], 'this scan has each row once');
 $cursor->quit;
 
+# The second VACUUM only clears bits, and replaces no leaf.
+sql('VACUUM t; DELETE FROM t WHERE id <= 410; VACUUM t');
 catch_up();
 $standby->promote;
+is($standby->safe_psql('postgres', q{SELECT index_rows FROM hnswc_check('t_idx')}),
+	109, 'the standby has lost the rows that VACUUM has removed');
 $standby->safe_psql('postgres', insert(1001, 3000));
 is_sound($standby, 't', 'after the promotion');
 

@@ -78,6 +78,27 @@ foreach my $bits (4, 8, 32)
 		'>', 7000, "bits $bits, 64 kB: sorted, except for the out-of-order rows");
 }
 
+# Returns the number of temporary files of a long scan after some statements, and its counters.
+sub long_scan
+{
+	my ($statements, $counters) = @_;
+	return $node->safe_psql(
+		'postgres', qq{BEGIN; $statements; $by_index SET work_mem = '64kB';
+		DECLARE c CURSOR FOR SELECT FROM t ORDER BY v <-> any_vector(-1); MOVE 4000 FROM c;
+		SELECT count(*) FROM pg_ls_tmpdir(); CLOSE c; SELECT $counters FROM hnswc_last_scan()});
+}
+
+# 64 kB have room for 8,192 candidates, or for about 3,300 visited nodes. With more memory, the
+# search would visit 6,300.
+is( long_scan(
+		'INSERT INTO t SELECT i, any_vector(i) FROM generate_series(8001, 8500) i',
+		q{strategy, details['nodes']::int < 5000}),
+	"2\ngraph, full index scan|t",
+	'64 kB: the search ends early, and candidates and output are in temporary files');
+is( long_scan('DROP INDEX t_idx; CREATE INDEX ON t USING ivfflat (v)', 'strategy'),
+	"1\nlists, table",
+	'64 kB: ivfflat sorts the rest of the table in a temporary file');
+
 # Equal vectors: only the requested rows are read.
 $node->safe_psql(
 	'postgres', q{

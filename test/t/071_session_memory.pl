@@ -10,15 +10,14 @@ use Watch;
 
 my $megabyte = 1024 * 1024;
 my ($dims, $rows) = (32, 3000);
-my $indexes = 200;
 # Each round runs $shapes queries.
-my $shapes = 20;
-my $queries = is_exhaustive() ? 100000 : 10000;
+my $shapes = 22;
+my $queries = $shapes * (is_exhaustive() ? 5000 : 500);
 # After the first rounds, everything that a session allocates once has been allocated.
 my $rounds = $queries / $shapes;
 my $first = $rounds / 10;
-# Maximum growth in bytes: by all queries, and by all indexes.
-my ($grown_by_queries, $kept) = (256 * 1024, 6 * $megabyte);
+# Maximum growth by all queries, in bytes.
+my $grown_by_queries = 256 * 1024;
 
 my $node =
 	hnsw_node('session_memory', 'shared_buffers = 256MB', 'max_parallel_workers_per_gather = 0');
@@ -27,6 +26,9 @@ $node->safe_psql(
 	CREATE TABLE t (id int, v vector($dims));
 	INSERT INTO t SELECT i, test_vector(i, $dims) FROM generate_series(1, $rows) i;
 	CREATE INDEX t_idx ON t USING hnsw (v vector_l2_ops);
+	CREATE TABLE lists (LIKE t);
+	INSERT INTO lists TABLE t;
+	CREATE INDEX lists_idx ON lists USING ivfflat (v);
 	CREATE TABLE few (id int, v vector($dims));
 	CREATE INDEX few_idx ON few USING hnsw (v vector_cosine_ops) WITH (rerank = table);
 	INSERT INTO few SELECT i, test_vector(i, $dims) FROM generate_series(1, 300) i;
@@ -73,6 +75,8 @@ sub round
 			ROLLBACK TO s; SELECT id FROM t ORDER BY v <-> $q LIMIT 1; COMMIT;
 		INSERT INTO few VALUES ($id, $q);
 		BEGIN; INSERT INTO few VALUES ($id, $q); ROLLBACK;
+		SELECT id FROM lists ORDER BY v <-> $q LIMIT 10;
+		INSERT INTO lists VALUES ($id, $q);
 		DELETE FROM few WHERE id = $id;
 		EXPLAIN SELECT id FROM t ORDER BY v <-> $q LIMIT 10;
 	};
@@ -110,6 +114,29 @@ note(
 		$after_few / $megabyte));
 cmp_ok($after_all - $after_few,
 	'<=', $grown_by_queries, 'queries do not increase the memory of a session');
+
+# A session keeps the states of the 32 indexes that it has used last. It frees others, and those of
+# rebuilt indexes, only at the end of a transaction, because scans may point to them.
+my $states = q{SELECT count(*) FROM pg_backend_memory_contexts WHERE name = 'hnsw index state';};
+
+sub use_new_index
+{
+	my ($table) = @_;
+	return "CREATE TABLE $table (v vector(2)); CREATE INDEX ON $table USING hnsw (v vector_l2_ops);
+		INSERT INTO $table VALUES ('[1,2]');";
+}
+my ($during, $after) = split /\n/,
+	$node->safe_psql('postgres',
+	join('', 'BEGIN;', (map { use_new_index("t$_") } 1 .. 50), "$states COMMIT; $states"));
+is($during, 50, 'a transaction keeps the states of all its indexes');
+cmp_ok($after, '<=', 33, 'afterwards the session keeps only the last ones');
+
+# TRUNCATE keeps the files of a table that is new in the transaction.
+is( $node->safe_psql(
+		'postgres', qq{BEGIN; ${\use_new_index('rebuilt')}
+		TRUNCATE rebuilt; INSERT INTO rebuilt VALUES ('[1,2]'); $states COMMIT; $states}),
+	"2\n1",
+	'an index that is rebuilt in its file gets a new state, and the commit frees the old one');
 
 # A single query on a large table takes little memory.
 $node->safe_psql(
