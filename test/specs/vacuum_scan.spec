@@ -31,6 +31,7 @@ session reader
 setup		{ SET enable_seqscan = off; SET enable_sort = off; }
 step begin	{ BEGIN; }
 step open	{ DECLARE c CURSOR FOR SELECT id, v FROM items ORDER BY v <-> '[0,0,0]'; }
+step fetch1	{ FETCH 1 FROM c; }
 step fetch3	{ FETCH 3 FROM c; }
 step skip	{ SELECT * FROM rest('c', 40); }
 step rest	{ SELECT * FROM rest('c', NULL); }
@@ -44,11 +45,16 @@ step vacuum	{ VACUUM items; }
 step insert	{ INSERT INTO items SELECT 2000 + i, ARRAY[i, 0, 0]::vector
 	FROM generate_series(1, 150) i; }
 step delete	{ DELETE FROM items WHERE id > 100; }
+step exact	{ ALTER INDEX items_v SET (bits = 32); REINDEX INDEX items_v; }
+step equal	{ INSERT INTO items SELECT 3000 + i, '[0,0,0]' FROM generate_series(1, 200) i; }
+step thin	{ DELETE FROM items WHERE id > 3002; }
 step empty	{ DELETE FROM items; }
 
 # the cursor returns the remaining 125 rows, whatever happens to the others
 permutation begin open fetch3 vacuum rest commit nearest all
 permutation begin open fetch3 vacuum insert skip vacuum rest commit nearest all
+# without re-ranking, it reads one list of duplicates at a time; the next one is freed
+permutation exact equal thin begin open fetch1 vacuum fetch3 commit
 # the cursor still sees deleted rows, and VACUUM does not remove them
 permutation begin open fetch3 delete vacuum insert vacuum rest commit vacuum nearest all
 # all rows are deleted, and the index is used again

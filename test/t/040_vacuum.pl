@@ -15,7 +15,11 @@ my $seconds = scaled(4);
 my $node = hnsw_node('vacuum', 'shared_buffers = 64MB', 'max_wal_size = 1GB');
 my $all_once = '0 missed, 0 too many, 0 twice';
 
-# Rows are deleted at random, or all in one region of the space.
+# Rows are deleted at random, or all in one region of the space. The usual vectors would be found
+# even if the removed links were not replaced.
+$node->safe_psql('postgres',
+	'ALTER FUNCTION test_vector RENAME TO usual_vector;'
+		. slurp_file("$FindBin::RealBin/../include/hard_vector.sql"));
 foreach my $case (
 	[ 'l2', '<->', '', 'a fifth', 'hashint4(id) % 5 = 0' ],
 	[ 'l2', '<->', 'WITH (bits = 4)', 'half', 'hashint4(id) % 2 = 0' ],
@@ -39,12 +43,14 @@ foreach my $case (
 		DELETE FROM t WHERE $which});
 	$node->safe_psql('postgres', 'VACUUM t');
 	is(rows_match($node, 't', $operator), $all_once, "$name: all rows once");
-	my $found = recall($node, 't', $operator, ef => 40, queries => 150);
+	my $found = recall($node, 't', $operator, queries => 500);
 	$node->safe_psql('postgres', 'REINDEX INDEX t_idx');
-	my $fresh = recall($node, 't', $operator, ef => 40, queries => 150);
+	my $fresh = recall($node, 't', $operator, queries => 500);
 	cmp_ok($found, '>=', $fresh - 0.02, "$name: recall $found, of a new index $fresh");
 	$node->safe_psql('postgres', 'DROP TABLE t');
 }
+$node->safe_psql('postgres',
+	'DROP FUNCTION test_vector; ALTER FUNCTION usual_vector RENAME TO test_vector');
 
 # A VACUUM may be interrupted at any point, and the next one completes its work.
 my $interrupted = 0;

@@ -4,13 +4,79 @@ use strict;
 use warnings;
 use FindBin;
 use lib $FindBin::RealBin;
+use HnswPages;
 use HnswTest;
+use PostgreSQL::Test::Cluster;
 use Test::More;
 
 my $rounds = is_exhaustive() ? 40 : 10;
 my $rows = is_exhaustive() ? 10000 : 2000;
 my $node = hnsw_node('recycle', 'shared_buffers = 64MB');
 my $all_once = '0 missed, 0 too many, 0 twice';
+
+# Each page has slots that were freed before a snapshot, and others that were freed after it. Only
+# the first are reused. After the snapshot has ended, VACUUM offers the others again.
+my $reader = $node->background_psql('postgres');
+
+# Inserts rows, and returns the number of free elements.
+sub free_after_insert
+{
+	my ($first, $last) = @_;
+	my $path = $node->safe_psql(
+		'postgres', qq{
+		INSERT INTO mixed SELECT i, test_vector(i, 32) FROM generate_series($first, $last) i;
+		CHECKPOINT; SELECT pg_relation_filepath('mixed_idx')});
+	my $file = HnswPages->new($node->data_dir . "/$path");
+	return scalar $file->nodes(HnswPages::ELEMENT, HnswPages::FREE);
+}
+
+$node->safe_psql(
+	'postgres', q{
+	CREATE TABLE mixed AS SELECT id, test_vector(id, 32)::vector(32) AS v
+		FROM generate_series(1, 600) id;
+	CREATE INDEX mixed_idx ON mixed USING hnsw (v vector_l2_ops);
+	DELETE FROM mixed WHERE id % 3 = 0; VACUUM mixed; DELETE FROM mixed WHERE id % 3 = 1});
+$reader->query_safe('BEGIN ISOLATION LEVEL REPEATABLE READ; SELECT 1');
+$node->safe_psql('postgres', 'VACUUM mixed');
+is(free_after_insert(1001, 1500), 200, 'a snapshot protects only the slots freed after it');
+$reader->query_safe('COMMIT');
+$reader->quit;
+$node->safe_psql('postgres', 'VACUUM mixed');
+is(free_after_insert(2001, 2300), 0, 'these are reused after the next VACUUM');
+is(rows_match($node, 'mixed', '<->'), $all_once, 'afterwards: all rows are found once');
+
+# With feedback, the first transaction after VACUUM does not reuse slots, even if the standby's
+# snapshots are as new as they can be. The WAL sender or a replication slot reports them.
+$node->backup('base');
+my $standby = PostgreSQL::Test::Cluster->new('standby');
+$standby->init_from_backup($node, 'base', has_streaming => 1);
+$standby->append_conf('postgresql.conf',
+	"hot_standby_feedback = on\nwal_receiver_status_interval = 1");
+$standby->start;
+foreach my $xmin ('backend_xmin FROM pg_stat_replication', 'xmin FROM pg_replication_slots')
+{
+	my $load = 'INSERT INTO fed SELECT ARRAY[i, 0] FROM generate_series(1, 20) i';
+	my $free = q{SELECT details['free'] FROM hnswc_check('fed_idx', true)};
+	if ($xmin =~ /slots/)
+	{
+		$node->safe_psql('postgres', q{SELECT pg_create_physical_replication_slot('feedback')});
+		$standby->append_conf('postgresql.conf', 'primary_slot_name = feedback');
+		$standby->restart;
+	}
+	$node->safe_psql(
+		'postgres', "CREATE TABLE fed (v vector(2)) WITH (vacuum_truncate = off);
+		CREATE INDEX fed_idx ON fed USING hnsw (v vector_l2_ops); $load; DELETE FROM fed");
+	$node->poll_query_until('postgres',
+		"SELECT pg_snapshot_xmax(pg_current_snapshot())::xid = $xmin")
+		or die 'no feedback';
+	my ($before, $after) = split /\n/,
+		$node->safe_psql('postgres', "VACUUM fed; $free; $load; $free; DROP TABLE fed");
+	ok($before >= 20 && $after == $before, "$xmin: $after of $before slots stay free");
+}
+$standby->stop;
+$node->poll_query_until('postgres', 'SELECT NOT active FROM pg_replication_slots')
+	or die 'the slot stays active';
+$node->safe_psql('postgres', q{SELECT pg_drop_replication_slot('feedback')});
 
 # A query in another database does not keep the space from being reused.
 my $other =

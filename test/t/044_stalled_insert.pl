@@ -1,8 +1,10 @@
-# A stopped insert, and a vacuum that waits for it, do not block the inserts of others.
+# VACUUM frees nothing while an insert is running. A stopped insert, and a vacuum that waits for it,
+# do not block the inserts of others.
 use strict;
 use warnings;
 use FindBin;
 use lib $FindBin::RealBin;
+use HnswPages;
 use HnswTest;
 use IPC::Run;
 use PostgreSQL::Test::Utils;
@@ -10,6 +12,111 @@ use Test::More;
 use Time::HiRes qw(sleep);
 
 my $node = hnsw_node('stalled');
+
+### VACUUM is canceled when it begins to wait, which is after it has marked all nodes
+
+my $inserter = $node->background_psql('postgres');
+$node->safe_psql(
+	'postgres', "CREATE FUNCTION hold_insert_lock(regclass, int) RETURNS void
+		AS '${\HnswTest::build_module('hold_insert_lock')}' LANGUAGE C");
+
+sub create_and_delete
+{
+	my ($table, $vector, $deleted) = @_;
+	return $node->safe_psql(
+		'postgres', qq{
+		CREATE TABLE $table AS SELECT id, ${vector}::vector(8) v FROM generate_series(1, 400) id;
+		CREATE INDEX ${table}_idx ON $table USING hnsw (v vector_l2_ops) WITH (m = 4);
+		DELETE FROM $table WHERE $deleted});
+}
+
+# Returns the errors of a VACUUM during an insert that has this lock.
+sub vacuum_during_insert
+{
+	my ($table, $lock, $level) = @_;
+	$inserter->query_safe(
+		"BEGIN ISOLATION LEVEL $level; SELECT hold_insert_lock('${table}_idx', $lock)");
+	my (undef, undef, $error) = $node->psql('postgres', "SET lock_timeout = 1; VACUUM $table");
+	$inserter->query_safe('COMMIT');
+	return $error;
+}
+
+# Returns the numbers of dead and free slots.
+sub slots
+{
+	my ($table) = @_;
+	return $node->safe_psql('postgres',
+		"SELECT details['dead'], details['free'] FROM hnswc_check('${table}_idx', true, 0)");
+}
+
+# Runs a statement. Returns the file of nodes_idx, and its live nodes.
+sub live_nodes_after
+{
+	my ($statement) = @_;
+	my $path = $node->safe_psql('postgres',
+		"$statement; CHECKPOINT; SELECT pg_relation_filepath('nodes_idx')");
+	my $pages = HnswPages->new($node->data_dir . "/$path");
+	return ($pages, map { $pages->nodes($_, HnswPages::LIVE) } HnswPages::ELEMENT,
+		HnswPages::UPPER);
+}
+
+# If a snapshot exists, VACUUM waits only before the repair.
+create_and_delete('nodes', 'test_vector(id, 8)', 'id % 4 > 0');
+like(vacuum_during_insert('nodes', $_, 'REPEATABLE READ'),
+	qr/canceling/, "VACUUM waits for lock $_")
+	foreach 0, 1;
+cmp_ok($node->safe_psql('postgres', q{SELECT details['found'] FROM hnswc_check('nodes_idx')}),
+	'>=', 0.98, 'searches pass through dead nodes');
+my (undef, @old) = live_nodes_after('');
+my ($pages, @live) =
+	live_nodes_after(
+	'INSERT INTO nodes SELECT i, test_vector(i, 8) FROM generate_series(401, 450) i');
+my %is_old = map { $_ => 1 } @old;
+my @links = map { $pages->links($_) } grep { !$is_old{$_} } @live;
+my @to_dead = grep { $pages->slot($_, 'state') == HnswPages::DEAD } @links;
+ok(@links > 50 && !@to_dead, 'new nodes do not link to dead ones');
+like(slots('nodes'), qr/^[1-9]\d+\|0$/, 'nodes are dead, but not free');
+
+# The next VACUUM frees them, and the entry point, too. While it waits, a scan and an insert start.
+my $reader = $node->background_psql('postgres');
+$node->safe_psql('postgres', 'DELETE FROM nodes');
+$inserter->query_safe(q{BEGIN; SELECT hold_insert_lock('nodes_idx', 0)});
+my ($waiting) = background('VACUUM (TRUNCATE off) nodes');
+$node->poll_query_until('postgres', 'SELECT NOT bool_and(granted) FROM pg_locks')
+	or die 'VACUUM does not wait';
+$reader->query_safe(
+	q{SELECT txid_current(); BEGIN ISOLATION LEVEL REPEATABLE READ; SELECT 1;
+	SAVEPOINT s; SELECT hold_insert_lock('nodes_idx', 1)});
+$inserter->query_safe('COMMIT');
+my $waits = 'SELECT EXISTS (SELECT FROM pg_locks WHERE page = 1 AND NOT granted)';
+$node->poll_query_until('postgres', "$waits OR NOT EXISTS (SELECT FROM pg_stat_progress_vacuum)");
+is($node->safe_psql('postgres', $waits),
+	't', 'VACUUM waits again after it replaces the entry point');
+$reader->query_safe('ROLLBACK TO s');
+$waiting->finish;
+my $freed = slots('nodes');
+like($freed, qr/^0\|/, 'it also frees the nodes that the canceled ones have marked');
+$node->safe_psql('postgres',
+	'INSERT INTO nodes SELECT i, test_vector(i, 8) FROM generate_series(1, 100) i');
+is(slots('nodes'), $freed, 'a snapshot taken during VACUUM prevents their reuse');
+$reader->query_safe('COMMIT');
+$reader->quit;
+
+# Without dead nodes there is no repair. VACUUM waits before it frees lists for immediate reuse.
+foreach my $case ([ 'promoted', 'id <= 200', 200 ], [ 'emptied', 'id > 200', 0 ])
+{
+	my ($table, $deleted, $ndead) = @$case;
+	create_and_delete($table, 'test_vector(id % 200, 8)', $deleted);
+	like(vacuum_during_insert($table, 0, 'READ COMMITTED'),
+		qr/canceling/, "$table lists: VACUUM waits");
+	is(slots($table), "$ndead|0", "$table lists: none is freed");
+	$node->safe_psql('postgres', "VACUUM $table");
+	is(slots($table), '0|200', "$table lists: the next VACUUM frees them");
+}
+$inserter->quit;
+
+### A real insert is stopped
+
 my $page_locks = q{pg_locks WHERE locktype = 'page' AND relation = 't_idx'::regclass};
 $node->safe_psql(
 	'postgres', q{

@@ -1,6 +1,6 @@
 # hnswc_check() finds every kind of corruption, with an error that names the index, the block and
 # the slot. Intact indexes of every kind give no error, also during changes and on a standby (see
-# also 051 and 054).
+# also 050 and 054).
 use strict;
 use warnings;
 use FindBin;
@@ -112,14 +112,14 @@ add_case(
 	sub { $file->meta('version', 7); $file->meta('appended', 1) });
 foreach my $element ('NaN', 1e18)
 {
-add_case(
-	"a centroid with $element",
-	'block 1: Centroid 2 is too long, or not a number.',
-	sub {
-		$file->meta('appended', 1);
-		$file->page(1, 'lower', 8184);
-		$file->at(8192 + 24 + $file->meta('params_size'), 'f', $element);
-	});
+	add_case(
+		"a centroid with $element",
+		'block 1: Centroid 2 is too long, or not a number.',
+		sub {
+			$file->meta('appended', 1);
+			$file->page(1, 'lower', 8184);
+			$file->at(8192 + 24 + $file->meta('params_size'), 'f', $element);
+		});
 }
 add_case(
 	'centroids on a page of nodes',
@@ -849,6 +849,12 @@ expect_error(
 	'block 0: The fill page of kind "element" is BLOCK, which has no vectors.');
 my $uncopied = 'SLOT: The index is untrained, but the element has no stored vector.';
 expect_error('uncopied_idx', 'false', 'an untrained index without copies', $uncopied);
+
+# Rows that the snapshot does not see may be half inserted, so they need no entry point.
+my ($no_entry) = grep { $cases[$_]{name} eq 'no entry point' } 0 .. $#cases;
+my (undef, $unreachable) = $server->psql('postgres',
+	"BEGIN; DELETE FROM t; SELECT unreachable FROM hnswc_check('corrupted_$no_entry'); ROLLBACK");
+is($unreachable, 0, 'invisible rows need not be linked');
 
 # REINDEX repairs the corruption.
 $server->safe_psql('postgres', 'REINDEX INDEX corrupted_0');
