@@ -193,6 +193,8 @@ SELECT * FROM walk('g IN (1, 2)', '[500, 400, 300]', 5000, true);
 SET hnsw.ef_search = 40;
 SELECT * FROM walk('g = 3', '[1600, 1500, 1400]', 40, true);
 SELECT * FROM walk('g = 3', '[500, 400, 300]', 40, true);
+-- candidates that are not in the bitmap are not re-ranked
+SELECT reranked < 2 * 40 AS few_reranked FROM hnswc_last_scan();
 -- rows that were returned before the bitmap is made are not returned again
 SELECT * FROM walk('(g = 3 OR id <= 30)', '[500, 400, 300]', 40, true);
 SELECT * FROM walk('g IN (1, 2)', '[500, 400, 300]', 5000, false);

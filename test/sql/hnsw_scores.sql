@@ -89,6 +89,13 @@ SELECT * FROM ask('chunk',
 	'd - (SELECT 0.1) * weight',
 	'd + weight, age DESC',
 	'power(2, d)', 'greatest(d, tenant)', 'coalesce(d, tenant)', 'd::numeric / 3', 'abs(d - 0.1)');
+-- a division of integers rounds toward zero
+SELECT ask('chunk', format('d %2$s CASE WHEN pinned THEN %2$s99::%1$s ELSE %2$s100::%1$s END' ||
+	' / 100::%1$s * 0.1', type, sign))
+FROM unnest('{int2, int4, int8}'::text[]) type, unnest('{+, -}'::text[]) sign;
+-- least() and greatest() ignore a null, so their other argument can be the best value
+SELECT * FROM ask('chunk', 'd - least(pinned::int, 3) / 30.0',
+	'd + greatest(pinned::int, -3) / 30.0');
 -- no bound is known, or rows that are far away may come first
 SELECT * FROM ask('chunk',
 	'd - free / 100',
@@ -101,6 +108,8 @@ SELECT * FROM ask('chunk',
 	'1 - d - abs(free) DESC NULLS LAST',
 	'power(1 - d, 2) * (1 + weight) DESC',
 	'd / (weight - 0.505)',
+	'd + 0.001 / (0 - abs(weight - 0.505))',
+	'd - 0.001 / -(0 - abs(weight - 0.505))',
 	'd * CASE WHEN id < 0 THEN (SELECT id FROM doc) ELSE 1 END');
 
 -- A search does not compute what the query computes only for some rows.

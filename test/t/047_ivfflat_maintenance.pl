@@ -4,6 +4,7 @@ use strict;
 use warnings;
 use FindBin;
 use lib $FindBin::RealBin;
+use HnswPages;
 use HnswTest;
 use IvfflatTest;
 use Test::More;
@@ -120,6 +121,32 @@ sql(q{CREATE TABLE texts (v vector(64)[]); CREATE INDEX texts_idx ON texts USING
 	GROUP BY i / 4 ORDER BY i / 4});
 cmp_ok(sql(q{SELECT recall FROM hnswc_recall('texts_idx', sample => 20, beam_widths => '{20}')}),
 	'>=', 0.95, 'arrays: the recall of an index that inserts have filled');
+
+### Segments that are still pending
+
+# The first row of a tree and a split have to free the pending chain, which they overwrite. A cancel
+# leaves one only by chance, so a free list takes its place.
+my %histories = (
+	emptied => 'LIMIT 1; DELETE FROM emptied; VACUUM emptied',
+	was_split => 'LIMIT 513');
+my @paths = map {
+	sql("CREATE TABLE $_ (id int, v vector(64)); CREATE INDEX ${_}_idx ON $_ USING ivfflat (v);
+		INSERT INTO $_ TABLE source $histories{$_}; SELECT pg_relation_filepath('${_}_idx')")
+} sort keys %histories;
+$node->stop;
+foreach my $file (map { HnswPages->new($node->data_dir . "/$_") } @paths)
+{
+	my ($class) = grep { $file->meta_of_kind('free', $_) } 0 .. 47 or die 'no free segment';
+	$file->meta('pending', $file->meta_of_kind('free', $class));
+	$file->meta_of_kind('free', $class, 0);
+	$file->write;
+}
+$node->start;
+is( messages(
+		"SET ignore_checksum_failure = on; SET client_min_messages = error;
+		INSERT INTO $_ TABLE source LIMIT 600; SELECT hnswc_check('${_}_idx', true)"),
+	'',
+	"$_: no pending segment is lost") foreach sort keys %histories;
 
 ### A split that is canceled
 

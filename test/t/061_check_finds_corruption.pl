@@ -659,10 +659,15 @@ add_case(
 		substr($file->{bytes}, $file->row_offset($node, 0), 6) =
 			substr($file->{bytes}, $file->row_offset($node, 1), 6);
 	});
+my $moved_row;
 add_case(
 	'row beyond the table',
 	'SLOT: Row (9999,N) is beyond the end of the table, which has N blocks.',
-	sub { $file->at($file->slot_offset(plain_element()) + 2, 'S', 9999) });
+	sub {
+		my $at = $file->slot_offset(plain_element()) + 2;
+		$moved_row = sprintf('(%d,%d)', $file->at($at, 'S'), $file->at($at + 2, 'S'));
+		$file->at($at, 'S', 9999);
+	});
 add_case(
 	'row that is missing',
 	'does not have row ROW of table "t"',
@@ -835,6 +840,18 @@ corrupt(
 			foreach [ version => 8 ], [ untrained => 1 ], [ appended => 0 ], [ supporters => 0 ];
 	});
 $server->start;
+
+# A search must not ask the table for a block that it does not have.
+my ($beyond) = grep { $cases[$_]{name} eq 'row beyond the table' } 0 .. $#cases;
+my (undef, undef, $search_error) = $server->psql(
+	'postgres', qq{BEGIN; SET enable_sort = off;
+	UPDATE pg_index SET indisvalid = false
+		WHERE indrelid = 't'::regclass AND indexrelid <> 'corrupted_$beyond'::regclass;
+	SELECT FROM t ORDER BY v <-> (SELECT v FROM t WHERE ctid = '$moved_row') LIMIT 1});
+like(
+	$search_error,
+	qr/index "corrupted_$beyond" is corrupted: it refers to block 9999 of table "t"/,
+	'a search reports a row beyond the table');
 
 expect_error("corrupted_$_", 'true', $cases[$_]{name}, $cases[$_]{error}) foreach 0 .. $#cases;
 expect_error(
