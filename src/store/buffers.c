@@ -274,6 +274,7 @@ reader_pin(PageReader *reader, BlockNumber block, PageKind kind)
 	BlockHint *hint = reader_hint(reader, block);
 
 	Assert(reader->nunvalidated == 0);
+	Assert(!reader->lock || InterruptHoldoffCount == 0); /* no other page is locked */
 	if (hint->block == block && kind_matches(hint->kind, kind) && pin_and_count_use(reader, hint))
 	{
 		Assert(block < reader->cache->nblocks);
@@ -335,6 +336,19 @@ page_lock_is_held(void)
 {
 	return count_locked() > 0;
 }
+
+/* Returns a page's place in the order of locks of src/hnsw/node/README, or 0 if it has none. */
+static int
+lock_rank(Buffer buffer)
+{
+	static const uint8 ranks[PG_UINT8_MAX + 1] = {
+		[PAGE_META] = 1,      [PAGE_ELEMENT] = 2, [PAGE_UPPER] = 2,   [PAGE_KEY] = 2,
+		[PAGE_DUPLICATE] = 3, [PAGE_VECTOR] = 4,  [PAGE_ONE_BIT] = 5,
+	};
+	Page page = BufferGetPage(buffer);
+
+	return PageIsNew(page) ? 0 : ranks[page_tail(page)->kind];
+}
 #endif
 
 void
@@ -347,6 +361,8 @@ page_lock_pinned(Relation index, Buffer buffer, int mode)
 			page_corrupted(index, BufferGetBlockNumber(buffer),
 						   "An address leads back to this page, which is already locked.");
 	LockBuffer(buffer, mode);
+	for (int i = 0; i < nlocked; i++)
+		Assert(lock_rank(buffer) == 0 || lock_rank(buffer) >= lock_rank(locked[i]));
 	if (!BufferIsLocal(buffer))
 		locked[nlocked++] = buffer;
 }

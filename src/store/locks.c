@@ -45,6 +45,7 @@
 BlockNumber
 locks_begin_insert(Relation index)
 {
+	Assert(!page_lock_is_held());
 	for (;;)
 	{
 		if (ConditionalLockPage(index, FIRST_LOCK, ShareLock))
@@ -66,7 +67,7 @@ void
 locks_wait_for_inserts(Relation index)
 {
 	/* the order matters, see the top of this file */
-	Assert(IsTransactionState());
+	Assert(IsTransactionState() && !page_lock_is_held());
 	LockPage(index, SECOND_LOCK, ExclusiveLock);
 	UnlockPage(index, SECOND_LOCK, ExclusiveLock);
 	LockPage(index, FIRST_LOCK, ExclusiveLock);
@@ -88,6 +89,7 @@ locks_acquire_list(Relation index, BlockNumber block, bool wait)
 {
 	LOCKTAG tag = tuple_tag(index, block);
 
+	Assert(!page_lock_is_held());
 	return LockAcquire(&tag, ExclusiveLock, false, !wait) != LOCKACQUIRE_NOT_AVAIL;
 }
 
