@@ -1,9 +1,10 @@
 # VACUUM frees nothing while an insert is running. A stopped insert, and a vacuum that waits for it,
-# do not block the inserts of others.
+# do not block the inserts of others. Inserts that race for the same word lose no row and no link.
 use strict;
 use warnings;
 use FindBin;
 use lib $FindBin::RealBin;
+use HeldPage;
 use HnswPages;
 use HnswTest;
 use IPC::Run;
@@ -11,7 +12,7 @@ use PostgreSQL::Test::Utils;
 use Test::More;
 use Time::HiRes qw(sleep);
 
-my $node = hnsw_node('stalled');
+my $node = hnsw_node('stalled', 'bgwriter_lru_maxpages = 0');
 
 ### VACUUM is canceled when it begins to wait, which is after it has marked all nodes
 
@@ -201,5 +202,52 @@ ok($vacuumed, 'the vacuum continues after the insert') or diag($$vacuum_output);
 like($$writer_output, qr/canceling statement/, 'the insert was still running');
 $node->safe_psql('postgres', 'VACUUM t');
 is(rows_match($node, 't', '<->'), '0 missed, 0 too many, 0 twice', 'all rows once');
+
+### Races: statements that have read the same word wait for a page, and then all want to change it
+
+create_hold_page($node);
+
+# In r, key 0 has many elements, with a list of duplicates. Key 1 has one element, on the first page
+# of elements, which is full. Key 2 has none. Neither has the index of e, which has no keys.
+$node->safe_psql(
+	'postgres', q{
+	CREATE TABLE r (k int, v vector(2));
+	CREATE TABLE e (LIKE r);
+	CREATE INDEX r_idx ON r USING hnsw (k, v vector_l2_ops) WITH (bits = 32);
+	CREATE INDEX e_idx ON e USING hnsw (v vector_l2_ops) WITH (bits = 32);
+	INSERT INTO r VALUES (1, '[0,0]'), (2, '[0,0]');
+	INSERT INTO r SELECT 0, ARRAY[i % 100, 0]::vector FROM generate_series(0, 100) i;
+	INSERT INTO e VALUES (0, '[0,0]');
+	DELETE FROM r WHERE k = 2;
+	DELETE FROM e;
+	VACUUM r, e;
+	CHECKPOINT});
+
+# Lets statements wait for the first page of a kind, and then checks the index of the table.
+sub race
+{
+	my ($name, $table, $kind, @statements) = @_;
+	my $path = $node->safe_psql('postgres', "SELECT pg_relation_filepath('${table}_idx')");
+	my ($block) = HnswPages->new($node->data_dir . "/$path")->pages_of($kind);
+	is(while_held($node, "'${table}_idx', $block, false", @statements), '2 waited',
+		"$name: a race");
+	is($node->safe_psql('postgres', "SELECT unreachable FROM hnswc_check('${table}_idx', true)"),
+		0, "$name: the index has all rows, and links lead to them");
+	return;
+}
+
+sub inserts
+{
+	my ($table, $key, @places) = @_;
+	return map { "INSERT INTO $table VALUES ($key, '[$_,0]')" } @places;
+}
+
+race('the same new key', 'r', HnswPages::KEY_ROOT, inserts('r', 3, 1, 2));
+race('the same neighbor', 'r', HnswPages::ELEMENT, inserts('r', 1, 1, -1));
+race('the entry point of a key', 'r', HnswPages::KEY, inserts('r', 2, 1, 2));
+race('the entry point', 'e', HnswPages::ELEMENT, inserts('e', 0, 1, 2));
+race('the first list of duplicates', 'r', HnswPages::DUPLICATE, inserts('r', 0, 99, 99));
+$node->safe_psql('postgres', q{DELETE FROM r WHERE k = 0 AND v = '[1,0]'});
+race('a duplicate of a dying element', 'r', HnswPages::DUPLICATE, inserts('r', 0, 1), 'VACUUM r');
 
 done_testing();

@@ -50,6 +50,16 @@ note "buffers: $other_column, $equal_vector, $new_vector";
 cmp_ok($equal_vector, '<', $new_vector / 3, 'an insert stops when it finds an equal vector');
 cmp_ok($other_column, '<', 0.9 * $equal_vector, 'it is faster if the vector was not assigned');
 
+### Only equal vectors are duplicates
+
+# Estimated distances cannot tell the last two rows apart: only their copies, or their exact codes.
+is( sql(qq{BEGIN; CREATE TABLE near AS SELECT '[3,1]'::vector(2) AS v;
+		CREATE INDEX near_idx ON near USING hnsw (v vector_l2_ops) WITH ($_);
+		INSERT INTO near VALUES ('[0,2]'), ('[1e-30,2]');
+		SELECT details['elements'] FROM hnswc_check('near_idx')}),
+	3,
+	"$_: a tiny difference makes a new element") foreach 'rerank = index', 'bits = 32';
+
 ### The index keeps its size
 
 foreach my $index (@indexes)
@@ -69,24 +79,26 @@ foreach my $index (@indexes)
 # Opens a cursor when all rows are duplicates of dead versions. Returns the session and a row.
 sub open_cursor
 {
-	my ($node) = @_;
+	my ($node, $query) = @_;
 	my $session = $node->background_psql('postgres', on_error_stop => 0);
-	return ($session, $session->query_safe("BEGIN; DECLARE c CURSOR FOR $by_distance; FETCH c"));
+	return ($session, $session->query_safe("BEGIN; DECLARE c CURSOR FOR $query; FETCH c"));
 }
 
-foreach my $index (@indexes)
+# A filter, or a single FETCH of the rest, would let the cursor find lost rows again in another way.
+foreach my $index (map { "(v vector_l2_ops) WITH (rerank = $_)" } 'table', 'index')
 {
 	create(300, $index);
 	sql('UPDATE t SET n = 1');
-	my ($session, $first) = open_cursor($primary);
+	my ($session, $first) = open_cursor($primary, $by_distance =~ s/WHERE n >= 0//r);
 	sql($vacuum);
 	is( sql(q{SELECT details['duplicates']
 		FROM hnswc_check('t_idx')}),
 		0,
 		"$index: rows are promoted");
-	sql('UPDATE t SET n = 2');
+	# this could reuse the freed lists, if it were not for the cursor
+	sql('SELECT txid_current(); UPDATE t SET n = 2');
 	is_deeply(
-		[ sort { $a <=> $b } $first, split /\n/, $session->query_safe('FETCH ALL c') ],
+		[ sort { $a <=> $b } $first, split /\n/, $session->query_safe('FETCH 3 c; FETCH ALL c') ],
 		[ 1 .. 300 ],
 		"$index: a cursor returns each row once");
 	$session->quit;
@@ -130,7 +142,7 @@ sql(qq{ALTER TABLE t ADD pad char(5000), ALTER pad SET STORAGE plain;
 foreach my $reuse (0, 1)
 {
 	catch_up();
-	my ($session, $first) = open_cursor($standby);
+	my ($session, $first) = open_cursor($standby, $by_distance);
 	sql($vacuum);
 	sql("UPDATE t SET n = 2 WHERE id = $second") if $reuse;
 	sql('SELECT pg_switch_wal()');

@@ -1,5 +1,5 @@
 # Corrupted indexes with key columns. hnswc_check() reports the corruption. No statement crashes the
-# server or returns rows of another key.
+# server or returns rows of another key. Neither does a wrong entry of the row map lose a row.
 use strict;
 use warnings;
 use FindBin;
@@ -34,6 +34,10 @@ $server->safe_psql(
 	DELETE FROM t WHERE tenant % 5 = 0;
 	VACUUM t;
 	INSERT INTO t SELECT i, i % 9, test_vector(i, 24) FROM generate_series(801, 900) i;
+	CREATE TABLE mapped (id int PRIMARY KEY, v vector(1));
+	INSERT INTO mapped SELECT i, ARRAY[i] FROM generate_series(1, 1000) i;
+	CREATE INDEX mapped_idx ON mapped USING hnsw (v vector_l2_ops);
+	ANALYZE mapped;
 	-- enough pages that VACUUM leaves a single dead row in the index
 	CREATE TABLE sparse (tenant int, pad text, v vector(4))
 		WITH (fillfactor = 10, autovacuum_enabled = off);
@@ -283,6 +287,28 @@ is( $server->safe_psql(
 		SELECT count(*) FROM (SELECT FROM t WHERE tenant = 1 ORDER BY v <-> test_vector(3, 24)) s}),
 	$server->safe_psql('good', 'SELECT count(*) FROM t WHERE tenant + 0 = 1'),
 	'all rows are found, whatever the count of a key says and links lead to');
+
+$name = corrupted(
+	sub {
+		my @elements = $file->nodes($ELEMENT, $LIVE);
+		$file->at($file->link_offset($elements[$_], 0), 'L', $elements[ $_ - 1 ])
+			foreach keys @elements;
+	});
+is($server->safe_psql($name, 'SET enable_sort = off;' . strange_rows('tenant = 1', 10)),
+	'', 'links into other graphs: no row of another key is returned');
+
+# The entries of the first two rows of the table lead to the element of the third.
+$name = corrupted(
+	sub {
+		my $entries = $file->meta('map_root') * 8192 + 24;
+		$file->at($entries + 4 * $_, 'L', $file->at($entries + 8, 'L')) foreach 0, 1;
+	},
+	'mapped_idx');
+is( $server->safe_psql(
+		$name, q{SET hnswc.filtered_scan = force;
+		SELECT id FROM mapped WHERE id <= 50 ORDER BY v <-> '[2000]' LIMIT 50}),
+	join("\n", reverse 1 .. 50),
+	'rows whose entries in the row map lead elsewhere are read from the table');
 
 $name = corrupted(
 	sub { $file->slot($_, 'generation', 65535) foreach $file->nodes($ELEMENT, HnswPages::FREE); });
