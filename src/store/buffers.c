@@ -337,13 +337,16 @@ page_lock_is_held(void)
 	return count_locked() > 0;
 }
 
-/* Returns a page's place in the order of locks of src/hnsw/node/README, or 0 if it has none. */
+/*
+ * Returns a page's place in the order of locks of src/hnsw/node/README, or 0 if it has none. That
+ * of the meta page is asserted by page_lock().
+ */
 static int
 lock_rank(Buffer buffer)
 {
 	static const uint8 ranks[PG_UINT8_MAX + 1] = {
-		[PAGE_META] = 1,      [PAGE_ELEMENT] = 2, [PAGE_UPPER] = 2,   [PAGE_KEY] = 2,
-		[PAGE_DUPLICATE] = 3, [PAGE_VECTOR] = 4,  [PAGE_ONE_BIT] = 5,
+		[PAGE_ELEMENT] = 2,   [PAGE_UPPER] = 2,  [PAGE_KEY] = 2,
+		[PAGE_DUPLICATE] = 3, [PAGE_VECTOR] = 4, [PAGE_ONE_BIT] = 5,
 	};
 	Page page = BufferGetPage(buffer);
 

@@ -4,6 +4,7 @@ use strict;
 use warnings;
 use FindBin;
 use lib $FindBin::RealBin;
+use HeldPage;
 use HnswPages;
 use HnswTest;
 use IvfflatTest;
@@ -160,10 +161,9 @@ foreach my $table (@tables)
 # A new row gets the TID and the place of a duplicate after the cursor has found it dead, and before
 # the cursor gets the lock of its page. Each row has its own page of the table.
 my $insert = q{INSERT INTO race SELECT i, repeat('x', 5000), '[1,1]' FROM generate_series};
+create_hold_page($primary);
 my $path = sql(
-	qq{CREATE FUNCTION hold_page(regclass, int, bool) RETURNS void
-		AS '${\HnswTest::build_module('hold_page')}' LANGUAGE C;
-	CREATE TABLE race (id int, filler text, v vector(2)) WITH (vacuum_truncate = off);
+	qq{CREATE TABLE race (id int, filler text, v vector(2)) WITH (vacuum_truncate = off);
 	ALTER TABLE race ALTER filler SET STORAGE plain;
 	CREATE INDEX race_idx ON race USING $indexes{graph_exact};
 	$insert(1, 3) i; DELETE FROM race WHERE id = 3;
