@@ -339,7 +339,7 @@ page_lock_is_held(void)
 
 /*
  * Returns a page's place in the order of locks of src/hnsw/node/README, or 0 if it has none. That
- * of the meta page is asserted by page_lock().
+ * of the meta page is asserted by reader_lock_page().
  */
 static int
 lock_rank(Buffer buffer)

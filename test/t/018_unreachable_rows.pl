@@ -8,7 +8,7 @@ use HnswPages;
 use HnswTest;
 use Test::More;
 
-my $node = hnsw_node('unreachable');
+my $node = hnsw_node('unreachable', 'ignore_checksum_failure = on');
 my $path = $node->safe_psql(
 	'postgres', q{
 	CREATE TABLE t AS SELECT id, ARRAY[id]::vector(1) AS v FROM generate_series(1, 2000) id;

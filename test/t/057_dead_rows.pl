@@ -201,13 +201,15 @@ has_all_rows($primary, 'race', 'the scan does not mark it');
 
 foreach my $index (@indexes{qw(graph_exact lists)})
 {
-	# The cursor pins the page of the rows 1 and 2, so VACUUM removes only row 3.
+	# The cursor pins the page of the rows 1 and 2, so VACUUM removes only row 3. A sequential
+	# scan might pin the next page, too.
 	sql(qq{CREATE TABLE kept (LIKE race INCLUDING STORAGE) WITH (vacuum_truncate = off);
 		INSERT INTO kept SELECT i, repeat('x', i % 2 * 5000), test_point(i)
 			FROM generate_series(1, 3) i;
 		CREATE INDEX kept_idx ON kept USING $index;
 		DELETE FROM kept WHERE id > 1; SELECT ${\nearest('kept', 3)}});
-	$cursor->query_safe('BEGIN; DECLARE c CURSOR FOR SELECT FROM kept; MOVE 1 FROM c');
+	$cursor->query_safe(
+		q{BEGIN; DECLARE c CURSOR FOR SELECT FROM kept WHERE ctid = '(0,1)'; MOVE 1 FROM c});
 	is(sql(q{VACUUM (INDEX_CLEANUP on) kept; SELECT index_rows FROM hnswc_check('kept_idx')}),
 		2, "$index: VACUUM keeps the marked entry");
 	$cursor->query_safe('COMMIT; DROP TABLE kept');
