@@ -23,11 +23,48 @@
 #include "utils/syscache.h"
 #include "utils/typcache.h"
 
+/* Returns the default arguments of a function, or NULL if it has none. */
+static Node *
+default_arguments(Oid function)
+{
+	HeapTuple tuple = SearchSysCache1(PROCOID, ObjectIdGetDatum(function));
+	Datum stored;
+	bool isnull;
+	Node *defaults;
+
+	if (!HeapTupleIsValid(tuple))
+		elog(ERROR, "cache lookup failed for function %u", function);
+	stored = SysCacheGetAttr(PROCOID, tuple, Anum_pg_proc_proargdefaults, &isnull);
+	defaults = isnull ? NULL : stringToNode(TextDatumGetCString(stored));
+	ReleaseSysCache(tuple);
+	return defaults;
+}
+
+static bool
+find_volatile_default(Node *expr, void *arg)
+{
+	const FuncExpr *call = (FuncExpr *) expr;
+
+	if (expr == NULL)
+		return false;
+	if (IsA(expr, Query))
+		return query_tree_walker((Query *) expr, find_volatile_default, arg, 0);
+	if (IsA(expr, FuncExpr) && list_length(call->args) < get_func_nargs(call->funcid) &&
+		expr_is_volatile(default_arguments(call->funcid)))
+		return true;
+	return expression_tree_walker(expr, find_volatile_default, arg);
+}
+
+bool
+expr_is_volatile(Node *expr)
+{
+	return contain_volatile_functions(expr) || find_volatile_default(expr, NULL);
+}
+
 bool
 expr_is_fixed(Node *expr)
 {
-	return !contain_var_clause(expr) && !contain_volatile_functions(expr) &&
-		   !contain_subplans(expr);
+	return !contain_var_clause(expr) && !expr_is_volatile(expr) && !contain_subplans(expr);
 }
 
 static bool
@@ -71,21 +108,17 @@ is_user_function(Oid function, void *arg)
 {
 	HeapTuple tuple = SearchSysCache1(PROCOID, ObjectIdGetDatum(function));
 	Form_pg_proc form;
-	/* Default arguments are checked here, because a call stored in the catalog omits them. */
-	Datum defaults;
-	bool isnull;
 	bool result;
 
 	if (!HeapTupleIsValid(tuple))
 		elog(ERROR, "cache lookup failed for function %u", function);
 	form = (Form_pg_proc) GETSTRUCT(tuple);
-	defaults = SysCacheGetAttr(PROCOID, tuple, Anum_pg_proc_proargdefaults, &isnull);
 	result = form->provolatile != PROVOLATILE_IMMUTABLE ||
 			 (function >= FirstUnpinnedObjectId && form->prolang != ClanguageId &&
-			  form->prolang != INTERNALlanguageId) ||
-			 (!isnull && find_user_code(stringToNode(TextDatumGetCString(defaults)), arg));
+			  form->prolang != INTERNALlanguageId);
 	ReleaseSysCache(tuple);
-	return result;
+	/* a call that is stored in the catalog omits the default arguments */
+	return result || find_user_code(default_arguments(function), arg);
 }
 
 /*

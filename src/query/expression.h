@@ -9,6 +9,11 @@
 #include "nodes/primnodes.h"
 
 /*
+ * Returns true if an expression or a Query calls a volatile function. Unlike
+ * contain_volatile_functions(), it also sees default arguments, which only the planner adds.
+ */
+extern bool expr_is_volatile(Node *expr);
+/*
  * Returns true if an expression has the same value for all rows of a scan and can be evaluated at
  * any time: it has no columns of its own query level, volatile functions or subqueries.
  */

@@ -185,5 +185,5 @@ order_is_selection(const Query *query)
 {
 	return order_is_plain(query) && !query->hasWindowFuncs && query->sortClause == NIL &&
 		   query->limitCount == NULL && query->limitOffset == NULL && query->cteList == NIL &&
-		   order_only_table(query) != 0 && !contain_volatile_functions((Node *) query->targetList);
+		   order_only_table(query) != 0 && !expr_is_volatile((Node *) query->targetList);
 }

@@ -23,5 +23,11 @@ SELECT id FROM words WHERE a = 'a' ORDER BY v <-> '[0,0]' LIMIT 3;
 SELECT id FROM words WHERE a = 'a'::name COLLATE ignore_case ORDER BY v <-> '[0,0]' LIMIT 3;
 SELECT count(*) FROM hnswc_check('words_idx', true);
 
-DROP TABLE words;
+-- a unique index with another collation does not limit a table to one row
+CREATE TABLE names (name text UNIQUE, v vector(2));
+INSERT INTO names VALUES ('a', '[10.4,1]'), ('A', '[200,1]');
+SELECT name, id FROM names, words WHERE name = 'a' COLLATE ignore_case
+ORDER BY words.v <-> names.v LIMIT 2;
+
+DROP TABLE words, names;
 DROP COLLATION ignore_case;

@@ -130,6 +130,11 @@ SELECT array_agg(d) = (SELECT array_agg(d)
 	FROM (SELECT d FROM all_rows ORDER BY d LIMIT 1000) s) AS exact
 	FROM (SELECT v <-> '[500, 400, 300]' AS d FROM wide WHERE g = 1 OR g < -1
 		ORDER BY v <-> '[500, 400, 300]' LIMIT 1000) s;
+-- without a vector to search for, all rows come from the bitmap, and are rechecked, too
+SET hnswc.filtered_scan = force;
+SELECT count(*), max(r) FROM (SELECT r FROM t WHERE b = 0
+	ORDER BY v <-> (SELECT NULL::vector) LIMIT 1000) s;
+RESET hnswc.filtered_scan;
 RESET work_mem;
 
 -- Rows that were added after the row map's pages for them were full are returned once, whether an

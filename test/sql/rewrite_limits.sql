@@ -38,6 +38,8 @@ DROP FUNCTION wrong_results;
 CREATE TABLE calls (argument int);
 CREATE FUNCTION noted(int) RETURNS int LANGUAGE sql
 	AS 'INSERT INTO calls VALUES ($1) RETURNING argument';
+CREATE FUNCTION by_default(a int, b int DEFAULT noted(0)) RETURNS int LANGUAGE plpgsql STABLE
+	AS 'BEGIN RETURN a; END';
 CREATE FUNCTION most_calls(search text, OUT n bigint) LANGUAGE plpgsql AS $$
 BEGIN
 	DELETE FROM calls;
@@ -49,6 +51,11 @@ SELECT n FROM unnest(ARRAY[
 	WHERE noted(id) > 0 ORDER BY v <-> '[0]'$$,
 	$$SELECT round(v <-> ARRAY[noted(id)]::vector) FROM t ORDER BY 1$$,
 	$$SELECT FROM t a, t b WHERE a.id = 7 AND noted(a.k) > 0 ORDER BY a.v <-> b.v$$,
+	$$SELECT FROM t a, t b WHERE a.id = 7 AND NOT (noted(a.k) < 0 OR b.id = 7)
+	ORDER BY a.v <-> b.v$$,
+	$$SELECT FROM t a, t b WHERE a.id = 7 AND by_default(a.k) > 0 ORDER BY a.v <-> b.v$$,
+	$$SELECT FROM (SELECT * FROM t WHERE k < 50 UNION ALL SELECT * FROM t WHERE k >= 50) u
+	ORDER BY v <-> '[0]' OFFSET by_default(1)$$,
 	$$SELECT FROM t a, t b WHERE a.id = 7 AND sign(noted(b.k))::int = a.k - 6
 	ORDER BY a.v <-> b.v$$,
 	$$SELECT FROM (SELECT v, noted(id) FROM t LIMIT 1) a, t b ORDER BY a.v <-> b.v$$]) search,
@@ -58,7 +65,7 @@ CREATE SEQUENCE ids;
 SELECT a.id = b.id AS is_nearest FROM (SELECT * FROM t WHERE id = nextval('ids')) a, t b
 ORDER BY a.v <-> b.v LIMIT 2;
 DROP SEQUENCE ids;
-DROP FUNCTION most_calls, noted;
+DROP FUNCTION most_calls, by_default, noted;
 DROP TABLE calls;
 
 -- Rewrites copy subqueries and plan them in advance. That must not double the work with each level.

@@ -43,9 +43,11 @@ foreach my $case (
 		DELETE FROM t WHERE $which});
 	$node->safe_psql('postgres', 'VACUUM t');
 	is(rows_match($node, 't', $operator), $all_once, "$name: all rows once");
-	my $found = recall($node, 't', $operator, queries => 500);
+	# with m = 8, narrow searches differ too much from seed to seed
+	my @search = (queries => 500, ef => $with =~ /m = 8/ ? 40 : 10);
+	my $found = recall($node, 't', $operator, @search);
 	$node->safe_psql('postgres', 'REINDEX INDEX t_idx');
-	my $fresh = recall($node, 't', $operator, queries => 500);
+	my $fresh = recall($node, 't', $operator, @search);
 	cmp_ok($found, '>=', $fresh - 0.02, "$name: recall $found, of a new index $fresh");
 	$node->safe_psql('postgres', 'DROP TABLE t');
 }

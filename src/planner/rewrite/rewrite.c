@@ -86,7 +86,7 @@ order_by_unrounded(const QueryLevel *level)
 
 	Assert(expr_has_distance(rounded));
 	if (query->limitOption != LIMIT_OPTION_COUNT || list_length(query->sortClause) != 1 ||
-		contain_volatile_functions(rounded) || !subqueries_can_be_copied(level, rounded))
+		expr_is_volatile(rounded) || !subqueries_can_be_copied(level, rounded))
 		return;
 	if (!chain_find(rounded, &chain))
 		return;

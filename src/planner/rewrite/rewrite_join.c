@@ -16,6 +16,7 @@
 #include "optimizer/optimizer.h"
 #include "parser/parsetree.h"
 #include "planner/rewrite/rewrite.h"
+#include "query/expression.h"
 #include "query/order.h"
 #include "rewrite/rewriteManip.h"
 
@@ -73,8 +74,7 @@ joins_conditions_on(const Joins *joins, Index table, const Bitmapset *given)
 	{
 		Bitmapset *tables = bms_difference(pull_varnos(NULL, lfirst(cell)), given);
 
-		if (bms_equal(tables, bms_make_singleton(table)) &&
-			!contain_volatile_functions(lfirst(cell)))
+		if (bms_equal(tables, bms_make_singleton(table)) && !expr_is_volatile(lfirst(cell)))
 			own = lappend(own, lfirst(cell));
 	}
 	return own;

@@ -27,8 +27,7 @@
  * - Functions that return one row, and unnest() of an array with one element.
  *
  * FROM has to consist of the searched table and of one-row tables without row-level security. All
- * joins have to be inner joins, no subquery may be correlated, and no condition on the one-row
- * tables alone may be volatile.
+ * joins have to be inner joins, no subquery may be correlated, and no condition may be volatile.
  *
  * A subquery of one row is materialized, so that all its references see the same row. That computes
  * all its columns, so those that the query does not use are replaced by nulls.
@@ -212,7 +211,7 @@ returns_one_row(const Query *query, bool is_materialized)
 	if (query->hasAggs || is_limited_to_one(query))
 		return true;
 	if (query->jointree->fromlist == NIL)
-		return is_materialized || contain_volatile_functions((Node *) query);
+		return is_materialized || expr_is_volatile((Node *) query);
 	joins_find(query, &joins);
 	return table != 0 && rt_fetch(table, query->rtable)->rtekind == RTE_RELATION &&
 		   is_one_row(query, table, joins_conditions_on(&joins, table, NULL));
@@ -351,7 +350,7 @@ remove_unused_columns(const OneRow *row)
 		TargetEntry *entry = lfirst_node(TargetEntry, cell);
 		Node *expr = (Node *) entry->expr;
 
-		if (entry->ressortgroupref == 0 && !contain_volatile_functions(expr) &&
+		if (entry->ressortgroupref == 0 && !expr_is_volatile(expr) &&
 			!may_use(query, (Column){row->table, entry->resno}))
 			entry->expr =
 				(Expr *) makeNullConst(exprType(expr), exprTypmod(expr), exprCollation(expr));
@@ -541,7 +540,7 @@ use_values(OneRow *row, const Joins *joins)
 				continue;
 			if (!is_equality(condition))
 				lfirst(part) = with_values(row, condition);
-			else if (!contain_volatile_functions(condition))
+			else
 				added = lappend(added, with_values(row, condition));
 		}
 		if (conditions != NIL)
@@ -572,26 +571,6 @@ has_joined_threshold(const Joins *joins)
 	return false;
 }
 
-/*
- * Returns true if a volatile condition has columns of the one-row tables `given` only. With
- * subqueries in their place, it would be evaluated for each row of the searched table.
- */
-static bool
-has_volatile_condition(const Joins *joins, const Bitmapset *given)
-{
-	ListCell *cell;
-
-	foreach (cell, joins_conditions(joins))
-	{
-		Bitmapset *tables = pull_varnos(NULL, lfirst(cell));
-
-		if (!bms_is_empty(tables) && bms_is_subset(tables, given) &&
-			contain_volatile_functions(lfirst(cell)))
-			return true;
-	}
-	return false;
-}
-
 void
 rewrite_one_row_table(const QueryLevel *level)
 {
@@ -606,12 +585,13 @@ rewrite_one_row_table(const QueryLevel *level)
 	ListCell *cell;
 
 	Assert(expr_has_distance(expr));
-	if (contain_volatile_functions(expr) || contain_subplans(expr))
+	if (expr_is_volatile(expr) || contain_subplans(expr))
 		return;
 	joins_find(query, &joins);
 	if (bms_membership(tables) != BMS_MULTIPLE && !has_joined_threshold(&joins))
 		return;
 	if (joins.has_others || subquery_is_correlated(level) ||
+		expr_is_volatile((Node *) joins_conditions(&joins)) ||
 		!subqueries_can_be_copied(level, (Node *) joins_conditions(&joins)))
 		return;
 	/*
@@ -638,7 +618,7 @@ rewrite_one_row_table(const QueryLevel *level)
 	if (list_length(rows) > MAX_ONE_ROW_TABLES ||
 		!bms_get_singleton_member(bms_difference(joins.inner, given), &searched) ||
 		rt_fetch(searched, query->rtable)->rtekind != RTE_RELATION ||
-		has_volatile_condition(&joins, given) || !rewrite_has_index(level, searched, expr))
+		!rewrite_has_index(level, searched, expr))
 		return;
 	foreach (cell, rows)
 		remove_unused_columns(lfirst(cell));

@@ -18,6 +18,7 @@
 #include "parser/parse_clause.h"
 #include "parser/parsetree.h"
 #include "planner/rewrite/rewrite.h"
+#include "query/expression.h"
 #include "query/order.h"
 #include "rewrite/rewriteManip.h"
 
@@ -97,7 +98,7 @@ rewrite_limit_union(const QueryLevel *level)
 	if (all != NULL && all->setOperations != NULL && all->limitCount == NULL &&
 		all->limitOffset == NULL && all->cteList == NIL && query->cteList == NIL &&
 		!rte->security_barrier && query->limitOption == LIMIT_OPTION_COUNT &&
-		!contain_volatile_functions((Node *) query) && !order_uses_whole_row(query, table) &&
+		!expr_is_volatile((Node *) query) && !order_uses_whole_row(query, table) &&
 		!subquery_is_correlated(level) &&
 		subqueries_can_be_copied(level,
 								 (Node *) list_make4(query->targetList, query->jointree->quals,

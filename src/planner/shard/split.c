@@ -150,10 +150,10 @@ find_order(Shards *shards)
 	if (!chain_find(first, &chain) || !contain_vars_of_level(first, 0))
 		return false;
 	shards->distance = chain.nsteps == 0 ? first : chain.steps[chain.nsteps - 1].source;
-	return !contain_volatile_functions((Node *) shards->order) &&
-		   !contain_volatile_functions(shards->query->jointree->quals) &&
-		   !contain_volatile_functions(shards->query->limitCount) &&
-		   !contain_volatile_functions(shards->query->limitOffset);
+	return !expr_is_volatile((Node *) shards->order) &&
+		   !expr_is_volatile(shards->query->jointree->quals) &&
+		   !expr_is_volatile(shards->query->limitCount) &&
+		   !expr_is_volatile(shards->query->limitOffset);
 }
 
 /* Returns the query `shard1 UNION ALL shard2 UNION ALL ...`, or the only query of the list. */
