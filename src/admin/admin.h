@@ -41,11 +41,6 @@ extern Datum row_finish(ResultRow *row);
 /* Like row_finish(), but adds the row to the result that InitMaterializedSRF() has prepared. */
 extern void row_store(ResultRow *row, ReturnSetInfo *result);
 
-/* renamed.c */
-
-/* Returns the name of the extension that has the called function, for ALTER EXTENSION. */
-extern const char *called_extension(FunctionCallInfo fcinfo);
-
 /* target.c */
 
 /* An index that a function looks at, and its table. Both are locked. */
@@ -132,6 +127,11 @@ typedef struct IndexStats
 
 /* Advises a REINDEX. `reason` is a sentence. Call it once for each reason. */
 extern void stats_advise_reindex(IndexStats *stats, const char *reason);
+/*
+ * Adds the columns of hnswc_stats() without waiting for a lock. Returns false if the relation is
+ * not an index of ours on this table, or if the user may not see it.
+ */
+extern bool stats_add_without_waiting(ResultRow *row, Oid oid, Oid table);
 
 /* Fraction of free space above which a REINDEX is advised, to reclaim it. */
 #define REINDEX_FREE 0.5
@@ -161,6 +161,12 @@ extern void prewarm_with_priority(Relation index, BlockNumber block);
 
 /* Installs the hook. Called once, when the library is loaded. Does nothing before PostgreSQL 18. */
 extern void admin_explain_init(void);
+
+/* recall.c */
+
+/* The SQL functions hnswc_recall(index, k, sample, ...) and hnswc_calibrate(index, sample, k). */
+extern PGDLLEXPORT Datum hnswc_recall_sample(PG_FUNCTION_ARGS);
+extern PGDLLEXPORT Datum hnswc_calibrate_sample(PG_FUNCTION_ARGS);
 
 /* recall_sample.c */
 

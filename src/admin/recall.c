@@ -271,34 +271,3 @@ hnswc_calibrate_array(PG_FUNCTION_ARGS)
 {
 	return calibrate(fcinfo, (Arguments){.queries = 1, .k = 2});
 }
-
-/*
- * The declarations of release 0.5.0 name the two symbols below, until ALTER EXTENSION UPDATE. Their
- * argument `queries` was SQL text. This raises an error unless it is null.
- */
-static void
-refuse_text(FunctionCallInfo fcinfo, int queries)
-{
-	if (!PG_ARGISNULL(queries))
-		ereport(
-			ERROR,
-			(errcode(ERRCODE_FEATURE_NOT_SUPPORTED), errmsg("queries cannot be SQL text any more"),
-			 errhint("Run ALTER EXTENSION %s UPDATE, and then pass an array: ARRAY(SELECT ...).",
-					 called_extension(fcinfo))));
-}
-
-PG_FUNCTION_INFO_V1(hnswc_recall);
-Datum
-hnswc_recall(PG_FUNCTION_ARGS)
-{
-	refuse_text(fcinfo, 3);
-	return recall(fcinfo, (Arguments){.k = 1, .sample = 2, .beam_widths = 4});
-}
-
-PG_FUNCTION_INFO_V1(hnswc_calibrate);
-Datum
-hnswc_calibrate(PG_FUNCTION_ARGS)
-{
-	refuse_text(fcinfo, 1);
-	return calibrate(fcinfo, (Arguments){.sample = 2, .k = 3});
-}

@@ -1,5 +1,5 @@
 /*
- * renamed.c: the C functions that the SQL functions of release 0.4.0 name. They raise an error.
+ * renamed.c: the C functions that only the SQL functions of releases 0.4.0 and 0.5.0 name.
  *
  * A database has these declarations from the installation of a later release until ALTER EXTENSION
  * UPDATE. pg_upgrade creates them again in the new cluster, and fails if the symbols do not exist.
@@ -8,13 +8,15 @@
 
 #include "admin/admin.h"
 #include "catalog/dependency.h"
+#include "catalog/index.h"
 #include "catalog/pg_proc.h"
 #include "commands/extension.h"
 #include "fmgr.h"
 #include "library.h"
 #include "utils/lsyscache.h"
 
-const char *
+/* Returns the name of the extension that has the called function, for ALTER EXTENSION. */
+static const char *
 called_extension(FunctionCallInfo fcinfo)
 {
 	/* the library "hnswc" also serves the extension "vector" */
@@ -24,6 +26,7 @@ called_extension(FunctionCallInfo fcinfo)
 	return name != NULL ? name : this_library->name;
 }
 
+/* Raises the error of the functions of 0.4.0, whose successors have other columns. */
 static Datum
 raise_renamed(FunctionCallInfo fcinfo, const char *new_name)
 {
@@ -49,3 +52,54 @@ RENAMED(hnsw_prewarm, "hnswc_prewarm")
 RENAMED(hnsw_recall, "hnswc_recall")
 RENAMED(hnsw_recall_array, "hnswc_recall")
 RENAMED(hnsw_stats, "hnswc_stats")
+
+/*
+ * Calls the successor of a function of 0.5.0, without the argument at position `queries`. That was
+ * SQL text, so this raises an error unless it is null.
+ */
+static Datum
+call_without_text(PGFunction successor, FunctionCallInfo fcinfo, int queries)
+{
+	LOCAL_FCINFO(call, FUNC_MAX_ARGS);
+
+	if (!PG_ARGISNULL(queries))
+		ereport(
+			ERROR,
+			(errcode(ERRCODE_FEATURE_NOT_SUPPORTED), errmsg("queries cannot be SQL text any more"),
+			 errhint("Run ALTER EXTENSION %s UPDATE, and then pass an array: ARRAY(SELECT ...).",
+					 called_extension(fcinfo))));
+	InitFunctionCallInfoData(*call, fcinfo->flinfo, 0, InvalidOid, NULL, fcinfo->resultinfo);
+	for (int i = 0; i < PG_NARGS(); i++)
+		if (i != queries)
+			call->args[call->nargs++] = fcinfo->args[i];
+	(void) successor(call);
+	PG_RETURN_NULL(); /* the rows are in resultinfo */
+}
+
+PG_FUNCTION_INFO_V1(hnswc_recall);
+Datum
+hnswc_recall(PG_FUNCTION_ARGS)
+{
+	return call_without_text(hnswc_recall_sample, fcinfo, 3);
+}
+
+PG_FUNCTION_INFO_V1(hnswc_calibrate);
+Datum
+hnswc_calibrate(PG_FUNCTION_ARGS)
+{
+	return call_without_text(hnswc_calibrate_sample, fcinfo, 1);
+}
+
+/* Returns a row of the view hnswc_indexes of 0.5.0. */
+PG_FUNCTION_INFO_V1(hnswc_summary);
+Datum
+hnswc_summary(PG_FUNCTION_ARGS)
+{
+	Oid index = PG_GETARG_OID(0);
+	ResultRow row;
+
+	row_begin(&row, fcinfo);
+	if (!stats_add_without_waiting(&row, index, IndexGetRelation(index, true)))
+		PG_RETURN_NULL();
+	return row_finish(&row);
+}

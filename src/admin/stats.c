@@ -272,12 +272,8 @@ unreadable_advice(Relation index)
 	return NULL;
 }
 
-/*
- * Adds the columns of hnswc_stats() without waiting for a lock. Returns false if the relation is
- * not an index of ours on this table, or if the user may not see it.
- */
-static bool
-add_summary(ResultRow *row, Oid oid, Oid table)
+bool
+stats_add_without_waiting(ResultRow *row, Oid oid, Oid table)
 {
 	const char *method = own_method(oid);
 	IndexStats stats = {.advice = "The index or its table is locked. Try again later."};
@@ -332,25 +328,11 @@ hnswc_indexes(PG_FUNCTION_ARGS)
 		CHECK_FOR_INTERRUPTS();
 		row_add(&row, ObjectIdGetDatum(index));
 		row_add(&row, ObjectIdGetDatum(table));
-		if (add_summary(&row, index, table))
+		if (stats_add_without_waiting(&row, index, table))
 			row_store(&row, result);
 		MemoryContextSwitchTo(old);
 		MemoryContextReset(row_cxt);
 	}
 	MemoryContextDelete(row_cxt);
 	PG_RETURN_NULL();
-}
-
-PG_FUNCTION_INFO_V1(hnswc_summary);
-
-/* Returns a row of the view of release 0.5.0, which exists until ALTER EXTENSION UPDATE. */
-Datum
-hnswc_summary(PG_FUNCTION_ARGS)
-{
-	ResultRow row;
-
-	row_begin(&row, fcinfo);
-	if (!add_summary(&row, PG_GETARG_OID(0), IndexGetRelation(PG_GETARG_OID(0), true)))
-		PG_RETURN_NULL();
-	return row_finish(&row);
 }
