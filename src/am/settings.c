@@ -110,7 +110,8 @@ warn_uncalibrated(Relation index)
 	MemoryContextSwitchTo(old);
 	ereport(WARNING, (errmsg("hnswc.recall has no effect on index \"%s\", which is not calibrated",
 							 RelationGetRelationName(index)),
-					  errhint("Call hnswc_calibrate('%s').",
+					  errhint("Call hnswc_calibrate('%s', ARRAY(SELECT ...)) with query vectors of "
+							  "your application. Rows of the table are too easy as queries.",
 							  quote_identifier(RelationGetRelationName(index)))));
 }
 
