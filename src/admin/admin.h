@@ -68,6 +68,8 @@ extern void target_require_pages(const IndexTarget *target);
 extern void target_open(IndexTarget *target, Oid index, bool for_pages);
 /* Closes the relations. Their locks stay until the end of the transaction. */
 extern void target_close(IndexTarget *target);
+/* Returns the beam width of a search of the whole index now, or 0 if each search chooses it. */
+extern int target_beam_width(Relation index);
 
 /* A key column of an index, for queries. */
 typedef struct TargetKey

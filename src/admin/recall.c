@@ -96,8 +96,7 @@ set_beam_widths(RecallSample *sample, ArrayType *array)
 		add_beam_width(sample, beam_widths[i]);
 	}
 	if (array == NULL)
-		add_beam_width(sample,
-					   settings_of(index).beam_width > 0 ? kind->beam_width_in_use(index) : 0);
+		add_beam_width(sample, target_beam_width(index));
 }
 
 /* Sets the beam widths of a calibration. The last one is at least the one that is in use. */

@@ -182,7 +182,7 @@ add_counts(ResultRow *row, Relation index, bool exact, const IndexTarget *target
 	row_add(row, Int64GetDatum((int64) rint(stats.rows)));
 	row_add_bytes(row, RelationGetNumberOfBlocks(index));
 	row_add_bytes(row, stats.memory_pages);
-	row_add(row, Int32GetDatum(kind_of(index)->beam_width_in_use(index)));
+	row_add(row, Int32GetDatum(target_beam_width(index)));
 	row_add(row, BoolGetDatum(stats.needs_reindex));
 	row_add_if(row, stats.advice != NULL,
 			   stats.advice != NULL ? CStringGetTextDatum(stats.advice) : 0);

@@ -120,6 +120,12 @@ target_close(IndexTarget *target)
 	table_close(target->table, NoLock);
 }
 
+int
+target_beam_width(Relation index)
+{
+	return settings_of(index).beam_width > 0 ? kind_of(index)->beam_width_in_use(index) : 0;
+}
+
 /* Returns the predicate of a partial index as SQL; NULL for others. */
 static char *
 predicate_text(Relation index)

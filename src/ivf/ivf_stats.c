@@ -118,10 +118,13 @@ void
 ivf_count(Relation index, bool exact, IndexStats *result)
 {
 	ListStats stats = {.random = seed_generator(0)};
+	int first_leaves = ivf_leaves_in_use(index);
 	IvfStore store;
 	IvfWalk walk;
 	IvfMeta meta;
 
+	if (first_leaves > 0)
+		details_add_number(&result->details, "first_leaves", first_leaves);
 	ivf_store_init(&store, index, state_get(index), false);
 	ivf_read_meta(&store, &meta);
 	result->sampled = !exact && meta.nleaves > SAMPLE_LEAVES;

@@ -50,7 +50,8 @@ INSERT INTO t SELECT i, ARRAY[i, i % 7, 1]::vector, ARRAY[i, i % 7, 1]::halfvec,
 INSERT INTO t VALUES (0, NULL, '[0,0,0]', NULL);
 SET enable_seqscan = off;
 -- by default, each search decides how many leaves it reads
-SELECT name, beam_width, details['bits']::float AS bits, details ->> 'rerank' AS rerank
+SELECT name, beam_width, details['first_leaves']::int AS first_leaves,
+		details['bits']::float AS bits, details ->> 'rerank' AS rerank
 	FROM unnest(ARRAY['t_v', 't_h', 't_b']) name, hnswc_stats(name::regclass);
 SELECT id FROM t ORDER BY v <-> '[500.1,3,1]' LIMIT 3;
 SELECT id FROM t ORDER BY h <=> '[1,1,1]' LIMIT 3;

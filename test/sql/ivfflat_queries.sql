@@ -137,10 +137,10 @@ $$;
 SELECT beam_width, recall BETWEEN 0.1 AND 0.6 AS low, recall > 0.99 AS high,
 	details['nodes']::float < 2000 AS few
 	FROM hnswc_recall('t_idx', queries => ARRAY(TABLE asked), beam_widths => '{2,1000}');
--- the number of leaves that hnswc_stats() reports can be measured
+-- the beam widths that hnswc_stats() reports can be measured: automatic leaves, and their start
 SELECT r.beam_width
-	FROM hnswc_stats('t_idx') s,
-		hnswc_recall('t_idx', sample => 5, beam_widths => ARRAY[s.beam_width]) r;
+	FROM hnswc_stats('t_idx') s, hnswc_recall('t_idx', sample => 5,
+		beam_widths => ARRAY[s.beam_width, s.details['first_leaves']::int]) r;
 SET hnswc.leaves = 2;
 SELECT recall() < 0.6 AS low;
 SELECT count(*) > 5 AS widths, max(recall) > 0.99 AS high

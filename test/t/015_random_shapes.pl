@@ -69,7 +69,7 @@ sub check_shape
 			qq{DELETE FROM t WHERE $deleted; VACUUM ANALYZE t;
 			SELECT index, recall FROM hnswc_indexes() i,
 				hnswc_recall(index, ARRAY(SELECT $vector FROM drawn WHERE id < 0),
-					beam_widths => ARRAY[CASE kind WHEN 'hnsw' THEN i.beam_width ELSE 0 END])});
+					beam_widths => ARRAY[i.beam_width])});
 		cmp_ok($recall{$_}, '>=', $case{recall}, "$_ finds $recall{$_}; deleted: $deleted; $name")
 			foreach qw(built filled lists);
 	}
