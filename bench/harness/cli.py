@@ -13,9 +13,9 @@ import time
 from . import report, results, standard
 from .common import ROOT, Failure, say
 
-SIDES_HELP = ("ENGINE[,WORD]...: hnswc, hnswc@COMMIT, hnswc_pgvector, pgvector, hnswlib or faiss, "
-              "with words such as ivfflat, untuned, included, m=32, maintenance_work_mem=64MB, "
-              "memory=256MB")
+SIDES_HELP = ("ENGINE[,WORD]...: hnswc, hnswc@COMMIT, hnswc_pgvector, pgvector, installed, hnswlib "
+              "or faiss, with words such as ivfflat, untuned, included, m=32, "
+              "maintenance_work_mem=64MB, memory=256MB")
 RECALLS = (.9, .95, .99)
 
 

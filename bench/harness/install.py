@@ -90,6 +90,17 @@ def pgvector():
     return Installation(environment / "bin", {}, postgres, "vector", version, key, key)
 
 
+def installed(pg_config, extension):
+    """Describes an extension that the server has already."""
+    control = Path(run(pg_config, "--sharedir")) / f"extension/{extension}.control"
+    if not control.exists():
+        raise Failure(f"the server has no extension {extension}: {control} does not exist")
+    version = re.search(r"^default_version *= *'(.*)'", control.read_text(), re.M)[1]
+    key = digest(run(pg_config), extension, version)
+    return Installation(Path(run(pg_config, "--bindir")), {}, postgres_version(pg_config),
+                        extension, version, key, key)
+
+
 def hnswc(pg_config, commit=None):
     """Builds a commit, or else the working tree, and installs it in a directory of its own."""
     source = scratch()

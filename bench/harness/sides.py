@@ -20,11 +20,22 @@ RENAMED_METHODS = {("hnswc_pgvector", "hnsw"): "hnswc", ("hnswc_pgvector", "ivff
 LOADING = {**server.TUNED, "wal_level": "minimal", "max_wal_senders": 0}
 
 
+def split_words(text):
+    """Splits a text at the commas that are outside of parentheses."""
+    words = []
+    for part in text.split(","):
+        if words and words[-1].count("(") > words[-1].count(")"):
+            words[-1] += "," + part
+        else:
+            words.append(part)
+    return words
+
+
 class Side:
     """A side is a context manager that ends its processes."""
 
     def __init__(self, text, common_words=()):
-        self.engine, *words = text.split(",")
+        self.engine, *words = split_words(text)
         self.flags = {word for word in (*common_words, *words) if "=" not in word}
         self.options = dict(word.split("=", 1) for word in (*common_words, *words) if "=" in word)
         self.label = self.options.pop("label", text.replace(",", " "))
@@ -53,10 +64,7 @@ class Postgres(Side):
 
     def __init__(self, text, common_words, pg_config):
         super().__init__(text, common_words)
-        name, _, commit = self.engine.partition("@")
-        self.installation = (install.pgvector() if name == "pgvector" else
-                             install.hnswc_pgvector(commit) if name == "hnswc_pgvector" else
-                             install.hnswc(pg_config, commit))
+        self.installation = self.install(pg_config)
         self.method = next((method for method in SETTINGS if method in self.flags), "hnsw")
         self.memory_limit = parse_size(self.options.pop("memory", "0MB"))
         names = server.setting_names(self.installation.bindir)
@@ -66,6 +74,12 @@ class Postgres(Side):
         self.server = self.db = self.lock = None
         self.definition = None  # of the vector index
         self.own_settings = []  # names of the extension's settings, known once the server has run
+
+    def install(self, pg_config):
+        name, _, commit = self.engine.partition("@")
+        return (install.pgvector() if name == "pgvector" else
+                install.hnswc_pgvector(commit) if name == "hnswc_pgvector" else
+                install.hnswc(pg_config, commit))
 
     def __exit__(self, *_):
         self.stop_workers()
@@ -89,7 +103,8 @@ class Postgres(Side):
         if not self.own_settings:
             self.server.start(self.installation.settings)
             db = sql.Database(self.server.conninfo, self.data)
-            self.own_settings = db.settings_of_library(self.installation.extension)
+            db.execute(f"LOAD '{self.installation.extension}'")
+            self.own_settings = db.extension_settings()
         settings = self.installation.settings | self.settings | (settings or {})
         self.server.start(self.translate(settings), memory_limit)
         self.db = sql.Database(self.server.conninfo, self.data)
@@ -134,9 +149,12 @@ class Postgres(Side):
         self.data = data
         if "untuned" not in self.flags:
             self.settings.setdefault("maintenance_work_mem", server.build_memory(data))
+        self.definition = self.index_definition(filter_columns)
+
+    def index_definition(self, filter_columns):
         method = RENAMED_METHODS.get((self.installation.extension, self.method), self.method)
-        self.definition = sql.index_definition(
-            data, method, self.options, filter_columns if "keyed" in self.flags else (),
+        return sql.index_definition(
+            self.data, method, self.options, filter_columns if "keyed" in self.flags else (),
             filter_columns if "included" in self.flags else ())
 
     @property
@@ -234,6 +252,45 @@ class Postgres(Side):
     def beam_width_series(self):
         """Returns lists of values of the search's parameter, each with increasing recall."""
         return [IVF_STEPS if self.method == "ivfflat" else [s for s in STEPS if s >= self.data.k]]
+
+
+class Installed(Postgres):
+    """Any index for pgvector's types whose extension is installed in the server."""
+    REQUIRED = {"extension", "index", "vary"}
+
+    def __init__(self, text, common_words, pg_config):
+        super().__init__(text, common_words, pg_config)
+        if self.options.keys() != self.REQUIRED or self.flags - {"untuned", "plain", "grown"}:
+            raise Failure(f"{text}: write the options and columns of the index into index=")
+        if not any(word.startswith("label=") for word in split_words(text)):
+            self.label = re.match(r"\w*", self.options["index"])[0]
+        self.own_settings = [self.beam_setting]  # its library may have any name
+
+    def install(self, pg_config):
+        if missing := self.REQUIRED - self.options.keys():
+            raise Failure(f"a side `installed` needs {'= and '.join(sorted(missing))}=")
+        return install.installed(pg_config, self.options["extension"])
+
+    def describe(self):
+        return super().describe() | {"engine": self.installation.extension}
+
+    def index_definition(self, filter_columns):
+        return self.options["index"]
+
+    @property
+    def beam_setting(self):
+        return self.options["vary"]
+
+    def prepare_searches(self):
+        """Also fails for two mistakes that would give plausible, but wrong figures."""
+        super().prepare_searches()
+        if not self.db.search_uses_index():
+            raise Failure(f"{self.label}: the index does not serve the metric {self.data.metric}")
+        if self.beam_setting not in self.db.extension_settings():
+            raise Failure(f"{self.label}: there is no setting {self.beam_setting}")
+
+    def beam_width_series(self):
+        return [STEPS]
 
 
 class Library(Side):
@@ -334,12 +391,15 @@ def create(args, stack):
             pg_config = install.conda_pg_config()
         except Unavailable as reason:
             say(f"using the system's PostgreSQL: {reason}")
-    common_words = args.all.split(",") if args.all else ()
+    common_words = split_words(args.all) if args.all else ()
+    is_basic = args.command in ("search", "build", "changes")
     sides = []
     for text, engine in zip(args.sides, engines):
         try:
             if engine in ("hnswc", "hnswc_pgvector", "pgvector"):
                 sides.append(stack.enter_context(Postgres(text, common_words, pg_config)))
+            elif engine == "installed" and is_basic:
+                sides.append(stack.enter_context(Installed(text, common_words, pg_config)))
             elif engine in ("hnswlib", "faiss") and args.libraries:
                 sides.append(stack.enter_context((Faiss if engine == "faiss" else Hnswlib)(text)))
             else:
@@ -348,7 +408,6 @@ def create(args, stack):
             say(f"skipping {text}: {reason}")
     if not sides or len({side.label for side in sides}) < len(sides):
         raise Failure("a run needs sides, with different names: see label= in bench/README.md")
-    if (args.command not in ("search", "build", "changes")
-            and any(side.memory_limit for side in sides)):
+    if not is_basic and any(side.memory_limit for side in sides):
         raise Failure("only `search`, `build` and `changes` can limit the memory")
     return sides

@@ -209,10 +209,15 @@ class Database:
     def value(self, query):
         return self.execute(query).fetchone()[0]
 
-    def settings_of_library(self, library):
-        rows = self.execute(f"LOAD '{library}'",
-                            "SELECT name FROM pg_settings WHERE name LIKE '%.%'")
-        return [name for (name,) in rows]
+    def extension_settings(self):
+        """Returns the names of the settings of the libraries that the session has loaded."""
+        return [name for (name,) in self.execute("SELECT name FROM pg_settings WHERE name ~ '[.]'")]
+
+    def search_uses_index(self):
+        statement = nearest(self.data, "").replace("$1", "(SELECT v FROM queries LIMIT 1)")
+        with self.connection.transaction():
+            plan = self.execute("SET LOCAL enable_seqscan = off", "EXPLAIN " + statement)
+            return any("items_v" in line for (line,) in plan)
 
     def load(self, table, chunks, plain=False, text_bytes=0):
         """Creates or replaces a table, with the Rows in `chunks`."""
