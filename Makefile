@@ -36,7 +36,7 @@ DATA_built = sql/built/hnswc--$(EXTVERSION).sql
 DATA = $(wildcard sql/hnswc--*--*.sql)
 
 # The extension "vector" has the same objects. Its version is pgvector's 0.8, followed by that of
-# hnswc: 0.8.500 is 0.5.0.
+# hnswc: 0.8.10000 is 1.0.0.
 VECTOR_VERSION := 0.8.$(shell echo $(EXTVERSION) | \
 	awk -F. '{ print 10000 * $$1 + 100 * $$2 + $$3 }')
 VECTOR_COMMENT = hnswc under the name of pgvector: vector types with HNSW and IVF indexes
@@ -44,9 +44,10 @@ VECTOR_COMMENT = hnswc under the name of pgvector: vector types with HNSW and IV
 synonyms = $(foreach v,$(2),sql/built/vector--$(1)--$(v).sql sql/built/vector--$(v)--$(1).sql)
 # Migrations may name these. They install the current objects.
 PGVECTOR_VERSIONS = $(addprefix 0.7.,0 1 2 3 4) $(addprefix 0.8.,0 1 2 3 4 5 6 7) 1.0.0
-# With these numbers, a database may have the objects of an earlier release.
-VECTOR_EARLIER = 0.8.400 1.0.400 0.8.500 1.0.500 $(PGVECTOR_VERSIONS)
-VECTOR_SYNONYMS = $(call synonyms,$(VECTOR_VERSION),$(VECTOR_VERSION:0.8.%=1.0.%) $(VECTOR_EARLIER))
+# With these numbers, a database may have the objects of an earlier release. Only releases before
+# 1.0.0 have a second number, 1.0.N.
+VECTOR_EARLIER = 0.8.400 1.0.400 0.8.500 1.0.500 0.8.600 1.0.600 $(PGVECTOR_VERSIONS)
+VECTOR_SYNONYMS = $(call synonyms,$(VECTOR_VERSION),$(VECTOR_EARLIER))
 VECTOR_FILES = sql/built/vector.control sql/built/vector--$(VECTOR_VERSION).sql $(VECTOR_SYNONYMS)
 VECTOR_LIBRARY = src/alias/vector$(DLSUFFIX)
 

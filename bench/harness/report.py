@@ -33,8 +33,9 @@ def generate(marker, document, figures):
         figures[path] = plots.PANELS[names[0]](results.find(names[1:]), **options)
         return f"![{plots.CAPTIONS[names[0]]}]({os.path.relpath(path, document.parent)})"
     if view == "source":
-        source = tables.source(results.find(names))
-        return f"<details><summary>How this was measured</summary>\n\n{source}\n\n</details>"
+        files = ", ".join(f"`{name}`" for name in names)
+        link = os.path.relpath(results.SAVED, document.parent)
+        return tables.source(results.find(names), f"The [results]({link}) {files} have the commands.")
     raise Failure(f"{document.name}: unknown view {view}")
 
 
@@ -76,7 +77,7 @@ def update(check):
 def show(path):
     """Prints all tables of a result, and draws its plots into bench/out."""
     result = results.read(path)
-    print(f"\n{result['data']['name']}\n\n{tables.source([result])}")
+    print(f"\n{result['data']['name']}\n\n{tables.source([result])}\n\n{result['command']}")
     for name in result["tables"]:
         across = ["side"] if name == "summary" else None
         print(f"\n{name}:\n\n{tables.table([result], name, across=across)}")

@@ -151,25 +151,32 @@ def table(results, name, columns=None, across=None, **selection):
 
 
 def advantages(find_results):
-    """Returns the factors by which hnsw is better than pgvector's, over the real data sets."""
+    """Returns the factors by which hnsw is better than pgvector's, and the default recall of both,
+    over the real data sets."""
+    def figures(side, pattern, name, selection, figure):
+        return {row["set"]: row[figure]
+                for row in select(find_results([pattern]), name, {"side": [side], **selection})}
+
+    def line(heading, values, digits, pattern):
+        sizes = sorted(result["data"]["rows"] for result in find_results([pattern]))
+        return [heading, *(f"{of(values):.{digits}f}" for of in (min, statistics.median, max)),
+                str(len(values)), f"{sizes[0]:,} to {sizes[-1]:,}"]
+
     lines = []
-    for heading, (side, pattern, name, selection, figure) in ADVANTAGES.items():
-        results = find_results([pattern])
-        ours, theirs = ({row["set"]: row[figure]
-                         for row in select(results, name, {"side": [each], **selection})}
-                        for each in (side, "pgvector"))
-        factors = [(ours[each] / theirs[each]) ** (1 if figure == "qps" else -1) for each in ours]
-        lines.append([heading, *(f"{of(factors):.1f}" for of in (min, statistics.median, max)),
-                      str(len(factors))])
-    return markdown(["`hnsw` against pgvector's", "worst", "median", "best", "data sets"], lines)
+    for heading, (side, *source) in ADVANTAGES.items():
+        ours, theirs = figures(side, *source), figures("pgvector", *source)
+        factors = [(ours[each] / theirs[each]) ** (1 if source[-1] == "qps" else -1) for each in ours]
+        lines.append(line(heading, factors, 1, source[0]))
+    return markdown(["`hnsw` against pgvector's", "worst", "median", "best", "data sets", "rows"],
+                    lines)
 
 
-def source(results):
-    """Returns when, where and how the results were measured."""
+def source(results, remark=""):
+    """Returns a paragraph that says when, where and with what the results were measured."""
     sides = [side for result in results for side in result["sides"]]
     versions = unique([f"{side['engine']} {side['version']}" for side in sides] +
                       [f"PostgreSQL {side['postgres']}" for side in sides if "postgres" in side])
     places = unique(f"{result['date']} on {result['processor']}, {result['cpus']} CPUs, "
                     f"{result['memory_gb']} GB" for result in results)
-    text = textwrap.fill(f"Measured {'; '.join(places)}. Versions: {', '.join(versions)}.", 100)
-    return "\n".join([text, "", "```", *(result["command"] for result in results), "```"])
+    text = f"Measured {'; '.join(places)}. Versions: {', '.join(versions)}. {remark}"
+    return textwrap.fill(text, 100, break_on_hyphens=False)

@@ -2,7 +2,7 @@
  * executor_internals.c: a scan's uses of private state of the executor and of the heap.
  *
  * Each function says why it does not use a supported interface. Check them for each new major
- * version of PostgreSQL. SECURITY.md lists such uses in other files.
+ * version of PostgreSQL. docs/ARCHITECTURE.md lists such uses in other files.
  */
 #include "postgres.h"
 

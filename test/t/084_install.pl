@@ -36,7 +36,7 @@ SKIP:
 	my $show = q{SELECT extversion FROM pg_extension WHERE extname = 'vector'};
 	my $default = $node->safe_psql('by_name', $show);
 	like($default, qr/^0\.8\.\d{3,}$/, 'its version is below 0.9, as some applications demand');
-	foreach my $version ('0.7.0', '0.8.1', '1.0.0', $default =~ s/^0\.8/1.0/r)
+	foreach my $version ('0.7.0', '0.8.1', '1.0.0', '1.0.600')
 	{
 		is( $node->safe_psql(
 				'by_name', "DROP EXTENSION vector;

@@ -147,7 +147,7 @@ if ($has_alias)
 			RETURN hnswc_prewarm(\$1, \$2)});
 	my $before = objects('vector');
 	sql("ALTER EXTENSION vector UPDATE TO '$_'; ALTER EXTENSION vector UPDATE")
-		foreach qw(0.8.0 0.8.400 0.8.500 1.0.0);
+		foreach qw(0.8.0 0.8.400 0.8.500 0.8.600 1.0.0 1.0.600);
 	is_deeply(objects('vector'), $before, 'an update keeps current objects and their privileges');
 	is(errors(q{TABLE view_0; SELECT hnsw_prewarm('t_idx', 'all')}),
 		'', "it keeps users' views, and their own function with an old name");

@@ -177,7 +177,7 @@ test_pgxn() {
 	apt-get update -q
 	apt-get install -q -y postgresql-15 postgresql-server-dev-15 gcc make libc6-dev pgxnclient
 	cluster=15/test
-	pgxn install --unstable /out/hnswc-*.zip
+	pgxn install /out/hnswc-*.zip
 	cluster 15 test
 	sql -d postgres -c "CREATE EXTENSION hnswc" -c "$data"
 	by_index postgres
