@@ -88,6 +88,8 @@ ADVANTAGES = {  # heading: our side, results, table, selection and figure
     "builds, times as fast": ("hnswc", "build-*", "build", {}, "build_s"),
     "index, times as small": ("hnswc", "build-*", "build", {}, "index_mb"),
 }
+SHORT_QUERIES = ("defaults-*-short", "points", {}, "recall")
+RECALLS = {"default recall for short queries": "hnswc", "… of pgvector": "pgvector"}
 
 
 def cell(column, value):
@@ -167,6 +169,8 @@ def advantages(find_results):
         ours, theirs = figures(side, *source), figures("pgvector", *source)
         factors = [(ours[each] / theirs[each]) ** (1 if source[-1] == "qps" else -1) for each in ours]
         lines.append(line(heading, factors, 1, source[0]))
+    for heading, side in RECALLS.items():
+        lines.append(line(heading, figures(side, *SHORT_QUERIES).values(), 3, SHORT_QUERIES[0]))
     return markdown(["`hnsw` against pgvector's", "worst", "median", "best", "data sets", "rows"],
                     lines)
 
