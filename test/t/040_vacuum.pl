@@ -34,22 +34,28 @@ foreach my $case (
 {
 	my ($metric, $operator, $with, $what, $which) = @$case;
 	my $name = "$metric $with, $what deleted";
+	# With m = 8, recall differs by .01 between two new indexes. So the mean of several counts.
+	my ($graphs, $ef) = $with =~ /m = 8/ ? (5, 40) : (1, 10);
+	my ($found, $fresh) = (0, 0);
 
-	$node->safe_psql(
-		'postgres', qq{
-		CREATE TABLE t (id int, v vector(32));
-		INSERT INTO t SELECT i, test_vector(i, 32) FROM generate_series(1, $rows) i;
-		CREATE INDEX t_idx ON t USING hnsw (v vector_${metric}_ops) $with;
-		DELETE FROM t WHERE $which});
-	$node->safe_psql('postgres', 'VACUUM t');
-	is(rows_match($node, 't', $operator), $all_once, "$name: all rows once");
-	# with m = 8, narrow searches differ too much from seed to seed
-	my @search = (queries => 500, ef => $with =~ /m = 8/ ? 40 : 10);
-	my $found = recall($node, 't', $operator, @search);
-	$node->safe_psql('postgres', 'REINDEX INDEX t_idx');
-	my $fresh = recall($node, 't', $operator, @search);
+	foreach my $graph (1 .. $graphs)
+	{
+		my $new_seed = 'SET hnswc.seed = ' . int rand 1e9;
+		$node->safe_psql(
+			'postgres', qq{
+			$new_seed;
+			CREATE TABLE t (id int, v vector(32));
+			INSERT INTO t SELECT i, test_vector(i, 32) FROM generate_series(1, $rows) i;
+			CREATE INDEX t_idx ON t USING hnsw (v vector_${metric}_ops) $with;
+			DELETE FROM t WHERE $which});
+		$node->safe_psql('postgres', 'VACUUM t');
+		is(rows_match($node, 't', $operator), $all_once, "$name: all rows once");
+		$found += recall($node, 't', $operator, queries => 500, ef => $ef) / $graphs;
+		$node->safe_psql('postgres', "$new_seed; REINDEX INDEX t_idx");
+		$fresh += recall($node, 't', $operator, queries => 500, ef => $ef) / $graphs;
+		$node->safe_psql('postgres', 'DROP TABLE t');
+	}
 	cmp_ok($found, '>=', $fresh - 0.02, "$name: recall $found, of a new index $fresh");
-	$node->safe_psql('postgres', 'DROP TABLE t');
 }
 $node->safe_psql('postgres',
 	'DROP FUNCTION test_vector; ALTER FUNCTION usual_vector RENAME TO test_vector');
