@@ -317,7 +317,8 @@ search(RecallState *state, const SampleQuery *query)
 	if (SPI_execute_plan(state->plan, (Datum *) query->values, nulls, true, 0) != SPI_OK_SELECT)
 		elog(ERROR, "SPI_execute_plan failed: %s", SPI_result_code_string(SPI_result));
 	INSTR_TIME_SET_CURRENT(end);
-	if (last_scan.index != RelationGetRelid(state->index))
+	/* a search without rows may not have started a scan, as when a policy excludes its key */
+	if (SPI_processed > 0 && last_scan.index != RelationGetRelid(state->index))
 		ereport(ERROR, (errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
 						errmsg("could not plan a search with index \"%s\"",
 							   RelationGetRelationName(state->index))));

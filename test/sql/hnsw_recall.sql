@@ -161,6 +161,18 @@ REVOKE ALL ON SCHEMA "A b" FROM hnsw_recall_user;
 REVOKE ALL ON "A b"."T x" FROM hnsw_recall_user;
 DROP TABLE "A b"."T x";
 DROP SCHEMA "A b";
+-- If a policy excludes the key of a query, its search ends before the index is read.
+CREATE TABLE keyed AS SELECT i % 2 AS tenant, test_vector(i, 3)::vector(3) AS v
+	FROM generate_series(1, 100) i;
+CREATE INDEX keyed_idx ON keyed USING hnsw (tenant, v vector_l2_ops);
+ALTER TABLE keyed ENABLE ROW LEVEL SECURITY;
+CREATE POLICY own ON keyed USING (tenant = 1);
+GRANT SELECT ON keyed TO hnsw_recall_user;
+SET ROLE hnsw_recall_user;
+SELECT tenant, recall FROM generate_series(0, 1) tenant,
+	hnswc_recall('keyed_idx', ARRAY[ROW(tenant, test_vector(1, 3))], beam_widths => '{400}');
+RESET ROLE;
+DROP TABLE keyed;
 
 DROP ROLE hnsw_recall_user;
 
