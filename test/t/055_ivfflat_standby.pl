@@ -107,8 +107,9 @@ push @fetched, split /\n/, $cursor->query_safe('FETCH ALL FROM c; COMMIT');
 is_deeply([ sort { $a <=> $b } @fetched ], [ 1 .. 500 ], 'this scan has each row once');
 $cursor->quit;
 
-# The second VACUUM only clears bits, and replaces no leaf.
-sql('VACUUM t; DELETE FROM t WHERE id <= 410; VACUUM t');
+# The second VACUUM only clears bits, and replaces no leaf. It does not wait until its WAL is
+# written, but the switch does.
+sql('VACUUM t; DELETE FROM t WHERE id <= 410; VACUUM t; SELECT pg_switch_wal()');
 catch_up();
 $standby->promote;
 is($standby->safe_psql('postgres', q{SELECT index_rows FROM hnswc_check('t_idx')}),

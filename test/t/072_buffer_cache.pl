@@ -33,27 +33,30 @@ $node->safe_psql(
 	CREATE INDEX other_idx ON other (id);
 	VACUUM ANALYZE;
 });
-# Searches without a filter do not read the row map.
-my $map_pages = $node->safe_psql(
-	'postgres', q{SELECT details['map_pages']
-	FROM hnswc_check('t_idx')});
 my $search = q{SET enable_seqscan = off;
 	SELECT count(*)
 		FROM queries q CROSS JOIN LATERAL (SELECT id FROM t ORDER BY t.v <-> q.v LIMIT 10) s};
 
-# Returns the percentage of a relation's blocks that are in shared buffers, and of those with the
-# maximum usage count.
-sub cached
+# Returns the number of a relation's blocks in shared buffers that have at least this usage count.
+sub buffers
 {
 	my ($relation, $least) = @_;
-	my $unread = $relation eq 't_idx' ? $map_pages : 0;
 	return $node->safe_psql(
 		'postgres', qq{
-		SELECT round(100.0 * count(*) / (pg_relation_size('$relation') / 8192 - $unread))
-		FROM pg_buffercache
+		SELECT count(*) FROM pg_buffercache
 		WHERE relfilenode = pg_relation_filenode('$relation') AND relforknumber = 0
 			AND usagecount >= $least
 			AND reldatabase = (SELECT oid FROM pg_database WHERE datname = 'postgres')});
+}
+
+my %blocks = map { $_ => $node->safe_psql('postgres', "SELECT pg_relation_size('$_') / 8192") }
+	qw(t other);
+
+# Returns the same as a percentage of %blocks.
+sub cached
+{
+	my ($relation, $least) = @_;
+	return sprintf '%.0f', 100 * buffers($relation, $least) / $blocks{$relation};
 }
 
 sub statistics
@@ -71,8 +74,15 @@ sub statistics
 
 ### Usage counts
 
+# Of the index, the blocks count that these searches read. They read neither the row map, nor the
+# pages that are reserved for further vectors, whose number depends on the seed.
+my $node_pages = $node->safe_psql(
+	'postgres', q{SELECT details['element_pages']::int + details['upper_pages']::int
+	FROM hnswc_check('t_idx')});
 $node->restart;
 $node->safe_psql('postgres', $search);
+$blocks{t_idx} = buffers('t_idx', 0);
+cmp_ok($blocks{t_idx}, '>', $node_pages + 10, 'the searches read nodes and vectors');
 cmp_ok(cached('t_idx', 5),
 	'>=', 97, 'blocks of the index, its vectors included, have the highest usage count');
 cmp_ok(cached('t', 5), '>=', 90, 'blocks of the table have the highest usage count');
