@@ -140,7 +140,7 @@ ivf_level_begin(IvfLevelSearch *level_search, int level, double wanted, float de
 {
 	*level_search = (IvfLevelSearch){
 		.level = level,
-		.wanted = wanted,
+		.wanted = ceil(wanted),
 		.deviations = deviations,
 		.threshold = INFINITY,
 		.hits = level_search->hits,
@@ -695,7 +695,7 @@ step_down(IvfSearch *search, int level, double wanted)
 		batch->sorted[i].node = n + i;
 	}
 	candidates_sort(batch->sorted, n);
-	search->nlists = inner->nhits = (int) Min(n, ceil(wanted));
+	search->nlists = inner->nhits = (int) Min(n, inner->wanted);
 	for (int i = 0; i < search->nlists; i++)
 	{
 		search->lists[i] = search->lists[batch->sorted[i].node];

@@ -56,7 +56,7 @@ typedef struct IvfBatch IvfBatch;
 typedef struct IvfLevelSearch
 {
 	int level;
-	double wanted;    /* 0 if the threshold is fixed */
+	double wanted;    /* a whole number; 0 if the threshold is fixed */
 	float deviations; /* standard deviations by which an entry may exceed the threshold */
 	float threshold;
 	IvfHit *hits;
@@ -105,7 +105,7 @@ extern void ivf_descend(IvfSearch *search, int level, double wanted);
 /* Like ivf_descend(), but among the children of one list, which cannot be replaced meanwhile. */
 extern void ivf_nearest_children(IvfSearch *search, ListRef parent, int level, int wanted);
 
-/* Starts the search of a level for its `wanted` nearest entries. */
+/* Starts the search of a level for its `wanted` nearest entries, rounded up. */
 extern void ivf_level_begin(IvfLevelSearch *level_search, int level, double wanted,
 							float deviations);
 

@@ -68,6 +68,23 @@ create(
 	'(v) INCLUDE (id, hundredth) WITH (bits = 1)');
 has_recall(0.99, 'a large index, by default', queries => 200);
 has_recall(0.998, 'error bounds widen with the leaves', queries => 200, leaves => 300, again => 1);
+
+# VACUUM counts the rows of an index, but only estimates those of its table. If it finds fewer, the
+# search expects that a few rows fail, and has to widen as often as otherwise.
+my $leaves_read = q{DO $$ DECLARE query vector; total int = 0; BEGIN
+		FOR query IN SELECT q FROM queries LOOP
+			PERFORM FROM t ORDER BY v <-> query LIMIT 10;
+			total = total + (details->'leaves_read')::int FROM hnswc_last_scan();
+		END LOOP;
+		PERFORM set_config('test.leaves', total::text, false);
+	END $$; SHOW test.leaves};
+my $with_right_count = sql($leaves_read);
+my $with_low_count = sql(
+	qq{BEGIN; UPDATE pg_class SET reltuples = reltuples - 2 WHERE oid = 't'::regclass;
+	$leaves_read; ROLLBACK});
+cmp_ok($with_low_count, '>=', 0.95 * $with_right_count,
+	"the planner lacks two rows: $with_low_count leaves, otherwise $with_right_count");
+
 has_recall(0.85, 'a large LIMIT', leaves => 20, limit => 100, queries => 20);
 has_recall(0.7, 'a filter', leaves => 20, from => 't WHERE hundredth = 0');
 has_recall(
