@@ -160,9 +160,11 @@ def advantages(find_results):
                 for row in select(find_results([pattern]), name, {"side": [side], **selection})}
 
     def line(heading, values, digits, pattern):
-        sizes = sorted(result["data"]["rows"] for result in find_results([pattern]))
+        # a set can have a result for each kind of query, which follows its name after a comma
+        sizes = sorted({result["data"]["name"].split(",")[0]: result["data"]["rows"]
+                        for result in find_results([pattern])}.values())
         return [heading, *(f"{of(values):.{digits}f}" for of in (min, statistics.median, max)),
-                str(len(values)), f"{sizes[0]:,} to {sizes[-1]:,}"]
+                str(len(sizes)), f"{sizes[0]:,} to {sizes[-1]:,}"]
 
     lines = []
     for heading, (side, *source) in ADVANTAGES.items():
