@@ -9,6 +9,7 @@ use warnings;
 use FindBin;
 use lib $FindBin::RealBin;
 use HnswTest;
+use List::Util qw(max);
 use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
 use RandomQueries;
@@ -16,7 +17,9 @@ use Test::More;
 
 my $seed = test_seed(1);
 my $batch_size = 1000;
-my $queries = scaled($batch_size);
+# Each kind must use an index in more than 1 % of all queries. The rarest does so in 1.8 %, so one
+# batch would fail by chance with 3 % of the seeds.
+my $queries = $batch_size * max(3, scaled(1));
 my $random = RandomQueries->new($seed);
 my $node = hnsw_node(
 	'main',
