@@ -63,11 +63,14 @@ foreach my $with ('bits = 4', 'bits = 1, rerank = index')
 
 ### Statements that wait for a lock, while its holder changes the index
 
-sql(qq{CREATE FUNCTION hold_lock(regclass, int) RETURNS void
-	AS '${\HnswTest::build_module('hold_lock')}' LANGUAGE C});
+my $module = HnswTest::build_module('hold_lock');
+sql("CREATE FUNCTION $_(regclass, int) RETURNS void AS '$module' LANGUAGE C")
+	foreach qw(hold_lock release_lock);
 my $holder = $node->background_psql('postgres');
 my $maintenance = q{BEGIN; SELECT hold_lock('t_idx', 0)};
 my $leaves = q{BEGIN; SELECT hold_lock('t_idx', generate_series(1, 200))};
+my $commit = q{SELECT release_lock(relation, page) FROM pg_locks
+	WHERE locktype = 'tuple' AND mode = 'ShareLock' AND pid = pg_backend_pid(); COMMIT};
 
 # Runs a statement until it waits for the holder, which then runs `meanwhile` and commits. Returns
 # the block of that lock, or -1 if the statement has not waited.
@@ -83,7 +86,7 @@ sub waits_for
 		$run->pump_nb;
 		sleep 0.01;
 	}
-	$holder->query_safe("$meanwhile; COMMIT");
+	$holder->query_safe("$meanwhile; $commit");
 	$run->finish or die "failed: $statement";
 	return $block;
 }
@@ -103,7 +106,7 @@ like(
 	'the deletion of VACUUM waits for it');
 is_sound($node, 't', 'scans do not wait for it', set => 'SET lock_timeout = 50');
 
-$holder->query_safe("COMMIT; $leaves");
+$holder->query_safe("$commit; $leaves");
 is_sound($node, 't', 'nor for the lock of a leaf', set => 'SET lock_timeout = 50');
 cmp_ok(waits_for('VACUUM t', insert(20)), '>', 0, 'a split by VACUUM waits for the leaf');
 is_sound($node, 't', 'it moves the rows that have arrived meanwhile');

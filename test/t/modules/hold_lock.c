@@ -11,17 +11,41 @@
 #include "miscadmin.h"
 #include "storage/lock.h"
 #include "storage/off.h"
+#include "utils/resowner.h"
 
 PG_MODULE_MAGIC;
 
-PG_FUNCTION_INFO_V1(hold_lock);
-Datum
-hold_lock(PG_FUNCTION_ARGS)
+static LOCKTAG
+tag_from_arguments(FunctionCallInfo fcinfo)
 {
 	int32 block = PG_NARGS() > 1 ? PG_GETARG_INT32(1) : 0;
 	LOCKTAG tag;
 
 	SET_LOCKTAG_TUPLE(tag, MyDatabaseId, PG_GETARG_OID(0), block, FirstOffsetNumber);
+	return tag;
+}
+
+PG_FUNCTION_INFO_V1(hold_lock);
+Datum
+hold_lock(PG_FUNCTION_ARGS)
+{
+	LOCKTAG tag = tag_from_arguments(fcinfo);
+
 	(void) LockAcquire(&tag, ShareLock, false, false);
+	PG_RETURN_VOID();
+}
+
+/* Call this before COMMIT: a server with assertions warns if a tuple lock is still held then. */
+PG_FUNCTION_INFO_V1(release_lock);
+Datum
+release_lock(PG_FUNCTION_ARGS)
+{
+	LOCKTAG tag = tag_from_arguments(fcinfo);
+	ResourceOwner statement_owner = CurrentResourceOwner;
+
+	/* the transaction has taken over the lock from the statement that took it */
+	CurrentResourceOwner = CurTransactionResourceOwner;
+	(void) LockRelease(&tag, ShareLock, false);
+	CurrentResourceOwner = statement_owner;
 	PG_RETURN_VOID();
 }
