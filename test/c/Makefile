@@ -28,12 +28,12 @@ check-asan:
 check-neon:
 	@if command -v $(NEON_CC) >/dev/null && command -v $(NEON_RUN) >/dev/null; then \
 		$(MAKE) check B=$B/neon CC=$(NEON_CC) VARIANT_CFLAGS=-static RUN=$(NEON_RUN) MODE=quick; \
-	else echo "ok NEON: skipped, $(NEON_CC) or $(NEON_RUN) is missing"; fi
+	else echo "skip NEON: $(NEON_CC) or $(NEON_RUN) is missing"; fi
 
 check-avx512:
 	@if $(CC) -march=native -dM -E - </dev/null | grep __AVX2__ >/dev/null; then \
 		$(MAKE) check B=$B/avx512 EMULATE_AVX512=1 MODE=quick; \
-	else echo "ok AVX-512: skipped, its emulation needs a CPU with AVX2"; fi
+	else echo "skip AVX-512: its emulation needs a CPU with AVX2"; fi
 
 ifdef EMULATE_AVX512
 $B/distance/distance.o: VARIANT_CFLAGS += '-D__builtin_cpu_supports(feature)=1'

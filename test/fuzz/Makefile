@@ -1,9 +1,8 @@
 # Fuzzes the functions that parse numbers and read values from tables, with libFuzzer,
-# AddressSanitizer and UBSan. It needs no server.
+# AddressSanitizer and UBSan. It needs no server. `test/tools/deps fuzz` installs the compiler.
 # test/t/063_invalid_input.pl tests text and binary input.
 #
-#   make check FUZZ_SECONDS=12      prints "ok fuzz NAME" or "not ok fuzz NAME"; does nothing if
-#                                   clang or libFuzzer is not installed
+#   make check FUZZ_SECONDS=12      prints "ok fuzz NAME" or "not ok fuzz NAME"
 #
 # FUZZ_SECONDS is the time for each target, and FUZZ_JOBS the number that run in parallel.
 CLANG = clang
@@ -19,10 +18,7 @@ HEADERS = $(wildcard *.h ../../src/distance/*.h) \
 	../../src/type/parse_float.h ../../src/type/stored_form.h
 
 check:
-	@if echo 'int LLVMFuzzerTestOneInput(void); int LLVMFuzzerTestOneInput(void) { return 0; }' | \
-		$(CLANG) -fsanitize=fuzzer,address -x c -o /dev/null - 2>/dev/null; then \
-		$(MAKE) --no-print-directory -k -j$(FUZZ_JOBS) $(TARGETS:%=run-%); else \
-		echo "ok fuzz: skipped, $(CLANG) or its libFuzzer is missing"; fi
+	@$(MAKE) --no-print-directory -k -j$(FUZZ_JOBS) $(TARGETS:%=run-%)
 
 $B/%_fuzz: %_fuzz.c $(PARSER) $(DISTANCE) $(HEADERS) Makefile
 	@mkdir -p $B
