@@ -726,7 +726,9 @@ sub check_server
 				map { "SELECT is_exact AND plan ~ 'Filtered Vector Scan' FROM $_;" } @filtered)),
 		join("\n", ('t') x @filtered),
 		"$name has exact filtered scans");
-	my $recall = recall($node, 'plain', '<->');
+	# A search that misses one vector misses all of its duplicates. With few queries, two such
+	# searches would fail a good graph.
+	my $recall = recall($node, 'plain', '<->', queries => 400);
 	cmp_ok($recall, '>=', 0.97, "$name has a recall of $recall");
 	$recall = recall($node, 'lists', '<->');
 	cmp_ok($recall, '>=', 0.95, "$name has a recall of $recall with ivfflat");
