@@ -48,11 +48,13 @@ invalidate_plans(Relation heap)
  * query/left_out.h.
  */
 static void
-leave_out(Relation index, IndexState *state, Relation heap, uint16 flag)
+leave_out(PageReader *reader, Relation heap, uint16 flag)
 {
+	IndexState *state = reader->state;
+
 	if (state->broadcast & flag)
 		return;
-	metapage_set_flag(index, state, flag, false, true);
+	metapage_set_flag(reader, flag, false);
 	Assert(!(state->flags & flag));
 	invalidate_plans(heap);
 	state->broadcast |= flag;
@@ -65,25 +67,27 @@ hnswinsert(Relation index, Datum *values, bool *isnull, ItemPointer heap_tid, Re
 	MemoryContext cxt;
 	MemoryContext old;
 	IndexState *state;
+	PageReader reader;
 	IndexRow *row;
 	uint16 left_out;
 
 	if (version_abandon_if_old(index))
 		return false;
 	state = state_get(index);
+	reader_init(&reader, index, state);
 	cxt = AllocSetContextCreate(CurrentMemoryContext, "hnsw insert", ALLOCSET_DEFAULT_SIZES);
 	old = MemoryContextSwitchTo(cxt);
 	row = row_values_create(index, &state->params);
 	left_out = row_values_read(row, heap_tid, values, isnull);
 	row->is_unchanged = indexUnchanged;
 	if (left_out != 0)
-		leave_out(index, state, heap, left_out);
+		leave_out(&reader, heap, left_out);
 	else
 	{
 		/* ALTER TABLE keeps the index's file, and may later restore the column's type */
 		if (row->columns != NULL && row->columns->types != state->params.included_types &&
 			!(state->flags & META_MIXED_HASHES))
-			metapage_set_flag(index, state, META_MIXED_HASHES, true, true);
+			metapage_set_flag(&reader, META_MIXED_HASHES, true);
 		/*
 		 * A new version of a row does not count if it shares the old one's entry. indexUnchanged
 		 * alone is no proof: a trigger may have set the vector, or the row enters a partial index.

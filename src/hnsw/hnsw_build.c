@@ -108,6 +108,16 @@ make_plan(Relation index, const BuildSample *sample, BuildPlan *plan)
 	plan->own = clusters;
 }
 
+/* Returns a store whose changes are not logged. */
+static PageStore *
+open_build_store(Relation index)
+{
+	PageStore *pages = page_store_open(index, state_get(index));
+
+	pages->reader.skip_wal = true;
+	return pages;
+}
+
 static void
 graph_prepare(Relation heap, Relation index, IndexInfo *info, IndexParams *params, BuildPlan *plan)
 {
@@ -129,7 +139,7 @@ graph_prepare(Relation heap, Relation index, IndexInfo *info, IndexParams *param
 	graph_index_create(index, plan != NULL ? MAIN_FORKNUM : INIT_FORKNUM, params, code_params);
 	/* a few rows begin the list of centroids as if they were inserted */
 	if (sample->n > 0 && sample_has_few_rows(sample))
-		centroids_begin(page_store_open(index, state_get(index), false), sample->vectors);
+		centroids_begin(open_build_store(index), sample->vectors);
 	if (plan != NULL)
 		make_plan(index, sample, plan);
 	MemoryContextDelete(sample->cxt);
@@ -170,7 +180,7 @@ graph_begin_rows(BuildProcess *process)
 
 	build->heap = process->heap;
 	build->state = state;
-	build->pages = page_store_open(process->index, state, false);
+	build->pages = open_build_store(process->index);
 	build->part_row_size = offsetof(PartRow, code) + layout->code_size;
 	build->nprocesses = process->nprocesses;
 	build->is_leader = process->is_leader;

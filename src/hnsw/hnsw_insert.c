@@ -32,7 +32,7 @@ encode(const Quantizer *quantizer, unsigned centroid, Size size, const float *ve
 static bool
 insert_row(Relation index, IndexState *state, const IndexRow *row)
 {
-	PageStore *pages = page_store_open(index, state, true);
+	PageStore *pages = page_store_open(index, state);
 	/* only an equal element must not be missed; other near nodes can replace each other as links */
 	GraphInsert *insert = graph_insert_create(&pages->store, state->params.ef_construction, 1);
 	GraphProbe *probe = graph_probe_create(&pages->store, state->params.spec.dims);
@@ -55,7 +55,7 @@ insert_row(Relation index, IndexState *state, const IndexRow *row)
 	graph_probe_vector(probe, row->vector);
 	lock = locks_begin_insert(index);
 	if (state->params.nkeys > 0)
-		pages->key = key_make(&pages->reader, &key, true);
+		pages->key = key_make(&pages->reader, &key);
 	if (!row->is_unchanged || !graph_insert_duplicate(insert, &probe->query, &element,
 													  graph_base_ef_search(pages->store.size)))
 		graph_insert(insert, &probe->query, &element, layer);

@@ -401,7 +401,7 @@ graph_create_source(VectorScan *so)
 	const PageLayout *layout = &graph_state(so->state)->layout;
 	GraphSource *graph = palloc0(sizeof(GraphSource));
 
-	graph->pages = page_store_open(index, so->state, true);
+	graph->pages = page_store_open(index, so->state);
 	graph->code_memory = cacheline_alloc(code_query_size(graph_state(so->state)->quantizer));
 	graph->scratch = cacheline_alloc(code_scratch_size(graph_state(so->state)->quantizer));
 	graph->vector_copy = cacheline_alloc(layout->vector_size);

@@ -156,7 +156,7 @@ mark_page(GraphVacuum *vacuum, BlockNumber block, Buffer buffer)
 	uint32 used = page_used(vacuum->reader, block, page);
 	PageEdit edit;
 
-	edit_init(&edit, vacuum->info->index, true);
+	edit_init(&edit, vacuum->reader);
 	edit_page(&edit, buffer);
 	for (uint32 i = 0; i < used; i++)
 	{
@@ -275,7 +275,7 @@ unlink_empty_lists(GraphVacuum *vacuum, NodeId element)
 			chain_guard(&guard, vacuum->reader, next, "duplicate lists");
 			verify_list(vacuum, element, next, list);
 			if (list->count == 0)
-				edit_field(vacuum->info->index, buffer, &slot->next, list->next, true);
+				edit_field(vacuum->reader, buffer, &slot->next, list->next);
 			else
 				at = next;
 			reader_unpin(vacuum->reader, list_buffer);
@@ -298,7 +298,7 @@ settle_shell(GraphVacuum *vacuum, NodeId element)
 
 	if (slot->state == SLOT_SHELL && slot->next == NODE_NONE)
 	{
-		edit_field(vacuum->info->index, buffer, &slot->state, SLOT_DEAD, true);
+		edit_field(vacuum->reader, buffer, &slot->state, SLOT_DEAD);
 		add_dead(vacuum, node_block(layout, element), element, slot);
 	}
 	else if (slot->state == SLOT_SHELL)
@@ -391,7 +391,7 @@ vacuum_init(GraphVacuum *vacuum)
 				   .hcxt = CurrentMemoryContext};
 	uint64 size;
 
-	vacuum->pages = page_store_open(index, state, true);
+	vacuum->pages = page_store_open(index, state);
 	vacuum->reader = &vacuum->pages->reader;
 	vacuum->reader->strategy = vacuum->info->strategy;
 	vacuum->layout = &graph_state(state)->layout;

@@ -54,7 +54,7 @@ metapage_set_statistics(Relation index, const IndexStatistics *statistics)
 		PageEdit edit;
 		int page;
 
-		edit_init(&edit, index, true);
+		edit_init(&edit, WITHOUT_READER(index));
 		page = edit_page(&edit, buffer);
 		edit_set(&edit, page, &meta->tuples, statistics->tuples);
 		edit_set(&edit, page, &meta->inserted,
@@ -80,8 +80,8 @@ metapage_count_insert(Relation index, const IndexState *state, const ItemPointer
 		return;
 	buffer = page_lock(index, HNSWC_META_BLOCK, PAGE_META, BUFFER_LOCK_EXCLUSIVE);
 	meta = page_meta(BufferGetPage(buffer));
-	edit_field(index, buffer, &meta->inserted, (uint32) Min(meta->inserted + weight, PG_UINT32_MAX),
-			   true);
+	edit_field(WITHOUT_READER(index), buffer, &meta->inserted,
+			   (uint32) Min(meta->inserted + weight, PG_UINT32_MAX));
 	page_unlock(buffer);
 }
 
@@ -91,21 +91,22 @@ metapage_set_built(Relation index)
 	BlockNumber nblocks = RelationGetNumberOfBlocks(index);
 	Buffer buffer = page_lock(index, HNSWC_META_BLOCK, PAGE_META, BUFFER_LOCK_EXCLUSIVE);
 
-	edit_field(index, buffer, &page_meta(BufferGetPage(buffer))->built_blocks, nblocks, true);
+	edit_field(WITHOUT_READER(index), buffer, &page_meta(BufferGetPage(buffer))->built_blocks,
+			   nblocks);
 	page_unlock(buffer);
 }
 
 void
-metapage_set_flag(Relation index, IndexState *state, uint16 flag, bool value, bool wal)
+metapage_set_flag(PageReader *reader, uint16 flag, bool value)
 {
-	Buffer buffer = page_lock(index, HNSWC_META_BLOCK, PAGE_META, BUFFER_LOCK_EXCLUSIVE);
+	Buffer buffer = reader_lock_page(reader, HNSWC_META_BLOCK, PAGE_META, BUFFER_LOCK_EXCLUSIVE);
 	MetaPage *meta = page_meta(BufferGetPage(buffer));
 	uint16 flags = value ? meta->flags | flag : meta->flags & ~flag;
 
 	if (meta->flags != flags)
-		edit_field(index, buffer, &meta->flags, flags, wal);
+		edit_field(reader, buffer, &meta->flags, flags);
 	page_unlock(buffer);
-	state->flags = flags;
+	reader->state->flags = flags;
 }
 
 static uint64
@@ -190,7 +191,7 @@ metapage_freeze_codes(Relation index)
 	{
 		PageEdit edit;
 
-		edit_init(&edit, index, true);
+		edit_init(&edit, WITHOUT_READER(index));
 		edit_page(&edit, buffer);
 		edit_set(&edit, 0, &meta->untrained, 0);
 		edit_set(&edit, 0, &meta->uid, uid);

@@ -44,7 +44,7 @@ extern void metapage_count_insert(Relation index, const IndexState *state,
 /* Records the present size of the file as the size after the build (MetaPage.built_blocks). */
 extern void metapage_set_built(Relation index);
 /* Sets or clears one of the flags META_*. Takes the exclusive lock of the meta page. */
-extern void metapage_set_flag(Relation index, IndexState *state, uint16 flag, bool value, bool wal);
+extern void metapage_set_flag(PageReader *reader, uint16 flag, bool value);
 /*
  * Makes the codes of an untrained graph permanent. Release 0.5.0 creates such graphs, and rewrites
  * their codes when they have 256 elements. This prevents that, and sets a new uid, so that

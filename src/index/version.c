@@ -121,7 +121,7 @@ version_abandon_if_old(Relation index)
 	meta = page_meta(BufferGetPage(buffer));
 	if (meta->magic != ABANDONED_MAGIC)
 	{
-		edit_init(&edit, index, true);
+		edit_init(&edit, WITHOUT_READER(index));
 		page = edit_page(&edit, buffer);
 		edit_set(&edit, page, &meta->magic, ABANDONED_MAGIC);
 		edit_set(&edit, page, &meta->version, ABANDONED_VERSION);

@@ -36,7 +36,7 @@ ivf_new_id(IvfStore *store)
 	Buffer buffer = ivf_lock_meta(store, &meta);
 	uint32 id = Max(meta->next_id, 1);
 
-	edit_field(store->reader.rel, buffer, &meta->next_id, id + 1, store->wal);
+	edit_field(&store->reader, buffer, &meta->next_id, id + 1);
 	page_unlock(buffer);
 	return id;
 }
@@ -80,7 +80,7 @@ append_segment(IvfStore *store, Buffer meta_buffer, int size_class)
 	if (first < store->ivf->first_block || first > nblocks)
 		page_corrupted(index, HNSWC_META_BLOCK, "Segments end at block %u, expected %u to %u.",
 					   first, store->ivf->first_block, nblocks);
-	edit_init(&edit, index, store->wal);
+	edit_init(&edit, &store->reader);
 	for (BlockNumber block = first; block < end; block++)
 	{
 		buffer = block < nblocks ? reader_lock_any(&store->reader, block, BUFFER_LOCK_EXCLUSIVE)
@@ -125,7 +125,7 @@ take_free(IvfStore *store, Buffer meta_buffer, SegmentHeader header, BlockNumber
 					   target->size_class, header.size_class);
 	header.next = before != NULL ? before->next : header.next;
 	header.next_free = before != NULL ? 0 : meta->pending;
-	edit_init(&edit, store->reader.rel, store->wal);
+	edit_init(&edit, &store->reader);
 	edit_page(&edit, buffer);
 	/* readers of the former list must see the new id before any other change */
 	edit_set(&edit, 0, &target->id, header.id);
@@ -182,7 +182,7 @@ free_first_pending(IvfStore *store)
 			page_corrupted(store->reader.rel, block,
 						   "The segment has size class %d, expected less than %d.",
 						   header->size_class, IVF_CLASSES);
-		edit_init(&edit, store->reader.rel, store->wal);
+		edit_init(&edit, &store->reader);
 		edit_page(&edit, meta_buffer);
 		edit_set(&edit, 0, &meta->pending, header->next_free);
 		edit_set(&edit, 0, &meta->free[header->size_class], block);

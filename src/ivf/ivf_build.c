@@ -101,7 +101,8 @@ ivf_begin_rows(BuildProcess *process)
 	IvfShared *shared = build->shared = process->shared;
 	IvfMeta meta;
 
-	ivf_store_init(&build->store, process->index, state_get(process->index), false);
+	ivf_store_init(&build->store, process->index, state_get(process->index));
+	build->store.reader.skip_wal = true;
 	build->centroids = ivf_train(&shared->training, process, &build->store);
 	build->bucket_centroids = Max(BUCKET_CENTROIDS, shared->training.ncentroids / MAX_BUCKETS + 1);
 	ivf_read_meta(&build->store, &meta);

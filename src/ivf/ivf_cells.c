@@ -163,7 +163,8 @@ write_cells(Relation index, const float *centroids, uint32 ncells)
 	IvfStore store;
 	TreeWriter tree;
 
-	ivf_store_init(&store, index, state_get(index), false);
+	ivf_store_init(&store, index, state_get(index));
+	store.reader.skip_wal = true;
 	tree = ivf_tree_begin(&store);
 	for (uint32 cell = 0; cell < ncells; cell++)
 		ivf_tree_add_number(&tree, cell + 1, centroids + cell * store.ivf->dims);

@@ -67,7 +67,7 @@ publish_slot(IvfStore *store, BlockNumber block, uint32 slot)
 	uint32 *killed = &header->killed[slot / BLOCK_ROWS];
 	PageEdit edit;
 
-	edit_init(&edit, store->reader.rel, store->wal);
+	edit_init(&edit, &store->reader);
 	edit_page(&edit, buffer);
 	edit_set(&edit, 0, killed, *killed & ~(1U << slot % BLOCK_ROWS));
 	edit_set(&edit, 0, word, *word | 1U << slot % BLOCK_ROWS);
@@ -147,7 +147,7 @@ insert_vector(Relation index, IndexState *state, const IndexRow *row, int positi
 	ListRef leaf;
 	ListCounts counts;
 
-	ivf_store_init(&store, index, state, true);
+	ivf_store_init(&store, index, state);
 	entry = ivf_entries_create(&store, 0, row->columns);
 	ivf_entries_add_row(entry, (RowTarget){row->tid, (uint16) position},
 						element_get(&row->vectors, position), row->included);

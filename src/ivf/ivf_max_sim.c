@@ -384,7 +384,7 @@ ivf_max_sim_start(VectorScan *so)
 	double fitting = scan_memory(so) * LEAVES_MEMORY / (2 * IVF_LIST_ROWS * sizeof(IvfHit));
 	double per_row;
 
-	ivf_store_init(&ivf->store, so->desc->indexRelation, so->state, false);
+	ivf_store_init(&ivf->store, so->desc->indexRelation, so->state);
 	ivf_read_meta(&ivf->store, &ivf->search->meta);
 	if (so->query.given)
 		read_query(ivf, so);
@@ -413,7 +413,7 @@ ivf_max_sim_create(VectorScan *so)
 		.first_cost = max_sim_first_cost,
 		.node_cost = COST_OF_GAIN,
 	};
-	ivf_store_init(&ivf->store, so->desc->indexRelation, so->state, false);
+	ivf_store_init(&ivf->store, so->desc->indexRelation, so->state);
 	ivf->search = ivf_search_create(&ivf->store);
 	visited_init(&ivf->read);
 	return &ivf->source;

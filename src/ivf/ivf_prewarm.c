@@ -59,7 +59,7 @@ ivf_prewarm(PageReader *reader, PrewarmWhat what)
 	BlockNumber nupper;
 	IvfStore store;
 
-	ivf_store_init(&store, reader->rel, reader->state, false);
+	ivf_store_init(&store, reader->rel, reader->state);
 	for (BlockNumber block = 0; what == PREWARM_ALL && block < nwanted; block++)
 		page_load(reader->rel, block);
 	if (what == PREWARM_NODES)

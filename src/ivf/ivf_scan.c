@@ -130,7 +130,7 @@ ivf_leaves_in_use(Relation index)
 		return Max(settings.beam_width, ivf_own_settings(&settings)->min_leaves);
 	if (state->params.is_array)
 		return 0;
-	ivf_store_init(&store, index, state, false);
+	ivf_store_init(&store, index, state);
 	ivf_read_meta(&store, &meta);
 	return (int) first_leaves(&settings, meta.nleaves);
 }
@@ -315,7 +315,7 @@ start_search(VectorScan *so)
 	IvfSource *ivf = (IvfSource *) so->search;
 	IvfQuery query = {.vector = ivf->vector, .metric = METRIC_L2, .quals = so->quals, .unit = 1};
 
-	ivf_store_init(&ivf->store, so->desc->indexRelation, so->state, false);
+	ivf_store_init(&ivf->store, so->desc->indexRelation, so->state);
 	if (so->query.given)
 	{
 		query.unit = ivf_transform_query(ivf->store.ivf, so->query.vector, ivf->vector);
@@ -415,7 +415,7 @@ create_search(VectorScan *so)
 		.row_cost = COST_OF_REFINED_ROW,
 		.filters_inline = true,
 	};
-	ivf_store_init(&ivf->store, so->desc->indexRelation, so->state, false);
+	ivf_store_init(&ivf->store, so->desc->indexRelation, so->state);
 	ivf->search = ivf_search_create(&ivf->store);
 	ivf->vector = cacheline_alloc(ivf->store.ivf->dims * sizeof(float));
 	visited_init(&ivf->read);

@@ -11,11 +11,10 @@
 #define MIN_GAP 4
 
 void
-ivf_store_init(IvfStore *store, Relation index, IndexState *state, bool wal)
+ivf_store_init(IvfStore *store, Relation index, IndexState *state)
 {
 	reader_init(&store->reader, index, state);
 	store->ivf = ivf_state(state)->ivf;
-	store->wal = wal;
 }
 
 void
@@ -253,7 +252,7 @@ ivf_segment_write(IvfStore *store, BlockNumber block, uint32 offset, uint32 size
 		PageHeader page = (PageHeader) BufferGetPage(buffer);
 		PageEdit edit;
 
-		edit_init(&edit, store->reader.rel, store->wal);
+		edit_init(&edit, &store->reader);
 		edit_page(&edit, buffer);
 		if (edit.wal)
 			edit_differences(&edit, (char *) page + part.offset, (const char *) from + done,
@@ -287,7 +286,7 @@ ivf_kill_row(IvfStore *store, ListRef segment, int size_class, uint32 slot, cons
 	if (header->id == segment.id && ivf_slot_is_live(header, slot) &&
 		!ivf_slot_is_killed(header, slot) &&
 		dead_row_is_at(row, (ItemPointerData *) (BufferGetPage(targets) + part.offset)))
-		edit_field(store->reader.rel, buffer, word, *word | 1U << slot % BLOCK_ROWS, true);
+		edit_field(&store->reader, buffer, word, *word | 1U << slot % BLOCK_ROWS);
 	page_unlock(buffer);
 	reader_unpin(&store->reader, targets);
 }

@@ -20,7 +20,6 @@ typedef struct IvfStore
 {
 	PageReader reader;
 	const IvfIndex *ivf;
-	bool wal; /* false during a build */
 } IvfStore;
 
 /* A segment whose header has been read. */
@@ -38,7 +37,7 @@ typedef struct Segment
 /* ivf_segment.c */
 
 /* Initializes a store for an opened index. */
-extern void ivf_store_init(IvfStore *store, Relation index, IndexState *state, bool wal);
+extern void ivf_store_init(IvfStore *store, Relation index, IndexState *state);
 
 /* Copies the index's part of the meta page, under its share lock. */
 extern void ivf_read_meta(IvfStore *store, IvfMeta *meta);

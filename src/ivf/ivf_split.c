@@ -342,7 +342,7 @@ exchange(IvfStore *store, const Segment *parent, ListRef root, BlockNumber old, 
 	SegmentHeader *header;
 	PageEdit edit;
 
-	edit_init(&edit, store->reader.rel, store->wal);
+	edit_init(&edit, &store->reader);
 	edit_page(&edit, meta_buffer);
 	edit_set(&edit, 0, &meta->pending, old);
 	edit_set(&edit, 0, &meta->nreplaced, meta->nreplaced + 1);

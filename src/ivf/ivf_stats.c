@@ -125,7 +125,7 @@ ivf_count(Relation index, bool exact, IndexStats *result)
 
 	if (first_leaves > 0)
 		details_add_number(&result->details, "first_leaves", first_leaves);
-	ivf_store_init(&store, index, state_get(index), false);
+	ivf_store_init(&store, index, state_get(index));
 	ivf_read_meta(&store, &meta);
 	result->sampled = !exact && meta.nleaves > SAMPLE_LEAVES;
 	stats.fraction = result->sampled ? (double) SAMPLE_LEAVES / meta.nleaves : 1;

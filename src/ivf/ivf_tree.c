@@ -66,7 +66,7 @@ ivf_tree_end_temporary(TreeWriter *tree)
 	IvfMeta *meta;
 	Buffer buffer = ivf_lock_meta(store, &meta);
 
-	edit_field(store->reader.rel, buffer, &meta->root, root, false);
+	edit_field(&store->reader, buffer, &meta->root, root);
 	page_unlock(buffer);
 }
 
@@ -86,7 +86,7 @@ ivf_tree_free(IvfStore *store, BlockNumber chain)
 	IvfMeta *meta;
 	Buffer buffer = ivf_lock_meta(store, &meta);
 
-	edit_field(store->reader.rel, buffer, &meta->pending, chain, false);
+	edit_field(&store->reader, buffer, &meta->pending, chain);
 	page_unlock(buffer);
 	ivf_free_pending(store);
 }

@@ -42,7 +42,7 @@ clear_slots(IvfStore *store, ListRef ref, const uint32 *dead)
 	for (int b = 0; b < IVF_MAX_BLOCKS; b++)
 		live[b] = header->live[b] & ~dead[b];
 	if (valid)
-		edit_alone(store->reader.rel, buffer, header->live, live, sizeof(live), true);
+		edit_alone(&store->reader, buffer, header->live, live, sizeof(live));
 	page_unlock(buffer);
 	return valid;
 }
@@ -91,7 +91,7 @@ delete_in_list(IvfWalk *walk, const Segment *first, const ListRef *targets)
 static void
 open_store(IvfStore *store, IndexVacuumInfo *info)
 {
-	ivf_store_init(store, info->index, state_get(info->index), true);
+	ivf_store_init(store, info->index, state_get(info->index));
 	store->reader.strategy = info->strategy;
 }
 

@@ -67,6 +67,7 @@ page_reader_init(PageReader *reader, Relation index, PageCache *cache)
 	reader->state = NULL;
 	reader->lock = RecoveryInProgress();
 	reader->optimistic = optimistic_reads && !RelationUsesLocalBuffers(index);
+	reader->skip_wal = false;
 	reader->strategy = NULL;
 	reader->run_start = reader->run_length = 0;
 	reader->nunvalidated = 0;

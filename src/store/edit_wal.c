@@ -35,11 +35,11 @@ page_is_mine(Buffer buffer)
 #endif
 
 void
-edit_init(PageEdit *edit, Relation index, bool wal)
+edit_init(PageEdit *edit, const PageReader *reader)
 {
 	memset(edit, 0, sizeof(*edit));
-	edit->index = index;
-	edit->wal = wal && RelationNeedsWAL(index);
+	edit->index = reader->rel;
+	edit->wal = !reader->skip_wal && RelationNeedsWAL(reader->rel);
 }
 
 int
@@ -53,6 +53,9 @@ edit_page(PageEdit *edit, Buffer buffer)
 			page_corrupted(edit->index, BufferGetBlockNumber(buffer),
 						   "An address leads back to this page, which is already being changed.");
 	Assert(page_is_mine(buffer));
+	/* after a page has been logged, all of its changes have to be */
+	Assert(edit->wal || !RelationNeedsWAL(edit->index) ||
+		   PageGetLSN(BufferGetPage(buffer)) == InvalidXLogRecPtr);
 	edit->pages[edit->npages].buffer = buffer;
 	edit->pages[edit->npages].fresh = false;
 	edit->pages[edit->npages].ndelta = 0;
@@ -195,11 +198,11 @@ edit_free(PageEdit *edit)
 }
 
 void
-edit_alone(Relation index, Buffer buffer, void *target, const void *data, Size size, bool wal)
+edit_alone(const PageReader *reader, Buffer buffer, void *target, const void *data, Size size)
 {
 	PageEdit edit;
 
-	edit_init(&edit, index, wal);
+	edit_init(&edit, reader);
 	edit_write(&edit, edit_page(&edit, buffer), target, data, size);
 	edit_commit(&edit);
 	edit_free(&edit);

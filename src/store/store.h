@@ -67,8 +67,8 @@ extern void read_timer_stop(ReadTimer timer, PageCache *cache);
 /* Defines the setting hnswc.optimistic_reads. Called once, when the library is loaded. */
 extern void buffers_init(void);
 /*
- * Reads an index's pages for one scan, insert or vacuum. Functions that take a reader release their
- * pins before they return, except reader_pin(), reader_pin_any() and the functions that lock.
+ * Reads an index's pages for one scan, insert, vacuum or build. Functions that take a reader
+ * release their pins before they return, except reader_pin(), reader_pin_any() and those that lock.
  */
 typedef struct PageReader
 {
@@ -77,6 +77,7 @@ typedef struct PageReader
 	struct IndexState *state;      /* the opened index, see hnsw/node/node.h; NULL if not needed */
 	bool lock;                     /* take the share lock with each pin: during recovery */
 	bool optimistic;               /* buffers may be read without a pin, see optimistic.h */
+	bool skip_wal;                 /* set by a build, which logs all pages at its end */
 	BufferAccessStrategy strategy; /* used by reader_lock_page() and reader_lock_any() */
 	uint64 first_xid;      /* during recovery: the next FullTransactionId when the reader started */
 	BlockNumber run_start; /* these two: the pages that read_ahead.c has yet to request */
@@ -84,7 +85,7 @@ typedef struct PageReader
 	int nunvalidated; /* optimistic reads that wait for their validation; only for assertions */
 } PageReader;
 
-/* Initializes a reader without a strategy and without an opened index. */
+/* Initializes a reader without a strategy and without an opened index. Its edits are logged. */
 extern void page_reader_init(PageReader *reader, Relation index, PageCache *cache);
 /*
  * Initializes a reader for a table, and its cache in `cxt` if that is still zeros. Sets
@@ -286,8 +287,10 @@ typedef struct PageEdit
 	} pages[EDIT_MAX_PAGES];
 } PageEdit;
 
-/* Starts an edit. It is logged if `wal` is set and the index is not unlogged or temporary. */
-extern void edit_init(PageEdit *edit, Relation index, bool wal);
+/* Starts an edit. It is logged unless the reader skips WAL, or the index needs none. */
+extern void edit_init(PageEdit *edit, const PageReader *reader);
+/* Replaces the reader in a logged edit of a page from page_lock(). */
+#define WITHOUT_READER(index) (&(const PageReader){.rel = (index)})
 /*
  * Adds a page, whose buffer is locked exclusively. Returns its number for edit_write(). Raises
  * ERRCODE_INDEX_CORRUPTED if the page is already part of the edit.
@@ -315,14 +318,14 @@ extern void edit_commit(PageEdit *edit);
 /* Frees the memory of an edit. The buffers are the caller's. */
 extern void edit_free(PageEdit *edit);
 /* Writes `size` bytes to one page in an edit of its own. The caller holds the exclusive lock. */
-extern void edit_alone(Relation index, Buffer buffer, void *target, const void *data, Size size,
-					   bool wal);
+extern void edit_alone(const PageReader *reader, Buffer buffer, void *target, const void *data,
+					   Size size);
 /* Calls edit_alone() for one field of a page. */
-#define edit_field(index, buffer, field, value, wal)                                    \
-	do                                                                                  \
-	{                                                                                   \
-		__typeof__(*(field)) edit_value = (value);                                      \
-		edit_alone((index), (buffer), (field), &edit_value, sizeof(edit_value), (wal)); \
+#define edit_field(reader, buffer, field, value)                                  \
+	do                                                                            \
+	{                                                                             \
+		__typeof__(*(field)) edit_value = (value);                                \
+		edit_alone((reader), (buffer), (field), &edit_value, sizeof(edit_value)); \
 	} while (0)
 
 

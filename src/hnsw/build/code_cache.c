@@ -80,7 +80,7 @@ code_cache_create(const PageStore *pages, double elements, Size memory)
 	Size code_size = reader_layout(&pages->reader)->code_size;
 	Size per_element = code_size + sizeof(NodeId) + 4 * sizeof(CacheEntry);
 
-	cache->pages = *page_store_open(pages->reader.rel, pages->reader.state, false);
+	cache->pages = *page_store_open_another(pages);
 	cache->read_codes = cache->pages.store.codes;
 	cache->pages.store.codes = cache_codes;
 	cache->capacity = (uint32) Min(elements, Min(memory, MAX_CACHE_SIZE) / per_element) + 1;

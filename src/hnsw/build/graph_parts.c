@@ -89,7 +89,7 @@ partitioner_create(GraphBuild *build)
 		.codes = palloc(n * sizeof(void *)),
 		.nodes = palloc(n * sizeof(NodeId)),
 		.memory = cacheline_alloc(code_columns_size(p->quantizer, n)),
-		.pages = page_store_open(build->pages->reader.rel, build->state, false),
+		.pages = page_store_open_another(build->pages),
 		.vectors = palloc(n * sizeof(void *)),
 	};
 	p->tile = palloc(PANEL_QUERIES * build->part_row_size);

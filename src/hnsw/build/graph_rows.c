@@ -133,7 +133,7 @@ make_key(GraphBuild *build, const IndexRow *row)
 	NodeId key;
 
 	key_columns_probe(rows->key_columns, reader->rel, row->values, row->isnull, &probe);
-	key = key_make(reader, &probe, false);
+	key = key_make(reader, &probe);
 	MemoryContextSwitchTo(old);
 	MemoryContextReset(rows->key_cxt);
 	return key;

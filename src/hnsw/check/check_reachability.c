@@ -209,7 +209,7 @@ check_reachability(GraphCheck *check)
 	check_each_slot(check, 1 << PAGE_ELEMENT, MARK_REACHED, 0, count_unreachable);
 	if (check->common->searches == 0)
 		return;
-	check->pages = page_store_open(check->common->index, check->common->state, false);
+	check->pages = page_store_open(check->common->index, check->common->state);
 	check->search = graph_search_create(&check->pages->store, false);
 	check->probe = graph_probe_create(&check->pages->store, check->common->state->params.spec.dims);
 	choose_elements(check);

@@ -157,14 +157,14 @@ stream_left(const MetaPage *meta)
  * page is locked exclusively.
  */
 static void
-add_vector_page(PageReader *reader, Buffer meta_buffer, Buffer buffer, bool wal)
+add_vector_page(PageReader *reader, Buffer meta_buffer, Buffer buffer)
 {
 	MetaPage *meta = page_meta(BufferGetPage(meta_buffer));
 	BlockNumber block = BufferGetBlockNumber(buffer);
 	PageEdit edit;
 	int m;
 
-	edit_init(&edit, reader->rel, wal);
+	edit_init(&edit, reader);
 	m = edit_page(&edit, meta_buffer);
 	edit_fresh_page(&edit, buffer, PAGE_VECTOR);
 	/* start a new extent if the block does not follow the previous vector page */
@@ -184,14 +184,14 @@ add_vector_page(PageReader *reader, Buffer meta_buffer, Buffer buffer, bool wal)
  * blocks of the file. The meta page is locked exclusively.
  */
 static void
-extend_stream(PageReader *reader, Buffer meta_buffer, BlockNumber start, uint64 size, bool wal)
+extend_stream(PageReader *reader, Buffer meta_buffer, BlockNumber start, uint64 size)
 {
 	MetaPage *meta = page_meta(BufferGetPage(meta_buffer));
 	uint32 pages =
 		stream_left(meta) < size ? page_extent(reader_layout(reader), start, meta->vector_end) : 0;
 
 	for (uint32 i = 0; i < pages; i++)
-		add_vector_page(reader, meta_buffer, page_append(reader->rel, MAIN_FORKNUM), wal);
+		add_vector_page(reader, meta_buffer, page_append(reader->rel, MAIN_FORKNUM));
 	Assert(stream_left(meta) >= size);
 }
 
@@ -200,7 +200,7 @@ extend_stream(PageReader *reader, Buffer meta_buffer, BlockNumber start, uint64 
  * already. Returns false otherwise. The meta page is locked exclusively.
  */
 static bool
-pop_free_page(PageReader *reader, int slot_class, Buffer meta_buffer, bool wal)
+pop_free_page(PageReader *reader, int slot_class, Buffer meta_buffer)
 {
 	MetaPage *meta = page_meta(BufferGetPage(meta_buffer));
 	BlockNumber block = meta->free_head[slot_class];
@@ -222,7 +222,7 @@ pop_free_page(PageReader *reader, int slot_class, Buffer meta_buffer, bool wal)
 		int m;
 		int n;
 
-		edit_init(&edit, reader->rel, wal);
+		edit_init(&edit, reader);
 		m = edit_page(&edit, meta_buffer);
 		n = edit_page(&edit, buffer);
 		edit_set(&edit, m, &meta->free_head[slot_class], tail->next_page);
@@ -266,11 +266,11 @@ lock_empty_block(PageReader *reader)
 
 /* Makes an empty page, which is locked exclusively, a page of 1-bit codes. */
 static void
-init_one_bit_page(PageReader *reader, Buffer buffer, bool wal)
+init_one_bit_page(PageReader *reader, Buffer buffer)
 {
 	PageEdit edit;
 
-	edit_init(&edit, reader->rel, wal);
+	edit_init(&edit, reader);
 	edit_fresh_page(&edit, buffer, PAGE_ONE_BIT);
 	edit_commit(&edit);
 	edit_free(&edit);
@@ -281,21 +281,21 @@ init_one_bit_page(PageReader *reader, Buffer buffer, bool wal)
  * starts with a vector page. Initializes the page if a crash has left it empty.
  */
 static bool
-group_has_codes(PageReader *reader, BlockNumber start, bool wal)
+group_has_codes(PageReader *reader, BlockNumber start)
 {
 	Buffer buffer = reader_lock_any(reader, start, BUFFER_LOCK_EXCLUSIVE);
 	Page page = BufferGetPage(buffer);
 	bool has_codes = PageIsNew(page) || page_tail(page)->kind != PAGE_VECTOR;
 
 	if (PageIsNew(page))
-		init_one_bit_page(reader, buffer, wal);
+		init_one_bit_page(reader, buffer);
 	page_check(reader->rel, start, page, has_codes ? PAGE_ONE_BIT : PAGE_VECTOR);
 	page_unlock(buffer);
 	return has_codes;
 }
 
 Buffer
-alloc_block(PageReader *reader, Buffer meta_buffer, bool wal)
+alloc_block(PageReader *reader, Buffer meta_buffer)
 {
 	const PageLayout *layout = reader_layout(reader);
 
@@ -308,14 +308,14 @@ alloc_block(PageReader *reader, Buffer meta_buffer, bool wal)
 			return buffer;
 		if (block == group_start(layout, block))
 		{
-			init_one_bit_page(reader, buffer, wal);
+			init_one_bit_page(reader, buffer);
 			page_unlock(buffer);
 		}
-		else if (group_has_codes(reader, group_start(layout, block), wal))
+		else if (group_has_codes(reader, group_start(layout, block)))
 			return buffer;
 		else
 			/* an error or a crash has interrupted an extent, which has to end with its group */
-			add_vector_page(reader, meta_buffer, buffer, wal);
+			add_vector_page(reader, meta_buffer, buffer);
 	}
 }
 
@@ -324,13 +324,13 @@ alloc_block(PageReader *reader, Buffer meta_buffer, bool wal)
  * page is locked.
  */
 static void
-alloc_add_page(PageReader *reader, int slot_class, Buffer meta_buffer, bool wal)
+alloc_add_page(PageReader *reader, int slot_class, Buffer meta_buffer)
 {
 	const PageLayout *layout = reader_layout(reader);
 	MetaPage *meta = page_meta(BufferGetPage(meta_buffer));
 	bool has_vectors = slot_class == (layout->copies_all ? PAGE_ELEMENT : SLOT_CLASS_OF_COPIES);
 	uint32 run = has_vectors ? layout->slots_per_page * layout->vector_size : 0;
-	Buffer buffer = alloc_block(reader, meta_buffer, wal);
+	Buffer buffer = alloc_block(reader, meta_buffer);
 	BlockNumber block = BufferGetBlockNumber(buffer);
 	PageTail *tail;
 	PageEdit edit;
@@ -343,8 +343,8 @@ alloc_add_page(PageReader *reader, int slot_class, Buffer meta_buffer, bool wal)
 	 * exists.
 	 */
 	if (run > 0)
-		extend_stream(reader, meta_buffer, block + 1, run, wal);
-	edit_init(&edit, reader->rel, wal);
+		extend_stream(reader, meta_buffer, block + 1, run);
+	edit_init(&edit, reader);
 	m = edit_page(&edit, meta_buffer);
 	n = edit_fresh_page(&edit, buffer, slot_class_kind(slot_class));
 	tail = page_tail(BufferGetPage(buffer));
@@ -369,14 +369,14 @@ alloc_add_page(PageReader *reader, int slot_class, Buffer meta_buffer, bool wal)
  * new one. Locks the meta page.
  */
 static BlockNumber
-next_fill_page(PageReader *reader, int slot_class, BlockNumber full, bool wal)
+next_fill_page(PageReader *reader, int slot_class, BlockNumber full)
 {
 	Buffer meta_buffer = alloc_lock_meta(reader);
 	MetaPage *meta = page_meta(BufferGetPage(meta_buffer));
 	BlockNumber fill;
 
-	if (meta->fill_page[slot_class] == full && !pop_free_page(reader, slot_class, meta_buffer, wal))
-		alloc_add_page(reader, slot_class, meta_buffer, wal);
+	if (meta->fill_page[slot_class] == full && !pop_free_page(reader, slot_class, meta_buffer))
+		alloc_add_page(reader, slot_class, meta_buffer);
 	fill = meta->fill_page[slot_class];
 	page_unlock(meta_buffer);
 	return fill;
@@ -395,7 +395,7 @@ alloc_slot(PageReader *reader, PageEdit *edit, int slot_class, SlotPlace *place)
 		   !alloc_take_slot(reader, edit, slot_class_kind(slot_class), fill, place))
 	{
 		CHECK_FOR_INTERRUPTS();
-		fill = next_fill_page(reader, slot_class, fill, edit->wal);
+		fill = next_fill_page(reader, slot_class, fill);
 	}
 }
 
@@ -406,7 +406,7 @@ alloc_reserve_pages(PageReader *reader, int slot_class, int n, List *blocks)
 
 	for (int i = 0; i < n; i++)
 	{
-		alloc_add_page(reader, slot_class, meta_buffer, false);
+		alloc_add_page(reader, slot_class, meta_buffer);
 		blocks = lappend_oid(blocks, page_meta(BufferGetPage(meta_buffer))->fill_page[slot_class]);
 	}
 	page_unlock(meta_buffer);
@@ -446,7 +446,7 @@ alloc_list_page(PageReader *reader, BlockNumber block, PageKind kind)
 			page_corrupted(
 				reader->rel, block,
 				"The page is the tail of a free list, but its free list flag is not set.");
-		edit_init(&edit, reader->rel, true);
+		edit_init(&edit, reader);
 		m = edit_page(&edit, meta_buffer);
 		n = edit_page(&edit, buffer);
 		edit_set(&edit, n, &tail->flags, tail->flags | PAGE_ON_FREE_LIST);
@@ -494,7 +494,7 @@ alloc_free_slots(PageReader *reader, BlockNumber block, PageKind kind, FullTrans
 	int nfree = tail->nfree;
 	PageEdit edit;
 
-	edit_init(&edit, reader->rel, true);
+	edit_init(&edit, reader);
 	edit_page(&edit, buffer);
 	for (uint32 i = 0; i < used; i++)
 	{

@@ -51,14 +51,14 @@ centroids_read_meta(PageReader *reader)
 
 /* Appends a parameter page, and makes it entry i of CentroidMeta.blocks. Returns its block. */
 static BlockNumber
-add_page(PageReader *reader, uint32 i, bool wal)
+add_page(PageReader *reader, uint32 i)
 {
 	Buffer meta_buffer = alloc_lock_meta(reader);
-	Buffer buffer = alloc_block(reader, meta_buffer, wal);
+	Buffer buffer = alloc_block(reader, meta_buffer);
 	BlockNumber block = BufferGetBlockNumber(buffer);
 	PageEdit edit;
 
-	edit_init(&edit, reader->rel, wal);
+	edit_init(&edit, reader);
 	edit_set(&edit, edit_page(&edit, meta_buffer),
 			 &page_meta(BufferGetPage(meta_buffer))->centroids.blocks[i], block);
 	edit_fresh_page(&edit, buffer, PAGE_PARAMS);
@@ -131,12 +131,12 @@ write_candidate(PageStore *pages, const CentroidMeta *meta, const float *vector)
 	for (uint32 done = 0; (part = find_part(spec, meta, meta->counts.appended, done)).size > 0;
 		 done += part.size)
 	{
-		BlockNumber block = part.block != 0 ? part.block : add_page(reader, part.entry, pages->wal);
+		BlockNumber block = part.block != 0 ? part.block : add_page(reader, part.entry);
 		Buffer buffer = page_lock(reader->rel, block, PAGE_PARAMS, BUFFER_LOCK_EXCLUSIVE);
 		Page page = BufferGetPage(buffer);
 		PageEdit edit;
 
-		edit_init(&edit, reader->rel, pages->wal);
+		edit_init(&edit, reader);
 		edit_page(&edit, buffer);
 		edit_write(&edit, 0, page + part.offset, (const char *) vector + done, part.size);
 		edit_set(&edit, 0, &((PageHeader) page)->pd_lower, part.offset + part.size);
@@ -151,8 +151,7 @@ write_counts(PageStore *pages, CentroidCounts counts)
 {
 	Buffer buffer = alloc_lock_meta(&pages->reader);
 
-	edit_field(pages->reader.rel, buffer, &page_meta(BufferGetPage(buffer))->centroids.counts,
-			   counts, pages->wal);
+	edit_field(&pages->reader, buffer, &page_meta(BufferGetPage(buffer))->centroids.counts, counts);
 	page_unlock(buffer);
 }
 

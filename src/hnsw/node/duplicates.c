@@ -30,7 +30,7 @@
  * element's page is locked exclusively.
  */
 static bool
-first_list_add(PageReader *reader, NodeId owner, NodeId list, const NewElement *row, bool wal)
+first_list_add(PageReader *reader, NodeId owner, NodeId list, const NewElement *row)
 {
 	Buffer buffer;
 	DuplicateSlot *slot;
@@ -44,7 +44,7 @@ first_list_add(PageReader *reader, NodeId owner, NodeId list, const NewElement *
 	{
 		PageEdit edit;
 
-		edit_init(&edit, reader->rel, wal);
+		edit_init(&edit, reader);
 		edit_page(&edit, buffer);
 		edit_write(&edit, 0, &slot->tids[slot->count], &row->heap_tid, sizeof(row->heap_tid));
 		edit_set(&edit, 0, &slot->count, slot->count + 1);
@@ -58,13 +58,13 @@ first_list_add(PageReader *reader, NodeId owner, NodeId list, const NewElement *
 
 /* Creates a list that contains one row, and returns it. It is not linked from the element yet. */
 static NodeId
-new_list(PageReader *reader, NodeId owner, NodeId next, const NewElement *row, bool wal)
+new_list(PageReader *reader, NodeId owner, NodeId next, const NewElement *row)
 {
 	PageEdit edit;
 	SlotPlace place;
 	DuplicateSlot head = {0};
 
-	edit_init(&edit, reader->rel, wal);
+	edit_init(&edit, reader);
 	alloc_slot(reader, &edit, PAGE_DUPLICATE, &place);
 	head.owner = owner;
 	head.count = 1;
@@ -85,16 +85,16 @@ new_list(PageReader *reader, NodeId owner, NodeId next, const NewElement *row, b
  * that vacuum frees it.
  */
 static void
-change_new_list(PageReader *reader, NodeId list, NodeId next, uint16 count, bool wal)
+change_new_list(PageReader *reader, NodeId list, NodeId next, uint16 count)
 {
 	DuplicateSlot *slot;
 	Buffer buffer =
 		node_lock_slot(reader, list, PAGE_DUPLICATE, BUFFER_LOCK_EXCLUSIVE, (Slot **) &slot);
 
 	Assert(slot->state == SLOT_LIVE && slot->count == 1);
-	edit_field(reader->rel, buffer, &slot->next, next, wal);
+	edit_field(reader, buffer, &slot->next, next);
 	if (count != slot->count)
-		edit_field(reader->rel, buffer, &slot->count, count, wal);
+		edit_field(reader, buffer, &slot->count, count);
 	page_unlock(buffer);
 }
 
@@ -106,7 +106,7 @@ change_new_list(PageReader *reader, NodeId list, NodeId next, uint16 count, bool
  */
 static int
 try_add(PageReader *reader, NodeId element, int generation, const NewElement *row, NodeId list,
-		NodeId *first, bool wal)
+		NodeId *first)
 {
 	Slot *slot;
 	Buffer buffer = node_lock_slot(reader, element, PAGE_ELEMENT, BUFFER_LOCK_EXCLUSIVE, &slot);
@@ -116,10 +116,10 @@ try_add(PageReader *reader, NodeId element, int generation, const NewElement *ro
 	if (!is_live)
 		result = -1;
 	else if (list == NODE_NONE)
-		result = first_list_add(reader, element, slot->next, row, wal) ? 1 : 0;
+		result = first_list_add(reader, element, slot->next, row) ? 1 : 0;
 	else if (slot->next == *first)
 	{
-		edit_field(reader->rel, buffer, &slot->next, list, wal);
+		edit_field(reader, buffer, &slot->next, list);
 		result = 1;
 	}
 	*first = slot->next;
@@ -128,27 +128,27 @@ try_add(PageReader *reader, NodeId element, int generation, const NewElement *ro
 }
 
 bool
-duplicates_add(PageReader *reader, NodeId element, int generation, const NewElement *row, bool wal)
+duplicates_add(PageReader *reader, NodeId element, int generation, const NewElement *row)
 {
 	NodeId first = NODE_NONE;
 	NodeId list = NODE_NONE;
 	int result;
 
 	Assert(ItemPointerIsValid(&row->heap_tid) && !reader->lock && !page_lock_is_held());
-	while ((result = try_add(reader, element, generation, row, list, &first, wal)) == 0)
+	while ((result = try_add(reader, element, generation, row, list, &first)) == 0)
 	{
 		/*
 		 * The new list is created without holding a lock, because allocating its slot may lock the
 		 * meta page.
 		 */
 		if (list == NODE_NONE)
-			list = new_list(reader, element, first, row, wal);
+			list = new_list(reader, element, first, row);
 		else
-			change_new_list(reader, list, first, 1, wal);
+			change_new_list(reader, list, first, 1);
 		CHECK_FOR_INTERRUPTS();
 	}
 	if (result < 0 && list != NODE_NONE)
-		change_new_list(reader, list, NODE_NONE, 0, wal);
+		change_new_list(reader, list, NODE_NONE, 0);
 	return result > 0;
 }
 
@@ -165,7 +165,7 @@ duplicates_promote(PageReader *reader, Buffer buffer, Slot *shell, Buffer list_b
 	head.slot.u.heap_tid = list->tids[0];
 	head.slot.state = SLOT_LIVE;
 	head.slot.next = NODE_NONE;
-	edit_init(&edit, reader->rel, true);
+	edit_init(&edit, reader);
 	edit_page(&edit, buffer);
 	edit_set(&edit, 0, &target->words[0], head.words[0]);
 	/* last, one store makes the own row valid and removes the list: see row_read() */

@@ -137,14 +137,14 @@ key_find(PageReader *reader, const KeyProbe *probe, KeyRef *ref)
 
 /* Creates a key and returns its address. It is not part of the tree yet. */
 static NodeId
-create_key(PageReader *reader, const KeyProbe *probe, bool wal)
+create_key(PageReader *reader, const KeyProbe *probe)
 {
 	PageEdit edit;
 	SlotPlace place;
 	KeySlot head = {.size = (uint16) probe->size, .state = SLOT_LIVE};
 
 	Assert(probe->size <= key_room(reader_layout(reader)));
-	edit_init(&edit, reader->rel, wal);
+	edit_init(&edit, reader);
 	alloc_slot(reader, &edit, PAGE_KEY, &place);
 	head.generation = place.generation;
 	edit_write(&edit, place.page, place.target, &head, sizeof(head));
@@ -160,20 +160,20 @@ create_key(PageReader *reader, const KeyProbe *probe, bool wal)
  * path->next is that key.
  */
 static bool
-path_extend(PageReader *reader, KeyPath *path, NodeId key, bool wal)
+path_extend(PageReader *reader, KeyPath *path, NodeId key)
 {
 	NodeId *word;
 	Buffer buffer = lock_word(reader, path, BUFFER_LOCK_EXCLUSIVE, &word);
 
 	path->next = *word;
 	if (path->next == NODE_NONE)
-		edit_field(reader->rel, buffer, word, key, wal);
+		edit_field(reader, buffer, word, key);
 	page_unlock(buffer);
 	return path->next == NODE_NONE;
 }
 
 NodeId
-key_make(PageReader *reader, const KeyProbe *probe, bool wal)
+key_make(PageReader *reader, const KeyProbe *probe)
 {
 	KeySlot *copy = palloc(reader_layout(reader)->slot_size);
 	NodeId created = NODE_NONE;
@@ -183,8 +183,8 @@ key_make(PageReader *reader, const KeyProbe *probe, bool wal)
 	while (!path_follow(reader, probe, &path, copy))
 	{
 		if (created == NODE_NONE)
-			created = create_key(reader, probe, wal);
-		if (path_extend(reader, &path, created, wal))
+			created = create_key(reader, probe);
+		if (path_extend(reader, &path, created))
 		{
 			path.at = created;
 			break;
@@ -206,7 +206,7 @@ key_word(PageReader *reader, NodeId key, Size field)
 }
 
 bool
-key_replace(PageReader *reader, NodeId key, Size field, uint32 expected, uint32 value, bool wal)
+key_replace(PageReader *reader, NodeId key, Size field, uint32 expected, uint32 value)
 {
 	KeySlot *slot;
 	Buffer buffer = lock_key(reader, key, BUFFER_LOCK_EXCLUSIVE, &slot);
@@ -214,7 +214,7 @@ key_replace(PageReader *reader, NodeId key, Size field, uint32 expected, uint32 
 	bool same = *word == expected;
 
 	if (same && value != expected)
-		edit_field(reader->rel, buffer, word, value, wal);
+		edit_field(reader, buffer, word, value);
 	page_unlock(buffer);
 	return same;
 }

@@ -26,6 +26,6 @@ node_kill_row(PageReader *reader, NodeId node, PageKind kind, const DeadRow *row
 	}
 	for (uint32 i = 0; i < n && slot->state == SLOT_LIVE; i++)
 		if (dead_row_is_at(row, &tids[i]))
-			edit_field(reader->rel, buffer, &tids[i].ip_posid, tids[i].ip_posid | TID_KILLED, true);
+			edit_field(reader, buffer, &tids[i].ip_posid, tids[i].ip_posid | TID_KILLED);
 	page_unlock(buffer);
 }

@@ -33,7 +33,7 @@ l2_links_create(const PageStore *pages)
 	const CodeSpec *spec = &state->params.spec;
 	GraphStore *store;
 
-	links->pages = page_store_open(pages->reader.rel, state, pages->wal);
+	links->pages = page_store_open_another(pages);
 	store = &links->pages->store;
 	store->metric = code_metric(METRIC_L2);
 	store->quantizer =

@@ -70,8 +70,8 @@ extern void alloc_slot(PageReader *reader, PageEdit *edit, int slot_class, SlotP
 
 /*
  * For builds, in which each process fills its own pages: appends n empty element pages of a slot
- * class one after the other, without WAL. Returns `blocks` with their numbers appended. No process
- * may call alloc_slot() for the class until they are filled. The caller holds no page lock.
+ * class one after the other. Returns `blocks` with their numbers appended. No process may call
+ * alloc_slot() for the class until they are filled. The caller holds no page lock.
  */
 extern List *alloc_reserve_pages(PageReader *reader, int slot_class, int n, List *blocks);
 /* Like alloc_slot(), on a page from alloc_reserve_pages() that is not full. */
@@ -99,7 +99,7 @@ extern void alloc_list_page(PageReader *reader, BlockNumber block, PageKind kind
  * block's group has a page for them, which may be added first. The caller holds the exclusive lock
  * of the meta page, and of no other page.
  */
-extern Buffer alloc_block(PageReader *reader, Buffer meta_buffer, bool wal);
+extern Buffer alloc_block(PageReader *reader, Buffer meta_buffer);
 
 /*
  * Locks the meta page exclusively, and checks its data about the vector stream. The caller holds no
@@ -132,7 +132,7 @@ element_vector(const PageLayout *layout, Page page, NodeId element)
 						   node_slot(layout, element));
 }
 /* Writes a vector of layout.vector_size bytes. Locks one vector page at a time, exclusively. */
-extern void vector_write(PageReader *reader, uint64 position, const void *data, bool wal);
+extern void vector_write(PageReader *reader, uint64 position, const void *data);
 /* Copies a vector of layout.vector_size bytes to `data`. */
 extern void vector_read(PageReader *reader, uint64 position, void *data);
 
@@ -198,7 +198,6 @@ typedef struct PageStore
 {
 	GraphStore store; /* must be first: functions of the graph layer get its address */
 	PageReader reader;
-	bool wal;     /* write WAL; false during a build */
 	NodeId key;   /* the key whose graph is used; NODE_NONE: no key columns, or no key selected */
 	char *copies; /* buffer for the results of codes() */
 	Size copies_size;
@@ -249,7 +248,9 @@ extern void vectors_rerank(PageReader *reader, const CodeQuery *query, ElementRe
 /* write.c */
 
 /* Returns a new store for the graph of an opened index, allocated in the current context. */
-extern PageStore *page_store_open(Relation index, IndexState *state, bool wal);
+extern PageStore *page_store_open(Relation index, IndexState *state);
+/* Returns a second store for the same operation. It skips WAL if `pages` does. */
+extern PageStore *page_store_open_another(const PageStore *pages);
 
 /*
  * centroids.c. The caller holds no page lock, and no lock of store/locks.c unless it only reads.
@@ -286,7 +287,7 @@ extern void l2_links_add(PageStore *pages, const float *vector, NodeId node);
  * removed, or its slot reused so that `generation` differs. The caller holds no page lock.
  */
 extern bool duplicates_add(PageReader *reader, NodeId element, int generation,
-						   const NewElement *row, bool wal);
+						   const NewElement *row);
 /*
  * Makes the only row of a shell's only list the element's own row, and marks the list as dead. The
  * caller has locked both pages exclusively.
@@ -319,7 +320,7 @@ extern void node_kill_row(PageReader *reader, NodeId node, PageKind kind, const 
  * Sets the entry of a row in an edit of its own. Adds pages to the row map if necessary. The caller
  * holds no page lock.
  */
-extern void rowmap_set(PageReader *reader, const ItemPointerData *tid, NodeId node, bool wal);
+extern void rowmap_set(PageReader *reader, const ItemPointerData *tid, NodeId node);
 
 /*
  * Number of entries that a leaf has for each of its blocks of the table. With fewer, a small table
@@ -409,7 +410,7 @@ extern int key_find_all(KeyColumns *columns, PageReader *reader, ScanKey keys, i
  * Returns the address of a key, and adds the key if it does not exist. The caller holds no page
  * lock.
  */
-extern NodeId key_make(PageReader *reader, const KeyProbe *probe, bool wal);
+extern NodeId key_make(PageReader *reader, const KeyProbe *probe);
 /*
  * Copies the slot of a key, including its value, to `copy`, which has layout.slot_size bytes. The
  * caller holds no page lock.
@@ -424,8 +425,7 @@ extern uint32 key_word(PageReader *reader, NodeId key, Size field);
  * Compares and sets a field of 4 bytes: returns false, without a change, if it is not `expected`.
  * The caller holds no page lock.
  */
-extern bool key_replace(PageReader *reader, NodeId key, Size field, uint32 expected, uint32 value,
-						bool wal);
+extern bool key_replace(PageReader *reader, NodeId key, Size field, uint32 expected, uint32 value);
 /*
  * Adds to the edit that creates an element that the element is the newest of its key. Sets *older
  * to the element that was the newest before. Returns the buffer of the key page, locked

@@ -80,16 +80,15 @@ read_word(PageReader *reader, PageView *view, BlockNumber block, PageKind kind, 
  * locked exclusively.
  */
 static BlockNumber
-add_page(PageReader *reader, Buffer meta_buffer, BlockNumber parent, uint32 word, int level,
-		 bool wal)
+add_page(PageReader *reader, Buffer meta_buffer, BlockNumber parent, uint32 word, int level)
 {
 	MetaPage *meta = page_meta(BufferGetPage(meta_buffer));
-	Buffer buffer = alloc_block(reader, meta_buffer, wal);
+	Buffer buffer = alloc_block(reader, meta_buffer);
 	BlockNumber block = BufferGetBlockNumber(buffer);
 	Buffer parent_buffer = InvalidBuffer;
 	PageEdit edit;
 
-	edit_init(&edit, reader->rel, wal);
+	edit_init(&edit, reader);
 	edit_fresh_page(&edit, buffer, map_kind(level));
 	if (parent == 0)
 		edit_set(&edit, edit_page(&edit, meta_buffer), &meta->map_roots[level], block);
@@ -112,13 +111,13 @@ add_page(PageReader *reader, Buffer meta_buffer, BlockNumber parent, uint32 word
  * `meta_buffer` is valid, which is the meta page locked exclusively, missing pages are added.
  */
 static BlockNumber
-find_leaf(PageReader *reader, const BlockNumber *roots, uint32 leaf, Buffer meta_buffer, bool wal)
+find_leaf(PageReader *reader, const BlockNumber *roots, uint32 leaf, Buffer meta_buffer)
 {
 	int level = map_leaf_level(leaf);
 	BlockNumber block = roots[level];
 
 	if (block == 0 && BufferIsValid(meta_buffer))
-		block = add_page(reader, meta_buffer, 0, 0, level, wal);
+		block = add_page(reader, meta_buffer, 0, 0, level);
 	for (; level > 0 && block != 0; level--)
 	{
 		BlockNumber parent = block;
@@ -128,13 +127,13 @@ find_leaf(PageReader *reader, const BlockNumber *roots, uint32 leaf, Buffer meta
 		block = read_word(reader, &view, parent, PAGE_MAP_INNER, word);
 		view_close(reader, &view);
 		if (block == 0 && BufferIsValid(meta_buffer))
-			block = add_page(reader, meta_buffer, parent, word, level - 1, wal);
+			block = add_page(reader, meta_buffer, parent, word, level - 1);
 	}
 	return block;
 }
 
 void
-rowmap_set(PageReader *reader, const ItemPointerData *tid, NodeId node, bool wal)
+rowmap_set(PageReader *reader, const ItemPointerData *tid, NodeId node)
 {
 	IndexState *state = reader->state;
 	uint32 leaf = map_leaf(tid);
@@ -144,18 +143,18 @@ rowmap_set(PageReader *reader, const ItemPointerData *tid, NodeId node, bool wal
 	Assert(node != NODE_NONE && !page_lock_is_held() && !reader->lock);
 	if (!rowmap_covers(tid))
 		return;
-	block = find_leaf(reader, state->map_roots, leaf, InvalidBuffer, wal);
+	block = find_leaf(reader, state->map_roots, leaf, InvalidBuffer);
 	if (block == 0)
 	{
 		Buffer meta_buffer = alloc_lock_meta(reader);
 		MetaPage *meta = page_meta(BufferGetPage(meta_buffer));
 
-		block = find_leaf(reader, meta->map_roots, leaf, meta_buffer, wal);
+		block = find_leaf(reader, meta->map_roots, leaf, meta_buffer);
 		memcpy(state->map_roots, meta->map_roots, sizeof(state->map_roots));
 		page_unlock(meta_buffer);
 	}
 	buffer = reader_lock_page(reader, block, PAGE_MAP_LEAF, BUFFER_LOCK_EXCLUSIVE);
-	edit_field(reader->rel, buffer, &map_words(BufferGetPage(buffer))[map_word(tid)], node, wal);
+	edit_field(reader, buffer, &map_words(BufferGetPage(buffer))[map_word(tid)], node);
 	page_unlock(buffer);
 }
 
@@ -173,7 +172,7 @@ leaf_of(PageReader *reader, MapCursor *cursor, const ItemPointerData *tid)
 		*cursor = (MapCursor){map_range(tid)};
 	block = &cursor->leaves[map_part(tid)];
 	if (*block == 0)
-		*block = find_leaf(reader, state->map_roots, map_leaf(tid), InvalidBuffer, false);
+		*block = find_leaf(reader, state->map_roots, map_leaf(tid), InvalidBuffer);
 	return *block;
 }
 

@@ -17,7 +17,7 @@
 #include "store/optimistic.h"
 
 void
-vector_write(PageReader *reader, uint64 position, const void *data, bool wal)
+vector_write(PageReader *reader, uint64 position, const void *data)
 {
 	uint64 end = position + reader_layout(reader)->vector_size;
 	const char *from = data;
@@ -31,7 +31,7 @@ vector_write(PageReader *reader, uint64 position, const void *data, bool wal)
 		uint32 size = Min(end - position, PAGE_STREAM_START + PAGE_STREAM_SIZE - offset);
 		PageEdit edit;
 
-		edit_init(&edit, reader->rel, wal);
+		edit_init(&edit, reader);
 		edit_page(&edit, buffer);
 		edit_write(&edit, 0, (char *) page + offset, from, size);
 		if (((PageHeader) page)->pd_lower < offset + size)

@@ -20,13 +20,12 @@ page_store_set_entry(GraphStore *store, NodeId expected, NodeId node, int layer)
 	bool set;
 
 	if (pages->reader.state->params.nkeys > 0)
-		return key_replace(&pages->reader, pages->key, offsetof(KeySlot, entry), expected, node,
-						   pages->wal);
+		return key_replace(&pages->reader, pages->key, offsetof(KeySlot, entry), expected, node);
 	buffer = reader_lock_page(&pages->reader, HNSWC_META_BLOCK, PAGE_META, BUFFER_LOCK_EXCLUSIVE);
 	meta = page_meta(BufferGetPage(buffer));
 	set = meta->entry == expected;
 	if (set)
-		edit_field(pages->reader.rel, buffer, &meta->entry, node, pages->wal);
+		edit_field(&pages->reader, buffer, &meta->entry, node);
 	page_unlock(buffer);
 	return set;
 }
@@ -100,13 +99,13 @@ page_store_create(GraphStore *store, const GraphElement *element, int layer, Nod
 	Assert((layer == 0) == (below == NODE_NONE));
 	Assert((layer == 0) == (element->base == NODE_NONE));
 	Assert((reader->state->params.nkeys > 0) == (pages->key != NODE_NONE));
-	edit_init(&edit, reader->rel, pages->wal);
+	edit_init(&edit, reader);
 	if (layer == 0 && element->stored->page != 0)
 		alloc_reserved_slot(reader, &edit, element->stored->page, &place);
 	else
 		alloc_slot(reader, &edit, slot_class, &place);
 	if (place.vector != NO_VECTOR)
-		vector_write(reader, place.vector, element->stored->vector, pages->wal);
+		vector_write(reader, place.vector, element->stored->vector);
 	write_slot(pages, &edit, &place, element, layer, below, links, n);
 	key_buffer = write_key(pages, &edit, &place, layer);
 	if (layer == 0)
@@ -119,7 +118,7 @@ page_store_create(GraphStore *store, const GraphElement *element, int layer, Nod
 		page_unlock(key_buffer);
 	page_unlock(place.buffer);
 	if (layer == 0)
-		rowmap_set(reader, &element->stored->heap_tid, place.node, pages->wal);
+		rowmap_set(reader, &element->stored->heap_tid, place.node);
 	return place.node;
 }
 
@@ -187,7 +186,7 @@ page_store_relink(GraphStore *store, NodeId node, int layer, const NodeId *expec
 		{
 			PageEdit edit;
 
-			edit_init(&edit, pages->reader.rel, pages->wal);
+			edit_init(&edit, &pages->reader);
 			edit_page(&edit, buffer);
 			edit_links(&edit, links, wanted, nwanted, nexpected);
 			if (edit.pages[0].ndelta > 0)
@@ -243,20 +242,19 @@ page_store_absorb(GraphStore *store, const GraphElement *element, NodeId node, i
 
 	Assert(!pages->reader.lock);
 	if (!element_equals(pages, element, node, generation) ||
-		!duplicates_add(&pages->reader, node, generation, element->stored, pages->wal))
+		!duplicates_add(&pages->reader, node, generation, element->stored))
 		return false;
-	rowmap_set(&pages->reader, &element->stored->heap_tid, node, pages->wal);
+	rowmap_set(&pages->reader, &element->stored->heap_tid, node);
 	return true;
 }
 
 PageStore *
-page_store_open(Relation index, IndexState *state, bool wal)
+page_store_open(Relation index, IndexState *state)
 {
 	PageStore *pages = palloc0(sizeof(PageStore));
 
 	reader_init(&pages->reader, index, state);
 	centroids_load(&pages->reader);
-	pages->wal = wal;
 	pages->random = seed_generator(0);
 	pages->store.quantizer = graph_state(state)->quantizer;
 	pages->store.vector_quantizer =
@@ -271,4 +269,13 @@ page_store_open(Relation index, IndexState *state, bool wal)
 	pages->store.confirm = page_store_confirm;
 	pages->store.relink = page_store_relink;
 	return pages;
+}
+
+PageStore *
+page_store_open_another(const PageStore *pages)
+{
+	PageStore *other = page_store_open(pages->reader.rel, pages->reader.state);
+
+	other->reader.skip_wal = pages->reader.skip_wal;
+	return other;
 }

@@ -88,7 +88,7 @@ repair_newest(GraphVacuum *vacuum, NodeId key)
 
 	do
 		newest = key_word(vacuum->reader, key, field);
-	while (!key_replace(vacuum->reader, key, field, newest, skip_dead(vacuum, key, newest), true));
+	while (!key_replace(vacuum->reader, key, field, newest, skip_dead(vacuum, key, newest)));
 }
 
 /* Removes dead elements from a key's list, between a live element and the next live one. */
@@ -102,7 +102,7 @@ repair_older(GraphVacuum *vacuum, NodeId element)
 	NodeId older = skip_dead(vacuum, *slot_key(layout, slot), *slot_older(layout, slot));
 
 	page_lock_pinned(vacuum->info->index, buffer, BUFFER_LOCK_EXCLUSIVE);
-	edit_field(vacuum->info->index, buffer, slot_older(layout, slot), older, true);
+	edit_field(vacuum->reader, buffer, slot_older(layout, slot), older);
 	page_unlock(buffer);
 }
 
@@ -180,7 +180,7 @@ repair_entry(GraphVacuum *vacuum, GraphToRepair *graph)
 	/* if another backend adds an element at the same time, the old estimate remains */
 	if (graph->key != NODE_NONE)
 		(void) key_replace(vacuum->reader, graph->key, count,
-						   key_word(vacuum->reader, graph->key, count), graph->nlive, true);
+						   key_word(vacuum->reader, graph->key, count), graph->nlive);
 	graph->nlive = 0;
 	for (;;)
 	{

@@ -39,8 +39,8 @@ measure_termination(Relation index, double rows, TerminationStats *termination)
 		AllocSetContextCreate(CurrentMemoryContext, "hnsw statistics", ALLOCSET_DEFAULT_SIZES);
 	MemoryContext old = MemoryContextSwitchTo(cxt);
 
-	graph_termination_measure(&page_store_open(index, state, true)->store, state->params.spec.dims,
-							  rows, termination);
+	graph_termination_measure(&page_store_open(index, state)->store, state->params.spec.dims, rows,
+							  termination);
 	MemoryContextSwitchTo(old);
 	MemoryContextDelete(cxt);
 }

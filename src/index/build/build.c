@@ -73,7 +73,7 @@ typedef struct Build
 	BuildProcess process;
 	const BuildMethods *methods;
 	IndexInfo *info;
-	IndexState *state;
+	PageReader reader;
 	BuildShared *shared;
 	ParallelTableScanDesc scan; /* NULL without workers */
 	IndexRow *row;
@@ -112,8 +112,8 @@ add_row(Relation index, ItemPointer tid, Datum *values, bool *isnull, bool alive
 			count_rows(build);
 	}
 	/* no plan uses the index yet, so none has to be invalidated */
-	else if (build->state->flags & left_out)
-		metapage_set_flag(index, build->state, left_out, false, false);
+	else if (build->reader.state->flags & left_out)
+		metapage_set_flag(&build->reader, left_out, false);
 	MemoryContextReset(build->row_cxt);
 }
 
@@ -130,8 +130,9 @@ scan_table(Build *build)
 	BuildProcess *process = &build->process;
 	double heap_tuples;
 
-	build->state = state_get(process->index);
-	build->row = row_values_create(process->index, &build->state->params);
+	reader_init(&build->reader, process->index, state_get(process->index));
+	build->reader.skip_wal = true;
+	build->row = row_values_create(process->index, &build->reader.state->params);
 	build->row_cxt =
 		AllocSetContextCreate(CurrentMemoryContext, "hnsw build row", ALLOCSET_DEFAULT_SIZES);
 	build->methods->begin_rows(process);
