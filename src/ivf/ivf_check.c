@@ -6,6 +6,7 @@
  * - The code of each entry of an inner list is that of its child's routing vector.
  * - The file consists of whole segments. Each is in exactly one list, free list, or the pending
  *   chain, and the meta page has the right number of leaves.
+ * - No segment has an id or a stamp that the meta page is yet to give out.
  * - The index has no row twice, and none beyond the end of the table.
  * - With heapallindexed, each row has the code, the vector and the included values of the table's
  *   row. A requantized code is as near to the row's vector as its error says. For arrays, all of
@@ -38,6 +39,8 @@
 #define VECTOR_TOLERANCE 1e-5
 /* The errors of several encodings add up at random. This is the limit, relative to the mean. */
 #define REQUANTIZED_TOLERANCE 1.7
+/* Ids wrap around. This number of them, from next_id on, must be unused; the others may be old. */
+#define UNUSED_IDS (1U << 24)
 
 typedef struct ListCheck
 {
@@ -280,6 +283,22 @@ check_chain(ListCheck *lists, BlockNumber block, int size_class)
 	}
 }
 
+/* Checks that an id or a stamp, which was read before this call, has been given out or is 0. */
+static void
+check_id(ListCheck *lists, BlockNumber block, const char *name, uint32 id)
+{
+	IvfMeta meta;
+
+	if (id == 0 || id - lists->meta.next_id >= UNUSED_IDS)
+		return;
+	/* another session may have taken it since the check began */
+	ivf_read_meta(&lists->store, &meta);
+	if (id - meta.next_id < UNUSED_IDS)
+		page_corrupted(lists->check->index, block,
+					   "Field \"%s\" is %u, but must be less than \"next_id\", which is %u.", name,
+					   id, meta.next_id);
+}
+
 /* Checks that the file consists of the meta page, parameter pages and segments, in this order. */
 static void
 check_file(ListCheck *lists)
@@ -295,6 +314,7 @@ check_file(ListCheck *lists)
 						: block < first           ? PAGE_PARAMS
 						: block == next_segment   ? PAGE_SEGMENT
 												  : PAGE_SEGMENT_REST;
+		const SegmentHeader *header = ivf_header(check->page);
 		PageKind found;
 
 		(void) check_copy_page(check, block, &found);
@@ -302,9 +322,11 @@ check_file(ListCheck *lists)
 		check_page(check, block, kind);
 		if (kind != PAGE_SEGMENT)
 			continue;
-		page_check_field(check->index, block, "size_class", ivf_header(check->page)->size_class, 0,
-						 IVF_CLASSES - 1);
-		next_segment += ivf_class_pages(ivf_header(check->page)->size_class);
+		page_check_field(check->index, block, "size_class", header->size_class, 0, IVF_CLASSES - 1);
+		check_id(lists, block, "id", header->id);
+		if (header->level > 0)
+			check_id(lists, block, "stamp", header->stamp);
+		next_segment += ivf_class_pages(header->size_class);
 		if (lists->places[block] != 1 && is_unchanged(lists))
 			page_corrupted(check->index, block, "The segment is in %s, but must be in one.",
 						   lists->places[block] == 0 ? "no list or free list" : "two chains");

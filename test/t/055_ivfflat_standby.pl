@@ -1,5 +1,6 @@
 # Splits and merges of ivfflat on a standby. The index is sound after each WAL record, so also after
 # a crash at any time. Scans return each row once, and replay respects their snapshots.
+# Replay compares each page with the primary's, so it fails after a change that was not logged.
 use strict;
 use warnings;
 use FindBin;
@@ -13,6 +14,7 @@ use Test::More;
 my $primary = ivfflat_node(
 	'primary',
 	'shared_buffers = 16MB',
+	'wal_consistency_checking = generic',
 	'wal_keep_size = 1GB',
 	'max_standby_streaming_delay = -1');
 

@@ -181,6 +181,14 @@ add_case(
 	sub { $file->segment($second, 'id', 999) },
 	'check scan insert vacuum' => "block $second: The segment belongs to list 999, expected N.");
 add_case(
+	'ids that will be given out again',
+	sub { $file->meta('next_id', 1) },
+	check => 'BLOCK: Field "id" is N, but must be less than "next_id", which is 1.');
+add_case(
+	'a stamp that will be given out again',
+	sub { $file->segment($root, 'stamp', $file->meta('next_id')) },
+	check => "block $root: Field \"stamp\" is N, but must be less than \"next_id\", which is N.");
+add_case(
 	'the level of the root',
 	sub { $file->segment($root, 'level', 16) },
 	$all => "block $root: The segment is on level 16, expected at most 15.");
@@ -237,6 +245,10 @@ add_case(
 	'a leaf that is pending',
 	sub { $file->meta('pending', $other); $file->segment($other, 'next_free', 0) },
 	check => "block $other: The segment is in two chains, but must be in one.");
+add_case(
+	'a free segment whose id will be given out again',
+	sub { $file->segment($free, 'id', $file->meta('next_id')) },
+	check => "block $free: Field \"id\" is N, but must be less than \"next_id\", which is N.");
 add_case(
 	'a free segment of another size',
 	sub { $file->segment($free, 'size_class', 30) },
