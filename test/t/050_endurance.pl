@@ -13,6 +13,8 @@
 # together. Those of the tables `own*` are emptied by TRUNCATE during the load. The vectors of both
 # come from a model that changes all the time, so their graphs append centroids.
 #
+# Runs that are longer than make test also cut the power of the primary, if root starts them.
+#
 # HNSWC_SECONDS is the minimum duration of the load, summed over all rounds.
 use strict;
 use warnings;
@@ -22,11 +24,13 @@ use HnswTest;
 use List::Util qw(all shuffle);
 use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
+use PowerFailure;
 use Test::More;
 use Time::HiRes qw(usleep time);
 
 my $seed = test_seed(1);
 my $rounds = scaled(3);
+my $is_long = scaled(1) > 1;
 my $seconds = $ENV{HNSWC_SECONDS} // 0;
 my @writers = (0 .. 2);
 my $dir = PostgreSQL::Test::Utils::tempdir();
@@ -113,6 +117,7 @@ sub value_of
 
 my $primary = hnsw_node(
 	'primary',
+	$is_long ? '--data-checksums' : (),
 	'restart_after_crash = on',
 	'log_statement = none',
 	"log_line_prefix = '%m %b [%p] %e '",
@@ -131,6 +136,8 @@ my $primary = hnsw_node(
 	'wal_retrieve_retry_interval = 50ms',
 	'wal_receiver_status_interval = 1s',
 	'max_standby_streaming_delay = 200ms');
+my $has_disk = $is_long && move_to_disk($primary);
+Test::More->builder->skip('power failures need root and a loop device') if $is_long && !$has_disk;
 
 sub sql { return $primary->safe_psql('postgres', $_[0]); }
 
@@ -564,6 +571,14 @@ sub processes_of
 		"SELECT pid FROM pg_stat_activity WHERE pid <> pg_backend_pid() AND $condition");
 }
 
+# Starts a server, which refuses that while any of its old processes is left.
+sub start_after
+{
+	my ($node, @pids) = @_;
+	wait_until('the server has started', sub { !kill(0, @pids) && $node->start(fail_ok => 1) });
+	return;
+}
+
 # Each way to kill a server returns a function that waits for its recovery.
 my %kills = (
 	'SIGKILL to a backend' => sub {
@@ -587,10 +602,14 @@ my %kills = (
 		my @pids = processes_of($node, 'true');
 		push @pids, slurp_file($node->data_dir . '/postmaster.pid') =~ /^(\d+)/;
 		$node->kill9;
+		return sub { start_after($node, @pids) };
+	},
+	'power failure' => sub {
+		my ($node) = @_;
+		my ($cached, @pids) = cut_power($node);
 		return sub {
-			# The server refuses to start while any of its old processes is left.
-			wait_until('the server has started',
-				sub { !kill(0, @pids) && $node->start(fail_ok => 1) });
+			$counts{'pages torn by power failures'} += restore_power($cached);
+			start_after($node, @pids);
 		};
 	},
 	'immediate shutdown' => sub {
@@ -602,12 +621,15 @@ my %kills = (
 # The rounds take turns. The standby's postmaster is not killed, because PostgreSQL itself can lose
 # rows then: the startup process forgets the running transactions when it exits, and a query that
 # still runs marks their rows as aborted.
+my @power_failure = $has_disk ? [ $primary, 'power failure' ] : ();
 my @turns = (
 	[ $primary, 'SIGKILL to a backend' ],
 	[ $standby, 'SIGKILL to a backend' ],
 	[ $primary, 'immediate shutdown' ],
+	@power_failure,
 	[ $primary, 'SIGKILL to the postmaster' ],
 	[ $standby, 'immediate shutdown' ],
+	@power_failure,
 	[ $primary, 'SIGKILL to a backend' ],
 	[ $standby, 'immediate shutdown' ]);
 
@@ -766,12 +788,12 @@ my $voted = q{SELECT sum(greatest(details['centroids']::int - 3, 0))
 #
 # wal_consistency_checking compares each page after replay with the original. Without
 # full_page_writes, PostgreSQL itself fails this check if files are removed: it replays changes to
-# pages that the recreated file does not have. And SIGKILL can tear a page that is being written,
-# which only full_page_writes repairs.
+# pages that the recreated file does not have. And SIGKILL and power failures can tear pages, which
+# only full_page_writes repairs.
 sub begin_round
 {
 	my ($number, $how) = @_;
-	my $full_pages = $how eq 'SIGKILL to a backend' ? 'on' : pick('on', 'off', 'off');
+	my $full_pages = $how =~ /backend|power/ ? 'on' : pick('on', 'off', 'off');
 	my $compared = pick('generic', 'generic', '');
 	my $feedback = pick('on', 'off');
 	unlink glob("$dir/*");
@@ -839,5 +861,6 @@ cmp_ok($counts{$_} // 0, '>', 0, "there were $_")
 	foreach 'rows inserted', 'rows deleted', 'rows updated in the vector', 'runs of VACUUM',
 	'runs of TRUNCATE', 'centroids appended by votes of concurrent writers', 'statement timeouts',
 	map { "searches during the load, $_" } qw(primary standby);
+cmp_ok($counts{'pages torn by power failures'}, '>', 0, 'there were torn pages') if $has_disk;
 
 done_testing();
