@@ -7,6 +7,7 @@
 #include "cacheline.h"
 #include "hnsw/hnsw_index.h"
 #include "index/metapage.h"
+#include "storage/procarray.h"
 
 void
 graph_index_create(Relation index, ForkNumber fork, const IndexParams *params,
@@ -62,6 +63,12 @@ graph_index_open(Relation index, IndexState *state, const MetaPage *meta)
 	graph->has_list = meta->version >= VERSION_CENTROIDS;
 	if (graph->has_list)
 		graph_index_add_centroid(state, palloc0(spec->dims * sizeof(float)));
+	/*
+	 * Computes the horizons for alloc_may_reuse() again. Those from the start of the session,
+	 * before it had a database, count the snapshots of all databases, and would be kept until
+	 * another transaction commits.
+	 */
+	(void) GetOldestNonRemovableTransactionId(NULL);
 }
 
 void

@@ -14,10 +14,8 @@
 #include "access/xact.h"
 #include "cacheline.h"
 #include "index/metapage.h"
-#include "storage/procarray.h"
 #include "utils/hsearch.h"
 #include "utils/memutils.h"
-#include "utils/snapmgr.h"
 
 /* Number of states that a backend keeps after the end of a transaction. */
 #define KEPT_STATES 32
@@ -85,27 +83,6 @@ meta_params(Relation index, const MetaPage *meta, IndexParams *params)
 		state_raise_no_quantizer(index, meta);
 }
 
-/*
- * Returns the horizon that decides when freed slots may be reused. That of the table ignores the
- * snapshots of other databases, and what logical replication needs of the catalogs. The table's own
- * kind of horizon is another one in the transaction that creates it, and this result is kept
- * longer: then the horizon is that of all databases.
- */
-static GlobalVisState *
-find_horizon(Relation index)
-{
-	Relation heap = RelationIdGetRelation(index->rd_index->indrelid);
-	GlobalVisState *horizon = GlobalVisTestFor(RELATION_IS_LOCAL(heap) ? NULL : heap);
-
-	/*
-	 * Computes the horizons again. Those from the start of the session, before it had a database,
-	 * count the snapshots of all databases, and would be kept until another transaction commits.
-	 */
-	(void) GetOldestNonRemovableTransactionId(heap);
-	RelationClose(heap);
-	return horizon;
-}
-
 /* Returns a new state for an index with this meta page, in a child of the current context. */
 static IndexState *
 state_create(Relation index, const MetaPage *meta)
@@ -132,7 +109,6 @@ state_create(Relation index, const MetaPage *meta)
 		state->vector_quantizer = state_make_quantizer(&vector_spec, NULL);
 	}
 	page_cache_init(&state->cache, index, cxt);
-	state->horizon = find_horizon(index);
 	MemoryContextSwitchTo(old);
 	return state;
 }

@@ -49,8 +49,6 @@ typedef struct IndexState
 	 * am/am_insert.c
 	 */
 	uint16 broadcast;
-	/* which transactions may still use freed slots, see alloc_may_reuse() */
-	struct GlobalVisState *horizon;
 	/*
 	 * Memory of a finished scan, which the next scan reuses. Belongs to scan/scan.c, in a child of
 	 * cxt.

@@ -79,14 +79,56 @@ $node->poll_query_until('postgres', 'SELECT NOT active FROM pg_replication_slots
 $node->safe_psql('postgres', q{SELECT pg_drop_replication_slot('feedback')});
 
 # A query in another database does not keep the space from being reused.
-my $other =
-	IPC::Run::start([ 'psql', '-X', '-c', 'SELECT pg_sleep(3600)', $node->connstr('template1') ],
-	'>', '/dev/null', '2>', '/dev/null');
-$node->poll_query_until(
-	'postgres',
-	q{SELECT count(*) = 1 FROM pg_stat_activity
-		WHERE datname = 'template1' AND backend_xmin IS NOT NULL}
-);
+sub query_elsewhere
+{
+	my ($server) = @_;
+	my $query = IPC::Run::start(
+		[ 'psql', '-X', '-c', 'SELECT pg_sleep(3600)', $server->connstr('template1') ],
+		'>', '/dev/null', '2>', '/dev/null');
+	$server->poll_query_until(
+		'postgres',
+		q{SELECT count(*) = 1 FROM pg_stat_activity
+			WHERE datname = 'template1' AND backend_xmin IS NOT NULL}
+	) or die 'the query does not start';
+	return $query;
+}
+
+my $other = query_elsewhere($node);
+
+# Nor does it matter when a session has first used the index.
+my $fill = 'INSERT INTO kept SELECT test_vector(i, 32) FROM generate_series(1, 1000) i';
+my $kept_size = q{SELECT pg_relation_size('kept_idx')};
+my $refill = "$fill; $kept_size; DELETE FROM kept; VACUUM kept; $fill; $kept_size";
+
+sub keeps_size
+{
+	my ($output, $name) = @_;
+	my ($before, $after) = split /\n/, $output;
+	return cmp_ok($after, '<', 1.1 * $before, "$name: the session reuses space");
+}
+
+foreach my $kind ('TEMP TABLE', 'TABLE')
+{
+	keeps_size(
+		$node->safe_psql(
+			'postgres', "BEGIN; CREATE $kind kept (v vector(32));
+			CREATE INDEX kept_idx ON kept USING hnsw (v vector_l2_ops); COMMIT; $refill"),
+		"CREATE $kind with its index in one transaction");
+}
+
+$node->safe_psql('postgres', 'TRUNCATE kept');
+$node->backup('kept');
+my $promoted = PostgreSQL::Test::Cluster->new('promoted');
+$promoted->init_from_backup($node, 'kept', has_streaming => 1);
+$promoted->start;
+my $survivor = $promoted->background_psql('postgres');
+$survivor->query_safe(q{SELECT hnswc_check('kept_idx')});
+$promoted->promote;
+my $elsewhere = query_elsewhere($promoted);
+keeps_size($survivor->query_safe($refill), 'an index that was opened during recovery');
+$survivor->quit;
+$elsewhere->kill_kill;
+$promoted->stop;
 
 # A fifth of the rows repeats vectors of the same round, so lists of duplicates are created and
 # removed, too.

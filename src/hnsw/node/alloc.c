@@ -33,29 +33,35 @@
 
 /*
  * Returns true if all transactions that were running at `free_xid`, a FullTransactionId, have
- * ended.
+ * ended. The table's horizon ignores the snapshots of other databases, and what logical replication
+ * needs of the catalogs. It must not be cached: it is another one in the transaction that creates
+ * the table, and during recovery. The insert has the table open, so this reads no catalog.
  */
 static bool
-alloc_may_reuse(const IndexState *state, uint64 free_xid)
+alloc_may_reuse(const PageReader *reader, uint64 free_xid)
 {
-	return IS_REMOVABLE_FULL_XID(state->horizon, FullTransactionIdFromU64(free_xid));
+	Relation table = RelationIdGetRelation(reader->rel->rd_index->indrelid);
+	GlobalVisState *horizon = GlobalVisTestFor(table);
+
+	RelationClose(table);
+	return IS_REMOVABLE_FULL_XID(horizon, FullTransactionIdFromU64(free_xid));
 }
 
 /* Finds a freed slot that may be reused on a locked page. Returns false if there is none. */
 static bool
-alloc_find_freed(const IndexState *state, Page page, uint32 *slot)
+alloc_find_freed(const PageReader *reader, Page page, uint32 *slot)
 {
+	const PageLayout *layout = reader_layout(reader);
 	PageTail *tail = page_tail(page);
 
-	if (tail->nfree == 0 || !alloc_may_reuse(state, tail->free_xid))
+	if (tail->nfree == 0 || !alloc_may_reuse(reader, tail->free_xid))
 		return false;
 	for (uint32 i = 0; i < tail->used; i++)
 	{
-		Slot *free_slot = page_slot(&graph_state(state)->layout, page, i);
+		Slot *free_slot = page_slot(layout, page, i);
 
 		if (free_slot->state == SLOT_FREE &&
-			alloc_may_reuse(state, xid_from_stored(slot_freed(&graph_state(state)->layout,
-															  tail->kind, free_slot))))
+			alloc_may_reuse(reader, xid_from_stored(slot_freed(layout, tail->kind, free_slot))))
 		{
 			*slot = i;
 			return true;
@@ -66,12 +72,12 @@ alloc_find_freed(const IndexState *state, Page page, uint32 *slot)
 
 /* Finds a freed or unused slot on a locked page. Returns false if there is none. */
 static bool
-find_slot(const IndexState *state, Page page, uint32 *slot)
+find_slot(const PageReader *reader, Page page, uint32 *slot)
 {
-	if (alloc_find_freed(state, page, slot))
+	if (alloc_find_freed(reader, page, slot))
 		return true;
 	*slot = page_tail(page)->used;
-	return page_tail(page)->used < graph_state(state)->layout.slots_per_page;
+	return page_tail(page)->used < reader_layout(reader)->slots_per_page;
 }
 
 /*
@@ -102,7 +108,7 @@ alloc_take_slot(PageReader *reader, PageEdit *edit, PageKind kind, BlockNumber b
 	page = BufferGetPage(place->buffer);
 	tail = page_tail(page);
 	(void) page_used(reader, block, page);
-	if (!find_slot(reader->state, page, &place->slot))
+	if (!find_slot(reader, page, &place->slot))
 	{
 		page_unlock(place->buffer);
 		return false;
@@ -215,7 +221,7 @@ pop_free_page(PageReader *reader, int slot_class, Buffer meta_buffer)
 	if (!(tail->flags & PAGE_ON_FREE_LIST))
 		page_corrupted(reader->rel, block,
 					   "The page is the head of a free list, but its free list flag is not set.");
-	old_enough = alloc_may_reuse(reader->state, tail->free_xid);
+	old_enough = alloc_may_reuse(reader, tail->free_xid);
 	if (old_enough)
 	{
 		PageEdit edit;
