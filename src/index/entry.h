@@ -32,8 +32,15 @@ typedef struct ChainGuard
 typedef struct DuplicateCursor
 {
 	NodeId owner;
-	NodeId list; /* the next list to read, or NODE_NONE */
+	NodeId list;             /* the next list to read, or NODE_NONE */
+	ItemPointerData own_row; /* the owner's row, read together with its first list; or invalid */
 	ChainGuard guard;
+
+	/* Only during recovery, when the cursor may have to restart at the owner: */
+	uint64 restart_xid;    /* the next FullTransactionId at the last restart; 0 if none */
+	ItemPointerData *rows; /* the rows that have been returned */
+	Size nrows;
+	Size nsorted; /* those before the last restart, which are sorted */
 } DuplicateCursor;
 
 /* The target of an entry of a leaf. Only an index on arrays stores the position. */

@@ -166,7 +166,7 @@ results_take(ScanResults *results)
 	results->own_tid = result.heap_tid;
 	results->tids = &results->own_tid;
 	results->place = (RowPlace){result.element};
-	results->duplicates = (DuplicateCursor){result.element, result.duplicates};
+	results->duplicates = (DuplicateCursor){result.element, result.duplicates, result.heap_tid};
 	return results->ntids > 0 || result.duplicates != NODE_NONE;
 }
 

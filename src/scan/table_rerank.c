@@ -201,7 +201,7 @@ void
 rows_rerank_element(VectorScan *so, NodeId element, const ItemPointerData *heap_tid,
 					NodeId duplicates)
 {
-	DuplicateCursor cursor = {element, duplicates};
+	DuplicateCursor cursor = {element, duplicates, *heap_tid};
 
 	if (ItemPointerIsValid(heap_tid))
 		rerank_row(so, FROM_INDEX, element, (RowPlace){element}, heap_tid);

@@ -1,5 +1,6 @@
 # UPDATEs of other columns that are not HOT. The new version of a row becomes a duplicate of the old
-# one, and VACUUM promotes it to the element's own row. Scans return each row once meanwhile.
+# one, and VACUUM promotes it to the element's own row. Scans return each row once meanwhile, also
+# on a standby, where replay reuses the slots whose addresses they hold.
 use strict;
 use warnings;
 use FindBin;
@@ -123,7 +124,7 @@ $primary->pgbench(
 		'048_check@1' => q{SELECT hnswc_check('t_idx', true)}
 	});
 
-### A standby notices that a list was reused by the same element
+### A standby finds a promoted row, also if its list was reused by the same element
 
 create(2, '(v vector_l2_ops)');
 $primary->backup('base');
@@ -148,16 +149,95 @@ foreach my $reuse (0, 1)
 	sql('SELECT pg_switch_wal()');
 	catch_up();
 	my $rest = $session->query('FETCH ALL c');
-	if ($reuse)
-	{
-		like($session->{stderr}, qr/Rows of index "t_idx" .* replaced/, 'standby: a conflict');
-	}
-	else
-	{
-		is($rest, $second, 'standby: a promoted row is found in its list');
-	}
+	is($rest . $session->{stderr}, $second, "standby: a promoted row is found, $reuse reuses");
 	$session->quit;
 	sql("UPDATE t SET n = 3 WHERE id = $second");
 }
+
+### Cursors on a standby, while replay reuses the slots that they are about to read
+
+# Creates t with an index, and makes a change that leaves dead rows. `vector` is the seed of the row
+# `id`. Each row has a page of its own, so replay need not wait for a page that a cursor has pinned.
+sub create_wide
+{
+	my ($rows, $vector, $index, $change) = @_;
+	sql(qq{DROP TABLE t;
+		CREATE TABLE t (id int, k int DEFAULT 1, v vector(32), pad char(5000) DEFAULT '');
+		ALTER TABLE t ALTER pad SET STORAGE plain;
+		CREATE INDEX t_idx ON t USING hnsw $index;
+		INSERT INTO t (id, v) SELECT id, test_vector($vector, 32) FROM generate_series(1, $rows) id;
+		$change});
+	catch_up();
+	return;
+}
+
+# Frees the slots of dead rows, and reuses them for rows with this key and this seed of the vector.
+sub reuse_slots
+{
+	my ($key, $vector) = @_;
+	sql(qq{$vacuum; INSERT INTO t (id, k, v)
+		SELECT -id, $key, test_vector($vector, 32) FROM generate_series(300, 1, -1) id});
+	catch_up();
+	return;
+}
+
+my $plain = '(v vector_l2_ops) WITH (m = 4, rerank = index)';
+my $keyed = '(k, v vector_l2_ops) WITH (m = 4)';
+my $near = 'SELECT id FROM t ORDER BY v <-> test_vector(0, 32)';
+my $near_in_key = $near =~ s/ORDER/WHERE k = 1 ORDER/r;
+# without a query vector, a scan reads the list of a key piece by piece
+my $all_in_key = 'SELECT id FROM t WHERE k = 1 ORDER BY v <-> (SELECT NULL::vector)';
+my $update = 'UPDATE t SET k = 1';
+my $middle = 'DELETE FROM t WHERE id BETWEEN 30 AND 70';
+my $all_but_last = 'DELETE FROM t WHERE id < 100';
+my $most = 'DELETE FROM t WHERE id % 8 <> 1';
+# A piece has as many elements as a page, 63. The first one ends with row 190, which the guard
+# against cycles remembers. The key's first new row gets the slot of 189, and leads there.
+my $around_190 = 'DELETE FROM t WHERE id = 189 OR id > 190';
+my $late_key = 'CASE WHEN id > 238 THEN 2 ELSE 1 END';
+
+# name, query, arguments of create_wide(), arguments of reuse_slots()
+foreach my $case (
+	[ 'promoted rows', $near, [ 60, 'id', $plain, $update ], [ 1, 'id' ] ],
+	[ 'emptied lists, other element', $near, [ 100, 1, $plain, $middle ], [ 1, 2 ] ],
+	[ 'emptied lists, same element', $near, [ 100, 1, $plain, $middle ], [ 1, 1 ] ],
+	[ 'a returned row is promoted', $near, [ 100, 1, $plain, $all_but_last ], [ 1, 1 ] ],
+	[ 'newest element, other key', $near_in_key, [ 100, 'id', $keyed, $most ], [ 2, 'id' ] ],
+	[ 'older elements, other key', $all_in_key, [ 300, 'id', $keyed, $most ], [ 2, 'id' ] ],
+	[ 'an apparent cycle', $all_in_key, [ 252, 'id', $keyed, $around_190 ], [ $late_key, '-id' ] ])
+{
+	my ($name, $query, $table, $reuse) = @$case;
+	create_wide(@$table);
+	my $session = $standby->background_psql('postgres', on_error_stop => 0);
+	$session->query_safe('SET hnsw.iterative_scan = relaxed_order; SET enable_seqscan = off');
+	# the order shows rows that only the full index scan at the end has found
+	my $as_text = sub { join ' ', $query eq $all_in_key ? sort @_ : @_ };
+	my @rows = split /\n/, $session->query_safe("BEGIN; $query");
+	# each cursor stops after another number of rows
+	my @stops = grep { $_ % 3 == 1 } 1 .. @rows;
+	my %head =
+		map { $_ => $session->query_safe("DECLARE c$_ CURSOR FOR $query; FETCH $_ c$_") } @stops;
+	reuse_slots(@$reuse);
+	my @wrong = grep {
+		$as_text->(split ' ', "$head{$_} " . $session->query("FETCH ALL c$_")) ne $as_text->(@rows)
+	} @stops;
+	is("@wrong" . $session->{stderr}, '', "standby, $name: cursors return each row once");
+	$session->quit;
+}
+
+# hnswc_check() waits in the index's expression, after it has noted the list of each row.
+sql(q{CREATE FUNCTION gated(v vector) RETURNS vector LANGUAGE plpgsql IMMUTABLE
+	AS 'BEGIN PERFORM pg_advisory_xact_lock_shared(1); RETURN v; END'});
+create_wide(60, 'id', '((gated(v)::vector(32)) vector_l2_ops)', $update);
+my ($gate, $checker) = map { $standby->background_psql('postgres', on_error_stop => 0) } 1, 2;
+$gate->query_safe('SELECT pg_advisory_lock(1)');
+$checker->query_until(qr/started/,
+	"\\echo started\nSELECT 'sound' FROM hnswc_check('t_idx', true);\n");
+$standby->poll_query_until('postgres', 'SELECT count(*) = 1 FROM pg_locks WHERE NOT granted')
+	or die 'the check does not wait';
+reuse_slots(1, 'id');
+$gate->quit;
+is($checker->query('') . $checker->{stderr}, 'sound', 'standby: a check passes over reused lists');
+$checker->quit;
 
 done_testing();

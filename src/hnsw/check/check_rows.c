@@ -120,6 +120,19 @@ check_map(GraphCheck *check)
 	}
 }
 
+/*
+ * Returns true if the slot of a list may not name the element of its former rows any more: a row
+ * was promoted from it during the check, and replay may have reused it.
+ */
+static bool
+has_lost_owner(const GraphCheck *check, DuplicateSlot *list)
+{
+	const PageReader *reader = &check->common->reader;
+
+	return reader->lock &&
+		   xid_from_stored(&list_end(check->layout, list)->promoted) >= reader->first_xid;
+}
+
 /* A RowVerifier. */
 static void
 verify_row(IndexCheck *common, IndexedRow *row, const IndexRow *values, const char *problem,
@@ -136,9 +149,8 @@ verify_row(IndexCheck *common, IndexedRow *row, const IndexRow *values, const ch
 	memcpy(check->codes.vector, values->vector, values->dims * sizeof(float));
 	(void) node_has_row(check, row);
 	in_list = check->to->tail.kind == PAGE_DUPLICATE;
-	if (in_list)
-		duplicates_check_reuse(&check->common->reader, row->node,
-							   (DuplicateSlot *) check->to->slot);
+	if (in_list && has_lost_owner(check, (DuplicateSlot *) check->to->slot))
+		return;
 	(void) check_slot_read(check, element,
 						   in_list ? ((DuplicateSlot *) check->to->slot)->owner : row->node,
 						   PAGE_ELEMENT);

@@ -178,16 +178,45 @@ duplicates_promote(PageReader *reader, Buffer buffer, Slot *shell, Buffer list_b
 	edit_free(&edit);
 }
 
-void
-duplicates_check_reuse(PageReader *reader, NodeId node, DuplicateSlot *list)
+/*
+ * Returns true if replay may have reused the slot of a list since the cursor learned its address.
+ * See "On a standby" in the README.
+ */
+static bool
+may_be_reused(const PageReader *reader, const DuplicateCursor *cursor, DuplicateSlot *list)
 {
-	const PageLayout *layout = reader_layout(reader);
+	FullTransactionId since;
+	FullTransactionId oldest_stamp;
 
-	if (reader->lock && (list->state == SLOT_LIVE || list->count == 0) &&
-		xid_from_stored(&list_end(layout, list)->promoted) >= reader->first_xid)
-		chain_broken(reader, node_block(layout, node),
-					 "The duplicate list in slot %u was reused while it was read.",
-					 node_slot(layout, node));
+	if (!reader->lock)
+		return false;
+	since = oldest_stamp = FullTransactionIdFromU64(Max(reader->first_xid, cursor->restart_xid));
+	/* see graph_vacuum_free_xid() */
+	FullTransactionIdRetreat(&oldest_stamp);
+	return xid_from_stored(&list_end(reader_layout(reader), list)->freed) >=
+			   U64FromFullTransactionId(oldest_stamp) &&
+		   FullTransactionIdFollows(ReadNextFullTransactionId(), since);
+}
+
+/*
+ * Moves a cursor to the present first list of its owner. Copies the owner's own row to *tid,
+ * because it may have been promoted. Returns the number of rows, 0 or 1.
+ */
+static int
+restart_at_owner(PageReader *reader, DuplicateCursor *cursor, ItemPointerData *tid)
+{
+	Slot *slot;
+	Buffer buffer;
+	bool has_row;
+
+	cursor->restart_xid = U64FromFullTransactionId(ReadNextFullTransactionId());
+	cursor->guard = (ChainGuard){0};
+	buffer = node_lock_slot(reader, cursor->owner, PAGE_ELEMENT, BUFFER_LOCK_SHARE, &slot);
+	cursor->list = slot_is_live(slot) ? slot->next : NODE_NONE;
+	*tid = slot->u.heap_tid;
+	has_row = slot->state == SLOT_LIVE && ItemPointerIsValid(tid);
+	page_unlock(buffer);
+	return has_row ? 1 : 0;
 }
 
 int
@@ -204,22 +233,27 @@ duplicates_next(PageReader *reader, DuplicateCursor *cursor, ItemPointerData *ti
 	CHECK_FOR_INTERRUPTS();
 	buffer =
 		node_lock_slot(reader, cursor->list, PAGE_DUPLICATE, BUFFER_LOCK_SHARE, (Slot **) &slot);
+	if (may_be_reused(reader, cursor, slot))
+	{
+		page_unlock(buffer);
+		return restart_at_owner(reader, cursor, tids);
+	}
 	chain_guard(&cursor->guard, reader, cursor->list, "duplicate lists");
 	if (slot->count > layout->duplicates_per_slot)
 		node_corrupted(reader, cursor->list,
 					   "The duplicate list has %u rows, but room for only %u.", slot->count,
 					   layout->duplicates_per_slot);
 	if (slot->owner != cursor->owner)
-		chain_broken(reader, block,
-					 "The duplicate list in slot %u belongs to block %u, slot %u, but is "
-					 "on the chain of block %u, slot %u.",
-					 node_slot(layout, cursor->list), NODE_FORMAT_ARGS(layout, slot->owner),
-					 NODE_FORMAT_ARGS(layout, cursor->owner));
+		page_corrupted(reader->rel, block,
+					   "The duplicate list in slot %u belongs to block %u, slot %u, but is "
+					   "on the chain of block %u, slot %u.",
+					   node_slot(layout, cursor->list), NODE_FORMAT_ARGS(layout, slot->owner),
+					   NODE_FORMAT_ARGS(layout, cursor->owner));
 	if (slot->state != SLOT_LIVE && slot->state != SLOT_DEAD && slot->state != SLOT_FREE)
-		chain_broken(reader, block,
-					 "The duplicate list in slot %u has state %d, but must be live, dead or free.",
-					 node_slot(layout, cursor->list), slot->state);
-	duplicates_check_reuse(reader, cursor->list, slot);
+		page_corrupted(
+			reader->rel, block,
+			"The duplicate list in slot %u has state %d, but must be live, dead or free.",
+			node_slot(layout, cursor->list), slot->state);
 	n = slot->count;
 	memcpy(tids, slot->tids, n * sizeof(ItemPointerData));
 	for (int i = 0; i < n; i++)

@@ -232,24 +232,49 @@ key_edit_newest(PageReader *reader, PageEdit *edit, NodeId key, NodeId element, 
 	return buffer;
 }
 
+/*
+ * Returns true if a cursor has to restart at the newest element, because replay has reused a slot
+ * before the cursor read it. `slot` is that of cursor->next. If the previous attempt has failed at
+ * the same element, the list is corrupted.
+ */
+static bool
+needs_restart(const PageReader *reader, const KeyCursor *cursor, Slot *slot)
+{
+	return reader->lock &&
+		   (*slot_key(reader_layout(reader), slot) != cursor->key ||
+			cursor->next == cursor->guard.remembered) &&
+		   (cursor->next != cursor->restart_node || slot->generation != cursor->restart_generation);
+}
+
 Buffer
 key_next_element(PageReader *reader, KeyCursor *cursor, NodeId *element, Slot **slot)
 {
 	const PageLayout *layout = reader_layout(reader);
 	Buffer buffer;
 
-	if (cursor->next == NODE_NONE)
-		return InvalidBuffer;
-	chain_guard(&cursor->guard, reader, cursor->next, "elements");
-	*element = cursor->next;
-	buffer = node_pin(reader, *element, PAGE_ELEMENT, slot);
+	for (;;)
+	{
+		if (cursor->next == NODE_NONE)
+			return InvalidBuffer;
+		*element = cursor->next;
+		buffer = node_pin(reader, *element, PAGE_ELEMENT, slot);
+		if (!needs_restart(reader, cursor, *slot))
+			break;
+		*cursor = (KeyCursor){.key = cursor->key,
+							  .restart_node = *element,
+							  .restart_generation = (*slot)->generation};
+		reader_unpin(reader, buffer);
+		CHECK_FOR_INTERRUPTS();
+		cursor->next = key_word(reader, cursor->key, offsetof(KeySlot, newest));
+	}
+	chain_guard(&cursor->guard, reader, *element, "elements");
 	if (*slot_key(layout, *slot) != cursor->key)
-		chain_broken(reader, node_block(layout, *element),
-					 "The element in slot %u belongs to the key at block %u, slot %u, but is in "
-					 "the list of the key at block %u, slot %u.",
-					 node_slot(layout, *element),
-					 NODE_FORMAT_ARGS(layout, *slot_key(layout, *slot)),
-					 NODE_FORMAT_ARGS(layout, cursor->key));
+		page_corrupted(reader->rel, node_block(layout, *element),
+					   "The element in slot %u belongs to the key at block %u, slot %u, but is in "
+					   "the list of the key at block %u, slot %u.",
+					   node_slot(layout, *element),
+					   NODE_FORMAT_ARGS(layout, *slot_key(layout, *slot)),
+					   NODE_FORMAT_ARGS(layout, cursor->key));
 	cursor->next = *(volatile NodeId *) slot_older(layout, *slot);
 	return buffer;
 }

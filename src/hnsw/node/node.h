@@ -295,14 +295,12 @@ extern bool duplicates_add(PageReader *reader, NodeId element, int generation,
 extern void duplicates_promote(PageReader *reader, Buffer buffer, Slot *shell, Buffer list_buffer,
 							   DuplicateSlot *list);
 /*
- * Raises a conflict with recovery if the slot of a list may have been reused after its row was
- * promoted, both since the reader started. Does nothing on a primary.
- */
-extern void duplicates_check_reuse(PageReader *reader, NodeId node, DuplicateSlot *list);
-/*
  * Copies the heap TIDs of the next list to `tids`, which has room for layout.duplicates_per_slot.
  * Returns their number, which may be 0. Called only if cursor->list is not NODE_NONE.
  * The TIDs may have TID_KILLED.
+ *
+ * During recovery the cursor may restart instead, which changes cursor->restart_xid. It then
+ * returns the owner's own row and all lists again. The caller holds no page lock.
  */
 extern int duplicates_next(PageReader *reader, DuplicateCursor *cursor, ItemPointerData *tids);
 
@@ -444,6 +442,9 @@ typedef struct KeyCursor
 	NodeId key;
 	NodeId next;
 	ChainGuard guard;
+	/* during recovery: the element at which the cursor last had to restart */
+	NodeId restart_node;
+	uint16 restart_generation;
 } KeyCursor;
 
 /*
@@ -452,8 +453,7 @@ typedef struct KeyCursor
  *
  * If the cursor was initialized with a KeyRef that was read under a snapshot, it returns every
  * element that has a row visible to the snapshot. It may also return dead elements, so the caller
- * checks the slot's state. On a standby an element may be returned twice, and the statement may be
- * canceled because of a conflict with recovery.
+ * checks the slot's state. On a standby an element may be returned several times.
  */
 extern Buffer key_next_element(PageReader *reader, KeyCursor *cursor, NodeId *element, Slot **slot);
 

@@ -51,31 +51,22 @@ page_used(PageReader *reader, BlockNumber block, Page page)
 }
 
 void
-chain_broken(PageReader *reader, BlockNumber block, const char *format, ...)
-{
-	char detail[CORRUPTION_DETAIL_SIZE];
-	va_list args;
-
-	va_start(args, format);
-	vsnprintf(detail, sizeof(detail), format, args);
-	va_end(args);
-	if (!RecoveryInProgress())
-		page_corrupted(reader->rel, block, "%s", detail);
-	ereport(ERROR, (errcode(ERRCODE_T_R_SERIALIZATION_FAILURE),
-					errmsg("canceling statement due to conflict with recovery"),
-					errdetail("Rows of index \"%s\" that the query was reading have been replaced.",
-							  RelationGetRelationName(reader->rel))));
-}
-
-void
 chain_guard(ChainGuard *guard, PageReader *reader, NodeId next, const char *members)
 {
 	const PageLayout *layout = reader_layout(reader);
 
 	if (next != NODE_NONE && next == guard->remembered)
-		chain_broken(reader, node_block(layout, next),
-					 "A chain of %s returns to slot %u instead of ending.", members,
-					 node_slot(layout, next));
+	{
+		if (!RecoveryInProgress())
+			page_corrupted(reader->rel, node_block(layout, next),
+						   "A chain of %s returns to slot %u instead of ending.", members,
+						   node_slot(layout, next));
+		ereport(ERROR,
+				(errcode(ERRCODE_T_R_SERIALIZATION_FAILURE),
+				 errmsg("canceling statement due to conflict with recovery"),
+				 errdetail("Rows of index \"%s\" that the query was reading have been replaced.",
+						   RelationGetRelationName(reader->rel))));
+	}
 	if (guard->steps++ == guard->limit)
 	{
 		guard->remembered = next;

@@ -19,17 +19,11 @@ pg_noreturn extern void node_corrupted(const PageReader *reader, NodeId node, co
 extern uint32 page_used(PageReader *reader, BlockNumber block, Page page);
 
 /*
- * Called for each step through a list. Raises the error of chain_broken() if `next` has been
- * visited before. `members` says what the list consists of, for the message.
+ * Called for each step through a list. Raises ERRCODE_INDEX_CORRUPTED if `next` has been visited
+ * before. On a standby that is a conflict with recovery, because a reused slot may lead back to the
+ * start of its list. `members` says what the list consists of, for the message.
  */
 extern void chain_guard(ChainGuard *guard, PageReader *reader, NodeId next, const char *members);
-/*
- * Raises the error for a list that contains a slot that does not belong to it. This is that of
- * page_corrupted() on a primary. On a standby it is a conflict with recovery, because replay may
- * reuse slots that a query is still reading.
- */
-pg_noreturn extern void chain_broken(PageReader *reader, BlockNumber block, const char *format, ...)
-	pg_attribute_printf(3, 4);
 
 /*
  * Locks the page of a node and sets *slot to the node's slot. The caller releases the buffer with

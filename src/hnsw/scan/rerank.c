@@ -13,6 +13,7 @@
 #include <math.h>
 
 #include "hnsw/hnsw_scan.h"
+#include "port/pg_bitutils.h"
 #include "scan/executor_internals.h"
 #include "scan/table_rows.h"
 
@@ -203,18 +204,62 @@ rerank_read_bounds(void *arg, Candidate *candidates, int n)
 	}
 }
 
-/* Leaves out the rows that are killed. */
+/* Orders TIDs by their bytes, for qsort() and bsearch(). */
+static int
+compare_tids(const void *a, const void *b)
+{
+	return memcmp(a, b, sizeof(ItemPointerData));
+}
+
+/* Returns true if the scan has got a row of the cursor's element before the last restart. */
+static bool
+is_repeated(const DuplicateCursor *cursor, const ItemPointerData *tid)
+{
+	return cursor->restart_xid != 0 &&
+		   (compare_tids(tid, &cursor->own_row) == 0 ||
+			(cursor->nsorted > 0 &&
+			 bsearch(tid, cursor->rows, cursor->nsorted, sizeof(*tid), compare_tids) != NULL));
+}
+
+/* Appends n rows to cursor->rows, whose size is a power of two. Frees it after the last list. */
+static void
+remember_rows(const VectorScan *so, DuplicateCursor *cursor, const ItemPointerData *tids, int n)
+{
+	if (cursor->list == NODE_NONE && cursor->rows != NULL)
+		pfree(cursor->rows);
+	else if (cursor->list != NODE_NONE && n > 0)
+	{
+		Size size = pg_nextpower2_64(cursor->nrows + n) * sizeof(*tids);
+
+		if (cursor->rows == NULL)
+			cursor->rows = MemoryContextAlloc(so->scan_cxt, size);
+		else if (cursor->nrows + n > pg_nextpower2_64(cursor->nrows))
+			cursor->rows = repalloc_huge(cursor->rows, size);
+		memcpy(cursor->rows + cursor->nrows, tids, n * sizeof(*tids));
+		cursor->nrows += n;
+	}
+}
+
+/* Leaves out the rows that are killed, and those that a cursor finds again after a restart. */
 int
 rerank_read_duplicates(void *arg, DuplicateCursor *cursor, const ItemPointerData **tids)
 {
 	const VectorScan *so = arg;
 	GraphSource *graph = graph_source(so);
+	uint64 restart_xid = cursor->restart_xid;
 	int n = duplicates_next(&graph->pages->reader, cursor, graph->tids);
 	int npassing = 0;
 
+	if (cursor->restart_xid != restart_xid && cursor->nrows > 0)
+	{
+		qsort(cursor->rows, cursor->nrows, sizeof(ItemPointerData), compare_tids);
+		cursor->nsorted = cursor->nrows;
+	}
 	for (int i = 0; i < n; i++)
-		if (!scan_unmark(so, &graph->tids[i]))
+		if (!scan_unmark(so, &graph->tids[i]) && !is_repeated(cursor, &graph->tids[i]))
 			graph->tids[npassing++] = graph->tids[i];
+	if (graph->pages->reader.lock)
+		remember_rows(so, cursor, graph->tids, npassing);
 	*tids = graph->tids;
 	return npassing;
 }
