@@ -23,42 +23,73 @@
 #include "utils/syscache.h"
 #include "utils/typcache.h"
 
-/* Returns the default arguments of a function, or NULL if it has none. */
-static Node *
-default_arguments(Oid function)
+/* Returns true if a call has an argument for the parameter at `position`, counted from 0. */
+static bool
+has_argument(const FuncExpr *call, int position)
 {
-	HeapTuple tuple = SearchSysCache1(PROCOID, ObjectIdGetDatum(function));
+	ListCell *cell;
+
+	foreach (cell, call->args)
+		if (position == (IsA(lfirst(cell), NamedArgExpr)
+							 ? lfirst_node(NamedArgExpr, cell)->argnumber
+							 : foreach_current_index(cell)))
+			return true;
+	return false;
+}
+
+/*
+ * Returns the default arguments that the planner will add to `expr`, if that is a call. Leaves out
+ * those in *seen, and appends the others to it, because a default may call its own function.
+ */
+static Node *
+default_arguments(const Node *expr, List **seen)
+{
+	const FuncExpr *call = (const FuncExpr *) expr;
+	int nargs = IsA(expr, FuncExpr) ? get_func_nargs(call->funcid) : 0;
+	List *added = NIL;
+	List *defaults;
+	HeapTuple tuple;
 	Datum stored;
 	bool isnull;
-	Node *defaults;
+	ListCell *cell;
 
+	if (nargs == 0 || list_length(call->args) >= nargs)
+		return NULL;
+	tuple = SearchSysCache1(PROCOID, ObjectIdGetDatum(call->funcid));
 	if (!HeapTupleIsValid(tuple))
-		elog(ERROR, "cache lookup failed for function %u", function);
+		elog(ERROR, "cache lookup failed for function %u", call->funcid);
 	stored = SysCacheGetAttr(PROCOID, tuple, Anum_pg_proc_proargdefaults, &isnull);
-	defaults = isnull ? NULL : stringToNode(TextDatumGetCString(stored));
+	defaults = isnull ? NIL : stringToNode(TextDatumGetCString(stored));
 	ReleaseSysCache(tuple);
-	return defaults;
+	/* the defaults belong to the last parameters */
+	foreach (cell, defaults)
+		if (!has_argument(call, nargs - list_length(defaults) + foreach_current_index(cell)) &&
+			!list_member(*seen, lfirst(cell)))
+			added = lappend(added, lfirst(cell));
+	*seen = list_concat(*seen, added);
+	return (Node *) added;
 }
 
 static bool
-find_volatile_default(Node *expr, void *arg)
+find_volatile_default(Node *expr, void *seen)
 {
-	const FuncExpr *call = (FuncExpr *) expr;
+	Node *defaults;
 
 	if (expr == NULL)
 		return false;
 	if (IsA(expr, Query))
-		return query_tree_walker((Query *) expr, find_volatile_default, arg, 0);
-	if (IsA(expr, FuncExpr) && list_length(call->args) < get_func_nargs(call->funcid) &&
-		expr_is_volatile(default_arguments(call->funcid)))
-		return true;
-	return expression_tree_walker(expr, find_volatile_default, arg);
+		return query_tree_walker((Query *) expr, find_volatile_default, seen, 0);
+	defaults = default_arguments(expr, seen);
+	return contain_volatile_functions(defaults) || find_volatile_default(defaults, seen) ||
+		   expression_tree_walker(expr, find_volatile_default, seen);
 }
 
 bool
 expr_is_volatile(Node *expr)
 {
-	return contain_volatile_functions(expr) || find_volatile_default(expr, NULL);
+	List *seen = NIL;
+
+	return contain_volatile_functions(expr) || find_volatile_default(expr, &seen);
 }
 
 bool
@@ -95,8 +126,6 @@ expr_has_param(Node *expr, ParamKind kind)
 	return find_param(expr, &kind);
 }
 
-static bool find_user_code(Node *expr, void *arg);
-
 /*
  * Returns true if a call of a function may run user code: anything but immutable functions of
  * PostgreSQL and of C libraries. Mutable built-in functions count as user code, because some run
@@ -104,7 +133,7 @@ static bool find_user_code(Node *expr, void *arg);
  * bodies that are parsed under the caller's search_path.
  */
 static bool
-is_user_function(Oid function, void *arg)
+is_user_function(Oid function, void *unused)
 {
 	HeapTuple tuple = SearchSysCache1(PROCOID, ObjectIdGetDatum(function));
 	Form_pg_proc form;
@@ -117,8 +146,7 @@ is_user_function(Oid function, void *arg)
 			 (function >= FirstUnpinnedObjectId && form->prolang != ClanguageId &&
 			  form->prolang != INTERNALlanguageId);
 	ReleaseSysCache(tuple);
-	/* a call that is stored in the catalog omits the default arguments */
-	return result || find_user_code(default_arguments(function), arg);
+	return result;
 }
 
 /*
@@ -204,17 +232,21 @@ is_user_node(Node *expr)
 }
 
 static bool
-find_user_code(Node *expr, void *arg)
+find_user_code(Node *expr, void *seen)
 {
+	/* a call that is stored in the catalog omits the default arguments */
 	return expr != NULL &&
-		   (is_user_node(expr) || check_functions_in_node(expr, is_user_function, arg) ||
-			expression_tree_walker(expr, find_user_code, arg));
+		   (is_user_node(expr) || check_functions_in_node(expr, is_user_function, NULL) ||
+			find_user_code(default_arguments(expr, seen), seen) ||
+			expression_tree_walker(expr, find_user_code, seen));
 }
 
 bool
 expr_is_built_in(Node *stored)
 {
-	return !find_user_code(stored, NULL);
+	List *seen = NIL;
+
+	return !find_user_code(stored, &seen);
 }
 
 static bool

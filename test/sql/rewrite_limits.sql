@@ -54,6 +54,8 @@ SELECT n FROM unnest(ARRAY[
 	$$SELECT FROM t a, t b WHERE a.id = 7 AND NOT (noted(a.k) < 0 OR b.id = 7)
 	ORDER BY a.v <-> b.v$$,
 	$$SELECT FROM t a, t b WHERE a.id = 7 AND by_default(a.k) > 0 ORDER BY a.v <-> b.v$$,
+	$$SELECT FROM t a, t b WHERE a.id = 7 AND by_default(a => a.k) > 0 ORDER BY a.v <-> b.v$$,
+	$$SELECT FROM t a, t b WHERE a.id = 7 AND noted(b.k) > 0 ORDER BY a.v <-> b.v$$,
 	$$SELECT FROM (SELECT * FROM t WHERE k < 50 UNION ALL SELECT * FROM t WHERE k >= 50) u
 	ORDER BY v <-> '[0]' OFFSET by_default(1)$$,
 	$$SELECT FROM t a, t b WHERE a.id = 7 AND sign(noted(b.k))::int = a.k - 6
@@ -65,7 +67,55 @@ CREATE SEQUENCE ids;
 SELECT a.id = b.id AS is_nearest FROM (SELECT * FROM t WHERE id = nextval('ids')) a, t b
 ORDER BY a.v <-> b.v LIMIT 2;
 DROP SEQUENCE ids;
-DROP FUNCTION most_calls, by_default, noted;
+
+-- Returns the number of lines in a search's plan that match a pattern.
+CREATE FUNCTION in_plan(pattern text, search text, OUT n int) LANGUAGE plpgsql AS $$
+DECLARE
+	line text;
+BEGIN
+	n := 0;
+	FOR line IN EXECUTE 'EXPLAIN ' || search || ' LIMIT 3' LOOP
+		n := n + (line ~ pattern)::int;
+	END LOOP;
+END $$;
+-- Only the defaults of omitted arguments count. A default may call its own function.
+CREATE FUNCTION loops(a int DEFAULT 1, b int DEFAULT 2) RETURNS int LANGUAGE plpgsql STABLE
+	AS 'BEGIN RETURN a; END';
+CREATE OR REPLACE FUNCTION loops(a int DEFAULT loops(), b int DEFAULT 2) RETURNS int
+	LANGUAGE plpgsql STABLE AS 'BEGIN RETURN a; END';
+CREATE FUNCTION first_default(a int DEFAULT noted(0), b int DEFAULT 2) RETURNS int
+	LANGUAGE plpgsql STABLE AS 'BEGIN RETURN b; END';
+CREATE FUNCTION inner_default(a int DEFAULT first_default()) RETURNS int
+	LANGUAGE plpgsql STABLE AS 'BEGIN RETURN a; END';
+SELECT value, in_plan('InitPlan', format(
+	'SELECT FROM t a, t b WHERE a.id = 7 AND b.k > a.k + %s ORDER BY a.v <-> b.v', value)) > 0
+	AS is_rewritten
+FROM unnest(ARRAY['loops(5)', 'CASE WHEN false THEN loops() END', 'first_default(5)',
+	'first_default(a => 5)', 'first_default(b => 5)', 'inner_default()']) value;
+
+-- A subquery that locks rows is planned only once: a copy might lock and return other rows.
+SELECT in_plan('LockRows', format(search, 'FROM t LIMIT 1 FOR UPDATE SKIP LOCKED'))
+FROM unnest(ARRAY[
+	'SELECT FROM t a, t b WHERE a.id = (SELECT id %s) ORDER BY a.v <-> b.v',
+	'WITH pick AS (SELECT id %s)
+	SELECT FROM t a, t b WHERE a.id = (TABLE pick) ORDER BY a.v <-> b.v',
+	$$SELECT FROM (SELECT * FROM t WHERE k < 50 UNION ALL SELECT * FROM t WHERE k >= 50) u
+	WHERE id = (SELECT id %s) ORDER BY v <-> '[0]'$$,
+	-- PostgreSQL computes the unused columns of a WITH query that locks rows
+	'WITH a AS (SELECT v, (SELECT id %s) FROM t WHERE id = 7) SELECT FROM a, t ORDER BY a.v <-> t.v'
+	]) search;
+-- It also computes them if the WITH query has a volatile function. One may check the user's access.
+CREATE FUNCTION refuse() RETURNS bool LANGUAGE plpgsql STABLE
+	AS 'BEGIN RAISE insufficient_privilege; END';
+\set VERBOSITY sqlstate
+WITH a AS (SELECT ARRAY[noted(1)]::vector AS v, refuse())
+SELECT id FROM a, t ORDER BY a.v <-> t.v LIMIT 1;
+WITH a AS NOT MATERIALIZED (SELECT v, refuse() FROM t WHERE id = 7 AND noted(1) = 1)
+SELECT id FROM a, t ORDER BY a.v <-> t.v LIMIT 1;
+\set VERBOSITY default
+-- That does not hold for a subquery in FROM.
+SELECT id FROM (SELECT ARRAY[noted(1)]::vector AS v, refuse()) a, t ORDER BY a.v <-> t.v LIMIT 1;
+DROP FUNCTION most_calls, by_default, loops, inner_default, first_default, noted, in_plan, refuse;
 DROP TABLE calls;
 
 -- Rewrites copy subqueries and plan them in advance. That must not double the work with each level.

@@ -127,6 +127,9 @@ CREATE FUNCTION label(mood) RETURNS text IMMUTABLE STRICT LANGUAGE sql AS 'SELEC
 CREATE CAST (mood AS text) WITH FUNCTION label;
 CREATE FUNCTION plus(int, int = size('')) RETURNS int IMMUTABLE STRICT LANGUAGE internal
 	AS 'int4pl';
+CREATE FUNCTION loops(int, int = 1) RETURNS int IMMUTABLE STRICT LANGUAGE internal AS 'int4pl';
+CREATE OR REPLACE FUNCTION loops(int, int = loops(1)) RETURNS int IMMUTABLE STRICT LANGUAGE internal
+	AS 'int4pl';
 CREATE FUNCTION differs(text, text) RETURNS bool IMMUTABLE LANGUAGE sql AS 'SELECT $1 <> $2';
 CREATE OPERATOR !== (FUNCTION = differs, LEFTARG = text, RIGHTARG = text);
 CREATE OPERATOR === (FUNCTION = texteq, LEFTARG = text, RIGHTARG = text, NEGATOR = !==);
@@ -144,6 +147,8 @@ SELECT reason, is_built_in(predicate) FROM (VALUES
 	('the same by an operator', $$(NULL::entry #= hstore('w', body)).w > ''$$),
 	('cast inside a function of PostgreSQL', $$body || mood > ''$$),
 	('default argument', $$plus(id) > 0$$),
+	('default that is not needed', $$plus(id, 1) > 0$$),
+	('default that calls its function', $$loops(id, 1) > 0$$),
 	('negator', $$NOT body === ''$$),
 	('negator for an array', $$NOT body === ANY ('{a,b}')$$),
 	('operator that may get a negator', $$NOT body ==== ''$$)) cases (reason, predicate);

@@ -41,8 +41,10 @@ extern CommonTableExpr *cte_named(const Query *query, const char *name);
 /* Returns the WITH query that an entry of a query's FROM refers to, or NULL for other entries. */
 extern CommonTableExpr *cte_of(const QueryLevel *level, const RangeTblEntry *rte);
 /*
- * Returns true if a WITH query runs only once because it is MATERIALIZED or has several references.
- * Returns false for NULL.
+ * Returns true if PostgreSQL runs a WITH query only once, and computes all its columns. Returns
+ * false for NULL. The rules are those of SS_process_ctes(), except for a NOT MATERIALIZED query
+ * that has several references and reads an outer recursive query. The result is then false, which
+ * can only prevent a rewrite.
  */
 extern bool cte_is_materialized(const CommonTableExpr *cte);
 /*

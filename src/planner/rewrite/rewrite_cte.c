@@ -5,6 +5,7 @@
 
 #include "catalog/pg_class.h"
 #include "nodes/nodeFuncs.h"
+#include "optimizer/optimizer.h"
 #include "planner/rewrite/rewrite.h"
 
 CommonTableExpr *
@@ -28,11 +29,27 @@ cte_of(const QueryLevel *level, const RangeTblEntry *rte)
 	return level != NULL ? cte_named(level->query, rte->ctename) : NULL;
 }
 
+/* Tree walker that returns true if a query, or one inside it, changes or locks rows. */
+static bool
+find_change_or_lock(Node *node, void *arg)
+{
+	Query *query = (Query *) node;
+
+	if (node == NULL || !IsA(node, Query))
+		return expression_tree_walker(node, find_change_or_lock, arg);
+	return query->commandType != CMD_SELECT || query->rowMarks != NIL ||
+		   query_tree_walker(query, find_change_or_lock, arg, 0);
+}
+
 bool
 cte_is_materialized(const CommonTableExpr *cte)
 {
-	return cte != NULL && (cte->ctematerialized == CTEMaterializeAlways ||
-						   (cte->ctematerialized == CTEMaterializeDefault && cte->cterefcount > 1));
+	/* not expr_is_volatile(): PostgreSQL decides this before it adds default arguments */
+	return cte != NULL &&
+		   (cte->ctematerialized == CTEMaterializeAlways ||
+			(cte->ctematerialized == CTEMaterializeDefault && cte->cterefcount > 1) ||
+			cte->cterecursive || find_change_or_lock(cte->ctequery, NULL) ||
+			contain_volatile_functions(cte->ctequery));
 }
 
 bool
@@ -101,7 +118,7 @@ find_unrepeatable_input(Node *node, void *level)
 		const RangeTblEntry *rte = (const RangeTblEntry *) node;
 		const CommonTableExpr *cte = cte_of(level, rte);
 
-		if (cte == NULL || cte->cterecursive || cte_is_materialized(cte))
+		if (cte == NULL || cte_is_materialized(cte))
 			return rte->tablesample != NULL || rte->relkind == RELKIND_FOREIGN_TABLE;
 		(void) subquery_of(level, rte, &inner);
 		return find_unrepeatable_input((Node *) inner.query, (void *) inner.outer);

@@ -27,10 +27,13 @@
  * - Functions that return one row, and unnest() of an array with one element.
  *
  * FROM has to consist of the searched table and of one-row tables without row-level security. All
- * joins have to be inner joins, no subquery may be correlated, and no condition may be volatile.
+ * joins have to be inner joins, and no subquery may be correlated. A condition with a column of a
+ * one-row table must not be volatile.
  *
  * A subquery of one row is materialized, so that all its references see the same row. That computes
- * all its columns, so those that the query does not use are replaced by nulls.
+ * all its columns, so those that the query does not use are replaced by nulls. The others may then
+ * raise an error where PostgreSQL would have skipped them, as in a CASE. That is accepted: nearly
+ * all functions can fail, so a rule against it would take the index from common queries.
  *
  * If a one-row table turns out to be empty, the query returns no rows, but the scan would still
  * read the whole vector index. To avoid that, an EXISTS condition on the one-row table is added.
@@ -260,20 +263,23 @@ typedef struct ColumnUse
 } ColumnUse;
 
 /*
- * Tree walker that returns true if an expression may use a column. A reference to a whole row, or
- * to a column of a join, counts for all columns. No subquery is correlated, so none is entered.
+ * Tree walker that returns true if an expression uses a column, also as part of a whole row or of a
+ * column that JOIN ... USING has merged. No subquery is correlated, so none is entered.
  */
 static bool
 find_use(Node *node, void *arg)
 {
 	const ColumnUse *use = arg;
 	const Var *var = (const Var *) node;
+	List *merged;
 
 	if (node == NULL || !IsA(node, Var))
 		return expression_tree_walker(node, find_use, arg);
-	return var->varno == use->column.table
-			   ? var->varattno == use->column.number || var->varattno == InvalidAttrNumber
-			   : rt_fetch(var->varno, use->query->rtable)->rtekind == RTE_JOIN;
+	if (var->varno == use->column.table)
+		return var->varattno == use->column.number || var->varattno == InvalidAttrNumber;
+	merged = rt_fetch(var->varno, use->query->rtable)->joinaliasvars;
+	return merged != NIL &&
+		   find_use(var->varattno > 0 ? list_nth(merged, var->varattno - 1) : merged, arg);
 }
 
 static bool
@@ -282,53 +288,6 @@ may_use(Query *query, Column column)
 	ColumnUse use = {query, column};
 
 	return query_tree_walker(query, find_use, &use, QTW_IGNORE_JOINALIASES);
-}
-
-/* Tree walker that returns true if an expression needs a Column, whatever its other values are. */
-static bool
-find_certain_use(Node *node, void *column)
-{
-	if (node == NULL || IsA(node, BoolExpr) || IsA(node, CaseExpr) || IsA(node, CoalesceExpr))
-		return false;
-	return is_column(node, column) || expression_tree_walker(node, find_certain_use, column);
-}
-
-/* Returns true if a column of a subquery may raise an error, also in the views that it reads. */
-static bool
-column_may_fail(const Query *subquery, Node *expr)
-{
-	ListCell *cell;
-
-	foreach (cell, pull_var_clause(expr, PVC_RECURSE_AGGREGATES | PVC_RECURSE_WINDOWFUNCS))
-		if (rt_fetch(((Var *) lfirst(cell))->varno, subquery->rtable)->rtekind != RTE_RELATION)
-			return true;
-	return expr_may_fail(expr, NULL);
-}
-
-/*
- * Returns true if materializing `subquery`, entry `table` of a query, could raise a new error: in a
- * column that the query uses, but that PostgreSQL might not compute. It computes those in the sort
- * key and the conditions. It also computes those that the statement returns, unless it merges the
- * subquery into the query.
- */
-static bool
-may_add_error(const QueryLevel *level, const Joins *joins, Index table, const Query *subquery)
-{
-	List *computed = lappend(joins_conditions(joins), order_first_key(level->query));
-	ListCell *cell;
-
-	if (level->outer == NULL && (subquery->hasAggs || subquery->limitCount != NULL))
-		computed = lappend(computed, level->query->targetList);
-	foreach (cell, subquery->targetList)
-	{
-		const TargetEntry *entry = lfirst_node(TargetEntry, cell);
-		Column column = {table, entry->resno};
-
-		if (!entry->resjunk && column_may_fail(subquery, (Node *) entry->expr) &&
-			may_use(level->query, column) && !find_certain_use((Node *) computed, &column))
-			return true;
-	}
-	return false;
 }
 
 /*
@@ -373,9 +332,9 @@ find_one_row(const QueryLevel *level, const Joins *joins, Index table, const Bit
 	row->level = level;
 	row->table = table;
 	row->conditions = joins_conditions_on(joins, table, given);
+	/* other references to a NOT MATERIALIZED query may use other columns of it */
 	if (rte->securityQuals != NIL ||
-		(query != NULL && !cte_is_materialized(cte) &&
-		 ((cte != NULL && cte->cterefcount > 1) || may_add_error(level, joins, table, query))))
+		(cte != NULL && cte->cterefcount > 1 && !cte_is_materialized(cte)))
 		return NULL;
 	if (rte->rtekind == RTE_RELATION ? is_one_row(level->query, table, row->conditions)
 		: query != NULL              ? returns_one_row(query, cte_is_materialized(cte))
@@ -571,6 +530,22 @@ has_joined_threshold(const Joins *joins)
 	return false;
 }
 
+/*
+ * Returns true if use_values() may copy the conditions, or move them to the scan of table
+ * `searched`. It does not touch those that have no columns of other tables.
+ */
+static bool
+conditions_can_be_copied(const QueryLevel *level, const Joins *joins, int searched)
+{
+	ListCell *cell;
+
+	foreach (cell, joins_conditions(joins))
+		if (!bms_is_subset(pull_varnos(NULL, lfirst(cell)), bms_make_singleton(searched)) &&
+			(expr_is_volatile(lfirst(cell)) || !subqueries_can_be_copied(level, lfirst(cell))))
+			return false;
+	return true;
+}
+
 void
 rewrite_one_row_table(const QueryLevel *level)
 {
@@ -590,9 +565,7 @@ rewrite_one_row_table(const QueryLevel *level)
 	joins_find(query, &joins);
 	if (bms_membership(tables) != BMS_MULTIPLE && !has_joined_threshold(&joins))
 		return;
-	if (joins.has_others || subquery_is_correlated(level) ||
-		expr_is_volatile((Node *) joins_conditions(&joins)) ||
-		!subqueries_can_be_copied(level, (Node *) joins_conditions(&joins)))
+	if (joins.has_others || subquery_is_correlated(level))
 		return;
 	/*
 	 * Repeat until no more one-row tables are found: a column of one such table may select a single
@@ -618,6 +591,7 @@ rewrite_one_row_table(const QueryLevel *level)
 	if (list_length(rows) > MAX_ONE_ROW_TABLES ||
 		!bms_get_singleton_member(bms_difference(joins.inner, given), &searched) ||
 		rt_fetch(searched, query->rtable)->rtekind != RTE_RELATION ||
+		!conditions_can_be_copied(level, &joins, searched) ||
 		!rewrite_has_index(level, searched, expr))
 		return;
 	foreach (cell, rows)
