@@ -27,12 +27,20 @@
 #include "executor/executor.h"
 #include "nodes/nodeFuncs.h"
 #include "nodes/plannodes.h"
+#include "optimizer/cost.h"
 #include "optimizer/optimizer.h"
 #include "query/chain.h"
 #include "query/cutoff.h"
 #include "query/expression.h"
 #include "query/hidden_rows.h"
 #include "utils/datum.h"
+
+/*
+ * Maximum cost, in operators, of a condition that is evaluated for rows beyond the cutoff, to save
+ * reading their vectors. PostgreSQL has this limit for cheap conditions in order_qual_clauses().
+ * Filters on JSON cost up to 5, and to_tsvector() costs 100.
+ */
+#define MAX_CHEAP_OPERATORS 10
 
 /*
  * A condition that limits the distance, such as 1 - (v <=> $1) > $2, with its row-independent parts
@@ -213,6 +221,22 @@ cutoff_guard(const Cutoff *cutoff, bool is_computed, ExprState **guard)
 	return cutoff->hides_rows || (cutoff->may_fail && !is_computed);
 }
 
+/* Returns true if one of the conditions costs more than MAX_CHEAP_OPERATORS operators. */
+static bool
+has_costly_condition(const List *conditions)
+{
+	QualCost cost;
+	ListCell *cell;
+
+	foreach (cell, conditions)
+	{
+		cost_qual_eval_node(&cost, lfirst(cell), NULL);
+		if (cost.per_tuple > MAX_CHEAP_OPERATORS * cpu_operator_cost)
+			return true;
+	}
+	return false;
+}
+
 ExprState *
 cutoff_other_conditions(Cutoff *cutoff)
 {
@@ -220,7 +244,7 @@ cutoff_other_conditions(Cutoff *cutoff)
 	Node *others = (Node *) cutoff->others;
 
 	if (others != NULL && !cutoff->hides_rows && expr_is_built_in(others) &&
-		!expr_has_param(others, PARAM_EXEC))
+		!expr_has_param(others, PARAM_EXEC) && !has_costly_condition(cutoff->others))
 		cutoff->others_state = ExecInitQual(cutoff->others, cutoff->node);
 	cutoff->others = NIL;
 	MemoryContextSwitchTo(old);

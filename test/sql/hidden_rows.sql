@@ -110,23 +110,23 @@ SELECT id FROM halves WHERE guard(body, true) ORDER BY v <-> '[10.1,0]' LIMIT 1;
 RESET ROLE;
 DROP VIEW halves;
 
--- A scan of the table tests built-in conditions also for rows beyond a limit of the distance, but
--- neither user code nor hidden rows. A text without words is shown in a notice.
-CREATE TABLE texts AS SELECT CASE WHEN i < 2000 THEN 'word' ELSE '???' END AS body,
+-- A scan of the table tests cheap built-in conditions also for rows beyond a limit of the distance,
+-- but neither user code nor hidden rows. A text without words is shown in a notice.
+CREATE TABLE texts AS SELECT CASE WHEN i < 2000 THEN 'word' ELSE '' END AS body,
 	ARRAY[i]::vector(1) AS v FROM generate_series(1, 2000) i;
 CREATE INDEX ON texts USING hnsw (v vector_l2_ops);
 ANALYZE texts;
-CREATE FUNCTION words(text) RETURNS tsquery LANGUAGE plpgsql IMMUTABLE
-	AS $$ BEGIN RETURN plainto_tsquery('simple', $1); END $$;
+CREATE FUNCTION words(text) RETURNS tsquery LANGUAGE plpgsql IMMUTABLE COST 2
+	AS $$ BEGIN RETURN $1::tsquery; END $$;
 CREATE POLICY near ON texts USING (v <-> '[0]' < 1500);
 ALTER TABLE texts ENABLE ROW LEVEL SECURITY;
 GRANT SELECT ON texts TO regress_searcher;
 SET client_min_messages = notice;
 \set nearest 'ORDER BY v <-> ''[0]'' LIMIT 10'
-SELECT FROM texts WHERE v <-> '[0]' < 1500 AND plainto_tsquery('simple', body) = 'a' :nearest;
+SELECT FROM texts WHERE v <-> '[0]' < 1500 AND body::tsquery = 'a' :nearest;
 SELECT FROM texts WHERE v <-> '[0]' < 1500 AND words(body) = 'a' :nearest;
 SET ROLE regress_searcher;
-SELECT FROM texts WHERE plainto_tsquery('simple', body) = 'a' :nearest;
+SELECT FROM texts WHERE body::tsquery = 'a' :nearest;
 RESET ROLE;
 SET client_min_messages = warning;
 DROP TABLE texts;

@@ -66,13 +66,14 @@ sub mean
 }
 
 my $nobody = q{meta::jsonb @@ '$.owner == -1'};
+my $three_fields = join(' AND ', map { "(meta ->> 'owner')::int < $_" } 0, 5, 9);
 foreach my $kind ('hnsw', 'ivfflat')
 {
 	sql("CREATE INDEX t_idx ON t USING $kind (v vector_cosine_ops)");
 
 	# Spring AI and LangChain4j add a maximum distance to each search. PostgreSQL tests it before
-	# the first of these filters, and after the others.
-	foreach my $filter ($nobody, 'id < 0', 'id <= 400')
+	# the filters on JSON, and after the others.
+	foreach my $filter ($nobody, $three_fields, 'id < 0', 'id <= 400')
 	{
 		my ($bare, $loose) = map { mean('buffers', "$_$filter") } '', '%1$s < 1 AND ';
 		cmp_ok($loose, '<', 3 * $bare,
@@ -83,6 +84,15 @@ foreach my $kind ('hnsw', 'ivfflat')
 		FROM t, queries WHERE n = 1 ORDER BY v <=> q OFFSET 40 LIMIT 1});
 	cmp_ok(sql("$tight; SELECT table_rows FROM hnswc_last_scan()"),
 		'<', 1000, "$kind: a tight maximum distance ends the search");
+
+	# It also keeps a costly condition from most rows. The calls of a C function can be counted.
+	my $costly = sql(
+		q{SELECT search(format('%%1$s < %s AND vector_norm(ARRAY[id]::vector) < 0', v <=> q), q)
+		FROM t, queries WHERE n = 1 ORDER BY v <=> q OFFSET 2000 LIMIT 1});
+	my $calls = sql(
+		qq{BEGIN; SET track_functions = 'all'; ALTER FUNCTION vector_norm COST 100; $costly;
+		SELECT pg_stat_get_xact_function_calls('vector_norm'::regproc); ROLLBACK});
+	cmp_ok($calls, '<', 5000, "$kind: $calls calls of a costly condition, for 2,000 near rows");
 
 	# Without an index, the maximum distance keeps the later condition from failing.
 	my $guarded = sql(
