@@ -12,15 +12,32 @@
  *   - A condition has to imply the predicate of a partial index, which may be the vector index.
  *
  * With path LIKE $1 on 60,000 rows, of which 10 pass, the generic plan takes 23 ms instead of 0.1.
+ *
+ * Such a plan is charged for reading the table. But the cost of a statement also decides about JIT
+ * compilation, which takes longer than most searches. So the charge is added only at the top of the
+ * statement, where no join can multiply it any more, and it stops short of the thresholds for JIT.
  */
 #include "postgres.h"
 
+#include <math.h>
+
 #include "am/am.h"
+#include "jit/jit.h"
+#include "miscadmin.h"
 #include "nodes/nodeFuncs.h"
 #include "optimizer/optimizer.h"
+#include "optimizer/pathnode.h"
+#include "optimizer/planner.h"
 #include "planner/prefer_search.h"
+#include "query/chain.h"
 #include "query/expression.h"
 #include "utils/lsyscache.h"
+
+/*
+ * Fraction of a threshold for JIT up to which a plan is charged. The rest is left for nodes that
+ * the planner adds later, such as the Materialize of a scrollable cursor.
+ */
+#define MAX_JIT_FRACTION 0.9
 
 /* Returns true if the values of parameters may decide whether an index supports a condition. */
 static bool
@@ -84,19 +101,114 @@ needs_custom_plan(const IndexOptInfo *index)
 	return false;
 }
 
-List *
-generic_plan_lost_indexes(const PlannerInfo *root)
+/*
+ * Returns the charge for one execution of a query level: 0, unless it has a search that lacks an
+ * index. If it lacks one for the filter, it may cost as much as the exact plan. If it lacks a
+ * partial vector index, it sorts the rows that pass, which may be most of the table.
+ */
+static Cost
+level_charge(PlannerInfo *root)
 {
-	List *lost = NIL;
+	Cost charge = 0;
+	Cost exact;
 
-	for (int i = 1; i < root->simple_rel_array_size && root->glob->boundParams == NULL; i++)
+	if (root->parse->sortClause == NIL && !root->parse->hasWindowFuncs)
+		return 0;
+	exact = prefer_exact_cost(root);
+	if (exact == 0 && !expr_has_distance((Node *) root->parse->targetList))
+		return 0;
+	for (int i = 1; i < root->simple_rel_array_size; i++)
 	{
-		const RelOptInfo *rel = root->simple_rel_array[i];
+		RelOptInfo *rel = root->simple_rel_array[i];
 		ListCell *cell;
 
 		foreach (cell, rel != NULL ? rel->indexlist : NIL)
-			if (needs_custom_plan(lfirst(cell)))
-				lost = lappend(lost, lfirst(cell));
+		{
+			const IndexOptInfo *index = lfirst(cell);
+
+			if (!needs_custom_plan(index))
+				continue;
+			charge = Max(charge, exact);
+			if (handler_owns_index(index) && !index->predOK)
+				charge = Max(charge, create_seqscan_path(root, rel, NULL, 0)->total_cost);
+		}
 	}
-	return lost;
+	return charge;
+}
+
+/*
+ * Returns the greatest ratio of its charge to its cost for a query level and the subqueries in its
+ * FROM. Unlike the charge, this ratio does not depend on how often a join runs the level.
+ */
+static double
+charge_ratio(PlannerInfo *root)
+{
+	double ratio = level_charge(root);
+
+	check_stack_depth();
+	if (ratio > 0)
+	{
+		const Path *cheapest = linitial(fetch_upper_rel(root, UPPERREL_FINAL, NULL)->pathlist);
+
+		ratio /= Max(cheapest->total_cost, 1);
+	}
+	for (int i = 1; i < root->simple_rel_array_size; i++)
+		if (root->simple_rel_array[i] != NULL && root->simple_rel_array[i]->subroot != NULL)
+			ratio = fmax(ratio, charge_ratio(root->simple_rel_array[i]->subroot));
+	return ratio;
+}
+
+/* Returns how much can be added to a statement's cost without starting a further step of JIT. */
+static Cost
+room_below_jit(Cost cost)
+{
+	double thresholds[] = {jit_above_cost, jit_inline_above_cost, jit_optimize_above_cost};
+	Cost room = INFINITY;
+
+	for (int i = 0; i < lengthof(thresholds); i++)
+		if (cost <= thresholds[i])
+			room = Min(room, MAX_JIT_FRACTION * thresholds[i] - cost);
+	return Max(room, 0);
+}
+
+/*
+ * Adds a charge to the top path of a statement. The planner may still remove a Subquery Scan there,
+ * so its input is charged, too.
+ */
+static void
+add_charge(Path *path, Cost charge)
+{
+	path->startup_cost += charge;
+	path->total_cost += charge;
+	if (IsA(path, SubqueryScanPath))
+		add_charge(((SubqueryScanPath *) path)->subpath, charge);
+}
+
+void
+generic_plan_charge(PlannerInfo *root, RelOptInfo *output)
+{
+	double ratio;
+	Path *path;
+	Cost cost;
+	ListCell *cell;
+
+	if (root->glob->boundParams != NULL)
+		return;
+	ratio = charge_ratio(root);
+	/* WITH queries and subqueries in expressions, of all levels */
+	foreach (cell, root->glob->subroots)
+		ratio = fmax(ratio, charge_ratio(lfirst(cell)));
+	if (ratio == 0)
+		return;
+	/* Choose the path first, as the planner would. A path's total cost already reflects a LIMIT. */
+	set_cheapest(output);
+	path = get_cheapest_fractional_path(output,
+										root->parse->limitCount != NULL ? 0 : root->tuple_fraction);
+	output->pathlist = list_make1(path);
+	/* the planner will add the costs of the InitPlans */
+	cost = path->total_cost;
+	foreach (cell, root->init_plans)
+		cost +=
+			lfirst_node(SubPlan, cell)->startup_cost + lfirst_node(SubPlan, cell)->per_call_cost;
+	add_charge(path, Min(ratio * cost, room_below_jit(cost)));
 }

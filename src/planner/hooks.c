@@ -11,6 +11,7 @@
 
 #include "compat.h"
 #include "executor/executor.h"
+#include "jit/jit.h"
 #include "library.h"
 #include "optimizer/cost.h"
 #include "optimizer/geqo.h"
@@ -20,6 +21,7 @@
 #include "optimizer/planner.h"
 #include "am/am.h"
 #include "nodes/nodeFuncs.h"
+#include "planner/cost.h"
 #include "planner/prefer_search.h"
 #include "planner/filtered/filtered.h"
 #include "planner/join/join.h"
@@ -84,7 +86,7 @@ check_rewritten_scan(Plan **plan, void *may_lose_rows)
 		*(bool *) may_lose_rows = true;
 }
 
-/* The planner_hook: rewrites a statement with distances so that it can use indexes; plans it. */
+/* Rewrites a statement with distances so that it can use indexes, and plans it. */
 static PlannedStmt *
 rewrite_and_plan(PLANNER_PARAMETERS)
 {
@@ -118,6 +120,34 @@ rewrite_and_plan(PLANNER_PARAMETERS)
 	}
 	if (nsearchable != nsearchable_before)
 		unused_distance_remove(stmt);
+	return stmt;
+}
+
+/* A PlanVisitor that sets *found if a node is a scan of a vector index that was a last resort. */
+static void
+find_last_resort(Plan **plan, void *found)
+{
+	if ((*plan)->startup_cost >= LAST_RESORT_COST &&
+		(IsA(*plan, IndexScan)
+			 ? handler_owns_oid(((IndexScan *) *plan)->indexid)
+			 : IsA(*plan, CustomScan) && ((CustomScan *) *plan)->methods == &filtered_scan_methods))
+		*(bool *) found = true;
+}
+
+/*
+ * The planner_hook. Turns JIT compilation off for a plan with a last resort. LAST_RESORT_COST would
+ * start it, and cannot be taken back before the whole plan is chosen.
+ */
+static PlannedStmt *
+plan_statement(PLANNER_PARAMETERS)
+{
+	PlannedStmt *stmt = rewrite_and_plan(PLANNER_ARGUMENTS(parse));
+	bool has_last_resort = false;
+
+	if (stmt->jitFlags != PGJIT_NONE)
+		plan_walk(stmt, find_last_resort, &has_last_resort);
+	if (has_last_resort)
+		stmt->jitFlags = PGJIT_NONE;
 	return stmt;
 }
 
@@ -189,6 +219,8 @@ create_upper_paths(PlannerInfo *root, UpperRelationKind stage, RelOptInfo *input
 	if (stage == UPPERREL_ORDERED || (stage == UPPERREL_WINDOW && root->parse->sortClause == NIL &&
 									  root->parse->distinctClause == NIL))
 		prefer_search(root, input, output);
+	if (stage == UPPERREL_FINAL && root->parent_root == NULL)
+		generic_plan_charge(root, output);
 }
 
 void
@@ -269,7 +301,7 @@ hooks_init(void)
 	RegisterCustomScanMethods(&join_scan_methods);
 	shard_init();
 	previous_planner = planner_hook;
-	planner_hook = rewrite_and_plan;
+	planner_hook = plan_statement;
 	previous_join_search = join_search_hook;
 	join_search_hook = search_joins;
 	previous_set_rel_pathlist = set_rel_pathlist_hook;

@@ -219,7 +219,8 @@ is_preferred(PlannerInfo *root, const Path *search)
 static RelOptInfo *
 noted_paths(PlannerInfo *root)
 {
-	return fetch_upper_rel(root, UPPERREL_ORDERED, root->all_baserels);
+	/* the planner's own relation has no relids, and shard.c uses other stages with these */
+	return fetch_upper_rel(root, UPPERREL_WINDOW, root->all_baserels);
 }
 
 void
@@ -282,32 +283,12 @@ cost_without_jit(void)
 	return jit_above_cost > 0 ? jit_above_cost / 2 : LAST_RESORT_COST;
 }
 
-/*
- * A generic plan cannot search a partial vector index for tenant = $1. It sorts the tenant's rows,
- * which seems cheap because it expects a tenant of average size. So add the cost of reading the
- * whole table to it.
- */
-static void
-charge_lost_search(PlannerInfo *root, RelOptInfo *output)
+Cost
+prefer_exact_cost(PlannerInfo *root)
 {
-	Cost charge = 0;
-	ListCell *cell;
+	List *noted = bms_is_empty(root->all_baserels) ? NIL : noted_paths(root)->pathlist;
 
-	if (!expr_has_distance((Node *) root->parse->targetList))
-		return;
-	foreach (cell, generic_plan_lost_indexes(root))
-	{
-		IndexOptInfo *info = lfirst_node(IndexOptInfo, cell);
-
-		if (handler_owns_index(info) && !info->predOK)
-			charge = Max(charge, create_seqscan_path(root, info->rel, NULL, 0)->total_cost);
-	}
-	charge = Min(charge, cost_without_jit());
-	foreach (cell, output->pathlist)
-	{
-		((Path *) lfirst(cell))->startup_cost += charge;
-		((Path *) lfirst(cell))->total_cost += charge;
-	}
+	return noted != NIL ? ((Path *) lsecond(noted))->total_cost : 0;
 }
 
 void
@@ -317,10 +298,7 @@ prefer_search(PlannerInfo *root, const RelOptInfo *input, RelOptInfo *output)
 	Path *path;
 
 	if (noted == NIL)
-	{
-		charge_lost_search(root, output);
 		return;
-	}
 	path = search_best_path(root, output);
 	/*
 	 * The planner discards the ordered vector index path if it expects an incremental sort to read
@@ -333,13 +311,11 @@ prefer_search(PlannerInfo *root, const RelOptInfo *input, RelOptInfo *output)
 		return;
 	output->pathlist = list_make1(path);
 	/*
-	 * The plan cache chooses between generic and custom plans by cost. A generic plan that cannot
-	 * use an index for the filter may have to read the table, so charge it the cost of the exact
-	 * plan.
+	 * No other path is left, but the cost still decides about JIT compilation. A LATERAL join may
+	 * multiply the cost, so keep it within that of the exact plan, too.
 	 */
-	if (generic_plan_lost_indexes(root) != NIL)
-		path->startup_cost = path->total_cost = ((Path *) lsecond(noted))->total_cost;
-	/* no other path is left, but the cost still decides about JIT compilation */
+	if (path_cost_at_limit(root, path) > prefer_exact_cost(root))
+		path->startup_cost = path->total_cost = prefer_exact_cost(root);
 	path->startup_cost = Min(path->startup_cost, cost_without_jit());
 	path->total_cost = Min(path->total_cost, cost_without_jit());
 }

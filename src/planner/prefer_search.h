@@ -33,17 +33,22 @@ extern void prefer_score(PlannerInfo *root, Path *score, const Path *input, cons
 /*
  * If prefer_note_search() has saved a search for this query level, makes it the only path of
  * `output`, whatever number of rows the planner expects. `output` is the last upper relation that
- * sorts the rows (ORDER BY, or a window), and `input` is the relation that it reads. Also raises
- * the cost of a generic plan that lacks an index, so that the plan cache keeps making custom plans.
+ * sorts the rows (ORDER BY, or a window), and `input` is the relation that it reads.
  */
 extern void prefer_search(PlannerInfo *root, const RelOptInfo *input, RelOptInfo *output);
+
+/*
+ * Returns the cost of the exact plan if prefer_note_search() has saved a search for this query
+ * level, otherwise 0.
+ */
+extern Cost prefer_exact_cost(PlannerInfo *root);
 
 /* generic_plan.c */
 
 /*
- * If a generic plan is being made, returns the IndexOptInfos of the indexes that it may be unable
- * to use, but that custom plans can use because they know the parameters' values.
+ * Raises the cost of a generic plan with a search that lacks an index, so that the plan cache keeps
+ * making custom plans. `output` is the final relation of the statement's top query level.
  */
-extern List *generic_plan_lost_indexes(const PlannerInfo *root);
+extern void generic_plan_charge(PlannerInfo *root, RelOptInfo *output);
 
 #endif /* HNSWC_PREFER_SEARCH_H */

@@ -185,19 +185,20 @@ DROP INDEX t_all, t_included;
 
 -- A prepared statement keeps its custom plans if the generic one would lack an index.
 RESET plan_cache_mode;
-CREATE FUNCTION becomes_generic(filter text) RETURNS bool LANGUAGE plpgsql AS $$
+CREATE FUNCTION stays_custom(statement text) RETURNS bool LANGUAGE plpgsql AS $$
 DECLARE
 	result bool;
 BEGIN
-	EXECUTE format('PREPARE s(int, text) AS SELECT t.id FROM t %s ORDER BY v <-> %L LIMIT 10',
-		filter, '[1,1]');
+	EXECUTE 'PREPARE s(int, text) AS ' || statement;
 	FOR i IN 1..6 LOOP
 		EXECUTE 'EXPLAIN EXECUTE s(7, ''doc77%'')';
 	END LOOP;
-	SELECT generic_plans > 0 INTO result FROM pg_prepared_statements WHERE name = 's';
+	SELECT generic_plans = 0 INTO result FROM pg_prepared_statements WHERE name = 's';
 	DEALLOCATE s;
 	RETURN result;
 END $$;
+CREATE FUNCTION becomes_generic(filter text) RETURNS bool LANGUAGE sql RETURN NOT stays_custom(
+	format($$SELECT t.id FROM t %s ORDER BY v <-> '[1,1]' LIMIT 10$$, filter));
 SELECT filter, becomes_generic(filter) FROM unnest(ARRAY['WHERE $1 IS NULL OR owner = $1',
 	'WHERE owner = coalesce($1, owner)', 'WHERE CASE WHEN $1 > 0 THEN owner = $1 ELSE true END',
 	'WHERE path LIKE $2', 'WHERE kind = $1', 'JOIN docs d ON d.id = doc WHERE path LIKE $2',
@@ -214,5 +215,51 @@ FROM unnest(ARRAY['WHERE owner = $1', 'WHERE id = $1',
 	$$WHERE owner = $1 ORDER BY (v <-> '[1,1]') + least(greatest(kind, 0), 1) LIMIT 10 --$$])
 	filter;
 
+-- A generic plan is charged wherever its search is, but the charge does not start JIT compilation.
+-- The first filter lacks the partial vector index, and the second one lacks t_path.
+CREATE FUNCTION generic_cost(statement text) RETURNS float8 LANGUAGE plpgsql
+SET plan_cache_mode = force_generic_plan AS $$
+DECLARE
+	plan json;
+BEGIN
+	EXECUTE 'PREPARE s(int, text) AS ' || statement;
+	EXECUTE 'EXPLAIN (FORMAT json) EXECUTE s(7, ''doc77%'')' INTO plan;
+	DEALLOCATE s;
+	RETURN plan #>> '{0,Plan,Total Cost}';
+END $$;
+SET jit_above_cost = 40000;
+SELECT place, filter, stays_custom(statement), generic_cost(statement) < 40000 AS is_below_jit
+FROM (VALUES
+	('FROM', 'SELECT * FROM (%s) s'),
+	('WITH', 'WITH s AS MATERIALIZED (%s) SELECT count(*) FROM s'),
+	('an expression', 'SELECT ARRAY(%s)'),
+	('LATERAL', 'SELECT count(s) FROM generate_series(1, 100) n, LATERAL (%s OFFSET n * 0) s'),
+	('each row', 'SELECT ARRAY(%s OFFSET n * 0) FROM generate_series(1, 100) n')) f (place, form),
+	unnest(ARRAY['owner = $1', 'owner = 7 AND (path LIKE $2 OR kind > 50)']) filter,
+	format(form, format($$SELECT v <-> '[1,1]' FROM t WHERE %s ORDER BY 1 LIMIT 10$$, filter))
+		statement;
+RESET jit_above_cost;
+-- A search that is preferred although few rows are expected costs no more than the exact plan.
+SELECT steps_of(search),
+	generic_cost(search) <= generic_cost(replace(search, '<->', '<+>')) AS costs_no_more
+FROM format($$SELECT id FROM t WHERE owner = 7 AND kind = 999
+	ORDER BY v <-> '[1,1]' LIMIT 10$$) search;
+
+-- The penalty of a last resort does not start JIT compilation.
+CREATE FUNCTION last_resort(filtered_scan text, OUT steps text, OUT has_penalty bool,
+	OUT is_compiled bool) LANGUAGE plpgsql SET jit = on SET enable_sort = off AS $$
+DECLARE
+	query text := $q$SELECT count(*) OVER (ORDER BY v <-> '[1,1]') FROM t WHERE owner = 7$q$;
+	plan json;
+BEGIN
+	PERFORM set_config('hnswc.filtered_scan', filtered_scan, true);
+	EXECUTE 'EXPLAIN (FORMAT json) ' || query INTO plan;
+	steps := steps_of(query);
+	has_penalty := (plan #>> '{0,Plan,Total Cost}')::float8 > 1e9;
+	is_compiled := plan #> '{0,JIT}' IS NOT NULL;
+END $$;
+SELECT r.* FROM unnest('{on,off}'::text[]) filtered_scan, last_resort(filtered_scan) r;
+
 DROP TABLE t, docs;
-DROP FUNCTION index_of, tenant_plan, steps_of, plans_of, optional, becomes_generic CASCADE;
+DROP FUNCTION index_of, tenant_plan, steps_of, plans_of, optional, becomes_generic, generic_cost,
+	stays_custom, last_resort CASCADE;
