@@ -160,5 +160,17 @@ SET enable_sort = off;
 SELECT scan, n, is_right
 	FROM ask('SELECT id, count(*) OVER () FROM part ORDER BY v <-> target(), id LIMIT 3');
 SELECT scan, n, is_right FROM ask('SELECT id FROM part ORDER BY v <-> target(), id LIMIT 3');
-DROP TABLE item, whole, target, zero, part;
+-- A scan with a key column does not add the rows without a vector. Each tenant has 40 rows, of
+-- which five have none. They are needed if there is no LIMIT, and also if the LIMIT is not reached.
+RESET enable_sort;
+RESET enable_seqscan;
+CREATE TABLE keyed AS SELECT i AS id, i / 40 AS tenant,
+	CASE WHEN i % 8 > 0 THEN ARRAY[i % 31, i % 17, 1] END::vector(3) AS v
+	FROM generate_series(0, 1999) i;
+CREATE INDEX ON keyed USING hnsw (tenant, v vector_l2_ops);
+ANALYZE keyed;
+SET seq_page_cost = 1000;
+SELECT ending, ask.* FROM unnest('{"",LIMIT 100,LIMIT 3}'::text[]) ending,
+	ask('SELECT id FROM keyed WHERE tenant = 7 ORDER BY v <-> target() ' || ending);
+DROP TABLE item, whole, target, zero, part, keyed;
 DROP FUNCTION ask, ask_all, target;
