@@ -93,6 +93,24 @@ SELECT value, in_plan('InitPlan', format(
 FROM unnest(ARRAY['loops(5)', 'CASE WHEN false THEN loops() END', 'first_default(5)',
 	'first_default(a => 5)', 'first_default(b => 5)', 'inner_default()']) value;
 
+-- Defaults are called as often as without the rewrite: within the default of an inlined function,
+-- and in an unused column of a subquery with one row.
+CREATE FUNCTION near_default(k int DEFAULT first_default()) RETURNS TABLE (id int, d float8)
+	LANGUAGE sql STABLE AS 'SELECT id, v <-> ARRAY[near_default.k]::vector FROM t';
+SELECT most_calls('SELECT FROM near_default() ORDER BY d');
+SELECT most_calls('SELECT FROM t a, (SELECT v, first_default() FROM t WHERE id = 7 LIMIT 1) b
+	ORDER BY a.v <-> b.v') IS NULL AS is_skipped;
+DROP FUNCTION near_default;
+
+-- A view with security_barrier computes no column of a row that it hides.
+CREATE TABLE secrets AS SELECT 1 AS id, false AS is_shown, 'secret' AS word, '[0]'::vector AS v;
+ALTER TABLE secrets ADD PRIMARY KEY (id);
+CREATE VIEW shown WITH (security_barrier) AS SELECT t.id, number
+	FROM t, (SELECT v, is_shown, word::int AS number FROM secrets WHERE id = 1) s
+	WHERE is_shown ORDER BY t.v <-> s.v LIMIT 3;
+TABLE shown;
+DROP TABLE secrets CASCADE;
+
 -- A subquery that locks rows is planned only once: a copy might lock and return other rows.
 SELECT in_plan('LockRows', format(search, 'FROM t LIMIT 1 FOR UPDATE SKIP LOCKED'))
 FROM unnest(ARRAY[

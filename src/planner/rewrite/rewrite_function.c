@@ -83,7 +83,9 @@ may_search(HeapTuple tuple)
 
 /*
  * Returns a copy of a function's range table entry, with named arguments in positional order and
- * defaults filled in. Returns NULL unless it is an SQL function that may compute a distance.
+ * defaults filled in. Returns NULL unless it is an SQL function that may compute a distance. Also
+ * returns NULL if an argument is volatile: PostgreSQL's own test for that would miss the defaults
+ * within arguments, because it expects the planner to have filled them in.
  */
 static RangeTblEntry *
 expanded_call(RangeTblEntry *rte, Oid function)
@@ -100,6 +102,8 @@ expanded_call(RangeTblEntry *rte, Oid function)
 		copy = copyObject(rte);
 		call = (FuncExpr *) linitial_node(RangeTblFunction, copy->functions)->funcexpr;
 		call->args = expand_function_arguments(call->args, false, call->funcresulttype, tuple);
+		if (expr_is_volatile((Node *) call->args))
+			copy = NULL;
 	}
 	ReleaseSysCache(tuple);
 	return copy;

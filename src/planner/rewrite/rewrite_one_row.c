@@ -309,11 +309,25 @@ remove_unused_columns(const OneRow *row)
 		TargetEntry *entry = lfirst_node(TargetEntry, cell);
 		Node *expr = (Node *) entry->expr;
 
-		if (entry->ressortgroupref == 0 && !expr_is_volatile(expr) &&
+		if (entry->ressortgroupref == 0 && !contain_volatile_functions(expr) &&
 			!may_use(query, (Column){row->table, entry->resno}))
 			entry->expr =
 				(Expr *) makeNullConst(exprType(expr), exprTypmod(expr), exprCollation(expr));
 	}
+}
+
+/* Returns true if a query is, or is part of, the query of a view with security_barrier. */
+static bool
+is_behind_barrier(const QueryLevel *level)
+{
+	ListCell *cell;
+
+	for (; level->outer != NULL; level = level->outer)
+		foreach (cell, level->outer->query->rtable)
+			if (lfirst_node(RangeTblEntry, cell)->subquery == level->query &&
+				lfirst_node(RangeTblEntry, cell)->security_barrier)
+				return true;
+	return false;
 }
 
 /*
@@ -332,9 +346,14 @@ find_one_row(const QueryLevel *level, const Joins *joins, Index table, const Bit
 	row->level = level;
 	row->table = table;
 	row->conditions = joins_conditions_on(joins, table, given);
-	/* other references to a NOT MATERIALIZED query may use other columns of it */
-	if (rte->securityQuals != NIL ||
-		(cte != NULL && cte->cterefcount > 1 && !cte_is_materialized(cte)))
+	if (rte->securityQuals != NIL)
+		return NULL;
+	/*
+	 * Other references to a NOT MATERIALIZED query may use other columns of it. And an error in a
+	 * column that PostgreSQL would skip could reveal a value that a view hides.
+	 */
+	if (query != NULL && !cte_is_materialized(cte) &&
+		((cte != NULL && cte->cterefcount > 1) || is_behind_barrier(level)))
 		return NULL;
 	if (rte->rtekind == RTE_RELATION ? is_one_row(level->query, table, row->conditions)
 		: query != NULL              ? returns_one_row(query, cte_is_materialized(cte))
