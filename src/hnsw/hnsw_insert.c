@@ -28,13 +28,35 @@ encode(const Quantizer *quantizer, unsigned centroid, Size size, const float *ve
 	return code;
 }
 
+/*
+ * Returns the ef_construction of inserts: the value of the build, or the current option if lower.
+ * ALTER INDEX accepts an option below 2 * m, so that limit is applied here.
+ */
+static int
+current_ef_construction(Relation index, const IndexParams *params)
+{
+	const GraphOptions *options = (const GraphOptions *) options_of(index);
+
+	return Min(params->ef_construction, Max(options->ef_construction, 2 * params->m));
+}
+
+/* Returns the approximate number of rows in the graph that the store uses. */
+static double
+graph_rows(PageStore *pages)
+{
+	if (pages->key == NODE_NONE)
+		return pages->store.size;
+	return key_word(&pages->reader, pages->key, offsetof(KeySlot, count));
+}
+
 /* Adds a row. Returns true if it has got an element of its own. */
 static bool
 insert_row(Relation index, IndexState *state, const IndexRow *row)
 {
 	PageStore *pages = page_store_open(index, state);
 	/* only an equal element must not be missed; other near nodes can replace each other as links */
-	GraphInsert *insert = graph_insert_create(&pages->store, state->params.ef_construction, 1);
+	GraphInsert *insert =
+		graph_insert_create(&pages->store, current_ef_construction(index, &state->params), 1);
 	GraphProbe *probe = graph_probe_create(&pages->store, state->params.spec.dims);
 	NewElement stored = {.heap_tid = row->tid};
 	GraphElement element = {.stored = &stored, .base = NODE_NONE};
@@ -58,7 +80,10 @@ insert_row(Relation index, IndexState *state, const IndexRow *row)
 		pages->key = key_make(&pages->reader, &key);
 	if (!row->is_unchanged || !graph_insert_duplicate(insert, &probe->query, &element,
 													  graph_base_ef_search(pages->store.size)))
+	{
+		graph_insert_widen(insert, graph_rows(pages));
 		graph_insert(insert, &probe->query, &element, layer);
+	}
 	if (insert->is_short && element.base != NODE_NONE)
 		l2_links_add(pages, row->vector, element.base);
 	locks_end_insert(index, lock);

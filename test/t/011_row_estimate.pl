@@ -1,6 +1,6 @@
 # An index knows its number of rows without VACUUM or ANALYZE, wherever inserts have put them. The
 # default ef_search follows that number without a limit, and no other limit takes its growth back.
-# The beam width for a target recall follows it, too.
+# The beam width for a target recall follows it, too, and so does that of inserts.
 use strict;
 use warnings;
 use FindBin;
@@ -107,6 +107,19 @@ sub claim_rows
 	return;
 }
 
+# Does the same for the first key of an index.
+sub claim_key_rows
+{
+	my ($count, $index) = @_;
+	my $file = file_of($index);
+	my ($key) = $file->nodes(HnswPages::KEY, HnswPages::LIVE);
+	$file->at($file->slot_offset($key) + 16, 'L', $count); # KeySlot.count
+	$node->stop;
+	$file->write;
+	$node->start;
+	return;
+}
+
 foreach my $case ([ 1e5, 170 ], [ 1e6, 320 ], [ 1e7, 590 ], [ 1e8, 1570 ])
 {
 	my ($tuples, $ef_search) = @$case;
@@ -194,12 +207,7 @@ sql(qq{CREATE TABLE large (tenant int, v vector(2)); ${\sprintf($add, 1, 500)};
 	CREATE INDEX whole ON large USING hnsw (v vector_l2_ops) $small;
 	CREATE INDEX tenants ON large USING hnsw (tenant, v vector_l1_ops) $small});
 claim_rows(49700, 'whole', 'tenants');
-my $file = file_of('tenants');
-my ($key) = $file->nodes(HnswPages::KEY, HnswPages::LIVE);
-$file->at($file->slot_offset($key) + 16, 'L', 49700); # KeySlot.count
-$node->stop;
-$file->write;
-$node->start;
+claim_key_rows(49700, 'tenants');
 
 is(widths('', 'ORDER BY v <->', 'whole'), '140|140', 'ef_search is rounded down');
 sql(sprintf($add, $_, 1200)) foreach 1, 2;
@@ -217,5 +225,78 @@ like(widths('', 'WHERE tenant IN (1, 2) ORDER BY v <+>', 'tenants'),
 	qr/^150\|/, 'several tenants have that of the largest');
 sql('DELETE FROM large WHERE tenant = 2; VACUUM large');
 is(widths('', 'ORDER BY v <->', 'whole'), '80|80', 'VACUUM lowers ef_search');
+
+# Indexes of one table: their ef_construction, its later value, and the rows that they claim.
+my %indexes = (
+	small => [ 64, 64, 3000 ],
+	medium => [ 64, 64, 45000 ],
+	million => [ 64, 64, 1e6 ],
+	huge => [ 64, 64, 1e9 ],
+	ten_million => [ 64, 64, 1e7 ],
+	wide => [ 300, 300, 3000 ],
+	wide_huge => [ 300, 300, 1e9 ],
+	raised => [ 64, 200, 3000 ],
+	lowered => [ 64, 32, 3000 ],
+	lowered_million => [ 64, 32, 1e6 ],
+	too_low => [ 64, 4, 3000 ],
+	small_key => [ 64, 64, 1e6 ],
+	large_key => [ 64, 64, 1e6 ]);
+my @names = sort keys %indexes;
+sql(qq{DROP TABLE t; CREATE TABLE t (id int, v vector(24), tenant int DEFAULT 1);
+	${\insert(1, 3000)}});
+foreach my $name (@names)
+{
+	my ($built, $later) = @{ $indexes{$name} };
+	my $key = $name =~ /key/ ? 'tenant,' : '';
+	sql(qq{CREATE INDEX $name ON t USING hnsw ($key v vector_l2_ops)
+		WITH (ef_construction = $built); ALTER INDEX $name SET (ef_construction = $later)});
+}
+foreach my $claimed (45000, 1e6, 1e7, 1e9)
+{
+	claim_rows($claimed, grep { $indexes{$_}[2] == $claimed } @names);
+}
+claim_key_rows(1e6, 'large_key');
+my %buffers = split /[|\n]/, sql(
+	qq{SET hnswc.optimistic_reads = off; BEGIN; ${\insert(3001, 3200)};
+	SELECT indexrelid::regclass, pg_stat_get_xact_blocks_fetched(indexrelid)
+	FROM pg_index WHERE indrelid = 't'::regclass; COMMIT});
+
+# Checks the buffers that the inserts have read in one index, relative to those in another.
+sub check_work
+{
+	my ($index, $other, $min, $max, $name) = @_;
+	my $ratio = sprintf '%.2f', $buffers{$index} / $buffers{$other};
+	ok($ratio >= $min && $ratio <= $max, "$name: $ratio times the buffers");
+	return;
+}
+check_work('medium', 'small', 0.95, 1.05, 'inserts into a small graph use ef_construction');
+check_work('million', 'small', 1.4, 2.5, 'their beam grows with the rows');
+check_work('ten_million', 'million', 1.1, 1.35, 'from 143 to 200');
+check_work('huge', 'ten_million', 0.95, 1.05, 'and no further');
+check_work('wide_huge', 'wide', 0.95, 1.05, 'a greater option does not grow');
+check_work('wide_huge', 'huge', 1.15, 1.6, 'nor is it limited');
+check_work('small_key', 'small', 0.95, 1.05, 'a small key of a large index');
+check_work('large_key', 'million', 0.95, 1.05, 'a large key');
+check_work('lowered', 'small', 0.5, 0.8, 'a lower option applies at once');
+check_work('lowered_million', 'lowered', 1.4, 2.5, 'and grows, too');
+check_work('too_low', 'lowered', 0.95, 1.05, 'but not below 2 * m');
+check_work('raised', 'small', 0.95, 1.05, 'a higher option needs a REINDEX');
+
+# A wide insert still gives a small, new cluster a node on layer 1, as in 013_hard_recall.pl.
+my $member = 'point(abs(i) / 20) + point(i * 7, 0.05)';
+sql(qq{CREATE FUNCTION point(i int, length float8 DEFAULT 1) RETURNS vector LANGUAGE sql IMMUTABLE
+	RETURN ARRAY(SELECT length * hashint4(i * 1013 + j) / 2 ^ 31 FROM generate_series(1, 24) j);
+	CREATE TABLE clusters AS SELECT ($member)::vector(24) AS v FROM generate_series(0, 1999) i;
+	CREATE INDEX widened ON clusters USING hnsw (v vector_l2_ops)});
+claim_rows(1e7, 'widened');
+my $upper_nodes = q{SELECT details['nodes'][1] FROM hnswc_stats('widened', true)};
+my $earlier = sql($upper_nodes);
+my $recall = sql(
+	qq{INSERT INTO clusters SELECT $member FROM generate_series(2000, 7999) i;
+	SELECT round(recall::numeric, 3) FROM hnswc_recall('widened',
+		ARRAY(SELECT $member FROM generate_series(-7999, -2000, 20) i), 10, '{15}')});
+cmp_ok($recall, '>=', 0.99, "small clusters that arrive late: recall $recall");
+my $raised = sql($upper_nodes) - $earlier;
+cmp_ok($raised, '>', 350, "they have $raised upper nodes; random layers give them 250");
 
 done_testing();

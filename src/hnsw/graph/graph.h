@@ -505,6 +505,7 @@ typedef struct GraphInsert
 	GraphSearch *search;
 	GraphSelect *select;
 	int ef_construction;
+	int ef; /* of graph_insert(): ef_construction, or more after graph_insert_widen() */
 	SearchOptions options;
 	NodeId links[GRAPH_MAX_LAYER + 1][GRAPH_MAX_M];
 	int nlinks[GRAPH_MAX_LAYER + 1];
@@ -517,6 +518,11 @@ typedef struct GraphInsert
 
 /* Allocates working memory for inserts, in the current context. See SearchOptions for `wanted`. */
 extern GraphInsert *graph_insert_create(GraphStore *store, int ef_construction, int wanted);
+/*
+ * Sets insert->ef for a graph with this number of rows. In a large graph, a search with
+ * ef_construction misses too many of the nodes that would be the best neighbors.
+ */
+extern void graph_insert_widen(GraphInsert *insert, double rows);
 /*
  * Returns a random highest layer for a new element: floor(-ln(u) / ln(1.5 m)) where u = 1 - random,
  * and `random` is uniform in [0, 1). The HNSW paper's Algorithm 1 divides by ln(m). With ln(1.5 m)

@@ -52,6 +52,15 @@
  * search.
  */
 #define SPARE_DIVISOR 8
+/*
+ * Beyond WIDEN_ROWS rows, the ef of an insert grows as this power of their number, up to
+ * MAX_WIDENED_EF. If inserts fill minilm-384 with a constant ef of 64, searches visit 1.5 times the
+ * nodes of a built graph for a recall of 0.99. With these values, they visit about as many, and the
+ * last inserts read 1.7 times the pages.
+ */
+#define WIDEN_ROWS 50000
+#define WIDEN_EXPONENT 0.27
+#define MAX_WIDENED_EF 200
 
 /* The outcome of looking for an element's neighbors. */
 typedef enum LinksStatus
@@ -67,12 +76,20 @@ graph_insert_create(GraphStore *store, int ef_construction, int wanted)
 	GraphInsert *insert = palloc0(sizeof(GraphInsert));
 
 	insert->store = store;
-	insert->ef_construction = ef_construction;
+	insert->ef = insert->ef_construction = ef_construction;
 	insert->options.wanted = wanted;
 	insert->search = graph_search_create(store, false);
-	insert->select =
-		graph_select_create(store, Max(ef_construction + GRAPH_MAX_M, GRAPH_MAX_LINKS + 1));
+	insert->select = graph_select_create(
+		store, Max(Max(ef_construction, MAX_WIDENED_EF) + GRAPH_MAX_M, GRAPH_MAX_LINKS + 1));
 	return insert;
+}
+
+void
+graph_insert_widen(GraphInsert *insert, double rows)
+{
+	double ef = insert->ef_construction * pow(rows / WIDEN_ROWS, WIDEN_EXPONENT);
+
+	insert->ef = Max(insert->ef_construction, (int) Min(ef, MAX_WIDENED_EF));
 }
 
 int
@@ -225,7 +242,7 @@ static bool
 insert_search_layer(GraphInsert *insert, const GraphQuery *query, const GraphElement *element,
 					int layer)
 {
-	int ef = insert_is_narrow(insert, element, layer) ? OWN_EF : insert->ef_construction;
+	int ef = insert_is_narrow(insert, element, layer) ? OWN_EF : insert->ef;
 
 	if (layer == 0 && element->base == NODE_NONE)
 		return insert_search_equal(insert, query, element, ef);
