@@ -190,6 +190,7 @@ typedef struct RecallSample
 	int max_queries;
 	/* vectors, or rows of the index's key columns and a vector; NULL: random rows of the table */
 	ArrayType *queries;
+	bool is_calibration; /* the results are for a target recall */
 	/* results */
 	int n; /* number of queries */
 	int nrows;
@@ -197,8 +198,9 @@ typedef struct RecallSample
 } RecallSample;
 
 /*
- * Searches for all queries with each beam width, and fills in sample->n and sample->rows. Raises an
- * error if the queries have other types than the index, or need more than maintenance_work_mem.
+ * Searches for all queries with each beam width, and fills in sample->n and sample->rows. Except in
+ * a calibration, the row of target_beam_width() measures the searches that the session gets. Raises
+ * an error if the queries have other types than the index, or need more than maintenance_work_mem.
  */
 extern void recall_measure(RecallSample *sample);
 

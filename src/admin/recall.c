@@ -206,7 +206,7 @@ recall(FunctionCallInfo fcinfo, Arguments at)
 static Datum
 calibrate(FunctionCallInfo fcinfo, Arguments at)
 {
-	RecallSample sample = {0};
+	RecallSample sample = {.is_calibration = true};
 	const char *name;
 	double rows;
 	bool is_untrained;

@@ -65,7 +65,8 @@ typedef struct RecallState
 	TargetSql sql;
 	KeyColumns *key_columns; /* NULL: there are none */
 	FmgrInfo distance;
-	int limit; /* rows to search for: a query that is a row also finds itself */
+	int in_use; /* the beam width of the session's searches */
+	int limit;  /* rows to search for: a query that is a row also finds itself */
 	SampleQuery *queries;
 	SPIPlanPtr plan;
 	uint32 plan_nulls; /* bit i: the plan searches for rows with a null in key column i */
@@ -362,13 +363,16 @@ static void
 measure_beam_width(RecallState *state, RecallRow *row)
 {
 	int n = state->sample->n;
+	bool is_in_use = !state->sample->is_calibration && row->beam_width == state->in_use;
 	double *times = palloc(n * sizeof(double));
 	double time = 0;
 	double nodes = 0;
 	int64 right = 0;
 	int64 wanted = 0;
 
-	settings_measure(RelationGetRelid(state->index), row->beam_width);
+	/* the beam width in use stays unset: a default or a target recall may search differently */
+	settings_measure(is_in_use ? InvalidOid : RelationGetRelid(state->index), row->beam_width,
+					 state->sample->is_calibration);
 	for (int q = 0; q < n; q++)
 	{
 		const NearestRows *exact = &state->queries[q].exact;
@@ -395,7 +399,6 @@ measure_beam_widths(RecallState *state)
 {
 	RecallSample *sample = state->sample;
 
-	set_option("hnswc.recall", "0");
 	set_option("enable_seqscan", "off");
 	set_option("enable_sort", "off");
 	set_option("enable_indexscan", "on");
@@ -419,6 +422,8 @@ recall_measure(RecallSample *sample)
 	ScanCounters saved_scan = last_scan;
 	SavedUser saved_user;
 
+	if (!sample->is_calibration)
+		state.in_use = target_beam_width(state.index);
 	SPI_connect();
 	state.key_columns = key_columns_open(state.index, state_get(state.index));
 	state.found.distances = palloc(state.limit * sizeof(double));
@@ -440,7 +445,7 @@ recall_measure(RecallSample *sample)
 	PG_FINALLY();
 	{
 		hooks_use_only(InvalidOid);
-		settings_measure(InvalidOid, 0);
+		settings_measure(InvalidOid, 0, false);
 		last_scan = saved_scan;
 		/* functions in policies or index expressions may have cached plans without their indexes */
 		ResetPlanCache();

@@ -98,11 +98,14 @@ struct config_generic;
 extern double settings_pgvector(const char *name, const struct config_generic **record, double own);
 /*
  * Lets searches of an index use a beam width in place of the session's setting, whose range may be
- * pgvector's. The caller must end this with InvalidOid, also after an error.
+ * pgvector's, and of a target recall. With `is_calibration`, they search as if a target recall had
+ * chosen it. The caller must end this with InvalidOid, also after an error.
  */
-extern void settings_measure(Oid index, int beam_width);
+extern void settings_measure(Oid index, int beam_width, bool is_calibration);
 /* Returns the beam width that settings_measure() has set for an index, or else `setting`. */
 extern int settings_measured_or(Relation index, int setting);
+/* Returns true if settings_measure() has set the beam width of an index for a calibration. */
+extern bool settings_is_calibrating(Relation index);
 
 /* The beam width that has given a recall when the index was calibrated. */
 typedef struct CalibratedWidth

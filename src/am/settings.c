@@ -32,6 +32,7 @@ static double session_recall;
 /* See settings_measure(). */
 static Oid measured_index = InvalidOid;
 static int measured_beam_width;
+static bool measures_calibration;
 
 const struct config_enum_entry settings_iterative_scans[] = {
 	{"off", ITERATIVE_SCAN_OFF, false},
@@ -116,16 +117,23 @@ warn_uncalibrated(Relation index)
 }
 
 void
-settings_measure(Oid index, int beam_width)
+settings_measure(Oid index, int beam_width, bool is_calibration)
 {
 	measured_index = index;
 	measured_beam_width = beam_width;
+	measures_calibration = is_calibration;
 }
 
 int
 settings_measured_or(Relation index, int setting)
 {
 	return RelationGetRelid(index) == measured_index ? measured_beam_width : setting;
+}
+
+bool
+settings_is_calibrating(Relation index)
+{
+	return RelationGetRelid(index) == measured_index && measures_calibration;
 }
 
 CalibratedWidth
@@ -136,6 +144,8 @@ settings_calibrated(Relation index, double rows)
 						? options->recall
 						: session_recall;
 
+	if (RelationGetRelid(index) == measured_index)
+		recall = 0;
 	if (recall > 0 && options->calibration != 0)
 		return calibration_lookup((const char *) options + options->calibration, recall, rows);
 	if (recall > 0)

@@ -81,37 +81,50 @@ default_log_ratio(const TerminationStats *measured, int beam_width, int base, in
 
 /*
  * Returns the early-termination bound for a search: the search may stop before it has found
- * `beam_width` candidates if the others are much farther than the `rank`-th nearest one. On average
- * it then expands `beam_width` nodes. bound.rank is 0 if there is no bound, for example because
- * hnswc.adaptive_search is off, or the index has no measured early-termination ratio.
+ * `beam_width` candidates if the others are much farther than the aim->rank-th nearest one. On
+ * average it then expands `beam_width` nodes. bound.rank is 0 if there is no bound, for example
+ * because hnswc.adaptive_search is off, or the index has no measured early-termination ratio.
  */
 static GraphBound
-bound_for(const VectorScan *so, const GraphQuery *query, int beam_width, int rank)
+bound_for(const VectorScan *so, const GraphQuery *query, int beam_width, const SearchAim *aim)
 {
 	const TerminationStats *termination = &so->state->termination;
 	const MetricProperties *metric = code_metric(so->state->params.spec.metric);
 	const GraphSettings *settings = graph_own_settings(&so->settings);
+	bool is_measured = termination->octaves[0] != 0;
+	int rank = (int) aim->rank;
 	int reserve = so->settings.beam_width - graph_base_ef_search(so->nrows);
 	int base = Max(beam_width - reserve, rank);
-	GraphBound bound = {0};
-	float log2_ratio;
+	GraphBound bound = {.most = GRAPH_MAX_EF_FACTOR * beam_width};
+	float log2_ratio = log_ratio(termination, beam_width, rank);
 
 	if (!settings->adaptive_search || so->settings.iterative_scan == ITERATIVE_SCAN_OFF)
 		return bound;
-	log2_ratio = metric->is_squared && !settings->ef_search_is_set
-					 ? default_log_ratio(termination, beam_width, base, rank)
-					 : log_ratio(termination, beam_width, rank);
+	/* binary distances are integers, so most rows may have the next greater distance */
+	bound.least = metric->is_binary ? beam_width : beam_width / LEAST_DIVISOR;
+	if (metric->is_squared && !settings->ef_search_is_set)
+	{
+		log2_ratio = default_log_ratio(termination, beam_width, base, rank);
+		/* an assumed ratio may be far too low */
+		if (!is_measured)
+			bound.least = Max(bound.least, base);
+	}
+	else if (metric->is_squared && !is_measured && graph_source(so)->default_ef_search > 0)
+	{
+		/* keep `beam_width` candidates, and those that the assumed ratio gives a default search */
+		int by_default =
+			(int) Min(scan_default_beam_width(so, aim->wanted, aim->selectivity), beam_width);
+
+		log2_ratio = log_ratio(&hard_set, by_default, rank);
+		bound.least = beam_width;
+		bound.most = Max(beam_width, GRAPH_MAX_EF_FACTOR * by_default);
+	}
 	if (metric->is_product)
 		bound.base = -termination->norm * query->length;
 	bound.ratio = (1 + SLACK) * exp2f(log2_ratio);
 	/* it is 0 if nothing was measured, and may be anything if the meta page is corrupted */
 	if (beam_width > rank && log2_ratio > 0)
 		bound.rank = rank;
-	/* binary distances are integers, so most rows may have the next greater distance */
-	bound.least = metric->is_binary ? beam_width : beam_width / LEAST_DIVISOR;
-	/* an assumed ratio may be far too low */
-	if (termination->octaves[0] == 0)
-		bound.least = Max(bound.least, base);
 	return bound;
 }
 
@@ -143,7 +156,7 @@ begin_search(VectorScan *so, GraphSearch *search, const SearchAim *aim)
 	int beam_width =
 		(int) Min(scan_beam_width(so, aim->wanted, aim->selectivity), scan_max_candidates(so));
 	SearchOptions options = {.wanted = count_wanted(so),
-							 .bound = bound_for(so, &query, beam_width, (int) aim->rank),
+							 .bound = bound_for(so, &query, beam_width, aim),
 							 .visit_limit = (int64) Max(limit, scan_min_visits(so))};
 
 	so->counters.used_beam_width = beam_width;
@@ -423,7 +436,9 @@ graph_start(VectorScan *so)
 {
 	GraphSource *graph = graph_source(so);
 	ScanQuery *query = &so->query;
-	double largest = 0;
+	const GraphSettings *settings = graph_own_settings(&so->settings);
+	double largest = graph->keys.columns != NULL ? 0 : so->nrows;
+	int by_default;
 
 	reader_init(&graph->pages->reader, so->desc->indexRelation, so->state);
 	centroids_load(&graph->pages->reader);
@@ -447,11 +462,12 @@ graph_start(VectorScan *so)
 		}
 		so->nrows = Max(so->nrows, 1);
 	}
-	so->settings.beam_width = graph_ef_search(&so->settings, so->nrows);
 	/* several small graphs miss fewer rows than one large graph, so they need less reserve */
-	if (graph->keys.n > 1 && !graph_own_settings(&so->settings)->ef_search_is_set)
-		so->settings.beam_width =
-			Max(graph_ef_search(&so->settings, largest), graph_base_ef_search(so->nrows));
+	by_default = Max(graph_default_ef_search(largest), graph_base_ef_search(so->nrows));
+	so->settings.beam_width =
+		settings->ef_search_is_set ? graph_ef_search(&so->settings, so->nrows) : by_default;
+	graph->default_ef_search =
+		!settings->ef_search_is_set || settings->given_ef_search >= by_default ? by_default : 0;
 }
 
 static double

@@ -54,6 +54,11 @@ typedef struct GraphSource
 	CandidateSource source; /* first: CandidateSource is cast to GraphSource */
 	PageStore *pages;
 	ScanGraphs keys;
+	/*
+	 * The default ef_search if the scan has to search at least as far as by default: ef_search is
+	 * not set, or is set to no less than this. Otherwise 0.
+	 */
+	int default_ef_search;
 	GraphSearch *search;
 	uint64 nbefore; /* candidates that left the candidate list when it was emptied */
 	FullScan full_scan;
@@ -102,6 +107,8 @@ extern double scan_extra_rows(const VectorScan *so, double wanted);
  * near the query passes the filter; see search_beam_width().
  */
 extern double scan_beam_width(const VectorScan *so, double wanted, double selectivity);
+/* Like scan_beam_width(), if ef_search were not set. Requires GraphSource.default_ef_search. */
+extern double scan_default_beam_width(const VectorScan *so, double wanted, double selectivity);
 /*
  * Returns the maximum length of the candidate list. A search with a larger beam width empties the
  * list and refills it.

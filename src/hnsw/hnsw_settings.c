@@ -115,6 +115,8 @@ graph_settings(Relation index, double rows, ScanSettings *settings)
 		settings->beam_width != OPTION_NOT_GIVEN || own->calibrated.beam_width > 0;
 	if (settings->beam_width == OPTION_NOT_GIVEN)
 		settings->beam_width = HNSWC_DEFAULT_EF_SEARCH;
+	else if (!settings_is_calibrating(index))
+		own->given_ef_search = settings->beam_width;
 	settings->beam_width =
 		Max(Min(settings->beam_width, HNSWC_MAX_EF_SEARCH), Max(own->calibrated.beam_width, 1));
 	Assert(settings->beam_width >= 1 && settings->beam_width <= HNSWC_MAX_EF_SEARCH);
@@ -136,8 +138,8 @@ graph_base_ef_search(double rows)
 	return grow(HNSWC_DEFAULT_EF_SEARCH, SMALL_GRAPH, BASE_EXPONENT, Max(rows, SMALL_GRAPH));
 }
 
-static int
-default_ef_search(double rows)
+int
+graph_default_ef_search(double rows)
 {
 	int ef_search = grow(DEFAULT_EF_SEARCH, DEFAULT_ROWS,
 						 rows < DEFAULT_ROWS ? EXPONENT_BELOW : EXPONENT_ABOVE, Max(rows, 1));
@@ -152,7 +154,7 @@ graph_ef_search(const ScanSettings *settings, double rows)
 	int calibrated = own->calibrated.beam_width;
 
 	if (!own->ef_search_is_set)
-		return default_ef_search(rows);
+		return graph_default_ef_search(rows);
 	/* the graph of a key is assumed to have grown by the same factor as the whole index */
 	if (own->calibrated.growth > 1)
 		calibrated = calibrated * graph_base_ef_search(rows) /

@@ -26,7 +26,7 @@ CREATE TEMP TABLE measured AS SELECT * FROM hnswc_calibrate('t_idx', ARRAY(SELEC
 SELECT array_agg(beam_width) AS widths,
 	bool_and(mean_us > 0 AND details['nodes']::float > 0) AS measured FROM measured;
 SELECT bool_and(m.recall = r.recall) AS same FROM measured m JOIN hnswc_recall('t_idx',
-	queries => ARRAY(SELECT v FROM asked), beam_widths => '{10,80,320}') r USING (beam_width);
+	queries => ARRAY(SELECT v FROM asked), beam_widths => '{10,120,320}') r USING (beam_width);
 CREATE FUNCTION calibration(index regclass) RETURNS text LANGUAGE sql AS $$
 	SELECT option_value FROM pg_class, pg_options_to_table(reloptions)
 		WHERE oid = index AND option_name = 'calibration'

@@ -150,5 +150,11 @@ SELECT recall() >= 0.94 AS reached;
 RESET hnswc.recall;
 ALTER INDEX t_idx SET (recall = 0.8);
 SELECT recall() BETWEEN 0.78 AND 0.95 AS reached;
+-- the row for the beam width in use, here 0, has the target recall, too
+ANALYZE t;
+RESET hnswc.leaves;
+SET ivfflat.probes = 1;
+SELECT beam_width, abs(recall - recall()) < 0.001 AS as_in_use
+	FROM hnswc_recall('t_idx', ARRAY(TABLE asked), beam_widths => '{0}');
 DROP TABLE t, asked;
 DROP FUNCTION recall, test_vector;

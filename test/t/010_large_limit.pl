@@ -53,5 +53,7 @@ foreach my $limit (25, 50, 100)
 is((measure(10, 'DEFAULT'))[1], 90, 'ten rows get the default ef_search');
 cmp_ok((measure(25, 'DEFAULT'))[1], '>', 100, 'the default ef_search grows with the LIMIT');
 is((measure(25, 40))[1], 40, 'an ef_search that is set does not grow');
+is((measure(100, 100))[1], (measure(100, 'DEFAULT'))[1], 'above the default, it is no narrower');
+is((measure(100, 300))[1], 300, 'and stays as it is if it is wider');
 
 done_testing();

@@ -215,11 +215,12 @@ is(widths('', 'ORDER BY v <->', 'whole'), '150|150', 'it grows without VACUUM or
 is(widths('SET hnsw.ef_search = 40', 'ORDER BY v <->', 'whole'), '40|40', 'unless it is set');
 is(widths('', 'WHERE tenant = 2 ORDER BY v <+>', 'tenants'), '80|80', 'a small tenant has 80');
 is(widths('', 'WHERE tenant = 1 ORDER BY v <+>', 'tenants'), '150|80', 'a large one has more');
-my ($default, $set) = map {
+my ($default, $lower, $same) = map {
 	sql("$_; SELECT FROM large WHERE random() < 2 ORDER BY v <-> '[1,2]' LIMIT 1;
 		SELECT details['ef'] FROM hnswc_last_scan()") =~ /(\d+)/
-} '', 'SET hnsw.ef_search = 150';
-cmp_ok($default, '>', $set, "a filter widens the default search further: $default, not $set");
+} '', map { "SET hnsw.ef_search = $_" } 149, 150;
+cmp_ok($default, '>', $lower + 1, "a filter widens the default further: $default, not $lower");
+cmp_ok($same, '>=', $default, 'and a value that is set, unless it is lower');
 sql(sprintf($add, 2, 16000));
 like(widths('', 'WHERE tenant IN (1, 2) ORDER BY v <+>', 'tenants'),
 	qr/^150\|/, 'several tenants have that of the largest');

@@ -244,6 +244,7 @@ typedef struct GraphBound
 	int rank; /* 0 turns early termination off */
 	/* this number of nearest nodes stays in the candidate list at any distance; may be 0 */
 	int least;
+	int most; /* maximum number of live nodes in the candidate list; it replaces ef */
 	float ratio;
 	float base;
 } GraphBound;
@@ -336,8 +337,7 @@ extern GraphSearch *graph_search_create(GraphStore *store, bool keep);
  * candidates have been followed, unless search->limited is set. Returns false, with an empty
  * candidate list, if the graph has no such layer.
  *
- * With options->bound, the result is the nodes within the bound, at most GRAPH_MAX_EF_FACTOR * ef
- * live ones. `ef` is the value that its ratio was calibrated for.
+ * With options->bound, the result is the nodes within the bound, and `ef` is their expected number.
  */
 extern bool graph_search(GraphSearch *search, const GraphQuery *query, int layer, int ef,
 						 const SearchOptions *options);

@@ -431,7 +431,7 @@ static void
 search_begin(GraphSearch *search, int layer, int ef, SearchOptions options)
 {
 	search->layer = layer;
-	search->ef = options.bound.rank > 0 ? GRAPH_MAX_EF_FACTOR * ef : ef;
+	search->ef = options.bound.rank > 0 ? options.bound.most : ef;
 	search->options = options;
 	search->ncandidates = search->nlive = search->cursor = search->ndiscarded = 0;
 	frontier_reset(&search->frontier);

@@ -70,22 +70,38 @@ scan_extra_rows(const VectorScan *so, double wanted)
 	return Max(Min(wanted, so->order.limit) - (EXPECTED_LIMIT + 1), 0);
 }
 
+/* Raises an ef_search to the minimum of a scan below a score node. */
+static double
+raise_for_score(const VectorScan *so, double ef_search)
+{
+	if (so->nodes.score == NULL)
+		return ef_search;
+	/* in a large graph, the default ef_search misses too many of the rows with the best scores */
+	return Max(ef_search, (int) Min(sqrt(so->nrows) / 2, MAX_SCORE_EF_SEARCH));
+}
+
+double
+scan_default_beam_width(const VectorScan *so, double wanted, double selectivity)
+{
+	double ef_search = graph_source(so)->default_ef_search;
+	int base = graph_base_ef_search(so->nrows);
+
+	Assert(ef_search > 0);
+	ef_search += base * (pow(1 + scan_extra_rows(so, wanted) / EXPECTED_LIMIT, LIMIT_EXPONENT) - 1);
+	ef_search = raise_for_score(so, ef_search);
+	ef_search += (base - HNSWC_DEFAULT_EF_SEARCH) * (pow(selectivity, -GROWN_EXPONENT) - 1);
+	return search_beam_width(ef_search, wanted, selectivity);
+}
+
 double
 scan_beam_width(const VectorScan *so, double wanted, double selectivity)
 {
-	double ef_search = so->settings.beam_width;
-	bool is_default = !graph_own_settings(&so->settings)->ef_search_is_set;
-	int base = graph_base_ef_search(so->nrows);
+	double beam_width =
+		search_beam_width(raise_for_score(so, so->settings.beam_width), wanted, selectivity);
 
-	if (is_default)
-		ef_search +=
-			base * (pow(1 + scan_extra_rows(so, wanted) / EXPECTED_LIMIT, LIMIT_EXPONENT) - 1);
-	/* in a large graph, the default ef_search misses too many of the rows with the best scores */
-	if (so->nodes.score != NULL)
-		ef_search = Max(ef_search, (int) Min(sqrt(so->nrows) / 2, MAX_SCORE_EF_SEARCH));
-	if (is_default)
-		ef_search += (base - HNSWC_DEFAULT_EF_SEARCH) * (pow(selectivity, -GROWN_EXPONENT) - 1);
-	return search_beam_width(ef_search, wanted, selectivity);
+	if (graph_source(so)->default_ef_search == 0)
+		return beam_width;
+	return Max(beam_width, scan_default_beam_width(so, wanted, selectivity));
 }
 
 int
