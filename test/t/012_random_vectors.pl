@@ -69,9 +69,11 @@ sql(q{CREATE FUNCTION run(q vector, tenth float8, OUT hits int, OUT nodes int)
 	END $$});
 
 fill('noise', 20000, 32);
+my %links;
 foreach my $way ('grown', 'built')
 {
 	sql('REINDEX TABLE t') if $way eq 'built';
+	$links{$way} = sql(q{SELECT details['links'][0] FROM hnswc_stats('t_v_idx', true)});
 	my ($recall, $work) = search();
 	my ($set_recall, $set_work) = search('SET hnsw.ef_search = 40');
 	note("$way: recall $recall with $work buffers; with ef_search 40: $set_recall with $set_work");
@@ -79,6 +81,7 @@ foreach my $way ('grown', 'built')
 	cmp_ok($set_recall, '<', $recall - 0.03, "$way: a value that is set stays as it is");
 	cmp_ok($work, '<', 1.5 * $set_work, "$way: the additional work is limited");
 }
+cmp_ok($links{grown}, '>', 0.9 * $links{built}, "links: $links{grown} grown, $links{built} built");
 fill('test_vector', 20000, 32);
 my $width = sql(q{SELECT beam_width FROM hnswc_stats('t_v_idx')});
 my $as_default = "SET hnsw.ef_search = $width";
