@@ -192,10 +192,10 @@ BEGIN
 		RAISE EXCEPTION 'the extension vector has objects that hnswc does not have: %', names;
 	END IF;
 
-	-- objects that only hnswc has: their names begin with hnsw or contain int8vec, or they are for ranking or for arrays. The
-	-- others are those that pgvector 1.0 has and 0.8 does not.
+	-- objects that only hnswc has: their names begin with hnsw or contain int8vec, or they are for ranking, for arrays or for
+	-- inverted indexes. The others are those that pgvector 1.0 has and 0.8 does not.
 	SELECT string_agg(type || ' ' || name, ', ') INTO names FROM matched WHERE old IS NULL AND name !~ '^(hnsw|mmr_rank)|int8vec|max_sim|<#>\(\w+\[\]'
-		AND name NOT IN ('vector_dims(sparsevec)', 'halfvec_sum(double precision[])');
+		AND name !~ '(^| USING )inverted$' AND name NOT IN ('vector_dims(sparsevec)', 'halfvec_sum(double precision[])');
 	IF names IS NOT NULL THEN
 		RAISE EXCEPTION 'the extension vector does not have these objects of pgvector: %', names;
 	END IF;
@@ -254,7 +254,8 @@ INSERT INTO pg_depend (classid, objid, objsubid, refclassid, refobjid, refobjsub
 DELETE FROM pg_depend USING support s WHERE classid = 'pg_amproc'::regclass AND objid = s.oid AND s.amprocnum <> 1;
 DELETE FROM pg_amproc p USING support s WHERE s.oid = p.oid AND s.amprocnum <> 1;
 
--- Move the operator classes and families that only hnswc has, those of key columns, to the access method that stays.
+-- Move the operator classes and families that only hnswc has, such as those of key columns, to the access method that stays.
+-- Those of inverted indexes keep theirs, because pgvector has none.
 
 CREATE TEMP TABLE moving ON COMMIT DROP AS
 	SELECT o.classid, o.new AS oid, a.old AS method, a.new AS was FROM matched o, matched a
@@ -300,6 +301,14 @@ UPDATE pg_depend d SET refobjid = pg_temp.retype(refobjid) -- the members of the
 UPDATE pg_depend d SET refobjid = pg_temp.retype(refobjid)
 	FROM matched m WHERE d.classid = m.classid AND d.objid = m.new AND m.old IS NULL AND refclassid = 'pg_type'::regclass;
 
+-- The operator classes of inverted indexes refer to the copy's operators: let them refer to the operators that stay.
+
+UPDATE pg_amop SET amopopr = o.old FROM moving m, matched o
+	WHERE m.classid = 'pg_opfamily'::regclass AND amopfamily = m.oid
+		AND o.classid = 'pg_operator'::regclass AND amopopr = o.new AND o.old IS NOT NULL;
+UPDATE pg_depend d SET refobjid = amopopr FROM moving m JOIN pg_amop a ON m.classid = 'pg_opfamily'::regclass AND amopfamily = m.oid
+	WHERE d.classid = 'pg_amop'::regclass AND d.objid = a.oid AND refclassid = 'pg_operator'::regclass;
+
 -- 5. Take over hnswc's comments. Move objects that only hnswc has, drop the copy and objects that only pgvector has, and rename the
 -- extension. (There is no ALTER EXTENSION ... RENAME.)
 
@@ -326,7 +335,7 @@ BEGIN
 	FOR o IN SELECT classid, new FROM matched WHERE old IS NULL AND pg_temp.moves(classid, new) LOOP
 		SELECT * INTO object FROM pg_identify_object(o.classid, o.new, 0); -- now, because the schemas of its types change here
 		EXECUTE format('ALTER EXTENSION hnswc DROP %s %s', object.type, object.identity);
-		IF object.type <> 'cast' THEN
+		IF object.type NOT IN ('cast', 'access method') THEN
 			EXECUTE format('ALTER %s %s SET SCHEMA %I', object.type, object.identity, target);
 		END IF;
 	END LOOP;
@@ -361,7 +370,7 @@ DECLARE
 	names text;
 BEGIN
 	SELECT string_agg(opcname, ', ') INTO names FROM pg_opclass c JOIN pg_am a ON a.oid = opcmethod
-		WHERE amname IN ('hnsw', 'ivfflat') AND NOT amvalidate(c.oid);
+		WHERE amname IN ('hnsw', 'ivfflat', 'inverted') AND NOT amvalidate(c.oid);
 	IF names IS NOT NULL THEN
 		RAISE EXCEPTION 'operator classes were not converted correctly: %', names;
 	END IF;

@@ -1,4 +1,4 @@
--- Functions that check, measure and describe indexes of both kinds: src/admin.
+-- Functions that check, measure and describe indexes of all kinds: src/admin.
 --
 -- Their arguments and columns never change. What is new becomes a key of `details`.
 -- REST layers let strangers choose the arguments, so none is ever SQL text.

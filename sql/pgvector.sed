@@ -12,6 +12,9 @@
 s/,int8vec[}]/}/
 /int8vec/d
 
+# An inverted index has the distances of our operators, but pgvector's round differently.
+/inverted/d
+
 # The names hnsw and ivfflat belong to pgvector's access methods.
 s/(USING |METHOD |DEFAULT ')hnsw/\1hnswc/g
 s/(USING |METHOD )ivfflat/\1hnswc_ivf/g

@@ -1,8 +1,8 @@
 -- Updates the extension "vector" from any other version number to the current one.
 --
 -- The number does not tell which objects a database has: each release installs its own for
--- VERSION '0.8.0'. So each update script runs only if the database has an object that it replaces.
--- The Makefile puts the scripts in place of the lines "include".
+-- VERSION '0.8.0'. So each update script runs only if the database has an object that it replaces,
+-- or lacks one that it adds. The Makefile puts the scripts in place of the lines "include".
 --
 -- The conditions run with the extension's schema in search_path. Their operators have exactly the
 -- types of those in pg_catalog, which comes first.
@@ -17,5 +17,11 @@ include sql/hnswc--0.4.0--0.5.0.sql
 		WHERE probin = 'MODULE_PATHNAME'::pg_catalog.text AND prosrc = 'hnswc_summary'::pg_catalog.text)
 	THEN
 include sql/hnswc--0.5.0--0.6.0.sql
+	END IF;
+	IF NOT EXISTS (SELECT FROM pg_catalog.pg_proc
+		WHERE probin = 'MODULE_PATHNAME'::pg_catalog.text
+			AND prosrc = 'hnsw_inverted_handler'::pg_catalog.text)
+	THEN
+include sql/hnswc--1.0.0--1.1.0.sql
 	END IF;
 END $update$;

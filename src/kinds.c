@@ -1,5 +1,5 @@
 /*
- * kinds.c: the two kinds of index (index/kind.h), and the handlers of their access methods.
+ * kinds.c: the kinds of index (index/kind.h), and the handlers of their access methods.
  */
 #include "postgres.h"
 
@@ -8,6 +8,7 @@
 #include "compat.h"
 #include "hnsw/hnsw.h"
 #include "hnsw/hnsw_options.h"
+#include "inverted/inverted.h"
 #include "ivf/ivf.h"
 #include "ivf/ivf_options.h"
 #include "kinds.h"
@@ -69,22 +70,46 @@ static const IndexKind ivfflat_kind = {
 	.check = ivf_check,
 };
 
-const IndexKind *const kinds_all[] = {&hnsw_kind, &ivfflat_kind, NULL};
+static const IndexKind inverted_kind = {
+	.id = KIND_INVERTED,
+	.latest_version = HNSWC_MIN_VERSION,
+	.is_exact = true,
+	.options = inverted_options,
+	.choose_params = inverted_choose_params,
+	.settings = inverted_settings,
+	.beam_width_name = "beam width",
+	.used_beam_width_name = "segments",
+	.used_beam_width_label = "Segments Read",
+	.state_size = sizeof(IndexState),
+	.open = inverted_open,
+	.build = &inverted_build_methods,
+	.insert = inverted_insert,
+	.bulk_delete = inverted_delete_rows,
+	.cleanup = inverted_cleanup,
+	.scan = &inverted_scan_methods,
+	.has_high_recall = true,
+	.count = inverted_count,
+	.estimate = inverted_estimate,
+	.prewarm = inverted_prewarm,
+	.check = inverted_check,
+};
+
+const IndexKind *const kinds_all[] = {&hnsw_kind, &ivfflat_kind, &inverted_kind, NULL};
 
 /*
- * The properties and callbacks that both access methods share. All other members are false or NULL.
+ * The properties and callbacks that all access methods share. All other members are false or NULL.
  *
  * Strategies are those of the operator class. A scan has an ORDER BY, and conditions on key columns
  * only. For an index with key columns, key_index_describe() changes amoptionalkey and
  * amsearchnulls.
  */
-#define COMMON_MEMBERS                                                                            \
-	.type = T_IndexAmRoutine, .amsupport = HNSWC_NPROCS, .amcanorderbyop = true,                  \
-	.amoptionalkey = true, .amsearcharray = true, AM_BUILDS_IN_PARALLEL, .ambuild = hnswbuild,    \
-	.ambuildempty = hnswbuildempty, .ambuildphasename = hnswbuildphasename,                       \
-	.aminsert = hnswinsert, .ambulkdelete = hnswbulkdelete, .amvacuumcleanup = hnswvacuumcleanup, \
-	.amcostestimate = hnswcostestimate, .amvalidate = hnswvalidate, .ambeginscan = hnswbeginscan, \
-	.amrescan = hnswrescan, .amgettuple = hnswgettuple, .amendscan = hnswendscan
+#define COMMON_MEMBERS                                                                         \
+	.type = T_IndexAmRoutine, .amsupport = HNSWC_NPROCS, .amcanorderbyop = true,               \
+	.amoptionalkey = true, .amsearcharray = true, AM_BUILDS_IN_PARALLEL, .ambuild = hnswbuild, \
+	.ambuildempty = hnswbuildempty, .aminsert = hnswinsert, .ambulkdelete = hnswbulkdelete,    \
+	.amvacuumcleanup = hnswvacuumcleanup, .amcostestimate = hnswcostestimate,                  \
+	.amvalidate = hnswvalidate, .ambeginscan = hnswbeginscan, .amrescan = hnswrescan,          \
+	.amgettuple = hnswgettuple, .amendscan = hnswendscan
 
 /*
  * Key columns stand before the vector. VACUUM keeps links in maintenance_work_mem, which its
@@ -93,6 +118,7 @@ const IndexKind *const kinds_all[] = {&hnsw_kind, &ivfflat_kind, NULL};
 static const IndexAmRoutine hnsw_routine = {
 	COMMON_MEMBERS,
 	.amoptions = hnswoptions,
+	.ambuildphasename = hnswbuildphasename,
 	.amcanmulticol = true,
 	.amusemaintenanceworkmem = true,
 	.amparallelvacuumoptions = VACUUM_OPTION_PARALLEL_BULKDEL | VACUUM_OPTION_PARALLEL_COND_CLEANUP,
@@ -105,7 +131,16 @@ static const IndexAmRoutine hnsw_routine = {
 static const IndexAmRoutine ivfflat_routine = {
 	COMMON_MEMBERS,
 	.amoptions = ivfflatoptions,
+	.ambuildphasename = hnswbuildphasename,
 	.amcaninclude = true,
+	.amparallelvacuumoptions = VACUUM_OPTION_PARALLEL_BULKDEL,
+};
+
+/* As in ivfflat, only the cleanup uses maintenance_work_mem, and workers do not run it. */
+static const IndexAmRoutine inverted_routine = {
+	COMMON_MEMBERS,
+	.amoptions = inverted_options,
+	.ambuildphasename = inverted_phase_name,
 	.amparallelvacuumoptions = VACUUM_OPTION_PARALLEL_BULKDEL,
 };
 
@@ -121,4 +156,11 @@ Datum
 ivfflathandler(PG_FUNCTION_ARGS)
 {
 	RETURN_AM_ROUTINE(&ivfflat_routine);
+}
+
+PG_FUNCTION_INFO_V1(hnsw_inverted_handler);
+Datum
+hnsw_inverted_handler(PG_FUNCTION_ARGS)
+{
+	RETURN_AM_ROUTINE(&inverted_routine);
 }

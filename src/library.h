@@ -20,13 +20,14 @@ typedef enum KindId
 {
 	KIND_GRAPH,
 	KIND_LISTS,
+	KIND_INVERTED,
 	KINDS,
 } KindId;
 
 typedef struct Library
 {
 	const char *name;           /* of the file, and of the extension */
-	const char *methods[KINDS]; /* names of the access methods */
+	const char *methods[KINDS]; /* names of the access methods; NULL for those that it lacks */
 	bool plans_foreign_tables;  /* searches of foreign tables get our plans */
 	/* pgvector has defined hnsw.* and ivfflat.*, and those that are set apply to our indexes. */
 	bool follows_pgvector;

@@ -15,7 +15,7 @@ own_function(const char **symbol, PGFunction own)
 
 static const Library library = {
 	.name = "hnswc",
-	.methods = {[KIND_GRAPH] = "hnsw", [KIND_LISTS] = "ivfflat"},
+	.methods = {[KIND_GRAPH] = "hnsw", [KIND_LISTS] = "ivfflat", [KIND_INVERTED] = "inverted"},
 	.plans_foreign_tables = true,
 	.sql_function = own_function,
 };

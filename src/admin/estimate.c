@@ -82,7 +82,7 @@ choose_params(const ElementType *type, int dims, const IndexOptions *options, In
 		ereport(ERROR,
 				(errcode(ERRCODE_INVALID_PARAMETER_VALUE),
 				 errmsg("%s must be from 1 to %d, not %d", type->dims_name, type->max_dims, dims)));
-	type = element_type_of(type, dims);
+	type = element_type_of(type, params->kind, dims);
 	params->spec.type = type->id;
 	params->is_array = type->is_array;
 	params->spec.metric = type->metric;

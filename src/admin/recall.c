@@ -75,7 +75,7 @@ set_beam_widths(RecallSample *sample, ArrayType *array)
 	Relation index = sample->target.index;
 	const IndexKind *kind = kind_of(index);
 	const int *beam_widths = default_beam_widths;
-	int n = lengthof(default_beam_widths);
+	int n = kind->is_exact ? 0 : lengthof(default_beam_widths);
 
 	if (array != NULL)
 	{
@@ -221,6 +221,11 @@ calibrate(FunctionCallInfo fcinfo, Arguments at)
 	name = pstrdup(RelationGetRelationName(sample.target.index));
 	if (!sample.target.is_owner)
 		aclcheck_error(ACLCHECK_NOT_OWNER, OBJECT_INDEX, name);
+	if (kind_of(sample.target.index)->is_exact)
+		ereport(ERROR, (errcode(ERRCODE_WRONG_OBJECT_TYPE),
+						errmsg("index \"%s\" cannot be calibrated", name),
+						errdetail("Its searches are exact, and have no beam width."),
+						errhint("Use hnswc_recall() to measure their time.")));
 	set_calibration_beam_widths(&sample);
 	rows = state_estimate_rows(state_get(sample.target.index));
 	is_untrained = state_get(sample.target.index)->params.is_untrained;

@@ -75,7 +75,7 @@ reindex_restores_flag(const IndexTarget *target)
 	estate = CreateExecutorState();
 	element = ExecPrepareExpr(expression, estate);
 	filter = ExecPrepareQual(predicate, estate);
-	vector = palloc(dims * sizeof(float));
+	vector = element_buffer(type, dims);
 	context = GetPerTupleExprContext(estate);
 	context->ecxt_scantuple = table_slot_create(target->table, NULL);
 	scan = table_beginscan_strat(target->table, GetActiveSnapshot(), 0, NULL, true, false);

@@ -185,6 +185,13 @@ extern bool hnswinsert(Relation index, Datum *values, bool *isnull, ItemPointer 
 
 /* Returns the memory that this session may use for maintenance, in bytes. */
 extern double maintenance_memory(void);
+/*
+ * Calls reorganize(arg), which only improves an index. So an error such as a full disk becomes a
+ * warning, and does not keep VACUUM from advancing relfrozenxid. Cancels and corruption are still
+ * raised. So are all errors of a parallel VACUUM, which cannot have subtransactions; autovacuum is
+ * never parallel.
+ */
+extern void maintenance_try(Relation index, void (*reorganize)(void *arg), void *arg);
 /* ambulkdelete: removes the rows for which `callback` returns true. Allocates `stats` if NULL. */
 extern IndexBulkDeleteResult *hnswbulkdelete(IndexVacuumInfo *info, IndexBulkDeleteResult *stats,
 											 IndexBulkDeleteCallback callback,

@@ -3,9 +3,11 @@
  */
 #include "postgres.h"
 
+#include "access/xact.h"
 #include "am/am.h"
 #include "miscadmin.h"
 #include "postmaster/autovacuum.h"
+#include "query/subtransaction.h"
 
 double
 maintenance_memory(void)
@@ -13,6 +15,26 @@ maintenance_memory(void)
 	bool has_own = MyBackendType == B_AUTOVAC_WORKER && autovacuum_work_mem != -1;
 
 	return (has_own ? autovacuum_work_mem : maintenance_work_mem) * 1024.0;
+}
+
+void
+maintenance_try(Relation index, void (*reorganize)(void *arg), void *arg)
+{
+	ErrorData *error = NULL;
+
+	if (IsInParallelMode())
+		reorganize(arg);
+	else
+		error = subtransaction_run(reorganize, arg);
+	if (error == NULL)
+		return;
+	if (ERRCODE_TO_CATEGORY(error->sqlerrcode) == ERRCODE_OPERATOR_INTERVENTION ||
+		error->sqlerrcode == ERRCODE_INDEX_CORRUPTED || error->sqlerrcode == ERRCODE_DATA_CORRUPTED)
+		ReThrowError(error);
+	ereport(WARNING, (errcode(error->sqlerrcode),
+					  errmsg("could not reorganize index \"%s\": %s",
+							 RelationGetRelationName(index), error->message),
+					  errdetail("The index stays valid, and the next VACUUM tries again.")));
 }
 
 /*

@@ -61,7 +61,8 @@ options_init(const IndexKind *const *kinds)
 	for (int i = 0; kinds[i] != NULL; i++)
 	{
 		Assert(kinds[i]->id == i);
-		kinds[i]->define_options();
+		if (kinds[i]->define_options != NULL)
+			kinds[i]->define_options();
 		defaults = lappend(defaults, kinds[i]->options((Datum) 0, false));
 	}
 	MemoryContextSwitchTo(old);

@@ -65,7 +65,8 @@ settings_init(const IndexKind *const *kinds, bool with_pgvector_names)
 		&session_recall, 0, 0, HNSWC_MAX_RECALL, PGC_USERSET, GUC_EXPLAIN, NULL, NULL, NULL);
 	recall_record = FIND_SETTING("hnswc.recall");
 	for (int i = 0; kinds[i] != NULL; i++)
-		kinds[i]->define_settings(has_pgvector_names);
+		if (kinds[i]->define_settings != NULL)
+			kinds[i]->define_settings(has_pgvector_names);
 	if (with_pgvector_names && !has_pgvector_names && !IsParallelWorker())
 		ereport(
 			WARNING,

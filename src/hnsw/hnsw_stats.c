@@ -21,6 +21,7 @@
 #include "cacheline.h"
 #include "hnsw/hnsw.h"
 #include "hnsw/node/node.h"
+#include "library.h"
 #include "miscadmin.h"
 #include "admin/admin.h"
 #include "seed.h"
@@ -344,6 +345,7 @@ add_details(Details *details, const Stats *stats)
 static void
 advise(IndexStats *result, const Stats *stats)
 {
+	const CodeSpec *spec = &stats->state->params.spec;
 	bool has_one_bit = graph_state(stats->state)->layout.one_bit_size > 0;
 
 	if (stats->counts.elements >= MIN_ADVISED_ELEMENTS &&
@@ -352,6 +354,13 @@ advise(IndexStats *result, const Stats *stats)
 									 "with, so its codes are imprecise.");
 	if (stats->counts.free > REINDEX_FREE * slots_used(&stats->counts))
 		stats_advise_reindex(result, REINDEX_FREE_REASON);
+	if (spec->type == ELEMENT_SPARSEVEC && this_library->methods[KIND_INVERTED] != NULL &&
+		(spec->metric == METRIC_IP || spec->metric == METRIC_COSINE))
+		result->advice = psprintf("Create an index USING %s on these vectors, and drop this one. "
+								  "Its searches are exact, and usually faster.%s%s",
+								  this_library->methods[KIND_INVERTED],
+								  result->advice != NULL ? " Or else: " : "",
+								  result->advice != NULL ? result->advice : "");
 }
 
 void

@@ -2,7 +2,8 @@
  * format.h: the part of the on-disk format that all kinds of index share. See docs/FORMAT.md.
  *
  * Block 0 is the meta page, and parameter pages follow. Each kind describes its other pages itself:
- * hnsw/hnsw_format.h, ivf/ivf_format.h. quantize/code_format.h says which codes an index has.
+ * hnsw/hnsw_format.h, ivf/ivf_format.h, inverted/inverted_format.h. quantize/code_format.h says
+ * which codes an index has.
  */
 #ifndef HNSWC_FORMAT_H
 #define HNSWC_FORMAT_H
@@ -87,7 +88,7 @@ typedef struct CentroidMeta
 		blocks[MAX_APPENDED_CENTROIDS * CODE_MAX_DIMS * sizeof(float) / PAGE_STREAM_SIZE + 1];
 } CentroidMeta;
 
-/* The contents of block 0. In ivfflat, the fields that describe nodes and the graph are zero. */
+/* The contents of block 0. Except in hnsw, the fields of nodes and of the graph are zero. */
 typedef struct MetaPage
 {
 	uint32 magic;   /* HNSWC_MAGIC */
@@ -145,7 +146,7 @@ typedef struct MetaPage
 	 * changes.
 	 */
 	uint32 included_types;
-	uint32 kind_fields[56]; /* IvfMeta in ivfflat */
+	uint32 kind_fields[56]; /* IvfMeta or InvertedMeta */
 
 	/*
 	 * The fields of later versions. Zero must mean what earlier files meant. In these, pd_lower may

@@ -29,9 +29,8 @@ kind_of(Relation index)
 const IndexKind *
 kind_by_name(const char *name)
 {
-	const IndexKind *const *kind = kinds;
-
-	while (*kind != NULL && strcmp(this_library->methods[(*kind)->id], name) != 0)
-		kind++;
-	return *kind;
+	for (int id = 0; id < KINDS; id++)
+		if (this_library->methods[id] != NULL && strcmp(this_library->methods[id], name) == 0)
+			return kinds[id];
+	return NULL;
 }

@@ -1,7 +1,7 @@
 /*
- * kind.h: the kinds of index, hnsw and ivfflat. A kind is a table of functions.
+ * kind.h: the kinds of index: hnsw, ivfflat and inverted. A kind is a table of functions.
  *
- * Code that serves both kinds calls these functions, and does not ask which kind an index has. The
+ * Code that serves all kinds calls these functions, and does not ask which kind an index has. The
  * tables are in src/kinds.c. docs/ARCHITECTURE.md says how to add a kind.
  */
 #ifndef HNSWC_KIND_H
@@ -39,10 +39,18 @@ typedef struct IndexKind
 	uint32 id;                   /* a KindId (library.h); on the meta page */
 	uint32 latest_version;       /* of its format; see HNSWC_MIN_VERSION */
 	bool copies_near_duplicates; /* it keeps these vectors even with RERANK_TABLE */
+	/*
+	 * It stores values as they are, without codes or sketches. Its scans miss no row, have the
+	 * operator's distances bit for bit, and have no beam width.
+	 */
+	bool is_exact;
 
 	/* Options and settings */
 
-	/* These two are called once. Without the argument, only settings hnswc.* may be defined. */
+	/*
+	 * These two are called once, unless they are NULL. Without the argument, only settings hnswc.*
+	 * may be defined.
+	 */
 	void (*define_options)(void);
 	void (*define_settings)(bool with_pgvector_names);
 	/* amoptions. It also tells which kind a relation has. */
@@ -59,7 +67,10 @@ typedef struct IndexKind
 	 * index. Allocates in the current context.
 	 */
 	void (*settings)(Relation index, double rows, struct ScanSettings *settings);
-	/* Returns the beam width with which a search of the whole index starts now, also by default. */
+	/*
+	 * Returns the beam width with which a search of the whole index starts now, also by default.
+	 * NULL if the kind is exact.
+	 */
 	int (*beam_width_in_use)(Relation index);
 	/* The range of the setting that ScanSettings.beam_width comes from. */
 	int min_beam_width;
@@ -111,7 +122,7 @@ typedef struct IndexKind
 	void (*check)(struct IndexCheck *check);
 } IndexKind;
 
-/* Makes the kinds known. The array ends with NULL. Called once, when the library is loaded. */
+/* Makes the kinds known. The array is ordered by their ids, and ends with NULL. Called once. */
 extern void kinds_register(const IndexKind *const *all);
 
 /* Returns the kind of an index. NULL if it belongs to another access method. */

@@ -155,8 +155,10 @@ metapage_append(Relation index, ForkNumber fork, PageKind kind, const void *data
 	page_init(page, kind);
 	if (size > 0)
 	{
+		PageHeader header = (PageHeader) page;
+
 		memcpy((char *) page + PAGE_STREAM_START, data, size);
-		((PageHeader) page)->pd_lower = PAGE_STREAM_START + size;
+		header->pd_lower = Max(header->pd_lower, PAGE_STREAM_START + size);
 	}
 	START_CRIT_SECTION();
 	MarkBufferDirty(buffer);

@@ -14,14 +14,13 @@
 #include "postgres.h"
 
 #include "access/table.h"
-#include "access/xact.h"
+#include "am/am.h"
 #include "commands/vacuum.h"
 #include "compat.h"
 #include "index/metapage.h"
 #include "ivf/ivf.h"
 #include "ivf/ivf_split.h"
 #include "ivf/ivf_renew.h"
-#include "query/subtransaction.h"
 
 typedef struct Deletion
 {
@@ -188,31 +187,6 @@ replace_due_lists(void *arg)
 	}
 }
 
-/*
- * Calls replace_due_lists(). It only improves the index, so an error such as a full disk must not
- * keep VACUUM from advancing relfrozenxid. Cancels and corruption are still raised. So are all
- * errors of a parallel VACUUM, which cannot have subtransactions; autovacuum is never parallel.
- */
-static void
-try_to_replace_lists(Cleanup *cleanup)
-{
-	ErrorData *error = NULL;
-
-	if (IsInParallelMode())
-		replace_due_lists(cleanup);
-	else
-		error = subtransaction_run(replace_due_lists, cleanup);
-	if (error == NULL)
-		return;
-	if (ERRCODE_TO_CATEGORY(error->sqlerrcode) == ERRCODE_OPERATOR_INTERVENTION ||
-		error->sqlerrcode == ERRCODE_INDEX_CORRUPTED || error->sqlerrcode == ERRCODE_DATA_CORRUPTED)
-		ReThrowError(error);
-	ereport(WARNING, (errcode(error->sqlerrcode),
-					  errmsg("could not reorganize index \"%s\": %s",
-							 RelationGetRelationName(cleanup->store.reader.rel), error->message),
-					  errdetail("The index stays valid, and the next VACUUM tries again.")));
-}
-
 void
 ivf_cleanup(IndexVacuumInfo *info, IndexBulkDeleteResult *stats, bool deleted)
 {
@@ -227,7 +201,7 @@ ivf_cleanup(IndexVacuumInfo *info, IndexBulkDeleteResult *stats, bool deleted)
 	ivf_walk_init(&walk, &cleanup.store, survey_list, &cleanup);
 	walk_without_splits(&walk);
 	cleanup.store.reader.strategy = NULL;
-	try_to_replace_lists(&cleanup);
+	maintenance_try(info->index, replace_due_lists, &cleanup);
 	table_close(heap, NoLock);
 
 	stats->num_index_tuples = statistics.tuples = cleanup.nrows;

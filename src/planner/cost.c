@@ -152,7 +152,8 @@ read_model(PlannerInfo *root, const IndexPath *path, ScanModel *model)
 	const ElementType *type = element_type(index, 0);
 	/* do not read the index if enable_indexscan is off: it may be corrupted */
 	const IndexParams *params = enable_indexscan ? &state_get(index)->params : NULL;
-	double code_bytes = params != NULL ? code_bytes_of(&params->spec) : 0;
+	double code_bytes =
+		params != NULL && !params->kind->is_exact ? code_bytes_of(&params->spec) : 0;
 	/*
 	 * Charge table fetches for re-ranking only if the index cannot store any full vectors. An hnsw
 	 * index that stores them only for near-duplicates is as fast as one that stores them all.
@@ -317,6 +318,29 @@ has_exact_vectors(const IndexOptInfo *info)
 }
 
 /*
+ * Returns true if an index is not exact, and the query can use an exact one for the same vectors
+ * and distance. Their costs cannot be compared, because the results differ.
+ */
+static bool
+has_exact_rival(const IndexOptInfo *info, Oid distance)
+{
+	const TargetEntry *vector = list_nth(info->indextlist, handler_vector_column(info));
+	ListCell *cell;
+
+	foreach (cell, info->rel->indexlist)
+	{
+		const IndexOptInfo *other = lfirst_node(IndexOptInfo, cell);
+
+		if (other != info && handler_owns_index(other) &&
+			(other->indpred == NIL || other->predOK) &&
+			equal(linitial_node(TargetEntry, other->indextlist)->expr, vector->expr) &&
+			op_in_opfamily(distance, other->opfamily[0]) && handler_kind(other)->is_exact)
+			return !handler_kind(info)->is_exact;
+	}
+	return false;
+}
+
+/*
  * Decides whether an ordered index path is usable, a last resort, or forbidden. Also gives the path
  * a private copy of its ORDER BY operator, because flags for the scan (LEFT_OUT_* in
  * query/left_out.h) are stored in that node, and must not affect other paths.
@@ -328,6 +352,7 @@ decide_use(PlannerInfo *root, IndexPath *path)
 	PathUse use;
 
 	if (!has_own_distance(path) ||
+		has_exact_rival(path->indexinfo, linitial_node(OpExpr, path->indexorderbys)->opno) ||
 		(!path_may_read_rows(root, path) && !has_exact_vectors(path->indexinfo)))
 		return PATH_NEVER;
 	*distance = *linitial_node(OpExpr, path->indexorderbys);
@@ -434,7 +459,7 @@ bitmap_cost(PlannerInfo *root, const IndexPath *plain, Path *bitmap, Path *path)
 						 index_pages_fetched(rows, model.pages, model.pages, root) * model.page +
 						 rows * COST_OF_EXACT_DISTANCE * model.visit +
 						 Min(rows, model.reranked) * model.first_rerank;
-	/* an ivfflat index pre-filters by fetching the vector of each bitmap row from the table */
+	/* all kinds but a graph pre-filter by fetching the vector of each bitmap row from the table */
 	if (model.methods->add_all == scan_add_tid_set)
 		path->startup_cost += rows * COST_OF_TESTED_ROW * (model.visit + model.page);
 	get_tablespace_page_costs(rel->reltablespace, &random_cost, NULL);

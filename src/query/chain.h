@@ -64,8 +64,9 @@ typedef struct Chain
 typedef struct Bound
 {
 	Chain chain;
-	bool is_less; /* true for chain < or <= value, false for chain > or >= value */
-	Node *value;  /* the other side: float8, float4 or numeric; may depend on columns */
+	bool is_less;   /* true for chain < or <= value, false for chain > or >= value */
+	bool is_strict; /* true if a value that equals the other side is known to fail: < or > */
+	Node *value;    /* the other side: float8, float4 or numeric; may depend on columns */
 } Bound;
 
 /*
@@ -150,16 +151,14 @@ extern bool chain_monotonicity(const Chain *chain, const double *operands,
 
 /*
  * Converts a threshold on a chain's value to a threshold on its distance: 1 - distance >= 0.8 gives
- * about 0.2. Returns the greatest distance at which the value is at most `bound` (if is_less) or at
- * least `bound` (otherwise). Returns INFINITY if the condition does not limit the distance, and
- * -INFINITY if no row passes it. The result includes a margin for rounding errors: it may be too
- * great, never too small.
+ * about 0.2. Returns the greatest distance at which `bound` holds, if its other side is `value`.
+ * Returns INFINITY if the condition does not limit the distance, and -INFINITY if no row passes it.
+ * The result includes a margin for rounding errors: it may be too great, never too small.
  *
- * operands[i] is the operand of chain->steps[i], and has to be known. Here NaN stands for null,
- * which only greatest(), least() and coalesce() may have.
+ * operands[i] is the operand of the chain's steps[i], and has to be known. Here NaN stands for
+ * null, which only greatest(), least() and coalesce() may have.
  */
-extern double chain_farthest(const Chain *chain, const double *operands, bool is_less,
-							 double bound);
+extern double chain_farthest(const Bound *bound, const double *operands, double value);
 
 /*
  * Returns true and fills *bound if a condition compares a value computed from a distance with any

@@ -180,13 +180,14 @@ greatest_rounded(const Step *step, double c, double x)
 }
 
 /*
- * Returns true if, for a row at `distance`, `chain` may be at most `bound` (if is_less) or at least
- * `bound` (otherwise). Computes with an interval, to cover the rounding errors that the executor
+ * Returns true if, for a row at `distance`, `bound` may hold if its other side is `value`.
+ * Computes with an interval, to cover the rounding errors that the executor
  * may make.
  */
 static bool
-may_pass(const Chain *chain, const double *operands, bool is_less, double bound, double distance)
+may_pass(const Bound *bound, const double *operands, double value, double distance)
 {
+	const Chain *chain = &bound->chain;
 	double least = distance;
 	double greatest = distance;
 
@@ -206,7 +207,9 @@ may_pass(const Chain *chain, const double *operands, bool is_less, double bound,
 		least -= step_error(step, least);
 		greatest += step_error(step, greatest);
 	}
-	return is_less ? least <= bound : greatest >= bound;
+	if (bound->is_strict)
+		return bound->is_less ? least < value : greatest > value;
+	return bound->is_less ? least <= value : greatest >= value;
 }
 
 /*
@@ -233,17 +236,18 @@ value_at(int64 position)
 }
 
 double
-chain_farthest(const Chain *chain, const double *operands, bool is_less, double bound)
+chain_farthest(const Bound *bound, const double *operands, double value)
 {
+	const Chain *chain = &bound->chain;
 	const MetricProperties *metric = code_metric(chain->call.function.element->metric);
 	Monotonicity monotonicity;
 	int64 near;
 	int64 far;
 
-	if (isnan(bound) || !chain_monotonicity(chain, operands, &monotonicity) ||
-		may_pass(chain, operands, is_less, bound, metric->greatest))
+	if (isnan(value) || !chain_monotonicity(chain, operands, &monotonicity) ||
+		may_pass(bound, operands, value, metric->greatest))
 		return INFINITY;
-	if (!may_pass(chain, operands, is_less, bound, metric->least))
+	if (!may_pass(bound, operands, value, metric->least))
 		return -INFINITY;
 	near = position_of(metric->least);
 	far = position_of(metric->greatest);
@@ -252,7 +256,7 @@ chain_farthest(const Chain *chain, const double *operands, bool is_less, double 
 		/* The mean of near and far, computed without their sum, which could overflow. */
 		int64 middle = (near & far) + ((near ^ far) >> 1);
 
-		if (may_pass(chain, operands, is_less, bound, value_at(middle)))
+		if (may_pass(bound, operands, value, value_at(middle)))
 			near = middle;
 		else
 			far = middle;

@@ -328,7 +328,7 @@ clause_distance(const Cutoff *cutoff, const CutoffClause *clause, Datum query)
 		return -INFINITY;
 	if (!evaluate_operands(cutoff, clause, operands, &isnull))
 		return isnull ? distance_for_null(&clause->bound.chain) : INFINITY;
-	return chain_farthest(&clause->bound.chain, operands, clause->bound.is_less,
+	return chain_farthest(&clause->bound, operands,
 						  chain_operand(exprType(clause->bound.value), value));
 }
 

@@ -7,6 +7,7 @@
  */
 #include "postgres.h"
 
+#include <float.h>
 #include <math.h>
 
 #include "access/relscan.h"
@@ -36,11 +37,16 @@
  */
 #define NEAR_DOUBLINGS 6
 
-/* Returns the most that rounding can change a distance of the scan's metric. */
+/*
+ * Returns the most that rounding can change a distance of the scan's metric. Unless the index is
+ * exact, that is never 0, so that "distance < 0" does not end a scan at the distance 0.
+ */
 static double
 rounding_error(const VectorScan *so, double dist)
 {
-	return ROUNDING * fabs(dist) + (code_metric(so->type->metric)->is_angular ? ROUNDING : 0);
+	if (so->state->params.kind->is_exact)
+		return 0;
+	return ROUNDING * fabs(dist) + (code_metric(so->type->metric)->is_angular ? ROUNDING : DBL_MIN);
 }
 
 double

@@ -13,7 +13,8 @@
 #include "scan/tidset.h"
 
 /*
- * The place in an hnsw index from which a row's TID was read, to mark it there if the row is dead.
+ * The place in the index from which a row's TID was read, to mark it there if the row is dead. An
+ * inverted index numbers the rows of a search instead.
  */
 typedef struct RowPlace
 {

@@ -69,7 +69,7 @@ scan_create(IndexScanDesc desc, IndexState *state)
 	so->state = state;
 	so->type = element_type(desc->indexRelation, state->params.spec.dims);
 	so->desc = desc;
-	so->query.vector = cacheline_alloc(state->params.spec.dims * sizeof(float));
+	so->query.vector = element_buffer(so->type, state->params.spec.dims);
 	if (state->vector_quantizer)
 	{
 		so->query.vector_memory = cacheline_alloc(code_query_size(state->vector_quantizer));
@@ -379,8 +379,9 @@ scan_output_results(VectorScan *so)
 static bool
 finish_by_table(VectorScan *so, const ScanResult *nearest)
 {
-	if ((code_can_estimate(nearest->dist) && !scan_table_is_cheaper(so)) || !so->query.given ||
-		!rows_may_read_table(so))
+	bool can_order = code_can_estimate(nearest->dist) || so->state->params.kind->is_exact;
+
+	if ((can_order && !scan_table_is_cheaper(so)) || !so->query.given || !rows_may_read_table(so))
 		return false;
 	queue_reset(&so->queue);
 	results_leave_out_returned(&so->results);

@@ -92,7 +92,7 @@ typedef struct CandidateSource
  */
 #define RERANK_TABLE_SAVING 5
 
-/* The parts of a scan that differ between the kinds of index, hnsw and ivfflat. */
+/* The parts of a scan that differ between the kinds of index. */
 typedef struct ScanMethods
 {
 	const char *name; /* name of the search, such as "graph", in hnswc_last_scan() */
@@ -161,7 +161,7 @@ typedef struct ScanQuery
 {
 	/* false for NULL, or a zero vector with the cosine distance: the rows then have no order */
 	bool given;
-	/* the query as floats; not set for a vector[] column, whose search reads the query Datum */
+	/* the query as floats; not set for a vector[] column or an exact index, which read the Datum */
 	float *vector;
 	struct varlena *value; /* the detoasted Datum; NULL until a row is re-ranked from the table */
 	void *vector_memory;   /* memory in which `by_vector` is built */
@@ -230,7 +230,7 @@ typedef struct CutoffProgress
 
 typedef struct TableReader TableReader;
 
-/* The state of an ordered scan of an hnsw or ivfflat index (IndexScanDesc.opaque). */
+/* The state of an ordered scan of a vector index (IndexScanDesc.opaque). */
 struct VectorScan
 {
 	IndexScanDesc desc;
@@ -252,7 +252,7 @@ struct VectorScan
 	/* estimated rows in the index that match the conditions on key columns, if any; at least 1 */
 	double nrows;
 	bool is_empty;           /* no row of the index matches the conditions on key columns */
-	CandidateSource *search; /* the approximate search of hnsw or ivfflat */
+	CandidateSource *search; /* the search of the index's kind */
 	/* enumerates the rows that pass the filter, or all rows, instead of searching */
 	CandidateSource exact;
 	/* for a NULL or zero query vector: reads the rows that pass the filter in physical order */

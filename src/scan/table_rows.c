@@ -17,7 +17,6 @@
 #include "access/visibilitymap.h"
 #include "compat.h"
 #include "executor/executor.h"
-#include "cacheline.h"
 #include "library.h"
 #include "nodes/nodeFuncs.h"
 #include "optimizer/cost.h"
@@ -87,7 +86,7 @@ prepare_expressions(VectorScan *so)
 	table->caches_vectors = IsA(element, Var) && !so->type->is_array &&
 							!this_library->follows_pgvector &&
 							plan_uses_column(so->nodes.node, (Var *) element);
-	table->vector = cacheline_alloc(so->state->params.spec.dims * sizeof(float));
+	table->vector = element_buffer(so->type, so->state->params.spec.dims);
 	MemoryContextSwitchTo(old);
 	if (table->element_has_user_code && so->nodes.node == NULL)
 		ereport(ERROR, (errcode(ERRCODE_FEATURE_NOT_SUPPORTED),

@@ -138,6 +138,8 @@ static const char *const kind_names[] = {
 	[PAGE_MAP_LEAF] = "row map",
 	[PAGE_MAP_INNER] = "row map directory",
 	[PAGE_ONE_BIT] = "1-bit codes",
+	[PAGE_PENDING] = "pending",
+	[PAGE_IMMUTABLE] = "immutable",
 	[PAGE_ANY_NODE] = "element or upper",
 	[PAGE_ANY] = "any",
 };

@@ -27,9 +27,11 @@ typedef enum PageKind
 	PAGE_KEY_ROOT,  /* root of the tree of keys */
 	PAGE_SEGMENT,   /* ivfflat: first page of a segment, see ivf/ivf_format.h */
 	PAGE_SEGMENT_REST,
-	PAGE_ONE_BIT,  /* 1-bit codes of nodes, see hnsw/node/one_bit_codes.c */
-	PAGE_ANY_NODE, /* never on disk; as an argument: PAGE_ELEMENT or PAGE_UPPER */
-	PAGE_ANY,      /* never on disk; as an argument: any kind, or an empty page */
+	PAGE_ONE_BIT,   /* 1-bit codes of nodes, see hnsw/node/one_bit_codes.c */
+	PAGE_PENDING,   /* inverted: rows that are in no segment, see inverted/inverted_format.h */
+	PAGE_IMMUTABLE, /* inverted: a page of a segment or of the directory */
+	PAGE_ANY_NODE,  /* never on disk; as an argument: PAGE_ELEMENT or PAGE_UPPER */
+	PAGE_ANY,       /* never on disk; as an argument: any kind, or an empty page */
 } PageKind;
 
 /* Number of kinds with slots; these come first in PageKind. */
@@ -80,7 +82,7 @@ static inline bool
 page_is_words(PageKind kind)
 {
 	return kind == PAGE_MAP_LEAF || kind == PAGE_MAP_INNER || kind == PAGE_KEY_ROOT ||
-		   kind == PAGE_ONE_BIT;
+		   kind == PAGE_ONE_BIT || kind == PAGE_PENDING || kind == PAGE_IMMUTABLE;
 }
 
 /*

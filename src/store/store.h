@@ -345,8 +345,8 @@ extern void locks_end_insert(Relation index, BlockNumber lock);
  */
 extern void locks_wait_for_inserts(Relation index);
 /*
- * In place of a leaf's block: the lock that a session needs to change the tree of lists, or a
- * graph's list of centroids.
+ * In place of a leaf's block: the lock that a session needs to change the tree of lists, a
+ * graph's list of centroids, or the segments of an inverted index.
  */
 #define MAINTENANCE_LOCK ((BlockNumber) 0)
 

@@ -80,6 +80,11 @@ INSERT INTO fixtures VALUES
 	('hnsw_centroids', 'int8vec(1100)', 30,
 		'hnsw (v int8vec_l2_ops) WITH (m = 6, bits = 4, rerank = table)', '<->');
 
+-- Segments with removed rows, and pending rows. Lists and pending rows cross the ends of pages.
+INSERT INTO fixtures VALUES
+	('inverted', 'sparsevec(1000000000)', 120, 'inverted (v sparsevec_ip_ops)', '<#>'),
+	('inverted_cosine', 'sparsevec(1000000000)', 120, 'inverted (v sparsevec_cosine_ops)', '<=>');
+
 CREATE FUNCTION fixture_create_table(f fixtures) RETURNS void LANGUAGE plpgsql AS $$
 BEGIN
 	EXECUTE format('CREATE TABLE %I (id int, tenant smallint, tag text, v %s)', f.name, f.type);
@@ -94,6 +99,9 @@ END $$;
 CREATE FUNCTION fixture_value(seed int, type text) RETURNS text LANGUAGE sql STRICT AS $$
 	SELECT CASE
 		WHEN type ~ '^bit' THEN string_agg((x > 0)::int::text, '')
+		-- the terms differ between rows, and need all four bytes
+		WHEN type = 'sparsevec(1000000000)' THEN
+			format('{%s}/%s', string_agg(i * 30000000 + x / 20 || ':' || x, ','), dims)
 		WHEN type ~ '^sparsevec' THEN format('{%s}/%s', string_agg(i * 97 || ':' || x, ','), dims)
 		ELSE format('[%s]', string_agg(x::text, ',')) END
 	FROM CAST(substring(type FROM '\((\d+)') AS int) dims,
@@ -139,16 +147,17 @@ DECLARE
 	wanted int := 0;
 BEGIN
 	ASSERT counts.heap_rows > f.nrows / 2, 'the table lacks rows';
-	ASSERT f.definition ~ '^ivfflat' OR counts.details['mapped']::int > 0, 'the row map is empty';
+	ASSERT f.definition !~ '^hnsw' OR counts.details['mapped']::int > 0, 'the row map is empty';
 	FOR seed IN 10001..10010 LOOP
 		exact := fixture_search(f, seed, 5, false);
 		wanted := wanted + cardinality(exact);
 		good := good + (SELECT count(*) FROM unnest(fixture_search(f, seed, 5, true)) d
 			WHERE d <= exact[cardinality(exact)]);
-		ASSERT (SELECT index::text = f.name || '_idx' AND strategy ~ '^(graph|lists)'
+		ASSERT (SELECT index::text = f.name || '_idx' AND strategy ~ '^(graph|lists|posting lists)'
 			FROM hnswc_last_scan()), 'the index was not searched: ' || hnswc_last_scan();
 	END LOOP;
-	ASSERT good >= 0.9 * wanted, format('searches find %s of %s rows', good, wanted);
+	ASSERT good >= wanted * CASE WHEN f.definition ~ '^inverted' THEN 1 ELSE 0.9 END,
+		format('searches find %s of %s rows', good, wanted);
 	ASSERT fixture_search(f, 10001, 10000, true) = fixture_search(f, 10001, 10000, false),
 		'a complete scan differs from the table';
 END $$;

@@ -18,7 +18,9 @@ SET jit = off;
 CREATE TABLE kinds (method text, type text, operator text, class text, options text, lacks text);
 INSERT INTO kinds VALUES
 	('hnsw', 'vector', '<=>', 'vector_cosine_ops', 'WITH (ef_construction = 32)', 'INCLUDE|tokens'),
-	('ivfflat', 'vector', '<=>', 'vector_cosine_ops', '', '\(tenant, v|l1_ops|jaccard|\mrank <=');
+	('ivfflat', 'vector', '<=>', 'vector_cosine_ops', '', '\(tenant, v|l1_ops|jaccard|\mrank <='),
+	('inverted', 'sparsevec', '<=>', 'sparsevec_cosine_ops', '',
+		'\(tenant, v|INCLUDE|tokens|(vector|bit|halfvec)_\w+_ops|avg\(|embed\(');
 
 -- In a definition, %1$s is the kind's operator class, and %2$s its options.
 CREATE TABLE indexes (name text, relation regclass, definition text);

@@ -799,10 +799,10 @@ expect(
 	'VACUUM TABLE;');
 expect(
 	'a page of no kind',
-	"$corrupted \\d+: Field .kind. is 13, but must be between 0 and 12",
+	"$corrupted \\d+: Field .kind. is 15, but must be between 0 and 14",
 	sub {
 		my ($bytes) = @_;
-		return byte($bytes, tail_at(block_of($bytes, 0), 'kind'), 13);
+		return byte($bytes, tail_at(block_of($bytes, 0), 'kind'), 15);
 	},
 	'VACUUM TABLE;');
 expect(

@@ -91,12 +91,12 @@ add_case(
 	sub { $file->page(2, 'page_id', 1) });
 add_case(
 	'kind of page',
-	'BLOCK: Field "kind" is 14, but must be between 0 and 12.',
-	sub { $file->page(2, 'kind', 14) });
+	'BLOCK: Field "kind" is 16, but must be between 0 and 14.',
+	sub { $file->page(2, 'kind', 16) });
 add_case(
 	'a kind that is only asked for',
-	'BLOCK: Field "kind" is 13, but must be between 0 and 12.',
-	sub { $file->page(2, 'kind', 13) });
+	'BLOCK: Field "kind" is 15, but must be between 0 and 14.',
+	sub { $file->page(2, 'kind', 15) });
 
 ### Centroids
 

@@ -105,6 +105,12 @@ like(
 	'the first insert waits for those of 0.5.0');
 sql("ROLLBACK PREPARED 'hold_lock'");
 
+is( sql("SELECT details['segments']::int, details['pending']::int, details['removed']::int
+		FROM hnswc_stats('${_}_idx', true)"),
+	'2|50|9',
+	"$_: the file has segments, pending rows and removed rows"
+) foreach qw(inverted inverted_cosine);
+
 foreach my $name (@fixtures)
 {
 	my $fixture = "FROM fixtures f WHERE name = '$name'";

@@ -229,6 +229,10 @@ $node->safe_psql('d', q{UPDATE pg_extension SET extversion = '1.1.0' WHERE extna
 refused('a newer version', 'd', qr/version 1\.1\.0, $supported.*HINT: .*newer release of hnswc/s);
 $node->safe_psql('d', q{UPDATE pg_extension SET extversion = '0.8.1' WHERE extname = 'vector'});
 
+$node->safe_psql('d', 'CREATE ACCESS METHOD inverted TYPE INDEX HANDLER ginhandler');
+refused('another access method "inverted"', 'd', qr/access method "inverted" already exists/);
+$node->safe_psql('d', 'DROP ACCESS METHOD inverted');
+
 $node->safe_psql('d',
 	q{UPDATE pg_index SET indisvalid = false WHERE indexrelid = 'items_idx'::regclass});
 refused(
@@ -331,11 +335,35 @@ sub same_catalog
 	is(join("\n", grep { !$there{$_} } sort keys %wanted),
 		'', "$name: the catalogs contain all that a new database has");
 	$node->safe_psql($name, 'DROP FUNCTION test_objects, test_rows, test_named');
-	is( $node->safe_psql(
-			$name, q{SELECT count(*) > 0, bool_and(index_rows IS NOT NULL AND advice IS NULL)
-			FROM hnswc_indexes()}),
-		't|t',
-		"$name: hnswc_indexes() has the rebuilt indexes");
+	like(
+		$node->safe_psql(
+			$name, q{SELECT bool_and(index_rows IS NOT NULL AND NOT reindex),
+				string_agg(index || ': ' || advice, ', ') FROM hnswc_indexes()}),
+		qr/^t\|items_s: Create an index USING inverted [^:]*$/,
+		"$name: hnswc_indexes() has the rebuilt indexes, and advice only for the sparse graph");
+	return;
+}
+
+my $create_inverted = q{CREATE INDEX inverted_ip ON items USING inverted (s);
+	CREATE INDEX inverted_cosine ON items USING inverted (s sparsevec_cosine_ops)};
+
+# Checks that searches with pgvector's operators use these indexes, and are exact.
+sub inverted_indexes_work
+{
+	my ($name, $schema, $when) = @_;
+	my %operators = (inverted_ip => '<#>', inverted_cosine => '<=>');
+	foreach my $index (sort keys %operators)
+	{
+		my $path = "SET search_path = $schema";
+		my $search = "SELECT s $operators{$index} '{1:3,2:-1}/3' FROM items ORDER BY 1 LIMIT 5";
+		is( $node->safe_psql(
+				$name, "$path; SET enable_seqscan = off; $search;
+				SELECT index FROM hnswc_last_scan();
+				SELECT index_rows FROM hnswc_check('$index', true)"),
+			$node->safe_psql($name, "$path; SET enable_indexscan = off; $search")
+				. "\n$index\n500",
+			"$index works $when");
+	}
 	return;
 }
 same_catalog('d', 'hnswc');
@@ -379,6 +407,8 @@ command_like(
 	[ 'pg_dump', '-s', '-d', $node->connstr('d') ],
 	qr/CREATE EXTENSION IF NOT EXISTS hnswc/,
 	'pg_dump dumps the extension hnswc');
+$node->safe_psql('d', $create_inverted);
+inverted_indexes_work('d', 'public', 'after the migration');
 refused('a second time', 'd', qr/already has the extension hnswc/);
 $node->safe_psql('d', 'DROP EXTENSION hnswc CASCADE');
 is($node->safe_psql('d', q{SELECT count(*) FROM pg_proc WHERE probin ~ 'hnswc'}),
@@ -401,6 +431,8 @@ is( $node->safe_psql(
 	),
 	'3',
 	'a search in another schema');
+$node->safe_psql('q', qq{SET search_path = "Ext.1 x"; $create_inverted});
+inverted_indexes_work('q', '"Ext.1 x"', 'in another schema');
 
 # CREATE EXTENSION hnswc gives a hint if the database has pgvector, or this extension under its
 # other name.
@@ -507,6 +539,8 @@ SKIP:
 		),
 		'3',
 		'a search after this migration');
+	$node->safe_psql('p', $create_inverted);
+	refused('hnswc by the name vector', 'p', qr/vector in this database is hnswc/);
 	$node->psql('p', 'CREATE EXTENSION hnswc', stderr => \$stderr2);
 	like(
 		$stderr2,
@@ -517,11 +551,13 @@ SKIP:
 		qr/the extension vector is now called hnswc/,
 		'rename vector to hnswc');
 	same_catalog('p', 'hnswc');
+	inverted_indexes_work('p', 'public', 'after the extension was renamed to hnswc');
 	like(
 		rename_extension('p', 'vector'),
 		qr/the extension hnswc is now called vector, version 0\.8\.\d{3}/,
 		'rename hnswc to vector');
 	same_catalog('p', 'vector');
+	inverted_indexes_work('p', 'public', 'after the extension was renamed to vector');
 	like(
 		rename_extension('p', 'vector'),
 		qr/already has an extension vector/,

@@ -1,4 +1,5 @@
-# ALTER EXTENSION UPDATE from the declarations of 0.4.0 and 0.5.0, under each name of the extension.
+# ALTER EXTENSION UPDATE from the declarations of 0.4.0, 0.5.0 and 1.0.0, under each name of the
+# extension. Those of 0.6.0 are the same as those of 1.0.0.
 # test/tools/update tests the same with these releases' own libraries and files.
 use strict;
 use warnings;
@@ -28,16 +29,20 @@ sub objects
 	return [ split /\x01/, $objects ];
 }
 
-# Turns a new extension into one that release 0.4.0 has created with this version number.
-sub make_old
+# Returns a script that turns a new extension into one that release 0.4.0 or 1.0.0 has created with
+# this version number. hnswc_pgvector has got no objects since 1.0.0.
+sub old_release
 {
-	my ($name, $version) = @_;
+	my ($release, $name, $version) = @_;
 	my $library = $name eq 'vector' ? 'hnswc' : $name;
-	sql(      "\\set extension $name\n\\set library '\$libdir/$library'\n"
-			. slurp_file("$root/test/include/release_0.4.0.sql")
-			. "UPDATE pg_extension SET extversion = '$version' WHERE extname = '$name'");
-	return;
+	my @steps = (beside_pgvector() ? () : '1.0.0', $release eq '0.4.0' ? '0.4.0' : ());
+	return
+		  "\\set extension $name\n\\set library '\$libdir/$library'\n"
+		. join('', map { slurp_file("$root/test/include/release_$_.sql") } @steps)
+		. "UPDATE pg_extension SET extversion = '$version' WHERE extname = '$name';";
 }
+
+sub make_old { return sql(old_release('0.4.0', @_)); }
 
 # Creates a database in which the extension has a schema of its own, and an index.
 sub create
@@ -62,6 +67,10 @@ my @calls = (
 	"prewarm('t_idx')");
 my $has_alias = $node->safe_psql('postgres',
 	q{SELECT count(*) FROM pg_available_extensions WHERE name = 'vector' AND comment ~ '^hnswc '});
+my @vector_numbers = split /\n/, $node->safe_psql(
+	'postgres', q{SELECT version FROM pg_available_extension_versions v
+	JOIN pg_available_extensions USING (name) WHERE name = 'vector' AND version <> default_version}
+);
 my @cases =
 	beside_pgvector()
 	? [qw(hnswc_pgvector 0.4.0)]
@@ -121,6 +130,49 @@ while (my ($number, $case) = each @cases)
 	is_deeply(objects($name), $wanted, "$name $version: it gives the objects of a new one");
 }
 
+# Inverted indexes with both operator classes, and searches that also print the index that they use.
+my $create_inverted = q{
+	CREATE TABLE s AS SELECT format('{%s:1}/999', i)::sparsevec(999) AS v
+		FROM generate_series(1, 300) i;
+	CREATE INDEX ip ON s USING inverted (v);
+	CREATE INDEX cosine ON s USING inverted (v sparsevec_cosine_ops);};
+my $search_inverted = join '', 'SET enable_seqscan = off;', map {
+	"SELECT v FROM s ORDER BY v $_ '{7:2}/999' LIMIT 1; SELECT index FROM hnswc_last_scan();"
+} '<#>', '<=>';
+my $found_inverted = "{7:1}/999\nip\n{7:1}/999\ncosine";
+
+# The update from 1.0.0 adds the access method "inverted", but not to hnswc_pgvector.
+foreach my $case ([ $cases[0][0], '1.0.0' ], @cases > 1 ? [qw(vector 0.8.10000)] : ())
+{
+	my ($name, $version) = @$case;
+	my $update = "ALTER EXTENSION $name UPDATE";
+	my $has_inverted = q{SELECT count(*) FROM pg_am WHERE amname = 'inverted'};
+	create($name, "from_1_0_$name");
+	my $wanted = objects($name);
+	is(sql(old_release('1.0.0', @$case) . $has_inverted), 0, "@$case: there is no inverted yet");
+	is(errors("BEGIN; $update; PREPARE TRANSACTION 'update'"), '', "@$case: it can be prepared");
+	is( sql(q{SET lock_timeout = '1min'; SET enable_seqscan = off; INSERT INTO t VALUES ('[0,0]');
+			SELECT v FROM t ORDER BY v <-> '[0,0]' LIMIT 1}),
+		'[0,0]',
+		"@$case: inserts and searches go on meanwhile");
+	sql("COMMIT PREPARED 'update'");
+	is_deeply(objects($name), $wanted, "@$case: it gives the objects of a new installation");
+	if (beside_pgvector())
+	{
+		is(sql($has_inverted), 0, "@$case: there is still no inverted");
+		next;
+	}
+	is(sql("BEGIN; $create_inverted $search_inverted"), $found_inverted, "@$case: inverted works");
+
+	# Other numbers may stand for the objects of 1.0.0, too.
+	foreach my $other ($name eq 'hnswc' ? '0.6.0' : @vector_numbers)
+	{
+		my $old = old_release('1.0.0', $name, $other);
+		is(sql("BEGIN; $old $update; $create_inverted $search_inverted"),
+			$found_inverted, "$name $other: the update adds inverted");
+	}
+}
+
 # The update runs as superuser, in a schema where other users may have created objects.
 foreach my $case (@cases[ 0, $#cases || () ])
 {
@@ -141,14 +193,16 @@ my $views = join '', map { "CREATE VIEW view_$_ AS SELECT * FROM $sources[$_];" 
 # A version number of "vector" may also stand for the current objects.
 if ($has_alias)
 {
+	cmp_ok(scalar @vector_numbers, '>=', 21, 'the other numbers were found');
 	create('vector', 'current');
-	sql(qq{$views REVOKE ALL ON FUNCTION hnswc_stats FROM PUBLIC;
+	sql(qq{$create_inverted $views REVOKE ALL ON FUNCTION hnswc_stats FROM PUBLIC;
 		CREATE FUNCTION hnsw_prewarm(regclass, text) RETURNS bigint
 			RETURN hnswc_prewarm(\$1, \$2)});
 	my $before = objects('vector');
 	sql("ALTER EXTENSION vector UPDATE TO '$_'; ALTER EXTENSION vector UPDATE")
-		foreach qw(0.8.0 0.8.400 0.8.500 0.8.600 1.0.0 1.0.600);
+		foreach qw(0.8.0 0.8.400 0.8.500 0.8.600 0.8.10000 1.0.0 1.0.600);
 	is_deeply(objects('vector'), $before, 'an update keeps current objects and their privileges');
+	is(sql($search_inverted), $found_inverted, 'it keeps inverted indexes');
 	is(errors(q{TABLE view_0; SELECT hnsw_prewarm('t_idx', 'all')}),
 		'', "it keeps users' views, and their own function with an old name");
 }

@@ -13,11 +13,13 @@
 
 #include "access/amapi.h"
 #include "access/genam.h"
+#include "cacheline.h"
 #include "index/column/element.h"
 #include "index/column/definition.h"
 #include "commands/defrem.h"
 #include "distance/distance.h"
 #include "fmgr.h"
+#include "index/kind.h"
 #include "library.h"
 #include "nodes/makefuncs.h"
 #include "quantize/metric.h"
@@ -218,9 +220,15 @@ extern Datum max_sim(PG_FUNCTION_ARGS);
 					.in_table = true, .similarity_function = C_FUNCTION(max_sim), \
 					.distance = array_distance, __VA_ARGS__)
 
+/* The fields that all descriptors of an operator class of sparsevec have in common. */
+#define SPARSE_FIELDS(name, code_metric) \
+	.id = ELEMENT_SPARSEVEC, .type_name = "sparsevec", .dims_name = "dimensions", \
+	.is_squared = (code_metric) == METRIC_L2, .in_table = true, .dims = sparsevec_dims, \
+	.distance = sparsevec_##name##_distance_of
+
 /*
- * Defines an operator class of sparsevec, and its descriptor for columns that need no sketch. `of`
- * computes the distance.
+ * Defines an operator class of sparsevec, and its descriptors for columns that need no sketch and
+ * for exact indexes. `of` computes the distance.
  */
 #define SPARSE_CLASS(name, code_metric, sketch_metric, of, distance_name, ...) \
 	static double sparsevec_##name##_distance_of(const ElementType *type, const struct varlena *a, \
@@ -236,17 +244,15 @@ extern Datum max_sim(PG_FUNCTION_ARGS);
 		return of; \
 	} \
 	static const ElementType sparsevec_plain_##name = { \
-		.id = ELEMENT_SPARSEVEC, .metric = (code_metric), .type_name = "sparsevec", \
-		.dims_name = "dimensions", .max_dims = SPARSE_SKETCH_DIMS, \
-		.is_squared = (code_metric) == METRIC_L2, .in_table = true, .dims = sparsevec_dims, \
-		.elements = sparsevec_floats, .distance = sparsevec_##name##_distance_of}; \
-	ELEMENT_SUPPORT(hnsw_sparsevec_##name##_support, distance_name, .id = ELEMENT_SPARSEVEC, \
-					.metric = (sketch_metric), .type_name = "sparsevec", \
-					.dims_name = "dimensions", .max_dims = SPARSEVEC_MAX_DIM, \
-					.is_squared = (code_metric) == METRIC_L2, .in_table = true, \
-					.sketch_dims = SPARSE_SKETCH_DIMS, .plain = &sparsevec_plain_##name, \
-					.dims = sparsevec_dims, .elements = sparsevec_sketch, \
-					.distance = sparsevec_##name##_distance_of, __VA_ARGS__)
+		SPARSE_FIELDS(name, code_metric), .metric = (code_metric), \
+		.max_dims = SPARSE_SKETCH_DIMS, .elements = sparsevec_floats}; \
+	static const ElementType sparsevec_exact_##name = { \
+		SPARSE_FIELDS(name, code_metric), .metric = (code_metric), .max_dims = SPARSEVEC_MAX_DIM}; \
+	ELEMENT_SUPPORT(hnsw_sparsevec_##name##_support, distance_name, \
+					SPARSE_FIELDS(name, code_metric), .metric = (sketch_metric), \
+					.max_dims = SPARSEVEC_MAX_DIM, .sketch_dims = SPARSE_SKETCH_DIMS, \
+					.plain = &sparsevec_plain_##name, .exact = &sparsevec_exact_##name, \
+					.elements = sparsevec_sketch, __VA_ARGS__)
 
 #define BIT_CLASS(name, code_metric) \
 	ELEMENT_SUPPORT(hnsw_bit_##name##_support, name##_distance, .id = ELEMENT_BIT, \
@@ -302,13 +308,28 @@ element_raise_class(Relation index, const char *fault)
 }
 
 const ElementType *
-element_type_of(const ElementType *type, int dims)
+element_type_of(const ElementType *type, const IndexKind *kind, int dims)
 {
 	const ElementType *plain = type->plain;
 
 	Assert(type->is_array || (type->dims != NULL && type->elements != NULL));
 	Assert((type->sketch_dims > 0) == (plain != NULL));
+	if (kind->is_exact && type->exact != NULL)
+		return type->exact;
 	return plain != NULL && dims > 0 && dims <= plain->max_dims ? plain : type;
+}
+
+/* Returns true if an index takes the values of a type as they are, instead of their floats. */
+static bool
+is_taken_as_is(const ElementType *type)
+{
+	return type->elements == NULL && !type->is_array;
+}
+
+float *
+element_buffer(const ElementType *type, int dims)
+{
+	return is_taken_as_is(type) ? NULL : cacheline_alloc(dims * sizeof(float));
 }
 
 Expr *
@@ -351,7 +372,7 @@ element_type(Relation index, int dims)
 			/* vectors with as many dimensions as a sketch are their own sketches */
 			if (declared < 0 && dims < (*type)->sketch_dims)
 				declared = dims;
-			return element_type_of(*type, declared);
+			return element_type_of(*type, kind_of(index), declared);
 		}
 	element_raise_class(index, "Its support function is not one of hnswc's.");
 }
@@ -408,18 +429,24 @@ element_read(const ElementType *type, int dims, Datum value, float *vector)
 	struct varlena *detoasted = PG_DETOAST_DATUM(value);
 	int other = type->dims(type, detoasted);
 	const float *elements;
-	float min;
-	float max;
+	int n = dims;
+	float min = 0;
+	float max = 0;
 	bool indexed;
 
 	if (type->sketch_dims > 0)
 		other = type->sketch_dims;
 	if (other != dims)
 		raise_different(type, dims, other);
-	elements = type->elements(detoasted, vector);
-	if (elements != vector)
+	if (is_taken_as_is(type))
+	{
+		n = ((const SparseVector *) detoasted)->nnz;
+		elements = SPARSEVEC_VALUES((const SparseVector *) detoasted);
+	}
+	else if ((elements = type->elements(detoasted, vector)) != vector)
 		memcpy(vector, elements, dims * sizeof(float));
-	distance->range(vector, dims, &min, &max);
+	if (n > 0)
+		distance->range(elements, n, &min, &max);
 	if (unlikely(!(min >= -FLT_MAX && max <= FLT_MAX)))
 		value_not_finite(type->type_name);
 	indexed = !code_metric(type->metric)->is_angular || !is_zero(type, detoasted, vector, dims);
@@ -433,6 +460,13 @@ element_open(const ElementType *type, int dims, Datum value, float *buffer)
 {
 	VectorArray array;
 
+	if (is_taken_as_is(type))
+	{
+		const struct varlena *detoasted = PG_DETOAST_DATUM(value);
+
+		return (ElementVectors){.n = element_read(type, dims, PointerGetDatum(detoasted), NULL),
+								.value = detoasted};
+	}
 	if (!type->is_array)
 		return (ElementVectors){.n = element_read(type, dims, value, buffer), .buffer = buffer};
 	array = vector_array_open(PG_DETOAST_DATUM(value), type->id, "document", dims);

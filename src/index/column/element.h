@@ -18,6 +18,8 @@
 #include "type/max_sim.h"
 #include "utils/rel.h"
 
+struct IndexKind;
+
 /* Support functions of an operator class. */
 #define HNSWC_TYPE_PROC 1 /* returns the ElementType; see below */
 #define HNSWC_HASH_PROC 2 /* for key columns: the hash of a value */
@@ -65,6 +67,11 @@ typedef struct ElementType
 	 */
 	const struct ElementType *plain;
 	/*
+	 * The descriptor to use instead for an exact kind of index, which takes values as they are. Its
+	 * `elements` is NULL. Only sparse vectors have one.
+	 */
+	const struct ElementType *exact;
+	/*
 	 * Returns the number of dimensions of a detoasted value. Raises an error if the value is
 	 * corrupted.
 	 */
@@ -104,10 +111,17 @@ extern const ElementType *const element_types[];
 extern const ElementType *element_type(Relation index, int dims);
 
 /*
- * Returns the descriptor to use for a column with `dims` dimensions (-1 if not declared): `type`
- * itself, or type->plain if the column does not need a sketch.
+ * Returns the descriptor that a kind of index uses for a column with `dims` dimensions (-1 if not
+ * declared): `type` itself, type->exact, or type->plain if the column does not need a sketch.
  */
-extern const ElementType *element_type_of(const ElementType *type, int dims);
+extern const ElementType *element_type_of(const ElementType *type, const struct IndexKind *kind,
+										  int dims);
+
+/*
+ * Returns room for the floats of a vector with `dims` dimensions, in the current context. Returns
+ * NULL if the index takes values as they are.
+ */
+extern float *element_buffer(const ElementType *type, int dims);
 
 /*
  * Returns the declared number of dimensions of an index's vector column, or -1 if there is none. If
@@ -138,7 +152,7 @@ pg_noreturn extern void element_raise_class(Relation index, const char *fault);
 extern void element_check_columns(Relation index);
 
 /*
- * Copies a value's elements to `vector`, which has room for `dims` floats. Raises the error of the
+ * Copies a value's elements to `vector`, which is from element_buffer(). Raises the error of the
  * distance function if the value has another number of dimensions, and errors if it is corrupted or
  * has elements that are not finite. Returns false if an index does not store the value: a zero
  * vector under cosine. Not for arrays.
@@ -151,12 +165,13 @@ typedef struct ElementVectors
 	int n;             /* 0 if element_read() returns false; more than 1 only for arrays */
 	VectorArray array; /* its count is 0 unless the value is an array */
 	float *buffer;
+	const struct varlena *value; /* detoasted, if the index takes values as they are; else NULL */
 } ElementVectors;
 
 /*
  * Like element_read(), but also for arrays, for which it raises the errors of max_sim() and an
  * error if they are too long. The result may refer to the value, or to a copy of it in the current
- * context. `buffer` has room for `dims` floats.
+ * context. `buffer` is from element_buffer().
  */
 extern ElementVectors element_open(const ElementType *type, int dims, Datum value, float *buffer);
 

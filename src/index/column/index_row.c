@@ -3,7 +3,6 @@
  */
 #include "postgres.h"
 
-#include "cacheline.h"
 #include "index/column/index_row.h"
 
 IndexRow *
@@ -15,7 +14,7 @@ row_values_create(Relation index, const IndexParams *params)
 	row->type = element_type(index, row->dims);
 	row->column = params->nkeys;
 	row->columns = params->nincluded > 0 ? included_columns_open(index, row->column) : NULL;
-	row->vector = cacheline_alloc(row->dims * sizeof(float));
+	row->vector = element_buffer(row->type, row->dims);
 	return row;
 }
 

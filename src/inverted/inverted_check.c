@@ -1,0 +1,201 @@
+/*
+ * inverted_check.c: hnswc_check() for an inverted index.
+ *
+ * It reads all pending rows and all postings. That checks their order and ranges, and the ids of
+ * their pages. It also proves that:
+ *
+ *   - the directory has each segment's number of entries, and each square matches the weights
+ *   - the pending pages are one ring, and the file has no pages of other kinds of index
+ *   - no row is stored twice, unless rows were moved during the check
+ *   - with heapallindexed, a hash of each row's terms and weights matches the table's value
+ *
+ * Locks: the share lock of one page at a time.
+ */
+#include "postgres.h"
+
+#include "admin/check.h"
+#include "common/hashfn.h"
+#include "inverted/inverted.h"
+#include "inverted/inverted_store.h"
+#include "type/sparsevec.h"
+
+/* The square of a row's length, and a hash of its elements. */
+typedef struct RowSums
+{
+	double square;
+	uint32 hash;
+} RowSums;
+
+/* Adds an element. They have to come in ascending order of their terms. */
+static void
+add_element(RowSums *sums, int32 term, float weight)
+{
+	uint32 bits;
+
+	memcpy(&bits, &weight, sizeof(bits));
+	sums->square += (double) weight * weight;
+	sums->hash = murmurhash32(murmurhash32(sums->hash + term) + bits);
+}
+
+static uint32
+hash_of(SparseView vector)
+{
+	RowSums sums = {0};
+
+	for (int i = 0; i < vector.n; i++)
+		add_element(&sums, vector.indices[i], vector.values[i]);
+	return sums.hash;
+}
+
+/* Records a row. Its `node` is its block, and its `list` its hash. */
+static void
+note_row(InvertedWalk *walk, BlockNumber block, ItemPointerData stored, uint32 hash)
+{
+	check_note_row(walk->arg, (IndexedRow){inverted_tid(walk->store, block, stored),
+										   .killed = (stored.ip_posid & ROW_KILLED) != 0,
+										   .node = block, .list = hash});
+}
+
+/* InvertedWalk.visit_row */
+static void
+check_pending_row(InvertedWalk *walk, const PendingCursor *row)
+{
+	pending_check_row(row);
+	note_row(walk, row->address.block, row->tid, hash_of(row->vector));
+}
+
+/* Reads a segment's postings into the sums of its rows. Returns false if it has been reused. */
+static bool
+check_postings(const InvertedSegment *segment, RowSums *sums)
+{
+	ListCursor cursor = {0};
+	uint32 nentries = 0;
+
+	for (int32 last_term = -1; segment_next_postings(segment, &cursor); last_term = cursor.term)
+	{
+		nentries += cursor.n + (cursor.term != last_term);
+		for (int k = 0; k < cursor.n; k++)
+			add_element(&sums[cursor.rows[k]], cursor.term, cursor.weights[k]);
+	}
+	if (!cursor.is_reused)
+		page_check_field(segment->store->reader.rel, segment->ref.root, "nentries",
+						 segment->ref.nentries, nentries, nentries);
+	return !cursor.is_reused;
+}
+
+/* InvertedWalk.visit_segment */
+static bool
+check_segment(InvertedWalk *walk, const InvertedSegment *segment)
+{
+	IndexCheck *check = walk->arg;
+	RowSums *sums = palloc0(segment->ref.nrows * sizeof(RowSums));
+	bool is_valid = check_postings(segment, sums);
+	RowPage rows = {0};
+
+	for (uint32 row = 0; is_valid && row < segment->ref.nrows; row++)
+	{
+		if (row == rows.end)
+			is_valid = segment_copy_rows(segment, row, &rows, check->page);
+		if (!is_valid || rows.tids[row - rows.first].ip_posid == ROW_REMOVED)
+			continue;
+		if (walk->store->has_squares && rows.squares[row - rows.first] != sums[row].square)
+			page_corrupted(check->index, rows.address.block,
+						   "Row %u has the square %.17g, but that of its weights is %.17g.", row,
+						   rows.squares[row - rows.first], sums[row].square);
+		note_row(walk, rows.address.block, rows.tids[row - rows.first], sums[row].hash);
+	}
+	pfree(sums);
+	return is_valid;
+}
+
+/* Checks the kind and the header of each page. Returns the number of pending pages. */
+static BlockNumber
+check_pages(IndexCheck *check)
+{
+	BlockNumber npending = 0;
+	PageKind kind;
+
+	for (BlockNumber block = FIRST_PENDING_BLOCK; block < check->nblocks; block++)
+	{
+		if (!check_copy_page(check, block, &kind))
+			continue;
+		if (kind != PAGE_PENDING)
+			page_check(check->index, block, check->page, PAGE_IMMUTABLE);
+		check_page(check, block, kind);
+		npending += kind == PAGE_PENDING;
+	}
+	return npending;
+}
+
+/*
+ * Checks that the ring leads back to its first page, and has at least `least` pages. It may have
+ * more, because inserts add pages meanwhile.
+ */
+static void
+check_ring(IndexCheck *check, BlockNumber least)
+{
+	BlockNumber block = FIRST_PENDING_BLOCK;
+	BlockNumber n = 0;
+
+	do
+	{
+		Buffer buffer = reader_lock_page(&check->reader, block, PAGE_PENDING, BUFFER_LOCK_SHARE);
+
+		block = part_header(BufferGetPage(buffer))->next;
+		page_unlock(buffer);
+		CHECK_FOR_INTERRUPTS();
+		if (++n >= check->nblocks && n >= RelationGetNumberOfBlocks(check->index))
+			page_corrupted(check->index, block, "The ring of pending pages does not end.");
+	} while (block != FIRST_PENDING_BLOCK);
+	if (n < least)
+		page_corrupted(check->index, FIRST_PENDING_BLOCK,
+					   "The ring has %u pending pages, but the file has %u.", n, least);
+}
+
+/* Sorts the rows, and keeps one of those with the same TID. Raises an error if it may not. */
+static void
+remove_repeated_rows(IndexCheck *check, bool may_repeat)
+{
+	int64 n = 0;
+
+	check_sort_rows(check);
+	for (IndexedRow *row = check->rows; row < check->rows + check->nrows; row++)
+	{
+		if (n == 0 || !ItemPointerEquals(&row->tid, &check->rows[n - 1].tid))
+			check->rows[n++] = *row;
+		else if (!may_repeat)
+			page_corrupted(check->index, row->node, "Row (%u,%u) is also on block %u.",
+						   TID_FORMAT_ARGS(&row->tid), check->rows[n - 1].node);
+	}
+	check->nrows = n;
+}
+
+/* A RowVerifier. */
+static void
+verify_row(IndexCheck *check, IndexedRow *row, const IndexRow *values, const char *problem,
+		   void *arg)
+{
+	if (values == NULL)
+		page_corrupted(check->index, row->node, "Row (%u,%u) is indexed, but its vector is %s.",
+					   TID_FORMAT_ARGS(&row->tid), problem);
+	if (row->list != hash_of(sparsevec_view((const SparseVector *) values->vectors.value)))
+		page_corrupted(check->index, row->node,
+					   "Row (%u,%u) has other terms or weights than in the table.",
+					   TID_FORMAT_ARGS(&row->tid));
+}
+
+void
+inverted_check(IndexCheck *check)
+{
+	InvertedStore store;
+	InvertedWalk walk = {&store, check_pending_row, check_segment, check};
+
+	inverted_store_init(&store, check->index, check->state);
+	store.reader.strategy = check->reader.strategy;
+	check_ring(check, check_pages(check));
+	inverted_walk(&walk);
+	remove_repeated_rows(check, walk.nattempts > 1);
+	if (check->heapallindexed)
+		check_table(check, verify_row, NULL);
+	details_add_number(&check->details, "segments", walk.nsegments);
+}

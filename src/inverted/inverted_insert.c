@@ -1,0 +1,33 @@
+/*
+ * inverted_insert.c: adds one row to an inverted index.
+ *
+ * Locks: it only tries the maintenance lock, and otherwise leaves the work to a later insert.
+ */
+#include "postgres.h"
+
+#include "inverted/inverted.h"
+#include "inverted/inverted_write.h"
+#include "type/sparsevec.h"
+
+/*
+ * Bytes of pending rows from which they become a segment. Each search compares these rows one by
+ * one, whereas each new segment costs WAL and merges.
+ */
+#define PENDING_LIMIT (6 * PART_SIZE)
+
+bool
+inverted_insert(Relation heap, Relation index, IndexState *state, const IndexRow *row)
+{
+	InvertedStore store;
+
+	inverted_store_init(&store, index, state);
+	pending_append(&store, &row->tid, sparsevec_view((const SparseVector *) row->vectors.value));
+	if (pending_size(&store) >= PENDING_LIMIT && locks_acquire_list(index, MAINTENANCE_LOCK, false))
+	{
+		/* a merge removes at least as many segments as were added, so one of them keeps up */
+		if (replace_pending(&store, PENDING_LIMIT))
+			(void) replace_segments(&store, 0);
+		locks_release_list(index, MAINTENANCE_LOCK);
+	}
+	return true;
+}

@@ -1,0 +1,142 @@
+/*
+ * inverted_replace.c: replaces pending rows or segments by a new segment.
+ *
+ * The new segment and a new directory are written to free pages. Then one WAL record changes the
+ * meta page. There is no list of free pages: all that the present directory does not use are free.
+ *
+ * Locks: the caller holds the maintenance lock. One page at a time.
+ */
+#include "postgres.h"
+
+#include "am/am.h"
+#include "inverted/inverted_write.h"
+#include "utils/memutils.h"
+
+typedef struct Replacement
+{
+	MemoryContext caller; /* the current context is a child of this one */
+	FreeSpace space;
+	uint64 id;      /* of the new segment and the new directory */
+	List *segments; /* of the present directory */
+	List *blocks;   /* of the present directory */
+	BlockNumber nblocks;
+} Replacement;
+
+/* Reads the meta page and the directory, and switches to a new memory context. */
+static Replacement
+begin_replacement(InvertedStore *store)
+{
+	Replacement replacement = {CurrentMemoryContext, {store, NULL, -1}};
+	Buffer meta = inverted_lock_meta(store, BUFFER_LOCK_SHARE);
+
+	/* under this lock, no insert is about to initialize one of these blocks */
+	replacement.nblocks = RelationGetNumberOfBlocks(store->reader.rel);
+	page_unlock(meta);
+	MemoryContextSwitchTo(AllocSetContextCreate(CurrentMemoryContext, "inverted replacement",
+												ALLOCSET_DEFAULT_SIZES));
+	replacement.id = store->meta.generation + 1;
+	(void) inverted_read_directory(store, store->meta.directory, store->meta.generation,
+								   &replacement.segments, &replacement.blocks);
+	return replacement;
+}
+
+/* Removes a block that is in use from the free space. */
+static void
+keep_block(Replacement *replacement, BlockNumber block, BlockNumber referrer)
+{
+	FreeSpace *space = &replacement->space;
+
+	if (block >= replacement->nblocks || !bms_is_member((int) block, space->blocks))
+		page_corrupted(space->store->reader.rel, referrer,
+					   "Block %u does not exist, or is used twice.", block);
+	space->blocks = bms_del_member(space->blocks, (int) block);
+}
+
+/* Finds the free pages. Reads the root of each segment. */
+static FreeSpace *
+find_space(Replacement *replacement)
+{
+	InvertedStore *store = replacement->space.store;
+	InvertedSegment segment;
+	ListCell *cell;
+
+	replacement->space.blocks = bms_add_range(NULL, FIRST_PENDING_BLOCK + 1,
+											  (int) Min(replacement->nblocks - 1, PG_INT32_MAX));
+	foreach (cell, replacement->blocks)
+		keep_block(replacement, lfirst_int(cell), HNSWC_META_BLOCK);
+	foreach (cell, replacement->segments)
+	{
+		(void) segment_open(&segment, store, lfirst(cell));
+		keep_block(replacement, segment.ref.root, store->meta.directory);
+		for (int i = 0; i < segment.npages; i++)
+			keep_block(replacement, segment.pages[i].block, segment.ref.root);
+	}
+	return &replacement->space;
+}
+
+/*
+ * Makes `added`, which may be NULL, a part of the index, in place of the segments `removed` and of
+ * the pending rows before `first`.
+ */
+static void
+commit_replacement(Replacement *replacement, SegmentRef *added, const List *removed,
+				   PendingPosition first)
+{
+	List *segments = list_difference_ptr(replacement->segments, removed);
+
+	directory_replace(&replacement->space, replacement->id,
+					  added != NULL ? lappend(segments, added) : segments, first);
+}
+
+static void
+end_replacement(Replacement *replacement)
+{
+	MemoryContextDelete(MemoryContextSwitchTo(replacement->caller));
+}
+
+bool
+replace_pending(InvertedStore *store, uint64 least)
+{
+	Replacement replacement = begin_replacement(store);
+	bool is_due = pending_size(store) >= least;
+
+	if (is_due)
+	{
+		double most = (double) pending_size(store) / PENDING_ELEMENT_SIZE;
+		RowBatch *batch = batch_create(find_space(&replacement), replacement.id,
+									   Min(batch_memory(most, most), maintenance_memory()));
+		PendingCursor cursor = pending_begin(store);
+		PendingPosition first = cursor.next;
+		bool has_row;
+
+		while ((has_row = pending_next(&cursor)) && batch_has_room(batch, cursor.vector.n))
+		{
+			pending_check_row(&cursor);
+			batch_add(batch, cursor.tid, cursor.vector);
+			first = cursor.next;
+		}
+		commit_replacement(&replacement, batch_finish(batch), NIL, has_row ? first : cursor.next);
+	}
+	end_replacement(&replacement);
+	return is_due;
+}
+
+bool
+replace_segments(InvertedStore *store, uint64 id)
+{
+	Replacement replacement = begin_replacement(store);
+	List *sources = id == 0 ? merge_choose(replacement.segments) : NIL;
+	bool is_due;
+	ListCell *cell;
+
+	foreach (cell, replacement.segments)
+		if (((const SegmentRef *) lfirst(cell))->id == id)
+			sources = list_make1(lfirst(cell));
+	is_due = sources != NIL;
+	if (is_due)
+		commit_replacement(&replacement,
+						   merge_segments(find_space(&replacement), replacement.id, sources),
+						   sources, store->meta.first);
+	end_replacement(&replacement);
+	return is_due;
+}

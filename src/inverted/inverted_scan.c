@@ -1,0 +1,178 @@
+/*
+ * inverted_scan.c: the source of a scan of an inverted index.
+ *
+ * Each step is a whole search, for the nearest rows that no earlier step has added. So a step holds
+ * nothing of the index that a later one needs, and rows never come out of order. Rows without a
+ * term of the query are searched for only after all nearer ones have been used.
+ *
+ * Locks: none between two calls.
+ */
+#include "postgres.h"
+
+#include <math.h>
+
+#include "inverted/inverted.h"
+#include "inverted/inverted_search.h"
+#include "scan/strategy.h"
+#include "type/sparsevec.h"
+#include "utils/memutils.h"
+
+/* A step looks for this multiple of the rows that seem needed, because a further one costs more. */
+#define ROWS_RESERVE 1.5
+/* Minimum number of rows that a step looks for, and the factor by which that number grows. */
+#define MIN_STEP_ROWS 16
+#define STEP_GROWTH 4
+
+/*
+ * Costs (scan/strategy.h) of a posting, of a row that a step has found, and of a step in an empty
+ * index. A search of SPLADE vectors takes about 1/70 of a node's time for each posting.
+ */
+#define COST_OF_POSTING 0.015
+#define COST_OF_HIT 2.0
+#define COST_OF_STEP 20.0
+/* Expected fraction of the rows that have a term of the query; about that of English sentences. */
+#define TERM_FREQUENCY 0.03
+/* Number of terms that the planner expects a query to have. */
+#define PLANNED_TERMS 3
+
+typedef struct InvertedSource
+{
+	CandidateSource source; /* first: CandidateSource is cast to InvertedSource */
+	InvertedStore store;
+	InvertedQuery query;   /* of the last step; its `from` and `before` are those of the next */
+	InvertedResult result; /* of the last step */
+	MemoryContext cxt;     /* has the result */
+	TidSet *added;         /* rows that have been added to the scan's results */
+} InvertedSource;
+
+static void
+inverted_start(VectorScan *so)
+{
+	InvertedSource *inverted = (InvertedSource *) so->search;
+	Datum value = so->desc->orderByData[0].sk_argument;
+
+	inverted_store_init(&inverted->store, so->desc->indexRelation, so->state);
+	inverted->query = (InvertedQuery){.skips_killed = scan_skips_killed(so)};
+	if (so->query.given)
+		inverted->query.vector = sparsevec_view(DatumGetSparseVector(value));
+	inverted->result.nhits = 0;
+}
+
+/* Returns the number of rows that the next step should look for. */
+static int
+step_rows(const InvertedSource *inverted, const VectorScan *so)
+{
+	double passed = (double) (so->counters.examined - so->results.ndropped);
+	double needed =
+		Max(so->order.first - passed, 1) / scan_observed_selectivity(so, !inverted->source.started);
+	double most =
+		Min(scan_memory(so), MaxAllocSize) / (sizeof(InvertedHit) + 2 * sizeof(ScanResult));
+	double rows = Max(ROWS_RESERVE * needed, STEP_GROWTH * (double) inverted->result.nhits);
+
+	return (int) Max(Min(rows, most), MIN_STEP_ROWS);
+}
+
+static bool
+inverted_advance(CandidateSource *source, VectorScan *so)
+{
+	InvertedSource *inverted = (InvertedSource *) source;
+	InvertedQuery *query = &inverted->query;
+	InvertedResult *result = &inverted->result;
+	MemoryContext old;
+
+	if (!source->started)
+	{
+		inverted->added = tidset_create(so->scan_cxt);
+		query->from = -INFINITY;
+		query->before = inverted_neutral(&inverted->store);
+		query->among = so->results.tid_set;
+		query->except = NULL;
+		result->nhits = 0;
+	}
+	else if (query->from == INFINITY)
+		return false;
+	query->wanted = step_rows(inverted, so);
+	MemoryContextReset(inverted->cxt);
+	old = MemoryContextSwitchTo(inverted->cxt);
+	*result = inverted_search(&inverted->store, query);
+	MemoryContextSwitchTo(old);
+	for (int i = 0; i < result->nhits; i++)
+	{
+		const InvertedHit *hit = &result->hits[i];
+
+		if (tidset_has(inverted->added, &hit->tid))
+			continue;
+		tidset_add(inverted->added, &hit->tid);
+		/* a result's node is its hit's position, counted from 1 */
+		results_add(&so->results, i + 1, hit->dist, &hit->tid, NODE_NONE);
+	}
+	query->except = inverted->added;
+	if (result->nhits == query->wanted)
+		query->from = result->hits[result->nhits - 1].dist;
+	else
+	{
+		query->from = query->before;
+		query->before = INFINITY;
+	}
+	source->target = PG_UINT64_MAX;
+	so->counters.rounds++;
+	so->counters.used_beam_width = result->nsegments;
+	so->counters.nodes += result->npostings;
+	return true;
+}
+
+static void
+inverted_kill_row(VectorScan *so, RowPlace place, const DeadRow *row)
+{
+	InvertedSource *inverted = (InvertedSource *) so->search;
+
+	if (place.node != NODE_NONE && place.node <= inverted->result.nhits)
+		inverted_kill(&inverted->store, inverted->result.hits[place.node - 1].address, row);
+}
+
+/* Returns the cost of a step in an index of `rows` rows, without the cost of its hits. */
+static double
+step_cost(double rows, int nterms)
+{
+	return COST_OF_STEP + rows * nterms * TERM_FREQUENCY * COST_OF_POSTING;
+}
+
+static double
+inverted_first_cost(const VectorScan *so, double wanted, double selectivity)
+{
+	return step_cost(so->nrows, ((const InvertedSource *) so->search)->query.vector.n);
+}
+
+static double
+inverted_planned_cost(const ScanSettings *settings, double rows, double selectivity)
+{
+	return step_cost(rows, PLANNED_TERMS);
+}
+
+static CandidateSource *
+inverted_create_source(VectorScan *so)
+{
+	InvertedSource *inverted = palloc0(sizeof(InvertedSource));
+
+	inverted->source = (CandidateSource){
+		.advance = inverted_advance,
+		.kill_row = inverted_kill_row,
+		.first_cost = inverted_first_cost,
+		.node_cost = COST_OF_POSTING,
+		.row_cost = COST_OF_HIT,
+		.finds_all = true,
+		.filters_inline = true,
+	};
+	inverted->cxt =
+		AllocSetContextCreate(CurrentMemoryContext, "inverted step", ALLOCSET_DEFAULT_SIZES);
+	return &inverted->source;
+}
+
+const ScanMethods inverted_scan_methods = {
+	.name = "posting lists",
+	.create = inverted_create_source,
+	.start = inverted_start,
+	.add_all = scan_add_tid_set,
+	.cost_of_all = scan_cost_of_tid_set,
+	.planned_cost = inverted_planned_cost,
+};

@@ -1,0 +1,154 @@
+/*
+ * inverted_segment.c: reads the pages of a segment.
+ *
+ * Locks: the share lock of one page at a time.
+ */
+#include "postgres.h"
+
+#include "inverted/inverted_store.h"
+#include "miscadmin.h"
+
+bool
+segment_open(InvertedSegment *segment, InvertedStore *store, const SegmentRef *ref)
+{
+	Buffer buffer = inverted_lock(store, ref->root, PART_ROOT, ref->id, BUFFER_LOCK_SHARE);
+
+	if (!BufferIsValid(buffer))
+		return false;
+	segment->store = store;
+	segment->ref = *ref;
+	segment->nrow_pages = (int) pages_for(ref->nrows, ROWS_PER_PAGE(store->has_squares));
+	segment->npages = (int) ref->npages - 1;
+	page_check_field(store->reader.rel, ref->root, "count",
+					 part_header(BufferGetPage(buffer))->count, segment->npages, segment->npages);
+	memcpy(segment->pages, part_data(BufferGetPage(buffer)), segment->npages * sizeof(PageRef));
+	page_unlock(buffer);
+	return true;
+}
+
+/* Returns the block of the page that has the row with this number. */
+static BlockNumber
+block_of_row(const InvertedSegment *segment, uint32 row)
+{
+	Assert(row < segment->ref.nrows);
+	return segment->pages[row / ROWS_PER_PAGE(segment->store->has_squares)].block;
+}
+
+/* Returns the contents of that page. */
+static RowPage
+row_page(const InvertedSegment *segment, uint32 row, Page page)
+{
+	uint32 per_page = ROWS_PER_PAGE(segment->store->has_squares);
+	uint32 first = row - row % per_page;
+	uint32 n = Min(per_page, segment->ref.nrows - first);
+	uint16 at = segment->store->has_squares ? n * sizeof(double) : 0;
+	BlockNumber block = block_of_row(segment, row);
+
+	page_check_field(segment->store->reader.rel, block, "count", part_header(page)->count, n, n);
+	return (RowPage){first,
+					 first + n,
+					 (const double *) part_data(page),
+					 (const ItemPointerData *) (part_data(page) + at),
+					 {segment->ref.id, block, PART_ROWS, at}};
+}
+
+Buffer
+segment_lock_rows(const InvertedSegment *segment, uint32 row, RowPage *rows)
+{
+	Buffer buffer = inverted_lock(segment->store, block_of_row(segment, row), PART_ROWS,
+								  segment->ref.id, BUFFER_LOCK_SHARE);
+
+	if (BufferIsValid(buffer))
+		*rows = row_page(segment, row, BufferGetPage(buffer));
+	return buffer;
+}
+
+bool
+segment_copy_rows(const InvertedSegment *segment, uint32 row, RowPage *rows, Page copy)
+{
+	if (!inverted_copy(segment->store, block_of_row(segment, row), PART_ROWS, segment->ref.id,
+					   copy))
+		return false;
+	*rows = row_page(segment, row, copy);
+	return true;
+}
+
+/* Returns the contents of the list page segment->pages[number]. */
+static ListPage
+list_page(const InvertedSegment *segment, int number, Page page)
+{
+	Relation index = segment->store->reader.rel;
+	const PartHeader *header = part_header(page);
+	const PageRef *ref = &segment->pages[number];
+	ListPage lists = {header->count, (int) header->npostings, (const int32 *) part_data(page)};
+
+	page_check_field(index, ref->block, "count", header->count, 1, ENTRIES_PER_PAGE / 2);
+	page_check_field(index, ref->block, "npostings", header->npostings, header->count,
+					 ENTRIES_PER_PAGE - header->count);
+	page_check_field(index, ref->block, "last term", lists.terms[lists.nterms - 1], ref->last_term,
+					 ref->last_term);
+	lists.weights = (const float *) (lists.terms + lists.nterms);
+	lists.ends = (const uint16 *) (lists.weights + lists.npostings);
+	lists.rows = lists.ends + lists.nterms;
+	return lists;
+}
+
+Buffer
+segment_lock_lists(const InvertedSegment *segment, int number, ListPage *lists)
+{
+	Buffer buffer = inverted_lock(segment->store, segment->pages[number].block, PART_LISTS,
+								  segment->ref.id, BUFFER_LOCK_SHARE);
+
+	if (BufferIsValid(buffer))
+		*lists = list_page(segment, number, BufferGetPage(buffer));
+	return buffer;
+}
+
+bool
+segment_next_postings(const InvertedSegment *segment, ListCursor *cursor)
+{
+	Relation index = segment->store->reader.rel;
+	const ListPage *lists = &cursor->lists;
+	int64 last_term = cursor->n > 0 ? cursor->term : -1;
+	int last_row = cursor->n > 0 ? cursor->rows[cursor->n - 1] : -1;
+	BlockNumber block;
+	int i;
+	int start;
+
+	if (cursor->next_term == lists->nterms)
+	{
+		int number = segment->nrow_pages + cursor->npages;
+
+		if (number == segment->npages)
+			return false;
+		cursor->is_reused = !inverted_copy(segment->store, segment->pages[number].block, PART_LISTS,
+										   segment->ref.id, cursor->page.data);
+		if (cursor->is_reused)
+			return false;
+		cursor->lists = list_page(segment, number, cursor->page.data);
+		cursor->npages++;
+		cursor->next_term = 0;
+	}
+	block = segment->pages[segment->nrow_pages + cursor->npages - 1].block;
+	i = cursor->next_term++;
+	start = i > 0 ? lists->ends[i - 1] : 0;
+	/* only the first list of a page can continue the previous one */
+	page_check_field(index, block, "term", lists->terms[i], Max(last_term + (i > 0), 0),
+					 segment->store->reader.state->params.spec.dims - 1);
+	page_check_field(index, block, "end", lists->ends[i],
+					 i < lists->nterms - 1 ? start + 1 : Max(start + 1, lists->npostings),
+					 lists->npostings);
+	if (lists->terms[i] != last_term)
+		last_row = -1;
+	cursor->term = lists->terms[i];
+	cursor->n = lists->ends[i] - start;
+	cursor->rows = lists->rows + start;
+	cursor->weights = lists->weights + start;
+	for (int k = 0; k < cursor->n; last_row = cursor->rows[k++])
+	{
+		page_check_field(index, block, "row", cursor->rows[k], last_row + 1,
+						 segment->ref.nrows - 1);
+		inverted_check_weight(index, block, cursor->weights[k]);
+	}
+	return true;
+}

@@ -1,0 +1,221 @@
+/*
+ * inverted_store.h: reads the parts of an inverted index. See the README for the terms.
+ *
+ * A page may be reused as soon as its part has been replaced. So functions that read a page may
+ * report that it "has been reused", and the caller starts again with the present meta page. That
+ * never happens under the maintenance lock, or in a build.
+ *
+ * All functions raise ERRCODE_INDEX_CORRUPTED for what they cannot read. They hold no lock when
+ * they return, unless their comments say so.
+ */
+#ifndef HNSWC_INVERTED_STORE_H
+#define HNSWC_INVERTED_STORE_H
+
+#include "postgres.h"
+
+#include <math.h>
+
+#include "distance/sparse.h"
+#include "index/state.h"
+#include "inverted/inverted_format.h"
+#include "nodes/pg_list.h"
+
+/* An index that is being read or changed. */
+typedef struct InvertedStore
+{
+	PageReader reader;
+	bool has_squares;  /* rows have the squares of their lengths, for the cosine distance */
+	InvertedMeta meta; /* as it was last read */
+} InvertedStore;
+
+/* The place of a row's TID in the index. */
+typedef struct RowAddress
+{
+	uint64 id; /* of the page */
+	BlockNumber block;
+	uint16 part; /* PART_PENDING or PART_ROWS */
+	uint16 at;   /* offset in part_data() */
+} RowAddress;
+
+/* inverted_store.c */
+
+/* Initializes a store for an opened index. Does not read the meta page. */
+extern void inverted_store_init(InvertedStore *store, Relation index, IndexState *state);
+/* Sets store->meta. */
+extern void inverted_read_meta(InvertedStore *store);
+/* Locks the meta page in the given mode, sets store->meta, and returns the buffer. */
+extern Buffer inverted_lock_meta(InvertedStore *store, int mode);
+/* Locks a page of the given part. Returns InvalidBuffer instead if it has been reused. */
+extern Buffer inverted_lock(InvertedStore *store, BlockNumber block, PartKind part, uint64 id,
+							int mode);
+/* Copies a page to BLCKSZ aligned bytes. Returns false instead if it has been reused. */
+extern bool inverted_copy(InvertedStore *store, BlockNumber block, PartKind part, uint64 id,
+						  Page copy);
+/*
+ * Appends a directory's SegmentRefs to *segments, and its blocks to *blocks unless that is NULL.
+ * Allocates in the current context. Returns false if it has been reused.
+ */
+extern bool inverted_read_directory(InvertedStore *store, BlockNumber block, uint64 id,
+									List **segments, List **blocks);
+/* Returns a stored TID without ROW_KILLED. Its row must not have been removed. */
+extern ItemPointerData inverted_tid(InvertedStore *store, BlockNumber block,
+									ItemPointerData stored);
+/* Marks a dead row as killed, if it is still at this address. */
+extern void inverted_kill(InvertedStore *store, RowAddress address, const DeadRow *dead);
+/* Removes n rows of one page, in one WAL record. Does nothing if the page has been reused. */
+extern void inverted_remove_rows(InvertedStore *store, const RowAddress *rows, int n);
+
+/* Raises an error if a weight on a page is not finite. */
+static inline void
+inverted_check_weight(Relation index, BlockNumber block, float weight)
+{
+	if (unlikely(!isfinite(weight)))
+		page_corrupted(index, block, "A weight is %g, but must be finite.", weight);
+}
+
+/* inverted_pending.c */
+
+/* Reads the pending rows of store->meta. */
+typedef struct PendingCursor
+{
+	InvertedStore *store;
+	PendingPosition next; /* of the next row */
+	bool is_reused;       /* a page has been reused, which has ended the cursor */
+	/* The row that was read last. */
+	RowAddress address;
+	ItemPointerData tid; /* as it is stored */
+	SparseView vector;
+
+	BlockNumber copied; /* the block that is in `page`, or 0 */
+	Page page;
+	char *elements; /* for a row that is on several pages; NULL until it is needed */
+} PendingCursor;
+
+/* Returns a cursor before the first pending row. It allocates in the current context. */
+extern PendingCursor pending_begin(InvertedStore *store);
+/* Reads the next row that has not been removed. Returns false at the end. */
+extern bool pending_next(PendingCursor *cursor);
+/* Checks the terms and weights of the row that was read last. Searches do not depend on that. */
+extern void pending_check_row(const PendingCursor *cursor);
+/* Frees the memory of a cursor. */
+extern void pending_end(PendingCursor *cursor);
+/* Adds a pending row, and updates store->meta. */
+extern void pending_append(InvertedStore *store, const ItemPointerData *tid, SparseView vector);
+
+/* Returns the size of all pending rows of store->meta, in bytes. */
+static inline uint64
+pending_size(const InvertedStore *store)
+{
+	return store->meta.end.offset - store->meta.first.offset;
+}
+
+/* inverted_segment.c */
+
+/* A segment whose root has been read. */
+typedef struct InvertedSegment
+{
+	InvertedStore *store;
+	SegmentRef ref;
+	int nrow_pages;
+	int npages; /* row pages and list pages */
+	PageRef pages[SEGMENT_MAX_PAGES];
+} InvertedSegment;
+
+/* The rows on a row page. */
+typedef struct RowPage
+{
+	uint32 first; /* number of the first one in the segment */
+	uint32 end;   /* number after the last one */
+	const double *squares;
+	const ItemPointerData *tids; /* as they are stored */
+	RowAddress address;          /* of tids[0] */
+} RowPage;
+
+/* Reads a segment's root. Returns false if it has been reused. */
+extern bool segment_open(InvertedSegment *segment, InvertedStore *store, const SegmentRef *ref);
+/*
+ * Share-locks the page that has the row with this number, and sets *rows to its contents. Returns
+ * its buffer, or InvalidBuffer if it has been reused.
+ */
+extern Buffer segment_lock_rows(const InvertedSegment *segment, uint32 row, RowPage *rows);
+/* Like segment_lock_rows(), but copies the page to BLCKSZ aligned bytes, and keeps no lock. */
+extern bool segment_copy_rows(const InvertedSegment *segment, uint32 row, RowPage *rows, Page copy);
+/* Like segment_lock_rows(), for the list page segment->pages[number]. Checks only its counts. */
+extern Buffer segment_lock_lists(const InvertedSegment *segment, int number, ListPage *lists);
+
+/* Returns the address of the row with this number in the segment. */
+static inline RowAddress
+row_page_address(const RowPage *rows, uint32 row)
+{
+	RowAddress address = rows->address;
+
+	address.at += (row - rows->first) * sizeof(ItemPointerData);
+	return address;
+}
+
+/* Reads all postings of a segment by ascending term, and checks them. Initialize it with zeros. */
+typedef struct ListCursor
+{
+	bool is_reused; /* a page has been reused, which has ended the cursor */
+	/* The postings that were read last: those of one term on one page. */
+	int32 term;
+	int n;
+	const uint16 *rows;
+	const float *weights;
+
+	int npages;    /* list pages that have been read */
+	int next_term; /* position in lists.terms */
+	ListPage lists;
+	PGAlignedBlock page;
+} ListCursor;
+
+/* Reads the next postings. Returns false at the end. Checks for interrupts. */
+extern bool segment_next_postings(const InvertedSegment *segment, ListCursor *cursor);
+
+/* inverted_walk.c */
+
+/* Visits the pending rows, and then the segments by ascending id. Unnamed fields start as zeros. */
+typedef struct InvertedWalk
+{
+	InvertedStore *store;
+	void (*visit_row)(struct InvertedWalk *walk, const PendingCursor *row); /* may be NULL */
+	/* Returns false if a page of the segment has been reused. */
+	bool (*visit_segment)(struct InvertedWalk *walk, const InvertedSegment *segment);
+	void *arg;
+	bool is_stopped;  /* set by a visitor that needs no further segments */
+	int nattempts;    /* if more than 1, rows may have been visited twice */
+	int nsegments;    /* in the directory that was read last */
+	bool has_pending; /* all pending rows have been visited */
+	uint64 last_id;   /* of the last segment that has been visited */
+} InvertedWalk;
+
+/*
+ * Visits each row that is in the index before and after the call at least once. A further call
+ * visits the segments that have been written since. Allocates in the current context.
+ */
+extern void inverted_walk(InvertedWalk *walk);
+/* Returns the number of pages in use that belong to no segment, after a walk. */
+extern BlockNumber inverted_other_pages(const InvertedWalk *walk);
+
+typedef struct SegmentCounts
+{
+	SegmentRef ref;
+	uint32 nremoved; /* rows */
+} SegmentCounts;
+
+typedef struct InvertedCounts
+{
+	bool reads_tids;
+	double nrows;    /* that have not been removed */
+	double npending; /* pending rows among them */
+	double npages;   /* in use */
+	List *segments;  /* of SegmentCounts */
+} InvertedCounts;
+
+/*
+ * Counts the rows and pages. Unless `reads_tids` is set, the removed rows of segments count, too.
+ * Rows that are moved meanwhile may be counted twice. Allocates in the current context.
+ */
+extern InvertedCounts inverted_count_rows(InvertedStore *store, bool reads_tids);
+
+#endif /* HNSWC_INVERTED_STORE_H */

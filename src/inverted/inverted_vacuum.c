@@ -1,0 +1,154 @@
+/*
+ * inverted_vacuum.c: VACUUM of an inverted index.
+ *
+ * The deletion removes rows by changing their TIDs in place. The cleanup turns the pending rows
+ * into a segment, rewrites the segments that have many removed rows, and merges small ones. Its
+ * work is bounded, whatever other sessions insert.
+ *
+ * Locks: one page at a time. The maintenance lock for each replacement, and for the segments that
+ * others have written during the deletion. VACUUM does not sleep while it holds that lock.
+ */
+#include "postgres.h"
+
+#include "commands/vacuum.h"
+#include "compat.h"
+#include "inverted/inverted.h"
+#include "inverted/inverted_write.h"
+
+/*
+ * A segment is rewritten if this fraction of its rows has been removed. So these take at most a
+ * fifth of the index, and each causes at most four other rows to be written again.
+ */
+#define REWRITE_REMOVED 0.2
+
+typedef struct Deletion
+{
+	IndexBulkDeleteCallback callback;
+	void *callback_state;
+	uint64 generation; /* when the deletion began */
+	double nremoved;
+} Deletion;
+
+/* Returns true if a row that is stored on this block has to be removed, and then counts it. */
+static bool
+is_deleted(InvertedWalk *walk, BlockNumber block, ItemPointerData stored)
+{
+	Deletion *deletion = walk->arg;
+	ItemPointerData tid = inverted_tid(walk->store, block, stored);
+	bool deleted = deletion->callback(&tid, deletion->callback_state);
+
+	deletion->nremoved += deleted;
+	return deleted;
+}
+
+/* InvertedWalk.visit_row */
+static void
+delete_pending_row(InvertedWalk *walk, const PendingCursor *row)
+{
+	if (is_deleted(walk, row->address.block, row->tid))
+		inverted_remove_rows(walk->store, &row->address, 1);
+}
+
+/* InvertedWalk.visit_segment. It writes one WAL record for each page that has deleted rows. */
+static bool
+delete_in_segment(InvertedWalk *walk, const InvertedSegment *segment)
+{
+	PGAlignedBlock copy;
+
+	for (RowPage rows = {0}; rows.end < segment->ref.nrows;)
+	{
+		RowAddress deleted[ROWS_PER_PAGE(false)];
+		int n = 0;
+
+		/* never sleep for new segments: they could be written faster than they are visited */
+		if (segment->ref.id <= ((Deletion *) walk->arg)->generation)
+			VACUUM_DELAY_POINT();
+		if (!segment_copy_rows(segment, rows.end, &rows, copy.data))
+			return false;
+		for (uint32 row = rows.first; row < rows.end; row++)
+			if (rows.tids[row - rows.first].ip_posid != ROW_REMOVED &&
+				is_deleted(walk, rows.address.block, rows.tids[row - rows.first]))
+				deleted[n++] = row_page_address(&rows, row);
+		inverted_remove_rows(walk->store, deleted, n);
+	}
+	return true;
+}
+
+void
+inverted_delete_rows(IndexVacuumInfo *info, IndexBulkDeleteResult *stats,
+					 IndexBulkDeleteCallback callback, void *callback_state)
+{
+	Deletion deletion = {callback, callback_state};
+	InvertedStore store;
+	InvertedWalk walk = {&store, delete_pending_row, delete_in_segment, &deletion};
+
+	inverted_store_init(&store, info->index, state_get(info->index));
+	store.reader.strategy = info->strategy;
+	inverted_read_meta(&store);
+	deletion.generation = store.meta.generation;
+	inverted_walk(&walk);
+	/* a replacement may have copied rows before they were removed */
+	(void) locks_acquire_list(info->index, MAINTENANCE_LOCK, true);
+	inverted_walk(&walk);
+	locks_release_list(info->index, MAINTENANCE_LOCK);
+	stats->tuples_removed += deletion.nremoved;
+}
+
+/* Calls replace_segments() under the maintenance lock. */
+static bool
+replace_in_turn(InvertedStore *store, uint64 id)
+{
+	bool is_replaced;
+
+	VACUUM_DELAY_POINT();
+	(void) locks_acquire_list(store->reader.rel, MAINTENANCE_LOCK, true);
+	is_replaced = replace_segments(store, id);
+	locks_release_list(store->reader.rel, MAINTENANCE_LOCK);
+	return is_replaced;
+}
+
+/* Does the replacements that are due. `arg` is the InvertedStore. */
+static void
+replace_due_parts(void *arg)
+{
+	InvertedStore *store = arg;
+	InvertedCounts counts;
+	ListCell *cell;
+
+	inverted_read_meta(store);
+	for (uint64 end = store->meta.end.offset; store->meta.first.offset < end;)
+	{
+		VACUUM_DELAY_POINT();
+		(void) locks_acquire_list(store->reader.rel, MAINTENANCE_LOCK, true);
+		(void) replace_pending(store, 1);
+		locks_release_list(store->reader.rel, MAINTENANCE_LOCK);
+	}
+	counts = inverted_count_rows(store, true);
+	foreach (cell, counts.segments)
+	{
+		const SegmentCounts *segment = lfirst(cell);
+
+		if (segment->nremoved >= REWRITE_REMOVED * segment->ref.nrows)
+			(void) replace_in_turn(store, segment->ref.id);
+	}
+	for (int n = list_length(counts.segments); n > 1 && replace_in_turn(store, 0); n--)
+		;
+}
+
+void
+inverted_cleanup(IndexVacuumInfo *info, IndexBulkDeleteResult *stats, bool deleted)
+{
+	IndexStatistics statistics = {0};
+	InvertedStore store;
+	InvertedCounts counts;
+
+	/* without VACUUM's strategy, because searches need the new segments at once */
+	inverted_store_init(&store, info->index, state_get(info->index));
+	maintenance_try(info->index, replace_due_parts, &store);
+	statistics.counted_inserts = state_get(info->index)->inserted;
+	counts = inverted_count_rows(&store, true);
+	stats->num_index_tuples = statistics.tuples = counts.nrows;
+	stats->pages_free = stats->pages_deleted =
+		(BlockNumber) Max(RelationGetNumberOfBlocks(info->index) - counts.npages, 0);
+	metapage_set_statistics(info->index, &statistics);
+}
