@@ -1,4 +1,4 @@
--- The hybrid searches in docs/QUERIES.md: each form uses the index for the vectors.
+-- Hybrid searches with other text searches: each form uses the index for the vectors.
 SET client_min_messages = warning;
 CREATE TABLE items (id int PRIMARY KEY, category int, title text, embedding vector(3));
 INSERT INTO items SELECT i, i % 10, CASE WHEN i % 150 = 7 THEN 'apple '
