@@ -189,6 +189,19 @@ def create_parser():
     texts.set_defaults(set=standard.COLBERT, type="halfvec", queries=100,
                        beam_widths=["default", "20", "40", "80", "160"])
 
+    sparse = add_measurement(commands, "sparse", "sparse.measure",
+                             "indexes for sparse vectors; the set is sentences, passages, ties, or "
+                             "a directory with base.tsv and query.tsv",
+                             sides=("hnswc,inverted",))
+    option = add_timing(sparse, 5, None, None)
+    option("--work", nargs="+", default=["search"], help="default: %(default)s",
+           choices=("search", "filters", "matches", "build", "replace", "inserts"))
+    option("--exact-queries", type=COUNT, default=20,
+           help="queries of each kind that also run without an index (default: %(default)s)")
+    option("--language", choices=("english", "simple"), default="english",
+           help="of the text search; simple keeps stop words (default: %(default)s)")
+    sparse.set_defaults(set="sentences", queries=100, metric="ip")
+
     both_indexes = ("hnswc", "hnswc,ivfflat")
     option = add_timing(add_measurement(commands, "scores", "scores.measure",
                                         "scores and groups, against their exact plans",

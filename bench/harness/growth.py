@@ -10,17 +10,19 @@ from .rounds import alternate
 SLOWEST = .001  # fraction of the inserts whose mean time is reported
 
 
-def fill(data, sides, rounds):
-    """Inserts all rows in alternating rounds. Returns the seconds of each insert, by side."""
-    for side in sides:
+def fill(sets, sides, rounds):
+    """Inserts the rows of each side's set in alternating rounds. Returns the sorted seconds of the
+    inserts, by side."""
+    rows = sets[0].rows
+    for data, side in zip(sets, sides):
         side.open_empty(data)
         side.db.load("staging", data.chunks(f"{side.label}: loading"))
         side.restart()
         side.db.create_index(side.definition)
-    latencies = {side.client(*sql.insert(data)): [] for side in sides}
+    latencies = {side.client(*sql.insert(side.data)): [] for side in sides}
 
     def insert(worker):
-        count = min(data.rows // rounds + 1, data.rows - worker.position)
+        count = min(rows // rounds + 1, rows - worker.position)
         latencies[worker].extend(worker.latencies(count=count))
 
     alternate(list(latencies), rounds, insert, "inserts")
@@ -29,7 +31,7 @@ def fill(data, sides, rounds):
 
 def measure(data, sides, args):
     exact, inserts, grown = data.exact_answers(), [], []
-    times = fill(data, sides, args.rounds)
+    times = fill([data] * len(sides), sides, args.rounds)
     for side in sides:
         side.db.execute("DROP TABLE staging", "ANALYZE items")
         side.db.load("queries", [data.queries])

@@ -14,7 +14,8 @@ from .worker import Worker, pin
 
 STEPS = (1, 2, 3, 4, 6, 8, 10, 15, 20, 30, 40, 60, 80, 120, 160, 240, 320, 480, 640, 1000)
 IVF_STEPS = (*STEPS, 1500, 2000, 3000)
-SETTINGS = {"hnsw": "hnsw.ef_search", "ivfflat": "hnswc.leaves", "btree": ""}
+SETTINGS = {"hnsw": "hnsw.ef_search", "ivfflat": "hnswc.leaves", "btree": "", "inverted": "",
+            "gin": ""}
 FLAGS = {*SETTINGS, "untuned", "included", "keyed", "plain", "reuse", "grown"}
 RENAMED_METHODS = {("hnswc_pgvector", "hnsw"): "hnswc", ("hnswc_pgvector", "ivfflat"): "hnswc_ivf"}
 LOADING = {**server.TUNED, "wal_level": "minimal", "max_wal_senders": 0}

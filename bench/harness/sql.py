@@ -54,7 +54,7 @@ def copy_records(rows, vector_type):
 
 def index_definition(data, method, options, keys, included):
     """Returns the part of CREATE INDEX after USING."""
-    columns = [*keys, f"v {data.type}_{data.metric}_ops"]
+    columns = [*keys, "v" if method == "gin" else f"v {data.type}_{data.metric}_ops"]
     definition = f"{method} ({', '.join(columns)})"
     if included:
         definition += f" INCLUDE ({', '.join(included)})"
@@ -129,6 +129,22 @@ def max_sim(data):
     """The best documents, if `v` has arrays of vectors."""
     return ("SELECT v FROM queries ORDER BY id",
             f"SELECT id FROM items ORDER BY max_sim(v, $1) DESC LIMIT {data.k}")
+
+
+def keywords(data, kind, condition=None):
+    """The best rows for the queries whose `part` is `kind`. If `v` is a tsvector, they have any
+    word of the query, and the greatest ts_rank()."""
+    queries = f"FROM queries WHERE part = {kind} ORDER BY id"
+    if data.type == "tsvector":
+        return (f"SELECT replace(strip(v)::text, ' ', '|')::tsquery {queries}",
+                f"SELECT id FROM items WHERE v @@ $1 AND {condition or 'true'} "
+                f"ORDER BY ts_rank(v, $1) DESC LIMIT {data.k}")
+    return f"SELECT v {queries}", nearest(data, f"WHERE {condition}" if condition else "")
+
+
+def shares_term(data):
+    """The condition that a sparse vector has a term of the query."""
+    return f"v {OPERATORS[data.metric]} $1 < {int(data.metric == 'cosine')}"
 
 
 def boosted(data, column, scale, weight):
@@ -220,22 +236,25 @@ class Database:
             return any("items_v" in line for (line,) in plan)
 
     def load(self, table, chunks, plain=False, text_bytes=0):
-        """Creates or replaces a table, with the Rows in `chunks`."""
+        """Creates or replaces a table, with the Rows in `chunks`. For a type that is not in
+        ELEMENTS, each chunk has a `text` in the format of COPY."""
+        length = "" if self.data.type == "tsvector" else f"({self.data.dimensions})"
+        binary = self.data.type in ELEMENTS
         columns = "".join(f"{name} int, " for name in self.data.column_names)
         names = ", ".join(["id", *self.data.column_names, "v"])
         text = f", body text DEFAULT repeat('x', {text_bytes})" if text_bytes else ""
         with self.connection.transaction():
             self.execute(f"DROP TABLE IF EXISTS {table}",
                          f"CREATE TABLE {table} (id int, {columns}"
-                         f"v {self.data.type}({self.data.dimensions}){text})")
+                         f"v {self.data.type}{length}{text})")
             if plain:
                 self.execute(f"ALTER TABLE {table} ALTER v SET STORAGE PLAIN")
-            with self.connection.cursor().copy(
-                    f"COPY {table} ({names}) FROM STDIN (FORMAT binary, FREEZE)") as copy:
-                copy.write(COPY_HEADER)
+            with self.connection.cursor().copy(f"COPY {table} ({names}) FROM STDIN (FREEZE, "
+                                               f"FORMAT {'binary' if binary else 'text'})") as copy:
+                copy.write(COPY_HEADER if binary else b"")
                 for rows in chunks:
-                    copy.write(copy_records(rows, self.data.type))
-                copy.write(COPY_TRAILER)
+                    copy.write(copy_records(rows, self.data.type) if binary else rows.text)
+                copy.write(COPY_TRAILER if binary else b"")
 
     def load_arrays(self, table, matrices):
         """Creates or replaces a table that has an array of vectors for each matrix."""
@@ -250,6 +269,30 @@ class Database:
                 copy.write(struct.pack(">hiii", 2, 4, number, len(array)) + array)
             copy.write(COPY_TRAILER)
         self.execute(f"VACUUM ANALYZE {table}")
+
+    def write_bm25(self, recipe, language, rows, queries, directory):
+        """Writes the tsvectors and the BM25 vectors of texts to files, one on each line. `recipe`
+        is examples/bm25.sql, and `queries` has the texts of each kind. Leaves out the queries that
+        have only stop words."""
+        self.execute("CREATE EXTENSION hnswc", "SET work_mem = '256MB'",
+                     "CREATE TABLE items (kind text, body text, words tsvector "
+                     f"GENERATED ALWAYS AS (to_tsvector('{language}', body)) STORED)",
+                     "CREATE TABLE queries (LIKE items INCLUDING ALL)")
+        for table, kinds in (("items", {None: rows}), ("queries", queries)):
+            with self.connection.cursor().copy(f"COPY {table} FROM STDIN") as copy:
+                for kind, texts in kinds.items():
+                    for text in texts:
+                        copy.write_row((kind, text))
+        self.execute(recipe, "DELETE FROM queries WHERE words = ''")
+        mean_length = self.value("SELECT avg((SELECT sum(cardinality(positions)) FROM "
+                                 "unnest(words))) FROM (TABLE items LIMIT 10000) sample")
+        for name, query in (("base.sparsevec", f"bm25_terms(words, {mean_length}) FROM items"),
+                            ("base.tsvector", "words FROM items"),
+                            ("query.sparsevec", "bm25_query(body), kind FROM queries"),
+                            ("query.tsvector", "words, kind FROM queries")):
+            with (self.connection.cursor().copy(f"COPY (SELECT {query}) TO STDOUT") as copy,
+                  (directory / name).open("wb") as file):
+                file.writelines(copy)
 
     def create_items(self, extension, chunks, plain):
         self.execute(f"CREATE EXTENSION {extension} CASCADE", "CREATE EXTENSION pg_prewarm")
@@ -427,6 +470,27 @@ class Database:
 
     def delete_range(self, start, end):
         self.execute(f"DELETE FROM items WHERE id >= {start} AND id < {end}")
+
+    def replace_tenth(self, tenth, seed):
+        """Deletes a random tenth of the rows, and inserts it again."""
+        self.execute(f"WITH old AS (DELETE FROM items WHERE abs(hashint4extended(id, {seed}) % 10) "
+                     f"= {tenth} RETURNING *) INSERT INTO items TABLE old")
+
+    def distances(self, kind, condition, count, exact=False):
+        """Runs the first `count` queries of keywords(). Returns for each the distances of its rows,
+        and the rows that it has read from the table, or None if it used no index of hnswc."""
+        parameters, statement = keywords(replace(self.data, with_distance=True), kind, condition)
+        has_counters = not exact and self.value("SELECT to_regproc('hnswc_last_scan') IS NOT NULL")
+        counter = "SELECT returned + table_rows FROM hnswc_last_scan()"
+        found = []
+        with self.connection.transaction():
+            self.execute(f"SET LOCAL enable_indexscan = {not exact}")
+            for (vector,) in self.execute(f"{parameters} LIMIT {count}").fetchall():
+                query = statement.replace("$1", f"'{vector}'")
+                plan = str(self.execute("EXPLAIN " + query).fetchall())
+                found.append(([distance for _, distance in self.execute(query)],
+                              self.value(counter) if has_counters and "items_v" in plan else None))
+        return found
 
     def mean_visited_nodes(self, condition, settings):
         """Runs 100 searches. Returns the mean of the nodes that they have visited."""

@@ -60,10 +60,15 @@ class Filter(NamedTuple):
         return COMPARISONS[self.operator](rows.column(self.column), value)
 
 
+def part_of(ids):
+    """Returns the column `part`, which looks random, for an id or an array of ids."""
+    return (ids * 2654435761 % 2 ** 32 * PARTS) >> 32
+
+
 def numbered(vectors, first_id=0, columns=None):
     """Returns Rows with consecutive ids. `part` is a hash of the id, unrelated to the vector."""
     ids = np.arange(first_id, first_id + len(vectors))
-    part = (ids * 2654435761 % 2 ** 32 * PARTS) >> 32
+    part = part_of(ids)
     return Rows(ids, vectors, {"part": part, **(columns or {})})
 
 

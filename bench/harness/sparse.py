@@ -1,0 +1,282 @@
+"""Measures indexes for sparse vectors: keywords with BM25 weights, or those of a model."""
+import collections
+import itertools
+import random
+import re
+from dataclasses import dataclass, replace
+from pathlib import Path
+from typing import NamedTuple
+
+import numpy as np
+
+from . import growth, install, sentences, server, sql, vectors
+from .common import MB, ROOT, Failure, cache, digest, progress, say, scratch
+from .joins import cpu_seconds
+from .rounds import alternate, ratio
+from .sides import LOADING
+from .standard import QUERY_KINDS
+from .worker import NO_LIMIT
+
+ROWS = {"sentences": 100_000, "passages": 97_000, "ties": 20_000}  # without --rows
+PASSAGE = 4  # sentences
+CHUNK = 10_000  # rows
+FEW = "3 rows match"  # a kind of query
+NO_INDEX = {"enable_indexscan": "off"}
+
+
+class Lines(NamedTuple):
+    """Rows for COPY, with the columns id, part and v."""
+    ids: range
+    text: str
+
+
+def lines(first, parts_and_values):
+    rows = [f"{id}\t{part}\t{value}\n" for id, (part, value) in enumerate(parts_and_values, first)]
+    return Lines(range(first, first + len(rows)), "".join(rows))
+
+
+@dataclass
+class SparseSet:
+    """Has what a side needs of a DataSet. The `part` of a query is the number of its kind."""
+    source: str
+    base: Path  # has the text of a value on each line
+    kinds: dict  # the texts of the queries, by their kind
+    rows: int
+    dimensions: int
+    metric: str
+    k: int
+    with_distance: bool
+    type: str = "sparsevec"
+    name: str = ""
+    column_names = ("part",)
+    TEXT_BYTES = 0
+
+    @property
+    def key(self):
+        return digest(self.base.resolve(), self.base.stat().st_mtime, self.rows)
+
+    @property
+    def queries(self):
+        return lines(0, ((number, text) for number, texts in enumerate(self.kinds.values())
+                         for text in texts))
+
+    def values(self):
+        with self.base.open() as file:
+            yield from (line.rstrip() for line in itertools.islice(file, self.rows))
+
+    def chunks(self, title):
+        rows = ((vectors.part_of(id), value) for id, value in enumerate(self.values()))
+        for first in progress(range(0, self.rows, CHUNK), title):
+            yield lines(first, itertools.islice(rows, CHUNK))
+
+
+def write_ties(directory, rows):
+    """All weights are 1. All rows have the first term, and three rows have each of the others."""
+    (directory / "base.sparsevec").write_text(
+        "".join(f"{{1:1,{2 + row // 3}:1}}/{rows}\n" for row in range(rows)))
+    (directory / "query.sparsevec").write_text(f"{{1:1}}/{rows}\tall rows tie\n" * 100)
+
+
+def write_texts(directory, rows, recipe, args):
+    """Passages consist of consecutive sentences as long as these last, and then of random ones."""
+    base, queries = sentences.read_texts()
+    generator = random.Random(1)
+    texts = base[:rows] if args.set == "sentences" else (
+        " ".join(base[first:first + PASSAGE] if first + PASSAGE <= len(base) else
+                 generator.sample(base, PASSAGE)) for first in range(0, PASSAGE * rows, PASSAGE))
+    installation = install.hnswc(install.conda_pg_config() if args.conda else
+                                 install.system_pg_config())
+    own = server.Server(installation.bindir, scratch())
+    say("computing BM25 vectors")
+    own.create()
+    try:
+        own.start(installation.settings | LOADING)
+        sql.Database(own.conninfo, None).write_bm25(
+            recipe, args.language, texts, {QUERY_KINDS[kind]: queries[kind] for kind in queries},
+            directory)
+    finally:
+        own.stop()
+
+
+def made_set(args):
+    """Returns the directory of one of the sets in ROWS, which is made on first use."""
+    name, rows = args.set, args.rows or ROWS[args.set]
+    recipe = (ROOT / "examples/bm25.sql").read_text().replace("english", args.language)
+    directory = cache("sparse") / f"{name}-{rows}-{digest(re.sub('--.*', '', recipe).split())}"
+    if not directory.exists():
+        draft = scratch()
+        if name == "ties":
+            write_ties(draft, rows)
+        else:
+            write_texts(draft, rows, recipe, args)
+        draft.rename(directory)
+    return directory
+
+
+def read_kinds(path, args):
+    """Returns the queries of a file that write_ties() or write_texts() has made, by kind."""
+    kinds = collections.defaultdict(list)
+    for line in path.read_text().splitlines():
+        value, kind = line.split("\t")
+        kinds[kind].append(value)
+    wanted = [QUERY_KINDS[kind] for kind in
+              ([args.query_kind] if args.query_kind else ["short", "sentences"])]
+    return {kind: kinds[kind][:args.queries] for kind in (kinds if args.set == "ties" else wanted)}
+
+
+def open_set(args):
+    if args.set in ROWS:
+        base = made_set(args) / "base.sparsevec"
+        kinds = read_kinds(base.with_stem("query"), args)
+    elif (base := vectors.find_file(args.set, args) / "base.tsv").exists():
+        queries = base.with_stem("query").read_text().splitlines()
+        half = (len(queries) + 1) // 2
+        kinds = {"first half": queries[:half][:args.queries],
+                 "second half": queries[-half:][:args.queries]}
+    else:
+        raise Failure(f"there is no data set {args.set}: see --data")
+    dimensions = int(next(iter(kinds.values()))[0].rpartition("/")[2])
+    data = SparseSet(Path(args.set).name, base, kinds, args.rows, dimensions, args.metric, args.k,
+                     args.distance)
+    sizes = [value.count(":") for value in data.values()]
+    if "matches" in args.work:
+        counts = collections.Counter(term for value in data.values()
+                                     for term in re.findall(r"(\d+):", value))
+        kinds[FEW] = [f"{{{term}:1}}/{dimensions}"
+                      for term, count in counts.items() if count == 3][:args.queries]
+    return replace(data, rows=len(sizes),
+                   name=f"{data.source}, {len(sizes):,} rows of {np.mean(sizes):.0f} terms")
+
+
+def set_for(side, data, args):
+    """Returns the set as a side stores it: GIN gets the words of the texts."""
+    if side.method != "gin":
+        return data
+    if not (base := data.base.with_suffix(".tsvector")).exists():
+        raise Failure("gin needs the set sentences or passages")
+    return replace(data, type="tsvector", base=base,
+                   kinds=read_kinds(base.with_stem("query"), args))
+
+
+def accuracy(side, exact, *search):
+    """Returns the columns that compare the distances of a side with those of the exact query."""
+    if side.method == "gin":
+        return {}
+    found, reads = zip(*side.db.distances(*search))
+    near = sum(distance <= best[-1] + 1e-6 * abs(best[-1])
+               for own, best in zip(found, exact) if best for distance in own)
+    differing = sum(a != b for own, best in zip(found, exact)
+                    for a, b in itertools.zip_longest(own, best))
+    return {"recall": near / sum(map(len, exact)) if any(exact) else None,
+            "differing": None if side.engine == "pgvector" else differing,  # it rounds differently
+            "rows_read": None if None in reads else max(reads)}
+
+
+def compare(sides, args, kind, condition=None, with_unfiltered=False):
+    """Returns the rows of a table for the sides, and for the first one without its index."""
+    first = sides[0]
+    number, count = list(first.data.kinds).index(kind), len(first.data.kinds[kind])
+    search = number, condition, min(count, args.exact_queries)
+    exact = [distances for distances, _ in first.db.distances(*search, exact=True)]
+    points = [(side.label, side.client(*sql.keywords(side.data, number, condition),
+                                       side.filter_settings(condition)),
+               count, accuracy(side, exact, *search)) for side in sides]
+    points.append(("no index", first.client(*sql.keywords(first.data, number, condition), NO_INDEX),
+                   search[2], {}))
+    if with_unfiltered:
+        points.append(("no filter", first.client(*sql.keywords(first.data, number)), count, {}))
+    for _, worker, queries, _ in points:  # fills the caches, and lets the plan become generic
+        worker.latencies(count=max(queries, 6))
+    times = alternate(points, args.rounds, lambda point: cpu_seconds(*point[1:3], NO_LIMIT), kind)
+    for side in sides:
+        side.stop_workers()
+    return [{"side": label, "query": kind, **columns, "cpu_us": 1e6 * np.median(seconds),
+             **ratio(seconds, times[0])} for (label, _, _, columns), seconds in zip(points, times)]
+
+
+def usual_kinds(sides):
+    return [kind for kind in sides[0].data.kinds if kind != FEW]
+
+
+def search(sides, args):
+    return [row for kind in usual_kinds(sides) for row in compare(sides, args, kind)]
+
+
+def filters(sides, args):
+    rows = []
+    for situation, columns in (("btree", ["part"]), ("no btree", [])):
+        for side in sides:
+            side.db.set_btree_indexes(columns)
+        for percent, kind in itertools.product((10, .1), usual_kinds(sides)):
+            condition = f"part < {round(vectors.PARTS * percent / 100)}"
+            rows += [{"situation": situation, "passing": percent, **row}
+                     for row in compare(sides, args, kind, condition, bool(columns))]
+    return rows
+
+
+def matches(sides, args):
+    if not sides[0].data.kinds[FEW]:
+        raise Failure("no term is in exactly three rows")
+    return compare([side for side in sides if side.method != "gin"], args, FEW,
+                   sql.shares_term(sides[0].data))
+
+
+def build(sides, args):
+    builds = alternate(sides, args.rounds, lambda side: side.build(), "builds")
+    for side in sides:
+        side.restart()
+    return [{"side": side.label, "build_s": np.median(own[:, 0]),
+             "build_cpu_s": np.median(own[:, 1]), "index_mb": own[-1, 2] / MB,
+             **ratio(own[:, 0], builds[0][:, 0])} for side, own in zip(sides, builds)]
+
+
+def replace_rows(side):
+    """Replaces each row five times, in a copy of the cluster. Returns a row of the table."""
+    with side.fork(side.label) as copy:
+        copy.restart()
+        sizes = []
+        for seed, tenth in progress(list(itertools.product(range(5), range(10))), side.label):
+            copy.db.replace_tenth(tenth, seed)
+            copy.db.vacuum()
+            sizes.append(copy.db.index_bytes() / MB)
+        copy.db.reindex()
+        new = copy.db.index_bytes() / MB
+    side.restart()
+    return {"side": side.label, "index_mb": sizes[-1], "peak_mb": max(sizes), "new_mb": new,
+            "times_new": sizes[-1] / new}
+
+
+def inserts(sets, sides, args):
+    """Fills an empty index by single inserts, and then builds it anew."""
+    times = growth.fill(sets, sides, args.rounds)
+    builds = [side.timed(side.db.reindex)[0] for side in sides]
+    return [{"side": side.label, "inserts": 1 / seconds.mean(), "longest_ms": 1e3 * seconds[-1],
+             "build_s": build_s, "build_percent": 100 * seconds[-1] / build_s,
+             "ratio": seconds.mean() / times[0].mean()}
+            for side, seconds, build_s in zip(sides, times, builds)]
+
+
+def measure(data, sides, args):
+    if sides[0].method == "gin":
+        raise Failure("the first side gives the exact distances, so it cannot be gin")
+    sets, tables = [set_for(side, data, args) for side in sides], {}
+    for side in sides:
+        if "untuned" not in side.flags:  # the dimensions say nothing about the size of a vector
+            side.settings.setdefault("maintenance_work_mem",
+                                     server.build_memory(replace(data, dimensions=1000)))
+    if set(args.work) - {"inserts"}:
+        for side, own in zip(sides, sets):
+            side.open(own)
+        if "build" in args.work:
+            tables["build"] = build(sides, args)
+        for side in sides:
+            side.prepare_searches()
+        tables |= {work.__name__: work(sides, args) for work in (search, filters, matches)
+                   if work.__name__ in args.work}
+        if "replace" in args.work:
+            tables["replace"] = [replace_rows(side) for side in sides]
+        for side in sides:
+            side.server.stop()
+    if "inserts" in args.work:
+        tables["inserts"] = inserts(sets, sides, args)
+    return tables
