@@ -39,11 +39,18 @@ inverted_read_meta(InvertedStore *store)
 	page_unlock(inverted_lock_meta(store, BUFFER_LOCK_SHARE));
 }
 
+/* Locks a page that has, or once had, the given part. */
+static Buffer
+lock_page(InvertedStore *store, BlockNumber block, PartKind part, int mode)
+{
+	return reader_lock_page(&store->reader, block,
+							part == PART_PENDING ? PAGE_PENDING : PAGE_IMMUTABLE, mode);
+}
+
 Buffer
 inverted_lock(InvertedStore *store, BlockNumber block, PartKind part, uint64 id, int mode)
 {
-	PageKind kind = part == PART_PENDING ? PAGE_PENDING : PAGE_IMMUTABLE;
-	Buffer buffer = reader_lock_page(&store->reader, block, kind, mode);
+	Buffer buffer = lock_page(store, block, part, mode);
 	PartHeader found = *part_header(BufferGetPage(buffer));
 	InvertedStore now;
 
@@ -134,12 +141,12 @@ tid_at(Buffer buffer, RowAddress address)
 void
 inverted_kill(InvertedStore *store, RowAddress address, const DeadRow *dead)
 {
-	Buffer buffer =
-		inverted_lock(store, address.block, address.part, address.id, BUFFER_LOCK_EXCLUSIVE);
+	Buffer buffer = lock_page(store, address.block, address.part, BUFFER_LOCK_EXCLUSIVE);
+	const PartHeader *found = part_header(BufferGetPage(buffer));
 
-	if (!BufferIsValid(buffer))
-		return;
-	if (dead_row_is_at(dead, tid_at(buffer, address)))
+	/* the address may be older than store->meta, so another id is never a sign of corruption */
+	if (found->id == address.id && found->part == address.part &&
+		dead_row_is_at(dead, tid_at(buffer, address)))
 		edit_field(&store->reader, buffer, &tid_at(buffer, address)->ip_posid,
 				   dead->tid.ip_posid | ROW_KILLED);
 	page_unlock(buffer);

@@ -30,7 +30,6 @@ sub path_of
 
 # The file that is being changed.
 my $file = HnswPages->new(path_of('original_idx'));
-my $good = $file->{bytes};
 
 use constant STREAM => HnswPages::BLOCK - HnswPages::HEADER - 8;
 
@@ -108,7 +107,8 @@ sub add_case
 	my ($name, $change, %errors) = @_;
 	foreach my $names (sort keys %errors)
 	{
-		push @cases, map { [ "$name, $_", $change, $_, $errors{$names} ] } split / /, $names;
+		push @cases,
+			map { [ "$name, $_", $change, $statements{$_}, $errors{$names} ] } split / /, $names;
 	}
 	return;
 }
@@ -326,36 +326,7 @@ foreach my $case (
 		check => "block $leaf: The $what in slot N differs from that of row ROW.");
 }
 
-# Each case has a copy of the table, and of the index's file.
-my @paths = split /\n/, $node->safe_psql(
-	'postgres',
-	join(
-		'',
-		map {
-			qq{CREATE TABLE t$_ (LIKE original); INSERT INTO t$_ TABLE original;
-			CREATE INDEX t${_}_idx ON t$_ USING ivfflat (v) INCLUDE (id) WITH (rerank = index);
-			SELECT pg_relation_filepath('t${_}_idx');}
-		} 0 .. $#cases));
-$node->stop;
-foreach my $i (0 .. $#cases)
-{
-	@$file{qw(file bytes)} = ($node->data_dir . "/$paths[$i]", $good);
-	$cases[$i][1]->();
-	$file->write;
-}
-$node->start;
-my (undef, undef, $stderr) = $node->psql(
-	'postgres',
-	"\\set VERBOSITY verbose\nSET statement_timeout = '20s'; SET enable_sort = off;"
-		. join('',
-		map { "\n\\warn CASE\n" . $statements{ $cases[$_][2] } =~ s/\bT(?=\b|_)/t$_/gr . ';' }
-			0 .. $#cases),
-	on_error_stop => 0);
-my (undef, @errors) = split /^CASE\n?/m, $stderr;
-like(
-	$errors[$_] // '',
-	HnswPages::error_pattern("t${_}_idx", $cases[$_][3] =~ s/"T"/"t$_"/r),
-	$cases[$_][0]) foreach 0 .. $#cases;
+$file->try_changes($node, 'USING ivfflat (v) INCLUDE (id) WITH (rerank = index)', @cases);
 
 # VACUUM reads the vectors of rows that splits have moved.
 $node->safe_psql(

@@ -13,9 +13,10 @@ our @EXPORT = qw(create_hold_page while_held);
 sub create_hold_page
 {
 	my ($node) = @_;
+	my $in_module = "AS '${\HnswTest::build_module('hold_page')}' LANGUAGE C";
 	return $node->safe_psql(
-		'postgres', "CREATE FUNCTION hold_page(regclass, int, bool) RETURNS void
-			AS '${\HnswTest::build_module('hold_page')}' LANGUAGE C");
+		'postgres', "CREATE FUNCTION hold_page(regclass, int, bool) RETURNS void $in_module;
+			CREATE FUNCTION page_pins(regclass, int) RETURNS int $in_module");
 }
 
 # Calls hold_page() with `arguments`. Starts each statement after the previous one has begun to wait

@@ -21,10 +21,11 @@ use constant {
 	SEGMENT => 10,
 	ONE_BIT => 12
 };
+use constant { PART_DIRECTORY => 1, PART_ROWS => 3, PART_LISTS => 4, PART_SIZE => STREAM - 16 };
 use constant { UNUSED => 0, LIVE => 1, SHELL => 2, DEAD => 3, FREE => 4 };
 
 # Field => [ offset, type for pack() ], for the page header and the tail, the meta page, the
-# header of a segment, and slots.
+# header of an ivfflat segment, that of an inverted index's page, and slots.
 my %page_fields = (
 	lower => [ 12, 'S' ],
 	upper => [ 14, 'S' ],
@@ -76,6 +77,11 @@ my %meta_fields = (
 	end => [ 220, 'L' ],
 	pending => [ 224, 'L' ],
 	free => [ 228, 'L' ],
+	first_offset => [ 208, 'Q' ],
+	first_block => [ 216, 'L' ],
+	end_offset => [ 224, 'Q' ],
+	end_block => [ 232, 'L' ],
+	directory => [ 240, 'L' ],
 	untrained => [ 424, 'L' ],
 	appended => [ 428, 'S' ],
 	supporters => [ 430, 'C' ],
@@ -91,6 +97,12 @@ my %segment_fields = (
 	last_live => [ 124, 'L' ],
 	killed => [ 128, 'a96' ],
 	centroid => [ 224, 'f' ]);
+my %part_fields = (
+	id => [ 0, 'Q' ],
+	part => [ 8, 'S' ],
+	count => [ 10, 'S' ],
+	next => [ 12, 'L' ],
+	npostings => [ 12, 'L' ]);
 my %slot_fields = (
 	tid => [ 0, 'a6' ],
 	base => [ 0, 'L' ],
@@ -139,7 +151,7 @@ sub field
 }
 
 # Read or write a field: page(BLOCK, FIELD [, VALUE]), meta(FIELD [, VALUE]), segment(BLOCK, FIELD
-# [, VALUE]), slot(NODE, FIELD [, VALUE]).
+# [, VALUE]), part(BLOCK, FIELD [, VALUE]), slot(NODE, FIELD [, VALUE]).
 sub page
 {
 	my ($self, $block, @rest) = @_;
@@ -158,10 +170,23 @@ sub segment
 	return $self->field(\%segment_fields, $block * BLOCK + HEADER, @rest);
 }
 
+sub part
+{
+	my ($self, $block, @rest) = @_;
+	return $self->field(\%part_fields, $block * BLOCK + HEADER, @rest);
+}
+
 sub slot
 {
 	my ($self, $node, @rest) = @_;
 	return $self->field(\%slot_fields, $self->slot_offset($node), @rest);
+}
+
+# Reads or writes after the header of an inverted index's page: (BLOCK, OFFSET, TYPE [, VALUE]).
+sub part_data
+{
+	my ($self, $block, $offset, @rest) = @_;
+	return $self->at($block * BLOCK + HEADER + 16 + $offset, @rest);
 }
 
 # Reads or writes the entry for a kind of page, or a size class, in an array of the meta page.
@@ -293,6 +318,44 @@ sub error_pattern
 		: $expected;
 	my $pattern = quotemeta($message) =~ s/\b(BLOCK|SLOT|ROW|N|HEX)\b/$words{$1}/gr;
 	return qr/ERROR:  XX002: index "$index" $pattern\nHINT:  REINDEX the index\./;
+}
+
+# Tests changes of this file, which is that of an index of the table `original`. A case has a name,
+# a function that changes the file, a statement in which T stands for the table, and its error for
+# error_pattern(). Each gets a copy of the table, and an index with the definition and this file.
+sub try_changes
+{
+	my ($self, $node, $definition, @cases) = @_;
+	my $good = $self->{bytes};
+	my @paths = split /\n/, $node->safe_psql(
+		'postgres',
+		join(
+			'',
+			map {
+				qq{CREATE TABLE t$_ (LIKE original); INSERT INTO t$_ TABLE original;
+				CREATE INDEX t${_}_idx ON t$_ $definition;
+				SELECT pg_relation_filepath('t${_}_idx');}
+			} 0 .. $#cases));
+	$node->stop;
+	foreach my $i (0 .. $#cases)
+	{
+		@$self{qw(file bytes)} = ($node->data_dir . "/$paths[$i]", $good);
+		$cases[$i][1]->();
+		$self->write;
+	}
+	$node->start;
+	my (undef, undef, $stderr) = $node->psql(
+		'postgres',
+		"\\set VERBOSITY verbose\nSET statement_timeout = '20s'; SET enable_sort = off;"
+			. join('',
+			map { "\n\\warn CASE\n" . $cases[$_][2] =~ s/\bT(?=\b|_)/t$_/gr . ';' } 0 .. $#cases),
+		on_error_stop => 0);
+	my (undef, @errors) = split /^CASE\n?/m, $stderr;
+	Test::More::like(
+		$errors[$_] // '',
+		error_pattern("t${_}_idx", $cases[$_][3] =~ s/"T"/"t$_"/r),
+		$cases[$_][0]) foreach 0 .. $#cases;
+	return;
 }
 
 1;

@@ -110,7 +110,7 @@ DECLARE
 	result text;
 	dims int;
 BEGIN
-	EXECUTE format('SELECT vector_dims(v) FROM %I LIMIT 1', tbl) INTO dims;
+	EXECUTE format('SELECT vector_dims(v::vector) FROM %I LIMIT 1', tbl) INTO dims;
 	PERFORM set_config('enable_indexscan', 'on', true), set_config('enable_seqscan', 'off', true),
 		set_config('enable_sort', 'off', true);
 	EXECUTE format('CREATE TEMP TABLE scanned AS SELECT id FROM %I ORDER BY v %s $1', tbl, op)
@@ -235,7 +235,7 @@ sub recall
 }
 
 # Returns '0 missed, 0 too many, 0 twice' if a scan of the index returns exactly the table's rows.
-# Dies if hnswc_check() finds corruption in an index of the table.
+# Dies if hnswc_check() finds corruption in an index of the table. `operator` may begin with a cast.
 sub rows_match
 {
 	my ($node, $table, $operator) = @_;
@@ -243,7 +243,7 @@ sub rows_match
 		'postgres',
 		qq{SELECT hnswc_check(indexrelid, true) FROM pg_index JOIN pg_class c ON c.oid = indexrelid
 		WHERE indrelid = '$table'::regclass AND indisvalid AND relam IN
-			(SELECT oid FROM pg_am WHERE amname IN ('hnsw', 'ivfflat'))}
+			(SELECT oid FROM pg_am WHERE amname IN ('hnsw', 'ivfflat', 'inverted'))}
 	);
 	return $node->safe_psql('postgres', "SELECT test_difference('$table', '$operator')");
 }

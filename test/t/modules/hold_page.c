@@ -5,6 +5,7 @@
 
 #include "access/relation.h"
 #include "fmgr.h"
+#include "storage/buf_internals.h"
 #include "storage/bufmgr.h"
 #include "utils/fmgrprotos.h"
 
@@ -23,4 +24,18 @@ hold_page(PG_FUNCTION_ARGS)
 	UnlockReleaseBuffer(buffer);
 	relation_close(index, AccessShareLock);
 	PG_RETURN_VOID();
+}
+
+/* page_pins(index, block) returns the number of other processes that have pinned the page. */
+PG_FUNCTION_INFO_V1(page_pins);
+Datum
+page_pins(PG_FUNCTION_ARGS)
+{
+	Relation index = relation_open(PG_GETARG_OID(0), AccessShareLock);
+	Buffer buffer = ReadBuffer(index, PG_GETARG_INT32(1));
+	int npins = BUF_STATE_GET_REFCOUNT(GetBufferDescriptor(buffer - 1)->state.value);
+
+	ReleaseBuffer(buffer);
+	relation_close(index, AccessShareLock);
+	PG_RETURN_INT32(npins - 1);
 }

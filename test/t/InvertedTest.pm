@@ -1,0 +1,59 @@
+# Functions for the TAP tests of inverted indexes.
+package InvertedTest;
+
+use strict;
+use warnings;
+use Exporter 'import';
+use File::Basename;
+use HnswPages;
+use PostgreSQL::Test::Utils;
+our @EXPORT = qw(create_sparse_functions inverted_file);
+
+# Creates the functions of include/test_sparse.sql, and test_terms().
+sub create_sparse_functions
+{
+	my ($node) = @_;
+	return $node->safe_psql(
+		'postgres',
+		slurp_file(dirname(__FILE__) . '/../include/test_sparse.sql') . q{
+		-- Returns n adjacent terms of equal weight. It is much faster than test_sparse(). A pending
+		-- page has room for eight rows of 126 terms, or for one of 1,017.
+		CREATE FUNCTION test_terms(i int, n int, dims int) RETURNS sparsevec
+		LANGUAGE sql IMMUTABLE PARALLEL SAFE
+		RETURN (array_fill(0::real, ARRAY[i % 97])
+			|| array_fill((hashint4(i) / 2 ^ 32 + 1)::real, ARRAY[n])
+			|| array_fill(0::real, ARRAY[dims - n - i % 97]))::sparsevec});
+}
+
+# Returns the HnswPages of an index, with these further entries, which are lists of blocks:
+# `pending` has the pages of pending rows, and `directory` those of the directory. Each element of
+# `segments` has `root`, `rows` and `lists`.
+sub inverted_file
+{
+	my ($node, $index) = @_;
+	my $path = $node->safe_psql('postgres', "CHECKPOINT; SELECT pg_relation_filepath('$index')");
+	my $file = HnswPages->new($node->data_dir . "/$path");
+
+	my @pending = $file->meta('first_block');
+	push @pending, $file->part($pending[-1], 'next') while $pending[-1] != $file->meta('end_block');
+	$file->{pending} = \@pending;
+	for (my $block = $file->meta('directory'); $block != 0; $block = $file->part($block, 'next'))
+	{
+		push @{ $file->{directory} }, $block;
+		foreach my $i (0 .. $file->part($block, 'count') - 1)
+		{
+			my $root = $file->part_data($block, 24 * $i + 8, 'L');
+			my @blocks =
+				map { $file->part_data($root, 8 * $_, 'L') } 0 .. $file->part($root, 'count') - 1;
+			push @{ $file->{segments} },
+				{
+				root => [$root],
+				rows => [ grep { $file->part($_, 'part') == HnswPages::PART_ROWS } @blocks ],
+				lists => [ grep { $file->part($_, 'part') == HnswPages::PART_LISTS } @blocks ]
+				};
+		}
+	}
+	return $file;
+}
+
+1;
