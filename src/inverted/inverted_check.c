@@ -6,6 +6,7 @@
  *
  *   - the directory has each segment's number of entries, and each square matches the weights
  *   - the pending pages are one ring, and the file has no pages of other kinds of index
+ *   - the meta page has the blocks of the first and of the next pending row
  *   - no row is stored twice, unless rows were moved during the check
  *   - with heapallindexed, a hash of each row's terms and weights matches the table's value
  *
@@ -152,6 +153,14 @@ check_ring(IndexCheck *check, BlockNumber least)
 					   "The ring has %u pending pages, but the file has %u.", n, least);
 }
 
+/* Checks the page of a position in the stream. A walk reads it only if it has a pending row. */
+static void
+check_position(IndexCheck *check, InvertedStore *store, PendingPosition position)
+{
+	(void) inverted_copy(store, position.block, PART_PENDING, position.offset / PART_SIZE,
+						 check->page);
+}
+
 /* Sorts the rows, and keeps one of those with the same TID. Raises an error if it may not. */
 static void
 remove_repeated_rows(IndexCheck *check, bool may_repeat)
@@ -194,6 +203,8 @@ inverted_check(IndexCheck *check)
 	store.reader.strategy = check->reader.strategy;
 	check_ring(check, check_pages(check));
 	inverted_walk(&walk);
+	check_position(check, &store, store.meta.first);
+	check_position(check, &store, store.meta.end);
 	remove_repeated_rows(check, walk.nattempts > 1);
 	if (check->heapallindexed)
 		check_table(check, verify_row, NULL);

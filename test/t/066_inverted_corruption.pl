@@ -1,0 +1,267 @@
+# Each kind of corruption of an inverted index raises an error that names it: in hnswc_check(), and
+# in the statements that depend on the corrupted part. 060_corruption.pl has random changes.
+use strict;
+use warnings;
+use FindBin;
+use lib $FindBin::RealBin;
+use HnswPages;
+use HnswTest;
+use InvertedTest;
+use Test::More;
+
+my $node = hnsw_node('corruption', 'ignore_checksum_failure = on', 'shared_buffers = 16MB');
+create_sparse_functions($node);
+
+# The index has three segments, pending rows on several pages, and free pages.
+my $definition = 'USING inverted (v sparsevec_cosine_ops)';
+my $insert = 'SELECT i, test_terms(i, 126, 230) FROM generate_series';
+$node->safe_psql(
+	'postgres', qq{
+	CREATE TABLE original (id int, v sparsevec(230));
+	CREATE INDEX original_idx ON original $definition;
+	INSERT INTO original VALUES (0, NULL);
+	INSERT INTO original $insert(1, 168) i});
+
+# The file that is being changed.
+my $file = inverted_file($node, 'original_idx');
+my ($directory) = @{ $file->{directory} };
+my ($root, $rows, $lists) = map { $file->{segments}[0]{$_}[0] } qw(root rows lists);
+my ($first, $second, $end) = @{ $file->{pending} }[ 0, 1, -1 ];
+my ($free) =
+	grep { $file->part($_, 'part') == HnswPages::PART_DIRECTORY && $_ != $directory }
+	1 .. $file->blocks - 1;
+ok(@{ $file->{segments} } == 3 && $second != $end && $free, 'the index has all parts')
+	or BAIL_OUT('nothing to corrupt');
+
+# Offsets in part_data(), as in src/inverted/inverted_format.h.
+my $pending_row = $file->meta('first_offset') % HnswPages::PART_SIZE;
+my $tids = 8 * $file->part($rows, 'count');
+my $weights = 4 * $file->part($lists, 'count');
+my $ends = $weights + 4 * $file->part($lists, 'npostings');
+my $numbers = $ends + 2 * $file->part($lists, 'count');
+
+# What is tried with an index. T stands for its table. The inserts merge all segments.
+my %statements = (
+	check => q{SELECT hnswc_check('T_idx', true)},
+	scan => q{SELECT FROM T ORDER BY v <=> array_fill(1, '{230}')::sparsevec LIMIT 500},
+	insert => "INSERT INTO T $insert(201, 240) i",
+	vacuum => q{DELETE FROM T WHERE id <> 0; VACUUM T},
+	stats => q{SELECT hnswc_stats('T_idx')});
+my $all = join(' ', sort keys %statements);
+my $between = 'but must be between N and N.';
+my $other_id = 'The page has part N and id N, but must have part N and id N.';
+
+# Each case has a name, the arguments of a method of HnswPages that change the file, the names of
+# statements, and their error as error_pattern() describes it.
+my @cases = (
+	[
+		'the end of the pending rows',
+		[ meta => 'end_offset', 4 ],
+		$all, 'block 0: The pending rows are at bytes N to 4, expected ascending multiples of 8.'
+	],
+	[ 'the first block', [ meta => 'first_block', $second ], $all, "block $second: $other_id" ],
+	[ 'the last block', [ meta => 'end_block', $first ], 'check', "block $first: $other_id" ],
+	[
+		'the last block',
+		[ meta => 'end_block', $first ],
+		'insert', "block $first: Field \"id\" is N, but must be N."
+	],
+	[ 'an old directory', [ meta => 'directory', $free ], $all, "block $free: $other_id" ],
+	[
+		'a page of another kind of index',
+		[ page => $free, 'kind', HnswPages::SEGMENT ],
+		'check insert',
+		"block $free: The page is of kind \"segment\", but must be of kind \"immutable\"."
+	],
+	[
+		'the flags of a page',
+		[ page => $lists, 'flags', 1 ],
+		'check', "block $lists: Field \"flags\" is 1, but must be 0."
+	],
+
+	# pending rows
+	[
+		'a ring without an end',
+		[ part => $second, 'next', $second ],
+		'check',
+		'BLOCK: The ring of pending pages does not end.'
+	],
+	[
+		'a page outside of the ring',
+		[ part => 1, 'next', $file->part($file->part(1, 'next'), 'next') ],
+		'check',
+		'block 1: The ring has N pending pages, but the file has N.'
+	],
+	[ 'the id of a pending page', [ part => $second, 'id', 0 ], $all, "block $second: $other_id" ],
+	[
+		'the length of a pending row',
+		[ part_data => $first, $pending_row + 6, 'S', 16000 ],
+		$all,
+		"block $first: Field \"nterms\" is 16000, $between"
+	],
+	[
+		'the order of pending terms',
+		[ part_data => $first, $pending_row + 12, 'l', 0 ],
+		'check insert',
+		"block $first: Field \"term\" is 0, $between"
+	],
+	[
+		'an infinite pending weight',
+		[ part_data => $first, $pending_row + 8 + 4 * 126, 'L', 0x7F800000 ],
+		'check insert',
+		"block $first: A weight is Infinity, but must be finite."
+	],
+	[
+		'another pending weight',
+		[ part_data => $first, $pending_row + 8 + 4 * 126, 'f', 7 ],
+		'check', "block $first: Row ROW has other terms or weights than in the table."
+	],
+
+	# the directory and a root
+	[
+		'an empty directory',
+		[ part => $directory, 'count', 0 ],
+		$all, "block $directory: Field \"count\" is 0, $between"
+	],
+	[
+		'a cycle of directory pages',
+		[ part => $directory, 'next', $directory ],
+		$all, "block $directory: A segment has id 2, expected 5 to 4."
+	],
+	[
+		'a lost segment',
+		[ part => $directory, 'count', 2 ],
+		'check',
+		'does not have row ROW of table "T"'
+	],
+	[
+		'too many pages',
+		[ part_data => $directory, 12, 'L', 5000 ],
+		$all, "block $directory: Field \"npages\" is 5000, $between"
+	],
+	[
+		'too many rows',
+		[ part_data => $directory, 16, 'L', 70000 ],
+		$all, "block $directory: Field \"nrows\" is 70000, $between"
+	],
+	[
+		'the number of entries',
+		[ part_data => $directory, 20, 'L', 7 ],
+		'check', "block $root: Field \"nentries\" is 7, but must be N."
+	],
+	[ 'the id of a root', [ part => $root, 'id', 9 ], $all, "block $root: $other_id" ],
+	[
+		'the size of a root',
+		[ part => $root, 'count', 1 ],
+		$all, "block $root: Field \"count\" is 1, but must be N."
+	],
+	[
+		'a block in two places',
+		[ part_data => $root, 8, 'L', $rows ],
+		'insert', "block $root: Block $rows does not exist, or is used twice."
+	],
+	[ 'a block in two places', [ part_data => $root, 8, 'L', $rows ], 'check', "BLOCK: $other_id" ],
+	[
+		'the last term of a page',
+		[ part_data => $root, 12, 'l', 5 ],
+		'check scan insert',
+		"block $lists: Field \"last term\" is N, but must be 5."
+	],
+
+	# rows
+	[
+		'the number of rows',
+		[ part => $rows, 'count', 1 ],
+		$all, "block $rows: Field \"count\" is 1, but must be N."
+	],
+	[
+		'a square', [ part_data => $rows, 0, 'd', 2 ],
+		'check', "block $rows: Row 0 has the square 2, but that of its weights is N.N."
+	],
+	[
+		'an offset number',
+		[ part_data => $rows, $tids + 4, 'S', 5000 ],
+		'check scan vacuum',
+		"block $rows: Field \"offset number\" is 5000, $between"
+	],
+	[
+		'a row twice', [ part_data => $rows, $tids + 4, 'S', 3 ],
+		'check', "block $rows: Row (0,3) is also on block $rows."
+	],
+	[
+		'a removed row',
+		[ part_data => $rows, $tids + 4, 'S', 0 ],
+		'check',
+		'does not have row (0,2) of table "T"'
+	],
+	[
+		'a killed row', [ part_data => $rows, $tids + 4, 'S', 0x8002 ],
+		'check', 'has marked the visible row (0,2) of table "T" as dead'
+	],
+	[
+		'a row without a vector',
+		[ part_data => $rows, $tids + 4, 'S', 1 ],
+		'check', "block $rows: Row (0,1) is indexed, but its vector is null."
+	],
+
+	# lists
+	[
+		'the number of terms',
+		[ part => $lists, 'count', 0 ],
+		'check scan insert',
+		"block $lists: Field \"count\" is 0, $between"
+	],
+	[
+		'the number of postings',
+		[ part => $lists, 'npostings', 5000 ],
+		'check scan insert',
+		"block $lists: Field \"npostings\" is 5000, $between"
+	],
+	[
+		'the order of terms',
+		[ part_data => $lists, 4, 'l', 0 ],
+		'check insert',
+		"block $lists: Field \"term\" is 0, $between"
+	],
+	[
+		'another term', [ part_data => $lists, 0, 'l', 0 ],
+		'check', "block $rows: Row (0,2) has other terms or weights than in the table."
+	],
+	[
+		'the end of a list',
+		[ part_data => $lists, $ends, 'S', 5000 ],
+		'check scan insert',
+		"block $lists: Field \"end\" is 5000, $between"
+	],
+	[
+		'a row beyond the segment',
+		[ part_data => $lists, $numbers, 'S', 5000 ],
+		'check insert',
+		"block $lists: Field \"row\" is 5000, $between"
+	],
+	[
+		'the order of rows',
+		[ part_data => $lists, $numbers + 4, 'S', 0 ],
+		'check insert',
+		"block $lists: Field \"row\" is 0, $between"
+	],
+	[
+		'a weight that is no number',
+		[ part_data => $lists, $weights, 'L', 0x7FC00000 ],
+		'check insert',
+		"block $lists: A weight is NaN, but must be finite."
+	]);
+
+my @tries;
+foreach my $case (@cases)
+{
+	my ($name, $change, $names, $error) = @$case;
+	my ($method, @arguments) = @$change;
+	push @tries, map {
+		[ "$name, $_", sub { $file->$method(@arguments) }, $statements{$_}, $error ]
+		}
+		split / /, $names;
+}
+$file->try_changes($node, $definition, @tries);
+
+done_testing();
