@@ -13,6 +13,7 @@
 
 #include "inverted/inverted.h"
 #include "inverted/inverted_search.h"
+#include "scan/executor_internals.h"
 #include "scan/strategy.h"
 #include "type/sparsevec.h"
 #include "utils/memutils.h"
@@ -102,6 +103,8 @@ inverted_advance(CandidateSource *source, VectorScan *so)
 
 		if (tidset_has(inverted->added, &hit->tid))
 			continue;
+		/* the set's memory grows with the greatest block number */
+		internals_check_row(so, &hit->tid);
 		tidset_add(inverted->added, &hit->tid);
 		/* a result's node is its hit's position, counted from 1 */
 		results_add(&so->results, i + 1, hit->dist, &hit->tid, NODE_NONE);

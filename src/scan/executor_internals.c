@@ -19,9 +19,8 @@
 /* Number of pages by which prefetching into the CPU's cache is ahead of a sequential scan. */
 #define PAGES_AHEAD 4
 
-/* Raises an error if a TID from the index points beyond the end of the table. */
-static void
-check_row_address(VectorScan *so, const ItemPointerData *tid)
+void
+internals_check_row(VectorScan *so, const ItemPointerData *tid)
 {
 	const PageReader *table = &so->table_pages;
 	BlockNumber block = ItemPointerGetBlockNumberNoCheck(tid);
@@ -84,7 +83,7 @@ internals_pin_row(VectorScan *so, const ItemPointerData *tid)
 	BlockNumber block = ItemPointerGetBlockNumber(tid);
 	Buffer buffer;
 
-	check_row_address(so, tid);
+	internals_check_row(so, tid);
 	if (so->table_pages.rel == NULL || !so->table_pages.optimistic || fetch == NULL ||
 		(BufferIsValid(fetch->xs_cbuf) && BufferGetBlockNumber(fetch->xs_cbuf) == block))
 		return;

@@ -10,6 +10,8 @@
 #include "scan/scan.h"
 #include "store/store.h"
 
+/* Raises an error if a TID from the index points beyond the end of the table. */
+extern void internals_check_row(VectorScan *so, const ItemPointerData *tid);
 /* Starts to fetch a row's page from disk, or its line pointer into the CPU's cache. */
 extern void internals_prefetch_row(VectorScan *so, const ItemPointerData *tid);
 /*

@@ -48,6 +48,8 @@ my %statements = (
 	vacuum => q{DELETE FROM T WHERE id <> 0; VACUUM T},
 	stats => q{SELECT hnswc_stats('T_idx')});
 my $all = join(' ', sort keys %statements);
+# This finds the first row of the first segment, but returns a nearer one.
+$statements{nearest} = q{SELECT FROM T ORDER BY v <=> '{1:1,2:1}/230' LIMIT 1};
 my $between = 'but must be between N and N.';
 my $other_id = 'The page has part N and id N, but must have part N and id N.';
 
@@ -183,6 +185,11 @@ my @cases = (
 		[ part_data => $rows, $tids + 4, 'S', 5000 ],
 		'check scan vacuum',
 		"block $rows: Field \"offset number\" is 5000, $between"
+	],
+	[
+		'a row far beyond the table',
+		[ part_data => $rows, $tids, 'S', 0x1000 ],
+		'nearest', 'is corrupted: it refers to block N of table "T", which has only N'
 	],
 	[
 		'a row twice', [ part_data => $rows, $tids + 4, 'S', 3 ],
