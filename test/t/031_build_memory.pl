@@ -49,19 +49,31 @@ sub keeps_to
 }
 
 # With long vectors in the index, few rows fill the memory.
-my $short = '(v vector_l2_ops) WITH (ef_construction = 32)';
-my $long = q{(((v || array_fill(0, '{252}')::vector)::vector(256)) vector_l2_ops)
+my $short = 'hnsw (v vector_l2_ops) WITH (ef_construction = 32)';
+my $long = q{hnsw (((v || array_fill(0, '{252}')::vector)::vector(256)) vector_l2_ops)
 	WITH (ef_construction = 32, bits = 32)};
-foreach my $case ([ 1, 0, 15000, $short ], [ 4, 1, 15000, $short ], [ 30, 1, 30000, $long ])
+# An inverted index needs memory for each posting, and for each distinct term.
+my $postings = q{inverted (((v || array_fill(1, '{36}')::vector)::sparsevec(40)))};
+my $terms = q{inverted ((own_terms(id)::sparsevec(9999999)))};
+$node->safe_psql(
+	'postgres', q{CREATE FUNCTION own_terms(i int) RETURNS sparsevec LANGUAGE sql
+	IMMUTABLE PARALLEL SAFE RETURN replace('{#1:1,#2:1,#3:1,#4:1,#5:1,#6:1,#7:1,#8:1}/9999999',
+		'#', i::text)::sparsevec});
+foreach my $case (
+	[ 1, 0, 15000, $short ],
+	[ 4, 1, 15000, $short ],
+	[ 30, 1, 30000, $long ],
+	[ 1, 0, 40000, $postings ],
+	[ 4, 1, $all, $terms ])
 {
 	my ($megabytes, $workers, $rows, $index) = @$case;
-	my $name = "$megabytes MB, $workers workers";
+	my $name = $index =~ s/ .*//sr . ", $megabytes MB, $workers workers";
 
 	my ($private, $shared) = build(
 		$name, qq{
 		SET maintenance_work_mem = '${megabytes}MB';
 		ALTER TABLE t SET (parallel_workers = $workers);
-		CREATE INDEX t_idx ON t USING hnsw $index WHERE id <= $rows});
+		CREATE INDEX t_idx ON t USING $index WHERE id <= $rows});
 	keeps_to($name, $megabytes, $workers, $private, $shared);
 	is($node->safe_psql('postgres', "SELECT reltuples FROM pg_class WHERE relname = 't_idx'"),
 		$rows, "$name: all rows");

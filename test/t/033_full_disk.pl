@@ -264,4 +264,26 @@ is( $node->safe_psql(
 	'2000|t',
 	'ivfflat, after this renewal');
 
+### inverted
+
+# The index is much larger than the table. The disk becomes full during a merge.
+my $terms = "CREATE INDEX u_idx ON u USING inverted ((${\widened('subvector(v, 1, 16)')}"
+	. '::sparsevec(256)))';
+$node->safe_psql('postgres',
+	'DROP INDEX u_idx; TRUNCATE u; INSERT INTO u SELECT t.* FROM t, generate_series(1, 3)');
+fails_soon("inverted, $_ workers", "ALTER TABLE u SET (parallel_workers = $_); $terms")
+	foreach 0, 1;
+$node->safe_psql('postgres', "TRUNCATE u; $terms");
+foreach my $try (1 .. 3)
+{
+	fails_soon("inverted, inserts $try", "CALL fill($try * 100000, $try * 100000 + 99999)");
+	is_whole("inverted, after inserts $try", 'u');
+}
+$node->psql('postgres', 'VACUUM u', stderr => \$err);
+like($err, qr/WARNING:  could not reorganize index "u_idx": $full/, 'inverted: VACUUM warns');
+is_whole('inverted, after VACUUM', 'u');
+$node->psql('postgres', 'DELETE FROM u; VACUUM u; CALL fill(1, 1000)', stderr => \$err);
+is($err, '', 'inverted: new rows get the pages of deleted rows and of the failed merges');
+is_whole('inverted, after these inserts', 'u');
+
 done_testing();

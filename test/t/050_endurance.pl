@@ -44,11 +44,13 @@ my $query = 'vector_of($1, 0)';
 my $small = 'm = 5, ef_construction = 12';
 my $computed = 'users_function(v)::vector(16)';
 my ($wide, $wide_query) = (widened('v'), widened($query));
+my ($terms, $terms_query) = ("${wide}::sparsevec(256)", "${wide_query}::sparsevec");
 my %indexes = (
 	plain => [
 		[ 'hnsw (v vector_l2_ops)', "v <-> $query" ],
 		[ "hnsw (v vector_ip_ops) WITH (bits = 4, rerank = index, $small)", "v <#> $query" ],
-		[ "hnsw (($wide) vector_l2_ops) WITH (rerank = index, $small)", "$wide <-> $wide_query" ]
+		[ "hnsw (($wide) vector_l2_ops) WITH (rerank = index, $small)", "$wide <-> $wide_query" ],
+		[ "inverted (($terms))", "$terms <#> $terms_query" ]
 	],
 	coarse => [
 		[ "hnsw (v vector_cosine_ops) WITH (bits = 4, rerank = table, $small)", "v <=> $query" ],
@@ -74,7 +76,11 @@ my %indexes = (
 	automatic => [
 		[ "ivfflat (($computed))", "$computed <-> $query" ],
 		[ "hnsw (($computed) vector_ip_ops) WITH ($small)", "$computed <#> $query" ],
-		[ 'ivfflat (v) WITH (bits = 1)', "v <-> $query" ]
+		[ 'ivfflat (v) WITH (bits = 1)', "v <-> $query" ],
+		[
+			'inverted ((v::sparsevec(16)) sparsevec_cosine_ops)',
+			"v::sparsevec(16) <=> ${query}::sparsevec"
+		]
 	],
 	fresh => [
 		[ 'hnsw (v vector_cosine_ops)', "v <=> $query" ],
@@ -97,7 +103,10 @@ $indexes{"own$_"} = [
 my @tables = sort keys %indexes;
 # VACUUM and builds would cancel autovacuum, and do its work.
 my @maintained = grep { $_ ne 'automatic' } @tables;
-$indexes{unlogged} = [ [ 'hnsw (v vector_l2_ops)', "v <-> $query" ] ];
+$indexes{unlogged} = [
+	[ 'hnsw (v vector_l2_ops)', "v <-> $query" ],
+	[ "inverted (($terms))", "$terms <#> $terms_query" ]
+];
 
 # Returns the number of ids that a writer has in a table. ivfflat needs more rows for its splits.
 sub span
@@ -170,7 +179,7 @@ CREATE FUNCTION valid_indexes(tbl regclass) RETURNS oid[] LANGUAGE sql
 
 -- Searches an index, and reads the table with the same snapshot. Raises an error unless the search
 -- returns as many rows as it can, each of them once, in order, and only rows that pass the filter.
--- Returns the plan, and whether the rows are the nearest ones.
+-- Returns the plan, and whether the rows are the nearest ones. With an inverted index they must be.
 CREATE FUNCTION search(tbl regclass, distance text, query int, filter text, size int,
 	OUT plan text, OUT is_exact boolean) LANGUAGE plpgsql SET enable_sort = off AS $$
 DECLARE
@@ -197,6 +206,7 @@ BEGIN
 	ASSERT r.found = ARRAY(SELECT unnest(r.found) ORDER BY 1),
 		format('rows out of order: %s, $1 = %s', nearest, query);
 	is_exact := r.found = ARRAY(SELECT unnest(r.passing) ORDER BY 1 LIMIT size);
+	ASSERT is_exact OR distance !~ 'sparsevec', format('not exact: %s, $1 = %s', nearest, query);
 END $$;
 
 SELECT pg_create_physical_replication_slot('standby', true);

@@ -1,5 +1,5 @@
-# A graph is sound after each WAL record, so also after a crash at any time. Replay makes the same
-# pages as the primary. Scans on a standby wait for a page that replay changes.
+# Graphs and inverted indexes are sound after each WAL record, so also after a crash at any time.
+# Replay makes the same pages as the primary. Scans on a standby wait for a page that it changes.
 use strict;
 use warnings;
 use FindBin;
@@ -7,6 +7,7 @@ use lib $FindBin::RealBin;
 use HeldPage;
 use HnswPages;
 use HnswTest;
+use InvertedTest;
 use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
 use Test::More;
@@ -30,6 +31,10 @@ create_hold_page($primary);
 sql(qq{CREATE TABLE t (id int, k int, v vector(16)) WITH (vacuum_truncate = off);
 	CREATE INDEX t_plain ON t USING hnsw (v vector_l2_ops) WITH ($small);
 	CREATE INDEX t_keys ON t USING hnsw (k, ($wide) vector_l2_ops) WITH ($small, rerank = index)});
+create_sparse_functions($primary);
+sql(q{CREATE TABLE s (id int, v sparsevec(5200))
+		WITH (vacuum_truncate = off, toast.vacuum_truncate = off);
+	CREATE INDEX s_terms ON s USING inverted (v sparsevec_cosine_ops)});
 $primary->backup('base');
 my $standby = PostgreSQL::Test::Cluster->new('standby');
 $standby->init_from_backup($primary, 'base', has_streaming => 1);
@@ -52,6 +57,23 @@ sql(      insert(1, 12, 'i')
 		. insert(21, 28, 'i % 6 + 20')
 		. 'DELETE FROM t; VACUUM t;'
 		. insert(29, 30, 'i'));
+
+# Commits each row by itself. Row 9 takes five pages, and each other one nearly a page.
+sub insert_terms
+{
+	return join '',
+		map { "INSERT INTO s VALUES ($_, test_terms($_, ${\($_ == 9 ? 5000 : 900)}, 5200));" } @_;
+}
+
+my $parts = q{SELECT details['segments'], details['removed'] FROM hnswc_stats('s_terms')};
+
+# Pending rows, a ring that grows and is reused, segments and their merge; removed rows, a segment
+# that VACUUM rewrites, and reused pages.
+sql(insert_terms(1 .. 32));
+is(sql($parts), '2|0', 'four of five segments have been merged');
+sql('DELETE FROM s WHERE id % 3 = 0; VACUUM s;' . insert_terms(33 .. 35));
+is(sql($parts), '3|0', 'VACUUM has written a segment, and rewritten the others');
+sql('SELECT txid_current()');
 my $end = $primary->lsn('flush');
 
 $standby->append_conf('postgresql.conf',
@@ -62,8 +84,10 @@ my $state = "SELECT CASE WHEN pg_last_wal_replay_lsn() >= '$end' THEN 'ended'
 	ELSE pg_get_wal_replay_pause_state() END";
 $session->query_safe(
 	qq{PREPARE verify AS SELECT pg_last_wal_replay_lsn()
-	FROM hnswc_check('t_plain', true, 0) p, hnswc_check('t_keys', true, 0) k
+	FROM hnswc_check('t_plain', true, 0) p, hnswc_check('t_keys', true, 0) k,
+		hnswc_check('s_terms', true) i
 	WHERE p.heap_rows <> (SELECT count(*) FROM (SELECT FROM t ORDER BY v <-> test_vector(0, 16)) s)
+		OR i.heap_rows <> (SELECT count(*) FROM (SELECT FROM s ORDER BY v <=> '{99:1}/5200') s)
 		OR k.heap_rows <> (SELECT count(*) FROM (SELECT FROM t WHERE k IN (0, 1)
 			ORDER BY $wide <-> (SELECT array_fill(0, '{256}')::vector)) s)});
 my ($steps, $wrong) = (0, '');
@@ -75,7 +99,7 @@ while ((my $now = $session->query_safe($state)) ne 'ended')
 	$steps++;
 }
 $session->quit;
-cmp_ok($steps, '>', 200, "replay has stopped $steps times");
+cmp_ok($steps, '>', 330, "replay has stopped $steps times");
 is($wrong, '', 'each time, the indexes have no corruption, and scans return all rows');
 
 $standby->append_conf('postgresql.conf', "shared_preload_libraries = ''");
@@ -89,10 +113,12 @@ sub file_of
 	return HnswPages->new($node->data_dir . '/' . sql("SELECT pg_relation_filepath('$index')"));
 }
 
-sql('CREATE UNLOGGED TABLE u (LIKE t INCLUDING INDEXES); CHECKPOINT');
+sql('CREATE UNLOGGED TABLE u (LIKE t INCLUDING INDEXES);
+	CREATE UNLOGGED TABLE us (LIKE s INCLUDING INDEXES);
+	CREATE INDEX s_built ON s USING inverted (v); CHECKPOINT');
 catch_up();
 $standby->restart;
-foreach my $index (qw(t_plain t_keys))
+foreach my $index (qw(t_plain t_keys s_terms s_built))
 {
 	my ($one, $other) = map { file_of($_, $index)->{bytes} } $primary, $standby;
 	ok($one eq $other, "$index: both servers have the same bytes, including the LSNs");
@@ -108,7 +134,8 @@ is(while_held($primary, "'t_plain', $block, true", $nearest), '0 waited', 'a pri
 ### An unlogged index
 
 $standby->promote;
-$standby->safe_psql('postgres', 'INSERT INTO u TABLE t');
+$standby->safe_psql('postgres', 'INSERT INTO u TABLE t; INSERT INTO us TABLE s');
 is(rows_match($standby, 'u', '<->'), '0 missed, 0 too many, 0 twice', 'it works after a promotion');
+is(rows_match($standby, 'us', '<=>'), '0 missed, 0 too many, 0 twice', 'an inverted one, too');
 
 done_testing();

@@ -7,6 +7,7 @@ use lib $FindBin::RealBin;
 use HeldPage;
 use HnswPages;
 use HnswTest;
+use InvertedTest;
 use IvfflatTest;
 use PostgreSQL::Test::Cluster;
 use PostgreSQL::Test::Utils;
@@ -35,8 +36,12 @@ my %indexes = (
 	graph_table => 'hnsw (v vector_l2_ops) WITH (rerank = table)',
 	graph_exact => 'hnsw (v vector_l2_ops) WITH (bits = 32)',
 	lists => 'ivfflat (v)',
-	lists_index => 'ivfflat (v) WITH (rerank = index)');
+	lists_index => 'ivfflat (v) WITH (rerank = index)',
+	terms => 'inverted ((v::sparsevec(2)) sparsevec_cosine_ops)');
 my @tables = sort keys %indexes;
+
+sub operator_of { return $_[0] eq 'terms' ? '::sparsevec(2) <=>' : '<->'; }
+sub order_of { return "ORDER BY v ${\operator_of($_[0])} '[0.5,0.5]'::vector"; }
 
 # Pages have so much free space that they are not pruned, which would be a conflict with recovery.
 sql(qq{CREATE TABLE $_ (id int, hits int, v vector(2))
@@ -51,13 +56,15 @@ sub nearest
 {
 	my ($table, $limit, $filter) = @_;
 	$filter //= 'true';
-	return "ARRAY(SELECT id FROM $table WHERE $filter ORDER BY v <-> '[0.5,0.5]' LIMIT $limit)";
+	return "ARRAY(SELECT id FROM $table WHERE $filter ${\order_of($table)} LIMIT $limit)";
 }
 
 sub has_all_rows
 {
 	my ($node, $table, $name) = @_;
-	is(rows_match($node, $table, '<->'), '0 missed, 0 too many, 0 twice', "$table: $name");
+	is( rows_match($node, $table, operator_of($table)),
+		'0 missed, 0 too many, 0 twice',
+		"$table: $name");
 	return;
 }
 
@@ -70,16 +77,49 @@ my $old = $primary->background_psql('postgres');
 my $remote = $standby->background_psql('postgres');
 $_->query_safe($begin) foreach $old, $remote;
 sql("DELETE FROM $_ WHERE id % 2 = 0") foreach @tables;
-is(sql("SELECT $count"), 2500, 'a new snapshot does not see deleted rows');
-is($old->query_safe("SELECT $count; COMMIT"), 5000, 'an old snapshot still sees them');
+is(sql("SELECT $count"), 500 * @tables, 'a new snapshot does not see deleted rows');
+is($old->query_safe("SELECT $count; COMMIT"), 1000 * @tables, 'an old snapshot still sees them');
 my $start = $primary->lsn('insert');
-is(sql("SELECT $count"), 2500, 'a scan marks them when it has ended');
-cmp_ok(sql("SELECT pg_current_wal_insert_lsn() - '$start'"), '>', 2500 * 24, 'marks are logged');
+is(sql("SELECT $count"), 500 * @tables, 'a scan marks them when it has ended');
+cmp_ok(
+	sql("SELECT pg_current_wal_insert_lsn() - '$start'"),
+	'>',
+	500 * @tables * 24,
+	'marks are logged');
 sql('SELECT pg_switch_wal()');
 catch_up();
-is($remote->query_safe("SELECT $count; COMMIT"), 5000, 'a snapshot on the standby ignores marks');
-$remote->quit;
+is( $remote->query_safe("SELECT $count; COMMIT"),
+	1000 * @tables,
+	'a snapshot on the standby ignores marks');
 has_all_rows($primary, $_, 'with marks') foreach @tables;
+
+### An inverted index replaces the pages that have marks, while a standby has a cursor
+
+# The table has one page, which keeps so much free space that it is not pruned.
+create_sparse_functions($primary);
+my $terms = 'test_terms(id, n, 1200)::sparsevec(1200)';
+my $merged = "SELECT id FROM merged ORDER BY $terms <#> '{99:1}/1200'";
+sql(qq{CREATE TABLE merged (id int, n int);
+	CREATE INDEX merged_idx ON merged USING inverted (($terms));
+	INSERT INTO merged SELECT generate_series(1, 120), 126});
+my $rows = sql($merged);
+catch_up();
+my $fetched = $remote->query_safe("BEGIN; DECLARE c CURSOR FOR $merged; FETCH c");
+sql("DELETE FROM merged WHERE id % 2 = 0; $merged");
+my $old_file = inverted_file($primary, 'merged_idx');
+sql('INSERT INTO merged SELECT generate_series(201, 250), 1017');
+my $file = inverted_file($primary, 'merged_idx');
+my @reused = grep { $file->part($_, 'id') != $old_file->part($_, 'id') }
+	map { @{ $_->{rows} } } @{ $old_file->{segments} };
+is(scalar @reused, 2, 'the pages of both segments have been reused');
+my @offsets = map {
+	my $block = $_;
+	map { $file->part_data($block, 6 * $_ + 4, 'S') } 0 .. $file->part($block, 'count') - 1
+} map { @{ $_->{rows} } } @{ $file->{segments} };
+is(scalar(grep { $_ & 0x8000 } @offsets), 60, 'new segments keep the dead rows, with their marks');
+catch_up();
+is("$fetched\n" . $remote->query_safe('FETCH ALL FROM c'), $rows, 'the cursor returns its rows');
+$remote->quit;
 
 ### Later scans do not read dead rows
 
@@ -145,7 +185,7 @@ foreach my $table (@tables)
 		DELETE FROM $table WHERE id > 4");
 	$cursor->query_safe(
 		"BEGIN; SET hnsw.iterative_scan = relaxed_order; SET ivfflat.iterative_scan = relaxed_order;
-		DECLARE c CURSOR FOR SELECT id FROM $table ORDER BY v <-> '[0.5,0.5]'; FETCH c");
+		DECLARE c CURSOR FOR SELECT id FROM $table ${\order_of($table)}; FETCH c");
 	sql("VACUUM $table;
 		INSERT INTO $table SELECT i, 0, test_point(i % 4) FROM generate_series(5, 200) i");
 	is(scalar(split /\n/, $cursor->query_safe('FETCH ALL FROM c; COMMIT')),

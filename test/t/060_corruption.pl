@@ -33,6 +33,11 @@ my %defaults = (
 my %cosine = (opclass => 'vector_cosine_ops', operator => '<=>');
 my %bit = (type => 'bit(64)', value => 'hashint8extended(i, 1)::bit(64)');
 my %ivfflat = (method => 'ivfflat');
+my %inverted = (
+	method => 'inverted',
+	type => 'sparsevec(24)',
+	value => 'test_vector(i, 24)::sparsevec',
+	options => '');
 my %kinds = (
 	l2 => { options => '' },
 	few_links => { %cosine, options => 'm = 2, bits = 4, rerank = table, ef_construction = 8' },
@@ -94,7 +99,9 @@ my %kinds = (
 		type => 'sparsevec(500)',
 		value => q[format('{%s:1,%s:%s}/500', 1 + i % 100, 101 + i % 37, i)::sparsevec],
 		opclass => 'sparsevec_l2_ops'
-	});
+	},
+	terms => { %inverted, opclass => 'sparsevec_ip_ops', operator => '<#>' },
+	terms_cosine => { %inverted, opclass => 'sparsevec_cosine_ops', operator => '<=>' });
 $_ = { %defaults, %$_ } foreach values %kinds;
 my @kinds = sort keys %kinds;
 # more indexes of one kind, for specific changes
@@ -134,9 +141,9 @@ sub table_of
 	};
 }
 
-sub is_ivfflat { return $kinds{ $_[0] }{method} eq 'ivfflat'; }
+sub is_graph { return $kinds{ $_[0] }{method} eq 'hnsw'; }
 
-# An ivfflat index needs more rows for its leaves to be split.
+# The other indexes need more rows, for leaves to be split and for segments to be merged.
 sub more_rows
 {
 	my ($kind, $count) = @_;
@@ -150,7 +157,7 @@ foreach my $template ([ kinds => @kinds ], [ cases => @cases ])
 	my ($database, @tables) = @$template;
 	$node->safe_psql('postgres', "CREATE DATABASE $database TEMPLATE postgres");
 	$node->safe_psql($database, join("\n", map { table_of($_) } @tables));
-	$node->safe_psql($database, more_rows($_, 1200)) foreach grep { is_ivfflat($_) } @tables;
+	$node->safe_psql($database, more_rows($_, 1200)) foreach grep { !is_graph($_) } @tables;
 	foreach my $kind (@tables)
 	{
 		$template{$kind} = $database;
@@ -315,7 +322,7 @@ sub statements
 	my $filtered = join('',
 		map { "SELECT count(*) FROM (SELECT id FROM $kind WHERE $_ ORDER BY $order LIMIT 10) s;" }
 			@filters);
-	my $inserted = is_ivfflat($kind) ? 1900 : 1060;
+	my $inserted = is_graph($kind) ? 1060 : 1900;
 	# The planner reads the meta page, unless index scans are off.
 	my $delete = "DELETE FROM $kind WHERE id >= 1000 OR id % 5 = 0;";
 	$first =~ s/TABLE/$kind/g;
@@ -868,7 +875,8 @@ srand($seed);
 sub pick { return $_[ int(rand(@_)) ]; }
 
 # Returns a random offset: in the meta page, a page's header or tail, the head of a slot, a link,
-# the header of a segment, a reference to a leaf, or anywhere.
+# the header of a segment, a reference to a leaf, the start of an inverted index's page, or
+# anywhere.
 sub pick_place
 {
 	my ($bytes) = @_;
@@ -876,6 +884,10 @@ sub pick_place
 	my $r = rand();
 	return 24 + 4 * int(rand(60)) if $r < 0.2;
 	return $block * $page + int(rand(24)) if $r < 0.25;
+	if ($r > 0.3 && $r < 0.8 && page_kind($bytes, 1) == 13)
+	{
+		return $r < 0.4 ? meta_at('root', int(rand(12))) : $block * $page + 24 + 4 * int(rand(16));
+	}
 	if ($r > 0.3 && $r < 0.85 && page_kind($bytes, 2) == 10)
 	{
 		my $root = u32($bytes, meta_at('root')) * $page;

@@ -34,6 +34,7 @@ $node->safe_psql(
 	CREATE UNLOGGED TABLE ivfflat AS SELECT i AS id,
 		ARRAY[hashint4(i), hashint4(-i), hashint4(i * 7), hashint4(i * -7)]::vector(4) AS v
 		FROM generate_series(1, 200000) i;
+	CREATE UNLOGGED TABLE inverted AS SELECT id, v::sparsevec(4) FROM ivfflat;
 	CREATE UNLOGGED TABLE hnsw AS TABLE ivfflat LIMIT 20000});
 
 # Tests that a statement never runs for a quarter of its time without a check for interrupts. Two
@@ -64,17 +65,21 @@ is_interruptible('max_sim()',
 	'SELECT max_sim(a, a) FROM array_fill(test_vector(1, 64), ARRAY[3000]) a');
 is_interruptible('mmr_rank()', 'SELECT mmr_rank(v, id, 0.5) OVER () FROM hnsw WHERE id <= 3000');
 
-my $nearest = q{ORDER BY v <-> '[0,0,0,0]' LIMIT 10};
 my $wide = 'SET hnsw.ef_search = 10000; SET ivfflat.probes = 10000;
 	SET hnswc.adaptive_search = off; SET hnswc.optimistic_reads = off';
-my %options = (hnsw => 'm = 4, ef_construction = 16', ivfflat => 'lists = 100');
-foreach my $kind (sort keys %options)
+my $ten = q{<-> '[0,0,0,0]' LIMIT 10};
+my %kinds = (
+	hnsw => [ '(v vector_l2_ops) WITH (m = 4, ef_construction = 16)', $ten ],
+	ivfflat => [ '(v vector_l2_ops) WITH (lists = 100)', $ten ],
+	inverted => [ '(v)', q{<#> '{1:1,2:1,3:1,4:1}/4' LIMIT 30000} ]);
+foreach my $kind (sort keys %kinds)
 {
+	my ($definition, $nearest) = @{ $kinds{$kind} };
 	is_interruptible(
 		"$kind: a build",
-		"CREATE INDEX i ON $kind USING $kind (v vector_l2_ops) WITH ($options{$kind})",
+		"CREATE INDEX i ON $kind USING $kind $definition",
 		'DROP INDEX IF EXISTS i');
-	is_interruptible("$kind: a wide search", "SELECT FROM $kind $nearest", $wide);
+	is_interruptible("$kind: a wide search", "SELECT FROM $kind ORDER BY v $nearest", $wide);
 	is_interruptible("$kind: hnswc_check()", "SELECT hnswc_check('i')");
 	is_interruptible(
 		"$kind: VACUUM",

@@ -155,6 +155,25 @@ is( $node->safe_psql(
 	'',
 	'a cursor within equal vectors');
 
+# A cursor reads all rows of an inverted index, although most of them tie. When its memory is full,
+# it sorts the rest of the table.
+my $is_small = q{SELECT sum(total_bytes) < 250000 FROM pg_backend_memory_contexts
+	WHERE name ~ '^(hnsw scan|inverted)'};
+is( $node->safe_psql(
+		'postgres', qq{
+	CREATE INDEX ON equal USING inverted ((v::sparsevec(16)));
+	$by_index SET work_mem = '64kB';
+	BEGIN;
+	DECLARE c CURSOR FOR SELECT FROM equal
+		ORDER BY v::sparsevec(16) <#> any_vector(1)::sparsevec LIMIT 40000;
+	MOVE 1 FROM c; $is_small; MOVE 24999 FROM c; $is_small; MOVE ALL FROM c;
+	\\echo :ROW_COUNT
+	COMMIT;
+	SELECT strategy FROM hnswc_last_scan();
+}),
+	"t\nt\n6000\nposting lists, table",
+	'64 kB: a cursor of an inverted index');
+
 # No row near the query passes the filter, but half of the others do. So the scan reads the table,
 # and tests whether the partial index has these rows.
 is( $node->safe_psql(

@@ -22,13 +22,14 @@ my $advised = q{SET lock_timeout = '60s';
 sql(q{CREATE TABLE t AS SELECT test_vector(i, 8)::vector(8) AS v FROM generate_series(1, 300) i;
 	CREATE INDEX graph ON t USING hnsw (v vector_l2_ops);
 	CREATE INDEX lists ON t USING ivfflat (v vector_l2_ops);
+	CREATE INDEX terms ON t USING inverted ((v::sparsevec(8)));
 	CREATE UNLOGGED TABLE u AS TABLE t;
 	CREATE INDEX unlogged ON u USING hnsw (v vector_l2_ops)});
 is(sql($advised), '', 'sound indexes get no advice');
 
 my $locked = '0|The index or its table is locked. Try again later.';
 my %locks = (
-	'LOCK t' => "graph|$locked\nlists|$locked",
+	'LOCK t' => "graph|$locked\nlists|$locked\nterms|$locked",
 	'REINDEX INDEX lists' => "lists|$locked",
 	'INSERT INTO t SELECT v FROM u' => '');
 foreach my $statement (sort keys %locks)
@@ -60,7 +61,7 @@ like(
 	qr/^unlogged\|0\|The index is unlogged[^\n]*$/,
 	'an unlogged index on a standby');
 is($standby->safe_psql('postgres', 'SELECT count(index_rows) FROM hnswc_indexes()'),
-	2, 'the standby counts the others');
+	3, 'the standby counts the others');
 $standby->stop;
 
 # Indexes are dropped, rebuilt and emptied while the list is read.
@@ -75,6 +76,7 @@ $node->pgbench(
 		'078_change' => q{CREATE TABLE c_:client_id AS TABLE t LIMIT 20;
 			CREATE INDEX ON c_:client_id USING hnsw (v vector_l2_ops);
 			CREATE INDEX ON c_:client_id USING ivfflat (v vector_l2_ops);
+			CREATE INDEX ON c_:client_id USING inverted ((v::sparsevec(8)));
 			REINDEX TABLE c_:client_id;
 			TRUNCATE c_:client_id;
 			DROP TABLE c_:client_id;}

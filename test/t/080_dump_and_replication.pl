@@ -40,6 +40,23 @@ foreach my $class (@classes)
 			WITH (m = 12, ef_construction = 50)"
 	);
 }
+my $inverted = 'CREATE INDEX ON t USING inverted (s);
+	CREATE INDEX ON t USING inverted (s sparsevec_cosine_ops)';
+$node->safe_psql('postgres', $inverted);
+
+# Tests that both inverted indexes exist, and have the rows of the table.
+sub has_inverted
+{
+	my ($server, $database, $name) = @_;
+	return is(
+		$server->safe_psql(
+			$database, q{SELECT string_agg(opcname, ' ' ORDER BY opcname)
+			FROM unnest('{t_s_idx, t_s_idx1}'::regclass[]) i JOIN pg_index ON indexrelid = i
+				JOIN pg_opclass c ON c.oid = indclass[0], hnswc_stats(i) s, hnswc_check(i, true)
+			WHERE s.kind = 'inverted' AND heap_rows = 601}),
+		'sparsevec_cosine_ops sparsevec_ip_ops',
+		"$name: inverted indexes");
+}
 my $contents = q{SELECT string_agg(t::text, E'\n' ORDER BY id) FROM t};
 my $expected = $node->safe_psql('postgres', $contents);
 
@@ -75,6 +92,7 @@ foreach my $format ('plain', 'custom')
 		),
 		scalar(@classes),
 		"$format: all indexes with their options");
+	has_inverted($node, $database, $format);
 	foreach my $class (@classes)
 	{
 		my ($column, $name, $operator) = @$class;
@@ -93,7 +111,7 @@ my $subscriber = PostgreSQL::Test::Cluster->new('subscriber');
 $subscriber->init;
 $subscriber->start;
 $subscriber->safe_psql('postgres',
-	"CREATE EXTENSION hnswc; $table; CREATE INDEX ON t USING hnsw (v vector_l2_ops)");
+	"CREATE EXTENSION hnswc; $table; CREATE INDEX ON t USING hnsw (v vector_l2_ops); $inverted");
 $node->safe_psql('postgres', 'CREATE PUBLICATION p FOR TABLE t');
 $subscriber->safe_psql('postgres',
 		  'CREATE SUBSCRIPTION s CONNECTION $c$'
@@ -118,6 +136,7 @@ is( $subscriber->safe_psql(
 	),
 	'5',
 	'logical replication: the subscriber has its own index');
+has_inverted($subscriber, 'postgres', 'logical replication');
 
 # a foreign table
 SKIP:
