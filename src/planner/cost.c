@@ -318,29 +318,6 @@ has_exact_vectors(const IndexOptInfo *info)
 }
 
 /*
- * Returns true if an index is not exact, and the query can use an exact one for the same vectors
- * and distance. Their costs cannot be compared, because the results differ.
- */
-static bool
-has_exact_rival(const IndexOptInfo *info, Oid distance)
-{
-	const TargetEntry *vector = list_nth(info->indextlist, handler_vector_column(info));
-	ListCell *cell;
-
-	foreach (cell, info->rel->indexlist)
-	{
-		const IndexOptInfo *other = lfirst_node(IndexOptInfo, cell);
-
-		if (other != info && handler_owns_index(other) &&
-			(other->indpred == NIL || other->predOK) &&
-			equal(linitial_node(TargetEntry, other->indextlist)->expr, vector->expr) &&
-			op_in_opfamily(distance, other->opfamily[0]) && handler_kind(other)->is_exact)
-			return !handler_kind(info)->is_exact;
-	}
-	return false;
-}
-
-/*
  * Decides whether an ordered index path is usable, a last resort, or forbidden. Also gives the path
  * a private copy of its ORDER BY operator, because flags for the scan (LEFT_OUT_* in
  * query/left_out.h) are stored in that node, and must not affect other paths.
@@ -352,7 +329,6 @@ decide_use(PlannerInfo *root, IndexPath *path)
 	PathUse use;
 
 	if (!has_own_distance(path) ||
-		has_exact_rival(path->indexinfo, linitial_node(OpExpr, path->indexorderbys)->opno) ||
 		(!path_may_read_rows(root, path) && !has_exact_vectors(path->indexinfo)))
 		return PATH_NEVER;
 	*distance = *linitial_node(OpExpr, path->indexorderbys);

@@ -21,7 +21,8 @@
  *     unmatched. The join does not keep the order either. The path is never used there.
  *
  * A scan may also end before it has returned all rows of the index, depending on the settings. The
- * operations that look at more than the nearest rows then never get the path.
+ * operations that look at more than the nearest rows then never get the path. Nor does any query
+ * that can use an exact index instead.
  *
  * postgres_fdw sends each query as a cursor, so the other server assumes that the query stops
  * early. Only this server knows whether that is true: see path_use_foreign().
@@ -43,6 +44,7 @@
 #include "query/expression.h"
 #include "query/left_out.h"
 #include "scan/strategy.h"
+#include "utils/lsyscache.h"
 
 /*
  * A LIMIT counts as small, which favors a vector index scan over a sort, if the table has at least
@@ -238,6 +240,30 @@ adds_unindexed_rows(PlannerInfo *root, const IndexPath *path)
 		   path_may_read_rows(root, path) && !path_use_may_end_early(path);
 }
 
+/*
+ * Returns true if an index is not exact, and the query can use an exact one for the same vectors
+ * and distance. Their costs cannot be compared, because the results differ.
+ */
+static bool
+has_exact_rival(const IndexOptInfo *info, Oid distance)
+{
+	const TargetEntry *vector = list_nth(info->indextlist, handler_vector_column(info));
+	ListCell *cell;
+
+	foreach (cell, info->rel->indexlist)
+	{
+		const IndexOptInfo *other = lfirst_node(IndexOptInfo, cell);
+
+		if (other != info && handler_owns_index(other) &&
+			(other->indpred == NIL || other->predOK) &&
+			equal(linitial_node(TargetEntry, other->indextlist)->expr, vector->expr) &&
+			OidIsValid(get_op_opfamily_sortfamily(distance, other->opfamily[0])) &&
+			handler_kind(other)->is_exact)
+			return !handler_kind(info)->is_exact;
+	}
+	return false;
+}
+
 PathUse
 path_use(PlannerInfo *root, const IndexPath *path)
 {
@@ -253,7 +279,7 @@ path_use(PlannerInfo *root, const IndexPath *path)
 	bool to_end = !is_stopped(root) || !is_limit_met(root, index);
 
 	Assert(handler_owns_index(index));
-	if (path_use_is_nullable_side(root, index->rel))
+	if (path_use_is_nullable_side(root, index->rel) || has_exact_rival(index, distance->opno))
 		return PATH_NEVER;
 	if (!at_last && !for_nulls && !to_end)
 		return PATH_FREE;

@@ -1,6 +1,14 @@
 -- An inverted index returns the same distances as the query without an index, in all its states.
 \set ECHO none
+\getenv srcdir PG_ABS_SRCDIR
+\set test_sparse :srcdir '/include/test_sparse.sql'
+SET client_min_messages = warning;
+CREATE SCHEMA inverted;
+SET search_path = inverted, public;
+\i :test_sparse
+\set ECHO all
 SET max_parallel_workers_per_gather = 0;
+
 -- Rows have 0 to 19 elements, with all kinds of weights. Some have the same vector.
 CREATE TABLE source AS SELECT id, test_sparse(id % 2900, id % 20,
 		('{positive,ones,signed,extreme}'::text[])[1 + id / 20 % 4])::sparsevec(1000000000) AS v
@@ -15,11 +23,13 @@ CREATE TABLE queries AS SELECT v AS q FROM source WHERE id IN (20, 3001, 3002, 3
 	UNION ALL SELECT test_sparse(-i, i * i, weights)
 		FROM generate_series(1, 3) i, unnest('{ones,signed,extreme}'::text[]) weights
 	UNION ALL VALUES ('{999999999:1}/1000000000'::sparsevec), ('{1:-1}/1000000000');
+
 CREATE TABLE t (id int PRIMARY KEY, g int GENERATED ALWAYS AS (id % 100) STORED,
 	v sparsevec(1000000000)) WITH (autovacuum_enabled = off);
 CREATE INDEX ON t (g);
 CREATE INDEX t_ip ON t USING inverted (v);
 CREATE INDEX t_cosine ON t USING inverted (v sparsevec_cosine_ops);
+
 -- With LIMIT 2700, a scan reaches the rows that share no term, and those with negative products.
 -- The longest query runs once, because the query without an index is slow for it.
 CREATE VIEW all_exact AS SELECT result, count(*) FROM queries, unnest('{<#>,<=>}'::text[]) op,
@@ -32,53 +42,21 @@ CREATE VIEW state AS SELECT index, s.index_rows, c.index_rows = s.index_rows AS 
 		s.details -> 'removed' AS removed
 	FROM unnest('{t_ip,t_cosine}'::regclass[]) index, hnswc_stats(index) s,
 		hnswc_check(index, true) c;
+
 -- empty
 SELECT test_exact($$SELECT v <#> '{1:1}/1000000000' FROM t ORDER BY 1 LIMIT 3$$);
- test_exact 
-------------
- same
-(1 row)
-
 TABLE state;
-  index   | index_rows | checked | segments | has_pending | removed 
-----------+------------+---------+----------+-------------+---------
- t_ip     |          0 | t       | 0        | f           | 0
- t_cosine |          0 | t       | 0        | f           | 0
-(2 rows)
-
 -- filled by inserts
 INSERT INTO t (id, v) SELECT * FROM source ORDER BY id < 3001, id;
 ANALYZE t;
 TABLE state;
-  index   | index_rows | checked | segments | has_pending | removed 
-----------+------------+---------+----------+-------------+---------
- t_ip     |       3003 | t       | 1        | t           | 0
- t_cosine |       2853 | t       | 1        | t           | 0
-(2 rows)
-
 TABLE all_exact;
- result | count 
---------+-------
- same   |    57
-(1 row)
-
 -- with removed rows, and new rows that have their TIDs
 DELETE FROM t WHERE id % 11 = 0;
 VACUUM t;
 INSERT INTO t (id, v) SELECT id + 4000, v FROM source WHERE id % 23 = 0;
 TABLE state;
-  index   | index_rows | checked | segments | has_pending | removed 
-----------+------------+---------+----------+-------------+---------
- t_ip     |       2860 | t       | 2        | t           | 209
- t_cosine |       2717 | t       | 2        | t           | 200
-(2 rows)
-
 TABLE all_exact;
- result | count 
---------+-------
- same   |    57
-(1 row)
-
 -- built by several processes, and with little memory
 SET min_parallel_table_scan_size = 0;
 REINDEX INDEX t_ip;
@@ -87,19 +65,10 @@ SET maintenance_work_mem = '1MB';
 REINDEX INDEX t_cosine;
 RESET maintenance_work_mem;
 SELECT index, index_rows, checked, has_pending FROM state;
-  index   | index_rows | checked | has_pending 
-----------+------------+---------+-------------
- t_ip     |       2860 | t       | f
- t_cosine |       2717 | t       | f
-(2 rows)
-
 TABLE all_exact;
- result | count 
---------+-------
- same   |    57
-(1 row)
 
 --- Kinds of query
+
 \set q '''{1:0.5,2:-1,5:2,17:1,300:3}/1000000000''::sparsevec'
 CREATE TABLE groups AS SELECT g, g % 10 AS owner FROM generate_series(0, 99) g;
 ALTER TABLE groups ADD PRIMARY KEY (g);
@@ -136,37 +105,6 @@ INSERT INTO forms SELECT condition, format('SELECT v %s @ FROM t WHERE %s ORDER 
 		'v <#> @ < 1e-50', '0 > (v <#> @)', '-(v <#> @) >= 0', '(v <#> @)::numeric < 1e-400',
 		'v <=> @ < 1', 'v <=> @ <= 1', '1 - (v <=> @) >= 0 AND l2_norm(v) > 0']) condition;
 SELECT name, test_exact(replace(statement, '@', :'q')) FROM forms;
-                 name                  | test_exact 
----------------------------------------+------------
- btree, 1 %                            | same
- btree, 30 %                           | same
- no btree                              | same
- volatile                              | same
- join                                  | same
- offset                                | same
- then id                               | same
- ties                                  | same
- similarity                            | same
- partitions                            | same
- lateral                               | same
- score                                 | same
- groups                                | same
- ranks                                 | same
- all rows                              | same
- null query                            | same
- v <#> @ < 0                           | same
- v <#> @ <= 0                          | same
- v <#> @ < -2                          | same
- v <#> @ <= -2                         | same
- v <#> @ < 1e-50                       | same
- 0 > (v <#> @)                         | same
- -(v <#> @) >= 0                       | same
- (v <#> @)::numeric < 1e-400           | same
- v <=> @ < 1                           | same
- v <=> @ <= 1                          | same
- 1 - (v <=> @) >= 0 AND l2_norm(v) > 0 | same
-(27 rows)
-
 -- The settings of other kinds do not limit it, and little memory does not change its results.
 SET hnsw.iterative_scan = off;
 SET hnsw.max_scan_tuples = 1;
@@ -176,83 +114,40 @@ SET ivfflat.max_probes = 1;
 SET hnswc.recall = 0.5;
 SET work_mem = '64kB';
 SELECT test_exact(replace(statement, '@', :'q')), count(*) FROM forms GROUP BY 1;
- test_exact | count 
-------------+-------
- same       |    27
-(1 row)
-
 RESET ALL;
 SET search_path = inverted, public;
+-- No scan takes a graph of the same column, even at the same or a lower cost.
+CREATE TABLE two AS SELECT id, g, v FROM t WHERE id <= 600;
+CREATE INDEX two_ip ON two USING inverted (v);
+CREATE INDEX two_graph ON two USING hnsw (v sparsevec_ip_ops) WITH (m = 4, ef_construction = 8);
+CREATE INDEX ON two (g);
+ANALYZE two;
+SET hnswc.filtered_scan = force;
+SELECT test_exact(replace('SELECT v <#> @ FROM two WHERE g < 50 ORDER BY 1 LIMIT 10', '@', :'q'));
+RESET hnswc.filtered_scan;
+CREATE INDEX two_keys ON two USING hnsw (g, v sparsevec_ip_ops);
+SELECT test_exact(replace('SELECT v <#> @ FROM two WHERE g = (SELECT 7) ORDER BY 1 LIMIT 3',
+	'@', :'q'));
+DROP TABLE two;
+
 --- A threshold ends a scan after the rows that match
+
 INSERT INTO t (id, v) SELECT 9000 + i, format('{777777777:%s}/1000000000', i)::sparsevec
 	FROM generate_series(1, 3) i;
 \set rare '''{777777777:1}/1000000000''::sparsevec'
 CREATE VIEW last_scan AS
 	SELECT index, strategy, beam_width, returned, table_rows FROM hnswc_last_scan();
 SELECT id FROM t WHERE v <#> :rare < 0 ORDER BY v <#> :rare LIMIT 10;
-  id  
-------
- 9003
- 9002
- 9001
-(3 rows)
-
 TABLE last_scan;
- index |   strategy    | beam_width | returned | table_rows 
--------+---------------+------------+----------+------------
- t_ip  | posting lists |          0 |        3 |          0
-(1 row)
-
 SELECT count(*) FROM (SELECT FROM t WHERE v <=> :rare < 1 ORDER BY v <=> :rare LIMIT 10) s;
- count 
--------
-     3
-(1 row)
-
 TABLE last_scan;
-  index   |   strategy    | beam_width | returned | table_rows 
-----------+---------------+------------+----------+------------
- t_cosine | posting lists |          0 |        3 |          0
-(1 row)
-
 SELECT id FROM t WHERE inner_product(v, :rare) > 0 ORDER BY inner_product(v, :rare) DESC LIMIT 10;
-  id  
-------
- 9003
- 9002
- 9001
-(3 rows)
-
 TABLE last_scan;
- index |   strategy    | beam_width | returned | table_rows 
--------+---------------+------------+----------+------------
- t_ip  | posting lists |          0 |        3 |          0
-(1 row)
-
 -- Huge and tiny distances need no scan of the table.
 SELECT id FROM t ORDER BY v <#> '{1:3e38}/1000000000' LIMIT 1;
-  id  
-------
- 3002
-(1 row)
-
 TABLE last_scan;
- index |   strategy    | beam_width | returned | table_rows 
--------+---------------+------------+----------+------------
- t_ip  | posting lists |          0 |        1 |          0
-(1 row)
-
 SELECT id FROM t ORDER BY v <#> '{777777777:1e-45}/1000000000' LIMIT 1;
-  id  
-------
- 9003
-(1 row)
-
 TABLE last_scan;
- index |   strategy    | beam_width | returned | table_rows 
--------+---------------+------------+----------+------------
- t_ip  | posting lists |          0 |        1 |          0
-(1 row)
 
 -- Under row-level security, only a row that the user may see ends it.
 CREATE ROLE regress_inverted;
@@ -262,20 +157,11 @@ ALTER TABLE t ENABLE ROW LEVEL SECURITY;
 CREATE POLICY odd ON t USING (id % 2 = 1);
 SET ROLE regress_inverted;
 SELECT id FROM t WHERE v <#> :rare < 0 ORDER BY v <#> :rare LIMIT 10;
-  id  
-------
- 9003
- 9001
-(2 rows)
-
 SELECT test_exact(replace('SELECT v <#> @ FROM t ORDER BY 1 LIMIT 100', '@', :'q'));
- test_exact 
-------------
- same
-(1 row)
-
 RESET ROLE;
+
 --- Nulls, empty vectors, and other kinds of table and index
+
 CREATE UNLOGGED TABLE u (id int, v sparsevec(5), dense vector(3));
 CREATE INDEX u_ip ON u USING inverted (v);
 CREATE INDEX u_graph ON u USING hnsw (v sparsevec_ip_ops);
@@ -285,150 +171,55 @@ CREATE INDEX CONCURRENTLY u_cosine ON u USING inverted (v sparsevec_cosine_ops);
 CREATE INDEX u_partial ON u USING inverted ((dense::sparsevec(3))) WHERE id > 1;
 SET enable_seqscan = off;
 SELECT id, v <#> '{1:1}/5' FROM u ORDER BY 2 LIMIT 3;
- id | ?column? 
-----+----------
-  1 |       -1
-  2 |       -0
-  4 |        1
-(3 rows)
-
 -- the exact index wins against the graph
 SELECT index FROM last_scan;
- index 
--------
- u_ip
-(1 row)
-
 SELECT id, v <=> '{1:1}/5' FROM u ORDER BY 2 LIMIT 2;
- id |      ?column?      
-----+--------------------
-  1 |                  0
-  4 | 1.4472135954999579
-(2 rows)
-
 SELECT id, v <=> '{1:1}/5' FROM u WHERE id > 0 ORDER BY 2 LIMIT 4;
- id |      ?column?      
-----+--------------------
-  1 |                  0
-  4 | 1.4472135954999579
-  2 |                NaN
-  3 |                   
-(4 rows)
-
 SELECT id FROM u WHERE id > 1 ORDER BY dense::sparsevec(3) <#> '{3:1}/3' LIMIT 2;
- id 
-----
-  4
-  2
-(2 rows)
-
 SELECT index FROM last_scan;
-   index   
------------
- u_partial
-(1 row)
-
 SELECT index, c.index_rows, reindex, advice, s.details -> 'lacks_nulls' AS lacks_nulls,
 		s.details -> 'lacks_zeros' AS lacks_zeros
 	FROM hnswc_indexes() s, hnswc_check(index, true) c WHERE table_name = 'u'::regclass;
-   index   | index_rows | reindex |                                                     advice                                                      | lacks_nulls | lacks_zeros 
------------+------------+---------+-----------------------------------------------------------------------------------------------------------------+-------------+-------------
- u_ip      |          3 | f       |                                                                                                                 | true        | false
- u_graph   |          3 | f       | Create an index USING inverted on these vectors, and drop this one. Its searches are exact, and usually faster. | true        | false
- u_cosine  |          2 | f       |                                                                                                                 | true        | true
- u_partial |          2 | f       |                                                                                                                 | true        | false
-(4 rows)
-
 CREATE TEMP TABLE own AS SELECT * FROM source WHERE id <= 100;
 CREATE INDEX own_ip ON own USING inverted (v);
 INSERT INTO own TABLE source;
 SELECT test_exact(replace('SELECT v <#> @ FROM own ORDER BY 1 LIMIT 100', '@', :'q'));
- test_exact 
-------------
- same
-(1 row)
-
 DROP TABLE own;
+
 --- Bad input
+
 SELECT id FROM u ORDER BY v <#> '{1:1}/6' LIMIT 1;
-ERROR:  different sparsevec dimensions 5 and 6
 ALTER TABLE u ALTER v TYPE sparsevec;
 INSERT INTO u VALUES (5, '{6:1}/6');
-ERROR:  different sparsevec dimensions 5 and 6
 RESET enable_seqscan;
 CREATE INDEX ON u USING inverted (v);
-ERROR:  column does not have dimensions
-HINT:  Give the column its number of dimensions, ALTER TABLE ... ALTER COLUMN ... TYPE sparsevec(n), or index an expression, ((column::sparsevec(n))).
-CONTEXT:  building index "u_v_idx"
 CREATE INDEX ON u USING inverted (dense);
-ERROR:  data type vector has no default operator class for access method "inverted"
-HINT:  You must specify an operator class for the index or define a default operator class for the data type.
 CREATE INDEX ON t USING inverted (v sparsevec_l2_ops);
-ERROR:  operator class "sparsevec_l2_ops" does not exist for access method "inverted"
 CREATE INDEX ON t USING inverted (g, v);
-ERROR:  access method "inverted" does not support multicolumn indexes
 CREATE INDEX ON t USING inverted (v) INCLUDE (g);
-ERROR:  access method "inverted" does not support included columns
 CREATE INDEX ON t USING inverted (v) WITH (bits = 4);
-ERROR:  unrecognized parameter "bits"
-HINT:  An inverted index is exact, and has no options. Leave them out.
 ALTER INDEX t_ip SET (ef_search = 10);
-ERROR:  unrecognized parameter "ef_search"
-HINT:  An inverted index is exact, and has no options. Leave them out.
 CREATE OPERATOR CLASS test_l2_ops FOR TYPE sparsevec USING inverted AS
 	OPERATOR 1 <-> (sparsevec, sparsevec) FOR ORDER BY float_ops,
 	FUNCTION 1 hnsw_sparsevec_l2_support(internal);
 CREATE INDEX ON t USING inverted (v test_l2_ops);
-ERROR:  an inverted index does not support this distance for type sparsevec
-HINT:  Use sparsevec_ip_ops or sparsevec_cosine_ops, or an hnsw index.
-CONTEXT:  building index "t_v_idx"
+
 --- The functions for indexes
+
 SELECT beam_width, recall FROM hnswc_recall('t_ip', sample => 5);
- beam_width | recall 
-------------+--------
-          0 |      1
-(1 row)
-
 SELECT beam_width, recall FROM hnswc_recall('t_cosine', ARRAY[:q]);
- beam_width | recall 
-------------+--------
-          0 |      1
-(1 row)
-
 SELECT * FROM hnswc_recall('t_ip', beam_widths => '{10}');
-ERROR:  beam_widths must be from 0 to 0, not 10
 SELECT * FROM hnswc_calibrate('t_ip');
-ERROR:  index "t_ip" cannot be calibrated
-DETAIL:  Its searches are exact, and have no beam width.
-HINT:  Use hnswc_recall() to measure their time.
 VACUUM t;
 SELECT kind, format_version, beam_width, reindex, advice,
 	hnswc_prewarm('t_ip') * 8192 = memory_bytes AS prewarms_all,
 	hnswc_prewarm('t_ip', 'upper') < 10 AS prewarms_roots FROM hnswc_stats('t_ip', true);
-   kind   | format_version | beam_width | reindex | advice | prewarms_all | prewarms_roots 
-----------+----------------+------------+---------+--------+--------------+----------------
- inverted |              7 |          0 | f       |        | t            | t
-(1 row)
-
 SELECT pg_size_pretty(bytes), memory_bytes = bytes, maintenance_work_mem, temporary_bytes, details
 	FROM hnswc_estimate(1000000, 34, 'sparsevec_ip_ops', method => 'inverted');
- pg_size_pretty | ?column? | maintenance_work_mem | temporary_bytes |     details      
-----------------+----------+----------------------+-----------------+------------------
- 213 MB         | t        | 20MB                 |               0 | {"segments": 30}
-(1 row)
-
 SELECT bytes FROM hnswc_estimate(0, 1, 'sparsevec_cosine_ops', method => 'inverted');
- bytes 
--------
- 16384
-(1 row)
-
 SELECT bytes FROM hnswc_estimate(10, 30522, 'sparsevec_ip_ops', method => 'inverted');
-ERROR:  dims must be from 1 to 16000, not 30522
-HINT:  For an inverted index, pass the mean number of elements that are not zero.
 SELECT bytes FROM hnswc_estimate(10, 10, 'sparsevec_ip_ops', '{m=4}', 'inverted');
-ERROR:  unrecognized parameter "m"
-HINT:  An inverted index is exact, and has no options. Leave them out.
+
 SET client_min_messages = warning;
 DROP SCHEMA inverted CASCADE;
 DROP ROLE regress_inverted;
