@@ -311,8 +311,9 @@ prefer_search(PlannerInfo *root, const RelOptInfo *input, RelOptInfo *output)
 		return;
 	output->pathlist = list_make1(path);
 	/*
-	 * No other path is left, but the cost still decides about JIT compilation. A LATERAL join may
-	 * multiply the cost, so keep it within that of the exact plan, too.
+	 * The search is now the only path, so its cost matters only for JIT compilation. Lower the cost
+	 * to below the JIT threshold. A LATERAL join multiplies the cost by its number of loops, so
+	 * also lower it to the cost of the exact plan.
 	 */
 	if (path_cost_at_limit(root, path) > prefer_exact_cost(root))
 		path->startup_cost = path->total_cost = prefer_exact_cost(root);

@@ -32,8 +32,9 @@
  *
  * A subquery of one row is materialized, so that all its references see the same row. That computes
  * all its columns, so those that the query does not use are replaced by nulls. The others may then
- * raise an error where PostgreSQL would have skipped them, as in a CASE. That is accepted: nearly
- * all functions can fail, so a rule against it would take the index from common queries.
+ * raise an error where PostgreSQL would have skipped them, as in a CASE. That is accepted: even a
+ * cast or a division can fail, so a rule against such errors would take the index from common
+ * queries.
  *
  * If a one-row table turns out to be empty, the query returns no rows, but the scan would still
  * read the whole vector index. To avoid that, an EXISTS condition on the one-row table is added.
