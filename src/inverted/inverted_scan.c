@@ -25,10 +25,12 @@
 #define STEP_GROWTH 4
 
 /*
- * Costs (scan/strategy.h) of a posting, of a row that a step has found, and of a step in an empty
- * index. A search of SPLADE vectors takes about 1/70 of a node's time for each posting.
+ * Costs (scan/strategy.h) of a posting, of looking up a row in the TID set, of a row that a step
+ * has found, and of a step in an empty index. A search of SPLADE vectors takes about 1/70 of a
+ * node's time for each posting. The cost of a lookup fits `bench/run sparse sentences`.
  */
 #define COST_OF_POSTING 0.015
+#define COST_OF_LOOKUP 0.5
 #define COST_OF_HIT 2.0
 #define COST_OF_STEP 20.0
 /* Expected fraction of the rows that have a term of the query; about that of English sentences. */
@@ -59,13 +61,15 @@ inverted_start(VectorScan *so)
 	inverted->result.nhits = 0;
 }
 
-/* Returns the number of rows that the next step should look for. */
+/*
+ * Returns the number of rows that the next step should look for. It assumes a high selectivity,
+ * because the scan can change its strategy only after it has tested all rows of a step.
+ */
 static int
 step_rows(const InvertedSource *inverted, const VectorScan *so)
 {
 	double passed = (double) (so->counters.examined - so->results.ndropped);
-	double needed =
-		Max(so->order.first - passed, 1) / scan_observed_selectivity(so, !inverted->source.started);
+	double needed = Max(so->order.first - passed, 1) / scan_observed_selectivity(so, true);
 	double most =
 		Min(scan_memory(so), MaxAllocSize) / (sizeof(InvertedHit) + 2 * sizeof(ScanResult));
 	double rows = Max(ROWS_RESERVE * needed, STEP_GROWTH * (double) inverted->result.nhits);
@@ -143,7 +147,8 @@ step_cost(double rows, int nterms)
 static double
 inverted_first_cost(const VectorScan *so, double wanted, double selectivity)
 {
-	return step_cost(so->nrows, ((const InvertedSource *) so->search)->query.vector.n);
+	return step_cost(so->nrows, ((const InvertedSource *) so->search)->query.vector.n) +
+		   Min(wanted / selectivity, so->nrows) * COST_OF_LOOKUP;
 }
 
 static double

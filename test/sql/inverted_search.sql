@@ -130,6 +130,19 @@ SELECT test_exact(replace('SELECT v <#> @ FROM two WHERE g = (SELECT 7) ORDER BY
 	'@', :'q'));
 DROP TABLE two;
 
+--- Filters that few rows pass
+
+-- With a btree, only these rows are compared.
+SELECT count(*) FROM (SELECT FROM t WHERE g = 7 ORDER BY v <#> :q LIMIT 10) s;
+SELECT strategy, details['rounds'] AS rounds FROM hnswc_last_scan();
+-- Without one, few rows are tested before the table is read.
+CREATE TABLE long AS SELECT id, ARRAY[id]::sparsevec(1) AS v FROM generate_series(1, 20000) id;
+CREATE INDEX ON long USING inverted (v);
+ANALYZE long;
+SELECT count(*) FROM (SELECT FROM long WHERE id % 2000 = 1 ORDER BY v <#> '{1:1}/1' LIMIT 10) s;
+SELECT strategy, returned < 1000 AS few_rows FROM hnswc_last_scan();
+DROP TABLE long;
+
 --- A threshold ends a scan after the rows that match
 
 INSERT INTO t (id, v) SELECT 9000 + i, format('{777777777:%s}/1000000000', i)::sparsevec
