@@ -271,4 +271,51 @@ foreach my $case (@cases)
 }
 $file->try_changes($node, $definition, @tries);
 
+### Segments pile up while merges fail. So a small index gets a directory of two pages.
+
+sub set_first_list_count
+{
+	my ($count) = @_;
+	my $piled = inverted_file($node, 'piled_idx');
+	my $block = $piled->{segments}[0]{lists}[0];
+	my $before = $piled->part($block, 'count');
+	$node->stop;
+	$piled->part($block, 'count', $count);
+	$piled->write;
+	$node->start;
+	return $before;
+}
+
+# A long row makes its insert write a segment, which also has the short row before it.
+$node->safe_psql(
+	'postgres', q{
+	CREATE TABLE piled (id int, v sparsevec(7000)) WITH (autovacuum_enabled = off);
+	INSERT INTO piled VALUES (0, test_terms(0, 6200, 7000));
+	CREATE INDEX piled_idx ON piled USING inverted (v)});
+my $count = set_first_list_count(0);
+$node->safe_psql(
+	'postgres', q{
+	DO $$ BEGIN FOR i IN 1..345 LOOP
+		INSERT INTO piled VALUES (i, test_terms(i, 9, 7000));
+		BEGIN
+			INSERT INTO piled VALUES (-i, test_terms(0, 6200, 7000));
+		EXCEPTION WHEN index_corrupted THEN NULL;
+		END;
+	END LOOP; END $$});
+set_first_list_count($count);
+foreach my $pages (2, 1)
+{
+	is(scalar @{ inverted_file($node, 'piled_idx')->{directory} },
+		$pages, "the directory has $pages pages");
+	is( $node->safe_psql(
+			'postgres', q{
+			SELECT count(*) FILTER (WHERE id > 0) FROM piled;
+			SELECT test_exact(
+				'SELECT v <#> test_terms(5, 60, 7000) FROM piled ORDER BY 1 LIMIT 400');
+			SELECT heap_rows = (SELECT count(*) FROM piled) FROM hnswc_check('piled_idx', true);
+			VACUUM piled}),
+		"345\nsame\nt",
+		"$pages pages: a search and a check find all rows");
+}
+
 done_testing();
