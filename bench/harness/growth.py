@@ -5,14 +5,16 @@ import numpy as np
 
 from . import search, sql
 from .common import MB
-from .rounds import alternate
+from .rounds import alternate, interpolate
 
 SLOWEST = .001  # fraction of the inserts whose mean time is reported
+LAST = 1 / 8  # fraction of the rounds whose CPU time is reported
+NODES_RECALL = .99
 
 
 def fill(sets, sides, rounds):
-    """Inserts the rows of each side's set in alternating rounds. Returns the sorted seconds of the
-    inserts, by side."""
+    """Inserts the rows of each side's set in alternating rounds. Returns for each side the sorted
+    seconds of the inserts, and the CPU seconds of an insert in the last rounds."""
     rows = sets[0].rows
     for data, side in zip(sets, sides):
         side.open_empty(data)
@@ -23,10 +25,24 @@ def fill(sets, sides, rounds):
 
     def insert(worker):
         count = min(rows // rounds + 1, rows - worker.position)
+        before = worker.backend_cpu_seconds()
         latencies[worker].extend(worker.latencies(count=count))
+        return (worker.backend_cpu_seconds() - before) / max(count, 1)
 
-    alternate(list(latencies), rounds, insert, "inserts")
-    return [np.sort(seconds) for seconds in latencies.values()]
+    cpu = alternate(list(latencies), rounds, insert, "inserts")
+    return [(np.sort(seconds), own[-max(round(LAST * rounds), 1):].mean())
+            for seconds, own in zip(latencies.values(), cpu)]
+
+
+def nodes_needed(side, exact):
+    """Returns the nodes that a search of a graph of hnswc visits for NODES_RECALL, or None."""
+    if side.method != "hnsw" or side.engine == "pgvector":
+        return None
+    point_at = search.point_finder(side, side.searcher(), side.data, None, exact)
+    points = search.points_around(point_at, side, side.data.k, NODES_RECALL)
+    return interpolate([point.recall for point in points],
+                       [side.db.mean_visited_nodes(None, {side.beam_setting: point.value})
+                        for point in points], NODES_RECALL)
 
 
 def measure(data, sides, args):
@@ -37,7 +53,7 @@ def measure(data, sides, args):
         side.db.load("queries", [data.queries])
         side.db.checkpoint()
     points = search.compare(sides, {None: exact}, args)["points"]
-    for side, seconds, searches in zip(sides, times, points):
+    for side, (seconds, last_cpu), searches in zip(sides, times, points):
         with contextlib.ExitStack() as stack:
             new, vacuumed = (stack.enter_context(side.fork(f"{side.label}, {name}"))
                              for name in ("new index", "after VACUUM"))
@@ -45,6 +61,7 @@ def measure(data, sides, args):
                 copy.restart()
             new.build()
             inserts.append({"side": side.label, "inserts": 1 / seconds.mean(),
+                            "last_cpu_us": 1e6 * last_cpu,
                             "recall": searches["recall"], "latency_us": 1e6 / searches["qps"],
                             "slowest_ms": 1e3 * seconds[-int(SLOWEST * data.rows) or -1:].mean(),
                             "vacuum_cpu_s": vacuumed.timed(vacuumed.db.vacuum)[1]})
@@ -53,6 +70,7 @@ def measure(data, sides, args):
                 state.restart()
             tables = search.compare(states, {None: exact}, args)
             grown += [{"recall": point["recall"], "index_mb": state.db.index_bytes() / MB,
+                       "nodes": nodes_needed(state, exact),
                        **{column: row[column] for column in row if column != "target"}}
                       for state, point, row in zip(states, tables["points"], tables["search"])]
     return {"inserts": inserts, "grown": grown}

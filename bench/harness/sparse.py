@@ -248,7 +248,7 @@ def replace_rows(side):
 
 def inserts(sets, sides, args):
     """Fills an empty index by single inserts, and then builds it anew."""
-    times = growth.fill(sets, sides, args.rounds)
+    times = [seconds for seconds, _ in growth.fill(sets, sides, args.rounds)]
     builds = [side.timed(side.db.reindex)[0] for side in sides]
     return [{"side": side.label, "inserts": 1 / seconds.mean(), "longest_ms": 1e3 * seconds[-1],
              "build_s": build_s, "build_percent": 100 * seconds[-1] / build_s,
