@@ -117,6 +117,9 @@ INSERT INTO forms (name, share, statement) VALUES
 		$$SELECT id FROM items ORDER BY v <=> (SELECT avg(v) FROM liked) LIMIT 10$$),
 	('many vectors by LATERAL', 0.05, $$SELECT q.id, found.id FROM liked q, LATERAL (
 		SELECT id FROM items ORDER BY v <=> q.v LIMIT 3) found$$),
+	('duplicates', 0.05, $$SELECT a.id, b.id FROM liked a, LATERAL (
+		SELECT id, v <=> a.v AS distance FROM items ORDER BY distance LIMIT 10) b
+		WHERE a.id < b.id AND distance < $4$$),
 
 	-- joins with one row
 	('one row: unique key', 0.05, $$SELECT i.id FROM items i JOIN items q ON i.id <> q.id
