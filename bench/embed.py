@@ -52,7 +52,8 @@ class MiniLM(Model):
 
 
 class Bert(Model):
-    """A model that the library transformers runs."""
+    """A model like BERT that the library transformers runs. A text's vector is the mean of those of
+    its tokens."""
 
     def __init__(self, role):
         import torch  # not at the top, because it takes seconds
@@ -62,12 +63,21 @@ class Bert(Model):
         torch.set_num_threads(1)
         torch.set_grad_enabled(False)
         self.tensor = torch.from_numpy
-        self.bert = transformers.BertModel.from_pretrained(self.NAME, revision=self.REVISION,
+        self.bert = transformers.AutoModel.from_pretrained(self.NAME, revision=self.REVISION,
                                                            add_pooling_layer=False)
 
     def hidden_states(self, tokens):
         attended = tokens != self.tokenizer.token_to_id("[MASK]")
         return self.bert(self.tensor(tokens), self.tensor(attended)).last_hidden_state.numpy()
+
+    def embed(self, tokens):
+        return self.hidden_states(tokens).mean(axis=1, keepdims=True)
+
+
+class MPNet(Bert):
+    """Embeds queries and passages alike, with 768 dimensions."""
+    NAME = "sentence-transformers/all-mpnet-base-v2"
+    REVISION = "e8c3b32edf5434bc2275fc9bab85f82640a19130"
 
 
 class E5(Bert):
@@ -76,9 +86,6 @@ class E5(Bert):
 
     def tokens(self, text):
         return super().tokens(f"{self.role}: {text}")
-
-    def embed(self, tokens):
-        return self.hidden_states(tokens).mean(axis=1, keepdims=True)
 
 
 class ColBert(Bert):
@@ -110,7 +117,7 @@ class ColBert(Bert):
                 for text, states in zip(tokens, self.hidden_states(tokens))]
 
 
-MODELS = {"minilm": MiniLM, "e5": E5, "colbert": ColBert}
+MODELS = {"minilm": MiniLM, "e5": E5, "mpnet": MPNet, "colbert": ColBert}
 
 
 def main(name, role, output):

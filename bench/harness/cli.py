@@ -91,7 +91,7 @@ def create_parser():
     option = add_timing(add_measurement(commands, "search", "search.measure",
                                         "QPS against recall, also with filters", libraries=True))
     option("--filter", nargs="+", default=["none"],
-           help="none, a fraction such as 0.01, or a comparison such as section=query")
+           help="none, a fraction such as 0.01, or a comparison such as dictionary=query")
     option("--beam-widths", nargs="+", help="values of ef_search, leaves or probes (default: all)")
 
     situations = add_measurement(commands, "situations", "situations.measure",
@@ -219,10 +219,10 @@ def create_parser():
                                "whether synthetic rows are as hard to search as real ones",
                                sides=both_indexes), None, None)
 
-    option = commands.add_parser("standard", help="the measurements of the documents").add_argument
-    option("data", help="directory of the sets")
+    option = commands.add_parser("standard", help="the results of the generated tables").add_argument
     option("names", nargs="*", default=["*"], help="only these results; * is a wildcard")
-    option("--large", action="store_true", help="measure large tables instead")
+    option("--large", action="store_true", help="measure large tables instead; their sets are "
+                                                "not published, and have to be in $HNSWC_BENCH_DATA")
     option("--list", action="store_true", help="only print the commands")
     option = commands.add_parser("report", help="update the documents from results").add_argument
     option("--check", action="store_true", help="change nothing, and fail if they differ")
@@ -267,8 +267,7 @@ def run_standard(args):
             create_parser().parse_args(words)  # so that --list finds a wrong option, too
             say(f"== {(time.monotonic() - start) / 60:.0f} min: "
                 + results.command_without_paths(words))
-            if not args.list and subprocess.run([ROOT / "bench/run", *words, "--data", args.data],
-                                                check=False).returncode:
+            if not args.list and subprocess.run([ROOT / "bench/run", *words], check=False).returncode:
                 failed.append(name)
     if failed:
         raise Failure(f"these measurements failed: {' '.join(failed)}")

@@ -14,9 +14,8 @@ STYLE = {
     "grid.color": GRAY, "grid.alpha": .25, "axes.titlesize": 11, "legend.frameon": False,
 }
 RECALL_TICKS = (.5, .8, .9, .95, .98, .99, .995, .998, .999)
-CONTENTS = {"minilm-384": "embeddings of sentences", "notes-384": "embeddings of notes",
-            "imagenet-1280": "embeddings of images", "fashion-mnist-784": "images of clothes",
-            "sift-200k-128": "SIFT descriptors"}
+CONTENTS = {"fashion-mnist-784": "images of clothes",
+            **dict.fromkeys(("minilm-384", "e5-384", "mpnet-768"), "embeddings of sentences")}
 
 
 @dataclass

@@ -35,13 +35,20 @@ def contents(package, pattern):
 
 
 @functools.cache
+def dictionary_by_sentence():
+    """Returns the number of each sentence's dictionary: 0 is WordNet, 1 FOLDOC, and 2 GCIDE."""
+    dictionaries = ([line.split("|")[1] for text in contents("wordnet-base", "wordnet/data.*")
+                     for line in text.splitlines() if "|" in line],
+                    *(contents(package, "dictd/*.dict.dz")
+                      for package in ("dict-foldoc", "dict-gcide")))
+    return {sentence: number for number, texts in enumerate(dictionaries)
+            for text in texts for sentence in sentences_of(text)}
+
+
+@functools.cache
 def read_texts():
     """Returns the texts of the rows, and those of each kind of query, in random order."""
-    texts = [line.split("|")[1] for text in contents("wordnet-base", "wordnet/data.*")
-             for line in text.splitlines() if "|" in line]
-    for package in ("dict-foldoc", "dict-gcide"):
-        texts += contents(package, "dictd/*.dict.dz")
-    sentences = list(dict.fromkeys(each for text in texts for each in sentences_of(text)))
+    sentences = list(dictionary_by_sentence())
     questions = sorted({each for text in contents("fortunes", "games/fortunes/*.u8")
                         for each in sentences_of(re.sub("%|Q:", "", text)) if each.endswith("?")})
     compounds = sorted({each.replace("_", " ")
@@ -81,10 +88,18 @@ def read_parts(model, rows, query_kind):
                            for first in range(0, len(base[:rows]), PART))])
 
 
+def columns(texts):
+    """Returns the columns for filters. A query that is in no dictionary counts as WordNet's."""
+    return {"dictionary": np.array([dictionary_by_sentence().get(text, 0) for text in texts]),
+            "length": np.array([len(text) for text in texts])}
+
+
 def read(model, rows, query_kind):
-    """Returns the vectors of rows and queries, of a model that has one for each text."""
+    """Returns the vectors of rows and queries, of a model that has one for each text, and then the
+    columns of both."""
     queries, *parts = (part["vectors"] for part in read_parts(model, rows, query_kind))
-    return np.concatenate(parts), queries
+    base, (texts, query_texts) = np.concatenate(parts), read_texts()
+    return base, queries, columns(texts[:len(base)]), columns(query_texts[query_kind])
 
 
 def matrices(parts):

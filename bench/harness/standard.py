@@ -1,11 +1,12 @@
-"""The measurements behind README.md and docs/, by the name of their result.
+"""The measurements behind the generated tables and plots, by the name of their result.
 
-A search reuses the indexes that the build before it leaves.
+STANDARD uses only sets that bench/run makes. A search reuses the indexes that the build before it
+leaves.
 """
 
-SIFT, FASHION, IMAGENET = "sift-200k-128", "fashion-mnist-784", "imagenet-1280"
-NOTES, DEBIAN, MINILM, BIBLE = "notes-384", "debian-384", "minilm-384", "bible-1024"
-E5, COLBERT = "e5-384", "colbert-128"
+FASHION, MINILM, E5, MPNET = "fashion-mnist-784", "minilm-384", "e5-384", "mpnet-768"
+COLBERT = "colbert-128"
+SIFT, IMAGENET, DEBIAN = "sift-200k-128", "imagenet-1280", "debian-384"  # not published
 QUERY_KINDS = {"sentences": "sentences", "questions": "questions", "short": "short queries"}
 SHORT = "--rounds 7 --seconds 0.1"
 FILTERED = f"{SHORT} --queries 200 --recall 0.95"
@@ -27,27 +28,25 @@ def builds_and_searches(name):
 STANDARD = {
     **builds_and_searches(MINILM),
     f"defaults-{MINILM}-questions": defaults(MINILM, "--query-kind questions"),
-    **{f"defaults-{name}-short": defaults(name, "--query-kind short") for name in (MINILM, E5)},
+    **builds_and_searches(E5),
+    **builds_and_searches(MPNET),
+    **{f"defaults-{name}-short": defaults(name, "--query-kind short")
+       for name in (MINILM, E5, MPNET)},
     **builds_and_searches(FASHION),
-    **builds_and_searches(IMAGENET),
-    **builds_and_searches(NOTES),
-    **builds_and_searches(SIFT),
-    **builds_and_searches(DEBIAN),
-    **builds_and_searches(BIBLE),
-    "faiss": f"search {SIFT} faiss hnswc hnswc,ivfflat {SHORT} --queries 500",
+    "faiss": f"search {MINILM} faiss hnswc hnswc,ivfflat {SHORT} --queries 500",
     **{f"situations-{name}": f"situations {name} {ALL_INDEXES} --recall 0.98 --only pinned text "
                              "128MB limit-100"
-       for name in (DEBIAN, IMAGENET)},
-    "filter-fractions": f"search {SIFT} hnswc pgvector hnswc,ivfflat hnswc,ivfflat,included "
+       for name in (E5, MPNET)},
+    "filter-fractions": f"search {MINILM} hnswc pgvector hnswc,ivfflat hnswc,ivfflat,included "
                         f"{FILTERED} --filter none 0.5 0.1 0.01 0.001",
-    "filter-columns": f"search {DEBIAN} hnswc pgvector hnswc,ivfflat {FILTERED} --filter none "
-                      "section=query section<>query maintainer=query installed_kb>=76510 "
-                      "installed_kb<100",
-    "filter-keys": f"search {DEBIAN} hnswc hnswc,keyed {FILTERED} --filter section=query",
+    "filter-columns": f"search {MINILM} hnswc pgvector hnswc,ivfflat {FILTERED} --filter none "
+                      "dictionary=query dictionary<>query dictionary=1 length>=120 length<30",
+    "filter-keys": f"search {MINILM} hnswc hnswc,keyed {FILTERED} --filter dictionary=1",
     "joins": f"joins {FASHION} hnswc pgvector --seconds 0.02",
     "cloud": f"cloud {MINILM} {ALL_INDEXES} --work search --recall 0.95",
     "cloud-work": f"cloud {MINILM} hnswc hnswc,grown hnswc,ivfflat --memory 8",
-    "changes": f"changes {NOTES} hnswc pgvector hnswc,ivfflat {SHORT} --inserts 2100",
+    "changes": f"changes {E5} hnswc pgvector hnswc,ivfflat {SHORT} --inserts 2100",
+    "sparse": "sparse passages hnswc,inverted hnswc hnswc,gin pgvector --work search build",
 }
 
 TEN_MILLION = "--synthetic 10000000 --queries 500"

@@ -88,6 +88,7 @@ COLUMNS = {  # headings, in the order in which tables show them
 KEYS = ("set", "side", "measure", "situation", "memory", "work", "phase", "filter", "passing",
         "query", "target", "constant", "value", "part", "function", "clients", "batch")
 DEFAULTS = ("defaults-*", "points", {}, "qps")
+SHORT_SPEED, SHORT_RECALL = (("defaults-*-short", "points", {}, each) for each in ("qps", "recall"))
 ADVANTAGES = {  # heading: our side, results, table, selection and figure
     "searches at recall 0.99, times as fast":
         ("hnswc", "search-*", "search", {"target": ["0.99"]}, "qps"),
@@ -95,9 +96,12 @@ ADVANTAGES = {  # heading: our side, results, table, selection and figure
     "… if inserts have filled our index": ("hnswc grown", *DEFAULTS),
     "builds, times as fast": ("hnswc", "build-*", "build", {}, "build_s"),
     "index, times as small": ("hnswc", "build-*", "build", {}, "index_mb"),
+    "short queries, default settings: times as fast": ("hnswc", *SHORT_SPEED),
+    "… recall": ("hnswc", *SHORT_RECALL),
+    "… if inserts have filled our index: times as fast": ("hnswc grown", *SHORT_SPEED),
+    "… its recall": ("hnswc grown", *SHORT_RECALL),
+    "… pgvector's recall": ("pgvector", *SHORT_RECALL),
 }
-SHORT_QUERIES = ("defaults-*-short", "points", {}, "recall")
-RECALLS = {"default recall for short queries": "hnswc", "… of pgvector": "pgvector"}
 
 
 def cell(column, value):
@@ -178,9 +182,8 @@ def advantages(find_results):
     for heading, (side, *source) in ADVANTAGES.items():
         ours, theirs = figures(side, *source), figures("pgvector", *source)
         factors = [(ours[each] / theirs[each]) ** (1 if source[-1] == "qps" else -1) for each in ours]
-        lines.append(line(heading, factors, 1, source[0]))
-    for heading, side in RECALLS.items():
-        lines.append(line(heading, figures(side, *SHORT_QUERIES).values(), 3, SHORT_QUERIES[0]))
+        lines.append(line(heading, *((ours.values(), 3) if source[-1] == "recall" else (factors, 1)),
+                          source[0]))
     return markdown(["`hnsw` against pgvector's", "worst", "median", "best", "data sets", "rows"],
                     lines)
 

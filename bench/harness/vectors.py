@@ -14,9 +14,10 @@ import numpy as np
 
 from . import mixture, sentences
 from .common import Failure, cache, debian_package, digest, progress, scratch
-from .standard import E5, FASHION, MINILM, QUERY_KINDS
+from .standard import E5, FASHION, MINILM, MPNET, QUERY_KINDS
 
-SENTENCE_SETS = {MINILM: ("minilm", None), E5: ("e5", 50_000)}  # model, and rows without --rows
+SENTENCE_SETS = {  # model, and rows without --rows
+    MINILM: ("minilm", None), E5: ("e5", 50_000), MPNET: ("mpnet", 25_000)}
 COSINE_SETS = ("bible-1024", "debian-384", "imagenet-1280", "notes-384")
 HDF5_METRICS = {"euclidean": "l2", "angular": "cosine", "dot": "ip"}
 CHUNK = 25_000  # rows that are in memory at a time
@@ -42,7 +43,7 @@ class Filter(NamedTuple):
 
     @staticmethod
     def parse(text):
-        """Accepts "none", a fraction of the rows, or a comparison such as section=query."""
+        """Accepts "none", a fraction of the rows, or a comparison such as dictionary=query."""
         if text == "none":
             return None
         if re.fullmatch(r"0?\.\d+", text):
@@ -206,21 +207,20 @@ def fashion_mnist(part):
 
 
 def read_set(path, args):
-    """Returns the rows, the queries, the metric or None, and the columns of rows and queries."""
+    """Returns the rows, the queries, the columns of both, and the metric or None."""
     if path.name in SENTENCE_SETS:
         model, rows = SENTENCE_SETS[path.name]
-        return (*sentences.read(model, args.rows or rows, args.query_kind or "sentences"), "cosine",
-                {}, {})
+        return *sentences.read(model, args.rows or rows, args.query_kind or "sentences"), "cosine"
     if args.query_kind:
-        raise Failure(f"only {' and '.join(SENTENCE_SETS)} have several kinds of queries")
+        raise Failure(f"only {', '.join(SENTENCE_SETS)} have several kinds of queries")
     if path.name == FASHION:
-        return fashion_mnist("train"), fashion_mnist("t10k"), "l2", {}, {}
+        return fashion_mnist("train"), fashion_mnist("t10k"), {}, {}, "l2"
     if path.is_file():
         with h5py.File(path) as file:
             base, queries = (np.asarray(file[name], np.float32) for name in ("train", "test"))
-            return base, queries, HDF5_METRICS.get(file.attrs.get("distance")), {}, {}
-    return (read_fvecs(path / "base.fvecs"), read_fvecs(path / "query.fvecs"),
-            "cosine" if path.name in COSINE_SETS else "l2", *read_columns(path))
+            return base, queries, {}, {}, HDF5_METRICS.get(file.attrs.get("distance"))
+    return (read_fvecs(path / "base.fvecs"), read_fvecs(path / "query.fvecs"), *read_columns(path),
+            "cosine" if path.name in COSINE_SETS else "l2")
 
 
 def find_file(name, args):
@@ -235,7 +235,7 @@ def open_set(args):
     if not path.exists() and args.set not in (FASHION, *SENTENCE_SETS):
         raise Failure(f"there is no data set {args.set}: see --data")
     try:
-        base, queries, metric, base_columns, query_columns = read_set(path, args)
+        base, queries, base_columns, query_columns, metric = read_set(path, args)
     except (OSError, KeyError, ValueError) as error:
         raise Failure(f"cannot read the data set {args.set}: {error}") from None
     if base.ndim != 2 or base.shape[1:] != queries.shape[1:] or not (base.size and queries.size):
