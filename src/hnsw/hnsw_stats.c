@@ -356,8 +356,9 @@ advise(IndexStats *result, const Stats *stats)
 		stats_advise_reindex(result, REINDEX_FREE_REASON);
 	if (spec->type == ELEMENT_SPARSEVEC && this_library->methods[KIND_INVERTED] != NULL &&
 		(spec->metric == METRIC_IP || spec->metric == METRIC_COSINE))
-		result->advice = psprintf("Create an index USING %s on these vectors, and drop this one. "
-								  "Its searches are exact, and usually faster.%s%s",
+		result->advice = psprintf("Create an index USING %s on these vectors unless they have one, "
+								  "and drop this one. Its searches are exact, and usually "
+								  "faster.%s%s",
 								  this_library->methods[KIND_INVERTED],
 								  result->advice != NULL ? " Or else: " : "",
 								  result->advice != NULL ? result->advice : "");

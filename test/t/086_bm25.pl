@@ -142,4 +142,12 @@ like(
 	qr/items_embedding_idx.*items_terms_idx/s,
 	'the hybrid search of QUERIES.md uses both indexes');
 
+# Its two calls of bm25_query() have to count as the same vector, or the scan would not end early.
+my ($matching) = $guide =~ /^(PREPARE matching.*?;)$/ms;
+like(
+	sql("SET search_path = guide, public; SET enable_seqscan = on; $matching
+		EXPLAIN ANALYZE EXECUTE matching ('17')"),
+	qr/items_terms_idx(?!.*Rows Removed by Filter: \d\d)/s,
+	'its keyword search ends after the row that matches');
+
 done_testing();
