@@ -125,8 +125,14 @@ foreach my $case ([ 1e5, 170 ], [ 1e6, 320 ], [ 1e7, 590 ], [ 1e8, 1570 ])
 	my ($tuples, $ef_search) = @$case;
 	claim_rows($tuples, 'graph');
 	is(search('beam_width', 10), $ef_search, "$tuples rows: ef_search");
-	is(search('nodes', 10, "SET $_"), search('nodes', 10), "$tuples rows: $_ does not cut a search")
-		foreach "work_mem = '64kB'", 'hnsw.max_scan_tuples = 1000';
+	foreach my $value ('DEFAULT', $ef_search + 1)
+	{
+		my $set = "SET hnsw.ef_search = $value";
+		is( search('nodes', 10, "$set; SET $_"),
+			search('nodes', 10, $set),
+			"$tuples rows: $_ does not cut a search with ef_search = $value")
+			foreach "work_mem = '64kB'", 'hnsw.max_scan_tuples = 1000';
+	}
 }
 cmp_ok(search('ef', 100, 'SET hnswc.adaptive_search = off'),
 	'>', 2900, 'the candidate list has room for the growth with the LIMIT');

@@ -113,11 +113,10 @@ scan_max_candidates(const VectorScan *so)
 double
 scan_min_visits(const VectorScan *so)
 {
-	int ef_search = so->settings.beam_width;
-
-	if (graph_own_settings(&so->settings)->ef_search_is_set)
-		return ef_search;
+	int by_default = graph_source(so)->default_ef_search;
 	/* the user's limits do not grow with the rows, so allow for the added candidates' links */
-	return ef_search + (double) (ef_search - HNSWC_DEFAULT_EF_SEARCH) * GRAPH_MAX_EF_FACTOR *
-						   GRAPH_CAPACITY(so->state->params.m, 0);
+	double links = (double) Max(by_default - HNSWC_DEFAULT_EF_SEARCH, 0) * GRAPH_MAX_EF_FACTOR *
+				   GRAPH_CAPACITY(so->state->params.m, 0);
+
+	return so->settings.beam_width + links;
 }
