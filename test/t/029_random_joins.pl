@@ -153,7 +153,7 @@ sub search
 sub query
 {
 	# the persons 0 to 2 see so few rows that they need the TID set
-	my ($person, $vector) = (pick(0 .. 6, 0 .. 2), int(rand 1000));
+	my ($person, $vector) = (pick(3 .. 6, (0 .. 2) x 4), int(rand 1000));
 	my $search = search(filter($person), $vector);
 	my $each = 'SELECT s.* FROM unnest(ARRAY[1, 5, 0, 6, 2]) p, LATERAL (%s) s';
 	my $query = pick(

@@ -431,6 +431,13 @@ add_case(
 	'SLOT: The downlink leads to SLOT, which is free.',
 	sub {
 		my $node = $file->slot(upper_node(2), 'next');
+		# The check could otherwise come to a link to this slot first.
+		foreach my $other ($file->nodes($UPPER, $LIVE))
+		{
+			my @links = $file->links($other);
+			my @kept = grep { $_ != $node } @links;
+			set_link($other, $_, $kept[$_] // 0) foreach 0 .. $#links;
+		}
 		$file->slot($node, 'state', $FREE);
 		$file->slot($node, $_, 0) foreach ('base', 'base_rest');
 		my $block = $file->block_of($node);
