@@ -56,11 +56,11 @@
 #define FEW_KEPT_WIDE 0.5
 /*
  * A node is also linked again if it has lost this many neighbors at the start of its list, where a
- * selection puts the nearest ones. All others may be far away. Without that, searches with ef = 20
- * missed 10 of 2,000 rows that had been updated 60 times, and with it none. It applies to 1 % of
- * the nodes if a random fifth of the rows is deleted.
+ * selection puts the nearest ones. All others may be far away. With 3, searches with ef = 10 missed
+ * about one in 200 rows that had been updated 60 times, and with 2 none of 2,500. It applies to 4 %
+ * of the nodes if a random fifth of the rows is deleted.
  */
-#define NEAREST_LOST 3
+#define NEAREST_LOST 2
 /*
  * A node is enclosed if, in a sample of its removed neighbors, all but one are ENCLOSED_FACTOR
  * times nearer than the live nodes that they lead to. If a random 75 to 99 % of the rows are
