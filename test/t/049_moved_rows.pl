@@ -54,6 +54,11 @@ foreach my $case ([ 32, 41, 100 ], [ 64, 100, 200 ])
 	is(missed('postgres', 20), 0, "after VACUUM, with ef_construction = $case->[0]");
 }
 
+# In large topics, a list may begin with only two earlier versions. Narrow searches notice that.
+create(32, 10, 100, 60);
+$node->safe_psql('postgres', 'VACUUM t');
+is(missed('postgres', 10), 0, 'after VACUUM, with large topics and ef_search = 10');
+
 # With many more versions, only these lead to a row. Each run has a new copy of the database, and is
 # canceled a little later than the one before, so the runs end in all phases.
 create(32, 41, 40, 100);
