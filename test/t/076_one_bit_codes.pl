@@ -111,7 +111,7 @@ my $before = recall_of();
 $node->append_conf('postgresql.conf', 'shared_buffers = 2MB');
 sql('DELETE FROM t WHERE id % 10 = 1');
 my $reads = reads_of('VACUUM t');
-cmp_ok($reads, '<', 20 * $pages, "VACUUM of a tenth of the rows reads $reads pages");
+cmp_ok($reads, '<', 10 * $pages, "VACUUM of a tenth of the rows reads $reads pages");
 $node->append_conf('postgresql.conf', 'shared_buffers = 64MB');
 $node->restart;
 is(sql(q{SELECT details['dead'], unreachable FROM hnswc_check('t_v', true, searches => 0)}),

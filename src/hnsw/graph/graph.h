@@ -630,8 +630,8 @@ extern bool graph_is_enclosed(GraphRepair *repair, GraphProbe *probe, NodeId nod
 /*
  * Replaces a node's links to removed nodes by some of their neighbors. Returns true if the list was
  * changed. Then repair->needs_search is set if searches may miss the node: the caller should call
- * graph_reconnect().
+ * graph_reconnect(). May overwrite the vector in `probe`.
  */
-extern bool graph_repair_node(GraphRepair *repair, NodeId node, int layer);
+extern bool graph_repair_node(GraphRepair *repair, GraphProbe *probe, NodeId node, int layer);
 
 #endif /* HNSWC_GRAPH_H */

@@ -56,11 +56,17 @@
 #define FEW_KEPT_WIDE 0.5
 /*
  * A node is also linked again if it has lost this many neighbors at the start of its list, where a
- * selection puts the nearest ones. All others may be far away. With 3, searches with ef = 10 missed
- * about one in 200 rows that had been updated 60 times, and with 2 none of 2,500. It applies to 4 %
- * of the nodes if a random fifth of the rows is deleted.
+ * selection puts the nearest ones. All others may be far away. Without that, searches with ef = 20
+ * missed 10 of 2,000 rows that had been updated 60 times, and with it none. It applies to 1 % of
+ * the nodes if a random fifth of the rows is deleted.
+ *
+ * VERSIONS_LOST are enough if the first is ENCLOSED_FACTOR times nearer than the next live one, as
+ * a row's earlier versions are. Otherwise searches with ef = 10 miss about one in 200 such rows.
+ * The distances cost two reads, and a search about a hundred: with NEAREST_LOST = 2, removing a
+ * random tenth of the rows read four times as many pages.
  */
-#define NEAREST_LOST 2
+#define NEAREST_LOST 3
+#define VERSIONS_LOST 2
 /*
  * A node is enclosed if, in a sample of its removed neighbors, all but one are ENCLOSED_FACTOR
  * times nearer than the live nodes that they lead to. If a random 75 to 99 % of the rows are
@@ -149,26 +155,49 @@ graph_keeps_few(const GraphRepair *repair, const NodeId *list, int n)
 	return nkept <= (repair->store->metric->wide ? FEW_KEPT_WIDE : FEW_KEPT) * n;
 }
 
-/* Returns true if searches may miss a node whose n neighbors repair_collect() has just examined. */
+/* Sets the probe to a node's vector, and *own to its distance from the node. False if it is gone. */
 static bool
-repair_needs_search(const GraphRepair *repair, const NodeId *list, int n, int capacity)
-{
-	int nlost = 0;
-
-	while (nlost < n && node_set_has(&repair->removed->dead, list[nlost]))
-		nlost++;
-	return repair->nnodes < capacity / 2 || graph_keeps_few(repair, list, n) ||
-		   nlost >= NEAREST_LOST;
-}
-
-/* Returns how much farther from a query a node is than `own`; INFINITY if it does not exist. */
-static float
-distance_beyond(GraphStore *store, const CodeQuery *query, NodeId node, float own)
+probe_own(GraphProbe *probe, NodeId node, int layer, float *own)
 {
 	Candidate found;
 
+	if (!graph_probe_node(probe, node, layer) ||
+		probe->store->visit(probe->store, probe->query.by_code, layer, &node, 1, &found) == 0)
+		return false;
+	*own = found.dist;
+	return true;
+}
+
+/* Returns how much farther from the probe a node is than `own`; INFINITY if it does not exist. */
+static float
+distance_beyond(GraphProbe *probe, NodeId node, int layer, float own)
+{
+	GraphStore *store = probe->store;
+	Candidate found;
+
 	store->fetch(store, &node, 1);
-	return store->visit(store, query, 0, &node, 1, &found) > 0 ? fabsf(found.dist - own) : INFINITY;
+	if (store->visit(store, probe->query.by_code, layer, &node, 1, &found) == 0)
+		return INFINITY;
+	return fabsf(found.dist - own);
+}
+
+/* Returns true if searches may miss a node whose n neighbors repair_collect() has just examined. */
+static bool
+repair_needs_search(const GraphRepair *repair, GraphProbe *probe, NodeId node, int layer,
+					const NodeId *list, int n)
+{
+	int nlost = 0;
+	float own;
+
+	while (nlost < n && node_set_has(&repair->removed->dead, list[nlost]))
+		nlost++;
+	if (repair->nnodes < GRAPH_CAPACITY(repair->store->m, layer) / 2 ||
+		graph_keeps_few(repair, list, n) || nlost >= NEAREST_LOST)
+		return true;
+	/* more than a few neighbors are kept, so list[nlost] exists */
+	return nlost >= VERSIONS_LOST && probe_own(probe, node, layer, &own) &&
+		   ENCLOSED_FACTOR * distance_beyond(probe, list[0], layer, own) <
+			   distance_beyond(probe, list[nlost], layer, own);
 }
 
 bool
@@ -178,30 +207,27 @@ graph_is_enclosed(GraphRepair *repair, GraphProbe *probe, NodeId node)
 	NodeId list[GRAPH_MAX_LINKS];
 	int n = store->neighbors(store, node, 0, GENERATION_ANY, list);
 	int nnear = 0;
-	Candidate own;
+	float own;
 	float far;
 
 	if (!graph_keeps_few(repair, list, n) || !repair_collect(repair, node, 0, list, n) ||
-		!graph_probe_node(probe, node, 0) ||
-		store->visit(store, probe->query.by_code, 0, &node, 1, &own) == 0)
+		!probe_own(probe, node, 0, &own))
 		return false;
 	if (repair->nnodes < store->m)
 		return true;
-	far = distance_beyond(store, probe->query.by_code, repair->nodes[repair->nnodes - 1], own.dist);
+	far = distance_beyond(probe, repair->nodes[repair->nnodes - 1], 0, own);
 	for (int i = 0; i < ENCLOSING_SAMPLE; i++)
 	{
 		/* repair->dead begins with the node's own removed neighbors */
 		int at = Min(n - repair->nkept, repair->ndead) * (2 * i + 1) / (2 * ENCLOSING_SAMPLE);
 
-		nnear += ENCLOSED_FACTOR *
-					 distance_beyond(store, probe->query.by_code, repair->dead[at], own.dist) <
-				 far;
+		nnear += ENCLOSED_FACTOR * distance_beyond(probe, repair->dead[at], 0, own) < far;
 	}
 	return nnear >= ENCLOSING_SAMPLE - 1;
 }
 
 bool
-graph_repair_node(GraphRepair *repair, NodeId node, int layer)
+graph_repair_node(GraphRepair *repair, GraphProbe *probe, NodeId node, int layer)
 {
 	GraphStore *store = repair->store;
 	int capacity = GRAPH_CAPACITY(store->m, layer);
@@ -228,7 +254,7 @@ graph_repair_node(GraphRepair *repair, NodeId node, int layer)
 		if (nwanted < 0)
 			return false;
 		Assert(nwanted <= around.limit);
-		repair->needs_search = repair_needs_search(repair, old, nold, capacity);
+		repair->needs_search = repair_needs_search(repair, probe, node, layer, old, nold);
 		if (store->relink(store, node, layer, old, nold, wanted, nwanted))
 			return true;
 		CHECK_FOR_INTERRUPTS();

@@ -130,7 +130,7 @@ repair_node(Repairer *repairer, NodeId node, Slot *slot)
 		repair_older(vacuum, node);
 	while (n > 0 && !node_set_has(&vacuum->marked.dead, links[n - 1]))
 		n--;
-	if (n > 0 && graph_repair_node(repairer->repair, node, slot->layer) &&
+	if (n > 0 && graph_repair_node(repairer->repair, repairer->probe, node, slot->layer) &&
 		repairer->repair->needs_search)
 		node_set_add(&repairer->needs_search, node);
 }
