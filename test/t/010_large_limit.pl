@@ -10,6 +10,7 @@ my $node = hnsw_node('large_limit', 'jit = off', 'max_parallel_maintenance_worke
 my $seed = test_seed(1);
 
 # Two groups of similar rows, both far from the centroid. A smaller index would be read completely.
+# With 50 queries, the recall would vary by .006 between seeds, which is half of its margin.
 $node->safe_psql(
 	'postgres', qq{
 	SELECT setseed(sin($seed));
@@ -23,7 +24,7 @@ $node->safe_psql(
 	SET enable_indexscan = off;
 	CREATE TABLE queries AS
 		SELECT q.v, ARRAY(SELECT t.v <-> q.v FROM t ORDER BY 1 LIMIT 100) AS nearest
-		FROM (SELECT similar_vector(0.5) AS v FROM generate_series(1, 50)) q;
+		FROM (SELECT similar_vector(0.5) AS v FROM generate_series(1, 300)) q;
 });
 
 # Returns the recall of the queries, and the number of candidates that the last search kept.
