@@ -155,7 +155,10 @@ graph_keeps_few(const GraphRepair *repair, const NodeId *list, int n)
 	return nkept <= (repair->store->metric->wide ? FEW_KEPT_WIDE : FEW_KEPT) * n;
 }
 
-/* Sets the probe to a node's vector, and *own to its distance from the node. False if it is gone. */
+/*
+ * Sets the probe to a node's vector, and *own to the distance between that and the node's code.
+ * Returns false if the node no longer exists.
+ */
 static bool
 probe_own(GraphProbe *probe, NodeId node, int layer, float *own)
 {
