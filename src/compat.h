@@ -79,6 +79,13 @@ find_setting(const char *name)
 #define FIND_SETTING(name) find_setting(name)
 #endif
 
+/* True if this backend holds a lock of the lock manager in exactly this mode. */
+#if PG_VERSION_NUM >= 170000
+#define LOCK_HELD_BY_ME(tag, mode) LockHeldByMe(tag, mode, false)
+#else
+#define LOCK_HELD_BY_ME(tag, mode) LockHeldByMe(tag, mode)
+#endif
+
 /* True if the role owns the relation, or has the rights of its owner. */
 #if PG_VERSION_NUM >= 160000
 #define RELATION_OWNERCHECK(relid, role) object_ownercheck(RelationRelationId, relid, role)

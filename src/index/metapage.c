@@ -186,7 +186,7 @@ metapage_freeze_codes(Relation index)
 	Buffer buffer;
 
 	/* release 0.5.0 holds this lock while it inserts into an untrained index, or trains it */
-	(void) locks_acquire_list(index, MAINTENANCE_LOCK, true);
+	locks_acquire_maintenance(index);
 	buffer = page_lock(index, HNSWC_META_BLOCK, PAGE_META, BUFFER_LOCK_EXCLUSIVE);
 	meta = page_meta(BufferGetPage(buffer));
 	if (meta->untrained)
@@ -201,7 +201,7 @@ metapage_freeze_codes(Relation index)
 		edit_free(&edit);
 	}
 	page_unlock(buffer);
-	locks_release_list(index, MAINTENANCE_LOCK);
+	locks_release_maintenance(index);
 }
 
 void *

@@ -91,7 +91,7 @@ free_segment(InvertedBuild *build, const SegmentRef *ref)
 	FreeSpace *space = &build->space;
 	InvertedSegment segment;
 
-	(void) segment_open(&segment, &build->store, ref);
+	segment_open(&segment, &build->store, ref);
 	space->blocks = bms_add_member(space->blocks, (int) ref->root);
 	for (int i = 0; i < segment.npages; i++)
 		space->blocks = bms_add_member(space->blocks, (int) segment.pages[i].block);
@@ -179,8 +179,8 @@ inverted_finish(BuildProcess *process)
 	ListCell *cell;
 
 	for (uint32 i = 0; i < pg_atomic_read_u32(&shared->ndirectories); i++)
-		(void) inverted_read_directory(&build->store, shared->directories[i], PRELIMINARY_ID,
-									   &segments, &blocks);
+		inverted_read_directory(&build->store, shared->directories[i], PRELIMINARY_ID, &segments,
+								&blocks);
 	foreach (cell, blocks)
 		space.blocks = bms_add_member(space.blocks, lfirst_int(cell));
 	list_sort(segments, compare_ids);

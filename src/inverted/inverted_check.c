@@ -153,7 +153,10 @@ check_ring(IndexCheck *check, BlockNumber least)
 					   "The ring has %u pending pages, but the file has %u.", n, least);
 }
 
-/* Checks the page of a position in the stream. A walk reads it only if it has a pending row. */
+/*
+ * Checks the page of a position in the stream, which a walk reads only if it has a pending row. If
+ * inserts have reused the page since, there is nothing left to check.
+ */
 static void
 check_position(IndexCheck *check, InvertedStore *store, PendingPosition position)
 {

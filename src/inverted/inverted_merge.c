@@ -78,14 +78,15 @@ open_source(MergeSource *source, InvertedStore *store, const SegmentRef *ref, Se
 	PGAlignedBlock copy;
 	RowPage rows = {0};
 
-	(void) segment_open(&source->segment, store, ref);
+	Assert(reader_is_maintainer(&store->reader));
+	segment_open(&source->segment, store, ref);
 	source->numbers = palloc(ref->nrows * sizeof(int32));
 	for (uint32 row = 0; row < ref->nrows; row++)
 	{
 		ItemPointerData tid;
 
 		if (row == rows.end)
-			(void) segment_copy_rows(&source->segment, row, &rows, copy.data);
+			segment_copy_rows(&source->segment, row, &rows, copy.data);
 		tid = rows.tids[row - rows.first];
 		source->numbers[row] =
 			tid.ip_posid == ROW_REMOVED

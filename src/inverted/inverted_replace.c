@@ -29,14 +29,15 @@ begin_replacement(InvertedStore *store)
 	Replacement replacement = {CurrentMemoryContext, {store, NULL, -1}};
 	Buffer meta = inverted_lock_meta(store, BUFFER_LOCK_SHARE);
 
+	Assert(locks_holds_maintenance(store->reader.rel));
 	/* under this lock, no insert is about to initialize one of these blocks */
 	replacement.nblocks = RelationGetNumberOfBlocks(store->reader.rel);
 	page_unlock(meta);
 	MemoryContextSwitchTo(AllocSetContextCreate(CurrentMemoryContext, "inverted replacement",
 												ALLOCSET_DEFAULT_SIZES));
 	replacement.id = store->meta.generation + 1;
-	(void) inverted_read_directory(store, store->meta.directory, store->meta.generation,
-								   &replacement.segments, &replacement.blocks);
+	inverted_read_directory(store, store->meta.directory, store->meta.generation,
+							&replacement.segments, &replacement.blocks);
 	return replacement;
 }
 
@@ -66,7 +67,7 @@ find_space(Replacement *replacement)
 		keep_block(replacement, lfirst_int(cell), HNSWC_META_BLOCK);
 	foreach (cell, replacement->segments)
 	{
-		(void) segment_open(&segment, store, lfirst(cell));
+		segment_open(&segment, store, lfirst(cell));
 		keep_block(replacement, segment.ref.root, store->meta.directory);
 		for (int i = 0; i < segment.npages; i++)
 			keep_block(replacement, segment.pages[i].block, segment.ref.root);

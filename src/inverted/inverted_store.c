@@ -60,7 +60,7 @@ inverted_lock(InvertedStore *store, BlockNumber block, PartKind part, uint64 id,
 	/* a page is reused only after a later generation has replaced it */
 	now = *store;
 	inverted_read_meta(&now);
-	if (now.meta.generation == store->meta.generation)
+	if (now.meta.generation == store->meta.generation || reader_is_maintainer(&store->reader))
 		page_corrupted(store->reader.rel, block,
 					   "The page has part %u and id %llu, but must have part %d and id %llu.",
 					   found.part, (unsigned long long) found.id, part, (unsigned long long) id);

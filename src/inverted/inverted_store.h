@@ -2,8 +2,9 @@
  * inverted_store.h: reads the parts of an inverted index. See the README for the terms.
  *
  * A page may be reused as soon as its part has been replaced. So functions that read a page may
- * report that it "has been reused", and the caller starts again with the present meta page. That
- * never happens under the maintenance lock, or in a build.
+ * report that it "has been reused", and the caller starts again with the present meta page. Under
+ * the maintenance lock and in a build, no other session can replace a part. These callers get an
+ * error instead of that report, so they need not test for it.
  *
  * All functions raise ERRCODE_INDEX_CORRUPTED for what they cannot read. They hold no lock when
  * they return, unless their comments say so.

@@ -29,6 +29,14 @@ typedef struct Deletion
 	double nremoved;
 } Deletion;
 
+/* Sleeps if VACUUM's cost limit asks for it. Inserts must not have to wait for that. */
+static void
+throttle(const InvertedStore *store)
+{
+	Assert(!locks_holds_maintenance(store->reader.rel));
+	VACUUM_DELAY_POINT();
+}
+
 /* Returns true if a row that is stored on this block has to be removed, and then counts it. */
 static bool
 is_deleted(InvertedWalk *walk, BlockNumber block, ItemPointerData stored)
@@ -62,7 +70,7 @@ delete_in_segment(InvertedWalk *walk, const InvertedSegment *segment)
 
 		/* never sleep for new segments: they could be written faster than they are visited */
 		if (segment->ref.id <= ((Deletion *) walk->arg)->generation)
-			VACUUM_DELAY_POINT();
+			throttle(walk->store);
 		if (!segment_copy_rows(segment, rows.end, &rows, copy.data))
 			return false;
 		for (uint32 row = rows.first; row < rows.end; row++)
@@ -88,9 +96,9 @@ inverted_delete_rows(IndexVacuumInfo *info, IndexBulkDeleteResult *stats,
 	deletion.generation = store.meta.generation;
 	inverted_walk(&walk);
 	/* a replacement may have copied rows before they were removed */
-	(void) locks_acquire_list(info->index, MAINTENANCE_LOCK, true);
+	locks_acquire_maintenance(info->index);
 	inverted_walk(&walk);
-	locks_release_list(info->index, MAINTENANCE_LOCK);
+	locks_release_maintenance(info->index);
 	stats->tuples_removed += deletion.nremoved;
 }
 
@@ -100,10 +108,10 @@ replace_in_turn(InvertedStore *store, uint64 id)
 {
 	bool is_replaced;
 
-	VACUUM_DELAY_POINT();
-	(void) locks_acquire_list(store->reader.rel, MAINTENANCE_LOCK, true);
+	throttle(store);
+	locks_acquire_maintenance(store->reader.rel);
 	is_replaced = replace_segments(store, id);
-	locks_release_list(store->reader.rel, MAINTENANCE_LOCK);
+	locks_release_maintenance(store->reader.rel);
 	return is_replaced;
 }
 
@@ -118,10 +126,10 @@ replace_due_parts(void *arg)
 	inverted_read_meta(store);
 	for (uint64 end = store->meta.end.offset; store->meta.first.offset < end;)
 	{
-		VACUUM_DELAY_POINT();
-		(void) locks_acquire_list(store->reader.rel, MAINTENANCE_LOCK, true);
+		throttle(store);
+		locks_acquire_maintenance(store->reader.rel);
 		(void) replace_pending(store, 1);
-		locks_release_list(store->reader.rel, MAINTENANCE_LOCK);
+		locks_release_maintenance(store->reader.rel);
 	}
 	counts = inverted_count_rows(store, true);
 	foreach (cell, counts.segments)

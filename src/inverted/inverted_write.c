@@ -78,6 +78,7 @@ write_page(FreeSpace *space, PartHeader header, const PagePiece *pieces, int n)
 	PageEdit edit;
 	char *to;
 
+	Assert(reader_is_maintainer(&space->store->reader));
 	CHECK_FOR_INTERRUPTS();
 	buffer = take_page(space);
 	block = BufferGetBlockNumber(buffer);
@@ -124,6 +125,7 @@ directory_replace(FreeSpace *space, uint64 id, const List *segments, PendingPosi
 	BlockNumber directory = directory_write(space, id, segments);
 	Buffer buffer = inverted_lock_meta(store, BUFFER_LOCK_EXCLUSIVE);
 
+	Assert(reader_is_maintainer(&store->reader));
 	store->meta.generation = id;
 	store->meta.directory = directory;
 	store->meta.first = first;

@@ -3,6 +3,8 @@
  *
  * What is written belongs to the index only after directory_replace(). Until then its
  * pages count as free, so an error or a crash loses nothing.
+ *
+ * Locks: all callers hold the maintenance lock, or build the index.
  */
 #ifndef HNSWC_INVERTED_WRITE_H
 #define HNSWC_INVERTED_WRITE_H
@@ -72,7 +74,7 @@ extern List *merge_choose(const List *segments);
  */
 extern SegmentRef *merge_segments(FreeSpace *space, uint64 id, const List *sources);
 
-/* inverted_replace.c: callers hold the maintenance lock */
+/* inverted_replace.c */
 
 /*
  * Turns the pending rows into a segment, or as many as fit in one and in maintenance_work_mem.

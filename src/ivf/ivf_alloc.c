@@ -155,6 +155,8 @@ ivf_segment_allocate(IvfStore *store, const SegmentHeader *header, uint32 nslots
 	int size_class = find_free_class(meta, format, wanted, header->level == 0);
 	ListRef ref;
 
+	Assert(after != 0 ? locks_holds_leaf(store->reader.rel, after)
+					  : reader_is_maintainer(&store->reader));
 	if (size_class < 0)
 		append_segment(store, meta_buffer, size_class = wanted);
 	ref = (ListRef){meta->free[size_class], header->id};
@@ -199,6 +201,7 @@ free_first_pending(IvfStore *store)
 void
 ivf_free_pending(IvfStore *store)
 {
+	Assert(reader_is_maintainer(&store->reader));
 	for (uint32 n = 0; free_first_pending(store); n++)
 	{
 		CHECK_FOR_INTERRUPTS();

@@ -273,7 +273,7 @@ ivf_list_add(ListWriter *writer, const EncodedEntry *encoded)
 	SegmentHeader *header = &writer->segment.header;
 	uint32 slot;
 
-	Assert(writer->nleft > 0);
+	Assert(writer->nleft > 0 && reader_is_maintainer(&writer->entries->store->reader));
 	CHECK_FOR_INTERRUPTS();
 	if (writer->image == NULL)
 		begin_segment(writer);
@@ -353,6 +353,7 @@ ivf_entries_read(IvfEntries *entries, const Segment *segment, const uint32 *slot
 {
 	uint8 *image = palloc(segment->layout->end);
 
+	Assert(reader_is_maintainer(&entries->store->reader));
 	CHECK_FOR_INTERRUPTS();
 	ivf_segment_read(entries->store, segment->ref.block, 0, segment->layout->end, image,
 					 READ_LOCKED);

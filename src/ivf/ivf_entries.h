@@ -75,7 +75,7 @@ extern void ivf_entries_add_list(IvfEntries *entries, ListRef list, const float 
 /*
  * Appends the entries of a segment whose bits are set in `slots`. They keep a pointer to the
  * list's `centroid`. Reads only the index: rows are decoded, unless it has their exact vectors.
- * The caller's locks keep these slots from being reused.
+ * The caller holds the maintenance lock, so these slots are not reused.
  */
 extern void ivf_entries_read(IvfEntries *entries, const Segment *segment, const uint32 *slots,
 							 const float *centroid);

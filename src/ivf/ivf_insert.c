@@ -32,7 +32,7 @@ insert_first(IvfStore *store, const IvfEntries *entry)
 {
 	IvfMeta meta;
 
-	(void) locks_acquire_list(store->reader.rel, MAINTENANCE_LOCK, true);
+	locks_acquire_maintenance(store->reader.rel);
 	ivf_read_meta(store, &meta);
 	if (meta.root.block == 0)
 	{
@@ -40,7 +40,7 @@ insert_first(IvfStore *store, const IvfEntries *entry)
 		ivf_set_root(store, ivf_partition(entry, 1, NULL, 0, IVF_MAX_NEW_LISTS, INFINITY).lists[0],
 					 1);
 	}
-	locks_release_list(store->reader.rel, MAINTENANCE_LOCK);
+	locks_release_maintenance(store->reader.rel);
 	return meta.root.block == 0;
 }
 
@@ -86,6 +86,7 @@ insert_in_leaf(IvfStore *store, const IvfEntries *entry, ListRef leaf)
 	Segment chosen = {0};
 	uint32 slot;
 
+	Assert(locks_holds_leaf(store->reader.rel, leaf.block));
 	while (ivf_cursor_next(&cursor))
 	{
 		ivf_count_segment(&counts, &cursor.segment);
@@ -129,12 +130,12 @@ lock_nearest_leaf(IvfStore *store, const float *vector)
 		if (search->nlists == 0 || search->lists[0].block == 0)
 			page_corrupted(store->reader.rel, search->meta.root.block,
 						   "The descent from this root reaches no leaf.");
-		(void) locks_acquire_list(store->reader.rel, search->lists[0].block, true);
+		locks_acquire_leaf(store->reader.rel, search->lists[0].block);
 		/* a leaf that has been replaced looks as before, until its segment is reused */
 		ivf_read_meta(store, &meta);
 		if (meta.nreplaced == search->meta.nreplaced)
 			return search->lists[0];
-		locks_release_list(store->reader.rel, search->lists[0].block);
+		locks_release_leaf(store->reader.rel, search->lists[0].block);
 	}
 }
 
@@ -156,7 +157,7 @@ insert_vector(Relation index, IndexState *state, const IndexRow *row, int positi
 			return;
 	counts = insert_in_leaf(&store, entry, leaf);
 	ivf_split_if_long(&store, leaf, &counts);
-	locks_release_list(index, leaf.block);
+	locks_release_leaf(index, leaf.block);
 }
 
 bool

@@ -177,6 +177,9 @@ ivf_cursor_next(ListCursor *cursor)
 {
 	if (cursor->count > 0 && cursor->next.block == 0)
 		return false;
+	Assert(!cursor->is_locked || cursor->count > 0 ||
+		   reader_is_maintainer(&cursor->store->reader) ||
+		   locks_holds_leaf(cursor->store->reader.rel, cursor->next.block));
 	cursor->is_replaced = !ivf_segment_open(
 		cursor->store, cursor->next, cursor->count == 0 ? cursor->level : 0, &cursor->segment);
 	if (!cursor->is_replaced)

@@ -342,6 +342,7 @@ exchange(IvfStore *store, const Segment *parent, ListRef root, BlockNumber old, 
 	SegmentHeader *header;
 	PageEdit edit;
 
+	Assert(reader_is_maintainer(&store->reader));
 	edit_init(&edit, &store->reader);
 	edit_page(&edit, meta_buffer);
 	edit_set(&edit, 0, &meta->pending, old);
@@ -399,6 +400,8 @@ exchange_lists(Replacement change, const IvfPartition *partition)
 	BlockNumber chain = chain_old_segments(&change, 0);
 	int more_leaves;
 
+	for (int i = 0; i < change.nold && change.level == 0; i++)
+		Assert(locks_holds_leaf(store->reader.rel, change.old[i].ref.block));
 	ivf_entries_add_partition(entries, partition);
 	more_leaves = change.level == 0 ? (int) entries->n - change.nold : 0;
 	/* ancestors that would have no children are removed, too, so each descent reaches a leaf */
@@ -429,11 +432,11 @@ finish_replacement(Replacement *change)
 	ivf_free_pending(change->store);
 	write_remaining(change, &partition);
 	for (int i = 0; i < change->nold && change->level == 0; i++)
-		(void) locks_acquire_list(index, change->old[i].ref.block, true);
+		locks_acquire_leaf(index, change->old[i].ref.block);
 	write_remaining(change, &partition);
 	exchange_lists(*change, &partition);
 	for (int i = 0; i < change->nold && change->level == 0; i++)
-		locks_release_list(index, change->old[i].ref.block);
+		locks_release_leaf(index, change->old[i].ref.block);
 	ivf_free_pending(change->store);
 	ivf_entries_free(change->batch);
 	return partition;
@@ -466,8 +469,9 @@ ivf_split_if_long(IvfStore *store, ListRef leaf, const ListCounts *counts)
 {
 	Replacement change;
 
+	Assert(locks_holds_leaf(store->reader.rel, leaf.block));
 	if (counts->nlive <= Max(IVF_SPLIT_ROWS, RETRY_GROWTH * counts->split_tried) ||
-		!locks_acquire_list(store->reader.rel, MAINTENANCE_LOCK, false))
+		!locks_try_maintenance(store->reader.rel))
 		return;
 	ivf_segment_write(store, leaf.block, offsetof(SegmentHeader, split_tried),
 					  sizeof(counts->nlive), &counts->nlive);
@@ -477,7 +481,7 @@ ivf_split_if_long(IvfStore *store, ListRef leaf, const ListCounts *counts)
 		read_first_batch(&change);
 		(void) finish_replacement(&change);
 	}
-	locks_release_list(store->reader.rel, MAINTENANCE_LOCK);
+	locks_release_maintenance(store->reader.rel);
 }
 
 /*
@@ -489,9 +493,10 @@ read_exact_vectors(Replacement *change, Relation heap)
 {
 	Relation index = change->store->reader.rel;
 
-	locks_release_list(index, MAINTENANCE_LOCK);
+	locks_release_maintenance(index);
+	Assert(!locks_holds_maintenance(index));
 	ivf_renew_entries(heap, change->batch);
-	(void) locks_acquire_list(index, MAINTENANCE_LOCK, true);
+	locks_acquire_maintenance(index);
 	if (!find_parent_with_room(change))
 		return false;
 	keep_siblings(change);
@@ -516,6 +521,7 @@ replace_if_due(IvfStore *store, Relation heap, ListRef list)
 	bool is_sample;
 	int nnew = 0;
 
+	Assert(reader_is_maintainer(&store->reader));
 	if (!ivf_count_list(store, list, &counts) || !ivf_list_is_due(&counts, heap != NULL))
 		return NIL;
 	needed = has_changed(&counts, heap != NULL);
@@ -562,9 +568,11 @@ ivf_replace_list(IvfStore *store, Relation heap, ListRef list)
 	List *copy = NIL;
 	ListCell *cell;
 
-	(void) locks_acquire_list(store->reader.rel, MAINTENANCE_LOCK, true);
+	Assert(!locks_holds_maintenance(store->reader.rel) &&
+		   !locks_holds_leaf(store->reader.rel, list.block));
+	locks_acquire_maintenance(store->reader.rel);
 	due = replace_if_due(store, heap, list);
-	locks_release_list(store->reader.rel, MAINTENANCE_LOCK);
+	locks_release_maintenance(store->reader.rel);
 	MemoryContextSwitchTo(old);
 	foreach (cell, due)
 		copy = ivf_append_ref(copy, *(const ListRef *) lfirst(cell));

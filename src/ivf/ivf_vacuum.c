@@ -100,9 +100,9 @@ walk_without_splits(IvfWalk *walk)
 {
 	Relation index = walk->store->reader.rel;
 
-	(void) locks_acquire_list(index, MAINTENANCE_LOCK, true);
+	locks_acquire_maintenance(index);
 	ivf_walk(walk);
-	locks_release_list(index, MAINTENANCE_LOCK);
+	locks_release_maintenance(index);
 }
 
 void
@@ -155,6 +155,7 @@ survey_list(IvfWalk *walk, const Segment *first, const ListRef *targets)
 	ListCursor cursor = {walk->store, first->ref, first->header.level, .is_locked = true};
 	ListCounts counts = {0};
 
+	Assert(locks_holds_maintenance(walk->store->reader.rel));
 	VACUUM_DELAY_POINT();
 	while (ivf_cursor_next(&cursor))
 	{

@@ -24,9 +24,9 @@
  *
  * The tags of these two locks are those of pages, but they do not protect these pages.
  *
- * The centroids of a graph (hnsw/node/centroids.c) and the lists of ivfflat (ivf/README) have other
- * locks. Their tags are those of tuples, because some releases of PostgreSQL allow no further lock
- * while that of a page is held.
+ * This file also has the maintenance lock of an index, and the locks of ivfflat's leaves
+ * (ivf/README). They have tuple tags, because some releases of PostgreSQL allow no further lock
+ * while a lock with a page tag is held.
  *
  * No lock of this file is requested while a buffer is locked. Scans do not use them.
  */
@@ -41,6 +41,8 @@
 /* Block numbers that are used as lock tags. */
 #define FIRST_LOCK ((BlockNumber) 0)
 #define SECOND_LOCK ((BlockNumber) 1)
+/* The block in the tuple tag of the maintenance lock. No leaf begins at the meta page. */
+#define MAINTENANCE_LOCK ((BlockNumber) 0)
 
 BlockNumber
 locks_begin_insert(Relation index)
@@ -84,8 +86,8 @@ tuple_tag(Relation index, BlockNumber block)
 	return tag;
 }
 
-bool
-locks_acquire_list(Relation index, BlockNumber block, bool wait)
+static bool
+acquire(Relation index, BlockNumber block, bool wait)
 {
 	LOCKTAG tag = tuple_tag(index, block);
 
@@ -93,10 +95,60 @@ locks_acquire_list(Relation index, BlockNumber block, bool wait)
 	return LockAcquire(&tag, ExclusiveLock, false, !wait) != LOCKACQUIRE_NOT_AVAIL;
 }
 
-void
-locks_release_list(Relation index, BlockNumber block)
+static void
+release(Relation index, BlockNumber block)
 {
 	LOCKTAG tag = tuple_tag(index, block);
 
 	LockRelease(&tag, ExclusiveLock, false);
+}
+
+static bool
+holds(Relation index, BlockNumber block)
+{
+	LOCKTAG tag = tuple_tag(index, block);
+
+	return LOCK_HELD_BY_ME(&tag, ExclusiveLock);
+}
+
+void
+locks_acquire_maintenance(Relation index)
+{
+	acquire(index, MAINTENANCE_LOCK, true);
+}
+
+bool
+locks_try_maintenance(Relation index)
+{
+	return acquire(index, MAINTENANCE_LOCK, false);
+}
+
+void
+locks_release_maintenance(Relation index)
+{
+	release(index, MAINTENANCE_LOCK);
+}
+
+bool
+locks_holds_maintenance(Relation index)
+{
+	return holds(index, MAINTENANCE_LOCK);
+}
+
+void
+locks_acquire_leaf(Relation index, BlockNumber block)
+{
+	acquire(index, block, true);
+}
+
+void
+locks_release_leaf(Relation index, BlockNumber block)
+{
+	release(index, block);
+}
+
+bool
+locks_holds_leaf(Relation index, BlockNumber block)
+{
+	return holds(index, block);
 }

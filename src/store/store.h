@@ -344,18 +344,32 @@ extern void locks_end_insert(Relation index, BlockNumber lock);
  * page lock.
  */
 extern void locks_wait_for_inserts(Relation index);
-/*
- * In place of a leaf's block: the lock that a session needs to change the tree of lists, a
- * graph's list of centroids, or the segments of an inverted index.
- */
-#define MAINTENANCE_LOCK ((BlockNumber) 0)
 
 /*
- * Takes the exclusive lock of the ivfflat leaf that begins at `block`, or MAINTENANCE_LOCK. Returns
- * false if it is not free and `wait` is not set. The caller holds no page lock.
+ * The maintenance lock lets one session at a time change an ivfflat tree, a graph's list of
+ * centroids, or the segments of an inverted index. The caller holds no page lock when it requests
+ * the lock. After an error, the end of the transaction or subtransaction releases it.
  */
-extern bool locks_acquire_list(Relation index, BlockNumber block, bool wait);
-/* Releases the lock. After an error, the end of the transaction or subtransaction releases it. */
-extern void locks_release_list(Relation index, BlockNumber block);
+extern void locks_acquire_maintenance(Relation index);
+/* Takes the maintenance lock only if that needs no waiting, and then returns true. */
+extern bool locks_try_maintenance(Relation index);
+extern void locks_release_maintenance(Relation index);
+/* Returns true if this backend holds the maintenance lock. */
+extern bool locks_holds_maintenance(Relation index);
+
+/* The same for the exclusive lock of the ivfflat leaf that begins at `block`. */
+extern void locks_acquire_leaf(Relation index, BlockNumber block);
+extern void locks_release_leaf(Relation index, BlockNumber block);
+extern bool locks_holds_leaf(Relation index, BlockNumber block);
+
+/*
+ * Returns true if no other session can reorganize the reader's index, because this backend holds
+ * the maintenance lock or is building the index.
+ */
+static inline bool
+reader_is_maintainer(const PageReader *reader)
+{
+	return reader->skip_wal || locks_holds_maintenance(reader->rel);
+}
 
 #endif /* HNSWC_STORE_H */

@@ -8,7 +8,7 @@
  * span pages, so it is written first, and counted on the meta page afterwards. If that is
  * interrupted, the candidate is a mixture of two vectors, which is as valid as any other.
  *
- * Locks: writers hold MAINTENANCE_LOCK. One page at a time, and the meta page with a new one.
+ * Locks: writers hold the maintenance lock. One page at a time; the meta page with a new one.
  */
 #include "postgres.h"
 
@@ -128,6 +128,7 @@ write_candidate(PageStore *pages, const CentroidMeta *meta, const float *vector)
 	const CodeSpec *spec = &reader->state->params.spec;
 	VectorPart part;
 
+	Assert(reader_is_maintainer(reader));
 	for (uint32 done = 0; (part = find_part(spec, meta, meta->counts.appended, done)).size > 0;
 		 done += part.size)
 	{
@@ -151,6 +152,7 @@ write_counts(PageStore *pages, CentroidCounts counts)
 {
 	Buffer buffer = alloc_lock_meta(&pages->reader);
 
+	Assert(reader_is_maintainer(&pages->reader));
 	edit_field(&pages->reader, buffer, &page_meta(BufferGetPage(buffer))->centroids.counts, counts);
 	page_unlock(buffer);
 }
@@ -230,14 +232,14 @@ centroids_begin(PageStore *pages, const float *vector)
 	if (!may_be_centroid(vector, dims))
 		return;
 	/* no row votes yet, so this can wait only for another first row, whose centroid it needs */
-	(void) locks_acquire_list(reader->rel, MAINTENANCE_LOCK, true);
+	locks_acquire_maintenance(reader->rel);
 	meta = centroids_read_meta(reader);
 	if (meta.counts.appended == 0)
 	{
 		write_candidate(pages, &meta, vector);
 		write_counts(pages, (CentroidCounts){.appended = 1});
 	}
-	locks_release_list(reader->rel, MAINTENANCE_LOCK);
+	locks_release_maintenance(reader->rel);
 	centroids_load(reader);
 }
 
@@ -311,11 +313,11 @@ centroids_vote(PageStore *pages, const float *vector, const ItemPointerData *tid
 		return;
 	vector = as_quantized(pages, vector);
 	if (!may_be_centroid(vector, reader->state->params.spec.dims) ||
-		!locks_acquire_list(reader->rel, MAINTENANCE_LOCK, false))
+		!locks_try_maintenance(reader->rel))
 		return;
 	meta = centroids_read_meta(reader);
 	/* a centroid that has just been appended may serve this row already */
 	if (meta.counts.appended == count_loaded(reader))
 		write_counts(pages, count_vote(pages, &meta, vector));
-	locks_release_list(reader->rel, MAINTENANCE_LOCK);
+	locks_release_maintenance(reader->rel);
 }
