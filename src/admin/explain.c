@@ -17,24 +17,23 @@ static void
 explain_text(const ScanCounters *counters, ExplainState *es)
 {
 	ExplainIndentText(es);
-	appendStringInfo(
-		es->str,
-		"Vector Search: %s  %s=%d rounds=%d nodes=" INT64_FORMAT " re-ranked=" INT64_FORMAT
-		" returned=" INT64_FORMAT " out of order=" INT64_FORMAT " full scan rows=" INT64_FORMAT
-		" table rows=" INT64_FORMAT "\n",
-		counters_strategy(counters), counters->kind->used_beam_width_name,
-		counters->used_beam_width, counters->rounds, counters->nodes, counters->reranked,
-		counters->examined, counters->out_of_order, counters->full_scan_rows, counters->table_rows);
+	appendStringInfo(es->str,
+					 "Vector Search: %s  %s=%d rounds=%d nodes=" INT64_FORMAT
+					 " re-ranked=" INT64_FORMAT " returned=" INT64_FORMAT
+					 " out of order=" INT64_FORMAT " full scan rows=" INT64_FORMAT
+					 " table rows=" INT64_FORMAT "\n",
+					 counters_strategy(counters), counters->kind->extent_name, counters->extent,
+					 counters->rounds, counters->entries, counters->reranked, counters->examined,
+					 counters->out_of_order, counters->full_scan_rows, counters->table_rows);
 }
 
 static void
 explain_properties(const ScanCounters *counters, ExplainState *es)
 {
 	ExplainPropertyText("Strategy", counters_strategy(counters), es);
-	ExplainPropertyInteger(counters->kind->used_beam_width_label, NULL, counters->used_beam_width,
-						   es);
+	ExplainPropertyInteger(counters->kind->extent_label, NULL, counters->extent, es);
 	ExplainPropertyInteger("Rounds", NULL, counters->rounds, es);
-	ExplainPropertyInteger("Nodes Visited", NULL, counters->nodes, es);
+	ExplainPropertyInteger("Nodes Visited", NULL, counters->entries, es);
 	ExplainPropertyInteger("Rows Reranked", NULL, counters->reranked, es);
 	ExplainPropertyInteger("Rows Returned", NULL, counters->examined, es);
 	ExplainPropertyInteger("Rows Out of Order", NULL, counters->out_of_order, es);

@@ -40,9 +40,9 @@ hnswc_last_scan(PG_FUNCTION_ARGS)
 	row_add(&row, Int64GetDatum(counters->blocks_hit));
 	row_add(&row, Int64GetDatum(counters->blocks_read));
 	row_add_if(&row, counters->timed, Float8GetDatum(counters->milliseconds));
-	details_add_number(&details, counters->kind->used_beam_width_name, counters->used_beam_width);
+	details_add_number(&details, counters->kind->extent_name, counters->extent);
 	details_add_number(&details, "rounds", counters->rounds);
-	details_add_number(&details, "nodes", counters->nodes);
+	details_add_number(&details, "nodes", counters->entries);
 	details_add_number(&details, "out_of_order", counters->out_of_order);
 	details_add_number(&details, "full_scan_rows", counters->full_scan_rows);
 	row_add(&row, details_jsonb(&details));

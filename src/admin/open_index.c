@@ -15,6 +15,7 @@
 #include "access/xlog.h"
 #include "am/am.h"
 #include "catalog/index.h"
+#include "commands/defrem.h"
 #include "compat.h"
 #include "admin/admin.h"
 #include "library.h"
@@ -35,9 +36,10 @@ check_index(Relation index)
 						 "WHERE isleaf returns them.",
 						 quote_identifier(name))));
 	if (index->rd_indam->ambuild != hnswbuild)
-		ereport(ERROR,
-				(errcode(ERRCODE_WRONG_OBJECT_TYPE),
-				 errmsg("\"%s\" is not an %s index", name, this_library->methods[KIND_GRAPH])));
+		ereport(ERROR, (errcode(ERRCODE_WRONG_OBJECT_TYPE),
+						errmsg("index \"%s\" does not use an access method of %s", name,
+							   this_library->name),
+						errdetail("Its access method is %s.", get_am_name(index->rd_rel->relam))));
 	if (RELATION_IS_OTHER_TEMP(index))
 		ereport(ERROR, (errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
 						errmsg("cannot access temporary index \"%s\" of another session", name)));

@@ -89,6 +89,12 @@ set_beam_widths(RecallSample *sample, ArrayType *array)
 	for (int i = 0; i < n; i++)
 	{
 		CHECK_FOR_INTERRUPTS();
+		if (kind->is_exact && beam_widths[i] != 0)
+			ereport(ERROR,
+					(errcode(ERRCODE_INVALID_PARAMETER_VALUE),
+					 errmsg("index \"%s\" has no beam width", RelationGetRelationName(index)),
+					 errdetail("Its searches are exact."),
+					 errhint("Leave out the argument beam_widths.")));
 		if (beam_widths[i] < kind->min_beam_width || beam_widths[i] > kind->max_beam_width)
 			ereport(ERROR, (errcode(ERRCODE_INVALID_PARAMETER_VALUE),
 							errmsg("beam_widths must be from %d to %d, not %d",

@@ -379,7 +379,7 @@ measure_beam_width(RecallState *state, RecallRow *row)
 		const NearestRows *found = &state->found;
 
 		time += times[q] = search(state, &state->queries[q]);
-		nodes += last_scan.nodes;
+		nodes += last_scan.entries;
 		wanted += exact->n;
 		for (int i = 0; i < Min(found->n, exact->n); i++)
 			right += found->distances[i] <= exact->distances[exact->n - 1];

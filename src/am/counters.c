@@ -46,19 +46,18 @@ log_scan(Relation index, const ScanCounters *counters)
 {
 	const IndexKind *kind = counters->kind;
 
-	ereport(LOG,
-			(errmsg("scan of index \"%s\" took %.3f ms", RelationGetRelationName(index),
-					counters->milliseconds),
-			 errdetail("strategy: %s; %s: %d, %s: %d, rounds: %d; nodes: " INT64_FORMAT
-					   ", re-ranked: " INT64_FORMAT ", returned: " INT64_FORMAT
-					   ", out of order: " INT64_FORMAT ", full scan rows: " INT64_FORMAT
-					   ", table rows: " INT64_FORMAT "; blocks hit: " INT64_FORMAT
-					   ", read: " INT64_FORMAT,
-					   counters_strategy(counters), kind->beam_width_name, counters->beam_width,
-					   kind->used_beam_width_name, counters->used_beam_width, counters->rounds,
-					   counters->nodes, counters->reranked, counters->examined,
-					   counters->out_of_order, counters->full_scan_rows, counters->table_rows,
-					   counters->blocks_hit, counters->blocks_read)));
+	ereport(LOG, (errmsg("scan of index \"%s\" took %.3f ms", RelationGetRelationName(index),
+						 counters->milliseconds),
+				  errdetail("strategy: %s; %s: %d, %s: %d, rounds: %d; nodes: " INT64_FORMAT
+							", re-ranked: " INT64_FORMAT ", returned: " INT64_FORMAT
+							", out of order: " INT64_FORMAT ", full scan rows: " INT64_FORMAT
+							", table rows: " INT64_FORMAT "; blocks hit: " INT64_FORMAT
+							", read: " INT64_FORMAT,
+							counters_strategy(counters), kind->beam_width_name,
+							counters->beam_width, kind->extent_name, counters->extent,
+							counters->rounds, counters->entries, counters->reranked,
+							counters->examined, counters->out_of_order, counters->full_scan_rows,
+							counters->table_rows, counters->blocks_hit, counters->blocks_read)));
 }
 
 void
@@ -67,7 +66,7 @@ counters_add(ScanCounters *totals, const ScanCounters *counters)
 	ScanCounters sums = *counters;
 
 	sums.rounds += totals->rounds;
-	sums.nodes += totals->nodes;
+	sums.entries += totals->entries;
 	sums.reranked += totals->reranked;
 	sums.examined += totals->examined;
 	sums.out_of_order += totals->out_of_order;

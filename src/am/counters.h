@@ -32,7 +32,7 @@ extern void counters_leave(ScanCounters *counters, const ScanCall *call);
 
 /*
  * Adds the counters of a scan to the totals of earlier ones. Counters that cannot be added, such as
- * `used_beam_width`, get the value of this scan, and so do the blocks and the time.
+ * `extent`, get the value of this scan, and so do the blocks and the time.
  */
 extern void counters_add(ScanCounters *totals, const ScanCounters *counters);
 

@@ -159,7 +159,7 @@ begin_search(VectorScan *so, GraphSearch *search, const SearchAim *aim)
 							 .bound = bound_for(so, &query, beam_width, aim),
 							 .visit_limit = (int64) Max(limit, scan_min_visits(so))};
 
-	so->counters.used_beam_width = beam_width;
+	so->counters.extent = beam_width;
 	if (graph->keys.n > 1)
 	{
 		graph_search_several(search, &query, beam_width, &options, graph->keys.n, use_graph, graph);
@@ -199,7 +199,7 @@ continue_search(VectorScan *so, GraphSource *graph, const SearchAim *aim)
 			graph->search,
 			(int) Min(scan_beam_width(so, aim->wanted, aim->selectivity), scan_max_candidates(so)),
 			count_wanted(so));
-	so->counters.used_beam_width = graph->search->ef;
+	so->counters.extent = graph->search->ef;
 }
 
 /*
@@ -275,7 +275,7 @@ count_complete(const VectorScan *so, const GraphSource *graph, const SearchAim *
 	const GraphSearch *search = graph->search;
 
 	/* as with pgvector, all nodes that were visited before the limit can be returned */
-	if (so->counters.nodes >= so->settings.max_scan_tuples)
+	if (so->counters.entries >= so->settings.max_scan_tuples)
 		return PG_UINT64_MAX;
 	if (aim->selectivity == 1 && graph->nbefore > 0)
 		return (uint64) ((graph->nbefore + search->nlive) * DEEP_FRACTION);
@@ -322,7 +322,7 @@ graph_advance(CandidateSource *source, VectorScan *so)
 	 * has cost as much as reading all elements of the index, that is the better way.
 	 */
 	while (aim.selectivity < 1 && can_continue(search) &&
-		   so->counters.nodes + search->nvisited - visited < so->nrows * COST_OF_LISTED_ROW &&
+		   so->counters.entries + search->nvisited - visited < so->nrows * COST_OF_LISTED_ROW &&
 		   (missing = scan_beam_width(so, aim.wanted, aim.selectivity) - (double) graph->nbefore -
 					  scan_max_candidates(so)) > 0)
 	{
@@ -330,7 +330,7 @@ graph_advance(CandidateSource *source, VectorScan *so)
 		refill_candidates(so, graph, (int) Min(ceil(missing), scan_max_candidates(so)));
 	}
 	so->counters.rounds++;
-	so->counters.nodes += search->nvisited - visited;
+	so->counters.entries += search->nvisited - visited;
 	if (so->settings.iterative_scan != ITERATIVE_SCAN_OFF)
 		source->target = count_complete(so, graph, &aim);
 	queue_found(so, search, &aim, source->target);
@@ -424,7 +424,7 @@ graph_create_source(VectorScan *so)
 	graph->keys.columns = key_columns_open(index, so->state);
 	graph->source.advance = graph_advance;
 	graph->source.first_cost = graph_first_cost;
-	graph->source.node_cost = 1;
+	graph->source.entry_cost = 1;
 	graph->source.kill_row = graph_kill_row;
 	graph->search = graph_search_create(&graph->pages->store, true);
 	return &graph->source;

@@ -75,10 +75,10 @@ typedef struct IndexKind
 	/* The range of the setting that ScanSettings.beam_width comes from. */
 	int min_beam_width;
 	int max_beam_width;
-	/* Names in `details` and in logs: of that setting, and of the beam width that was used. */
+	/* Names in `details` and in logs: of that setting, and of ScanCounters.extent. */
 	const char *beam_width_name;
-	const char *used_beam_width_name;
-	const char *used_beam_width_label; /* as a property in EXPLAIN */
+	const char *extent_name;
+	const char *extent_label; /* as a property in EXPLAIN */
 
 	/* Reading and writing */
 

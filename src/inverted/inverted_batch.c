@@ -59,13 +59,13 @@ struct RowBatch
 };
 
 double
-batch_memory(double npostings, double nterms)
+inverted_batch_memory(double npostings, double nterms)
 {
 	return npostings * sizeof(BatchPosting) + nterms * TERM_MEMORY;
 }
 
 RowBatch *
-batch_create(FreeSpace *space, uint64 id, double memory)
+inverted_batch_create(FreeSpace *space, uint64 id, double memory)
 {
 	MemoryContext cxt =
 		AllocSetContextCreate(CurrentMemoryContext, "inverted batch", ALLOCSET_DEFAULT_SIZES);
@@ -74,7 +74,9 @@ batch_create(FreeSpace *space, uint64 id, double memory)
 	/* only the part of this array that is used takes physical memory */
 	double most = Min(Max(memory / sizeof(BatchPosting), SPARSEVEC_MAX_NNZ), SEGMENT_MAX_ENTRIES);
 
-	*batch = (RowBatch){cxt, memory, writer_create(space, id),
+	*batch = (RowBatch){.cxt = cxt,
+						.memory = memory,
+						.writer = inverted_writer_create(space, id),
 						.postings = palloc((Size) most * sizeof(BatchPosting)),
 						.terms = terms_create(cxt, 1024, NULL)};
 	MemoryContextSwitchTo(old);
@@ -82,23 +84,23 @@ batch_create(FreeSpace *space, uint64 id, double memory)
 }
 
 bool
-batch_has_room(const RowBatch *batch, int nterms)
+inverted_batch_has_room(const RowBatch *batch, int nterms)
 {
 	Size postings = batch->npostings + nterms;
 	Size terms = batch->terms->members + nterms;
 
 	return batch->nrows == 0 ||
 		   (batch->nrows < SEGMENT_MAX_ROWS && postings + terms <= SEGMENT_MAX_ENTRIES &&
-			batch_memory(postings, terms) <= batch->memory);
+			inverted_batch_memory(postings, terms) <= batch->memory);
 }
 
 void
-batch_add(RowBatch *batch, ItemPointerData tid, SparseView vector)
+inverted_batch_add(RowBatch *batch, ItemPointerData tid, SparseView vector)
 {
 	uint16 row;
 
-	Assert(batch_has_room(batch, vector.n));
-	row = writer_add_row(batch->writer, tid, sparse_square(vector));
+	Assert(inverted_batch_has_room(batch, vector.n));
+	row = inverted_writer_add_row(batch->writer, tid, sparse_square(vector));
 	batch->nrows++;
 	for (int i = 0; i < vector.n; i++)
 	{
@@ -107,7 +109,7 @@ batch_add(RowBatch *batch, ItemPointerData tid, SparseView vector)
 		bool found;
 		BatchTerm *term = terms_insert(batch->terms, vector.indices[i], &found);
 
-		*posting = (BatchPosting){position, vector.values[i], row};
+		*posting = (BatchPosting){.next = position, .weight = vector.values[i], .row = row};
 		if (found)
 		{
 			posting->next = batch->postings[term->last].next;
@@ -118,7 +120,7 @@ batch_add(RowBatch *batch, ItemPointerData tid, SparseView vector)
 }
 
 SegmentRef *
-batch_finish(RowBatch *batch)
+inverted_batch_finish(RowBatch *batch)
 {
 	/* the hash table is not needed any more, so its array is sorted in place */
 	BatchTerm *terms = batch->terms->data;
@@ -136,11 +138,11 @@ batch_finish(RowBatch *batch)
 		do
 		{
 			position = batch->postings[position].next;
-			writer_add_posting(batch->writer, term->term, batch->postings[position].row,
-							   batch->postings[position].weight);
+			inverted_writer_add_posting(batch->writer, term->term, batch->postings[position].row,
+										batch->postings[position].weight);
 		} while (position != term->last);
 	}
-	ref = writer_finish(batch->writer);
+	ref = inverted_writer_finish(batch->writer);
 	MemoryContextDelete(batch->cxt);
 	return ref;
 }

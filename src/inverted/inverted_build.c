@@ -41,9 +41,9 @@ inverted_prepare(Relation heap, Relation index, IndexInfo *info, IndexParams *pa
 				 BuildPlan *plan)
 {
 	ForkNumber fork = plan != NULL ? MAIN_FORKNUM : INIT_FORKNUM;
-	PendingPosition start = {0, FIRST_PENDING_BLOCK};
+	PendingPosition start = {.block = FIRST_PENDING_BLOCK};
 	InvertedMeta own = {.first = start, .end = start};
-	PartHeader ring = {0, PART_PENDING, .next = FIRST_PENDING_BLOCK};
+	PartHeader ring = {.part = PART_PENDING, .next = FIRST_PENDING_BLOCK};
 	MetaPage meta;
 	BlockNumber pages;
 	double visible;
@@ -75,7 +75,7 @@ inverted_begin_rows(BuildProcess *process)
 
 	inverted_store_init(&build->store, process->index, state_get(process->index));
 	build->store.reader.skip_wal = true;
-	build->space = (FreeSpace){&build->store, NULL, -1};
+	build->space = (FreeSpace){.store = &build->store};
 }
 
 static uint64
@@ -91,11 +91,11 @@ free_segment(InvertedBuild *build, const SegmentRef *ref)
 	FreeSpace *space = &build->space;
 	InvertedSegment segment;
 
-	segment_open(&segment, &build->store, ref);
+	inverted_segment_open(&segment, &build->store, ref);
 	space->blocks = bms_add_member(space->blocks, (int) ref->root);
 	for (int i = 0; i < segment.npages; i++)
 		space->blocks = bms_add_member(space->blocks, (int) segment.pages[i].block);
-	space->last = -1;
+	space->last = 0;
 }
 
 static void
@@ -105,10 +105,10 @@ merge_due_segments(BuildProcess *process)
 	List *sources;
 	ListCell *cell;
 
-	while ((sources = merge_choose(build->segments)) != NIL)
+	while ((sources = inverted_merge_choose(build->segments)) != NIL)
 	{
-		build->segments =
-			lappend(build->segments, merge_segments(&build->space, new_id(process), sources));
+		build->segments = lappend(build->segments,
+								  inverted_merge_segments(&build->space, new_id(process), sources));
 		foreach (cell, sources)
 		{
 			free_segment(build, lfirst(cell));
@@ -122,7 +122,7 @@ static void
 write_batch(InvertedBuild *build)
 {
 	if (build->batch != NULL)
-		build->segments = lappend(build->segments, batch_finish(build->batch));
+		build->segments = lappend(build->segments, inverted_batch_finish(build->batch));
 	build->batch = NULL;
 }
 
@@ -132,15 +132,15 @@ inverted_add_row(BuildProcess *process, const IndexRow *row)
 	InvertedBuild *build = process->own;
 	SparseView vector = sparsevec_view((const SparseVector *) row->vectors.value);
 
-	if (build->batch != NULL && !batch_has_room(build->batch, vector.n))
+	if (build->batch != NULL && !inverted_batch_has_room(build->batch, vector.n))
 	{
 		write_batch(build);
 		merge_due_segments(process);
 	}
 	if (build->batch == NULL)
-		build->batch = batch_create(&build->space, new_id(process),
-									1024.0 * maintenance_work_mem / process->nprocesses);
-	batch_add(build->batch, row->tid, vector);
+		build->batch = inverted_batch_create(&build->space, new_id(process),
+											 1024.0 * maintenance_work_mem / process->nprocesses);
+	inverted_batch_add(build->batch, row->tid, vector);
 }
 
 /* The id of a process's own directory, which is greater than that of any segment. */
@@ -155,7 +155,7 @@ write_own_directory(BuildProcess *process, int step)
 
 	write_batch(build);
 	shared->directories[pg_atomic_fetch_add_u32(&shared->ndirectories, 1)] =
-		directory_write(&build->space, PRELIMINARY_ID, build->segments);
+		inverted_directory_write(&build->space, PRELIMINARY_ID, build->segments);
 }
 
 static int
@@ -172,7 +172,7 @@ inverted_finish(BuildProcess *process)
 {
 	InvertedBuild *build = process->own;
 	InvertedShared *shared = process->shared;
-	FreeSpace space = {&build->store, NULL, -1};
+	FreeSpace space = {.store = &build->store};
 	uint64 id = new_id(process);
 	List *segments = NIL;
 	List *blocks = NIL;
@@ -185,7 +185,7 @@ inverted_finish(BuildProcess *process)
 		space.blocks = bms_add_member(space.blocks, lfirst_int(cell));
 	list_sort(segments, compare_ids);
 	inverted_read_meta(&build->store);
-	directory_replace(&space, id, segments, build->store.meta.first);
+	inverted_directory_replace(&space, id, segments, build->store.meta.first);
 }
 
 const BuildMethods inverted_build_methods = {

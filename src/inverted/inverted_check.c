@@ -52,16 +52,17 @@ hash_of(SparseView vector)
 static void
 note_row(InvertedWalk *walk, BlockNumber block, ItemPointerData stored, uint32 hash)
 {
-	check_note_row(walk->arg, (IndexedRow){inverted_tid(walk->store, block, stored),
+	check_note_row(walk->arg, (IndexedRow){.tid = inverted_tid(walk->store, block, stored),
 										   .killed = (stored.ip_posid & ROW_KILLED) != 0,
-										   .node = block, .list = hash});
+										   .node = block,
+										   .list = hash});
 }
 
 /* InvertedWalk.visit_row */
 static void
 check_pending_row(InvertedWalk *walk, const PendingCursor *row)
 {
-	pending_check_row(row);
+	inverted_pending_check_row(row);
 	note_row(walk, row->address.block, row->tid, hash_of(row->vector));
 }
 
@@ -69,10 +70,11 @@ check_pending_row(InvertedWalk *walk, const PendingCursor *row)
 static bool
 check_postings(const InvertedSegment *segment, RowSums *sums)
 {
-	ListCursor cursor = {0};
+	PostingCursor cursor = {0};
 	uint32 nentries = 0;
 
-	for (int32 last_term = -1; segment_next_postings(segment, &cursor); last_term = cursor.term)
+	for (int32 last_term = -1; inverted_segment_next_postings(segment, &cursor);
+		 last_term = cursor.term)
 	{
 		nentries += cursor.n + (cursor.term != last_term);
 		for (int k = 0; k < cursor.n; k++)
@@ -96,7 +98,7 @@ check_segment(InvertedWalk *walk, const InvertedSegment *segment)
 	for (uint32 row = 0; is_valid && row < segment->ref.nrows; row++)
 	{
 		if (row == rows.end)
-			is_valid = segment_copy_rows(segment, row, &rows, check->page);
+			is_valid = inverted_segment_copy_rows(segment, row, &rows, check->page);
 		if (!is_valid || rows.tids[row - rows.first].ip_posid == ROW_REMOVED)
 			continue;
 		if (walk->store->has_squares && rows.squares[row - rows.first] != sums[row].square)
@@ -200,7 +202,10 @@ void
 inverted_check(IndexCheck *check)
 {
 	InvertedStore store;
-	InvertedWalk walk = {&store, check_pending_row, check_segment, check};
+	InvertedWalk walk = {.store = &store,
+						 .visit_row = check_pending_row,
+						 .visit_segment = check_segment,
+						 .arg = check};
 
 	inverted_store_init(&store, check->index, check->state);
 	store.reader.strategy = check->reader.strategy;

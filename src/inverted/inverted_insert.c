@@ -21,12 +21,13 @@ inverted_insert(Relation heap, Relation index, IndexState *state, const IndexRow
 	InvertedStore store;
 
 	inverted_store_init(&store, index, state);
-	pending_append(&store, &row->tid, sparsevec_view((const SparseVector *) row->vectors.value));
-	if (pending_size(&store) >= PENDING_LIMIT && locks_try_maintenance(index))
+	inverted_pending_append(&store, &row->tid,
+							sparsevec_view((const SparseVector *) row->vectors.value));
+	if (inverted_pending_size(&store) >= PENDING_LIMIT && locks_try_maintenance(index))
 	{
 		/* a merge removes at least as many segments as were added, so one of them keeps up */
-		if (replace_pending(&store, PENDING_LIMIT))
-			(void) replace_segments(&store, 0);
+		if (inverted_replace_pending(&store, PENDING_LIMIT))
+			(void) inverted_replace_segments(&store, 0);
 		locks_release_maintenance(index);
 	}
 	return true;

@@ -27,7 +27,7 @@ typedef struct MergeSource
 {
 	InvertedSegment segment;
 	int32 *numbers; /* for each row: its number in the new segment, or NO_NUMBER */
-	ListCursor cursor;
+	PostingCursor cursor;
 	bool has_postings; /* the cursor has not ended */
 } MergeSource;
 
@@ -49,7 +49,7 @@ tier_of(const SegmentRef *ref)
 }
 
 List *
-merge_choose(const List *segments)
+inverted_merge_choose(const List *segments)
 {
 	for (int tier = TIERS - 1; tier >= 0; tier--)
 	{
@@ -79,37 +79,37 @@ open_source(MergeSource *source, InvertedStore *store, const SegmentRef *ref, Se
 	RowPage rows = {0};
 
 	Assert(reader_is_maintainer(&store->reader));
-	segment_open(&source->segment, store, ref);
+	inverted_segment_open(&source->segment, store, ref);
 	source->numbers = palloc(ref->nrows * sizeof(int32));
 	for (uint32 row = 0; row < ref->nrows; row++)
 	{
 		ItemPointerData tid;
 
 		if (row == rows.end)
-			segment_copy_rows(&source->segment, row, &rows, copy.data);
+			inverted_segment_copy_rows(&source->segment, row, &rows, copy.data);
 		tid = rows.tids[row - rows.first];
 		source->numbers[row] =
 			tid.ip_posid == ROW_REMOVED
 				? NO_NUMBER
-				: writer_add_row(writer, tid,
-								 store->has_squares ? rows.squares[row - rows.first] : 0);
+				: inverted_writer_add_row(writer, tid,
+										  store->has_squares ? rows.squares[row - rows.first] : 0);
 	}
-	source->has_postings = segment_next_postings(&source->segment, &source->cursor);
+	source->has_postings = inverted_segment_next_postings(&source->segment, &source->cursor);
 }
 
 SegmentRef *
-merge_segments(FreeSpace *space, uint64 id, const List *sources)
+inverted_merge_segments(FreeSpace *space, uint64 id, const List *sources)
 {
 	int n = list_length(sources);
 	MergeSource *all = palloc0(n * sizeof(MergeSource));
-	SegmentWriter *writer = writer_create(space, id);
+	SegmentWriter *writer = inverted_writer_create(space, id);
 
 	for (int i = 0; i < n; i++)
 		open_source(&all[i], space->store, list_nth(sources, i), writer);
 	for (;;)
 	{
 		MergeSource *least = NULL;
-		const ListCursor *cursor;
+		const PostingCursor *cursor;
 
 		/* of equal terms take the first, whose rows have the lowest new numbers */
 		for (MergeSource *source = all; source < all + n; source++)
@@ -120,12 +120,12 @@ merge_segments(FreeSpace *space, uint64 id, const List *sources)
 		cursor = &least->cursor;
 		for (int k = 0; k < cursor->n; k++)
 			if (least->numbers[cursor->rows[k]] != NO_NUMBER)
-				writer_add_posting(writer, cursor->term, least->numbers[cursor->rows[k]],
-								   cursor->weights[k]);
-		least->has_postings = segment_next_postings(&least->segment, &least->cursor);
+				inverted_writer_add_posting(writer, cursor->term, least->numbers[cursor->rows[k]],
+											cursor->weights[k]);
+		least->has_postings = inverted_segment_next_postings(&least->segment, &least->cursor);
 	}
 	for (int i = 0; i < n; i++)
 		pfree(all[i].numbers);
 	pfree(all);
-	return writer_finish(writer);
+	return inverted_writer_finish(writer);
 }

@@ -14,13 +14,13 @@
 #include "type/sparsevec.h"
 
 PendingCursor
-pending_begin(InvertedStore *store)
+inverted_pending_begin(InvertedStore *store)
 {
-	return (PendingCursor){store, store->meta.first, .page = palloc(BLCKSZ)};
+	return (PendingCursor){.store = store, .next = store->meta.first, .page = palloc(BLCKSZ)};
 }
 
 void
-pending_end(PendingCursor *cursor)
+inverted_pending_end(PendingCursor *cursor)
 {
 	pfree(cursor->page);
 	if (cursor->elements != NULL)
@@ -70,7 +70,7 @@ read_elements(PendingCursor *cursor, Size size)
 }
 
 bool
-pending_next(PendingCursor *cursor)
+inverted_pending_next(PendingCursor *cursor)
 {
 	uint64 end = cursor->store->meta.end.offset;
 
@@ -94,16 +94,19 @@ pending_next(PendingCursor *cursor)
 			return false;
 		if (cursor->tid.ip_posid == ROW_REMOVED)
 			continue;
-		cursor->address = (RowAddress){start.offset / PART_SIZE, start.block, PART_PENDING,
-									   start.offset % PART_SIZE};
-		cursor->vector = (SparseView){n, (const int32 *) elements, (const float *) elements + n};
+		cursor->address = (RowAddress){.id = start.offset / PART_SIZE,
+									   .block = start.block,
+									   .part = PART_PENDING,
+									   .at = start.offset % PART_SIZE};
+		cursor->vector = (SparseView){
+			.n = n, .indices = (const int32 *) elements, .values = (const float *) elements + n};
 		return true;
 	}
 	return false;
 }
 
 void
-pending_check_row(const PendingCursor *cursor)
+inverted_pending_check_row(const PendingCursor *cursor)
 {
 	const PageReader *reader = &cursor->store->reader;
 	SparseView vector = cursor->vector;
@@ -125,7 +128,7 @@ static Buffer
 add_next_page(InvertedStore *store, PageEdit *edit, Buffer last)
 {
 	PartHeader *before = part_header(BufferGetPage(last));
-	PartHeader header = {before->id + 1, PART_PENDING, .next = before->next};
+	PartHeader header = {.id = before->id + 1, .part = PART_PENDING, .next = before->next};
 	Buffer buffer;
 	int page;
 
@@ -147,7 +150,7 @@ add_next_page(InvertedStore *store, PageEdit *edit, Buffer last)
 }
 
 void
-pending_append(InvertedStore *store, const ItemPointerData *tid, SparseView vector)
+inverted_pending_append(InvertedStore *store, const ItemPointerData *tid, SparseView vector)
 {
 	Size size = sizeof(PendingHeader) + vector.n * PENDING_ELEMENT_SIZE;
 	PendingHeader *row = palloc(size);
@@ -156,7 +159,7 @@ pending_append(InvertedStore *store, const ItemPointerData *tid, SparseView vect
 	Buffer buffer;
 	PageEdit edit;
 
-	*row = (PendingHeader){*tid, vector.n};
+	*row = (PendingHeader){.tid = *tid, .nterms = vector.n};
 	memcpy(row + 1, vector.indices, vector.n * sizeof(int32));
 	memcpy((int32 *) (row + 1) + vector.n, vector.values, vector.n * sizeof(float));
 	edit_init(&edit, &store->reader);

@@ -26,7 +26,7 @@ typedef struct Replacement
 static Replacement
 begin_replacement(InvertedStore *store)
 {
-	Replacement replacement = {CurrentMemoryContext, {store, NULL, -1}};
+	Replacement replacement = {.caller = CurrentMemoryContext, .space.store = store};
 	Buffer meta = inverted_lock_meta(store, BUFFER_LOCK_SHARE);
 
 	Assert(locks_holds_maintenance(store->reader.rel));
@@ -67,7 +67,7 @@ find_space(Replacement *replacement)
 		keep_block(replacement, lfirst_int(cell), HNSWC_META_BLOCK);
 	foreach (cell, replacement->segments)
 	{
-		segment_open(&segment, store, lfirst(cell));
+		inverted_segment_open(&segment, store, lfirst(cell));
 		keep_block(replacement, segment.ref.root, store->meta.directory);
 		for (int i = 0; i < segment.npages; i++)
 			keep_block(replacement, segment.pages[i].block, segment.ref.root);
@@ -85,8 +85,8 @@ commit_replacement(Replacement *replacement, SegmentRef *added, const List *remo
 {
 	List *segments = list_difference_ptr(replacement->segments, removed);
 
-	directory_replace(&replacement->space, replacement->id,
-					  added != NULL ? lappend(segments, added) : segments, first);
+	inverted_directory_replace(&replacement->space, replacement->id,
+							   added != NULL ? lappend(segments, added) : segments, first);
 }
 
 static void
@@ -96,37 +96,40 @@ end_replacement(Replacement *replacement)
 }
 
 bool
-replace_pending(InvertedStore *store, uint64 least)
+inverted_replace_pending(InvertedStore *store, uint64 least)
 {
 	Replacement replacement = begin_replacement(store);
-	bool is_due = pending_size(store) >= least;
+	bool is_due = inverted_pending_size(store) >= least;
 
 	if (is_due)
 	{
-		double most = (double) pending_size(store) / PENDING_ELEMENT_SIZE;
-		RowBatch *batch = batch_create(find_space(&replacement), replacement.id,
-									   Min(batch_memory(most, most), maintenance_memory()));
-		PendingCursor cursor = pending_begin(store);
+		double most = (double) inverted_pending_size(store) / PENDING_ELEMENT_SIZE;
+		RowBatch *batch =
+			inverted_batch_create(find_space(&replacement), replacement.id,
+								  Min(inverted_batch_memory(most, most), maintenance_memory()));
+		PendingCursor cursor = inverted_pending_begin(store);
 		PendingPosition first = cursor.next;
 		bool has_row;
 
-		while ((has_row = pending_next(&cursor)) && batch_has_room(batch, cursor.vector.n))
+		while ((has_row = inverted_pending_next(&cursor)) &&
+			   inverted_batch_has_room(batch, cursor.vector.n))
 		{
-			pending_check_row(&cursor);
-			batch_add(batch, cursor.tid, cursor.vector);
+			inverted_pending_check_row(&cursor);
+			inverted_batch_add(batch, cursor.tid, cursor.vector);
 			first = cursor.next;
 		}
-		commit_replacement(&replacement, batch_finish(batch), NIL, has_row ? first : cursor.next);
+		commit_replacement(&replacement, inverted_batch_finish(batch), NIL,
+						   has_row ? first : cursor.next);
 	}
 	end_replacement(&replacement);
 	return is_due;
 }
 
 bool
-replace_segments(InvertedStore *store, uint64 id)
+inverted_replace_segments(InvertedStore *store, uint64 id)
 {
 	Replacement replacement = begin_replacement(store);
-	List *sources = id == 0 ? merge_choose(replacement.segments) : NIL;
+	List *sources = id == 0 ? inverted_merge_choose(replacement.segments) : NIL;
 	bool is_due;
 	ListCell *cell;
 
@@ -135,9 +138,10 @@ replace_segments(InvertedStore *store, uint64 id)
 			sources = list_make1(lfirst(cell));
 	is_due = sources != NIL;
 	if (is_due)
-		commit_replacement(&replacement,
-						   merge_segments(find_space(&replacement), replacement.id, sources),
-						   sources, store->meta.first);
+		commit_replacement(
+			&replacement,
+			inverted_merge_segments(find_space(&replacement), replacement.id, sources), sources,
+			store->meta.first);
 	end_replacement(&replacement);
 	return is_due;
 }

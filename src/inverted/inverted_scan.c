@@ -123,8 +123,8 @@ inverted_advance(CandidateSource *source, VectorScan *so)
 	}
 	source->target = PG_UINT64_MAX;
 	so->counters.rounds++;
-	so->counters.used_beam_width = result->nsegments;
-	so->counters.nodes += result->npostings;
+	so->counters.extent = result->nsegments;
+	so->counters.entries += result->npostings;
 	return true;
 }
 
@@ -166,7 +166,7 @@ inverted_create_source(VectorScan *so)
 		.advance = inverted_advance,
 		.kill_row = inverted_kill_row,
 		.first_cost = inverted_first_cost,
-		.node_cost = COST_OF_POSTING,
+		.entry_cost = COST_OF_POSTING,
 		.row_cost = COST_OF_HIT,
 		.finds_all = true,
 		.filters_inline = true,

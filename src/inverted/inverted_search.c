@@ -73,7 +73,7 @@ add_hit(Search *search, double dist, ItemPointerData stored, RowAddress address)
 {
 	const InvertedQuery *query = search->query;
 	InvertedResult *result = &search->result;
-	InvertedHit hit = {dist, search->nfound++, address};
+	InvertedHit hit = {.dist = dist, .number = search->nfound++, .address = address};
 
 	if (dist < query->from || stored.ip_posid == ROW_REMOVED ||
 		(query->skips_killed && (stored.ip_posid & ROW_KILLED)))
@@ -198,7 +198,7 @@ add_lists(Search *search, const InvertedSegment *segment)
 		if (page == segment->npages)
 			break;
 		last_term = segment->pages[page].last_term;
-		buffer = segment_lock_lists(segment, page, &lists);
+		buffer = inverted_segment_lock_lists(segment, page, &lists);
 		if (!BufferIsValid(buffer))
 			return false;
 		for (int i = 0; next < query.n && query.indices[next] <= last_term; next++)
@@ -239,14 +239,15 @@ add_rows(Search *search, const InvertedSegment *segment)
 			{
 				if (BufferIsValid(buffer))
 					page_unlock(buffer);
-				buffer = segment_lock_rows(segment, row, &rows);
+				buffer = inverted_segment_lock_rows(segment, row, &rows);
 				if (!BufferIsValid(buffer))
 					return false;
 			}
 			if (search->store->has_squares && sums[row] != 0)
 				dist = distance_cosine(sums[row], rows.squares[row - rows.first], search->square);
 			if (dist < search->threshold)
-				add_hit(search, dist, rows.tids[row - rows.first], row_page_address(&rows, row));
+				add_hit(search, dist, rows.tids[row - rows.first],
+						inverted_row_address(&rows, row));
 			least = least_sum(search);
 		}
 	}
@@ -272,8 +273,14 @@ search_segment(InvertedWalk *walk, const InvertedSegment *segment)
 InvertedResult
 inverted_search(InvertedStore *store, const InvertedQuery *query)
 {
-	Search search = {store, query, sparse_square(query->vector), query->before};
-	InvertedWalk walk = {store, search_pending_row, search_segment, &search};
+	Search search = {.store = store,
+					 .query = query,
+					 .square = sparse_square(query->vector),
+					 .threshold = query->before};
+	InvertedWalk walk = {.store = store,
+						 .visit_row = search_pending_row,
+						 .visit_segment = search_segment,
+						 .arg = &search};
 	InvertedResult *result = &search.result;
 
 	if (accumulators == NULL)

@@ -9,7 +9,7 @@
 #include "miscadmin.h"
 
 bool
-segment_open(InvertedSegment *segment, InvertedStore *store, const SegmentRef *ref)
+inverted_segment_open(InvertedSegment *segment, InvertedStore *store, const SegmentRef *ref)
 {
 	Buffer buffer = inverted_lock(store, ref->root, PART_ROOT, ref->id, BUFFER_LOCK_SHARE);
 
@@ -45,15 +45,17 @@ row_page(const InvertedSegment *segment, uint32 row, Page page)
 	BlockNumber block = block_of_row(segment, row);
 
 	page_check_field(segment->store->reader.rel, block, "count", part_header(page)->count, n, n);
-	return (RowPage){first,
-					 first + n,
-					 (const double *) part_data(page),
-					 (const ItemPointerData *) (part_data(page) + at),
-					 {segment->ref.id, block, PART_ROWS, at}};
+	return (RowPage){
+		.first = first,
+		.end = first + n,
+		.squares = (const double *) part_data(page),
+		.tids = (const ItemPointerData *) (part_data(page) + at),
+		.address = {.id = segment->ref.id, .block = block, .part = PART_ROWS, .at = at},
+	};
 }
 
 Buffer
-segment_lock_rows(const InvertedSegment *segment, uint32 row, RowPage *rows)
+inverted_segment_lock_rows(const InvertedSegment *segment, uint32 row, RowPage *rows)
 {
 	Buffer buffer = inverted_lock(segment->store, block_of_row(segment, row), PART_ROWS,
 								  segment->ref.id, BUFFER_LOCK_SHARE);
@@ -64,7 +66,7 @@ segment_lock_rows(const InvertedSegment *segment, uint32 row, RowPage *rows)
 }
 
 bool
-segment_copy_rows(const InvertedSegment *segment, uint32 row, RowPage *rows, Page copy)
+inverted_segment_copy_rows(const InvertedSegment *segment, uint32 row, RowPage *rows, Page copy)
 {
 	if (!inverted_copy(segment->store, block_of_row(segment, row), PART_ROWS, segment->ref.id,
 					   copy))
@@ -80,7 +82,9 @@ list_page(const InvertedSegment *segment, int number, Page page)
 	Relation index = segment->store->reader.rel;
 	const PartHeader *header = part_header(page);
 	const PageRef *ref = &segment->pages[number];
-	ListPage lists = {header->count, (int) header->npostings, (const int32 *) part_data(page)};
+	ListPage lists = {.nterms = header->count,
+					  .npostings = (int) header->npostings,
+					  .terms = (const int32 *) part_data(page)};
 
 	page_check_field(index, ref->block, "count", header->count, 1, ENTRIES_PER_PAGE / 2);
 	page_check_field(index, ref->block, "npostings", header->npostings, header->count,
@@ -94,7 +98,7 @@ list_page(const InvertedSegment *segment, int number, Page page)
 }
 
 Buffer
-segment_lock_lists(const InvertedSegment *segment, int number, ListPage *lists)
+inverted_segment_lock_lists(const InvertedSegment *segment, int number, ListPage *lists)
 {
 	Buffer buffer = inverted_lock(segment->store, segment->pages[number].block, PART_LISTS,
 								  segment->ref.id, BUFFER_LOCK_SHARE);
@@ -105,7 +109,7 @@ segment_lock_lists(const InvertedSegment *segment, int number, ListPage *lists)
 }
 
 bool
-segment_next_postings(const InvertedSegment *segment, ListCursor *cursor)
+inverted_segment_next_postings(const InvertedSegment *segment, PostingCursor *cursor)
 {
 	Relation index = segment->store->reader.rel;
 	const ListPage *lists = &cursor->lists;

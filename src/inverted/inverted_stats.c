@@ -81,7 +81,7 @@ inverted_estimate(const IndexParams *params, double rows, IndexEstimate *estimat
 		nsegments * (1 + ceil(segment_rows / ROWS_PER_PAGE(has_squares)) +
 					 ceil(entries / (ENTRIES_PER_PAGE - 1)));
 	estimate->build_bytes =
-		batch_memory(segment_rows * elements, entries - segment_rows * elements);
+		inverted_batch_memory(segment_rows * elements, entries - segment_rows * elements);
 	details_add_number(&estimate->details, "segments", nsegments);
 }
 
@@ -112,9 +112,9 @@ prewarm_segment(InvertedWalk *walk, const InvertedSegment *segment)
 BlockNumber
 inverted_prewarm(PageReader *reader, PrewarmWhat what)
 {
-	Prewarm prewarm = {what};
+	Prewarm prewarm = {.what = what};
 	InvertedStore store;
-	InvertedWalk walk = {&store, NULL, prewarm_segment, &prewarm};
+	InvertedWalk walk = {.store = &store, .visit_segment = prewarm_segment, .arg = &prewarm};
 
 	inverted_store_init(&store, reader->rel, reader->state);
 	inverted_walk(&walk);

@@ -93,19 +93,20 @@ typedef struct PendingCursor
 } PendingCursor;
 
 /* Returns a cursor before the first pending row. It allocates in the current context. */
-extern PendingCursor pending_begin(InvertedStore *store);
+extern PendingCursor inverted_pending_begin(InvertedStore *store);
 /* Reads the next row that has not been removed. Returns false at the end. */
-extern bool pending_next(PendingCursor *cursor);
+extern bool inverted_pending_next(PendingCursor *cursor);
 /* Checks the terms and weights of the row that was read last. Searches do not depend on that. */
-extern void pending_check_row(const PendingCursor *cursor);
+extern void inverted_pending_check_row(const PendingCursor *cursor);
 /* Frees the memory of a cursor. */
-extern void pending_end(PendingCursor *cursor);
+extern void inverted_pending_end(PendingCursor *cursor);
 /* Adds a pending row, and updates store->meta. */
-extern void pending_append(InvertedStore *store, const ItemPointerData *tid, SparseView vector);
+extern void inverted_pending_append(InvertedStore *store, const ItemPointerData *tid,
+									SparseView vector);
 
 /* Returns the size of all pending rows of store->meta, in bytes. */
 static inline uint64
-pending_size(const InvertedStore *store)
+inverted_pending_size(const InvertedStore *store)
 {
 	return store->meta.end.offset - store->meta.first.offset;
 }
@@ -133,20 +134,23 @@ typedef struct RowPage
 } RowPage;
 
 /* Reads a segment's root. Returns false if it has been reused. */
-extern bool segment_open(InvertedSegment *segment, InvertedStore *store, const SegmentRef *ref);
+extern bool inverted_segment_open(InvertedSegment *segment, InvertedStore *store,
+								  const SegmentRef *ref);
 /*
  * Share-locks the page that has the row with this number, and sets *rows to its contents. Returns
  * its buffer, or InvalidBuffer if it has been reused.
  */
-extern Buffer segment_lock_rows(const InvertedSegment *segment, uint32 row, RowPage *rows);
-/* Like segment_lock_rows(), but copies the page to BLCKSZ aligned bytes, and keeps no lock. */
-extern bool segment_copy_rows(const InvertedSegment *segment, uint32 row, RowPage *rows, Page copy);
-/* Like segment_lock_rows(), for the list page segment->pages[number]. Checks only its counts. */
-extern Buffer segment_lock_lists(const InvertedSegment *segment, int number, ListPage *lists);
+extern Buffer inverted_segment_lock_rows(const InvertedSegment *segment, uint32 row, RowPage *rows);
+/* The same, but copies the page to BLCKSZ aligned bytes, and keeps no lock. */
+extern bool inverted_segment_copy_rows(const InvertedSegment *segment, uint32 row, RowPage *rows,
+									   Page copy);
+/* Like inverted_segment_lock_rows(), for the list page segment->pages[number]. */
+extern Buffer inverted_segment_lock_lists(const InvertedSegment *segment, int number,
+										  ListPage *lists);
 
 /* Returns the address of the row with this number in the segment. */
 static inline RowAddress
-row_page_address(const RowPage *rows, uint32 row)
+inverted_row_address(const RowPage *rows, uint32 row)
 {
 	RowAddress address = rows->address;
 
@@ -155,7 +159,7 @@ row_page_address(const RowPage *rows, uint32 row)
 }
 
 /* Reads all postings of a segment by ascending term, and checks them. Initialize it with zeros. */
-typedef struct ListCursor
+typedef struct PostingCursor
 {
 	bool is_reused; /* a page has been reused, which has ended the cursor */
 	/* The postings that were read last: those of one term on one page. */
@@ -168,10 +172,10 @@ typedef struct ListCursor
 	int next_term; /* position in lists.terms */
 	ListPage lists;
 	PGAlignedBlock page;
-} ListCursor;
+} PostingCursor;
 
 /* Reads the next postings. Returns false at the end. Checks for interrupts. */
-extern bool segment_next_postings(const InvertedSegment *segment, ListCursor *cursor);
+extern bool inverted_segment_next_postings(const InvertedSegment *segment, PostingCursor *cursor);
 
 /* inverted_walk.c */
 

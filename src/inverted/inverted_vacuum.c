@@ -71,12 +71,12 @@ delete_in_segment(InvertedWalk *walk, const InvertedSegment *segment)
 		/* never sleep for new segments: they could be written faster than they are visited */
 		if (segment->ref.id <= ((Deletion *) walk->arg)->generation)
 			throttle(walk->store);
-		if (!segment_copy_rows(segment, rows.end, &rows, copy.data))
+		if (!inverted_segment_copy_rows(segment, rows.end, &rows, copy.data))
 			return false;
 		for (uint32 row = rows.first; row < rows.end; row++)
 			if (rows.tids[row - rows.first].ip_posid != ROW_REMOVED &&
 				is_deleted(walk, rows.address.block, rows.tids[row - rows.first]))
-				deleted[n++] = row_page_address(&rows, row);
+				deleted[n++] = inverted_row_address(&rows, row);
 		inverted_remove_rows(walk->store, deleted, n);
 	}
 	return true;
@@ -86,9 +86,12 @@ void
 inverted_delete_rows(IndexVacuumInfo *info, IndexBulkDeleteResult *stats,
 					 IndexBulkDeleteCallback callback, void *callback_state)
 {
-	Deletion deletion = {callback, callback_state};
+	Deletion deletion = {.callback = callback, .callback_state = callback_state};
 	InvertedStore store;
-	InvertedWalk walk = {&store, delete_pending_row, delete_in_segment, &deletion};
+	InvertedWalk walk = {.store = &store,
+						 .visit_row = delete_pending_row,
+						 .visit_segment = delete_in_segment,
+						 .arg = &deletion};
 
 	inverted_store_init(&store, info->index, state_get(info->index));
 	store.reader.strategy = info->strategy;
@@ -102,7 +105,7 @@ inverted_delete_rows(IndexVacuumInfo *info, IndexBulkDeleteResult *stats,
 	stats->tuples_removed += deletion.nremoved;
 }
 
-/* Calls replace_segments() under the maintenance lock. */
+/* Calls inverted_replace_segments() under the maintenance lock. */
 static bool
 replace_in_turn(InvertedStore *store, uint64 id)
 {
@@ -110,7 +113,7 @@ replace_in_turn(InvertedStore *store, uint64 id)
 
 	throttle(store);
 	locks_acquire_maintenance(store->reader.rel);
-	is_replaced = replace_segments(store, id);
+	is_replaced = inverted_replace_segments(store, id);
 	locks_release_maintenance(store->reader.rel);
 	return is_replaced;
 }
@@ -128,7 +131,7 @@ replace_due_parts(void *arg)
 	{
 		throttle(store);
 		locks_acquire_maintenance(store->reader.rel);
-		(void) replace_pending(store, 1);
+		(void) inverted_replace_pending(store, 1);
 		locks_release_maintenance(store->reader.rel);
 	}
 	counts = inverted_count_rows(store, true);

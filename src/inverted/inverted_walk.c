@@ -27,12 +27,12 @@ walk_once(InvertedWalk *walk)
 	walk->nsegments = list_length(segments);
 	if (!walk->has_pending)
 	{
-		PendingCursor cursor = pending_begin(store);
+		PendingCursor cursor = inverted_pending_begin(store);
 
-		while (pending_next(&cursor))
+		while (inverted_pending_next(&cursor))
 			if (walk->visit_row != NULL)
 				walk->visit_row(walk, &cursor);
-		pending_end(&cursor);
+		inverted_pending_end(&cursor);
 		if (cursor.is_reused)
 			return false;
 		walk->has_pending = true;
@@ -44,7 +44,7 @@ walk_once(InvertedWalk *walk)
 		CHECK_FOR_INTERRUPTS();
 		if (ref->id <= walk->last_id || walk->is_stopped)
 			continue;
-		if (!segment_open(&segment, store, ref) || !walk->visit_segment(walk, &segment))
+		if (!inverted_segment_open(&segment, store, ref) || !walk->visit_segment(walk, &segment))
 			return false;
 		walk->last_id = ref->id;
 	}
@@ -84,7 +84,7 @@ count_segment(InvertedWalk *walk, const InvertedSegment *segment)
 	own->ref = segment->ref;
 	for (RowPage rows = {0}; counts->reads_tids && rows.end < own->ref.nrows;)
 	{
-		Buffer buffer = segment_lock_rows(segment, rows.end, &rows);
+		Buffer buffer = inverted_segment_lock_rows(segment, rows.end, &rows);
 
 		if (!BufferIsValid(buffer))
 			return false;
@@ -101,8 +101,11 @@ count_segment(InvertedWalk *walk, const InvertedSegment *segment)
 InvertedCounts
 inverted_count_rows(InvertedStore *store, bool reads_tids)
 {
-	InvertedCounts counts = {reads_tids};
-	InvertedWalk walk = {store, count_pending_row, count_segment, &counts};
+	InvertedCounts counts = {.reads_tids = reads_tids};
+	InvertedWalk walk = {.store = store,
+						 .visit_row = count_pending_row,
+						 .visit_segment = count_segment,
+						 .arg = &counts};
 
 	inverted_walk(&walk);
 	counts.nrows += counts.npending;

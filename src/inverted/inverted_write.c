@@ -100,7 +100,7 @@ write_page(FreeSpace *space, PartHeader header, const PagePiece *pieces, int n)
 }
 
 BlockNumber
-directory_write(FreeSpace *space, uint64 id, const List *segments)
+inverted_directory_write(FreeSpace *space, uint64 id, const List *segments)
 {
 	BlockNumber next = 0;
 
@@ -112,17 +112,18 @@ directory_write(FreeSpace *space, uint64 id, const List *segments)
 		n = Min(end, SEGMENTS_PER_PAGE);
 		for (int i = 0; i < n; i++)
 			refs[i] = *(const SegmentRef *) list_nth(segments, end - n + i);
-		next = write_page(space, (PartHeader){id, PART_DIRECTORY, n, {next}},
-						  &(PagePiece){refs, n * sizeof(SegmentRef)}, 1);
+		next = write_page(space,
+						  (PartHeader){.id = id, .part = PART_DIRECTORY, .count = n, .next = next},
+						  &(PagePiece){.data = refs, .size = n * sizeof(SegmentRef)}, 1);
 	}
 	return next;
 }
 
 void
-directory_replace(FreeSpace *space, uint64 id, const List *segments, PendingPosition first)
+inverted_directory_replace(FreeSpace *space, uint64 id, const List *segments, PendingPosition first)
 {
 	InvertedStore *store = space->store;
-	BlockNumber directory = directory_write(space, id, segments);
+	BlockNumber directory = inverted_directory_write(space, id, segments);
 	Buffer buffer = inverted_lock_meta(store, BUFFER_LOCK_EXCLUSIVE);
 
 	Assert(reader_is_maintainer(&store->reader));
@@ -134,12 +135,12 @@ directory_replace(FreeSpace *space, uint64 id, const List *segments, PendingPosi
 }
 
 SegmentWriter *
-writer_create(FreeSpace *space, uint64 id)
+inverted_writer_create(FreeSpace *space, uint64 id)
 {
 	SegmentWriter *writer = palloc(sizeof(SegmentWriter));
 
 	writer->space = space;
-	writer->ref = (SegmentRef){id};
+	writer->ref = (SegmentRef){.id = id};
 	writer->npages = writer->nrows = writer->nterms = writer->npostings = 0;
 	writer->last_term = -1;
 	return writer;
@@ -153,7 +154,8 @@ add_page(SegmentWriter *writer, PartHeader header, const PagePiece *pieces, int 
 		page_corrupted(writer->space->store->reader.rel, writer->space->store->meta.directory,
 					   "Segments have more entries than the directory says.");
 	writer->pages[writer->npages++] =
-		(PageRef){write_page(writer->space, header, pieces, n), Max(writer->last_term, 0)};
+		(PageRef){.block = write_page(writer->space, header, pieces, n),
+				  .last_term = Max(writer->last_term, 0)};
 }
 
 static void
@@ -161,25 +163,29 @@ write_rows(SegmentWriter *writer)
 {
 	int n = writer->nrows;
 	PagePiece pieces[] = {
-		{writer->squares, writer->space->store->has_squares ? n * sizeof(double) : 0},
-		{writer->tids, n * sizeof(ItemPointerData)},
+		{.data = writer->squares,
+		 .size = writer->space->store->has_squares ? n * sizeof(double) : 0},
+		{.data = writer->tids, .size = n * sizeof(ItemPointerData)},
 	};
 
 	if (n > 0)
-		add_page(writer, (PartHeader){writer->ref.id, PART_ROWS, n}, pieces, lengthof(pieces));
+		add_page(writer, (PartHeader){.id = writer->ref.id, .part = PART_ROWS, .count = n}, pieces,
+				 lengthof(pieces));
 	writer->nrows = 0;
 }
 
 static void
 write_lists(SegmentWriter *writer)
 {
-	PartHeader header = {writer->ref.id, PART_LISTS, writer->nterms,
+	PartHeader header = {.id = writer->ref.id,
+						 .part = PART_LISTS,
+						 .count = writer->nterms,
 						 .npostings = writer->npostings};
 	PagePiece pieces[] = {
-		{writer->terms, writer->nterms * sizeof(int32)},
-		{writer->weights, writer->npostings * sizeof(float)},
-		{writer->ends, writer->nterms * sizeof(uint16)},
-		{writer->rows, writer->npostings * sizeof(uint16)},
+		{.data = writer->terms, .size = writer->nterms * sizeof(int32)},
+		{.data = writer->weights, .size = writer->npostings * sizeof(float)},
+		{.data = writer->ends, .size = writer->nterms * sizeof(uint16)},
+		{.data = writer->rows, .size = writer->npostings * sizeof(uint16)},
 	};
 
 	if (writer->nterms > 0)
@@ -188,7 +194,7 @@ write_lists(SegmentWriter *writer)
 }
 
 uint16
-writer_add_row(SegmentWriter *writer, ItemPointerData tid, double square)
+inverted_writer_add_row(SegmentWriter *writer, ItemPointerData tid, double square)
 {
 	Assert(writer->ref.nrows < SEGMENT_MAX_ROWS && writer->last_term < 0);
 	writer->squares[writer->nrows] = square;
@@ -199,7 +205,7 @@ writer_add_row(SegmentWriter *writer, ItemPointerData tid, double square)
 }
 
 void
-writer_add_posting(SegmentWriter *writer, int32 term, uint16 row, float weight)
+inverted_writer_add_posting(SegmentWriter *writer, int32 term, uint16 row, float weight)
 {
 	bool is_new = term != writer->last_term;
 
@@ -217,7 +223,7 @@ writer_add_posting(SegmentWriter *writer, int32 term, uint16 row, float weight)
 }
 
 SegmentRef *
-writer_finish(SegmentWriter *writer)
+inverted_writer_finish(SegmentWriter *writer)
 {
 	SegmentRef *ref = NULL;
 
@@ -228,8 +234,9 @@ writer_finish(SegmentWriter *writer)
 		ref = palloc(sizeof(SegmentRef));
 		*ref = writer->ref;
 		ref->npages = writer->npages + 1;
-		ref->root = write_page(writer->space, (PartHeader){ref->id, PART_ROOT, writer->npages},
-							   &(PagePiece){writer->pages, writer->npages * sizeof(PageRef)}, 1);
+		ref->root = write_page(
+			writer->space, (PartHeader){.id = ref->id, .part = PART_ROOT, .count = writer->npages},
+			&(PagePiece){.data = writer->pages, .size = writer->npages * sizeof(PageRef)}, 1);
 	}
 	pfree(writer);
 	return ref;

@@ -1,7 +1,7 @@
 /*
  * inverted_write.h: writes segments and directories, and replaces the present ones by them.
  *
- * What is written belongs to the index only after directory_replace(). Until then its
+ * What is written belongs to the index only after inverted_directory_replace(). Until then its
  * pages count as free, so an error or a crash loses nothing.
  *
  * Locks: all callers hold the maintenance lock, or build the index.
@@ -19,34 +19,35 @@ typedef struct FreeSpace
 {
 	InvertedStore *store;
 	Bitmapset *blocks; /* may include pending pages, which are skipped */
-	int last;          /* no block up to this one is in `blocks`; -1 at first */
+	int last;          /* no block up to this one is in `blocks` */
 } FreeSpace;
 
 /* inverted_write.c */
 
 /* Writes a directory with this id. Returns its first block, or 0 if `segments` is empty. */
-extern BlockNumber directory_write(FreeSpace *space, uint64 id, const List *segments);
+extern BlockNumber inverted_directory_write(FreeSpace *space, uint64 id, const List *segments);
 /*
  * Writes a directory, and then switches the index to it by one WAL record. This record also
  * drops the pending rows before `first`. Updates the store's copy of the meta page.
  */
-extern void directory_replace(FreeSpace *space, uint64 id, const List *segments,
-							  PendingPosition first);
+extern void inverted_directory_replace(FreeSpace *space, uint64 id, const List *segments,
+									   PendingPosition first);
 
 /* Writes a segment: first all rows, and then all postings. */
 typedef struct SegmentWriter SegmentWriter;
 
 /* Returns a new writer, allocated in the current context. */
-extern SegmentWriter *writer_create(FreeSpace *space, uint64 id);
+extern SegmentWriter *inverted_writer_create(FreeSpace *space, uint64 id);
 /* Adds a row with its TID as it is stored, and returns its number. */
-extern uint16 writer_add_row(SegmentWriter *writer, ItemPointerData tid, double square);
+extern uint16 inverted_writer_add_row(SegmentWriter *writer, ItemPointerData tid, double square);
 /* Adds a posting. They have to come in ascending order of their terms, and then of their rows. */
-extern void writer_add_posting(SegmentWriter *writer, int32 term, uint16 row, float weight);
+extern void inverted_writer_add_posting(SegmentWriter *writer, int32 term, uint16 row,
+										float weight);
 /*
  * Writes the last pages, and frees the writer. Returns the segment, allocated in the current
  * context, or NULL if it has no rows.
  */
-extern SegmentRef *writer_finish(SegmentWriter *writer);
+extern SegmentRef *inverted_writer_finish(SegmentWriter *writer);
 
 /* inverted_batch.c */
 
@@ -54,25 +55,25 @@ extern SegmentRef *writer_finish(SegmentWriter *writer);
 typedef struct RowBatch RowBatch;
 
 /* Returns the bytes of a batch with these numbers of postings and of distinct terms. */
-extern double batch_memory(double npostings, double nterms);
+extern double inverted_batch_memory(double npostings, double nterms);
 /* Returns an empty batch that may take `memory` bytes, in a child of the current context. */
-extern RowBatch *batch_create(FreeSpace *space, uint64 id, double memory);
+extern RowBatch *inverted_batch_create(FreeSpace *space, uint64 id, double memory);
 /* Returns true if a row with this number of terms fits. The first row always does. */
-extern bool batch_has_room(const RowBatch *batch, int nterms);
+extern bool inverted_batch_has_room(const RowBatch *batch, int nterms);
 /* Adds a row for which there is room, with its TID as it is stored. */
-extern void batch_add(RowBatch *batch, ItemPointerData tid, SparseView vector);
-/* Writes the segment, and frees the batch. Returns what writer_finish() does. */
-extern SegmentRef *batch_finish(RowBatch *batch);
+extern void inverted_batch_add(RowBatch *batch, ItemPointerData tid, SparseView vector);
+/* Writes the segment, and frees the batch. Returns what inverted_writer_finish() does. */
+extern SegmentRef *inverted_batch_finish(RowBatch *batch);
 
 /* inverted_merge.c */
 
 /* Returns those of the segments that should be merged next, or NIL. */
-extern List *merge_choose(const List *segments);
+extern List *inverted_merge_choose(const List *segments);
 /*
  * Writes the rows of some segments, except the removed ones, to a new segment with this id. They
- * have to fit. Returns what writer_finish() does.
+ * have to fit. Returns what inverted_writer_finish() does.
  */
-extern SegmentRef *merge_segments(FreeSpace *space, uint64 id, const List *sources);
+extern SegmentRef *inverted_merge_segments(FreeSpace *space, uint64 id, const List *sources);
 
 /* inverted_replace.c */
 
@@ -80,11 +81,11 @@ extern SegmentRef *merge_segments(FreeSpace *space, uint64 id, const List *sourc
  * Turns the pending rows into a segment, or as many as fit in one and in maintenance_work_mem.
  * Does nothing unless they take at least `least` bytes, and then returns false.
  */
-extern bool replace_pending(InvertedStore *store, uint64 least);
+extern bool inverted_replace_pending(InvertedStore *store, uint64 least);
 /*
- * Merges the segments that merge_choose() returns. If `id` is not 0, instead rewrites that segment
- * without its removed rows. Returns false if there is nothing to do.
+ * Merges the segments that inverted_merge_choose() returns. If `id` is not 0, instead rewrites that
+ * segment without its removed rows. Returns false if there is nothing to do.
  */
-extern bool replace_segments(InvertedStore *store, uint64 id);
+extern bool inverted_replace_segments(InvertedStore *store, uint64 id);
 
 #endif /* HNSWC_INVERTED_WRITE_H */

@@ -180,8 +180,8 @@ search_vector(MaxSimSource *ivf, VectorScan *so, int number)
 			limits = choose_limits(search);
 		scan_leaves(ivf, limits, ivf->weights[number]);
 	} while (search->changed);
-	so->counters.nodes += search->nestimates;
-	so->counters.used_beam_width = (int) ivf->read.count;
+	so->counters.entries += search->nestimates;
+	so->counters.extent = (int) ivf->read.count;
 	return has_all;
 }
 
@@ -411,7 +411,7 @@ ivf_max_sim_create(VectorScan *so)
 	ivf->source = (CandidateSource){
 		.advance = max_sim_advance,
 		.first_cost = max_sim_first_cost,
-		.node_cost = COST_OF_GAIN,
+		.entry_cost = COST_OF_GAIN,
 	};
 	ivf_store_init(&ivf->store, so->desc->indexRelation, so->state);
 	ivf->search = ivf_search_create(&ivf->store);

@@ -365,8 +365,8 @@ ivf_advance(CandidateSource *source, VectorScan *so)
 
 	source->target = ivf->complete ? PG_UINT64_MAX : (uint64) (ROWS_RESERVE * aim.rank);
 	so->counters.rounds++;
-	so->counters.used_beam_width = (int) ivf->read.count;
-	so->counters.nodes = ivf->search->nestimates;
+	so->counters.extent = (int) ivf->read.count;
+	so->counters.entries = ivf->search->nestimates;
 	return found;
 }
 
@@ -411,7 +411,7 @@ create_search(VectorScan *so)
 		.advance = ivf_advance,
 		.kill_row = ivf_kill_seen_row,
 		.first_cost = ivf_first_cost,
-		.node_cost = COST_OF_SCANNED_CODE,
+		.entry_cost = COST_OF_SCANNED_CODE,
 		.row_cost = COST_OF_REFINED_ROW,
 		.filters_inline = true,
 	};

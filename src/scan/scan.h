@@ -43,8 +43,8 @@ typedef struct CandidateSource
 	 * approximate search sets this function and the three costs below.
 	 */
 	double (*first_cost)(const VectorScan *so, double wanted, double selectivity);
-	double node_cost; /* cost of each graph node or code that is counted in ScanCounters.nodes */
-	double row_cost;  /* cost of each row that the search finds, in addition to first_cost() */
+	double entry_cost;    /* cost of each entry that is counted in ScanCounters.entries */
+	double row_cost;      /* cost of each row that the search finds, in addition to first_cost() */
 	double distance_cost; /* extra cost of an exact distance for a vector[] column; else 0 */
 	/*
 	 * True if repeated calls of advance() find every row of the index, as in ivfflat. Such a search

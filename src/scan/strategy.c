@@ -88,7 +88,7 @@ cost_to_search(const VectorScan *so, double selectivity)
 static double
 cost_so_far(const VectorScan *so)
 {
-	return (double) so->counters.nodes * so->search->node_cost +
+	return (double) so->counters.entries * so->search->entry_cost +
 		   (double) so->results.ndropped * cost_of_test(so);
 }
 
@@ -186,7 +186,7 @@ full_scan_is_due(const VectorScan *so)
 {
 	double full_scan = so->search->finds_all ? INFINITY : so->methods->cost_of_all(so, so->nrows);
 
-	return so->counters.nodes >= full_scan &&
+	return so->counters.entries >= full_scan &&
 		   (so->counters.rounds > 1 ||
 			TOLERANCE * cost_to_search(so, scan_observed_selectivity(so, false)).search >=
 				full_scan);
@@ -335,7 +335,7 @@ static bool
 prefilter_is_cheaper(const VectorScan *so)
 {
 	double prefilter = scan_prefilter_cost(so);
-	double spent = (double) so->counters.nodes * so->search->node_cost;
+	double spent = (double) so->counters.entries * so->search->entry_cost;
 	double search;
 
 	if (isinf(prefilter))
@@ -429,7 +429,7 @@ choose_source(VectorScan *so)
 	if (so->source == NULL || so->search->finds_all)
 		return so->search;
 	if (so->settings.iterative_scan == ITERATIVE_SCAN_OFF ||
-		so->counters.nodes >= so->settings.max_scan_tuples)
+		so->counters.entries >= so->settings.max_scan_tuples)
 		return NULL;
 	/*
 	 * Fall back to enumerating the rows if the search is exhausted, or has already cost as much as

@@ -32,18 +32,25 @@
 #include "utils/snapmgr.h"
 
 /*
- * Returns true if all transactions that were running at `free_xid`, a FullTransactionId, have
- * ended. The table's horizon ignores the snapshots of other databases, and what logical replication
- * needs of the catalogs. It must not be cached: it is another one in the transaction that creates
- * the table, and during recovery. The insert has the table open, so this reads no catalog.
+ * Returns the horizon that decides which freed slots may be reused. It is the table's, which
+ * ignores the snapshots of other databases, and what logical replication needs of the catalogs. It
+ * must not be kept beyond one page: it is another one in the transaction that creates the table,
+ * and during recovery. The insert has the table open, so this reads no catalog.
  */
-static bool
-alloc_may_reuse(const PageReader *reader, uint64 free_xid)
+static GlobalVisState *
+alloc_horizon(const PageReader *reader)
 {
 	Relation table = RelationIdGetRelation(reader->rel->rd_index->indrelid);
 	GlobalVisState *horizon = GlobalVisTestFor(table);
 
 	RelationClose(table);
+	return horizon;
+}
+
+/* Returns true if all transactions that were running at a FullTransactionId have ended. */
+static bool
+alloc_may_reuse(GlobalVisState *horizon, uint64 free_xid)
+{
 	return IS_REMOVABLE_FULL_XID(horizon, FullTransactionIdFromU64(free_xid));
 }
 
@@ -53,15 +60,19 @@ alloc_find_freed(const PageReader *reader, Page page, uint32 *slot)
 {
 	const PageLayout *layout = reader_layout(reader);
 	PageTail *tail = page_tail(page);
+	GlobalVisState *horizon;
 
-	if (tail->nfree == 0 || !alloc_may_reuse(reader, tail->free_xid))
+	if (tail->nfree == 0)
+		return false;
+	horizon = alloc_horizon(reader);
+	if (!alloc_may_reuse(horizon, tail->free_xid))
 		return false;
 	for (uint32 i = 0; i < tail->used; i++)
 	{
 		Slot *free_slot = page_slot(layout, page, i);
 
 		if (free_slot->state == SLOT_FREE &&
-			alloc_may_reuse(reader, xid_from_stored(slot_freed(layout, tail->kind, free_slot))))
+			alloc_may_reuse(horizon, xid_from_stored(slot_freed(layout, tail->kind, free_slot))))
 		{
 			*slot = i;
 			return true;
@@ -221,7 +232,7 @@ pop_free_page(PageReader *reader, int slot_class, Buffer meta_buffer)
 	if (!(tail->flags & PAGE_ON_FREE_LIST))
 		page_corrupted(reader->rel, block,
 					   "The page is the head of a free list, but its free list flag is not set.");
-	old_enough = alloc_may_reuse(reader, tail->free_xid);
+	old_enough = alloc_may_reuse(alloc_horizon(reader), tail->free_xid);
 	if (old_enough)
 	{
 		PageEdit edit;

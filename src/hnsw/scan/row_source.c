@@ -165,7 +165,7 @@ look_up_rows(VectorScan *so, RowSource *source)
 			else
 				rows[n++] = (MappedRow){nodes[i], tids[i]};
 		(is_lazy ? bound_rows : read_elements)(so, source, rows, n);
-		so->counters.nodes += n;
+		so->counters.entries += n;
 	}
 }
 

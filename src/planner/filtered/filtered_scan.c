@@ -525,12 +525,11 @@ filtered_explain(CustomScanState *css, List *ancestors, ExplainState *es)
 		return;
 	ExplainPropertyText("Strategy", counters_strategy(&counters), es);
 	if (counters.rounds > 0 || es->format != EXPLAIN_FORMAT_TEXT)
-		ExplainPropertyInteger(counters.kind->used_beam_width_label, NULL, counters.used_beam_width,
-							   es);
+		ExplainPropertyInteger(counters.kind->extent_label, NULL, counters.extent, es);
 	ExplainPropertyFloat("Bitmap Rows", NULL, node->rows, 0, es);
 	if (node->lossy > 0 || es->format != EXPLAIN_FORMAT_TEXT)
 		ExplainPropertyInteger("Lossy Heap Blocks", NULL, node->lossy, es);
-	ExplainPropertyInteger("Nodes Visited", NULL, counters.nodes, es);
+	ExplainPropertyInteger("Nodes Visited", NULL, counters.entries, es);
 	ExplainPropertyInteger("Rows Reranked", NULL, counters.reranked, es);
 	if (counters.table_rows > 0 || es->format != EXPLAIN_FORMAT_TEXT)
 		ExplainPropertyInteger("Rows Read from Table", NULL, counters.table_rows, es);
