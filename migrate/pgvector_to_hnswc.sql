@@ -42,35 +42,35 @@ DECLARE
 	names text;
 BEGIN
 	IF NOT (SELECT rolsuper FROM pg_roles WHERE rolname = current_user) THEN
-		RAISE EXCEPTION 'you must be superuser to run this script';
+		RAISE EXCEPTION 'must be superuser to run this script';
 	END IF;
 	IF EXISTS (SELECT FROM pg_extension WHERE extname = 'hnswc') THEN
-		RAISE EXCEPTION 'this database already has the extension hnswc';
+		RAISE EXCEPTION 'this database already has extension "hnswc"';
 	END IF;
 	IF version IS NULL THEN
-		RAISE EXCEPTION 'this database does not have the extension vector, so there is nothing to do';
+		RAISE EXCEPTION 'this database does not have extension "vector", so there is nothing to do';
 	END IF;
 	IF EXISTS (SELECT FROM pg_depend d JOIN pg_proc p ON p.oid = d.objid JOIN pg_extension e ON e.oid = d.refobjid
 		WHERE d.classid = 'pg_proc'::regclass AND d.refclassid = 'pg_extension'::regclass AND e.extname = 'vector'
 			AND p.probin = '$libdir/hnswc') THEN
-		RAISE EXCEPTION 'the extension vector in this database is hnswc, so there is nothing to do'
+		RAISE EXCEPTION 'extension "vector" in this database is already hnswc, so there is nothing to do'
 			USING HINT = 'To change its name to hnswc, use rename_extension.sql.';
 	END IF;
 	IF version !~ '^(0\.8|1\.0)\.\d+$' THEN
-		RAISE EXCEPTION 'the extension vector has version %, but this script supports only 0.8 and 1.0', version
+		RAISE EXCEPTION 'extension "vector" has version %, but this script supports only 0.8 and 1.0', version
 			USING HINT = CASE WHEN version ~ '^0\.[0-7](\.|$)'
 				THEN 'Install pgvector 0.8 or 1.0, and run ALTER EXTENSION vector UPDATE.'
 				ELSE 'Look for a newer release of hnswc, or move the database by dump and restore.' END;
 	END IF;
 	IF NOT EXISTS (SELECT FROM pg_available_extensions WHERE name = 'hnswc') THEN
-		RAISE EXCEPTION 'hnswc is not installed in this server';
+		RAISE EXCEPTION 'hnswc is not installed on this server';
 	END IF;
 	IF current_setting('hnswc_migration.name') NOT IN ('hnswc', 'vector') THEN
-		RAISE EXCEPTION 'the extension can be called hnswc or vector, not %', current_setting('hnswc_migration.name');
+		RAISE EXCEPTION 'extension name must be "hnswc" or "vector", not "%"', current_setting('hnswc_migration.name');
 	END IF;
 	IF current_setting('hnswc_migration.name') = 'vector'
 		AND NOT EXISTS (SELECT FROM pg_available_extensions WHERE name = 'vector' AND comment LIKE 'hnswc %') THEN
-		RAISE EXCEPTION 'hnswc is not installed in this server under the name vector'
+		RAISE EXCEPTION 'hnswc is not installed on this server under the name "vector"'
 			USING HINT = 'Remove pgvector''s files, and run make install-vector.';
 	END IF;
 	IF EXISTS (SELECT FROM pg_settings WHERE name = 'hnsw.ef_search')
@@ -94,7 +94,7 @@ BEGIN
 		FROM pg_depend d JOIN pg_extension e ON e.oid = d.objid JOIN pg_extension v ON v.oid = d.refobjid AND v.extname = 'vector'
 		WHERE d.classid = 'pg_extension'::regclass AND d.refclassid = 'pg_extension'::regclass;
 	IF names IS NOT NULL THEN
-		RAISE EXCEPTION 'other extensions require the extension vector: %', names;
+		RAISE EXCEPTION 'other extensions require extension "vector": %', names;
 	END IF;
 
 	SELECT string_agg(c.oid::regclass::text, ', ' ORDER BY c.oid) INTO names
@@ -102,7 +102,7 @@ BEGIN
 		WHERE NOT indisvalid AND c.relkind = 'i' AND amname IN ('hnsw', 'ivfflat');
 	IF names IS NOT NULL THEN
 		RAISE EXCEPTION 'there are invalid indexes: %', names
-			USING HINT = 'A concurrent build that fails leaves an invalid index. Drop it, or complete it with REINDEX.';
+			USING HINT = 'A concurrent build that fails leaves an invalid index.  Drop it, or complete it with REINDEX.';
 	END IF;
 
 	SELECT string_agg(pg_describe_object(d.classid, d.objid, 0), ', ') INTO names
@@ -111,7 +111,7 @@ BEGIN
 			AND d.refobjid = (SELECT oid FROM pg_extension WHERE extname = 'vector')
 			AND p.prokind = 'f' AND (p.prolang <> (SELECT oid FROM pg_language WHERE lanname = 'c') OR p.probin !~ '(^|/)vector$');
 	IF names IS NOT NULL THEN
-		RAISE EXCEPTION 'the extension vector has functions that are not in pgvector''s library: %', names;
+		RAISE EXCEPTION 'extension "vector" has functions that are not in pgvector''s library: %', names;
 	END IF;
 END $$;
 
@@ -189,7 +189,7 @@ BEGIN
 	SELECT string_agg(type || ' ' || name, ', ') INTO names FROM matched m
 		WHERE new IS NULL AND NOT EXISTS (SELECT FROM obsolete o WHERE o.classid = m.classid AND o.old = m.old);
 	IF names IS NOT NULL THEN
-		RAISE EXCEPTION 'the extension vector has objects that hnswc does not have: %', names;
+		RAISE EXCEPTION 'extension "vector" has objects that hnswc does not have: %', names;
 	END IF;
 
 	-- objects that only hnswc has: their names begin with hnsw or contain int8vec, or they are for ranking, for arrays or for
@@ -197,14 +197,14 @@ BEGIN
 	SELECT string_agg(type || ' ' || name, ', ') INTO names FROM matched WHERE old IS NULL AND name !~ '^(hnsw|mmr_rank)|int8vec|max_sim|<#>\(\w+\[\]'
 		AND name !~ '(^| USING )inverted$' AND name NOT IN ('vector_dims(sparsevec)', 'halfvec_sum(double precision[])');
 	IF names IS NOT NULL THEN
-		RAISE EXCEPTION 'the extension vector does not have these objects of pgvector: %', names;
+		RAISE EXCEPTION 'extension "vector" is missing these objects of pgvector: %', names;
 	END IF;
 
 	SELECT string_agg(format(E'\n%s %s: %s, not %s', type, name, coalesce(was, 'nothing'), coalesce(wanted, 'nothing')), '') INTO names
 		FROM matched, pg_temp.definition(classid, old, old_schema) was, pg_temp.definition(classid, new, new_schema) wanted
 		WHERE old IS NOT NULL AND new IS NOT NULL AND (was IS NULL OR was IS DISTINCT FROM wanted);
 	IF names IS NOT NULL THEN
-		RAISE EXCEPTION 'objects of the extension vector have another definition than in hnswc:%', names;
+		RAISE EXCEPTION 'objects of extension "vector" are defined differently in hnswc:%', names;
 	END IF;
 
 	-- other operator classes would prevent that pgvector's objects are dropped
@@ -359,7 +359,7 @@ BEGIN
 		WHERE m.old IS NULL AND pg_temp.moves(m.classid, m.new) LOOP
 		EXECUTE format('ALTER EXTENSION %I ADD %s %s', current_setting('hnswc_migration.name'), o.type, o.identity);
 	END LOOP;
-	RAISE NOTICE 'new name and version of the extension vector: % %', current_setting('hnswc_migration.name'), version;
+	RAISE NOTICE 'new name and version of extension "vector": % %', current_setting('hnswc_migration.name'), version;
 END $$;
 
 -- 6. Rebuild the indexes.
@@ -391,5 +391,5 @@ SELECT current_setting('hnswc_migration.dry_run') AS dry_run \gset
 	\echo 'Nothing was changed: this was a dry run.'
 \else
 	COMMIT;
-	\echo 'The database has hnswc now.'
+	\echo 'The database now uses hnswc.'
 \endif

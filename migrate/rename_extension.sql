@@ -26,35 +26,35 @@ DECLARE
 	old record;
 BEGIN
 	IF source IS NULL THEN
-		RAISE EXCEPTION 'the extension can be called hnswc or vector, not %', target;
+		RAISE EXCEPTION 'extension name must be "hnswc" or "vector", not "%"', target;
 	END IF;
 	IF NOT (SELECT rolsuper FROM pg_roles WHERE rolname = current_user) THEN
-		RAISE EXCEPTION 'you must be superuser to run this script';
+		RAISE EXCEPTION 'must be superuser to run this script';
 	END IF;
 	SELECT * INTO old FROM pg_available_extensions WHERE name = source;
 	SELECT * INTO new FROM pg_available_extensions WHERE name = target;
 	IF EXISTS (SELECT FROM pg_extension WHERE extname = target) THEN
-		RAISE EXCEPTION 'this database already has an extension %', target;
+		RAISE EXCEPTION 'this database already has extension "%"', target;
 	END IF;
 	IF NOT EXISTS (SELECT FROM pg_extension WHERE extname = source) THEN
-		RAISE EXCEPTION 'this database does not have the extension %', source;
+		RAISE EXCEPTION 'this database does not have extension "%"', source;
 	END IF;
 	IF NOT EXISTS (SELECT FROM pg_depend d JOIN pg_extension e ON e.oid = d.refobjid JOIN pg_proc p ON p.oid = d.objid
 		WHERE d.refclassid = 'pg_extension'::regclass AND d.classid = 'pg_proc'::regclass AND e.extname = source
 			AND p.probin = '$libdir/hnswc') THEN
-		RAISE EXCEPTION 'the extension % in this database is not hnswc', source
+		RAISE EXCEPTION 'extension "%" in this database is not hnswc', source
 			USING HINT = 'To migrate a database from pgvector, use pgvector_to_hnswc.sql.';
 	END IF;
 	IF new.name IS NULL OR new.name = 'vector' AND new.comment NOT LIKE 'hnswc %' THEN
-		RAISE EXCEPTION 'hnswc is not installed in this server under the name %', target
+		RAISE EXCEPTION 'hnswc is not installed on this server under the name "%"', target
 			USING HINT = 'Run make install, or make install-vector.';
 	END IF;
 	IF old.installed_version <> old.default_version THEN
-		RAISE EXCEPTION 'the extension % has version %, but % is installed', source, old.installed_version, old.default_version
+		RAISE EXCEPTION 'extension "%" has version %, but % is installed', source, old.installed_version, old.default_version
 			USING HINT = format('First run ALTER EXTENSION %I UPDATE.', source);
 	END IF;
 	UPDATE pg_extension SET extname = target, extversion = new.default_version WHERE extname = source;
 	EXECUTE format('COMMENT ON EXTENSION %I IS %L', target, new.comment);
-	RAISE NOTICE 'the extension % is now called %, version %', source, target, new.default_version;
+	RAISE NOTICE 'extension "%" is now called "%", version %', source, target, new.default_version;
 END $$;
 COMMIT;

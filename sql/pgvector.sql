@@ -16,14 +16,14 @@ BEGIN
 	THEN
 		RAISE EXCEPTION 'this database has the types of hnswc, not those of pgvector'
 			USING ERRCODE = 'object_not_in_prerequisite_state',
-			HINT = 'Nothing more is needed: create indexes with USING hnsw or USING ivfflat.';
+			HINT = 'You do not need hnswc_pgvector.  Create indexes with USING hnsw or USING ivfflat.';
 	END IF;
 	SELECT * INTO STRICT vector FROM pg_extension WHERE extname = 'vector';
 	version := regexp_match(vector.extversion, '^([0-9]+)[.]([0-9]+)');
 	IF (version >= '{0,8}' AND version < '{2,0}') IS NOT TRUE THEN
 		RAISE EXCEPTION 'hnswc_pgvector does not support version % of pgvector', vector.extversion
 			USING ERRCODE = 'feature_not_supported',
-			DETAIL = 'It needs version 0.8 or later, and before 2.0.';
+			DETAIL = 'The version must be at least 0.8 and less than 2.0.';
 	END IF;
 	PERFORM set_config('search_path', format('%s, pg_temp', vector.extnamespace::regnamespace), true);
 END $$;

@@ -28,15 +28,15 @@ BEGIN
 	THEN
 		RAISE EXCEPTION 'type "vector" already exists'
 			USING ERRCODE = 'duplicate_object',
-			DETAIL = format('This database has hnswc already, as the extension "%s".', other.extname),
-			HINT = 'Nothing more is needed: "hnswc" and "vector" are two names of one extension. '
+			DETAIL = format('This database already has hnswc, as the extension "%s".', other.extname),
+			HINT = 'No action is needed, because "hnswc" and "vector" are two names for the same extension.  '
 				'To change the name, see docs/MIGRATION.md.';
 	ELSE
 		RAISE EXCEPTION 'type "vector" already exists'
 			USING ERRCODE = 'duplicate_object',
 			DETAIL = format('This database has pgvector, as the extension "%s", version %s.',
 				other.extname, other.extversion),
-			HINT = 'To use hnswc beside pgvector, run CREATE EXTENSION hnswc_pgvector. '
+			HINT = 'To use hnswc beside pgvector, run CREATE EXTENSION hnswc_pgvector.  '
 				'To replace pgvector, see docs/MIGRATION.md.';
 	END IF;
 END $$;

@@ -43,11 +43,12 @@ simd_level_check(int *newval, void **extra, GucSource source)
 {
 	if (*newval != DISTANCE_AUTO && distance_kernels((DistanceLevel) *newval) == NULL &&
 		!IsParallelWorker())
-		ereport(source >= PGC_S_INTERACTIVE ? WARNING : LOG,
-				(errmsg("this CPU does not support the value \"%s\" of \"hnswc.simd_level\"",
-						simd_level_options[*newval].name),
-				 errdetail("The highest level below it that the CPU supports is used."),
-				 errhint("SHOW hnswc.simd_level tells which one is in use.")));
+		ereport(
+			source >= PGC_S_INTERACTIVE ? WARNING : LOG,
+			(errmsg("this CPU does not support the value \"%s\" for parameter \"hnswc.simd_level\"",
+					simd_level_options[*newval].name),
+			 errdetail("The next lower level that the CPU supports is used instead."),
+			 errhint("Run SHOW hnswc.simd_level to see the level in use.")));
 	return true;
 }
 
@@ -128,11 +129,12 @@ hnswc_init(void)
 	 * So from here on it must not read catalogs or be canceled, as it could be by any warning.
 	 */
 	HOLD_INTERRUPTS();
-	DefineCustomEnumVariable(
-		"hnswc.simd_level", "Sets the highest instruction set used to measure distances.",
-		"\"auto\" stands for the highest one that the CPU supports. SHOW returns the one in use.",
-		&simd_level, DISTANCE_AUTO, simd_level_options, PGC_USERSET, 0, simd_level_check,
-		simd_level_assign, simd_level_show);
+	DefineCustomEnumVariable("hnswc.simd_level",
+							 "Sets the highest instruction set used to measure distances.",
+							 "\"auto\" selects the highest instruction set that the CPU supports. "
+							 "SHOW returns the instruction set in use.",
+							 &simd_level, DISTANCE_AUTO, simd_level_options, PGC_USERSET, 0,
+							 simd_level_check, simd_level_assign, simd_level_show);
 	seed_init();
 	buffers_init();
 	hooks_init();

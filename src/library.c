@@ -22,7 +22,7 @@ library_register(const Library *library)
 			ERROR,
 			(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
 			 errmsg("cannot load library \"%s\" because \"%s\" is loaded", library->name, *loaded),
-			 errhint("Preload \"%s\" only in the databases that use it, and connect again.",
+			 errhint("Preload \"%s\" only in the databases that use it, and then reconnect.",
 					 *loaded)));
 	*loaded = library->name;
 	this_library = library;

@@ -13,7 +13,6 @@ int hnsw_seed = 0;
 void
 seed_init(void)
 {
-	DefineCustomIntVariable("hnswc.seed",
-							"Sets the seed of the random choices of builds and inserts.", NULL,
-							&hnsw_seed, 0, 0, INT_MAX, PGC_USERSET, 0, NULL, NULL, NULL);
+	DefineCustomIntVariable("hnswc.seed", "Sets the random seed for index builds and inserts.",
+							NULL, &hnsw_seed, 0, 0, INT_MAX, PGC_USERSET, 0, NULL, NULL, NULL);
 }

@@ -113,7 +113,7 @@ hnswc_check(PG_FUNCTION_ARGS)
 
 	if (PG_ARGISNULL(0) || PG_ARGISNULL(1))
 		ereport(ERROR, (errcode(ERRCODE_NULL_VALUE_NOT_ALLOWED),
-						errmsg("index and heapallindexed must not be null")));
+						errmsg("arguments \"index\" and \"heapallindexed\" must not be null")));
 	if (!PG_ARGISNULL(2) && PG_GETARG_INT32(2) < 0)
 		ereport(ERROR, (errcode(ERRCODE_INVALID_PARAMETER_VALUE),
 						errmsg("number of searches must not be negative: %d", PG_GETARG_INT32(2)),

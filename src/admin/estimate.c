@@ -56,8 +56,8 @@ find_class(const char *am, text *name, Oid function)
 
 	if (VARSIZE_ANY_EXHDR(name) > MAX_CLASS_NAME)
 		ereport(ERROR, (errcode(ERRCODE_NAME_TOO_LONG),
-						errmsg("opclass must have at most %d bytes, not %d", MAX_CLASS_NAME,
-							   (int) VARSIZE_ANY_EXHDR(name))));
+						errmsg("operator class name must be at most %d bytes long, not %d",
+							   MAX_CLASS_NAME, (int) VARSIZE_ANY_EXHDR(name))));
 	names = textToQualifiedNameList(name);
 	class = get_opclass_oid(method, names, list_length(names) == 1);
 	if (!OidIsValid(class))

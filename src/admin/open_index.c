@@ -29,12 +29,11 @@ check_index(Relation index)
 	const char *name = RelationGetRelationName(index);
 
 	if (index->rd_rel->relkind == RELKIND_PARTITIONED_INDEX)
-		ereport(ERROR,
-				(errcode(ERRCODE_WRONG_OBJECT_TYPE),
-				 errmsg("\"%s\" is the index of a partitioned table", name),
-				 errhint("Name the index of a partition. SELECT relid FROM pg_partition_tree('%s') "
-						 "WHERE isleaf returns them.",
-						 quote_identifier(name))));
+		ereport(ERROR, (errcode(ERRCODE_WRONG_OBJECT_TYPE),
+						errmsg("\"%s\" is the index of a partitioned table", name),
+						errhint("Specify the index of a partition instead.  To list these indexes, "
+								"run SELECT relid FROM pg_partition_tree('%s') WHERE isleaf.",
+								quote_identifier(name))));
 	if (index->rd_indam->ambuild != hnswbuild)
 		ereport(ERROR, (errcode(ERRCODE_WRONG_OBJECT_TYPE),
 						errmsg("index \"%s\" does not use an access method of %s", name,
@@ -48,9 +47,8 @@ check_index(Relation index)
 						errmsg("index \"%s\" is not valid", name),
 						errhint("If its build has failed, REINDEX it.")));
 	if (index->rd_rel->relpersistence == RELPERSISTENCE_UNLOGGED && RecoveryInProgress())
-		ereport(ERROR,
-				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
-				 errmsg("index \"%s\" is unlogged, and so does not exist during recovery", name)));
+		ereport(ERROR, (errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+						errmsg("cannot access unlogged index \"%s\" during recovery", name)));
 }
 
 Relation

@@ -133,8 +133,8 @@ begin(RecallSample *sample, FunctionCallInfo fcinfo, Arguments at)
 		sample->max_queries = ArrayGetNItems(ARR_NDIM(sample->queries), ARR_DIMS(sample->queries));
 		if (sample->max_queries > MAX_SAMPLE)
 			ereport(ERROR, (errcode(ERRCODE_INVALID_PARAMETER_VALUE),
-							errmsg("queries must have at most %d elements, not %d", MAX_SAMPLE,
-								   sample->max_queries)));
+							errmsg("argument \"queries\" must have at most %d elements, not %d",
+								   MAX_SAMPLE, sample->max_queries)));
 	}
 	target_open(&sample->target, PG_GETARG_OID(0), false);
 	/* raises an error if the index cannot be read */
@@ -231,7 +231,7 @@ calibrate(FunctionCallInfo fcinfo, Arguments at)
 		ereport(ERROR, (errcode(ERRCODE_WRONG_OBJECT_TYPE),
 						errmsg("index \"%s\" cannot be calibrated", name),
 						errdetail("Its searches are exact, and have no beam width."),
-						errhint("Use hnswc_recall() to measure their time.")));
+						errhint("Use hnswc_recall() to measure search latency.")));
 	set_calibration_beam_widths(&sample);
 	rows = state_estimate_rows(state_get(sample.target.index));
 	is_untrained = state_get(sample.target.index)->params.is_untrained;
@@ -243,11 +243,11 @@ calibrate(FunctionCallInfo fcinfo, Arguments at)
 							   MIN_CALIBRATION_QUERIES, sample.n)));
 	if (isnan(sample.rows[0].recall))
 		ereport(ERROR, (errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
-						errmsg("index \"%s\" has no rows for the queries to find", name)));
+						errmsg("calibration queries found no rows in index \"%s\"", name)));
 	if (is_untrained)
 		ereport(ERROR,
 				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
-				 errmsg("index \"%s\" has too few rows for a calibration", name),
+				 errmsg("index \"%s\" has too few rows to be calibrated", name),
 				 errdetail("It is untrained, so its searches find all rows with any beam width."),
 				 errhint("Calibrate it when it has more rows.")));
 	store_calibration(&sample, PG_GETARG_OID(0), rows);

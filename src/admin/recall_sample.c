@@ -104,8 +104,9 @@ check_columns(Relation index, TupleDesc desc)
 	ereport(ERROR, (errcode(ERRCODE_DATATYPE_MISMATCH),
 					errmsg("queries for index \"%s\" must have these types: %s",
 						   RelationGetRelationName(index), types.data),
-					errhint("For key columns or arrays of vectors, pass rows, as in ARRAY(SELECT "
-							"ROW(tenant, embedding) FROM ...). Add casts if necessary.")));
+					errhint("If the index has key columns or is on an array of vectors, pass each "
+							"query as a row, as in ARRAY(SELECT ROW(tenant, embedding) FROM ...).  "
+							"You might need to add explicit type casts.")));
 }
 
 /* Reads the values of a row.  Returns the hash of those of the key columns. */
@@ -137,10 +138,11 @@ add_query(RecallState *state, HeapTuple row, TupleDesc desc)
 	if (query->isnull[desc->natts - 1])
 		return;
 	if (MemoryContextMemAllocated(CurrentMemoryContext, false) / 1024 > maintenance_work_mem)
-		ereport(ERROR, (errcode(ERRCODE_CONFIGURATION_LIMIT_EXCEEDED),
-						errmsg("the queries do not fit in maintenance_work_mem (%d kB)",
-							   maintenance_work_mem),
-						errhint("Use fewer queries or a smaller k, or raise the setting.")));
+		ereport(
+			ERROR,
+			(errcode(ERRCODE_CONFIGURATION_LIMIT_EXCEEDED),
+			 errmsg("the queries do not fit in maintenance_work_mem (%d kB)", maintenance_work_mem),
+			 errhint("Use fewer queries or a smaller k, or increase maintenance_work_mem.")));
 	query->exact = (NearestRows){0, palloc(state->limit * sizeof(double))};
 	state->sample->n++;
 }

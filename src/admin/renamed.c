@@ -65,7 +65,8 @@ call_without_text(PGFunction successor, FunctionCallInfo fcinfo, int queries)
 	if (!PG_ARGISNULL(queries))
 		ereport(
 			ERROR,
-			(errcode(ERRCODE_FEATURE_NOT_SUPPORTED), errmsg("queries cannot be SQL text any more"),
+			(errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
+			 errmsg("argument \"queries\" no longer accepts SQL text"),
 			 errhint("Run ALTER EXTENSION %s UPDATE, and then pass an array: ARRAY(SELECT ...).",
 					 called_extension(fcinfo))));
 	InitFunctionCallInfoData(*call, fcinfo->flinfo, 0, InvalidOid, NULL, fcinfo->resultinfo);

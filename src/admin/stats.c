@@ -150,8 +150,9 @@ add_other_format(ResultRow *row, uint32 version)
 	IndexStats stats = {0};
 
 	if (version > HNSWC_MIN_VERSION)
-		stats.advice = "Connect again: the index has the format of a later release than this "
-					   "session has loaded. After a downgrade, REINDEX the index.";
+		stats.advice = "Reconnect to load the installed release of hnswc. The index was built by a "
+					   "later release than the one that this session has loaded. If you have "
+					   "downgraded hnswc, REINDEX the index instead.";
 	else
 		stats_advise_reindex(&stats, "Searches do not use the index, because it has the format of "
 									 "an earlier release or of pgvector.");
@@ -175,8 +176,9 @@ add_counts(ResultRow *row, Relation index, bool exact, const IndexTarget *target
 	}
 	kind_of(index)->count(index, exact, &stats);
 	if (target != NULL && !stats.needs_reindex && reindex_restores_flag(target))
-		stats_advise_reindex(&stats, "Nulls or zero vectors are gone from the table, but still "
-									 "keep descending orders from using the index.");
+		stats_advise_reindex(&stats,
+							 "Null or zero vectors that have since been removed from the table "
+							 "still prevent queries in descending order from using the index.");
 	add_common_details(&stats, index);
 	row_add(row, Int32GetDatum((int32) version));
 	row_add(row, Int64GetDatum((int64) rint(stats.rows)));
@@ -262,13 +264,13 @@ static const char *
 unreadable_advice(Relation index)
 {
 	if (RELATION_IS_OTHER_TEMP(index))
-		return "The index is temporary. Look at it in the session that has created it.";
+		return "The index is temporary. Inspect it from the session that created it.";
 	if (!index->rd_index->indisvalid)
-		return "The index is invalid, so searches do not use it. Unless a command with "
-			   "CONCURRENTLY "
-			   "is still working on it, REINDEX it or drop it.";
+		return "The index is invalid, so searches do not use it. Unless a concurrent build or drop "
+			   "is still in progress, REINDEX or drop the index.";
 	if (index->rd_rel->relpersistence == RELPERSISTENCE_UNLOGGED && RecoveryInProgress())
-		return "The index is unlogged, so a standby does not have it. Look at it on the primary.";
+		return "The index is unlogged, so it is not available on a standby. Inspect it on the "
+			   "primary.";
 	return NULL;
 }
 

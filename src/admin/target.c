@@ -43,11 +43,13 @@ void
 target_require_pages(const IndexTarget *target)
 {
 	if (!target_may_read_pages(RelationGetRelid(target->index)))
-		ereport(ERROR, (errcode(ERRCODE_INSUFFICIENT_PRIVILEGE),
-						errmsg("permission denied for index \"%s\"",
-							   RelationGetRelationName(target->index)),
-						errdetail("SELECT on the table without row-level security, or the role "
-								  "\"pg_stat_scan_tables\", is required.")));
+		ereport(
+			ERROR,
+			(errcode(ERRCODE_INSUFFICIENT_PRIVILEGE),
+			 errmsg("permission denied for index \"%s\"", RelationGetRelationName(target->index)),
+			 errdetail(
+				 "You must have the SELECT privilege on the table and not be subject to row-level "
+				 "security, or have the privileges of the \"pg_stat_scan_tables\" role.")));
 }
 
 /* Returns true if Citus manages a table. Its catalog has the table's OID in the first column. */
@@ -88,15 +90,15 @@ report_other_rows(const IndexTarget *target, int elevel)
 			(errcode(ERRCODE_WRONG_OBJECT_TYPE),
 			 errmsg("index \"%s\" does not cover the shards of table \"%s\"", index_name, name),
 			 errhint(
-				 "Call the function for the index of each shard, with run_command_on_shards().")));
+				 "Use run_command_on_shards() to call the function on the index of each shard.")));
 	else if (find_inheritance_children(table, NoLock) != NIL)
 		ereport(RelationGetNumberOfBlocks(target->table) == 0 ? elevel : WARNING,
 				(errcode(ERRCODE_WRONG_OBJECT_TYPE),
 				 errmsg("index \"%s\" does not cover the child tables or chunks of table \"%s\"",
 						index_name, name),
-				 errhint("Call the function for the vector index of each. SELECT "
-						 "indexrelid::regclass FROM pg_index JOIN pg_inherits ON inhrelid = "
-						 "indrelid WHERE inhparent = %s::regclass returns their indexes.",
+				 errhint("Call the function on the corresponding index of each child table.  To "
+						 "list their indexes, run SELECT indexrelid::regclass FROM pg_index JOIN "
+						 "pg_inherits ON inhrelid = indrelid WHERE inhparent = %s::regclass.",
 						 quote_literal_cstr(quote_qualified_identifier(
 							 get_namespace_name(RelationGetNamespace(target->table)), name)))));
 }

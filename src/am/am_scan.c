@@ -42,7 +42,8 @@ hnswrescan(IndexScanDesc scan, ScanKey keys, int nkeys, ScanKey orderbys, int no
 		ereport(ERROR,
 				(errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
 				 errmsg("cannot scan index \"%s\" without order", RelationGetRelationName(index)),
-				 errhint("Order by the distance of the index's operator class.")));
+				 errhint("Add an ORDER BY clause with the distance operator of the index's "
+						 "operator class.")));
 	/* a superuser may have added operators for other types to the family */
 	type = scan->orderByData[0].sk_subtype;
 	if (OidIsValid(type) && type != index->rd_opcintype[element_column(index)])
@@ -52,7 +53,7 @@ hnswrescan(IndexScanDesc scan, ScanKey keys, int nkeys, ScanKey orderbys, int no
 						RelationGetRelationName(index), format_type_be(type))));
 	if (!IsMVCCSnapshot(scan->xs_snapshot))
 		ereport(ERROR, (errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
-						errmsg("index \"%s\" cannot be scanned with a snapshot that is not MVCC",
+						errmsg("cannot scan index \"%s\" with a non-MVCC snapshot",
 							   RelationGetRelationName(index))));
 	if (scan_is_started(so))
 	{

@@ -43,18 +43,19 @@ operator_fault(Form_pg_amop op)
 	{
 		if (op->amoppurpose != AMOP_SEARCH ||
 			!check_amop_signature(op->amopopr, BOOLOID, op->amoplefttype, op->amoprighttype))
-			return "Strategy 2 has to be an operator for searches that returns boolean.";
+			return "The operator for strategy 2 must be a search operator that returns boolean.";
 		if (!has_hash(op->amopfamily, op->amoplefttype) ||
 			!has_hash(op->amopfamily, op->amoprighttype))
-			return "Each of its types needs a hash function, number 2, that returns integer.";
+			return "Each operand type must have a hash function (support function 2) that returns "
+				   "integer.";
 		return NULL;
 	}
 	if (op->amopstrategy != HNSWC_DISTANCE_STRATEGY)
-		return "Strategies are 1, a distance, and 2, equality.";
+		return "Valid strategy numbers are 1 (distance) and 2 (equality).";
 	if (op->amoplefttype != op->amoprighttype)
-		return "A distance has to be between two values of one type.";
+		return "Both operands of a distance operator must have the same type.";
 	if (op->amoppurpose != AMOP_ORDER || !opfamily_can_sort_type(op->amopsortfamily, FLOAT8OID))
-		return "A distance has to be FOR ORDER BY float_ops.";
+		return "A distance operator must be declared FOR ORDER BY float_ops.";
 	(void) catalog_opclass(op->amopfamily, op->amoplefttype, &fault);
 	return fault;
 }
@@ -89,7 +90,7 @@ hnswvalidate(Oid opclassoid)
 	}
 	if (!has_operator)
 		ereport(INFO, (errcode(ERRCODE_INVALID_OBJECT_DEFINITION),
-					   errmsg_internal("operator class %s has no operator for its type",
+					   errmsg_internal("operator class \"%s\" has no operator for its type",
 									   NameStr(class->opcname))));
 	ReleaseCatCacheList(operators);
 	ReleaseSysCache(tuple);

@@ -58,9 +58,9 @@ calibration_check(const char *calibration)
 		return;
 	if (strlen(calibration) > MAX_LENGTH)
 		ereport(ERROR, (errcode(ERRCODE_INVALID_PARAMETER_VALUE),
-						errmsg("option \"calibration\" must have at most %d bytes, not %zu",
+						errmsg("option \"calibration\" must be at most %d bytes long, not %zu",
 							   MAX_LENGTH, strlen(calibration)),
-						errhint("It is written by hnswc_calibrate().")));
+						errhint("Use hnswc_calibrate() to set this option.")));
 	while (next_pair(&calibration, &beam_width, &recall) && beam_width > before &&
 		   beam_width <= CALIBRATION_MAX_BEAM_WIDTH)
 		before = beam_width;
@@ -68,7 +68,7 @@ calibration_check(const char *calibration)
 	if (*calibration != '\0' || before == 0 || beam_width != before)
 		ereport(ERROR, (errcode(ERRCODE_INVALID_PARAMETER_VALUE),
 						errmsg("invalid value for option \"calibration\""),
-						errhint("It is written by hnswc_calibrate().")));
+						errhint("Use hnswc_calibrate() to set this option.")));
 }
 
 CalibratedWidth

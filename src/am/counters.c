@@ -21,9 +21,10 @@ void
 counters_init(void)
 {
 	DefineCustomRealVariable(
-		"hnswc.log_min_duration", "Sets the minimum duration of index scans that are logged.",
-		"Only the time within the index counts. 0 logs all scans, -1 none.", &log_min_duration, -1,
-		-1, INT_MAX, PGC_SUSET, GUC_UNIT_MS, NULL, NULL, NULL);
+		"hnswc.log_min_duration",
+		"Sets the minimum execution time above which index scans are logged.",
+		"Only the time spent in the index counts. 0 logs all scans, and -1 disables logging.",
+		&log_min_duration, -1, -1, INT_MAX, PGC_SUSET, GUC_UNIT_MS, NULL, NULL, NULL);
 }
 
 const char *

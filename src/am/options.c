@@ -98,15 +98,15 @@ column_dims(Relation index, const ElementType *type)
 		ereport(ERROR, (errcode(ERRCODE_WRONG_OBJECT_TYPE),
 						errmsg("column of type bit varying cannot be indexed by %s",
 							   get_am_name(index->rd_rel->relam)),
-						errdetail("Its values may have different lengths."),
+						errdetail("Values of this type can have different lengths."),
 						errhint("Use the type bit(n), or index the expression column::bit(n).")));
 	if (dims < 0)
-		ereport(ERROR, (errcode(ERRCODE_INVALID_PARAMETER_VALUE),
-						errmsg("column does not have dimensions"),
-						errhint("Give the column its number of dimensions, ALTER TABLE ... ALTER "
-								"COLUMN ... TYPE %s(n)%s, "
-								"or index an expression, ((column::%s(n)%s)).",
-								type->type_name, brackets, type->type_name, brackets)));
+		ereport(ERROR,
+				(errcode(ERRCODE_INVALID_PARAMETER_VALUE),
+				 errmsg("column does not have dimensions"),
+				 errhint("Declare the number of dimensions with ALTER TABLE ... ALTER COLUMN ... "
+						 "TYPE %s(n)%s, or index the expression (column::%s(n)%s).",
+						 type->type_name, brackets, type->type_name, brackets)));
 	if (dims > type->max_dims)
 		ereport(ERROR, (errcode(ERRCODE_PROGRAM_LIMIT_EXCEEDED),
 						errmsg("column cannot have more than %d dimensions for %s index",

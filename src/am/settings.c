@@ -60,8 +60,8 @@ settings_init(const IndexKind *const *kinds, bool with_pgvector_names)
 
 	DefineCustomRealVariable(
 		"hnswc.recall", "Sets the fraction of the nearest rows that searches should find.",
-		"It raises hnsw.ef_search or hnswc.leaves to the value that hnswc_calibrate() has "
-		"measured for the index. Zero turns that off.",
+		"Searches raise hnsw.ef_search or hnswc.leaves to the value that hnswc_calibrate() "
+		"measured for this recall. 0 disables the target recall.",
 		&session_recall, 0, 0, HNSWC_MAX_RECALL, PGC_USERSET, GUC_EXPLAIN, NULL, NULL, NULL);
 	recall_record = FIND_SETTING("hnswc.recall");
 	for (int i = 0; kinds[i] != NULL; i++)
@@ -70,12 +70,12 @@ settings_init(const IndexKind *const *kinds, bool with_pgvector_names)
 	if (with_pgvector_names && !has_pgvector_names && !IsParallelWorker())
 		ereport(
 			WARNING,
-			(errmsg("the settings hnsw.* are pgvector's in this session, and have no effect on "
-					"indexes of hnswc"),
-			 errdetail("pgvector's library was loaded first. hnswc uses the defaults of its "
-					   "settings."),
-			 errhint("Remove pgvector's library \"vector\" from shared_preload_libraries, "
-					 "session_preload_libraries and local_preload_libraries, and connect again.")));
+			(errmsg("hnsw.* settings have no effect on hnswc indexes in this session"),
+			 errdetail("These settings belong to pgvector because its library was loaded first.  "
+					   "hnswc indexes use the default values."),
+			 errhint(
+				 "Remove pgvector's library \"vector\" from shared_preload_libraries, "
+				 "session_preload_libraries and local_preload_libraries, and then reconnect.")));
 }
 
 double
@@ -110,11 +110,12 @@ warn_uncalibrated(Relation index)
 	old = MemoryContextSwitchTo(TopMemoryContext);
 	warned = lappend_oid(warned, RelationGetRelid(index));
 	MemoryContextSwitchTo(old);
-	ereport(WARNING, (errmsg("hnswc.recall has no effect on index \"%s\", which is not calibrated",
-							 RelationGetRelationName(index)),
-					  errhint("Call hnswc_calibrate('%s', ARRAY(SELECT ...)) with query vectors of "
-							  "your application. Rows of the table are too easy as queries.",
-							  quote_identifier(RelationGetRelationName(index)))));
+	ereport(WARNING,
+			(errmsg("hnswc.recall has no effect on index \"%s\", which is not calibrated",
+					RelationGetRelationName(index)),
+			 errhint("Call hnswc_calibrate('%s', ARRAY(SELECT ...)) with query vectors from your "
+					 "application.  Using rows of the table as queries overestimates recall.",
+					 quote_identifier(RelationGetRelationName(index)))));
 }
 
 void

@@ -31,9 +31,9 @@ graph_define_options(void)
 					  HNSWC_DEFAULT_EF_CONSTRUCTION, GRAPH_MIN_EF_CONSTRUCTION,
 					  GRAPH_MAX_EF_CONSTRUCTION, AccessExclusiveLock);
 	add_int_reloption(hnsw_relopt_kind, "layers",
-					  "Layers of the graph; 0: as many as its size needs", 0, 0, 1,
-					  AccessExclusiveLock);
-	add_int_reloption(hnsw_relopt_kind, "ef_search", "Candidates that a search keeps",
+					  "Number of graph layers, or 0 to choose it from the size of the graph", 0, 0,
+					  1, AccessExclusiveLock);
+	add_int_reloption(hnsw_relopt_kind, "ef_search", "Number of candidates that a search keeps",
 					  OPTION_NOT_GIVEN, 1, HNSWC_MAX_EF_SEARCH, ShareUpdateExclusiveLock);
 	options_add_common(hnsw_relopt_kind, graph_bits, "Valid values are \"4\", \"8\", and \"32\".");
 }
@@ -117,11 +117,10 @@ choose_bits(const IndexOptions *options, IndexParams *params)
 
 	Assert(fitting != 0);
 	if (given && fitting != wanted)
-		ereport(ERROR,
-				(errcode(ERRCODE_PROGRAM_LIMIT_EXCEEDED),
-				 errmsg("codes of %s bits for %d dimensions do not fit on a page with m = %d",
-						bits_name(wanted), spec->dims, m),
-				 errhint("Use bits = %s.", bits_name(fitting))));
+		ereport(ERROR, (errcode(ERRCODE_PROGRAM_LIMIT_EXCEEDED),
+						errmsg("%s-bit codes for %d dimensions do not fit on a page with m = %d",
+							   bits_name(wanted), spec->dims, m),
+						errhint("Use bits = %s.", bits_name(fitting))));
 	spec->bits = fitting;
 }
 
@@ -147,11 +146,13 @@ graph_choose_params(const IndexOptions *options, const ElementType *type, bool i
 	choose_bits(options, params);
 	if (params->spec.bits == CODE_BITS_EXACT && options->rerank != OPTION_NOT_GIVEN &&
 		options->rerank != RERANK_TABLE)
-		ereport(WARNING,
-				(errmsg("option \"rerank\" has no effect if nodes contain the exact values"),
-				 is_binary
-					 ? errhint("Leave out the option \"rerank\": bit strings are not quantized.")
-					 : errhint("Leave out the option \"rerank\", or use bits = 8 or fewer.")));
+		ereport(
+			WARNING,
+			(errmsg("option \"rerank\" has no effect on an index without quantization"),
+			 is_binary
+				 ? errhint(
+					   "Leave out the option \"rerank\", because bit strings are not quantized.")
+				 : errhint("Leave out the option \"rerank\", or use bits = 8 or fewer.")));
 	if (type->in_table && params->spec.bits == CODE_BITS_EXACT)
 		/* exact codes are of no use for a sketch, nor where the operator computes in double */
 		params->spec.bits = 8;

@@ -50,35 +50,37 @@ static const struct config_generic *ef_search_record;
 void
 graph_define_settings(bool with_pgvector_names)
 {
-	DefineCustomBoolVariable(
-		"hnswc.adaptive_search", "Sets whether each search decides how many candidates it keeps.",
-		"hnsw.ef_search is then the average. A search ends early if the nearest rows are much "
-		"nearer than the others; otherwise it keeps up to three times as many candidates.",
-		&adaptive_search, true, PGC_USERSET, GUC_EXPLAIN, NULL, NULL, NULL);
+	DefineCustomBoolVariable("hnswc.adaptive_search",
+							 "Adapts the number of candidates to the difficulty of each search.",
+							 "When this is on, hnsw.ef_search is the average number of candidates. "
+							 "A search ends early if the nearest rows are much nearer than the "
+							 "others; otherwise it keeps up to three times as many candidates.",
+							 &adaptive_search, true, PGC_USERSET, GUC_EXPLAIN, NULL, NULL, NULL);
 	if (!with_pgvector_names)
 		return;
-	DefineCustomIntVariable("hnsw.ef_search", "Sets the number of candidates a search keeps.",
-							"With more candidates, a search finds more of the true nearest rows "
-							"and takes longer. If it is not set, it grows with the rows.",
-							&session.beam_width, HNSWC_DEFAULT_EF_SEARCH, 1, HNSWC_MAX_EF_SEARCH,
-							PGC_USERSET, GUC_EXPLAIN, NULL, NULL, NULL);
+	DefineCustomIntVariable(
+		"hnsw.ef_search", "Sets the number of candidates a search keeps.",
+		"Higher values improve recall but make searches slower. If this parameter is not set, the "
+		"number of candidates grows with the number of rows in the index.",
+		&session.beam_width, HNSWC_DEFAULT_EF_SEARCH, 1, HNSWC_MAX_EF_SEARCH, PGC_USERSET,
+		GUC_EXPLAIN, NULL, NULL, NULL);
 	DefineCustomEnumVariable(
 		"hnsw.iterative_scan",
-		"Sets whether a scan continues until its LIMIT is reached, and in which order.",
-		"With \"strict_order\", rows are sorted by distance. With \"relaxed_order\", a few may be "
-		"out of order. With \"off\", a scan ends after hnsw.ef_search candidates.",
+		"Sets whether a scan continues until its LIMIT is reached, and how it orders the rows.",
+		"With \"strict_order\", rows are sorted by distance. With \"relaxed_order\", a few rows "
+		"might be out of order. With \"off\", a scan ends after hnsw.ef_search candidates.",
 		&session.iterative_scan, ITERATIVE_SCAN_STRICT, settings_iterative_scans, PGC_USERSET,
 		GUC_EXPLAIN, NULL, NULL, NULL);
 	DefineCustomIntVariable(
-		"hnsw.max_scan_tuples",
-		"Sets the number of visited nodes after which a scan does not continue.",
+		"hnsw.max_scan_tuples", "Sets the maximum number of nodes that an iterative scan visits.",
 		"By default there is no limit: a scan continues until its LIMIT is reached or the index "
 		"has no more rows. The first hnsw.ef_search candidates are always returned.",
 		&session.max_scan_tuples, INT_MAX, 1, INT_MAX, PGC_USERSET, GUC_EXPLAIN, NULL, NULL, NULL);
-	DefineCustomRealVariable("hnsw.scan_mem_multiplier",
-							 "Sets the memory a scan may use, as a multiple of work_mem.", NULL,
-							 &session.scan_mem_multiplier, 1.0, 1.0, HNSWC_MAX_SCAN_MEM_MULTIPLIER,
-							 PGC_USERSET, GUC_EXPLAIN, NULL, NULL, NULL);
+	DefineCustomRealVariable(
+		"hnsw.scan_mem_multiplier",
+		"Sets the maximum memory to be used by a scan, as a multiple of work_mem.", NULL,
+		&session.scan_mem_multiplier, 1.0, 1.0, HNSWC_MAX_SCAN_MEM_MULTIPLIER, PGC_USERSET,
+		GUC_EXPLAIN, NULL, NULL, NULL);
 	MarkGUCPrefixReserved("hnsw");
 	ef_search_record = FIND_SETTING("hnsw.ef_search");
 }

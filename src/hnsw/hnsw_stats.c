@@ -350,18 +350,18 @@ advise(IndexStats *result, const Stats *stats)
 
 	if (stats->counts.elements >= MIN_ADVISED_ELEMENTS &&
 		stats->drift > (has_one_bit ? REINDEX_DRIFT_ONE_BIT : REINDEX_DRIFT))
-		stats_advise_reindex(result, "The vectors differ much from those that the index was built "
-									 "with, so its codes are imprecise.");
+		stats_advise_reindex(result, "The data has changed considerably since the index was built, "
+									 "so the quantized vectors are imprecise.");
 	if (stats->counts.free > REINDEX_FREE * slots_used(&stats->counts))
 		stats_advise_reindex(result, REINDEX_FREE_REASON);
 	if (spec->type == ELEMENT_SPARSEVEC && this_library->methods[KIND_INVERTED] != NULL &&
 		(spec->metric == METRIC_IP || spec->metric == METRIC_COSINE))
-		result->advice = psprintf("Create an index USING %s on these vectors unless they have one, "
-								  "and drop this one. Its searches are exact, and usually "
-								  "faster.%s%s",
-								  this_library->methods[KIND_INVERTED],
-								  result->advice != NULL ? " Or else: " : "",
-								  result->advice != NULL ? result->advice : "");
+		result->advice =
+			psprintf("Replace this index with an %s index, which is exact and usually faster. If "
+					 "the column already has one, just drop this index.%s%s",
+					 this_library->methods[KIND_INVERTED],
+					 result->advice != NULL ? " If you keep this index: " : "",
+					 result->advice != NULL ? result->advice : "");
 }
 
 void

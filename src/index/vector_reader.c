@@ -124,8 +124,8 @@ read_newest(VectorReader *table, ItemPointerData tid)
 	if (ItemPointerGetBlockNumber(&tid) >= table->nblocks)
 		ereport(ERROR,
 				(errcode(ERRCODE_INDEX_CORRUPTED),
-				 errmsg("index \"%s\" is corrupted: it refers to block %u of table \"%s\", "
-						"which has only %u",
+				 errmsg("index \"%s\" is corrupted: it refers to block %u of table \"%s\", which "
+						"has only %u blocks",
 						RelationGetRelationName(table->index), ItemPointerGetBlockNumber(&tid),
 						RelationGetRelationName(table->heap), table->nblocks),
 				 errhint("REINDEX the index.")));

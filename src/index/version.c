@@ -67,8 +67,8 @@ static int
 errhint_version(uint32 version)
 {
 	if (version > HNSWC_MIN_VERSION)
-		return errhint("Connect again: this session has loaded an earlier release. After a "
-					   "downgrade, REINDEX the index.");
+		return errhint("Reconnect, because this session has loaded an earlier release of hnswc.  "
+					   "If you have downgraded hnswc, REINDEX the index instead.");
 	return errhint("REINDEX the index.");
 }
 

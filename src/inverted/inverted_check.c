@@ -103,8 +103,9 @@ check_segment(InvertedWalk *walk, const InvertedSegment *segment)
 			continue;
 		if (walk->store->has_squares && rows.squares[row - rows.first] != sums[row].square)
 			page_corrupted(check->index, rows.address.block,
-						   "Row %u has the square %.17g, but that of its weights is %.17g.", row,
-						   rows.squares[row - rows.first], sums[row].square);
+						   "Row %u has the stored squared norm %.17g, but the squared norm of its "
+						   "weights is %.17g.",
+						   row, rows.squares[row - rows.first], sums[row].square);
 		note_row(walk, rows.address.block, rows.tids[row - rows.first], sums[row].hash);
 	}
 	pfree(sums);
@@ -194,7 +195,7 @@ verify_row(IndexCheck *check, IndexedRow *row, const IndexRow *values, const cha
 					   TID_FORMAT_ARGS(&row->tid), problem);
 	if (row->list != hash_of(sparsevec_view((const SparseVector *) values->vectors.value)))
 		page_corrupted(check->index, row->node,
-					   "Row (%u,%u) has other terms or weights than in the table.",
+					   "The terms or weights of row (%u,%u) do not match the table.",
 					   TID_FORMAT_ARGS(&row->tid));
 }
 

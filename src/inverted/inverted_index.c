@@ -17,7 +17,7 @@ inverted_options(Datum reloptions, bool validate)
 		ereport(ERROR,
 				(errcode(ERRCODE_INVALID_PARAMETER_VALUE),
 				 errmsg("unrecognized parameter \"%s\"", linitial_node(DefElem, options)->defname),
-				 errhint("An inverted index is exact, and has no options. Leave them out.")));
+				 errhint("An inverted index has no options.  Remove the WITH clause.")));
 	return NULL;
 }
 

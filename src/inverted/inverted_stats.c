@@ -66,11 +66,12 @@ inverted_estimate(const IndexParams *params, double rows, IndexEstimate *estimat
 	double entries;
 
 	if (elements > SPARSEVEC_MAX_NNZ)
-		ereport(ERROR,
-				(errcode(ERRCODE_INVALID_PARAMETER_VALUE),
-				 errmsg("dims must be from 1 to %d, not %d", SPARSEVEC_MAX_NNZ, params->spec.dims),
-				 errhint("For an inverted index, pass the mean number of elements that are "
-						 "not zero.")));
+		ereport(
+			ERROR,
+			(errcode(ERRCODE_INVALID_PARAMETER_VALUE),
+			 errmsg("dims must be from 1 to %d, not %d", SPARSEVEC_MAX_NNZ, params->spec.dims),
+			 errhint(
+				 "For an inverted index, pass the average number of nonzero elements per row.")));
 	nsegments = ceil(
 		Max(rows / SEGMENT_MAX_ROWS, rows * elements / SEGMENT_MAX_ENTRIES *
 										 (entries_for(SEGMENT_MAX_ENTRIES) / SEGMENT_MAX_ENTRIES)));

@@ -198,7 +198,7 @@ check_children(ListCheck *lists, const Segment *list, const ListRef *children)
 		if (!has_code(lists, list, slot) && ivf_segment_is_valid(store, child.ref, NULL) &&
 			ivf_segment_is_valid(store, list->ref, &stamp) && stamp == list->header.stamp)
 			page_corrupted(store->reader.rel, list->ref.block,
-						   "The code in slot %u is not that of the centroid at block %u.", slot,
+						   "The code in slot %u does not match the centroid at block %u.", slot,
 						   child.ref.block);
 	}
 }
@@ -243,7 +243,7 @@ check_list(IvfWalk *walk, const Segment *first, const ListRef *children)
 		return false;
 	if (!(distance_length(lists->centroid, walk->store->ivf->dims) < 2 * FASTSCAN_LONGEST))
 		page_corrupted(lists->check->index, first->ref.block,
-					   "The centroid is longer than any vector, or not a number.");
+					   "The norm of the centroid is too large or NaN.");
 	if (first->header.level > 0)
 		check_children(lists, first, children);
 	lists->nleaves += first->header.level == 0;
@@ -328,7 +328,7 @@ check_file(ListCheck *lists)
 			check_id(lists, block, "stamp", header->stamp);
 		next_segment += ivf_class_pages(header->size_class);
 		if (lists->places[block] != 1 && is_unchanged(lists))
-			page_corrupted(check->index, block, "The segment is in %s, but must be in one.",
+			page_corrupted(check->index, block, "The segment is in %s, but must be in exactly one.",
 						   lists->places[block] == 0 ? "no list or free list" : "two chains");
 	}
 	page_check_field(check->index, HNSWC_META_BLOCK, "end", lists->meta.end, next_segment,

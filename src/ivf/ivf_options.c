@@ -20,9 +20,9 @@ ivf_define_options(void)
 {
 	ivfflat_relopt_kind = add_reloption_kind();
 	add_int_reloption(ivfflat_relopt_kind, "lists",
-					  "Number of probes that stands for the whole index", IVFFLAT_DEFAULT_LISTS, 1,
-					  IVFFLAT_MAX_LISTS, AccessExclusiveLock);
-	add_int_reloption(ivfflat_relopt_kind, "leaves", "Leaves that a search for ten rows reads",
+					  "Value of ivfflat.probes at which a search reads the whole index",
+					  IVFFLAT_DEFAULT_LISTS, 1, IVFFLAT_MAX_LISTS, AccessExclusiveLock);
+	add_int_reloption(ivfflat_relopt_kind, "leaves", "Number of leaves that a top-10 search reads",
 					  OPTION_NOT_GIVEN, 1, IVFFLAT_MAX_LEAVES, ShareUpdateExclusiveLock);
 	options_add_common(ivfflat_relopt_kind, list_bits,
 					   "Valid values are \"0.25\", \"0.5\", \"1\", \"2\", \"4\", and \"8\".");

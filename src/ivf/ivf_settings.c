@@ -21,23 +21,24 @@ void
 ivf_define_settings(bool with_pgvector_names)
 {
 	DefineCustomIntVariable(
-		"hnswc.leaves", "Sets the number of leaves that a search for ten rows reads.",
-		"A leaf has about 256 rows. With more leaves, a search finds more of the true nearest rows "
-		"and takes longer. With 0, ivfflat.probes or the index's option \"leaves\" decides.",
+		"hnswc.leaves", "Sets the number of leaves that a top-10 search reads.",
+		"A leaf holds about 256 rows. Higher values improve recall but make searches slower. 0 "
+		"means use ivfflat.probes or the index option \"leaves\".",
 		&session.beam_width, 0, 0, IVFFLAT_MAX_LEAVES, PGC_USERSET, GUC_EXPLAIN, NULL, NULL, NULL);
 	if (!with_pgvector_names)
 		return;
 	DefineCustomIntVariable(
-		"ivfflat.probes", "Sets the part of an index that a search reads, in lists.",
-		"The whole index has as many lists as its option \"lists\" says. With 0, each search "
-		"decides how much it reads.",
+		"ivfflat.probes", "Sets the number of lists that a search reads.",
+		"A search reads the fraction of the index given by this value divided by the index option "
+		"\"lists\". 0 lets each search choose how much to read.",
 		&own_session.probes, 0, 0, IVFFLAT_MAX_LISTS, PGC_USERSET, GUC_EXPLAIN, NULL, NULL, NULL);
-	DefineCustomEnumVariable(
-		"ivfflat.iterative_scan", "Sets whether a scan continues until its LIMIT is reached.",
-		"With \"strict_order\", rows are sorted by distance. With \"relaxed_order\", rows of "
-		"further lists may be out of order. With \"off\", a scan ends after ivfflat.probes lists.",
-		&session.iterative_scan, ITERATIVE_SCAN_STRICT, settings_iterative_scans, PGC_USERSET,
-		GUC_EXPLAIN, NULL, NULL, NULL);
+	DefineCustomEnumVariable("ivfflat.iterative_scan",
+							 "Sets whether a scan continues until its LIMIT is reached.",
+							 "With \"strict_order\", rows are sorted by distance. With "
+							 "\"relaxed_order\", rows from additional lists might be out of order. "
+							 "With \"off\", a scan ends after ivfflat.probes lists.",
+							 &session.iterative_scan, ITERATIVE_SCAN_STRICT,
+							 settings_iterative_scans, PGC_USERSET, GUC_EXPLAIN, NULL, NULL, NULL);
 	DefineCustomIntVariable(
 		"ivfflat.max_probes", "Sets the maximum number of lists that a scan reads.",
 		"The first ivfflat.probes lists are always read.", &own_session.max_probes,

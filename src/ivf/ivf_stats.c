@@ -110,8 +110,9 @@ describe(IndexStats *result, const ListStats *stats, const IvfStore *store)
 	if (other_pages - store->ivf->first_block > REINDEX_FREE * nblocks)
 		stats_advise_reindex(result, REINDEX_FREE_REASON);
 	if (requantized > REINDEX_REQUANTIZED && !ivf_can_renew(store->reader.rel))
-		stats_advise_reindex(result, "Splits have made most codes imprecise, and VACUUM cannot "
-									 "renew them, because the index's expression has user code.");
+		stats_advise_reindex(
+			result, "Leaf splits have made most quantized vectors imprecise, and VACUUM cannot "
+					"recompute them because the index expression runs user-defined code.");
 }
 
 void

@@ -280,15 +280,17 @@ define_settings(void)
 {
 	DefineCustomBoolVariable(
 		"hnswc.rewrite",
-		"Sets whether queries that express a distance in another way can use an index.",
-		"If it is off, only ORDER BY column operator value uses an index.", &hnsw_rewrite, true,
-		PGC_USERSET, GUC_EXPLAIN, NULL, NULL, NULL);
-	DefineCustomEnumVariable("hnswc.filtered_scan",
-							 "Sets whether indexes on other columns can restrict a vector search.",
-							 "If it is off, rows are filtered one by one. With \"force\", such a "
-							 "scan is used whenever it is possible, for comparisons.",
-							 &hnsw_filtered_scan, FILTERED_SCAN_ON, filtered_scan_options,
-							 PGC_USERSET, GUC_EXPLAIN, NULL, NULL, NULL);
+		"Enables index scans for queries that order by an expression of a distance.",
+		"When this is off, only queries of the form \"ORDER BY column operator value\" can use an "
+		"index.",
+		&hnsw_rewrite, true, PGC_USERSET, GUC_EXPLAIN, NULL, NULL, NULL);
+	DefineCustomEnumVariable(
+		"hnswc.filtered_scan",
+		"Sets whether indexes on other columns can restrict a vector search.",
+		"With \"off\", rows are filtered one by one. With \"force\", which is meant for comparing "
+		"plans, a filtered scan is used whenever possible.",
+		&hnsw_filtered_scan, FILTERED_SCAN_ON, filtered_scan_options, PGC_USERSET, GUC_EXPLAIN,
+		NULL, NULL, NULL);
 }
 
 void

@@ -32,7 +32,7 @@ internals_check_row(VectorScan *so, const ItemPointerData *tid)
 	if (block >= nblocks)
 		ereport(ERROR, (errcode(ERRCODE_INDEX_CORRUPTED),
 						errmsg("index \"%s\" is corrupted: it refers to block %u of table \"%s\", "
-							   "which has only %u",
+							   "which has only %u blocks",
 							   RelationGetRelationName(so->desc->indexRelation), block,
 							   RelationGetRelationName(table->rel), nblocks),
 						errhint("REINDEX the index.")));

@@ -78,8 +78,8 @@ raise_outdated_plan(const VectorScan *so)
 {
 	ereport(ERROR, (errcode(ERRCODE_T_R_SERIALIZATION_FAILURE),
 					errmsg("could not serialize access due to a concurrent insert"),
-					errdetail("The table got its first row that index \"%s\" leaves out after the "
-							  "query was planned.",
+					errdetail("A null or zero vector, which index \"%s\" does not store, was added "
+							  "to the table after the query was planned.",
 							  RelationGetRelationName(so->desc->indexRelation)),
 					errhint("The transaction might succeed if retried.")));
 }

@@ -54,8 +54,8 @@ void
 buffers_init(void)
 {
 	DefineCustomBoolVariable(
-		"hnswc.optimistic_reads", "Sets whether searches may read pages without pinning them.",
-		"Switch it off if the server has another buffer manager than PostgreSQL.",
+		"hnswc.optimistic_reads", "Allows searches to read pages without pinning them.",
+		"Turn this off if the server does not use PostgreSQL's standard buffer manager.",
 		&optimistic_reads, BUFFER_INTERNALS_ARE_TESTED, PGC_SUSET, 0, NULL, NULL, NULL);
 }
 

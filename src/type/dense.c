@@ -102,7 +102,7 @@ dense_bad_text(const DenseType *type, const char *text, const char *at)
 	ereport(
 		ERROR, errcode(ERRCODE_INVALID_TEXT_REPRESENTATION),
 		errmsg("invalid input syntax for type %s: \"%s\"", type->name, excerpt(text, strlen(text))),
-		errdetail("The error is at byte %zu. Type %s is written like \"%s\".",
+		errdetail("The error is at byte %zu.  A valid %s value looks like \"%s\".",
 				  (Size) (at - text) + 1, type->name, type->example));
 }
 
@@ -277,12 +277,12 @@ dense_state(const DenseType *type, ArrayType *array, const char *name)
 		ARR_ELEMTYPE(array) == FLOAT8OID)
 		state = (float8 *) ARR_DATA_PTR(array);
 	if (state == NULL || !is_count(state[0], DENSE_STATE_DIM(array)))
-		ereport(ERROR, errcode(ERRCODE_INVALID_PARAMETER_VALUE),
-				errmsg("%s_%s: the state must be an array of a count and a sum per dimension",
-					   type->name, name),
-				state != NULL
-					? errdetail("The count must be an integer, and 0 if there are no sums.")
-					: 0);
+		ereport(
+			ERROR, errcode(ERRCODE_INVALID_PARAMETER_VALUE),
+			errmsg("state array for function %s_%s must contain a count and one sum per dimension",
+				   type->name, name),
+			state != NULL ? errdetail("The count must be an integer, and 0 if there are no sums.")
+						  : 0);
 	return state;
 }
 

@@ -119,8 +119,8 @@ vector_array_open(const struct varlena *value, ElementTypeId type, const char *n
 			ereport(
 				ERROR, errcode(ERRCODE_DATA_EXCEPTION),
 				errmsg("different %s dimensions %d and %d", form->type->name, vectors.dims, found),
-				errdetail("Element %d of %s differs.", i + 1, name),
-				errhint("Use vectors of one model."));
+				errdetail("Element %d of %s has a different number of dimensions.", i + 1, name),
+				errhint("Make sure that all vectors come from the same embedding model."));
 		/* the size of a vector follows from its dimensions */
 		Assert(i == 0 || vectors.stride == INTALIGN(VARSIZE(at)));
 		vectors.stride = INTALIGN(VARSIZE(at));

@@ -48,8 +48,8 @@ read_lambda(WindowObject window)
 	if (isnull || !(DatumGetFloat8(value) >= 0 && DatumGetFloat8(value) <= 1))
 		ereport(ERROR, errcode(ERRCODE_INVALID_PARAMETER_VALUE),
 				errmsg("lambda must be between 0 and 1"),
-				errhint("With 1, rows are ordered by relevance alone. Smaller values make them "
-						"more diverse."));
+				errhint("A value of 1 orders rows by relevance alone.  Smaller values give more "
+						"diverse results."));
 	return DatumGetFloat8(value);
 }
 

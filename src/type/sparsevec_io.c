@@ -101,7 +101,7 @@ parse_elements(const char *text, const char *p, const char *end, int dim, Elemen
 			if (index < 1 || index > dim)
 				ereport(ERROR, errcode(ERRCODE_DATA_EXCEPTION),
 						errmsg("sparsevec index out of bounds"),
-						errdetail("Indices go from 1 to the number of dimensions."));
+						errdetail("Indices must be between 1 and the number of dimensions."));
 			if (n == SPARSEVEC_MAX_NNZ)
 				check_nnz(n + 1, dim);
 			elements[n++] = (Element){index - 1, value};

@@ -75,7 +75,7 @@ value_indices_corrupted(const int32 *indices, int nnz, int dim)
 		min = indices[i++] + 1;
 	value_corrupted(
 		"sparsevec",
-		"Element %d has the stored index %d, but must have at least %d and less than %d.", i + 1,
+		"The stored index of element %d is %d, but must be at least %d and less than %d.", i + 1,
 		indices[i], min, dim);
 }
 

@@ -71,7 +71,7 @@ foreach my $case (
 	is(messages(q{SET search_path = ''; VACUUM FREEZE public.t}), '', "$element: VACUUM ends");
 	is(sql(q{SELECT age(relfrozenxid), last_value FROM pg_class, calls WHERE relname = 't'}),
 		'0|1', "$element: it freezes the table, and calls no function of a user");
-	my $advised = q{requantized > 0.5 AND reindex AND advice ~ 'user code'};
+	my $advised = q{requantized > 0.5 AND reindex AND advice ~ 'user-defined code'};
 	is(stats($is_built_in ? 'requantized = 0' : $advised),
 		't', "$element: it renews the codes, or hnswc_stats() advises a REINDEX");
 	is( stats('free'),

@@ -210,7 +210,7 @@ caught_up($standby, 'with feedback');
 my ($status, $out, $err) = $standby->psql('postgres', q{SELECT hnswc_check('u_idx')});
 like(
 	$err,
-	qr/index "u_idx" is unlogged, and so does not exist during recovery/,
+	qr/cannot access unlogged index "u_idx" during recovery/,
 	'the standby has no unlogged indexes');
 
 $standby->append_conf('postgresql.conf',

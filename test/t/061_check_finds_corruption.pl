@@ -114,7 +114,7 @@ foreach my $element ('NaN', 1e18)
 {
 	add_case(
 		"a centroid with $element",
-		'block 1: Centroid 2 is too long, or not a number.',
+		'block 1: The norm of centroid 2 is too large or NaN.',
 		sub {
 			$file->meta('appended', 1);
 			$file->page(1, 'lower', 8184);

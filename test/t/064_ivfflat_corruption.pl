@@ -207,7 +207,7 @@ add_case(
 add_case(
 	'an inner list without entries',
 	sub { $file->segment($root, 'live', '') },
-	check => 'BLOCK: The segment is in no list or free list, but must be in one.',
+	check => 'BLOCK: The segment is in no list or free list, but must be in exactly one.',
 	insert => "block $root: The descent from this root reaches no leaf.");
 add_case(
 	'a leaf without an address',
@@ -225,7 +225,7 @@ add_case(
 add_case(
 	'a centroid that is not a number',
 	sub { $file->segment($root, 'centroid', 9**9**9 / 9**9**9) },
-	check => "block $root: The centroid is longer than any vector, or not a number.");
+	check => "block $root: The norm of the centroid is too large or NaN.");
 add_case(
 	'the centroid of a second segment',
 	sub { $file->segment($second, 'centroid', 7) },
@@ -233,18 +233,18 @@ add_case(
 add_case(
 	'the centroid of a leaf',
 	sub { $file->segment($other, 'centroid', 7) },
-	check => "block $root: The code in slot N is not that of the centroid at block $other.");
+	check => "block $root: The code in slot N does not match the centroid at block $other.");
 
 ### Free and pending segments
 
 add_case(
 	'a lost segment',
 	sub { $file->meta_of_kind('free', $free_class, 0) },
-	check => 'BLOCK: The segment is in no list or free list, but must be in one.');
+	check => 'BLOCK: The segment is in no list or free list, but must be in exactly one.');
 add_case(
 	'a leaf that is pending',
 	sub { $file->meta('pending', $other); $file->segment($other, 'next_free', 0) },
-	check => "block $other: The segment is in two chains, but must be in one.");
+	check => "block $other: The segment is in two chains, but must be in exactly one.");
 add_case(
 	'a free segment whose id will be given out again',
 	sub { $file->segment($free, 'id', $file->meta('next_id')) },
@@ -269,7 +269,7 @@ add_case(
 		$file->meta('pending', $free);
 		$file->segment($free, 'next_free', $free);
 	},
-	check => "block $free: The segment is in two chains, but must be in one.",
+	check => "block $free: The segment is in two chains, but must be in exactly one.",
 	vacuum => 'block 0: The pending segments form a cycle.');
 
 ### Rows
@@ -282,7 +282,7 @@ add_case(
 	'a row beyond the table',
 	sub { part($leaf, 'targets', 0, 'L', 0xFFFFFFFF) },
 	check => "block $leaf: Row ROW in slot 0 is beyond the end of the table, which has N blocks.",
-	scan => 'is corrupted: it refers to block 4294967295 of table "T", which has only N');
+	scan => 'is corrupted: it refers to block 4294967295 of table "T", which has only N blocks');
 add_case(
 	'a vector that is not a number',
 	sub { part($leaf, 'vectors', $file->{vector_size} - 4, 'L', 0xFFFFFFFF) },
@@ -340,7 +340,7 @@ truncate($table, HnswPages::BLOCK) or die "$table: $!";
 $node->start;
 like(
 	($node->psql('postgres', 'VACUUM cut'))[2],
-	qr/refers to block \d+ of table "cut", which has only 1/,
+	qr/refers to block \d+ of table "cut", which has only 1 blocks/,
 	'a table that has lost pages');
 
 done_testing();

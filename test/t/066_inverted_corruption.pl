@@ -116,7 +116,7 @@ my @cases = (
 	[
 		'another pending weight',
 		[ part_data => $first, $pending_row + 8 + 4 * 126, 'f', 7 ],
-		'check', "block $first: Row ROW has other terms or weights than in the table."
+		'check', "block $first: The terms or weights of row ROW do not match the table."
 	],
 
 	# the directory and a root
@@ -177,8 +177,11 @@ my @cases = (
 		$all, "block $rows: Field \"count\" is 1, but must be N."
 	],
 	[
-		'a square', [ part_data => $rows, 0, 'd', 2 ],
-		'check', "block $rows: Row 0 has the square 2, but that of its weights is N.N."
+		'a square',
+		[ part_data => $rows, 0, 'd', 2 ],
+		'check',
+		"block $rows: Row 0 has the stored squared norm 2, "
+			. 'but the squared norm of its weights is N.N.'
 	],
 	[
 		'an offset number',
@@ -189,7 +192,7 @@ my @cases = (
 	[
 		'a row far beyond the table',
 		[ part_data => $rows, $tids, 'S', 0x1000 ],
-		'nearest', 'is corrupted: it refers to block N of table "T", which has only N'
+		'nearest', 'is corrupted: it refers to block N of table "T", which has only N blocks'
 	],
 	[
 		'a row twice', [ part_data => $rows, $tids + 4, 'S', 3 ],
@@ -232,7 +235,7 @@ my @cases = (
 	],
 	[
 		'another term', [ part_data => $lists, 0, 'l', 0 ],
-		'check', "block $rows: Row (0,2) has other terms or weights than in the table."
+		'check', "block $rows: The terms or weights of row (0,2) do not match the table."
 	],
 	[
 		'the end of a list',

@@ -96,7 +96,7 @@ is( sql("SET enable_seqscan = off; $untrained"),
 	'scans ignore such codes');
 like(
 	messages(q{SELECT hnswc_calibrate('hnsw_untrained_idx')}),
-	qr/too few rows for a calibration/,
+	qr/too few rows to be calibrated/,
 	'so they cannot be calibrated');
 hold_lock($node, 'hnsw_untrained_idx');
 like(
@@ -200,10 +200,10 @@ foreach my $table (@older)
 # A session that still has an old library must not disable an index that newer ones use.
 foreach my $table (@newer)
 {
-	like(messages($_), qr/ERROR:  .* has format version 999.*HINT:  Connect again/s, $_)
+	like(messages($_), qr/ERROR:  .* has format version 999.*HINT:  Reconnect/s, $_)
 		foreach "INSERT INTO $table VALUES (52, '[1,1,1]')", "VACUUM $table";
-	like(messages(search($table)), qr/^WARNING: .*HINT:  Connect again/s, "$table: searches warn");
-	is(stats($table), '999|t||Connect', "$table: an index of a newer format is not changed");
+	like(messages(search($table)), qr/^WARNING: .*HINT:  Reconnect/s, "$table: searches warn");
+	is(stats($table), '999|t||Reconnect', "$table: an index of a newer format is not changed");
 }
 
 # A session has used an index before another release abandons it. The index is temporary, so that

@@ -258,14 +258,14 @@ $node->safe_psql(
 		ALTER EXTENSION vector DROP FUNCTION subvector(vector, int, int)'
 );
 refused('a missing function',
-	'd', qr/does not have these objects of pgvector: function subvector\(vector,integer,integer\)/);
+	'd', qr/is missing these objects of pgvector: function subvector\(vector,integer,integer\)/);
 $node->safe_psql(
 	'd',
 	'ALTER EXTENSION vector ADD FUNCTION subvector(vector, int, int);
 		ALTER FUNCTION subvector(vector, int, int) VOLATILE'
 );
 refused('a function with other properties',
-	'd', qr/another definition than in hnswc:\s+function subvector\(vector,integer,integer\)/);
+	'd', qr/defined differently in hnswc:\s+function subvector\(vector,integer,integer\)/);
 $node->safe_psql(
 	'd', 'ALTER FUNCTION subvector(vector, int, int) IMMUTABLE;
 	CREATE OPERATOR CLASS mine FOR TYPE vector USING hnsw AS OPERATOR 1 <-> (vector, vector)
@@ -299,7 +299,7 @@ is(state('d'), $untouched, 'the dry run does not change the database');
 # the real migration
 ($status, $stdout, $stderr) = migrate('d');
 is($status, 0, 'migration') or diag $stderr;
-like($stdout, qr/has hnswc now/, 'the output names the new extension');
+like($stdout, qr/now uses hnswc/, 'the output names the new extension');
 is(objects('d'), $before, 'files, rows, OIDs and definitions are the same as before');
 is( $node->safe_psql('d', q{SELECT string_agg(extname, ' ' ORDER BY extname) FROM pg_extension}),
 	'hnswc plpgsql',
@@ -339,7 +339,7 @@ sub same_catalog
 		$node->safe_psql(
 			$name, q{SELECT bool_and(index_rows IS NOT NULL AND NOT reindex),
 				string_agg(index || ': ' || advice, ', ') FROM hnswc_indexes()}),
-		qr/^t\|items_s: Create an index USING inverted [^:]*$/,
+		qr/^t\|items_s: Replace this index with an inverted index[^:]*$/,
 		"$name: hnswc_indexes() has the rebuilt indexes, and advice only for the sparse graph");
 	return;
 }
@@ -360,8 +360,7 @@ sub inverted_indexes_work
 				$name, "$path; SET enable_seqscan = off; $search;
 				SELECT index FROM hnswc_last_scan();
 				SELECT index_rows FROM hnswc_check('$index', true)"),
-			$node->safe_psql($name, "$path; SET enable_indexscan = off; $search")
-				. "\n$index\n500",
+			$node->safe_psql($name, "$path; SET enable_indexscan = off; $search") . "\n$index\n500",
 			"$index works $when");
 	}
 	return;
@@ -409,7 +408,7 @@ command_like(
 	'pg_dump dumps the extension hnswc');
 $node->safe_psql('d', $create_inverted);
 inverted_indexes_work('d', 'public', 'after the migration');
-refused('a second time', 'd', qr/already has the extension hnswc/);
+refused('a second time', 'd', qr/already has extension "hnswc"/);
 $node->safe_psql('d', 'DROP EXTENSION hnswc CASCADE');
 is($node->safe_psql('d', q{SELECT count(*) FROM pg_proc WHERE probin ~ 'hnswc'}),
 	'0', 'DROP EXTENSION removes all objects');
@@ -457,7 +456,7 @@ $node->psql(
 	stdout => \$stdout,
 	stderr => \$stderr2);
 is($stdout, "0\n0", 'hnswc works after pgvector was loaded');
-is(() = $stderr2 =~ /WARNING: .*settings hnsw\.\* are pgvector's/g,
+is(() = $stderr2 =~ /WARNING: .*hnsw\.\* settings have no effect/g,
 	1, 'there is one warning about the settings');
 unlike($stderr2, qr/ERROR/, 'there is no error');
 $node->safe_psql(
@@ -498,21 +497,21 @@ sub rename_extension
 }
 like(
 	rename_extension('p', 'hnswc'),
-	qr/the extension vector in this database is not hnswc/,
+	qr/extension "vector" in this database is not hnswc/,
 	'the script does not rename pgvector');
 like(
 	rename_extension('fresh', 'pgvector'),
-	qr/can be called hnswc or vector, not pgvector/,
+	qr/name must be "hnswc" or "vector", not "pgvector"/,
 	'the script rejects other names');
 if (!$ours)
 {
 	refused(
 		'a name that is not installed', 'p',
-		qr/not installed in this server under the name vector/, '-v',
+		qr/not installed on this server under the name "vector"/, '-v',
 		'name=vector');
 	like(
 		rename_extension('fresh', 'vector'),
-		qr/not installed in this server under the name vector/,
+		qr/not installed on this server under the name "vector"/,
 		'the script rejects a name that is not installed');
 }
 SKIP:
@@ -540,27 +539,27 @@ SKIP:
 		'3',
 		'a search after this migration');
 	$node->safe_psql('p', $create_inverted);
-	refused('hnswc by the name vector', 'p', qr/vector in this database is hnswc/);
+	refused('hnswc by the name vector', 'p', qr/"vector" in this database is already hnswc/);
 	$node->psql('p', 'CREATE EXTENSION hnswc', stderr => \$stderr2);
 	like(
 		$stderr2,
-		qr/has hnswc already, as the extension "vector".*two names of one extension/s,
+		qr/already has hnswc, as the extension "vector".*two names for the same extension/s,
 		'CREATE EXTENSION hnswc gives a hint if the extension exists as vector');
 	like(
 		rename_extension('p', 'hnswc'),
-		qr/the extension vector is now called hnswc/,
+		qr/extension "vector" is now called "hnswc"/,
 		'rename vector to hnswc');
 	same_catalog('p', 'hnswc');
 	inverted_indexes_work('p', 'public', 'after the extension was renamed to hnswc');
 	like(
 		rename_extension('p', 'vector'),
-		qr/the extension hnswc is now called vector, version 0\.8\.\d{3}/,
+		qr/extension "hnswc" is now called "vector", version 0\.8\.\d{3}/,
 		'rename hnswc to vector');
 	same_catalog('p', 'vector');
 	inverted_indexes_work('p', 'public', 'after the extension was renamed to vector');
 	like(
 		rename_extension('p', 'vector'),
-		qr/already has an extension vector/,
+		qr/already has extension "vector"/,
 		'renaming it again fails');
 	$node->safe_psql('p', 'ALTER EXTENSION vector UPDATE; DROP EXTENSION vector CASCADE');
 	is($node->safe_psql('p', q{SELECT count(*) FROM pg_proc WHERE probin ~ 'hnswc'}),

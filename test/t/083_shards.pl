@@ -175,7 +175,7 @@ is($parent->safe_psql('postgres', q{SELECT count(*) > 100 FROM items_1}),
 # With hnswc.partial_results, these searches return the rows of the other shards, with a warning.
 my $rest = $parent->safe_psql('postgres',
 	$search =~ s/items/(SELECT * FROM items_1 UNION ALL SELECT * FROM items_2) s/r);
-my $lacks = qr/WARNING:  the result does not have the rows of server "s0"/;
+my $lacks = qr/WARNING:  result does not include rows from server "s0"/;
 
 sub partial
 {

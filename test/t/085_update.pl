@@ -113,7 +113,7 @@ while (my ($number, $case) = each @cases)
 			. sprintf($rename, $name, $version, $own_name));
 	like(
 		errors("SELECT hnswc_$_('t_idx', queries => text 'TABLE t')"),
-		qr/cannot be SQL text.*HINT:  Run $update/s,
+		qr/no longer accepts SQL text.*HINT:  Run $update/s,
 		"$name $version: hnswc_$_() refuses SQL text") foreach qw(recall calibrate);
 	is(errors(join '', map { "SELECT * FROM hnswc_$_;" } @calls), '', "$name $version: all else");
 	is(sql('SELECT index_rows FROM hnswc_indexes'), 300, "$name $version: the view works");

@@ -116,7 +116,7 @@ centroids_read(PageReader *reader, const CentroidMeta *meta, uint32 i)
 	}
 	if (!(distance_length(vector, spec->dims) < MAX_LENGTH))
 		page_corrupted(reader->rel, find_part(spec, meta, i, 0).block,
-					   "Centroid %u is too long, or not a number.", FIXED_CENTROIDS + i);
+					   "The norm of centroid %u is too large or NaN.", FIXED_CENTROIDS + i);
 	return vector;
 }
 

@@ -204,12 +204,12 @@ catalog_opclass(Oid family, Oid type, const char **fault)
 
 	if (!catalog_function(get_opfamily_proc(family, type, type, HNSWC_TYPE_PROC), &support) ||
 		support.role != FUNCTION_SUPPORT)
-		*fault = "Its support function is not one of hnswc's.";
+		*fault = "Its support function does not belong to hnswc.";
 	else if (!OidIsValid(opno) || !catalog_function(get_opcode(opno), &distance) ||
 			 distance.role != FUNCTION_DISTANCE || distance.type != type)
-		*fault = "Its operator is not a distance of hnswc's between two values of its type.";
+		*fault = "Its operator is not an hnswc distance operator for its data type.";
 	else if (support.element != distance.element)
-		*fault = "Its support function is for another type or another distance than its operator.";
+		*fault = "Its support function and its operator are for different types or distances.";
 	else
 		return support.element;
 	return NULL;

@@ -374,7 +374,7 @@ element_type(Relation index, int dims)
 				declared = dims;
 			return element_type_of(*type, kind_of(index), declared);
 		}
-	element_raise_class(index, "Its support function is not one of hnswc's.");
+	element_raise_class(index, "Its support function does not belong to hnswc.");
 }
 
 /* Returns true if a column, counted from 0, has an operator class for vectors. */
@@ -401,11 +401,12 @@ element_check_columns(Relation index)
 	if (nvectors > 1)
 		ereport(ERROR, (errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
 						errmsg("an hnsw index cannot have more than one vector column"),
-						errhint("Create an index for each of them.")));
+						errhint("Create a separate index for each vector column.")));
 	if (!is_vector_class(index, element_column(index)))
 		ereport(ERROR, (errcode(ERRCODE_INVALID_OBJECT_DEFINITION),
 						errmsg("the vector must be the last column of an hnsw index"),
-						errhint("Create an ordinary index on the columns of filters.")));
+						errhint("List key columns before the vector column, or create a separate "
+								"B-tree index on the columns that queries filter by.")));
 }
 
 /*

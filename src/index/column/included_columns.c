@@ -43,9 +43,10 @@ raise_unhashable(const FormData_pg_attribute *attribute)
 			 errmsg("column \"%s\" of type %s cannot be included in a vector index",
 					NameStr(attribute->attname), format_type_be(attribute->atttypid)),
 			 is_composite(attribute->atttypid)
-				 ? errdetail("Columns may be added to a composite type later.")
-				 : errdetail("A type without a fixed length of at most %d bytes needs a "
-							 "hash function, and this one has none.",
+				 ? errdetail("Composite types are not supported, because attributes can be added "
+							 "to them later.")
+				 : errdetail("The type has no hash function, which is required for types of "
+							 "variable length or longer than %d bytes.",
 							 INCLUDED_MAX_VALUES),
 			 errhint("Leave the column out, or include a generated column of another type.")));
 }
@@ -106,11 +107,11 @@ included_columns_open(Relation index, int vector)
 	if (columns->size - flags > INCLUDED_MAX_VALUES)
 		ereport(ERROR,
 				(errcode(ERRCODE_PROGRAM_LIMIT_EXCEEDED),
-				 errmsg("included columns of index \"%s\" take %d bytes, more than %d",
+				 errmsg("included columns of index \"%s\" require %d bytes, but the maximum is %d",
 						RelationGetRelationName(index), columns->size - flags, INCLUDED_MAX_VALUES),
 				 errdetail("The index keeps their values for each row."),
-				 errhint("Leave out columns that queries filter by rarely, or use narrower types. "
-						 "Columns of variable length take 4 bytes.")));
+				 errhint("Leave out columns that queries rarely filter by, or use narrower types.  "
+						 "Each variable-length column takes 4 bytes.")));
 	Assert(columns->size <= INCLUDED_MAX_SIZE);
 	return columns;
 }

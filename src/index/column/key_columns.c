@@ -41,7 +41,7 @@ open_column(Relation index, int i, KeyColumn *column)
 		ereport(
 			ERROR,
 			(errcode(ERRCODE_INVALID_OBJECT_DEFINITION),
-			 errmsg("the operator class of column \"%s\" of index \"%s\" is not for key columns",
+			 errmsg("operator class of column \"%s\" of index \"%s\" does not support key columns",
 					NameStr(attribute->attname), RelationGetRelationName(index))));
 	fmgr_info(get_opcode(equal), &column->equal);
 	fmgr_info_copy(&column->hash, index_getprocinfo(index, i + 1, HASH_PROC), CurrentMemoryContext);
@@ -167,15 +167,14 @@ store_column(const KeyColumns *columns, Relation index, int i, Datum value, bool
 	else if (!isnull)
 		from = DatumGetPointer(value);
 	if (at + 1 + header + length > columns->room)
-		ereport(
-			ERROR,
-			(errcode(ERRCODE_PROGRAM_LIMIT_EXCEEDED),
-			 errmsg("key of hnsw index \"%s\" exceeds %u bytes", RelationGetRelationName(index),
-					columns->room),
-			 errdetail("A node of the index has no room for more."),
-			 errhint("Use a shorter key, for example a number in place of a name, or a hash of it "
-					 "(CREATE INDEX ... USING %s (md5(column), ...)).",
-					 this_library->methods[KIND_GRAPH])));
+		ereport(ERROR,
+				(errcode(ERRCODE_PROGRAM_LIMIT_EXCEEDED),
+				 errmsg("key of hnsw index \"%s\" exceeds %u bytes", RelationGetRelationName(index),
+						columns->room),
+				 errdetail("The values of all key columns must fit in one node of the index."),
+				 errhint("Use a shorter key, such as a number instead of a name, or index a hash "
+						 "of the key, as in CREATE INDEX ... USING %s (md5(column), ...).",
+						 this_library->methods[KIND_GRAPH])));
 	columns->stored[at++] = isnull;
 	if (header > 0)
 		memcpy(columns->stored + at, &(uint16){(uint16) length}, header);

@@ -204,7 +204,7 @@ warn_of_unreached(const ShardScans *shards)
 		const ErrorData *error = lfirst(cell);
 
 		ereport(WARNING,
-				(errmsg("the result does not have the rows of server \"%s\"",
+				(errmsg("result does not include rows from server \"%s\"",
 						GetForeignServer(lfirst_oid(server))->servername),
 				 errdetail_internal("%s", error->detail ? error->detail : error->message)));
 	}
@@ -232,11 +232,11 @@ start_query(QueryDesc *query, int eflags)
 void
 partial_init(void)
 {
-	DefineCustomBoolVariable("hnswc.partial_results",
-							 "Sets whether a search of several servers may leave out those that "
-							 "cannot be reached.",
-							 "A warning names each of them. If it is off, the search fails.",
-							 &partial_results, false, PGC_USERSET, GUC_EXPLAIN, NULL, NULL, NULL);
+	DefineCustomBoolVariable(
+		"hnswc.partial_results",
+		"Allows a search across several servers to skip unreachable servers.",
+		"A warning is issued for each skipped server. When this is off, the search fails instead.",
+		&partial_results, false, PGC_USERSET, GUC_EXPLAIN, NULL, NULL, NULL);
 	previous_executor_start = ExecutorStart_hook;
 	ExecutorStart_hook = start_query;
 }
