@@ -27,8 +27,8 @@
 #include "executor/executor.h"
 #include "nodes/nodeFuncs.h"
 #include "nodes/plannodes.h"
-#include "optimizer/cost.h"
 #include "optimizer/optimizer.h"
+#include "optimizer/plancat.h"
 #include "query/chain.h"
 #include "query/cutoff.h"
 #include "query/expression.h"
@@ -36,9 +36,9 @@
 #include "utils/datum.h"
 
 /*
- * Maximum cost, in operators, of a condition that is evaluated for rows beyond the cutoff, to save
+ * Maximum cost, in operators, of a function that is called for rows beyond the cutoff, to save
  * reading their vectors. PostgreSQL has this limit for cheap conditions in order_qual_clauses().
- * Filters on JSON cost up to 5, and to_tsvector() costs 100.
+ * The operators on JSON cost 1, and to_tsvector() costs 100.
  */
 #define MAX_CHEAP_OPERATORS 10
 
@@ -221,20 +221,24 @@ cutoff_guard(const Cutoff *cutoff, bool is_computed, ExprState **guard)
 	return cutoff->hides_rows || (cutoff->may_fail && !is_computed);
 }
 
-/* Returns true if one of the conditions costs more than MAX_CHEAP_OPERATORS operators. */
 static bool
-has_costly_condition(const List *conditions)
+is_costly_function(Oid function, void *unused)
 {
-	QualCost cost;
-	ListCell *cell;
+	QualCost cost = {0};
 
-	foreach (cell, conditions)
-	{
-		cost_qual_eval_node(&cost, lfirst(cell), NULL);
-		if (cost.per_tuple > MAX_CHEAP_OPERATORS * cpu_operator_cost)
-			return true;
-	}
-	return false;
+	add_function_cost(NULL, function, NULL, &cost);
+	return cost.per_tuple > MAX_CHEAP_OPERATORS * cpu_operator_cost;
+}
+
+/*
+ * Returns true if an expression calls a function that costs more than MAX_CHEAP_OPERATORS. Costs
+ * are not added up, because frameworks combine any number of cheap tests by AND, OR, CASE or ANY.
+ */
+static bool
+has_costly_function(Node *expr, void *unused)
+{
+	return expr != NULL && (check_functions_in_node(expr, is_costly_function, NULL) ||
+							expression_tree_walker(expr, has_costly_function, NULL));
 }
 
 ExprState *
@@ -244,7 +248,7 @@ cutoff_other_conditions(Cutoff *cutoff)
 	Node *others = (Node *) cutoff->others;
 
 	if (others != NULL && !cutoff->hides_rows && expr_is_built_in(others) &&
-		!expr_has_param(others, PARAM_EXEC) && !has_costly_condition(cutoff->others))
+		!expr_has_param(others, PARAM_EXEC) && !has_costly_function(others, NULL))
 		cutoff->others_state = ExecInitQual(cutoff->others, cutoff->node);
 	cutoff->others = NIL;
 	MemoryContextSwitchTo(old);

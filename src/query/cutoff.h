@@ -32,7 +32,7 @@ extern bool cutoff_guard(const Cutoff *cutoff, bool is_computed, ExprState **gua
 
 /*
  * Returns the conditions of the filter that do not limit the distance, if they may be evaluated for
- * rows beyond that limit: no rows are hidden, each is cheap, and they run neither user code nor a
+ * rows beyond that limit: no rows are hidden, and they run no costly function, user code or
  * subquery. Otherwise returns NULL. They may raise errors for such rows, which the caller has to
  * catch.
  */

@@ -67,13 +67,16 @@ sub mean
 
 my $nobody = q{meta::jsonb @@ '$.owner == -1'};
 my $three_fields = join(' AND ', map { "(meta ->> 'owner')::int < $_" } 0, 5, 9);
+my $six_values = '(' . join(' OR ', map { "meta ->> 'owner' = 'x$_'" } 1 .. 6) . ')';
+my $patterns = "meta ->> 'owner' LIKE ANY ('{" . join(',', map { "x$_%%" } 1 .. 30) . "}')";
 foreach my $kind ('hnsw', 'ivfflat')
 {
 	sql("CREATE INDEX t_idx ON t USING $kind (v vector_cosine_ops)");
 
 	# Spring AI and LangChain4j add a maximum distance to each search. PostgreSQL tests it before
 	# the filters on JSON, and after the others.
-	foreach my $filter ($nobody, $three_fields, 'id < 0', 'id <= 400')
+	foreach my $filter ($nobody, $three_fields, $six_values, "$six_values IS TRUE",
+		$patterns, 'id < 0', 'id <= 400')
 	{
 		my ($bare, $loose) = map { mean('buffers', "$_$filter") } '', '%1$s < 1 AND ';
 		cmp_ok($loose, '<', 3 * $bare,
