@@ -205,6 +205,19 @@ cost_of_whole_tid_set(const VectorScan *so, double rows)
 }
 
 /*
+ * Returns the cost of the tests that a bitmap is expected to save if it is read before the first
+ * search. Returns 0 for a cheap filter, because the search is then a cheap way to check the
+ * planner's estimate.
+ */
+static double
+cost_of_planned_tests(const VectorScan *so)
+{
+	if (so->filter->origin == TIDS_FROM_TABLE || rows_filter_cost(so) <= MAX_CHEAP_FILTER_COST)
+		return 0;
+	return cost_to_search(so, Min(so->filter->expected / so->nrows, 1)).tests;
+}
+
+/*
  * Returns true if it pays to collect the TIDs of all rows that pass the filter by a bitmap scan or
  * a sequential scan. Unlike a btree scan, these cannot stop halfway if there are too many. Sets
  * *collect to the cost of collecting them.
@@ -227,7 +240,7 @@ whole_tid_set_pays(const VectorScan *so, double *collect)
 	if (by_table && 2 * so->results.nfailed <= so->results.ndropped)
 		return false;
 	if (so->source == NULL)
-		return *collect < cost.search;
+		return *collect < cost.search + cost_of_planned_tests(so);
 	/*
 	 * If a condition such as "distance < 0.5" may end the search at any time, compare with what the
 	 * search has cost so far, not with a forecast. But if several steps have not reached it, use

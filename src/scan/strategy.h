@@ -23,6 +23,11 @@
 #define COST_OF_BITMAP_ROW 0.7
 /* Cost of evaluating the query's filter on a heap row whose page was prefetched. */
 #define COST_OF_TESTED_ROW 5.0
+/*
+ * A filter is costly if evaluating it takes longer than fetching the row. That is true of
+ * to_tsvector(), but not of up to 25 plain operators.
+ */
+#define MAX_CHEAP_FILTER_COST COST_OF_TESTED_ROW
 /* Cost of re-ranking a row and returning it to the executor; also of reading a toasted vector. */
 #define COST_OF_FETCHED_ROW 30.0
 /*

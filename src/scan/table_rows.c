@@ -211,18 +211,6 @@ filter_cost_of_row(List *conditions)
 		   Min(Max(cost.per_tuple / Max(cpu_operator_cost, DBL_MIN), 1), MAX_FILTER_OPERATORS);
 }
 
-double
-rows_filter_cost(const VectorScan *so)
-{
-	TableReader *table = so->table;
-
-	if (so->nodes.node == NULL || so->nodes.node->qual == NULL)
-		return COST_OF_TABLE_ROW;
-	if (table->test_cost == 0)
-		table->test_cost = filter_cost_of_row(so->nodes.node->plan->qual);
-	return table->test_cost + table->buffer_cost / Max(table->ntests, 1);
-}
-
 /*
  * Returns the plan node's Index Cond or Recheck Cond if it has to be evaluated for a row. Returns
  * NULL if the way in which the row was found (`origin`) shows that it passes.
@@ -242,6 +230,21 @@ open_conditions(const VectorScan *so, RowOrigin origin)
 				   ? NULL
 				   : so->filter->conditions;
 	return origin == FROM_INDEX ? NULL : ((const IndexScanState *) node)->indexqualorig;
+}
+
+double
+rows_filter_cost(const VectorScan *so)
+{
+	TableReader *table = so->table;
+	const ExprState *recheck = open_conditions(so, FROM_INDEX);
+	double *cached = recheck != NULL ? &table->test_cost_with_recheck : &table->test_cost;
+
+	if (so->nodes.node == NULL)
+		return COST_OF_TABLE_ROW;
+	if (*cached == 0)
+		*cached = filter_cost_of_row(list_concat_copy(
+			recheck != NULL ? (List *) recheck->expr : NIL, so->nodes.node->plan->qual));
+	return *cached + table->buffer_cost / Max(table->ntests, 1);
 }
 
 RowVerdict

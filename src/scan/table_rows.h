@@ -19,7 +19,8 @@ extern void rows_open(VectorScan *so);
 extern void rows_close(VectorScan *so);
 /*
  * Returns the cost of evaluating the filter for one row, in visited graph nodes (strategy.h).
- * Includes the filter's own buffer reads, as in subqueries, at their average so far.
+ * Includes the Recheck Cond, unless the TID set makes it unnecessary, and the filter's own buffer
+ * reads, as in subqueries, at their average so far.
  */
 extern double rows_filter_cost(const VectorScan *so);
 /*

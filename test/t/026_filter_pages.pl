@@ -115,4 +115,36 @@ foreach my $kind ('hnsw', 'ivfflat')
 		foreach 0 .. $#conditions;
 	$node->safe_psql('postgres', 'DROP INDEX t_idx');
 }
+
+# The recheck of a GIN index on to_tsvector() parses the row's text. If few rows are expected to
+# pass, the scan reads the bitmap before it tests any row. If many are, it does not read the bitmap.
+$node->safe_psql(
+	'postgres', q{
+	CREATE UNLOGGED TABLE texts AS SELECT concat('all rare', i % 300, ' half', i % 2) AS body,
+		test_vector(i, 8)::vector(8) AS v, test_vector(i, 8)::sparsevec(8) AS s
+		FROM generate_series(1, 6000) i;
+	CREATE INDEX ON texts USING gin (to_tsvector('simple', body));
+	CREATE INDEX ON texts USING hnsw (v vector_l2_ops) WITH (ef_construction = 32);
+	CREATE INDEX ON texts USING ivfflat (v vector_cosine_ops);
+	CREATE INDEX ON texts USING inverted (s);
+	ANALYZE texts});
+my %distances = (
+	hnsw => 'v <-> test_vector(0, 8)',
+	ivfflat => 'v <=> test_vector(0, 8)',
+	inverted => 's <#> test_vector(0, 8)::sparsevec');
+foreach my $kind (sort keys %distances)
+{
+	foreach my $threshold ('', " AND $distances{$kind} < 1000")
+	{
+		my ($rare, $common) = map {
+			$node->safe_psql(
+				'postgres', qq{
+				EXPLAIN ANALYZE SELECT FROM texts WHERE to_tsvector('simple', body) @@ '$_'
+				$threshold ORDER BY $distances{$kind} LIMIT 10})
+		} 'rare7', 'half1';
+		like($rare, qr/Bitmap Rows: 20\b/, "$kind$threshold: a rare word's bitmap is read");
+		unlike($rare, qr/Removed by Index Recheck/, "$kind$threshold: before any row is tested");
+		like($common, qr/Bitmap Rows: 0\b/, "$kind$threshold: a common word's bitmap is not read");
+	}
+}
 done_testing();
