@@ -11,6 +11,8 @@
  */
 #include "postgres.h"
 
+#include <math.h>
+
 #include "am/am.h"
 #include "jit/jit.h"
 #include "nodes/nodeFuncs.h"
@@ -27,6 +29,7 @@
 #include "planner/searches.h"
 #include "planner/standard_paths.h"
 #include "query/expression.h"
+#include "scan/filter.h"
 #include "scan/strategy.h"
 #include "utils/selfuncs.h"
 
@@ -59,6 +62,11 @@
  * competing path's cost.
  */
 #define PREFERRED_FACTOR 0.95
+/*
+ * Cost, in operators, that PostgreSQL's plan cache adds to a custom plan of one table for planning
+ * it; see cached_plan_cost().
+ */
+#define PLANNING_OPERATORS 2000
 
 /*
  * Returns true if an index condition compares a key column with a value that is unknown at planning
@@ -283,6 +291,40 @@ cost_without_jit(void)
 	return jit_above_cost > 0 ? jit_above_cost / 2 : LAST_RESORT_COST;
 }
 
+/*
+ * Returns a cap on the cost of a search that does not depend on the row estimates.
+ *
+ * The plan cache uses a generic plan only if it is cheaper than planning and running the custom
+ * plans. A scan that chooses its strategy at run time is the same in both, and only the estimates
+ * make their costs differ. With this cap on both, the generic plan wins, unless generic_plan.c
+ * charges it, or it has many scans of partitions that the custom plans prune.
+ *
+ * Returns INFINITY if the values of parameters may still make the search faster: they decide how a
+ * join node's subplan is planned, whether a costly filter is tested before the TID set is collected
+ * (scan/strategy.c), and whether the LIMIT of a search without a filter is small.
+ */
+static Cost
+cost_for_plan_cache(const Path *path)
+{
+	List *filter = path->parent->baserestrictinfo;
+	OpExpr *distance;
+	Cost cost = 0;
+	ListCell *cell;
+
+	if (filtered_path_index(path, &distance) != NULL)
+		return filter != NIL && filter_cost_of_row(filter) <= MAX_CHEAP_FILTER_COST
+				   ? PLANNING_OPERATORS * cpu_operator_cost
+				   : INFINITY;
+	if (search_is_join_node(path))
+		return INFINITY;
+	/* a partition that is sorted */
+	if (search_table_rows(path) == 0)
+		return path->total_cost;
+	foreach (cell, search_inputs(path))
+		cost += cost_for_plan_cache(lfirst(cell));
+	return cost;
+}
+
 Cost
 prefer_exact_cost(PlannerInfo *root)
 {
@@ -296,6 +338,7 @@ prefer_search(PlannerInfo *root, const RelOptInfo *input, RelOptInfo *output)
 {
 	List *noted = bms_is_empty(root->all_baserels) ? NIL : noted_paths(root)->pathlist;
 	Path *path;
+	Cost most;
 
 	if (noted == NIL)
 		return;
@@ -311,12 +354,13 @@ prefer_search(PlannerInfo *root, const RelOptInfo *input, RelOptInfo *output)
 		return;
 	output->pathlist = list_make1(path);
 	/*
-	 * The search is now the only path, so its cost matters only for JIT compilation. Lower the cost
-	 * to below the JIT threshold. A LATERAL join multiplies the cost by its number of loops, so
-	 * also lower it to the cost of the exact plan.
+	 * The search is now the only path, so its cost matters only for the plan cache and for JIT
+	 * compilation. Lower the cost to below the JIT threshold. A LATERAL join multiplies the cost by
+	 * its number of loops, so also lower it to the cost of the exact plan.
 	 */
-	if (path_cost_at_limit(root, path) > prefer_exact_cost(root))
-		path->startup_cost = path->total_cost = prefer_exact_cost(root);
+	most = fmin(prefer_exact_cost(root), cost_for_plan_cache(path));
+	if (path_cost_at_limit(root, path) > most)
+		path->startup_cost = path->total_cost = most;
 	path->startup_cost = Min(path->startup_cost, cost_without_jit());
 	path->total_cost = Min(path->total_cost, cost_without_jit());
 }

@@ -205,6 +205,16 @@ SELECT filter, becomes_generic(filter) FROM unnest(ARRAY['WHERE $1 IS NULL OR ow
 	-- these lose nothing
 	'WHERE owner = $1', 'WHERE id <> $1', 'WHERE owner = $1 OR doc = $1',
 	'WHERE $2 IS NULL OR body = $2', 'JOIN docs d ON d.id = doc WHERE author = $1']) filter;
+-- The same scan serves all values, although its generic plan expects far fewer rows or far more.
+SELECT filter, becomes_generic(filter) FROM unnest(ARRAY['WHERE id BETWEEN $1 AND $1 + 3000',
+	'WHERE id % 1000 BETWEEN $1 AND $1 + 500 AND length(body) > $1', 'WHERE owner > $1',
+	'WHERE owner < $1', 'JOIN docs d ON d.id = doc WHERE t.id BETWEEN $1 AND $1 + 3000',
+	-- a generic plan would parse the text for each row
+	$$WHERE id BETWEEN $1 AND $1 + 3000 AND to_tsquery('simple', $2) @@ body::tsvector$$]) filter;
+-- One value is far more common than the others.
+UPDATE t SET owner = 7 WHERE id % 2 = 0;
+ANALYZE t;
+SELECT becomes_generic('WHERE owner = $1');
 -- The only vector index is a partial one, for a tenant that is far larger than the others.
 DROP INDEX t_graph, t_partial;
 UPDATE t SET owner = CASE WHEN id % 5 > 0 THEN 7 ELSE id END;
