@@ -40,12 +40,20 @@ internals_check_row(VectorScan *so, const ItemPointerData *tid)
 }
 
 void
-internals_prefetch_row(VectorScan *so, const ItemPointerData *tid)
+internals_prefetch_line_pointer(VectorScan *so, const ItemPointerData *tid)
 {
 	Size end = SizeOfPageHeaderData + ItemPointerGetOffsetNumber(tid) * sizeof(ItemIdData);
 
 	if (so->table_pages.rel != NULL)
-		reader_fetch(&so->table_pages, ItemPointerGetBlockNumber(tid), 0, Min(end, BLCKSZ));
+		reader_prefetch(&so->table_pages, ItemPointerGetBlockNumber(tid), 0, Min(end, BLCKSZ));
+}
+
+void
+internals_prefetch_row(VectorScan *so, const ItemPointerData *tid)
+{
+	internals_prefetch_line_pointer(so, tid);
+	if (so->table_pages.rel != NULL)
+		reader_request(&so->table_pages, ItemPointerGetBlockNumber(tid));
 }
 
 /*

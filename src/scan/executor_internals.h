@@ -12,11 +12,13 @@
 
 /* Raises an error if a TID from the index points beyond the end of the table. */
 extern void internals_check_row(VectorScan *so, const ItemPointerData *tid);
+/* Prefetches a row's line pointer into the CPU's cache, if its page is in shared buffers. */
+extern void internals_prefetch_line_pointer(VectorScan *so, const ItemPointerData *tid);
 /* Starts to fetch a row's page from disk, or its line pointer into the CPU's cache. */
 extern void internals_prefetch_row(VectorScan *so, const ItemPointerData *tid);
 /*
  * Prefetches the start of a heap tuple into the CPU's cache. It reads the line pointer, so call it
- * some time after internals_prefetch_row().
+ * some time after one of the two functions above.
  */
 extern void internals_prefetch_tuple(VectorScan *so, const ItemPointerData *tid);
 /*

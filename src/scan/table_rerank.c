@@ -243,7 +243,10 @@ prefetch_from_tid_set(VectorScan *so, const TidSet *rows, TidCursor *cursor, Ite
 	int n = tidset_read(rows, cursor, tids, RERANK_BATCH);
 
 	for (int i = 0; i < n; i++)
-		internals_prefetch_row(so, &tids[i]);
+	{
+		tidset_read_ahead(rows, cursor, &so->table_pages, &tids[i]);
+		internals_prefetch_line_pointer(so, &tids[i]);
+	}
 	for (int i = 0; i < n; i++)
 		internals_prefetch_tuple(so, &tids[i]);
 	return n;
@@ -294,6 +297,7 @@ rows_add_unordered(CandidateSource *source, VectorScan *so)
 		so->table->unordered = (TidCursor){0};
 	if (tidset_read(so->results.tid_set, &so->table->unordered, &tid, 1) == 0)
 		return false;
+	tidset_read_ahead(so->results.tid_set, &so->table->unordered, &so->table_pages, &tid);
 	rerank_row(so, FROM_TID_SET, NODE_NONE, (RowPlace){NODE_NONE}, &tid);
 	return true;
 }

@@ -142,8 +142,11 @@ rows_add_unindexed(VectorScan *so, int kinds)
 	if (so->results.tid_set != NULL)
 	{
 		for (TidCursor cursor = {0}; tidset_read(so->results.tid_set, &cursor, &tid, 1) > 0;)
+		{
+			tidset_read_ahead(so->results.tid_set, &cursor, &so->table_pages, &tid);
 			if (rows_fetch(so, (RowPlace){NODE_NONE}, &tid))
 				add_if_unindexed(so, &tid, kinds);
+		}
 		ExecClearTuple(so->table->slot);
 	}
 	/* the scan has already read the whole index, so reading the table does not cost much more */

@@ -5,6 +5,16 @@
 
 #include "port/pg_bitutils.h"
 #include "scan/tidset.h"
+#include "store/optimistic.h"
+
+/*
+ * Pages are requested in groups, so that adjacent ones share a request. The next group is requested
+ * when half of the last one has been read. The first group is small, because the reader may stop
+ * after a few rows, and each further one is twice as large. A disk needs some dozens of requests at
+ * a time to reach its throughput.
+ */
+#define FIRST_GROUP_PAGES 16
+#define MAX_GROUP_PAGES 64
 
 TidSet *
 tidset_create(MemoryContext cxt)
@@ -117,6 +127,55 @@ tidset_read(const TidSet *set, TidCursor *cursor, ItemPointerData *tids, int mos
 	while (n < most && next_row(set, cursor, &tids[n]))
 		n++;
 	return n;
+}
+
+/* Returns the first block from `block` on that has a row in the set, or InvalidBlockNumber. */
+static BlockNumber
+next_block(const TidSet *set, BlockNumber block)
+{
+	uint32 number = Min(block / TIDSET_RANGE_BLOCKS, set->nranges - 1);
+	TidSetRange range = set->ranges[number];
+	uint32 bit = block % TIDSET_RANGE_BLOCKS * range.bits_per_block;
+	TidCursor cursor = {.range = number,
+						.next = bit / 64 + 1,
+						.left = set->words[range.first + bit / 64] & PG_UINT64_MAX << bit % 64};
+	ItemPointerData tid;
+
+	return next_row(set, &cursor, &tid) ? ItemPointerGetBlockNumber(&tid) : InvalidBlockNumber;
+}
+
+/* Requests the next group of pages for a cursor that has reached `block`. */
+static pg_noinline void
+request_group(const TidSet *set, TidCursor *cursor, PageReader *table, BlockNumber block)
+{
+	/* the cursor may have passed the requested pages while it did not have to wait */
+	cursor->requested_end = Max(cursor->requested_end, block);
+	cursor->group_size = Min(Max(2 * cursor->group_size, FIRST_GROUP_PAGES), MAX_GROUP_PAGES);
+	for (int i = 0; i < cursor->group_size; i++)
+	{
+		BlockNumber next = next_block(set, cursor->requested_end);
+
+		if (next == InvalidBlockNumber)
+		{
+			cursor->trigger = InvalidBlockNumber;
+			break;
+		}
+		if (i == cursor->group_size / 2)
+			cursor->trigger = next;
+		reader_request(table, next);
+		cursor->requested_end = next + 1;
+	}
+	reader_send_requests(table);
+}
+
+void
+tidset_read_ahead(const TidSet *set, TidCursor *cursor, PageReader *table,
+				  const ItemPointerData *tid)
+{
+	BlockNumber block = ItemPointerGetBlockNumber(tid);
+
+	if (table->rel != NULL && block >= cursor->trigger && reader_may_wait_for(table, block))
+		request_group(set, cursor, table, block);
 }
 
 void

@@ -11,6 +11,7 @@
 #include "postgres.h"
 
 #include "storage/itemptr.h"
+#include "store/store.h"
 
 /*
  * Number of table blocks that share one bitmap of a TID set. It equals the number of bits in a
@@ -45,6 +46,10 @@ typedef struct TidCursor
 	uint32 range; /* current range of table blocks, as an index in TidSet.ranges */
 	uint32 next;  /* the next word to load from the bitmap of `range` */
 	uint64 left;  /* bits of the last loaded word that have not been returned yet */
+	/* the state of tidset_read_ahead() */
+	BlockNumber requested_end; /* pages before this block have been requested or read */
+	BlockNumber trigger;       /* a read from this block on requests the next group of pages */
+	int group_size;            /* number of pages in the last group */
 } TidCursor;
 
 /* Returns an empty TID set, allocated in `cxt`. */
@@ -53,6 +58,13 @@ extern TidSet *tidset_create(MemoryContext cxt);
 extern void tidset_add(TidSet *set, const ItemPointerData *tid);
 /* Copies the next TIDs in physical order to `tids`, at most `most`. Returns their number. */
 extern int tidset_read(const TidSet *set, TidCursor *cursor, ItemPointerData *tids, int most);
+/*
+ * Asks the operating system for the table pages of the set's next rows, while reads are slow. Call
+ * it with each TID that the cursor has returned, before reading the row, and without a page lock.
+ * Does nothing while the rows are found in shared buffers, or if the table is not a heap.
+ */
+extern void tidset_read_ahead(const TidSet *set, TidCursor *cursor, PageReader *table,
+							  const ItemPointerData *tid);
 /* Removes a TID, if it is present. Does not change `nrows`, which counts only additions. */
 extern void tidset_remove(TidSet *set, const ItemPointerData *tid);
 /* Removes all TIDs. */

@@ -215,18 +215,28 @@ reader_prefetch(PageReader *reader, BlockNumber block, Size offset, Size size)
 }
 
 /*
+ * Returns true if reads are slow and a block is not known to be in shared buffers. The buffer's tag
+ * is read without a lock, so the answer may be wrong.
+ */
+static inline bool
+reader_may_wait_for(PageReader *reader, BlockNumber block)
+{
+	const BlockHint *hint = reader_hint(reader, block);
+
+	return reader_is_waiting(reader) &&
+		   (hint->block != block || !reader->optimistic ||
+			GetBufferDescriptor(hint->buffer - 1)->tag.blockNum != block);
+}
+
+/*
  * Lets the operating system start to read a page if it is not in shared buffers, unless reads are
- * fast. The buffer's tag is read without a lock, so a page may be requested in vain, or not be. The
- * caller holds no page lock.
+ * fast. A page may be requested in vain, or not be. The caller holds no page lock.
  */
 static inline void
 reader_request(PageReader *reader, BlockNumber block)
 {
-	const BlockHint *hint = reader_hint(reader, block);
-
 	Assert(!page_lock_is_held());
-	if (reader_is_waiting(reader) && (hint->block != block || !reader->optimistic ||
-									  GetBufferDescriptor(hint->buffer - 1)->tag.blockNum != block))
+	if (reader_may_wait_for(reader, block))
 		reader_read_ahead(reader, block);
 }
 

@@ -420,11 +420,14 @@ hot_root_tids(PageReader *table, const TidSet *rows, MemoryContext cxt)
 	while (has_row)
 	{
 		BlockNumber block = ItemPointerGetBlockNumber(&tid);
-		Buffer buffer = reader_pin(table, block, PAGE_ANY);
-		Page page = BufferGetPage(buffer);
+		Buffer buffer;
+		Page page;
 		bool has_hot_roots = false;
 
 		CHECK_FOR_INTERRUPTS();
+		tidset_read_ahead(rows, &cursor, table, &tid);
+		buffer = reader_pin(table, block, PAGE_ANY);
+		page = BufferGetPage(buffer);
 		LockBuffer(buffer, BUFFER_LOCK_SHARE);
 		for (; has_row && ItemPointerGetBlockNumber(&tid) == block;
 			 has_row = tidset_read(rows, &cursor, &tid, 1) > 0)
