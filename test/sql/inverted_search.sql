@@ -128,6 +128,9 @@ RESET hnswc.filtered_scan;
 CREATE INDEX two_keys ON two USING hnsw (g, v sparsevec_ip_ops);
 SELECT test_exact(replace('SELECT v <#> @ FROM two WHERE g = (SELECT 7) ORDER BY 1 LIMIT 3',
 	'@', :'q'));
+-- So a graph with key columns, which keeps tenants apart, gets no advice to use an inverted index.
+SELECT index, advice IS NOT NULL AS has_advice
+	FROM unnest('{two_graph,two_keys}'::regclass[]) index, hnswc_stats(index);
 DROP TABLE two;
 
 --- Filters that few rows pass
