@@ -16,8 +16,8 @@
 #include "inverted/inverted_write.h"
 
 /*
- * A segment is rewritten if this fraction of its rows has been removed. So these take at most a
- * fifth of the index, and each causes at most four other rows to be written again.
+ * A segment is rewritten if this fraction of its rows, or of its postings, has been removed. So
+ * removed rows take at most a fifth of the index.
  */
 #define REWRITE_REMOVED 0.2
 
@@ -28,6 +28,12 @@ typedef struct Deletion
 	uint64 generation; /* when the deletion began */
 	double nremoved;
 } Deletion;
+
+typedef struct Cleanup
+{
+	InvertedStore *store;
+	bool deleted; /* this VACUUM has run a deletion */
+} Cleanup;
 
 /* Sleeps if VACUUM's cost limit asks for it. Inserts must not have to wait for that. */
 static void
@@ -118,11 +124,56 @@ replace_in_turn(InvertedStore *store, uint64 id)
 	return is_replaced;
 }
 
-/* Does the replacements that are due. `arg` is the InvertedStore. */
+/*
+ * Returns the fraction of a segment's postings that belong to removed rows. Reads the whole
+ * segment. Returns 0 if another session has replaced it meanwhile.
+ */
+static double
+removed_postings(InvertedStore *store, const SegmentRef *ref)
+{
+	InvertedSegment segment;
+	PostingCursor cursor = {0};
+	PGAlignedBlock copy;
+	bool is_removed[SEGMENT_MAX_ROWS];
+	uint32 nremoved = 0;
+	uint32 npostings = 0;
+
+	if (!inverted_segment_open(&segment, store, ref))
+		return 0;
+	for (RowPage rows = {0}; rows.end < ref->nrows;)
+	{
+		if (!inverted_segment_copy_rows(&segment, rows.end, &rows, copy.data))
+			return 0;
+		for (uint32 row = rows.first; row < rows.end; row++)
+			is_removed[row] = rows.tids[row - rows.first].ip_posid == ROW_REMOVED;
+	}
+	while (inverted_segment_next_postings(&segment, &cursor))
+	{
+		throttle(store);
+		npostings += cursor.n;
+		for (int k = 0; k < cursor.n; k++)
+			nremoved += is_removed[cursor.rows[k]];
+	}
+	return cursor.is_reused ? 0 : (double) nremoved / Max(npostings, 1);
+}
+
+/* Returns true if a segment should be rewritten without its removed rows. */
+static bool
+is_bloated(const Cleanup *cleanup, const SegmentCounts *segment)
+{
+	if (segment->nremoved >= REWRITE_REMOVED * segment->ref.nrows)
+		return true;
+	/* as with a btree, a VACUUM that deletes nothing should not read the whole index */
+	return cleanup->deleted && segment->nremoved > 0 &&
+		   removed_postings(cleanup->store, &segment->ref) >= REWRITE_REMOVED;
+}
+
+/* Does the replacements that are due. `arg` is the Cleanup. */
 static void
 replace_due_parts(void *arg)
 {
-	InvertedStore *store = arg;
+	const Cleanup *cleanup = arg;
+	InvertedStore *store = cleanup->store;
 	InvertedCounts counts;
 	ListCell *cell;
 
@@ -139,7 +190,7 @@ replace_due_parts(void *arg)
 	{
 		const SegmentCounts *segment = lfirst(cell);
 
-		if (segment->nremoved >= REWRITE_REMOVED * segment->ref.nrows)
+		if (is_bloated(cleanup, segment))
 			(void) replace_in_turn(store, segment->ref.id);
 	}
 	for (int n = list_length(counts.segments); n > 1 && replace_in_turn(store, 0); n--)
@@ -155,7 +206,8 @@ inverted_cleanup(IndexVacuumInfo *info, IndexBulkDeleteResult *stats, bool delet
 
 	/* without VACUUM's strategy, because searches need the new segments at once */
 	inverted_store_init(&store, info->index, state_get(info->index));
-	maintenance_try(info->index, replace_due_parts, &store);
+	maintenance_try(info->index, replace_due_parts,
+					&(Cleanup){.store = &store, .deleted = deleted});
 	statistics.counted_inserts = state_get(info->index)->inserted;
 	counts = inverted_count_rows(&store, true);
 	stats->num_index_tuples = statistics.tuples = counts.nrows;

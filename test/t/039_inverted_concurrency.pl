@@ -117,11 +117,15 @@ foreach my $step (qw(flush merge))
 
 ### A canceled merge loses no row and no page
 
-my $last = refill()->{segments}[2]{lists}[-1];
+my $sources = refill()->{segments};
+my $last = $sources->[2]{lists}[-1];
 my @sizes;
 foreach my $try (1, 2)
 {
-	$stopper->start('VACUUM (INDEX_CLEANUP on) t', $last);
+	# Before it merges, the VACUUM that removes rows reads all lists to count their postings.
+	my @before = $try == 1 ? ($last, $sources->[0]{rows}[0]) : ();
+	$stopper->start('VACUUM (INDEX_CLEANUP on) t', @before, $last);
+	$stopper->wait_until(q{EXISTS (SELECT FROM pg_locks WHERE locktype = 'tuple')});
 	sql("SELECT pg_cancel_backend($stopper->{pid})");
 	like($stopper->finish, qr/canceling statement/, "merge $try is canceled");
 	push @sizes, sql(q{SELECT bytes, details['segments'] FROM hnswc_stats('t_idx')});
