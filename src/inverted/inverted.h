@@ -9,6 +9,7 @@
 
 #include "am/am.h"
 #include "index/build/build.h"
+#include "inverted/inverted_store.h"
 #include "scan/scan.h"
 
 /* inverted_build.c */
@@ -36,8 +37,16 @@ extern void inverted_open(Relation index, IndexState *state, const MetaPage *met
 
 /* inverted_insert.c */
 
-/* Adds a pending row. May then turn the pending rows into a segment, and do one merge. */
+/*
+ * Adds a pending row, and first waits if there are too many. May turn the pending rows into a
+ * segment, and do one merge.
+ */
 extern bool inverted_insert(Relation heap, Relation index, IndexState *state, const IndexRow *row);
+/*
+ * If enough rows are pending, turns them into a segment, and then does one merge if that is due.
+ * The caller holds the maintenance lock.
+ */
+extern void inverted_flush(InvertedStore *store);
 
 /* inverted_scan.c */
 

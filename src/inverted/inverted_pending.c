@@ -149,22 +149,16 @@ add_next_page(InvertedStore *store, PageEdit *edit, Buffer last)
 	return buffer;
 }
 
-void
-inverted_pending_append(InvertedStore *store, const ItemPointerData *tid, SparseView vector)
+/* Appends a row of `size` bytes to the stream. The buffer `meta` is locked exclusively. */
+static void
+append_row(InvertedStore *store, Buffer meta, const PendingHeader *row, Size size)
 {
-	Size size = sizeof(PendingHeader) + vector.n * PENDING_ELEMENT_SIZE;
-	PendingHeader *row = palloc(size);
 	PendingPosition *end = &store->meta.end;
-	Buffer meta;
-	Buffer buffer;
+	Buffer buffer =
+		reader_lock_page(&store->reader, end->block, PAGE_PENDING, BUFFER_LOCK_EXCLUSIVE);
 	PageEdit edit;
 
-	*row = (PendingHeader){.tid = *tid, .nterms = vector.n};
-	memcpy(row + 1, vector.indices, vector.n * sizeof(int32));
-	memcpy((int32 *) (row + 1) + vector.n, vector.values, vector.n * sizeof(float));
 	edit_init(&edit, &store->reader);
-	meta = inverted_lock_meta(store, BUFFER_LOCK_EXCLUSIVE);
-	buffer = reader_lock_page(&store->reader, end->block, PAGE_PENDING, BUFFER_LOCK_EXCLUSIVE);
 	page_check_field(store->reader.rel, end->block, "id",
 					 (int64) part_header(BufferGetPage(buffer))->id, end->offset / PART_SIZE,
 					 end->offset / PART_SIZE);
@@ -175,7 +169,7 @@ inverted_pending_append(InvertedStore *store, const ItemPointerData *tid, Sparse
 		Buffer written = buffer;
 
 		edit_write(&edit, edit_page(&edit, buffer), part_data(BufferGetPage(buffer)) + at,
-				   (char *) row + done, n);
+				   (const char *) row + done, n);
 		done += n;
 		end->offset += n;
 		if (at + n == PART_SIZE)
@@ -188,7 +182,26 @@ inverted_pending_append(InvertedStore *store, const ItemPointerData *tid, Sparse
 			page_unlock(written);
 	}
 	page_unlock(buffer);
-	page_unlock(meta);
 	edit_free(&edit);
+}
+
+bool
+inverted_pending_append(InvertedStore *store, const ItemPointerData *tid, SparseView vector,
+						uint64 limit)
+{
+	Size size = sizeof(PendingHeader) + vector.n * PENDING_ELEMENT_SIZE;
+	PendingHeader *row = palloc(size);
+	Buffer meta;
+	bool has_room;
+
+	*row = (PendingHeader){.tid = *tid, .nterms = vector.n};
+	memcpy(row + 1, vector.indices, vector.n * sizeof(int32));
+	memcpy((int32 *) (row + 1) + vector.n, vector.values, vector.n * sizeof(float));
+	meta = inverted_lock_meta(store, BUFFER_LOCK_EXCLUSIVE);
+	has_room = inverted_pending_size(store) < limit;
+	if (has_room)
+		append_row(store, meta, row, size);
+	page_unlock(meta);
 	pfree(row);
+	return has_room;
 }

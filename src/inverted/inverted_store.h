@@ -100,9 +100,12 @@ extern bool inverted_pending_next(PendingCursor *cursor);
 extern void inverted_pending_check_row(const PendingCursor *cursor);
 /* Frees the memory of a cursor. */
 extern void inverted_pending_end(PendingCursor *cursor);
-/* Adds a pending row, and updates store->meta. */
-extern void inverted_pending_append(InvertedStore *store, const ItemPointerData *tid,
-									SparseView vector);
+/*
+ * Adds a pending row, and updates store->meta. Returns false without adding it if the pending rows
+ * already take `limit` bytes or more.
+ */
+extern bool inverted_pending_append(InvertedStore *store, const ItemPointerData *tid,
+									SparseView vector, uint64 limit);
 
 /* Returns the size of all pending rows of store->meta, in bytes. */
 static inline uint64

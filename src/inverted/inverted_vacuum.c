@@ -120,6 +120,8 @@ replace_in_turn(InvertedStore *store, uint64 id)
 	throttle(store);
 	locks_acquire_maintenance(store->reader.rel);
 	is_replaced = inverted_replace_segments(store, id);
+	/* an unthrottled VACUUM takes the lock again before a waiting insert can get it */
+	inverted_flush(store);
 	locks_release_maintenance(store->reader.rel);
 	return is_replaced;
 }

@@ -115,6 +115,56 @@ foreach my $step (qw(flush merge))
 	is_vacuumed("$step: the new segment does not keep the rows that VACUUM has removed meanwhile");
 }
 
+### The backlog of pending rows is bounded
+
+sub pending_pages { return scalar @{ inverted_file($node, 't_idx')->{pending} }; }
+
+# Starts a VACUUM, and stops it in the walk that ends its deletion.
+sub stop_in_last_walk
+{
+	my $file = refill();
+	return $stopper->start(
+		'VACUUM (INDEX_CLEANUP on) t',
+		$file->{segments}[2]{rows}[0],
+		$file->{directory}[0]);
+}
+
+# Each session inserts 75 pages of rows while VACUUM holds the maintenance lock.
+stop_in_last_walk();
+my @loaders = map { $node->background_psql('postgres', on_error_stop => 0) } 1 .. 3;
+$loaders[$_]
+	->query_until(qr/sent/, "\\echo sent\n${\insert(1000 * $_ + 1001, 1000 * $_ + 1600)};\n")
+	foreach keys @loaders;
+my $loads = q{pg_stat_activity WHERE query LIKE 'INSERT%'};
+$stopper->wait_until(
+	"(SELECT count(*) = 3 FROM $loads AND (wait_event = 'Extension' OR state = 'idle'))");
+cmp_ok(pending_pages(), '<=', 66, 'inserts wait if too many rows are pending');
+# PostgreSQL finds deadlocks and cancels an autovacuum only for a request in a lock's queue.
+is(sql('SELECT count(*) FROM pg_locks WHERE NOT granted'), 0, 'they do not queue for a lock');
+is(sql($search), exact_result(), 'a search does not wait');
+sql("SELECT pg_cancel_backend(pid) FROM $loads AND query LIKE '%(1001, 1600)%'");
+$loaders[0]->query('');
+like($loaders[0]{stderr}, qr/canceling statement/, 'a waiting insert can be canceled');
+is($stopper->finish, '', 'VACUUM ends');
+$_->query_safe('') foreach @loaders[ 1, 2 ];
+$_->quit foreach @loaders;
+is(sql(q{SELECT heap_rows FROM hnswc_check('t_idx', true)}), 152 + 1200, 'the other inserts end');
+
+# A throttled VACUUM sleeps before each row page of its first walk.
+$stopper->start('VACUUM (INDEX_CLEANUP on) t', refill()->{segments}[1]{rows}[0]);
+sql("SET statement_timeout = '150s'; ${\insert(1001, 1600)}; RESET statement_timeout");
+cmp_ok(pending_pages(), '<=', 7, 'inserts do not wait where VACUUM may sleep');
+$stopper->finish;
+
+# VACUUM rewrites the first segment, which has lost all of its rows.
+my $rewritten = refill()->{segments}[0]{lists}[-1];
+sql('DELETE FROM t WHERE id <= 48');
+$stopper->start('VACUUM (INDEX_CLEANUP on) t', $rewritten);
+sql(insert(1001, 1200));
+$stopper->finish;
+cmp_ok(pending_pages(), '<=', 7, 'VACUUM makes room for inserts after each segment that it writes');
+is_vacuumed('all rows stay');
+
 ### A canceled merge loses no row and no page
 
 my $sources = refill()->{segments};
