@@ -20,11 +20,21 @@
 /* Number of adjacent accumulators that are skipped together if none of them is great enough. */
 #define GROUP_ROWS 16
 
+/*
+ * Number of adjacent accumulators that memset() clears in the time that a single one takes. With
+ * fewer postings than rows divided by this, only the accumulators that were used are cleared.
+ */
+#define CLEAR_RATIO 16
+
 /* Has room for any row number, so that a corrupted list does no harm. */
 typedef struct Accumulators
 {
 	double sums[SEGMENT_MAX_ROWS];
 	uint8 groups[SEGMENT_MAX_ROWS / GROUP_ROWS]; /* 1: one of its sums has exceeded least_sum() */
+	/* The first `nclean` sums are zero, except those of the rows in `touched`. */
+	uint32 nclean;
+	int ntouched;
+	uint16 touched[SEGMENT_MAX_ROWS / CLEAR_RATIO];
 } Accumulators;
 
 /* All searches of a process use these, but each only while it reads one segment. */
@@ -154,6 +164,33 @@ request_pages(const InvertedSegment *segment, SparseView query)
 	}
 }
 
+/* Sets the sums of the first `nrows` rows to zero. */
+static void
+clear_sums(uint32 nrows)
+{
+	uint32 nclean = accumulators->nclean;
+
+	for (int i = 0; i < accumulators->ntouched; i++)
+		accumulators->sums[accumulators->touched[i]] = 0;
+	if (nclean < nrows)
+		memset(accumulators->sums + nclean, 0, (nrows - nclean) * sizeof(double));
+	accumulators->nclean = Max(nclean, nrows);
+	accumulators->ntouched = 0;
+}
+
+/* Records for clear_sums() that the sums of n rows are about to change. */
+static void
+touch_sums(const uint16 *rows, int n)
+{
+	if (accumulators->ntouched + n > accumulators->nclean / CLEAR_RATIO)
+		accumulators->nclean = accumulators->ntouched = 0;
+	else
+	{
+		memcpy(accumulators->touched + accumulators->ntouched, rows, n * sizeof(uint16));
+		accumulators->ntouched += n;
+	}
+}
+
 /* Adds the postings of lists->terms[i] to the accumulators, with the query's weight for it. */
 static void
 add_list(Search *search, BlockNumber block, const ListPage *lists, int i, double weight)
@@ -167,6 +204,7 @@ add_list(Search *search, BlockNumber block, const ListPage *lists, int i, double
 	int end = lists->ends[i];
 
 	page_check_field(search->store->reader.rel, block, "end", end, start + 1, lists->npostings);
+	touch_sums(rows + start, end - start);
 	for (int k = start; k < end; k++)
 	{
 		uint32 row = rows[k];
@@ -185,7 +223,7 @@ add_lists(Search *search, const InvertedSegment *segment)
 	int next = 0; /* the first of the query's terms that may be on further pages */
 
 	request_pages(segment, query);
-	memset(accumulators->sums, 0, TYPEALIGN(GROUP_ROWS, segment->ref.nrows) * sizeof(double));
+	clear_sums(TYPEALIGN(GROUP_ROWS, segment->ref.nrows));
 	memset(accumulators->groups, least_sum(search) < 0, pages_for(segment->ref.nrows, GROUP_ROWS));
 	for (int page = segment->nrow_pages; next < query.n; page++)
 	{
@@ -214,6 +252,16 @@ add_lists(Search *search, const InvertedSegment *segment)
 	return true;
 }
 
+/*
+ * Returns true if no further row can be among the nearest. This ends a search for some of the many
+ * rows that have no term of the query.
+ */
+static inline bool
+is_complete(const Search *search)
+{
+	return search->threshold <= search->query->from;
+}
+
 /* Adds the rows whose sums are great enough. Returns false if a page has been reused. */
 static bool
 add_rows(Search *search, const InvertedSegment *segment)
@@ -225,7 +273,8 @@ add_rows(Search *search, const InvertedSegment *segment)
 	Buffer buffer = InvalidBuffer;
 	RowPage rows = {0};
 
-	for (const uint8 *group = groups; (group = memchr(group, 1, end - group)) != NULL; group++)
+	for (const uint8 *group = groups;
+		 !is_complete(search) && (group = memchr(group, 1, end - group)) != NULL; group++)
 	{
 		uint32 first = (group - groups) * GROUP_ROWS;
 
@@ -265,8 +314,7 @@ search_segment(InvertedWalk *walk, const InvertedSegment *segment)
 	search->result.nsegments++;
 	if (!add_lists(search, segment) || !add_rows(search, segment))
 		return false;
-	/* this ends a search for some of the many rows that have no term of the query */
-	walk->is_stopped = search->threshold <= search->query->from;
+	walk->is_stopped = is_complete(search);
 	return true;
 }
 
@@ -284,7 +332,10 @@ inverted_search(InvertedStore *store, const InvertedQuery *query)
 	InvertedResult *result = &search.result;
 
 	if (accumulators == NULL)
+	{
 		accumulators = MemoryContextAlloc(TopMemoryContext, sizeof(Accumulators));
+		accumulators->nclean = accumulators->ntouched = 0;
+	}
 	result->hits = palloc(query->wanted * sizeof(InvertedHit));
 	inverted_walk(&walk);
 	make_heap(result);

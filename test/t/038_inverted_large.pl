@@ -1,0 +1,98 @@
+# Inverted indexes with full segments: the cost of a statement does not grow with their number.
+use strict;
+use warnings;
+use FindBin;
+use lib $FindBin::RealBin;
+use HnswTest;
+use InvertedTest;
+use Test::More;
+
+my $node = hnsw_node(
+	'large',
+	'shared_buffers = 64MB',
+	'max_parallel_maintenance_workers = 0',
+	'max_parallel_workers_per_gather = 0',
+	'enable_seqscan = off',
+	'enable_sort = off');
+create_sparse_functions($node);
+
+# The caches that are tested here belong to this session.
+my $main = $node->background_psql('postgres');
+$main->set_query_timer_restart;
+
+sub sql { return $main->query_safe($_[0]); }
+
+sub other_session { return $node->safe_psql('postgres', $_[0]); }
+
+# Returns a query for rows with one term, whose weights all differ. Half of them have term 1, and
+# the others one of the terms 2 to 100. Only the rows 10, 5,000 and 9,000 have term 225.
+sub short_rows
+{
+	my ($first, $last) = @_;
+	return qq{SELECT id, format('{%s:%s}/230', CASE WHEN id IN (10, 5000, 9000) THEN 225
+			WHEN id % 2 = 0 THEN 1 ELSE 2 + id % 99 END, id)::sparsevec(230) AS v
+		FROM generate_series($first, $last) id};
+}
+
+sql("CREATE TABLE small AS ${\short_rows(1, 10000)};
+	CREATE TABLE large AS ${\short_rows(1, 300000)};
+	CREATE INDEX small_idx ON small USING inverted (v);
+	CREATE INDEX large_idx ON large USING inverted (v);
+	ANALYZE small, large");
+
+### A search clears only the accumulators that the previous one has used
+
+# The shortest of many runs is that of one which no other process has disturbed.
+sql(q{CREATE FUNCTION time_ratio() RETURNS float8 LANGUAGE plpgsql AS $$
+	DECLARE
+		q constant sparsevec := '{225:1}/230';
+		best interval[] := '{1h,1h}';
+		start timestamptz;
+	BEGIN
+		FOR i IN 1..2000 LOOP
+			start := clock_timestamp();
+			PERFORM FROM small ORDER BY v <#> q LIMIT 10;
+			best[1] := least(best[1], clock_timestamp() - start);
+			start := clock_timestamp();
+			PERFORM FROM large ORDER BY v <#> q LIMIT 10;
+			best[2] := least(best[2], clock_timestamp() - start);
+		END LOOP;
+		RETURN extract(epoch FROM best[2]) / extract(epoch FROM best[1]);
+	END $$});
+my $ratio =
+	sql('SET plan_cache_mode = force_generic_plan; SELECT time_ratio(); RESET plan_cache_mode');
+note "the search takes $ratio times as long in the large table";
+cmp_ok($ratio, '<', 2, 'a search with three matches takes about as long in 30 times the rows');
+
+# The queries have lists of 3 rows, of 0.5 % of the rows, and of half of the rows. Many short lists
+# together are long. Each query follows each other one, in the same index and in another one.
+my @queries = map { "'{$_}/230'" } '225:1', '7:1,225:-1', '1:1,7:1',
+	join(',', map { "$_:1" } 2 .. 30);
+my @searches = map {
+	my $table = $_;
+	map { "SELECT sum(d) FROM (SELECT v <#> $_ AS d FROM $table ORDER BY 1 LIMIT 20) s" } @queries
+} qw(small large);
+my @exact = map { other_session("SET enable_indexscan = off; $_") } @searches;
+my @order = map {
+	my $before = $_;
+	map { ($before, $_) } keys @searches
+} keys @searches;
+is( sql(join(';', @searches[@order])),
+	join("\n", @exact[@order]),
+	'no search finds sums of the search before it');
+
+# Searches are canceled at arbitrary points.
+sql(q{CREATE FUNCTION until_canceled(query text) RETURNS void LANGUAGE plpgsql AS $$
+	BEGIN LOOP EXECUTE query; END LOOP; END $$});
+my @canceled = (keys @searches) x scaled(2);
+my $script = join(
+	'',
+	map {
+		"BEGIN; SET LOCAL statement_timeout = 10; SELECT until_canceled(\$\$$searches[$_]\$\$);
+		ROLLBACK; $searches[5];"
+	} @canceled);
+my (undef, $output) = $node->psql('postgres', $script, on_error_stop => 0);
+is($output, join("\n", ($exact[5]) x @canceled), 'no search finds sums of a canceled one');
+
+$main->quit;
+done_testing();
