@@ -39,11 +39,17 @@ fullness(const SegmentRef *ref)
 			   (double) ref->nentries / SEGMENT_MAX_ENTRIES);
 }
 
+bool
+inverted_segment_is_full(const SegmentRef *ref)
+{
+	return fullness(ref) > FULL;
+}
+
 /* Returns 0 for the largest segments that are not full, up to TIERS - 1; -1 for a full one. */
 static int
 tier_of(const SegmentRef *ref)
 {
-	return fullness(ref) > FULL
+	return inverted_segment_is_full(ref)
 			   ? -1
 			   : (int) Min(log(FULL / fullness(ref)) / log(MERGE_WIDTH), TIERS - 1);
 }

@@ -31,7 +31,7 @@ begin_replacement(InvertedStore *store)
 
 	Assert(locks_holds_maintenance(store->reader.rel));
 	/* under this lock, no insert is about to initialize one of these blocks */
-	replacement.nblocks = RelationGetNumberOfBlocks(store->reader.rel);
+	replacement.nblocks = Min(RelationGetNumberOfBlocks(store->reader.rel), PG_INT32_MAX);
 	page_unlock(meta);
 	MemoryContextSwitchTo(AllocSetContextCreate(CurrentMemoryContext, "inverted replacement",
 												ALLOCSET_DEFAULT_SIZES));
@@ -53,25 +53,86 @@ keep_block(Replacement *replacement, BlockNumber block, BlockNumber referrer)
 	space->blocks = bms_del_member(space->blocks, (int) block);
 }
 
-/* Finds the free pages. Reads the root of each segment. */
-static FreeSpace *
-find_space(Replacement *replacement)
+/* Removes the blocks of a segment from the free space. Reads its root. */
+static void
+keep_segment(Replacement *replacement, const SegmentRef *ref)
 {
 	InvertedStore *store = replacement->space.store;
 	InvertedSegment segment;
+
+	inverted_segment_open(&segment, store, ref);
+	keep_block(replacement, ref->root, store->meta.directory);
+	for (int i = 0; i < segment.npages; i++)
+		keep_block(replacement, segment.pages[i].block, ref->root);
+}
+
+/* Returns the number of the present full segments that already existed in a generation. */
+static int
+count_full_segments(const Replacement *replacement, uint64 generation)
+{
+	int count = 0;
 	ListCell *cell;
 
-	replacement->space.blocks = bms_add_range(NULL, FIRST_PENDING_BLOCK + 1,
-											  (int) Min(replacement->nblocks - 1, PG_INT32_MAX));
+	foreach (cell, replacement->segments)
+	{
+		const SegmentRef *ref = lfirst(cell);
+
+		count += ref->id <= generation && inverted_segment_is_full(ref);
+	}
+	return count;
+}
+
+/*
+ * Sets the free space to all blocks outside of full segments. These segments make up most of a
+ * large index and rarely change, so the result is cached, and only the roots of new ones are read.
+ */
+static void
+skip_full_segments(Replacement *replacement)
+{
+	FreeSpace *space = &replacement->space;
+	IndexState *state = space->store->reader.state;
+	SpaceCache *cache = &((InvertedState *) state)->space;
+	SpaceCache known = {0};
+	Bitmapset *blocks;
+	MemoryContext old;
+	ListCell *cell;
+
+	if (count_full_segments(replacement, cache->generation) == cache->nfull)
+		known = *cache;
+	space->blocks =
+		bms_add_range(bms_copy(known.blocks), (int) Max(known.nblocks, FIRST_PENDING_BLOCK + 1),
+					  (int) replacement->nblocks - 1);
+	foreach (cell, replacement->segments)
+	{
+		const SegmentRef *ref = lfirst(cell);
+
+		if (ref->id > known.generation && inverted_segment_is_full(ref))
+			keep_segment(replacement, ref);
+	}
+	old = MemoryContextSwitchTo(state->cxt);
+	blocks = bms_copy(space->blocks);
+	MemoryContextSwitchTo(old);
+	bms_free(cache->blocks);
+	*cache = (SpaceCache){
+		.blocks = blocks,
+		.nblocks = replacement->nblocks,
+		.generation = space->store->meta.generation,
+		.nfull = count_full_segments(replacement, space->store->meta.generation),
+	};
+}
+
+/* Finds the free pages: those that neither the directory nor one of its segments uses. */
+static FreeSpace *
+find_space(Replacement *replacement)
+{
+	ListCell *cell;
+
+	skip_full_segments(replacement);
 	foreach (cell, replacement->blocks)
 		keep_block(replacement, lfirst_int(cell), HNSWC_META_BLOCK);
 	foreach (cell, replacement->segments)
-	{
-		inverted_segment_open(&segment, store, lfirst(cell));
-		keep_block(replacement, segment.ref.root, store->meta.directory);
-		for (int i = 0; i < segment.npages; i++)
-			keep_block(replacement, segment.pages[i].block, segment.ref.root);
-	}
+		if (!inverted_segment_is_full(lfirst(cell)))
+			keep_segment(replacement, lfirst(cell));
 	return &replacement->space;
 }
 

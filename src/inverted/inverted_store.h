@@ -19,7 +19,27 @@
 #include "distance/sparse.h"
 #include "index/state.h"
 #include "inverted/inverted_format.h"
+#include "nodes/bitmapset.h"
 #include "nodes/pg_list.h"
+
+/*
+ * The blocks outside of full segments, as this backend's last replacement found them. Only these
+ * and later blocks can be free, as long as all of these segments exist. Zeros mean "no blocks".
+ */
+typedef struct SpaceCache
+{
+	Bitmapset *blocks;
+	BlockNumber nblocks; /* size of the file */
+	uint64 generation;   /* of the directory */
+	int nfull;           /* number of its full segments */
+} SpaceCache;
+
+/* An opened inverted index. */
+typedef struct InvertedState
+{
+	IndexState base;  /* first: IndexState is cast to InvertedState */
+	SpaceCache space; /* belongs to inverted_replace.c */
+} InvertedState;
 
 /* An index that is being read or changed. */
 typedef struct InvertedStore

@@ -12,7 +12,6 @@
 #include "postgres.h"
 
 #include "inverted/inverted_store.h"
-#include "nodes/bitmapset.h"
 
 /* The pages that a writer may use, before it extends the file. */
 typedef struct FreeSpace
@@ -67,6 +66,8 @@ extern SegmentRef *inverted_batch_finish(RowBatch *batch);
 
 /* inverted_merge.c */
 
+/* Returns true if a segment is too large to be merged. Only VACUUM may rewrite it. */
+extern bool inverted_segment_is_full(const SegmentRef *ref);
 /* Returns those of the segments that should be merged next, or NIL. */
 extern List *inverted_merge_choose(const List *segments);
 /*

@@ -94,5 +94,68 @@ my $script = join(
 my (undef, $output) = $node->psql('postgres', $script, on_error_stop => 0);
 is($output, join("\n", ($exact[5]) x @canceled), 'no search finds sums of a canceled one');
 
+### A session reads the root of a full segment only once to find the free pages
+
+# Each 48 of these rows become a segment.
+sub insert_long_rows
+{
+	my ($table, $count) = @_;
+	return
+		"INSERT INTO $table SELECT -i, test_terms(i, 126, 230) FROM generate_series(1, $count) i";
+}
+
+# Returns the number of index pages that ten flushes and their merges access.
+sub accesses
+{
+	my ($table) = @_;
+	my $fetched = "SELECT pg_stat_get_xact_blocks_fetched('${table}_idx'::regclass)";
+	sql(insert_long_rows($table, 48));
+	my ($before, $after) = split /\n/,
+		sql("BEGIN; $fetched; ${\insert_long_rows($table, 480)}; $fetched; COMMIT");
+	return $after - $before;
+}
+cmp_ok(accesses('large'), '<=', accesses('small'),
+	'inserts access no more pages with five full segments than with a small one');
+
+# Tests that the first session's inserts overwrite no page that is in use.
+sub inserts_work
+{
+	my ($name) = @_;
+	return is(
+		sql("${\insert_long_rows('small', 240)};
+			SELECT heap_rows = (SELECT count(*) FROM small) FROM hnswc_check('small_idx', true)"),
+		't',
+		$name);
+}
+
+# Returns the numbers of rows in the segments that have more than half of the greatest number.
+sub full_segments
+{
+	my ($index) = @_;
+	my $file = inverted_file($node, $index);
+	my $directory = $file->{directory}[0];
+	return grep { $_ > 32768 }
+		map { $file->part_data($directory, 24 * $_ + 16, 'L') } keys @{ $file->{segments} };
+}
+
+other_session("INSERT INTO small ${\short_rows(10001, 70000)}");
+is(scalar full_segments('small_idx'), 1, 'the merges of another session write a full segment');
+inserts_work('inserts notice the new segment');
+
+sql('TRUNCATE small');
+inserts_work('inserts notice a TRUNCATE');
+other_session("TRUNCATE small; INSERT INTO small ${\short_rows(1, 65536)}; REINDEX TABLE small");
+inserts_work('inserts notice a REINDEX');
+sql("BEGIN; TRUNCATE small; ${\insert_long_rows('small', 100)}; ROLLBACK");
+inserts_work('inserts notice that a TRUNCATE is rolled back');
+
+# The number of full segments stays the same. The pages of the old one become free.
+other_session('DELETE FROM small WHERE id > 0 AND id % 4 = 0; VACUUM small');
+is(join(' ', full_segments('small_idx')), 49152, 'another session rewrites the full segment');
+my $size = q{SELECT pg_relation_size('small_idx')};
+my $vacuumed_size = sql($size);
+inserts_work('inserts notice the rewritten segment');
+is(sql($size), $vacuumed_size, 'they reuse the pages of the old one');
+
 $main->quit;
 done_testing();
