@@ -165,6 +165,30 @@ $stopper->finish;
 cmp_ok(pending_pages(), '<=', 7, 'VACUUM makes room for inserts after each segment that it writes');
 is_vacuumed('all rows stay');
 
+### VACUUM's last walk and its rewrites
+
+stop_in_last_walk();
+sql(insert(1001, 1100));
+is(sql(q{SELECT details['segments'] FROM hnswc_stats('t_idx')}),
+	3, 'no insert replaces rows during the walk that ends a deletion');
+$stopper->finish;
+
+# Nine rows die after VACUUM has read the table, and a search marks them. A standby may still need
+# them. VACUUM rewrites their segment, because it has removed 22 of its 48 rows.
+my $directory = refill()->{directory}[0];
+sql('DELETE FROM t WHERE id <= 20');
+$stopper->start('VACUUM (INDEX_CLEANUP on) t', $directory);
+sql('DELETE FROM t WHERE id BETWEEN 21 AND 29');
+sql($search);
+$stopper->finish;
+my $vacuumed = inverted_file($node, 't_idx');
+my @offsets = map {
+	my $block = $_;
+	map { $vacuumed->part_data($block, 6 * $_ + 4, 'S') } 0 .. $vacuumed->part($block, 'count') - 1
+} map { @{ $_->{rows} } } @{ $vacuumed->{segments} };
+is(scalar(grep { $_ == 0 } @offsets), 0, 'VACUUM has replaced the segments');
+is(scalar(grep { $_ & 0x8000 } @offsets), 9, 'it keeps the killed rows that it has not removed');
+
 ### A canceled merge loses no row and no page
 
 my $sources = refill()->{segments};

@@ -235,6 +235,13 @@ my $restart =
 	. $shards[1]->logfile
 	. " restart >/dev/null\n";
 is(partial("$search;\n$restart$search;"), "$rest\n$rest", 'a restarted server is used again');
+my $control = '\! pg_ctl -D ' . $shards[1]->data_dir . ' -w -l ' . $shards[1]->logfile;
+my $last_only = $parent->safe_psql('postgres', $search =~ s/items/items_2/r);
+is( partial(
+			  "PREPARE p AS $search;\n$control stop >/dev/null\nEXECUTE p;\n"
+			. "$control start >/dev/null\nEXECUTE p;"),
+	"$last_only\n$rest",
+	'a cached plan searches a server again after it has skipped it');
 like(
 	(partial("BEGIN; $search;\n$restart$search;"))[1],
 	qr/ERROR:  (?!could not connect)/,
