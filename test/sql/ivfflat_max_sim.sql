@@ -139,6 +139,17 @@ INSERT INTO page VALUES (0, 0, '{{"[1,2,3,4,5,6,7,8]"}}');
 INSERT INTO page VALUES (0, 0, '{"[1,2]"}');
 INSERT INTO page VALUES (0, 0, array_fill('[1,2,3,4,5,6,7,8]'::vector, '{65537}'));
 
+-- The last vector of the longest array has the greatest position that an entry can store.
+CREATE TABLE longest (id int, tokens vector(2)[]);
+INSERT INTO longest SELECT 1, array_agg(ARRAY[i % 256, i / 256]::vector ORDER BY i)
+	FROM generate_series(0, 65535) i;
+INSERT INTO longest VALUES (2, '{"[255,254.5]"}');
+CREATE INDEX longest_idx ON longest USING ivfflat (tokens);
+SELECT index_rows, heap_rows FROM hnswc_check('longest_idx', true);
+SELECT * FROM compare('SELECT id FROM longest ORDER BY tokens <#> $1 LIMIT 1',
+	'{"[1,1]"}'::vector[]);
+DROP TABLE longest;
+
 -- Rows without vectors are not in the index, so they must not come first.
 INSERT INTO page VALUES (0, 0, NULL);
 SELECT rest, c.* FROM unnest(ARRAY['ORDER BY max_sim(tokens, $1) DESC',

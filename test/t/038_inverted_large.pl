@@ -1,8 +1,10 @@
-# Inverted indexes with full segments: the cost of a statement does not grow with their number.
+# Inverted indexes with full segments: their results are exact at the limits of the format, and the
+# cost of an insert or of a short search does not grow with their number.
 use strict;
 use warnings;
 use FindBin;
 use lib $FindBin::RealBin;
+use HnswPages;
 use HnswTest;
 use InvertedTest;
 use Test::More;
@@ -156,6 +158,76 @@ my $size = q{SELECT pg_relation_size('small_idx')};
 my $vacuumed_size = sql($size);
 inserts_work('inserts notice the rewritten segment');
 is(sql($size), $vacuumed_size, 'they reuse the pages of the old one');
+
+### The limits of the format
+
+# Tests searches that return the last rows of the segments, and the index.
+sub is_exact
+{
+	my ($table, $operator, $query, $name) = @_;
+	return is(
+		sql("SELECT test_exact(\$\$SELECT v $operator $query FROM $table ORDER BY 1 LIMIT 300\$\$);
+			SELECT heap_rows = (SELECT count(*) FROM $table) FROM hnswc_check('${table}_idx', true)"
+		),
+		"same\nt",
+		$name);
+}
+
+is_exact('small', '<#>', $queries[2], 'a search of a rewritten segment of 49,152 rows');
+
+# This segment has the greatest number of rows, almost that of entries, and the most row pages. The
+# last rows are the nearest.
+sql(q{CREATE TABLE widest AS SELECT id, (id::real || array_fill(1000::real, ARRAY[17])
+			|| (id % 100 < 69)::int::real)::sparsevec(19) AS v
+		FROM generate_series(1, 65600) id;
+	CREATE INDEX widest_idx ON widest USING inverted (v sparsevec_cosine_ops)});
+my $widest = inverted_file($node, 'widest_idx')->{segments}[0];
+is(join(' ', full_segments('widest_idx')), 65536, 'a segment has 65,536 rows');
+cmp_ok(
+	@{ $widest->{rows} } + @{ $widest->{lists} },
+	'>=',
+	HnswPages::PART_SIZE / 8 - 2,
+	'its root is almost full');
+is_exact('widest', '<=>', q{'{1:1}/19'}, 'a search finds its last rows');
+sql('DELETE FROM widest WHERE id BETWEEN 65400 AND 65535');
+is_exact('widest', '<=>', q{'{1:1}/19'}, 'a search marks dead rows among them');
+sql('VACUUM (INDEX_CLEANUP on) widest');
+is_exact('widest', '<=>', q{'{1:1}/19'}, 'VACUUM removes these rows');
+
+# A build of the longest rows fills a segment up to the limit of entries.
+sql(q{CREATE TABLE longest AS SELECT id, test_terms(id, 16000, 16100)::sparsevec(16100) AS v
+		FROM generate_series(1, 80) id;
+	CREATE INDEX longest_idx ON longest USING inverted (v)});
+is(scalar @{ inverted_file($node, 'longest_idx')->{segments} }, 2,
+	'80 long rows need two segments');
+is_exact('longest', '<#>', q{'{50:1,16050:2}/16100'}, 'a search finds them');
+
+# The stream of pending rows passes 4 GB, and the ids of segments and of pending pages 32 bits.
+my %first_pages = (four_gb => int(2**32 / HnswPages::PART_SIZE) - 2, page_ids => 2**32 - 2);
+sql("CREATE TABLE $_ (LIKE small); CREATE INDEX ${_}_idx ON $_ USING inverted (v)")
+	foreach sort keys %first_pages;
+my %files = map { $_ => inverted_file($node, "${_}_idx") } sort keys %first_pages;
+$main->quit;
+$node->stop;
+foreach my $table (sort keys %first_pages)
+{
+	my $file = $files{$table};
+	$file->meta($_, $first_pages{$table} * HnswPages::PART_SIZE)
+		foreach qw(first_offset end_offset);
+	$file->part(1, 'id', $first_pages{$table});
+	$file->meta('generation', 2**32 - 3);
+	$file->write;
+}
+# The changed pages cause warnings if the cluster has checksums.
+$node->append_conf('postgresql.conf', "ignore_checksum_failure = on\nclient_min_messages = error");
+$node->start;
+$main = $node->background_psql('postgres');
+foreach my $table (sort keys %first_pages)
+{
+	sql("${\insert_long_rows($table, 300)}; DELETE FROM $table WHERE id % 3 = 0; VACUUM $table;
+		${\insert_long_rows($table, 30)}");
+	is_exact($table, '<#>', $queries[3], "$table: the counters have 64 bits");
+}
 
 $main->quit;
 done_testing();

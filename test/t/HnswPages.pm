@@ -77,6 +77,7 @@ my %meta_fields = (
 	end => [ 220, 'L' ],
 	pending => [ 224, 'L' ],
 	free => [ 228, 'L' ],
+	generation => [ 200, 'Q' ],
 	first_offset => [ 208, 'Q' ],
 	first_block => [ 216, 'L' ],
 	end_offset => [ 224, 'Q' ],
