@@ -26,8 +26,8 @@ def generate(marker, document, figures):
                (word.partition("=") for word in words if "=" in word)}
     if view == "table":
         return tables.table(results.find(names[1:]), names[0], **options)
-    if view == "advantages":
-        return tables.advantages(results.find)
+    if view == "comparison":
+        return tables.comparison(results.find, names[0])
     if view == "plot":
         path = IMAGES / f"{options.pop('file')[0]}.svg"
         figures[path] = plots.PANELS[names[0]](results.find(names[1:]), **options)

@@ -1,5 +1,4 @@
 """Formats results as Markdown, with one number in a cell."""
-import statistics
 import textwrap
 
 from .common import Failure
@@ -87,20 +86,15 @@ COLUMNS = {  # headings, in the order in which tables show them
 }
 KEYS = ("set", "side", "measure", "situation", "memory", "work", "phase", "filter", "passing",
         "query", "target", "constant", "value", "part", "function", "clients", "batch")
-DEFAULTS = ("defaults-*", "points", {}, "qps")
-SHORT_SPEED, SHORT_RECALL = (("defaults-*-short", "points", {}, each) for each in ("qps", "recall"))
-ADVANTAGES = {  # heading: our side, results, table, selection and figure
-    "searches at recall 0.99, times as fast":
-        ("hnswc", "search-*", "search", {"target": ["0.99"]}, "qps"),
-    "searches with default settings, times as fast": ("hnswc", *DEFAULTS),
-    "… if inserts have filled our index": ("hnswc grown", *DEFAULTS),
-    "builds, times as fast": ("hnswc", "build-*", "build", {}, "build_s"),
-    "index, times as small": ("hnswc", "build-*", "build", {}, "index_mb"),
-    "short queries, default settings: times as fast": ("hnswc", *SHORT_SPEED),
-    "… recall": ("hnswc", *SHORT_RECALL),
-    "… if inserts have filled our index: times as fast": ("hnswc grown", *SHORT_SPEED),
-    "… its recall": ("hnswc grown", *SHORT_RECALL),
-    "… pgvector's recall": ("pgvector", *SHORT_RECALL),
+COMPARISON = {  # label: result ({} is the data set), table, selection, figure and its format
+    "Queries per second, tuned to 99% recall":
+        ("search-{}", "search", {"target": ["0.99"]}, "qps", "{:,.0f}"),
+    "Queries per second, default settings": ("defaults-{}", "points", {}, "qps", "{:,.0f}"),
+    "Recall, default settings": ("defaults-{}", "points", {}, "recall", "{:.1%}"),
+    "Recall for short queries, default settings":
+        ("defaults-{}-short", "points", {}, "recall", "{:.1%}"),
+    "Index build time, seconds": ("build-{}", "build", {}, "build_s", "{:,.0f}"),
+    "Index size, MB": ("build-{}", "build", {}, "index_mb", "{:,.0f}"),
 }
 
 
@@ -164,28 +158,16 @@ def table(results, name, columns=None, across=None, **selection):
                      for line in unique(line for line, _ in cells)])
 
 
-def advantages(find_results):
-    """Returns the factors by which hnsw is better than pgvector's, and the default recall of both,
-    over the real data sets."""
-    def figures(side, pattern, name, selection, figure):
-        return {row["set"]: row[figure]
-                for row in select(find_results([pattern]), name, {"side": [side], **selection})}
+def comparison(find_results, data_set):
+    """Returns the main figures of our hnsw index and of pgvector's for one data set."""
+    def value(side, result, name, selection, figure, form):
+        (row,) = select(find_results([result.format(data_set)]), name,
+                        {"side": [side], **selection})
+        return form.format(row[figure])
 
-    def line(heading, values, digits, pattern):
-        # a set can have a result for each kind of query, which follows its name after a comma
-        sizes = sorted({result["data"]["name"].split(",")[0]: result["data"]["rows"]
-                        for result in find_results([pattern])}.values())
-        return [heading, *(f"{of(values):.{digits}f}" for of in (min, statistics.median, max)),
-                str(len(sizes)), f"{sizes[0]:,} to {sizes[-1]:,}"]
-
-    lines = []
-    for heading, (side, *source) in ADVANTAGES.items():
-        ours, theirs = figures(side, *source), figures("pgvector", *source)
-        factors = [(ours[each] / theirs[each]) ** (1 if source[-1] == "qps" else -1) for each in ours]
-        lines.append(line(heading, *((ours.values(), 3) if source[-1] == "recall" else (factors, 1)),
-                          source[0]))
-    return markdown(["`hnsw` against pgvector's", "worst", "median", "best", "data sets", "rows"],
-                    lines)
+    sides = ["hnswc", "pgvector"]
+    return markdown(["", *sides], [[label, *(value(side, *source) for side in sides)]
+                                   for label, source in COMPARISON.items()])
 
 
 def source(results, remark=""):
