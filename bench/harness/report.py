@@ -35,7 +35,8 @@ def generate(marker, document, figures):
     if view == "source":
         files = ", ".join(f"`{name}`" for name in names)
         link = os.path.relpath(results.SAVED, document.parent)
-        return tables.source(results.find(names), f"The [results]({link}) {files} have the commands.")
+        return tables.source(results.find(names),
+                             f"The commands are recorded in the [result files]({link}) {files}.")
     raise Failure(f"{document.name}: unknown view {view}")
 
 
@@ -80,7 +81,7 @@ def show(path):
     print(f"\n{result['data']['name']}\n\n{tables.source([result])}\n\n{result['command']}")
     for name in result["tables"]:
         across = ["side"] if name == "summary" else None
-        print(f"\n{name}:\n\n{tables.table([result], name, across=across)}")
+        print(f"\n{name}:\n\n{tables.table([result], name, across=across, label=tables.cell)}")
         if name in plots.PANELS and (panels := plots.PANELS[name]([result])):
             results.UNSAVED.mkdir(exist_ok=True)
             plot = results.UNSAVED / f"{Path(path).stem}-{name}.svg"

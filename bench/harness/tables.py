@@ -3,86 +3,112 @@ import textwrap
 
 from .common import Failure
 
+LABELS = {  # what the documents call the values of key columns; other values keep their names
+    "hnswc": "hnswc hnsw",
+    "hnswc grown": "hnswc hnsw, grown",
+    "hnswc keyed": "hnswc hnsw with a key column",
+    "hnswc ivfflat included": "hnswc ivfflat with INCLUDE",
+    "hnswc gin": "GIN with ts_rank",
+    "pgvector": "pgvector hnsw",
+    "btree": "ivfflat and a B-tree",
+    "INCLUDE": "ivfflat with INCLUDE",
+    "none": "No filter",
+    "short queries": "Short queries",
+    "sentences": "Sentences",
+    "best": "Best case",
+    "pinned": "Optimistic reads off",
+    "text": "Unprepared",
+    "128MB": "128 MB of buffers",
+    "limit-100": "Top-100 search",
+    "search": "Top-10 search",
+    "filter-10%": "Search, filter matches 10%",
+    "filter-1%": "Search, filter matches 1%",
+    "insert": "Insert one row",
+    "update": "Update one row",
+    "vacuum-0.1%": "VACUUM after deleting 0.1%",
+    "join/custom": "Join, custom plan",
+    "public-or/generic": "OR EXISTS, generic plan",
+}
 COLUMNS = {  # headings, in the order in which tables show them
-    "set": "data set",
-    "side": "",
+    "set": "Data set",
+    "side": "Index",
     "measure": "",
-    "situation": "situation",
-    "memory": "memory, % of the vectors",
-    "work": "work",
-    "phase": "phase",
-    "filter": "filter",
+    "situation": "Situation",
+    "memory": "Memory (% of vector data)",
+    "work": "Operation",
+    "phase": "Phase",
+    "filter": "Filter",
     "passing": "% of the rows pass",
-    "query": "query",
-    "target": "at recall",
-    "clients": "clients",
-    "batch": "rows per transaction",
-    "constant": "constant",
+    "query": "Query",
+    "target": "At recall",
+    "clients": "Clients",
+    "batch": "Rows per transaction",
+    "constant": "Constant",
     "value": "ef_search, leaves or probes",
-    "recall": "recall",
-    "lowest_recall": "lowest recall",
-    "differing": "distances that differ",
-    "part": "code",
-    "function": "function",
+    "recall": "Recall",
+    "lowest_recall": "Lowest recall",
+    "differing": "Distances that differ",
+    "part": "Code",
+    "function": "Function",
     "percent": "% of the time",
-    "rows_read": "rows read",
-    "nodes": "nodes for recall 0.99",
+    "rows_read": "Rows read",
+    "nodes": "Nodes for recall 0.99",
     "exact_percent": "% by the exact plan",
     "qps": "QPS",
     "latency_us": "µs per query",
     "cpu_us": "CPU µs per query",
-    "times_best": "times the best situation",
-    "times_better": "without 2 ms: times the better plan",
+    "times_best": "Times the best situation",
+    "times_better": "Without 2 ms: times the better plan",
     "exact_us": "µs of the exact plan",
-    "p99_us": "p99 latency, µs",
+    "p99_us": "p99 latency (µs)",
     "real_value": "ef_search or leaves, real rows",
-    "synthetic_value": "synthetic rows",
-    "processes": "processes",
-    "build_s": "build, s",
+    "synthetic_value": "Synthetic rows",
+    "processes": "Processes",
+    "build_s": "Build time (s)",
     "cpu_s": "CPU s",
-    "build_cpu_s": "build, CPU s",
-    "estimated_s": "estimate with a core for each process, s",
-    "estimated_speedup": "estimated speedup",
-    "ratio": "ratio",
-    "ratio_q1": "lower quartile",
-    "ratio_q3": "upper quartile",
-    "read_kb": "kB read per query",
-    "reads": "reads per query",
-    "waited_ms": "ms of waiting",
+    "build_cpu_s": "Build (CPU s)",
+    "estimated_s": "Estimate with a core for each process (s)",
+    "estimated_speedup": "Estimated speedup",
+    "ratio": "Ratio",
+    "ratio_q1": "Lower quartile",
+    "ratio_q3": "Upper quartile",
+    "read_kb": "Data read per query (kB)",
+    "reads": "Disk reads per query",
+    "waited_ms": "I/O wait (ms)",
     "elapsed_ms": "ms in all",
-    "disk_reads": "reads",
+    "disk_reads": "Disk reads",
     "disk_read_kb": "kB read",
     "disk_written_kb": "kB written",
-    "memory_mb": "memory, MB",
-    "disk_latency_us": "disk latency, µs",
-    "inserts": "inserts per second",
+    "memory_mb": "Memory (MB)",
+    "disk_latency_us": "Disk latency (µs)",
+    "inserts": "Inserts per second",
     "last_cpu_us": "CPU µs of the last inserts",
-    "slowest_ms": "slowest 0.1 % of them, ms",
-    "longest_ms": "slowest insert, ms",
-    "updates": "updates per second",
-    "wal_kb": "WAL per row, kB",
-    "wal_warm_kb": "WAL per insert, kB",
-    "wal_warm_lz4_kb": "with lz4",
-    "wal_checkpoint_kb": "after a checkpoint",
-    "wal_checkpoint_lz4_kb": "after a checkpoint, with lz4",
-    "update_s": "UPDATE, s",
-    "vacuum_s": "VACUUM, s",
-    "vacuum_cpu_s": "VACUUM, CPU s",
-    "insert_cpu_s": "inserts, CPU s",
-    "delete_cpu_s": "deletes and VACUUM, CPU s",
-    "index_mb": "index, MB",
-    "peak_mb": "at most, MB",
-    "new_mb": "new index, MB",
-    "times_new": "times the new index",
-    "build_percent": "slowest insert, % of a build",
+    "slowest_ms": "Slowest 0.1 % of them (ms)",
+    "longest_ms": "Slowest insert (ms)",
+    "updates": "Updates per second",
+    "wal_kb": "WAL per row (kB)",
+    "wal_warm_kb": "WAL per insert (kB)",
+    "wal_warm_lz4_kb": "With lz4",
+    "wal_checkpoint_kb": "WAL after a checkpoint (kB)",
+    "wal_checkpoint_lz4_kb": "After a checkpoint, with lz4",
+    "update_s": "UPDATE (s)",
+    "vacuum_s": "VACUUM time (s)",
+    "vacuum_cpu_s": "VACUUM (CPU s)",
+    "insert_cpu_s": "Inserts (CPU s)",
+    "delete_cpu_s": "Deletes and VACUUM (CPU s)",
+    "index_mb": "Index size (MB)",
+    "peak_mb": "At most (MB)",
+    "new_mb": "New index (MB)",
+    "times_new": "Times the new index",
+    "build_percent": "Slowest insert, % of a build",
     "break_even_percent": "% of the rows that take as long to insert",
-    "row_bytes": "bytes per row",
-    "temporary_mb": "temporary files, MB",  # in older results: the sum of all that were written
-    "temporary_peak_mb": "peak of temporary files, MB",
-    "warm_up_queries": "queries to warm up",
-    "steady": "reads were steady",
-    "cost": "cost",
-    "figure": "figure",
+    "row_bytes": "Bytes per row",
+    "temporary_mb": "Temporary files (MB)",  # in older results: the sum of all that were written
+    "temporary_peak_mb": "Peak temporary files (MB)",
+    "warm_up_queries": "Queries to warm up",
+    "steady": "Reads were steady",
+    "cost": "Cost",
+    "figure": "Figure",
 }
 KEYS = ("set", "side", "measure", "situation", "memory", "work", "phase", "filter", "passing",
         "query", "target", "constant", "value", "part", "function", "clients", "batch")
@@ -107,6 +133,18 @@ def cell(column, value):
         return f"{value:.4f}"
     digits = 0 if isinstance(value, int) or abs(value) >= 100 else 1 if abs(value) >= 10 else 2
     return f"{value:,.{digits}f}"
+
+
+def descriptive_label(column, value):
+    """Returns the value of a key column in words that make sense to a reader of the documents."""
+    text = cell(column, value)
+    if column == "target":
+        return f"Recall {text}"
+    if column == "passing":
+        return f"{text}% visible"
+    if column == "filter" and text.endswith(" %"):
+        return text.replace(" %", "% match")
+    return LABELS.get(text, text)
 
 
 def unique(values):
@@ -136,10 +174,11 @@ def select(results, name, selection):
     return rows
 
 
-def table(results, name, columns=None, across=None, **selection):
+def table(results, name, columns=None, across=None, label=descriptive_label, **selection):
     """Returns a table of the results, without key columns that are the same in all rows.
 
     columns: the figures to show. across: a key column whose values become the columns.
+    label: a function that returns the text for the value of a key column.
     """
     rows = select(results, name, selection)
     present = [column for column in COLUMNS if any(column in row for row in rows)]
@@ -148,9 +187,10 @@ def table(results, name, columns=None, across=None, **selection):
     figures = columns or [column for column in present if column not in KEYS]
     if not across:
         return markdown([COLUMNS[column] for column in keys + figures],
-                        [[cell(c, row.get(c)) for c in keys + figures] for row in rows])
+                        [[label(c, row.get(c)) for c in keys] +
+                         [cell(c, row.get(c)) for c in figures] for row in rows])
     (key,), figure = across, figures[0]
-    cells = {(tuple(cell(c, row.get(c)) for c in keys), cell(key, row[key])): row.get(figure)
+    cells = {(tuple(label(c, row.get(c)) for c in keys), label(key, row[key])): row.get(figure)
              for row in rows}
     values = unique(value for _, value in cells)
     return markdown([COLUMNS[column] for column in keys] + values,
@@ -175,7 +215,7 @@ def source(results, remark=""):
     sides = [side for result in results for side in result["sides"]]
     versions = unique([f"{side['engine']} {side['version']}" for side in sides] +
                       [f"PostgreSQL {side['postgres']}" for side in sides if "postgres" in side])
-    places = unique(f"{result['date']} on {result['processor']}, {result['cpus']} CPUs, "
-                    f"{result['memory_gb']} GB" for result in results)
-    text = f"Measured {'; '.join(places)}. Versions: {', '.join(versions)}. {remark}"
+    places = unique(f"on {result['date']} ({result['processor']}, {result['cpus']} CPUs, "
+                    f"{result['memory_gb']} GB)" for result in results)
+    text = f"Measured {' and '.join(places)}. Versions: {', '.join(versions)}. {remark}"
     return textwrap.fill(text, 100, break_on_hyphens=False)
