@@ -30,7 +30,7 @@ OBJS = $(patsubst %.c,%.o,$(filter-out src/alias/% src/library_pgvector.c, \
 
 # The install scripts consist of several parts.
 PARTS = $(patsubst %,sql/%.sql,preamble vector halfvec sparsevec int8vec bit hnsw key_columns \
-	ivfflat inverted max_sim mmr index_functions unused_support)
+	ivfflat inverted bm25 max_sim mmr index_functions unused_support)
 DATA_built = sql/built/hnswc--$(EXTVERSION).sql
 # The update scripts, which never change after their release. Those of the other names follow.
 DATA = $(wildcard sql/hnswc--*--*.sql)

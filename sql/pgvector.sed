@@ -14,6 +14,7 @@ s/,int8vec[}]/}/
 
 # An inverted index has the distances of our operators, but pgvector's round differently.
 /inverted/d
+/bm25/d
 
 # The names hnsw and ivfflat belong to pgvector's access methods.
 s/(USING |METHOD |DEFAULT ')hnsw/\1hnswc/g

@@ -24,4 +24,10 @@ include sql/hnswc--0.5.0--0.6.0.sql
 	THEN
 include sql/hnswc--1.0.0--1.1.0.sql
 	END IF;
+	IF NOT EXISTS (SELECT FROM pg_catalog.pg_proc
+		WHERE probin = 'MODULE_PATHNAME'::pg_catalog.text
+			AND prosrc = 'inverted_bm25_query'::pg_catalog.text)
+	THEN
+include sql/hnswc--1.1.0--1.2.0.sql
+	END IF;
 END $update$;

@@ -86,6 +86,13 @@ find_setting(const char *name)
 #define LOCK_HELD_BY_ME(tag, mode) LockHeldByMe(tag, mode)
 #endif
 
+/* Identifies the session's present transaction, also if it has no XID. Needs storage/proc.h. */
+#if PG_VERSION_NUM >= 170000
+#define LOCAL_TRANSACTION_ID() (MyProc->vxid.lxid)
+#else
+#define LOCAL_TRANSACTION_ID() (MyProc->lxid)
+#endif
+
 /* True if the role owns the relation, or has the rights of its owner. */
 #if PG_VERSION_NUM >= 160000
 #define RELATION_OWNERCHECK(relid, role) object_ownercheck(RelationRelationId, relid, role)

@@ -73,6 +73,7 @@ static const IndexKind ivfflat_kind = {
 static const IndexKind inverted_kind = {
 	.id = KIND_INVERTED,
 	.latest_version = HNSWC_MIN_VERSION,
+	.stores_terms = true,
 	.is_exact = true,
 	.options = inverted_options,
 	.choose_params = inverted_choose_params,

@@ -125,7 +125,7 @@ load_pgvector(void)
 		const char *symbol = type->distance_function.symbol;
 		PGFunction function;
 
-		if (type->is_array || type->id == ELEMENT_INT8VEC)
+		if (type->is_array || type->id == ELEMENT_INT8VEC || type->id == ELEMENT_TSVECTOR)
 			continue;
 		function = pgvector_function(&symbol, NULL);
 		if (function == NULL)

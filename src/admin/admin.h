@@ -66,6 +66,8 @@ extern void target_require_pages(const IndexTarget *target);
  * that. Takes AccessShareLock on the table and the index.
  */
 extern void target_open(IndexTarget *target, Oid index, bool for_pages);
+/* Returns true if Citus manages a table, so that its rows are in shards. */
+extern bool target_is_distributed(Oid table);
 /* Closes the relations. Their locks stay until the end of the transaction. */
 extern void target_close(IndexTarget *target);
 /* Returns the beam width of a search of the whole index now, or 0 if each search chooses it. */
@@ -84,7 +86,7 @@ typedef struct TargetSql
 {
 	int nkeys;
 	TargetKey *keys;
-	Oid type;            /* of the vectors */
+	Oid query_type;      /* of the value to search for */
 	Oid distance;        /* the distance operator's function */
 	const char *element; /* the indexed column or expression */
 	const char *columns; /* the key columns and the element, separated by commas */

@@ -10,6 +10,7 @@
 #include <math.h>
 
 #include "catalog/pg_type.h"
+#include "index/column/catalog.h"
 #include "miscadmin.h"
 #include "admin/admin.h"
 #include "query/hidden_rows.h"
@@ -75,7 +76,8 @@ set_beam_widths(RecallSample *sample, ArrayType *array)
 	Relation index = sample->target.index;
 	const IndexKind *kind = kind_of(index);
 	const int *beam_widths = default_beam_widths;
-	int n = kind->is_exact ? 0 : lengthof(default_beam_widths);
+	bool has_beam_width = kind->beam_width_in_use != NULL;
+	int n = has_beam_width ? lengthof(default_beam_widths) : 0;
 
 	if (array != NULL)
 	{
@@ -89,7 +91,7 @@ set_beam_widths(RecallSample *sample, ArrayType *array)
 	for (int i = 0; i < n; i++)
 	{
 		CHECK_FOR_INTERRUPTS();
-		if (kind->is_exact && beam_widths[i] != 0)
+		if (!has_beam_width && beam_widths[i] != 0)
 			ereport(ERROR,
 					(errcode(ERRCODE_INVALID_PARAMETER_VALUE),
 					 errmsg("index \"%s\" has no beam width", RelationGetRelationName(index)),
@@ -200,6 +202,12 @@ recall(FunctionCallInfo fcinfo, Arguments at)
 	if (PG_ARGISNULL(0) || PG_ARGISNULL(at.queries))
 		PG_RETURN_NULL();
 	begin(&sample, fcinfo, at);
+	if (sample.queries == NULL && sample.target.type->has_query_type)
+		ereport(ERROR, (errcode(ERRCODE_INVALID_PARAMETER_VALUE),
+						errmsg("rows of index \"%s\" cannot be used as queries",
+							   RelationGetRelationName(sample.target.index)),
+						errhint("Pass an array of %s values as the argument \"queries\".",
+								format_type_be(catalog_query_type(sample.target.index)))));
 	set_beam_widths(&sample,
 					PG_ARGISNULL(at.beam_widths) ? NULL : PG_GETARG_ARRAYTYPE_P(at.beam_widths));
 	run(&sample, fcinfo);
@@ -227,7 +235,7 @@ calibrate(FunctionCallInfo fcinfo, Arguments at)
 	name = pstrdup(RelationGetRelationName(sample.target.index));
 	if (!sample.target.is_owner)
 		aclcheck_error(ACLCHECK_NOT_OWNER, OBJECT_INDEX, name);
-	if (kind_of(sample.target.index)->is_exact)
+	if (kind_of(sample.target.index)->beam_width_in_use == NULL)
 		ereport(ERROR, (errcode(ERRCODE_WRONG_OBJECT_TYPE),
 						errmsg("index \"%s\" cannot be calibrated", name),
 						errdetail("Its searches are exact, and have no beam width."),

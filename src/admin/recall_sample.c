@@ -24,6 +24,7 @@
 
 #include "am/am.h"
 #include "executor/spi.h"
+#include "index/column/catalog.h"
 #include "index/column/key_columns.h"
 #include "miscadmin.h"
 #include "admin/admin.h"
@@ -73,34 +74,35 @@ typedef struct RecallState
 	NearestRows found; /* by the last search */
 } RecallState;
 
-/* Returns the type that a query needs for a column of the index. */
+/* Returns the type of a key column, or else `vector_type`. */
 static Oid
-column_type(Relation index, int i)
+column_type(Relation index, int i, Oid vector_type)
 {
 	return i < element_column(index) ? TupleDescAttr(RelationGetDescr(index), i)->atttypid
-									 : index->rd_opcintype[i];
+									 : vector_type;
 }
 
 /*
- * Raises an error unless rows have the index's key columns and then a value to search for.
+ * Raises an error unless rows have the index's key columns and then a value of `vector_type`.
  * Domains and other types with the same representation are allowed.
  */
 static void
-check_columns(Relation index, TupleDesc desc)
+check_columns(Relation index, TupleDesc desc, Oid vector_type)
 {
 	int nkeys = element_column(index);
 	bool same = desc->natts == nkeys + 1;
 	StringInfoData types;
 
 	for (int i = 0; i <= nkeys && same; i++)
-		same =
-			!TupleDescAttr(desc, i)->attisdropped &&
-			IsBinaryCoercible(TupleDescAttr(desc, i)->atttypid, getBaseType(column_type(index, i)));
+		same = !TupleDescAttr(desc, i)->attisdropped &&
+			   IsBinaryCoercible(TupleDescAttr(desc, i)->atttypid,
+								 getBaseType(column_type(index, i, vector_type)));
 	if (same)
 		return;
 	initStringInfo(&types);
 	for (int i = 0; i <= nkeys; i++)
-		appendStringInfo(&types, "%s%s", i > 0 ? ", " : "", format_type_be(column_type(index, i)));
+		appendStringInfo(&types, "%s%s", i > 0 ? ", " : "",
+						 format_type_be(column_type(index, i, vector_type)));
 	ereport(ERROR, (errcode(ERRCODE_DATATYPE_MISMATCH),
 					errmsg("queries for index \"%s\" must have these types: %s",
 						   RelationGetRelationName(index), types.data),
@@ -133,7 +135,7 @@ add_query(RecallState *state, HeapTuple row, TupleDesc desc)
 	SampleQuery *query = &state->queries[state->sample->n];
 
 	CHECK_FOR_INTERRUPTS();
-	check_columns(state->index, desc);
+	check_columns(state->index, desc, catalog_query_type(state->index));
 	query->key = read_values(state, heap_copytuple(row), desc, query->values, query->isnull);
 	if (query->isnull[desc->natts - 1])
 		return;
@@ -243,7 +245,7 @@ find_exact(RecallState *state)
 	int column = state->sql.nkeys;
 	SampleQuery row;
 
-	check_columns(state->index, portal->tupDesc);
+	check_columns(state->index, portal->tupDesc, state->index->rd_opcintype[column]);
 	while (SPI_cursor_fetch(portal, true, FETCH_ROWS), SPI_processed > 0)
 	{
 		MemoryContext old = MemoryContextSwitchTo(row_cxt);
@@ -295,7 +297,7 @@ plan_search(RecallState *state, const SampleQuery *query)
 		else
 			appendStringInfo(&command, " AND %s", sql->keys[i].equality);
 	}
-	types[sql->nkeys] = sql->type;
+	types[sql->nkeys] = sql->query_type;
 	appendStringInfo(&command, " ORDER BY 1 LIMIT %d", state->limit);
 	state->plan = SPI_prepare_cursor(command.data, sql->nkeys + 1, types, CURSOR_OPT_GENERIC_PLAN);
 	if (state->plan == NULL)

@@ -115,11 +115,13 @@ static void
 add_common_details(IndexStats *stats, Relation index)
 {
 	const IndexState *state = state_get(index);
+	const ElementType *type = element_type(index, 0);
 	Details *details = &stats->details;
 	int bits = state->params.spec.bits; /* negative: dimensions per bit */
 
-	details_add_text(details, "type", element_type(index, 0)->type_name);
-	details_add_number(details, "dims", state->params.spec.dims);
+	details_add_text(details, "type", type->type_name);
+	if (!type->has_fixed_dims)
+		details_add_number(details, "dims", state->params.spec.dims);
 	details_add_number(details, "bits", bits < 0 ? -1.0 / bits : bits);
 	details_add_text(details, "rerank", state->params.rerank == RERANK_INDEX ? "index" : "table");
 	details_add_flag(details, "estimated", stats->sampled);

@@ -52,9 +52,9 @@ target_require_pages(const IndexTarget *target)
 				 "security, or have the privileges of the \"pg_stat_scan_tables\" role.")));
 }
 
-/* Returns true if Citus manages a table. Its catalog has the table's OID in the first column. */
-static bool
-is_distributed(Oid table)
+/* Citus's catalog has the table's OID in its first column. */
+bool
+target_is_distributed(Oid table)
 {
 	Oid catalog = get_relname_relid("pg_dist_partition", PG_CATALOG_NAMESPACE);
 	Relation relation;
@@ -84,7 +84,7 @@ report_other_rows(const IndexTarget *target, int elevel)
 	const char *index_name = RelationGetRelationName(target->index);
 	const char *name = RelationGetRelationName(target->table);
 
-	if (is_distributed(table))
+	if (target_is_distributed(table))
 		ereport(
 			elevel,
 			(errcode(ERRCODE_WRONG_OBJECT_TYPE),
@@ -156,15 +156,13 @@ column_text(Relation index, int column)
  * cast to the operator's types, so that no other operator of the same name is a better match.
  */
 static char *
-operation_text(Relation index, int column, const char *text, int strategy, Oid parameter_type)
+operation_text(Relation index, int column, const char *text, Oid opno, Oid parameter_type)
 {
-	Oid type = index->rd_opcintype[column];
 	StringInfoData buffer;
 
 	initStringInfo(&buffer);
 	generate_operator_clause(&buffer, psprintf("(%s)", text),
-							 TupleDescAttr(RelationGetDescr(index), column)->atttypid,
-							 get_opfamily_member(index->rd_opfamily[column], type, type, strategy),
+							 TupleDescAttr(RelationGetDescr(index), column)->atttypid, opno,
 							 psprintf("$%d", column + 1), parameter_type);
 	return buffer.data;
 }
@@ -173,12 +171,15 @@ static void
 describe_key(Relation index, int column, TargetKey *key)
 {
 	Oid collation = index->rd_indcollation[column];
+	Oid type = index->rd_opcintype[column];
+	Oid equality =
+		get_opfamily_member(index->rd_opfamily[column], type, type, HNSWC_EQUAL_STRATEGY);
 
 	key->column = column_text(index, column);
 	key->type = TupleDescAttr(RelationGetDescr(index), column)->atttypid;
 	if (OidIsValid(collation))
 		key->column = psprintf("(%s) COLLATE %s", key->column, generate_collation_name(collation));
-	key->equality = operation_text(index, column, key->column, HNSWC_EQUAL_STRATEGY, key->type);
+	key->equality = operation_text(index, column, key->column, equality, key->type);
 }
 
 void
@@ -186,16 +187,14 @@ target_describe(const IndexTarget *target, TargetSql *sql)
 {
 	Relation index = target->index;
 	int column = element_column(index);
-	Oid type = index->rd_opcintype[column];
-	Oid distance =
-		get_opfamily_member(index->rd_opfamily[column], type, type, HNSWC_DISTANCE_STRATEGY);
+	Oid distance = catalog_distance(index->rd_opfamily[column], index->rd_opcintype[column]);
 	char *predicate = predicate_text(index);
 	StringInfoData buffer;
 
-	sql->type = type;
+	sql->query_type = catalog_query_type(index);
 	sql->distance = get_opcode(distance);
 	sql->element = column_text(index, column);
-	sql->order = operation_text(index, column, sql->element, HNSWC_DISTANCE_STRATEGY, type);
+	sql->order = operation_text(index, column, sql->element, distance, sql->query_type);
 	sql->nkeys = column;
 	sql->keys = palloc(Max(column, 1) * sizeof(TargetKey));
 	initStringInfo(&buffer);

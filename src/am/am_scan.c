@@ -15,6 +15,7 @@
 
 #include "access/relscan.h"
 #include "am/am.h"
+#include "index/column/catalog.h"
 #include "pgstat.h"
 #include "query/hidden_rows.h"
 #include "scan/scan.h"
@@ -46,7 +47,8 @@ hnswrescan(IndexScanDesc scan, ScanKey keys, int nkeys, ScanKey orderbys, int no
 						 "operator class.")));
 	/* a superuser may have added operators for other types to the family */
 	type = scan->orderByData[0].sk_subtype;
-	if (OidIsValid(type) && type != index->rd_opcintype[element_column(index)])
+	if (OidIsValid(type) && type != index->rd_opcintype[element_column(index)] &&
+		type != catalog_query_type(index))
 		ereport(ERROR,
 				(errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
 				 errmsg("index \"%s\" cannot be ordered by the distance from a value of type %s",

@@ -52,8 +52,8 @@ operator_fault(Form_pg_amop op)
 	}
 	if (op->amopstrategy != HNSWC_DISTANCE_STRATEGY)
 		return "Valid strategy numbers are 1 (distance) and 2 (equality).";
-	if (op->amoplefttype != op->amoprighttype)
-		return "Both operands of a distance operator must have the same type.";
+	if (op->amopopr != catalog_distance(op->amopfamily, op->amoplefttype))
+		return "An operator family can have only one distance operator for each indexed type.";
 	if (op->amoppurpose != AMOP_ORDER || !opfamily_can_sort_type(op->amopsortfamily, FLOAT8OID))
 		return "A distance operator must be declared FOR ORDER BY float_ops.";
 	(void) catalog_opclass(op->amopfamily, op->amoplefttype, &fault);
@@ -79,7 +79,8 @@ hnswvalidate(Oid opclassoid)
 		const char *fault = operator_fault(op);
 
 		has_operator |=
-			op->amoplefttype == class->opcintype && op->amoprighttype == class->opcintype;
+			op->amoplefttype == class->opcintype &&
+			(op->amoprighttype == class->opcintype || op->amopstrategy == HNSWC_DISTANCE_STRATEGY);
 		if (fault == NULL)
 			continue;
 		valid = false;

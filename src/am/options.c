@@ -85,11 +85,18 @@ options_bits(const IndexOptions *options, const CodeSpec *spec)
 	return spec->type == ELEMENT_INT8VEC ? CODE_BITS_EXACT : options_default_bits(spec);
 }
 
+/* Returns the dimensions that the type or the indexed column prescribes, or -1. */
+static int
+declared_dims(Relation index, const ElementType *type)
+{
+	return type->has_fixed_dims ? type->max_dims : element_typmod(index);
+}
+
 /* Returns the dimensions of the indexed column or expression. Raises an error if there are none. */
 static int
 column_dims(Relation index, const ElementType *type)
 {
-	int dims = element_typmod(index);
+	int dims = declared_dims(index, type);
 	const char *brackets = type->is_array ? "[]" : "";
 
 	/* the type modifier of bit varying is a maximum length, not the length */
@@ -150,13 +157,14 @@ check_defined(Relation index, const char *name, int found, int defined)
 void
 options_check_params(Relation index, const IndexParams *params)
 {
-	int dims = element_typmod(index);
+	const ElementType *type = element_type(index, params->spec.dims);
+	int dims = declared_dims(index, type);
 	IndexParams column;
 
 	/* ALTER TABLE may have removed the declared number of dimensions, and kept the index */
 	if (dims < 0)
 		dims = params->spec.dims;
-	column_params(index, element_type(index, params->spec.dims), dims, &column);
+	column_params(index, type, dims, &column);
 	check_defined(index, "type", params->spec.type + params->is_array * META_TYPE_ARRAY,
 				  column.spec.type + column.is_array * META_TYPE_ARRAY);
 	check_defined(index, "metric", params->spec.metric, column.spec.metric);

@@ -39,11 +39,8 @@ typedef struct IndexKind
 	uint32 id;                   /* a KindId (library.h); on the meta page */
 	uint32 latest_version;       /* of its format; see HNSWC_MIN_VERSION */
 	bool copies_near_duplicates; /* it keeps these vectors even with RERANK_TABLE */
-	/*
-	 * It stores values as they are, without codes or sketches. Its scans miss no row, have the
-	 * operator's distances bit for bit, and have no beam width.
-	 */
-	bool is_exact;
+	bool stores_terms;           /* instead of codes of vectors; see type/terms.h */
+	bool is_exact; /* its scans miss no row, and have the operator's distances bit for bit */
 
 	/* Options and settings */
 
@@ -69,7 +66,7 @@ typedef struct IndexKind
 	void (*settings)(Relation index, double rows, struct ScanSettings *settings);
 	/*
 	 * Returns the beam width with which a search of the whole index starts now, also by default.
-	 * NULL if the kind is exact.
+	 * NULL if the kind has no beam width.
 	 */
 	int (*beam_width_in_use)(Relation index);
 	/* The range of the setting that ScanSettings.beam_width comes from. */

@@ -79,7 +79,7 @@ meta_params(Relation index, const MetaPage *meta, IndexParams *params)
 	META_CHECK_RANGE(rerank, 0, RERANK_TABLE);
 	META_CHECK_RANGE(untrained, 0, meta->version == VERSION_UNTRAINED);
 	exact = params_rerank_spec(params);
-	if (!params->kind->is_exact && code_size(&exact) == 0)
+	if (!params->kind->stores_terms && code_size(&exact) == 0)
 		state_raise_no_quantizer(index, meta);
 }
 

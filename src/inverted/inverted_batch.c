@@ -9,13 +9,12 @@
 
 #include "common/hashfn.h"
 #include "inverted/inverted_write.h"
-#include "type/sparsevec.h"
 #include "utils/memutils.h"
 
 typedef struct BatchPosting
 {
 	uint32 next; /* position of the term's next posting; its last one leads back to its first */
-	float weight;
+	TermWeight weight;
 	uint16 row;
 } BatchPosting;
 
@@ -51,6 +50,7 @@ struct RowBatch
 {
 	MemoryContext cxt; /* has the batch */
 	double memory;
+	bool needs_squares;
 	SegmentWriter *writer; /* gets the rows at once, and the postings at the end */
 	uint32 nrows;
 	uint32 npostings;
@@ -72,10 +72,11 @@ inverted_batch_create(FreeSpace *space, uint64 id, double memory)
 	MemoryContext old = MemoryContextSwitchTo(cxt);
 	RowBatch *batch = palloc(sizeof(RowBatch));
 	/* only the part of this array that is used takes physical memory */
-	double most = Min(Max(memory / sizeof(BatchPosting), SPARSEVEC_MAX_NNZ), SEGMENT_MAX_ENTRIES);
+	double most = Min(Max(memory / sizeof(BatchPosting), ROW_MAX_TERMS), SEGMENT_MAX_ENTRIES);
 
 	*batch = (RowBatch){.cxt = cxt,
 						.memory = memory,
+						.needs_squares = space->store->scoring == SCORING_COSINE,
 						.writer = inverted_writer_create(space, id),
 						.postings = palloc((Size) most * sizeof(BatchPosting)),
 						.terms = terms_create(cxt, 1024, NULL)};
@@ -95,21 +96,24 @@ inverted_batch_has_room(const RowBatch *batch, int nterms)
 }
 
 void
-inverted_batch_add(RowBatch *batch, ItemPointerData tid, SparseView vector)
+inverted_batch_add(RowBatch *batch, ItemPointerData tid, const RowTerms *row)
 {
-	uint16 row;
+	RowNorm norm = {.size = row->size};
+	uint16 number;
 
-	Assert(inverted_batch_has_room(batch, vector.n));
-	row = inverted_writer_add_row(batch->writer, tid, sparse_square(vector));
+	Assert(inverted_batch_has_room(batch, row->n));
+	if (batch->needs_squares)
+		norm.square = sparse_square(row_terms_vector(row));
+	number = inverted_writer_add_row(batch->writer, tid, norm);
 	batch->nrows++;
-	for (int i = 0; i < vector.n; i++)
+	for (int i = 0; i < row->n; i++)
 	{
 		uint32 position = batch->npostings++;
 		BatchPosting *posting = &batch->postings[position];
 		bool found;
-		BatchTerm *term = terms_insert(batch->terms, vector.indices[i], &found);
+		BatchTerm *term = terms_insert(batch->terms, row->terms[i], &found);
 
-		*posting = (BatchPosting){.next = position, .weight = vector.values[i], .row = row};
+		*posting = (BatchPosting){.next = position, .weight = row->weights[i], .row = number};
 		if (found)
 		{
 			posting->next = batch->postings[term->last].next;

@@ -10,7 +10,6 @@
 #include "inverted/inverted.h"
 #include "inverted/inverted_write.h"
 #include "optimizer/plancat.h"
-#include "type/sparsevec.h"
 
 typedef struct InvertedShared
 {
@@ -130,9 +129,9 @@ static void
 inverted_add_row(BuildProcess *process, const IndexRow *row)
 {
 	InvertedBuild *build = process->own;
-	SparseView vector = sparsevec_view((const SparseVector *) row->vectors.value);
+	const RowTerms *terms = &row->vectors.terms;
 
-	if (build->batch != NULL && !inverted_batch_has_room(build->batch, vector.n))
+	if (build->batch != NULL && !inverted_batch_has_room(build->batch, terms->n))
 	{
 		write_batch(build);
 		merge_due_segments(process);
@@ -140,7 +139,7 @@ inverted_add_row(BuildProcess *process, const IndexRow *row)
 	if (build->batch == NULL)
 		build->batch = inverted_batch_create(&build->space, new_id(process),
 											 1024.0 * maintenance_work_mem / process->nprocesses);
-	inverted_batch_add(build->batch, row->tid, vector);
+	inverted_batch_add(build->batch, row->tid, terms);
 }
 
 /* The id of a process's own directory, which is greater than that of any segment. */

@@ -4,11 +4,12 @@
  * It reads all pending rows and all postings. That checks their order and ranges, and the ids of
  * their pages. It also proves that:
  *
- *   - the directory has each segment's number of entries, and each square matches the weights
+ *   - the directory has each segment's number of entries
+ *   - each row's norm matches its weights, and each segment's total is the sum of its rows' sizes
  *   - the pending pages are one ring, and the file has no pages of other kinds of index
  *   - the meta page has the blocks of the first and of the next pending row
  *   - no row is stored twice, unless rows were moved during the check
- *   - with heapallindexed, a hash of each row's terms and weights matches the table's value
+ *   - with heapallindexed, a hash of each row's terms, weights and size matches the table's value
  *
  * Locks: the share lock of one page at a time.
  */
@@ -18,34 +19,57 @@
 #include "common/hashfn.h"
 #include "inverted/inverted.h"
 #include "inverted/inverted_store.h"
-#include "type/sparsevec.h"
+#include "type/bm25.h"
 
-/* The square of a row's length, and a hash of its elements. */
+/* Sums over the weights of a row. */
 typedef struct RowSums
 {
-	double square;
-	uint32 hash;
+	double square;    /* of the vector's length */
+	uint32 frequency; /* for BM25: the sum of the terms' frequencies, */
+	uint16 shortest;  /* and the range of the lengths in their weights */
+	uint16 longest;
+	uint32 hash; /* of the terms and weights */
 } RowSums;
 
-/* Adds an element. They have to come in ascending order of their terms. */
+/* Adds a term. They have to come in ascending order. */
 static void
-add_element(RowSums *sums, int32 term, float weight)
+add_term(RowSums *sums, int32 term, TermWeight weight)
 {
-	uint32 bits;
-
-	memcpy(&bits, &weight, sizeof(bits));
-	sums->square += (double) weight * weight;
-	sums->hash = murmurhash32(murmurhash32(sums->hash + term) + bits);
+	sums->square += (double) weight.value * weight.value;
+	sums->shortest = sums->frequency > 0 ? Min(sums->shortest, weight.length) : weight.length;
+	sums->longest = Max(sums->longest, weight.length);
+	sums->frequency += weight.frequency;
+	sums->hash = murmurhash32(murmurhash32(sums->hash + term) + weight.bits);
 }
 
-static uint32
-hash_of(SparseView vector)
+static RowSums
+sums_of(const RowTerms *row)
 {
 	RowSums sums = {0};
 
-	for (int i = 0; i < vector.n; i++)
-		add_element(&sums, vector.indices[i], vector.values[i]);
-	return sums.hash;
+	for (int i = 0; i < row->n; i++)
+		add_term(&sums, row->terms[i], row->weights[i]);
+	return sums;
+}
+
+/* Returns the hash of a row's terms, weights and size. */
+static uint32
+hash_of(RowSums sums, TextSize size)
+{
+	return murmurhash32(murmurhash32(sums.hash + size.length) + size.npositions);
+}
+
+/* Raises an error unless the size of a row of a BM25 index agrees with its weights. */
+static void
+check_size(Relation index, BlockNumber block, TextSize size, RowSums sums)
+{
+	uint32 clamped = Min(size.length, PG_UINT16_MAX);
+
+	page_check_field(index, block, "length", size.length, Max(size.npositions, sums.frequency),
+					 (int64) size.npositions * BM25_MAX_POSITION_WEIGHT);
+	if (sums.shortest != clamped || sums.longest != clamped)
+		page_corrupted(index, block, "A row has the length %u, but its weights say %u to %u.",
+					   size.length, sums.shortest, sums.longest);
 }
 
 /* Records a row. Its `node` is its block, and its `list` its hash. */
@@ -60,10 +84,14 @@ note_row(InvertedWalk *walk, BlockNumber block, ItemPointerData stored, uint32 h
 
 /* InvertedWalk.visit_row */
 static void
-check_pending_row(InvertedWalk *walk, const PendingCursor *row)
+check_pending_row(InvertedWalk *walk, const PendingCursor *cursor)
 {
-	inverted_pending_check_row(row);
-	note_row(walk, row->address.block, row->tid, hash_of(row->vector));
+	RowSums sums = sums_of(&cursor->row);
+
+	inverted_pending_check_row(cursor);
+	if (walk->store->scoring == SCORING_BM25)
+		check_size(walk->store->reader.rel, cursor->address.block, cursor->row.size, sums);
+	note_row(walk, cursor->address.block, cursor->tid, hash_of(sums, cursor->row.size));
 }
 
 /* Reads a segment's postings into the sums of its rows. Returns false if it has been reused. */
@@ -78,12 +106,37 @@ check_postings(const InvertedSegment *segment, RowSums *sums)
 	{
 		nentries += cursor.n + (cursor.term != last_term);
 		for (int k = 0; k < cursor.n; k++)
-			add_element(&sums[cursor.rows[k]], cursor.term, cursor.weights[k]);
+			add_term(&sums[cursor.rows[k]], cursor.term, cursor.weights[k]);
 	}
 	if (!cursor.is_reused)
 		page_check_field(segment->store->reader.rel, segment->ref.root, "nentries",
 						 segment->ref.nentries, nentries, nentries);
 	return !cursor.is_reused;
+}
+
+/* Checks a row of a segment, and records it. Returns its size, which is zero except for BM25. */
+static TextSize
+check_row(InvertedWalk *walk, const RowPage *rows, uint32 row, RowSums sums)
+{
+	Relation index = walk->store->reader.rel;
+	BlockNumber block = rows->address.block;
+	uint32 i = row - rows->first;
+	TextSize size = {0};
+
+	if (walk->store->scoring == SCORING_BM25)
+	{
+		size = rows->norms[i].size;
+		check_size(index, block, size, sums);
+	}
+	if (rows->tids[i].ip_posid == ROW_REMOVED)
+		return size;
+	if (walk->store->scoring == SCORING_COSINE && rows->norms[i].square != sums.square)
+		page_corrupted(index, block,
+					   "Row %u has the stored squared norm %.17g, but the squared norm of its "
+					   "weights is %.17g.",
+					   row, rows->norms[i].square, sums.square);
+	note_row(walk, block, rows->tids[i], hash_of(sums, size));
+	return size;
 }
 
 /* InvertedWalk.visit_segment */
@@ -93,22 +146,27 @@ check_segment(InvertedWalk *walk, const InvertedSegment *segment)
 	IndexCheck *check = walk->arg;
 	RowSums *sums = palloc0(segment->ref.nrows * sizeof(RowSums));
 	bool is_valid = check_postings(segment, sums);
-	RowPage rows = {0};
+	TextSize total = {0};
 
-	for (uint32 row = 0; is_valid && row < segment->ref.nrows; row++)
+	for (RowPage rows = {0}; is_valid && rows.end < segment->ref.nrows;)
 	{
-		if (row == rows.end)
-			is_valid = inverted_segment_copy_rows(segment, row, &rows, check->page);
-		if (!is_valid || rows.tids[row - rows.first].ip_posid == ROW_REMOVED)
-			continue;
-		if (walk->store->has_squares && rows.squares[row - rows.first] != sums[row].square)
-			page_corrupted(check->index, rows.address.block,
-						   "Row %u has the stored squared norm %.17g, but the squared norm of its "
-						   "weights is %.17g.",
-						   row, rows.squares[row - rows.first], sums[row].square);
-		note_row(walk, rows.address.block, rows.tids[row - rows.first], sums[row].hash);
+		is_valid = inverted_segment_copy_rows(segment, rows.end, &rows, check->page);
+		for (uint32 row = rows.first; is_valid && row < rows.end; row++)
+		{
+			TextSize size = check_row(walk, &rows, row, sums[row]);
+
+			total.length += size.length;
+			total.npositions += size.npositions;
+		}
 	}
 	pfree(sums);
+	if (is_valid && walk->store->scoring == SCORING_BM25)
+	{
+		page_check_field(check->index, segment->ref.root, "length", segment->total.length,
+						 total.length, total.length);
+		page_check_field(check->index, segment->ref.root, "npositions", segment->total.npositions,
+						 total.npositions, total.npositions);
+	}
 	return is_valid;
 }
 
@@ -193,7 +251,7 @@ verify_row(IndexCheck *check, IndexedRow *row, const IndexRow *values, const cha
 	if (values == NULL)
 		page_corrupted(check->index, row->node, "Row (%u,%u) is indexed, but its vector is %s.",
 					   TID_FORMAT_ARGS(&row->tid), problem);
-	if (row->list != hash_of(sparsevec_view((const SparseVector *) values->vectors.value)))
+	if (row->list != hash_of(sums_of(&values->vectors.terms), values->vectors.terms.size))
 		page_corrupted(check->index, row->node,
 					   "The terms or weights of row (%u,%u) do not match the table.",
 					   TID_FORMAT_ARGS(&row->tid));

@@ -6,8 +6,10 @@
  *   part        id                  count      data
  *   pending     number in stream    0          a piece of the stream of pending rows
  *   directory   generation          segments   a SegmentRef for each
- *   root        of the segment      pages      a PageRef for each row page, then each list page
- *   rows        of the segment      rows       for the cosine their squares; then their TIDs
+ *   root        of the segment      pages      a PageRef for each row page, then each list page;
+ *                                              then, for BM25, the sum of the rows' TextSizes
+ *   rows        of the segment      rows       except for the inner product, a RowNorm for each;
+ *                                              then their TIDs
  *   lists       of the segment      terms      see ListPage
  */
 #ifndef HNSWC_INVERTED_FORMAT_H
@@ -16,6 +18,7 @@
 #include "postgres.h"
 
 #include "index/format.h"
+#include "type/terms.h"
 
 typedef enum PartKind
 {
@@ -52,7 +55,10 @@ typedef struct PendingPosition
 /* The block of the first pending page of a new index. */
 #define FIRST_PENDING_BLOCK 1
 
-/* Precedes a pending row's terms (int32) and its weights (float). Never crosses a page's end. */
+/*
+ * Begins a pending row, and never crosses a page's end. It is followed by the row's terms (int32),
+ * its TermWeights and, for BM25, its TextSize.
+ */
 typedef struct PendingHeader
 {
 	ItemPointerData tid;
@@ -60,7 +66,7 @@ typedef struct PendingHeader
 } PendingHeader;
 
 /* Bytes of a pending row's term with its weight. */
-#define PENDING_ELEMENT_SIZE (sizeof(int32) + sizeof(float))
+#define PENDING_ELEMENT_SIZE (sizeof(int32) + sizeof(TermWeight))
 
 /* The contents of MetaPage.kind_fields. */
 typedef struct InvertedMeta
@@ -97,10 +103,10 @@ typedef struct ListPage
 {
 	int nterms;
 	int npostings;
-	const int32 *terms;   /* ascending */
-	const float *weights; /* for each posting */
-	const uint16 *ends;   /* for each term */
-	const uint16 *rows;   /* for each posting: a row's number in the segment; ascending in a list */
+	const int32 *terms;        /* ascending */
+	const TermWeight *weights; /* for each posting */
+	const uint16 *ends;        /* for each term */
+	const uint16 *rows; /* for each posting: a row's number in the segment; ascending in a list */
 } ListPage;
 
 /* A term and a posting both take this number of bytes on a list page. Both are called entries. */
@@ -108,18 +114,27 @@ typedef struct ListPage
 #define ENTRIES_PER_PAGE ((int) (PART_SIZE / ENTRY_SIZE))
 #define SEGMENTS_PER_PAGE ((int) (PART_SIZE / sizeof(SegmentRef)))
 
+/* The size of a whole row, by which the cosine distance and BM25 normalize its weights. */
+typedef union RowNorm
+{
+	double square; /* for the cosine: of the vector's length */
+	TextSize size; /* for BM25 */
+} RowNorm;
+
 /* Bytes of a row on a row page, and the number of rows on all of these pages but the last. */
-#define ROW_SIZE(has_squares) (sizeof(ItemPointerData) + ((has_squares) ? sizeof(double) : 0))
-#define ROWS_PER_PAGE(has_squares) ((uint32) (PART_SIZE / ROW_SIZE(has_squares)))
+#define ROW_SIZE(has_norms) (sizeof(ItemPointerData) + ((has_norms) ? sizeof(RowNorm) : 0))
+#define ROWS_PER_PAGE(has_norms) ((uint32) (PART_SIZE / ROW_SIZE(has_norms)))
 
 /*
- * The limits of a segment. Its root addresses all its pages. A list page may waste one entry, and
- * repeat the last term of the page before.
+ * The limits of a segment. Its root addresses all its pages, and has room for a TextSize. A list
+ * page may waste one entry, and repeat the last term of the page before.
+ *
+ * A lexeme has at most 256 positions, so the lengths of a segment's rows add up to less than 2^32.
  */
 #define SEGMENT_MAX_ROWS (PG_UINT16_MAX + 1)
-#define SEGMENT_MAX_PAGES ((int) (PART_SIZE / sizeof(PageRef)))
+#define SEGMENT_MAX_PAGES ((int) ((PART_SIZE - sizeof(TextSize)) / sizeof(PageRef)))
 #define SEGMENT_MAX_ENTRIES \
-	((SEGMENT_MAX_PAGES - SEGMENT_MAX_ROWS / ROWS_PER_PAGE(true) - 2) * (ENTRIES_PER_PAGE - 2))
+	((SEGMENT_MAX_PAGES - SEGMENT_MAX_ROWS / ROWS_PER_PAGE(true) - 1) * (ENTRIES_PER_PAGE - 2))
 
 /*
  * A TID's offset number is changed in place. It is ROW_REMOVED after VACUUM has removed the row,
@@ -132,7 +147,8 @@ StaticAssertDecl(sizeof(InvertedMeta) <= sizeof(((MetaPage *) NULL)->kind_fields
 					 offsetof(MetaPage, kind_fields) % sizeof(uint64) == 0,
 				 "InvertedMeta fits");
 StaticAssertDecl(sizeof(PartHeader) == 16 && sizeof(PendingHeader) == 8 &&
-					 sizeof(SegmentRef) == 24 && PART_SIZE % sizeof(PendingHeader) == 0,
+					 sizeof(SegmentRef) == 24 && sizeof(TermWeight) == 4 && sizeof(RowNorm) == 8 &&
+					 PART_SIZE % sizeof(PendingHeader) == 0,
 				 "these sizes are part of the on-disk format");
 ASSERT_OFFSET(InvertedMeta, first, 8);
 ASSERT_OFFSET(InvertedMeta, end, 24);

@@ -26,8 +26,7 @@ inverted_choose_params(const IndexOptions *options, const ElementType *type, boo
 					   IndexParams *params)
 {
 	/* a superuser may have created the operator class */
-	if (type->id != ELEMENT_SPARSEVEC ||
-		(type->metric != METRIC_IP && type->metric != METRIC_COSINE))
+	if (type->row_terms == NULL || (type->metric != METRIC_IP && type->metric != METRIC_COSINE))
 		ereport(ERROR, (errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
 						errmsg("an inverted index does not support this distance for type %s",
 							   type->type_name),

@@ -9,7 +9,6 @@
 #include "inverted/inverted_write.h"
 #include "miscadmin.h"
 #include "storage/latch.h"
-#include "type/sparsevec.h"
 #include "utils/wait_event.h"
 
 /*
@@ -40,14 +39,14 @@ inverted_flush(InvertedStore *store)
  * It polls, because a request in the lock's queue would cancel an autovacuum that holds the lock.
  */
 static bool
-append_or_wait(InvertedStore *store, const ItemPointerData *tid, SparseView vector)
+append_or_wait(InvertedStore *store, const ItemPointerData *tid, const RowTerms *terms)
 {
-	for (int wait_ms = 1; !inverted_pending_append(store, tid, vector, BACKLOG_LIMIT);
+	for (int wait_ms = 1; !inverted_pending_append(store, tid, terms, BACKLOG_LIMIT);
 		 wait_ms = Min(wait_ms + 1, MAX_WAIT_MS))
 	{
 		/* append first: other sessions could use up the room while this one merges */
 		if (locks_try_maintenance(store->reader.rel))
-			return inverted_pending_append(store, tid, vector, PG_UINT64_MAX);
+			return inverted_pending_append(store, tid, terms, PG_UINT64_MAX);
 		(void) WaitLatch(MyLatch, WL_LATCH_SET | WL_TIMEOUT | WL_EXIT_ON_PM_DEATH, wait_ms,
 						 PG_WAIT_EXTENSION);
 		ResetLatch(MyLatch);
@@ -59,11 +58,11 @@ append_or_wait(InvertedStore *store, const ItemPointerData *tid, SparseView vect
 bool
 inverted_insert(Relation heap, Relation index, IndexState *state, const IndexRow *row)
 {
-	SparseView vector = sparsevec_view((const SparseVector *) row->vectors.value);
+	const RowTerms *terms = &row->vectors.terms;
 	InvertedStore store;
 
 	inverted_store_init(&store, index, state);
-	if (append_or_wait(&store, &row->tid, vector) ||
+	if (append_or_wait(&store, &row->tid, terms) ||
 		(inverted_pending_size(&store) >= PENDING_LIMIT && locks_try_maintenance(index)))
 	{
 		inverted_flush(&store);

@@ -97,8 +97,8 @@ open_source(MergeSource *source, InvertedStore *store, const SegmentRef *ref, Se
 		source->numbers[row] =
 			tid.ip_posid == ROW_REMOVED
 				? NO_NUMBER
-				: inverted_writer_add_row(writer, tid,
-										  store->has_squares ? rows.squares[row - rows.first] : 0);
+				: inverted_writer_add_row(
+					  writer, tid, store->has_norms ? rows.norms[row - rows.first] : (RowNorm){0});
 	}
 	source->has_postings = inverted_segment_next_postings(&source->segment, &source->cursor);
 }

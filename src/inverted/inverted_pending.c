@@ -11,7 +11,13 @@
 #include "postgres.h"
 
 #include "inverted/inverted_store.h"
-#include "type/sparsevec.h"
+
+/* Returns the bytes of a pending row after its header. */
+static Size
+contents_size(const InvertedStore *store, int nterms)
+{
+	return nterms * PENDING_ELEMENT_SIZE + (store->scoring == SCORING_BM25 ? sizeof(TextSize) : 0);
+}
 
 PendingCursor
 inverted_pending_begin(InvertedStore *store)
@@ -63,7 +69,7 @@ read_elements(PendingCursor *cursor, Size size)
 		if (piece == NULL || n == size)
 			return piece;
 		if (cursor->elements == NULL)
-			cursor->elements = palloc(SPARSEVEC_MAX_NNZ * PENDING_ELEMENT_SIZE);
+			cursor->elements = palloc(contents_size(cursor->store, ROW_MAX_TERMS));
 		memcpy(cursor->elements + done, piece, n);
 	}
 	return size > 0 ? cursor->elements : part_data(cursor->page);
@@ -80,16 +86,17 @@ inverted_pending_next(PendingCursor *cursor)
 		Size size = sizeof(PendingHeader);
 		const PendingHeader *header = (const PendingHeader *) read_piece(cursor, &size);
 		const char *elements;
+		int64 room; /* bytes of the stream that are left for terms and weights */
 		int n;
 
 		if (header == NULL)
 			return false;
 		n = header->nterms;
 		cursor->tid = header->tid;
-		page_check_field(
-			cursor->store->reader.rel, start.block, "nterms", n, 0,
-			Min((end - cursor->next.offset) / PENDING_ELEMENT_SIZE, SPARSEVEC_MAX_NNZ));
-		elements = read_elements(cursor, n * PENDING_ELEMENT_SIZE);
+		room = (int64) (end - cursor->next.offset - contents_size(cursor->store, 0));
+		page_check_field(cursor->store->reader.rel, start.block, "nterms", n, 0,
+						 Min(room / (int64) PENDING_ELEMENT_SIZE, ROW_MAX_TERMS));
+		elements = read_elements(cursor, contents_size(cursor->store, n));
 		if (elements == NULL)
 			return false;
 		if (cursor->tid.ip_posid == ROW_REMOVED)
@@ -98,8 +105,11 @@ inverted_pending_next(PendingCursor *cursor)
 									   .block = start.block,
 									   .part = PART_PENDING,
 									   .at = start.offset % PART_SIZE};
-		cursor->vector = (SparseView){
-			.n = n, .indices = (const int32 *) elements, .values = (const float *) elements + n};
+		cursor->row = (RowTerms){.n = n,
+								 .terms = (const int32 *) elements,
+								 .weights = (const TermWeight *) elements + n};
+		if (cursor->store->scoring == SCORING_BM25)
+			cursor->row.size = *(const TextSize *) (cursor->row.weights + n);
 		return true;
 	}
 	return false;
@@ -109,14 +119,13 @@ void
 inverted_pending_check_row(const PendingCursor *cursor)
 {
 	const PageReader *reader = &cursor->store->reader;
-	SparseView vector = cursor->vector;
+	const RowTerms *row = &cursor->row;
 
-	for (int i = 0; i < vector.n; i++)
+	for (int i = 0; i < row->n; i++)
 	{
-		page_check_field(reader->rel, cursor->address.block, "term", vector.indices[i],
-						 i > 0 ? vector.indices[i - 1] + 1 : 0,
-						 reader->state->params.spec.dims - 1);
-		inverted_check_weight(reader->rel, cursor->address.block, vector.values[i]);
+		page_check_field(reader->rel, cursor->address.block, "term", row->terms[i],
+						 i > 0 ? row->terms[i - 1] + 1 : 0, reader->state->params.spec.dims - 1);
+		inverted_check_weight(cursor->store, cursor->address.block, row->weights[i]);
 	}
 }
 
@@ -186,22 +195,26 @@ append_row(InvertedStore *store, Buffer meta, const PendingHeader *row, Size siz
 }
 
 bool
-inverted_pending_append(InvertedStore *store, const ItemPointerData *tid, SparseView vector,
+inverted_pending_append(InvertedStore *store, const ItemPointerData *tid, const RowTerms *row,
 						uint64 limit)
 {
-	Size size = sizeof(PendingHeader) + vector.n * PENDING_ELEMENT_SIZE;
-	PendingHeader *row = palloc(size);
+	Size size = sizeof(PendingHeader) + contents_size(store, row->n);
+	PendingHeader *header = palloc(size);
+	int32 *terms = (int32 *) (header + 1);
+	TermWeight *weights = (TermWeight *) (terms + row->n);
 	Buffer meta;
 	bool has_room;
 
-	*row = (PendingHeader){.tid = *tid, .nterms = vector.n};
-	memcpy(row + 1, vector.indices, vector.n * sizeof(int32));
-	memcpy((int32 *) (row + 1) + vector.n, vector.values, vector.n * sizeof(float));
+	*header = (PendingHeader){.tid = *tid, .nterms = row->n};
+	memcpy(terms, row->terms, row->n * sizeof(int32));
+	memcpy(weights, row->weights, row->n * sizeof(TermWeight));
+	if (store->scoring == SCORING_BM25)
+		*(TextSize *) (weights + row->n) = row->size;
 	meta = inverted_lock_meta(store, BUFFER_LOCK_EXCLUSIVE);
 	has_room = inverted_pending_size(store) < limit;
 	if (has_room)
-		append_row(store, meta, row, size);
+		append_row(store, meta, header, size);
 	page_unlock(meta);
-	pfree(row);
+	pfree(header);
 	return has_room;
 }

@@ -173,10 +173,10 @@ inverted_replace_pending(InvertedStore *store, uint64 least)
 		bool has_row;
 
 		while ((has_row = inverted_pending_next(&cursor)) &&
-			   inverted_batch_has_room(batch, cursor.vector.n))
+			   inverted_batch_has_room(batch, cursor.row.n))
 		{
 			inverted_pending_check_row(&cursor);
-			inverted_batch_add(batch, cursor.tid, cursor.vector);
+			inverted_batch_add(batch, cursor.tid, &cursor.row);
 			first = cursor.next;
 		}
 		commit_replacement(&replacement, inverted_batch_finish(batch), NIL,

@@ -15,7 +15,6 @@
 #include "inverted/inverted_search.h"
 #include "scan/executor_internals.h"
 #include "scan/strategy.h"
-#include "type/sparsevec.h"
 #include "utils/memutils.h"
 
 /* A step looks for this multiple of the rows that seem needed, because a further one costs more. */
@@ -52,12 +51,11 @@ static void
 inverted_start(VectorScan *so)
 {
 	InvertedSource *inverted = (InvertedSource *) so->search;
-	Datum value = so->desc->orderByData[0].sk_argument;
 
 	inverted_store_init(&inverted->store, so->desc->indexRelation, so->state);
 	inverted->query = (InvertedQuery){.skips_killed = scan_skips_killed(so)};
 	if (so->query.given)
-		inverted->query.vector = sparsevec_view(DatumGetSparseVector(value));
+		inverted->query.terms = so->query.terms;
 	inverted->result.nhits = 0;
 }
 
@@ -147,7 +145,7 @@ step_cost(double rows, int nterms)
 static double
 inverted_first_cost(const VectorScan *so, double wanted, double selectivity)
 {
-	return step_cost(so->nrows, ((const InvertedSource *) so->search)->query.vector.n) +
+	return step_cost(so->nrows, ((const InvertedSource *) so->search)->query.terms.vector.n) +
 		   Min(wanted / selectivity, so->nrows) * COST_OF_LOOKUP;
 }
 

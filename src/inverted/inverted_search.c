@@ -3,7 +3,8 @@
  *
  * In each segment, the lists of the query's terms are added up in an accumulator for each row
  * (term-at-a-time; Turtle and Flood, Information Processing & Management 31, 1995, section 3).
- * Products are added in double and by ascending term, as sparse_ip() does, so the sums are equal.
+ * The postings' scores are added in double and by ascending term, as sparse_ip() and bm25_score()
+ * do, so the sums are equal.
  *
  * Locks: the share lock of one page at a time.
  */
@@ -14,7 +15,7 @@
 #include "distance/distance.h"
 #include "inverted/inverted_search.h"
 #include "miscadmin.h"
-#include "store/optimistic.h"
+#include "type/bm25.h"
 #include "utils/memutils.h"
 
 /* Number of adjacent accumulators that are skipped together if none of them is great enough. */
@@ -106,62 +107,29 @@ add_hit(Search *search, double dist, ItemPointerData stored, RowAddress address)
 
 /* InvertedWalk.visit_row */
 static void
-search_pending_row(InvertedWalk *walk, const PendingCursor *row)
+search_pending_row(InvertedWalk *walk, const PendingCursor *cursor)
 {
 	Search *search = walk->arg;
-	double sum = sparse_ip(row->vector, search->query->vector);
+	const QueryTerms *query = &search->query->terms;
+	SparseView vector = row_terms_vector(&cursor->row);
+	double sum = search->store->scoring == SCORING_BM25 ? bm25_score(&cursor->row, query)
+														: sparse_ip(vector, query->vector);
 	double dist = inverted_neutral(search->store) - sum;
 
-	if (search->store->has_squares && sum != 0)
-		dist = distance_cosine(sum, sparse_square(row->vector), search->square);
-	search->result.npostings += row->vector.n;
+	if (search->store->scoring == SCORING_COSINE && sum != 0)
+		dist = distance_cosine(sum, sparse_square(vector), search->square);
+	search->result.npostings += cursor->row.n;
 	if (dist < search->threshold)
-		add_hit(search, dist, row->tid, row->address);
+		add_hit(search, dist, cursor->tid, cursor->address);
 }
 
 /* Returns a number that the sum of each row exceeds if the row is nearer than the threshold. */
 static inline double
 least_sum(const Search *search)
 {
-	if (!search->store->has_squares)
+	if (search->store->scoring != SCORING_COSINE)
 		return -search->threshold;
 	return search->threshold <= 1 ? 0 : -INFINITY;
-}
-
-/*
- * Defines a function that returns the position of the first item from `low` to high - 1 whose term
- * is not less than `term`, or else `high`.
- */
-#define DEFINE_FIND(name, type, field)                                \
-	static int name(const type *items, int low, int high, int32 term) \
-	{                                                                 \
-		for (int n = high - low; n > 0;)                              \
-		{                                                             \
-			int half = n / 2;                                         \
-			bool is_less = items[low + half] field < term;            \
-                                                                      \
-			low += is_less ? n - half : 0;                            \
-			n = half;                                                 \
-		}                                                             \
-		return low;                                                   \
-	}
-DEFINE_FIND(find_page, PageRef, .last_term)
-DEFINE_FIND(find_term, int32, )
-
-/* Asks the operating system for the pages that have the query's terms, if reads are slow. */
-static void
-request_pages(const InvertedSegment *segment, SparseView query)
-{
-	PageReader *reader = &segment->store->reader;
-	int page = segment->nrow_pages;
-
-	for (int i = 0; i < query.n && page < segment->npages && reader_is_waiting(reader); i++)
-	{
-		int end = find_page(segment->pages, page, segment->npages - 1, query.indices[i] + 1) + 1;
-
-		for (page = find_page(segment->pages, page, end, query.indices[i]); page < end; page++)
-			reader_request(reader, segment->pages[page].block);
-	}
 }
 
 /* Sets the sums of the first `nrows` rows to zero. */
@@ -191,65 +159,41 @@ touch_sums(const uint16 *rows, int n)
 	}
 }
 
-/* Adds the postings of lists->terms[i] to the accumulators, with the query's weight for it. */
-static void
-add_list(Search *search, BlockNumber block, const ListPage *lists, int i, double weight)
+/* Adds a posting's score to the accumulator of its row. `least` is from least_sum(). */
+static inline void
+add_score(Accumulators *to, uint32 row, double score, double least)
 {
-	double least = least_sum(search);
-	double *sums = accumulators->sums;
-	uint8 *groups = accumulators->groups;
-	const uint16 *rows = lists->rows;
-	const float *weights = lists->weights;
-	int start = i > 0 ? lists->ends[i - 1] : 0;
-	int end = lists->ends[i];
-
-	page_check_field(search->store->reader.rel, block, "end", end, start + 1, lists->npostings);
-	touch_sums(rows + start, end - start);
-	for (int k = start; k < end; k++)
-	{
-		uint32 row = rows[k];
-
-		if ((sums[row] += weight * weights[k]) > least)
-			groups[row / GROUP_ROWS] = 1;
-	}
-	search->result.npostings += end - start;
+	if ((to->sums[row] += score) > least)
+		to->groups[row / GROUP_ROWS] = 1;
 }
 
-/* Sets the accumulators to the inner products. Returns false if a page has been reused. */
+/* A ListVisitor that adds the postings to the accumulators. `arg` is the Search. */
+static void
+add_list(void *arg, int position, const uint16 *rows, const TermWeight *weights, int n)
+{
+	Search *search = arg;
+	Accumulators *to = accumulators;
+	double weight = search->query->terms.vector.values[position];
+	Bm25Factors factors = search->query->terms.factors;
+	double least = least_sum(search);
+
+	touch_sums(rows, n);
+	if (search->store->scoring == SCORING_BM25)
+		for (int k = 0; k < n; k++)
+			add_score(to, rows[k], bm25_term_score(factors, weight, weights[k]), least);
+	else
+		for (int k = 0; k < n; k++)
+			add_score(to, rows[k], weight * weights[k].value, least);
+	search->result.npostings += n;
+}
+
+/* Sets the accumulators to the rows' sums. Returns false if a page has been reused. */
 static bool
 add_lists(Search *search, const InvertedSegment *segment)
 {
-	SparseView query = search->query->vector;
-	int next = 0; /* the first of the query's terms that may be on further pages */
-
-	request_pages(segment, query);
 	clear_sums(TYPEALIGN(GROUP_ROWS, segment->ref.nrows));
 	memset(accumulators->groups, least_sum(search) < 0, pages_for(segment->ref.nrows, GROUP_ROWS));
-	for (int page = segment->nrow_pages; next < query.n; page++)
-	{
-		ListPage lists;
-		Buffer buffer;
-		int32 last_term;
-
-		CHECK_FOR_INTERRUPTS();
-		page = find_page(segment->pages, page, segment->npages, query.indices[next]);
-		if (page == segment->npages)
-			break;
-		last_term = segment->pages[page].last_term;
-		buffer = inverted_segment_lock_lists(segment, page, &lists);
-		if (!BufferIsValid(buffer))
-			return false;
-		for (int i = 0; next < query.n && query.indices[next] <= last_term; next++)
-		{
-			i = find_term(lists.terms, i, lists.nterms - 1, query.indices[next]);
-			if (lists.terms[i] == query.indices[next])
-				add_list(search, segment->pages[page].block, &lists, i, query.values[next]);
-			if (query.indices[next] == last_term)
-				break;
-		}
-		page_unlock(buffer);
-	}
-	return true;
+	return inverted_segment_visit_lists(segment, search->query->terms.vector, add_list, search);
 }
 
 /*
@@ -292,8 +236,9 @@ add_rows(Search *search, const InvertedSegment *segment)
 				if (!BufferIsValid(buffer))
 					return false;
 			}
-			if (search->store->has_squares && sums[row] != 0)
-				dist = distance_cosine(sums[row], rows.squares[row - rows.first], search->square);
+			if (search->store->scoring == SCORING_COSINE && sums[row] != 0)
+				dist =
+					distance_cosine(sums[row], rows.norms[row - rows.first].square, search->square);
 			if (dist < search->threshold)
 				add_hit(search, dist, rows.tids[row - rows.first],
 						inverted_row_address(&rows, row));
@@ -323,7 +268,7 @@ inverted_search(InvertedStore *store, const InvertedQuery *query)
 {
 	Search search = {.store = store,
 					 .query = query,
-					 .square = sparse_square(query->vector),
+					 .square = sparse_square(query->terms.vector),
 					 .threshold = query->before};
 	InvertedWalk walk = {.store = store,
 						 .visit_row = search_pending_row,

@@ -21,7 +21,7 @@ typedef struct InvertedHit
 /* The rows that a search looks for. */
 typedef struct InvertedQuery
 {
-	SparseView vector;    /* if it is empty, all rows have the distance inverted_neutral() */
+	QueryTerms terms;     /* if there are none, all rows have the distance inverted_neutral() */
 	int wanted;           /* maximum number of rows; at least 1 */
 	double from;          /* their distances are at least this, */
 	double before;        /* and less than this */
@@ -39,11 +39,11 @@ typedef struct InvertedResult
 	int64 npostings; /* that were read, and terms of pending rows */
 } InvertedResult;
 
-/* Returns the distance between vectors that have no term in common. */
+/* Returns the distance of a row that has no term of the query. */
 static inline double
 inverted_neutral(const InvertedStore *store)
 {
-	return store->has_squares ? 1 : 0;
+	return store->scoring == SCORING_COSINE ? 1 : 0;
 }
 
 /*

@@ -10,7 +10,6 @@
 #include "admin/admin.h"
 #include "inverted/inverted.h"
 #include "inverted/inverted_write.h"
-#include "type/sparsevec.h"
 
 /*
  * The distinct terms among n postings of a text are about VOCABULARY_FACTOR * sqrt(n) (Heaps,
@@ -32,7 +31,7 @@ inverted_count(Relation index, bool exact, IndexStats *result)
 	ListCell *cell;
 
 	inverted_store_init(&store, index, state_get(index));
-	result->sampled = !exact && estimate > MAX_COUNTED_PAGES * ROWS_PER_PAGE(store.has_squares);
+	result->sampled = !exact && estimate > MAX_COUNTED_PAGES * ROWS_PER_PAGE(store.has_norms);
 	counts = inverted_count_rows(&store, !result->sampled);
 	nblocks = RelationGetNumberOfBlocks(index);
 	foreach (cell, counts.segments)
@@ -55,23 +54,22 @@ entries_for(double npostings)
 	return npostings + Min(VOCABULARY_FACTOR * sqrt(npostings), npostings);
 }
 
-/* The `dims` of the parameters are the mean number of a row's elements. */
+/* The `dims` of the parameters are the mean number of a row's terms. */
 void
 inverted_estimate(const IndexParams *params, double rows, IndexEstimate *estimate)
 {
 	double elements = params->spec.dims;
-	bool has_squares = params->spec.metric == METRIC_COSINE;
+	bool has_norms = inverted_scoring(params) != SCORING_PRODUCT;
 	double nsegments;
 	double segment_rows;
 	double entries;
 
-	if (elements > SPARSEVEC_MAX_NNZ)
-		ereport(
-			ERROR,
-			(errcode(ERRCODE_INVALID_PARAMETER_VALUE),
-			 errmsg("dims must be from 1 to %d, not %d", SPARSEVEC_MAX_NNZ, params->spec.dims),
-			 errhint(
-				 "For an inverted index, pass the average number of nonzero elements per row.")));
+	if (elements > ROW_MAX_TERMS)
+		ereport(ERROR,
+				(errcode(ERRCODE_INVALID_PARAMETER_VALUE),
+				 errmsg("dims must be from 1 to %d, not %d", ROW_MAX_TERMS, params->spec.dims),
+				 errhint("For an inverted index, pass the average number of nonzero elements "
+						 "or distinct lexemes per row.")));
 	nsegments = ceil(
 		Max(rows / SEGMENT_MAX_ROWS, rows * elements / SEGMENT_MAX_ENTRIES *
 										 (entries_for(SEGMENT_MAX_ENTRIES) / SEGMENT_MAX_ENTRIES)));
@@ -79,7 +77,7 @@ inverted_estimate(const IndexParams *params, double rows, IndexEstimate *estimat
 	entries = entries_for(segment_rows * elements);
 	estimate->pages = estimate->memory_pages =
 		FIRST_PENDING_BLOCK + 1 + ceil(nsegments / SEGMENTS_PER_PAGE) +
-		nsegments * (1 + ceil(segment_rows / ROWS_PER_PAGE(has_squares)) +
+		nsegments * (1 + ceil(segment_rows / ROWS_PER_PAGE(has_norms)) +
 					 ceil(entries / (ENTRIES_PER_PAGE - 1)));
 	estimate->build_bytes =
 		inverted_batch_memory(segment_rows * elements, entries - segment_rows * elements);

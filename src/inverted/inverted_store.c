@@ -7,12 +7,21 @@
 
 #include "inverted/inverted_store.h"
 #include "miscadmin.h"
-#include "quantize/metric.h"
+
+Scoring
+inverted_scoring(const IndexParams *params)
+{
+	if (params->spec.type == ELEMENT_TSVECTOR)
+		return SCORING_BM25;
+	return params->spec.metric == METRIC_COSINE ? SCORING_COSINE : SCORING_PRODUCT;
+}
 
 void
 inverted_store_init(InvertedStore *store, Relation index, IndexState *state)
 {
-	*store = (InvertedStore){.has_squares = code_metric(state->params.spec.metric)->is_angular};
+	Scoring scoring = inverted_scoring(&state->params);
+
+	*store = (InvertedStore){.scoring = scoring, .has_norms = scoring != SCORING_PRODUCT};
 	reader_init(&store->reader, index, state);
 }
 
@@ -111,7 +120,7 @@ inverted_read_directory(InvertedStore *store, BlockNumber block, uint64 id, List
 			page_check_field(index, block, "nrows", ref->nrows, 1, SEGMENT_MAX_ROWS);
 			page_check_field(index, block, "nentries", ref->nentries, 0, SEGMENT_MAX_ENTRIES);
 			page_check_field(index, block, "npages", ref->npages,
-							 1 + pages_for(ref->nrows, ROWS_PER_PAGE(store->has_squares)),
+							 1 + pages_for(ref->nrows, ROWS_PER_PAGE(store->has_norms)),
 							 1 + SEGMENT_MAX_PAGES);
 			last_id = ref->id;
 			*segments = lappend(*segments, ref);

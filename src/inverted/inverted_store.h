@@ -41,11 +41,20 @@ typedef struct InvertedState
 	SpaceCache space; /* belongs to inverted_replace.c */
 } InvertedState;
 
+/* The formula that turns the terms of a row and a query into the row's distance. */
+typedef enum Scoring
+{
+	SCORING_PRODUCT,
+	SCORING_COSINE,
+	SCORING_BM25,
+} Scoring;
+
 /* An index that is being read or changed. */
 typedef struct InvertedStore
 {
 	PageReader reader;
-	bool has_squares;  /* rows have the squares of their lengths, for the cosine distance */
+	Scoring scoring;
+	bool has_norms;    /* row pages have a RowNorm for each row */
 	InvertedMeta meta; /* as it was last read */
 } InvertedStore;
 
@@ -60,6 +69,8 @@ typedef struct RowAddress
 
 /* inverted_store.c */
 
+/* Returns the scoring of an index with these parameters. */
+extern Scoring inverted_scoring(const IndexParams *params);
 /* Initializes a store for an opened index. Does not read the meta page. */
 extern void inverted_store_init(InvertedStore *store, Relation index, IndexState *state);
 /* Sets store->meta. */
@@ -86,12 +97,15 @@ extern void inverted_kill(InvertedStore *store, RowAddress address, const DeadRo
 /* Removes n rows of one page, in one WAL record. Does nothing if the page has been reused. */
 extern void inverted_remove_rows(InvertedStore *store, const RowAddress *rows, int n);
 
-/* Raises an error if a weight on a page is not finite. */
+/* Raises an error if a weight on a page is impossible. */
 static inline void
-inverted_check_weight(Relation index, BlockNumber block, float weight)
+inverted_check_weight(const InvertedStore *store, BlockNumber block, TermWeight weight)
 {
-	if (unlikely(!isfinite(weight)))
-		page_corrupted(index, block, "A weight is %g, but must be finite.", weight);
+	if (store->scoring == SCORING_BM25)
+		page_check_field(store->reader.rel, block, "frequency", weight.frequency, 1, weight.length);
+	else if (unlikely(!isfinite(weight.value)))
+		page_corrupted(store->reader.rel, block, "A weight is %g, but must be finite.",
+					   weight.value);
 }
 
 /* inverted_pending.c */
@@ -105,7 +119,7 @@ typedef struct PendingCursor
 	/* The row that was read last. */
 	RowAddress address;
 	ItemPointerData tid; /* as it is stored */
-	SparseView vector;
+	RowTerms row;
 
 	BlockNumber copied; /* the block that is in `page`, or 0 */
 	Page page;
@@ -125,7 +139,7 @@ extern void inverted_pending_end(PendingCursor *cursor);
  * already take `limit` bytes or more.
  */
 extern bool inverted_pending_append(InvertedStore *store, const ItemPointerData *tid,
-									SparseView vector, uint64 limit);
+									const RowTerms *row, uint64 limit);
 
 /* Returns the size of all pending rows of store->meta, in bytes. */
 static inline uint64
@@ -142,7 +156,8 @@ typedef struct InvertedSegment
 	InvertedStore *store;
 	SegmentRef ref;
 	int nrow_pages;
-	int npages; /* row pages and list pages */
+	int npages;     /* row pages and list pages */
+	TextSize total; /* for BM25: of all its rows, also of those that have been removed */
 	PageRef pages[SEGMENT_MAX_PAGES];
 } InvertedSegment;
 
@@ -151,7 +166,7 @@ typedef struct RowPage
 {
 	uint32 first; /* number of the first one in the segment */
 	uint32 end;   /* number after the last one */
-	const double *squares;
+	const RowNorm *norms;
 	const ItemPointerData *tids; /* as they are stored */
 	RowAddress address;          /* of tids[0] */
 } RowPage;
@@ -164,12 +179,19 @@ extern bool inverted_segment_open(InvertedSegment *segment, InvertedStore *store
  * its buffer, or InvalidBuffer if it has been reused.
  */
 extern Buffer inverted_segment_lock_rows(const InvertedSegment *segment, uint32 row, RowPage *rows);
-/* The same, but copies the page to BLCKSZ aligned bytes, and keeps no lock. */
+/* Like inverted_segment_lock_rows(), but copies the page to BLCKSZ aligned bytes and unlocks it. */
 extern bool inverted_segment_copy_rows(const InvertedSegment *segment, uint32 row, RowPage *rows,
 									   Page copy);
-/* Like inverted_segment_lock_rows(), for the list page segment->pages[number]. */
-extern Buffer inverted_segment_lock_lists(const InvertedSegment *segment, int number,
-										  ListPage *lists);
+
+/* Receives n postings of the query's term at `position`, while their page is share-locked. */
+typedef void (*ListVisitor)(void *arg, int position, const uint16 *rows, const TermWeight *weights,
+							int n);
+/*
+ * Visits the lists of a query's terms by ascending term, with one call for each page of a list.
+ * Does not check the postings. Returns false if a page has been reused.
+ */
+extern bool inverted_segment_visit_lists(const InvertedSegment *segment, SparseView query,
+										 ListVisitor visit, void *arg);
 
 /* Returns the address of the row with this number in the segment. */
 static inline RowAddress
@@ -189,7 +211,7 @@ typedef struct PostingCursor
 	int32 term;
 	int n;
 	const uint16 *rows;
-	const float *weights;
+	const TermWeight *weights;
 
 	int npages;    /* list pages that have been read */
 	int next_term; /* position in lists.terms */
@@ -206,7 +228,7 @@ extern bool inverted_segment_next_postings(const InvertedSegment *segment, Posti
 typedef struct InvertedWalk
 {
 	InvertedStore *store;
-	void (*visit_row)(struct InvertedWalk *walk, const PendingCursor *row); /* may be NULL */
+	void (*visit_row)(struct InvertedWalk *walk, const PendingCursor *cursor); /* may be NULL */
 	/* Returns false if a page of the segment has been reused. */
 	bool (*visit_segment)(struct InvertedWalk *walk, const InvertedSegment *segment);
 	void *arg;

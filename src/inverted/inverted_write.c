@@ -14,17 +14,18 @@ struct SegmentWriter
 	SegmentRef ref; /* without `root` and `npages` */
 	int npages;
 	PageRef pages[SEGMENT_MAX_PAGES];
+	TextSize total; /* only meaningful for BM25 */
 
 	/* The rows that have not been written. */
 	int nrows;
-	double squares[ROWS_PER_PAGE(false)];
+	RowNorm norms[ROWS_PER_PAGE(false)];
 	ItemPointerData tids[ROWS_PER_PAGE(false)];
 
 	/* The list page that has not been written; see ListPage. */
 	int nterms;
 	int npostings;
 	int32 terms[ENTRIES_PER_PAGE];
-	float weights[ENTRIES_PER_PAGE];
+	TermWeight weights[ENTRIES_PER_PAGE];
 	uint16 ends[ENTRIES_PER_PAGE];
 	uint16 rows[ENTRIES_PER_PAGE];
 	int32 last_term; /* of the last posting; -1 before the first */
@@ -142,6 +143,7 @@ inverted_writer_create(FreeSpace *space, uint64 id)
 	writer->space = space;
 	writer->ref = (SegmentRef){.id = id};
 	writer->npages = writer->nrows = writer->nterms = writer->npostings = 0;
+	writer->total = (TextSize){0};
 	writer->last_term = -1;
 	return writer;
 }
@@ -163,8 +165,7 @@ write_rows(SegmentWriter *writer)
 {
 	int n = writer->nrows;
 	PagePiece pieces[] = {
-		{.data = writer->squares,
-		 .size = writer->space->store->has_squares ? n * sizeof(double) : 0},
+		{.data = writer->norms, .size = writer->space->store->has_norms ? n * sizeof(RowNorm) : 0},
 		{.data = writer->tids, .size = n * sizeof(ItemPointerData)},
 	};
 
@@ -183,7 +184,7 @@ write_lists(SegmentWriter *writer)
 						 .npostings = writer->npostings};
 	PagePiece pieces[] = {
 		{.data = writer->terms, .size = writer->nterms * sizeof(int32)},
-		{.data = writer->weights, .size = writer->npostings * sizeof(float)},
+		{.data = writer->weights, .size = writer->npostings * sizeof(TermWeight)},
 		{.data = writer->ends, .size = writer->nterms * sizeof(uint16)},
 		{.data = writer->rows, .size = writer->npostings * sizeof(uint16)},
 	};
@@ -194,18 +195,20 @@ write_lists(SegmentWriter *writer)
 }
 
 uint16
-inverted_writer_add_row(SegmentWriter *writer, ItemPointerData tid, double square)
+inverted_writer_add_row(SegmentWriter *writer, ItemPointerData tid, RowNorm norm)
 {
 	Assert(writer->ref.nrows < SEGMENT_MAX_ROWS && writer->last_term < 0);
-	writer->squares[writer->nrows] = square;
+	writer->norms[writer->nrows] = norm;
+	writer->total.length += norm.size.length;
+	writer->total.npositions += norm.size.npositions;
 	writer->tids[writer->nrows++] = tid;
-	if (writer->nrows == ROWS_PER_PAGE(writer->space->store->has_squares))
+	if (writer->nrows == ROWS_PER_PAGE(writer->space->store->has_norms))
 		write_rows(writer);
 	return (uint16) writer->ref.nrows++;
 }
 
 void
-inverted_writer_add_posting(SegmentWriter *writer, int32 term, uint16 row, float weight)
+inverted_writer_add_posting(SegmentWriter *writer, int32 term, uint16 row, TermWeight weight)
 {
 	bool is_new = term != writer->last_term;
 
@@ -231,12 +234,18 @@ inverted_writer_finish(SegmentWriter *writer)
 	write_lists(writer);
 	if (writer->ref.nrows > 0)
 	{
+		bool has_total = writer->space->store->scoring == SCORING_BM25;
+		PagePiece pieces[] = {
+			{.data = writer->pages, .size = writer->npages * sizeof(PageRef)},
+			{.data = &writer->total, .size = has_total ? sizeof(TextSize) : 0},
+		};
+
 		ref = palloc(sizeof(SegmentRef));
 		*ref = writer->ref;
 		ref->npages = writer->npages + 1;
 		ref->root = write_page(
 			writer->space, (PartHeader){.id = ref->id, .part = PART_ROOT, .count = writer->npages},
-			&(PagePiece){.data = writer->pages, .size = writer->npages * sizeof(PageRef)}, 1);
+			pieces, lengthof(pieces));
 	}
 	pfree(writer);
 	return ref;

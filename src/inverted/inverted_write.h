@@ -38,10 +38,10 @@ typedef struct SegmentWriter SegmentWriter;
 /* Returns a new writer, allocated in the current context. */
 extern SegmentWriter *inverted_writer_create(FreeSpace *space, uint64 id);
 /* Adds a row with its TID as it is stored, and returns its number. */
-extern uint16 inverted_writer_add_row(SegmentWriter *writer, ItemPointerData tid, double square);
+extern uint16 inverted_writer_add_row(SegmentWriter *writer, ItemPointerData tid, RowNorm norm);
 /* Adds a posting. They have to come in ascending order of their terms, and then of their rows. */
 extern void inverted_writer_add_posting(SegmentWriter *writer, int32 term, uint16 row,
-										float weight);
+										TermWeight weight);
 /*
  * Writes the last pages, and frees the writer. Returns the segment, allocated in the current
  * context, or NULL if it has no rows.
@@ -60,7 +60,7 @@ extern RowBatch *inverted_batch_create(FreeSpace *space, uint64 id, double memor
 /* Returns true if a row with this number of terms fits. The first row always does. */
 extern bool inverted_batch_has_room(const RowBatch *batch, int nterms);
 /* Adds a row for which there is room, with its TID as it is stored. */
-extern void inverted_batch_add(RowBatch *batch, ItemPointerData tid, SparseView vector);
+extern void inverted_batch_add(RowBatch *batch, ItemPointerData tid, const RowTerms *row);
 /* Writes the segment, and frees the batch. Returns what inverted_writer_finish() does. */
 extern SegmentRef *inverted_batch_finish(RowBatch *batch);
 

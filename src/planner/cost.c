@@ -153,7 +153,7 @@ read_model(PlannerInfo *root, const IndexPath *path, ScanModel *model)
 	/* do not read the index if enable_indexscan is off: it may be corrupted */
 	const IndexParams *params = enable_indexscan ? &state_get(index)->params : NULL;
 	double code_bytes =
-		params != NULL && !params->kind->is_exact ? code_bytes_of(&params->spec) : 0;
+		params != NULL && !params->kind->stores_terms ? code_bytes_of(&params->spec) : 0;
 	/*
 	 * Charge table fetches for re-ranking only if the index cannot store any full vectors. An hnsw
 	 * index that stores them only for near-duplicates is as fast as one that stores them all.

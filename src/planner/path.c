@@ -76,7 +76,7 @@ path_distance(const DistanceCall *call, IndexOptInfo *info)
 	if (!match_index_to_operand(row, column, info) || contain_volatile_functions(query) ||
 		contain_subplans(query) || bms_is_member(info->rel->relid, pull_varnos(NULL, query)))
 		return NULL;
-	opno = get_opfamily_member(info->opfamily[column], type, type, HNSWC_DISTANCE_STRATEGY);
+	opno = catalog_distance(info->opfamily[column], type);
 	Assert(OidIsValid(opno) && get_op_rettype(opno) == FLOAT8OID);
 	distance = (OpExpr *) make_opclause(opno, FLOAT8OID, false, (Expr *) row, (Expr *) query,
 										InvalidOid, call->collation);

@@ -47,7 +47,8 @@ typedef enum ElementTypeId
 	ELEMENT_HALFVEC,
 	ELEMENT_BIT,
 	ELEMENT_SPARSEVEC,
-	ELEMENT_INT8VEC, /* exact codes have one byte per dimension */
+	ELEMENT_INT8VEC,  /* exact codes have one byte per dimension */
+	ELEMENT_TSVECTOR, /* has no codes */
 } ElementTypeId;
 
 /* The properties that determine the format of a code. */

@@ -99,12 +99,12 @@ extern bool distance_call(Node *expr, DistanceCall *call);
 
 /*
  * Returns true if a distance is symmetric in its arguments. max_sim(), which compares two vector[]
- * values, is not.
+ * values, is not, and neither is BM25.
  */
 static inline bool
 distance_commutes(const DistanceCall *call)
 {
-	return !call->function.element->is_array;
+	return !call->function.element->is_array && !call->function.element->has_query_type;
 }
 
 /*

@@ -34,13 +34,18 @@ bool
 hidden_rows_possible(Oid index)
 {
 	Oid table;
-	ListCell *cell;
 
 	if (superuser())
 		return false;
 	table = IndexGetRelation(index, true);
-	if (!OidIsValid(table))
-		return true;
+	return !OidIsValid(table) || hidden_rows_in_table(table);
+}
+
+bool
+hidden_rows_in_table(Oid table)
+{
+	ListCell *cell;
+
 	if (shows_all_rows(table))
 		return false;
 	foreach (cell, get_rel_relispartition(table) ? get_partition_ancestors(table) : NIL)

@@ -14,5 +14,7 @@
  * table.
  */
 extern bool hidden_rows_possible(Oid index);
+/* Like hidden_rows_possible(), but takes the table. Makes no exception for a dropped one. */
+extern bool hidden_rows_in_table(Oid table);
 
 #endif /* HNSWC_HIDDEN_ROWS_H */

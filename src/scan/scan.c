@@ -197,8 +197,8 @@ scan_start(VectorScan *so)
 	if (so->quals != NULL)
 		included_quals_start(so->quals);
 	query->given = !(order->sk_flags & SK_ISNULL) &&
-				   (so->type->is_array || element_read(so->type, so->state->params.spec.dims,
-													   order->sk_argument, query->vector));
+				   element_read_query(so->type, so->state->params.spec.dims, order->sk_argument,
+									  query->vector, &query->terms);
 	if (query->given && !so->type->is_array && so->state->vector_quantizer != NULL)
 		query->by_vector = code_query(so->state->vector_quantizer, query->vector_memory,
 									  query->vector, query->scratch);

@@ -161,8 +161,9 @@ typedef struct ScanQuery
 {
 	/* false for NULL, or a zero vector with the cosine distance: the rows then have no order */
 	bool given;
-	/* the query as floats; not set for a vector[] column or an exact index, which read the Datum */
+	/* the query as floats; not set for a vector[] column, or if the index stores terms */
 	float *vector;
+	QueryTerms terms;      /* only set if the index stores terms */
 	struct varlena *value; /* the detoasted Datum; NULL until a row is re-ranked from the table */
 	void *vector_memory;   /* memory in which `by_vector` is built */
 	void *scratch;

@@ -357,7 +357,7 @@ extern void locks_release_maintenance(Relation index);
 /* Returns true if this backend holds the maintenance lock. */
 extern bool locks_holds_maintenance(Relation index);
 
-/* The same for the exclusive lock of the ivfflat leaf that begins at `block`. */
+/* These acquire, release and test the exclusive lock of the ivfflat leaf at `block`. */
 extern void locks_acquire_leaf(Relation index, BlockNumber block);
 extern void locks_release_leaf(Relation index, BlockNumber block);
 extern bool locks_holds_leaf(Relation index, BlockNumber block);

@@ -1,153 +1,128 @@
-# examples/bm25.sql gives the scores of BM25, also after maintenance and after dump and restore.
+# bm25_query() returns the same weights throughout a statement while other sessions insert, needs
+# bounded memory for that, and keeps working while an index is rebuilt.
 use strict;
 use warnings;
 use FindBin;
 use lib $FindBin::RealBin;
 use HnswTest;
-use List::Util qw(uniq);
 use PostgreSQL::Test::Utils;
 use Test::More;
 
-my $node = hnsw_node('bm25', 'enable_seqscan = off');
-my $database = 'postgres';
-my $root = "$FindBin::RealBin/../..";
-my $recipe = slurp_file("$root/examples/bm25.sql");
-my ($k1, $b_factor, $mean_length) = (1.2, 0.75, 12);
+my $node = hnsw_node('bm25', 'shared_buffers = 16MB', 'autovacuum = off');
 
-sub sql { return $node->safe_psql($database, "SET search_path = app, public; $_[0]"); }
+sub sql { return $node->safe_psql('postgres', $_[0]); }
 
-# The text search neither stems nor drops words such as "w17", so Perl can count them.
-my @texts = map {
-	join ' ', map { 'w' . int(200 * rand()**3) } 0 .. rand(25)
-} 1 .. 120;
-push @texts, '', 'w1 ' x 200;
-my @counted = @texts;    # the texts at the last refresh of the view
+sql(q{CREATE TABLE items (id int, words tsvector);
+	INSERT INTO items SELECT i, format('w%s w%s', i % 10, i)::tsvector
+		FROM generate_series(1, 500) i;
+	CREATE INDEX items_words ON items USING inverted (words);
+	CREATE FUNCTION wrapper(query text) RETURNS bm25_weights STABLE SECURITY DEFINER
+	RETURN bm25_query('items', 'simple', query)});
+my $weights = q{bm25_query('items', 'simple', 'w1')::text};
+my $session = $node->background_psql('postgres');
+$session->set_query_timer_restart;
 
-sub insert
+# The cursor reaches each of its call sites in another fetch. Between them, it calls the function
+# for more texts than its cache has room for.
+my $before = sql("SELECT $weights");
+$session->query_safe(
+	"BEGIN; SET work_mem = '64kB'; DECLARE c CURSOR FOR SELECT CASE i
+		WHEN 1 THEN $weights
+		WHEN 2 THEN (SELECT $weights)
+		WHEN 3 THEN (SELECT count(bm25_query('items', 'simple', 'x' || j))::text
+			FROM generate_series(1, 2000) j)
+		WHEN 4 THEN wrapper('w1')::text
+		ELSE $weights END FROM generate_series(1, 6) i");
+my @fetched = map {
+	my $row = $session->query_safe('FETCH c');
+	sql(q{INSERT INTO items VALUES (0, 'w1')});
+	$row;
+} 1 .. 6;
+is_deeply(
+	\@fetched,
+	[ $before, $before, 2000, $before, $before, $before ],
+	'all call sites of a cursor return the same weights during inserts');
+my $after = sql("SELECT $weights");
+isnt($after, $before, 'the inserts have changed the weights');
+is($session->query_safe("SELECT $weights"),
+	$after, 'the next statement of the transaction sees them');
+
+# A transaction that commits need not be the newest one, so the snapshot's xmax may stay the same.
+my $writer = $node->background_psql('postgres');
+$writer->query_safe('BEGIN; SELECT pg_current_xact_id()');
+sql('SELECT pg_current_xact_id()');
+$session->query_safe("SELECT $weights");
+$writer->query_safe(q{INSERT INTO items VALUES (0, 'w1'); COMMIT});
+is($session->query_safe("SELECT $weights"), sql("SELECT $weights"), 'also those of an older one');
+$session->query_safe('COMMIT; RESET work_mem');
+
+# A call for each row reads the index only once.
+my @buffers = map {
+	sql("EXPLAIN (ANALYZE, BUFFERS) SELECT $weights FROM generate_series(1, 1);
+		EXPLAIN (ANALYZE, BUFFERS) SELECT $weights FROM generate_series(1, $_)"
+	) =~ /.*Function Scan.*?shared hit=(\d+)/s
+} 1, 10000;
+ok( $buffers[0] > 0 && $buffers[1] == $buffers[0],
+	"10,000 calls read as many pages as one: @buffers");
+
+# The subquery measures the session's memory while the plan is still running.
+sql('CREATE TABLE empty (words tsvector); CREATE INDEX ON empty USING inverted (words)');
+my ($count, $bytes) = split /\|/, sql(
+	q{SELECT count(query), max(CASE WHEN i % 1000000 = 0 THEN
+			(SELECT sum(total_bytes) FROM pg_backend_memory_contexts WHERE i > 0) END)
+	FROM (SELECT generate_series(1, 1000000)) s (i),
+		LATERAL bm25_query('empty', 'simple', 'w' || i) query});
+is($count, 1000000, 'a million different texts');
+cmp_ok($bytes, '<', 12 << 20, 'take little more memory than work_mem');
+
+# The old transaction makes REINDEX wait before each of its phases that can be reached that way.
+my $search = "SELECT count(*) FROM (SELECT FROM items
+	WHERE words <#> bm25_query('items', 'simple', 'w7') < 0
+	ORDER BY words <#> bm25_query('items', 'simple', 'w7') LIMIT 100) found";
+my $reindex = $node->background_psql('postgres');
+$writer->query_safe(q{BEGIN; INSERT INTO items VALUES (0, '')});
+$reindex->query_until(qr/sent/, "\\echo sent\nREINDEX INDEX CONCURRENTLY items_words;\n");
+foreach my $phase ('writers before build', 'readers before marking dead')
 {
-	my @ids = @_;
-	sql('INSERT INTO items VALUES ' . join ',', map { "($_, '$texts[$_]')" } @ids);
-	return;
+	$node->poll_query_until('postgres',
+		"SELECT phase = 'waiting for $phase' FROM pg_stat_progress_create_index")
+		or die "REINDEX does not wait for $phase";
+	is(sql($search), 50, "a search works while REINDEX waits for $phase");
+	$session->query_safe('BEGIN; LOCK items IN ACCESS SHARE MODE') if $phase =~ /writers/;
+	($phase =~ /writers/ ? $writer : $session)->query_safe('COMMIT');
 }
+$reindex->query_safe('SELECT 1');
+$_->quit foreach $session, $writer, $reindex;
 
-# Returns the scores of the rows that have a word of the query, by id.
-sub scores
-{
-	my ($query) = @_;
-	my %scores;
-	foreach my $word (uniq split ' ', $query)
+# The same without waiting. \gset fails unless there is a row.
+$node->pgbench(
+	'--no-vacuum --client=3 --transactions=' . scaled(200),
+	0,
+	[qr/processed: (\d+)\/\1/],
+	[qr/\A(?!.*error)/is],
+	'searches and inserts work during repeated rebuilds',
 	{
-		my $rows = grep { /\b$word\b/ } @counted;
-		my $idf = log(1 + (@counted - $rows + 0.5) / ($rows + 0.5));
-		foreach my $id (0 .. $#texts)
-		{
-			my @words = split ' ', $texts[$id];
-			my $n = grep { $_ eq $word } @words or next;
-			my $norm = 1 - $b_factor + $b_factor * @words / $mean_length;
-			$scores{$id} += $idf * $n * ($k1 + 1) / ($n + $k1 * $norm);
-		}
-	}
-	return %scores;
-}
+		'search@20' => "SELECT 1 AS ok FROM ($search) s WHERE count = 50 \\gset",
+		'insert@5' => q{INSERT INTO items VALUES (0, 'w1 w2')},
+		'reindex@1' => "SELECT pg_try_advisory_lock(1) AS is_mine \\gset
+			\\if :is_mine
+			REINDEX INDEX CONCURRENTLY items_words;
+			SELECT pg_advisory_unlock(1);
+			\\endif"
+	});
+is(sql(q{SELECT index_rows = heap_rows FROM hnswc_check('items_words', true)}),
+	't', 'the index is intact');
 
-my $expression = "bm25_terms(to_tsvector('english', body), $mean_length)::sparsevec(1000000000)";
-my %indexed = (column => 'terms', expression => $expression);
-
-# Compares all scores of some queries, by the indexes of the column and of the expression.
-sub scores_are_right
-{
-	my ($name) = @_;
-	my (%expected, @searches);
-	foreach my $query ('w0', 'w1 w1 w7', 'w3 w50 w199 unknown7', 'w2 new1', '')
-	{
-		my %scores = scores($query);
-		foreach my $column (keys %indexed)
-		{
-			my $distance = "$indexed{$column} <#> (SELECT bm25_query('$query'))";
-			$expected{"$column, $query: $_"} = $scores{$_} foreach keys %scores;
-			push @searches, "SELECT '$column, $query: ' || id, -($distance) FROM items
-				WHERE $distance < 0 ORDER BY $distance LIMIT 1000";
-		}
-	}
-	my %found = split /[|\n]/, sql(join ';', @searches);
-	my @wrong = grep { abs(($found{$_} // -1) - ($expected{$_} // -1)) > 1e-5 }
-	  uniq(keys %found, keys %expected);
-	is(scalar @wrong, 0, $name) or diag("for example $wrong[0]");
-	return;
-}
-
-# Neither the recipe nor the extension is in a schema that a restricted search_path has.
-sql("CREATE SCHEMA app; CREATE TABLE items (id int, body text); $recipe
-	ALTER TABLE items ADD terms sparsevec(1000000000) GENERATED ALWAYS AS ($expression) STORED;
-	CREATE INDEX ON items USING inverted (terms);
-	CREATE INDEX ON items USING inverted (($expression));
-	INSERT INTO items VALUES (-1, NULL)");
-insert(0 .. $#texts);
-@counted = ();
-scores_are_right('a view of the empty table gives all words the same weight');
-
-sql('REFRESH MATERIALIZED VIEW CONCURRENTLY bm25_words');
-@counted = @texts;
-scores_are_right('after a refresh');
-
-push @texts, 'new1 w2 new1';
-insert($#texts);
-scores_are_right('a word that is newer than the view counts as the rarest');
-
-sql(q{SET search_path = ''; REINDEX TABLE app.items; ANALYZE app.items; VACUUM FULL app.items;
-	REFRESH MATERIALIZED VIEW app.bm25_words});
-@counted = @texts;
-scores_are_right('after maintenance with an empty search_path');
-
-my $dump = $node->basedir . '/dump';
-command_ok([ 'pg_dump', '-Fc', '-f', $dump, $node->connstr('postgres') ], 'dump');
-sql('CREATE DATABASE restored');
-command_ok([ 'pg_restore', '--exit-on-error', '-d', $node->connstr('restored'), $dump ], 'restore');
-$database = 'restored';
-scores_are_right('after dump and restore');
-
-is( sql(q{SELECT bm25_terms('', 1), bm25_query('the'), bm25_terms(NULL, 1), bm25_query(NULL)}),
-	'{}/1000000000|{}/1000000000||',
-	'no words give an empty vector, and null gives null');
-is(sql(q{SELECT bm25_terms('a b', 5) = bm25_terms('a:1 b:2', 5)}),
-	't', 'a word without positions counts once');
-my $both = q{SELECT md5(sparsevec_send(bm25_terms('a b', 7)) || sparsevec_send(bm25_query('w1')))};
-is(sql("SET extra_float_digits = -14; $both"), sql($both), 'extra_float_digits has no effect');
-
-my ($one, $other) = split /\|/, sql(
-	q{SELECT min(word), max(word) FROM (SELECT 'w' || generate_series(1000, 99999) AS word) words
-	GROUP BY bm25_dimension(word) HAVING count(*) = 2 LIMIT 1});
-is( sql("SELECT bm25_terms('$one:1 $other:2', 5) = bm25_terms('$one:1,2', 5),
-		bm25_query('$one $other') = bm25_query('$one')"),
-	't|t',
-	'words with the same hash count as one');
-
-# w0 is the most frequent word, both of this text and of the table.
-my $long = join ' ', 'w0', 'w0', map { "x$_" } 1 .. 17000;
-is( sql("SELECT cardinality(string_to_array(v::text, ',')), v <#> bm25_query('w0') < 0
-		FROM unnest(ARRAY[bm25_terms(to_tsvector('english', '$long'), 5), bm25_query('$long')]) v"),
-	"16000|t\n16000|f",
-	'of too many words, a row keeps the most frequent ones, and a query the rarest');
-
-# The planner is free to choose here.
-$database = 'postgres';
-my $guide = slurp_file("$root/docs/QUERIES.md");
-my ($tables) = $guide =~ /^(CREATE TABLE items.*?)^```/ms;
-$tables =~ s/.*vector_l2_ops.*//;    # saves time
-my ($column) = $guide =~ /^(ALTER TABLE items ADD terms.*?)^$/ms;
-my ($hybrid) = $guide =~ /^(WITH by_meaning.*?)^```/ms;
-like(
-	sql("CREATE SCHEMA guide; SET search_path = guide, public; SET enable_seqscan = on;
-		$tables $recipe $column EXPLAIN $hybrid"),
-	qr/items_embedding_idx.*items_terms_idx/s,
-	'the hybrid search of QUERIES.md uses both indexes');
-
-# Its two calls of bm25_query() have to count as the same vector, or the scan would not end early.
-my ($matching) = $guide =~ /^(PREPARE matching.*?;)$/ms;
-like(
-	sql("SET search_path = guide, public; SET enable_seqscan = on; $matching
-		EXPLAIN ANALYZE EXECUTE matching ('17')"),
-	qr/items_terms_idx(?!.*Rows Removed by Filter: \d\d)/s,
-	'its keyword search ends after the row that matches');
+# The binary form, by COPY.
+my $file = $node->basedir . '/weights';
+is( sql("CREATE TABLE sent AS SELECT bm25_query('items', 'simple', query, 1 / 3::float8, 0.1)
+			FROM unnest(ARRAY['w1 w2 w2 unknown', '']) query;
+		CREATE TABLE received (LIKE sent);
+		COPY sent TO '$file' (FORMAT binary);
+		COPY received FROM '$file' (FORMAT binary);
+		SELECT count(*) FROM sent JOIN received ON sent *= received
+		WHERE sent *= ROW(sent.bm25_query::text::bm25_weights)::sent"),
+	2,
+	'the binary form and the text form restore each bit');
 
 done_testing();

@@ -11,6 +11,7 @@
 
 #include "access/htup_details.h"
 #include "access/transam.h"
+#include "catalog/pg_amop.h"
 #include "catalog/pg_language.h"
 #include "catalog/pg_proc.h"
 #include "catalog/pg_type.h"
@@ -18,6 +19,7 @@
 #include "library.h"
 #include "nodes/nodeFuncs.h"
 #include "utils/builtins.h"
+#include "utils/catcache.h"
 #include "utils/hsearch.h"
 #include "utils/inval.h"
 #include "utils/lsyscache.h"
@@ -134,7 +136,8 @@ look_up(Oid function, VectorFunction *own)
 	if (own->element != NULL && own->role != FUNCTION_SUPPORT)
 	{
 		own->type = proc->proargtypes.values[0];
-		if (proc->pronargs != 2 || proc->proargtypes.values[1] != own->type ||
+		if (proc->pronargs != 2 ||
+			(proc->proargtypes.values[1] != own->type) != own->element->has_query_type ||
 			proc->prorettype != FLOAT8OID || proc->proretset)
 			own->element = NULL;
 	}
@@ -195,12 +198,46 @@ catalog_call(Oid function, const Node *argument, VectorFunction *own)
 	return true;
 }
 
+Oid
+catalog_distance(Oid family, Oid type)
+{
+	Oid opno = get_opfamily_member(family, type, type, HNSWC_DISTANCE_STRATEGY);
+	CatCList *members;
+
+	if (OidIsValid(opno))
+		return opno;
+	members = SearchSysCacheList2(AMOPSTRATEGY, ObjectIdGetDatum(family), ObjectIdGetDatum(type));
+	for (int i = 0; i < members->n_members && !OidIsValid(opno); i++)
+	{
+		Form_pg_amop member = (Form_pg_amop) GETSTRUCT(&members->members[i]->tuple);
+
+		if (member->amopstrategy == HNSWC_DISTANCE_STRATEGY)
+			opno = member->amopopr;
+	}
+	ReleaseCatCacheList(members);
+	return opno;
+}
+
+Oid
+catalog_query_type(Relation index)
+{
+	int column = element_column(index);
+	Oid opno = catalog_distance(index->rd_opfamily[column], index->rd_opcintype[column]);
+	Oid row_type;
+	Oid query_type;
+
+	if (!OidIsValid(opno))
+		element_raise_class(index, "It has no distance operator.");
+	op_input_types(opno, &row_type, &query_type);
+	return query_type;
+}
+
 const ElementType *
 catalog_opclass(Oid family, Oid type, const char **fault)
 {
 	VectorFunction support;
 	VectorFunction distance;
-	Oid opno = get_opfamily_member(family, type, type, HNSWC_DISTANCE_STRATEGY);
+	Oid opno = catalog_distance(family, type);
 
 	if (!catalog_function(get_opfamily_proc(family, type, type, HNSWC_TYPE_PROC), &support) ||
 		support.role != FUNCTION_SUPPORT)

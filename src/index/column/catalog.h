@@ -11,7 +11,7 @@
  *     can create functions in C. For hnswc_pgvector, the distances are those of pgvector's library.
  *   - An operator does if its function does.
  *   - An operator class does if its support function does, and if its operator computes the
- *     distance that the support function describes, between two values of the class's type.
+ *     distance that the support function describes, for rows of the class's type.
  *
  * So the extension can have any name, and its objects can be in any schema.
  */
@@ -35,7 +35,10 @@ typedef struct VectorFunction
 {
 	FunctionRole role;
 	const ElementType *element; /* the operator class that the function belongs to */
-	/* Type of both arguments of a distance or similarity; InvalidOid for support functions. */
+	/*
+	 * Type of the first argument of a distance or similarity, and also of the second unless
+	 * element->has_query_type is set. InvalidOid for support functions.
+	 */
 	Oid type;
 } VectorFunction;
 
@@ -51,6 +54,15 @@ extern bool catalog_function(Oid function, VectorFunction *own);
  * finds the operator class and the type for max_sim(), which is polymorphic.
  */
 extern bool catalog_call(Oid function, const Node *argument, VectorFunction *own);
+
+/*
+ * Returns the distance operator of an operator class, given by its family and type, or InvalidOid.
+ * Its left operand is the row, and its right operand the query.
+ */
+extern Oid catalog_distance(Oid family, Oid type);
+
+/* Returns the type of the values that an index searches for. Raises an error if there is none. */
+extern Oid catalog_query_type(Relation index);
 
 /*
  * Returns the descriptor of an operator class, given by its family and type. Returns NULL if an

@@ -1,5 +1,5 @@
 /*
- * element.c: converts column values to the floats that an index works with.
+ * element.c: converts column values to the floats or terms that an index works with.
  *
  * There is one ElementType for each operator class, and a support function that returns it.
  *
@@ -24,6 +24,7 @@
 #include "nodes/makefuncs.h"
 #include "quantize/metric.h"
 #include "quantize/operator.h"
+#include "type/bm25.h"
 #include "type/halfvec.h"
 #include "type/int8vec.h"
 #include "type/sparsevec.h"
@@ -34,6 +35,7 @@
 StaticAssertDecl(VECTOR_MAX_DIM == CODE_MAX_DIMS && HALFVEC_MAX_DIM == CODE_MAX_DIMS &&
 					 INT8VEC_MAX_DIM == CODE_MAX_DIMS && SPARSE_SKETCH_DIMS <= CODE_MAX_DIMS,
 				 "a vector of every length has a code");
+StaticAssertDecl(SPARSEVEC_MAX_NNZ <= ROW_MAX_TERMS, "a row has room for each element");
 
 /* Raises the same error as the distance's function. `dims` are the column's dimensions. */
 pg_noreturn static void
@@ -42,6 +44,19 @@ raise_different(const ElementType *type, int dims, int other)
 	ereport(ERROR,
 			(errcode(ERRCODE_DATA_EXCEPTION),
 			 errmsg("different %s %s %d and %d", type->type_name, type->dims_name, dims, other)));
+}
+
+/* Raises an error unless n elements are all finite. */
+static void
+check_finite(const ElementType *type, const float *elements, int n)
+{
+	float min = 0;
+	float max = 0;
+
+	if (n > 0)
+		distance->range(elements, n, &min, &max);
+	if (unlikely(!(min >= -FLT_MAX && max <= FLT_MAX)))
+		value_not_finite(type->type_name);
 }
 
 /* For all types with one array of elements. */
@@ -166,6 +181,45 @@ sparsevec_sketch(const struct varlena *value, float *buffer)
 	return buffer;
 }
 
+static QueryTerms
+sparsevec_query_terms(const ElementType *type, int dims, const struct varlena *value)
+{
+	int other = sparsevec_dims(type, value);
+	SparseView vector = sparsevec_view((const SparseVector *) value);
+
+	if (other != dims)
+		raise_different(type, dims, other);
+	check_finite(type, vector.values, vector.n);
+	return (QueryTerms){.vector = vector};
+}
+
+static RowTerms
+sparsevec_row_terms(const ElementType *type, int dims, const struct varlena *value)
+{
+	SparseView vector = sparsevec_query_terms(type, dims, value).vector;
+
+	return (RowTerms){
+		.n = vector.n, .terms = vector.indices, .weights = (const TermWeight *) vector.values};
+}
+
+static RowTerms
+tsvector_row_terms(const ElementType *type, int dims, const struct varlena *value)
+{
+	return bm25_row_terms(value);
+}
+
+static QueryTerms
+tsvector_query_terms(const ElementType *type, int dims, const struct varlena *value)
+{
+	return bm25_query_terms(value);
+}
+
+static double
+tsvector_distance(const ElementType *type, const struct varlena *row, const struct varlena *query)
+{
+	return bm25_distance(row, query);
+}
+
 static double
 array_distance(const ElementType *type, const struct varlena *document, const struct varlena *query)
 {
@@ -223,12 +277,12 @@ extern Datum max_sim(PG_FUNCTION_ARGS);
 /* The fields that all descriptors of an operator class of sparsevec have in common. */
 #define SPARSE_FIELDS(name, code_metric) \
 	.id = ELEMENT_SPARSEVEC, .type_name = "sparsevec", .dims_name = "dimensions", \
-	.is_squared = (code_metric) == METRIC_L2, .in_table = true, .dims = sparsevec_dims, \
+	.is_squared = (code_metric) == METRIC_L2, .in_table = true, \
 	.distance = sparsevec_##name##_distance_of
 
 /*
  * Defines an operator class of sparsevec, and its descriptors for columns that need no sketch and
- * for exact indexes. `of` computes the distance.
+ * for indexes of terms. `of` computes the distance.
  */
 #define SPARSE_CLASS(name, code_metric, sketch_metric, of, distance_name, ...) \
 	static double sparsevec_##name##_distance_of(const ElementType *type, const struct varlena *a, \
@@ -245,14 +299,15 @@ extern Datum max_sim(PG_FUNCTION_ARGS);
 	} \
 	static const ElementType sparsevec_plain_##name = { \
 		SPARSE_FIELDS(name, code_metric), .metric = (code_metric), \
-		.max_dims = SPARSE_SKETCH_DIMS, .elements = sparsevec_floats}; \
-	static const ElementType sparsevec_exact_##name = { \
-		SPARSE_FIELDS(name, code_metric), .metric = (code_metric), .max_dims = SPARSEVEC_MAX_DIM}; \
+		.max_dims = SPARSE_SKETCH_DIMS, .dims = sparsevec_dims, .elements = sparsevec_floats}; \
+	static const ElementType sparsevec_terms_##name = { \
+		SPARSE_FIELDS(name, code_metric), .metric = (code_metric), .max_dims = SPARSEVEC_MAX_DIM, \
+		.row_terms = sparsevec_row_terms, .query_terms = sparsevec_query_terms}; \
 	ELEMENT_SUPPORT(hnsw_sparsevec_##name##_support, distance_name, \
 					SPARSE_FIELDS(name, code_metric), .metric = (sketch_metric), \
 					.max_dims = SPARSEVEC_MAX_DIM, .sketch_dims = SPARSE_SKETCH_DIMS, \
-					.plain = &sparsevec_plain_##name, .exact = &sparsevec_exact_##name, \
-					.elements = sparsevec_sketch, __VA_ARGS__)
+					.plain = &sparsevec_plain_##name, .as_terms = &sparsevec_terms_##name, \
+					.dims = sparsevec_dims, .elements = sparsevec_sketch, __VA_ARGS__)
 
 #define BIT_CLASS(name, code_metric) \
 	ELEMENT_SUPPORT(hnsw_bit_##name##_support, name##_distance, .id = ELEMENT_BIT, \
@@ -281,20 +336,39 @@ SPARSE_CLASS(l1, METRIC_L1, METRIC_L2, sparse_l1(VIEWS), sparsevec_l1_distance)
 
 BIT_CLASS(hamming, METRIC_HAMMING)
 BIT_CLASS(jaccard, METRIC_JACCARD)
+
+/* Like an inner product, the score has no upper bound, and is 0 for rows without a common term. */
+ELEMENT_SUPPORT(hnsw_tsvector_bm25_support, tsvector_negative_bm25, .id = ELEMENT_TSVECTOR,
+				.metric = METRIC_IP, .type_name = "tsvector", .dims_name = "dimensions",
+				.max_dims = BM25_TERMS, .has_fixed_dims = true, .has_query_type = true,
+				.row_terms = tsvector_row_terms, .query_terms = tsvector_query_terms,
+				.distance = tsvector_distance)
 /* clang-format on */
 
 const ElementType *const element_types[] = {
-	&hnsw_vector_l2_support_element,        &hnsw_vector_ip_support_element,
-	&hnsw_vector_cosine_support_element,    &hnsw_vector_l1_support_element,
-	&hnsw_halfvec_l2_support_element,       &hnsw_halfvec_ip_support_element,
-	&hnsw_halfvec_cosine_support_element,   &hnsw_halfvec_l1_support_element,
-	&hnsw_int8vec_l2_support_element,       &hnsw_int8vec_ip_support_element,
-	&hnsw_int8vec_cosine_support_element,   &hnsw_int8vec_l1_support_element,
-	&hnsw_sparsevec_l2_support_element,     &hnsw_sparsevec_ip_support_element,
-	&hnsw_sparsevec_cosine_support_element, &hnsw_sparsevec_l1_support_element,
-	&hnsw_bit_hamming_support_element,      &hnsw_bit_jaccard_support_element,
-	&hnsw_vector_max_sim_support_element,   &hnsw_halfvec_max_sim_support_element,
-	&hnsw_int8vec_max_sim_support_element,  NULL,
+	&hnsw_vector_l2_support_element,
+	&hnsw_vector_ip_support_element,
+	&hnsw_vector_cosine_support_element,
+	&hnsw_vector_l1_support_element,
+	&hnsw_halfvec_l2_support_element,
+	&hnsw_halfvec_ip_support_element,
+	&hnsw_halfvec_cosine_support_element,
+	&hnsw_halfvec_l1_support_element,
+	&hnsw_int8vec_l2_support_element,
+	&hnsw_int8vec_ip_support_element,
+	&hnsw_int8vec_cosine_support_element,
+	&hnsw_int8vec_l1_support_element,
+	&hnsw_sparsevec_l2_support_element,
+	&hnsw_sparsevec_ip_support_element,
+	&hnsw_sparsevec_cosine_support_element,
+	&hnsw_sparsevec_l1_support_element,
+	&hnsw_bit_hamming_support_element,
+	&hnsw_bit_jaccard_support_element,
+	&hnsw_vector_max_sim_support_element,
+	&hnsw_halfvec_max_sim_support_element,
+	&hnsw_int8vec_max_sim_support_element,
+	&hnsw_tsvector_bm25_support_element,
+	NULL,
 };
 
 void
@@ -312,24 +386,22 @@ element_type_of(const ElementType *type, const IndexKind *kind, int dims)
 {
 	const ElementType *plain = type->plain;
 
-	Assert(type->is_array || (type->dims != NULL && type->elements != NULL));
+	Assert(type->is_array || (type->elements != NULL) != (type->row_terms != NULL));
 	Assert((type->sketch_dims > 0) == (plain != NULL));
-	if (kind->is_exact && type->exact != NULL)
-		return type->exact;
+	if (kind->stores_terms && type->as_terms != NULL)
+		return type->as_terms;
+	/* a superuser may have created the operator class */
+	if (!kind->stores_terms && type->row_terms != NULL)
+		ereport(ERROR, (errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
+						errmsg("access method \"%s\" does not support type %s",
+							   this_library->methods[kind->id], type->type_name)));
 	return plain != NULL && dims > 0 && dims <= plain->max_dims ? plain : type;
-}
-
-/* Returns true if an index takes the values of a type as they are, instead of their floats. */
-static bool
-is_taken_as_is(const ElementType *type)
-{
-	return type->elements == NULL && !type->is_array;
 }
 
 float *
 element_buffer(const ElementType *type, int dims)
 {
-	return is_taken_as_is(type) ? NULL : cacheline_alloc(dims * sizeof(float));
+	return type->row_terms != NULL ? NULL : cacheline_alloc(dims * sizeof(float));
 }
 
 Expr *
@@ -424,36 +496,35 @@ is_zero(const ElementType *type, const struct varlena *value, const float *vecto
 	return true;
 }
 
-bool
-element_read(const ElementType *type, int dims, Datum value, float *vector)
+/* Copies a value's elements to `vector`. Returns false for a zero vector under cosine. */
+static bool
+read_vector(const ElementType *type, int dims, Datum value, float *vector)
 {
 	struct varlena *detoasted = PG_DETOAST_DATUM(value);
 	int other = type->dims(type, detoasted);
 	const float *elements;
-	int n = dims;
-	float min = 0;
-	float max = 0;
 	bool indexed;
 
 	if (type->sketch_dims > 0)
 		other = type->sketch_dims;
 	if (other != dims)
 		raise_different(type, dims, other);
-	if (is_taken_as_is(type))
-	{
-		n = ((const SparseVector *) detoasted)->nnz;
-		elements = SPARSEVEC_VALUES((const SparseVector *) detoasted);
-	}
-	else if ((elements = type->elements(detoasted, vector)) != vector)
+	if ((elements = type->elements(detoasted, vector)) != vector)
 		memcpy(vector, elements, dims * sizeof(float));
-	if (n > 0)
-		distance->range(elements, n, &min, &max);
-	if (unlikely(!(min >= -FLT_MAX && max <= FLT_MAX)))
-		value_not_finite(type->type_name);
+	check_finite(type, elements, dims);
 	indexed = !code_metric(type->metric)->is_angular || !is_zero(type, detoasted, vector, dims);
 	if ((Pointer) detoasted != DatumGetPointer(value))
 		pfree(detoasted);
 	return indexed;
+}
+
+bool
+element_read_query(const ElementType *type, int dims, Datum value, float *vector, QueryTerms *terms)
+{
+	if (type->query_terms == NULL)
+		return type->is_array || read_vector(type, dims, value, vector);
+	*terms = type->query_terms(type, dims, PG_DETOAST_DATUM(value));
+	return terms->vector.n > 0 || !code_metric(type->metric)->is_angular;
 }
 
 ElementVectors
@@ -461,15 +532,15 @@ element_open(const ElementType *type, int dims, Datum value, float *buffer)
 {
 	VectorArray array;
 
-	if (is_taken_as_is(type))
+	if (type->row_terms != NULL)
 	{
-		const struct varlena *detoasted = PG_DETOAST_DATUM(value);
+		RowTerms terms = type->row_terms(type, dims, PG_DETOAST_DATUM(value));
 
-		return (ElementVectors){.n = element_read(type, dims, PointerGetDatum(detoasted), NULL),
-								.value = detoasted};
+		return (ElementVectors){.n = terms.n > 0 || !code_metric(type->metric)->is_angular,
+								.terms = terms};
 	}
 	if (!type->is_array)
-		return (ElementVectors){.n = element_read(type, dims, value, buffer), .buffer = buffer};
+		return (ElementVectors){.n = read_vector(type, dims, value, buffer), .buffer = buffer};
 	array = vector_array_open(PG_DETOAST_DATUM(value), type->id, "document", dims);
 	if (array.count > ELEMENT_MAX_VECTORS)
 		ereport(ERROR, (errcode(ERRCODE_PROGRAM_LIMIT_EXCEEDED),

@@ -16,6 +16,7 @@
 #include "nodes/primnodes.h"
 #include "quantize/quantizer.h"
 #include "type/max_sim.h"
+#include "type/terms.h"
 #include "utils/rel.h"
 
 struct IndexKind;
@@ -47,6 +48,8 @@ typedef struct ElementType
 	const char *type_name; /* "vector" */
 	const char *dims_name; /* as in error messages */
 	int max_dims;
+	bool has_fixed_dims; /* all values have max_dims dimensions, which no column declares */
+	bool has_query_type; /* the operator's right operand, the query, has a type of its own */
 	int element_size; /* bytes of an element in the table; 0 for bit strings and sparse vectors */
 	bool is_squared;  /* the index orders rows by the square of the operator's result */
 	bool in_table;    /* the index does not store the vectors; the table is read for distances */
@@ -67,10 +70,19 @@ typedef struct ElementType
 	 */
 	const struct ElementType *plain;
 	/*
-	 * The descriptor to use instead for an exact kind of index, which takes values as they are. Its
-	 * `elements` is NULL. Only sparse vectors have one.
+	 * The descriptor to use instead for a kind of index that stores terms. Only sparse vectors have
+	 * one.
 	 */
-	const struct ElementType *exact;
+	const struct ElementType *as_terms;
+	/*
+	 * Return the terms of a detoasted row or query, for an index with `dims` dimensions. The result
+	 * points into the value, or is allocated in the current context. They raise an error if the
+	 * value is corrupted or has other dimensions. A descriptor that has these two functions lacks
+	 * the next two.
+	 */
+	RowTerms (*row_terms)(const struct ElementType *type, int dims, const struct varlena *value);
+	QueryTerms (*query_terms)(const struct ElementType *type, int dims,
+							  const struct varlena *value);
 	/*
 	 * Returns the number of dimensions of a detoasted value. Raises an error if the value is
 	 * corrupted.
@@ -89,8 +101,8 @@ typedef struct ElementType
 	ElementFunction distance_function;
 	ElementFunction similarity_function;
 	/*
-	 * Returns the distance between two detoasted values, bit for bit as the operator does; for L2,
-	 * its square. Raises an error if their dimensions differ.
+	 * Returns the distance of a detoasted row from a detoasted query, bit for bit as the operator
+	 * does; for L2, its square. Raises an error if their dimensions differ.
 	 */
 	double (*distance)(const struct ElementType *type, const struct varlena *a,
 					   const struct varlena *b);
@@ -112,14 +124,15 @@ extern const ElementType *element_type(Relation index, int dims);
 
 /*
  * Returns the descriptor that a kind of index uses for a column with `dims` dimensions (-1 if not
- * declared): `type` itself, type->exact, or type->plain if the column does not need a sketch.
+ * declared): `type` itself, type->as_terms, or type->plain if the column does not need a sketch.
+ * Raises an error if that kind cannot index the type.
  */
 extern const ElementType *element_type_of(const ElementType *type, const struct IndexKind *kind,
 										  int dims);
 
 /*
  * Returns room for the floats of a vector with `dims` dimensions, in the current context. Returns
- * NULL if the index takes values as they are.
+ * NULL if the index stores terms.
  */
 extern float *element_buffer(const ElementType *type, int dims);
 
@@ -152,26 +165,29 @@ pg_noreturn extern void element_raise_class(Relation index, const char *fault);
 extern void element_check_columns(Relation index);
 
 /*
- * Copies a value's elements to `vector`, which is from element_buffer(). Raises the error of the
- * distance function if the value has another number of dimensions, and errors if it is corrupted or
- * has elements that are not finite. Returns false if an index does not store the value: a zero
- * vector under cosine. Not for arrays.
+ * Reads a query into `vector`, which is from element_buffer(), or into *terms if the index stores
+ * terms. These may refer to the value, or to memory in the current context. An array is not read.
+ *
+ * Raises the error of the distance function if the value has another number of dimensions, and
+ * errors if it is corrupted or has elements that are not finite. Returns false if the value has no
+ * distance from others: a zero vector under cosine.
  */
-extern bool element_read(const ElementType *type, int dims, Datum value, float *vector);
+extern bool element_read_query(const ElementType *type, int dims, Datum value, float *vector,
+							   QueryTerms *terms);
 
 /* The vectors that an index stores for a value of any type. */
 typedef struct ElementVectors
 {
-	int n;             /* 0 if element_read() returns false; more than 1 only for arrays */
+	int n;             /* 0 for a zero vector under cosine; more than 1 only for arrays */
 	VectorArray array; /* its count is 0 unless the value is an array */
 	float *buffer;
-	const struct varlena *value; /* detoasted, if the index takes values as they are; else NULL */
+	RowTerms terms; /* instead of the buffer, if the index stores terms */
 } ElementVectors;
 
 /*
- * Like element_read(), but also for arrays, for which it raises the errors of max_sim() and an
- * error if they are too long. The result may refer to the value, or to a copy of it in the current
- * context. `buffer` is from element_buffer().
+ * Reads the value of a row. Raises the errors of element_read_query(); for arrays those of
+ * max_sim(), and an error if they are too long. The result may refer to the value, or to memory in
+ * the current context. `buffer` is from element_buffer().
  */
 extern ElementVectors element_open(const ElementType *type, int dims, Datum value, float *buffer);
 

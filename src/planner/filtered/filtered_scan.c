@@ -181,7 +181,7 @@ init_order(FilteredScanState *node)
 
 	get_op_opfamily_properties(distance->opno, node->index->rd_opfamily[0], true, &strategy, &left,
 							   &right);
-	Assert(strategy == HNSWC_DISTANCE_STRATEGY && left == right);
+	Assert(strategy == HNSWC_DISTANCE_STRATEGY);
 	ScanKeyEntryInitialize(&node->order, SK_ORDER_BY, 1, strategy, right, distance->inputcollid,
 						   distance->opfuncid, (Datum) 0);
 	node->query = ExecInitExpr((Expr *) lsecond(distance->args), &node->css.ss.ps);
