@@ -39,7 +39,7 @@ DATA = $(wildcard sql/hnswc--*--*.sql)
 # hnswc: 0.8.10000 is 1.0.0.
 VECTOR_VERSION := 0.8.$(shell echo $(EXTVERSION) | \
 	awk -F. '{ print 10000 * $$1 + 100 * $$2 + $$3 }')
-VECTOR_COMMENT = hnswc under the name of pgvector: vector types with HNSW and IVF indexes
+VECTOR_COMMENT = hnswc under the name of pgvector: vector search and BM25 keyword search
 # $(call synonyms,VERSION,OTHERS): the update scripts that give a version other numbers.
 synonyms = $(foreach v,$(2),sql/built/vector--$(1)--$(v).sql sql/built/vector--$(v)--$(1).sql)
 # Migrations may name these. They install the current objects.
