@@ -104,7 +104,7 @@ rewrite_and_plan(PLANNER_PARAMETERS)
 	if (inlined == NULL && !chain_in_query(parse))
 		return plan(PLANNER_ARGUMENTS(parse));
 	written = copyObject(parse);
-	rewrite_queries(parse);
+	rewrite_queries(parse, params != NULL);
 	is_rewritten = !equal(parse, written);
 	stmt = shard_plan(PLANNER_ARGUMENTS(parse), plan);
 	if (stmt == NULL)

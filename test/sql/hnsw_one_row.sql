@@ -146,6 +146,61 @@ SELECT b.id FROM item b, (SELECT embedding(7) AS v) a ORDER BY a.v <=> b.v LIMIT
 WITH a AS (SELECT embedding(7) AS v) SELECT b.id FROM item b, a ORDER BY a.v <=> b.v LIMIT 3;
 SELECT last_value FROM asked;
 
+-- Inputs (scalar functions and queries without FROM) also work with other joins, ranks and groups.
+\pset format unaligned
+SELECT name, coalesce(plan ~ 'item_idx', false) AS by_index, answer, is_right FROM (VALUES
+	('join', 'SELECT b.id, c.id FROM #join, target() a(v) #order'),
+	('beside an outer join', 'SELECT b.id, l.item FROM item b CROSS JOIN target() a(v)
+		LEFT JOIN liked l ON l.item = b.id - 2 #order'),
+	('in the ON of an outer join', '#input SELECT b.id, l.item FROM a CROSS JOIN item b
+		LEFT JOIN liked l ON l.item = a.k - 2 AND b.id = a.k #order'),
+	('EXISTS', '#input SELECT b.id FROM item b, a
+		WHERE EXISTS (SELECT FROM item c WHERE c.id = b.id + 1 AND c.kind <> a.k) #order'),
+	('used by LATERAL', '#input SELECT b.id, n FROM a, item b,
+		LATERAL (SELECT count(*) AS n FROM liked WHERE item < a.k * b.id) l #order'),
+	('USING', 'WITH a AS MATERIALIZED (SELECT target() AS v, 7::int8 AS kind)
+		SELECT b.id, kind FROM item b JOIN a USING (kind), (VALUES (1), (1)) twice #order'),
+	('column aliases', '#input SELECT b.id, n FROM #join, a AS a(v, n) #order'),
+	('whole rows', '#input SELECT b.id, to_jsonb(a) - ''v'', jsonb_typeof(to_jsonb(f.*)),
+		pg_typeof(f) FROM #join, a, target() f ORDER BY b.v <=> (a.v + f) LIMIT 2'),
+	('rank', 'SELECT b.id, rank() OVER (ORDER BY b.v <=> a.v) FROM item b, target() a(v)
+		ORDER BY 2 LIMIT 3'),
+	('rank without ORDER BY',
+		'SELECT b.id, rank() OVER (ORDER BY b.v <=> a.v) FROM item b, target() a(v) LIMIT 3'),
+	('group', '#input SELECT b.rank, a.k FROM item b, a
+		GROUP BY 1, 2 ORDER BY min(b.v <=> a.v) LIMIT 3'),
+	('groups in a subquery', 'SELECT rank FROM (SELECT b.rank, min(b.v <=> a.v) AS d
+		FROM item b, target() a(v) GROUP BY 1) g ORDER BY d LIMIT 3'),
+	('a column that only a subquery uses', 'SELECT b.id, (SELECT k + b.id)
+		FROM item b, (SELECT embedding(7) AS v, 7 AS k, 1 / 0 AS unused) a #order'),
+	('a condition on the input', '#input SELECT b.id FROM #join, a WHERE a.k = 7 #order'),
+	('a false condition on the input', '#input SELECT b.id FROM #join, a
+		WHERE a.k <> 7 AND b.id > 1 / (a.k - 7) #order'),
+	('no row', 'WITH a AS MATERIALIZED (SELECT target() AS v WHERE target() IS NULL)
+		SELECT b.id FROM #join, a #order'),
+	('null', 'WITH a AS MATERIALIZED (SELECT nullif(target(), target()) AS v)
+		SELECT count(*) FROM (SELECT FROM #join, a #order) x'),
+	-- These are not rewritten.
+	('nullable side', 'SELECT b.id FROM #join LEFT JOIN target() a(v) ON b.id > 7 #order'),
+	('LATERAL arguments', 'SELECT b.id FROM #join, coalesce(c.v, target()) a(v) #order'),
+	('WITH ORDINALITY', 'SELECT b.id, n FROM #join, target() WITH ORDINALITY a(v, n) #order'),
+	('ROWS FROM',
+		'SELECT b.id FROM #join, ROWS FROM (target(), generate_series(1, 2)) a(v) #order'),
+	('set-returning', 'SELECT b.id FROM #join, unnest(ARRAY[target(), target()]) a(v) #order'),
+	('set-returning column', 'WITH a AS MATERIALIZED (SELECT target() v, generate_series(1, 2))
+		SELECT b.id FROM #join, a #order'),
+	('composite', 'SELECT b.id, pg_typeof(a) FROM #join,
+		jsonb_populate_record(NULL::liked, jsonb_build_object(''v'', target())) a #order'),
+	('volatile function', 'SELECT b.id FROM #join, embedding(7) a(v) #order'),
+	('FOR UPDATE', 'SELECT b.id FROM #join, target() a(v) #order FOR UPDATE'),
+	('grouping sets', '#input SELECT b.rank, a.k FROM item b, a GROUP BY ROLLUP (1, 2)
+		ORDER BY min(b.v <=> a.v), 1, 2 LIMIT 3')) cases (name, query),
+	ask(replace(replace(replace(query,
+		'#join', 'item b JOIN item c ON c.id = b.rank + 1'),
+		'#order', 'ORDER BY b.v <=> a.v LIMIT 3'),
+		'#input', 'WITH a AS MATERIALIZED (SELECT target() AS v, 7 AS k)'));
+\pset format aligned
+
 -- tables with several rows, or with an unknown number of rows
 SELECT * FROM ask('SELECT a.id, b.id FROM item a, item b WHERE a.rank = 0 AND b.kind = 1
 	ORDER BY a.v <=> b.v, 1 LIMIT 2');
@@ -195,6 +250,11 @@ CREATE POLICY most ON liked TO one_row_user USING (item <> 5);
 SET ROLE one_row_user;
 SELECT b.id FROM item b, ONLY liked a WHERE a.item = 5 ORDER BY a.v <=> b.v LIMIT 2;
 SELECT b.id FROM item b, ONLY liked a WHERE a.item = 205 ORDER BY a.v <=> b.v LIMIT 2;
+-- The policy still applies to a table that is joined with an input, and within an input.
+SELECT * FROM ask('SELECT b.id FROM item b JOIN ONLY liked l ON l.item = b.id, target() a(v)
+	ORDER BY b.v <=> a.v LIMIT 3');
+WITH a AS MATERIALIZED (SELECT target() AS v, (SELECT min(item) FROM ONLY liked) AS first)
+SELECT b.id, first, rank() OVER (ORDER BY b.v <=> a.v) FROM item b, a ORDER BY 3 LIMIT 1;
 RESET ROLE;
 
 -- Only the threshold comes from the row. The scan ends there, although the LIMIT is not reached.

@@ -46,6 +46,8 @@ CREATE TABLE vectors AS SELECT id, test_vector(id, 8) AS v FROM generate_series(
 CREATE FUNCTION may_see(id int) RETURNS bool LANGUAGE plpgsql AS 'BEGIN RETURN id % 2 = 0; END';
 CREATE FUNCTION embed(words text) RETURNS vector LANGUAGE plpgsql
 	AS 'BEGIN RETURN test_vector(0, 8); END';
+CREATE FUNCTION encode_query(v anyelement) RETURNS anyelement LANGUAGE plpgsql STABLE
+	AS 'BEGIN RETURN v; END';
 
 CREATE TABLE items (id int PRIMARY KEY, category int, owner int, document int REFERENCES documents,
 	title text, tags int[], meta jsonb, metadata json, v vector(8));
@@ -160,6 +162,61 @@ INSERT INTO forms (name, share, statement) VALUES
 		SELECT id FROM near UNION SELECT next FROM q$$),
 	('one row: maximum distance', 0.05, $$SELECT i.id FROM items i, settings s
 		WHERE s.id = 1 AND v <=> $1 < most ORDER BY v <=> $1 LIMIT 100$$),
+
+	-- the query in FROM: a stable function, or a WITH query with the inputs of a search
+	('function: alone', 0.05, $$SELECT id FROM items, encode_query($1) q
+		WHERE v <=> q < 1 ORDER BY v <=> q LIMIT 10$$),
+	('function: join', 0.05, $$SELECT id FROM items JOIN readers USING (document),
+		encode_query($1) q WHERE person = $2 AND v <=> q < 1 ORDER BY v <=> q LIMIT 10$$),
+	('function: outer join', 0.05, $$SELECT i.id, pinned FROM items i CROSS JOIN encode_query($1) q
+		LEFT JOIN documents d ON d.id = document ORDER BY v <=> q LIMIT 10$$),
+	('function: EXISTS', 0.05, $$SELECT id FROM items i, encode_query($1) q
+		WHERE EXISTS (SELECT FROM readers WHERE document = i.document AND person = $2)
+		ORDER BY v <=> q LIMIT 10$$),
+	('function: maximum distance', 0.05, $$SELECT i.id FROM items i, documents d, encode_query($1) q
+		WHERE d.id = document AND v <=> q < $4 ORDER BY v <=> q LIMIT 100$$),
+	('function: immutable', 0.05, $$SELECT i.id FROM items i, documents d, l2_normalize($1) q
+		WHERE d.id = document ORDER BY v <=> q LIMIT 10$$),
+	('function: score', 0.05, $$SELECT i.id FROM items i, documents d, encode_query($1) q
+		WHERE d.id = document ORDER BY (v <=> q) - 0.01 * importance LIMIT 10$$),
+	('function: min', 0.05, $$SELECT document, min(v <=> q) AS d FROM items, encode_query($1) q
+		WHERE v <=> q < 1 GROUP BY document ORDER BY d LIMIT 10$$),
+	('function: DISTINCT ON', 0.05, $$SELECT id FROM (
+			SELECT DISTINCT ON (document) id, v <=> q AS d FROM items, encode_query($1) q
+			ORDER BY document, d) best
+		ORDER BY d LIMIT 10$$),
+	('function: in a subquery', 0.05, $$SELECT id FROM (
+		SELECT id, v <=> q AS d FROM items, encode_query($1) q) s ORDER BY d LIMIT 10$$),
+	('function: rank', 0.05, $$SELECT id, rank() OVER (ORDER BY v <=> q) AS rank
+		FROM items, encode_query($1) q ORDER BY rank LIMIT 5$$),
+	('function: row_number', 0.05, $$SELECT id FROM (SELECT id,
+		row_number() OVER (ORDER BY v <=> q) AS n FROM items, encode_query($1) q) r WHERE n <= 5$$),
+	('inputs: join', 0.05, $$WITH input AS MATERIALIZED (SELECT $1 AS q, $2 AS who)
+		SELECT id FROM input, items JOIN readers USING (document)
+		WHERE person = who ORDER BY v <=> q LIMIT 10$$),
+	('inputs: EXISTS', 0.05, $$WITH input AS MATERIALIZED (SELECT $1 AS q, $2 AS who)
+		SELECT id FROM input, items i
+		WHERE EXISTS (SELECT FROM readers WHERE document = i.document AND person = who)
+		ORDER BY v <=> q LIMIT 10$$),
+	('inputs: maximum distance', 0.05, $$WITH input AS MATERIALIZED (SELECT $4 AS most)
+		SELECT i.id FROM input, items i, documents d
+		WHERE d.id = document AND v <=> $1 < most ORDER BY v <=> $1 LIMIT 100$$),
+	('inputs: min', 0.05, $$WITH input AS MATERIALIZED (SELECT $1 AS q)
+		SELECT document, min(v <=> q) AS d FROM input, items
+		GROUP BY document ORDER BY d LIMIT 10$$),
+	('inputs: DISTINCT ON', 0.05, $$WITH input AS MATERIALIZED (SELECT $1 AS q)
+		SELECT id FROM (SELECT DISTINCT ON (document) id, v <=> q AS d FROM input, items
+			ORDER BY document, d) best
+		ORDER BY d LIMIT 10$$),
+	('inputs: hybrid search', 0.05, $$WITH input AS (
+			SELECT encode_query($1) AS q, websearch_to_tsquery('simple', '17') AS words),
+		by_meaning AS (SELECT id, row_number() OVER (ORDER BY v <=> q) AS n FROM items, input
+			ORDER BY n LIMIT 20),
+		by_text AS (SELECT id,
+				row_number() OVER (ORDER BY ts_rank_cd(to_tsvector('simple', title), words) DESC)
+			FROM items, input WHERE to_tsvector('simple', title) @@ words ORDER BY 2 LIMIT 20)
+		SELECT id, sum(1.0 / (10 + n)) AS score FROM (TABLE by_meaning UNION ALL TABLE by_text) f
+		GROUP BY id ORDER BY score DESC LIMIT 10$$),
 
 	-- filters
 	('filter: btree', 0.05, $$SELECT id FROM items WHERE category = $2 ...$$),

@@ -133,6 +133,37 @@ SELECT id FROM a, t ORDER BY a.v <-> t.v LIMIT 1;
 \set VERBOSITY default
 -- That does not hold for a subquery in FROM.
 SELECT id FROM (SELECT ARRAY[noted(1)]::vector AS v, refuse()) a, t ORDER BY a.v <-> t.v LIMIT 1;
+
+-- Inputs in a query with another join: volatile functions are called as often as without the
+-- rewrite. That is once, except for the last search, which runs for two outer rows.
+SELECT n FROM unnest(ARRAY[
+	$$SELECT q, n FROM t JOIN t u USING (k), (SELECT ARRAY[noted(1)]::vector q, noted(2) n) input
+	WHERE t.v <-> q < 9 ORDER BY t.v <-> q$$,
+	$$WITH input AS (SELECT ARRAY[noted(1)]::vector q, noted(2) n)
+	SELECT min(v <-> q) FROM t, input WHERE id > n GROUP BY k ORDER BY 1$$,
+	$$SELECT FROM t JOIN t u USING (k), noted(1) n ORDER BY t.v <-> ARRAY[n]::vector$$,
+	$$SELECT FROM t JOIN t u USING (k), by_default(1) n
+	WHERE t.v <-> ARRAY[n]::vector < 9 ORDER BY t.v <-> ARRAY[n]::vector$$,
+	$$SELECT FROM t JOIN t u USING (k), by_default(1, 2) n
+	WHERE noted(n) > 0 ORDER BY t.v <-> ARRAY[n]::vector$$,
+	$$SELECT id FROM generate_series(1, 2) i, LATERAL (SELECT t.id
+		FROM t, (SELECT ARRAY[noted(1)]::vector q) input WHERE id = i
+		ORDER BY v <-> q LIMIT 1) found$$]) search, most_calls(search);
+-- An input runs even if no distance is computed, but not in a discarded branch.
+\set VERBOSITY sqlstate
+WITH a AS MATERIALIZED (SELECT '[1]'::vector AS q, refuse())
+SELECT t.id FROM a, t JOIN t u USING (k) ORDER BY CASE WHEN false THEN t.v <-> q END LIMIT 1;
+SELECT t.id FROM refuse() r, t JOIN t u USING (k)
+ORDER BY CASE WHEN false THEN t.v <-> ARRAY[r::int]::vector END LIMIT 1;
+\set VERBOSITY default
+SELECT CASE WHEN false THEN (SELECT t.id FROM t JOIN t u USING (k), by_default(1 / 0, 2) n
+	ORDER BY t.v <-> ARRAY[n]::vector LIMIT 1) ELSE 0 END;
+-- A condition without columns is still tested before the input runs.
+SELECT t.id FROM refuse() r, t JOIN t u USING (k) WHERE by_default(1, 2) = 0
+ORDER BY t.v <-> ARRAY[r::int]::vector LIMIT 1;
+-- The planner turns an immutable function with known arguments into a constant, which is better.
+SELECT in_plan('InitPlan',
+	$$SELECT FROM t JOIN t u USING (k), l2_normalize('[2]'::vector) q ORDER BY t.v <-> q$$);
 DROP FUNCTION most_calls, by_default, loops, inner_default, first_default, noted, in_plan, refuse;
 DROP TABLE calls;
 

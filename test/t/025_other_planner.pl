@@ -90,6 +90,8 @@ $node->safe_psql(
 	CREATE INDEX ON r USING hnsw (v vector_l2_ops);
 	CREATE FUNCTION two(n int) RETURNS SETOF int LANGUAGE sql IMMUTABLE
 		AS 'SELECT n UNION ALL SELECT n + 1';
+	CREATE FUNCTION origin() RETURNS vector LANGUAGE sql STABLE
+		AS $$SELECT v - v FROM t WHERE id = 1$$;
 	CREATE FUNCTION near_s(q vector) RETURNS SETOF int LANGUAGE sql STABLE
 		AS 'SELECT id FROM s ORDER BY v <-> q LIMIT 3';
 });
@@ -114,12 +116,14 @@ my @refused = (
 	"SELECT (SELECT max(id) FROM s WHERE tenant = u.tenant) FROM $union $by_zero LIMIT 3",
 	"SELECT (SELECT id FROM $union WHERE tenant = o.tenant $by_zero LIMIT 1) FROM s o",
 	"SELECT id FROM s WHERE tenant IN (SELECT id FROM r WHERE id < 3) $by_zero LIMIT 3",
-	'SELECT n FROM s, near_s(v) n');
+	'SELECT n FROM s, near_s(v) n',
+	"SELECT (SELECT id FROM s, origin() q WHERE id > o.id ORDER BY v <-> q LIMIT 1) FROM s o");
 # These forms are rewritten, but only if they can use an index.
 my @plain = (
 	"$self_join ORDER BY a.v <-> b.v LIMIT 3",
 	'SELECT s.id FROM r, s WHERE r.id = 1 ORDER BY s.v <-> r.v LIMIT 3',
 	'WITH a AS (SELECT avg(v) v FROM r) SELECT id FROM s, a ORDER BY a.v <-> s.v LIMIT 3',
+	'SELECT id FROM s JOIN r USING (id), origin() q ORDER BY s.v <-> q LIMIT 3',
 	"SELECT id FROM $union $by_zero LIMIT 3",
 	q{SELECT * FROM near_s('[0,0]')},
 	q{WITH c AS (TABLE s) SELECT id FROM c ORDER BY round(v <-> '[0,0]') LIMIT 3},
@@ -161,6 +165,12 @@ my %results = (
 	"SELECT b.id FROM (SELECT min(id), min(tenant), avg(v) FROM t WHERE id = 1) a (x, y, v), t b
 		$like_a" => '1,2,3',
 	'SELECT i FROM (t a JOIN t b (n, i, o, w) ON id = 1) j ORDER BY v <-> w LIMIT 3' => '1,2,3',
+	'SELECT id FROM spread a JOIN t USING (id), origin() ORDER BY a.v <-> origin LIMIT 3' =>
+		'1,2,3',
+	'WITH input AS MATERIALIZED (SELECT origin() q)
+		SELECT tenant FROM spread, input GROUP BY tenant ORDER BY min(v <-> q) LIMIT 3' => '1,2,3',
+	'WITH s AS (SELECT id, v <-> q AS d FROM t, origin() q)
+		SELECT id FROM s ORDER BY d LIMIT 3' => '1,2,3',
 	'SELECT n FROM near(k => 2) f (a, n)' => '1,2',
 	'SELECT pg_typeof(f) FROM near(1) f' => 't',
 	q{SELECT * FROM countdown(2, '[0,0]')} => '0',

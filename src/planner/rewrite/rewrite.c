@@ -7,8 +7,8 @@
  * instead, if there is no second sort key. This helps because an index path cannot provide the
  * order of a numeric, and is inefficient for rounded values.
  *
- * Queries are not changed if they have DISTINCT, grouping, set operations or set-returning
- * functions, or if they do not sort by one of this extension's distances.
+ * Queries are not changed if they have set operations or set-returning functions, or if they do not
+ * sort by one of this extension's distances. Only rewrite_inputs() accepts DISTINCT and grouping.
  */
 #include "postgres.h"
 
@@ -95,35 +95,46 @@ order_by_unrounded(const QueryLevel *level)
 		order_replace_key(query, expr);
 }
 
+/* State of the walk in rewrite_query(). */
+typedef struct RewriteWalk
+{
+	const QueryLevel *outer; /* the enclosing query, or NULL */
+	bool knows_params;       /* see rewrite_queries() */
+} RewriteWalk;
+
 /*
  * Tree walker that rewrites all queries in `node`, in place, so that they can use vector indexes.
- * `arg` is the QueryLevel of the enclosing query, or NULL. A query is rewritten before its
- * subqueries, because it may give them an ORDER BY and a LIMIT, which allow further rewrites.
+ * A query is rewritten before its subqueries, because it may give them an ORDER BY and a LIMIT,
+ * which allow further rewrites.
  */
 static bool
 rewrite_query(Node *node, void *arg)
 {
 	Query *query = (Query *) node;
-	QueryLevel *outer = arg;
-	QueryLevel level = {query, outer};
+	const RewriteWalk *walk = arg;
+	QueryLevel level = {query, walk->outer};
+	RewriteWalk inner = {&level, walk->knows_params};
+	bool has_values = false;
 
 	if (node == NULL)
 		return false;
 	if (!IsA(node, Query))
-		return expression_tree_walker(node, rewrite_query, outer);
+		return expression_tree_walker(node, rewrite_query, arg);
 	rewrite_limit_windows(&level);
 	rewrite_order_by_window(&level);
 	if (expr_has_distance(order_first_key(query)) && !order_is_too_deep(query))
 	{
 		order_by_unrounded(&level);
 		rewrite_limit_union(&level);
-		rewrite_one_row_table(&level);
+		has_values = rewrite_one_row_table(&level);
 	}
-	return query_tree_walker(query, rewrite_query, &level, 0);
+	if (!has_values)
+		rewrite_inputs(&level, walk->knows_params);
+	return query_tree_walker(query, rewrite_query, &inner, 0);
 }
 
 void
-rewrite_queries(Query *parse)
+rewrite_queries(Query *parse, bool knows_params)
 {
-	(void) rewrite_query((Node *) parse, NULL);
+	(void) rewrite_query((Node *) parse, &(RewriteWalk){NULL, knows_params});
 }

@@ -30,9 +30,10 @@ typedef struct QueryLevel
 
 /*
  * Rewrites a query and all queries inside it, in place and before planning, to equivalent forms in
- * which a vector index can provide the order by distance.
+ * which a vector index can provide the order by distance. `knows_params` is true for a custom plan,
+ * in which the planner replaces the statement's parameters by their values.
  */
-extern void rewrite_queries(Query *parse);
+extern void rewrite_queries(Query *parse, bool knows_params);
 
 /* rewrite_cte.c */
 
@@ -122,8 +123,14 @@ extern void rewrite_limit_union(const QueryLevel *level);
 /*
  * If the query vector in ORDER BY, or a threshold of the distance, is a column of a joined table
  * with at most one row, replaces that column by a scalar subquery, which an index scan can use.
+ * Returns true if it has changed the query.
  */
-extern void rewrite_one_row_table(const QueryLevel *level);
+extern bool rewrite_one_row_table(const QueryLevel *level);
+/*
+ * Does the same for any query with a LIMIT, including those with other joins, window functions or
+ * groups, but only if the table is a non-volatile scalar function or a query without FROM.
+ */
+extern void rewrite_inputs(const QueryLevel *level, bool knows_params);
 
 /* rewrite_join.c */
 

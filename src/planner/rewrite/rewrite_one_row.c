@@ -38,6 +38,21 @@
  *
  * If a one-row table turns out to be empty, the query returns no rows, but the scan would still
  * read the whole vector index. To avoid that, an EXISTS condition on the one-row table is added.
+ *
+ * A scalar function that is not volatile, or a query without FROM, is called an input here. Citus
+ * needs no join with an input, so the input can be taken out of FROM. That also works in queries
+ * with other joins, correlated subqueries, window functions and groups:
+ *
+ *	SELECT id FROM t JOIN u USING (id), f($1) q ORDER BY t.v <=> q LIMIT 20
+ *
+ * becomes
+ *
+ *	WITH input AS (SELECT q FROM f($1) q)
+ *	SELECT id FROM t JOIN u USING (id), (SELECT (SELECT q FROM input) AS q) q
+ *	  WHERE EXISTS (SELECT FROM input) ORDER BY t.v <=> q LIMIT 20
+ *
+ * The query's expressions do not change. PostgreSQL's planner pulls the new subquery up, and so
+ * replaces each reference to q by the scalar subquery.
  */
 #include "postgres.h"
 
@@ -49,10 +64,12 @@
 #include "catalog/pg_proc.h"
 #include "compat.h"
 #include "index/column/definition.h"
+#include "miscadmin.h"
 #include "nodes/makefuncs.h"
 #include "nodes/nodeFuncs.h"
 #include "optimizer/clauses.h"
 #include "optimizer/optimizer.h"
+#include "optimizer/tlist.h"
 #include "parser/parsetree.h"
 #include "planner/rewrite/rewrite.h"
 #include "query/chain.h"
@@ -261,11 +278,12 @@ typedef struct ColumnUse
 {
 	const Query *query;
 	Column column;
+	Index depth; /* number of subqueries of `query` that the walk has entered */
 } ColumnUse;
 
 /*
  * Tree walker that returns true if an expression uses a column, also as part of a whole row or of a
- * column that JOIN ... USING has merged. No subquery is correlated, so none is entered.
+ * column that JOIN ... USING has merged.
  */
 static bool
 find_use(Node *node, void *arg)
@@ -274,13 +292,22 @@ find_use(Node *node, void *arg)
 	const Var *var = (const Var *) node;
 	List *merged;
 
+	if (node != NULL && IsA(node, Query))
+	{
+		ColumnUse inner = {use->query, use->column, use->depth + 1};
+
+		return query_tree_walker((Query *) node, find_use, &inner, 0);
+	}
 	if (node == NULL || !IsA(node, Var))
 		return expression_tree_walker(node, find_use, arg);
+	if (var->varlevelsup != use->depth)
+		return false;
 	if (var->varno == use->column.table)
 		return var->varattno == use->column.number || var->varattno == InvalidAttrNumber;
 	merged = rt_fetch(var->varno, use->query->rtable)->joinaliasvars;
 	return merged != NIL &&
-		   find_use(var->varattno > 0 ? list_nth(merged, var->varattno - 1) : merged, arg);
+		   find_use(var->varattno > 0 ? list_nth(merged, var->varattno - 1) : merged,
+					&(ColumnUse){use->query, use->column});
 }
 
 static bool
@@ -371,17 +398,19 @@ is_cte_name(const QueryLevel *level, const char *name)
 		   (cte_named(level->query, name) != NULL || is_cte_name(level->outer, name));
 }
 
-/* Converts a subquery in FROM to a WITH query, attached to the query that has this FROM. */
+/*
+ * Converts a subquery in FROM to a WITH query, and attaches that to `owner`: the query that has
+ * this FROM or, if the subquery refers to nothing outside itself, one around it.
+ */
 static void
-name_subquery(const QueryLevel *level, RangeTblEntry *rte)
+name_subquery(const QueryLevel *level, RangeTblEntry *rte, Query *owner)
 {
-	Query *query = level->query;
 	CommonTableExpr *cte = makeNode(CommonTableExpr);
 	ListCell *cell;
 
 	/* A WITH query cannot have LATERAL references to other FROM entries. */
 	Assert(rte->rtekind == RTE_SUBQUERY && !rte->lateral);
-	cte->ctename = psprintf("one row %d", list_length(query->cteList) + 1);
+	cte->ctename = psprintf("one row %d", list_length(owner->cteList) + 1);
 	while (is_cte_name(level, cte->ctename))
 		cte->ctename = psprintf("%s'", cte->ctename);
 	cte->ctematerialized = CTEMaterializeDefault;
@@ -401,12 +430,15 @@ name_subquery(const QueryLevel *level, RangeTblEntry *rte)
 		cte->ctecolcollations =
 			lappend_oid(cte->ctecolcollations, exprCollation((Node *) entry->expr));
 	}
-	query->cteList = lappend(query->cteList, cte);
+	/* A WITH query has to come after those that it reads, and before those that read it. */
+	owner->cteList =
+		owner == level->query ? lappend(owner->cteList, cte) : lcons(cte, owner->cteList);
 	rte->rtekind = RTE_CTE;
 	rte->subquery = NULL;
 	rte->alias = copyObject(rte->eref);
 	rte->ctename = cte->ctename;
-	rte->ctelevelsup = 0;
+	for (rte->ctelevelsup = 0; level->query != owner; level = level->outer)
+		rte->ctelevelsup++;
 	rte->self_reference = false;
 	rte->coltypes = copyObject(cte->ctecoltypes);
 	rte->coltypmods = copyObject(cte->ctecoltypmods);
@@ -424,7 +456,7 @@ row_query(const OneRow *row, const Node *expr)
 	RangeTblEntry *rte = rt_fetch(row->table, query->rtable);
 
 	if (rte->rtekind == RTE_SUBQUERY)
-		name_subquery(row->level, rte);
+		name_subquery(row->level, rte, query);
 	if (rte->rtekind == RTE_CTE)
 	{
 		/*
@@ -474,6 +506,14 @@ may_be_none(const OneRow *row)
 			(query->havingQual != NULL || query->limitCount != NULL || query->limitOffset != NULL ||
 			 (!query->hasAggs &&
 			  (query->jointree->fromlist != NIL || query->jointree->quals != NULL))));
+}
+
+/* Returns a condition that is true if a table with at most one row has a row. */
+static Node *
+row_exists(const OneRow *row)
+{
+	row->level->query->hasSubLinks = true;
+	return joins_sublink(EXISTS_SUBLINK, row_query(row, makeBoolConst(true, false)));
 }
 
 /* Returns true if a condition compares two values by an operator "=", as JOIN ... USING does. */
@@ -526,28 +566,25 @@ use_values(OneRow *row, const Joins *joins)
 			*place = (Node *) make_ands_explicit(conditions);
 	}
 	if (may_be_none(row))
-	{
-		added = lappend(added,
-						joins_sublink(EXISTS_SUBLINK, row_query(row, makeBoolConst(true, false))));
-		query->hasSubLinks = true;
-	}
+		added = lappend(added, row_exists(row));
 	if (added != NIL)
 		query->jointree->quals = (Node *) make_ands_explicit(
 			list_concat(order_conjuncts(query->jointree->quals), added));
 }
 
-/* Returns true if a condition limits a distance, and has columns of more than one table. */
-static bool
-has_joined_threshold(const Joins *joins)
+/* Returns the conditions that limit a distance, and have columns of more than one table. */
+static List *
+joined_thresholds(const Joins *joins)
 {
+	List *found = NIL;
 	Bound bound;
 	ListCell *cell;
 
 	foreach (cell, joins_conditions(joins))
 		if (bound_find(lfirst(cell), &bound) &&
 			bms_membership(pull_varnos(NULL, lfirst(cell))) == BMS_MULTIPLE)
-			return true;
-	return false;
+			found = lappend(found, lfirst(cell));
+	return found;
 }
 
 /*
@@ -566,7 +603,7 @@ conditions_can_be_copied(const QueryLevel *level, const Joins *joins, int search
 	return true;
 }
 
-void
+bool
 rewrite_one_row_table(const QueryLevel *level)
 {
 	Query *query = level->query;
@@ -581,12 +618,12 @@ rewrite_one_row_table(const QueryLevel *level)
 
 	Assert(expr_has_distance(expr));
 	if (expr_is_volatile(expr) || contain_subplans(expr))
-		return;
+		return false;
 	joins_find(query, &joins);
-	if (bms_membership(tables) != BMS_MULTIPLE && !has_joined_threshold(&joins))
-		return;
+	if (bms_membership(tables) != BMS_MULTIPLE && joined_thresholds(&joins) == NIL)
+		return false;
 	if (joins.has_others || subquery_is_correlated(level))
-		return;
+		return false;
 	/*
 	 * Repeat until no more one-row tables are found: a column of one such table may select a single
 	 * row of another table, through a join on its unique key.
@@ -613,9 +650,201 @@ rewrite_one_row_table(const QueryLevel *level)
 		rt_fetch(searched, query->rtable)->rtekind != RTE_RELATION ||
 		!conditions_can_be_copied(level, &joins, searched) ||
 		!rewrite_has_index(level, searched, expr))
-		return;
+		return false;
 	foreach (cell, rows)
 		remove_unused_columns(lfirst(cell));
 	foreach (cell, rows)
 		use_values(lfirst(cell), &joins);
+	return rows != NIL;
+}
+
+/*
+ * Returns the columns of a one-row table as Vars if the table is an input, else NIL. An immutable
+ * function does not count if its arguments are known, because the planner turns it into a constant.
+ */
+static List *
+input_columns(const OneRow *row, bool knows_params)
+{
+	const Query *search = row->level->query;
+	const RangeTblEntry *rte = rt_fetch(row->table, search->rtable);
+	const Query *query = query_of(row->level, rte);
+	List *exprs = NIL;
+	List *columns = NIL;
+	ListCell *cell;
+
+	/* A subquery becomes a WITH query, which would keep the planner from pulling up the search. */
+	if (rte->rtekind == RTE_SUBQUERY && order_is_plain(search) && search->limitCount == NULL)
+		return NIL;
+	if (query != NULL && query->jointree->fromlist == NIL)
+		exprs = get_tlist_exprs(query->targetList, false);
+	else if (rte->rtekind == RTE_FUNCTION)
+	{
+		Node *call = linitial_node(RangeTblFunction, rte->functions)->funcexpr;
+
+		if (!expression_returns_set(call) && !type_is_rowtype(exprType(call)) &&
+			(contain_mutable_functions(call) ||
+			 (!knows_params && expr_has_param(call, PARAM_EXTERN))))
+			exprs = list_make1(call);
+	}
+	foreach (cell, exprs)
+		columns = lappend(columns, makeVar((int) row->table, foreach_current_index(cell) + 1,
+										   exprType(lfirst(cell)), exprTypmod(lfirst(cell)),
+										   exprCollation(lfirst(cell)), 0));
+	return columns;
+}
+
+/*
+ * Converts a scalar function in FROM to a WITH query, so that it is still called only once. That is
+ * attached to the query with the LIMIT, because the planner pulls up no subquery that has a WITH.
+ */
+static void
+name_function(const OneRow *row, const Node *column)
+{
+	RangeTblEntry *rte = rt_fetch(row->table, row->level->query->rtable);
+	const QueryLevel *owner = row->level;
+
+	while (owner->query->limitCount == NULL)
+		owner = owner->outer;
+	rte->subquery = joins_table_query(row->level->query, row->table, column, NIL);
+	rte->rtekind = RTE_SUBQUERY;
+	rte->functions = NIL;
+	rte->lateral = false;
+	name_subquery(row->level, rte, owner->query);
+}
+
+/*
+ * Returns the condition that runs an input before the search. That is needed even if the input is
+ * known to have a row. It may check the user's access, which a CASE around the distance must not
+ * skip. And postgres_fdw would otherwise run it while it sends the value, with another search_path.
+ *
+ * Conditions without columns, such as $1 <> '', may prevent an error in the input, so they are
+ * tested first. IS TRUE keeps the planner from reordering the parts.
+ */
+static Node *
+input_condition(const OneRow *row, const Joins *joins)
+{
+	BooleanTest *test = makeNode(BooleanTest);
+	List *parts = NIL;
+	ListCell *cell;
+
+	foreach (cell, joins_conditions(joins))
+		if (expr_is_constant(lfirst(cell)))
+			parts = lappend(parts, copyObjectImpl(lfirst(cell)));
+	test->arg = make_ands_explicit(lappend(parts, row_exists(row)));
+	test->booltesttype = IS_TRUE;
+	test->location = -1;
+	return (Node *) test;
+}
+
+/* Replaces an input by a subquery without FROM that has a scalar subquery for each column. */
+static void
+replace_input(OneRow *row, const Joins *joins, const List *columns)
+{
+	Query *query = row->level->query;
+	RangeTblEntry *rte = rt_fetch(row->table, query->rtable);
+	Query *values = makeNode(Query);
+	ListCell *cell;
+
+	/* The input's conditions stay in the query. */
+	row->conditions = NIL;
+	if (rte->rtekind == RTE_FUNCTION)
+		name_function(row, linitial(columns));
+	else
+		remove_unused_columns(row);
+	values->commandType = CMD_SELECT;
+	values->canSetTag = true;
+	values->hasSubLinks = true;
+	values->jointree = makeFromExpr(NIL, NULL);
+	foreach (cell, columns)
+	{
+		AttrNumber number = lfirst_node(Var, cell)->varattno;
+		Node *value = joins_sublink(EXPR_SUBLINK, row_query(row, lfirst(cell)));
+		char *name = pstrdup(strVal(list_nth(rte->eref->colnames, number - 1)));
+
+		IncrementVarSublevelsUp(value, 1, 0);
+		values->targetList =
+			lappend(values->targetList, makeTargetEntry((Expr *) value, number, name, false));
+	}
+	query->jointree->quals = make_and_qual(query->jointree->quals, input_condition(row, joins));
+	cte_of(row->level, rte)->cterefcount--;
+	*rte = (RangeTblEntry){.type = T_RangeTblEntry,
+						   .rtekind = RTE_SUBQUERY,
+						   .subquery = values,
+						   .alias = copyObject(rte->eref),
+						   .eref = rte->eref,
+						   .inFromCl = true};
+}
+
+/*
+ * Returns true if a query, or one around it, refers to columns of an outer query. It then runs once
+ * for each outer row, and so does a volatile subquery in its FROM, but not a WITH query.
+ */
+static bool
+runs_for_outer_rows(const QueryLevel *level)
+{
+	return level->outer != NULL &&
+		   (contain_vars_of_level((Node *) level->query, 1) || runs_for_outer_rows(level->outer));
+}
+
+/*
+ * Replaces the inputs that supply a value to the sort key `key`, or to a threshold of a distance.
+ * If `key` is a column of one of the query's own subqueries or WITH queries, and that has no LIMIT,
+ * does so there.
+ */
+static void
+replace_inputs_of_key(const QueryLevel *level, Node *key, bool knows_params)
+{
+	Query *query = level->query;
+	Bitmapset *tables;
+	Joins joins;
+	ListCell *cell;
+
+	check_stack_depth();
+	if (query->commandType != CMD_SELECT || query->setOperations != NULL ||
+		query->rowMarks != NIL || query->groupingSets != NIL || query->hasTargetSRFs)
+		return;
+	if (IsA(key, Var) && ((Var *) key)->varlevelsup == 0 && ((Var *) key)->varattno > 0)
+	{
+		const RangeTblEntry *rte = rt_fetch(((Var *) key)->varno, query->rtable);
+		QueryLevel inner;
+
+		if (subquery_of(level, rte, &inner) && inner.query->limitCount == NULL &&
+			inner.outer == level && !cte_is_materialized(cte_of(level, rte)) &&
+			!rte->security_barrier)
+			replace_inputs_of_key(
+				&inner,
+				(Node *) get_tle_by_resno(inner.query->targetList, ((Var *) key)->varattno)->expr,
+				knows_params);
+		return;
+	}
+	if (!expr_has_distance(key) || expr_is_volatile(key))
+		return;
+	joins_find(query, &joins);
+	tables = bms_intersect(pull_varnos(NULL, (Node *) lcons(key, joined_thresholds(&joins))),
+						   joins.inner);
+	/* A volatile condition on an input alone is tested once, but would be tested for each row. */
+	foreach (cell, joins_conditions(&joins))
+		if (expr_is_volatile(lfirst(cell)))
+			tables = bms_del_members(tables, pull_varnos(NULL, lfirst(cell)));
+	for (int table = -1; (table = bms_next_member(tables, table)) >= 0;)
+	{
+		OneRow *row = find_one_row(level, &joins, table, NULL);
+		List *columns = row != NULL ? input_columns(row, knows_params) : NIL;
+
+		if (columns != NIL && !runs_for_outer_rows(level) && rewrite_has_index(level, 0, key))
+			replace_input(row, &joins, columns);
+	}
+}
+
+void
+rewrite_inputs(const QueryLevel *level, bool knows_params)
+{
+	const Query *query = level->query;
+	List *order = query->sortClause;
+
+	if (order == NIL && list_length(query->windowClause) == 1)
+		order = linitial_node(WindowClause, query->windowClause)->orderClause;
+	if (order != NIL && query->limitCount != NULL)
+		replace_inputs_of_key(level, get_sortgroupclause_expr(linitial(order), query->targetList),
+							  knows_params);
 }
