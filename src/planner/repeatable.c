@@ -158,15 +158,19 @@ find_unrepeatable(Node *node, void *arg)
 
 /*
  * Returns true if the expressions of walk.root can safely be evaluated twice: there are no row
- * locks or volatile functions, in SubPlans either. Does not examine this query level's initplans,
- * which run only once even if the rest of the level runs twice. subquery_is_repeatable() checks
- * those of subqueries.
+ * locks or volatile functions, in SubPlans either. Does not examine this query level's initplans
+ * and materialized WITH queries, which run only once even if the rest of the level runs twice.
+ * subquery_is_repeatable() checks those of subqueries.
  */
 static bool
 expressions_are_repeatable(LevelWalk walk)
 {
-	return walk.root->rowMarks == NIL && !contain_volatile_functions((Node *) walk.root->parse) &&
-		   !query_tree_walker(walk.root->parse, find_unrepeatable, &walk, 0) &&
+	Query query = *walk.root->parse;
+
+	/* a WITH query is either an initplan by now, or has been copied to where it is used */
+	query.cteList = NIL;
+	return walk.root->rowMarks == NIL && !contain_volatile_functions((Node *) &query) &&
+		   !query_tree_walker(&query, find_unrepeatable, &walk, 0) &&
 		   !find_unrepeatable((Node *) walk.root->append_rel_list, &walk);
 }
 

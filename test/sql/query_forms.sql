@@ -208,6 +208,8 @@ INSERT INTO forms (name, share, statement) VALUES
 		SELECT id FROM (SELECT DISTINCT ON (document) id, v <=> q AS d FROM input, items
 			ORDER BY document, d) best
 		ORDER BY d LIMIT 10$$),
+	('inputs: volatile embedding', 0.05, $$SELECT id FROM items JOIN readers USING (document),
+		(SELECT embed('a') q) input WHERE person = $2 ORDER BY v <=> q LIMIT 10$$),
 	('inputs: hybrid search', 0.05, $$WITH input AS (
 			SELECT encode_query($1) AS q, websearch_to_tsquery('simple', '17') AS words),
 		by_meaning AS (SELECT id, row_number() OVER (ORDER BY v <=> q) AS n FROM items, input
