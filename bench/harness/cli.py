@@ -190,12 +190,12 @@ def create_parser():
                        beam_widths=["default", "20", "40", "80", "160"])
 
     sparse = add_measurement(commands, "sparse", "sparse.measure",
-                             "indexes for sparse vectors; the set is sentences, passages, ties, or "
-                             "a directory with base.tsv and query.tsv",
+                             "keyword search and sparse vectors; the set is sentences, passages, "
+                             "ties, or a directory with base.tsv and query.tsv",
                              sides=("hnswc,inverted",))
     option = add_timing(sparse, 5, None, None)
     option("--work", nargs="+", default=["search"], help="default: %(default)s",
-           choices=("search", "filters", "matches", "build", "replace", "inserts"))
+           choices=("search", "filters", "matches", "build", "replace", "load", "inserts"))
     option("--exact-queries", type=COUNT, default=20,
            help="queries of each kind that also run without an index (default: %(default)s)")
     option("--language", choices=("english", "simple"), default="english",

@@ -12,19 +12,16 @@ LAST = 1 / 8  # fraction of the rounds whose CPU time is reported
 NODES_RECALL = .99
 
 
-def fill(sets, sides, rounds):
-    """Inserts the rows of each side's set in alternating rounds. Returns for each side the sorted
-    seconds of the inserts, and the CPU seconds of an insert in the last rounds."""
-    rows = sets[0].rows
-    for data, side in zip(sets, sides):
-        side.open_empty(data)
-        side.db.load("staging", data.chunks(f"{side.label}: loading"))
-        side.restart()
+def fill(data, sides, rounds):
+    """Inserts the rows in alternating rounds. Returns for each side the sorted seconds of the
+    inserts, and the CPU seconds of an insert in the last rounds."""
+    for side in sides:
+        side.open_staged(data)
         side.db.create_index(side.definition)
     latencies = {side.client(*sql.insert(side.data)): [] for side in sides}
 
     def insert(worker):
-        count = min(rows // rounds + 1, rows - worker.position)
+        count = min(data.rows // rounds + 1, data.rows - worker.position)
         before = worker.backend_cpu_seconds()
         latencies[worker].extend(worker.latencies(count=count))
         return (worker.backend_cpu_seconds() - before) / max(count, 1)
@@ -47,7 +44,7 @@ def nodes_needed(side, exact):
 
 def measure(data, sides, args):
     exact, inserts, grown = data.exact_answers(), [], []
-    times = fill([data] * len(sides), sides, args.rounds)
+    times = fill(data, sides, args.rounds)
     for side in sides:
         side.db.execute("DROP TABLE staging", "ANALYZE items")
         side.db.load("queries", [data.queries])

@@ -146,6 +146,12 @@ class Postgres(Side):
         self.server = server.Server(self.installation.bindir, scratch())
         self.create_cluster([])
 
+    def open_staged(self, data):
+        """Like open_empty(), but the rows of the set are in the table `staging`."""
+        self.open_empty(data)
+        self.db.load("staging", data.chunks(f"{self.label}: loading"))
+        self.restart()
+
     def define(self, data, filter_columns):
         self.data = data
         if "untuned" not in self.flags:

@@ -1,4 +1,4 @@
-"""Measures indexes for sparse vectors: keywords with BM25 weights, or those of a model."""
+"""Measures keyword searches in texts, and searches of sparse vectors."""
 import collections
 import itertools
 import random
@@ -9,11 +9,10 @@ from typing import NamedTuple
 
 import numpy as np
 
-from . import growth, install, sentences, server, sql, vectors
-from .common import MB, ROOT, Failure, cache, digest, progress, say, scratch
+from . import growth, sentences, server, sql, vectors
+from .common import MB, Failure, cache, digest, progress, scratch
 from .joins import cpu_seconds
 from .rounds import alternate, ratio
-from .sides import LOADING
 from .standard import QUERY_KINDS
 from .worker import NO_LIMIT
 
@@ -25,7 +24,7 @@ NO_INDEX = {"enable_indexscan": "off"}
 
 
 class Lines(NamedTuple):
-    """Rows for COPY, with the columns id, part and v."""
+    """Rows for COPY, with the columns id, part, and v or body."""
     ids: range
     text: str
 
@@ -39,21 +38,25 @@ def lines(first, parts_and_values):
 class SparseSet:
     """Has what a side needs of a DataSet. The `part` of a query is the number of its kind."""
     source: str
-    base: Path  # has the text of a value on each line
+    base: Path  # has a sparsevec or a text on each line, in the format of COPY
     kinds: dict  # the texts of the queries, by their kind
     rows: int
-    dimensions: int
+    dimensions: int  # 0 for texts
     metric: str
     k: int
     with_distance: bool
-    type: str = "sparsevec"
+    language: str  # the text search configuration, for texts
     name: str = ""
     column_names = ("part",)
     TEXT_BYTES = 0
 
     @property
+    def type(self):
+        return "sparsevec" if self.dimensions else "tsvector"
+
+    @property
     def key(self):
-        return digest(self.base.resolve(), self.base.stat().st_mtime, self.rows)
+        return digest(self.base.resolve(), self.base.stat().st_mtime, self.rows, self.language)
 
     @property
     def queries(self):
@@ -72,43 +75,34 @@ class SparseSet:
 
 def write_ties(directory, rows):
     """All weights are 1. All rows have the first term, and three rows have each of the others."""
-    (directory / "base.sparsevec").write_text(
+    (directory / "base.tsv").write_text(
         "".join(f"{{1:1,{2 + row // 3}:1}}/{rows}\n" for row in range(rows)))
-    (directory / "query.sparsevec").write_text(f"{{1:1}}/{rows}\tall rows tie\n" * 100)
+    (directory / "query.tsv").write_text(f"{{1:1}}/{rows}\tall rows tie\n" * 100)
 
 
-def write_texts(directory, rows, recipe, args):
+def write_texts(directory, rows, name):
     """Passages consist of consecutive sentences as long as these last, and then of random ones."""
     base, queries = sentences.read_texts()
     generator = random.Random(1)
-    texts = base[:rows] if args.set == "sentences" else (
+    texts = base[:rows] if name == "sentences" else (
         " ".join(base[first:first + PASSAGE] if first + PASSAGE <= len(base) else
                  generator.sample(base, PASSAGE)) for first in range(0, PASSAGE * rows, PASSAGE))
-    installation = install.hnswc(install.conda_pg_config() if args.conda else
-                                 install.system_pg_config())
-    own = server.Server(installation.bindir, scratch())
-    say("computing BM25 vectors")
-    own.create()
-    try:
-        own.start(installation.settings | LOADING)
-        sql.Database(own.conninfo, None).write_bm25(
-            recipe, args.language, texts, {QUERY_KINDS[kind]: queries[kind] for kind in queries},
-            directory)
-    finally:
-        own.stop()
+    labeled = (f"{text}\t{QUERY_KINDS[kind]}" for kind in queries for text in queries[kind])
+    for file_name, contents in (("base.tsv", texts), ("query.tsv", labeled)):
+        with (directory / file_name).open("w") as file:
+            file.writelines(line.replace("\\", "\\\\") + "\n" for line in contents)
 
 
 def made_set(args):
     """Returns the directory of one of the sets in ROWS, which is made on first use."""
     name, rows = args.set, args.rows or ROWS[args.set]
-    recipe = (ROOT / "examples/bm25.sql").read_text().replace("english", args.language)
-    directory = cache("sparse") / f"{name}-{rows}-{digest(re.sub('--.*', '', recipe).split())}"
+    directory = cache("sparse") / f"{name}-{rows}"
     if not directory.exists():
         draft = scratch()
         if name == "ties":
             write_ties(draft, rows)
         else:
-            write_texts(draft, rows, recipe, args)
+            write_texts(draft, rows, name)
         draft.rename(directory)
     return directory
 
@@ -126,7 +120,7 @@ def read_kinds(path, args):
 
 def open_set(args):
     if args.set in ROWS:
-        base = made_set(args) / "base.sparsevec"
+        base = made_set(args) / "base.tsv"
         kinds = read_kinds(base.with_stem("query"), args)
     elif (base := vectors.find_file(args.set, args) / "base.tsv").exists():
         queries = base.with_stem("query").read_text().splitlines()
@@ -135,9 +129,15 @@ def open_set(args):
                  "second half": queries[-half:][:args.queries]}
     else:
         raise Failure(f"there is no data set {args.set}: see --data")
-    dimensions = int(next(iter(kinds.values()))[0].rpartition("/")[2])
+    has_texts = args.set in ("sentences", "passages")
+    dimensions = 0 if has_texts else int(next(iter(kinds.values()))[0].rpartition("/")[2])
     data = SparseSet(Path(args.set).name, base, kinds, args.rows, dimensions, args.metric, args.k,
-                     args.distance)
+                     args.distance, args.language)
+    if has_texts:
+        if "matches" in args.work:
+            raise Failure("the work `matches` needs a set of sparse vectors")
+        rows = args.rows or ROWS[args.set]
+        return replace(data, rows=rows, name=f"{data.source}, {rows:,} rows")
     sizes = [value.count(":") for value in data.values()]
     if "matches" in args.work:
         counts = collections.Counter(term for value in data.values()
@@ -148,21 +148,11 @@ def open_set(args):
                    name=f"{data.source}, {len(sizes):,} rows of {np.mean(sizes):.0f} terms")
 
 
-def set_for(side, data, args):
-    """Returns the set as a side stores it: GIN gets the words of the texts."""
-    if side.method != "gin":
-        return data
-    if not (base := data.base.with_suffix(".tsvector")).exists():
-        raise Failure("gin needs the set sentences or passages")
-    return replace(data, type="tsvector", base=base,
-                   kinds=read_kinds(base.with_stem("query"), args))
-
-
 def accuracy(side, exact, *search):
     """Returns the columns that compare the distances of a side with those of the exact query."""
     if side.method == "gin":
         return {}
-    found, reads = zip(*side.db.distances(*search))
+    found, reads = zip(*side.db.distances(side.method, *search))
     near = sum(distance <= best[-1] + 1e-6 * abs(best[-1])
                for own, best in zip(found, exact) if best for distance in own)
     differing = sum(a != b for own, best in zip(found, exact)
@@ -177,14 +167,16 @@ def compare(sides, args, kind, condition=None, with_unfiltered=False):
     first = sides[0]
     number, count = list(first.data.kinds).index(kind), len(first.data.kinds[kind])
     search = number, condition, min(count, args.exact_queries)
-    exact = [distances for distances, _ in first.db.distances(*search, exact=True)]
-    points = [(side.label, side.client(*sql.keywords(side.data, number, condition),
-                                       side.filter_settings(condition)),
-               count, accuracy(side, exact, *search)) for side in sides]
-    points.append(("no index", first.client(*sql.keywords(first.data, number, condition), NO_INDEX),
-                   search[2], {}))
+
+    def client(side, where, settings=None):
+        return side.client(*sql.keywords(side.data, side.method, number, where), settings)
+
+    exact = [distances for distances, _ in first.db.distances(first.method, *search, exact=True)]
+    points = [(side.label, client(side, condition, side.filter_settings(condition)), count,
+               accuracy(side, exact, *search)) for side in sides]
+    points.append(("no index", client(first, condition, NO_INDEX), search[2], {}))
     if with_unfiltered:
-        points.append(("no filter", first.client(*sql.keywords(first.data, number)), count, {}))
+        points.append(("no filter", client(first, None), count, {}))
     for _, worker, queries, _ in points:  # fills the caches, and lets the plan become generic
         worker.latencies(count=max(queries, 6))
     times = alternate(points, args.rounds, lambda point: cpu_seconds(*point[1:3], NO_LIMIT), kind)
@@ -217,8 +209,7 @@ def filters(sides, args):
 def matches(sides, args):
     if not sides[0].data.kinds[FEW]:
         raise Failure("no term is in exactly three rows")
-    return compare([side for side in sides if side.method != "gin"], args, FEW,
-                   sql.shares_term(sides[0].data))
+    return compare(sides, args, FEW, sql.shares_term(sides[0].data))
 
 
 def build(sides, args):
@@ -246,9 +237,34 @@ def replace_rows(side):
             "times_new": sizes[-1] / new}
 
 
-def inserts(sets, sides, args):
+def load_once(side, index_first):
+    """Fills and indexes the emptied table. Returns the CPU seconds, and the bytes of the index."""
+    side.db.truncate()
+    side.db.drop_index()
+    steps = [side.db.insert_staging, lambda: side.db.create_index(side.definition)]
+    cpu_seconds_of_steps = [side.timed(step)[1] for step in (steps[::-1] if index_first else steps)]
+    return sum(cpu_seconds_of_steps), side.db.index_bytes()
+
+
+def load(data, sides, args):
+    """Inserts all rows with one statement, which for texts includes parsing them."""
+    for side in sides:
+        side.open_staged(data)
+    rows = []
+    for situation, index_first in (("index created afterwards", False),
+                                   ("index created first", True)):
+        loads = alternate(sides, args.rounds, lambda side: load_once(side, index_first), situation)
+        rows += [{"side": side.label, "situation": situation, "cpu_s": np.median(own[:, 0]),
+                  "index_mb": own[-1, 1] / MB, **ratio(own[:, 0], loads[0][:, 0])}
+                 for side, own in zip(sides, loads)]
+    for side in sides:
+        side.server.stop()
+    return rows
+
+
+def inserts(data, sides, args):
     """Fills an empty index by single inserts, and then builds it anew."""
-    times = [seconds for seconds, _ in growth.fill(sets, sides, args.rounds)]
+    times = [seconds for seconds, _ in growth.fill(data, sides, args.rounds)]
     builds = [side.timed(side.db.reindex)[0] for side in sides]
     return [{"side": side.label, "inserts": 1 / seconds.mean(), "longest_ms": 1e3 * seconds[-1],
              "build_s": build_s, "build_percent": 100 * seconds[-1] / build_s,
@@ -259,14 +275,17 @@ def inserts(sets, sides, args):
 def measure(data, sides, args):
     if sides[0].method == "gin":
         raise Failure("the first side gives the exact distances, so it cannot be gin")
-    sets, tables = [set_for(side, data, args) for side in sides], {}
+    tables = {}
+    methods = ("inverted", "gin") if data.type == "tsvector" else ("inverted", "hnsw")
     for side in sides:
+        if side.method not in methods:
+            raise Failure(f"{side.label}: {data.source} needs the index {' or '.join(methods)}")
         if "untuned" not in side.flags:  # the dimensions say nothing about the size of a vector
             side.settings.setdefault("maintenance_work_mem",
                                      server.build_memory(replace(data, dimensions=1000)))
-    if set(args.work) - {"inserts"}:
-        for side, own in zip(sides, sets):
-            side.open(own)
+    if set(args.work) - {"load", "inserts"}:
+        for side in sides:
+            side.open(data)
         if "build" in args.work:
             tables["build"] = build(sides, args)
         for side in sides:
@@ -277,6 +296,5 @@ def measure(data, sides, args):
             tables["replace"] = [replace_rows(side) for side in sides]
         for side in sides:
             side.server.stop()
-    if "inserts" in args.work:
-        tables["inserts"] = inserts(sets, sides, args)
-    return tables
+    return tables | {work.__name__: work(data, sides, args) for work in (load, inserts)
+                     if work.__name__ in args.work}

@@ -1,13 +1,14 @@
 """All SQL of the benchmarks.
 
 The vectors are in the table `items`, and the queries in `queries`. Both have the columns `id`, `v`
-and the integer columns of the data set.
+and the integer columns of the data set. If `v` is a tsvector, it is generated from the text `body`.
 """
 import struct
 from dataclasses import replace
 
 import numpy as np
 import psycopg
+from psycopg.sql import quote
 
 from .common import say
 from .vectors import PARTS
@@ -52,9 +53,19 @@ def copy_records(rows, vector_type):
     return records.tobytes()
 
 
+def inserted_columns(data):
+    """Returns the names of the columns that are not generated."""
+    return ["id", *data.column_names, "body" if data.type == "tsvector" else "v"]
+
+
+def insert_from(data, source):
+    """Returns the statement that inserts all rows of another table into `items`."""
+    return f"INSERT INTO items SELECT {', '.join(inserted_columns(data))} FROM {source}"
+
+
 def index_definition(data, method, options, keys, included):
     """Returns the part of CREATE INDEX after USING."""
-    columns = [*keys, "v" if method == "gin" else f"v {data.type}_{data.metric}_ops"]
+    columns = [*keys, "v" if data.type == "tsvector" else f"v {data.type}_{data.metric}_ops"]
     definition = f"{method} ({', '.join(columns)})"
     if included:
         definition += f" INCLUDE ({', '.join(included)})"
@@ -131,15 +142,22 @@ def max_sim(data):
             f"SELECT id FROM items ORDER BY max_sim(v, $1) DESC LIMIT {data.k}")
 
 
-def keywords(data, kind, condition=None):
-    """The best rows for the queries whose `part` is `kind`. If `v` is a tsvector, they have any
-    word of the query, and the greatest ts_rank()."""
-    queries = f"FROM queries WHERE part = {kind} ORDER BY id"
-    if data.type == "tsvector":
-        return (f"SELECT replace(strip(v)::text, ' ', '|')::tsquery {queries}",
-                f"SELECT id FROM items WHERE v @@ $1 AND {condition or 'true'} "
-                f"ORDER BY ts_rank(v, $1) DESC LIMIT {data.k}")
-    return f"SELECT v {queries}", nearest(data, f"WHERE {condition}" if condition else "")
+def keywords(data, method, kind, condition=None):
+    """The best rows for the queries whose `part` is `kind`. Texts must have a word of the query,
+    and are ranked by BM25, or by ts_rank() if the index is GIN."""
+    queries = f"FROM queries WHERE part = {kind}"
+    if data.type != "tsvector":
+        return (f"SELECT v {queries} ORDER BY id",
+                nearest(data, f"WHERE {condition}" if condition else ""))
+    if method == "gin":
+        parameter = "replace(strip(v)::text, ' ', '|')::tsquery"
+        score, match = "-ts_rank(v, $1)", "v @@ $1"
+    else:
+        parameter, score = "body", f"v <#> bm25_query('items', '{data.language}', $1)"
+        match = f"{score} < 0"
+    return (f"SELECT {parameter} {queries} AND v <> '' ORDER BY id",  # not only stop words
+            f"SELECT id, {score} AS negative_score FROM items WHERE {match} "
+            f"AND {condition or 'true'} ORDER BY negative_score LIMIT {data.k}")
 
 
 def shares_term(data):
@@ -180,8 +198,10 @@ def btree_lookup(data):
 
 def insert(data):
     """One row of the table `staging`."""
-    parameters = ", ".join(f"${i + 1}" for i in range(len(data.column_names) + 2))
-    return "SELECT * FROM staging ORDER BY id", f"INSERT INTO items VALUES ({parameters})"
+    columns = inserted_columns(data)
+    parameters = ", ".join(f"${i + 1}" for i in range(len(columns)))
+    return (f"SELECT {', '.join(columns)} FROM staging ORDER BY id",
+            f"INSERT INTO items VALUES ({parameters})")
 
 
 def insert_batches(first, end, batch):
@@ -238,15 +258,16 @@ class Database:
     def load(self, table, chunks, plain=False, text_bytes=0):
         """Creates or replaces a table, with the Rows in `chunks`. For a type that is not in
         ELEMENTS, each chunk has a `text` in the format of COPY."""
-        length = "" if self.data.type == "tsvector" else f"({self.data.dimensions})"
+        value = (f"v {self.data.type}({self.data.dimensions})" if self.data.type != "tsvector" else
+                 "body text, v tsvector GENERATED ALWAYS AS "
+                 f"(to_tsvector('{self.data.language}', body)) STORED")
         binary = self.data.type in ELEMENTS
         columns = "".join(f"{name} int, " for name in self.data.column_names)
-        names = ", ".join(["id", *self.data.column_names, "v"])
+        names = ", ".join(inserted_columns(self.data))
         text = f", body text DEFAULT repeat('x', {text_bytes})" if text_bytes else ""
         with self.connection.transaction():
             self.execute(f"DROP TABLE IF EXISTS {table}",
-                         f"CREATE TABLE {table} (id int, {columns}"
-                         f"v {self.data.type}{length}{text})")
+                         f"CREATE TABLE {table} (id int, {columns}{value}{text})")
             if plain:
                 self.execute(f"ALTER TABLE {table} ALTER v SET STORAGE PLAIN")
             with self.connection.cursor().copy(f"COPY {table} ({names}) FROM STDIN (FREEZE, "
@@ -269,30 +290,6 @@ class Database:
                 copy.write(struct.pack(">hiii", 2, 4, number, len(array)) + array)
             copy.write(COPY_TRAILER)
         self.execute(f"VACUUM ANALYZE {table}")
-
-    def write_bm25(self, recipe, language, rows, queries, directory):
-        """Writes the tsvectors and the BM25 vectors of texts to files, one on each line. `recipe`
-        is examples/bm25.sql, and `queries` has the texts of each kind. Leaves out the queries that
-        have only stop words."""
-        self.execute("CREATE EXTENSION hnswc", "SET work_mem = '256MB'",
-                     "CREATE TABLE items (kind text, body text, words tsvector "
-                     f"GENERATED ALWAYS AS (to_tsvector('{language}', body)) STORED)",
-                     "CREATE TABLE queries (LIKE items INCLUDING ALL)")
-        for table, kinds in (("items", {None: rows}), ("queries", queries)):
-            with self.connection.cursor().copy(f"COPY {table} FROM STDIN") as copy:
-                for kind, texts in kinds.items():
-                    for text in texts:
-                        copy.write_row((kind, text))
-        self.execute(recipe, "DELETE FROM queries WHERE words = ''")
-        mean_length = self.value("SELECT avg((SELECT sum(cardinality(positions)) FROM "
-                                 "unnest(words))) FROM (TABLE items LIMIT 10000) sample")
-        for name, query in (("base.sparsevec", f"bm25_terms(words, {mean_length}) FROM items"),
-                            ("base.tsvector", "words FROM items"),
-                            ("query.sparsevec", "bm25_query(body), kind FROM queries"),
-                            ("query.tsvector", "words, kind FROM queries")):
-            with (self.connection.cursor().copy(f"COPY (SELECT {query}) TO STDOUT") as copy,
-                  (directory / name).open("wb") as file):
-                file.writelines(copy)
 
     def create_items(self, extension, chunks, plain):
         self.execute(f"CREATE EXTENSION {extension} CASCADE", "CREATE EXTENSION pg_prewarm")
@@ -370,7 +367,7 @@ class Database:
         with self.connection.transaction():
             self.execute("CREATE TEMP TABLE saved ON COMMIT DROP AS TABLE items", "TRUNCATE items")
             self.create_index(definition)
-            self.execute("INSERT INTO items TABLE saved")
+            self.execute(insert_from(self.data, "saved"))
 
     def drop_index(self):
         self.execute("DROP INDEX IF EXISTS items_v", "CHECKPOINT")
@@ -459,6 +456,12 @@ class Database:
     def index_staging(self):
         self.execute("CREATE INDEX ON staging (id)", "ANALYZE staging")
 
+    def truncate(self):
+        self.execute("TRUNCATE items")
+
+    def insert_staging(self):
+        self.execute(insert_from(self.data, "staging"))
+
     def insert_range(self, start, end):
         """Inserts the rows of `staging` from the id `start` to before `end`."""
         self.execute(f"INSERT INTO items SELECT * FROM staging WHERE id >= {start} AND id < {end}")
@@ -474,19 +477,20 @@ class Database:
     def replace_tenth(self, tenth, seed):
         """Deletes a random tenth of the rows, and inserts it again."""
         self.execute(f"WITH old AS (DELETE FROM items WHERE abs(hashint4extended(id, {seed}) % 10) "
-                     f"= {tenth} RETURNING *) INSERT INTO items TABLE old")
+                     f"= {tenth} RETURNING *) {insert_from(self.data, 'old')}")
 
-    def distances(self, kind, condition, count, exact=False):
+    def distances(self, method, kind, condition, count, exact=False):
         """Runs the first `count` queries of keywords(). Returns for each the distances of its rows,
         and the rows that it has read from the table, or None if it used no index of hnswc."""
-        parameters, statement = keywords(replace(self.data, with_distance=True), kind, condition)
+        parameters, statement = keywords(replace(self.data, with_distance=True), method, kind,
+                                         condition)
         has_counters = not exact and self.value("SELECT to_regproc('hnswc_last_scan') IS NOT NULL")
         counter = "SELECT returned + table_rows FROM hnswc_last_scan()"
         found = []
         with self.connection.transaction():
             self.execute(f"SET LOCAL enable_indexscan = {not exact}")
-            for (vector,) in self.execute(f"{parameters} LIMIT {count}").fetchall():
-                query = statement.replace("$1", f"'{vector}'")
+            for (parameter,) in self.execute(f"{parameters} LIMIT {count}").fetchall():
+                query = statement.replace("$1", quote(parameter))
                 plan = str(self.execute("EXPLAIN " + query).fetchall())
                 found.append(([distance for _, distance in self.execute(query)],
                               self.value(counter) if has_counters and "items_v" in plan else None))
