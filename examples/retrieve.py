@@ -3,9 +3,9 @@
 
     retrieve.py "how do I make coffee" "dbname=mydb"
 
-One query searches the documents of one tenant, prefers recent ones, takes the best chunk of each
-document, and leaves out near-duplicates. The tables are temporary. To use your own model, replace
-embed().
+One query searches the documents of one tenant both by meaning, where it prefers recent ones, and by
+keywords. It merges the two rankings, takes the best chunk of each document, and leaves out
+near-duplicates. The tables are temporary. To use your own model, replace embed().
 """
 import re
 import sys
@@ -18,24 +18,49 @@ DIMENSIONS = 256
 SCHEMA = f"""
 CREATE TEMP TABLE documents (id serial PRIMARY KEY, title text, published date NOT NULL);
 CREATE TEMP TABLE chunks (
+    id serial PRIMARY KEY,
     tenant_id int NOT NULL,
     document_id int NOT NULL REFERENCES documents,
     body text,
+    words tsvector GENERATED ALWAYS AS (to_tsvector('english', body)) STORED,
     embedding vector({DIMENSIONS}) NOT NULL);
 """
-INDEX = "CREATE INDEX ON chunks USING hnsw (tenant_id, embedding vector_cosine_ops)"
+INDEXES = """
+CREATE INDEX ON chunks USING hnsw (tenant_id, embedding vector_cosine_ops);
+CREATE INDEX ON chunks USING inverted (words);
+"""
 
-# greatest() tells the planner that the boost is at most 0.1, so the search can stop early.
 SEARCH = """
-WITH best_chunks AS (
-    SELECT DISTINCT ON (document_id) document_id, title, body, embedding,
-        0.9 * (1 - (embedding <=> %(question)s::vector))
+-- The best chunk of each document, by meaning and by keywords. greatest() tells the planner that
+-- the boost for recent documents is at most 0.1, so the search can stop early.
+WITH by_meaning AS (
+    SELECT DISTINCT ON (document_id) document_id, chunks.id,
+        0.9 * (1 - (embedding <=> %(embedding)s::vector))
             + 0.1 / (1 + greatest(current_date - published, 0) / 365.0) AS score
     FROM chunks JOIN documents ON documents.id = document_id
     WHERE tenant_id = %(tenant)s
     ORDER BY document_id, score DESC),
-candidates AS (SELECT * FROM best_chunks ORDER BY score DESC LIMIT 10)
-SELECT title, body FROM candidates ORDER BY mmr_rank(embedding, score, 0.7) OVER () LIMIT 3
+by_keywords AS (
+    SELECT DISTINCT ON (document_id) document_id, id,
+        words <#> bm25_query('chunks', 'english', %(question)s) AS negative_score
+    FROM chunks
+    WHERE tenant_id = %(tenant)s AND words <#> bm25_query('chunks', 'english', %(question)s) < 0
+    ORDER BY document_id, negative_score),
+-- The ten best documents of each search.
+ranks AS (
+    SELECT document_id, id, rank() OVER (ORDER BY score DESC) AS rank
+    FROM (SELECT * FROM by_meaning ORDER BY score DESC LIMIT 10) best
+    UNION ALL
+    SELECT document_id, id, rank() OVER (ORDER BY negative_score)
+    FROM (SELECT * FROM by_keywords ORDER BY negative_score LIMIT 10) best),
+-- Reciprocal rank fusion. mmr_rank() compares the relevance with cosine similarities, so it is
+-- scaled to be 1 for a document that is first in both searches.
+candidates AS (
+    SELECT (array_agg(id ORDER BY rank, id))[1] AS id, sum(5.5 / (10 + rank)) AS relevance
+    FROM ranks GROUP BY document_id)
+SELECT title, body
+FROM candidates JOIN chunks USING (id) JOIN documents ON documents.id = document_id
+ORDER BY mmr_rank(embedding, relevance, 0.7) OVER () LIMIT 3
 """
 
 DOCUMENTS = [  # tenant, title, age in days, text
@@ -61,7 +86,8 @@ def add_document(connection, tenant, title, age, text):
         "INSERT INTO documents (title, published) VALUES (%s, current_date - %s) RETURNING id",
         (title, age)).fetchone()
     connection.cursor().executemany(
-        "INSERT INTO chunks VALUES (%s, %s, %s, %s::vector)",
+        "INSERT INTO chunks (tenant_id, document_id, body, embedding) "
+        "VALUES (%s, %s, %s, %s::vector)",
         [(tenant, document, body, embed(body)) for body in re.split(r"(?<=[.?]) ", text)])
 
 
@@ -74,9 +100,9 @@ def main(question, conninfo=""):
         for number in range(300):
             add_document(connection, 1, f"Log {number}", number,
                          " ".join(f"Entry {line} of day {number}." for line in range(20)))
-        connection.execute(INDEX)
+        connection.execute(INDEXES)
         connection.execute("ANALYZE documents, chunks")
-        parameters = {"question": embed(question), "tenant": 1}
+        parameters = {"question": question, "embedding": embed(question), "tenant": 1}
         for title, body in connection.execute(SEARCH, parameters):
             print(f"{title}: {body}")
         print("\nThe plan:")

@@ -7,6 +7,10 @@ by_retrieve() {
 	same "$(sed -n '1,3s/:.*//p' <<<"$output" | sort | paste -sd,)" 'Coffee,Cold brew,Espresso'
 	has "$output" 'Vector Score'
 	has "$output" 'Index Cond: \(tenant_id = '
+	has "$output" 'Index Scan using chunks_words_idx'
+	# only the keyword search knows that "grinding" is a form of "grind"
+	output=$(/usr/bin/python3 "$clients/../../examples/retrieve.py" grinding)
+	has "$output" 'Coffee: To make coffee, grind the beans'
 }
 
 if /usr/bin/python3 -c 'import psycopg' >/dev/null 2>&1; then
