@@ -270,6 +270,7 @@ test_demo() {
 	tail -n 60 /tmp/log
 	grep -q "^ *bass " /tmp/log
 	grep -q "^ *cooking " /tmp/log
+	grep -q "^ *lock_timeout " /tmp/log
 	# the index is used
 	grep -qE "ef_search = 320 +(99|100)\.[0-9]% +[0-9]+ +([3-9]|[0-9]{2,})x" /tmp/log
 	grep -q "Done. The server has been removed" /tmp/log
