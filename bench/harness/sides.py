@@ -16,7 +16,7 @@ STEPS = (1, 2, 3, 4, 6, 8, 10, 15, 20, 30, 40, 60, 80, 120, 160, 240, 320, 480, 
 IVF_STEPS = (*STEPS, 1500, 2000, 3000)
 SETTINGS = {"hnsw": "hnsw.ef_search", "ivfflat": "hnswc.leaves", "btree": "", "inverted": "",
             "gin": ""}
-FLAGS = {*SETTINGS, "untuned", "included", "keyed", "plain", "reuse", "grown"}
+FLAGS = {*SETTINGS, "untuned", "included", "keyed", "plain", "reuse", "grown", "halfvec"}
 RENAMED_METHODS = {("hnswc_pgvector", "hnsw"): "hnswc", ("hnswc_pgvector", "ivfflat"): "hnswc_ivf"}
 LOADING = {**server.TUNED, "wal_level": "minimal", "max_wal_senders": 0}
 
@@ -67,6 +67,7 @@ class Postgres(Side):
         super().__init__(text, common_words)
         self.installation = self.install(pg_config)
         self.method = next((method for method in SETTINGS if method in self.flags), "hnsw")
+        self.cast = "halfvec" if "halfvec" in self.flags else None
         self.memory_limit = parse_size(self.options.pop("memory", "0MB"))
         names = server.setting_names(self.installation.bindir)
         self.given_settings = {name: self.options.pop(name) for name in list(self.options)
@@ -162,7 +163,7 @@ class Postgres(Side):
         method = RENAMED_METHODS.get((self.installation.extension, self.method), self.method)
         return sql.index_definition(
             self.data, method, self.options, filter_columns if "keyed" in self.flags else (),
-            filter_columns if "included" in self.flags else ())
+            filter_columns if "included" in self.flags else (), self.cast)
 
     @property
     def index_marker(self):
@@ -247,7 +248,7 @@ class Postgres(Side):
         if self.method == "btree":
             settings["plan_cache_mode"] = "force_generic_plan"
             return None if condition else self.client(*sql.btree_lookup(self.data), settings)
-        return self.client(*sql.search(self.data, condition),
+        return self.client(*sql.search(self.data, condition, self.cast),
                            settings | self.filter_settings(condition))
 
     def filter_settings(self, condition):
@@ -415,6 +416,6 @@ def create(args, stack):
             say(f"skipping {text}: {reason}")
     if not sides or len({side.label for side in sides}) < len(sides):
         raise Failure("a run needs sides, with different names: see label= in bench/README.md")
-    if not is_basic and any(side.memory_limit for side in sides):
-        raise Failure("only `search`, `build` and `changes` can limit the memory")
+    if not is_basic and any(side.memory_limit or "halfvec" in side.flags for side in sides):
+        raise Failure("only `search`, `build` and `changes` accept the words memory= and halfvec")
     return sides

@@ -63,9 +63,17 @@ def insert_from(data, source):
     return f"INSERT INTO items SELECT {', '.join(inserted_columns(data))} FROM {source}"
 
 
-def index_definition(data, method, options, keys, included):
+def indexed_vector(data, cast):
+    """Returns the expression that is indexed and searched, and its type. `cast` is None, or the
+    type to which the column is converted."""
+    return (f"(v::{cast}({data.dimensions}))", cast) if cast else ("v", data.type)
+
+
+def index_definition(data, method, options, keys, included, cast):
     """Returns the part of CREATE INDEX after USING."""
-    columns = [*keys, "v" if data.type == "tsvector" else f"v {data.type}_{data.metric}_ops"]
+    vector, vector_type = indexed_vector(data, cast)
+    columns = [*keys,
+               "v" if data.type == "tsvector" else f"{vector} {vector_type}_{data.metric}_ops"]
     definition = f"{method} ({', '.join(columns)})"
     if included:
         definition += f" INCLUDE ({', '.join(included)})"
@@ -76,21 +84,22 @@ def index_definition(data, method, options, keys, included):
 
 # Each function below returns the query for the parameters and the statement, for client.c.
 
-def nearest(data, rest):
+def nearest(data, rest, cast=None):
     """Returns the statement for the nearest rows. `rest` has its joins and conditions."""
-    distance = f"v {OPERATORS[data.metric]} $1::{data.type}"
+    vector, vector_type = indexed_vector(data, cast)
+    distance = f"{vector} {OPERATORS[data.metric]} $1::{vector_type}"
     column, key = (f", {distance} AS distance", "distance") if data.with_distance else ("", distance)
     return f"SELECT c.id{column} FROM items c {rest} ORDER BY {key} LIMIT {data.k}"
 
 
-def search(data, condition=None):
+def search(data, condition=None, cast=None):
     """The nearest rows that pass a Filter."""
-    parameters, where = "v", ""
+    parameters, where = indexed_vector(data, cast)[0], ""
     if condition:
         value = "$2" if condition.value is None else condition.value
         parameters += f", {condition.column}" if condition.value is None else ""
         where = f"WHERE {condition.column} {condition.operator} {value}"
-    return f"SELECT {parameters} FROM queries ORDER BY id", nearest(data, where)
+    return f"SELECT {parameters} FROM queries ORDER BY id", nearest(data, where, cast)
 
 
 def search_with_parameters(data, condition):

@@ -19,9 +19,9 @@ def defaults(name, options=""):
 
 
 def builds_and_searches(name):
-    return {f"build-{name}": f"build {name} {ALL_INDEXES} hnswlib --rounds 1",
-            f"search-{name}": f"search {name} {ALL_INDEXES} hnswlib --distance {SHORT} "
-                              "--recall 0.9 0.99 0.999",
+    sides = f"{ALL_INDEXES} pgvector,halfvec hnswlib"
+    return {f"build-{name}": f"build {name} {sides} --rounds 1",
+            f"search-{name}": f"search {name} {sides} --distance {SHORT} --recall 0.9 0.99 0.999",
             f"defaults-{name}": defaults(name)}
 
 
