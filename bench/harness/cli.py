@@ -13,8 +13,8 @@ import time
 from . import report, results, standard
 from .common import ROOT, Failure, say
 
-SIDES_HELP = ("ENGINE[,WORD]...: hnswc, hnswc@COMMIT, hnswc_pgvector, pgvector, installed, hnswlib "
-              "or faiss, with words such as ivfflat, untuned, included, m=32, "
+SIDES_HELP = ("ENGINE[,WORD]...: hnswc, hnswc@COMMIT, hnswc_pgvector, pgvector, installed, "
+              "hnswlib, faiss or qdrant, with words such as ivfflat, untuned, included, m=32, "
               "maintenance_work_mem=64MB, memory=256MB")
 RECALLS = (.9, .95, .99)
 

@@ -4,6 +4,7 @@ import json
 import os
 import re
 import shutil
+import sys
 from dataclasses import dataclass, replace
 from pathlib import Path
 
@@ -48,6 +49,24 @@ def conda_environment(name):
 def conda_version(environment, package):
     record = next((environment / "conda-meta").glob(f"{package}-[0-9]*.json"))
     return json.loads(record.read_text())["version"]
+
+
+def pypi_environment(package, version):
+    """Returns the directory of a virtual environment with the system's modules and a package from
+    PyPI."""
+    path = cache("pypi") / f"{package}-{version}"
+    if not (path / "complete").exists():
+        say(f"installing {package} {version} from PyPI")
+        try:
+            run(sys.executable, "-m", "venv", "--clear", "--system-site-packages", "--without-pip",
+                path)
+            run(path / "bin/python", "-m", "pip", "install", "--quiet", "--ignore-installed",
+                "--only-binary", ":all:", f"{package}=={version}")
+        except Failure as failure:
+            raise Unavailable(f"pip could not install {package} {version} from PyPI: "
+                              + str(failure).splitlines()[-1]) from None
+        (path / "complete").touch()
+    return path
 
 
 def debian_version(package):

@@ -311,7 +311,7 @@ class Library(Side):
             raise Failure(f"{self.engine} has only the options threads, {', '.join(self.OPTIONS)}")
 
     def open(self, data, filter_columns=()):
-        self.data = data
+        self.data, self.filter_columns = data, filter_columns
 
     @functools.cached_property
     def files(self):
@@ -343,6 +343,9 @@ class Library(Side):
         return {"side": self.label, "engine": self.engine, "version": self.version,
                 "arguments": self.arguments()}
 
+    def beam_width_series(self):
+        return [[step for step in STEPS if step >= self.data.k]]
+
 
 class Hnswlib(Library):
     method = "hnsw"
@@ -356,9 +359,6 @@ class Hnswlib(Library):
 
     def arguments(self):
         return [self.options.get("m", 16), self.options.get("ef_construction", 64)]
-
-    def beam_width_series(self):
-        return [[step for step in STEPS if step >= self.data.k]]
 
 
 class Faiss(Library):
@@ -381,6 +381,46 @@ class Faiss(Library):
         """One series of probes for each number of re-ranked rows."""
         return [[f"{probes}x{factor}" for probes in STEPS]
                 for factor in (2, 4, 6, 8, 12, 16, 32, 64)]
+
+
+class Qdrant(Library):
+    """Qdrant's embedded engine, with a payload index for each column of the filters."""
+    method = "hnsw"
+    version = "0.9.0"
+    OPTIONS = {"m": 16, "ef_construction": 100, "bits": 4, "oversampling": 2}  # with defaults
+    COSINE = "cosine"
+
+    def __init__(self, text):
+        super().__init__(text)
+        environment = install.pypi_environment("qdrant-edge-py", self.version)
+        self.command = [environment / "bin/python", "-I", ROOT / "bench/qdrant_peer.py"]
+
+    def arguments(self):
+        return [self.options.get(name, default) for name, default in self.OPTIONS.items()]
+
+    @functools.cached_property
+    def files(self):
+        """Files of the rows, the queries, and the filters' columns of both."""
+        def columns(chunks):
+            values = {name: [] for name in self.filter_columns}
+            for rows in chunks:
+                for name in values:
+                    values[name] += rows.column(name).tolist()
+            return values
+
+        path = scratch() / "columns"
+        path.write_text(json.dumps({"rows": columns(self.data.chunks(f"{self.label}: columns")),
+                                    "queries": columns([self.data.queries])}))
+        return *super().files, path
+
+    def searcher(self, condition=None):
+        if not condition:
+            return self.workers[0]
+        value = "query" if condition.value is None else condition.value
+        return self.workers[0].with_prefix(f"{condition.column}:{condition.operator}:{value}:")
+
+
+LIBRARIES = {"hnswlib": Hnswlib, "faiss": Faiss, "qdrant": Qdrant}
 
 
 def parse_size(text):
@@ -408,8 +448,8 @@ def create(args, stack):
                 sides.append(stack.enter_context(Postgres(text, common_words, pg_config)))
             elif engine == "installed" and is_basic:
                 sides.append(stack.enter_context(Installed(text, common_words, pg_config)))
-            elif engine in ("hnswlib", "faiss") and args.libraries:
-                sides.append(stack.enter_context((Faiss if engine == "faiss" else Hnswlib)(text)))
+            elif engine in LIBRARIES and args.libraries:
+                sides.append(stack.enter_context(LIBRARIES[engine](text)))
             else:
                 raise Failure(f"{text} cannot be a side of this measurement")
         except Unavailable as reason:

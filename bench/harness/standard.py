@@ -38,10 +38,14 @@ STANDARD = {
                              "128MB limit-100"
        for name in (E5, MPNET)},
     "filter-fractions": f"search {MINILM} hnswc pgvector hnswc,ivfflat hnswc,ivfflat,included "
-                        f"{FILTERED} --filter none 0.5 0.1 0.01 0.001",
-    "filter-columns": f"search {MINILM} hnswc pgvector hnswc,ivfflat {FILTERED} --filter none "
-                      "dictionary=query dictionary<>query dictionary=1 length>=120 length<30",
-    "filter-keys": f"search {MINILM} hnswc hnswc,keyed {FILTERED} --filter dictionary=1",
+                        f"qdrant {FILTERED} --filter none 0.5 0.1 0.01 0.001",
+    "filter-columns": f"search {MINILM} hnswc pgvector hnswc,ivfflat qdrant {FILTERED} --filter "
+                      "none dictionary=query dictionary<>query dictionary=1 length>=120 length<30",
+    # a run for each column, because `keyed` makes all columns of the filters keys of one index
+    **{f"filter-keys{suffix}": f"search {MINILM} hnswc hnswc,keyed qdrant {FILTERED} "
+                               f"--filter {filters}"
+       for suffix, filters in (("", "dictionary=query dictionary=1"),
+                               ("-length", "length=query length=21"))},
     "joins": f"joins {FASHION} hnswc pgvector --seconds 0.02",
     "cloud": f"cloud {MINILM} {ALL_INDEXES} --work search --recall 0.95",
     "cloud-work": f"cloud {MINILM} hnswc hnswc,grown hnswc,ivfflat --memory 8",

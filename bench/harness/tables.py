@@ -11,6 +11,7 @@ LABELS = {  # what the documents call the values of key columns; other values ke
     "hnswc gin": "GIN with ts_rank",
     "pgvector": "pgvector hnsw",
     "pgvector halfvec": "pgvector hnsw on halfvec",
+    "qdrant": "Qdrant",
     "btree": "ivfflat and a B-tree",
     "INCLUDE": "ivfflat with INCLUDE",
     "none": "No filter",

@@ -1,6 +1,6 @@
-"""Talks to the programs that run and time statements: client.c and the two peers.
+"""Talks to the programs that run and time statements: client.c and the peers.
 
-All three print one line when they are ready. Then they read commands, one per line:
+All of them print one line when they are ready. Then they read commands, one per line:
 
     VALUE FIRST COUNT SECONDS
 
@@ -8,6 +8,7 @@ A command sets the search's parameter (such as ef_search) to VALUE. It runs COUN
 with number FIRST and continuing with the first after the last. It ends early after SECONDS. The
 reply is one line. For each query it has the nanoseconds, the ids that were found, and a comma.
 """
+import copy
 import os
 import subprocess
 from pathlib import Path
@@ -32,12 +33,19 @@ class Worker:
         self.process = subprocess.Popen([str(word) for word in command], text=True,
                                         stdin=subprocess.PIPE, stdout=subprocess.PIPE)
         self.position = 0  # number of queries so far; each command continues after the last one
+        self.prefix = ""  # precedes the VALUE of each command
         try:
             self.greeting = self.read_line().split()
         except BaseException:
             self.close()
             raise
         pin(self.process.pid)
+
+    def with_prefix(self, prefix):
+        """Returns a Worker that shares the process, and puts this text before each VALUE."""
+        other = copy.copy(self)
+        other.prefix = prefix
+        return other
 
     def read_line(self):
         line = self.process.stdout.readline()
@@ -47,7 +55,8 @@ class Worker:
 
     def command(self, value, count, seconds):
         """Returns the text of each query's result."""
-        print(value, self.position, count, seconds, file=self.process.stdin, flush=True)
+        print(f"{self.prefix}{value}", self.position, count, seconds, file=self.process.stdin,
+              flush=True)
         results = self.read_line().split(",")[:-1]
         self.position += len(results)
         return results
