@@ -145,6 +145,12 @@ END $$;
 SELECT b.id FROM item b, (SELECT embedding(7) AS v) a ORDER BY a.v <=> b.v LIMIT 3;
 WITH a AS (SELECT embedding(7) AS v) SELECT b.id FROM item b, a ORDER BY a.v <=> b.v LIMIT 3;
 SELECT last_value FROM asked;
+-- So does a stable function in FROM, however often the query uses its result.
+ALTER FUNCTION embedding STABLE;
+SELECT b.id, b.v <=> q < 0.1 AS is_near FROM item b, embedding(7) q WHERE b.v <=> q < 2
+	ORDER BY b.v <=> q LIMIT 1;
+SELECT last_value, (SELECT index FROM hnswc_last_scan()) FROM asked;
+ALTER FUNCTION embedding VOLATILE;
 
 -- Inputs (scalar functions and queries without FROM) also work with other joins, ranks and groups.
 \pset format unaligned

@@ -126,7 +126,7 @@ rewrite_query(Node *node, void *arg)
 	{
 		order_by_unrounded(&level);
 		rewrite_limit_union(&level);
-		has_values = rewrite_one_row_table(&level);
+		has_values = rewrite_one_row_table(&level, walk->knows_params);
 	}
 	if (!has_values)
 		rewrite_inputs(&level, walk->knows_params);

@@ -125,7 +125,7 @@ extern void rewrite_limit_union(const QueryLevel *level);
  * with at most one row, replaces that column by a scalar subquery, which an index scan can use.
  * Returns true if it has changed the query.
  */
-extern bool rewrite_one_row_table(const QueryLevel *level);
+extern bool rewrite_one_row_table(const QueryLevel *level, bool knows_params);
 /*
  * Does the same for any query with a LIMIT, including those with other joins, window functions or
  * groups, but only if the table is a non-volatile scalar function or a query without FROM.

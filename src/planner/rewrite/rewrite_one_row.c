@@ -30,11 +30,11 @@
  * joins have to be inner joins, and no subquery may be correlated. A condition with a column of a
  * one-row table must not be volatile.
  *
- * A subquery of one row is materialized, so that all its references see the same row. That computes
- * all its columns, so those that the query does not use are replaced by nulls. The others may then
- * raise an error where PostgreSQL would have skipped them, as in a CASE. That is accepted: even a
- * cast or a division can fail, so a rule against such errors would take the index from common
- * queries.
+ * A subquery of one row, or a scalar function, is materialized, so that it runs once and all its
+ * references see the same row. That computes all its columns, so those that the query does not use
+ * are replaced by nulls. The others may then raise an error where PostgreSQL would have skipped
+ * them, as in a CASE. That is accepted: even a cast or a division can fail, so a rule against such
+ * errors would take the index from common queries.
  *
  * If a one-row table turns out to be empty, the query returns no rows, but the scan would still
  * read the whole vector index. To avoid that, an EXISTS condition on the one-row table is added.
@@ -603,61 +603,6 @@ conditions_can_be_copied(const QueryLevel *level, const Joins *joins, int search
 	return true;
 }
 
-bool
-rewrite_one_row_table(const QueryLevel *level)
-{
-	Query *query = level->query;
-	Node *expr = order_first_key(query);
-	Bitmapset *tables = pull_varnos(NULL, expr);
-	Bitmapset *given = NULL;
-	List *rows = NIL;
-	int before = -1;
-	int searched;
-	Joins joins;
-	ListCell *cell;
-
-	Assert(expr_has_distance(expr));
-	if (expr_is_volatile(expr) || contain_subplans(expr))
-		return false;
-	joins_find(query, &joins);
-	if (bms_membership(tables) != BMS_MULTIPLE && joined_thresholds(&joins) == NIL)
-		return false;
-	if (joins.has_others || subquery_is_correlated(level))
-		return false;
-	/*
-	 * Repeat until no more one-row tables are found: a column of one such table may select a single
-	 * row of another table, through a join on its unique key.
-	 */
-	while (before < list_length(rows))
-	{
-		before = list_length(rows);
-		for (int table = -1; (table = bms_next_member(joins.inner, table)) >= 0;)
-		{
-			OneRow *row =
-				bms_is_member(table, given) || bms_equal(tables, bms_make_singleton(table))
-					? NULL
-					: find_one_row(level, &joins, table, given);
-
-			if (row == NULL)
-				continue;
-			rows = lappend(rows, row);
-			given = bms_add_member(given, table);
-			tables = bms_del_member(tables, table);
-		}
-	}
-	if (list_length(rows) > MAX_ONE_ROW_TABLES ||
-		!bms_get_singleton_member(bms_difference(joins.inner, given), &searched) ||
-		rt_fetch(searched, query->rtable)->rtekind != RTE_RELATION ||
-		!conditions_can_be_copied(level, &joins, searched) ||
-		!rewrite_has_index(level, searched, expr))
-		return false;
-	foreach (cell, rows)
-		remove_unused_columns(lfirst(cell));
-	foreach (cell, rows)
-		use_values(lfirst(cell), &joins);
-	return rows != NIL;
-}
-
 /*
  * Returns the columns of a one-row table as Vars if the table is an input, else NIL. An immutable
  * function does not count if its arguments are known, because the planner turns it into a constant.
@@ -710,6 +655,69 @@ name_function(const OneRow *row, const Node *column)
 	rte->functions = NIL;
 	rte->lateral = false;
 	name_subquery(row->level, rte, owner->query);
+}
+
+bool
+rewrite_one_row_table(const QueryLevel *level, bool knows_params)
+{
+	Query *query = level->query;
+	Node *expr = order_first_key(query);
+	Bitmapset *tables = pull_varnos(NULL, expr);
+	Bitmapset *given = NULL;
+	List *rows = NIL;
+	int before = -1;
+	int searched;
+	Joins joins;
+	ListCell *cell;
+
+	Assert(expr_has_distance(expr));
+	if (expr_is_volatile(expr) || contain_subplans(expr))
+		return false;
+	joins_find(query, &joins);
+	if (bms_membership(tables) != BMS_MULTIPLE && joined_thresholds(&joins) == NIL)
+		return false;
+	if (joins.has_others || subquery_is_correlated(level))
+		return false;
+	/*
+	 * Repeat until no more one-row tables are found: a column of one such table may select a single
+	 * row of another table, through a join on its unique key.
+	 */
+	while (before < list_length(rows))
+	{
+		before = list_length(rows);
+		for (int table = -1; (table = bms_next_member(joins.inner, table)) >= 0;)
+		{
+			OneRow *row =
+				bms_is_member(table, given) || bms_equal(tables, bms_make_singleton(table))
+					? NULL
+					: find_one_row(level, &joins, table, given);
+
+			if (row == NULL)
+				continue;
+			rows = lappend(rows, row);
+			given = bms_add_member(given, table);
+			tables = bms_del_member(tables, table);
+		}
+	}
+	if (list_length(rows) > MAX_ONE_ROW_TABLES ||
+		!bms_get_singleton_member(bms_difference(joins.inner, given), &searched) ||
+		rt_fetch(searched, query->rtable)->rtekind != RTE_RELATION ||
+		!conditions_can_be_copied(level, &joins, searched) ||
+		!rewrite_has_index(level, searched, expr))
+		return false;
+	foreach (cell, rows)
+	{
+		OneRow *row = lfirst(cell);
+		List *columns = input_columns(row, knows_params);
+
+		if (columns != NIL && rt_fetch(row->table, query->rtable)->rtekind == RTE_FUNCTION)
+			name_function(row, linitial(columns));
+		else
+			remove_unused_columns(row);
+	}
+	foreach (cell, rows)
+		use_values(lfirst(cell), &joins);
+	return rows != NIL;
 }
 
 /*
