@@ -448,4 +448,5 @@ const ScanMethods ivf_scan_methods = {
 	.cost_of_all = scan_cost_of_tid_set,
 	.planned_cost = ivf_planned_cost,
 	.rejected_cost = COST_OF_SCANNED_CODE,
+	.needs_estimates = true,
 };

@@ -28,9 +28,12 @@
 #include "planner/replan.h"
 #include "planner/searches.h"
 #include "planner/standard_paths.h"
+#include "query/comparison.h"
 #include "query/expression.h"
 #include "scan/filter.h"
+#include "scan/scan.h"
 #include "scan/strategy.h"
+#include "utils/lsyscache.h"
 #include "utils/selfuncs.h"
 
 /*
@@ -291,38 +294,80 @@ cost_without_jit(void)
 	return jit_above_cost > 0 ? jit_above_cost / 2 : LAST_RESORT_COST;
 }
 
+/* An IsColumn callback that accepts only the first column that it gets. `arg` points to a Var *. */
+static bool
+is_first_column(Node *expr, void *arg)
+{
+	Node **first = arg;
+
+	while (IsA(expr, RelabelType))
+		expr = (Node *) ((RelabelType *) expr)->arg;
+	if (*first == NULL && IsA(expr, Var))
+		*first = expr;
+	return equal(expr, *first);
+}
+
 /*
- * Returns a cap on the cost of a search that does not depend on the row estimates.
+ * Returns true if a table's filter is cheap, is a range or a value of a single column, and depends
+ * on unknown parameters.
+ */
+static bool
+has_simple_filter(const RelOptInfo *rel)
+{
+	Node *column = NULL;
+	bool has_param = false;
+	Comparison found;
+	ListCell *cell;
+
+	foreach (cell, rel->baserestrictinfo)
+	{
+		if (!comparison_find((Node *) lfirst_node(RestrictInfo, cell)->clause, is_first_column,
+							 &column, &found) ||
+			found.is_array || !expr_is_fixed(found.value) ||
+			!op_in_opfamily(found.opno, expr_default_order(column)))
+			return false;
+		has_param |= expr_has_param(found.value, PARAM_EXTERN);
+	}
+	return has_param && filter_cost_of_row(rel->baserestrictinfo) <= MAX_CHEAP_FILTER_COST;
+}
+
+/*
+ * Returns a cap on the cost of a search in a generic plan.
  *
  * The plan cache uses a generic plan only if it is cheaper than planning and running the custom
- * plans. A scan that chooses its strategy at run time is the same in both, and only the estimates
- * make their costs differ. With this cap on both, the generic plan wins, unless generic_plan.c
- * charges it, or it has many scans of partitions that the custom plans prune.
+ * plans. A scan with a simple filter is the same in both and chooses its strategy at run time, so
+ * only the estimates make their costs differ. With this cap, the generic plan wins, unless
+ * generic_plan.c charges it, or it has many scans of partitions that the custom plans prune.
  *
- * Returns INFINITY if the values of parameters may still make the search faster: they decide how a
- * join node's subplan is planned, whether a costly filter is tested before the TID set is collected
- * (scan/strategy.c), and whether the LIMIT of a search without a filter is small.
+ * Returns INFINITY for all other scans, which the values of parameters may make faster: PostgreSQL
+ * hashes only constant arrays, and estimates decide which of several indexes is read first.
  */
 static Cost
 cost_for_plan_cache(const Path *path)
 {
-	List *filter = path->parent->baserestrictinfo;
 	OpExpr *distance;
+	const IndexOptInfo *index = filtered_path_index(path, &distance);
 	Cost cost = 0;
 	ListCell *cell;
 
-	if (filtered_path_index(path, &distance) != NULL)
-		return filter != NIL && filter_cost_of_row(filter) <= MAX_CHEAP_FILTER_COST
+	if (index != NULL)
+		return has_simple_filter(path->parent) && !handler_kind(index)->scan->needs_estimates
 				   ? PLANNING_OPERATORS * cpu_operator_cost
 				   : INFINITY;
-	if (search_is_join_node(path))
-		return INFINITY;
 	/* a partition that is sorted */
 	if (search_table_rows(path) == 0)
 		return path->total_cost;
 	foreach (cell, search_inputs(path))
 		cost += cost_for_plan_cache(lfirst(cell));
 	return cost;
+}
+
+/* Returns true if a statement reads only one table, so that its plan is nothing but the search. */
+static bool
+reads_one_table(const PlannerInfo *root)
+{
+	return root->parent_root == NULL && root->glob->subplans == NIL &&
+		   bms_membership(root->all_baserels) == BMS_SINGLETON;
 }
 
 Cost
@@ -358,7 +403,8 @@ prefer_search(PlannerInfo *root, const RelOptInfo *input, RelOptInfo *output)
 	 * compilation. Lower the cost to below the JIT threshold. A LATERAL join multiplies the cost by
 	 * its number of loops, so also lower it to the cost of the exact plan.
 	 */
-	most = fmin(prefer_exact_cost(root), cost_for_plan_cache(path));
+	most =
+		fmin(prefer_exact_cost(root), reads_one_table(root) ? cost_for_plan_cache(path) : INFINITY);
 	if (path_cost_at_limit(root, path) > most)
 		path->startup_cost = path->total_cost = most;
 	path->startup_cost = Min(path->startup_cost, cost_without_jit());

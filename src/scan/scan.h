@@ -143,6 +143,11 @@ typedef struct ScanMethods
 	 * fails the conditions on included columns.
 	 */
 	double rejected_cost;
+	/*
+	 * A wrong estimate of the filter's selectivity makes the search repeat its work, which takes
+	 * longer than planning the query with the values of its parameters.
+	 */
+	bool needs_estimates;
 } ScanMethods;
 
 /*

@@ -207,10 +207,15 @@ SELECT filter, becomes_generic(filter) FROM unnest(ARRAY['WHERE $1 IS NULL OR ow
 	'WHERE $2 IS NULL OR body = $2', 'JOIN docs d ON d.id = doc WHERE author = $1']) filter;
 -- The same scan serves all values, although its generic plan expects far fewer rows or far more.
 SELECT filter, becomes_generic(filter) FROM unnest(ARRAY['WHERE id BETWEEN $1 AND $1 + 3000',
-	'WHERE id % 1000 BETWEEN $1 AND $1 + 500 AND length(body) > $1', 'WHERE owner > $1',
-	'WHERE owner < $1', 'JOIN docs d ON d.id = doc WHERE t.id BETWEEN $1 AND $1 + 3000',
-	-- a generic plan would parse the text for each row
-	$$WHERE id BETWEEN $1 AND $1 + 3000 AND to_tsquery('simple', $2) @@ body::tsvector$$]) filter;
+	'WHERE id < $1', 'WHERE owner > $1', 'WHERE owner < $1']) filter;
+-- These are faster if they are planned with their values: the array is hashed, the subquery gets
+-- its index, the more selective index is read first, and the text is parsed only once.
+SELECT filter, becomes_generic('WHERE id < $1 AND ' || filter)
+FROM unnest(ARRAY['length(body) = ANY (ARRAY[$1, 1, 2, 3, 4, 5, 6, 7, 8, 9])',
+	'doc NOT IN (SELECT doc FROM t WHERE id < $1)', 'doc > $1',
+	$$to_tsquery('simple', $2) @@ body::tsvector$$]) filter;
+-- After a wrong estimate, ivfflat would read its lists twice.
+SELECT stays_custom($$SELECT id FROM t WHERE id < $1 ORDER BY v <#> '[1,1]' LIMIT 10$$);
 -- One value is far more common than the others.
 UPDATE t SET owner = 7 WHERE id % 2 = 0;
 ANALYZE t;
