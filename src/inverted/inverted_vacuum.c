@@ -131,8 +131,9 @@ replace_in_turn(InvertedStore *store, uint64 id)
  * segment. Returns 0 if another session has replaced it meanwhile.
  */
 static double
-removed_postings(InvertedStore *store, const SegmentRef *ref)
+removed_postings(const InvertedStore *store, const SegmentRef *ref)
 {
+	InvertedStore earlier = *store;
 	InvertedSegment segment;
 	PostingCursor cursor = {0};
 	PGAlignedBlock copy;
@@ -140,7 +141,12 @@ removed_postings(InvertedStore *store, const SegmentRef *ref)
 	uint32 nremoved = 0;
 	uint32 npostings = 0;
 
-	if (!inverted_segment_open(&segment, store, ref))
+	/*
+	 * The segment may have left the directory before store->meta was read. Its reused pages would
+	 * then count as corrupted. So use the generation that added it.
+	 */
+	earlier.meta.generation = ref->id;
+	if (!inverted_segment_open(&segment, &earlier, ref))
 		return 0;
 	for (RowPage rows = {0}; rows.end < ref->nrows;)
 	{

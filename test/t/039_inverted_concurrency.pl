@@ -94,6 +94,14 @@ foreach my $part (qw(pending rows))
 	is_vacuumed("$part: it has removed all dead rows");
 }
 
+# The cleanup flushes the pending rows, and lists the segments. Those that it has listed are
+# replaced before it counts their removed postings.
+my $listed = refill();
+my $last_rows = $listed->{segments}[2]{rows}[0];
+$stopper->start('VACUUM (INDEX_CLEANUP on) t', $last_rows, $listed->{pending}[0], $last_rows);
+sql(insert(1001, 1400));
+is($stopper->finish, '', 'VACUUM skips a segment that was replaced after it has listed it');
+
 ### An insert has copied rows, and is stopped before it replaces them
 
 foreach my $step (qw(flush merge))
