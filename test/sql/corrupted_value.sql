@@ -90,6 +90,57 @@ SELECT outcome(format('SELECT %s %s B''1''', bits, operator)) FROM (VALUES
 	('(int32(1) || ''\x8000'')::varbit')) t (bits),
 	(VALUES ('<~>'), ('<%>')) o (operator);
 
+-- BM25. Without a check, byteasend() returns a copy of its argument. The first rows are correct.
+CREATE FUNCTION as_words(bytea) RETURNS tsvector LANGUAGE internal STRICT AS 'byteasend';
+CREATE FUNCTION as_weights(bytea) RETURNS bm25_weights LANGUAGE internal STRICT AS 'byteasend';
+CREATE FUNCTION as_bytes(bm25_weights) RETURNS bytea LANGUAGE internal STRICT AS 'byteasend';
+CREATE TABLE ranked (words tsvector);
+INSERT INTO ranked VALUES ('a');
+CREATE INDEX ON ranked USING inverted (words);
+SET enable_seqscan = off;
+
+-- A tsvector has a count, then an entry for each lexeme, and then the lexemes with their positions.
+CREATE FUNCTION entry(start int, length int, has_positions int) RETURNS bytea LANGUAGE sql
+	RETURN int32(start << 12 | length << 1 | has_positions);
+SELECT name, outcome(format($$SELECT as_words(%L)
+		<#> 'k1=0 b=0 mean_length=1 mean_weight=1 ''a'':1'$$, bytes)) AS operator,
+	outcome(format('INSERT INTO ranked VALUES (as_words(%L)) RETURNING 1', bytes)) AS insert
+FROM (VALUES
+	('correct', int32(1) || entry(0, 1, 1) || 'a ' || int16(1) || int16(1)),
+	('no count', ''),
+	('negative count', int32(-1) || entry(0, 1, 0) || 'a'),
+	('too many lexemes', int32(2) || entry(0, 1, 0) || 'a'),
+	('long lexeme', int32(1) || entry(0, 2, 0) || 'a'),
+	('lexeme beyond the end', int32(1) || entry(500000, 1, 0) || 'a'),
+	('no positions', int32(1) || entry(0, 1, 1) || 'a '),
+	('too many positions', int32(1) || entry(0, 1, 1) || 'a ' || int16(2) || int16(1))
+) t (name, bytes);
+
+-- These weights have a count, four constants, two hashes, two weights and two lexemes. Searches do
+-- not read the lexemes.
+SELECT name, result, string_agg(use, ', ' ORDER BY use) AS uses
+FROM as_bytes($$k1=0 b=0 mean_length=1 mean_weight=1 'a':1 'b':1$$) good, LATERAL (VALUES
+	('correct', good),
+	('no constants', substr(good, 1, 20)),
+	('negative count', overlay(good PLACING int32(-1) FROM 1)),
+	('too many lexemes', overlay(good PLACING int32(3) FROM 1)),
+	('k1 is NaN', overlay(good PLACING int32(-1) || int32(-1) FROM 5)),
+	('negative hash', overlay(good PLACING int32(-1) FROM 37)),
+	('equal hashes', overlay(good PLACING substr(good, 37, 4) FROM 41)),
+	('hash out of range', overlay(good PLACING int32(2147483647) FROM 41)),
+	('infinite weight', overlay(good PLACING int32(2139095040) FROM 45)),
+	('lexeme without an end', substr(good, 1, 55))
+) t (name, bytes), (VALUES
+	('text', 'SELECT as_weights(%L)'),
+	('binary', 'SELECT length(bm25_weights_send(as_weights(%L)))'),
+	('operator', $$SELECT tsvector 'a' <#> as_weights(%L)$$),
+	('scan', 'SELECT count(*) FROM (SELECT FROM ranked ORDER BY words <#> as_weights(%L)) s')
+) u (use, statement), outcome(format(statement, bytes)) result
+GROUP BY name, result ORDER BY name <> 'correct', name COLLATE "C", result COLLATE "C";
+RESET enable_seqscan;
+DROP TABLE ranked;
+DROP FUNCTION as_words, as_weights, as_bytes, entry;
+
 -- CREATE INDEX, INSERT and an index scan
 SET allow_system_table_mods = on;
 UPDATE pg_attribute SET atttypmod = 2 WHERE attrelid = 'd'::regclass AND attname IN ('v', 'h', 's');

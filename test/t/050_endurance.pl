@@ -45,12 +45,24 @@ my $small = 'm = 5, ef_construction = 12';
 my $computed = 'users_function(v)::vector(16)';
 my ($wide, $wide_query) = (widened('v'), widened($query));
 my ($terms, $terms_query) = ("${wide}::sparsevec(256)", "${wide_query}::sparsevec");
+
+# Returns an inverted index with BM25. Its searches read their weights from it while it changes.
+sub bm25_index
+{
+	my ($table) = @_;
+	return [
+		'inverted (words_of(v))',
+		"words_of(v) <#> bm25_query(''$table'', ''simple'', text_of($query))"
+	];
+}
+
 my %indexes = (
 	plain => [
 		[ 'hnsw (v vector_l2_ops)', "v <-> $query" ],
 		[ "hnsw (v vector_ip_ops) WITH (bits = 4, rerank = index, $small)", "v <#> $query" ],
 		[ "hnsw (($wide) vector_l2_ops) WITH (rerank = index, $small)", "$wide <-> $wide_query" ],
-		[ "inverted (($terms))", "$terms <#> $terms_query" ]
+		[ "inverted (($terms))", "$terms <#> $terms_query" ],
+		bm25_index('plain')
 	],
 	coarse => [
 		[ "hnsw (v vector_cosine_ops) WITH (bits = 4, rerank = table, $small)", "v <=> $query" ],
@@ -105,7 +117,8 @@ my @tables = sort keys %indexes;
 my @maintained = grep { $_ ne 'automatic' } @tables;
 $indexes{unlogged} = [
 	[ 'hnsw (v vector_l2_ops)', "v <-> $query" ],
-	[ "inverted (($terms))", "$terms <#> $terms_query" ]
+	[ "inverted (($terms))", "$terms <#> $terms_query" ],
+	bm25_index('unlogged')
 ];
 
 # Returns the number of ids that a writer has in a table. ivfflat needs more rows for its splits.
@@ -163,6 +176,11 @@ CREATE FUNCTION model() RETURNS vector LANGUAGE sql
 	RETURN test_vector(txid_current()::int / 200, 16) * array_fill(3, '{16}')::vector;
 CREATE FUNCTION array_of(i int, center int) RETURNS vector[] LANGUAGE sql IMMUTABLE
 	RETURN ARRAY(SELECT vector_of(i + 1001 * j, center) FROM generate_series(0, i % 6) j);
+-- About 50 words, made of the vector's digits. Short ones are frequent.
+CREATE FUNCTION text_of(v vector) RETURNS text LANGUAGE sql IMMUTABLE PARALLEL SAFE
+	RETURN translate(v::text, '0123456789.-', 'abcdefg     ');
+CREATE FUNCTION words_of(v vector) RETURNS tsvector LANGUAGE sql IMMUTABLE PARALLEL SAFE
+	RETURN to_tsvector('simple', text_of(v));
 
 -- Returns its argument. ANALYZE may call it, but VACUUM must not. Autovacuum has no query.
 CREATE FUNCTION users_function(v vector) RETURNS vector LANGUAGE plpgsql IMMUTABLE AS $$
@@ -206,7 +224,8 @@ BEGIN
 	ASSERT r.found = ARRAY(SELECT unnest(r.found) ORDER BY 1),
 		format('rows out of order: %s, $1 = %s', nearest, query);
 	is_exact := r.found = ARRAY(SELECT unnest(r.passing) ORDER BY 1 LIMIT size);
-	ASSERT is_exact OR distance !~ 'sparsevec', format('not exact: %s, $1 = %s', nearest, query);
+	ASSERT is_exact OR distance !~ 'sparsevec|bm25',
+		format('not exact: %s, $1 = %s', nearest, query);
 END $$;
 
 SELECT pg_create_physical_replication_slot('standby', true);

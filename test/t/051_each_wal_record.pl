@@ -32,9 +32,10 @@ sql(qq{CREATE TABLE t (id int, k int, v vector(16)) WITH (vacuum_truncate = off)
 	CREATE INDEX t_plain ON t USING hnsw (v vector_l2_ops) WITH ($small);
 	CREATE INDEX t_keys ON t USING hnsw (k, ($wide) vector_l2_ops) WITH ($small, rerank = index)});
 create_sparse_functions($primary);
-sql(q{CREATE TABLE s (id int, v sparsevec(5200))
+sql(q{CREATE TABLE s (id int, v sparsevec(5200), words tsvector)
 		WITH (vacuum_truncate = off, toast.vacuum_truncate = off);
-	CREATE INDEX s_terms ON s USING inverted (v sparsevec_cosine_ops)});
+	CREATE INDEX s_terms ON s USING inverted (v sparsevec_cosine_ops);
+	CREATE INDEX s_words ON s USING inverted (words)});
 $primary->backup('base');
 my $standby = PostgreSQL::Test::Cluster->new('standby');
 $standby->init_from_backup($primary, 'base', has_streaming => 1);
@@ -61,11 +62,14 @@ sql(      insert(1, 12, 'i')
 # Commits each row by itself. Row 9 takes five pages, and each other one nearly a page.
 sub insert_terms
 {
-	return join '',
-		map { "INSERT INTO s VALUES ($_, test_terms($_, ${\($_ == 9 ? 5000 : 900)}, 5200));" } @_;
+	return join '', map {
+		my $n = $_ == 9 ? 5000 : 900;
+		"INSERT INTO s VALUES ($_, test_terms($_, $n, 5200), test_lexemes($_, $n));"
+	} @_;
 }
 
-my $parts = q{SELECT details['segments'], details['removed'] FROM hnswc_stats('s_terms')};
+my $parts = q{SELECT DISTINCT details['segments'], details['removed']
+	FROM unnest('{s_terms, s_words}'::regclass[]) i, hnswc_stats(i)};
 
 # Pending rows, a ring that grows and is reused, segments and their merge; removed rows, a segment
 # that VACUUM rewrites, and reused pages.
@@ -85,9 +89,11 @@ my $state = "SELECT CASE WHEN pg_last_wal_replay_lsn() >= '$end' THEN 'ended'
 $session->query_safe(
 	qq{PREPARE verify AS SELECT pg_last_wal_replay_lsn()
 	FROM hnswc_check('t_plain', true, 0) p, hnswc_check('t_keys', true, 0) k,
-		hnswc_check('s_terms', true) i
+		hnswc_check('s_terms', true) i, hnswc_check('s_words', true) w
 	WHERE p.heap_rows <> (SELECT count(*) FROM (SELECT FROM t ORDER BY v <-> test_vector(0, 16)) s)
 		OR i.heap_rows <> (SELECT count(*) FROM (SELECT FROM s ORDER BY v <=> '{99:1}/5200') s)
+		OR w.heap_rows <> (SELECT count(*) FROM (SELECT FROM s
+			ORDER BY words <#> bm25_query('s', 'simple', 'w20 w99')) s)
 		OR k.heap_rows <> (SELECT count(*) FROM (SELECT FROM t WHERE k IN (0, 1)
 			ORDER BY $wide <-> (SELECT array_fill(0, '{256}')::vector)) s)});
 my ($steps, $wrong) = (0, '');
@@ -115,10 +121,11 @@ sub file_of
 
 sql('CREATE UNLOGGED TABLE u (LIKE t INCLUDING INDEXES);
 	CREATE UNLOGGED TABLE us (LIKE s INCLUDING INDEXES);
-	CREATE INDEX s_built ON s USING inverted (v); CHECKPOINT');
+	CREATE INDEX s_built ON s USING inverted (v);
+	CREATE INDEX s_words_built ON s USING inverted (words); CHECKPOINT');
 catch_up();
 $standby->restart;
-foreach my $index (qw(t_plain t_keys s_terms s_built))
+foreach my $index (qw(t_plain t_keys s_terms s_built s_words s_words_built))
 {
 	my ($one, $other) = map { file_of($_, $index)->{bytes} } $primary, $standby;
 	ok($one eq $other, "$index: both servers have the same bytes, including the LSNs");

@@ -43,6 +43,26 @@ sub same_answers
 
 same_answers('after the build');
 
+# BM25, with weights from a segment and from pending rows
+$primary->safe_psql(
+	'postgres', q{
+	CREATE TABLE texts AS SELECT id, test_lexemes(id, id % 20) AS words
+		FROM generate_series(1, 500) id;
+	CREATE INDEX ON texts USING inverted (words);
+	INSERT INTO texts SELECT id, test_lexemes(id, 30) FROM generate_series(501, 550) id;
+	CREATE UNLOGGED TABLE unlogged (LIKE texts INCLUDING INDEXES)});
+$primary->wait_for_catchup($standby, 'replay', $primary->lsn('write'));
+my $ranked = q{SET enable_seqscan = off;
+	SELECT id, words <#> bm25_query('texts', 'simple', 'w7 w40') FROM texts ORDER BY 2 LIMIT 20;
+	SELECT index FROM hnswc_last_scan()};
+my $scores = $primary->safe_psql('postgres', $ranked);
+like($scores, qr/\A(\d+\|-[\d.]+\n){20}texts_words_idx\z/, 'BM25: a search on the primary');
+is($standby->safe_psql('postgres', $ranked), $scores, 'BM25: the standby returns the same scores');
+like(
+	($standby->psql('postgres', "SELECT bm25_query('$_', 'simple', 'w7')"))[2],
+	qr/ERROR:  cannot access unlogged table "unlogged" during recovery/,
+	"BM25: the standby has no statistics of $_") foreach qw(unlogged unlogged_words_idx);
+
 # a parallel build, whose pages several processes write to the WAL
 $primary->safe_psql(
 	'postgres', q{

@@ -21,7 +21,8 @@ my $copies = scaled(5);
 my ($patience, $limit) = (20, 300);
 my $page = 8192;
 
-# The kinds of index. `value` is the column's value for row i. Missing entries have these defaults.
+# The kinds of index. `value` is the column's value for row i. `query` is what searches look for,
+# by default the value of a row. Other missing entries have these defaults.
 my %defaults = (
 	type => 'vector(24)',
 	value => 'test_vector(i, 24)',
@@ -101,7 +102,16 @@ my %kinds = (
 		opclass => 'sparsevec_l2_ops'
 	},
 	terms => { %inverted, opclass => 'sparsevec_ip_ops', operator => '<#>' },
-	terms_cosine => { %inverted, opclass => 'sparsevec_cosine_ops', operator => '<=>' });
+	terms_cosine => { %inverted, opclass => 'sparsevec_cosine_ops', operator => '<=>' },
+	words => {
+		%inverted,
+		type => 'tsvector',
+		value => 'test_lexemes(i, 24)',
+		query => q{bm25_query('words', 'simple', (SELECT string_agg('w' || 3 * i, ' ')
+			FROM generate_series(1, 40) i))},
+		opclass => 'tsvector_bm25_ops',
+		operator => '<#>'
+	});
 $_ = { %defaults, %$_ } foreach values %kinds;
 my @kinds = sort keys %kinds;
 # more indexes of one kind, for specific changes
@@ -300,8 +310,9 @@ sub corrupted_copy
 sub order_of
 {
 	my ($kind) = @_;
-	my ($operator, $value) = @{ $kinds{$kind} }{qw(operator value)};
-	return "v $operator (SELECT v FROM (SELECT $value AS v FROM generate_series(9, 9) i) s)";
+	my ($operator, $value, $query) = @{ $kinds{$kind} }{qw(operator value query)};
+	$query //= "(SELECT v FROM (SELECT $value AS v FROM generate_series(9, 9) i) s)";
+	return "v $operator $query";
 }
 
 # Returns the statements that are run with an index, after an optional first one, in which TABLE

@@ -16,7 +16,13 @@ my %samples = (
 	vector => [ '[1,-2.5,3e-2]', '[ 0.1 , 16777217 ,1e38]' ],
 	halfvec => [ '[1,-2.5,65504]', '[6e-8,0.333]' ],
 	int8vec => [ '[1,-2.5,127]', '[ -128 , 0.4 , 7 ]' ],
-	sparsevec => [ '{1:0.5,3:2,1000:-7}/100000', '{}/5', ' { 2 : 1e-40 , 1 : 3 } / 2 ' ]);
+	sparsevec => [ '{1:0.5,3:2,1000:-7}/100000', '{}/5', ' { 2 : 1e-40 , 1 : 3 } / 2 ' ],
+	bm25_weights => [
+		q{k1=1.2 b=0.75 mean_length=52.3 mean_weight=1 'flood':2.31 'it''s':1e-40 'plain':3e38},
+		q{ k1 = 0 b = 1 mean_length = 1e-20 mean_weight = 10 '' : 1 'flood' : 7 },
+		q{k1=1e308 b=0 mean_length=1e20 mean_weight=2.5}
+	]);
+my @characters = split //, q(0123456789.,:/-+eExnaif{}[]'= );
 
 # Replaces, removes or inserts up to three characters of a string.
 sub change
@@ -38,19 +44,24 @@ sub check
 	cmp_ok($accepted, '<', $cases, "$type: invalid $what is rejected");
 	is($node->safe_psql('postgres', "SELECT * FROM accepted WHERE $different"),
 		'', "$type: $what is the same after a round trip");
+	is( $node->safe_psql(
+			'postgres', q{SELECT v FROM accepted
+			WHERE ('flood:1A,2 plain' <#> v) NOT BETWEEN -1e300 AND 0}),
+		'',
+		"$type: $what gives finite scores") if $type eq 'bm25_weights';
 }
 
 foreach my $type (sort keys %samples)
 {
 	my @samples = @{ $samples{$type} };
 	my @valid =
-		map { pack('H*', $node->safe_psql('postgres', "SELECT encode(${type}_send('$_'), 'hex')")) }
-		@samples;
+		map {
+		pack('H*', $node->safe_psql('postgres', "SELECT encode(${type}_send(\$\$$_\$\$), 'hex')"))
+		} @samples;
 	my $statements = '';
 
 	open(my $texts, '>', "$dir/texts") or die;
-	print $texts change($samples[ rand @samples ], split(//, '0123456789.,:/-+eExnaif{}[] ')) . "\n"
-		for 1 .. $cases;
+	print $texts change($samples[ rand @samples ], @characters) . "\n" for 1 .. $cases;
 	close($texts);
 	$node->safe_psql(
 		'postgres', qq{
@@ -81,7 +92,12 @@ foreach my $type (sort keys %samples)
 		$statements .= "COPY accepted FROM '$dir/binary$_' WITH (FORMAT binary);\n";
 	}
 	$node->psql('postgres', $statements, on_error_stop => 0);
-	check($type, 'binary input', "sent <> ${type}_send(v) OR sent <> ${type}_send(v::text::$type)");
+	# the lexemes of a bm25_weights are accepted in any order, but written in alphabetical order
+	my $compared = $type eq 'bm25_weights' ? 'length' : '';
+	check(
+		$type, 'binary input',
+		"$compared(sent) <> $compared(${type}_send(v))
+			OR ${type}_send(v) <> ${type}_send(v::text::$type)");
 	$node->safe_psql('postgres', 'DROP TABLE accepted');
 }
 $node->stop;

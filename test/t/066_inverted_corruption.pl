@@ -262,17 +262,138 @@ my @cases = (
 		"block $lists: A weight is NaN, but must be finite."
 	]);
 
-my @tries;
-foreach my $case (@cases)
+sub try_cases
 {
-	my ($name, $change, $names, $error) = @$case;
-	my ($method, @arguments) = @$change;
-	push @tries, map {
-		[ "$name, $_", sub { $file->$method(@arguments) }, $statements{$_}, $error ]
-		}
-		split / /, $names;
+	my @tries;
+	foreach my $case (@_)
+	{
+		my ($name, $change, $names, $error) = @$case;
+		my ($method, @arguments) = @$change;
+		push @tries, map {
+			[ "$name, $_", sub { $file->$method(@arguments) }, $statements{$_}, $error ]
+			}
+			split / /, $names;
+	}
+	return $file->try_changes($node, $definition, @tries);
 }
-$file->try_changes($node, $definition, @tries);
+
+try_cases(@cases);
+
+### BM25 adds frequencies, the sizes of rows, and each segment's total
+
+$definition = 'USING inverted (v)';
+$insert = 'SELECT i, test_lexemes(i, 125) FROM generate_series';
+$node->safe_psql(
+	'postgres', qq{
+	SELECT 'DROP TABLE ' || string_agg(tablename, ', ') FROM pg_tables
+		WHERE schemaname = 'public' \\gexec
+	CREATE TABLE original (id int, v tsvector);
+	CREATE INDEX original_idx ON original $definition;
+	INSERT INTO original $insert(1, 168) i});
+$file = inverted_file($node, 'original_idx');
+($root, $rows, $lists) = map { $file->{segments}[0]{$_}[0] } qw(root rows lists);
+$first = $file->{pending}[0];
+$pending_row = $file->meta('first_offset') % HnswPages::PART_SIZE;
+$weights = 4 * $file->part($lists, 'count');
+$ends = $weights + 4 * $file->part($lists, 'npostings');
+my $pending_weights = $pending_row + 8 + 4 * 125;
+my $pending_size = $pending_weights + 4 * 125;
+my $total = 8 * $file->part($root, 'count');
+
+# A size has the length and then the number of positions. A weight has the frequency and then the
+# length.
+my $query = "bm25_query('T', 'simple', '" . join(' ', map { "w$_" } 1 .. 230) . "')";
+%statements = (
+	check => $statements{check},
+	insert => "INSERT INTO T $insert(201, 240) i",
+	query => "SELECT $query",
+	# Only the check notices wrong statistics. The weights that they give have to be valid.
+	search_and_check => "SELECT hnswc_check('T_idx', true) FROM (
+		SELECT FROM T ORDER BY v <#> (SELECT ${query}::text::bm25_weights) LIMIT 1) s");
+my $other_length = 'A row has the length N, but its weights say N to N.';
+my $other_row = 'The terms or weights of row ROW do not match the table.';
+my $npositions = $file->part_data($first, $pending_size + 4, 'L');
+
+try_cases(
+	[
+		'the number of pending words',
+		[ part_data => $first, $pending_row + 6, 'S', 16000 ],
+		'check insert query',
+		"block $first: Field \"nterms\" is 16000, $between"
+	],
+	(   map {
+			my ($place, $block, $at) = @$_;
+			map {
+				[
+					"the frequency $_ in $place",
+					[ part_data => $block, $at, 'S', $_ ],
+					'insert search_and_check',
+					"block $block: Field \"frequency\" is $_, $between"
+				]
+			} 0, 65535
+		} [ 'a pending row', $first, $pending_weights ],
+		[ 'a list', $lists, $weights ]),
+	[
+		'the length in a pending weight',
+		[ part_data => $first, $pending_weights + 6, 'S', 20 ],
+		'search_and_check',
+		"block $first: $other_length"
+	],
+	[
+		'the length in a posting',
+		[ part_data => $lists, $weights + 2, 'S', 60000 ],
+		'search_and_check',
+		"block $rows: $other_length"
+	],
+	[
+		'the length of a pending row',
+		[ part_data => $first, $pending_size, 'L', 0 ],
+		'search_and_check',
+		"block $first: Field \"length\" is 0, $between"
+	],
+	[
+		'too few positions of a pending row',
+		[ part_data => $first, $pending_size + 4, 'L', 1 ],
+		'search_and_check',
+		"block $first: Field \"length\" is N, $between"
+	],
+	[
+		'one more position of a pending row',
+		[ part_data => $first, $pending_size + 4, 'L', $npositions + 1 ],
+		'search_and_check',
+		"block $first: $other_row"
+	],
+	[
+		'the length of a row',
+		[ part_data => $rows, 0, 'L', $file->part_data($rows, 0, 'L') + 1 ],
+		'search_and_check',
+		"block $rows: $other_length"
+	],
+	[
+		'too many positions of a row',
+		[ part_data => $rows, 4, 'L', 60000 ],
+		'search_and_check',
+		"block $rows: Field \"length\" is N, $between"
+	],
+	[
+		'the total length',
+		[ part_data => $root, $total, 'L', 0xFFFFFFFF ],
+		'search_and_check',
+		"block $root: Field \"length\" is 4294967295, but must be N."
+	],
+	[
+		'the total number of positions',
+		[ part_data => $root, $total + 4, 'L', 0xFFFFFFFF ],
+		'search_and_check',
+		"block $root: Field \"npositions\" is 4294967295, but must be N."
+	],
+	[ 'the id of a root', [ part => $root, 'id', 9 ], 'query', "block $root: $other_id" ],
+	[
+		'the end of a list',
+		[ part_data => $lists, $ends, 'S', 5000 ],
+		'query',
+		"block $lists: Field \"end\" is 5000, $between"
+	]);
 
 ### Segments pile up while merges fail. So a small index gets a directory of two pages.
 

@@ -73,6 +73,12 @@ sub report_counts
 }
 
 my $functions = slurp_file(dirname(__FILE__) . '/../include/test_vector.sql') . q{
+-- Returns n adjacent lexemes of the series w1, w2 and so on, with various frequencies and labels.
+CREATE FUNCTION test_lexemes(seed int, n int) RETURNS tsvector LANGUAGE sql IMMUTABLE PARALLEL SAFE
+RETURN (SELECT coalesce(string_agg('w' || seed % 97 + i || ':' || positions, ' '), '')::tsvector
+	FROM generate_series(1, n) i,
+		split_part('1 1,2 1B 1A,2,3C', ' ', 1 + (hashint8(seed * 65536::int8 + i) & 3)) positions);
+
 -- The share of the k nearest rows by exact search that a search through the index finds.
 CREATE FUNCTION test_recall(tbl text, op text, k int, queries int) RETURNS numeric
 LANGUAGE plpgsql AS $$
