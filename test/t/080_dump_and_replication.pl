@@ -11,7 +11,7 @@ use Test::More;
 
 my $node = hnsw_node('source', 'wal_level = logical');
 my $table = 'CREATE TABLE t (id int PRIMARY KEY, v vector(24), h halfvec(24),
-		i int8vec(24), s sparsevec(24), b bit(24))';
+		i int8vec(24), s sparsevec(24), b bit(24), words tsvector, weights bm25_weights)';
 my @classes = (
 	[ 'v', 'vector_l2_ops', '<->' ],
 	[ 'v', 'vector_ip_ops', '<#>' ],
@@ -41,20 +41,31 @@ foreach my $class (@classes)
 	);
 }
 my $inverted = 'CREATE INDEX ON t USING inverted (s);
-	CREATE INDEX ON t USING inverted (s sparsevec_cosine_ops)';
-$node->safe_psql('postgres', $inverted);
+	CREATE INDEX ON t USING inverted (s sparsevec_cosine_ops);
+	CREATE INDEX ON t USING inverted (words)';
+$node->safe_psql(
+	'postgres', qq{$inverted;
+	UPDATE t SET words = test_lexemes(id, id % 20);
+	UPDATE t SET weights = bm25_query('t', 'simple', 'w7 w' || id) WHERE id <= 10;
+	CREATE VIEW ranked AS SELECT id, words <#> bm25_query('t', 'english', 'w7 w40') AS distance
+		FROM t ORDER BY distance, id LIMIT 10;
+	CREATE MATERIALIZED VIEW stored_ranks AS TABLE ranked;
+	REINDEX INDEX t_words_idx});
+my $rank = 'SET enable_seqscan = off; TABLE ranked; SELECT index FROM hnswc_last_scan()';
+my $ranks = $node->safe_psql('postgres', 'TABLE ranked');
 
-# Tests that both inverted indexes exist, and have the rows of the table.
+# Tests that all inverted indexes exist, and have the rows of the table.
 sub has_inverted
 {
 	my ($server, $database, $name) = @_;
 	return is(
 		$server->safe_psql(
 			$database, q{SELECT string_agg(opcname, ' ' ORDER BY opcname)
-			FROM unnest('{t_s_idx, t_s_idx1}'::regclass[]) i JOIN pg_index ON indexrelid = i
+			FROM unnest('{t_s_idx, t_s_idx1, t_words_idx}'::regclass[]) i
+				JOIN pg_index ON indexrelid = i
 				JOIN pg_opclass c ON c.oid = indclass[0], hnswc_stats(i) s, hnswc_check(i, true)
 			WHERE s.kind = 'inverted' AND heap_rows = 601}),
-		'sparsevec_cosine_ops sparsevec_ip_ops',
+		'sparsevec_cosine_ops sparsevec_ip_ops tsvector_bm25_ops',
 		"$name: inverted indexes");
 }
 my $contents = q{SELECT string_agg(t::text, E'\n' ORDER BY id) FROM t};
@@ -93,6 +104,8 @@ foreach my $format ('plain', 'custom')
 		scalar(@classes),
 		"$format: all indexes with their options");
 	has_inverted($node, $database, $format);
+	is($node->safe_psql($database, $rank), "$ranks\nt_words_idx", "$format: a view with BM25");
+	is($node->safe_psql($database, 'TABLE stored_ranks'), $ranks, "$format: a materialized one");
 	foreach my $class (@classes)
 	{
 		my ($column, $name, $operator) = @$class;
@@ -105,6 +118,14 @@ foreach my $format ('plain', 'custom')
 			"$format: a search with $name");
 	}
 }
+
+# After a schema-only restore, BM25 needs nothing but the rows.
+$node->safe_psql('postgres', 'CREATE DATABASE only_schema');
+my @restore = ('pg_restore', '-e', '-d', $node->connstr('only_schema'));
+command_ok([ @restore, '--schema-only', "$file.custom" ], 'schema only: restored');
+is($node->safe_psql('only_schema', $rank), 't_words_idx', 'schema only: a search finds no rows');
+command_ok([ @restore, '--data-only', '-t', 't', "$file.custom" ], 'schema only: rows are added');
+is($node->safe_psql('only_schema', $rank), "$ranks\nt_words_idx", 'schema only: the same scores');
 
 # logical replication
 my $subscriber = PostgreSQL::Test::Cluster->new('subscriber');
@@ -123,7 +144,7 @@ $subscriber->poll_query_until('postgres',
 $node->safe_psql(
 	'postgres',
 	'UPDATE t SET v = test_vector(9000, 24) WHERE id = 5; DELETE FROM t WHERE id = 6;
-		INSERT INTO t SELECT 700, v, h, i, s, b FROM t WHERE id = 8'
+		INSERT INTO t SELECT 700, v, h, i, s, b, words, weights FROM t WHERE id = 8'
 );
 $node->wait_for_catchup('s');
 is( $subscriber->safe_psql('postgres', $contents),

@@ -345,17 +345,22 @@ sub same_catalog
 }
 
 my $create_inverted = q{CREATE INDEX inverted_ip ON items USING inverted (s);
-	CREATE INDEX inverted_cosine ON items USING inverted (s sparsevec_cosine_ops)};
+	CREATE INDEX inverted_cosine ON items USING inverted (s sparsevec_cosine_ops);
+	CREATE INDEX inverted_bm25 ON items USING inverted (to_tsvector('simple', s::text))};
 
-# Checks that searches with pgvector's operators use these indexes, and are exact.
+# Checks that searches with pgvector's operators and with BM25 use these indexes, and are exact.
 sub inverted_indexes_work
 {
 	my ($name, $schema, $when) = @_;
-	my %operators = (inverted_ip => '<#>', inverted_cosine => '<=>');
-	foreach my $index (sort keys %operators)
+	my %distances = (
+		inverted_ip => "s <#> '{1:3,2:-1}/3'",
+		inverted_cosine => "s <=> '{1:3,2:-1}/3'",
+		inverted_bm25 => "to_tsvector('simple', s::text) <#> bm25_query('items', 'simple', '7 21')"
+	);
+	foreach my $index (sort keys %distances)
 	{
 		my $path = "SET search_path = $schema";
-		my $search = "SELECT s $operators{$index} '{1:3,2:-1}/3' FROM items ORDER BY 1 LIMIT 5";
+		my $search = "SELECT $distances{$index} FROM items ORDER BY 1 LIMIT 5";
 		is( $node->safe_psql(
 				$name, "$path; SET enable_seqscan = off; $search;
 				SELECT index FROM hnswc_last_scan();

@@ -13,7 +13,7 @@ use Test::More;
 my $parent = hnsw_node('parent');
 my @shards = map { hnsw_node("shard$_", 'wal_level = replica') } 1 .. 3;
 $_->safe_psql('postgres',
-	'CREATE TABLE items (title text, id int PRIMARY KEY, kind int, v vector(16))')
+	'CREATE TABLE items (title text, id int PRIMARY KEY, kind int, v vector(16), words tsvector)')
 	foreach @shards;
 
 # The first shard has a standby. A commit waits until the standby shows it.
@@ -29,8 +29,9 @@ $parent->safe_psql(
 	'postgres', q{
 	CREATE EXTENSION postgres_fdw;
 	ALTER DATABASE postgres SET session_preload_libraries = 'hnswc';
-	CREATE TABLE items (id int, kind int, title text, v vector(16)) PARTITION BY HASH (id);
-	CREATE TABLE whole (id int PRIMARY KEY, kind int, title text, v vector(16));
+	CREATE TABLE items (id int, kind int, title text, v vector(16), words tsvector)
+		PARTITION BY HASH (id);
+	CREATE TABLE whole (id int PRIMARY KEY, kind int, title text, v vector(16), words tsvector);
 });
 foreach my $i (0 .. 2)
 {
@@ -51,7 +52,7 @@ foreach my $i (0 .. 2)
 $parent->safe_psql(
 	'postgres', q{
 	INSERT INTO whole SELECT i, hashint4(i) % 10, 'title ' || i % 40,
-		CASE WHEN i % 50 > 0 THEN test_vector(i, 16) END
+		CASE WHEN i % 50 > 0 THEN test_vector(i, 16) END, test_lexemes(i, i % 20)
 		FROM generate_series(1, 2000) i;
 	INSERT INTO items SELECT * FROM whole;
 	ANALYZE whole;
@@ -148,6 +149,41 @@ foreach my $shard (@shards)
 		q{SELECT idx_scan > 0 FROM pg_stat_user_indexes WHERE indexrelname = 'items_v_idx'})
 		or die 'the index is not used on ' . $shard->name;
 }
+
+# BM25: the weights come from a local table, and are sent to the shards.
+$_->safe_psql('postgres', 'CREATE INDEX items_words_idx ON items USING inverted (words)')
+	foreach @shards;
+$parent->safe_psql('postgres', 'CREATE INDEX ON whole USING inverted (words)');
+my $weights = q{bm25_query('whole', 'simple', 'w7 w40')};
+my $ranked = 'SELECT id, words <#> $1 AS d FROM items WHERE words <#> $1 < 0 ORDER BY d LIMIT 10';
+my $scores = sub { join ' ', $_[0] =~ /^\d+\|(.*)/mg };
+my $best =
+	$scores->($parent->safe_psql('postgres', $ranked =~ s/items/whole/r =~ s/\$1/$weights/gr));
+like($best, qr/^(-[\d.]+ ?){10}$/, 'BM25: a single table has ten matching rows');
+foreach (
+	[ 'a custom plan', 'force_custom_plan', "EXECUTE ranked ($weights)" ],
+	[ 'a generic plan', 'force_generic_plan', "EXECUTE ranked ($weights)" ],
+	[ 'a subquery', 'auto', $ranked =~ s/\$1/(SELECT $weights)/gr ],
+	[ 'a call', 'auto', $ranked =~ s/\$1/$weights/gr ])
+{
+	my ($name, $mode, $statement) = @$_;
+	my $output = $parent->safe_psql(
+		'postgres',
+		"SET plan_cache_mode = $mode; PREPARE ranked AS $ranked;
+		EXPLAIN VERBOSE $statement; $statement");
+	is(scalar(() = $output =~ /Remote SQL: .* ORDER BY .*<#>.* LIMIT /g),
+		3, "BM25 with $name: each shard sorts and limits")
+		or diag($output);
+	is($scores->($output), $best, "BM25 with $name: the scores of a single table");
+}
+ok( $_->poll_query_until(
+		'postgres',
+		q{SELECT idx_scan > 0 FROM pg_stat_user_indexes WHERE indexrelname = 'items_words_idx'}),
+	'BM25 uses the index of ' . $_->name) foreach @shards;
+like(
+	($parent->psql('postgres', 'SELECT ' . $weights =~ s/whole/items/r))[2],
+	qr/ERROR:  cannot read word statistics of foreign table "items_0"\nHINT: .* as a parameter/,
+	'bm25_query() does not read foreign partitions');
 
 # The standby shows every acknowledged commit: read-your-writes by remote_apply.
 my @written = map { $_ + 0 } split /\n/, $parent->safe_psql(

@@ -1,5 +1,5 @@
-# ALTER EXTENSION UPDATE from the declarations of 0.4.0, 0.5.0 and 1.0.0, under each name of the
-# extension. Those of 0.6.0 are the same as those of 1.0.0.
+# ALTER EXTENSION UPDATE from the declarations of 0.4.0, 0.5.0, 1.0.0 and 1.1.0, under each name of
+# the extension. Those of 0.6.0 are the same as those of 1.0.0.
 # test/tools/update tests the same with these releases' own libraries and files.
 use strict;
 use warnings;
@@ -29,13 +29,13 @@ sub objects
 	return [ split /\x01/, $objects ];
 }
 
-# Returns a script that turns a new extension into one that release 0.4.0 or 1.0.0 has created with
-# this version number. hnswc_pgvector has got no objects since 1.0.0.
+# Returns a script that turns a new extension into one that release 0.4.0, 1.0.0 or 1.1.0 has
+# created with this version number. hnswc_pgvector has got no objects since 1.0.0.
 sub old_release
 {
 	my ($release, $name, $version) = @_;
 	my $library = $name eq 'vector' ? 'hnswc' : $name;
-	my @steps = (beside_pgvector() ? () : '1.0.0', $release eq '0.4.0' ? '0.4.0' : ());
+	my @steps = grep { $_ ge $release } beside_pgvector() ? () : qw(1.1.0 1.0.0), '0.4.0';
 	return
 		  "\\set extension $name\n\\set library '\$libdir/$library'\n"
 		. join('', map { slurp_file("$root/test/include/release_$_.sql") } @steps)
@@ -173,6 +173,48 @@ foreach my $case ([ $cases[0][0], '1.0.0' ], @cases > 1 ? [qw(vector 0.8.10000)]
 	}
 }
 
+# The recipe for BM25 of release 1.1.0, and searches with it and with bm25_query() on a tsvector.
+my $create_recipe = q{
+	CREATE TABLE items AS SELECT id, 'item ' || id AS body FROM generate_series(1, 300) id;}
+	. slurp_file("$root/test/include/bm25_recipe_1.1.0.sql") . q{
+	ALTER TABLE items ADD terms sparsevec(1000000000)
+		GENERATED ALWAYS AS (bm25_terms(to_tsvector('english', body), 2)) STORED;
+	CREATE INDEX recipe ON items USING inverted (terms);};
+my $search_recipe = q{SET enable_seqscan = off;
+	SELECT id, terms <#> (SELECT bm25_query('item 17')) FROM items ORDER BY 2 LIMIT 1;
+	SELECT index, pg_relation_filenode(index) FROM hnswc_last_scan();};
+my $create_words = q{CREATE INDEX words ON items USING inverted (to_tsvector('english', body));};
+my $search_words = q{SET enable_seqscan = off; SELECT id FROM items
+	ORDER BY to_tsvector('english', body) <#> bm25_query('items', 'english', 'item 17') LIMIT 1;
+	SELECT index FROM hnswc_last_scan();};
+
+# The update from 1.1.0 adds BM25 for tsvector, but not to hnswc_pgvector.
+foreach my $case ([ $cases[0][0], '1.1.0' ], @cases > 1 ? [qw(vector 0.8.10100)] : ())
+{
+	my ($name, $version) = @$case;
+	my $update = "ALTER EXTENSION $name UPDATE";
+	create($name, "from_1_1_$name");
+	my $wanted = objects($name);
+	sql(old_release('1.1.0', @$case));
+	is(scalar(grep { /bm25_/ } @{ objects($name) }), 0, "@$case: there is no BM25 yet");
+	my $found = beside_pgvector() ? '' : sql($create_recipe . $search_recipe);
+	is(errors("BEGIN; $update; PREPARE TRANSACTION 'update'; COMMIT PREPARED 'update'"),
+		'', "@$case: it can be prepared");
+	is_deeply(objects($name), $wanted, "@$case: it gives the objects of a new installation");
+	if (beside_pgvector())
+	{
+		is(scalar(grep { /bm25_/ } @$wanted), 0, "@$case: there is still no BM25");
+		next;
+	}
+	like($found, qr/^17\|-[\d.]+\nrecipe\|\d+$/, "@$case: the recipe has used its index");
+	is(sql($search_recipe), $found, "@$case: it still does, with the same score and the same file");
+	is( sql(q{INSERT INTO items VALUES (301, 'new'); REFRESH MATERIALIZED VIEW bm25_words;
+			SELECT index_rows FROM hnswc_check('recipe', true)}),
+		301,
+		"@$case: it accepts new rows");
+	is(sql($create_words . $search_words), "17\nwords", "@$case: the new search works beside it");
+}
+
 # The update runs as superuser, in a schema where other users may have created objects.
 foreach my $case (@cases[ 0, $#cases || () ])
 {
@@ -195,14 +237,16 @@ if ($has_alias)
 {
 	cmp_ok(scalar @vector_numbers, '>=', 21, 'the other numbers were found');
 	create('vector', 'current');
-	sql(qq{$create_inverted $views REVOKE ALL ON FUNCTION hnswc_stats FROM PUBLIC;
+	sql(qq{$create_inverted $create_recipe $create_words $views
+		REVOKE ALL ON FUNCTION hnswc_stats FROM PUBLIC;
 		CREATE FUNCTION hnsw_prewarm(regclass, text) RETURNS bigint
 			RETURN hnswc_prewarm(\$1, \$2)});
 	my $before = objects('vector');
 	sql("ALTER EXTENSION vector UPDATE TO '$_'; ALTER EXTENSION vector UPDATE")
-		foreach qw(0.8.0 0.8.400 0.8.500 0.8.600 0.8.10000 1.0.0 1.0.600);
+		foreach qw(0.8.0 0.8.400 0.8.500 0.8.600 0.8.10000 0.8.10100 1.0.0 1.0.600);
 	is_deeply(objects('vector'), $before, 'an update keeps current objects and their privileges');
 	is(sql($search_inverted), $found_inverted, 'it keeps inverted indexes');
+	is(sql($search_words), "17\nwords", 'also those with BM25');
 	is(errors(q{TABLE view_0; SELECT hnsw_prewarm('t_idx', 'all')}),
 		'', "it keeps users' views, and their own function with an old name");
 }
