@@ -2,9 +2,10 @@
 -- Needs test_vector(). See README.md.
 --
 -- Each fixture is a table NAME with an index NAME_idx. `element` and `op` are the operand and the
--- operator of its searches, and `filter` is their condition.
+-- operator of its searches, and `filter` is their condition. `query` makes the other operand from a
+-- value v, if that is not `element`.
 CREATE TABLE fixtures (name text PRIMARY KEY, type text, nrows int, definition text, op text,
-	filter text DEFAULT 'true', element text DEFAULT 'v');
+	filter text DEFAULT 'true', element text DEFAULT 'v', query text);
 
 INSERT INTO fixtures VALUES
 	-- RaBitQ codes, with both kinds of rotation: 40 dimensions become 48, and 20 become 32
@@ -85,6 +86,12 @@ INSERT INTO fixtures VALUES
 	('inverted', 'sparsevec(1000000000)', 120, 'inverted (v sparsevec_ip_ops)', '<#>'),
 	('inverted_cosine', 'sparsevec(1000000000)', 120, 'inverted (v sparsevec_cosine_ops)', '<=>');
 
+-- The same with BM25, which adds the sizes of rows and of segments. This also fixes the hash of a
+-- lexeme, and the weights of labels.
+INSERT INTO fixtures (name, type, nrows, definition, op, query) VALUES
+	('inverted_bm25', 'tsvector', 120, 'inverted (v tsvector_bm25_ops)', '<#>',
+		$$bm25_query('inverted_bm25', 'simple', strip(v)::text)$$);
+
 CREATE FUNCTION fixture_create_table(f fixtures) RETURNS void LANGUAGE plpgsql AS $$
 BEGIN
 	EXECUTE format('CREATE TABLE %I (id int, tenant smallint, tag text, v %s)', f.name, f.type);
@@ -103,9 +110,11 @@ CREATE FUNCTION fixture_value(seed int, type text) RETURNS text LANGUAGE sql STR
 		WHEN type = 'sparsevec(1000000000)' THEN
 			format('{%s}/%s', string_agg(i * 30000000 + x / 20 || ':' || x, ','), dims)
 		WHEN type ~ '^sparsevec' THEN format('{%s}/%s', string_agg(i * 97 || ':' || x, ','), dims)
+		WHEN type = 'tsvector' THEN string_agg(format('w%s:%s%s,%s', i * 10 + x / 20, i,
+			chr(ascii('A') + (x & 3)), greatest(i, x)), ' ')
 		ELSE format('[%s]', string_agg(x::text, ',')) END
 	FROM CAST(substring(type FROM '\((\d+)') AS int) dims,
-		unnest(test_vector(seed, CASE WHEN type ~ '^sparsevec' THEN 30 ELSE dims END)::real[])
+		unnest(test_vector(seed, CASE WHEN type ~ '^(sparse|ts)vec' THEN 30 ELSE dims END)::real[])
 			WITH ORDINALITY e (element, i),
 		CAST(element * 20 AS int) x
 	GROUP BY dims
@@ -130,7 +139,7 @@ BEGIN
 		set_config('enable_seqscan', (NOT by_index)::text, true),
 		set_config('enable_sort', (NOT by_index)::text, true);
 	EXECUTE format('SELECT %s AS v FROM (SELECT fixture_value($1, %L)::%2$s AS v) s',
-		f.element, f.type) INTO q USING seed;
+		coalesce(f.query, f.element), f.type) INTO q USING seed;
 	EXECUTE format('SELECT array_agg(d) FROM (SELECT %s %s $1 AS d FROM %I WHERE %s
 		ORDER BY 1 LIMIT $2) s WHERE d IS NOT NULL', f.element, f.op, f.name, f.filter)
 		INTO result USING q.v, k;

@@ -109,7 +109,7 @@ is( sql("SELECT details['segments']::int, details['pending']::int, details['remo
 		FROM hnswc_stats('${_}_idx', true)"),
 	'2|50|9',
 	"$_: the file has segments, pending rows and removed rows"
-) foreach qw(inverted inverted_cosine);
+) foreach qw(inverted inverted_cosine inverted_bm25);
 
 foreach my $name (@fixtures)
 {
