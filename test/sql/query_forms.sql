@@ -15,12 +15,22 @@ SET jit = off;
 
 -- A kind of index gets columns of its `type`, and its `operator` in place of <=>. Indexes and forms
 -- whose text matches `lacks` are left out for it, and so are the forms for these indexes.
-CREATE TABLE kinds (method text, type text, operator text, class text, options text, lacks text);
+-- `row_value` and `query_value` compute a row's value and a query from the columns id and v.
+CREATE TABLE kinds (method text, type text, operator text, class text, options text, lacks text,
+	query_type text, row_value text DEFAULT 'v', query_value text DEFAULT 'v', name text);
 INSERT INTO kinds VALUES
 	('hnsw', 'vector', '<=>', 'vector_cosine_ops', 'WITH (ef_construction = 32)', 'INCLUDE|tokens'),
 	('ivfflat', 'vector', '<=>', 'vector_cosine_ops', '', '\(tenant, v|l1_ops|jaccard|\mrank <='),
 	('inverted', 'sparsevec', '<=>', 'sparsevec_cosine_ops', '',
 		'\(tenant, v|INCLUDE|tokens|(vector|bit|halfvec)_\w+_ops|avg\(|embed\(');
+UPDATE kinds SET name = method, query_type = type, type = type || '(8)', lacks = lacks || '|bm25';
+-- With BM25, a row of items is not a query, and distances are negative.
+INSERT INTO kinds VALUES
+	('inverted', 'tsvector', '<#>', 'tsvector_bm25_ops', '',
+		'\(tenant, v|INCLUDE|tokens|(vector|bit|halfvec)_\w+_ops|avg\(|embed\(|mmr_rank'
+			'|cosine_distance|SELECT v FROM items|items q|sqrt|ln\(|l2_normalize',
+		'bm25_weights', $$to_tsvector('simple', text_of(id))$$,
+		$$bm25_query('sample', 'simple', text_of(id))$$, 'bm25');
 
 -- In a definition, %1$s is the kind's operator class, and %2$s its options.
 CREATE TABLE indexes (name text, relation regclass, definition text);
@@ -41,6 +51,11 @@ INSERT INTO readers SELECT person, id FROM documents, generate_series(1, 10) per
 CREATE INDEX ON readers (document);
 CREATE TABLE settings (id int PRIMARY KEY, most float8);
 CREATE TABLE vectors AS SELECT id, test_vector(id, 8) AS v FROM generate_series(0, 10000) id;
+-- About eight words, of which the short ones are frequent.
+CREATE FUNCTION text_of(id int) RETURNS text LANGUAGE sql IMMUTABLE PARALLEL SAFE
+	RETURN translate(md5(id::text), '0123456789', '        gh');
+CREATE TABLE sample AS SELECT to_tsvector('simple', text_of(id)) FROM generate_series(1, 300) id;
+CREATE INDEX ON sample USING inverted (to_tsvector);
 
 -- These are volatile, like all functions that are not declared otherwise.
 CREATE FUNCTION may_see(id int) RETURNS bool LANGUAGE plpgsql AS 'BEGIN RETURN id % 2 = 0; END';
@@ -122,6 +137,15 @@ INSERT INTO forms (name, share, statement) VALUES
 	('duplicates', 0.05, $$SELECT a.id, b.id FROM liked a, LATERAL (
 		SELECT id, v <=> a.v AS distance FROM items ORDER BY distance LIMIT 10) b
 		WHERE a.id < b.id AND distance < $4$$),
+
+	-- BM25, with weights from the index that is searched
+	('BM25', 0.05, $$SELECT id FROM items
+		ORDER BY v <#> bm25_query('items', 'simple', text_of($2)) LIMIT 10$$),
+	('BM25: only matching rows', 0.05, $$SELECT id FROM items
+		WHERE v <#> bm25_query('items', 'simple', repeat('a', $2 - 3)) < 0
+		ORDER BY v <#> bm25_query('items', 'simple', repeat('a', $2 - 3)) LIMIT 10$$),
+	('BM25: score', 0.05, $$SELECT id, -(v <#> q) AS score
+		FROM items, bm25_query('items', 'simple', text_of($2)) q ORDER BY score DESC LIMIT 10$$),
 
 	-- joins with one row
 	('one row: unique key', 0.05, $$SELECT i.id FROM items i JOIN items q ON i.id <> q.id
@@ -385,7 +409,7 @@ DECLARE
 	plan jsonb;
 	rows numeric;
 BEGIN
-	EXECUTE format('PREPARE form (%s, int, int, float8, int) AS %s', kind.type, replace(
+	EXECUTE format('PREPARE form (%s, int, int, float8, int) AS %s', kind.query_type, replace(
 		replace(form.statement, '...', 'ORDER BY v <=> $1 LIMIT 10'), '<=>', kind.operator));
 	BEGIN
 		PERFORM set_config('plan_cache_mode', format('force_%s_plan', plan_kind), true);
@@ -420,10 +444,10 @@ DECLARE
 BEGIN
 	FOR kind IN TABLE kinds LOOP
 		EXECUTE format(replace($q$
-			ALTER TABLE items ALTER v TYPE %1$s(8);
-			ALTER TABLE liked ALTER v TYPE %1$s(8);
-			ALTER TABLE notes ALTER v TYPE %1$s(8);
-			SELECT set_config('test.query', v::%1$s::text, true) FROM vectors WHERE id = 0;
+			ALTER TABLE items ALTER v TYPE %2$s USING %3$s;
+			ALTER TABLE liked ALTER v TYPE %1$s USING %4$s;
+			ALTER TABLE notes ALTER v TYPE %2$s USING %3$s;
+			SELECT set_config('test.query', %4$s::%1$s::text, true) FROM vectors WHERE id = 0;
 			TRUNCATE settings;
 			INSERT INTO settings SELECT 1, v <=> current_setting('test.query')::%1$s FROM items
 				ORDER BY 2 OFFSET 39 LIMIT 1;
@@ -431,11 +455,12 @@ BEGIN
 			CREATE OR REPLACE FUNCTION similar_items(query %1$s, k int)
 				RETURNS TABLE (id int, similarity float8) LANGUAGE sql STABLE
 				AS 'SELECT id, 1 - (v <=> query) FROM items ORDER BY v <=> query LIMIT k'
-			$q$, '<=>', kind.operator), kind.type);
+			$q$, '<=>', kind.operator), kind.query_type, kind.type, kind.row_value,
+			kind.query_value);
 		FOR index IN SELECT * FROM indexes WHERE definition !~ kind.lacks LOOP
 			EXECUTE format('CREATE INDEX %I ON %s USING %s %s', index.name, index.relation,
 				kind.method, format(index.definition, kind.class, kind.options));
-			INSERT INTO results SELECT number, kind.method || ' ' || plan_kind, r.*
+			INSERT INTO results SELECT number, kind.name || ' ' || plan_kind, r.*
 				FROM (SELECT f, f.number FROM forms f
 					WHERE f.index = index.name AND statement !~ kind.lacks OFFSET 0) f,
 				unnest('{custom,generic}'::text[]) plan_kind, run(kind, index, f.f, plan_kind) r;
