@@ -14,8 +14,9 @@ from . import report, results, standard
 from .common import ROOT, Failure, say
 
 SIDES_HELP = ("ENGINE[,WORD]...: hnswc, hnswc@COMMIT, hnswc_pgvector, pgvector, installed, "
-              "hnswlib, faiss or qdrant, with words such as ivfflat, untuned, included, m=32, "
-              "maintenance_work_mem=64MB, memory=256MB")
+              "hnswlib, faiss, qdrant or tantivy, with words such as ivfflat, untuned, included, "
+              "m=32, maintenance_work_mem=64MB, memory=256MB")
+VECTOR_LIBRARIES = ("hnswlib", "faiss", "qdrant")
 RECALLS = (.9, .95, .99)
 
 
@@ -35,7 +36,7 @@ PERCENT = checked(float, lambda percent: percent > 0, "a positive number")
 NAME = checked(str, lambda name: re.fullmatch(r"[\w.-]+", name), "a name without a directory")
 
 
-def add_measurement(commands, name, function, text, libraries=False, sides=("hnswc",)):
+def add_measurement(commands, name, function, text, libraries=(), sides=("hnswc",)):
     """Adds a subcommand that calls MODULE.FUNCTION(data, sides, args) for its tables."""
     parser = commands.add_parser(name, help=text, description=text, allow_abbrev=False)
     parser.set_defaults(function=function, libraries=libraries, beam_widths=None)
@@ -89,7 +90,7 @@ def create_parser():
     summary.set_defaults(set=standard.MINILM, queries=500, distance=True)
 
     option = add_timing(add_measurement(commands, "search", "search.measure",
-                                        "QPS against recall, also with filters", libraries=True))
+                                        "QPS against recall, also with filters", VECTOR_LIBRARIES))
     option("--filter", nargs="+", default=["none"],
            help="none, a fraction such as 0.01, or a comparison such as dictionary=query")
     option("--beam-widths", nargs="+", help="values of ef_search, leaves or probes (default: all)")
@@ -123,7 +124,7 @@ def create_parser():
     battery.set_defaults(set="*", queries=500)
 
     option = add_timing(add_measurement(commands, "build", "writes.measure_builds",
-                                        "time and size of index builds", libraries=True),
+                                        "time and size of index builds", VECTOR_LIBRARIES),
                         3, None, None)
     option("--cores", type=COUNT, help="also estimate the time of each phase with this many cores")
 
@@ -192,7 +193,7 @@ def create_parser():
     sparse = add_measurement(commands, "sparse", "sparse.measure",
                              "keyword search and sparse vectors; the set is sentences, passages, "
                              "ties, or a directory with base.tsv and query.tsv",
-                             sides=("hnswc,inverted",))
+                             libraries=("tantivy",), sides=("hnswc,inverted",))
     option = add_timing(sparse, 5, None, None)
     option("--work", nargs="+", default=["search"], help="default: %(default)s",
            choices=("search", "filters", "matches", "build", "replace", "load", "inserts"))

@@ -80,6 +80,11 @@ def system_pg_config():
     return os.environ.get("PG_CONFIG") or "pg_config"
 
 
+def english_stop_words():
+    """Returns the file with the stop words of PostgreSQL's text search."""
+    return Path(run(system_pg_config(), "--sharedir")) / "tsearch_data/english.stop"
+
+
 def conda_pg_config():
     return conda_environment("postgres") / "bin/pg_config"
 

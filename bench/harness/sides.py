@@ -420,7 +420,36 @@ class Qdrant(Library):
         return self.workers[0].with_prefix(f"{condition.column}:{condition.operator}:{value}:")
 
 
-LIBRARIES = {"hnswlib": Hnswlib, "faiss": Faiss, "qdrant": Qdrant}
+class Tantivy(Side):
+    """A library for keyword search. Unlike a Library, it takes texts instead of vectors."""
+    memory_limit = 0
+    version = "0.27.0"
+
+    def __init__(self, text):
+        super().__init__(text)
+        if self.flags or self.options:
+            raise Failure("tantivy has no options")
+        self.python = install.pypi_environment("tantivy", self.version) / "bin/python"
+
+    def describe(self):
+        return {"side": self.label, "engine": self.engine, "version": self.version}
+
+    def start(self, data, queries=()):
+        """Returns a Worker that has indexed the texts of a SparseSet, and runs these queries."""
+        file = scratch() / "queries"
+        file.write_text("\n".join(queries))
+        stop_words = [install.english_stop_words()] if data.language == "english" else []
+        return self.start_worker(self.python, "-I", ROOT / "bench/tantivy_peer.py", data.base, file,
+                                 data.k, scratch(), *stop_words)
+
+    def load(self, data):
+        """Indexes the texts. Returns the CPU seconds, and the bytes of the index."""
+        _, cpu_seconds, size = self.start(data).greeting
+        self.stop_workers()
+        return float(cpu_seconds), int(size)
+
+
+LIBRARIES = {"hnswlib": Hnswlib, "faiss": Faiss, "qdrant": Qdrant, "tantivy": Tantivy}
 
 
 def parse_size(text):
@@ -448,7 +477,7 @@ def create(args, stack):
                 sides.append(stack.enter_context(Postgres(text, common_words, pg_config)))
             elif engine == "installed" and is_basic:
                 sides.append(stack.enter_context(Installed(text, common_words, pg_config)))
-            elif engine in LIBRARIES and args.libraries:
+            elif engine in args.libraries:
                 sides.append(stack.enter_context(LIBRARIES[engine](text)))
             else:
                 raise Failure(f"{text} cannot be a side of this measurement")

@@ -13,6 +13,7 @@ from . import growth, sentences, server, sql, vectors
 from .common import MB, Failure, cache, digest, progress, scratch
 from .joins import cpu_seconds
 from .rounds import alternate, ratio
+from .sides import Tantivy
 from .standard import QUERY_KINDS
 from .worker import NO_LIMIT
 
@@ -162,8 +163,9 @@ def accuracy(side, exact, *search):
             "rows_read": None if None in reads else max(reads)}
 
 
-def compare(sides, args, kind, condition=None, with_unfiltered=False):
-    """Returns the rows of a table for the sides, and for the first one without its index."""
+def compare(sides, args, kind, condition=None, with_unfiltered=False, libraries=()):
+    """Returns the rows of a table for the sides and the libraries, and for the first side without
+    its index."""
     first = sides[0]
     number, count = list(first.data.kinds).index(kind), len(first.data.kinds[kind])
     search = number, condition, min(count, args.exact_queries)
@@ -174,13 +176,15 @@ def compare(sides, args, kind, condition=None, with_unfiltered=False):
     exact = [distances for distances, _ in first.db.distances(first.method, *search, exact=True)]
     points = [(side.label, client(side, condition, side.filter_settings(condition)), count,
                accuracy(side, exact, *search)) for side in sides]
+    points += [(library.label, library.start(first.data, first.data.kinds[kind]), count, {})
+               for library in libraries]
     points.append(("no index", client(first, condition, NO_INDEX), search[2], {}))
     if with_unfiltered:
         points.append(("no filter", client(first, None), count, {}))
     for _, worker, queries, _ in points:  # fills the caches, and lets the plan become generic
         worker.latencies(count=max(queries, 6))
     times = alternate(points, args.rounds, lambda point: cpu_seconds(*point[1:3], NO_LIMIT), kind)
-    for side in sides:
+    for side in (*sides, *libraries):
         side.stop_workers()
     return [{"side": label, "query": kind, **columns, "cpu_us": 1e6 * np.median(seconds),
              **ratio(seconds, times[0])} for (label, _, _, columns), seconds in zip(points, times)]
@@ -190,8 +194,9 @@ def usual_kinds(sides):
     return [kind for kind in sides[0].data.kinds if kind != FEW]
 
 
-def search(sides, args):
-    return [row for kind in usual_kinds(sides) for row in compare(sides, args, kind)]
+def search(sides, libraries, args):
+    return [row for kind in usual_kinds(sides)
+            for row in compare(sides, args, kind, libraries=libraries)]
 
 
 def filters(sides, args):
@@ -237,8 +242,10 @@ def replace_rows(side):
             "times_new": sizes[-1] / new}
 
 
-def load_once(side, index_first):
+def load_once(data, side, index_first):
     """Fills and indexes the emptied table. Returns the CPU seconds, and the bytes of the index."""
+    if isinstance(side, Tantivy):
+        return side.load(data)
     side.db.truncate()
     side.db.drop_index()
     steps = [side.db.insert_staging, lambda: side.db.create_index(side.definition)]
@@ -246,17 +253,18 @@ def load_once(side, index_first):
     return sum(cpu_seconds_of_steps), side.db.index_bytes()
 
 
-def load(data, sides, args):
+def load(data, sides, libraries, args):
     """Inserts all rows with one statement, which for texts includes parsing them."""
     for side in sides:
         side.open_staged(data)
     rows = []
-    for situation, index_first in (("index created afterwards", False),
-                                   ("index created first", True)):
-        loads = alternate(sides, args.rounds, lambda side: load_once(side, index_first), situation)
+    for situation, index_first, compared in (("index created afterwards", False, sides),
+                                             ("index created first", True, sides + libraries)):
+        loads = alternate(compared, args.rounds, lambda side: load_once(data, side, index_first),
+                          situation)
         rows += [{"side": side.label, "situation": situation, "cpu_s": np.median(own[:, 0]),
                   "index_mb": own[-1, 1] / MB, **ratio(own[:, 0], loads[0][:, 0])}
-                 for side, own in zip(sides, loads)]
+                 for side, own in zip(compared, loads)]
     for side in sides:
         side.server.stop()
     return rows
@@ -273,8 +281,12 @@ def inserts(data, sides, args):
 
 
 def measure(data, sides, args):
-    if sides[0].method == "gin":
-        raise Failure("the first side gives the exact distances, so it cannot be gin")
+    if isinstance(sides[0], Tantivy) or sides[0].method == "gin":
+        raise Failure("the first side gives the exact distances, so it cannot be gin or tantivy")
+    libraries = [side for side in sides if isinstance(side, Tantivy)]
+    sides = [side for side in sides if side not in libraries]
+    if libraries and data.type != "tsvector":
+        raise Failure("tantivy needs a set of texts")
     tables = {}
     methods = ("inverted", "gin") if data.type == "tsvector" else ("inverted", "hnsw")
     for side in sides:
@@ -290,11 +302,16 @@ def measure(data, sides, args):
             tables["build"] = build(sides, args)
         for side in sides:
             side.prepare_searches()
-        tables |= {work.__name__: work(sides, args) for work in (search, filters, matches)
+        if "search" in args.work:
+            tables["search"] = search(sides, libraries, args)
+        tables |= {work.__name__: work(sides, args) for work in (filters, matches)
                    if work.__name__ in args.work}
         if "replace" in args.work:
             tables["replace"] = [replace_rows(side) for side in sides]
         for side in sides:
             side.server.stop()
-    return tables | {work.__name__: work(data, sides, args) for work in (load, inserts)
-                     if work.__name__ in args.work}
+    if "load" in args.work:
+        tables["load"] = load(data, sides, libraries, args)
+    if "inserts" in args.work:
+        tables["inserts"] = inserts(data, sides, args)
+    return tables

@@ -50,7 +50,7 @@ STANDARD = {
     "cloud": f"cloud {MINILM} {ALL_INDEXES} --work search --recall 0.95",
     "cloud-work": f"cloud {MINILM} hnswc hnswc,grown hnswc,ivfflat --memory 8",
     "changes": f"changes {E5} hnswc pgvector hnswc,ivfflat {SHORT} --inserts 2100",
-    "sparse": "sparse passages hnswc,inverted hnswc,gin --work search build load inserts",
+    "sparse": "sparse passages hnswc,inverted hnswc,gin tantivy --work search build load inserts",
 }
 
 TEN_MILLION = "--synthetic 10000000 --queries 500"

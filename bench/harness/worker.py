@@ -76,7 +76,7 @@ class Worker:
                 np.mean([result[0] for result in results]) / 1e9)
 
     def backend_cpu_seconds(self):
-        """Returns the CPU time that the backend of client.c has used."""
+        """Returns the CPU time that the backend of client.c, or tantivy_peer.py, has used."""
         return process_cpu_seconds(self.greeting[0])
 
     def close(self):
