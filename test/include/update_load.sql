@@ -67,6 +67,9 @@ BEGIN
 		ASSERT vector_scans() > scans, format('%s uses no index', search);
 		ASSERT nearest = id, format('%s finds row %s instead of %s', search, nearest, id);
 	END LOOP;
+	IF to_regproc('recipe_step') IS NOT NULL THEN -- see update_load_recipe.sql
+		PERFORM recipe_step(id);
+	END IF;
 	INSERT INTO steps VALUES (who);
 END $$;
 
