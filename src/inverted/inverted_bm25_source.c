@@ -74,7 +74,7 @@ inverted_bm25_require_access(Oid source)
 static Relation
 open_table(Oid oid)
 {
-	Relation table = table_open(oid, NoLock);
+	Relation table = relation_open(oid, NoLock);
 	char kind = table->rd_rel->relkind;
 
 	if (kind == RELKIND_FOREIGN_TABLE || target_is_distributed(oid))
