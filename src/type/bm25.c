@@ -40,8 +40,8 @@ static inline void
 require_bytes(const TSVectorData *words, Size size)
 {
 	if (unlikely(size > VARSIZE(words)))
-		value_corrupted("tsvector", "It has %u bytes, but its contents need %zu.", VARSIZE(words),
-						size);
+		value_corrupted("tsvector", "It has %zu bytes, but its contents need %zu.",
+						(Size) VARSIZE(words), size);
 }
 
 /* Returns the size of one lexeme. Without positions, it counts as one with the label D. */
