@@ -174,6 +174,7 @@ evict_entries(void)
 		if (unpinned_size <= work_mem * (Size) 1024 &&
 			entry->key.fixed.transaction == LOCAL_TRANSACTION_ID())
 			break;
+		/* pinning takes the entry out of the list and its size out of the total */
 		pin_entry(entry);
 		hash_search(entries, &entry->key, HASH_REMOVE, NULL);
 		pfree(value);

@@ -19,7 +19,6 @@
 #include "catalog/pg_inherits.h"
 #include "catalog/pg_type.h"
 #include "inverted/inverted_bm25.h"
-#include "library.h"
 #include "miscadmin.h"
 #include "optimizer/optimizer.h"
 #include "query/hidden_rows.h"

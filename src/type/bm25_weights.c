@@ -17,6 +17,7 @@
 #include "libpq/pqformat.h"
 #include "mb/pg_wchar.h"
 #include "miscadmin.h"
+#include "tsearch/ts_utils.h"
 #include "type/bm25.h"
 #include "type/dense.h"
 #include "type/value.h"
@@ -110,9 +111,8 @@ compare_texts(const void *first, const void *second)
 {
 	const Bm25Lexeme *a = first;
 	const Bm25Lexeme *b = second;
-	int order = memcmp(a->text, b->text, Min(a->length, b->length));
 
-	return order != 0 ? order : a->length - b->length;
+	return tsCompareString((char *) a->text, a->length, (char *) b->text, b->length, false);
 }
 
 /* For qsort(): orders lexemes by their terms, and then by their bytes. */
