@@ -68,18 +68,22 @@ sub mean
 my $nobody = q{meta::jsonb @@ '$.owner == -1'};
 my $three_fields = join(' AND ', map { "(meta ->> 'owner')::int < $_" } 0, 5, 9);
 my $six_values = '(' . join(' OR ', map { "meta ->> 'owner' = 'x$_'" } 1 .. 6) . ')';
-my $patterns = "meta ->> 'owner' LIKE ANY ('{" . join(',', map { "x$_%%" } 1 .. 30) . "}')";
+my ($patterns, $many_patterns) = map {
+	"meta ->> 'owner' LIKE ANY ('{" . join(',', map { "x$_%%" } 1 .. $_) . "}')"
+} 20, 30;
 foreach my $kind ('hnsw', 'ivfflat')
 {
 	sql("CREATE INDEX t_idx ON t USING $kind (v vector_cosine_ops)");
 
 	# Spring AI and LangChain4j add a maximum distance to each search. PostgreSQL tests it before
-	# the filters on JSON, and after the others.
+	# the filters on JSON, and after the others. With many patterns, a scan of the table is expected
+	# to take so much CPU time that ivfflat first tries another search step, which reads vectors.
 	foreach my $filter ($nobody, $three_fields, $six_values, "$six_values IS TRUE",
-		$patterns, 'id < 0', 'id <= 400')
+		$patterns, $many_patterns, 'id < 0', 'id <= 400')
 	{
 		my ($bare, $loose) = map { mean('buffers', "$_$filter") } '', '%1$s < 1 AND ';
-		cmp_ok($loose, '<', 3 * $bare,
+		my $limit = $bare * ($kind eq 'ivfflat' && $filter eq $many_patterns ? 3.2 : 3);
+		cmp_ok($loose, '<', $limit,
 			"$kind, $filter: $loose buffers with a loose maximum distance, $bare without");
 	}
 	my $tight = sql(
