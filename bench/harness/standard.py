@@ -42,7 +42,7 @@ STANDARD = {
     "filter-columns": f"search {MINILM} hnswc pgvector hnswc,ivfflat qdrant {FILTERED} --filter "
                       "none dictionary=query dictionary<>query dictionary=1 length>=120 length<30",
     # a run for each column, because `keyed` makes all columns of the filters keys of one index
-    **{f"filter-keys{suffix}": f"search {MINILM} hnswc hnswc,keyed qdrant {FILTERED} "
+    **{f"filter-keys{suffix}": f"search {MINILM} hnswc hnswc,keyed qdrant {FILTERED} 0.99 "
                                f"--filter {filters}"
        for suffix, filters in (("", "dictionary=query dictionary=1"),
                                ("-length", "length=query length=21"))},
@@ -51,6 +51,7 @@ STANDARD = {
     "cloud-work": f"cloud {MINILM} hnswc hnswc,grown hnswc,ivfflat --memory 8",
     "changes": f"changes {E5} hnswc pgvector hnswc,ivfflat {SHORT} --inserts 2100",
     "sparse": "sparse passages hnswc,inverted hnswc,gin tantivy --work search build load inserts",
+    "sparse-million": "sparse passages hnswc,inverted tantivy --rows 1000000",
 }
 
 TEN_MILLION = "--synthetic 10000000 --queries 500"
