@@ -103,9 +103,9 @@ def warm_up_side(side, points, unused):
         return side.server.disk_reads()[0] - before
 
     say(f"{side.label}: warming up")
-    free_memory = side.memory_limit - side.server.disk_reads()[0]
+    # All of the memory counts as free: what fill_page_cache() has read is not what searches need.
     return {"side": side.label,
-            **warm_up(side.label, run_queries, len(unused[side]) // 2, free_memory)}
+            **warm_up(side.label, run_queries, len(unused[side]) // 2, side.memory_limit)}
 
 
 def time_point(point, seconds, unused):
