@@ -149,15 +149,26 @@ add_query(RecallState *state, HeapTuple row, TupleDesc desc)
 	state->sample->n++;
 }
 
-/* Adds a composite value to the queries. Each one in a record[] may have other columns. */
+/*
+ * Adds a composite value to the queries. Each one in a record[] may have other columns.
+ *
+ * The server reads the value into a slot, and checks it. Calling DatumGetHeapTupleHeader() here
+ * would need a symbol that earlier minor releases lack.
+ */
 static void
-add_record(RecallState *state, HeapTupleHeader record)
+add_record(RecallState *state, Datum value)
 {
-	HeapTupleData row = {.t_len = HeapTupleHeaderGetDatumLength(record), .t_data = record};
+	HeapTupleHeader record = (HeapTupleHeader) PG_DETOAST_DATUM(value);
 	TupleDesc desc =
 		lookup_rowtype_tupdesc(HeapTupleHeaderGetTypeId(record), HeapTupleHeaderGetTypMod(record));
+	TupleTableSlot *slot = MakeSingleTupleTableSlot(desc, &TTSOpsVirtual);
+	HeapTuple row;
 
-	add_query(state, &row, desc);
+	ExecStoreHeapTupleDatum(PointerGetDatum(record), slot);
+	row = ExecCopySlotHeapTuple(slot);
+	add_query(state, row, desc);
+	heap_freetuple(row);
+	ExecDropSingleTupleTableSlot(slot);
 	ReleaseTupleDesc(desc);
 }
 
@@ -175,7 +186,7 @@ add_array(RecallState *state, ArrayType *array)
 		if (!type_is_rowtype(ARR_ELEMTYPE(array)))
 			add_query(state, heap_form_tuple(one_column, &value, &isnull), one_column);
 		else if (!isnull)
-			add_record(state, DatumGetHeapTupleHeader(value));
+			add_record(state, value);
 }
 
 /* Adds random rows of the table to the queries. */

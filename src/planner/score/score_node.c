@@ -153,8 +153,8 @@ compare_rows(const RowOrder *order, const Row *a, const Row *b)
 	{
 		bool a_isnull;
 		bool b_isnull;
-		Datum x = heap_getattr(a->tuple, key->ssup_attno, order->desc, &a_isnull);
-		Datum y = heap_getattr(b->tuple, key->ssup_attno, order->desc, &b_isnull);
+		Datum x = fastgetattr(a->tuple, key->ssup_attno, order->desc, &a_isnull);
+		Datum y = fastgetattr(b->tuple, key->ssup_attno, order->desc, &b_isnull);
 		int result = ApplySortComparator(x, a_isnull, y, b_isnull, key);
 
 		if (result != 0)
