@@ -30,8 +30,7 @@ check_read_meta(IndexCheck *check, MetaPage *meta)
 
 	memcpy(meta, page_meta(BufferGetPage(buffer)), sizeof(*meta));
 	page_unlock(buffer);
-	/* the uid changes when `untrained` is cleared */
-	if (meta->uid != check->state->uid && !(check->state->params.is_untrained && !meta->untrained))
+	if (meta->uid != check->state->uid)
 		page_corrupted(check->index, HNSWC_META_BLOCK,
 					   "Field \"uid\" is %llu, but was %llu when the check began.",
 					   (unsigned long long) meta->uid, (unsigned long long) check->state->uid);

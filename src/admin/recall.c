@@ -223,7 +223,6 @@ calibrate(FunctionCallInfo fcinfo, Arguments at)
 	RecallSample sample = {.is_calibration = true};
 	const char *name;
 	double rows;
-	bool is_untrained;
 
 	PreventCommandIfReadOnly("hnswc_calibrate()");
 	PreventCommandDuringRecovery("hnswc_calibrate()");
@@ -242,7 +241,6 @@ calibrate(FunctionCallInfo fcinfo, Arguments at)
 						errhint("Use hnswc_recall() to measure search latency.")));
 	set_calibration_beam_widths(&sample);
 	rows = state_estimate_rows(state_get(sample.target.index));
-	is_untrained = state_get(sample.target.index)->params.is_untrained;
 	/* closes the index, because ALTER INDEX refuses one that the session has open */
 	run(&sample, fcinfo);
 	if (sample.n < MIN_CALIBRATION_QUERIES)
@@ -252,12 +250,6 @@ calibrate(FunctionCallInfo fcinfo, Arguments at)
 	if (isnan(sample.rows[0].recall))
 		ereport(ERROR, (errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
 						errmsg("calibration queries found no rows in index \"%s\"", name)));
-	if (is_untrained)
-		ereport(ERROR,
-				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
-				 errmsg("index \"%s\" has too few rows to be calibrated", name),
-				 errdetail("It is untrained, so its searches find all rows with any beam width."),
-				 errhint("Calibrate it when it has more rows.")));
 	store_calibration(&sample, PG_GETARG_OID(0), rows);
 	PG_RETURN_NULL();
 }

@@ -47,7 +47,6 @@ graph_index_open(Relation index, IndexState *state, const MetaPage *meta)
 	META_CHECK_RANGE(m, GRAPH_MIN_M, GRAPH_MAX_M);
 	META_CHECK_RANGE(ef_construction, GRAPH_MIN_EF_CONSTRUCTION, GRAPH_MAX_EF_CONSTRUCTION);
 	META_CHECK_PAIR(nkeys, key_root);
-	META_CHECK_RANGE(untrained, 0, meta->vector_size > 0);
 	META_CHECK_RANGE(version, HNSWC_MIN_VERSION,
 					 code_has_centroids(spec) ? VERSION_CENTROIDS : VERSION_UNTRAINED);
 	params_layout(&state->params, layout);

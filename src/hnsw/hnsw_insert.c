@@ -49,9 +49,8 @@ graph_rows(PageStore *pages)
 	return key_word(&pages->reader, pages->key, offsetof(KeySlot, count));
 }
 
-/* Adds a row. Returns true if it has got an element of its own. */
-static bool
-insert_row(Relation index, IndexState *state, const IndexRow *row)
+bool
+graph_insert_row(Relation heap, Relation index, IndexState *state, const IndexRow *row)
 {
 	PageStore *pages = page_store_open(index, state);
 	/* only an equal element must not be missed; other near nodes can replace each other as links */
@@ -90,15 +89,4 @@ insert_row(Relation index, IndexState *state, const IndexRow *row)
 	if (element.base != NODE_NONE)
 		centroids_vote(pages, row->vector, &row->tid);
 	return element.base != NODE_NONE;
-}
-
-bool
-graph_insert_row(Relation heap, Relation index, IndexState *state, const IndexRow *row)
-{
-	if (state->params.is_untrained)
-	{
-		metapage_freeze_codes(index);
-		state = state_get(index);
-	}
-	return insert_row(index, state, row);
 }

@@ -382,8 +382,7 @@ graph_add_all(CandidateSource *source, VectorScan *so)
 	if (!source->started)
 	{
 		graph->row_source = NULL;
-		if (so->state->params.is_untrained || so->results.tid_set == NULL ||
-			!is_small_tid_set(so, so->results.tid_set->nrows))
+		if (so->results.tid_set == NULL || !is_small_tid_set(so, so->results.tid_set->nrows))
 		{
 			full_scan_begin(&graph->full_scan, so);
 			return full_scan_advance(&graph->full_scan, so);

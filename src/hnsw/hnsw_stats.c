@@ -21,6 +21,7 @@
 #include "cacheline.h"
 #include "hnsw/hnsw.h"
 #include "hnsw/node/node.h"
+#include "index/metapage.h"
 #include "library.h"
 #include "miscadmin.h"
 #include "admin/admin.h"
@@ -85,7 +86,7 @@ typedef struct Stats
 static void
 drift_init(DriftSample *sample, const IndexState *state)
 {
-	if (code_has_centroids(&state->params.spec) && !state->params.is_untrained)
+	if (code_has_centroids(&state->params.spec))
 		sample->codes = palloc(graph_state(state)->layout.code_size * DRIFT_ELEMENTS);
 }
 
@@ -334,8 +335,6 @@ add_details(Details *details, const Stats *stats)
 	add_termination_ratios(details, &stats->state->termination);
 	details_add_number(details, "added",
 					   counts->elements > 0 ? counts->added / counts->elements : 0);
-	if (stats->state->params.is_untrained)
-		details_add_flag(details, "untrained", true);
 	if (code_has_centroids(&stats->state->params.spec))
 		details_add_number(details, "centroids",
 						   code_count_centroids(graph_state(stats->state)->quantizer));
@@ -347,7 +346,12 @@ advise(IndexStats *result, const Stats *stats)
 {
 	const CodeSpec *spec = &stats->state->params.spec;
 	bool has_one_bit = graph_state(stats->state)->layout.one_bit_size > 0;
+	MetaPage meta;
 
+	metapage_read(stats->index, &meta);
+	if (meta.untrained)
+		stats_advise_reindex(result, "The index was created with too few rows to train its "
+									 "quantizer, so the quantized vectors may be imprecise.");
 	if (stats->counts.elements >= MIN_ADVISED_ELEMENTS &&
 		stats->drift > (has_one_bit ? REINDEX_DRIFT_ONE_BIT : REINDEX_DRIFT))
 		stats_advise_reindex(result, "The data has changed considerably since the index was built, "

@@ -93,7 +93,7 @@ typedef struct MetaPage
 {
 	uint32 magic;   /* HNSWC_MAGIC */
 	uint32 version; /* see HNSWC_MIN_VERSION */
-	uint64 uid;     /* random; changes with `untrained`, or by a rebuild in this file */
+	uint64 uid;     /* random; changes by a rebuild in this file */
 	uint32 dims;
 	uint16 m;
 	uint16 ef_construction;
@@ -152,7 +152,7 @@ typedef struct MetaPage
 	 * The fields of later versions. Zero must mean what earlier files meant. In these, pd_lower may
 	 * end before a field, and has to be raised when the field is set.
 	 */
-	uint32 untrained; /* 1: release 0.5.0 may rewrite the codes, see metapage_freeze_codes() */
+	uint32 untrained; /* 1: built from too few rows for a centroid; only causes advice */
 	CentroidMeta centroids;
 } MetaPage;
 

@@ -178,32 +178,6 @@ metapage_create(Relation index, ForkNumber fork, const MetaPage *meta, const voi
 						Min(meta->params_size - done, PAGE_STREAM_SIZE));
 }
 
-void
-metapage_freeze_codes(Relation index)
-{
-	uint64 uid = random_uid();
-	MetaPage *meta;
-	Buffer buffer;
-
-	/* release 0.5.0 holds this lock while it inserts into an untrained index, or trains it */
-	locks_acquire_maintenance(index);
-	buffer = page_lock(index, HNSWC_META_BLOCK, PAGE_META, BUFFER_LOCK_EXCLUSIVE);
-	meta = page_meta(BufferGetPage(buffer));
-	if (meta->untrained)
-	{
-		PageEdit edit;
-
-		edit_init(&edit, WITHOUT_READER(index));
-		edit_page(&edit, buffer);
-		edit_set(&edit, 0, &meta->untrained, 0);
-		edit_set(&edit, 0, &meta->uid, uid);
-		edit_commit(&edit);
-		edit_free(&edit);
-	}
-	page_unlock(buffer);
-	locks_release_maintenance(index);
-}
-
 void *
 metapage_read_params(Relation index, const MetaPage *meta, Size size)
 {

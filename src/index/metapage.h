@@ -46,13 +46,6 @@ extern void metapage_set_built(Relation index);
 /* Sets or clears one of the flags META_*. Takes the exclusive lock of the meta page. */
 extern void metapage_set_flag(PageReader *reader, uint16 flag, bool value);
 /*
- * Makes the codes of an untrained graph permanent. Release 0.5.0 creates such graphs, and rewrites
- * their codes when they have 256 elements. This prevents that, and sets a new uid, so that
- * state_get() opens the index again. Waits for that release's inserts. The caller holds no page
- * lock.
- */
-extern void metapage_freeze_codes(Relation index);
-/*
  * Returns the data of the parameter pages, allocated in the current context. Raises
  * ERRCODE_INDEX_CORRUPTED unless it has `size` bytes.
  */

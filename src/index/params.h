@@ -23,8 +23,6 @@ typedef struct IndexParams
 	int included_size; /* bytes that their values take in a node */
 	/* Identifies the types whose hash functions were used, see IncludedColumns.types. */
 	uint32 included_types;
-	/* Scans and checks must ignore the codes, and use the copies; see metapage_freeze_codes(). */
-	bool is_untrained;
 } IndexParams;
 
 /* Returns the spec of the vectors by which candidates are re-ranked. */

@@ -71,7 +71,6 @@ meta_params(Relation index, const MetaPage *meta, IndexParams *params)
 	params->nincluded = meta->nincluded;
 	params->included_size = meta->included_size;
 	params->included_types = meta->included_types;
-	params->is_untrained = meta->untrained != 0;
 	META_CHECK_EQUAL(kind, params->kind->id);
 	META_CHECK_RANGE(metric, 0, METRICS - 1);
 	META_CHECK_PAIR(nincluded, included_size);

@@ -433,7 +433,7 @@ choose_source(VectorScan *so)
 		return &so->unordered;
 	if (!so->query.given)
 		return so->search->finds_all ? so->search : &so->exact;
-	if (so->state->params.is_untrained || prefilter_is_cheaper(so))
+	if (prefilter_is_cheaper(so))
 		return &so->exact;
 	/*
 	 * iterative_scan and max_scan_tuples never prevent the first search. ivfflat (finds_all)

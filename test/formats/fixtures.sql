@@ -71,7 +71,7 @@ INSERT INTO fixtures VALUES
 INSERT INTO fixtures VALUES
 	('hnsw_copies', 'vector(2)', 200, 'hnsw (v vector_l2_ops) WITH (m = 6, bits = 4)', '<->');
 
--- Format 8: an untrained index, whose codes become permanent when the test inserts rows.
+-- Format 8: an index with the flag "untrained".
 INSERT INTO fixtures VALUES
 	('hnsw_untrained', 'vector(6)', 300, 'hnsw (v vector_l2_ops) WITH (m = 6)', '<->');
 

@@ -778,15 +778,14 @@ $server->safe_psql(
 	'postgres',
 	join(';',
 		map { "CREATE INDEX $_ ON t USING hnsw $columns{$_} WITH ($options)" } sort keys %columns));
-$server->safe_psql('postgres', "CREATE INDEX $_ ON t USING hnsw (v vector_l2_ops)")
-	foreach 'small_idx', 'uncopied_idx';
+$server->safe_psql('postgres', 'CREATE INDEX small_idx ON t USING hnsw (v vector_l2_ops)');
 $server->safe_psql('postgres', 'DELETE FROM t WHERE id % 10 = 0 OR id BETWEEN 1301 AND 1380');
 $server->safe_psql('postgres', 'VACUUM t');
 my ($block, $offset) =
 	$server->safe_psql('postgres', 'SELECT ctid FROM t WHERE id = 2001') =~ /\((\d+),(\d+)\)/;
 my $null_row = pack('SSS', 0, $block, $offset);
 my %paths;
-foreach my $index (keys %columns, 'small_idx', 'uncopied_idx')
+foreach my $index (keys %columns, 'small_idx')
 {
 	my $path = $server->safe_psql('postgres', "SELECT pg_relation_filepath('$index')");
 	$paths{$index} = $server->data_dir . "/$path";
@@ -839,13 +838,6 @@ corrupt(
 	sub {
 		$file->meta_of_kind('fill_page', $pool_of_copies, listed_page($ELEMENT));
 	});
-corrupt(
-	'uncopied_idx',
-	'an untrained index without copies',
-	sub {
-		$file->meta(@$_)
-			foreach [ version => 8 ], [ untrained => 1 ], [ appended => 0 ], [ supporters => 0 ];
-	});
 $server->start;
 
 # A search must not ask the table for a block that it does not have.
@@ -871,8 +863,6 @@ expect_error(
 	'small_idx', 'false',
 	'a page in the wrong slot class',
 	'block 0: The fill page of kind "element" is BLOCK, which has no vectors.');
-my $uncopied = 'SLOT: The index is untrained, but the element has no stored vector.';
-expect_error('uncopied_idx', 'false', 'an untrained index without copies', $uncopied);
 
 # Rows that the snapshot does not see may be half inserted, so they need no entry point.
 my ($no_entry) = grep { $cases[$_]{name} eq 'no entry point' } 0 .. $#cases;

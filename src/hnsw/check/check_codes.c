@@ -4,8 +4,7 @@
  *
  * The vector is encoded again, with the code's own centroid, and compared with the stored code.
  * CPUs with different instruction sets may round differently; code_matches_vector() allows for
- * that.  A 1-bit code is the same on all CPUs, so it has to match bit for bit.  The codes of an
- * untrained index may be rewritten, and are not compared.
+ * that.  A 1-bit code is the same on all CPUs, so it has to match bit for bit.
  *
  * Locks: the share lock of one page at a time.
  */
@@ -130,15 +129,6 @@ check_code(GraphCheck *check, NodeId node, const Slot *slot, const PageTail *tai
 {
 	const void *code = slot_code((Slot *) slot);
 
-	if (check->common->state->params.is_untrained)
-	{
-		/* an insert may have cleared the flag since the check began */
-		if (!page_has_vectors(check->layout, tail) &&
-			state_get(check->common->index)->params.is_untrained)
-			check_failed(check, node,
-						 "The index is untrained, but the element has no stored vector.");
-		return;
-	}
 	if (code_has_centroids(&check->common->state->params.spec))
 		verify_centroid(check, node, code);
 	if (page_has_vectors(check->layout, tail) && !matches_stored(check, node, code, tail) &&

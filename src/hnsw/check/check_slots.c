@@ -109,8 +109,7 @@ ref_problem(const GraphCheck *check, RefKind ref, const SlotCopy *from, const Sl
 	if (layout->key_offset > 0 && *slot_key(layout, a) != *slot_key(layout, b))
 		return check_key_problem(layout, b);
 	if (ref == REF_ELEMENT)
-		return check->common->state->params.is_untrained ||
-					   memcmp(slot_code(a), slot_code(b), layout->code_size) == 0
+		return memcmp(slot_code(a), slot_code(b), layout->code_size) == 0
 				   ? NULL
 				   : "which has a different code";
 	if (b->layer != layer)

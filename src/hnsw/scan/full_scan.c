@@ -4,7 +4,7 @@
  *
  * A scan does this if its search cannot find more rows: nodes may be unreachable, memory is
  * limited, or hardly any row near the query passes the filter. Elements are left out if none of
- * their rows can pass. All scans of an untrained index do this, without estimates.
+ * their rows can pass.
  *
  * If the scan has no query vector, all distances are equal. Then elements are queued page by page.
  *
@@ -35,7 +35,7 @@ read_slot(const VectorScan *so, NodeId node, Slot *slot, Candidate *out)
 	/* an element with duplicates may have other rows */
 	if (single && (scan_unmark(so, &tid) || results_exclude(&so->results, &tid)))
 		return false;
-	if (so->query.given && !so->state->params.is_untrained)
+	if (so->query.given)
 		dist = code_distance(graph_source(so)->by_code, slot_code(slot), NULL);
 	*out = (Candidate){
 		.dist = isnan(dist) ? INFINITY : dist, .node = node, .generation = slot->generation};

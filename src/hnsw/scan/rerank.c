@@ -178,8 +178,8 @@ rerank_read_bounds(void *arg, Candidate *candidates, int n)
 {
 	const VectorScan *so = arg;
 	GraphSource *graph = graph_source(so);
-	/* the estimates of a sketch or of an untrained index may be wrong by any amount */
-	bool is_unbounded = so->type->sketch_dims > 0 || so->state->params.is_untrained;
+	/* the estimates of a sketch may be wrong by any amount */
+	bool is_unbounded = so->type->sketch_dims > 0;
 	bool has_bounds = so->query.given && so->state->vector_quantizer != NULL && !is_unbounded;
 	NodeId nodes[BOUND_BATCH] = {0};
 	Candidate found[BOUND_BATCH];

@@ -1,6 +1,5 @@
 /*
  * hold_lock.c: takes the lock that a vote for a centroid holds, until the end of the transaction.
- * Release 0.5.0 holds it while it inserts into an untrained index.
  *
  * That is also the maintenance lock of ivfflat. With a block as the second argument, it takes the
  * lock of that leaf instead.
