@@ -23,7 +23,7 @@ jobs:
       matrix:
         include:
           - runner: ubuntu-24.04
-            command: test/tools/deps style && test/tools/format && make test-all
+            command: test/tools/deps style && test/tools/format && .ci/lint && make test-all
           - runner: ubuntu-24.04-arm
             command: make test
           - runner: ubuntu-24.04
