@@ -144,6 +144,8 @@ extern int options_bits(const IndexOptions *options, const CodeSpec *spec);
  * Raises an error if there can be no such index.
  */
 extern void options_params(Relation index, IndexParams *params);
+/* Raises the error that options_params() would raise if the index had these options. */
+extern void options_check(Relation index, const IndexOptions *options);
 struct ElementType;
 
 /* Adds the options that all kinds have. */
@@ -166,6 +168,11 @@ extern RerankSource options_choose_rerank(const IndexOptions *options, RerankSou
  * type, metric, dimensions and columns of the index. What options decide may differ.
  */
 extern void options_check_params(Relation index, const IndexParams *params);
+
+/* am_alter.c */
+
+/* Installs the hook that checks the options of ALTER INDEX. */
+extern void alter_init(void);
 
 /* am_build.c */
 

@@ -66,6 +66,7 @@ options_init(const IndexKind *const *kinds)
 		defaults = lappend(defaults, kinds[i]->options((Datum) 0, false));
 	}
 	MemoryContextSwitchTo(old);
+	alter_init();
 }
 
 const IndexOptions *
@@ -221,4 +222,15 @@ options_params(Relation index, IndexParams *params)
 	column_params(index, type, column_dims(index, type), params);
 	params->kind->choose_params(options_of(index), type, is_table_cheap(index, params->spec.dims),
 								params);
+}
+
+void
+options_check(Relation index, const IndexOptions *options)
+{
+	const ElementType *type = element_type(index, 0);
+	IndexParams params;
+
+	/* ALTER TABLE may have removed the declared number of dimensions, and kept the index */
+	column_params(index, type, Max(declared_dims(index, type), 1), &params);
+	params.kind->choose_params(options, type, true, &params);
 }

@@ -30,7 +30,7 @@ encode(const Quantizer *quantizer, unsigned centroid, Size size, const float *ve
 
 /*
  * Returns the ef_construction of inserts: the value of the build, or the current option if lower.
- * ALTER INDEX accepts an option below 2 * m, so that limit is applied here.
+ * It is at least twice the m of the build: ALTER INDEX may have lowered the option m, too.
  */
 static int
 current_ef_construction(Relation index, const IndexParams *params)

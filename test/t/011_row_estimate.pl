@@ -255,8 +255,9 @@ foreach my $name (@names)
 {
 	my ($built, $later) = @{ $indexes{$name} };
 	my $key = $name =~ /key/ ? 'tenant,' : '';
+	# m has no effect without a REINDEX
 	sql(qq{CREATE INDEX $name ON t USING hnsw ($key v vector_l2_ops)
-		WITH (ef_construction = $built); ALTER INDEX $name SET (ef_construction = $later)});
+		WITH (ef_construction = $built); ALTER INDEX $name SET (m = 2, ef_construction = $later)});
 }
 foreach my $claimed (45000, 1e6, 1e7, 1e9)
 {
