@@ -254,7 +254,7 @@ raise_syntax_error(const Parser *parser, const char *expected)
 static void
 parse_token(Parser *parser, const char *token)
 {
-	parser->next = dense_skip_space(parser->next);
+	parser->next = skip_space(parser->next);
 	if (strncmp(parser->next, token, strlen(token)) != 0)
 		raise_syntax_error(parser, psprintf("\"%s\"", token));
 	parser->next += strlen(token);
@@ -309,7 +309,7 @@ bm25_weights_in(PG_FUNCTION_ARGS)
 		parse_token(&parser, "=");
 		CONSTANT(&constants, i) = parse_number(&parser, false);
 	}
-	for (; *dense_skip_space(parser.next) != '\0'; buffer += lexemes[n++].length)
+	for (; *skip_space(parser.next) != '\0'; buffer += lexemes[n++].length)
 	{
 		Bm25Lexeme lexeme = parse_lexeme(&parser, buffer);
 

@@ -1,41 +1,23 @@
 /*
  * dense.c: checks, error messages and conversions of the dense types that do not depend on the type
- * of an element.
+ * of an element. Those of texts are in dense_text.c.
  *
  * Clients of other vector extensions match the text and SQLSTATE of error messages, so both are the
  * same here.
  */
 #include "dense.h"
 
-#include <errno.h>
 #include <float.h>
 #include <math.h>
 
 #include "catalog/pg_type.h"
 #include "common/shortest_dec.h"
 #include "libpq/pqformat.h"
-#include "mb/pg_wchar.h"
 #include "miscadmin.h"
 #include "port/pg_bswap.h"
 #include "utils/fmgrprotos.h"
 
-#include "parse_float.h"
 #include "value.h"
-
-/* Maximum number of bytes of a text in an error message. */
-#define MAX_EXCERPT 200
-
-/*
- * Returns the first `length` bytes of a text for an error message. If there are more than 200,
- * returns the beginning followed by "...".
- */
-static const char *
-excerpt(const char *text, Size length)
-{
-	if (length <= MAX_EXCERPT)
-		return pnstrdup(text, length);
-	return psprintf("%.*s...", pg_mbcliplen(text, (int) length, MAX_EXCERPT), text);
-}
 
 void
 dense_check_dim(const DenseType *type, int dim)
@@ -52,8 +34,39 @@ void
 dense_check_expected(int32 expected, int dim)
 {
 	if (expected != -1 && expected != dim)
-		ereport(ERROR, errcode(ERRCODE_DATA_EXCEPTION),
-				errmsg("expected %d dimensions, not %d", expected, dim));
+		dense_unexpected(expected, NULL, dim);
+}
+
+/*
+ * Returns true if the elements could come from a text with `expected` numbers and decimal commas.
+ * Then each number has become two whole ones, of which the second has no sign. A number without a
+ * fraction stays one element, so other counts are possible, but they need a -0 as evidence.
+ */
+static bool
+could_be_split(const float *x, int dim, int expected)
+{
+	bool is_doubled = dim == 2 * expected;
+	bool has_negative_zero = false;
+
+	for (int i = 0; i < dim; i++)
+	{
+		if (x[i] != rintf(x[i]))
+			return false;
+		is_doubled &= i % 2 == 0 || !signbit(x[i]);
+		has_negative_zero |= x[i] == 0 && signbit(x[i]);
+	}
+	return is_doubled || (has_negative_zero && dim > expected && dim < 2 * expected);
+}
+
+void
+dense_unexpected(int32 expected, const float *x, int dim)
+{
+	ereport(ERROR, errcode(ERRCODE_DATA_EXCEPTION),
+			errmsg("expected %d dimensions, not %d", expected, dim),
+			x != NULL && could_be_split(x, dim, expected)
+				? errhint("If the numbers were written with decimal commas, write them with "
+						  "decimal points instead.")
+				: 0);
 }
 
 void
@@ -94,59 +107,6 @@ dense_typmod(const DenseType *type, ArrayType *args)
 		ereport(ERROR, errcode(ERRCODE_INVALID_PARAMETER_VALUE),
 				errmsg("dimensions for type %s cannot exceed %d", type->name, type->max_dim));
 	return typmods[0];
-}
-
-void
-dense_bad_text(const DenseType *type, const char *text, const char *at)
-{
-	ereport(
-		ERROR, errcode(ERRCODE_INVALID_TEXT_REPRESENTATION),
-		errmsg("invalid input syntax for type %s: \"%s\"", type->name, excerpt(text, strlen(text))),
-		errdetail("The error is at byte %zu.  A valid %s value looks like \"%s\".",
-				  (Size) (at - text) + 1, type->name, type->example));
-}
-
-const char *
-dense_parse_number(const DenseType *type, const char *text, const char *p, float *value)
-{
-	const char *start = dense_skip_space(p);
-	const char *end;
-
-	errno = 0;
-	end = parse_float(start, value);
-	if (end == start)
-		dense_bad_text(type, text, start);
-	if (unlikely(isfinite(*value) ? !dense_fits(type, *value) : errno == ERANGE) ||
-		unlikely(type->sparse && *value == 0 && errno == ERANGE))
-		ereport(
-			ERROR, errcode(ERRCODE_NUMERIC_VALUE_OUT_OF_RANGE),
-			errmsg("\"%s\" is out of range for type %s", excerpt(start, end - start), type->name));
-	dense_check_element(type, *value);
-	return dense_skip_space(end);
-}
-
-int
-dense_parse(const DenseType *type, const char *text, float *x)
-{
-	const char *p = dense_skip_space(text);
-	int n = 0;
-
-	if (*p != '[')
-		dense_bad_text(type, text, p);
-	if (*dense_skip_space(p + 1) == ']')
-		dense_check_dim(type, 0);
-	do
-	{
-		if (n == type->max_dim)
-			dense_check_dim(type, n + 1);
-		p = dense_parse_number(type, text, p + 1, &x[n++]);
-	} while (*p == ',');
-	if (*p != ']')
-		dense_bad_text(type, text, p);
-	p = dense_skip_space(p + 1);
-	if (*p != '\0')
-		dense_bad_text(type, text, p);
-	return n;
 }
 
 /* Copies numbers of 1, 2 or 4 bytes, changed between machine and network byte order. */

@@ -2,9 +2,10 @@
  * dense.h: common code of the dense types, which store one number for each dimension (vector,
  * halfvec, int8vec). Some functions are also used by sparsevec.
  *
- * Functions that do not access elements are in dense.c. They get a DenseType, which has the type's
- * name and limits. Functions with a loop over elements are in the dense_*.inc.h files. A type
- * includes these after it has defined its element; vector.c lists the names to define.
+ * Functions that do not access elements are in dense.c and dense_text.c. They get a DenseType,
+ * which has the type's name and limits. Functions with a loop over elements are in the
+ * dense_*.inc.h files. A type includes these after it has defined its element; vector.c lists the
+ * names to define.
  */
 #ifndef HNSWC_DENSE_H
 #define HNSWC_DENSE_H
@@ -18,6 +19,7 @@
 #include "utils/array.h"
 
 #include "compat.h"
+#include "parse_vector.h"
 
 typedef struct DenseType
 {
@@ -29,6 +31,8 @@ typedef struct DenseType
 	float high;
 	/* zeros are not stored, so a number must not be rounded to zero */
 	bool sparse;
+	/* elements are whole numbers: casts round, but a text must not have a fraction */
+	bool whole;
 } DenseType;
 
 extern const DenseType vector_type;
@@ -47,6 +51,12 @@ extern void dense_check_dim(const DenseType *type, int dim);
  * `expected`. -1 allows any number.
  */
 extern void dense_check_expected(int32 expected, int dim);
+
+/*
+ * Raises the error of dense_check_expected(). If the elements `x` are not NULL, it has a hint if
+ * they look like the halves of numbers with decimal commas.
+ */
+pg_noreturn extern void dense_unexpected(int32 expected, const float *x, int dim);
 
 /* Raises the error that two operands have different dimensions. */
 pg_noreturn extern void dense_different(const DenseType *type, int a, int b);
@@ -97,15 +107,6 @@ extern int32 dense_typmod(const DenseType *type, ArrayType *args);
 /* Raises the error that a text is invalid from byte `at` on. */
 pg_noreturn extern void dense_bad_text(const DenseType *type, const char *text, const char *at);
 
-/* Returns the first character at or after `p` that is not white space. */
-static inline const char *
-dense_skip_space(const char *p)
-{
-	while (*p == ' ' || (*p >= '\t' && *p <= '\r'))
-		p++;
-	return p;
-}
-
 /*
  * Parses a number at `p`, a part of `text`, and white space around it. Returns the character after
  * it. Raises an error if the number cannot be an element of the type.
@@ -114,8 +115,8 @@ extern const char *dense_parse_number(const DenseType *type, const char *text, c
 									  float *value);
 
 /*
- * Parses a text like "[1,2.5,-3]" into x, which has room for DENSE_MAX_DIM floats. Returns the
- * number of elements, at least 1. Raises an error if the text is invalid.
+ * Parses a text in a form of parse_vector.h into x, which has room for DENSE_MAX_DIM floats.
+ * Returns the number of elements, at least 1. Raises an error if the text is invalid.
  */
 extern int dense_parse(const DenseType *type, const char *text, float *x);
 

@@ -15,8 +15,17 @@ Datum
 DENSE_FN(to_typmod)(PG_FUNCTION_ARGS)
 {
 	DENSE_TYPE *v = DENSE_GETARG(0);
+	int32 expected = PG_GETARG_INT32(1);
 
-	dense_check_expected(PG_GETARG_INT32(1), v->dim);
+	if (expected != -1 && expected != v->dim)
+	{
+		/* PostgreSQL checks the dimensions of literals and parameters here, not in name_in() */
+		float *x = palloc(sizeof(float) * v->dim);
+
+		for (int i = 0; i < v->dim; i++)
+			x[i] = DENSE_TO_FLOAT(v->x[i]);
+		dense_unexpected(expected, x, v->dim);
+	}
 	PG_RETURN_POINTER(v);
 }
 

@@ -30,9 +30,11 @@ Datum
 DENSE_FN(in)(PG_FUNCTION_ARGS)
 {
 	float x[DENSE_MAX_DIM];
+	int32 expected = PG_GETARG_INT32(2);
 	int dim = dense_parse(&DENSE_DESCRIPTOR, PG_GETARG_CSTRING(0), x);
 
-	dense_check_expected(PG_GETARG_INT32(2), dim);
+	if (expected != -1 && expected != dim)
+		dense_unexpected(expected, x, dim);
 	PG_RETURN_POINTER(DENSE_FN(from_floats)(x, dim));
 }
 

@@ -2,8 +2,8 @@
  * int8vec.c: the SQL functions of the type "int8vec".
  *
  * Most functions are in the files that all dense types include, here with elements of one byte.
- * vector.c explains the names that are defined here. Numbers that are converted to an int8vec are
- * rounded to the nearest whole number, ties to even.
+ * vector.c explains the names that are defined here. Casts to an int8vec round to the nearest whole
+ * number, ties to even. A text must have whole numbers.
  */
 #include "int8vec.h"
 
@@ -26,7 +26,8 @@ const DenseType int8vec_type = {.name = "int8vec",
 								.example = "[1,2,-3]",
 								.max_dim = INT8VEC_MAX_DIM,
 								.low = -128.5f,
-								.high = 127.5f};
+								.high = 127.5f,
+								.whole = true};
 
 StaticAssertDecl(INT8VEC_MAX_DIM <= DENSE_MAX_DIM, "texts are parsed into DENSE_MAX_DIM floats");
 

@@ -71,10 +71,10 @@ parse_whole(const char *text, const char *p, char after, int *number)
 	char *end;
 	long value = strtol(p, &end, 10);
 
-	if (end == p || *dense_skip_space(end) != after)
-		dense_bad_text(&sparsevec_type, text, dense_skip_space(end));
+	if (end == p || *skip_space(end) != after)
+		dense_bad_text(&sparsevec_type, text, skip_space(end));
 	*number = (int) Max(INT_MIN, Min(value, INT_MAX));
-	return dense_skip_space(end) + 1;
+	return skip_space(end) + 1;
 }
 
 /*
@@ -86,8 +86,8 @@ parse_elements(const char *text, const char *p, const char *end, int dim, Elemen
 {
 	int n = 0;
 
-	if (*dense_skip_space(p + 1) == '}')
-		p = dense_skip_space(p + 1);
+	if (*skip_space(p + 1) == '}')
+		p = skip_space(p + 1);
 	else
 		do
 		{
@@ -106,7 +106,7 @@ parse_elements(const char *text, const char *p, const char *end, int dim, Elemen
 				check_nnz(n + 1, dim);
 			elements[n++] = (Element){index - 1, value};
 		} while (*p == ',');
-	if (*p != '}' || dense_skip_space(p + 1) != end)
+	if (*p != '}' || skip_space(p + 1) != end)
 		dense_bad_text(&sparsevec_type, text, p);
 	return n;
 }
@@ -117,7 +117,7 @@ Datum
 sparsevec_in(PG_FUNCTION_ARGS)
 {
 	const char *text = PG_GETARG_CSTRING(0);
-	const char *start = dense_skip_space(text);
+	const char *start = skip_space(text);
 	const char *slash = strrchr(text, '/');
 	Element elements[SPARSEVEC_MAX_NNZ];
 	SparseVector *v;

@@ -1,4 +1,4 @@
-# Fuzzes the functions that parse numbers and read values from tables, with libFuzzer,
+# Fuzzes the functions that parse numbers and vectors and read values from tables, with libFuzzer,
 # AddressSanitizer and UBSan. It needs no server. `test/tools/deps fuzz` installs the compiler.
 # test/t/063_invalid_input.pl tests text and binary input.
 #
@@ -11,11 +11,11 @@ CFLAGS = -std=gnu11 -O1 -g -Wall -Wextra -I../../src \
 FUZZ_SECONDS = 12
 FUZZ_JOBS = 2
 B = build
-TARGETS = float stored
-PARSER = ../../src/type/parse_float.c
+TARGETS = float stored vector
+PARSER = ../../src/type/parse_float.c ../../src/type/parse_vector.c
 DISTANCE = $(wildcard ../../src/distance/*.c)
 HEADERS = $(wildcard *.h ../../src/distance/*.h) \
-	../../src/type/parse_float.h ../../src/type/stored_form.h
+	../../src/type/parse_float.h ../../src/type/parse_vector.h ../../src/type/stored_form.h
 
 check:
 	@$(MAKE) --no-print-directory -k -j$(FUZZ_JOBS) $(TARGETS:%=run-%)

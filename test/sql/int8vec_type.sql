@@ -1,8 +1,14 @@
 -- The type int8vec: input and output, rounding, range errors, casts, arithmetic, order, and
 -- functions of vector.
 
-SELECT '[1,-128,127]'::int8vec, ' [ 1 , 2.5 , 3.5 , -0.4 ] '::int8vec AS rounded,
-	'[127.4,-128.4]'::int8vec AS limits, '[1,2]'::int8vec(2);
+SELECT '[1,-128,127]'::int8vec, ' [ 1.0 , 1e0 , 0.25e2 , -0 , -128.000 ] '::int8vec AS whole,
+	'[1,2]'::int8vec(2);
+-- a text must have whole numbers, but casts round
+SELECT '[1,2.5,3.5,-0.4]'::int8vec;
+SELECT '[1.00000001]'::int8vec;
+SELECT '[1e-400]'::int8vec;
+SELECT '[1,2]'::int8vec <=> '[0.05,-0.02]';
+SELECT '[1,2.5,3.5,-0.4]'::vector::int8vec AS rounded, '[127.4,-128.4]'::vector::int8vec AS limits;
 SELECT '[1,128]'::int8vec;
 SELECT '[1,-129]'::int8vec;
 SELECT '[1,127.5]'::int8vec;

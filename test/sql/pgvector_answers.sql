@@ -1,5 +1,5 @@
 -- Types, results and errors of expressions with operands of several types. The expected results are
--- those of pgvector 0.8.1.
+-- those of pgvector 0.8.1, except that it refuses the text "[1 2]".
 \pset format unaligned
 CREATE FUNCTION answer(expression text) RETURNS text LANGUAGE plpgsql AS $$
 DECLARE

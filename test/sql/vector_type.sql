@@ -1,4 +1,4 @@
--- text input and output
+-- text input and output; vector_spellings.sql has the other forms of input
 
 SELECT '[1,2,3]'::vector;
 SELECT '[-1,-2,-3]'::vector;
@@ -15,8 +15,6 @@ SELECT '[0x10,0x1p-1]'::vector;
 
 SELECT ''::vector;
 SELECT ' '::vector;
-SELECT '1,2,3'::vector;
-SELECT '{1,2,3}'::vector;
 SELECT '['::vector;
 SELECT '[ '::vector;
 SELECT '[1'::vector;
@@ -25,7 +23,6 @@ SELECT '[,'::vector;
 SELECT '[,]'::vector;
 SELECT '[1,]'::vector;
 SELECT '[1,,2]'::vector;
-SELECT '[1 2]'::vector;
 SELECT '[1;2]'::vector;
 SELECT '[1e]'::vector;
 SELECT '[1e+]'::vector;
@@ -33,7 +30,6 @@ SELECT '[.]'::vector;
 SELECT '[-]'::vector;
 SELECT '[1.2.3]'::vector;
 SELECT '[hello]'::vector;
-SELECT '[[1]]'::vector;
 SELECT '[1,2]3'::vector;
 SELECT '[1,2],'::vector;
 SELECT '[]'::vector;

@@ -13,16 +13,16 @@ my $seed = test_seed(1);
 my $node = hnsw_node('input');
 my $dir = $node->basedir;
 my %samples = (
-	vector => [ '[1,-2.5,3e-2]', '[ 0.1 , 16777217 ,1e38]' ],
-	halfvec => [ '[1,-2.5,65504]', '[6e-8,0.333]' ],
-	int8vec => [ '[1,-2.5,127]', '[ -128 , 0.4 , 7 ]' ],
+	vector => [ '[1,-2.5,3e-2]', '[ 0.1 , 16777217 ,1e38]', 'array([0.5, 1.], dtype=float32)' ],
+	halfvec => [ '[1,-2.5,65504]', '[6e-8,0.333]', '{"0.25","-1"}' ],
+	int8vec => [ '[1,-2.0,127]', '[ -128 , 4e0 , 7 ]', '[[1 -2  3]]' ],
 	sparsevec => [ '{1:0.5,3:2,1000:-7}/100000', '{}/5', ' { 2 : 1e-40 , 1 : 3 } / 2 ' ],
 	bm25_weights => [
 		q{k1=1.2 b=0.75 mean_length=52.3 mean_weight=1 'flood':2.31 'it''s':1e-40 'plain':3e38},
 		q{ k1 = 0 b = 1 mean_length = 1e-20 mean_weight = 10 '' : 1 'flood' : 7 },
 		q{k1=1e308 b=0 mean_length=1e20 mean_weight=2.5}
 	]);
-my @characters = split //, q(0123456789.,:/-+eExnaif{}[]'= );
+my @characters = split //, q(0123456789.,:/-+eExnaif{}[]()'"= );
 
 # Replaces, removes or inserts up to three characters of a string.
 sub change
