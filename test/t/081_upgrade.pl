@@ -15,10 +15,7 @@ use Test::More;
 my $formats = "$FindBin::RealBin/../formats";
 my $block_size = 8192;
 # Checksums are the default only since PostgreSQL 18. They are switched off below.
-my $node = hnsw_node(
-	'upgrade', '--data-checksums',
-	'shared_buffers = 16MB',
-	'max_prepared_transactions = 1');
+my $node = hnsw_node('upgrade', '--data-checksums', 'shared_buffers = 16MB');
 plan skip_all => 'the files are for little-endian 64-bit machines and blocks of 8 kB'
 	if $Config{byteorder} ne '12345678'
 	|| $node->safe_psql('postgres', 'SHOW block_size') != $block_size;
@@ -87,23 +84,10 @@ foreach my $path (keys %contents)
 }
 $node->start;
 
-# Release 0.5.0 may rewrite the codes of an untrained index, until our first insert.
-my $untrained = q{SELECT FROM hnsw_untrained ORDER BY v <-> test_vector(1, 6) LIMIT 1 \gset
-	SELECT s.details ? 'untrained', strategy
-	FROM hnswc_stats('hnsw_untrained_idx') s, hnswc_last_scan()};
-is( sql("SET enable_seqscan = off; $untrained"),
-	't|graph, full index scan',
-	'scans ignore such codes');
 like(
-	messages(q{SELECT hnswc_calibrate('hnsw_untrained_idx')}),
-	qr/too few rows to be calibrated/,
-	'so they cannot be calibrated');
-hold_lock($node, 'hnsw_untrained_idx');
-like(
-	messages('SET lock_timeout = 50; INSERT INTO hnsw_untrained (v) SELECT test_vector(1, 6)'),
-	qr/lock timeout/,
-	'the first insert waits for those of 0.5.0');
-sql("ROLLBACK PREPARED 'hold_lock'");
+	sql(q{SELECT reindex, advice FROM hnswc_stats('hnsw_untrained_idx')}),
+	qr/^t\|Run REINDEX .* too few rows to train/,
+	'a REINDEX is advised for an untrained index');
 
 is( sql("SELECT details['segments']::int, details['pending']::int, details['removed']::int
 		FROM hnswc_stats('${_}_idx', true)"),
@@ -126,7 +110,6 @@ foreach my $name (@fixtures)
 	is(sql("SELECT format_version FROM hnswc_stats('${name}_idx')"),
 		$versions{$name}, "$name: they keep the format");
 }
-is(sql("SET enable_seqscan = off; $untrained"), 'f|graph', 'inserts make the codes permanent');
 
 # Earlier formats keep their one centroid, so rows of another model need a REINDEX.
 foreach my $name (qw(hnsw_8_bits hnsw_untrained))
@@ -206,32 +189,29 @@ foreach my $table (@newer)
 	is(stats($table), '999|t||Reconnect', "$table: an index of a newer format is not changed");
 }
 
-# A session has used an index before another release abandons it. The index is temporary, so that
-# reading a larger table evicts its meta page. The mark of 0.3.0 keeps the magic number.
-foreach my $magic (qw(HNWX HNWC))
+# A session has used an index before a later release abandons it. The index is temporary, so that
+# reading a larger table evicts its meta page.
+my $mark = $node->basedir . '/mark';
+append_to_file($mark, 'HNWX' . "\0" x 12);
+my $insert = "INSERT INTO used VALUES (51, '[21,10,1]')";
+foreach my $kind (qw(hnsw ivfflat))
 {
-	my $mark = $node->basedir . "/$magic";
-	append_to_file($mark, $magic . "\0" x 12);
-	my $insert = "INSERT INTO used VALUES (51, '[21,10,1]')";
-	foreach my $kind (qw(hnsw ivfflat))
+	foreach my $statement (search('used'), 'EXECUTE prepared', $insert, 'VACUUM used')
 	{
-		foreach my $statement (search('used'), 'EXECUTE prepared', $insert, 'VACUUM used')
-		{
-			my (undef, $rows, $messages) = $node->psql(
-				'postgres', qq{SET temp_buffers = 100; SET enable_seqscan = off;
-				CREATE TEMP TABLE used AS SELECT * FROM ${kind}_999;
-				CREATE INDEX used_idx ON used USING $kind (v vector_l2_ops);
-				PREPARE prepared AS ${\search('used')}; EXECUTE prepared;
-				CREATE TEMP TABLE filler WITH (fillfactor = 10) AS SELECT generate_series(1, 20000);
-				SELECT 'dd if=$mark bs=1 seek=24 conv=notrunc of='
-					|| pg_relation_filepath('used_idx') AS command \\gset
-				COPY (SELECT WHERE false) TO PROGRAM :'command';
-				$statement; $insert; ${\search('used')}}, on_error_stop => 0);
-			like(
-				"$messages\n$rows",
-				qr/ERROR: .* by another release.*WARNING: .* not in use.*\n22\n20\n51\n18$/s,
-				"$kind, $magic: $statement raises an error, and then the index is ignored");
-		}
+		my (undef, $rows, $messages) = $node->psql(
+			'postgres', qq{SET temp_buffers = 100; SET enable_seqscan = off;
+			CREATE TEMP TABLE used AS SELECT * FROM ${kind}_999;
+			CREATE INDEX used_idx ON used USING $kind (v vector_l2_ops);
+			PREPARE prepared AS ${\search('used')}; EXECUTE prepared;
+			CREATE TEMP TABLE filler WITH (fillfactor = 10) AS SELECT generate_series(1, 20000);
+			SELECT 'dd if=$mark bs=1 seek=24 conv=notrunc of='
+				|| pg_relation_filepath('used_idx') AS command \\gset
+			COPY (SELECT WHERE false) TO PROGRAM :'command';
+			$statement; $insert; ${\search('used')}}, on_error_stop => 0);
+		like(
+			"$messages\n$rows",
+			qr/ERROR: .* by another release.*WARNING: .* not in use.*\n22\n20\n51\n18$/s,
+			"$kind: $statement raises an error, and then the index is ignored");
 	}
 }
 $node->stop;
